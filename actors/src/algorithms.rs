@@ -7,7 +7,7 @@ use portcullis_domain::manifest::Manifest;
 use portcullis_domain::reading::ReadingContent;
 
 use crate::block_in_place::block_in_place;
-use crate::ports::Algorithms;
+use crate::services::AlgorithmClient;
 
 /// One sensor's readings and the external algorithms that score them.
 #[derive(Debug)]
@@ -22,14 +22,18 @@ pub struct AlgorithmInput {
 
 /// Runs every algorithm on its sensor's readings, and returns one piece of evidence for each, even if it failed. They
 /// run concurrently, so the longest timeout bounds the total time.
-pub async fn evaluate(servers: &dyn Algorithms, manifest: &Manifest, sensors: Vec<AlgorithmInput>) -> Vec<Evidence> {
+pub async fn run_external_algorithms(
+    servers: &dyn AlgorithmClient,
+    manifest: &Manifest,
+    sensors: Vec<AlgorithmInput>,
+) -> Vec<Evidence> {
     let evaluate_sensor = |readings: AlgorithmInput| async move {
         let AlgorithmInput {
             algorithms,
             sensor,
             contents,
         } = readings;
-        let input = block_in_place(|| Input::of(&contents, sensor.modality, manifest));
+        let input = block_in_place(|| Input::from_readings(&contents, sensor.modality, manifest));
         drop(contents);
         join_all(
             algorithms
@@ -41,8 +45,11 @@ pub async fn evaluate(servers: &dyn Algorithms, manifest: &Manifest, sensors: Ve
     join_all(sensors.into_iter().map(evaluate_sensor)).await.concat()
 }
 
+#[doc(hidden)]
+pub use self::run_external_algorithms as evaluate;
+
 async fn run_algorithm(
-    servers: &dyn Algorithms,
+    servers: &dyn AlgorithmClient,
     algorithm: &Algorithm,
     sensor: &Evidence,
     input: &Result<Input, Failure>,

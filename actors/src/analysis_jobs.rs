@@ -7,7 +7,7 @@ use std::time::Duration;
 use futures::FutureExt as _;
 use tokio::time::{Instant, timeout};
 
-use crate::ports::BlobError;
+use crate::services::BlobError;
 
 /// Two, so that one slow record does not delay the others.
 const CONCURRENT_MAX: usize = 2;
@@ -49,14 +49,15 @@ impl<K: Ord> AnalysisJobs<K> {
     /// Marks a job as finished and returns its attempt count.
     pub(crate) fn finish(&mut self, key: K) -> u32 {
         self.running.remove(&key);
-        let earlier = self.attempted.get(&key).map_or(0, |(attempts, _)| *attempts);
+        let previous_attempts = self.attempted.get(&key).map_or(0, |(attempts, _)| *attempts);
         self.attempted
             .retain(|_, (_, not_before)| not_before.elapsed() < 2 * TIMEOUT);
         let delay = RETRY_DELAY
-            .saturating_mul(2_u32.saturating_pow(earlier))
+            .saturating_mul(2_u32.saturating_pow(previous_attempts))
             .min(RETRY_DELAY_MAX);
-        self.attempted.insert(key, (earlier + 1, Instant::now() + delay));
-        earlier + 1
+        self.attempted
+            .insert(key, (previous_attempts + 1, Instant::now() + delay));
+        previous_attempts + 1
     }
 }
 

@@ -17,7 +17,7 @@ use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
 use tracing::{Instrument as _, debug};
 
-use crate::ports::{ProposeError, Proposer};
+use crate::services::{ProposeError, Proposer};
 
 /// The ledger keeps this many outcomes per actor for deduplication, so no more commands may be in flight.
 pub(crate) const IN_FLIGHT_MAX: usize = 64;
@@ -48,7 +48,7 @@ pub(crate) enum Resolution<T> {
 struct PendingCommand<T> {
     tag: T,
     /// Set once the command is applied. The command stays pending until the local replica reaches this number.
-    applied: Option<CommandNo>,
+    applied_as: Option<CommandNo>,
 }
 
 /// The commands of one actor in one placement epoch. Each carries a tag of type `T` that identifies its purpose to the
@@ -84,7 +84,7 @@ impl<T> CommandStream<T> {
         let oldest = self
             .pending
             .iter()
-            .find(|(_, command)| command.applied.is_none())
+            .find(|(_, command)| command.applied_as.is_none())
             .map(|(sequence, _)| *sequence);
         let span = oldest.map_or(0, |oldest| self.next_sequence - oldest);
         self.pending.len() < IN_FLIGHT_MAX && span < IN_FLIGHT_MAX as u64
@@ -98,7 +98,8 @@ impl<T> CommandStream<T> {
         }
         let sequence = Sequence(self.next_sequence);
         self.next_sequence += 1;
-        self.pending.insert(sequence.0, PendingCommand { tag, applied: None });
+        self.pending
+            .insert(sequence.0, PendingCommand { tag, applied_as: None });
         let command = ActorCommand {
             key: self.key.clone(),
             epoch: self.epoch,
@@ -121,7 +122,7 @@ impl<T> CommandStream<T> {
         match outcome {
             Outcome::Applied(applied) => match self.pending.get_mut(&sequence.0) {
                 Some(command) => {
-                    command.applied = Some(applied.number);
+                    command.applied_as = Some(applied.number);
                     Resolution::Applied
                 }
                 None => Resolution::NotPending,
@@ -136,7 +137,7 @@ impl<T> CommandStream<T> {
     /// Removes the commands applied up to `number`, the local replica's position.
     pub(crate) fn prune_applied(&mut self, number: CommandNo) {
         self.pending
-            .retain(|_, command| command.applied.is_none_or(|applied| applied > number));
+            .retain(|_, command| command.applied_as.is_none_or(|applied| applied > number));
     }
 
     /// Returns the tags of the commands that are in flight, or applied but not yet visible in the local replica.
@@ -210,7 +211,7 @@ mod tests {
     use portcullis_domain::placement::ActorKey;
 
     use super::*;
-    use crate::ports::BoxFuture;
+    use crate::services::BoxFuture;
 
     /// Records the proposed sequence numbers, and responds according to the number of calls so far.
     struct ScriptedProposer {

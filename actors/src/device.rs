@@ -16,13 +16,13 @@ use tokio::sync::{Semaphore, mpsc};
 
 use crate::lane::{DeviceInput, LaneMessage};
 use crate::mailbox::BoundedRef;
-use crate::ports::{BoxFuture, ReadingDecoder};
 use crate::runner::Signal;
 use crate::sensor_session::VerifiedReading;
+use crate::services::{BoxFuture, ReadingDecoder};
 
 /// A device's request to attach to a lane.
 #[derive(Debug)]
-pub struct Attachment {
+pub struct AttachRequest {
     /// The lane to attach to.
     pub lane: LaneId,
     /// The device's id in the lane's definition.
@@ -33,6 +33,9 @@ pub struct Attachment {
     /// on detach.
     pub outgoing: mpsc::Sender<ToDevice>,
 }
+
+#[doc(hidden)]
+pub use self::AttachRequest as Attachment;
 
 /// A device could not be attached.
 #[derive(Debug, Clone, PartialEq, Eq, Error)]

@@ -150,7 +150,7 @@ impl ActorDirectory {
         let result = match (&entry.address, envelope.message) {
             (ActorAddress::Lane(actor), Message::Steer(steer)) => actor.try_send(
                 MessageClass::Control,
-                Signal::Message(LaneMessage::Steer(steer)),
+                Signal::Message(LaneMessage::EarlyStop(steer)),
                 traceparent,
             ),
             (ActorAddress::Fusion(actor), Message::Feature(feature)) => actor.try_send(

@@ -10,7 +10,7 @@ use std::time::Duration;
 use portcullis_detectors::manifest::{self, ManifestModels};
 use portcullis_domain::command::ActorBody;
 use portcullis_domain::evidence::{EVIDENCE_FINDINGS_MAX, Evidence, Modality, SampleFinding, Step};
-use portcullis_domain::fusion::{Case, FusionRule};
+use portcullis_domain::fusion::{FusionCase, FusionRule};
 use portcullis_domain::id::{CommandNo, DeviceId, Digest, Epoch, InspectionNo, LaneId, PassNo, SampleNo, Timestamp};
 use portcullis_domain::inspection::{Inspection, Stage};
 use portcullis_domain::ledger::Ledger;
@@ -24,9 +24,9 @@ use tracing::{debug, info, warn};
 
 use crate::analysis_jobs::{AnalysisJobs, run_guarded};
 use crate::block_in_place::block_in_place;
-use crate::models::Models;
-use crate::ports::BlobError;
+use crate::models::ModelCache;
 use crate::runner::{ActorBehaviour, ActorContext, ExitReason};
+use crate::services::BlobError;
 
 /// Limit on tracked passes. A shard sees one 64th of all passes, so a real port never reaches it.
 const TRACKED_PASSES_MAX: usize = 1024;
@@ -50,7 +50,7 @@ type ReanalysisKey = (InspectionNo, Digest);
 pub(crate) struct FusionArgs {
     pub(crate) shard: u8,
     /// Shared by all actors on this node.
-    pub(crate) models: Arc<Models>,
+    pub(crate) models: Arc<ModelCache>,
 }
 
 /// Handles the inspections whose number maps to one shard.
@@ -60,7 +60,7 @@ pub(crate) struct FusionArgs {
 pub(crate) struct FusionActor {
     context: ActorContext<Self>,
     shard: u8,
-    models: Arc<Models>,
+    models: Arc<ModelCache>,
     /// The last command covered by the fallback poll.
     polled_through: CommandNo,
     polled_at: Instant,
@@ -105,7 +105,7 @@ impl ActorBehaviour for FusionActor {
             context,
             shard,
             models,
-            polled_through: ledger.number(),
+            polled_through: ledger.last_command_no(),
             polled_at: Instant::now(),
             policy: active_policy_digest(&ledger),
             to_check,
@@ -140,9 +140,9 @@ impl ActorBehaviour for FusionActor {
             self.canary_wait_started.retain(|inspection_no, _| {
                 ledger
                     .inspection(*inspection_no)
-                    .is_some_and(|case| ledger.awaits_assessment(case))
+                    .is_some_and(|case| ledger.awaits_canary_assessment(case))
             });
-            self.polled_through = ledger.number();
+            self.polled_through = ledger.last_command_no();
             self.polled_at = Instant::now();
         }
         self.submit_due_commands();
@@ -151,7 +151,7 @@ impl ActorBehaviour for FusionActor {
 
     fn on_message(&mut self, message: FusionMessage) -> Result<(), ExitReason> {
         match message {
-            FusionMessage::Feature(feature) => self.handle_feature(feature),
+            FusionMessage::Feature(feature) => self.handle_interim_result(feature),
             FusionMessage::Reanalysed(key, result) => self.record_reanalysis(key, result),
         }
         Ok(())
@@ -229,7 +229,7 @@ impl FusionActor {
                 debug!(inspection = %inspection_no, "scoring the manifest");
                 Some(ActorBody::Profile {
                     inspection: inspection_no,
-                    evidence: manifest_evidence(case, &self.models.of(&ledger).manifests),
+                    evidence: manifest_evidence(case, &self.models.for_active_policy(&ledger).manifests),
                 })
             } else if ledger.is_ready_to_complete_rescan(case, now) {
                 Some(ActorBody::CompleteRescan {
@@ -258,7 +258,7 @@ impl FusionActor {
             && ledger.is_rule_active(Rule::LanesInterpretRecords)
             && self.reanalyses.try_start(key)
         {
-            let blobs = Arc::clone(&self.context.ports.blobs);
+            let blobs = Arc::clone(&self.context.services.blobs);
             self.context.spawn_task(async move {
                 FusionMessage::Reanalysed(key, run_guarded(blobs.reanalyse(inspection, scan)).await)
             });
@@ -286,7 +286,7 @@ impl FusionActor {
 
     /// Returns whether the conclusion must still wait for the canary's assessment. The first call starts the timeout.
     fn waits_for_canary(&mut self, ledger: &Ledger, case: &Inspection) -> bool {
-        ledger.awaits_assessment(case)
+        ledger.awaits_canary_assessment(case)
             && self
                 .canary_wait_started
                 .entry(case.no)
@@ -311,7 +311,7 @@ impl FusionActor {
     }
 
     /// Records an interim result, and asks the lane to stop the pass if the policy's stopping rule is now met.
-    fn handle_feature(&mut self, feature: Feature) {
+    fn handle_interim_result(&mut self, feature: Feature) {
         let ledger = self.context.ledger();
         let Some(case) = ledger.inspection(feature.inspection) else {
             return;
@@ -343,7 +343,7 @@ impl FusionActor {
         } else if (feature.pass, feature.lane_epoch) < (tracked.pass, tracked.lane_epoch) || tracked.stop_sent {
             return;
         }
-        tracked.apply_feature(&feature);
+        tracked.merge_interim_result(&feature);
         let Some(through) = tracked.complete_through() else {
             return;
         };
@@ -359,7 +359,7 @@ impl FusionActor {
             );
             let stop = FusionRule::AllEvidence.first_stop(
                 &case.policy_for(policy),
-                &Case {
+                &FusionCase {
                     manifest: &case.manifest,
                     evidence: &evidence,
                     passes: feature.pass.0,
@@ -392,7 +392,7 @@ impl FusionActor {
 
 impl TrackedPass {
     /// Merges an interim result, ignoring one that is out of order. A step is added only when the result changes.
-    fn apply_feature(&mut self, feature: &Feature) {
+    fn merge_interim_result(&mut self, feature: &Feature) {
         let sensor = self
             .sensors
             .entry(feature.device.clone())
@@ -441,9 +441,9 @@ impl TrackedPass {
             .filter(|sensor| !sensor.ended)
             .map(|sensor| sensor.last_sample)
             .min();
-        let scanning = |sensor: &SensorProgress| !sensor.ended && sensor.evidence.modality.scans_the_length();
-        let covered = !self.sensors.values().any(scanning);
-        running.filter(|through| all_reported && covered && *through > SampleNo(0))
+        let scanning = |sensor: &SensorProgress| !sensor.ended && sensor.evidence.modality.needs_full_pass();
+        let length_scanned = !self.sensors.values().any(scanning);
+        running.filter(|through| all_reported && length_scanned && *through > SampleNo(0))
     }
 
     /// Drops the steps before the last checked one, which can no longer affect the stopping rule.
@@ -492,8 +492,8 @@ fn conclusion_command(ledger: &Ledger, case: &Inspection) -> Option<ActorBody> {
     if assessment.is_some_and(|assessment| Some(assessment.run) == canary && assessment.policy != digest) {
         info!(inspection = %case.no, "the active policy overrules the canary");
     }
-    let case = &*case.as_judged_by(digest);
-    let verdict = ledger.verdict_of(case, policy);
+    let case = &*case.with_evidence_for_policy(digest);
+    let verdict = ledger.compute_verdict(case, policy);
     #[allow(clippy::redundant_locals, reason = "redundant only in builds without mutants")]
     let verdict = portcullis_domain::mutant!(
         VerdictBelieved,
@@ -503,7 +503,7 @@ fn conclusion_command(ledger: &Ledger, case: &Inspection) -> Option<ActorBody> {
         },
         verdict,
     );
-    if let Some(rescan) = ledger.second_look_due(case, policy, &verdict) {
+    if let Some(rescan) = ledger.required_rescan(case, policy, &verdict) {
         debug!(inspection = %case.no, with = %rescan.with, "rescan required");
         return Some(ActorBody::LookAgain {
             inspection: case.no,
@@ -563,13 +563,13 @@ mod tests {
     #[test]
     fn sample_is_complete_only_when_every_running_sensor_has_reported_it() {
         let mut tracked = tracked_pass();
-        tracked.apply_feature(&feature("a", 5, false));
+        tracked.merge_interim_result(&feature("a", 5, false));
         assert_eq!(tracked.complete_through(), None);
-        tracked.apply_feature(&feature("b", 3, false));
+        tracked.merge_interim_result(&feature("b", 3, false));
         assert_eq!(tracked.complete_through(), Some(SampleNo(3)));
-        tracked.apply_feature(&feature("b", 3, true));
+        tracked.merge_interim_result(&feature("b", 3, true));
         assert_eq!(tracked.complete_through(), Some(SampleNo(5)));
-        tracked.apply_feature(&feature("a", 6, true));
+        tracked.merge_interim_result(&feature("a", 6, true));
         assert_eq!(tracked.complete_through(), None);
     }
 
@@ -577,7 +577,7 @@ mod tests {
     fn pruning_keeps_the_last_checked_step() {
         let mut tracked = tracked_pass();
         for sample in 1..=50 {
-            tracked.apply_feature(&feature("a", sample, false));
+            tracked.merge_interim_result(&feature("a", sample, false));
         }
         tracked.checked_through = SampleNo(48);
         tracked.prune_checked_steps();
@@ -597,10 +597,10 @@ mod tests {
             ..feature("portal", sample, last)
         };
         let mut tracked = tracked_pass();
-        tracked.apply_feature(&feature("coil", 9, false));
-        tracked.apply_feature(&portal(7, false));
+        tracked.merge_interim_result(&feature("coil", 9, false));
+        tracked.merge_interim_result(&portal(7, false));
         assert_eq!(tracked.complete_through(), None);
-        tracked.apply_feature(&portal(8, true));
+        tracked.merge_interim_result(&portal(8, true));
         assert_eq!(tracked.complete_through(), Some(SampleNo(9)));
     }
 }

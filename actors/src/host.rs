@@ -15,14 +15,14 @@ use tokio::time::Instant;
 use tracing::Instrument as _;
 
 use crate::config::HostConfig;
-use crate::device::{AttachRefused, Attachment, DeviceConnection, verifying_key};
+use crate::device::{AttachRefused, AttachRequest, DeviceConnection, verifying_key};
 use crate::directory::{ActorAddress, ActorDirectory, DeliveryError};
 use crate::lane::LaneMessage;
 use crate::liveness::Liveness;
 use crate::mailbox::{MessageClass, SendError};
-use crate::ports::Ports;
 use crate::reconciler::{Reconciler, ReconcilerArgs, ReconcilerHandle, ReconcilerMessage};
 use crate::runner::Signal;
+use crate::services::HostServices;
 use crate::watcher::run_watcher;
 
 /// The host could not start.
@@ -32,7 +32,7 @@ pub struct StartError(String);
 
 /// Runs the actors that the ledger places on this process.
 ///
-/// A host lives for one boot id and must be replaced when [`Self::boot_lost`] resolves. Clones are cheap and share the
+/// A host lives for one boot id and must be replaced when [`Self::restart_required`] resolves. Clones are cheap and share the
 /// same host. Dropping the last clone stops it; use [`Self::stop`] for an orderly shutdown.
 #[derive(Clone)]
 pub struct Host {
@@ -41,12 +41,12 @@ pub struct Host {
 
 struct HostInner {
     config: Arc<HostConfig>,
-    ports: Ports,
+    services: HostServices,
     directory: ActorDirectory,
     liveness: Arc<Mutex<Liveness>>,
     reconciler: ReconcilerHandle,
     /// Becomes `true` when the process is declared down or the reconciler terminates.
-    boot_lost: watch::Receiver<bool>,
+    restart_required: watch::Receiver<bool>,
     next_connection_id: AtomicU64,
     tasks: Vec<AbortHandle>,
 }
@@ -78,7 +78,7 @@ impl Host {
     ///
     /// # Errors
     /// Fails if the supervisor cannot start.
-    pub fn start(config: HostConfig, ports: Ports) -> BoxFuture<'static, Result<Self, StartError>> {
+    pub fn start(config: HostConfig, services: HostServices) -> BoxFuture<'static, Result<Self, StartError>> {
         Box::pin(async move {
             let config = Arc::new(config);
             let directory = ActorDirectory::default();
@@ -87,23 +87,23 @@ impl Host {
                 config.down_after,
                 Instant::now(),
             )));
-            let (boot_lost_sender, boot_lost) = watch::channel(false);
+            let (restart_sender, restart_required) = watch::channel(false);
             let args = ReconcilerArgs {
                 config: Arc::clone(&config),
-                ports: ports.clone(),
+                services: services.clone(),
                 directory: directory.clone(),
                 liveness: Arc::clone(&liveness),
-                boot_lost: boot_lost_sender.clone(),
+                restart_required: restart_sender.clone(),
             };
             let reconciler = Reconciler::start(args)
                 .await
                 .map_err(|error| StartError(error.to_string()))?;
-            let watcher = run_watcher(ports.clone(), directory.clone(), reconciler.clone());
+            let watcher = run_watcher(services.clone(), directory.clone(), reconciler.clone());
             let supervisor = reconciler.cell();
             let supervisor_monitor = async move {
                 // Without the supervisor no actor is started or stopped, so the host must be replaced.
                 let _ = supervisor.wait(None).await;
-                boot_lost_sender.send_replace(true);
+                restart_sender.send_replace(true);
             };
             let tasks = vec![
                 tokio::spawn(watcher.in_current_span()).abort_handle(),
@@ -112,11 +112,11 @@ impl Host {
             reconciler.wake();
             let inner = HostInner {
                 config,
-                ports,
+                services,
                 directory,
                 liveness,
                 reconciler,
-                boot_lost,
+                restart_required,
                 next_connection_id: AtomicU64::new(0),
                 tasks,
             };
@@ -137,14 +137,14 @@ impl Host {
     /// # Errors
     /// Fails with `UnknownLane`, `UnknownDevice`, `Overloaded` or `NotHere`. On `NotHere`, the caller should look up
     /// the lane's node in the ledger and relay the device to it.
-    pub fn attach(&self, attachment: Attachment) -> Result<DeviceConnection, AttachRefused> {
-        let Attachment {
+    pub fn attach(&self, attachment: AttachRequest) -> Result<DeviceConnection, AttachRefused> {
+        let AttachRequest {
             lane: id,
             device,
             boot,
             outgoing,
         } = attachment;
-        let ledger = self.inner.ports.ledger.ledger();
+        let ledger = self.inner.services.ledger.ledger();
         let lane = ledger
             .lane(id)
             .ok_or_else(|| AttachRefused::new(DeviceReason::UnknownLane, format!("{id} does not exist")))?;
@@ -163,7 +163,7 @@ impl Host {
             id: self.inner.next_connection_id.fetch_add(1, Ordering::Relaxed),
             device: device.clone(),
             key: verifying_key(spec),
-            decoder: Arc::clone(&self.inner.ports.decoder),
+            decoder: Arc::clone(&self.inner.services.decoder),
             lane: lane.clone(),
             permits: Arc::new(Semaphore::new(self.inner.config.device_mailbox)),
         };
@@ -189,31 +189,46 @@ impl Host {
     }
 
     /// Records a heartbeat from another process.
-    pub fn node_seen(&self, node: NodeId, boot: BootId) {
+    pub fn record_heartbeat(&self, node: NodeId, boot: BootId) {
         let mut liveness = self.inner.liveness.lock().unwrap_or_else(PoisonError::into_inner);
         liveness.record_heartbeat(node, boot, Instant::now());
     }
 
+    #[doc(hidden)]
+    pub fn node_seen(&self, node: NodeId, boot: BootId) {
+        self.record_heartbeat(node, boot)
+    }
+
     /// Resolves when the cluster has declared this process down for missing heartbeats, or the supervisor has
     /// terminated. The host must then be replaced by one with a new boot id.
-    pub fn boot_lost(&self) -> impl Future<Output = ()> + Send + 'static {
-        let mut boot_lost = self.inner.boot_lost.clone();
+    pub fn restart_required(&self) -> impl Future<Output = ()> + Send + 'static {
+        let mut restart_required = self.inner.restart_required.clone();
         async move {
-            if boot_lost.wait_for(|lost| *lost).await.is_err() {
+            if restart_required.wait_for(|required| *required).await.is_err() {
                 // The host was stopped or dropped deliberately, so never resolve.
                 std::future::pending().await
             }
         }
     }
 
+    #[doc(hidden)]
+    pub fn boot_lost(&self) -> impl Future<Output = ()> + Send + 'static {
+        self.restart_required()
+    }
+
     /// Returns the local actors and their epochs.
-    pub fn running(&self) -> Vec<(ActorKey, Epoch)> {
+    pub fn running_actors(&self) -> Vec<(ActorKey, Epoch)> {
         self.inner
             .directory
             .all()
             .into_iter()
             .map(|(key, entry)| (key, entry.epoch))
             .collect()
+    }
+
+    #[doc(hidden)]
+    pub fn running(&self) -> Vec<(ActorKey, Epoch)> {
+        self.running_actors()
     }
 
     /// Returns the unattached devices of the lanes that run on this node.

@@ -8,7 +8,7 @@
 //! - one **placement** actor, on the leader, which assigns the other actors to nodes.
 //!
 //! Actors hold no business rules; those are in `portcullis-domain`. An actor reacts to messages and ledger changes by
-//! proposing commands and sending messages. The process supplies all I/O through the traits in [`Ports`].
+//! proposing commands and sending messages. The process supplies all I/O through the traits in [`HostServices`].
 //!
 //! # Terms
 //!
@@ -54,35 +54,49 @@ mod mailbox;
 mod models;
 mod pass;
 mod placement;
-mod ports;
 mod reconciler;
 mod reinterpret;
 mod router;
 mod runner;
 mod scheduler;
 mod sensor_session;
+mod services;
 #[cfg(test)]
 mod tests;
 mod wake_flag;
 mod watcher;
 
 #[doc(hidden)]
-pub use algorithms::{AlgorithmInput, evaluate};
+pub use self::AlgorithmClient as Algorithms;
+#[doc(hidden)]
+pub use self::AttachRequest as Attachment;
+#[doc(hidden)]
+pub use self::HostServices as Ports;
+#[doc(hidden)]
+pub use self::ModelCache as Models;
+#[doc(hidden)]
+pub use self::NodeLink as Link;
+#[doc(hidden)]
+pub use self::ReadingStore as Blobs;
+#[doc(hidden)]
+pub use self::run_external_algorithms as evaluate;
+#[doc(hidden)]
+pub use algorithms::{AlgorithmInput, run_external_algorithms};
 pub use block_in_place::block_in_place;
 pub use config::{HostConfig, ProcessIdentity};
-pub use device::{AttachRefused, Attachment, ConnectionClosed, DeviceConnection};
+pub use device::{AttachRefused, AttachRequest, ConnectionClosed, DeviceConnection};
 pub use directory::DeliveryError;
 pub use host::{Host, StartError};
 pub use liveness::Liveness;
 #[doc(hidden)]
-pub use models::Models;
-pub use ports::{
-    Algorithms, BlobError, Blobs, BoxFuture, Clock, LedgerView, Link, LinkError, Ports, ProposeError, Proposer, Quorum,
-    ReadingDecoder,
-};
+pub use models::ModelCache;
 pub use reinterpret::Reinterpreter;
 #[doc(hidden)]
 pub use reinterpret::reanalyse_pass;
+pub use services::{
+    AlgorithmClient, BlobError, BoxFuture, Clock, HostServices, LedgerView, LinkError, NodeLink, ProposeError,
+    Proposer, Quorum, ReadingDecoder, ReadingStore,
+};
 
 // Former names, kept for compatibility.
 #[doc(hidden)]

@@ -13,12 +13,15 @@ use crate::block_in_place::block_in_place;
 /// Caches the parsed models of the most recently active policy. A policy's models never change, so its digest is the
 /// cache key.
 #[derive(Debug, Default)]
-pub struct Models(Mutex<Option<(Digest, Arc<LearnedModels>)>>);
+pub struct ModelCache(Mutex<Option<(Digest, Arc<LearnedModels>)>>);
 
-impl Models {
+#[doc(hidden)]
+pub use self::ModelCache as Models;
+
+impl ModelCache {
     /// Returns the active policy's manifest and image models, parsing them on first use. Returns an empty set if there
     /// is no active policy.
-    pub fn of(&self, ledger: &Ledger) -> Arc<LearnedModels> {
+    pub fn for_active_policy(&self, ledger: &Ledger) -> Arc<LearnedModels> {
         let Some((digest, policy)) = ledger.policy() else {
             return Arc::new(LearnedModels::none());
         };
@@ -39,11 +42,16 @@ impl Models {
             })
         })
     }
+
+    #[doc(hidden)]
+    pub fn of(&self, ledger: &Ledger) -> Arc<LearnedModels> {
+        self.for_active_policy(ledger)
+    }
 }
 
 /// Parses the models that a policy refers to. Missing and unreadable models are left out.
 pub(crate) fn load_models(ledger: &Ledger, policy: &Policy) -> LearnedModels {
-    LearnedModels::of(policy, |digest| {
+    LearnedModels::for_policy(policy, |digest| {
         match LearnedModel::read(ledger.model(digest)?.bytes()) {
             Ok(model) => Some(model),
             Err(error) => {

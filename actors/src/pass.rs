@@ -7,7 +7,7 @@ use portcullis_domain::command::AbortCause;
 use portcullis_domain::equipment::EquipmentId;
 use portcullis_domain::evidence::Evidence;
 use portcullis_domain::finding::Finding;
-use portcullis_domain::fusion::{Case, FusionRule};
+use portcullis_domain::fusion::{FusionCase, FusionRule};
 use portcullis_domain::id::{DeviceId, Digest, InspectionNo, PassNo, SampleNo, Timestamp};
 use portcullis_domain::inspection::Inspection;
 use portcullis_domain::policy::Policy;
@@ -42,15 +42,15 @@ pub(crate) struct ActivePass {
     /// The start in port time.
     pub(crate) started_at: Timestamp,
     /// The start in real time.
-    pub(crate) started: Instant,
+    pub(crate) started_instant: Instant,
     pub(crate) sessions: BTreeMap<DeviceId, SensorSession>,
     /// Whether the sensors have been sent an early stop.
     pub(crate) stop_sent: bool,
     pub(crate) phase: PassPhase,
     /// Whether the pass is waiting for external algorithms. Their timeouts then apply instead of the pass timeout.
-    pub(crate) scoring: bool,
+    pub(crate) awaits_algorithms: bool,
     /// Whether the evidence has been submitted to the ledger.
-    pub(crate) submitted: bool,
+    pub(crate) evidence_submitted: bool,
     /// Tasks that store the readings of finished sensors while others are still measuring.
     pub(crate) early_uploads: Vec<JoinHandle<Result<(), Elapsed>>>,
     /// Findings about the whole pass, such as missing sensors.
@@ -74,13 +74,13 @@ impl ActivePass {
     /// reported. Returns `None` while a sensor is still scanning along the container.
     pub(crate) fn early_stop_sample(&self, policy: &Policy, now: Timestamp) -> Option<SampleNo> {
         let running = self.sessions.values().filter(|session| !session.ended);
-        if running.clone().any(|session| session.modality.scans_the_length()) {
+        if running.clone().any(|session| session.modality.needs_full_pass()) {
             return None;
         }
         let through = running.map(|session| session.last_sample).min()?;
         let measured: Vec<Evidence> = self.sessions.values().filter_map(SensorSession::evidence).collect();
         let evidence: Vec<&Evidence> = self.case.manifest_evidence().into_iter().chain(&measured).collect();
-        let case = Case {
+        let case = FusionCase {
             manifest: &self.case.manifest,
             evidence: &evidence,
             passes: self.pass.0,

@@ -11,13 +11,13 @@ use portcullis_domain::command::{ClusterCommand, CommandBody};
 use portcullis_domain::id::{BootId, CommandNo, InspectionNo, NodeId};
 use portcullis_domain::ledger::Ledger;
 use portcullis_domain::outcome::{Outcome, Refusal};
-use portcullis_domain::placement::{ActorKey, EligibleNode, FUSION_SHARDS, PlaceableActor, solve};
+use portcullis_domain::placement::{ActorKey, EligibleNode, FUSION_SHARDS, PlaceableActor, plan_moves};
 use tokio::time::Instant;
 use tracing::{debug, warn};
 
 use crate::liveness::Liveness;
-use crate::ports::ProposeError;
 use crate::runner::{ActorBehaviour, ActorContext, ExitReason};
+use crate::services::ProposeError;
 
 /// First placements and rebalancing wait until the set of nodes has been stable for this long, so that nodes that start
 /// together share the actors from the beginning.
@@ -35,7 +35,7 @@ const MIN_RETRY_DELAY: Duration = Duration::from_millis(100);
 pub(crate) struct PlacementMessage {
     subject: ProposalSubject,
     /// The command's number if it was applied. The local replica may not have reached it yet.
-    applied: Option<CommandNo>,
+    applied_as: Option<CommandNo>,
 }
 
 /// The target of a proposal. At most one proposal per subject is in flight.
@@ -89,8 +89,8 @@ impl ActorBehaviour for PlacementActor {
 
     fn on_message(&mut self, message: PlacementMessage) -> Result<(), ExitReason> {
         self.in_flight.retain(|(subject, _)| *subject != message.subject);
-        if message.applied.is_some() {
-            self.in_flight.push((message.subject, message.applied));
+        if message.applied_as.is_some() {
+            self.in_flight.push((message.subject, message.applied_as));
         }
         self.reconcile();
         Ok(())
@@ -105,11 +105,11 @@ impl PlacementActor {
     fn reconcile(&mut self) {
         let ledger = self.context.ledger();
         // Without a quorum every proposal would fail and add a line to the node's log.
-        if ledger.cluster().is_none() || !self.context.ports.quorum.has_quorum() {
+        if ledger.cluster().is_none() || !self.context.services.quorum.has_quorum() {
             return;
         }
         self.in_flight
-            .retain(|(_, applied)| applied.is_none_or(|applied| applied > ledger.number()));
+            .retain(|(_, applied)| applied.is_none_or(|applied| applied > ledger.last_command_no()));
         let now = Instant::now();
         let live_nodes = self.check_nodes(&ledger, now);
         let nodes: Vec<(NodeId, BootId)> = live_nodes
@@ -165,48 +165,53 @@ impl PlacementActor {
     /// Proposes the planner's moves. An actor that has lost its node moves immediately; first placements and
     /// rebalancing are delayed.
     fn place(&mut self, ledger: &Ledger, live_nodes: &[EligibleNode], now: Instant) {
-        let tenants = actors_to_place(ledger);
+        let actors = actors_to_place(ledger);
         let settled = now.saturating_duration_since(self.nodes_changed_at) >= MEMBERSHIP_SETTLE_TIME;
         let may_rebalance = settled && now.saturating_duration_since(self.last_rebalance) >= REBALANCE_INTERVAL;
-        for step in solve(&tenants, live_nodes) {
-            let tenant = tenants.iter().find(|tenant| tenant.key == step.key);
-            let has_live_owner = |tenant: &PlaceableActor| {
-                tenant.now.is_some_and(|placement| {
+        for planned_move in plan_moves(&actors, live_nodes) {
+            let actor = actors.iter().find(|actor| actor.key == planned_move.key);
+            let has_live_owner = |actor: &PlaceableActor| {
+                actor.now.is_some_and(|placement| {
                     placement.live
                         && live_nodes
                             .iter()
                             .any(|live_node| (live_node.node, live_node.boot) == (placement.node, placement.boot))
                 })
             };
-            let is_rebalance = tenant.is_some_and(has_live_owner);
-            let never_placed = tenant.is_some_and(|tenant| tenant.now.is_none());
+            let is_rebalance = actor.is_some_and(has_live_owner);
+            let never_placed = actor.is_some_and(|actor| actor.now.is_none());
             if (is_rebalance && !may_rebalance) || (never_placed && !settled) {
                 continue;
             }
-            let subject = ProposalSubject::Actor(step.key.clone());
+            let subject = ProposalSubject::Actor(planned_move.key.clone());
             if !self.may_propose(&subject) {
                 continue;
             }
             debug!(
-                key = %step.key,
-                node = %step.node,
-                expect = step.expect.0,
+                key = %planned_move.key,
+                node = %planned_move.node,
+                expect = planned_move.expect.0,
                 voluntary = is_rebalance,
                 "placing actor"
             );
-            let (key, expect, node, boot) = (step.key, step.expect, step.node, step.boot);
+            let (key, expected_epoch, node, boot) = (
+                planned_move.key,
+                planned_move.expect,
+                planned_move.node,
+                planned_move.boot,
+            );
             // Rebalancing uses `HandOver`, because it must not abort a pass that has started since this plan was made.
             let command = if is_rebalance {
                 ClusterCommand::HandOver {
                     key,
-                    expect,
+                    expect: expected_epoch,
                     node,
                     boot,
                 }
             } else {
                 ClusterCommand::Place {
                     key,
-                    expect,
+                    expect: expected_epoch,
                     node,
                     boot,
                 }
@@ -224,7 +229,7 @@ impl PlacementActor {
 
     fn propose(&mut self, subject: ProposalSubject, command: ClusterCommand) {
         self.in_flight.push((subject.clone(), None));
-        let proposer = Arc::clone(&self.context.ports.proposer);
+        let proposer = Arc::clone(&self.context.services.proposer);
         self.context.spawn_task(async move {
             let result = proposer.propose(CommandBody::Cluster(command), String::new()).await;
             let applied = match result {
@@ -245,7 +250,10 @@ impl PlacementActor {
                     None
                 }
             };
-            PlacementMessage { subject, applied }
+            PlacementMessage {
+                subject,
+                applied_as: applied,
+            }
         });
     }
 }
@@ -253,20 +261,20 @@ impl PlacementActor {
 /// Returns all actors that need a placement, as the planner's [`PlaceableActor`] records. `PlaceableActor::now` is the current
 /// placement.
 fn actors_to_place(ledger: &Ledger) -> Vec<PlaceableActor> {
-    let tenant = |key: ActorKey, prefers: Vec<NodeId>, busy: bool| PlaceableActor {
+    let placeable = |key: ActorKey, preferred_nodes: Vec<NodeId>, busy: bool| PlaceableActor {
         now: ledger.placement(&key).copied(),
         key,
-        prefers,
+        prefers: preferred_nodes,
         busy,
     };
     let lanes = ledger.lanes().map(|(id, lane)| {
         let busy = lane.is_busy();
-        tenant(ActorKey::Lane(id), lane.spec.nodes.clone(), busy)
+        placeable(ActorKey::Lane(id), lane.spec.nodes.clone(), busy)
     });
-    let shards = (0..FUSION_SHARDS).map(|shard| tenant(ActorKey::Fusion(shard), Vec::new(), false));
+    let shards = (0..FUSION_SHARDS).map(|shard| placeable(ActorKey::Fusion(shard), Vec::new(), false));
     let schedulers = ledger
         .terminals()
         .into_iter()
-        .map(|terminal| tenant(ActorKey::Scheduler(terminal), Vec::new(), false));
+        .map(|terminal| placeable(ActorKey::Scheduler(terminal), Vec::new(), false));
     lanes.chain(shards).chain(schedulers).collect()
 }

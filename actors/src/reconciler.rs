@@ -27,12 +27,12 @@ use crate::fusion::{FusionActor, FusionArgs};
 use crate::lane::{LaneActor, LaneArgs};
 use crate::liveness::Liveness;
 use crate::mailbox::{BoundedRef, MailboxPermits};
-use crate::models::Models;
+use crate::models::ModelCache;
 use crate::placement::PlacementActor;
-use crate::ports::{LedgerView, Ports};
 use crate::router::Router;
 use crate::runner::{ActorBehaviour, ActorRunner, MessageRouter, RunnerArgs, Signal};
 use crate::scheduler::SchedulerActor;
+use crate::services::{HostServices, LedgerView};
 use crate::wake_flag::WakeFlag;
 
 const RESTART_BACKOFF: Backoff = Backoff::new(Duration::from_millis(200), Duration::from_secs(10));
@@ -81,11 +81,11 @@ impl ReconcilerHandle {
 
 pub(crate) struct ReconcilerArgs {
     pub(crate) config: Arc<HostConfig>,
-    pub(crate) ports: Ports,
+    pub(crate) services: HostServices,
     pub(crate) directory: ActorDirectory,
     pub(crate) liveness: Arc<Mutex<Liveness>>,
     /// Set to `true` once the ledger has declared this process down.
-    pub(crate) boot_lost: watch::Sender<bool>,
+    pub(crate) restart_required: watch::Sender<bool>,
 }
 
 /// The restart state of a crashed actor.
@@ -104,7 +104,7 @@ pub(crate) struct ReconcilerState {
     router: Arc<dyn MessageRouter>,
     handle: ReconcilerHandle,
     /// Shared by all actors on this node.
-    models: Arc<Models>,
+    models: Arc<ModelCache>,
     /// The Raft term in which this node leads, if it does.
     leader_term: Option<u64>,
     /// The term for which the running placement actor was started.
@@ -144,7 +144,7 @@ impl Actor for Reconciler {
         let router = Router {
             identity: args.config.identity,
             directory: args.directory.clone(),
-            ports: args.ports.clone(),
+            services: args.services.clone(),
         };
         Ok(ReconcilerState {
             args,
@@ -224,7 +224,7 @@ impl Actor for Reconciler {
 impl ReconcilerState {
     async fn reconcile(&mut self, myself: &ActorRef<ReconcilerMessage>) {
         while self.tasks.try_join_next().is_some() {}
-        let ledger = self.args.ports.ledger.ledger();
+        let ledger = self.args.services.ledger.ledger();
         self.register_process(&ledger);
         let identity = self.args.config.identity;
         let desired: BTreeMap<ActorKey, Epoch> = ledger
@@ -257,7 +257,7 @@ impl ReconcilerState {
     /// Proposes `NodeUp` until the ledger shows this process as up, and signals `restart_required` once the ledger has
     /// declared it down or replaced it.
     fn register_process(&mut self, ledger: &Ledger) {
-        if ledger.cluster().is_none() || *self.args.boot_lost.borrow() {
+        if ledger.cluster().is_none() || *self.args.restart_required.borrow() {
             return;
         }
         let identity = self.args.config.identity;
@@ -275,7 +275,7 @@ impl ReconcilerState {
                 boot = %identity.boot,
                 "this process was declared down; it needs a new boot id"
             );
-            self.args.boot_lost.send_replace(true);
+            self.args.restart_required.send_replace(true);
             return;
         }
         if self.was_up || self.registering {
@@ -295,8 +295,8 @@ impl ReconcilerState {
     /// Proposes `command` in the background. Sends `on_done` once the local replica has applied it, or after a delay if
     /// it failed.
     fn propose(&mut self, command: ClusterCommand, on_done: ReconcilerMessage) {
-        let proposer = Arc::clone(&self.args.ports.proposer);
-        let ledger = Arc::clone(&self.args.ports.ledger);
+        let proposer = Arc::clone(&self.args.services.proposer);
+        let ledger = Arc::clone(&self.args.services.ledger);
         let handle = self.handle.clone();
         self.tasks.spawn(async move {
             match proposer.propose(CommandBody::Cluster(command), String::new()).await {
@@ -363,11 +363,11 @@ impl ReconcilerState {
                 requests.push((key.clone(), crashed.epoch));
             }
         }
-        for (key, expect) in requests {
-            info!(%key, expect = expect.0, "requesting a new epoch after a crash");
+        for (key, expected_epoch) in requests {
+            info!(%key, expect = expected_epoch.0, "requesting a new epoch after a crash");
             let command = ClusterCommand::Place {
                 key: key.clone(),
-                expect,
+                expect: expected_epoch,
                 node: identity.node,
                 boot: identity.boot,
             };
@@ -382,8 +382,8 @@ impl ReconcilerState {
 
     /// Runs the placement actor while this node leads, with a fresh instance for each term.
     async fn reconcile_placement_actor(&mut self, supervisor: &ActorCell) {
-        let boot_lost = *self.args.boot_lost.borrow();
-        let desired = self.leader_term.filter(|_| !boot_lost);
+        let restart_required = *self.args.restart_required.borrow();
+        let desired = self.leader_term.filter(|_| !restart_required);
         if self.placement_term == desired {
             return;
         }
@@ -454,7 +454,7 @@ impl ReconcilerState {
             key: key.clone(),
             epoch,
             config: Arc::clone(&self.args.config),
-            ports: self.args.ports.clone(),
+            services: self.args.services.clone(),
             router: Arc::clone(&self.router),
             wake_flag: Arc::clone(&wake_flag),
             permits: permits.clone(),
@@ -500,7 +500,7 @@ impl ReconcilerState {
 /// Waits until the local replica has applied command `number`, or has shut down.
 async fn wait_until_applied(ledger: &dyn LedgerView, number: CommandNo) {
     let mut changes = ledger.changes();
-    while ledger.ledger().number() < number {
+    while ledger.ledger().last_command_no() < number {
         if changes.changed().await.is_err() {
             return;
         }

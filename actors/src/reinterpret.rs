@@ -2,8 +2,8 @@
 
 use std::sync::Arc;
 
-use portcullis_detectors::radiography::ImageWeighing;
-use portcullis_detectors::{Declared, LearnedModels, algorithm};
+use portcullis_detectors::radiography::ImageScoring;
+use portcullis_detectors::{DeclaredContainer, LearnedModels, algorithm};
 use portcullis_domain::codec::from_bytes;
 use portcullis_domain::evidence::{Ability, EVIDENCE_FINDINGS_MAX, Evidence, Modality, SampleFinding};
 use portcullis_domain::finding::FindingCode;
@@ -12,11 +12,11 @@ use portcullis_domain::ledger::Ledger;
 use portcullis_domain::policy::Policy;
 use portcullis_domain::reading::SignedReading;
 
-use crate::algorithms::{AlgorithmInput, evaluate};
+use crate::algorithms::{AlgorithmInput, run_external_algorithms};
 use crate::block_in_place::block_in_place;
 use crate::fusion::manifest_evidence;
-use crate::ports::{Algorithms, ReadingDecoder};
 use crate::sensor_session::{PrePassBuffer, SensorSession, VerifiedReading};
+use crate::services::{AlgorithmClient, ReadingDecoder};
 
 /// Recomputes evidence under a candidate policy, for shadow and canary runs. Must be recreated when the active policy
 /// changes.
@@ -50,13 +50,18 @@ impl Reinterpreter {
         &self.policy
     }
 
-    /// Returns the recorded evidence whose raw readings [`Self::evidence`] needs.
-    pub fn inputs<'a>(&self, case: &'a Inspection) -> Vec<&'a Evidence> {
+    /// Returns the recorded evidence whose raw readings [`Self::changed_evidence`] needs.
+    pub fn required_inputs<'a>(&self, case: &'a Inspection) -> Vec<&'a Evidence> {
         let evidence_set = case.evidence_at(&case.evidence_set());
         let inputs = evidence_set.iter().filter(|evidence| {
             self.needs_image_rescoring(evidence) || self.needs_external_scoring(evidence, &evidence_set)
         });
         inputs.copied().collect()
+    }
+
+    #[doc(hidden)]
+    pub fn inputs<'a>(&self, case: &'a Inspection) -> Vec<&'a Evidence> {
+        self.required_inputs(case)
     }
 
     /// Returns whether this is image evidence and the candidate has a different image model.
@@ -66,26 +71,26 @@ impl Reinterpreter {
 
     /// Returns whether the candidate has an external algorithm for this sensor that has not scored its readings yet.
     fn needs_external_scoring(&self, sensor: &Evidence, evidence_set: &[&Evidence]) -> bool {
-        algorithm::of(&self.policy).any(|algorithm| {
+        algorithm::configured_in(&self.policy).any(|algorithm| {
             let mut scored = evidence_set
                 .iter()
                 .filter(|evidence| evidence.readings == sensor.readings);
             algorithm.input == sensor.modality
-                && !scored.any(|evidence| evidence.modality == algorithm.kind && self.policy.accepts(evidence))
+                && !scored.any(|evidence| evidence.modality == algorithm.kind && self.policy.accepts_evidence(evidence))
         })
     }
 
-    /// Returns the evidence that differs under the candidate. `stored` pairs each result of [`Self::inputs`] with its
+    /// Returns the evidence that differs under the candidate. `stored` pairs each result of [`Self::required_inputs`] with its
     /// stored readings.
     ///
     /// # Errors
     /// Fails if the stored readings cannot be decoded or yield no evidence.
-    pub async fn evidence(
+    pub async fn changed_evidence(
         &self,
         case: &Inspection,
         stored: &[(&Evidence, impl AsRef<[u8]>)],
         decoder: &dyn ReadingDecoder,
-        algorithms: &dyn Algorithms,
+        algorithms: &dyn AlgorithmClient,
     ) -> Result<Vec<Evidence>, String> {
         let evidence_set = case.evidence_at(&case.evidence_set());
         let (mut evidence, mut inputs) = (Vec::new(), Vec::new());
@@ -113,15 +118,27 @@ impl Reinterpreter {
                 input
             }));
         }
-        evidence.extend(evaluate(algorithms, &case.manifest, inputs).await);
+        evidence.extend(run_external_algorithms(algorithms, &case.manifest, inputs).await);
         for updated in &mut evidence {
-            let same = |other: &&&Evidence| other.modality == updated.modality && other.readings == updated.readings;
-            if let Some(recorded) = evidence_set.iter().find(same) {
+            let has_same_source =
+                |other: &&&Evidence| other.modality == updated.modality && other.readings == updated.readings;
+            if let Some(recorded) = evidence_set.iter().find(has_same_source) {
                 copy_provenance(updated, recorded);
             }
         }
         evidence.retain(|updated| !evidence_set.contains(&updated));
         Ok(evidence)
+    }
+
+    #[doc(hidden)]
+    pub async fn evidence(
+        &self,
+        case: &Inspection,
+        stored: &[(&Evidence, impl AsRef<[u8]>)],
+        decoder: &dyn ReadingDecoder,
+        algorithms: &dyn AlgorithmClient,
+    ) -> Result<Vec<Evidence>, String> {
+        self.changed_evidence(case, stored, decoder, algorithms).await
     }
 }
 
@@ -133,15 +150,15 @@ impl Reinterpreter {
 pub async fn reanalyse_pass(
     case: &Inspection,
     stored: &[(&Evidence, impl AsRef<[u8]>)],
-    (policy, images): (&Policy, &ImageWeighing),
+    (policy, images): (&Policy, &ImageScoring),
     decoder: &dyn ReadingDecoder,
-    algorithms: &dyn Algorithms,
+    algorithms: &dyn AlgorithmClient,
 ) -> Result<Vec<Evidence>, String> {
     let replay = Replay {
         case,
         images,
         algorithm_policy: Some(policy),
-        evidence_count: stored.len() + algorithm::of(policy).count(),
+        evidence_count: stored.len() + algorithm::configured_in(policy).count(),
         decoder,
     };
     let (mut evidence, mut inputs) = (Vec::new(), Vec::new());
@@ -155,7 +172,10 @@ pub async fn reanalyse_pass(
         }));
         evidence.push(updated);
     }
-    algorithm::merge(&mut evidence, evaluate(algorithms, &case.manifest, inputs).await);
+    algorithm::merge(
+        &mut evidence,
+        run_external_algorithms(algorithms, &case.manifest, inputs).await,
+    );
     Ok(evidence)
 }
 
@@ -163,7 +183,7 @@ pub async fn reanalyse_pass(
 #[derive(Clone, Copy)]
 struct Replay<'a> {
     case: &'a Inspection,
-    images: &'a ImageWeighing,
+    images: &'a ImageScoring,
     /// The policy whose external algorithms need the readings, if any do.
     algorithm_policy: Option<&'a Policy>,
     /// The number of evidence items that share one log entry.
@@ -182,7 +202,7 @@ impl Replay<'_> {
             decoder,
         } = self;
         let range = recorded.readings.as_ref().ok_or("the evidence has no readings")?;
-        let declared = Declared {
+        let declared = DeclaredContainer {
             manifest: &case.manifest,
             equipment: &case.equipment,
         };
@@ -214,25 +234,23 @@ impl Replay<'_> {
 fn copy_provenance(evidence: &mut Evidence, recorded: &Evidence) {
     evidence.readings.clone_from(&recorded.readings);
     (evidence.digest, evidence.captured_at) = (recorded.digest, recorded.captured_at);
-    let is_delivery_finding = |noted: &SampleFinding| noted.finding.code.is_about_delivery();
+    let is_delivery_finding = |item: &SampleFinding| item.finding.code.is_about_delivery();
     let delivery_findings: Vec<SampleFinding> = recorded
         .findings
         .iter()
-        .filter(|noted| is_delivery_finding(noted))
+        .filter(|item| is_delivery_finding(item))
         .cloned()
         .collect();
-    let incomplete = |noted: &SampleFinding| {
-        matches!(
-            noted.finding.code,
-            FindingCode::ReadingGap | FindingCode::ReadingRefused
-        )
-    };
-    if delivery_findings.iter().any(incomplete) && recorded.total().is_some_and(|step| step.ability > Ability::Clear) {
+    let is_missing_reading =
+        |item: &SampleFinding| matches!(item.finding.code, FindingCode::ReadingGap | FindingCode::ReadingRefused);
+    if delivery_findings.iter().any(is_missing_reading)
+        && recorded.final_step().is_some_and(|step| step.ability > Ability::Clear)
+    {
         for step in &mut evidence.steps {
             step.ability = step.ability.max(Ability::Degraded);
         }
     }
-    evidence.findings.retain(|noted| !is_delivery_finding(noted));
+    evidence.findings.retain(|item| !is_delivery_finding(item));
     evidence
         .findings
         .truncate(EVIDENCE_FINDINGS_MAX - delivery_findings.len());

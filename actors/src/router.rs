@@ -9,20 +9,20 @@ use tracing::debug;
 
 use crate::config::ProcessIdentity;
 use crate::directory::ActorDirectory;
-use crate::ports::Ports;
 use crate::runner::MessageRouter;
+use crate::services::HostServices;
 
 /// Looks up the recipient's placement in the local replica, then delivers directly or over the inter-node link.
 /// Undeliverable messages are logged and dropped.
 pub(crate) struct Router {
     pub(crate) identity: ProcessIdentity,
     pub(crate) directory: ActorDirectory,
-    pub(crate) ports: Ports,
+    pub(crate) services: HostServices,
 }
 
 impl MessageRouter for Router {
     fn send(&self, from: &ActorKey, to: &ActorKey, traceparent: &str, message: Message) {
-        let ledger = self.ports.ledger.ledger();
+        let ledger = self.services.ledger.ledger();
         let Some(placement) = ledger.placement(to).filter(|placement| placement.live) else {
             debug!(%to, "message dropped: the actor is not placed on a live node");
             return;
@@ -42,7 +42,7 @@ impl MessageRouter for Router {
             if let Err(error) = self.directory.deliver(envelope) {
                 debug!(%to, %error, "message dropped");
             }
-        } else if let Err(error) = self.ports.link.tell(placement.node, envelope) {
+        } else if let Err(error) = self.services.link.tell(placement.node, envelope) {
             debug!(%to, node = %placement.node, %error, "message dropped");
         }
     }

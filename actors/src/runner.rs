@@ -22,7 +22,7 @@ use crate::block_in_place::block_in_place;
 use crate::command_stream::{CommandStream, PermanentFailure, Resolution};
 use crate::config::HostConfig;
 use crate::mailbox::{BoundedRef, MailboxItem, MailboxPermits};
-use crate::ports::Ports;
+use crate::services::HostServices;
 use crate::wake_flag::WakeFlag;
 
 /// An input to an actor: a runtime notification or a message of its own type `M`.
@@ -86,7 +86,7 @@ pub(crate) struct ActorContext<B: ActorBehaviour> {
     pub(crate) key: ActorKey,
     pub(crate) epoch: Epoch,
     pub(crate) config: Arc<HostConfig>,
-    pub(crate) ports: Ports,
+    pub(crate) services: HostServices,
     pub(crate) commands: CommandStream<B::CommandTag>,
     /// Trace context of the message being handled.
     traceparent: String,
@@ -98,12 +98,12 @@ pub(crate) struct ActorContext<B: ActorBehaviour> {
 impl<B: ActorBehaviour> ActorContext<B> {
     /// Returns a snapshot of the local replica.
     pub(crate) fn ledger(&self) -> Arc<Ledger> {
-        self.ports.ledger.ledger()
+        self.services.ledger.ledger()
     }
 
     /// Returns the current port time.
     pub(crate) fn now(&self) -> Timestamp {
-        self.ports.clock.now()
+        self.services.clock.now()
     }
 
     /// Publishes a lane's unattached devices for `Host::absent_devices`.
@@ -138,7 +138,7 @@ pub(crate) struct RunnerArgs<B: ActorBehaviour> {
     pub(crate) key: ActorKey,
     pub(crate) epoch: Epoch,
     pub(crate) config: Arc<HostConfig>,
-    pub(crate) ports: Ports,
+    pub(crate) services: HostServices,
     pub(crate) router: Arc<dyn MessageRouter>,
     pub(crate) wake_flag: Arc<WakeFlag>,
     pub(crate) permits: MailboxPermits,
@@ -218,8 +218,8 @@ impl<B: ActorBehaviour> RunnerState<B> {
 
 /// Stops tracking the commands that the local replica has applied.
 fn prune_applied_commands<B: ActorBehaviour>(behaviour: &mut B) {
-    let number = behaviour.context().ledger().number();
-    behaviour.context().commands.prune_applied(number);
+    let last_applied = behaviour.context().ledger().last_command_no();
+    behaviour.context().commands.prune_applied(last_applied);
 }
 
 impl<B: ActorBehaviour> Actor for ActorRunner<B> {
@@ -241,14 +241,14 @@ impl<B: ActorBehaviour> Actor for ActorRunner<B> {
         let commands = CommandStream::new(
             args.key.clone(),
             args.epoch,
-            Arc::clone(&args.ports.proposer),
+            Arc::clone(&args.services.proposer),
             on_outcome,
         );
         let context = ActorContext {
             key: args.key.clone(),
             epoch: args.epoch,
             config: args.config,
-            ports: args.ports,
+            services: args.services,
             commands,
             traceparent: String::new(),
             router: args.router,

@@ -11,7 +11,7 @@ use portcullis_domain::ledger::Ledger;
 use portcullis_domain::message::LaneLoad;
 use portcullis_domain::outcome::Refusal;
 use portcullis_domain::placement::ActorKey;
-use portcullis_domain::schedule::Candidate;
+use portcullis_domain::schedule::CandidateLane;
 use tokio::time::Instant;
 use tracing::debug;
 
@@ -83,7 +83,7 @@ impl ActorBehaviour for SchedulerActor {
             upcoming: BTreeSet::new(),
             ready_times: BTreeMap::new(),
             awaiting_selection: BTreeSet::new(),
-            polled_through: ledger.number(),
+            polled_through: ledger.last_command_no(),
             polled_at: Instant::now(),
             loads: BTreeMap::new(),
             retry_at: BTreeMap::new(),
@@ -128,7 +128,7 @@ impl ActorBehaviour for SchedulerActor {
             for inspection_no in closed {
                 self.untrack(inspection_no);
             }
-            self.polled_through = ledger.number();
+            self.polled_through = ledger.last_command_no();
             self.polled_at = Instant::now();
         }
         self.enqueue(&ledger);
@@ -215,13 +215,13 @@ impl SchedulerActor {
     /// even without a free slot, so that advice pointing to a removed lane is withdrawn.
     fn assign(&mut self, ledger: &Ledger, is_poll: bool) {
         let pending: Vec<SchedulerCommandTag> = self.context.commands.pending().copied().collect();
-        let live = self.candidates(ledger, &pending);
+        let candidates = self.candidate_lanes(ledger, &pending);
         let has_advisory_lane = ledger
             .lanes()
-            .any(|(_, lane)| lane.spec.terminal == self.terminal && ledger.takes_advice(lane));
+            .any(|(_, lane)| lane.spec.terminal == self.terminal && ledger.uses_lane_advice(lane));
         // Lane advice changes the queue lengths used by the planner, so wait until the local replica has applied it.
         let awaits_advice = pending.contains(&SchedulerCommandTag::Advise) || Instant::now() < self.advise_retry_at;
-        let has_work = is_poll || has_advisory_lane || live.iter().any(|lane| lane.slot_free);
+        let has_work = is_poll || has_advisory_lane || candidates.iter().any(|lane| lane.slot_free);
         if self.queued.is_empty() || awaits_advice || !has_work {
             return;
         }
@@ -238,7 +238,12 @@ impl SchedulerActor {
                 )
             });
         let commands = block_in_place_if(self.queued.len() > BLOCKING_PLAN_THRESHOLD, || {
-            ledger.plan_lanes(&self.terminal, &Vec::from_iter(cases.map(AsRef::as_ref)), live, now)
+            ledger.plan_lanes(
+                &self.terminal,
+                &Vec::from_iter(cases.map(AsRef::as_ref)),
+                candidates,
+                now,
+            )
         });
         for command in commands {
             let tag = match command {
@@ -256,7 +261,7 @@ impl SchedulerActor {
 
     /// Returns the terminal's open, scheduled lanes that have a current load report and a device to operate the
     /// barrier.
-    fn candidates(&self, ledger: &Ledger, pending: &[SchedulerCommandTag]) -> Vec<Candidate> {
+    fn candidate_lanes(&self, ledger: &Ledger, pending: &[SchedulerCommandTag]) -> Vec<CandidateLane> {
         ledger
             .lanes()
             .filter(|(_, lane)| lane.spec.terminal == self.terminal && lane.open && lane.spec.scheduled)
@@ -273,7 +278,7 @@ impl SchedulerActor {
                 // Only idle lanes are moved off a draining node, so stop assigning to let this one become idle.
                 let draining = ledger.should_hand_over_actors(placement.node);
                 let backing_off = self.retry_at.get(&id).is_some_and(|until| Instant::now() < *until);
-                is_usable.then(|| Candidate {
+                is_usable.then(|| CandidateLane {
                     lane: id,
                     epoch: placement.epoch,
                     can: load.live.clone(),

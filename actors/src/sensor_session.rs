@@ -6,8 +6,8 @@ use std::collections::VecDeque;
 use std::sync::Arc;
 
 use portcullis_detectors::algorithm::{self, Algorithm, Input};
-use portcullis_detectors::radiography::ImageWeighing;
-use portcullis_detectors::{Declared, Interpretation, Interpreter, Trajectory};
+use portcullis_detectors::radiography::ImageScoring;
+use portcullis_detectors::{DeclaredContainer, Interpretation, Interpreter, Trajectory};
 use portcullis_domain::codec::to_bytes;
 use portcullis_domain::evidence::{Ability, Evidence, Modality, ReadingRange, Weights};
 use portcullis_domain::finding::{Finding, FindingCode};
@@ -79,10 +79,10 @@ impl PrePassBuffer {
     ///
     /// A background sent between two samples of the previous pass would otherwise make the next pass's readings overlap
     /// that pass, which the ledger refuses as a replay.
-    pub(crate) fn discard_through(&mut self, used: DeviceMark) {
+    pub(crate) fn discard_through(&mut self, last_recorded: DeviceMark) {
         self.readings.retain(|reading| {
             let header = &reading.reading.header;
-            (header.boot, header.sequence) > (used.boot, used.sequence)
+            (header.boot, header.sequence) > (last_recorded.boot, last_recorded.sequence)
         });
         self.bytes = self.readings.iter().map(|reading| stored_size(&reading.signed)).sum();
     }
@@ -175,14 +175,14 @@ impl SensorSession {
     }
 
     /// Sets how images are scored, which depends on the policy.
-    pub(crate) fn with_image_scoring(mut self, weighing: &ImageWeighing) -> Self {
-        self.interpreter = self.interpreter.weighing_images(weighing.clone());
+    pub(crate) fn with_image_scoring(mut self, scoring: &ImageScoring) -> Self {
+        self.interpreter = self.interpreter.with_image_scoring(scoring.clone());
         self
     }
 
     /// Makes the session collect the readings that the policy's external algorithms need.
     pub(crate) fn with_algorithms_of(mut self, policy: &Policy) -> Self {
-        self.algorithms = algorithm::of(policy)
+        self.algorithms = algorithm::configured_in(policy)
             .filter(|algorithm| algorithm.input == self.modality)
             .collect();
         self
@@ -220,7 +220,7 @@ impl SensorSession {
 
     /// Adds a finding that applies from `sample` on.
     pub(crate) fn add_finding_at(&mut self, sample: SampleNo, finding: Finding) {
-        self.trajectory.note(sample, finding);
+        self.trajectory.add_finding(sample, finding);
     }
 
     /// Adds a finding about missing or inauthentic readings, and degrades all later results.
@@ -231,7 +231,7 @@ impl SensorSession {
 
     /// Adds a background, blank swab or document. It counts for this pass if it arrives before the first sample.
     pub(crate) fn push_pre_pass(&mut self, reading: VerifiedReading) {
-        self.interpreter.take_prelude(&reading.reading.content);
+        self.interpreter.push_background(&reading.reading.content);
         if let ReadingContent::SourceDocument(document) = &reading.reading.content {
             for finding in &document.findings {
                 self.add_finding(finding.clone());
@@ -244,7 +244,7 @@ impl SensorSession {
     pub(crate) fn push_sample(
         &mut self,
         reading: VerifiedReading,
-        declared: Declared<'_>,
+        declared: DeclaredContainer<'_>,
         pre_pass: &mut PrePassBuffer,
     ) {
         let sample = reading.reading.header.sample;
@@ -265,10 +265,10 @@ impl SensorSession {
             self.choose_backgrounds(pre_pass);
             self.interpreter.push(content, declared)
         });
-        let is_input = !self.algorithms.is_empty() && Input::takes(content);
+        let is_input = !self.algorithms.is_empty() && Input::accepts_reading(content);
         // Only an external algorithm can interpret opaque readings. This placeholder step carries their quality until
         // the algorithm's evidence replaces it.
-        let is_first_opaque = is_input && self.modality.custom().is_some() && self.trajectory.latest().is_none();
+        let is_first_opaque = is_input && self.modality.custom_name().is_some() && self.trajectory.latest().is_none();
         let interpretation = interpretation.or(is_first_opaque.then_some(Interpretation {
             weights: Weights::ZERO,
             ability: Ability::Clear,
@@ -282,7 +282,7 @@ impl SensorSession {
     }
 
     /// Ends the session and computes the final result.
-    pub(crate) fn end(&mut self, declared: Declared<'_>) {
+    pub(crate) fn end(&mut self, declared: DeclaredContainer<'_>) {
         self.ended = true;
         // A sensor without any interim result has no final result either.
         let interpretation = if self.trajectory.latest().is_none() {
@@ -372,7 +372,7 @@ impl SensorSession {
             let mut reasons = self.refused.iter().map(|refused| refused.reason.as_str());
             reasons.any(|reason| reason == finding.field)
         };
-        let findings = self.trajectory.findings().iter().map(|noted| &noted.finding);
+        let findings = self.trajectory.findings().iter().map(|item| &item.finding);
         PassReport {
             inspection,
             pass,
@@ -392,7 +392,7 @@ impl SensorSession {
     /// accepted reading besides them.
     pub(crate) fn findings_if_all_rejected(&self) -> Vec<Finding> {
         let find_finding = |codes: &[FindingCode]| {
-            let mut findings = self.trajectory.findings().iter().map(|noted| &noted.finding);
+            let mut findings = self.trajectory.findings().iter().map(|item| &item.finding);
             findings.find(|finding| codes.contains(&finding.code))
         };
         let refused = find_finding(&[FindingCode::ReadingRefused, FindingCode::ReadingStray]);
@@ -404,11 +404,11 @@ impl SensorSession {
             "none of its readings was accepted; one was rejected as {}: {}",
             first.field, first.detail
         );
-        let clock =
+        let clock_finding =
             find_finding(&[FindingCode::ClockOff]).map(|finding| device_finding(finding.code, finding.detail.clone()));
         let all = [device_finding(FindingCode::ReadingRefused, detail)]
             .into_iter()
-            .chain(clock);
+            .chain(clock_finding);
         portcullis_domain::mutant!(RefusalsForgotten, Vec::new(), all.collect())
     }
 

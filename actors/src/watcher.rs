@@ -9,8 +9,8 @@ use portcullis_domain::placement::{ActorKey, NodeRecord, Placement, shard_of};
 use tokio::time::MissedTickBehavior;
 
 use crate::directory::ActorDirectory;
-use crate::ports::Ports;
 use crate::reconciler::ReconcilerHandle;
+use crate::services::HostServices;
 
 /// How often lanes and the placement actor are woken to check their timeouts.
 const TICK_INTERVAL: Duration = Duration::from_millis(100);
@@ -86,7 +86,7 @@ struct ChangeSet {
     by_terminal: Vec<(TerminalId, Vec<InspectionNo>)>,
     lanes: BTreeSet<LaneId>,
     /// The lanes that have records to interpret.
-    inboxes: BTreeSet<LaneId>,
+    lanes_with_records: BTreeSet<LaneId>,
     placements_changed: bool,
 }
 
@@ -100,7 +100,7 @@ impl ChangeSet {
 /// The ledger state that the watcher has already processed.
 #[derive(Default)]
 struct LedgerCursor {
-    number: CommandNo,
+    last_command_no: CommandNo,
     lanes: LaneTracker,
     placements: PlacementTracker,
 }
@@ -109,7 +109,7 @@ impl LedgerCursor {
     /// Moves the cursor to the current state of `ledger` and returns the changes in between.
     fn advance(&mut self, ledger: &Ledger) -> ChangeSet {
         let mut change_set = ChangeSet::default();
-        for case in ledger.changed_since(self.number) {
+        for case in ledger.changed_since(self.last_command_no) {
             change_set.changed.push(case.no);
             let by_terminal = &mut change_set.by_terminal;
             match by_terminal.iter_mut().find(|(terminal, _)| *terminal == case.terminal) {
@@ -119,21 +119,21 @@ impl LedgerCursor {
         }
         change_set.changed.sort_unstable();
         change_set.lanes = self.lanes.affected_lanes(ledger, &change_set.changed);
-        change_set.inboxes = ledger.lanes_with_records().collect();
+        change_set.lanes_with_records = ledger.lanes_with_records().collect();
         change_set.placements_changed = self.placements.update(ledger);
-        self.number = ledger.number();
+        self.last_command_no = ledger.last_command_no();
         change_set
     }
 }
 
 /// Wakes actors on ledger changes, quorum changes and timer ticks. Runs until its task is aborted.
-pub(crate) async fn run_watcher(ports: Ports, directory: ActorDirectory, reconciler: ReconcilerHandle) {
-    let mut changes = ports.ledger.changes();
-    let mut quorum = ports.quorum.changes();
+pub(crate) async fn run_watcher(services: HostServices, directory: ActorDirectory, reconciler: ReconcilerHandle) {
+    let mut changes = services.ledger.changes();
+    let mut quorum = services.quorum.changes();
     let mut tick = tokio::time::interval(TICK_INTERVAL);
     tick.set_missed_tick_behavior(MissedTickBehavior::Delay);
     let mut cursor = LedgerCursor {
-        number: ports.ledger.ledger().number(),
+        last_command_no: services.ledger.ledger().last_command_no(),
         ..LedgerCursor::default()
     };
     let mut ticks = 0_u32;
@@ -143,7 +143,7 @@ pub(crate) async fn run_watcher(ports: Ports, directory: ActorDirectory, reconci
             changed = changes.changed(), if ledger_channel_open => {
                 ledger_channel_open = changed.is_ok();
                 let mut change_set = ChangeSet::default();
-                ports.ledger.peek(&mut |ledger| change_set = cursor.advance(ledger));
+                services.ledger.peek(&mut |ledger| change_set = cursor.advance(ledger));
                 wake_affected_actors(&change_set, &directory);
                 if change_set.placements_changed {
                     reconciler.wake();
@@ -188,7 +188,7 @@ fn wake_affected_actors(change_set: &ChangeSet, directory: &ActorDirectory) {
     for (key, entry) in directory.all() {
         match &key {
             ActorKey::Lane(id) => {
-                if change_set.lanes.contains(id) || change_set.inboxes.contains(id) {
+                if change_set.lanes.contains(id) || change_set.lanes_with_records.contains(id) {
                     entry.wake(&[]);
                 }
             }

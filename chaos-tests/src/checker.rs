@@ -9,7 +9,7 @@ use rand::RngExt as _;
 use rand_chacha::ChaCha8Rng;
 
 use crate::cluster::Cluster;
-use crate::load::Load;
+use crate::load::LoadGenerator;
 use crate::oracle::{Oracle, Violation};
 use crate::write::CallOutcome;
 
@@ -19,14 +19,14 @@ const OLD_WRITES_TO_RETRY: usize = 16;
 
 /// The writing clients, and the oracle that checks their responses.
 pub struct Checker {
-    load: Load,
+    load: LoadGenerator,
     oracle: Oracle,
     timeout: Duration,
 }
 
 impl Checker {
     /// Creates a checker. `timeout` applies to each request and to waiting for the nodes to converge.
-    pub fn new(load: Load, timeout: Duration) -> Self {
+    pub fn new(load: LoadGenerator, timeout: Duration) -> Self {
         Self {
             load,
             oracle: Oracle::default(),
@@ -35,13 +35,18 @@ impl Checker {
     }
 
     /// Returns the load generator.
-    pub fn load(&self) -> &Load {
+    pub fn load(&self) -> &LoadGenerator {
         &self.load
     }
 
     /// The number of log entries read.
-    pub fn size(&self) -> u64 {
+    pub fn log_size(&self) -> u64 {
         self.oracle.size()
+    }
+
+    #[doc(hidden)]
+    pub fn size(&self) -> u64 {
+        self.log_size()
     }
 
     /// Reads one node's new entries up to `head`, or its whole log if `reread` is set, and compares them with the
@@ -57,7 +62,7 @@ impl Checker {
         rng: &mut ChaCha8Rng,
     ) -> anyhow::Result<Vec<Violation>> {
         let node = cluster.random_node(rng).channel.clone();
-        self.oracle.follow(&node, head).await?;
+        self.oracle.read_up_to(&node, head).await?;
         if reread {
             self.oracle.read_again(&node).await?;
         }
@@ -81,7 +86,7 @@ impl Checker {
     /// # Errors
     /// Fails if the history cannot be written.
     pub async fn check_retries(&mut self, first_serial: u64, rng: &mut ChaCha8Rng) -> anyhow::Result<Vec<Violation>> {
-        let chosen: Vec<(u64, CallOutcome)> = {
+        let writes_to_retry: Vec<(u64, CallOutcome)> = {
             let journal = self.load.journal();
             let old = (0..OLD_WRITES_TO_RETRY).filter_map(|_| {
                 let serial = (first_serial > 0).then(|| rng.random_range(0..first_serial))?;
@@ -102,7 +107,7 @@ impl Checker {
             let all = old.into_iter().chain(new);
             all.map(|(serial, outcome)| (*serial, outcome.clone())).collect()
         };
-        self.retry(chosen).await?;
+        self.retry(writes_to_retry).await?;
         Ok(self.oracle.violations().to_vec())
     }
 
@@ -125,10 +130,10 @@ impl Checker {
             .map(|(serial, outcome)| (*serial, outcome.clone()))
             .collect();
         self.retry(applied).await?;
-        let head = cluster.agree(self.timeout).await?;
+        let head = cluster.wait_for_convergence(self.timeout).await?;
         for (index, node) in cluster.nodes.values().enumerate() {
             match index {
-                0 => self.oracle.follow(&node.channel, &head).await?,
+                0 => self.oracle.read_up_to(&node.channel, &head).await?,
                 _ => self.oracle.read_again(&node.channel).await?,
             }
         }

@@ -23,7 +23,7 @@ use tokio::process::{Child, ChildStdin, Command};
 use tonic::transport::Channel;
 use tonic::{Request, Response, Status};
 
-use crate::disk::{Loss, PowerDisk};
+use crate::disk::{FaultyDisk, Loss};
 use crate::wait::eventually;
 
 /// Timeout for every RPC.
@@ -34,7 +34,7 @@ pub use self::RPC_TIMEOUT as CALL;
 
 /// The configuration of a test cluster.
 #[derive(Debug, Clone)]
-pub struct Blueprint {
+pub struct ClusterSpec {
     /// Path to the `portcullis` binary.
     pub program: PathBuf,
     /// The parent of the nodes' directories.
@@ -54,6 +54,9 @@ pub struct Blueprint {
     pub seats: BTreeMap<u64, NetworkLocation>,
 }
 
+#[doc(hidden)]
+pub use self::ClusterSpec as Blueprint;
+
 /// A node's address and network namespace.
 #[derive(Debug, Clone)]
 pub struct NetworkLocation {
@@ -66,7 +69,7 @@ pub struct NetworkLocation {
 #[doc(hidden)]
 pub use self::NetworkLocation as Seat;
 
-impl Blueprint {
+impl ClusterSpec {
     /// Returns the defaults: three nodes on loopback, ordinary disks, no lanes, no overrides and a real-time clock.
     pub fn new(program: &Path, dir: &Path) -> Self {
         Self {
@@ -110,17 +113,17 @@ pub struct Node {
     child: Option<Child>,
     // The process exits when its stdin closes. Stored outside `child`, because `Child::wait` would close it.
     stdin: Option<ChildStdin>,
-    disk: Option<PowerDisk>,
+    disk: Option<FaultyDisk>,
 }
 
 /// Builds a command for `program`, with all `PORTCULLIS_*` environment variables removed.
 pub fn command(program: &Path) -> Command {
-    command_in(None, program)
+    command_in_namespace(None, program)
 }
 
 /// Builds a command that runs `program` in the network namespace bound to the file `namespace`, or in the current
 /// namespace for `None`. `nsenter` execs the program, so the child's pid is the program's.
-pub fn command_in(namespace: Option<&Path>, program: &Path) -> Command {
+pub fn command_in_namespace(namespace: Option<&Path>, program: &Path) -> Command {
     let mut command = match namespace {
         None => Command::new(program),
         Some(file) => {
@@ -140,20 +143,22 @@ pub fn command_in(namespace: Option<&Path>, program: &Path) -> Command {
     command
 }
 
+#[doc(hidden)]
+pub use self::command_in_namespace as command_in;
+
 impl Cluster {
     /// Creates the directories, configuration files and disks of a new cluster, without starting it.
     ///
     /// # Errors
     /// Fails on a file system error.
-    pub fn create(blueprint: &Blueprint) -> anyhow::Result<Self> {
+    pub fn create(spec: &ClusterSpec) -> anyhow::Result<Self> {
         let id = ClusterId(rand::random());
         let address = |id| {
-            blueprint
-                .seats
+            spec.seats
                 .get(&id)
                 .map_or_else(free_port, |location| Ok(location.address))
         };
-        let addresses: BTreeMap<u64, SocketAddr> = (1..=blueprint.nodes)
+        let addresses: BTreeMap<u64, SocketAddr> = (1..=spec.nodes)
             .map(|id| Ok((id, address(id)?)))
             .collect::<anyhow::Result<_>>()?;
         let peers: Vec<Peer> = addresses
@@ -164,9 +169,9 @@ impl Cluster {
             })
             .collect();
         for (number, address) in &addresses {
-            let node_dir = blueprint.dir.join(format!("node-{number}"));
+            let node_dir = spec.dir.join(format!("node-{number}"));
             std::fs::create_dir_all(&node_dir).with_context(|| format!("creating {}", node_dir.display()))?;
-            let data = match blueprint.power {
+            let data = match spec.power {
                 true => node_dir.join("disk").join("data"),
                 false => node_dir.join("data"),
             };
@@ -174,8 +179,8 @@ impl Cluster {
             config.cluster.id = Some(id);
             config.cluster.bootstrap = *number == 1;
             config.cluster.peers = peers.clone();
-            config.lanes.clone_from(&blueprint.lanes);
-            config.clock = blueprint.clock;
+            config.lanes.clone_from(&spec.lanes);
+            config.clock = spec.clock;
             // Elections must be fast enough to allow many cycles, but tolerate CPU scheduling delays.
             config.raft.heartbeat = Duration::from_millis(60);
             config.raft.election_min = Duration::from_millis(250);
@@ -188,21 +193,21 @@ impl Cluster {
             config.liveness.down = Duration::from_millis(2500);
             std::fs::write(node_dir.join("node.toml"), to_toml(&config))?;
         }
-        Self::open(blueprint)
+        Self::open(spec)
     }
 
     /// Opens a cluster from existing directories, without starting it.
     ///
     /// # Errors
     /// Fails if the directories are missing or a disk cannot be mounted.
-    pub fn open(blueprint: &Blueprint) -> anyhow::Result<Self> {
+    pub fn open(spec: &ClusterSpec) -> anyhow::Result<Self> {
         let mut nodes = BTreeMap::new();
-        for id in 1..=blueprint.nodes {
-            let node_dir = blueprint.dir.join(format!("node-{id}"));
+        for id in 1..=spec.nodes {
+            let node_dir = spec.dir.join(format!("node-{id}"));
             let path = node_dir.join("node.toml");
             let config = NodeConfig::load(Some(&path), std::iter::empty(), &[])?;
-            let disk = match blueprint.power {
-                true => Some(PowerDisk::new(&node_dir.join("disk"))?),
+            let disk = match spec.power {
+                true => Some(FaultyDisk::new(&node_dir.join("disk"))?),
                 false => None,
             };
             let node = Node {
@@ -212,9 +217,9 @@ impl Cluster {
                 data: config.node.data_dir,
                 config: path,
                 log: node_dir.join("log.txt"),
-                program: blueprint.program.clone(),
-                overrides: blueprint.set.clone(),
-                namespace: blueprint.seats.get(&id).map(|location| location.namespace.clone()),
+                program: spec.program.clone(),
+                overrides: spec.set.clone(),
+                namespace: spec.seats.get(&id).map(|location| location.namespace.clone()),
                 environment: BTreeMap::new(),
                 child: None,
                 stdin: None,
@@ -229,12 +234,12 @@ impl Cluster {
     ///
     /// # Errors
     /// Fails if the cluster is not serving within `timeout`.
-    pub async fn start(blueprint: &Blueprint, timeout: Duration) -> anyhow::Result<Self> {
-        let mut cluster = Self::create(blueprint)?;
+    pub async fn start(spec: &ClusterSpec, timeout: Duration) -> anyhow::Result<Self> {
+        let mut cluster = Self::create(spec)?;
         for node in cluster.nodes.values_mut() {
             node.start()?;
         }
-        cluster.agree(timeout).await?;
+        cluster.wait_for_convergence(timeout).await?;
         Ok(cluster)
     }
 
@@ -292,7 +297,7 @@ impl Cluster {
     ///
     /// # Errors
     /// Fails on timeout, or if a node has exited unexpectedly.
-    pub async fn agree(&mut self, timeout: Duration) -> anyhow::Result<pb::GetHeadResponse> {
+    pub async fn wait_for_convergence(&mut self, timeout: Duration) -> anyhow::Result<pb::GetHeadResponse> {
         let nodes = &mut self.nodes;
         let agreed = eventually("all nodes serve the same log", timeout, async || {
             let heads = futures::future::join_all(nodes.values().map(Node::head)).await;
@@ -304,7 +309,7 @@ impl Cluster {
             let same = |pair: &[pb::GetHeadResponse]| pair[0].size == pair[1].size && pair[0].root == pair[1].root;
             match heads.windows(2).all(same) {
                 true => Ok(heads.into_iter().next().expect("a cluster has nodes")),
-                false => Err(describe(&heads)),
+                false => Err(describe_heads(&heads)),
             }
         })
         .await;
@@ -314,12 +319,17 @@ impl Cluster {
         agreed
     }
 
+    #[doc(hidden)]
+    pub async fn agree(&mut self, timeout: Duration) -> anyhow::Result<pb::GetHeadResponse> {
+        self.wait_for_convergence(timeout).await
+    }
+
     /// Waits until every node has all previously acknowledged entries, and returns a head that all have reached.
     /// Clients may continue writing.
     ///
     /// # Errors
     /// Fails on timeout, or if a node has exited unexpectedly.
-    pub async fn caught_up(&mut self, timeout: Duration) -> anyhow::Result<pb::GetHeadResponse> {
+    pub async fn wait_until_caught_up(&mut self, timeout: Duration) -> anyhow::Result<pb::GetHeadResponse> {
         let nodes = &mut self.nodes;
         let caught_up = eventually("all nodes have every acknowledged entry", timeout, async || {
             let heads = futures::future::join_all(nodes.values().map(Node::head)).await;
@@ -338,6 +348,11 @@ impl Cluster {
             node.ensure_not_exited()?;
         }
         caught_up
+    }
+
+    #[doc(hidden)]
+    pub async fn caught_up(&mut self, timeout: Duration) -> anyhow::Result<pb::GetHeadResponse> {
+        self.wait_until_caught_up(timeout).await
     }
 
     /// Kills these nodes simultaneously and waits for their processes to exit.
@@ -382,7 +397,7 @@ impl Cluster {
     }
 }
 
-fn describe(heads: &[pb::GetHeadResponse]) -> String {
+fn describe_heads(heads: &[pb::GetHeadResponse]) -> String {
     let describe_head = |head: &pb::GetHeadResponse| format!("{} entries, root {}", head.size, hex::encode(&head.root));
     heads.iter().map(describe_head).collect::<Vec<_>>().join("; ")
 }
@@ -394,7 +409,7 @@ impl Node {
     /// Fails if the process cannot be spawned.
     pub fn start(&mut self) -> anyhow::Result<()> {
         let log = File::options().create(true).append(true).open(&self.log)?;
-        let mut command = command_in(self.namespace.as_deref(), &self.program);
+        let mut command = command_in_namespace(self.namespace.as_deref(), &self.program);
         command
             .envs(&self.environment)
             .args(["node", "run", "--stop-with-stdin", "--config"])
@@ -442,9 +457,14 @@ impl Node {
     }
 
     /// Changes the data directory. Takes effect at the next start.
-    pub fn set_data(&mut self, data: &Path) {
+    pub fn set_data_dir(&mut self, data: &Path) {
         self.set_option(&format!("node.data_dir={}", data.display()));
         self.data = data.to_owned();
+    }
+
+    #[doc(hidden)]
+    pub fn set_data(&mut self, data: &Path) {
+        self.set_data_dir(data)
     }
 
     /// Sets environment variables for future starts, in addition to the inherited variables.
@@ -493,7 +513,7 @@ impl Node {
     }
 
     /// Returns the node's fault-injecting disk, if any.
-    pub fn disk(&self) -> Option<&PowerDisk> {
+    pub fn disk(&self) -> Option<&FaultyDisk> {
         self.disk.as_ref()
     }
 
@@ -503,7 +523,7 @@ impl Node {
     /// Fails if the RPC fails or times out.
     pub async fn status(&self) -> Result<pb::GetStatusResponse, String> {
         let mut client = ClusterServiceClient::new(self.channel.clone());
-        call(client.get_status(deadline(pb::GetStatusRequest {}, RPC_TIMEOUT))).await
+        call_with_timeout(client.get_status(request_with_timeout(pb::GetStatusRequest {}, RPC_TIMEOUT))).await
     }
 
     /// Fetches the log head with a linearizable read.
@@ -515,7 +535,7 @@ impl Node {
         let request = pb::GetHeadRequest {
             consistency: pb::Consistency::Quorum.into(),
         };
-        call(client.get_head(deadline(request, RPC_TIMEOUT))).await
+        call_with_timeout(client.get_head(request_with_timeout(request, RPC_TIMEOUT))).await
     }
 
     /// Returns everything the node has written to stderr.
@@ -560,20 +580,26 @@ impl Node {
 }
 
 /// Wraps `message` in a request with a gRPC timeout.
-pub fn deadline<T>(message: T, timeout: Duration) -> Request<T> {
+pub fn request_with_timeout<T>(message: T, timeout: Duration) -> Request<T> {
     let mut request = Request::new(message);
     request.set_timeout(timeout);
     request
 }
 
+#[doc(hidden)]
+pub use self::request_with_timeout as deadline;
+
 /// Awaits an RPC with the default timeout and returns the response message.
 ///
 /// # Errors
 /// Returns a description of the error status or the timeout.
-pub async fn call<T>(rpc: impl Future<Output = Result<Response<T>, Status>>) -> Result<T, String> {
+pub async fn call_with_timeout<T>(rpc: impl Future<Output = Result<Response<T>, Status>>) -> Result<T, String> {
     match tokio::time::timeout(RPC_TIMEOUT, rpc).await {
         Ok(Ok(response)) => Ok(response.into_inner()),
         Ok(Err(status)) => Err(status.to_string()),
         Err(_) => Err("no answer".to_owned()),
     }
 }
+
+#[doc(hidden)]
+pub use self::call_with_timeout as call;

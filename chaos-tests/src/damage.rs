@@ -53,7 +53,7 @@ pub fn end_of_content(file: &Path) -> io::Result<u64> {
 ///
 /// # Errors
 /// Fails on an I/O error.
-pub fn flip(file: &Path, offset: u64) -> io::Result<()> {
+pub fn flip_bit(file: &Path, offset: u64) -> io::Result<()> {
     let file = File::options().read(true).write(true).open(file)?;
     let mut byte = [0];
     file.read_exact_at(&mut byte, offset)?;
@@ -61,19 +61,25 @@ pub fn flip(file: &Path, offset: u64) -> io::Result<()> {
     file.write_all_at(&byte, offset)
 }
 
+#[doc(hidden)]
+pub use self::flip_bit as flip;
+
 /// Flips one bit in the middle of a file's content.
 ///
 /// # Errors
 /// Fails on an I/O error.
-pub fn flip_middle(file: &Path) -> io::Result<()> {
-    flip(file, end_of_content(file)? / 2)
+pub fn flip_middle_bit(file: &Path) -> io::Result<()> {
+    flip_bit(file, end_of_content(file)? / 2)
 }
+
+#[doc(hidden)]
+pub use self::flip_middle_bit as flip_middle;
 
 /// Simulates a torn write by removing the last bytes of a file's content.
 ///
 /// # Errors
 /// Fails on an I/O error.
-pub fn tear(path: &Path) -> io::Result<()> {
+pub fn tear_last_write(path: &Path) -> io::Result<()> {
     let length = fs::metadata(path)?.len();
     let end = end_of_content(path)?;
     let file = File::options().write(true).open(path)?;
@@ -84,6 +90,9 @@ pub fn tear(path: &Path) -> io::Result<()> {
         false => Ok(()),
     }
 }
+
+#[doc(hidden)]
+pub use self::tear_last_write as tear;
 
 /// Returns the file and offset of every occurrence of `bytes` under `dir`.
 ///
@@ -110,7 +119,7 @@ pub use self::find_bytes as places;
 ///
 /// # Errors
 /// Fails on an I/O error, or if the file is not a segment or is full.
-pub fn unfinished_record(segment: &Path) -> io::Result<()> {
+pub fn append_unfinished_record(segment: &Path) -> io::Result<()> {
     const BODY_BYTES: u32 = 600;
     let mut bytes = fs::read(segment)?;
     let end = segment::records(&bytes)?
@@ -128,12 +137,15 @@ pub fn unfinished_record(segment: &Path) -> io::Result<()> {
     fs::write(segment, bytes)
 }
 
+#[doc(hidden)]
+pub use self::append_unfinished_record as unfinished_record;
+
 /// Overwrites one byte of a record in a Raft log segment and updates the record's checksums. This simulates tampering,
 /// not a disk fault.
 ///
 /// # Errors
 /// Fails on an I/O error, or if `offset` is not inside a record's body.
-pub fn forge(segment: &Path, offset: u64, byte: u8) -> io::Result<()> {
+pub fn forge_record_byte(segment: &Path, offset: u64, byte: u8) -> io::Result<()> {
     let mut bytes = fs::read(segment)?;
     let offset = usize::try_from(offset).map_err(|_| segment::invalid_offset(segment))?;
     let body = |record: &std::ops::Range<usize>| record.start + segment::HEADER_BYTES..record.end;
@@ -147,6 +159,9 @@ pub fn forge(segment: &Path, offset: u64, byte: u8) -> io::Result<()> {
     segment::update_header_checksum(&mut bytes, record.start)?;
     fs::write(segment, bytes)
 }
+
+#[doc(hidden)]
+pub use self::forge_record_byte as forge;
 
 /// Duplicates the layout in `node/consensus/src/raft_log/segment.rs`, in order to locate records.
 mod segment {
@@ -211,7 +226,7 @@ mod segment {
 ///
 /// # Errors
 /// Fails on an I/O error, or if there is no such file.
-pub fn newest(dir: &Path) -> io::Result<PathBuf> {
+pub fn newest_file(dir: &Path) -> io::Result<PathBuf> {
     let mut best = None;
     for file in files(dir)? {
         // Skip preallocated files that are still empty.
@@ -222,6 +237,9 @@ pub fn newest(dir: &Path) -> io::Result<PathBuf> {
     best.map(|(_, file)| file)
         .ok_or_else(|| io::Error::new(io::ErrorKind::NotFound, format!("no file in {}", dir.display())))
 }
+
+#[doc(hidden)]
+pub use self::newest_file as newest;
 
 #[cfg(test)]
 mod tests {
@@ -235,11 +253,11 @@ mod tests {
         let [plain, preallocated] = ["plain", "roomy"].map(|name| dir.path().join(name));
         fs::write(&plain, b"content").unwrap();
         fs::write(&preallocated, b"content\0\0\0\0").unwrap();
-        tear(&plain).unwrap();
-        tear(&preallocated).unwrap();
+        tear_last_write(&plain).unwrap();
+        tear_last_write(&preallocated).unwrap();
         assert_eq!(fs::read(&plain).unwrap(), b"cont");
         assert_eq!(fs::read(&preallocated).unwrap(), b"cont\0\0\0\0\0\0\0");
-        flip_middle(&plain).unwrap();
+        flip_middle_bit(&plain).unwrap();
         assert_eq!(fs::read(&plain).unwrap(), b"co\x7et");
         assert_eq!(find_bytes(dir.path(), b"ont").unwrap(), [(preallocated.clone(), 1)]);
     }

@@ -21,24 +21,27 @@ const BURST_INTERVAL: Duration = Duration::from_millis(150);
 const RETRY_INTERVAL: Duration = Duration::from_millis(10);
 
 /// A set of writing clients, which stop when it is dropped.
-pub struct Load {
+pub struct LoadGenerator {
     shared: Arc<Shared>,
     _clients: JoinSet<()>,
 }
+
+#[doc(hidden)]
+pub use self::LoadGenerator as Load;
 
 struct Shared {
     nodes: Vec<Channel>,
     journal: Mutex<WriteJournal>,
     running: watch::Sender<bool>,
     busy_clients: watch::Sender<usize>,
-    sent: watch::Sender<u64>,
+    sent_count: watch::Sender<u64>,
     /// The latest send time of any applied write.
-    applied: watch::Sender<Option<Instant>>,
+    last_applied_sent_at: watch::Sender<Option<Instant>>,
     journal_error: Mutex<Option<String>>,
     next_node_index: AtomicUsize,
 }
 
-impl Load {
+impl LoadGenerator {
     /// Spawns the default number of clients, initially paused.
     pub fn new(nodes: Vec<Channel>, journal: WriteJournal) -> Self {
         Self::with_clients(DEFAULT_CLIENT_COUNT, nodes, journal)
@@ -51,8 +54,8 @@ impl Load {
             journal: Mutex::new(journal),
             running: watch::Sender::new(false),
             busy_clients: watch::Sender::new(0),
-            sent: watch::Sender::new(0),
-            applied: watch::Sender::new(None),
+            sent_count: watch::Sender::new(0),
+            last_applied_sent_at: watch::Sender::new(None),
             journal_error: Mutex::new(None),
             next_node_index: AtomicUsize::new(0),
         });
@@ -112,24 +115,34 @@ impl Load {
     }
 
     /// Waits until the next write is sent.
-    pub async fn next_send(&self) {
-        let mut sent = self.shared.sent.subscribe();
+    pub async fn wait_for_next_send(&self) {
+        let mut sent = self.shared.sent_count.subscribe();
         sent.mark_unchanged();
         let _ = sent.changed().await;
+    }
+
+    #[doc(hidden)]
+    pub async fn next_send(&self) {
+        self.wait_for_next_send().await
     }
 
     /// Waits until a write sent after `moment` is applied.
     ///
     /// # Errors
     /// Fails if no such write is applied within `timeout`.
-    pub async fn applied_after(&self, moment: Instant, timeout: Duration) -> anyhow::Result<()> {
-        let mut applied = self.shared.applied.subscribe();
+    pub async fn wait_for_write_after(&self, moment: Instant, timeout: Duration) -> anyhow::Result<()> {
+        let mut applied = self.shared.last_applied_sent_at.subscribe();
         let wait = applied.wait_for(|sent| sent.is_some_and(|sent| sent > moment));
         tokio::time::timeout(timeout, wait)
             .await
             .map_err(|_| anyhow::anyhow!("no write is applied within {timeout:?}: the cluster has not recovered"))?
             .map_err(anyhow::Error::new)?;
         Ok(())
+    }
+
+    #[doc(hidden)]
+    pub async fn applied_after(&self, moment: Instant, timeout: Duration) -> anyhow::Result<()> {
+        self.wait_for_write_after(moment, timeout).await
     }
 
     /// Resends a write until it is applied or `timeout` expires, and returns the last outcome.
@@ -164,12 +177,13 @@ impl Shared {
     async fn write(&self, node: Channel) -> anyhow::Result<bool> {
         let serial = self.journal().reserve()?;
         let sent = Instant::now();
-        self.sent.send_modify(|count| *count += 1);
+        self.sent_count.send_modify(|count| *count += 1);
         let outcome = write::send(node, serial).await;
         let applied = matches!(outcome, CallOutcome::Applied(_));
         self.journal().record(serial, outcome)?;
         if applied {
-            self.applied.send_modify(|newest| *newest = (*newest).max(Some(sent)));
+            self.last_applied_sent_at
+                .send_modify(|newest| *newest = (*newest).max(Some(sent)));
         }
         Ok(applied)
     }

@@ -9,14 +9,14 @@ use anyhow::{Context, bail};
 use clap::{Args, Parser, Subcommand};
 use indicatif::{ProgressBar, ProgressStyle};
 use portcullis_chaos::campaign::{Campaign, CrashKind, Cycle, Plan};
-use portcullis_chaos::cluster::Blueprint;
+use portcullis_chaos::cluster::ClusterSpec;
 use portcullis_chaos::report::Report;
 use portcullis_chaos::{disk, program};
 
 mod nemesis_command;
 mod sim;
 
-use nemesis_command::Nemesis;
+use nemesis_command::NemesisArgs;
 use sim::SimArgs;
 
 /// Exit code for an invariant violation, the same as in `portcullis`.
@@ -59,7 +59,7 @@ enum Command {
     Sim(SimArgs),
     /// Inject process, network, disk and clock faults under load, singly and in pairs, and verify each injection and
     /// reversal. Each node has its own network namespace. Needs root, FUSE and nftables.
-    Nemesis(Nemesis),
+    Nemesis(NemesisArgs),
 }
 
 #[derive(Debug, Args)]
@@ -112,14 +112,14 @@ fn main() -> ExitCode {
 
 async fn run_campaign(crash_kind: CrashKind, cycles: u64, resume: bool, common: CampaignArgs) -> anyhow::Result<u8> {
     if crash_kind == CrashKind::PowerLoss
-        && let Some(reason) = disk::unusable()
+        && let Some(reason) = disk::missing_prerequisite()
     {
         bail!("cannot simulate power loss on this machine: {reason}");
     }
     let interrupted = portcullis_client::signal::shutdown_signal();
     let program = match common.program {
         Some(program) => program,
-        None => program::program()?.to_owned(),
+        None => program::node_binary()?.to_owned(),
     };
     let (dir, temporary) = match common.dir {
         Some(dir) => (dir, None),
@@ -137,9 +137,9 @@ async fn run_campaign(crash_kind: CrashKind, cycles: u64, resume: bool, common: 
         within: Duration::from_secs(common.within),
         at_most: Duration::from_secs(common.minutes * 60),
     };
-    let blueprint = Blueprint {
+    let blueprint = ClusterSpec {
         power: crash_kind == CrashKind::PowerLoss,
-        ..Blueprint::new(&program, &dir)
+        ..ClusterSpec::new(&program, &dir)
     };
     let bar = progress_bar(cycles);
     let campaign = async {

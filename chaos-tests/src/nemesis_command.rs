@@ -20,7 +20,7 @@ use crate::VERIFICATION_FAILED;
 const INTERRUPTED: u8 = 130;
 
 #[derive(Debug, Args)]
-pub(crate) struct Nemesis {
+pub(crate) struct NemesisArgs {
     /// Seed for choosing faults, victims and timing.
     #[arg(long, default_value_t = 7)]
     seed: u64,
@@ -31,7 +31,7 @@ pub(crate) struct Nemesis {
     #[arg(long, default_value_t = u64::MAX, hide_default_value = true)]
     steps: u64,
     /// Comma-separated faults to inject. Defaults to all that this machine supports.
-    #[arg(long, value_delimiter = ',', value_parser = Fault::of_name)]
+    #[arg(long, value_delimiter = ',', value_parser = Fault::from_name)]
     faults: Vec<Fault>,
     /// List the faults and exit.
     #[arg(long)]
@@ -57,45 +57,45 @@ pub(crate) struct Nemesis {
 }
 
 /// Returns the exit code.
-pub(crate) async fn run(nemesis: Nemesis) -> anyhow::Result<u8> {
-    match (nemesis.list, nemesis.inside) {
-        (true, _) => list(),
-        (false, true) => run_inside(nemesis).await,
-        (false, false) => enter(nemesis).await,
+pub(crate) async fn run(args: NemesisArgs) -> anyhow::Result<u8> {
+    match (args.list, args.inside) {
+        (true, _) => list_faults(),
+        (false, true) => run_inside(args).await,
+        (false, false) => launch_sandbox(args).await,
     }
 }
 
 /// Lists all faults, marking those that this machine does not support.
-fn list() -> anyhow::Result<u8> {
+fn list_faults() -> anyhow::Result<u8> {
     let mut out = std::io::stdout().lock();
     for fault in fault::ALL {
         let missing = fault
-            .unusable()
+            .missing_prerequisite()
             .map(|reason| format!(" [{reason}]"))
             .unwrap_or_default();
-        writeln!(out, "{:<16} {}{missing}", fault.name(), fault.about())?;
+        writeln!(out, "{:<16} {}{missing}", fault.name(), fault.description())?;
     }
     Ok(0)
 }
 
 /// Creates the working directory, and starts the run in its sandbox.
-async fn enter(nemesis: Nemesis) -> anyhow::Result<u8> {
+async fn launch_sandbox(args: NemesisArgs) -> anyhow::Result<u8> {
     let interrupted = portcullis_client::signal::shutdown_signal();
-    let missing = sandbox::missing();
+    let missing = sandbox::missing_prerequisites();
     if !missing.is_empty() {
         bail!("the nemesis cannot be run here; missing: {}", missing.join("; "));
     }
-    let program = match nemesis.program {
+    let program = match args.program {
         Some(program) => program
             .canonicalize()
             .with_context(|| format!("finding {}", program.display()))?,
-        None => program::program()?.to_owned(),
+        None => program::node_binary()?.to_owned(),
     };
-    let temporary = match &nemesis.dir {
+    let temporary = match &args.dir {
         Some(_) => None,
         None => Some(sandbox::create_work_dir()?),
     };
-    let dir = match (&temporary, nemesis.dir) {
+    let dir = match (&temporary, args.dir) {
         (Some(temporary), _) => temporary.path().to_owned(),
         (None, dir) => dir.context("--dir is missing")?,
     };
@@ -104,23 +104,23 @@ async fn enter(nemesis: Nemesis) -> anyhow::Result<u8> {
     let mut arguments: Vec<OsString> = ["nemesis", "--inside", "--dir"].map(Into::into).into();
     arguments.extend([dir.clone().into(), "--program".into(), program.into()]);
     for (name, value) in [
-        ("--seed", nemesis.seed),
-        ("--minutes", nemesis.minutes),
-        ("--steps", nemesis.steps),
-        ("--nodes", nemesis.nodes),
-        ("--control-kills", nemesis.control_kills.into()),
-        ("--within", nemesis.within),
+        ("--seed", args.seed),
+        ("--minutes", args.minutes),
+        ("--steps", args.steps),
+        ("--nodes", args.nodes),
+        ("--control-kills", args.control_kills.into()),
+        ("--within", args.within),
     ] {
         arguments.extend([name.into(), value.to_string().into()]);
     }
-    if !nemesis.faults.is_empty() {
-        let names: Vec<&str> = nemesis.faults.iter().map(|fault| fault.name()).collect();
+    if !args.faults.is_empty() {
+        let names: Vec<&str> = args.faults.iter().map(|fault| fault.name()).collect();
         arguments.extend(["--faults".into(), names.join(",").into()]);
     }
-    let code = sandbox::enter(&arguments, interrupted).await;
+    let code = sandbox::run_in_sandbox(&arguments, interrupted).await;
     if !matches!(code, Ok(0 | INTERRUPTED)) {
         let dir = match temporary {
-            Some(temporary) => sandbox::keep(temporary)?,
+            Some(temporary) => sandbox::preserve_work_dir(temporary)?,
             None => dir,
         };
         eprintln!("logs and the write journal are in {}", dir.display());
@@ -129,17 +129,17 @@ async fn enter(nemesis: Nemesis) -> anyhow::Result<u8> {
 }
 
 /// Executes the run inside the sandbox.
-async fn run_inside(nemesis: Nemesis) -> anyhow::Result<u8> {
-    let stop = sandbox::inside()?;
-    let (Some(dir), Some(program)) = (nemesis.dir, nemesis.program) else {
+async fn run_inside(args: NemesisArgs) -> anyhow::Result<u8> {
+    let stop = sandbox::init_inside_sandbox()?;
+    let (Some(dir), Some(program)) = (args.dir, args.program) else {
         bail!("--inside needs --dir and --program");
     };
-    let mut faults = nemesis.faults;
+    let mut faults = args.faults;
     if faults.is_empty() {
         faults = fault::ALL.to_vec();
     }
     let mut skipped = BTreeMap::new();
-    faults.retain(|fault| match fault.unusable() {
+    faults.retain(|fault| match fault.missing_prerequisite() {
         None => true,
         Some(reason) => {
             eprintln!("skipped: {}: {reason}", fault.name());
@@ -148,13 +148,13 @@ async fn run_inside(nemesis: Nemesis) -> anyhow::Result<u8> {
         }
     });
     let plan = run::Plan {
-        seed: nemesis.seed,
+        seed: args.seed,
         faults,
-        nodes: nemesis.nodes,
-        at_most: Duration::from_secs(nemesis.minutes * 60),
-        steps: nemesis.steps,
-        within: Duration::from_secs(nemesis.within),
-        control_kills: nemesis.control_kills,
+        nodes: args.nodes,
+        at_most: Duration::from_secs(args.minutes * 60),
+        steps: args.steps,
+        within: Duration::from_secs(args.within),
+        control_kills: args.control_kills,
     };
     let run = async { Run::start(plan, &program, &dir).await?.run(print_step).await };
     let mut report = tokio::select! {

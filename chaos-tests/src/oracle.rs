@@ -14,7 +14,7 @@ use portcullis_proto::v1::log_service_client::LogServiceClient;
 use prost::Message as _;
 use tonic::transport::Channel;
 
-use crate::cluster::{RPC_TIMEOUT, call, deadline};
+use crate::cluster::{RPC_TIMEOUT, call_with_timeout, request_with_timeout};
 use crate::write::{CallOutcome, SOURCE, equipment};
 use crate::write_journal::WriteJournal;
 
@@ -114,7 +114,7 @@ impl Oracle {
     ///
     /// # Errors
     /// Fails if the node does not respond. Invariant violations are returned by [`Oracle::check`] instead.
-    pub async fn follow(&mut self, node: &Channel, head: &pb::GetHeadResponse) -> anyhow::Result<()> {
+    pub async fn read_up_to(&mut self, node: &Channel, head: &pb::GetHeadResponse) -> anyhow::Result<()> {
         if head.size < self.size() {
             self.violations.push(Violation::LogChanged {
                 what: format!("it had {} entries, now it has {}", self.size(), head.size),
@@ -136,6 +136,11 @@ impl Oracle {
             });
         }
         Ok(())
+    }
+
+    #[doc(hidden)]
+    pub async fn follow(&mut self, node: &Channel, head: &pb::GetHeadResponse) -> anyhow::Result<()> {
+        self.read_up_to(node, head).await
     }
 
     /// Rereads all entries from `node` and compares them with those read before.
@@ -198,7 +203,9 @@ impl Oracle {
             let logged = self.logged_writes.get(serial);
             match (outcome, logged) {
                 (CallOutcome::Applied(_), None) => violations.push(Violation::Lost { serial: *serial }),
-                (CallOutcome::Applied(response), Some(logged)) => violations.extend(compare(*serial, response, logged)),
+                (CallOutcome::Applied(response), Some(logged)) => {
+                    violations.extend(check_response_matches_log(*serial, response, logged))
+                }
                 (CallOutcome::Refused(_), Some(logged)) => violations.push(Violation::Phantom {
                     serial: *serial,
                     entry: logged.entry,
@@ -206,7 +213,7 @@ impl Oracle {
                 (CallOutcome::Refused(_), None) | (CallOutcome::Unknown, _) => {}
             }
         }
-        for (serial, logged) in self.logged_writes.range(journal.end()..) {
+        for (serial, logged) in self.logged_writes.range(journal.next_serial()..) {
             violations.push(Violation::Phantom {
                 serial: *serial,
                 entry: logged.entry,
@@ -262,7 +269,7 @@ fn parse_load_write(event: &pb::Event) -> Option<(u64, LoggedWrite)> {
     Some((context.request_id.parse().unwrap_or(u64::MAX), logged))
 }
 
-fn compare(serial: u64, response: &[u8], logged: &LoggedWrite) -> Option<Violation> {
+fn check_response_matches_log(serial: u64, response: &[u8], logged: &LoggedWrite) -> Option<Violation> {
     let changed = |acknowledged: String| Violation::Changed {
         serial,
         told: acknowledged,
@@ -294,7 +301,10 @@ fn fetch_entries(
                 async move {
                     // Retry, because the node may first have to download a missing bundle.
                     crate::wait::eventually(&format!("entry {entry} is read"), RPC_TIMEOUT, async || {
-                        call(log.get_entry(deadline(pb::GetEntryRequest { entry }, RPC_TIMEOUT))).await
+                        call_with_timeout(
+                            log.get_entry(request_with_timeout(pb::GetEntryRequest { entry }, RPC_TIMEOUT)),
+                        )
+                        .await
                     })
                     .await
                 }

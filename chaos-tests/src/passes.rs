@@ -7,8 +7,8 @@ use anyhow::Context as _;
 use portcullis_config::PortClock;
 use portcullis_domain::id::Timestamp;
 
-use crate::cluster::{Blueprint, Cluster};
-use crate::invariants::{Evidence, Violation, readings_kept};
+use crate::cluster::{Cluster, ClusterSpec};
+use crate::invariants::{Evidence, Violation, check_reading_retention};
 use crate::port::{Misbehaviour, Nodes, Port, PortOptions};
 use crate::wait::eventually;
 
@@ -19,18 +19,21 @@ const PORT_CLOCK_SPEED: f64 = 120.0;
 const PORT_CLOCK_ORIGIN: Timestamp = Timestamp(1_767_592_800_000);
 
 /// A small port with well-behaved clients, which runs alongside the load generator.
-pub struct Passes {
+pub struct ScanWorkload {
     port: Port,
     nodes: Nodes,
 }
 
-impl Passes {
+#[doc(hidden)]
+pub use self::ScanWorkload as Passes;
+
+impl ScanWorkload {
     /// Creates the port for a seed, and returns `blueprint` with the port's lanes and clock. A resumed campaign gets a
     /// new port with the same lanes.
     ///
     /// # Errors
     /// Fails if the port cannot be created.
-    pub fn new(seed: u64, blueprint: &Blueprint) -> anyhow::Result<(Self, Blueprint)> {
+    pub fn new(seed: u64, blueprint: &ClusterSpec) -> anyhow::Result<(Self, ClusterSpec)> {
         let since_epoch = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
         let epoch_ms = u64::try_from(since_epoch.as_millis()).unwrap_or_default();
         let nodes = Nodes::default();
@@ -48,7 +51,7 @@ impl Passes {
         };
         let port = Port::new(options, nodes.clone()).context("creating the port")?;
         port.set_operators_enabled(false);
-        let blueprint = Blueprint {
+        let blueprint = ClusterSpec {
             lanes: port.lanes(),
             clock: PortClock {
                 origin: PORT_CLOCK_ORIGIN,
@@ -74,15 +77,15 @@ impl Passes {
     /// # Errors
     /// Fails if the inspections do not conclude in time or a node does not respond.
     pub async fn finish_and_check(self, timeout: Duration, dir: &Path) -> anyhow::Result<(usize, Vec<Violation>)> {
-        self.port.calm();
+        self.port.wind_down();
         let settled = async || match self.port.is_settled() {
             true => Ok(()),
-            false => Err(format!("inspections {:?} are open", self.port.open())),
+            false => Err(format!("inspections {:?} are open", self.port.open_inspections())),
         };
         let settled = eventually("everything is concluded", timeout * 2, settled).await;
         settled.with_context(|| format!("the lanes of {}", dir.display()))?;
         let evidence = Evidence::gather(self.port.stop().await, &self.nodes, timeout).await?;
-        Ok((evidence.readings.len(), readings_kept(&evidence)))
+        Ok((evidence.readings.len(), check_reading_retention(&evidence)))
     }
 
     #[doc(hidden)]

@@ -17,29 +17,35 @@ const SIM_SOURCE_DIRS: &[&str] = &["proto", "actors", "cluster-config", "node", 
 ///
 /// # Errors
 /// Fails if the binary is missing or stale and cannot be built.
-pub fn program() -> anyhow::Result<&'static Path> {
+pub fn node_binary() -> anyhow::Result<&'static Path> {
     static FOUND: OnceLock<Result<PathBuf, String>> = OnceLock::new();
     let found =
         FOUND.get_or_init(|| find_or_build("portcullis", NODE_SOURCE_DIRS).map_err(|error| format!("{error:#}")));
     found.as_deref().map_err(|message| anyhow::anyhow!("{message}"))
 }
 
+#[doc(hidden)]
+pub use self::node_binary as program;
+
 /// Returns the path of the `portcullis-sim` binary for the current build profile.
 ///
 /// # Errors
 /// Fails if the binary is missing or stale and cannot be built.
-pub fn simulator() -> anyhow::Result<&'static Path> {
+pub fn simulator_binary() -> anyhow::Result<&'static Path> {
     static FOUND: OnceLock<Result<PathBuf, String>> = OnceLock::new();
     let found =
         FOUND.get_or_init(|| find_or_build("portcullis-sim", SIM_SOURCE_DIRS).map_err(|error| format!("{error:#}")));
     found.as_deref().map_err(|message| anyhow::anyhow!("{message}"))
 }
 
+#[doc(hidden)]
+pub use self::simulator_binary as simulator;
+
 /// Builds `portcullis-sim` with the `mutants` feature in a separate target directory, and returns its path.
 ///
 /// # Errors
 /// Fails if the build fails.
-pub fn mutants() -> anyhow::Result<PathBuf> {
+pub fn build_mutants_binary() -> anyhow::Result<PathBuf> {
     let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("..");
     let target = std::env::var_os("CARGO_TARGET_DIR").map_or_else(|| root.join("target"), PathBuf::from);
     let target = target.join("mutants");
@@ -56,6 +62,9 @@ pub fn mutants() -> anyhow::Result<PathBuf> {
     Ok(target.join("release").join("portcullis-sim"))
 }
 
+#[doc(hidden)]
+pub use self::build_mutants_binary as mutants;
+
 fn find_or_build(name: &str, sources: &[&str]) -> anyhow::Result<PathBuf> {
     let current_exe = std::env::current_exe().context("locating the current executable")?;
     let mut dir = current_exe.parent().context("the executable has no parent directory")?;
@@ -65,7 +74,7 @@ fn find_or_build(name: &str, sources: &[&str]) -> anyhow::Result<PathBuf> {
     let path = dir.join(name);
     let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("..");
     let built = std::fs::metadata(&path).and_then(|meta| meta.modified()).ok();
-    if built.is_none() || built < newest_source(&root, sources) {
+    if built.is_none() || built < newest_source_mtime(&root, sources) {
         build(name, dir, &root)?;
     }
     Ok(path)
@@ -111,7 +120,7 @@ fn run(cargo: &mut Command, name: &str) -> anyhow::Result<()> {
 }
 
 /// Returns the latest modification time of the source files in `dirs`, or `None` if there are none.
-fn newest_source(root: &Path, dirs: &[&str]) -> Option<SystemTime> {
+fn newest_source_mtime(root: &Path, dirs: &[&str]) -> Option<SystemTime> {
     let mut newest = None;
     let mut dirs: Vec<PathBuf> = dirs.iter().map(|name| root.join(name)).collect();
     while let Some(dir) = dirs.pop() {

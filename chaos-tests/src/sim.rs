@@ -61,7 +61,11 @@ pub(crate) async fn run(args: SimArgs) -> anyhow::Result<u8> {
 async fn run_checks(args: SimArgs) -> anyhow::Result<bool> {
     let timeout = Duration::from_secs(args.patience);
     if args.mutants {
-        return run_mutation_tests(&Simulator::at(&program::mutants()?, timeout), args.mutant.as_deref()).await;
+        return run_mutation_tests(
+            &Simulator::from_path(&program::build_mutants_binary()?, timeout),
+            args.mutant.as_deref(),
+        )
+        .await;
     }
     let simulator = Simulator::find(timeout)?;
     if let Some(seed) = args.seed {
@@ -116,8 +120,8 @@ async fn run_sweep(simulator: &Simulator, args: &SimArgs) -> anyhow::Result<bool
         }
     }
     print_summary(&summary)?;
-    let unproven = summary.unproven();
-    let unreached = summary.unreached();
+    let unproven = summary.untested_faults();
+    let unreached = summary.unreached_points();
     let complete = summary.seeds < FULL_COVERAGE_SEEDS || (unproven.is_empty() && unreached.is_empty());
     if !complete {
         eprintln!(

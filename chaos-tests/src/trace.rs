@@ -14,7 +14,7 @@ const ATTACH_TIMEOUT: Duration = Duration::from_secs(20);
 
 /// A completed system call.
 #[derive(Debug, Clone, PartialEq)]
-pub struct Call {
+pub struct Syscall {
     /// The call's name, such as `fdatasync`.
     pub name: String,
     /// The target of the first file descriptor: a path, or `TCP:[from->to]`.
@@ -31,6 +31,9 @@ pub struct Call {
     pub ended_at: f64,
 }
 
+#[doc(hidden)]
+pub use self::Syscall as Call;
+
 /// A running `strace` process.
 pub struct Tracer {
     child: Child,
@@ -38,7 +41,7 @@ pub struct Tracer {
 }
 
 /// Returns the reason why `strace` cannot run on this machine, or `None` if it can.
-pub fn unusable() -> Option<String> {
+pub fn missing_prerequisite() -> Option<String> {
     match std::process::Command::new("strace").arg("--version").output() {
         Ok(output) if output.status.success() => None,
         Ok(output) => Some(format!(
@@ -48,6 +51,9 @@ pub fn unusable() -> Option<String> {
         Err(error) => Some(format!("strace does not run: {error}")),
     }
 }
+
+#[doc(hidden)]
+pub use self::missing_prerequisite as unusable;
 
 impl Tracer {
     /// Starts tracing all current and future threads of `process` into the file `out`, and returns once attached.
@@ -105,7 +111,7 @@ impl Tracer {
     ///
     /// # Errors
     /// Fails if the trace file cannot be read.
-    pub async fn finish(mut self) -> anyhow::Result<Vec<Call>> {
+    pub async fn finish(mut self) -> anyhow::Result<Vec<Syscall>> {
         let id = self.child.id().and_then(|id| i32::try_from(id).ok());
         if let Some(pid) = id.and_then(rustix::process::Pid::from_raw) {
             // The child has not been reaped, so its pid cannot have been reused.
@@ -118,7 +124,7 @@ impl Tracer {
 }
 
 /// Parses the output of `strace -f -ttt -T -yy -xx`. Skips unfinished calls, signals and exits.
-pub fn parse(text: &str) -> Vec<Call> {
+pub fn parse(text: &str) -> Vec<Syscall> {
     let mut calls = Vec::new();
     let mut unfinished: Vec<(&str, usize, String)> = Vec::new();
     for (position, line) in text.lines().enumerate() {
@@ -150,7 +156,7 @@ pub fn parse(text: &str) -> Vec<Call> {
     calls
 }
 
-fn parse_call(text: &str, began: usize, ended: usize, ended_at: impl Fn(f64) -> f64) -> Option<Call> {
+fn parse_call(text: &str, began: usize, ended: usize, ended_at: impl Fn(f64) -> f64) -> Option<Syscall> {
     let (name, rest) = text.split_once('(')?;
     let (arguments, result) = rest.rsplit_once(" = ")?;
     let duration = result
@@ -168,7 +174,7 @@ fn parse_call(text: &str, began: usize, ended: usize, ended_at: impl Fn(f64) -> 
     let mut data: Vec<u8> = arguments.split('"').skip(1).step_by(2).flat_map(unescape).collect();
     // After a short write, the remaining bytes appear again in the next call.
     data.truncate(usize::try_from(result).unwrap_or(0));
-    Some(Call {
+    Some(Syscall {
         name: name.to_owned(),
         target,
         data,
@@ -200,7 +206,7 @@ fn unescape(text: &str) -> Vec<u8> {
 pub struct DataFrame {
     /// The frame's payload.
     pub data: Vec<u8>,
-    /// [`Call::began`] of the call that wrote the frame's last byte.
+    /// [`Syscall::began`] of the call that wrote the frame's last byte.
     pub began: usize,
 }
 
@@ -209,7 +215,7 @@ pub use self::DataFrame as Sent;
 
 /// Extracts the non-empty HTTP/2 DATA frames from the writes to one connection, in order. `calls` may start
 /// mid-connection, but must start at a frame boundary and have no gaps.
-pub fn bodies<'a>(calls: impl Iterator<Item = &'a Call>) -> Vec<DataFrame> {
+pub fn data_frames<'a>(calls: impl Iterator<Item = &'a Syscall>) -> Vec<DataFrame> {
     const FRAME_HEADER_BYTES: usize = 9;
     let mut frames = Vec::new();
     let mut pending: Vec<u8> = Vec::new();
@@ -233,6 +239,9 @@ pub fn bodies<'a>(calls: impl Iterator<Item = &'a Call>) -> Vec<DataFrame> {
     }
     frames
 }
+
+#[doc(hidden)]
+pub use self::data_frames as bodies;
 
 #[cfg(test)]
 mod tests {
@@ -280,7 +289,7 @@ mod tests {
 
     #[test]
     fn reassembles_frames_split_across_calls() {
-        let call = |began, data: &[u8]| Call {
+        let call = |began, data: &[u8]| Syscall {
             name: "write".to_owned(),
             target: String::new(),
             data: data.to_vec(),
@@ -302,7 +311,7 @@ mod tests {
         ]
         .concat();
         let (a, b) = all.split_at(40);
-        let found = bodies([call(1, a), call(2, b)].iter());
+        let found = data_frames([call(1, a), call(2, b)].iter());
         let expected = [(b"first".to_vec(), 1), (b"second".to_vec(), 2)].map(|(data, began)| DataFrame { data, began });
         assert_eq!(found, expected);
     }

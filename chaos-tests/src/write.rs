@@ -6,7 +6,7 @@ use portcullis_wire::status::WriteFailure;
 use prost::Message as _;
 use tonic::transport::Channel;
 
-use crate::cluster::{RPC_TIMEOUT, deadline};
+use crate::cluster::{RPC_TIMEOUT, request_with_timeout};
 
 /// The request source of all test writes.
 pub const SOURCE: &str = "chaos";
@@ -63,7 +63,7 @@ pub fn equipment(serial: u64) -> String {
 /// Sends the announcement for `serial` without retrying.
 pub async fn send(channel: Channel, serial: u64) -> CallOutcome {
     let mut client = InspectionServiceClient::new(channel);
-    let call = client.announce(deadline(request(serial), RPC_TIMEOUT));
+    let call = client.announce(request_with_timeout(request(serial), RPC_TIMEOUT));
     match tokio::time::timeout(RPC_TIMEOUT, call).await {
         Ok(Ok(response)) => CallOutcome::Applied(response.into_inner().encode_to_vec()),
         Ok(Err(status)) => match WriteFailure::from_status(&status) {

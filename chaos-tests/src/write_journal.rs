@@ -127,8 +127,13 @@ impl WriteJournal {
     }
 
     /// The exclusive upper bound of all serial numbers ever sent.
-    pub fn end(&self) -> u64 {
+    pub fn next_serial(&self) -> u64 {
         self.next
+    }
+
+    #[doc(hidden)]
+    pub fn end(&self) -> u64 {
+        self.next_serial()
     }
 
     fn replay_line(&mut self, line: &Line) -> anyhow::Result<()> {
@@ -188,6 +193,6 @@ mod tests {
         assert_eq!(reopened.outcomes()[&3], CallOutcome::Unknown);
         assert_eq!(reopened.reserve().unwrap(), RESERVATION_SIZE, "no number is used twice");
         drop(reopened);
-        assert!(WriteJournal::open(&path).is_ok_and(|third| third.end() == 2 * RESERVATION_SIZE));
+        assert!(WriteJournal::open(&path).is_ok_and(|third| third.next_serial() == 2 * RESERVATION_SIZE));
     }
 }

@@ -2,18 +2,24 @@
 
 use crate::error::Problem;
 use crate::suggest::unknown_key;
-use crate::table::{Kind, Table, join};
-use crate::tree::{Field, Fields, Located, Value};
+use crate::table::{Kind, Table, join_path};
+use crate::tree::{Field, Fields, LocatedValue, Value};
 
 /// Validates a table recursively. Invalid entries are reported in `problems` and omitted from the result.
 pub(crate) fn check_table(table: &'static Table, path: &str, fields: Fields, problems: &mut Vec<Problem>) -> Fields {
     let mut checked = Fields::new();
     for (name, field) in fields {
         match table.key(&name) {
-            None => problems.push(unknown_key(table, path, &name, &field.key, &[])),
+            None => problems.push(unknown_key(table, path, &name, &field.key_origin, &[])),
             Some(key) => {
-                if let Some(value) = check_value(key.kind, &join(path, &name), field.value, problems) {
-                    checked.insert(name, Field { key: field.key, value });
+                if let Some(value) = check_value(key.kind, &join_path(path, &name), field.value, problems) {
+                    checked.insert(
+                        name,
+                        Field {
+                            key_origin: field.key_origin,
+                            value,
+                        },
+                    );
                 }
             }
         }
@@ -21,8 +27,8 @@ pub(crate) fn check_table(table: &'static Table, path: &str, fields: Fields, pro
     checked
 }
 
-fn check_value(kind: Kind, path: &str, found: Located, problems: &mut Vec<Problem>) -> Option<Located> {
-    let Located { value, origin } = found;
+fn check_value(kind: Kind, path: &str, located: LocatedValue, problems: &mut Vec<Problem>) -> Option<LocatedValue> {
+    let LocatedValue { value, origin } = located;
     let value = match (kind, value) {
         (Kind::Text, Value::Text(text)) if !text.trim().is_empty() => Value::Text(text),
         (Kind::Word(words), Value::Text(text)) if words.contains(&text.as_str()) => Value::Text(text),
@@ -60,12 +66,12 @@ fn check_value(kind: Kind, path: &str, found: Located, problems: &mut Vec<Proble
             )
         }
         (kind, value) => {
-            let mut message = format!("expected {}", kind.expected());
+            let mut message = format!("expected {}", kind.describe());
             if !has_expected_type(kind, &value) {
-                message = format!("{message}, found {}", value.kind());
+                message = format!("{message}, found {}", value.type_name());
             }
             if let (Kind::Tables(table), Value::Table(_)) = (kind, &value) {
-                message = format!("{message}: write {}", table.heading());
+                message = format!("{message}: write {}", table.display_name());
             }
             problems.push(Problem {
                 origin: Some(origin),
@@ -76,7 +82,7 @@ fn check_value(kind: Kind, path: &str, found: Located, problems: &mut Vec<Proble
             return None;
         }
     };
-    Some(Located { value, origin })
+    Some(LocatedValue { value, origin })
 }
 
 /// Returns whether `value` has the type that `kind` expects, regardless of its range.

@@ -59,8 +59,13 @@ impl PortClock {
 
     /// Returns the real duration in which `port_ms` milliseconds elapse on the port's clock.
     #[must_use]
-    pub fn real_wait(&self, port_ms: u64) -> Duration {
+    pub fn real_duration(&self, port_ms: u64) -> Duration {
         Duration::try_from_secs_f64(port_ms as f64 / 1000.0 / self.speed).unwrap_or(Duration::MAX)
+    }
+
+    #[doc(hidden)]
+    pub fn real_wait(&self, port_ms: u64) -> Duration {
+        self.real_duration(port_ms)
     }
 
     /// Multiplies by `speed`. The usual speed of 1 bypasses floating point, which cannot represent all 64-bit integers.
@@ -94,7 +99,7 @@ mod tests {
         assert_eq!(clock.port_time(1_000), Timestamp(5_000));
         assert_eq!(clock.port_time(2_000), Timestamp(65_000));
         assert_eq!(clock.port_time(950), Timestamp(2_000));
-        assert_eq!(clock.real_wait(60_000), Duration::from_secs(1));
+        assert_eq!(clock.real_duration(60_000), Duration::from_secs(1));
     }
 
     #[test]
@@ -107,6 +112,6 @@ mod tests {
         assert_eq!(clock.port_time(u64::MAX), Timestamp(u64::MAX));
         assert_eq!(clock.port_time(0), Timestamp::ZERO);
         let slow = PortClock { speed: 1e-300, ..clock };
-        assert_eq!(slow.real_wait(u64::MAX), Duration::MAX);
+        assert_eq!(slow.real_duration(u64::MAX), Duration::MAX);
     }
 }

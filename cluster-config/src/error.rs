@@ -65,7 +65,7 @@ impl fmt::Display for Problem {
 
 fn listed(problems: &[Problem]) -> String {
     match problems {
-        [one] => one.to_string(),
+        [only] => only.to_string(),
         many => many.iter().fold(
             format!("the configuration has {} problems", many.len()),
             |text, problem| format!("{text}\n  {problem}"),

@@ -9,7 +9,7 @@ use toml::de::DeTable;
 
 use crate::error::{ConfigError, Problem};
 use crate::origin::LineIndex;
-use crate::tree::{Fields, locate_table};
+use crate::tree::{Fields, annotate_table};
 
 /// Prevents memory exhaustion if the path points to the wrong file.
 const FILE_BYTES_MAX: u64 = 1 << 20;
@@ -39,7 +39,9 @@ pub(crate) fn read(path: &Path) -> Result<Fields, ConfigError> {
 pub(crate) fn parse(path: &Path, text: &str) -> Result<Fields, ConfigError> {
     let line_index = LineIndex::new(path, text);
     match DeTable::parse(text) {
-        Ok(table) => Ok(locate_table(table.get_ref(), &|span| line_index.origin_at(span.start))),
+        Ok(table) => Ok(annotate_table(table.get_ref(), &|span| {
+            line_index.origin_at(span.start)
+        })),
         Err(error) => Err(ConfigError::Invalid(vec![Problem {
             origin: Some(line_index.origin_at(error.span().map_or(0, |span| span.start))),
             key: String::new(),

@@ -34,22 +34,38 @@ mod validate;
 mod validator;
 
 #[doc(hidden)]
+pub use self::AbortConditions as Guards;
+#[doc(hidden)]
 pub use self::DetectorFault as Wrong;
+#[doc(hidden)]
+pub use self::DrillInvariants as Holds;
 #[doc(hidden)]
 pub use self::FaultAction as Does;
 #[doc(hidden)]
 pub use self::FaultTarget as On;
+#[doc(hidden)]
+pub use self::FaultTrigger as Moment;
+#[doc(hidden)]
+pub use self::LoadedConfig as Loaded;
+#[doc(hidden)]
+pub use self::NON_CONFIG_VARIABLES as OTHER_VARIABLES;
+#[doc(hidden)]
+pub use self::SteadyState as Steady;
+#[doc(hidden)]
+pub use self::WriteLoad as Load;
+#[doc(hidden)]
+pub use self::load_lanes as lanes_of;
 pub use clock::PortClock;
 pub use daily::DailyTime;
 pub use drill::{
-    DetectorFault, DrillFile, DrillFileError, FAULT_ALARMS, FaultAction, FaultTarget, Guards, Holds, Load, Moment,
-    PlannedFault, SHIPPED_DRILLS, SimulatedLanes, Steady, drill_from_toml,
+    AbortConditions, DetectorFault, DrillFile, DrillFileError, DrillInvariants, FAULT_ALARMS, FaultAction, FaultTarget,
+    FaultTrigger, PlannedFault, SHIPPED_DRILLS, SimulatedLanes, SteadyState, WriteLoad, drill_from_toml,
 };
 pub use error::{ConfigError, Problem};
-pub use load::{Loaded, lanes_of};
+pub use load::{LoadedConfig, load_lanes};
 pub use node_config::NodeConfig;
 pub use origin::{Origin, Setting};
-pub use overlay::{OTHER_VARIABLES, environment};
+pub use overlay::{NON_CONFIG_VARIABLES, environment};
 pub use peer_address::PeerAddress;
 pub use policy_file::{
     PolicyFile, PolicyFileError, all_detectors_policy, percent_to_ppm, policy_from_toml, policy_to_toml,

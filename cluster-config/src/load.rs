@@ -14,25 +14,28 @@ use crate::merge::{apply_defaults, collect_settings, overlay};
 use crate::node_config::NodeConfig;
 use crate::origin::Setting;
 use crate::overlay::{from_environment, from_overrides};
-use crate::schema::FILE;
-use crate::shape::Shape;
+use crate::schema::ROOT_TABLE;
+use crate::shape::ConfigShape;
 use crate::tree::{Fields, to_toml_table};
 use crate::validate::validate;
 
 /// A configuration together with the origin of each value.
 #[derive(Debug, Clone)]
-pub struct Loaded {
+pub struct LoadedConfig {
     /// The effective configuration.
     pub config: NodeConfig,
     /// Every key with its value and origin, in the order of the configuration reference.
     pub settings: Vec<Setting>,
 }
 
-impl Loaded {
+#[doc(hidden)]
+pub use self::LoadedConfig as Loaded;
+
+impl LoadedConfig {
     /// Loads a configuration: defaults, then the file, then the environment, then `overrides` of the form `key=value`.
     ///
     /// Only environment variables that start with `PORTCULLIS_` are read, excluding
-    /// [`OTHER_VARIABLES`](crate::OTHER_VARIABLES). Pass [`environment`](crate::environment) to use the variables of
+    /// [`NON_CONFIG_VARIABLES`](crate::NON_CONFIG_VARIABLES). Pass [`environment`](crate::environment) to use the variables of
     /// the current process.
     ///
     /// # Errors
@@ -59,14 +62,14 @@ impl Loaded {
         let from_overrides = from_overrides(overrides, &mut problems);
         let mut fields = Fields::new();
         for layer in [file_layer, from_environment, from_overrides] {
-            overlay(&mut fields, check_table(&FILE, "", layer, &mut problems));
+            overlay(&mut fields, check_table(&ROOT_TABLE, "", layer, &mut problems));
         }
         finish_stage(&mut problems)?;
-        apply_defaults(&FILE, "", &mut fields, None, &mut problems);
+        apply_defaults(&ROOT_TABLE, "", &mut fields, None, &mut problems);
         finish_stage(&mut problems)?;
-        let mut flat = Vec::new();
-        collect_settings(&FILE, "", &fields, &mut flat);
-        let shape = Shape::deserialize(to_toml_table(&fields)).map_err(|error| {
+        let mut settings = Vec::new();
+        collect_settings(&ROOT_TABLE, "", &fields, &mut settings);
+        let shape = ConfigShape::deserialize(to_toml_table(&fields)).map_err(|error| {
             let message = error.to_string().trim().to_owned();
             ConfigError::Invalid(vec![Problem {
                 origin: None,
@@ -75,8 +78,8 @@ impl Loaded {
                 what: message,
             }])
         })?;
-        let config = validate(shape, &flat).map_err(ConfigError::Invalid)?;
-        Ok(Self { config, settings: flat })
+        let config = validate(shape, &settings).map_err(ConfigError::Invalid)?;
+        Ok(Self { config, settings })
     }
 }
 
@@ -92,17 +95,22 @@ fn finish_stage(problems: &mut Vec<Problem>) -> Result<(), ConfigError> {
 /// Loads the lanes from a node's configuration file, or from a file that contains only `[[lanes]]`.
 ///
 /// # Errors
-/// Fails like [`Loaded::load`], but validates only the lanes.
-pub fn lanes_of(file: &Path) -> Result<Vec<LaneSpec>, ConfigError> {
+/// Fails like [`LoadedConfig::load`], but validates only the lanes.
+pub fn load_lanes(file: &Path) -> Result<Vec<LaneSpec>, ConfigError> {
     let mut file_layer = file::read(file)?;
     file_layer.retain(|key, _| key == "lanes");
     // Use a placeholder joining node, so that checking the lanes' node ids is left to the cluster.
     let node = ["node.data_dir=\"/\"", "cluster.join=[\"127.0.0.1:1\"]"].map(str::to_owned);
-    Ok(Loaded::from_layers(file_layer, std::iter::empty(), &node)?.config.lanes)
+    Ok(LoadedConfig::from_layers(file_layer, std::iter::empty(), &node)?
+        .config
+        .lanes)
 }
 
+#[doc(hidden)]
+pub use self::load_lanes as lanes_of;
+
 impl NodeConfig {
-    /// Like [`Loaded::load`], but discards the origins.
+    /// Like [`LoadedConfig::load`], but discards the origins.
     ///
     /// # Errors
     /// Fails under the same conditions as `LoadedConfig::load`.
@@ -111,7 +119,7 @@ impl NodeConfig {
         env: impl Iterator<Item = (String, String)>,
         overrides: &[String],
     ) -> Result<Self, ConfigError> {
-        Loaded::load(file, env, overrides).map(|loaded| loaded.config)
+        LoadedConfig::load(file, env, overrides).map(|loaded| loaded.config)
     }
 
     /// Returns the default configuration of a single-node cluster, as a starting point for generated configurations.
@@ -147,7 +155,7 @@ mod tests {
             let (from, to) = (boundary(at), boundary((at + removed).min(EXAMPLE.len())));
             let text = format!("{}{inserted}{}", &EXAMPLE[..from], &EXAMPLE[to..]);
             let loaded = file::parse(Path::new("damaged.toml"), &text)
-                .and_then(|fields| Loaded::from_layers(fields, std::iter::empty(), &[]));
+                .and_then(|fields| LoadedConfig::from_layers(fields, std::iter::empty(), &[]));
             if let Err(error) = loaded {
                 prop_assert!(!error.problems().is_empty());
                 prop_assert!(error.problems().iter().all(|problem| !problem.what.is_empty()));
@@ -156,9 +164,9 @@ mod tests {
 
         #[test]
         fn arbitrary_overrides_never_panic(key in "[a-z._\\[\\]0-9]{0,20}", value in "\\PC{0,20}") {
-            let _ = Loaded::from_layers(Fields::new(), std::iter::empty(), &[format!("{key}={value}")]);
+            let _ = LoadedConfig::from_layers(Fields::new(), std::iter::empty(), &[format!("{key}={value}")]);
             let variable = format!("PORTCULLIS_{}", key.to_uppercase());
-            let _ = Loaded::from_layers(Fields::new(), std::iter::once((variable, value)), &[]);
+            let _ = LoadedConfig::from_layers(Fields::new(), std::iter::once((variable, value)), &[]);
         }
     }
 }

@@ -5,8 +5,8 @@ use toml::de::DeValue;
 use crate::check::item_path;
 use crate::error::Problem;
 use crate::origin::{Origin, Setting, env_var_name};
-use crate::table::{Kind, Preset, Table, join};
-use crate::tree::{Field, Fields, Located, Value, locate};
+use crate::table::{Kind, Preset, Table, join_path};
+use crate::tree::{Field, Fields, LocatedValue, Value, annotate_value};
 
 /// Merges `top` into `base`. Tables are merged key by key. All other values, including lists, are replaced.
 pub(crate) fn overlay(base: &mut Fields, top: Fields) {
@@ -15,7 +15,7 @@ pub(crate) fn overlay(base: &mut Fields, top: Fields) {
             (
                 Some(Field {
                     value:
-                        Located {
+                        LocatedValue {
                             value: Value::Table(base_table),
                             ..
                         },
@@ -23,7 +23,7 @@ pub(crate) fn overlay(base: &mut Fields, top: Fields) {
                 }),
                 Field {
                     value:
-                        Located {
+                        LocatedValue {
                             value: Value::Table(top_table),
                             ..
                         },
@@ -47,7 +47,7 @@ pub(crate) fn apply_defaults(
     problems: &mut Vec<Problem>,
 ) {
     for key in table.keys {
-        let path = join(path, key.name);
+        let path = join_path(path, key.name);
         match (key.kind, key.preset) {
             (Kind::Table(inner), _) => {
                 let field = fields
@@ -73,13 +73,13 @@ pub(crate) fn apply_defaults(
                 fields.insert(key.name.to_owned(), default_field(parse_preset(text)));
             }
             (kind, Preset::Required) if !fields.contains_key(key.name) => {
-                let expected = kind.expected();
+                let expected = kind.describe();
                 let message = match item_origin {
-                    Some(_) => format!("required in each {}: expected {expected}", table.heading()),
+                    Some(_) => format!("required in each {}: expected {expected}", table.display_name()),
                     None => format!(
                         "required but not set: expected {expected}. Set it in {} of the file, as {}, or with \
                          --set {path}=...",
-                        table.heading(),
+                        table.display_name(),
                         env_var_name(&path)
                     ),
                 };
@@ -97,8 +97,8 @@ pub(crate) fn apply_defaults(
 
 fn default_field(value: Value) -> Field {
     Field {
-        key: Origin::Default,
-        value: Located {
+        key_origin: Origin::Default,
+        value: LocatedValue {
             value,
             origin: Origin::Default,
         },
@@ -108,7 +108,7 @@ fn default_field(value: Value) -> Field {
 /// Parses a default value as TOML, falling back to a plain string.
 fn parse_preset(text: &str) -> Value {
     match DeValue::parse(text) {
-        Ok(value) => locate(&value, &|_| Origin::Default).value,
+        Ok(value) => annotate_value(&value, &|_| Origin::Default).value,
         Err(_) => Value::Text(text.to_owned()),
     }
 }
@@ -119,7 +119,7 @@ pub(crate) fn collect_settings(table: &'static Table, path: &str, fields: &Field
         let Some(field) = fields.get(key.name) else {
             continue;
         };
-        let path = join(path, key.name);
+        let path = join_path(path, key.name);
         match (key.kind, &field.value.value) {
             (Kind::Table(inner), Value::Table(children)) => collect_settings(inner, &path, children, out),
             (Kind::Tables(inner), Value::List(items)) if !items.is_empty() => {
@@ -145,16 +145,16 @@ pub(crate) fn collect_settings(table: &'static Table, path: &str, fields: &Field
 mod tests {
     use super::*;
     use crate::check::check_table;
-    use crate::schema::FILE;
+    use crate::schema::ROOT_TABLE;
 
     #[test]
     fn all_defaults_pass_validation() {
         let (mut fields, mut problems) = (Fields::new(), Vec::new());
-        apply_defaults(&FILE, "", &mut fields, None, &mut problems);
+        apply_defaults(&ROOT_TABLE, "", &mut fields, None, &mut problems);
         let missing: Vec<_> = problems.iter().map(|problem| problem.key.as_str()).collect();
         assert_eq!(missing, ["node.data_dir"]);
         problems.clear();
-        check_table(&FILE, "", fields, &mut problems);
+        check_table(&ROOT_TABLE, "", fields, &mut problems);
         assert_eq!(problems, []);
     }
 }

@@ -76,8 +76,13 @@ pub struct NodeConfig {
 
 impl NodeConfig {
     /// Returns all peers except this node.
-    pub fn others(&self) -> impl Iterator<Item = &Peer> {
+    pub fn other_peers(&self) -> impl Iterator<Item = &Peer> {
         self.cluster.peers.iter().filter(|peer| peer.id != self.node.id)
+    }
+
+    #[doc(hidden)]
+    pub fn others(&self) -> impl Iterator<Item = &Peer> {
+        self.other_peers()
     }
 
     /// Returns the address of `node`, if it is a configured peer.

@@ -8,13 +8,13 @@ use toml::de::DeValue;
 use crate::error::Problem;
 use crate::merge::overlay;
 use crate::origin::{ENV_PREFIX, Origin};
-use crate::schema::FILE;
+use crate::schema::ROOT_TABLE;
 use crate::suggest::unknown_key;
-use crate::table::{Kind, Table, join};
-use crate::tree::{Field, Fields, Located, Value, locate};
+use crate::table::{Kind, Table, join_path};
+use crate::tree::{Field, Fields, LocatedValue, Value, annotate_value};
 
 /// Variables with the `PORTCULLIS_` prefix that are used by the CLI and tests and are not configuration keys.
-pub const OTHER_VARIABLES: &[&str] = &[
+pub const NON_CONFIG_VARIABLES: &[&str] = &[
     "PORTCULLIS_DEVICE_KEY",
     "PORTCULLIS_ENDPOINT",
     "PORTCULLIS_IDENTITY",
@@ -35,6 +35,9 @@ pub const OTHER_VARIABLES: &[&str] = &[
     "PORTCULLIS_TOKEN",
 ];
 
+#[doc(hidden)]
+pub use self::NON_CONFIG_VARIABLES as OTHER_VARIABLES;
+
 /// Returns this process's environment variables that start with `PORTCULLIS_`. Non-UTF-8 values are converted lossily,
 /// so that validation can reject them by name. `std::env::vars` would panic on them.
 pub fn environment() -> impl Iterator<Item = (String, String)> {
@@ -48,7 +51,7 @@ pub(crate) fn from_environment(
     variables: impl Iterator<Item = (String, String)>,
     problems: &mut Vec<Problem>,
 ) -> Fields {
-    let extra_suggestions: Vec<String> = OTHER_VARIABLES
+    let extra_suggestions: Vec<String> = NON_CONFIG_VARIABLES
         .iter()
         .map(|name| name[ENV_PREFIX.len()..].to_ascii_lowercase())
         .collect();
@@ -62,7 +65,7 @@ pub(crate) fn from_environment(
         };
         // Ignore `PORTCULLIS_PORT` from Docker Compose, which is a port number. Kubernetes sets it to an address.
         let is_compose_port = name == "PORT" && text.parse::<u16>().is_ok();
-        if OTHER_VARIABLES.contains(&variable.as_str()) || is_compose_port {
+        if NON_CONFIG_VARIABLES.contains(&variable.as_str()) || is_compose_port {
             continue;
         }
         let key = name.to_ascii_lowercase().replace("__", ".");
@@ -131,13 +134,13 @@ pub(crate) fn from_overrides(overrides: &[String], problems: &mut Vec<Problem>) 
 /// Builds a layer that sets only `key`.
 fn single_key_layer(key: &str, text: &str, origin: &Origin, extra_suggestions: &[&str]) -> Result<Fields, Problem> {
     let names: Vec<&str> = key.split('.').collect();
-    let value = value_at(&FILE, "", &names, text, origin, extra_suggestions)?;
+    let value = value_at(&ROOT_TABLE, "", &names, text, origin, extra_suggestions)?;
     let nested = names.iter().rev().fold(value, |value, name| {
         let field = Field {
-            key: origin.clone(),
+            key_origin: origin.clone(),
             value,
         };
-        Located {
+        LocatedValue {
             value: Value::Table(Fields::from([((*name).to_owned(), field)])),
             origin: origin.clone(),
         }
@@ -156,7 +159,7 @@ fn value_at(
     text: &str,
     origin: &Origin,
     extra_suggestions: &[&str],
-) -> Result<Located, Problem> {
+) -> Result<LocatedValue, Problem> {
     let (name, rest) = names.split_first().map_or(("", &[][..]), |(name, rest)| (*name, rest));
     let extra_suggestions = if path.is_empty() && rest.is_empty() {
         extra_suggestions
@@ -166,7 +169,7 @@ fn value_at(
     let key = table
         .key(name)
         .ok_or_else(|| unknown_key(table, path, name, origin, extra_suggestions))?;
-    let path = join(path, name);
+    let path = join_path(path, name);
     let problem = |message: String| Problem {
         origin: Some(origin.clone()),
         key: path.clone(),
@@ -178,7 +181,7 @@ fn value_at(
             let known: Vec<_> = inner
                 .keys
                 .iter()
-                .map(|key| origin.format_key(&join(&path, key.name)))
+                .map(|key| origin.format_key(&join_path(&path, key.name)))
                 .collect();
             Err(problem(format!("is a table; set one of {}", known.join(", "))))
         }
@@ -192,7 +195,7 @@ fn value_at(
             let value = Some(Value::Text(text.to_owned()).to_truncated_string());
             Problem {
                 value,
-                ..problem(format!("expected {} as TOML: {reason}", kind.expected()))
+                ..problem(format!("expected {} as TOML: {reason}", kind.describe()))
             }
         }),
     }
@@ -200,17 +203,17 @@ fn value_at(
 
 /// Parses `text` as a value of `kind`. Strings may be quoted or unquoted, and all other kinds are TOML. Invalid TOML is
 /// returned as a string so that the type check reports it, except for lists, where the parser's error is more helpful.
-fn parse_value(kind: Kind, text: &str, origin: &Origin) -> Result<Located, String> {
+fn parse_value(kind: Kind, text: &str, origin: &Origin) -> Result<LocatedValue, String> {
     let origin_of = |_: std::ops::Range<usize>| origin.clone();
-    let plain = || Located {
+    let plain = || LocatedValue {
         value: Value::Text(text.to_owned()),
         origin: origin.clone(),
     };
     let parsed = DeValue::parse(text.trim());
     match (kind, parsed) {
-        (Kind::Text | Kind::Word(_), Ok(value)) if value.get_ref().is_str() => Ok(locate(&value, &origin_of)),
+        (Kind::Text | Kind::Word(_), Ok(value)) if value.get_ref().is_str() => Ok(annotate_value(&value, &origin_of)),
         (Kind::Text | Kind::Word(_), _) => Ok(plain()),
-        (_, Ok(value)) => Ok(locate(&value, &origin_of)),
+        (_, Ok(value)) => Ok(annotate_value(&value, &origin_of)),
         (Kind::Numbers | Kind::Texts | Kind::Tables(_), Err(error)) => Err(error.message().trim().to_owned()),
         (_, Err(_)) => Ok(plain()),
     }

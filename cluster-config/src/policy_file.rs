@@ -77,35 +77,35 @@
 //! [`ThreatFamily::ALL`]. Parsing always produces that order.
 
 mod differences;
+mod drift_baseline;
 mod exchange_rates;
 mod gases;
 mod image_review;
-mod look_again;
+mod rescan;
 mod selection;
 mod sensor_kind;
-mod watch;
 
 use std::collections::BTreeMap;
 
+use drift_baseline::DriftBaselineEntry;
 use exchange_rates::RatesEntry;
 use image_review::ImageReviewEntry;
-use look_again::LookAgainEntry;
 use portcullis_domain::evidence::{Modality, ThreatFamily};
 use portcullis_domain::finding::FindingCode;
 use portcullis_domain::id::Digest;
 use portcullis_domain::inspection::Ruling;
 use portcullis_domain::policy::{
-    CalibrationPoint, Coefficient, FamilyRule, FindingRule, ManifestModel, MaximumAge, Policy, Requirement, Scope,
-    SensorKind, Stopping, Tier,
+    CalibrationPoint, Coefficient, EarlyStopping, FamilyRule, FindingRule, ManifestModel, MaximumAge, Policy,
+    Requirement, Scope, SensorKind, Tier,
 };
-use portcullis_domain::ruling::TwoOfficers;
-use portcullis_domain::text_file::{self, NotText};
+use portcullis_domain::ruling::FourEyesRule;
+use portcullis_domain::text_file::{self, TextDecodeError};
+use rescan::RescanEntry;
 use selection::SelectionEntry;
 pub use selection::percent_to_ppm;
-use sensor_kind::KindEntry;
+use sensor_kind::SensorKindEntry;
 use serde::{Deserialize, Serialize};
 use thiserror::Error;
-use watch::WatchEntry;
 
 const COMMODITY_SCOPE_PREFIX: &str = "hs:";
 
@@ -126,7 +126,7 @@ const IMAGE_MODEL: &[u8] = include_bytes!("../models/images.model");
 pub enum PolicyFileError {
     /// The file cannot be decoded as text.
     #[error(transparent)]
-    Text(NotText),
+    Text(TextDecodeError),
     /// The file is not valid TOML, or a key is unknown, missing or of the wrong type.
     #[error("{0}")]
     Shape(String),
@@ -180,9 +180,9 @@ pub struct PolicyFile {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     two_officers: Vec<TwoOfficersEntry>,
     #[serde(skip_serializing_if = "Option::is_none")]
-    look_again: Option<LookAgainEntry>,
+    look_again: Option<RescanEntry>,
     #[serde(skip_serializing_if = "Option::is_none")]
-    watch: Option<WatchEntry>,
+    watch: Option<DriftBaselineEntry>,
     #[serde(skip_serializing_if = "Option::is_none")]
     exchange_rates: Option<RatesEntry>,
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -192,7 +192,7 @@ pub struct PolicyFile {
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     differences: BTreeMap<String, String>,
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
-    sensor_kinds: BTreeMap<String, KindEntry>,
+    sensor_kinds: BTreeMap<String, SensorKindEntry>,
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     gases: BTreeMap<String, gases::GasEntry>,
 }
@@ -266,7 +266,7 @@ pub fn policy_from_toml(text: &(impl AsRef<[u8]> + ?Sized)) -> Result<Policy, Po
         let listed = kinds
             .iter()
             .flat_map(|kind| &kind.families)
-            .find(|one| one.name() == key);
+            .find(|candidate| candidate.name() == key);
         let family = match listed {
             Some(listed) => *listed,
             None => parse_family(&path, key).map_err(|error| error.or_expected("a family that a sensor kind lists"))?,
@@ -279,7 +279,9 @@ pub fn policy_from_toml(text: &(impl AsRef<[u8]> + ?Sized)) -> Result<Policy, Po
         })
     });
     let families: Vec<FamilyRule> = families.collect::<Result<_, PolicyFileError>>()?;
-    let (custom_families, families) = families.into_iter().partition(|rule| rule.family.custom().is_some());
+    let (custom_families, families) = families
+        .into_iter()
+        .partition(|rule| rule.family.custom_name().is_some());
     let maximum_ages = file.maximum_ages.iter().map(|(key, &seconds)| {
         let modality = parse_any_modality(&format!("maximum_ages.{key}"), key, &kinds)?;
         Ok(MaximumAge { modality, seconds })
@@ -322,7 +324,7 @@ pub fn policy_from_toml(text: &(impl AsRef<[u8]> + ?Sized)) -> Result<Policy, Po
         required: required.collect::<Result<_, _>>()?,
         findings: findings.collect::<Result<_, _>>()?,
         maximum_ages: maximum_ages.collect::<Result<_, _>>()?,
-        stopping: Stopping {
+        stopping: EarlyStopping {
             least_samples,
             release_margin,
             exam_margin,
@@ -343,7 +345,7 @@ pub fn policy_from_toml(text: &(impl AsRef<[u8]> + ?Sized)) -> Result<Policy, Po
             .iter()
             .enumerate()
             .map(|(index, entry)| {
-                Ok(TwoOfficers {
+                Ok(FourEyesRule {
                     concluded: parse_tier(&format!("two_officers[{index}].concluded"), &entry.concluded)?,
                     ruling: parse_ruling(&format!("two_officers[{index}].ruling"), &entry.ruling)?,
                 })
@@ -354,7 +356,7 @@ pub fn policy_from_toml(text: &(impl AsRef<[u8]> + ?Sized)) -> Result<Policy, Po
             .as_deref()
             .map(|model| parse_digest("image_model", model))
             .transpose()?,
-        look_again: file.look_again.as_ref().map(LookAgainEntry::read).transpose()?,
+        look_again: file.look_again.as_ref().map(RescanEntry::read).transpose()?,
         exchange_rates: file.exchange_rates.as_ref().map(RatesEntry::read).transpose()?,
         selection: file.selection.as_ref().map(SelectionEntry::read).transpose()?,
         differences: differences::read(&file.differences)?,
@@ -363,7 +365,7 @@ pub fn policy_from_toml(text: &(impl AsRef<[u8]> + ?Sized)) -> Result<Policy, Po
         name: file.name,
         sensor_kinds: kinds,
     }
-    .in_order();
+    .normalized();
     policy
         .check()
         .map_err(|error| PolicyFileError::Contradiction(error.to_string()))?;
@@ -426,7 +428,7 @@ impl From<&Policy> for PolicyFile {
                 .iter()
                 .map(|kind| (kind.name.to_string(), kind.into()))
                 .collect(),
-            look_again: policy.look_again.map(LookAgainEntry::from),
+            look_again: policy.look_again.map(RescanEntry::from),
             required: policy
                 .required
                 .iter()
@@ -460,7 +462,7 @@ impl From<&Policy> for PolicyFile {
             coefficients: policy
                 .coefficients
                 .iter()
-                .map(|one| (one.modality.to_string(), one.permille))
+                .map(|entry| (entry.modality.to_string(), entry.permille))
                 .collect(),
             families: policy
                 .family_rules()
@@ -487,17 +489,17 @@ impl From<&Policy> for PolicyFile {
             manifest_models: policy
                 .manifest_models
                 .iter()
-                .map(|one| (one.family.to_string(), one.model.to_string()))
+                .map(|entry| (entry.family.to_string(), entry.model.to_string()))
                 .collect(),
             two_officers: policy
                 .two_officers
                 .iter()
-                .map(|one| TwoOfficersEntry {
-                    concluded: one.concluded.to_string(),
-                    ruling: one.ruling.as_str().to_owned(),
+                .map(|entry| TwoOfficersEntry {
+                    concluded: entry.concluded.to_string(),
+                    ruling: entry.ruling.as_str().to_owned(),
                 })
                 .collect(),
-            watch: policy.watch.as_ref().map(WatchEntry::from),
+            watch: policy.watch.as_ref().map(DriftBaselineEntry::from),
         }
     }
 }
@@ -566,7 +568,7 @@ mod tests {
     use super::*;
 
     fn initial_policy_toml() -> String {
-        policy_to_toml(&Policy::first()).unwrap()
+        policy_to_toml(&Policy::initial()).unwrap()
     }
 
     #[test]
@@ -575,7 +577,7 @@ mod tests {
         let with_bom = format!("\u{feff}{text}");
         let utf16: Vec<u8> = with_bom.encode_utf16().flat_map(u16::to_le_bytes).collect();
         for bytes in [text.as_bytes(), with_bom.as_bytes(), &utf16] {
-            assert_eq!(policy_from_toml(bytes).unwrap(), Policy::first());
+            assert_eq!(policy_from_toml(bytes).unwrap(), Policy::initial());
         }
         let error = policy_from_toml(b"name = \"caf\xe9\"").unwrap_err().to_string();
         assert!(error.contains("line 1: byte 0xe9"), "{error}");
@@ -586,26 +588,26 @@ mod tests {
         let policy = all_detectors_policy().unwrap();
         policy.check().unwrap();
         for modality in Modality::ALL {
-            assert!(policy.permille(modality) > 0, "{modality}");
+            assert!(policy.coefficient_permille(modality) > 0, "{modality}");
         }
         // The initial policy's finding rules carry over, except for `SubstanceFound`. Harmless ions can mimic a
         // substance, so that finding is judged by its weight.
         let is_judged_by_weight = |rule: &&FindingRule| rule.code == FindingCode::SubstanceFound;
-        let initial_rules = Policy::first().findings;
+        let initial_rules = Policy::initial().findings;
         assert!(initial_rules.iter().any(|rule| is_judged_by_weight(&rule)));
         for rule in initial_rules.iter().filter(|rule| !is_judged_by_weight(rule)) {
             assert!(policy.findings.contains(rule), "{rule:?}");
         }
         assert!(policy.watch.is_some(), "a trained policy must have drift baselines");
         let shipped = shipped_models().map(Digest::of);
-        let referenced = policy.manifest_models.iter().map(|one| one.model);
+        let referenced = policy.manifest_models.iter().map(|entry| entry.model);
         let referenced: Vec<Digest> = referenced.chain(policy.image_model).collect();
         assert_eq!(referenced, shipped, "the referenced models must be shipped");
     }
 
     #[test]
     fn policy_round_trips_with_the_same_digest() {
-        let mut policy = Policy::first();
+        let mut policy = Policy::initial();
         policy.required.push(Requirement {
             modality: Modality::Nqr,
             scope: Scope::Commodity("3602".to_owned()),

@@ -3,21 +3,21 @@
 use std::fmt::Write as _;
 
 use crate::origin::env_var_name;
-use crate::overlay::OTHER_VARIABLES;
-use crate::schema::FILE;
+use crate::overlay::NON_CONFIG_VARIABLES;
+use crate::schema::ROOT_TABLE;
 use crate::table::{Kind, Preset, Table};
 
 /// Returns the expected contents of `docs/reference/configuration.md`.
 #[must_use]
 pub fn reference() -> String {
     let mut text = String::from(INTRODUCTION);
-    let others: Vec<_> = OTHER_VARIABLES.iter().map(|name| format!("`{name}`")).collect();
+    let non_config_variables: Vec<_> = NON_CONFIG_VARIABLES.iter().map(|name| format!("`{name}`")).collect();
     let _ = writeln!(
         text,
         "are used by the command line and the tests: {}.",
-        others.join(", ")
+        non_config_variables.join(", ")
     );
-    for table in FILE.with_descendants().into_iter().skip(1) {
+    for table in ROOT_TABLE.with_descendants().into_iter().skip(1) {
         write_section(table, &mut text);
     }
     text
@@ -44,7 +44,7 @@ Unknown keys are refused in every layer. Durations are integers, with the unit i
 These variables are not configuration keys; they ";
 
 fn write_section(table: &Table, text: &mut String) {
-    let _ = write!(text, "\n## `{}`\n\n{}\n\n", table.heading(), table.about);
+    let _ = write!(text, "\n## `{}`\n\n{}\n\n", table.display_name(), table.about);
     text.push_str("| key | value | default | description |\n|---|---|---|---|\n");
     for key in table.keys {
         let default = match key.preset {
@@ -53,12 +53,12 @@ fn write_section(table: &Table, text: &mut String) {
             Preset::Value(value) => format!("`{value}`"),
         };
         let kind = match key.kind {
-            Kind::Tables(inner) => format!("tables `{}`", inner.heading()),
-            kind => kind.expected(),
+            Kind::Tables(inner) => format!("tables `{}`", inner.display_name()),
+            kind => kind.describe(),
         };
         let _ = writeln!(text, "| `{}` | {kind} | {default} | {} |", key.name, key.about);
     }
-    if !table.heading().starts_with("[[") {
+    if !table.display_name().starts_with("[[") {
         let first = table
             .keys
             .first()

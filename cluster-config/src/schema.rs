@@ -29,7 +29,7 @@ pub(crate) mod witnesses;
 use crate::table::{Key, Kind, Preset, Table};
 
 /// The root table. The configuration reference lists the sections in this order.
-pub(crate) static FILE: Table = Table {
+pub(crate) static ROOT_TABLE: Table = Table {
     heading: "",
     about: "",
     keys: &[
@@ -82,7 +82,7 @@ mod tests {
 
     #[test]
     fn every_key_has_a_description_and_a_valid_env_var_name() {
-        for table in FILE.with_descendants().into_iter().skip(1) {
+        for table in ROOT_TABLE.with_descendants().into_iter().skip(1) {
             assert!(table.about.ends_with('.'), "{}", table.path());
             for key in table.keys {
                 assert!(key.about.ends_with('.'), "{}.{}", table.path(), key.name);

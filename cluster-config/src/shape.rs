@@ -1,4 +1,4 @@
-//! The serde representation of the whole config file. Sections are serialized in the field order of [`Shape`].
+//! The serde representation of the whole config file. Sections are serialized in the field order of [`ConfigShape`].
 
 use portcullis_domain::lane::LaneSpec;
 use serde::{Deserialize, Serialize};
@@ -28,7 +28,7 @@ use crate::schema::witnesses::WitnessShape;
 
 #[derive(Debug, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
-pub(crate) struct Shape {
+pub(crate) struct ConfigShape {
     pub(crate) cluster: ClusterShape,
     pub(crate) node: NodeShape,
     pub(crate) raft: RaftShape,
@@ -72,7 +72,7 @@ pub(crate) struct Shape {
 /// approximated.
 #[must_use]
 pub fn to_toml(config: &NodeConfig) -> String {
-    toml::to_string(&Shape::from(config)).expect("TOML supports strings, booleans and numbers below 2^63")
+    toml::to_string(&ConfigShape::from(config)).expect("TOML supports strings, booleans and numbers below 2^63")
 }
 
 /// Serializes `lanes` as `[[lanes]]` TOML tables.
@@ -86,7 +86,7 @@ pub fn lanes_to_toml(lanes: &[LaneSpec]) -> String {
     toml::to_string(&Lanes { lanes }).expect("TOML supports strings, booleans and numbers below 2^63")
 }
 
-impl From<&NodeConfig> for Shape {
+impl From<&NodeConfig> for ConfigShape {
     fn from(config: &NodeConfig) -> Self {
         let NodeConfig {
             cluster,

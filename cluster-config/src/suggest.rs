@@ -2,8 +2,8 @@
 
 use crate::error::Problem;
 use crate::origin::Origin;
-use crate::schema::FILE;
-use crate::table::{Table, join};
+use crate::schema::ROOT_TABLE;
+use crate::table::{Table, join_path};
 
 /// Builds the error for an unknown key in `table`, suggesting the closest match and listing the valid keys.
 ///
@@ -23,7 +23,7 @@ pub(crate) fn unknown_key(
         "unknown key"
     };
     let suggestion = find_in_other_table(name).or_else(|| {
-        closest_match(name, known.iter().copied().chain(extra_names.iter().copied())).map(|key| join(path, key))
+        closest_match(name, known.iter().copied().chain(extra_names.iter().copied())).map(|key| join_path(path, key))
     });
     let hint = match suggestion {
         Some(key) => format!("{message}; did you mean {}?", origin.format_key(&key)),
@@ -31,19 +31,19 @@ pub(crate) fn unknown_key(
     };
     Problem {
         origin: Some(origin.clone()),
-        key: join(path, name),
+        key: join_path(path, name),
         value: None,
-        what: format!("{hint} Valid keys in {}: {}", table.heading(), known.join(", ")),
+        what: format!("{hint} Valid keys in {}: {}", table.display_name(), known.join(", ")),
     }
 }
 
 /// Detects a key placed under the wrong header. Returns its path if exactly one table has a key called `name`, ignoring
 /// the root table and arrays of tables.
 fn find_in_other_table(name: &str) -> Option<String> {
-    let mut paths = FILE
+    let mut paths = ROOT_TABLE
         .with_descendants()
         .into_iter()
-        .filter(|table| !table.path().is_empty() && !table.heading().starts_with("[["))
+        .filter(|table| !table.path().is_empty() && !table.display_name().starts_with("[["))
         .filter(|table| table.key(name).is_some())
         .map(|table| table.path_of(name));
     paths.next().filter(|_| paths.next().is_none())

@@ -80,7 +80,7 @@ impl Table {
     }
 
     /// Returns the table's name for messages and the configuration reference.
-    pub(crate) fn heading(&self) -> &'static str {
+    pub(crate) fn display_name(&self) -> &'static str {
         match self.heading {
             "" => "the file",
             heading => heading,
@@ -100,16 +100,16 @@ impl Table {
 
     /// Returns the dotted path of the key `name` in this table.
     pub(crate) fn path_of(&self, name: &str) -> String {
-        join(self.path(), name)
+        join_path(self.path(), name)
     }
 }
 
 impl Kind {
     /// Describes the expected value, for messages and the configuration reference.
-    pub(crate) fn expected(self) -> String {
+    pub(crate) fn describe(self) -> String {
         match self {
             Self::Text => "a non-empty string".to_owned(),
-            Self::Word(words) => format!("one of {}", quoted(words)),
+            Self::Word(words) => format!("one of {}", quoted_list(words)),
             Self::Bool => "true or false".to_owned(),
             Self::Integer(min, i64::MAX) => format!("an integer from {min}"),
             Self::Integer(min, max) => format!("an integer from {min} to {max}"),
@@ -122,7 +122,7 @@ impl Kind {
     }
 }
 
-fn quoted(words: &[&str]) -> String {
+fn quoted_list(words: &[&str]) -> String {
     words
         .iter()
         .map(|word| format!("\"{word}\""))
@@ -131,7 +131,7 @@ fn quoted(words: &[&str]) -> String {
 }
 
 /// Appends a name to a dotted path.
-pub(crate) fn join(path: &str, name: &str) -> String {
+pub(crate) fn join_path(path: &str, name: &str) -> String {
     if path.is_empty() {
         name.to_owned()
     } else {

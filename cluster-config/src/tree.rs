@@ -11,7 +11,7 @@ use crate::origin::Origin;
 
 /// A value and its origin.
 #[derive(Debug, Clone)]
-pub(crate) struct Located {
+pub(crate) struct LocatedValue {
     pub(crate) value: Value,
     pub(crate) origin: Origin,
 }
@@ -26,7 +26,7 @@ pub(crate) enum Value {
     /// A date or a number beyond 64 bits, as (type description, source text). No key accepts such a value, so it is not
     /// parsed further.
     Other(&'static str, String),
-    List(Vec<Located>),
+    List(Vec<LocatedValue>),
     Table(Fields),
 }
 
@@ -36,13 +36,13 @@ pub(crate) type Fields = BTreeMap<String, Field>;
 /// A table entry: the origin of the key, and the value.
 #[derive(Debug, Clone)]
 pub(crate) struct Field {
-    pub(crate) key: Origin,
-    pub(crate) value: Located,
+    pub(crate) key_origin: Origin,
+    pub(crate) value: LocatedValue,
 }
 
 impl Value {
     /// Describes the value's type, for error messages.
-    pub(crate) fn kind(&self) -> &'static str {
+    pub(crate) fn type_name(&self) -> &'static str {
         match self {
             Self::Text(_) => "a string",
             Self::Integer(_) => "an integer",
@@ -97,13 +97,13 @@ impl fmt::Display for Value {
 }
 
 /// Converts a parsed table, annotating each key and value with its origin.
-pub(crate) fn locate_table(table: &DeTable<'_>, origin_of: &dyn Fn(Range<usize>) -> Origin) -> Fields {
+pub(crate) fn annotate_table(table: &DeTable<'_>, origin_of: &dyn Fn(Range<usize>) -> Origin) -> Fields {
     table
         .iter()
         .map(|(key, value)| {
             let field = Field {
-                key: origin_of(key.span()),
-                value: locate(value, origin_of),
+                key_origin: origin_of(key.span()),
+                value: annotate_value(value, origin_of),
             };
             (key.get_ref().to_string(), field)
         })
@@ -111,7 +111,7 @@ pub(crate) fn locate_table(table: &DeTable<'_>, origin_of: &dyn Fn(Range<usize>)
 }
 
 /// Converts a parsed value, annotating it and any nested values with their origins.
-pub(crate) fn locate(value: &Spanned<DeValue<'_>>, origin_of: &dyn Fn(Range<usize>) -> Origin) -> Located {
+pub(crate) fn annotate_value(value: &Spanned<DeValue<'_>>, origin_of: &dyn Fn(Range<usize>) -> Origin) -> LocatedValue {
     let origin = origin_of(value.span());
     let value = match value.get_ref() {
         DeValue::String(text) => Value::Text(text.to_string()),
@@ -125,10 +125,10 @@ pub(crate) fn locate(value: &Spanned<DeValue<'_>>, origin_of: &dyn Fn(Range<usiz
         },
         DeValue::Boolean(value) => Value::Bool(*value),
         DeValue::Datetime(date) => Value::Other("a date", date.to_string()),
-        DeValue::Array(items) => Value::List(items.iter().map(|item| locate(item, origin_of)).collect()),
-        DeValue::Table(table) => Value::Table(locate_table(table, origin_of)),
+        DeValue::Array(items) => Value::List(items.iter().map(|item| annotate_value(item, origin_of)).collect()),
+        DeValue::Table(table) => Value::Table(annotate_table(table, origin_of)),
     };
-    Located { value, origin }
+    LocatedValue { value, origin }
 }
 
 /// Strips the origins from a table so that serde can deserialize it.

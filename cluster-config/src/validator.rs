@@ -32,7 +32,7 @@ impl<'a> Validator<'a> {
     }
 
     /// Formats a key with its value and origin, for a message about another key.
-    pub(crate) fn cite(&self, key: &str) -> String {
+    pub(crate) fn describe_setting(&self, key: &str) -> String {
         match self.settings.get(key) {
             Some(setting) => format!("{key} = {} ({})", setting.value, setting.origin),
             None => key.to_owned(),
@@ -45,14 +45,17 @@ impl<'a> Validator<'a> {
     }
 
     /// Rejects `key` unless `value` exceeds `factor` times `other_value`. The message assumes a `factor` of 1 or 2.
-    pub(crate) fn require_above(&mut self, key: &str, value: u64, factor: u64, other: &str, other_value: u64) {
+    pub(crate) fn require_above(&mut self, key: &str, value: u64, factor: u64, other_key: &str, other_value: u64) {
         if value <= other_value.saturating_mul(factor) {
             let times = if factor == 1 { "" } else { "twice " };
-            self.reject(key, format!("must be more than {times}{}", self.cite(other)));
+            self.reject(
+                key,
+                format!("must be more than {times}{}", self.describe_setting(other_key)),
+            );
         }
     }
 
     pub(crate) fn reject_duplicate(&mut self, key: &str, first_key: &str) {
-        self.reject(key, format!("duplicate of {}", self.cite(first_key)));
+        self.reject(key, format!("duplicate of {}", self.describe_setting(first_key)));
     }
 }

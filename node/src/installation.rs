@@ -20,7 +20,7 @@ pub(crate) const NODE_CONFIG: &str = "node.toml";
 pub(crate) const GATEWAY_CONFIG: &str = "gateway.toml";
 pub(crate) const PARTNERS_CONFIG: &str = "partners.toml";
 pub(crate) const WEB_CERTIFICATE: &str = "web.pem";
-const SETTINGS: &str = "setup.toml";
+const SETTINGS_FILE: &str = "setup.toml";
 /// Sections that all nodes must share, and that need no files or credentials.
 const SHARED_SECTIONS: [&str; 6] = ["clock", "costs", "liveness", "raft", "shifts", "visits"];
 
@@ -31,24 +31,24 @@ pub(crate) struct CertificateHolder {
     pub(crate) file: &'static str,
 }
 
-pub(crate) const NODE: CertificateHolder = CertificateHolder {
+pub(crate) const NODE_IDENTITY: CertificateHolder = CertificateHolder {
     name: "node/1",
     file: "node.pem",
 };
-pub(crate) const GATEWAY: CertificateHolder = CertificateHolder {
+pub(crate) const GATEWAY_IDENTITY: CertificateHolder = CertificateHolder {
     name: "system/gateway",
     file: "gateway.pem",
 };
-pub(crate) const DOCUMENTS: CertificateHolder = CertificateHolder {
+pub(crate) const DOCUMENTS_IDENTITY: CertificateHolder = CertificateHolder {
     name: "system/documents",
     file: "documents.pem",
 };
-pub(crate) const WORKER: CertificateHolder = CertificateHolder {
+pub(crate) const WORKER_IDENTITY: CertificateHolder = CertificateHolder {
     name: "system/worker",
     file: "worker.pem",
 };
 /// Root has a `system/` name, so that administrators cannot create a login link or an account for it.
-pub(crate) const ROOT: CertificateHolder = CertificateHolder {
+pub(crate) const ROOT_IDENTITY: CertificateHolder = CertificateHolder {
     name: "system/root",
     file: "root.pem",
 };
@@ -56,8 +56,8 @@ pub(crate) const ROOT: CertificateHolder = CertificateHolder {
 /// The directories of an installation. All paths are absolute.
 #[derive(Debug)]
 pub(crate) struct Installation {
-    pub(crate) config: PathBuf,
-    pub(crate) data: PathBuf,
+    pub(crate) config_dir: PathBuf,
+    pub(crate) data_dir: PathBuf,
     pub(crate) gateway_state: PathBuf,
     pub(crate) edi_state: PathBuf,
     pub(crate) worker_state: PathBuf,
@@ -95,8 +95,8 @@ pub(crate) struct Settings {
 impl Installation {
     pub(crate) fn system() -> Self {
         Self {
-            config: CONFIG_DIR.into(),
-            data: "/var/lib/portcullis/data".into(),
+            config_dir: CONFIG_DIR.into(),
+            data_dir: "/var/lib/portcullis/data".into(),
             gateway_state: "/var/lib/portcullis-scanner".into(),
             edi_state: "/var/lib/portcullis-edi".into(),
             worker_state: "/var/lib/portcullis-worker".into(),
@@ -105,10 +105,10 @@ impl Installation {
         }
     }
 
-    pub(crate) fn under(dir: &Path) -> Self {
+    pub(crate) fn in_directory(dir: &Path) -> Self {
         Self {
-            config: dir.join("config"),
-            data: dir.join("data"),
+            config_dir: dir.join("config"),
+            data_dir: dir.join("data"),
             gateway_state: dir.join("gateway"),
             edi_state: dir.join("edi"),
             worker_state: dir.join("worker"),
@@ -118,27 +118,27 @@ impl Installation {
     }
 
     /// The path of a file in the configuration directory.
-    pub(crate) fn file(&self, name: &str) -> PathBuf {
-        self.config.join(name)
+    pub(crate) fn config_path(&self, name: &str) -> PathBuf {
+        self.config_dir.join(name)
     }
 
     /// The user who runs the services, if that is not the current user.
     pub(crate) fn service_user(&self) -> Option<Owner> {
-        Owner::service().filter(|_| self.config == Path::new(CONFIG_DIR))
+        Owner::service_user().filter(|_| self.config_dir == Path::new(CONFIG_DIR))
     }
 
-    pub(crate) fn settings(&self) -> anyhow::Result<Option<Settings>> {
-        self.read_toml(SETTINGS)
+    pub(crate) fn load_settings(&self) -> anyhow::Result<Option<Settings>> {
+        self.read_toml(SETTINGS_FILE)
     }
 
-    pub(crate) fn save(&self, settings: &Settings) -> anyhow::Result<()> {
+    pub(crate) fn save_settings(&self, settings: &Settings) -> anyhow::Result<()> {
         let header = "# Written by `portcullis setup`. To change a value, run that again with its option.";
-        self.write(SETTINGS, &format!("{header}\n{}", toml::to_string(settings)?))
+        self.write_config(SETTINGS_FILE, &format!("{header}\n{}", toml::to_string(settings)?))
     }
 
     /// Parses a configuration file; `None` if it does not exist.
     pub(crate) fn read_toml<T: DeserializeOwned>(&self, name: &str) -> anyhow::Result<Option<T>> {
-        let path = self.file(name);
+        let path = self.config_path(name);
         let text = match std::fs::read_to_string(&path) {
             Err(error) if error.kind() == ErrorKind::NotFound => return Ok(None),
             text => text.with_context(|| format!("reading {}", path.display()))?,
@@ -149,8 +149,8 @@ impl Installation {
     }
 
     /// Replaces a configuration file atomically. The services can read it, unless it is root's identity.
-    pub(crate) fn write(&self, name: &str, content: &str) -> anyhow::Result<()> {
-        let (path, staged) = (self.file(name), self.file(&format!("{name}.new")));
+    pub(crate) fn write_config(&self, name: &str, content: &str) -> anyhow::Result<()> {
+        let (path, staged) = (self.config_path(name), self.config_path(&format!("{name}.new")));
         let context = || format!("writing {}", path.display());
         if std::fs::read(&path).is_ok_and(|current| current == content.as_bytes()) {
             return self.set_access(name, &path).with_context(context);
@@ -162,7 +162,7 @@ impl Installation {
     }
 
     fn set_access(&self, name: &str, path: &Path) -> std::io::Result<()> {
-        let reader = self.service_user().filter(|_| name != ROOT.file);
+        let reader = self.service_user().filter(|_| name != ROOT_IDENTITY.file);
         chown(path, None, reader.map(|user| user.group))?;
         let mode = if reader.is_some() { 0o640 } else { 0o600 };
         std::fs::set_permissions(path, std::fs::Permissions::from_mode(mode))
@@ -173,10 +173,10 @@ impl Installation {
 /// Returns `None` if that CA was not created by `setup`.
 pub(crate) fn shared_config_for_ca(ca_directory: &Path) -> anyhow::Result<Option<String>> {
     let installation = Installation {
-        config: ca_directory.join(".."),
+        config_dir: ca_directory.join(".."),
         ..Installation::system()
     };
-    if !installation.file(SETTINGS).exists() {
+    if !installation.config_path(SETTINGS_FILE).exists() {
         return Ok(None);
     }
     let mut config = installation.read_toml::<toml::Table>(NODE_CONFIG)?.unwrap_or_default();

@@ -10,7 +10,7 @@ use anyhow::{Context, bail};
 use base64::Engine as _;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use portcullis_domain::id::{ClusterId, NodeId};
-use portcullis_identity::authority::replace;
+use portcullis_identity::authority::replace_secret;
 use portcullis_server::backup::init_first_node;
 use serde::{Deserialize, Serialize};
 
@@ -137,10 +137,10 @@ impl Invitation {
         let (dir, data_dir) = (std::path::absolute(dir)?, std::path::absolute(data_dir)?);
         let [certificate, revoked, config] = ["node.pem", "revoked.pem", "node.toml"].map(|name| dir.join(name));
         // A JSON string literal is also valid TOML.
-        let text = |text: &str| serde_json::Value::from(text).to_string();
-        let path = |path: &Path| text(&path.to_string_lossy());
+        let quoted = |quoted: &str| serde_json::Value::from(quoted).to_string();
+        let path = |path: &Path| quoted(&path.to_string_lossy());
         let mut config_text = format!("[node]\ndata_dir = {}\nlisten = \"{}\"\n", path(&data_dir), self.listen);
-        config_text.extend(self.zone.iter().map(|zone| format!("zone = {}\n", text(zone))));
+        config_text.extend(self.zone.iter().map(|zone| format!("zone = {}\n", quoted(zone))));
         config_text += &format!("\n[cluster]\njoin = {}\n", serde_json::Value::from(self.join.clone()));
         config_text.extend(self.standby.then_some("standby = true\n"));
         config_text += &format!(
@@ -151,11 +151,11 @@ impl Invitation {
         config_text.extend(
             self.administrator
                 .iter()
-                .map(|name| format!("\n[access]\nadministrator = {}\n", text(name))),
+                .map(|name| format!("\n[access]\nadministrator = {}\n", quoted(name))),
         );
         config_text.extend(self.shared_config.iter().map(|sections| format!("\n{sections}")));
-        replace(&certificate, &self.certificate)?;
-        replace(&revoked, &self.revoked)?;
+        replace_secret(&certificate, &self.certificate)?;
+        replace_secret(&revoked, &self.revoked)?;
         if self.first {
             init_first_node(
                 &data_dir,
@@ -164,7 +164,7 @@ impl Invitation {
                 &self.listen.to_string(),
             )?;
         }
-        replace(&config, &config_text)?;
+        replace_secret(&config, &config_text)?;
         Ok([certificate, revoked, config])
     }
 }

@@ -29,7 +29,7 @@ mod exercise;
 mod installation;
 mod invitation;
 mod ownership;
-mod personal_copies;
+mod personal_data_replication;
 pub mod program;
 mod setup;
 mod supervisor;

@@ -18,7 +18,7 @@ pub(crate) struct Owner {
 
 impl Owner {
     /// Returns the service user, if that user exists and this process runs as root.
-    pub(crate) fn service() -> Option<Self> {
+    pub(crate) fn service_user() -> Option<Self> {
         let users = std::fs::read_to_string("/etc/passwd")
             .ok()
             .filter(|_| rustix::process::geteuid().is_root())?;
@@ -34,7 +34,7 @@ impl Owner {
 
     /// Returns the owner of `path` or of its nearest existing ancestor. Returns `None` if the owner is root, or if this
     /// process does not run as root.
-    pub(crate) fn of(path: &Path) -> Option<Self> {
+    pub(crate) fn for_path(path: &Path) -> Option<Self> {
         let metadata = std::path::absolute(path)
             .ok()?
             .ancestors()

@@ -5,7 +5,7 @@ use std::path::Path;
 use std::process::ExitCode;
 use std::sync::Arc;
 
-use portcullis_client::identity::{Credentials, identify};
+use portcullis_client::identity::{Credentials, set_credentials};
 use portcullis_client::signal::shutdown_signal;
 use portcullis_config::NodeConfig;
 use portcullis_server::platform::{Platform, raise_file_limit};
@@ -38,10 +38,10 @@ pub fn run() -> ExitCode {
             )
     );
     if let Some(file) = cli.global.identity.as_ref().filter(|_| !ignores_identity) {
-        match Credentials::read_with(file, cli.global.node_rules()) {
+        match Credentials::read_with_rules(file, cli.global.node_name_rules()) {
             Ok(credentials) => {
                 warn_of_expiry(&credentials, file);
-                identify(credentials);
+                set_credentials(credentials);
             }
             Err(error) => {
                 eprintln!("portcullis: --identity: {error}");
@@ -53,7 +53,7 @@ pub fn run() -> ExitCode {
         // Unlike the other `cluster` subcommands, `cluster join` runs a node.
         Command::Client(ClientCommand::Cluster(ClusterCommand::Join(args))) => join(&args).map(|()| ExitCode::SUCCESS),
         Command::Client(command) => {
-            telemetry::start_quiet();
+            telemetry::init_cli_logging();
             return cli::run_with_flags(&cli.global, command, flags);
         }
         Command::Node(NodeCommand::Run(args)) => run_node(&args).map(|()| ExitCode::SUCCESS),
@@ -64,25 +64,25 @@ pub fn run() -> ExitCode {
             block_on(tokio::runtime::Builder::new_current_thread(), work).map(|()| ExitCode::SUCCESS)
         }
         Command::Demo(args) => {
-            telemetry::start_quiet();
+            telemetry::init_cli_logging();
             block_on(tokio::runtime::Builder::new_multi_thread(), demo::run(args, format))
         }
         Command::Device(DeviceCommand::Check(args)) => {
-            telemetry::start_quiet();
+            telemetry::init_cli_logging();
             block_on(
                 tokio::runtime::Builder::new_multi_thread(),
                 device_check::run(&cli.global, args),
             )
         }
         Command::Exercise(args) => {
-            telemetry::start_quiet();
+            telemetry::init_cli_logging();
             block_on(
                 tokio::runtime::Builder::new_multi_thread(),
                 cli::exercise::run(&cli.global, args),
             )
         }
         Command::Bench(command) => {
-            telemetry::start_quiet();
+            telemetry::init_cli_logging();
             bench::run(&cli.global, command)
         }
     };
@@ -145,7 +145,7 @@ fn run_node(args: &NodeRunArgs) -> anyhow::Result<()> {
 
 fn serve(mut config: NodeConfig, args: &NodeRunArgs) -> anyhow::Result<()> {
     config.telemetry = telemetry::with_environment(config.telemetry);
-    let log_filter = telemetry::start(&config.log)?;
+    let log_filter = telemetry::init_logging(&config.log)?;
     raise_file_limit();
     let stop_with_stdin = args.stop_with_stdin;
     let mut runtime = tokio::runtime::Builder::new_multi_thread();
@@ -171,7 +171,7 @@ fn serve(mut config: NodeConfig, args: &NodeRunArgs) -> anyhow::Result<()> {
         let hangups = signal(SignalKind::hangup())?;
         tokio::spawn(reload_on_sighup(hangups, args.clone(), log_filter, sender.clone()));
         let platform = Platform {
-            pages: Arc::new(portcullis_console::pages),
+            pages: Arc::new(portcullis_console::router),
             ..Platform::real()
         };
         process::run_on(&platform, config, shutdown, &supervisor::report_readiness).await

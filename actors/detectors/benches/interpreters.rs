@@ -11,7 +11,7 @@ mod noise;
 mod readings;
 
 use criterion::{BatchSize, Criterion, criterion_group, criterion_main};
-use noise::Noise;
+use noise::TestRng;
 use portcullis_detectors::magnetometer;
 use portcullis_detectors::nqr::NqrInterpreter;
 use portcullis_detectors::radiation::spectral::{PLANNED_SECONDS, SpectralInterpreter};
@@ -20,9 +20,9 @@ use portcullis_detectors::radiography::RadiographyInterpreter;
 use portcullis_detectors::trace::TraceInterpreter;
 
 fn magnetic(criterion: &mut Criterion) {
-    let manifest = readings::bananas();
+    let manifest = readings::banana_manifest();
     for samples in [150, 1_000] {
-        let profile = readings::magnetic(&mut Noise(1), samples);
+        let profile = readings::magnetic_profile(&mut TestRng(1), samples);
         criterion.bench_function(&format!("magnetic profile of 8 sensors, {samples} samples"), |bench| {
             bench.iter(|| magnetometer::interpret(&profile, &manifest));
         });
@@ -30,7 +30,7 @@ fn magnetic(criterion: &mut Criterion) {
 }
 
 fn image(criterion: &mut Criterion) {
-    let manifest = readings::bananas();
+    let manifest = readings::banana_manifest();
     for pitch_um in [10_000, 4_000] {
         let strips = readings::image(pitch_um);
         let mut interpreter = RadiographyInterpreter::new();
@@ -55,9 +55,9 @@ fn image(criterion: &mut Criterion) {
 }
 
 fn resonance(criterion: &mut Criterion) {
-    let manifest = readings::bananas();
+    let manifest = readings::banana_manifest();
     for echoes in [64, 512] {
-        let waveform = readings::resonance(&mut Noise(1), echoes);
+        let waveform = readings::nqr_waveform(&mut TestRng(1), echoes);
         criterion.bench_function(&format!("resonance of {echoes} echoes"), |bench| {
             bench.iter(|| NqrInterpreter::new().push(&waveform, &manifest));
         });
@@ -76,10 +76,8 @@ fn trace(criterion: &mut Criterion) {
 }
 
 fn radiation(criterion: &mut Criterion) {
-    let mut noise = Noise(1);
-    let samples: Vec<_> = (0..64)
-        .map(|_| readings::radiation(&mut noise, 0.25, 4, 1_024))
-        .collect();
+    let mut rng = TestRng(1);
+    let samples: Vec<_> = (0..64).map(|_| readings::radiation(&mut rng, 0.25, 4, 1_024)).collect();
     criterion.bench_function("pass of 64 samples, gross counts, no background", |bench| {
         bench.iter(|| {
             let mut interpreter = RadiationInterpreter::new(None, PLANNED_SAMPLES);

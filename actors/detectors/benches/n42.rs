@@ -14,8 +14,8 @@ mod noise;
 use std::hint::black_box;
 
 use criterion::{BenchmarkId, Criterion, Throughput, criterion_group, criterion_main};
-use noise::Noise;
-use portcullis_detectors::n42::{Spectra, read_with};
+use noise::TestRng;
+use portcullis_detectors::n42::{SpectrumRetention, read_with};
 use portcullis_domain::reading::RadiationSample;
 
 const SAMPLES: usize = 24;
@@ -23,7 +23,7 @@ const DETECTORS: usize = 8;
 const CHANNELS: usize = 16_384;
 
 fn documents() -> Vec<(String, Vec<u8>)> {
-    let mut noise = Noise(1);
+    let mut rng = TestRng(1);
     let mut documents = Vec::new();
     for compress_zeros in [false, true] {
         let form = if compress_zeros {
@@ -31,8 +31,8 @@ fn documents() -> Vec<(String, Vec<u8>)> {
         } else {
             "all channels"
         };
-        let old = documents::form_2006(&mut noise, SAMPLES, DETECTORS, CHANNELS, compress_zeros);
-        let new = documents::form_2012(&mut noise, SAMPLES, DETECTORS, CHANNELS, compress_zeros);
+        let old = documents::n42_2006(&mut rng, SAMPLES, DETECTORS, CHANNELS, compress_zeros);
+        let new = documents::n42_2012(&mut rng, SAMPLES, DETECTORS, CHANNELS, compress_zeros);
         documents.push((format!("2006, {form}"), old.into_bytes()));
         documents.push((format!("2012, {form}"), new.into_bytes()));
     }
@@ -48,10 +48,13 @@ fn parsing(criterion: &mut Criterion) {
     let mut group = criterion.benchmark_group("n42");
     group.sample_size(20);
     for (name, bytes) in documents() {
-        let record = read_with(&bytes, Spectra::Keep).unwrap();
+        let record = read_with(&bytes, SpectrumRetention::Keep).unwrap();
         assert!(!record.samples.is_empty());
         group.throughput(Throughput::Bytes(bytes.len() as u64));
-        for (label, spectra) in [("keep", Spectra::Keep), ("sum only", Spectra::SumOnly)] {
+        for (label, spectra) in [
+            ("keep", SpectrumRetention::Keep),
+            ("sum only", SpectrumRetention::SumOnly),
+        ] {
             group.bench_with_input(BenchmarkId::new(label, &name), &bytes, |bench, bytes| {
                 bench.iter(|| read_with(black_box(bytes), spectra).unwrap());
             });
@@ -62,7 +65,7 @@ fn parsing(criterion: &mut Criterion) {
             &bytes,
             |bench, bytes| {
                 bench.iter(|| {
-                    let record = read_with(black_box(bytes), Spectra::Keep).unwrap();
+                    let record = read_with(black_box(bytes), SpectrumRetention::Keep).unwrap();
                     for sample in record.samples {
                         black_box(RadiationSample::from(sample));
                     }

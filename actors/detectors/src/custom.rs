@@ -1,6 +1,6 @@
 //! Aggregates the scores and gas concentrations from a custom sensor. The policy later converts them into weights.
 
-use portcullis_domain::air::CarbonDioxide;
+use portcullis_domain::air::CarbonDioxideResult;
 use portcullis_domain::evidence::{Ability, Score, Weights};
 use portcullis_domain::finding::{Finding, FindingCode};
 use portcullis_domain::gas::{GASES_MAX, GasReading};
@@ -13,8 +13,8 @@ use crate::Interpretation;
 /// fault.
 #[derive(Debug, Clone, Default)]
 pub struct ScoreInterpreter {
-    highest: Option<Score>,
-    worst: Option<Ability>,
+    highest_score: Option<Score>,
+    worst_ability: Option<Ability>,
     /// The worst reading of each gas.
     pub(crate) gases: Vec<GasReading>,
 }
@@ -22,11 +22,11 @@ pub struct ScoreInterpreter {
 impl ScoreInterpreter {
     /// Adds a reading and returns the interpretation of the pass so far.
     pub fn push(&mut self, reading: &ScoreReading) -> Interpretation {
-        self.highest = self.highest.max(reading.score);
-        self.worst = self.worst.max(Some(reading.ability));
+        self.highest_score = self.highest_score.max(reading.score);
+        self.worst_ability = self.worst_ability.max(Some(reading.ability));
         Interpretation {
             weights: Weights::ZERO,
-            ability: self.worst.unwrap_or(reading.ability),
+            ability: self.worst_ability.unwrap_or(reading.ability),
             findings: Vec::new(),
         }
     }
@@ -46,16 +46,16 @@ impl ScoreInterpreter {
                 }
             }
         }
-        let carbon_dioxide = CarbonDioxide::of(&self.gases, manifest);
+        let carbon_dioxide = CarbonDioxideResult::assess(&self.gases, manifest);
         let score = carbon_dioxide.excess();
         if let Some(excess) = score.filter(|_| carbon_dioxide.suggests_people()) {
             let detail = format!("at least {:.0} ppm above outdoor air", excess.to_f64());
             findings.push(Finding::new(FindingCode::CarbonDioxideHigh, "people", detail));
         }
-        if carbon_dioxide == CarbonDioxide::Explained {
+        if carbon_dioxide == CarbonDioxideResult::Explained {
             // Drop the zero score of an earlier outdoor-air sample, which would count as evidence that nobody is
             // inside.
-            self.highest.take_if(|earlier| earlier.0 == 0);
+            self.highest_score.take_if(|earlier| earlier.0 == 0);
         }
         Interpretation {
             findings,
@@ -65,7 +65,7 @@ impl ScoreInterpreter {
 
     /// The highest score so far.
     pub fn score(&self) -> Option<Score> {
-        self.highest
+        self.highest_score
     }
 }
 

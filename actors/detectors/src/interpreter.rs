@@ -10,18 +10,21 @@ use portcullis_domain::reading::{RadiationSample, ReadingContent, Recognition, S
 use crate::custom::ScoreInterpreter;
 use crate::nqr::NqrInterpreter;
 use crate::radiation::PortalInterpreter;
-use crate::radiography::{ImageWeighing, RadiographyInterpreter, View};
+use crate::radiography::{ImageScoring, RadiographyInterpreter, View};
 use crate::trace::TraceInterpreter;
 use crate::{Interpretation, magnetometer, nqr, ocr, radiation, trace, weighbridge};
 
 /// The declared data against which readings are compared.
 #[derive(Debug, Clone, Copy)]
-pub struct Declared<'a> {
+pub struct DeclaredContainer<'a> {
     /// The container's declared contents.
     pub manifest: &'a Manifest,
     /// The container's number.
     pub equipment: &'a EquipmentId,
 }
+
+#[doc(hidden)]
+pub use self::DeclaredContainer as Declared;
 
 /// Incrementally interprets one device's readings during one pass.
 #[derive(Debug, Clone)]
@@ -67,7 +70,7 @@ impl Interpreter {
             Modality::Nqr => Self::Nqr(NqrInterpreter::new()),
             Modality::Magnetometer => Self::Magnetometer,
             Modality::Radiography => Self::Radiography(Box::default()),
-            Modality::RadiographyAbove => Self::Radiography(Box::new(RadiographyInterpreter::seen_from(View::Above))),
+            Modality::RadiographyAbove => Self::Radiography(Box::new(RadiographyInterpreter::for_view(View::Above))),
             Modality::Trace => Self::Trace(Box::default()),
             Modality::Custom(_) => Self::Custom(ScoreInterpreter::default()),
             Modality::Manifest => Self::None,
@@ -76,16 +79,21 @@ impl Interpreter {
 
     /// Sets how X-ray images are scored. Must be called before the first reading. Has no effect on other modalities.
     #[must_use]
-    pub fn weighing_images(self, weighing: ImageWeighing) -> Self {
+    pub fn with_image_scoring(self, scoring: ImageScoring) -> Self {
         match self {
-            Self::Radiography(interpreter) => Self::Radiography(Box::new(interpreter.weighed_by(weighing))),
+            Self::Radiography(interpreter) => Self::Radiography(Box::new(interpreter.with_scoring(scoring))),
             other => other,
         }
     }
 
+    #[doc(hidden)]
+    pub fn weighing_images(self, scoring: ImageScoring) -> Self {
+        self.with_image_scoring(scoring)
+    }
+
     /// Adds a background or blank measured before the pass. Backgrounds are ignored once the first vehicle sample has
     /// arrived.
-    pub fn take_prelude(&mut self, content: &ReadingContent) {
+    pub fn push_background(&mut self, content: &ReadingContent) {
         match (self, content) {
             (Self::Radiation { backgrounds, .. }, ReadingContent::RadiationBackground(sample)) => {
                 backgrounds.push(sample.clone());
@@ -95,9 +103,14 @@ impl Interpreter {
         }
     }
 
+    #[doc(hidden)]
+    pub fn take_prelude(&mut self, content: &ReadingContent) {
+        self.push_background(content)
+    }
+
     /// Adds a reading and returns the interpretation of the pass so far. Returns `None` if there is no update, or if
     /// the reading is of another modality.
-    pub fn push(&mut self, content: &ReadingContent, declared: Declared<'_>) -> Option<Interpretation> {
+    pub fn push(&mut self, content: &ReadingContent, declared: DeclaredContainer<'_>) -> Option<Interpretation> {
         match (self, content) {
             (Self::Radiation { backgrounds, running }, ReadingContent::Radiation(sample)) => {
                 let portal =
@@ -143,7 +156,7 @@ impl Interpreter {
     }
 
     /// Ends the pass. Returns a final interpretation for modalities that re-evaluate the complete pass.
-    pub fn finish(&mut self, declared: Declared<'_>) -> Option<Interpretation> {
+    pub fn finish(&mut self, declared: DeclaredContainer<'_>) -> Option<Interpretation> {
         match self {
             Self::Radiation {
                 running: Some(portal), ..

@@ -9,7 +9,7 @@ use portcullis_domain::policy::Policy;
 use portcullis_domain::version::Version;
 
 use crate::manifest::ManifestModels;
-use crate::radiography::{ImageModel, ImageWeighing};
+use crate::radiography::{ImageModel, ImageScoring};
 use crate::risk::RiskModel;
 
 /// A trained model of either kind.
@@ -42,13 +42,18 @@ impl LearnedModel {
     }
 
     /// Returns the earliest cluster version in which every node can read this model.
-    pub fn since(&self) -> Version {
+    pub fn min_version(&self) -> Version {
         let records_training = match self {
             Self::Manifest(model) => model.has_training_data(),
-            Self::Image(model) if model.is_extended() => return Version::V4,
-            Self::Image(model) => model.records_training(),
+            Self::Image(model) if model.has_post_v0_3_parts() => return Version::V4,
+            Self::Image(model) => model.has_training_ranges(),
         };
         if records_training { Version::V3 } else { Version::V1 }
+    }
+
+    #[doc(hidden)]
+    pub fn since(&self) -> Version {
+        self.min_version()
     }
 
     /// Serialises the model.
@@ -71,7 +76,7 @@ pub struct LearnedModels {
     /// The models that score manifests.
     pub manifests: ManifestModels,
     /// The model or rules that score images.
-    pub images: ImageWeighing,
+    pub images: ImageScoring,
 }
 
 impl LearnedModels {
@@ -79,21 +84,21 @@ impl LearnedModels {
     pub fn none() -> Self {
         Self {
             manifests: ManifestModels::none(),
-            images: ImageWeighing::Rules,
+            images: ImageScoring::Rules,
         }
     }
 
     /// Returns the image model's digest if the model was trained on simulated scans.
     pub fn simulated_image_model(&self) -> Option<Digest> {
         match &self.images {
-            ImageWeighing::Learned(model) if is_simulated_name(&model.parts().name) => Some(model.digest()),
+            ImageScoring::Learned(model) if is_simulated_name(&model.parts().name) => Some(model.digest()),
             _ => None,
         }
     }
 
     /// Resolves the policy's models with `find` and attaches its exchange rates. A model that is missing or of the
     /// wrong kind is marked unreadable. Scoring then falls back to rules and reports a finding.
-    pub fn of(policy: &Policy, find: impl Fn(&Digest) -> Option<LearnedModel>) -> Self {
+    pub fn for_policy(policy: &Policy, find: impl Fn(&Digest) -> Option<LearnedModel>) -> Self {
         let manifests = policy
             .manifest_models
             .iter()
@@ -102,14 +107,19 @@ impl LearnedModels {
                     Some(LearnedModel::Manifest(model)) => Some(model),
                     Some(LearnedModel::Image(_)) | None => None,
                 };
-                models.with(entry.family, found)
+                models.with_model(entry.family, found)
             })
             .with_rates(policy.exchange_rates.clone());
         let images = match policy.image_model.map(|digest| find(&digest)) {
-            None => ImageWeighing::Rules,
-            Some(Some(LearnedModel::Image(model))) => ImageWeighing::Learned(model),
-            Some(Some(LearnedModel::Manifest(_)) | None) => ImageWeighing::Unreadable,
+            None => ImageScoring::Rules,
+            Some(Some(LearnedModel::Image(model))) => ImageScoring::Learned(model),
+            Some(Some(LearnedModel::Manifest(_)) | None) => ImageScoring::Unreadable,
         };
         Self { manifests, images }
+    }
+
+    #[doc(hidden)]
+    pub fn of(policy: &Policy, find: impl Fn(&Digest) -> Option<LearnedModel>) -> Self {
+        Self::for_policy(policy, find)
     }
 }

@@ -54,8 +54,10 @@ mod test_data;
 #[allow(unreachable_pub, dead_code, reason = "benches and other tests share it")]
 mod test_noise;
 
+#[doc(hidden)]
+pub use self::DeclaredContainer as Declared;
 pub use interpretation::{Interpretation, WEIGHT_CAP};
-pub use interpreter::{Declared, Interpreter};
+pub use interpreter::{DeclaredContainer, Interpreter};
 pub use learned::{LearnedModel, LearnedModels};
 #[doc(inline)]
 pub use portcullis_documents::{container_list, decimal, declaration, file_type, table, xml};

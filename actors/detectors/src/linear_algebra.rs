@@ -3,17 +3,17 @@
 use multiversion::multiversion;
 
 /// Independent accumulators. The fixed order of a single floating-point sum would prevent vectorisation.
-const LANES: usize = 8;
+const SIMD_LANES: usize = 8;
 
 /// Returns the sum of the element-wise products of three equal-length slices.
 #[multiversion(targets("x86_64+avx512f", "x86_64+avx2"))]
 pub(crate) fn weighted_dot(weights: &[f64], a: &[f64], b: &[f64]) -> f64 {
-    let mut sums = [0.0; LANES];
-    let (weights, weights_tail) = weights.as_chunks::<LANES>();
-    let (a, a_tail) = a.as_chunks::<LANES>();
-    let (b, b_tail) = b.as_chunks::<LANES>();
+    let mut sums = [0.0; SIMD_LANES];
+    let (weights, weights_tail) = weights.as_chunks::<SIMD_LANES>();
+    let (a, a_tail) = a.as_chunks::<SIMD_LANES>();
+    let (b, b_tail) = b.as_chunks::<SIMD_LANES>();
     for ((weights, a), b) in weights.iter().zip(a).zip(b) {
-        for lane in 0..LANES {
+        for lane in 0..SIMD_LANES {
             sums[lane] += weights[lane] * a[lane] * b[lane];
         }
     }

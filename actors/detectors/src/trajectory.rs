@@ -47,10 +47,10 @@ impl Trajectory {
     /// Records a finding first observed at `sample`, deduplicated by code and field. At the size limits, a finding that
     /// can decide a case evicts the latest less important ones, such as data quality notes. Any other finding is
     /// dropped.
-    pub fn note(&mut self, sample: SampleNo, finding: Finding) {
+    pub fn add_finding(&mut self, sample: SampleNo, finding: Finding) {
         self.is_unusable |= finding.code == FindingCode::ImageUnusable && finding.field == IMAGE_FILE;
         let is_duplicate =
-            |noted: &SampleFinding| noted.finding.code == finding.code && noted.finding.field == finding.field;
+            |existing: &SampleFinding| existing.finding.code == finding.code && existing.finding.field == finding.field;
         if self.findings.iter().any(is_duplicate) {
             return;
         }
@@ -60,9 +60,9 @@ impl Trajectory {
                 .iter()
                 .enumerate()
                 .rev()
-                .min_by_key(|(_, noted)| importance(&noted.finding));
+                .min_by_key(|(_, existing)| importance(&existing.finding));
             let Some((index, _)) =
-                least_important.filter(|(_, noted)| importance(&noted.finding) < importance(&finding))
+                least_important.filter(|(_, existing)| importance(&existing.finding) < importance(&finding))
             else {
                 return;
             };
@@ -72,11 +72,16 @@ impl Trajectory {
         self.findings.push(SampleFinding { sample, finding });
     }
 
+    #[doc(hidden)]
+    pub fn note(&mut self, sample: SampleNo, finding: Finding) {
+        self.add_finding(sample, finding)
+    }
+
     /// Records the interpretation of all data up to `sample`. `best_ability` caps the reported data quality, for
     /// callers with other reasons to doubt the data.
     pub fn record(&mut self, sample: SampleNo, interpretation: Interpretation, best_ability: Ability) {
         for finding in interpretation.findings {
-            self.note(sample, finding);
+            self.add_finding(sample, finding);
         }
         let mut step = Step {
             sample,
@@ -144,13 +149,13 @@ mod tests {
     fn data_quality_findings_cannot_crowd_out_an_alarm() {
         for mut trajectory in [Trajectory::default(), Trajectory::new(10, 500)] {
             for element in 0..100 {
-                trajectory.note(
+                trajectory.add_finding(
                     SampleNo(0),
                     Finding::new(FindingCode::ElementUnused, element.to_string(), "odd"),
                 );
             }
             let alarm = Finding::new(FindingCode::GammaUnexplained, "gamma", "x".repeat(200));
-            trajectory.note(SampleNo(9), alarm.clone());
+            trajectory.add_finding(SampleNo(9), alarm.clone());
             assert_eq!(trajectory.findings().last().unwrap().finding, alarm);
             assert_eq!(trajectory.findings()[0].finding.field, "0");
             assert!(trajectory.findings().len() <= EVIDENCE_FINDINGS_MAX);

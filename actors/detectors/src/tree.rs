@@ -9,7 +9,10 @@ const MAX_TREES: usize = 16_384;
 const MAX_NODES: usize = 4096;
 
 /// Maximum absolute value of a node relative to the root, in milli-decibans.
-pub const NODE_LIMIT: u32 = 100_000;
+pub const MAX_NODE_VALUE: u32 = 100_000;
+
+#[doc(hidden)]
+pub use self::MAX_NODE_VALUE as NODE_LIMIT;
 
 /// A threshold test on one feature.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -106,8 +109,10 @@ impl Tree {
         }
         let mut max_sum = 0;
         for (index, node) in self.nodes.iter().enumerate() {
-            if node.value.unsigned_abs() > NODE_LIMIT {
-                return Err(format!("the value of node {index} exceeds {NODE_LIMIT} milli-decibans"));
+            if node.value.unsigned_abs() > MAX_NODE_VALUE {
+                return Err(format!(
+                    "the value of node {index} exceeds {MAX_NODE_VALUE} milli-decibans"
+                ));
             }
             let Some(path_sum) = path_sums.get(index).copied().flatten() else {
                 return Err(format!("no split leads to node {index}"));
@@ -161,20 +166,20 @@ pub(crate) fn put_list<T>(list: &[T], out: &mut Vec<u8>, put: impl Fn(&T, &mut V
 
 /// Decodes a length-prefixed list of at most `limit` elements.
 pub(crate) fn take_list<T>(
-    from: &mut Reader<'_>,
+    reader: &mut Reader<'_>,
     limit: usize,
     what: &'static str,
     take: impl Fn(&mut Reader<'_>) -> Result<T, CodecError>,
 ) -> Result<Vec<T>, CodecError> {
-    let count = u32::take(from)? as usize;
+    let count = u32::take(reader)? as usize;
     if count > limit {
         let why = format!("{count} entries; at most {limit} are allowed");
         return Err(CodecError::Invalid { what, why });
     }
-    if count > from.remaining() {
+    if count > reader.remaining() {
         return Err(CodecError::Truncated { what });
     }
-    (0..count).map(|_| take(from)).collect()
+    (0..count).map(|_| take(reader)).collect()
 }
 
 /// Encodes a tree ensemble.
@@ -183,9 +188,9 @@ pub(crate) fn put_trees(trees: &[Tree], out: &mut Vec<u8>) {
 }
 
 /// Decodes a tree ensemble.
-pub(crate) fn take_trees(from: &mut Reader<'_>) -> Result<Vec<Tree>, CodecError> {
-    take_list(from, MAX_TREES, "trees", |from| {
-        let nodes = take_list(from, MAX_NODES, "nodes", take_node)?;
+pub(crate) fn take_trees(reader: &mut Reader<'_>) -> Result<Vec<Tree>, CodecError> {
+    take_list(reader, MAX_TREES, "trees", |reader| {
+        let nodes = take_list(reader, MAX_NODES, "nodes", take_node)?;
         Ok(Tree { nodes })
     })
 }
@@ -204,15 +209,15 @@ fn put_node(node: &Node, out: &mut Vec<u8>) {
     }
 }
 
-fn take_node(from: &mut Reader<'_>) -> Result<Node, CodecError> {
-    let value = i32::take(from)?;
-    let split = match bool::take(from)? {
+fn take_node(reader: &mut Reader<'_>) -> Result<Node, CodecError> {
+    let value = i32::take(reader)?;
+    let split = match bool::take(reader)? {
         false => None,
         true => Some(Split {
-            feature: u16::take(from)?,
-            threshold: i32::take(from)?,
-            left: u16::take(from)?,
-            right: u16::take(from)?,
+            feature: u16::take(reader)?,
+            threshold: i32::take(reader)?,
+            left: u16::take(reader)?,
+            right: u16::take(reader)?,
         }),
     };
     Ok(Node { value, split })

@@ -24,7 +24,7 @@ const SNIFF_BYTES: usize = 16 << 10;
 
 /// Returns the file type as a noun phrase, such as "a TIFF image", or `None` if it is not recognised.
 #[must_use]
-pub fn name_of(bytes: &[u8]) -> Option<&'static str> {
+pub fn detect(bytes: &[u8]) -> Option<&'static str> {
     let head = bytes.get(..SNIFF_BYTES).unwrap_or(bytes);
     let tail = bytes.get(bytes.len().saturating_sub(SNIFF_BYTES)..).unwrap_or(bytes);
     let (encoding, bom_len) = Encoding::for_bom(head).unwrap_or((UTF_8, 0));
@@ -34,6 +34,9 @@ pub fn name_of(bytes: &[u8]) -> Option<&'static str> {
         .or_else(|| detect_by_signature(head, is_text))
         .or_else(|| is_text.then(|| detect_text_format(text.trim_start(), bytes.len() > SNIFF_BYTES))?)
 }
+
+#[doc(hidden)]
+pub use self::detect as name_of;
 
 /// Detects types that share a container format, such as ZIP, by their contents.
 fn detect_container_format(head: &[u8], tail: &[u8]) -> Option<&'static str> {
@@ -205,15 +208,15 @@ mod tests {
             (b"Ware,St\xfcck\nTee,2\n", CSV_TABLE),
         ];
         for (bytes, name) in cases {
-            assert_eq!(name_of(bytes), Some(name), "{}", bytes.escape_ascii());
+            assert_eq!(detect(bytes), Some(name), "{}", bytes.escape_ascii());
         }
     }
 
     #[test]
     fn detects_type_of_short_files() {
-        assert_eq!(name_of(b"%PDF-1.7\n"), Some("a PDF document"));
-        assert_eq!(name_of(b"Container,Goods\nFLDU0000504,coffee\n"), Some("a CSV table"));
-        assert_eq!(name_of(b"some words"), None);
+        assert_eq!(detect(b"%PDF-1.7\n"), Some("a PDF document"));
+        assert_eq!(detect(b"Container,Goods\nFLDU0000504,coffee\n"), Some("a CSV table"));
+        assert_eq!(detect(b"some words"), None);
     }
 
     #[test]
@@ -227,19 +230,19 @@ mod tests {
             ("TABLE\r\n0,1\r\n", "DIF"),
             ("\t\x08\x08\0\0\0\x10\0", "old Excel"),
         ] {
-            assert!(name_of(text.as_bytes()).unwrap().contains(name), "{name}");
+            assert!(detect(text.as_bytes()).unwrap().contains(name), "{name}");
         }
     }
 
     #[test]
     fn table_detection_ignores_truncated_last_line() {
-        assert_eq!(name_of("one,two,three\n".repeat(5_000).as_bytes()), Some(CSV_TABLE));
+        assert_eq!(detect("one,two,three\n".repeat(5_000).as_bytes()), Some(CSV_TABLE));
     }
 
     #[test]
     fn unrecognised_content_returns_none() {
         for bytes in [&b""[..], b"\0\x01\x02", b"Dear Sir,\nno table\n", b"[node]\nid = 1\n"] {
-            assert_eq!(name_of(bytes), None, "{}", bytes.escape_ascii());
+            assert_eq!(detect(bytes), None, "{}", bytes.escape_ascii());
         }
     }
 }

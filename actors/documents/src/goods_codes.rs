@@ -91,7 +91,7 @@ pub fn commodity_codes(text: &str) -> (Vec<String>, bool) {
 }
 
 /// Creates an extra item for each code and UN number not covered by `first`. The whole mass stays with `first`.
-pub fn further_items(first: &GoodsItem, codes: &[String], un_numbers: &[u16]) -> Vec<GoodsItem> {
+pub fn extra_items(first: &GoodsItem, codes: &[String], un_numbers: &[u16]) -> Vec<GoodsItem> {
     let item = |code: &str, dangerous_goods| GoodsItem {
         commodity_code: code.into(),
         dangerous_goods,

@@ -70,7 +70,7 @@ impl Identifiers {
 
     /// Adds the identifiers that an otherwise complete `manifest` does not already contain. Returns a finding if a
     /// limit was exceeded.
-    pub(crate) fn store(
+    pub(crate) fn add_to_manifest(
         mut self,
         id: &EquipmentId,
         manifest: &mut Manifest,

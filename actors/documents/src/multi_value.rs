@@ -16,7 +16,7 @@ pub(crate) fn digit_count(text: &str) -> usize {
 }
 
 /// Splits a field into bill or seal numbers, collapsing the whitespace in each.
-pub(crate) fn numbers(text: &str) -> Vec<String> {
+pub(crate) fn split_numbers(text: &str) -> Vec<String> {
     let is_group = |(index, group): (usize, &str)| {
         digit_count(group) == group.len() && (group.len() == 3 || (index == 0 && group.len() < 3))
     };
@@ -83,7 +83,7 @@ pub(crate) fn expand_abbreviated(text: &str) -> impl Iterator<Item = String> {
 }
 
 /// Parses a field that consists solely of two or more ISO 6346 container numbers.
-pub(crate) fn containers(text: &str) -> Option<Vec<EquipmentId>> {
+pub(crate) fn split_containers(text: &str) -> Option<Vec<EquipmentId>> {
     let text = normalize_code(Some(text).filter(|text| text.len() >= 22)?).to_uppercase();
     let words = text.split(|c: char| !c.is_alphanumeric());
     let joined = String::from_iter(words.filter(|word| !matches!(*word, "AND" | "UND")));
@@ -114,7 +114,7 @@ mod tests {
             for separator in [
                 ",", "; ", "/", " / ", " ", "\t", "\r\n", "|", " & ", "+", " and ", " - ", "、", "／",
             ] {
-                assert_eq!(numbers(&pair.join(separator)), pair, "{separator:?}");
+                assert_eq!(split_numbers(&pair.join(separator)), pair, "{separator:?}");
             }
         }
         for single_value in [
@@ -124,9 +124,9 @@ mod tests {
             "123456-789012",
             "Smith & Sons",
         ] {
-            assert_eq!(numbers(single_value), [single_value]);
+            assert_eq!(split_numbers(single_value), [single_value]);
         }
-        assert_eq!(numbers("2,600,124"), ["2600124"]);
+        assert_eq!(split_numbers("2,600,124"), ["2600124"]);
         assert_eq!(
             Vec::from_iter(expand_abbreviated("EXL2600124/25/131")),
             ["EXL2600125", "EXL2600131"]

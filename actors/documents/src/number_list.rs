@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use portcullis_domain::equipment::EquipmentId;
 
 use crate::salvage::container_numbers;
-use crate::table::{TableError, sheets};
+use crate::table::{TableError, read_sheets};
 
 const EXCERPT_CHARS: usize = 120;
 
@@ -28,7 +28,7 @@ pub struct NumberRow {
 pub fn read(bytes: &[u8], limit: usize) -> Result<Vec<NumberRow>, TableError> {
     let (mut rows, mut seen) = (Vec::new(), BTreeSet::new());
     // The cells are joined before searching, so the choice of separator does not matter.
-    for (line, cells) in sheets(bytes, |_| 0)?.into_iter().flat_map(|sheet| sheet.rows) {
+    for (line, cells) in read_sheets(bytes, |_| 0)?.into_iter().flat_map(|sheet| sheet.rows) {
         let text = Vec::from_iter(cells.iter().map(str::trim).filter(|cell| !cell.is_empty())).join(", ");
         let row = |number: Option<EquipmentId>, text: &str| NumberRow {
             line,

@@ -18,12 +18,12 @@ use std::collections::BTreeMap;
 
 use crate::decimal::{DecimalError, DecimalMark, infer_mark, normalize_decimal};
 use crate::file_type;
-use portcullis_domain::text_file::{self, NotText};
+use portcullis_domain::text_file::{self, TextDecodeError};
 use thiserror::Error;
 use unicode_normalization::UnicodeNormalization as _;
 
 use self::header::{Header, normalize_name};
-pub(crate) use self::sheet::{Sheet, no_header_error, sheets};
+pub(crate) use self::sheet::{Sheet, no_header_error, read_sheets};
 pub(crate) use self::workbook::inflate_parts;
 
 /// Candidate column separators, with their names for error messages.
@@ -34,7 +34,7 @@ const SEPARATORS: [(u8, &str); 4] = [(b',', "commas"), (b';', "semicolons"), (b'
 pub enum TableError {
     /// Not text in a supported encoding.
     #[error(transparent)]
-    Text(#[from] NotText),
+    Text(#[from] TextDecodeError),
     /// There is no header.
     #[error("there is no header with the columns {wanted}; the first line is {found:?}")]
     Header {
@@ -78,9 +78,9 @@ pub enum TableError {
     )]
     Marks {
         /// A number with a point.
-        point: Box<Place>,
+        point: Box<CellLocation>,
         /// A number with a comma.
-        comma: Box<Place>,
+        comma: Box<CellLocation>,
     },
     /// A file of another type.
     #[error("this is {0}, not a table; provide a CSV file or an Excel workbook (.xlsx)")]
@@ -118,8 +118,8 @@ pub enum TableError {
 impl TableError {
     /// Creates a `Length` error. Set `suspect_decimal_comma` if a decimal comma may have been mistaken for a column
     /// separator.
-    pub(crate) fn length(line: u64, found: usize, expected: usize, split_number: bool) -> Self {
-        let hint = match split_number {
+    pub(crate) fn row_length_mismatch(line: u64, found: usize, expected: usize, suspect_decimal_comma: bool) -> Self {
+        let hint = match suspect_decimal_comma {
             true => "numbers with a decimal comma need semicolons between the columns, or quotes",
             false => "check quotes and separators",
         };
@@ -134,7 +134,7 @@ impl TableError {
 
 /// A cell's location and content, for error messages.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Place {
+pub struct CellLocation {
     /// The 1-based line number.
     pub line: u64,
     /// Name of the column.
@@ -142,6 +142,9 @@ pub struct Place {
     /// The cell's content, truncated.
     pub value: String,
 }
+
+#[doc(hidden)]
+pub use self::CellLocation as Place;
 
 /// A parsed table that has all required columns.
 #[derive(Debug)]
@@ -166,7 +169,7 @@ pub struct Row<'t> {
 impl Table {
     /// Reads a table that has at least the `required` columns.
     pub fn read(bytes: &[u8], required: &[&str]) -> Result<Self, TableError> {
-        match file_type::name_of(bytes) {
+        match file_type::detect(bytes) {
             Some(file_type::EXCEL_WORKBOOK) => Self::from_workbook(bytes, required),
             Some(file_type::CSV_TABLE) | None => Self::from_text(bytes, required),
             // Try parsing anyway: a title line may resemble another format's signature.
@@ -180,7 +183,7 @@ impl Table {
     }
 
     fn from_workbook(bytes: &[u8], required: &[&str]) -> Result<Self, TableError> {
-        let mut sheets = workbook::sheets(bytes)?;
+        let mut sheets = workbook::read_sheets(bytes)?;
         let candidates = sheets.iter().map(|sheet| sheet.rows.iter().cloned()).enumerate();
         let Some((sheet_index, header)) = Header::find(candidates, required) else {
             let first = sheets
@@ -191,9 +194,9 @@ impl Table {
             return Err(header::not_found_error(required, &Vec::from_iter(first).join(", ")));
         };
         let mut sheet = sheets.swap_remove(sheet_index);
-        if let Some(missing) = header.missing(required) {
+        if let Some(missing) = header.describe_missing_columns(required) {
             return Err(TableError::SheetColumn {
-                sheet: shortened(&sheet.name),
+                sheet: excerpt(&sheet.name),
                 line: header.line,
                 missing,
                 found: header.display_names(),
@@ -201,10 +204,10 @@ impl Table {
         }
         let has_columns = |other: &&Sheet| {
             let found = Header::find([((), other.rows.iter().cloned())].into_iter(), required);
-            found.is_some_and(|((), header)| header.missing(required).is_none())
+            found.is_some_and(|((), header)| header.describe_missing_columns(required).is_none())
         };
         if let Some(other) = sheets.iter().find(has_columns) {
-            return Err(TableError::Sheets(shortened(&sheet.name), shortened(&other.name)));
+            return Err(TableError::Sheets(excerpt(&sheet.name), excerpt(&other.name)));
         }
         Ok(Self {
             rows: sheet.rows.split_off(header.row + 1),
@@ -222,7 +225,7 @@ impl Table {
         });
         let ((separator, separator_name), header) = Header::find(candidates, required)
             .ok_or_else(|| header::not_found_error(required, text.lines().next().unwrap_or_default()))?;
-        if let Some(missing) = header.missing(required) {
+        if let Some(missing) = header.describe_missing_columns(required) {
             return Err(TableError::Column {
                 line: header.line,
                 missing,
@@ -241,7 +244,7 @@ impl Table {
             let line = line_of(&row);
             let has_extra_cells = row.iter().skip(columns).any(|cell| !cell.trim().is_empty());
             if row.len() < columns || has_extra_cells {
-                return Err(TableError::length(
+                return Err(TableError::row_length_mismatch(
                     line,
                     row.len(),
                     columns,
@@ -300,7 +303,7 @@ impl Table {
                     None => continue,
                 };
                 if seen.is_none() {
-                    *seen = Some(row.place(column));
+                    *seen = Some(row.cell_location(column));
                 }
             }
             if point.is_some() && comma.is_some() {
@@ -338,12 +341,17 @@ impl<'t> Row<'t> {
     }
 
     /// Returns a cell's location and content, for an error message.
-    pub fn place(self, column: usize) -> Place {
-        Place {
+    pub fn cell_location(self, column: usize) -> CellLocation {
+        CellLocation {
             line: self.line,
             column: self.table.header.get(column).cloned().unwrap_or_default(),
-            value: shortened(self.text(column)),
+            value: excerpt(self.text(column)),
         }
+    }
+
+    #[doc(hidden)]
+    pub fn place(self, column: usize) -> CellLocation {
+        self.cell_location(column)
     }
 }
 
@@ -363,8 +371,8 @@ pub(crate) fn normalize_code(text: &str) -> Cow<'_, str> {
 
 /// Determines a file's decimal mark, given the first cells with an unambiguous decimal point and decimal comma.
 pub(crate) fn decimal_mark(
-    point: Option<Place>,
-    comma: Option<Place>,
+    point: Option<CellLocation>,
+    comma: Option<CellLocation>,
     separator: Option<u8>,
 ) -> Result<Option<DecimalMark>, TableError> {
     match (point, comma) {
@@ -392,9 +400,12 @@ fn reader(text: &str, separator: u8) -> csv::Reader<&[u8]> {
 }
 
 /// Truncates a cell for an error message.
-pub fn shortened(text: &str) -> String {
+pub fn excerpt(text: &str) -> String {
     text.chars().take(40).collect()
 }
+
+#[doc(hidden)]
+pub use self::excerpt as shortened;
 
 #[cfg(test)]
 mod tests {
@@ -493,7 +504,7 @@ mod tests {
             if let Ok(mut table) = Table::read(&bytes, &["Name"]) {
                 let _ = table.infer_decimal_mark(0..2);
                 for row in table.rows() {
-                    let _ = (row.code(0), row.number(1), row.place(5));
+                    let _ = (row.code(0), row.number(1), row.cell_location(5));
                 }
             }
         }

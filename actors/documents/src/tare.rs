@@ -20,7 +20,7 @@ pub fn is_plausible(grams: u64) -> bool {
 }
 
 /// Returns whether `gross` equals `tare` plus `net`, allowing for rounding. All values are in grams.
-pub fn is_included(gross: u64, tare: u64, net: u64) -> bool {
+pub fn is_included_in_gross(gross: u64, tare: u64, net: u64) -> bool {
     let in_tenths_of_tonnes = [gross, tare, net].iter().all(|grams| grams % 100_000 == 0);
     let rounding = if in_tenths_of_tonnes { 100_000 } else { 20_000 };
     is_plausible(tare) && net > 0 && gross.abs_diff(tare.saturating_add(net)) <= rounding

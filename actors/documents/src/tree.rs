@@ -5,7 +5,9 @@ mod path;
 
 use std::cell::Cell;
 
-pub use self::path::{Path, matches};
+#[doc(hidden)]
+pub use self::glob_matches as matches;
+pub use self::path::{Path, glob_matches};
 use crate::xml::{Element, Limits, Source, XmlError};
 
 /// An element, an attribute (whose name starts with `@`), or a JSON member. Each item of a JSON array has the array's name.
@@ -44,7 +46,7 @@ impl Node {
     }
 
     /// Creates an unnamed root with one child per cell.
-    pub fn of_row(columns: &[String], cells: &[String]) -> Self {
+    pub fn from_row(columns: &[String], cells: &[String]) -> Self {
         let children = columns
             .iter()
             .zip(cells)
@@ -56,7 +58,7 @@ impl Node {
     ///
     /// # Errors
     /// Fails if the document is malformed or exceeds a limit.
-    pub fn of_xml(bytes: &[u8], limits: &Limits) -> Result<Self, XmlError> {
+    pub fn from_xml(bytes: &[u8], limits: &Limits) -> Result<Self, XmlError> {
         let source = Source::decode(bytes, limits)?;
         let document = source.parse(limits)?;
         Ok(Self::from_element(document.root))
@@ -70,7 +72,7 @@ impl Node {
     }
 
     /// Raises the node's usage to at least `usage`.
-    pub fn mark(&self, usage: Usage) {
+    pub fn mark_usage(&self, usage: Usage) {
         self.usage.set(self.usage.get().max(usage));
     }
 }

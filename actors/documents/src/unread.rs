@@ -25,7 +25,7 @@ pub enum Relevance {
 impl Relevance {
     /// Classifies the content of an unrecognised field. Any word of three or more letters may be a name, but a code
     /// such as `MAEU123456` is not a word.
-    pub fn of_unknown(content: &str) -> Self {
+    pub fn of_unknown_field(content: &str) -> Self {
         let is_word = |token: &str| {
             let letters_max = match token.bytes().filter(u8::is_ascii_digit).count() {
                 0 => 2,
@@ -40,6 +40,11 @@ impl Relevance {
             true => Self::Text,
             false => Self::Value,
         }
+    }
+
+    #[doc(hidden)]
+    pub fn of_unknown(content: &str) -> Self {
+        Self::of_unknown_field(content)
     }
 }
 
@@ -70,7 +75,7 @@ impl<P: Ord> UsageTracker<P> {
     }
 
     /// Returns the relevance of `location` if it is registered and still unused.
-    pub(crate) fn unused(&self, location: &P) -> Option<Relevance> {
+    pub(crate) fn relevance_if_unused(&self, location: &P) -> Option<Relevance> {
         self.unused.get(location).copied()
     }
 
@@ -135,12 +140,15 @@ pub fn is_phrase(content: &str) -> bool {
 }
 
 /// Truncates `findings` to `max` entries, giving priority to unread-text findings.
-pub fn truncate(findings: &mut Vec<Finding>, max: usize) {
+pub fn truncate_findings(findings: &mut Vec<Finding>, max: usize) {
     if findings.len() > max {
         findings.sort_by_key(|finding| finding.code != FindingCode::TextUnread);
         findings.truncate(max);
     }
 }
+
+#[doc(hidden)]
+pub use self::truncate_findings as truncate;
 
 /// Builds the finding for a text that exceeds the manifest's length limit.
 pub fn truncation_finding(field: &str) -> Finding {
@@ -164,7 +172,7 @@ pub fn limit_parties<T>(parties: &mut Vec<T>, field: &str) -> Option<Finding> {
 
 /// Encodes a party in at most [`TEXT_MAX`] bytes, truncating the address before the name. The flag is true if nothing
 /// was truncated.
-pub fn party_value(party: PartyDetails<'_>) -> (String, bool) {
+pub fn encode_party(party: PartyDetails<'_>) -> (String, bool) {
     fn prefix(text: &str, bytes: usize) -> &str {
         (0..=bytes.min(text.len()))
             .rev()
@@ -182,10 +190,16 @@ pub fn party_value(party: PartyDetails<'_>) -> (String, bool) {
     (fitted.to_value(), fitted == party)
 }
 
+#[doc(hidden)]
+pub use self::encode_party as party_value;
+
 /// Parses a bill of lading number. Returns `None` for a placeholder such as `1`, `000` or `TBA`, which would link
 /// unrelated containers.
-pub fn bill(raw: &str, house: bool) -> Option<Bill> {
+pub fn parse_bill(raw: &str, house: bool) -> Option<Bill> {
     let number = BillNo::new(raw).ok()?;
     let key = number.as_str().trim_start_matches('0');
     (key.len() >= 3 && key.bytes().any(|byte| byte.is_ascii_digit())).then_some(Bill { number, house })
 }
+
+#[doc(hidden)]
+pub use self::parse_bill as bill;

@@ -11,7 +11,7 @@ mod announcing;
 use std::hint::black_box;
 use std::time::{Duration, Instant};
 
-use announcing::{announce, ledger};
+use announcing::{announce_command, ledger_with_inspections};
 use criterion::{BenchmarkId, Criterion, Throughput, criterion_group, criterion_main};
 use portcullis_domain::command::Command;
 use portcullis_domain::ledger::Ledger;
@@ -30,12 +30,12 @@ fn apply_entry(ledger: &mut Ledger, entry: Vec<Command>) {
 }
 
 /// Returns the total time to apply `rounds` consecutive entries.
-fn time_entries(open: u64, commands: u64, rounds: u64, hold_view: bool) -> Duration {
-    let mut ledger = ledger(open);
+fn time_entries(open_inspections: u64, commands: u64, rounds: u64, hold_view: bool) -> Duration {
+    let mut ledger = ledger_with_inspections(open_inspections);
     let mut elapsed = Duration::ZERO;
     for round in 0..rounds {
-        let first = open + round * commands;
-        let entry: Vec<Command> = (first..first + commands).map(announce).collect();
+        let first = open_inspections + round * commands;
+        let entry: Vec<Command> = (first..first + commands).map(announce_command).collect();
         let view = hold_view.then(|| ledger.clone());
         let started = Instant::now();
         apply_entry(&mut ledger, entry);

@@ -10,7 +10,7 @@ mod announcing;
 use std::fmt::Debug;
 use std::hint::black_box;
 
-use announcing::{announce, ledger};
+use announcing::{announce_command, ledger_with_inspections};
 use criterion::{Criterion, Throughput, criterion_group, criterion_main};
 use portcullis_domain::codec::{Canonical, from_bytes, to_bytes};
 use portcullis_domain::event::Leaf;
@@ -30,9 +30,9 @@ fn bench_encode_and_decode<T: Canonical + PartialEq + Debug>(criterion: &mut Cri
 }
 
 fn codec(criterion: &mut Criterion) {
-    bench_encode_and_decode(criterion, "command", &announce(OPEN_INSPECTIONS));
-    let mut ledger = ledger(OPEN_INSPECTIONS);
-    let leaf: Leaf = from_bytes(&ledger.apply(announce(OPEN_INSPECTIONS)).entry.unwrap().bytes).unwrap();
+    bench_encode_and_decode(criterion, "command", &announce_command(OPEN_INSPECTIONS));
+    let mut ledger = ledger_with_inspections(OPEN_INSPECTIONS);
+    let leaf: Leaf = from_bytes(&ledger.apply(announce_command(OPEN_INSPECTIONS)).entry.unwrap().bytes).unwrap();
     bench_encode_and_decode(criterion, "leaf", &leaf);
     bench_encode_and_decode(criterion, "ledger", &ledger);
 }

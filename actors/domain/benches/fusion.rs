@@ -106,14 +106,14 @@ fn inspection(staggered: bool) -> Inspection {
 
 /// Computes the verdict as the shard does, then recomputes and compares it as the ledger does.
 fn fuse_and_verify(ledger: &Ledger, case: &Inspection, policy: &Policy) -> Verdict {
-    let proposed = ledger.verdict_of(case, policy);
-    let recomputed = ledger.verdict_of(case, policy);
-    assert!(recomputed.agrees_with(&proposed));
+    let proposed = ledger.compute_verdict(case, policy);
+    let recomputed = ledger.compute_verdict(case, policy);
+    assert!(recomputed.eq_ignoring_age(&proposed));
     recomputed
 }
 
 fn fusion(criterion: &mut Criterion) {
-    let (ledger, policy) = (Ledger::new(), Policy::first());
+    let (ledger, policy) = (Ledger::new(), Policy::initial());
     let mut group = criterion.benchmark_group("evidence of 8 modalities to a verified result");
     for (name, staggered) in [("samples in common", false), ("samples of their own", true)] {
         let case = inspection(staggered);

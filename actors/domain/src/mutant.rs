@@ -7,7 +7,7 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 
 /// The description of a mutant.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct Planted {
+pub struct MutantInfo {
     /// The mutant's name on the command line.
     pub name: &'static str,
     /// A description of the bug.
@@ -15,6 +15,9 @@ pub struct Planted {
     /// The invariant whose check should detect the bug.
     pub promise: &'static str,
 }
+
+#[doc(hidden)]
+pub use self::MutantInfo as Planted;
 
 macro_rules! mutants {
     ($($variant:ident $name:literal $promise:literal $broken:literal;)*) => {
@@ -29,9 +32,9 @@ macro_rules! mutants {
             pub const ALL: &[Self] = &[$(Self::$variant),*];
 
             /// Returns the mutant's description.
-            pub const fn about(self) -> Planted {
+            pub const fn about(self) -> MutantInfo {
                 match self {
-                    $(Self::$variant => Planted { name: $name, broken: $broken, promise: $promise },)*
+                    $(Self::$variant => MutantInfo { name: $name, broken: $broken, promise: $promise },)*
                 }
             }
         }
@@ -113,21 +116,32 @@ static ACTIVE_MUTANT: AtomicUsize = AtomicUsize::new(usize::MAX);
 
 impl Mutant {
     /// Looks up a mutant by name.
-    pub fn named(name: &str) -> Option<Self> {
+    pub fn from_name(name: &str) -> Option<Self> {
         Self::ALL.iter().copied().find(|mutant| mutant.about().name == name)
+    }
+
+    #[doc(hidden)]
+    pub fn named(name: &str) -> Option<Self> {
+        Self::from_name(name)
     }
 }
 
 /// Activates `mutant` for the whole process. Must be called first, at startup.
-pub fn plant(mutant: Mutant) {
+pub fn activate(mutant: Mutant) {
     ACTIVE_MUTANT.store(mutant as usize, Ordering::Relaxed);
 }
+
+#[doc(hidden)]
+pub use self::activate as plant;
 
 pub(crate) fn is_any_planted() -> bool {
     ACTIVE_MUTANT.load(Ordering::Relaxed) != usize::MAX
 }
 
 /// Returns whether `mutant` is active in this process.
-pub fn planted(mutant: Mutant) -> bool {
+pub fn is_active(mutant: Mutant) -> bool {
     ACTIVE_MUTANT.load(Ordering::Relaxed) == mutant as usize
 }
+
+#[doc(hidden)]
+pub use self::is_active as planted;

@@ -18,14 +18,14 @@ macro_rules! mutant {
 #[macro_export]
 macro_rules! mutant {
     ($name:ident, $broken:expr, $right:expr $(,)?) => {
-        if $crate::mutant::planted($crate::mutant::Mutant::$name) {
+        if $crate::mutant::is_active($crate::mutant::Mutant::$name) {
             $broken
         } else {
             $right
         }
     };
     ($name:ident, $broken:expr $(,)?) => {
-        if $crate::mutant::planted($crate::mutant::Mutant::$name) {
+        if $crate::mutant::is_active($crate::mutant::Mutant::$name) {
             $broken
         }
     };

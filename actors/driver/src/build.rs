@@ -87,8 +87,8 @@ pub fn announcement(equipment: EquipmentId, terminal: &str, manifest: Manifest) 
 }
 
 /// Builds weights of evidence for narcotics only. `weight` is in milli-decibans.
-pub fn narcotics(weight: i32) -> Weights {
-    Weights::ZERO.with(ThreatFamily::Narcotics, weight)
+pub fn narcotics_weights(weight: i32) -> Weights {
+    Weights::ZERO.with_weight(ThreatFamily::Narcotics, weight)
 }
 
 /// Builds evidence with one clear sample and no readings or findings.
@@ -122,13 +122,15 @@ pub fn reading(lane: LaneId, modality: Modality, sequence: u64) -> ReadingRange 
 }
 
 /// Builds the conclusion that the fusion shard would propose under the policy with this digest.
-pub fn conclusion(ledger: &Ledger, case: &Inspection, policy: Digest) -> ActorBody {
-    let rules = ledger.policy_of(&policy).expect("the ledger has this policy");
-    let case = case.as_judged_by(policy);
+pub fn conclusion(ledger: &Ledger, case: &Inspection, policy_digest: Digest) -> ActorBody {
+    let stored_policy = ledger
+        .policy_by_digest(&policy_digest)
+        .expect("the ledger has this policy");
+    let case = case.with_evidence_for_policy(policy_digest);
     ActorBody::Conclude {
         inspection: case.no,
-        policy,
+        policy: policy_digest,
         evidence: case.evidence_set(),
-        verdict: ledger.verdict_of(&case, rules),
+        verdict: ledger.compute_verdict(&case, stored_policy),
     }
 }

@@ -15,7 +15,7 @@ use portcullis_domain::manifest::Announcement;
 use portcullis_domain::outcome::{Answer, Applied, Outcome, Refusal};
 use portcullis_domain::placement::{ActorKey, shard_of};
 use portcullis_domain::policy::Policy;
-use portcullis_domain::selection::Inputs;
+use portcullis_domain::selection::SelectionInputs;
 use portcullis_domain::selection::draw::SecretKey;
 use portcullis_domain::version::Version;
 
@@ -62,11 +62,16 @@ impl Default for LedgerDriver {
 
 impl LedgerDriver {
     /// Bootstraps a cluster at `version`, with the initial policy and no lanes.
-    pub fn at(version: Version) -> Self {
+    pub fn at_version(version: Version) -> Self {
         let mut driver = Self::default();
-        let started = driver.bootstrap(build::CLUSTER, Policy::first(), version);
+        let started = driver.bootstrap(build::CLUSTER, Policy::initial(), version);
         started.expect("an empty ledger accepts its bootstrap");
         driver
+    }
+
+    #[doc(hidden)]
+    pub fn at(version: Version) -> Self {
+        Self::at_version(version)
     }
 
     /// Creates an empty ledger that retains no history, for logs too large for memory. Drain the leaves with
@@ -86,7 +91,7 @@ impl LedgerDriver {
     }
 
     /// Returns the number of commands sent so far, which is usable as a fresh request id or sequence number.
-    pub fn sent(&self) -> u64 {
+    pub fn commands_sent(&self) -> u64 {
         self.command_count
     }
 
@@ -115,17 +120,22 @@ impl LedgerDriver {
     }
 
     /// Sends a command as the leader.
-    pub fn cluster(&mut self, command: ClusterCommand) -> Result<Answer, Refusal> {
+    pub fn send_as_leader(&mut self, command: ClusterCommand) -> Result<Answer, Refusal> {
         Ok(self.apply(CommandBody::Cluster(command))?.answer)
     }
 
+    #[doc(hidden)]
+    pub fn cluster(&mut self, command: ClusterCommand) -> Result<Answer, Refusal> {
+        self.send_as_leader(command)
+    }
+
     /// Sends a new request as `principal`, from the source `test`.
-    pub fn external(&mut self, principal: &str, body: ExternalBody) -> Result<Answer, Refusal> {
-        self.external_from("test", principal, body)
+    pub fn send_external(&mut self, principal: &str, body: ExternalBody) -> Result<Answer, Refusal> {
+        self.send_external_from("test", principal, body)
     }
 
     /// Sends a new request as `principal`, from `source`.
-    pub fn external_from(&mut self, source: &str, principal: &str, body: ExternalBody) -> Result<Answer, Refusal> {
+    pub fn send_external_from(&mut self, source: &str, principal: &str, body: ExternalBody) -> Result<Answer, Refusal> {
         let command = ExternalCommand {
             source: parse(source),
             request: parse(&self.command_count.to_string()),
@@ -136,7 +146,7 @@ impl LedgerDriver {
     }
 
     /// Sends a command as the actor `key`, under its current epoch.
-    pub fn actor(&mut self, key: ActorKey, body: ActorBody) -> Result<Answer, Refusal> {
+    pub fn send_as_actor(&mut self, key: ActorKey, body: ActorBody) -> Result<Answer, Refusal> {
         let command = ActorCommand {
             epoch: self.ledger.placement(&key).map_or(Epoch::NONE, |placed| placed.epoch),
             key,
@@ -149,10 +159,10 @@ impl LedgerDriver {
     /// Bootstraps a single-node cluster and activates `version`.
     pub fn bootstrap(&mut self, cluster: ClusterId, policy: Policy, version: Version) -> Result<(), Refusal> {
         for command in build::bootstrap(cluster, policy) {
-            self.cluster(command)?;
+            self.send_as_leader(command)?;
         }
         if version > Version::V1 {
-            self.external("admin", ExternalBody::FinishUpgrade { version })?;
+            self.send_external("admin", ExternalBody::FinishUpgrade { version })?;
         }
         Ok(())
     }
@@ -162,21 +172,21 @@ impl LedgerDriver {
         let mut keys = Vec::new();
         for lane in lanes {
             keys.push(ActorKey::Lane(lane.id));
-            self.external("admin", ExternalBody::DefineLane(lane))?;
+            self.send_external("admin", ExternalBody::DefineLane(lane))?;
         }
-        build::placements(keys).try_for_each(|place| self.cluster(place).map(drop))
+        build::placements(keys).try_for_each(|place| self.send_as_leader(place).map(drop))
     }
 
     /// Activates a policy, as the principal `analyst`.
-    pub fn adopt(&mut self, policy: Policy) -> Result<Answer, Refusal> {
+    pub fn activate_policy(&mut self, policy: Policy) -> Result<Answer, Refusal> {
         let (policy, reason) = (policy.into(), String::new());
-        self.external("analyst", ExternalBody::AdoptPolicy { policy, reason })
+        self.send_external("analyst", ExternalBody::AdoptPolicy { policy, reason })
     }
 
     /// Logs the initial key for random sampling. `commitment` is the salted hash that refers to the secret key in the
     /// personal data store.
     pub fn set_draw_key(&mut self, key: &SecretKey, commitment: Digest) -> Result<Answer, Refusal> {
-        self.cluster(ClusterCommand::SetDrawKey {
+        self.send_as_leader(ClusterCommand::SetDrawKey {
             public: key.public(),
             secret: commitment,
             replaces: None,
@@ -191,31 +201,40 @@ impl LedgerDriver {
     /// Announces a container, as the principal `tos`, and returns the number of its inspection.
     pub fn announce(&mut self, announcement: Announcement) -> Result<InspectionNo, Refusal> {
         let equipment = announcement.equipment.clone();
-        self.external("tos", ExternalBody::Announce(announcement))?;
+        self.send_external("tos", ExternalBody::Announce(announcement))?;
         let case = self.ledger.open_inspection(&equipment);
         Ok(case.expect("an announced container has an open inspection").no)
     }
 
     /// Records the weights of the manifest, as the fusion shard.
-    pub fn profile(&mut self, inspection: InspectionNo, weights: Weights) -> Result<Answer, Refusal> {
+    pub fn record_manifest_weights(&mut self, inspection: InspectionNo, weights: Weights) -> Result<Answer, Refusal> {
         let evidence = build::evidence(Modality::Manifest, self.ledger.now(), weights);
-        self.profile_with(inspection, evidence)
+        self.record_manifest_evidence(inspection, evidence)
     }
 
     /// Records `evidence` for the inspection's current manifest.
-    pub fn profile_with(&mut self, inspection: InspectionNo, mut evidence: Evidence) -> Result<Answer, Refusal> {
+    pub fn record_manifest_evidence(
+        &mut self,
+        inspection: InspectionNo,
+        mut evidence: Evidence,
+    ) -> Result<Answer, Refusal> {
         evidence.digest = self.inspection(inspection).manifest_digest();
         let shard = ActorKey::Fusion(shard_of(inspection));
-        self.actor(shard, ActorBody::Profile { inspection, evidence })
+        self.send_as_actor(shard, ActorBody::Profile { inspection, evidence })
     }
 
     /// Proposes a selection, as the selector, with the proof of its random draw. Skips the command if it would have no
     /// effect.
-    pub fn select(&mut self, inspection: InspectionNo, key: &SecretKey, mut inputs: Inputs) -> Result<(), Refusal> {
+    pub fn select(
+        &mut self,
+        inspection: InspectionNo,
+        key: &SecretKey,
+        mut inputs: SelectionInputs,
+    ) -> Result<(), Refusal> {
         let case = self.inspection(inspection);
         inputs.proof = self.ledger.draw_input(&case).map(|input| key.prove(&input));
         if self.ledger.would_select(&case, &inputs) {
-            self.cluster(ClusterCommand::Select {
+            self.send_as_leader(ClusterCommand::Select {
                 inspection,
                 expect: case.version,
                 inputs,
@@ -226,18 +245,23 @@ impl LedgerDriver {
 
     /// Claims a container for a lane, and starts its pass.
     pub fn start_pass(&mut self, inspection: InspectionNo, lane: LaneId) -> Result<Answer, Refusal> {
-        self.actor(ActorKey::Lane(lane), ActorBody::Claim { inspection })?;
-        self.actor(ActorKey::Lane(lane), ActorBody::StartPass { inspection })
+        self.send_as_actor(ActorKey::Lane(lane), ActorBody::Claim { inspection })?;
+        self.send_as_actor(ActorKey::Lane(lane), ActorBody::StartPass { inspection })
     }
 
     /// Builds evidence for a new reading from each of the lane's sensors, all with the same weights.
-    pub fn measure(&self, lane: LaneId, weights: Weights) -> Vec<Evidence> {
+    pub fn sensor_evidence(&self, lane: LaneId, weights: Weights) -> Vec<Evidence> {
         let sensors = self.ledger.lane(lane).expect("the lane is defined").spec.modalities();
         let evidence = sensors.into_iter().map(|modality| Evidence {
             readings: Some(build::reading(lane, modality, self.command_count)),
             ..build::evidence(modality, self.ledger.now(), weights)
         });
         evidence.collect()
+    }
+
+    #[doc(hidden)]
+    pub fn measure(&self, lane: LaneId, weights: Weights) -> Vec<Evidence> {
+        self.sensor_evidence(lane, weights)
     }
 
     /// Records the evidence of the running pass, and completes it.
@@ -253,7 +277,7 @@ impl LedgerDriver {
             evidence,
             completes_pass: true,
         };
-        self.actor(ActorKey::Lane(lane), record)
+        self.send_as_actor(ActorKey::Lane(lane), record)
     }
 
     /// Concludes under the active policy, as the fusion shard.
@@ -265,6 +289,6 @@ impl LedgerDriver {
     /// Concludes under the policy with this digest, such as a canary's.
     pub fn conclude_under(&mut self, inspection: InspectionNo, policy: Digest) -> Result<Answer, Refusal> {
         let conclusion = build::conclusion(&self.ledger, &self.inspection(inspection), policy);
-        self.actor(ActorKey::Fusion(shard_of(inspection)), conclusion)
+        self.send_as_actor(ActorKey::Fusion(shard_of(inspection)), conclusion)
     }
 }

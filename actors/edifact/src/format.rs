@@ -23,7 +23,7 @@ pub enum Format {
 
 impl Format {
     /// Detects the format of `content`. `mapping` is the column mapping or layout supplied with the document, or empty.
-    pub fn of(content: &[u8], mapping: &[u8]) -> Self {
+    pub fn detect(content: &[u8], mapping: &[u8]) -> Self {
         // Accept invalid layouts here, so that the layout parser can report the error.
         let has_layout = |root: String| mapping.contains(&b'=') || Layout::built_in(&root).is_some();
         if is_interchange(content) {
@@ -37,8 +37,13 @@ impl Format {
         }
     }
 
+    #[doc(hidden)]
+    pub fn of(content: &[u8], mapping: &[u8]) -> Self {
+        Self::detect(content, mapping)
+    }
+
     /// Returns whether this format's parser accepts a column mapping or a layout.
-    pub fn takes_mapping(self) -> bool {
+    pub fn accepts_mapping(self) -> bool {
         matches!(self, Self::List | Self::Structured)
     }
 }
@@ -62,7 +67,11 @@ mod tests {
             ("{\"bills\": []}", "", Format::Structured),
             ("%PDF-1.7\n", "", Format::Wco),
         ] {
-            assert_eq!(Format::of(content.as_bytes(), mapping.as_bytes()), format, "{content}");
+            assert_eq!(
+                Format::detect(content.as_bytes(), mapping.as_bytes()),
+                format,
+                "{content}"
+            );
         }
     }
 }

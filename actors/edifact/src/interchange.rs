@@ -83,7 +83,7 @@ pub enum MessageType {
 
 /// A message's effect on the document that it refers to (code list 1225).
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Function {
+pub enum MessageFunction {
     /// The first version, or a copy of it.
     Original,
     /// Replaces the whole document, cancelling containers that are no longer listed. Some systems also use this for
@@ -98,6 +98,9 @@ pub enum Function {
     /// The whole document is cancelled, whether or not the message lists its containers.
     Cancel,
 }
+
+#[doc(hidden)]
+pub use self::MessageFunction as Function;
 
 /// One message, UNH to UNT.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -119,7 +122,7 @@ pub struct Message {
     /// The number of the earlier document that this message acts on (RFF+ACW). If `None`, `document_number` applies.
     pub previous_number: Option<String>,
     /// The message function.
-    pub function: Function,
+    pub function: MessageFunction,
     /// The time of issue (DTM+137).
     pub issued: Option<DateTime>,
     /// Vessel and voyage as `CALLSIGN/VOYAGE`, if both are stated. Links successive stowage plans, whose document
@@ -128,7 +131,7 @@ pub struct Message {
     /// One item per container, in file order. A CODECO may have several items for the same container.
     pub items: Vec<Item>,
     /// Listed equipment that produced no item.
-    pub skipped: Vec<Skipped>,
+    pub skipped: Vec<SkippedEquipment>,
     /// Message-level findings. Unread-text findings among them apply to every container.
     pub findings: Vec<Finding>,
     /// Screening-only text that applies to every container.
@@ -185,7 +188,7 @@ pub enum Action {
     GateIn(GateMove),
     /// CODECO: the container left the terminal.
     GateOut(GateMove),
-    /// Retract the data from the earlier message of this type. Used for [`Function::Delete`] and [`Function::Cancel`].
+    /// Retract the data from the earlier message of this type. Used for [`MessageFunction::Delete`] and [`MessageFunction::Cancel`].
     Cancel,
     /// COARRI: the container was loaded onto the vessel.
     Loaded(GateMove),
@@ -219,7 +222,7 @@ pub struct DateTime {
 
 /// Equipment that yields no item.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Skipped {
+pub struct SkippedEquipment {
     /// The position of the segment that lists the equipment.
     pub segment: usize,
     /// The raw equipment number, up to 35 characters; may be empty.
@@ -227,6 +230,9 @@ pub struct Skipped {
     /// The reason for skipping the equipment.
     pub reason: SkipReason,
 }
+
+#[doc(hidden)]
+pub use self::SkippedEquipment as Skipped;
 
 /// Why equipment yields no item. Only [`SkipReason::Invalid`] is the sender's fault.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -323,8 +329,13 @@ impl Message {
 
     /// Returns the number of the document that this message creates or acts on. Also used as `document.reference` in
     /// the manifests.
-    pub fn subject(&self) -> &str {
+    pub fn target_document_number(&self) -> &str {
         self.previous_number.as_deref().unwrap_or(&self.document_number)
+    }
+
+    #[doc(hidden)]
+    pub fn subject(&self) -> &str {
+        self.target_document_number()
     }
 }
 

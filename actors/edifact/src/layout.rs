@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::sync::LazyLock;
 
-use portcullis_documents::tree::{Path, matches};
+use portcullis_documents::tree::{Path, glob_matches};
 use portcullis_domain::manifest::PartyRole;
 use portcullis_domain::text_file;
 use serde::Deserialize;
@@ -68,7 +68,7 @@ pub(crate) struct Definition {
     pub(crate) decimal_comma: bool,
     /// Names of elements whose content is screened, but neither used nor reported.
     pub(crate) routine: Vec<String>,
-    codes: BTreeMap<Code, Vec<String>>,
+    codes: BTreeMap<CodeMeaning, Vec<String>>,
     pub(crate) document: Section,
     pub(crate) bill: Section,
     pub(crate) container: Section,
@@ -96,7 +96,7 @@ pub(crate) enum MassUnit {
 /// The meanings that a layout can give to a document's codes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Deserialize)]
 #[serde(rename_all = "snake_case")]
-pub(crate) enum Code {
+pub(crate) enum CodeMeaning {
     Import,
     Export,
     Transhipment,
@@ -191,7 +191,7 @@ impl Layout {
     }
 
     fn has_root(&self, root: &str) -> bool {
-        self.0.roots.iter().any(|pattern| matches(pattern, root))
+        self.0.roots.iter().any(|pattern| glob_matches(pattern, root))
     }
 }
 
@@ -200,10 +200,10 @@ impl Definition {
         self.kind == Some(Kind::Declaration)
     }
 
-    pub(crate) fn matches_code(&self, text: &str, code: Code) -> bool {
+    pub(crate) fn matches_code(&self, text: &str, code: CodeMeaning) -> bool {
         self.codes
             .get(&code)
-            .is_some_and(|codes| codes.iter().any(|pattern| matches(pattern, text)))
+            .is_some_and(|codes| codes.iter().any(|pattern| glob_matches(pattern, text)))
     }
 
     /// Merges `base` into this layout. This layout's paths take precedence, and its key and code lists replace the

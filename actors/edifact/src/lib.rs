@@ -15,18 +15,28 @@ mod syntax;
 mod write;
 
 #[doc(hidden)]
+pub use self::MessageFunction as Function;
+#[doc(hidden)]
+pub use self::OutgoingEnvelope as Outgoing;
+#[doc(hidden)]
 pub use self::ScreeningText as Aside;
+#[doc(hidden)]
+pub use self::SkippedEquipment as Skipped;
+#[doc(hidden)]
+pub use self::read_envelope as envelope;
+#[doc(hidden)]
+pub use self::read_receipt as receipt;
 pub use error::ReadError;
 pub use format::Format;
 pub use interchange::{
-    Action, Address, DateTime, Envelope, Function, GateMove, Interchange, Item, Locode, Message, MessageType,
-    ReadOptions, ScreeningText, SkipReason, Skipped,
+    Action, Address, DateTime, Envelope, GateMove, Interchange, Item, Locode, Message, MessageFunction, MessageType,
+    ReadOptions, ScreeningText, SkipReason, SkippedEquipment,
 };
 pub use layout::{Layout, LayoutError};
 pub use limits::{BYTES_MAX, CONTAINERS_MAX};
-pub use read::{Receipt, StructuredError, envelope, is_interchange, is_test, read, read_structured, receipt};
+pub use read::{Receipt, StructuredError, is_interchange, is_test, read, read_envelope, read_receipt, read_structured};
 pub use rejected::{GatewayFault, mark_rejected};
 pub use write::{
-    Acknowledgement, CodeTable, ContainerError, CusresProfile, Outgoing, Status, StatusCode, StatusReport, Syntax,
-    SyntaxFault, Verdict, aperak, contrl, cusres, cusres_with_instructions,
+    Acknowledgement, CodeTable, ContainerError, CusresProfile, OutgoingEnvelope, Status, StatusCode, StatusReport,
+    Syntax, SyntaxFault, Verdict, aperak, contrl, cusres, cusres_with_instructions,
 };

@@ -29,15 +29,15 @@ use portcullis_domain::manifest::{PartyDetails, PartyRole};
 
 use self::cuscar::Cuscar;
 pub use self::cuscar::structured::{StructuredError, read_structured};
-use self::fields::PersonalSegments;
+use self::fields::PersonalDataTracker;
 use self::header::Header;
 use self::lists::EquipmentList;
 use self::notes::Notes;
-use self::ports::Ports;
+use self::ports::LocalPorts;
 use self::segment::{Segment, segments, truncate_chars};
 use crate::error::ReadError;
 use crate::interchange::{
-    Address, Envelope, Interchange, MessageType, ReadOptions, ScreeningText, SkipReason, Skipped,
+    Address, Envelope, Interchange, MessageType, ReadOptions, ScreeningText, SkipReason, SkippedEquipment,
 };
 use crate::limits::{BYTES_MAX, Budget, ENTRY_OVERHEAD_BYTES};
 
@@ -70,13 +70,13 @@ struct Reader<'a> {
     salt: &'a mut dyn FnMut() -> [u8; 16],
     budget: Budget,
     notes: Notes,
-    open: Option<OpenInterchange>,
+    open_interchange: Option<OpenInterchange>,
     names: BTreeSet<String>,
     message: Option<(Header<'a>, Body)>,
-    personal: PersonalSegments,
+    personal_segments: PersonalDataTracker,
     /// For the open interchange and the open group respectively: the data collected from the header, and the index of
     /// the first message.
-    enclosing: [(Notes, usize); 2],
+    enclosing_headers: [(Notes, usize); 2],
     /// The first message's error. Cleared once any message is usable.
     first_error: Option<ReadError>,
     output: Interchange,
@@ -94,11 +94,14 @@ pub fn is_interchange(bytes: &[u8]) -> bool {
 }
 
 /// Returns a file's interchange header, even if [`read`] rejects the file.
-pub fn envelope(bytes: &[u8]) -> Option<Envelope> {
+pub fn read_envelope(bytes: &[u8]) -> Option<Envelope> {
     let text = text::normalise(&decode_head(bytes), &mut Notes::default()).ok()?;
     let first = segments(&text).next()?.ok()?;
-    (first.tag() == "UNB").then(|| envelope_of(&first))
+    (first.tag() == "UNB").then(|| parse_unb(&first))
 }
+
+#[doc(hidden)]
+pub use self::read_envelope as envelope;
 
 /// Returns whether a file contains only test messages, even if [`read`] rejects it. A single production message makes
 /// this false.
@@ -128,7 +131,7 @@ pub fn is_test(bytes: &[u8]) -> bool {
         };
         match piece.get(..3).unwrap_or_default() {
             "UNB" | "UNH" if awaiting_bgm => return false,
-            "UNB" => (in_test_interchange, in_test_message) = (satisfies(|unb| envelope_of(unb).test), false),
+            "UNB" => (in_test_interchange, in_test_message) = (satisfies(|unb| parse_unb(unb).test), false),
             "UNZ" => in_test_interchange = false,
             "UNH" => (awaiting_bgm, in_test_message) = (!in_test_interchange, false),
             "BGM" if awaiting_bgm && satisfies(header::marks_test) => (awaiting_bgm, in_test_message) = (false, true),
@@ -143,7 +146,7 @@ pub fn is_test(bytes: &[u8]) -> bool {
 }
 
 /// Parses a file of acknowledgements. Returns `None` if it is incomplete or contains any other message type.
-pub fn receipt(bytes: &[u8]) -> Option<Receipt> {
+pub fn read_receipt(bytes: &[u8]) -> Option<Receipt> {
     let notes = &mut Notes::default();
     let text = text::decode(bytes, notes).ok().filter(|_| bytes.len() <= BYTES_MAX)?;
     let text = text::normalise(&text, notes).ok()?;
@@ -164,6 +167,9 @@ pub fn receipt(bytes: &[u8]) -> Option<Receipt> {
     }
     (messages > 0 && depth == 0).then_some(Receipt { rejected })
 }
+
+#[doc(hidden)]
+pub use self::read_receipt as receipt;
 
 /// Reads a file of CUSCAR, COPRAR, BAPLIE, CODECO and COARRI messages, in time and memory linear in its size.
 ///
@@ -195,7 +201,7 @@ fn read_salted(
         let found = match bytes {
             [] => "an empty file",
             [0xe4, 0xd5, 0xc1 | 0xc2 | 0xc8, ..] => return Err(ReadError::Encoding("they are EBCDIC".to_owned())),
-            _ => file_type::name_of(bytes)
+            _ => file_type::detect(bytes)
                 .filter(|name| !name.contains("EDIFACT"))
                 .unwrap_or("another kind of file"),
         };
@@ -204,18 +210,18 @@ fn read_salted(
     let mut notes = Notes::default();
     let mut text = text::normalise(&text::decode(bytes, &mut notes)?, &mut notes)?;
     // The final terminator is missing if the file is truncated or the sender omitted it.
-    let complete = end_of_last_segment(&text);
-    let tail = text.split_off(complete);
+    let terminated_len = end_of_last_segment(&text);
+    let tail = text.split_off(terminated_len);
     let mut reader = Reader {
         options,
         salt,
         budget: Budget::new(),
         notes,
-        open: None,
+        open_interchange: None,
         names: BTreeSet::new(),
         message: None,
-        personal: PersonalSegments::default(),
-        enclosing: Default::default(),
+        personal_segments: PersonalDataTracker::default(),
+        enclosing_headers: Default::default(),
         first_error: None,
         output: Interchange {
             digest: Digest::of(bytes),
@@ -229,7 +235,9 @@ fn read_salted(
     for segment in segments(&text) {
         let mut segment = segment?;
         if let Some((header, _)) = &reader.message {
-            segment.personal = reader.personal.check_next(&segment, header.message.message_type);
+            segment.is_personal = reader
+                .personal_segments
+                .next_is_personal(&segment, header.message.message_type);
         }
         last_position = segment.position;
         reader.process_segment(&segment)?;
@@ -249,7 +257,7 @@ fn end_of_last_segment(text: &str) -> usize {
         .map_or(0, |at| at + 1)
 }
 
-fn envelope_of(unb: &Segment<'_>) -> Envelope {
+fn parse_unb(unb: &Segment<'_>) -> Envelope {
     let address = |element| Address {
         id: unb.code(element, 0).to_owned(),
         qualifier: unb.code(element, 1).to_owned(),
@@ -271,14 +279,14 @@ fn check_trailer(trailer: &Segment<'_>, tag: &'static str, count: usize, referen
             "{tag} states {:?}, the true count is {count}",
             truncate_chars(trailer.get(0, 0), 10)
         );
-        notes.add(FindingCode::CountDiffers, tag, detail);
+        notes.add_finding(FindingCode::CountDiffers, tag, detail);
     }
     if trailer.code(1, 0) != reference {
         let detail = format!(
             "{tag} has the reference {:?}, its header {reference:?}",
             trailer.code(1, 0)
         );
-        notes.add(FindingCode::ValueUnreadable, tag, detail);
+        notes.add_finding(FindingCode::ValueUnreadable, tag, detail);
     }
 }
 
@@ -297,7 +305,7 @@ fn process_unsupported(segment: &Segment<'_>, header: &mut Header<'_>, budget: &
     if !raw_number.is_empty() {
         budget.containers.add(1)?;
         // `Header::finish` fills in the reason.
-        header.message.skipped.push(Skipped {
+        header.message.skipped.push(SkippedEquipment {
             segment: segment.position,
             written: truncate_chars(raw_number, 35).to_owned(),
             reason: SkipReason::Invalid(String::new()),
@@ -311,7 +319,7 @@ impl Reader<'_> {
         self.budget.segments.add(1)?;
         if matches!(segment.tag(), "NAD" | "CTA") {
             let truncate_name = |name: &String| {
-                unread::party_value(PartyDetails {
+                unread::encode_party(PartyDetails {
                     name,
                     ..PartyDetails::default()
                 })
@@ -338,13 +346,13 @@ impl Reader<'_> {
                 cuscar.process_segment(segment, header, &mut self.budget, self.salt)?
             }
             (_, Some((header, Body::Other))) => process_unsupported(segment, header, &mut self.budget)?,
-            ("UNB", None) if self.open.is_some() => return Err(truncated("UNZ")),
+            ("UNB", None) if self.open_interchange.is_some() => return Err(truncated("UNZ")),
             ("UNB", None) => self.begin_interchange(segment),
-            ("UNG", None) => self.open.iter_mut().for_each(|open| open.groups += 1),
+            ("UNG", None) => self.open_interchange.iter_mut().for_each(|open| open.groups += 1),
             ("UNE", None) => {}
             ("UNH", None) => self.begin_message(segment)?,
             ("UNZ", None) => {
-                if let Some(open) = self.open.take() {
+                if let Some(open) = self.open_interchange.take() {
                     let count = if open.groups > 0 { open.groups } else { open.messages };
                     check_trailer(segment, "UNZ", count, &open.envelope.reference, &mut self.notes);
                 }
@@ -371,18 +379,18 @@ impl Reader<'_> {
             _ => return Ok(()),
         };
         let (header_notes, first_message) = std::mem::replace(
-            &mut self.enclosing[level],
+            &mut self.enclosing_headers[level],
             (Notes::default(), self.output.messages.len()),
         );
         if is_header {
-            self.enclosing[level].0.collect_identifiers(segment);
+            self.enclosing_headers[level].0.collect_identifiers(segment);
             return Ok(());
         }
         for (element, component, name, usage) in segment.components() {
             if fields::may_be_identifier(segment, (element, component), name, usage)
                 && !header_notes.references.covers(name)
             {
-                let (value, is_complete) = unread::party_value(PartyDetails {
+                let (value, is_complete) = unread::encode_party(PartyDetails {
                     name,
                     ..PartyDetails::default()
                 });
@@ -403,7 +411,7 @@ impl Reader<'_> {
     /// Accepts an unterminated last segment only if it is the final trailer and repeats the header's full reference,
     /// which proves that the file is complete.
     fn process_unterminated(&mut self, text: &str, last_position: usize) -> Result<(), ReadError> {
-        let expected = match (&self.open, &self.message) {
+        let expected = match (&self.open_interchange, &self.message) {
             (Some(open), None) => Some(("UNZ", &open.envelope.reference)),
             (None, Some((header, _))) => Some(("UNT", &header.message.reference)),
             _ => None,
@@ -420,7 +428,7 @@ impl Reader<'_> {
             });
         };
         trailer.position = last_position + 1;
-        self.notes.add(
+        self.notes.add_finding(
             FindingCode::ValueSpelling,
             "last segment",
             "the last segment has no terminator",
@@ -429,9 +437,9 @@ impl Reader<'_> {
     }
 
     fn begin_interchange(&mut self, unb: &Segment<'_>) {
-        let envelope = envelope_of(unb);
+        let envelope = parse_unb(unb);
         if envelope.reference.is_empty() {
-            self.notes.add(
+            self.notes.add_finding(
                 FindingCode::ElementMissing,
                 "UNB",
                 "the interchange has no control reference",
@@ -439,10 +447,10 @@ impl Reader<'_> {
         }
         if envelope.test {
             self.notes
-                .add(FindingCode::ElementUnused, "UNB", "the interchange is marked as a test");
+                .add_finding(FindingCode::ElementUnused, "UNB", "the interchange is marked as a test");
         }
         self.output.envelope.get_or_insert_with(|| envelope.clone()).test |= envelope.test;
-        self.open = Some(OpenInterchange {
+        self.open_interchange = Some(OpenInterchange {
             envelope,
             messages: 0,
             groups: 0,
@@ -451,13 +459,13 @@ impl Reader<'_> {
 
     fn begin_message(&mut self, unh: &Segment<'_>) -> Result<(), ReadError> {
         self.budget.messages.add(1)?;
-        let envelope = match &mut self.open {
+        let envelope = match &mut self.open_interchange {
             Some(open) => {
                 open.messages += 1;
                 Some(&open.envelope)
             }
             None => {
-                self.notes.add(
+                self.notes.add_finding(
                     FindingCode::ElementMissing,
                     "envelope",
                     "a message has no envelope (UNB and UNZ)",
@@ -465,9 +473,9 @@ impl Reader<'_> {
                 None
             }
         };
-        let mut header = Header::new(unh, envelope, Ports(&self.options.ports));
+        let mut header = Header::new(unh, envelope, LocalPorts(&self.options.ports));
         header.notes.collect_identifiers(unh);
-        for (notes, _) in &self.enclosing {
+        for (notes, _) in &self.enclosing_headers {
             header.notes.merge_references(&notes.references, &mut self.budget)?;
         }
         let body = match header.message.message_type {
@@ -498,7 +506,7 @@ impl Reader<'_> {
             Body::List(list) => list.finish(&mut header, self.output.digest, &mut self.budget)?,
         }
         for party in header.message.items.iter().flat_map(|item| item.action.parties()) {
-            let name = PartyDetails::of(parties::value_of(party)).name;
+            let name = PartyDetails::parse(parties::identity_text(party)).name;
             if !self.names.contains(name) {
                 self.names.insert(name.to_owned());
             }
@@ -514,13 +522,13 @@ impl Reader<'_> {
             .chain(&message.asides);
         let party_texts = screening_texts.filter(|entry| entry.role.is_some());
         self.names
-            .extend(party_texts.map(|entry| PartyDetails::of(&entry.value).name.to_owned()));
+            .extend(party_texts.map(|entry| PartyDetails::parse(&entry.value).name.to_owned()));
         self.output.messages.push(message);
         Ok(())
     }
 
     fn finish(mut self, last_position: usize) -> Result<Interchange, ReadError> {
-        let missing = match (&self.message, &self.open) {
+        let missing = match (&self.message, &self.open_interchange) {
             (Some(_), _) => "UNT",
             (None, Some(_)) => "UNZ",
             (None, None) if last_position == 0 => "UNB",

@@ -31,17 +31,22 @@ impl GatewayFault {
 
     /// Builds the file to submit. The cluster raises one alarm per `occurrence`, listing the containers found in
     /// `content`.
-    pub fn mark(self, occurrence: u64, content: &[u8]) -> Vec<u8> {
+    pub fn to_rejected_file(self, occurrence: u64, content: &[u8]) -> Vec<u8> {
         mark_rejected(content, &format!("{}: #{occurrence}", self.code()))
     }
 
-    /// Parses the fault from a file built by [`Self::mark`].
-    pub fn of(bytes: &[u8]) -> Option<Self> {
+    /// Parses the fault from a file built by [`Self::to_rejected_file`].
+    pub fn from_rejected_file(bytes: &[u8]) -> Option<Self> {
         let reason = reason(bytes)?;
         let (code, _) = reason.split_once(':')?;
         [Self::PartnerRejected, Self::InboxBlocked]
             .into_iter()
             .find(|fault| fault.code() == code)
+    }
+
+    #[doc(hidden)]
+    pub fn of(bytes: &[u8]) -> Option<Self> {
+        Self::from_rejected_file(bytes)
     }
 }
 
@@ -79,14 +84,17 @@ mod tests {
     #[test]
     fn gateway_fault_round_trips_without_adding_container_numbers() {
         for fault in [GatewayFault::PartnerRejected, GatewayFault::InboxBlocked] {
-            let marked = fault.mark(1_234_567, b"RFF+EQ:MSKU1234565'");
-            assert_eq!(GatewayFault::of(&marked), Some(fault));
+            let marked = fault.to_rejected_file(1_234_567, b"RFF+EQ:MSKU1234565'");
+            assert_eq!(GatewayFault::from_rejected_file(&marked), Some(fault));
             assert_eq!(
                 portcullis_documents::container_numbers(&marked),
                 ["MSKU1234565".parse().unwrap()]
             );
             // A partner cannot spoof a fault: the gateway prepends its own marker to a file that already has one.
-            assert_eq!(GatewayFault::of(&mark_rejected(&marked, "rejected: no")), None);
+            assert_eq!(
+                GatewayFault::from_rejected_file(&mark_rejected(&marked, "rejected: no")),
+                None
+            );
         }
     }
 

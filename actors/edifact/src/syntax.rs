@@ -6,7 +6,7 @@ use portcullis_documents::file_type;
 const HEAD_BYTES: usize = 16 << 10;
 
 pub(crate) fn is_json(content: &[u8]) -> bool {
-    file_type::name_of(content) == Some("JSON")
+    file_type::detect(content) == Some("JSON")
 }
 
 /// Returns the local name of the root element, even if the rest of the document is malformed.

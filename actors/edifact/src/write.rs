@@ -28,7 +28,7 @@ pub enum Syntax {
 
 /// The envelope of an outgoing interchange.
 #[derive(Debug, Clone)]
-pub struct Outgoing {
+pub struct OutgoingEnvelope {
     /// The character set.
     pub syntax: Syntax,
     /// This port's address.
@@ -43,9 +43,12 @@ pub struct Outgoing {
     pub test: bool,
 }
 
+#[doc(hidden)]
+pub use self::OutgoingEnvelope as Outgoing;
+
 /// Builds an interchange in memory, segment by segment.
 struct InterchangeWriter<'a> {
-    envelope: &'a Outgoing,
+    envelope: &'a OutgoingEnvelope,
     writer: Writer<Vec<u8>>,
     message_count: usize,
 }
@@ -100,7 +103,7 @@ fn truncate(text: &str, max_chars: usize) -> String {
 }
 
 impl<'a> InterchangeWriter<'a> {
-    fn begin(envelope: &'a Outgoing) -> Self {
+    fn begin(envelope: &'a OutgoingEnvelope) -> Self {
         let charset = envelope.syntax.charset();
         let writer = Writer::with_una(Vec::new(), ServiceStringAdvice::default()).expect(WRITE_CANNOT_FAIL);
         let mut segments = Self {

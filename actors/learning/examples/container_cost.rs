@@ -12,11 +12,11 @@ use std::fmt::Write as _;
 use std::fs;
 use std::time::{Duration, Instant};
 
-use portcullis_detectors::{Declared, Interpreter, Trajectory};
+use portcullis_detectors::{DeclaredContainer, Interpreter, Trajectory};
 use portcullis_domain::evidence::{Ability, Modality};
 use portcullis_domain::id::{Digest, InvalidId, SampleNo};
 use portcullis_domain::reading::ReadingContent;
-use portcullis_simulator::{Cargo, Outfit, PortOptions, PortPlan, ReadingSource, Visit};
+use portcullis_simulator::{CargoModel, PortOptions, PortPlan, ReadingSource, SensorSet, Visit};
 
 /// Containers per timing measurement. Balances the CPU clock's resolution of a few milliseconds against the two
 /// megabytes of readings per container.
@@ -35,11 +35,11 @@ fn main() -> Result<(), InvalidId> {
     let mut options = PortOptions::for_terminal("T1")?;
     let has_flag = |flag: &str| arguments.iter().any(|argument| argument == flag);
     let cargo = if has_flag("--blocks") {
-        Cargo::Blocks
+        CargoModel::Blocks
     } else {
-        Cargo::Realistic
+        CargoModel::Realistic
     };
-    let source = ReadingSource::new(seed, Outfit::Full).with_cargo(cargo);
+    let source = ReadingSource::new(seed, SensorSet::Full).with_cargo(cargo);
     if has_flag("--evidence") {
         options.threat_permille = EVIDENCE_THREAT_PERMILLE;
         print_evidence(source, &PortPlan::new(seed, containers, options));
@@ -52,7 +52,7 @@ fn main() -> Result<(), InvalidId> {
 fn print_cost(source: ReadingSource, plan: &PortPlan) {
     // Warm up, so that one-time initialisation is not measured.
     if let Some(first) = plan.visits().first() {
-        let modalities = Outfit::Full.modalities().iter();
+        let modalities = SensorSet::Full.modalities().iter();
         modalities.for_each(|modality| _ = interpret(&source.readings(*modality, first).collect(), *modality, first));
     }
     let milliseconds = |time: Duration| time.as_secs_f64() * 1e3 / plan.visits().len().max(1) as f64;
@@ -66,7 +66,7 @@ fn print_cost(source: ReadingSource, plan: &PortPlan) {
         "ms/container", "simulate", "interpret", "both"
     );
     let mut total = [Duration::ZERO; 2];
-    for modality in Outfit::Full.modalities().iter().copied() {
+    for modality in SensorSet::Full.modalities().iter().copied() {
         let mut spent = [Duration::ZERO; 2];
         for visits in plan.visits().chunks(BATCH_SIZE) {
             let before = cpu_time();
@@ -97,7 +97,7 @@ fn cpu_time() -> Duration {
 }
 
 fn interpret(readings: &Readings, modality: Modality, visit: &Visit) -> Trajectory {
-    let declared = Declared {
+    let declared = DeclaredContainer {
         manifest: &visit.announcement.manifest,
         equipment: &visit.equipment,
     };
@@ -106,7 +106,7 @@ fn interpret(readings: &Readings, modality: Modality, visit: &Visit) -> Trajecto
     let mut last = SampleNo(0);
     for (sample, content) in readings {
         if content.precedes_pass() {
-            interpreter.take_prelude(content);
+            interpreter.push_background(content);
             continue;
         }
         last = *sample;
@@ -122,7 +122,7 @@ fn interpret(readings: &Readings, modality: Modality, visit: &Visit) -> Trajecto
 
 fn print_evidence(source: ReadingSource, plan: &PortPlan) {
     for visit in plan.visits() {
-        for modality in Outfit::Full.modalities().iter().copied() {
+        for modality in SensorSet::Full.modalities().iter().copied() {
             let readings: Readings = source.readings(modality, visit).collect();
             let digest = Digest::of(format!("{readings:?}").as_bytes()).to_string();
             let trajectory = interpret(&readings, modality, visit);

@@ -16,7 +16,7 @@ use std::sync::Arc;
 use image::codecs::jpeg::JpegEncoder;
 use image::{GrayImage, Luma};
 use portcullis_detectors::Interpretation;
-use portcullis_detectors::radiography::{Bounds, ImageWeighing, RadiographyInterpreter, declared_heading};
+use portcullis_detectors::radiography::{Bounds, ImageScoring, RadiographyInterpreter, declared_heading};
 use portcullis_domain::evidence::{Modality, ThreatFamily};
 use portcullis_domain::finding::FindingCode;
 use portcullis_domain::manifest::Manifest;
@@ -24,9 +24,9 @@ use portcullis_domain::reading::{ImageStrip, ReadingContent, TRANSMISSION_FULL};
 use portcullis_learning::projection::{Shape, project};
 use portcullis_learning::scan_file::{Geometry, Scan};
 use portcullis_learning::site_images::{Examples, train};
-use portcullis_simulator::{Condition, Outfit, PortOptions, PortPlan, ReadingSource, Visit};
+use portcullis_simulator::{PortOptions, PortPlan, ReadingSource, ScanCondition, SensorSet, Visit};
 
-type Failure = Box<dyn Error>;
+type BoxError = Box<dyn Error>;
 
 const SEED: u64 = 44;
 const FOLDS: usize = 4;
@@ -44,12 +44,12 @@ struct Results {
     threats: Vec<(Shape, i32, bool)>,
     /// Whether each scan produced a goods mismatch with its true heading. The next field is the same for a wrong
     /// heading.
-    true_heading: Vec<bool>,
-    swapped_heading: Vec<bool>,
+    true_heading_mismatches: Vec<bool>,
+    swapped_heading_mismatches: Vec<bool>,
     labels: String,
 }
 
-fn main() -> Result<(), Failure> {
+fn main() -> Result<(), BoxError> {
     let arguments: Vec<String> = std::env::args().skip(1).collect();
     let (count, jpeg, folder) = match arguments.as_slice() {
         [count, form, folder @ ..] if folder.len() < 2 && (form == "jpeg" || form == "raw") => {
@@ -64,7 +64,7 @@ fn main() -> Result<(), Failure> {
     let mut examples = Vec::new();
     for (index, visit) in &visits {
         let (strips, training_size) = (simulate_scan(visit, jpeg)?, visits.len() * (FOLDS - 1) / FOLDS);
-        examples.push(Examples::of(
+        examples.push(Examples::from_compliant_scan(
             &strips,
             &visit.announcement.manifest,
             *index as u64,
@@ -81,21 +81,21 @@ fn main() -> Result<(), Failure> {
             SEED,
             &|_, _| (),
         )?;
-        let (headings, weighing) = (model.headings(), ImageWeighing::Learned(Arc::new(model)));
+        let (headings, scorer) = (model.hs_headings(), ImageScoring::Learned(Arc::new(model)));
         for (index, visit) in visits.iter().filter(|(index, _)| index % FOLDS == fold) {
             let (strips, manifest) = (simulate_scan(visit, jpeg)?, &visit.announcement.manifest);
-            results.add_compliant(&strips, manifest, &weighing, &headings, *index);
-            results.write(folder, &format!("{index}"), &strips, manifest, "none")?;
+            results.add_compliant(&strips, manifest, &scorer, &headings, *index);
+            results.export_scan(folder, &format!("{index}"), &strips, manifest, "none")?;
             let per_scan = (PROJECTION_COUNTS.0 / visits.len()).clamp(1, PROJECTION_COUNTS.1);
             for number in index * per_scan..(index + 1) * per_scan {
                 let shape = Shape::TESTING[number % Shape::TESTING.len()];
                 let projected = project(&strips, manifest, shape, number as u64).ok_or("no container")?;
-                let result = interpret(&projected.strips, manifest, &weighing);
+                let result = interpret(&projected.strips, manifest, &scorer);
                 let marked = first_anomaly_bounds(&result).is_some_and(|mark| overlap(mark, projected.bounds));
                 results
                     .threats
-                    .push((shape, result.weights.of(ThreatFamily::Narcotics), marked));
-                results.write(
+                    .push((shape, result.weights.for_family(ThreatFamily::Narcotics), marked));
+                results.export_scan(
                     folder,
                     &format!("{index}-{number}"),
                     &projected.strips,
@@ -118,18 +118,20 @@ impl Results {
         &mut self,
         strips: &[ImageStrip],
         manifest: &Manifest,
-        weighing: &ImageWeighing,
+        scorer: &ImageScoring,
         headings: &[u16],
         index: usize,
     ) {
-        let has = |result: &Interpretation, code| result.findings.iter().any(|finding| finding.code == code);
-        let result = interpret(strips, manifest, weighing);
-        self.compliant_weights.push(result.weights.of(ThreatFamily::Narcotics));
-        self.abstained += usize::from(has(&result, FindingCode::ModelAbstained));
+        let has_finding = |result: &Interpretation, code| result.findings.iter().any(|finding| finding.code == code);
+        let result = interpret(strips, manifest, scorer);
+        self.compliant_weights
+            .push(result.weights.for_family(ThreatFamily::Narcotics));
+        self.abstained += usize::from(has_finding(&result, FindingCode::ModelAbstained));
         let Some(declared) = declared_heading(manifest).filter(|declared| headings.contains(declared)) else {
             return;
         };
-        self.true_heading.push(has(&result, FindingCode::GoodsMismatch));
+        self.true_heading_mismatches
+            .push(has_finding(&result, FindingCode::GoodsMismatch));
         let others: Vec<&u16> = headings.iter().filter(|other| **other != declared).collect();
         if let Some(other) = others.get(index / FOLDS % others.len().max(1)) {
             let mut swapped = manifest.clone();
@@ -137,21 +139,23 @@ impl Results {
                 .goods
                 .iter_mut()
                 .for_each(|item| item.commodity_code = format!("{other:04}00").as_str().into());
-            self.swapped_heading
-                .push(has(&interpret(strips, &swapped, weighing), FindingCode::GoodsMismatch));
+            self.swapped_heading_mismatches.push(has_finding(
+                &interpret(strips, &swapped, scorer),
+                FindingCode::GoodsMismatch,
+            ));
         }
     }
 
-    fn write(
+    fn export_scan(
         &mut self,
         folder: Option<&Path>,
         name: &str,
         strips: &[ImageStrip],
         manifest: &Manifest,
         class: &str,
-    ) -> Result<(), Failure> {
+    ) -> Result<(), BoxError> {
         let Some(folder) = folder else { return Ok(()) };
-        let outline = load_interpreter(strips, &ImageWeighing::Rules)
+        let outline = load_interpreter(strips, &ImageScoring::Rules)
             .outline(manifest)
             .ok_or("no container")?;
         let ([a, b, c, d], first) = (outline.boxes[0], &strips[0]);
@@ -187,7 +191,7 @@ impl Results {
         for percent in [10, 6] {
             let threshold =
                 self.compliant_weights[self.compliant_weights.len() - 1 - self.compliant_weights.len() * percent / 100];
-            let found = || self.threats.iter().filter(|(_, weight, _)| *weight > threshold);
+            let detected = || self.threats.iter().filter(|(_, weight, _)| *weight > threshold);
             println!("at {percent} % held (above {:+.1} dB):", f64::from(threshold) / 1_000.0);
             for shape in Shape::TESTING {
                 let matching = self.threats.iter().filter(|threat| threat.0 == shape);
@@ -203,22 +207,22 @@ impl Results {
             );
             println!(
                 "  first mark on the object: {}",
-                format_rate(&mut found().map(|threat| threat.2))
+                format_rate(&mut detected().map(|threat| threat.2))
             );
         }
         println!(
             "mismatch, true heading: {}",
-            format_rate(&mut self.true_heading.iter().copied())
+            format_rate(&mut self.true_heading_mismatches.iter().copied())
         );
         println!(
             "mismatch, swapped heading: {}",
-            format_rate(&mut self.swapped_heading.iter().copied())
+            format_rate(&mut self.swapped_heading_mismatches.iter().copied())
         );
     }
 }
 
-fn simulate_scan(visit: &Visit, jpeg: bool) -> Result<Vec<ImageStrip>, Failure> {
-    let source = ReadingSource::new(SEED, Outfit::Full).with_condition(Condition::Plain);
+fn simulate_scan(visit: &Visit, jpeg: bool) -> Result<Vec<ImageStrip>, BoxError> {
+    let source = ReadingSource::new(SEED, SensorSet::Full).with_condition(ScanCondition::Plain);
     let strips = source
         .readings(Modality::Radiography, visit)
         .filter_map(|(_, content)| match content {
@@ -259,8 +263,8 @@ fn transmissions(strips: &[ImageStrip]) -> Vec<f64> {
     values
 }
 
-fn load_interpreter(strips: &[ImageStrip], weighing: &ImageWeighing) -> RadiographyInterpreter {
-    let mut interpreter = RadiographyInterpreter::new().weighed_by(weighing.clone());
+fn load_interpreter(strips: &[ImageStrip], scorer: &ImageScoring) -> RadiographyInterpreter {
+    let mut interpreter = RadiographyInterpreter::new().with_scoring(scorer.clone());
     for strip in strips {
         interpreter.push_strip(strip);
     }
@@ -268,8 +272,8 @@ fn load_interpreter(strips: &[ImageStrip], weighing: &ImageWeighing) -> Radiogra
     interpreter
 }
 
-fn interpret(strips: &[ImageStrip], manifest: &Manifest, weighing: &ImageWeighing) -> Interpretation {
-    load_interpreter(strips, weighing).interpret(manifest)
+fn interpret(strips: &[ImageStrip], manifest: &Manifest, scorer: &ImageScoring) -> Interpretation {
+    load_interpreter(strips, scorer).interpret(manifest)
 }
 
 fn first_anomaly_bounds(result: &Interpretation) -> Option<Bounds> {

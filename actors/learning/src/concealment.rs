@@ -6,7 +6,7 @@ use portcullis_simulator::{Shielding, Visit};
 
 /// A concealment method.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Hiding {
+pub enum ConcealmentKind {
     /// Narcotics among the goods.
     Narcotics,
     /// Explosives among the goods.
@@ -27,9 +27,12 @@ pub enum Hiding {
     Swapped,
 }
 
-impl Hiding {
+#[doc(hidden)]
+pub use self::ConcealmentKind as Hiding;
+
+impl ConcealmentKind {
     /// Classifies a visit. If it has several threats, uses the first in the order of [`ThreatFamily::ALL`].
-    pub(crate) fn of(visit: &Visit) -> Option<Self> {
+    pub(crate) fn from_visit(visit: &Visit) -> Option<Self> {
         let truth = &visit.truth;
         let lead = [Shielding::Lead, Shielding::LeadAndPolyethylene];
         Some(match truth.families.first()? {

@@ -21,8 +21,13 @@ pub struct Estimate {
 impl Estimate {
     /// Estimates `hits / trials` with the Wilson interval (J. Am. Stat. Assoc. 22 (1927) 209). With no trials, the
     /// interval is 0 to 1.
-    pub fn of(hits: u64, trials: u64) -> Self {
+    pub fn from_counts(hits: u64, trials: u64) -> Self {
         Self::wilson(hits as f64 / (trials as f64).max(1.0), trials as f64)
+    }
+
+    #[doc(hidden)]
+    pub fn of(hits: u64, trials: u64) -> Self {
+        Self::from_counts(hits, trials)
     }
 
     /// Estimates `hits / trials` with the exact Clopper-Pearson interval (Biometrika 26 (1934) 404), which is valid

@@ -6,11 +6,11 @@
 
 use image::codecs::jpeg::JpegEncoder;
 use image::{ExtendedColorType, ImageEncoder};
-use portcullis_detectors::radiography::{ImageModel, Line, SiteParts};
+use portcullis_detectors::radiography::{ImageModel, LinearMap, SiteModelParts};
 use portcullis_domain::manifest::Manifest;
-use portcullis_simulator::{Export, PortOptions, PortPlan, Visit};
+use portcullis_simulator::{ExportedImage, PortOptions, PortPlan, Visit};
 
-use crate::noise::Noise;
+use crate::noise::SeededRng;
 use crate::parallel;
 use crate::scan_file::{Geometry, Scan};
 use crate::site_images::{self, Examples, SiteError};
@@ -29,31 +29,32 @@ const RATIO_MAX: u32 = 200;
 pub fn train(scans: u32, seed: u64, progress: &dyn Fn(u64, u64)) -> Result<ImageModel, SiteError> {
     let plan = compliant_port(scans, seed);
     let examples = |visit: &Visit| {
-        let (file, manifest) = exported(seed, visit)?;
+        let (file, manifest) = simulate_export(seed, visit)?;
         let geometry = Geometry {
             size_type: Some(manifest.size_type.to_string()),
             ..Geometry::default()
         };
         let (strips, number) = (Scan::read(&file).ok()?.strips(&geometry).ok()?, u64::from(visit.index));
-        Examples::of(&strips, &manifest, number, scans as usize, seed ^ (number << 16)).ok()
+        Examples::from_compliant_scan(&strips, &manifest, number, scans as usize, seed ^ (number << 16)).ok()
     };
     let examples = parallel::map(plan.visits(), &examples, progress);
     let examples: Vec<&Examples> = examples.iter().flatten().collect();
     let name = format!("{} simulated exports", examples.len());
     let trained = site_images::train(&examples, &name, seed, &|_, _| ())?;
-    let parts = for_any_site(trained.site().expect("a site model was trained"));
-    ImageModel::of_site(&name, parts, examples.iter().map(|example| example.conditions())).map_err(SiteError::Model)
+    let parts = generalise(trained.site_parts().expect("a site model was trained"));
+    ImageModel::new_site_model(&name, parts, examples.iter().map(|example| example.conditions()))
+        .map_err(SiteError::Model)
 }
 
 /// Generalises a site model by removing its goods model and its ranking against the site's scans.
-fn for_any_site(site: &SiteParts) -> SiteParts {
+fn generalise(site: &SiteModelParts) -> SiteModelParts {
     let [slope, offset] =
         [site.calibration.slope, site.calibration.offset].map(|value| LOG_RATIO_SCALE * f64::from(value) / 1_000.0);
-    SiteParts {
-        calibration: Line::new(slope, offset),
+    SiteModelParts {
+        calibration: LinearMap::new(slope, offset),
         ratio_max: site.ratio_max.min(RATIO_MAX),
         // Low enough that the likelihood ratio always takes precedence over the rank.
-        ranking: Line::new(0.0, -1_000.0),
+        ranking: LinearMap::new(0.0, -1_000.0),
         goods: None,
         ..site.clone()
     }
@@ -69,10 +70,10 @@ fn compliant_port(containers: u32, seed: u64) -> PortPlan {
 }
 
 /// Returns a visit's scan as JPEG, and its manifest.
-fn exported(seed: u64, visit: &Visit) -> Option<(Vec<u8>, Manifest)> {
-    let export = Export::of(seed, visit);
+fn simulate_export(seed: u64, visit: &Visit) -> Option<(Vec<u8>, Manifest)> {
+    let export = ExportedImage::render(seed, visit);
     let quality = JPEG_QUALITY_RANGE.0
-        + (JPEG_QUALITY_RANGE.1 - JPEG_QUALITY_RANGE.0) * Noise::new(seed, u64::from(visit.index)).unit();
+        + (JPEG_QUALITY_RANGE.1 - JPEG_QUALITY_RANGE.0) * SeededRng::new(seed, u64::from(visit.index)).unit();
     let mut file = Vec::new();
     JpegEncoder::new_with_quality(&mut file, quality as u8)
         .write_image(&export.greys, export.width, export.height, ExtendedColorType::L8)

@@ -16,14 +16,15 @@
 use std::collections::BTreeMap;
 
 use portcullis_detectors::radiography::{
-    ConcealmentMethod, GoodsBaseline, ImageFeatures, ImageModel, ImageParts, TRAITS, TraitStats, ViewParts,
+    ConcealmentMethod, GoodsBaseline, ImageFeatures, ImageModel, ImageModelParts, LOAD_TRAIT_COUNT, TraitStats,
+    ViewParameters,
 };
 use thiserror::Error;
 
 use crate::boosting::{
     self, BoostedTrees, BoostingParams, Calibration, LabelledRows, MILLI_DECIBANS_PER_NAT, Matrix, Tuning, fit,
 };
-use crate::concealment::Hiding;
+use crate::concealment::ConcealmentKind;
 
 /// Every n-th image is held out for validation.
 const VALIDATION_STRIDE: usize = 4;
@@ -36,9 +37,9 @@ const IMAGES_MIN: usize = 40;
 /// HS chapters with fewer images get no statistics of their own.
 const CHAPTER_IMAGES_MIN: usize = 3;
 /// Weight of the all-goods prior in each HS chapter's statistics, in images.
-const SMOOTHING: f64 = 8.0;
+const PRIOR_WEIGHT: f64 = 8.0;
 /// Lower bound on a trait's standard deviation, in thousandths.
-const SPREAD_MIN: f64 = 10.0;
+const STD_DEV_MIN: f64 = 10.0;
 
 /// A container's image features and ground-truth label.
 #[derive(Debug, Clone)]
@@ -48,7 +49,7 @@ pub struct Image {
     /// Features of the top view, if there is one.
     pub above: Option<ImageFeatures>,
     /// The concealment method, or `None` for a compliant container.
-    pub hiding: Option<Hiding>,
+    pub hiding: Option<ConcealmentKind>,
     /// The relative sample weight, which corrects for oversampling.
     pub weight: f64,
 }
@@ -77,9 +78,9 @@ pub enum ImagesError {
 /// # Errors
 /// Fails if there are too few images or the resulting model is invalid.
 pub fn train(images: &[Image], seed: u64, progress: &dyn Fn(u64, u64)) -> Result<ImageModel, ImagesError> {
-    let raw = images.iter().filter(|image| !image.side.is_coarse());
+    let raw = images.iter().filter(|image| !image.side.is_8_bit_export());
     let images: &[Image] = &raw.enumerate().map(with_fields_missing).collect::<Vec<_>>();
-    let mut method_weights: BTreeMap<Hiding, f64> = BTreeMap::new();
+    let mut method_weights: BTreeMap<ConcealmentKind, f64> = BTreeMap::new();
     for (image, method) in images.iter().filter_map(|image| Some((image, image.hiding?))) {
         *method_weights.entry(method).or_default() += image.weight;
     }
@@ -96,21 +97,24 @@ pub fn train(images: &[Image], seed: u64, progress: &dyn Fn(u64, u64)) -> Result
             hiding: largest_class,
         });
     }
-    let trainable: Vec<Hiding> = method_weights
+    let trainable: Vec<ConcealmentKind> = method_weights
         .keys()
         .copied()
-        .filter(|way| count(Some(*way)) >= IMAGES_MIN)
+        .filter(|concealment| count(Some(*concealment)) >= IMAGES_MIN)
         .collect();
     let total = trainable.len() as u64;
     let side_views: Vec<LabelledImage<'_>> = images
         .iter()
-        .filter_map(|image| LabelledImage::of(image, Some(&image.side)))
+        .filter_map(|image| LabelledImage::from_view(image, Some(&image.side)))
         .collect();
     let top_views: Vec<LabelledImage<'_>> = images
         .iter()
-        .filter_map(|image| LabelledImage::of(image, image.above.as_ref()))
+        .filter_map(|image| LabelledImage::from_view(image, image.above.as_ref()))
         .collect();
-    let (side_baselines, top_baselines) = (GoodsBaselines::of(&side_views), GoodsBaselines::of(&top_views));
+    let (side_baselines, top_baselines) = (
+        GoodsBaselines::from_images(&side_views),
+        GoodsBaselines::from_images(&top_views),
+    );
     let (mut side, mut above) = (Vec::new(), Vec::new());
     for (done, method) in trainable.into_iter().enumerate() {
         let params = BoostingParams {
@@ -121,35 +125,37 @@ pub fn train(images: &[Image], seed: u64, progress: &dyn Fn(u64, u64)) -> Result
             leaves: 8,
             min_child_hessian: 2.0,
             l2: 5.0,
-            row_share: 0.8,
-            feature_share: 0.6,
+            row_subsample: 0.8,
+            feature_subsample: 0.6,
         };
-        let used: Vec<LabelledImage<'_>> = side_views
+        let examples: Vec<LabelledImage<'_>> = side_views
             .iter()
             .copied()
             .filter(|view| view.is_example_for(method))
             .collect();
-        let (tuning, boosted) = tune_and_fit(&used, &side_baselines, &params);
+        let (tuning, boosted) = tune_and_fit(&examples, &side_baselines, &params);
         let (bias, trees) = boosted.quantise(tuning.calibration);
         // Divide by the training set's prior odds to get a likelihood ratio, then weight it by this method's share of
         // its family.
-        let positives = used.iter().filter(|view| view.hiding.is_some()).count() as f64;
-        let odds = positives / (used.len() as f64 - positives);
-        let family_methods = method_weights.iter().filter(|(way, _)| way.family() == method.family());
+        let positives = examples.iter().filter(|view| view.concealment.is_some()).count() as f64;
+        let odds = positives / (examples.len() as f64 - positives);
+        let family_methods = method_weights
+            .iter()
+            .filter(|(concealment, _)| concealment.family() == method.family());
         let share =
             method_weights.get(&method).copied().unwrap_or(0.0) / family_methods.map(|(_, weight)| weight).sum::<f64>();
-        let way = |bias, trees| ConcealmentMethod {
+        let concealment = |bias, trees| ConcealmentMethod {
             family: method.family(),
             name: method.description().to_owned(),
             bias,
             trees,
         };
-        side.push(way(
+        side.push(concealment(
             bias + (MILLI_DECIBANS_PER_NAT * libm::log(share / odds)).round() as i32,
             trees,
         ));
-        let side_log_odds = out_of_fold_log_odds(&used, &side_baselines, &params, tuning);
-        let with_top_view: Vec<LabelledImage<'_>> = used
+        let side_log_odds = out_of_fold_log_odds(&examples, &side_baselines, &params, tuning);
+        let with_top_view: Vec<LabelledImage<'_>> = examples
             .iter()
             .zip(side_log_odds)
             .filter_map(|(view, margin)| {
@@ -161,26 +167,26 @@ pub fn train(images: &[Image], seed: u64, progress: &dyn Fn(u64, u64)) -> Result
                 })
             })
             .collect();
-        if with_top_view.iter().filter(|view| view.hiding.is_some()).count() >= IMAGES_MIN {
+        if with_top_view.iter().filter(|view| view.concealment.is_some()).count() >= IMAGES_MIN {
             let (tuning, boosted) = tune_and_fit(&with_top_view, &top_baselines, &params);
             let (bias, trees) = boosted.quantise(tuning.calibration);
-            above.push(way(bias, trees));
+            above.push(concealment(bias, trees));
         }
         progress(done as u64 + 1, total);
     }
-    ImageModel::new(ImageParts {
+    ImageModel::new(ImageModelParts {
         name: format!("{} images of simulated lanes, seed {seed}", images.len()),
-        side: ViewParts {
+        side: ViewParameters {
             customary: side_baselines.all,
             ways: side,
         },
-        above: ViewParts {
+        above: ViewParameters {
             customary: top_baselines.all,
             ways: above,
         },
     })
     .map(|model| {
-        model.trained_on(
+        model.with_training_ranges(
             side_views.iter().map(|view| view.features),
             top_views.iter().map(|view| view.features),
         )
@@ -196,7 +202,7 @@ fn with_fields_missing((number, image): (usize, &Image)) -> Image {
             features = features.without_mass();
         }
         if number.is_multiple_of(DROP_CODES_STRIDE) {
-            features = features.without_codes();
+            features = features.without_commodity_codes();
         }
         features
     };
@@ -205,7 +211,7 @@ fn with_fields_missing((number, image): (usize, &Image)) -> Image {
         above: image
             .above
             .as_ref()
-            .filter(|features| !features.is_coarse())
+            .filter(|features| !features.is_8_bit_export())
             .map(blanked),
         ..*image
     }
@@ -216,26 +222,26 @@ fn with_fields_missing((number, image): (usize, &Image)) -> Image {
 struct LabelledImage<'a> {
     image: &'a Image,
     features: &'a ImageFeatures,
-    hiding: Option<Hiding>,
+    concealment: Option<ConcealmentKind>,
     /// Natural log-odds already contributed by another view.
     margin: f64,
 }
 
 impl<'a> LabelledImage<'a> {
-    fn of(image: &'a Image, features: Option<&'a ImageFeatures>) -> Option<Self> {
+    fn from_view(image: &'a Image, features: Option<&'a ImageFeatures>) -> Option<Self> {
         Some(Self {
             image,
             features: features?,
-            hiding: image.hiding,
+            concealment: image.hiding,
             margin: 0.0,
         })
     }
 
     /// Returns whether this image belongs in the training set for `method`, as a positive or as a compliant negative.
-    fn is_example_for(&self, method: Hiding) -> bool {
+    fn is_example_for(&self, method: ConcealmentKind) -> bool {
         // Blocks of narcotics and of explosives look the same in an X-ray image, so each is trained on both.
-        let organic = |other| matches!(other, Hiding::Narcotics | Hiding::Explosives);
-        self.hiding
+        let organic = |other| matches!(other, ConcealmentKind::Narcotics | ConcealmentKind::Explosives);
+        self.concealment
             .is_none_or(|other| other == method || (organic(other) && organic(method)))
     }
 }
@@ -247,7 +253,7 @@ struct GoodsBaselines {
 }
 
 impl GoodsBaselines {
-    fn of(images: &[LabelledImage<'_>]) -> Self {
+    fn from_images(images: &[LabelledImage<'_>]) -> Self {
         let training: Vec<LabelledImage<'_>> = select_by_index(images, |index| index % VALIDATION_STRIDE > 0);
         Self {
             training: goods_baseline(&training),
@@ -269,17 +275,17 @@ fn tune_and_fit(
     baselines: &GoodsBaselines,
     params: &BoostingParams,
 ) -> (Tuning, BoostedTrees) {
-    let training = FeatureTable::of(
+    let training = FeatureTable::from_images(
         &select_by_index(images, |index| index % VALIDATION_STRIDE > 0),
         &baselines.training,
     );
-    let validation = FeatureTable::of(
+    let validation = FeatureTable::from_images(
         &select_by_index(images, |index| index % VALIDATION_STRIDE == 0),
         &baselines.training,
     );
     let tuning = boosting::tune(training.rows(), validation.rows(), params, &|_| ());
     let boosted = fit(
-        FeatureTable::of(images, &baselines.all).rows(),
+        FeatureTable::from_images(images, &baselines.all).rows(),
         tuning.trees,
         params,
         |_, _| true,
@@ -297,9 +303,9 @@ fn out_of_fold_log_odds(
 ) -> Vec<f64> {
     let mut odds = vec![0.0; images.len()];
     for half in 0..2 {
-        let training = FeatureTable::of(&select_by_index(images, |index| index % 2 != half), &baselines.all);
+        let training = FeatureTable::from_images(&select_by_index(images, |index| index % 2 != half), &baselines.all);
         let boosted = fit(training.rows(), tuning.trees, params, |_, _| true);
-        let held_out = FeatureTable::of(&select_by_index(images, |index| index % 2 == half), &baselines.all);
+        let held_out = FeatureTable::from_images(&select_by_index(images, |index| index % 2 == half), &baselines.all);
         for (row, odds) in odds.iter_mut().skip(half).step_by(2).enumerate() {
             let trees = boosted
                 .trees
@@ -321,7 +327,7 @@ struct FeatureTable {
 }
 
 impl FeatureTable {
-    fn of(images: &[LabelledImage<'_>], baseline: &GoodsBaseline) -> Self {
+    fn from_images(images: &[LabelledImage<'_>], baseline: &GoodsBaseline) -> Self {
         let mut matrix = Matrix::new();
         for image in images {
             let values = baseline.tree_inputs(image.features);
@@ -332,7 +338,7 @@ impl FeatureTable {
         }
         Self {
             matrix,
-            outcomes: images.iter().map(|image| image.hiding.is_some()).collect(),
+            outcomes: images.iter().map(|image| image.concealment.is_some()).collect(),
             weights: vec![1.0; images.len()],
             margins: images.iter().map(|image| image.margin).collect(),
         }
@@ -350,18 +356,18 @@ impl FeatureTable {
 
 /// Computes appearance statistics of compliant goods, overall and per HS chapter.
 fn goods_baseline(images: &[LabelledImage<'_>]) -> GoodsBaseline {
-    let compliant = images.iter().filter(|image| image.hiding.is_none());
-    let traits: Vec<(&ImageFeatures, [f64; TRAITS])> = compliant
+    let compliant = images.iter().filter(|image| image.concealment.is_none());
+    let traits: Vec<(&ImageFeatures, [f64; LOAD_TRAIT_COUNT])> = compliant
         .filter_map(|image| Some((image.features, image.features.traits?)))
         .collect();
-    let all_traits: Vec<[f64; TRAITS]> = traits.iter().map(|(_, traits)| *traits).collect();
+    let all_traits: Vec<[f64; LOAD_TRAIT_COUNT]> = traits.iter().map(|(_, traits)| *traits).collect();
     let empty_prior = TraitStats {
-        middle: [0; TRAITS],
-        spread: [1_000; TRAITS],
+        middle: [0; LOAD_TRAIT_COUNT],
+        spread: [1_000; LOAD_TRAIT_COUNT],
         images: 0,
     };
     let all = trait_statistics(&all_traits, &empty_prior);
-    let mut chapters: BTreeMap<u8, Vec<[f64; TRAITS]>> = BTreeMap::new();
+    let mut chapters: BTreeMap<u8, Vec<[f64; LOAD_TRAIT_COUNT]>> = BTreeMap::new();
     for (features, traits) in &traits {
         // Skip mixed loads, which are not representative of any one chapter.
         if let [(chapter, _)] = features.chapters.as_slice() {
@@ -379,14 +385,14 @@ fn goods_baseline(images: &[LabelledImage<'_>]) -> GoodsBaseline {
 }
 
 /// Returns the mean and standard deviation of each trait, shrunk towards `prior`.
-fn trait_statistics(samples: &[[f64; TRAITS]], prior: &TraitStats) -> TraitStats {
-    let smoothing = if prior.images > 0 { SMOOTHING } else { 0.0 };
+fn trait_statistics(samples: &[[f64; LOAD_TRAIT_COUNT]], prior: &TraitStats) -> TraitStats {
+    let smoothing = if prior.images > 0 { PRIOR_WEIGHT } else { 0.0 };
     let count = samples.len() as f64;
     let mut stats = TraitStats {
         images: u32::try_from(samples.len()).unwrap_or(u32::MAX),
         ..*prior
     };
-    for index in 0..TRAITS {
+    for index in 0..LOAD_TRAIT_COUNT {
         let values = || {
             samples
                 .iter()
@@ -401,7 +407,7 @@ fn trait_statistics(samples: &[[f64; TRAITS]], prior: &TraitStats) -> TraitStats
         let squares = values().map(|value| (value - mean) * (value - mean)).sum::<f64>();
         let variance = (squares + smoothing * f64::from(*spread) * f64::from(*spread) / 2.0) / total_weight;
         *middle = mean.round() as i32;
-        *spread = libm::sqrt(variance).max(SPREAD_MIN).round() as i32;
+        *spread = libm::sqrt(variance).max(STD_DEV_MIN).round() as i32;
     }
     stats
 }

@@ -1,7 +1,7 @@
 //! Reads and writes NQR readings as JSON Lines. Each line holds the `nqr` field of the API's `ReadingBody`.
 
 use portcullis_domain::reading::{Iq, NqrWaveform};
-use portcullis_domain::text_file::{self, NotText};
+use portcullis_domain::text_file::{self, TextDecodeError};
 use serde::{Deserialize, Serialize};
 
 /// Maximum number of readings per file.
@@ -13,7 +13,7 @@ const READINGS_MAX: usize = 64;
 pub enum NqrFileError {
     /// The file is not valid text.
     #[error(transparent)]
-    Text(#[from] NotText),
+    Text(#[from] TextDecodeError),
     /// The file has no readings or too many.
     #[error("it has {0} readings; give 1 to {READINGS_MAX}, one on each line")]
     Count(usize),

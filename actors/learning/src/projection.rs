@@ -1,4 +1,6 @@
 //! Threat image projection: inserts a synthetic object into a real scan, matching the scan's noise and grey levels.
 
-pub(crate) use portcullis_scans::projection::{Canvas, Imprint, read};
-pub use portcullis_scans::projection::{Projected, Shape, project};
+#[doc(hidden)]
+pub use self::ProjectedScan as Projected;
+pub(crate) use portcullis_scans::projection::{Canvas, Imprint, interpret_strips};
+pub use portcullis_scans::projection::{ProjectedScan, Shape, project};

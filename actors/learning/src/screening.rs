@@ -2,16 +2,16 @@
 
 use portcullis_detectors::algorithm::{self, Scorer};
 use portcullis_detectors::radiography::RadiographyInterpreter;
-use portcullis_detectors::{Declared, LearnedModels, Trajectory, manifest};
+use portcullis_detectors::{DeclaredContainer, LearnedModels, Trajectory, manifest};
 use portcullis_domain::equipment::EquipmentId;
 use portcullis_domain::evidence::{Ability, Evidence, Modality};
 use portcullis_domain::finding::FindingCode;
-use portcullis_domain::fusion::{Case, FusionRule, Verdict};
+use portcullis_domain::fusion::{FusionCase, FusionRule, Verdict};
 use portcullis_domain::id::{SampleNo, Timestamp};
 use portcullis_domain::manifest::Manifest;
 use portcullis_domain::policy::{Policy, Tier};
 use portcullis_domain::reading::ReadingContent;
-use portcullis_scans::{evidence_of, numbered, sensor_evidence};
+use portcullis_scans::{evidence_from_trajectory, sensor_evidence, with_sample_numbers};
 
 /// The manifest and sensor readings of a container to screen.
 #[derive(Debug, Clone, Default)]
@@ -56,11 +56,11 @@ pub use self::placeholder_equipment_id as unnamed;
 /// Screens a container, using the exchange rates at `now`. A supplied but inconclusive source is handled according to
 /// the policy. A source that was not supplied is listed in `not_checked` and does not hold the container.
 pub fn screen(policy: &Policy, models: &LearnedModels, input: &ScreeningInput, now: Timestamp) -> Screening {
-    screen_with(policy, models, None, input, now)
+    screen_with_scorer(policy, models, None, input, now)
 }
 
 /// Like `screen`, with a scorer for the policy's external algorithms. Without a scorer, they count as inconclusive.
-pub fn screen_with(
+pub fn screen_with_scorer(
     policy: &Policy,
     models: &LearnedModels,
     scorer: Option<&dyn Scorer>,
@@ -73,20 +73,23 @@ pub fn screen_with(
         wanted => input.sensors.iter().any(|(sensor, _)| *sensor == wanted),
     };
     let is_used = |modality: Modality| {
-        let rescan = policy.look_again.is_some_and(|again| again.with == modality);
-        (policy.permille(modality) > 0 && !rescan) || policy.required.iter().any(|item| item.modality == modality)
+        let is_rescan_modality = policy
+            .look_again
+            .is_some_and(|rescan_rule| rescan_rule.with == modality);
+        (policy.coefficient_permille(modality) > 0 && !is_rescan_modality)
+            || policy.required.iter().any(|item| item.modality == modality)
     };
     let not_checked = policy
         .modalities()
         .filter(|item| is_used(*item) && !is_supplied(*item))
         .collect();
-    let (policy, verdict) = judge(policy, &input.manifest, &Vec::from_iter(&evidence), &is_supplied, now);
+    let (policy, verdict) = fuse_evidence(policy, &input.manifest, &Vec::from_iter(&evidence), &is_supplied, now);
     let pair = pair_evidence(&evidence, models, input, now).map(|both| {
         both.map(|image| {
             let combined = evidence
                 .iter()
                 .map(|item| if item.modality == image.modality { &image } else { item });
-            judge(&policy, &input.manifest, &Vec::from_iter(combined), &is_supplied, now)
+            fuse_evidence(&policy, &input.manifest, &Vec::from_iter(combined), &is_supplied, now)
                 .1
                 .tier
         })
@@ -100,12 +103,15 @@ pub fn screen_with(
     }
 }
 
+#[doc(hidden)]
+pub use self::screen_with_scorer as screen_with;
+
 /// Returns whether two containers were located in the image.
-pub(crate) fn shows_pair(evidence: &[Evidence]) -> bool {
+pub(crate) fn shows_two_containers(evidence: &[Evidence]) -> bool {
     let mut findings = evidence
         .iter()
         .flat_map(|item| &item.findings)
-        .map(|noted| &noted.finding);
+        .map(|recorded| &recorded.finding);
     findings.any(|item| item.code == FindingCode::ContainerLocated && item.detail.starts_with("two containers"))
 }
 
@@ -116,7 +122,7 @@ fn pair_evidence(
     input: &ScreeningInput,
     now: Timestamp,
 ) -> Option<[Evidence; 2]> {
-    if !shows_pair(evidence) {
+    if !shows_two_containers(evidence) {
         return None;
     }
     let (modality, readings) = input
@@ -124,7 +130,7 @@ fn pair_evidence(
         .iter()
         .find(|(sensor, _)| *sensor == Modality::Radiography)?;
     let (mut interpreter, mut file_findings) = (
-        RadiographyInterpreter::new().weighed_by(models.images.clone()),
+        RadiographyInterpreter::new().with_scoring(models.images.clone()),
         Trajectory::default(),
     );
     for reading in readings {
@@ -134,7 +140,7 @@ fn pair_evidence(
             ReadingContent::SourceDocument(file) => file
                 .findings
                 .iter()
-                .for_each(|finding| file_findings.note(SampleNo(0), finding.clone())),
+                .for_each(|finding| file_findings.add_finding(SampleNo(0), finding.clone())),
             _ => {}
         }
     }
@@ -142,7 +148,7 @@ fn pair_evidence(
     let [left, right] = interpreter.interpret_twins(&input.manifest)?.map(|interpretation| {
         let mut trajectory = file_findings.clone();
         trajectory.record(SampleNo(1), interpretation, Ability::Clear);
-        evidence_of(&trajectory, *modality, interpreter.version(), now)
+        evidence_from_trajectory(&trajectory, *modality, interpreter.version(), now)
     });
     Some([left?, right?])
 }
@@ -156,17 +162,18 @@ pub(crate) fn collect_evidence(
     now: Timestamp,
 ) -> Vec<Evidence> {
     let equipment = input.equipment.clone().unwrap_or_else(placeholder_equipment_id);
-    let declared = Declared {
+    let declared = DeclaredContainer {
         manifest: &input.manifest,
         equipment: &equipment,
     };
     let from_manifest = input.declared.then(|| manifest_evidence(declared, models, now));
     let mut evidence = Vec::from_iter(from_manifest.flatten());
     for (modality, readings) in &input.sensors {
-        let Some(sensor) = sensor_evidence(*modality, numbered(readings), declared, &models.images, now) else {
+        let Some(sensor) = sensor_evidence(*modality, with_sample_numbers(readings), declared, &models.images, now)
+        else {
             continue;
         };
-        let scored = algorithm::screen(policy, scorer, &sensor, readings, &input.manifest);
+        let scored = algorithm::run_for_sensor(policy, scorer, &sensor, readings, &input.manifest);
         evidence.push(sensor);
         algorithm::merge(&mut evidence, scored);
     }
@@ -174,7 +181,7 @@ pub(crate) fn collect_evidence(
 }
 
 /// Fuses the evidence. Returns the effective policy, which requires only the supplied sources, and the verdict.
-pub(crate) fn judge(
+pub(crate) fn fuse_evidence(
     policy: &Policy,
     manifest: &Manifest,
     evidence: &[&Evidence],
@@ -183,7 +190,7 @@ pub(crate) fn judge(
 ) -> (Policy, Verdict) {
     let mut policy = policy.clone();
     policy.required.retain(|requirement| is_supplied(requirement.modality));
-    let case = Case {
+    let case = FusionCase {
         manifest,
         evidence,
         passes: 0,
@@ -200,11 +207,15 @@ pub(crate) fn judge(
 }
 
 /// Interprets a declaration as evidence.
-pub(crate) fn manifest_evidence(declared: Declared<'_>, models: &LearnedModels, at: Timestamp) -> Option<Evidence> {
+pub(crate) fn manifest_evidence(
+    declared: DeclaredContainer<'_>,
+    models: &LearnedModels,
+    at: Timestamp,
+) -> Option<Evidence> {
     let mut trajectory = Trajectory::default();
     let interpretation = manifest::interpret_at(declared.manifest, declared.equipment, &models.manifests, at);
     trajectory.record(SampleNo(0), interpretation, Ability::Clear);
-    evidence_of(&trajectory, Modality::Manifest, models.manifests.version(), at)
+    evidence_from_trajectory(&trajectory, Modality::Manifest, models.manifests.version(), at)
 }
 
 #[cfg(test)]
@@ -220,13 +231,13 @@ mod tests {
 
     #[test]
     fn absent_sensor_is_listed_but_empty_readings_hold_container() {
-        let screened = |input: &ScreeningInput| screen(&Policy::first(), &LearnedModels::none(), input, Timestamp(1));
+        let run = |input: &ScreeningInput| screen(&Policy::initial(), &LearnedModels::none(), input, Timestamp(1));
         let mut input = ScreeningInput {
             declared: true,
             ..ScreeningInput::default()
         };
         input.manifest.empty = true;
-        let manifest_only = screened(&input);
+        let manifest_only = run(&input);
         assert_eq!(manifest_only.verdict.tier, Tier::Release);
         assert!(
             manifest_only.not_checked.contains(&Modality::Radiation)
@@ -234,7 +245,7 @@ mod tests {
         );
 
         input.sensors.push((Modality::Radiation, Vec::new()));
-        let no_readings = screened(&input);
+        let no_readings = run(&input);
         assert_eq!(
             no_readings.verdict.reasons,
             [Reason::Missing {

@@ -16,7 +16,7 @@ mod mining;
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use portcullis_detectors::radiography::{Candidate, Classifier, ImageModel, Line, SiteParts};
+use portcullis_detectors::radiography::{Candidate, Classifier, ImageModel, LinearMap, SiteModelParts};
 use thiserror::Error;
 
 pub use self::examples::Examples;
@@ -24,19 +24,22 @@ use self::mining::Row;
 use crate::boosting::{BoostingParams, Calibration};
 
 /// Minimum number of shipments with compliant scans needed for training. A useful model needs about 30.
-pub const SCANS_MIN: usize = 3;
+pub const SHIPMENTS_MIN: usize = 3;
+
+#[doc(hidden)]
+pub use self::SHIPMENTS_MIN as SCANS_MIN;
 /// Number of cross-validation folds for calibration.
 const FOLDS: usize = 4;
 /// Real threats are deliberately concealed, so their visibility rate is assumed to be this fraction of the rate for
 /// projected objects.
 const REAL_VISIBILITY_FACTOR: f64 = 0.8;
 /// Cap on likelihood ratios: `(allowance per compliant shipment, absolute maximum)`.
-const RATIO_MAX: (usize, usize) = (4, 1_000);
+const LIKELIHOOD_RATIO_CAP: (usize, usize) = (4, 1_000);
 /// `(weight of the general classifier in the score, maximum shipments for blending)`. The shipment limit ensures that
 /// both sets of trees fit in one model.
 pub(crate) const GENERAL_BLEND: (f64, usize) = (0.6, 200);
 /// For a Gumbel-distributed maximum, in standard deviations: `(90th percentile - mean, mean - median)`.
-const GUMBEL: (f64, f64) = (1.3, 0.16);
+const GUMBEL_OFFSETS: (f64, f64) = (1.3, 0.16);
 
 /// An error extracting examples from a scan or training a site model.
 #[derive(Debug, Clone, PartialEq, Eq, Error)]
@@ -48,7 +51,9 @@ pub enum SiteError {
     )]
     NoContainer,
     /// Too few shipments have compliant scans.
-    #[error("the compliant scans are of {0} shipments; provide at least {SCANS_MIN}, and about 30 for a useful model")]
+    #[error(
+        "the compliant scans are of {0} shipments; provide at least {SHIPMENTS_MIN}, and about 30 for a useful model"
+    )]
     TooFew(usize),
     /// Too few projected objects are visible to train on.
     #[error(
@@ -85,7 +90,7 @@ pub(crate) fn train_blended(
 ) -> Result<ImageModel, SiteError> {
     let compliant = examples.iter().filter(|scan| !scan.negatives.is_empty());
     let shipments: BTreeSet<u64> = compliant.map(|scan| scan.shipment).collect();
-    if shipments.len() < SCANS_MIN {
+    if shipments.len() < SHIPMENTS_MIN {
         return Err(SiteError::TooFew(shipments.len()));
     }
     let folds = FOLDS.min(shipments.len());
@@ -126,17 +131,17 @@ pub(crate) fn train_blended(
         add_to(&mut classifier, site_weight / folds as f64);
         progress(fold as u64 + 2, steps);
     }
-    let parts = SiteParts {
+    let parts = SiteModelParts {
         classifier,
-        calibration: likelihood_line(&scores.compliant, &scores.threats, 1.0),
-        ratio_max: (RATIO_MAX.0 * shipments.len()).min(RATIO_MAX.1) as u32,
+        calibration: fit_likelihood_ratio(&scores.compliant, &scores.threats, 1.0),
+        ratio_max: (LIKELIHOOD_RATIO_CAP.0 * shipments.len()).min(LIKELIHOOD_RATIO_CAP.1) as u32,
         shown: (1_000.0 * REAL_VISIBILITY_FACTOR * scores.threats.len() as f64 / scores.objects.max(1) as f64) as u16,
-        ranking: scores.ranking(),
+        ranking: scores.ranking_line(),
         goods: goods::train(examples),
     };
     progress(steps, steps);
-    let model =
-        ImageModel::of_site(name, parts, examples.iter().map(|scan| &scan.conditions)).map_err(SiteError::Model)?;
+    let model = ImageModel::new_site_model(name, parts, examples.iter().map(|scan| &scan.conditions))
+        .map_err(SiteError::Model)?;
     let pictures = examples
         .iter()
         .flat_map(|scan| scan.structures.iter().map(|picture| (scan.shipment, picture)));
@@ -163,8 +168,8 @@ fn boosting_params(seed: u64, shipments: usize) -> BoostingParams {
         leaves: 24,
         min_child_hessian: 3.0,
         l2: 10.0,
-        row_share: 0.7,
-        feature_share: 0.14,
+        row_subsample: 0.7,
+        feature_subsample: 0.14,
     }
 }
 
@@ -188,7 +193,7 @@ impl Scores {
         };
         let compliant = examples.negatives.first().and_then(best);
         self.compliant.extend(compliant);
-        let find = Some(&examples.find).filter(|find| examples.confirmed && !find.is_empty());
+        let find = Some(&examples.find_candidates).filter(|find| examples.confirmed && !find.is_empty());
         let visible = examples.objects.iter().chain(find).filter_map(best);
         self.threats
             .extend(visible.map(|score| score.max(compliant.unwrap_or(score))));
@@ -197,20 +202,20 @@ impl Scores {
 
     /// Returns the line that maps the median compliant score to 0 and the 90th percentile to 1. Estimates both from
     /// moments, which are more stable than sample percentiles for a few dozen scans.
-    fn ranking(&self) -> Line {
+    fn ranking_line(&self) -> LinearMap {
         let count = self.compliant.len().max(2) as f64;
         let mean = self.compliant.iter().sum::<f64>() / count;
         let squares: f64 = self.compliant.iter().map(|score| (score - mean) * (score - mean)).sum();
         let deviation = (squares / (count - 1.0)).sqrt().max(0.1);
-        let slope = 1.0 / ((GUMBEL.0 + GUMBEL.1) * deviation);
-        Line::new(slope, -slope * (mean - GUMBEL.1 * deviation))
+        let slope = 1.0 / ((GUMBEL_OFFSETS.0 + GUMBEL_OFFSETS.1) * deviation);
+        LinearMap::new(slope, -slope * (mean - GUMBEL_OFFSETS.1 * deviation))
     }
 }
 
 /// Fits a class-balanced logistic regression, whose odds are a likelihood ratio. The slope is regularised towards
 /// `prior_slope`. Each class has a total weight of `compliant.len()`, because the threat scores derive from the same
 /// scans.
-fn likelihood_line(compliant: &[f64], threats: &[f64], prior_slope: f64) -> Line {
+fn fit_likelihood_ratio(compliant: &[f64], threats: &[f64], prior_slope: f64) -> LinearMap {
     // Centre the scores so that Newton's method starts at the class boundary.
     let mean = |scores: &[f64]| scores.iter().sum::<f64>() / scores.len().max(1) as f64;
     let middle = mean(compliant).midpoint(mean(threats));
@@ -226,5 +231,5 @@ fn likelihood_line(compliant: &[f64], threats: &[f64], prior_slope: f64) -> Line
         .map(|threat| if *threat { threat_weight } else { 1.0 })
         .collect();
     let Calibration { slope, offset } = Calibration::fit(&scores, &vec![0.0; scores.len()], &outcomes, &weights);
-    Line::new(prior_slope * slope, offset - prior_slope * slope * middle)
+    LinearMap::new(prior_slope * slope, offset - prior_slope * slope * middle)
 }

@@ -10,7 +10,7 @@ use portcullis_domain::rollout::ReferenceOutcome;
 
 use crate::document::{Cell, Column, Document, Row, Section};
 use crate::facts::Facts;
-use crate::period::{LATEST, Period};
+use crate::period::{MAX_TIMESTAMP, Period};
 use crate::source::{Error, Source};
 use crate::stats::Rate;
 
@@ -18,13 +18,13 @@ use crate::stats::Rate;
 pub const DEFAULT_DAYS: u64 = 30;
 const DISAGREEMENTS_MAX: usize = 1000;
 
-const SCOPE: &str = "Portcullis flags a container if its automatic assessment, an image analyst or a selection asks for a check. A later release by an officer does not change that. Unread images count by their automatic assessment alone.";
+const SCOPE_NOTE: &str = "Portcullis flags a container if its automatic assessment, an image analyst or a selection asks for a check. A later release by an officer does not change that. Unread images count by their automatic assessment alone.";
 
 /// Compares the flags from one source with the results of the existing process.
 #[derive(Debug, Default)]
 pub(crate) struct ConfusionMatrix {
     pub(crate) agreement: Rate,
-    both: u64,
+    flagged_and_stopped: u64,
     only_portcullis: u64,
     only_reference: u64,
     missed_finds: u64,
@@ -35,7 +35,7 @@ impl ConfusionMatrix {
         let Some(flagged) = flagged else { return };
         let stopped = outcome != ReferenceOutcome::Released;
         self.agreement.add(flagged == stopped);
-        self.both += u64::from(flagged && stopped);
+        self.flagged_and_stopped += u64::from(flagged && stopped);
         self.only_portcullis += u64::from(flagged && !stopped);
         self.only_reference += u64::from(!flagged && stopped);
         self.missed_finds += u64::from(!flagged && outcome == ReferenceOutcome::Found);
@@ -47,7 +47,7 @@ pub(crate) struct Comparison {
     pub(crate) overall: ConfusionMatrix,
     automatic: ConfusionMatrix,
     analysts: ConfusionMatrix,
-    without_result: u64,
+    without_reference_result: u64,
     unassessed: u64,
     /// Newest first.
     disagreements: VecDeque<Row>,
@@ -57,7 +57,7 @@ impl Comparison {
     pub(crate) fn load(source: &dyn Source, period: Period) -> Result<Self, Error> {
         let mut results = BTreeMap::new();
         // A result may be recorded or corrected after the period.
-        source.events(LATEST, &mut |_, leaf| {
+        source.events(MAX_TIMESTAMP, &mut |_, leaf| {
             if let Event::ReferenceResultRecorded {
                 inspection,
                 equipment,
@@ -83,7 +83,7 @@ impl Comparison {
         let selection = facts.selection.filter(|item| item.stop_required || !item.scan);
         let overall = automatic.max(analysts).max(selection.map(|item| item.stop_required));
         let Some((equipment, outcome)) = result else {
-            self.without_result += u64::from(overall.is_some());
+            self.without_reference_result += u64::from(overall.is_some());
             return;
         };
         self.unassessed += u64::from(overall.is_none());
@@ -91,12 +91,12 @@ impl Comparison {
         self.automatic.add(automatic, outcome);
         self.analysts.add(analysts, outcome);
         if overall == Some(outcome == ReferenceOutcome::Released) {
-            let present = match outcome {
+            let reference_label = match outcome {
                 ReferenceOutcome::Released => "Released without a check",
                 ReferenceOutcome::Stopped => "Stopped, no find",
                 ReferenceOutcome::Found => "Stopped, with a find",
             };
-            let mut cells = vec![Cell::Text(present.to_owned())];
+            let mut cells = vec![Cell::Text(reference_label.to_owned())];
             cells.extend([overall, automatic, analysts].map(|flagged| match flagged {
                 Some(true) => Cell::Text("Flagged".to_owned()),
                 Some(false) => Cell::Text("Not flagged".to_owned()),
@@ -132,7 +132,7 @@ pub fn report(source: &dyn Source, period: Period) -> Result<Document, Error> {
         title: "Results compared".to_owned(),
         notes: vec![format!(
             "Left out: {} without a result of the present process, and {} that Portcullis has not assessed.",
-            comparison.without_result, comparison.unassessed
+            comparison.without_reference_result, comparison.unassessed
         )],
         columns: columns.clone(),
         rows: vec![
@@ -143,9 +143,9 @@ pub fn report(source: &dyn Source, period: Period) -> Result<Document, Error> {
                 matrices.map(|matrix| matrix.agreement.cell()).to_vec(),
             ),
             counts("neither", "Neither flagged nor stopped", |matrix| {
-                matrix.agreement.events - matrix.both
+                matrix.agreement.events - matrix.flagged_and_stopped
             }),
-            counts("both", "Flagged and stopped", |matrix| matrix.both),
+            counts("both", "Flagged and stopped", |matrix| matrix.flagged_and_stopped),
             counts(
                 "only_portcullis",
                 "Flagged, but released by the present process",
@@ -178,7 +178,7 @@ pub fn report(source: &dyn Source, period: Period) -> Result<Document, Error> {
         title: "Agreement with the present process".to_owned(),
         from: period.from,
         until: period.until,
-        notes: vec![SCOPE.to_owned()],
+        notes: vec![SCOPE_NOTE.to_owned()],
         sections: vec![agreement, disagreements],
     })
 }

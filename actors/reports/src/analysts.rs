@@ -15,13 +15,13 @@ use crate::stats::{Rate, quantile_cell};
 /// Length of the default reporting period.
 pub const DEFAULT_DAYS: u64 = 30;
 
-const SCOPE: &str = "A reading belongs to the period in which it was made, and counts once its review has an outcome. Exercises, practice and arbitrations are left out.";
+const SCOPE_NOTE: &str = "A reading belongs to the period in which it was made, and counts once its review has an outcome. Exercises, practice and arbitrations are left out.";
 const CAVEAT: &str = "Few cleared containers are examined, so misses are a lower bound. Not every find is visible in the image: read the cases before judging a person.";
 
 #[derive(Debug, Default)]
 struct Tally {
     verdicts: BTreeMap<ImageVerdict, u64>,
-    seconds: Vec<f32>,
+    viewing_seconds: Vec<f32>,
     timeouts: u64,
     agreement: Rate,
     overturned: u64,
@@ -34,7 +34,8 @@ struct Tally {
 impl Tally {
     fn add(&mut self, reading: &AnalystReading, found: Option<bool>) {
         *self.verdicts.entry(reading.verdict).or_default() += 1;
-        self.seconds.extend(reading.viewing_ms.map(|ms| ms as f32 / 1000.0));
+        self.viewing_seconds
+            .extend(reading.viewing_ms.map(|ms| ms as f32 / 1000.0));
         self.overturned += u64::from(reading.overturned);
         if let Some(agreed) = reading.agreed {
             self.agreement.add(agreed);
@@ -71,7 +72,7 @@ pub fn report(source: &dyn Source, period: Period) -> Result<Document, Error> {
                 tallies
                     .entry(name)
                     .or_default()
-                    .add(reading, facts.outcome().filter(|_| !is_after_examination));
+                    .add(reading, facts.had_threat().filter(|_| !is_after_examination));
             }
         }
     })?;
@@ -89,18 +90,22 @@ pub fn report(source: &dyn Source, period: Period) -> Result<Document, Error> {
         }
     })?;
     for tally in tallies.values_mut() {
-        tally.seconds.sort_unstable_by(f32::total_cmp);
+        tally.viewing_seconds.sort_unstable_by(f32::total_cmp);
     }
     Ok(Document {
         title: "Image analysts".to_owned(),
         from: period.from,
         until: period.until,
-        notes: vec![SCOPE.to_owned()],
-        sections: vec![volume(&tallies), agreement(&tallies), outcomes(&tallies)],
+        notes: vec![SCOPE_NOTE.to_owned()],
+        sections: vec![
+            volume_section(&tallies),
+            agreement_section(&tallies),
+            outcomes_section(&tallies),
+        ],
     })
 }
 
-fn volume(tallies: &Tallies) -> Section {
+fn volume_section(tallies: &Tallies) -> Section {
     let columns = vec![
         Column::new("images", "Images", ""),
         Column::new("clear", "Clear", ""),
@@ -119,13 +124,13 @@ fn volume(tallies: &Tallies) -> Section {
             tally.count(ImageVerdict::Clear),
             tally.count(ImageVerdict::Suspicious),
             tally.count(ImageVerdict::Unreadable),
-            quantile_cell(&tally.seconds, 0.5, Unit::Seconds),
+            quantile_cell(&tally.viewing_seconds, 0.5, Unit::Seconds),
             Cell::Count(tally.timeouts),
         ]
     })
 }
 
-fn agreement(tallies: &Tallies) -> Section {
+fn agreement_section(tallies: &Tallies) -> Section {
     let columns = vec![
         Column::new(
             "paired",
@@ -150,7 +155,7 @@ fn agreement(tallies: &Tallies) -> Section {
     })
 }
 
-fn outcomes(tallies: &Tallies) -> Section {
+fn outcomes_section(tallies: &Tallies) -> Section {
     let columns = vec![
         Column::new("suspicious_examined", "Suspicious and examined", ""),
         Column::new("hits", "Confirmed by a find", ""),
@@ -195,7 +200,7 @@ mod tests {
     use portcullis_domain::id::{InspectionNo, Timestamp};
 
     use super::*;
-    use crate::facts::{Examined, Facts};
+    use crate::facts::{ExaminationSummary, Facts};
     use crate::source::MemorySource;
 
     /// Builds a case announced at time 0, which the analyst `ida` cleared after viewing it for `number` seconds.
@@ -210,7 +215,7 @@ mod tests {
                 agreed: None,
                 overturned: false,
             }],
-            examination: found_at.map(|at| Examined {
+            examination: found_at.map(|at| ExaminationSummary {
                 at: Timestamp(at),
                 minutes: None,
                 families: vec![ThreatFamily::Narcotics],

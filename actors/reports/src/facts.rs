@@ -15,8 +15,10 @@ use portcullis_domain::routing::{Direction, VesselCall, search_key};
 use portcullis_domain::selection::{CERTAIN_PPM, Channel, Ground, Selection};
 use portcullis_domain::visit::Closure;
 
+#[doc(hidden)]
+pub use self::TrackedInspection as Tracked;
 pub use image_readings::AnalystReading;
-pub use timeline::{Timeline, Tracked};
+pub use timeline::{Timeline, TrackedInspection};
 
 /// The fact row of one inspection. Exercises have no fact row.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -48,7 +50,7 @@ pub struct Facts {
     /// The manifest's highest evidence weight, in milli-decibans. Used as the risk score if the selection has none.
     pub manifest_risk: i32,
     /// The selection result, or `None` if the container did not go through selection.
-    pub selection: Option<Selected>,
+    pub selection: Option<SelectionSummary>,
     /// Whether the risk score alone was enough to select the container, through a threshold or the scan budget.
     pub selected_by_risk: bool,
     /// The tier based on evidence alone, ignoring holds and selections. `None` if there is no conclusion.
@@ -58,7 +60,7 @@ pub struct Facts {
     /// Officers' rulings, oldest first.
     pub rulings: Vec<OfficerRuling>,
     /// The latest examination record.
-    pub examination: Option<Examined>,
+    pub examination: Option<ExaminationSummary>,
     /// Image analysts' readings.
     pub image_readings: Vec<AnalystReading>,
 }
@@ -84,7 +86,7 @@ pub struct Defects {
 
 /// The result and inputs of a container's selection.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct Selected {
+pub struct SelectionSummary {
     /// The strictest control.
     pub channel: Channel,
     /// Whether a scan is required.
@@ -109,14 +111,20 @@ pub struct Selected {
     pub policy: u32,
 }
 
+#[doc(hidden)]
+pub use self::SelectionSummary as Selected;
+
 /// The reason a container is due for examination. Each variant holds the examination probability in parts per million.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Due {
+pub enum ExaminationReason {
     /// The selection or the scan result requires an examination.
     Demanded(u32),
     /// The container is in the random sample, which represents all containers with no required examination.
     Random(u32),
 }
+
+#[doc(hidden)]
+pub use self::ExaminationReason as Due;
 
 /// A ruling made by an officer.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -131,7 +139,7 @@ pub struct OfficerRuling {
 
 /// The result of an examination.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Examined {
+pub struct ExaminationSummary {
     /// The time of the examination.
     pub at: Timestamp,
     /// The duration, if recorded.
@@ -139,6 +147,9 @@ pub struct Examined {
     /// The threat families found, sorted and deduplicated. Empty if nothing was found.
     pub families: Vec<ThreatFamily>,
 }
+
+#[doc(hidden)]
+pub use self::ExaminationSummary as Examined;
 
 impl Country {
     /// Parses a two-letter code, ignoring case.
@@ -181,19 +192,19 @@ impl Facts {
         }
     }
 
-    fn from_tracked(tracked: &Tracked) -> Self {
+    fn from_tracked(tracked: &TrackedInspection) -> Self {
         let (case, timeline) = (&tracked.case, tracked.timeline);
         let manifest: &Manifest = &case.manifest;
-        let main = manifest.goods.iter().rev().max_by_key(|item| item.gross_mass_g);
+        let main_item = manifest.goods.iter().rev().max_by_key(|item| item.gross_mass_g);
         let conclusion = case.conclusion.as_deref();
-        let tier = conclusion.map(|entry| entry.verdict.without_outstanding().tier);
+        let tier = conclusion.map(|entry| entry.verdict.without_outstanding_controls().tier);
         let evidence = case.evidence_at(conclusion.map_or(&[], |entry| &entry.evidence));
         let measured = evidence.into_iter().filter(|entry| entry.modality.is_measured());
         let selection = case.targeting.selection.as_deref();
         let mut grounds = selection.iter().flat_map(|entry| &entry.grounds);
-        let manifest_total = case.manifest_evidence().and_then(|evidence| evidence.total());
+        let manifest_total = case.manifest_evidence().and_then(|evidence| evidence.final_step());
         let routing = case.routing();
-        let rulings = case.adjudications.iter().zip(&tracked.proposals);
+        let rulings = case.adjudications.iter().zip(&tracked.recommendations);
         Self {
             no: case.no,
             announced_at: case.announced_at,
@@ -207,20 +218,20 @@ impl Facts {
                 _ => case.stage,
             },
             timeline,
-            origin: main.and_then(|item| Country::new(&item.origin)),
+            origin: main_item.and_then(|item| Country::new(&item.origin)),
             dispatch: Country::new(&manifest.dispatch_country),
             direction: routing.direction,
             call: routing.call().map(call_label).unwrap_or_default(),
-            heading: main.and_then(|item| item.commodity_code.get(..4)?.parse().ok()),
+            heading: main_item.and_then(|item| item.commodity_code.get(..4)?.parse().ok()),
             defects: Defects::detect(case, manifest),
             manifest_risk: manifest_total
                 .and_then(|step| step.weights.0.into_iter().max())
                 .unwrap_or(0),
-            selection: selection.map(|entry| Selected::from_selection(entry, case.examination_ppm())),
+            selection: selection.map(|entry| SelectionSummary::from_selection(entry, case.examination_ppm())),
             selected_by_risk: grounds.any(|ground| matches!(ground, Ground::Risk(_) | Ground::Budget)),
             tier,
             sensors: measured
-                .filter_map(|entry| Some((entry.modality, entry.total()?.ability)))
+                .filter_map(|entry| Some((entry.modality, entry.final_step()?.ability)))
                 .collect(),
             rulings: Vec::from_iter(rulings.map(|(entry, proposed)| OfficerRuling {
                 by: entry.by.clone(),
@@ -236,7 +247,7 @@ impl Facts {
                 let mut families: Vec<_> = record.examination.finds.iter().map(|find| find.family).collect();
                 families.sort_unstable();
                 families.dedup();
-                Examined {
+                ExaminationSummary {
                     at: record.examination.examined_at.unwrap_or(record.at),
                     minutes: record.examination.minutes,
                     families,
@@ -247,7 +258,7 @@ impl Facts {
 
     /// Returns the time of the latest activity: arrival, stage change, image reading or examination. Returns the
     /// maximum timestamp while the case awaits an officer.
-    pub fn active_at(&self) -> Timestamp {
+    pub fn last_active_at(&self) -> Timestamp {
         let examined = self.examination.as_ref().map_or(Timestamp::ZERO, |record| record.at);
         let handled = self
             .image_readings
@@ -255,9 +266,14 @@ impl Facts {
             .map(|record| record.at)
             .fold(examined, Ord::max);
         match self.stage {
-            Stage::UnderReview | Stage::Held => crate::period::LATEST,
+            Stage::UnderReview | Stage::Held => crate::period::MAX_TIMESTAMP,
             _ => self.timeline.changed_at.max(self.timeline.ready_at).max(handled),
         }
+    }
+
+    #[doc(hidden)]
+    pub fn active_at(&self) -> Timestamp {
+        self.last_active_at()
     }
 
     /// Returns whether the announcement was withdrawn. Withdrawn inspections are excluded from all rates.
@@ -266,16 +282,26 @@ impl Facts {
     }
 
     /// Returns whether the latest examination had a find, or `None` if there is no examination record.
-    pub fn found(&self) -> Option<bool> {
+    pub fn examination_had_find(&self) -> Option<bool> {
         self.examination
             .as_ref()
             .map(|examination| !examination.families.is_empty())
     }
 
+    #[doc(hidden)]
+    pub fn found(&self) -> Option<bool> {
+        self.examination_had_find()
+    }
+
     /// Returns whether the container held a threat, or `None` if unknown. A seizure without an examination record
     /// counts as a find.
+    pub fn had_threat(&self) -> Option<bool> {
+        self.examination_had_find().or(self.timeline.seized.then_some(true))
+    }
+
+    #[doc(hidden)]
     pub fn outcome(&self) -> Option<bool> {
-        self.found().or(self.timeline.seized.then_some(true))
+        self.had_threat()
     }
 
     /// Returns whether the container has a conclusion based on more than the passive sensors that every container
@@ -286,15 +312,20 @@ impl Facts {
 
     /// Returns the reason an examination is due, if any. Ignores examinations ordered at an officer's discretion, whose
     /// probability is unknown.
-    pub fn due_for_examination(&self) -> Option<Due> {
+    pub fn examination_reason(&self) -> Option<ExaminationReason> {
         let selection = self.selection?;
         if selection.examine_ppm == CERTAIN_PPM {
-            Some(Due::Demanded(CERTAIN_PPM))
+            Some(ExaminationReason::Demanded(CERTAIN_PPM))
         } else if self.tier == Some(Tier::Exam) && !self.timeline.observed {
-            Some(Due::Demanded(selection.outcome_ppm))
+            Some(ExaminationReason::Demanded(selection.outcome_ppm))
         } else {
-            (selection.drawn == Some(Channel::Examination)).then_some(Due::Random(selection.examine_ppm))
+            (selection.drawn == Some(Channel::Examination)).then_some(ExaminationReason::Random(selection.examine_ppm))
         }
+    }
+
+    #[doc(hidden)]
+    pub fn due_for_examination(&self) -> Option<ExaminationReason> {
+        self.examination_reason()
     }
 
     /// Returns whether the container was released or seized.
@@ -305,41 +336,46 @@ impl Facts {
     /// Returns whether the container was reviewed or held for a reason other than random sampling.
     pub fn is_held_for_cause(&self) -> bool {
         let is_random_only =
-            |selection: Selected| selection.drawn == Some(Channel::Examination) && !selection.stop_required;
+            |selection: SelectionSummary| selection.drawn == Some(Channel::Examination) && !selection.stop_required;
         self.timeline.stopped_at.is_some()
             && (self.tier > Some(Tier::Release) || !self.selection.is_some_and(is_random_only))
     }
 
     /// Returns whether the container was held for cause and then released without a find.
     pub fn is_false_hold(&self) -> bool {
-        self.is_held_for_cause() && self.timeline.released_at.is_some() && self.found() != Some(true)
+        self.is_held_for_cause() && self.timeline.released_at.is_some() && self.examination_had_find() != Some(true)
     }
 
     /// Like `time_to_release_ms`, but only for containers that were scanned, reviewed or held.
-    pub(crate) fn controlled_release_ms(&self) -> Option<u64> {
-        self.release_ms()
+    pub(crate) fn controlled_time_to_release_ms(&self) -> Option<u64> {
+        self.time_to_release_ms()
             .filter(|_| self.is_scanned() || self.timeline.stopped_at.is_some())
     }
 
     /// Returns the milliseconds from the ready time to release, or 0 if the container was released before it was ready.
-    pub fn release_ms(&self) -> Option<u64> {
+    pub fn time_to_release_ms(&self) -> Option<u64> {
         Some(self.timeline.released_at?.millis_since(self.timeline.ready_at))
+    }
+
+    #[doc(hidden)]
+    pub fn release_ms(&self) -> Option<u64> {
+        self.time_to_release_ms()
     }
 }
 
 impl Defects {
     fn detect(case: &Inspection, manifest: &Manifest) -> Self {
         use FindingCode::{CheckDigitMissing, CheckDigitWrong, EquipmentIdShape, GoodsDiffer, GoodsLate};
-        let has = |codes: &[FindingCode]| case.findings.iter().any(|finding| codes.contains(&finding.code));
+        let has_finding = |codes: &[FindingCode]| case.findings.iter().any(|finding| codes.contains(&finding.code));
         let lacks = |missing: fn(&GoodsItem) -> bool| {
             !manifest.empty && (manifest.goods.is_empty() || manifest.goods.iter().any(missing))
         };
         Self {
-            number: has(&[EquipmentIdShape, CheckDigitWrong, CheckDigitMissing]),
+            number: has_finding(&[EquipmentIdShape, CheckDigitWrong, CheckDigitMissing]),
             code: lacks(|item| item.commodity_code.len() < 6),
             origin: lacks(|item| Country::new(&item.origin).is_none()),
             mass: !manifest.empty && manifest.declared_mass_g().is_none(),
-            contradicted: has(&[GoodsDiffer, GoodsLate, FindingCode::PlanDiffers]),
+            contradicted: has_finding(&[GoodsDiffer, GoodsLate, FindingCode::PlanDiffers]),
         }
     }
 
@@ -349,16 +385,16 @@ impl Defects {
     }
 }
 
-impl Selected {
+impl SelectionSummary {
     fn from_selection(selection: &Selection, outcome_ppm: u32) -> Self {
-        let neutral =
+        let is_untargeted =
             |ground: &Ground| matches!(ground, Ground::Random(_) | Ground::Everything | Ground::NotChecked(_));
         let [a, b, c, d, ..] = selection.policy.0;
         Self {
             channel: selection.channel(),
             scan: selection.controls.scan,
-            drawn: selection.drawn(),
-            targeted: !selection.grounds.iter().all(neutral),
+            drawn: selection.drawn_channel(),
+            targeted: !selection.grounds.iter().all(is_untargeted),
             stop_required: selection.controls.review
                 || selection.examine_ppm == CERTAIN_PPM
                 || selection.grounds.contains(&Ground::Referral(Channel::Examination)),
@@ -388,8 +424,8 @@ fn recommended_tier(case: &Inspection) -> Option<Tier> {
     let tier = case
         .conclusion
         .as_ref()
-        .map(|one| one.verdict.without_outstanding().tier);
-    let required = case.targeting.selection.as_ref().map(|one| match &one.controls {
+        .map(|record| record.verdict.without_outstanding_controls().tier);
+    let required = case.targeting.selection.as_ref().map(|record| match &record.controls {
         controls if controls.examine => Tier::Exam,
         controls if controls.review => Tier::Review,
         _ => Tier::Release,
@@ -407,6 +443,6 @@ fn recommended_tier(case: &Inspection) -> Option<Tier> {
     let reopened = reopened || related.is_some_and(|find| find.reviewed.is_none());
     let reopened = reopened || case.image_reviews.iter().any(|review| review.is_adverse());
     let suspected = Some(case.suspicion()).filter(|tier| *tier > Tier::Release && !case.has_only_clean_uploads_open());
-    let proposed = tier.max(suspected).max(required).max(reopened.then_some(Tier::Review));
-    proposed.filter(|_| case.targeting.examinations.is_empty())
+    let recommended = tier.max(suspected).max(required).max(reopened.then_some(Tier::Review));
+    recommended.filter(|_| case.targeting.examinations.is_empty())
 }

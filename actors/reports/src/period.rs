@@ -9,7 +9,10 @@ pub const HOUR_MS: u64 = 3_600_000;
 /// A day in milliseconds.
 pub const DAY_MS: u64 = 24 * HOUR_MS;
 /// The start of the year 10000. No period may end later.
-pub const LATEST: Timestamp = Timestamp(2_932_897 * DAY_MS);
+pub const MAX_TIMESTAMP: Timestamp = Timestamp(2_932_897 * DAY_MS);
+
+#[doc(hidden)]
+pub use self::MAX_TIMESTAMP as LATEST;
 
 /// A span of port time.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -49,7 +52,7 @@ impl Period {
     }
 
     /// Splits the period into `count` consecutive periods of equal length.
-    pub fn parts(self, count: u64) -> impl Iterator<Item = Self> {
+    pub fn split_evenly(self, count: u64) -> impl Iterator<Item = Self> {
         let bound = move |part: u64| match part == count {
             true => self.until,
             false => self.from.plus_millis(self.millis() / count * part),
@@ -58,6 +61,11 @@ impl Period {
             from: bound(part),
             until: bound(part + 1),
         })
+    }
+
+    #[doc(hidden)]
+    pub fn parts(self, count: u64) -> impl Iterator<Item = Self> {
+        self.split_evenly(count)
     }
 }
 
@@ -70,7 +78,7 @@ impl fmt::Display for Period {
 /// The conversions use Howard Hinnant's `chrono`-compatible date algorithms, in which years begin in March.
 impl Date {
     /// Returns the UTC date of `at`.
-    pub fn of(at: Timestamp) -> Self {
+    pub fn from_timestamp(at: Timestamp) -> Self {
         let days = at.0 / DAY_MS + 719_468;
         let (era, day_of_era) = (days / 146_097, days % 146_097);
         let year = (day_of_era - day_of_era / 1460 + day_of_era / 36_524 - day_of_era / 146_096) / 365;
@@ -82,6 +90,11 @@ impl Date {
             month,
             day: day_of_year - (153 * months_since_march + 2) / 5 + 1,
         }
+    }
+
+    #[doc(hidden)]
+    pub fn of(at: Timestamp) -> Self {
+        Self::from_timestamp(at)
     }
 
     /// Returns midnight at the start of this date.
@@ -98,12 +111,17 @@ impl Date {
     }
 
     /// Returns the first day of the month with the given [`Self::month_number`].
-    pub fn of_month_number(number: u64) -> Self {
+    pub fn from_month_number(number: u64) -> Self {
         Self {
             year: 1970 + number / 12,
             month: number % 12 + 1,
             day: 1,
         }
+    }
+
+    #[doc(hidden)]
+    pub fn of_month_number(number: u64) -> Self {
+        Self::from_month_number(number)
     }
 }
 
@@ -116,7 +134,7 @@ impl fmt::Display for Date {
 /// Formats a time in UTC, such as `2026-12-31 23:59`.
 pub fn format_time(at: Timestamp) -> String {
     let minutes = at.0 % DAY_MS / 60_000;
-    format!("{} {:02}:{:02}", Date::of(at), minutes / 60, minutes % 60)
+    format!("{} {:02}:{:02}", Date::from_timestamp(at), minutes / 60, minutes % 60)
 }
 
 #[cfg(test)]
@@ -126,18 +144,18 @@ mod tests {
     #[test]
     fn dates_convert_both_ways() {
         assert_eq!(format_time(Timestamp(951_827_696_000)), "2000-02-29 12:34");
-        assert_eq!(Date::of(LATEST).to_string(), "10000-01-01");
+        assert_eq!(Date::from_timestamp(MAX_TIMESTAMP).to_string(), "10000-01-01");
         for day in 0..60_000 {
-            let date = Date::of(Timestamp(day * DAY_MS + 5));
+            let date = Date::from_timestamp(Timestamp(day * DAY_MS + 5));
             assert_eq!(date.start(), Timestamp(day * DAY_MS));
-            assert_eq!(Date::of_month_number(date.month_number()), Date { day: 1, ..date });
+            assert_eq!(Date::from_month_number(date.month_number()), Date { day: 1, ..date });
         }
     }
 
     #[test]
     fn parts_cover_period_without_overlap() {
         let (from, until) = (Timestamp(10), Timestamp(21));
-        let parts = Period { from, until }.parts(4);
+        let parts = Period { from, until }.split_evenly(4);
         let bounds: Vec<_> = parts.map(|part| (part.from.0, part.until.0)).collect();
         assert_eq!(bounds, [(10, 12), (12, 14), (14, 16), (16, 21)]);
     }

@@ -36,21 +36,21 @@ pub struct Progress {
 /// Estimates the number of distinct shipments among compliant scans. Training may count fewer, because it also groups
 /// similar images.
 #[derive(Debug, Default)]
-pub struct Shipments {
+pub struct ShipmentCounter {
     keys: BTreeSet<String>,
     /// The number of distinct shipments seen so far.
     pub count: u64,
 }
 
-impl Shipments {
+impl ShipmentCounter {
     /// Counts a compliant scanned container, unless it shares its number or its shipment with an earlier one.
     pub fn add(&mut self, case: &Inspection) {
         let has_image = case
             .evidence
             .iter()
             .any(|item| item.evidence.modality == Modality::Radiography);
-        let is_compliant = is_settled(case.stage) && case.targeting.found() != Some(true);
-        if has_image && is_compliant && case.conclusion.is_some() && !case.is_simulated() {
+        let is_compliant = is_settled(case.stage) && case.targeting.examination_has_finds() != Some(true);
+        if has_image && is_compliant && case.conclusion.is_some() && !case.is_exercise() {
             let mut keys = shipment_keys(&case.manifest);
             keys.push(format!("container {}", case.equipment));
             self.count += u64::from(!keys.iter().any(|key| self.keys.contains(key)));
@@ -89,7 +89,7 @@ pub fn progress(source: &dyn Source, now: Timestamp) -> Result<Progress, Error> 
             .iter()
             .any(|(modality, _)| *modality == Modality::Radiography);
         progress.decided += u64::from(!facts.rulings.is_empty());
-        progress.compliant_scans += u64::from(has_image && is_settled(facts.stage) && facts.outcome() != Some(true));
+        progress.compliant_scans += u64::from(has_image && is_settled(facts.stage) && facts.had_threat() != Some(true));
     })?;
     source.events(period.until, &mut |_, leaf| match &leaf.event {
         Event::LaneModeSet {

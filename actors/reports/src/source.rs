@@ -8,8 +8,8 @@ use portcullis_domain::image_review::DutyEnd;
 use portcullis_domain::placement::ActorKey;
 use portcullis_domain::policy::Tier;
 
-use crate::facts::{Facts, Tracked};
-use crate::period::{LATEST, Period};
+use crate::facts::{Facts, TrackedInspection};
+use crate::period::{MAX_TIMESTAMP, Period};
 
 /// An error computing a report.
 #[derive(Debug, thiserror::Error)]
@@ -37,14 +37,14 @@ pub trait Source {
     /// Fails with [`Error::Source`] if the source cannot be read.
     fn inspections(&self, period: Period, visit: &mut dyn FnMut(&Facts)) -> Result<(), Error>;
 
-    /// Visits the inspections whose [`Facts::active_at`] is `since` or later, in any order.
+    /// Visits the inspections whose [`Facts::last_active_at`] is `since` or later, in any order.
     ///
     /// # Errors
     /// Fails with [`Error::Source`] if the source cannot be read.
     fn active_since(&self, since: Timestamp, visit: &mut dyn FnMut(&Facts)) -> Result<(), Error> {
-        let (from, until) = (Timestamp::ZERO, LATEST);
+        let (from, until) = (Timestamp::ZERO, MAX_TIMESTAMP);
         self.inspections(Period { from, until }, &mut |facts| {
-            if facts.active_at() >= since {
+            if facts.last_active_at() >= since {
                 visit(facts);
             }
         })
@@ -112,24 +112,31 @@ pub fn is_administrative(event: &Event) -> bool {
 
 impl Error {
     /// Creates an error for an invalid request field.
-    pub fn request(field: &'static str, reason: impl Into<String>) -> Self {
+    pub fn invalid_request(field: &'static str, reason: impl Into<String>) -> Self {
         Self::Request {
             field,
             why: reason.into(),
         }
     }
+
+    #[doc(hidden)]
+    pub fn request(field: &'static str, reason: impl Into<String>) -> Self {
+        Self::invalid_request(field, reason)
+    }
 }
 
 impl MemorySource {
     /// Builds a source by replaying a complete decision log.
-    pub fn of_log(leaves: impl IntoIterator<Item = Leaf>) -> Self {
+    pub fn from_log(leaves: impl IntoIterator<Item = Leaf>) -> Self {
         let (mut source, mut cases) = (Self::default(), BTreeMap::new());
         for (entry, leaf) in (0..).map(EntryNo).zip(leaves) {
             if is_administrative(&leaf.event) {
                 source.events.push((entry, leaf.clone()));
             }
             match &leaf.event {
-                Event::Announced { .. } => cases.extend(Tracked::open(entry, leaf).map(|item| (item.case.no, item))),
+                Event::Announced { .. } => {
+                    cases.extend(TrackedInspection::open(entry, leaf).map(|item| (item.case.no, item)))
+                }
                 Event::ShadowCompared { policy, comparisons } => {
                     let tiers = comparisons
                         .iter()
@@ -145,8 +152,13 @@ impl MemorySource {
                 }
             }
         }
-        source.extend(cases.values().filter_map(Tracked::facts));
+        source.extend(cases.values().filter_map(TrackedInspection::facts));
         source
+    }
+
+    #[doc(hidden)]
+    pub fn of_log(leaves: impl IntoIterator<Item = Leaf>) -> Self {
+        Self::from_log(leaves)
     }
 }
 

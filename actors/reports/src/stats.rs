@@ -6,12 +6,24 @@ use libm::{hypot, sqrt};
 
 use crate::document::{Cell, Measure, Unit};
 
-pub use distributions::{beta_cdf, beta_quantile, binomial_tail, gamma_quantile, normal_upper, student_upper};
+#[doc(hidden)]
+pub use self::normal_upper_quantile as normal_upper;
+#[doc(hidden)]
+pub use self::student_upper_quantile as student_upper;
+pub use distributions::{
+    beta_cdf, beta_quantile, binomial_tail, gamma_quantile, normal_upper_quantile, student_upper_quantile,
+};
 
 /// The probability in each tail of a two-sided 95 % interval.
-pub const TAIL: f64 = 0.025;
-/// The normal quantile of [`TAIL`].
-pub const Z: f64 = 1.959_963_984_540_054;
+pub const TAIL_PROBABILITY: f64 = 0.025;
+
+#[doc(hidden)]
+pub use self::TAIL_PROBABILITY as TAIL;
+/// The normal quantile of [`TAIL_PROBABILITY`].
+pub const Z_95: f64 = 1.959_963_984_540_054;
+
+#[doc(hidden)]
+pub use self::Z_95 as Z;
 /// The minimum sample size for an estimate. Below it, a cell shows "too few".
 pub const MIN_OBSERVATIONS: u64 = 20;
 
@@ -67,7 +79,7 @@ impl Rate {
     pub fn interval(self) -> (f64, f64) {
         let (events, others) = (self.events as f64, self.total.saturating_sub(self.events) as f64);
         let lower = |events: f64, others: f64| match events > 0.0 {
-            true => beta_quantile(events, others + 1.0, TAIL),
+            true => beta_quantile(events, others + 1.0, TAIL_PROBABILITY),
             false => 0.0,
         };
         (lower(events, others), 1.0 - lower(others, events))
@@ -118,11 +130,11 @@ impl PooledRatio {
     /// interval, it is defined even if either side has no events.
     pub fn interval(&self, z: f64) -> (f64, f64) {
         let (product, spread) = (self.numerator * self.denominator, z * z * self.variance.max(0.0));
-        let far = 2.0 * product + spread + sqrt(spread * (4.0 * product + spread));
-        match far > 0.0 {
+        let root_term = 2.0 * product + spread + sqrt(spread * (4.0 * product + spread));
+        match root_term > 0.0 {
             true => (
-                2.0 * self.numerator.powi(2) / far,
-                far / (2.0 * self.denominator.powi(2)),
+                2.0 * self.numerator.powi(2) / root_term,
+                root_term / (2.0 * self.denominator.powi(2)),
             ),
             false => (0.0, f64::INFINITY),
         }
@@ -130,10 +142,13 @@ impl PooledRatio {
 }
 
 /// Evaluates `measure` if there are at least `required` observations. Otherwise returns [`Cell::TooFew`].
-pub fn measure_if_enough(have: u64, need: u64, measure: impl FnOnce() -> Measure) -> Cell {
-    match have >= need {
+pub fn measure_if_enough(observations: u64, required: u64, measure: impl FnOnce() -> Measure) -> Cell {
+    match observations >= required {
         true => Cell::Measure(measure()),
-        false => Cell::TooFew { have, need },
+        false => Cell::TooFew {
+            have: observations,
+            need: required,
+        },
     }
 }
 
@@ -153,8 +168,12 @@ pub fn weighted_count_interval(sum: f64, variance: f64, max_weight: f64) -> (f64
         false => mean,
     };
     (
-        quantile(sum, variance, TAIL),
-        quantile(sum + max_weight, variance + max_weight * max_weight, 1.0 - TAIL),
+        quantile(sum, variance, TAIL_PROBABILITY),
+        quantile(
+            sum + max_weight,
+            variance + max_weight * max_weight,
+            1.0 - TAIL_PROBABILITY,
+        ),
     )
 }
 
@@ -166,7 +185,7 @@ pub fn quantile_cell(sorted: &[f32], share: f64, unit: Unit) -> Cell {
     measure_if_enough(count, need, || {
         let value_at_rank = |rank: f64| f64::from(sorted[(rank.max(1.0) as usize).min(sorted.len()) - 1]);
         let middle = count as f64 * share;
-        let half_width = Z * sqrt(middle * (1.0 - share));
+        let half_width = Z_95 * sqrt(middle * (1.0 - share));
         Measure {
             interval: Some((
                 value_at_rank((middle - half_width).floor()),
@@ -183,7 +202,8 @@ pub fn mean_cell(count: u64, sum: f64, squares: f64, unit: Unit) -> Cell {
     measure_if_enough(count, MIN_OBSERVATIONS, || {
         let n = count as f64;
         let mean = sum / n;
-        let half_width = student_upper(n - 1.0, TAIL) * sqrt((squares / n - mean * mean).max(0.0) / (n - 1.0));
+        let half_width =
+            student_upper_quantile(n - 1.0, TAIL_PROBABILITY) * sqrt((squares / n - mean * mean).max(0.0) / (n - 1.0));
         Measure {
             interval: Some(((mean - half_width).max(0.0), mean + half_width)),
             total: Some(count),

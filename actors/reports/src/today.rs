@@ -47,7 +47,7 @@ struct Day {
 /// Fails if the source cannot be read.
 pub fn report(source: &dyn Source, now: Timestamp) -> Result<Document, Error> {
     let week = Period::last_days(DAYS, now.plus_millis(1));
-    let mut days = Vec::from_iter(week.parts(DAYS).map(Day::new));
+    let mut days = Vec::from_iter(week.split_evenly(DAYS).map(Day::new));
     source.active_since(week.from, &mut |facts| {
         if !facts.is_withdrawn() {
             days.iter_mut().for_each(|day| day.add(facts));
@@ -120,7 +120,7 @@ impl Day {
         let stopped = times.stopped_at.is_some_and(|at| at < period.until);
         self.backlog += u64::from(stopped && decided_at(facts).is_none_or(|at| at >= period.until));
         if within(times.released_at) {
-            self.release_ms.extend(facts.controlled_release_ms());
+            self.release_ms.extend(facts.controlled_time_to_release_ms());
         }
     }
 
@@ -149,7 +149,7 @@ mod tests {
     use portcullis_domain::id::InspectionNo;
 
     use super::*;
-    use crate::facts::Examined;
+    use crate::facts::ExaminationSummary;
     use crate::period::{DAY_MS, HOUR_MS};
     use crate::source::MemorySource;
 
@@ -206,7 +206,7 @@ mod tests {
         released.timeline.changed_at = Timestamp(NOW - 2 * HOUR_MS);
         released.timeline.released_at = Some(released.timeline.changed_at);
         let mut found = stopped(3, 30, Stage::Held);
-        found.examination = Some(Examined {
+        found.examination = Some(ExaminationSummary {
             at: Timestamp(NOW),
             minutes: None,
             families: vec![ThreatFamily::Narcotics],

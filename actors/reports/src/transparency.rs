@@ -41,7 +41,7 @@ const COUNTS: [CountSpec; 8] = [
         facts.examination.is_some()
     }),
     ("found", "With a find", "The examination found something.", |facts| {
-        facts.found() == Some(true)
+        facts.examination_had_find() == Some(true)
     }),
     ("seized", "Seized", "Taken by customs.", |facts| facts.timeline.seized),
     ("released", "Released", "Free to leave the port.", |facts| {
@@ -51,13 +51,13 @@ const COUNTS: [CountSpec; 8] = [
         "within_hour",
         "Released within an hour",
         "From the time when it was ready.",
-        |facts| facts.release_ms().is_some_and(|ms| ms <= HOUR_MS),
+        |facts| facts.time_to_release_ms().is_some_and(|ms| ms <= HOUR_MS),
     ),
     (
         "within_day",
         "Released within a day",
         "From the time when it was ready.",
-        |facts| facts.release_ms().is_some_and(|ms| ms <= DAY_MS),
+        |facts| facts.time_to_release_ms().is_some_and(|ms| ms <= DAY_MS),
     ),
 ];
 /// `(id, title, definition, numerator, denominator)`. The last two are indices into `COUNTS`.
@@ -102,8 +102,8 @@ struct Month {
 
 /// Returns the last [`DEFAULT_MONTHS`] whole months before `until`.
 pub fn default_period(until: Timestamp) -> Period {
-    let month = Date::of(until).month_number();
-    let start = |month| Date::of_month_number(month).start();
+    let month = Date::from_timestamp(until).month_number();
+    let start = |month| Date::from_month_number(month).start();
     Period {
         from: start(month.saturating_sub(DEFAULT_MONTHS)),
         until: start(month),
@@ -115,9 +115,9 @@ pub fn default_period(until: Timestamp) -> Period {
 /// # Errors
 /// Fails if the source cannot be read.
 pub fn report(source: &dyn Source, requested: Period, now: Timestamp) -> Result<Document, Error> {
-    let start = |month| Date::of_month_number(month).start();
-    let end = Date::of(requested.until.min(now)).month_number();
-    let first = Date::of(requested.from).month_number();
+    let start = |month| Date::from_month_number(month).start();
+    let end = Date::from_timestamp(requested.until.min(now)).month_number();
+    let first = Date::from_timestamp(requested.from).month_number();
     let first = (first + u64::from(start(first) < requested.from)).min(end);
     let period = Period {
         from: start(first),
@@ -127,7 +127,7 @@ pub fn report(source: &dyn Source, requested: Period, now: Timestamp) -> Result<
     source.inspections(period, &mut |facts| {
         if !facts.is_withdrawn() {
             months
-                .entry(Date::of(facts.announced_at).month_number())
+                .entry(Date::from_timestamp(facts.announced_at).month_number())
                 .or_default()
                 .add(facts);
         }
@@ -136,7 +136,7 @@ pub fn report(source: &dyn Source, requested: Period, now: Timestamp) -> Result<
     // count.
     let mut bootstrap_month = None;
     source.events(period.until, &mut |_, leaf| {
-        bootstrap_month = bootstrap_month.or(Some(Date::of(leaf.at).month_number()))
+        bootstrap_month = bootstrap_month.or(Some(Date::from_timestamp(leaf.at).month_number()))
     })?;
     for month in bootstrap_month.unwrap_or(end).max(first)..end {
         months.entry(month).or_default();
@@ -205,9 +205,11 @@ fn sections(months: &[(u64, Month)]) -> Vec<Section> {
     let table = |id: &str, title: &str, columns, with_total: bool, cells: &dyn Fn(&Month, u64) -> Vec<Cell>| {
         let mut rows = Vec::from_iter(months.iter().map(|(number, month)| {
             let Date {
-                year, month: of_year, ..
-            } = Date::of_month_number(*number);
-            let name = format!("{year}-{of_year:02}");
+                year,
+                month: month_of_year,
+                ..
+            } = Date::from_month_number(*number);
+            let name = format!("{year}-{month_of_year:02}");
             Row::new(&name, &name, cells(month, ROUNDING_STEP - 1))
         }));
         rows.extend(with_total.then(|| {
@@ -240,7 +242,9 @@ fn sections(months: &[(u64, Month)]) -> Vec<Section> {
     let families = ThreatFamily::ALL.map(ThreatFamily::as_str).into_iter().chain(["other"]);
     let families = families.map(|id| Column::new(id, id[..1].to_uppercase() + &id[1..], ""));
     let shares = |month: &Month, max_rounding_error| {
-        Vec::from(RATES.map(|(.., events, total)| rate(month.counts[events], month.counts[total], max_rounding_error)))
+        Vec::from(
+            RATES.map(|(.., events, total)| rate_cell(month.counts[events], month.counts[total], max_rounding_error)),
+        )
     };
     let chart = Chart {
         kind: ChartKind::Lines,
@@ -263,23 +267,23 @@ fn sections(months: &[(u64, Month)]) -> Vec<Section> {
     ]
 }
 
-fn rate(events: u64, total: u64, max_rounding_error: u64) -> Cell {
+fn rate_cell(events: u64, total: u64, max_rounding_error: u64) -> Cell {
     if events < ROUNDING_STEP {
         return Cell::Suppressed;
     }
     measure_if_enough(total, MIN_OBSERVATIONS, || {
-        let least = Rate {
+        let lowest_rate = Rate {
             events,
             total: total + max_rounding_error,
         };
-        let most = Rate {
+        let highest_rate = Rate {
             events: total.min(events + max_rounding_error),
             total,
         };
         Measure {
             value: events as f64 / total as f64,
             unit: Unit::Share,
-            interval: Some((least.interval().0, most.interval().1)),
+            interval: Some((lowest_rate.interval().0, highest_rate.interval().1)),
             events: Some(events),
             total: Some(total),
         }

@@ -25,7 +25,7 @@ fn scan(source: &str) -> Result<(), Problem> {
         );
         return Err((0, message));
     }
-    let mut open: Vec<(usize, char)> = Vec::new();
+    let mut open_brackets: Vec<(usize, char)> = Vec::new();
     let mut previous = None;
     let mut position = 0;
     while let Some(c) = source[position..].chars().next() {
@@ -48,14 +48,14 @@ fn scan(source: &str) -> Result<(), Problem> {
             'a'..='z' | 'A'..='Z' | '0'..='9' | '_' => {
                 scan_word(rest).map_err(|message| (position, message.to_owned()))?
             }
-            '(' | '[' if open.len() == BRACKETS_MAX => {
+            '(' | '[' if open_brackets.len() == BRACKETS_MAX => {
                 return reject(&format!("brackets are nested more than {BRACKETS_MAX} levels deep"));
             }
             '(' | '[' => {
-                open.push((position, c));
+                open_brackets.push((position, c));
                 1
             }
-            ')' | ']' => match (open.pop(), c) {
+            ')' | ']' => match (open_brackets.pop(), c) {
                 (Some((_, '(')), ')') | (Some((_, '[')), ']') => 1,
                 _ => return reject(&format!("`{c}` has no matching opening bracket")),
             },
@@ -73,7 +73,7 @@ fn scan(source: &str) -> Result<(), Problem> {
         };
         previous = Some(c);
     }
-    match (open.pop(), previous) {
+    match (open_brackets.pop(), previous) {
         (Some((position, c)), _) => Err((position, format!("`{c}` is not closed"))),
         (None, None) => Err((0, "the rule is empty".to_owned())),
         (None, Some(_)) => Ok(()),

@@ -264,39 +264,39 @@ impl Translator<'_> {
             return Ok(());
         };
         let text = text.inner();
-        let only = |allowed: fn(char) -> bool| text.chars().all(allowed);
-        let is_normalised = only(|c| c.is_ascii_uppercase() || c.is_ascii_digit() || !c.is_ascii());
-        let (possible, form) = match subject {
-            Expr::Unary(UnaryOp::LowerAscii, _) => (only(|c| !c.is_ascii_uppercase()), "has no capital letters"),
-            Expr::Field(Field::HsCode) => (only(|c| c.is_ascii_digit()), "has only digits"),
+        let all_chars = |allowed: fn(char) -> bool| text.chars().all(allowed);
+        let is_normalised = all_chars(|c| c.is_ascii_uppercase() || c.is_ascii_digit() || !c.is_ascii());
+        let (can_match, constraint) = match subject {
+            Expr::Unary(UnaryOp::LowerAscii, _) => (all_chars(|c| !c.is_ascii_uppercase()), "has no capital letters"),
+            Expr::Field(Field::HsCode) => (all_chars(|c| c.is_ascii_digit()), "has only digits"),
             Expr::Field(Field::Direction) => (
                 (Direction::ALL.iter())
                     .any(|direction| direction.as_str() == text || (!exact && direction.as_str().contains(text))),
                 "is \"import\", \"export\", \"transhipment\" or \"remaining_on_board\"",
             ),
-            Expr::Field(Field::Vessel) => (only(|c| !c.is_ascii_lowercase()), "is in capital letters"),
+            Expr::Field(Field::Vessel) => (all_chars(|c| !c.is_ascii_lowercase()), "is in capital letters"),
             Expr::Field(Field::VesselId | Field::Voyage) => (is_normalised, "has only capital letters and digits"),
             Expr::Field(Field::LoadingPort | Field::DischargePort) => (
                 is_normalised && (!exact || text.len() == 5),
                 "is a UN/LOCODE of five capital letters or digits, such as \"ECGYE\"; test a country with `startsWith`",
             ),
             Expr::Field(Field::Owner | Field::DispatchCountry | Field::Origin | Field::Currency) => {
-                (only(|c| c.is_ascii_uppercase()), "has only capital letters")
+                (all_chars(|c| c.is_ascii_uppercase()), "has only capital letters")
             }
             Expr::Field(Field::Number | Field::SizeType) => (
-                only(|c| c.is_ascii_uppercase() || c.is_ascii_digit()),
+                all_chars(|c| c.is_ascii_uppercase() || c.is_ascii_digit()),
                 "has only capital letters and digits",
             ),
             _ => return Ok(()),
         };
-        if possible {
+        if can_match {
             return Ok(());
         }
         let subject = match subject {
             Expr::Field(field) => format!("`{}`", self.field_syntax(*field)),
             _ => "the result of `lowerAscii`".to_owned(),
         };
-        let message = format!("{text:?} can never match: {subject} {form}");
+        let message = format!("{text:?} can never match: {subject} {constraint}");
         Err(self.error(literal, message))
     }
 

@@ -1,13 +1,13 @@
 //! Converts recorded readings to evidence, using the same interpreters as a live lane.
 
-use portcullis_detectors::radiography::ImageWeighing;
-use portcullis_detectors::{Declared, Interpreter, Trajectory};
+use portcullis_detectors::radiography::ImageScoring;
+use portcullis_detectors::{DeclaredContainer, Interpreter, Trajectory};
 use portcullis_domain::evidence::{Ability, Evidence, Modality, ReadingRange};
 use portcullis_domain::id::{DeviceId, Digest, SampleNo, Timestamp};
 use portcullis_domain::reading::ReadingContent;
 
 /// Pairs each reading with the sample number that a live device would assign.
-pub fn numbered(readings: &[ReadingContent]) -> impl Iterator<Item = (SampleNo, &ReadingContent)> {
+pub fn with_sample_numbers(readings: &[ReadingContent]) -> impl Iterator<Item = (SampleNo, &ReadingContent)> {
     let mut sample = 0;
     readings.iter().map(move |content| {
         sample += u32::from(!content.precedes_pass());
@@ -15,15 +15,18 @@ pub fn numbered(readings: &[ReadingContent]) -> impl Iterator<Item = (SampleNo, 
     })
 }
 
+#[doc(hidden)]
+pub use self::with_sample_numbers as numbered;
+
 /// Interprets the readings of one sensor. Returns `None` if they yield no evidence.
 pub fn sensor_evidence(
     modality: Modality,
     readings: impl IntoIterator<Item = (SampleNo, impl std::borrow::Borrow<ReadingContent>)>,
-    declared: Declared<'_>,
-    images: &ImageWeighing,
+    declared: DeclaredContainer<'_>,
+    images: &ImageScoring,
     at: Timestamp,
 ) -> Option<Evidence> {
-    let mut interpreter = Interpreter::new(modality).weighing_images(images.clone());
+    let mut interpreter = Interpreter::new(modality).with_image_scoring(images.clone());
     let mut trajectory = Trajectory::default();
     let mut last = SampleNo(0);
     for (sample, content) in readings {
@@ -32,9 +35,9 @@ pub fn sensor_evidence(
             document
                 .findings
                 .iter()
-                .for_each(|finding| trajectory.note(last, finding.clone()));
+                .for_each(|finding| trajectory.add_finding(last, finding.clone()));
         } else if content.precedes_pass() {
-            interpreter.take_prelude(content);
+            interpreter.push_background(content);
         } else {
             last = sample;
             if let Some(next) = interpreter.push(content, declared) {
@@ -45,11 +48,16 @@ pub fn sensor_evidence(
     if let Some(final_result) = interpreter.finish(declared) {
         trajectory.record(last, final_result, Ability::Clear);
     }
-    evidence_of(&trajectory, modality, interpreter.version(), at)
+    evidence_from_trajectory(&trajectory, modality, interpreter.version(), at)
 }
 
 /// Converts a trajectory to evidence that has no stored readings. Returns `None` if the trajectory is empty.
-pub fn evidence_of(trajectory: &Trajectory, modality: Modality, version: &str, at: Timestamp) -> Option<Evidence> {
+pub fn evidence_from_trajectory(
+    trajectory: &Trajectory,
+    modality: Modality,
+    version: &str,
+    at: Timestamp,
+) -> Option<Evidence> {
     trajectory.latest()?;
     let device = DeviceId::new(modality.as_str()).ok().filter(|_| modality.is_measured());
     Some(Evidence {
@@ -70,3 +78,6 @@ pub fn evidence_of(trajectory: &Trajectory, modality: Modality, version: &str, a
         steps: trajectory.steps().to_vec(),
     })
 }
+
+#[doc(hidden)]
+pub use self::evidence_from_trajectory as evidence_of;

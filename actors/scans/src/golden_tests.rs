@@ -3,7 +3,7 @@
 
 use std::path::{Path, PathBuf};
 
-use portcullis_detectors::radiography::{ImageModel, ImageWeighing, RadiographyInterpreter};
+use portcullis_detectors::radiography::{ImageModel, ImageScoring, RadiographyInterpreter};
 use portcullis_domain::codec::from_bytes;
 use portcullis_domain::id::Digest;
 use portcullis_domain::manifest::Manifest;
@@ -44,7 +44,7 @@ fn interpret_file(file: &Path) -> RadiographyInterpreter {
 /// Hashes each image's outline, mass, candidate features, rule-based result and shipped-model result.
 fn digest_of_results(files: impl IntoIterator<Item = PathBuf>) -> String {
     let model: ImageModel = from_bytes(include_bytes!("../../../cluster-config/models/images.model")).unwrap();
-    let (learned, manifest) = (ImageWeighing::Learned(model.into()), &Manifest::default());
+    let (learned, manifest) = (ImageScoring::Learned(model.into()), &Manifest::default());
     let results = files.into_iter().map(|file| {
         let interpreter = interpret_file(&file);
         let (outline, mass) = (interpreter.outline(manifest).unwrap(), interpreter.goods_kg(manifest));
@@ -52,7 +52,7 @@ fn digest_of_results(files: impl IntoIterator<Item = PathBuf>) -> String {
             interpreter.candidates(manifest, &|_| true),
             interpreter.interpret(manifest),
         );
-        let by_model = interpreter.weighed_by(learned.clone()).interpret(manifest);
+        let by_model = interpreter.with_scoring(learned.clone()).interpret(manifest);
         format!("{outline:?} {mass:.6?} {candidates:?} {by_rules:?} {by_model:?}")
     });
     Digest::of(String::from_iter(results).as_bytes()).to_string()

@@ -8,13 +8,16 @@ const NORMAL_APPROXIMATION_THRESHOLD: f64 = 200.0;
 
 /// A stream of random values.
 #[derive(Debug, Clone)]
-pub struct Noise {
+pub struct SeededRng {
     rng: ChaCha8Rng,
     /// The unused second value of the last pair of normal samples.
     spare: Option<f64>,
 }
 
-impl Noise {
+#[doc(hidden)]
+pub use self::SeededRng as Noise;
+
+impl SeededRng {
     /// Creates stream number `stream` for `seed`. Different streams of the same seed are independent.
     pub fn new(seed: u64, stream: u64) -> Self {
         let mut rng = ChaCha8Rng::seed_from_u64(seed);
@@ -72,8 +75,8 @@ mod tests {
     #[test]
     fn poisson_samples_have_expected_mean_and_variance() {
         for mean in [0.0, 0.3, 12.0, 180.0, 900.0] {
-            let mut noise = Noise::new(5, 1);
-            let counts: Vec<f64> = (0..20_000).map(|_| noise.poisson(mean)).collect();
+            let mut rng = SeededRng::new(5, 1);
+            let counts: Vec<f64> = (0..20_000).map(|_| rng.poisson(mean)).collect();
             let average = counts.iter().sum::<f64>() / 20_000.0;
             let variance = counts.iter().map(|count| (count - average).powi(2)).sum::<f64>() / 20_000.0;
             assert!(

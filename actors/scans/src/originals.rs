@@ -6,35 +6,39 @@ mod views;
 
 use portcullis_detectors::n42::SampleClass;
 use portcullis_detectors::radiography::SizeType;
-use portcullis_detectors::{Declared, Trajectory, n42};
+use portcullis_detectors::{DeclaredContainer, Trajectory, n42};
 use portcullis_domain::evidence::{Ability, EVIDENCE_FINDINGS_MAX, Evidence, Modality, SampleFinding};
 use portcullis_domain::finding::{Finding, FindingCode};
-use portcullis_domain::fusion::{Case, FusionRule};
+use portcullis_domain::fusion::{FusionCase, FusionRule};
 use portcullis_domain::id::SampleNo;
 use portcullis_domain::manifest::Manifest;
 use portcullis_domain::policy::{Policy, Tier};
 use portcullis_domain::reading::{ImageStrip, ReadingContent};
-use portcullis_domain::scan::{FileKind, Fingerprint, Order, Setup};
+use portcullis_domain::scan::{FileKind, Fingerprint, ImageSetup, Order};
 
+#[doc(hidden)]
+pub use self::ScanSubject as Subject;
+#[doc(hidden)]
+pub use self::SensorResult as Measured;
 pub use self::budget::DecodeBudget;
 pub use self::recipe::{Derivation, ImageRecipe};
 pub use self::views::{ViewFinder, find_views};
 use crate::device_file::{self, DeviceFile};
 use crate::recording::{Background, Recording};
 use crate::scan_file::{Defect, Geometry, OutlineCache, Pitch, Scan, ScanError, is_partial, split_two_pages};
-pub use crate::subject::{Measured, Subject};
-use crate::{fingerprint, numbered, sensor_evidence, trailer};
+pub use crate::subject::{ScanSubject, SensorResult};
+use crate::{fingerprint, sensor_evidence, trailer, with_sample_numbers};
 
 /// A container of at least this length cannot share a trailer.
 const LONG_CONTAINER_MM: f64 = 9_000.0;
 
 /// Per-file results, computed lazily because an image's readings are large.
-type Results<'a> = Box<dyn Iterator<Item = (Measured, Option<Derivation>)> + 'a>;
+type FileResults<'a> = Box<dyn Iterator<Item = (SensorResult, Option<Derivation>)> + 'a>;
 
 /// The decoded images, portal passes and other device files of one scan record.
 #[derive(Debug)]
 pub struct Originals {
-    setup: Setup,
+    setup: ImageSetup,
     images: Vec<Image>,
     passes: Vec<Recording>,
     device_files: Vec<DeviceFile>,
@@ -47,9 +51,9 @@ struct Image {
     /// Indices in the record of the image file and, if present, its separate low-energy file.
     files: Vec<usize>,
     scan: Scan,
-    low: Option<Scan>,
+    low_energy: Option<Scan>,
     /// The defect that caused the file's low-energy page to be dropped.
-    low_defect: Option<Defect>,
+    low_energy_defect: Option<Defect>,
     /// The pixel size to use if no size type is declared. Cached because estimating it is slower than analysing the
     /// image.
     pitch: Pitch,
@@ -58,7 +62,7 @@ struct Image {
 
 impl Image {
     fn defect(&self) -> Option<&Defect> {
-        self.scan.defect.as_ref().or(self.low_defect.as_ref())
+        self.scan.defect.as_ref().or(self.low_energy_defect.as_ref())
     }
 }
 
@@ -94,7 +98,7 @@ impl Originals {
     ///
     /// If any image is defective or unreadable, the X-ray evidence is marked as shielded: it can raise suspicion, but
     /// cannot count as a clean scan.
-    pub fn read(files: &[(usize, FileKind, &[u8])], setup: Setup) -> Self {
+    pub fn read(files: &[(usize, FileKind, &[u8])], setup: ImageSetup) -> Self {
         let mut originals = Self {
             setup,
             images: Vec::new(),
@@ -185,8 +189,8 @@ impl Originals {
         let pitch = scan.usable_pitch(&self.geometry(""), &outlines).map_err(cause)?;
         Ok(Image {
             files: vec![position],
-            low_defect: low.as_ref().and_then(|low| low.defect.clone()),
-            low: low.filter(|low| low.defect.is_none() && scan.defect.is_none()),
+            low_energy_defect: low.as_ref().and_then(|low| low.defect.clone()),
+            low_energy: low.filter(|low| low.defect.is_none() && scan.defect.is_none()),
             scan,
             pitch,
             outlines,
@@ -206,7 +210,7 @@ impl Originals {
             Some(image) if image.defect().is_some() => {}
             Some(Image {
                 scan,
-                low: slot @ None,
+                low_energy: slot @ None,
                 files,
                 ..
             }) if (scan.width, scan.height) == (low.width, low.height) => {
@@ -253,32 +257,37 @@ impl Originals {
     }
 
     /// Marks the container order as unknown, for example when the record lists fewer containers than the image shows.
-    pub fn forget_order(&mut self) {
+    pub fn set_order_unknown(&mut self) {
         self.setup.order = Order::Unknown;
     }
 
+    #[doc(hidden)]
+    pub fn forget_order(&mut self) {
+        self.set_order_unknown()
+    }
+
     /// Returns the scanner settings used to decode the images.
-    pub fn setup(&self) -> Setup {
+    pub fn setup(&self) -> ImageSetup {
         self.setup
     }
 
     /// Returns one result per sensor. If a sensor has several files, the most suspicious result is used, so that a
     /// clean file cannot mask it.
-    pub fn measure(&self, subject: &Subject<'_>) -> Vec<Measured> {
+    pub fn measure(&self, subject: &ScanSubject<'_>) -> Vec<SensorResult> {
         let results = self.measure_with_derivations(subject);
         results.into_iter().map(|(measured, _)| measured).collect()
     }
 
     /// Like [`Self::measure`], but also returns a derivation for an intact image, so that its readings can be
     /// recomputed instead of stored.
-    pub fn measure_with_derivations(&self, subject: &Subject<'_>) -> Vec<(Measured, Option<Derivation>)> {
-        let severity = |(measured, _): &(Measured, _)| subject.severity(&measured.evidence);
+    pub fn measure_with_derivations(&self, subject: &ScanSubject<'_>) -> Vec<(SensorResult, Option<Derivation>)> {
+        let severity = |(measured, _): &(SensorResult, _)| subject.severity(&measured.evidence);
         let by_sensor = self.measure_each_file(subject).into_iter();
         by_sensor.filter_map(|results| results.max_by_key(severity)).collect()
     }
 
     /// Returns the result of every file, grouped by sensor: X-ray, portal, weighbridge and camera.
-    pub fn measure_each_file<'a>(&'a self, subject: &'a Subject<'a>) -> [Results<'a>; 4] {
+    pub fn measure_each_file<'a>(&'a self, subject: &'a ScanSubject<'a>) -> [FileResults<'a>; 4] {
         let images = self.images.iter().filter_map(move |image| {
             let (measured, recipe) = self.measure_image(image, subject)?;
             let files = image.files.clone();
@@ -292,37 +301,39 @@ impl Originals {
         let passes = self.passes.iter().filter_map(move |pass| {
             let readings = pass.clone().into_readings();
             let evidence = subject.evidence(Modality::Radiation, &readings, subject.declared)?;
-            Some((Measured { evidence, readings }, None))
+            Some((SensorResult { evidence, readings }, None))
         });
-        let others = self
+        let device_results = self
             .device_files
             .iter()
             .filter_map(|file| Some((file.measure(subject)?, None)));
-        let (weighings, numbers) =
-            others.partition::<Vec<_>, _>(|(result, _)| result.evidence.modality == Modality::Weighbridge);
+        let (weighings, ocr_results) =
+            device_results.partition::<Vec<_>, _>(|(result, _)| result.evidence.modality == Modality::Weighbridge);
         [
             Box::new(images),
             Box::new(passes),
             Box::new(weighings.into_iter()),
-            Box::new(numbers.into_iter()),
+            Box::new(ocr_results.into_iter()),
         ]
     }
 
     /// Re-evaluates an overweight result on the assumption that both containers on the trailer were weighed together.
     /// Returns `None` unless their declared total matches, so a real single-container excess is still reported.
-    pub fn explain_excess<'a>(
+    pub fn explain_excess_mass<'a>(
         &self,
-        alone: &Measured,
-        subject: &Subject<'a>,
-        neighbour: Declared<'a>,
-    ) -> Option<Measured> {
-        let has_finding = |result: &Measured, code: FindingCode| {
+        single_result: &SensorResult,
+        subject: &ScanSubject<'a>,
+        neighbour: DeclaredContainer<'a>,
+    ) -> Option<SensorResult> {
+        let has_finding = |result: &SensorResult, code: FindingCode| {
             result.evidence.findings.iter().any(|item| item.finding.code == code)
         };
-        if alone.evidence.modality != Modality::Weighbridge || !has_finding(alone, FindingCode::MassOverDeclared) {
+        if single_result.evidence.modality != Modality::Weighbridge
+            || !has_finding(single_result, FindingCode::MassOverDeclared)
+        {
             return None;
         }
-        let both = Subject {
+        let both = ScanSubject {
             neighbour: Some(neighbour),
             containers: 2,
             ..*subject
@@ -342,7 +353,7 @@ impl Originals {
             .then_some(together)
     }
 
-    fn measure_image(&self, image: &Image, subject: &Subject<'_>) -> Option<(Measured, ImageRecipe)> {
+    fn measure_image(&self, image: &Image, subject: &ScanSubject<'_>) -> Option<(SensorResult, ImageRecipe)> {
         let size_type = subject.declared.manifest.size_type.as_str();
         let interpret =
             |readings: &[ReadingContent], declared| subject.evidence(Modality::Radiography, readings, declared);
@@ -357,14 +368,14 @@ impl Originals {
             let declared = image.scan.usable_pitch(&self.geometry(size_type), &image.outlines);
             recipe.pitch = declared.unwrap_or(image.pitch);
         }
-        let whole = recipe.strips(&image.scan, image.low.as_ref()).ok()?;
+        let whole = recipe.strips(&image.scan, image.low_energy.as_ref()).ok()?;
         if is_alone {
             let readings = recipe.readings(whole);
             let evidence = interpret(&readings, subject.declared)?;
-            return Some((Measured { evidence, readings }, recipe));
+            return Some((SensorResult { evidence, readings }, recipe));
         }
         let Some(parts) = trailer::container_columns(&whole).filter(|_| subject.containers == 2) else {
-            let undeclared = Declared {
+            let undeclared = DeclaredContainer {
                 manifest: &Manifest::default(),
                 ..subject.declared
             };
@@ -376,7 +387,7 @@ impl Originals {
                 .for_each(|step| step.ability = Ability::Shielded);
             let detail = format!("its {} containers could not be told apart", subject.containers);
             let evidence = with_shared_image_finding(evidence, detail);
-            return Some((Measured { evidence, readings }, recipe));
+            return Some((SensorResult { evidence, readings }, recipe));
         };
         if self.setup.order != Order::Unknown {
             let is_right = (self.setup.order == Order::LeftToRight) == (subject.position == 1);
@@ -384,7 +395,7 @@ impl Originals {
             let readings = recipe.readings(whole);
             let detail = format!("this container is the {} one", if is_right { "right" } else { "left" });
             let evidence = with_shared_image_finding(interpret(&readings, subject.declared)?, detail);
-            return Some((Measured { evidence, readings }, recipe));
+            return Some((SensorResult { evidence, readings }, recipe));
         }
         // The order is unknown, so try both assignments of image parts to manifests and take the less suspicious
         // assignment. Its more suspicious part applies to both containers.
@@ -402,7 +413,7 @@ impl Originals {
         let evidence = orders.filter_map(worse_part).min_by_key(severity)?;
         let detail = "their order is unknown, so the more suspicious part counts for both".to_owned();
         let (evidence, readings) = (with_shared_image_finding(evidence, detail), recipe.readings(whole));
-        Some((Measured { evidence, readings }, recipe))
+        Some((SensorResult { evidence, readings }, recipe))
     }
 }
 
@@ -437,9 +448,14 @@ fn with_shared_image_finding(mut evidence: Evidence, detail: String) -> Evidence
     evidence
 }
 
-impl Subject<'_> {
-    fn evidence(&self, modality: Modality, readings: &[ReadingContent], declared: Declared<'_>) -> Option<Evidence> {
-        sensor_evidence(modality, numbered(readings), declared, self.images, self.at)
+impl ScanSubject<'_> {
+    fn evidence(
+        &self,
+        modality: Modality,
+        readings: &[ReadingContent],
+        declared: DeclaredContainer<'_>,
+    ) -> Option<Evidence> {
+        sensor_evidence(modality, with_sample_numbers(readings), declared, self.images, self.at)
     }
 
     /// Returns a sort key that orders evidence by tier, then by ability (clear, degraded, shielded), then by highest
@@ -449,7 +465,7 @@ impl Subject<'_> {
             required: Vec::new(),
             ..self.policy.clone()
         };
-        let case = Case {
+        let case = FusionCase {
             manifest: self.declared.manifest,
             evidence: &[evidence],
             passes: 0,
@@ -458,7 +474,7 @@ impl Subject<'_> {
             findings: &[],
         };
         let total = evidence
-            .total()
+            .final_step()
             .map(|step| (step.ability, step.weights.0.into_iter().max()));
         (FusionRule::AllEvidence.judge(&without_requirements, &case).tier, total)
     }

@@ -6,8 +6,8 @@ use portcullis_domain::evidence::Modality;
 use portcullis_domain::manifest::Manifest;
 use portcullis_domain::reading::ImageStrip;
 
-use crate::noise::Noise;
-use crate::projection::{Canvas, Imprint, Shape, read};
+use crate::noise::SeededRng;
+use crate::projection::{Canvas, Imprint, Shape, interpret_strips};
 
 /// The share of exercises that have an object.
 const OBJECT_PROBABILITY: f64 = 0.75;
@@ -36,17 +36,17 @@ impl Exercise {
     pub fn new(strips: Vec<ImageStrip>, manifest: &Manifest, seed: u64) -> Option<Self> {
         let width = strips.iter().map(|strip| strip.first_column + strip.width).max()?;
         let height = strips.first()?.height;
-        let canvas = Canvas::of(&strips, &read(&strips), manifest)?;
-        let noise = &mut Noise::new(seed, 0);
-        let shape = Shape::TESTING[(noise.unit() * Shape::TESTING.len() as f64) as usize];
+        let canvas = Canvas::from_scan(&strips, &interpret_strips(&strips), manifest)?;
+        let rng = &mut SeededRng::new(seed, 0);
+        let shape = Shape::TESTING[(rng.unit() * Shape::TESTING.len() as f64) as usize];
         // Require a visible placement even if the exercise will have no object. Otherwise a dark load would reveal the
         // answer.
         let (projected, imprint) = (0..PLACEMENT_ATTEMPTS).find_map(|_| {
-            let (mut copy, place) = (strips.clone(), canvas.place_in_load(noise));
-            let imprint = canvas.add(&mut copy, shape, place, noise).filter(is_visible)?;
+            let (mut copy, position) = (strips.clone(), canvas.random_position_in_load(rng));
+            let imprint = canvas.add_object(&mut copy, shape, position, rng).filter(is_visible)?;
             Some((copy, imprint))
         })?;
-        if !noise.chance(OBJECT_PROBABILITY) {
+        if !rng.chance(OBJECT_PROBABILITY) {
             return Some(Self { strips, object: None });
         }
         let [left, top, right, bottom] = imprint.bounds.map(|pixel| u64::from(pixel) * MARK_SCALE);
@@ -101,8 +101,8 @@ mod tests {
     const SIZE: (u32, u32) = (300, 130);
 
     fn uniform_scan(level: u16) -> Vec<ImageStrip> {
-        let noise = &mut Noise::new(1, 1);
-        let pixels = (0..SIZE.0 * SIZE.1).map(|_| (f64::from(level) * (1.0 + 0.01 * noise.normal())) as u16);
+        let rng = &mut SeededRng::new(1, 1);
+        let pixels = (0..SIZE.0 * SIZE.1).map(|_| (f64::from(level) * (1.0 + 0.01 * rng.normal())) as u16);
         vec![ImageStrip {
             first_column: 0,
             columns_planned: Some(SIZE.0),

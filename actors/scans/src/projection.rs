@@ -4,17 +4,17 @@
 //! Each modified pixel gets the noise and quantisation that the scan has at that brightness (see `noise_model`), and
 //! all other pixels are unchanged. The object is therefore the only difference between a projected scan and a real one.
 
-mod grain;
+mod noise_model;
 mod shapes;
 
 use portcullis_detectors::radiography::{Bounds, RadiographyInterpreter};
 use portcullis_domain::manifest::Manifest;
 use portcullis_domain::reading::{EnergyImage, ImageStrip, TRANSMISSION_FULL};
 
-use self::grain::Grain;
+use self::noise_model::NoiseModel;
 use self::shapes::Object;
 pub use self::shapes::Shape;
-use crate::noise::Noise;
+use crate::noise::SeededRng;
 
 /// `(mass attenuation coefficient at 6 MV in cm²/g, exponent of its dependence on beam energy)`.
 const ATTENUATION: (f64, f64) = (0.035, -0.4);
@@ -29,29 +29,32 @@ const OBJECT_MASK_THRESHOLD: f32 = 0.2;
 
 /// A scan with a projected object.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Projected {
+pub struct ProjectedScan {
     /// The whole scan.
     pub strips: Vec<ImageStrip>,
     /// The object's bounding box.
     pub bounds: Bounds,
 }
 
+#[doc(hidden)]
+pub use self::ProjectedScan as Projected;
+
 /// Projects an object into the load, or onto the floor of an empty container. The position is random, so the object may
 /// be invisible in a load that the beam does not penetrate. Returns `None` if the scan shows no container.
-pub fn project(strips: &[ImageStrip], manifest: &Manifest, shape: Shape, seed: u64) -> Option<Projected> {
-    let canvas = Canvas::of(strips, &read(strips), manifest)?;
-    let mut noise = Noise::new(seed, shape as u64);
+pub fn project(strips: &[ImageStrip], manifest: &Manifest, shape: Shape, seed: u64) -> Option<ProjectedScan> {
+    let canvas = Canvas::from_scan(strips, &interpret_strips(strips), manifest)?;
+    let mut rng = SeededRng::new(seed, shape as u64);
     let mut strips = strips.to_vec();
-    let place = canvas.place_in_load(&mut noise);
-    let imprint = canvas.add(&mut strips, shape, place, &mut noise)?;
-    Some(Projected {
+    let position = canvas.random_position_in_load(&mut rng);
+    let imprint = canvas.add_object(&mut strips, shape, position, &mut rng)?;
+    Some(ProjectedScan {
         strips,
         bounds: imprint.bounds,
     })
 }
 
 /// Feeds all strips to a new interpreter and returns it.
-pub fn read(strips: &[ImageStrip]) -> RadiographyInterpreter {
+pub fn interpret_strips(strips: &[ImageStrip]) -> RadiographyInterpreter {
     let mut interpreter = RadiographyInterpreter::new();
     for strip in strips {
         interpreter.push_strip(strip);
@@ -59,6 +62,9 @@ pub fn read(strips: &[ImageStrip]) -> RadiographyInterpreter {
     interpreter.finish();
     interpreter
 }
+
+#[doc(hidden)]
+pub use self::interpret_strips as read;
 
 /// A scan of a compliant container, prepared for projecting objects into it.
 pub struct Canvas<'a> {
@@ -68,7 +74,7 @@ pub struct Canvas<'a> {
     /// The regions where an object's centre may be placed, as `[left, top, right, bottom]` in pixels.
     regions: Vec<[f64; 4]>,
     /// One per beam energy.
-    grains: Vec<Grain>,
+    noise_models: Vec<NoiseModel>,
 }
 
 /// The effect of a projected object on a scan.
@@ -82,8 +88,12 @@ pub struct Imprint {
 impl<'a> Canvas<'a> {
     /// Prepares a scan for projection. Returns `None` if the container's position is neither detected in the image nor
     /// reported by the scanner, or if the strips do not form a single image.
-    pub fn of(strips: &'a [ImageStrip], interpreter: &RadiographyInterpreter, manifest: &Manifest) -> Option<Self> {
-        let first = strips.first().filter(|_| interpreter.took_all_strips())?;
+    pub fn from_scan(
+        strips: &'a [ImageStrip],
+        interpreter: &RadiographyInterpreter,
+        manifest: &Manifest,
+    ) -> Option<Self> {
+        let first = strips.first().filter(|_| interpreter.all_strips_accepted())?;
         let pitch = (f64::from(first.column_um) / 1e6, f64::from(first.row_um) / 1e6);
         let boxes: Vec<Bounds> = match interpreter.outline(manifest) {
             Some(outline) => {
@@ -106,10 +116,15 @@ impl<'a> Canvas<'a> {
             strips,
             pitch,
             regions,
-            grains: (0..first.energies.len())
-                .map(|at| Grain::estimate(strips, at))
+            noise_models: (0..first.energies.len())
+                .map(|at| NoiseModel::estimate(strips, at))
                 .collect(),
         })
+    }
+
+    #[doc(hidden)]
+    pub fn of(strips: &'a [ImageStrip], interpreter: &RadiographyInterpreter, manifest: &Manifest) -> Option<Self> {
+        Self::from_scan(strips, interpreter, manifest)
     }
 
     /// Returns the length of the cargo space, in metres.
@@ -118,32 +133,41 @@ impl<'a> Canvas<'a> {
         lengths.sum()
     }
 
-    fn random_region(&self, noise: &mut Noise) -> [f64; 4] {
-        self.regions[(noise.unit() * self.regions.len() as f64) as usize]
+    fn random_region(&self, rng: &mut SeededRng) -> [f64; 4] {
+        self.regions[(rng.unit() * self.regions.len() as f64) as usize]
     }
 
     /// Returns a random position in the cargo space, in pixels.
-    pub fn place(&self, noise: &mut Noise) -> (f64, f64) {
-        let [left, top, right, bottom] = self.random_region(noise);
-        (
-            left + noise.unit() * (right - left),
-            top + noise.unit() * (bottom - top),
-        )
+    pub fn random_position(&self, rng: &mut SeededRng) -> (f64, f64) {
+        let [left, top, right, bottom] = self.random_region(rng);
+        (left + rng.unit() * (right - left), top + rng.unit() * (bottom - top))
+    }
+
+    #[doc(hidden)]
+    pub fn place(&self, rng: &mut SeededRng) -> (f64, f64) {
+        self.random_position(rng)
     }
 
     /// Returns a random position within the goods, or on the floor if the container is nearly empty.
-    pub fn place_in_load(&self, noise: &mut Noise) -> (f64, f64) {
+    pub fn random_position_in_load(&self, rng: &mut SeededRng) -> (f64, f64) {
         let in_goods = |(column, row): &(f64, f64)| {
             let offsets_m = [(-0.09, -0.09), (0.09, -0.09), (-0.09, 0.09), (0.09, 0.09)];
             let transmission_at =
                 |(x, y): (f64, f64)| self.transmission(column + x / self.pitch.0, row + y / self.pitch.1);
             offsets_m.into_iter().map(transmission_at).sum::<f64>() < 4.0 * GOODS_TRANSMISSION
         };
-        let found = (0..PLACEMENT_ATTEMPTS).map(|_| self.place(noise)).find(in_goods);
+        let found = (0..PLACEMENT_ATTEMPTS)
+            .map(|_| self.random_position(rng))
+            .find(in_goods);
         found.unwrap_or_else(|| {
-            let [left, _, right, bottom] = self.random_region(noise);
-            (left + noise.unit() * (right - left), bottom)
+            let [left, _, right, bottom] = self.random_region(rng);
+            (left + rng.unit() * (right - left), bottom)
         })
+    }
+
+    #[doc(hidden)]
+    pub fn place_in_load(&self, rng: &mut SeededRng) -> (f64, f64) {
+        self.random_position_in_load(rng)
     }
 
     fn transmission(&self, column: f64, row: f64) -> f64 {
@@ -166,14 +190,14 @@ impl<'a> Canvas<'a> {
 
     /// Projects an object centred at the given pixel into `strips`, which must be a copy of the scan. Returns `None` if
     /// the object covers no pixel.
-    pub fn add(
+    pub fn add_object(
         &self,
         strips: &mut [ImageStrip],
         shape: Shape,
         (centre_x, centre_y): (f64, f64),
-        noise: &mut Noise,
+        rng: &mut SeededRng,
     ) -> Option<Imprint> {
-        let object = Object::random(shape, noise);
+        let object = Object::random(shape, rng);
         let (half_width, half_height) = (object.half_extent.0 / self.pitch.0, object.half_extent.1 / self.pitch.1);
         let mut touched = Vec::new();
         for strip in strips {
@@ -182,7 +206,7 @@ impl<'a> Canvas<'a> {
                 ..(first + strip.width).min((centre_x + half_width) as u32 + 1);
             let rows = (centre_y - half_height) as u32..height.min((centre_y + half_height) as u32 + 1);
             for (column, row) in columns.flat_map(|column| rows.clone().map(move |row| (column, row))) {
-                let at = |offset: f64| {
+                let areal_mass_at = |offset: f64| {
                     let (x, y) = (
                         f64::from(column) + offset - centre_x,
                         f64::from(row) + offset - centre_y,
@@ -190,25 +214,25 @@ impl<'a> Canvas<'a> {
                     object.areal_mass_at(x * self.pitch.0, y * self.pitch.1)
                 };
                 // Averaging neighbouring samples approximates the blur of the focal spot and the detector.
-                let areal = 0.25 * at(-0.25) + 0.5 * at(0.5) + 0.25 * at(1.25);
-                if areal <= 0.0 {
+                let areal_mass = 0.25 * areal_mass_at(-0.25) + 0.5 * areal_mass_at(0.5) + 0.25 * areal_mass_at(1.25);
+                if areal_mass <= 0.0 {
                     continue;
                 }
                 let mut apparent_mass = None;
-                for (energy, grain) in strip.energies.iter_mut().zip(&self.grains) {
+                for (energy, noise_model) in strip.energies.iter_mut().zip(&self.noise_models) {
                     let coefficient =
                         ATTENUATION.0 * libm::pow(f64::from(energy.endpoint_kev) / 6_000.0, ATTENUATION.1);
                     let (dark, _) = reference_levels(energy, row as usize);
                     let pixel = &mut energy.pixels[((column - first) * height + row) as usize];
                     let before = *pixel;
-                    *pixel = grain.attenuate(before, dark, libm::exp(-coefficient * areal), noise);
-                    apparent_mass.get_or_insert(grain.log_ratio(before, *pixel, dark) / coefficient);
+                    *pixel = noise_model.attenuate(before, dark, libm::exp(-coefficient * areal_mass), rng);
+                    apparent_mass.get_or_insert(noise_model.log_ratio(before, *pixel, dark) / coefficient);
                 }
-                touched.push(((column, row), areal as f32, apparent_mass.unwrap_or(0.0) as f32));
+                touched.push(((column, row), areal_mass as f32, apparent_mass.unwrap_or(0.0) as f32));
             }
         }
-        let thickest = touched.iter().map(|(_, areal, _)| *areal).fold(0.0, f32::max);
-        touched.retain(|(_, areal, _)| *areal >= OBJECT_MASK_THRESHOLD * thickest);
+        let thickest = touched.iter().map(|(_, areal_mass, _)| *areal_mass).fold(0.0, f32::max);
+        touched.retain(|(_, areal_mass, _)| *areal_mass >= OBJECT_MASK_THRESHOLD * thickest);
         let pixel_bounds = touched
             .iter()
             .map(|&((column, row), ..)| [column, row, column + 1, row + 1]);
@@ -216,27 +240,38 @@ impl<'a> Canvas<'a> {
             bounds: pixel_bounds.reduce(|a, b| [a[0].min(b[0]), a[1].min(b[1]), a[2].max(b[2]), a[3].max(b[3])])?,
             pixels: touched
                 .into_iter()
-                .map(|(at, _, apparent_mass)| (at, apparent_mass))
+                .map(|(areal_mass_at, _, apparent_mass)| (areal_mass_at, apparent_mass))
                 .collect(),
         })
     }
 
+    #[doc(hidden)]
+    pub fn add(
+        &self,
+        strips: &mut [ImageStrip],
+        shape: Shape,
+        (centre_x, centre_y): (f64, f64),
+        rng: &mut SeededRng,
+    ) -> Option<Imprint> {
+        self.add_object(strips, shape, (centre_x, centre_y), rng)
+    }
+
     /// Returns a copy of the scan with every thickness multiplied by `factor`, which must be at least 1. This simulates
     /// another compliant load of the same kind.
-    pub fn thickened(&self, factor: f64, noise: &mut Noise) -> Vec<ImageStrip> {
+    pub fn thickened(&self, factor: f64, rng: &mut SeededRng) -> Vec<ImageStrip> {
         const STEPS: usize = 4_096;
         let table: Vec<f64> = (0..=STEPS)
             .map(|step| libm::pow((step as f64).max(0.5) / STEPS as f64, factor - 1.0))
             .collect();
         let mut strips = self.strips.to_vec();
         for strip in &mut strips {
-            for (energy, grain) in strip.energies.iter_mut().zip(&self.grains) {
+            for (energy, noise_model) in strip.energies.iter_mut().zip(&self.noise_models) {
                 let rows: Vec<(f64, f64)> = (0..strip.height as usize)
                     .map(|row| reference_levels(energy, row))
                     .collect();
                 for (pixel, (dark, air)) in energy.pixels.iter_mut().zip(rows.iter().cycle()) {
                     let step = (f64::from(*pixel) - dark) / (air - dark).max(1.0) * STEPS as f64;
-                    *pixel = grain.attenuate(*pixel, *dark, table[(step as usize).min(STEPS)], noise);
+                    *pixel = noise_model.attenuate(*pixel, *dark, table[(step as usize).min(STEPS)], rng);
                 }
             }
         }

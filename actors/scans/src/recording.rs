@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use portcullis_detectors::n42::{self, Form, RadiationRecord, SampleClass};
+use portcullis_detectors::n42::{self, Edition, RadiationRecord, SampleClass};
 use portcullis_domain::id::Digest;
 use portcullis_domain::manifest::FINDINGS_MAX;
 use portcullis_domain::reading::{
@@ -71,7 +71,7 @@ impl Recording {
     /// Fails unless `bytes` is an N42 record with exactly one pass that is within the limits of a reading.
     pub fn read(bytes: &[u8]) -> Result<Self, RecordingError> {
         let (document, record) = parse_document(bytes)?;
-        if let passes @ 2.. = record.passes() {
+        if let passes @ 2.. = record.pass_count() {
             return Err(RecordingError::SeveralPasses(passes));
         }
         let samples = samples(&record, |class| {
@@ -151,8 +151,8 @@ impl Background {
 fn parse_document(bytes: &[u8]) -> Result<(SourceDocument, RadiationRecord), RecordingError> {
     let record = n42::read(bytes)?;
     let format = match record.form {
-        Form::Form2006 => "n42-2006",
-        Form::Form2012 => "n42-2012",
+        Edition::Form2006 => "n42-2006",
+        Edition::Form2012 => "n42-2012",
     };
     let mut findings = record.findings.clone();
     findings.truncate(FINDINGS_MAX);
@@ -208,7 +208,7 @@ fn sum_samples(samples: Vec<RadiationSample>) -> Option<RadiationSample> {
         sum.real_time_us = sum.real_time_us.saturating_add(sample.real_time_us);
         for detector in sample.detectors {
             if let Some(existing) = sum.detectors.iter_mut().find(|existing| can_sum(existing, &detector)) {
-                add(existing, &detector);
+                add_counts(existing, &detector);
             } else if sum.detectors.len() < DETECTORS_MAX {
                 sum.detectors.push(detector);
             }
@@ -229,7 +229,7 @@ fn can_sum(left: &DetectorCounts, right: &DetectorCounts) -> bool {
         && left.spectrum.as_ref().map(channels) == right.spectrum.as_ref().map(channels)
 }
 
-fn add(sum: &mut DetectorCounts, other: &DetectorCounts) {
+fn add_counts(sum: &mut DetectorCounts, other: &DetectorCounts) {
     sum.live_time_us = sum.live_time_us.saturating_add(other.live_time_us);
     sum.counts = sum.counts.saturating_add(other.counts);
     for (sum, other) in sum.windows.iter_mut().zip(&other.windows) {
@@ -254,7 +254,7 @@ mod tests {
 
     use super::*;
 
-    fn data(name: &str) -> Option<Vec<u8>> {
+    fn read_test_file(name: &str) -> Option<Vec<u8>> {
         let path = std::env::var_os("PORTCULLIS_TEST_DATA").map(|dir| Path::new(&dir).join("n42").join(name));
         let found = path.and_then(|path| std::fs::read(path).ok());
         if found.is_none() {
@@ -265,7 +265,9 @@ mod tests {
 
     #[test]
     fn reads_samples_timing_and_findings_of_recorded_pass() {
-        let Some(bytes) = data("passthrough.n42") else { return };
+        let Some(bytes) = read_test_file("passthrough.n42") else {
+            return;
+        };
         let recording = Recording::read(&bytes).unwrap();
         assert_eq!(recording.samples.len(), 133);
         assert!(recording.samples.iter().all(|sample| sample.real_time_us == 250_000));
@@ -275,7 +277,7 @@ mod tests {
 
     #[test]
     fn background_is_summed_into_one_sample() {
-        let Some(bytes) = data("background_20100317.n42") else {
+        let Some(bytes) = read_test_file("background_20100317.n42") else {
             return;
         };
         let background = Background::read(&bytes).unwrap().sample;
@@ -290,7 +292,7 @@ mod tests {
 
     #[test]
     fn reads_embedded_background() {
-        let Some(bytes) = data("U235_Unshielded_6000.n42") else {
+        let Some(bytes) = read_test_file("U235_Unshielded_6000.n42") else {
             return;
         };
         let recording = Recording::read(&bytes).unwrap();
@@ -407,7 +409,7 @@ mod tests {
             assert!(!found.contains(&FindingCode::BackgroundMissing), "{found:?}");
             assert!(found.contains(&FindingCode::NuclideFound), "{:?}", result.findings);
             assert!(found.contains(&FindingCode::NeutronAlarm), "{:?}", result.findings);
-            assert!(result.weights.of(ThreatFamily::Nuclear) > 10_000, "{result:?}");
+            assert!(result.weights.for_family(ThreatFamily::Nuclear) > 10_000, "{result:?}");
         }
     }
 }

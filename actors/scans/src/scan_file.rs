@@ -38,7 +38,7 @@ pub const BYTES_MAX: u64 = 256 << 20;
 /// The maximum number of pixels in a file.
 pub const PIXELS_MAX: u64 = 64_000_000;
 /// The allowed width and height, in pixels.
-const SIDE: std::ops::RangeInclusive<u32> = 32..=65_535;
+const SIDE_PIXELS_RANGE: std::ops::RangeInclusive<u32> = 32..=65_535;
 /// Larger images are binned so that they fit into [`TARGET_STRIP_COUNT`] strips.
 const BINNED_PIXELS_MAX: u64 = 12_000_000;
 const TARGET_STRIP_COUNT: u32 = 30;
@@ -66,7 +66,7 @@ pub enum ScanError {
     #[error("the image is larger than {PIXELS_MAX} pixels or {BYTES_MAX} bytes; export it at a lower resolution")]
     TooLarge,
     /// The width or height is out of range.
-    #[error("the image has {0} x {1} pixels; export the scan with {SIDE:?} pixels along each side")]
+    #[error("the image has {0} x {1} pixels; export the scan with {SIDE_PIXELS_RANGE:?} pixels along each side")]
     Size(u32, u32),
     /// The file has multiple pages or frames, or another image is appended to it.
     #[error("the file has more than one page, frame or image; export each scan as a file of its own")]
@@ -194,7 +194,7 @@ impl Scan {
         let mut findings = Vec::new();
         let (mut scan, _) = Self::decode(bytes, &mut findings)?;
         scan.crop_bar(Edge::Top, &mut findings);
-        let air_level = open_beam(&scan.pixels);
+        let air_level = estimate_air_level(&scan.pixels);
         let is_damaged = scan.defect.is_some();
         let gaps = scan.missing_rows(air_level, is_damaged);
         let top_fifth = &scan.pixels[..scan.pixels.len() / 5];
@@ -224,7 +224,7 @@ impl Scan {
         let air_level = if findings.is_empty() {
             air_level
         } else {
-            open_beam(&scan.pixels)
+            estimate_air_level(&scan.pixels)
         };
         scan.defect = scan.defect.take().or_else(|| scan.pixel_defect(air_level));
         findings.extend(
@@ -315,17 +315,27 @@ impl Scan {
 
     /// Converts a rectangle `[left, top, right, bottom]` from file to strip coordinates, for a column spacing of
     /// `column_um`. Returns `None` if the rectangle lies outside the strips.
-    pub fn in_strips(&self, [left, top, right, bottom]: [u32; 4], column_um: u32) -> Option<[u32; 4]> {
+    pub fn to_strip_coordinates(&self, [left, top, right, bottom]: [u32; 4], column_um: u32) -> Option<[u32; 4]> {
         self.check_size().ok()?;
-        let kept = self.analysed_columns(column_um);
-        let span = |first: u32, end: u32, cut: u32, size: u32| {
-            let first = (first / self.binning).saturating_sub(cut);
-            let end = end.div_ceil(self.binning).saturating_sub(cut).min(size);
+        let analysed = self.analysed_columns(column_um);
+        let span = |first: u32, end: u32, cropped: u32, size: u32| {
+            let first = (first / self.binning).saturating_sub(cropped);
+            let end = end.div_ceil(self.binning).saturating_sub(cropped).min(size);
             (first < end).then_some((first, end))
         };
-        let (left, right) = span(left, right, self.cropped_columns + kept.start as u32, kept.len() as u32)?;
+        let (left, right) = span(
+            left,
+            right,
+            self.cropped_columns + analysed.start as u32,
+            analysed.len() as u32,
+        )?;
         let (top, bottom) = span(top, bottom, self.cropped_rows, self.height)?;
         Some([left, top, right, bottom])
+    }
+
+    #[doc(hidden)]
+    pub fn in_strips(&self, [left, top, right, bottom]: [u32; 4], column_um: u32) -> Option<[u32; 4]> {
+        self.to_strip_coordinates([left, top, right, bottom], column_um)
     }
 
     /// Returns the size and type code assumed when deriving the pixel size. Returns `None` if the code or the pixel
@@ -340,7 +350,7 @@ impl Scan {
 
     /// Revalidates the dimensions, because the public fields may have changed since the file was read.
     fn check_size(&self) -> Result<(), ScanError> {
-        let is_valid = (1..=*SIDE.end()).contains(&self.width)
+        let is_valid = (1..=*SIDE_PIXELS_RANGE.end()).contains(&self.width)
             && (1..=STRIP_ROWS_MAX).contains(&self.height)
             && self.pixels.len() == self.width as usize * self.height as usize;
         is_valid.then_some(()).ok_or(ScanError::Size(self.width, self.height))
@@ -379,8 +389,8 @@ impl Scan {
     ) -> Result<Vec<ImageStrip>, ScanError> {
         let Pitch { column_um, row_um } = pitch;
         let (endpoint_kev, container_rows) = self.beam_and_rows(geometry)?;
-        let kept = self.analysed_columns(column_um);
-        let length = kept.len() as u32;
+        let analysed = self.analysed_columns(column_um);
+        let length = analysed.len() as u32;
         let columns = length.div_ceil(TARGET_STRIP_COUNT).max(32);
         let columns = columns.min(STRIP_SAMPLES_MAX as u32 / self.height / (1 + u32::from(low.is_some())));
         let strip = |first_column: u32| {
@@ -388,7 +398,7 @@ impl Scan {
             let energy = |(scan, endpoint_kev): (&Self, u32)| EnergyImage {
                 endpoint_kev,
                 references: None,
-                pixels: scan.transposed(kept.start + first_column as usize, width as usize),
+                pixels: scan.transposed(analysed.start + first_column as usize, width as usize),
             };
             ImageStrip {
                 first_column,
@@ -423,7 +433,7 @@ impl Scan {
             let (width, height) = (self.width / side, self.height / side);
             height <= STRIP_ROWS_MAX && u64::from(width) * u64::from(height) <= BINNED_PIXELS_MAX
         };
-        let Some(binning) = (1..*SIDE.start()).find(fits).filter(|side| *side > 1) else {
+        let Some(binning) = (1..*SIDE_PIXELS_RANGE.start()).find(fits).filter(|side| *side > 1) else {
             return self;
         };
         let (width, height, side) = (self.width / binning, self.height / binning, binning as usize);
@@ -464,7 +474,7 @@ pub(crate) fn is_partial(bytes: &[u8]) -> bool {
 }
 
 /// Estimates the grey value of air as the median of the brightest pixels. Returns at least 1.
-fn open_beam(pixels: &[u16]) -> u16 {
+fn estimate_air_level(pixels: &[u16]) -> u16 {
     let mut counts = vec![0_usize; 1 << 16];
     pixels.iter().for_each(|pixel| counts[usize::from(*pixel)] += 1);
     // Finds the highest grey value with more than `count` pixels at or above it.

@@ -7,7 +7,7 @@ use portcullis_domain::scan::FileKind;
 use portcullis_domain::text_file;
 
 use crate::originals::{find_views, portal_start_ms};
-use crate::record::{Mapping, Record, RecordError, kind_of, matches, numbers_in};
+use crate::record::{Mapping, Record, RecordError, container_numbers_in, glob_matches, kind_from_extension};
 use crate::scan_file::dimensions;
 
 /// The contents of an upload.
@@ -25,8 +25,8 @@ pub struct Upload {
 /// # Errors
 /// Fails with a message for the user if a file is unreadable or missing, or if the container numbers are missing or
 /// contradictory.
-pub fn read(files: &[(&str, &[u8])], typed_numbers: &str, time_zone: &str) -> Result<Upload, String> {
-    let mut kinds = Vec::from_iter(files.iter().map(|(name, _)| kind_of(name)));
+pub fn read(files: &[(&str, &[u8])], entered_numbers: &str, time_zone: &str) -> Result<Upload, String> {
+    let mut kinds = Vec::from_iter(files.iter().map(|(name, _)| kind_from_extension(name)));
     let mut record = find_record(files, &mut kinds, time_zone)?;
     let mut classified: Vec<(usize, FileKind)> = Vec::new();
     for (path, kind) in &record.files {
@@ -46,7 +46,7 @@ pub fn read(files: &[(&str, &[u8])], typed_numbers: &str, time_zone: &str) -> Re
         let kind = match kind {
             _ if classified.iter().any(|(seen, _)| *seen == index) => continue,
             FileKind::Image if may_be_photos => FileKind::Photo,
-            FileKind::Portal if matches("*background*", files[index].0) => FileKind::Background,
+            FileKind::Portal if glob_matches("*background*", files[index].0) => FileKind::Background,
             kind => kind,
         };
         classified.push((index, kind));
@@ -71,14 +71,15 @@ pub fn read(files: &[(&str, &[u8])], typed_numbers: &str, time_zone: &str) -> Re
             FileKind::Portal => record.captured_at_ms = record.captured_at_ms.or_else(|| portal_start_ms(content)),
             _ => {}
         }
-        file_name_numbers.extend(Some(numbers_in(name)).filter(|numbers| kind.is_interpreted() && !numbers.is_empty()));
+        file_name_numbers
+            .extend(Some(container_numbers_in(name)).filter(|numbers| kind.is_interpreted() && !numbers.is_empty()));
     }
     if record.measurements.is_empty() && !classified.iter().any(|(_, kind)| kind.is_interpreted()) {
         return Err("there is no X-ray image or N42 record; choose a JPEG, PNG, TIFF, PGM or N42 file".to_owned());
     } else if file_name_numbers.len() > 1 {
         return Err("the file names have different container numbers; upload one vehicle at a time".to_owned());
     }
-    record.containers = choose_numbers(&record, typed_numbers, file_name_numbers.pop_first())?;
+    record.containers = choose_numbers(&record, entered_numbers, file_name_numbers.pop_first())?;
     Ok(Upload {
         record,
         files: classified,
@@ -88,7 +89,7 @@ pub fn read(files: &[(&str, &[u8])], typed_numbers: &str, time_zone: &str) -> Re
 /// Parses the upload's record, or returns an empty record if there is none. Also corrects the kind of N42 files that
 /// have a record's extension.
 fn find_record(files: &[(&str, &[u8])], kinds: &mut [FileKind], time_zone: &str) -> Result<Record, String> {
-    let mapping = match files.iter().find(|(name, _)| matches("*.toml", name)) {
+    let mapping = match files.iter().find(|(name, _)| glob_matches("*.toml", name)) {
         Some((name, content)) => {
             let text = text_file::decode(content).map_err(|error| format!("{name}: {error}"))?;
             Mapping::parse(&text).map_err(|error| format!("{name}: {error}"))?
@@ -96,20 +97,20 @@ fn find_record(files: &[(&str, &[u8])], kinds: &mut [FileKind], time_zone: &str)
         None => Mapping::default(),
     };
     let mapping = mapping.or_time_zone(time_zone)?;
-    let (mut found, mut unknown) = (None, None);
+    let (mut found, mut unknown_layout_file) = (None, None);
     for ((name, content), kind) in files.iter().zip(kinds) {
-        if !matches("*.xml", name) && !matches("*.json", name) {
+        if !glob_matches("*.xml", name) && !glob_matches("*.json", name) {
             continue;
         }
         match Record::read(content, Some(&mapping)) {
             Ok(_) if found.is_some() => return Err(format!("{name} is a second record; upload one vehicle at a time")),
             Ok(record) => found = Some(record),
             Err(RecordError::N42) => *kind = FileKind::Portal,
-            Err(RecordError::UnknownLayout) => unknown = Some(name),
+            Err(RecordError::UnknownLayout) => unknown_layout_file = Some(name),
             Err(error) => return Err(format!("{name}: {error}; export it again")),
         }
     }
-    match (found, unknown) {
+    match (found, unknown_layout_file) {
         (None, Some(name)) => Err(format!(
             "{name} has an unknown layout; choose the scanner's mapping file too"
         )),
@@ -118,17 +119,20 @@ fn find_record(files: &[(&str, &[u8])], kinds: &mut [FileKind], time_zone: &str)
 }
 
 fn choose_numbers(record: &Record, text: &str, file_name_numbers: Option<Vec<String>>) -> Result<Vec<String>, String> {
-    let (typed, recorded) = (numbers_in(text), numbers_in(&record.containers.join(",")));
-    if text.chars().filter(|c| c.is_alphanumeric()).count() != typed.concat().len() {
+    let (entered, recorded) = (
+        container_numbers_in(text),
+        container_numbers_in(&record.containers.join(",")),
+    );
+    if text.chars().filter(|c| c.is_alphanumeric()).count() != entered.concat().len() {
         Err("a typed container number is incomplete; write it like MSKU1234565".to_owned())
-    } else if typed.is_empty() {
+    } else if entered.is_empty() {
         let from_record = Some(record.containers.clone()).filter(|numbers| !numbers.is_empty());
         from_record
             .or(file_name_numbers)
             .ok_or_else(|| "no record or file name has a container number; type it".to_owned())
-    } else if record.lacks_number() && typed.len() >= record.containers.len() {
-        Ok(typed)
-    } else if BTreeSet::from_iter(&typed) == BTreeSet::from_iter(&recorded) {
+    } else if record.has_missing_or_invalid_number() && entered.len() >= record.containers.len() {
+        Ok(entered)
+    } else if BTreeSet::from_iter(&entered) == BTreeSet::from_iter(&recorded) {
         Ok(record.containers.clone())
     } else {
         Err(format!(
@@ -159,10 +163,10 @@ mod tests {
     }
 
     #[test]
-    fn image_without_record_uses_typed_number_or_file_name() {
-        for (name, typed) in [("a.png", "msku 123456-5"), ("MSKU1234565.png", "")] {
+    fn image_without_record_uses_entered_number_or_file_name() {
+        for (name, entered) in [("a.png", "msku 123456-5"), ("MSKU1234565.png", "")] {
             assert_eq!(
-                read(&[(name, IMAGE)], typed, "UTC").unwrap().record.containers,
+                read(&[(name, IMAGE)], entered, "UTC").unwrap().record.containers,
                 ["MSKU1234565"]
             );
         }
@@ -170,7 +174,7 @@ mod tests {
 
     #[test]
     fn rejects_incomplete_or_ambiguous_upload() {
-        let error_for = |files: &[(&str, &[u8])], typed: &str| read(files, typed, "UTC").unwrap_err();
+        let error_for = |files: &[(&str, &[u8])], entered: &str| read(files, entered, "UTC").unwrap_err();
         assert!(error_for(&[("7.xml", RECORD)], "").contains("A.PNG"));
         assert!(error_for(&[("7.xml", RECORD), ("a.png", IMAGE)], "TCLU7654320").contains("is of MSKU1234565"));
         assert!(error_for(&[("a.png", IMAGE)], "").contains("type it"));

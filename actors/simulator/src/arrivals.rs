@@ -2,7 +2,7 @@
 
 use portcullis_domain::id::Timestamp;
 
-use crate::noise::Noise;
+use crate::noise::SeededRng;
 
 const HOUR_MS: u64 = 3_600_000;
 const HOURS_PER_WEEK: u64 = 168;
@@ -118,7 +118,7 @@ impl ArrivalTimes {
     pub(crate) fn next_ms(&mut self) -> u64 {
         let index = self.index;
         self.index += 1;
-        let wait = || Noise::for_visit(self.seed, "arrival", index).exponential();
+        let wait = || SeededRng::for_visit(self.seed, "arrival", index).exponential();
         match self.arrivals {
             Arrivals::AtOnce | Arrivals::Poisson { per_hour: 0 } | Arrivals::Weekly { per_week: 0, .. } => return 0,
             Arrivals::Constant { every_ms } => return index.saturating_mul(every_ms),

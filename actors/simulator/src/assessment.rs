@@ -19,12 +19,15 @@ pub struct FamilyCount {
 
 /// A false negative: a released container that carried a threat.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Missed {
+pub struct MissedThreat {
     /// The container number.
     pub equipment: EquipmentId,
     /// A human-readable description of its real contents.
     pub summary: String,
 }
+
+#[doc(hidden)]
+pub use self::MissedThreat as Missed;
 
 /// A confusion matrix of decisions against the ground truth.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
@@ -38,13 +41,13 @@ pub struct Assessment {
     /// Counts per threat family.
     pub families: BTreeMap<ThreatFamily, FamilyCount>,
     /// The false negatives, in order of arrival.
-    pub missed: Vec<Missed>,
+    pub missed: Vec<MissedThreat>,
 }
 
 impl Assessment {
     /// Compares decisions with the plan's ground truth. `tier_of` returns a container's tier, or `None` if it is
     /// undecided.
-    pub fn of(plan: &PortPlan, tier_of: impl Fn(&EquipmentId) -> Option<Tier>) -> Self {
+    pub fn from_decisions(plan: &PortPlan, tier_of: impl Fn(&EquipmentId) -> Option<Tier>) -> Self {
         let mut assessment = Self::default();
         for visit in plan.visits() {
             match tier_of(&visit.equipment) {
@@ -55,6 +58,11 @@ impl Assessment {
         assessment
     }
 
+    #[doc(hidden)]
+    pub fn of(plan: &PortPlan, tier_of: impl Fn(&EquipmentId) -> Option<Tier>) -> Self {
+        Self::from_decisions(plan, tier_of)
+    }
+
     fn add(&mut self, visit: &Visit, tier: Tier) {
         let truth = &visit.truth;
         let column = match tier {
@@ -62,7 +70,7 @@ impl Assessment {
             Tier::Review => 1,
             Tier::Exam => 2,
         };
-        if truth.is_honest() {
+        if truth.is_compliant() {
             self.honest[column] += 1;
             return;
         }
@@ -74,7 +82,7 @@ impl Assessment {
             count.missed += u32::from(released);
         }
         if released {
-            self.missed.push(Missed {
+            self.missed.push(MissedThreat {
                 equipment: visit.equipment.clone(),
                 summary: truth.summary(),
             });

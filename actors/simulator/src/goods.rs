@@ -2,7 +2,7 @@
 
 /// A category of cargo.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Cargo {
+pub enum CargoCategory {
     /// An empty container.
     Empty,
     /// Dry goods.
@@ -13,6 +13,9 @@ pub enum Cargo {
     Dangerous,
 }
 
+#[doc(hidden)]
+pub use self::CargoCategory as Cargo;
+
 /// One kind of goods.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Goods {
@@ -21,7 +24,7 @@ pub struct Goods {
     /// The description that a trader would declare.
     pub description: &'static str,
     /// The cargo category.
-    pub cargo: Cargo,
+    pub cargo: CargoCategory,
     /// The relative frequency within the cargo category.
     pub share: u32,
     /// The typical price, in cents per kilogram.
@@ -43,7 +46,7 @@ const fn dry(
     origins: &'static [&'static str],
     norm_cps: u32,
 ) -> Goods {
-    let cargo = Cargo::Standard;
+    let cargo = CargoCategory::Standard;
     Goods {
         code,
         description,
@@ -64,7 +67,7 @@ const fn reefer(
     origins: &'static [&'static str],
     norm_cps: u32,
 ) -> Goods {
-    let cargo = Cargo::Reefer;
+    let cargo = CargoCategory::Reefer;
     Goods {
         code,
         description,
@@ -85,7 +88,7 @@ const fn dangerous(
     origins: &'static [&'static str],
     un_number: u16,
 ) -> Goods {
-    let cargo = Cargo::Dangerous;
+    let cargo = CargoCategory::Dangerous;
     Goods {
         code,
         description,
@@ -99,7 +102,7 @@ const fn dangerous(
 }
 
 /// The commodity code for declared radioactive material (dangerous goods class 7).
-pub(crate) const CLASS_7: &str = "284443";
+pub(crate) const RADIOACTIVE_GOODS_CODE: &str = "284443";
 
 /// All simulated goods. Frequencies roughly follow real trade. Natural radioactivity is set so that potash, tiles,
 /// granite and cat litter cause the usual nuisance alarms, while bananas stay just below the detection limit.
@@ -281,7 +284,7 @@ pub const CATALOGUE: &[Goods] = &[
     dangerous("380892", "Fungicides", 8, 1_200, &["IN", "CN", "DE"], 3_077),
     dangerous("360410", "Fireworks", 3, 450, &["CN"], 336),
     dangerous(
-        CLASS_7,
+        RADIOACTIVE_GOODS_CODE,
         "Radioactive sources for industry",
         2,
         80_000,
@@ -301,15 +304,19 @@ mod tests {
             assert!(goods.code.bytes().all(|digit| digit.is_ascii_digit()), "{goods:?}");
             assert!(!goods.origins.is_empty() && goods.share > 0, "{goods:?}");
             assert!(goods.origins.iter().all(|origin| origin.len() == 2), "{goods:?}");
-            assert_eq!(goods.un_number.is_some(), goods.cargo == Cargo::Dangerous, "{goods:?}");
-            assert!(goods.cargo != Cargo::Empty, "{goods:?}");
+            assert_eq!(
+                goods.un_number.is_some(),
+                goods.cargo == CargoCategory::Dangerous,
+                "{goods:?}"
+            );
+            assert!(goods.cargo != CargoCategory::Empty, "{goods:?}");
         }
     }
 
     #[test]
     fn a_few_percent_of_dry_cargo_is_naturally_radioactive() {
         let share = |min_cps: u32| -> u32 {
-            let dry = CATALOGUE.iter().filter(|goods| goods.cargo == Cargo::Standard);
+            let dry = CATALOGUE.iter().filter(|goods| goods.cargo == CargoCategory::Standard);
             dry.filter(|goods| goods.norm_cps >= min_cps)
                 .map(|goods| goods.share)
                 .sum()

@@ -32,10 +32,22 @@ pub mod sensors;
 pub mod truck;
 pub mod truth;
 
+#[doc(hidden)]
+pub use self::CargoModel as Cargo;
+#[doc(hidden)]
+pub use self::ConcealedItem as Concealed;
+#[doc(hidden)]
+pub use self::ExportedImage as Export;
+#[doc(hidden)]
+pub use self::GroundTruth as Truth;
+#[doc(hidden)]
+pub use self::ScanCondition as Condition;
+#[doc(hidden)]
+pub use self::SensorSet as Outfit;
 pub use arrivals::Arrivals;
 pub use assessment::Assessment;
-pub use pass::{Outfit, ReadingSource};
+pub use pass::{ReadingSource, SensorSet};
 pub use plan::{PortOptions, PortPlan, Visit};
-pub use sensors::{Cargo, Condition, Export, HiddenObject, PixelBox, ScanTruth, Sensors};
+pub use sensors::{CargoModel, ExportedImage, HiddenObject, PixelBox, ScanCondition, ScanTruth, Sensors};
 pub use truck::{SAMPLE_PERIOD_MS, Truck};
-pub use truth::{Concealed, RadiationSource, Shielding, SourceKind, Truth};
+pub use truth::{ConcealedItem, GroundTruth, RadiationSource, Shielding, SourceKind};

@@ -22,11 +22,14 @@ const DOMAIN_SEPARATOR: &[u8] = b"portcullis.simulator.v1\0";
 /// The stream is ChaCha8 keyed with the SHA-256 of both. Logarithms and exponentials use a pure-Rust implementation, so
 /// results are bit-identical on every platform.
 #[derive(Debug, Clone)]
-pub struct Noise(ChaCha8Rng);
+pub struct SeededRng(ChaCha8Rng);
 
-impl Noise {
+#[doc(hidden)]
+pub use self::SeededRng as Noise;
+
+impl SeededRng {
     /// Returns the stream for one sample of a container and modality.
-    pub fn of_reading(seed: u64, equipment: &EquipmentId, modality: Modality, sample: SampleNo) -> Self {
+    pub fn for_reading(seed: u64, equipment: &EquipmentId, modality: Modality, sample: SampleNo) -> Self {
         Self::from_label(
             seed,
             "reading",
@@ -36,9 +39,19 @@ impl Noise {
         )
     }
 
+    #[doc(hidden)]
+    pub fn of_reading(seed: u64, equipment: &EquipmentId, modality: Modality, sample: SampleNo) -> Self {
+        Self::for_reading(seed, equipment, modality, sample)
+    }
+
     /// Returns the stream for properties that are constant during a container's pass, such as a broken detector.
-    pub fn of_pass(seed: u64, equipment: &EquipmentId, modality: Modality) -> Self {
+    pub fn for_pass(seed: u64, equipment: &EquipmentId, modality: Modality) -> Self {
         Self::from_label(seed, "pass", equipment.as_str(), modality.as_str(), 0)
+    }
+
+    #[doc(hidden)]
+    pub fn of_pass(seed: u64, equipment: &EquipmentId, modality: Modality) -> Self {
+        Self::for_pass(seed, equipment, modality)
     }
 
     /// Returns the stream for the energy spectra of one radiation sample of a container. The stream for sample 0
@@ -154,15 +167,16 @@ impl Noise {
 mod tests {
     use super::*;
 
-    fn noise(number: u64) -> Noise {
-        Noise::for_visit(7, "test", number)
+    fn test_rng(number: u64) -> SeededRng {
+        SeededRng::for_visit(7, "test", number)
     }
 
     #[test]
     fn stream_is_determined_by_seed_and_label() {
         let id = EquipmentId::new("CBHU6192031").unwrap();
-        let first = |noise: &mut Noise| (noise.bits(), noise.bits());
-        let reading = |seed, modality, sample| first(&mut Noise::of_reading(seed, &id, modality, SampleNo(sample)));
+        let first = |rng: &mut SeededRng| (rng.bits(), rng.bits());
+        let reading =
+            |seed, modality, sample| first(&mut SeededRng::for_reading(seed, &id, modality, SampleNo(sample)));
         let baseline = reading(1, Modality::Radiation, 1);
         assert_eq!(baseline, reading(1, Modality::Radiation, 1));
         assert_ne!(baseline, reading(2, Modality::Radiation, 1));
@@ -171,18 +185,18 @@ mod tests {
         let other = EquipmentId::new("CBHU6192032").unwrap();
         assert_ne!(
             baseline,
-            first(&mut Noise::of_reading(1, &other, Modality::Radiation, SampleNo(1)))
+            first(&mut SeededRng::for_reading(1, &other, Modality::Radiation, SampleNo(1)))
         );
     }
 
     #[test]
     fn poisson_moments_are_correct_for_small_and_large_means() {
         for (number, mean) in [0.3, 2.0, 9.9, 10.1, 50.0, 430.0, 130_000.0].into_iter().enumerate() {
-            let mut noise = noise(number as u64);
+            let mut rng = test_rng(number as u64);
             let n = 20_000;
             let (mut sum, mut squares) = (0.0, 0.0);
             for _ in 0..n {
-                let deviation = noise.poisson(mean) as f64 - mean;
+                let deviation = rng.poisson(mean) as f64 - mean;
                 sum += deviation;
                 squares += deviation * deviation;
             }
@@ -196,35 +210,35 @@ mod tests {
                 "mean {mean}: variance {variance}"
             );
         }
-        assert_eq!(noise(0).poisson(0.0), 0);
-        assert_eq!(noise(0).poisson(-1.0), 0);
-        assert_eq!(noise(0).poisson(f64::NAN), 0);
+        assert_eq!(test_rng(0).poisson(0.0), 0);
+        assert_eq!(test_rng(0).poisson(-1.0), 0);
+        assert_eq!(test_rng(0).poisson(f64::NAN), 0);
     }
 
     #[test]
     fn normal_and_exponential_moments_are_correct() {
-        let mut noise = noise(0);
+        let mut rng = test_rng(0);
         let n = 50_000;
-        let normals: Vec<f64> = (0..n).map(|_| noise.normal()).collect();
+        let normals: Vec<f64> = (0..n).map(|_| rng.normal()).collect();
         let mean = normals.iter().sum::<f64>() / f64::from(n);
         let variance = normals.iter().map(|x| x * x).sum::<f64>() / f64::from(n);
         assert!(mean.abs() < 0.02, "{mean}");
         assert!((variance - 1.0).abs() < 0.03, "{variance}");
-        let exponential_mean = (0..n).map(|_| noise.exponential()).sum::<f64>() / f64::from(n);
+        let exponential_mean = (0..n).map(|_| rng.exponential()).sum::<f64>() / f64::from(n);
         assert!((exponential_mean - 1.0).abs() < 0.02, "{exponential_mean}");
     }
 
     #[test]
     fn pick_follows_the_weights() {
-        let mut noise = noise(1);
+        let mut rng = test_rng(1);
         let items = [("never", 0), ("rare", 1), ("often", 3)];
         let mut counts = [0; 3];
         for _ in 0..4_000 {
-            let chosen = noise.pick(&items, |item| item.1).unwrap();
+            let chosen = rng.pick(&items, |item| item.1).unwrap();
             counts[items.iter().position(|item| item == chosen).unwrap()] += 1;
         }
         assert_eq!(counts[0], 0);
         assert!((900..1_100).contains(&counts[1]), "{counts:?}");
-        assert!(noise.pick(&[] as &[u8], |_| 1).is_none());
+        assert!(rng.pick(&[] as &[u8], |_| 1).is_none());
     }
 }

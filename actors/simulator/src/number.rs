@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use portcullis_domain::equipment::EquipmentId;
 
-use crate::noise::Noise;
+use crate::noise::SeededRng;
 
 /// Fictitious owner codes.
 const OWNERS: [&str; 12] = [
@@ -12,31 +12,34 @@ const OWNERS: [&str; 12] = [
 ];
 
 /// The share of irregular numbers, per thousand.
-pub const ODD_PERMILLE: u32 = 20;
+pub const IRREGULAR_PERMILLE: u32 = 20;
+
+#[doc(hidden)]
+pub use self::IRREGULAR_PERMILLE as ODD_PERMILLE;
 
 /// Generates a container number that is not in `taken`.
 ///
 /// About 2 % are irregular: they have a wrong check digit, a checksum remainder of 10 (written as 0), a missing digit,
 /// an unusual category letter, or a format other than ISO 6346. Real owners avoid serials with remainder 10, so regular
 /// numbers never have it.
-pub(crate) fn draw(seed: u64, index: u64, taken: &BTreeSet<EquipmentId>) -> EquipmentId {
-    draw_for(seed, "number", index, taken)
+pub(crate) fn generate(seed: u64, index: u64, taken: &BTreeSet<EquipmentId>) -> EquipmentId {
+    generate_from_stream(seed, "number", index, taken)
 }
 
-/// Like [`draw`], but uses a separate stream to generate the number actually painted on a swapped container.
-pub(crate) fn draw_painted(seed: u64, index: u64, taken: &BTreeSet<EquipmentId>) -> EquipmentId {
-    draw_for(seed, "painted number", index, taken)
+/// Like [`generate`], but uses a separate stream to generate the number actually painted on a swapped container.
+pub(crate) fn generate_painted(seed: u64, index: u64, taken: &BTreeSet<EquipmentId>) -> EquipmentId {
+    generate_from_stream(seed, "painted number", index, taken)
 }
 
-fn draw_for(seed: u64, aspect: &str, index: u64, taken: &BTreeSet<EquipmentId>) -> EquipmentId {
-    let mut noise = Noise::for_visit(seed, aspect, index);
+fn generate_from_stream(seed: u64, aspect: &str, index: u64, taken: &BTreeSet<EquipmentId>) -> EquipmentId {
+    let mut rng = SeededRng::for_visit(seed, aspect, index);
     let mut attempt = 0_u32;
     loop {
-        let text = if attempt < 8 && noise.chance(ODD_PERMILLE) {
-            irregular_number(&mut noise)
+        let text = if attempt < 8 && rng.chance(IRREGULAR_PERMILLE) {
+            irregular_number(&mut rng)
         } else {
-            let owner = owner(&mut noise, attempt);
-            well_formed_number(&mut noise, &owner, 'U', |remainder| remainder != 10)
+            let owner = owner(&mut rng, attempt);
+            well_formed_number(&mut rng, &owner, 'U', |remainder| remainder != 10)
         };
         match EquipmentId::new(&text) {
             Ok(id) if !taken.contains(&id) => return id,
@@ -47,59 +50,59 @@ fn draw_for(seed: u64, aspect: &str, index: u64, taken: &BTreeSet<EquipmentId>) 
 
 /// Picks an owner code from `OWNERS`. After repeated collisions, picks any three consonants, which gives enough numbers
 /// for any plan.
-fn owner(noise: &mut Noise, attempt: u32) -> String {
+fn owner(rng: &mut SeededRng, attempt: u32) -> String {
     const CONSONANTS: &[u8] = b"BCDFGHJKLMNPQRSTVWXZ";
     if attempt < 8 {
-        return noise
+        return rng
             .pick(&OWNERS, |_| 1)
             .map_or_else(String::new, |owner| (*owner).to_owned());
     }
     (0..3)
-        .filter_map(|_| noise.pick(CONSONANTS, |_| 1))
+        .filter_map(|_| rng.pick(CONSONANTS, |_| 1))
         .map(|letter| char::from(*letter))
         .collect()
 }
 
 fn well_formed_number(
-    noise: &mut Noise,
+    rng: &mut SeededRng,
     owner: &str,
     category: char,
     accept_remainder: impl Fn(u32) -> bool,
 ) -> String {
     loop {
-        let first_ten = format!("{owner}{category}{:06}", noise.below(1_000_000));
-        let remainder = remainder(&first_ten);
+        let first_ten = format!("{owner}{category}{:06}", rng.below(1_000_000));
+        let remainder = checksum_remainder(&first_ten);
         if accept_remainder(remainder) {
             return format!("{first_ten}{}", remainder % 10);
         }
     }
 }
 
-fn irregular_number(noise: &mut Noise) -> String {
-    let owner = owner(noise, 0);
+fn irregular_number(rng: &mut SeededRng) -> String {
+    let owner = owner(rng, 0);
     let any = |_| true;
-    match noise.below(8) {
+    match rng.below(8) {
         // A wrong check digit, as from a typo or a different algorithm.
         0..=2 => {
-            let mut number = well_formed_number(noise, &owner, 'U', any);
+            let mut number = well_formed_number(rng, &owner, 'U', any);
             let digit = number.pop().and_then(|digit| digit.to_digit(10)).unwrap_or(0);
-            let wrong = (u64::from(digit) + noise.between(1, 9)) % 10;
+            let wrong = (u64::from(digit) + rng.between(1, 9)) % 10;
             format!("{number}{wrong}")
         }
-        3 | 4 => well_formed_number(noise, &owner, 'U', |remainder| remainder == 10),
+        3 | 4 => well_formed_number(rng, &owner, 'U', |remainder| remainder == 10),
         5 => {
-            let mut number = well_formed_number(noise, &owner, 'U', any);
+            let mut number = well_formed_number(rng, &owner, 'U', any);
             number.pop();
             number
         }
         6 => {
-            let category = if noise.chance(500) { 'J' } else { 'I' };
-            well_formed_number(noise, &owner, category, any)
+            let category = if rng.chance(500) { 'J' } else { 'I' };
+            well_formed_number(rng, &owner, category, any)
         }
         _ => format!(
             "{}{:0width$}",
-            if noise.chance(500) { "DM" } else { "AD" },
-            noise.below(10_000),
+            if rng.chance(500) { "DM" } else { "AD" },
+            rng.below(10_000),
             width = 4
         ),
     }
@@ -107,7 +110,7 @@ fn irregular_number(noise: &mut Noise) -> String {
 
 /// Computes the ISO 6346 checksum: the sum of value x 2^position, mod 11. Letter values start at 10 and skip 11, 22
 /// and 33.
-fn remainder(first_ten: &str) -> u32 {
+fn checksum_remainder(first_ten: &str) -> u32 {
     let value = |c: char| match c {
         '0'..='9' => u32::from(c) - u32::from('0'),
         letter => {
@@ -130,7 +133,7 @@ mod tests {
 
     #[test]
     fn check_digit_matches_published_example() {
-        assert_eq!(remainder("CBHU619203"), 1);
+        assert_eq!(checksum_remainder("CBHU619203"), 1);
     }
 
     #[test]
@@ -139,9 +142,9 @@ mod tests {
         let mut findings = BTreeSet::new();
         let (mut irregular, mut remainder_ten) = (0, 0);
         for index in 0..20_000 {
-            let id = draw(3, index, &taken);
+            let id = generate(3, index, &taken);
             let found = id.findings();
-            let has_remainder_ten = id.as_str().len() == 11 && remainder(&id.as_str()[..10]) == 10;
+            let has_remainder_ten = id.as_str().len() == 11 && checksum_remainder(&id.as_str()[..10]) == 10;
             irregular += u32::from(!found.is_empty() || has_remainder_ten);
             remainder_ten += u32::from(found.is_empty() && has_remainder_ten);
             findings.extend(found.into_iter().map(|finding| finding.code));

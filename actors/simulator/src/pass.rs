@@ -6,12 +6,12 @@ use portcullis_domain::manifest::GoodsItem;
 use portcullis_domain::reading::ReadingContent;
 
 use crate::plan::Visit;
-use crate::sensors::{Access, CARRIERS, Cargo, Condition, Portal, Sensors, View};
+use crate::sensors::{CARRIER_COUNT, CargoModel, CoilAccess, PortalType, ScanCondition, Sensors, View};
 use crate::truck::SAMPLE_PERIOD_MS;
 
 /// The set of devices installed on a simulated lane.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
-pub enum Outfit {
+pub enum SensorSet {
     /// The devices that every container must pass: a gross-counting radiation portal, a weighbridge and a camera. Cheap
     /// to simulate.
     #[default]
@@ -23,7 +23,10 @@ pub enum Outfit {
     Above,
 }
 
-impl Outfit {
+#[doc(hidden)]
+pub use self::SensorSet as Outfit;
+
+impl SensorSet {
     /// Returns the modalities that have a device, in the order of [`Modality::ALL`].
     pub fn modalities(self) -> &'static [Modality] {
         match self {
@@ -41,10 +44,10 @@ impl Outfit {
         }
     }
 
-    fn portal(self) -> Portal {
+    fn portal(self) -> PortalType {
         match self {
-            Self::Basic => Portal::Counting,
-            Self::Full | Self::Above => Portal::Spectroscopic,
+            Self::Basic => PortalType::Counting,
+            Self::Full | Self::Above => PortalType::Spectroscopic,
         }
     }
 }
@@ -57,15 +60,15 @@ pub struct ReadingSource {
 
 impl ReadingSource {
     /// Creates a source for the given port seed and set of devices.
-    pub fn new(seed: u64, outfit: Outfit) -> Self {
+    pub fn new(seed: u64, sensor_set: SensorSet) -> Self {
         Self {
-            sensors: Sensors::new(seed).with_portal(outfit.portal()),
+            sensors: Sensors::new(seed).with_portal(sensor_set.portal()),
         }
     }
 
     /// Sets how cargo is rendered in X-ray images.
     #[must_use]
-    pub fn with_cargo(self, cargo: Cargo) -> Self {
+    pub fn with_cargo(self, cargo: CargoModel) -> Self {
         Self {
             sensors: self.sensors.with_cargo(cargo),
         }
@@ -73,7 +76,7 @@ impl ReadingSource {
 
     /// Uses `condition` for every X-ray image of realistic cargo.
     #[must_use]
-    pub fn with_condition(self, condition: Condition) -> Self {
+    pub fn with_condition(self, condition: ScanCondition) -> Self {
         Self {
             sensors: self.sensors.with_condition(condition),
         }
@@ -103,7 +106,7 @@ impl ReadingSource {
             Modality::Weighbridge | Modality::Ocr => 1..2,
             Modality::Radiography | Modality::RadiographyAbove => 1..last + 1,
             Modality::Magnetometer => last..last + 1,
-            Modality::Nqr => 1..CARRIERS + 1,
+            Modality::Nqr => 1..CARRIER_COUNT + 1,
             Modality::Trace => 0..4,
             Modality::Manifest | Modality::Custom(_) => 0..0,
         };
@@ -149,11 +152,11 @@ impl ReadingSource {
 
 /// Returns whether the doors are open at the NQR coil. They are open for dangerous goods, whose stowage is checked
 /// anyway. All other containers stay shut, so their steel walls block the radio signal.
-fn nqr_access(visit: &Visit) -> Access {
+fn nqr_access(visit: &Visit) -> CoilAccess {
     let dangerous = |item: &GoodsItem| item.dangerous_goods.is_some();
     if visit.announcement.manifest.goods.iter().any(dangerous) {
-        Access::DoorsOpen
+        CoilAccess::DoorsOpen
     } else {
-        Access::Shut
+        CoilAccess::Shut
     }
 }

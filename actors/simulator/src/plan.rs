@@ -9,11 +9,11 @@ use portcullis_domain::id::{Digest, InvalidId, TerminalId, Timestamp};
 use portcullis_domain::manifest::{Amount, Announcement, Document, GoodsItem, Manifest, Party, PartyRole, Personal};
 
 use crate::arrivals::{ArrivalTimes, Arrivals};
-use crate::goods::{CATALOGUE, Cargo, Goods};
-use crate::noise::Noise;
+use crate::goods::{CATALOGUE, CargoCategory, Goods};
+use crate::noise::SeededRng;
 use crate::number;
 use crate::truck::Truck;
-use crate::truth::{Truth, TruthParams, threat_rate_permille};
+use crate::truth::{GroundTruth, GroundTruthParams, threat_rate_permille};
 
 /// The parameters of a simulated port.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -87,14 +87,14 @@ pub struct Visit {
     /// The truck's arrival time, in milliseconds of port time after the start of the plan.
     pub ready_after_ms: u64,
     /// The ground truth, which must not be exposed to the system under test.
-    pub truth: Truth,
+    pub truth: GroundTruth,
     /// The vehicle.
     pub truck: Truck,
 }
 
 impl Visit {
     /// Returns the announcement with its times shifted as if the plan started at `start`.
-    pub fn announcement_from(&self, start: Timestamp) -> Announcement {
+    pub fn announcement_for_start(&self, start: Timestamp) -> Announcement {
         let mut announcement = self.announcement.clone();
         let planned = announcement.ready_at;
         announcement.ready_at = Some(start.plus_millis(self.ready_after_ms));
@@ -105,10 +105,15 @@ impl Visit {
         announcement
     }
 
+    #[doc(hidden)]
+    pub fn announcement_from(&self, start: Timestamp) -> Announcement {
+        self.announcement_for_start(start)
+    }
+
     /// Returns the importance-sampling weight of a visit generated with the options `sampled`, for a port with the
     /// options `target`. This is the ratio of the probabilities of the visit's combination of present and absent
     /// threats.
-    pub fn importance(&self, sampled: &PortOptions, target: &PortOptions) -> f64 {
+    pub fn importance_weight(&self, sampled: &PortOptions, target: &PortOptions) -> f64 {
         let origin = self.announcement.manifest.dispatch_country.as_str();
         let ratio = |family: ThreatFamily| {
             let present = self.truth.families.contains(&family);
@@ -119,6 +124,11 @@ impl Visit {
             chance(target) / chance(sampled)
         };
         ThreatFamily::ALL.into_iter().map(ratio).product()
+    }
+
+    #[doc(hidden)]
+    pub fn importance(&self, sampled: &PortOptions, target: &PortOptions) -> f64 {
+        self.importance_weight(sampled, target)
     }
 
     /// Returns the time from call-up to arrival at the lane, in milliseconds of port time.
@@ -241,11 +251,11 @@ const SIZES: [ContainerSize; 5] = [
 ];
 
 /// The share of each cargo category, per thousand containers.
-const CARGO_SHARES: [(Cargo, u32); 4] = [
-    (Cargo::Empty, 120),
-    (Cargo::Reefer, 70),
-    (Cargo::Dangerous, 81),
-    (Cargo::Standard, 729),
+const CARGO_SHARES: [(CargoCategory, u32); 4] = [
+    (CargoCategory::Empty, 120),
+    (CargoCategory::Reefer, 70),
+    (CargoCategory::Dangerous, 81),
+    (CargoCategory::Standard, 729),
 ];
 
 const REEFER_EXTRA_TARE_KG: u64 = 900;
@@ -258,44 +268,44 @@ fn plan_visit(
     taken: &mut BTreeSet<EquipmentId>,
 ) -> Visit {
     let number = u64::from(index);
-    let equipment = number::draw(seed, number, taken);
+    let equipment = number::generate(seed, number, taken);
     taken.insert(equipment.clone());
 
-    let mut noise = Noise::for_visit(seed, "cargo", number);
-    let cargo = noise
+    let mut rng = SeededRng::for_visit(seed, "cargo", number);
+    let cargo = rng
         .pick(&CARGO_SHARES, |item| item.1)
-        .map_or(Cargo::Standard, |item| item.0);
-    let size = noise.pick(&SIZES, |size| size.share).unwrap_or(&SIZES[0]);
-    let load = DeclaredLoad::draw(&mut noise, cargo, size);
-    let mut manifest = declare(&mut noise, cargo, size, &load);
+        .map_or(CargoCategory::Standard, |item| item.0);
+    let size = rng.pick(&SIZES, |size| size.share).unwrap_or(&SIZES[0]);
+    let load = DeclaredLoad::random(&mut rng, cargo, size);
+    let mut manifest = build_manifest(&mut rng, cargo, size, &load);
 
-    let truck = Truck::random(&mut Noise::for_visit(seed, "truck", number), size.length_mm);
-    let mut noise = Noise::for_visit(seed, "truth", number);
-    let swapped = noise.chance(options.swapped_permille);
+    let truck = Truck::random(&mut SeededRng::for_visit(seed, "truck", number), size.length_mm);
+    let mut rng = SeededRng::for_visit(seed, "truth", number);
+    let swapped = rng.chance(options.swapped_permille);
     let painted = if swapped {
-        let painted = number::draw_painted(seed, number, taken);
+        let painted = number::generate_painted(seed, number, taken);
         taken.insert(painted.clone());
         painted
     } else {
         equipment.clone()
     };
-    let truth = Truth::random(
-        &mut noise,
-        &TruthParams {
+    let truth = GroundTruth::random(
+        &mut rng,
+        &GroundTruthParams {
             threat_permille: &options.threat_permille,
-            careless_permille: options.careless_permille,
+            mass_error_permille: options.careless_permille,
             cargo,
             goods: &load.goods,
             origin: load.origin,
             declared_tare_g: load.tare_g,
             truck: &truck,
-            painted,
+            painted_number: painted,
             swapped,
             clutter_percent: options.clutter_percent,
         },
     );
 
-    perturb_prices(&mut Noise::for_visit(seed, "prices", number), &mut manifest, &truth);
+    perturb_prices(&mut SeededRng::for_visit(seed, "prices", number), &mut manifest, &truth);
     // There is no source file, so use the digest of the encoded manifest as the document digest.
     manifest.document = Some(Document {
         digest: Digest::of(&to_bytes(&manifest)),
@@ -303,11 +313,11 @@ fn plan_visit(
         reference: Some(format!("SIM-{:08}", number + 1).into()),
     });
 
-    let mut noise = Noise::for_visit(seed, "times", number);
+    let mut rng = SeededRng::for_visit(seed, "times", number);
     let ready_at = options.starts_at.plus_millis(ready_after_ms);
-    let has_cut_off = noise.chance(350);
-    let until_due_ms = noise.between(6, 48) * 3_600_000;
-    let priority = if noise.chance(30) { noise.between(1, 3) as u8 } else { 0 };
+    let has_cut_off = rng.chance(350);
+    let until_due_ms = rng.between(6, 48) * 3_600_000;
+    let priority = if rng.chance(30) { rng.between(1, 3) as u8 } else { 0 };
     let announcement = Announcement {
         equipment: equipment.clone(),
         terminal: options.terminal.clone(),
@@ -329,19 +339,14 @@ fn plan_visit(
 
 /// Adds random variation to the declared prices. Misdeclared goods get an invented price, which is usually too low. The
 /// magnitudes are assumptions.
-fn perturb_prices(noise: &mut Noise, manifest: &mut Manifest, truth: &Truth) {
+fn perturb_prices(rng: &mut SeededRng, manifest: &mut Manifest, truth: &GroundTruth) {
     let is_misdeclared = truth.exchanged_for.is_some()
         || truth
             .concealed
             .iter()
             .any(|object| object.family == ThreatFamily::Undeclared);
     for amount in manifest.goods.iter_mut().filter_map(|item| item.amount.as_mut()) {
-        let log_factor = 0.35 * noise.normal()
-            + if is_misdeclared {
-                0.7 * noise.normal() - 0.5
-            } else {
-                0.0
-            };
+        let log_factor = 0.35 * rng.normal() + if is_misdeclared { 0.7 * rng.normal() - 0.5 } else { 0.0 };
         amount.hundredths = (amount.hundredths as f64 * libm::exp(log_factor)) as i64;
     }
 }
@@ -355,32 +360,32 @@ struct DeclaredLoad {
 }
 
 impl DeclaredLoad {
-    fn draw(noise: &mut Noise, cargo: Cargo, size: &ContainerSize) -> Self {
-        let extra_kg = if cargo == Cargo::Reefer {
+    fn random(rng: &mut SeededRng, cargo: CargoCategory, size: &ContainerSize) -> Self {
+        let extra_kg = if cargo == CargoCategory::Reefer {
             REEFER_EXTRA_TARE_KG
         } else {
             0
         };
         let tare_kg = size.tare_kg + extra_kg;
         let classes: Vec<(u64, u32)> = (1..=15).map(|class| class * 2_000).zip(size.mass_frequencies).collect();
-        let class_kg = noise.pick(&classes, |class| class.1).map_or(14_000, |class| class.0);
-        let gross_kg = class_kg - 1_000 + noise.below(2_000);
+        let class_kg = rng.pick(&classes, |class| class.1).map_or(14_000, |class| class.0);
+        let gross_kg = class_kg - 1_000 + rng.below(2_000);
         let goods_kg = gross_kg.saturating_sub(tare_kg).max(500);
-        let kinds = match noise.below(100) {
+        let kinds = match rng.below(100) {
             0..=69 => 1,
             70..=89 => 2,
             _ => 3,
         };
-        let goods = if cargo == Cargo::Empty {
+        let goods = if cargo == CargoCategory::Empty {
             Vec::new()
         } else {
-            load_goods(noise, cargo, goods_kg, kinds)
+            pick_goods(rng, cargo, goods_kg, kinds)
         };
         let origin = goods
             .first()
-            .and_then(|(goods, _)| noise.pick(goods.origins, |_| 1))
+            .and_then(|(goods, _)| rng.pick(goods.origins, |_| 1))
             .copied()
-            .or_else(|| noise.pick(&["NL", "DE", "GB", "BE", "FR"], |_| 1).copied())
+            .or_else(|| rng.pick(&["NL", "DE", "GB", "BE", "FR"], |_| 1).copied())
             .unwrap_or("ZZ");
         Self {
             goods,
@@ -391,18 +396,18 @@ impl DeclaredLoad {
 }
 
 /// Splits a mass among up to `kinds` different goods.
-fn load_goods(noise: &mut Noise, cargo: Cargo, goods_kg: u64, kinds: u32) -> Vec<(&'static Goods, u64)> {
+fn pick_goods(rng: &mut SeededRng, cargo: CargoCategory, goods_kg: u64, kinds: u32) -> Vec<(&'static Goods, u64)> {
     let candidates: Vec<&'static Goods> = CATALOGUE.iter().filter(|goods| goods.cargo == cargo).collect();
     let mut goods: Vec<(&'static Goods, u64)> = Vec::new();
     let mut remaining_kg = goods_kg;
     for kind in 1..=kinds {
-        let Some(chosen) = noise.pick(&candidates, |goods| goods.share) else {
+        let Some(chosen) = rng.pick(&candidates, |goods| goods.share) else {
             break;
         };
         let share_kg = if kind == kinds {
             remaining_kg
         } else {
-            remaining_kg * noise.between(400, 800) / 1_000
+            remaining_kg * rng.between(400, 800) / 1_000
         };
         remaining_kg -= share_kg;
         match goods.iter_mut().find(|(existing, _)| existing.code == chosen.code) {
@@ -413,19 +418,19 @@ fn load_goods(noise: &mut Noise, cargo: Cargo, goods_kg: u64, kinds: u32) -> Vec
     goods
 }
 
-fn declare(noise: &mut Noise, cargo: Cargo, size: &ContainerSize, load: &DeclaredLoad) -> Manifest {
+fn build_manifest(rng: &mut SeededRng, cargo: CargoCategory, size: &ContainerSize, load: &DeclaredLoad) -> Manifest {
     // Prices are always in euros. This unused draw must stay so that a seed generates the same port in every release.
-    noise.pick(&[(); 3], |_| 1);
+    rng.pick(&[(); 3], |_| 1);
     let goods: Vec<GoodsItem> = load
         .goods
         .iter()
         .zip(1..)
         .map(|((goods, mass_g), sequence)| {
-            let packaging_permille = noise.between(20, 80);
-            let factor = noise.range(0.8, 1.25);
+            let packaging_permille = rng.between(20, 80);
+            let factor = rng.range(0.8, 1.25);
             let hundredths = *mass_g as f64 / 1_000.0 * f64::from(goods.cents_per_kg) * factor;
             // A third of the codes include the two extra digits of the Combined Nomenclature.
-            let code = if noise.chance(333) {
+            let code = if rng.chance(333) {
                 format!("{}00", goods.code)
             } else {
                 goods.code.to_owned()
@@ -436,7 +441,7 @@ fn declare(noise: &mut Noise, cargo: Cargo, size: &ContainerSize, load: &Declare
                 description: goods.description.into(),
                 gross_mass_g: Some(*mass_g),
                 net_mass_g: Some(*mass_g / 1_000 * (1_000 - packaging_permille)),
-                packages: Some(u32::try_from(mass_g / noise.between(8_000, 25_000)).unwrap_or(1).max(1)),
+                packages: Some(u32::try_from(mass_g / rng.between(8_000, 25_000)).unwrap_or(1).max(1)),
                 origin: load.origin.into(),
                 amount: Some(Amount {
                     hundredths: hundredths as i64,
@@ -447,17 +452,21 @@ fn declare(noise: &mut Noise, cargo: Cargo, size: &ContainerSize, load: &Declare
         })
         .collect();
     let kind = match cargo {
-        Cargo::Reefer => "R1",
+        CargoCategory::Reefer => "R1",
         _ => "G1",
     };
-    let old_code = noise.chance(60) && size.code.bytes().all(|byte| byte.is_ascii_digit());
+    let old_code = rng.chance(60) && size.code.bytes().all(|byte| byte.is_ascii_digit());
     let size_type = if old_code && kind == "G1" {
         format!("{}10", size.code)
     } else {
         format!("{}{kind}", size.code)
     };
-    let seals = (0..if cargo == Cargo::Empty { 0 } else { noise.between(1, 2) })
-        .map(|_| format!("SL{:07}", noise.below(10_000_000)).into())
+    let seals = (0..if cargo == CargoCategory::Empty {
+        0
+    } else {
+        rng.between(1, 2)
+    })
+        .map(|_| format!("SL{:07}", rng.below(10_000_000)).into())
         .collect();
     let parties = [
         (PartyRole::Importer, "IM", 4_000),
@@ -465,10 +474,10 @@ fn declare(noise: &mut Noise, cargo: Cargo, size: &ContainerSize, load: &Declare
         (PartyRole::Carrier, "CA", 60),
     ]
     .map(|(role, prefix, party_count)| {
-        let value = format!("{prefix}{:06}", noise.below(party_count));
+        let value = format!("{prefix}{:06}", rng.below(party_count));
         let mut salt = [0; 16];
-        salt[..8].copy_from_slice(&noise.bits().to_be_bytes());
-        salt[8..].copy_from_slice(&noise.bits().to_be_bytes());
+        salt[..8].copy_from_slice(&rng.bits().to_be_bytes());
+        salt[8..].copy_from_slice(&rng.bits().to_be_bytes());
         Party {
             role,
             identity: Personal::Open { salt, value },
@@ -481,7 +490,7 @@ fn declare(noise: &mut Noise, cargo: Cargo, size: &ContainerSize, load: &Declare
         goods,
         tare_mass_g: Some(load.tare_g),
         size_type: size_type.into(),
-        empty: cargo == Cargo::Empty,
+        empty: cargo == CargoCategory::Empty,
         dispatch_country: load.origin.into(),
         seals,
         parties,

@@ -13,16 +13,28 @@ mod seal;
 mod trace;
 mod weighing;
 
-pub use nqr::{Access, CARRIERS, Package, Substance};
-pub use radiation::{BACKGROUND_GAMMA_CPS, BACKGROUND_NEUTRON_CPS, GAMMA_DETECTORS, NEUTRON_DETECTORS, Portal};
-pub use radiography::{Cargo, Condition, Export, HiddenObject, PixelBox, ScanTruth};
+#[doc(hidden)]
+pub use self::CARRIER_COUNT as CARRIERS;
+#[doc(hidden)]
+pub use self::CargoModel as Cargo;
+#[doc(hidden)]
+pub use self::CoilAccess as Access;
+#[doc(hidden)]
+pub use self::ExportedImage as Export;
+#[doc(hidden)]
+pub use self::PortalType as Portal;
+#[doc(hidden)]
+pub use self::ScanCondition as Condition;
+pub use nqr::{CARRIER_COUNT, CoilAccess, Package, Substance};
+pub use radiation::{BACKGROUND_GAMMA_CPS, BACKGROUND_NEUTRON_CPS, GAMMA_DETECTORS, NEUTRON_DETECTORS, PortalType};
+pub use radiography::{CargoModel, ExportedImage, HiddenObject, PixelBox, ScanCondition, ScanTruth};
 
 use portcullis_domain::id::SampleNo;
 use portcullis_domain::reading::{
     ImageStrip, IonMobility, MagneticProfile, NqrWaveform, RadiationSample, Recognition, SwabPurpose, Weighing,
 };
 
-use self::radiography::Scan;
+use self::radiography::RealisticScan;
 pub(crate) use self::radiography::{Radiograph, View};
 use crate::plan::Visit;
 
@@ -30,9 +42,9 @@ use crate::plan::Visit;
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Sensors {
     seed: u64,
-    portal: Portal,
-    cargo: Cargo,
-    condition: Option<Condition>,
+    portal: PortalType,
+    cargo: CargoModel,
+    condition: Option<ScanCondition>,
 }
 
 impl Sensors {
@@ -40,27 +52,27 @@ impl Sensors {
     pub fn new(seed: u64) -> Self {
         Self {
             seed,
-            portal: Portal::Counting,
-            cargo: Cargo::default(),
+            portal: PortalType::Counting,
+            cargo: CargoModel::default(),
             condition: None,
         }
     }
 
     /// Sets the type of radiation portal.
     #[must_use]
-    pub fn with_portal(self, portal: Portal) -> Self {
+    pub fn with_portal(self, portal: PortalType) -> Self {
         Self { portal, ..self }
     }
 
     /// Sets how cargo is rendered in X-ray images.
     #[must_use]
-    pub fn with_cargo(self, cargo: Cargo) -> Self {
+    pub fn with_cargo(self, cargo: CargoModel) -> Self {
         Self { cargo, ..self }
     }
 
     /// Applies `condition` to every X-ray image of realistic cargo.
     #[must_use]
-    pub fn with_condition(self, condition: Condition) -> Self {
+    pub fn with_condition(self, condition: ScanCondition) -> Self {
         Self {
             condition: Some(condition),
             ..self
@@ -109,7 +121,8 @@ impl Sensors {
     }
 
     fn scan_truth_for_view(&self, visit: &Visit, view: View) -> Option<ScanTruth> {
-        (self.cargo == Cargo::Realistic).then(|| Scan::new(self.seed, visit, view, self.condition).truth())
+        (self.cargo == CargoModel::Realistic)
+            .then(|| RealisticScan::new(self.seed, visit, view, self.condition).truth())
     }
 
     /// Returns the weigh-in-motion reading.
@@ -133,9 +146,9 @@ impl Sensors {
         recognition::recognise(self.seed, visit)
     }
 
-    /// Returns one NQR excitation. Samples 1 to [`CARRIERS`] each use a different carrier frequency; other samples
+    /// Returns one NQR excitation. Samples 1 to [`CARRIER_COUNT`] each use a different carrier frequency; other samples
     /// return `None`.
-    pub fn nqr(&self, visit: &Visit, access: Access, sample: SampleNo) -> Option<NqrWaveform> {
+    pub fn nqr(&self, visit: &Visit, access: CoilAccess, sample: SampleNo) -> Option<NqrWaveform> {
         nqr::excite(self.seed, visit, access, sample)
     }
 

@@ -1,6 +1,6 @@
 //! Dimensions, speed and timing of the truck that carries a container.
 
-use crate::noise::Noise;
+use crate::noise::SeededRng;
 
 /// Duration of one sample of a pass, in milliseconds.
 pub const SAMPLE_PERIOD_MS: u64 = 1_000;
@@ -38,20 +38,20 @@ pub struct Truck {
 
 impl Truck {
     /// Generates a random truck for a container of the given length.
-    pub(crate) fn random(noise: &mut Noise, container_length_mm: u32) -> Self {
+    pub(crate) fn random(rng: &mut SeededRng, container_length_mm: u32) -> Self {
         let length_mm = CONTAINER_OFFSET_MM + MIN_CHASSIS_MM.max(container_length_mm + 200);
         let distance_mm = length_mm + 2 * MARGIN_MM;
-        let target_speed_mm_s = noise.range(850.0, 2_700.0);
+        let target_speed_mm_s = rng.range(850.0, 2_700.0);
         let pass_samples =
             (libm::ceil(f64::from(distance_mm) / target_speed_mm_s) as u32).clamp(PASS_SAMPLES_MIN, PASS_SAMPLES_MAX);
         Self {
-            travel_ms: noise.between(40_000, 110_000),
+            travel_ms: rng.between(40_000, 110_000),
             pass_samples,
             speed_mm_s: distance_mm / pass_samples,
             length_mm,
             box_from_mm: CONTAINER_OFFSET_MM,
             box_to_mm: CONTAINER_OFFSET_MM + container_length_mm,
-            mass_g: libm::round(14_500.0 + 700.0 * noise.normal().clamp(-3.0, 3.0)) as u64 * 1_000,
+            mass_g: libm::round(14_500.0 + 700.0 * rng.normal().clamp(-3.0, 3.0)) as u64 * 1_000,
         }
     }
 
@@ -62,7 +62,7 @@ impl Truck {
 
     /// Returns the front bumper's distance past the portal at the midpoint of `sample` (1-based). Negative before the
     /// portal.
-    pub(crate) fn front_mm(&self, sample: u32) -> f64 {
+    pub(crate) fn bumper_position_mm(&self, sample: u32) -> f64 {
         f64::from(self.speed_mm_s) * (f64::from(sample) - 0.5) - f64::from(MARGIN_MM)
     }
 }
@@ -74,12 +74,12 @@ mod tests {
     #[test]
     fn pass_starts_before_portal_and_ends_after_truck_clears_it() {
         for number in 0..500 {
-            let mut noise = Noise::for_visit(1, "test", number);
-            let truck = Truck::random(&mut noise, 12_192);
+            let mut rng = SeededRng::for_visit(1, "test", number);
+            let truck = Truck::random(&mut rng, 12_192);
             assert!((PASS_SAMPLES_MIN..=PASS_SAMPLES_MAX).contains(&truck.pass_samples));
-            assert!(truck.front_mm(1) < 0.0, "{truck:?}");
+            assert!(truck.bumper_position_mm(1) < 0.0, "{truck:?}");
             assert!(
-                truck.front_mm(truck.pass_samples) > f64::from(truck.length_mm),
+                truck.bumper_position_mm(truck.pass_samples) > f64::from(truck.length_mm),
                 "{truck:?}"
             );
             assert!((40_000..=110_000).contains(&truck.travel_ms));

@@ -6,8 +6,8 @@ use std::fmt;
 use portcullis_domain::equipment::EquipmentId;
 use portcullis_domain::evidence::ThreatFamily;
 
-use crate::goods::{CATALOGUE, CLASS_7, Cargo, Goods};
-use crate::noise::Noise;
+use crate::goods::{CATALOGUE, CargoCategory, Goods, RADIOACTIVE_GOODS_CODE};
+use crate::noise::SeededRng;
 use crate::truck::Truck;
 
 /// The kind of a radiation source.
@@ -112,20 +112,23 @@ pub struct RadiationSource {
 
 /// A hidden, undeclared item.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct Concealed {
+pub struct ConcealedItem {
     /// The kind of threat.
     pub family: ThreatFamily,
     /// Mass including packaging, in grams.
     pub mass_g: u64,
 }
 
+#[doc(hidden)]
+pub use self::ConcealedItem as Concealed;
+
 /// The ground truth of a container: its actual contents and how they are concealed.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Truth {
+pub struct GroundTruth {
     /// The threats present. Empty for a compliant container.
     pub families: BTreeSet<ThreatFamily>,
     /// The hidden items. Substituting goods of equal mass or swapping the container adds no entry.
-    pub concealed: Vec<Concealed>,
+    pub concealed: Vec<ConcealedItem>,
     /// Commodity code of the goods that replace most of the declared goods, if any.
     pub exchanged_for: Option<&'static str>,
     /// Mass of the container's contents, in grams.
@@ -144,17 +147,20 @@ pub struct Truth {
     pub painted: EquipmentId,
 }
 
+#[doc(hidden)]
+pub use self::GroundTruth as Truth;
+
 /// Inputs for generating a container's ground truth.
-pub(crate) struct TruthParams<'a> {
+pub(crate) struct GroundTruthParams<'a> {
     pub(crate) threat_permille: &'a [u32; 6],
-    pub(crate) careless_permille: u32,
-    pub(crate) cargo: Cargo,
+    pub(crate) mass_error_permille: u32,
+    pub(crate) cargo: CargoCategory,
     /// Declared goods with their declared gross mass in grams.
     pub(crate) goods: &'a [(&'static Goods, u64)],
     pub(crate) origin: &'a str,
     pub(crate) declared_tare_g: u64,
     pub(crate) truck: &'a Truck,
-    pub(crate) painted: EquipmentId,
+    pub(crate) painted_number: EquipmentId,
     /// Whether a different container arrives than was announced.
     pub(crate) swapped: bool,
     pub(crate) clutter_percent: u32,
@@ -162,10 +168,15 @@ pub(crate) struct TruthParams<'a> {
 
 const GRAMS_PER_KG: f64 = 1_000.0;
 
-impl Truth {
+impl GroundTruth {
     /// Returns whether the container is free of threats.
-    pub fn is_honest(&self) -> bool {
+    pub fn is_compliant(&self) -> bool {
         self.families.is_empty()
+    }
+
+    #[doc(hidden)]
+    pub fn is_honest(&self) -> bool {
+        self.is_compliant()
     }
 
     /// Returns a human-readable, one-line summary of the threats and radiation sources.
@@ -200,51 +211,51 @@ impl Truth {
         }
     }
 
-    pub(crate) fn random(noise: &mut Noise, params: &TruthParams<'_>) -> Self {
+    pub(crate) fn random(rng: &mut SeededRng, params: &GroundTruthParams<'_>) -> Self {
         let declared_g: u64 = params.goods.iter().map(|(_, mass_g)| mass_g).sum();
-        let careless_mass = declared_g > 0 && noise.chance(params.careless_permille);
+        let careless_mass = declared_g > 0 && rng.chance(params.mass_error_permille);
         let mass_error = if careless_mass {
-            noise.range(0.05, 0.18) * if noise.chance(600) { 1.0 } else { -1.0 }
+            rng.range(0.05, 0.18) * if rng.chance(600) { 1.0 } else { -1.0 }
         } else {
-            0.008 * noise.normal()
+            0.008 * rng.normal()
         };
         let mut truth = Self {
             families: BTreeSet::new(),
             concealed: Vec::new(),
             exchanged_for: None,
             true_mass_g: round_to_whole_kg(declared_g as f64 * (1.0 + mass_error)),
-            tare_mass_g: round_to_whole_kg(params.declared_tare_g as f64 * (1.0 + 0.01 * noise.normal())),
+            tare_mass_g: round_to_whole_kg(params.declared_tare_g as f64 * (1.0 + 0.01 * rng.normal())),
             careless_mass,
             sources: Vec::new(),
             shadow_permille: 0,
             clutter_percent: params.clutter_percent,
-            painted: params.painted.clone(),
+            painted: params.painted_number.clone(),
         };
         if params.swapped {
             truth.families.insert(ThreatFamily::Undeclared);
         }
-        truth.add_lawful_sources(noise, params);
+        truth.add_lawful_sources(rng, params);
         for family in ThreatFamily::ALL {
-            if noise.chance(threat_rate_permille(params.threat_permille, family, params.origin)) {
-                truth.add_threat(noise, family, declared_g, params);
+            if rng.chance(threat_rate_permille(params.threat_permille, family, params.origin)) {
+                truth.add_threat(rng, family, declared_g, params);
             }
         }
         let concealed_g: u64 = truth.concealed.iter().map(|c| c.mass_g).sum();
         truth.true_mass_g += concealed_g;
         // A full container suppresses more background radiation than an empty one.
         let load = (truth.true_mass_g as f64 / (26_000.0 * GRAMS_PER_KG)).min(1.0);
-        truth.shadow_permille = (50.0 + 150.0 * load + noise.range(0.0, 50.0)) as u32;
+        truth.shadow_permille = (50.0 + 150.0 * load + rng.range(0.0, 50.0)) as u32;
         truth
     }
 
-    fn add_lawful_sources(&mut self, noise: &mut Noise, params: &TruthParams<'_>) {
+    fn add_lawful_sources(&mut self, rng: &mut SeededRng, params: &GroundTruthParams<'_>) {
         const FULL_LOAD_G: f64 = 22_000.0 * GRAMS_PER_KG;
         let natural: f64 = params
             .goods
             .iter()
             .map(|(goods, mass_g)| f64::from(goods.norm_cps) * *mass_g as f64 / FULL_LOAD_G)
             .sum();
-        let factor = noise.log_uniform(0.5, 2.0);
+        let factor = rng.log_uniform(0.5, 2.0);
         if natural > 0.0 {
             self.sources.push(RadiationSource {
                 kind: SourceKind::NaturalGoods,
@@ -254,10 +265,10 @@ impl Truth {
                 shielding: Shielding::None,
             });
         }
-        if noise.chance(2) {
+        if rng.chance(2) {
             self.sources.push(RadiationSource {
                 kind: SourceKind::Medical,
-                gamma_cps: noise.log_uniform(300.0, 20_000.0) as u32,
+                gamma_cps: rng.log_uniform(300.0, 20_000.0) as u32,
                 neutron_milli_cps: 0,
                 place: SourceGeometry::Point {
                     behind_front_mm: 1_800,
@@ -267,47 +278,58 @@ impl Truth {
                 shielding: Shielding::None,
             });
         }
-        if params.cargo == Cargo::Dangerous && params.goods.iter().any(|(goods, _)| goods.code == CLASS_7) {
-            let place = random_point_geometry(noise, params.truck);
-            let neutrons = noise.chance(300);
+        if params.cargo == CargoCategory::Dangerous
+            && params
+                .goods
+                .iter()
+                .any(|(goods, _)| goods.code == RADIOACTIVE_GOODS_CODE)
+        {
+            let geometry = random_point_geometry(rng, params.truck);
+            let neutrons = rng.chance(300);
             self.sources.push(RadiationSource {
                 kind: SourceKind::Industrial,
-                gamma_cps: noise.log_uniform(300.0, 4_000.0) as u32,
+                gamma_cps: rng.log_uniform(300.0, 4_000.0) as u32,
                 neutron_milli_cps: if neutrons {
-                    noise.log_uniform(8_000.0, 50_000.0) as u32
+                    rng.log_uniform(8_000.0, 50_000.0) as u32
                 } else {
                     0
                 },
-                place,
+                place: geometry,
                 shielding: Shielding::None,
             });
         }
     }
 
-    fn add_threat(&mut self, noise: &mut Noise, family: ThreatFamily, declared_g: u64, params: &TruthParams<'_>) {
+    fn add_threat(
+        &mut self,
+        rng: &mut SeededRng,
+        family: ThreatFamily,
+        declared_g: u64,
+        params: &GroundTruthParams<'_>,
+    ) {
         self.families.insert(family);
         let mass_kg = match family {
             // No simulated sensor responds to custom threats.
             ThreatFamily::Custom(_) => return,
-            ThreatFamily::Narcotics => noise.log_uniform(20.0, 900.0),
-            ThreatFamily::Explosives => noise.log_uniform(30.0, 600.0),
-            ThreatFamily::Weapons => noise.log_uniform(40.0, 1_500.0),
-            ThreatFamily::People => 75.0 * noise.between(1, 14) as f64,
-            ThreatFamily::Undeclared if declared_g > 0 && noise.chance(300) => {
+            ThreatFamily::Narcotics => rng.log_uniform(20.0, 900.0),
+            ThreatFamily::Explosives => rng.log_uniform(30.0, 600.0),
+            ThreatFamily::Weapons => rng.log_uniform(40.0, 1_500.0),
+            ThreatFamily::People => 75.0 * rng.between(1, 14) as f64,
+            ThreatFamily::Undeclared if declared_g > 0 && rng.chance(300) => {
                 // Substituted goods have the same mass, so the weighbridge cannot detect them.
-                self.exchanged_for = pick_substitute_goods(noise, params.goods);
+                self.exchanged_for = pick_substitute_goods(rng, params.goods);
                 return;
             }
             ThreatFamily::Undeclared => {
-                (declared_g as f64 / GRAMS_PER_KG * noise.range(0.08, 0.35)).max(noise.range(800.0, 3_000.0))
+                (declared_g as f64 / GRAMS_PER_KG * rng.range(0.08, 0.35)).max(rng.range(800.0, 3_000.0))
             }
             ThreatFamily::Nuclear => {
-                let source = illicit_source(noise, params.truck);
+                let source = illicit_source(rng, params.truck);
                 self.sources.push(source);
                 5.0 + source.shielding.mass_g() as f64 / GRAMS_PER_KG
             }
         };
-        self.concealed.push(Concealed {
+        self.concealed.push(ConcealedItem {
             family,
             mass_g: round_to_whole_kg(mass_kg * GRAMS_PER_KG),
         });
@@ -315,13 +337,13 @@ impl Truth {
 }
 
 /// Picks the commodity code of dry goods from a tariff chapter that is not in `declared`.
-fn pick_substitute_goods(noise: &mut Noise, declared: &[(&Goods, u64)]) -> Option<&'static str> {
+fn pick_substitute_goods(rng: &mut SeededRng, declared: &[(&Goods, u64)]) -> Option<&'static str> {
     let chapter = |goods: &Goods| goods.code.get(..2);
     let is_other = |goods: &&Goods| {
-        goods.cargo == Cargo::Standard && declared.iter().all(|(known, _)| chapter(known) != chapter(goods))
+        goods.cargo == CargoCategory::Standard && declared.iter().all(|(known, _)| chapter(known) != chapter(goods))
     };
     let candidates: Vec<&'static Goods> = CATALOGUE.iter().filter(is_other).collect();
-    noise.pick(&candidates, |goods| goods.share).map(|goods| goods.code)
+    rng.pick(&candidates, |goods| goods.share).map(|goods| goods.code)
 }
 
 /// Returns the rate of a threat family per thousand containers with goods from `origin`.
@@ -339,44 +361,44 @@ fn origin_factor_permille(family: ThreatFamily, origin: &str) -> u32 {
     }
 }
 
-fn illicit_source(noise: &mut Noise, truck: &Truck) -> RadiationSource {
-    let place = random_point_geometry(noise, truck);
-    let shielding = match noise.below(100) {
+fn illicit_source(rng: &mut SeededRng, truck: &Truck) -> RadiationSource {
+    let geometry = random_point_geometry(rng, truck);
+    let shielding = match rng.below(100) {
         0..=44 => Shielding::None,
         45..=69 => Shielding::DenseCargo,
         70..=89 => Shielding::Lead,
         _ => Shielding::LeadAndPolyethylene,
     };
-    if noise.chance(500) {
-        let gamma_cps = noise.log_uniform(1_000.0, 60_000.0) as u32;
+    if rng.chance(500) {
+        let gamma_cps = rng.log_uniform(1_000.0, 60_000.0) as u32;
         return RadiationSource {
             kind: SourceKind::Industrial,
             gamma_cps,
             neutron_milli_cps: 0,
-            place,
+            place: geometry,
             shielding,
         };
     }
     // Plutonium emits neutrons; uranium emits very few.
-    let plutonium = noise.chance(600);
-    let gamma_cps = noise.log_uniform(60.0, 1_500.0) as u32;
-    let neutrons = noise.log_uniform(8_000.0, 120_000.0) as u32;
+    let plutonium = rng.chance(600);
+    let gamma_cps = rng.log_uniform(60.0, 1_500.0) as u32;
+    let neutrons = rng.log_uniform(8_000.0, 120_000.0) as u32;
     RadiationSource {
         kind: SourceKind::SpecialNuclear,
         gamma_cps,
         neutron_milli_cps: if plutonium { neutrons } else { 300 },
-        place,
+        place: geometry,
         shielding,
     }
 }
 
-fn random_point_geometry(noise: &mut Noise, truck: &Truck) -> SourceGeometry {
+fn random_point_geometry(rng: &mut SeededRng, truck: &Truck) -> SourceGeometry {
     let from = u64::from(truck.box_from_mm) + 500;
     let to = u64::from(truck.box_to_mm).saturating_sub(500);
     SourceGeometry::Point {
-        behind_front_mm: noise.between(from, to) as u32,
-        left_permille: noise.between(250, 750) as u32,
-        low_permille: noise.between(300, 700) as u32,
+        behind_front_mm: rng.between(from, to) as u32,
+        left_permille: rng.between(250, 750) as u32,
+        low_permille: rng.between(300, 700) as u32,
     }
 }
 

@@ -29,8 +29,8 @@ pub(super) struct Arrival {
     pub(super) equipment: EquipmentId,
     pub(super) reported_by: DeviceId,
     /// Arrival time on the port clock; `arrived_instant` is the same moment in real time.
-    pub(super) since: Timestamp,
-    pub(super) since_instant: Instant,
+    pub(super) arrived_at: Timestamp,
+    pub(super) arrived_instant: Instant,
     /// The earliest time to retry a refused claim or pass start.
     pub(super) retry_at: Instant,
     pub(super) refused_attempts: u32,
@@ -53,8 +53,8 @@ impl LaneActor {
         self.arrival = Some(Arrival {
             equipment,
             reported_by: reported_by.clone(),
-            since: self.context.now(),
-            since_instant: now,
+            arrived_at: self.context.now(),
+            arrived_instant: now,
             retry_at: now,
             refused_attempts: 0,
         });
@@ -70,7 +70,7 @@ impl LaneActor {
     /// Takes the next step for the waiting container, if there is one.
     pub(super) fn reconcile_arrival(&mut self, ledger: &Ledger, lane: &Lane) {
         let Some(arrival) = &self.arrival else { return };
-        if ledger.barrier_follows_records(lane) {
+        if ledger.is_barrier_driven_by_scanners(lane) {
             // Installed scanners need no start signal. Clear the barrier order so that a repeated arrival report
             // reissues it.
             (self.arrival, self.barrier_order) = (None, None);
@@ -83,13 +83,13 @@ impl LaneActor {
         }
         let equipment = arrival.equipment.clone();
         let Some(case) = ledger.open_inspection(&equipment) else {
-            if arrival.since_instant.elapsed() >= UNKNOWN_CONTAINER_GRACE {
+            if arrival.arrived_instant.elapsed() >= UNKNOWN_CONTAINER_GRACE {
                 self.handle_unannounced(ledger, lane, equipment);
             }
             return;
         };
-        let is_partial = ledger.takes_partial_pass(lane, case);
-        let is_repeat = (case.is_unannounced() || !ledger.is_observe_only(self.id)) && ledger.takes_repeat_pass(case);
+        let is_partial = ledger.accepts_partial_pass(lane, case);
+        let is_repeat = (case.is_unannounced() || !ledger.is_observe_only(self.id)) && ledger.accepts_repeat_pass(case);
         if lane.current == Some(case.no) {
             self.arrival = None;
         } else if let Some(pass) = self.pass.as_ref().filter(|pass| pass.is_repeat()) {
@@ -108,7 +108,7 @@ impl LaneActor {
         } else if let Some(order) = self
             .barrier_order
             .as_mut()
-            .filter(|order| order.inspection == case.no && order.repeat.is_some())
+            .filter(|order| order.inspection == case.no && order.repeat_pass.is_some())
             .filter(|_| {
                 !matches!(case.stage, Stage::Queued | Stage::Assigned { .. }) || case.is_unannounced() || is_partial
             })
@@ -161,7 +161,7 @@ impl LaneActor {
             let detail = format!(
                 "{} {}; bring it once its goods are declared",
                 case.equipment,
-                if case.lacks_goods() {
+                if case.lacks_goods_declaration() {
                     "has no manifest"
                 } else {
                     "awaits its house bills"
@@ -188,7 +188,11 @@ impl LaneActor {
                 }
             }
             Stage::Announced => {
-                if self.has_timed_out(arrival.since, arrival.since_instant, self.context.config.standing_ms) {
+                if self.has_timed_out(
+                    arrival.arrived_at,
+                    arrival.arrived_instant,
+                    self.context.config.standing_ms,
+                ) {
                     let detail = format!(
                         "the manifest of {} was not scored in time; report the arrival again",
                         case.equipment
@@ -206,7 +210,11 @@ impl LaneActor {
     /// Returns whether a sensor is attached, or the wait for sensors has not timed out yet.
     fn sensors_attached_or_expected(&self) -> bool {
         let still_waiting = |arrival: &Arrival| {
-            !self.has_timed_out(arrival.since, arrival.since_instant, self.context.config.sensors_ms)
+            !self.has_timed_out(
+                arrival.arrived_at,
+                arrival.arrived_instant,
+                self.context.config.sensors_ms,
+            )
         };
         self.sensors().next().is_some() || self.arrival.as_ref().is_some_and(still_waiting)
     }
@@ -223,7 +231,11 @@ impl LaneActor {
             .all(|device| present.contains(&device.id));
         // A missing sensor can cause an unnecessary review, so wait for all to attach, for example after the lane moved
         // to another node.
-        let wait_expired = self.has_timed_out(arrival.since, arrival.since_instant, self.context.config.sensors_ms);
+        let wait_expired = self.has_timed_out(
+            arrival.arrived_at,
+            arrival.arrived_instant,
+            self.context.config.sensors_ms,
+        );
         (!present.is_empty() && (all_attached || wait_expired) && self.has_quorum()).then_some(present)
     }
 

@@ -24,12 +24,12 @@ pub(super) struct BarrierOrder {
     /// the freeze ends.
     pub(super) frozen: bool,
     /// The creation time in port time; `created_instant` is the same moment in real time.
-    pub(super) since: Timestamp,
-    pub(super) since_instant: Instant,
+    pub(super) created_at: Timestamp,
+    pub(super) created_instant: Instant,
     /// For an order after a repeat pass: that pass's log entry, and the inspection's stage before it.
-    pub(super) repeat: Option<(EntryNo, Stage)>,
+    pub(super) repeat_pass: Option<(EntryNo, Stage)>,
     /// Log entry of the last clearance change for which an order was sent.
-    pub(super) sent_change: Option<EntryNo>,
+    pub(super) sent_clearance_change: Option<EntryNo>,
 }
 
 impl LaneActor {
@@ -38,10 +38,10 @@ impl LaneActor {
             inspection,
             sent: false,
             frozen: false,
-            since: self.context.now(),
-            since_instant: Instant::now(),
-            repeat: None,
-            sent_change: None,
+            created_at: self.context.now(),
+            created_instant: Instant::now(),
+            repeat_pass: None,
+            sent_clearance_change: None,
         }
     }
 
@@ -51,7 +51,7 @@ impl LaneActor {
     pub(super) fn reconcile_conclusion(&mut self, ledger: &Ledger, lane: &Lane) {
         if self.barrier_order.is_none()
             && self.arrival.is_none()
-            && ledger.barrier_follows_records(lane)
+            && ledger.is_barrier_driven_by_scanners(lane)
             && let Some(case) = self
                 .last_arrived
                 .as_ref()
@@ -84,7 +84,7 @@ impl LaneActor {
         // A container that has come back for a repeat pass gets its order after that pass.
         let is_idle = self.pass.is_none() && self.arrival.is_none();
         let is_due = |order: &&BarrierOrder| {
-            !order.sent || (order.frozen && !ledger.is_frozen()) || (is_idle && change > order.sent_change)
+            !order.sent || (order.frozen && !ledger.is_frozen()) || (is_idle && change > order.sent_clearance_change)
         };
         let Some(order) = self.barrier_order.as_ref().filter(is_due) else {
             return;
@@ -94,15 +94,15 @@ impl LaneActor {
             self.barrier_order = None;
             return;
         };
-        if case.is_simulated() || case.rollout.observed || ledger.is_observe_only(self.id) {
+        if case.is_exercise() || case.rollout.observed || ledger.is_observe_only(self.id) {
             // A simulated container has no truck. If this lane is observe-only, or the conclusion came from such a lane,
             // the port's existing procedure controls the barrier.
             self.barrier_order = None;
             return;
         }
-        let (entry, tier) = match (change, order.repeat, deciding_entry(case)) {
+        let (entry, tier) = match (change, order.repeat_pass, deciding_entry(case)) {
             (Some(entry), ..) => (entry, (case.stage == Stage::Released).then_some(Tier::Release)),
-            (None, ..) if ledger.barrier_follows_records(lane) => return,
+            (None, ..) if ledger.is_barrier_driven_by_scanners(lane) => return,
             // After a repeat pass, open only if the container was already released and the new scan raises no suspicion.
             (None, Some((entry, stage_before)), _) => {
                 let scan = case.scans.iter().find(|scan| scan.entry == entry);
@@ -124,7 +124,7 @@ impl LaneActor {
         };
         // Even a container released before its pass must wait for the lane's remaining scanner records.
         if tier == Some(Tier::Release)
-            && ledger.barrier_follows_records(lane)
+            && ledger.is_barrier_driven_by_scanners(lane)
             && ledger.awaits_records(case, self.context.now())
         {
             return;
@@ -146,8 +146,8 @@ impl LaneActor {
         };
         debug!(inspection = %case.no, ?tier, entry = entry.0, "sending the barrier order");
         if let Some(order) = &mut self.barrier_order {
-            (order.sent, order.frozen) = (true, ledger.freezes(case.stage));
-            order.sent_change = change;
+            (order.sent, order.frozen) = (true, ledger.is_blocked_by_freeze(case.stage));
+            order.sent_clearance_change = change;
         }
         self.send_all(&recipients, &message);
     }

@@ -20,8 +20,8 @@ pub(super) struct CallUpState {
     /// The lane's latest log entry when the call-up was created.
     pub(super) entry: EntryNo,
     /// The creation time in port time; `created_instant` is the same moment in real time.
-    pub(super) since: Timestamp,
-    pub(super) since_instant: Instant,
+    pub(super) created_at: Timestamp,
+    pub(super) created_instant: Instant,
     pub(super) sent: bool,
 }
 
@@ -43,8 +43,8 @@ impl LaneActor {
                 inspection: case.no,
                 ready_at: case.ready_at,
                 entry: lane.entry,
-                since: self.context.now(),
-                since_instant: Instant::now(),
+                created_at: self.context.now(),
+                created_instant: Instant::now(),
                 sent: false,
             });
         }
@@ -53,7 +53,11 @@ impl LaneActor {
             .arrival
             .as_ref()
             .is_some_and(|arrival| arrival.equipment == case.equipment);
-        let timed_out = self.has_timed_out(call_up.since, call_up.since_instant, self.context.config.call_up_ms);
+        let timed_out = self.has_timed_out(
+            call_up.created_at,
+            call_up.created_instant,
+            self.context.config.call_up_ms,
+        );
         let cause = match (lane.open, has_arrived) {
             (false, false) => Some(AbortCause::LaneClosed),
             (_, false) if timed_out => Some(AbortCause::TimedOut),

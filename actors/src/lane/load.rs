@@ -16,9 +16,9 @@ impl LaneActor {
     /// Reports the load to the scheduler, and the unattached devices to the host, if the load has changed or the
     /// interval has elapsed.
     pub(super) fn report_load(&mut self, lane: &Lane) {
-        let mut live: Vec<Modality> = self.sensors().map(|(.., modality)| modality).collect();
-        live.sort_unstable();
-        live.dedup();
+        let mut live_modalities: Vec<Modality> = self.sensors().map(|(.., modality)| modality).collect();
+        live_modalities.sort_unstable();
+        live_modalities.dedup();
         let pass_s = self.average_pass_s.unwrap_or(lane.spec.usual_pass_s).max(1);
         let pass_ms = u64::from(pass_s) * 1000;
         let mut free_at = match (&self.pass, lane.current) {
@@ -27,12 +27,12 @@ impl LaneActor {
             (None, None) => self.idle_since,
         };
         if let Some(call_up) = &self.call_up {
-            free_at = free_at.max(call_up.since).plus_millis(pass_ms);
+            free_at = free_at.max(call_up.created_at).plus_millis(pass_ms);
         }
         let load = LaneLoad {
             lane: self.id,
             epoch: self.context.epoch,
-            live,
+            live: live_modalities,
             controller: !self.barrier_recipients(lane).is_empty(),
             free_at,
             pass_s,

@@ -39,7 +39,7 @@ use self::call_up::CallUpState;
 use self::devices::AttachedDevice;
 pub(crate) use self::devices::DeviceInput;
 use self::records::{RecordKey, RecordState, RecordTaskResult};
-use crate::models::Models;
+use crate::models::ModelCache;
 use crate::pass::ActivePass;
 use crate::runner::{ActorBehaviour, ActorContext, ExitReason};
 use crate::sensor_session::PrePassBuffer;
@@ -68,18 +68,18 @@ pub(crate) enum LaneMessage {
         input: DeviceInput,
     },
     /// A request from the fusion shard to stop the pass early because the evidence is sufficient.
-    Steer(Steer),
+    EarlyStop(Steer),
     /// The readings of a pass are stored, and its external algorithms have returned or failed.
     ReadingsStored {
         inspection: InspectionNo,
         pass: PassNo,
         /// The evidence from the external algorithms.
-        scored: Vec<Evidence>,
+        external_evidence: Vec<Evidence>,
     },
     /// The readings of a pass could not be stored in time.
     StoreTimedOut { inspection: InspectionNo, pass: PassNo },
     /// The result of interpreting an installed scanner's record against a container's declarations.
-    Interpreted(Box<RecordTaskResult>),
+    RecordInterpreted(Box<RecordTaskResult>),
 }
 
 /// The purpose of a pending lane command.
@@ -88,7 +88,7 @@ pub(crate) enum LaneCommandTag {
     /// Claims a container that arrived at this lane without a call-up.
     Claim,
     StartPass,
-    Record,
+    RecordEvidence,
     Abort,
     OpenVisit,
     RecordPass(RecordKey),
@@ -97,7 +97,7 @@ pub(crate) enum LaneCommandTag {
 pub(crate) struct LaneArgs {
     pub(crate) lane: LaneId,
     /// Shared by all actors on this node.
-    pub(crate) models: Arc<Models>,
+    pub(crate) models: Arc<ModelCache>,
 }
 
 /// Drives the devices of one lane.
@@ -107,7 +107,7 @@ pub(crate) struct LaneArgs {
 pub(crate) struct LaneActor {
     context: ActorContext<Self>,
     id: LaneId,
-    models: Arc<Models>,
+    models: Arc<ModelCache>,
     devices: BTreeMap<DeviceId, AttachedDevice>,
     /// The highest boot and sequence number seen, here or in the ledger, per device and public key. Used to reject
     /// replayed readings.
@@ -192,14 +192,14 @@ impl ActorBehaviour for LaneActor {
                 connection_id,
                 input,
             } => self.handle_device_input(&device, connection_id, input),
-            LaneMessage::Steer(steer) => self.handle_early_stop(steer),
+            LaneMessage::EarlyStop(steer) => self.handle_early_stop(steer),
             LaneMessage::ReadingsStored {
                 inspection,
                 pass,
-                scored,
-            } => self.record_evidence(inspection, pass, scored),
+                external_evidence,
+            } => self.record_evidence(inspection, pass, external_evidence),
             LaneMessage::StoreTimedOut { inspection, pass } => self.handle_store_timeout(inspection, pass),
-            LaneMessage::Interpreted(result) => self.record_pass(*result),
+            LaneMessage::RecordInterpreted(result) => self.record_pass(*result),
         }
         self.reconcile();
         Ok(())
@@ -217,7 +217,7 @@ impl ActorBehaviour for LaneActor {
                     }
                 }
             }
-            LaneCommandTag::Record => {
+            LaneCommandTag::RecordEvidence => {
                 // Either the pass is already over, which the ledger will show, or this evidence can never be recorded.
                 error!(%refusal, "evidence refused");
                 self.abort_pass(AbortCause::DeviceLost);
@@ -280,7 +280,7 @@ impl LaneActor {
     }
 
     fn has_quorum(&self) -> bool {
-        self.context.ports.quorum.has_quorum()
+        self.context.services.quorum.has_quorum()
     }
 
     /// Returns whether both `limit_ms` of port time and the configured minimum of real time have elapsed.

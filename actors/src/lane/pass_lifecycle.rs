@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-use portcullis_detectors::{Declared, algorithm};
+use portcullis_detectors::{DeclaredContainer, algorithm};
 use portcullis_domain::command::{AbortCause, ActorBody};
 use portcullis_domain::evidence::{Evidence, Modality};
 use portcullis_domain::finding::{Finding, FindingCode};
@@ -18,10 +18,10 @@ use tokio::time::Instant;
 use tracing::{debug, warn};
 
 use super::{LaneActor, LaneCommandTag, LaneMessage};
-use crate::algorithms::evaluate;
+use crate::algorithms::run_external_algorithms;
 use crate::pass::{ActivePass, PassPhase};
-use crate::ports::Blobs;
 use crate::sensor_session::SensorSession;
+use crate::services::ReadingStore;
 
 const STORE_RETRY_DELAY: Duration = Duration::from_millis(200);
 /// If storing the readings takes longer than this in real time, the pass is aborted to free the lane.
@@ -31,7 +31,11 @@ const STORE_TIMEOUT: Duration = Duration::from_secs(20);
 const EARLY_UPLOAD_BYTES: usize = 256 << 10;
 
 /// Stores readings, retrying indefinitely. Callers apply the timeout.
-async fn store_with_retries(blobs: Arc<dyn Blobs>, inspection: InspectionNo, readings: Vec<(Digest, Arc<[u8]>)>) {
+async fn store_with_retries(
+    blobs: Arc<dyn ReadingStore>,
+    inspection: InspectionNo,
+    readings: Vec<(Digest, Arc<[u8]>)>,
+) {
     while let Err(error) = blobs.put(inspection, readings.clone()).await {
         warn!(%inspection, %error, "storing the readings failed, retrying");
         tokio::time::sleep(STORE_RETRY_DELAY).await;
@@ -57,18 +61,18 @@ impl LaneActor {
         let policy = ledger.policy().map(|(_, policy)| &**policy);
         // Evidence from external algorithms and from sensors shares one log entry.
         let algorithm_count = |modality: Modality| {
-            let algorithms = policy.into_iter().flat_map(algorithm::of);
+            let algorithms = policy.into_iter().flat_map(algorithm::configured_in);
             algorithms.filter(|algorithm| algorithm.input == modality).count()
         };
         let evidence_count = present
             .iter()
             .map(|(_, _, modality)| 1 + algorithm_count(*modality))
             .sum();
-        let images = &self.models.of(ledger).images;
+        let images = &self.models.for_active_policy(ledger).images;
         for (id, boot, modality) in present {
             let pre_pass = self.pre_pass_buffers.entry(id.clone()).or_default();
-            if let Some(used) = ledger.device_mark(&id) {
-                pre_pass.discard_through(used);
+            if let Some(last_recorded) = ledger.device_mark(&id) {
+                pre_pass.discard_through(last_recorded);
             }
             let mut session =
                 SensorSession::new(id.clone(), boot, modality, evidence_count, pre_pass).with_image_scoring(images);
@@ -107,12 +111,12 @@ impl LaneActor {
             equipment: case.equipment.clone(),
             case,
             started_at: self.context.now(),
-            started: Instant::now(),
+            started_instant: Instant::now(),
             sessions,
             stop_sent: false,
             phase: PassPhase::Measuring,
-            scoring: false,
-            submitted: false,
+            awaits_algorithms: false,
+            evidence_submitted: false,
             early_uploads: Vec::new(),
             findings,
         });
@@ -141,11 +145,11 @@ impl LaneActor {
                 PassPhase::Measuring | PassPhase::Recording => None,
             };
             let timed_out = aborting.is_none()
-                && !pass.scoring
-                && !self.is_pending(&[LaneCommandTag::Record])
+                && !pass.awaits_algorithms
+                && !self.is_pending(&[LaneCommandTag::RecordEvidence])
                 && self.has_timed_out(
                     pass.started_at,
-                    pass.started,
+                    pass.started_instant,
                     self.context.config.pass_factor * u64::from(lane.spec.usual_pass_s) * 1000,
                 );
             if !is_running {
@@ -180,23 +184,23 @@ impl LaneActor {
     ///
     /// The shard may have missed interim results, so the lane, which has every reading, checks the rule again. Stopping
     /// too early could change the conclusion.
-    pub(super) fn handle_early_stop(&mut self, steer: Steer) {
+    pub(super) fn handle_early_stop(&mut self, request: Steer) {
         let Some(pass) = &self.pass else { return };
-        let is_current_pass = (pass.inspection, pass.pass) == (steer.inspection, steer.pass);
-        if !steer.stop || !is_current_pass || pass.stop_sent || pass.phase != PassPhase::Measuring {
+        let is_current_pass = (pass.inspection, pass.pass) == (request.inspection, request.pass);
+        if !request.stop || !is_current_pass || pass.stop_sent || pass.phase != PassPhase::Measuring {
             return;
         }
         let ledger = self.context.ledger();
         let Some((_, policy)) = ledger.policy() else { return };
         let Some(sample) = pass.early_stop_sample(policy, self.context.now()) else {
             debug!(
-                inspection = %steer.inspection,
-                sample = steer.sample.0,
+                inspection = %request.inspection,
+                sample = request.sample.0,
                 "evidence is not yet sufficient, continuing"
             );
             return;
         };
-        debug!(inspection = %steer.inspection, sample = sample.0, "evidence is sufficient, stopping");
+        debug!(inspection = %request.inspection, sample = sample.0, "evidence is sufficient, stopping");
         let running: Vec<DeviceId> = pass
             .sessions
             .iter()
@@ -209,7 +213,7 @@ impl LaneActor {
         self.send_all(
             &running,
             &ToDevice::Stop {
-                inspection: steer.inspection,
+                inspection: request.inspection,
                 sample,
             },
         );
@@ -225,7 +229,7 @@ impl LaneActor {
         }
         let sensor_count = u32::try_from(pass.sessions.len()).unwrap_or(u32::MAX);
         let case = Arc::clone(&pass.case);
-        let declared = Declared {
+        let declared = DeclaredContainer {
             manifest: &case.manifest,
             equipment: &case.equipment,
         };
@@ -234,17 +238,17 @@ impl LaneActor {
             _ => return,
         }
         let complete = pass.is_complete();
-        let large = pass
+        let large_session = pass
             .sessions
             .get_mut(id)
             .filter(|session| !complete && session.bytes() >= EARLY_UPLOAD_BYTES);
-        if let Some(readings) = large.and_then(SensorSession::take_readings) {
-            let blobs = Arc::clone(&self.context.ports.blobs);
+        if let Some(readings) = large_session.and_then(SensorSession::take_readings) {
+            let blobs = Arc::clone(&self.context.services.blobs);
             let upload = tokio::time::timeout(STORE_TIMEOUT, store_with_retries(blobs, inspection, vec![readings]));
             pass.early_uploads.push(tokio::spawn(upload));
         }
-        let feature = self.interim_result(inspection, pass_no, id, sensor_count, true);
-        self.send_to_fusion(feature);
+        let interim_result = self.interim_result(inspection, pass_no, id, sensor_count, true);
+        self.send_to_fusion(interim_result);
         if complete {
             self.store_and_score();
         }
@@ -265,18 +269,18 @@ impl LaneActor {
         let readings = pass.take_readings();
         let early_uploads = std::mem::take(&mut pass.early_uploads);
         debug!(%inspection, pass = pass_no.0, sources = readings.len(), "storing readings");
-        let blobs = Arc::clone(&self.context.ports.blobs);
+        let blobs = Arc::clone(&self.context.services.blobs);
         let inputs = Vec::from_iter(
             pass.sessions
                 .values_mut()
                 .filter_map(SensorSession::take_algorithm_input),
         );
-        pass.scoring = !inputs.is_empty();
-        let (servers, case) = (Arc::clone(&self.context.ports.algorithms), Arc::clone(&pass.case));
+        pass.awaits_algorithms = !inputs.is_empty();
+        let (servers, case) = (Arc::clone(&self.context.services.algorithms), Arc::clone(&pass.case));
         self.context.spawn_task(async move {
-            let (stored, scored) = tokio::join!(
+            let (stored, external_evidence) = tokio::join!(
                 tokio::time::timeout(STORE_TIMEOUT, store_with_retries(blobs, inspection, readings)),
-                evaluate(&*servers, &case.manifest, inputs),
+                run_external_algorithms(&*servers, &case.manifest, inputs),
             );
             let mut stored = stored.is_ok();
             for upload in early_uploads {
@@ -286,7 +290,7 @@ impl LaneActor {
                 true => LaneMessage::ReadingsStored {
                     inspection,
                     pass: pass_no,
-                    scored,
+                    external_evidence,
                 },
                 false => LaneMessage::StoreTimedOut {
                     inspection,
@@ -311,16 +315,21 @@ impl LaneActor {
     }
 
     /// Submits the pass's evidence, merged with the evidence from the external algorithms.
-    pub(super) fn record_evidence(&mut self, inspection: InspectionNo, pass_no: PassNo, scored: Vec<Evidence>) {
+    pub(super) fn record_evidence(
+        &mut self,
+        inspection: InspectionNo,
+        pass_no: PassNo,
+        external_evidence: Vec<Evidence>,
+    ) {
         let Some(pass) = self.pass.as_mut().filter(|pass| pass.phase == PassPhase::Recording) else {
             return;
         };
         if (pass.inspection, pass.pass) != (inspection, pass_no) {
             return;
         }
-        (pass.scoring, pass.submitted) = (false, true);
+        (pass.awaits_algorithms, pass.evidence_submitted) = (false, true);
         let mut evidence = pass.evidence();
-        algorithm::merge(&mut evidence, scored);
+        algorithm::merge(&mut evidence, external_evidence);
         let was_refused = pass
             .sessions
             .values()
@@ -337,7 +346,7 @@ impl LaneActor {
             evidence,
             completes_pass: true,
         };
-        self.context.submit(body, LaneCommandTag::Record);
+        self.context.submit(body, LaneCommandTag::RecordEvidence);
         self.send_pass_reports(false);
     }
 
@@ -353,7 +362,7 @@ impl LaneActor {
         };
         for (id, session) in &pass.sessions {
             let mut report = session.pass_report(pass.inspection, pass.pass, aborted);
-            let version = Version::of(self.context.ledger().version()).unwrap_or(Version::NEWEST);
+            let version = Version::from_number(self.context.ledger().version()).unwrap_or(Version::NEWEST);
             // Restrict the findings to codes that the active cluster version supports.
             report.findings.retain(|finding| !finding.code.is_omitted_at(version));
             for finding in &mut report.findings {

@@ -4,13 +4,13 @@
 
 use std::sync::Arc;
 
-use portcullis_detectors::Declared;
+use portcullis_detectors::DeclaredContainer;
 use portcullis_domain::finding::{Finding, FindingCode};
 use portcullis_domain::id::{DeviceId, InspectionNo, PassNo, SampleNo};
 use portcullis_domain::ledger::DeviceMark;
 use portcullis_domain::message::{DeviceReason, Feature, Message, ToDevice};
 use portcullis_domain::placement::{ActorKey, shard_of};
-use portcullis_domain::reading::{CaptureTimes, InLane, ReadingRejection, Sender};
+use portcullis_domain::reading::{CaptureTimeBounds, CurrentPass, ReadingRejection, SendingDevice};
 
 use super::LaneActor;
 use crate::pass::PassPhase;
@@ -37,13 +37,13 @@ impl LaneActor {
             .replay_marks
             .entry((id.clone(), device.spec.public_key))
             .or_insert(DeviceMark { boot: 0, sequence: 0 });
-        let sender = Sender {
+        let sender = SendingDevice {
             device: id,
             kind: device.spec.kind,
             boot: device.boot,
             seen: *mark,
         };
-        sender.check_new(header)?;
+        sender.check_not_replayed(header)?;
         *mark = DeviceMark {
             boot: header.boot,
             sequence: header.sequence,
@@ -52,7 +52,7 @@ impl LaneActor {
         device.last_sequence = Some(header.sequence);
         sender.check_kind(&reading.reading)?;
         let measuring = self.pass.as_ref().filter(|pass| pass.phase == PassPhase::Measuring);
-        let times = CaptureTimes {
+        let times = CaptureTimeBounds {
             began: measuring.map(|pass| pass.started_at),
             now: self.context.now(),
             off_max_ms: self.context.config.capture_off_ms,
@@ -101,12 +101,12 @@ impl LaneActor {
             return Err(ReadingRejection::new(DeviceReason::NoPass, detail));
         };
         let (inspection, pass_no, sample) = (pass.inspection, pass.pass, reading.reading.header.sample);
-        let in_lane = InLane {
+        let current_pass = CurrentPass {
             inspection,
             pass: pass_no,
             equipment: &pass.equipment,
         };
-        in_lane.check(&reading.reading.header)?;
+        current_pass.check(&reading.reading.header)?;
         let too_large = !pass.has_room(id, &reading.signed, bytes_max);
         let sensor_count = u32::try_from(pass.sessions.len()).unwrap_or(u32::MAX);
         let case = Arc::clone(&pass.case);
@@ -121,7 +121,7 @@ impl LaneActor {
             let detail = format!("sample {sample} arrived after sample {}", session.last_sample);
             return Err(ReadingRejection::new(DeviceReason::SampleOutOfOrder, detail));
         }
-        let declared = Declared {
+        let declared = DeclaredContainer {
             manifest: &case.manifest,
             equipment: &case.equipment,
         };
@@ -131,12 +131,12 @@ impl LaneActor {
         if acknowledge {
             session.acknowledged_through = sample;
         }
-        let feature = self.interim_result(inspection, pass_no, id, sensor_count, false);
+        let interim_result = self.interim_result(inspection, pass_no, id, sensor_count, false);
         if acknowledge {
             let ack = ToDevice::Continue { inspection, sample };
             self.send_best_effort(id, ack);
         }
-        self.send_to_fusion(feature);
+        self.send_to_fusion(interim_result);
         Ok(())
     }
 
@@ -172,10 +172,10 @@ impl LaneActor {
         })
     }
 
-    pub(super) fn send_to_fusion(&self, feature: Option<Feature>) {
-        if let Some(feature) = feature {
-            let to = ActorKey::Fusion(shard_of(feature.inspection));
-            self.context.send(&to, Message::Feature(feature));
+    pub(super) fn send_to_fusion(&self, interim_result: Option<Feature>) {
+        if let Some(interim_result) = interim_result {
+            let to = ActorKey::Fusion(shard_of(interim_result.inspection));
+            self.context.send(&to, Message::Feature(interim_result));
         }
     }
 }

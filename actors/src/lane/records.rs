@@ -16,7 +16,7 @@ use tracing::{debug, warn};
 
 use super::{LaneActor, LaneCommandTag, LaneMessage};
 use crate::analysis_jobs::{AnalysisJobs, run_guarded};
-use crate::ports::BlobError;
+use crate::services::BlobError;
 
 /// Joins are polled because they can become due without a ledger change, and finding them is expensive.
 const JOIN_POLL_INTERVAL: Duration = Duration::from_millis(500);
@@ -59,16 +59,16 @@ impl LaneActor {
             self.records.next_join_poll = Instant::now() + JOIN_POLL_INTERVAL;
         }
         let joins = should_poll_joins.then(|| ledger.joins_due(self.id, self.context.now()));
-        let mut tasks = ledger.records_due(self.id).chain(joins.into_iter().flatten());
+        let mut tasks = ledger.records_to_interpret(self.id).chain(joins.into_iter().flatten());
         while self.records.jobs.has_capacity()
             && let Some(task) = tasks.next()
         {
             let key = (task.scan.revision, task.inspection);
             if !self.is_pending(&[LaneCommandTag::RecordPass(key)]) && self.records.jobs.try_start(key) {
-                let blobs = Arc::clone(&self.context.ports.blobs);
+                let blobs = Arc::clone(&self.context.services.blobs);
                 self.context.spawn_task(async move {
                     let result = run_guarded(blobs.interpret(task.clone())).await;
-                    LaneMessage::Interpreted(Box::new(RecordTaskResult { task, result }))
+                    LaneMessage::RecordInterpreted(Box::new(RecordTaskResult { task, result }))
                 });
             }
         }

@@ -38,7 +38,9 @@ impl LaneActor {
         };
         let order = self.barrier_order.as_ref().filter(|order| order.inspection == case.no);
         let order_still_applies = match order {
-            Some(order) => !order.sent || !self.has_timed_out(order.since, order.since_instant, ASSUME_MOVED_AFTER_MS),
+            Some(order) => {
+                !order.sent || !self.has_timed_out(order.created_at, order.created_instant, ASSUME_MOVED_AFTER_MS)
+            }
             None => last.pass < FIRST_SCAN_PASS && repeat_passes(case).next().is_none(),
         };
         let pass_evidence = case.evidence.iter().filter(|recorded| recorded.pass == last.pass);
@@ -61,7 +63,7 @@ impl LaneActor {
         let Some(pass) = &self.pass else { return false };
         let Some(case) = ledger.inspection(pass.inspection) else {
             // The container's departure was reported during the pass. The scan still counts.
-            let is_recorded = pass.submitted && !self.is_pending(&[LaneCommandTag::Record]);
+            let is_recorded = pass.evidence_submitted && !self.is_pending(&[LaneCommandTag::RecordEvidence]);
             return !is_recorded && !matches!(pass.phase, PassPhase::Aborting(_));
         };
         let new_scans = repeat_passes(case).skip(repeat_passes(&pass.case).count());
@@ -74,9 +76,9 @@ impl LaneActor {
             } else {
                 pass.case.stage
             };
-            let repeat = Some((scan.entry, stage));
+            let repeat_pass = Some((scan.entry, stage));
             self.barrier_order = Some(BarrierOrder {
-                repeat,
+                repeat_pass,
                 ..self.new_barrier_order(case.no)
             });
             return false;

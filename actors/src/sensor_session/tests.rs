@@ -5,8 +5,8 @@ use portcullis_domain::evidence::{STEPS_MAX, ThreatFamily};
 use portcullis_domain::id::{InspectionNo, PassNo};
 use portcullis_domain::manifest::Manifest;
 use portcullis_domain::reading::{
-    AbilityAssessment, AlarmDecision, Candidate, DetectorCounts, EnergyImage, ImageStrip, IonMobility, Iq,
-    MagneticProfile, NqrWaveform, Polarity, RadiationKind, ReadingHeader, Recognition, RowRange, SwabPurpose,
+    AbilityAssessment, AlarmDecision, DetectorCounts, EnergyImage, ImageStrip, IonMobility, Iq, MagneticProfile,
+    NqrWaveform, OcrCandidate, Polarity, RadiationKind, ReadingHeader, Recognition, RowRange, SwabPurpose,
     ThreatCategory, ThreatFlag, ThreatObject, ThreatReport, TraceAlarm,
 };
 
@@ -51,7 +51,7 @@ fn reading(sequence: u64, sample: u32, content: ReadingContent) -> VerifiedReadi
 
 fn run_pass(pre_pass: &mut PrePassBuffer, samples: u32) -> Evidence {
     let (manifest, equipment) = (Manifest::default(), EquipmentId::new("CBHU6192031").unwrap());
-    let declared = Declared {
+    let declared = DeclaredContainer {
         manifest: &manifest,
         equipment: &equipment,
     };
@@ -72,14 +72,14 @@ fn pre_pass_background_is_used_and_reused_by_a_pass_without_one() {
     let second = run_pass(&mut pre_pass, 20);
     assert_eq!(second.readings.as_ref().unwrap().first, 101);
     assert_eq!(first.steps, second.steps);
-    let codes: Vec<_> = second.findings.iter().map(|noted| noted.finding.code).collect();
+    let codes: Vec<_> = second.findings.iter().map(|item| item.finding.code).collect();
     assert!(!codes.contains(&FindingCode::BackgroundFromPass), "{codes:?}");
 }
 
 #[test]
 fn own_background_overrides_an_earlier_one() {
     let (manifest, equipment) = (Manifest::default(), EquipmentId::new("CBHU6192031").unwrap());
-    let declared = Declared {
+    let declared = DeclaredContainer {
         manifest: &manifest,
         equipment: &equipment,
     };
@@ -114,7 +114,7 @@ fn step_count_stays_within_the_ledger_limit() {
 #[test]
 fn sample_gap_degrades_later_results() {
     let (manifest, equipment) = (Manifest::default(), EquipmentId::new("CBHU6192031").unwrap());
-    let declared = Declared {
+    let declared = DeclaredContainer {
         manifest: &manifest,
         equipment: &equipment,
     };
@@ -133,23 +133,23 @@ fn sample_gap_degrades_later_results() {
     }
     session.end(declared);
     let evidence = session.evidence().unwrap();
-    assert_eq!(evidence.at(SampleNo(8)).unwrap().ability, Ability::Degraded);
+    assert_eq!(evidence.step_at(SampleNo(8)).unwrap().ability, Ability::Degraded);
     assert!(
         evidence
             .findings
             .iter()
-            .any(|noted| { noted.sample == SampleNo(7) && noted.finding.code == FindingCode::SampleGap })
+            .any(|item| { item.sample == SampleNo(7) && item.finding.code == FindingCode::SampleGap })
     );
 }
 
 #[test]
 fn rejection_after_the_only_reading_degrades_the_final_result() {
     let (manifest, equipment) = (Manifest::default(), EquipmentId::new("CBHU6192031").unwrap());
-    let declared = Declared {
+    let declared = DeclaredContainer {
         manifest: &manifest,
         equipment: &equipment,
     };
-    let candidates = vec![Candidate {
+    let candidates = vec![OcrCandidate {
         text: "CBHU6192031".to_owned(),
         confidence_permille: 990,
     }];
@@ -186,14 +186,14 @@ fn pre_pass_buffer_evicts_the_oldest_readings_at_its_byte_limit() {
 #[test]
 fn multiple_ocr_readings_are_combined() {
     let (manifest, equipment) = (Manifest::default(), EquipmentId::new("CBHU6192031").unwrap());
-    let declared = Declared {
+    let declared = DeclaredContainer {
         manifest: &manifest,
         equipment: &equipment,
     };
     let mut pre_pass = PrePassBuffer::default();
     let mut session = SensorSession::new(DeviceId::new("ocr-1").unwrap(), 1, Modality::Ocr, 1, &mut pre_pass);
     for (sample, text) in [(1, "CBHU6??????"), (2, "CBHU6192031")] {
-        let candidates = vec![Candidate {
+        let candidates = vec![OcrCandidate {
             text: text.to_owned(),
             confidence_permille: 900,
         }];
@@ -201,7 +201,7 @@ fn multiple_ocr_readings_are_combined() {
         session.push_sample(reading(u64::from(sample), sample, content), declared, &mut pre_pass);
     }
     let evidence = session.evidence().unwrap();
-    assert_eq!(evidence.total().unwrap().ability, Ability::Clear);
+    assert_eq!(evidence.final_step().unwrap().ability, Ability::Clear);
 }
 
 /// Returns a strip of up to 100 columns from a 646-column image of a container with light goods. Each column is 1 cm
@@ -231,7 +231,7 @@ fn image_strip(first_column: u32) -> ImageStrip {
 #[test]
 fn image_is_evidence_from_its_first_strip_but_shielded_until_the_pass_ends() {
     let (manifest, equipment) = (Manifest::default(), EquipmentId::new("CBHU6192031").unwrap());
-    let declared = Declared {
+    let declared = DeclaredContainer {
         manifest: &manifest,
         equipment: &equipment,
     };
@@ -251,17 +251,17 @@ fn image_is_evidence_from_its_first_strip_but_shielded_until_the_pass_ends() {
     let whole = image(7);
     whole.check().unwrap();
     assert_eq!(whole.interpreter, radiography::VERSION);
-    assert_eq!(whole.total().unwrap().ability, Ability::Clear, "{whole:?}");
+    assert_eq!(whole.final_step().unwrap().ability, Ability::Clear, "{whole:?}");
     assert_eq!(whole.steps[0].sample, SampleNo(3));
-    assert!(whole.total().unwrap().weights.of(ThreatFamily::Narcotics) < 0);
-    assert_eq!(image(5).total().unwrap().ability, Ability::Degraded);
-    assert_eq!(image(2).total().unwrap().ability, Ability::Shielded);
+    assert!(whole.final_step().unwrap().weights.for_family(ThreatFamily::Narcotics) < 0);
+    assert_eq!(image(5).final_step().unwrap().ability, Ability::Degraded);
+    assert_eq!(image(2).final_step().unwrap().ability, Ability::Shielded);
 }
 
 #[test]
 fn vendor_threat_report_adds_to_the_image_evidence() {
     let (manifest, equipment) = (Manifest::default(), EquipmentId::new("CBHU6192031").unwrap());
-    let declared = Declared {
+    let declared = DeclaredContainer {
         manifest: &manifest,
         equipment: &equipment,
     };
@@ -299,13 +299,16 @@ fn vendor_threat_report_adds_to_the_image_evidence() {
     session.end(declared);
     let evidence = session.evidence().unwrap();
     evidence.check().unwrap();
-    assert_eq!(evidence.total().unwrap().weights.of(ThreatFamily::Weapons), 9_542);
+    assert_eq!(
+        evidence.final_step().unwrap().weights.for_family(ThreatFamily::Weapons),
+        9_542
+    );
 }
 
 #[test]
 fn swab_evidence_includes_the_pre_pass_blank() {
     let (manifest, equipment) = (Manifest::default(), EquipmentId::new("CBHU6192031").unwrap());
-    let declared = Declared {
+    let declared = DeclaredContainer {
         manifest: &manifest,
         equipment: &equipment,
     };
@@ -334,15 +337,22 @@ fn swab_evidence_includes_the_pre_pass_blank() {
     evidence.check().unwrap();
     assert_eq!(evidence.interpreter, trace::VERSION);
     assert_eq!(evidence.readings.as_ref().unwrap().first, 1);
-    assert!(evidence.total().unwrap().weights.of(ThreatFamily::Explosives) > 0);
-    let codes: Vec<_> = evidence.findings.iter().map(|noted| noted.finding.code).collect();
+    assert!(
+        evidence
+            .final_step()
+            .unwrap()
+            .weights
+            .for_family(ThreatFamily::Explosives)
+            > 0
+    );
+    let codes: Vec<_> = evidence.findings.iter().map(|item| item.finding.code).collect();
     assert_eq!(codes, [FindingCode::BlankContaminated, FindingCode::TraceAlarm]);
 }
 
 #[test]
 fn nqr_and_magnetometer_evidence_names_its_interpreter() {
     let (manifest, equipment) = (Manifest::default(), EquipmentId::new("CBHU6192031").unwrap());
-    let declared = Declared {
+    let declared = DeclaredContainer {
         manifest: &manifest,
         equipment: &equipment,
     };
@@ -374,7 +384,7 @@ fn nqr_and_magnetometer_evidence_names_its_interpreter() {
         (resonance.modality, resonance.interpreter.as_str()),
         (Modality::Nqr, nqr::VERSION)
     );
-    assert_eq!(resonance.total().unwrap().ability, Ability::Shielded);
+    assert_eq!(resonance.final_step().unwrap().ability, Ability::Shielded);
     assert_eq!(resonance.findings[0].finding.code, FindingCode::NqrMetalLoad);
     let empty = ReadingContent::MagneticProfile(MagneticProfile::default());
     let magnetic = evidence_of(Modality::Magnetometer, empty);

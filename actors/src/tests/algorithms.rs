@@ -16,7 +16,7 @@ use super::harness::*;
 use crate::Reinterpreter;
 
 fn policy_requiring(model: &str) -> Policy {
-    let (mut policy, name) = (Policy::first(), "sniffer".parse().unwrap());
+    let (mut policy, name) = (Policy::initial(), "sniffer".parse().unwrap());
     let modality = Modality::Custom(name);
     let point = |score, weight| ScorePoint {
         score: Score(score),
@@ -52,7 +52,7 @@ async fn run_pass(model: &str, bytes: usize) -> (Arc<TestCluster>, Arc<Inspectio
     let modality = policy.sensor_kinds[0].modality();
     let _node = cluster.start_leader().await;
     cluster.activate_newest_version();
-    let mut lane = full_lane(LANE);
+    let mut lane = fully_equipped_lane(LANE);
     lane.devices
         .push(device_spec("sniffer-1", DeviceKind::Sensor(modality)));
     // Makes the pass timeout shorter than the algorithm's timeout.
@@ -69,7 +69,7 @@ async fn run_pass(model: &str, bytes: usize) -> (Arc<TestCluster>, Arc<Inspectio
     let (inspection, pass) = device.expect_start().await;
     for sample in 1..=2 {
         let content = ReadingContent::Opaque(vec![7; bytes]);
-        device.measure(Some(inspection), sample, content).await;
+        device.send_reading(Some(inspection), sample, content).await;
     }
     device.send(FromDevice::PassEnded { inspection, pass }).await;
     cluster.wait_for_conclusion(inspection_no).await;
@@ -110,17 +110,23 @@ async fn algorithm_timeout_leads_to_review_without_aborting_the_pass() {
 async fn candidate_policy_rescores_stored_readings_only_with_a_new_algorithm() {
     let (cluster, case) = run_pass("stalls", 15).await;
     let candidate = |model| Reinterpreter::new(&cluster.ledger(), policy_requiring(model).into());
-    assert!(candidate("stalls").inputs(&case).is_empty());
-    let (candidate, ports) = (candidate("length"), FakePorts(Arc::clone(&cluster)));
-    let [recorded] = candidate.inputs(&case)[..] else {
+    assert!(candidate("stalls").required_inputs(&case).is_empty());
+    let (candidate, services) = (candidate("length"), FakeServices(Arc::clone(&cluster)));
+    let [recorded] = candidate.required_inputs(&case)[..] else {
         panic!("expected exactly one input")
     };
     let stored = [(recorded, Arc::clone(&cluster.blobs.lock().unwrap()[&recorded.digest]))];
-    let evidence = candidate.evidence(&case, &stored, &ports, &ports).await.unwrap();
+    let evidence = candidate
+        .changed_evidence(&case, &stored, &services, &services)
+        .await
+        .unwrap();
     let reinterpreted = case.with_evidence(&evidence, case.evidence[0].entry, cluster.now());
     assert_eq!(reinterpreted.evidence.len(), case.evidence.len());
     assert_eq!(
-        cluster.ledger().verdict_of(&reinterpreted, candidate.policy()).tier,
+        cluster
+            .ledger()
+            .compute_verdict(&reinterpreted, candidate.policy())
+            .tier,
         Tier::Exam
     );
 }

@@ -14,7 +14,7 @@ use portcullis_domain::reading::ReadingContent;
 use tokio::sync::mpsc;
 
 use super::harness::*;
-use crate::{Attachment, DeliveryError};
+use crate::{AttachRequest, DeliveryError};
 
 fn node_of(cluster: &TestCluster, key: &ActorKey) -> u64 {
     cluster.ledger().placement(key).unwrap().node.0
@@ -30,7 +30,7 @@ fn spawn_heartbeats(nodes: &[&Node]) -> tokio::task::JoinHandle<()> {
         loop {
             for (host, ..) in &all {
                 for (_, id, boot) in &all {
-                    host.node_seen(*id, *boot);
+                    host.record_heartbeat(*id, *boot);
                 }
             }
             tokio::time::sleep(Duration::from_millis(500)).await;
@@ -42,7 +42,7 @@ fn spawn_heartbeats(nodes: &[&Node]) -> tokio::task::JoinHandle<()> {
 async fn all_actors_are_placed_once_across_nodes_that_start_together() {
     let cluster = TestCluster::new();
     for lane in 1..=8 {
-        cluster.apply_external(ExternalBody::DefineLane(full_lane(LaneId(lane))));
+        cluster.apply_external(ExternalBody::DefineLane(fully_equipped_lane(LaneId(lane))));
     }
     let (node_1, node_2, node_3) = (
         cluster.start_node(1).await,
@@ -58,7 +58,7 @@ async fn all_actors_are_placed_once_across_nodes_that_start_together() {
         })
         .await;
     tokio::time::sleep(Duration::from_secs(5)).await;
-    let running = [&node_1, &node_2, &node_3].map(|node| node.host.running().len());
+    let running = [&node_1, &node_2, &node_3].map(|node| node.host.running_actors().len());
     // The placement actor itself has no placement.
     assert_eq!(running.iter().sum::<usize>(), count + 1, "{running:?}");
     assert!(running.iter().all(|count| *count > 10), "{running:?}");
@@ -69,7 +69,7 @@ async fn all_actors_are_placed_once_across_nodes_that_start_together() {
 #[tokio::test(start_paused = true)]
 async fn silent_node_is_declared_down_after_the_timeout_and_its_actors_move() {
     let cluster = TestCluster::new();
-    cluster.apply_external(ExternalBody::DefineLane(full_lane(LANE)));
+    cluster.apply_external(ExternalBody::DefineLane(fully_equipped_lane(LANE)));
     let (node_1, node_2) = (cluster.start_node(1).await, cluster.start_node(2).await);
     let heartbeats = spawn_heartbeats(&[&node_1, &node_2]);
     node_1.host.leader_changed(Some(1));
@@ -91,7 +91,7 @@ async fn silent_node_is_declared_down_after_the_timeout_and_its_actors_move() {
         "{:?}",
         silent_since.elapsed()
     );
-    tokio::time::timeout(Duration::from_secs(10), node_2.host.boot_lost())
+    tokio::time::timeout(Duration::from_secs(10), node_2.host.restart_required())
         .await
         .unwrap();
     cluster
@@ -99,7 +99,7 @@ async fn silent_node_is_declared_down_after_the_timeout_and_its_actors_move() {
             ledger.placements().all(|(_, p)| p.live && p.node == node_1.id)
         })
         .await;
-    assert_eq!(node_2.host.running(), []);
+    assert_eq!(node_2.host.running_actors(), []);
 
     // The same node restarts with a new boot id.
     node_2.host.stop().await;
@@ -116,7 +116,7 @@ async fn silent_node_is_declared_down_after_the_timeout_and_its_actors_move() {
 #[tokio::test(start_paused = true)]
 async fn lane_leaves_a_drained_node_between_containers_despite_a_queue() {
     let cluster = TestCluster::new();
-    cluster.apply_external(ExternalBody::DefineLane(full_lane(LANE)));
+    cluster.apply_external(ExternalBody::DefineLane(fully_equipped_lane(LANE)));
     let (node_1, node_2) = (cluster.start_node(1).await, cluster.start_node(2).await);
     let _heartbeats = spawn_heartbeats(&[&node_1, &node_2]);
     node_1.host.leader_changed(Some(1));
@@ -130,7 +130,7 @@ async fn lane_leaves_a_drained_node_between_containers_despite_a_queue() {
     let lane = ActorKey::Lane(LANE);
     cluster.wait_until_running(&lane).await;
     let _orders = spawn_lane_devices(&cluster, LANE).await;
-    let first = cluster.ledger().placement(&lane).unwrap().node;
+    let original_node = cluster.ledger().placement(&lane).unwrap().node;
     for number in 0..40 {
         cluster.announce(&format!("MSKU{number:07}"));
     }
@@ -141,10 +141,12 @@ async fn lane_leaves_a_drained_node_between_containers_despite_a_queue() {
                 .any(|(_, lane)| lane.next.is_some() && lane.current.is_some())
         })
         .await;
-    cluster.apply_external(ExternalBody::DrainNode { node: first });
+    cluster.apply_external(ExternalBody::DrainNode { node: original_node });
     cluster
         .wait_until("the lane to move", |ledger| {
-            ledger.placement(&lane).is_some_and(|now| now.live && now.node != first)
+            ledger
+                .placement(&lane)
+                .is_some_and(|placement| placement.live && placement.node != original_node)
         })
         .await;
     let queued = cluster
@@ -166,7 +168,7 @@ async fn lane_leaves_a_drained_node_between_containers_despite_a_queue() {
 #[tokio::test(start_paused = true)]
 async fn lagging_node_registers_only_once() {
     let cluster = TestCluster::new();
-    let before = cluster.ledger().number();
+    let before = cluster.ledger().last_command_no();
     let node = cluster.start_lagging_process(1, 1001).await;
     cluster
         .wait_until("the node to be up", |ledger| {
@@ -174,7 +176,7 @@ async fn lagging_node_registers_only_once() {
         })
         .await;
     tokio::time::sleep(Duration::from_secs(60)).await;
-    assert_eq!(cluster.ledger().number().0, before.0 + 1);
+    assert_eq!(cluster.ledger().last_command_no().0, before.0 + 1);
     // After catching up, it works like any other node.
     node.thaw();
     node.host.leader_changed(Some(1));
@@ -184,7 +186,7 @@ async fn lagging_node_registers_only_once() {
 #[tokio::test(start_paused = true)]
 async fn paused_owner_is_fenced_and_the_container_is_concluded_once() {
     let cluster = TestCluster::new();
-    cluster.apply_external(ExternalBody::DefineLane(full_lane(LANE)));
+    cluster.apply_external(ExternalBody::DefineLane(fully_equipped_lane(LANE)));
     let (node_1, node_2) = (cluster.start_node(1).await, cluster.start_node(2).await);
     cluster
         .wait_until("both nodes", |ledger| {
@@ -207,7 +209,7 @@ async fn paused_owner_is_fenced_and_the_container_is_concluded_once() {
     let inspection_no = cluster.announce(CONTAINER);
     let (inspection, pass) = portal.expect_start().await;
     portal
-        .measure(Some(inspection), 1, ReadingContent::Radiation(quiet_sample(500)))
+        .send_reading(Some(inspection), 1, ReadingContent::Radiation(gamma_sample(500)))
         .await;
 
     node_2.freeze();
@@ -220,11 +222,11 @@ async fn paused_owner_is_fenced_and_the_container_is_concluded_once() {
     // The old owner does not know that it was replaced, and its sensor finishes the pass.
     assert!(node_2.runs(&ActorKey::Lane(LANE)));
     portal
-        .measure(Some(inspection), 2, ReadingContent::Radiation(quiet_sample(500)))
+        .send_reading(Some(inspection), 2, ReadingContent::Radiation(gamma_sample(500)))
         .await;
     portal.send(FromDevice::PassEnded { inspection, pass }).await;
     cluster
-        .wait_until("the old owner to be fenced", |ledger| ledger.fenced() > 0)
+        .wait_until("the old owner to be fenced", |ledger| ledger.fenced_command_count() > 0)
         .await;
     for _ in 0..100 {
         tokio::time::sleep(Duration::from_millis(10)).await;
@@ -239,7 +241,7 @@ async fn paused_owner_is_fenced_and_the_container_is_concluded_once() {
     spawn_sensor(portal, Modality::Radiation);
     cluster.wait_for_conclusion(inspection_no).await;
     node_2.thaw();
-    tokio::time::timeout(Duration::from_secs(10), node_2.host.boot_lost())
+    tokio::time::timeout(Duration::from_secs(10), node_2.host.restart_required())
         .await
         .unwrap();
     let case = cluster.case(inspection_no);
@@ -257,7 +259,7 @@ async fn paused_owner_is_fenced_and_the_container_is_concluded_once() {
 #[tokio::test(start_paused = true)]
 async fn interim_results_and_early_stops_cross_nodes() {
     let cluster = TestCluster::new();
-    cluster.apply_external(ExternalBody::DefineLane(full_lane(LANE)));
+    cluster.apply_external(ExternalBody::DefineLane(fully_equipped_lane(LANE)));
     let (node_1, node_2) = (cluster.start_node(1).await, cluster.start_node(2).await);
     cluster
         .wait_until("both nodes", |ledger| {
@@ -280,7 +282,7 @@ async fn interim_results_and_early_stops_cross_nodes() {
     assert!(cluster.case(inspection_no).conclusion.as_ref().unwrap().verdict.stopped);
 }
 
-fn feature_for(shard: u8, epoch: Epoch) -> Envelope {
+fn interim_result_for(shard: u8, epoch: Epoch) -> Envelope {
     Envelope {
         to: ActorKey::Fusion(shard),
         to_epoch: epoch,
@@ -309,11 +311,13 @@ async fn full_mailbox_reports_overload_and_recovers() {
     cluster.wait_until_running(&ActorKey::Fusion(3)).await;
     let epoch = cluster.ledger().placement(&ActorKey::Fusion(3)).unwrap().epoch;
     // The test does not yield between sends, so the actor cannot drain its mailbox.
-    let results: Vec<_> = (0..1000).map(|_| node.host.deliver(feature_for(3, epoch))).collect();
+    let results: Vec<_> = (0..1000)
+        .map(|_| node.host.deliver(interim_result_for(3, epoch)))
+        .collect();
     assert_eq!(results.iter().filter(|result| result.is_ok()).count(), 256);
     assert_eq!(results.last(), Some(&Err(DeliveryError::Overloaded)));
     tokio::time::sleep(Duration::from_secs(1)).await;
-    assert_eq!(node.host.deliver(feature_for(3, epoch)), Ok(()));
+    assert_eq!(node.host.deliver(interim_result_for(3, epoch)), Ok(()));
 }
 
 #[tokio::test(start_paused = true)]
@@ -324,10 +328,10 @@ async fn message_for_another_epoch_or_node_is_rejected() {
     let epoch = cluster.ledger().placement(&ActorKey::Fusion(3)).unwrap().epoch;
     let old = Epoch(epoch.0 - 1);
     assert_eq!(
-        node.host.deliver(feature_for(3, old)),
+        node.host.deliver(interim_result_for(3, old)),
         Err(DeliveryError::WrongEpoch { current: epoch })
     );
-    let mut elsewhere = feature_for(3, epoch);
+    let mut elsewhere = interim_result_for(3, epoch);
     elsewhere.to = ActorKey::Lane(LaneId(77));
     assert_eq!(node.host.deliver(elsewhere), Err(DeliveryError::NotHere));
 }
@@ -335,13 +339,13 @@ async fn message_for_another_epoch_or_node_is_rejected() {
 #[tokio::test(start_paused = true)]
 async fn failed_attachment_returns_a_reason() {
     let cluster = TestCluster::new();
-    cluster.apply_external(ExternalBody::DefineLane(full_lane(LANE)));
+    cluster.apply_external(ExternalBody::DefineLane(fully_equipped_lane(LANE)));
     let node = cluster.start_node(1).await;
     let attach = |lane: LaneId, device: &str| {
         let (outgoing, _) = mpsc::channel(8);
         let device = DeviceId::new(device).unwrap();
         node.host
-            .attach(Attachment {
+            .attach(AttachRequest {
                 lane,
                 device,
                 boot: 1,
@@ -359,7 +363,7 @@ async fn failed_attachment_returns_a_reason() {
 #[tokio::test(start_paused = true)]
 async fn container_is_queued_at_its_ready_time() {
     let cluster = TestCluster::new();
-    cluster.apply_external(ExternalBody::DefineLane(full_lane(LANE)));
+    cluster.apply_external(ExternalBody::DefineLane(fully_equipped_lane(LANE)));
     let _node = cluster.start_leader().await;
     let ready = Timestamp(cluster.now().0 + 600_000);
     let inspection_no = cluster.announce_ready_at(CONTAINER, Some(ready));
@@ -386,9 +390,9 @@ async fn scheduler_picks_the_earliest_expected_completion() {
     let (slow, fast) = (LaneId(1), LaneId(2));
     cluster.apply_external(ExternalBody::DefineLane(portcullis_domain::lane::LaneSpec {
         usual_pass_s: 300,
-        ..full_lane(slow)
+        ..fully_equipped_lane(slow)
     }));
-    cluster.apply_external(ExternalBody::DefineLane(full_lane(fast)));
+    cluster.apply_external(ExternalBody::DefineLane(fully_equipped_lane(fast)));
     let _node = cluster.start_leader().await;
     let _slow = spawn_lane_devices(&cluster, slow).await;
     let _fast = spawn_lane_devices(&cluster, fast).await;
@@ -417,7 +421,7 @@ async fn new_leader_takes_over_placement() {
             node_2.runs(&ActorKey::Placement) && !node_1.runs(&ActorKey::Placement)
         })
         .await;
-    cluster.apply_external(ExternalBody::DefineLane(full_lane(LANE)));
+    cluster.apply_external(ExternalBody::DefineLane(fully_equipped_lane(LANE)));
     cluster.wait_until_running(&ActorKey::Lane(LANE)).await;
 }
 
@@ -425,7 +429,7 @@ async fn new_leader_takes_over_placement() {
 async fn decisions(inject_faults: bool) -> Vec<String> {
     let cluster = TestCluster::new();
     for lane in 1..=2 {
-        cluster.apply_external(ExternalBody::DefineLane(full_lane(LaneId(lane))));
+        cluster.apply_external(ExternalBody::DefineLane(fully_equipped_lane(LaneId(lane))));
     }
     let (node_1, node_2) = (cluster.start_node(1).await, cluster.start_node(2).await);
     let _heartbeats = spawn_heartbeats(&[&node_1, &node_2]);
@@ -439,16 +443,16 @@ async fn decisions(inject_faults: bool) -> Vec<String> {
             Fault::RequestLost,
             Fault::Slow(Duration::from_millis(90)),
         ];
-        for turn in 0..8_u32 {
+        for round in 0..8_u32 {
             cluster.faults.lock().unwrap().extend(faults);
             tokio::time::sleep(Duration::from_millis(777)).await;
             // Move lanes and shards while they are busy.
-            let to = if turn % 2 == 0 { &node_2 } else { &node_1 };
-            cluster.place(ActorKey::Lane(LaneId(1 + turn % 2)), to);
+            let to = if round % 2 == 0 { &node_2 } else { &node_1 };
+            cluster.place(ActorKey::Lane(LaneId(1 + round % 2)), to);
             for shard in 0..8 {
                 cluster.place(ActorKey::Fusion(shard), to);
             }
-            if turn == 3 {
+            if round == 3 {
                 cluster.clock_panics.store(true, std::sync::atomic::Ordering::SeqCst);
             }
         }

@@ -24,7 +24,7 @@ use portcullis_domain::outcome::Outcome;
 use portcullis_domain::placement::ActorKey;
 use portcullis_domain::policy::Policy;
 use portcullis_domain::reading::{
-    Candidate, DetectorCounts, RadiationKind, RadiationSample, Reading, ReadingContent, ReadingHeader, Recognition,
+    DetectorCounts, OcrCandidate, RadiationKind, RadiationSample, Reading, ReadingContent, ReadingHeader, Recognition,
     SignedReading, Weighing,
 };
 use portcullis_domain::scan::{Analysis, Scan};
@@ -33,8 +33,8 @@ use tokio::sync::{mpsc, watch};
 use tokio::time::Instant;
 
 use crate::{
-    Algorithms, Attachment, BlobError, Blobs, BoxFuture, Clock, DeviceConnection, Host, HostConfig, LedgerView, Link,
-    LinkError, Ports, ProcessIdentity, ProposeError, Proposer, Quorum, ReadingDecoder,
+    AlgorithmClient, AttachRequest, BlobError, BoxFuture, Clock, DeviceConnection, Host, HostConfig, HostServices,
+    LedgerView, LinkError, NodeLink, ProcessIdentity, ProposeError, Proposer, Quorum, ReadingDecoder, ReadingStore,
 };
 
 pub(super) const LANE: LaneId = LaneId(1);
@@ -92,9 +92,9 @@ impl LedgerView for Replica {
 }
 
 /// Fake implementations of all the host's dependencies except the ledger view.
-pub(super) struct FakePorts(pub(super) Arc<TestCluster>);
+pub(super) struct FakeServices(pub(super) Arc<TestCluster>);
 
-impl Proposer for FakePorts {
+impl Proposer for FakeServices {
     fn propose(&self, body: CommandBody, _: String) -> BoxFuture<'_, Result<Outcome, ProposeError>> {
         Box::pin(async move {
             tokio::time::sleep(Duration::from_millis(1)).await;
@@ -122,7 +122,7 @@ impl Proposer for FakePorts {
     }
 }
 
-impl Link for FakePorts {
+impl NodeLink for FakeServices {
     fn tell(&self, node: NodeId, envelope: Envelope) -> Result<(), LinkError> {
         let host = self
             .0
@@ -136,8 +136,8 @@ impl Link for FakePorts {
     }
 }
 
-impl Blobs for FakePorts {
-    /// Returns clean evidence for each sensor of [`full_lane`], regardless of the record. Fails if `store_full` is set.
+impl ReadingStore for FakeServices {
+    /// Returns clean evidence for each sensor of [`fully_equipped_lane`], regardless of the record. Fails if `store_full` is set.
     fn interpret(&self, task: RecordTask) -> BoxFuture<'_, Result<(Scan, Analysis), BlobError>> {
         Box::pin(async move {
             self.put(task.inspection, Vec::new()).await?;
@@ -190,7 +190,7 @@ impl Blobs for FakePorts {
     }
 }
 
-impl Clock for FakePorts {
+impl Clock for FakeServices {
     fn now(&self) -> Timestamp {
         assert!(
             !self.0.clock_panics.swap(false, Ordering::SeqCst),
@@ -200,7 +200,7 @@ impl Clock for FakePorts {
     }
 }
 
-impl Quorum for FakePorts {
+impl Quorum for FakeServices {
     fn has_quorum(&self) -> bool {
         *self.0.quorum.borrow()
     }
@@ -210,7 +210,7 @@ impl Quorum for FakePorts {
 }
 
 /// The model `length` scores opaque readings by their total length. Any other model times out.
-impl Algorithms for FakePorts {
+impl AlgorithmClient for FakeServices {
     fn score<'a>(&'a self, model: &'a Model, input: &'a Input) -> BoxFuture<'a, Result<Output, Failure>> {
         Box::pin(async move {
             match (model.name.as_str(), input) {
@@ -220,14 +220,14 @@ impl Algorithms for FakePorts {
                 }),
                 _ => {
                     tokio::time::sleep(Duration::from_secs(60)).await;
-                    Err(Cause::Timeout.because("no response"))
+                    Err(Cause::Timeout.with_detail("no response"))
                 }
             }
         })
     }
 }
 
-impl ReadingDecoder for FakePorts {
+impl ReadingDecoder for FakeServices {
     fn decode(&self, body: &[u8]) -> Result<Reading, String> {
         self.0
             .readings
@@ -259,7 +259,7 @@ impl Node {
     }
 
     pub(super) fn runs(&self, key: &ActorKey) -> bool {
-        self.host.running().iter().any(|(running, _)| running == key)
+        self.host.running_actors().iter().any(|(running, _)| running == key)
     }
 }
 
@@ -285,7 +285,7 @@ impl TestCluster {
         });
         let bootstrap = ClusterCommand::Found {
             cluster: ClusterId([7; 16]),
-            policy: Policy::first().into(),
+            policy: Policy::initial().into(),
         };
         cluster.apply_ok(CommandBody::Cluster(bootstrap));
         cluster
@@ -303,7 +303,7 @@ impl TestCluster {
 
     pub(super) fn apply(&self, mut body: CommandBody) -> Outcome {
         // Like the leader, translate findings for the active cluster version before the command enters the log.
-        body.downgrade_to(Version::of(self.ledger().version()).unwrap_or(Version::V1));
+        body.downgrade_to(Version::from_number(self.ledger().version()).unwrap_or(Version::V1));
         let command = Command {
             at: self.now(),
             traceparent: String::new(),
@@ -371,8 +371,8 @@ impl TestCluster {
             changes: watch::channel(0).0,
         });
         self.views.lock().unwrap().push(Arc::clone(&view));
-        let shared = Arc::new(FakePorts(Arc::clone(self)));
-        let ports = Ports {
+        let shared = Arc::new(FakeServices(Arc::clone(self)));
+        let services = HostServices {
             proposer: shared.clone(),
             ledger: view.clone(),
             link: shared.clone(),
@@ -384,7 +384,7 @@ impl TestCluster {
         };
         let mut config = HostConfig::new(identity);
         config.version = Version::NEWEST.number();
-        let host = Host::start(config, ports).await.unwrap();
+        let host = Host::start(config, services).await.unwrap();
         self.hosts.lock().unwrap().insert(identity.node, host.clone());
         Node {
             id: identity.node,
@@ -496,7 +496,13 @@ impl TestCluster {
         .await;
         let placement = *self.ledger().placement(key).unwrap();
         for _ in 0..1000 {
-            let running = self.hosts.lock().unwrap().get(&placement.node).unwrap().running();
+            let running = self
+                .hosts
+                .lock()
+                .unwrap()
+                .get(&placement.node)
+                .unwrap()
+                .running_actors();
             if running.contains(&(key.clone(), placement.epoch)) {
                 return;
             }
@@ -531,7 +537,7 @@ pub(super) fn device_spec(id: &str, kind: DeviceKind) -> DeviceSpec {
 }
 
 /// Returns a lane with a radiation portal, a weighbridge, an OCR camera and a controller.
-pub(super) fn full_lane(id: LaneId) -> LaneSpec {
+pub(super) fn fully_equipped_lane(id: LaneId) -> LaneSpec {
     let device = |name: &str, kind| device_spec(&format!("{name}-{}", id.0), kind);
     LaneSpec {
         id,
@@ -580,7 +586,7 @@ impl TestDevice {
         self.connection = None;
         for _ in 0..60_000 {
             let (outgoing, incoming) = mpsc::channel(64);
-            let attachment = Attachment {
+            let attachment = AttachRequest {
                 lane: self.lane,
                 device: self.id.clone(),
                 boot: self.boot,
@@ -609,7 +615,7 @@ impl TestDevice {
     }
 
     /// Returns the header of the next reading. It omits the pass number, like a device that does not know that field.
-    pub(super) fn header(&mut self, inspection: Option<InspectionNo>, sample: u32) -> ReadingHeader {
+    pub(super) fn next_header(&mut self, inspection: Option<InspectionNo>, sample: u32) -> ReadingHeader {
         self.sequence += 1;
         ReadingHeader {
             device: self.id.clone(),
@@ -643,13 +649,18 @@ impl TestDevice {
         reading
     }
 
-    pub(super) async fn measure(&mut self, inspection: Option<InspectionNo>, sample: u32, content: ReadingContent) {
-        let header = self.header(inspection, sample);
+    pub(super) async fn send_reading(
+        &mut self,
+        inspection: Option<InspectionNo>,
+        sample: u32,
+        content: ReadingContent,
+    ) {
+        let header = self.next_header(inspection, sample);
         let reading = self.sign(header, content);
         self.send(FromDevice::Reading(reading)).await;
     }
 
-    pub(super) async fn arrive(&self, equipment: &EquipmentId) {
+    pub(super) async fn report_arrival(&self, equipment: &EquipmentId) {
         self.send(FromDevice::Arrived {
             equipment: equipment.clone(),
         })
@@ -657,7 +668,7 @@ impl TestDevice {
     }
 
     /// Skips messages until `pick` returns `Some`. Panics if the device is detached or the wait times out.
-    pub(super) async fn expect<T>(&mut self, what: &str, pick: impl Fn(&ToDevice) -> Option<T>) -> T {
+    pub(super) async fn expect_message<T>(&mut self, what: &str, pick: impl Fn(&ToDevice) -> Option<T>) -> T {
         let wait = tokio::time::timeout(Duration::from_secs(600), async {
             loop {
                 match self.incoming.recv().await {
@@ -678,7 +689,7 @@ impl TestDevice {
     }
 
     pub(super) async fn expect_start(&mut self) -> (InspectionNo, PassNo) {
-        self.expect("start", |message| match message {
+        self.expect_message("start", |message| match message {
             ToDevice::Start { inspection, pass, .. } => Some((*inspection, *pass)),
             _ => None,
         })
@@ -686,7 +697,7 @@ impl TestDevice {
     }
 
     pub(super) async fn expect_refusal(&mut self) -> String {
-        self.expect("a refusal", |message| match message {
+        self.expect_message("a refusal", |message| match message {
             ToDevice::Refused { reason, .. } => Some(reason.to_string()),
             _ => None,
         })
@@ -694,7 +705,7 @@ impl TestDevice {
     }
 
     pub(super) async fn expect_barrier(&mut self) -> ToDevice {
-        self.expect("a barrier order", |message| match message {
+        self.expect_message("a barrier order", |message| match message {
             ToDevice::Barrier { .. } => Some(message.clone()),
             _ => None,
         })
@@ -703,12 +714,12 @@ impl TestDevice {
 }
 
 /// Returns a radiation sample with the given gamma count and a background neutron count.
-pub(super) fn quiet_sample(gamma: u64) -> RadiationSample {
+pub(super) fn gamma_sample(gamma: u64) -> RadiationSample {
     portal_sample(gamma, 1)
 }
 
 /// Containers with this owner code emit gamma rays and neutrons.
-pub(super) const HOT_OWNER: &str = "HOTU";
+pub(super) const RADIOACTIVE_OWNER_CODE: &str = "HOTU";
 
 fn portal_sample(gamma: u64, neutrons: u64) -> RadiationSample {
     let detector = |name: &str, kind, counts| DetectorCounts {
@@ -729,7 +740,7 @@ fn portal_sample(gamma: u64, neutrons: u64) -> RadiationSample {
     }
 }
 
-pub(super) fn weighing() -> ReadingContent {
+pub(super) fn weighbridge_reading() -> ReadingContent {
     ReadingContent::Weighing(Weighing {
         gross_mass_kg: 14_000 + 3_800 + 15_000,
         vehicle_mass_kg: Some(15_000),
@@ -740,7 +751,7 @@ pub(super) fn weighing() -> ReadingContent {
 }
 
 pub(super) fn ocr_reading(text: &str) -> ReadingContent {
-    let candidates = vec![Candidate {
+    let candidates = vec![OcrCandidate {
         text: text.to_owned(),
         confidence_permille: 980,
     }];
@@ -781,7 +792,7 @@ async fn measure_pass(
         Modality::Radiation => {
             for _ in 0..4 {
                 device
-                    .measure(None, 0, ReadingContent::RadiationBackground(quiet_sample(500)))
+                    .send_reading(None, 0, ReadingContent::RadiationBackground(gamma_sample(500)))
                     .await;
             }
             for sample in 1..=PORTAL_SAMPLES {
@@ -790,20 +801,20 @@ async fn measure_pass(
                     Ok(ToDevice::Stop { .. }) | Err(mpsc::error::TryRecvError::Disconnected) => break,
                     _ => {}
                 }
-                let hot = equipment.as_str().starts_with(HOT_OWNER);
+                let hot = equipment.as_str().starts_with(RADIOACTIVE_OWNER_CODE);
                 let counts = if hot {
                     portal_sample(5_000, 80)
                 } else {
-                    quiet_sample(480 + u64::from(sample * 7 % 13))
+                    gamma_sample(480 + u64::from(sample * 7 % 13))
                 };
                 let content = ReadingContent::Radiation(counts);
-                device.measure(Some(inspection), sample, content).await;
+                device.send_reading(Some(inspection), sample, content).await;
             }
         }
-        Modality::Weighbridge => device.measure(Some(inspection), 1, weighing()).await,
+        Modality::Weighbridge => device.send_reading(Some(inspection), 1, weighbridge_reading()).await,
         _ => {
             device
-                .measure(Some(inspection), 1, ocr_reading(equipment.as_str()))
+                .send_reading(Some(inspection), 1, ocr_reading(equipment.as_str()))
                 .await
         }
     }
@@ -820,7 +831,7 @@ pub(super) fn spawn_controller(mut device: TestDevice) -> mpsc::UnboundedReceive
                 None => device.reattach().await,
                 Some(ToDevice::CallUp { equipment, .. }) => {
                     tokio::time::sleep(Duration::from_millis(500)).await;
-                    device.arrive(&equipment).await;
+                    device.report_arrival(&equipment).await;
                 }
                 Some(order @ ToDevice::Barrier { .. }) => {
                     let _ = orders.send(order);
@@ -832,7 +843,7 @@ pub(super) fn spawn_controller(mut device: TestDevice) -> mpsc::UnboundedReceive
     received
 }
 
-/// Spawns all devices of a [`full_lane`]. Returns the barrier orders.
+/// Spawns all devices of a [`fully_equipped_lane`]. Returns the barrier orders.
 pub(super) async fn spawn_lane_devices(cluster: &Arc<TestCluster>, lane: LaneId) -> mpsc::UnboundedReceiver<ToDevice> {
     for (name, modality) in [
         ("portal", Modality::Radiation),

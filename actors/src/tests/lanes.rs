@@ -46,7 +46,7 @@ const HAPPY_PATH_EVENTS: [&str; 6] = [
 #[tokio::test(start_paused = true)]
 async fn happy_path_releases_the_container_and_opens_the_barrier() {
     let cluster = TestCluster::new();
-    cluster.apply_external(ExternalBody::DefineLane(full_lane(LANE)));
+    cluster.apply_external(ExternalBody::DefineLane(fully_equipped_lane(LANE)));
     let _node = cluster.start_leader().await;
     let mut orders = spawn_lane_devices(&cluster, LANE).await;
     let inspection_no = cluster.announce(CONTAINER);
@@ -63,7 +63,7 @@ async fn happy_path_releases_the_container_and_opens_the_barrier() {
     );
     // The manifest and three sensors.
     assert_eq!(case.evidence.len(), 4);
-    assert_eq!(cluster.ledger().fenced(), 0);
+    assert_eq!(cluster.ledger().fenced_command_count(), 0);
     let stored = cluster.blobs.lock().unwrap().len();
     assert_eq!(stored, 3, "expected one blob per sensor");
 }
@@ -71,7 +71,7 @@ async fn happy_path_releases_the_container_and_opens_the_barrier() {
 #[tokio::test(start_paused = true)]
 async fn strong_radiation_source_does_not_stop_the_portal_early() {
     let cluster = TestCluster::new();
-    cluster.apply_external(ExternalBody::DefineLane(full_lane(LANE)));
+    cluster.apply_external(ExternalBody::DefineLane(fully_equipped_lane(LANE)));
     let _node = cluster.start_leader().await;
     let _orders = spawn_lane_devices(&cluster, LANE).await;
     let inspection_no = cluster.announce("HOTU1234562");
@@ -93,7 +93,7 @@ async fn strong_radiation_source_does_not_stop_the_portal_early() {
 #[tokio::test(start_paused = true)]
 async fn release_waits_until_the_portal_has_scanned_the_whole_vehicle() {
     let cluster = TestCluster::new();
-    cluster.apply_external(ExternalBody::DefineLane(full_lane(LANE)));
+    cluster.apply_external(ExternalBody::DefineLane(fully_equipped_lane(LANE)));
     let _node = cluster.start_leader().await;
     let _orders = spawn_lane_devices(&cluster, LANE).await;
     let inspection_no = cluster.announce(CONTAINER);
@@ -108,7 +108,9 @@ async fn release_waits_until_the_portal_has_scanned_the_whole_vehicle() {
 async fn two_lanes_share_the_load_and_conclude_each_container_once() {
     let cluster = TestCluster::new();
     for lane in 1..=2 {
-        cluster.apply_external(ExternalBody::DefineLane(full_lane(portcullis_domain::id::LaneId(lane))));
+        cluster.apply_external(ExternalBody::DefineLane(fully_equipped_lane(
+            portcullis_domain::id::LaneId(lane),
+        )));
     }
     let _node = cluster.start_leader().await;
     for lane in 1..=2 {
@@ -135,7 +137,7 @@ async fn two_lanes_share_the_load_and_conclude_each_container_once() {
 #[tokio::test(start_paused = true)]
 async fn lost_and_delayed_proposals_do_not_change_the_log() {
     let cluster = TestCluster::new();
-    cluster.apply_external(ExternalBody::DefineLane(full_lane(LANE)));
+    cluster.apply_external(ExternalBody::DefineLane(fully_equipped_lane(LANE)));
     let _node = cluster.start_leader().await;
     let _orders = spawn_lane_devices(&cluster, LANE).await;
     let faults = [
@@ -158,7 +160,7 @@ async fn lost_and_delayed_proposals_do_not_change_the_log() {
 #[tokio::test(start_paused = true)]
 async fn lost_sensor_aborts_the_pass_and_the_container_is_scanned_again() {
     let cluster = TestCluster::new();
-    cluster.apply_external(ExternalBody::DefineLane(full_lane(LANE)));
+    cluster.apply_external(ExternalBody::DefineLane(fully_equipped_lane(LANE)));
     let _node = cluster.start_leader().await;
     cluster.wait_until_running(&ActorKey::Lane(LANE)).await;
     let _scale = spawn_sensor(
@@ -171,7 +173,7 @@ async fn lost_sensor_aborts_the_pass_and_the_container_is_scanned_again() {
     let inspection_no = cluster.announce(CONTAINER);
     let (inspection, _) = portal.expect_start().await;
     portal
-        .measure(Some(inspection), 1, ReadingContent::Radiation(quiet_sample(500)))
+        .send_reading(Some(inspection), 1, ReadingContent::Radiation(gamma_sample(500)))
         .await;
     portal.disconnect();
     cluster
@@ -183,7 +185,7 @@ async fn lost_sensor_aborts_the_pass_and_the_container_is_scanned_again() {
     let case = cluster.case(inspection_no);
     assert_eq!(case.passes.0, 2);
     assert_eq!(case.conclusion.as_ref().unwrap().verdict.tier, Tier::Release);
-    let lost = |event: &Event| {
+    let is_device_lost = |event: &Event| {
         matches!(
             event,
             Event::Aborted {
@@ -192,13 +194,13 @@ async fn lost_sensor_aborts_the_pass_and_the_container_is_scanned_again() {
             }
         )
     };
-    assert_eq!(cluster.count_events(lost), 1);
+    assert_eq!(cluster.count_events(is_device_lost), 1);
 }
 
 #[tokio::test(start_paused = true)]
 async fn forged_replayed_and_misdirected_readings_are_rejected_with_findings() {
     let cluster = TestCluster::new();
-    cluster.apply_external(ExternalBody::DefineLane(full_lane(LANE)));
+    cluster.apply_external(ExternalBody::DefineLane(fully_equipped_lane(LANE)));
     let _node = cluster.start_leader().await;
     cluster.wait_until_running(&ActorKey::Lane(LANE)).await;
     let _scale = spawn_sensor(
@@ -213,10 +215,10 @@ async fn forged_replayed_and_misdirected_readings_are_rejected_with_findings() {
     let mut refused = Vec::new();
 
     portal
-        .measure(None, 0, ReadingContent::RadiationBackground(quiet_sample(500)))
+        .send_reading(None, 0, ReadingContent::RadiationBackground(gamma_sample(500)))
         .await;
-    let header = portal.header(Some(inspection), 1);
-    let genuine = portal.sign(header, ReadingContent::Radiation(quiet_sample(500)));
+    let header = portal.next_header(Some(inspection), 1);
+    let genuine = portal.sign(header, ReadingContent::Radiation(gamma_sample(500)));
     let mut forged = genuine.clone();
     forged.signature[3] ^= 1;
     portal.send(FromDevice::Reading(forged)).await;
@@ -225,17 +227,17 @@ async fn forged_replayed_and_misdirected_readings_are_rejected_with_findings() {
     portal.send(FromDevice::Reading(genuine)).await;
     refused.push(portal.expect_refusal().await);
     portal
-        .measure(
+        .send_reading(
             Some(InspectionNo(99_999)),
             2,
-            ReadingContent::Radiation(quiet_sample(500)),
+            ReadingContent::Radiation(gamma_sample(500)),
         )
         .await;
     refused.push(portal.expect_refusal().await);
-    portal.measure(Some(inspection), 2, weighing()).await;
+    portal.send_reading(Some(inspection), 2, weighbridge_reading()).await;
     refused.push(portal.expect_refusal().await);
-    let header = portal.header(Some(inspection), 2);
-    let mut garbage = portal.sign(header, ReadingContent::Radiation(quiet_sample(1)));
+    let header = portal.next_header(Some(inspection), 2);
+    let mut garbage = portal.sign(header, ReadingContent::Radiation(gamma_sample(1)));
     garbage.body.push(0);
     portal.send(FromDevice::Reading(garbage)).await;
     refused.push(portal.expect_refusal().await);
@@ -251,7 +253,7 @@ async fn forged_replayed_and_misdirected_readings_are_rejected_with_findings() {
     );
     for sample in 2..=12 {
         portal
-            .measure(Some(inspection), sample, ReadingContent::Radiation(quiet_sample(500)))
+            .send_reading(Some(inspection), sample, ReadingContent::Radiation(gamma_sample(500)))
             .await;
     }
     portal.send(FromDevice::PassEnded { inspection, pass }).await;
@@ -262,7 +264,7 @@ async fn forged_replayed_and_misdirected_readings_are_rejected_with_findings() {
         .iter()
         .filter(|recorded| recorded.evidence.modality == Modality::Radiation)
         .flat_map(|recorded| &recorded.evidence.findings)
-        .map(|noted| (noted.finding.code, noted.finding.field.clone()))
+        .map(|item| (item.finding.code, item.finding.field.clone()))
         .collect();
     for (code, field) in [
         (FindingCode::ReadingRefused, "SIGNATURE_INVALID"),
@@ -282,12 +284,12 @@ async fn forged_replayed_and_misdirected_readings_are_rejected_with_findings() {
 #[tokio::test(start_paused = true)]
 async fn replay_is_rejected_after_the_lane_changes_owner() {
     let cluster = TestCluster::new();
-    cluster.apply_external(ExternalBody::DefineLane(full_lane(LANE)));
+    cluster.apply_external(ExternalBody::DefineLane(fully_equipped_lane(LANE)));
     let node = cluster.start_leader().await;
     let _orders = spawn_lane_devices(&cluster, LANE).await;
     let first = cluster.announce(CONTAINER);
     cluster.wait_for_conclusion(first).await;
-    let used = cluster
+    let last_recorded = cluster
         .ledger()
         .device_mark(&portcullis_domain::id::DeviceId::new("camera-1").unwrap())
         .unwrap();
@@ -295,15 +297,15 @@ async fn replay_is_rejected_after_the_lane_changes_owner() {
     cluster.place(ActorKey::Lane(LANE), &node);
     cluster.wait_until_running(&ActorKey::Lane(LANE)).await;
     let mut attacker = TestDevice::attach(&cluster, LANE, "camera-1").await;
-    attacker.sequence = used.sequence - 1;
-    attacker.measure(Some(first), 1, ocr_reading(CONTAINER)).await;
+    attacker.sequence = last_recorded.sequence - 1;
+    attacker.send_reading(Some(first), 1, ocr_reading(CONTAINER)).await;
     assert_eq!(attacker.expect_refusal().await, "READING_REPLAYED");
 }
 
 #[tokio::test(start_paused = true)]
 async fn barrier_order_and_call_up_wait_for_a_quorum() {
     let cluster = TestCluster::new();
-    cluster.apply_external(ExternalBody::DefineLane(full_lane(LANE)));
+    cluster.apply_external(ExternalBody::DefineLane(fully_equipped_lane(LANE)));
     let _node = cluster.start_leader().await;
     let mut orders = spawn_lane_devices(&cluster, LANE).await;
     let inspection_no = cluster.announce(CONTAINER);
@@ -336,7 +338,7 @@ async fn arrival_without_a_call_up_is_claimed_once_the_manifest_is_scored() {
     cluster.apply_external(ExternalBody::DefineLane(LaneSpec {
         devices: vec![replay],
         scheduled: false,
-        ..full_lane(LANE)
+        ..fully_equipped_lane(LANE)
     }));
     let node = cluster.start_node(1).await;
     cluster
@@ -346,7 +348,7 @@ async fn arrival_without_a_call_up_is_claimed_once_the_manifest_is_scored() {
     let mut device = TestDevice::attach(&cluster, LANE, "replay-1").await;
     // There is no leader yet, so no fusion shard is placed to score the manifest.
     let inspection_no = cluster.announce(CONTAINER);
-    device.arrive(&EquipmentId::new(CONTAINER).unwrap()).await;
+    device.report_arrival(&EquipmentId::new(CONTAINER).unwrap()).await;
     tokio::time::sleep(Duration::from_secs(3)).await;
     assert_eq!(cluster.case(inspection_no).stage, Stage::Announced);
     node.host.leader_changed(Some(1));
@@ -354,10 +356,10 @@ async fn arrival_without_a_call_up_is_claimed_once_the_manifest_is_scored() {
     assert_eq!(inspection, inspection_no);
     for sample in 1..=20 {
         device
-            .measure(
+            .send_reading(
                 Some(inspection_no),
                 sample,
-                ReadingContent::Radiation(quiet_sample(500)),
+                ReadingContent::Radiation(gamma_sample(500)),
             )
             .await;
     }
@@ -379,12 +381,12 @@ async fn arrival_without_a_call_up_is_claimed_once_the_manifest_is_scored() {
 #[tokio::test(start_paused = true)]
 async fn unannounced_or_out_of_turn_arrival_is_rejected_with_a_reason() {
     let cluster = TestCluster::new();
-    cluster.apply_external(ExternalBody::DefineLane(full_lane(LANE)));
+    cluster.apply_external(ExternalBody::DefineLane(fully_equipped_lane(LANE)));
     let _node = cluster.start_leader().await;
     cluster.wait_until_running(&ActorKey::Lane(LANE)).await;
     let mut controller = TestDevice::attach(&cluster, LANE, "controller-1").await;
     let unannounced = EquipmentId::new("TEMU3412100").unwrap();
-    controller.arrive(&unannounced).await;
+    controller.report_arrival(&unannounced).await;
     assert_eq!(controller.expect_refusal().await, "UNKNOWN_CONTAINER");
 
     for (name, modality) in [
@@ -401,14 +403,14 @@ async fn unannounced_or_out_of_turn_arrival_is_rejected_with_a_reason() {
         })
         .await;
     cluster.announce(unannounced.as_str());
-    controller.arrive(&unannounced).await;
+    controller.report_arrival(&unannounced).await;
     assert_eq!(controller.expect_refusal().await, "NOT_CALLED_UP");
 }
 
 #[tokio::test(start_paused = true)]
 async fn closed_lane_requeues_its_call_up_and_rejects_arrivals() {
     let cluster = TestCluster::new();
-    cluster.apply_external(ExternalBody::DefineLane(full_lane(LANE)));
+    cluster.apply_external(ExternalBody::DefineLane(fully_equipped_lane(LANE)));
     let _node = cluster.start_leader().await;
     for (name, modality) in [
         ("portal-1", Modality::Radiation),
@@ -420,7 +422,7 @@ async fn closed_lane_requeues_its_call_up_and_rejects_arrivals() {
     let mut controller = TestDevice::attach(&cluster, LANE, "controller-1").await;
     let inspection_no = cluster.announce(CONTAINER);
     controller
-        .expect("a call-up", |message| {
+        .expect_message("a call-up", |message| {
             matches!(message, ToDevice::CallUp { .. }).then_some(())
         })
         .await;
@@ -432,7 +434,7 @@ async fn closed_lane_requeues_its_call_up_and_rejects_arrivals() {
         .await;
     tokio::time::sleep(Duration::from_secs(3)).await;
     assert_eq!(cluster.case(inspection_no).stage, Stage::Queued);
-    controller.arrive(&cluster.case(inspection_no).equipment).await;
+    controller.report_arrival(&cluster.case(inspection_no).equipment).await;
     assert_eq!(controller.expect_refusal().await, "LANE_CLOSED");
 }
 
@@ -441,7 +443,7 @@ async fn replacing_a_stolen_key_restarts_the_pass_and_admits_the_real_device() {
     let cluster = TestCluster::new();
     let version = Version::NEWEST;
     cluster.apply_external(ExternalBody::FinishUpgrade { version });
-    let mut stolen = full_lane(LANE);
+    let mut stolen = fully_equipped_lane(LANE);
     stolen.devices[0].public_key = signing_key("thief").verifying_key().to_bytes();
     cluster.apply_external(ExternalBody::DefineLane(stolen));
     let _node = cluster.start_leader().await;
@@ -454,14 +456,14 @@ async fn replacing_a_stolen_key_restarts_the_pass_and_admits_the_real_device() {
     (attacker.key, attacker.boot) = (signing_key("thief"), 900);
     attacker.reattach().await;
     let inspection_no = cluster.announce(CONTAINER);
-    let (measured, _) = attacker.expect_start().await;
+    let (inspection, _) = attacker.expect_start().await;
     attacker
-        .measure(Some(measured), 1, ReadingContent::Radiation(quiet_sample(300)))
+        .send_reading(Some(inspection), 1, ReadingContent::Radiation(gamma_sample(300)))
         .await;
 
-    cluster.apply_external(ExternalBody::DefineLane(full_lane(LANE)));
+    cluster.apply_external(ExternalBody::DefineLane(fully_equipped_lane(LANE)));
     attacker
-        .expect("the detachment", |message| {
+        .expect_message("the detachment", |message| {
             let reason = DeviceReason::LaneRedefined;
             (*message == ToDevice::Detached { reason }).then_some(())
         })
@@ -489,7 +491,7 @@ async fn closed_empty_lane_can_be_removed_and_its_id_reused() {
     let cluster = TestCluster::new();
     let version = Version::NEWEST;
     cluster.apply_external(ExternalBody::FinishUpgrade { version });
-    cluster.apply_external(ExternalBody::DefineLane(full_lane(LANE)));
+    cluster.apply_external(ExternalBody::DefineLane(fully_equipped_lane(LANE)));
     let node = cluster.start_leader().await;
     cluster.wait_until_running(&ActorKey::Lane(LANE)).await;
     let epoch = cluster.ledger().placement(&ActorKey::Lane(LANE)).unwrap().epoch;
@@ -501,7 +503,7 @@ async fn closed_empty_lane_can_be_removed_and_its_id_reused() {
     while node.runs(&ActorKey::Lane(LANE)) {
         tokio::time::sleep(Duration::from_millis(10)).await;
     }
-    cluster.apply_external(ExternalBody::DefineLane(full_lane(LANE)));
+    cluster.apply_external(ExternalBody::DefineLane(fully_equipped_lane(LANE)));
     cluster
         .wait_until("a new placement", |ledger| {
             let placement = ledger.placement(&ActorKey::Lane(LANE)).unwrap();
@@ -527,7 +529,7 @@ async fn spawn_sensors(cluster: &std::sync::Arc<TestCluster>) {
 #[tokio::test(start_paused = true)]
 async fn no_show_frees_the_lane_and_is_called_up_again_or_claimed_on_arrival() {
     let cluster = TestCluster::new();
-    cluster.apply_external(ExternalBody::DefineLane(full_lane(LANE)));
+    cluster.apply_external(ExternalBody::DefineLane(fully_equipped_lane(LANE)));
     let _node = cluster.start_leader().await;
     spawn_sensors(&cluster).await;
     let mut controller = TestDevice::attach(&cluster, LANE, "controller-1").await;
@@ -536,9 +538,12 @@ async fn no_show_frees_the_lane_and_is_called_up_again_or_claimed_on_arrival() {
         ToDevice::CallUp { inspection, .. } => Some(*inspection),
         _ => None,
     };
-    assert_eq!(controller.expect("a call-up", match_call_up).await, late);
+    assert_eq!(controller.expect_message("a call-up", match_call_up).await, late);
     let other = cluster.announce("TEMU3412100");
-    assert_eq!(controller.expect("the next call-up", match_call_up).await, other);
+    assert_eq!(
+        controller.expect_message("the next call-up", match_call_up).await,
+        other
+    );
     let is_no_show = |event: &Event| {
         matches!(
             event,
@@ -549,15 +554,15 @@ async fn no_show_frees_the_lane_and_is_called_up_again_or_claimed_on_arrival() {
         )
     };
     assert_eq!(cluster.count_events(is_no_show), 1);
-    controller.arrive(&cluster.case(other).equipment).await;
+    controller.report_arrival(&cluster.case(other).equipment).await;
     cluster.wait_for_conclusion(other).await;
     // The first container is called up again and misses that call-up too.
-    assert_eq!(controller.expect("a second call-up", match_call_up).await, late);
+    assert_eq!(controller.expect_message("a second call-up", match_call_up).await, late);
     cluster
         .wait_until("the second no-show", |_| cluster.count_events(is_no_show) == 2)
         .await;
     assert_eq!(cluster.case(late).stage, Stage::Profiled);
-    controller.arrive(&cluster.case(late).equipment).await;
+    controller.report_arrival(&cluster.case(late).equipment).await;
     cluster.wait_for_conclusion(late).await;
     assert_eq!(cluster.case(late).passes.0, 1);
 }
@@ -565,14 +570,14 @@ async fn no_show_frees_the_lane_and_is_called_up_again_or_claimed_on_arrival() {
 #[tokio::test(start_paused = true)]
 async fn new_owner_reissues_the_barrier_order_despite_another_call_up() {
     let cluster = TestCluster::new();
-    cluster.apply_external(ExternalBody::DefineLane(full_lane(LANE)));
+    cluster.apply_external(ExternalBody::DefineLane(fully_equipped_lane(LANE)));
     let node = cluster.start_leader().await;
     spawn_sensors(&cluster).await;
     let mut controller = TestDevice::attach(&cluster, LANE, "controller-1").await;
     let first = cluster.announce(CONTAINER);
     let match_call_up = |message: &ToDevice| matches!(message, ToDevice::CallUp { .. }).then_some(());
-    controller.expect("a call-up", match_call_up).await;
-    controller.arrive(&cluster.case(first).equipment).await;
+    controller.expect_message("a call-up", match_call_up).await;
+    controller.report_arrival(&cluster.case(first).equipment).await;
     cluster
         .wait_until("the pass", |_| cluster.event_kinds(first).contains(&"pass_started"))
         .await;
@@ -584,8 +589,8 @@ async fn new_owner_reissues_the_barrier_order_despite_another_call_up() {
     cluster.quorum.send_replace(true);
     controller.reattach().await;
     let next = cluster.announce("TEMU3412100");
-    controller.expect("the next call-up", match_call_up).await;
-    controller.arrive(&cluster.case(first).equipment).await;
+    controller.expect_message("the next call-up", match_call_up).await;
+    controller.report_arrival(&cluster.case(first).equipment).await;
     assert_eq!(barrier_fields(&controller.expect_barrier().await).1, first);
     assert_eq!(cluster.ledger().lane(LANE).unwrap().next, Some(next));
 }
@@ -593,40 +598,46 @@ async fn new_owner_reissues_the_barrier_order_despite_another_call_up() {
 #[tokio::test(start_paused = true)]
 async fn barrier_order_is_resent_when_a_controller_reattaches_but_not_a_sensor() {
     let cluster = TestCluster::new();
-    cluster.apply_external(ExternalBody::DefineLane(full_lane(LANE)));
+    cluster.apply_external(ExternalBody::DefineLane(fully_equipped_lane(LANE)));
     let _node = cluster.start_leader().await;
     spawn_sensors(&cluster).await;
     let mut controller = TestDevice::attach(&cluster, LANE, "controller-1").await;
     let inspection_no = cluster.announce(CONTAINER);
     let match_call_up = |message: &ToDevice| matches!(message, ToDevice::CallUp { .. }).then_some(());
-    controller.expect("a call-up", match_call_up).await;
-    controller.arrive(&cluster.case(inspection_no).equipment).await;
+    controller.expect_message("a call-up", match_call_up).await;
+    controller.report_arrival(&cluster.case(inspection_no).equipment).await;
     assert_eq!(barrier_fields(&controller.expect_barrier().await).1, inspection_no);
     let _camera = TestDevice::attach(&cluster, LANE, "camera-1").await;
     tokio::time::sleep(Duration::from_secs(2)).await;
-    let more: Vec<_> = std::iter::from_fn(|| controller.incoming.try_recv().ok()).collect();
+    let later_messages: Vec<_> = std::iter::from_fn(|| controller.incoming.try_recv().ok()).collect();
     assert!(
-        !more.iter().any(|message| matches!(message, ToDevice::Barrier { .. })),
-        "{more:?}"
+        !later_messages
+            .iter()
+            .any(|message| matches!(message, ToDevice::Barrier { .. })),
+        "{later_messages:?}"
     );
     controller.reattach().await;
     assert_eq!(barrier_fields(&controller.expect_barrier().await).1, inspection_no);
     // Once another container has arrived, the order is no longer resent.
-    controller.arrive(&EquipmentId::new("TGHU7654322").unwrap()).await;
+    controller
+        .report_arrival(&EquipmentId::new("TGHU7654322").unwrap())
+        .await;
     assert_eq!(controller.expect_refusal().await, "UNKNOWN_CONTAINER");
     controller.reattach().await;
     tokio::time::sleep(Duration::from_secs(2)).await;
-    let more: Vec<_> = std::iter::from_fn(|| controller.incoming.try_recv().ok()).collect();
+    let later_messages: Vec<_> = std::iter::from_fn(|| controller.incoming.try_recv().ok()).collect();
     assert!(
-        !more.iter().any(|message| matches!(message, ToDevice::Barrier { .. })),
-        "{more:?}"
+        !later_messages
+            .iter()
+            .any(|message| matches!(message, ToDevice::Barrier { .. })),
+        "{later_messages:?}"
     );
 }
 
 #[tokio::test(start_paused = true)]
 async fn store_failure_aborts_the_pass_and_a_retry_succeeds() {
     let cluster = TestCluster::new();
-    cluster.apply_external(ExternalBody::DefineLane(full_lane(LANE)));
+    cluster.apply_external(ExternalBody::DefineLane(fully_equipped_lane(LANE)));
     let _node = cluster.start_leader().await;
     let _orders = spawn_lane_devices(&cluster, LANE).await;
     cluster.store_full.store(true, Ordering::SeqCst);
@@ -654,7 +665,7 @@ async fn store_failure_aborts_the_pass_and_a_retry_succeeds() {
 #[tokio::test(start_paused = true)]
 async fn mid_pass_background_does_not_invalidate_the_next_pass() {
     let cluster = TestCluster::new();
-    cluster.apply_external(ExternalBody::DefineLane(full_lane(LANE)));
+    cluster.apply_external(ExternalBody::DefineLane(fully_equipped_lane(LANE)));
     let _node = cluster.start_leader().await;
     cluster.wait_until_running(&ActorKey::Lane(LANE)).await;
     spawn_sensor(
@@ -670,11 +681,11 @@ async fn mid_pass_background_does_not_invalidate_the_next_pass() {
         assert_eq!(inspection, inspection_no);
         for sample in 1..=12 {
             if sample == 1 || sample == 6 {
-                let background = ReadingContent::RadiationBackground(quiet_sample(500));
-                portal.measure(None, 0, background).await;
+                let background = ReadingContent::RadiationBackground(gamma_sample(500));
+                portal.send_reading(None, 0, background).await;
             }
-            let counts = ReadingContent::Radiation(quiet_sample(500));
-            portal.measure(Some(inspection), sample, counts).await;
+            let counts = ReadingContent::Radiation(gamma_sample(500));
+            portal.send_reading(Some(inspection), sample, counts).await;
         }
         portal.send(FromDevice::PassEnded { inspection, pass }).await;
         cluster.wait_for_conclusion(inspection_no).await;
@@ -686,7 +697,7 @@ async fn mid_pass_background_does_not_invalidate_the_next_pass() {
 async fn container_goes_to_exam_when_all_its_passes_abort() {
     let cluster = TestCluster::new();
     let portal = device_spec("portal-1", DeviceKind::Sensor(Modality::Radiation));
-    let mut spec = full_lane(LANE);
+    let mut spec = fully_equipped_lane(LANE);
     spec.devices
         .retain(|device| device.kind != DeviceKind::Sensor(Modality::Radiation));
     spec.devices.push(portal);
@@ -721,7 +732,7 @@ async fn container_goes_to_exam_when_all_its_passes_abort() {
 #[tokio::test(start_paused = true)]
 async fn crashed_lane_restarts_under_a_new_epoch_and_scans_again() {
     let cluster = TestCluster::new();
-    cluster.apply_external(ExternalBody::DefineLane(full_lane(LANE)));
+    cluster.apply_external(ExternalBody::DefineLane(fully_equipped_lane(LANE)));
     let node = cluster.start_leader().await;
     let _orders = spawn_lane_devices(&cluster, LANE).await;
     let inspection_no = cluster.announce(CONTAINER);
@@ -759,21 +770,21 @@ async fn crashed_lane_restarts_under_a_new_epoch_and_scans_again() {
 #[tokio::test(start_paused = true)]
 async fn stopping_the_host_detaches_its_devices() {
     let cluster = TestCluster::new();
-    cluster.apply_external(ExternalBody::DefineLane(full_lane(LANE)));
+    cluster.apply_external(ExternalBody::DefineLane(fully_equipped_lane(LANE)));
     let node = cluster.start_leader().await;
     cluster.wait_until_running(&ActorKey::Lane(LANE)).await;
     let mut camera = TestDevice::attach(&cluster, LANE, "camera-1").await;
     camera
-        .expect("welcome", |message| {
+        .expect_message("welcome", |message| {
             matches!(message, ToDevice::Welcome { .. }).then_some(())
         })
         .await;
     node.host.stop().await;
     camera
-        .expect("detached", |message| {
+        .expect_message("detached", |message| {
             matches!(message, ToDevice::Detached { .. }).then_some(())
         })
         .await;
     assert_eq!(camera.incoming.recv().await, None);
-    assert_eq!(node.host.running(), []);
+    assert_eq!(node.host.running_actors(), []);
 }

@@ -14,20 +14,20 @@ async fn expect_report(device: &mut TestDevice) -> PassReport {
         ToDevice::PassReport(report) => Some(report.clone()),
         _ => None,
     };
-    device.expect("a report", report).await
+    device.expect_message("a report", report).await
 }
 
 async fn send_samples(portal: &mut TestDevice, inspection: InspectionNo, samples: u32) {
     for sample in 1..=samples {
-        let content = ReadingContent::Radiation(quiet_sample(500));
-        portal.measure(Some(inspection), sample, content).await;
+        let content = ReadingContent::Radiation(gamma_sample(500));
+        portal.send_reading(Some(inspection), sample, content).await;
     }
 }
 
 #[tokio::test(start_paused = true)]
 async fn report_lists_accepted_and_rejected_readings_and_any_abort() {
     let cluster = TestCluster::new();
-    cluster.apply_external(ExternalBody::DefineLane(full_lane(LANE)));
+    cluster.apply_external(ExternalBody::DefineLane(fully_equipped_lane(LANE)));
     let _node = cluster.start_leader().await;
     cluster.wait_until_running(&ActorKey::Lane(LANE)).await;
     cluster.activate_newest_version();
@@ -48,8 +48,8 @@ async fn report_lists_accepted_and_rejected_readings_and_any_abort() {
     spawn_sensor(scale, Modality::Weighbridge);
     let (inspection, pass) = portal.expect_start().await;
     send_samples(&mut portal, inspection, 12).await;
-    let header = portal.header(Some(inspection), 13);
-    let mut forged = portal.sign(header, ReadingContent::Radiation(quiet_sample(500)));
+    let header = portal.next_header(Some(inspection), 13);
+    let mut forged = portal.sign(header, ReadingContent::Radiation(gamma_sample(500)));
     forged.signature[0] ^= 1;
     for _ in 0..2 {
         portal.send(FromDevice::Reading(forged.clone())).await;

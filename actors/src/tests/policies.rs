@@ -13,8 +13,8 @@ use portcullis_domain::rollout::{Band, Canary};
 
 use super::harness::*;
 
-fn adopt(cluster: &TestCluster, change: impl FnOnce(&mut Policy)) -> Policy {
-    let mut policy = Policy::first();
+fn adopt_changed_policy(cluster: &TestCluster, change: impl FnOnce(&mut Policy)) -> Policy {
+    let mut policy = Policy::initial();
     policy.name = "changed".to_owned();
     change(&mut policy);
     cluster.apply_external(ExternalBody::AdoptPolicy {
@@ -27,7 +27,7 @@ fn adopt(cluster: &TestCluster, change: impl FnOnce(&mut Policy)) -> Policy {
 #[tokio::test(start_paused = true)]
 async fn queued_container_goes_to_exam_when_a_new_policy_exhausts_its_passes() {
     let cluster = TestCluster::new();
-    cluster.apply_external(ExternalBody::DefineLane(full_lane(LANE)));
+    cluster.apply_external(ExternalBody::DefineLane(fully_equipped_lane(LANE)));
     let _node = cluster.start_leader().await;
     cluster.wait_until_running(&ActorKey::Lane(LANE)).await;
     let _scale = spawn_sensor(
@@ -39,8 +39,8 @@ async fn queued_container_goes_to_exam_when_a_new_policy_exhausts_its_passes() {
     let mut portal = TestDevice::attach(&cluster, LANE, "portal-1").await;
     let inspection_no = cluster.announce(CONTAINER);
     let (inspection, _) = portal.expect_start().await;
-    let sample = ReadingContent::Radiation(quiet_sample(500));
-    portal.measure(Some(inspection), 1, sample).await;
+    let sample = ReadingContent::Radiation(gamma_sample(500));
+    portal.send_reading(Some(inspection), 1, sample).await;
     portal.disconnect();
     // Without the portal no lane can measure the container, so it stays queued.
     cluster
@@ -52,7 +52,7 @@ async fn queued_container_goes_to_exam_when_a_new_policy_exhausts_its_passes() {
     // Let every actor poll several times, so that no change to the inspection is left to process.
     tokio::time::sleep(Duration::from_secs(10)).await;
     assert_eq!(cluster.case(inspection_no).stage, Stage::Queued);
-    adopt(&cluster, |policy| policy.passes_max = 1);
+    adopt_changed_policy(&cluster, |policy| policy.passes_max = 1);
     cluster.wait_for_conclusion(inspection_no).await;
     let verdict = cluster.case(inspection_no).conclusion.clone().unwrap().verdict.clone();
     assert_eq!(verdict.tier, Tier::Exam);
@@ -65,7 +65,7 @@ async fn queued_container_goes_to_exam_when_a_new_policy_exhausts_its_passes() {
 #[tokio::test(start_paused = true)]
 async fn pass_is_judged_by_the_policy_active_at_its_end() {
     let cluster = TestCluster::new();
-    cluster.apply_external(ExternalBody::DefineLane(full_lane(LANE)));
+    cluster.apply_external(ExternalBody::DefineLane(fully_equipped_lane(LANE)));
     let _node = cluster.start_leader().await;
     let _orders = spawn_lane_devices(&cluster, LANE).await;
     let inspection_no = cluster.announce(CONTAINER);
@@ -76,7 +76,7 @@ async fn pass_is_judged_by_the_policy_active_at_its_end() {
                 .is_some_and(|lane| lane.current == Some(inspection_no))
         })
         .await;
-    let policy = adopt(&cluster, |policy| {
+    let policy = adopt_changed_policy(&cluster, |policy| {
         for rule in &mut policy.families {
             rule.review = -900_000;
         }
@@ -96,8 +96,8 @@ async fn canary_timeout_falls_back_to_the_active_policy() {
     let cluster = TestCluster::new();
     let _node = cluster.start_leader().await;
     cluster.activate_newest_version();
-    cluster.apply_external(ExternalBody::DefineLane(full_lane(LANE)));
-    let mut candidate = Policy::first();
+    cluster.apply_external(ExternalBody::DefineLane(fully_equipped_lane(LANE)));
+    let mut candidate = Policy::initial();
     candidate.families[0].review = -900_000;
     let canary = Canary {
         share_ppm: 1_000_000,
@@ -125,7 +125,7 @@ async fn canary_timeout_falls_back_to_the_active_policy() {
     // Port time runs ten times as fast as the timers.
     let waited_ms = conclusion.at.millis_since(case.evidence.last().unwrap().at) / 10;
     assert!((10_000..13_000).contains(&waited_ms), "{waited_ms}");
-    assert_eq!(conclusion.policy, Policy::first().digest());
+    assert_eq!(conclusion.policy, Policy::initial().digest());
     assert_eq!(cluster.ledger().rollout().running().unwrap().tally.skipped, 1);
 }
 
@@ -134,7 +134,7 @@ async fn observed_container_gets_no_barrier_order_even_after_the_lane_enforces_a
     let cluster = TestCluster::new();
     let _node = cluster.start_leader().await;
     cluster.activate_newest_version();
-    cluster.apply_external(ExternalBody::DefineLane(full_lane(LANE)));
+    cluster.apply_external(ExternalBody::DefineLane(fully_equipped_lane(LANE)));
     let mut orders = spawn_lane_devices(&cluster, LANE).await;
     let set_mode = |observe_only| {
         cluster.apply_external(ExternalBody::Rollout(RolloutCommand::SetLaneMode {

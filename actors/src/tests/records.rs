@@ -10,7 +10,7 @@ use portcullis_domain::inspection::Stage;
 use portcullis_domain::lane::{DeviceKind, LaneSpec};
 use portcullis_domain::message::ToDevice;
 use portcullis_domain::placement::ActorKey;
-use portcullis_domain::scan::{Origin, SCANNER_SENSORS, Scan, ScannerSpec, Setup};
+use portcullis_domain::scan::{ImageSetup, Origin, SCANNER_SENSORS, Scan, ScannerSpec};
 use tokio::time::sleep;
 
 use super::harness::*;
@@ -23,7 +23,7 @@ async fn receive_record(cluster: &TestCluster) -> InspectionNo {
     let lane = LaneSpec {
         devices: vec![device_spec("controller-1", DeviceKind::Controller)],
         scheduled: false,
-        ..full_lane(LANE)
+        ..fully_equipped_lane(LANE)
     };
     cluster.apply_external(ExternalBody::DefineLane(lane.clone()));
     cluster.wait_until_running(&ActorKey::Lane(LANE)).await;
@@ -57,7 +57,7 @@ async fn receive_record(cluster: &TestCluster) -> InspectionNo {
         named: equipment.clone(),
         position: 0,
         containers: 1,
-        setup: Setup::default(),
+        setup: ImageSetup::default(),
         fingerprint: None,
         files: Vec::new(),
         record: None,
@@ -84,7 +84,7 @@ async fn next_owner_of_the_lane_interprets_a_stored_record_and_opens_the_barrier
     cluster.place(ActorKey::Lane(LANE), &node);
     cluster.wait_until_running(&ActorKey::Lane(LANE)).await;
     let mut controller = TestDevice::attach(&cluster, LANE, "controller-1").await;
-    controller.arrive(&cluster.case(inspection).equipment).await;
+    controller.report_arrival(&cluster.case(inspection).equipment).await;
     sleep(Duration::from_secs(2)).await;
     assert_eq!(cluster.event_kinds(inspection).last(), Some(&"record_received"));
 
@@ -93,7 +93,7 @@ async fn next_owner_of_the_lane_interprets_a_stored_record_and_opens_the_barrier
         ToDevice::Barrier { open: true, entry, .. } => Some(*entry),
         _ => None,
     };
-    let entry = controller.expect("an open barrier", match_open_barrier).await;
+    let entry = controller.expect_message("an open barrier", match_open_barrier).await;
     assert_eq!(entry, cluster.case(inspection).conclusion.as_ref().unwrap().entry);
     assert!(
         cluster
@@ -112,7 +112,7 @@ async fn record_that_cannot_be_interpreted_is_retried_and_then_reported_as_unrea
     sleep(Duration::from_secs(2 * 60)).await;
     let case = cluster.case(inspection);
     assert_eq!(
-        (case.stage, case.scans[0].scan.unreadable().is_some()),
+        (case.stage, case.scans[0].scan.unreadable_finding().is_some()),
         (Stage::Queued, true)
     );
     assert!(

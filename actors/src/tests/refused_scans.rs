@@ -75,9 +75,9 @@ fn content(modality: Modality) -> ReadingContent {
             spectrum: None,
             alarms: Vec::new(),
         }),
-        Modality::Weighbridge => weighing(),
+        Modality::Weighbridge => weighbridge_reading(),
         Modality::Ocr => ocr_reading(CONTAINER),
-        Modality::Radiation | Modality::Manifest | Modality::Custom(_) => ReadingContent::Radiation(quiet_sample(500)),
+        Modality::Radiation | Modality::Manifest | Modality::Custom(_) => ReadingContent::Radiation(gamma_sample(500)),
     }
 }
 
@@ -88,7 +88,7 @@ fn defective_reading(
     (modality, defect): (Modality, Defect),
     old: &SignedReading,
 ) -> SignedReading {
-    let mut header = device.header(Some(inspection), 1);
+    let mut header = device.next_header(Some(inspection), 1);
     let kind = match (defect, modality) {
         (Defect::WrongModality, Modality::Ocr) => Modality::Weighbridge,
         (Defect::WrongModality, _) => Modality::Ocr,
@@ -115,7 +115,7 @@ fn defective_reading(
 /// for each defect.
 async fn scan_with_each_defect(modality: Modality) -> Vec<(Tier, Vec<Finding>, Vec<String>)> {
     let cluster = TestCluster::new();
-    let mut lane = full_lane(LANE);
+    let mut lane = fully_equipped_lane(LANE);
     lane.devices
         .push(device_spec(EXTRA_SENSOR, DeviceKind::Sensor(modality)));
     cluster.apply_external(ExternalBody::DefineLane(lane));
@@ -126,7 +126,7 @@ async fn scan_with_each_defect(modality: Modality) -> Vec<(Tier, Vec<Finding>, V
 
     let first = cluster.announce(CONTAINER);
     let (inspection, pass) = device.expect_start().await;
-    let header = device.header(Some(inspection), 1);
+    let header = device.next_header(Some(inspection), 1);
     let genuine = device.sign(header, content(modality));
     device.send(FromDevice::Reading(genuine.clone())).await;
     device.send(FromDevice::PassEnded { inspection, pass }).await;
@@ -145,8 +145,8 @@ async fn scan_with_each_defect(modality: Modality) -> Vec<(Tier, Vec<Finding>, V
         device.send(FromDevice::PassEnded { inspection, pass }).await;
         cluster.wait_for_conclusion(container).await;
         let case = cluster.case(container);
-        let measured = case.evidence.iter().flat_map(|recorded| &recorded.evidence.findings);
-        let findings = measured.map(|noted| noted.finding.clone()).collect();
+        let sample_findings = case.evidence.iter().flat_map(|recorded| &recorded.evidence.findings);
+        let findings = sample_findings.map(|item| item.finding.clone()).collect();
         scans.push((case.conclusion.as_ref().unwrap().verdict.tier, findings, refused));
     }
     scans
@@ -154,7 +154,7 @@ async fn scan_with_each_defect(modality: Modality) -> Vec<(Tier, Vec<Finding>, V
 
 #[tokio::test(start_paused = true)]
 async fn fully_rejected_scan_is_never_released_for_any_defect_or_modality() {
-    let is_v1_sensor = |modality: &Modality| modality.is_measured() && modality.since() == Version::V1;
+    let is_v1_sensor = |modality: &Modality| modality.is_measured() && modality.min_version() == Version::V1;
     for modality in Modality::ALL.into_iter().filter(is_v1_sensor) {
         for ((defect, reason), (tier, findings, refused)) in DEFECTS_AND_REASONS
             .into_iter()

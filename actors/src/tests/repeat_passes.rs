@@ -15,12 +15,12 @@ async fn run_portal_pass(portal: &mut TestDevice, gamma: u64) {
     let (inspection, pass) = portal.expect_start().await;
     for _ in 0..4 {
         portal
-            .measure(None, 0, ReadingContent::RadiationBackground(quiet_sample(500)))
+            .send_reading(None, 0, ReadingContent::RadiationBackground(gamma_sample(500)))
             .await;
     }
     for sample in 1..=PORTAL_SAMPLES {
         portal
-            .measure(Some(inspection), sample, ReadingContent::Radiation(quiet_sample(gamma)))
+            .send_reading(Some(inspection), sample, ReadingContent::Radiation(gamma_sample(gamma)))
             .await;
     }
     portal.send(FromDevice::PassEnded { inspection, pass }).await;
@@ -37,7 +37,7 @@ async fn next_barrier_order(controller: &mut TestDevice) -> (InspectionNo, bool)
 async fn released_container_is_scanned_again_only_if_it_has_moved() {
     for (gamma, stays_released) in [(500, true), (5_000, false)] {
         let cluster = TestCluster::new();
-        cluster.apply_external(ExternalBody::DefineLane(full_lane(LANE)));
+        cluster.apply_external(ExternalBody::DefineLane(fully_equipped_lane(LANE)));
         let _node = cluster.start_leader().await;
         cluster.wait_until_running(&ActorKey::Lane(LANE)).await;
         cluster.activate_newest_version();
@@ -52,10 +52,10 @@ async fn released_container_is_scanned_again_only_if_it_has_moved() {
         for container in [CONTAINER, "TCLU7654320"] {
             let inspection_no = cluster.announce(container);
             let equipment = cluster.case(inspection_no).equipment.clone();
-            controller.arrive(&equipment).await;
+            controller.report_arrival(&equipment).await;
             run_portal_pass(&mut portal, 500).await;
             assert_eq!(next_barrier_order(&mut controller).await, (inspection_no, true));
-            controller.arrive(&equipment).await;
+            controller.report_arrival(&equipment).await;
             assert_eq!(
                 (
                     next_barrier_order(&mut controller).await,
@@ -67,13 +67,13 @@ async fn released_container_is_scanned_again_only_if_it_has_moved() {
         }
 
         let (inspection_no, equipment) = &cases[0];
-        controller.arrive(equipment).await;
+        controller.report_arrival(equipment).await;
         run_portal_pass(&mut portal, gamma).await;
         assert_eq!(
             next_barrier_order(&mut controller).await,
             (*inspection_no, stays_released)
         );
-        controller.arrive(equipment).await;
+        controller.report_arrival(equipment).await;
         assert_eq!(
             next_barrier_order(&mut controller).await,
             (*inspection_no, stays_released)
@@ -90,7 +90,7 @@ async fn released_container_is_scanned_again_only_if_it_has_moved() {
 #[tokio::test(start_paused = true)]
 async fn barrier_opens_when_an_officer_releases_the_waiting_container() {
     let cluster = TestCluster::new();
-    cluster.apply_external(ExternalBody::DefineLane(full_lane(LANE)));
+    cluster.apply_external(ExternalBody::DefineLane(fully_equipped_lane(LANE)));
     let _node = cluster.start_leader().await;
     cluster.wait_until_running(&ActorKey::Lane(LANE)).await;
     cluster.activate_newest_version();
@@ -105,9 +105,11 @@ async fn barrier_opens_when_an_officer_releases_the_waiting_container() {
     let mut camera = TestDevice::attach(&cluster, LANE, "camera-1").await;
     let mut controller = TestDevice::attach(&cluster, LANE, "controller-1").await;
     let inspection_no = cluster.announce(CONTAINER);
-    controller.arrive(&cluster.case(inspection_no).equipment).await;
+    controller.report_arrival(&cluster.case(inspection_no).equipment).await;
     let (inspection, pass) = camera.expect_start().await;
-    camera.measure(Some(inspection), 1, ocr_reading("TCLU7654320")).await;
+    camera
+        .send_reading(Some(inspection), 1, ocr_reading("TCLU7654320"))
+        .await;
     camera.send(FromDevice::PassEnded { inspection, pass }).await;
     assert_eq!(next_barrier_order(&mut controller).await, (inspection_no, false));
 

@@ -15,9 +15,9 @@ use super::harness::*;
 
 const RESCAN_LANE: LaneId = LaneId(2);
 
-/// Returns a [`full_lane`] reduced to the devices of these kinds.
+/// Returns a [`fully_equipped_lane`] reduced to the devices of these kinds.
 fn lane_with(id: LaneId, kinds: &[DeviceKind]) -> LaneSpec {
-    let mut lane = full_lane(id);
+    let mut lane = fully_equipped_lane(id);
     lane.devices.retain(|device| kinds.contains(&device.kind));
     lane
 }
@@ -33,7 +33,7 @@ async fn cluster_with_rescan_policy() -> (std::sync::Arc<TestCluster>, Node) {
     cluster.apply_external(ExternalBody::DefineLane(first));
     let second = lane_with(RESCAN_LANE, &[scale, DeviceKind::Controller]);
     cluster.apply_external(ExternalBody::DefineLane(second));
-    let mut policy = Policy::first();
+    let mut policy = Policy::initial();
     policy
         .required
         .retain(|requirement| requirement.modality != Modality::Weighbridge);
@@ -63,12 +63,12 @@ async fn spawn_first_lane_devices(
 #[tokio::test(start_paused = true)]
 async fn rescan_runs_on_another_lane_and_both_passes_count() {
     let (cluster, _node) = cluster_with_rescan_policy().await;
-    let mut first = spawn_first_lane_devices(&cluster).await;
+    let mut first_lane_orders = spawn_first_lane_devices(&cluster).await;
     spawn_sensor(
         TestDevice::attach(&cluster, RESCAN_LANE, "scale-2").await,
         Modality::Weighbridge,
     );
-    let mut second = spawn_controller(TestDevice::attach(&cluster, RESCAN_LANE, "controller-2").await);
+    let mut rescan_lane_orders = spawn_controller(TestDevice::attach(&cluster, RESCAN_LANE, "controller-2").await);
     let inspection_no = cluster.announce(CONTAINER);
     cluster.wait_for_conclusion(inspection_no).await;
 
@@ -99,9 +99,10 @@ async fn rescan_runs_on_another_lane_and_both_passes_count() {
     assert_eq!(conclusion.evidence.len(), modalities.len(), "both passes should count");
     // The first barrier stays closed and redirects the container; the second one opens.
     let rescan = case.second_look.as_ref().unwrap();
-    for (orders, expected_open, expected_entry) in
-        [(&mut first, false, rescan.entry), (&mut second, true, conclusion.entry)]
-    {
+    for (orders, expected_open, expected_entry) in [
+        (&mut first_lane_orders, false, rescan.entry),
+        (&mut rescan_lane_orders, true, conclusion.entry),
+    ] {
         let ToDevice::Barrier { open, entry, .. } = orders.recv().await.unwrap() else {
             panic!("expected a barrier order");
         };
@@ -125,8 +126,8 @@ async fn wait_for_a_rescan_times_out() {
     assert_eq!(cluster.case(inspection_no).stage, Stage::Queued);
     cluster.wait_for_conclusion(inspection_no).await;
     let case = cluster.case(inspection_no);
-    let ends = case.second_look.as_ref().unwrap().ends;
-    assert!(case.conclusion.as_ref().unwrap().at >= ends);
+    let deadline = case.second_look.as_ref().unwrap().ends;
+    assert!(case.conclusion.as_ref().unwrap().at >= deadline);
     assert_eq!((case.stage, case.passes.0), (Stage::Released, 1));
 }
 
@@ -134,7 +135,7 @@ async fn wait_for_a_rescan_times_out() {
 async fn partially_equipped_lane_scans_once_without_call_up_and_keeps_barrier_closed() {
     let (cluster, _node) = cluster_with_rescan_policy().await;
     cluster.apply_external(ExternalBody::AdoptPolicy {
-        policy: Policy::first().into(),
+        policy: Policy::initial().into(),
         reason: "both lanes are required".to_owned(),
     });
     for (name, modality) in [("portal-1", Modality::Radiation), ("camera-1", Modality::Ocr)] {
@@ -149,7 +150,7 @@ async fn partially_equipped_lane_scans_once_without_call_up_and_keeps_barrier_cl
         .await;
     // The truck has not moved when its arrival is reported again, so there must be no second scan.
     for _ in 0..2 {
-        controller.arrive(&cluster.case(inspection_no).equipment).await;
+        controller.report_arrival(&cluster.case(inspection_no).equipment).await;
         let order = controller.expect_barrier().await;
         assert!(matches!(order, ToDevice::Barrier { open: false, .. }), "{order:?}");
         let case = cluster.case(inspection_no);

@@ -12,8 +12,8 @@ use crate::watcher::LaneTracker;
 async fn lane_is_woken_only_by_changes_to_itself_or_its_inspections() {
     let cluster = TestCluster::new();
     let other = LaneId(LANE.0 + 1);
-    cluster.apply_external(ExternalBody::DefineLane(full_lane(LANE)));
-    cluster.apply_external(ExternalBody::DefineLane(full_lane(other)));
+    cluster.apply_external(ExternalBody::DefineLane(fully_equipped_lane(LANE)));
+    cluster.apply_external(ExternalBody::DefineLane(fully_equipped_lane(other)));
     let mut tracker = LaneTracker::default();
     let no_changes = [];
     let no_lanes: BTreeSet<LaneId> = BTreeSet::new();

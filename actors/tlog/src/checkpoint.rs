@@ -26,7 +26,7 @@ pub struct Checkpoint {
     pub root: Digest,
 }
 
-/// A checkpoint with its signatures. Parsing does not verify them; [`Trust`](crate::Trust) does.
+/// A checkpoint with its signatures. Parsing does not verify them; [`TrustedKeys`](crate::TrustedKeys) does.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct SignedCheckpoint {
     checkpoint: Checkpoint,
@@ -40,7 +40,7 @@ impl Checkpoint {
             "{}\n{}\n{}\n",
             self.origin,
             self.size,
-            text::encode(&self.root.0)
+            text::encode_base64(&self.root.0)
         ));
         SignedCheckpoint { checkpoint: self, note }
     }
@@ -58,8 +58,13 @@ impl SignedCheckpoint {
     }
 
     /// Adds a cosignature.
-    pub fn add(&mut self, signature: Signature) {
+    pub fn add_cosignature(&mut self, signature: Signature) {
         self.note.signatures.push(signature);
+    }
+
+    #[doc(hidden)]
+    pub fn add(&mut self, signature: Signature) {
+        self.add_cosignature(signature)
     }
 }
 

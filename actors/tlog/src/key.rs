@@ -25,14 +25,14 @@ pub enum KeyKind {
 pub struct VerifierKey {
     name: String,
     kind: KeyKind,
-    public: [u8; 32],
+    public_key: [u8; 32],
 }
 
 impl VerifierKey {
     /// Creates a key. `name` must not be empty or contain spaces or `+`.
-    pub fn new(name: impl Into<String>, kind: KeyKind, public: [u8; 32]) -> Self {
+    pub fn new(name: impl Into<String>, kind: KeyKind, public_key: [u8; 32]) -> Self {
         let name = name.into();
-        Self { name, kind, public }
+        Self { name, kind, public_key }
     }
 
     /// Returns the key name. For a log key, this is the log's origin.
@@ -46,13 +46,18 @@ impl VerifierKey {
     }
 
     /// Returns the Ed25519 public key.
+    pub fn public_key(&self) -> [u8; 32] {
+        self.public_key
+    }
+
+    #[doc(hidden)]
     pub fn public(&self) -> [u8; 32] {
-        self.public
+        self.public_key()
     }
 
     /// Returns the key id: the first four bytes of SHA-256(name, newline, type, key).
     pub fn id(&self) -> u32 {
-        let hashed = [self.name.as_bytes(), &[b'\n', self.kind as u8], &self.public].concat();
+        let hashed = [self.name.as_bytes(), &[b'\n', self.kind as u8], &self.public_key].concat();
         let Digest([a, b, c, d, ..]) = Digest::of(&hashed);
         u32::from_be_bytes([a, b, c, d])
     }
@@ -63,7 +68,10 @@ impl VerifierKey {
     }
 
     pub(crate) fn is_valid_signature(&self, message: &[u8], signature: &[u8]) -> bool {
-        match (VerifyingKey::from_bytes(&self.public), Signature::from_slice(signature)) {
+        match (
+            VerifyingKey::from_bytes(&self.public_key),
+            Signature::from_slice(signature),
+        ) {
             (Ok(key), Ok(signature)) => key.verify_strict(message, &signature).is_ok(),
             _ => false,
         }
@@ -77,8 +85,8 @@ pub(crate) fn is_valid_key_name(name: &str) -> bool {
 
 impl fmt::Display for VerifierKey {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let key = [&[self.kind as u8][..], &self.public].concat();
-        write!(f, "{}+{}", self.label(), text::encode(&key))
+        let key = [&[self.kind as u8][..], &self.public_key].concat();
+        write!(f, "{}+{}", self.label(), text::encode_base64(&key))
     }
 }
 
@@ -97,16 +105,16 @@ impl FromStr for VerifierKey {
         if !is_valid_key_name(name) {
             return Err(malformed("the name is empty, too long or contains spaces"));
         }
-        let bytes = text::decode(key).ok_or_else(|| malformed("its last part is not base64"))?;
-        let (kind, public) = match bytes.split_first() {
-            Some((1, public)) => (KeyKind::Log, public),
-            Some((4, public)) => (KeyKind::Witness, public),
+        let bytes = text::decode_base64(key).ok_or_else(|| malformed("its last part is not base64"))?;
+        let (kind, public_key) = match bytes.split_first() {
+            Some((1, public_key)) => (KeyKind::Log, public_key),
+            Some((4, public_key)) => (KeyKind::Witness, public_key),
             _ => return Err(malformed("only Ed25519 keys, of type 1 or 4, are supported")),
         };
-        let public = public
+        let public_key = public_key
             .try_into()
             .map_err(|_| malformed("an Ed25519 key has 32 bytes"))?;
-        let key = Self::new(name, kind, public);
+        let key = Self::new(name, kind, public_key);
         match id.eq_ignore_ascii_case(&format!("{:08x}", key.id())) {
             true => Ok(key),
             false => Err(malformed("the id does not match the name and key; copy it again")),

@@ -18,10 +18,14 @@ mod text;
 pub mod tile;
 mod trust;
 
+#[doc(hidden)]
+pub use self::TrustedKeys as Trust;
+#[doc(hidden)]
+pub use self::VerifiedSigners as Verified;
 pub use checkpoint::{Checkpoint, SignedCheckpoint, origin};
 pub use error::Error;
 pub use key::{KeyKind, VerifierKey};
 pub use note::{Note, Signature, Signer};
 pub use receipt::{ConsistencyProof, Receipt};
 pub use rotation::{Endorsement, KeyChain};
-pub use trust::{Trust, Verified};
+pub use trust::{TrustedKeys, VerifiedSigners};

@@ -61,7 +61,7 @@ impl Signature {
 impl fmt::Display for Signature {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let bytes = [&self.id.to_be_bytes()[..], &self.bytes].concat();
-        write!(f, "\u{2014} {} {}", self.name, text::encode(&bytes))
+        write!(f, "\u{2014} {} {}", self.name, text::encode_base64(&bytes))
     }
 }
 
@@ -71,7 +71,7 @@ impl FromStr for Signature {
     fn from_str(line: &str) -> Result<Self, Error> {
         let parse = || {
             let (name, encoded) = line.strip_prefix("\u{2014} ")?.split_once(' ')?;
-            let decoded = text::decode(encoded)?;
+            let decoded = text::decode_base64(encoded)?;
             let (id, bytes) = decoded.split_first_chunk()?;
             (is_valid_key_name(name) && !bytes.is_empty()).then(|| Self {
                 name: name.to_owned(),

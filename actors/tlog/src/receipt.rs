@@ -59,7 +59,7 @@ impl fmt::Display for Receipt {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         writeln!(f, "{}", Self::HEADER)?;
         if let Some(extra) = &self.extra {
-            writeln!(f, "extra {}", text::encode(extra))?;
+            writeln!(f, "extra {}", text::encode_base64(extra))?;
         }
         let hashes = text::format_hashes(&self.proof);
         write!(f, "index {}\n{hashes}\n{}", self.index, self.checkpoint)
@@ -78,8 +78,8 @@ impl FromStr for Receipt {
             return Err(malformed("the first line is not c2sp.org/tlog-proof@v1"));
         }
         let extra = lines.next_if(|line| line.starts_with("extra "));
-        let extra =
-            extra.map(|line| text::decode(&line["extra ".len()..]).ok_or_else(|| malformed("`extra` is not base64")));
+        let extra = extra
+            .map(|line| text::decode_base64(&line["extra ".len()..]).ok_or_else(|| malformed("`extra` is not base64")));
         let index = lines
             .next()
             .and_then(|line| text::parse_number(line.strip_prefix("index ")?));

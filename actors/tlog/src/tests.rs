@@ -31,10 +31,10 @@ fn signer(seed: u8) -> Signer {
     Signer::new(ORIGIN, [seed; 32])
 }
 
-fn trust_for_signer(seed: u8) -> Trust {
-    Trust {
+fn trust_for_signer(seed: u8) -> TrustedKeys {
+    TrustedKeys {
         keys: vec![signer(seed).verifier()],
-        ..Trust::default()
+        ..TrustedKeys::default()
     }
 }
 
@@ -136,7 +136,7 @@ fn trust_follows_endorsements_forwards_only() {
     let mut forged = chain();
     forged.0[1].new = signer(9).verifier();
     assert!(matches!(verify(1, 9, &forged), Err(Error::BadSignature { .. })));
-    assert!(Trust::default().verify(&signed(1), &chain()).is_err());
+    assert!(TrustedKeys::default().verify(&signed(1), &chain()).is_err());
 }
 
 #[test]
@@ -153,10 +153,10 @@ fn quorum_counts_each_witness_once() {
     let (first, second) = (Signer::new("first", [7; 32]), Signer::new("second", [8; 32]));
     let mut signed = checkpoint_of(&hashes(3)).sign(&signer(1));
     for time in [100, 101] {
-        signed.add(first.cosign(&signed.note().text, time));
+        signed.add_cosignature(first.cosign(&signed.note().text, time));
     }
     let verify = |quorum| {
-        let trust = Trust {
+        let trust = TrustedKeys {
             witnesses: [&first, &first, &second].map(Signer::witness_verifier).into(),
             quorum,
             ..trust_for_signer(1)
@@ -175,7 +175,7 @@ fn tile_paths_match_the_specification() {
     assert_eq!(path(Some(0), 1_234_067, 256), "tile/0/x001/x234/067");
     assert_eq!(path(Some(1), 1000, 8), "tile/1/x001/000.p/8");
     assert_eq!(path(None, 0, 256), "tile/entries/000");
-    let partial: Vec<String> = Tile::partial(70_000).iter().map(Tile::path).collect();
+    let partial: Vec<String> = Tile::partial_tiles(70_000).iter().map(Tile::path).collect();
     let expected = ["entries/273.p/112", "0/273.p/112", "1/001.p/17", "2/000.p/1"];
     assert_eq!(partial, expected.map(|path| format!("tile/{path}")));
 }
@@ -189,7 +189,7 @@ fn resumed_tiler_preserves_root_and_writes_each_tile_once() {
                 assert_eq!(files.insert(tile.path(), content), None);
             }
         }
-        let mut partial: Vec<_> = tiler.partial().into_iter().map(|(_, content)| content).collect();
+        let mut partial: Vec<_> = tiler.partial_tiles().into_iter().map(|(_, content)| content).collect();
         tiler = Tiler::resume(size, &partial).unwrap();
         assert_eq!(tiler.root(), checkpoint_of(&all[..size as usize]).root, "{size}");
         if let Some(last) = partial.first_mut().and_then(|content| content.last_mut()) {
@@ -258,19 +258,19 @@ proptest! {
         if let Some(signed) = round_trip::<SignedCheckpoint>(&text).filter(trusted) {
             prop_assert_eq!(signed.checkpoint(), original.checkpoint.checkpoint());
         }
-        if let Some(read) = round_trip::<Receipt>(&text)
-            && read.verify(read.extra.as_deref().unwrap_or_default()).is_ok()
-            && trusted(&read.checkpoint)
+        if let Some(parsed) = round_trip::<Receipt>(&text)
+            && parsed.verify(parsed.extra.as_deref().unwrap_or_default()).is_ok()
+            && trusted(&parsed.checkpoint)
         {
-            prop_assert_eq!((read.index, read.extra), (original.index, original.extra));
+            prop_assert_eq!((parsed.index, parsed.extra), (original.index, original.extra));
         }
-        if let Some(read) = round_trip::<ConsistencyProof>(&text) {
-            let old = Checkpoint { size: read.old, ..checkpoint_of(&hashes(6)) };
-            if verify_consistency(&old, read.checkpoint.checkpoint(), &read.proof).is_ok() && trusted(&read.checkpoint) {
-                prop_assert_eq!(read.proof, consistency_proof().proof);
+        if let Some(parsed) = round_trip::<ConsistencyProof>(&text) {
+            let old = Checkpoint { size: parsed.old, ..checkpoint_of(&hashes(6)) };
+            if verify_consistency(&old, parsed.checkpoint.checkpoint(), &parsed.proof).is_ok() && trusted(&parsed.checkpoint) {
+                prop_assert_eq!(parsed.proof, consistency_proof().proof);
             }
         }
-        if let Some(Ok(keys)) = round_trip::<KeyChain>(&text).map(|read| read.follow(&signer(1).verifier())) {
+        if let Some(Ok(keys)) = round_trip::<KeyChain>(&text).map(|parsed| parsed.keys_trusted_from(&signer(1).verifier())) {
             prop_assert!(keys.iter().zip(1..).all(|(key, seed)| *key == signer(seed).verifier()));
         }
     }

@@ -9,16 +9,16 @@ use crate::error::Error;
 /// The longest proof that tlog-witness allows; no tree of fewer than 2^63 leaves needs more.
 const MAX_PROOF_HASHES: usize = 63;
 
-pub(crate) fn encode(bytes: &[u8]) -> String {
+pub(crate) fn encode_base64(bytes: &[u8]) -> String {
     STANDARD.encode(bytes)
 }
 
-pub(crate) fn decode(text: &str) -> Option<Vec<u8>> {
+pub(crate) fn decode_base64(text: &str) -> Option<Vec<u8>> {
     STANDARD.decode(text).ok()
 }
 
 pub(crate) fn parse_hash(text: &str) -> Option<Digest> {
-    decode(text)?.try_into().ok().map(Digest)
+    decode_base64(text)?.try_into().ok().map(Digest)
 }
 
 /// Parses a decimal number without a sign or leading zeros.
@@ -43,5 +43,5 @@ pub(crate) fn parse_hashes<'a>(
 }
 
 pub(crate) fn format_hashes(hashes: &[Digest]) -> String {
-    hashes.iter().map(|hash| encode(&hash.0) + "\n").collect()
+    hashes.iter().map(|hash| encode_base64(&hash.0) + "\n").collect()
 }

@@ -49,7 +49,7 @@ impl Tile {
     }
 
     /// Returns the partial bundle and the partial tiles of a log with `size` entries.
-    pub fn partial(size: u64) -> Vec<Self> {
+    pub fn partial_tiles(size: u64) -> Vec<Self> {
         let levels = std::iter::once(None).chain((0..8).map(Some));
         let tiles = levels.map(|level: Option<u8>| {
             let count = size >> (HEIGHT * u32::from(level.unwrap_or(0)));
@@ -60,6 +60,11 @@ impl Tile {
             }
         });
         tiles.filter(|tile| tile.width > 0).collect()
+    }
+
+    #[doc(hidden)]
+    pub fn partial(size: u64) -> Vec<Self> {
+        Self::partial_tiles(size)
     }
 }
 
@@ -96,7 +101,7 @@ impl Tiler {
             size,
             ..Self::default()
         };
-        let tiles = Tile::partial(size);
+        let tiles = Tile::partial_tiles(size);
         if tiles.len() != contents.len() {
             return Err(Error::malformed("tile", "a partial tile is missing"));
         }
@@ -163,12 +168,17 @@ impl Tiler {
     }
 
     /// Returns the current partial bundle and tiles, with their contents.
-    pub fn partial(&self) -> Vec<(Tile, Vec<u8>)> {
+    pub fn partial_tiles(&self) -> Vec<(Tile, Vec<u8>)> {
         let content = |tile: Tile| match tile.level {
             None => (tile, self.entries.clone()),
             Some(level) => (tile, concat_hashes(&self.levels[usize::from(level)])),
         };
-        Tile::partial(self.size).into_iter().map(content).collect()
+        Tile::partial_tiles(self.size).into_iter().map(content).collect()
+    }
+
+    #[doc(hidden)]
+    pub fn partial(&self) -> Vec<(Tile, Vec<u8>)> {
+        self.partial_tiles()
     }
 
     /// Returns the current Merkle root.

@@ -89,7 +89,7 @@ fn measure_recall(path: &str) -> Result<(), Box<dyn Error>> {
         // `[names changed, names found]` for the development half and the held-out half.
         let mut counts = [[0_u32; 2]; 2];
         for entry in &index.lists()[0].entries {
-            let (name, declared) = (entry.caption(), transform(entry.caption()));
+            let (name, declared) = (entry.display_name(), transform(entry.display_name()));
             if declared != name {
                 let hits = index.check_name(&declared, DEFAULT_THRESHOLD)?;
                 let half = &mut counts[usize::from(Sha256::digest(name)[0] & 1)];

@@ -84,7 +84,7 @@ fn variant_scores(index: &Index, transform: fn(&str) -> String) -> Vec<u8> {
     let sample = changed.iter().step_by(changed.len().div_ceil(MAX_SAMPLE_SIZE).max(1));
     let scores = sample.map(|entry| {
         let hits = index
-            .check_name(&transform(entry.caption()), THRESHOLDS[0])
+            .check_name(&transform(entry.display_name()), THRESHOLDS[0])
             .unwrap_or_default();
         hits.iter()
             .find(|hit| std::ptr::eq(hit.entry, *entry))

@@ -1,7 +1,7 @@
 //! Errors from parsing and querying watch lists.
 
 use portcullis_documents::xml::XmlError;
-use portcullis_domain::text_file::NotText;
+use portcullis_domain::text_file::TextDecodeError;
 use thiserror::Error;
 
 /// An error from parsing a watch list file.
@@ -63,7 +63,7 @@ pub enum ListError {
     Workbook(String),
     /// The text encoding is not supported.
     #[error(transparent)]
-    Text(#[from] NotText),
+    Text(#[from] TextDecodeError),
     /// The XML is invalid.
     #[error(transparent)]
     Xml(XmlError),

@@ -65,7 +65,7 @@ pub fn evaluate_pairs(bytes: &[u8], threshold: u8) -> Result<PairsReport, ListEr
         return Err(no_header());
     };
     let mut counts = [[0_usize; 2]; 2];
-    for row in table.full_rows() {
+    for row in table.full_width_rows() {
         let row = row?;
         let expected = match row.get(label).to_lowercase().as_str() {
             "true" | "yes" | "1" => true,

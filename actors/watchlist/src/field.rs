@@ -8,7 +8,10 @@ use crate::list::{Identifier, IdentifierKind};
 const MIN_OFFICIAL_ID_DIGITS: usize = 9;
 /// The minimum length of a numeric party identifier for a match on a port's local list. Local lists have few
 /// identifiers, so chance matches are rarer.
-pub const LOCAL_DIGITS: usize = 7;
+pub const MIN_LOCAL_ID_DIGITS: usize = 7;
+
+#[doc(hidden)]
+pub use self::MIN_LOCAL_ID_DIGITS as LOCAL_DIGITS;
 
 /// A field of a declaration that is screened.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -61,7 +64,7 @@ impl Field {
 
     /// Returns whether `value` in this field can be an identifier of the same kind as `listed`. This filters out short
     /// numbers from unrelated schemes that are equal by chance.
-    pub fn can_hold(self, value: &str, listed: &Identifier, is_local: bool) -> bool {
+    pub fn can_match_identifier(self, value: &str, listed: &Identifier, is_local: bool) -> bool {
         let is_untyped_local = is_local && listed.kind == IdentifierKind::Other;
         let is_short = |min_len| value.chars().all(|c| !c.is_alphabetic()) && listed.value.len() < min_len;
         match (self, listed.kind) {
@@ -75,8 +78,18 @@ impl Field {
                 !is_short(MIN_OFFICIAL_ID_DIGITS)
             }
             (Self::Party(_) | Self::Mention, _) => {
-                is_untyped_local || !is_short(if is_local { LOCAL_DIGITS } else { MIN_OFFICIAL_ID_DIGITS })
+                is_untyped_local
+                    || !is_short(if is_local {
+                        MIN_LOCAL_ID_DIGITS
+                    } else {
+                        MIN_OFFICIAL_ID_DIGITS
+                    })
             }
         }
+    }
+
+    #[doc(hidden)]
+    pub fn can_hold(self, value: &str, listed: &Identifier, is_local: bool) -> bool {
+        self.can_match_identifier(value, listed, is_local)
     }
 }

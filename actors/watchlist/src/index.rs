@@ -123,7 +123,7 @@ impl Index {
     /// # Errors
     /// Fails if the identifier is empty or too long.
     pub fn check_identifier(&self, identifier: &str) -> Result<Vec<Hit<'_>>, QueryError> {
-        check_query(identifier)?;
+        validate_query(identifier)?;
         let value = normalize_identifier(identifier);
         let is_imo = !value.starts_with("IMO") && identifier.trim_start().to_ascii_uppercase().starts_with("IMO");
         let key = identifier_key(&value);
@@ -148,13 +148,14 @@ impl Index {
         let words = text
             .split(|c: char| !c.is_alphanumeric())
             .filter(|word| word.contains(char::is_numeric));
-        let mut found = extract_identifiers(text);
-        found.extend(words.map(str::to_owned));
-        found.retain(|number| number.chars().filter(|c| c.is_alphanumeric()).count() >= MIN_EMBEDDED_IDENTIFIER_CHARS);
-        found.sort_unstable();
-        found.dedup();
+        let mut numbers = extract_identifiers(text);
+        numbers.extend(words.map(str::to_owned));
+        numbers
+            .retain(|number| number.chars().filter(|c| c.is_alphanumeric()).count() >= MIN_EMBEDDED_IDENTIFIER_CHARS);
+        numbers.sort_unstable();
+        numbers.dedup();
         Vec::from_iter(
-            found
+            numbers
                 .iter()
                 .flat_map(|number| self.check_identifier(number).unwrap_or_default()),
         )
@@ -194,7 +195,7 @@ impl Index {
     /// # Errors
     /// Fails if the text is empty or too long.
     pub fn check_vessel(&self, text: &str) -> Result<Vec<Hit<'_>>, QueryError> {
-        check_query(text)?;
+        validate_query(text)?;
         let mut hits: Vec<Hit<'_>> = Vec::new();
         for name in vessel_names(text) {
             let query = Query::parse(name);
@@ -253,7 +254,7 @@ impl Index {
             let entry = self.entry(location);
             let listed = &entry.names[location.item as usize];
             let list = &self.lists[location.list as usize];
-            let support = || match list.format {
+            let corroboration = || match list.format {
                 Format::PlainCsv | Format::PlainXlsx if list.entries.len() < LONG_LIST_MIN_ENTRIES => {
                     Corroboration::ShortList
                 }
@@ -261,20 +262,26 @@ impl Index {
                     .shared_with(entry)
                     .map_or(Corroboration::None, Corroboration::Shared),
             };
-            let found = query.best_match(&Name::parse(&listed.text), entry.kind, listed.weak, threshold, &support)?;
-            Some((location, listed, found))
+            let name_match = query.best_match(
+                &Name::parse(&listed.text),
+                entry.kind,
+                listed.weak,
+                threshold,
+                &corroboration,
+            )?;
+            Some((location, listed, name_match))
         });
         let mut matches = Vec::from_iter(matches);
-        matches.sort_by_key(|(at, _, found)| (at.list, at.entry, Reverse(found.score)));
-        matches.dedup_by_key(|(at, ..)| (at.list, at.entry));
-        matches.sort_by_key(|(.., found)| Reverse(found.score));
-        let hits = matches.into_iter().map(|(location, listed, found)| {
+        matches.sort_by_key(|(position, _, name_match)| (position.list, position.entry, Reverse(name_match.score)));
+        matches.dedup_by_key(|(position, ..)| (position.list, position.entry));
+        matches.sort_by_key(|(.., name_match)| Reverse(name_match.score));
+        let hits = matches.into_iter().map(|(location, listed, name_match)| {
             let matched_on = match (listed.weak, location.item) {
                 (true, _) => MatchedOn::WeakAlias,
                 (false, 0) => MatchedOn::Name,
                 (false, _) => MatchedOn::Alias,
             };
-            self.hit(location, matched_on, &listed.text, found.score, found.reason)
+            self.hit(location, matched_on, &listed.text, name_match.score, name_match.reason)
         });
         hits.collect()
     }
@@ -308,7 +315,7 @@ fn identifier_key(value: &str) -> u32 {
     hash(value.bytes()) as u32
 }
 
-fn check_query(text: &str) -> Result<(), QueryError> {
+fn validate_query(text: &str) -> Result<(), QueryError> {
     if text.chars().count() > MAX_NAME_CHARS {
         return Err(QueryError::TooLong);
     }
@@ -318,5 +325,5 @@ fn check_query(text: &str) -> Result<(), QueryError> {
 }
 
 fn parse_query(text: &str) -> Result<Query, QueryError> {
-    check_query(text).map(|()| Query::parse(text))
+    validate_query(text).map(|()| Query::parse(text))
 }

@@ -25,10 +25,12 @@ mod matching;
 mod memory;
 mod read;
 
+#[doc(hidden)]
+pub use self::MIN_LOCAL_ID_DIGITS as LOCAL_DIGITS;
 pub use curve::{CurvePoint, threshold_curve};
 pub use error::{FileError, ListError, QueryError};
 pub use evaluate::{PairsReport, evaluate_pairs};
-pub use field::{Field, LOCAL_DIGITS};
+pub use field::{Field, MIN_LOCAL_ID_DIGITS};
 pub use index::{Hit, Index, MatchedOn};
 pub use list::{
     Entry, EntryKind, Format, Identifier, IdentifierKind, ListedName, MAX_ENTRIES, MAX_FILE_BYTES, MAX_FILES,

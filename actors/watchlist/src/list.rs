@@ -19,7 +19,7 @@ pub const MAX_SHRINK_PERCENT: usize = 10;
 /// The maximum number of addresses stored per entry. The same limit applies to countries.
 const MAX_DETAILS: usize = 10;
 /// The suffix by which [`Watchlist::truncation_warning`] recognises a truncation warning.
-pub(crate) const MAY_BE_TRUNCATED: &str = "may be truncated";
+pub(crate) const TRUNCATION_WARNING_SUFFIX: &str = "may be truncated";
 
 /// One version of a watch list.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
@@ -52,7 +52,7 @@ impl Watchlist {
     /// Returns the warning, if any, that a successfully parsed file may be truncated.
     pub fn truncation_warning(&self) -> Option<&str> {
         let mut warnings = self.warnings.iter().map(String::as_str);
-        warnings.find(|warning| warning.ends_with(MAY_BE_TRUNCATED))
+        warnings.find(|warning| warning.ends_with(TRUNCATION_WARNING_SUFFIX))
     }
 }
 
@@ -123,10 +123,15 @@ pub struct Entry {
 
 impl Entry {
     /// Returns the primary name, or the first identifier if the entry has no name.
-    pub fn caption(&self) -> &str {
+    pub fn display_name(&self) -> &str {
         let name = self.names.first().map(|name| &name.text);
         name.or(self.identifiers.first().map(|id| &id.value))
             .unwrap_or(&self.id)
+    }
+
+    #[doc(hidden)]
+    pub fn caption(&self) -> &str {
+        self.display_name()
     }
 
     pub(crate) fn new(id: &str, kind: EntryKind) -> Self {
@@ -162,7 +167,7 @@ impl Entry {
     }
 
     /// Frees spare capacity, which is most of a small entry's memory.
-    pub(crate) fn shrink(&mut self) {
+    pub(crate) fn shrink_to_fit(&mut self) {
         fn reallocate_exact<T>(items: &mut Vec<T>) {
             // Reallocate, because shrinking in place may not release any memory.
             if items.capacity() > items.len() {

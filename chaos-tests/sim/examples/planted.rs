@@ -3,14 +3,14 @@
 
 use std::process::ExitCode;
 
-use portcullis_domain::mutant::{Mutant, plant};
+use portcullis_domain::mutant::{Mutant, activate};
 
 fn main() -> ExitCode {
-    let Some(mutant) = Mutant::named(&std::env::var("PLANTED").unwrap_or_default()) else {
+    let Some(mutant) = Mutant::from_name(&std::env::var("PLANTED").unwrap_or_default()) else {
         let names: Vec<_> = Mutant::ALL.iter().map(|mutant| mutant.about().name).collect();
         eprintln!("set PLANTED to one of {}", names.join(", "));
         return ExitCode::FAILURE;
     };
-    plant(mutant);
+    activate(mutant);
     portcullis::program::run()
 }

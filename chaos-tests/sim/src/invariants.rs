@@ -26,7 +26,7 @@ pub(crate) struct InvariantChecker {
     last_progress: BTreeMap<u64, NodeProgress>,
     heads: Vec<Head>,
     /// When each log size was first observed on any node.
-    applied: BTreeMap<u64, Duration>,
+    first_seen_at: BTreeMap<u64, Duration>,
     /// When each offline node stopped serving.
     offline_since: BTreeMap<u64, Duration>,
     /// For each node without a quorum of running voters, when it lost the quorum.
@@ -44,7 +44,7 @@ pub(crate) struct Observations {
     /// Every log head observed on any node.
     pub(crate) heads: Vec<Head>,
     /// When each log size was first observed on any node.
-    pub(crate) applied: BTreeMap<u64, Duration>,
+    pub(crate) first_seen_at: BTreeMap<u64, Duration>,
 }
 
 #[derive(Debug)]
@@ -62,7 +62,7 @@ impl InvariantChecker {
         self.sample_count += 1;
         let statuses = world.statuses();
         for (id, status) in &statuses {
-            let incarnation = world.slots[id].machine.incarnations();
+            let incarnation = world.slots[id].machine.incarnation_count();
             self.check_index_order(*id, status, world.now());
             self.check_monotonic(*id, incarnation, status, world.now());
             self.check_log_agreement(*id, status, world.now());
@@ -88,7 +88,7 @@ impl InvariantChecker {
                 false => drop(self.no_quorum_since.entry(*id).or_insert(now)),
             }
             let behind = self
-                .applied
+                .first_seen_at
                 .range(status.log_size + 1..)
                 .next()
                 .map(|(_, at)| (*at, "has been behind"));
@@ -115,12 +115,12 @@ impl InvariantChecker {
         Observations {
             violations: self.violations,
             heads: self.heads,
-            applied: self.applied,
+            first_seen_at: self.first_seen_at,
         }
     }
 
     /// Returns `true` if no violation has been found so far.
-    pub(crate) fn all_hold(&self) -> bool {
+    pub(crate) fn has_no_violations(&self) -> bool {
         self.violations.is_empty()
     }
 
@@ -196,7 +196,7 @@ impl InvariantChecker {
         match self.roots.get(&status.log_size) {
             None => {
                 self.roots.insert(status.log_size, (status.log_root, id));
-                self.applied.insert(status.log_size, now);
+                self.first_seen_at.insert(status.log_size, now);
                 self.heads.push(Head {
                     node: id,
                     size: status.log_size,

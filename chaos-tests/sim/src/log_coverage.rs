@@ -1,7 +1,7 @@
 //! Measures which code paths a run reached by counting the nodes' log messages.
 //!
 //! Nodes already log at the interesting points, so no extra instrumentation is needed. A sweep of many seeds must
-//! trigger every message in [`SOMETIMES`], or its faults were ineffective. A message in [`NEVER`] indicates a bug.
+//! trigger every message in [`REQUIRED_MESSAGES`], or its faults were ineffective. A message in [`FORBIDDEN_MESSAGES`] indicates a bug.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -12,7 +12,7 @@ use tracing::{Event, Level, Metadata, Subscriber};
 use tracing_subscriber::layer::{Context, Layer};
 
 /// Messages that at least one seed must trigger.
-pub(crate) const SOMETIMES: &[&str] = &[
+pub(crate) const REQUIRED_MESSAGES: &[&str] = &[
     "a node was granted its id",
     "a snapshot is damaged and is set aside; the node starts from the one before it and the Raft log",
     "aborting the pass",
@@ -30,7 +30,7 @@ pub(crate) const SOMETIMES: &[&str] = &[
 ];
 
 /// Messages that no run may trigger.
-pub(crate) const NEVER: &[&str] = &[
+pub(crate) const FORBIDDEN_MESSAGES: &[&str] = &[
     "a node sent a bundle that is not in the log",
     "actor crashed",
     "tasks of consensus did not stop in time",

@@ -5,22 +5,22 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
 use portcullis_config::NodeConfig;
-use portcullis_consensus::simulated_storage::{Latency, ModelDisk, ModelStore};
+use portcullis_consensus::simulated_storage::{Latency, SimulatedDisk, SimulatedStore};
 use portcullis_consensus::{Blocking, Consensus, LogSettings, Status};
 use portcullis_domain::readiness::NotReady;
 use portcullis_server::archive::OpenArchive;
 use portcullis_server::platform::faults::Faults;
-use portcullis_server::platform::{Platform, Space, no_console};
+use portcullis_server::platform::{DiskSpace, Platform, no_console};
 use portcullis_server::process::{self, Process};
 use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
 
-use crate::network::{self, Meters};
+use crate::network::{self, TrafficMeters};
 
 /// Wall-clock time at the start of the simulation, in milliseconds since 1970: 2026-03-01T12:00:00Z.
 pub(crate) const EPOCH_MS: u64 = 1_772_366_400_000;
 /// The port on which every node listens.
-pub(crate) const PORT: u16 = 7401;
+pub(crate) const LISTEN_PORT: u16 = 7401;
 
 /// Returns the time since the start of the simulation, as seen by the current host.
 pub(crate) fn elapsed() -> Duration {
@@ -39,16 +39,16 @@ pub(crate) enum ProcessExit {
 /// A shared handle to a simulated machine.
 #[derive(Clone)]
 pub(crate) struct Machine {
-    pub(crate) disk: ModelDisk,
+    pub(crate) disk: SimulatedDisk,
     /// The index store.
-    pub(crate) store: ModelStore,
+    pub(crate) store: SimulatedStore,
     inner: Arc<Inner>,
 }
 
 struct Inner {
     name: String,
     config: Mutex<NodeConfig>,
-    meters: Meters,
+    meters: TrafficMeters,
     open_archive: OpenArchive,
     /// Offset of the wall clock from the true time.
     skew_ms: AtomicI64,
@@ -67,12 +67,12 @@ struct ProcessState {
 
 impl Machine {
     /// Creates a machine with an empty disk.
-    pub(crate) fn new(name: &str, config: NodeConfig, meters: &Meters, archive: OpenArchive, seed: u64) -> Self {
-        let disk = ModelDisk::default();
-        disk.slow(healthy_disk_latency(), elapsed, seed);
+    pub(crate) fn new(name: &str, config: NodeConfig, meters: &TrafficMeters, archive: OpenArchive, seed: u64) -> Self {
+        let disk = SimulatedDisk::default();
+        disk.enable_latency(healthy_disk_latency(), elapsed, seed);
         Self {
             disk,
-            store: ModelStore::default(),
+            store: SimulatedStore::default(),
             inner: Arc::new(Inner {
                 name: name.to_owned(),
                 config: Mutex::new(config),
@@ -132,7 +132,7 @@ impl Machine {
     /// Kills the process. Its disk writes survive.
     pub(crate) fn kill(&self, seed: u64) {
         self.process_state().consensus = None;
-        self.disk.kill();
+        self.disk.kill_process();
         self.store.crash(seed);
     }
 
@@ -154,12 +154,12 @@ impl Machine {
     }
 
     /// Returns how many times the node began serving. This includes in-process restarts after being declared down.
-    pub(crate) fn incarnations(&self) -> u64 {
+    pub(crate) fn incarnation_count(&self) -> u64 {
         self.process_state().incarnations
     }
 
     /// Returns how many times the process was started.
-    pub(crate) fn starts(&self) -> u64 {
+    pub(crate) fn start_count(&self) -> u64 {
         self.process_state().starts
     }
 
@@ -173,12 +173,12 @@ impl Machine {
     }
 
     /// Sets the wall-clock skew in milliseconds.
-    pub(crate) fn set_skew(&self, ms: i64) {
+    pub(crate) fn set_skew_ms(&self, ms: i64) {
         self.inner.skew_ms.store(ms, Ordering::Relaxed);
     }
 
     /// Returns the wall-clock skew in milliseconds.
-    pub(crate) fn skew(&self) -> i64 {
+    pub(crate) fn skew_ms(&self) -> i64 {
         self.inner.skew_ms.load(Ordering::Relaxed)
     }
 
@@ -192,7 +192,7 @@ impl Machine {
         Platform {
             listen: network::listen(&self.inner.name, &self.inner.meters),
             connector: network::connector(&self.inner.name, &self.inner.meters),
-            disk: Arc::new(self.disk.process()),
+            disk: Arc::new(self.disk.process_handle()),
             // Small, so that segments are created, rotated and deleted often.
             log: LogSettings {
                 segment_bytes: 64 << 10,
@@ -206,7 +206,7 @@ impl Machine {
             }),
             memory: || 0,
             // Less free space than the operator's target, but far from full.
-            space: Arc::new(|_| Space {
+            space: Arc::new(|_| DiskSpace {
                 free: 40 << 30,
                 total: 100 << 30,
             }),

@@ -95,13 +95,13 @@ fn simulate(cli: &Cli) -> anyhow::Result<bool> {
         return Ok(true);
     }
     if cli.list_places {
-        for message in log_coverage::SOMETIMES {
+        for message in log_coverage::REQUIRED_MESSAGES {
             writeln!(std::io::stdout(), "{}", serde_json::json!(message))?;
         }
         return Ok(true);
     }
     #[cfg(feature = "mutants")]
-    if mutants::chosen(cli.mutant.as_deref(), cli.list_mutants)? {
+    if mutants::list_or_enable(cli.mutant.as_deref(), cli.list_mutants)? {
         return Ok(true);
     }
     let seed = cli.seed.context("--seed is missing: specify the seed to run")?;

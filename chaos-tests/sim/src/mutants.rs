@@ -3,7 +3,7 @@
 use std::io::Write as _;
 
 use anyhow::Context as _;
-use portcullis_domain::mutant::{Mutant, plant};
+use portcullis_domain::mutant::{Mutant, activate};
 use serde_json::json;
 
 /// Lists all mutants if `list` is set, and otherwise enables the named mutant. Returns `true` if the caller should exit
@@ -11,17 +11,19 @@ use serde_json::json;
 ///
 /// # Errors
 /// Fails if no mutant has this name.
-pub(crate) fn chosen(name: Option<&str>, list: bool) -> anyhow::Result<bool> {
+pub(crate) fn list_or_enable(name: Option<&str>, list: bool) -> anyhow::Result<bool> {
     if list {
         for mutant in Mutant::ALL {
-            let info = mutant.about();
+            let info = mutant.description();
             let line = json!({ "name": info.name, "broken": info.broken, "promise": info.promise });
             writeln!(std::io::stdout(), "{line}")?;
         }
         return Ok(true);
     }
     if let Some(name) = name {
-        plant(Mutant::named(name).with_context(|| format!("--mutant {name}: unknown mutant; see --list-mutants"))?);
+        activate(
+            Mutant::from_name(name).with_context(|| format!("--mutant {name}: unknown mutant; see --list-mutants"))?,
+        );
     }
     Ok(false)
 }

@@ -17,7 +17,7 @@ use tokio::time::{Sleep, sleep};
 use tonic::transport::Uri;
 use turmoil::net::{TcpListener, TcpStream};
 
-use crate::bandwidth::{Bandwidth, Route};
+use crate::bandwidth::{BandwidthLimits, Route};
 
 /// Maximum size of one read under a bandwidth limit.
 const PACKET_BYTES: usize = 1500;
@@ -35,12 +35,12 @@ pub(crate) struct Meter {
 
 /// Traffic counters and bandwidth limits for the whole network.
 #[derive(Debug, Clone, Default)]
-pub(crate) struct Meters {
+pub(crate) struct TrafficMeters {
     pairs: Arc<Mutex<BTreeMap<(String, String), Meter>>>,
-    pub(crate) bandwidth: Bandwidth,
+    pub(crate) bandwidth: BandwidthLimits,
 }
 
-impl Meters {
+impl TrafficMeters {
     /// Returns the counters for connections from `from` to `to`.
     pub(crate) fn get(&self, from: &str, to: &str) -> Meter {
         let pairs = self.pairs.lock().unwrap_or_else(PoisonError::into_inner);
@@ -71,7 +71,7 @@ impl Meters {
 struct MeteredStream {
     stream: TcpStream,
     pair: Arc<(String, String)>,
-    meters: Meters,
+    meters: TrafficMeters,
     /// Whether this side opened the connection.
     is_client: bool,
     /// The direction that this side reads.
@@ -133,7 +133,7 @@ impl AsyncWrite for MeteredStream {
 }
 
 /// Returns a connector for the machine `from`.
-pub(crate) fn connector(from: &str, meters: &Meters) -> Connector {
+pub(crate) fn connector(from: &str, meters: &TrafficMeters) -> Connector {
     let (from, meters) = (from.to_owned(), meters.clone());
     Arc::new(move |address, _| {
         let (from, meters) = (from.clone(), meters.clone());
@@ -143,7 +143,7 @@ pub(crate) fn connector(from: &str, meters: &Meters) -> Connector {
     })
 }
 
-async fn connect(from: String, uri: Uri, meters: Meters) -> io::Result<TokioIo<MeteredStream>> {
+async fn connect(from: String, uri: Uri, meters: TrafficMeters) -> io::Result<TokioIo<MeteredStream>> {
     let host = uri.host().unwrap_or_default();
     let port = uri.port_u16().unwrap_or(0);
     let name = host
@@ -174,7 +174,7 @@ async fn connect(from: String, uri: Uri, meters: Meters) -> io::Result<TokioIo<M
 }
 
 /// Returns a listener factory for the machine `to`.
-pub(crate) fn listen(to: &str, meters: &Meters) -> Listen {
+pub(crate) fn listen(to: &str, meters: &TrafficMeters) -> Listen {
     let (to, meters) = (to.to_owned(), meters.clone());
     Arc::new(move |address| {
         let (to, meters) = (to.clone(), meters.clone());

@@ -8,7 +8,7 @@ use portcullis_consensus::Disk as _;
 use portcullis_domain::codec::{Canonical as _, Reader};
 use portcullis_domain::event::Event;
 use portcullis_domain::id::Digest;
-use portcullis_domain::replica_placement::COPIES;
+use portcullis_domain::replica_placement::DEFAULT_REPLICAS;
 
 use crate::machine::Machine;
 use crate::world::{CompletenessClaim, World};
@@ -72,7 +72,7 @@ impl ReplicationTracker {
         }
         let disks = records_by_member(world);
         for id in disks.iter().flatten() {
-            if disks.iter().filter(|disk| disk.contains(id)).count() >= COPIES {
+            if disks.iter().filter(|disk| disk.contains(id)).count() >= DEFAULT_REPLICAS {
                 self.under_replicated_until.entry(*id).or_insert(self.log_size);
             }
         }
@@ -87,7 +87,7 @@ impl ReplicationTracker {
 
 pub(crate) fn check(evidence: &Evidence, world: &World, copies: &ReplicationTracker) -> Vec<Violation> {
     let (mut referenced, mut erased) = (Vec::new(), BTreeSet::new());
-    for (entry, leaf) in DecodedLog::of(evidence).leaves {
+    for (entry, leaf) in DecodedLog::from_evidence(evidence).leaves {
         match &leaf.event {
             Event::PersonalDataErased { records, .. } => erased.extend(records.iter().map(|(_, id)| *id)),
             event => referenced.extend(event.personal_records().into_iter().map(|(_, id)| (entry, id))),
@@ -97,15 +97,15 @@ pub(crate) fn check(evidence: &Evidence, world: &World, copies: &ReplicationTrac
     let late = referenced
         .iter()
         .find(|(entry, id)| copies.was_replicated_late(*entry, id));
-    let late =
-        late.map(|(entry, id)| format!("entry {entry} was applied before its record {id} was on {COPIES} nodes"));
+    let late = late
+        .map(|(entry, id)| format!("entry {entry} was applied before its record {id} was on {DEFAULT_REPLICAS} nodes"));
     let disks = records_by_member(world);
     let under_replicated = referenced.iter().find_map(|(entry, id)| {
         let copies = disks.iter().filter(|disk| disk.contains(id)).count();
-        (copies < COPIES).then(|| format!("record {id} of entry {entry} is on {copies} nodes"))
+        (copies < DEFAULT_REPLICAS).then(|| format!("record {id} of entry {entry} is on {copies} nodes"))
     });
     let false_reports = world
-        .claims
+        .completeness_claims
         .iter()
         .filter_map(|CompletenessClaim { node, log_size, stored }| {
             let (entry, id) = referenced

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use anyhow::{Context as _, bail};
 use portcullis_chaos::invariants::{self, Evidence, QuorumOutage, Recovery, Violation};
-use portcullis_chaos::simulation::{Injected, Outcome};
+use portcullis_chaos::simulation::{InjectedFault, Outcome};
 use portcullis_chaos::write::CallOutcome;
 use portcullis_domain::placement::FUSION_SHARDS;
 use sha2::{Digest as _, Sha256};
@@ -59,8 +59,8 @@ pub(crate) fn install_panic_hook() {
 /// A fault that has been injected and is not yet healed.
 struct RunningFault {
     planned: Planned,
-    began: Duration,
-    ended: Option<Duration>,
+    began_at: Duration,
+    ended_at: Option<Duration>,
     active: Box<dyn ActiveFault>,
     effect: Option<String>,
     /// Whether another fault was active at the same time.
@@ -74,8 +74,8 @@ struct Run {
     invariants: InvariantChecker,
     replication: personal_data::ReplicationTracker,
     steps: u64,
-    running: Vec<RunningFault>,
-    injected: Vec<Injected>,
+    running_faults: Vec<RunningFault>,
+    finished_faults: Vec<InjectedFault>,
     /// Periods in which all nodes were isolated and must have detected it.
     isolation_periods: Vec<QuorumOutage>,
     violations: Vec<Violation>,
@@ -92,8 +92,8 @@ pub(crate) fn run(plan: Plan, coverage: &LogCoverage) -> anyhow::Result<Outcome>
         invariants: InvariantChecker::default(),
         replication: personal_data::ReplicationTracker::default(),
         steps: 0,
-        running: Vec::new(),
-        injected: Vec::new(),
+        running_faults: Vec::new(),
+        finished_faults: Vec::new(),
         isolation_periods: Vec::new(),
         violations: Vec::new(),
     };
@@ -132,7 +132,7 @@ impl Run {
                 None
             }
         };
-        self.world.stop_port();
+        self.world.stop_workload();
         let mut evidence = None;
         self.run_until("the logs are read", HEAL_TIMEOUT, |world| {
             evidence = world.take_evidence();
@@ -150,14 +150,14 @@ impl Run {
         self.steps += 1;
         if self.steps.is_multiple_of(STEPS_PER_INVARIANT_CHECK) {
             let only_process_faults = self
-                .running
+                .running_faults
                 .iter()
                 .all(|fault| fault.planned.kind.family() == Family::Process);
             self.invariants.check(&self.world, only_process_faults);
-            if self.running.is_empty() && self.injected.is_empty() {
+            if self.running_faults.is_empty() && self.finished_faults.is_empty() {
                 self.replication.sample(&self.world);
             }
-            if !self.invariants.all_hold() {
+            if !self.invariants.has_no_violations() {
                 bail!("stopped at step {}: an invariant does not hold", self.steps);
             }
         }
@@ -214,28 +214,28 @@ impl Run {
             let begun = fault::begin(&mut self.world, planned.kind, planned.draw, planned.lasts);
             tracing::info!(fault = planned.kind.name(), possible = begun.is_some(), at = ?self.world.now(), "fault");
             match begun {
-                Some(active) => self.running.push(RunningFault {
-                    began: self.world.now(),
-                    ended: None,
+                Some(active) => self.running_faults.push(RunningFault {
+                    began_at: self.world.now(),
+                    ended_at: None,
                     planned,
                     active,
                     effect: None,
                     overlapped: false,
                 }),
-                None => self.injected.push(Injected {
+                None => self.finished_faults.push(InjectedFault {
                     number: planned.number,
                     kind: planned.kind.name().to_owned(),
                     proof: None,
                 }),
             }
         }
-        while !self.running.is_empty() {
+        while !self.running_faults.is_empty() {
             self.step()?;
             let now = self.world.now();
             if let Some(stuck) = self
-                .running
+                .running_faults
                 .iter()
-                .find(|entry| entry.ended.is_some_and(|at| now > at + HEAL_TIMEOUT))
+                .find(|entry| entry.ended_at.is_some_and(|at| now > at + HEAL_TIMEOUT))
             {
                 let kind = stuck.planned.kind.name();
                 bail!(
@@ -249,18 +249,18 @@ impl Run {
 
     fn tick_faults(&mut self) {
         let now = self.world.now();
-        let overlapping = self.running.len() > 1;
+        let overlapping = self.running_faults.len() > 1;
         let mut still_running = Vec::new();
-        for mut entry in std::mem::take(&mut self.running) {
-            entry.overlapped |= overlapping;
-            let healed = match entry.ended {
-                None if now >= entry.began + entry.planned.lasts => {
-                    entry.active.tick(&mut self.world, now - entry.began);
-                    entry.effect = entry.active.observed_effect(&mut self.world);
-                    entry.active.end(&mut self.world);
-                    entry.ended = Some(now);
-                    let detected_by = entry.began + QUORUM_LOSS_DETECTION_TIME;
-                    if entry.planned.kind == Kind::CutAll && !entry.overlapped && detected_by < now {
+        for mut running_fault in std::mem::take(&mut self.running_faults) {
+            running_fault.overlapped |= overlapping;
+            let healed = match running_fault.ended_at {
+                None if now >= running_fault.began_at + running_fault.planned.lasts => {
+                    running_fault.active.tick(&mut self.world, now - running_fault.began_at);
+                    running_fault.effect = running_fault.active.observed_effect(&mut self.world);
+                    running_fault.active.end(&mut self.world);
+                    running_fault.ended_at = Some(now);
+                    let detected_by = running_fault.began_at + QUORUM_LOSS_DETECTION_TIME;
+                    if running_fault.planned.kind == Kind::CutAll && !running_fault.overlapped && detected_by < now {
                         self.isolation_periods.push(QuorumOutage {
                             from: detected_by,
                             until: now,
@@ -269,33 +269,36 @@ impl Run {
                     false
                 }
                 None => {
-                    entry.active.tick(&mut self.world, now - entry.began);
+                    running_fault.active.tick(&mut self.world, now - running_fault.began_at);
                     false
                 }
-                Some(_) => entry.active.poll_healed(&mut self.world),
+                Some(_) => running_fault.active.poll_healed(&mut self.world),
             };
             if healed {
-                let proof = entry.active.observed_effect(&mut self.world).or(entry.effect);
-                tracing::info!(fault = entry.planned.kind.name(), proof, "over");
-                self.injected.push(Injected {
-                    number: entry.planned.number,
-                    kind: entry.planned.kind.name().to_owned(),
+                let proof = running_fault
+                    .active
+                    .observed_effect(&mut self.world)
+                    .or(running_fault.effect);
+                tracing::info!(fault = running_fault.planned.kind.name(), proof, "over");
+                self.finished_faults.push(InjectedFault {
+                    number: running_fault.planned.number,
+                    kind: running_fault.planned.kind.name().to_owned(),
                     proof,
                 });
             } else {
-                still_running.push(entry);
+                still_running.push(running_fault);
             }
         }
-        self.running = still_running;
+        self.running_faults = still_running;
     }
 
     /// Reports node failures as bugs, unless the plan has a disk or membership fault that could explain them.
     fn check_unexpected_exits(&mut self) {
-        let explains = |kind: Kind| {
+        let can_cause_exit = |kind: Kind| {
             matches!(kind.family(), Family::Disk | Family::Membership)
                 || matches!(kind, Kind::DiesAtWrite | Kind::DiesWhileStarting)
         };
-        if self.plan.faults.iter().any(|planned| explains(planned.kind)) {
+        if self.plan.faults.iter().any(|planned| can_cause_exit(planned.kind)) {
             return;
         }
         for (node, error) in &self.world.failed_exits {
@@ -309,12 +312,12 @@ impl Run {
     fn into_outcome(
         mut self,
         mut evidence: Evidence,
-        healed: Duration,
-        concluded: Option<Duration>,
+        healed_at: Duration,
+        concluded_at: Option<Duration>,
         coverage: &LogCoverage,
     ) -> Outcome {
         let served = evidence.history.operations.iter().filter(|operation| {
-            operation.invoked.at >= healed
+            operation.invoked.at >= healed_at
                 && operation.request.context().is_some()
                 && matches!(operation.told, CallOutcome::Applied(_))
         });
@@ -323,26 +326,26 @@ impl Run {
         let observations = std::mem::take(&mut self.invariants).into_observations();
         // List these violations first, because they explain why the run was aborted.
         self.violations.splice(0..0, observations.violations);
-        let finished = !evidence.logs.is_empty();
-        if finished {
+        let logs_were_read = !evidence.logs.is_empty();
+        if logs_were_read {
             // The nodes ran on briefly after their logs were read, so ignore later heads.
             let entries_read = evidence.logs.values().map(Vec::len).max().unwrap_or(0) as u64;
             evidence
                 .heads
                 .extend(observations.heads.into_iter().filter(|head| head.size <= entries_read));
-            evidence.applied = observations.applied;
+            evidence.applied = observations.first_seen_at;
             evidence.slack = DEADLINE_SLACK;
             self.violations
                 .extend(timestamps::check(&evidence, &self.world.base_config.clock));
             // A device may briefly be attached twice. The two extra actors are the scheduler and placement.
             let lanes = u64::from(self.plan.port.lanes);
-            evidence.count_loads(lanes * DEVICES_PER_LANE * 2, lanes + u64::from(FUSION_SHARDS) + 2);
+            evidence.record_load_metrics(lanes * DEVICES_PER_LANE * 2, lanes + u64::from(FUSION_SHARDS) + 2);
             evidence.cut_off = std::mem::take(&mut self.isolation_periods);
             evidence.recoveries.push(Recovery {
-                healed,
+                healed: healed_at,
                 served,
                 serve_within: RECOVERY_TIMEOUT,
-                concluded,
+                concluded: concluded_at,
                 conclude_within: Some(POST_FAULT_LOAD_DURATION + CONCLUSION_TIMEOUT),
             });
             self.violations.extend(invariants::check(&evidence));
@@ -350,10 +353,10 @@ impl Run {
                 .extend(personal_data::check(&evidence, &self.world, &self.replication));
         }
         self.check_unexpected_exits();
-        let reached = coverage.message_counts();
-        for message in log_coverage::NEVER
+        let message_counts = coverage.message_counts();
+        for message in log_coverage::FORBIDDEN_MESSAGES
             .iter()
-            .filter(|message| reached.contains_key(**message))
+            .filter(|message| message_counts.contains_key(**message))
         {
             self.violations.push(Violation {
                 promise: "bug",
@@ -372,7 +375,7 @@ impl Run {
             _ => self.world.final_counts(),
         };
         let (operations, answered) = counts.total();
-        self.injected.sort_by_key(|injected| injected.number);
+        self.finished_faults.sort_by_key(|injected| injected.number);
         let total = self.world.meters.total();
         let entries = evidence.logs.values().map(|log| log.len() as u64).max().unwrap_or(0);
         let millis =
@@ -381,11 +384,14 @@ impl Run {
         for leaf in evidence.logs.values().flatten() {
             digest.update(leaf);
         }
-        digest.update(format!("{counts:?} {total:?} {} {:?}", self.steps, self.injected));
+        digest.update(format!(
+            "{counts:?} {total:?} {} {:?}",
+            self.steps, self.finished_faults
+        ));
         Outcome {
             seed: self.plan.seed,
             violations: self.violations.iter().map(ToString::to_string).collect(),
-            faults: self.injected,
+            faults: self.finished_faults,
             nodes: self.plan.nodes,
             simulated_s: self.world.now().as_secs_f64(),
             real_s: 0.0,
@@ -395,13 +401,13 @@ impl Run {
             answered,
             entries,
             bytes: total.sent,
-            starts: self.world.slots.values().map(|slot| slot.machine.starts()).sum(),
+            starts: self.world.slots.values().map(|slot| slot.machine.start_count()).sum(),
             calls: counts.calls,
             events: counts.events,
-            reached,
+            reached: message_counts,
             ends: self.world.failed_exits,
-            served_ms: served.map(|served| millis(healed, served)),
-            concluded_ms: concluded.map(|concluded| millis(healed, concluded)),
+            served_ms: served.map(|served| millis(healed_at, served)),
+            concluded_ms: concluded_at.map(|concluded_at| millis(healed_at, concluded_at)),
             digest: hex::encode(digest.finalize()),
         }
     }

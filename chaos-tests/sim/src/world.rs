@@ -20,8 +20,8 @@ use rand_chacha::ChaCha8Rng;
 use tokio_util::sync::CancellationToken;
 
 use crate::control::{HostExecutor, OPERATOR_HOST};
-use crate::machine::{EPOCH_MS, Machine, PORT, ProcessExit};
-use crate::network::{self, Meters};
+use crate::machine::{EPOCH_MS, LISTEN_PORT, Machine, ProcessExit};
+use crate::network::{self, TrafficMeters};
 use crate::plan::Plan;
 
 /// The host of the port's clients.
@@ -62,7 +62,7 @@ pub(crate) struct World {
     /// Machines by number; `node-1` is number 1.
     pub(crate) slots: BTreeMap<u64, MachineSlot>,
     /// Network traffic counters.
-    pub(crate) meters: Meters,
+    pub(crate) meters: TrafficMeters,
     /// Runs futures on the operator's host.
     pub(crate) operator: HostExecutor,
     /// Runs futures on the host of the port's clients.
@@ -72,17 +72,17 @@ pub(crate) struct World {
     /// Randomness for fault injection.
     pub(crate) rng: ChaCha8Rng,
     /// The machine that is currently joining the cluster.
-    pub(crate) joining: Option<u64>,
+    pub(crate) joining_node: Option<u64>,
     /// Maximum message latency in the absence of faults.
     pub(crate) latency: Duration,
     /// The node and error message of each process that failed.
     pub(crate) failed_exits: Vec<(u64, String)>,
     /// Whether a node is restoring its lost personal data store from other nodes.
-    pub(crate) refilling: bool,
+    pub(crate) is_repairing_store: bool,
     /// The store repairs that nodes have reported as complete.
-    pub(crate) claims: Vec<CompletenessClaim>,
-    port: Arc<Mutex<Option<Port>>>,
-    stop_port: CancellationToken,
+    pub(crate) completeness_claims: Vec<CompletenessClaim>,
+    workload: Arc<Mutex<Option<Port>>>,
+    workload_stop_token: CancellationToken,
     evidence: Arc<Mutex<Option<anyhow::Result<Evidence>>>>,
     final_counts: Arc<Mutex<Counts>>,
     /// The template for every node's configuration.
@@ -111,8 +111,11 @@ impl World {
         }
         let nodes = Nodes::default();
         let mut port = Port::new(plan.port.clone(), nodes.clone()).context("creating the port")?;
-        let mut base_config =
-            NodeConfig::with_defaults(NodeId(1), Path::new("/node"), SocketAddr::from(([127, 0, 0, 1], PORT)))?;
+        let mut base_config = NodeConfig::with_defaults(
+            NodeId(1),
+            Path::new("/node"),
+            SocketAddr::from(([127, 0, 0, 1], LISTEN_PORT)),
+        )?;
         base_config.cluster.id = Some(CLUSTER_ID);
         if plan.has_installed_lane() {
             port.add_installed_lane(Timestamp(EPOCH_MS));
@@ -132,18 +135,18 @@ impl World {
         let mut world = Self {
             sim: builder.build(),
             slots: BTreeMap::new(),
-            meters: Meters::default(),
+            meters: TrafficMeters::default(),
             operator: HostExecutor::default(),
             clients: HostExecutor::default(),
             nodes,
             rng: ChaCha8Rng::seed_from_u64(plan.seed ^ 0x5eed),
-            joining: None,
+            joining_node: None,
             latency: plan.latency,
             failed_exits: Vec::new(),
-            refilling: false,
-            claims: Vec::new(),
-            port: Arc::default(),
-            stop_port: CancellationToken::new(),
+            is_repairing_store: false,
+            completeness_claims: Vec::new(),
+            workload: Arc::default(),
+            workload_stop_token: CancellationToken::new(),
             evidence: Arc::default(),
             final_counts: Arc::default(),
             base_config,
@@ -163,17 +166,17 @@ impl World {
             config.cluster.bootstrap = id == 1;
             world.add_machine(id, config);
         }
-        let control = world.operator.clone();
+        let operator = world.operator.clone();
         world.sim.host(OPERATOR_HOST, move || {
-            let control = control.clone();
+            let operator = operator.clone();
             async move {
-                control.run().await;
+                operator.run().await;
                 Ok(())
             }
         });
-        let (slot, nodes, meters) = (Arc::clone(&world.port), world.nodes.clone(), world.meters.clone());
+        let (slot, nodes, meters) = (Arc::clone(&world.workload), world.nodes.clone(), world.meters.clone());
         let (stop, evidence, clients) = (
-            world.stop_port.clone(),
+            world.workload_stop_token.clone(),
             Arc::clone(&world.evidence),
             world.clients.clone(),
         );
@@ -203,7 +206,7 @@ impl World {
 
     /// Returns a machine's listen address.
     pub(crate) fn address(&self, id: u64) -> SocketAddr {
-        (self.sim.lookup(host_name(id)), PORT).into()
+        (self.sim.lookup(host_name(id)), LISTEN_PORT).into()
     }
 
     /// Adds a machine and starts its process.
@@ -233,7 +236,7 @@ impl World {
 
     /// Adds a machine that requests to join the cluster. Returns its number, which will also be its node id unless
     /// another node joins concurrently.
-    pub(crate) fn join(&mut self) -> u64 {
+    pub(crate) fn add_joining_node(&mut self) -> u64 {
         let id = self.slots.keys().next_back().map_or(1, |last| last + 1);
         let mut config = self.base_config.clone();
         config.node.id = NodeId::NONE;
@@ -366,7 +369,7 @@ impl World {
         let Some(consensus) = consensus else {
             return "no node is serving".to_owned();
         };
-        let nodes = consensus.peek(|ledger| {
+        let nodes = consensus.with_ledger(|ledger| {
             let nodes = ledger.nodes().filter(|(_, record)| record.up);
             let nodes = nodes.map(|(node, _)| {
                 let actor_count = ledger
@@ -394,7 +397,7 @@ impl World {
         let leader = self.leader().and_then(|leader| self.slots.get(&leader));
         let consensus = leader.and_then(|slot| slot.machine.consensus());
         consensus.is_some_and(|consensus| {
-            consensus.peek(|ledger| ledger.nodes().any(|(node, record)| node == NodeId(id) && record.up))
+            consensus.with_ledger(|ledger| ledger.nodes().any(|(node, record)| node == NodeId(id) && record.up))
         })
     }
 
@@ -404,9 +407,9 @@ impl World {
         let serving = self.slots.values().filter(|slot| !slot.removed);
         let mut serving = serving.filter_map(|slot| slot.machine.consensus());
         serving.all(|consensus| {
-            let (replicas, copies) = (consensus.reading_replicas(), consensus.copies());
+            let (replicas, copies) = (consensus.reading_replicas(), consensus.reading_replication_status());
             let caught_up =
-                copies.checked + MAX_REPLICA_SCAN_LAG_ENTRIES >= consensus.peek(|ledger| ledger.log().size());
+                copies.checked + MAX_REPLICA_SCAN_LAG_ENTRIES >= consensus.with_ledger(|ledger| ledger.log().size());
             let lost_data = |node: &NodeId| self.slots.get(&node.0).is_none_or(|slot| slot.data_lost);
             caught_up && copies.missing == 0 && copies.keepers == replicas && !replicas.iter().any(lost_data)
         })
@@ -414,32 +417,32 @@ impl World {
 
     /// Returns the clients' current operation counts.
     pub(crate) fn counts(&self) -> Counts {
-        let port = self.port.lock().unwrap_or_else(PoisonError::into_inner);
+        let port = self.workload.lock().unwrap_or_else(PoisonError::into_inner);
         port.as_ref().map(Port::counts).unwrap_or_default()
     }
 
     /// Returns the inspections that the clients have not seen concluded.
     pub(crate) fn open_inspections(&self) -> Vec<u64> {
-        let port = self.port.lock().unwrap_or_else(PoisonError::into_inner);
-        port.as_ref().map(Port::open).unwrap_or_default()
+        let port = self.workload.lock().unwrap_or_else(PoisonError::into_inner);
+        port.as_ref().map(Port::open_inspections).unwrap_or_default()
     }
 
     /// Returns `true` if no inspection is open and no request in flight could open one.
     pub(crate) fn is_settled(&self) -> bool {
-        let port = self.port.lock().unwrap_or_else(PoisonError::into_inner);
+        let port = self.workload.lock().unwrap_or_else(PoisonError::into_inner);
         port.as_ref().is_some_and(Port::is_settled)
     }
 
     /// Winds down the workload, so that the clients stop misbehaving.
     pub(crate) fn wind_down_clients(&self) {
-        if let Some(port) = &*self.port.lock().unwrap_or_else(PoisonError::into_inner) {
-            port.calm();
+        if let Some(port) = &*self.workload.lock().unwrap_or_else(PoisonError::into_inner) {
+            port.wind_down();
         }
     }
 
     /// Stops the clients and starts collecting their history and the nodes' logs, which takes several steps.
-    pub(crate) fn stop_port(&self) {
-        self.stop_port.cancel();
+    pub(crate) fn stop_workload(&self) {
+        self.workload_stop_token.cancel();
     }
 
     /// Takes the collected evidence, if collection has finished.

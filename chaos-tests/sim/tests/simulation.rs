@@ -72,7 +72,7 @@ fn assert_selection_exercised(outcome: &Outcome) {
 #[tokio::test]
 #[ignore = "slow: one-seed"]
 async fn a_port_with_selection_and_faults_violates_no_invariant() {
-    let simulator = Simulator::at(Path::new(PROGRAM), SEED_TIMEOUT);
+    let simulator = Simulator::from_path(Path::new(PROGRAM), SEED_TIMEOUT);
     let outcome = simulator.run(3, None, None).await.unwrap();
     assert_eq!(outcome.violations, [""; 0]);
     assert_selection_exercised(&outcome);
@@ -81,7 +81,7 @@ async fn a_port_with_selection_and_faults_violates_no_invariant() {
 #[tokio::test]
 #[ignore = "slow: simulation"]
 async fn a_port_with_image_analysts_violates_no_invariant() {
-    let simulator = Simulator::at(Path::new(PROGRAM), SEED_TIMEOUT);
+    let simulator = Simulator::from_path(Path::new(PROGRAM), SEED_TIMEOUT);
     let outcome = simulator.run(15, None, None).await.unwrap();
     assert_eq!(outcome.violations, [""; 0]);
     assert!(outcome.calls["submit_image_verdict"].contains_key("applied"));
@@ -90,7 +90,7 @@ async fn a_port_with_image_analysts_violates_no_invariant() {
 #[tokio::test]
 #[ignore = "slow: simulation"]
 async fn first_seeds_violate_no_invariant() {
-    let simulator = Simulator::at(Path::new(PROGRAM), SEED_TIMEOUT);
+    let simulator = Simulator::from_path(Path::new(PROGRAM), SEED_TIMEOUT);
     let plan = Sweep {
         first: 1,
         seeds: Some(3),
@@ -116,7 +116,7 @@ async fn first_seeds_violate_no_invariant() {
 #[tokio::test]
 #[ignore = "slow: simulation"]
 async fn regression_seeds_violate_no_invariant() {
-    let simulator = Simulator::at(Path::new(PROGRAM), SEED_TIMEOUT);
+    let simulator = Simulator::from_path(Path::new(PROGRAM), SEED_TIMEOUT);
     let seeds = REGRESSIONS
         .lines()
         .filter_map(|line| line.split_whitespace().next()?.parse::<u64>().ok());

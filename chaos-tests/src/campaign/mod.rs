@@ -15,11 +15,11 @@ use serde::{Deserialize, Serialize};
 
 use self::report::Report;
 use crate::checker::Checker;
-use crate::cluster::{Blueprint, Cluster};
+use crate::cluster::{Cluster, ClusterSpec};
 use crate::disk::Loss;
-use crate::load::Load;
+use crate::load::LoadGenerator;
 use crate::oracle::Violation;
-use crate::passes::Passes;
+use crate::passes::ScanWorkload;
 use crate::write::CallOutcome;
 use crate::write_journal::WriteJournal;
 
@@ -87,8 +87,8 @@ pub struct Campaign {
     dir: PathBuf,
     cluster: Cluster,
     checker: Checker,
-    passes: Option<Passes>,
-    completed: Vec<Cycle>,
+    scan_workload: Option<ScanWorkload>,
+    completed_cycles: Vec<Cycle>,
     cycles_file: File,
 }
 
@@ -97,8 +97,8 @@ impl Campaign {
     ///
     /// # Errors
     /// Fails if the cluster does not serve in time, or if `resume` does not match the directory's contents.
-    pub async fn start(plan: Plan, blueprint: &Blueprint, resume: bool) -> anyhow::Result<Self> {
-        let dir = blueprint.dir.clone();
+    pub async fn start(plan: Plan, spec: &ClusterSpec, resume: bool) -> anyhow::Result<Self> {
+        let dir = spec.dir.clone();
         let path = dir.join("cycles.jsonl");
         if path.exists() != resume {
             match resume {
@@ -113,16 +113,19 @@ impl Campaign {
                 ),
             }
         }
-        let (mut passes, blueprint) = Passes::new(plan.seed, blueprint)?;
+        let (mut passes, spec) = ScanWorkload::new(plan.seed, spec)?;
         let mut cluster = match resume {
-            true => Cluster::open(&blueprint)?,
-            false => Cluster::create(&blueprint)?,
+            true => Cluster::open(&spec)?,
+            false => Cluster::create(&spec)?,
         };
         for node in cluster.nodes.values_mut() {
             node.start()?;
         }
-        cluster.agree(plan.within).await.context("starting the cluster")?;
-        let completed = read_cycles(&path)?;
+        cluster
+            .wait_for_convergence(plan.within)
+            .await
+            .context("starting the cluster")?;
+        let completed_cycles = read_cycles(&path)?;
         let cycles_file = File::options().create(true).append(true).open(&path)?;
         let journal = WriteJournal::open(&dir.join("account.jsonl"))?;
         let channels = cluster.nodes.values().map(|node| node.channel.clone()).collect();
@@ -132,9 +135,9 @@ impl Campaign {
             plan,
             dir,
             cluster,
-            checker: Checker::new(Load::new(channels, journal), timeout),
-            passes: Some(passes),
-            completed,
+            checker: Checker::new(LoadGenerator::new(channels, journal), timeout),
+            scan_workload: Some(passes),
+            completed_cycles,
             cycles_file,
         })
     }
@@ -146,7 +149,7 @@ impl Campaign {
     /// the report.
     pub async fn run(mut self, mut on_cycle: impl FnMut(&Cycle)) -> anyhow::Result<Report> {
         let started = Instant::now();
-        let first_cycle = self.completed.last().map_or(1, |cycle| cycle.cycle + 1);
+        let first_cycle = self.completed_cycles.last().map_or(1, |cycle| cycle.cycle + 1);
         let mut rng = ChaCha8Rng::seed_from_u64(self.plan.seed.wrapping_add(first_cycle));
         let mut violations = self.check_log(&mut rng).await.context("before the first cycle")?;
         for number in first_cycle..=self.plan.cycles {
@@ -155,7 +158,7 @@ impl Campaign {
             }
             // Seed each cycle separately, so that a resumed campaign makes the same choices as an uninterrupted one.
             let mut rng = ChaCha8Rng::seed_from_u64(self.plan.seed.wrapping_add(number));
-            let first_write = self.checker.load().journal().end();
+            let first_write = self.checker.load().journal().next_serial();
             let mut cycle = self
                 .run_cycle(number, &mut rng)
                 .await
@@ -168,11 +171,11 @@ impl Campaign {
             self.count_outcomes(first_write, &mut cycle);
             writeln!(self.cycles_file, "{}", serde_json::to_string(&cycle)?).context("writing cycles.jsonl")?;
             on_cycle(&cycle);
-            self.completed.push(cycle);
+            self.completed_cycles.push(cycle);
         }
         let mut readings = 0;
         if violations.is_empty()
-            && let Some(passes) = self.passes.take()
+            && let Some(passes) = self.scan_workload.take()
         {
             let found = passes.finish_and_check(self.plan.within, &self.dir).await;
             let (stored, found) = found.context("checking the raw readings")?;
@@ -194,7 +197,7 @@ impl Campaign {
         Ok(Report::new(
             &self.plan,
             &self.dir,
-            &self.completed,
+            &self.completed_cycles,
             &journal,
             readings,
             violations,
@@ -216,14 +219,14 @@ impl Campaign {
         self.checker.load().resume();
         // Apply some load, then crash while a write is in flight.
         tokio::time::sleep(Duration::from_millis(rng.random_range(50..300))).await;
-        self.checker.load().next_send().await;
+        self.checker.load().wait_for_next_send().await;
         tokio::time::sleep(Duration::from_micros(rng.random_range(0..6000))).await;
         self.crash(&victims, loss, rng).await?;
 
         let mut since = Instant::now();
         let quorum_survives = victims.len() * 2 < self.cluster.nodes.len();
         if quorum_survives {
-            self.checker.load().applied_after(since, timeout).await?;
+            self.checker.load().wait_for_write_after(since, timeout).await?;
         }
         let recovery_time = since.elapsed();
         let twice = rng.random_bool(0.15);
@@ -237,12 +240,12 @@ impl Campaign {
         let recovery_time = match quorum_survives {
             true => recovery_time,
             false => {
-                self.checker.load().applied_after(since, timeout).await?;
+                self.checker.load().wait_for_write_after(since, timeout).await?;
                 since.elapsed()
             }
         };
         self.checker.load().pause().await?;
-        self.cluster.caught_up(timeout).await?;
+        self.cluster.wait_until_caught_up(timeout).await?;
         Ok(Cycle {
             cycle: number,
             harm: format!("{fault} {target}"),
@@ -290,9 +293,10 @@ impl Campaign {
     /// Reads new log entries from one node and checks the log against the write journal. Periodically rereads the whole
     /// log.
     async fn check_log(&mut self, rng: &mut ChaCha8Rng) -> anyhow::Result<Vec<Violation>> {
-        let reread = self.completed.len() as u64 % FULL_REREAD_INTERVAL_CYCLES == FULL_REREAD_INTERVAL_CYCLES - 1;
+        let reread =
+            self.completed_cycles.len() as u64 % FULL_REREAD_INTERVAL_CYCLES == FULL_REREAD_INTERVAL_CYCLES - 1;
         // The lanes are still scanning, so the log continues to grow.
-        let head = self.cluster.caught_up(self.plan.within).await?;
+        let head = self.cluster.wait_until_caught_up(self.plan.within).await?;
         self.checker.check_log(&self.cluster, &head, reread, rng).await
     }
 
@@ -311,7 +315,7 @@ impl Campaign {
                 CallOutcome::Unknown => cycle.unknown += 1,
             }
         }
-        cycle.entries = self.checker.size();
+        cycle.entries = self.checker.log_size();
     }
 }
 

@@ -34,11 +34,11 @@ pub struct Report {
     /// Raw readings that the log references and the nodes store, one per device and pass.
     pub readings: usize,
     /// Time until a write was applied, after crashing only the leader.
-    pub leader: Times,
+    pub leader: DurationStats,
     /// Time from the restart until a write was applied, after crashing a majority.
-    pub majority: Times,
+    pub majority: DurationStats,
     /// Time from the restart until all nodes agreed on the whole log.
-    pub agreed: Times,
+    pub agreed: DurationStats,
     /// Duration of this run.
     pub seconds: u64,
     /// Invariant violations.
@@ -49,7 +49,7 @@ pub struct Report {
 
 /// A distribution of durations, in milliseconds.
 #[derive(Debug, Clone, Default, Serialize)]
-pub struct Times {
+pub struct DurationStats {
     /// Number of samples.
     pub count: usize,
     /// The median.
@@ -60,7 +60,10 @@ pub struct Times {
     pub max_ms: u64,
 }
 
-impl Times {
+#[doc(hidden)]
+pub use self::DurationStats as Times;
+
+impl DurationStats {
     pub(crate) fn new(times: impl Iterator<Item = u64>) -> Self {
         let mut times: Vec<u64> = times.collect();
         times.sort_unstable();
@@ -95,7 +98,7 @@ impl Report {
             let matching = cycles
                 .iter()
                 .filter(|cycle| wanted.iter().any(|target| cycle.harm.ends_with(target)));
-            Times::new(matching.map(|cycle| cycle.serving_ms))
+            DurationStats::new(matching.map(|cycle| cycle.serving_ms))
         };
         Self {
             passed: violations.is_empty() && cycles.len() as u64 >= plan.cycles,
@@ -116,7 +119,7 @@ impl Report {
             readings,
             leader: recovery_times(&[" leader"]),
             majority: recovery_times(&[" two", " all"]),
-            agreed: Times::new(cycles.iter().map(|cycle| cycle.agreed_ms)),
+            agreed: DurationStats::new(cycles.iter().map(|cycle| cycle.agreed_ms)),
             seconds: elapsed.as_secs(),
             violations: violations.iter().map(ToString::to_string).collect(),
             dir: dir.to_owned(),
@@ -130,12 +133,12 @@ mod tests {
 
     #[test]
     fn percentiles_are_by_nearest_rank() {
-        let times = Times::new((1..=200).rev());
+        let times = DurationStats::new((1..=200).rev());
         assert_eq!(
             (times.count, times.p50_ms, times.p99_ms, times.max_ms),
             (200, 100, 198, 200)
         );
-        let empty = Times::new(std::iter::empty());
+        let empty = DurationStats::new(std::iter::empty());
         assert_eq!((empty.count, empty.p50_ms, empty.max_ms), (0, 0, 0));
     }
 }

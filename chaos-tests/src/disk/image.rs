@@ -145,12 +145,17 @@ impl Image {
     ///
     /// # Errors
     /// Fails if the directory does not exist.
-    pub fn names(&self, dir: Ino) -> Result<Vec<(OsString, Stat)>> {
+    pub fn read_dir(&self, dir: Ino) -> Result<Vec<(OsString, Stat)>> {
         let dir = self.directory(dir)?;
         dir.current
             .iter()
             .map(|(name, ino)| Ok((name.clone(), self.stat(*ino)?)))
             .collect()
+    }
+
+    #[doc(hidden)]
+    pub fn names(&self, dir: Ino) -> Result<Vec<(OsString, Stat)>> {
+        self.read_dir(dir)
     }
 
     /// Creates an empty file or directory.
@@ -288,7 +293,7 @@ impl Image {
     ///
     /// # Errors
     /// Fails if the directory does not exist.
-    pub fn sync_folder(&mut self, ino: Ino) -> Result<()> {
+    pub fn sync_dir(&mut self, ino: Ino) -> Result<()> {
         self.syncs += 1;
         self.directory(ino)?;
         if !self.ignore_syncs {
@@ -301,6 +306,11 @@ impl Image {
             }
         }
         Ok(())
+    }
+
+    #[doc(hidden)]
+    pub fn sync_folder(&mut self, ino: Ino) -> Result<()> {
+        self.sync_dir(ino)
     }
 
     /// Simulates a power loss. Durable data survives, and `loss` determines which unsynced changes do.
@@ -332,7 +342,7 @@ impl Image {
 
     fn directory(&self, ino: Ino) -> Result<&Directory> {
         match self.nodes.get(&ino).ok_or(Errno::NOENT)? {
-            Node::Directory(folder) => Ok(folder),
+            Node::Directory(dir) => Ok(dir),
             Node::File(_) => Err(Errno::NOTDIR),
         }
     }
@@ -345,31 +355,31 @@ impl Image {
     }
 
     fn apply_change(&mut self, change: DirChange) {
-        change.apply(&mut self.nodes, |folder| &mut folder.current);
+        change.apply(&mut self.nodes, |dir| &mut dir.current);
         self.unsynced.push(change);
     }
 
     fn make_durable(&mut self, change: &DirChange) {
-        change.apply(&mut self.nodes, |folder| &mut folder.durable);
+        change.apply(&mut self.nodes, |dir| &mut dir.durable);
     }
 }
 
 impl DirChange {
-    fn affects(&self, folder: Ino) -> bool {
-        self.from.as_ref().is_some_and(|(parent, _)| *parent == folder)
-            || self.to.as_ref().is_some_and(|(parent, ..)| *parent == folder)
+    fn affects(&self, dir: Ino) -> bool {
+        self.from.as_ref().is_some_and(|(parent, _)| *parent == dir)
+            || self.to.as_ref().is_some_and(|(parent, ..)| *parent == dir)
     }
 
-    fn apply(&self, nodes: &mut BTreeMap<Ino, Node>, names: fn(&mut Directory) -> &mut BTreeMap<OsString, Ino>) {
-        if let Some((folder, name)) = &self.from
-            && let Some(Node::Directory(folder)) = nodes.get_mut(folder)
+    fn apply(&self, nodes: &mut BTreeMap<Ino, Node>, entries: fn(&mut Directory) -> &mut BTreeMap<OsString, Ino>) {
+        if let Some((dir, name)) = &self.from
+            && let Some(Node::Directory(dir)) = nodes.get_mut(dir)
         {
-            names(folder).remove(name);
+            entries(dir).remove(name);
         }
-        if let Some((folder, name, ino)) = &self.to
-            && let Some(Node::Directory(folder)) = nodes.get_mut(folder)
+        if let Some((dir, name, ino)) = &self.to
+            && let Some(Node::Directory(dir)) = nodes.get_mut(dir)
         {
-            names(folder).insert(name.clone(), *ino);
+            entries(dir).insert(name.clone(), *ino);
         }
     }
 }
@@ -490,7 +500,7 @@ mod tests {
         let kept = image.create(ROOT, name("kept"), false).unwrap();
         image.write(kept, 0, b"first").unwrap();
         image.sync_file(kept).unwrap();
-        image.sync_folder(ROOT).unwrap();
+        image.sync_dir(ROOT).unwrap();
         image.write(kept, 5, b" second").unwrap();
         let nameless = image.create(ROOT, name("nameless"), false).unwrap();
         image.write(nameless, 0, b"content without a durable name").unwrap();
@@ -507,14 +517,14 @@ mod tests {
         let [one, two] = ["one", "two"].map(|folder| image.create(ROOT, name(folder), true).unwrap());
         let file = image.create(one, name("a"), false).unwrap();
         for folder in [ROOT, one, two] {
-            image.sync_folder(folder).unwrap();
+            image.sync_dir(folder).unwrap();
         }
         image.rename((one, name("a")), (two, name("b"))).unwrap();
         image.lose_power(Loss::Everything, &mut rng());
         assert_eq!(image.lookup(one, name("a")).unwrap(), file);
 
         image.rename((one, name("a")), (two, name("b"))).unwrap();
-        image.sync_folder(two).unwrap();
+        image.sync_dir(two).unwrap();
         image.lose_power(Loss::Everything, &mut rng());
         assert!(image.lookup(one, name("a")).is_err());
         assert_eq!(image.lookup(two, name("b")).unwrap(), file);
@@ -528,7 +538,7 @@ mod tests {
             let file = image.create(ROOT, name("log"), false).unwrap();
             image.write(file, 0, &[1; 8 * SECTOR]).unwrap();
             image.sync_file(file).unwrap();
-            image.sync_folder(ROOT).unwrap();
+            image.sync_dir(ROOT).unwrap();
             image.write(file, 0, &[2; 8 * SECTOR]).unwrap();
             image.lose_power(Loss::Torn, &mut ChaCha8Rng::seed_from_u64(seed));
             let content = read_all(&image, file);
@@ -545,7 +555,7 @@ mod tests {
     fn ignoring_syncs_loses_acknowledged_writes() {
         let mut image = Image::default();
         let file = image.create(ROOT, name("log"), false).unwrap();
-        image.sync_folder(ROOT).unwrap();
+        image.sync_dir(ROOT).unwrap();
         image.set_ignore_syncs(true);
         image.write(file, 0, b"acknowledged").unwrap();
         image.sync_file(file).unwrap();
@@ -575,7 +585,7 @@ mod tests {
             }
             if rng.random_bool(0.3) {
                 image.sync_file(file).unwrap();
-                image.sync_folder(ROOT).unwrap();
+                image.sync_dir(ROOT).unwrap();
                 image.lose_power(Loss::Torn, &mut rng);
             }
             assert!(read_all(&image, file) == model);

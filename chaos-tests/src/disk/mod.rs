@@ -23,15 +23,18 @@ use fault::FaultState;
 
 /// A mounted fault-injecting disk. Its content is stored in this process's memory, and it is unmounted on drop.
 #[derive(Debug)]
-pub struct PowerDisk {
+pub struct FaultyDisk {
     mount_point: PathBuf,
     image: Arc<Mutex<Image>>,
     faults: Arc<Mutex<FaultState>>,
     session: Option<BackgroundSession>,
 }
 
+#[doc(hidden)]
+pub use self::FaultyDisk as PowerDisk;
+
 /// Returns the reason why FUSE disks are unavailable on this machine, or `None` if they are available.
-pub fn unusable() -> Option<String> {
+pub fn missing_prerequisite() -> Option<String> {
     if !rustix::process::geteuid().is_root() {
         return Some("mounting a FUSE file system needs root here".to_owned());
     }
@@ -42,7 +45,10 @@ pub fn unusable() -> Option<String> {
     }
 }
 
-impl PowerDisk {
+#[doc(hidden)]
+pub use self::missing_prerequisite as unusable;
+
+impl FaultyDisk {
     /// Creates `mount_point` and mounts an empty disk there.
     ///
     /// # Errors
@@ -88,8 +94,8 @@ impl PowerDisk {
     }
 
     /// Replaces the active fault.
-    pub fn set_fault(&self, trouble: DiskFault) {
-        self.faults().active = trouble;
+    pub fn set_fault(&self, fault: DiskFault) {
+        self.faults().active = fault;
     }
 
     #[doc(hidden)]
@@ -130,7 +136,7 @@ impl PowerDisk {
     }
 }
 
-impl Drop for PowerDisk {
+impl Drop for FaultyDisk {
     fn drop(&mut self) {
         self.detach();
     }

@@ -262,11 +262,11 @@ impl Filesystem for ImageFs {
     }
 
     fn fsyncdir(&self, _: &Request, ino: INodeNo, _: FileHandle, _: bool, reply: ReplyEmpty) {
-        self.sync(reply, move |image| image.sync_folder(ino.0));
+        self.sync(reply, move |image| image.sync_dir(ino.0));
     }
 
     fn readdir(&self, _: &Request, ino: INodeNo, _: FileHandle, offset: u64, mut reply: ReplyDirectory) {
-        match self.image().names(ino.0) {
+        match self.image().read_dir(ino.0) {
             Ok(names) => {
                 let from = usize::try_from(offset).unwrap_or(usize::MAX);
                 for (index, (name, stat)) in names.iter().enumerate().skip(from) {
@@ -325,17 +325,17 @@ mod tests {
 
     use std::time::{Duration, Instant};
 
-    use crate::disk::{DiskFault, FaultCounts, Loss, PowerDisk, unusable};
+    use crate::disk::{DiskFault, FaultCounts, FaultyDisk, Loss, missing_prerequisite};
 
     #[test]
     fn mounted_disk_loses_unsynced_writes_on_power_loss() {
-        if let Some(reason) = unusable() {
+        if let Some(reason) = missing_prerequisite() {
             Missing::Fuse.skip(reason);
             return;
         }
         let dir = tempfile::tempdir().unwrap();
         let mount_point = dir.path().join("disk");
-        let mut disk = PowerDisk::new(&mount_point).unwrap();
+        let mut disk = FaultyDisk::new(&mount_point).unwrap();
         let mut rng = ChaCha8Rng::seed_from_u64(1);
 
         fs::create_dir(mount_point.join("raft")).unwrap();
@@ -369,13 +369,13 @@ mod tests {
 
     #[test]
     fn faults_are_injected_counted_and_cleared() {
-        if let Some(reason) = unusable() {
+        if let Some(reason) = missing_prerequisite() {
             Missing::Fuse.skip(reason);
             return;
         }
         let dir = tempfile::tempdir().unwrap();
         let mount_point = dir.path().join("disk");
-        let disk = PowerDisk::new(&mount_point).unwrap();
+        let disk = FaultyDisk::new(&mount_point).unwrap();
         let file = File::create(mount_point.join("log")).unwrap();
         file.write_all_at(&[1; 4096], 0).unwrap();
         file.sync_data().unwrap();

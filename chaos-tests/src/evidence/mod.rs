@@ -1,7 +1,7 @@
 //! Collects the data from a run that the invariant checkers need.
 
+pub(crate) mod decoded_log;
 mod readings;
-pub(crate) mod record;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -14,14 +14,16 @@ use portcullis_proto::v1::log_service_client::LogServiceClient;
 use prost::Message as _;
 use tonic::transport::Channel;
 
-use crate::cluster::deadline;
+use crate::cluster::request_with_timeout;
 use crate::history::{History, Request};
 use crate::port::Nodes;
 use crate::write::CallOutcome;
 
 #[doc(hidden)]
 pub use self::DecodedLog as Record;
-pub use record::{DecodedLog, Replayed};
+#[doc(hidden)]
+pub use self::LogReplay as Replayed;
+pub use decoded_log::{DecodedLog, LogReplay};
 
 const CONCURRENT_REQUESTS: usize = 32;
 
@@ -157,7 +159,7 @@ impl Evidence {
 
     /// Adds the device and actor counts from every node status response in the history to `figures`, with the given
     /// limits.
-    pub fn count_loads(&mut self, max_devices: u64, max_actors: u64) {
+    pub fn record_load_metrics(&mut self, max_devices: u64, max_actors: u64) {
         for operation in &self.history.operations {
             let (Request::GetNodeStatus(_), CallOutcome::Applied(bytes)) = (&*operation.request, &operation.told)
             else {
@@ -177,6 +179,11 @@ impl Evidence {
                 });
             }
         }
+    }
+
+    #[doc(hidden)]
+    pub fn count_loads(&mut self, max_devices: u64, max_actors: u64) {
+        self.record_load_metrics(max_devices, max_actors)
     }
 
     /// Returns the log that the others are compared with: the longest, with ties going to the log that most nodes have.
@@ -209,7 +216,7 @@ async fn fetch_head(node: &Channel, timeout: Duration) -> anyhow::Result<pb::Get
     let request = pb::GetHeadRequest {
         consistency: pb::Consistency::Local.into(),
     };
-    let response = log.get_head(deadline(request, timeout));
+    let response = log.get_head(request_with_timeout(request, timeout));
     let response = tokio::time::timeout(timeout, response)
         .await
         .context("request timed out")?;
@@ -232,7 +239,7 @@ async fn fetch_leaf(node: Channel, entry: u64, timeout: Duration) -> anyhow::Res
     let mut log = LogServiceClient::new(node);
     let give_up_at = tokio::time::Instant::now() + timeout;
     loop {
-        let response = log.get_entry(deadline(pb::GetEntryRequest { entry }, timeout));
+        let response = log.get_entry(request_with_timeout(pb::GetEntryRequest { entry }, timeout));
         match tokio::time::timeout(timeout, response).await {
             Ok(Ok(response)) => return Ok(response.into_inner().leaf.to_vec()),
             Ok(Err(status)) if tokio::time::Instant::now() > give_up_at => {

@@ -5,16 +5,16 @@ use std::time::Duration;
 
 use futures::StreamExt as _;
 use portcullis_domain::id::Digest;
-use portcullis_domain::replica_placement::{Mention, mentioned, readings_of};
+use portcullis_domain::replica_placement::{ReadingEvent, decode_reading_event, readings_of};
 use portcullis_proto::v1 as pb;
 use portcullis_proto::v1::get_reading_request::Target;
 use portcullis_proto::v1::reading_service_client::ReadingServiceClient;
-use portcullis_wire::kept::readings_to_blob;
+use portcullis_wire::reading_blob::readings_to_blob;
 use tokio::time::Instant;
 use tonic::transport::Channel;
 use tonic::{Code, Status};
 
-use crate::cluster::deadline;
+use crate::cluster::request_with_timeout;
 use crate::port::Nodes;
 
 const CONCURRENT_REQUESTS: usize = 8;
@@ -52,10 +52,10 @@ pub(super) async fn gather(
             }
         }
     }
-    let moved = archived_readings(log);
+    let archived = archived_readings(log);
     let mut retrievable = BTreeSet::new();
     let channel = nodes.ids().first().and_then(|node| nodes.channel(*node));
-    for digest in moved.into_iter().filter(|digest| !replicas.contains_key(digest)) {
+    for digest in archived.into_iter().filter(|digest| !replicas.contains_key(digest)) {
         let Some(channel) = &channel else { continue };
         if serves_intact(channel.clone(), digest, false, timeout).await? {
             retrievable.insert(digest);
@@ -68,11 +68,14 @@ pub(super) async fn gather(
 
 /// Returns the readings that the log records as archived.
 fn archived_readings(log: &[Vec<u8>]) -> BTreeSet<Digest> {
-    let mentions: Vec<Mention> = log.iter().filter_map(|leaf| mentioned(leaf).ok().flatten()).collect();
-    let moved: BTreeSet<_> = mentions
+    let mentions: Vec<ReadingEvent> = log
+        .iter()
+        .filter_map(|leaf| decode_reading_event(leaf).ok().flatten())
+        .collect();
+    let archived_inspections: BTreeSet<_> = mentions
         .iter()
         .filter_map(|mention| match mention {
-            Mention::Deleted {
+            ReadingEvent::Deleted {
                 inspections,
                 archived: true,
             } => Some(inspections),
@@ -81,7 +84,7 @@ fn archived_readings(log: &[Vec<u8>]) -> BTreeSet<Digest> {
         .flatten()
         .collect();
     let recorded = mentions.iter().filter_map(|mention| match mention {
-        Mention::Recorded(inspection, digests) if moved.contains(inspection) => Some(digests),
+        ReadingEvent::Recorded(inspection, digests) if archived_inspections.contains(inspection) => Some(digests),
         _ => None,
     });
     recorded.flatten().copied().collect()
@@ -93,7 +96,7 @@ async fn is_fully_replicated(nodes: &Nodes, size: u64, timeout: Duration) -> boo
         let Some(channel) = nodes.channel(node) else { continue };
         let mut readings = ReadingServiceClient::new(channel);
         let Ok(response) = readings
-            .get_reading_copies(deadline(pb::GetReadingCopiesRequest {}, timeout))
+            .get_reading_copies(request_with_timeout(pb::GetReadingCopiesRequest {}, timeout))
             .await
         else {
             return false;
@@ -133,7 +136,7 @@ async fn fetch_readings(
         here: local_only,
     };
     let mut responses = ReadingServiceClient::new(node)
-        .get_reading(deadline(request, timeout))
+        .get_reading(request_with_timeout(request, timeout))
         .await?
         .into_inner();
     let mut readings = Vec::new();

@@ -9,14 +9,14 @@ use prost::Message as _;
 use tonic::transport::Channel;
 use tonic::{Code, Status};
 
-use super::request::{GRACE, Request};
-use crate::cluster::deadline;
+use super::request::{DEADLINE_GRACE, Request};
+use crate::cluster::request_with_timeout;
 use crate::write::CallOutcome;
 
 /// Sends the writes as one batch and returns their outcomes in order. The outcomes are unknown if a request cannot be
 /// batched or no response arrives in time.
 pub async fn submit(channel: Channel, requests: &[Arc<Request>], timeout: Duration) -> Vec<CallOutcome> {
-    let response = tokio::time::timeout(timeout + GRACE, send_batch(channel, requests, timeout)).await;
+    let response = tokio::time::timeout(timeout + DEADLINE_GRACE, send_batch(channel, requests, timeout)).await;
     let mut results = response.ok().flatten().unwrap_or_default().into_iter();
     let next_outcome = |request: &Arc<Request>| match results.next() {
         Some(result) => outcome_of(request, result),
@@ -44,7 +44,10 @@ async fn send_batch(channel: Channel, requests: &[Arc<Request>], timeout: Durati
         submissions: submissions?,
     };
     let mut client = InspectionServiceClient::new(channel);
-    let stream = client.submit(deadline(tokio_stream::once(batch), timeout)).await.ok()?;
+    let stream = client
+        .submit(request_with_timeout(tokio_stream::once(batch), timeout))
+        .await
+        .ok()?;
     let response = stream.into_inner().message().await.ok()??;
     Some(response.results)
 }

@@ -13,9 +13,11 @@ use std::time::Duration;
 use portcullis_domain::equipment::EquipmentId;
 use portcullis_domain::id::{DeviceId, EntryNo, Epoch, InspectionNo, LaneId, PassNo};
 
+#[doc(hidden)]
+pub use self::DEADLINE_GRACE as GRACE;
 pub use batch::submit;
 pub use recorder::Recorder;
-pub use request::{GRACE, Request};
+pub use request::{DEADLINE_GRACE, Request};
 
 use crate::write::CallOutcome;
 
@@ -101,8 +103,13 @@ pub use self::SensorFault as Misdeed;
 
 impl SensorFault {
     /// Returns whether this fault can invalidate all of a sensor's readings in a pass.
-    pub fn can_spoil_all(self) -> bool {
+    pub fn can_invalidate_pass(self) -> bool {
         matches!(self, Self::Replay | Self::Forge | Self::WrongClock | Self::OldBoot)
+    }
+
+    #[doc(hidden)]
+    pub fn can_spoil_all(self) -> bool {
+        self.can_invalidate_pass()
     }
 
     /// Every kind.
@@ -190,7 +197,7 @@ pub struct History {
 impl History {
     /// Returns the earliest time at which a write sent at or after `moment` was acknowledged, which marks the cluster's
     /// recovery.
-    pub fn applied_after(&self, moment: Duration) -> Option<Duration> {
+    pub fn first_write_applied_after(&self, moment: Duration) -> Option<Duration> {
         self.operations
             .iter()
             .filter(|operation| {
@@ -200,5 +207,10 @@ impl History {
             })
             .filter_map(|operation| operation.returned.map(|returned| returned.at))
             .min()
+    }
+
+    #[doc(hidden)]
+    pub fn applied_after(&self, moment: Duration) -> Option<Duration> {
+        self.first_write_applied_after(moment)
     }
 }

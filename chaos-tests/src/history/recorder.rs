@@ -75,17 +75,22 @@ impl Recorder {
     }
 
     /// Timestamps and records a barrier order.
-    pub fn order(&self, mut order: BarrierOrder) {
+    pub fn record_barrier_order(&self, mut order: BarrierOrder) {
         let mut state = self.lock_state();
         order.given = self.next_moment(&mut state);
         state.history.orders.push(order);
     }
 
+    #[doc(hidden)]
+    pub fn order(&self, order: BarrierOrder) {
+        self.record_barrier_order(order)
+    }
+
     /// Timestamps and records an injected sensor fault.
-    pub fn record_sensor_fault(&self, mut wrong: SensorFaultEvent) {
+    pub fn record_sensor_fault(&self, mut fault: SensorFaultEvent) {
         let mut state = self.lock_state();
-        wrong.at = self.next_moment(&mut state);
-        state.history.wrongs.push(wrong);
+        fault.at = self.next_moment(&mut state);
+        state.history.wrongs.push(fault);
     }
 
     #[doc(hidden)]
@@ -94,8 +99,8 @@ impl Recorder {
     }
 
     /// Records a gap in a watcher's event stream.
-    pub fn record_gap(&self, hole: EventGap) {
-        self.lock_state().history.holes.push(hole);
+    pub fn record_gap(&self, gap: EventGap) {
+        self.lock_state().history.holes.push(gap);
     }
 
     #[doc(hidden)]
@@ -109,8 +114,8 @@ impl Recorder {
     }
 
     /// Calls the closure with the history so far, without copying it.
-    pub fn with_history<T>(&self, look: impl FnOnce(&History) -> T) -> T {
-        look(&self.lock_state().history)
+    pub fn with_history<T>(&self, inspect: impl FnOnce(&History) -> T) -> T {
+        inspect(&self.lock_state().history)
     }
 
     #[doc(hidden)]

@@ -22,13 +22,16 @@ use tonic::transport::Channel;
 use tonic::{Response, Status};
 use tonic_types::StatusExt as _;
 
-use crate::cluster::deadline;
+use crate::cluster::request_with_timeout;
 use crate::write::CallOutcome;
 
 /// Large enough for a full page of inspections.
 const MAX_RESPONSE_BYTES: usize = 16 << 20;
 /// How long a client waits past its deadline, because the node's response is more informative than a local timeout.
-pub const GRACE: Duration = Duration::from_millis(250);
+pub const DEADLINE_GRACE: Duration = Duration::from_millis(250);
+
+#[doc(hidden)]
+pub use self::DEADLINE_GRACE as GRACE;
 
 macro_rules! requests {
     ($($variant:ident($message:ty) $client:ident . $call:ident $kind:literal $doc:literal),* $(,)?) => {
@@ -54,8 +57,8 @@ macro_rules! requests {
                 match self {
                     $(Self::$variant(message) => {
                         let mut client = $client::new(channel).max_decoding_message_size(MAX_RESPONSE_BYTES);
-                        let answer = client.$call(deadline(message.clone(), limit));
-                        self.outcome_of(tokio::time::timeout(limit + GRACE, answer).await)
+                        let answer = client.$call(request_with_timeout(message.clone(), limit));
+                        self.outcome_of(tokio::time::timeout(limit + DEADLINE_GRACE, answer).await)
                     })*
                 }
             }
@@ -153,7 +156,7 @@ impl Request {
     }
 
     /// Returns whether the request changes state when it succeeds.
-    pub fn writes(&self) -> bool {
+    pub fn is_write(&self) -> bool {
         self.context().is_some()
             || matches!(
                 self,
@@ -161,9 +164,14 @@ impl Request {
             )
     }
 
+    #[doc(hidden)]
+    pub fn writes(&self) -> bool {
+        self.is_write()
+    }
+
     /// Extracts the command and entry numbers from the response to this write. Returns `None` for reads and undecodable
     /// responses.
-    pub fn applied(&self, response: &[u8]) -> Option<pb::Applied> {
+    pub fn decode_applied(&self, response: &[u8]) -> Option<pb::Applied> {
         match self {
             Self::Announce(_) => pb::AnnounceResponse::decode(response).ok()?.applied,
             Self::Adjudicate(_) => pb::AdjudicateResponse::decode(response).ok()?.applied,
@@ -202,6 +210,11 @@ impl Request {
         }
     }
 
+    #[doc(hidden)]
+    pub fn applied(&self, response: &[u8]) -> Option<pb::Applied> {
+        self.decode_applied(response)
+    }
+
     /// Extracts the log position at which this read was served. Returns `None` for writes, and for reads that do not
     /// report a position.
     pub fn read_point(&self, response: &[u8]) -> Option<pb::ReadPoint> {
@@ -221,7 +234,7 @@ impl Request {
         match WriteFailure::from_status(status) {
             WriteFailure::Refused { reason, .. } => CallOutcome::Refused(reason),
             // A failed read also has its reason in `ErrorInfo`, but without a write outcome.
-            WriteFailure::Unknown { .. } if !self.writes() => status
+            WriteFailure::Unknown { .. } if !self.is_write() => status
                 .get_error_details()
                 .error_info()
                 .map_or(CallOutcome::Unknown, |info| CallOutcome::Refused(info.reason.clone())),

@@ -2,7 +2,7 @@
 //! limit.
 
 use super::{Evidence, Violations};
-use crate::history::GRACE;
+use crate::history::DEADLINE_GRACE;
 use crate::write::CallOutcome;
 
 pub(super) fn check(evidence: &Evidence) -> Violations {
@@ -20,7 +20,7 @@ pub(super) fn check(evidence: &Evidence) -> Violations {
             operation.node,
             operation.invoked.at
         );
-        let allowed = operation.limit + GRACE + evidence.slack;
+        let allowed = operation.limit + DEADLINE_GRACE + evidence.slack;
         let elapsed = operation
             .returned
             .map_or(end, |returned| returned.at)
@@ -51,21 +51,21 @@ pub(super) fn check(evidence: &Evidence) -> Violations {
 mod tests {
     use std::time::Duration;
 
-    use super::super::{BoundedMetric, sample};
+    use super::super::{BoundedMetric, fixture};
     use super::*;
 
     fn run_check(evidence: &Evidence) -> Vec<String> {
-        sample::messages(check(evidence))
+        fixture::messages(check(evidence))
     }
 
     #[test]
     fn a_clean_run_passes() {
-        assert_eq!(run_check(&sample::run()), [""; 0]);
+        assert_eq!(run_check(&fixture::clean_run()), [""; 0]);
     }
 
     #[test]
     fn detects_late_or_missing_response() {
-        let mut run = sample::run();
+        let mut run = fixture::clean_run();
         let first = &mut run.history.operations[0];
         let late = first.invoked.at + first.limit + Duration::from_millis(1500);
         first.returned.as_mut().unwrap().at = late;
@@ -84,10 +84,10 @@ mod tests {
 
     #[test]
     fn detects_refusal_without_reason_and_exceeded_limit() {
-        let mut run = sample::run();
+        let mut run = fixture::clean_run();
         run.history.operations[0].told = CallOutcome::Refused(String::new());
         assert!(run_check(&run)[0].contains("without a reason"));
-        let mut run = sample::run();
+        let mut run = fixture::clean_run();
         let metric = |value| BoundedMetric {
             node: 2,
             name: "attached devices".to_owned(),

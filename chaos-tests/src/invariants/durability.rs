@@ -19,9 +19,9 @@ use crate::history::{Operation, Request};
 use crate::write::CallOutcome;
 
 /// The placeholder that a node logs for a reason that it cannot redact.
-const WITHHELD: &str = "[withheld: the personal data store was unavailable]";
+const WITHHELD_REASON: &str = "[withheld: the personal data store was unavailable]";
 
-pub(super) fn check(evidence: &Evidence, record: &DecodedLog) -> Violations {
+pub(super) fn check(evidence: &Evidence, decoded_log: &DecodedLog) -> Violations {
     let mut violations = Violations::new("P1");
     let mut requests: BTreeMap<(String, String), Vec<&Operation>> = BTreeMap::new();
     let mut sources = BTreeSet::new();
@@ -34,15 +34,15 @@ pub(super) fn check(evidence: &Evidence, record: &DecodedLog) -> Violations {
         let id = (context.source.clone(), context.request_id.clone());
         requests.entry(id).or_default().push(operation);
         if let CallOutcome::Applied(bytes) = &operation.told {
-            check_acknowledged(evidence, record, operation, context, bytes, &mut violations);
+            check_acknowledged(evidence, decoded_log, operation, context, bytes, &mut violations);
         }
     }
-    for (id, entries) in &record.by_request {
+    for (id, entries) in &decoded_log.by_request {
         if !sources.contains(&id.0) {
             continue;
         }
         let (source, request) = id;
-        if !visits::is_applied_once(record, entries) {
+        if !visits::is_applied_once(decoded_log, entries) {
             violations.add(format!(
                 "request {request} of {source} took effect at all of {entries:?}"
             ));
@@ -56,7 +56,9 @@ pub(super) fn check(evidence: &Evidence, record: &DecodedLog) -> Violations {
                     "entries {entries:?} contain request {request} of {source}, which was refused"
                 ));
             }
-            Some(calls) => check_refused_not_applied(calls, evidence, record, entries, &seen_commands, &mut violations),
+            Some(calls) => {
+                check_refused_not_applied(calls, evidence, decoded_log, entries, &seen_commands, &mut violations)
+            }
         }
     }
     violations
@@ -69,7 +71,10 @@ fn seen_command_at_invocation(evidence: &Evidence) -> BTreeMap<u64, u64> {
         let (Some(returned), CallOutcome::Applied(bytes)) = (operation.returned, &operation.told) else {
             continue;
         };
-        let written = operation.request.applied(bytes).map(|applied| applied.command_number);
+        let written = operation
+            .request
+            .decode_applied(bytes)
+            .map(|applied| applied.command_number);
         let read = operation.request.read_point(bytes).map(|point| point.command_number);
         if let Some(number) = written.max(read) {
             seen_at_return.insert(returned.order, number);
@@ -92,12 +97,15 @@ fn seen_command_at_invocation(evidence: &Evidence) -> BTreeMap<u64, u64> {
 fn check_refused_not_applied(
     calls: &[&Operation],
     evidence: &Evidence,
-    record: &DecodedLog,
+    decoded_log: &DecodedLog,
     entries: &[u64],
     seen_commands: &BTreeMap<u64, u64>,
     violations: &mut Violations,
 ) {
-    let Some((entry, leaf)) = entries.first().and_then(|entry| Some((entry, record.leaf(*entry)?))) else {
+    let Some((entry, leaf)) = entries
+        .first()
+        .and_then(|entry| Some((entry, decoded_log.leaf(*entry)?)))
+    else {
         return;
     };
     // Take the earliest time, because a lagging node can reach a smaller size after another node has reached a larger
@@ -120,7 +128,7 @@ fn check_refused_not_applied(
 
 fn check_acknowledged(
     evidence: &Evidence,
-    record: &DecodedLog,
+    decoded_log: &DecodedLog,
     operation: &Operation,
     context: &pb::RequestContext,
     response_bytes: &[u8],
@@ -132,18 +140,18 @@ fn check_acknowledged(
         context.request_id,
         context.source
     );
-    let Some(applied) = operation.request.applied(response_bytes) else {
+    let Some(applied) = operation.request.decode_applied(response_bytes) else {
         return violations.add(format!("{description} was acknowledged with an undecodable response"));
     };
     let id = (context.source.clone(), context.request_id.clone());
     let Some(entry) = applied.entry else {
         // Even a no-op request may log a `Collected` or `Reported` event.
         let is_allowed_for_no_op = |entry: &u64| {
-            record
+            decoded_log
                 .leaf(*entry)
                 .is_some_and(|leaf| matches!(leaf.event, Event::Collected { .. } | Event::Reported { .. }))
         };
-        if let Some(entries) = record
+        if let Some(entries) = decoded_log
             .by_request
             .get(&id)
             .filter(|all| !all.iter().all(is_allowed_for_no_op))
@@ -154,7 +162,9 @@ fn check_acknowledged(
         }
         return;
     };
-    let reference_leaf = usize::try_from(entry).ok().and_then(|index| record.bytes.get(index));
+    let reference_leaf = usize::try_from(entry)
+        .ok()
+        .and_then(|index| decoded_log.bytes.get(index));
     for (node, log) in &evidence.logs {
         let node_leaf = usize::try_from(entry).ok().and_then(|index| log.get(index));
         if node_leaf.is_none() {
@@ -167,7 +177,7 @@ fn check_acknowledged(
             ));
         }
     }
-    let Some(leaf) = record.leaf(entry) else {
+    let Some(leaf) = decoded_log.leaf(entry) else {
         if reference_leaf.is_some() {
             violations.add(format!(
                 "{description} was acknowledged at entry {entry}, which cannot be read"
@@ -261,9 +271,9 @@ fn matches_request(leaf: &Leaf, request: &Request, response_bytes: &[u8]) -> boo
             // A hold or seizure takes effect, with a warning, even if no node can redact its reason. A release never
             // does.
             let warned = request
-                .applied(response_bytes)
+                .decode_applied(response_bytes)
                 .is_some_and(|applied| applied.warning() == pb::WriteWarning::TextWithheld);
-            let withheld = *ruling != Ruling::Release && reason == WITHHELD && warned;
+            let withheld = *ruling != Ruling::Release && reason == WITHHELD_REASON && warned;
             sent.inspection == inspection.0 && wanted == Some(*ruling) && (sent.reason == *reason || withheld)
         }
         // The first of two rulings is secret until the second one is made.
@@ -363,22 +373,22 @@ fn matches_request(leaf: &Leaf, request: &Request, response_bytes: &[u8]) -> boo
 
 #[cfg(test)]
 mod tests {
-    use super::super::sample;
+    use super::super::fixture;
     use super::*;
 
     fn run_check(evidence: &Evidence) -> Vec<String> {
-        sample::messages(check(evidence, &DecodedLog::of(evidence)))
+        fixture::messages(check(evidence, &DecodedLog::from_evidence(evidence)))
     }
 
     #[test]
     fn a_clean_run_passes() {
-        assert_eq!(run_check(&sample::run()), [""; 0]);
+        assert_eq!(run_check(&fixture::clean_run()), [""; 0]);
     }
 
     #[test]
     fn detects_acknowledged_write_lost_on_one_node() {
-        let mut run = sample::run();
-        let last = sample::last_write(&run);
+        let mut run = fixture::clean_run();
+        let last = fixture::last_write_entry(&run);
         run.logs.get_mut(&2).unwrap().truncate(usize::try_from(last).unwrap());
         assert!(
             run_check(&run)
@@ -389,8 +399,8 @@ mod tests {
 
     #[test]
     fn detects_acknowledged_write_changed_on_all_nodes() {
-        let mut run = sample::run();
-        let (entry, bytes) = sample::changed_adjudication(&run);
+        let mut run = fixture::clean_run();
+        let (entry, bytes) = fixture::changed_adjudication(&run);
         for log in run.logs.values_mut() {
             log[entry].clone_from(&bytes);
         }
@@ -413,11 +423,11 @@ mod tests {
             (pb::Ruling::Hold, Ruling::Hold, Some(NoteNotStored), false),
             (pb::Ruling::Release, Ruling::Release, Some(TextWithheld), false),
         ] {
-            let mut run = sample::run();
-            let (entry, _) = sample::changed_adjudication(&run);
-            sample::edit_event(&mut run, entry, |event| {
+            let mut run = fixture::clean_run();
+            let (entry, _) = fixture::changed_adjudication(&run);
+            fixture::edit_event(&mut run, entry, |event| {
                 if let Event::Adjudicated { ruling, reason, .. } = event {
-                    (*ruling, *reason) = (logged, WITHHELD.to_owned());
+                    (*ruling, *reason) = (logged, WITHHELD_REASON.to_owned());
                 }
             });
             for operation in &mut run.history.operations {
@@ -442,7 +452,7 @@ mod tests {
 
     #[test]
     fn detects_logged_write_that_was_refused_or_never_sent() {
-        let mut run = sample::run();
+        let mut run = fixture::clean_run();
         for operation in &mut run.history.operations {
             if operation.request.kind() == "depart" {
                 operation.told = CallOutcome::Refused("NOT_RELEASED".to_owned());
@@ -459,8 +469,8 @@ mod tests {
             .iter()
             .position(|call| call.request.kind() == "adjudicate");
         run.history.operations.remove(adjudication_index.unwrap());
-        let context = sample::context("customs", "another");
-        sample::push_operation(
+        let context = fixture::context("customs", "another");
+        fixture::push_operation(
             &mut run,
             Request::OpenLane(pb::OpenLaneRequest {
                 context,
@@ -489,7 +499,7 @@ mod tests {
 
     #[test]
     fn detects_applied_refused_write_from_a_read_before_the_retry() {
-        let mut run = sample::run();
+        let mut run = fixture::clean_run();
         let (last, request, outcome) = refuse_departure(&mut run);
         // A read, or another client's write, shows that the departure was applied before the retry.
         let head = pb::GetHeadResponse {
@@ -500,8 +510,8 @@ mod tests {
             ..pb::GetHeadResponse::default()
         };
         let read = Request::GetHead(pb::GetHeadRequest::default());
-        sample::push_operation(&mut run, read, CallOutcome::Applied(head.encode_to_vec()));
-        sample::push_operation(&mut run, request, outcome);
+        fixture::push_operation(&mut run, read, CallOutcome::Applied(head.encode_to_vec()));
+        fixture::push_operation(&mut run, request, outcome);
         assert!(
             run_check(&run)
                 .iter()
@@ -515,9 +525,9 @@ mod tests {
 
     #[test]
     fn detects_applied_refused_write_from_sampled_log_sizes() {
-        let mut run = sample::run();
+        let mut run = fixture::clean_run();
         let (_, request, outcome) = refuse_departure(&mut run);
-        sample::push_operation(&mut run, request, outcome);
+        fixture::push_operation(&mut run, request, outcome);
         let retried_at = run.history.operations.last().unwrap().invoked.at;
         let size = run.logs[&1].len() as u64;
         run.applied = BTreeMap::from([(size, retried_at)]);
@@ -534,9 +544,9 @@ mod tests {
 
     #[test]
     fn detects_write_applied_twice() {
-        let mut run = sample::run();
+        let mut run = fixture::clean_run();
         for log in run.logs.values_mut() {
-            let duplicate = log[usize::try_from(sample::first_announcement()).unwrap()].clone();
+            let duplicate = log[usize::try_from(fixture::first_announcement_entry()).unwrap()].clone();
             log.push(duplicate);
         }
         assert!(

@@ -8,7 +8,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use portcullis_domain::audit::{AuditInvariant, releases};
+use portcullis_domain::audit::{AuditInvariant, authorizes_release};
 use portcullis_domain::drift::ChartKey;
 use portcullis_domain::event::Event;
 use portcullis_domain::evidence::{Ability, Evidence as Piece};
@@ -17,17 +17,17 @@ use portcullis_domain::id::Timestamp;
 use portcullis_domain::policy::{Policy, Requirement, Scope, Tier};
 use portcullis_wire::scan::decode_record;
 
-use super::{DecodedLog, Evidence, Replayed, Violations};
-use crate::evidence::record::ConclusionInputs;
+use super::{DecodedLog, Evidence, LogReplay, Violations};
+use crate::evidence::decoded_log::ConclusionInputs;
 use crate::history::{Request, SensorFault, SensorFaultEvent};
 use crate::write::CallOutcome;
 
-pub(super) fn check(evidence: &Evidence, record: &DecodedLog, replayed: &Replayed) -> Violations {
-    let mut violations = Violations::from_audit("P7", record, AuditInvariant::LeavesFree);
-    check_barrier_orders(evidence, record, &mut violations);
-    check_scan_joins(evidence, record, &mut violations);
+pub(super) fn check(evidence: &Evidence, log: &DecodedLog, replayed: &LogReplay) -> Violations {
+    let mut violations = Violations::from_audit("P7", log, AuditInvariant::LeavesFree);
+    check_barrier_orders(evidence, log, &mut violations);
+    check_scan_joins(evidence, log, &mut violations);
     for conclusion in &replayed.judged {
-        let Some(leaf) = record.leaf(conclusion.entry) else {
+        let Some(leaf) = log.leaf(conclusion.entry) else {
             continue;
         };
         let Event::Concluded {
@@ -85,14 +85,14 @@ pub(super) fn check(evidence: &Evidence, record: &DecodedLog, replayed: &Replaye
     violations
 }
 
-fn check_barrier_orders(evidence: &Evidence, record: &DecodedLog, violations: &mut Violations) {
+fn check_barrier_orders(evidence: &Evidence, log: &DecodedLog, violations: &mut Violations) {
     for order in evidence.history.orders.iter().filter(|order| order.open) {
         let description = format!(
             "{} was ordered at {:?} to open for {} ({}) by entry {}",
             order.device, order.given.at, order.equipment, order.inspection, order.entry
         );
-        let cited_leaf = record.leaf(order.entry.0);
-        if !cited_leaf.is_some_and(|leaf| releases(leaf, order.inspection, &order.equipment)) {
+        let cited_leaf = log.leaf(order.entry.0);
+        if !cited_leaf.is_some_and(|leaf| authorizes_release(leaf, order.inspection, &order.equipment)) {
             violations.add(format!("{description}, which does not release it"));
         }
         if evidence
@@ -107,7 +107,7 @@ fn check_barrier_orders(evidence: &Evidence, record: &DecodedLog, violations: &m
 
 /// Checks that a scan without a container number does not stay joined to the wrong container once the right container
 /// has been reported.
-fn check_scan_joins(evidence: &Evidence, record: &DecodedLog, violations: &mut Violations) {
+fn check_scan_joins(evidence: &Evidence, log: &DecodedLog, violations: &mut Violations) {
     let (mut passes, mut identified) = (BTreeMap::new(), BTreeSet::new());
     for operation in &evidence.history.operations {
         if let Request::SubmitScan(request) = &*operation.request
@@ -121,7 +121,7 @@ fn check_scan_joins(evidence: &Evidence, record: &DecodedLog, violations: &mut V
         }
     }
     let mut joined = BTreeMap::new();
-    for (entry, leaf) in &record.leaves {
+    for (entry, leaf) in &log.leaves {
         match &leaf.event {
             Event::ScanRecorded { equipment, scan, .. } if scan.is_joined() => {
                 _ = joined.insert((scan.id, equipment), entry)
@@ -147,7 +147,7 @@ fn drifting_charts<'a>(
     pieces: &[&Piece],
     verdict: &Verdict,
 ) -> Vec<&'a ChartKey> {
-    let Some(watch) = &policy.watch else {
+    let Some(baseline) = &policy.watch else {
         return Vec::new();
     };
     let is_relevant = |chart: &&ChartKey| match chart {
@@ -155,8 +155,8 @@ fn drifting_charts<'a>(
             let contributed = piece.steps.iter().any(|step| step.sample <= verdict.at_sample);
             contributed && piece.readings.as_ref().is_some_and(|range| range.device == *device)
         }),
-        ChartKey::Algorithm(name) => pieces.iter().any(|piece| piece.modality.custom() == Some(*name)),
-        ChartKey::Declarations | ChartKey::Share(_) => watch.port_tier != Tier::Release,
+        ChartKey::Algorithm(name) => pieces.iter().any(|piece| piece.modality.custom_name() == Some(*name)),
+        ChartKey::Declarations | ChartKey::Share(_) => baseline.port_tier != Tier::Release,
     };
     conclusion.adrift.iter().filter(is_relevant).collect()
 }
@@ -202,11 +202,11 @@ fn unmet_requirements(
         .iter()
         .flat_map(|one| one.controls.sensors.iter().chain(&one.passive));
     let required_by_selection = required_by_selection.map(|&modality| {
-        let mut terms = policy.required.iter().filter(|one| one.modality == modality);
+        let mut policy_requirements = policy.required.iter().filter(|one| one.modality == modality);
         Requirement {
             modality,
             scope: Scope::Every,
-            degraded_is_enough: terms.next().is_none_or(|one| one.degraded_is_enough),
+            degraded_is_enough: policy_requirements.next().is_none_or(|one| one.degraded_is_enough),
             otherwise: Tier::Review,
         }
     });
@@ -270,25 +270,25 @@ mod tests {
     use portcullis_domain::evidence::Modality;
     use portcullis_domain::finding::FindingCode;
 
-    use super::super::{QuorumOutage, sample};
+    use super::super::{QuorumOutage, fixture};
     use super::*;
 
     fn run_check(evidence: &Evidence) -> Vec<String> {
-        let record = DecodedLog::of(evidence);
-        sample::messages(check(evidence, &record, &Replayed::of(&record)))
+        let log = DecodedLog::from_evidence(evidence);
+        fixture::messages(check(evidence, &log, &LogReplay::from_log(&log)))
     }
 
     #[test]
     fn a_clean_run_passes() {
-        assert_eq!(run_check(&sample::run()), [""; 0]);
+        assert_eq!(run_check(&fixture::clean_run()), [""; 0]);
     }
 
     #[test]
     fn detects_open_order_without_a_release() {
-        let mut run = sample::run();
+        let mut run = fixture::clean_run();
         run.history.orders[0].entry.0 = 4000;
         assert!(run_check(&run)[0].contains("which does not release it"));
-        let mut run = sample::run();
+        let mut run = fixture::clean_run();
         let shut = run.history.orders.iter_mut().find(|order| !order.open).unwrap();
         shut.open = true;
         assert!(run_check(&run)[0].contains("which does not release it"));
@@ -296,8 +296,8 @@ mod tests {
 
     #[test]
     fn detects_departure_before_release() {
-        let mut run = sample::run();
-        let conclusion = sample::conclusion();
+        let mut run = fixture::clean_run();
+        let conclusion = fixture::first_conclusion_entry();
         for log in run.logs.values_mut() {
             log.remove(conclusion);
         }
@@ -310,7 +310,7 @@ mod tests {
 
     #[test]
     fn detects_open_order_without_a_quorum() {
-        let mut run = sample::run();
+        let mut run = fixture::clean_run();
         run.cut_off = vec![QuorumOutage {
             from: Duration::ZERO,
             until: Duration::from_secs(1000),
@@ -320,31 +320,34 @@ mod tests {
 
     #[test]
     fn detects_release_on_missing_shielded_stale_or_rejected_evidence() {
-        let without_ocr = sample::with_evidence(|pieces| pieces.retain(|piece| piece.modality != Modality::Ocr));
+        let without_ocr =
+            fixture::run_with_edited_evidence(|pieces| pieces.retain(|piece| piece.modality != Modality::Ocr));
         assert!(
             run_check(&without_ocr)[0].contains("required ocr is missing"),
             "{:?}",
             run_check(&without_ocr)
         );
-        let shielded = sample::with_evidence(|pieces| {
+        let shielded = fixture::run_with_edited_evidence(|pieces| {
             for step in &mut pieces[0].steps {
                 step.ability = Ability::Shielded;
             }
         });
         assert!(run_check(&shielded)[0].contains("inconclusive"));
-        let old = sample::with_evidence(|pieces| pieces[0].captured_at = Timestamp(1));
+        let old = fixture::run_with_edited_evidence(|pieces| pieces[0].captured_at = Timestamp(1));
         assert!(run_check(&old)[0].contains("is too old"));
-        let ahead = sample::with_evidence(|pieces| pieces[0].captured_at.0 += 10 * MAX_DEVICE_CLOCK_SKEW_MS);
+        let ahead =
+            fixture::run_with_edited_evidence(|pieces| pieces[0].captured_at.0 += 10 * MAX_DEVICE_CLOCK_SKEW_MS);
         assert!(run_check(&ahead)[0].contains("of no known age"));
-        let refused =
-            sample::with_evidence(|pieces| pieces[0].findings = vec![sample::finding(FindingCode::ReadingRefused)]);
+        let refused = fixture::run_with_edited_evidence(|pieces| {
+            pieces[0].findings = vec![fixture::finding(FindingCode::ReadingRefused)]
+        });
         assert!(run_check(&refused)[0].contains("READING_REFUSED forbids a release"));
     }
 
     #[test]
     fn detects_forged_reading_without_a_finding() {
-        let mut run = sample::run();
-        let mut fault = sample::sensor_fault(&run, SensorFault::Forge);
+        let mut run = fixture::clean_run();
+        let mut fault = fixture::sensor_fault(&run, SensorFault::Forge);
         run.history.wrongs.push(fault.clone());
         assert!(run_check(&run)[0].contains("was a forge without any finding"));
         fault.sequence += 1000;
@@ -354,8 +357,8 @@ mod tests {
 
     #[test]
     fn detects_release_after_an_invalid_scan_by_any_sensor() {
-        let mut run = sample::run();
-        let mut fault = sample::sensor_fault(&run, SensorFault::WrongClock);
+        let mut run = fixture::clean_run();
+        let mut fault = fixture::sensor_fault(&run, SensorFault::WrongClock);
         fault.device = "lane-1-trace".parse().unwrap();
         fault.all = true;
         run.history.wrongs = vec![fault.clone()];

@@ -10,20 +10,20 @@ use portcullis_domain::placement::ActorKey;
 
 use super::{DecodedLog, Evidence, Violations};
 
-pub(super) fn check(evidence: &Evidence, record: &DecodedLog) -> Violations {
-    let mut violations = Violations::from_audit("P5", record, AuditInvariant::Fenced);
-    let placed = record.leaves.iter().filter_map(|(_, leaf)| match &leaf.event {
+pub(super) fn check(evidence: &Evidence, log: &DecodedLog) -> Violations {
+    let mut violations = Violations::from_audit("P5", log, AuditInvariant::Fenced);
+    let placed = log.leaves.iter().filter_map(|(_, leaf)| match &leaf.event {
         Event::Placed { key, epoch, .. } => Some((key.clone(), *epoch)),
         _ => None,
     });
     let epochs = placed.collect();
-    check_barrier_orders(evidence, record, &epochs, &mut violations);
+    check_barrier_orders(evidence, log, &epochs, &mut violations);
     violations
 }
 
 fn check_barrier_orders(
     evidence: &Evidence,
-    record: &DecodedLog,
+    log: &DecodedLog,
     epochs: &BTreeSet<(ActorKey, Epoch)>,
     violations: &mut Violations,
 ) {
@@ -43,11 +43,11 @@ fn check_barrier_orders(
             violations.add(format!("{description}, a placement that {} never had", order.lane));
         }
         let changes_clearance = |leaf: &portcullis_domain::event::Leaf| {
-            leaf.event.clearance().is_some() && leaf.event.subjects().inspections == [order.inspection]
+            leaf.event.clearance_change().is_some() && leaf.event.subjects().inspections == [order.inspection]
         };
-        match record.conclusion(order.entry.0) {
+        match log.conclusion(order.entry.0) {
             Some((inspection, _)) if inspection == order.inspection => {}
-            None if record.leaf(order.entry.0).is_some_and(changes_clearance) => {}
+            None if log.leaf(order.entry.0).is_some_and(changes_clearance) => {}
             _ => violations.add(format!("{description}, which does not conclude that inspection")),
         }
         let position = (order.epoch, order.entry.0);
@@ -61,40 +61,40 @@ fn check_barrier_orders(
 
 #[cfg(test)]
 mod tests {
-    use super::super::sample;
+    use super::super::fixture;
     use super::*;
     use portcullis_domain::id::NodeId;
 
     fn run_check(evidence: &Evidence) -> Vec<String> {
-        sample::messages(check(evidence, &DecodedLog::of(evidence)))
+        fixture::messages(check(evidence, &DecodedLog::from_evidence(evidence)))
     }
 
     #[test]
     fn a_clean_run_passes() {
-        assert_eq!(run_check(&sample::run()), [""; 0]);
+        assert_eq!(run_check(&fixture::clean_run()), [""; 0]);
     }
 
     #[test]
     fn detects_entry_without_a_live_placement() {
-        let mut run = sample::run();
+        let mut run = fixture::clean_run();
         let down = Event::NodeDown {
             node: NodeId(1),
             boot: portcullis_domain::id::BootId(1),
             aborted: Vec::new(),
         };
         // Declare the node down before any of its actors' entries.
-        sample::insert_event(&mut run, sample::first_announcement(), down);
+        fixture::insert_event(&mut run, fixture::first_announcement_entry(), down);
         assert!(run_check(&run)[0].contains("and over"), "{:?}", run_check(&run));
-        let mut run = sample::run();
+        let mut run = fixture::clean_run();
         for log in run.logs.values_mut() {
-            log.retain(|bytes| !sample::is_placement(bytes));
+            log.retain(|bytes| !fixture::is_placement(bytes));
         }
         assert!(run_check(&run)[0].contains("which has no home"));
     }
 
     #[test]
     fn detects_placement_with_a_stale_epoch() {
-        let run = sample::with_appended(vec![Event::Placed {
+        let run = fixture::run_with_events(vec![Event::Placed {
             key: ActorKey::Lane(portcullis_domain::id::LaneId(1)),
             epoch: Epoch(1),
             node: NodeId(1),
@@ -106,13 +106,13 @@ mod tests {
 
     #[test]
     fn detects_invalid_or_stale_barrier_orders() {
-        let mut run = sample::run();
+        let mut run = fixture::clean_run();
         run.history.orders[0].epoch = Epoch(1);
         assert!(run_check(&run)[0].contains("never had"));
-        let mut run = sample::run();
+        let mut run = fixture::clean_run();
         run.history.orders[0].entry.0 = 2;
         assert!(run_check(&run)[0].contains("does not conclude that inspection"));
-        let mut run = sample::run();
+        let mut run = fixture::clean_run();
         let mut old = run.history.orders[0].clone();
         let mut newer = old.clone();
         newer.epoch = Epoch(old.epoch.0 + 1);

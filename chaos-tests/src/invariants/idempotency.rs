@@ -7,11 +7,11 @@ use portcullis_domain::audit::AuditInvariant;
 
 use super::{DecodedLog, Evidence, Violations};
 use crate::history::{Operation, Request};
-use crate::port::is_final;
+use crate::port::is_final_refusal;
 use crate::write::CallOutcome;
 
-pub(super) fn check(evidence: &Evidence, record: &DecodedLog) -> Violations {
-    let mut violations = Violations::from_audit("P2", record, AuditInvariant::OneConclusion);
+pub(super) fn check(evidence: &Evidence, log: &DecodedLog) -> Violations {
+    let mut violations = Violations::from_audit("P2", log, AuditInvariant::OneConclusion);
     let mut requests: BTreeMap<(&str, &str), Vec<&Operation>> = BTreeMap::new();
     for operation in &evidence.history.operations {
         if let Some(context) = operation.request.context() {
@@ -50,7 +50,7 @@ fn check_same_response(source: &str, request: &str, calls: &[&Operation], one_bo
             CallOutcome::Refused(reason) if reason == "REQUEST_EXPIRED" => false,
             CallOutcome::Refused(reason) if reason == "REQUEST_ID_REUSED" && !one_body => false,
             // The service may refuse to drain a node before the request reaches the ledger.
-            CallOutcome::Refused(reason) => is_final(reason) && !matches!(*call.request, Request::DrainNode(_)),
+            CallOutcome::Refused(reason) => is_final_refusal(reason) && !matches!(*call.request, Request::DrainNode(_)),
             CallOutcome::Unknown => false,
         };
         if !is_response {
@@ -98,16 +98,16 @@ fn describe(outcome: &CallOutcome) -> String {
 
 #[cfg(test)]
 mod tests {
-    use super::super::sample;
+    use super::super::fixture;
     use super::*;
 
     fn run_check(evidence: &Evidence) -> Vec<String> {
-        sample::messages(check(evidence, &DecodedLog::of(evidence)))
+        fixture::messages(check(evidence, &DecodedLog::from_evidence(evidence)))
     }
 
     #[test]
     fn a_clean_run_passes() {
-        assert_eq!(run_check(&sample::run()), [""; 0]);
+        assert_eq!(run_check(&fixture::clean_run()), [""; 0]);
     }
 
     #[test]
@@ -124,9 +124,9 @@ mod tests {
 
     #[test]
     fn detects_second_conclusion() {
-        let mut run = sample::run();
+        let mut run = fixture::clean_run();
         for log in run.logs.values_mut() {
-            let duplicate = log[sample::conclusion()].clone();
+            let duplicate = log[fixture::first_conclusion_entry()].clone();
             log.push(duplicate);
         }
         assert!(run_check(&run)[0].contains("is concluded and is not open"));
@@ -138,39 +138,39 @@ mod tests {
             CallOutcome::Applied(vec![1]),
             CallOutcome::Refused("WRONG_STAGE".to_owned()),
         ] {
-            let mut run = sample::run();
+            let mut run = fixture::clean_run();
             let first = run.history.operations[0].clone();
-            sample::push_operation(&mut run, (*first.request).clone(), other);
+            fixture::push_operation(&mut run, (*first.request).clone(), other);
             assert!(run_check(&run)[0].contains("but its retry returned"));
         }
-        let mut run = sample::run();
+        let mut run = fixture::clean_run();
         let first = run.history.operations[0].clone();
         for allowed in [
             first.told.clone(),
             CallOutcome::Unknown,
             CallOutcome::Refused("NO_LEADER".to_owned()),
         ] {
-            sample::push_operation(&mut run, (*first.request).clone(), allowed);
+            fixture::push_operation(&mut run, (*first.request).clone(), allowed);
         }
         assert_eq!(run_check(&run), [""; 0]);
     }
 
     #[test]
     fn detects_request_id_applied_with_two_bodies() {
-        let mut run = sample::run();
+        let mut run = fixture::clean_run();
         let announce = run.history.operations.iter().find_map(|call| match &*call.request {
             Request::Announce(request) => Some(request.clone()),
             _ => None,
         });
         let mut other = announce.unwrap();
         other.announcement.as_mut().unwrap().priority += 1;
-        sample::push_operation(
+        fixture::push_operation(
             &mut run,
             Request::Announce(other.clone()),
             CallOutcome::Refused("REQUEST_ID_REUSED".to_owned()),
         );
         assert_eq!(run_check(&run), [""; 0]);
-        sample::push_operation(&mut run, Request::Announce(other), CallOutcome::Applied(vec![2]));
+        fixture::push_operation(&mut run, Request::Announce(other), CallOutcome::Applied(vec![2]));
         assert!(run_check(&run)[0].contains("with different bodies"));
     }
 }

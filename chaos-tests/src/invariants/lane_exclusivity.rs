@@ -5,8 +5,8 @@ use portcullis_domain::audit::AuditInvariant;
 
 use super::{DecodedLog, Violations};
 
-pub(super) fn check(record: &DecodedLog) -> Violations {
-    Violations::from_audit("P4", record, AuditInvariant::OneLane)
+pub(super) fn check(log: &DecodedLog) -> Violations {
+    Violations::from_audit("P4", log, AuditInvariant::OneLane)
 }
 
 #[cfg(test)]
@@ -14,16 +14,16 @@ mod tests {
     use portcullis_domain::event::Event;
     use portcullis_domain::id::{InspectionNo, LaneId};
 
-    use super::super::{Evidence, sample};
+    use super::super::{Evidence, fixture};
     use super::*;
 
     fn run_check(evidence: &Evidence) -> Vec<String> {
-        sample::messages(check(&DecodedLog::of(evidence)))
+        fixture::messages(check(&DecodedLog::from_evidence(evidence)))
     }
 
     #[test]
     fn a_clean_run_passes() {
-        assert_eq!(run_check(&sample::run()), [""; 0]);
+        assert_eq!(run_check(&fixture::clean_run()), [""; 0]);
     }
 
     #[test]
@@ -39,31 +39,31 @@ mod tests {
             lane: LaneId(1),
             pass: portcullis_domain::id::PassNo(1),
         };
-        let two_lanes = sample::with_appended(vec![assigned(inspection, 1), assigned(inspection, 2)]);
+        let two_lanes = fixture::run_with_events(vec![assigned(inspection, 1), assigned(inspection, 2)]);
         assert!(run_check(&two_lanes)[0].contains("is on"));
-        let two_called = sample::with_appended(vec![assigned(inspection, 1), assigned(other, 1)]);
+        let two_called = fixture::run_with_events(vec![assigned(inspection, 1), assigned(other, 1)]);
         assert!(run_check(&two_called)[0].contains("is called up to"));
-        let two_in_pass = sample::with_appended(vec![
+        let two_in_pass = fixture::run_with_events(vec![
             assigned(inspection, 1),
             started(inspection),
             assigned(other, 1),
             started(other),
         ]);
         assert!(run_check(&two_in_pass)[0].contains("is in one"));
-        let unassigned = sample::with_appended(vec![started(inspection)]);
+        let unassigned = fixture::run_with_events(vec![started(inspection)]);
         assert!(run_check(&unassigned)[0].contains("to which None is called up"));
     }
 
     #[test]
     fn detects_duplicate_announcement_or_departure() {
-        let mut run = sample::run();
-        let announced = usize::try_from(sample::first_announcement()).unwrap();
+        let mut run = fixture::clean_run();
+        let announced = usize::try_from(fixture::first_announcement_entry()).unwrap();
         for log in run.logs.values_mut() {
             let duplicate = log[announced].clone();
             log.extend([duplicate.clone(), duplicate]);
         }
         assert!(run_check(&run).iter().any(|message| message.contains("and is open as")));
-        let mut run = sample::run();
+        let mut run = fixture::clean_run();
         for log in run.logs.values_mut() {
             let duplicate = log.last().cloned().unwrap();
             log.push(duplicate);

@@ -4,16 +4,16 @@
 use portcullis_proto::v1 as pb;
 use prost::Message as _;
 
-use super::{DecodedLog, Evidence, Replayed, Violations};
+use super::{DecodedLog, Evidence, LogReplay, Violations};
 use crate::history::{Operation, Request};
 use crate::linearizability;
 use crate::write::CallOutcome;
 
-pub(super) fn check(evidence: &Evidence, record: &DecodedLog, replayed: &Replayed) -> Violations {
+pub(super) fn check(evidence: &Evidence, log: &DecodedLog, replayed: &LogReplay) -> Violations {
     let mut violations = Violations::new("P3");
     check_monotonic(evidence, &mut violations);
     check_against_log(evidence, replayed, &mut violations);
-    match linearizability::registers(&evidence.history, record) {
+    match linearizability::registers(&evidence.history, log) {
         Err(error) => violations.add(error),
         Ok(registers) => {
             for (subject, operations) in registers {
@@ -52,7 +52,7 @@ fn check_monotonic(evidence: &Evidence, violations: &mut Violations) {
         let CallOutcome::Applied(bytes) = &operation.told else {
             continue;
         };
-        if let Some(applied) = operation.request.applied(bytes) {
+        if let Some(applied) = operation.request.decode_applied(bytes) {
             known.command = known.command.max(applied.command_number);
             known.entries = known.entries.max(applied.entry.map_or(0, |entry| entry + 1));
         }
@@ -81,7 +81,7 @@ fn check_monotonic(evidence: &Evidence, violations: &mut Violations) {
 }
 
 /// Every read of a container, including a local one, matches the log at that version.
-fn check_against_log(evidence: &Evidence, replayed: &Replayed, violations: &mut Violations) {
+fn check_against_log(evidence: &Evidence, replayed: &LogReplay, violations: &mut Violations) {
     for operation in &evidence.history.operations {
         let (Request::GetInspection(_), CallOutcome::Applied(bytes)) = (&*operation.request, &operation.told) else {
             continue;
@@ -111,12 +111,12 @@ mod tests {
     use portcullis_domain::event::Event;
     use portcullis_domain::policy::Policy;
 
-    use super::super::sample;
+    use super::super::fixture;
     use super::*;
 
     fn run_check(evidence: &Evidence) -> Vec<String> {
-        let record = DecodedLog::of(evidence);
-        sample::messages(check(evidence, &record, &Replayed::of(&record)))
+        let log = DecodedLog::from_evidence(evidence);
+        fixture::messages(check(evidence, &log, &LogReplay::from_log(&log)))
     }
 
     /// Changes the response to the last linearizable read of a container.
@@ -137,12 +137,12 @@ mod tests {
 
     #[test]
     fn a_clean_run_passes() {
-        assert_eq!(run_check(&sample::run()), [""; 0]);
+        assert_eq!(run_check(&fixture::clean_run()), [""; 0]);
     }
 
     #[test]
     fn only_local_reads_may_be_stale() {
-        let mut run = sample::run();
+        let mut run = fixture::clean_run();
         edit_last_read(&mut run, |response| {
             if let Some(point) = &mut response.read_point {
                 point.log_size = 3;
@@ -159,8 +159,8 @@ mod tests {
 
     #[test]
     fn both_checkers_detect_stale_container_state() {
-        let mut run = sample::run();
-        let (version, stage) = sample::earlier_state(&run);
+        let mut run = fixture::clean_run();
+        let (version, stage) = fixture::state_after_announcement(&run);
         edit_last_read(&mut run, |response| {
             let inspection = response.inspection.as_mut().unwrap();
             inspection.version = version;
@@ -181,7 +181,7 @@ mod tests {
 
     #[test]
     fn detects_read_of_a_state_not_in_the_log() {
-        let mut run = sample::run();
+        let mut run = fixture::clean_run();
         edit_last_read(&mut run, |response| {
             response.inspection.as_mut().unwrap().stage = pb::Stage::Seized.into()
         });
@@ -194,11 +194,11 @@ mod tests {
     fn detects_stale_read_of_the_active_policy() {
         let policy = Policy {
             name: "another".to_owned(),
-            ..Policy::first()
+            ..Policy::initial()
         }
         .into();
         let reason = String::new();
-        let mut run = sample::with_appended(vec![Event::PolicyAdopted { policy, reason }]);
+        let mut run = fixture::run_with_events(vec![Event::PolicyAdopted { policy, reason }]);
         let newest = run.logs[&1].len() as u64 - 1;
         let mut read = |entry: u64| {
             let request = Request::GetPolicy(pb::GetPolicyRequest {
@@ -217,7 +217,7 @@ mod tests {
                 record,
                 ..pb::GetPolicyResponse::default()
             };
-            sample::push_operation(&mut run, request, CallOutcome::Applied(response.encode_to_vec()));
+            fixture::push_operation(&mut run, request, CallOutcome::Applied(response.encode_to_vec()));
             run_check(&run)
         };
         assert_eq!(read(0), [""; 0]);

@@ -30,11 +30,11 @@ pub(super) fn check(evidence: &Evidence) -> Violations {
 
 #[cfg(test)]
 mod tests {
-    use super::super::{Recovery, sample};
+    use super::super::{Recovery, fixture};
     use super::*;
 
     fn run_check(change: impl FnOnce(&mut Recovery)) -> Vec<String> {
-        let mut run = sample::run();
+        let mut run = fixture::clean_run();
         let seconds = Duration::from_secs;
         let mut recovery = Recovery {
             healed: seconds(10),
@@ -45,7 +45,7 @@ mod tests {
         };
         change(&mut recovery);
         run.recoveries.push(recovery);
-        sample::messages(check(&run))
+        fixture::messages(check(&run))
     }
 
     #[test]

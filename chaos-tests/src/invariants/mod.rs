@@ -7,6 +7,8 @@ mod bounded_work;
 mod durability;
 mod fail_closed;
 mod fencing;
+#[cfg(test)]
+mod fixture;
 mod idempotency;
 mod lane_exclusivity;
 mod linearizable_reads;
@@ -16,8 +18,6 @@ mod reading_retention;
 mod release_gate;
 mod replica_agreement;
 mod reproducibility;
-#[cfg(test)]
-mod sample;
 mod selection;
 
 use std::fmt;
@@ -29,8 +29,10 @@ pub use self::BoundedMetric as Figure;
 #[doc(hidden)]
 pub use self::DecodedLog as Record;
 #[doc(hidden)]
+pub use self::LogReplay as Replayed;
+#[doc(hidden)]
 pub use self::QuorumOutage as CutOff;
-pub use crate::evidence::{BoundedMetric, DecodedLog, Evidence, Head, QuorumOutage, Recovery, Replayed};
+pub use crate::evidence::{BoundedMetric, DecodedLog, Evidence, Head, LogReplay, QuorumOutage, Recovery};
 
 /// An invariant violation.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
@@ -62,9 +64,9 @@ impl Violations {
     }
 
     /// Starts with the violations that the audit of the log found.
-    fn from_audit(invariant: &'static str, record: &DecodedLog, audited: AuditInvariant) -> Self {
+    fn from_audit(invariant: &'static str, log: &DecodedLog, audited: AuditInvariant) -> Self {
         let mut violations = Self::new(invariant);
-        for breach in record.breaches.iter().filter(|breach| breach.promise == audited) {
+        for breach in log.breaches.iter().filter(|breach| breach.promise == audited) {
             violations.add(&breach.what);
         }
         violations
@@ -80,31 +82,34 @@ impl Violations {
 
 /// Checks all invariants in order. The result is empty if all hold.
 pub fn check(evidence: &Evidence) -> Vec<Violation> {
-    let record = DecodedLog::of(evidence);
-    let replayed = Replayed::of(&record);
+    let log = DecodedLog::from_evidence(evidence);
+    let replayed = LogReplay::from_log(&log);
     let results = [
-        durability::check(evidence, &record),
-        idempotency::check(evidence, &record),
-        linearizable_reads::check(evidence, &record, &replayed),
-        lane_exclusivity::check(&record),
-        fencing::check(evidence, &record),
+        durability::check(evidence, &log),
+        idempotency::check(evidence, &log),
+        linearizable_reads::check(evidence, &log, &replayed),
+        lane_exclusivity::check(&log),
+        fencing::check(evidence, &log),
         replica_agreement::check(evidence, &replayed),
-        fail_closed::check(evidence, &record, &replayed),
-        reproducibility::check(&record, &replayed),
+        fail_closed::check(evidence, &log, &replayed),
+        reproducibility::check(&log, &replayed),
         bounded_work::check(evidence),
         liveness::check(evidence),
-        reading_retention::check(evidence, &record),
-        selection::check(&record),
-        release_gate::check(&record, &replayed),
-        nothing_discarded::check(evidence, &record),
+        reading_retention::check(evidence, &log),
+        selection::check(&log),
+        release_gate::check(&log, &replayed),
+        nothing_discarded::check(evidence, &log),
     ];
     results.into_iter().flat_map(|results| results.violations).collect()
 }
 
 /// Checks only invariant P13: the readings of every conclusion are still stored.
-pub fn readings_kept(evidence: &Evidence) -> Vec<Violation> {
-    reading_retention::check(evidence, &DecodedLog::of(evidence)).violations
+pub fn check_reading_retention(evidence: &Evidence) -> Vec<Violation> {
+    reading_retention::check(evidence, &DecodedLog::from_evidence(evidence)).violations
 }
+
+#[doc(hidden)]
+pub use self::check_reading_retention as readings_kept;
 
 #[cfg(test)]
 mod tests {
@@ -112,6 +117,6 @@ mod tests {
 
     #[test]
     fn a_clean_run_violates_no_invariant() {
-        assert_eq!(check(&sample::run()), []);
+        assert_eq!(check(&fixture::clean_run()), []);
     }
 }

@@ -21,7 +21,7 @@ struct Entry {
 }
 
 /// Appends a log entry for one scan and container. Replaces the previous entry if that entry's files were lost.
-fn add(entries: &mut Vec<Entry>, tier: Tier, findings: &[Finding]) {
+fn add_entry(entries: &mut Vec<Entry>, tier: Tier, findings: &[Finding]) {
     let files_lost = findings
         .iter()
         .any(|finding| finding.code == FindingCode::ScanUnreadable && finding.field == "files");
@@ -31,10 +31,10 @@ fn add(entries: &mut Vec<Entry>, tier: Tier, findings: &[Finding]) {
     entries.push(Entry { tier, files_lost });
 }
 
-pub(super) fn check(evidence: &Evidence, record: &DecodedLog) -> Violations {
+pub(super) fn check(evidence: &Evidence, log: &DecodedLog) -> Violations {
     let mut violations = Violations::new("P22");
     let mut recorded: BTreeMap<(&[u8], &str), Vec<Entry>> = BTreeMap::new();
-    for (_, leaf) in &record.leaves {
+    for (_, leaf) in &log.leaves {
         if let (
             Actor::External { .. }
             | Actor::Placed {
@@ -44,7 +44,7 @@ pub(super) fn check(evidence: &Evidence, record: &DecodedLog) -> Violations {
         ) = (&leaf.actor, &leaf.event)
         {
             let entries = recorded.entry((&scan.id.0, scan.named.as_str())).or_default();
-            add(entries, result.verdict.tier, &scan.findings);
+            add_entry(entries, result.verdict.tier, &scan.findings);
         }
     }
     for operation in &evidence.history.operations {
@@ -74,26 +74,26 @@ pub(super) fn check(evidence: &Evidence, record: &DecodedLog) -> Violations {
 
 #[cfg(test)]
 mod tests {
-    use super::super::sample;
+    use super::super::fixture;
     use super::*;
 
     #[test]
     fn only_a_scan_that_lost_its_files_may_be_recorded_again() {
         let mut entries = Vec::new();
-        add(
+        add_entry(
             &mut entries,
             Tier::Release,
             &[Finding::new(FindingCode::ScanUnreadable, "files", "lost")],
         );
         for count in [1, 2] {
-            add(&mut entries, Tier::Review, &[]);
+            add_entry(&mut entries, Tier::Review, &[]);
             assert_eq!((entries.len(), entries[0].tier), (count, Tier::Review));
         }
     }
 
     #[test]
     fn detects_acknowledged_scan_missing_from_the_log() {
-        let mut evidence = sample::run();
+        let mut evidence = fixture::clean_run();
         let mut operation = evidence.history.operations[0].clone();
         let record = pb::ScanRecord {
             record_id: "7".to_owned(),
@@ -106,7 +106,7 @@ mod tests {
         };
         (operation.request, operation.told) = (Request::SubmitScan(request).into(), CallOutcome::Applied(Vec::new()));
         evidence.history.operations.push(operation);
-        let violations = sample::messages(check(&evidence, &DecodedLog::of(&evidence)));
+        let violations = fixture::messages(check(&evidence, &DecodedLog::from_evidence(&evidence)));
         assert_eq!(
             violations,
             ["scan 7 of MSKU1234565 was acknowledged, and is in the log 0 times"]

@@ -4,27 +4,27 @@
 
 use std::collections::BTreeMap;
 
-use portcullis_domain::replica_placement::{COPIES, Mention, mentioned};
+use portcullis_domain::replica_placement::{DEFAULT_REPLICAS, ReadingEvent, decode_reading_event};
 
 use super::{DecodedLog, Evidence, Violations};
 
-pub(super) fn check(evidence: &Evidence, record: &DecodedLog) -> Violations {
+pub(super) fn check(evidence: &Evidence, log: &DecodedLog) -> Violations {
     let mut violations = Violations::new("P13");
-    let required_replicas = COPIES.min(evidence.logs.len());
+    let required_replicas = DEFAULT_REPLICAS.min(evidence.logs.len());
     // Other checks report unreadable entries.
     let mentions = || {
-        let mentions = (0..).zip(&record.bytes);
-        mentions.filter_map(|(entry, leaf)| Some((entry, mentioned(leaf).ok()??)))
+        let mentions = (0..).zip(&log.bytes);
+        mentions.filter_map(|(entry, leaf)| Some((entry, decode_reading_event(leaf).ok()??)))
     };
     let deleted: BTreeMap<_, bool> = mentions()
         .filter_map(|(_, mention)| match mention {
-            Mention::Deleted { inspections, archived } => Some((inspections, archived)),
+            ReadingEvent::Deleted { inspections, archived } => Some((inspections, archived)),
             _ => None,
         })
         .flat_map(|(inspections, archived)| inspections.into_iter().map(move |inspection| (inspection, archived)))
         .collect();
     for (entry, mention) in mentions() {
-        let Mention::Recorded(inspection, digests) = mention else {
+        let ReadingEvent::Recorded(inspection, digests) = mention else {
             continue;
         };
         if let Some(archived) = deleted.get(&inspection) {
@@ -53,23 +53,23 @@ pub(super) fn check(evidence: &Evidence, record: &DecodedLog) -> Violations {
 
 #[cfg(test)]
 mod tests {
-    use super::super::sample;
+    use super::super::fixture;
     use super::*;
 
     fn run_check(evidence: &Evidence) -> Vec<String> {
-        sample::messages(check(evidence, &DecodedLog::of(evidence)))
+        fixture::messages(check(evidence, &DecodedLog::from_evidence(evidence)))
     }
 
     #[test]
     fn a_clean_run_with_readings_passes() {
-        let run = sample::run();
+        let run = fixture::clean_run();
         assert_eq!(run_check(&run), [""; 0]);
         assert!(!run.readings.is_empty(), "the fixture must contain readings");
     }
 
     #[test]
     fn detects_lost_or_under_replicated_readings() {
-        let mut run = sample::run();
+        let mut run = fixture::clean_run();
         let first = run.readings.values_mut().next().unwrap();
         first.truncate(1);
         assert!(
@@ -91,7 +91,7 @@ mod tests {
 
     #[test]
     fn single_node_cluster_needs_only_one_replica() {
-        let mut run = sample::run();
+        let mut run = fixture::clean_run();
         run.logs.retain(|node, _| *node == 1);
         run.readings.values_mut().for_each(|nodes| nodes.truncate(1));
         assert_eq!(run_check(&run), [""; 0]);

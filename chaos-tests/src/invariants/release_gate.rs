@@ -10,10 +10,10 @@ use portcullis_domain::inspection::Stage;
 use portcullis_domain::routing::{ArrivalMode, Direction};
 use portcullis_domain::selection::Ground;
 
-use super::{DecodedLog, Replayed, Violations};
+use super::{DecodedLog, LogReplay, Violations};
 
-pub(super) fn check(record: &DecodedLog, replayed: &Replayed) -> Violations {
-    let mut violations = Violations::from_audit("P19", record, AuditInvariant::ReleaseGate);
+pub(super) fn check(log: &DecodedLog, replayed: &LogReplay) -> Violations {
+    let mut violations = Violations::from_audit("P19", log, AuditInvariant::ReleaseGate);
     for (inspection, entry) in &replayed.unrevoked {
         violations.add(format!(
             "{inspection} is still released after entry {entry}, although a release condition is unmet"
@@ -22,7 +22,7 @@ pub(super) fn check(record: &DecodedLog, replayed: &Replayed) -> Violations {
     // The workload has one terminal. Once it has reported a gate-in, later exports must wait for their own gate-in
     // before selection.
     let (mut unchanged_exports, mut awaiting_gate_in, mut reports_gate_ins) = (BTreeSet::new(), BTreeSet::new(), false);
-    for (entry, leaf) in &record.leaves {
+    for (entry, leaf) in &log.leaves {
         let Some(inspection) = leaf.event.subjects().inspections.first().copied() else {
             continue;
         };
@@ -75,15 +75,15 @@ pub(super) fn check(record: &DecodedLog, replayed: &Replayed) -> Violations {
 mod tests {
     use portcullis_domain::id::InspectionNo;
 
-    use super::super::sample;
+    use super::super::fixture;
     use super::*;
 
     #[test]
     fn a_missed_revocation_is_reported() {
-        let record = DecodedLog::of(&sample::run());
-        let mut replayed = Replayed::of(&record);
+        let log = DecodedLog::from_evidence(&fixture::clean_run());
+        let mut replayed = LogReplay::from_log(&log);
         assert!(replayed.unrevoked.is_empty());
         replayed.unrevoked.insert(InspectionNo(4), 9);
-        assert!(sample::messages(check(&record, &replayed))[0].contains("still released after entry 9"));
+        assert!(fixture::messages(check(&log, &replayed))[0].contains("still released after entry 9"));
     }
 }

@@ -7,12 +7,12 @@ use portcullis_domain::merkle::{Frontier, leaf_hash};
 use portcullis_proto::v1 as pb;
 use prost::Message as _;
 
-use super::{Evidence, Replayed, Violations};
+use super::{Evidence, LogReplay, Violations};
 use crate::evidence::parse_digest;
 use crate::history::Request;
 use crate::write::CallOutcome;
 
-pub(super) fn check(evidence: &Evidence, replayed: &Replayed) -> Violations {
+pub(super) fn check(evidence: &Evidence, replayed: &LogReplay) -> Violations {
     let mut violations = Violations::new("P6");
     let sizes: Vec<(u64, usize)> = evidence.logs.iter().map(|(node, log)| (*node, log.len())).collect();
     if sizes.windows(2).any(|pair| pair[0].1 != pair[1].1) {
@@ -85,32 +85,35 @@ pub(super) fn check(evidence: &Evidence, replayed: &Replayed) -> Violations {
 
 #[cfg(test)]
 mod tests {
-    use super::super::{DecodedLog, Head, sample};
+    use super::super::{DecodedLog, Head, fixture};
     use super::*;
     use crate::history::EventGap;
 
     fn run_check(evidence: &Evidence) -> Vec<String> {
-        sample::messages(check(evidence, &Replayed::of(&DecodedLog::of(evidence))))
+        fixture::messages(check(
+            evidence,
+            &LogReplay::from_log(&DecodedLog::from_evidence(evidence)),
+        ))
     }
 
     #[test]
     fn a_clean_run_passes() {
-        assert_eq!(run_check(&sample::run()), [""; 0]);
+        assert_eq!(run_check(&fixture::clean_run()), [""; 0]);
     }
 
     #[test]
     fn detects_logs_of_different_length_or_content() {
-        let mut run = sample::run();
+        let mut run = fixture::clean_run();
         run.logs.get_mut(&3).unwrap().pop();
         assert!(run_check(&run)[0].contains("different numbers of entries"));
-        let mut run = sample::run();
+        let mut run = fixture::clean_run();
         run.logs.get_mut(&3).unwrap()[4][9] ^= 1;
         assert_eq!(run_check(&run), ["entry 4 differs on node 3"]);
     }
 
     #[test]
     fn detects_wrong_root_in_heads_and_responses() {
-        let mut run = sample::run();
+        let mut run = fixture::clean_run();
         let head = Head {
             node: 2,
             size: 3,
@@ -118,7 +121,7 @@ mod tests {
         };
         run.heads.push(head.clone());
         assert!(run_check(&run)[0].contains("node 2 stated root"));
-        let mut run = sample::run();
+        let mut run = fixture::clean_run();
         let root = head.root.0.to_vec().into();
         let response = pb::GetHeadResponse {
             size: 3,
@@ -126,16 +129,16 @@ mod tests {
             ..pb::GetHeadResponse::default()
         };
         let request = Request::GetHead(pb::GetHeadRequest::default());
-        sample::push_operation(&mut run, request, CallOutcome::Applied(response.encode_to_vec()));
+        fixture::push_operation(&mut run, request, CallOutcome::Applied(response.encode_to_vec()));
         assert!(run_check(&run)[0].contains("stated root"));
-        let mut run = sample::run();
+        let mut run = fixture::clean_run();
         run.heads.push(Head { size: 4000, ..head });
         assert!(run_check(&run)[0].contains("in the end there are"));
     }
 
     #[test]
     fn detects_gap_in_a_watch_stream() {
-        let mut run = sample::run();
+        let mut run = fixture::clean_run();
         run.history.holes.push(EventGap {
             client: "watcher".into(),
             node: 1,

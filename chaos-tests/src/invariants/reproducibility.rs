@@ -4,16 +4,16 @@
 
 use portcullis_domain::codec::to_bytes;
 use portcullis_domain::event::Event;
-use portcullis_domain::ledger::TIME_AHEAD_MS;
+use portcullis_domain::ledger::LOG_TIME_RESET_THRESHOLD_MS;
 
-use super::{DecodedLog, Replayed, Violations};
+use super::{DecodedLog, LogReplay, Violations};
 
-pub(super) fn check(record: &DecodedLog, replayed: &Replayed) -> Violations {
+pub(super) fn check(log: &DecodedLog, replayed: &LogReplay) -> Violations {
     let mut violations = Violations::new("P8");
-    for (entry, reason) in &record.unreadable {
+    for (entry, reason) in &log.unreadable {
         violations.add(format!("entry {entry} cannot be read: {reason}"));
     }
-    for pair in record.leaves.windows(2) {
+    for pair in log.leaves.windows(2) {
         let ((_, before), (entry, leaf)) = (&pair[0], &pair[1]);
         // Alarms share the command number of the conclusion that raised them, and a rollback shares that of its
         // assessment.
@@ -26,7 +26,7 @@ pub(super) fn check(record: &DecodedLog, replayed: &Replayed) -> Violations {
         );
         let is_new_command = leaf.number > before.number && !matches!(leaf.event, Event::DriftAlarmed { .. });
         let backwards_ms = before.at.millis_since(leaf.at);
-        if (1..=TIME_AHEAD_MS).contains(&backwards_ms)
+        if (1..=LOG_TIME_RESET_THRESHOLD_MS).contains(&backwards_ms)
             || !(is_new_command || is_follow_up && leaf.number == before.number)
         {
             violations.add(format!(
@@ -35,8 +35,8 @@ pub(super) fn check(record: &DecodedLog, replayed: &Replayed) -> Violations {
             ));
         }
     }
-    for (entry, leaf) in &record.leaves {
-        let original = usize::try_from(*entry).ok().and_then(|index| record.bytes.get(index));
+    for (entry, leaf) in &log.leaves {
+        let original = usize::try_from(*entry).ok().and_then(|index| log.bytes.get(index));
         if original != Some(&leaf.bytes()) {
             violations.add(format!("entry {entry}'s bytes change when it is re-encoded"));
         }
@@ -53,7 +53,7 @@ pub(super) fn check(record: &DecodedLog, replayed: &Replayed) -> Violations {
         violations.add(format!("entry {entry} {reason}"));
     }
     for conclusion in &replayed.judged {
-        let Some(leaf) = record.leaf(conclusion.entry) else {
+        let Some(leaf) = log.leaf(conclusion.entry) else {
             continue;
         };
         let (Event::Concluded {
@@ -96,9 +96,10 @@ pub(super) fn check(record: &DecodedLog, replayed: &Replayed) -> Violations {
             ));
             continue;
         };
-        let recomputed = conclusion
-            .case
-            .judged_by(conclusion.rule, policy, evidence, leaf.at, &conclusion.adrift);
+        let recomputed =
+            conclusion
+                .case
+                .compute_verdict(conclusion.rule, policy, evidence, leaf.at, &conclusion.adrift);
         if to_bytes(&recomputed) != to_bytes(verdict) {
             violations.add(format!(
                 "entry {entry} records {} for {inspection} with {:?}; deriving it again gives {} with {:?}",
@@ -116,39 +117,39 @@ mod tests {
     use portcullis_domain::id::{InspectionNo, Timestamp};
     use portcullis_domain::inspection::Stage;
     use portcullis_domain::policy::Policy;
-    use portcullis_domain::selection::{Controls, History, Selection};
+    use portcullis_domain::selection::{Controls, Selection, TraderHistory};
 
-    use super::super::{Evidence, sample};
+    use super::super::{Evidence, fixture};
     use super::*;
 
     fn run_check(evidence: &Evidence) -> Vec<String> {
-        let record = DecodedLog::of(evidence);
-        sample::messages(check(&record, &Replayed::of(&record)))
+        let log = DecodedLog::from_evidence(evidence);
+        fixture::messages(check(&log, &LogReplay::from_log(&log)))
     }
 
     #[test]
     fn a_clean_run_passes() {
-        assert_eq!(run_check(&sample::run()), [""; 0]);
+        assert_eq!(run_check(&fixture::clean_run()), [""; 0]);
     }
 
     #[test]
     fn detects_irreproducible_verdict() {
-        let mut run = sample::run();
-        sample::edit_event(&mut run, sample::conclusion(), |event| {
+        let mut run = fixture::clean_run();
+        fixture::edit_event(&mut run, fixture::first_conclusion_entry(), |event| {
             let Event::Concluded { verdict, .. } = event else {
                 panic!("expected a conclusion")
             };
-            let score = verdict.scores.of(ThreatFamily::Nuclear);
-            verdict.scores = verdict.scores.with(ThreatFamily::Nuclear, score + 1);
+            let score = verdict.scores.for_family(ThreatFamily::Nuclear);
+            verdict.scores = verdict.scores.with_weight(ThreatFamily::Nuclear, score + 1);
         });
         assert!(run_check(&run)[0].contains("deriving it again gives"));
     }
 
     #[test]
     fn detects_evidence_changed_after_the_conclusion() {
-        let run = sample::with_evidence(|pieces| {
+        let run = fixture::run_with_edited_evidence(|pieces| {
             for step in &mut pieces[0].steps {
-                step.weights = step.weights.with(ThreatFamily::Nuclear, 60_000);
+                step.weights = step.weights.with_weight(ThreatFamily::Nuclear, 60_000);
             }
         });
         assert!(run_check(&run)[0].contains("deriving it again gives"));
@@ -156,26 +157,26 @@ mod tests {
 
     #[test]
     fn detects_wrong_evidence_set_policy_or_inspection() {
-        let mut run = sample::run();
-        sample::edit_event(&mut run, sample::conclusion(), |event| {
+        let mut run = fixture::clean_run();
+        fixture::edit_event(&mut run, fixture::first_conclusion_entry(), |event| {
             let Event::Concluded { evidence, .. } = event else {
                 panic!("expected a conclusion")
             };
             evidence.pop();
         });
         assert!(run_check(&run)[0].contains("not the recorded evidence"));
-        let mut run = sample::run();
-        sample::edit_event(&mut run, sample::conclusion(), |event| {
+        let mut run = fixture::clean_run();
+        fixture::edit_event(&mut run, fixture::first_conclusion_entry(), |event| {
             let Event::Concluded { policy, .. } = event else {
                 panic!("expected a conclusion")
             };
-            let mut other = Policy::first();
+            let mut other = Policy::initial();
             other.name = "other".to_owned();
             *policy = other.digest();
         });
         assert!(run_check(&run)[0].contains("which was not active"));
-        let mut run = sample::run();
-        sample::edit_event(&mut run, sample::conclusion(), |event| {
+        let mut run = fixture::clean_run();
+        fixture::edit_event(&mut run, fixture::first_conclusion_entry(), |event| {
             let Event::Concluded { inspection, .. } = event else {
                 panic!("expected a conclusion")
             };
@@ -186,8 +187,8 @@ mod tests {
 
     #[test]
     fn detects_out_of_order_leaves() {
-        let mut run = sample::run();
-        let (at, conclusion) = (sample::conclusion(), sample::conclusion());
+        let mut run = fixture::clean_run();
+        let (at, conclusion) = (fixture::first_conclusion_entry(), fixture::first_conclusion_entry());
         for log in run.logs.values_mut() {
             log.swap(at - 1, conclusion);
         }
@@ -210,7 +211,7 @@ mod tests {
             since: Timestamp(1),
             inspection: InspectionNo(1),
         };
-        let violations = run_check(&sample::with_appended(vec![Event::DriftAlarmed { alarm }]));
+        let violations = run_check(&fixture::run_with_events(vec![Event::DriftAlarmed { alarm }]));
         assert!(
             violations.iter().any(|message| message.contains("no chart raises")),
             "{violations:?}"
@@ -219,7 +220,7 @@ mod tests {
 
     #[test]
     fn detects_irreproducible_selection() {
-        let mut run = sample::run();
+        let mut run = fixture::clean_run();
         let (inspection, equipment) = (
             run.history.orders[0].inspection,
             run.history.orders[0].equipment.clone(),
@@ -229,11 +230,11 @@ mod tests {
             passive: Vec::new(),
             grounds: Vec::new(),
             risk: 0,
-            history: History::default(),
+            history: TraderHistory::default(),
             draw: None,
             scan_ppm: 0,
             examine_ppm: 0,
-            policy: Policy::first().digest(),
+            policy: Policy::initial().digest(),
         };
         let selected = Event::Selected {
             inspection,
@@ -244,7 +245,7 @@ mod tests {
             hold: None,
             reason: String::new(),
         };
-        sample::insert_event(&mut run, sample::conclusion() as u64, selected);
+        fixture::insert_event(&mut run, fixture::first_conclusion_entry() as u64, selected);
         let violations = run_check(&run);
         assert!(
             violations
@@ -256,7 +257,7 @@ mod tests {
 
     #[test]
     fn detects_undecodable_leaf() {
-        let mut run = sample::run();
+        let mut run = fixture::clean_run();
         for log in run.logs.values_mut() {
             log[5] = vec![1, 2, 3];
         }

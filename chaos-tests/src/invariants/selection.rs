@@ -5,8 +5,8 @@ use portcullis_domain::audit::AuditInvariant;
 
 use super::{DecodedLog, Violations};
 
-pub(super) fn check(record: &DecodedLog) -> Violations {
-    Violations::from_audit("P15", record, AuditInvariant::SelectionStands)
+pub(super) fn check(log: &DecodedLog) -> Violations {
+    Violations::from_audit("P15", log, AuditInvariant::SelectionStands)
 }
 
 #[cfg(test)]
@@ -14,20 +14,20 @@ mod tests {
     use portcullis_domain::event::Event;
     use portcullis_domain::id::Digest;
 
-    use super::super::sample;
+    use super::super::fixture;
     use super::*;
 
     #[test]
     fn detects_release_and_departure_while_on_hold() {
-        let mut run = sample::run();
-        assert_eq!(sample::messages(check(&DecodedLog::of(&run))), [""; 0]);
+        let mut run = fixture::clean_run();
+        assert_eq!(fixture::messages(check(&DecodedLog::from_evidence(&run))), [""; 0]);
         let hold = Event::HoldPlaced {
             inspection: None,
             equipment: run.history.orders[0].equipment.clone(),
             note: Digest([1; 32]),
         };
-        sample::insert_event(&mut run, sample::first_announcement(), hold);
-        let violations = sample::messages(check(&DecodedLog::of(&run)));
+        fixture::insert_event(&mut run, fixture::first_announcement_entry(), hold);
+        let violations = fixture::messages(check(&DecodedLog::from_evidence(&run)));
         assert_eq!(violations.len(), 2, "{violations:?}");
         assert!(
             violations

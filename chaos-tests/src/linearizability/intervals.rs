@@ -20,7 +20,7 @@ struct Position<'a> {
 ///
 /// # Errors
 /// Describes the first operation that cannot be linearized.
-pub fn explain(operations: &[Operation]) -> Result<(), String> {
+pub fn check_intervals(operations: &[Operation]) -> Result<(), String> {
     let mut positions: BTreeMap<u64, Position<'_>> = BTreeMap::new();
     for operation in operations {
         match operation.act {
@@ -64,3 +64,6 @@ pub fn explain(operations: &[Operation]) -> Result<(), String> {
     }
     Ok(())
 }
+
+#[doc(hidden)]
+pub use self::check_intervals as explain;

@@ -8,7 +8,9 @@ mod intervals;
 mod register;
 mod search;
 
-pub use intervals::explain;
+#[doc(hidden)]
+pub use self::check_intervals as explain;
+pub use intervals::check_intervals;
 pub use register::{Subject, registers};
 pub use search::is_linearizable;
 
@@ -40,7 +42,7 @@ pub struct Operation {
 /// # Errors
 /// Fails if the operations are not linearizable, or if the checkers disagree, which indicates a bug in a checker.
 pub fn check(operations: &[Operation]) -> Result<(), String> {
-    match (explain(operations), is_linearizable(operations)) {
+    match (check_intervals(operations), is_linearizable(operations)) {
         (Ok(()), true) => Ok(()),
         (Err(reason), false) => Err(reason),
         (Ok(()), false) => Err("the search checker finds no order, but the interval checker does".to_owned()),
@@ -114,23 +116,23 @@ mod tests {
             &changes_in_the_wrong_order,
             &missed_internal_change,
         ] {
-            assert!(explain(history).is_err(), "{history:?}");
+            assert!(check_intervals(history).is_err(), "{history:?}");
             assert!(!is_linearizable(history), "{history:?}");
         }
     }
 
     /// Generates up to four changes and five reads at random times.
     fn histories() -> impl Strategy<Value = Vec<Operation>> {
-        let acts = (1_usize..5, proptest::collection::vec(0_u64..5, 0..6));
-        (acts, any::<u64>(), any::<u8>()).prop_map(|((changes, reads), seed, unknown_time_flags)| {
-            let acts: Vec<RegisterAction> = (1..=changes as u64)
+        let actions = (1_usize..5, proptest::collection::vec(0_u64..5, 0..6));
+        (actions, any::<u64>(), any::<u8>()).prop_map(|((changes, reads), seed, unknown_time_flags)| {
+            let actions: Vec<RegisterAction> = (1..=changes as u64)
                 .map(RegisterAction::Change)
                 .chain(reads.into_iter().map(RegisterAction::Observe))
                 .collect();
             // Give each operation a start and end time close together, so that only some histories are linearizable.
             let mut moments: Vec<(u64, usize)> = Vec::new();
             let mut state = seed;
-            for (index, act) in acts.iter().enumerate() {
+            for (index, act) in actions.iter().enumerate() {
                 let at = match act {
                     RegisterAction::Change(to) => 20 * to,
                     RegisterAction::Observe(position) => 20 * position + 10,
@@ -143,7 +145,7 @@ mod tests {
                 }
             }
             moments.sort_unstable();
-            let mut operations: Vec<Operation> = acts
+            let mut operations: Vec<Operation> = actions
                 .iter()
                 .map(|act| Operation {
                     invoked: 0,
@@ -172,7 +174,7 @@ mod tests {
         #![proptest_config(ProptestConfig::with_cases(3000))]
         #[test]
         fn checkers_agree_on_small_histories(history in histories()) {
-            prop_assert_eq!(explain(&history).is_ok(), is_linearizable(&history), "{:?}", explain(&history));
+            prop_assert_eq!(check_intervals(&history).is_ok(), is_linearizable(&history), "{:?}", check_intervals(&history));
         }
     }
 
@@ -183,7 +185,7 @@ mod tests {
         let (mut good, mut bad) = (0, 0);
         for _ in 0..500 {
             let history = histories().new_tree(&mut runner).map(|tree| tree.current());
-            match explain(&history.unwrap_or_default()) {
+            match check_intervals(&history.unwrap_or_default()) {
                 Ok(()) => good += 1,
                 Err(_) => bad += 1,
             }

@@ -36,10 +36,10 @@ struct Window {
 ///
 /// # Errors
 /// Fails if a read returned a version that is not in the log.
-pub fn registers(history: &History, record: &DecodedLog) -> Result<BTreeMap<Subject, Vec<Operation>>, String> {
+pub fn registers(history: &History, log: &DecodedLog) -> Result<BTreeMap<Subject, Vec<Operation>>, String> {
     let windows = request_windows(history);
-    let entry_bounds = EntryTimeBounds::new(history, &windows, record.bytes.len());
-    let (mut registers, versions) = changes(record, &windows, &entry_bounds);
+    let entry_bounds = EntryTimeBounds::new(history, &windows, log.bytes.len());
+    let (mut registers, versions) = changes(log, &windows, &entry_bounds);
     for read in &history.operations {
         let Some((subject, version)) = observed_version(read) else {
             continue;
@@ -146,7 +146,7 @@ impl EntryTimeBounds {
             let mut last_present = None;
             // The first entry known not to exist yet, and the time at which that was true.
             let mut first_absent = None;
-            if let Some(applied) = operation.request.applied(bytes) {
+            if let Some(applied) = operation.request.decode_applied(bytes) {
                 last_present = applied.entry;
                 // A retry returns the original entry, so use the time of the first attempt.
                 let context = operation.request.context();
@@ -190,7 +190,7 @@ type Versions = BTreeMap<(Subject, u64), u64>;
 
 /// Returns each register's changes, and the register position of each version.
 fn changes(
-    record: &DecodedLog,
+    log: &DecodedLog,
     windows: &BTreeMap<(&str, &str), Window>,
     entry_bounds: &EntryTimeBounds,
 ) -> (Registers, Versions) {
@@ -199,7 +199,7 @@ fn changes(
     let mut containers = BTreeMap::new();
     // Reading a container returns its latest visit. Earlier visits can change only by having their readings deleted.
     let mut last_visits = BTreeMap::new();
-    for (entry, leaf) in &record.leaves {
+    for (entry, leaf) in &log.leaves {
         if let Event::Announced {
             inspection,
             announcement,

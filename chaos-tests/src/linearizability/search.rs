@@ -17,8 +17,8 @@ impl Specification for Register {
         0
     }
 
-    fn apply(act: &RegisterAction, state: &u64) -> (bool, u64) {
-        match act {
+    fn apply(action: &RegisterAction, state: &u64) -> (bool, u64) {
+        match action {
             RegisterAction::Change(to) if *to == state + 1 => (true, *to),
             RegisterAction::Change(_) => (false, *state),
             RegisterAction::Observe(position) => (position == state, *state),

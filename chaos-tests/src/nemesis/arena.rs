@@ -10,15 +10,15 @@ use rand::seq::IndexedRandom as _;
 use rand_chacha::ChaCha8Rng;
 
 use super::fault::Fault;
-use super::namespace::{Network, address, clients};
+use super::namespace::{Network, address, client_address};
 use super::network::{self, Direction, Flapping, PacketAction, Rule, Rules};
-use super::process::{self, Starved};
+use super::process::{self, CpuStarvation};
 use super::{clock, disk};
 use crate::cluster::Cluster;
 use crate::disk::{DiskFault, Loss};
 
 /// The cluster and network into which faults are injected.
-pub struct Arena {
+pub struct FaultInjector {
     /// The nodes.
     pub cluster: Cluster,
     /// The network that connects the nodes.
@@ -26,6 +26,9 @@ pub struct Arena {
     /// Timeout for each step.
     pub within: Duration,
 }
+
+#[doc(hidden)]
+pub use self::FaultInjector as Arena;
 
 /// The nodes' roles before a fault is injected.
 #[derive(Debug, Clone)]
@@ -61,7 +64,7 @@ enum Undo {
     Nothing,
     Start,
     Resume,
-    StopStarving(Starved),
+    StopStarving(CpuStarvation),
     RemoveRules(Rules),
     StopFlapping(Flapping),
     RemoveThrottle,
@@ -95,7 +98,7 @@ enum RevertCheck {
     ClockCorrect,
 }
 
-impl Arena {
+impl FaultInjector {
     /// Returns the current leader and followers.
     ///
     /// # Errors
@@ -141,13 +144,17 @@ impl Arena {
             Fault::KillAll => (all.clone(), process::kill(cluster, &all).await, Undo::Start),
             Fault::PauseShort | Fault::PauseLong => (vec![leader], process::pause(cluster, leader).await, Undo::Resume),
             Fault::Starve => {
-                let starved = Starved::start(cluster, leader, rng.random())?;
+                let starved = CpuStarvation::start(cluster, leader, rng.random())?;
                 (vec![leader], Ok(String::new()), Undo::StopStarving(starved))
             }
-            Fault::RestartStorm => (vec![target], process::storm(cluster, target, rng).await, Undo::Nothing),
+            Fault::RestartStorm => (
+                vec![target],
+                process::restart_storm(cluster, target, rng).await,
+                Undo::Nothing,
+            ),
             Fault::RollingRestart => (
                 all.clone(),
-                process::rolling(cluster, &all, self.within).await,
+                process::rolling_restart(cluster, &all, self.within).await,
                 Undo::Nothing,
             ),
             Fault::DiskFull => (
@@ -175,7 +182,7 @@ impl Arena {
             }
             Fault::ClockAhead | Fault::ClockBehind => {
                 let ahead_ms = if fault == Fault::ClockAhead { 10_000 } else { -10_000 };
-                clock::set(cluster, target, ahead_ms, self.within).await?;
+                clock::restart_with_skew(cluster, target, ahead_ms, self.within).await?;
                 let proof = clock::wait_for_skew(cluster, target, ahead_ms, self.within).await;
                 (vec![target], proof, Undo::ResetClock)
             }
@@ -191,7 +198,7 @@ impl Arena {
                 } else {
                     leader
                 };
-                network::slow_down(&self.network, target).await?;
+                network::throttle(&self.network, target).await?;
                 (
                     vec![target],
                     network::wait_for_throttling(&self.network, target).await,
@@ -199,13 +206,13 @@ impl Arena {
                 )
             }
             Fault::Flapping => {
-                let rules = BTreeMap::from([(leader, network::cut(&addresses(&roles.followers)?))]);
+                let rules = BTreeMap::from([(leader, network::partition_rules(&addresses(&roles.followers)?))]);
                 let flapping = Flapping::start(self.network.clone(), rules, rng.random());
                 (vec![leader], Ok(String::new()), Undo::StopFlapping(flapping))
             }
             _ => {
                 let rules = filter_rules(fault, roles, follower, target, rng)?;
-                network::enforce(&self.network, &rules).await?;
+                network::install_rules(&self.network, &rules).await?;
                 let proof = network::wait_for_matches(&self.network, &rules).await;
                 (rules.keys().copied().collect(), proof, Undo::RemoveRules(rules))
             }
@@ -248,7 +255,7 @@ impl Arena {
             Undo::RemoveRules(rules) => {
                 let matched = network::matched_packets(&self.network, &rules).await?;
                 revert_note = Some(format!("total packets matched by the rules, by node: {matched:?}"));
-                network::lift(&self.network, &rules).await?;
+                network::remove_rules(&self.network, &rules).await?;
                 RevertCheck::NoRules(rules)
             }
             Undo::StopFlapping(flapping) => {
@@ -262,7 +269,7 @@ impl Arena {
             }
             Undo::RemoveThrottle => {
                 for id in &victims {
-                    network::speed_up(&self.network, *id).await?;
+                    network::unthrottle(&self.network, *id).await?;
                 }
                 RevertCheck::Unthrottled
             }
@@ -274,7 +281,7 @@ impl Arena {
             }
             Undo::ResetClock => {
                 for id in &victims {
-                    clock::set(&mut self.cluster, *id, 0, self.within).await?;
+                    clock::restart_with_skew(&mut self.cluster, *id, 0, self.within).await?;
                 }
                 RevertCheck::ClockCorrect
             }
@@ -292,25 +299,25 @@ impl Arena {
     ///
     /// # Errors
     /// Fails if the fault is still in effect.
-    pub async fn verify_reverted(&self, ended: &RevertedFault) -> anyhow::Result<String> {
-        let mut proofs: Vec<String> = ended.revert_note.iter().cloned().collect();
-        match &ended.check {
+    pub async fn verify_reverted(&self, reverted: &RevertedFault) -> anyhow::Result<String> {
+        let mut proofs: Vec<String> = reverted.revert_note.iter().cloned().collect();
+        match &reverted.check {
             RevertCheck::Responds => {
-                proofs.push(process::wait_until_responsive(&self.cluster, &ended.victims, self.within).await?)
+                proofs.push(process::wait_until_responsive(&self.cluster, &reverted.victims, self.within).await?)
             }
             RevertCheck::NoRules(rules) => proofs.push(network::verify_no_rules(&self.network, rules).await?),
             RevertCheck::Resumed => {
-                for id in &ended.victims {
+                for id in &reverted.victims {
                     proofs.push(process::verify_resumed(&self.cluster, *id).await?);
                 }
             }
             RevertCheck::Unthrottled => {
-                for id in &ended.victims {
+                for id in &reverted.victims {
                     proofs.push(network::verify_unthrottled(&self.network, *id).await?);
                 }
             }
             RevertCheck::ClockCorrect => {
-                for id in &ended.victims {
+                for id in &reverted.victims {
                     proofs.push(clock::wait_for_skew(&self.cluster, *id, 0, self.within).await?);
                 }
             }
@@ -352,7 +359,10 @@ fn filter_rules(
         Ok(others(id)?.into_iter().map(rule).collect())
     };
     match fault {
-        Fault::IsolateLeader => Ok(BTreeMap::from([(roles.leader, network::cut(&others(roles.leader)?))])),
+        Fault::IsolateLeader => Ok(BTreeMap::from([(
+            roles.leader,
+            network::partition_rules(&others(roles.leader)?),
+        )])),
         Fault::Unreachable => {
             let drop_all = [Direction::Arriving, Direction::Leaving].map(|direction| Rule {
                 way: direction,
@@ -361,7 +371,7 @@ fn filter_rules(
             });
             Ok(BTreeMap::from([(target, drop_all.into())]))
         }
-        Fault::Apart => on_every_node(&|id| Ok(network::cut(&others(id)?))),
+        Fault::Apart => on_every_node(&|id| Ok(network::partition_rules(&others(id)?))),
         Fault::OneWay => {
             let direction = if rng.random_bool(0.5) {
                 Direction::Arriving
@@ -373,10 +383,13 @@ fn filter_rules(
                 .map(|other| network::drop_rule(direction, other));
             Ok(BTreeMap::from([(target, lost.collect())]))
         }
-        Fault::Bridge => Ok(BTreeMap::from([(follower, network::cut(&[address(roles.leader)?]))])),
+        Fault::Bridge => Ok(BTreeMap::from([(
+            follower,
+            network::partition_rules(&[address(roles.leader)?]),
+        )])),
         Fault::Loss => on_every_node(&|id| from_others(id, PacketAction::SomeLost(20))),
         Fault::Reset => on_every_node(&|id| from_others(id, PacketAction::SomeReset(2))),
-        Fault::AnswersLost => on_every_node(&|_| Ok(vec![network::drop_rule(Direction::Leaving, clients())])),
+        Fault::AnswersLost => on_every_node(&|_| Ok(vec![network::drop_rule(Direction::Leaving, client_address())])),
         other => anyhow::bail!("{} is not a packet filter fault", other.name()),
     }
 }
@@ -397,10 +410,16 @@ mod tests {
         };
         let mut rng = ChaCha8Rng::seed_from_u64(1);
         let bridge = filter_rules(Fault::Bridge, &roles, 3, 3, &mut rng).unwrap();
-        assert_eq!(bridge, BTreeMap::from([(3, network::cut(&[address(2).unwrap()]))]));
+        assert_eq!(
+            bridge,
+            BTreeMap::from([(3, network::partition_rules(&[address(2).unwrap()]))])
+        );
         let full_partition = filter_rules(Fault::Apart, &roles, 3, 3, &mut rng).unwrap();
         assert_eq!(full_partition.keys().copied().collect::<Vec<_>>(), [1, 2, 3]);
-        assert_eq!(full_partition[&1], network::cut(&addresses(&[2, 3]).unwrap()));
+        assert_eq!(
+            full_partition[&1],
+            network::partition_rules(&addresses(&[2, 3]).unwrap())
+        );
         assert!(filter_rules(Fault::KillAll, &roles, 3, 3, &mut rng).is_err());
     }
 }

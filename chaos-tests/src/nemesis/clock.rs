@@ -17,7 +17,7 @@ const SKEW_TOLERANCE_MS: i64 = 1_000;
 ///
 /// # Errors
 /// Fails with installation instructions if the library is missing.
-pub fn library() -> anyhow::Result<PathBuf> {
+pub fn find_libfaketime() -> anyhow::Result<PathBuf> {
     let dirs = std::fs::read_dir("/usr/lib").into_iter().flatten().flatten();
     let dirs = dirs.map(|entry| entry.path().join("faketime"));
     dirs.chain([PathBuf::from("/usr/lib/faketime")])
@@ -26,20 +26,26 @@ pub fn library() -> anyhow::Result<PathBuf> {
         .context("clock skew faults require libfaketime (Debian, Ubuntu: apt-get install libfaketime)")
 }
 
+#[doc(hidden)]
+pub use self::find_libfaketime as library;
+
 /// Gracefully restarts a node with its clock `ahead_ms` ahead, or behind if negative. Zero restores the correct time.
 ///
 /// # Errors
 /// Fails if the node does not shut down cleanly or cannot be started.
-pub async fn set(cluster: &mut Cluster, id: u64, ahead_ms: i64, timeout: Duration) -> anyhow::Result<()> {
+pub async fn restart_with_skew(cluster: &mut Cluster, id: u64, ahead_ms: i64, timeout: Duration) -> anyhow::Result<()> {
     let environment = match ahead_ms {
         0 => BTreeMap::new(),
-        ahead_ms => faketime_env(&library()?, ahead_ms),
+        ahead_ms => faketime_env(&find_libfaketime()?, ahead_ms),
     };
     let node = cluster.node(id);
     node.stop_gracefully(timeout).await?;
     node.set_environment(environment);
     node.start()
 }
+
+#[doc(hidden)]
+pub use self::restart_with_skew as set;
 
 fn faketime_env(library: &Path, ahead_ms: i64) -> BTreeMap<String, String> {
     let seconds = ahead_ms as f64 / 1000.0;

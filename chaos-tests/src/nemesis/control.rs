@@ -13,10 +13,10 @@ use rand_chacha::ChaCha8Rng;
 use serde::Serialize;
 use tonic::transport::Channel;
 
-use super::arena::Arena;
+use super::arena::FaultInjector;
 use super::etcd::{self, Etcd};
 use super::run::Plan;
-use crate::campaign::report::Times;
+use crate::campaign::report::DurationStats;
 use crate::checker::Checker;
 use crate::write::{self, CallOutcome};
 
@@ -34,9 +34,9 @@ const DEFAULT_RAFT_TIMERS: [(&str, u32); 3] = [
 #[derive(Debug, Clone, Default, Serialize)]
 pub struct FailoverComparison {
     /// Failover times of Portcullis.
-    pub ours: Times,
+    pub ours: DurationStats,
     /// Failover times of etcd.
-    pub etcd: Times,
+    pub etcd: DurationStats,
     /// Why etcd was not measured.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub skipped: Option<String>,
@@ -53,7 +53,7 @@ impl fmt::Display for FailoverComparison {
         writeln!(f, "from SIGKILL of the leader to the next accepted put, ms:")?;
         for (name, times) in [("portcullis", &self.ours), ("etcd", &self.etcd)] {
             if times.count > 0 {
-                let Times {
+                let DurationStats {
                     count, p50_ms, max_ms, ..
                 } = times;
                 writeln!(f, "  {name}: {count} kills, p50 {p50_ms}, max {max_ms}")?;
@@ -70,41 +70,43 @@ impl fmt::Display for FailoverComparison {
 ///
 /// # Errors
 /// Fails if either system does not accept a put in time.
-pub(super) async fn run(
-    arena: &mut Arena,
+pub(super) async fn compare_failover(
+    injector: &mut FaultInjector,
     checker: &Checker,
     dir: &Path,
     plan: &Plan,
 ) -> anyhow::Result<FailoverComparison> {
-    let mut control = FailoverComparison::default();
+    let mut comparison = FailoverComparison::default();
     if plan.control_kills == 0 {
-        return Ok(control);
+        return Ok(comparison);
     }
-    arena.cluster.stop().await;
-    for node in arena.cluster.nodes.values_mut() {
+    injector.cluster.stop().await;
+    for node in injector.cluster.nodes.values_mut() {
         for (option, ms) in DEFAULT_RAFT_TIMERS {
             node.set_option(&format!("{option}={ms}"));
         }
         node.start()?;
     }
-    arena.cluster.agree(plan.within).await?;
-    control.ours = measure_portcullis(arena, checker, plan).await.context("portcullis")?;
+    injector.cluster.wait_for_convergence(plan.within).await?;
+    comparison.ours = measure_portcullis(injector, checker, plan)
+        .await
+        .context("portcullis")?;
     match etcd::find_binary() {
         Ok(program) => {
             // Stop Portcullis first, so that each system has the whole machine.
-            arena.cluster.stop().await;
-            let started = Etcd::start(&program, arena.network.locations(), dir).await;
-            control.etcd = measure_etcd(started.context("starting etcd")?, plan)
+            injector.cluster.stop().await;
+            let started = Etcd::start(&program, injector.network.locations(), dir).await;
+            comparison.etcd = measure_etcd(started.context("starting etcd")?, plan)
                 .await
                 .context("etcd")?;
-            for node in arena.cluster.nodes.values_mut() {
+            for node in injector.cluster.nodes.values_mut() {
                 node.start()?;
             }
-            arena.cluster.agree(plan.within).await?;
+            injector.cluster.wait_for_convergence(plan.within).await?;
         }
-        Err(error) => control.skipped = Some(format!("{error:#}")),
+        Err(error) => comparison.skipped = Some(format!("{error:#}")),
     }
-    Ok(control)
+    Ok(comparison)
 }
 
 /// Returns the delay before each kill, which is the same for both systems.
@@ -113,8 +115,17 @@ fn kill_delays(plan: &Plan) -> impl Iterator<Item = Duration> + use<> {
     (0..plan.control_kills).map(move |_| Duration::from_millis(rng.random_range(100..500)))
 }
 
-async fn measure_portcullis(arena: &mut Arena, checker: &Checker, plan: &Plan) -> anyhow::Result<Times> {
-    let nodes: Vec<Channel> = arena.cluster.nodes.values().map(|node| node.channel.clone()).collect();
+async fn measure_portcullis(
+    injector: &mut FaultInjector,
+    checker: &Checker,
+    plan: &Plan,
+) -> anyhow::Result<DurationStats> {
+    let nodes: Vec<Channel> = injector
+        .cluster
+        .nodes
+        .values()
+        .map(|node| node.channel.clone())
+        .collect();
     let put = async |attempt: u64| {
         let Ok(serial) = checker.load().journal().reserve() else {
             return false;
@@ -126,20 +137,20 @@ async fn measure_portcullis(arena: &mut Arena, checker: &Checker, plan: &Plan) -
     };
     let mut times = Vec::new();
     for delay in kill_delays(plan) {
-        let leader = arena.cluster.leader(plan.within).await?;
+        let leader = injector.cluster.leader(plan.within).await?;
         put_until_accepted(&put, plan.within).await?;
         tokio::time::sleep(delay).await;
         let killed = Instant::now();
-        arena.cluster.kill(&[leader]).await?;
+        injector.cluster.kill(&[leader]).await?;
         put_until_accepted(&put, plan.within).await?;
         times.push(millis(killed.elapsed()));
-        arena.cluster.node(leader).start()?;
-        arena.cluster.agree(plan.within).await?;
+        injector.cluster.node(leader).start()?;
+        injector.cluster.wait_for_convergence(plan.within).await?;
     }
-    Ok(Times::new(times.into_iter()))
+    Ok(DurationStats::new(times.into_iter()))
 }
 
-async fn measure_etcd(mut etcd: Etcd, plan: &Plan) -> anyhow::Result<Times> {
+async fn measure_etcd(mut etcd: Etcd, plan: &Plan) -> anyhow::Result<DurationStats> {
     let nodes = etcd.channels();
     let put = async |attempt: u64| {
         let put = etcd::put(round_robin(&nodes, attempt), format!("container-{attempt}"));
@@ -157,7 +168,7 @@ async fn measure_etcd(mut etcd: Etcd, plan: &Plan) -> anyhow::Result<Times> {
         etcd.member(leader)?.start()?;
     }
     etcd.kill_all().await?;
-    Ok(Times::new(times.into_iter()))
+    Ok(DurationStats::new(times.into_iter()))
 }
 
 /// Retries until a put is accepted, then cancels the attempts still in flight.

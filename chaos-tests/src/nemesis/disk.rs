@@ -6,7 +6,7 @@ use anyhow::Context;
 use rand::Rng;
 
 use crate::cluster::{Cluster, Node};
-use crate::disk::{DiskFault, FaultCounts, Loss, PowerDisk};
+use crate::disk::{DiskFault, FaultCounts, FaultyDisk, Loss};
 use crate::wait::eventually;
 
 /// Time allowed for a node to hit a fault. Under load it writes and syncs constantly.
@@ -14,7 +14,7 @@ const FAULT_HIT_TIMEOUT: Duration = Duration::from_secs(15);
 /// Time allowed for a node to exit after a failed write.
 const EXIT_TIMEOUT: Duration = Duration::from_secs(30);
 
-fn disk(cluster: &Cluster, id: u64) -> anyhow::Result<&PowerDisk> {
+fn disk(cluster: &Cluster, id: u64) -> anyhow::Result<&FaultyDisk> {
     let disk = cluster.nodes.get(&id).and_then(Node::disk);
     disk.with_context(|| format!("node {id} has no fault-injecting disk"))
 }
@@ -24,9 +24,9 @@ fn disk(cluster: &Cluster, id: u64) -> anyhow::Result<&PowerDisk> {
 ///
 /// # Errors
 /// Fails if the node does not hit the fault in time, or continues running after a failed log write or sync.
-pub async fn inject(cluster: &mut Cluster, id: u64, trouble: DiskFault) -> anyhow::Result<String> {
-    let observation = inject_and_wait_for_hit(cluster, id, trouble).await?;
-    match trouble {
+pub async fn inject(cluster: &mut Cluster, id: u64, fault: DiskFault) -> anyhow::Result<String> {
+    let observation = inject_and_wait_for_hit(cluster, id, fault).await?;
+    match fault {
         DiskFault::None | DiskFault::SyncSlow(_) => Ok(observation),
         DiskFault::Full | DiskFault::SyncFails => {
             let status = cluster
@@ -82,7 +82,7 @@ pub use self::heal as well;
 /// # Errors
 /// Fails if a process cannot be killed or a disk cannot be remounted.
 pub async fn lose_power(cluster: &mut Cluster, ids: &[u64], loss: Loss, rng: &mut impl Rng) -> anyhow::Result<String> {
-    let processes = super::process::processes(cluster, ids)?;
+    let processes = super::process::node_pids(cluster, ids)?;
     cluster.lose_power(ids, loss, rng).await?;
     Ok(format!(
         "killed with loss of unsynced writes ({loss:?}), pids by node: {processes:?}"

@@ -18,7 +18,7 @@ use tonic_prost::ProstCodec;
 
 use super::namespace::address;
 use super::sandbox;
-use crate::cluster::{NetworkLocation, command_in};
+use crate::cluster::{NetworkLocation, command_in_namespace};
 use crate::wait::eventually;
 
 const STATUS_TIMEOUT: Duration = Duration::from_secs(1);
@@ -171,7 +171,7 @@ impl Member {
     /// Starts the process.
     pub(super) fn start(&mut self) -> anyhow::Result<()> {
         let log = File::options().create(true).append(true).open(&self.log)?;
-        let child = command_in(Some(&self.namespace), &self.program)
+        let child = command_in_namespace(Some(&self.namespace), &self.program)
             .args(&self.arguments)
             .stdout(Stdio::null())
             .stderr(log)

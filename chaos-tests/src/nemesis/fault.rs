@@ -8,12 +8,15 @@ use super::clock;
 
 /// The part of the system that a fault targets. Faults on different parts can be active at the same time.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Part {
+pub enum FaultTarget {
     /// Packets between nodes, and between nodes and clients.
     Network,
     /// Processes, disks and clocks. They are grouped because a fault in any of them may terminate the process.
     Node,
 }
+
+#[doc(hidden)]
+pub use self::FaultTarget as Part;
 
 /// A kind of fault.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
@@ -112,7 +115,7 @@ impl Fault {
     }
 
     /// Returns a one-line description.
-    pub fn about(self) -> &'static str {
+    pub fn description(self) -> &'static str {
         match self {
             Self::KillLeader => "SIGKILL for the leader",
             Self::KillFollower => "SIGKILL for a follower",
@@ -143,17 +146,27 @@ impl Fault {
         }
     }
 
+    #[doc(hidden)]
+    pub fn about(self) -> &'static str {
+        self.description()
+    }
+
     /// Parses a fault name.
     ///
     /// # Errors
     /// Fails with a list of the valid names if `name` is unknown.
-    pub fn of_name(name: &str) -> Result<Self, String> {
+    pub fn from_name(name: &str) -> Result<Self, String> {
         let found = ALL.into_iter().find(|fault| fault.name() == name);
         found.ok_or_else(|| format!("no such fault; valid names: {}", ALL.map(Self::name).join(", ")))
     }
 
+    #[doc(hidden)]
+    pub fn of_name(name: &str) -> Result<Self, String> {
+        Self::from_name(name)
+    }
+
     /// Returns the part of the system that this fault targets.
-    pub fn part(self) -> Part {
+    pub fn target(self) -> FaultTarget {
         match self {
             Self::IsolateLeader
             | Self::Unreachable
@@ -164,14 +177,24 @@ impl Fault {
             | Self::Loss
             | Self::Reset
             | Self::SlowLink
-            | Self::AnswersLost => Part::Network,
-            _ => Part::Node,
+            | Self::AnswersLost => FaultTarget::Network,
+            _ => FaultTarget::Node,
         }
     }
 
+    #[doc(hidden)]
+    pub fn part(self) -> FaultTarget {
+        self.target()
+    }
+
     /// Returns whether this fault leaves the cluster without a quorum.
-    pub fn no_quorum(self) -> bool {
+    pub fn breaks_quorum(self) -> bool {
         matches!(self, Self::KillMajority | Self::KillAll | Self::Apart)
+    }
+
+    #[doc(hidden)]
+    pub fn no_quorum(self) -> bool {
+        self.breaks_quorum()
     }
 
     /// Returns whether no write sent during this fault can be acknowledged, because the quorum or the responses are
@@ -190,11 +213,16 @@ impl Fault {
 
     /// Returns whether this fault must be injected first in a pair. It can be confirmed only on a node that is writing
     /// or responding, which the other fault might prevent.
-    pub fn comes_first(self) -> bool {
+    pub fn must_be_injected_first(self) -> bool {
         matches!(
             self,
             Self::DiskFull | Self::SyncFails | Self::SyncSlow | Self::ClockAhead | Self::ClockBehind
         )
+    }
+
+    #[doc(hidden)]
+    pub fn comes_first(self) -> bool {
+        self.must_be_injected_first()
     }
 
     /// Returns whether both faults can be active and confirmed at the same time. A rolling restart needs each node's
@@ -202,7 +230,7 @@ impl Fault {
     pub fn is_compatible_with(self, other: Self) -> bool {
         let drops_replies = |fault| matches!(fault, Self::Unreachable | Self::AnswersLost);
         let is_rolling = |fault| fault == Self::RollingRestart;
-        self.part() != other.part()
+        self.target() != other.target()
             && !(drops_replies(self) && is_rolling(other))
             && !(is_rolling(self) && drops_replies(other))
     }
@@ -213,15 +241,20 @@ impl Fault {
     }
 
     /// Returns the reason why this fault cannot be injected on this machine, or `None` if it can.
-    pub fn unusable(self) -> Option<String> {
+    pub fn missing_prerequisite(self) -> Option<String> {
         match self {
-            Self::ClockAhead | Self::ClockBehind => clock::library().err().map(|error| error.to_string()),
+            Self::ClockAhead | Self::ClockBehind => clock::find_libfaketime().err().map(|error| error.to_string()),
             _ => None,
         }
     }
 
+    #[doc(hidden)]
+    pub fn unusable(self) -> Option<String> {
+        self.missing_prerequisite()
+    }
+
     /// Returns the range of this fault's duration, in milliseconds.
-    pub fn lasts_ms(self) -> Range<u64> {
+    pub fn duration_range_ms(self) -> Range<u64> {
         match self {
             // Shorter than the minimum election timeout of 250 ms.
             Self::PauseShort => 80..150,
@@ -231,6 +264,11 @@ impl Fault {
             Self::Flapping | Self::Loss | Self::Reset | Self::SlowLink => 3000..6000,
             _ => 1000..4000,
         }
+    }
+
+    #[doc(hidden)]
+    pub fn lasts_ms(self) -> Range<u64> {
+        self.duration_range_ms()
     }
 }
 
@@ -247,11 +285,11 @@ mod tests {
         let names: BTreeSet<&str> = ALL.iter().map(|fault| fault.name()).collect();
         assert_eq!(names.len(), ALL.len());
         for fault in ALL {
-            assert_eq!(Fault::of_name(fault.name()), Ok(fault));
-            assert!(!fault.about().is_empty());
+            assert_eq!(Fault::from_name(fault.name()), Ok(fault));
+            assert!(!fault.description().is_empty());
             let written = serde_json::to_string(&fault).unwrap();
             assert_eq!(written, format!("\"{}\"", fault.name()));
         }
-        assert!(Fault::of_name("earthquake").unwrap_err().contains("kill-leader"));
+        assert!(Fault::from_name("earthquake").unwrap_err().contains("kill-leader"));
     }
 }

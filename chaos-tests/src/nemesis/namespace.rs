@@ -13,7 +13,7 @@ use anyhow::{Context, bail};
 use tokio::io::AsyncWriteExt as _;
 
 use super::sandbox;
-use crate::cluster::{NetworkLocation, command_in};
+use crate::cluster::{NetworkLocation, command_in_namespace};
 
 /// The first three octets of every address. A node's last octet is its id.
 const SUBNET: [u8; 3] = [127, 77, 0];
@@ -43,21 +43,27 @@ pub fn address(node: u64) -> anyhow::Result<Ipv4Addr> {
 }
 
 /// Returns the clients' source address.
-pub fn clients() -> Ipv4Addr {
+pub fn client_address() -> Ipv4Addr {
     Ipv4Addr::new(SUBNET[0], SUBNET[1], SUBNET[2], CLIENT_OCTET)
 }
+
+#[doc(hidden)]
+pub use self::client_address as clients;
 
 impl Network {
     /// Creates the bridge in the current namespace, which must be the sandbox's, and the nodes' namespaces under `dir`.
     ///
     /// # Errors
     /// Fails if an external command fails. The error includes the command and its input.
-    pub async fn make(dir: &Path, nodes: u64) -> anyhow::Result<Self> {
+    pub async fn create(dir: &Path, nodes: u64) -> anyhow::Result<Self> {
         let namespace_dir = sandbox::mount_tmpfs(&dir.join("namespaces"))?;
         configure_device(
             None,
             "bridge",
-            &format!("link add bridge type bridge\n{}", address_commands(clients(), "bridge")),
+            &format!(
+                "link add bridge type bridge\n{}",
+                address_commands(client_address(), "bridge")
+            ),
         )
         .await?;
         let mut locations = BTreeMap::new();
@@ -85,6 +91,11 @@ impl Network {
             locations.insert(node, NetworkLocation { address, namespace });
         }
         Ok(Self { locations })
+    }
+
+    #[doc(hidden)]
+    pub async fn make(dir: &Path, nodes: u64) -> anyhow::Result<Self> {
+        Self::create(dir, nodes).await
     }
 
     /// Returns each node's address and namespace.
@@ -135,7 +146,7 @@ async fn configure_device(namespace: Option<&Path>, device: &str, lines: &str) -
 /// Runs an external command with `input` on stdin, and returns its stdout.
 async fn run_tool(namespace: Option<&Path>, program: &[&str], input: &str) -> anyhow::Result<String> {
     let (name, arguments) = program.split_first().context("the command is empty")?;
-    let mut child = command_in(namespace, Path::new(name))
+    let mut child = command_in_namespace(namespace, Path::new(name))
         .args(arguments)
         .stdin(Stdio::piped())
         .stdout(Stdio::piped())
@@ -178,9 +189,9 @@ mod tests {
     fn addresses_are_loopback_and_distinct_from_the_client_address() {
         for node in 1..u64::from(CLIENT_OCTET) {
             let address = address(node).unwrap();
-            assert!(address.is_loopback() && address != clients());
+            assert!(address.is_loopback() && address != client_address());
         }
-        assert!(clients().is_loopback());
+        assert!(client_address().is_loopback());
         assert!(address(0).is_err() && address(200).is_err() && address(1 << 40).is_err());
     }
 }

@@ -66,16 +66,19 @@ pub struct Rule {
 pub type Rules = BTreeMap<u64, Vec<Rule>>;
 
 /// Returns rules that drop all packets to and from `others`.
-pub fn cut(others: &[Ipv4Addr]) -> Vec<Rule> {
+pub fn partition_rules(others: &[Ipv4Addr]) -> Vec<Rule> {
     let both =
         |other: &Ipv4Addr| [Direction::Arriving, Direction::Leaving].map(|direction| drop_rule(direction, *other));
     others.iter().flat_map(both).collect()
 }
 
+#[doc(hidden)]
+pub use self::partition_rules as cut;
+
 /// Returns a rule that drops all packets exchanged with `other` in one direction.
-pub fn drop_rule(way: Direction, other: Ipv4Addr) -> Rule {
+pub fn drop_rule(direction: Direction, other: Ipv4Addr) -> Rule {
     Rule {
-        way,
+        way: direction,
         other: Some(other),
         fate: PacketAction::Lost,
     }
@@ -128,23 +131,29 @@ fn nft_rule(index: usize, rule: &Rule) -> String {
 ///
 /// # Errors
 /// Fails if `nft` fails.
-pub async fn enforce(network: &Network, rules: &Rules) -> anyhow::Result<()> {
+pub async fn install_rules(network: &Network, rules: &Rules) -> anyhow::Result<()> {
     for (node, rules) in rules {
         network.run(*node, &["nft", "-f", "-"], &nft_script(rules)).await?;
     }
     Ok(())
 }
 
+#[doc(hidden)]
+pub use self::install_rules as enforce;
+
 /// Removes the rules from their nodes.
 ///
 /// # Errors
 /// Fails if `nft` fails, for example because no rules are installed.
-pub async fn lift(network: &Network, rules: &Rules) -> anyhow::Result<()> {
+pub async fn remove_rules(network: &Network, rules: &Rules) -> anyhow::Result<()> {
     for node in rules.keys() {
         network.run(*node, &["nft", "delete", "table", "ip", TABLE], "").await?;
     }
     Ok(())
 }
+
+#[doc(hidden)]
+pub use self::remove_rules as lift;
 
 /// Returns the number of packets that matched the rules, by node.
 ///
@@ -264,11 +273,11 @@ async fn flap(
     let mut rng = ChaCha8Rng::seed_from_u64(seed);
     let (mut times, mut packets) = (0, 0);
     loop {
-        enforce(&network, &rules).await?;
+        install_rules(&network, &rules).await?;
         times += 1;
         let stop_signal = tokio::time::timeout(Duration::from_millis(rng.random_range(100..1000)), &mut stopped).await;
         packets += matched_packets(&network, &rules).await?.values().sum::<u64>();
-        lift(&network, &rules).await?;
+        remove_rules(&network, &rules).await?;
         if stop_signal.is_ok() {
             return Ok((times, packets));
         }
@@ -283,7 +292,7 @@ async fn flap(
 ///
 /// # Errors
 /// Fails if `tc` fails.
-pub async fn slow_down(network: &Network, node: u64) -> anyhow::Result<()> {
+pub async fn throttle(network: &Network, node: u64) -> anyhow::Result<()> {
     let command = [
         "tc",
         "qdisc",
@@ -302,6 +311,9 @@ pub async fn slow_down(network: &Network, node: u64) -> anyhow::Result<()> {
     network.run(node, &command, "").await?;
     Ok(())
 }
+
+#[doc(hidden)]
+pub use self::throttle as slow_down;
 
 /// Waits until the bandwidth limit has delayed packets, and returns a description of the count.
 ///
@@ -330,12 +342,15 @@ pub use self::wait_for_throttling as slowed;
 ///
 /// # Errors
 /// Fails if `tc` fails.
-pub async fn speed_up(network: &Network, node: u64) -> anyhow::Result<()> {
+pub async fn unthrottle(network: &Network, node: u64) -> anyhow::Result<()> {
     network
         .run(node, &["tc", "qdisc", "del", "dev", "eth0", "root"], "")
         .await?;
     Ok(())
 }
+
+#[doc(hidden)]
+pub use self::unthrottle as speed_up;
 
 /// Verifies that a node has no bandwidth limit.
 ///
@@ -365,7 +380,7 @@ mod tests {
     #[test]
     fn script_gives_each_rule_a_counter_and_the_right_chain() {
         let other = Ipv4Addr::new(127, 77, 0, 2);
-        let mut rules = cut(&[other]);
+        let mut rules = partition_rules(&[other]);
         rules.push(Rule {
             way: Direction::Arriving,
             other: None,

@@ -25,22 +25,25 @@ const STARVED_PAUSE: Duration = Duration::from_millis(60);
 ///
 /// # Errors
 /// Fails if a node is not running.
-pub fn processes(cluster: &Cluster, ids: &[u64]) -> anyhow::Result<BTreeMap<u64, u32>> {
+pub fn node_pids(cluster: &Cluster, ids: &[u64]) -> anyhow::Result<BTreeMap<u64, u32>> {
     let pid_of = |id: &u64| cluster.nodes.get(id).and_then(Node::pid).map(|pid| (*id, pid));
     ids.iter()
         .map(|id| pid_of(id).with_context(|| format!("node {id} is not running")))
         .collect()
 }
 
+#[doc(hidden)]
+pub use self::node_pids as processes;
+
 /// Kills these nodes simultaneously with SIGKILL, and returns a description with their pids.
 ///
 /// # Errors
 /// Fails if a process had already exited or still exists afterwards.
 pub async fn kill(cluster: &mut Cluster, ids: &[u64]) -> anyhow::Result<String> {
-    let processes = processes(cluster, ids)?;
+    let processes = node_pids(cluster, ids)?;
     cluster.kill(ids).await?;
     for pid in processes.values() {
-        if state(*pid).is_some() {
+        if process_state(*pid).is_some() {
             bail!("process {pid} is still there after SIGKILL");
         }
     }
@@ -60,7 +63,7 @@ pub fn start(cluster: &mut Cluster, ids: &[u64]) -> anyhow::Result<()> {
 /// # Errors
 /// Fails if a node has exited or does not respond within `timeout`.
 pub async fn wait_until_responsive(cluster: &Cluster, ids: &[u64], timeout: Duration) -> anyhow::Result<String> {
-    let processes = processes(cluster, ids)?;
+    let processes = node_pids(cluster, ids)?;
     for id in ids {
         let node = &cluster.nodes[id];
         eventually(&format!("node {id} responds"), timeout, async || {
@@ -79,30 +82,33 @@ pub use self::wait_until_responsive as answer;
 ///
 /// # Errors
 /// Fails if a process cannot be killed or started.
-pub async fn storm(cluster: &mut Cluster, id: u64, rng: &mut ChaCha8Rng) -> anyhow::Result<String> {
-    let mut current = processes(cluster, &[id])?;
+pub async fn restart_storm(cluster: &mut Cluster, id: u64, rng: &mut ChaCha8Rng) -> anyhow::Result<String> {
+    let mut current = node_pids(cluster, &[id])?;
     let mut killed = Vec::new();
     for _ in 0..RESTARTS_PER_STORM {
         cluster.kill(&[id]).await?;
         killed.extend(current.values().copied());
         cluster.node(id).start()?;
-        current = processes(cluster, &[id])?;
+        current = node_pids(cluster, &[id])?;
         tokio::time::sleep(Duration::from_millis(rng.random_range(20..400))).await;
     }
     for pid in &killed {
-        if state(*pid).is_some() {
+        if process_state(*pid).is_some() {
             bail!("process {pid} is still there after SIGKILL");
         }
     }
     Ok(format!("killed in sequence: {killed:?}"))
 }
 
+#[doc(hidden)]
+pub use self::restart_storm as storm;
+
 /// Restarts the nodes gracefully, one at a time.
 ///
 /// # Errors
 /// Fails if a node does not shut down cleanly.
-pub async fn rolling(cluster: &mut Cluster, ids: &[u64], timeout: Duration) -> anyhow::Result<String> {
-    let processes = processes(cluster, ids)?;
+pub async fn rolling_restart(cluster: &mut Cluster, ids: &[u64], timeout: Duration) -> anyhow::Result<String> {
+    let processes = node_pids(cluster, ids)?;
     for id in ids {
         cluster.node(*id).stop_gracefully(timeout).await?;
         cluster.node(*id).start()?;
@@ -110,6 +116,9 @@ pub async fn rolling(cluster: &mut Cluster, ids: &[u64], timeout: Duration) -> a
     }
     Ok(format!("shut down cleanly, pids by node: {processes:?}"))
 }
+
+#[doc(hidden)]
+pub use self::rolling_restart as rolling;
 
 /// Sends SIGSTOP and waits until the process is stopped.
 ///
@@ -145,14 +154,17 @@ pub use self::verify_resumed as resumed;
 
 /// Starves a process of CPU time by alternating SIGSTOP and SIGCONT.
 #[derive(Debug)]
-pub struct Starved {
+pub struct CpuStarvation {
     /// The starved node.
     pub node: u64,
     stop: oneshot::Sender<()>,
     task: JoinHandle<anyhow::Result<u64>>,
 }
 
-impl Starved {
+#[doc(hidden)]
+pub use self::CpuStarvation as Starved;
+
+impl CpuStarvation {
     /// Starts limiting a node's process to short time slices.
     ///
     /// # Errors
@@ -202,15 +214,19 @@ fn signal(process: u32, signal: Signal) -> anyhow::Result<()> {
 }
 
 async fn wait_for_pause_state(pid: u32, paused: bool) -> anyhow::Result<()> {
-    eventually("the signal takes effect", SIGNAL_TIMEOUT, async || match state(pid) {
-        Some(state) if (state == 'T') == paused => Ok(()),
-        state => Err(format!("process {pid} is in state {state:?}")),
-    })
+    eventually(
+        "the signal takes effect",
+        SIGNAL_TIMEOUT,
+        async || match process_state(pid) {
+            Some(state) if (state == 'T') == paused => Ok(()),
+            state => Err(format!("process {pid} is in state {state:?}")),
+        },
+    )
     .await
 }
 
 /// Returns the process state from `/proc`, such as `T` for stopped, or `None` if the process does not exist.
-fn state(pid: u32) -> Option<char> {
+fn process_state(pid: u32) -> Option<char> {
     let stat = std::fs::read_to_string(format!("/proc/{pid}/stat")).ok()?;
     // The state follows the command name, which may contain any character.
     stat.rsplit_once(") ")?.1.chars().next()
@@ -235,6 +251,6 @@ mod tests {
         signal(pid, Signal::CONT).unwrap();
         wait_for_pause_state(pid, false).await.unwrap();
         child.kill().await.unwrap();
-        assert_eq!(state(pid), None);
+        assert_eq!(process_state(pid), None);
     }
 }

@@ -10,7 +10,7 @@ use super::arena::RevertedFault;
 use super::control::FailoverComparison;
 use super::fault::Fault;
 use super::run::Plan;
-use crate::campaign::report::Times;
+use crate::campaign::report::DurationStats;
 use crate::checker::Checker;
 use crate::port::Counts;
 use crate::write::CallOutcome;
@@ -18,7 +18,7 @@ use crate::write_journal::WriteJournal;
 
 /// Counts of write outcomes.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize)]
-pub struct Tally {
+pub struct WriteCounts {
     /// Writes that took effect.
     pub applied: u64,
     /// Writes that are guaranteed to have had no effect.
@@ -27,9 +27,12 @@ pub struct Tally {
     pub unknown: u64,
 }
 
-impl Tally {
+#[doc(hidden)]
+pub use self::WriteCounts as Tally;
+
+impl WriteCounts {
     /// Counts the outcomes of the writes with serial number `from` or higher.
-    pub fn of(journal: &WriteJournal, from: u64) -> Self {
+    pub fn from_journal(journal: &WriteJournal, from: u64) -> Self {
         let mut tally = Self::default();
         for outcome in journal.outcomes().range(from..).map(|(_, outcome)| outcome) {
             match outcome {
@@ -39,6 +42,11 @@ impl Tally {
             }
         }
         tally
+    }
+
+    #[doc(hidden)]
+    pub fn of(journal: &WriteJournal, from: u64) -> Self {
+        Self::from_journal(journal, from)
     }
 
     fn add(&mut self, other: Self) {
@@ -76,8 +84,13 @@ pub enum Proof {
 
 impl Proof {
     /// Returns whether the verification succeeded.
-    pub fn holds(&self) -> bool {
+    pub fn is_proven(&self) -> bool {
         matches!(self, Self::Proven(_))
+    }
+
+    #[doc(hidden)]
+    pub fn holds(&self) -> bool {
+        self.is_proven()
     }
 }
 
@@ -91,11 +104,11 @@ impl From<anyhow::Result<String>> for Proof {
 }
 
 impl FaultReport {
-    pub(super) fn new(ended: RevertedFault, reverted: anyhow::Result<String>) -> Self {
+    pub(super) fn new(fault: RevertedFault, reverted: anyhow::Result<String>) -> Self {
         Self {
-            fault: ended.fault,
-            victims: ended.victims,
-            injected: ended.proof.into(),
+            fault: fault.fault,
+            victims: fault.victims,
+            injected: fault.proof.into(),
             reverted: reverted.into(),
         }
     }
@@ -111,7 +124,7 @@ pub struct StepReport {
     /// Milliseconds from the first injection until all faults ended.
     pub lasted_ms: u64,
     /// Write outcomes during the faults.
-    pub during: Tally,
+    pub during: WriteCounts,
     /// Milliseconds from the last injection until a subsequent write was applied, if that happened while the faults
     /// were active.
     pub served_ms: Option<u64>,
@@ -125,7 +138,7 @@ pub struct StepReport {
 
 /// Aggregated results for one kind of fault.
 #[derive(Debug, Clone, Serialize)]
-pub struct Row {
+pub struct FaultSummary {
     /// The kind of fault.
     pub fault: Fault,
     /// Number of injections.
@@ -135,10 +148,13 @@ pub struct Row {
     /// Number of confirmed reversals.
     pub reverted: u64,
     /// Write outcomes during the fault.
-    pub during: Tally,
+    pub during: WriteCounts,
     /// Time from reverting the fault until a write was applied.
-    pub recovery: Times,
+    pub recovery: DurationStats,
 }
+
+#[doc(hidden)]
+pub use self::FaultSummary as Row;
 
 /// The report printed at the end of a run.
 #[derive(Debug, Clone, Serialize)]
@@ -150,7 +166,7 @@ pub struct Report {
     /// Number of nodes.
     pub nodes: u64,
     /// Results for each kind of fault.
-    pub faults: Vec<Row>,
+    pub faults: Vec<FaultSummary>,
     /// Faults that are unavailable on this machine, with the reason.
     pub skipped: BTreeMap<&'static str, String>,
     /// Faults that were not scheduled before the run ended.
@@ -162,13 +178,13 @@ pub struct Report {
     /// Duration of the fault injection phase.
     pub seconds: u64,
     /// Write outcomes over the whole run.
-    pub writes: Tally,
+    pub writes: WriteCounts,
     /// The port workload's calls, by kind and outcome, and its other event counts.
     pub port: Counts,
     /// The final log size.
     pub entries: u64,
     /// Time from reverting a step's faults until a write was applied.
-    pub recovery: Times,
+    pub recovery: DurationStats,
     /// Failover times of Portcullis and etcd.
     pub control: FailoverComparison,
     /// Invariant violations.
@@ -187,7 +203,7 @@ impl Report {
         violations: Vec<String>,
         elapsed: Duration,
     ) -> Self {
-        let faults: Vec<Row> = plan
+        let faults: Vec<FaultSummary> = plan
             .faults
             .iter()
             .filter_map(|fault| summarize_fault(*fault, steps))
@@ -211,10 +227,10 @@ impl Report {
             pairs: pairs.len(),
             steps: steps.len(),
             seconds: elapsed.as_secs(),
-            writes: Tally::of(&checker.load().journal(), 0),
+            writes: WriteCounts::from_journal(&checker.load().journal(), 0),
             port: Counts::default(),
-            entries: checker.size(),
-            recovery: Times::new(steps.iter().map(|step| step.recovery_ms)),
+            entries: checker.log_size(),
+            recovery: DurationStats::new(steps.iter().map(|step| step.recovery_ms)),
             control: FailoverComparison::default(),
             violations,
             dir: dir.to_owned(),
@@ -237,7 +253,7 @@ impl Report {
             "max ms",
         ]);
         for row in &self.faults {
-            let Row { during, recovery, .. } = row;
+            let FaultSummary { during, recovery, .. } = row;
             let numbers = [
                 row.done,
                 row.proven,
@@ -255,22 +271,22 @@ impl Report {
     }
 }
 
-fn summarize_fault(fault: Fault, steps: &[StepReport]) -> Option<Row> {
+fn summarize_fault(fault: Fault, steps: &[StepReport]) -> Option<FaultSummary> {
     let has_fault = |step: &&StepReport| step.faults.iter().any(|report| report.fault == fault);
-    let mut row = Row {
+    let mut row = FaultSummary {
         fault,
         done: 0,
         proven: 0,
         reverted: 0,
-        during: Tally::default(),
-        recovery: Times::new(steps.iter().filter(has_fault).map(|step| step.recovery_ms)),
+        during: WriteCounts::default(),
+        recovery: DurationStats::new(steps.iter().filter(has_fault).map(|step| step.recovery_ms)),
     };
     for step in steps.iter().filter(has_fault) {
         row.during.add(step.during);
         for report in step.faults.iter().filter(|report| report.fault == fault) {
             row.done += 1;
-            row.proven += u64::from(report.injected.holds());
-            row.reverted += u64::from(report.reverted.holds());
+            row.proven += u64::from(report.injected.is_proven());
+            row.reverted += u64::from(report.reverted.is_proven());
         }
     }
     (row.done > 0).then_some(row)
@@ -292,7 +308,7 @@ mod tests {
                 reverted: Proof::Proven("it has".to_owned()),
             }],
             lasted_ms: 1,
-            during: Tally {
+            during: WriteCounts {
                 applied: 2,
                 refused: 3,
                 unknown: 4,

@@ -11,16 +11,16 @@ use anyhow::Context;
 use rand::{RngExt as _, SeedableRng as _};
 use rand_chacha::ChaCha8Rng;
 
-use super::arena::{ActiveFault, Arena, RevertedFault};
+use super::arena::{ActiveFault, FaultInjector, RevertedFault};
 use super::control::{self, FailoverComparison};
 use super::fault::Fault;
 use super::namespace::Network;
-use super::report::{FaultReport, Report, StepReport, Tally};
+use super::report::{FaultReport, Report, StepReport, WriteCounts};
 use super::schedule::{Schedule, Step};
 use super::traffic::{RECOVERY_TIMEOUT, Traffic};
 use crate::checker::Checker;
-use crate::cluster::{Blueprint, Cluster};
-use crate::load::Load;
+use crate::cluster::{Cluster, ClusterSpec};
+use crate::load::LoadGenerator;
 use crate::write_journal::WriteJournal;
 
 /// Several clients, so that writes continue while one waits for an unresponsive node.
@@ -49,7 +49,7 @@ pub struct Plan {
 pub struct Run {
     plan: Plan,
     dir: PathBuf,
-    arena: Arena,
+    injector: FaultInjector,
     checker: Checker,
     traffic: Traffic,
     steps_file: File,
@@ -62,15 +62,15 @@ impl Run {
     /// # Errors
     /// Fails if the network cannot be created or the cluster does not serve in time.
     pub async fn start(plan: Plan, program: &Path, dir: &Path) -> anyhow::Result<Self> {
-        let network = Arc::new(Network::make(dir, plan.nodes).await.context("creating the network")?);
+        let network = Arc::new(Network::create(dir, plan.nodes).await.context("creating the network")?);
         let mut traffic = Traffic::new(plan.seed)?;
-        let blueprint = Blueprint {
+        let blueprint = ClusterSpec {
             nodes: plan.nodes,
             power: true,
             seats: network.locations().clone(),
             lanes: traffic.lanes(),
             clock: traffic.clock(),
-            ..Blueprint::new(program, dir)
+            ..ClusterSpec::new(program, dir)
         };
         let cluster = Cluster::start(&blueprint, plan.within)
             .await
@@ -78,13 +78,16 @@ impl Run {
         traffic.start(&cluster);
         let journal = WriteJournal::open(&dir.join("account.jsonl"))?;
         let channels = cluster.nodes.values().map(|node| node.channel.clone()).collect();
-        let checker = Checker::new(Load::with_clients(CLIENT_COUNT, channels, journal), plan.within);
+        let checker = Checker::new(
+            LoadGenerator::with_clients(CLIENT_COUNT, channels, journal),
+            plan.within,
+        );
         let steps_file = File::create_new(dir.join("steps.jsonl")).context("creating steps.jsonl")?;
         let within = plan.within;
         Ok(Self {
             plan,
             dir: dir.to_owned(),
-            arena: Arena {
+            injector: FaultInjector {
                 cluster,
                 network,
                 within,
@@ -110,21 +113,21 @@ impl Run {
             let describe_step = || format!("step {} ({})", step.number, names(&step.faults));
             // Seed each step separately, so that its random choices do not affect later steps.
             let mut rng = ChaCha8Rng::seed_from_u64(self.plan.seed.wrapping_add(step.number));
-            let (report, found) = self.run_step(&step, &mut rng).await.with_context(describe_step)?;
+            let (report, new_violations) = self.run_step(&step, &mut rng).await.with_context(describe_step)?;
             writeln!(self.steps_file, "{}", serde_json::to_string(&report)?).context("writing steps.jsonl")?;
             on_step(&report);
             self.completed.push(report);
-            violations = found;
+            violations = new_violations;
             if !violations.is_empty() {
                 break;
             }
         }
         let fault_phase_duration = started.elapsed();
-        let mut control = FailoverComparison::default();
+        let mut failover = FailoverComparison::default();
         if violations.is_empty() {
             let checked = self
                 .traffic
-                .finish_and_check(&mut self.arena.cluster, self.plan.within)
+                .finish_and_check(&mut self.injector.cluster, self.plan.within)
                 .await;
             violations = checked.context("checking the port workload")?;
             // The port workload may have nothing left to write, so use the load generator to check that the cluster
@@ -133,7 +136,7 @@ impl Run {
             let served = self
                 .checker
                 .load()
-                .applied_after(Instant::now(), RECOVERY_TIMEOUT)
+                .wait_for_write_after(Instant::now(), RECOVERY_TIMEOUT)
                 .await;
             self.checker.load().pause().await?;
             violations.extend(
@@ -143,14 +146,14 @@ impl Run {
             );
         }
         if violations.is_empty() {
-            control = control::run(&mut self.arena, &self.checker, &self.dir, &self.plan)
+            failover = control::compare_failover(&mut self.injector, &self.checker, &self.dir, &self.plan)
                 .await
                 .context("timing kills of the leader")?;
-            let found = self.checker.final_check(&mut self.arena.cluster).await;
-            let found = found.context("running the final check")?;
-            violations = found.iter().map(ToString::to_string).collect();
+            let new_violations = self.checker.final_check(&mut self.injector.cluster).await;
+            let new_violations = new_violations.context("running the final check")?;
+            violations = new_violations.iter().map(ToString::to_string).collect();
         }
-        self.arena.cluster.stop().await;
+        self.injector.cluster.stop().await;
         let report = Report::new(
             &self.plan,
             &self.dir,
@@ -161,59 +164,65 @@ impl Run {
         );
         Ok(Report {
             port: self.traffic.counts().clone(),
-            control,
+            control: failover,
             ..report
         })
     }
 
     async fn run_step(&mut self, step: &Step, rng: &mut ChaCha8Rng) -> anyhow::Result<(StepReport, Vec<String>)> {
         let timeout = self.plan.within;
-        let roles = self.arena.roles().await?;
-        let first_serial = self.checker.load().journal().end();
+        let roles = self.injector.roles().await?;
+        let first_serial = self.checker.load().journal().next_serial();
         self.checker.load().resume();
-        self.checker.load().applied_after(Instant::now(), timeout).await?;
+        self.checker
+            .load()
+            .wait_for_write_after(Instant::now(), timeout)
+            .await?;
         tokio::time::sleep(Duration::from_millis(rng.random_range(50..300))).await;
-        self.checker.load().next_send().await;
+        self.checker.load().wait_for_next_send().await;
 
         let injection_started = Instant::now();
         let mut active: Vec<ActiveFault> = Vec::new();
         for fault in &step.faults {
-            let fault = self.arena.inject(*fault, &roles, rng).await;
+            let fault = self.injector.inject(*fault, &roles, rng).await;
             active.push(fault.context("injecting the fault")?);
         }
         let injected = Instant::now();
         let outage_start = self.traffic.now();
-        let served = self.checker.load().applied_after(injected, step.lasts);
+        let served = self.checker.load().wait_for_write_after(injected, step.lasts);
         let (served, ()) = tokio::join!(
             async { served.await.is_ok().then(|| injected.elapsed()) },
             tokio::time::sleep(step.lasts)
         );
-        let tally = Tally::of(&self.checker.load().journal(), first_serial);
-        if step.faults.iter().any(|fault| fault.no_quorum()) {
-            self.traffic.had_no_quorum(outage_start);
+        let tally = WriteCounts::from_journal(&self.checker.load().journal(), first_serial);
+        if step.faults.iter().any(|fault| fault.breaks_quorum()) {
+            self.traffic.record_quorum_outage(outage_start);
         }
 
-        let mut ended: Vec<RevertedFault> = Vec::new();
+        let mut reverted_faults: Vec<RevertedFault> = Vec::new();
         for fault in active.into_iter().rev() {
-            ended.push(self.arena.revert(fault).await.context("reverting the fault")?);
+            reverted_faults.push(self.injector.revert(fault).await.context("reverting the fault")?);
         }
         let healed = Instant::now();
-        self.traffic.healed();
-        self.checker.load().applied_after(healed, timeout).await?;
+        self.traffic.record_healed();
+        self.checker.load().wait_for_write_after(healed, timeout).await?;
         let recovery = healed.elapsed();
         let mut faults = Vec::new();
-        for fault in ended.into_iter().rev() {
-            let reverted = self.arena.verify_reverted(&fault).await;
+        for fault in reverted_faults.into_iter().rev() {
+            let reverted = self.injector.verify_reverted(&fault).await;
             faults.push(FaultReport::new(fault, reverted));
         }
         self.checker.load().pause().await?;
-        let head = self.arena.cluster.caught_up(timeout).await?;
+        let head = self.injector.cluster.wait_until_caught_up(timeout).await?;
         let caught_up = healed.elapsed();
 
         let reread = step.number.is_multiple_of(8);
-        let mut found = self.checker.check_log(&self.arena.cluster, &head, reread, rng).await?;
-        found.extend(self.checker.check_retries(first_serial, rng).await?);
-        let mut violations: Vec<String> = found.iter().map(ToString::to_string).collect();
+        let mut log_violations = self
+            .checker
+            .check_log(&self.injector.cluster, &head, reread, rng)
+            .await?;
+        log_violations.extend(self.checker.check_retries(first_serial, rng).await?);
+        let mut violations: Vec<String> = log_violations.iter().map(ToString::to_string).collect();
         let blocking_fault = step.faults.iter().find(|fault| fault.blocks_acknowledgements());
         if let (Some(fault), Some(after)) = (blocking_fault, served) {
             violations.push(format!(
@@ -231,7 +240,7 @@ impl Run {
             served_ms: served.map(millis),
             recovery_ms: millis(recovery),
             caught_up_ms: millis(caught_up),
-            entries: self.checker.size(),
+            entries: self.checker.log_size(),
         };
         Ok((report, violations))
     }

@@ -17,7 +17,7 @@ use tokio::sync::oneshot;
 
 use crate::disk;
 
-const PREFIX: &str = "portcullis-nemesis";
+const WORK_DIR_PREFIX: &str = "portcullis-nemesis";
 /// Time allowed for the sandbox to shut down gracefully.
 const SHUTDOWN_TIMEOUT: Duration = Duration::from_secs(40);
 /// Creates namespaces that are destroyed when their first process exits.
@@ -31,7 +31,7 @@ const UNSHARE_ARGS: [&str; 6] = [
 ];
 
 /// Lists the missing prerequisites with installation hints. The list is empty if a sandbox can be created.
-pub fn missing() -> Vec<String> {
+pub fn missing_prerequisites() -> Vec<String> {
     let mut missing = Vec::new();
     if !rustix::process::geteuid().is_root() {
         missing.push("root: required to create namespaces".to_owned());
@@ -47,12 +47,15 @@ pub fn missing() -> Vec<String> {
             missing.push(format!("{program} (Debian, Ubuntu: apt-get install {package})"));
         }
     }
-    missing.extend(disk::unusable());
+    missing.extend(disk::missing_prerequisite());
     if missing.is_empty() && !command_succeeds("unshare", &[&UNSHARE_ARGS[..], &["true"]].concat()) {
         missing.push("namespaces: `unshare --net --mount --pid --fork true` fails here".to_owned());
     }
     missing
 }
+
+#[doc(hidden)]
+pub use self::missing_prerequisites as missing;
 
 fn command_succeeds(program: &str, arguments: &[&str]) -> bool {
     let mut command = std::process::Command::new(program);
@@ -78,7 +81,7 @@ pub fn create_work_dir() -> anyhow::Result<TempDir> {
         }
     }
     tempfile::Builder::new()
-        .prefix(&format!("{PREFIX}-{namespace_id}-{}-", std::process::id()))
+        .prefix(&format!("{WORK_DIR_PREFIX}-{namespace_id}-{}-", std::process::id()))
         .tempdir_in(&temp_root)
         .with_context(|| format!("creating a directory in {}", temp_root.display()))
 }
@@ -90,13 +93,16 @@ pub use self::create_work_dir as folder;
 ///
 /// # Errors
 /// Fails if the directory cannot be renamed.
-pub fn keep(dir: TempDir) -> anyhow::Result<PathBuf> {
+pub fn preserve_work_dir(dir: TempDir) -> anyhow::Result<PathBuf> {
     let from = dir.keep();
     let name = from.file_name().unwrap_or_default().to_string_lossy().into_owned();
-    let to = from.with_file_name(name.replacen(PREFIX, &format!("{PREFIX}-failed"), 1));
+    let to = from.with_file_name(name.replacen(WORK_DIR_PREFIX, &format!("{WORK_DIR_PREFIX}-failed"), 1));
     std::fs::rename(&from, &to).with_context(|| format!("renaming {}", from.display()))?;
     Ok(to)
 }
+
+#[doc(hidden)]
+pub use self::preserve_work_dir as keep;
 
 /// Returns the id of this process's PID namespace. A pid is meaningful only within its namespace.
 fn pid_namespace_id() -> anyhow::Result<String> {
@@ -106,7 +112,7 @@ fn pid_namespace_id() -> anyhow::Result<String> {
 
 /// Parses the creator's pid from a directory name, if the directory was created in the given PID namespace.
 fn owner_pid(name: &str, namespace_id: &str) -> Option<u32> {
-    let rest = name.strip_prefix(PREFIX)?.strip_prefix('-')?;
+    let rest = name.strip_prefix(WORK_DIR_PREFIX)?.strip_prefix('-')?;
     let rest = rest.strip_prefix(namespace_id)?.strip_prefix('-')?;
     rest.split_once('-')?.0.parse().ok()
 }
@@ -116,7 +122,7 @@ fn owner_pid(name: &str, namespace_id: &str) -> Option<u32> {
 ///
 /// # Errors
 /// Fails if the child cannot be started or does not shut down in time.
-pub async fn enter(arguments: &[OsString], stop: impl Future<Output = ()>) -> anyhow::Result<u8> {
+pub async fn run_in_sandbox(arguments: &[OsString], stop: impl Future<Output = ()>) -> anyhow::Result<u8> {
     let mut child = Command::new("unshare")
         .args(UNSHARE_ARGS)
         .arg("--")
@@ -144,11 +150,14 @@ pub async fn enter(arguments: &[OsString], stop: impl Future<Output = ()>) -> an
     }
 }
 
+#[doc(hidden)]
+pub use self::run_in_sandbox as enter;
+
 /// Verifies that this process is inside a sandbox, and returns a receiver that completes when it must shut down.
 ///
 /// # Errors
 /// Fails if this is not a sandbox's init process. The caller must then not modify any mounts or networks.
-pub fn inside() -> anyhow::Result<oneshot::Receiver<()>> {
+pub fn init_inside_sandbox() -> anyhow::Result<oneshot::Receiver<()>> {
     if std::process::id() != 1 {
         bail!("--inside is internal to the nemesis command: run it without this flag");
     }
@@ -170,13 +179,16 @@ pub fn inside() -> anyhow::Result<oneshot::Receiver<()>> {
     Ok(stop)
 }
 
+#[doc(hidden)]
+pub use self::init_inside_sandbox as inside;
+
 /// Mounts a tmpfs at `dir`, visible only in the sandbox, for files such as the network namespace handles.
 ///
 /// # Errors
 /// Fails if the tmpfs cannot be mounted.
 pub(super) fn mount_tmpfs(dir: &Path) -> anyhow::Result<PathBuf> {
     std::fs::create_dir_all(dir).with_context(|| format!("creating {}", dir.display()))?;
-    rustix::mount::mount(PREFIX, dir, "tmpfs", rustix::mount::MountFlags::empty(), None)
+    rustix::mount::mount(WORK_DIR_PREFIX, dir, "tmpfs", rustix::mount::MountFlags::empty(), None)
         .with_context(|| format!("mounting a tmpfs at {}", dir.display()))?;
     Ok(dir.to_owned())
 }
@@ -207,13 +219,13 @@ mod tests {
     #[test]
     fn failed_run_directory_is_exempt_from_cleanup() {
         let parent = tempfile::tempdir().unwrap();
-        let name = format!("{PREFIX}-4026531836-77-");
+        let name = format!("{WORK_DIR_PREFIX}-4026531836-77-");
         let dir = tempfile::Builder::new()
             .prefix(&name)
             .tempdir_in(parent.path())
             .unwrap();
         std::fs::write(dir.path().join("account.jsonl"), "{}").unwrap();
-        let kept = keep(dir).unwrap();
+        let kept = preserve_work_dir(dir).unwrap();
         assert!(kept.join("account.jsonl").exists());
         assert_eq!(
             owner_pid(&kept.file_name().unwrap().to_string_lossy(), "4026531836"),
@@ -222,8 +234,8 @@ mod tests {
     }
 
     #[test]
-    fn inside_fails_outside_a_sandbox() {
-        let error = inside().unwrap_err();
+    fn init_fails_outside_a_sandbox() {
+        let error = init_inside_sandbox().unwrap_err();
         assert!(error.to_string().contains("run it without"), "{error}");
     }
 }

@@ -6,7 +6,7 @@ use rand::seq::{IndexedRandom as _, SliceRandom as _};
 use rand::{RngExt as _, SeedableRng as _};
 use rand_chacha::ChaCha8Rng;
 
-use super::fault::{Fault, Part};
+use super::fault::{Fault, FaultTarget};
 
 /// Probability that a step tries a pair of faults, once every fault has run on its own.
 const PAIR_PERCENT: u8 = 75;
@@ -56,13 +56,13 @@ impl Iterator for Schedule {
             None => {
                 let faults_on = |part| {
                     let faults = self.faults.iter().copied();
-                    faults.filter(|fault| fault.part() == part).collect::<Vec<_>>()
+                    faults.filter(|fault| fault.target() == part).collect::<Vec<_>>()
                 };
-                let (network, node) = (faults_on(Part::Network), faults_on(Part::Node));
+                let (network, node) = (faults_on(FaultTarget::Network), faults_on(FaultTarget::Node));
                 let pair = self.rng.random_range(0..100) < PAIR_PERCENT;
                 match (pair, network.choose(&mut self.rng), node.choose(&mut self.rng)) {
                     (true, Some(network), Some(node)) if !network.is_compatible_with(*node) => vec![*node],
-                    (true, Some(network), Some(node)) if node.comes_first() => vec![*node, *network],
+                    (true, Some(network), Some(node)) if node.must_be_injected_first() => vec![*node, *network],
                     // Inject the network fault first, because confirming it needs traffic from running nodes.
                     (true, Some(network), Some(node)) => vec![*network, *node],
                     _ => vec![*self.faults.choose(&mut self.rng)?],
@@ -71,7 +71,7 @@ impl Iterator for Schedule {
         };
         let duration_ms = faults
             .iter()
-            .map(|fault| self.rng.random_range(fault.lasts_ms()))
+            .map(|fault| self.rng.random_range(fault.duration_range_ms()))
             .max()?;
         self.number += 1;
         Some(Step {
@@ -102,11 +102,11 @@ mod tests {
             .collect();
         assert!(pairs.len() > 80, "{} different pairs", pairs.len());
         assert!(pairs.iter().all(|pair| pair[0].is_compatible_with(pair[1])));
-        let first = |pair: &&[Fault]| pair[0].part() == Part::Node;
+        let first = |pair: &&[Fault]| pair[0].target() == FaultTarget::Node;
         assert!(
             pairs
                 .iter()
-                .all(|pair| first(pair) == pair[0].comes_first() && !pair[1].comes_first())
+                .all(|pair| first(pair) == pair[0].must_be_injected_first() && !pair[1].must_be_injected_first())
         );
     }
 

@@ -35,7 +35,7 @@ pub struct Traffic {
     counts: Counts,
     quorum_outages: Vec<QuorumOutage>,
     /// When each step was healed.
-    healed: Vec<Duration>,
+    healed_at: Vec<Duration>,
 }
 
 impl Traffic {
@@ -63,7 +63,7 @@ impl Traffic {
             },
             counts: Counts::default(),
             quorum_outages: Vec::new(),
-            healed: Vec::new(),
+            healed_at: Vec::new(),
         })
     }
 
@@ -96,17 +96,27 @@ impl Traffic {
     }
 
     /// Records that the cluster had no quorum from history time `since` until now.
-    pub fn had_no_quorum(&mut self, since: Duration) {
+    pub fn record_quorum_outage(&mut self, since: Duration) {
         let (from, until) = (since + QUORUM_LOSS_DETECTION_TIME, self.now());
         if from < until {
             self.quorum_outages.push(QuorumOutage { from, until });
         }
     }
 
+    #[doc(hidden)]
+    pub fn had_no_quorum(&mut self, since: Duration) {
+        self.record_quorum_outage(since)
+    }
+
     /// Records that all faults are now healed.
-    pub fn healed(&mut self) {
+    pub fn record_healed(&mut self) {
         let now = self.now();
-        self.healed.push(now);
+        self.healed_at.push(now);
+    }
+
+    #[doc(hidden)]
+    pub fn healed(&mut self) {
+        self.record_healed()
     }
 
     /// Returns the workload's operation counts, which are set when it finishes.
@@ -125,25 +135,25 @@ impl Traffic {
         let recorder = port.recorder();
         // Wait for a write after the last fault before winding down, because an idle port may never write again. A
         // timeout is reported by the liveness check.
-        let last_healed = self.healed.last().copied().unwrap_or_default();
+        let last_healed = self.healed_at.last().copied().unwrap_or_default();
         let served = async || {
-            let served = recorder.with_history(|history| history.applied_after(last_healed));
+            let served = recorder.with_history(|history| history.first_write_applied_after(last_healed));
             served.ok_or_else(|| "no write has been acknowledged".to_owned())
         };
         let _ = eventually("a write of the port is applied", RECOVERY_TIMEOUT, served).await;
-        port.calm();
+        port.wind_down();
         let wind_down_at = recorder.elapsed();
-        let open = async || match port.open() {
+        let open = async || match port.open_inspections() {
             open if open.is_empty() => Ok(()),
             open => Err(format!("inspections {open:?} are open")),
         };
-        let waiting = u32::try_from(port.open().len()).unwrap_or(u32::MAX);
+        let waiting = u32::try_from(port.open_inspections().len()).unwrap_or(u32::MAX);
         let conclude_within = timeout + TIME_PER_OPEN_INSPECTION.saturating_mul(waiting);
         let concluded = eventually("everything is concluded", conclude_within, open).await;
         let concluded = concluded.is_ok().then(|| recorder.elapsed());
         let still_open = match concluded {
             Some(_) => Vec::new(),
-            None => port.open_cases().await,
+            None => port.describe_open_inspections().await,
         };
         self.counts = port.counts();
         let history = port.stop().await;
@@ -152,7 +162,7 @@ impl Traffic {
         evidence.recoveries = recoveries;
         evidence.cut_off = std::mem::take(&mut self.quorum_outages);
         evidence.slack = DEADLINE_SLACK;
-        cluster.agree(timeout).await?;
+        cluster.wait_for_convergence(timeout).await?;
         let mut violations: Vec<String> = check(&evidence).iter().map(ToString::to_string).collect();
         violations.extend(still_open.iter().map(|case| format!("P10: still open: {case}")));
         Ok(violations)
@@ -167,12 +177,12 @@ impl Traffic {
     fn recoveries(&self, history: &History, concluded: Option<Duration>, until: Duration) -> Vec<Recovery> {
         let recovery = |healed: &Duration| Recovery {
             healed: *healed,
-            served: history.applied_after(*healed),
+            served: history.first_write_applied_after(*healed),
             serve_within: RECOVERY_TIMEOUT,
             concluded: None,
             conclude_within: None,
         };
-        let mut recoveries: Vec<Recovery> = self.healed.iter().map(recovery).collect();
+        let mut recoveries: Vec<Recovery> = self.healed_at.iter().map(recovery).collect();
         if let Some(last) = recoveries.last_mut() {
             last.concluded = concluded;
             last.conclude_within = Some(until.saturating_sub(last.healed));
@@ -203,7 +213,7 @@ mod tests {
         let mut traffic = Traffic::new(1).unwrap();
         let second = Duration::from_secs(1);
         for applied in [true, false] {
-            traffic.healed.push(recorder.elapsed());
+            traffic.healed_at.push(recorder.elapsed());
             tokio::time::advance(second).await;
             if applied {
                 let index = recorder.invoke(&"gate".into(), 1, &Arc::new(write.clone()), second);

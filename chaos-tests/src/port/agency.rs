@@ -6,8 +6,8 @@ use rand::RngExt as _;
 use rand::seq::IndexedRandom as _;
 
 use super::client::Client;
-use super::documents::{Flaw, bill, flaw};
-use super::targeter::{four_eyes, random_case, release};
+use super::documents::{Flaw, bill_number, flaw};
+use super::targeter::{random_case, release, request_four_eyes_action};
 use crate::history::Request;
 use crate::write::CallOutcome;
 
@@ -17,7 +17,7 @@ const SOURCE: &str = "agency";
 /// workload winds down.
 pub(super) async fn run(mut client: Client) {
     let shared = client.shared.clone();
-    while !shared.is_calm() {
+    while !shared.is_winding_down() {
         client.pause(shared.options.pause * 4).await;
         let Some(case) = random_case(&mut client, &[Profiled, Queued, Released, UnderReview]).await else {
             continue;
@@ -25,7 +25,11 @@ pub(super) async fn run(mut client: Client) {
         let visit = case.equipment_id.parse().ok();
         let visit = visit.and_then(|equipment| shared.plan.visit(&equipment));
         let (equipment_id, bill, agencies) = match visit.filter(|_| client.rng.random()) {
-            Some(visit) => (String::new(), bill(visit), [pb::Agency::Customs, pb::Agency::Police]),
+            Some(visit) => (
+                String::new(),
+                bill_number(visit),
+                [pb::Agency::Customs, pb::Agency::Police],
+            ),
             None => (
                 case.equipment_id,
                 String::new(),
@@ -45,7 +49,7 @@ pub(super) async fn run(mut client: Client) {
         }
         release(&mut client, case.number, false).await;
         client.pause(shared.options.pause * 2).await;
-        four_eyes(&mut client, |context, reason| {
+        request_four_eyes_action(&mut client, |context, reason| {
             Request::LiftHold(pb::LiftHoldRequest {
                 context,
                 equipment_id: equipment_id.clone(),
@@ -62,10 +66,10 @@ pub(super) async fn run(mut client: Client) {
 pub(super) async fn maintain_watch_list(mut client: Client) {
     let shared = client.shared.clone();
     let listed = shared.plan.visits().iter();
-    let listed = listed.filter(|visit| flaw(visit) == Some(Flaw::Listed));
+    let listed = listed.filter(|visit| flaw(visit) == Some(Flaw::OnWatchList));
     let rows = Vec::from_iter(listed.map(|visit| format!(",{},tip-off\n", visit.equipment)));
     let list = format!("Name,Container,Reason\n{}", rows.concat());
-    while !shared.is_calm() {
+    while !shared.is_winding_down() {
         let request = pb::ImportWatchlistRequest {
             context: client.context("lists", "analyst"),
             name: "tips".to_owned(),

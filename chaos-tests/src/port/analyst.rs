@@ -29,7 +29,7 @@ pub(super) async fn run(mut client: Client) {
             false => options.operator_pause * 2,
         };
         client.pause(pause).await;
-        if client.shared.is_calm() || !client.shared.operators_enabled() {
+        if client.shared.is_winding_down() || !client.shared.operators_enabled() {
             continue;
         }
         let Some(active) = fetch_active_policy(&mut client).await else {
@@ -70,7 +70,7 @@ async fn fetch_active_policy(client: &mut Client) -> Option<pb::Policy> {
 
 /// Gives the policy new random sampling rates, high enough to matter in a short run. Sometimes adds a passive check,
 /// and occasionally disables selection so that everything is scanned.
-fn with_selection(client: &mut Client, active: pb::Policy, first: bool) -> pb::Policy {
+fn with_selection(client: &mut Client, active: pb::Policy, is_first_activation: bool) -> pb::Policy {
     let Ok(mut policy) = decode_policy(active.clone()) else {
         return active;
     };
@@ -81,9 +81,14 @@ fn with_selection(client: &mut Client, active: pb::Policy, first: bool) -> pb::P
         passive: Vec::from_iter(rng.random_ratio(1, 4).then_some(Modality::Radiation)),
         ..SelectionPolicy::with_budget(600_000)
     };
-    policy.selection = (first || rng.random_ratio(7, 8)).then_some(section);
+    policy.selection = (is_first_activation || rng.random_ratio(7, 8)).then_some(section);
     policy.image_review = client.shared.options.image_review.then(|| ImageReviewPolicy {
-        share_ppm: CERTAIN_PPM / if first || rng.random_ratio(3, 4) { 1 } else { 2 },
+        share_ppm: CERTAIN_PPM
+            / if is_first_activation || rng.random_ratio(3, 4) {
+                1
+            } else {
+                2
+            },
         second_read_ppm: CERTAIN_PPM / 2,
         ..ImageReviewPolicy::default()
     });

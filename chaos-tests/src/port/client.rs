@@ -44,7 +44,7 @@ impl Client {
 
     /// Like `send`, for a request that is already in an `Arc`.
     pub(super) async fn send_shared(&mut self, request: &Arc<Request>) -> CallOutcome {
-        let Some((node, _)) = self.shared.nodes.any(&mut self.rng) else {
+        let Some((node, _)) = self.shared.nodes.choose_random(&mut self.rng) else {
             tokio::time::sleep(self.shared.options.pause).await;
             return CallOutcome::Unknown;
         };
@@ -65,7 +65,7 @@ impl Client {
     }
 
     /// Lists one page of inspections at these stages, using a local read on a random node.
-    pub(super) async fn inspections_at(&mut self, stages: &[pb::Stage]) -> Vec<pb::Inspection> {
+    pub(super) async fn list_inspections(&mut self, stages: &[pb::Stage]) -> Vec<pb::Inspection> {
         let request = Request::ListInspections(pb::ListInspectionsRequest {
             stages: stages.iter().map(|stage| (*stage).into()).collect(),
             page_size: 20,
@@ -94,7 +94,7 @@ impl Client {
     /// Returns `true` with the per-mille probability that `rate` selects. Always `false` once the workload winds down.
     pub(super) fn misbehaves(&mut self, rate: impl Fn(&Misbehaviour) -> u32) -> bool {
         let roll = self.rng.random_range(0..1000);
-        !self.shared.is_calm() && roll < rate(&self.shared.options.misbehaviour)
+        !self.shared.is_winding_down() && roll < rate(&self.shared.options.misbehaviour)
     }
 
     /// Sleeps for a random time that averages `mean`.
@@ -115,7 +115,7 @@ impl Client {
 }
 
 /// Returns whether the ledger caches this refusal, so that a retry with the same id is refused again.
-pub fn is_final(reason: &str) -> bool {
+pub fn is_final_refusal(reason: &str) -> bool {
     // These refusals occur during bootstrap or an upgrade and are not cached.
     let transient = [RefusalReason::NotFounded, RefusalReason::VersionNotActive];
     RefusalReason::ALL
@@ -123,11 +123,14 @@ pub fn is_final(reason: &str) -> bool {
         .any(|known| !transient.contains(known) && known.as_str() == reason)
 }
 
+#[doc(hidden)]
+pub use self::is_final_refusal as is_final;
+
 /// Returns whether a retry would have the same outcome.
 pub(super) fn is_final_outcome(outcome: &CallOutcome) -> bool {
     match outcome {
         CallOutcome::Applied(_) => true,
-        CallOutcome::Refused(reason) => is_final(reason),
+        CallOutcome::Refused(reason) => is_final_refusal(reason),
         CallOutcome::Unknown => false,
     }
 }

@@ -39,7 +39,7 @@ impl PortTime {
     }
 
     /// Converts milliseconds of port time to real time.
-    pub(super) fn real_wait(&self, port_ms: u64) -> Duration {
+    pub(super) fn real_duration(&self, port_ms: u64) -> Duration {
         Duration::try_from_secs_f64(port_ms as f64 / 1000.0 / self.speed).unwrap_or(Duration::MAX)
     }
 }

@@ -36,7 +36,7 @@ impl CalledTruck {
 
 impl Truck {
     /// Handles a call-up by starting the truck's trip to the lane.
-    pub(super) fn call(
+    pub(super) fn call_up(
         &mut self,
         device: &Arc<Device>,
         client: &mut Client,
@@ -52,22 +52,22 @@ impl Truck {
         {
             return;
         }
-        let is_no_show = client.misbehaves(|share| share.no_show);
+        let is_no_show = client.misbehaves(|rates| rates.no_show);
         if is_no_show {
             device.shared.counts().record_event("no_show");
         }
-        let reports_twice = client.misbehaves(|share| share.repeat);
+        let reports_twice = client.misbehaves(|rates| rates.repeat);
         let jitter_ms = client.rng.random_range(0..2_000);
         let (shared, lane) = (device.shared.clone(), device.lane);
         let called_equipment = equipment.clone();
         let drive = tokio::spawn(async move {
             if is_no_show {
-                shared.wait_until_calm().await;
+                shared.wait_for_wind_down().await;
             }
             let visit = shared.plan.visit(&equipment);
             let travel_ms = visit.map_or(DEFAULT_TRAVEL_MS, portcullis_simulator::Visit::travel_ms);
-            let time = shared.time().await;
-            tokio::time::sleep(time.real_wait(travel_ms + jitter_ms)).await;
+            let time = shared.port_clock().await;
+            tokio::time::sleep(time.real_duration(travel_ms + jitter_ms)).await;
             shared.counts().record_event("arrived");
             // Replaces any earlier position: a container is at one lane at a time.
             shared.containers().at_lane.insert(equipment.clone(), lane);
@@ -101,15 +101,15 @@ pub(super) fn handle_barrier_order(device: &Device, node: u64, order: ToDevice) 
     let obeyed = {
         let mut containers = device.shared.containers();
         let is_at_lane = containers.at_lane.get(&equipment) == Some(&device.lane);
-        let verdict = state.barrier.judge(lane_epoch, entry, is_at_lane);
-        verdict.is_ok() && containers.leave(&equipment, device.lane)
+        let verdict = state.barrier.validate_order(lane_epoch, entry, is_at_lane);
+        verdict.is_ok() && containers.leave_lane(&equipment, device.lane)
     };
     device.shared.counts().record_event(match (obeyed, open) {
         (false, _) => "barrier_refused",
         (true, true) => "barrier_open",
         (true, false) => "barrier_shut",
     });
-    device.shared.recorder.order(BarrierOrder {
+    device.shared.recorder.record_barrier_order(BarrierOrder {
         given: Moment {
             order: 0,
             at: device.shared.recorder.elapsed(),
@@ -169,7 +169,7 @@ mod tests {
         for _ in 0..calls {
             for _ in 0..2 {
                 // A repeated call-up while the truck is en route must not cause a second arrival.
-                truck.call(&device, &mut client, equipment.clone(), to_lane.clone());
+                truck.call_up(&device, &mut client, equipment.clone(), to_lane.clone());
             }
             tokio::time::sleep(std::time::Duration::from_secs(3600)).await;
         }
@@ -181,17 +181,17 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn no_show_arrives_once_port_is_calm() {
+    async fn no_show_arrives_during_wind_down() {
         let (port, device) = port_with_controller(1000);
         let mut client = Client::new(&port.shared, "controller-1");
         let (to_lane, mut received) = mpsc::channel(64);
         let to_lane = LaneSender::from(to_lane);
         let mut truck = Truck::default();
         let equipment = port.shared.plan.visits()[0].equipment.clone();
-        truck.call(&device, &mut client, equipment, to_lane);
+        truck.call_up(&device, &mut client, equipment, to_lane);
         let hour = std::time::Duration::from_secs(3600);
         assert!(tokio::time::timeout(hour, received.recv()).await.is_err());
-        port.calm();
+        port.wind_down();
         assert!(tokio::time::timeout(hour, received.recv()).await.unwrap().is_some());
     }
 

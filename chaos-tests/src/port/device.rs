@@ -13,7 +13,7 @@ use portcullis_domain::lane::DeviceKind;
 use portcullis_domain::message::ToDevice;
 use portcullis_domain::reading::SignedReading;
 use portcullis_wire::device::Hello;
-use portcullis_wire::status::LaneHome;
+use portcullis_wire::status::LaneOwner;
 use rand::RngExt as _;
 use tokio::time::timeout;
 use tonic::Status;
@@ -68,15 +68,15 @@ impl Device {
     pub(super) async fn run(self: Arc<Self>) {
         let mut client = Client::new(&self.shared, self.id.as_str());
         // The current time exceeds every earlier boot id, including those from a previous run against this cluster.
-        self.state().boot = self.shared.time().await.now().0;
+        self.state().boot = self.shared.port_clock().await.now().0;
         loop {
             // Every connection is dropped eventually, and some after a few seconds.
-            let lifetime_ms = match client.misbehaves(|share| share.drop) {
+            let lifetime_ms = match client.misbehaves(|rates| rates.drop) {
                 true => client.rng.random_range(300..10_000),
                 false => client.rng.random_range(20_000..120_000),
             };
             let attached = async {
-                if client.misbehaves(|share| share.twice) {
+                if client.misbehaves(|rates| rates.twice) {
                     self.shared.counts().record_event("attached_twice");
                     let (first, second) = (self.run_attachment(), self.run_attachment());
                     tokio::join!(first, second);
@@ -88,7 +88,7 @@ impl Device {
             if dropped {
                 self.shared.counts().record_event("dropped");
             }
-            if dropped && client.rng.random_range(0..3) == 0 && !self.shared.is_calm() {
+            if dropped && client.rng.random_range(0..3) == 0 && !self.shared.is_winding_down() {
                 let mut state = self.state();
                 state.boot += 1;
                 state.sequence = 0;
@@ -106,14 +106,14 @@ impl Device {
             (state.boot, state.attachments)
         };
         let mut client = Client::new(&self.shared, format!("{}/{count}", self.id));
-        let Some((mut node, channel)) = self.shared.nodes.any(&mut client.rng) else {
+        let Some((mut node, channel)) = self.shared.nodes.choose_random(&mut client.rng) else {
             return;
         };
         // Every other attachment insists on the node that runs the lane (its home node), instead of accepting a relay.
         let home_only = count % 2 == 0;
         let mut result = self.attach(channel, boot, home_only).await;
         if let Err(status) = &result
-            && let Some(home) = LaneHome::from_status(status)
+            && let Some(home) = LaneOwner::from_status(status)
             && let Some(channel) = self.shared.nodes.channel(home.node.0)
         {
             self.shared.counts().record_event("sent_home");
@@ -124,7 +124,7 @@ impl Device {
             self.shared.counts().record_event("attach_failed");
             return;
         };
-        let mut handler = MessageHandler::new(self, client, node, attachment.to_lane());
+        let mut handler = MessageHandler::new(self, client, node, attachment.sender());
         while let Ok(message) = attachment.next().await {
             handler.handle(message);
         }
@@ -177,7 +177,7 @@ impl MessageHandler {
             (_, ToDevice::Refused { reason, .. }) => count_event(&format!("device_refused {reason}")),
             (DeviceKind::Controller, ToDevice::CallUp { equipment, .. }) => {
                 self.truck
-                    .call(&self.device, &mut self.client, equipment, self.to_lane.clone());
+                    .call_up(&self.device, &mut self.client, equipment, self.to_lane.clone());
             }
             (DeviceKind::Controller, order @ ToDevice::Barrier { .. }) => {
                 controller::handle_barrier_order(&self.device, self.node, order);

@@ -14,8 +14,8 @@ pub(super) enum Flaw {
     OtherPort,
     UnreadText,
     LateManifest,
-    ContradictingPlan,
-    Listed,
+    ConflictingStowagePlan,
+    OnWatchList,
     /// An export whose gate-in is reported late.
     Export,
 }
@@ -23,10 +23,10 @@ pub(super) enum Flaw {
 pub(super) fn flaw(visit: &Visit) -> Option<Flaw> {
     match visit.index % 10 {
         3 => Some(Flaw::LateManifest),
-        4 => Some(Flaw::ContradictingPlan),
+        4 => Some(Flaw::ConflictingStowagePlan),
         5 => Some(Flaw::OtherPort),
         6 => Some(Flaw::UnreadText),
-        7 => Some(Flaw::Listed),
+        7 => Some(Flaw::OnWatchList),
         8 => Some(Flaw::Export),
         _ => None,
     }
@@ -34,7 +34,7 @@ pub(super) fn flaw(visit: &Visit) -> Option<Flaw> {
 
 /// Returns the bill number. Containers without a flaw share bills. Those on one bill arrive far apart, so that some
 /// arrive after a find on that bill.
-pub(super) fn bill(visit: &Visit) -> String {
+pub(super) fn bill_number(visit: &Visit) -> String {
     match flaw(visit) {
         Some(_) => format!("OWN{}", visit.index),
         None => format!("SHARED{}X{}", visit.index / 40, visit.index % 2),
@@ -42,9 +42,9 @@ pub(super) fn bill(visit: &Visit) -> String {
 }
 
 /// Adds the vessel call, the bill and the flaw to an announcement.
-pub(super) fn complete(announcement: &mut Announcement, visit: &Visit) {
+pub(super) fn add_routing_and_flaw(announcement: &mut Announcement, visit: &Visit) {
     let mut manifest = Manifest::clone(&announcement.manifest);
-    let bill = BillNo::new(&bill(visit)).map(|number| Bill { number, house: false });
+    let bill = BillNo::new(&bill_number(visit)).map(|number| Bill { number, house: false });
     manifest.routing = Routing {
         direction: Some(match flaw(visit) {
             Some(Flaw::OtherPort) => Direction::RemainingOnBoard,
@@ -71,7 +71,7 @@ pub(super) fn complete(announcement: &mut Announcement, visit: &Visit) {
 
 /// Gives a returning container a new voyage and document reference. Otherwise the announcement would be matched to its
 /// ended visit.
-pub(super) fn renumber(manifest: &mut Manifest, earlier_visits: usize) {
+pub(super) fn assign_new_voyage(manifest: &mut Manifest, earlier_visits: usize) {
     for call in manifest
         .routing
         .inbound
@@ -93,12 +93,12 @@ pub(super) fn renumber(manifest: &mut Manifest, earlier_visits: usize) {
 pub(super) fn stowage_plan(announcement: &Announcement, visit: &Visit) -> Option<Announcement> {
     let goods = match flaw(visit)? {
         Flaw::LateManifest => Vec::new(),
-        Flaw::ContradictingPlan => vec![GoodsItem {
+        Flaw::ConflictingStowagePlan => vec![GoodsItem {
             sequence: 1,
             dangerous_goods: Some(81),
             ..GoodsItem::default()
         }],
-        Flaw::OtherPort | Flaw::UnreadText | Flaw::Listed | Flaw::Export => return None,
+        Flaw::OtherPort | Flaw::UnreadText | Flaw::OnWatchList | Flaw::Export => return None,
     };
     let plan = Manifest {
         document: Some(Document {

@@ -25,9 +25,9 @@ pub(super) async fn run(mut client: Client) {
             true => &[Profiled, Queued],
             false => &[Released, UnderReview, Held],
         };
-        let cases = client.inspections_at(stages).await;
+        let cases = client.list_inspections(stages).await;
         let _in_flight = shared.begin_announcement();
-        if shared.is_calm() {
+        if shared.is_winding_down() {
             return;
         }
         let equipment = cases
@@ -38,7 +38,7 @@ pub(super) async fn run(mut client: Client) {
         };
         match client.rng.random_ratio(1, 2) {
             true => amend(&mut client, visit, attempt).await,
-            false => announce_again(&mut client, visit, attempt).await,
+            false => withdraw_and_reannounce(&mut client, visit, attempt).await,
         }
     }
 }
@@ -59,14 +59,14 @@ async fn amend(client: &mut Client, visit: &Visit, attempt: u64) {
     client.write(Request::Amend(request)).await;
 }
 
-async fn announce_again(client: &mut Client, visit: &Visit, attempt: u64) {
+async fn withdraw_and_reannounce(client: &mut Client, visit: &Visit, attempt: u64) {
     let request = pb::WithdrawAnnouncementRequest {
         context: client.context(SOURCE, "gate-clerk"),
         equipment_id: visit.equipment.to_string(),
         reason: "the booking was cancelled".to_owned(),
     };
     if let CallOutcome::Applied(_) = client.write(Request::Withdraw(request)).await {
-        let now = client.shared.time().await.now();
+        let now = client.shared.port_clock().await.now();
         let begin = Timestamp(now.0.saturating_sub(visit.ready_after_ms));
         let request = announce_request(&client.shared, visit, begin, SOURCE, &attempt.to_string());
         client.write(request).await;

@@ -10,8 +10,8 @@ use crate::history::Request;
 pub(super) async fn run(mut client: Client) {
     loop {
         client.pause(client.shared.options.pause).await;
-        let may_leave = containers_at(&mut client, &[pb::Stage::Released, pb::Stage::Seized]).await;
-        let ignores_stage = client.misbehaves(|share| share.wrong_moment);
+        let may_leave = containers_at_stages(&mut client, &[pb::Stage::Released, pb::Stage::Seized]).await;
+        let ignores_stage = client.misbehaves(|rates| rates.wrong_moment);
         let announced = ignores_stage.then(|| {
             let containers = client.shared.containers();
             containers
@@ -22,8 +22,8 @@ pub(super) async fn run(mut client: Client) {
         });
         report_random_departure(&mut client, announced.as_ref().unwrap_or(&may_leave)).await;
         // Few containers await an officer at any one time, so the random choice above rarely picks one.
-        if client.misbehaves(|share| share.wrong_moment * 2) {
-            let undecided = containers_at(&mut client, &[pb::Stage::UnderReview, pb::Stage::Held]).await;
+        if client.misbehaves(|rates| rates.wrong_moment * 2) {
+            let undecided = containers_at_stages(&mut client, &[pb::Stage::UnderReview, pb::Stage::Held]).await;
             report_random_departure(&mut client, &undecided).await;
         }
     }
@@ -41,7 +41,7 @@ async fn report_random_departure(client: &mut Client, candidates: &[String]) {
 }
 
 /// Queries a random node for the containers at the given stages.
-async fn containers_at(client: &mut Client, stages: &[pb::Stage]) -> Vec<String> {
-    let cases = client.inspections_at(stages).await;
+async fn containers_at_stages(client: &mut Client, stages: &[pb::Stage]) -> Vec<String> {
+    let cases = client.list_inspections(stages).await;
     cases.into_iter().map(|case| case.equipment_id).collect()
 }

@@ -14,7 +14,7 @@ const SOURCE: &str = "reading-room";
 /// allocated.
 pub(super) async fn run(mut client: Client) {
     let name = client.name.to_string();
-    while !client.shared.is_calm() {
+    while !client.shared.is_winding_down() {
         client.pause(client.shared.options.pause).await;
         let request = pb::GetImageWorkRequest {
             principal: name.clone(),
@@ -25,7 +25,7 @@ pub(super) async fn run(mut client: Client) {
         };
         let response = pb::GetImageWorkResponse::decode(&*bytes).unwrap_or_default();
         let (work, context) = (response.work.unwrap_or_default(), client.context(SOURCE, &name));
-        let skips = client.misbehaves(|share| share.wrong_moment);
+        let skips = client.misbehaves(|rates| rates.wrong_moment);
         let request = match work.tasks.get(usize::from(skips)) {
             _ if !work.on_duty => Request::StartDuty(pb::StartDutyRequest { context }),
             Some(task) => Request::ReadImage(pb::SubmitImageVerdictRequest {
@@ -45,7 +45,7 @@ pub(super) async fn run(mut client: Client) {
 
 /// Arbitrates until the workload winds down.
 pub(super) async fn arbitrate(mut client: Client) {
-    while !client.shared.is_calm() {
+    while !client.shared.is_winding_down() {
         client.pause(client.shared.options.pause * 2).await;
         let CallOutcome::Applied(bytes) = client
             .send(Request::GetReadingRoom(pb::GetReadingRoomRequest::default()))

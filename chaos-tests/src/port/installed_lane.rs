@@ -24,13 +24,13 @@ const CONVOY_GAP_MS: u64 = 3 * 60 * 1000;
 /// Submits records until the workload winds down. `origin` is the instant at which port time equalled real time.
 pub(super) async fn run(mut client: Client, origin: Timestamp) {
     let shared = client.shared.clone();
-    for number in (0_u64..).take_while(|_| !shared.is_calm()) {
-        let clock = shared.time().await;
-        tokio::time::sleep(clock.real_wait(CONVOY_GAP_MS)).await;
+    for number in (0_u64..).take_while(|_| !shared.is_winding_down()) {
+        let clock = shared.port_clock().await;
+        tokio::time::sleep(clock.real_duration(CONVOY_GAP_MS)).await;
         if number == 0 {
             register(&mut client).await;
         }
-        let mut cases = client.inspections_at(&[Released, UnderReview]).await;
+        let mut cases = client.list_inspections(&[Released, UnderReview]).await;
         cases.retain(|case| shared.containers().announced.contains_key(&case.number));
         cases.shuffle(&mut client.rng);
         let containers = cases
@@ -46,7 +46,7 @@ pub(super) async fn run(mut client: Client, origin: Timestamp) {
                 scanner: scanner.to_owned(),
                 // The cluster only hashes the id. The invariants read the true container from it.
                 record_id: format!("{container}/{number}"),
-                captured_at_ms: origin.0 + clock.real_wait(at_ms).as_millis() as u64,
+                captured_at_ms: origin.0 + clock.real_duration(at_ms).as_millis() as u64,
                 containers: Vec::from_iter((scanner == CAMERA).then(|| container.clone())),
                 files: vec![pb::ScanFile {
                     kind: kind.into(),

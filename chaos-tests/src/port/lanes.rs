@@ -6,7 +6,7 @@ use ed25519_dalek::SigningKey;
 use portcullis_domain::evidence::Modality;
 use portcullis_domain::id::{DeviceId, InvalidId, LaneId, TerminalId};
 use portcullis_domain::lane::{DeviceKind, DeviceSpec, LaneSpec};
-use portcullis_simulator::Outfit;
+use portcullis_simulator::SensorSet;
 use rand::Rng;
 
 /// The terminal of the simulated port.
@@ -24,7 +24,7 @@ pub(super) fn generate(
     let mut lanes = Vec::new();
     for lane in 1..=count {
         let controller = ("controller", DeviceKind::Controller);
-        let modalities = Outfit::Basic.modalities().iter().chain([&OPTIONAL_MODALITY]);
+        let modalities = SensorSet::Basic.modalities().iter().chain([&OPTIONAL_MODALITY]);
         let sensors = modalities.map(|modality| (modality.as_str(), DeviceKind::Sensor(*modality)));
         let mut devices = Vec::new();
         for (name, kind) in [controller].into_iter().chain(sensors) {

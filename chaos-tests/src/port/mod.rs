@@ -48,7 +48,9 @@ use rand::SeedableRng as _;
 use rand_chacha::ChaCha8Rng;
 use tokio::task::JoinSet;
 
-pub use client::is_final;
+#[doc(hidden)]
+pub use self::is_final_refusal as is_final;
+pub use client::is_final_refusal;
 pub use counts::Counts;
 pub use nodes::Nodes;
 pub use options::{Misbehaviour, PortOptions};
@@ -72,7 +74,7 @@ pub struct Port {
     lanes: Vec<LaneSpec>,
     keys: BTreeMap<DeviceId, SigningKey>,
     clients: JoinSet<()>,
-    installed_lane: Option<Timestamp>,
+    installed_lane_origin: Option<Timestamp>,
 }
 
 impl Port {
@@ -99,7 +101,7 @@ impl Port {
             lanes,
             keys,
             clients: JoinSet::new(),
-            installed_lane: None,
+            installed_lane_origin: None,
         })
     }
 
@@ -111,7 +113,7 @@ impl Port {
     /// Adds a lane of installed equipment. Call this before `start`. Port time must have equalled real time at
     /// `origin`.
     pub fn add_installed_lane(&mut self, origin: Timestamp) {
-        self.installed_lane = Some(origin);
+        self.installed_lane_origin = Some(origin);
     }
 
     /// Spawns all clients on the current runtime. They wait until the port clock has been synchronised with a node.
@@ -148,7 +150,7 @@ impl Port {
                 tasks.spawn(agency::maintain_watch_list(client("list-keeper".to_owned())));
             }
         }
-        if let Some(origin) = self.installed_lane {
+        if let Some(origin) = self.installed_lane_origin {
             tasks.spawn(installed_lane::run(client("installed-lane".to_owned()), origin));
         }
         if shared.options.image_review {
@@ -169,8 +171,13 @@ impl Port {
 
     /// Winds the workload down: stops misbehaviour and new announcements, reopens closed lanes and undrains nodes. All
     /// open inspections can then be concluded, and officers decide the remaining cases.
+    pub fn wind_down(&self) {
+        self.shared.winding_down.send_replace(true);
+    }
+
+    #[doc(hidden)]
     pub fn calm(&self) {
-        self.shared.calm.send_replace(true);
+        self.wind_down()
     }
 
     /// Enables or disables the operator and the analyst. A disabled operator still reopens lanes and undrains nodes.
@@ -190,7 +197,7 @@ impl Port {
 
     /// Returns the open inspections in ascending order. An inspection is open from its acknowledged announcement until
     /// a watcher sees it concluded, withdrawn or decided on documents.
-    pub fn open(&self) -> Vec<u64> {
+    pub fn open_inspections(&self) -> Vec<u64> {
         let containers = self.shared.containers();
         let open = containers
             .announced
@@ -199,11 +206,16 @@ impl Port {
         open.copied().collect()
     }
 
+    #[doc(hidden)]
+    pub fn open(&self) -> Vec<u64> {
+        self.open_inspections()
+    }
+
     /// Queries the cluster and returns a one-line status for each open inspection.
-    pub async fn open_cases(&self) -> Vec<String> {
+    pub async fn describe_open_inspections(&self) -> Vec<String> {
         let mut client = Client::new(&self.shared, "open-cases");
         let mut cases = Vec::new();
-        for inspection in self.open() {
+        for inspection in self.open_inspections() {
             let request = Request::GetInspection(pb::GetInspectionRequest {
                 target: Some(pb::get_inspection_request::Target::Inspection(inspection)),
                 ..pb::GetInspectionRequest::default()
@@ -227,10 +239,15 @@ impl Port {
         cases
     }
 
+    #[doc(hidden)]
+    pub async fn open_cases(&self) -> Vec<String> {
+        self.describe_open_inspections().await
+    }
+
     /// Returns true if no inspection is open and no announcement is in flight. Once true after `wind_down`, it stays
     /// true.
     pub fn is_settled(&self) -> bool {
-        self.shared.in_flight_announcements() == 0 && self.open().is_empty()
+        self.shared.in_flight_announcements() == 0 && self.open_inspections().is_empty()
     }
 
     /// Returns a copy of the history so far, for checks while the workload runs.
@@ -313,11 +330,11 @@ mod tests {
         containers.at_lane.insert(equipment.clone(), LaneId(1));
         containers.at_lane.insert(equipment.clone(), LaneId(2));
         assert!(
-            !containers.leave(&equipment, LaneId(1)),
+            !containers.leave_lane(&equipment, LaneId(1)),
             "the container moved to lane 2"
         );
-        assert!(containers.leave(&equipment, LaneId(2)));
-        assert!(!containers.leave(&equipment, LaneId(2)));
+        assert!(containers.leave_lane(&equipment, LaneId(2)));
+        assert!(!containers.leave_lane(&equipment, LaneId(2)));
     }
 
     #[tokio::test]
@@ -325,8 +342,8 @@ mod tests {
         let mut port = port(1);
         port.start();
         tokio::task::yield_now().await;
-        port.calm();
-        assert!(port.open().is_empty());
+        port.wind_down();
+        assert!(port.open_inspections().is_empty());
         let history = tokio::time::timeout(Duration::from_secs(5), port.stop()).await.unwrap();
         assert!(history.operations.is_empty() && history.orders.is_empty());
     }

@@ -38,10 +38,15 @@ impl Nodes {
     }
 
     /// Returns a random node, or `None` if the list is empty.
-    pub fn any(&self, rng: &mut impl Rng) -> Option<(u64, Channel)> {
+    pub fn choose_random(&self, rng: &mut impl Rng) -> Option<(u64, Channel)> {
         let nodes = self.nodes();
         let (id, channel) = nodes.iter().choose(rng)?;
         Some((*id, channel.clone()))
+    }
+
+    #[doc(hidden)]
+    pub fn any(&self, rng: &mut impl Rng) -> Option<(u64, Channel)> {
+        self.choose_random(rng)
     }
 
     fn nodes(&self) -> MutexGuard<'_, BTreeMap<u64, Channel>> {

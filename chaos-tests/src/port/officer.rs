@@ -20,7 +20,7 @@ pub(super) async fn run(mut client: Client) {
         };
         let ruling = random_ruling(&mut client, stage);
         let request = adjudication(&mut client, inspection, ruling);
-        if client.misbehaves(|share| share.together) {
+        if client.misbehaves(|rates| rates.together) {
             // A colleague rules on the same case concurrently, possibly with a different result.
             let colleague_ruling = self::random_ruling(&mut client, stage);
             let colleague_request = adjudication(&mut colleague, inspection, colleague_ruling);
@@ -31,7 +31,7 @@ pub(super) async fn run(mut client: Client) {
         } else {
             client.send_with_retries(&request).await;
         }
-        if client.misbehaves(|share| share.repeat) {
+        if client.misbehaves(|rates| rates.repeat) {
             client.send_shared(&request).await;
         }
     }
@@ -39,11 +39,13 @@ pub(super) async fn run(mut client: Client) {
 
 /// Picks a case to rule on. Sometimes picks one that is not ready yet or is already closed.
 async fn choose_case(client: &mut Client) -> Option<(u64, pb::Stage)> {
-    if client.misbehaves(|share| share.wrong_moment) {
+    if client.misbehaves(|rates| rates.wrong_moment) {
         let announced: Vec<u64> = client.shared.containers().announced.keys().copied().collect();
         return Some((*announced.choose(&mut client.rng)?, pb::Stage::Unspecified));
     }
-    let cases = client.inspections_at(&[pb::Stage::UnderReview, pb::Stage::Held]).await;
+    let cases = client
+        .list_inspections(&[pb::Stage::UnderReview, pb::Stage::Held])
+        .await;
     let case = cases.choose(&mut client.rng)?;
     Some((case.number, case.stage()))
 }

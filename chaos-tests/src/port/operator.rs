@@ -10,7 +10,7 @@ use portcullis_proto::v1 as pb;
 use rand::RngExt as _;
 use rand::seq::IndexedRandom as _;
 
-use super::client::{Client, is_final};
+use super::client::{Client, is_final_refusal};
 use crate::history::Request;
 use crate::write::CallOutcome;
 
@@ -32,8 +32,8 @@ pub(super) async fn run(mut client: Client, lanes: Vec<LaneSpec>) {
     }
     loop {
         client.pause(client.shared.options.operator_pause).await;
-        if client.shared.is_calm() || !client.shared.operators_enabled() {
-            restore(&mut client, &mut out_of_service).await;
+        if client.shared.is_winding_down() || !client.shared.operators_enabled() {
+            return_to_service(&mut client, &mut out_of_service).await;
             continue;
         }
         let Some(lane) = lanes.choose(&mut client.rng) else {
@@ -43,7 +43,7 @@ pub(super) async fn run(mut client: Client, lanes: Vec<LaneSpec>) {
             // Close at most one lane, so that the port keeps making progress.
             0 if out_of_service.closed.is_empty() && lanes.len() > 1 => {
                 out_of_service.closed.insert(lane.id);
-                send_as_operator(&mut client, |context| close(lane.id, context)).await;
+                send_as_operator(&mut client, |context| close_lane_request(lane.id, context)).await;
             }
             1 => redefine(&mut client, lane).await,
             2 => {
@@ -66,7 +66,7 @@ pub(super) async fn run(mut client: Client, lanes: Vec<LaneSpec>) {
             4 if client.shared.options.archive => {
                 set_retention(&mut client).await;
             }
-            _ => restore(&mut client, &mut out_of_service).await,
+            _ => return_to_service(&mut client, &mut out_of_service).await,
         }
     }
 }
@@ -102,7 +102,7 @@ async fn set_retention(client: &mut Client) -> CallOutcome {
     .await
 }
 
-async fn restore(client: &mut Client, out_of_service: &mut OutOfService) {
+async fn return_to_service(client: &mut Client, out_of_service: &mut OutOfService) {
     for lane in out_of_service.closed.clone() {
         let response = send_as_operator(client, |context| {
             Request::OpenLane(pb::OpenLaneRequest {
@@ -112,7 +112,7 @@ async fn restore(client: &mut Client, out_of_service: &mut OutOfService) {
             })
         })
         .await;
-        if is_settled(&response) {
+        if is_final_outcome(&response) {
             out_of_service.closed.remove(&lane);
         }
     }
@@ -121,22 +121,22 @@ async fn restore(client: &mut Client, out_of_service: &mut OutOfService) {
             Request::UndrainNode(pb::UndrainNodeRequest { context, node })
         })
         .await;
-        if is_settled(&response) {
+        if is_final_outcome(&response) {
             out_of_service.drained.remove(&node);
         }
     }
 }
 
 /// Returns true if the request was applied or permanently refused, for example because the node has left.
-fn is_settled(response: &CallOutcome) -> bool {
+fn is_final_outcome(response: &CallOutcome) -> bool {
     match response {
         CallOutcome::Applied(_) => true,
-        CallOutcome::Refused(reason) => is_final(reason),
+        CallOutcome::Refused(reason) => is_final_refusal(reason),
         CallOutcome::Unknown => false,
     }
 }
 
-fn close(lane: LaneId, context: Option<pb::RequestContext>) -> Request {
+fn close_lane_request(lane: LaneId, context: Option<pb::RequestContext>) -> Request {
     Request::CloseLane(pb::CloseLaneRequest {
         context,
         lane: lane.0,

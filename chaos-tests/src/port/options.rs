@@ -126,11 +126,11 @@ impl Misbehaviour {
 
     /// Maps a random value in `0..1000` to a sensor fault, if any.
     pub(super) fn sensor_fault(&self, mut draw: u32) -> Option<SensorFault> {
-        for (kind, share) in SensorFault::ALL.into_iter().zip(self.misdeeds) {
-            if draw < share {
+        for (kind, rate) in SensorFault::ALL.into_iter().zip(self.misdeeds) {
+            if draw < rate {
                 return Some(kind);
             }
-            draw -= share;
+            draw -= rate;
         }
         None
     }
@@ -201,9 +201,9 @@ mod tests {
     #[test]
     fn sensor_faults_match_configured_rates() {
         let rates = Misbehaviour::default();
-        for (kind, share) in SensorFault::ALL.into_iter().zip(rates.misdeeds) {
+        for (kind, rate) in SensorFault::ALL.into_iter().zip(rates.misdeeds) {
             let drawn = (0..1000).filter(|draw| rates.sensor_fault(*draw) == Some(kind)).count();
-            assert_eq!(drawn, share as usize, "{}", kind.as_str());
+            assert_eq!(drawn, rate as usize, "{}", kind.as_str());
         }
         assert_eq!(Misbehaviour::NONE.sensor_fault(0), None);
     }

@@ -18,7 +18,7 @@ pub(super) async fn run(mut client: Client) {
     let mut rules = VecDeque::new();
     for number in 0_u32.. {
         client.pause(client.shared.options.operator_pause).await;
-        if client.shared.is_calm() {
+        if client.shared.is_winding_down() {
             return;
         }
         let request = pb::AddRuleRequest {

@@ -19,9 +19,9 @@ const CAPTURED_AT_MS: u64 = 100_000_000_000;
 /// Submits scans, some of them with a vendor's alarm, until the workload winds down.
 pub(super) async fn run(mut client: Client) {
     let (shared, mut is_registered) = (client.shared.clone(), false);
-    let (pauses, alarm_every) = if shared.options.image_review { (1, 8) } else { (6, 2) };
-    for number in (0_u64..).take_while(|_| !shared.is_calm()) {
-        client.pause(shared.options.pause * pauses).await;
+    let (pause_factor, alarm_every) = if shared.options.image_review { (1, 8) } else { (6, 2) };
+    for number in (0_u64..).take_while(|_| !shared.is_winding_down()) {
+        client.pause(shared.options.pause * pause_factor).await;
         if !is_registered {
             let request = pb::DefineScannerRequest {
                 context: client.context(NAME, "operator"),

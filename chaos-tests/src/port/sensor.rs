@@ -47,8 +47,13 @@ impl Sensor {
         }
         while self.tasks.try_join_next().is_some() {}
         let draw = client.rng.random_range(0..1000);
-        let calm = device.shared.is_calm();
-        let fault = device.shared.options.misbehaviour.sensor_fault(draw).filter(|_| !calm);
+        let winding_down = device.shared.is_winding_down();
+        let fault = device
+            .shared
+            .options
+            .misbehaviour
+            .sensor_fault(draw)
+            .filter(|_| !winding_down);
         device.shared.counts().record_event(&match fault {
             Some(fault) => format!("pass {}", fault.as_str()),
             None => "pass honest".to_owned(),
@@ -56,7 +61,7 @@ impl Sensor {
         let (inspection, pass) = (target.inspection, target.pass);
         let can_replay = !device.state().past_readings.is_empty();
         let can_affect_whole_pass =
-            |fault: SensorFault| fault.can_spoil_all() && (fault != SensorFault::Replay || can_replay);
+            |fault: SensorFault| fault.can_invalidate_pass() && (fault != SensorFault::Replay || can_replay);
         let scan = ScanTask {
             device: device.clone(),
             target,
@@ -104,10 +109,10 @@ impl ScanTask {
             self.send_pass_ended().await;
         }
         let started = Instant::now();
-        let time = shared.time().await;
+        let time = shared.port_clock().await;
         if let Some(visit) = shared.plan.visit(&self.target.equipment) {
-            for (number, (sample, content)) in (1..).zip(shared.source.readings(self.target.modality, visit)) {
-                let due = started + time.real_wait(ReadingSource::captured_after_ms(sample));
+            for (number, (sample, content)) in (1..).zip(shared.reading_source.readings(self.target.modality, visit)) {
+                let due = started + time.real_duration(ReadingSource::captured_after_ms(sample));
                 tokio::time::sleep_until(due).await;
                 // The weighbridge and camera send a single reading, so any fault applies to that reading.
                 let single = matches!(self.target.modality, Modality::Weighbridge | Modality::Ocr);
@@ -130,7 +135,7 @@ impl ScanTask {
     ) -> bool {
         let fault = self.fault.filter(|_| inject_fault);
         let device = &self.device;
-        let now = device.shared.time().await.now();
+        let now = device.shared.port_clock().await.now();
         let (boot, sequence) = {
             let mut state = device.state();
             if fault == Some(SensorFault::Gap) {

@@ -7,7 +7,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use portcullis_domain::equipment::EquipmentId;
 use portcullis_domain::id::LaneId;
 use portcullis_proto::v1 as pb;
-use portcullis_simulator::{Outfit, PortPlan, ReadingSource};
+use portcullis_simulator::{PortPlan, ReadingSource, SensorSet};
 use prost::Message as _;
 use tokio::sync::watch;
 
@@ -23,9 +23,9 @@ pub(super) struct Shared {
     pub(super) nodes: Nodes,
     pub(super) recorder: Recorder,
     pub(super) plan: PortPlan,
-    pub(super) source: ReadingSource,
+    pub(super) reading_source: ReadingSource,
     pub(super) clock: watch::Sender<Option<PortTime>>,
-    pub(super) calm: watch::Sender<bool>,
+    pub(super) winding_down: watch::Sender<bool>,
     pub(super) operators_enabled: AtomicBool,
     in_flight_announcements: AtomicUsize,
     counts: Mutex<Counts>,
@@ -49,7 +49,7 @@ pub(super) struct ContainerTracker {
     /// Inspections that watchers saw concluded, withdrawn or closed.
     pub(super) concluded: BTreeSet<u64>,
     /// For each container, the inspections whose visit a watcher saw end.
-    pub(super) ended: BTreeMap<String, BTreeSet<u64>>,
+    pub(super) ended_visits: BTreeMap<String, BTreeSet<u64>>,
     /// For each inspection, the latest known log entry and whether it left the inspection decided without a scan. An
     /// amendment or a rule can undo that decision.
     decided_on_documents: BTreeMap<u64, (u64, bool)>,
@@ -75,7 +75,7 @@ impl ContainerTracker {
     }
 
     /// Removes a container from `lane`. Returns false if it was not there.
-    pub(super) fn leave(&mut self, equipment: &EquipmentId, lane: LaneId) -> bool {
+    pub(super) fn leave_lane(&mut self, equipment: &EquipmentId, lane: LaneId) -> bool {
         let is_at_lane = self.at_lane.get(equipment) == Some(&lane);
         if is_at_lane {
             self.at_lane.remove(equipment);
@@ -87,13 +87,13 @@ impl ContainerTracker {
 impl Shared {
     pub(super) fn new(options: PortOptions, nodes: Nodes, plan: PortPlan) -> Self {
         Self {
-            source: ReadingSource::new(plan.seed(), Outfit::Basic),
+            reading_source: ReadingSource::new(plan.seed(), SensorSet::Basic),
             options,
             nodes,
             recorder: Recorder::new(),
             plan,
             clock: watch::Sender::new(None),
-            calm: watch::Sender::new(false),
+            winding_down: watch::Sender::new(false),
             operators_enabled: AtomicBool::new(true),
             in_flight_announcements: AtomicUsize::new(0),
             counts: Mutex::default(),
@@ -151,13 +151,13 @@ impl Shared {
     }
 
     /// Returns true once the workload is winding down and clients have stopped misbehaving.
-    pub(super) fn is_calm(&self) -> bool {
-        *self.calm.borrow()
+    pub(super) fn is_winding_down(&self) -> bool {
+        *self.winding_down.borrow()
     }
 
-    pub(super) async fn wait_until_calm(&self) {
+    pub(super) async fn wait_for_wind_down(&self) {
         // Cannot fail, because `self` owns the sender.
-        let _ = self.calm.subscribe().wait_for(|calm| *calm).await;
+        let _ = self.winding_down.subscribe().wait_for(|value| *value).await;
     }
 
     /// Counts an announcement as in flight until the returned guard is dropped.
@@ -175,7 +175,7 @@ impl Shared {
     }
 
     /// Returns the port clock, waiting for its first synchronisation if necessary.
-    pub(super) async fn time(&self) -> PortTime {
+    pub(super) async fn port_clock(&self) -> PortTime {
         let mut clock = self.clock.subscribe();
         match clock.wait_for(Option::is_some).await.map(|time| *time) {
             Ok(Some(time)) => time,

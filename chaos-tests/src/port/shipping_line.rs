@@ -22,13 +22,13 @@ pub(super) async fn run(mut client: Client) {
     let shared = client.shared.clone();
     for batch in 0_u64.. {
         let interval_ms = MEAN_BATCH_SIZE / TRAFFIC_SHARE / shared.options.per_minute * 60_000.0;
-        let wait = shared.time().await.real_wait(interval_ms as u64);
+        let wait = shared.port_clock().await.real_duration(interval_ms as u64);
         client.pause(wait).await;
         let _in_flight = shared.begin_announcement();
-        if shared.is_calm() {
+        if shared.is_winding_down() {
             return;
         }
-        let now = shared.time().await.now();
+        let now = shared.port_clock().await.now();
         let count = client.rng.random_range(2..7);
         let mut requests = Vec::new();
         for index in 0..count {
@@ -45,7 +45,7 @@ pub(super) async fn run(mut client: Client) {
                 &format!("{batch}.{index}"),
             )));
         }
-        if client.misbehaves(|share| share.repeat) {
+        if client.misbehaves(|rates| rates.repeat) {
             requests.push(requests[0].clone());
         }
         submit_with_retries(&mut client, &requests).await;
@@ -56,7 +56,7 @@ pub(super) async fn run(mut client: Client) {
 async fn submit_with_retries(client: &mut Client, requests: &[Arc<Request>]) {
     for _ in 0..MAX_ATTEMPTS {
         let mut responses = Vec::new();
-        if let Some((node, _)) = client.shared.nodes.any(&mut client.rng) {
+        if let Some((node, _)) = client.shared.nodes.choose_random(&mut client.rng) {
             responses = client.shared.submit(&client.name, node, requests).await;
         }
         if !responses.is_empty() && responses.iter().all(is_final_outcome) {

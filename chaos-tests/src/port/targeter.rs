@@ -21,28 +21,28 @@ pub(super) async fn run(mut client: Client) {
     let mut holds = Vec::new();
     loop {
         client.pause(client.shared.options.pause).await;
-        if client.shared.is_calm() {
+        if client.shared.is_winding_down() {
             return;
         }
         match client.rng.random_range(0..10) {
-            0..3 => holds.extend(hold(&mut client).await),
+            0..3 => holds.extend(place_hold(&mut client).await),
             3..5 => waive(&mut client).await,
             5..8 => examine(&mut client).await,
             8 => refer(&mut client).await,
             _ => reverse_seizure(&mut client).await,
         }
         if holds.len() > MAX_HOLDS {
-            lift(&mut client, holds.remove(0)).await;
+            lift_hold(&mut client, holds.remove(0)).await;
         }
     }
 }
 
 pub(super) async fn random_case(client: &mut Client, stages: &[pb::Stage]) -> Option<pb::Inspection> {
-    client.inspections_at(stages).await.choose(&mut client.rng).cloned()
+    client.list_inspections(stages).await.choose(&mut client.rng).cloned()
 }
 
 /// Places a hold on a container at any stage, including one not yet announced. Returns its id on success.
-async fn hold(client: &mut Client) -> Option<String> {
+async fn place_hold(client: &mut Client) -> Option<String> {
     let case = match client.rng.random_range(0..3) {
         0 => None,
         1 => random_case(client, &[Profiled, Queued, Assigned, InPass]).await,
@@ -60,7 +60,7 @@ async fn hold(client: &mut Client) -> Option<String> {
     };
     let response = client.write(Request::PlaceHold(request)).await;
     if let Some(case) = case {
-        release_alone(client, case.number).await;
+        attempt_solo_release(client, case.number).await;
     }
     matches!(response, CallOutcome::Applied(_)).then_some(equipment_id)
 }
@@ -73,7 +73,7 @@ fn next_unannounced(client: &Client) -> Option<String> {
     next.map(ToString::to_string)
 }
 
-async fn release_alone(client: &mut Client, inspection: u64) {
+async fn attempt_solo_release(client: &mut Client, inspection: u64) {
     let emergency = client.rng.random();
     release(client, inspection, emergency).await;
 }
@@ -93,7 +93,10 @@ pub(super) async fn release(client: &mut Client, inspection: u64, emergency: boo
 
 /// Requests an action that needs four-eyes approval. Usually attempts self-approval, then usually has a colleague
 /// approve.
-pub(super) async fn four_eyes(client: &mut Client, request: impl Fn(Option<pb::RequestContext>, String) -> Request) {
+pub(super) async fn request_four_eyes_action(
+    client: &mut Client,
+    request: impl Fn(Option<pb::RequestContext>, String) -> Request,
+) {
     let self_approver = client.rng.random_ratio(2, 3).then_some(OFFICER);
     let colleague = client.rng.random_ratio(5, 6).then_some(COLLEAGUE);
     for (turn, officer) in [Some(OFFICER), self_approver, colleague]
@@ -109,8 +112,8 @@ pub(super) async fn four_eyes(client: &mut Client, request: impl Fn(Option<pb::R
     }
 }
 
-async fn lift(client: &mut Client, equipment: String) {
-    four_eyes(client, |context, reason| {
+async fn lift_hold(client: &mut Client, equipment: String) {
+    request_four_eyes_action(client, |context, reason| {
         let equipment_id = equipment.clone();
         Request::LiftHold(pb::LiftHoldRequest {
             context,
@@ -124,7 +127,7 @@ async fn lift(client: &mut Client, equipment: String) {
 
 async fn waive(client: &mut Client) {
     if let Some(pb::Inspection { number: inspection, .. }) = random_case(client, &[Queued, UnderReview, Held]).await {
-        four_eyes(client, |context, reason| {
+        request_four_eyes_action(client, |context, reason| {
             Request::Waive(pb::WaiveSelectionRequest {
                 context,
                 inspection,
@@ -137,7 +140,7 @@ async fn waive(client: &mut Client) {
 
 async fn reverse_seizure(client: &mut Client) {
     if let Some(pb::Inspection { number: inspection, .. }) = random_case(client, &[Seized]).await {
-        four_eyes(client, |context, reason| {
+        request_four_eyes_action(client, |context, reason| {
             Request::ReverseSeizure(pb::ReverseSeizureRequest {
                 context,
                 inspection,
@@ -172,7 +175,7 @@ async fn examine(client: &mut Client) {
         return;
     };
     if client.rng.random_ratio(1, 3) {
-        release_alone(client, case.number).await;
+        attempt_solo_release(client, case.number).await;
     }
     let request = pb::RecordExaminationRequest {
         context: client.context(SOURCE, OFFICER),

@@ -36,24 +36,24 @@ pub(super) async fn run(mut client: Client, number: u32, terminal_count: u32) {
         return;
     }
     let mut in_flight = JoinSet::new();
-    let mut past: VecDeque<Arc<Request>> = VecDeque::new();
+    let mut past_requests: VecDeque<Arc<Request>> = VecDeque::new();
     let mut sent = 0;
     for round in 0_u64.. {
-        let begin = shared.time().await.now();
+        let begin = shared.port_clock().await.now();
         for visit in shared.plan.visits() {
             if visit.index % terminal_count != number {
                 continue;
             }
             // Read the clock on each iteration, because it is resynchronised periodically.
-            let time = shared.time().await;
+            let time = shared.port_clock().await;
             let due = begin.plus_millis(visit.ready_after_ms);
-            tokio::time::sleep(time.real_wait(due.millis_since(time.now()))).await;
+            tokio::time::sleep(time.real_duration(due.millis_since(time.now()))).await;
             while in_flight.len() >= MAX_IN_FLIGHT {
                 in_flight.join_next().await;
             }
             while in_flight.try_join_next().is_some() {}
             let guard = shared.begin_announcement();
-            if shared.is_calm() {
+            if shared.is_winding_down() {
                 drop(guard);
                 // Finish the announcements in flight and start no more.
                 while in_flight.join_next().await.is_some() {}
@@ -61,21 +61,21 @@ pub(super) async fn run(mut client: Client, number: u32, terminal_count: u32) {
             }
             let source = format!("tos-{number}");
             let declared = build_announcement(&shared, visit, begin);
-            let request = Arc::new(request(&declared, &source, &format!("{round}.{}", visit.index)));
+            let request = Arc::new(encode_request(&declared, &source, &format!("{round}.{}", visit.index)));
             // A late resend must not overtake the stowage plan, which would then open an inspection that gets no
             // manifest.
             if !shared.options.selective || documents::flaw(visit).is_none() {
-                past.push_back(request.clone());
+                past_requests.push_back(request.clone());
             }
-            if past.len() > MAX_PAST_REQUESTS {
-                past.pop_front();
+            if past_requests.len() > MAX_PAST_REQUESTS {
+                past_requests.pop_front();
             }
             let visit_client = Client::new(&shared, format!("{source}/{round}.{}", visit.index));
             in_flight.spawn(announce(visit_client, visit.clone(), declared, request, guard));
             sent += 1;
             if sent % LATE_RESEND_PERIOD == 0
-                && client.misbehaves(|share| share.repeat * 4)
-                && let Some(old) = past.make_contiguous().choose(&mut client.rng).cloned()
+                && client.misbehaves(|rates| rates.repeat * 4)
+                && let Some(old) = past_requests.make_contiguous().choose(&mut client.rng).cloned()
             {
                 let mut resend_client = Client::new(&shared, format!("{source}/late.{sent}"));
                 let guard = shared.begin_announcement();
@@ -97,10 +97,10 @@ async fn announce(
     _guard: InFlightGuard,
 ) {
     let shared = client.shared.clone();
-    let sends_twice = client.misbehaves(|share| share.repeat);
+    let sends_twice = client.misbehaves(|rates| rates.repeat);
     let plan = documents::stowage_plan(&declared, &visit).filter(|_| shared.options.selective);
     if let Some(plan) = plan {
-        let plan = self::request(&plan, "tos-stowage", &client.name);
+        let plan = self::encode_request(&plan, "tos-stowage", &client.name);
         client.send_with_retries(&Arc::new(plan)).await;
         client.pause(shared.options.pause * 3).await;
         // Without its manifest the container would wait for ever.
@@ -112,12 +112,12 @@ async fn announce(
     } else {
         client.send_with_retries(&request).await;
     }
-    if client.misbehaves(|share| share.repeat) {
+    if client.misbehaves(|rates| rates.repeat) {
         let wait = client.rng.random_range(50..5000);
         tokio::time::sleep(Duration::from_millis(wait)).await;
         client.send_shared(&request).await;
     }
-    if client.misbehaves(|share| share.reuse)
+    if client.misbehaves(|rates| rates.reuse)
         && let Request::Announce(original) = &*request
     {
         let mut modified = original.clone();
@@ -126,29 +126,31 @@ async fn announce(
         }
         client.send(Request::Announce(modified)).await;
     }
-    if client.misbehaves(|share| share.both) {
+    if client.misbehaves(|rates| rates.both) {
         let tag = format!("{}.{}", client.name, visit.index);
-        client.send(self::request(&declared, "tos-shipping-line", &tag)).await;
+        client
+            .send(self::encode_request(&declared, "tos-shipping-line", &tag))
+            .await;
     }
 }
 
 /// Builds the `Announce` request that `source` sends for a visit.
 pub(super) fn announce_request(shared: &Shared, visit: &Visit, begin: Timestamp, source: &str, tag: &str) -> Request {
-    request(&build_announcement(shared, visit, begin), source, tag)
+    encode_request(&build_announcement(shared, visit, begin), source, tag)
 }
 
 fn build_announcement(shared: &Shared, visit: &Visit, begin: Timestamp) -> Announcement {
-    let mut announcement = visit.announcement_from(begin);
+    let mut announcement = visit.announcement_for_start(begin);
     if shared.options.selective {
-        documents::complete(&mut announcement, visit);
+        documents::add_routing_and_flaw(&mut announcement, visit);
     }
-    if let Some(ended) = shared.containers().ended.get(announcement.equipment.as_str()) {
-        documents::renumber(&mut announcement.manifest, ended.len());
+    if let Some(ended) = shared.containers().ended_visits.get(announcement.equipment.as_str()) {
+        documents::assign_new_voyage(&mut announcement.manifest, ended.len());
     }
     announcement
 }
 
-fn request(announcement: &Announcement, source: &str, tag: &str) -> Request {
+fn encode_request(announcement: &Announcement, source: &str, tag: &str) -> Request {
     Request::Announce(pb::AnnounceRequest {
         context: Some(pb::RequestContext {
             source: source.to_owned(),

@@ -33,7 +33,7 @@ pub(super) async fn run(mut client: Client) {
 }
 
 async fn watch_random_node(client: &mut Client, cursor: &mut Cursor) {
-    let Some((node, channel)) = client.shared.nodes.any(&mut client.rng) else {
+    let Some((node, channel)) = client.shared.nodes.choose_random(&mut client.rng) else {
         return;
     };
     let request = pb::WatchRequest {
@@ -83,7 +83,7 @@ fn handle_event(client: &Client, cursor: &mut Cursor, node: u64, event: &pb::Eve
     let mut containers = client.shared.containers();
     if matches!(event.kind.as_str(), "departed" | "visit_closed") {
         containers
-            .ended
+            .ended_visits
             .entry(event.equipment_id.clone())
             .or_default()
             .extend(&event.inspections);

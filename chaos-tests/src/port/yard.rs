@@ -24,15 +24,15 @@ pub(super) async fn run(mut client: Client) {
     for turn in 0_u64.. {
         client.pause(shared.options.pause / 2).await;
         let _in_flight = shared.begin_announcement();
-        if shared.is_calm() {
+        if shared.is_winding_down() {
             return;
         }
         match turn % 10 {
             0 | 4 => record_find(&mut client).await,
-            1 | 5 => leave_unreleased(&mut client).await,
+            1 | 5 => record_unreleased_exit(&mut client).await,
             2 => move_under_permit(&mut client).await,
             3 => announce_later_voyage(&mut client, turn).await,
-            6 => close(&mut client).await,
+            6 => close_visit(&mut client).await,
             8 => check_by_nqr(&mut client, pb::NqrStatus::Ordered).await,
             9 => check_by_nqr(&mut client, pb::NqrStatus::Alarm).await,
             _ => discharge(&mut client).await,
@@ -47,16 +47,16 @@ pub(super) async fn admit_exports(mut client: Client) {
     loop {
         client.pause(shared.options.pause * 2).await;
         // `list_inspections` returns only one page, so a long review queue could hide the waiting exports.
-        let stages: &[_] = match shared.is_calm() {
+        let stages: &[_] = match shared.is_winding_down() {
             true => &[Profiled],
             false => &[Profiled, Queued, Released, UnderReview],
         };
-        for case in client.inspections_at(stages).await {
+        for case in client.list_inspections(stages).await {
             let visit = case.equipment_id.parse().ok();
             let visit = visit.and_then(|equipment| shared.plan.visit(&equipment));
-            let is_due = !shared.is_calm() || case.stage() == Profiled;
+            let is_due = !shared.is_winding_down() || case.stage() == Profiled;
             if is_due && visit.and_then(flaw) == Some(Flaw::Export) {
-                arrive(&mut client, &case, TERMINAL, pb::ArrivalMode::GateIn).await;
+                record_arrival(&mut client, &case, TERMINAL, pb::ArrivalMode::GateIn).await;
             }
         }
     }
@@ -109,9 +109,9 @@ async fn examine_and_release(
 }
 
 /// Reports the exit of a container that still awaits selection or a scan.
-async fn leave_unreleased(client: &mut Client) -> Option<()> {
+async fn record_unreleased_exit(client: &mut Client) -> Option<()> {
     let case = random_case(client, &[Profiled, Queued, Assigned]).await?;
-    exit(client, &case).await
+    record_exit(client, &case).await
 }
 
 /// Moves a container to `SITE` and back. Uses only concluded containers, because one stranded there would never be
@@ -130,8 +130,8 @@ async fn move_under_permit(client: &mut Client) -> Option<()> {
     };
     write(client, Request::PermitMove(request)).await?;
     for terminal in [SITE, TERMINAL] {
-        exit(client, &case).await?;
-        arrive(client, &case, terminal, pb::ArrivalMode::GateIn).await?;
+        record_exit(client, &case).await?;
+        record_arrival(client, &case, terminal, pb::ArrivalMode::GateIn).await?;
     }
     Some(())
 }
@@ -139,10 +139,10 @@ async fn move_under_permit(client: &mut Client) -> Option<()> {
 /// Announces a discharged container on another vessel without first reporting its departure.
 async fn announce_later_voyage(client: &mut Client, turn: u64) -> Option<()> {
     let case = random_case(client, &[Released]).await?;
-    arrive(client, &case, TERMINAL, pb::ArrivalMode::Discharge).await?;
+    record_arrival(client, &case, TERMINAL, pb::ArrivalMode::Discharge).await?;
     let shared = client.shared.clone();
     let visit = shared.plan.visit(&case.equipment_id.parse().ok()?)?;
-    let begin = Timestamp(shared.time().await.now().0.saturating_sub(visit.ready_after_ms));
+    let begin = Timestamp(shared.port_clock().await.now().0.saturating_sub(visit.ready_after_ms));
     let mut request = announce_request(&shared, visit, begin, SOURCE, &turn.to_string());
     if let Request::Announce(announce) = &mut request {
         let routing = announce.announcement.as_mut()?.manifest.as_mut()?.routing.as_mut()?;
@@ -151,7 +151,7 @@ async fn announce_later_voyage(client: &mut Client, turn: u64) -> Option<()> {
     write(client, request).await
 }
 
-async fn close(client: &mut Client) -> Option<()> {
+async fn close_visit(client: &mut Client) -> Option<()> {
     let case = random_case(client, &[Profiled, Queued, UnderReview, Held]).await?;
     let request = pb::CloseVisitRequest {
         context: client.context(SOURCE, "officer"),
@@ -163,10 +163,15 @@ async fn close(client: &mut Client) -> Option<()> {
 
 async fn discharge(client: &mut Client) -> Option<()> {
     let case = random_case(client, &[Profiled, Queued, UnderReview]).await?;
-    arrive(client, &case, TERMINAL, pb::ArrivalMode::Discharge).await
+    record_arrival(client, &case, TERMINAL, pb::ArrivalMode::Discharge).await
 }
 
-async fn arrive(client: &mut Client, case: &pb::Inspection, terminal: &str, mode: pb::ArrivalMode) -> Option<()> {
+async fn record_arrival(
+    client: &mut Client,
+    case: &pb::Inspection,
+    terminal: &str,
+    mode: pb::ArrivalMode,
+) -> Option<()> {
     let request = pb::RecordArrivalRequest {
         context: client.context(SOURCE, "gate-clerk"),
         equipment_id: case.equipment_id.clone(),
@@ -177,7 +182,7 @@ async fn arrive(client: &mut Client, case: &pb::Inspection, terminal: &str, mode
 }
 
 /// Records an exit. Half of the exits name a collector, and so produce two log entries.
-async fn exit(client: &mut Client, case: &pb::Inspection) -> Option<()> {
+async fn record_exit(client: &mut Client, case: &pb::Inspection) -> Option<()> {
     let mut request = pb::RecordExitRequest {
         context: client.context(SOURCE, "gate-clerk"),
         equipment_id: case.equipment_id.clone(),

@@ -6,7 +6,7 @@ use serde::{Deserialize, Serialize};
 
 /// The result of injecting one fault.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Injected {
+pub struct InjectedFault {
     /// The fault's number in the plan.
     pub number: u32,
     /// Name of the fault kind.
@@ -14,6 +14,9 @@ pub struct Injected {
     /// The fault's observed effect, or `None` if it could not be injected or had no effect.
     pub proof: Option<String>,
 }
+
+#[doc(hidden)]
+pub use self::InjectedFault as Injected;
 
 /// The result of one simulation run.
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
@@ -24,7 +27,7 @@ pub struct Outcome {
     /// Invariant violations. Empty if the run passed.
     pub violations: Vec<String>,
     /// Faults, in the order of the plan.
-    pub faults: Vec<Injected>,
+    pub faults: Vec<InjectedFault>,
     /// Number of nodes at bootstrap.
     pub nodes: u64,
     /// Simulated seconds.
@@ -63,7 +66,7 @@ pub struct Outcome {
 
 impl Outcome {
     /// Returns the names of the violated invariants, sorted and deduplicated.
-    pub fn broken(&self) -> Vec<&str> {
+    pub fn violated_invariants(&self) -> Vec<&str> {
         let names = self
             .violations
             .iter()
@@ -72,5 +75,10 @@ impl Outcome {
         names.sort_unstable();
         names.dedup();
         names
+    }
+
+    #[doc(hidden)]
+    pub fn broken(&self) -> Vec<&str> {
+        self.violated_invariants()
     }
 }

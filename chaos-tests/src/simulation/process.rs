@@ -36,16 +36,21 @@ impl Simulator {
     /// # Errors
     /// Fails if the binary cannot be built.
     pub fn find(timeout: Duration) -> anyhow::Result<Self> {
-        Ok(Self::at(program::simulator()?, timeout))
+        Ok(Self::from_path(program::simulator_binary()?, timeout))
     }
 
     /// Uses the simulator binary at `program`.
-    pub fn at(program: &Path, timeout: Duration) -> Self {
+    pub fn from_path(program: &Path, timeout: Duration) -> Self {
         Self {
             program: program.to_owned(),
             timeout,
             mutant: None,
         }
+    }
+
+    #[doc(hidden)]
+    pub fn at(program: &Path, timeout: Duration) -> Self {
+        Self::from_path(program, timeout)
     }
 
     /// Returns a copy that enables the named mutant. Requires a binary built with the `mutants` feature.
@@ -111,16 +116,26 @@ impl Simulator {
     ///
     /// # Errors
     /// Fails if the binary fails or prints invalid output.
-    pub async fn kinds(&self) -> anyhow::Result<Vec<FaultKind>> {
+    pub async fn fault_kinds(&self) -> anyhow::Result<Vec<FaultKind>> {
         self.list("--list-faults").await
+    }
+
+    #[doc(hidden)]
+    pub async fn kinds(&self) -> anyhow::Result<Vec<FaultKind>> {
+        self.fault_kinds().await
     }
 
     /// Lists the coverage points in the node's code that a large sweep must reach.
     ///
     /// # Errors
     /// Fails if the binary fails or prints invalid output.
-    pub async fn places(&self) -> anyhow::Result<Vec<String>> {
+    pub async fn coverage_points(&self) -> anyhow::Result<Vec<String>> {
         self.list("--list-places").await
+    }
+
+    #[doc(hidden)]
+    pub async fn places(&self) -> anyhow::Result<Vec<String>> {
+        self.coverage_points().await
     }
 
     /// Runs the binary with `option` and parses its output as JSON lines.

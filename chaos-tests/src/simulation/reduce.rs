@@ -7,7 +7,7 @@ use super::process::Simulator;
 
 /// A minimised failure.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
-pub struct Reduced {
+pub struct ReducedFailure {
     /// The seed.
     pub seed: u64,
     /// The simulation step at which the failure was detected.
@@ -20,12 +20,15 @@ pub struct Reduced {
     pub replay: String,
 }
 
+#[doc(hidden)]
+pub use self::ReducedFailure as Reduced;
+
 /// Removes faults one at a time, keeping each removal if one of the original invariants is still violated.
 ///
 /// # Errors
 /// Fails if the simulator cannot be run.
-pub async fn reduce(simulator: &Simulator, failed: &Outcome) -> anyhow::Result<Reduced> {
-    let violated = failed.broken();
+pub async fn reduce(simulator: &Simulator, failed: &Outcome) -> anyhow::Result<ReducedFailure> {
+    let violated = failed.violated_invariants();
     let mut needed: Vec<(u32, String)> = failed
         .faults
         .iter()
@@ -38,13 +41,17 @@ pub async fn reduce(simulator: &Simulator, failed: &Outcome) -> anyhow::Result<R
         candidate.remove(index);
         let numbers: Vec<u32> = candidate.iter().map(|(number, _)| *number).collect();
         let outcome = simulator.run(failed.seed, Some(&numbers), None).await?;
-        match outcome.broken().iter().any(|invariant| violated.contains(invariant)) {
+        match outcome
+            .violated_invariants()
+            .iter()
+            .any(|invariant| violated.contains(invariant))
+        {
             true => (needed, minimal) = (candidate, outcome),
             false => index += 1,
         }
     }
     let numbers: Vec<String> = needed.iter().map(|(number, _)| number.to_string()).collect();
-    Ok(Reduced {
+    Ok(ReducedFailure {
         seed: failed.seed,
         step: minimal.steps,
         replay: format!(

@@ -138,7 +138,7 @@ impl Summary {
         self.starts += outcome.starts;
         self.served_max_ms = self.served_max_ms.max(outcome.served_ms.unwrap_or(0));
         for fault in &outcome.faults {
-            self.count(&fault.kind, 1, u64::from(fault.proof.is_some()));
+            self.add_fault_counts(&fault.kind, 1, u64::from(fault.proof.is_some()));
         }
         for (name, event) in APPLICATION_FAULTS {
             let calls = outcome
@@ -146,7 +146,7 @@ impl Summary {
                 .get(event)
                 .map_or(0, |by_outcome| by_outcome.values().sum());
             let occurrences = outcome.events.get(event).copied().unwrap_or(0) + calls;
-            self.count(name, occurrences, occurrences);
+            self.add_fault_counts(name, occurrences, occurrences);
         }
         let proven: Vec<&str> = outcome
             .faults
@@ -180,7 +180,7 @@ impl Summary {
         self.speed_of_three = [5, 1, 9].map(|tenths| decile(tenths).unwrap_or(0.0));
     }
 
-    fn count(&mut self, name: &str, planned: u64, proven: u64) {
+    fn add_fault_counts(&mut self, name: &str, planned: u64, proven: u64) {
         if let Some(row) = self.coverage.iter_mut().find(|row| row.name == name) {
             row.planned += planned;
             row.proven += proven;
@@ -189,15 +189,25 @@ impl Summary {
     }
 
     /// Returns the fault kinds that never took effect, and so remain untested.
-    pub fn unproven(&self) -> Vec<&str> {
+    pub fn untested_faults(&self) -> Vec<&str> {
         let uncovered = self.coverage.iter().filter(|row| row.proven == 0);
         uncovered.map(|row| row.name.as_str()).collect()
     }
 
+    #[doc(hidden)]
+    pub fn unproven(&self) -> Vec<&str> {
+        self.untested_faults()
+    }
+
     /// Returns the coverage points that no seed reached.
-    pub fn unreached(&self) -> Vec<&str> {
+    pub fn unreached_points(&self) -> Vec<&str> {
         let uncovered = self.reached.iter().filter(|(_, times)| **times == 0);
         uncovered.map(|(point, _)| point.as_str()).collect()
+    }
+
+    #[doc(hidden)]
+    pub fn unreached(&self) -> Vec<&str> {
+        self.unreached_points()
     }
 
     /// Formats the fault coverage table and the totals for display.
@@ -248,7 +258,7 @@ impl Summary {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::simulation::Injected;
+    use crate::simulation::InjectedFault;
 
     #[test]
     fn fault_without_effect_counts_only_as_planned() {
@@ -258,7 +268,7 @@ mod tests {
             what: String::new(),
         };
         let mut summary = Summary::new(vec![kind("kill-all"), kind("ring")], vec!["a pass ends".to_owned()], 2);
-        let fault = |kind: &str, proof: Option<&str>| Injected {
+        let fault = |kind: &str, proof: Option<&str>| InjectedFault {
             number: 0,
             kind: kind.to_owned(),
             proof: proof.map(str::to_owned),
@@ -278,8 +288,8 @@ mod tests {
             (row("kill-all"), row("ring"), row("reading-forged")),
             (Some((1, 1)), Some((1, 0)), Some((3, 3)))
         );
-        assert!(summary.unproven().contains(&"ring") && !summary.unproven().contains(&"kill-all"));
-        assert_eq!(summary.unreached(), ["a pass ends"]);
+        assert!(summary.untested_faults().contains(&"ring") && !summary.untested_faults().contains(&"kill-all"));
+        assert_eq!(summary.unreached_points(), ["a pass ends"]);
         for (nodes, real_s) in [(3, 1.0), (3, 2.0), (3, 5.0), (5, 100.0)] {
             summary.add(Outcome {
                 nodes,

@@ -32,8 +32,8 @@ pub async fn sweep(
 ) -> anyhow::Result<Summary> {
     let started = Instant::now();
     let cores = std::thread::available_parallelism().map_or(1, usize::from);
-    let kinds = simulator.kinds().await?;
-    let mut summary = Summary::new(kinds, simulator.places().await?, cores);
+    let kinds = simulator.fault_kinds().await?;
+    let mut summary = Summary::new(kinds, simulator.coverage_points().await?, cores);
     let end = plan.seeds.map_or(u64::MAX, |seeds| plan.first.saturating_add(seeds));
     let seeds = (plan.first..end).take_while(|_| plan.at_most.is_none_or(|limit| started.elapsed() < limit));
     let runs = futures::stream::iter(seeds).map(|seed| simulator.run(seed, None, None));

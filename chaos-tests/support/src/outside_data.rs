@@ -10,7 +10,7 @@ use crate::Missing;
 ///
 /// # Panics
 /// Panics if the file is corrupt or is not UTF-8.
-pub fn outside_xz(name: &str) -> Option<String> {
+pub fn read_external_xz(name: &str) -> Option<String> {
     let path = std::env::var_os("PORTCULLIS_TEST_DATA").map(|root| PathBuf::from(root).join(name));
     let Some(path) = path.filter(|path| path.exists()) else {
         Missing::OutsideData.skip(name);
@@ -26,3 +26,6 @@ pub fn outside_xz(name: &str) -> Option<String> {
     assert!(text.is_some(), "{name} is damaged or is not UTF-8");
     text
 }
+
+#[doc(hidden)]
+pub use self::read_external_xz as outside_xz;

@@ -4,8 +4,8 @@ use std::ops::Range;
 use std::path::{Path, PathBuf};
 
 const UPDATE_COMMAND: &str = "UPDATE_REFERENCE=1 cargo test --workspace reference";
-const START: &str = "<!-- generated: ";
-const END: &str = "<!-- end -->";
+const BLOCK_START: &str = "<!-- generated: ";
+const BLOCK_END: &str = "<!-- end -->";
 /// Placeholder for a manually maintained table cell that has no text yet.
 const UNWRITTEN: &str = "UNWRITTEN";
 
@@ -42,7 +42,7 @@ impl ReferencePage {
 
     /// Fills a block with Markdown.
     pub fn fill(&mut self, block: &str, text: &str) {
-        let range = self.range(block);
+        let range = self.block_range(block);
         self.expected.replace_range(range, &format!("\n\n{}\n\n", text.trim()));
         self.filled_blocks += 1;
     }
@@ -57,7 +57,7 @@ impl ReferencePage {
         columns: [&str; N],
         rows: impl IntoIterator<Item = [String; N]>,
     ) {
-        let lines = Vec::from_iter(self.expected[self.range(block)].trim().lines());
+        let lines = Vec::from_iter(self.expected[self.block_range(block)].trim().lines());
         let old: Vec<Vec<&str>> = lines
             .iter()
             .map(|line| line.split('|').map(str::trim).skip(1).collect())
@@ -87,7 +87,7 @@ impl ReferencePage {
     pub fn check(self) {
         let path = self.path.display();
         assert_eq!(
-            self.expected.matches(START).count(),
+            self.expected.matches(BLOCK_START).count(),
             self.filled_blocks,
             "{path} has a generated block that was not filled"
         );
@@ -104,11 +104,11 @@ impl ReferencePage {
         );
     }
 
-    fn range(&self, block: &str) -> Range<usize> {
-        let marker = format!("{START}{block} -->");
+    fn block_range(&self, block: &str) -> Range<usize> {
+        let marker = format!("{BLOCK_START}{block} -->");
         let start = self.expected.find(&marker).map(|at| at + marker.len());
-        let range = start.and_then(|start| Some(start..start + self.expected[start..].find(END)?));
-        range.unwrap_or_else(|| panic!("{} needs a section with {marker} and {END}", self.path.display()))
+        let range = start.and_then(|start| Some(start..start + self.expected[start..].find(BLOCK_END)?));
+        range.unwrap_or_else(|| panic!("{} needs a section with {marker} and {BLOCK_END}", self.path.display()))
     }
 }
 
@@ -118,8 +118,9 @@ mod tests {
 
     #[test]
     fn table_updates_generated_cells_and_preserves_manual_ones() {
-        let page_with =
-            |rows: &str| format!("Text\n{START}t -->\n\n| Key | Note | Type |\n|---|---|---|\n{rows}\n\n{END}\n");
+        let page_with = |rows: &str| {
+            format!("Text\n{BLOCK_START}t -->\n\n| Key | Note | Type |\n|---|---|---|\n{rows}\n\n{BLOCK_END}\n")
+        };
         let mut page = ReferencePage::open("none");
         page.replace(page_with("| gone | old | int |\n| a | kept | int |"));
         let rows = [["a", "text"], ["new", "bool"]].map(|row| row.map(str::to_owned));

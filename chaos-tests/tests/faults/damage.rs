@@ -8,11 +8,14 @@ use std::process::Output;
 use std::time::{Duration, Instant, SystemTime};
 
 use futures::StreamExt as _;
-use portcullis_chaos::cluster::{Blueprint, Cluster, call, command, deadline};
-use portcullis_chaos::damage::{copy, files, find_bytes, flip, flip_middle, forge, newest, tear, unfinished_record};
-use portcullis_chaos::load::Load;
+use portcullis_chaos::cluster::{Cluster, ClusterSpec, call_with_timeout, command, request_with_timeout};
+use portcullis_chaos::damage::{
+    append_unfinished_record, copy, files, find_bytes, flip_bit, flip_middle_bit, forge_record_byte, newest_file,
+    tear_last_write,
+};
+use portcullis_chaos::load::LoadGenerator;
 use portcullis_chaos::oracle::Oracle;
-use portcullis_chaos::program::program;
+use portcullis_chaos::program::node_binary;
 use portcullis_chaos::wait::eventually;
 use portcullis_chaos::write::{self, CallOutcome, equipment};
 use portcullis_chaos::write_journal::WriteJournal;
@@ -45,18 +48,18 @@ const FATAL_DAMAGE_CASES: &[FatalDamage] = &[
         inject: |data| {
             let places = find_bytes(&data.join("raft"), equipment(WRITES / 2).as_bytes()).unwrap();
             assert!(!places.is_empty(), "the write is in the log");
-            places.iter().for_each(|(file, at)| flip(file, *at).unwrap());
+            places.iter().for_each(|(file, at)| flip_bit(file, *at).unwrap());
         },
         expected: &["/raft/", ".log at offset", "damaged", "new one with a new id"],
     },
     FatalDamage {
         name: "a cleanly closed log lost its tail",
-        inject: |data| tear(&newest(&data.join("raft")).unwrap()).unwrap(),
+        inject: |data| tear_last_write(&newest_file(&data.join("raft")).unwrap()).unwrap(),
         expected: &["/raft/", ".log at offset", "damaged", "new one with a new id"],
     },
     FatalDamage {
         name: "a segment of the log is cut short",
-        inject: |data| cut_in_half(&newest(&data.join("raft")).unwrap()),
+        inject: |data| truncate_to_half(&newest_file(&data.join("raft")).unwrap()),
         expected: &[
             "/raft/",
             ".log at offset",
@@ -110,17 +113,17 @@ const FATAL_DAMAGE_CASES: &[FatalDamage] = &[
     },
     FatalDamage {
         name: "the node identity file is truncated",
-        inject: |data| cut_in_half(&data.join("meta/node")),
+        inject: |data| truncate_to_half(&data.join("meta/node")),
         expected: &["/meta/node is damaged", "put the file back from a copy"],
     },
     FatalDamage {
         name: "the incarnation file is truncated",
-        inject: |data| cut_in_half(&data.join("meta/incarnation")),
+        inject: |data| truncate_to_half(&data.join("meta/incarnation")),
         expected: &["/meta/incarnation", "32 hex digits", "from a copy", "join as a new one"],
     },
 ];
 
-fn cut_in_half(path: &Path) {
+fn truncate_to_half(path: &Path) {
     let file = fs::File::options().write(true).open(path).unwrap();
     file.set_len(file.metadata().unwrap().len() / 2).unwrap();
 }
@@ -136,7 +139,7 @@ fn edit_meta(data: &Path, key: &str, line: &str) {
 /// phrase.
 async fn assert_start_fails(cluster: &Cluster, data: &Path, set: &[String], expected: &[&str]) {
     let node = &cluster.nodes[&VICTIM];
-    let mut command = command(program().unwrap());
+    let mut command = command(node_binary().unwrap());
     command.args(["node", "run", "--config"]).arg(&node.config);
     for set in set.iter().chain([&format!("node.data_dir={}", data.display())]) {
         command.args(["--set", set]);
@@ -161,15 +164,15 @@ fn assert_contains_all(output: &str, phrases: &[&str]) {
 /// Restarts the victim and waits until all nodes have the same log head.
 async fn restart_and_converge(cluster: &mut Cluster, context: &str) -> pb::GetHeadResponse {
     cluster.node(VICTIM).start().unwrap();
-    let agreed = cluster.agree(TIMEOUT).await;
+    let agreed = cluster.wait_for_convergence(TIMEOUT).await;
     agreed.unwrap_or_else(|error| panic!("{context}: {error:#}"))
 }
 
 /// Restarts the victim, waits for convergence, and checks that it serves every acknowledged write.
-async fn restart_and_verify(cluster: &mut Cluster, load: &Load, context: &str) {
+async fn restart_and_verify(cluster: &mut Cluster, load: &LoadGenerator, context: &str) {
     let head = restart_and_converge(cluster, context).await;
     let mut oracle = Oracle::default();
-    oracle.follow(&cluster.nodes[&VICTIM].channel, &head).await.unwrap();
+    oracle.read_up_to(&cluster.nodes[&VICTIM].channel, &head).await.unwrap();
     assert_eq!(oracle.check(&load.journal()), [], "{context}");
 }
 
@@ -178,20 +181,20 @@ async fn restart_and_verify(cluster: &mut Cluster, load: &Load, context: &str) {
 async fn damaged_data_dir_is_rejected_or_repaired() {
     take_cluster_slot();
     let temp_dir = tempfile::tempdir().unwrap();
-    let blueprint = Blueprint {
+    let blueprint = ClusterSpec {
         set: vec!["raft.snapshot_every=50".to_owned()],
-        ..Blueprint::new(program().unwrap(), temp_dir.path())
+        ..ClusterSpec::new(node_binary().unwrap(), temp_dir.path())
     };
     let mut cluster = Cluster::start(&blueprint, TIMEOUT).await.unwrap();
     let journal = WriteJournal::open(&temp_dir.path().join("account.jsonl")).unwrap();
-    let load = Load::new(
+    let load = LoadGenerator::new(
         cluster.nodes.values().map(|node| node.channel.clone()).collect(),
         journal,
     );
     send_initial_writes(&cluster, &load).await;
     // Profile entries lag behind the writes, so wait for a full bundle. A node reads the bundle file only if it starts
     // from a snapshot taken after the bundle's end.
-    while cluster.agree(TIMEOUT).await.unwrap().size < ENTRIES_PER_BUNDLE {
+    while cluster.wait_for_convergence(TIMEOUT).await.unwrap().size < ENTRIES_PER_BUNDLE {
         rotate_snapshots(&mut cluster, &load).await;
     }
     // Two rounds are needed: the older snapshot from the first round may have been started before that round.
@@ -216,11 +219,11 @@ async fn damaged_data_dir_is_rejected_or_repaired() {
     check_read_only_dir_is_rejected(&cluster, &data, temp_dir.path()).await;
 
     // Inject three kinds of repairable damage at once.
-    unfinished_record(&newest(&data.join("raft")).unwrap()).unwrap();
+    append_unfinished_record(&newest_file(&data.join("raft")).unwrap()).unwrap();
     for file in files(&data.join("sled")).unwrap() {
         fs::write(&file, b"this is no index").unwrap();
     }
-    flip_middle(files(&data.join("snap")).unwrap().last().unwrap()).unwrap();
+    flip_middle_bit(files(&data.join("snap")).unwrap().last().unwrap()).unwrap();
     let before = cluster.nodes[&VICTIM].stderr().len();
     restart_and_verify(&mut cluster, &load, "log, index and snapshot are repaired").await;
     let output = &cluster.nodes[&VICTIM].stderr()[before..];
@@ -241,7 +244,7 @@ async fn damaged_data_dir_is_rejected_or_repaired() {
 }
 
 /// Sends `WRITES` writes concurrently and records their outcomes.
-async fn send_initial_writes(cluster: &Cluster, load: &Load) {
+async fn send_initial_writes(cluster: &Cluster, load: &LoadGenerator) {
     let serials: Vec<u64> = (0..WRITES).map(|_| load.journal().reserve().unwrap()).collect();
     let node = cluster.nodes[&1].channel.clone();
     let mut outcomes = futures::stream::iter(serials)
@@ -259,8 +262,8 @@ async fn send_initial_writes(cluster: &Cluster, load: &Load) {
 ///
 /// After two calls, both snapshots were started after the first call began and so include all earlier entries. The
 /// victim then reads the bundle from its file, whichever snapshot it starts from.
-async fn rotate_snapshots(cluster: &mut Cluster, load: &Load) {
-    cluster.agree(TIMEOUT).await.unwrap();
+async fn rotate_snapshots(cluster: &mut Cluster, load: &LoadGenerator) {
+    cluster.wait_for_convergence(TIMEOUT).await.unwrap();
     let started = SystemTime::now();
     let node = &cluster.nodes[&VICTIM];
     eventually("the victim has taken two snapshots", TIMEOUT, async || {
@@ -281,7 +284,7 @@ async fn rotate_snapshots(cluster: &mut Cluster, load: &Load) {
     })
     .await
     .unwrap();
-    cluster.agree(TIMEOUT).await.unwrap();
+    cluster.wait_for_convergence(TIMEOUT).await.unwrap();
 }
 
 /// Uses a restored directory, which has no Raft log from which to rebuild a damaged snapshot.
@@ -290,7 +293,7 @@ async fn check_foreign_or_unrecoverable_snapshot_is_rejected(cluster: &Cluster, 
     let [stopped, backup, restored] = ["stopped", "backup", "restored"].map(|name| temp_dir.join(name));
     copy(data, &stopped).unwrap();
     let portcullis = async |args: &[&str]| {
-        let output = command(program().unwrap()).args(args).output().await.unwrap();
+        let output = command(node_binary().unwrap()).args(args).output().await.unwrap();
         assert!(output.status.success(), "{args:?}: {output:?}");
     };
     let [stopped_arg, backup_arg, restored_arg] = [&stopped, &backup, &restored].map(|path| path.to_str().unwrap());
@@ -306,7 +309,7 @@ async fn check_foreign_or_unrecoverable_snapshot_is_rejected(cluster: &Cluster, 
     let foreign = format!("belongs to cluster {CLUSTER}");
     assert_start_fails(cluster, &stopped, &[], &["/snap/9999", &foreign, "move it away"]).await;
 
-    flip_middle(&snapshot).unwrap();
+    flip_middle_bit(&snapshot).unwrap();
     let overrides = [format!("cluster.id={CLUSTER}")];
     let expected = [snapshot.to_str().unwrap(), "is damaged", "restore it again"];
     assert_start_fails(cluster, &restored, &overrides, &expected).await;
@@ -314,15 +317,16 @@ async fn check_foreign_or_unrecoverable_snapshot_is_rejected(cluster: &Cluster, 
 }
 
 /// Each read from a damaged bundle must either match the other nodes, or fail with the cause and a remedy.
-async fn check_damaged_bundle_is_detected_and_refetched(cluster: &mut Cluster, load: &Load, data: &Path) {
+async fn check_damaged_bundle_is_detected_and_refetched(cluster: &mut Cluster, load: &LoadGenerator, data: &Path) {
     const ENTRIES_PER_PAGE: usize = 256;
     cluster.node(VICTIM).stop().await;
     let bundle = files(&data.join("tlog")).unwrap().swap_remove(0);
-    flip_middle(&bundle).unwrap();
+    flip_middle_bit(&bundle).unwrap();
     restart_and_converge(cluster, "the bundle is damaged").await;
     let read = async |cluster: &Cluster, node: u64, entry: u64| {
         let mut log = LogServiceClient::new(cluster.nodes[&node].channel.clone());
-        let response = call(log.get_entry(deadline(pb::GetEntryRequest { entry }, TIMEOUT))).await;
+        let response =
+            call_with_timeout(log.get_entry(request_with_timeout(pb::GetEntryRequest { entry }, TIMEOUT))).await;
         response.map(|response| response.leaf)
     };
     let mut failed_reads = 0;
@@ -344,10 +348,10 @@ async fn check_damaged_bundle_is_detected_and_refetched(cluster: &mut Cluster, l
 
 /// Simulates tampering rather than a disk fault: changes the container number in a committed entry and fixes up the
 /// checksums.
-async fn check_diverged_replica_stops(cluster: &mut Cluster, load: &Load, data: &Path) {
+async fn check_diverged_replica_stops(cluster: &mut Cluster, load: &LoadGenerator, data: &Path) {
     let serial = stop_with_unsnapshotted_write(cluster, load, data).await;
     for (segment, offset) in find_bytes(&data.join("raft"), equipment(serial).as_bytes()).unwrap() {
-        forge(&segment, offset, b'X').unwrap();
+        forge_record_byte(&segment, offset, b'X').unwrap();
     }
     // Remove the index. It stores the log root from before the shutdown, which would let the node detect the change
     // locally.
@@ -368,13 +372,13 @@ async fn check_diverged_replica_stops(cluster: &mut Cluster, load: &Load, data: 
 }
 
 /// Stops the victim with a write that is in its Raft log but in no snapshot. Returns the write's serial number.
-async fn stop_with_unsnapshotted_write(cluster: &mut Cluster, load: &Load, data: &Path) -> u64 {
+async fn stop_with_unsnapshotted_write(cluster: &mut Cluster, load: &LoadGenerator, data: &Path) -> u64 {
     loop {
         let serial = load.journal().reserve().unwrap();
         let outcome = write::send(cluster.nodes[&1].channel.clone(), serial).await;
         assert!(matches!(outcome, CallOutcome::Applied(_)), "{outcome:?}");
         load.journal().record(serial, outcome).unwrap();
-        cluster.agree(TIMEOUT).await.unwrap();
+        cluster.wait_for_convergence(TIMEOUT).await.unwrap();
         cluster.node(VICTIM).stop().await;
         if find_bytes(&data.join("snap"), equipment(serial).as_bytes())
             .unwrap()
@@ -437,7 +441,12 @@ async fn check_read_only_dir_is_rejected(cluster: &Cluster, data: &Path, temp_di
     assert_start_fails(cluster, &dir, &[], &["Read-only file system", "mount it writable"]).await;
 }
 
-async fn check_node_exits_on_full_disk_and_recovers(cluster: &mut Cluster, load: &Load, data: &Path, temp_dir: &Path) {
+async fn check_node_exits_on_full_disk_and_recovers(
+    cluster: &mut Cluster,
+    load: &LoadGenerator,
+    data: &Path,
+    temp_dir: &Path,
+) {
     cluster.node(VICTIM).stop().await;
     let used: u64 = files(data)
         .unwrap()
@@ -450,9 +459,9 @@ async fn check_node_exits_on_full_disk_and_recovers(cluster: &mut Cluster, load:
     };
     let dir = tmpfs.0.join("data");
     copy(data, &dir).unwrap();
-    cluster.node(VICTIM).set_data(&dir);
+    cluster.node(VICTIM).set_data_dir(&dir);
     cluster.node(VICTIM).start().unwrap();
-    cluster.agree(TIMEOUT).await.unwrap();
+    cluster.wait_for_convergence(TIMEOUT).await.unwrap();
     // Fill the remaining disk space.
     {
         let mut ballast = fs::File::create(tmpfs.0.join("ballast")).unwrap();
@@ -463,7 +472,7 @@ async fn check_node_exits_on_full_disk_and_recovers(cluster: &mut Cluster, load:
     load.resume();
     let status = cluster.node(VICTIM).wait_for_exit(TIMEOUT).await.unwrap();
     let exited_at = Instant::now();
-    load.applied_after(exited_at, TIMEOUT).await.unwrap();
+    load.wait_for_write_after(exited_at, TIMEOUT).await.unwrap();
     load.pause().await.unwrap();
     let output = cluster.nodes[&VICTIM].stderr_tail();
     assert!(status.code().is_some_and(|code| code != 0), "{status}: {output}");
@@ -478,6 +487,6 @@ async fn check_node_exits_on_full_disk_and_recovers(cluster: &mut Cluster, load:
     cluster.node(VICTIM).stop().await;
     fs::remove_dir_all(data).unwrap();
     copy(&dir, data).unwrap();
-    cluster.node(VICTIM).set_data(data);
+    cluster.node(VICTIM).set_data_dir(data);
     cluster.node(VICTIM).start().unwrap();
 }

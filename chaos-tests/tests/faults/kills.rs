@@ -5,8 +5,8 @@ use std::process::Command;
 use std::time::Duration;
 
 use portcullis_chaos::campaign::{Campaign, CrashKind, Plan};
-use portcullis_chaos::cluster::Blueprint;
-use portcullis_chaos::program::program;
+use portcullis_chaos::cluster::ClusterSpec;
+use portcullis_chaos::program::node_binary;
 use portcullis_test_support::take_cluster_slot;
 
 const TIMEOUT: Duration = Duration::from_secs(30);
@@ -16,7 +16,7 @@ const TIMEOUT: Duration = Duration::from_secs(30);
 async fn acknowledged_writes_survive_twenty_kills_under_load() {
     take_cluster_slot();
     let dir = tempfile::tempdir().unwrap();
-    let blueprint = Blueprint::new(program().unwrap(), dir.path());
+    let blueprint = ClusterSpec::new(node_binary().unwrap(), dir.path());
     let plan = |cycles| Plan {
         harm: CrashKind::Kill,
         cycles,
@@ -48,7 +48,7 @@ fn timed_out_run_reports_progress_and_can_resume() {
     let run = |extra_args: &[&str]| {
         Command::new(env!("CARGO_BIN_EXE_portcullis-chaos"))
             .args(["kills", "--program"])
-            .arg(program().unwrap())
+            .arg(node_binary().unwrap())
             .arg("--dir")
             .arg(dir.path())
             .args(extra_args)

@@ -9,7 +9,7 @@ use std::time::{Duration, Instant};
 
 use portcullis_chaos::disk;
 use portcullis_chaos::nemesis::sandbox;
-use portcullis_chaos::program::program;
+use portcullis_chaos::program::node_binary;
 use portcullis_test_support::{Missing, take_all_cluster_slots, take_cluster_slot};
 use serde_json::Value;
 
@@ -21,13 +21,13 @@ const CLEANUP_TIMEOUT: Duration = Duration::from_secs(60);
 /// Builds a `nemesis` command that uses `temp_dir` for its files. Reports a skip and returns `None` if a prerequisite
 /// is missing.
 fn nemesis_command(temp_dir: &Path, arguments: &[&str]) -> Option<Command> {
-    let missing = sandbox::missing();
+    let missing = sandbox::missing_prerequisites();
     if let Some(first) = missing.first() {
         // Every message except the FUSE one starts with the name of the prerequisite.
         let prerequisite = match first.split([':', ' ']).next().unwrap() {
             "root" => Missing::Root,
             "namespaces" => Missing::Namespaces,
-            _ if disk::unusable().as_ref() == Some(first) => Missing::Fuse,
+            _ if disk::missing_prerequisite().as_ref() == Some(first) => Missing::Fuse,
             program => Missing::Program(program),
         };
         prerequisite.skip(missing.join("; "));
@@ -37,7 +37,7 @@ fn nemesis_command(temp_dir: &Path, arguments: &[&str]) -> Option<Command> {
     let mut command = Command::new(env!("CARGO_BIN_EXE_portcullis-chaos"));
     command
         .args(["nemesis", "--program"])
-        .arg(program().unwrap())
+        .arg(node_binary().unwrap())
         .args(arguments)
         .env("TMPDIR", temp_dir)
         .stdin(Stdio::null())
@@ -77,7 +77,7 @@ fn kill(process: u32, signal: rustix::process::Signal) {
 }
 
 /// Lists the other processes whose command line contains `path`.
-fn processes_with(path: &Path) -> Vec<String> {
+fn processes_using_path(path: &Path) -> Vec<String> {
     let path = path.to_str().unwrap();
     let mut found = Vec::new();
     for entry in std::fs::read_dir("/proc").unwrap().flatten() {
@@ -117,7 +117,7 @@ fn json_lines(output: &Output) -> Vec<Value> {
 /// Waits until the run has started all its node processes.
 fn wait_for_nodes(temp_dir: &Path) {
     wait_until("the run starts its nodes", Duration::from_secs(60), || {
-        let nodes = processes_with(temp_dir);
+        let nodes = processes_using_path(temp_dir);
         (nodes.iter().filter(|line| line.contains("node run")).count() >= 3).then_some(())
     });
 }
@@ -185,7 +185,7 @@ fn faults_are_injected_and_healed_without_violations_or_leaks() {
     assert_eq!(lines.len(), 8, "expected one line per step, plus the report");
 
     assert_eq!(mounts_and_devices(temp_dir.path()), before);
-    assert_eq!(processes_with(temp_dir.path()), [""; 0]);
+    assert_eq!(processes_using_path(temp_dir.path()), [""; 0]);
     assert_eq!(list_dir(temp_dir.path()).len(), 0);
 }
 
@@ -207,7 +207,7 @@ fn killed_and_interrupted_runs_are_cleaned_up() {
     killed.kill().unwrap();
     killed.wait().unwrap();
     wait_until("the run's processes exit", CLEANUP_TIMEOUT, || {
-        processes_with(temp_dir.path()).is_empty().then_some(())
+        processes_using_path(temp_dir.path()).is_empty().then_some(())
     });
     assert_eq!(mounts_and_devices(temp_dir.path()), before);
     let leftovers = list_dir(temp_dir.path());
@@ -225,7 +225,7 @@ fn killed_and_interrupted_runs_are_cleaned_up() {
     let stderr = String::from_utf8_lossy(&output.stderr);
     assert_eq!(output.status.code(), Some(130), "{stderr}");
     assert!(stderr.contains("interrupted"), "{stderr}");
-    assert_eq!(processes_with(temp_dir.path()).len(), 0);
+    assert_eq!(processes_using_path(temp_dir.path()).len(), 0);
     assert_eq!(mounts_and_devices(temp_dir.path()), before);
     assert_eq!(list_dir(temp_dir.path()).len(), 0);
 }

@@ -3,10 +3,10 @@
 use std::path::Path;
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 
-use portcullis_chaos::cluster::{Blueprint, Cluster};
+use portcullis_chaos::cluster::{Cluster, ClusterSpec};
 use portcullis_chaos::invariants::{Evidence, Recovery, check};
 use portcullis_chaos::port::{Counts, Nodes, Port, PortOptions};
-use portcullis_chaos::program::program;
+use portcullis_chaos::program::node_binary;
 use portcullis_chaos::wait::eventually;
 use portcullis_config::PortClock;
 use portcullis_domain::id::Timestamp;
@@ -39,14 +39,14 @@ impl Fixture {
         };
         let mut port = Port::new(options, nodes.clone()).unwrap();
         let epoch_ms = SystemTime::now().duration_since(UNIX_EPOCH).unwrap().as_millis();
-        let blueprint = Blueprint {
+        let blueprint = ClusterSpec {
             lanes: port.lanes(),
             clock: PortClock {
                 origin: Timestamp(1_767_592_800_000),
                 epoch_ms: u64::try_from(epoch_ms).unwrap(),
                 speed: CLOCK_SPEED,
             },
-            ..Blueprint::new(program().unwrap(), dir)
+            ..ClusterSpec::new(node_binary().unwrap(), dir)
         };
         let cluster = Cluster::start(&blueprint, TIMEOUT).await.unwrap();
         for node in cluster.nodes.values() {
@@ -76,13 +76,13 @@ impl Fixture {
 
     /// Waits until everything that was announced is concluded.
     async fn wait_until_concluded(&self) {
-        self.port.calm();
+        self.port.wind_down();
         let probe = async || match self.port.is_settled() {
             true => Ok(()),
-            false => Err(format!("inspections {:?} are open", self.port.open())),
+            false => Err(format!("inspections {:?} are open", self.port.open_inspections())),
         };
         if let Err(error) = eventually("everything is concluded", TIMEOUT, probe).await {
-            let (cases, counts) = (self.port.open_cases().await, self.port.counts());
+            let (cases, counts) = (self.port.describe_open_inspections().await, self.port.counts());
             panic!("{error:#}: {cases:#?}, {counts:#?}");
         }
     }
@@ -94,7 +94,7 @@ impl Fixture {
         evidence.slack = Duration::from_secs(1);
         // Worst case for one node: every device attaches to it twice, and every actor runs on it.
         let lanes = u64::from(PortOptions::default().lanes);
-        evidence.count_loads(lanes * 5 * 2, lanes + u64::from(FUSION_SHARDS) + 1);
+        evidence.record_load_metrics(lanes * 5 * 2, lanes + u64::from(FUSION_SHARDS) + 1);
         self.cluster.stop().await;
         (counts, evidence)
     }
@@ -195,13 +195,13 @@ async fn killing_leader_under_port_workload_preserves_invariants() {
     fixture.cluster.node(leader).start().unwrap();
     let recorder = fixture.port.recorder();
     let healed = recorder.elapsed();
-    fixture.cluster.agree(TIMEOUT).await.unwrap();
+    fixture.cluster.wait_for_convergence(TIMEOUT).await.unwrap();
     fixture
         .run_load(MIN_LOAD_DURATION / 2, |_| fixture.enough_history())
         .await;
     fixture.wait_until_concluded().await;
     let concluded = Some(recorder.elapsed());
-    let served = recorder.with_history(|history| history.applied_after(healed));
+    let served = recorder.with_history(|history| history.first_write_applied_after(healed));
     let (counts, mut evidence) = fixture.stop().await;
     evidence.recoveries.push(Recovery {
         healed,

@@ -5,11 +5,11 @@ use std::path::Path;
 use std::time::{Duration, Instant};
 
 use portcullis_chaos::campaign::{Campaign, CrashKind, Plan};
-use portcullis_chaos::cluster::{Blueprint, Cluster};
-use portcullis_chaos::disk::{Loss, unusable};
-use portcullis_chaos::load::Load;
+use portcullis_chaos::cluster::{Cluster, ClusterSpec};
+use portcullis_chaos::disk::{Loss, missing_prerequisite};
+use portcullis_chaos::load::LoadGenerator;
 use portcullis_chaos::oracle::{Oracle, Violation};
-use portcullis_chaos::program::program;
+use portcullis_chaos::program::node_binary;
 use portcullis_chaos::write::CallOutcome;
 use portcullis_chaos::write_journal::WriteJournal;
 use portcullis_test_support::{Missing, take_cluster_slot};
@@ -18,15 +18,15 @@ use rand_chacha::ChaCha8Rng;
 
 const TIMEOUT: Duration = Duration::from_secs(30);
 
-fn blueprint(dir: &Path) -> Option<Blueprint> {
-    if let Some(reason) = unusable() {
+fn cluster_spec_or_skip(dir: &Path) -> Option<ClusterSpec> {
+    if let Some(reason) = missing_prerequisite() {
         Missing::Fuse.skip(reason);
         return None;
     }
     take_cluster_slot();
-    Some(Blueprint {
+    Some(ClusterSpec {
         power: true,
-        ..Blueprint::new(program().unwrap(), dir)
+        ..ClusterSpec::new(node_binary().unwrap(), dir)
     })
 }
 
@@ -34,7 +34,7 @@ fn blueprint(dir: &Path) -> Option<Blueprint> {
 #[ignore = "slow: consensus"]
 async fn acknowledged_writes_survive_single_node_and_total_power_loss() {
     let dir = tempfile::tempdir().unwrap();
-    let Some(blueprint) = blueprint(dir.path()) else {
+    let Some(blueprint) = cluster_spec_or_skip(dir.path()) else {
         return;
     };
     let plan = Plan {
@@ -67,28 +67,28 @@ async fn acknowledged_writes_survive_single_node_and_total_power_loss() {
 #[ignore = "slow: consensus"]
 async fn disks_that_lie_about_fsync_are_caught_when_all_nodes_lose_power() {
     let dir = tempfile::tempdir().unwrap();
-    let Some(blueprint) = blueprint(dir.path()) else {
+    let Some(blueprint) = cluster_spec_or_skip(dir.path()) else {
         return;
     };
     let mut cluster = Cluster::start(&blueprint, TIMEOUT).await.unwrap();
     let journal = WriteJournal::open(&dir.path().join("account.jsonl")).unwrap();
-    let load = Load::new(
+    let load = LoadGenerator::new(
         cluster.nodes.values().map(|node| node.channel.clone()).collect(),
         journal,
     );
     let write = async || {
         load.resume();
-        load.applied_after(Instant::now(), TIMEOUT).await.unwrap();
+        load.wait_for_write_after(Instant::now(), TIMEOUT).await.unwrap();
         load.pause().await.unwrap();
     };
     write().await;
-    cluster.agree(TIMEOUT).await.unwrap();
-    let first_unsynced_serial = load.journal().end();
+    cluster.wait_for_convergence(TIMEOUT).await.unwrap();
+    let first_unsynced_serial = load.journal().next_serial();
     for node in cluster.nodes.values() {
         node.disk().unwrap().set_ignore_syncs(true);
     }
     write().await;
-    cluster.agree(TIMEOUT).await.unwrap();
+    cluster.wait_for_convergence(TIMEOUT).await.unwrap();
 
     let mut rng = ChaCha8Rng::seed_from_u64(1);
     let ids = cluster.ids();
@@ -96,9 +96,9 @@ async fn disks_that_lie_about_fsync_are_caught_when_all_nodes_lose_power() {
     for id in ids {
         cluster.node(id).start().unwrap();
     }
-    let head = cluster.agree(TIMEOUT).await.unwrap();
+    let head = cluster.wait_for_convergence(TIMEOUT).await.unwrap();
     let mut oracle = Oracle::default();
-    oracle.follow(&cluster.nodes[&1].channel, &head).await.unwrap();
+    oracle.read_up_to(&cluster.nodes[&1].channel, &head).await.unwrap();
 
     let journal = load.journal();
     let violations = oracle.check(&journal);

@@ -5,11 +5,11 @@ use std::path::Path;
 use std::process::Command;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
-use portcullis_chaos::cluster::{Blueprint, Cluster};
-use portcullis_chaos::load::Load;
+use portcullis_chaos::cluster::{Cluster, ClusterSpec};
+use portcullis_chaos::load::LoadGenerator;
 use portcullis_chaos::oracle::Oracle;
-use portcullis_chaos::program::program;
-use portcullis_chaos::trace::{Call, Tracer, bodies, unusable};
+use portcullis_chaos::program::node_binary;
+use portcullis_chaos::trace::{Syscall, Tracer, data_frames, missing_prerequisite};
 use portcullis_chaos::write::{self, CallOutcome, equipment};
 use portcullis_chaos::write_journal::WriteJournal;
 use portcullis_test_support::{Missing, take_cluster_slot};
@@ -18,8 +18,8 @@ const TIMEOUT: Duration = Duration::from_secs(30);
 const WRITE_SYSCALL_FILTER: &str = "trace=fdatasync,fsync,write,pwrite64,writev,pwritev,pwritev2,sendto,sendmsg";
 const CLIENTS: u64 = 64;
 
-fn blueprint(dir: &Path, nodes: u64) -> Option<Blueprint> {
-    if let Some(reason) = unusable() {
+fn cluster_spec_or_skip(dir: &Path, nodes: u64) -> Option<ClusterSpec> {
+    if let Some(reason) = missing_prerequisite() {
         Missing::Program("strace").skip(reason);
         return None;
     }
@@ -32,17 +32,17 @@ fn blueprint(dir: &Path, nodes: u64) -> Option<Blueprint> {
         return None;
     }
     take_cluster_slot();
-    Some(Blueprint {
+    Some(ClusterSpec {
         nodes,
-        ..Blueprint::new(program().unwrap(), dir)
+        ..ClusterSpec::new(node_binary().unwrap(), dir)
     })
 }
 
-fn is_log(call: &Call, data: &Path) -> bool {
+fn targets_raft_log(call: &Syscall, data: &Path) -> bool {
     Path::new(&call.target).starts_with(data.join("raft"))
 }
 
-fn is_sync(call: &Call) -> bool {
+fn is_sync(call: &Syscall) -> bool {
     (call.name == "fdatasync" || call.name == "fsync") && call.result == 0
 }
 
@@ -51,11 +51,11 @@ fn contains_bytes(haystack: &[u8], needle: &[u8]) -> bool {
 }
 
 /// Returns the first sync of the Raft log that began after write `serial` was appended to it.
-fn covering_sync<'a>(calls: &'a [Call], data: &Path, serial: u64) -> &'a Call {
+fn covering_sync<'a>(calls: &'a [Syscall], data: &Path, serial: u64) -> &'a Syscall {
     let name = equipment(serial);
     let written = calls
         .iter()
-        .find(|call| is_log(call, data) && contains_bytes(&call.data, name.as_bytes()))
+        .find(|call| targets_raft_log(call, data) && contains_bytes(&call.data, name.as_bytes()))
         .unwrap_or_else(|| panic!("write {serial} was never written to the log"));
     calls
         .iter()
@@ -75,7 +75,7 @@ async fn write_ok(cluster: &Cluster, node: u64, serial: u64) -> Vec<u8> {
 #[ignore = "slow: consensus"]
 async fn single_node_responds_after_fsync_and_batches_syncs() {
     let dir = tempfile::tempdir().unwrap();
-    let Some(blueprint) = blueprint(dir.path(), 1) else {
+    let Some(blueprint) = cluster_spec_or_skip(dir.path(), 1) else {
         return;
     };
     let cluster = Cluster::start(&blueprint, TIMEOUT).await.unwrap();
@@ -93,7 +93,7 @@ async fn single_node_responds_after_fsync_and_batches_syncs() {
     // same connection ensures that the call is in the trace.
     write_ok(&cluster, 1, 20).await;
     let calls = tracer.finish().await.unwrap();
-    check_order(&calls, &data, node.address, &responses);
+    assert_synced_before_response(&calls, &data, node.address, &responses);
 
     let out = dir.path().join("at-once");
     let tracer = Tracer::attach(pid, &out, &["-e", WRITE_SYSCALL_FILTER]).await.unwrap();
@@ -105,8 +105,8 @@ async fn single_node_responds_after_fsync_and_batches_syncs() {
     }
     write_ok(&cluster, 1, 21).await;
     let calls = tracer.finish().await.unwrap();
-    check_order(&calls, &data, node.address, &responses);
-    let log = || calls.iter().filter(|call| is_log(call, &data));
+    assert_synced_before_response(&calls, &data, node.address, &responses);
+    let log = || calls.iter().filter(|call| targets_raft_log(call, &data));
     let (writes, syncs) = (
         log().filter(|call| !call.data.is_empty()).count(),
         log().filter(|call| is_sync(call)).count(),
@@ -124,7 +124,12 @@ async fn single_node_responds_after_fsync_and_batches_syncs() {
 }
 
 /// Asserts that each response was sent after the sync covering its write had returned.
-fn check_order(calls: &[Call], data: &Path, address: std::net::SocketAddr, responses: &[(u64, Vec<u8>)]) {
+fn assert_synced_before_response(
+    calls: &[Syscall],
+    data: &Path,
+    address: std::net::SocketAddr,
+    responses: &[(u64, Vec<u8>)],
+) {
     let from = format!("TCP:[{address}->");
     let to_clients = || calls.iter().filter(|call| call.target.starts_with(&from));
     let mut connections: Vec<&str> = to_clients().map(|call| call.target.as_str()).collect();
@@ -132,7 +137,7 @@ fn check_order(calls: &[Call], data: &Path, address: std::net::SocketAddr, respo
     connections.dedup();
     let sent: Vec<_> = connections
         .iter()
-        .flat_map(|connection| bodies(to_clients().filter(|call| call.target == *connection)))
+        .flat_map(|connection| data_frames(to_clients().filter(|call| call.target == *connection)))
         .collect();
     for (serial, response) in responses {
         // Skip gRPC's five-byte prefix: the compression flag and the message length.
@@ -154,7 +159,7 @@ fn check_order(calls: &[Call], data: &Path, address: std::net::SocketAddr, respo
 #[ignore = "slow: consensus"]
 async fn follower_needed_for_quorum_syncs_before_client_response() {
     let dir = tempfile::tempdir().unwrap();
-    let Some(blueprint) = blueprint(dir.path(), 3) else {
+    let Some(blueprint) = cluster_spec_or_skip(dir.path(), 3) else {
         return;
     };
     let mut cluster = Cluster::start(&blueprint, TIMEOUT).await.unwrap();
@@ -191,18 +196,18 @@ async fn follower_needed_for_quorum_syncs_before_client_response() {
 #[ignore = "slow: consensus"]
 async fn fsync_failure_stops_node_without_data_loss() {
     let dir = tempfile::tempdir().unwrap();
-    let Some(blueprint) = blueprint(dir.path(), 3) else {
+    let Some(blueprint) = cluster_spec_or_skip(dir.path(), 3) else {
         return;
     };
     let mut cluster = Cluster::start(&blueprint, TIMEOUT).await.unwrap();
     let journal = WriteJournal::open(&dir.path().join("account.jsonl")).unwrap();
-    let load = Load::new(
+    let load = LoadGenerator::new(
         cluster.nodes.values().map(|node| node.channel.clone()).collect(),
         journal,
     );
     let leader = cluster.leader(TIMEOUT).await.unwrap();
     load.resume();
-    load.next_send().await;
+    load.wait_for_next_send().await;
 
     // The kernel reports a write error only once. A retried sync would succeed without persisting the data.
     let out = dir.path().join("eio");
@@ -224,11 +229,11 @@ async fn fsync_failure_stops_node_without_data_loss() {
         "{output}"
     );
 
-    load.applied_after(failed_at, TIMEOUT).await.unwrap();
+    load.wait_for_write_after(failed_at, TIMEOUT).await.unwrap();
     load.pause().await.unwrap();
     cluster.node(leader).start().unwrap();
-    let head = cluster.agree(TIMEOUT).await.unwrap();
+    let head = cluster.wait_for_convergence(TIMEOUT).await.unwrap();
     let mut oracle = Oracle::default();
-    oracle.follow(&cluster.nodes[&leader].channel, &head).await.unwrap();
+    oracle.read_up_to(&cluster.nodes[&leader].channel, &head).await.unwrap();
     assert_eq!(oracle.check(&load.journal()), []);
 }

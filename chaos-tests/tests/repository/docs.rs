@@ -15,16 +15,16 @@ type Files = Vec<(String, Option<String>)>;
 #[test]
 fn links_and_file_references_resolve() {
     let mut files = Files::new();
-    collect(&crate::root(), "", &mut files);
+    collect_files(&crate::root(), "", &mut files);
     let pages = files.iter().filter_map(|(path, text)| Some((path, text.as_deref()?)));
     let problems: Vec<String> = pages.flat_map(|(path, text)| check_page(path, text, &files)).collect();
     assert!(problems.is_empty(), "\n{}", problems.join("\n"));
 }
 
 /// Returns the user manual's pages as (path relative to `docs/`, content).
-fn manual() -> Vec<(String, String)> {
+fn manual_pages() -> Vec<(String, String)> {
     let mut files = Files::new();
-    collect(&crate::root().join("docs"), "", &mut files);
+    collect_files(&crate::root().join("docs"), "", &mut files);
     files
         .into_iter()
         .filter(|(path, _)| !path.starts_with("adr/") && !path.starts_with("contributing/"))
@@ -39,7 +39,7 @@ fn read(path: &str) -> String {
 #[test]
 fn the_table_of_contents_has_every_page_of_the_manual() {
     let contents = read("docs/SUMMARY.md");
-    for (path, _) in manual() {
+    for (path, _) in manual_pages() {
         let listed = path == "SUMMARY.md" || contents.contains(&format!("]({path})"));
         assert!(listed, "add {path} to docs/SUMMARY.md");
     }
@@ -47,7 +47,9 @@ fn the_table_of_contents_has_every_page_of_the_manual() {
 
 #[test]
 fn the_guides_have_at_most_45_000_words() {
-    let guides = manual().into_iter().filter(|(path, _)| !path.starts_with("reference/"));
+    let guides = manual_pages()
+        .into_iter()
+        .filter(|(path, _)| !path.starts_with("reference/"));
     let others = ["README.md", "CHANGELOG.md", "deploy/README.md"].map(read);
     let pages = guides.map(|(_, text)| text).chain(others);
     let words: usize = pages.map(|text| text.split_whitespace().count()).sum();
@@ -56,7 +58,7 @@ fn the_guides_have_at_most_45_000_words() {
 
 #[test]
 fn only_the_upgrade_guide_has_notes_on_cluster_versions() {
-    for (path, text) in manual() {
+    for (path, text) in manual_pages() {
         let text = text.to_lowercase().replace('\n', " ");
         let mut mentions = text.split("cluster version ").skip(1);
         let has_note = mentions.any(|rest| rest.starts_with(char::is_numeric));
@@ -99,7 +101,7 @@ fn broken_references_are_reported_with_page_and_line() {
     assert_eq!(problems, expected);
 }
 
-fn collect(folder: &Path, prefix: &str, files: &mut Files) {
+fn collect_files(folder: &Path, prefix: &str, files: &mut Files) {
     for entry in std::fs::read_dir(folder).unwrap() {
         let entry = entry.unwrap();
         let name = entry.file_name().into_string().unwrap();
@@ -107,7 +109,7 @@ fn collect(folder: &Path, prefix: &str, files: &mut Files) {
         if entry.file_type().unwrap().is_dir() {
             // Skip build output and hidden tool directories.
             if name != "target" && !name.starts_with('.') {
-                collect(&entry.path(), &format!("{path}/"), files);
+                collect_files(&entry.path(), &format!("{path}/"), files);
             }
         } else {
             let text = name

@@ -28,7 +28,7 @@ fn has_doctest(source: &str) -> bool {
         .any(|language| language.split(',').any(|word| rust.contains(&word.trim())))
 }
 
-fn assert_none(files: &[PathBuf], has_test: fn(&str) -> bool, member: &str, key: &str) {
+fn assert_no_tests(files: &[PathBuf], has_test: fn(&str) -> bool, member: &str, key: &str) {
     for file in files {
         assert!(
             !has_test(&std::fs::read_to_string(file).unwrap()),
@@ -57,10 +57,10 @@ fn no_target_with_tests_has_them_disabled() {
         let all = sources(&root().join(&member).join("src"));
         if let Some(library) = manifest.get("lib") {
             if is_disabled(library, "test") {
-                assert_none(&all, has_unit_test, &member, "test");
+                assert_no_tests(&all, has_unit_test, &member, "test");
             }
             if is_disabled(library, "doctest") {
-                assert_none(&all, has_doctest, &member, "doctest");
+                assert_no_tests(&all, has_doctest, &member, "doctest");
             }
         }
         let binaries = manifest
@@ -70,7 +70,7 @@ fn no_target_with_tests_has_them_disabled() {
             .flatten();
         for binary in binaries.filter(|binary| is_disabled(binary, "test")) {
             let main = root().join(&member).join(binary["path"].as_str().unwrap());
-            assert_none(&binary_sources(main, &all), has_unit_test, &member, "test");
+            assert_no_tests(&binary_sources(main, &all), has_unit_test, &member, "test");
         }
     }
 }

@@ -27,13 +27,13 @@ pub struct DrillFile {
     /// Whether to inject faults into a simulated scanner's gateway, instead of using `faults` and `lanes`.
     pub gateway: bool,
     /// The write load generated during the drill.
-    pub load: Load,
+    pub load: WriteLoad,
     /// The steady state required before the first fault and after the last.
-    pub steady: Steady,
+    pub steady: SteadyState,
     /// The conditions for aborting the drill and reverting its faults.
-    pub guards: Guards,
+    pub guards: AbortConditions,
     /// The invariants that must hold.
-    pub holds: Holds,
+    pub holds: DrillInvariants,
     /// The source text, which is recorded in the decision log.
     pub text: String,
 }
@@ -76,7 +76,7 @@ pub struct PlannedFault {
     /// The delay from the start of the drill.
     pub after: Duration,
     /// An event on a simulated lane that the fault waits for, in addition to `after`.
-    pub during: Option<Moment>,
+    pub during: Option<FaultTrigger>,
     /// The duration of the fault. Zero for faults that terminate the process.
     pub lasts: Duration,
 }
@@ -84,12 +84,15 @@ pub struct PlannedFault {
 /// An event on a simulated lane that can trigger a fault.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Deserialize)]
 #[serde(rename_all = "kebab-case")]
-pub enum Moment {
+pub enum FaultTrigger {
     /// A container is half scanned.
     Scan,
     /// An officer sends a ruling.
     Ruling,
 }
+
+#[doc(hidden)]
+pub use self::FaultTrigger as Moment;
 
 /// A fault injected into a node.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -188,12 +191,15 @@ impl TryFrom<String> for FaultTarget {
 /// The write load generated during a drill.
 #[derive(Debug, Clone, PartialEq, Eq, Deserialize)]
 #[serde(deny_unknown_fields, default)]
-pub struct Load {
+pub struct WriteLoad {
     /// The maximum number of probe writes per second.
     pub writes_per_s: u32,
 }
 
-impl Default for Load {
+#[doc(hidden)]
+pub use self::WriteLoad as Load;
+
+impl Default for WriteLoad {
     fn default() -> Self {
         Self { writes_per_s: 20 }
     }
@@ -202,12 +208,15 @@ impl Default for Load {
 /// The steady-state criteria that a healthy cluster must meet.
 #[derive(Debug, Clone, PartialEq, Eq, Deserialize)]
 #[serde(deny_unknown_fields, default)]
-pub struct Steady {
+pub struct SteadyState {
     /// The maximum median write latency, in milliseconds.
     pub answers_within_ms: u32,
 }
 
-impl Default for Steady {
+#[doc(hidden)]
+pub use self::SteadyState as Steady;
+
+impl Default for SteadyState {
     fn default() -> Self {
         Self { answers_within_ms: 500 }
     }
@@ -216,12 +225,15 @@ impl Default for Steady {
 /// A drill's abort conditions, in addition to those that apply to every drill.
 #[derive(Debug, Clone, PartialEq, Eq, Deserialize)]
 #[serde(deny_unknown_fields, default)]
-pub struct Guards {
+pub struct AbortConditions {
     /// The drill aborts if an outage exceeds its limit by this many seconds.
     pub patience_s: u32,
 }
 
-impl Default for Guards {
+#[doc(hidden)]
+pub use self::AbortConditions as Guards;
+
+impl Default for AbortConditions {
     fn default() -> Self {
         Self { patience_s: 5 }
     }
@@ -230,7 +242,7 @@ impl Default for Guards {
 /// A drill's invariants, in addition to the invariant that no acknowledged write is lost.
 #[derive(Debug, Clone, PartialEq, Eq, Deserialize)]
 #[serde(deny_unknown_fields)]
-pub struct Holds {
+pub struct DrillInvariants {
     /// The maximum time without an acknowledged write, in milliseconds.
     pub silent_at_most_ms: u32,
     /// The maximum time from the last fault until every node is serving again, in seconds.
@@ -242,6 +254,9 @@ pub struct Holds {
     #[serde(default = "lane_stands_at_most_s")]
     pub lane_stands_at_most_s: u32,
 }
+
+#[doc(hidden)]
+pub use self::DrillInvariants as Holds;
 
 fn lane_stands_at_most_s() -> u32 {
     15

@@ -4,12 +4,12 @@ use std::time::Duration;
 
 use portcullis_domain::drill::{NAME_MAX, PLAN_MAX};
 use portcullis_domain::evidence::Modality;
-use portcullis_domain::text_file::{self, NotText};
+use portcullis_domain::text_file::{self, TextDecodeError};
 use serde::Deserialize;
 
 use super::{
-    DetectorFault, DrillFile, FAULT_ALARMS, FaultAction, FaultTarget, Guards, Holds, Load, Moment, PlannedFault,
-    SimulatedLanes, Steady,
+    AbortConditions, DetectorFault, DrillFile, DrillInvariants, FAULT_ALARMS, FaultAction, FaultTarget, FaultTrigger,
+    PlannedFault, SimulatedLanes, SteadyState, WriteLoad,
 };
 
 /// The maximum number of faults in a drill.
@@ -30,12 +30,12 @@ struct Shape {
     #[serde(default)]
     gateway: bool,
     #[serde(default)]
-    load: Load,
+    load: WriteLoad,
     #[serde(default)]
-    steady: Steady,
+    steady: SteadyState,
     #[serde(default)]
-    guards: Guards,
-    holds: Holds,
+    guards: AbortConditions,
+    holds: DrillInvariants,
 }
 
 #[derive(Debug, Deserialize)]
@@ -55,7 +55,7 @@ struct FaultShape {
     on: FaultTarget,
     #[serde(default)]
     after_s: u32,
-    during: Option<Moment>,
+    during: Option<FaultTrigger>,
     lasts_s: Option<u32>,
     by_ms: Option<i32>,
 }
@@ -83,7 +83,7 @@ enum FaultKeyword {
 pub enum DrillFileError {
     /// The file cannot be decoded as text.
     #[error("{0}")]
-    Text(NotText),
+    Text(TextDecodeError),
     /// The file is not valid TOML or does not have the expected structure.
     #[error("{0}")]
     Shape(String),
@@ -172,7 +172,7 @@ fn check(shape: &Shape) -> Result<(), (&'static str, String)> {
     if triggers.len() > 1 {
         return Err(("faults", "only one fault may have `during`".to_owned()));
     }
-    if triggers == [Moment::Ruling] && shape.lanes.as_ref().is_some_and(|lanes| !lanes.officer) {
+    if triggers == [FaultTrigger::Ruling] && shape.lanes.as_ref().is_some_and(|lanes| !lanes.officer) {
         return Err((
             "lanes.officer",
             "must be true, because a fault waits for a ruling".to_owned(),
@@ -235,17 +235,17 @@ fn parse_lanes(lanes: &LanesShape) -> Result<SimulatedLanes, (&'static str, Stri
         (None, None) => None,
         (None, Some(_)) => return Err(("detector", "required with `does`: name the faulty detector".to_owned())),
         (Some(_), None) => return Err(("does", "required with `detector`: name the detector's fault".to_owned())),
-        (Some(detector), Some(does)) => {
+        (Some(detector), Some(fault)) => {
             let modality = Modality::ALL
                 .into_iter()
-                .find(|one| one.as_str() == detector && one.is_measured());
+                .find(|candidate| candidate.as_str() == detector && candidate.is_measured());
             let modality = modality.ok_or_else(|| {
                 (
                     "detector",
                     format!("{detector:?} is not a detector; expected a modality such as radiation"),
                 )
             })?;
-            Some((modality, does))
+            Some((modality, fault))
         }
     };
     Ok(SimulatedLanes {
@@ -293,7 +293,7 @@ fn parse_fault(fault: &FaultShape) -> Result<PlannedFault, (&'static str, String
         let reason = "deleting all stores at once would lose the personal data; choose each-node or one node";
         return Err(("on", reason.to_owned()));
     }
-    let does = match fault.does {
+    let action = match fault.does {
         FaultKeyword::SlowLink => FaultAction::SlowLink(delay_ms(10_000)?),
         FaultKeyword::SlowDisk => FaultAction::SlowDisk(delay_ms(10_000)?),
         FaultKeyword::ClockOff => match fault.by_ms {
@@ -318,7 +318,7 @@ fn parse_fault(fault: &FaultShape) -> Result<PlannedFault, (&'static str, String
         FaultKeyword::FullDisk => FaultAction::FullDisk,
     };
     Ok(PlannedFault {
-        does,
+        does: action,
         on: fault.on,
         during: fault.during,
         after: Duration::from_secs(fault.after_s.into()),

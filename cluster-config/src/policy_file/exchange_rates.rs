@@ -112,7 +112,7 @@ rates = [
 ]"#;
 
     fn file(table: &str) -> String {
-        policy_to_toml(&Policy::first()).unwrap() + table
+        policy_to_toml(&Policy::initial()).unwrap() + table
     }
 
     #[test]

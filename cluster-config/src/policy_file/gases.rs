@@ -44,12 +44,12 @@ pub(super) fn read(table: &BTreeMap<String, GasEntry>) -> Result<Vec<GasRule>, P
         let family = entry
             .marker_of
             .as_ref()
-            .map(|one| parse_custom_name(&format!("{path}.marker_of"), one));
+            .map(|name| parse_custom_name(&format!("{path}.marker_of"), name));
         Ok(GasRule {
             gas,
             limit: entry.limit(gas, &path)?,
             required: entry.required,
-            marker_of: family.transpose()?.map(ThreatFamily::named),
+            marker_of: family.transpose()?.map(ThreatFamily::from_name),
             calibration: read_points(&path, &entry.calibration)?,
         })
     };

@@ -72,14 +72,14 @@ mod tests {
     use super::*;
 
     fn read(section: &str) -> Result<Policy, PolicyFileError> {
-        let initial_policy = policy_to_toml(&Policy::first()).unwrap();
+        let initial_policy = policy_to_toml(&Policy::initial()).unwrap();
         policy_from_toml(&format!("{initial_policy}\n[image_review]\n{section}"))
     }
 
     #[test]
     fn drive_on_round_trips_and_needs_version_6() {
         let policy = read("share = 100\ndrive_on = true").unwrap();
-        assert_eq!(policy.since(), Version::V6);
+        assert_eq!(policy.min_version(), Version::V6);
         assert_eq!(policy_from_toml(&policy_to_toml(&policy).unwrap()), Ok(policy));
     }
 
@@ -98,7 +98,7 @@ mod tests {
             drive_on: false,
         };
         assert_eq!(
-            (policy.image_review.as_ref(), policy.since()),
+            (policy.image_review.as_ref(), policy.min_version()),
             (Some(&expected), Version::V5)
         );
         assert_eq!(policy_from_toml(&policy_to_toml(&policy).unwrap()), Ok(policy));

@@ -96,13 +96,13 @@ pub(super) fn parse_percent(path: &str, percent: f64) -> Result<u32, PolicyFileE
 mod tests {
     use portcullis_domain::evidence::Modality;
     use portcullis_domain::policy::Policy;
-    use portcullis_domain::ruling::TwoOfficers;
+    use portcullis_domain::ruling::FourEyesRule;
 
     use super::super::{SELECTIVE, all_detectors_policy, policy_from_toml, policy_to_toml, selective_policy};
     use super::*;
 
     fn read(section: &str) -> Result<Policy, PolicyFileError> {
-        let initial_policy = policy_to_toml(&Policy::first()).unwrap();
+        let initial_policy = policy_to_toml(&Policy::initial()).unwrap();
         policy_from_toml(&format!("{initial_policy}\n[selection]\n{section}"))
     }
 
@@ -126,7 +126,7 @@ mod tests {
                 find_rate_ppm: 333_333,
                 history_permille: 0,
             }),
-            ..Policy::first()
+            ..Policy::initial()
         };
         let text = policy_to_toml(&policy).unwrap();
         assert!(text.contains("budget = 7.0001\n"), "{text}");
@@ -168,7 +168,7 @@ mod tests {
             ..all_detectors_policy().unwrap()
         };
         assert_eq!(selective, expected);
-        assert_eq!(selective.two_officers, [TwoOfficers::RELEASE_DESPITE_EXAM]);
+        assert_eq!(selective.two_officers, [FourEyesRule::RELEASE_DESPITE_EXAM]);
 
         let with_options = SELECTIVE
             .replace("# passive", "passive")

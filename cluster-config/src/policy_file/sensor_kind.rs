@@ -9,7 +9,7 @@ use super::{PolicyFileError, unknown_value};
 
 #[derive(Debug, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
-pub(super) struct KindEntry {
+pub(super) struct SensorKindEntry {
     families: Vec<String>,
     #[serde(skip_serializing_if = "Option::is_none")]
     algorithm: Option<AlgorithmEntry>,
@@ -61,7 +61,7 @@ pub(super) fn write_points(points: &[ScorePoint]) -> Vec<PointEntry> {
     points.iter().map(point).collect()
 }
 
-impl KindEntry {
+impl SensorKindEntry {
     pub(super) fn read(&self, key: &str) -> Result<SensorKind, PolicyFileError> {
         let path = format!("sensor_kinds.{key}");
         let kind_name = parse_custom_name(&path, key)?;
@@ -82,7 +82,7 @@ impl KindEntry {
         });
         let families = self.families.iter();
         let families =
-            families.map(|family| parse_custom_name(&format!("{path}.families"), family).map(ThreatFamily::named));
+            families.map(|family| parse_custom_name(&format!("{path}.families"), family).map(ThreatFamily::from_name));
         Ok(SensorKind {
             name: kind_name,
             algorithm: algorithm.transpose()?,
@@ -92,7 +92,7 @@ impl KindEntry {
     }
 }
 
-impl From<&SensorKind> for KindEntry {
+impl From<&SensorKind> for SensorKindEntry {
     fn from(kind: &SensorKind) -> Self {
         Self {
             families: kind.families.iter().map(ToString::to_string).collect(),
@@ -101,7 +101,7 @@ impl From<&SensorKind> for KindEntry {
                 version: algorithm.version.clone(),
                 input: algorithm
                     .input
-                    .custom()
+                    .custom_name()
                     .map_or(algorithm.input.as_str(), |_| OPAQUE)
                     .to_owned(),
             }),

@@ -224,7 +224,7 @@ fn validate_join(
             KEY,
             format!(
                 "conflicts with {}: a node either joins or bootstraps a cluster",
-                validator.cite("cluster.bootstrap")
+                validator.describe_setting("cluster.bootstrap")
             ),
         );
     }

@@ -80,11 +80,16 @@ impl SensorCost {
 
 impl CostsSection {
     /// Returns each sensor kind's additional cost per hour that a lane is open.
-    pub fn sensor_hours(&self) -> Vec<(Modality, f64)> {
+    pub fn sensor_hourly_rates(&self) -> Vec<(Modality, f64)> {
         let sensors = self.sensors.iter();
         sensors
             .filter_map(|sensor| Some((sensor.modality().ok()?, sensor.hour)))
             .collect()
+    }
+
+    #[doc(hidden)]
+    pub fn sensor_hours(&self) -> Vec<(Modality, f64)> {
+        self.sensor_hourly_rates()
     }
 
     pub(crate) fn is_empty(&self) -> bool {
@@ -128,7 +133,7 @@ mod tests {
     fn rates_round_trip_and_require_a_currency_and_known_sensors() {
         let config = load(&format!("{COSTS}{NQR}")).unwrap();
         assert_eq!(
-            (config.costs.scan, config.costs.sensor_hours()),
+            (config.costs.scan, config.costs.sensor_hourly_rates()),
             (Some(12.0), vec![(Modality::Nqr, 7.5)])
         );
         assert_eq!(load(&to_toml(&config)).unwrap().costs, config.costs);

@@ -191,7 +191,7 @@ mod tests {
     #[test]
     fn reference_lists_every_device_kind() {
         let kind = DEVICES.keys.iter().find(|key| key.name == "kind").unwrap();
-        for word in DeviceKind::WORDS {
+        for word in DeviceKind::KEYWORDS {
             assert!(kind.about.contains(&format!("`{word}`")), "{word}");
         }
     }

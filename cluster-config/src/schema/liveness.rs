@@ -53,7 +53,10 @@ pub(crate) fn validate(validator: &mut Validator<'_>, shape: &LivenessShape, raf
     if shape.suspect_ms < shape.beat_ms.saturating_mul(2) {
         validator.reject(
             SUSPECT,
-            format!("must be at least twice {}", validator.cite("liveness.beat_ms")),
+            format!(
+                "must be at least twice {}",
+                validator.describe_setting("liveness.beat_ms")
+            ),
         );
     }
     validator.require_above(DOWN, shape.down_ms, 1, SUSPECT, shape.suspect_ms);

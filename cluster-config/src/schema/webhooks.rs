@@ -50,7 +50,7 @@ impl WebhooksSection {
     ///
     /// # Errors
     /// Fails if the URL is invalid or not on the allow list. The message explains how to fix it.
-    pub fn destination(&self, text: &str) -> Result<Url, String> {
+    pub fn validate_destination(&self, text: &str) -> Result<Url, String> {
         let url = parse(text)?;
         let covers = |allowed: &Url| {
             let rest = url.path().strip_prefix(allowed.path().trim_end_matches('/'));
@@ -62,6 +62,11 @@ impl WebhooksSection {
                 "{url} is not on the allow list; add it to webhooks.allow on every node, and restart them one by one"
             )),
         }
+    }
+
+    #[doc(hidden)]
+    pub fn destination(&self, text: &str) -> Result<Url, String> {
+        self.validate_destination(text)
     }
 }
 
@@ -129,7 +134,10 @@ mod tests {
 
     #[test]
     fn nothing_is_allowed_by_default() {
-        let result = load(NODE).unwrap().webhooks.destination("https://tos.example/");
+        let result = load(NODE)
+            .unwrap()
+            .webhooks
+            .validate_destination("https://tos.example/");
         assert!(result.unwrap_err().contains("webhooks.allow"));
     }
 
@@ -141,7 +149,7 @@ mod tests {
             ("HTTPS://TOS.example:443/hooks/a/../b", "https://tos.example/hooks/b"),
             ("http://127.0.0.1:8099", "http://127.0.0.1:8099/"),
         ] {
-            assert_eq!(section.destination(text).unwrap().as_str(), normalised);
+            assert_eq!(section.validate_destination(text).unwrap().as_str(), normalised);
         }
         for text in [
             "https://tos.example/",
@@ -163,7 +171,7 @@ mod tests {
             "tos.example/hooks/",
             "",
         ] {
-            assert!(section.destination(text).is_err(), "{text}");
+            assert!(section.validate_destination(text).is_err(), "{text}");
         }
     }
 
@@ -171,7 +179,7 @@ mod tests {
     fn rejects_url_credentials_without_echoing_them() {
         let section = load_with_allow_list(&["https://tos.example"]).unwrap();
         for text in ["https://me:hunter2@tos.example/", "https://tos.example/?token=hunter2"] {
-            assert!(!section.destination(text).unwrap_err().contains("hunter2"));
+            assert!(!section.validate_destination(text).unwrap_err().contains("hunter2"));
         }
     }
 

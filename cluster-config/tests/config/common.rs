@@ -1,6 +1,6 @@
 //! Test helpers that load a configuration from a string.
 
-use portcullis_config::{ConfigError, Loaded};
+use portcullis_config::{ConfigError, LoadedConfig};
 
 /// The smallest valid config file.
 pub(crate) const MINIMAL: &str = "node.id = 1\nnode.data_dir = \"data\"\n";
@@ -9,7 +9,7 @@ pub(crate) const MINIMAL: &str = "node.id = 1\nnode.data_dir = \"data\"\n";
 pub(crate) const CLUSTER_ID: &str = "00112233445566778899aabbccddeeff";
 
 /// Loads `text` as a config file, with the given environment variables and `--set` overrides.
-pub(crate) fn load(text: &str, env: &[(&str, &str)], overrides: &[&str]) -> Result<Loaded, ConfigError> {
+pub(crate) fn load(text: &str, env: &[(&str, &str)], overrides: &[&str]) -> Result<LoadedConfig, ConfigError> {
     let dir = tempfile::tempdir().unwrap();
     let path = dir.path().join("node.toml");
     std::fs::write(&path, text).unwrap();
@@ -17,7 +17,7 @@ pub(crate) fn load(text: &str, env: &[(&str, &str)], overrides: &[&str]) -> Resu
         .iter()
         .map(|(name, value)| ((*name).to_owned(), (*value).to_owned()));
     let overrides: Vec<String> = overrides.iter().map(|text| (*text).to_owned()).collect();
-    Loaded::load(Some(&path), env, &overrides)
+    LoadedConfig::load(Some(&path), env, &overrides)
 }
 
 /// Loads an invalid config and returns its error messages, with directories stripped from file paths.
@@ -41,7 +41,7 @@ fn strip_temp_dir(line: &str) -> String {
 }
 
 /// Asserts that `text` has exactly one problem and returns its message.
-pub(crate) fn problem(text: &str) -> String {
+pub(crate) fn single_problem(text: &str) -> String {
     let mut found = problems(text, &[], &[]);
     assert_eq!(found.len(), 1, "{found:#?}");
     found.remove(0)
@@ -49,5 +49,5 @@ pub(crate) fn problem(text: &str) -> String {
 
 /// Like `single_problem`, but prepends the minimal config to `text`.
 pub(crate) fn problem_with_minimal(text: &str) -> String {
-    problem(&format!("{MINIMAL}{text}"))
+    single_problem(&format!("{MINIMAL}{text}"))
 }

@@ -56,7 +56,7 @@ fn the_three_nodes_share_one_file() {
         second.address_of(NodeId(2)).unwrap().to_string(),
         second.node.listen.to_string()
     );
-    assert_eq!(second.others().count(), 2);
+    assert_eq!(second.other_peers().count(), 2);
 }
 
 #[test]

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use portcullis_config::{LogFormat, NodeConfig, OTHER_VARIABLES, Origin, PortClock};
+use portcullis_config::{LogFormat, NON_CONFIG_VARIABLES, NodeConfig, Origin, PortClock};
 use portcullis_domain::id::{NodeId, Timestamp};
 
 use crate::common::{CLUSTER_ID, MINIMAL, load};
@@ -15,7 +15,7 @@ fn id_and_data_dir_suffice_for_a_single_node_cluster() {
     assert_eq!(config.node.capacity, 100);
     assert_eq!(config.cluster.peers.len(), 1);
     assert_eq!(config.address_of(NodeId(7)).unwrap().to_string(), "127.0.0.1:7401");
-    assert_eq!(config.others().count(), 0);
+    assert_eq!(config.other_peers().count(), 0);
     assert!(!config.cluster.bootstrap);
     assert_eq!(config.raft.heartbeat, Duration::from_millis(30));
     assert_eq!(config.limits.message_bytes, 4 << 20);
@@ -96,7 +96,7 @@ fn list_overrides_use_toml_and_replace_the_whole_list() {
 
 #[test]
 fn unrelated_and_cli_env_variables_are_ignored() {
-    let mut env: Vec<_> = OTHER_VARIABLES.iter().map(|name| (*name, "anything")).collect();
+    let mut env: Vec<_> = NON_CONFIG_VARIABLES.iter().map(|name| (*name, "anything")).collect();
     env.extend([("PATH", "/bin"), ("PORTCULLISX", "1"), ("portcullis_node__id", "9")]);
     env.push(("PORTCULLIS_PORT", "7501"));
     assert_eq!(

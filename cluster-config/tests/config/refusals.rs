@@ -2,7 +2,7 @@
 
 use portcullis_config::{ConfigError, NodeConfig};
 
-use crate::common::{CLUSTER_ID, MINIMAL, load, problem, problem_with_minimal, problems};
+use crate::common::{CLUSTER_ID, MINIMAL, load, problem_with_minimal, problems, single_problem};
 
 const DEVICE_PUBLIC_KEY: &str = "d75a980182b10ab7d54bfed3c964073a0ee172f3daa62325af021a68f707511a";
 
@@ -33,9 +33,9 @@ fn rejects_badly_encoded_and_oversized_files() {
 
 #[test]
 fn toml_syntax_error_includes_location() {
-    let found = problem("[node]\nid = = 1\n");
+    let found = single_problem("[node]\nid = = 1\n");
     assert!(found.starts_with("node.toml:2:6: not valid TOML: "), "{found}");
-    let found = problem("[node]\nid = 1\nid = 2\n");
+    let found = single_problem("[node]\nid = 1\nid = 2\n");
     assert!(
         found.starts_with("node.toml:3:1: not valid TOML: duplicate key"),
         "{found}"
@@ -272,7 +272,7 @@ fn missing_key_error_explains_how_to_set_it() {
              Set it in [node] of the file, as PORTCULLIS_NODE__DATA_DIR, or with --set node.data_dir=..."]
     );
     assert_eq!(
-        problem("[node]\ndata_dir = \"d\"\n"),
+        single_problem("[node]\ndata_dir = \"d\"\n"),
         "node.id: required unless the node joins a cluster, which assigns one. \
          Set it in [node] of the file, as PORTCULLIS_NODE__ID, or with --set node.id=..."
     );
@@ -287,11 +287,11 @@ fn joining_node_needs_no_id_and_must_not_list_peers() {
     let reloaded = load(&portcullis_config::to_toml(&config), &[], &[]).unwrap().config;
     assert_eq!(reloaded, config);
 
-    let found = problem(&format!("{joining}bootstrap = true\n"));
+    let found = single_problem(&format!("{joining}bootstrap = true\n"));
     assert!(found.contains("either joins or bootstraps a cluster"), "{found}");
-    let found = problem(&format!("{joining}peers = [{{ id = 1, address = \"a:1\" }}]\n"));
+    let found = single_problem(&format!("{joining}peers = [{{ id = 1, address = \"a:1\" }}]\n"));
     assert!(found.contains("conflicts with cluster.peers"), "{found}");
-    let found = problem(&joining.replace("127.0.0.1:7402", "http://a"));
+    let found = single_problem(&joining.replace("127.0.0.1:7402", "http://a"));
     assert!(
         found.contains("cluster.join[0]") && found.contains("host:port"),
         "{found}"
@@ -323,7 +323,7 @@ fn advertise_overrides_listen_and_must_match_peers() {
         (format!("{node}id = 1\n{peers}"), "differs from this node's address"),
         (format!("{node}id = 1\n").replace("b:1", "http://b"), "host:port"),
     ] {
-        let found = problem(&text);
+        let found = single_problem(&text);
         assert!(found.contains(expected), "{found}");
     }
 }

@@ -5,7 +5,7 @@ use portcullis_domain::id::Digest;
 use portcullis_wire::photo::photo_format;
 use serde::Serialize;
 
-use crate::layout::Manifest;
+use crate::layout::PackManifest;
 
 /// All values that [`extension`] can return.
 pub(crate) const EXTENSIONS: [&str; 5] = ["bin", "txt", "jpg", "png", "webp"];
@@ -15,7 +15,7 @@ pub(crate) const OMITTED_EXTENSION: &str = "omitted";
 /// The kind of content in an attachment.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize)]
 #[serde(rename_all = "snake_case")]
-pub enum Kind {
+pub enum AttachmentKind {
     /// An original declaration or manifest.
     Documents,
     /// The signed readings of one device in one pass.
@@ -26,7 +26,10 @@ pub enum Kind {
     Personal,
 }
 
-impl Kind {
+#[doc(hidden)]
+pub use self::AttachmentKind as Kind;
+
+impl AttachmentKind {
     /// All kinds.
     pub const ALL: [Self; 4] = [Self::Documents, Self::Readings, Self::Models, Self::Personal];
 
@@ -51,19 +54,24 @@ impl Kind {
     }
 
     /// Returns whether a pack with this manifest should contain files of this kind.
-    pub fn is_in(self, manifest: &Manifest) -> bool {
+    pub fn is_included_in(self, manifest: &PackManifest) -> bool {
         match self {
             Self::Documents | Self::Personal => manifest.personal_data,
             Self::Readings => manifest.readings,
             Self::Models => true,
         }
     }
+
+    #[doc(hidden)]
+    pub fn is_in(self, manifest: &PackManifest) -> bool {
+        self.is_included_in(manifest)
+    }
 }
 
 /// The reason why an attachment is missing from a pack.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize)]
 #[serde(rename_all = "snake_case")]
-pub enum Omission {
+pub enum OmissionReason {
     /// The export excluded all files of this kind.
     LeftOut,
     /// Personal data was erased.
@@ -76,7 +84,10 @@ pub enum Omission {
     Shared,
 }
 
-impl Omission {
+#[doc(hidden)]
+pub use self::OmissionReason as Omission;
+
+impl OmissionReason {
     const ALL: [Self; 5] = [
         Self::LeftOut,
         Self::Erased,
@@ -106,21 +117,21 @@ impl Omission {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Attachment {
     /// The kind of content.
-    pub kind: Kind,
-    /// SHA-256 of the file; for [`Kind::Personal`], of the salt and the file.
+    pub kind: AttachmentKind,
+    /// SHA-256 of the file; for [`AttachmentKind::Personal`], of the salt and the file.
     pub digest: Digest,
 }
 
 impl Attachment {
     /// Returns the attachments that `event` references, without duplicates.
-    pub fn of(event: &Event) -> Vec<Self> {
+    pub fn referenced_by(event: &Event) -> Vec<Self> {
         let mut attachments = Vec::new();
         let mut add = |kind, digest| attachments.push(Self { kind, digest });
         if let Some(policy) = event.policy() {
             let models = policy.manifest_models.iter().map(|entry| entry.model);
             models
                 .chain(policy.image_model)
-                .for_each(|model| add(Kind::Models, model));
+                .for_each(|model| add(AttachmentKind::Models, model));
         }
         let manifest = match event {
             Event::Announced { announcement, .. } => Some(&announcement.manifest),
@@ -129,13 +140,13 @@ impl Attachment {
             _ => None,
         };
         if let Some(document) = manifest.and_then(|manifest| manifest.document.as_ref()) {
-            add(Kind::Documents, document.digest);
+            add(AttachmentKind::Documents, document.digest);
         }
         for digest in event.readings() {
-            add(Kind::Readings, digest);
+            add(AttachmentKind::Readings, digest);
         }
         match event {
-            Event::DocumentStored(document) => add(Kind::Documents, document.digest),
+            Event::DocumentStored(document) => add(AttachmentKind::Documents, document.digest),
             Event::Announced { .. }
             | Event::Amended { .. }
             | Event::Selected { .. }
@@ -150,7 +161,7 @@ impl Attachment {
             | Event::ImageRead { .. }
             | Event::NoteAdded { .. } => {
                 for (_, record) in event.personal_records() {
-                    add(Kind::Personal, record);
+                    add(AttachmentKind::Personal, record);
                 }
             }
             // The personal records of other events are keys, watch lists and notes on rules, which are not attachments.
@@ -159,6 +170,11 @@ impl Attachment {
         attachments.sort_unstable();
         attachments.dedup();
         attachments
+    }
+
+    #[doc(hidden)]
+    pub fn of(event: &Event) -> Vec<Self> {
+        Self::referenced_by(event)
     }
 
     /// Returns the attachment's path within a pack.

@@ -7,15 +7,15 @@ use portcullis_domain::audit::Audit;
 use portcullis_domain::event::{Event, LEAF_MAX, Leaf};
 use portcullis_domain::id::{EntryNo, InspectionNo};
 use portcullis_domain::inspection::Inspection;
-use portcullis_domain::ledger::Excerpt;
+use portcullis_domain::ledger::CaseReplay;
 use portcullis_domain::merkle::leaf_hash;
 use portcullis_domain::policy::Policy;
 use portcullis_domain::rebuilding::rebuild;
 use portcullis_tlog::proof::verify_inclusion;
 use portcullis_tlog::{Checkpoint, Receipt};
 
-use crate::attachment::Kind;
-use crate::checker::{Checker, label, read_leaf};
+use crate::attachment::AttachmentKind;
+use crate::checker::{EntryChecker, decode_and_verify_leaf, event_label};
 use crate::disclosure::belongs_to_case;
 use crate::layout::{leaf_file, receipt_file};
 use crate::pack::Pack;
@@ -45,10 +45,10 @@ pub(crate) fn verify(
     checkpoint: &Checkpoint,
     report: &mut Report,
 ) -> Result<Case, Problem> {
-    let mut checker = Checker::new(pack, Audit::of_case(inspection_no));
+    let mut checker = EntryChecker::new(pack, Audit::for_case(inspection_no));
     let case = replay_entries(pack, (inspection_no, entries), checkpoint, &mut checker);
-    for kind in Kind::ALL.into_iter().filter(|_| case.is_ok()) {
-        let mut files = pack.list(kind.directory(), MAX_LISTED_FILES);
+    for kind in AttachmentKind::ALL.into_iter().filter(|_| case.is_ok()) {
+        let mut files = pack.list_files(kind.directory(), MAX_LISTED_FILES);
         files.retain(|file| !checker.is_referenced(kind, file));
         if let Some(first) = files.iter().min() {
             report.not_checked.push(format!(
@@ -89,12 +89,12 @@ fn replay_entries(
     pack: &Pack,
     (inspection_no, entries): (InspectionNo, &[u64]),
     checkpoint: &Checkpoint,
-    checker: &mut Checker<'_>,
+    checker: &mut EntryChecker<'_>,
 ) -> Result<Case, Problem> {
     if let Some(pair) = entries.windows(2).find(|pair| pair[0] >= pair[1]) {
         return Err(Problem::at(pair[1], "pack.json lists it out of order"));
     }
-    let (mut excerpt, mut total_bytes) = (Excerpt::default(), 0);
+    let (mut excerpt, mut total_bytes) = (CaseReplay::default(), 0);
     let (mut case_entries, mut configuration) = (Vec::new(), Vec::new());
     for &entry in entries {
         let problem = |message: String| Problem::at(entry, message);
@@ -105,12 +105,12 @@ fn replay_entries(
                 "the entries exceed the limit of {MAX_TOTAL_ENTRY_BYTES} bytes"
             )));
         }
-        let receipt: Receipt = pack.parse(&receipt_file(entry)).map_err(problem)?;
+        let receipt: Receipt = pack.parse_file(&receipt_file(entry)).map_err(problem)?;
         verify_inclusion(leaf_hash(&bytes), entry, &receipt.proof, checkpoint)
             .map_err(|error| problem(format!("it was changed or moved: {error}")))?;
-        let verified_leaf = read_leaf(&bytes).map_err(problem)?;
+        let verified_leaf = decode_and_verify_leaf(&bytes).map_err(problem)?;
         let leaf = verified_leaf.leaf().clone();
-        let problem = |message: String| Problem::at(entry, format!("({}) {message}", label(&leaf.event)));
+        let problem = |message: String| Problem::at(entry, format!("({}) {message}", event_label(&leaf.event)));
         let is_case_entry = belongs_to_case(&leaf.event, inspection_no);
         if !is_case_entry && Event::is_configuration(&bytes) != Ok(true) {
             return Err(problem(format!(
@@ -122,13 +122,14 @@ fn replay_entries(
                 "the announcement of {inspection_no} is missing before it"
             )));
         }
-        let rederive = |excerpt: &mut Excerpt, verified_leaf| excerpt.follow(EntryNo(entry), verified_leaf);
+        let rederive =
+            |excerpt: &mut CaseReplay, verified_leaf| excerpt.verify_and_apply(EntryNo(entry), verified_leaf);
         checker
             .check_entry(
                 (entry, is_case_entry),
                 verified_leaf,
                 &mut excerpt,
-                Excerpt::ledger,
+                CaseReplay::ledger,
                 rederive,
             )
             .map_err(problem)?;
@@ -143,7 +144,7 @@ fn replay_entries(
     let conclusion_policy = inspection.conclusion.as_ref().map(|decision| decision.policy);
     let digest = conclusion_policy.or(inspection.targeting.selection.as_ref().map(|decision| decision.policy));
     Ok(Case {
-        policy: digest.and_then(|digest| excerpt.ledger().policy_of(&digest).cloned()),
+        policy: digest.and_then(|digest| excerpt.ledger().policy_by_digest(&digest).cloned()),
         inspection,
         course: case_entries,
         configuration,

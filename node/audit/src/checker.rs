@@ -9,9 +9,9 @@ use portcullis_domain::id::Timestamp;
 use portcullis_domain::ledger::{DrawVerifiedLeaf, Ledger};
 use portcullis_domain::scans::FIRST_SCAN_PASS;
 
-use crate::attachment::{Attachment, Kind, Omission};
+use crate::attachment::{Attachment, AttachmentKind, OmissionReason};
 use crate::gateways::GatewaySignatures;
-use crate::pack::{Content, Pack};
+use crate::pack::{AttachmentContent, Pack};
 use crate::readings::DeviceKeys;
 use crate::report::{FileCount, Report, Tally};
 
@@ -19,35 +19,35 @@ use crate::report::{FileCount, Report, Tally};
 const MAX_CACHED_FILES: usize = 1 << 16;
 
 /// Decodes an entry and verifies its random draw.
-pub(crate) fn read_leaf(bytes: &[u8]) -> Result<DrawVerifiedLeaf, String> {
+pub(crate) fn decode_and_verify_leaf(bytes: &[u8]) -> Result<DrawVerifiedLeaf, String> {
     DrawVerifiedLeaf::new(from_bytes(bytes).map_err(|error| format!("it cannot be read: {error}"))?)
 }
 
 /// Returns a short description of an event, for error messages.
-pub(crate) fn label(event: &Event) -> String {
+pub(crate) fn event_label(event: &Event) -> String {
     match event.subjects().inspections.as_slice() {
         [inspection] => format!("{}, {inspection}", event.kind()),
         _ => event.kind().to_owned(),
     }
 }
 
-pub(crate) struct Checker<'a> {
+pub(crate) struct EntryChecker<'a> {
     pack: &'a Pack,
     invariants: Audit,
     keys: DeviceKeys,
     gateways: GatewaySignatures,
     checked_files: BTreeSet<Attachment>,
-    file_counts: BTreeMap<(Kind, Option<Omission>), u64>,
+    file_counts: BTreeMap<(AttachmentKind, Option<OmissionReason>), u64>,
     signed_readings: u64,
     /// The first entry and the number of occurrences, by note text.
     notes: BTreeMap<&'static str, (u64, u64)>,
     last_entry_at: Timestamp,
     draw_key_count: u64,
-    all: Tally,
-    in_scope: Tally,
+    total_tally: Tally,
+    scope_tally: Tally,
 }
 
-impl<'a> Checker<'a> {
+impl<'a> EntryChecker<'a> {
     pub(crate) fn new(pack: &'a Pack, invariants: Audit) -> Self {
         Self {
             pack,
@@ -60,8 +60,8 @@ impl<'a> Checker<'a> {
             notes: BTreeMap::new(),
             last_entry_at: Timestamp::default(),
             draw_key_count: 0,
-            all: Tally::default(),
-            in_scope: Tally::default(),
+            total_tally: Tally::default(),
+            scope_tally: Tally::default(),
         }
     }
 
@@ -70,50 +70,50 @@ impl<'a> Checker<'a> {
     pub(crate) fn check_entry<S>(
         &mut self,
         (entry, in_scope): (u64, bool),
-        proved: DrawVerifiedLeaf,
+        verified_leaf: DrawVerifiedLeaf,
         state: &mut S,
         ledger_of: fn(&S) -> &Ledger,
         rederive: impl FnOnce(&mut S, DrawVerifiedLeaf) -> Result<(), String>,
     ) -> Result<(), String> {
-        let leaf = proved.leaf();
-        self.invariants.follow_proved(entry, &proved);
+        let leaf = verified_leaf.leaf();
+        self.invariants.check_verified_entry(entry, &verified_leaf);
         let file_check = self.check_files(leaf, in_scope, ledger_of(state));
-        let (mut all, mut scope) = (self.all, self.in_scope);
-        all.add(leaf);
+        let (mut total_tally, mut scope_tally) = (self.total_tally, self.scope_tally);
+        total_tally.add(leaf);
         if in_scope {
-            scope.add(leaf);
+            scope_tally.add(leaf);
         }
         self.record_notes(entry, leaf, ledger_of(state));
-        rederive(state, proved)?;
-        if let Some(breach) = self.invariants.breaches().first() {
-            let message = breach
+        rederive(state, verified_leaf)?;
+        if let Some(violation) = self.invariants.violations().first() {
+            let message = violation
                 .what
                 .split_once(": ")
-                .map_or(&*breach.what, |(_, message)| message);
+                .map_or(&*violation.what, |(_, message)| message);
             return Err(message.to_owned());
         }
         file_check?;
-        (self.all, self.in_scope) = (all, scope);
+        (self.total_tally, self.scope_tally) = (total_tally, scope_tally);
         Ok(())
     }
 
-    fn check_files(&mut self, leaf: &Leaf, in_scope: bool, before: &Ledger) -> Result<(), String> {
+    fn check_files(&mut self, leaf: &Leaf, in_scope: bool, ledger_before: &Ledger) -> Result<(), String> {
         let event = &leaf.event;
         if let Event::LaneDefined { spec } = event {
-            self.keys.define(spec);
+            self.keys.register_lane(spec);
         }
-        let attachments = (in_scope || event.policy().is_some()).then(|| Attachment::of(event));
+        let attachments = (in_scope || event.policy().is_some()).then(|| Attachment::referenced_by(event));
         for attachment in attachments.into_iter().flatten() {
-            let omitted = if !attachment.kind.is_in(self.pack.manifest()) {
-                Some(Omission::LeftOut)
-            } else if self.checked_files.contains(&attachment) && attachment.kind != Kind::Readings {
+            let omitted = if !attachment.kind.is_included_in(self.pack.manifest()) {
+                Some(OmissionReason::LeftOut)
+            } else if self.checked_files.contains(&attachment) && attachment.kind != AttachmentKind::Readings {
                 continue;
             } else {
-                self.check_file(attachment, event, before)?
+                self.check_file(attachment, event, ledger_before)?
             };
             *self.file_counts.entry((attachment.kind, omitted)).or_default() += 1;
         }
-        let is_signed = !matches!(event, Event::ScanRecorded { .. }) || is_new_live_scan(event, before);
+        let is_signed = !matches!(event, Event::ScanRecorded { .. }) || is_new_live_scan(event, ledger_before);
         for range in event
             .evidence()
             .iter()
@@ -129,55 +129,58 @@ impl<'a> Checker<'a> {
         &mut self,
         attachment: Attachment,
         event: &Event,
-        before: &Ledger,
-    ) -> Result<Option<Omission>, String> {
+        ledger_before: &Ledger,
+    ) -> Result<Option<OmissionReason>, String> {
         if self.checked_files.len() >= MAX_CACHED_FILES {
             self.checked_files.clear();
         }
         self.checked_files.insert(attachment);
-        let bytes = match self.pack.content(attachment)? {
-            Content::Omitted(reason) => return Ok(Some(reason)),
-            Content::Present { bytes, .. } => bytes,
+        let bytes = match self.pack.read_attachment(attachment)? {
+            AttachmentContent::Omitted(reason) => return Ok(Some(reason)),
+            AttachmentContent::Present { bytes, .. } => bytes,
         };
-        let (no, pass) = match *event {
+        let (inspection_no, pass) = match *event {
             Event::EvidenceRecorded { inspection, pass, .. } => (inspection, Some(pass)),
             Event::EvidenceAfterConclusion { inspection, .. } => (inspection, None),
-            Event::ScanRecorded { inspection, .. } if is_new_live_scan(event, before) => (inspection, None),
+            Event::ScanRecorded { inspection, .. } if is_new_live_scan(event, ledger_before) => (inspection, None),
             _ => return Ok(None),
         };
-        let case = match (before.inspection(no), event) {
-            (Some(case), _) => (no, &case.equipment, case.passes),
-            (None, Event::ScanRecorded { equipment, .. }) => (no, equipment, FIRST_SCAN_PASS),
-            (None, _) => return Err(format!("{no} is not open")),
+        let case = match (ledger_before.inspection(inspection_no), event) {
+            (Some(case), _) => (inspection_no, &case.equipment, case.passes),
+            (None, Event::ScanRecorded { equipment, .. }) => (inspection_no, equipment, FIRST_SCAN_PASS),
+            (None, _) => return Err(format!("{inspection_no} is not open")),
         };
         // Evidence from an external algorithm repeats the reading range of its sensor.
         let evidence = event.evidence().iter().filter(|item| item.digest == attachment.digest);
         let mut ranges: Vec<_> = evidence.filter_map(|item| item.readings.as_ref()).collect();
         ranges.dedup();
         for range in ranges {
-            self.signed_readings += self.keys.check(&bytes, range, case, pass)?;
+            self.signed_readings += self.keys.verify_readings(&bytes, range, case, pass)?;
         }
         Ok(None)
     }
 
-    fn record_notes(&mut self, entry: u64, leaf: &Leaf, before: &Ledger) {
+    fn record_notes(&mut self, entry: u64, leaf: &Leaf, ledger_before: &Ledger) {
         let mut note = |text| self.notes.entry(text).or_insert((entry, 0)).1 += 1;
         if leaf.at < std::mem::replace(&mut self.last_entry_at, leaf.at) {
             note("Log time went back, as happens when a wrong clock is corrected");
         }
-        if before.may_be_one_person(leaf) {
+        if ledger_before.may_be_one_person(leaf) {
             note("One person may have logged in as both officers of a four-eyes ruling");
         }
         match leaf.event {
             Event::Ruled { first: None, .. } => note("One officer made an emergency ruling that normally takes two"),
             Event::LeftUnreleased { .. } => note("A container left without a release"),
             Event::Departed { inspection, .. }
-                if (before.inspection(inspection)).is_some_and(|case| before.awaits_removal_order(case)) =>
+                if (ledger_before.inspection(inspection))
+                    .is_some_and(|case| ledger_before.awaits_removal_order(case)) =>
             {
                 note("A seized container left, and nobody had authorized its removal")
             }
             Event::VisitClosed { cleared: false, .. } => note("A visit was closed without a release"),
-            Event::CauseWithdrawn { .. } => note("A find or a watch list was withdrawn, along with its effect on all containers"),
+            Event::CauseWithdrawn { .. } => {
+                note("A find or a watch list was withdrawn, along with its effect on all containers")
+            }
             Event::Restored { .. } => {
                 note("The cluster was restored from a backup; entries after that backup are lost")
             }
@@ -200,13 +203,13 @@ impl<'a> Checker<'a> {
 
     /// Returns whether any entry so far references this file, ignoring its extension. Exact for up to
     /// [`MAX_CACHED_FILES`] files.
-    pub(crate) fn is_referenced(&self, kind: Kind, file: &str) -> bool {
+    pub(crate) fn is_referenced(&self, kind: AttachmentKind, file: &str) -> bool {
         let digest = file.split_once('.').and_then(|(digest, _)| digest.parse().ok());
         digest.is_some_and(|digest| self.checked_files.contains(&Attachment { kind, digest }))
     }
 
     pub(crate) fn finish(self, report: &mut Report) {
-        (report.checked, report.in_scope) = (self.all, self.in_scope);
+        (report.checked, report.in_scope) = (self.total_tally, self.scope_tally);
         report.signed_readings = self.signed_readings;
         let files = self.file_counts.into_iter();
         report.files = files
@@ -223,7 +226,7 @@ impl<'a> Checker<'a> {
 
 /// Returns whether a scan has signed readings that have not been checked yet. Installed scanners do not sign readings,
 /// and a reanalysis references readings that were already logged.
-fn is_new_live_scan(event: &Event, before: &Ledger) -> bool {
+fn is_new_live_scan(event: &Event, ledger_before: &Ledger) -> bool {
     matches!(event, Event::ScanRecorded { inspection, scan, .. }
-        if scan.origin.scanner().is_none() && before.inspection(*inspection).is_none_or(|case| case.scan(scan.id).is_none()))
+        if scan.origin.scanner().is_none() && ledger_before.inspection(*inspection).is_none_or(|case| case.scan(scan.id).is_none()))
 }

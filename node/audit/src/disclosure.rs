@@ -13,16 +13,19 @@ use portcullis_domain::selection::Ground;
 /// digits, with or without a check digit.
 ///
 /// Matching ignores letter case, UTF-16 encoding, punctuation between the parts and line breaks within them.
-pub fn names_other_container(text: &[u8], own: &EquipmentId) -> bool {
+pub fn mentions_other_container(text: &[u8], own: &EquipmentId) -> bool {
     // A line break can end a number, or be in the middle of one.
     [&b"\0"[..], b"\0\r\n"].into_iter().any(|ignored| {
         let filtered = text.iter().filter(|byte| !ignored.contains(byte));
         let text: Vec<u8> = filtered.map(u8::to_ascii_uppercase).collect();
-        let starts = (0..text.len()).filter(|at| *at == 0 || !text[at - 1].is_ascii_alphabetic());
-        let mut numbers = starts.filter_map(|at| parse_container_prefix(&text[at..]));
+        let starts = (0..text.len()).filter(|offset| *offset == 0 || !text[offset - 1].is_ascii_alphabetic());
+        let mut numbers = starts.filter_map(|offset| parse_container_prefix(&text[offset..]));
         numbers.any(|number| !own.as_str().as_bytes().starts_with(&number))
     })
 }
+
+#[doc(hidden)]
+pub use self::mentions_other_container as names_other_container;
 
 /// Parses a container number at the start of `text` and returns its first ten characters.
 fn parse_container_prefix(text: &[u8]) -> Option<Vec<u8>> {
@@ -136,7 +139,7 @@ impl ConfigurationSelector {
 
     /// Returns the entry up to which a case needs configuration: the end of its visit, or its last scan if that was
     /// delivered later.
-    pub fn end_of(history: &[(u64, Leaf)]) -> Option<u64> {
+    pub fn last_relevant_entry(history: &[(u64, Leaf)]) -> Option<u64> {
         let closed = history.iter().find(|(_, leaf)| {
             matches!(
                 leaf.event,
@@ -155,7 +158,7 @@ impl ConfigurationSelector {
     }
 
     /// Considers a configuration entry for inclusion. Call this in log order, up to the end of the case.
-    pub fn offer(&mut self, entry: u64, leaf: &Leaf) {
+    pub fn consider_entry(&mut self, entry: u64, leaf: &Leaf) {
         let precedes_case = entry < self.announcement_entry;
         let embedded_policy = leaf.event.policy().map(|policy| policy.digest());
         if let Some(digest) = embedded_policy {
@@ -192,7 +195,7 @@ impl ConfigurationSelector {
             }
             Event::RuleAdded { rule, .. } | Event::RuleRetired { rule, .. } => {
                 if let Some(entries) = self.rules.get_mut(rule) {
-                    entries.take_if(|_| names_other_container(&leaf.bytes(), &self.equipment));
+                    entries.take_if(|_| mentions_other_container(&leaf.bytes(), &self.equipment));
                     entries.iter_mut().for_each(|entries| entries.push(entry));
                 }
             }
@@ -200,8 +203,13 @@ impl ConfigurationSelector {
         }
     }
 
+    #[doc(hidden)]
+    pub fn offer(&mut self, entry: u64, leaf: &Leaf) {
+        self.consider_entry(entry, leaf)
+    }
+
     /// Returns the selected entries.
-    pub fn entries(self) -> BTreeSet<u64> {
+    pub fn into_selected_entries(self) -> BTreeSet<u64> {
         let active = self.activations.iter().map(|(_, digest)| digest);
         let policies = active
             .chain(&self.referenced_policies)
@@ -217,6 +225,11 @@ impl ConfigurationSelector {
                 .flatten(),
         );
         entries
+    }
+
+    #[doc(hidden)]
+    pub fn entries(self) -> BTreeSet<u64> {
+        self.into_selected_entries()
     }
 }
 
@@ -241,7 +254,7 @@ mod tests {
             b"CSQU305\r\n4383",
             &utf16,
         ] {
-            assert!(names_other_container(other, &own), "{other:?}");
+            assert!(mentions_other_container(other, &own), "{other:?}");
         }
         for text in [
             &b"EQD+CN+MSKU1234565+45G1'"[..],
@@ -252,7 +265,7 @@ mod tests {
             b"SEAL1234567 20261201",
             b"",
         ] {
-            assert!(!names_other_container(text, &own), "{text:?}");
+            assert!(!mentions_other_container(text, &own), "{text:?}");
         }
     }
 }

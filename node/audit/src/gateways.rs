@@ -9,12 +9,12 @@ use portcullis_domain::event::{Event, Leaf};
 use portcullis_domain::finding::FindingCode;
 use portcullis_domain::id::{DeviceId, Digest, Timestamp};
 use portcullis_domain::reading::{ReadingContent, SignedReading};
-use portcullis_domain::scan::{Scan, placeholder};
+use portcullis_domain::scan::{Scan, placeholder_number};
 use portcullis_wire::reading::decode_reading;
 use portcullis_wire::scan::{SignedFields, SignedRecord};
 
-use crate::attachment::{Attachment, Kind};
-use crate::pack::{Content, Pack};
+use crate::attachment::{Attachment, AttachmentKind};
+use crate::pack::{AttachmentContent, Pack};
 use crate::report::Report;
 
 /// A node checks the signature before it stores the files, so a record can be logged this long after its key was replaced.
@@ -59,7 +59,7 @@ impl GatewaySignatures {
     }
 
     fn check_record(&mut self, pack: &Pack, leaf: &Leaf, scan: &Scan) -> Result<(), String> {
-        let Some(scanner) = scan.origin.scanner().filter(|_| !scan.is_nearby_alarm()) else {
+        let Some(scanner) = scan.origin.scanner().filter(|_| !scan.is_notice()) else {
             return Ok(());
         };
         let mut skip = |reason: &'static str| -> Result<(), String> {
@@ -72,8 +72,8 @@ impl GatewaySignatures {
         let Some(digest) = scan.record.filter(|_| scan.origin.is_signed_by_gateway()) else {
             return skip("no gateway signed them");
         };
-        let Content::Present { bytes, .. } = pack.content(Attachment {
-            kind: Kind::Personal,
+        let AttachmentContent::Present { bytes, .. } = pack.read_attachment(Attachment {
+            kind: AttachmentKind::Personal,
             digest,
         })?
         else {
@@ -130,7 +130,7 @@ fn is_signed_with(record: &SignedRecord, key: &[u8; 32]) -> bool {
 /// Compares a logged scan with the signed fields. The capture time is excluded, because the log stores it in port time
 /// and retains the earliest value across revisions.
 fn matches_signed_fields(scan: &Scan, signed: &SignedFields) -> bool {
-    let fallback = placeholder(scan.id, scan.position);
+    let fallback = placeholder_number(scan.id, scan.position);
     let container = signed.containers.get(usize::from(scan.position)).unwrap_or(&fallback);
     let mut alarms = signed
         .findings
@@ -154,12 +154,12 @@ fn files_match_signed_digests(pack: &Pack, scan: &Scan, signed: &SignedFields) -
     for (file, (.., expected)) in scan.files.iter().zip(&signed.files) {
         let Some(digest) = file.stored else { continue };
         let kind = if file.kind.is_personal() {
-            Kind::Personal
+            AttachmentKind::Personal
         } else {
-            Kind::Readings
+            AttachmentKind::Readings
         };
-        if let Content::Present { bytes, .. } = pack.content(Attachment { kind, digest })? {
-            let content = if kind == Kind::Personal {
+        if let AttachmentContent::Present { bytes, .. } = pack.read_attachment(Attachment { kind, digest })? {
+            let content = if kind == AttachmentKind::Personal {
                 Some(bytes)
             } else {
                 unpack_file(&bytes)

@@ -6,15 +6,18 @@ use std::path::{Path, PathBuf};
 
 use serde::{Deserialize, Serialize};
 
-/// The value of [`Manifest::format`].
+/// The value of [`PackManifest::format`].
 pub const FORMAT: &str = "portcullis-audit-pack/1";
 /// File name of the human-readable summary, which is not verified.
-pub const SUMMARY: &str = "summary.html";
-pub(crate) const MANIFEST: &str = "pack.json";
-pub(crate) const CHECKPOINT: &str = "checkpoint";
-pub(crate) const KEY_CHAIN: &str = "key-chain";
-pub(crate) const ENTRIES: &str = "log/entries";
-pub(crate) const HASHES: &str = "log/hashes";
+pub const SUMMARY_FILE: &str = "summary.html";
+
+#[doc(hidden)]
+pub use self::SUMMARY_FILE as SUMMARY;
+pub(crate) const MANIFEST_FILE: &str = "pack.json";
+pub(crate) const CHECKPOINT_FILE: &str = "checkpoint";
+pub(crate) const KEY_CHAIN_FILE: &str = "key-chain";
+pub(crate) const ENTRIES_FILE: &str = "log/entries";
+pub(crate) const HASHES_FILE: &str = "log/hashes";
 
 pub(crate) fn leaf_file(entry: u64) -> String {
     format!("entries/{entry}.leaf")
@@ -31,7 +34,7 @@ pub(crate) fn consistency_file(size: u64) -> String {
 /// The contents of `pack.json`. It is unsigned: it only defines what to verify, and the report restates that scope.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
-pub struct Manifest {
+pub struct PackManifest {
     /// Always [`FORMAT`].
     pub format: String,
     /// The period or case that the pack covers.
@@ -41,6 +44,9 @@ pub struct Manifest {
     /// False if documents, names, notes, photos and watch-list hits were left out.
     pub personal_data: bool,
 }
+
+#[doc(hidden)]
+pub use self::PackManifest as Manifest;
 
 /// The log entries that a pack covers.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -80,7 +86,7 @@ impl FileError {
         }
     }
 
-    pub(crate) fn at(path: &Path) -> impl Fn(io::Error) -> Self {
+    pub(crate) fn for_path(path: &Path) -> impl Fn(io::Error) -> Self {
         move |error| Self::new(path, error)
     }
 }

@@ -21,14 +21,26 @@ mod verify;
 mod writer;
 
 #[doc(hidden)]
+pub use self::AttachmentContent as Content;
+#[doc(hidden)]
+pub use self::AttachmentKind as Kind;
+#[doc(hidden)]
 pub use self::ConfigurationSelector as Configuration;
 #[doc(hidden)]
+pub use self::OmissionReason as Omission;
+#[doc(hidden)]
+pub use self::PackManifest as Manifest;
+#[doc(hidden)]
+pub use self::SUMMARY_FILE as SUMMARY;
+#[doc(hidden)]
 pub use self::belongs_to_case as is_of_case;
-pub use attachment::{Attachment, Kind, Omission};
+#[doc(hidden)]
+pub use self::mentions_other_container as names_other_container;
+pub use attachment::{Attachment, AttachmentKind, OmissionReason};
 pub use case::Case;
-pub use disclosure::{ConfigurationSelector, belongs_to_case, names_other_container};
-pub use layout::{FORMAT, FileError, Manifest, SUMMARY, Scope};
-pub use pack::{Content, Pack};
+pub use disclosure::{ConfigurationSelector, belongs_to_case, mentions_other_container};
+pub use layout::{FORMAT, FileError, PackManifest, SUMMARY_FILE, Scope};
+pub use pack::{AttachmentContent, Pack};
 pub use report::{FileCount, Problem, Report, Tally};
 pub use verify::verify;
 pub use writer::Writer;

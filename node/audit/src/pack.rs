@@ -8,8 +8,10 @@ use std::str::FromStr;
 use portcullis_domain::id::Digest;
 use portcullis_domain::text_file;
 
-use crate::attachment::{Attachment, EXTENSIONS, Kind, OMITTED_EXTENSION, Omission, SALT_EXTENSION, extension};
-use crate::layout::{self, FORMAT, FileError, Manifest};
+use crate::attachment::{
+    Attachment, AttachmentKind, EXTENSIONS, OMITTED_EXTENSION, OmissionReason, SALT_EXTENSION, extension,
+};
+use crate::layout::{self, FORMAT, FileError, PackManifest};
 
 /// Size limit for a manifest, checkpoint, key chain or proof.
 const MAX_TEXT_BYTES: u64 = 1 << 20;
@@ -20,12 +22,12 @@ const SALT_BYTES: usize = 16;
 #[derive(Debug)]
 pub struct Pack {
     directory: PathBuf,
-    manifest: Manifest,
+    manifest: PackManifest,
 }
 
 /// The result of looking up a file that an entry references.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Content {
+pub enum AttachmentContent {
     /// The file is present and matches its digest.
     Present {
         /// The path within the pack.
@@ -34,8 +36,11 @@ pub enum Content {
         bytes: Vec<u8>,
     },
     /// The file is absent, for the reason given by the exporter.
-    Omitted(Omission),
+    Omitted(OmissionReason),
 }
+
+#[doc(hidden)]
+pub use self::AttachmentContent as Content;
 
 impl Pack {
     /// Reads the manifest of a pack.
@@ -43,14 +48,14 @@ impl Pack {
     /// # Errors
     /// Fails if the directory is not a pack in a known format.
     pub fn open(directory: &Path) -> Result<Self, FileError> {
-        let path = directory.join(layout::MANIFEST);
+        let path = directory.join(layout::MANIFEST_FILE);
         if !directory.is_dir() {
             let reason =
                 "it is not a directory; name the one that `audit export` wrote, unpacked if it came as an archive";
             return Err(FileError::new(directory, reason));
         }
-        let bytes =
-            read(directory, layout::MANIFEST, MAX_TEXT_BYTES).map_err(|reason| FileError::new(directory, reason))?;
+        let bytes = read(directory, layout::MANIFEST_FILE, MAX_TEXT_BYTES)
+            .map_err(|reason| FileError::new(directory, reason))?;
         let bytes =
             bytes.ok_or_else(|| FileError::new(directory, "it has no pack.json, so it is not an audit pack"))?;
         let text = text_file::decode(&bytes).map_err(|error| FileError::new(&path, error))?;
@@ -66,7 +71,7 @@ impl Pack {
     }
 
     /// Returns the manifest.
-    pub fn manifest(&self) -> &Manifest {
+    pub fn manifest(&self) -> &PackManifest {
         &self.manifest
     }
 
@@ -74,9 +79,9 @@ impl Pack {
     ///
     /// # Errors
     /// Fails if the file does not match its digest, or is missing without a stated reason.
-    pub fn content(&self, attachment: Attachment) -> Result<Content, String> {
-        if !attachment.kind.is_in(&self.manifest) {
-            return Ok(Content::Omitted(Omission::LeftOut));
+    pub fn read_attachment(&self, attachment: Attachment) -> Result<AttachmentContent, String> {
+        if !attachment.kind.is_included_in(&self.manifest) {
+            return Ok(AttachmentContent::Omitted(OmissionReason::LeftOut));
         }
         let mut found = None;
         for candidate in EXTENSIONS {
@@ -85,7 +90,7 @@ impl Pack {
                 continue;
             };
             let digest = match attachment.kind {
-                Kind::Personal => {
+                AttachmentKind::Personal => {
                     let salt = self.read_file(&attachment.path(SALT_EXTENSION), SALT_BYTES as u64)?;
                     // Without the length check, a forger could move the end of the salt to the start of the content.
                     (salt.len() == SALT_BYTES).then(|| Digest::of(&[&salt[..], &bytes].concat()))
@@ -95,19 +100,24 @@ impl Pack {
             if digest != Some(attachment.digest) || extension(&bytes) != candidate {
                 return Err(format!("{name} is not the file that the entry names"));
             }
-            found = Some(Content::Present { name, bytes });
+            found = Some(AttachmentContent::Present { name, bytes });
         }
         if let Some(found) = found {
             return Ok(found);
         }
         let reason = read(&self.directory, &attachment.path(OMITTED_EXTENSION), MAX_TEXT_BYTES)?;
-        let reason = reason.and_then(|text| Omission::parse(&text));
+        let reason = reason.and_then(|text| OmissionReason::parse(&text));
         let missing = || format!("{} is missing, and the pack gives no reason", attachment.path("*"));
-        reason.map(Content::Omitted).ok_or_else(missing)
+        reason.map(AttachmentContent::Omitted).ok_or_else(missing)
+    }
+
+    #[doc(hidden)]
+    pub fn content(&self, attachment: Attachment) -> Result<AttachmentContent, String> {
+        self.read_attachment(attachment)
     }
 
     /// Returns up to `limit` file names from a subdirectory of the pack.
-    pub(crate) fn list(&self, directory: &str, limit: usize) -> Vec<String> {
+    pub(crate) fn list_files(&self, directory: &str, limit: usize) -> Vec<String> {
         let path = self.directory.join(directory);
         let is_directory = path.symlink_metadata().is_ok_and(|metadata| metadata.is_dir());
         let files = is_directory
@@ -133,7 +143,7 @@ impl Pack {
         !matches!(open(&self.directory, name), Ok(None))
     }
 
-    pub(crate) fn parse<T: FromStr<Err = portcullis_tlog::Error>>(&self, name: &str) -> Result<T, String> {
+    pub(crate) fn parse_file<T: FromStr<Err = portcullis_tlog::Error>>(&self, name: &str) -> Result<T, String> {
         let bytes = self.read_file(name, MAX_TEXT_BYTES)?;
         let text = text_file::decode(&bytes).map_err(|error| format!("{name}: {error}"))?;
         text.parse().map_err(|error| format!("{name}: {error}"))

@@ -11,8 +11,8 @@ use portcullis_domain::id::Digest;
 use portcullis_domain::ledger::{DrawVerifiedLeaf, Replay};
 use portcullis_domain::merkle::{Frontier, leaf_hashes};
 
-use crate::checker::{Checker, label, read_leaf};
-use crate::layout::{ENTRIES, HASHES};
+use crate::checker::{EntryChecker, decode_and_verify_leaf, event_label};
+use crate::layout::{ENTRIES_FILE, HASHES_FILE};
 use crate::pack::Pack;
 use crate::report::{Problem, Report};
 
@@ -24,12 +24,12 @@ const BATCH_BYTES: usize = 2 << 20;
 type DecodeResult = Result<(DrawVerifiedLeaf, Digest), String>;
 
 /// Computes the tree root at each of `sizes` from the pack's leaf hashes. No size may exceed `entries`.
-pub(crate) fn roots(pack: &Pack, entries: u64, sizes: &[u64]) -> Result<BTreeMap<u64, Digest>, String> {
-    let file = pack.open_file(HASHES)?;
-    let unreadable = |error| format!("{HASHES} cannot be read: {error}");
+pub(crate) fn compute_roots(pack: &Pack, entries: u64, sizes: &[u64]) -> Result<BTreeMap<u64, Digest>, String> {
+    let file = pack.open_file(HASHES_FILE)?;
+    let unreadable = |error| format!("{HASHES_FILE} cannot be read: {error}");
     if Some(file.metadata().map_err(unreadable)?.len()) != entries.checked_mul(32) {
         return Err(format!(
-            "{HASHES} does not have the {entries} hashes that pack.json states"
+            "{HASHES_FILE} does not have the {entries} hashes that pack.json states"
         ));
     }
     let mut roots: BTreeMap<u64, Digest> = sizes.iter().map(|size| (*size, Digest([0; 32]))).collect();
@@ -53,25 +53,25 @@ pub(crate) fn roots(pack: &Pack, entries: u64, sizes: &[u64]) -> Result<BTreeMap
 pub(crate) fn replay(pack: &Pack, first_entry: u64, entries: u64, report: &mut Report) -> Result<(), Problem> {
     let buffered = |name| pack.open_file(name).map(|file| BufReader::with_capacity(1 << 20, file));
     let mut reader = EntryReader {
-        entries: buffered(ENTRIES)?,
-        hashes: buffered(HASHES)?,
+        entries: buffered(ENTRIES_FILE)?,
+        hashes: buffered(HASHES_FILE)?,
         remaining: entries,
     };
-    let (mut checker, mut replay) = (Checker::new(pack, Audit::default()), Replay::default());
+    let (mut checker, mut replay) = (EntryChecker::new(pack, Audit::default()), Replay::default());
     let result = thread::scope(|scope| {
         let (sender, batches) = sync_channel(2);
         scope.spawn(move || reader.send_all(&sender));
         for (entry, decoded) in (0..).zip(batches.into_iter().flatten()) {
-            let (proved, hash) = decoded.map_err(|error| Problem::at(entry, error))?;
+            let (verified_leaf, hash) = decoded.map_err(|error| Problem::at(entry, error))?;
             let mut kind = None;
-            let rederive = |replay: &mut Replay, proved: DrawVerifiedLeaf| {
-                kind = Some(proved.leaf().event.kind());
-                replay.follow(proved, hash)
+            let rederive = |replay: &mut Replay, verified_leaf: DrawVerifiedLeaf| {
+                kind = Some(verified_leaf.leaf().event.kind());
+                replay.verify_and_apply(verified_leaf, hash)
             };
             checker
                 .check_entry(
                     (entry, entry >= first_entry),
-                    proved,
+                    verified_leaf,
                     &mut replay,
                     Replay::ledger,
                     rederive,
@@ -121,19 +121,19 @@ impl EntryReader {
             }
         }
         if !self.entries.fill_buf().is_ok_and(<[u8]>::is_empty) {
-            let extra = format!("{ENTRIES} continues after the last entry that the checkpoint proves");
+            let extra = format!("{ENTRIES_FILE} continues after the last entry that the checkpoint proves");
             drop(sender.send(vec![Err(extra)]));
         }
     }
 
     fn read_entry(&mut self) -> Result<(Vec<u8>, Digest), String> {
-        let missing = |error| format!("it is missing or cut off in {ENTRIES}: {error}");
+        let missing = |error| format!("it is missing or cut off in {ENTRIES_FILE}: {error}");
         let (mut length, mut hash) = ([0; 2], [0; 32]);
         self.entries.read_exact(&mut length).map_err(missing)?;
         let mut leaf = vec![0; usize::from(u16::from_be_bytes(length))];
         self.entries.read_exact(&mut leaf).map_err(missing)?;
         let result = self.hashes.read_exact(&mut hash);
-        result.map_err(|error| format!("its hash is missing in {HASHES}: {error}"))?;
+        result.map_err(|error| format!("its hash is missing in {HASHES_FILE}: {error}"))?;
         self.remaining -= 1;
         Ok((leaf, Digest(hash)))
     }
@@ -146,9 +146,10 @@ fn decode(entries: &[(Vec<u8>, Digest)]) -> Vec<DecodeResult> {
         .zip(leaf_hashes(&leaves))
         .map(|((leaf, logged_hash), hash)| {
             if hash == *logged_hash {
-                return Ok((read_leaf(leaf)?, hash));
+                return Ok((decode_and_verify_leaf(leaf)?, hash));
             }
-            let found = read_leaf(leaf).map_or_else(|_| "unreadable".to_owned(), |found| label(&found.leaf().event));
+            let found = decode_and_verify_leaf(leaf)
+                .map_or_else(|_| "unreadable".to_owned(), |found| event_label(&found.leaf().event));
             Err(format!(
                 "({found}) it does not match its hash: it was changed, removed or moved"
             ))

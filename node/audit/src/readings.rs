@@ -10,7 +10,7 @@ use portcullis_domain::evidence::ReadingRange;
 use portcullis_domain::id::{DeviceId, InspectionNo, PassNo};
 
 use portcullis_domain::lane::LaneSpec;
-use portcullis_domain::reading::{InLane, SignedReading};
+use portcullis_domain::reading::{CurrentPass, SignedReading};
 use portcullis_wire::reading::decode_reading;
 
 /// The current and previous key of each device. A key can change during a pass, so the previous key stays valid until
@@ -19,25 +19,25 @@ use portcullis_wire::reading::decode_reading;
 pub(crate) struct DeviceKeys(BTreeMap<DeviceId, ([u8; 32], Option<[u8; 32]>)>);
 
 impl DeviceKeys {
-    pub(crate) fn define(&mut self, lane: &LaneSpec) {
+    pub(crate) fn register_lane(&mut self, lane: &LaneSpec) {
         for device in &lane.devices {
-            let (current, former) = self.0.entry(device.id.clone()).or_insert((device.public_key, None));
+            let (current, previous) = self.0.entry(device.id.clone()).or_insert((device.public_key, None));
             if *current != device.public_key {
-                *former = Some(std::mem::replace(current, device.public_key));
+                *previous = Some(std::mem::replace(current, device.public_key));
             }
         }
     }
 
     /// Call this after recording evidence from the device.
     pub(crate) fn expire_previous_key(&mut self, device: &DeviceId) {
-        if let Some((_, former)) = self.0.get_mut(device) {
-            *former = None;
+        if let Some((_, previous)) = self.0.get_mut(device) {
+            *previous = None;
         }
     }
 
     /// Verifies the readings behind one piece of evidence and returns their count. `pass` is `None` for evidence after
     /// the conclusion.
-    pub(crate) fn check(
+    pub(crate) fn verify_readings(
         &self,
         stored: &[u8],
         range: &ReadingRange,
@@ -45,9 +45,9 @@ impl DeviceKeys {
         pass: Option<PassNo>,
     ) -> Result<u64, String> {
         let device = &range.device;
-        let known = self.0.get(device);
-        let (current, former) = known.ok_or_else(|| format!("no entry before it gives the key of {device}"))?;
-        let keys = [current].into_iter().chain(former);
+        let device_keys = self.0.get(device);
+        let (current, previous) = device_keys.ok_or_else(|| format!("no entry before it gives the key of {device}"))?;
+        let keys = [current].into_iter().chain(previous);
         let keys: Vec<_> = keys.filter_map(|key| VerifyingKey::from_bytes(key).ok()).collect();
         let readings: Vec<SignedReading> =
             from_bytes(stored).map_err(|error| format!("the readings of {device} cannot be read: {error}"))?;
@@ -67,7 +67,7 @@ impl DeviceKeys {
                     "is from another device, or another boot of the same device".to_owned(),
                 ));
             }
-            let in_lane = InLane {
+            let in_lane = CurrentPass {
                 inspection,
                 pass: pass.or(header.pass).unwrap_or(passes),
                 equipment,

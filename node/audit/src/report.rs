@@ -4,7 +4,7 @@ use portcullis_domain::event::{Event, Leaf};
 use portcullis_domain::policy::Tier;
 use serde::Serialize;
 
-use crate::attachment::{Kind, Omission};
+use crate::attachment::{AttachmentKind, OmissionReason};
 
 /// A verification report: the checks that passed, failed or could not be run.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize)]
@@ -78,9 +78,9 @@ impl From<String> for Problem {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
 pub struct FileCount {
     /// The kind of content.
-    pub kind: Kind,
+    pub kind: AttachmentKind,
     /// The omission reason, or `None` if the files are present and match their digests.
-    pub omitted: Option<Omission>,
+    pub omitted: Option<OmissionReason>,
     /// The number of files.
     pub count: u64,
 }

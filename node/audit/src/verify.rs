@@ -4,20 +4,20 @@ use std::collections::BTreeMap;
 
 use portcullis_domain::id::{Digest, InspectionNo};
 use portcullis_tlog::proof::verify_consistency;
-use portcullis_tlog::{Checkpoint, ConsistencyProof, KeyChain, SignedCheckpoint, Trust};
+use portcullis_tlog::{Checkpoint, ConsistencyProof, KeyChain, SignedCheckpoint, TrustedKeys};
 
-use crate::attachment::Omission;
+use crate::attachment::OmissionReason;
 use crate::case::{self, Case};
-use crate::layout::{CHECKPOINT, KEY_CHAIN, Scope, consistency_file};
+use crate::layout::{CHECKPOINT_FILE, KEY_CHAIN_FILE, Scope, consistency_file};
 use crate::pack::Pack;
 use crate::period;
 use crate::report::{Problem, Report};
 
 /// Verifies a pack against trusted keys and saved checkpoints that the auditor obtained independently. For a case pack
 /// with valid entries, also returns the reconstructed case.
-pub fn verify(pack: &Pack, trust: Option<&Trust>, saved: &[Checkpoint]) -> (Report, Option<Case>) {
+pub fn verify(pack: &Pack, trust: Option<&TrustedKeys>, saved: &[Checkpoint]) -> (Report, Option<Case>) {
     let mut report = Report::default();
-    let case = check(pack, trust, saved, &mut report).unwrap_or_else(|problem| {
+    let case = run_checks(pack, trust, saved, &mut report).unwrap_or_else(|problem| {
         report.problems.insert(0, problem);
         None
     });
@@ -33,18 +33,18 @@ pub fn verify(pack: &Pack, trust: Option<&Trust>, saved: &[Checkpoint]) -> (Repo
     (report, case)
 }
 
-fn check(
+fn run_checks(
     pack: &Pack,
-    trust: Option<&Trust>,
+    trust: Option<&TrustedKeys>,
     saved: &[Checkpoint],
     report: &mut Report,
 ) -> Result<Option<Case>, Problem> {
-    let signed: SignedCheckpoint = pack.parse(CHECKPOINT)?;
+    let signed: SignedCheckpoint = pack.parse_file(CHECKPOINT_FILE)?;
     let checkpoint = signed.checkpoint();
     report.origin.clone_from(&checkpoint.origin);
     (report.size, report.root) = (checkpoint.size, checkpoint.root.to_string());
     if let Some(trust) = trust {
-        let chain: KeyChain = pack.parse(KEY_CHAIN)?;
+        let chain: KeyChain = pack.parse_file(KEY_CHAIN_FILE)?;
         let verified = trust.verify(&signed, &chain).map_err(|error| error.to_string())?;
         (report.trusted, report.signed_by) = (true, Some(verified.key.label()));
         report.cosigned_by = verified.cosignatures.iter().map(|(key, _)| key.label()).collect();
@@ -65,7 +65,7 @@ fn check(
                     .into());
             }
             let sizes = saved.iter().map(|old| old.size).filter(|size| *size <= entries);
-            let roots = period::roots(pack, entries, &sizes.chain([entries]).collect::<Vec<_>>())?;
+            let roots = period::compute_roots(pack, entries, &sizes.chain([entries]).collect::<Vec<_>>())?;
             let computed = Checkpoint {
                 size: entries,
                 root: roots[&entries],
@@ -131,7 +131,7 @@ fn check_extends(pack: &Pack, old: &Checkpoint, new: &Checkpoint) -> Result<(), 
             .then_some(())
             .ok_or_else(|| "the roots differ".to_owned());
     }
-    let proof: ConsistencyProof = pack.parse(&consistency_file(old.size))?;
+    let proof: ConsistencyProof = pack.parse_file(&consistency_file(old.size))?;
     verify_consistency(old, new, &proof.proof).map_err(|error| error.to_string())
 }
 
@@ -162,7 +162,7 @@ fn list_caveats(pack: &Pack, saved: &[Checkpoint], report: &Report) -> Vec<Strin
     }
     for files in &report.files {
         if let Some(omission) = files.omitted {
-            let claim = if omission == Omission::LeftOut {
+            let claim = if omission == OmissionReason::LeftOut {
                 ""
             } else {
                 ", according to the exporter"

@@ -8,8 +8,8 @@ use portcullis_domain::merkle::leaf_hashes;
 use portcullis_tlog::{ConsistencyProof, KeyChain, Receipt, SignedCheckpoint};
 use tempfile::TempDir;
 
-use crate::attachment::{Attachment, EXTENSIONS, OMITTED_EXTENSION, Omission, SALT_EXTENSION, extension};
-use crate::layout::{self, FileError, Manifest};
+use crate::attachment::{Attachment, EXTENSIONS, OMITTED_EXTENSION, OmissionReason, SALT_EXTENSION, extension};
+use crate::layout::{self, FileError, PackManifest};
 
 /// Builds a pack. Dropping the writer deletes the unpublished pack.
 #[derive(Debug)]
@@ -35,13 +35,13 @@ impl Writer {
             return Err(FileError::new(destination, "it already exists; name a new directory"));
         };
         let parent = Path::new(".").join(parent);
-        fs::create_dir_all(&parent).map_err(FileError::at(&parent))?;
+        fs::create_dir_all(&parent).map_err(FileError::for_path(&parent))?;
         let mut builder = tempfile::Builder::new();
         builder.prefix(".incomplete-pack-");
         #[cfg(unix)]
         builder.permissions(std::os::unix::fs::PermissionsExt::from_mode(0o700));
         Ok(Self {
-            directory: builder.tempdir_in(&parent).map_err(FileError::at(&parent))?,
+            directory: builder.tempdir_in(&parent).map_err(FileError::for_path(&parent))?,
             destination: destination.to_owned(),
             log: None,
         })
@@ -54,10 +54,14 @@ impl Writer {
 
     /// Appends entries of a period, from entry 0 on.
     pub fn append(&mut self, leaves: &[&[u8]]) -> Result<(), FileError> {
-        let path = self.path().join(layout::ENTRIES);
+        let path = self.path().join(layout::ENTRIES_FILE);
         let log = match self.log.take() {
             Some(log) => log,
-            None => [self.create_file(layout::ENTRIES)?, self.create_file(layout::HASHES)?].map(BufWriter::new),
+            None => [
+                self.create_file(layout::ENTRIES_FILE)?,
+                self.create_file(layout::HASHES_FILE)?,
+            ]
+            .map(BufWriter::new),
         };
         let [entries, hashes] = self.log.insert(log);
         for (leaf, hash) in leaves.iter().zip(leaf_hashes(leaves)) {
@@ -66,26 +70,41 @@ impl Writer {
                 .write_all(&length.to_be_bytes())
                 .and_then(|()| entries.write_all(leaf))
                 .and_then(|()| hashes.write_all(&hash.0))
-                .map_err(FileError::at(&path))?;
+                .map_err(FileError::for_path(&path))?;
         }
         Ok(())
     }
 
     /// Adds an entry of a case.
-    pub fn entry(&self, leaf: &[u8], receipt: &Receipt) -> Result<(), FileError> {
+    pub fn add_case_entry(&self, leaf: &[u8], receipt: &Receipt) -> Result<(), FileError> {
         self.write(&layout::leaf_file(receipt.index), leaf)?;
         self.write(&layout::receipt_file(receipt.index), receipt.to_string().as_bytes())
     }
 
+    #[doc(hidden)]
+    pub fn entry(&self, leaf: &[u8], receipt: &Receipt) -> Result<(), FileError> {
+        self.add_case_entry(leaf, receipt)
+    }
+
     /// Adds the proof that the checkpoint extends a smaller log.
-    pub fn consistency(&self, proof: &ConsistencyProof) -> Result<(), FileError> {
+    pub fn add_consistency_proof(&self, proof: &ConsistencyProof) -> Result<(), FileError> {
         self.write(&layout::consistency_file(proof.old), proof.to_string().as_bytes())
     }
 
+    #[doc(hidden)]
+    pub fn consistency(&self, proof: &ConsistencyProof) -> Result<(), FileError> {
+        self.add_consistency_proof(proof)
+    }
+
     /// Returns whether the file or its omission marker has already been written.
-    pub fn has(&self, attachment: Attachment) -> bool {
+    pub fn has_attachment(&self, attachment: Attachment) -> bool {
         let mut extensions = EXTENSIONS.into_iter().chain([OMITTED_EXTENSION]);
         extensions.any(|extension| self.path().join(attachment.path(extension)).exists())
+    }
+
+    #[doc(hidden)]
+    pub fn has(&self, attachment: Attachment) -> bool {
+        self.has_attachment(attachment)
     }
 
     /// Adds a file. The salt is empty except for personal data.
@@ -97,7 +116,7 @@ impl Writer {
     }
 
     /// Records why a file is omitted.
-    pub fn omit(&self, attachment: Attachment, reason: Omission) -> Result<(), FileError> {
+    pub fn omit(&self, attachment: Attachment, reason: OmissionReason) -> Result<(), FileError> {
         self.write(
             &attachment.path(OMITTED_EXTENSION),
             format!("{}\n", reason.describe()).as_bytes(),
@@ -107,24 +126,24 @@ impl Writer {
     /// Completes the pack, so that it can be verified at [`Self::path`].
     pub fn seal(
         &mut self,
-        manifest: &Manifest,
+        manifest: &PackManifest,
         checkpoint: &SignedCheckpoint,
         keys: &KeyChain,
     ) -> Result<(), FileError> {
         for mut file in self.log.take().into_iter().flatten() {
             let synced = file.flush().and_then(|()| file.get_ref().sync_all());
-            synced.map_err(FileError::at(self.path()))?;
+            synced.map_err(FileError::for_path(self.path()))?;
         }
-        self.write(layout::CHECKPOINT, checkpoint.to_string().as_bytes())?;
-        self.write(layout::KEY_CHAIN, keys.to_string().as_bytes())?;
+        self.write(layout::CHECKPOINT_FILE, checkpoint.to_string().as_bytes())?;
+        self.write(layout::KEY_CHAIN_FILE, keys.to_string().as_bytes())?;
         let json = serde_json::to_string_pretty(manifest).map_err(|error| FileError::new(self.path(), error))?;
-        self.write(layout::MANIFEST, format!("{json}\n").as_bytes())
+        self.write(layout::MANIFEST_FILE, format!("{json}\n").as_bytes())
     }
 
     /// Adds the summary, and renames the pack to its destination.
     pub fn publish(self, summary: &str) -> Result<(), FileError> {
-        self.write(layout::SUMMARY, summary.as_bytes())?;
-        fs::rename(self.path(), &self.destination).map_err(FileError::at(&self.destination))?;
+        self.write(layout::SUMMARY_FILE, summary.as_bytes())?;
+        fs::rename(self.path(), &self.destination).map_err(FileError::for_path(&self.destination))?;
         drop(self.directory.keep());
         Ok(())
     }
@@ -132,7 +151,9 @@ impl Writer {
     fn create_file(&self, name: &str) -> Result<File, FileError> {
         let path = self.path().join(name);
         let created = path.parent().map_or(Ok(()), fs::create_dir_all);
-        created.and_then(|()| File::create(&path)).map_err(FileError::at(&path))
+        created
+            .and_then(|()| File::create(&path))
+            .map_err(FileError::for_path(&path))
     }
 
     fn write(&self, name: &str, content: &[u8]) -> Result<(), FileError> {

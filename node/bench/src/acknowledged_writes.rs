@@ -9,7 +9,7 @@ use portcullis_proto::v1::inspection_service_client::InspectionServiceClient;
 use portcullis_proto::v1::log_service_client::LogServiceClient;
 use tokio::time::timeout;
 
-use super::body::Series;
+use super::body::IdNamespace;
 use super::etcd::pb as etcd;
 use super::etcd::pb::kv_client::KvClient;
 use super::grpc::connect;
@@ -29,14 +29,16 @@ pub(super) async fn verify(
     result: &mut PauseResult,
 ) -> anyhow::Result<()> {
     let WriteHistory {
-        series, acknowledged, ..
+        namespace,
+        acknowledged,
+        ..
     } = written;
     let leader = system.wait_for_leader().await?;
     system.wait_for_catch_up(None).await?;
     let address = system.address(leader)?.to_owned();
     let (present, duplicates) = match system.kind {
-        SystemKind::Portcullis => writes_in_decision_log(&address, &series.source()).await?,
-        SystemKind::Etcd => (writes_in_etcd(&address, *series).await?, 0),
+        SystemKind::Portcullis => writes_in_decision_log(&address, &namespace.source()).await?,
+        SystemKind::Etcd => (writes_in_etcd(&address, *namespace).await?, 0),
     };
     result.acked = acknowledged.len() as u64;
     let lost = |write: &&AckedWrite| !present.contains(&write.number);
@@ -101,11 +103,11 @@ async fn writes_in_decision_log(address: &str, source: &str) -> anyhow::Result<(
 }
 
 /// Returns the request numbers of the keys that etcd holds in `namespace`.
-async fn writes_in_etcd(address: &str, series: Series) -> anyhow::Result<BTreeSet<u64>> {
+async fn writes_in_etcd(address: &str, namespace: IdNamespace) -> anyhow::Result<BTreeSet<u64>> {
     let mut client = KvClient::new(connect(address)?).max_decoding_message_size(64 << 20);
-    let prefix = series.key("");
+    let prefix = namespace.etcd_key("");
     // Keys are digits after the prefix, and ':' follows '9'.
-    let end = series.key(":");
+    let end = namespace.etcd_key(":");
     let mut from = prefix.clone();
     let mut present = BTreeSet::new();
     loop {

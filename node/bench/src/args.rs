@@ -109,8 +109,13 @@ pub struct ComparisonArgs {
 
 impl ComparisonArgs {
     /// Returns the number of systems to measure.
-    pub fn systems(&self) -> u64 {
+    pub fn system_count(&self) -> u64 {
         1 + u64::from(self.beside.is_some())
+    }
+
+    #[doc(hidden)]
+    pub fn systems(&self) -> u64 {
+        self.system_count()
     }
 }
 

@@ -7,7 +7,7 @@ use std::process::{ExitCode, Stdio};
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, ensure};
-use portcullis_audit::{FORMAT, Manifest, Scope, Writer};
+use portcullis_audit::{FORMAT, PackManifest, Scope, Writer};
 use portcullis_command::failure::Exit;
 use portcullis_command::global::{GlobalOptions, print_document};
 use portcullis_domain::command::{CommandBody, ExternalBody, TargetingCommand};
@@ -17,7 +17,7 @@ use portcullis_domain::examination::{Examination, Method};
 use portcullis_domain::id::{ClusterId, Digest, InspectionNo, LaneId, Timestamp};
 use portcullis_domain::policy::Policy;
 use portcullis_domain::selection::draw::{self, SecretKey};
-use portcullis_domain::selection::{Inputs, SelectionPolicy};
+use portcullis_domain::selection::{SelectionInputs, SelectionPolicy};
 use portcullis_domain::version::Version;
 use portcullis_driver::LedgerDriver;
 use portcullis_tlog::{Checkpoint, KeyChain, Signer, origin};
@@ -27,7 +27,7 @@ use tokio::time::timeout;
 
 use super::cpu;
 use super::harness::{Harness, Interrupt};
-use super::visits::{VisitGenerator, apply, refusal_error};
+use super::visits::{VisitGenerator, apply_step, refusal_error};
 use crate::args::{AuditBenchArgs, BenchSelection};
 
 /// Log time between containers, for about 1,000,000 containers per month.
@@ -90,7 +90,7 @@ pub(super) async fn run(global: &GlobalOptions, args: &AuditBenchArgs) -> anyhow
         ("Peak memory", format!("{memory_mb} MB")),
         ("Anchor", format!("{proof_us:.0} µs to verify the proof of one draw")),
     ];
-    print_document(global, || document, |layout| layout.facts(&facts))?;
+    print_document(global, || document, |layout| layout.key_values(&facts))?;
     Ok(Exit::Ok.into())
 }
 
@@ -100,9 +100,9 @@ async fn measure(harness: &mut Harness, args: &AuditBenchArgs) -> anyhow::Result
     let pack = harness.dir().join("pack");
     let (target, args) = (pack.clone(), args.clone());
     let key = harness
-        .blocking(move |interrupt| write_pack(&target, &args, interrupt))
+        .run_blocking(move |interrupt| write_pack(&target, &args, interrupt))
         .await?;
-    harness.step();
+    harness.advance_progress();
     harness.set_message("verifying");
     verify(&pack, &key).await
 }
@@ -138,7 +138,7 @@ fn write_pack(pack: &Path, args: &AuditBenchArgs, interrupt: &Interrupt) -> anyh
         generator.driver.ledger.log().size(),
         generator.driver.ledger.log().root(),
     );
-    let manifest = Manifest {
+    let manifest = PackManifest {
         format: FORMAT.to_owned(),
         scope: Scope::Period {
             first_entry: 0,
@@ -161,7 +161,7 @@ impl PackGenerator {
             ..SelectionPolicy::with_budget(SCAN_BUDGET_PPM)
         };
         self.driver
-            .bootstrap(cluster, Policy::first(), Version::NEWEST)
+            .bootstrap(cluster, Policy::initial(), Version::NEWEST)
             .map_err(refusal_error)?;
         self.driver
             .set_draw_key(&self.draw_key, Digest::of(&self.draw_key.0))
@@ -171,9 +171,9 @@ impl PackGenerator {
         }
         if kind != BenchSelection::None {
             self.driver
-                .adopt(Policy {
+                .activate_policy(Policy {
                     selection: Some(selection),
-                    ..Policy::first()
+                    ..Policy::initial()
                 })
                 .map_err(refusal_error)?;
         }
@@ -185,7 +185,7 @@ impl PackGenerator {
         while let Some(case) = self.driver.ledger.open_inspection(equipment).cloned() {
             if self.driver.ledger.awaits_selection(&case) {
                 self.driver
-                    .select(case.no, &self.draw_key, Inputs::default())
+                    .select(case.no, &self.draw_key, SelectionInputs::default())
                     .map_err(refusal_error)?;
                 let is_selected = self.driver.inspection(case.no).version != case.version;
                 ensure!(is_selected, "the ledger did not select {equipment}");
@@ -204,7 +204,7 @@ impl PackGenerator {
     }
 
     fn apply(&mut self, body: CommandBody) -> anyhow::Result<()> {
-        apply(&mut self.driver, body)?;
+        apply_step(&mut self.driver, body)?;
         self.leaves.extend(self.driver.take_leaves());
         if self.leaves.len() >= 4096 {
             self.flush()?;

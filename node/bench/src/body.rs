@@ -21,9 +21,9 @@ const OWNER_CODES: u64 = 26 * 26 * 26;
 /// A namespace for container numbers and request IDs. It is random, so that two runs against the same cluster do not
 /// collide.
 #[derive(Debug, Clone, Copy)]
-pub(super) struct Series(u32);
+pub(super) struct IdNamespace(u32);
 
-impl Series {
+impl IdNamespace {
     pub(super) fn random() -> Self {
         Self(rand::random())
     }
@@ -43,7 +43,7 @@ impl Series {
         }
         write_digits(&mut id[4..10], number % SERIALS_PER_OWNER);
         if let Ok(text) = std::str::from_utf8(&id[..10])
-            && let Iso6346::Number { expected, .. } = Iso6346::of(text)
+            && let Iso6346::Number { expected, .. } = Iso6346::parse(text)
         {
             id[10] += expected;
         }
@@ -51,7 +51,7 @@ impl Series {
     }
 
     /// Returns an announcement template with a 256-byte manifest.
-    pub(super) fn announce(self) -> pb::AnnounceRequest {
+    pub(super) fn announce_request(self) -> pb::AnnounceRequest {
         pb::AnnounceRequest {
             context: Some(pb::RequestContext {
                 source: self.source(),
@@ -68,13 +68,13 @@ impl Series {
     }
 
     /// Like `announce_request`, but adds an importer and an exporter.
-    pub(super) fn announce_with_parties(self) -> pb::AnnounceRequest {
+    pub(super) fn announce_request_with_parties(self) -> pb::AnnounceRequest {
         let party = |role: pb::PartyRole, name: &str| pb::Party {
             role: role.into(),
             identity: Some(pb::party::Identity::Value(name.to_owned())),
             ..Default::default()
         };
-        let mut request = self.announce();
+        let mut request = self.announce_request();
         request.announcement.get_or_insert_default().manifest = Some(pb::Manifest {
             parties: vec![
                 party(pb::PartyRole::Importer, "Benchmark Imports Ltd"),
@@ -91,15 +91,15 @@ impl Series {
     }
 
     /// Returns an etcd put template with a 256-byte value and a per-request key.
-    pub(super) fn put(self) -> PutRequest {
+    pub(super) fn put_request(self) -> PutRequest {
         PutRequest {
-            key: self.key(NUMBER_PLACEHOLDER).into(),
+            key: self.etcd_key(NUMBER_PLACEHOLDER).into(),
             value: vec![b'v'; PAYLOAD_BYTES].into(),
         }
     }
 
     /// Returns the etcd key for a request number.
-    pub(super) fn key(self, number: &str) -> String {
+    pub(super) fn etcd_key(self, number: &str) -> String {
         format!("{}/{number}", self.source())
     }
 }
@@ -134,22 +134,22 @@ fn manifest() -> pb::Manifest {
 
 /// An encoded message and the offsets of its placeholders.
 #[derive(Debug, Clone)]
-pub(super) struct Template {
+pub(super) struct RequestTemplate {
     bytes: Vec<u8>,
     number_offsets: Vec<usize>,
     container_offsets: Vec<usize>,
-    series: Series,
+    namespace: IdNamespace,
 }
 
-impl Template {
+impl RequestTemplate {
     /// Encodes `message` and locates its placeholders.
-    pub(super) fn new(message: &impl Message, series: Series) -> Self {
+    pub(super) fn new(message: &impl Message, namespace: IdNamespace) -> Self {
         let bytes = message.encode_to_vec();
         Self {
             number_offsets: find_offsets(&bytes, NUMBER_PLACEHOLDER),
             container_offsets: find_offsets(&bytes, CONTAINER_PLACEHOLDER),
             bytes,
-            series,
+            namespace,
         }
     }
 
@@ -165,7 +165,7 @@ impl Template {
         }
         for offset in &self.container_offsets {
             out[start + offset..start + offset + CONTAINER_PLACEHOLDER.len()]
-                .copy_from_slice(&self.series.container(number));
+                .copy_from_slice(&self.namespace.container(number));
         }
     }
 
@@ -208,32 +208,32 @@ mod tests {
 
     #[test]
     fn each_request_has_a_unique_valid_container_number() {
-        let series = Series(17_575);
-        let template = Template::new(&series.announce(), series);
+        let namespace = IdNamespace(17_575);
+        let template = RequestTemplate::new(&namespace.announce_request(), namespace);
         let mut seen = BTreeSet::new();
         for number in [0, 1, 9, 10, 999_999, 1_000_000, 1_000_001, 123_456_789] {
             let request = pb::AnnounceRequest::decode(template.body(number)).unwrap();
             let announcement = request.announcement.unwrap();
             let container = EquipmentId::new(&announcement.equipment_id).unwrap();
             assert_eq!(container.findings(), [], "{container}");
-            assert_eq!(request.context.unwrap().request_id, Series::request_id(number));
+            assert_eq!(request.context.unwrap().request_id, IdNamespace::request_id(number));
             assert!(seen.insert(container), "{number}");
         }
     }
 
     #[test]
     fn payload_is_256_bytes_for_both_systems() {
-        let series = Series::random();
+        let namespace = IdNamespace::random();
         assert_eq!(manifest().encoded_len(), PAYLOAD_BYTES);
-        let put = PutRequest::decode(Template::new(&series.put(), series).body(42)).unwrap();
+        let put = PutRequest::decode(RequestTemplate::new(&namespace.put_request(), namespace).body(42)).unwrap();
         assert_eq!(put.value.len(), PAYLOAD_BYTES);
-        assert_eq!(put.key, series.key(&Series::request_id(42)));
+        assert_eq!(put.key, namespace.etcd_key(&IdNamespace::request_id(42)));
     }
 
     #[test]
     fn append_concatenates_messages() {
-        let series = Series(0);
-        let template = Template::new(&series.put(), series);
+        let namespace = IdNamespace(0);
+        let template = RequestTemplate::new(&namespace.put_request(), namespace);
         let mut both = Vec::new();
         template.append(1, &mut both);
         template.append(2, &mut both);

@@ -12,7 +12,7 @@ use bytes::Bytes;
 use futures::{Stream, StreamExt};
 use pb::EchoMessage;
 use pb::echo_server::{Echo, EchoServer};
-use portcullis_client::loopback::addresses;
+use portcullis_client::loopback::allocate_addresses;
 use portcullis_local::process::{Server, stop_all};
 use prost::Message;
 use tokio::io::AsyncReadExt;
@@ -56,7 +56,7 @@ impl Echo for EchoService {
 }
 
 /// Runs the echo server until standard input closes, which happens when the parent process exits.
-pub(super) async fn serve(listen: SocketAddr) -> anyhow::Result<()> {
+pub(super) async fn run_echo_server(listen: SocketAddr) -> anyhow::Result<()> {
     let listener = TcpListener::bind(listen)
         .await
         .with_context(|| format!("listening on {listen}"))?;
@@ -152,7 +152,7 @@ pub(super) async fn run(harness: &mut Harness, args: &CeilingArgs) -> anyhow::Re
     let mut report = Report::new(harness.machine.clone());
     report
         .rows
-        .push(measure_rows(harness, &args.clients, args.connections, &args.pace).await?);
+        .extend_load_rows(measure_rows(harness, &args.clients, args.connections, &args.pace).await?);
     Ok(report)
 }
 
@@ -166,7 +166,7 @@ pub(super) async fn measure_rows(
     connections: u32,
     pace: &PaceArgs,
 ) -> anyhow::Result<Vec<LoadResult>> {
-    let address = addresses(1, 0)?[&1].to_string();
+    let address = allocate_addresses(1, 0)?[&1].to_string();
     let arguments = ["bench", "echo-server", "--listen", &address].map(Into::into).into();
     let program = std::env::current_exe().context("locating the portcullis binary")?;
     let mut server = Server::new(1, address, harness.dir().join("echo.txt"), program, arguments);
@@ -199,7 +199,7 @@ async fn measure_server(
                 rounds.push(run_round(server, mode, *clients, connections, pace).await?);
             }
             rows.push(LoadResult::from_rounds("echo", mode, *clients, 1, &rounds));
-            harness.step();
+            harness.advance_progress();
         }
     }
     Ok(rows)
@@ -230,13 +230,13 @@ async fn run_round(
         };
         load.run(echo.clone()).await?
     } else {
-        let flow = StreamLoad {
+        let stream_load = StreamLoad {
             connections: &[connect(&server.address)?],
             window: clients,
             warm_up,
             duration,
         };
-        flow.run(echo.clone()).await?
+        stream_load.run(echo.clone()).await?
     };
     Ok(meter.finish(tally, echo.sent.get(), server_cpu()))
 }

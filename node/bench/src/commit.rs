@@ -10,7 +10,7 @@ use portcullis_proto::v1 as pb;
 use prost::Message;
 use tonic::codegen::http::uri::PathAndQuery;
 
-use super::body::{Series, Template};
+use super::body::{IdNamespace, RequestTemplate};
 use super::cpu_meter::CpuMeter;
 use super::etcd::pb as etcd;
 use super::harness::Harness;
@@ -23,8 +23,8 @@ use crate::args::{ClientArgs, CommitArgs, PaceArgs};
 /// Generates unique write requests for unary calls.
 pub(super) struct WriteWorkload {
     kind: SystemKind,
-    pub(super) series: Series,
-    template: Template,
+    pub(super) namespace: IdNamespace,
+    template: RequestTemplate,
     next_number: Cell<u64>,
 }
 
@@ -36,21 +36,23 @@ impl WriteWorkload {
 
     /// Like `new`, but adds an importer and an exporter to each announcement if `parties` is set.
     fn with_parties(kind: SystemKind, parties: bool) -> Self {
-        let series = Series::random();
+        let namespace = IdNamespace::random();
         Self {
             kind,
-            series,
+            namespace,
             template: match kind {
-                SystemKind::Portcullis if parties => Template::new(&series.announce_with_parties(), series),
-                SystemKind::Portcullis => Template::new(&series.announce(), series),
-                SystemKind::Etcd => Template::new(&series.put(), series),
+                SystemKind::Portcullis if parties => {
+                    RequestTemplate::new(&namespace.announce_request_with_parties(), namespace)
+                }
+                SystemKind::Portcullis => RequestTemplate::new(&namespace.announce_request(), namespace),
+                SystemKind::Etcd => RequestTemplate::new(&namespace.put_request(), namespace),
             },
             next_number: Cell::new(0),
         }
     }
 
     /// Returns the next request and its number.
-    pub(super) fn next_numbered(&self) -> (u64, Bytes) {
+    pub(super) fn next_numbered_request(&self) -> (u64, Bytes) {
         (self.next_number.get(), self.next_request())
     }
 }
@@ -98,8 +100,10 @@ pub(super) fn check_newly_written(response: &pb::AnnounceResponse) -> Result<(),
 
 /// Runs `bench commit`.
 pub(super) async fn run(harness: &mut Harness, global: &GlobalOptions, args: &CommitArgs) -> anyhow::Result<Report> {
-    harness.start_progress(args.clients.len() as u64 * u64::from(args.pace.rounds) * args.other.systems());
-    harness.start(global, &args.bed, &args.other, args.actors, &[]).await?;
+    harness.start_progress(args.clients.len() as u64 * u64::from(args.pace.rounds) * args.other.system_count());
+    harness
+        .start_systems(global, &args.bed, &args.other, args.actors, &[])
+        .await?;
     let mut report = Report::new(harness.machine.clone());
     for clients in &args.clients {
         let before = stages::read_counters(&mut harness.systems[0]).await?;
@@ -113,7 +117,7 @@ pub(super) async fn run(harness: &mut Harness, global: &GlobalOptions, args: &Co
                 ));
                 let system = &mut harness.systems[index];
                 rounds.push(run_round(system, *clients, &args.client, &args.pace, args.rate, args.parties).await?);
-                harness.step();
+                harness.advance_progress();
             }
         }
         let rows: Vec<LoadResult> = harness
@@ -125,9 +129,9 @@ pub(super) async fn run(harness: &mut Harness, global: &GlobalOptions, args: &Co
         if let [ours, other] = &rows[..] {
             report.ratios.push(Ratio::between(ours, other));
         }
-        report.rows.push(rows);
+        report.rows.extend_load_rows(rows);
         if let (Some(before), Some(after)) = (before, stages::read_counters(&mut harness.systems[0]).await?) {
-            report.stages.extend(stages::between(*clients, &before, &after));
+            report.stages.extend(stages::means_between(*clients, &before, &after));
         }
     }
     Ok(report)
@@ -150,8 +154,8 @@ pub(super) async fn run_round(
         duration: Duration::from_secs_f64(pace.seconds / f64::from(pace.rounds)),
         rate,
     };
-    let operation = Rc::new(WriteWorkload::with_parties(system.kind, parties));
+    let workload = Rc::new(WriteWorkload::with_parties(system.kind, parties));
     let meter = CpuMeter::start(system.cpu_time());
-    let tally = load.run(operation.clone()).await?;
-    Ok(meter.finish(tally, operation.next_number.get(), system.cpu_time()))
+    let tally = load.run(workload.clone()).await?;
+    Ok(meter.finish(tally, workload.next_number.get(), system.cpu_time()))
 }

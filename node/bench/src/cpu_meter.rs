@@ -14,21 +14,21 @@ pub(super) struct CpuMeter {
 
 impl CpuMeter {
     /// Starts measuring. `server_cpu` is the servers' CPU time so far.
-    pub(super) fn start(servers: Option<Duration>) -> Self {
+    pub(super) fn start(server_cpu: Option<Duration>) -> Self {
         Self {
-            servers,
+            servers: server_cpu,
             load_generator: current_process_time(),
         }
     }
 
     /// Returns the round's result with the CPU time per command. Both the CPU time and `commands` include the warm-up.
-    pub(super) fn finish(self, tally: Tally, commands: u64, servers: Option<Duration>) -> Round {
+    pub(super) fn finish(self, tally: Tally, commands: u64, server_cpu: Option<Duration>) -> Round {
         let us_per_command = |before: Option<Duration>, after: Option<Duration>| {
             Some(after?.checked_sub(before?)?.as_secs_f64() * 1e6 / commands.max(1) as f64)
         };
         Round {
             tally,
-            server_cpu_us: us_per_command(self.servers, servers),
+            server_cpu_us: us_per_command(self.servers, server_cpu),
             load_cpu_us: us_per_command(self.load_generator, current_process_time()),
         }
     }

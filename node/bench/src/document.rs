@@ -22,10 +22,12 @@ use portcullis_domain::policy::Policy;
 use portcullis_domain::selection::SelectionPolicy;
 use portcullis_edifact::{Action, ReadOptions};
 use portcullis_local::cluster::{Cluster, ClusterSpec};
-use portcullis_local::simulated_port::{CALL_TIMEOUT, Nodes, Port, WatchedEvent, demo_context, follow, start_devices};
+use portcullis_local::simulated_port::{
+    CALL_TIMEOUT, Nodes, SimulatedPort, WatchedEvent, demo_context, follow_log, start_devices,
+};
 use portcullis_proto::v1 as pb;
 use portcullis_server::clock::unix_ms;
-use portcullis_simulator::Outfit;
+use portcullis_simulator::SensorSet;
 use serde::Serialize;
 use serde_json::json;
 use tokio::sync::mpsc;
@@ -183,7 +185,7 @@ pub(super) async fn run(global: &GlobalOptions, args: &DocumentBenchArgs) -> any
     print_document(
         global,
         || json!({ "results": &results, "machine": &machine }),
-        |layout| layout.facts(&facts),
+        |layout| layout.key_values(&facts),
     )?;
     Ok(Exit::Ok.into())
 }
@@ -231,12 +233,12 @@ async fn measure(
         epoch_ms: unix_ms(),
         speed,
     };
-    let Cluster { nodes, lanes, keys, .. } = Cluster::lay_out(&ClusterSpec {
+    let Cluster { nodes, lanes, keys, .. } = Cluster::prepare(&ClusterSpec {
         tls: false,
         dir: harness.dir().to_owned(),
         nodes: args.bed.nodes,
         lanes: LANES,
-        outfit: Outfit::Basic,
+        outfit: SensorSet::Basic,
         port: 0,
         clock,
         hasty: false,
@@ -250,7 +252,7 @@ async fn measure(
     let addresses: Vec<String> = system.addresses.values().cloned().collect();
     let nodes = Nodes::new(&addresses);
     wait_for_actor_placement(&nodes, lanes.len()).await?;
-    activate_selection(&nodes).await?;
+    activate_selective_policy(&nodes).await?;
 
     let client = portcullis_command::client::Cluster::new(&addresses, STEP_TIMEOUT)
         .map_err(|failure| anyhow::anyhow!("{failure}"))?;
@@ -259,22 +261,22 @@ async fn measure(
         None => LIST_ENTRIES_PER_CONTAINER * args.containers,
     };
     if list_entries > 0 {
-        import_list(&client, &addresses, list_entries).await?;
+        import_watchlist(&client, &addresses, list_entries).await?;
     }
 
     let stop = CancellationToken::new();
     let _stop_guard = stop.clone().drop_guard();
     let count = (args.rate * TRAFFIC_S).ceil() as u32;
-    let port = Arc::new(Port::new(
+    let port = Arc::new(SimulatedPort::new(
         7,
         count,
-        (LANES, Outfit::Basic),
+        (LANES, SensorSet::Basic),
         clock,
         nodes.clone(),
         stop.clone(),
     ));
     start_devices(&lanes, &keys, &port);
-    let mut events = follow(nodes, 0, stop);
+    let mut events = follow_log(nodes, 0, stop);
     let traffic = tokio::task::spawn_local(announce_all(Arc::clone(&port), Instant::now(), args.rate));
     let (mut timings, deadline) = (Timings::default(), Instant::now() + STEP_TIMEOUT);
     while timings.passes.len() < BASELINE_PASSES {
@@ -350,7 +352,7 @@ async fn measure(
 
 /// Activates a policy with a 5 % scan budget and the shipped manifest models. Every container passes a radiation
 /// portal, which keeps the lanes busy.
-pub(super) async fn activate_selection(nodes: &Nodes) -> anyhow::Result<()> {
+pub(super) async fn activate_selective_policy(nodes: &Nodes) -> anyhow::Result<()> {
     for model in shipped_models() {
         nodes.add_model(model).await.context("adding a model")?;
     }
@@ -360,7 +362,7 @@ pub(super) async fn activate_selection(nodes: &Nodes) -> anyhow::Result<()> {
             passive: vec![Modality::Radiation],
             ..SelectionPolicy::with_budget(50_000)
         }),
-        ..Policy::first()
+        ..Policy::initial()
     };
     nodes
         .activate(&policy, "benchmark")
@@ -369,12 +371,12 @@ pub(super) async fn activate_selection(nodes: &Nodes) -> anyhow::Result<()> {
 }
 
 /// Imports a list of invented companies, and waits until every node has indexed it.
-pub(super) async fn import_list(
+pub(super) async fn import_watchlist(
     client: &portcullis_command::client::Cluster,
     addresses: &[String],
     entries: u32,
 ) -> anyhow::Result<()> {
-    let rows = (0..entries).map(|number| format!("{},company\n", company(number)));
+    let rows = (0..entries).map(|number| format!("{},company\n", company_name(number)));
     let request = pb::ImportWatchlistRequest {
         context: Some(demo_context("watch-list")),
         name: "generated".to_owned(),
@@ -399,7 +401,7 @@ pub(super) async fn import_list(
 
 /// Generates a fictitious company name. Names share syllables and suffixes, so that screening has candidates to
 /// compare.
-pub(super) fn company(number: u32) -> String {
+pub(super) fn company_name(number: u32) -> String {
     const SYLLABLES: [&str; 32] = [
         "al", "bren", "cor", "dun", "el", "fen", "gra", "hal", "is", "jor", "kes", "lo", "mar", "nor", "os", "pel",
         "quen", "rau", "sta", "tol", "ul", "varn", "wex", "yar", "zan", "vik", "holm", "dri", "mek", "sun", "tash",

@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use anyhow::{Context, bail};
 use pb::maintenance_client::MaintenanceClient;
-use portcullis_client::loopback::addresses;
+use portcullis_client::loopback::allocate_addresses;
 use portcullis_local::process::Server;
 use tokio::time::Instant;
 
@@ -49,7 +49,7 @@ pub(super) fn configure_cluster(
     nodes: u32,
     flags: &[String],
 ) -> anyhow::Result<BTreeMap<u64, Server>> {
-    let all_addresses = addresses(2 * nodes, 0)?;
+    let all_addresses = allocate_addresses(2 * nodes, 0)?;
     let address = |index: u32| all_addresses[&(u64::from(index) + 1)];
     let cluster: Vec<String> = (0..nodes)
         .map(|index| format!("etcd-{}=http://{}", index + 1, address(nodes + index)))

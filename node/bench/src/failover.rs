@@ -31,13 +31,15 @@ pub(super) async fn run(harness: &mut Harness, global: &GlobalOptions, args: &Fa
         args.bed.nodes >= 3,
         "--nodes: 3 nodes or more are needed to keep a quorum after the leader is killed"
     );
-    harness.start_progress(u64::from(args.kills) * args.other.systems());
+    harness.start_progress(u64::from(args.kills) * args.other.system_count());
     let flags = if args.same_timing {
         etcd_timing_flags(args)?
     } else {
         Vec::new()
     };
-    harness.start(global, &args.bed, &args.other, false, &flags).await?;
+    harness
+        .start_systems(global, &args.bed, &args.other, false, &flags)
+        .await?;
     let config = WriterConfig {
         writers: args.writers,
         pause: args.pause,
@@ -88,7 +90,7 @@ async fn measure_system(
             .await
             .with_context(|| format!("kill {kill}"))?;
         result.record(downtime);
-        harness.step();
+        harness.advance_progress();
     }
     result.set_max_disk_latency(disk_probe.finish()?);
     let system = &mut harness.systems[index];
@@ -109,7 +111,9 @@ async fn measure_failover(system: &mut System, writers: &Writers) -> anyhow::Res
     // timers.
     let initial_count = writers.acked_count();
     writers
-        .wait_for(initial_count, RECOVERY_TIMEOUT, |new| (new.len() >= 20).then_some(()))
+        .wait_for(initial_count, RECOVERY_TIMEOUT, |new_writes| {
+            (new_writes.len() >= 20).then_some(())
+        })
         .await?;
     sleep(Duration::from_millis(rand::random_range(0..200))).await;
 
@@ -117,8 +121,8 @@ async fn measure_failover(system: &mut System, writers: &Writers) -> anyhow::Res
     let killed_at = Instant::now();
     system.server(leader)?.kill().await?;
     let downtime = writers
-        .wait_for(count_before_kill, RECOVERY_TIMEOUT, |new| {
-            let after = new.iter().filter(|write| write.attempted_at > killed_at);
+        .wait_for(count_before_kill, RECOVERY_TIMEOUT, |new_writes| {
+            let after = new_writes.iter().filter(|write| write.attempted_at > killed_at);
             after.map(|write| write.acked_at - killed_at).min()
         })
         .await?;

@@ -20,7 +20,7 @@ use portcullis_command::layout::{Column, Layout};
 use serde::Serialize;
 use serde_json::json;
 
-use self::node::Node;
+use self::node::NodeRunner;
 use self::recovery::Recovery;
 use self::traffic::Traffic;
 use super::cpu;
@@ -83,14 +83,14 @@ pub(super) async fn run(global: &GlobalOptions, args: &VisitsBenchArgs) -> anyho
     print_document(
         global,
         || json!({ "results": &rows, "cpu_ratio": cpu, "written_ratio": written, "program": program, "machine": &machine }),
-        |layout| format!("{}\n\n{}", table(layout, &rows), layout.facts(&facts)),
+        |layout| format!("{}\n\n{}", table(layout, &rows), layout.key_values(&facts)),
     )?;
     Ok(Exit::Ok.into())
 }
 
 /// Returns the averaging window around a measurement point, in whole batches. The window is wide because snapshots,
 /// checkpoints and index merges come in bursts.
-fn window(visits: u32, batch: u32) -> Range<u32> {
+fn averaging_window(visits: u32, batch: u32) -> Range<u32> {
     let half_width = ((visits * 4 / 5).min(MAX_HALF_WINDOW) / batch).max(1) * batch;
     visits - half_width..visits + half_width
 }
@@ -98,12 +98,12 @@ fn window(visits: u32, batch: u32) -> Range<u32> {
 async fn measure(harness: &mut Harness, args: &VisitsBenchArgs) -> anyhow::Result<Vec<Row>> {
     let mut rows = Vec::from_iter(args.at.iter().map(|&visits| Row {
         visits,
-        window: window(visits, args.batch),
+        window: averaging_window(visits, args.batch),
         ..Row::default()
     }));
     let total = rows.last().context("--at: expected a number of visits")?.window.end;
     harness.start_progress(u64::from(total / args.batch) + rows.len() as u64);
-    let (node, dir) = (Node::new(args.program.as_deref())?, harness.dir().to_owned());
+    let (node, dir) = (NodeRunner::new(args.program.as_deref())?, harness.dir().to_owned());
     let (live_dir, copy_dir) = (dir.join("live"), |visits: u32| dir.join(format!("at-{visits}")));
     let pid = node.start(harness, &live_dir, true).await?;
     let mut traffic = Traffic::prepare(&node.address).await?;
@@ -134,14 +134,14 @@ async fn measure(harness: &mut Harness, args: &VisitsBenchArgs) -> anyhow::Resul
         if let Some(row) = rows.iter_mut().find(|row| row.visits == reached) {
             row.resident_mb = cpu::resident_mb(pid).context("the node has exited")?;
             node::copy_data(harness, &live_dir, &copy_dir(reached)).await?;
-            row.disk_mb = subdirectory_sizes_mb(&copy_dir(reached).join(node::DATA))?;
+            row.disk_mb = subdirectory_sizes_mb(&copy_dir(reached).join(node::DATA_DIR))?;
         }
-        harness.step();
+        harness.advance_progress();
     }
     harness.set_message("restart, backup and restore");
     for row in &mut rows {
         row.recovery = recovery::measure(harness, &node, &mut traffic, &copy_dir(row.visits), row.visits).await?;
-        harness.step();
+        harness.advance_progress();
     }
     Ok(rows)
 }
@@ -192,7 +192,7 @@ fn table(layout: Layout, rows: &[Row]) -> String {
     add("restore until indexed, s", 1, &|row| row.recovery.restore_indexed_s);
     let titles = Vec::from_iter(rows.iter().map(|row| row.visits.to_string()));
     let mut columns = vec![Column::key("VISITS")];
-    columns.extend(titles.iter().map(|title| Column::key(title).number()));
+    columns.extend(titles.iter().map(|title| Column::key(title).numeric()));
     layout.table(&columns, lines)
 }
 
@@ -203,7 +203,7 @@ mod tests {
     #[test]
     fn window_is_centred_on_the_measurement_point() {
         assert_eq!(
-            [1_000, 5_000, 50_000].map(|visits| window(visits, 1_000)),
+            [1_000, 5_000, 50_000].map(|visits| averaging_window(visits, 1_000)),
             [0..2_000, 1_000..9_000, 40_000..60_000]
         );
     }

@@ -1,7 +1,7 @@
 //! The load generator's gRPC client. It sends pre-encoded messages and is the same for every system under test.
 
 use bytes::Bytes;
-use portcullis_client::call::Raw;
+use portcullis_client::call::RawCodec;
 use portcullis_client::channel::endpoint;
 use portcullis_client::identity::connect_lazy;
 use tonic::client::Grpc;
@@ -20,7 +20,7 @@ pub(super) fn connect(address: &str) -> anyhow::Result<Channel> {
 /// Makes a unary call and returns the encoded response.
 pub(super) async fn unary(client: &mut Grpc<Channel>, path: PathAndQuery, body: Bytes) -> Result<Bytes, Status> {
     ready(client).await?;
-    Ok(client.unary(Request::new(body), path, Raw).await?.into_inner())
+    Ok(client.unary(Request::new(body), path, RawCodec).await?.into_inner())
 }
 
 /// Opens a bidirectional stream.
@@ -30,7 +30,10 @@ pub(super) async fn stream(
     requests: impl futures::Stream<Item = Bytes> + Send + 'static,
 ) -> Result<Streaming<Bytes>, Status> {
     ready(client).await?;
-    Ok(client.streaming(Request::new(requests), path, Raw).await?.into_inner())
+    Ok(client
+        .streaming(Request::new(requests), path, RawCodec)
+        .await?
+        .into_inner())
 }
 
 async fn ready(client: &mut Grpc<Channel>) -> Result<(), Status> {

@@ -34,8 +34,10 @@ pub(super) async fn run(harness: &mut Harness, global: &GlobalOptions, args: &Ha
         args.bed.nodes >= 2,
         "--nodes: at least 2 nodes are needed to transfer leadership"
     );
-    harness.start_progress(u64::from(args.rounds) * args.other.systems());
-    harness.start(global, &args.bed, &args.other, false, &[]).await?;
+    harness.start_progress(u64::from(args.rounds) * args.other.system_count());
+    harness
+        .start_systems(global, &args.bed, &args.other, false, &[])
+        .await?;
     let config = WriterConfig {
         writers: args.writers,
         pause: Duration::ZERO,
@@ -53,7 +55,7 @@ pub(super) async fn run(harness: &mut Harness, global: &GlobalOptions, args: &Ha
             harness.set_message(&format!("{}, round {round}", kind.name()));
             let gap = measure_transfer(&mut harness.systems[index], &writers).await;
             result.record(gap.with_context(|| format!("hand-over {round}"))?);
-            harness.step();
+            harness.advance_progress();
         }
         result.set_max_disk_latency(disk_probe.finish()?);
         let (failed, first_error) = writers.failed_attempts();
@@ -84,17 +86,23 @@ async fn measure_transfer(system: &mut System, writers: &Writers) -> anyhow::Res
     // Wait until a write attempted after the transfer is acknowledged.
     let transferred_at = Instant::now();
     writers
-        .wait_for(initial_count, TRANSFER_TIMEOUT, |new| {
-            new.last().filter(|write| write.attempted_at > transferred_at).map(drop)
+        .wait_for(initial_count, TRANSFER_TIMEOUT, |new_writes| {
+            new_writes
+                .last()
+                .filter(|write| write.attempted_at > transferred_at)
+                .map(drop)
         })
         .await?;
     sleep(OBSERVATION_MARGIN).await;
     let now = Instant::now();
     writers
-        .wait_for(initial_count, TRANSFER_TIMEOUT, |new| {
+        .wait_for(initial_count, TRANSFER_TIMEOUT, |new_writes| {
             let mut previous = started - OBSERVATION_MARGIN;
             let mut longest = Duration::ZERO;
-            for write in new.iter().filter(|write| write.acked_at > started - OBSERVATION_MARGIN) {
+            for write in new_writes
+                .iter()
+                .filter(|write| write.acked_at > started - OBSERVATION_MARGIN)
+            {
                 longest = longest.max(write.acked_at.saturating_duration_since(previous));
                 previous = write.acked_at;
             }

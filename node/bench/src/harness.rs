@@ -29,7 +29,7 @@ enum WorkDir {
     /// Removed at the end.
     Temporary(TempDir),
     /// Specified with `--dir`, and kept afterwards.
-    Given(PathBuf),
+    Persistent(PathBuf),
 }
 
 /// The environment in which a benchmark runs.
@@ -37,7 +37,7 @@ pub(super) struct Harness {
     work_dir: WorkDir,
     pub(super) machine: Machine,
     pub(super) systems: Vec<System>,
-    bar: Option<ProgressBar>,
+    progress_bar: Option<ProgressBar>,
     threads: TaskTracker,
     interrupt: Interrupt,
 }
@@ -74,7 +74,7 @@ impl Harness {
     }
 
     /// Runs `work` on its own thread. It must check the [`Interrupt`] often, because the cleanup waits for it.
-    pub(super) async fn blocking<T: Send + 'static>(
+    pub(super) async fn run_blocking<T: Send + 'static>(
         &self,
         work: impl FnOnce(&Interrupt) -> anyhow::Result<T> + Send + 'static,
     ) -> anyhow::Result<T> {
@@ -100,7 +100,7 @@ impl Harness {
                     bail!("--dir: {} is not empty; specify a new directory", dir.display());
                 }
                 // The nodes have a different working directory than this process.
-                WorkDir::Given(dir.canonicalize()?)
+                WorkDir::Persistent(dir.canonicalize()?)
             }
         };
         let machine = Machine::detect(work_dir.path())?;
@@ -108,7 +108,7 @@ impl Harness {
             work_dir,
             machine,
             systems: Vec::new(),
-            bar: None,
+            progress_bar: None,
             threads: TaskTracker::new(),
             interrupt: Interrupt::default(),
         })
@@ -118,12 +118,12 @@ impl Harness {
     ///
     /// # Errors
     /// Fails if either system does not start.
-    pub(super) async fn start(
+    pub(super) async fn start_systems(
         &mut self,
         global: &GlobalOptions,
         args: &NodesArgs,
         comparison: &ComparisonArgs,
-        actors: bool,
+        enable_actors: bool,
         etcd_flags: &[String],
     ) -> anyhow::Result<()> {
         if global.endpoints_given {
@@ -150,7 +150,7 @@ impl Harness {
                 .push("the cluster was already running, so its hardware is unknown".to_owned());
             System::existing(&global.endpoints)
         } else {
-            System::portcullis(&dir, args, actors)?
+            System::portcullis(&dir, args, enable_actors)?
         });
         self.systems.extend(other_system);
         for system in &mut self.systems {
@@ -167,7 +167,7 @@ impl Harness {
 
     /// Shows a progress bar of `steps` steps on standard error, if that is a terminal.
     pub(super) fn start_progress(&mut self, steps: u64) {
-        self.bar = std::io::stderr().is_terminal().then(|| {
+        self.progress_bar = std::io::stderr().is_terminal().then(|| {
             let bar = ProgressBar::new(steps);
             bar.set_style(
                 ProgressStyle::with_template("{bar:30} {pos}/{len}  {msg}")
@@ -180,14 +180,14 @@ impl Harness {
 
     /// Sets the message of the progress bar.
     pub(super) fn set_message(&self, message: &str) {
-        if let Some(bar) = &self.bar {
+        if let Some(bar) = &self.progress_bar {
             bar.set_message(message.to_owned());
         }
     }
 
     /// Advances the progress bar by one step.
-    pub(super) fn step(&self) {
-        if let Some(bar) = &self.bar {
+    pub(super) fn advance_progress(&self) {
+        if let Some(bar) = &self.progress_bar {
             bar.inc(1);
         }
     }
@@ -216,7 +216,7 @@ impl Harness {
         self.interrupt.0.cancel();
         self.threads.close();
         self.threads.wait().await;
-        if let Some(bar) = self.bar.take() {
+        if let Some(bar) = self.progress_bar.take() {
             bar.finish_and_clear();
         }
         for system in &mut self.systems {
@@ -234,7 +234,7 @@ impl WorkDir {
     fn path(&self) -> &Path {
         match self {
             Self::Temporary(dir) => dir.path(),
-            Self::Given(dir) => dir,
+            Self::Persistent(dir) => dir,
         }
     }
 }

@@ -11,7 +11,7 @@ use portcullis_domain::policy::Policy;
 use portcullis_domain::version::Version;
 use portcullis_driver::LedgerDriver;
 
-use super::visits::{VisitGenerator, apply, refusal_error};
+use super::visits::{VisitGenerator, apply_step, refusal_error};
 
 /// Log time between commands. With eight commands per container, this matches the busiest port's rate of one container
 /// per second. It determines how many responses the ledger still caches, because they expire by age.
@@ -45,10 +45,10 @@ impl HistoryGenerator {
         };
         generator
             .driver
-            .bootstrap(cluster, Policy::first(), Version::V1)
+            .bootstrap(cluster, Policy::initial(), Version::V1)
             .map_err(refusal_error)?;
         for command in generator.visits.setup_commands(LANE.0)? {
-            apply(&mut generator.driver, command)?;
+            apply_step(&mut generator.driver, command)?;
         }
         Ok(generator)
     }
@@ -63,7 +63,7 @@ impl HistoryGenerator {
             ),
             None => (self.visits.announce(equipment.clone())?, false),
         };
-        apply(&mut self.driver, announcement)?;
+        apply_step(&mut self.driver, announcement)?;
         for _ in 0..MAX_COMMANDS_PER_INSPECTION {
             let Some(case) = self.driver.ledger.open_inspection(&equipment).cloned() else {
                 return Ok(self.driver.take_leaves());
@@ -91,7 +91,7 @@ impl HistoryGenerator {
                 // Missing evidence forces a review by an officer.
                 evidence.remove(0);
             }
-            apply(&mut self.driver, command)?;
+            apply_step(&mut self.driver, command)?;
         }
         bail!("{equipment} did not depart within the command limit")
     }

@@ -10,9 +10,9 @@ use portcullis_command::global::GlobalOptions;
 use portcullis_config::PortClock;
 use portcullis_domain::id::{InspectionNo, Timestamp};
 use portcullis_local::cluster::{Cluster, ClusterSpec};
-use portcullis_local::simulated_port::{Nodes, Port, WatchedEvent, announce, follow, start_devices};
+use portcullis_local::simulated_port::{Nodes, SimulatedPort, WatchedEvent, announce, follow_log, start_devices};
 use portcullis_server::clock::unix_ms;
-use portcullis_simulator::Outfit;
+use portcullis_simulator::SensorSet;
 use tokio::sync::mpsc;
 use tokio::time::{Instant, interval, sleep_until};
 use tokio_util::sync::CancellationToken;
@@ -50,10 +50,10 @@ struct ConclusionSample {
 struct Observations {
     announced: BTreeSet<u64>,
     devices_done: BTreeMap<u64, Instant>,
-    recorded: BTreeMap<u64, Instant>,
+    evidence_recorded_at: BTreeMap<u64, Instant>,
     samples: Vec<ConclusionSample>,
     duplicate_conclusions: u64,
-    done: BTreeSet<u64>,
+    concluded: BTreeSet<u64>,
 }
 
 impl Observations {
@@ -66,10 +66,10 @@ impl Observations {
                 self.announced.insert(inspection);
             }
             "evidence_recorded" => {
-                self.recorded.insert(inspection, at);
+                self.evidence_recorded_at.insert(inspection, at);
             }
             "concluded" => {
-                if !self.done.insert(inspection) {
+                if !self.concluded.insert(inspection) {
                     self.duplicate_conclusions += 1;
                 }
                 // Without a completed pass, for example if every attempt was aborted, there is no start time.
@@ -78,7 +78,7 @@ impl Observations {
                         at,
                         since_devices: at.saturating_duration_since(devices_done_at),
                         since_recorded: self
-                            .recorded
+                            .evidence_recorded_at
                             .remove(&inspection)
                             .map(|recorded| at.saturating_duration_since(recorded)),
                     });
@@ -89,7 +89,7 @@ impl Observations {
     }
 
     fn open_count(&self) -> usize {
-        self.announced.len() - self.done.intersection(&self.announced).count()
+        self.announced.len() - self.concluded.intersection(&self.announced).count()
     }
 }
 
@@ -120,12 +120,12 @@ pub(super) async fn run(harness: &mut Harness, global: &GlobalOptions, args: &In
         epoch_ms: unix_ms(),
         speed,
     };
-    let cluster = Cluster::lay_out(&ClusterSpec {
+    let cluster = Cluster::prepare(&ClusterSpec {
         tls: false,
         dir: harness.dir().to_owned(),
         nodes: args.bed.nodes,
         lanes: args.lanes,
-        outfit: Outfit::Basic,
+        outfit: SensorSet::Basic,
         port: 0,
         clock,
         hasty: false,
@@ -145,10 +145,10 @@ pub(super) async fn run(harness: &mut Harness, global: &GlobalOptions, args: &In
     let count = (args.rate * (WARM_UP.as_secs_f64() + args.seconds)).ceil() as u32;
     let (done_tx, mut devices_done) = mpsc::unbounded_channel();
     let port = Arc::new(
-        Port::new(
+        SimulatedPort::new(
             args.seed,
             count,
-            (args.lanes, Outfit::Basic),
+            (args.lanes, SensorSet::Basic),
             clock,
             nodes.clone(),
             stop.clone(),
@@ -156,7 +156,7 @@ pub(super) async fn run(harness: &mut Harness, global: &GlobalOptions, args: &In
         .with_pass_end_sender(done_tx),
     );
     start_devices(&lanes, &keys, &port);
-    let mut events = follow(nodes, 0, stop);
+    let mut events = follow_log(nodes, 0, stop);
 
     let started = Instant::now();
     let from = started + WARM_UP;
@@ -176,9 +176,9 @@ pub(super) async fn run(harness: &mut Harness, global: &GlobalOptions, args: &In
                 observed.devices_done.insert(no, at);
             }
             _ = ticks.tick() => {
-                harness.set_message(&format!("{} concluded, {} open", observed.done.len(), observed.open_count()));
+                harness.set_message(&format!("{} concluded, {} open", observed.concluded.len(), observed.open_count()));
                 if Instant::now() > from {
-                    harness.step();
+                    harness.advance_progress();
                 }
                 if announcing.is_finished() && observed.open_count() == 0 && observed.announced.len() >= count as usize {
                     break;
@@ -278,7 +278,7 @@ pub(super) async fn wait_for_actor_placement(nodes: &Nodes, lanes: usize) -> any
 }
 
 /// Announces containers at a fixed rate, without waiting for earlier responses (open loop).
-pub(super) async fn announce_all(port: Arc<Port>, started: Instant, rate: f64) {
+pub(super) async fn announce_all(port: Arc<SimulatedPort>, started: Instant, rate: f64) {
     let mut tasks = tokio::task::JoinSet::new();
     for (index, visit) in port.plan.visits().iter().enumerate() {
         sleep_until(started + Duration::from_secs_f64(index as f64 / rate)).await;

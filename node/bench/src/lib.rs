@@ -22,6 +22,7 @@ mod handover;
 mod harness;
 mod history;
 mod inspect;
+mod kill_with_parent;
 mod load;
 mod machine;
 mod month;
@@ -39,7 +40,6 @@ mod stream_load;
 mod submit;
 mod system;
 mod tally;
-mod tied;
 mod visits;
 mod writers;
 
@@ -61,10 +61,10 @@ use portcullis_command::global::{GlobalOptions, print_document};
 /// Fails if the benchmark cannot be set up or completed.
 pub fn run(global: &GlobalOptions, command: BenchCommand) -> anyhow::Result<ExitCode> {
     match command {
-        BenchCommand::Tied { to, command } => tied::run(to, &command).map(|never| match never {}),
+        BenchCommand::Tied { to, command } => kill_with_parent::run(to, &command).map(|never| match never {}),
         BenchCommand::EchoServer { listen } => {
             let runtime = tokio::runtime::Builder::new_multi_thread().enable_all().build()?;
-            runtime.block_on(ceiling::serve(listen))?;
+            runtime.block_on(ceiling::run_echo_server(listen))?;
             // The thread reading standard input may block forever, so do not wait for it. All other work has finished.
             runtime.shutdown_background();
             Ok(ExitCode::SUCCESS)
@@ -156,7 +156,7 @@ async fn dispatch(harness: &mut Harness, global: &GlobalOptions, command: &Bench
             let mut report = commit::run(harness, global, args).await?;
             if args.ceilings {
                 let rows = ceiling::measure_rows(harness, &args.clients, args.client.connections, &args.pace).await?;
-                report.rows.push(rows);
+                report.rows.extend_load_rows(rows);
             }
             Ok(report)
         }
@@ -164,7 +164,7 @@ async fn dispatch(harness: &mut Harness, global: &GlobalOptions, command: &Bench
             let mut report = submit::run(harness, global, args).await?;
             if args.ceilings {
                 let rows = ceiling::measure_rows(harness, &[args.window], args.streams, &args.pace).await?;
-                report.rows.push(rows);
+                report.rows.extend_load_rows(rows);
             }
             Ok(report)
         }

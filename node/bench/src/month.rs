@@ -23,7 +23,7 @@ use portcullis_domain::policy::Policy;
 use portcullis_domain::retention::Retention;
 use portcullis_domain::version::Version;
 use portcullis_driver::build::{self, NODE};
-use portcullis_server::actor_ports::unstamped;
+use portcullis_server::actor_ports::command_without_timestamp;
 use portcullis_server::clock::unix_ms;
 use portcullis_server::platform::Platform;
 use portcullis_server::retention::Sweep;
@@ -123,7 +123,7 @@ impl Simulation {
             .initialize(members)
             .await
             .context("bootstrapping the cluster")?;
-        while !consensus.leads() {
+        while !consensus.is_leader() {
             sleep(Duration::from_millis(10)).await;
         }
         let mut simulation = Self {
@@ -141,7 +141,7 @@ impl Simulation {
             held: retention_days,
             ..Retention::default()
         };
-        let mut commands = Vec::from(build::bootstrap(cluster, Policy::first()).map(CommandBody::Cluster));
+        let mut commands = Vec::from(build::bootstrap(cluster, Policy::initial()).map(CommandBody::Cluster));
         commands.extend([
             CommandBody::Cluster(ClusterCommand::Enrol {
                 node: NODE,
@@ -175,9 +175,9 @@ impl Simulation {
             self.sweep.expire_by_age().await;
         }
         // Logged deletions are applied to the disk asynchronously, so wait for them.
-        let size = self.consensus.peek(|ledger| ledger.log().size());
+        let size = self.consensus.with_ledger(|ledger| ledger.log().size());
         let deleted = async {
-            while self.consensus.copies().deleted < size {
+            while self.consensus.reading_replication_status().deleted < size {
                 sleep(Duration::from_millis(50)).await;
             }
         };
@@ -199,7 +199,7 @@ impl Simulation {
         while !in_port.is_empty() {
             self.propose(commands).await?;
             commands = Vec::new();
-            let view = self.consensus.peek(Clone::clone);
+            let view = self.consensus.with_ledger(Clone::clone);
             in_port.retain(|(equipment, _)| view.open_inspection(equipment).is_some());
             for (equipment, lane) in &in_port {
                 let Some(case) = view.open_inspection(equipment) else {
@@ -216,7 +216,7 @@ impl Simulation {
     async fn propose(&self, commands: Vec<CommandBody>) -> anyhow::Result<()> {
         let commands = commands
             .into_iter()
-            .map(|body| unstamped(body, String::new()))
+            .map(|body| command_without_timestamp(body, String::new()))
             .collect();
         for outcome in self.consensus.propose(commands).await {
             if let Outcome::Refused(refusal) = outcome? {
@@ -291,11 +291,11 @@ fn to_json(day: &DailyUsage) -> Value {
 
 fn render_table(days: &[DailyUsage], layout: Layout) -> String {
     const COLUMNS: [Column<'_>; 5] = [
-        Column::key("DAY").number(),
-        Column::main("MEMORY").number(),
-        Column::main("READINGS").number(),
-        Column::main("DECISION LOG").number(),
-        Column::main("REST").number(),
+        Column::key("DAY").numeric(),
+        Column::main("MEMORY").numeric(),
+        Column::main("READINGS").numeric(),
+        Column::main("DECISION LOG").numeric(),
+        Column::main("REST").numeric(),
     ];
     let rows = days.iter().map(|day| {
         let sizes = [day.memory, day.readings, day.log, day.raft].map(|bytes| format!("{} MB", megabytes(bytes)));

@@ -14,7 +14,7 @@ use tonic::client::Grpc;
 use tonic::codegen::http::uri::PathAndQuery;
 use tonic::transport::Channel;
 
-use super::body::Series;
+use super::body::IdNamespace;
 use super::commit::WriteWorkload;
 use super::cpu_meter::CpuMeter;
 use super::etcd::pb as etcd;
@@ -68,7 +68,9 @@ impl UnaryWorkload for ReadWorkload {
 pub(super) async fn run(harness: &mut Harness, global: &GlobalOptions, args: &ReadArgs) -> anyhow::Result<Report> {
     let row_count = args.consistency.len() * args.clients.len() * 2;
     harness.start_progress(row_count as u64 * u64::from(args.pace.rounds));
-    harness.start(global, &args.bed, &args.other, false, &[]).await?;
+    harness
+        .start_systems(global, &args.bed, &args.other, false, &[])
+        .await?;
     let mut test_data = Vec::new();
     for system in &mut harness.systems {
         test_data.push(populate(system, args.known).await?);
@@ -93,7 +95,7 @@ pub(super) async fn run(harness: &mut Harness, global: &GlobalOptions, args: &Re
                         rounds[index].push(run_round(system, workload, from_leader, *clients, args).await?);
                     }
                     harness.set_message(&mode);
-                    harness.step();
+                    harness.advance_progress();
                 }
                 let rows = harness.systems.iter().zip(&rounds);
                 let rows: Vec<LoadResult> = rows
@@ -102,7 +104,7 @@ pub(super) async fn run(harness: &mut Harness, global: &GlobalOptions, args: &Re
                 if let [ours, other] = &rows[..] {
                     report.ratios.push(Ratio::between(ours, other));
                 }
-                report.rows.push(rows);
+                report.rows.extend_load_rows(rows);
             }
         }
     }
@@ -163,7 +165,7 @@ async fn populate(system: &mut System, count: u32) -> anyhow::Result<TestData> {
                 .context("decoding an Announce response")?,
         ),
         SystemKind::Etcd => {
-            let key = |number| workload.series.key(&Series::request_id(u64::from(number)));
+            let key = |number| workload.namespace.etcd_key(&IdNamespace::request_id(u64::from(number)));
             TestData::Keys((0..count).map(key).collect())
         }
     };

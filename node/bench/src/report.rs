@@ -8,7 +8,7 @@ use serde::Serialize;
 use serde_json::{Value, json};
 
 use super::machine::Machine;
-use super::stages::Stages;
+use super::stages::StageLatencies;
 use super::tally::Tally;
 
 /// The result for one system under one workload.
@@ -121,7 +121,7 @@ pub(super) struct Report {
     pub(super) rows: Results,
     pub(super) ratios: Vec<Ratio>,
     /// Commit latency by stage, for systems that report it.
-    pub(super) stages: Vec<Stages>,
+    pub(super) stages: Vec<StageLatencies>,
     pub(super) machine: Machine,
     /// Failed correctness checks. The command fails if there are any.
     pub(super) violations: Vec<String>,
@@ -216,13 +216,13 @@ impl RestartResult {
 
 impl Results {
     /// Appends load results. Does nothing for the other variants.
-    pub(super) fn push(&mut self, rows: impl IntoIterator<Item = LoadResult>) {
+    pub(super) fn extend_load_rows(&mut self, rows: impl IntoIterator<Item = LoadResult>) {
         if let Self::Load(existing) = self {
             existing.extend(rows);
         }
     }
 
-    fn text(&self, layout: Layout) -> String {
+    fn to_text(&self, layout: Layout) -> String {
         match self {
             Self::Load(results) => load_table(results, layout),
             Self::Pauses(results) => pause_table(results, layout),
@@ -290,14 +290,14 @@ impl Report {
     }
 
     pub(super) fn to_text(&self, layout: Layout) -> String {
-        let mut parts = vec![self.rows.text(layout)];
+        let mut parts = vec![self.rows.to_text(layout)];
         if !self.ratios.is_empty() {
             parts.push(ratio_table(&self.ratios, layout));
         }
         if !self.stages.is_empty() {
             parts.push(stage_table(&self.stages, layout));
         }
-        parts.push(layout.facts(&self.machine.summary_lines()));
+        parts.push(layout.key_values(&self.machine.summary_lines()));
         parts.join("\n\n")
     }
 }
@@ -305,10 +305,10 @@ impl Report {
 fn ratio_table(ratios: &[Ratio], layout: Layout) -> String {
     const COLUMNS: [Column<'_>; 5] = [
         Column::key("PORTCULLIS / OTHER"),
-        Column::key("CLIENTS").number(),
-        Column::key("PER SECOND").number(),
-        Column::main("P50").number(),
-        Column::main("P99").number(),
+        Column::key("CLIENTS").numeric(),
+        Column::key("PER SECOND").numeric(),
+        Column::main("P50").numeric(),
+        Column::main("P99").numeric(),
     ];
     let rows = ratios.iter().map(|ratio| {
         let [rate, p50, p99] = [ratio.ops_per_s, ratio.p50, ratio.p99].map(|value| format!("{value:.2}"));
@@ -326,15 +326,15 @@ fn load_table(results: &[LoadResult], layout: Layout) -> String {
     const COLUMNS: [Column<'_>; 11] = [
         Column::key("SYSTEM"),
         Column::key("MODE"),
-        Column::key("CLIENTS").number(),
-        Column::key("PER SECOND").number(),
-        Column::main("P50 MS").number(),
-        Column::main("P99 MS").number(),
-        Column::main("FAILED").number(),
-        Column::extra("MAX MS").number(),
-        Column::extra("BATCH").number(),
-        Column::extra("SERVER CPU US").number(),
-        Column::extra("CLIENT CPU US").number(),
+        Column::key("CLIENTS").numeric(),
+        Column::key("PER SECOND").numeric(),
+        Column::main("P50 MS").numeric(),
+        Column::main("P99 MS").numeric(),
+        Column::main("FAILED").numeric(),
+        Column::extra("MAX MS").numeric(),
+        Column::extra("BATCH").numeric(),
+        Column::extra("SERVER CPU US").numeric(),
+        Column::extra("CLIENT CPU US").numeric(),
     ];
     let or_dash = |value: Option<f64>| value.map_or("-".to_owned(), |value| format!("{value:.1}"));
     let rows = results.iter().map(|result| {
@@ -362,14 +362,14 @@ fn load_table(results: &[LoadResult], layout: Layout) -> String {
     lines.join("\n")
 }
 
-fn stage_table(stages: &[Stages], layout: Layout) -> String {
+fn stage_table(stages: &[StageLatencies], layout: Layout) -> String {
     const COLUMNS: [Column<'_>; 6] = [
         Column::key("TIME ON THE LEADER, US"),
-        Column::key("QUEUE").number(),
-        Column::key("AGREE").number(),
-        Column::key("APPLY").number(),
-        Column::key("ANSWER").number(),
-        Column::extra("COMMANDS PER ENTRY").number(),
+        Column::key("QUEUE").numeric(),
+        Column::key("AGREE").numeric(),
+        Column::key("APPLY").numeric(),
+        Column::key("ANSWER").numeric(),
+        Column::extra("COMMANDS PER ENTRY").numeric(),
     ];
     let rows = stages.iter().map(|row| {
         let times = [
@@ -394,16 +394,16 @@ fn pause_table(results: &[PauseResult], layout: Layout) -> String {
     const COLUMNS: [Column<'_>; 12] = [
         Column::key("SYSTEM"),
         Column::key("MODE"),
-        Column::key("P50 MS").number(),
-        Column::key("MAX MS").number(),
-        Column::main("P99 MS").number(),
-        Column::main("LOST").number(),
-        Column::main("FAILED").number(),
+        Column::key("P50 MS").numeric(),
+        Column::key("MAX MS").numeric(),
+        Column::main("P99 MS").numeric(),
+        Column::main("LOST").numeric(),
+        Column::main("FAILED").numeric(),
         Column::main("REPLICAS"),
-        Column::extra("ROUNDS").number(),
-        Column::extra("WRITES").number(),
-        Column::extra("APPLIED TWICE").number(),
-        Column::extra("DISK MAX MS").number(),
+        Column::extra("ROUNDS").numeric(),
+        Column::extra("WRITES").numeric(),
+        Column::extra("APPLIED TWICE").numeric(),
+        Column::extra("DISK MAX MS").numeric(),
     ];
     let rows = results.iter().map(|result| {
         vec![
@@ -426,13 +426,13 @@ fn pause_table(results: &[PauseResult], layout: Layout) -> String {
 
 fn restart_table(results: &[RestartResult], layout: Layout) -> String {
     const COLUMNS: [Column<'_>; 7] = [
-        Column::key("INSPECTIONS").number(),
-        Column::key("READY AFTER S").number(),
-        Column::key("CAUGHT UP AFTER S").number(),
-        Column::main("MEMORY MB").number(),
-        Column::extra("FOLDER MB").number(),
-        Column::extra("CATCH-UP MB/S").number(),
-        Column::extra("LOG ENTRIES").number(),
+        Column::key("INSPECTIONS").numeric(),
+        Column::key("READY AFTER S").numeric(),
+        Column::key("CAUGHT UP AFTER S").numeric(),
+        Column::main("MEMORY MB").numeric(),
+        Column::extra("FOLDER MB").numeric(),
+        Column::extra("CATCH-UP MB/S").numeric(),
+        Column::extra("LOG ENTRIES").numeric(),
     ];
     let rows = results.iter().map(|result| {
         vec![

@@ -70,8 +70,8 @@ pub(super) async fn run(global: &GlobalOptions, args: &ReportBenchArgs) -> anyho
         |layout| {
             let columns = [
                 Column::key("REPORT"),
-                Column::main("MEDIAN S").number(),
-                Column::main("MAX S").number(),
+                Column::main("MEDIAN S").numeric(),
+                Column::main("MAX S").numeric(),
             ];
             let row = |(name, seconds): &(&str, [f64; REPEATS])| {
                 vec![
@@ -103,7 +103,7 @@ pub(super) async fn run(global: &GlobalOptions, args: &ReportBenchArgs) -> anyho
 /// Writes the scenario as the history of node 1, and returns its number of entries.
 fn write_history(node: &SingleNode, scenario: Scenario, interrupt: &Interrupt) -> anyhow::Result<u64> {
     let clock = Arc::new(|| Some(Timestamp(unix_ms())));
-    let mut writer = HistoryWriter::create(&Settings::new(&node.data, node.cluster, 1, clock))?;
+    let mut writer = HistoryWriter::create(&Settings::new(&node.data_dir, node.cluster, 1, clock))?;
     let history = write_log(scenario, node.cluster, &mut |leaf| {
         interrupt.check()?;
         Ok(writer.push(leaf.into())?)
@@ -117,8 +117,8 @@ async fn measure(harness: &mut Harness, args: &ReportBenchArgs) -> anyhow::Resul
     harness.start_progress(3);
     harness.set_message(&format!("simulating a month of {} inspections", args.inspections));
     // The last calendar month whose containers have all left.
-    let month = Date::of(Timestamp(unix_ms() - 2 * DAY_MS)).month_number();
-    let [from, end] = [month - 1, month].map(|month| Date::of_month_number(month).start());
+    let month = Date::from_timestamp(Timestamp(unix_ms() - 2 * DAY_MS)).month_number();
+    let [from, end] = [month - 1, month].map(|month| Date::from_month_number(month).start());
     let period = Period { from, until: end };
     let scenario = Scenario {
         period,
@@ -136,9 +136,9 @@ async fn measure(harness: &mut Harness, args: &ReportBenchArgs) -> anyhow::Resul
     );
     let target = node.clone();
     let entries = harness
-        .blocking(move |interrupt| write_history(&target, scenario, interrupt))
+        .run_blocking(move |interrupt| write_history(&target, scenario, interrupt))
         .await?;
-    harness.step();
+    harness.advance_progress();
 
     harness.set_message("building indexes");
     let request = |kind: pb::ReportKind| pb::GetReportRequest {
@@ -160,7 +160,7 @@ async fn measure(harness: &mut Harness, args: &ReportBenchArgs) -> anyhow::Resul
     let Some(&Content::Count(kpi_containers)) = containers.next().and_then(|cell| cell.content.as_ref()) else {
         anyhow::bail!("the KPI report has no count of containers");
     };
-    harness.step();
+    harness.advance_progress();
 
     // Restart the node, so that memory left over from indexing does not affect the measurement.
     harness.set_message("reporting");
@@ -185,8 +185,8 @@ async fn measure(harness: &mut Harness, args: &ReportBenchArgs) -> anyhow::Resul
         "page Today",
         time_runs(async || load_today_page(&node.address).await).await?,
     ));
-    let memory_mb = memory.mb()?;
-    harness.step();
+    let memory_mb = memory.peak_growth_mb()?;
+    harness.advance_progress();
     Ok(Measurement {
         rows,
         memory_mb,

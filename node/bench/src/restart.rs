@@ -17,7 +17,7 @@ use portcullis_proto::v1::log_service_client::LogServiceClient;
 use portcullis_server::clock::unix_ms;
 use tokio::time::{Instant, sleep, timeout};
 
-use super::body::Series;
+use super::body::IdNamespace;
 use super::grpc::connect;
 use super::harness::{Harness, Interrupt};
 use super::history::{Cargo, HistoryGenerator};
@@ -56,10 +56,10 @@ pub(super) async fn run(harness: &mut Harness, global: &GlobalOptions, args: &Re
     let (empty_node, seeded) = data_dirs.split_last().context("the cluster has no nodes")?;
     let (closed, seeded) = (args.closed, seeded.to_vec());
     let written =
-        harness.blocking(move |interrupt| write_history(cluster, &seeded, &members, closed, |_| None, interrupt));
+        harness.run_blocking(move |interrupt| write_history(cluster, &seeded, &members, closed, |_| None, interrupt));
     let entries = written.await.context("writing the history")?;
     let history_bytes = dir_size(&harness.dir().join("node-1/data"))?;
-    harness.step();
+    harness.advance_progress();
 
     harness.set_message("starting the nodes");
     let mut result = RestartResult::new(args.closed, entries, history_bytes);
@@ -73,7 +73,7 @@ pub(super) async fn run(harness: &mut Harness, global: &GlobalOptions, args: &Re
     harness.systems.push(system);
     wait_until_serving(&mut harness.systems[0], started + max_wait).await?;
     result.serve_s = started.elapsed().as_secs_f64();
-    harness.step();
+    harness.advance_progress();
 
     // Indexing is not timed, because a node that had really processed this history would already have its index.
     harness.set_message("indexing the history");
@@ -86,7 +86,7 @@ pub(super) async fn run(harness: &mut Harness, global: &GlobalOptions, args: &Re
     for address in seeded_addresses {
         wait_for_status(system, &address, max_wait, |status| status.indexed >= entries).await?;
     }
-    harness.step();
+    harness.advance_progress();
 
     harness.set_message("a new node catches up");
     let started = Instant::now();
@@ -100,7 +100,7 @@ pub(super) async fn run(harness: &mut Harness, global: &GlobalOptions, args: &Re
     wait_for_status(system, &address, max_wait, has_full_log).await?;
     result.catch_up_s = started.elapsed().as_secs_f64();
     result.catch_up_mb_per_s = history_bytes as f64 / 1e6 / result.catch_up_s;
-    harness.step();
+    harness.advance_progress();
 
     let system = &mut harness.systems[0];
     wait_for_status(system, &address, max_wait, |status| status.indexed >= entries).await?;
@@ -116,7 +116,7 @@ pub(super) async fn run(harness: &mut Harness, global: &GlobalOptions, args: &Re
         report.violations.push("the replicas differ".to_owned());
     }
     report.rows = Results::Restarts(vec![result]);
-    harness.step();
+    harness.advance_progress();
     Ok(report)
 }
 
@@ -159,14 +159,14 @@ pub(super) fn write_history(
 
 /// Waits until a linearizable read and a write both succeed.
 async fn wait_until_serving(system: &mut System, deadline: Instant) -> anyhow::Result<()> {
-    let series = Series::random();
+    let namespace = IdNamespace::random();
     let mut number = 0;
     loop {
         for address in system.addresses.values() {
             if Instant::now() > deadline {
                 bail!("the nodes were not ready in time; their logs are next to their data, keep them with --dir");
             }
-            if is_serving(address, series, number).await? {
+            if is_serving(address, namespace, number).await? {
                 return Ok(());
             }
             number += 1;
@@ -176,7 +176,7 @@ async fn wait_until_serving(system: &mut System, deadline: Instant) -> anyhow::R
     }
 }
 
-async fn is_serving(address: &str, series: Series, number: u64) -> anyhow::Result<bool> {
+async fn is_serving(address: &str, namespace: IdNamespace, number: u64) -> anyhow::Result<bool> {
     let channel = connect(address)?;
     let head = pb::GetHeadRequest {
         consistency: pb::Consistency::Quorum.into(),
@@ -186,7 +186,7 @@ async fn is_serving(address: &str, series: Series, number: u64) -> anyhow::Resul
     if !matches!(read, Ok(Ok(_))) {
         return Ok(false);
     }
-    let body = super::body::Template::new(&series.announce(), series).body(number);
+    let body = super::body::RequestTemplate::new(&namespace.announce_request(), namespace).body(number);
     let request = <pb::AnnounceRequest as prost::Message>::decode(body)?;
     let mut inspections = InspectionServiceClient::new(channel);
     let write = timeout(PROBE_TIMEOUT, inspections.announce(request)).await;

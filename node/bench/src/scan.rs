@@ -20,14 +20,14 @@ use portcullis_gateway::scanner::watch;
 use portcullis_local::cluster::{Cluster, ClusterSpec};
 use portcullis_local::simulated_port::{Nodes, TERMINAL, demo_context};
 use portcullis_proto::v1 as pb;
-use portcullis_scans::record::kind_of;
+use portcullis_scans::record::kind_from_extension;
 use portcullis_scans::scan_file::Scan;
-use portcullis_simulator::Outfit;
+use portcullis_simulator::SensorSet;
 use serde::Serialize;
 use serde_json::json;
 use tokio::time::{Instant, sleep};
 
-use super::document::activate_selection;
+use super::document::activate_selective_policy;
 use super::harness::Harness;
 use super::inspect::wait_for_actor_placement;
 use super::restart::dir_size;
@@ -74,7 +74,7 @@ pub(super) async fn run(global: &GlobalOptions, args: &ScanBenchArgs) -> anyhow:
     let entries =
         std::fs::read_dir(&args.images).with_context(|| format!("--images: listing {}", args.images.display()))?;
     let mut images = Vec::from_iter(entries.flatten().map(|entry| entry.path()));
-    images.retain(|path| kind_of(&path.to_string_lossy()) == FileKind::Image);
+    images.retain(|path| kind_from_extension(&path.to_string_lossy()) == FileKind::Image);
     images.sort();
     ensure!(
         !images.is_empty(),
@@ -130,13 +130,13 @@ pub(super) async fn run(global: &GlobalOptions, args: &ScanBenchArgs) -> anyhow:
     print_document(
         global,
         || json!({ "results": [&measured], "machine": &machine }),
-        |layout| layout.facts(&facts),
+        |layout| layout.key_values(&facts),
     )?;
     Ok(Exit::Ok.into())
 }
 
 /// Writes the nth scan as a scanner would: its image, then its record.
-fn deliver(folder: &Path, images: &[PathBuf], nth: u32) -> anyhow::Result<()> {
+fn write_scan_files(folder: &Path, images: &[PathBuf], nth: u32) -> anyhow::Result<()> {
     let image = &images[nth as usize % images.len()];
     let name = format!(
         "{nth}-{}",
@@ -163,12 +163,12 @@ async fn measure(harness: &mut Harness, args: &ScanBenchArgs, images: &[PathBuf]
     let decode_ms = started.elapsed().as_secs_f64() * 1000.0 / sample.len() as f64;
 
     let (folder, state) = (harness.dir().join("scanner"), harness.dir().join("gateway"));
-    let Cluster { nodes, lanes, .. } = Cluster::lay_out(&ClusterSpec {
+    let Cluster { nodes, lanes, .. } = Cluster::prepare(&ClusterSpec {
         tls: false,
         dir: harness.dir().to_owned(),
         nodes: args.bed.nodes,
         lanes: 1,
-        outfit: Outfit::Basic,
+        outfit: SensorSet::Basic,
         port: 0,
         clock: PortClock::REAL,
         hasty: false,
@@ -181,7 +181,7 @@ async fn measure(harness: &mut Harness, args: &ScanBenchArgs, images: &[PathBuf]
     let addresses = Vec::from_iter(harness.systems[0].addresses.values().cloned());
     let nodes = Nodes::new(&addresses);
     wait_for_actor_placement(&nodes, lanes.len()).await?;
-    activate_selection(&nodes).await?;
+    activate_selective_policy(&nodes).await?;
     let client = Client::new(&addresses, SCAN_TIMEOUT).map_err(to_anyhow)?;
     let define = pb::DefineScannerRequest {
         context: Some(demo_context("scanner")),
@@ -225,15 +225,15 @@ async fn measure(harness: &mut Harness, args: &ScanBenchArgs, images: &[PathBuf]
         anyhow::Ok(memory)
     };
     let work = async {
-        let mut single = Vec::new();
+        let mut single_latencies_s = Vec::new();
         for nth in 0..SINGLE_RECORDS {
-            deliver(&folder, images, nth)?;
+            write_scan_files(&folder, images, nth)?;
             let started = Instant::now();
             wait_for_scans(nth + 1).await?;
-            single.push(started.elapsed().as_secs_f64());
+            single_latencies_s.push(started.elapsed().as_secs_f64());
         }
-        single.sort_by(f64::total_cmp);
-        (SINGLE_RECORDS..SINGLE_RECORDS + args.scans).try_for_each(|nth| deliver(&folder, images, nth))?;
+        single_latencies_s.sort_by(f64::total_cmp);
+        (SINGLE_RECORDS..SINGLE_RECORDS + args.scans).try_for_each(|nth| write_scan_files(&folder, images, nth))?;
         let system = &harness.systems[0];
         let (started, cpu_before) = (Instant::now(), system.cpu_time());
         let node_memory_bytes = [
@@ -254,8 +254,8 @@ async fn measure(harness: &mut Harness, args: &ScanBenchArgs, images: &[PathBuf]
         }
         Ok(Measurement {
             decode_ms,
-            single_median_s: single[single.len() / 2],
-            single_max_s: single[single.len() - 1],
+            single_median_s: single_latencies_s[single_latencies_s.len() / 2],
+            single_max_s: single_latencies_s[single_latencies_s.len() - 1],
             backlog_scans: args.scans,
             backlog_s,
             node_memory_bytes,

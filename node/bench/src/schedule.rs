@@ -42,7 +42,7 @@ pub(super) fn run(global: &GlobalOptions, args: &ScheduleBenchArgs) -> anyhow::R
     print_document(
         global,
         || json!({ "results": [&result] }),
-        |layout| layout.facts(&facts),
+        |layout| layout.key_values(&facts),
     )?;
     Ok(Exit::Ok.into())
 }

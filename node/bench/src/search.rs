@@ -21,7 +21,7 @@ use tokio::time::{Instant, sleep};
 use tonic::Code;
 use tonic::transport::Channel;
 
-use super::body::{Series, Template};
+use super::body::{IdNamespace, RequestTemplate};
 use super::grpc::connect;
 use super::harness::Harness;
 use super::history::Cargo;
@@ -123,12 +123,12 @@ async fn measure(harness: &mut Harness, args: &SearchBenchArgs, catalogue: Catal
     harness.set_message(&format!("writing a history of {} closed inspections", args.closed));
     let (closed, index_timeout) = (args.closed, Duration::from_secs(args.within_s));
     let node = SingleNode::configure(harness, Vec::new())?;
-    let (cluster, data_dirs, members) = (node.cluster, [(1, node.data.clone())], node.members());
+    let (cluster, data_dirs, members) = (node.cluster, [(1, node.data_dir.clone())], node.members());
     let cargo = move |number| Some(generate_cargo(&catalogue, number));
     let written =
-        harness.blocking(move |interrupt| write_history(cluster, &data_dirs, &members, closed, cargo, interrupt));
+        harness.run_blocking(move |interrupt| write_history(cluster, &data_dirs, &members, closed, cargo, interrupt));
     let entries = written.await?;
-    harness.step();
+    harness.advance_progress();
 
     harness.set_message("building indexes");
     node.start(harness, entries, index_timeout).await?;
@@ -139,7 +139,7 @@ async fn measure(harness: &mut Harness, args: &SearchBenchArgs, catalogue: Catal
     )
     .await?;
     let searches = build_searches(newest.first().context("the history is empty")?)?;
-    harness.step();
+    harness.advance_progress();
 
     // Restart the node, so that memory left over from indexing does not affect the measurement.
     harness.set_message("searching");
@@ -156,10 +156,10 @@ async fn measure(harness: &mut Harness, args: &SearchBenchArgs, catalogue: Catal
         rows.push(Row::new(name, Some(results.len()), latencies));
         before.push(results);
     }
-    let search_memory_mb = memory.mb()?;
+    let search_memory_mb = memory.peak_growth_mb()?;
     let mut baseline = Vec::new();
-    let (series, mut number) = (Series::random(), 0);
-    let template = Template::new(&series.announce(), series);
+    let (namespace, mut number) = (IdNamespace::random(), 0);
+    let template = RequestTemplate::new(&namespace.announce_request(), namespace);
     let mut announce = async || -> anyhow::Result<Duration> {
         sleep(WRITE_INTERVAL).await;
         number += 1;
@@ -174,11 +174,11 @@ async fn measure(harness: &mut Harness, args: &SearchBenchArgs, catalogue: Catal
         baseline.push(announce().await?);
     }
     rows.push(Row::new("write", None, baseline));
-    harness.step();
+    harness.advance_progress();
 
     harness.set_message("rebuilding the search index under writes");
     let memory = MemoryGrowth::from_now(pid)?;
-    let index = node.data.join("search");
+    let index = node.data_dir.join("search");
     let (index_mb, started) = (dir_size(&index)? / 1_000_000, Instant::now());
     std::fs::remove_dir_all(&index).with_context(|| format!("deleting {}", index.display()))?;
     let rebuilt = std::cell::Cell::new(None);
@@ -199,12 +199,12 @@ async fn measure(harness: &mut Harness, args: &SearchBenchArgs, catalogue: Catal
     };
     let (after, during) = tokio::try_join!(searching, writing)?;
     rows.push(Row::new("write during a rebuild", None, during));
-    harness.step();
+    harness.advance_progress();
     Ok(Measurement {
         rows,
         rebuild_s: (rebuilt.get().unwrap_or_default().as_secs_f64() * 10.0).round() / 10.0,
         search_memory_mb,
-        rebuild_memory_mb: memory.mb()?,
+        rebuild_memory_mb: memory.peak_growth_mb()?,
         index_mb,
         same_results: before == after,
     })
@@ -332,10 +332,10 @@ fn read_catalogue(path: &Path) -> anyhow::Result<Catalogue> {
 fn render_text(measured: &Measurement, layout: Layout) -> String {
     const COLUMNS: [Column<'_>; 5] = [
         Column::key("REQUEST"),
-        Column::main("RESULTS").number(),
-        Column::key("P50 MS").number(),
-        Column::main("P99 MS").number(),
-        Column::main("MAX MS").number(),
+        Column::main("RESULTS").numeric(),
+        Column::key("P50 MS").numeric(),
+        Column::main("P99 MS").numeric(),
+        Column::main("MAX MS").numeric(),
     ];
     let rows = measured.rows.iter().map(|row| {
         let latencies = [50, 99, 100].map(|percentile| format!("{:.1}", row.percentile_ms(percentile)));
@@ -344,7 +344,7 @@ fn render_text(measured: &Measurement, layout: Layout) -> String {
             .chain(latencies)
             .collect()
     });
-    let facts = layout.facts(&[
+    let facts = layout.key_values(&[
         ("Rebuild", format!("{} s", measured.rebuild_s)),
         ("Memory for searches", format!("{} MB", measured.search_memory_mb)),
         (

@@ -19,7 +19,7 @@ use crate::args::NodesArgs;
 pub(super) struct SingleNode {
     pub(super) cluster: ClusterId,
     pub(super) address: String,
-    pub(super) data: PathBuf,
+    pub(super) data_dir: PathBuf,
 }
 
 /// Tracks the growth of a process's resident memory.
@@ -44,7 +44,7 @@ impl SingleNode {
         Ok(Self {
             cluster,
             address,
-            data: harness.dir().join("node-1/data"),
+            data_dir: harness.dir().join("node-1/data"),
         })
     }
 
@@ -71,7 +71,7 @@ impl MemoryGrowth {
     }
 
     /// Returns the peak growth over the baseline, in MB.
-    pub(super) fn mb(&self) -> anyhow::Result<f64> {
+    pub(super) fn peak_growth_mb(&self) -> anyhow::Result<f64> {
         Ok((peak_mb(self.pid)? - self.baseline_mb).round())
     }
 }

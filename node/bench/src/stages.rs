@@ -10,7 +10,7 @@ use super::system::{System, SystemKind};
 
 /// Mean duration of each commit stage on the leader, in microseconds.
 #[derive(Debug, Clone, Serialize)]
-pub(super) struct Stages {
+pub(super) struct StageLatencies {
     /// The number of concurrent clients.
     pub(super) clients: u32,
     /// Commands in one entry of the Raft log, on average.
@@ -39,7 +39,11 @@ pub(super) async fn read_counters(system: &mut System) -> anyhow::Result<Option<
 
 /// Computes the means between two readings of the same leader's counters. Returns `None` if nothing was committed, or
 /// if the counters decreased after a leader change.
-pub(super) fn between(clients: u32, before: &pb::CommitStages, after: &pb::CommitStages) -> Option<Stages> {
+pub(super) fn means_between(
+    clients: u32,
+    before: &pb::CommitStages,
+    after: &pb::CommitStages,
+) -> Option<StageLatencies> {
     let stage = |field: fn(&pb::CommitStages) -> Option<pb::StageTime>| {
         let (before, after) = (field(before).unwrap_or_default(), field(after).unwrap_or_default());
         let count = after.count.checked_sub(before.count).filter(|count| *count > 0)?;
@@ -48,7 +52,7 @@ pub(super) fn between(clients: u32, before: &pb::CommitStages, after: &pb::Commi
     };
     let (commands, queue_us) = stage(|stages| stages.queue)?;
     let (entries, agree_us) = stage(|stages| stages.agree)?;
-    Some(Stages {
+    Some(StageLatencies {
         clients,
         commands_per_entry: (commands / entries * 10.0).round() / 10.0,
         queue_us,
@@ -74,14 +78,14 @@ mod tests {
 
     #[test]
     fn computes_means_from_counter_deltas() {
-        let stages = between(1, &counters(10, 500), &counters(20, 1500)).unwrap();
+        let stages = means_between(1, &counters(10, 500), &counters(20, 1500)).unwrap();
         assert_eq!((stages.queue_us, stages.agree_us), (25.0, 100.0));
         assert_eq!(stages.commands_per_entry, 4.0);
     }
 
     #[test]
     fn returns_none_for_reset_or_unchanged_counters() {
-        assert!(between(1, &counters(20, 1500), &counters(10, 500)).is_none());
-        assert!(between(1, &counters(10, 500), &counters(10, 500)).is_none());
+        assert!(means_between(1, &counters(20, 1500), &counters(10, 500)).is_none());
+        assert!(means_between(1, &counters(10, 500), &counters(10, 500)).is_none());
     }
 }

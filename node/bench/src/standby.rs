@@ -9,7 +9,7 @@ use std::time::Duration;
 
 use anyhow::{Context as _, anyhow, ensure};
 use futures::{StreamExt as _, TryStreamExt as _, stream};
-use portcullis_client::loopback::addresses;
+use portcullis_client::loopback::allocate_addresses;
 use portcullis_command::client::Cluster as Client;
 use portcullis_command::failure::{Exit, Failure};
 use portcullis_command::global::{GlobalOptions, print_document};
@@ -23,7 +23,7 @@ use serde::Serialize;
 use serde_json::json;
 use tokio::time::{Instant, sleep};
 
-use super::body::Series;
+use super::body::IdNamespace;
 use super::harness::Harness;
 use super::restart::wait_for_status;
 use super::system::{System, SystemKind};
@@ -47,7 +47,7 @@ struct CatchUp {
 }
 
 impl CatchUp {
-    fn text(&self) -> String {
+    fn summary(&self) -> String {
         let outcome = if self.caught_up { "caught up" } else { "still behind" };
         let megabytes = self.bytes_sent as f64 / 1e6;
         format!("{outcome} after {:.1} s and {megabytes:.2} MB", self.seconds)
@@ -85,10 +85,10 @@ pub(super) async fn run(global: &GlobalOptions, args: &StandbyBenchArgs) -> anyh
         .caught_up
         .then_some(limited.bytes_sent as f64 / unlimited.bytes_sent as f64);
     let mut facts = vec![
-        ("unlimited link", unlimited.text()),
+        ("unlimited link", unlimited.summary()),
         (
             "limited link",
-            format!("{} at {} Mbit/s", limited.text(), args.bandwidth),
+            format!("{} at {} Mbit/s", limited.summary(), args.bandwidth),
         ),
     ];
     facts.extend(ratio.map(|ratio| ("sent", format!("{ratio:.2} times the bytes needed"))));
@@ -98,7 +98,7 @@ pub(super) async fn run(global: &GlobalOptions, args: &StandbyBenchArgs) -> anyh
     print_document(
         global,
         || json!({ "results": [&result], "machine": &machine }),
-        |layout| layout.facts(&facts),
+        |layout| layout.key_values(&facts),
     )?;
     Ok(Exit::Ok.into())
 }
@@ -112,12 +112,12 @@ async fn measure(
     bandwidth: Option<f64>,
 ) -> anyhow::Result<CatchUp> {
     let dir = harness.dir().join(bandwidth.map_or("unlimited", |_| "limited"));
-    let (listen, cluster) = (addresses(2, 0)?, ClusterId(rand::random()));
-    let mut link = Link::to(listen[&STANDBY], ONE_WAY_DELAY).await?;
-    let main = link.add_main_node(listen[&VOTER]).await?;
+    let (listen, cluster) = (allocate_addresses(2, 0)?, ClusterId(rand::random()));
+    let mut link = Link::start(listen[&STANDBY], ONE_WAY_DELAY).await?;
+    let voter_proxy = link.add_main_node(listen[&VOTER]).await?;
     let bootstrap = format!("id = '{cluster}'\nbootstrap = true");
-    let join = format!("id = '{cluster}'\nstandby = true\njoin = ['{main}']");
-    let voter = configure(program, &dir, VOTER, listen[&VOTER], main, &bootstrap)?;
+    let join = format!("id = '{cluster}'\nstandby = true\njoin = ['{voter_proxy}']");
+    let voter = configure(program, &dir, VOTER, listen[&VOTER], voter_proxy, &bootstrap)?;
     let standby = configure(program, &dir, STANDBY, listen[&STANDBY], link.address, &join)?;
     let address = voter.address.clone();
     harness.systems = vec![System::from_servers(
@@ -195,19 +195,19 @@ async fn catch_up(system: &mut System, client: &Client, link: &Link, max_wait: D
 }
 
 async fn announce(client: &Client, containers: u64) -> Result<(), Failure> {
-    let series = Series::random();
-    let template = series.announce_with_parties();
+    let namespace = IdNamespace::random();
+    let template = namespace.announce_request_with_parties();
     let calls = stream::iter(0..containers).map(|number| {
         let mut request = template.clone();
-        request.context.get_or_insert_default().request_id = Series::request_id(number);
-        request.announcement.get_or_insert_default().equipment_id = container(series, number);
+        request.context.get_or_insert_default().request_id = IdNamespace::request_id(number);
+        request.announcement.get_or_insert_default().equipment_id = container(namespace, number);
         async move { client.call(&request).await.map(drop) }
     });
     calls.buffer_unordered(CONCURRENT_ANNOUNCEMENTS).try_collect().await
 }
 
-fn container(series: Series, number: u64) -> String {
-    String::from_utf8_lossy(&series.container(number)).into_owned()
+fn container(namespace: IdNamespace, number: u64) -> String {
+    String::from_utf8_lossy(&namespace.container(number)).into_owned()
 }
 
 /// Submits scans with random contents, which cannot be compressed or deduplicated.
@@ -231,7 +231,7 @@ async fn submit_scans(client: &Client, scans: u64) -> Result<(), Failure> {
             ..Default::default()
         }
     };
-    let series = Series::random();
+    let namespace = IdNamespace::random();
     for number in 0..scans {
         let request = pb::SubmitScanRequest {
             context: Some(demo_context(&format!("scan-{number}"))),
@@ -239,7 +239,7 @@ async fn submit_scans(client: &Client, scans: u64) -> Result<(), Failure> {
                 scanner: SCANNER.to_owned(),
                 record_id: number.to_string(),
                 captured_at_ms: time::now(),
-                containers: vec![container(series, number)],
+                containers: vec![container(namespace, number)],
                 files: vec![
                     file("side.pgm", pb::scan_file::Kind::Image, "P5 400 200 255\n", 400 * 200),
                     file("side.raw", pb::scan_file::Kind::Raw, "", RAW_BYTES),

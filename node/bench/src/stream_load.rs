@@ -30,7 +30,7 @@ pub(super) trait StreamWorkload {
     ///
     /// # Errors
     /// Fails if the response is malformed.
-    fn parse_response(&self, answer: Bytes) -> Result<(u64, Option<(u64, String)>), String>;
+    fn parse_response(&self, response: Bytes) -> Result<(u64, Option<(u64, String)>), String>;
 }
 
 /// The parameters of a streaming load.

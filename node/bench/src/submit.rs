@@ -14,7 +14,7 @@ use prost::encoding::encode_varint;
 use tonic::codegen::http::uri::PathAndQuery;
 use tonic::transport::Channel;
 
-use super::body::{Series, Template};
+use super::body::{IdNamespace, RequestTemplate};
 use super::commit;
 use super::cpu_meter::CpuMeter;
 use super::grpc::connect;
@@ -34,24 +34,24 @@ const BATCH_NUMBER_TAG: u8 = 1 << 3;
 
 /// Generates batches of announcements.
 struct SubmitWorkload {
-    template: Template,
+    template: RequestTemplate,
     batch_size: u64,
     next_number: Cell<u64>,
 }
 
 impl SubmitWorkload {
     fn new(batch: u32) -> Self {
-        let series = Series::random();
+        let namespace = IdNamespace::random();
         let single_request = pb::SubmitRequest {
             batch: 0,
             submissions: vec![pb::Submission {
-                command: Some(Command::Announce(series.announce())),
+                command: Some(Command::Announce(namespace.announce_request())),
             }],
         };
         Self {
             // A batch number of zero is not encoded, and protobuf merges concatenated messages. Repeating this template
             // therefore builds one request with many submissions.
-            template: Template::new(&single_request, series),
+            template: RequestTemplate::new(&single_request, namespace),
             batch_size: u64::from(batch),
             next_number: Cell::new(0),
         }
@@ -106,8 +106,10 @@ impl StreamWorkload for SubmitWorkload {
 
 /// Runs `bench stream`.
 pub(super) async fn run(harness: &mut Harness, global: &GlobalOptions, args: &StreamArgs) -> anyhow::Result<Report> {
-    harness.start_progress(u64::from(args.pace.rounds) * args.other.systems());
-    harness.start(global, &args.bed, &args.other, args.actors, &[]).await?;
+    harness.start_progress(u64::from(args.pace.rounds) * args.other.system_count());
+    harness
+        .start_systems(global, &args.bed, &args.other, args.actors, &[])
+        .await?;
     let mut report = Report::new(harness.machine.clone());
     let before = stages::read_counters(&mut harness.systems[0]).await?;
     let mut rounds: Vec<Vec<Round>> = harness.systems.iter().map(|_| Vec::new()).collect();
@@ -125,7 +127,7 @@ pub(super) async fn run(harness: &mut Harness, global: &GlobalOptions, args: &St
                     commit::run_round(system, ETCD_CLIENTS, &etcd_client, &args.pace, None, false).await?
                 }
             });
-            harness.step();
+            harness.advance_progress();
         }
     }
     let ours = LoadResult::from_rounds("portcullis", "stream", args.window, args.batch, &rounds[0]);
@@ -135,9 +137,11 @@ pub(super) async fn run(harness: &mut Harness, global: &GlobalOptions, args: &St
     report
         .ratios
         .extend(other.iter().map(|other| Ratio::between(&ours, other)));
-    report.rows.push([ours].into_iter().chain(other));
+    report.rows.extend_load_rows([ours].into_iter().chain(other));
     if let (Some(before), Some(after)) = (before, stages::read_counters(&mut harness.systems[0]).await?) {
-        report.stages.extend(stages::between(args.window, &before, &after));
+        report
+            .stages
+            .extend(stages::means_between(args.window, &before, &after));
     }
     Ok(report)
 }
@@ -154,10 +158,10 @@ async fn run_round(system: &mut System, args: &StreamArgs) -> anyhow::Result<Rou
         warm_up: args.pace.warm_up,
         duration: Duration::from_secs_f64(args.pace.seconds / f64::from(args.pace.rounds)),
     };
-    let submit = Rc::new(SubmitWorkload::new(args.batch));
+    let workload = Rc::new(SubmitWorkload::new(args.batch));
     let meter = CpuMeter::start(system.cpu_time());
-    let tally = load.run(submit.clone()).await?;
-    Ok(meter.finish(tally, submit.next_number.get(), system.cpu_time()))
+    let tally = load.run(workload.clone()).await?;
+    Ok(meter.finish(tally, workload.next_number.get(), system.cpu_time()))
 }
 
 #[cfg(test)]
@@ -166,9 +170,9 @@ mod tests {
 
     #[test]
     fn batch_decodes_as_one_request_with_distinct_commands() {
-        let submit = SubmitWorkload::new(3);
-        submit.request(0);
-        let request = pb::SubmitRequest::decode(submit.request(300)).unwrap();
+        let workload = SubmitWorkload::new(3);
+        workload.request(0);
+        let request = pb::SubmitRequest::decode(workload.request(300)).unwrap();
         assert_eq!((request.batch, request.submissions.len()), (300, 3));
         let ids: Vec<String> = request
             .submissions
@@ -178,12 +182,12 @@ mod tests {
                 other => panic!("{other:?}"),
             })
             .collect();
-        assert_eq!(ids, [3, 4, 5].map(Series::request_id));
+        assert_eq!(ids, [3, 4, 5].map(IdNamespace::request_id));
     }
 
     #[test]
     fn counts_failed_commands_and_rejects_incomplete_response() {
-        let submit = SubmitWorkload::new(2);
+        let workload = SubmitWorkload::new(2);
         let good = pb::SubmitResult {
             result: Some(Answer::Announced(pb::AnnounceResponse {
                 inspection: 1,
@@ -203,8 +207,8 @@ mod tests {
             })),
         };
         let encode_response = |results| pb::SubmitResponse { batch: 7, results }.encode_to_vec().into();
-        let parsed = submit.parse_response(encode_response(vec![good.clone(), bad]));
+        let parsed = workload.parse_response(encode_response(vec![good.clone(), bad]));
         assert_eq!(parsed, Ok((7, Some((1, "full".to_owned())))));
-        assert!(submit.parse_response(encode_response(vec![good])).is_err());
+        assert!(workload.parse_response(encode_response(vec![good])).is_err());
     }
 }

@@ -5,7 +5,7 @@ use std::path::Path;
 use std::time::Duration;
 
 use anyhow::{Context, bail};
-use portcullis_client::loopback::addresses;
+use portcullis_client::loopback::allocate_addresses;
 use portcullis_domain::id::ClusterId;
 use portcullis_local::certificates::Certificates;
 use portcullis_local::process::{Server, stop_all};
@@ -54,28 +54,28 @@ pub(super) struct System {
 
 impl System {
     /// Configures a Portcullis cluster in `dir`.
-    pub(super) fn portcullis(dir: &Path, args: &NodesArgs, actors: bool) -> anyhow::Result<Self> {
-        Self::portcullis_with_id(dir, args, actors, ClusterId(rand::random()))
+    pub(super) fn portcullis(dir: &Path, args: &NodesArgs, enable_actors: bool) -> anyhow::Result<Self> {
+        Self::portcullis_with_id(dir, args, enable_actors, ClusterId(rand::random()))
     }
 
     /// Configures a Portcullis cluster with the given ID in `dir`. Node 1 stores its data in `node-1/data`, and so on.
     pub(super) fn portcullis_with_id(
         dir: &Path,
         args: &NodesArgs,
-        actors: bool,
+        enable_actors: bool,
         cluster: ClusterId,
     ) -> anyhow::Result<Self> {
-        let addresses = addresses(args.nodes, 0)?;
+        let addresses = allocate_addresses(args.nodes, 0)?;
         let certificates = args
             .tls
             .then(|| Certificates::make(&dir.join("certificates"), addresses.keys().copied()));
         let certificates = certificates.transpose()?;
-        let servers = Server::nodes(dir, cluster, &addresses, &args.set, |config| {
+        let servers = Server::configure_nodes(dir, cluster, &addresses, &args.set, |config| {
             if let Some(certificates) = &certificates {
                 certificates.configure(config);
             }
             "bench".clone_into(&mut config.cluster.name);
-            if !actors {
+            if !enable_actors {
                 config.node.capacity = 0;
             }
             "warn".clone_into(&mut config.log.filter);
@@ -128,7 +128,7 @@ impl System {
         }
         if let Some(certificates) = &self.certificates {
             let addresses: Vec<String> = self.addresses.values().cloned().collect();
-            certificates.grant(&addresses).await?;
+            certificates.grant_roles(&addresses).await?;
         }
         self.wait_for_leader().await.map(drop)
     }

@@ -16,7 +16,7 @@ use portcullis_domain::outcome::Refusal;
 use portcullis_domain::placement::{ActorKey, shard_of};
 use portcullis_driver::{LedgerDriver, build};
 
-use super::body::Series;
+use super::body::IdNamespace;
 
 /// The evidence that the initial policy requires for every laden container.
 const SENSORS: [Modality; 3] = [Modality::Radiation, Modality::Weighbridge, Modality::Ocr];
@@ -26,7 +26,7 @@ pub(super) fn refusal_error(refusal: Refusal) -> anyhow::Error {
 }
 
 /// Applies one step of a benchmark. Every step must write to the log, or the benchmark would repeat it for ever.
-pub(super) fn apply(driver: &mut LedgerDriver, body: CommandBody) -> anyhow::Result<()> {
+pub(super) fn apply_step(driver: &mut LedgerDriver, body: CommandBody) -> anyhow::Result<()> {
     let size = driver.ledger.log().size();
     driver.apply(body).map_err(refusal_error)?;
     ensure!(driver.ledger.log().size() > size, "a step changed nothing");
@@ -35,7 +35,7 @@ pub(super) fn apply(driver: &mut LedgerDriver, body: CommandBody) -> anyhow::Res
 
 /// Generates commands for container visits at a single terminal.
 pub(super) struct VisitGenerator {
-    series: Series,
+    namespace: IdNamespace,
     terminal: TerminalId,
     request_count: u64,
     reading_count: u64,
@@ -47,7 +47,7 @@ pub(super) struct VisitGenerator {
 impl VisitGenerator {
     pub(super) fn new(make_readings: fn(u64) -> Bytes) -> anyhow::Result<Self> {
         Ok(Self {
-            series: Series::random(),
+            namespace: IdNamespace::random(),
             terminal: TerminalId::new("T1")?,
             request_count: 0,
             reading_count: 0,
@@ -71,7 +71,9 @@ impl VisitGenerator {
 
     /// Returns the container ID for visit `number`.
     pub(super) fn container(&self, number: u64) -> anyhow::Result<EquipmentId> {
-        Ok(EquipmentId::new(std::str::from_utf8(&self.series.container(number))?)?)
+        Ok(EquipmentId::new(std::str::from_utf8(
+            &self.namespace.container(number),
+        )?)?)
     }
 
     /// Returns a command that announces a container with default goods.
@@ -195,8 +197,8 @@ impl VisitGenerator {
     pub(super) fn external_command(&mut self, body: ExternalBody) -> anyhow::Result<CommandBody> {
         self.request_count += 1;
         Ok(CommandBody::External(ExternalCommand {
-            source: SourceId::new(self.series.source())?,
-            request: RequestId::new(Series::request_id(self.request_count))?,
+            source: SourceId::new(self.namespace.source())?,
+            request: RequestId::new(IdNamespace::request_id(self.request_count))?,
             principal: Principal::new("bench")?,
             body,
         }))

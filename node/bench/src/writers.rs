@@ -11,7 +11,7 @@ use tokio::time::{Instant, sleep, timeout};
 use tonic::client::Grpc;
 use tonic::transport::Channel;
 
-use super::body::Series;
+use super::body::IdNamespace;
 use super::commit::WriteWorkload;
 use super::grpc::{connect, unary};
 use super::load::UnaryWorkload as _;
@@ -40,7 +40,7 @@ pub(super) struct AckedWrite {
 /// The outcome of all writes in a run.
 pub(super) struct WriteHistory {
     /// The ID namespace of the requests.
-    pub(super) series: Series,
+    pub(super) namespace: IdNamespace,
     /// In order of acknowledgement.
     pub(super) acknowledged: Vec<AckedWrite>,
     /// Writes that were never acknowledged.
@@ -131,7 +131,7 @@ impl Writers {
         let abandoned = self.tasks.len() as u64;
         self.tasks.shutdown().await;
         WriteHistory {
-            series: self.shared.workload.series,
+            namespace: self.shared.workload.namespace,
             acknowledged: self.shared.acknowledged.take(),
             abandoned,
         }
@@ -141,7 +141,7 @@ impl Writers {
 async fn run_writer(shared: Rc<Shared>, mut nodes: Vec<Grpc<Channel>>, mut node_cursor: usize) {
     let config = shared.config;
     while !shared.stop.get() {
-        let (number, body) = shared.workload.next_numbered();
+        let (number, body) = shared.workload.next_numbered_request();
         let acknowledged = loop {
             let index = node_cursor % nodes.len();
             let attempted_at = Instant::now();

@@ -21,9 +21,12 @@ const SMALL_REQUEST_BYTES: usize = 32 << 10;
 
 /// A pass-through codec for already encoded messages.
 #[derive(Debug, Clone, Copy, Default)]
-pub struct Raw;
+pub struct RawCodec;
 
-impl Codec for Raw {
+#[doc(hidden)]
+pub use self::RawCodec as Raw;
+
+impl Codec for RawCodec {
     type Encode = Bytes;
     type Decode = Bytes;
     type Encoder = Self;
@@ -38,7 +41,7 @@ impl Codec for Raw {
     }
 }
 
-impl Encoder for Raw {
+impl Encoder for RawCodec {
     type Item = Bytes;
     type Error = Status;
 
@@ -49,7 +52,7 @@ impl Encoder for Raw {
     }
 }
 
-impl Decoder for Raw {
+impl Decoder for RawCodec {
     type Item = Bytes;
     type Error = Status;
 
@@ -75,7 +78,7 @@ pub fn call_raw(
     body: Bytes,
     idle_timeout: Duration,
 ) -> BoxFuture<'static, Result<Bytes, Status>> {
-    send(node, method, crate::identity::request(body), idle_timeout)
+    send(node, method, crate::identity::authenticated_request(body), idle_timeout)
 }
 
 pub(crate) fn send(
@@ -97,7 +100,7 @@ pub(crate) fn send(
         let pending = activity.timeout(idle_timeout, async {
             let no_connection = |error| Status::unavailable(crate::channel::error_chain(&error));
             client.ready().await.map_err(no_connection)?;
-            client.unary(request, PathAndQuery::from_static(method), Raw).await
+            client.unary(request, PathAndQuery::from_static(method), RawCodec).await
         });
         match pending.await {
             Ok(response) => Ok(response?.into_inner()),

@@ -6,7 +6,7 @@ use std::time::Duration;
 use tonic::Request;
 use tonic::transport::{Channel, Endpoint};
 
-use crate::identity::{connect_lazy, is_encrypted, request};
+use crate::identity::{authenticated_request, connect_lazy, is_encrypted};
 
 /// Short, because plaintext connections are always to the local machine.
 const PLAINTEXT_CONNECT_TIMEOUT: Duration = Duration::from_millis(500);
@@ -80,7 +80,7 @@ pub fn channel(address: impl fmt::Display) -> Channel {
 
 /// Builds a request with a gRPC deadline, which is sent to the node.
 pub fn request_with_timeout<M>(message: M, timeout: Duration) -> Request<M> {
-    let mut request = request(message);
+    let mut request = authenticated_request(message);
     request.set_timeout(timeout);
     request
 }

@@ -15,7 +15,7 @@ use portcullis_proto::v1 as pb;
 use portcullis_proto::v1::lane_service_client::LaneServiceClient;
 use portcullis_wire::device::{DeviceFrame, Hello, LaneFrame, decode_lane_message, encode_device_message};
 use portcullis_wire::reading::{READING_BODY_MAX, encode_reading};
-use portcullis_wire::status::LaneHome;
+use portcullis_wire::status::LaneOwner;
 use tokio::sync::mpsc;
 use tokio::time::{Instant, timeout, timeout_at};
 use tokio_stream::wrappers::ReceiverStream;
@@ -75,7 +75,7 @@ impl ReadingSigner {
 
     /// Builds and signs the next reading. For measurements between passes, `pass` is `None` and `equipment` is
     /// optional.
-    pub fn reading(
+    pub fn sign_next_reading(
         &self,
         content: ReadingContent,
         captured_at: Timestamp,
@@ -110,6 +110,18 @@ impl ReadingSigner {
                 .for_each(|detector| detector.spectrum = None);
         }
         sign(&self.key, &reading)
+    }
+
+    #[doc(hidden)]
+    pub fn reading(
+        &self,
+        content: ReadingContent,
+        captured_at: Timestamp,
+        pass: Option<(InspectionNo, PassNo)>,
+        equipment: Option<&EquipmentId>,
+        sample: SampleNo,
+    ) -> SignedReading {
+        self.sign_next_reading(content, captured_at, pass, equipment, sample)
     }
 }
 
@@ -216,41 +228,56 @@ impl Attachment {
     /// Attaches directly to the node that runs the lane (its owner), so that failures of other nodes do not affect the
     /// device. Falls back to relaying through `seed_node` if the owner is unreachable. `connect_owner` returns a
     /// channel to the owner.
-    pub async fn open_at_home(
+    pub async fn open_at_owner(
         seed_node: Channel,
-        connect_home: impl Fn(&LaneHome) -> Channel,
+        connect_owner: impl Fn(&LaneOwner) -> Channel,
         hello: Hello,
         capacity: usize,
     ) -> Result<Self, Status> {
-        let open = |node, home_only| {
+        let open = |node, owner_only| {
             let hello = Hello {
-                home_only,
+                home_only: owner_only,
                 ..hello.clone()
             };
             Self::open(node, hello, capacity, IDLE_TIMEOUT)
         };
-        let mut failed_home = None;
+        let mut failed_owner = None;
         loop {
             let status = match open(seed_node.clone(), true).await {
                 Ok(attached) => return Ok(attached),
                 Err(status) => status,
             };
-            let home = LaneHome::from_status(&status).ok_or(status)?;
+            let owner = LaneOwner::from_status(&status).ok_or(status)?;
             // A second redirect to the same node means that the lane has not moved, so that node is unreachable from
             // here.
-            if failed_home.as_ref() == Some(&home) {
+            if failed_owner.as_ref() == Some(&owner) {
                 return open(seed_node, false).await;
             }
-            if let Ok(attached) = open(connect_home(&home), true).await {
+            if let Ok(attached) = open(connect_owner(&owner), true).await {
                 return Ok(attached);
             }
-            failed_home = Some(home);
+            failed_owner = Some(owner);
         }
     }
 
+    #[doc(hidden)]
+    pub async fn open_at_home(
+        seed_node: Channel,
+        connect_owner: impl Fn(&LaneOwner) -> Channel,
+        hello: Hello,
+        capacity: usize,
+    ) -> Result<Self, Status> {
+        Self::open_at_owner(seed_node, connect_owner, hello, capacity).await
+    }
+
     /// Returns a sender, so that one task can send readings while another receives messages.
-    pub fn to_lane(&self) -> LaneSender {
+    pub fn sender(&self) -> LaneSender {
         self.to_lane.clone()
+    }
+
+    #[doc(hidden)]
+    pub fn to_lane(&self) -> LaneSender {
+        self.sender()
     }
 
     /// Receives the lane's next message. Also responds to pings, so it must be called continuously. This method is
@@ -321,7 +348,7 @@ mod tests {
         let key = VerifyingKey::from_bytes(&signer.public_key()).unwrap();
         for sequence in 1..=3 {
             let pass = (InspectionNo(41), PassNo(2));
-            let signed = signer.reading(counts(4), Timestamp(9), Some(pass), None, SampleNo(1));
+            let signed = signer.sign_next_reading(counts(4), Timestamp(9), Some(pass), None, SampleNo(1));
             let signature = Signature::from_slice(&signed.signature).unwrap();
             key.verify_strict(&signed.digest().0, &signature).unwrap();
             let header = decode_reading(&signed.body).unwrap().header;
@@ -334,7 +361,7 @@ mod tests {
 
     #[test]
     fn a_reading_too_large_to_send_loses_its_spectra_and_keeps_its_counts() {
-        let signed = signer().reading(counts(65_536), Timestamp(9), None, None, SampleNo(1));
+        let signed = signer().sign_next_reading(counts(65_536), Timestamp(9), None, None, SampleNo(1));
         assert!(signed.body.len() < READING_BODY_MAX);
         let ReadingContent::Radiation(sample) = decode_reading(&signed.body).unwrap().content else {
             panic!("expected a radiation reading");

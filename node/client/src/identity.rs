@@ -5,7 +5,7 @@ use std::sync::OnceLock;
 
 use hyper_util::rt::TokioIo;
 use portcullis_identity::files::read_secret;
-use portcullis_identity::{AnonymousClient, Expected, FileError, Files, Identity, NameRule};
+use portcullis_identity::{AnonymousClient, ExpectedPeer, FileError, Identity, IdentityFiles, NameRule};
 use tokio::net::TcpStream;
 use tonic::Request;
 use tonic::codegen::http::Uri;
@@ -51,16 +51,16 @@ impl Credentials {
     /// # Errors
     /// Fails if the file is not a valid certificate or session file.
     pub fn read(path: &Path) -> Result<Self, FileError> {
-        Self::read_with(path, Vec::new())
+        Self::read_with_rules(path, Vec::new())
     }
 
     /// Like `read`, with `rules` for recognising node certificates issued by an external CA.
     ///
     /// # Errors
     /// See [`Credentials::read`].
-    pub fn read_with(path: &Path, rules: Vec<NameRule>) -> Result<Self, FileError> {
+    pub fn read_with_rules(path: &Path, rules: Vec<NameRule>) -> Result<Self, FileError> {
         let Some(secret) = read_session(path)? else {
-            let files = Files::from_bundle(path);
+            let files = IdentityFiles::from_bundle(path);
             return match Identity::read(files.clone(), rules.clone()) {
                 Ok(identity) => Ok(Self::Certificate(identity)),
                 // Present the certificate anyway, and let the nodes validate it.
@@ -78,9 +78,14 @@ impl Credentials {
             // A session file without CA certificates is for a plaintext cluster on this machine.
             visitor: AnonymousClient::from_ca_file(path)
                 .ok()
-                .map(|visitor| visitor.with_rules(rules)),
+                .map(|client| client.with_rules(rules)),
             session: Some(Session(session)),
         })
+    }
+
+    #[doc(hidden)]
+    pub fn read_with(path: &Path, rules: Vec<NameRule>) -> Result<Self, FileError> {
+        Self::read_with_rules(path, rules)
     }
 }
 
@@ -97,26 +102,34 @@ pub fn read_session(path: &Path) -> Result<Option<String>, FileError> {
 }
 
 /// Returns the contents of a session file.
-pub fn session_file(secret: &str, ca_certificates: &str) -> String {
+pub fn format_session_file(secret: &str, ca_certificates: &str) -> String {
     format!("{SESSION_FILE_PREFIX}{secret}\n{ca_certificates}")
 }
 
+#[doc(hidden)]
+pub use self::format_session_file as session_file;
+
 /// Sets the credentials for all subsequent connections. Only the first call has an effect.
-pub fn identify(credentials: Credentials) {
+pub fn set_credentials(credentials: Credentials) {
     let _ = CREDENTIALS.set(credentials);
 }
+
+#[doc(hidden)]
+pub use self::set_credentials as identify;
 
 /// Returns whether connections use TLS.
 pub fn is_encrypted() -> bool {
     match CREDENTIALS.get() {
         Some(Credentials::Certificate(_)) => true,
-        Some(Credentials::Person { visitor, .. }) => visitor.is_some(),
+        Some(Credentials::Person {
+            visitor: tls_client, ..
+        }) => tls_client.is_some(),
         None => false,
     }
 }
 
 /// Builds a request that carries the session token, if there is one.
-pub fn request<M>(message: M) -> Request<M> {
+pub fn authenticated_request<M>(message: M) -> Request<M> {
     let mut request = Request::new(message);
     if let Some(Credentials::Person {
         session: Some(Session(session)),
@@ -127,6 +140,9 @@ pub fn request<M>(message: M) -> Request<M> {
     }
     request
 }
+
+#[doc(hidden)]
+pub use self::authenticated_request as request;
 
 /// Connects immediately, using the process's credentials.
 ///
@@ -148,7 +164,7 @@ pub async fn connect_as(endpoint: &Endpoint, identity: Identity) -> Result<Chann
         let identity = identity.clone();
         async move {
             let (host, port) = (uri.host().unwrap_or_default(), uri.port_u16().unwrap_or(0));
-            identity.dial(host, port, Expected::AnyNode).await.map(TokioIo::new)
+            identity.dial(host, port, ExpectedPeer::AnyNode).await.map(TokioIo::new)
         }
     };
     endpoint.connect_with_connector(tower::service_fn(dial)).await
@@ -167,14 +183,15 @@ async fn dial(uri: Uri) -> std::io::Result<TokioIo<portcullis_identity::tls::Cli
     let stream = match CREDENTIALS.get() {
         Some(Credentials::Certificate(identity)) => {
             // Gateways and workers outlive their certificates, so pick up any renewal.
-            if let Err(error) = identity.reread() {
+            if let Err(error) = identity.reload() {
                 tracing::debug!(%error, "cannot reload the certificate; using the previous one");
             }
-            identity.dial(host, port, Expected::AnyNode).await
+            identity.dial(host, port, ExpectedPeer::AnyNode).await
         }
         Some(Credentials::Person {
-            visitor: Some(visitor), ..
-        }) => visitor.dial(host, port).await,
+            visitor: Some(tls_client),
+            ..
+        }) => tls_client.dial(host, port).await,
         _ => Err(std::io::ErrorKind::Unsupported.into()),
     };
     stream.map(TokioIo::new)
@@ -192,7 +209,7 @@ mod tests {
         let dir = tempfile::tempdir().unwrap();
         let authority = Authority::init(&dir.path().join("pki"), "north").unwrap();
         let path = dir.path().join("session");
-        write_secret(&path, &session_file("c2VjcmV0", authority.certificate())).unwrap();
+        write_secret(&path, &format_session_file("c2VjcmV0", authority.certificate())).unwrap();
         let Credentials::Person { visitor, session } = Credentials::read(&path).unwrap() else {
             panic!("expected a session")
         };

@@ -43,7 +43,7 @@ pub fn free_port() -> anyhow::Result<SocketAddr> {
 ///
 /// # Errors
 /// Fails if a port is in use or there are not enough ports.
-pub fn addresses(count: u32, first_port: u16) -> anyhow::Result<BTreeMap<u64, SocketAddr>> {
+pub fn allocate_addresses(count: u32, first_port: u16) -> anyhow::Result<BTreeMap<u64, SocketAddr>> {
     (0..count)
         .map(|index| {
             let address = match first_port {
@@ -59,6 +59,9 @@ pub fn addresses(count: u32, first_port: u16) -> anyhow::Result<BTreeMap<u64, So
         })
         .collect()
 }
+
+#[doc(hidden)]
+pub use self::allocate_addresses as addresses;
 
 fn ensure_port_free(port: u16) -> anyhow::Result<SocketAddr> {
     let address = SocketAddr::from((Ipv4Addr::LOCALHOST, port));
@@ -78,7 +81,7 @@ mod tests {
 
     #[test]
     fn free_ports_differ_and_can_be_listened_on() {
-        let allocated = addresses(20, 0).unwrap();
+        let allocated = allocate_addresses(20, 0).unwrap();
         let distinct: BTreeSet<_> = allocated.values().collect();
         assert_eq!(distinct.len(), 20);
         for address in distinct {
@@ -91,13 +94,13 @@ mod tests {
     fn port_in_use_error_names_port_and_suggests_flag() {
         let taken = TcpListener::bind(free_port().unwrap()).unwrap();
         let port = taken.local_addr().unwrap().port();
-        let error = addresses(1, port).unwrap_err().to_string();
+        let error = allocate_addresses(1, port).unwrap_err().to_string();
         assert!(error.contains(&port.to_string()) && error.contains("--port"), "{error}");
     }
 
     #[test]
     fn port_range_overflow_is_an_error() {
-        let error = addresses(3, u16::MAX).unwrap_err().to_string();
+        let error = allocate_addresses(3, u16::MAX).unwrap_err().to_string();
         assert!(error.contains("--port"), "{error}");
     }
 }

@@ -76,21 +76,27 @@ pub use self::CallError as Unanswered;
 
 /// How much of the timeout a node gets in the first round.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Attempt {
+pub enum TimeoutSplit {
     /// An equal share, so that a node that hangs leaves time for the others.
     Share,
     /// All remaining time, for a request that is slow on every node.
     Whole,
 }
 
+#[doc(hidden)]
+pub use self::TimeoutSplit as Attempt;
+
 /// A cluster client that caches a connection to each node and fails over between them.
 #[derive(Debug)]
-pub struct Nodes {
+pub struct FailoverClient {
     nodes: Arc<[Node]>,
     timeout: Duration,
     /// If set, nodes of any other cluster reject our requests.
     cluster: Option<ClusterId>,
 }
+
+#[doc(hidden)]
+pub use self::FailoverClient as Nodes;
 
 #[derive(Debug)]
 struct Node {
@@ -99,7 +105,7 @@ struct Node {
     cached_channel: Mutex<Option<Channel>>,
 }
 
-impl Nodes {
+impl FailoverClient {
     /// Creates a client for the nodes at `addresses`. `timeout` limits each request, including its retries.
     pub fn new<'a>(addresses: impl IntoIterator<Item = &'a str>, timeout: Duration) -> Result<Self, InvalidAddress> {
         let node = |address| {
@@ -130,12 +136,17 @@ impl Nodes {
 
     /// Builds a request for a streaming call, with the session token and the cluster id set by
     /// [`pin_to_cluster`](Self::pin_to_cluster).
-    pub fn request<M>(&self, message: M) -> Request<M> {
-        let mut request = crate::identity::request(message);
+    pub fn stream_request<M>(&self, message: M) -> Request<M> {
+        let mut request = crate::identity::authenticated_request(message);
         if let Some(Ok(id)) = self.cluster.map(|id| id.to_string().parse()) {
             request.metadata_mut().insert(CLUSTER_KEY, id);
         }
         request
+    }
+
+    #[doc(hidden)]
+    pub fn request<M>(&self, message: M) -> Request<M> {
+        self.stream_request(message)
     }
 
     /// Returns a client that shares these connections but uses a different timeout.
@@ -186,7 +197,7 @@ impl Nodes {
     /// Sends `request`, retrying until there is a definitive response or the timeout expires. Writes are idempotent,
     /// because retries reuse the request id.
     pub async fn call<R: Call>(&self, request: &R) -> Result<R::Answer, CallError> {
-        self.call_with(request, Attempt::Share).await
+        self.call_with_split(request, TimeoutSplit::Share).await
     }
 
     #[doc(hidden)]
@@ -195,14 +206,14 @@ impl Nodes {
     }
 
     /// Like `call`, with `split` controlling how the timeout is divided in the first round.
-    pub async fn call_with<R: Call>(&self, request: &R, attempt: Attempt) -> Result<R::Answer, CallError> {
+    pub async fn call_with_split<R: Call>(&self, request: &R, split: TimeoutSplit) -> Result<R::Answer, CallError> {
         let body = Bytes::from(request.encode_to_vec());
         let retry_delay = match request.request_id() {
             Some(_) => write_retry_delay,
             None => read_retry_delay,
         };
-        let call = |channel, limit| send(channel, R::METHOD, self.request(body.clone()), limit);
-        let response = self.call_with_failover(retry_delay, attempt, &call).await?;
+        let call = |channel, limit| send(channel, R::METHOD, self.stream_request(body.clone()), limit);
+        let response = self.call_with_failover(retry_delay, split, &call).await?;
         decode(response).map_err(|status| CallError {
             status,
             nobody: false,
@@ -211,14 +222,14 @@ impl Nodes {
     }
 
     #[doc(hidden)]
-    pub async fn ask_with<R: Call>(&self, request: &R, attempt: Attempt) -> Result<R::Answer, CallError> {
-        self.call_with(request, attempt).await
+    pub async fn ask_with<R: Call>(&self, request: &R, attempt: TimeoutSplit) -> Result<R::Answer, CallError> {
+        self.call_with_split(request, attempt).await
     }
 
     fn call_with_failover<'a>(
         &'a self,
         retry_delay: fn(&Status) -> Option<Duration>,
-        attempt: Attempt,
+        split: TimeoutSplit,
         call: &'a (dyn Fn(Channel, Duration) -> BoxFuture<'static, Result<Bytes, Status>> + Sync),
     ) -> BoxFuture<'a, Result<Bytes, CallError>> {
         Box::pin(async move {
@@ -235,7 +246,7 @@ impl Nodes {
                 let (mut cert_error, mut cert_accepted) = (None, false);
                 for index in 0..self.nodes.len() {
                     let remaining = deadline.saturating_duration_since(Instant::now());
-                    let timeout_shares = if round == 0 && attempt == Attempt::Share {
+                    let timeout_shares = if round == 0 && split == TimeoutSplit::Share {
                         self.nodes.len() - index
                     } else {
                         1
@@ -327,10 +338,10 @@ mod tests {
 
     #[tokio::test]
     async fn write_fails_fast_with_known_outcome_if_all_nodes_are_unreachable() {
-        let nodes = Nodes::new([dead_port().as_str(), &dead_port()], TIMEOUT).unwrap();
+        let nodes = FailoverClient::new([dead_port().as_str(), &dead_port()], TIMEOUT).unwrap();
         let started = Instant::now();
         let error = nodes
-            .call_with_failover(write_retry_delay, Attempt::Share, &|_, _| {
+            .call_with_failover(write_retry_delay, TimeoutSplit::Share, &|_, _| {
                 unreachable!("no node is listening")
             })
             .await
@@ -350,7 +361,7 @@ mod tests {
                 open.push(stream);
             }
         });
-        let nodes = Nodes::new([dead_port().as_str(), &live], TIMEOUT).unwrap();
+        let nodes = FailoverClient::new([dead_port().as_str(), &live], TIMEOUT).unwrap();
         let tries = AtomicU32::new(0);
         let call = |_, limit| {
             assert!(limit <= TIMEOUT);
@@ -362,27 +373,24 @@ mod tests {
             response
         };
         let response = nodes
-            .call_with_failover(write_retry_delay, Attempt::Share, &call)
+            .call_with_failover(write_retry_delay, TimeoutSplit::Share, &call)
             .await
             .unwrap();
         assert_eq!((&response[..], tries.into_inner()), (&b"7"[..], 3));
     }
 
     #[tokio::test]
-    async fn attempt_mode_controls_timeout_of_first_node() {
+    async fn timeout_split_controls_timeout_of_first_node() {
         let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
         let (live, hour) = (listener.local_addr().unwrap().to_string(), Duration::from_secs(3600));
-        let nodes = Nodes::new([live.as_str(), &live], hour).unwrap();
-        for attempt in [Attempt::Share, Attempt::Whole] {
+        let nodes = FailoverClient::new([live.as_str(), &live], hour).unwrap();
+        for split in [TimeoutSplit::Share, TimeoutSplit::Whole] {
             let call = |_, limit| {
-                assert_eq!(limit > hour / 2, attempt == Attempt::Whole);
+                assert_eq!(limit > hour / 2, split == TimeoutSplit::Whole);
                 let response: BoxFuture<'static, _> = Box::pin(std::future::ready(Ok(Bytes::new())));
                 response
             };
-            nodes
-                .call_with_failover(read_retry_delay, attempt, &call)
-                .await
-                .unwrap();
+            nodes.call_with_failover(read_retry_delay, split, &call).await.unwrap();
         }
     }
 

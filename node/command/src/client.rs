@@ -3,19 +3,19 @@
 use std::time::Duration;
 
 use portcullis_client::identity::is_encrypted;
-use portcullis_client::nodes::{Attempt, CallError, Nodes, read_retry_delay};
+use portcullis_client::nodes::{CallError, FailoverClient, TimeoutSplit, read_retry_delay};
 use portcullis_domain::id::ClusterId;
-use portcullis_identity::tls::UNNAMED_NODE;
+use portcullis_identity::tls::UNMAPPED_NODE_ERROR_PREFIX;
 use portcullis_proto::{Call, v1};
 use tonic::transport::Channel;
 use tonic::{Code, Request, Status};
 use tonic_types::StatusExt as _;
 
-use crate::failure::{CallKind, Exit, Failure, WriteAnswer, retry_write_hint};
+use crate::failure::{CallKind, Exit, FailedWriteOutcome, Failure, retry_write_hint};
 
 /// The cluster client used by CLI commands.
 pub struct Cluster {
-    nodes: Nodes,
+    nodes: FailoverClient,
 }
 
 impl Cluster {
@@ -26,12 +26,11 @@ impl Cluster {
             texts.filter(|text| !text.is_empty())
         };
         if endpoints().next().is_none() {
-            return Err(
-                Failure::usage("--endpoint", "no endpoint was specified").next("specify one, such as 127.0.0.1:7401")
-            );
+            return Err(Failure::usage("--endpoint", "no endpoint was specified")
+                .with_hint("specify one, such as 127.0.0.1:7401"));
         }
-        let nodes = Nodes::new(endpoints(), timeout).map_err(|invalid| {
-            Failure::usage("--endpoint", invalid.to_string()).next("use HOST:PORT, such as 127.0.0.1:7401")
+        let nodes = FailoverClient::new(endpoints(), timeout).map_err(|invalid| {
+            Failure::usage("--endpoint", invalid.to_string()).with_hint("use HOST:PORT, such as 127.0.0.1:7401")
         })?;
         Ok(Self { nodes })
     }
@@ -49,8 +48,13 @@ impl Cluster {
     }
 
     /// Builds a request for a streaming call, with the same metadata as unary calls.
+    pub fn stream_request<M>(&self, message: M) -> Request<M> {
+        self.nodes.stream_request(message)
+    }
+
+    #[doc(hidden)]
     pub fn request<M>(&self, message: M) -> Request<M> {
-        self.nodes.request(message)
+        self.stream_request(message)
     }
 
     /// Returns a client that shares these connections but uses a different timeout.
@@ -66,8 +70,13 @@ impl Cluster {
     }
 
     /// Returns the number of configured endpoints.
-    pub fn size(&self) -> usize {
+    pub fn endpoint_count(&self) -> usize {
         self.nodes.addresses().len()
+    }
+
+    #[doc(hidden)]
+    pub fn size(&self) -> usize {
+        self.endpoint_count()
     }
 
     /// Returns the URLs of the configured endpoints.
@@ -87,7 +96,7 @@ impl Cluster {
 
     /// Sends `request`, retrying until there is a definitive response or the timeout expires.
     pub async fn call<R: Call>(&self, request: &R) -> Result<R::Answer, Failure> {
-        self.call_with(request, Attempt::Share).await
+        self.call_with_split(request, TimeoutSplit::Share).await
     }
 
     #[doc(hidden)]
@@ -110,15 +119,15 @@ impl Cluster {
     }
 
     /// Like `call`, with `split` controlling how the timeout is divided in the first round.
-    pub async fn call_with<R: Call>(&self, request: &R, attempt: Attempt) -> Result<R::Answer, Failure> {
-        let call = request.request_id().map_or(CallKind::Read, CallKind::Write);
-        let response = self.nodes.call_with(request, attempt).await;
-        response.map_err(|error| self.failure_for(&error, call))
+    pub async fn call_with_split<R: Call>(&self, request: &R, split: TimeoutSplit) -> Result<R::Answer, Failure> {
+        let kind = request.request_id().map_or(CallKind::Read, CallKind::Write);
+        let response = self.nodes.call_with_split(request, split).await;
+        response.map_err(|error| self.failure_for(&error, kind))
     }
 
     #[doc(hidden)]
-    pub async fn ask_with<R: Call>(&self, request: &R, attempt: Attempt) -> Result<R::Answer, Failure> {
-        self.call_with(request, attempt).await
+    pub async fn ask_with<R: Call>(&self, request: &R, attempt: TimeoutSplit) -> Result<R::Answer, Failure> {
+        self.call_with_split(request, attempt).await
     }
 
     /// Returns the cluster status from the first node that responds.
@@ -128,10 +137,10 @@ impl Cluster {
 
     /// Prints a warning for each observe-only lane, for commands that connect a terminal's system. Best effort: errors
     /// are ignored.
-    pub async fn warn_if_observing(&self) {
+    pub async fn warn_if_observe_only(&self) {
         if let Ok(status) = Box::pin(self.status()).await {
             for lane in status.observe_only_lanes {
-                crate::output::remark(format!(
+                crate::output::print_stderr(format!(
                     "warning: lane {lane} is observe-only. Its containers get no release through the API or webhooks, and \
                      CUSRES reports them as released by default. An installed scanner's suspicious scan is still reported as a stop. \
                      The terminal must not rely on these results until a senior officer \
@@ -141,7 +150,7 @@ impl Cluster {
         }
     }
 
-    fn failure_for(&self, error: &CallError, call: CallKind<'_>) -> Failure {
+    fn failure_for(&self, error: &CallError, kind: CallKind<'_>) -> Failure {
         let CallError {
             status,
             nobody: all_unreachable,
@@ -150,11 +159,11 @@ impl Cluster {
         let mut failure = match all_unreachable {
             true if status.message().contains("invalid peer certificate: Expired") => {
                 Failure::new(Exit::Unreachable, format!("The node's certificate has expired: {}", status.message()))
-                    .next("renew it (portcullis pki renew), or connect to another node; if it is current, check this machine's clock")
+                    .with_hint("renew it (portcullis pki renew), or connect to another node; if it is current, check this machine's clock")
             }
-            true if status.message().contains(UNNAMED_NODE) => {
+            true if status.message().contains(UNMAPPED_NODE_ERROR_PREFIX) => {
                 Failure::new(Exit::Denied, format!("The server's certificate does not identify a node: {}", status.message()))
-                    .next("specify the name in the nodes' certificates, as in their tls.names: --server-name PATTERN, or PORTCULLIS_SERVER_NAME")
+                    .with_hint("specify the name in the nodes' certificates, as in their tls.names: --server-name PATTERN, or PORTCULLIS_SERVER_NAME")
             }
             true if status.message().contains("invalid peer certificate") => Failure::new(
                 Exit::Denied,
@@ -163,32 +172,32 @@ impl Cluster {
                     status.message()
                 ),
             )
-            .next("use a certificate issued by this cluster's CA: --identity FILE"),
+            .with_hint("use a certificate issued by this cluster's CA: --identity FILE"),
             true => Failure::new(
                 Exit::Unreachable,
-                match self.size() {
+                match self.endpoint_count() {
                     1 => format!("The node does not respond. Check that it is running: {}", status.message()),
                     nodes => format!("None of the {nodes} nodes responds. Check that they are running"),
                 },
             )
-            .field(format!("--endpoint {}", self.nodes.addresses().join(" ")))
-            .next("connect to a running node with --endpoint HOST:PORT, or PORTCULLIS_ENDPOINT")
-            .next("or start a port on this machine: portcullis demo"),
-            false => Failure::of_status(status, call),
+            .with_field(format!("--endpoint {}", self.nodes.addresses().join(" ")))
+            .with_hint("connect to a running node with --endpoint HOST:PORT, or PORTCULLIS_ENDPOINT")
+            .with_hint("or start a port on this machine: portcullis demo"),
+            false => Failure::from_status(status, kind),
         };
         // Nodes that use TLS drop plaintext connections.
         if status.get_details_error_info().is_none() && !is_encrypted() {
-            failure = failure.next(
+            failure = failure.with_hint(
                 "if the cluster uses certificates, connect with one (--identity FILE), or log in: portcullis login",
             );
         }
-        if let CallKind::Write(id) = call {
-            if *outcome_unknown && failure.write != Some(WriteAnswer::Unknown) {
+        if let CallKind::Write(id) = kind {
+            if *outcome_unknown && failure.write != Some(FailedWriteOutcome::Unknown) {
                 failure.exit = Exit::Unreachable;
-                failure.write = Some(WriteAnswer::Unknown);
+                failure.write = Some(FailedWriteOutcome::Unknown);
                 failure.next.insert(0, retry_write_hint(id));
             } else if *all_unreachable && !outcome_unknown {
-                failure.write = Some(WriteAnswer::Refused);
+                failure.write = Some(FailedWriteOutcome::Refused);
             }
         }
         failure
@@ -217,7 +226,12 @@ mod tests {
 
     #[test]
     fn invalid_endpoint_is_usage_error_with_example() {
-        assert_eq!(cluster(&["127.0.0.1:7401", "http://localhost:7402"]).unwrap().size(), 2);
+        assert_eq!(
+            cluster(&["127.0.0.1:7401", "http://localhost:7402"])
+                .unwrap()
+                .endpoint_count(),
+            2
+        );
         for bad in ["https://127.0.0.1:7401", "127.0.0.1", "a b:1", "", "http://"] {
             let failure = cluster(&[bad]).err().unwrap_or_else(|| panic!("{bad:?} was accepted"));
             assert_eq!(failure.exit, Exit::Usage, "{bad:?}");
@@ -236,11 +250,11 @@ mod tests {
         let failure = cluster.failure_for(&call_error(false), CallKind::Write("id-1"));
         assert_eq!(
             (failure.exit, failure.write),
-            (Exit::Unreachable, Some(WriteAnswer::Refused))
+            (Exit::Unreachable, Some(FailedWriteOutcome::Refused))
         );
         assert!(failure.to_string().contains("portcullis demo"), "{failure}");
         let failure = cluster.failure_for(&call_error(true), CallKind::Write("id-1"));
-        assert_eq!(failure.write, Some(WriteAnswer::Unknown));
+        assert_eq!(failure.write, Some(FailedWriteOutcome::Unknown));
         assert!(failure.to_string().contains("--request-id id-1"), "{failure}");
     }
 }

@@ -18,7 +18,7 @@ thread_local! {
 }
 
 /// Adds a table to the document that [`collect`] is building.
-pub(crate) fn add(titles: &[&str], rows: Vec<Vec<String>>) {
+pub(crate) fn add_table(titles: &[&str], rows: Vec<Vec<String>>) {
     SHEET.with_borrow_mut(|sheet| {
         let mut column_indices = Vec::new();
         for title in titles {
@@ -66,8 +66,8 @@ mod tests {
         let (csv, text) = collect(
             |text| format!("<{text}>"),
             || {
-                add(&["A B", "C"], vec![vec!["-1+1".to_owned(), "-2.5".to_owned()]]);
-                add(&["D", "A B"], vec![vec!["é".to_owned(), "-".to_owned()]]);
+                add_table(&["A B", "C"], vec![vec!["-1+1".to_owned(), "-2.5".to_owned()]]);
+                add_table(&["D", "A B"], vec![vec!["é".to_owned(), "-".to_owned()]]);
                 "a note".to_owned()
             },
         );

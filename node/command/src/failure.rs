@@ -53,12 +53,15 @@ impl From<Exit> for ExitCode {
 
 /// The outcome of a write that returned an error.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum WriteAnswer {
+pub enum FailedWriteOutcome {
     /// The write definitely had no effect.
     Refused,
     /// The write may still take effect.
     Unknown,
 }
+
+#[doc(hidden)]
+pub use self::FailedWriteOutcome as WriteAnswer;
 
 /// Distinguishes reads from writes, whose errors are reported differently.
 #[derive(Debug, Clone, Copy)]
@@ -82,7 +85,7 @@ pub struct Failure {
     /// The field, file or option that caused the error.
     pub field: Option<String>,
     /// The outcome of a write.
-    pub write: Option<WriteAnswer>,
+    pub write: Option<FailedWriteOutcome>,
     /// Suggested next steps for the user.
     pub next: Vec<String>,
 }
@@ -107,33 +110,48 @@ impl Failure {
 
     /// Creates a usage error for an invalid value of `option`.
     pub fn usage(option: &str, message: impl Into<String>) -> Self {
-        Self::new(Exit::Usage, message).field(option)
+        Self::new(Exit::Usage, message).with_field(option)
     }
 
     /// Sets the field, option or file that caused the error.
-    pub fn field(mut self, field: impl Into<String>) -> Self {
+    pub fn with_field(mut self, field: impl Into<String>) -> Self {
         self.field = Some(field.into());
         self
     }
 
+    #[doc(hidden)]
+    pub fn field(self, field: impl Into<String>) -> Self {
+        self.with_field(field)
+    }
+
     /// Adds a hint that suggests a next step to the user.
-    pub fn next(mut self, next: impl Into<String>) -> Self {
+    pub fn with_hint(mut self, next: impl Into<String>) -> Self {
         self.next.push(next.into());
         self
     }
 
+    #[doc(hidden)]
+    pub fn next(self, next: impl Into<String>) -> Self {
+        self.with_hint(next)
+    }
+
     /// Converts a gRPC error status into a failure.
-    pub fn of_status(status: &Status, call: CallKind<'_>) -> Self {
-        let details = StatusDetails::of(status, call);
+    pub fn from_status(status: &Status, call_kind: CallKind<'_>) -> Self {
+        let details = StatusDetails::from_status(status, call_kind);
         let mut failure = Self::new(
-            exit_of(status.code(), details.write),
-            message_of(status, details.reason.as_deref()),
+            exit_code_for(status.code(), details.write),
+            display_message(status, details.reason.as_deref()),
         );
-        failure.next = hints_for(&details, status.code(), call);
+        failure.next = hints_for(&details, status.code(), call_kind);
         failure.reason = details.reason;
         failure.field = details.field;
         failure.write = details.write;
         failure
+    }
+
+    #[doc(hidden)]
+    pub fn of_status(status: &Status, call_kind: CallKind<'_>) -> Self {
+        Self::from_status(status, call_kind)
     }
 }
 
@@ -154,13 +172,13 @@ impl fmt::Display for Failure {
             write!(f, "\n  where: {}", sanitize_text(field))?;
         }
         match self.write {
-            Some(WriteAnswer::Refused) => f.write_str("\n  write: refused, without any effect")?,
-            Some(WriteAnswer::Unknown) => f.write_str("\n  write: outcome unknown, it may still take effect")?,
+            Some(FailedWriteOutcome::Refused) => f.write_str("\n  write: refused, without any effect")?,
+            Some(FailedWriteOutcome::Unknown) => f.write_str("\n  write: outcome unknown, it may still take effect")?,
             None => {}
         }
         self.next
             .iter()
-            .try_for_each(|next| write!(f, "\n  next:  {}", sanitize_text(next)))
+            .try_for_each(|hint| write!(f, "\n  next:  {}", sanitize_text(hint)))
     }
 }
 
@@ -188,7 +206,7 @@ pub struct StatusDetails {
     /// The request field that caused the error.
     pub field: Option<String>,
     /// The outcome of a write.
-    pub write: Option<WriteAnswer>,
+    pub write: Option<FailedWriteOutcome>,
     /// The delay after which the request may be retried.
     pub retry_after: Option<Duration>,
 }
@@ -198,16 +216,16 @@ pub use self::StatusDetails as Refusal;
 
 impl StatusDetails {
     /// Extracts the details from `status`.
-    pub fn of(status: &Status, call: CallKind<'_>) -> Self {
+    pub fn from_status(status: &Status, call_kind: CallKind<'_>) -> Self {
         let details = status.get_error_details();
         let info = details.error_info().filter(|info| info.domain == DOMAIN);
-        let write = match call {
+        let write = match call_kind {
             CallKind::Read => None,
             CallKind::Write(_) => Some(match wire::WriteFailure::from_status(status) {
-                wire::WriteFailure::Refused { .. } => WriteAnswer::Refused,
+                wire::WriteFailure::Refused { .. } => FailedWriteOutcome::Refused,
                 // The gRPC layer rejected the request as too large, before it reached a handler.
-                wire::WriteFailure::Unknown { .. } if status.code() == Code::OutOfRange => WriteAnswer::Refused,
-                wire::WriteFailure::Unknown { .. } => WriteAnswer::Unknown,
+                wire::WriteFailure::Unknown { .. } if status.code() == Code::OutOfRange => FailedWriteOutcome::Refused,
+                wire::WriteFailure::Unknown { .. } => FailedWriteOutcome::Unknown,
             }),
         };
         Self {
@@ -217,11 +235,16 @@ impl StatusDetails {
             retry_after: details.retry_info().map(|retry| retry.retry_delay.unwrap_or_default()),
         }
     }
+
+    #[doc(hidden)]
+    pub fn of(status: &Status, call_kind: CallKind<'_>) -> Self {
+        Self::from_status(status, call_kind)
+    }
 }
 
-fn exit_of(code: Code, write: Option<WriteAnswer>) -> Exit {
+fn exit_code_for(code: Code, write: Option<FailedWriteOutcome>) -> Exit {
     match code {
-        _ if write == Some(WriteAnswer::Unknown) => Exit::Unreachable,
+        _ if write == Some(FailedWriteOutcome::Unknown) => Exit::Unreachable,
         Code::NotFound | Code::OutOfRange => Exit::NotFound,
         Code::FailedPrecondition | Code::AlreadyExists | Code::Aborted => Exit::Precondition,
         Code::PermissionDenied | Code::Unauthenticated => Exit::Denied,
@@ -231,7 +254,7 @@ fn exit_of(code: Code, write: Option<WriteAnswer>) -> Exit {
 }
 
 /// Returns the status message without its reason and field prefix, which are displayed separately.
-fn message_of(status: &Status, reason: Option<&str>) -> String {
+fn display_message(status: &Status, reason: Option<&str>) -> String {
     let message = status.message();
     let stripped = reason
         .and_then(|reason| message.strip_prefix(reason))
@@ -254,13 +277,13 @@ pub fn retry_write_hint(request_id: &str) -> String {
 #[doc(hidden)]
 pub use self::retry_write_hint as repeat_with;
 
-fn hints_for(details: &StatusDetails, code: Code, call: CallKind<'_>) -> Vec<String> {
+fn hints_for(details: &StatusDetails, code: Code, call_kind: CallKind<'_>) -> Vec<String> {
     let mut hints = Vec::new();
-    match (details.write, call) {
-        (Some(WriteAnswer::Unknown), CallKind::Write(id)) => {
+    match (details.write, call_kind) {
+        (Some(FailedWriteOutcome::Unknown), CallKind::Write(id)) => {
             hints.push(retry_write_hint(id));
         }
-        (Some(WriteAnswer::Refused), _) if details.retry_after.is_some() => {
+        (Some(FailedWriteOutcome::Refused), _) if details.retry_after.is_some() => {
             hints.push("retry the command shortly".to_owned());
         }
         _ => {}
@@ -290,7 +313,7 @@ fn hints_for(details: &StatusDetails, code: Code, call: CallKind<'_>) -> Vec<Str
         "" => "",
         reason => return [hints, vec![format!("look up the reason: portcullis errors {reason}")]].concat(),
     };
-    if !hint.is_empty() && details.write != Some(WriteAnswer::Unknown) {
+    if !hint.is_empty() && details.write != Some(FailedWriteOutcome::Unknown) {
         hints.push(hint.to_owned());
     }
     hints
@@ -324,7 +347,7 @@ mod tests {
             &[("write", "refused"), ("field", "inspection")],
             false,
         );
-        let failure = Failure::of_status(&status, CallKind::Write("id-1"));
+        let failure = Failure::from_status(&status, CallKind::Write("id-1"));
         assert_eq!(failure.exit, Exit::Precondition);
         assert_eq!(
             failure.to_string(),
@@ -336,7 +359,7 @@ mod tests {
     #[test]
     fn a_refused_second_approval_explains_who_counts_as_the_same_officer() {
         let status = status(Code::FailedPrecondition, "OWN_RULING", &[("write", "refused")], false);
-        let message = Failure::of_status(&status, CallKind::Write("id-1")).to_string();
+        let message = Failure::from_status(&status, CallKind::Write("id-1")).to_string();
         assert!(message.contains("links from the same administrator"), "{message}");
     }
 
@@ -348,10 +371,10 @@ mod tests {
             Status::cancelled(""),
             Status::unavailable("tcp connect error"),
         ] {
-            let failure = Failure::of_status(&status, CallKind::Write("id-1"));
+            let failure = Failure::from_status(&status, CallKind::Write("id-1"));
             assert_eq!(
                 (failure.exit, failure.write),
-                (Exit::Unreachable, Some(WriteAnswer::Unknown)),
+                (Exit::Unreachable, Some(FailedWriteOutcome::Unknown)),
                 "{status}"
             );
             assert!(failure.to_string().contains("--request-id id-1"), "{failure}");
@@ -360,7 +383,7 @@ mod tests {
 
     #[test]
     fn grpc_codes_map_to_exit_codes() {
-        let exit = |code| Failure::of_status(&Status::new(code, "x"), CallKind::Read).exit as u8;
+        let exit = |code| Failure::from_status(&Status::new(code, "x"), CallKind::Read).exit as u8;
         assert_eq!(exit(Code::NotFound), 5);
         assert_eq!(exit(Code::OutOfRange), 5);
         assert_eq!(exit(Code::FailedPrecondition), 6);

@@ -25,5 +25,5 @@ pub fn write(file: &Path, content: impl AsRef<[u8]>) -> Result<(), Failure> {
 
 /// Creates a failure that refers to `file`.
 pub fn failure(file: &Path, message: impl Into<String>) -> Failure {
-    Failure::new(Exit::Error, message).field(file.display().to_string())
+    Failure::new(Exit::Error, message).with_field(file.display().to_string())
 }

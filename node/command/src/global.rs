@@ -80,12 +80,17 @@ impl GlobalOptions {
 
     /// Returns the rule that accepts certificates matching `--server-name` as node certificates. The rule's node ID is
     /// a placeholder, which clients ignore.
-    pub fn node_rules(&self) -> Vec<portcullis_identity::NameRule> {
+    pub fn node_name_rules(&self) -> Vec<portcullis_identity::NameRule> {
         let rule = |pattern: &String| portcullis_identity::NameRule {
             certificate: pattern.clone(),
             name: "node/1".to_owned(),
         };
         self.server_name.iter().map(rule).collect()
+    }
+
+    #[doc(hidden)]
+    pub fn node_rules(&self) -> Vec<portcullis_identity::NameRule> {
+        self.node_name_rules()
     }
 
     /// Returns the requested output format, defaulting to tables on a terminal and JSON otherwise.
@@ -102,6 +107,6 @@ pub fn print_document(
     text: impl FnOnce(Layout) -> String,
 ) -> anyhow::Result<()> {
     Output::stdout(global.output)
-        .document(json, text)
+        .print_document(json, text)
         .map_err(|failure| anyhow::anyhow!("{failure}"))
 }

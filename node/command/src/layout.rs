@@ -25,7 +25,7 @@ pub struct Layout {
     /// Line width in characters. None for a file or a pipe, where no column is hidden and no line is wrapped.
     width: Option<usize>,
     /// The date that timestamps omit, in days since 1970.
-    today: Option<u64>,
+    implied_day: Option<u64>,
     /// Tables go to a CSV document instead of into the text.
     csv: bool,
 }
@@ -85,15 +85,25 @@ impl<'a> Column<'a> {
     }
 
     /// Aligns the column to the right.
-    pub const fn number(mut self) -> Self {
+    pub const fn numeric(mut self) -> Self {
         self.content = Content::Number;
         self
     }
 
+    #[doc(hidden)]
+    pub const fn number(self) -> Self {
+        self.numeric()
+    }
+
     /// Lets the column wrap between words.
-    pub const fn prose(mut self) -> Self {
+    pub const fn wrapping(mut self) -> Self {
         self.content = Content::Prose;
         self
+    }
+
+    #[doc(hidden)]
+    pub const fn prose(self) -> Self {
+        self.wrapping()
     }
 }
 
@@ -113,7 +123,7 @@ impl Layout {
     pub fn terminal(width: u16) -> Self {
         Self {
             width: Some(usize::from(width)),
-            today: Some(time::now() / time::DAY_MS),
+            implied_day: Some(time::now() / time::DAY_MS),
             csv: false,
         }
     }
@@ -122,7 +132,7 @@ impl Layout {
     pub const fn unbounded() -> Self {
         Self {
             width: None,
-            today: None,
+            implied_day: None,
             csv: false,
         }
     }
@@ -141,19 +151,29 @@ impl Layout {
     }
 
     /// Omits the date of `ms` from timestamps, for text below a line that already shows it.
-    pub fn on_day_of(self, ms: u64) -> Self {
+    pub fn with_implied_date(self, ms: u64) -> Self {
         Self {
-            today: (!self.csv).then_some(ms / time::DAY_MS),
+            implied_day: (!self.csv).then_some(ms / time::DAY_MS),
             ..self
         }
     }
 
+    #[doc(hidden)]
+    pub fn on_day_of(self, ms: u64) -> Self {
+        self.with_implied_date(ms)
+    }
+
     /// Formats a timestamp in milliseconds since 1970, without the date if that is implied.
-    pub fn time(self, ms: u64) -> String {
-        match self.today {
+    pub fn format_time(self, ms: u64) -> String {
+        match self.implied_day {
             Some(today) if today == ms / time::DAY_MS => time::format_time_of_day(ms),
             _ => time::format_date_time(ms),
         }
+    }
+
+    #[doc(hidden)]
+    pub fn time(self, ms: u64) -> String {
+        self.format_time(ms)
     }
 
     /// Renders a table without borders. Each row has one cell per column.
@@ -163,7 +183,7 @@ impl Layout {
             .map(|row| row.iter().map(|cell| sanitize_text(cell)).collect())
             .collect();
         if self.csv {
-            crate::csv::add(&Vec::from_iter(columns.iter().map(|column| column.title)), rows);
+            crate::csv::add_table(&Vec::from_iter(columns.iter().map(|column| column.title)), rows);
             return String::new();
         }
         let sizes: Vec<ColumnSize> = columns
@@ -226,29 +246,29 @@ impl Layout {
     /// The width of each visible column: its minimum, plus a fair share of the remaining space.
     fn widths(self, visible: &[usize], sizes: &[ColumnSize]) -> Vec<usize> {
         let mut widths: Vec<usize> = visible.iter().map(|index| sizes[*index].min_width).collect();
-        let mut rest = self
+        let mut spare_width = self
             .width
             .map(|available| available.saturating_sub(total_width(widths.iter().copied())));
         let mut by_demand: Vec<usize> = (0..visible.len()).collect();
         by_demand.sort_by_key(|index| sizes[visible[*index]].max_width - sizes[visible[*index]].min_width);
         for (done, index) in by_demand.iter().enumerate() {
             let demand = sizes[visible[*index]].max_width - sizes[visible[*index]].min_width;
-            let granted = rest.map_or(demand, |rest| demand.min(rest / (by_demand.len() - done)));
+            let granted = spare_width.map_or(demand, |spare_width| demand.min(spare_width / (by_demand.len() - done)));
             widths[*index] += granted;
-            rest = rest.map(|rest| rest - granted);
+            spare_width = spare_width.map(|spare_width| spare_width - granted);
         }
         widths
     }
 
     /// Renders a key-value list with aligned values. Empty values are omitted.
-    pub fn facts(self, facts: &[(&str, String)]) -> String {
+    pub fn key_values(self, facts: &[(&str, String)]) -> String {
         let present = || facts.iter().filter(|(_, value)| !value.is_empty());
         let widest = present().map(|(name, _)| name.width()).max().unwrap_or(0);
-        let available = self.narrowed(widest + GAP.len());
+        let value_layout = self.narrowed(widest + GAP.len());
         let mut lines = Vec::new();
         for (name, value) in present() {
             let mut name = *name;
-            for part in available.lines(&sanitize_text(value)) {
+            for part in value_layout.wrap_lines(&sanitize_text(value)) {
                 lines.push(format!("{name:widest$}{GAP}{part}"));
                 name = "";
             }
@@ -256,17 +276,22 @@ impl Layout {
         lines.join("\n")
     }
 
-    /// Word-wraps `text`.
-    pub fn paragraph(self, text: &str) -> String {
-        self.lines(text).join("\n")
+    #[doc(hidden)]
+    pub fn facts(self, facts: &[(&str, String)]) -> String {
+        self.key_values(facts)
     }
 
-    fn lines(self, text: &str) -> Vec<String> {
+    /// Word-wraps `text`.
+    pub fn paragraph(self, text: &str) -> String {
+        self.wrap_lines(text).join("\n")
+    }
+
+    fn wrap_lines(self, text: &str) -> Vec<String> {
         wrap(text, self.width.map_or(usize::MAX, |width| width.max(MIN_WRAP_WIDTH)))
     }
 
     /// Truncates `text` at a word boundary to fit on one line.
-    pub fn line(self, text: &str) -> String {
+    pub fn truncate_line(self, text: &str) -> String {
         const ELLIPSIS: &str = " ...";
         let Some(width) = self.width.filter(|width| text.width() > *width) else {
             return text.to_owned();
@@ -274,6 +299,11 @@ impl Layout {
         let ends = text.match_indices(' ').map(|(index, _)| text[..index].trim_end());
         let fits = ends.take_while(|part| part.width() + ELLIPSIS.len() <= width).last();
         fits.unwrap_or_default().to_owned() + ELLIPSIS
+    }
+
+    #[doc(hidden)]
+    pub fn line(self, text: &str) -> String {
+        self.truncate_line(text)
     }
 
     /// Renders a bulleted list.
@@ -388,12 +418,15 @@ pub fn or_dash<T: ToString>(value: Option<T>) -> String {
 }
 
 /// Returns a digest's first six bytes in hex, which is enough to compare by eye.
-pub fn short(digest: &[u8]) -> String {
+pub fn short_digest(digest: &[u8]) -> String {
     match digest {
         [] => "-".to_owned(),
         _ => hex::encode(digest.get(..6).unwrap_or(digest)),
     }
 }
+
+#[doc(hidden)]
+pub use self::short_digest as short;
 
 #[cfg(test)]
 mod tests {
@@ -412,10 +445,10 @@ mod tests {
 
     const COLUMNS: [Column<'_>; 5] = [
         Column::key("CONTAINER"),
-        Column::main("QUEUED").number(),
+        Column::main("QUEUED").numeric(),
         Column::extra("ADDRESS"),
         Column::extra("NOTE"),
-        Column::main("WHY").prose(),
+        Column::main("WHY").wrapping(),
     ];
 
     fn rows() -> Vec<Vec<String>> {
@@ -479,7 +512,7 @@ DM1234         1200  none
 
     #[test]
     fn text_without_spaces_and_very_long_words_are_wrapped() {
-        let columns = [Column::key("#"), Column::main("GOODS").prose()];
+        let columns = [Column::key("#"), Column::main("GOODS").wrapping()];
         let goods = ["可可脂".repeat(20), "a".repeat(200)];
         let rows = goods.iter().map(|goods| row(["1", goods])).collect();
         let text = with_width(40).table(&columns, rows);
@@ -490,14 +523,14 @@ DM1234         1200  none
     #[test]
     fn key_value_list_is_aligned_and_omits_empty_values() {
         let digest = "0".repeat(64);
-        let facts = [
+        let pairs = [
             ("due", String::new()),
             ("terminal", "T1".to_owned()),
             ("by", "a\nb".to_owned()),
             ("document", format!("wco-dm/3.6, sha256 {digest}")),
         ];
         assert_eq!(
-            with_width(80).facts(&facts),
+            with_width(80).key_values(&pairs),
             format!("terminal  T1\nby        a b\ndocument  wco-dm/3.6, sha256\n          {digest}")
         );
     }
@@ -505,10 +538,10 @@ DM1234         1200  none
     #[test]
     fn the_date_is_omitted_on_the_current_day() {
         let noon = 1_772_366_400_000;
-        let layout = Layout::unbounded().on_day_of(noon + 1);
-        assert_eq!(layout.time(noon), "12:00:00Z");
-        assert_eq!(layout.time(noon - time::DAY_MS), "2026-02-28 12:00:00Z");
-        assert_eq!(Layout::unbounded().time(noon), "2026-03-01 12:00:00Z");
+        let layout = Layout::unbounded().with_implied_date(noon + 1);
+        assert_eq!(layout.format_time(noon), "12:00:00Z");
+        assert_eq!(layout.format_time(noon - time::DAY_MS), "2026-02-28 12:00:00Z");
+        assert_eq!(Layout::unbounded().format_time(noon), "2026-03-01 12:00:00Z");
     }
 
     #[test]

@@ -45,7 +45,7 @@ pub struct Output {
     is_terminal: bool,
     layout: Layout,
     /// Set if CSV was requested and the command supports it.
-    csv: Option<Escape>,
+    csv_escape: Option<Escape>,
 }
 
 impl Output {
@@ -59,7 +59,7 @@ impl Output {
             file_format: FileFormat::Auto,
             writer: Box::new(stdout),
             is_terminal,
-            csv: None,
+            csv_escape: None,
             layout: width.map_or(Layout::unbounded(), |(Width(width), _)| Layout::terminal(width)),
         }
     }
@@ -72,7 +72,7 @@ impl Output {
 
     /// Declares that the command supports CSV. Without this, `Format::Csv` falls back to text.
     pub fn allow_csv(&mut self, escape: Escape) {
-        self.csv = (self.format == Format::Csv).then_some(escape);
+        self.csv_escape = (self.format == Format::Csv).then_some(escape);
     }
 
     /// Returns whether the output is JSON.
@@ -82,18 +82,21 @@ impl Output {
 
     /// Returns whether the output is CSV.
     pub fn is_csv(&self) -> bool {
-        self.csv.is_some()
+        self.csv_escape.is_some()
     }
 
     /// Prints one document, rendered by `json` or `text` depending on the format.
-    pub fn document(
+    pub fn print_document(
         &mut self,
         json: impl FnOnce() -> Value,
         text: impl FnOnce(Layout) -> String,
     ) -> Result<(), Failure> {
-        if let Some(escape) = self.csv {
+        if let Some(escape) = self.csv_escape {
             let (csv, notes) = csv::collect(escape, || text(Layout::csv()));
-            notes.lines().filter(|line| !line.trim().is_empty()).for_each(remark);
+            notes
+                .lines()
+                .filter(|line| !line.trim().is_empty())
+                .for_each(print_stderr);
             return self.write(&csv);
         }
         let text = match (self.format, self.is_terminal) {
@@ -101,11 +104,20 @@ impl Output {
             (Format::Json, true) => format!("{:#}", json()),
             (Format::Json, false) => json().to_string(),
         };
-        self.line(&text)
+        self.write_line(&text)
+    }
+
+    #[doc(hidden)]
+    pub fn document(
+        &mut self,
+        json: impl FnOnce() -> Value,
+        text: impl FnOnce(Layout) -> String,
+    ) -> Result<(), Failure> {
+        self.print_document(json, text)
     }
 
     /// Prints one element of a stream, as a line of JSON or as text.
-    pub fn element(
+    pub fn print_stream_item(
         &mut self,
         json: impl FnOnce() -> Value,
         text: impl FnOnce(Layout) -> String,
@@ -114,16 +126,30 @@ impl Output {
             Format::Table | Format::Csv => text(self.layout),
             Format::Json => json().to_string(),
         };
-        self.line(&line)
+        self.write_line(&line)
+    }
+
+    #[doc(hidden)]
+    pub fn element(
+        &mut self,
+        json: impl FnOnce() -> Value,
+        text: impl FnOnce(Layout) -> String,
+    ) -> Result<(), Failure> {
+        self.print_stream_item(json, text)
     }
 
     /// Prints the file contents `text`, or `json` if JSON was explicitly requested.
+    pub fn print_file(&mut self, json: impl FnOnce() -> Value, text: &str) -> Result<(), Failure> {
+        self.print_file_or_table(json, text, |_| text.to_owned())
+    }
+
+    #[doc(hidden)]
     pub fn file(&mut self, json: impl FnOnce() -> Value, text: &str) -> Result<(), Failure> {
-        self.file_or_table(json, text, |_| text.to_owned())
+        self.print_file(json, text)
     }
 
     /// Like `print_file`, but defaults to `table` on a terminal.
-    pub fn file_or_table(
+    pub fn print_file_or_table(
         &mut self,
         json: impl FnOnce() -> Value,
         text: &str,
@@ -135,15 +161,30 @@ impl Output {
             (FileFormat::Auto, true) => table(self.layout),
             (FileFormat::Auto, false) | (FileFormat::Verbatim, _) => text.to_owned(),
         };
-        self.line(&text)
+        self.write_line(&text)
+    }
+
+    #[doc(hidden)]
+    pub fn file_or_table(
+        &mut self,
+        json: impl FnOnce() -> Value,
+        text: &str,
+        table: impl FnOnce(Layout) -> String,
+    ) -> Result<(), Failure> {
+        self.print_file_or_table(json, text, table)
     }
 
     /// Prints `text` regardless of the output format.
-    pub fn verbatim(&mut self, text: &str) -> Result<(), Failure> {
-        self.line(text)
+    pub fn print_verbatim(&mut self, text: &str) -> Result<(), Failure> {
+        self.write_line(text)
     }
 
-    fn line(&mut self, text: &str) -> Result<(), Failure> {
+    #[doc(hidden)]
+    pub fn verbatim(&mut self, text: &str) -> Result<(), Failure> {
+        self.print_verbatim(text)
+    }
+
+    fn write_line(&mut self, text: &str) -> Result<(), Failure> {
         self.write(&format!("{}\n", text.trim_end()))
     }
 
@@ -155,7 +196,7 @@ impl Output {
             .map_err(|error| match error.kind() {
                 // The reader closed the pipe early, as `head` does.
                 io::ErrorKind::BrokenPipe => Failure::silent(Exit::Ok),
-                _ => Failure::new(Exit::Error, format!("cannot write the output: {error}")).field("stdout"),
+                _ => Failure::new(Exit::Error, format!("cannot write the output: {error}")).with_field("stdout"),
             })
     }
 }
@@ -175,7 +216,7 @@ pub fn enable_stderr_timestamps() {
 }
 
 /// Prints a message for the user to stderr.
-pub fn remark(text: impl AsRef<str>) {
+pub fn print_stderr(text: impl AsRef<str>) {
     let prefix = match STDERR_TIMESTAMPS.load(Ordering::Relaxed) {
         true => time::format_date_time(time::now()) + "  ",
         false => String::new(),
@@ -183,6 +224,9 @@ pub fn remark(text: impl AsRef<str>) {
     // A closed stderr must not fail the command.
     let _ = writeln!(io::stderr(), "{prefix}{}", text.as_ref());
 }
+
+#[doc(hidden)]
+pub use self::print_stderr as remark;
 
 #[cfg(test)]
 mod tests {

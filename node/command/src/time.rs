@@ -30,9 +30,12 @@ pub fn format_date_time(ms: u64) -> String {
 pub use self::format_date_time as with_day;
 
 /// Formats only the date: `2026-03-01`.
-pub fn day(ms: u64) -> String {
+pub fn format_date(ms: u64) -> String {
     utc_date_time(ms).format("%Y-%m-%d").to_string()
 }
+
+#[doc(hidden)]
+pub use self::format_date as day;
 
 /// Formats only the time of day: `12:00:00Z`.
 pub fn format_time_of_day(ms: u64) -> String {

@@ -75,7 +75,7 @@ impl Rejection {
 }
 
 /// Returns an `INVALID_ARGUMENT` status for a malformed request. `field` may be empty.
-pub(crate) fn invalid(field: &str, message: &str) -> Status {
+pub(crate) fn invalid_argument(field: &str, message: &str) -> Status {
     refusal_status(Code::InvalidArgument, "INVALID_ARGUMENT", field, message)
 }
 
@@ -126,7 +126,7 @@ fn connect_code(code: Code) -> (&'static str, StatusCode) {
 
 /// Builds the JSON body of an error. Adds `reason`, `field` and `outcome` to the standard Connect fields, so that
 /// scripts need not parse the details. A failed write has the outcome `unknown` unless it was definitely refused.
-pub(crate) fn body(status: &Status, is_write: bool) -> Value {
+pub(crate) fn json_body(status: &Status, is_write: bool) -> Value {
     let details = tonic_types::Status::decode(status.details())
         .unwrap_or_default()
         .details;
@@ -167,7 +167,7 @@ pub(crate) fn body(status: &Status, is_write: bool) -> Value {
 
 /// Builds the HTTP response for a failed call.
 pub(crate) fn respond(status: &Status, is_write: bool) -> Response<Body> {
-    let body = body(status, is_write);
+    let body = json_body(status, is_write);
     let mut rejections = Rejection::ALL.into_iter().map(Rejection::codes);
     let rejection = rejections.find(|(reason, ..)| body["reason"] == *reason);
     let mut response = response::json(format!("{body}\n"));

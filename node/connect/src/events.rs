@@ -16,9 +16,9 @@ use tonic::body::Body;
 use tonic::{Code, Status};
 use tonic_types::StatusExt as _;
 
-use crate::error::{self, invalid};
-use crate::grpc::{self, Messages, Services};
-use crate::json::{POOL, event_json, to_json};
+use crate::error::{self, invalid_argument};
+use crate::grpc::{self, ResponseMessages, Services};
+use crate::json::{DESCRIPTOR_POOL, event_json, to_json};
 use crate::node::Node;
 use crate::response;
 
@@ -36,8 +36,12 @@ const MIN_RETRY_DELAY: Duration = Duration::from_secs(1);
 const CONTENT_TYPE: &str = "text/event-stream";
 
 /// Opens the stream. `timeout` applies only to opening it, not to its lifetime.
-pub(crate) async fn open(services: impl Services, request: Parts, timeout: Duration) -> Result<Messages, Status> {
-    let message = std::future::ready(watch_request(&request).map(|watch| watch.encode_to_vec()));
+pub(crate) async fn open(
+    services: impl Services,
+    request: Parts,
+    timeout: Duration,
+) -> Result<ResponseMessages, Status> {
+    let message = std::future::ready(parse_watch_request(&request).map(|watch| watch.encode_to_vec()));
     grpc::call(services, request, WATCH_METHOD, timeout, message).await
 }
 
@@ -61,7 +65,7 @@ impl Subscriber {
         }
     }
 
-    pub(crate) fn respond(self, opened: Result<Messages, Status>) -> Result<Response<Body>, Status> {
+    pub(crate) fn respond(self, opened: Result<ResponseMessages, Status>) -> Result<Response<Body>, Status> {
         let is_http1 = self.is_http1;
         let body = match opened {
             Ok(messages) => self.stream(messages),
@@ -109,11 +113,11 @@ impl Subscriber {
             .unwrap_or_default();
         format!(
             "retry: {delay}\nevent: error\n{id}data: {}\n\n",
-            error::body(status, false)
+            error::json_body(status, false)
         )
     }
 
-    fn stream(self, messages: Messages) -> axum::body::Body {
+    fn stream(self, messages: ResponseMessages) -> axum::body::Body {
         let events = Events {
             subscriber: self,
             messages,
@@ -134,7 +138,7 @@ impl Subscriber {
 
 struct Events {
     subscriber: Subscriber,
-    messages: Messages,
+    messages: ResponseMessages,
     /// Bookmarks skipped since the last message was sent.
     skipped_bookmarks: u32,
     /// Bookmarks since the node was last ready.
@@ -186,33 +190,35 @@ impl Events {
 }
 
 /// Returns the descriptor of `WatchRequest`, whose fields are the query parameters.
-pub(crate) fn parameters() -> MessageDescriptor {
-    POOL.get_message_by_name("portcullis.v1.WatchRequest")
+pub(crate) fn watch_request_descriptor() -> MessageDescriptor {
+    DESCRIPTOR_POOL
+        .get_message_by_name("portcullis.v1.WatchRequest")
         .expect("WatchRequest is part of the API")
 }
 
-fn watch_request(request: &Parts) -> Result<pb::WatchRequest, Status> {
-    let descriptor = parameters();
+fn parse_watch_request(request: &Parts) -> Result<pb::WatchRequest, Status> {
+    let descriptor = watch_request_descriptor();
     let mut fields = Map::new();
     for (name, value) in url::form_urlencoded::parse(request.uri.query().unwrap_or_default().as_bytes()) {
         let field = descriptor.get_field_by_json_name(&name);
         let Some(field) = field.or_else(|| descriptor.get_field_by_name(&name)) else {
             let known: Vec<_> = descriptor.fields().map(|item| item.json_name().to_owned()).collect();
             let description = format!("unknown query parameter; expected one of {}", known.join(", "));
-            return Err(invalid(&name, &description));
+            return Err(invalid_argument(&name, &description));
         };
         let empty = if field.is_list() { json!([]) } else { Value::Null };
         match fields.entry(field.json_name()).or_insert(empty) {
             Value::Array(values) => values.extend(value.split(',').map(Value::from)),
             single @ Value::Null => *single = json!(value),
-            _ => return Err(invalid(&name, "it is given more than once")),
+            _ => return Err(invalid_argument(&name, "it is given more than once")),
         }
     }
     let mut message = DynamicMessage::new(descriptor.clone());
     // Parse the parameters separately, so that an error identifies the invalid one.
     for (name, value) in fields {
         let item = DynamicMessage::deserialize(descriptor.clone(), json!({ name.as_str(): value }));
-        let item = item.map_err(|error| invalid(&name, &format!("expected a number of 0 or more: {error}")))?;
+        let item =
+            item.map_err(|error| invalid_argument(&name, &format!("expected a number of 0 or more: {error}")))?;
         message
             .transcode_from(&item)
             .map_err(|error| Status::internal(error.to_string()))?;

@@ -12,8 +12,8 @@ use tonic::body::Body;
 use tonic::{Code, Status};
 
 use crate::blocking::{self, BLOCKING_THRESHOLD_BYTES};
-use crate::error::{Rejection, invalid};
-use crate::grpc::PREFIX_BYTES;
+use crate::error::{Rejection, invalid_argument};
+use crate::grpc::FRAME_HEADER_BYTES;
 use crate::json;
 
 /// Ratio of the body size limit to the protobuf size limit. JSON includes field names, and base64 adds a third.
@@ -63,7 +63,10 @@ impl Format {
             normalized_header(headers, "connect-protocol-version").as_str(),
             "" | "1"
         ) {
-            return Err(invalid("Connect-Protocol-Version", "only version 1 is supported"));
+            return Err(invalid_argument(
+                "Connect-Protocol-Version",
+                "only version 1 is supported",
+            ));
         }
         let gzip = match normalized_header(headers, encoding).as_str() {
             "" | "identity" => false,
@@ -85,7 +88,12 @@ impl Format {
     }
 
     /// Reads the request body and converts it to protobuf of at most `limit` bytes.
-    pub(crate) async fn read(self, descriptor: MessageDescriptor, body: Body, limit: usize) -> Result<Vec<u8>, Status> {
+    pub(crate) async fn read_request(
+        self,
+        descriptor: MessageDescriptor,
+        body: Body,
+        limit: usize,
+    ) -> Result<Vec<u8>, Status> {
         let json_limit = limit.saturating_mul(JSON_SIZE_FACTOR);
         let too_large = || {
             Rejection::TooLarge.with_message(&format!(
@@ -98,7 +106,7 @@ impl Format {
         }
         let mut content = Vec::new();
         let mut chunks = axum::body::Body::new(body).into_data_stream();
-        let incomplete = |_| invalid("", "the body is incomplete; send the request again");
+        let incomplete = |_| invalid_argument("", "the body is incomplete; send the request again");
         while let Some(chunk) = chunks.try_next().await.map_err(incomplete)? {
             if content.len() + chunk.len() > json_limit {
                 return Err(too_large());
@@ -112,19 +120,19 @@ impl Format {
                 MultiGzDecoder::new(compressed.as_slice())
                     .take(json_limit as u64 + 1)
                     .read_to_end(&mut content)
-                    .map_err(|error| invalid("", &format!("the body is not valid gzip: {error}")))?;
+                    .map_err(|error| invalid_argument("", &format!("the body is not valid gzip: {error}")))?;
             }
             if content.len() > json_limit {
                 return Err(too_large());
             }
 
             if self.is_json() {
-                content = json::read(descriptor, &content)?;
+                content = json::to_protobuf(descriptor, &content)?;
             } else if content.len() <= limit {
                 // Validate here, because the service would report a malformed message as an internal error with an
                 // unknown outcome.
                 DynamicMessage::decode(descriptor.clone(), content.as_slice()).map_err(|error| {
-                    invalid("", &format!("the body is not a binary {}: {error}", descriptor.name()))
+                    invalid_argument("", &format!("the body is not a binary {}: {error}", descriptor.name()))
                 })?;
             }
             match content.len() > limit {
@@ -139,29 +147,29 @@ impl Format {
         if UNARY_CONTENT_TYPES.contains(&self.content_type) {
             return Ok(self.gzip);
         }
-        let flags = match content.split_first_chunk::<PREFIX_BYTES>() {
+        let flags = match content.split_first_chunk::<FRAME_HEADER_BYTES>() {
             Some((&[flags, ref length @ ..], message)) if u32::from_be_bytes(*length) as usize == message.len() => {
                 flags
             }
-            _ => return Err(invalid("", "the body must be exactly one enveloped message")),
+            _ => return Err(invalid_argument("", "the body must be exactly one enveloped message")),
         };
         if flags > u8::from(self.gzip) {
-            return Err(invalid(
+            return Err(invalid_argument(
                 "",
                 "the envelope's flags must be 0, or 1 with `Connect-Content-Encoding: gzip`",
             ));
         }
-        content.drain(..PREFIX_BYTES);
+        content.drain(..FRAME_HEADER_BYTES);
         Ok(flags == 1)
     }
 
     /// Converts an encoded protobuf message to the client's codec.
-    pub(crate) fn write(self, descriptor: MessageDescriptor, message: Bytes) -> Result<Bytes, Status> {
+    pub(crate) fn encode_response(self, descriptor: MessageDescriptor, message: Bytes) -> Result<Bytes, Status> {
         if !self.is_json() {
             return Ok(message);
         }
         let text = blocking::run(message.len() > BLOCKING_THRESHOLD_BYTES, || {
-            json::write(descriptor, &message)
+            json::from_protobuf(descriptor, &message)
         });
         let mut text = text.map_err(|error| Status::internal(error.to_string()))?;
         text.push(b'\n');

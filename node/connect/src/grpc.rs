@@ -24,7 +24,7 @@ const FORWARDED_HEADERS: [&str; 6] = [
     "x-forwarded-proto",
 ];
 /// A compression flag and a length precede each message.
-pub(crate) const PREFIX_BYTES: usize = 5;
+pub(crate) const FRAME_HEADER_BYTES: usize = 5;
 
 /// The node's gRPC services, behind their access checks.
 pub trait Services:
@@ -45,7 +45,7 @@ pub(crate) async fn call(
     path: &str,
     timeout: Duration,
     message: impl Future<Output = Result<Vec<u8>, Status>> + Send + 'static,
-) -> Result<Messages, Status> {
+) -> Result<ResponseMessages, Status> {
     let mut call = Request::post(path)
         .version(Version::HTTP_2)
         .header("content-type", "application/grpc")
@@ -57,21 +57,21 @@ pub(crate) async fn call(
         }
     }
     let frames =
-        stream::once(message).map_ok(|message| stream::iter([prefix(0, &message), message]).map(Ok::<_, Status>));
+        stream::once(message).map_ok(|message| stream::iter([frame_header(0, &message), message]).map(Ok::<_, Status>));
     let mut call = call
         .body(Body::new(axum::body::Body::from_stream(frames.try_flatten())))
         .map_err(|error| Status::internal(format!("cannot build the call: {error}")))?;
     *call.extensions_mut() = request.extensions;
     let Ok(response) = services.oneshot(call).await;
     check_status(Status::from_header_map(response.headers()))?;
-    Ok(Messages {
+    Ok(ResponseMessages {
         body: response.into_body(),
         buffer: BytesMut::new(),
     })
 }
 
 /// Returns the frame header for a message. gRPC and Connect streams use the same framing.
-pub(crate) fn prefix(flags: u8, message: &[u8]) -> Vec<u8> {
+pub(crate) fn frame_header(flags: u8, message: &[u8]) -> Vec<u8> {
     [
         &[flags][..],
         &u32::try_from(message.len()).unwrap_or(u32::MAX).to_be_bytes(),
@@ -84,19 +84,19 @@ fn check_status(status: Option<Status>) -> Result<(), Status> {
 }
 
 /// The encoded messages of a response.
-pub(crate) struct Messages {
+pub(crate) struct ResponseMessages {
     body: Body,
     buffer: BytesMut,
 }
 
-impl Messages {
+impl ResponseMessages {
     /// Returns the next message, or `None` at the end of the stream.
     pub(crate) async fn next(&mut self) -> Result<Option<Bytes>, Status> {
         loop {
-            if let Some(mut length) = self.buffer.get(1..PREFIX_BYTES) {
-                let end = PREFIX_BYTES + length.get_u32() as usize;
+            if let Some(mut length) = self.buffer.get(1..FRAME_HEADER_BYTES) {
+                let end = FRAME_HEADER_BYTES + length.get_u32() as usize;
                 if self.buffer.len() >= end {
-                    return Ok(Some(self.buffer.split_to(end).freeze().slice(PREFIX_BYTES..)));
+                    return Ok(Some(self.buffer.split_to(end).freeze().slice(FRAME_HEADER_BYTES..)));
                 }
             }
             let Some(frame) = poll_fn(|cx| Pin::new(&mut self.body).poll_frame(cx)).await else {

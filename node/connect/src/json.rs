@@ -8,13 +8,13 @@ use prost::Message;
 use prost_reflect::{DescriptorPool, DynamicMessage, MessageDescriptor, SerializeOptions};
 use tonic::Status;
 
-use crate::error::invalid;
+use crate::error::invalid_argument;
 
 /// Default values are written too: otherwise entry 0 would have no `entry`, and `false` would have to be inferred.
 const SERIALIZE_OPTIONS: SerializeOptions = SerializeOptions::new().skip_default_fields(false);
 
 /// The descriptors of all messages and services, decoded on first use.
-pub(crate) static POOL: LazyLock<DescriptorPool> = LazyLock::new(|| {
+pub(crate) static DESCRIPTOR_POOL: LazyLock<DescriptorPool> = LazyLock::new(|| {
     DescriptorPool::decode(portcullis_proto::FILE_DESCRIPTOR_SET).expect("the build has checked the descriptors")
 });
 
@@ -46,7 +46,7 @@ pub fn event_json(event: &pb::Event) -> Result<serde_json::Value, JsonError> {
 /// # Errors
 /// See [`JsonError`].
 pub fn to_json(name: &str, message: &impl Message) -> Result<serde_json::Value, JsonError> {
-    let descriptor = POOL
+    let descriptor = DESCRIPTOR_POOL
         .get_message_by_name(name)
         .ok_or_else(|| JsonError::UnknownMessage(name.to_owned()))?;
     let message = DynamicMessage::decode(descriptor, message.encode_to_vec().as_slice())?;
@@ -54,18 +54,21 @@ pub fn to_json(name: &str, message: &impl Message) -> Result<serde_json::Value, 
 }
 
 /// Parses JSON into an encoded protobuf message. Empty input gives the empty message.
-pub(crate) fn read(descriptor: MessageDescriptor, text: &[u8]) -> Result<Vec<u8>, Status> {
+pub(crate) fn to_protobuf(descriptor: MessageDescriptor, text: &[u8]) -> Result<Vec<u8>, Status> {
     // Windows PowerShell writes UTF-8 with a byte order mark, or UTF-16.
     let text = text.strip_prefix(b"\xef\xbb\xbf").unwrap_or(text);
     if text.starts_with(b"\xff\xfe") || text.starts_with(b"\xfe\xff") || text.iter().take(2).any(|byte| *byte == 0) {
-        return Err(invalid("", "the body is UTF-16 or binary; send JSON in UTF-8"));
+        return Err(invalid_argument("", "the body is UTF-16 or binary; send JSON in UTF-8"));
     }
     if text.starts_with(b"\x1f\x8b") {
-        return Err(invalid("", "the body is compressed; add `Content-Encoding: gzip`"));
+        return Err(invalid_argument(
+            "",
+            "the body is compressed; add `Content-Encoding: gzip`",
+        ));
     }
     let text = std::str::from_utf8(text).map_err(|error| {
         let offset = error.valid_up_to();
-        invalid(
+        invalid_argument(
             "",
             &format!("the body is not UTF-8 at byte {offset}; convert it to UTF-8"),
         )
@@ -84,7 +87,7 @@ pub(crate) fn read(descriptor: MessageDescriptor, text: &[u8]) -> Result<Vec<u8>
                 true => "; remove the line breaks from base64, and write those in other strings as \\n",
                 false => "",
             };
-            return invalid("", &format!("the body is not valid JSON: {cause}{advice}"));
+            return invalid_argument("", &format!("the body is not valid JSON: {cause}{advice}"));
         }
         let advice = match cause.starts_with("invalid base64") {
             true => "send plain base64, and remove its line breaks and spaces, for example with `tr -d '\\r\\n '`",
@@ -92,12 +95,12 @@ pub(crate) fn read(descriptor: MessageDescriptor, text: &[u8]) -> Result<Vec<u8>
         };
         let field = track.path().to_string();
         let field = field.trim_end_matches(['.', '?']);
-        invalid(field, &format!("{cause}; {advice}"))
+        invalid_argument(field, &format!("{cause}; {advice}"))
     })
 }
 
 /// Converts an encoded protobuf message to single-line JSON.
-pub(crate) fn write(descriptor: MessageDescriptor, encoded: &[u8]) -> Result<Vec<u8>, JsonError> {
+pub(crate) fn from_protobuf(descriptor: MessageDescriptor, encoded: &[u8]) -> Result<Vec<u8>, JsonError> {
     let mut text = Vec::with_capacity(encoded.len() * 2);
     let message = DynamicMessage::decode(descriptor, encoded)?;
     message.serialize_with_options(&mut serde_json::Serializer::new(&mut text), &SERIALIZE_OPTIONS)?;

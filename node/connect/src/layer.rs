@@ -15,7 +15,7 @@ use tonic::Status;
 use tonic::body::Body;
 use tower::{Layer, Service};
 
-use crate::error::{self, Rejection, invalid};
+use crate::error::{self, Rejection, invalid_argument};
 use crate::format::{self, Format};
 use crate::grpc::{self, Services};
 use crate::node::Node;
@@ -94,7 +94,7 @@ async fn respond(
     origin::check(&request, node.is_encrypted(&request))?;
     blocking::run(!DESCRIPTORS.is_completed(), || {
         DESCRIPTORS.call_once(|| {
-            LazyLock::force(&json::POOL);
+            LazyLock::force(&json::DESCRIPTOR_POOL);
         });
     });
     let timeout = effective_timeout(&request.headers, node.call_timeout())?;
@@ -134,7 +134,7 @@ async fn respond(
                 ));
             }
             if request.uri.query().is_some_and(|query| !query.is_empty()) {
-                return Err(invalid(
+                return Err(invalid_argument(
                     "",
                     "methods take no query parameters; put the fields into the JSON body",
                 ));
@@ -142,7 +142,7 @@ async fn respond(
             let limit = node.request_limit(method.parent_service().full_name());
             if method.is_server_streaming() {
                 let (format, path) = (Format::from_headers(&request.headers, true)?, methods::path(&method));
-                let message = format.read(method.input(), body, limit);
+                let message = format.read_request(method.input(), body, limit);
                 let call = grpc::call(services, request, &path, timeout, message);
                 let opened = activity.timeout(idle_timeout, call).since(received_at).await;
                 return Ok(streaming::respond(
@@ -162,14 +162,14 @@ async fn respond(
 /// Returns the client's timeout, capped at `max_timeout`.
 fn effective_timeout(headers: &HeaderMap, max_timeout: Duration) -> Result<Duration, Status> {
     if headers.contains_key("grpc-timeout") {
-        return Err(invalid("grpc-timeout", "use the header Connect-Timeout-Ms"));
+        return Err(invalid_argument("grpc-timeout", "use the header Connect-Timeout-Ms"));
     }
     let Some(requested) = headers.get("connect-timeout-ms") else {
         return Ok(max_timeout);
     };
     match requested.to_str().ok().and_then(|text| text.parse().ok()) {
         Some(millis @ 1..) => Ok(Duration::from_millis(millis).min(max_timeout)),
-        _ => Err(invalid(
+        _ => Err(invalid_argument(
             "Connect-Timeout-Ms",
             "expected a positive number of milliseconds",
         )),

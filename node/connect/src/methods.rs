@@ -2,14 +2,14 @@
 
 use prost_reflect::MethodDescriptor;
 
-use crate::json::POOL;
+use crate::json::DESCRIPTOR_POOL;
 
 /// The path prefix of all public methods. It excludes the node-to-node package `portcullis.internal.v1`.
 pub(crate) const PREFIX: &str = "/portcullis.v1.";
 
 /// Returns all public methods, including streaming ones.
 pub(crate) fn all() -> Vec<MethodDescriptor> {
-    let services = POOL
+    let services = DESCRIPTOR_POOL
         .services()
         .filter(|service| service.package_name() == "portcullis.v1");
     services
@@ -20,7 +20,7 @@ pub(crate) fn all() -> Vec<MethodDescriptor> {
 /// Returns the public method with the given path.
 pub(crate) fn find_by_path(path: &str) -> Option<MethodDescriptor> {
     let (service, name) = path.strip_prefix(PREFIX)?.split_once('/')?;
-    let service = POOL.get_service_by_name(&format!("portcullis.v1.{service}"))?;
+    let service = DESCRIPTOR_POOL.get_service_by_name(&format!("portcullis.v1.{service}"))?;
     service.methods().find(|method| method.name() == name)
 }
 

@@ -6,7 +6,7 @@ use prost_reflect::{FieldDescriptor, FileDescriptor, Kind, MessageDescriptor, Me
 use serde_json::{Map, Value, json};
 
 use crate::error::CODES;
-use crate::json::POOL;
+use crate::json::DESCRIPTOR_POOL;
 use crate::{events, methods};
 
 const CONTEXT_MESSAGE: &str = "portcullis.v1.RequestContext";
@@ -41,7 +41,7 @@ pub(crate) fn document() -> Value {
         "security": [{ "certificate": [] }, { "session": [] }, {}],
         "components": {
             "schemas": schemas.by_name,
-            "responses": { "Error": { "description": "The call failed.", "content": content(reference(ERROR_SCHEMA_NAME)) } },
+            "responses": { "Error": { "description": "The call failed.", "content": json_content(schema_ref(ERROR_SCHEMA_NAME)) } },
             "securitySchemes": {
                 "certificate": { "type": "mutualTLS", "description": "The certificate of a system or person." },
                 "session": { "type": "http", "scheme": "bearer", "description": "The secret of a person's session." },
@@ -56,9 +56,9 @@ fn operation(method: &MethodDescriptor, schemas: &mut Schemas) -> Value {
         "operationId": format!("{}_{}", service.name(), method.name()),
         "tags": [service.name()],
         "description": schemas.comment(&method.parent_file(), method.path()),
-        "requestBody": { "required": true, "content": content(schemas.message(&method.input())) },
+        "requestBody": { "required": true, "content": json_content(schemas.message_schema(&method.input())) },
         "responses": {
-            "200": { "description": "Success.", "content": content(schemas.message(&method.output())) },
+            "200": { "description": "Success.", "content": json_content(schemas.message_schema(&method.output())) },
             "default": { "$ref": "#/components/responses/Error" },
         },
     })
@@ -71,12 +71,12 @@ fn watch_operation(schemas: &mut Schemas) -> Value {
         "description": "Resume after the event with this id. Overrides resumeToken, fromEntry and fromTimeMs.",
         "schema": { "type": "string" },
     })];
-    for field in events::parameters().fields() {
-        parameters.push(json!({ "name": field.json_name(), "in": "query", "schema": schemas.field(&field) }));
+    for field in events::watch_request_descriptor().fields() {
+        parameters.push(json!({ "name": field.json_name(), "in": "query", "schema": schemas.field_schema(&field) }));
     }
     for name in ["portcullis.v1.Event", "portcullis.v1.Bookmark"] {
-        if let Some(message) = POOL.get_message_by_name(name) {
-            schemas.message(&message);
+        if let Some(message) = DESCRIPTOR_POOL.get_message_by_name(name) {
+            schemas.message_schema(&message);
         }
     }
     json!({
@@ -125,11 +125,11 @@ fn error_schema() -> Value {
     })
 }
 
-fn content(schema: Value) -> Value {
+fn json_content(schema: Value) -> Value {
     json!({ "application/json": { "schema": schema } })
 }
 
-fn reference(name: &str) -> Value {
+fn schema_ref(name: &str) -> Value {
     json!({ "$ref": format!("#/components/schemas/{name}") })
 }
 
@@ -147,7 +147,7 @@ struct Schemas {
 impl Schemas {
     fn new() -> Self {
         let mut comments = HashMap::new();
-        for file in POOL.file_descriptor_protos() {
+        for file in DESCRIPTOR_POOL.file_descriptor_protos() {
             for location in file.source_code_info.iter().flat_map(|info| &info.location) {
                 if let Some(comment) = &location.leading_comments {
                     let lines: Vec<_> = comment.trim().lines().map(str::trim).collect();
@@ -166,14 +166,14 @@ impl Schemas {
         comment.cloned().unwrap_or_default()
     }
 
-    fn message(&mut self, message: &MessageDescriptor) -> Value {
+    fn message_schema(&mut self, message: &MessageDescriptor) -> Value {
         let name = short_name(message.full_name());
         if !self.by_name.contains_key(name) {
             // Insert a placeholder first, so that recursive messages terminate.
             self.by_name.insert(name.to_owned(), Value::Null);
             let fields = message.fields();
             let properties: Map<_, _> = fields
-                .map(|descriptor| (descriptor.json_name().to_owned(), self.field(&descriptor)))
+                .map(|descriptor| (descriptor.json_name().to_owned(), self.field_schema(&descriptor)))
                 .collect();
             let description = self.comment(&message.parent_file(), message.path());
             let mut schema = json!({ "type": "object", "description": description, "properties": properties });
@@ -192,16 +192,16 @@ impl Schemas {
             }
             self.by_name.insert(name.to_owned(), schema);
         }
-        reference(name)
+        schema_ref(name)
     }
 
-    fn field(&mut self, field: &FieldDescriptor) -> Value {
+    fn field_schema(&mut self, field: &FieldDescriptor) -> Value {
         let mut schema = match field.kind() {
             Kind::Message(entry) if field.is_map() => {
-                json!({ "type": "object", "additionalProperties": self.value(entry.map_entry_value_field().kind()) })
+                json!({ "type": "object", "additionalProperties": self.value_schema(entry.map_entry_value_field().kind()) })
             }
-            kind if field.is_list() => json!({ "type": "array", "items": self.value(kind) }),
-            kind => self.value(kind),
+            kind if field.is_list() => json!({ "type": "array", "items": self.value_schema(kind) }),
+            kind => self.value_schema(kind),
         };
         let mut description = self.comment(&field.parent_file(), field.path());
         if let Some(group) = field.containing_oneof().filter(|group| group.fields().len() > 1) {
@@ -212,7 +212,7 @@ impl Schemas {
         schema
     }
 
-    fn value(&mut self, kind: Kind) -> Value {
+    fn value_schema(&mut self, kind: Kind) -> Value {
         match kind {
             Kind::Bool => json!({ "type": "boolean" }),
             Kind::String => json!({ "type": "string" }),
@@ -228,7 +228,7 @@ impl Schemas {
             }
             Kind::Int64 | Kind::Sint64 | Kind::Sfixed64 => json!({ "type": "string", "pattern": "^-?[0-9]{1,19}$" }),
             Kind::Uint64 | Kind::Fixed64 => json!({ "type": "string", "pattern": "^[0-9]{1,20}$" }),
-            Kind::Message(message) => self.message(&message),
+            Kind::Message(message) => self.message_schema(&message),
             Kind::Enum(enum_type) => {
                 let values: Vec<_> = enum_type.values().map(|value| value.name().to_owned()).collect();
                 let mut description = self.comment(&enum_type.parent_file(), enum_type.path()) + "\n";
@@ -239,7 +239,7 @@ impl Schemas {
                 let name = short_name(enum_type.full_name());
                 let schema = json!({ "type": "string", "description": description, "enum": values });
                 self.by_name.insert(name.to_owned(), schema);
-                reference(name)
+                schema_ref(name)
             }
         }
     }

@@ -10,23 +10,30 @@ use tonic::Status;
 use tonic::body::Body;
 
 use crate::format::Format;
-use crate::grpc::{Messages, prefix};
+use crate::grpc::{ResponseMessages, frame_header};
 use crate::{error, response};
 
 /// The flag of the last envelope, which is JSON in either codec.
 const END_OF_STREAM: u8 = 2;
 
 /// Builds the streaming response. The HTTP status is always 200; errors are reported in the last envelope.
-pub(crate) fn respond(opened: Result<Messages, Status>, format: Format, output: MessageDescriptor) -> Response<Body> {
+pub(crate) fn respond(
+    opened: Result<ResponseMessages, Status>,
+    format: Format,
+    output: MessageDescriptor,
+) -> Response<Body> {
     let envelopes = stream::unfold(Some((opened, output)), move |state| async move {
         let (mut opened, output) = state?;
         let next = match &mut opened {
             Ok(messages) => messages.next().await,
             Err(status) => Err(status.clone()),
         };
-        let end = match next.transpose().map(|message| format.write(output.clone(), message?)) {
+        let end = match next
+            .transpose()
+            .map(|message| format.encode_response(output.clone(), message?))
+        {
             Some(Ok(message)) => return Some((Ok(envelope(0, &message)), Some((opened, output)))),
-            Some(Err(status)) => json!({ "error": error::body(&status, false) }),
+            Some(Err(status)) => json!({ "error": error::json_body(&status, false) }),
             None => json!({}),
         };
         Some((
@@ -38,5 +45,5 @@ pub(crate) fn respond(opened: Result<Messages, Status>, format: Format, output: 
 }
 
 fn envelope(flags: u8, message: &[u8]) -> Vec<u8> {
-    [prefix(flags, message).as_slice(), message].concat()
+    [frame_header(flags, message).as_slice(), message].concat()
 }

@@ -161,7 +161,7 @@ async fn equivalent_encodings_make_the_same_call_and_response_includes_defaults(
 async fn serves_and_documents_exactly_the_public_unary_methods() {
     let document = send(Request::get("/openapi.json"), "").await;
     let paths = &document.json()["paths"];
-    for service in crate::json::POOL.services() {
+    for service in crate::json::DESCRIPTOR_POOL.services() {
         for method in service.methods() {
             let path = methods::path(&method);
             let served = methods::is_unary(&method) && !path.contains(".internal.");
@@ -484,7 +484,7 @@ proptest! {
         for (at, byte) in changes {
             *at.get_mut(&mut text) = byte;
         }
-        match crate::json::read(methods::find_by_path(ANNOUNCE).unwrap().input(), &text) {
+        match crate::json::to_protobuf(methods::find_by_path(ANNOUNCE).unwrap().input(), &text) {
             Ok(message) => prop_assert!(pb::AnnounceRequest::decode(message.as_slice()).is_ok()),
             Err(status) => prop_assert_eq!(status.code(), Code::InvalidArgument),
         }

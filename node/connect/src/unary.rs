@@ -21,12 +21,12 @@ pub(crate) async fn call(
     limit: usize,
 ) -> Result<Response<Body>, Status> {
     let format = Format::from_headers(&request.headers, false)?;
-    let message = format.read(method.input(), body, limit);
+    let message = format.read_request(method.input(), body, limit);
     let mut messages = grpc::call(services, request, &methods::path(method), timeout, message).await?;
     let message = messages.next().await?;
     let message = message.ok_or_else(|| Status::internal("the method returned no response"))?;
     Ok(response::build(
         format.content_type,
-        format.write(method.output(), message)?.into(),
+        format.encode_response(method.output(), message)?.into(),
     ))
 }

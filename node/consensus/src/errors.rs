@@ -95,7 +95,7 @@ pub enum OpenError {
 
 /// The reason that a command was definitely not applied.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Reason {
+pub enum NotAppliedReason {
     /// The proposal queue is full.
     Overloaded,
     /// There is no leader, or the leader is unreachable or has no quorum.
@@ -110,27 +110,30 @@ pub enum Reason {
     Unreadable,
 }
 
-impl Reason {
+#[doc(hidden)]
+pub use self::NotAppliedReason as Reason;
+
+impl NotAppliedReason {
     /// Returns the stable error code.
     pub fn as_str(self) -> &'static str {
         match self {
-            Reason::Overloaded => "OVERLOADED",
-            Reason::NoLeader => "NO_LEADER",
-            Reason::NoQuorum => "NO_QUORUM",
-            Reason::Deadline => "DEADLINE_BEFORE_SUBMIT",
-            Reason::TooLarge => "COMMAND_TOO_LARGE",
-            Reason::Unreadable => "COMMAND_UNREADABLE",
+            NotAppliedReason::Overloaded => "OVERLOADED",
+            NotAppliedReason::NoLeader => "NO_LEADER",
+            NotAppliedReason::NoQuorum => "NO_QUORUM",
+            NotAppliedReason::Deadline => "DEADLINE_BEFORE_SUBMIT",
+            NotAppliedReason::TooLarge => "COMMAND_TOO_LARGE",
+            NotAppliedReason::Unreadable => "COMMAND_UNREADABLE",
         }
     }
 
     pub(crate) fn parse(text: &str) -> Option<Self> {
         [
-            Reason::Overloaded,
-            Reason::NoLeader,
-            Reason::NoQuorum,
-            Reason::Deadline,
-            Reason::TooLarge,
-            Reason::Unreadable,
+            NotAppliedReason::Overloaded,
+            NotAppliedReason::NoLeader,
+            NotAppliedReason::NoQuorum,
+            NotAppliedReason::Deadline,
+            NotAppliedReason::TooLarge,
+            NotAppliedReason::Unreadable,
         ]
         .into_iter()
         .find(|reason| reason.as_str() == text)
@@ -144,7 +147,7 @@ pub enum ProposeError {
     #[error("not applied ({}): {detail}; {}", reason.as_str(), retry_advice(*retry_after))]
     NotApplied {
         /// The machine-readable cause.
-        reason: Reason,
+        reason: NotAppliedReason,
         /// A human-readable explanation.
         detail: String,
         /// Suggested delay before retrying. Zero means that a retry cannot succeed.
@@ -183,11 +186,13 @@ impl OpenError {
 }
 
 impl ProposeError {
-    pub(crate) fn not_applied(reason: Reason, detail: impl Into<String>) -> Self {
+    pub(crate) fn not_applied(reason: NotAppliedReason, detail: impl Into<String>) -> Self {
         let retry_after = match reason {
-            Reason::Overloaded => Duration::from_millis(50),
-            Reason::NoLeader | Reason::NoQuorum | Reason::Deadline => Duration::from_millis(100),
-            Reason::TooLarge | Reason::Unreadable => Duration::ZERO,
+            NotAppliedReason::Overloaded => Duration::from_millis(50),
+            NotAppliedReason::NoLeader | NotAppliedReason::NoQuorum | NotAppliedReason::Deadline => {
+                Duration::from_millis(100)
+            }
+            NotAppliedReason::TooLarge | NotAppliedReason::Unreadable => Duration::ZERO,
         };
         ProposeError::NotApplied {
             reason,
@@ -294,9 +299,9 @@ mod tests {
 
     #[test]
     fn only_transient_errors_suggest_a_retry() {
-        let permanent = ProposeError::not_applied(Reason::TooLarge, "it has 5 bytes").to_string();
+        let permanent = ProposeError::not_applied(NotAppliedReason::TooLarge, "it has 5 bytes").to_string();
         assert!(!permanent.contains("try again"), "{permanent}");
-        let transient = ProposeError::not_applied(Reason::Overloaded, "full").to_string();
+        let transient = ProposeError::not_applied(NotAppliedReason::Overloaded, "full").to_string();
         assert!(transient.ends_with("try again in 50 ms"), "{transient}");
     }
 

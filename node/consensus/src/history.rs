@@ -14,18 +14,18 @@ use std::sync::Arc;
 use bytes::Bytes;
 use portcullis_domain::id::Digest;
 use portcullis_domain::ledger::Ledger;
-use portcullis_domain::replica_placement::{Mention, mentioned};
+use portcullis_domain::replica_placement::{ReadingEvent, decode_reading_event};
 use portcullis_domain::version::Rule;
 
 use crate::blobs::Blobs;
 use crate::decision_log::bundle::{BUNDLE_LEAVES, Bundle};
 use crate::decision_log::bundle_store::BundleStore;
-use crate::decision_log::head_of;
+use crate::decision_log::log_size_and_root;
 use crate::raft_log::types::{Member, Membership, StoredMembership, log_id};
 use crate::settings::Settings;
 use crate::snapshots::content::SnapshotContent;
 use crate::snapshots::{SnapshotError, Snapshots};
-use crate::storage::data_folder::{DataFolder, DataFolderError, owner_of};
+use crate::storage::data_folder::{DataFolder, DataFolderError, data_folder_owner};
 use crate::storage::disk::Disk;
 
 /// Number of bundles that are written and synced together.
@@ -87,7 +87,11 @@ impl HistoryWriter {
     pub fn create(settings: &Settings) -> Result<Self, HistoryError> {
         let disk = &settings.disk;
         let data_folder = DataFolder::open(disk, &settings.folder, settings.cluster, settings.node)?;
-        for folder in [data_folder.bundles(), data_folder.snapshots(), data_folder.raft()] {
+        for folder in [
+            data_folder.bundle_dir(),
+            data_folder.snapshot_dir(),
+            data_folder.raft_dir(),
+        ] {
             if !disk.list(&folder)?.is_empty() {
                 return Err(HistoryError::NotEmpty {
                     folder: settings.folder.clone(),
@@ -95,8 +99,8 @@ impl HistoryWriter {
             }
         }
         Ok(HistoryWriter {
-            bundles: BundleStore::open(Arc::clone(disk), data_folder.bundles())?,
-            snapshots: Snapshots::new(Arc::clone(disk), data_folder.snapshots(), settings.cluster),
+            bundles: BundleStore::open(Arc::clone(disk), data_folder.bundle_dir())?,
+            snapshots: Snapshots::new(Arc::clone(disk), data_folder.snapshot_dir(), settings.cluster),
             data_folder,
             roots: Vec::new(),
             pending_bundles: Vec::new(),
@@ -109,8 +113,8 @@ impl HistoryWriter {
     ///
     /// # Errors
     /// Same as `create`. Also fails if a bundle is missing from the reader's directory.
-    pub fn continuing(settings: &Settings, reader: &HistoryReader) -> Result<Self, HistoryError> {
-        let mut names = (0..reader.bundles()).map(Bundle::file_name);
+    pub fn continue_from(settings: &Settings, reader: &HistoryReader) -> Result<Self, HistoryError> {
+        let mut names = (0..reader.bundle_count()).map(Bundle::file_name);
         if let Some(name) = names.find(|name| !reader.disk.exists(&reader.folder.join("tlog").join(name))) {
             let message = format!(
                 "the decision log is incomplete: tlog/{name} is missing; copy it from a backup, or restore one"
@@ -118,10 +122,15 @@ impl HistoryWriter {
             return Err(io::Error::new(io::ErrorKind::NotFound, message).into());
         }
         Ok(Self {
-            roots: reader.content.roots.clone(),
-            unbundled_leaves: reader.content.open_leaves.clone(),
+            roots: reader.content.bundle_roots.clone(),
+            unbundled_leaves: reader.content.unbundled_leaves.clone(),
             ..Self::create(settings)?
         })
+    }
+
+    #[doc(hidden)]
+    pub fn continuing(settings: &Settings, reader: &HistoryReader) -> Result<Self, HistoryError> {
+        Self::continue_from(settings, reader)
     }
 
     /// Number of leaves so far.
@@ -162,18 +171,18 @@ impl HistoryWriter {
     /// Fails if the leaves do not match the ledger, or on a disk error.
     pub fn finish(mut self, ledger: &Ledger, members: BTreeMap<u64, Member>) -> Result<(), HistoryError> {
         self.flush_bundles()?;
-        let (size, _) = head_of(ledger);
+        let (size, _) = log_size_and_root(ledger);
         // Use a synthetic log id: one Raft entry per leaf, in the term before the first election.
-        let last = Some(log_id(0, 0, size));
+        let last_log_id = Some(log_id(0, 0, size));
         let voters: BTreeSet<u64> = members.keys().copied().collect();
         let membership =
             Membership::new(vec![voters], members).map_err(|error| HistoryError::Members(error.to_string()))?;
         self.snapshots.write(&SnapshotContent {
-            last,
-            membership: StoredMembership::new(last, membership),
+            last_log_id,
+            membership: StoredMembership::new(last_log_id, membership),
             ledger: ledger.clone(),
-            roots: self.roots,
-            open_leaves: self.unbundled_leaves,
+            bundle_roots: self.roots,
+            unbundled_leaves: self.unbundled_leaves,
         })?;
         drop(self.data_folder);
         Ok(())
@@ -212,7 +221,7 @@ impl HistoryReader {
         let no_snapshot = || HistoryError::NoSnapshot {
             folder: folder.to_owned(),
         };
-        let (cluster, _) = owner_of(&*disk, folder).ok_or_else(no_snapshot)?;
+        let (cluster, _) = data_folder_owner(&*disk, folder).ok_or_else(no_snapshot)?;
         let newest = Snapshots::new(Arc::clone(&disk), folder.join("snap"), cluster).newest()?;
         let is_newest = newest.damaged.is_empty();
         let content = match (newest.snapshot, newest.damaged.into_iter().next()) {
@@ -237,7 +246,7 @@ impl HistoryReader {
 
     /// Returns the log's size and Merkle root.
     pub fn head(&self) -> (u64, Digest) {
-        head_of(&self.content.ledger)
+        log_size_and_root(&self.content.ledger)
     }
 
     /// Iterates over entry numbers and leaves in order, starting at `from`. Each bundle is fully verified against the
@@ -272,50 +281,73 @@ impl HistoryReader {
     }
 
     /// Returns `false` if the reader fell back to an older snapshot because the newest is damaged.
-    pub fn is_of_newest_snapshot(&self) -> bool {
+    pub fn uses_newest_snapshot(&self) -> bool {
         self.uses_newest_snapshot
     }
 
+    #[doc(hidden)]
+    pub fn is_of_newest_snapshot(&self) -> bool {
+        self.uses_newest_snapshot()
+    }
+
     /// Returns the number of full bundles.
+    pub fn bundle_count(&self) -> u64 {
+        self.content.bundle_roots.len() as u64
+    }
+
+    #[doc(hidden)]
     pub fn bundles(&self) -> u64 {
-        self.content.roots.len() as u64
+        self.bundle_count()
     }
 
     /// Checks a full bundle against the root of the log, and returns its path relative to the data directory.
     ///
     /// # Errors
     /// Fails if the bundle is missing or damaged.
-    pub fn verified_bundle(&self, number: u64) -> Result<String, HistoryError> {
-        let root = self.content.roots.get(number as usize);
+    pub fn verified_bundle_path(&self, number: u64) -> Result<String, HistoryError> {
+        let root = self.content.bundle_roots.get(number as usize);
         let root = root.ok_or_else(|| io::Error::other(format!("the log has no bundle {number}")))?;
         self.bundles.verify(number, *root)?;
         Ok(format!("tlog/{}", Bundle::file_name(number)))
     }
 
+    #[doc(hidden)]
+    pub fn verified_bundle(&self, number: u64) -> Result<String, HistoryError> {
+        self.verified_bundle_path(number)
+    }
+
     /// Returns the leaves of a full bundle, or of the partial bundle at the end of the log.
     fn bundle_leaves(&self, number: u64) -> io::Result<Vec<Bytes>> {
-        match self.content.roots.get(number as usize) {
+        match self.content.bundle_roots.get(number as usize) {
             Some(root) => self.bundles.verify(number, *root)?.leaves(),
-            None if number == self.content.roots.len() as u64 => Ok(self.content.open_leaves.clone()),
+            None if number == self.content.bundle_roots.len() as u64 => Ok(self.content.unbundled_leaves.clone()),
             None => Ok(Vec::new()),
         }
     }
 
     /// Iterates over the log's references to raw readings.
-    fn mentions(&self) -> impl Iterator<Item = Result<Mention, HistoryError>> + '_ {
-        self.mentions_in(0..u64::MAX)
+    fn reading_refs(&self) -> impl Iterator<Item = Result<ReadingEvent, HistoryError>> + '_ {
+        self.reading_refs_in(0..u64::MAX)
     }
 
     /// Iterates over the references to raw readings in a range of entries.
-    pub fn mentions_in(&self, entries: Range<u64>) -> impl Iterator<Item = Result<Mention, HistoryError>> + '_ {
+    pub fn reading_refs_in(
+        &self,
+        entries: Range<u64>,
+    ) -> impl Iterator<Item = Result<ReadingEvent, HistoryError>> + '_ {
         let count = usize::try_from(entries.end.saturating_sub(entries.start)).unwrap_or(usize::MAX);
         self.leaves(entries.start).take(count).filter_map(|leaf| {
-            let mention = leaf.and_then(|(entry, leaf)| {
-                let mention = mentioned(&leaf);
-                mention.map_err(|error| io::Error::other(format!("entry {entry}: {error}")).into())
+            let reading_ref = leaf.and_then(|(entry, leaf)| {
+                let reading_ref = decode_reading_event(&leaf);
+                reading_ref.map_err(|error| io::Error::other(format!("entry {entry}: {error}")).into())
             });
-            mention.transpose()
+            reading_ref.transpose()
         })
+    }
+
+    #[doc(hidden)]
+    pub fn mentions_in(&self, entries: Range<u64>) -> impl Iterator<Item = Result<ReadingEvent, HistoryError>> + '_ {
+        self.reading_refs_in(entries)
     }
 
     /// Counts the retained raw readings that the log references, and lists those missing from the directory. Reads all
@@ -323,20 +355,20 @@ impl HistoryReader {
     ///
     /// # Errors
     /// Fails if a bundle is missing or damaged, or the blob store cannot be read.
-    pub fn readings(&self) -> Result<ReferencedReadings, HistoryError> {
+    pub fn referenced_readings(&self) -> Result<ReferencedReadings, HistoryError> {
         let blobs = self.blobs()?;
         let inventory = blobs.inventory()?;
         let mut readings = ReferencedReadings::default();
         let mut deleted = BTreeSet::new();
         if self.ledger().has_deleted_readings() {
-            for mention in self.mentions() {
-                if let Mention::Deleted { inspections, .. } = mention? {
+            for reading_ref in self.reading_refs() {
+                if let ReadingEvent::Deleted { inspections, .. } = reading_ref? {
                     deleted.extend(inspections);
                 }
             }
         }
-        for mention in self.mentions() {
-            let Mention::Recorded(inspection, digests) = mention? else {
+        for reading_ref in self.reading_refs() {
+            let ReadingEvent::Recorded(inspection, digests) = reading_ref? else {
                 continue;
             };
             if deleted.contains(&inspection) {
@@ -352,12 +384,17 @@ impl HistoryReader {
         Ok(readings)
     }
 
+    #[doc(hidden)]
+    pub fn readings(&self) -> Result<ReferencedReadings, HistoryError> {
+        self.referenced_readings()
+    }
+
     /// Adds readings to the directory. Each must be paired with its SHA-256.
     ///
     /// # Errors
     /// Fails on a disk error.
     pub fn add_readings(&self, readings: Vec<(Digest, Bytes)>) -> Result<(), HistoryError> {
-        Ok(self.blobs()?.add(readings)?)
+        Ok(self.blobs()?.put_blocking(readings)?)
     }
 
     fn blobs(&self) -> io::Result<Blobs> {
@@ -375,7 +412,7 @@ impl HistoryReader {
     /// # Errors
     /// Fails at the first missing or damaged bundle. The error includes a remedy.
     pub fn verify(&self) -> Result<(), HistoryError> {
-        for (number, root) in (0..).zip(&self.content.roots) {
+        for (number, root) in (0..).zip(&self.content.bundle_roots) {
             self.bundles.verify(number, *root)?;
         }
         // The leaves after the last full bundle were verified when the snapshot was loaded.
@@ -401,7 +438,7 @@ impl StoredReadings {
     /// # Errors
     /// Fails on a disk error.
     pub fn add(&self, readings: Vec<(Digest, Bytes)>) -> io::Result<()> {
-        self.0.add(readings)
+        self.0.put_blocking(readings)
     }
 
     /// Returns the readings stored under `digest`, or `None` if they are missing or damaged.

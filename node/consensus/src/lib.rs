@@ -53,13 +53,27 @@ mod storage;
 #[doc(hidden)]
 pub use self::LogCoverage as Holding;
 #[doc(hidden)]
+pub use self::MAX_BLOB_BYTES as BLOB_BYTES;
+#[doc(hidden)]
+pub use self::MAX_MESSAGE_BYTES as MESSAGE_BYTES;
+#[doc(hidden)]
+pub use self::NotAppliedReason as Reason;
+#[doc(hidden)]
 pub use self::QueuePermit as Room;
+#[doc(hidden)]
+pub use self::ReadingReplicationStatus as Copies;
 #[doc(hidden)]
 pub use self::ReferencedReadings as NamedReadings;
 #[doc(hidden)]
+pub use self::RootComparison as Agreement;
+#[doc(hidden)]
+pub use self::StoreOpener as OpenStore;
+#[doc(hidden)]
+pub use self::data_folder_owner as owner_of;
+#[doc(hidden)]
 pub use self::tuned_endpoint as tuned;
 pub use blobs::derived::{DerivedReadings, blob_key};
-pub use blobs::pack::BLOB_BYTES;
+pub use blobs::pack::MAX_BLOB_BYTES;
 pub use consensus::Consensus;
 pub use consensus::log_coverage::LogCoverage;
 pub use consensus::proof::Proof;
@@ -67,26 +81,26 @@ pub use consensus::read::Consistency;
 pub use consensus::status::Status;
 pub use decision_log::leaf_cache::LeafCache;
 pub use decision_log::load::LogLoad;
-pub use errors::{ChangeError, OpenError, ProposeError, ReadError, Reason};
+pub use errors::{ChangeError, NotAppliedReason, OpenError, ProposeError, ReadError};
 pub use history::{HistoryError, HistoryReader, HistoryWriter, ReferencedReadings, StoredReadings};
 pub use index::state_store::{StateBatch, StateStore};
-pub use index::{OpenStore, sled_opener};
+pub use index::{StoreOpener, sled_opener};
 pub use network::leadership::Leadership;
-pub use network::peers::{Connector, MESSAGE_BYTES, tcp_connector, tuned_endpoint};
+pub use network::peers::{Connector, MAX_MESSAGE_BYTES, tcp_connector, tuned_endpoint};
 pub use proposals::append::Clock;
 pub use proposals::queue::QueuePermit;
 pub use proposals::stages::{CommitStages, StageTime};
 pub use raft_log::settings::LogSettings;
 pub use raft_log::types::Member;
-pub use readings::Copies;
+pub use readings::ReadingReplicationStatus;
 pub use settings::{Settings, Timing};
 pub use snapshots::SnapshotError;
 pub use state::checkpoint::Checkpoint;
 pub use state::current_ledger::View;
 pub use state::members::Members;
-pub use state::roots::Agreement;
+pub use state::roots::RootComparison;
 pub use storage::blocking::Blocking;
-pub use storage::data_folder::{DataFolderError, FORMAT, owner_of};
+pub use storage::data_folder::{DataFolderError, FORMAT, data_folder_owner};
 pub use storage::disk::{Disk, DiskFile, Lock, RandomAccess, StdDisk};
 pub use storage::incarnation::incarnation_of;
 

@@ -9,7 +9,7 @@ use openraft::{Config, SnapshotPolicy};
 use portcullis_domain::id::ClusterId;
 
 use crate::errors::OpenError;
-use crate::index::{OpenStore, sled_opener};
+use crate::index::{StoreOpener, sled_opener};
 use crate::proposals::append::Clock;
 use crate::raft_log::settings::LogSettings;
 use crate::storage::blocking::Blocking;
@@ -91,7 +91,7 @@ pub struct Settings {
     /// message. Must never be set for a cluster member.
     pub commit_whole_log: bool,
     /// Opens the index store.
-    pub open_store: OpenStore,
+    pub open_store: StoreOpener,
 }
 
 impl fmt::Debug for Settings {
@@ -138,11 +138,11 @@ impl Settings {
         }
         // Replicated entries replace heartbeats, unless that could trigger a follower's election timeout.
         let margin = (heartbeat / 5).max(1);
-        let suppress = election_min > 2 * heartbeat + margin;
+        let suppress_heartbeats = election_min > 2 * heartbeat + margin;
         Config {
             cluster_name: self.cluster.to_string(),
             heartbeat_interval: heartbeat,
-            heartbeat_min_interval: suppress.then_some(heartbeat),
+            heartbeat_min_interval: suppress_heartbeats.then_some(heartbeat),
             election_timeout_min: election_min,
             election_timeout_max: election_max,
             enable_pre_vote: Some(true),

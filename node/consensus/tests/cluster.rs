@@ -17,8 +17,8 @@ use std::time::{Duration, Instant};
 
 use futures::StreamExt;
 use portcullis_consensus::{
-    Agreement, ChangeError, Consensus, Consistency, Member, OpenError, ProposeError, ReadError, Reason, Settings,
-    StdDisk, tcp_connector,
+    ChangeError, Consensus, Consistency, Member, NotAppliedReason, OpenError, ProposeError, ReadError, RootComparison,
+    Settings, StdDisk, tcp_connector,
 };
 use portcullis_domain::command::{ClusterCommand, Command, CommandBody};
 use portcullis_domain::id::{BootId, ClusterId, Digest, InspectionNo, NodeId, Timestamp};
@@ -123,13 +123,13 @@ impl Cluster {
             .enumerate()
             .map(|(index, address)| (index as u64 + 1, Member::new(address.to_string())))
             .collect();
-        cluster.at(0).initialize(members.clone()).await.unwrap();
-        cluster.at(0).initialize(members).await.unwrap();
+        cluster.node(0).initialize(members.clone()).await.unwrap();
+        cluster.node(0).initialize(members).await.unwrap();
         let bootstrap = ClusterCommand::Found {
             cluster: CLUSTER,
-            policy: Policy::first().into(),
+            policy: Policy::initial().into(),
         };
-        propose(cluster.at(0), bootstrap).await.unwrap();
+        propose(cluster.node(0), bootstrap).await.unwrap();
         cluster
     }
 
@@ -155,7 +155,7 @@ impl Cluster {
         self.nodes[index].take().unwrap().kill().await;
     }
 
-    fn at(&self, at: usize) -> &Consensus {
+    fn node(&self, at: usize) -> &Consensus {
         &self.nodes[at].as_ref().unwrap().consensus
     }
 
@@ -176,7 +176,7 @@ impl Cluster {
 
     /// Waits until all running nodes have caught up with the node at `index`, and asserts that their log roots agree.
     async fn assert_converged(&self, index: usize) {
-        let view = self.at(index).view();
+        let view = self.node(index).view();
         for node in self.running() {
             eventually("the replica catches up", || {
                 (node.view().log_size >= view.log_size).then_some(())
@@ -185,7 +185,7 @@ impl Cluster {
             if node.view().log_size == view.log_size {
                 assert_eq!(node.view().root, view.root);
             }
-            assert_ne!(node.check_root(view.log_size, &view.root), Agreement::Different);
+            assert_ne!(node.check_root(view.log_size, &view.root), RootComparison::Different);
         }
     }
 }
@@ -234,7 +234,7 @@ async fn propose_node_ups(node: &Consensus, numbers: std::ops::Range<u64>) {
 
 /// Forces a snapshot, because automatic snapshots are deferred under load.
 async fn take_snapshot(node: &Consensus) {
-    let taken = tokio::time::timeout(DEADLINE, node.snapshot()).await;
+    let taken = tokio::time::timeout(DEADLINE, node.take_snapshot()).await;
     taken.expect("the snapshot timed out").unwrap();
 }
 
@@ -261,33 +261,33 @@ fn newest_file(folder: &Path) -> PathBuf {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn restart_preserves_the_log_and_follow_resumes_without_a_gap() {
+async fn restart_preserves_the_log_and_streaming_resumes_without_a_gap() {
     let mut cluster = Cluster::bootstrap(1).await;
     for round in 0..120 {
-        propose_node_ups(cluster.at(0), round * 5..(round + 1) * 5).await;
+        propose_node_ups(cluster.node(0), round * 5..(round + 1) * 5).await;
         if [60, 110].contains(&round) {
-            take_snapshot(cluster.at(0)).await;
+            take_snapshot(cluster.node(0)).await;
         }
     }
-    let node = cluster.at(0);
+    let node = cluster.node(0);
     eventually("a snapshot is taken and the log purged", || node.status().purged).await;
     let (size, root) = (node.view().log_size, node.view().root);
     assert_eq!(size, 601);
     let before = all_entries(node).await;
-    let followed: Vec<_> = node.follow(0).take(300).collect().await;
+    let streamed: Vec<_> = node.stream_entries(0).take(300).collect().await;
 
     cluster.kill(0).await;
     cluster.start(0).await;
-    let node = cluster.at(0);
+    let node = cluster.node(0);
     node.read(Consistency::Quorum).await.unwrap();
     assert_eq!((node.view().log_size, node.view().root), (size, root));
     assert_eq!(node.view().ledger.nodes().count(), 600);
     assert_eq!(all_entries(node).await, before);
 
-    let rest = node.follow(300);
+    let rest = node.stream_entries(300);
     propose_node_ups(node, 1000..1300).await;
     let rest: Vec<_> = rest.take(601).collect().await;
-    let numbers: Vec<u64> = followed
+    let numbers: Vec<u64> = streamed
         .iter()
         .chain(&rest)
         .map(|entry| entry.as_ref().unwrap().0)
@@ -302,7 +302,7 @@ async fn restart_preserves_the_log_and_follow_resumes_without_a_gap() {
     ));
     cluster.kill(0).await;
     cluster.start(0).await;
-    let view = cluster.at(0).read(Consistency::Quorum).await.unwrap();
+    let view = cluster.node(0).read(Consistency::Quorum).await.unwrap();
     assert_eq!(view.log_size, 901);
 }
 
@@ -316,7 +316,7 @@ async fn losing_the_leader_loses_no_acknowledged_command() {
     let stop = Arc::new(AtomicBool::new(false));
     let mut writers = Vec::new();
     for index in 0..3 {
-        let node = cluster.at(index).clone();
+        let node = cluster.node(index).clone();
         let stop = Arc::clone(&stop);
         writers.push(tokio::spawn(async move {
             let mut acknowledged = Vec::new();
@@ -332,7 +332,7 @@ async fn losing_the_leader_loses_no_acknowledged_command() {
             acknowledged
         }));
     }
-    let watched = cluster.at(survivors[0]).clone();
+    let watched = cluster.node(survivors[0]).clone();
     let target_size = watched.view().log_size + 200;
     eventually("commands are applied", || {
         (watched.view().log_size > target_size).then_some(())
@@ -343,7 +343,7 @@ async fn losing_the_leader_loses_no_acknowledged_command() {
     cluster.kill(leader).await;
     let new_leader = cluster.leader().await;
     assert_ne!(new_leader, leader);
-    let size = cluster.at(new_leader).view().log_size;
+    let size = cluster.node(new_leader).view().log_size;
     eventually("commands are applied again", || {
         (watched.view().log_size > size + 100).then_some(())
     })
@@ -377,7 +377,7 @@ async fn losing_the_leader_loses_no_acknowledged_command() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn snapshot_requested_during_another_includes_newer_entries() {
     let cluster = Cluster::bootstrap(1).await;
-    let node = cluster.at(0);
+    let node = cluster.node(0);
     for round in 0..20 {
         propose_node_ups(node, round * 2..round * 2 + 1).await;
         let later = async {
@@ -397,12 +397,12 @@ async fn lagging_node_receives_a_snapshot_and_missing_bundles() {
     let lagging = (leader + 1) % 3;
     cluster.kill(lagging).await;
     for round in 0..200 {
-        propose_node_ups(cluster.at(leader), round * 60..(round + 1) * 60).await;
+        propose_node_ups(cluster.node(leader), round * 60..(round + 1) * 60).await;
         if [100, 190].contains(&round) {
-            take_snapshot(cluster.at(leader)).await;
+            take_snapshot(cluster.node(leader)).await;
         }
     }
-    let node = cluster.at(leader);
+    let node = cluster.node(leader);
     eventually("the log is purged", || node.status().purged.filter(|index| *index > 60)).await;
     let content = bytes::Bytes::from(vec![7; 3_000_000]);
     let digest = Digest::of(&content);
@@ -412,20 +412,20 @@ async fn lagging_node_receives_a_snapshot_and_missing_bundles() {
 
     cluster.start(lagging).await;
     cluster.assert_converged(leader).await;
-    let restarted = cluster.at(lagging);
+    let restarted = cluster.node(lagging);
     assert!(restarted.status().snapshot.is_some());
     assert_eq!(restarted.log_coverage().bundles, 2);
     assert_eq!(restarted.reading(digest).await.unwrap().unwrap().len(), 3_000_000);
-    assert_eq!(all_entries(restarted).await, all_entries(cluster.at(leader)).await);
+    assert_eq!(all_entries(restarted).await, all_entries(cluster.node(leader)).await);
     eventually("all bundles are fetched", || {
         restarted.status().missing_bundle.is_none().then_some(())
     })
     .await;
     for node in 1..=3 {
-        let holding = cluster.at(leader).log_coverage_of(node, DEADLINE).await.unwrap();
-        assert!(holding.is_complete() && holding.bundles == 2, "{holding:?}");
+        let coverage = cluster.node(leader).log_coverage_of(node, DEADLINE).await.unwrap();
+        assert!(coverage.is_complete() && coverage.bundles == 2, "{coverage:?}");
     }
-    let error = cluster.at(leader).log_coverage_of(9, DEADLINE).await.unwrap_err();
+    let error = cluster.node(leader).log_coverage_of(9, DEADLINE).await.unwrap_err();
     assert!(error.contains("node 9 is not a member"), "{error}");
     eventually("the index is complete", || {
         (restarted.status().indexed == 12_001).then_some(())
@@ -434,13 +434,13 @@ async fn lagging_node_receives_a_snapshot_and_missing_bundles() {
 
     // The restarted node can serve as the leader.
     cluster
-        .at(leader)
+        .node(leader)
         .transfer_leader(lagging as u64 + 1, DEADLINE)
         .await
         .unwrap();
     assert_eq!(cluster.leader().await, lagging);
-    propose_node_ups(cluster.at(leader), 50_000..50_010).await;
-    let view = cluster.at((leader + 2) % 3).read(Consistency::Quorum).await.unwrap();
+    propose_node_ups(cluster.node(leader), 50_000..50_010).await;
+    let view = cluster.node((leader + 2) % 3).read(Consistency::Quorum).await.unwrap();
     assert!(view.ledger.node(NodeId(50_009)).is_some());
 }
 
@@ -448,12 +448,12 @@ async fn lagging_node_receives_a_snapshot_and_missing_bundles() {
 async fn without_a_quorum_requests_fail_promptly_and_nothing_is_applied() {
     let mut cluster = Cluster::bootstrap(3).await;
     let leader = cluster.leader().await;
-    propose_node_ups(cluster.at((leader + 1) % 3), 1..50).await;
-    let size = cluster.at(leader).read(Consistency::Quorum).await.unwrap().log_size;
-    for at in [(leader + 1) % 3, (leader + 2) % 3] {
-        cluster.kill(at).await;
+    propose_node_ups(cluster.node((leader + 1) % 3), 1..50).await;
+    let size = cluster.node(leader).read(Consistency::Quorum).await.unwrap().log_size;
+    for index in [(leader + 1) % 3, (leader + 2) % 3] {
+        cluster.kill(index).await;
     }
-    let node = cluster.at(leader);
+    let node = cluster.node(leader);
     let start = Instant::now();
     let results = node
         .propose_within(
@@ -465,7 +465,7 @@ async fn without_a_quorum_requests_fail_promptly_and_nothing_is_applied() {
         result,
         Err(ProposeError::Unknown { .. }
             | ProposeError::NotApplied {
-                reason: Reason::NoLeader,
+                reason: NotAppliedReason::NoLeader,
                 ..
             })
     )));
@@ -481,7 +481,7 @@ async fn without_a_quorum_requests_fail_promptly_and_nothing_is_applied() {
         matches!(
             &result[0],
             Err(ProposeError::NotApplied {
-                reason: Reason::NoQuorum | Reason::NoLeader,
+                reason: NotAppliedReason::NoQuorum | NotAppliedReason::NoLeader,
                 ..
             })
         ),
@@ -504,13 +504,13 @@ async fn without_a_leader_reads_fail_at_their_timeout() {
     let mut cluster = Cluster::bootstrap(3).await;
     let leader = cluster.leader().await;
     let survivor = (leader + 1) % 3;
-    for at in [leader, (leader + 2) % 3] {
-        cluster.kill(at).await;
+    for index in [leader, (leader + 2) % 3] {
+        cluster.kill(index).await;
     }
     let timeout = Duration::from_millis(200);
     for consistency in [Consistency::Lease, Consistency::Quorum] {
         let sent_at = Instant::now();
-        let result = cluster.at(survivor).read_within(consistency, timeout).await;
+        let result = cluster.node(survivor).read_within(consistency, timeout).await;
         assert!(
             matches!(result, Err(ReadError::NoQuorum { waited }) if waited >= timeout),
             "{result:?}"
@@ -539,17 +539,17 @@ async fn full_queue_rejects_commands_as_overloaded() {
         node.consensus.propose_within(commands(0..3), timeout),
         node.consensus.propose_within(commands(3..6), timeout),
     );
-    let reasons = |results: Vec<Result<Outcome, ProposeError>>| -> Vec<Reason> {
+    let reasons = |results: Vec<Result<Outcome, ProposeError>>| -> Vec<NotAppliedReason> {
         let reason = |result| match result {
             Err(ProposeError::NotApplied { reason, .. }) => reason,
             other => panic!("{other:?}"),
         };
         results.into_iter().map(reason).collect()
     };
-    assert_eq!(reasons(waiting), [Reason::NoLeader; 3]);
+    assert_eq!(reasons(waiting), [NotAppliedReason::NoLeader; 3]);
     assert_eq!(
         reasons(refused),
-        [Reason::Overloaded; 3],
+        [NotAppliedReason::Overloaded; 3],
         "a batch is queued atomically"
     );
 }
@@ -558,7 +558,7 @@ async fn full_queue_rejects_commands_as_overloaded() {
 async fn a_node_joins_as_a_learner_becomes_a_voter_and_another_leaves() {
     let mut cluster = Cluster::bootstrap(3).await;
     let leader = cluster.leader().await;
-    propose_node_ups(cluster.at(leader), 0..300).await;
+    propose_node_ups(cluster.node(leader), 0..300).await;
 
     let listener = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
     cluster.addresses.push(listener.local_addr().unwrap());
@@ -567,8 +567,8 @@ async fn a_node_joins_as_a_learner_becomes_a_voter_and_another_leaves() {
     cluster.nodes.push(None);
     cluster.start(3).await;
     let member = Member::new(cluster.addresses[3].to_string());
-    let node = cluster.at(leader);
-    let follower = cluster.at((leader + 1) % 3);
+    let node = cluster.node(leader);
+    let follower = cluster.node((leader + 1) % 3);
     assert!(follower.add_learner(4, member.clone(), DEADLINE).await.is_err());
     node.add_learner(4, member, DEADLINE).await.unwrap();
     assert!(node.status().learners.contains_key(&4));
@@ -577,9 +577,9 @@ async fn a_node_joins_as_a_learner_becomes_a_voter_and_another_leaves() {
     let voters: BTreeSet<u64> = (1..=4).filter(|id| *id != leaving).collect();
     node.set_voters(voters.clone(), DEADLINE).await.unwrap();
     cluster.kill(leaving as usize - 1).await;
-    let node = cluster.at(leader);
+    let node = cluster.node(leader);
     propose_node_ups(node, 300..600).await;
-    let joined = cluster.at(3);
+    let joined = cluster.node(3);
     let view = joined.read(Consistency::Quorum).await.unwrap();
     assert_eq!(view.ledger.nodes().count(), 600);
     assert_eq!(joined.status().voters.into_keys().collect::<BTreeSet<_>>(), voters);
@@ -594,7 +594,7 @@ async fn leadership_transfer_fails_no_request() {
     let stop = Arc::new(AtomicBool::new(false));
     let writers: Vec<_> = (0..6_u64)
         .map(|writer| {
-            let (node, stopped) = (cluster.at(writer as usize % 3).clone(), Arc::clone(&stop));
+            let (node, stopped) = (cluster.node(writer as usize % 3).clone(), Arc::clone(&stop));
             tokio::spawn(async move {
                 let (mut written, mut longest) = (0, Duration::ZERO);
                 while !stopped.load(Ordering::Relaxed) {
@@ -611,7 +611,7 @@ async fn leadership_transfer_fails_no_request() {
             })
         })
         .collect();
-    let observer = cluster.at(0);
+    let observer = cluster.node(0);
     for _ in 0..ROUNDS {
         let size = observer.view().log_size;
         eventually("commands are applied", || {
@@ -620,7 +620,7 @@ async fn leadership_transfer_fails_no_request() {
         .await;
         let to = (leader + 1) % 3;
         // An error would mean that the transfer failed and a timeout had to resolve it.
-        let transferred = cluster.at(leader).transfer_leader(to as u64 + 1, DEADLINE).await;
+        let transferred = cluster.node(leader).transfer_leader(to as u64 + 1, DEADLINE).await;
         transferred.unwrap();
         leader = to;
     }
@@ -645,12 +645,12 @@ async fn leadership_transfer_to_a_dead_node_ends_at_the_next_election() {
     let leader = cluster.leader().await;
     let (dead, other) = ((leader + 1) % 3, (leader + 2) % 3);
     eventually("the follower has caught up", || {
-        let status = cluster.at(leader).status();
+        let status = cluster.node(leader).status();
         (status.matched[&(dead as u64 + 1)] == status.last_index).then_some(())
     })
     .await;
     cluster.kill(dead).await;
-    let node = cluster.at(leader);
+    let node = cluster.node(leader);
     let (transferred, written) = tokio::join!(
         node.transfer_leader(dead as u64 + 1, DEADLINE),
         // This proposal queues at the old leader and is forwarded to the new one.
@@ -676,20 +676,20 @@ async fn reconnects_to_a_dead_node_with_backoff() {
     cluster.kill(dead).await;
     // Replace the node with a listener that counts connections and closes them immediately.
     let listener = TcpListener::bind(cluster.addresses[dead]).await.unwrap();
-    propose_node_ups(cluster.at(leader), 0..10).await;
+    propose_node_ups(cluster.node(leader), 0..10).await;
     let first = tokio::time::timeout(DEADLINE, listener.accept()).await;
     drop(first.expect("the dead node is dialled").unwrap());
     let start = Instant::now();
-    let mut calls = 0;
-    while let Ok(call) = tokio::time::timeout(
+    let mut connections = 0;
+    while let Ok(connection) = tokio::time::timeout(
         Duration::from_secs(2).saturating_sub(start.elapsed()),
         listener.accept(),
     )
     .await
     {
-        drop(call);
-        calls += 1;
+        drop(connection);
+        connections += 1;
     }
     // Replication backs off up to 200 ms, and heartbeats are sent every 100 ms.
-    assert!(calls < 200, "{calls} calls in 2 s");
+    assert!(connections < 200, "{connections} calls in 2 s");
 }

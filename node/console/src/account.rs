@@ -14,10 +14,10 @@ use portcullis_proto::v1 as pb;
 use crate::Backend;
 use crate::api_client::{ApiClient, SESSION_COOKIE, new_secret};
 use crate::browser::{is_encrypted, set_cookie_header};
-use crate::controls::{Draft, FormError, url_with_query};
+use crate::controls::{FormDraft, FormError, url_with_query};
+use crate::formatting::{person_name, utc};
 use crate::frame::{bare_page, language_switcher, refusal_page};
 use crate::language::say;
-use crate::words::{person, utc};
 
 type FormPairs = Vec<(String, String)>;
 
@@ -25,7 +25,7 @@ type FormPairs = Vec<(String, String)>;
 const RECOVERY_CODE_CHARACTERS: usize = 16;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Task {
+enum AccountTask {
     Enrol,
     LogIn,
     ForgottenPassword,
@@ -35,9 +35,9 @@ enum Task {
     NewRecoveryCodes,
 }
 
-use Task::{Enrol, ForgottenPassword, LogIn, LostPhone, NewPassword, NewPhone, NewRecoveryCodes};
+use AccountTask::{Enrol, ForgottenPassword, LogIn, LostPhone, NewPassword, NewPhone, NewRecoveryCodes};
 
-impl Task {
+impl AccountTask {
     fn path(self) -> &'static str {
         match self {
             Enrol => "/enrol",
@@ -92,7 +92,7 @@ pub(crate) fn routes() -> Router<Backend> {
 
 /// Renders the form on the login page.
 pub(crate) fn login_form() -> Markup {
-    form(LogIn, &Draft::new(Vec::new()))
+    form(LogIn, &FormDraft::new(Vec::new()))
 }
 
 /// Renders the account section of the user's profile page.
@@ -103,17 +103,17 @@ pub(crate) fn section(name: &str, recovery_codes_left: u32) -> Markup {
             p { (say!("account-codes-left", count = recovery_codes_left)) }
             p.tags.gap {
                 @for task in [NewPassword, NewPhone, NewRecoveryCodes] {
-                    a.btn href=(url_with_query(task.path(), &[("name", person(name))])) { (task.title()) }
+                    a.btn href=(url_with_query(task.path(), &[("name", person_name(name))])) { (task.title()) }
                 }
             }
         }
     }
 }
 
-async fn show(task: Task, api: ApiClient, mut query: FormPairs) -> Response {
+async fn show(task: AccountTask, api: ApiClient, mut query: FormPairs) -> Response {
     // A link must not be able to choose the TOTP key.
     query.retain(|(key, _)| key == "name" || key == "invitation");
-    let mut draft = Draft::new(query);
+    let mut draft = FormDraft::new(query);
     if task == Enrol {
         let invitation = draft.get("invitation").to_owned();
         match api
@@ -124,31 +124,31 @@ async fn show(task: Task, api: ApiClient, mut query: FormPairs) -> Response {
             Ok(response) => draft
                 .fields
                 .0
-                .insert(0, ("name".to_owned(), person(&response.get_ref().name).to_owned())),
+                .insert(0, ("name".to_owned(), person_name(&response.get_ref().name).to_owned())),
             Err(status) => return refusal_page(&status, "/login"),
         }
     }
     page(task, &draft)
 }
 
-fn page(task: Task, draft: &Draft) -> Response {
+fn page(task: AccountTask, draft: &FormDraft) -> Response {
     let current_url = url_with_query(
         task.path(),
         &[("invitation", draft.get("invitation")), ("name", draft.get("name"))],
     );
     let content = html! {
         h1 { (task.title()) }
-        @if let Some(problem) = &draft.problem { (problem.show()) }
+        @if let Some(problem) = &draft.error { (problem.render()) }
         (form(task, draft))
         @if matches!(task, ForgottenPassword | LostPhone) { p.m.gap { (say!("account-ask-for-reset")) } }
         p.s.m.gap { (say!("account-server-time", time = utc(jiff::Timestamp::now().as_millisecond().unsigned_abs()))) }
         div.tags.gap { @if task != Enrol { a href="/me" { (say!("back")) } } (language_switcher(&current_url)) }
     };
-    draft.respond(bare_page(&task.title(), &content).into_response())
+    draft.with_error_status(bare_page(&task.title(), &content).into_response())
 }
 
 /// Renders the form for `task`. Passwords and codes are never sent back to the browser.
-fn form(task: Task, draft: &Draft) -> Markup {
+fn form(task: AccountTask, draft: &FormDraft) -> Markup {
     let password = |name: &str, text: String, purpose: &str| html! { label { span { (text) } input type="password" name=(name) autocomplete=(purpose) required; } };
     let code = |name: &str, text: String| html! { label { span { (text) } input name=(name) autocomplete="one-time-code" spellcheck="false" required; } };
     html! {
@@ -178,11 +178,11 @@ fn form(task: Task, draft: &Draft) -> Markup {
     }
 }
 
-async fn submit(task: Task, api: ApiClient, extensions: Extensions, fields: FormPairs) -> Response {
-    let (mut draft, secret, codes) = (Draft::new(fields), new_secret(), secrets::recovery_codes());
+async fn submit(task: AccountTask, api: ApiClient, extensions: Extensions, fields: FormPairs) -> Response {
+    let (mut draft, secret, codes) = (FormDraft::new(fields), new_secret(), secrets::generate_recovery_codes());
     let result = enrol_or_authenticate(task, &api, &draft, &secret, &codes).await;
     if let Err(problem) = result {
-        draft.problem = Some(problem);
+        draft.error = Some(problem);
         return page(task, &draft);
     }
     let cookie = [set_cookie_header(SESSION_COOKIE, &secret, is_encrypted(&extensions))];
@@ -200,15 +200,15 @@ async fn submit(task: Task, api: ApiClient, extensions: Extensions, fields: Form
 }
 
 /// Returns a field without trimming it, because leading and trailing spaces are part of a password.
-fn untrimmed_field(draft: &Draft, name: &str) -> String {
+fn untrimmed_field(draft: &FormDraft, name: &str) -> String {
     let found = draft.fields.0.iter().find(|(key, _)| key == name);
     found.map(|(_, value)| value.clone()).unwrap_or_default()
 }
 
 async fn enrol_or_authenticate(
-    task: Task,
+    task: AccountTask,
     api: &ApiClient,
-    draft: &Draft,
+    draft: &FormDraft,
     secret: &str,
     codes: &[String],
 ) -> Result<(), FormError> {
@@ -232,7 +232,7 @@ async fn enrol_or_authenticate(
         return Ok(());
     }
     let (code, recovery_code) = match (draft.get("code"), draft.get("recovery")) {
-        (typed, "") if typed.len() >= RECOVERY_CODE_CHARACTERS => ("", typed),
+        (entered, "") if entered.len() >= RECOVERY_CODE_CHARACTERS => ("", entered),
         both => both,
     };
     let request = pb::AuthenticateUserRequest {
@@ -254,7 +254,7 @@ mod tests {
     #[test]
     fn forms_require_two_factors_and_never_echo_secrets() {
         let fields = ["password", "code", "recovery", "new-password", "repeated", "new-code"];
-        let draft = Draft::new(Vec::from(
+        let draft = FormDraft::new(Vec::from(
             fields.map(|name| (name.to_owned(), "confidential".to_owned())),
         ));
         for task in [

@@ -4,9 +4,9 @@
 use maud::{Markup, html};
 use portcullis_proto::v1::{self as pb, Exposure};
 
+use crate::formatting::{capitalize, format_decibans, full_timestamp, person_name, threat_family_label};
+use crate::input_format::localize_decimal;
 use crate::language::{say, translate_code};
-use crate::typed::decimal_text;
-use crate::words::{capitalize, decibels, family, full_timestamp, person};
 
 /// The unit of flammability: percent of the lower explosive limit.
 pub(crate) const PERCENT_LEL: &str = "%LEL";
@@ -16,7 +16,7 @@ pub(crate) fn gas_name(gas: &str) -> String {
 }
 
 fn format_quantity(value: f64, unit: &str) -> String {
-    format!("{}\u{a0}{unit}", decimal_text((value * 1e3).round() as u64, 3))
+    format!("{}\u{a0}{unit}", localize_decimal((value * 1e3).round() as u64, 3))
 }
 
 fn format_ppm(ppm: f64) -> String {
@@ -27,7 +27,7 @@ fn format_ppm(ppm: f64) -> String {
     }
 }
 
-fn detected(reading: &pb::GasReading) -> Option<f64> {
+fn detected_concentration(reading: &pb::GasReading) -> Option<f64> {
     reading.concentration.filter(|value| *value >= reading.detection_limit)
 }
 
@@ -39,7 +39,7 @@ fn format_reading(reading: &pb::GasReading) -> String {
             format_ppm(value)
         }
     };
-    match detected(reading) {
+    match detected_concentration(reading) {
         Some(value) if reading.over_range => format!(">\u{a0}{}", text(value)),
         Some(value) => text(value),
         None => format!("<\u{a0}{}", text(reading.detection_limit)),
@@ -66,7 +66,7 @@ fn declared_hazards(air: &pb::ContainerAir) -> Vec<String> {
         .collect()
 }
 
-fn status(exposure: Exposure) -> String {
+fn exposure_label(exposure: Exposure) -> String {
     match exposure {
         Exposure::Hazardous => say!("air-hazardous"),
         Exposure::NotRuledOut => say!("air-not-ruled-out"),
@@ -121,7 +121,7 @@ pub(crate) fn warning(case: &pb::Inspection) -> Markup {
     let unassessed = air.gases.iter().filter(|gas| gas.exposure() == Exposure::NoLimit);
     let unassessed = unassessed
         .filter_map(|gas| gas.reading.as_ref())
-        .filter(|gas| detected(gas).is_some());
+        .filter(|gas| detected_concentration(gas).is_some());
     let unassessed = Vec::from_iter(unassessed.map(format_named_reading)).join("; ");
     let declared = declared_hazards(air);
     let is_safe = air.exposure() == Exposure::WithinLimit && declared.is_empty();
@@ -156,16 +156,16 @@ fn row(gas: &pb::GasResult, reading: &pb::GasReading) -> Markup {
             td { (format_limit(gas).unwrap_or_default()) }
             td {
                 @match exposure {
-                    Exposure::NoLimit if is_marker && detected(reading).is_none() => {},
-                    Exposure::WithinLimit => (status(exposure)),
-                    Exposure::Hazardous => { b.tag.alert { (status(exposure)) } },
-                    _ => { b.tag.warn { (status(exposure)) } },
+                    Exposure::NoLimit if is_marker && detected_concentration(reading).is_none() => {},
+                    Exposure::WithinLimit => (exposure_label(exposure)),
+                    Exposure::Hazardous => { b.tag.alert { (exposure_label(exposure)) } },
+                    _ => { b.tag.warn { (exposure_label(exposure)) } },
                 }
                 @if is_marker {
                     div.m {
                         @match gas.weight_milli_decibans {
-                            Some(weight) => (say!("air-marker-weighed", family = family(gas.marker_of()), weight = decibels(weight, true))),
-                            None => (say!("air-marker", family = family(gas.marker_of()))),
+                            Some(weight) => (say!("air-marker-weighed", family = threat_family_label(gas.marker_of()), weight = format_decibans(weight, true))),
+                            None => (say!("air-marker", family = threat_family_label(gas.marker_of()))),
                         }
                     }
                 }
@@ -189,11 +189,11 @@ pub(crate) fn section(case: &pb::Inspection) -> Markup {
                 thead { tr { th { (say!("air-gas")) } th { (say!("air-value")) } th { (say!("air-limit")) } th { (say!("exams-result")) } } }
                 tbody { @for gas in &air.gases { @if let Some(reading) = &gas.reading { (row(gas, reading)) } } }
             }
-            @if !missing.is_empty() { p { b.tag.warn { (status(Exposure::NotMeasured)) } " " (missing.join(", ")) } }
+            @if !missing.is_empty() { p { b.tag.warn { (exposure_label(Exposure::NotMeasured)) } " " (missing.join(", ")) } }
             @if air.carbon_dioxide_explained { p.m { (say!("air-respiring")) } }
             @for item in air.measurements.iter().rev() {
                 details.more {
-                    summary { (full_timestamp(item.measured_at_ms)) ", " (person(&item.by)) @if item.vented { ", " (say!("air-after-venting")) } }
+                    summary { (full_timestamp(item.measured_at_ms)) ", " (person_name(&item.by)) @if item.vented { ", " (say!("air-after-venting")) } }
                     p { (Vec::from_iter(item.gases.iter().map(format_named_reading)).join("; ")) }
                 }
             }

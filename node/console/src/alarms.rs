@@ -7,19 +7,19 @@ use portcullis_proto::v1 as pb;
 
 use crate::api_client::ApiClient;
 use crate::form::Fields;
+use crate::formatting::{container_number, person_name, time};
 use crate::frame::{
-    Frame, View, alarm_description, kind_and_subject, priority, refusal_page, remedy, request_field, sentence,
-    status_message,
+    Frame, View, alarm_description, format_sentence, kind_and_subject, priority_badge, refusal_page, remedy,
+    request_id_field, status_message,
 };
 use crate::language::say;
-use crate::words::{container, person, time};
 
 /// How long a shelved alarm stays hidden, in milliseconds.
 const SHELVE_DURATION_MS: u64 = 8 * 3_600_000;
 
 pub(crate) async fn page(api: ApiClient, frame: Frame) -> Response {
     let mut instruction = None;
-    if frame.may("CaseworkService/GetSafetyInstruction") && frame.status.cluster_version >= 3 {
+    if frame.may_call("CaseworkService/GetSafetyInstruction") && frame.status.cluster_version >= 3 {
         let request = pb::GetSafetyInstructionRequest::default();
         instruction = Some(
             api.casework()
@@ -44,7 +44,7 @@ pub(crate) async fn set_instruction(
 ) -> Response {
     let fields = Fields(fields);
     let request = pb::SetSafetyInstructionRequest {
-        context: frame.context(fields.get("request"), fields.get("officer")),
+        context: frame.request_context(fields.get("request"), fields.get("officer")),
         text: fields.get("text").replace("\r\n", "\n"),
     };
     match api.casework().set_safety_instruction(request).await {
@@ -60,7 +60,7 @@ pub(crate) async fn acknowledge_or_shelve(
 ) -> Response {
     let fields = Fields(fields);
     let (alarm, reason) = (fields.get("alarm").to_owned(), fields.get("reason").to_owned());
-    let context = frame.context(fields.get("request"), fields.get("officer"));
+    let context = frame.request_context(fields.get("request"), fields.get("officer"));
     let mut alarms = api.alarms();
     let result = match fields.get("what") {
         "shelve" => {
@@ -89,30 +89,30 @@ fn render_alarm(frame: &Frame, alarm: &pb::Alarm, instruction: Option<&str>) -> 
     let (kind, subject_id) = kind_and_subject(alarm);
     let (title, detail) = (
         alarm_description(alarm),
-        sentence(&crate::catalogue::plain_alarm(&alarm.detail)),
+        format_sentence(&crate::catalogue::readable_alarm_detail(&alarm.detail)),
     );
     html! {
         section.rule.alarm id=(alarm.name) {
             header {
-                (priority(alarm)) h2 { (title) }
+                (priority_badge(alarm)) h2 { (title) }
                 span.s.m.nw {
                     (time(alarm.raised_at_ms, now))
                     @if let Some(returned) = alarm.returned_at_ms { " – " (time(returned, now)) }
                 }
             }
-            @if kind != "node" && !title.contains(&detail) && (alarm.times > 1 || crate::catalogue::detail(&alarm.detail).is_none()) { p.m lang="en" { (detail) } }
+            @if kind != "node" && !title.contains(&detail) && (alarm.times > 1 || crate::catalogue::translate_detail(&alarm.detail).is_none()) { p.m lang="en" { (detail) } }
             p {
                 (remedy(alarm))
-                @if matches!(kind, "radiation" | "exit" | "late" | "alone" | "transit" | "manifest" | "storage" | "scan") { " " a href=(format!("/log?find={subject_id}")) { (say!("open-the-case")) " " (container(subject_id)) } }
+                @if matches!(kind, "radiation" | "exit" | "late" | "alone" | "transit" | "manifest" | "storage" | "scan") { " " a href=(format!("/log?find={subject_id}")) { (say!("open-the-case")) " " (container_number(subject_id)) } }
                 // Link to the search page, because the visit has usually ended by now.
-                @if kind == "collector" { " " a href=(format!("/search?in=container&q={subject_id}")) { (say!("open-the-case")) " " (container(subject_id)) } }
+                @if kind == "collector" { " " a href=(format!("/search?in=container&q={subject_id}")) { (say!("open-the-case")) " " (container_number(subject_id)) } }
             }
             @if let Some(text) = instruction.filter(|text| kind == "radiation" && !text.is_empty()) { p.instruction { (text) } }
             @if let Some(acknowledgement) = &alarm.acknowledged {
-                p.m { (say!("has-seen-to-it", who = person(&acknowledgement.by), reason = &acknowledgement.reason)) }
-            } @else if frame.may("AlarmService/AcknowledgeAlarm") {
+                p.m { (say!("has-seen-to-it", who = person_name(&acknowledgement.by), reason = &acknowledgement.reason)) }
+            } @else if frame.may_call("AlarmService/AcknowledgeAlarm") {
                 form.answer.gap method="post" action="/alarms" {
-                    (request_field())
+                    (request_id_field())
                     input type="hidden" name="alarm" value=(alarm.name);
                     label { span { (say!("what-was-done")) } input name="reason" maxlength="512" required; }
                     (frame.name_field())
@@ -133,11 +133,11 @@ fn render_safety_instruction(frame: &Frame, instruction: &Result<String, tonic::
                 Err(status) => p { (status_message(status)) },
                 Ok(text) => {
                     @if text.is_empty() { p.m { (say!("port-instruction-none")) } } @else { p.lines { (text) } }
-                    @if frame.may("CaseworkService/SetSafetyInstruction") {
+                    @if frame.may_call("CaseworkService/SetSafetyInstruction") {
                         details.gap {
                             summary { (say!("change")) }
                             form.fields method="post" action="/alarms/instruction" {
-                                (request_field())
+                                (request_id_field())
                                 label { span { (say!("port-instruction-hint")) } textarea name="text" rows="6" maxlength="4000" required { (text) } }
                                 (frame.name_field())
                                 button { (say!("port-instruction-save")) }

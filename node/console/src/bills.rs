@@ -35,10 +35,10 @@ async fn load(api: &ApiClient, bill: &str, page_token: &str) -> Result<pb::GetBi
 }
 
 async fn page(api: ApiClient, frame: Frame, Path(bill): Path<String>) -> Response {
-    if !frame.may(GET_BILL_METHOD) {
+    if !frame.may_call(GET_BILL_METHOD) {
         return forbidden(&frame, View::Vessels, &say!("visit-bill"));
     }
-    let response = match load(&api, &bill, frame.parameter("page")).await {
+    let response = match load(&api, &bill, frame.query_param("page")).await {
         Ok(response) => response,
         Err(status) if status.code() == Code::InvalidArgument => return refusal_page(&status, "/search"),
         Err(status) => return load_error_page(&status),
@@ -48,7 +48,7 @@ async fn page(api: ApiClient, frame: Frame, Path(bill): Path<String>) -> Respons
 }
 
 fn content(frame: &Frame, title: &str, response: &pb::GetBillResponse) -> Markup {
-    let confirmation = match frame.parameter("done") {
+    let confirmation = match frame.query_param("done") {
         "bill-held" => Some(say!("bill-done-held")),
         "requested" => Some(say!("approvals-done-requested")),
         "rejected" => Some(say!("approvals-done-rejected")),
@@ -68,7 +68,7 @@ fn content(frame: &Frame, title: &str, response: &pb::GetBillResponse) -> Markup
                 @for (id, title, results) in [("in-port", say!("bill-in-port"), &response.in_port), ("left", say!("bill-left"), &response.left)] {
                     section.rule id=(id) {
                         header { h2 { (title) } }
-                        @if results.is_empty() { p.m { (say!("bill-none")) } } @else { (search::results(results)) }
+                        @if results.is_empty() { p.m { (say!("bill-none")) } } @else { (search::results_table(results)) }
                     }
                 }
                 @if !response.next_page_token.is_empty() { p.gap { a.btn href=(next) { (say!("lookup-older")) } } }
@@ -79,7 +79,7 @@ fn content(frame: &Frame, title: &str, response: &pb::GetBillResponse) -> Markup
 }
 
 /// Renders the other containers on the case's bills, if the case has a find or a seizure.
-pub(crate) async fn related(api: &ApiClient, frame: &Frame, case: &pb::Inspection) -> Markup {
+pub(crate) async fn related_containers_section(api: &ApiClient, frame: &Frame, case: &pb::Inspection) -> Markup {
     let seized = case
         .adjudications
         .last()
@@ -87,7 +87,7 @@ pub(crate) async fn related(api: &ApiClient, frame: &Frame, case: &pb::Inspectio
     let has_find = seized || case.examination() == pb::inspection::ExaminationResult::Found;
     let routing = case.visit.iter().filter_map(|visit| visit.routing.as_ref());
     let mut bills = Vec::from_iter(routing.flat_map(|routing| &routing.bills));
-    if !has_find || bills.is_empty() || !frame.may(GET_BILL_METHOD) {
+    if !has_find || bills.is_empty() || !frame.may_call(GET_BILL_METHOD) {
         return Markup::default();
     }
     bills.sort_by_key(|bill| bill.house);
@@ -124,7 +124,7 @@ fn render_other_containers(current_case: u64, pages: Vec<pb::GetBillResponse>, c
         @if !complete { p.caution { (say!("bill-related-incomplete")) } }
         @else if in_port.is_empty() && left.is_empty() { p.m { (say!("bill-none")) } }
         @for (title, results) in [(say!("bill-left"), &left), (say!("bill-in-port"), &in_port)] {
-            @if !results.is_empty() { h3.gap { (title) } (search::results(results)) }
+            @if !results.is_empty() { h3.gap { (title) } (search::results_table(results)) }
         }
     }
 }

@@ -45,7 +45,7 @@ pub(crate) fn node_origin(headers: &HeaderMap, encrypted: bool) -> Option<String
 
 /// Middleware that rejects cross-site writes and unencrypted requests for non-loopback hosts, and adds security headers
 /// to responses.
-pub(crate) async fn check(mut request: Request, next: Next) -> Response {
+pub(crate) async fn security_middleware(mut request: Request, next: Next) -> Response {
     // HTTP/2 carries the host in `:authority` instead of the `Host` header.
     if !request.headers().contains_key(HOST)
         && let Some(host) = request

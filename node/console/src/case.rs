@@ -14,11 +14,13 @@ use tonic::{Code, Status};
 use crate::api_client::{ApiClient, is_outcome_unknown};
 use crate::controls::notice;
 use crate::form::Fields;
+use crate::formatting::{
+    container_number, format_duration, format_probability, full_timestamp, modality_label, tier_badge, time,
+};
 use crate::frame::{Frame, View, load_error_page, refusal_page, status_message};
 use crate::inspection::load;
 use crate::language::say;
-use crate::viewer::{Scan, Tools};
-use crate::words::{container, format_duration, format_probability, full_timestamp, source, tier, time};
+use crate::viewer::{MarkedScan, Tools};
 use crate::{
     Backend, bills, changes, compare, decision, declaration, evidence, examinations, gate, history, image_verdicts,
     notes, score_breakdown, search, selection, targeting, verdict, viewer, visit,
@@ -29,15 +31,15 @@ pub(crate) fn routes() -> Router<Backend> {
         .route("/case/{inspection}", get(page))
         .route("/case/{inspection}/decision", post(decide))
         .route("/case/{inspection}/image", get(viewer::image))
-        .route("/case/{inspection}/similar", get(compare::similar))
-        .route("/case/{inspection}/comparable", get(compare::comparable))
+        .route("/case/{inspection}/similar", get(compare::similar_cases_page))
+        .route("/case/{inspection}/comparable", get(compare::candidate_thumbnails))
         .route("/case/{inspection}/compare", get(compare::page))
         .route("/case/{inspection}/notes", post(notes::add))
         .route("/case/{inspection}/notes/{note}/retract", post(notes::retract))
 }
 
 async fn page(api: ApiClient, frame: Frame, Path(inspection): Path<u64>) -> Response {
-    let fields = Fields(vec![("since".to_owned(), frame.parameter("since").to_owned())]);
+    let fields = Fields(vec![("since".to_owned(), frame.query_param("since").to_owned())]);
     Box::pin(show(api, frame, inspection, &fields, None)).await
 }
 
@@ -54,7 +56,7 @@ async fn decide(
         Err(status) => status,
     };
     let error_page = refusal_page(&status, &format!("/case/{inspection}"));
-    if is_outcome_unknown(&status) || !frame.may("InspectionService/Adjudicate") {
+    if is_outcome_unknown(&status) || !frame.may_call("InspectionService/Adjudicate") {
         return error_page;
     }
     let mut page = Box::pin(show(api, frame, inspection, &fields, Some(&status))).await;
@@ -78,8 +80,8 @@ async fn show(api: ApiClient, frame: Frame, inspection: u64, fields: &Fields, re
         .ok()
         .and_then(|response| response.into_inner().policy)
         .unwrap_or_default();
-    let examined = examinations::records(api, &frame, inspection).await;
-    let release_conditions = gate::list(&frame, case, &policy, &examined.finds);
+    let examination_records = examinations::load_records(api, &frame, inspection).await;
+    let release_conditions = gate::render_conditions(&frame, case, &policy, &examination_records.finds);
     let casework = notes::load(api, &frame, inspection).await;
     let casework_error = casework.as_ref().err().map(status_message);
     let casework = casework.unwrap_or_default();
@@ -102,11 +104,11 @@ async fn show(api: ApiClient, frame: Frame, inspection: u64, fields: &Fields, re
         @if !scans.is_empty() { a href=(format!("/case/{inspection}/compare")) { (say!("compare-title")) } }
         button.link #print type="button" hidden { (say!("print-record")) }
     };
-    let hits = match gate::has(case, "watchlist_hit") {
+    let hits = match gate::has_condition(case, "watchlist_hit") {
         true => Box::pin(targeting::hits(api, &frame, inspection)).await,
         false => Markup::default(),
     };
-    let related = Box::pin(bills::related(api, &frame, case)).await;
+    let related = Box::pin(bills::related_containers_section(api, &frame, case)).await;
     let verdicts = Box::pin(image_verdicts::section(api, &frame, case)).await;
     let is_adverse = image_verdicts::is_adverse(case);
     let has_changed = !changes::relevant_events_since(&response.timeline, fields.get("since")).is_empty();
@@ -125,11 +127,11 @@ async fn show(api: ApiClient, frame: Frame, inspection: u64, fields: &Fields, re
             div.lead {
                 p.paper { b { (say!("record-title")) } }
                 (render_header(&frame, case, &links, casework.radiation.is_some()))
-                div data-live="radiation" { (notes::radiation(&casework)) (crate::air::case_warning(case)) }
+                div data-live="radiation" { (notes::radiation_section(&casework)) (crate::air::case_warning(case)) }
                 @if let Some(casework_error) = &casework_error { div role="alert" { b { (say!("casework-unreadable")) } (casework_error) } }
                 div data-live="controls" { (hits) @if show_grounds_first { (grounds) } }
-                @if let Some(scan) = scans.first() { (image(api, case, scan, &casework.notes, tools()).await) }
-                div.declared data-live="declared" { (declaration::goods(case)) (selection::parties(api, &frame, case, search::trader_address).await) }
+                @if let Some(scan) = scans.first() { (image_section(api, case, scan, &casework.notes, tools()).await) }
+                div.declared data-live="declared" { (declaration::goods(case)) (selection::parties(api, &frame, case, search::trader_url).await) }
             }
             aside.side {
                 @if let Some(status) = refusal {
@@ -146,10 +148,10 @@ async fn show(api: ApiClient, frame: Frame, inspection: u64, fields: &Fields, re
                 (related)
                 div data-live="verdicts" { @if !is_adverse { (verdicts) } }
                 @if let Some(scan) = scans.first() {
-                    section.rule { h2 { (say!("image-findings", source = source(scan.evidence.modality()))) } (image_findings(scan)) }
+                    section.rule { h2 { (say!("image-findings", source = modality_label(scan.evidence.modality()))) } (image_findings(scan)) }
                 }
                 @for scan in scans.iter().skip(1) {
-                    (image(api, case, scan, &casework.notes, tools()).await) (image_findings(scan))
+                    (image_section(api, case, scan, &casework.notes, tools()).await) (image_findings(scan))
                 }
                 (Box::pin(crate::scans::section(api, &frame, case)).await)
                 div data-live="record" {
@@ -157,7 +159,7 @@ async fn show(api: ApiClient, frame: Frame, inspection: u64, fields: &Fields, re
                     (crate::documents::section(&case.reports))
                     (history::decisions(case, &response.timeline))
                     (crate::air::section(case))
-                    (examined.section)
+                    (examination_records.section)
                 }
                 (crate::pilot::case_section(&frame, case, &response.timeline))
                 div data-live="notes" { (notes::section(&frame, case, &casework.notes)) }
@@ -165,12 +167,12 @@ async fn show(api: ApiClient, frame: Frame, inspection: u64, fields: &Fields, re
                 (evidence::detector_sections(api, case).await)
                 div data-live="declaration" { (declaration::details(case)) }
                 (history::earlier_visits(api, case).await)
-                @if case.conclusion.is_some() { (compare::placeholder(inspection)) }
+                @if case.conclusion.is_some() { (compare::similar_cases_placeholder(inspection)) }
                 div data-live="history" { (score_breakdown::breakdown(case, false)) (history::timeline(&response)) }
                 (history::provenance(&frame, case))
             }
         }
-        @if frame.may("InspectionService/Adjudicate") { a.btn.jump href="#decide" { (say!("decide")) } }
+        @if frame.may_call("InspectionService/Adjudicate") { a.btn.jump href="#decide" { (say!("decide")) } }
         (crate::assets::script("/case.js"))
     };
     let title = format!("{}, {}", case.equipment_id, verdict::status(case));
@@ -178,13 +180,18 @@ async fn show(api: ApiClient, frame: Frame, inspection: u64, fields: &Fields, re
 }
 
 /// Renders a case next to `panel`, omitting everything that officers added to it.
-pub(crate) async fn evidence_only(api: &ApiClient, frame: &Frame, case: &pb::Inspection, panel: &Markup) -> Markup {
-    let scans = viewer::scans(case);
+pub(crate) async fn render_evidence_only(
+    api: &ApiClient,
+    frame: &Frame,
+    case: &pb::Inspection,
+    panel: &Markup,
+) -> Markup {
+    let scans = viewer::displayed_scans(case);
     html! {
         div.case {
             div.lead {
                 (render_header(frame, case, &Markup::default(), false))
-                @for scan in &scans { (image(api, case, scan, &[], Tools::Viewing).await) (image_findings(scan)) }
+                @for scan in &scans { (image_section(api, case, scan, &[], Tools::Viewing).await) (image_findings(scan)) }
                 (declaration::goods(case))
             }
             aside.side { (panel) }
@@ -193,10 +200,10 @@ pub(crate) async fn evidence_only(api: &ApiClient, frame: &Frame, case: &pb::Ins
     }
 }
 
-async fn image(
+async fn image_section(
     api: &ApiClient,
     case: &pb::Inspection,
-    scan: &Scan<'_>,
+    scan: &MarkedScan<'_>,
     notes: &[pb::CaseNote],
     tools: Tools,
 ) -> Markup {
@@ -205,8 +212,8 @@ async fn image(
     }
 }
 
-fn image_findings(scan: &Scan<'_>) -> Markup {
-    html! { (viewer::table(scan)) (evidence::findings(&scan.evidence.findings)) }
+fn image_findings(scan: &MarkedScan<'_>) -> Markup {
+    html! { (viewer::marks_table(scan)) (evidence::findings(&scan.evidence.findings)) }
 }
 
 /// Renders the page header. It shows the next step only if the release conditions do not already cover it.
@@ -215,25 +222,25 @@ fn render_header(frame: &Frame, case: &pb::Inspection, links: &Markup, has_radia
     let concluded = score_breakdown::explained_verdict(case);
     let headline_status = case.headline.as_ref().map(pb::Headline::status);
     let can_examine =
-        headline_status == Some(Standing::Examination) && frame.may("ExaminationService/RecordExamination");
+        headline_status == Some(Standing::Examination) && frame.may_call("ExaminationService/RecordExamination");
     // The release conditions normally show this warning, but before cluster version 4 they have no radiation entry.
-    let needs_radiation_warning = has_radiation && !gate::has(case, "radiation");
+    let needs_radiation_warning = has_radiation && !gate::has_condition(case, "radiation");
     let left_unreleased = case.headline.as_ref().map(pb::Headline::control) == Some(Control::LeftUnreleased);
     let needs_step = case.release_gate.is_empty()
         || (left_unreleased && case.stage() == pb::Stage::Seized)
         || needs_radiation_warning
-        || (case.awaited.is_some() && !gate::has(case, "decision"));
-    let has_find = case.headline.as_ref().is_some_and(|one| !one.finds.is_empty());
-    let flagged = !has_find && concluded.is_some_and(|one| selection::recommendation(case, one) != pb::Tier::Release);
+        || (case.awaited.is_some() && !gate::has_condition(case, "decision"));
+    let has_find = case.headline.as_ref().is_some_and(|item| !item.finds.is_empty());
+    let flagged = !has_find && concluded.is_some_and(|item| selection::recommendation(case, item) != pb::Tier::Release);
     let is_finished = matches!(case.stage(), pb::Stage::Closed | pb::Stage::Seized) || left_unreleased;
     html! {
         header data-live="head" {
             div.title {
-                h1 { (container(&case.equipment_id)) @if case.exercise.is_some() { " " (exercise_badge()) } }
+                h1 { (container_number(&case.equipment_id)) @if case.exercise.is_some() { " " (exercise_badge()) } }
                 span.m { (say!("inspection")) " " (case.number) ", " (case.terminal) }
                 nav.noprint aria-label=(say!("case-links")) { (links) }
             }
-            p.verdict #headline { (verdict::sentence(case)) }
+            p.verdict #headline { (verdict::headline_sentence(case)) }
             (verdict::key_facts(case))
             @if let Some(step) = verdict::next_step(case).filter(|_| needs_step) {
                 p.step.noprint {
@@ -244,7 +251,7 @@ fn render_header(frame: &Frame, case: &pb::Inspection, links: &Markup, has_radia
             dl.facts {
                 (declaration::dangerous_goods(case))
                 @if let Some(concluded) = concluded {
-                    div { dt { (say!("proposal")) } dd { (tier(selection::recommendation(case, concluded))) } }
+                    div { dt { (say!("proposal")) } dd { (tier_badge(selection::recommendation(case, concluded))) } }
                     @if let Some(sum) = score_breakdown::headline_family(case).filter(|_| flagged) {
                         div { dt { (say!("likelihood")) } dd { (format_probability(sum.probability_ppm)) } }
                     }

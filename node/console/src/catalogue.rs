@@ -17,7 +17,7 @@ pub(crate) struct Catalogue {
 }
 
 impl Catalogue {
-    pub(crate) fn read(po: &str) -> Self {
+    pub(crate) fn from_po(po: &str) -> Self {
         let (mut patterns, exact): (Vec<_>, Vec<_>) = entries(po).partition(|(source, _)| source.contains("{}"));
         patterns.sort_by_key(|(source, _)| (source.starts_with("{}"), Reverse(source.len())));
         Self {
@@ -103,14 +103,14 @@ fn localize_number(text: &str) -> Option<String> {
 }
 
 /// Translates the detail of a finding or alarm, if the user's language is German and the catalogue has a match.
-pub(crate) fn detail(text: &str) -> Option<String> {
-    static GERMAN: LazyLock<Catalogue> = LazyLock::new(|| Catalogue::read(include_str!("../texts/de/details.po")));
+pub(crate) fn translate_detail(text: &str) -> Option<String> {
+    static GERMAN: LazyLock<Catalogue> = LazyLock::new(|| Catalogue::from_po(include_str!("../texts/de/details.po")));
     (language() == Language::German && text.contains(char::is_lowercase)).then(|| GERMAN.get(text))?
 }
 
 /// Replaces internal stage names in an alarm's English detail with plain words. The detail is replicated state, so it
 /// cannot be changed at its source.
-pub(crate) fn plain_alarm(detail: &str) -> String {
+pub(crate) fn readable_alarm_detail(detail: &str) -> String {
     let stages = [
         ("announced", "not released"),
         ("profiled", "not released"),
@@ -125,8 +125,8 @@ pub(crate) fn plain_alarm(detail: &str) -> String {
 }
 
 /// Translates the reason for a name match, if the user's language is German and the catalogue has every part of it.
-pub(crate) fn match_reason(text: &str) -> Option<String> {
-    static GERMAN: LazyLock<Catalogue> = LazyLock::new(|| Catalogue::read(include_str!("../texts/de/matches.po")));
+pub(crate) fn translate_match_reason(text: &str) -> Option<String> {
+    static GERMAN: LazyLock<Catalogue> = LazyLock::new(|| Catalogue::from_po(include_str!("../texts/de/matches.po")));
     if language() != Language::German {
         return None;
     }
@@ -158,15 +158,15 @@ mod tests {
                 "Das Strahlungsportal hat Co-60 und Neutronen in A1 erkannt",
             ),
         ] {
-            assert_eq!(in_german(|| detail(english)).unwrap(), german);
-            assert_eq!(detail(english), None);
+            assert_eq!(in_german(|| translate_detail(english)).unwrap(), german);
+            assert_eq!(translate_detail(english), None);
         }
     }
 
     #[test]
     fn exit_alarm_hides_internal_stage_name() {
         assert_eq!(
-            plain_alarm("A1 left and is under_review; gate west"),
+            readable_alarm_detail("A1 left and is under_review; gate west"),
             "A1 left while held for review; gate west"
         );
     }
@@ -175,10 +175,10 @@ mod tests {
     fn translates_match_reason_and_preserves_names() {
         let english = r#""zarvo" sounds like "sarvo" (-4); legal form none, listed "ooo" (-2); same country RU"#;
         let german = r#""zarvo" klingt wie "sarvo" (-4); Rechtsform: keine, gelistet: "ooo" (-2); gleiches Land RU"#;
-        assert_eq!(in_german(|| match_reason(english)).unwrap(), german);
-        assert_eq!(match_reason(english), None);
+        assert_eq!(in_german(|| translate_match_reason(english)).unwrap(), german);
+        assert_eq!(translate_match_reason(english), None);
         assert_eq!(
-            in_german(|| match_reason("different word order (-1); a new reason")),
+            in_german(|| translate_match_reason("different word order (-1); a new reason")),
             None
         );
     }

@@ -10,9 +10,9 @@ use portcullis_proto::v1::event::Details;
 use crate::api_client::ApiClient;
 use crate::controls::url_with_query;
 use crate::form::Fields;
+use crate::formatting::{format_number, full_timestamp, time_of_day};
 use crate::frame::load_error_page;
 use crate::language::say;
-use crate::words::{clock, full_timestamp, number};
 use crate::{history, viewer};
 
 /// Event kinds that do not require an officer to review the case again.
@@ -31,7 +31,7 @@ const MAX_ITEMS_SHOWN: usize = 3;
 
 /// Returns the revision of an inspection, or an empty body if it is not open. Uses a basic-view listing, which the
 /// access log does not count as a read of the case.
-pub(crate) async fn live(
+pub(crate) async fn live_revision(
     api: ApiClient,
     Path(inspection): Path<u64>,
     Query(query): Query<Vec<(String, String)>>,
@@ -90,7 +90,11 @@ pub(crate) fn notice(path: &str, case: &pb::Inspection, timeline: &[pb::Event], 
     );
     let readings = case.image_reviews.iter().flat_map(|item| &item.readings);
     let marks: usize = readings.map(|item| item.marks.len()).sum();
-    let images = Vec::from_iter(viewer::scans(case).iter().map(|scan| scan.evidence.entry.to_string()));
+    let images = Vec::from_iter(
+        viewer::displayed_scans(case)
+            .iter()
+            .map(|scan| scan.evidence.entry.to_string()),
+    );
     html! {
         div.noprint #changes role="alert" data-poll=(poll_url) data-source=(source) data-revision=(revision(case)) data-images=(format!("{} {marks}", images.join(" "))) {
             div data-live="changes" {
@@ -100,7 +104,7 @@ pub(crate) fn notice(path: &str, case: &pb::Inspection, timeline: &[pb::Event], 
                         ul {
                             @for item in events {
                                 li {
-                                    (clock(item.at_ms)) " " b { (history::action_label(item)) } " " span.m { (history::actor(item)) } " "
+                                    (time_of_day(item.at_ms)) " " b { (history::action_label(item)) } " " span.m { (history::actor_name(item)) } " "
                                     (history::action_reason(item).unwrap_or_default())
                                     @if let Some(Details::Amended(amended)) = &item.details { (render_amendment(amended, previous_declaration(timeline, item.entry))) }
                                 }
@@ -139,7 +143,7 @@ fn render_amendment(amended: &pb::event::Amended, before: Option<&pb::Manifest>)
             @if current.empty { br; (say!("declared-empty")) }
             @if before.is_some_and(|before| before.seals != current.seals) { br; (say!("seal")) ": " (current.seals.join(", ")) }
             @if let Some(grams) = current.gross_mass_g.filter(|grams| before.is_some_and(|before| before.gross_mass_g != Some(*grams))) {
-                br; (say!("gross")) ": " (number(grams / 1000)) " kg"
+                br; (say!("gross")) ": " (format_number(grams / 1000)) " kg"
             }
         } @else if amended.replaces.is_some() { br; (say!("changes-cancelled")) }
         @if let Some(terminal) = &amended.terminal { br; (say!("terminal")) ": " (terminal) }
@@ -159,12 +163,17 @@ fn describe_changed_goods(manifest: &pb::Manifest, other: Option<&pb::Manifest>)
             item.commodity_code.clone(),
             item.origin.clone(),
         ];
-        parts.extend(item.gross_mass_g.map(|grams| format!("{} kg", number(grams / 1000))));
         parts.extend(
-            item.amount
-                .as_ref()
-                .map(|amount| format!("{} {}", number(amount.hundredths.unsigned_abs() / 100), amount.currency)),
+            item.gross_mass_g
+                .map(|grams| format!("{} kg", format_number(grams / 1000))),
         );
+        parts.extend(item.amount.as_ref().map(|amount| {
+            format!(
+                "{} {}",
+                format_number(amount.hundredths.unsigned_abs() / 100),
+                amount.currency
+            )
+        }));
         parts.retain(|part| !part.is_empty());
         parts.join(", ")
     }));

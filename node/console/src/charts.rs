@@ -6,8 +6,8 @@ use maud::{Markup, html};
 use portcullis_proto::v1 as pb;
 use portcullis_proto::v1::reading_body::Content;
 
+use crate::formatting::format_one_decimal;
 use crate::language::say;
-use crate::words::tenths;
 
 /// Bounds of the plot area in the spectrum and count rate charts.
 const LEFT: f64 = 34.0;
@@ -16,7 +16,7 @@ const TOP: f64 = 18.0;
 const BOTTOM: f64 = 168.0;
 
 /// Returns SVG path data for a line through `points`.
-fn line(points: impl IntoIterator<Item = (f64, f64)>) -> String {
+fn line_path(points: impl IntoIterator<Item = (f64, f64)>) -> String {
     let mut path = String::new();
     for (index, (x, y)) in points.into_iter().enumerate() {
         let command = if index == 0 { 'M' } else { 'L' };
@@ -48,11 +48,11 @@ fn count_rate(pass: &[&pb::RadiationSample], background: &[&pb::RadiationSample]
     /// Leaves room for the labels of high rates.
     const PLOT_LEFT: f64 = LEFT + 14.0;
     let seconds =
-        |samples: &[&pb::RadiationSample]| -> f64 { samples.iter().map(|one| one.real_time_us as f64 / 1e6).sum() };
+        |samples: &[&pb::RadiationSample]| -> f64 { samples.iter().map(|item| item.real_time_us as f64 / 1e6).sum() };
     let rate = |samples: &[&pb::RadiationSample]| {
         let detectors = samples.iter().flat_map(|sample| &sample.detectors);
-        let gamma = detectors.filter(|one| one.kind() == pb::RadiationKind::Gamma);
-        let counts: f64 = gamma.map(|one| one.counts as f64).sum();
+        let gamma = detectors.filter(|item| item.kind() == pb::RadiationKind::Gamma);
+        let counts: f64 = gamma.map(|item| item.counts as f64).sum();
         (seconds(samples) > 0.0).then(|| counts / seconds(samples))
     };
     let mut steps = Vec::new();
@@ -78,7 +78,7 @@ fn count_rate(pass: &[&pb::RadiationSample], background: &[&pb::RadiationSample]
             BOTTOM - rate / max_rate * (BOTTOM - TOP),
         )
     };
-    let horizontal_line = |rate: f64| line([to_point((0.0, rate)), to_point((end, rate))]);
+    let horizontal_line = |rate: f64| line_path([to_point((0.0, rate)), to_point((end, rate))]);
     Some(html! {
         svg viewBox="0 0 480 190" role="img" aria-label=(say!("count-rate-shows")) {
             @for rate in [0.0, max_rate / 2.0, max_rate] {
@@ -86,7 +86,7 @@ fn count_rate(pass: &[&pb::RadiationSample], background: &[&pb::RadiationSample]
                 text x=(PLOT_LEFT - 5.0) y=(format!("{:.1}", to_point((0.0, rate)).1 + 4.0)) text-anchor="end" { (format!("{rate:.0}")) }
             }
             @if let Some(background_rate) = background_rate { path class="k2" d=(horizontal_line(background_rate)) {} }
-            path class="k1" d=(line(steps.iter().flatten().copied().map(to_point))) {}
+            path class="k1" d=(line_path(steps.iter().flatten().copied().map(to_point))) {}
             text x=(PLOT_LEFT) y="183" { "0" }
             text x=(RIGHT) y="183" text-anchor="end" { (format!("{end:.0} s")) }
         }
@@ -143,7 +143,7 @@ fn spectrum(pass: &[&pb::RadiationSample], background: &[&pb::RadiationSample]) 
     let y = |rate: f64| TOP + (f64::from(max_exponent) - rate.log10()).clamp(0.0, 5.0) / 5.0 * (BOTTOM - TOP);
     let steps = |bins: &[f64]| {
         let corners = bins.iter().enumerate();
-        line(corners.flat_map(|(index, rate)| {
+        line_path(corners.flat_map(|(index, rate)| {
             [
                 (x(index as f64 * BIN_WIDTH_KEV), y(*rate)),
                 (x((index + 1) as f64 * BIN_WIDTH_KEV), y(*rate)),
@@ -209,7 +209,7 @@ pub(crate) fn trace(contents: &[Content]) -> Option<Markup> {
                     baseline_y - relative_height.sqrt() * 70.0,
                 )
             });
-            line(points)
+            line_path(points)
         })
     };
     Some(html! {
@@ -233,7 +233,7 @@ pub(crate) fn weighbridge(contents: &[Content]) -> Option<Markup> {
         Content::Weighing(weighing) => Some(weighing),
         _ => None,
     })?;
-    let tonnes = |kilograms: f64| tenths(kilograms / 1000.0);
+    let tonnes = |kilograms: f64| format_one_decimal(kilograms / 1000.0);
     let width = 300.0 / weighing.axles_kg.len().max(1) as f64;
     Some(html! {
         @if !weighing.axles_kg.is_empty() {
@@ -277,7 +277,7 @@ pub(crate) fn magnetometers(contents: &[Content]) -> Option<Markup> {
     let field_path = |field: &Vec<f64>| {
         let stride = field.len().div_ceil(300).max(1);
         let points = field.iter().step_by(stride).enumerate();
-        line(points.map(|(index, field_pt)| {
+        line_path(points.map(|(index, field_pt)| {
             (
                 4.0 + (index * stride) as f64 / field.len() as f64 * 302.0,
                 58.0 - field_pt / max_deviation * 48.0,
@@ -311,7 +311,7 @@ pub(crate) fn camera(contents: &[Content]) -> Option<Markup> {
             dt { (say!("number")) }
             dd {
                 @match recognition.candidates.first() {
-                    Some(best) => { (crate::words::container(&best.text)) ", " (say!("sure-to", percent = best.confidence_permille / 10)) }
+                    Some(best) => { (crate::formatting::container_number(&best.text)) ", " (say!("sure-to", percent = best.confidence_permille / 10)) }
                     None => (say!("could-not-be-read"))
                 }
             }

@@ -8,26 +8,26 @@ use portcullis_proto::v1::actor_key::Key;
 
 use crate::api_client::ApiClient;
 use crate::form::Fields;
+use crate::formatting::{format_duration, hex};
 use crate::frame::{Frame, View, refusal_page};
 use crate::language::say;
-use crate::words::{format_duration, hex};
 
 pub(crate) async fn page(frame: Frame) -> Response {
     frame.page(View::Cluster, &say!("cluster"), "/live/cluster", &render_nodes(&frame))
 }
 
 pub(crate) async fn live(frame: Frame) -> Response {
-    html! { (frame.live()) (render_nodes(&frame)) }.into_response()
+    html! { (frame.live_fragments()) (render_nodes(&frame)) }.into_response()
 }
 
 /// Drains or undrains a node, or transfers leadership to it.
-pub(crate) async fn change(
+pub(crate) async fn apply_node_action(
     api: ApiClient,
     frame: Frame,
     Path((node, action)): Path<(u64, String)>,
     Form(fields): Form<Vec<(String, String)>>,
 ) -> Response {
-    let context = frame.context(Fields(fields).get("request"), "");
+    let context = frame.request_context(Fields(fields).get("request"), "");
     let mut cluster = api.cluster();
     let result = match action.as_str() {
         "drain" => cluster
@@ -165,7 +165,7 @@ fn render_nodes(frame: &Frame) -> Markup {
                         @for (name, show) in &rows {
                             tr { th scope="row" { (name) } @for node in &status.nodes { td { (show(node)) } } }
                         }
-                        @if frame.may("ClusterService/DrainNode") {
+                        @if frame.may_call("ClusterService/DrainNode") {
                             tr {
                                 th scope="row" { span.vh { (say!("change")) } }
                                 @for node in &status.nodes { td { (actions(status, node)) } }

@@ -9,12 +9,12 @@ use tonic::Status;
 
 use crate::api_client::ApiClient;
 use crate::controls::{READ_AFTER_WRITE, url_with_query};
+use crate::formatting::{container_number, hex, modality_label, threat_family_label, time};
 use crate::frame::{Frame, View, bare_page, refusal_page};
 use crate::language::say;
 use crate::viewer::image_pane::finding_detail;
 use crate::viewer::tools::Viewer;
 use crate::viewer::{self, images};
-use crate::words::{container, family, hex, source, time};
 use crate::{decision, inspection, station, verdict};
 
 /// Maximum number of similar scans offered from each of two lists: same HS heading, and any heading.
@@ -22,7 +22,7 @@ const MAX_SIMILAR_SCANS: usize = 3;
 
 /// Renders a placeholder for the similar cases. A script fills it in, because the search is slower than the rest of the
 /// page.
-pub(crate) fn placeholder(inspection: u64) -> Markup {
+pub(crate) fn similar_cases_placeholder(inspection: u64) -> Markup {
     let address = format!("/case/{inspection}/similar");
     html! {
         section.rule.noprint #similar data-from=(address) {
@@ -40,7 +40,7 @@ async fn list_similar(api: &ApiClient, inspection: u64) -> Result<pb::ListSimila
     Ok(api.inspections().list_similar_cases(request).await?.into_inner())
 }
 
-pub(crate) async fn similar(api: ApiClient, frame: Frame, Path(inspection): Path<u64>) -> Response {
+pub(crate) async fn similar_cases_page(api: ApiClient, frame: Frame, Path(inspection): Path<u64>) -> Response {
     let response = match list_similar(&api, inspection).await {
         Ok(response) => response,
         Err(status) => return refusal_page(&status, &format!("/case/{inspection}")),
@@ -60,14 +60,14 @@ pub(crate) async fn similar(api: ApiClient, frame: Frame, Path(inspection): Path
 fn similar_case_row(frame: &Frame, inspection: u64, item: &pb::SimilarCase) -> Markup {
     let case = item.inspection.clone().unwrap_or_default();
     let shared = [
-        (item.family() != pb::ThreatFamily::Unspecified).then(|| family(item.family())),
-        (item.source() != pb::Modality::Unspecified).then(|| source(item.source())),
+        (item.family() != pb::ThreatFamily::Unspecified).then(|| threat_family_label(item.family())),
+        (item.source() != pb::Modality::Unspecified).then(|| modality_label(item.source())),
         (!item.chapter.is_empty()).then(|| say!("chapter", number = &item.chapter)),
     ];
     let shared: Vec<_> = shared.into_iter().flatten().collect();
     html! {
         tr {
-            td.nw { a href=(format!("/case/{}", case.number)) { (container(&case.equipment_id)) } br; span.s.m { (time(case.announced_at_ms, frame.now())) } }
+            td.nw { a href=(format!("/case/{}", case.number)) { (container_number(&case.equipment_id)) } br; span.s.m { (time(case.announced_at_ms, frame.now())) } }
             td { (item.goods) br; span.s.m { (say!("in-common", what = shared.join(", "))) } }
             td { @for item in &case.adjudications { (decision::ruling_sentence(item)) " " } }
             td.r { a href=(format!("/case/{inspection}/compare?with={}", case.number)) { (say!("compare-with")) } }
@@ -89,12 +89,12 @@ async fn load_case(api: &ApiClient, number: u64) -> Result<pb::Inspection, Statu
 
 /// Parses the optional `with` query parameter, the inspection to compare with.
 fn chosen_inspection(frame: &Frame) -> Result<Option<u64>, Status> {
-    let given = Some(frame.parameter("with")).filter(|given| !given.is_empty());
+    let parameter = Some(frame.query_param("with")).filter(|parameter| !parameter.is_empty());
     let invalid = |_| Status::invalid_argument("the parameter `with` must be an inspection number");
-    given.map(str::parse::<u64>).transpose().map_err(invalid)
+    parameter.map(str::parse::<u64>).transpose().map_err(invalid)
 }
 
-fn side_view(case: pb::Inspection, reason: String) -> Option<Candidate> {
+fn side_view_candidate(case: pb::Inspection, reason: String) -> Option<Candidate> {
     let image = case
         .evidence
         .iter()
@@ -105,13 +105,13 @@ fn side_view(case: pb::Inspection, reason: String) -> Option<Candidate> {
 
 /// Collects the scans to compare with, in this order: the chosen case, the same container, the same bill, the same
 /// goods, then visually similar scans.
-async fn candidates(api: &ApiClient, frame: &Frame, inspection: u64) -> Result<Vec<Candidate>, Status> {
+async fn load_candidates(api: &ApiClient, frame: &Frame, inspection: u64) -> Result<Vec<Candidate>, Status> {
     let mut all = Vec::new();
     if let Some(number) = chosen_inspection(frame)? {
-        let found = side_view(load_case(api, number).await?, say!("compare-chosen"));
+        let found = side_view_candidate(load_case(api, number).await?, say!("compare-chosen"));
         all.push(found.ok_or_else(|| Status::not_found(say!("no-scan")))?);
     }
-    if frame.may("ReadingRoomService/ListReferenceImages") {
+    if frame.may_call("ReadingRoomService/ListReferenceImages") {
         let request = pb::ListReferenceImagesRequest {
             inspection,
             consistency: READ_AFTER_WRITE,
@@ -134,10 +134,10 @@ async fn candidates(api: &ApiClient, frame: &Frame, inspection: u64) -> Result<V
                 _ if is_empty => say!("compare-empty"),
                 _ => say!("compare-same-heading"),
             };
-            all.extend(side_view(item.inspection.unwrap_or_default(), reason));
+            all.extend(side_view_candidate(item.inspection.unwrap_or_default(), reason));
         }
     }
-    if frame.may("InspectionService/ListSimilarCases") {
+    if frame.may_call("InspectionService/ListSimilarCases") {
         // A case without a conclusion has no similar ones.
         let similar_cases = list_similar(api, inspection).await.unwrap_or_default();
         for (scans, reason) in [
@@ -151,7 +151,7 @@ async fn candidates(api: &ApiClient, frame: &Frame, inspection: u64) -> Result<V
                     .map(|case| case.number)
                     .take(MAX_SIMILAR_SCANS),
             ) {
-                all.extend(side_view(load_case(api, number).await?, reason.clone()));
+                all.extend(side_view_candidate(load_case(api, number).await?, reason.clone()));
             }
         }
     }
@@ -161,8 +161,8 @@ async fn candidates(api: &ApiClient, frame: &Frame, inspection: u64) -> Result<V
 }
 
 /// Renders the thumbnails below the viewer. Without JavaScript, each links to its image.
-pub(crate) async fn comparable(api: ApiClient, frame: Frame, Path(inspection): Path<u64>) -> Response {
-    let all = match Box::pin(candidates(&api, &frame, inspection)).await {
+pub(crate) async fn candidate_thumbnails(api: ApiClient, frame: Frame, Path(inspection): Path<u64>) -> Response {
+    let all = match Box::pin(load_candidates(&api, &frame, inspection)).await {
         Ok(all) => all,
         Err(status) => return refusal_page(&status, &format!("/case/{inspection}")),
     };
@@ -172,8 +172,8 @@ pub(crate) async fn comparable(api: ApiClient, frame: Frame, Path(inspection): P
             @for Candidate { case, image, reason } in &all {
                 @let pane = url_with_query("/image/pane", &[("digest", &hex(&image.digest)), ("located", finding_detail(image, "CONTAINER_LOCATED"))]);
                 li {
-                    a href=(images::address(image)) data-film=(pane) {
-                        img src=(format!("{}&thumbnail=1", images::address(image))) loading="lazy" alt="";
+                    a href=(images::digest_url(image)) data-film=(pane) {
+                        img src=(format!("{}&thumbnail=1", images::digest_url(image))) loading="lazy" alt="";
                         b { (reason) }
                         span { (case.equipment_id) ", " (time(image.captured_at_ms, frame.now())) }
                         span { (viewer::goods_line(case)) }
@@ -193,21 +193,21 @@ pub(crate) async fn page(api: ApiClient, frame: Frame, Path(inspection): Path<u6
         Ok(case) => Box::new(case),
         Err(status) => return refusal_page(&status, &back),
     };
-    let mut scans = viewer::scans(&case);
+    let mut scans = viewer::displayed_scans(&case);
     scans.sort_by_key(|scan| scan.evidence.modality() != pb::Modality::Radiography);
-    let comparable = url_with_query(&format!("{back}/comparable"), &[("with", frame.parameter("with"))]);
+    let comparable = url_with_query(&format!("{back}/comparable"), &[("with", frame.query_param("with"))]);
     let fallback = html! { noscript { a href=(comparable) { (say!("compare-choose")) } } };
     let viewer = Viewer {
         draft_key: format!("comparison {inspection} {}", case.equipment_id),
-        images: station::films(&api, &case, &scans).await,
+        images: station::load_viewer_images(&api, &case, &scans).await,
         comparable_url: Some(comparable),
         ..Viewer::default()
     };
-    let case_summary = html! { (station::heading(&case, &scans)) p { b { (verdict::status(&case)) } } (station::facts(&case, &scans)) };
+    let case_summary = html! { (station::heading(&case, &scans)) p { b { (verdict::status(&case)) } } (station::goods_and_findings(&case, &scans)) };
     let content = html! {
         div.station {
             div.station-bar { b { (say!("compare-title")) } a href=(back) { (say!("exams-open-case")) } }
-            div.sheets { (station::sheet("", &viewer.figure(&fallback), &case_summary, &Markup::default())) }
+            div.sheets { (station::layout("", &viewer.figure(&fallback), &case_summary, &Markup::default())) }
         }
         (crate::assets::script("/xray.js"))
     };

@@ -10,10 +10,10 @@ use tonic::{Code, Status};
 
 use crate::api_client::is_outcome_unknown;
 use crate::form::Fields;
-use crate::frame::{Frame, View, request_field, status_message};
+use crate::formatting::container_number;
+use crate::frame::{Frame, View, request_id_field, status_message};
+use crate::input_format;
 use crate::language::say;
-use crate::typed;
-use crate::words::container;
 
 /// Read consistency for a page shown after a write, which must reflect that write on any node.
 pub(crate) const READ_AFTER_WRITE: i32 = pb::Consistency::Lease as i32;
@@ -22,7 +22,7 @@ pub(crate) const READ_AFTER_WRITE: i32 = pb::Consistency::Lease as i32;
 pub(crate) const VESSEL_CALL_PATH: &str = "/vessels/call";
 
 /// Maximum length of a reason recorded in the log, in bytes.
-pub(crate) const REASON_MAX: usize = 512;
+pub(crate) const MAX_REASON_BYTES: usize = 512;
 
 /// The reason a form was rejected.
 pub(crate) enum FormError {
@@ -39,7 +39,7 @@ impl From<Status> for FormError {
 }
 
 impl FormError {
-    pub(crate) fn show(&self) -> Markup {
+    pub(crate) fn render(&self) -> Markup {
         html! {
             div.problem role="alert" {
                 @match self {
@@ -66,16 +66,16 @@ impl FormError {
 }
 
 /// The user's input to a form, and the error from submitting it, if any.
-pub(crate) struct Draft {
+pub(crate) struct FormDraft {
     pub(crate) fields: Fields,
-    pub(crate) problem: Option<FormError>,
+    pub(crate) error: Option<FormError>,
 }
 
-impl Draft {
+impl FormDraft {
     pub(crate) fn new(fields: Vec<(String, String)>) -> Self {
         Self {
             fields: Fields(fields),
-            problem: None,
+            error: None,
         }
     }
 
@@ -88,8 +88,8 @@ impl Draft {
         self.get(name).replace("\r\n", "\n")
     }
 
-    pub(crate) fn context(&self, frame: &Frame) -> Option<pb::RequestContext> {
-        frame.context(self.get("request"), self.get("officer"))
+    pub(crate) fn request_context(&self, frame: &Frame) -> Option<pb::RequestContext> {
+        frame.request_context(self.get("request"), self.get("officer"))
     }
 
     /// Parses an optional field. `error_message` builds the message if `parse` rejects the value.
@@ -106,24 +106,28 @@ impl Draft {
     }
 
     /// Parses two date fields as a period, from the start of the first day to the end of the last.
-    pub(crate) fn period(&self, first: &str, last: &str) -> Result<(Option<u64>, Option<u64>), FormError> {
-        let day = |name: &str| self.parse_optional(name, typed::date, || say!("input-no-date", text = self.get(name)));
-        period(day(first)?, day(last)?)
+    pub(crate) fn parse_period(&self, first: &str, last: &str) -> Result<(Option<u64>, Option<u64>), FormError> {
+        let day = |name: &str| {
+            self.parse_optional(name, input_format::parse_date, || {
+                say!("input-no-date", text = self.get(name))
+            })
+        };
+        period_bounds(day(first)?, day(last)?)
     }
 
     /// Renders the error, if any, and the hidden request ID. After a write with an unknown outcome the ID is reused, so
     /// that resubmitting is idempotent.
-    pub(crate) fn preamble(&self) -> Markup {
+    pub(crate) fn error_and_request_id(&self) -> Markup {
         html! {
-            @if let Some(problem) = &self.problem { (problem.show()) }
-            @match &self.problem {
+            @if let Some(problem) = &self.error { (problem.render()) }
+            @match &self.error {
                 Some(FormError::Node(status)) if is_outcome_unknown(status) => { input type="hidden" name="request" value=(self.get("request")); }
-                _ => (request_field()),
+                _ => (request_id_field()),
             }
         }
     }
 
-    pub(crate) fn text(&self, name: &str, label: &str, max_length: usize, required: bool) -> Markup {
+    pub(crate) fn text_input(&self, name: &str, label: &str, max_length: usize, required: bool) -> Markup {
         html! { label { span { (label) } input name=(name) value=(self.get(name)) maxlength=(max_length) required[required] autocomplete="off"; } }
     }
 
@@ -131,13 +135,13 @@ impl Draft {
         html! { label { span { (label) } textarea name=(name) maxlength=(max_length) required[required] { (self.get(name)) } } }
     }
 
-    pub(crate) fn number(&self, name: &str, label: &str, step: &str) -> Markup {
+    pub(crate) fn number_input(&self, name: &str, label: &str, step: &str) -> Markup {
         html! { label { span { (label) } input type="number" name=(name) value=(self.get(name)) min="0" step=(step); } }
     }
 
     /// Renders a date field. The value is converted to ISO format, the only one that browsers accept.
-    pub(crate) fn date(&self, name: &str, label: &str) -> Markup {
-        let value = typed::date(self.get(name)).map(|date| date.to_string());
+    pub(crate) fn date_input(&self, name: &str, label: &str) -> Markup {
+        let value = input_format::parse_date(self.get(name)).map(|date| date.to_string());
         html! { label { span { (label) } input type="date" name=(name) value=[value]; } }
     }
 
@@ -152,13 +156,13 @@ impl Draft {
 
     /// Returns whether the cluster was unavailable or the outcome is unknown. Loading the full page would then fail
     /// too, so callers show only the form.
-    pub(crate) fn is_interrupted(&self) -> bool {
-        matches!(&self.problem, Some(FormError::Node(status)) if is_outcome_unknown(status) || status.code() == Code::Unavailable)
+    pub(crate) fn is_cluster_unavailable(&self) -> bool {
+        matches!(&self.error, Some(FormError::Node(status)) if is_outcome_unknown(status) || status.code() == Code::Unavailable)
     }
 
     /// Sets the HTTP status of `page` from the form's error, if any.
-    pub(crate) fn respond(&self, mut page: Response) -> Response {
-        if let Some(problem) = &self.problem {
+    pub(crate) fn with_error_status(&self, mut page: Response) -> Response {
+        if let Some(problem) = &self.error {
             *page.status_mut() = problem.http_status();
         }
         page
@@ -166,26 +170,34 @@ impl Draft {
 }
 
 /// Returns the period from the start of day `first` to the end of day `last`.
-pub(crate) fn period(first: Option<Date>, last: Option<Date>) -> Result<(Option<u64>, Option<u64>), FormError> {
+pub(crate) fn period_bounds(first: Option<Date>, last: Option<Date>) -> Result<(Option<u64>, Option<u64>), FormError> {
     if first.zip(last).is_some_and(|(first, last)| last < first) {
         return Err(FormError::Input(say!("input-period-reversed")));
     }
-    Ok((first.map(typed::start_of), last.map(typed::end_of)))
+    Ok((
+        first.map(input_format::start_of_day_ms),
+        last.map(input_format::end_of_day_ms),
+    ))
 }
 
 /// Renders a form that asks for a reason to record in the log. The `hidden` fields identify the target of the action.
 pub(crate) fn reason_form(frame: &Frame, action: &str, hidden: &[(&str, String)], button: &str) -> Markup {
-    reason_form_with(frame, action, hidden, &html! { button { (button) } })
+    reason_form_with_buttons(frame, action, hidden, &html! { button { (button) } })
 }
 
 /// Like `reason_form`, but with custom buttons.
-pub(crate) fn reason_form_with(frame: &Frame, action: &str, hidden: &[(&str, String)], buttons: &Markup) -> Markup {
+pub(crate) fn reason_form_with_buttons(
+    frame: &Frame,
+    action: &str,
+    hidden: &[(&str, String)],
+    buttons: &Markup,
+) -> Markup {
     html! {
         form.stacked method="post" action=(action) {
-            (request_field())
+            (request_id_field())
             @for (name, value) in hidden { input type="hidden" name=(name) value=(value); }
             (frame.name_field())
-            label { span { (say!("input-reason-for-the-log")) } input name="reason" maxlength=(REASON_MAX) required autocomplete="off"; }
+            label { span { (say!("input-reason-for-the-log")) } input name="reason" maxlength=(MAX_REASON_BYTES) required autocomplete="off"; }
             div.row { (buttons) }
         }
     }
@@ -228,8 +240,8 @@ pub(crate) fn forbidden(frame: &Frame, view: View, title: &str) -> Response {
 pub(crate) fn case_link(equipment: &str, inspection: Option<u64>) -> Markup {
     html! {
         @match inspection {
-            Some(number) => a.case-link href=(format!("/case/{number}")) { (container(equipment)) },
-            None => (container(equipment)),
+            Some(number) => a.case-link href=(format!("/case/{number}")) { (container_number(equipment)) },
+            None => (container_number(equipment)),
         }
     }
 }
@@ -239,12 +251,12 @@ pub(crate) fn url_with_query(path: &str, query: &[(&str, &str)]) -> String {
     let mut url = path.to_owned();
     for (index, (name, value)) in query.iter().filter(|(_, value)| !value.is_empty()).enumerate() {
         url += &format!("{}{name}=", if index == 0 { '?' } else { '&' });
-        push_encoded(&mut url, value);
+        push_percent_encoded(&mut url, value);
     }
     url
 }
 
-pub(crate) fn push_encoded(url: &mut String, value: &str) {
+pub(crate) fn push_percent_encoded(url: &mut String, value: &str) {
     for byte in value.bytes() {
         match byte {
             b'a'..=b'z' | b'A'..=b'Z' | b'0'..=b'9' | b'-' | b'_' | b'.' => url.push(char::from(byte)),
@@ -256,7 +268,7 @@ pub(crate) fn push_encoded(url: &mut String, value: &str) {
 /// Returns the URL of the page for a bill of lading.
 pub(crate) fn bill_page_url(number: &str) -> String {
     let mut url = "/bills/".to_owned();
-    push_encoded(&mut url, number);
+    push_percent_encoded(&mut url, number);
     url
 }
 
@@ -275,11 +287,11 @@ pub(crate) fn vessel_call_search_url(call: &pb::VesselCall) -> String {
 }
 
 #[cfg(test)]
-pub(crate) fn draft(fields: &[(&str, &str)]) -> Draft {
+pub(crate) fn draft(fields: &[(&str, &str)]) -> FormDraft {
     let fields = fields
         .iter()
         .map(|(name, value)| ((*name).to_owned(), (*value).to_owned()));
-    Draft::new(fields.collect())
+    FormDraft::new(fields.collect())
 }
 
 #[cfg(test)]
@@ -299,8 +311,8 @@ mod tests {
     fn only_a_write_with_an_unknown_outcome_keeps_its_request_id() {
         let render = |status: Status| {
             let mut submitted = draft(&[("request", "first-id")]);
-            submitted.problem = Some(status.into());
-            submitted.preamble().into_string()
+            submitted.error = Some(status.into());
+            submitted.error_and_request_id().into_string()
         };
         assert!(render(Status::unknown("OUTCOME_UNKNOWN: no leader")).contains("first-id"));
         let refused = render(Status::invalid_argument("INVALID_ARGUMENT (reason): <too> long"));

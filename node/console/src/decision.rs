@@ -8,17 +8,17 @@ use maud::{Markup, html};
 use portcullis_proto::v1 as pb;
 use portcullis_proto::v1::inspection::ExaminationResult;
 
-use self::actions::{Action, OTHER, available_actions, examination_due, reasons_for, standard_reason};
+use self::actions::{Action, OTHER_REASON, available_actions, examination_due, reasons_for, standard_reason};
 pub use self::contradiction::reason_contradiction;
 pub(crate) use self::signing::decide;
 use crate::api_client::ApiClient;
 use crate::form::Fields;
-use crate::frame::{Frame, request_field};
-use crate::handover::{self, has_ruled, pending_four_eyes, reservation};
-use crate::inspection::{awaits_ruling, is_only_frozen};
+use crate::formatting::{format_duration, person_name, ruling_label, stage_description};
+use crate::frame::{Frame, request_id_field};
+use crate::handover::{self, active_reservation, has_ruled, pending_four_eyes};
+use crate::inspection::{awaits_ruling, is_blocked_only_by_freeze};
 use crate::language::{phrase, say};
 use crate::selection::falls_under_tier;
-use crate::words::{format_duration, person, ruling, stage};
 use crate::{gate, targeting, verdict};
 
 /// Leaves room for a standard reason within the API's length limit for reasons.
@@ -32,11 +32,11 @@ pub(crate) fn translate_reason(text: &str) -> String {
 
 /// Renders an officer's ruling as a sentence.
 pub(crate) fn ruling_sentence(adjudication: &pb::Adjudication) -> Markup {
-    let who = html! { b { (person(&adjudication.by)) } };
+    let who = html! { b { (person_name(&adjudication.by)) } };
     phrase!(
         "decided-to",
         who = who,
-        ruling = ruling(adjudication.ruling()),
+        ruling = ruling_label(adjudication.ruling()),
         reason = translate_reason(&adjudication.reason)
     )
 }
@@ -52,7 +52,7 @@ pub(crate) async fn panel(
     entry: u64,
 ) -> Markup {
     let mut selection = pb::GetSelectionResponse::default();
-    if frame.may("TargetingService/GetSelection") && frame.status.cluster_version >= 3 {
+    if frame.may_call("TargetingService/GetSelection") && frame.status.cluster_version >= 3 {
         let request = pb::GetSelectionRequest {
             inspection: case.number,
             ..pb::GetSelectionRequest::default()
@@ -63,27 +63,37 @@ pub(crate) async fn panel(
         }
     }
     let now = frame.now();
-    let awaited = pending_four_eyes(case, now);
-    let reserved = reservation(case, now);
-    let can_decide = frame.may("InspectionService/Adjudicate") && frame.decides_at(&case.terminal);
+    let pending_ruling = pending_four_eyes(case, now);
+    let reserved = active_reservation(case, now);
+    let can_decide = frame.may_call("InspectionService/Adjudicate") && frame.is_officer_at(&case.terminal);
     let needs_ruling = awaits_ruling(case);
     let actions = available_actions(frame, case, &selection);
     let ruled = has_ruled(frame, case);
-    let sealed = awaited.is_some_and(|awaited| awaited.adjudications.is_empty());
-    let other_reservation = reserved.filter(|reserved| !frame.is_me(&reserved.by));
+    let sealed = pending_ruling.is_some_and(|pending_ruling| pending_ruling.adjudications.is_empty());
+    let other_reservation = reserved.filter(|reserved| !frame.is_current_user(&reserved.by));
     // Matches the rulings that need four-eyes approval, unless the user is the second or third officer.
     let needs_second_officer = |action: &Action| {
         let mut rules = policy.two_officers.iter();
-        let by_policy =
-            rules.any(|one| falls_under_tier(case, one.concluded()) && action.ruling() == Some(one.ruling()));
+        let by_policy = rules.any(|candidate| {
+            falls_under_tier(case, candidate.concluded()) && action.ruling() == Some(candidate.ruling())
+        });
         let by_gate = *action == Action::Release && gate::needs_two_officers(case);
-        (awaited.is_none() || ruled) && *action != Action::EmergencyRelease && (by_policy || by_gate)
+        (pending_ruling.is_none() || ruled) && *action != Action::EmergencyRelease && (by_policy || by_gate)
     };
     let four_eyes: Vec<_> = actions.iter().copied().filter(needs_second_officer).collect();
-    let other_ruling = awaited.and_then(|awaited| awaited.adjudications.iter().find(|one| !frame.is_me(&one.by)));
-    let concession = other_ruling
+    let other_ruling = pending_ruling.and_then(|pending_ruling| {
+        pending_ruling
+            .adjudications
+            .iter()
+            .find(|candidate| !frame.is_current_user(&candidate.by))
+    });
+    let concede_form = other_ruling
         .filter(|_| ruled && can_decide && other_reservation.is_none() && frame.status.cluster_version >= 6)
-        .and_then(|other_ruling| actions.iter().find(|one| one.ruling() == Some(other_ruling.ruling())))
+        .and_then(|other_ruling| {
+            actions
+                .iter()
+                .find(|candidate| candidate.ruling() == Some(other_ruling.ruling()))
+        })
         .map(|action| form(frame, case, &[*action], &[], &[], submitted, entry));
     let form = || {
         form(
@@ -104,13 +114,13 @@ pub(crate) async fn panel(
     let stage_label = match verdict::awaits_manifest(case) {
         true => say!("stage-awaiting-manifest"),
         false if verdict::awaits_house_bills(case) => say!("stage-awaiting-house-bills"),
-        false if is_only_frozen(case) => say!("stage-frozen"),
-        false if actions::is_seized(case) => stage(pb::Stage::Seized),
-        false => stage(case.stage()),
+        false if is_blocked_only_by_freeze(case) => say!("stage-frozen"),
+        false if actions::is_seized(case) => stage_description(pb::Stage::Seized),
+        false => stage_description(case.stage()),
     };
     let left_unreleased =
         case.headline.as_ref().map(pb::Headline::control) == Some(pb::headline::Control::LeftUnreleased);
-    let title = match awaited {
+    let title = match pending_ruling {
         Some(_) if ruled || !can_decide => say!("waits-for-another-officer"),
         Some(_) if sealed => say!("your-decision-as-second"),
         Some(_) => say!("your-decision-settles-it"),
@@ -121,11 +131,11 @@ pub(crate) async fn panel(
         None => say!("your-decision"),
     };
     html! {
-        @if can_decide { (targeting::rejections(frame, case.number, &selection.approvals)) }
+        @if can_decide { (targeting::rejection_forms(frame, case.number, &selection.approvals)) }
         div.panel #decide {
             header {
                 h2 { (title) }
-                @if let Some(reserved) = reserved.filter(|reserved| frame.is_me(&reserved.by)) {
+                @if let Some(reserved) = reserved.filter(|reserved| frame.is_current_user(&reserved.by)) {
                     span.s.m { (say!("yours-for", time = format_duration(reserved.ends_at_ms - now))) }
                 }
             }
@@ -133,13 +143,13 @@ pub(crate) async fn panel(
             (history(frame, case, &selection))
             @if can_decide && needs_ruling { (release_blocker(frame, case, &selection)) }
             @if ruled {
-                p.m { (say!("not-second-on-own-case")) (change_officer(frame, case)) }
+                p.m { (say!("not-second-on-own-case")) (change_officer_link(frame, case)) }
                 @if other_reservation.is_none() && sealed { details { summary { (say!("decide-otherwise")) } (form()) } }
-                @if let Some(concession) = &concession { details #concede { summary { (say!("concede")) } (concession) } }
+                @if let Some(concede_form) = &concede_form { details #concede { summary { (say!("concede")) } (concede_form) } }
             } @else if let Some(reserved) = other_reservation {
                 p {
-                    (phrase!("works-on-it", who = html! { b { (person(&reserved.by)) } }, time = format_duration(reserved.ends_at_ms - now)))
-                    (change_officer(frame, case))
+                    (phrase!("works-on-it", who = html! { b { (person_name(&reserved.by)) } }, time = format_duration(reserved.ends_at_ms - now)))
+                    (change_officer_link(frame, case))
                 }
             } @else if needs_ruling && !can_decide {
                 p.m { (say!("role-does-not-decide")) }
@@ -148,8 +158,8 @@ pub(crate) async fn panel(
             } @else {
                 @if !needs_ruling { p.m { (say!("stands", stage = &stage_label)) } }
                 @if can_decide && !actions.is_empty() {
-                    @let to_approve = actions.iter().any(|one| is_requested(&selection.approvals, *one));
-                    details #further open[to_approve] { summary { (say!("further-actions")) } (form()) }
+                    @let has_approval_request = actions.iter().any(|candidate| is_requested(&selection.approvals, *candidate));
+                    details #further open[has_approval_request] { summary { (say!("further-actions")) } (form()) }
                 }
             }
             @if (ruled || other_reservation.is_some() || !needs_ruling) && !submitted.get("reason").is_empty() { p { (say!("changes-unsent")) " " span.typed { (submitted.get("reason")) } } }
@@ -160,43 +170,43 @@ pub(crate) async fn panel(
 }
 
 fn is_requested(approvals: &[pb::PendingApproval], action: Action) -> bool {
-    approvals.iter().any(|one| one.action == action.value())
+    approvals.iter().any(|approval| approval.action == action.form_value())
 }
 
 /// Renders the confirmation after signing, with a button for the next case.
 fn signed_notice(frame: &Frame, case: &pb::Inspection) -> Option<Markup> {
-    let text = match frame.parameter("signed") {
+    let text = match frame.query_param("signed") {
         "done" => say!("signed-done"),
         "awaits" => say!("signed-awaits"),
         "held" => say!("signed-held"),
         _ => return None,
     };
-    Some(html! { p.signed role="status" { (text) } (handover::next_button(frame, case.number, true)) })
+    Some(html! { p.signed role="status" { (text) } (handover::next_case_button(frame, case.number, true)) })
 }
 
 /// Renders a link to switch officers. Without authentication, one browser can act as several officers.
-fn change_officer(frame: &Frame, case: &pb::Inspection) -> Markup {
-    html! { @if frame.name.is_empty() { " " a href=(format!("/me?back=/case/{}", case.number)) { (say!("change-officer")) } } }
+fn change_officer_link(frame: &Frame, case: &pb::Inspection) -> Markup {
+    html! { @if frame.authenticated_name.is_empty() { " " a href=(format!("/me?back=/case/{}", case.number)) { (say!("change-officer")) } } }
 }
 
 /// Renders earlier rulings and the requests that await a second officer.
 fn history(frame: &Frame, case: &pb::Inspection, selection: &pb::GetSelectionResponse) -> Markup {
     html! {
         @if let Some(exercise) = &case.exercise { (exercise_notice(exercise, !case.adjudications.is_empty())) }
-        @for one in &case.adjudications { p { (ruling_sentence(one)) } }
-        @if let Some(awaited) = pending_four_eyes(case, frame.now()) {
-            @if !awaited.adjudications.is_empty() { p { (say!("two-differ")) } }
+        @for adjudication in &case.adjudications { p { (ruling_sentence(adjudication)) } }
+        @if let Some(pending_ruling) = pending_four_eyes(case, frame.now()) {
+            @if !pending_ruling.adjudications.is_empty() { p { (say!("two-differ")) } }
             @else if !has_ruled(frame, case) {
-                p { (say!("first-has-decided", who = person(awaited.by.first().map_or("", String::as_str)))) }
-                @for by in &awaited.by { (frame.same_person_notice(by)) }
+                p { (say!("first-has-decided", who = person_name(pending_ruling.by.first().map_or("", String::as_str)))) }
+                @for by in &pending_ruling.by { (frame.same_person_notice(by)) }
             }
-            @for one in &awaited.adjudications { p { (ruling_sentence(one)) } }
+            @for adjudication in &pending_ruling.adjudications { p { (ruling_sentence(adjudication)) } }
         }
         @for request in &selection.approvals {
             @if let Some(action) = Action::parse(&request.action) {
                 p.pending {
-                    (phrase!("approval-is-pending", who = html! { b { (person(&request.requested_by)) } }, action = action.label(), reason = translate_reason(&request.reason)))
-                    @if frame.is_me(&request.requested_by) { (change_officer(frame, case)) }
+                    (phrase!("approval-is-pending", who = html! { b { (person_name(&request.requested_by)) } }, action = action.label(), reason = translate_reason(&request.reason)))
+                    @if frame.is_current_user(&request.requested_by) { (change_officer_link(frame, case)) }
                 }
                 (frame.same_person_notice(&request.requested_by))
             }
@@ -212,10 +222,10 @@ fn release_blocker(frame: &Frame, case: &pb::Inspection, selection: &pb::GetSele
         due || (held && case.examination() == ExaminationResult::None && frame.status.cluster_version >= 3);
     html! {
         @if due { p.m { (say!("release-needs-examination")) } } @else if gate::has_customs_hold(case) { p.m { (say!("release-needs-lifting")) } }
-        @else if gate::has(case, "agency_hold") { p.m { (say!("release-needs-agency")) } }
-        @else if gate::has(case, "watchlist_hit") { p.m { (say!("release-needs-dismissal")) } }
-        @else if gate::has(case, "image_review") { p.m { (say!("release-needs-reading")) } }
-        @else if gate::has(case, "manifest") { p.m { (say!("release-needs-manifest")) } }
+        @else if gate::has_condition(case, "agency_hold") { p.m { (say!("release-needs-agency")) } }
+        @else if gate::has_condition(case, "watchlist_hit") { p.m { (say!("release-needs-dismissal")) } }
+        @else if gate::has_condition(case, "image_review") { p.m { (say!("release-needs-reading")) } }
+        @else if gate::has_condition(case, "manifest") { p.m { (say!("release-needs-manifest")) } }
         @if examinable { p { a.btn href=(format!("/examinations/{}", case.number)) { (say!("to-the-examination")) } } }
     }
 }
@@ -245,16 +255,22 @@ fn form(
     submitted: &Fields,
     entry: u64,
 ) -> Markup {
-    let values = |actions: &[Action]| actions.iter().map(|one| one.value()).collect::<Vec<_>>().join(" ");
-    let overridden = gate::overridden(case);
-    let sealed =
-        pending_four_eyes(case, frame.now()).is_some_and(|one| one.adjudications.is_empty()) && !has_ruled(frame, case);
-    let as_second_officer = actions.iter().copied().filter(|one| sealed && one.ruling().is_some());
+    let values = |actions: &[Action]| {
+        actions
+            .iter()
+            .map(|item| item.form_value())
+            .collect::<Vec<_>>()
+            .join(" ")
+    };
+    let overridden = gate::emergency_override_summary(case);
+    let sealed = pending_four_eyes(case, frame.now()).is_some_and(|item| item.adjudications.is_empty())
+        && !has_ruled(frame, case);
+    let as_second_officer = actions.iter().copied().filter(|item| sealed && item.ruling().is_some());
     let as_second_officer: Vec<_> = as_second_officer.collect();
     let releases = values(&[Action::Release, Action::EmergencyRelease]);
     html! {
         form method="post" action=(format!("/case/{}/decision", case.number)) data-decide="" {
-            (request_field())
+            (request_id_field())
             input type="hidden" name="facts" value=(case.facts);
             input type="hidden" name="since" value=(entry);
             // The confirmation page uses these fields to describe the effect of signing.
@@ -262,14 +278,14 @@ fn form(
             input type="hidden" name="second" value=(values(&as_second_officer));
             fieldset.choose {
                 legend.vh { (say!("what-happens-to-it")) }
-                @for one in actions {
+                @for item in actions {
                     label {
-                        input type="radio" name="ruling" value=(one.value()) required data-key=[one.shortcut_key()]
-                            data-effect=(one.four_eyes_consequence(four_eyes, &as_second_officer)) data-alone=(one.consequence());
-                        span { (one.label()) }
-                        @if is_requested(approvals, *one) { small { (say!("you-approve")) } }
-                        @else if one.needs_approval() || four_eyes.contains(one) { small { (say!("two-officers")) } }
-                        @if let Some(key) = one.shortcut_key() { kbd aria-hidden="true" { (key) } }
+                        input type="radio" name="ruling" value=(item.form_value()) required data-key=[item.shortcut_key()]
+                            data-effect=(item.four_eyes_consequence(four_eyes, &as_second_officer)) data-alone=(item.consequence());
+                        span { (item.label()) }
+                        @if is_requested(approvals, *item) { small { (say!("you-approve")) } }
+                        @else if item.needs_approval() || four_eyes.contains(item) { small { (say!("two-officers")) } }
+                        @if let Some(key) = item.shortcut_key() { kbd aria-hidden="true" { (key) } }
                     }
                 }
             }
@@ -277,8 +293,8 @@ fn form(
                 span { (say!("reason")) " " kbd.opt aria-hidden="true" title=(say!("reason-keys")) { "1–9" } }
                 select name="code" required {
                     option value="" { (say!("choose-one")) }
-                    @for one in reasons_for(case, actions) {
-                        option value=(one.code) data-for=(values(one.applies_to)) data-remark[one.code == OTHER] selected[one.code == submitted.get("code")] { (one.label) }
+                    @for item in reasons_for(case, actions) {
+                        option value=(item.code) data-for=(values(item.applies_to)) data-remark[item.code == OTHER_REASON] selected[item.code == submitted.get("code")] { (item.label) }
                     }
                 }
             }
@@ -291,7 +307,7 @@ fn form(
             @if !four_eyes.is_empty() {
                 div.s.m data-for=(values(four_eyes)) {
                     @if four_eyes.contains(&Action::Release) && gate::needs_two_officers(case) {
-                        p data-for=(Action::Release.value()) { (say!("release-takes-two")) }
+                        p data-for=(Action::Release.form_value()) { (say!("release-takes-two")) }
                     }
                     p { (say!("takes-two")) }
                     label { input type="checkbox" name="alone" value="1"; " " (say!("emergency-means")) }

@@ -6,17 +6,17 @@ use maud::{Markup, html};
 use portcullis_proto::v1 as pb;
 
 use crate::evidence::findings;
+use crate::formatting::format_number;
 use crate::language::say;
 use crate::score_breakdown::contribution_label;
 use crate::verdict::finding;
-use crate::words::number;
 
 /// Further goods items are collapsed.
 const VISIBLE_ITEMS: usize = 2;
 
 fn kilograms(grams: Option<u64>) -> String {
     grams
-        .map(|grams| format!("{} kg", number(grams / 1000)))
+        .map(|grams| format!("{} kg", format_number(grams / 1000)))
         .unwrap_or_default()
 }
 
@@ -51,7 +51,7 @@ pub(crate) fn goods(case: &pb::Inspection) -> Markup {
 fn manifest_evidence(case: &pb::Inspection) -> Option<&pb::Evidence> {
     case.evidence
         .iter()
-        .rfind(|one| one.modality() == pb::Modality::Manifest)
+        .rfind(|evidence| evidence.modality() == pb::Modality::Manifest)
 }
 
 fn table(items: &[pb::GoodsItem]) -> Markup {
@@ -64,12 +64,12 @@ fn table(items: &[pb::GoodsItem]) -> Markup {
                         td { (item.description) @if let Some(number) = item.dangerous_goods { " " span.hazard.nw { (format!("UN {number:04}")) } } }
                         td data-label=(say!("code")) { (item.commodity_code) }
                         td data-label=(say!("origin")) { (item.origin) }
-                        td.r data-label=(say!("packages")) { @if let Some(packages) = item.packages { (number(packages.into())) } }
+                        td.r data-label=(say!("packages")) { @if let Some(packages) = item.packages { (format_number(packages.into())) } }
                         td.r.nw data-label=(say!("gross")) { (kilograms(item.gross_mass_g)) }
                         td.r.nw data-label=(say!("goods-value")) {
                             @if let Some(amount) = &item.amount {
                                 @if amount.hundredths < 0 { "−" }
-                                (number((amount.hundredths.unsigned_abs() + 50) / 100)) " " (amount.currency)
+                                (format_number((amount.hundredths.unsigned_abs() + 50) / 100)) " " (amount.currency)
                             }
                         }
                     }
@@ -84,7 +84,7 @@ pub(crate) fn details(case: &pb::Inspection) -> Markup {
     let Some(manifest) = &case.manifest else {
         return Markup::default();
     };
-    let reference = manifest.document.as_ref().and_then(|one| one.reference.clone());
+    let reference = manifest.document.as_ref().and_then(|item| item.reference.clone());
     let facts = [
         (say!("declaration-reference"), reference.unwrap_or_default()),
         (say!("announced-by"), case.source.clone()),
@@ -97,7 +97,7 @@ pub(crate) fn details(case: &pb::Inspection) -> Markup {
         section.rule #declaration {
             header { h2 { (say!("source-manifest")) } }
             dl.facts { @for (name, value) in facts.iter().filter(|(_, value)| !value.is_empty()) { div { dt { (name) } dd { (value) } } } }
-            @if !case.findings.is_empty() { ul.notes.s { @for one in &case.findings { li { (finding(one)) } } } }
+            @if !case.findings.is_empty() { ul.notes.s { @for item in &case.findings { li { (finding(item)) } } } }
             @if let Some(evidence) = manifest_evidence(case) { (findings(&evidence.findings)) }
         }
     }

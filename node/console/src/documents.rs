@@ -6,8 +6,8 @@ use portcullis_proto::v1::event::Details;
 use portcullis_proto::v1::stop_cause::Cause;
 
 use crate::controls::bill_link;
-use crate::language::{number, say};
-use crate::words::{call_name, full_timestamp};
+use crate::formatting::{full_timestamp, vessel_call_name};
+use crate::language::{format_number, say};
 
 pub(crate) fn section(reports: &[pb::ContainerReport]) -> Markup {
     let headings = [
@@ -49,31 +49,31 @@ fn cells(report: &pb::ContainerReport) -> [Markup; 8] {
         &report.source,
     ];
     source.retain(|part| !part.is_empty());
-    let calls = Vec::from_iter(routing.inbound.iter().chain(&routing.outbound).map(call_name));
+    let calls = Vec::from_iter(routing.inbound.iter().chain(&routing.outbound).map(vessel_call_name));
     [
         report
             .moved_at_ms
             .or(report.recorded_at_ms)
             .map(full_timestamp)
             .unwrap_or_default(),
-        html! { (kind(report)) @if !report.remark.is_empty() { ", " (report.remark) } },
+        html! { (kind_label(report)) @if !report.remark.is_empty() { ", " (report.remark) } },
         html! { (source.join(", ")) },
         html! { (report.seals.join(", ")) },
         html! { @for bill in &routing.bills { (bill_link(&bill.number)) " " } },
-        html! { @if let Some(grams) = report.gross_mass_g { span.nw { (number(grams / 1000)) " kg" } } },
+        html! { @if let Some(grams) = report.gross_mass_g { span.nw { (format_number(grams / 1000)) " kg" } } },
         html! { @if report.empty { (say!("documents-empty")) } @else if routing.full { (say!("documents-full")) } },
         html! { (calls.join(", ")) },
     ]
 }
 
-fn kind(report: &pb::ContainerReport) -> String {
+fn kind_label(report: &pb::ContainerReport) -> String {
     say!("documents-kind", kind = &report.kind)
 }
 
 /// Returns the name of the report or removed cause that a timeline event refers to.
-pub(crate) fn subject(event: &pb::Event) -> Option<String> {
+pub(crate) fn event_subject(event: &pb::Event) -> Option<String> {
     match event.details.as_ref()? {
-        Details::Reported(details) => details.report.as_ref().map(kind),
+        Details::Reported(details) => details.report.as_ref().map(kind_label),
         Details::CauseRemoved(details) => Some(match details.cause.as_ref()?.cause.as_ref()? {
             Cause::Find(number) => format!("insp-{number}"),
             Cause::List(name) => name.clone(),

@@ -5,27 +5,27 @@ use portcullis_proto::v1 as pb;
 use portcullis_proto::v1::reading_body::Content;
 
 use crate::api_client::ApiClient;
+use crate::formatting::source_display_name;
 use crate::language::say;
 use crate::score_breakdown::contribution_label;
 use crate::verdict::finding;
 use crate::viewer::{device, headline_evidence, is_image, unavailable_notice};
-use crate::words::source_named;
 use crate::{charts, readings};
 
 type ChartRenderer = fn(&[Content]) -> Option<Markup>;
 
 /// Renders one section per detector, with a chart if its modality has one.
 pub(crate) async fn detector_sections(api: &ApiClient, case: &pb::Inspection) -> Markup {
-    let wide = |one: &pb::Evidence| matches!(one.modality(), pb::Modality::Radiation | pb::Modality::Trace);
-    let mut others: Vec<_> = headline_evidence(case)
-        .filter(|one| !is_image(one.modality()))
+    let is_wide = |item: &pb::Evidence| matches!(item.modality(), pb::Modality::Radiation | pb::Modality::Trace);
+    let mut non_image_evidence: Vec<_> = headline_evidence(case)
+        .filter(|item| !is_image(item.modality()))
         .collect();
-    others.sort_by_key(|one| !wide(one));
+    non_image_evidence.sort_by_key(|item| !is_wide(item));
     html! {
-        @if !others.is_empty() {
+        @if !non_image_evidence.is_empty() {
             div.tri {
-                @for evidence in others {
-                    section.rule.w3[wide(evidence)] { (section(case, evidence, &chart(api, case, evidence).await)) }
+                @for evidence in non_image_evidence {
+                    section.rule.w3[is_wide(evidence)] { (section(case, evidence, &chart(api, case, evidence).await)) }
                 }
             }
         }
@@ -46,14 +46,14 @@ pub(crate) fn chart_renderer(evidence: &pb::Evidence) -> Option<ChartRenderer> {
 }
 
 /// Renders the raw score of a custom sensor kind.
-pub(crate) fn score(evidence: &pb::Evidence) -> Markup {
+pub(crate) fn render_raw_score(evidence: &pb::Evidence) -> Markup {
     let score = evidence.score_millionths.map(|score| (score as f64 / 1e6).to_string());
     html! { @if let Some(score) = score { p.s { (say!("raw-score", score = score)) } } }
 }
 
 async fn chart(api: &ApiClient, case: &pb::Inspection, evidence: &pb::Evidence) -> Markup {
     let Some(draw) = chart_renderer(evidence) else {
-        return score(evidence);
+        return render_raw_score(evidence);
     };
     match readings::load_for_device(api, case.number, device(evidence), evidence.pass).await {
         Ok(contents) => draw(&contents).unwrap_or_default(),
@@ -63,7 +63,7 @@ async fn chart(api: &ApiClient, case: &pb::Inspection, evidence: &pb::Evidence) 
 
 pub(crate) fn section(case: &pb::Inspection, evidence: &pb::Evidence, chart: &Markup) -> Markup {
     html! {
-        header { h2 { (source_named(evidence.modality(), &evidence.sensor_kind)) } (contribution_label(case, evidence)) }
+        header { h2 { (source_display_name(evidence.modality(), &evidence.sensor_kind)) } (contribution_label(case, evidence)) }
         (chart)
         (findings(&evidence.findings))
     }
@@ -72,12 +72,13 @@ pub(crate) fn section(case: &pb::Inspection, evidence: &pb::Evidence, chart: &Ma
 /// Renders the findings about the container. Model terms and data quality notes are collapsed. Anomalies marked on the
 /// image are omitted, because they have their own table.
 pub(crate) fn findings(noted: &[pb::NotedFinding]) -> Markup {
-    let list = |found: &[&pb::Finding]| html! { ul.notes.s { @for one in found { li { (finding(one)) } } } };
-    let found = noted.iter().filter_map(|one| one.finding.as_ref());
-    let marked = |one: &pb::Finding| one.code == "DENSITY_ANOMALY" && one.place.is_some();
-    let found = found.filter(|one| one.code != "LOAD_SIGNATURE" && !marked(one));
-    let (visible, collapsed): (Vec<_>, Vec<_>) = found
-        .partition(|one| (one.about_container && !one.code.ends_with("_WEIGHED")) || one.code == "ALGORITHM_FAILED");
+    let list = |items: &[&pb::Finding]| html! { ul.notes.s { @for item in items { li { (finding(item)) } } } };
+    let items = noted.iter().filter_map(|item| item.finding.as_ref());
+    let is_marked_on_image = |item: &pb::Finding| item.code == "DENSITY_ANOMALY" && item.place.is_some();
+    let items = items.filter(|item| item.code != "LOAD_SIGNATURE" && !is_marked_on_image(item));
+    let (visible, collapsed): (Vec<_>, Vec<_>) = items.partition(|item| {
+        (item.about_container && !item.code.ends_with("_WEIGHED")) || item.code == "ALGORITHM_FAILED"
+    });
     html! {
         @if !visible.is_empty() { (list(&visible)) }
         @if !collapsed.is_empty() { details.s { summary { (say!("technical-findings", count = collapsed.len())) } (list(&collapsed)) } }

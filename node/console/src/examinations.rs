@@ -20,13 +20,13 @@ use tonic::{Code, Status};
 use crate::Backend;
 use crate::api_client::ApiClient;
 use crate::controls::{
-    Draft, FormError, READ_AFTER_WRITE, forbidden, form_page, notice, outcome_with_warning, reason_form,
+    FormDraft, FormError, READ_AFTER_WRITE, forbidden, form_page, notice, outcome_with_warning, reason_form,
     redirect_with_outcome,
 };
 use crate::form::Fields;
+use crate::formatting::container_number;
 use crate::frame::{Frame, View, load_error_page, refusal_page, status_message};
 use crate::language::say;
-use crate::words::container;
 use crate::{bills, gate};
 
 const READ_METHOD: &str = "ExaminationService/GetExamination";
@@ -44,7 +44,7 @@ pub(crate) fn routes() -> Router<Backend> {
 
 /// An inspection's examinations, rendered for embedding in other pages.
 #[derive(Default)]
-pub(crate) struct Records {
+pub(crate) struct RenderedRecords {
     /// The records and photos.
     pub(crate) section: Markup,
     /// A one-line summary of the finds.
@@ -52,20 +52,22 @@ pub(crate) struct Records {
 }
 
 /// Loads and renders the records and photos. The result is empty if there are none or the user lacks permission.
-pub(crate) async fn records(api: &ApiClient, frame: &Frame, inspection: u64) -> Records {
-    if !frame.may(READ_METHOD) {
-        return Records::default();
+pub(crate) async fn load_records(api: &ApiClient, frame: &Frame, inspection: u64) -> RenderedRecords {
+    if !frame.may_call(READ_METHOD) {
+        return RenderedRecords::default();
     }
     let (content, finds) = match fetch_examination(api, inspection, READ_AFTER_WRITE).await {
-        Ok(found) if found.records.is_empty() && found.photos.is_empty() => return Records::default(),
-        Ok(found) => (
-            html! { (history::render(&found)) (photos::gallery(&found)) },
-            history::finds_summary(&found),
+        Ok(examination) if examination.records.is_empty() && examination.photos.is_empty() => {
+            return RenderedRecords::default();
+        }
+        Ok(examination) => (
+            html! { (history::render(&examination)) (photos::gallery(&examination)) },
+            history::finds_summary(&examination),
         ),
         Err(status) => (status_message(&status), String::new()),
     };
     let section = html! { section.rule #records { header { h2 { (say!("exams-records")) } } (content) } };
-    Records { section, finds }
+    RenderedRecords { section, finds }
 }
 
 async fn fetch_examination(
@@ -96,10 +98,10 @@ async fn record(
     Path(inspection): Path<u64>,
     Form(fields): Form<Vec<(String, String)>>,
 ) -> Response {
-    if !frame.may(RECORD_METHOD) {
+    if !frame.may_call(RECORD_METHOD) {
         return forbidden(&frame, View::Examinations, &say!("exams-title"));
     }
-    let mut draft = Draft::new(fields);
+    let mut draft = FormDraft::new(fields);
     if !result::wants_another_find(&draft) {
         match submit_result(&api, &frame, inspection, &draft).await {
             Ok(applied) => {
@@ -108,21 +110,21 @@ async fn record(
                     &outcome_with_warning("recorded", applied),
                 );
             }
-            Err(problem) => draft.problem = Some(problem),
+            Err(error) => draft.error = Some(error),
         }
     }
-    draft.respond(Box::pin(show(&api, &frame, inspection, "", Some(&draft))).await)
+    draft.with_error_status(Box::pin(show(&api, &frame, inspection, "", Some(&draft))).await)
 }
 
 async fn submit_result(
     api: &ApiClient,
     frame: &Frame,
     inspection: u64,
-    draft: &Draft,
+    draft: &FormDraft,
 ) -> Result<Option<pb::Applied>, FormError> {
     let (result, correction) = result::parse_form(draft)?;
     let request = pb::RecordExaminationRequest {
-        context: draft.context(frame),
+        context: draft.request_context(frame),
         inspection,
         result: Some(result),
         correction,
@@ -141,9 +143,9 @@ async fn refer(
     Path(inspection): Path<u64>,
     Form(fields): Form<Vec<(String, String)>>,
 ) -> Response {
-    let (draft, back) = (Draft::new(fields), format!("/examinations/{inspection}"));
+    let (draft, back) = (FormDraft::new(fields), format!("/examinations/{inspection}"));
     let request = pb::ReferInspectionRequest {
-        context: draft.context(&frame),
+        context: draft.request_context(&frame),
         inspection,
         channel: pb::Channel::Examination.into(),
         reason: draft.get("reason").to_owned(),
@@ -156,7 +158,7 @@ async fn refer(
 
 /// The next step available to an officer.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Step {
+enum NextStep {
     Record,
     /// A record exists and can be corrected.
     Correct,
@@ -168,7 +170,7 @@ enum Step {
     Closed,
 }
 
-impl Step {
+impl NextStep {
     fn for_case(case: &pb::Inspection, examination: &pb::GetExaminationResponse) -> Self {
         let can_open = matches!(case.stage(), pb::Stage::Held | pb::Stage::Seized | pb::Stage::Departed);
         match case.stage() {
@@ -202,25 +204,31 @@ async fn load(
 
 /// Re-renders the form in the mode in which it was submitted. If the write did succeed, a retry with the same request
 /// id must not turn into a correction.
-fn resubmission_page(frame: &Frame, inspection: u64, draft: &Draft) -> Response {
+fn resubmission_page(frame: &Frame, inspection: u64, draft: &FormDraft) -> Response {
     let form = result::form(frame, inspection, draft, &[], !draft.get("corrects").is_empty());
     form_page(frame, View::Examinations, &say!("exams-result-title"), &form)
 }
 
-async fn show(api: &ApiClient, frame: &Frame, inspection: u64, done: &str, submitted: Option<&Draft>) -> Response {
-    if !frame.may(READ_METHOD) {
+async fn show(
+    api: &ApiClient,
+    frame: &Frame,
+    inspection: u64,
+    outcome: &str,
+    submitted: Option<&FormDraft>,
+) -> Response {
+    if !frame.may_call(READ_METHOD) {
         return forbidden(frame, View::Examinations, &say!("exams-title"));
     }
-    if let Some(draft) = submitted.filter(|draft| draft.is_interrupted()) {
+    if let Some(draft) = submitted.filter(|draft| draft.is_cluster_unavailable()) {
         return resubmission_page(frame, inspection, draft);
     }
     // Without a leader, fall back to this node's local state.
-    let found = match load(api, inspection, READ_AFTER_WRITE).await {
+    let loaded = match load(api, inspection, READ_AFTER_WRITE).await {
         Err(status) if status.code() == Code::Unavailable => load(api, inspection, pb::Consistency::Local.into()).await,
-        found => found,
+        loaded => loaded,
     };
-    let (case, timeline, examination) = match found {
-        Ok(found) => found,
+    let (case, timeline, examination) = match loaded {
+        Ok(loaded) => loaded,
         Err(status) if status.code() == Code::NotFound => return refusal_page(&status, "/examinations"),
         Err(status) => {
             return submitted.map_or_else(
@@ -229,30 +237,30 @@ async fn show(api: &ApiClient, frame: &Frame, inspection: u64, done: &str, submi
             );
         }
     };
-    let step = Step::for_case(&case, &examination);
-    let confirmation = match done {
+    let step = NextStep::for_case(&case, &examination);
+    let confirmation = match outcome {
         "recorded" => Some(say!("exams-done-recorded")),
         "referred" => Some(say!("exams-done-referred")),
         "air" => Some(say!("air-recorded")),
         "photo" => Some(say!("photo-stored")),
         _ => None,
     };
-    let may_act = frame.may(RECORD_METHOD) && frame.decides_at(&case.terminal);
-    let case_link_label = match step == Step::Correct && case.stage() == pb::Stage::Held && may_act {
+    let may_act = frame.may_call(RECORD_METHOD) && frame.is_officer_at(&case.terminal);
+    let case_link_label = match step == NextStep::Correct && case.stage() == pb::Stage::Held && may_act {
         true => say!("exams-decide"),
         false => say!("exams-open-case"),
     };
     let content = html! {
         (notice(confirmation))
         header.page-head {
-            h1 { (container(&case.equipment_id)) }
+            h1 { (container_number(&case.equipment_id)) }
             a.btn href=(format!("/case/{inspection}")) { (case_link_label) }
         }
         div.examination {
-            div { (Box::pin(briefing::render(api, frame, &case, &timeline, records_section(&examination))).await) (Box::pin(bills::related(api, frame, &case)).await) }
+            div { (Box::pin(briefing::render(api, frame, &case, &timeline, records_section(&examination))).await) (Box::pin(bills::related_containers_section(api, frame, &case)).await) }
             div {
                 @if may_act { (air_form::section(frame, &case)) }
-                (photos::section(frame, &examination, may_act && matches!(step, Step::Record | Step::Correct)))
+                (photos::section(frame, &examination, may_act && matches!(step, NextStep::Record | NextStep::Correct)))
                 @if may_act { (next_step_section(frame, &case, &examination, &custom_families(api).await, submitted)) }
             }
         }
@@ -263,8 +271,8 @@ async fn show(api: &ApiClient, frame: &Frame, inspection: u64, done: &str, submi
 
 /// Returns the active policy's custom threat families, or an empty list if the policy cannot be read.
 async fn custom_families(api: &ApiClient) -> Vec<String> {
-    let found = api.policies().get_policy(pb::GetPolicyRequest::default()).await;
-    let policy = found.ok().and_then(|found| found.into_inner().policy);
+    let response = api.policies().get_policy(pb::GetPolicyRequest::default()).await;
+    let policy = response.ok().and_then(|response| response.into_inner().policy);
     let names = policy
         .into_iter()
         .flat_map(|policy| policy.families)
@@ -285,9 +293,9 @@ fn next_step_section(
     case: &pb::Inspection,
     examination: &pb::GetExaminationResponse,
     custom: &[String],
-    submitted: Option<&Draft>,
+    submitted: Option<&FormDraft>,
 ) -> Markup {
-    let step = Step::for_case(case, examination);
+    let step = NextStep::for_case(case, examination);
     let referral = || {
         let action = format!("/examinations/{}/referral", case.number);
         html! { div #refer { (reason_form(frame, &action, &[], &say!("exams-refer"))) } }
@@ -296,25 +304,25 @@ fn next_step_section(
     html! {
         section.rule {
             @match (step, last) {
-                (Step::Correct, Some(last)) => {
+                (NextStep::Correct, Some(last)) => {
                     details.more open[submitted.is_some()] {
                         summary { (say!("exams-correct")) }
-                        (result::form(frame, case.number, submitted.unwrap_or(&result::prefilled(last)), custom, true))
+                        (result::form(frame, case.number, submitted.unwrap_or(&result::correction_draft(last)), custom, true))
                     }
                     @if !matches!(case.stage(), pb::Stage::Seized | pb::Stage::Departed) {
                         details.more { summary { (say!("exams-again")) } (referral()) }
                     }
                 }
-                (Step::Record | Step::Correct, _) => {
+                (NextStep::Record | NextStep::Correct, _) => {
                     header { h2 { (say!("exams-result-title")) } }
-                    (result::form(frame, case.number, submitted.unwrap_or(&Draft::new(Vec::new())), custom, false))
+                    (result::form(frame, case.number, submitted.unwrap_or(&FormDraft::new(Vec::new())), custom, false))
                 }
-                (Step::AwaitScan | Step::Refer | Step::Withdrawn | Step::Closed, _) => {
-                    @if let Some(problem) = submitted.and_then(|submitted| submitted.problem.as_ref()) { (problem.show()) }
+                (NextStep::AwaitScan | NextStep::Refer | NextStep::Withdrawn | NextStep::Closed, _) => {
+                    @if let Some(error) = submitted.and_then(|submitted| submitted.error.as_ref()) { (error.render()) }
                     @match step {
-                        Step::AwaitScan => p { (say!("exams-after-scan")) },
-                        Step::Refer => { p { (say!("exams-not-held")) } (referral()) }
-                        Step::Closed => p { (say!("exams-closed")) },
+                        NextStep::AwaitScan => p { (say!("exams-after-scan")) },
+                        NextStep::Refer => { p { (say!("exams-not-held")) } (referral()) }
+                        NextStep::Closed => p { (say!("exams-closed")) },
                         _ => p { (say!("exams-withdrawn")) },
                     }
                 }
@@ -330,8 +338,8 @@ mod tests {
     #[tokio::test]
     async fn unconfirmed_submission_keeps_its_values_and_mode() {
         let mut submitted = crate::controls::draft(&[("request", "first-id"), ("notes", "false floor")]);
-        submitted.problem = Some(Status::unknown("OUTCOME_UNKNOWN: no leader").into());
-        assert!(submitted.is_interrupted());
+        submitted.error = Some(Status::unknown("OUTCOME_UNKNOWN: no leader").into());
+        assert!(submitted.is_cluster_unavailable());
         let page = resubmission_page(
             &Frame::for_test("person/ana", &[READ_METHOD, RECORD_METHOD]),
             7,
@@ -358,14 +366,14 @@ mod tests {
                 examination_due,
                 ..Default::default()
             };
-            Step::for_case(&case, &examination)
+            NextStep::for_case(&case, &examination)
         };
-        assert_eq!(step(pb::Stage::Held, 0, false), Step::Record);
-        assert_eq!(step(pb::Stage::Held, 1, true), Step::Record);
-        assert_eq!(step(pb::Stage::Released, 1, false), Step::Correct);
-        assert_eq!(step(pb::Stage::UnderReview, 0, false), Step::Refer);
-        assert_eq!(step(pb::Stage::Queued, 0, true), Step::AwaitScan);
-        assert_eq!(step(pb::Stage::Withdrawn, 0, true), Step::Withdrawn);
-        assert_eq!(step(pb::Stage::Closed, 0, true), Step::Closed);
+        assert_eq!(step(pb::Stage::Held, 0, false), NextStep::Record);
+        assert_eq!(step(pb::Stage::Held, 1, true), NextStep::Record);
+        assert_eq!(step(pb::Stage::Released, 1, false), NextStep::Correct);
+        assert_eq!(step(pb::Stage::UnderReview, 0, false), NextStep::Refer);
+        assert_eq!(step(pb::Stage::Queued, 0, true), NextStep::AwaitScan);
+        assert_eq!(step(pb::Stage::Withdrawn, 0, true), NextStep::Withdrawn);
+        assert_eq!(step(pb::Stage::Closed, 0, true), NextStep::Closed);
     }
 }

@@ -1,7 +1,7 @@
 //! The layout and context shared by all pages: the current user, the top bar, banners and error pages.
 
 mod banners;
-pub(crate) mod claimed;
+pub(crate) mod claimed_name;
 mod navigation;
 
 use axum::extract::{FromRef, FromRequestParts, Query};
@@ -12,13 +12,15 @@ use maud::{DOCTYPE, Markup, html};
 use portcullis_proto::v1 as pb;
 use tonic::{Code, Status};
 
-pub(crate) use self::banners::{alarm_description, kind_and_subject, priority, remedy};
+pub(crate) use self::banners::{alarm_description, kind_and_subject, priority_badge, remedy};
 pub(crate) use self::navigation::View;
 use crate::Backend;
 use crate::api_client::{ApiClient, is_outcome_unknown};
 use crate::form::Fields;
+use crate::formatting::{
+    capitalize, day, format_number, person_name, time_element, time_of_day_with_seconds, zone_name,
+};
 use crate::language::{Language, language, phrase, say, translate_code};
-use crate::words::{capitalize, clock_with_seconds, day, number, person, time_element, zone_name};
 
 /// The style sheet of all pages.
 pub(crate) const STYLE: &str = concat!(
@@ -54,17 +56,17 @@ async fn agency_status(api: &ApiClient, observe_only_lanes: Vec<u32>) -> pb::Get
 #[derive(Debug, Default)]
 pub(crate) struct Frame {
     /// Empty if authentication is disabled.
-    pub(crate) name: String,
+    pub(crate) authenticated_name: String,
     /// The name that the user last entered. Empty if authentication is enabled.
     claimed_name: String,
     /// The user's roles.
     pub(crate) grants: Vec<pb::Grant>,
     /// Other names that count as this user for four-eyes approval.
-    pub(crate) same_person: Vec<String>,
+    pub(crate) aliases: Vec<String>,
     /// `None` if the user has no local account.
     pub(crate) recovery_codes_left: Option<u32>,
     /// The API methods that the user may call.
-    methods: Vec<String>,
+    permitted_methods: Vec<String>,
     can_log_out: bool,
     pub(crate) status: pb::GetStatusResponse,
     alarms: Vec<pb::Alarm>,
@@ -83,38 +85,38 @@ impl Frame {
         if login.name.is_empty() && !login.claimed {
             return Err(Redirect::to("/login").into_response());
         }
-        let may = |method: &str| login.methods.iter().any(|one| one == method);
-        let status = match may("TargetingService/ListHolds") && !may(STATUS_METHOD) {
+        let may_call = |method: &str| login.methods.iter().any(|permitted| permitted == method);
+        let status = match may_call("TargetingService/ListHolds") && !may_call(STATUS_METHOD) {
             true => agency_status(api, login.observe_only_lanes).await,
             false => {
                 let status = api.cluster().get_status(pb::GetStatusRequest {}).await;
                 status.map_err(|status| load_error_page(&status))?.into_inner()
             }
         };
-        crate::language::set_zone(&status.time_zone);
+        crate::language::set_time_zone(&status.time_zone);
         // Version 1 clusters have no alarms, and some roles may not list them.
         let mut alarms = Vec::new();
-        if may("AlarmService/ListAlarms") {
+        if may_call("AlarmService/ListAlarms") {
             let listed = api.alarms().list_alarms(pb::ListAlarmsRequest::default()).await;
             alarms = listed.map(|listed| listed.into_inner().alarms).unwrap_or_default();
         }
-        banners::sort(&mut alarms);
+        banners::sort_by_urgency(&mut alarms);
         // Only GET requests have a URI that can be linked back to.
         let uri = match request.method {
             Method::GET => request.uri.clone(),
             _ => Uri::default(),
         };
-        let (name, claimed_name) = match login.claimed {
-            true => (String::new(), claimed::name_from_cookie(&request.headers)),
+        let (authenticated_name, claimed_name) = match login.claimed {
+            true => (String::new(), claimed_name::name_from_cookie(&request.headers)),
             false => (login.name, String::new()),
         };
         Ok(Self {
-            name,
+            authenticated_name,
             claimed_name,
             grants: login.grants,
-            same_person: login.same_person,
+            aliases: login.same_person,
             recovery_codes_left: login.recovery_codes_left,
-            methods: login.methods,
+            permitted_methods: login.methods,
             can_log_out: login.ends_at_ms > 0,
             status,
             alarms,
@@ -128,8 +130,8 @@ impl Frame {
     #[cfg(test)]
     pub(crate) fn for_test(name: &str, methods: &[&str]) -> Self {
         Self {
-            name: name.to_owned(),
-            methods: methods.iter().map(ToString::to_string).collect(),
+            authenticated_name: name.to_owned(),
+            permitted_methods: methods.iter().map(ToString::to_string).collect(),
             status: pb::GetStatusResponse {
                 cluster_version: 3,
                 ..pb::GetStatusResponse::default()
@@ -139,39 +141,41 @@ impl Frame {
     }
 
     /// Returns the user's authenticated or claimed name, or an empty string if it is not known yet.
-    pub(crate) fn officer(&self) -> &str {
-        if self.name.is_empty() {
+    pub(crate) fn user_name(&self) -> &str {
+        if self.authenticated_name.is_empty() {
             &self.claimed_name
         } else {
-            &self.name
+            &self.authenticated_name
         }
     }
 
     /// Returns whether the logged `principal` is the current user.
-    pub(crate) fn is_me(&self, by: &str) -> bool {
+    pub(crate) fn is_current_user(&self, principal: &str) -> bool {
         // The node prefixes a claimed name that looks like an authenticated one.
-        let claimed = by.strip_prefix("claimed/").filter(|_| self.name.is_empty());
-        !by.is_empty() && (by == self.officer() || claimed == Some(self.officer()))
+        let claimed = principal
+            .strip_prefix("claimed/")
+            .filter(|_| self.authenticated_name.is_empty());
+        !principal.is_empty() && (principal == self.user_name() || claimed == Some(self.user_name()))
     }
 
     /// Returns whether `principal` is an alias of the current user. If so, the user cannot give the second approval to
     /// an action taken under that name.
-    pub(crate) fn is_same_person(&self, by: &str) -> bool {
-        self.same_person.iter().any(|name| name == by)
+    pub(crate) fn is_same_person(&self, principal: &str) -> bool {
+        self.aliases.iter().any(|name| name == principal)
     }
 
     /// Renders a notice if `by` counts as the same person as the current user.
     pub(crate) fn same_person_notice(&self, by: &str) -> Markup {
-        html! { @if self.is_same_person(by) { p.m { (say!("same-person", who = person(by))) } } }
+        html! { @if self.is_same_person(by) { p.m { (say!("same-person", who = person_name(by))) } } }
     }
 
     /// Renders the `officer` form field if authentication is disabled.
     pub(crate) fn name_field(&self) -> Markup {
-        html! { @if self.name.is_empty() { (claimed::field(&self.claimed_name)) } }
+        html! { @if self.authenticated_name.is_empty() { (claimed_name::field(&self.claimed_name)) } }
     }
 
     /// Returns a query parameter, or an empty string if it is absent.
-    pub(crate) fn parameter(&self, name: &str) -> &str {
+    pub(crate) fn query_param(&self, name: &str) -> &str {
         self.parameters.get(name)
     }
 
@@ -185,21 +189,21 @@ impl Frame {
     }
 
     /// Returns whether the user may call this API method.
-    pub(crate) fn may(&self, method: &str) -> bool {
-        self.methods.iter().any(|one| one == method)
+    pub(crate) fn may_call(&self, method: &str) -> bool {
+        self.permitted_methods.iter().any(|permitted| permitted == method)
     }
 
     /// Returns whether the user has an officer role for `terminal`.
-    pub(crate) fn decides_at(&self, terminal: &str) -> bool {
+    pub(crate) fn is_officer_at(&self, terminal: &str) -> bool {
         let covers = |grant: &pb::Grant| {
             matches!(grant.role(), pb::Role::Officer | pb::Role::SeniorOfficer)
                 && (grant.terminal.is_empty() || grant.terminal == terminal)
         };
-        self.name.is_empty() || self.grants.iter().any(covers)
+        self.authenticated_name.is_empty() || self.grants.iter().any(covers)
     }
 
     /// Returns whether the user has a role that can place and lift this agency's holds.
-    pub(crate) fn acts_for(&self, agency: pb::Agency) -> bool {
+    pub(crate) fn has_agency_role(&self, agency: pb::Agency) -> bool {
         let fits = |grant: &pb::Grant| match agency {
             pb::Agency::FoodSafety => grant.role() == pb::Role::FoodSafety,
             pb::Agency::Police => grant.role() == pb::Role::Police,
@@ -207,7 +211,7 @@ impl Frame {
                 matches!(grant.role(), pb::Role::Officer | pb::Role::SeniorOfficer)
             }
         };
-        self.name.is_empty() || self.grants.iter().any(fits)
+        self.authenticated_name.is_empty() || self.grants.iter().any(fits)
     }
 
     /// Returns whether the port's clock runs at a simulated speed.
@@ -216,8 +220,8 @@ impl Frame {
     }
 
     /// Returns whether the user has a customs role, and so may see why containers are stopped.
-    pub(crate) fn is_customs(&self) -> bool {
-        self.may("CaseworkService/GetCasework")
+    pub(crate) fn has_customs_role(&self) -> bool {
+        self.may_call("CaseworkService/GetCasework")
     }
 
     /// Returns the port's time in milliseconds.
@@ -226,24 +230,32 @@ impl Frame {
     }
 
     /// Returns the number of containers in any of `stages`.
-    pub(crate) fn count(&self, stages: &[pb::Stage]) -> u64 {
-        let counts = self.status.stages.iter().filter(|one| stages.contains(&one.stage()));
-        counts.map(|one| one.count).sum()
+    pub(crate) fn count_in_stages(&self, stages: &[pb::Stage]) -> u64 {
+        let counts = self
+            .status
+            .stages
+            .iter()
+            .filter(|entry| stages.contains(&entry.stage()));
+        counts.map(|entry| entry.count).sum()
     }
 
     /// Renders `content` as a full page. `live_url` serves the fragments that are refreshed while the page is open.
     pub(crate) fn page(&self, view: View, title: &str, live_url: &str, content: &Markup) -> Response {
-        let search_text = if view == View::Search { self.parameter("q") } else { "" };
+        let search_text = if view == View::Search {
+            self.query_param("q")
+        } else {
+            ""
+        };
         let content = html! {
             a.skip href="#main" { (say!("to-the-content")) }
             header.bar {
                 a.brand href="/" aria-label="Portcullis" { (logo(18)) span.roomy { "Portcullis" } }
-                (navigation::bar(&self.methods, view, |view| self.badge(view)))
-                @if self.may("SearchService/SearchInspections") { (navigation::search(search_text)) }
+                (navigation::bar(&self.permitted_methods, view, |view| self.badge(view)))
+                @if self.may_call("SearchService/SearchInspections") { (navigation::search_box(search_text)) }
                 div.state {
                     (self.clock())
                     a.to-help href="/help" { (say!("help-title")) }
-                    a.who href="/me" data-name=(self.name) { @if self.officer().is_empty() { (say!("set-name")) } @else { (person(self.officer())) } }
+                    a.who href="/me" data-name=(self.authenticated_name) { @if self.user_name().is_empty() { (say!("set-name")) } @else { (person_name(self.user_name())) } }
                     @if self.can_log_out {
                         form method="post" action="/logout" { button.flat { (say!("log-out")) } }
                     }
@@ -254,7 +266,7 @@ impl Frame {
             (banners::write_warning(self))
             main id="main" { (content) }
             footer.foot {
-                @if self.may(STATUS_METHOD) { span { (say!("answered-by", node = self.status.answering_node)) } }
+                @if self.may_call(STATUS_METHOD) { span { (say!("answered-by", node = self.status.answering_node)) } }
                 @if self.is_simulated() {
                     span.sim title=(say!("simulated-port-means")) { (say!("simulated-port")) }
                 }
@@ -271,7 +283,7 @@ impl Frame {
     }
 
     /// Renders the fragments that are refreshed on every page: the clock, badges and banners.
-    pub(crate) fn live(&self) -> Markup {
+    pub(crate) fn live_fragments(&self) -> Markup {
         html! { (self.clock()) (self.badge(View::Queue)) (self.badge(View::Alarms)) (banners::status_banners(self)) }
     }
 
@@ -282,20 +294,20 @@ impl Frame {
             View::Queue if self.status.frozen => ("queue-count", 0),
             View::Queue => (
                 "queue-count",
-                self.count(&[pb::Stage::UnderReview, pb::Stage::Held])
+                self.count_in_stages(&[pb::Stage::UnderReview, pb::Stage::Held])
                     .saturating_sub(self.status.awaiting_analyst),
             ),
             View::Alarms => ("alarm-count", self.alarms.len() as u64),
             _ => return Markup::default(),
         };
-        html! { b id=(id) { @if count > 0 { (number(count)) } } }
+        html! { b id=(id) { @if count > 0 { (format_number(count)) } } }
     }
 
     fn clock(&self) -> Markup {
         let now = self.now();
         html! {
             span.roomy #stamp data-old=(say!("page-is-old")) {
-                span.date { (day(now)) " " } (time_element(now, &clock_with_seconds(now))) " " (zone_name(now))
+                span.date { (day(now)) " " } (time_element(now, &time_of_day_with_seconds(now))) " " (zone_name(now))
             }
         }
     }
@@ -305,14 +317,14 @@ impl Frame {
     }
 
     /// Builds the context of a write request. `request_id` comes from the form, which makes resubmission idempotent.
-    pub(crate) fn context(&self, request_id: &str, claimed: &str) -> Option<pb::RequestContext> {
-        let claimed = claimed::principal(claimed);
-        let principal = match (self.name.as_str(), claimed.as_str()) {
+    pub(crate) fn request_context(&self, request_id: &str, claimed: &str) -> Option<pb::RequestContext> {
+        let claimed = claimed_name::to_principal(claimed);
+        let principal = match (self.authenticated_name.as_str(), claimed.as_str()) {
             ("", "") if self.claimed_name.is_empty() => "console",
             ("", "") => &self.claimed_name,
-            ("", typed) => {
-                claimed::remember(typed);
-                typed
+            ("", entered) => {
+                claimed_name::remember(entered);
+                entered
             }
             (authenticated, _) => authenticated,
         };
@@ -340,24 +352,24 @@ where
 /// Redirects to the start page for the user's roles.
 pub(crate) async fn home(api: ApiClient) -> Redirect {
     let login = api.without_retries().login().get_login(pb::GetLoginRequest {}).await;
-    Redirect::to(navigation::home(
+    Redirect::to(navigation::home_path(
         &login.map(|login| login.into_inner().methods).unwrap_or_default(),
     ))
 }
 
 /// Serves the frame's live fragments, for pages without live content of their own.
 pub(crate) async fn live(frame: Frame) -> Markup {
-    frame.live()
+    frame.live_fragments()
 }
 
 /// Renders a hidden field with a random request id, the form's idempotency key.
-pub(crate) fn request_field() -> Markup {
+pub(crate) fn request_id_field() -> Markup {
     let id = rand::random::<u128>();
     html! { input type="hidden" name="request" value=(format!("{id:032x}")); }
 }
 
 /// Formats a server message as a sentence, with a leading capital and a full stop.
-pub(crate) fn sentence(text: &str) -> String {
+pub(crate) fn format_sentence(text: &str) -> String {
     let end = if text.ends_with('.') { "" } else { "." };
     // Preserve the case of a person's name.
     match text.strip_prefix("person/") {
@@ -368,11 +380,11 @@ pub(crate) fn sentence(text: &str) -> String {
 
 /// Renders buttons that switch to the other languages.
 pub(crate) fn language_switcher(back: &str) -> Markup {
-    let others = Language::ALL.into_iter().filter(|one| *one != language());
+    let others = Language::ALL.into_iter().filter(|other| *other != language());
     html! {
         form.inline method="post" action="/language" {
             input type="hidden" name="back" value=(back);
-            @for one in others { button.link name="language" value=(one.code()) lang=(one.code()) { (one.name()) } }
+            @for other in others { button.link name="language" value=(other.code()) lang=(other.code()) { (other.name()) } }
         }
     }
 }
@@ -472,7 +484,7 @@ pub(crate) fn status_message(status: &Status) -> Markup {
         .filter(|(reason, _)| reason.starts_with(|first: char| first.is_ascii_uppercase()));
     let reason = parts.and_then(|(reason, _)| reason.split(' ').next());
     let translated = reason.and_then(|reason| translate_code("refusal", reason, ""));
-    let detail = sentence(parts.map_or(text, |(_, rest)| rest));
+    let detail = format_sentence(parts.map_or(text, |(_, rest)| rest));
     html! {
         @match translated { Some(translated) => { (translated) " " span.m.s lang="en" { (detail) } } None => (detail) }
     }

@@ -7,21 +7,21 @@ use maud::{Markup, html};
 use portcullis_proto::v1 as pb;
 use portcullis_proto::v1::headline::Status;
 
+use crate::formatting::{FAMILIES, agency_label, capitalize, lowercase_mid_sentence, threat_family_label};
 use crate::frame::{Frame, RECOVERY_PATH};
 use crate::language::{say, translate_code};
 use crate::selection::falls_under_tier;
 use crate::verdict;
-use crate::words::{FAMILIES, agency, capitalize, family, in_sentence};
 
 /// Whether the gate has an entry of this kind.
-pub(crate) fn has(case: &pb::Inspection, kind: &str) -> bool {
+pub(crate) fn has_condition(case: &pb::Inspection, kind: &str) -> bool {
     case.release_gate.iter().any(|entry| entry.kind == kind)
 }
 
 /// Returns whether there is a customs hold on the container itself. `on_hold` also covers other agencies' holds and
 /// holds on bills.
 pub(crate) fn has_customs_hold(case: &pb::Inspection) -> bool {
-    case.on_hold && (has(case, "hold") || !has(case, "agency_hold"))
+    case.on_hold && (has_condition(case, "hold") || !has_condition(case, "agency_hold"))
 }
 
 /// Returns whether a release needs two officers regardless of the policy, because of a find, an alarm, an analyst's
@@ -37,13 +37,15 @@ pub(crate) fn needs_two_officers(case: &pb::Inspection) -> bool {
         "rescan",
     ]
     .iter()
-    .any(|kind| has(case, kind))
+    .any(|kind| has_condition(case, kind))
 }
 
 /// Returns a sentence listing the entries that an emergency release would override, if any.
-pub(crate) fn overridden(case: &pb::Inspection) -> Option<String> {
+pub(crate) fn emergency_override_summary(case: &pb::Inspection) -> Option<String> {
     let entries = case.release_gate.iter().filter(|entry| entry.emergency_overrides);
-    let names: Vec<_> = entries.map(|entry| in_sentence(&name(entry))).collect();
+    let names: Vec<_> = entries
+        .map(|entry| lowercase_mid_sentence(&condition_name(entry)))
+        .collect();
     (!names.is_empty()).then(|| say!("emergency-overrides", entries = names.join(", ")))
 }
 
@@ -54,7 +56,10 @@ pub(crate) fn reason_name(kind: &str) -> String {
             let built_in = FAMILIES.iter().find(|(keyword, _)| *keyword == name);
             say!(
                 "backlog-threat",
-                family = built_in.map_or_else(|| name.to_owned(), |(_, one)| in_sentence(&family(*one)))
+                family = built_in.map_or_else(
+                    || name.to_owned(),
+                    |(_, threat)| lowercase_mid_sentence(&threat_family_label(*threat))
+                )
             )
         }
         ("evidence", _) => say!("backlog-evidence"),
@@ -63,17 +68,17 @@ pub(crate) fn reason_name(kind: &str) -> String {
     }
 }
 
-fn name(entry: &pb::GateEntry) -> String {
+fn condition_name(entry: &pb::GateEntry) -> String {
     translate_code("gate", &entry.kind, "").unwrap_or_else(|| entry.description.trim_end_matches('.').to_owned())
 }
 
 /// Renders the open conditions. `finds` summarizes the examination's finds, and is empty if the user may not see them.
-pub(crate) fn list(frame: &Frame, case: &pb::Inspection, policy: &pb::Policy, finds: &str) -> Markup {
+pub(crate) fn render_conditions(frame: &Frame, case: &pb::Inspection, policy: &pb::Policy, finds: &str) -> Markup {
     let holds = case.visit.iter().flat_map(|visit| &visit.holds);
-    let agencies = BTreeSet::from_iter(holds.map(|hold| agency(hold.agency())));
+    let agencies = BTreeSet::from_iter(holds.map(|hold| agency_label(hold.agency())));
     let agencies = Vec::from_iter(agencies).join(", ");
     // One decision resolves both the analyst's suspicion and the automatic one, so they share an entry.
-    let is_merged = has(case, "suspicious_image") && has(case, "suspicious_scan");
+    let is_merged = has_condition(case, "suspicious_image") && has_condition(case, "suspicious_scan");
     let entries = case
         .release_gate
         .iter()
@@ -91,17 +96,17 @@ pub(crate) fn list(frame: &Frame, case: &pb::Inspection, policy: &pb::Policy, fi
                         li data-kind=(entry.kind) {
                             p lang=[unknown.then_some("en")] {
                                 b {
-                                    (name(entry))
+                                    (condition_name(entry))
                                     @if entry.kind == "find" && !finds.is_empty() { ": " (finds) }
                                     @if entry.kind == "agency_hold" && !agencies.is_empty() { ": " (agencies) }
                                     "."
                                 }
-                                " " (step(case, entry))
+                                " " (next_step_text(case, entry))
                                 @if is_merged && entry.kind == "suspicious_image" { " " a.noprint href="#scans" { (say!("scans-title", count = case.scans.len())) } }
-                                @if let Some((address, label)) = link(frame, case, &entry.kind) { " " a.noprint href=(address) { (label) } }
+                                @if let Some((address, label)) = resolution_link(frame, case, &entry.kind) { " " a.noprint href=(address) { (label) } }
                             }
-                            @if let Some(closer) = closed_by_label(case, policy, entry) {
-                                span.tag { span.vh { (say!("release-gate-closed-by")) " " } (closer) }
+                            @if let Some(resolver) = resolver_label(case, policy, entry) {
+                                span.tag { span.vh { (say!("release-gate-closed-by")) " " } (resolver) }
                             }
                         }
                     }
@@ -125,7 +130,7 @@ fn instruction_sentence(instruction: pb::Instruction) -> String {
 }
 
 /// Returns the next step for an entry. For a `decision` entry, prefers the headline's more specific text.
-fn step(case: &pb::Inspection, entry: &pb::GateEntry) -> String {
+fn next_step_text(case: &pb::Inspection, entry: &pb::GateEntry) -> String {
     verdict::next_step(case)
         .filter(|_| entry.kind == "decision")
         .map(|step| capitalize(&step))
@@ -135,7 +140,7 @@ fn step(case: &pb::Inspection, entry: &pb::GateEntry) -> String {
 
 /// Returns who can resolve an entry of the release gate, accounting for a second officer required by the policy or by
 /// another entry.
-pub fn closed_by<'a>(case: &pb::Inspection, policy: &pb::Policy, entry: &'a pb::GateEntry) -> &'a str {
+pub fn resolvable_by<'a>(case: &pb::Inspection, policy: &pb::Policy, entry: &'a pb::GateEntry) -> &'a str {
     let mut rules = policy.two_officers.iter();
     let by_policy = rules.any(|rule| rule.ruling() == pb::Ruling::Release && falls_under_tier(case, rule.concluded()));
     match entry.closed_by.as_str() {
@@ -145,28 +150,33 @@ pub fn closed_by<'a>(case: &pb::Inspection, policy: &pb::Policy, entry: &'a pb::
         {
             "two_officers"
         }
-        closer => closer,
+        resolver => resolver,
     }
 }
 
-fn closed_by_label(case: &pb::Inspection, policy: &pb::Policy, entry: &pb::GateEntry) -> Option<String> {
-    let closer = Some(closed_by(case, policy, entry)).filter(|closer| !closer.is_empty())?;
-    Some(translate_code("gate-by", closer, "").unwrap_or_else(|| capitalize(&closer.replace('_', " "))))
+#[doc(hidden)]
+pub use self::resolvable_by as closed_by;
+
+fn resolver_label(case: &pb::Inspection, policy: &pb::Policy, entry: &pb::GateEntry) -> Option<String> {
+    let resolver = Some(resolvable_by(case, policy, entry)).filter(|resolver| !resolver.is_empty())?;
+    Some(translate_code("gate-by", resolver, "").unwrap_or_else(|| capitalize(&resolver.replace('_', " "))))
 }
 
 /// Returns the URL and label of the place to resolve an entry, if the user has access.
-fn link(frame: &Frame, case: &pb::Inspection, kind: &str) -> Option<(String, String)> {
-    let can_decide = frame.may("InspectionService/Adjudicate") && frame.decides_at(&case.terminal);
-    let can_examine = frame.may("ExaminationService/RecordExamination");
+fn resolution_link(frame: &Frame, case: &pb::Inspection, kind: &str) -> Option<(String, String)> {
+    let can_decide = frame.may_call("InspectionService/Adjudicate") && frame.is_officer_at(&case.terminal);
+    let can_examine = frame.may_call("ExaminationService/RecordExamination");
     let unexamined = case.headline.as_ref().map(pb::Headline::status) == Some(Status::Examination);
     let examination = || (format!("/examinations/{}", case.number), say!("step-open-examination"));
     Some(match kind {
-        "watchlist_hit" if frame.may("WatchlistService/ListHits") => ("#hits".to_owned(), say!("release-gate-hit")),
+        "watchlist_hit" if frame.may_call("WatchlistService/ListHits") => {
+            ("#hits".to_owned(), say!("release-gate-hit"))
+        }
         "examination" | "nqr_check" if can_examine => examination(),
         "decision" if can_examine && unexamined => examination(),
         "hold" if can_decide => ("#decide".to_owned(), say!("action-lift-hold")),
         "agency_hold" | "other_port" if case.visit.is_some() => ("#visit".to_owned(), say!("visit-title")),
-        "frozen" if frame.is_customs() => (RECOVERY_PATH.to_owned(), say!("recovery-link")),
+        "frozen" if frame.has_customs_role() => (RECOVERY_PATH.to_owned(), say!("recovery-link")),
         "image_review" => ("#image-reviews".to_owned(), say!("verdicts-title")),
         "identity" => ("#scans".to_owned(), say!("scan-identify")),
         "suspicious_scan" | "uploaded_scan" => ("#scans".to_owned(), say!("scans-title", count = case.scans.len())),
@@ -213,7 +223,7 @@ mod tests {
         let case = case_with_gate(pb::Stage::Held, &["find", "watchlist_hit", "quota"]);
         let render = |methods: &[&str]| {
             let frame = Frame::for_test("person/ana", methods);
-            in_german(|| list(&frame, &case, &pb::Policy::default(), "<b>cocaine")).into_string()
+            in_german(|| render_conditions(&frame, &case, &pb::Policy::default(), "<b>cocaine")).into_string()
         };
         let linked = render(&["WatchlistService/ListHits"]);
         for part in [
@@ -238,7 +248,8 @@ mod tests {
             agency: pb::Agency::Police.into(),
             ..pb::AgencyHold::default()
         });
-        let rendered = in_german(|| list(&Frame::for_test("", &[]), &case, &pb::Policy::default(), "")).into_string();
+        let rendered =
+            in_german(|| render_conditions(&Frame::for_test("", &[]), &case, &pb::Policy::default(), "")).into_string();
         assert!(
             rendered.contains(": Polizei.") && rendered.contains("2 Personen der Behörde"),
             "{rendered}"
@@ -250,9 +261,11 @@ mod tests {
     fn the_emergency_option_names_only_what_it_overrides() {
         let case = case_with_gate(pb::Stage::Held, &["radiation", "watchlist_hit", "contradiction"]);
         let plain = case_with_gate(pb::Stage::Held, &["decision"]);
-        assert!(needs_two_officers(&case) && !needs_two_officers(&plain) && overridden(&plain).is_none());
+        assert!(
+            needs_two_officers(&case) && !needs_two_officers(&plain) && emergency_override_summary(&plain).is_none()
+        );
         assert_eq!(
-            overridden(&case).unwrap(),
+            emergency_override_summary(&case).unwrap(),
             "An emergency release overrides: radiation alarm, watch-list hit."
         );
     }
@@ -270,7 +283,7 @@ mod tests {
     #[test]
     fn merges_analyst_and_automatic_suspicions() {
         let render = |kinds: &[&str]| {
-            list(
+            render_conditions(
                 &Frame::default(),
                 &case_with_gate(pb::Stage::Held, kinds),
                 &pb::Policy::default(),

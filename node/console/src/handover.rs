@@ -11,28 +11,28 @@ use tonic::{Code, Status};
 
 use crate::api_client::ApiClient;
 use crate::form::Fields;
-use crate::frame::{Frame, View, refusal_page, request_field, status_message};
+use crate::formatting::person_name;
+use crate::frame::{Frame, View, refusal_page, request_id_field, status_message};
 use crate::inspection::awaits_ruling;
 use crate::language::say;
-use crate::words::person;
 
 const RESERVATION_TTL_MS: u64 = 15 * 60_000;
 /// "Next case" tries this many cases, because other officers may reserve them first.
 const MAX_RESERVE_ATTEMPTS: usize = 5;
 
 /// Returns the case's reservation, unless it has expired.
-pub(crate) fn reservation(case: &pb::Inspection, now: u64) -> Option<&pb::Reservation> {
-    case.reservation.as_ref().filter(|one| one.ends_at_ms > now)
+pub(crate) fn active_reservation(case: &pb::Inspection, now: u64) -> Option<&pb::Reservation> {
+    case.reservation.as_ref().filter(|reserved| reserved.ends_at_ms > now)
 }
 
 /// Returns the pending four-eyes approval, unless it has expired.
 pub(crate) fn pending_four_eyes(case: &pb::Inspection, now: u64) -> Option<&pb::Awaited> {
-    case.awaited.as_ref().filter(|one| one.ends_at_ms > now)
+    case.awaited.as_ref().filter(|pending| pending.ends_at_ms > now)
 }
 
 /// Returns whether the user has already ruled and the case awaits another officer.
 pub(crate) fn has_ruled(frame: &Frame, case: &pb::Inspection) -> bool {
-    pending_four_eyes(case, frame.now()).is_some_and(|awaited| awaited.by.iter().any(|by| frame.is_me(by)))
+    pending_four_eyes(case, frame.now()).is_some_and(|awaited| awaited.by.iter().any(|by| frame.is_current_user(by)))
 }
 
 /// Whether an officer has held or referred the case, and its examination is not recorded yet.
@@ -43,12 +43,12 @@ pub(crate) fn awaits_examination(waiting: &pb::WaitingCase) -> bool {
 
 /// Renders the button that reserves a case, if the user can do so.
 pub(crate) fn take_button(frame: &Frame, case: &pb::Inspection) -> Markup {
-    let free = reservation(case, frame.now()).is_none() && !has_ruled(frame, case);
+    let free = active_reservation(case, frame.now()).is_none() && !has_ruled(frame, case);
     // Live updates replace any markup that changed, so the request id must be stable between polls.
     let mut hasher = DefaultHasher::new();
-    frame.officer().hash(&mut hasher);
+    frame.user_name().hash(&mut hasher);
     html! {
-        @if free && frame.may("InspectionService/ReserveInspection") {
+        @if free && frame.may_call("InspectionService/ReserveInspection") {
             form.inline method="post" action=(format!("/case/{}/reserve", case.number)) {
                 input type="hidden" name="request" value=(format!("take-{}-{}-{:x}", case.number, case.version, hasher.finish()));
                 button aria-label=(say!("take-container", container = &case.equipment_id)) { (say!("take")) }
@@ -58,11 +58,11 @@ pub(crate) fn take_button(frame: &Frame, case: &pb::Inspection) -> Markup {
 }
 
 /// Renders the button that reserves the most urgent available case other than `after`.
-pub(crate) fn next_button(frame: &Frame, after: u64, prominent: bool) -> Markup {
+pub(crate) fn next_case_button(frame: &Frame, after: u64, prominent: bool) -> Markup {
     html! {
-        @if frame.may("InspectionService/ReserveInspection") {
+        @if frame.may_call("InspectionService/ReserveInspection") {
             form.inline.next method="post" action="/queue/next" {
-                (request_field())
+                (request_id_field())
                 input type="hidden" name="after" value=(after);
                 button.go[prominent] #next { (say!("take-next")) }
             }
@@ -75,9 +75,9 @@ pub(crate) async fn controls(api: &ApiClient, frame: &Frame, case: &pb::Inspecti
     if !awaits_ruling(case) {
         return Markup::default();
     }
-    let reserved = reservation(case, frame.now());
+    let reserved = active_reservation(case, frame.now());
     let mut officers = None;
-    if frame.may("CaseworkService/ReassignInspection") && frame.status.cluster_version >= 3 {
+    if frame.may_call("CaseworkService/ReassignInspection") && frame.status.cluster_version >= 3 {
         let request = pb::ListOfficersRequest {
             terminal: case.terminal.clone(),
         };
@@ -87,9 +87,9 @@ pub(crate) async fn controls(api: &ApiClient, frame: &Frame, case: &pb::Inspecti
     html! {
         div.handover {
             (take_button(frame, case))
-            @if reserved.is_some_and(|reserved| frame.is_me(&reserved.by)) {
+            @if reserved.is_some_and(|reserved| frame.is_current_user(&reserved.by)) {
                 form.inline method="post" action=(format!("/case/{}/reserve", case.number)) {
-                    (request_field())
+                    (request_id_field())
                     button name="back" value="1" { (say!("give-back")) }
                 }
             }
@@ -97,16 +97,16 @@ pub(crate) async fn controls(api: &ApiClient, frame: &Frame, case: &pb::Inspecti
                 details {
                     summary.btn { (say!("reassign")) }
                     form #reassign method="post" action=(format!("/case/{}/reassign", case.number)) {
-                        (request_field())
+                        (request_id_field())
                         label {
                             span { (say!("reassign-to")) }
                             select name="to" required[reserved.is_none()] {
                                 option value="" { @if reserved.is_some() { (say!("reassign-empty")) } @else { (say!("choose-one")) } }
-                                @for name in officers.iter().flatten() { option value=(name) { (person(name)) } }
+                                @for name in officers.iter().flatten() { option value=(name) { (person_name(name)) } }
                             }
                         }
                         @if let Err(status) = &officers { p.caution { (say!("reassign-unlisted")) " " (status_message(status)) } }
-                        @if frame.name.is_empty() { p.s.m { (say!("reassign-known")) } }
+                        @if frame.authenticated_name.is_empty() { p.s.m { (say!("reassign-known")) } }
                         button { (say!("reassign-case")) }
                     }
                 }
@@ -118,7 +118,7 @@ pub(crate) async fn controls(api: &ApiClient, frame: &Frame, case: &pb::Inspecti
 /// Returns a page that prompts for the user's name if it is unknown. Without authentication, a case must be reserved
 /// under the name that will sign it.
 fn name_prompt(frame: &Frame, uri: &Uri, fields: &Fields) -> Option<Response> {
-    if !frame.officer().is_empty() || !fields.get("officer").is_empty() {
+    if !frame.user_name().is_empty() || !fields.get("officer").is_empty() {
         return None;
     }
     let content = html! {
@@ -126,7 +126,7 @@ fn name_prompt(frame: &Frame, uri: &Uri, fields: &Fields) -> Option<Response> {
             h1 { (say!("who-takes-it")) }
             p.m { (say!("who-takes-it-why")) }
             form.gap method="post" action=(uri.path()) {
-                (request_field())
+                (request_id_field())
                 input type="hidden" name="after" value=(fields.get("after"));
                 (frame.name_field())
                 button.go { (say!("take")) }
@@ -167,7 +167,7 @@ pub(crate) async fn reserve(
     if let Some(page) = name_prompt(&frame, &uri, &fields).filter(|_| duration_ms > 0) {
         return page;
     }
-    let context = frame.context(fields.get("request"), fields.get("officer"));
+    let context = frame.request_context(fields.get("request"), fields.get("officer"));
     match set_reservation(&api, context, inspection, duration_ms).await {
         Ok(()) => Redirect::to(&redirect_to).into_response(),
         Err(status) => refusal_page(&status, "/queue"),
@@ -176,15 +176,15 @@ pub(crate) async fn reserve(
 
 /// Returns the cases that the user can decide now, in queue order.
 fn candidates<'a>(frame: &Frame, cases: &'a [pb::WaitingCase], after: u64) -> Vec<&'a pb::Inspection> {
-    let due = cases.iter().filter(|one| !awaits_examination(one));
-    due.filter_map(|one| one.inspection.as_ref())
+    let due = cases.iter().filter(|waiting| !awaits_examination(waiting));
+    due.filter_map(|waiting| waiting.inspection.as_ref())
         .filter(|case| case.number != after && !has_ruled(frame, case))
-        .filter(|case| reservation(case, frame.now()).is_none_or(|reserved| frame.is_me(&reserved.by)))
+        .filter(|case| active_reservation(case, frame.now()).is_none_or(|reserved| frame.is_current_user(&reserved.by)))
         .collect()
 }
 
 /// Reserves and opens the most urgent case that the user can decide.
-pub(crate) async fn next(
+pub(crate) async fn take_next_case(
     api: ApiClient,
     frame: Frame,
     uri: Uri,
@@ -203,14 +203,14 @@ pub(crate) async fn next(
         Err(status) => return refusal_page(&status, "/queue"),
     };
     let mut free = candidates(&frame, &cases, fields.get("after").parse().unwrap_or(0));
-    free.retain(|case| frame.decides_at(&case.terminal));
+    free.retain(|case| frame.is_officer_at(&case.terminal));
     for case in free.into_iter().take(MAX_RESERVE_ATTEMPTS) {
         let redirect = Redirect::to(&format!("/case/{}", case.number)).into_response();
         // The user already has the reservation. Renewing it could shorten the hour that a reassignment grants.
-        if reservation(case, frame.now()).is_some() {
+        if active_reservation(case, frame.now()).is_some() {
             return redirect;
         }
-        let context = frame.context(
+        let context = frame.request_context(
             &format!("{}-{}", fields.get("request"), case.number),
             fields.get("officer"),
         );
@@ -233,11 +233,11 @@ pub(crate) async fn reassign(
     let fields = Fields(fields);
     let to = match fields.get("to") {
         // Pages show names without the `person/` prefix.
-        to if !to.is_empty() && !to.contains('/') && !frame.name.is_empty() => format!("person/{to}"),
+        to if !to.is_empty() && !to.contains('/') && !frame.authenticated_name.is_empty() => format!("person/{to}"),
         to => to.to_owned(),
     };
     let request = pb::ReassignInspectionRequest {
-        context: frame.context(fields.get("request"), ""),
+        context: frame.request_context(fields.get("request"), ""),
         inspection,
         to,
     };

@@ -31,7 +31,7 @@ fn content(frame: &Frame) -> Markup {
         div.help {
             h1 { (say!("help-title")) }
             p.m { (say!("help-scope")) }
-            @for (_, address, text) in tasks.iter().filter(|(method, ..)| frame.may(method)) {
+            @for (_, address, text) in tasks.iter().filter(|(method, ..)| frame.may_call(method)) {
                 section.rule {
                     h2 { a href=(address) { (text.lines().next().unwrap_or_default()) } }
                     ol { @for step in text.lines().skip(1) { li { (step) } } }

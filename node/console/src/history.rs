@@ -6,13 +6,13 @@ use portcullis_proto::v1 as pb;
 use portcullis_proto::v1::event::Details;
 
 use crate::api_client::ApiClient;
+use crate::formatting::{capitalize, event_label, full_timestamp, hex, person_name, ruling_label, source_display_name};
 use crate::frame::Frame;
 use crate::language::say;
-use crate::words::{capitalize, event, full_timestamp, hex, person, ruling, source_named};
 use crate::{decision, selection};
 
-pub(crate) fn actor(event: &pb::Event) -> &str {
-    event.actor.as_ref().map_or("", |actor| person(&actor.text))
+pub(crate) fn actor_name(event: &pb::Event) -> &str {
+    event.actor.as_ref().map_or("", |actor| person_name(&actor.text))
 }
 
 /// Returns the stated reason if the event is an officer's action other than a ruling.
@@ -42,20 +42,27 @@ pub(crate) fn action_label(logged_event: &pb::Event) -> String {
         Some(Details::ApprovalRequested(requested)) => &requested.action,
         Some(Details::Approved(approved)) => &approved.action,
         Some(Details::RequestRejected(rejected)) => &rejected.action,
-        _ => return event(logged_event),
+        _ => return event_label(logged_event),
     };
-    format!("{}: {}", event(logged_event), say!("record-action", action = action))
+    format!(
+        "{}: {}",
+        event_label(logged_event),
+        say!("record-action", action = action)
+    )
 }
 
 /// Lists the officers who referred or held the case, with their reasons.
 pub(crate) fn referrals(case: &pb::Inspection, timeline: &[pb::Event]) -> Markup {
-    let holds = case.adjudications.iter().filter(|one| one.ruling() == pb::Ruling::Hold);
-    let mut all = Vec::from_iter(holds.map(|one| (person(&one.by), one.reason.as_str())));
+    let holds = case
+        .adjudications
+        .iter()
+        .filter(|item| item.ruling() == pb::Ruling::Hold);
+    let mut all = Vec::from_iter(holds.map(|item| (person_name(&item.by), item.reason.as_str())));
     let referred = timeline
         .iter()
-        .filter(|one| matches!(one.details, Some(Details::Selected(_))));
+        .filter(|item| matches!(item.details, Some(Details::Selected(_))));
     // Skip duplicates: the console logs a ruling and a referral with the same reason.
-    for referral in referred.filter_map(|one| Some((actor(one), action_reason(one)?))) {
+    for referral in referred.filter_map(|item| Some((actor_name(item), action_reason(item)?))) {
         if all.iter().all(|(_, reason)| *reason != referral.1) {
             all.push(referral);
         }
@@ -70,10 +77,10 @@ pub(crate) fn referrals(case: &pb::Inspection, timeline: &[pb::Event]) -> Markup
 /// Lists every ruling, referral, hold and approval, with its time, officer and reason.
 pub(crate) fn decisions(case: &pb::Inspection, timeline: &[pb::Event]) -> Markup {
     let rulings = case.adjudications.iter().map(|item| {
-        let label = capitalize(&ruling(item.ruling()));
+        let label = capitalize(&ruling_label(item.ruling()));
         (
             item.adjudicated_at_ms,
-            person(&item.by),
+            person_name(&item.by),
             label,
             decision::translate_reason(&item.reason),
         )
@@ -82,7 +89,7 @@ pub(crate) fn decisions(case: &pb::Inspection, timeline: &[pb::Event]) -> Markup
     let actions = actions.filter_map(|item| {
         Some((
             item.at_ms,
-            actor(item),
+            actor_name(item),
             action_label(item),
             decision::translate_reason(action_reason(item)?),
         ))
@@ -111,8 +118,8 @@ pub(crate) fn timeline(response: &pb::GetInspectionResponse) -> Markup {
                     @for item in &response.timeline {
                         tr {
                             td.nw { (full_timestamp(item.at_ms)) }
-                            td { (event(item)) @if let Some(subject) = crate::documents::subject(item) { ": " (subject) } }
-                            td.m { (actor(item)) }
+                            td { (event_label(item)) @if let Some(subject) = crate::documents::event_subject(item) { ": " (subject) } }
+                            td.m { (actor_name(item)) }
                             td.r.nw { a href=(format!("/log/{}", item.entry)) { (say!("entry-number", number = item.entry)) } }
                         }
                     }
@@ -136,7 +143,7 @@ pub(crate) fn provenance(frame: &Frame, case: &pb::Inspection) -> Markup {
                 tbody {
                     @for evidence in &case.evidence {
                         tr {
-                            td { (source_named(evidence.modality(), &evidence.sensor_kind)) }
+                            td { (source_display_name(evidence.modality(), &evidence.sensor_kind)) }
                             td.nw { (full_timestamp(evidence.captured_at_ms)) }
                             td { @if let Some(range) = &evidence.readings { (range.device) ", " } (evidence.interpreter) br; code { "SHA-256 " (hex(&evidence.digest)) } }
                         }
@@ -146,7 +153,7 @@ pub(crate) fn provenance(frame: &Frame, case: &pb::Inspection) -> Markup {
                     }
                 }
             }
-            p.s.gap { (say!("record-printed")) " " (full_timestamp(frame.now())) " " (person(frame.officer())) }
+            p.s.gap { (say!("record-printed")) " " (full_timestamp(frame.now())) " " (person_name(frame.user_name())) }
         }
     }
 }
@@ -172,8 +179,8 @@ pub(crate) async fn earlier_visits(api: &ApiClient, case: &pb::Inspection) -> Ma
                         @for visit in &visits {
                             tr {
                                 td.nw { a href=(format!("/case/{}", visit.number)) { (full_timestamp(visit.announced_at_ms)) } }
-                                td { @if visit.stage() == pb::Stage::Closed { b { (say!("status-closed")) } } @else { (selection::proposal(visit)) } }
-                                td { @for one in &visit.adjudications { (decision::ruling_sentence(one)) " " } }
+                                td { @if visit.stage() == pb::Stage::Closed { b { (say!("status-closed")) } } @else { (selection::recommendation_label(visit)) } }
+                                td { @for adjudication in &visit.adjudications { (decision::ruling_sentence(adjudication)) " " } }
                             }
                         }
                     }

@@ -5,9 +5,9 @@ use portcullis_proto::v1 as pb;
 use portcullis_proto::v1::image_review::State;
 
 use crate::api_client::ApiClient;
+use crate::formatting::{full_timestamp, person_name};
 use crate::frame::{Frame, status_message};
 use crate::language::say;
-use crate::words::{full_timestamp, person};
 
 /// Returns whether a review is disputed, or has an adverse outcome that was not overruled. Such verdicts are shown on
 /// the first screen.
@@ -20,19 +20,19 @@ pub(crate) fn is_adverse(case: &pb::Inspection) -> bool {
 
 /// Renders the verdicts, including the remarks if the user may read them.
 pub(crate) async fn section(api: &ApiClient, frame: &Frame, case: &pb::Inspection) -> Markup {
-    let has_readings = case.image_reviews.iter().any(|one| !one.readings.is_empty());
-    if !has_readings || !frame.may("ReadingRoomService/GetImageReviews") {
-        return list(frame, case.number, &case.image_reviews);
+    let has_readings = case.image_reviews.iter().any(|review| !review.readings.is_empty());
+    if !has_readings || !frame.may_call("ReadingRoomService/GetImageReviews") {
+        return render_reviews(frame, case.number, &case.image_reviews);
     }
-    match crate::viewer::reviews(api, case.number).await {
-        Ok(reviews) => list(frame, case.number, &reviews),
+    match crate::viewer::fetch_reviews(api, case.number).await {
+        Ok(reviews) => render_reviews(frame, case.number, &reviews),
         Err(status) => {
-            html! { (list(frame, case.number, &case.image_reviews)) p.problem { (status_message(&status)) } }
+            html! { (render_reviews(frame, case.number, &case.image_reviews)) p.problem { (status_message(&status)) } }
         }
     }
 }
 
-pub(crate) fn list(frame: &Frame, inspection: u64, reviews: &[pb::ImageReview]) -> Markup {
+pub(crate) fn render_reviews(frame: &Frame, inspection: u64, reviews: &[pb::ImageReview]) -> Markup {
     html! {
         @if !reviews.is_empty() {
             section.rule #image-reviews {
@@ -42,14 +42,14 @@ pub(crate) fn list(frame: &Frame, inspection: u64, reviews: &[pb::ImageReview]) 
                         @for reading in &review.readings {
                             li {
                                 b { (say!("verdicts-verdict", verdict = reading.verdict().as_str_name())) } " " span.typed { (reading.remark) } " "
-                                span.m { "(" (person(&reading.by)) ", " (say!("verdicts-round", round = reading.round().as_str_name())) ", " (full_timestamp(reading.at_ms)) ")" }
+                                span.m { "(" (person_name(&reading.by)) ", " (say!("verdicts-round", round = reading.round().as_str_name())) ", " (full_timestamp(reading.at_ms)) ")" }
                             }
                         }
                         @match review.state() {
                             State::Waiting => li { (say!("control-awaits-reading")) "." },
                             State::Disputed => li {
                                 (say!("verdicts-disputed"))
-                                @if frame.may("ReadingRoomService/ArbitrateImage") {
+                                @if frame.may_call("ReadingRoomService/ArbitrateImage") {
                                     " " a.btn.noprint href=(format!("/reading/disputes/{inspection}/{}", review.id)) { (say!("decide")) }
                                 }
                             },
@@ -81,7 +81,7 @@ mod tests {
             readings: vec![reading],
             ..Default::default()
         };
-        let rendered = in_german(|| list(&Frame::default(), 7, &[review])).into_string();
+        let rendered = in_german(|| render_reviews(&Frame::default(), 7, &[review])).into_string();
         for part in ["Verdächtig.", "&lt;b&gt;wall", "ida, Zweitauswertung"] {
             assert!(rendered.contains(part), "{part}: {rendered}");
         }

@@ -17,21 +17,21 @@ pub(crate) async fn load(
         view: view.into(),
     };
     // A lease read lets officers see their own ruling on any node. Without a leader, fall back to a local read.
-    let found = match api.inspections().get_inspection(request(pb::Consistency::Lease)).await {
+    let response = match api.inspections().get_inspection(request(pb::Consistency::Lease)).await {
         Err(status) if status.code() == Code::Unavailable => {
             api.inspections().get_inspection(request(pb::Consistency::Local)).await
         }
-        found => found,
+        response => response,
     };
-    found.map(tonic::Response::into_inner)
+    response.map(tonic::Response::into_inner)
 }
 
 /// Returns whether the case was released, and appears as under review only because releases are frozen.
-pub(crate) fn is_only_frozen(case: &pb::Inspection) -> bool {
+pub(crate) fn is_blocked_only_by_freeze(case: &pb::Inspection) -> bool {
     matches!(&case.release_gate[..], [entry] if entry.kind == "frozen")
 }
 
 /// Whether an officer has to decide the case.
 pub(crate) fn awaits_ruling(case: &pb::Inspection) -> bool {
-    matches!(case.stage(), pb::Stage::UnderReview | pb::Stage::Held) && !is_only_frozen(case)
+    matches!(case.stage(), pb::Stage::UnderReview | pb::Stage::Held) && !is_blocked_only_by_freeze(case)
 }

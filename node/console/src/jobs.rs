@@ -13,11 +13,11 @@ use tonic::Status;
 
 use crate::Backend;
 use crate::api_client::ApiClient;
-use crate::controls::{Draft, FormError, READ_AFTER_WRITE};
-use crate::frame::{Frame, request_field};
+use crate::controls::{FormDraft, FormError, READ_AFTER_WRITE};
+use crate::formatting::{person_name, time};
+use crate::frame::{Frame, request_id_field};
+use crate::input_format::ppm_as_percent;
 use crate::language::say;
-use crate::typed::percent;
-use crate::words::{person, time};
 
 /// An idle worker claims a job well within this time.
 const CLAIM_TIMEOUT_MS: u64 = 30_000;
@@ -39,17 +39,17 @@ pub(crate) fn routes() -> Router<Backend> {
 /// The links at the top of the Policies and Rollout pages.
 pub(crate) fn policy_links(frame: &Frame) -> Markup {
     html! {
-        @if frame.may("RolloutService/GetRollout") { a href=(training::PAGE_PATH) { (say!("training-title")) } }
-        @if frame.may("PolicyService/ActivatePolicy") { " · " a href=(second_readings::PAGE_PATH) { (say!("second-share-title")) } }
+        @if frame.may_call("RolloutService/GetRollout") { a href=(training::PAGE_PATH) { (say!("training-title")) } }
+        @if frame.may_call("PolicyService/ActivatePolicy") { " · " a href=(second_readings::PAGE_PATH) { (say!("second-share-title")) } }
     }
 }
 
-fn client(api: &ApiClient) -> JobServiceClient<ApiClient> {
+fn job_client(api: &ApiClient) -> JobServiceClient<ApiClient> {
     JobServiceClient::new(api.clone()).max_decoding_message_size(MAX_RESPONSE_BYTES)
 }
 
-async fn list(api: &ApiClient) -> Result<pb::ListJobsResponse, Status> {
-    Ok(client(api)
+async fn list_jobs(api: &ApiClient) -> Result<pb::ListJobsResponse, Status> {
+    Ok(job_client(api)
         .list_jobs(pb::ListJobsRequest {
             consistency: READ_AFTER_WRITE,
         })
@@ -57,28 +57,28 @@ async fn list(api: &ApiClient) -> Result<pb::ListJobsResponse, Status> {
         .into_inner())
 }
 
-async fn cancel(api: &ApiClient, frame: &Frame, draft: &Draft) -> Result<(), FormError> {
-    let jobs = list(api).await?.jobs;
+async fn cancel_job(api: &ApiClient, frame: &Frame, draft: &FormDraft) -> Result<(), FormError> {
+    let jobs = list_jobs(api).await?.jobs;
     let job = jobs.iter().find(|job| job.id.to_string() == draft.get("job"));
     let job = job.ok_or_else(|| FormError::Input(say!("job-page-outdated")))?;
     let request = pb::CancelJobRequest {
-        context: draft.context(frame),
+        context: draft.request_context(frame),
         job: job.id,
         kind: job.kind,
     };
-    client(api).cancel_job(request).await?;
+    job_client(api).cancel_job(request).await?;
     Ok(())
 }
 
 /// Renders the training jobs if `is_training` is set, and all other jobs otherwise.
-fn table(frame: &Frame, listed: &pb::ListJobsResponse, is_training: bool) -> Markup {
+fn job_table(frame: &Frame, listed: &pb::ListJobsResponse, is_training: bool) -> Markup {
     let jobs = Vec::from_iter(
         listed
             .jobs
             .iter()
             .filter(|job| (job.kind() == pb::JobKind::Training) == is_training),
     );
-    let may_cancel = frame.may(if is_training {
+    let may_cancel = frame.may_call(if is_training {
         "JobService/RequestTraining"
     } else {
         "JobService/RequestBackup"
@@ -92,15 +92,15 @@ fn table(frame: &Frame, listed: &pb::ListJobsResponse, is_training: bool) -> Mar
                     tbody {
                         @for job in jobs {
                             tr data-job=(job.id) {
-                                td { (name(job)) }
+                                td { (job_name(job)) }
                                 td data-label=(say!("job-requested")) { (time(job.requested_at_ms, frame.now())) }
-                                td data-label=(say!("by")) { (person(&job.requested_by)) }
+                                td data-label=(say!("by")) { (person_name(&job.requested_by)) }
                                 td {
-                                    (state(job))
+                                    (render_state(job))
                                     @if may_cancel && matches!(job.state(), pb::JobState::Queued | pb::JobState::Running) {
                                         " " button form="cancel-job" name="job" value=(job.id) { (say!("job-cancel")) }
                                     }
-                                    (training::result(frame, job))
+                                    (training::render_result(frame, job))
                                 }
                             }
                         }
@@ -114,7 +114,7 @@ fn table(frame: &Frame, listed: &pb::ListJobsResponse, is_training: bool) -> Mar
 /// Renders the form that the table's cancel buttons submit. It is outside the table because its random request id would
 /// change the table's markup on every poll.
 fn cancel_form(page: &str) -> Markup {
-    html! { form id="cancel-job" method="post" action=(page) { (request_field()) input type="hidden" name="do" value="cancel"; } }
+    html! { form id="cancel-job" method="post" action=(page) { (request_id_field()) input type="hidden" name="do" value="cancel"; } }
 }
 
 fn is_worker_missing(listed: &pb::ListJobsResponse) -> bool {
@@ -127,17 +127,17 @@ fn is_worker_missing(listed: &pb::ListJobsResponse) -> bool {
     has(pb::JobState::Queued) && !has(pb::JobState::Running) && idle_ms > CLAIM_TIMEOUT_MS
 }
 
-fn name(job: &pb::Job) -> String {
+fn job_name(job: &pb::Job) -> String {
     match job.kind() {
         pb::JobKind::Unspecified => String::new(),
         pb::JobKind::Backup => say!("job-backup"),
         pb::JobKind::TestRestore => say!("job-test-restore"),
-        pb::JobKind::Training if job.quick => say!("job-quick-training", rate = percent(job.hold_rate_ppm)),
-        pb::JobKind::Training => say!("job-training", rate = percent(job.hold_rate_ppm)),
+        pb::JobKind::Training if job.quick => say!("job-quick-training", rate = ppm_as_percent(job.hold_rate_ppm)),
+        pb::JobKind::Training => say!("job-training", rate = ppm_as_percent(job.hold_rate_ppm)),
     }
 }
 
-fn state(job: &pb::Job) -> Markup {
+fn render_state(job: &pb::Job) -> Markup {
     let (text, is_fault) = match job.state() {
         pb::JobState::Unspecified | pb::JobState::Queued => (say!("job-queued"), false),
         pb::JobState::Running => (say!("job-running"), false),
@@ -149,7 +149,7 @@ fn state(job: &pb::Job) -> Markup {
     let known_percent = (job.percent > 0).then_some(job.percent);
     html! {
         b.tag.warn[is_fault] { (text) } " "
-        @if job.state() == pb::JobState::Running { progress max="100" value=[known_percent] aria-label=(name(job)) {} " " }
+        @if job.state() == pb::JobState::Running { progress max="100" value=[known_percent] aria-label=(job_name(job)) {} " " }
         @if let Some(step) = step_name(&job.detail) { (step) } @else { span lang="en" { (job.detail) } }
     }
 }
@@ -189,8 +189,9 @@ mod tests {
 
     #[test]
     fn cancel_needs_an_open_job_and_permission_for_its_kind() {
-        let render =
-            |method: &str, state| table(&Frame::for_test("ana", &[method]), &job_list(state, 0), false).into_string();
+        let render = |method: &str, state| {
+            job_table(&Frame::for_test("ana", &[method]), &job_list(state, 0), false).into_string()
+        };
         let running = render("JobService/RequestBackup", pb::JobState::Running);
         assert!(
             running.contains("cancel-job") && running.contains(r#"value="40""#),
@@ -208,7 +209,7 @@ mod tests {
             detail: "Copying readings".to_owned(),
             ..Default::default()
         };
-        let rendered = crate::language::in_german(|| state(&job).into_string());
+        let rendered = crate::language::in_german(|| render_state(&job).into_string());
         assert!(
             rendered.contains("Scans werden kopiert") && !rendered.contains("Copying"),
             "{rendered}"

@@ -11,9 +11,11 @@ use portcullis_proto::v1::rollout_service_client::RolloutServiceClient;
 
 use crate::api_client::ApiClient;
 use crate::form::Fields;
+use crate::formatting::{
+    container_number, format_duration, format_number, modality_label, person_name, short_modality_label,
+};
 use crate::frame::{Frame, View, load_error_page, refusal_page};
 use crate::language::say;
-use crate::words::{container, format_duration, number, person, short_source, source};
 
 /// The terminal of the lanes that `portcullis exercise` uses.
 const EXERCISE_TERMINAL: &str = "exercise";
@@ -38,7 +40,7 @@ pub(crate) async fn page(api: ApiClient, frame: Frame) -> Response {
 
 pub(crate) async fn live(api: ApiClient, frame: Frame) -> Response {
     match overview(&api, &frame).await {
-        Ok(content) => html! { (frame.live()) (content) }.into_response(),
+        Ok(content) => html! { (frame.live_fragments()) (content) }.into_response(),
         Err(status) => load_error_page(&status),
     }
 }
@@ -63,14 +65,14 @@ impl LaneAction {
 }
 
 /// Opens or closes a lane, or sets its mode.
-pub(crate) async fn switch(
+pub(crate) async fn apply_lane_action(
     api: ApiClient,
     frame: Frame,
     Path((lane, action)): Path<(u32, String)>,
     Form(fields): Form<Vec<(String, String)>>,
 ) -> Response {
     let fields = Fields(fields);
-    let context = frame.context(fields.get("request"), "");
+    let context = frame.request_context(fields.get("request"), "");
     let reason = fields.get("reason").to_owned();
     let mut lanes = api.lanes();
     let result = match LaneAction::parse(&action) {
@@ -81,7 +83,7 @@ pub(crate) async fn switch(
         Some(LaneAction::SetMode { observe_only }) => {
             // Use a fresh request id: setting a mode is idempotent, and the same mode may be set again later.
             let request = pb::SetLaneModeRequest {
-                context: frame.context(&format!("mode-{:032x}", rand::random::<u128>()), fields.get("officer")),
+                context: frame.request_context(&format!("mode-{:032x}", rand::random::<u128>()), fields.get("officer")),
                 lane,
                 observe_only,
                 reason,
@@ -115,9 +117,12 @@ async fn overview(api: &ApiClient, frame: &Frame) -> Result<Markup, tonic::Statu
         .await?
         .into_inner()
         .inspections;
-    let active: BTreeMap<u64, String> = active.into_iter().map(|one| (one.number, one.equipment_id)).collect();
+    let active: BTreeMap<u64, String> = active
+        .into_iter()
+        .map(|case| (case.number, case.equipment_id))
+        .collect();
     // Most ports' lanes are identical, so the table header shows the first lane's detectors.
-    let header_detectors = listed.lanes.first().map(detectors).unwrap_or_default();
+    let header_detectors = listed.lanes.first().map(detector_names).unwrap_or_default();
     Ok(html! {
         div #wall {
             (totals(frame, &listed))
@@ -159,20 +164,23 @@ fn totals(frame: &Frame, listed: &pb::ListLanesResponse) -> Markup {
         lanes().map(hourly_capacity).sum(),
     );
     let metrics = [
-        (say!("wait-for-a-lane"), number(frame.count(&[pb::Stage::Queued]))),
+        (
+            say!("wait-for-a-lane"),
+            format_number(frame.count_in_stages(&[pb::Stage::Queued])),
+        ),
         (say!("longest-wait"), format_duration(listed.longest_wait_ms)),
         (
             say!("usual-wait"),
             listed.usual_wait_ms.map_or_else(|| "–".to_owned(), format_duration),
         ),
     ];
-    let awaiting_officer = frame.count(&[pb::Stage::UnderReview, pb::Stage::Held]);
+    let awaiting_officer = frame.count_in_stages(&[pb::Stage::UnderReview, pb::Stage::Held]);
     html! {
         div.tot {
             dl {
                 @for (name, value) in &metrics { div { dt { (name) } dd { (value) } } }
-                div { dt { (say!("scanned-last-hour")) } dd { (number(scanned.into())) " " small { (say!("of-planned", count = capacity)) } } }
-                div { dt { (say!("wait-for-an-officer")) } dd { a href="/queue" { (number(awaiting_officer)) } } }
+                div { dt { (say!("scanned-last-hour")) } dd { (format_number(scanned.into())) " " small { (say!("of-planned", count = capacity)) } } }
+                div { dt { (say!("wait-for-an-officer")) } dd { a href="/queue" { (format_number(awaiting_officer)) } } }
             }
         }
     }
@@ -191,17 +199,17 @@ fn empty_state() -> Markup {
 }
 
 /// The short names of a lane's detectors, in the order of its devices.
-fn detectors(lane: &pb::Lane) -> Vec<String> {
+fn detector_names(lane: &pb::Lane) -> Vec<String> {
     let devices = lane.definition.iter().flat_map(|definition| &definition.devices);
     let sensors = devices.filter_map(|device| match &device.kind {
-        Some(Kind::Sensor(modality)) => pb::Modality::try_from(*modality).ok().map(short_source),
+        Some(Kind::Sensor(modality)) => pb::Modality::try_from(*modality).ok().map(short_modality_label),
         Some(Kind::SensorKind(name)) => Some(name.clone()),
         _ => None,
     });
     let installed = lane
         .scanners
         .iter()
-        .flat_map(|scanner| scanner.sensors().map(short_source));
+        .flat_map(|scanner| scanner.sensors().map(short_modality_label));
     sensors.chain(installed).collect()
 }
 
@@ -223,7 +231,7 @@ fn row(
     container_numbers: &BTreeMap<u64, String>,
 ) -> Markup {
     let definition = lane.definition.clone().unwrap_or_default();
-    let devices = detectors(lane);
+    let devices = detector_names(lane);
     let usual_ms = u64::from(definition.usual_pass_s.max(1)) * 1000;
     let elapsed_ms = frame.now().saturating_sub(lane.changed_at_ms);
     let progress = lane.current_inspection.map(|_| elapsed_ms as f64 / usual_ms as f64);
@@ -232,8 +240,8 @@ fn row(
     let drifting_scanners = lane
         .scanners
         .iter()
-        .filter(|one| one.drifting)
-        .map(|one| one.name.clone());
+        .filter(|installed| installed.drifting)
+        .map(|installed| installed.name.clone());
     let drifting_devices = (!lane.adrift.is_empty()).then(|| device_labels(&definition, &lane.adrift));
     let drifting = Vec::from_iter(drifting_devices.into_iter().chain(drifting_scanners));
     let state = match (lane.node, lane.open, progress) {
@@ -256,17 +264,17 @@ fn row(
             }
             td.box {
                 @if let Some(inspection) = lane.current_inspection {
-                    a href=(format!("/case/{inspection}")) { (container(name(inspection))) } br;
+                    a href=(format!("/case/{inspection}")) { (container_number(name(inspection))) } br;
                     span.s.m.nw {
                         @if progress.is_some_and(|share| share > SLOW_PASS_FACTOR) { b.soon { (say!("longer-than-usual", time = format_duration(elapsed_ms), usual = format_duration(usual_ms))) } }
                         @else { (say!("of-about", time = format_duration(elapsed_ms), usual = format_duration(usual_ms))) }
                     }
                 } @else if !lane.open && !lane.reason.is_empty() {
-                    span.s.m { (say!("says-why", who = person(&lane.reason_by), reason = &lane.reason)) }
+                    span.s.m { (say!("says-why", who = person_name(&lane.reason_by), reason = &lane.reason)) }
                 } @else if lane.open && !definition.scheduled { span.m { (say!("takes-what-stands-there")) } }
             }
             td.lane { (diagram(&devices, devices != header_detectors, progress)) }
-            td.nw.opt { @if let Some(inspection) = lane.next_inspection { a href=(format!("/case/{inspection}")) { (container(name(inspection))) } } }
+            td.nw.opt { @if let Some(inspection) = lane.next_inspection { a href=(format!("/case/{inspection}")) { (container_number(name(inspection))) } } }
             td.nw.rate { (lane.scanned) @if capacity > 0 { " " span.s.m { (say!("of", count = capacity)) } (utilization_bar(lane.scanned, capacity)) } }
             td.s.health {
                 @if lane.node.is_none() { "–" } @else if is_ready && drifting.is_empty() { span.m { (say!("all-fine")) } }
@@ -275,8 +283,8 @@ fn row(
                 @if !drifting.is_empty() { b.soon { (say!("drifts", devices = drifting.join(", "))) } }
             }
             td.act {
-                @if frame.may("LaneService/OpenLane") { (switch_form(frame, lane, definition.lane)) }
-                @if frame.may("RolloutService/SetLaneMode") && frame.status.cluster_version >= 3 { (mode_form(frame, lane, definition.lane)) }
+                @if frame.may_call("LaneService/OpenLane") { (open_close_form(frame, lane, definition.lane)) }
+                @if frame.may_call("RolloutService/SetLaneMode") && frame.status.cluster_version >= 3 { (mode_form(frame, lane, definition.lane)) }
             }
         }
     }
@@ -286,7 +294,7 @@ fn row(
 fn device_labels(definition: &pb::LaneDefinition, ids: &[String]) -> String {
     let devices = definition.devices.iter().filter(|device| ids.contains(&device.id));
     let names = devices.map(|device| match &device.kind {
-        Some(Kind::Sensor(modality)) => source(pb::Modality::try_from(*modality).unwrap_or_default()),
+        Some(Kind::Sensor(modality)) => modality_label(pb::Modality::try_from(*modality).unwrap_or_default()),
         Some(Kind::SensorKind(name)) => name.clone(),
         _ => say!("lane-controller"),
     });
@@ -306,7 +314,7 @@ fn utilization_bar(done: u32, capacity: u32) -> Markup {
 }
 
 /// Renders the form that opens or closes a lane. It requires a reason for later reference.
-fn switch_form(frame: &Frame, lane: &pb::Lane, number: u32) -> Markup {
+fn open_close_form(frame: &Frame, lane: &pb::Lane, number: u32) -> Markup {
     let (action, short_label, label) = match lane.open {
         true => ("close", say!("close-lane"), say!("close-lane-number", lane = number)),
         false => ("open", say!("open-lane"), say!("open-lane-number", lane = number)),
@@ -316,7 +324,7 @@ fn switch_form(frame: &Frame, lane: &pb::Lane, number: u32) -> Markup {
             summary aria-label=(label) { (short_label) }
             form.panel method="post" action=(format!("/lanes/{number}/{action}")) {
                 // The request id is stable until the lane changes, so resubmission is idempotent.
-                input type="hidden" name="request" value=(format!("{action}-{number}-{}-{}", lane.entry, person(&frame.name)));
+                input type="hidden" name="request" value=(format!("{action}-{number}-{}-{}", lane.entry, person_name(&frame.authenticated_name)));
                 label { span { (say!("reason")) } input name="reason" maxlength="512" required; }
                 @if lane.open && lane.scanners.is_empty() { p.s.m { (say!("closing-means")) } }
                 @else if lane.open { p.s.m { (say!("closing-means-for-scanners")) } }

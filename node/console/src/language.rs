@@ -48,7 +48,7 @@ impl Language {
         let primary = code.split('-').next().unwrap_or_default();
         Self::ALL
             .into_iter()
-            .find(|one| one.code().eq_ignore_ascii_case(primary))
+            .find(|language| language.code().eq_ignore_ascii_case(primary))
     }
 
     /// Selects the language from the cookie, falling back to the best match in `Accept-Language`.
@@ -71,7 +71,7 @@ impl Language {
     }
 
     /// The language's Fluent files, joined.
-    fn source(self) -> &'static str {
+    fn fluent_source(self) -> &'static str {
         macro_rules! files {
             ($code:literal) => {
                 concat!(
@@ -98,24 +98,24 @@ impl Language {
     }
 
     fn bundle(self) -> &'static Bundle {
-        static BUNDLES: LazyLock<[Bundle; 2]> = LazyLock::new(|| Language::ALL.map(load));
+        static BUNDLES: LazyLock<[Bundle; 2]> = LazyLock::new(|| Language::ALL.map(load_bundle));
         &BUNDLES[self as usize]
     }
 }
 
 type Bundle = FluentBundle<FluentResource>;
 
-fn load(language: Language) -> Bundle {
+fn load_bundle(language: Language) -> Bundle {
     let code = language.code().parse().unwrap_or_default();
     let mut bundle = FluentBundle::new_concurrent(vec![code]);
     // Interpolated names need no bidi isolation, and the isolation marks would end up in copied text.
     bundle.set_use_isolating(false);
     bundle.set_formatter(Some(|value, _| match value {
-        FluentValue::Number(count) => Some(number(count.value as u64)),
+        FluentValue::Number(count) => Some(format_number(count.value as u64)),
         _ => None,
     }));
     // Parse errors are ignored here. A test checks that there are none.
-    let source = FluentResource::try_new(language.source().to_owned()).unwrap_or_else(|(partial, _)| partial);
+    let source = FluentResource::try_new(language.fluent_source().to_owned()).unwrap_or_else(|(partial, _)| partial);
     bundle.add_resource_overriding(source);
     bundle
 }
@@ -141,7 +141,7 @@ pub(crate) async fn with_locale(request: Request, next: Next) -> Response {
 }
 
 /// Stores the selected language in a cookie and redirects back to the previous page.
-pub(crate) async fn choose(extensions: Extensions, Form(fields): Form<Vec<(String, String)>>) -> Response {
+pub(crate) async fn set_language(extensions: Extensions, Form(fields): Form<Vec<(String, String)>>) -> Response {
     const MAX_AGE_ONE_YEAR: &str = "; Max-Age=31536000";
     let fields = Fields(fields);
     let chosen = Language::from_code(fields.get("language")).unwrap_or(Language::English);
@@ -167,7 +167,7 @@ pub(crate) fn language() -> Language {
 }
 
 /// Formats an integer with the thousands separator of the user's language.
-pub(crate) fn number(value: u64) -> String {
+pub(crate) fn format_number(value: u64) -> String {
     let separator = match language() {
         Language::English => ',',
         Language::German => '.',
@@ -184,13 +184,13 @@ pub(crate) fn number(value: u64) -> String {
 }
 
 /// Sets the port's time zone for the current request. An unknown zone falls back to UTC.
-pub(crate) fn set_zone(zone: &str) {
+pub(crate) fn set_time_zone(zone: &str) {
     let zone = TimeZone::get(zone).unwrap_or(TimeZone::UTC);
     let _ = LOCALE.try_with(|locale| locale.zone.set(zone));
 }
 
 /// Returns the port's time zone, or UTC if it has not been set.
-pub(crate) fn zone() -> TimeZone {
+pub(crate) fn port_time_zone() -> TimeZone {
     let zone = LOCALE.try_with(|locale| locale.zone.get().cloned());
     zone.ok().flatten().unwrap_or(TimeZone::UTC)
 }
@@ -272,7 +272,7 @@ pub(crate) fn translate_code(kind: &str, code: &str, subject: &str) -> Option<St
 
 /// The case-insensitive inverse of [`translate_code`].
 pub(crate) fn code_for_text(kind: &str, text: &str) -> Option<&'static str> {
-    let lines = language().source().lines();
+    let lines = language().fluent_source().lines();
     let mut texts = lines.filter_map(|line| line.strip_prefix(kind)?.strip_prefix('-')?.split_once(" = "));
     texts
         .find(|(_, message)| message.to_lowercase() == text.to_lowercase())
@@ -392,9 +392,9 @@ mod tests {
 
     #[test]
     fn all_messages_are_translated_and_used() {
-        let english = message_variables(Language::English.source());
+        let english = message_variables(Language::English.fluent_source());
         let is_code_key = |name: &str| CODE_PREFIXES.iter().any(|start| name.starts_with(start));
-        let mut german = message_variables(Language::German.source());
+        let mut german = message_variables(Language::German.fluent_source());
         german.retain(|name, _| !is_code_key(name) || english.contains_key(name));
         assert_eq!(german, english);
         let sources = files_under(concat!(env!("CARGO_MANIFEST_DIR"), "/src").into()).into_iter();
@@ -487,7 +487,11 @@ mod tests {
         assert_eq!(internal_term("Rulings by officers"), Some("ruling"));
         assert_eq!(internal_term("above { $decibels } dB."), Some("db "));
         assert_eq!(internal_term("[announced] You would { $ruling } at the frontier"), None);
-        for line in Language::English.source().lines().filter(|line| !line.starts_with('#')) {
+        for line in Language::English
+            .fluent_source()
+            .lines()
+            .filter(|line| !line.starts_with('#'))
+        {
             let text = line.split_once(" =").map_or(line, |(_, text)| text);
             assert_eq!(internal_term(text), None, "see docs/glossary.md: {line}");
         }
@@ -497,7 +501,7 @@ mod tests {
     fn german_terms_for_seal_and_find_are_consistent() {
         let all = format!(
             "{}{}",
-            Language::German.source(),
+            Language::German.fluent_source(),
             include_str!("../texts/de/reports.po")
         )
         .to_lowercase();

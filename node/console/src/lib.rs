@@ -59,12 +59,14 @@ mod documents;
 mod evidence;
 mod examinations;
 mod form;
+mod formatting;
 mod frame;
 mod gate;
 mod handover;
 mod help;
 mod history;
 mod image_verdicts;
+mod input_format;
 mod inspection;
 mod jobs;
 mod lanes;
@@ -93,13 +95,11 @@ mod selection;
 mod station;
 mod targeting;
 mod today;
-mod typed;
 mod uploads;
 mod verdict;
 mod vessels;
 mod viewer;
 mod visit;
-mod words;
 
 use std::convert::Infallible;
 
@@ -111,49 +111,56 @@ use tonic::body::Body;
 use tonic::codegen::http::{Request, Response};
 use tower::util::BoxCloneSyncService;
 
+#[doc(hidden)]
+pub use self::ScreeningReport as Report;
+#[doc(hidden)]
+pub use self::resolvable_by as closed_by;
 pub use decision::reason_contradiction;
-pub use gate::closed_by;
-pub use report::{CaseRecord, Report, standalone_page};
+pub use gate::resolvable_by;
+pub use report::{CaseRecord, ScreeningReport, standalone_page};
 pub use reports::{csv_field, report_cell_text, report_csv, report_html, report_json};
 
 /// The node's API services, which the console calls.
 pub type Backend = BoxCloneSyncService<Request<Body>, Response<Body>, Infallible>;
 
 /// Returns the router for all console pages and assets.
-pub fn pages(backend: Backend) -> Router {
+pub fn router(backend: Backend) -> Router {
     Router::new()
         .route("/", get(frame::home))
         .route("/live/frame", get(frame::live))
         .route("/today", get(today::page))
         .route("/live/today", get(today::live))
         .route("/lanes", get(lanes::page))
-        .route("/lanes/{lane}/{what}", post(lanes::switch))
+        .route("/lanes/{lane}/{what}", post(lanes::apply_lane_action))
         .route("/live/lanes", get(lanes::live))
         .route("/queue", get(queue::page))
         .route("/live/queue", get(queue::live))
         .merge(case::routes())
         .route("/case/{inspection}/reserve", post(handover::reserve))
         .route("/case/{inspection}/reassign", post(handover::reassign))
-        .route("/queue/next", post(handover::next))
-        .route("/live/case/{inspection}", get(changes::live))
-        .route("/practice", get(practice::draw))
-        .route("/practice/{inspection}", get(practice::page).post(practice::answer))
-        .route("/me", get(me::page).post(me::rename))
+        .route("/queue/next", post(handover::take_next_case))
+        .route("/live/case/{inspection}", get(changes::live_revision))
+        .route("/practice", get(practice::redirect_to_random_case))
+        .route(
+            "/practice/{inspection}",
+            get(practice::page).post(practice::submit_answer),
+        )
+        .route("/me", get(me::page).post(me::set_claimed_name))
         .route("/help", get(help::page))
-        .route("/language", post(language::choose))
+        .route("/language", post(language::set_language))
         .route("/alarms", get(alarms::page).post(alarms::acknowledge_or_shelve))
         .route("/alarms/instruction", post(alarms::set_instruction))
-        .route("/policies", get(policies::page).post(policies::reset))
+        .route("/policies", get(policies::page).post(policies::reset_chart))
         .route("/policies/{digest}", get(policies::comparison_page))
         .route("/cluster", get(cluster::page))
-        .route("/cluster/{node}/{what}", post(cluster::change))
+        .route("/cluster/{node}/{what}", post(cluster::apply_node_action))
         .route("/live/cluster", get(cluster::live))
         .route("/log", get(log::page))
-        .route("/log/{entry}", get(log::entry))
-        .route("/log/{entry}/proof", get(log::proof))
-        .route("/login", get(login::page).post(login::with_link))
+        .route("/log/{entry}", get(log::entry_page))
+        .route("/log/{entry}/proof", get(log::download_proof))
+        .route("/login", get(login::page).post(login::redeem_link))
         .merge(account::routes())
-        .route("/people", get(people::page).post(people::change))
+        .route("/people", get(people::page).post(people::submit))
         .route("/login/provider", post(login::redirect_to_provider))
         .route("/login/done", get(login::provider_callback))
         .route("/logout", post(login::logout))
@@ -173,22 +180,25 @@ pub fn pages(backend: Backend) -> Router {
         .merge(pilot::routes())
         .merge(reports::routes())
         .with_state(backend)
-        .layer(from_fn(frame::claimed::store))
+        .layer(from_fn(frame::claimed_name::cookie_middleware))
         .layer(from_fn(language::with_locale))
-        .layer(from_fn(browser::check))
+        .layer(from_fn(browser::security_middleware))
         .merge(assets::versioned(static_files()))
 }
 
+#[doc(hidden)]
+pub use self::router as pages;
+
 fn static_files() -> Router {
-    let asset = |kind: &'static str, content: &'static str| {
-        let headers = [(CONTENT_TYPE, kind)];
+    let asset = |content_type: &'static str, content: &'static str| {
+        let headers = [(CONTENT_TYPE, content_type)];
         get(move || async move { (headers, content) })
     };
     let script = |content| asset("text/javascript; charset=utf-8", content);
     let modules = viewer::images::SCRIPTS
         .iter()
-        .fold(Router::new(), |all, &(address, source)| {
-            all.route(address, script(source))
+        .fold(Router::new(), |router, &(address, source)| {
+            router.route(address, script(source))
         });
     Router::new()
         .route("/console.css", asset("text/css; charset=utf-8", frame::STYLE))

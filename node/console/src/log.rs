@@ -8,9 +8,11 @@ use tonic::Status;
 
 use crate::api_client::ApiClient;
 use crate::form::Fields;
+use crate::formatting::{
+    container_number, day, event_label, format_number, hex, time_element, time_of_day_with_seconds, zone_name,
+};
 use crate::frame::{Frame, View, load_error_page, refusal_page};
 use crate::language::{phrase, say};
-use crate::words::{clock_with_seconds, container, day, event, hex, number, time_element, zone_name};
 
 const PAGE_SIZE: u64 = 25;
 
@@ -25,7 +27,7 @@ pub(crate) async fn page(api: ApiClient, frame: Frame, Query(query): Query<Vec<(
     }
 }
 
-pub(crate) async fn entry(api: ApiClient, frame: Frame, Path(entry): Path<String>) -> Response {
+pub(crate) async fn entry_page(api: ApiClient, frame: Frame, Path(entry): Path<String>) -> Response {
     match entry.parse() {
         Ok(entry) => show(api, frame, Some(entry)).await,
         Err(_) => not_found(&format!("{entry:?} is not a valid entry number")),
@@ -63,9 +65,9 @@ async fn show(api: ApiClient, frame: Frame, chosen: Option<u64>) -> Response {
         Ok(head) => head.into_inner(),
         Err(status) => return load_error_page(&status),
     };
-    let last = page_end(chosen, head.size);
+    let end = page_end(chosen, head.size);
     let mut entries = Vec::new();
-    for entry in (last.saturating_sub(PAGE_SIZE)..last).rev() {
+    for entry in (end.saturating_sub(PAGE_SIZE)..end).rev() {
         match api.log().get_entry(pb::GetEntryRequest { entry }).await {
             Ok(found) => entries.push(found.into_inner()),
             Err(status) => return load_error_page(&status),
@@ -110,11 +112,11 @@ fn entry_details(response: &pb::GetEntryResponse) -> Markup {
         return Markup::default();
     };
     html! {
-        h1 { (say!("entry-is", number = response.entry, event = event(logged))) }
+        h1 { (say!("entry-is", number = response.entry, event = event_label(logged))) }
         dl.facts {
-            div { dt { (say!("when")) } dd { (time_element(logged.at_ms, &format!("{}, {} {}", day(logged.at_ms), clock_with_seconds(logged.at_ms), zone_name(logged.at_ms)))) } }
+            div { dt { (say!("when")) } dd { (time_element(logged.at_ms, &format!("{}, {} {}", day(logged.at_ms), time_of_day_with_seconds(logged.at_ms), zone_name(logged.at_ms)))) } }
             div { dt { (say!("by")) } dd { (logged.actor.as_ref().map(|actor| actor.text.clone()).unwrap_or_default()) } }
-            @if !logged.equipment_id.is_empty() { div { dt { (say!("container")) } dd { (container(&logged.equipment_id)) } } }
+            @if !logged.equipment_id.is_empty() { div { dt { (say!("container")) } dd { (container_number(&logged.equipment_id)) } } }
             @for inspection in &logged.inspections { div { dt { (say!("inspection")) } dd { a href=(format!("/case/{inspection}")) { (inspection) } } } }
         }
         section.rule {
@@ -130,7 +132,7 @@ fn proof_section(proof: &pb::GetProofResponse) -> Markup {
     const ROW_HEIGHT: usize = 34;
     let file = format!("entry-{}.proof", proof.entry);
     let rows = proof.path.len();
-    let short = |hash: &[u8]| hex(&hash[..hash.len().min(6)]);
+    let short_hash = |hash: &[u8]| hex(&hash[..hash.len().min(6)]);
     let row_y = |row: usize| (rows - row) * ROW_HEIGHT;
     html! {
         div.proof {
@@ -143,11 +145,11 @@ fn proof_section(proof: &pb::GetProofResponse) -> Markup {
                         @let (y, x) = (row_y(row), if step.left { 0 } else { 300 });
                         path class="k0" d=(format!("M{} {}H210", if step.left { 120 } else { 300 }, y - 5)) {}
                         rect x=(x) y=(y - 17) width="120" height="22" {}
-                        text x=(x + 60) y=(y - 2) text-anchor="middle" { (short(&step.hash)) }
+                        text x=(x + 60) y=(y - 2) text-anchor="middle" { (short_hash(&step.hash)) }
                     }
                     rect.i x="150" y=(row_y(0) + 1) width="120" height="22" {}
                     text.on x="210" y=(row_y(0) + 16) text-anchor="middle" { (say!("this-entry")) }
-                    text.lab x="210" y="14" text-anchor="middle" { (say!("root")) " " (short(&proof.root)) }
+                    text.lab x="210" y="14" text-anchor="middle" { (say!("root")) " " (short_hash(&proof.root)) }
                 }
             }
             section.rule {
@@ -176,7 +178,7 @@ const VERIFY_SCRIPT: &str = r#"while read -r side x; do
 done < "#;
 
 /// Serves the proof as a text file.
-pub(crate) async fn proof(api: ApiClient, Path(entry): Path<u64>) -> Response {
+pub(crate) async fn download_proof(api: ApiClient, Path(entry): Path<u64>) -> Response {
     let proof = match api.log().get_proof(pb::GetProofRequest { entry, size: None }).await {
         Ok(proof) => proof.into_inner(),
         Err(status) => return refusal_page(&status, "/log"),
@@ -201,12 +203,12 @@ fn table(entries: &[pb::GetEntryResponse], chosen: Option<u64>) -> Markup {
                     @for item in entries {
                         @let logged = item.event.clone().unwrap_or_default();
                         tr data-row="" id=(format!("entry-{}", item.entry)) aria-selected=[(chosen == Some(item.entry)).then_some("true")] {
-                            td { a href=(format!("/log/{}", item.entry)) { (number(item.entry)) } }
-                            td { (time_element(logged.at_ms, &clock_with_seconds(logged.at_ms))) }
-                            td.why { (event(&logged)) }
+                            td { a href=(format!("/log/{}", item.entry)) { (format_number(item.entry)) } }
+                            td { (time_element(logged.at_ms, &time_of_day_with_seconds(logged.at_ms))) }
+                            td.why { (event_label(&logged)) }
                             td.m.opt { (logged.actor.as_ref().map(|actor| actor.text.clone()).unwrap_or_default()) }
                             td.r {
-                                @if !logged.equipment_id.is_empty() { (container(&logged.equipment_id)) }
+                                @if !logged.equipment_id.is_empty() { (container_number(&logged.equipment_id)) }
                                 @else if let [inspection] = logged.inspections[..] { a href=(format!("/case/{inspection}")) { (say!("inspection")) " " (inspection) } }
                             }
                         }

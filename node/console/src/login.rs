@@ -84,7 +84,7 @@ fn form(login_info: &pb::GetLoginResponse, link: &str, error: Option<Markup>) ->
         } @else {
             @if !login_info.provider.is_empty() {
                 form.gap method="post" action="/login/provider" {
-                    button.go autofocus { (say!("log-in-at", provider = host(&login_info.provider))) }
+                    button.go autofocus { (say!("log-in-at", provider = issuer_host(&login_info.provider))) }
                 }
             }
             @if login_info.local_accounts {
@@ -98,13 +98,13 @@ fn form(login_info: &pb::GetLoginResponse, link: &str, error: Option<Markup>) ->
     bare_page(&say!("log-in"), &content)
 }
 
-fn host(issuer: &str) -> &str {
+fn issuer_host(issuer: &str) -> &str {
     let address = issuer.split_once("://").map_or(issuer, |(_, rest)| rest);
     address.split('/').next().unwrap_or(address)
 }
 
 /// Logs in with a one-time link.
-pub(crate) async fn with_link(
+pub(crate) async fn redeem_link(
     api: ApiClient,
     extensions: Extensions,
     Form(fields): Form<Vec<(String, String)>>,
@@ -113,7 +113,7 @@ pub(crate) async fn with_link(
     // Accept the whole link as well as its code.
     let input = input.trim();
     let code = input.split_once("link=").map_or(input, |(_, code)| code);
-    finish(&api, &extensions, Login::Link(code.to_owned())).await
+    finish_login(&api, &extensions, Login::Link(code.to_owned())).await
 }
 
 /// Redirects to the identity provider.
@@ -154,10 +154,10 @@ pub(crate) async fn provider_callback(
         state: params.state,
     };
     // Do not retry: the authorization code is single-use.
-    finish(&api.without_retries(), &extensions, Login::Provider(login)).await
+    finish_login(&api.without_retries(), &extensions, Login::Provider(login)).await
 }
 
-async fn finish(api: &ApiClient, extensions: &Extensions, login: Login) -> Response {
+async fn finish_login(api: &ApiClient, extensions: &Extensions, login: Login) -> Response {
     let secret = new_secret();
     let request = pb::FinishLoginRequest {
         secret: secret.clone(),

@@ -5,10 +5,10 @@
 //! number. The ratio is compared with reference curves for carbon, iron and lead under a nominal spectrum. The result
 //! is an estimate, because no scanner-specific calibration is used.
 
-/// The photon energies at which [`REFERENCES`] is tabulated.
+/// The photon energies at which [`REFERENCE_COEFFICIENTS`] is tabulated.
 const ENERGIES_MEV: [f32; 9] = [0.5, 1.0, 1.5, 2.0, 3.0, 4.0, 6.0, 8.0, 10.0];
 /// Approximate mass attenuation coefficients of carbon, iron and lead, in cm²/g.
-const REFERENCES: [[f32; 9]; 3] = [
+const REFERENCE_COEFFICIENTS: [[f32; 9]; 3] = [
     [0.0872, 0.0636, 0.0518, 0.0444, 0.0356, 0.0305, 0.0247, 0.0215, 0.0196],
     [0.0841, 0.0600, 0.0488, 0.0427, 0.0362, 0.0331, 0.0306, 0.0299, 0.0299],
     [0.1614, 0.0710, 0.0522, 0.0461, 0.0423, 0.0420, 0.0439, 0.0468, 0.0497],
@@ -30,26 +30,26 @@ fn coefficient(material: &[f32; 9], mev: f32) -> f32 {
 
 /// Returns the attenuation in nepers caused by `areal_density` g/cm² of a material, for a filtered Kramers spectrum and
 /// an energy-integrating detector.
-fn attenuation(material: &[f32; 9], endpoint_mev: f32, areal: f32) -> f32 {
+fn attenuation(material: &[f32; 9], endpoint_mev: f32, areal_density: f32) -> f32 {
     let (mut incident, mut transmitted) = (0.0, 0.0);
     for bin in 0..20_u8 {
         let mev = ENERGIES_MEV[0] + (endpoint_mev - ENERGIES_MEV[0]) * (f32::from(bin) + 0.5) / 20.0;
         incident += endpoint_mev - mev;
-        transmitted += (endpoint_mev - mev) * (-coefficient(material, mev) * areal).exp();
+        transmitted += (endpoint_mev - mev) * (-coefficient(material, mev) * areal_density).exp();
     }
     (incident / transmitted).ln()
 }
 
 /// Tabulates each reference material's ratio of low- to high-energy attenuation, indexed by high-energy attenuation.
-fn curves([low, high]: [f32; 2]) -> Vec<[f32; 3]> {
+fn reference_curves([low, high]: [f32; 2]) -> Vec<[f32; 3]> {
     let row = |step: u16| {
         let target = (f32::from(step) + 0.5) / STEPS_PER_NEPER;
-        REFERENCES.map(|material| {
-            let mut areal = 20.0 * target;
+        REFERENCE_COEFFICIENTS.map(|material| {
+            let mut areal_density = 20.0 * target;
             for _ in 0..8 {
-                areal *= target / attenuation(&material, high, areal);
+                areal_density *= target / attenuation(&material, high, areal_density);
             }
-            attenuation(&material, low, areal) / target
+            attenuation(&material, low, areal_density) / target
         })
     };
     (0..=(USABLE_NEPERS.end * STEPS_PER_NEPER) as u16).map(row).collect()
@@ -58,11 +58,11 @@ fn curves([low, high]: [f32; 2]) -> Vec<[f32; 3]> {
 /// Returns one byte per pixel: 0 if unknown, otherwise from 1 (organic) through 128 (steel) to 255 (lead). `low` and
 /// `high` are row-major attenuations in nepers, and `endpoints_mev` holds their beam energies.
 pub(crate) fn classify(low: &[f32], high: &[f32], width: usize, endpoints_mev: [f32; 2]) -> Vec<u8> {
-    let (curves, height) = (curves(endpoints_mev), high.len() / width);
+    let (curves, height) = (reference_curves(endpoints_mev), high.len() / width);
     let window = |centre: usize, size: usize| {
         centre.saturating_sub(SMOOTHING_RADIUS_PX)..(centre + SMOOTHING_RADIUS_PX + 1).min(size)
     };
-    let pixel = |index: usize| {
+    let classify_pixel = |index: usize| {
         if !USABLE_NEPERS.contains(&high[index]) {
             return 0;
         }
@@ -83,7 +83,7 @@ pub(crate) fn classify(low: &[f32], high: &[f32], width: usize, endpoints_mev: [
         };
         (128.0 + 127.0 * position.clamp(-1.0, 1.0)) as u8
     };
-    (0..high.len()).map(pixel).collect()
+    (0..high.len()).map(classify_pixel).collect()
 }
 
 #[cfg(test)]
@@ -102,7 +102,7 @@ mod tests {
                 .as_chunks()
                 .0
                 .iter()
-                .map(|one| f64::from_le_bytes(*one) as f32)
+                .map(|chunk| f64::from_le_bytes(*chunk) as f32)
                 .collect(),
         )
     }
@@ -124,22 +124,22 @@ mod tests {
     #[test]
     fn distinguishes_materials_within_the_usable_range() {
         // Single lines at 2 and 3 MeV are a cruder model of 6 and 9 MV beams than the module's own.
-        let class_of = |material: usize, areal: f32| {
-            let [low, high] = [3, 4].map(|line| REFERENCES[material][line] * areal);
+        let class_of = |material: usize, areal_density: f32| {
+            let [low, high] = [3, 4].map(|line| REFERENCE_COEFFICIENTS[material][line] * areal_density);
             classify(&[low], &[high], 1, [6.0, 9.0])[0]
         };
         assert!(
             class_of(0, 80.0) < 64 && class_of(0, 80.0) <= class_of(1, 80.0) && class_of(1, 80.0) < class_of(2, 80.0)
         );
         assert_eq!((class_of(0, 1.0), class_of(2, 400.0)), (0, 0));
-        for areal in [50.0, 100.0, 140.0] {
-            let [carbon, iron, lead] = REFERENCES.map(|material| {
-                let [low, high] = [6.0, 9.0].map(|mev| attenuation(&material, mev, areal));
+        for areal_density in [50.0, 100.0, 140.0] {
+            let [carbon, iron, lead] = REFERENCE_COEFFICIENTS.map(|material| {
+                let [low, high] = [6.0, 9.0].map(|mev| attenuation(&material, mev, areal_density));
                 classify(&[low], &[high], 1, [6.0, 9.0])[0]
             });
             assert!(
                 (1..20).contains(&carbon) && (108..148).contains(&iron) && lead > 235,
-                "{areal}: {carbon} {iron} {lead}"
+                "{areal_density}: {carbon} {iron} {lead}"
             );
         }
     }

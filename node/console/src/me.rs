@@ -7,12 +7,12 @@ use portcullis_proto::v1 as pb;
 
 use crate::api_client::ApiClient;
 use crate::form::Fields;
-use crate::frame::{Frame, View, claimed, refusal_page};
+use crate::formatting::{capitalize, format_duration, person_name, ruling_label};
+use crate::frame::{Frame, View, claimed_name, refusal_page};
 use crate::language::{phrase, safe_redirect_path, say};
-use crate::words::{capitalize, format_duration, person, ruling};
 
 pub(crate) async fn page(api: ApiClient, frame: Frame) -> Response {
-    let stats = match frame.may("InspectionService/Adjudicate") && !frame.name.is_empty() {
+    let stats = match frame.may_call("InspectionService/Adjudicate") && !frame.authenticated_name.is_empty() {
         true => {
             let request = pb::GetOwnFiguresRequest::default();
             api.inspections().get_own_figures(request).await.ok()
@@ -21,18 +21,18 @@ pub(crate) async fn page(api: ApiClient, frame: Frame) -> Response {
     };
     let stats = stats.map(tonic::Response::into_inner);
     let content = html! {
-        @if frame.name.is_empty() {
+        @if frame.authenticated_name.is_empty() {
             div.alone {
                 h1 { (say!("who-takes-it")) }
                 p.m { (say!("everybody-means")) }
                 form.gap method="post" action="/me" {
-                    input type="hidden" name="back" value=(frame.parameter("back"));
+                    input type="hidden" name="back" value=(frame.query_param("back"));
                     (frame.name_field())
                     button.go { (say!("go-on")) }
                 }
             }
         } @else {
-            h1 { (person(&frame.name)) }
+            h1 { (person_name(&frame.authenticated_name)) }
             section.rule {
                 header { h2 { (say!("your-roles")) } }
                 @if frame.grants.is_empty() {
@@ -48,7 +48,7 @@ pub(crate) async fn page(api: ApiClient, frame: Frame) -> Response {
                     }
                 }
             }
-            @if let Some(left) = frame.recovery_codes_left { (crate::account::section(&frame.name, left)) }
+            @if let Some(left) = frame.recovery_codes_left { (crate::account::section(&frame.authenticated_name, left)) }
             @if let Some(stats) = &stats { (decision_stats(stats)) }
         }
     };
@@ -56,16 +56,16 @@ pub(crate) async fn page(api: ApiClient, frame: Frame) -> Response {
 }
 
 /// Sets the user's claimed name on a node without authentication.
-pub(crate) async fn rename(frame: Frame, Form(fields): Form<Vec<(String, String)>>) -> Response {
+pub(crate) async fn set_claimed_name(frame: Frame, Form(fields): Form<Vec<(String, String)>>) -> Response {
     let fields = Fields(fields);
-    if !frame.name.is_empty() {
+    if !frame.authenticated_name.is_empty() {
         return refusal_page(&tonic::Status::invalid_argument(say!("name-is-fixed")), "/me");
     }
-    let name = claimed::principal(fields.get("officer"));
-    if !claimed::is_valid_principal(&name) {
+    let name = claimed_name::to_principal(fields.get("officer"));
+    if !claimed_name::is_valid_principal(&name) {
         return refusal_page(&tonic::Status::invalid_argument(say!("name-format")), "/me");
     }
-    claimed::remember(&name);
+    claimed_name::remember(&name);
     Redirect::to(safe_redirect_path(fields.get("back"))).into_response()
 }
 
@@ -95,10 +95,10 @@ pub(crate) fn role_label(role: pb::Role) -> String {
 /// Renders the user's decision statistics, which only they can see.
 fn decision_stats(stats: &pb::GetOwnFiguresResponse) -> Markup {
     let rows = [
-        (capitalize(&ruling(pb::Ruling::Release)), stats.released),
-        (capitalize(&ruling(pb::Ruling::Hold)), stats.held),
+        (capitalize(&ruling_label(pb::Ruling::Release)), stats.released),
+        (capitalize(&ruling_label(pb::Ruling::Hold)), stats.held),
         (say!("seized-afterwards"), stats.found),
-        (capitalize(&ruling(pb::Ruling::Seize)), stats.seized),
+        (capitalize(&ruling_label(pb::Ruling::Seize)), stats.seized),
         (say!("another-decided-the-same"), stats.confirmed),
         (say!("exercises-judged"), stats.exercises),
         (say!("exercises-right"), stats.exercises_right),

@@ -34,7 +34,7 @@ pub(crate) enum MultipartError {
 
 /// Reads the body. Fails with 413 if it exceeds `limit` bytes, or with 408 if the transfer stalls or breaks. An
 /// oversized `Content-Length` is rejected before reading.
-pub(crate) async fn receive(headers: &HeaderMap, body: Body, limit: usize) -> Result<Bytes, StatusCode> {
+pub(crate) async fn read_body(headers: &HeaderMap, body: Body, limit: usize) -> Result<Bytes, StatusCode> {
     let content_length = headers
         .get(CONTENT_LENGTH)
         .and_then(|value| value.to_str().ok()?.parse::<usize>().ok());
@@ -52,7 +52,7 @@ pub(crate) async fn receive(headers: &HeaderMap, body: Body, limit: usize) -> Re
     }
 }
 
-pub(crate) fn parts(content_type: &str, body: &Bytes) -> Result<Vec<Part>, MultipartError> {
+pub(crate) fn split_parts(content_type: &str, body: &Bytes) -> Result<Vec<Part>, MultipartError> {
     let delimiter = format!("\r\n--{}", boundary(content_type).ok_or(MultipartError::Malformed)?);
     let (finder, opening) = (memmem::Finder::new(&delimiter), &delimiter.as_bytes()[2..]);
     let mut rest = body.strip_prefix(opening).ok_or(MultipartError::Malformed)?;
@@ -125,14 +125,14 @@ mod tests {
                 tokio::time::sleep(Duration::from_secs(pause_s)).await;
                 std::io::Result::Ok(vec![byte])
             });
-            let received = receive(&HeaderMap::new(), Body::from_stream(chunks), 50).await;
+            let received = read_body(&HeaderMap::new(), Body::from_stream(chunks), 50).await;
             assert_eq!(received.map(|bytes| bytes.len()), expected);
         }
     }
 
     #[test]
     fn a_file_name_cannot_pose_as_a_parameter() {
-        let parsed = parts(FORM_CONTENT_TYPE, &body(&[("; name=".to_owned(), b"x".to_vec())])).unwrap();
+        let parsed = split_parts(FORM_CONTENT_TYPE, &body(&[("; name=".to_owned(), b"x".to_vec())])).unwrap();
         assert_eq!(
             (&*parsed[0].name, parsed[0].file_name.as_deref()),
             ("photo", Some("; name="))
@@ -142,9 +142,9 @@ mod tests {
     #[test]
     fn other_types_and_too_many_parts_are_refused() {
         let many = body(&vec![(String::new(), Vec::new()); MAX_PARTS + 1]);
-        assert_eq!(parts(FORM_CONTENT_TYPE, &many), Err(MultipartError::TooManyParts));
+        assert_eq!(split_parts(FORM_CONTENT_TYPE, &many), Err(MultipartError::TooManyParts));
         for other in ["text/plain; boundary=--edge-of-a-part", "multipart/form-data", ""] {
-            assert_eq!(parts(other, &body(&[])), Err(MultipartError::Malformed));
+            assert_eq!(split_parts(other, &body(&[])), Err(MultipartError::Malformed));
         }
     }
 
@@ -155,11 +155,11 @@ mod tests {
             cut: prop::sample::Index,
         ) {
             let whole = body(&files);
-            let read = parts(FORM_CONTENT_TYPE, &whole).unwrap().into_iter();
+            let read = split_parts(FORM_CONTENT_TYPE, &whole).unwrap().into_iter();
             let read: Vec<_> = read.map(|part| (part.file_name.unwrap(), part.content.to_vec())).collect();
             prop_assert_eq!(read, files);
             let short = whole.slice(..cut.index(whole.len() - 2));
-            prop_assert_eq!(parts(FORM_CONTENT_TYPE, &short), Err(MultipartError::Malformed));
+            prop_assert_eq!(split_parts(FORM_CONTENT_TYPE, &short), Err(MultipartError::Malformed));
         }
 
         #[test]
@@ -169,7 +169,7 @@ mod tests {
                 *at.get_mut(&mut damaged) = byte;
             }
             let size = damaged.len();
-            let read = parts(FORM_CONTENT_TYPE, &damaged.into()).unwrap_or_default();
+            let read = split_parts(FORM_CONTENT_TYPE, &damaged.into()).unwrap_or_default();
             prop_assert!(read.iter().map(|part| part.content.len()).sum::<usize>() < size);
         }
     }

@@ -8,11 +8,11 @@ use tonic::{Code, Status};
 
 use crate::api_client::ApiClient;
 use crate::form::Fields;
-use crate::frame::{Frame, refusal_page, request_field};
+use crate::formatting::{full_timestamp, person_name};
+use crate::frame::{Frame, refusal_page, request_id_field};
 use crate::language::say;
 use crate::viewer::officer_marks;
-use crate::viewer::tools::alert;
-use crate::words::{full_timestamp, person};
+use crate::viewer::tools::error_placeholder;
 
 /// The API's length limit for a note.
 pub(crate) const MAX_NOTE_BYTES: usize = 4_000;
@@ -25,20 +25,20 @@ pub(crate) async fn load_or_default(api: &ApiClient, frame: &Frame, inspection: 
 /// Loads a case's notes and radiation alarm. The response is empty if the user lacks permission.
 pub(crate) async fn load(api: &ApiClient, frame: &Frame, inspection: u64) -> Result<pb::GetCaseworkResponse, Status> {
     // Check first, because a denied call counts as a security event.
-    if !frame.may("CaseworkService/GetCasework") {
+    if !frame.may_call("CaseworkService/GetCasework") {
         return Ok(pb::GetCaseworkResponse::default());
     }
     let request = |consistency: pb::Consistency| pb::GetCaseworkRequest {
         inspection,
         consistency: consistency.into(),
     };
-    let found = match api.casework().get_casework(request(pb::Consistency::Lease)).await {
+    let response = match api.casework().get_casework(request(pb::Consistency::Lease)).await {
         Err(status) if status.code() == Code::Unavailable => {
             api.casework().get_casework(request(pb::Consistency::Local)).await
         }
-        found => found,
+        response => response,
     };
-    found.map(tonic::Response::into_inner)
+    response.map(tonic::Response::into_inner)
 }
 
 /// Describes the detected radiation, such as "Cs-137, neutrons".
@@ -52,7 +52,7 @@ pub(crate) fn radiation_label(alarm: &pb::RadiationAlarm) -> String {
 }
 
 /// Renders the radiation alarm with the port's safety instruction.
-pub(crate) fn radiation(casework: &pb::GetCaseworkResponse) -> Markup {
+pub(crate) fn radiation_section(casework: &pb::GetCaseworkResponse) -> Markup {
     html! {
         @if let Some(alarm) = &casework.radiation {
             section.radiation #radiation {
@@ -70,8 +70,8 @@ pub(crate) fn may_add(frame: &Frame, case: &pb::Inspection) -> bool {
         pb::Stage::Departed | pb::Stage::Withdrawn | pb::Stage::Closed
     );
     open && frame.status.cluster_version >= 3
-        && frame.may("CaseworkService/AddNote")
-        && frame.decides_at(&case.terminal)
+        && frame.may_call("CaseworkService/AddNote")
+        && frame.is_officer_at(&case.terminal)
 }
 
 /// Renders the notes, oldest first, and the form for adding one.
@@ -86,15 +86,15 @@ pub(crate) fn section(frame: &Frame, case: &pb::Inspection, notes: &[pb::CaseNot
                     @for note in notes {
                         li {
                             div.by.s.m {
-                                b { (person(&note.by)) } (full_timestamp(note.at_ms))
-                                @if let Some((label, ..)) = labels.iter().find(|(_, one, _)| one.entry == note.entry) {
+                                b { (person_name(&note.by)) } (full_timestamp(note.at_ms))
+                                @if let Some((label, ..)) = labels.iter().find(|(_, marked_note, _)| marked_note.entry == note.entry) {
                                     a href=(format!("#mown{}", note.entry)) { (say!("mark-number", number = label)) }
                                 }
                                 @if note.retracted { span { (say!("note-retracted")) } }
-                                @else if may_add && frame.is_me(&note.by) {
+                                @else if may_add && frame.is_current_user(&note.by) {
                                     form.noprint method="post" action=(format!("/case/{}/notes/{}/retract", case.number, note.entry)) {
-                                        (request_field())
-                                        input type="hidden" name="officer" value=(frame.officer());
+                                        (request_id_field())
+                                        input type="hidden" name="officer" value=(frame.user_name());
                                         button.link { (say!("note-retract")) }
                                     }
                                 }
@@ -105,7 +105,7 @@ pub(crate) fn section(frame: &Frame, case: &pb::Inspection, notes: &[pb::CaseNot
                 }
                 @if may_add {
                     form.note.noprint method="post" action=(format!("/case/{}/notes", case.number)) {
-                        (request_field())
+                        (request_id_field())
                         label.text { span { (say!("note-text")) } textarea name="text" maxlength=(MAX_NOTE_BYTES) required {} }
                         (frame.name_field())
                         button { (say!("note-add")) }
@@ -125,7 +125,7 @@ pub(crate) fn mark_form(frame: &Frame, inspection: u64) -> Markup {
             (frame.name_field())
             button { (say!("mark-save")) }
             button type="reset" { (say!("mark-discard")) }
-            (alert())
+            (error_placeholder())
         }
     }
 }
@@ -134,17 +134,17 @@ pub(crate) fn parse_mark(fields: &Fields) -> Result<Option<pb::ImageMark>, Statu
     if fields.get("view").is_empty() {
         return Ok(None);
     }
-    let number = |name: &str| {
+    let parse_field = |name: &str| {
         let to_status =
             |_| Status::invalid_argument(format!("the mark's field {name} is not a number; draw the mark again"));
         fields.get(name).parse::<u16>().map_err(to_status)
     };
     Ok(Some(pb::ImageMark {
-        view: number("view")?.into(),
-        left: number("left")?.into(),
-        top: number("top")?.into(),
-        right: number("right")?.into(),
-        bottom: number("bottom")?.into(),
+        view: parse_field("view")?.into(),
+        left: parse_field("left")?.into(),
+        top: parse_field("top")?.into(),
+        right: parse_field("right")?.into(),
+        bottom: parse_field("bottom")?.into(),
     }))
 }
 
@@ -160,7 +160,7 @@ pub(crate) async fn add(
         Err(status) => return refusal_page(&status, &back),
     };
     let request = pb::AddNoteRequest {
-        context: frame.context(fields.get("request"), fields.get("officer")),
+        context: frame.request_context(fields.get("request"), fields.get("officer")),
         inspection,
         text: fields.get("text").replace("\r\n", "\n"),
         mark,
@@ -180,7 +180,7 @@ pub(crate) async fn retract(
 ) -> Response {
     let (fields, back) = (Fields(fields), format!("/case/{inspection}#notes"));
     let request = pb::RetractNoteRequest {
-        context: frame.context(fields.get("request"), fields.get("officer")),
+        context: frame.request_context(fields.get("request"), fields.get("officer")),
         inspection,
         note,
     };
@@ -217,7 +217,7 @@ mod tests {
             &pb::Inspection::default(),
             &casework.notes,
         );
-        let rendered = notes.into_string() + &radiation(&casework).into_string();
+        let rendered = notes.into_string() + &radiation_section(&casework).into_string();
         for part in [
             "&lt;script&gt;",
             "Mark B",

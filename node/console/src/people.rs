@@ -10,18 +10,18 @@ use tonic::Status;
 
 use crate::api_client::{ApiClient, new_secret};
 use crate::browser::{is_encrypted, node_origin};
-use crate::controls::{Draft, REASON_MAX, forbidden, form_page, notice, reason_form, redirect_with_outcome};
-use crate::frame::{Frame, View, load_error_page, refusal_page, request_field};
+use crate::controls::{FormDraft, MAX_REASON_BYTES, forbidden, form_page, notice, reason_form, redirect_with_outcome};
+use crate::formatting::{full_timestamp, person_name};
+use crate::frame::{Frame, View, load_error_page, refusal_page, request_id_field};
 use crate::language::{phrase, say};
 use crate::me::role_label;
-use crate::words::{full_timestamp, person};
 
 const PAGE_PATH: &str = "/people";
 const INVITE_METHOD: &str = "UserService/InviteUser";
 const MACHINE_ROLES: [&str; 4] = ["ROLE_SYSTEM", "ROLE_DEVICE", "ROLE_MONITOR", "ROLE_WORKER"];
 
 pub(crate) async fn page(api: ApiClient, frame: Frame) -> Response {
-    if !frame.may("UserService/ListUsers") {
+    if !frame.may_call("UserService/ListUsers") {
         return forbidden(&frame, View::People, &say!("people-title"));
     }
     let users = match api.users().list_users(pb::ListUsersRequest {}).await {
@@ -30,20 +30,20 @@ pub(crate) async fn page(api: ApiClient, frame: Frame) -> Response {
     };
     let content = html! {
         h1 { (say!("people-title")) }
-        (notice((frame.parameter("done") == "saved").then(|| say!("people-saved"))))
+        (notice((frame.query_param("done") == "saved").then(|| say!("people-saved"))))
         div.desk {
             div {
                 section.rule #people {
                     header { h2 { (say!("people-accounts")) } }
                     @if users.is_empty() { p.m { (say!("people-none")) } }
-                    ul.entries { @for user in &users { (entry(&frame, user)) } }
+                    ul.entries { @for user in &users { (account_entry(&frame, user)) } }
                 }
             }
-            @if frame.may(INVITE_METHOD) {
+            @if frame.may_call(INVITE_METHOD) {
                 div {
                     section.rule #invite {
                         header { h2 { (say!("people-invite")) } }
-                        (invite_form(&frame, &Draft::new(Vec::new())))
+                        (invite_form(&frame, &FormDraft::new(Vec::new())))
                     }
                 }
             }
@@ -55,10 +55,10 @@ pub(crate) async fn page(api: ApiClient, frame: Frame) -> Response {
 fn roles_for_people() -> impl Iterator<Item = pb::Role> {
     // Role numbers fit into one byte.
     let all = (1..=255_i32).filter_map(|number| pb::Role::try_from(number).ok());
-    all.filter(|one| !MACHINE_ROLES.contains(&one.as_str_name()))
+    all.filter(|role| !MACHINE_ROLES.contains(&role.as_str_name()))
 }
 
-fn roles_in(draft: &Draft, field: &str) -> Vec<pb::Role> {
+fn roles_in(draft: &FormDraft, field: &str) -> Vec<pb::Role> {
     let values = draft.fields.0.iter().filter(|(name, _)| name == field);
     values.filter_map(|(_, value)| pb::Role::from_str_name(value)).collect()
 }
@@ -67,22 +67,22 @@ fn role_checkboxes(chosen: &[pb::Role]) -> Markup {
     html! {
         fieldset {
             legend { (say!("people-roles")) }
-            @for one in roles_for_people() {
-                label { input type="checkbox" name="role" value=(one.as_str_name()) checked[chosen.contains(&one)]; " " (role_label(one)) }
+            @for role in roles_for_people() {
+                label { input type="checkbox" name="role" value=(role.as_str_name()) checked[chosen.contains(&role)]; " " (role_label(role)) }
             }
         }
     }
 }
 
 /// Renders the invitation form. It includes the secret, so that resubmitting yields the same link.
-fn invite_form(frame: &Frame, draft: &Draft) -> Markup {
+fn invite_form(frame: &Frame, draft: &FormDraft) -> Markup {
     html! {
         form.stacked method="post" action=(PAGE_PATH) {
-            @if let Some(problem) = &draft.problem { (problem.show()) }
-            (request_field())
+            @if let Some(problem) = &draft.error { (problem.render()) }
+            (request_id_field())
             input type="hidden" name="what" value="invite";
             input type="hidden" name="secret" value=(new_secret());
-            (draft.text("name", &say!("people-name"), 57, true))
+            (draft.text_input("name", &say!("people-name"), 57, true))
             (role_checkboxes(&roles_in(draft, "role")))
             (frame.name_field())
             div.row { button.go { (say!("people-create-link")) } }
@@ -91,23 +91,23 @@ fn invite_form(frame: &Frame, draft: &Draft) -> Markup {
 }
 
 fn roles_form(frame: &Frame, user: &pb::User) -> Markup {
-    let has = |one: &pb::Role| user.grants.iter().any(|grant| grant.role() == *one);
-    let current_roles = Vec::from_iter(roles_for_people().filter(has));
+    let has_role = |role: &pb::Role| user.grants.iter().any(|grant| grant.role() == *role);
+    let current_roles = Vec::from_iter(roles_for_people().filter(has_role));
     html! {
         form.stacked method="post" action=(PAGE_PATH) {
-            (request_field())
+            (request_id_field())
             input type="hidden" name="what" value="roles";
             input type="hidden" name="name" value=(user.name);
-            @for one in &current_roles { input type="hidden" name="held" value=(one.as_str_name()); }
+            @for role in &current_roles { input type="hidden" name="held" value=(role.as_str_name()); }
             (role_checkboxes(&current_roles))
             (frame.name_field())
-            label { span { (say!("input-reason-for-the-log")) } input name="reason" maxlength=(REASON_MAX) required autocomplete="off"; }
+            label { span { (say!("input-reason-for-the-log")) } input name="reason" maxlength=(MAX_REASON_BYTES) required autocomplete="off"; }
             div.row { button { (say!("people-save-roles")) } }
         }
     }
 }
 
-fn entry(frame: &Frame, user: &pb::User) -> Markup {
+fn account_entry(frame: &Frame, user: &pb::User) -> Markup {
     let action = |action_name: &str, button: String, effect: String| {
         let hidden = [
             ("what", action_name.to_owned()),
@@ -121,11 +121,11 @@ fn entry(frame: &Frame, user: &pb::User) -> Markup {
         "" => role_label(grant.role()),
         terminal => format!("{} ({terminal})", role_label(grant.role())),
     }));
-    let sponsors = Vec::from_iter(user.counts_as.iter().map(|name| person(name))).join(", ");
+    let sponsors = Vec::from_iter(user.counts_as.iter().map(|name| person_name(name))).join(", ");
     html! {
-        li data-user=(person(&user.name)) {
+        li data-user=(person_name(&user.name)) {
             header {
-                h3 { (person(&user.name)) }
+                h3 { (person_name(&user.name)) }
                 span.tag {
                     @if user.invited_until_ms > 0 { (phrase!("people-invited", until = full_timestamp(user.invited_until_ms))) }
                     @else if user.confirmed { (say!("people-confirmed")) }
@@ -141,9 +141,9 @@ fn entry(frame: &Frame, user: &pb::User) -> Markup {
                 }
             }
             @if user.confirmable { (action("confirm", say!("people-confirm"), say!("people-confirm-effect"))) }
-            @if frame.may(INVITE_METHOD) {
+            @if frame.may_call(INVITE_METHOD) {
                 details data-action="roles" { summary { (say!("people-change-roles")) } (roles_form(frame, user)) }
-                @if !frame.is_me(&user.name) {
+                @if !frame.is_current_user(&user.name) {
                     (action("reset", say!("people-reset"), say!("people-reset-effect")))
                     (action("remove", say!("people-remove"), say!("people-remove-effect")))
                 }
@@ -152,14 +152,14 @@ fn entry(frame: &Frame, user: &pb::User) -> Markup {
     }
 }
 
-pub(crate) async fn change(
+pub(crate) async fn submit(
     api: ApiClient,
     frame: Frame,
     extensions: Extensions,
     headers: HeaderMap,
     Form(fields): Form<Vec<(String, String)>>,
 ) -> Response {
-    let mut draft = Draft::new(fields);
+    let mut draft = FormDraft::new(fields);
     let result = apply_form(&api, &frame, &draft).await;
     match result {
         Ok(()) if matches!(draft.get("what"), "invite" | "reset") => {
@@ -172,14 +172,14 @@ pub(crate) async fn change(
             form_page(
                 &frame,
                 View::People,
-                &say!("people-link-title", name = person(draft.get("name"))),
+                &say!("people-link-title", name = person_name(draft.get("name"))),
                 &content,
             )
         }
         Ok(()) => redirect_with_outcome(PAGE_PATH, "saved"),
         Err(status) if draft.get("what") == "invite" => {
-            draft.problem = Some(status.into());
-            draft.respond(form_page(
+            draft.error = Some(status.into());
+            draft.with_error_status(form_page(
                 &frame,
                 View::People,
                 &say!("people-invite"),
@@ -190,8 +190,8 @@ pub(crate) async fn change(
     }
 }
 
-async fn apply_form(api: &ApiClient, frame: &Frame, draft: &Draft) -> Result<(), Status> {
-    let (mut users, context) = (api.users(), draft.context(frame));
+async fn apply_form(api: &ApiClient, frame: &Frame, draft: &FormDraft) -> Result<(), Status> {
+    let (mut users, context) = (api.users(), draft.request_context(frame));
     let [name, secret, reason] = ["name", "secret", "reason"].map(|field| draft.get(field).to_owned());
     match draft.get("what") {
         "invite" => {
@@ -233,7 +233,7 @@ async fn apply_form(api: &ApiClient, frame: &Frame, draft: &Draft) -> Result<(),
 }
 
 /// Grants new roles before revoking old ones, so that an officer who changes rank stays confirmed and logged in.
-async fn set_roles(api: &ApiClient, frame: &Frame, draft: &Draft) -> Result<(), Status> {
+async fn set_roles(api: &ApiClient, frame: &Frame, draft: &FormDraft) -> Result<(), Status> {
     let (mut old_roles, new_roles) = (roles_in(draft, "held"), roles_in(draft, "role"));
     if new_roles.is_empty() {
         return Err(Status::invalid_argument(say!("people-needs-role")));
@@ -241,33 +241,36 @@ async fn set_roles(api: &ApiClient, frame: &Frame, draft: &Draft) -> Result<(), 
     // Reject revoking one's own administrator role up front. The node may refuse it after the other changes have been
     // applied.
     let administrator = pb::Role::Administrator;
-    if frame.is_me(draft.get("name")) && old_roles.contains(&administrator) && !new_roles.contains(&administrator) {
+    if frame.is_current_user(draft.get("name"))
+        && old_roles.contains(&administrator)
+        && !new_roles.contains(&administrator)
+    {
         return Err(Status::invalid_argument(say!("people-own-administrator")));
     }
-    let added = Vec::from_iter(new_roles.iter().copied().filter(|one| !old_roles.contains(one)));
-    old_roles.retain(|one| !new_roles.contains(one));
-    let request_parts = |one: pb::Role| {
-        let id = format!("{}-{}", draft.get("request"), i32::from(one));
+    let added = Vec::from_iter(new_roles.iter().copied().filter(|role| !old_roles.contains(role)));
+    old_roles.retain(|role| !new_roles.contains(role));
+    let request_parts = |role: pb::Role| {
+        let id = format!("{}-{}", draft.get("request"), i32::from(role));
         let grant = pb::Grant {
             name: draft.get("name").to_owned(),
-            role: one.into(),
+            role: role.into(),
             terminal: String::new(),
         };
         (
-            frame.context(&id, draft.get("officer")),
+            frame.request_context(&id, draft.get("officer")),
             Some(grant),
             draft.get("reason").to_owned(),
         )
     };
     let mut access = AccessServiceClient::new(api.clone());
-    for one in added {
-        let (context, grant, reason) = request_parts(one);
+    for role in added {
+        let (context, grant, reason) = request_parts(role);
         access
             .grant_role(pb::GrantRoleRequest { context, grant, reason })
             .await?;
     }
-    for one in old_roles {
-        let (context, grant, reason) = request_parts(one);
+    for role in old_roles {
+        let (context, grant, reason) = request_parts(role);
         access
             .revoke_role(pb::RevokeRoleRequest { context, grant, reason })
             .await?;
@@ -286,13 +289,13 @@ mod tests {
             enrolled: true,
             ..pb::User::default()
         };
-        let rendered = entry(&Frame::for_test("person/it", &[INVITE_METHOD]), &user).into_string();
+        let rendered = account_entry(&Frame::for_test("person/it", &[INVITE_METHOD]), &user).into_string();
         assert!(
             rendered.contains("\"reset\"") && !rendered.contains("\"confirm\"") && !rendered.contains("<b>"),
             "{rendered}"
         );
         user.confirmable = true;
-        let rendered = entry(&Frame::for_test("person/ana", &[]), &user).into_string();
+        let rendered = account_entry(&Frame::for_test("person/ana", &[]), &user).into_string();
         assert!(
             rendered.contains("\"confirm\"") && !rendered.contains("\"reset\""),
             "{rendered}"

@@ -18,34 +18,34 @@ use crate::controls::{case_link, forbidden, notice, reason_form};
 use crate::frame::{Frame, View, load_error_page, refusal_page};
 use crate::language::say;
 
-const PREVIEW_ENFORCEMENT: &str = "PilotService/PreviewEnforcement";
+const PREVIEW_ENFORCEMENT_METHOD: &str = "PilotService/PreviewEnforcement";
 
 pub(crate) fn routes() -> Router<Backend> {
     Router::new()
         .route("/pilot", get(page))
-        .route("/pilot/enforce/{lane}", get(enforcement))
+        .route("/pilot/enforce/{lane}", get(enforcement_page))
         .route("/pilot/results/preview", post(results::preview))
         .route("/pilot/results", post(results::record_list))
-        .route("/case/{inspection}/reference-result", post(results::record_one))
+        .route("/case/{inspection}/reference-result", post(results::record_for_case))
 }
 
 async fn page(api: ApiClient, frame: Frame) -> Response {
     let title = say!("pilot-title");
-    if !frame.may("PilotService/GetPilotProgress") {
+    if !frame.may_call("PilotService/GetPilotProgress") {
         return forbidden(&frame, View::Pilot, &title);
     }
     let data = match Box::pin(checklist::load(&api, &frame)).await {
         Ok(data) => data,
         Err(status) => return load_error_page(&status),
     };
-    let recorded = frame.parameter("done").parse::<u64>().ok();
+    let recorded = frame.query_param("done").parse::<u64>().ok();
     let content = html! {
         (notice(recorded.map(|count| say!("pilot-recorded", count = count))))
         h1 { (title) }
         p.m { (say!("pilot-intro")) }
         (results::upload_section(&frame))
         (checklist::render(&frame, &data))
-        @if frame.may(PREVIEW_ENFORCEMENT) {
+        @if frame.may_call(PREVIEW_ENFORCEMENT_METHOD) {
             @for lane in &frame.status.observe_only_lanes {
                 p.gap { a.btn href=(format!("/pilot/enforce/{lane}")) { (say!("pilot-enforce", lane = lane.to_string())) } }
             }
@@ -55,9 +55,9 @@ async fn page(api: ApiClient, frame: Frame) -> Response {
 }
 
 /// Shows how enforcement would affect open cases, and the form that enables it.
-async fn enforcement(api: ApiClient, frame: Frame, Path(lane): Path<u32>) -> Response {
+async fn enforcement_page(api: ApiClient, frame: Frame, Path(lane): Path<u32>) -> Response {
     let title = say!("pilot-enforce", lane = lane.to_string());
-    if !frame.may(PREVIEW_ENFORCEMENT) {
+    if !frame.may_call(PREVIEW_ENFORCEMENT_METHOD) {
         return forbidden(&frame, View::Pilot, &title);
     }
     let mut client = PilotServiceClient::new(api);
@@ -65,7 +65,7 @@ async fn enforcement(api: ApiClient, frame: Frame, Path(lane): Path<u32>) -> Res
         Ok(response) => response.into_inner(),
         Err(status) => return refusal_page(&status, "/pilot"),
     };
-    let stopped = frame.count(&[pb::Stage::UnderReview, pb::Stage::Held]);
+    let stopped = frame.count_in_stages(&[pb::Stage::UnderReview, pb::Stage::Held]);
     let content = html! {
         h1 { (title) }
         div.out #enforcement {
@@ -78,7 +78,7 @@ async fn enforcement(api: ApiClient, frame: Frame, Path(lane): Path<u32>) -> Res
                     p { (say!("pilot-enforce-advice")) }
                     details.more {
                         summary { (say!("pilot-enforce-list", count = affected.containers.len())) }
-                        ul { @for one in &affected.containers { li { (case_link(&one.equipment_id, Some(one.inspection))) } } }
+                        ul { @for container in &affected.containers { li { (case_link(&container.equipment_id, Some(container.inspection))) } } }
                     }
                 }
                 div.gap { (reason_form(&frame, &format!("/lanes/{lane}/enforce"), &[], &title)) }

@@ -8,9 +8,11 @@ use tonic::Status;
 
 use crate::api_client::ApiClient;
 use crate::form::Fields;
-use crate::frame::{Frame, View, load_error_page, refusal_page, request_field};
+use crate::formatting::{
+    chart_name, container_number, format_number, hex, person_name, source_display_name, tier_badge, time,
+};
+use crate::frame::{Frame, View, load_error_page, refusal_page, request_id_field};
 use crate::language::say;
-use crate::words::{chart_name, container, hex, number, person, source_named, tier, time};
 
 /// Further charts are collapsed.
 const VISIBLE_CHARTS: usize = 12;
@@ -42,19 +44,19 @@ async fn content(api: &ApiClient, frame: &Frame) -> Result<Markup, Status> {
             std::cmp::Reverse(chart.rises_micro_nats.max(chart.falls_micro_nats)),
         )
     });
-    let (first, more) = sorted_charts.split_at(sorted_charts.len().min(VISIBLE_CHARTS));
+    let (visible, collapsed) = sorted_charts.split_at(sorted_charts.len().min(VISIBLE_CHARTS));
     Ok(html! {
         h1 { (drift_heading(&charts)) }
         p { (crate::jobs::policy_links(frame)) }
         section.rule {
             header { h2 { (say!("drift")) } span.s.m { (say!("drift-means")) } }
             @if charts.charts.is_empty() { p.m { (say!("nothing-watched")) } } @else {
-                (table(frame, first, charts.limit_micro_nats))
-                @if !more.is_empty() { details.gap { summary { (say!("and-more", count = more.len())) } (table(frame, more, charts.limit_micro_nats)) } }
+                (drift_table(frame, visible, charts.limit_micro_nats))
+                @if !collapsed.is_empty() { details.gap { summary { (say!("and-more", count = collapsed.len())) } (drift_table(frame, collapsed, charts.limit_micro_nats)) } }
             }
         }
         section.rule {
-            header { h2 { (say!("policies")) } span.s.m { @if frame.may("RolloutService/GetRollout") { a href="/rollout" { (say!("view-rollout")) } } } }
+            header { h2 { (say!("policies")) } span.s.m { @if frame.may_call("RolloutService/GetRollout") { a href="/rollout" { (say!("view-rollout")) } } } }
             div.wide {
                 table.stack {
                     thead { tr { th { (say!("name")) } th { (say!("since")) } th { (say!("by")) } th { (say!("because")) } th.r { "SHA-256" } } }
@@ -64,11 +66,11 @@ async fn content(api: &ApiClient, frame: &Frame) -> Result<Markup, Status> {
                             tr {
                                 td {
                                     @if policy.active { b { (policy.name) } ", " (say!("active")) }
-                                    @else if frame.may("PolicyService/TryPolicy") { a href=(format!("/policies/{}", hex(&policy.sha256))) title=(say!("what-it-would-change")) { (policy.name) } }
+                                    @else if frame.may_call("PolicyService/TryPolicy") { a href=(format!("/policies/{}", hex(&policy.sha256))) title=(say!("what-it-would-change")) { (policy.name) } }
                                     @else { (policy.name) }
                                 }
                                 td data-label=(say!("since")) { @if activation.at_ms > 0 { a href=(format!("/log/{}", activation.entry)) { (time(activation.at_ms, frame.now())) } } }
-                                td data-label=(say!("by")) { (person(&activation.principal)) }
+                                td data-label=(say!("by")) { (person_name(&activation.principal)) }
                                 td { (activation.reason) }
                                 td.r { code { (hex(&policy.sha256[..policy.sha256.len().min(6)])) } }
                             }
@@ -88,38 +90,38 @@ fn drift_heading(drift: &pb::ListChartsResponse) -> String {
     }
 }
 
-fn table(frame: &Frame, charts: &[pb::DriftChart], limit: u32) -> Markup {
+fn drift_table(frame: &Frame, charts: &[pb::DriftChart], limit: u32) -> Markup {
     html! {
         div.wide {
             table.list.stack.compact {
                 thead { tr { th { (say!("what")) } th { (say!("lane")) } th.r { (say!("containers")) } th { (say!("how-far")) } th { (say!("looked-into")) } } }
-                tbody { @for chart in charts { (row(frame, chart, limit)) } }
+                tbody { @for chart in charts { (drift_row(frame, chart, limit)) } }
             }
         }
     }
 }
 
-fn row(frame: &Frame, chart: &pb::DriftChart, limit: u32) -> Markup {
+fn drift_row(frame: &Frame, chart: &pb::DriftChart, limit: u32) -> Markup {
     let cusum = chart.rises_micro_nats.max(chart.falls_micro_nats);
-    let share = (cusum as f64 / f64::from(limit.max(1))).min(1.0);
+    let fraction_of_limit = (cusum as f64 / f64::from(limit.max(1))).min(1.0);
     let name = chart_name(&chart.chart);
     html! {
         tr {
             td { @if chart.modality() == pb::Modality::Unspecified { (name) } @else {
-                (source_named(chart.modality(), &chart.sensor_kind)) " " span.m { (name) }
+                (source_display_name(chart.modality(), &chart.sensor_kind)) " " span.m { (name) }
             } }
             td data-label=(say!("lane")) { @if let Some(lane) = chart.lane { (lane) } }
-            td.r data-label=(say!("containers")) { (number(chart.seen)) }
+            td.r data-label=(say!("containers")) { (format_number(chart.seen)) }
             td {
-                svg width="160" height="10" role="img" aria-label=(say!("way-to-an-alarm", percent = (share * 100.0) as u64)) {
+                svg width="160" height="10" role="img" aria-label=(say!("way-to-an-alarm", percent = (fraction_of_limit * 100.0) as u64)) {
                     rect class="f0" width="160" height="10" {}
-                    rect class=(if chart.alarm.is_some() { "fx" } else { "f1" }) width=(format!("{:.0}", share * 160.0)) height="10" {}
+                    rect class=(if chart.alarm.is_some() { "fx" } else { "f1" }) width=(format!("{:.0}", fraction_of_limit * 160.0)) height="10" {}
                 }
             }
             td {
-                @if chart.alarm.is_some() && frame.may("PolicyService/ResetChart") {
+                @if chart.alarm.is_some() && frame.may_call("PolicyService/ResetChart") {
                     form.answer method="post" {
-                        (request_field())
+                        (request_id_field())
                         input type="hidden" name="chart" value=(chart.chart);
                         input name="reason" aria-label=(say!("checked-and-found")) placeholder=(say!("what-was-found")) maxlength="512" required;
                         button { (say!("begin-anew")) }
@@ -140,11 +142,11 @@ pub(crate) async fn comparison_page(api: ApiClient, frame: Frame, Path(digest): 
 
 async fn compare_with_active(api: &ApiClient, digest: &str) -> Result<(String, pb::TryPolicyResponse), Status> {
     let mut policies = api.policies();
-    let known = policies
+    let listed = policies
         .list_policies(pb::ListPoliciesRequest::default())
         .await?
         .into_inner();
-    let found = known.policies.into_iter().find(|one| hex(&one.sha256) == digest);
+    let found = listed.policies.into_iter().find(|stored| hex(&stored.sha256) == digest);
     let found = found.ok_or_else(|| Status::not_found(format!("no policy has the digest {digest}")))?;
     let request = pb::GetPolicyRequest {
         sha256: found.sha256,
@@ -159,8 +161,8 @@ async fn compare_with_active(api: &ApiClient, digest: &str) -> Result<(String, p
 }
 
 fn differences(name: &str, comparison: &pb::TryPolicyResponse) -> Markup {
-    let differing = comparison.counts.iter().filter(|one| one.active != one.tried);
-    let differing: u32 = differing.map(|one| one.containers).sum();
+    let differing = comparison.counts.iter().filter(|item| item.active != item.tried);
+    let differing: u32 = differing.map(|item| item.containers).sum();
     html! {
         h1 {
             @if comparison.containers == 0 { (say!("none-concluded")) } @else { (say!("others-with", count = differing, policy = name)) }
@@ -171,7 +173,7 @@ fn differences(name: &str, comparison: &pb::TryPolicyResponse) -> Markup {
                 table.list {
                     thead { tr { th { (say!("by-the-active")) } th { (say!("by")) " " (name) } th.r { (say!("containers")) } } }
                     tbody {
-                        @for one in &comparison.counts { tr { td { (tier(one.active())) } td { (tier(one.tried())) } td.r { (number(one.containers.into())) } } }
+                        @for item in &comparison.counts { tr { td { (tier_badge(item.active())) } td { (tier_badge(item.tried())) } td.r { (format_number(item.containers.into())) } } }
                     }
                 }
             }
@@ -183,11 +185,11 @@ fn differences(name: &str, comparison: &pb::TryPolicyResponse) -> Markup {
                     table.list {
                         thead { tr { th { (say!("container")) } th { (say!("by-the-active")) } th { (say!("then")) } th { (say!("because")) } } }
                         tbody {
-                            @for one in &comparison.differences {
+                            @for item in &comparison.differences {
                                 tr data-row="" {
-                                    td { a href=(format!("/case/{}", one.inspection)) { (container(&one.equipment_id)) } }
-                                    td { (tier(one.active())) } td { (tier(one.tried())) }
-                                    td.why title=(one.because) { (one.because) }
+                                    td { a href=(format!("/case/{}", item.inspection)) { (container_number(&item.equipment_id)) } }
+                                    td { (tier_badge(item.active())) } td { (tier_badge(item.tried())) }
+                                    td.why title=(item.because) { (item.because) }
                                 }
                             }
                         }
@@ -199,10 +201,10 @@ fn differences(name: &str, comparison: &pb::TryPolicyResponse) -> Markup {
 }
 
 /// Resets a drift chart after its alarm has been investigated.
-pub(crate) async fn reset(api: ApiClient, frame: Frame, Form(fields): Form<Vec<(String, String)>>) -> Response {
+pub(crate) async fn reset_chart(api: ApiClient, frame: Frame, Form(fields): Form<Vec<(String, String)>>) -> Response {
     let fields = Fields(fields);
     let request = pb::ResetChartRequest {
-        context: frame.context(fields.get("request"), ""),
+        context: frame.request_context(fields.get("request"), ""),
         chart: fields.get("chart").to_owned(),
         reason: fields.get("reason").to_owned(),
     };

@@ -12,23 +12,29 @@ use crate::api_client::ApiClient;
 use crate::case;
 use crate::decision;
 use crate::form::Fields;
+use crate::formatting::{capitalize, ruling_label, tier_badge};
 use crate::frame::{Frame, View, load_error_page, refusal_page};
 use crate::language::{phrase, say};
 use crate::viewer;
-use crate::words::{capitalize, ruling, tier};
 
 /// The maximum number of cases checked for an available image.
 const MAX_CANDIDATES: usize = 60;
 
 /// Redirects to a random recent case that an officer decided, that has departed, and whose image is still stored.
-pub(crate) async fn draw(api: ApiClient) -> Response {
+pub(crate) async fn redirect_to_random_case(api: ApiClient) -> Response {
     let request = pb::SearchInspectionsRequest {
         tiers: vec![pb::Tier::Review.into(), pb::Tier::Exam.into()],
         page_size: 500,
         ..pb::SearchInspectionsRequest::default()
     };
     let mut cases = match api.search().search_inspections(request).await {
-        Ok(found) => Vec::from_iter(found.into_inner().results.into_iter().filter_map(|one| one.inspection)),
+        Ok(found) => Vec::from_iter(
+            found
+                .into_inner()
+                .results
+                .into_iter()
+                .filter_map(|result| result.inspection),
+        ),
         Err(status) => return load_error_page(&status),
     };
     cases.retain(|case| case.stage() == pb::Stage::Departed);
@@ -47,8 +53,10 @@ pub(crate) async fn draw(api: ApiClient) -> Response {
 }
 
 async fn has_image(api: &ApiClient, case: &pb::Inspection) -> bool {
-    match viewer::scans(case).first() {
-        Some(scan) => viewer::images::by_digest(api, &scan.evidence.digest).await.is_ok(),
+    match viewer::displayed_scans(case).first() {
+        Some(scan) => viewer::images::fetch_by_digest(api, &scan.evidence.digest)
+            .await
+            .is_ok(),
         None => false,
     }
 }
@@ -73,7 +81,7 @@ pub(crate) async fn page(api: ApiClient, frame: Frame, Path(inspection): Path<u6
     show(api, frame, inspection, None).await
 }
 
-pub(crate) async fn answer(
+pub(crate) async fn submit_answer(
     api: ApiClient,
     frame: Frame,
     Path(inspection): Path<u64>,
@@ -107,7 +115,7 @@ async fn show(api: ApiClient, frame: Frame, inspection: u64, chosen: Option<pb::
     let panel = html! { div.panel #decide { (answer_panel(&case, &rulings, chosen)) } };
     let content = html! {
         div.banner.practice { b { (say!("practice")) } " " (say!("practice-means")) }
-        div.gap { (case::evidence_only(&api, &frame, &case, &panel).await) }
+        div.gap { (case::render_evidence_only(&api, &frame, &case, &panel).await) }
     };
     frame.page(View::Other, &say!("practice"), "", &content)
 }
@@ -121,18 +129,18 @@ fn answer_panel(case: &pb::Inspection, rulings: &[pb::Adjudication], chosen: Opt
                 form method="post" {
                     fieldset.choose {
                         legend.vh { (say!("what-happens-to-it")) }
-                        @for one in [pb::Ruling::Release, pb::Ruling::Hold, pb::Ruling::Seize] {
-                            label { input type="radio" name="ruling" value=(one as i32) required; span { (capitalize(&ruling(one))) } }
+                        @for item in [pb::Ruling::Release, pb::Ruling::Hold, pb::Ruling::Seize] {
+                            label { input type="radio" name="ruling" value=(item as i32) required; span { (capitalize(&ruling_label(item))) } }
                         }
                     }
                     button.go.gap { (say!("show-what-was-decided")) }
                 }
             }
             Some(chosen) => {
-                header { h2 { (say!("you-would", ruling = ruling(chosen))) } }
-                @for one in rulings { p { (decision::ruling_sentence(one)) } }
+                header { h2 { (say!("you-would", ruling = ruling_label(chosen))) } }
+                @for item in rulings { p { (decision::ruling_sentence(item)) } }
                 @if rulings.is_empty() { p.m { (say!("nobody-decided")) } }
-                p { (phrase!("engine-had-proposed", tier = tier(proposed))) }
+                p { (phrase!("engine-had-proposed", tier = tier_badge(proposed))) }
                 form action="/practice" { button.go { (say!("next-case")) } }
             }
         }

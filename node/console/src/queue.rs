@@ -10,11 +10,11 @@ use tonic::{Code, Status};
 use self::filters::Filters;
 use crate::api_client::ApiClient;
 use crate::case::exercise_badge;
+use crate::formatting::{container_number, format_duration, person_name, tier_badge, time};
 use crate::frame::{Frame, View, load_error_page, refusal_page};
-use crate::handover::{self, awaits_examination, pending_four_eyes, reservation};
+use crate::handover::{self, active_reservation, awaits_examination, pending_four_eyes};
 use crate::language::{phrase, say};
 use crate::notes::radiation_label;
-use crate::words::{container, format_duration, person, tier, time};
 use crate::{selection, targeting, verdict};
 
 /// Deadlines closer than this are highlighted.
@@ -34,14 +34,14 @@ pub(crate) async fn page(api: ApiClient, frame: Frame) -> Response {
                 ("n", say!("key-next")),
                 ("?", say!("all-keys")),
             ];
-            let may_take = frame.may("InspectionService/Adjudicate");
+            let may_take = frame.may_call("InspectionService/Adjudicate");
             let content = html! {
                 div.queue {
                     section {
-                        @if frame.parameter("next") == "none" { p.signed role="status" { (say!("no-next-case")) } }
-                        (handover::next_button(&frame, 0, true))
+                        @if frame.query_param("next") == "none" { p.signed role="status" { (say!("no-next-case")) } }
+                        (handover::next_case_button(&frame, 0, true))
                         (totals(&listed))
-                        div.queue-filters { (filters.views(&frame, &listed, &requests)) (filters.form(&listed)) }
+                        div.queue-filters { (filters.view_tabs(&frame, &listed, &requests)) (filters.form(&listed)) }
                         @if filters.shows_approvals() { (targeting::approvals(&frame, &requests)) }
                         (list(&frame, &listed))
                     }
@@ -61,7 +61,7 @@ pub(crate) async fn page(api: ApiClient, frame: Frame) -> Response {
                     }
                 }
             };
-            frame.page(View::Queue, &say!("queue"), &filters.address("/live/queue"), &content)
+            frame.page(View::Queue, &say!("queue"), &filters.url_for("/live/queue"), &content)
         }
         Err(status) if status.code() == Code::InvalidArgument => refusal_page(&status, "/queue"),
         Err(status) => load_error_page(&status),
@@ -72,8 +72,8 @@ pub(crate) async fn live(api: ApiClient, frame: Frame) -> Response {
     let parts = async {
         let filters = Filters::from_frame(&frame)?;
         let (listed, requests) = load(&api, &frame, &filters).await?;
-        let views = filters.views(&frame, &listed, &requests);
-        Ok::<_, Status>(html! { (frame.live()) (totals(&listed)) (views) (list(&frame, &listed)) })
+        let views = filters.view_tabs(&frame, &listed, &requests);
+        Ok::<_, Status>(html! { (frame.live_fragments()) (totals(&listed)) (views) (list(&frame, &listed)) })
     };
     parts
         .await
@@ -89,26 +89,26 @@ async fn load(
 ) -> Result<(pb::ListCasesResponse, Vec<pb::PendingApproval>), Status> {
     let listed = api.inspections().list_cases(filters.request(frame)).await?;
     let mut requests = Vec::new();
-    if frame.is_customs() && frame.status.cluster_version >= 3 {
+    if frame.has_customs_role() && frame.status.cluster_version >= 3 {
         let pending = api
             .targeting()
             .list_approvals(pb::ListApprovalsRequest::default())
             .await;
         requests = pending?.into_inner().approvals;
-        requests.retain(|one| !frame.is_me(&one.requested_by));
+        requests.retain(|approval| !frame.is_current_user(&approval.requested_by));
     }
     Ok((listed.into_inner(), requests))
 }
 
 fn totals(listed: &pb::ListCasesResponse) -> Markup {
-    let all: u32 = listed.counts.iter().map(|one| one.count).sum();
+    let total: u32 = listed.counts.iter().map(|tier_count| tier_count.count).sum();
     html! {
         div #totals {
-            h1 { (say!("cases-wait", count = all)) }
+            h1 { (say!("cases-wait", count = total)) }
             div.facts {
                 @if listed.late > 0 { b.late { (say!("so-many-late", count = listed.late)) } }
-                @for one in listed.counts.iter().filter(|one| one.count > 0) {
-                    span { @if one.tier() == pb::Tier::Unspecified { (say!("without-scan")) } @else { (tier(one.tier())) } " " (one.count) }
+                @for tier_count in listed.counts.iter().filter(|tier_count| tier_count.count > 0) {
+                    span { @if tier_count.tier() == pb::Tier::Unspecified { (say!("without-scan")) } @else { (tier_badge(tier_count.tier())) } " " (tier_count.count) }
                 }
                 span.m { (say!("decide-by-means")) }
             }
@@ -118,8 +118,8 @@ fn totals(listed: &pb::ListCasesResponse) -> Markup {
 
 fn list(frame: &Frame, listed: &pb::ListCasesResponse) -> Markup {
     use pb::Stage::{Announced, Assigned, InPass, Profiled, Queued};
-    let more = (listed.matching as usize).saturating_sub(listed.cases.len());
-    let incoming = frame.count(&[Announced, Profiled, Queued, Assigned, InPass]);
+    let not_shown = (listed.matching as usize).saturating_sub(listed.cases.len());
+    let incoming = frame.count_in_stages(&[Announced, Profiled, Queued, Assigned, InPass]);
     html! {
         div #cases {
             @if listed.cases.is_empty() {
@@ -141,7 +141,7 @@ fn list(frame: &Frame, listed: &pb::ListCasesResponse) -> Markup {
                     }
                 }
             }
-            @if more > 0 { p.m.gap { (say!("more-due-later", count = more)) } }
+            @if not_shown > 0 { p.m.gap { (say!("more-due-later", count = not_shown)) } }
         }
     }
 }
@@ -152,11 +152,11 @@ fn row(frame: &Frame, now: u64, case: &pb::WaitingCase) -> Markup {
     html! {
         tr.urgent[case.radiation.is_some()] id=(format!("case-{}", inspection.number)) data-row="" {
             td.due { (deadline(now, case)) }
-            td.box { a href=(address) { (container(&inspection.equipment_id)) } @if inspection.exercise.is_some() { " " (exercise_badge()) } @if case.notes > 0 { div.s.m { (say!("notes-count", count = case.notes)) } } }
-            td.proposal { (selection::proposal(&inspection)) @if case.images_cleared { div.s.m { (say!("verdicts-cleared")) } } }
-            td.reason { div { (radiation(case)) (verdict::queue_reason(case)) } template { (preview(now, case)) } }
+            td.box { a href=(address) { (container_number(&inspection.equipment_id)) } @if inspection.exercise.is_some() { " " (exercise_badge()) } @if case.notes > 0 { div.s.m { (say!("notes-count", count = case.notes)) } } }
+            td.proposal { (selection::recommendation_label(&inspection)) @if case.images_cleared { div.s.m { (say!("verdicts-cleared")) } } }
+            td.reason { div { (radiation_flag(case)) (verdict::queue_reason(case)) } template { (preview(now, case)) } }
             td.goods.m { div { (case.goods) } }
-            td.officer.s { (officer(frame, now, &inspection)) }
+            td.officer.s { (officer_cell(frame, now, &inspection)) }
         }
     }
 }
@@ -166,7 +166,7 @@ fn deadline(now: u64, case: &pb::WaitingCase) -> Markup {
         @match case.decide_by_ms {
             0 if awaits_examination(case) => span.m {
                 (say!("in-exam"))
-                @if let Some(held) = case.inspection.as_ref().and_then(|one| one.adjudications.last()) {
+                @if let Some(held) = case.inspection.as_ref().and_then(|inspection| inspection.adjudications.last()) {
                     ", " (format_duration(now.saturating_sub(held.adjudicated_at_ms)))
                 }
             },
@@ -178,24 +178,24 @@ fn deadline(now: u64, case: &pb::WaitingCase) -> Markup {
     }
 }
 
-fn radiation(case: &pb::WaitingCase) -> Markup {
+fn radiation_flag(case: &pb::WaitingCase) -> Markup {
     html! {
         @if let Some(alarm) = &case.radiation {
-            @let found = radiation_label(alarm);
-            b.flag { (say!("queue-radiation")) @if !found.is_empty() { ": " (found) } } " "
+            @let label = radiation_label(alarm);
+            b.flag { (say!("queue-radiation")) @if !label.is_empty() { ": " (label) } } " "
         }
     }
 }
 
 /// Renders the officer who has reserved the case, or a button to reserve it.
-fn officer(frame: &Frame, now: u64, inspection: &pb::Inspection) -> Markup {
+fn officer_cell(frame: &Frame, now: u64, inspection: &pb::Inspection) -> Markup {
     html! {
-        @if let Some(reserved) = reservation(inspection, now) {
-            @if frame.is_me(&reserved.by) { b { (say!("you")) } } @else { (person(&reserved.by)) } ", " (format_duration(reserved.ends_at_ms - now))
+        @if let Some(reserved) = active_reservation(inspection, now) {
+            @if frame.is_current_user(&reserved.by) { b { (say!("you")) } } @else { (person_name(&reserved.by)) } ", " (format_duration(reserved.ends_at_ms - now))
         } @else {
-            @if frame.decides_at(&inspection.terminal) { (handover::take_button(frame, inspection)) }
-            @if let Some(awaited) = pending_four_eyes(inspection, now) {
-                @let officers: Vec<_> = awaited.by.iter().map(|by| person(by)).collect();
+            @if frame.is_officer_at(&inspection.terminal) { (handover::take_button(frame, inspection)) }
+            @if let Some(pending) = pending_four_eyes(inspection, now) {
+                @let officers: Vec<_> = pending.by.iter().map(|by| person_name(by)).collect();
                 div.m { (say!("someone-other-than", officers = officers.join(", "))) }
             }
         }
@@ -206,9 +206,9 @@ fn preview(now: u64, case: &pb::WaitingCase) -> Markup {
     let inspection = case.inspection.clone().unwrap_or_default();
     let address = format!("/case/{}", inspection.number);
     html! {
-        header { h2 { (container(&inspection.equipment_id)) } span.s.m { (say!("inspection")) " " (inspection.number) } }
-        @if case.radiation.is_some() { p { (radiation(case)) } }
-        p { (verdict::sentence(&inspection)) }
+        header { h2 { (container_number(&inspection.equipment_id)) } span.s.m { (say!("inspection")) " " (inspection.number) } }
+        @if case.radiation.is_some() { p { (radiation_flag(case)) } }
+        p { (verdict::headline_sentence(&inspection)) }
         dl.kv.s {
             @if !case.goods.is_empty() { dt { (say!("declared")) } dd { (case.goods) } }
             @if !case.call.is_empty() { dt { (say!("vessels-call")) } dd { (case.call) } }

@@ -16,7 +16,7 @@ use crate::controls::FormError;
 use crate::frame::{Frame, View};
 use crate::language::say;
 
-const READ_METHOD: &str = "ReadingRoomService/StartDuty";
+const START_DUTY_METHOD: &str = "ReadingRoomService/StartDuty";
 const OVERVIEW_METHOD: &str = "ReadingRoomService/GetReadingRoom";
 const ARBITRATE_METHOD: &str = "ReadingRoomService/ArbitrateImage";
 const PRACTICE_METHOD: &str = "PracticeService/DrawPractice";
@@ -38,10 +38,10 @@ pub(crate) fn routes() -> Router<Backend> {
             "/reading/disputes/{inspection}/{review}",
             get(dispute::page).post(dispute::settle),
         )
-        .route(PRACTICE_PATH, get(exercise::draw))
+        .route(PRACTICE_PATH, get(exercise::redirect_to_random_exercise))
         .route(
             "/reading/practice/{exercise}",
-            get(exercise::page).post(exercise::judge),
+            get(exercise::page).post(exercise::submit_answer),
         )
         .route("/reading/practice/{exercise}/image", get(exercise::image))
 }
@@ -49,7 +49,7 @@ pub(crate) fn routes() -> Router<Backend> {
 /// Renders a reading room page, with `state` next to the tabs.
 fn room_page(frame: &Frame, current: &str, live_url: &str, state: &Markup, content: &Markup) -> Response {
     let tabs = [
-        (WORK_PATH, READ_METHOD, say!("room-read")),
+        (WORK_PATH, START_DUTY_METHOD, say!("room-read")),
         (OVERVIEW_PATH, OVERVIEW_METHOD, say!("room-overview")),
         (PRACTICE_PATH, PRACTICE_METHOD, say!("practice")),
     ];
@@ -58,7 +58,7 @@ fn room_page(frame: &Frame, current: &str, live_url: &str, state: &Markup, conte
             div.station-bar {
                 nav aria-label=(say!("room-title")) {
                     @for (address, method, name) in &tabs {
-                        @if frame.may(method) { a href=(address) aria-current=[(*address == current).then_some("page")] { (name) } }
+                        @if frame.may_call(method) { a href=(address) aria-current=[(*address == current).then_some("page")] { (name) } }
                     }
                 }
                 (state)
@@ -73,6 +73,6 @@ fn room_page(frame: &Frame, current: &str, live_url: &str, state: &Markup, conte
 fn fragment_response(result: Result<Markup, Status>) -> Response {
     match result.map_err(FormError::Node) {
         Ok(fragment) => fragment.into_response(),
-        Err(problem) => (problem.http_status(), problem.show()).into_response(),
+        Err(problem) => (problem.http_status(), problem.render()).into_response(),
     }
 }

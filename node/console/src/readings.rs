@@ -42,13 +42,13 @@ pub(crate) async fn load(api: &ApiClient, target: pb::get_reading_request::Targe
 }
 
 /// An X-ray image, assembled from strips. It is rendered from each pixel's attenuation in nepers.
-pub(crate) struct Picture {
+pub(crate) struct XrayPicture {
     pub(crate) width: usize,
     pub(crate) height: usize,
     /// The physical width of a column and height of a row.
     pub(crate) column_mm: f64,
     pub(crate) row_mm: f64,
-    pub(crate) roof: f64,
+    pub(crate) roof_row: f64,
     strips: Vec<pb::ImageStrip>,
 }
 
@@ -59,7 +59,7 @@ pub(crate) const MAX_ATTENUATION_NEPERS: f32 = 9.0;
 /// Larger images are not rendered.
 const MAX_PIXELS: usize = 16 << 20;
 
-impl Picture {
+impl XrayPicture {
     /// Assembles the image strips in `contents`. Returns `None` if there are none, or if they are inconsistent or too
     /// large.
     pub(crate) fn from_readings(contents: &[Content]) -> Option<Self> {
@@ -97,14 +97,14 @@ impl Picture {
             height,
             column_mm: f64::from(first.column_um) / 1000.0,
             row_mm: f64::from(first.row_um) / 1000.0,
-            roof: first.container_rows.as_ref().map_or(0.0, |rows| f64::from(rows.first)),
+            roof_row: first.container_rows.as_ref().map_or(0.0, |rows| f64::from(rows.first)),
             strips,
         })
     }
 
     /// Returns the width and height of the PNG, whose pixels are square so that objects keep their shape. The coarser
     /// axis is stretched, unless that would exceed the size limit.
-    pub(crate) fn drawn_size(&self) -> (usize, usize) {
+    pub(crate) fn rendered_size(&self) -> (usize, usize) {
         let finer = self.column_mm.min(self.row_mm);
         let stretched = |count: usize, mm: f64| ((count as f64 * mm / finer).round() as usize).max(count);
         let (width, height) = (
@@ -118,13 +118,13 @@ impl Picture {
     }
 
     /// Returns the PNG pixels per scanner column and per scanner row.
-    pub(crate) fn stretch(&self) -> (f64, f64) {
-        let (width, height) = self.drawn_size();
+    pub(crate) fn scale_factors(&self) -> (f64, f64) {
+        let (width, height) = self.rendered_size();
         (width as f64 / self.width as f64, height as f64 / self.height as f64)
     }
 
     /// Returns the endpoint energies of the low and high beam in MeV, if all strips have the same pair.
-    pub(crate) fn two_energies(&self) -> Option<[f32; 2]> {
+    pub(crate) fn dual_energy_endpoints_mev(&self) -> Option<[f32; 2]> {
         let endpoints = |strip: &pb::ImageStrip| match &strip.energies[..] {
             [low, high] if 2_000 <= low.endpoint_kev && low.endpoint_kev < high.endpoint_kev => {
                 Some([low.endpoint_kev, high.endpoint_kev])
@@ -165,19 +165,19 @@ impl Picture {
     /// Encodes the image as a greyscale PNG. With `full_depth`, encodes it as RGB for the viewer's script: the high 8
     /// of 12 bits in red, the low 4 in green, and the material in blue.
     pub(crate) fn png(&self, full_depth: bool) -> Result<Vec<u8>, png::EncodingError> {
-        self.encode(self.drawn_size(), full_depth)
+        self.encode(self.rendered_size(), full_depth)
     }
 
     /// A grey PNG of at most 400 columns.
     pub(crate) fn thumbnail(&self) -> Result<Vec<u8>, png::EncodingError> {
-        let (width, height) = self.drawn_size();
+        let (width, height) = self.rendered_size();
         let step = width.div_ceil(400);
         self.encode((width.div_ceil(step), height.div_ceil(step)), false)
     }
 
     fn encode(&self, (width, height): (usize, usize), full_depth: bool) -> Result<Vec<u8>, png::EncodingError> {
         let nepers = self.attenuation(<[_]>::last);
-        let materials = match self.two_energies().filter(|_| full_depth) {
+        let materials = match self.dual_energy_endpoints_mev().filter(|_| full_depth) {
             Some(endpoints) => material::classify(&self.attenuation(<[_]>::first), &nepers, self.width, endpoints),
             None => vec![0; nepers.len()],
         };
@@ -254,8 +254,9 @@ mod tests {
 
     #[test]
     fn assembles_strips_in_any_order() {
-        let open = OPEN_BEAM_LEVEL as u16;
-        let picture = Picture::from_readings(&[strip(1, &[open, 0]), strip(0, &[open, open])]).unwrap();
+        let open_beam = OPEN_BEAM_LEVEL as u16;
+        let picture =
+            XrayPicture::from_readings(&[strip(1, &[open_beam, 0]), strip(0, &[open_beam, open_beam])]).unwrap();
         assert_eq!((picture.width, picture.height), (2, 2));
         assert_eq!(
             picture.attenuation(<[_]>::last),
@@ -278,27 +279,29 @@ mod tests {
         (dual_energy.energies[0].endpoint_kev, high.endpoint_kev) = (6_000, 9_000);
         high.pixels = [3_600_u16, 1_300].map(u16::to_be_bytes).concat().into();
         dual_energy.energies.push(high);
-        let picture = Picture::from_readings(&[Content::ImageStrip(dual_energy)]).unwrap();
+        let picture = XrayPicture::from_readings(&[Content::ImageStrip(dual_energy)]).unwrap();
         let decoder = png::Decoder::new(std::io::Cursor::new(picture.png(true).unwrap()));
         let mut pixels = [0; 6];
         decoder.read_info().unwrap().next_frame(&mut pixels).unwrap();
         assert!((1..64).contains(&pixels[2]) && pixels[5] > 200, "{pixels:?}");
         assert_eq!(
-            Picture::from_readings(&[strip(0, &[1, 2])]).unwrap().two_energies(),
+            XrayPicture::from_readings(&[strip(0, &[1, 2])])
+                .unwrap()
+                .dual_energy_endpoints_mev(),
             None
         );
     }
 
     #[test]
     fn png_pixels_are_square() {
-        let mut picture = Picture::from_readings(&[strip(0, &[0, OPEN_BEAM_LEVEL as u16])]).unwrap();
+        let mut picture = XrayPicture::from_readings(&[strip(0, &[0, OPEN_BEAM_LEVEL as u16])]).unwrap();
         picture.column_mm = 2.0 * picture.row_mm;
         let decoder = png::Decoder::new(std::io::Cursor::new(picture.png(false).unwrap()));
         let mut pixels = [9; 4];
         decoder.read_info().unwrap().next_frame(&mut pixels).unwrap();
-        assert_eq!((picture.stretch(), pixels), ((2.0, 1.0), [0, 0, 255, 255]));
+        assert_eq!((picture.scale_factors(), pixels), ((2.0, 1.0), [0, 0, 255, 255]));
         picture.row_mm = 0.0;
-        assert_eq!(picture.drawn_size(), (1, 2));
+        assert_eq!(picture.rendered_size(), (1, 2));
     }
 
     #[test]
@@ -313,8 +316,10 @@ mod tests {
 
     #[test]
     fn rejects_missing_or_invalid_strips() {
-        assert!(Picture::from_readings(&[]).is_none());
-        assert!(Picture::from_readings(&[strip(u32::MAX - 9, &[1, 2])]).is_none());
-        assert!(Picture::from_readings(&[strip(0, &[1, 2]), Content::ImageStrip(pb::ImageStrip::default())]).is_none());
+        assert!(XrayPicture::from_readings(&[]).is_none());
+        assert!(XrayPicture::from_readings(&[strip(u32::MAX - 9, &[1, 2])]).is_none());
+        assert!(
+            XrayPicture::from_readings(&[strip(0, &[1, 2]), Content::ImageStrip(pb::ImageStrip::default())]).is_none()
+        );
     }
 }

@@ -12,12 +12,12 @@ use portcullis_proto::v1::recovery_entry::{Check, Kind, State};
 use crate::Backend;
 use crate::api_client::ApiClient;
 use crate::controls::{
-    Draft, FormError, READ_AFTER_WRITE, REASON_MAX, bill_page_url, forbidden, form_page, notice, reason_form,
+    FormDraft, FormError, MAX_REASON_BYTES, READ_AFTER_WRITE, bill_page_url, forbidden, form_page, notice, reason_form,
     redirect_with_outcome, url_with_query,
 };
-use crate::frame::{Frame, RECOVERY_PATH, View, load_error_page, refusal_page, request_field, sentence};
+use crate::formatting::{capitalize, container_number, full_timestamp, person_name, stage_description};
+use crate::frame::{Frame, RECOVERY_PATH, View, format_sentence, load_error_page, refusal_page, request_id_field};
 use crate::language::{phrase, say, translate_code};
-use crate::words::{capitalize, container, full_timestamp, person, stage};
 
 const PLACE_HOLDS_METHOD: &str = "RecoveryService/PlaceRecoveryHolds";
 const CONFIRM_METHOD: &str = "RecoveryService/ConfirmRecovery";
@@ -32,17 +32,17 @@ pub(crate) fn routes() -> Router<Backend> {
 async fn page(api: ApiClient, frame: Frame, Query(mut query): Query<Vec<(String, String)>>) -> Response {
     // Drop other parameters, so that a link cannot preselect entries.
     query.retain(|(name, _)| name == "done");
-    show(&api, &frame, &Draft::new(query)).await
+    show(&api, &frame, &FormDraft::new(query)).await
 }
 
 async fn place_holds(api: ApiClient, frame: Frame, Form(fields): Form<Vec<(String, String)>>) -> Response {
-    if !frame.may(PLACE_HOLDS_METHOD) {
+    if !frame.may_call(PLACE_HOLDS_METHOD) {
         return forbidden(&frame, View::Other, &say!("recovery-title"));
     }
-    let draft = Draft::new(fields);
+    let draft = FormDraft::new(fields);
     let placed = async {
         let request = pb::PlaceRecoveryHoldsRequest {
-            context: draft.context(&frame),
+            context: draft.request_context(&frame),
             entries: parse_entry_numbers(&draft, "entry").map_err(tonic::Status::invalid_argument)?,
         };
         api.recovery().place_recovery_holds(request).await
@@ -54,13 +54,13 @@ async fn place_holds(api: ApiClient, frame: Frame, Form(fields): Form<Vec<(Strin
 }
 
 async fn confirm(api: ApiClient, frame: Frame, Form(fields): Form<Vec<(String, String)>>) -> Response {
-    if !frame.may(CONFIRM_METHOD) {
+    if !frame.may_call(CONFIRM_METHOD) {
         return forbidden(&frame, View::Other, &say!("recovery-title"));
     }
-    let mut draft = Draft::new(fields);
+    let mut draft = FormDraft::new(fields);
     if !draft.get("reject").is_empty() {
         let request = pb::RejectApprovalRequest {
-            context: draft.context(&frame),
+            context: draft.request_context(&frame),
             request: Some(pb::reject_approval_request::Request::Recovery(true)),
             reason: draft.get("reason").to_owned(),
         };
@@ -72,7 +72,7 @@ async fn confirm(api: ApiClient, frame: Frame, Form(fields): Form<Vec<(String, S
     }
     let confirmed = async {
         let request = pb::ConfirmRecoveryRequest {
-            context: draft.context(&frame),
+            context: draft.request_context(&frame),
             reason: draft.get("reason").to_owned(),
             accepted: parse_entry_numbers(&draft, "accept").map_err(FormError::Input)?,
         };
@@ -85,14 +85,14 @@ async fn confirm(api: ApiClient, frame: Frame, Form(fields): Form<Vec<(String, S
     match confirmed.await {
         Ok(_) => redirect_with_outcome(RECOVERY_PATH, "confirmed"),
         Err(problem) => {
-            draft.problem = Some(problem);
-            draft.respond(show(&api, &frame, &draft).await)
+            draft.error = Some(problem);
+            draft.with_error_status(show(&api, &frame, &draft).await)
         }
     }
 }
 
 /// Parses the entry numbers in all fields called `name`. Each field may hold a comma-separated list.
-fn parse_entry_numbers(draft: &Draft, name: &str) -> Result<Vec<u32>, String> {
+fn parse_entry_numbers(draft: &FormDraft, name: &str) -> Result<Vec<u32>, String> {
     let fields = draft.fields.0.iter().filter(|(field, _)| field == name);
     fields
         .flat_map(|(_, list)| list.split(','))
@@ -100,9 +100,9 @@ fn parse_entry_numbers(draft: &Draft, name: &str) -> Result<Vec<u32>, String> {
         .collect()
 }
 
-async fn show(api: &ApiClient, frame: &Frame, draft: &Draft) -> Response {
+async fn show(api: &ApiClient, frame: &Frame, draft: &FormDraft) -> Response {
     let title = say!("recovery-title");
-    if draft.is_interrupted() {
+    if draft.is_cluster_unavailable() {
         let accepted = parse_entry_numbers(draft, "accept").unwrap_or_default();
         let form = html! {
             (confirm_form(frame, draft, &say!("recovery-confirm")))
@@ -121,7 +121,7 @@ async fn show(api: &ApiClient, frame: &Frame, draft: &Draft) -> Response {
     }
 }
 
-fn content(frame: &Frame, recovery: &pb::GetRecoveryResponse, draft: &Draft) -> Markup {
+fn content(frame: &Frame, recovery: &pb::GetRecoveryResponse, draft: &FormDraft) -> Markup {
     if !recovery.frozen && recovery.confirmations.is_empty() {
         return html! { h1 { (say!("recovery-title")) } p.gap { (say!("recovery-never")) } };
     }
@@ -129,9 +129,10 @@ fn content(frame: &Frame, recovery: &pb::GetRecoveryResponse, draft: &Draft) -> 
     let has_confirmed = recovery
         .confirmations
         .iter()
-        .any(|item| frame.is_me(&item.by) || frame.is_same_person(&item.by));
+        .any(|item| frame.is_current_user(&item.by) || frame.is_same_person(&item.by));
     // Without authentication, the second officer may use the same browser.
-    let can_confirm = recovery.frozen && frame.may(CONFIRM_METHOD) && (!has_confirmed || frame.name.is_empty());
+    let can_confirm =
+        recovery.frozen && frame.may_call(CONFIRM_METHOD) && (!has_confirmed || frame.authenticated_name.is_empty());
     let accepted = parse_entry_numbers(draft, "accept").unwrap_or_default();
     let message = match draft.get("done") {
         _ if !recovery.frozen => Some(say!("recovery-ended")),
@@ -144,7 +145,7 @@ fn content(frame: &Frame, recovery: &pb::GetRecoveryResponse, draft: &Draft) -> 
         h1 { (say!("recovery-title")) }
         (notice(message))
         @if recovery.frozen { @for item in &recovery.confirmations { (frame.same_person_notice(&item.by)) } }
-        @if let Some(problem) = draft.problem.as_ref().filter(|_| !can_confirm) { (problem.show()) }
+        @if let Some(problem) = draft.error.as_ref().filter(|_| !can_confirm) { (problem.render()) }
         p.gap { (phrase!("recovery-restored", until = full_timestamp(recovery.restored_until_ms))) }
         @if can_confirm && !recovery.confirmations.is_empty() {
             details.more.out {
@@ -160,7 +161,7 @@ fn content(frame: &Frame, recovery: &pb::GetRecoveryResponse, draft: &Draft) -> 
                     @if can_confirm { (bulk_accept_checkboxes(&open, &accepted)) }
                     ul.entries {
                         @for item in &open {
-                            li { (entry(item)) (actions(frame, item, can_confirm.then(|| accepted.contains(&item.number)))) }
+                            li { (entry_description(item)) (actions(frame, item, can_confirm.then(|| accepted.contains(&item.number)))) }
                         }
                     }
                 }
@@ -170,7 +171,7 @@ fn content(frame: &Frame, recovery: &pb::GetRecoveryResponse, draft: &Draft) -> 
                         ul.entries {
                             @for item in settled {
                                 li {
-                                    (entry(item))
+                                    (entry_description(item))
                                     @if recovery.frozen && item.check() == Check::Verdict { (actions(frame, item, None)) }
                                 }
                             }
@@ -191,7 +192,7 @@ fn content(frame: &Frame, recovery: &pb::GetRecoveryResponse, draft: &Draft) -> 
 /// later.
 fn bulk_accept_checkboxes(open: &[&pb::RecoveryEntry], accepted: &[u32]) -> Markup {
     let [exits, verdicts] = [Check::Exit, Check::Verdict]
-        .map(|check| Vec::from_iter(open.iter().filter(|one| one.check() == check).map(|one| one.number)));
+        .map(|check| Vec::from_iter(open.iter().filter(|item| item.check() == check).map(|item| item.number)));
     let groups = [
         (say!("recovery-accept-exits", count = exits.len()), exits),
         (say!("recovery-accept-verdicts", count = verdicts.len()), verdicts),
@@ -214,19 +215,20 @@ fn can_be_held(entry: &pb::RecoveryEntry) -> bool {
     matches!(entry.kind(), Kind::Container | Kind::Bill)
 }
 
-fn entry(entry: &pb::RecoveryEntry) -> Markup {
+fn entry_description(entry: &pb::RecoveryEntry) -> Markup {
     let subject = &entry.subject;
     let stage_label = match entry.stage.as_str() {
         "frozen" => say!("recovery-would-leave"),
         "" => say!("recovery-unknown"),
-        other => pb::Stage::from_str_name(&format!("STAGE_{}", other.to_uppercase())).map_or(other.to_owned(), stage),
+        other => pb::Stage::from_str_name(&format!("STAGE_{}", other.to_uppercase()))
+            .map_or(other.to_owned(), stage_description),
     };
     html! {
         header {
             h3 {
                 (entry.number) ". "
                 @match entry.kind() {
-                    Kind::Container => a href=(url_with_query("/search", &[("q", subject)])) { (container(subject)) },
+                    Kind::Container => a href=(url_with_query("/search", &[("q", subject)])) { (container_number(subject)) },
                     Kind::Bill => a href=(bill_page_url(subject)) { (say!("recovery-bill", number = subject)) },
                     Kind::Gateway if entry.check() == Check::Scanner => (say!("recovery-scanner", name = subject)),
                     Kind::Gateway => (say!("recovery-gateway", terminal = subject)),
@@ -236,11 +238,11 @@ fn entry(entry: &pb::RecoveryEntry) -> Markup {
             @if entry.kind() == Kind::Container { span { (capitalize(&stage_label)) } }
             @if entry.state() == State::Resolved { span.tag { (say!("recovery-resolved")) } }
             @if entry.state() == State::Accepted { span.tag { (say!("recovery-accepted")) } }
-            span.m { (say!("recovery-source", who = person(&entry.source))) }
+            span.m { (say!("recovery-source", who = person_name(&entry.source))) }
         }
         @match translate_code("recovery-detail", &entry.detail.replace(';', "").replace([' ', '\''], "-"), "") {
             Some(detail) => p { (detail) },
-            None => p lang="en" { (sentence(&entry.detail)) },
+            None => p lang="en" { (format_sentence(&entry.detail)) },
         }
         @if entry.check() == Check::Scanner && entry.state() == State::Open { p.s.m { (say!("recovery-scanner-means")) } }
     }
@@ -256,7 +258,7 @@ fn actions(frame: &Frame, entry: &pb::RecoveryEntry, accepted: Option<bool>) -> 
                     (say!("recovery-accept", number = entry.number))
                 }
             }
-            @if can_be_held(entry) && frame.may(PLACE_HOLDS_METHOD) {
+            @if can_be_held(entry) && frame.may_call(PLACE_HOLDS_METHOD) {
                 button form="holds" name="entry" value=(entry.number) { (say!("recovery-hold")) span.vh { " " (entry.subject) } }
             }
         }
@@ -265,22 +267,22 @@ fn actions(frame: &Frame, entry: &pb::RecoveryEntry, accepted: Option<bool>) -> 
 
 /// Renders the form that places holds. `has_holdable_entries` is true if any entry has its own hold button, which also
 /// submits this form.
-fn holds_form(frame: &Frame, missing: usize, has_holdable_entries: bool) -> Markup {
+fn holds_form(frame: &Frame, missing_holds: usize, has_holdable_entries: bool) -> Markup {
     html! {
         form.panel.stacked #holds method="post" action=(HOLDS_PATH) {
             h2 { (say!("recovery-holds-title")) }
-            p.s.m { @if missing == 0 { (say!("recovery-no-holds")) } @else { (say!("recovery-holds-means")) } }
-            @if has_holdable_entries && frame.may(PLACE_HOLDS_METHOD) {
-                (request_field())
+            p.s.m { @if missing_holds == 0 { (say!("recovery-no-holds")) } @else { (say!("recovery-holds-means")) } }
+            @if has_holdable_entries && frame.may_call(PLACE_HOLDS_METHOD) {
+                (request_id_field())
                 (frame.name_field())
-                @if missing > 0 { button.go { (say!("recovery-hold-all", count = missing)) } }
+                @if missing_holds > 0 { button.go { (say!("recovery-hold-all", count = missing_holds)) } }
             }
         }
     }
 }
 
 /// Renders the confirmations so far. `draft` holds the user's form if they can confirm.
-fn confirmations(frame: &Frame, recovery: &pb::GetRecoveryResponse, draft: Option<&Draft>) -> Markup {
+fn confirmations(frame: &Frame, recovery: &pb::GetRecoveryResponse, draft: Option<&FormDraft>) -> Markup {
     let count = recovery.confirmations.len();
     let button = match count {
         0 => say!("recovery-confirm"),
@@ -289,19 +291,19 @@ fn confirmations(frame: &Frame, recovery: &pb::GetRecoveryResponse, draft: Optio
     html! {
         section.panel.stacked #confirmations {
             h2 { (say!("recovery-confirm-title", count = count)) }
-            @for one in &recovery.confirmations { p { b { (person(&one.by)) } ", " (full_timestamp(one.at_ms)) ": " (one.reason) } }
+            @for confirmation in &recovery.confirmations { p { b { (person_name(&confirmation.by)) } ", " (full_timestamp(confirmation.at_ms)) ": " (confirmation.reason) } }
             @if recovery.frozen && count > 0 { p { (say!("recovery-awaits-second")) } }
             @if let Some(draft) = draft { (confirm_form(frame, draft, &button)) }
         }
     }
 }
 
-fn confirm_form(frame: &Frame, draft: &Draft, button: &str) -> Markup {
+fn confirm_form(frame: &Frame, draft: &FormDraft, button: &str) -> Markup {
     html! {
         form.stacked #confirm method="post" action=(format!("{RECOVERY_PATH}#confirm")) {
-            (draft.preamble())
+            (draft.error_and_request_id())
             p.s.m { (say!("recovery-confirm-means")) }
-            (draft.text("reason", &say!("recovery-reason"), REASON_MAX, true))
+            (draft.text_input("reason", &say!("recovery-reason"), MAX_REASON_BYTES, true))
             (frame.name_field())
             button { (button) }
         }

@@ -6,14 +6,14 @@ use maud::{DOCTYPE, Markup, PreEscaped, html};
 use portcullis_proto::v1 as pb;
 use portcullis_proto::v1::reading_body::Content;
 
+use crate::formatting::{container_number, modality_label};
 use crate::language::say;
-use crate::readings::Picture;
-use crate::words::{container, source};
+use crate::readings::XrayPicture;
 use crate::{charts, declaration, evidence, history, score_breakdown, verdict, viewer, visit};
 
 /// The report of `portcullis screen`.
 #[derive(Debug, Clone, Copy)]
-pub struct Report<'a> {
+pub struct ScreeningReport<'a> {
     /// Evidence, conclusion and explanation.
     pub case: &'a pb::Inspection,
     /// The image strips and radiation samples that the evidence was made from.
@@ -23,6 +23,9 @@ pub struct Report<'a> {
     /// Files, policy and assumptions, each with a label.
     pub inputs: &'a [(&'a str, String)],
 }
+
+#[doc(hidden)]
+pub use self::ScreeningReport as Report;
 
 /// The parts of the case page, for a [`standalone_page`].
 #[derive(Clone, Copy)]
@@ -35,21 +38,26 @@ pub struct CaseRecord<'a> {
     pub readings: &'a dyn Fn(&pb::Evidence) -> Vec<Content>,
 }
 
-impl Report<'_> {
+impl ScreeningReport<'_> {
     /// Renders the page, with its image and styles embedded.
     pub fn html(&self) -> String {
         let case = self.case;
-        let evidence_for = |modality: pb::Modality| case.evidence.iter().find(|one| one.modality() == modality);
-        let not_checked: Vec<String> = self.not_checked.iter().map(|modality| source(*modality)).collect();
+        let evidence_for =
+            |modality: pb::Modality| case.evidence.iter().find(|evidence| evidence.modality() == modality);
+        let not_checked: Vec<String> = self
+            .not_checked
+            .iter()
+            .map(|modality| modality_label(*modality))
+            .collect();
         let body = html! {
             header {
-                h1 { (say!("screening-report")) @if !case.equipment_id.is_empty() { " " (container(&case.equipment_id)) } }
-                p.verdict { (verdict::sentence(case)) }
+                h1 { (say!("screening-report")) @if !case.equipment_id.is_empty() { " " (container_number(&case.equipment_id)) } }
+                p.verdict { (verdict::headline_sentence(case)) }
                 (verdict::key_facts(case))
                 @if !not_checked.is_empty() { p { (say!("not-checked", sources = not_checked.join(", "))) } }
                 dl.facts { @for (label, value) in self.inputs { div { dt { (label) } dd { (value) } } } }
             }
-            @for scan in viewer::scans(case) { (scan_section(case, &scan, self.readings)) }
+            @for scan in viewer::displayed_scans(case) { (scan_section(case, &scan, self.readings)) }
             @if let Some(portal) = evidence_for(pb::Modality::Radiation) {
                 section.rule { (evidence::section(case, portal, &charts::radiation(self.readings).unwrap_or_default())) }
             }
@@ -63,7 +71,7 @@ impl Report<'_> {
 impl CaseRecord<'_> {
     /// Renders the case's status and the reason for it.
     pub fn headline(&self) -> Markup {
-        html! { p.verdict { (verdict::sentence(self.case)) } (verdict::key_facts(self.case)) }
+        html! { p.verdict { (verdict::headline_sentence(self.case)) } (verdict::key_facts(self.case)) }
     }
 
     /// Renders rulings, referrals, holds and approvals.
@@ -76,12 +84,12 @@ impl CaseRecord<'_> {
         let case = self.case;
         html! {
             (visit::case_file_section(case))
-            (crate::image_verdicts::list(&crate::frame::Frame::default(), case.number, &case.image_reviews))
+            (crate::image_verdicts::render_reviews(&crate::frame::Frame::default(), case.number, &case.image_reviews))
             (declaration::goods(case))
             (declaration::details(case))
-            @for scan in viewer::scans(case) { (scan_section(case, &scan, &(self.readings)(scan.evidence))) }
+            @for scan in viewer::displayed_scans(case) { (scan_section(case, &scan, &(self.readings)(scan.evidence))) }
             @for item in viewer::headline_evidence(case).filter(|item| !viewer::is_image(item.modality())) {
-                @let chart = evidence::chart_renderer(item).map_or_else(|| Some(evidence::score(item)), |draw| draw(&(self.readings)(item)));
+                @let chart = evidence::chart_renderer(item).map_or_else(|| Some(evidence::render_raw_score(item)), |draw| draw(&(self.readings)(item)));
                 // All charts except radiation are sized for a third of the page width.
                 @let width = (item.modality() != pb::Modality::Radiation).then_some("max-width: 440px");
                 section.rule { (evidence::section(case, item, &html! { div style=[width] { (chart.unwrap_or_default()) } })) }
@@ -110,20 +118,20 @@ pub fn standalone_page(title: &str, body: &Markup) -> String {
     page.into_string()
 }
 
-fn scan_section(case: &pb::Inspection, scan: &viewer::Scan<'_>, readings: &[Content]) -> Markup {
+fn scan_section(case: &pb::Inspection, scan: &viewer::MarkedScan<'_>, readings: &[Content]) -> Markup {
     html! {
         section.rule {
             header { (viewer::heading(case, scan)) }
             @match image(scan, readings) { Some(image) => (image), None => p.s.m { (say!("no-drawing")) } }
-            (viewer::table(scan))
+            (viewer::marks_table(scan))
             (evidence::findings(&scan.evidence.findings))
         }
     }
 }
 
-fn image(scan: &viewer::Scan<'_>, readings: &[Content]) -> Option<Markup> {
-    let picture = Picture::from_readings(readings)?;
-    let address = format!("data:image/png;base64,{}", STANDARD.encode(picture.png(false).ok()?));
-    let marked = viewer::marked_image(&picture, scan, &[], &address);
+fn image(scan: &viewer::MarkedScan<'_>, readings: &[Content]) -> Option<Markup> {
+    let picture = XrayPicture::from_readings(readings)?;
+    let data_url = format!("data:image/png;base64,{}", STANDARD.encode(picture.png(false).ok()?));
+    let marked = viewer::marked_image(&picture, scan, &[], &data_url);
     Some(html! { figure.xray { div.film { (marked) } } })
 }

@@ -26,10 +26,10 @@ pub use self::html::report_html;
 pub use self::json::report_json;
 use crate::Backend;
 use crate::api_client::ApiClient;
-use crate::controls::{Draft, FormError, forbidden, url_with_query};
+use crate::controls::{FormDraft, FormError, forbidden, url_with_query};
 use crate::frame::{Frame, View, refusal_page};
+use crate::input_format;
 use crate::language::say;
-use crate::typed;
 
 /// Each report kind with its name in URLs and file names.
 const KINDS: [(pb::ReportKind, &str); 7] = [
@@ -64,43 +64,43 @@ async fn page(
     Query(query): Query<Vec<(String, String)>>,
 ) -> Response {
     let title = say!("view-reports");
-    if !frame.may("ReportService/GetReport") {
+    if !frame.may_call("ReportService/GetReport") {
         return forbidden(&frame, View::Reports, &title);
     }
     let Some((kind, name)) = KINDS.into_iter().find(|(_, known)| *known == name) else {
         return refusal_page(&Status::not_found(say!("reports-unknown")), "/reports");
     };
-    let mut draft = Draft::new(query);
+    let mut draft = FormDraft::new(query);
     let now = frame.now();
     let rendered = match Box::pin(fetch(api, kind, &draft, now)).await {
         Ok(report) => match download(&report, name, draft.get("format")) {
             Ok(Some(file)) => return file,
-            Ok(None) => Ok(html! { (download_links(name, &draft)) (html::body(&report, html::Medium::Console)) }),
+            Ok(None) => Ok(html! { (download_links(name, &draft)) (html::body(&report, html::OutputTarget::Console)) }),
             Err(problem) => Err(problem),
         },
         Err(problem) => Err(problem),
     };
-    let rendered = rendered.map_err(|problem| draft.problem = Some(problem));
+    let rendered = rendered.map_err(|problem| draft.error = Some(problem));
     let first_day = period::first_day(kind, &draft, now).ok().flatten();
     let content = html! {
         h1 { (title) }
         nav.subviews.noprint aria-label=(title) {
             @for (tab_kind, path) in KINDS {
-                a href=(format!("/reports/{path}")) aria-current=[(tab_kind == kind).then_some("page")] { (tab(tab_kind)) }
+                a href=(format!("/reports/{path}")) aria-current=[(tab_kind == kind).then_some("page")] { (tab_label(tab_kind)) }
             }
         }
         (period::links(kind, name, &draft))
         (form(kind, name, &draft, first_day))
         div #results {
-            @if let Some(problem) = &draft.problem { (problem.show()) }
+            @if let Some(problem) = &draft.error { (problem.render()) }
             (rendered.unwrap_or_default())
         }
     };
-    draft.respond(frame.page(View::Reports, &format!("{} · {title}", tab(kind)), "", &content))
+    draft.with_error_status(frame.page(View::Reports, &format!("{} · {title}", tab_label(kind)), "", &content))
 }
 
-async fn fetch(api: ApiClient, kind: pb::ReportKind, draft: &Draft, now: u64) -> Result<pb::Report, FormError> {
-    let request = request(kind, draft, now)?;
+async fn fetch(api: ApiClient, kind: pb::ReportKind, draft: &FormDraft, now: u64) -> Result<pb::Report, FormError> {
+    let request = build_request(kind, draft, now)?;
     let mut client = ReportServiceClient::new(api).max_decoding_message_size(64 << 20);
     Ok(client
         .get_report(request)
@@ -110,12 +110,12 @@ async fn fetch(api: ApiClient, kind: pb::ReportKind, draft: &Draft, now: u64) ->
         .unwrap_or_default())
 }
 
-fn request(kind: pb::ReportKind, draft: &Draft, now: u64) -> Result<pb::GetReportRequest, FormError> {
+fn build_request(kind: pb::ReportKind, draft: &FormDraft, now: u64) -> Result<pb::GetReportRequest, FormError> {
     let (since_ms, until_ms) = match period::first_day(kind, draft, now)? {
-        Some(day) => (Some(typed::start_of(day)), None),
-        None => draft.period("since", "until")?,
+        Some(day) => (Some(input_format::start_of_day_ms(day)), None),
+        None => draft.parse_period("since", "until")?,
     };
-    let (compare_since_ms, compare_until_ms) = draft.period("compare_since", "compare_until")?;
+    let (compare_since_ms, compare_until_ms) = draft.parse_period("compare_since", "compare_until")?;
     let list = |name: &str| -> Vec<String> {
         let words = draft.get(name).split([',', ';', ' ']).filter(|word| !word.is_empty());
         words.map(str::to_owned).collect()
@@ -155,7 +155,7 @@ fn download(report: &pb::Report, name: &str, format: &str) -> Result<Option<Resp
     Ok(Some((headers, content).into_response()))
 }
 
-fn download_links(name: &str, draft: &Draft) -> Markup {
+fn download_links(name: &str, draft: &FormDraft) -> Markup {
     let link = |format: &str| {
         let fields = ["period", "since", "until", "shifts"]
             .into_iter()
@@ -172,7 +172,7 @@ fn download_links(name: &str, draft: &Draft) -> Markup {
     }
 }
 
-fn tab(kind: pb::ReportKind) -> String {
+fn tab_label(kind: pb::ReportKind) -> String {
     match kind {
         pb::ReportKind::Kpi | pb::ReportKind::Today | pb::ReportKind::Unspecified => say!("reports-kpi"),
         pb::ReportKind::Fairness => say!("reports-fairness"),
@@ -186,26 +186,26 @@ fn tab(kind: pb::ReportKind) -> String {
 
 /// Renders the filter form. `first_day` is the start of a named period such as "this week". It prefills the date field,
 /// so that submitting the form keeps the period.
-fn form(kind: pb::ReportKind, name: &str, draft: &Draft, first_day: Option<Date>) -> Markup {
-    let prefilled = first_day.map(|day| Draft::new(vec![("since".to_owned(), day.to_string())]));
+fn form(kind: pb::ReportKind, name: &str, draft: &FormDraft, first_day: Option<Date>) -> Markup {
+    let prefilled = first_day.map(|day| FormDraft::new(vec![("since".to_owned(), day.to_string())]));
     let comparing = COMPARISON_FIELDS.iter().any(|field| !draft.get(field).is_empty());
     html! {
         form.stacked.gap.noprint method="get" action=(format!("/reports/{name}")) {
             div.filters {
-                (prefilled.as_ref().unwrap_or(draft).date("since", &say!("reports-since")))
-                (draft.date("until", &say!("reports-until")))
-                @if kind == pb::ReportKind::Forecast { (draft.number("shifts", &say!("reports-shifts"), "1")) }
+                (prefilled.as_ref().unwrap_or(draft).date_input("since", &say!("reports-since")))
+                (draft.date_input("until", &say!("reports-until")))
+                @if kind == pb::ReportKind::Forecast { (draft.number_input("shifts", &say!("reports-shifts"), "1")) }
                 div { button { (say!("report-submit")) } }
             }
             @if kind == pb::ReportKind::Kpi {
                 details.more open[comparing] {
                     summary { (say!("reports-compare")) }
                     div.filters {
-                        (draft.date("compare_since", &say!("reports-compare-since")))
-                        (draft.date("compare_until", &say!("reports-compare-until")))
-                        (draft.text("lanes", &say!("reports-lanes"), 512, false))
-                        (draft.text("compare_lanes", &say!("reports-compare-lanes"), 512, false))
-                        (draft.text("compare_sensors", &say!("reports-compare-sensors"), 512, false))
+                        (draft.date_input("compare_since", &say!("reports-compare-since")))
+                        (draft.date_input("compare_until", &say!("reports-compare-until")))
+                        (draft.text_input("lanes", &say!("reports-lanes"), 512, false))
+                        (draft.text_input("compare_lanes", &say!("reports-compare-lanes"), 512, false))
+                        (draft.text_input("compare_sensors", &say!("reports-compare-sensors"), 512, false))
                     }
                 }
             }
@@ -215,7 +215,7 @@ fn form(kind: pb::ReportKind, name: &str, draft: &Draft, first_day: Option<Date>
 
 /// Builds a report with every kind of cell. `label` is the title of its first row.
 #[cfg(test)]
-fn sample(label: &str) -> pb::Report {
+fn sample_report(label: &str) -> pb::Report {
     use pb::report_cell::Content;
     let rate = Content::Measure(pb::ReportMeasure {
         value: 0.125,
@@ -233,10 +233,10 @@ fn sample(label: &str) -> pb::Report {
     };
     let column = |id: &str, definition: &str| pb::ReportColumn {
         id: id.to_owned(),
-        title: crate::words::capitalize(id),
+        title: crate::formatting::capitalize(id),
         definition: definition.to_owned(),
     };
-    let few = Content::TooFew(pb::ReportTooFew { have: 3, need: 20 });
+    let too_few = Content::TooFew(pb::ReportTooFew { have: 3, need: 20 });
     pb::Report {
         title: "KPIs".to_owned(),
         since_ms: 0,
@@ -250,7 +250,7 @@ fn sample(label: &str) -> pb::Report {
             columns: vec![column("examined", ""), column("finds", "Finds per examination.")],
             rows: vec![
                 row("a", label, [Some(Content::Count(1240)), Some(rate)]),
-                row("b", "B", [Some(Content::Suppressed(true)), Some(few)]),
+                row("b", "B", [Some(Content::Suppressed(true)), Some(too_few)]),
                 row("c", "C", [Some(Content::Text(label.to_owned())), None]),
             ],
             chart: Some(pb::ReportChart {
@@ -269,7 +269,7 @@ mod tests {
     #[test]
     fn request_and_download_links_use_the_form_filters() {
         let form = draft(&[("since", "2.1.1970"), ("lanes", "1, 2"), ("compare_lanes", "3")]);
-        let Ok(parsed) = request(pb::ReportKind::Kpi, &form, 0) else {
+        let Ok(parsed) = build_request(pb::ReportKind::Kpi, &form, 0) else {
             panic!("the form is valid");
         };
         assert_eq!((parsed.since_ms, parsed.until_ms), (Some(86_400_000), None));
@@ -284,7 +284,7 @@ mod tests {
     #[test]
     fn named_period_is_open_ended_and_appears_in_download_links() {
         let form = draft(&[("period", "today")]);
-        let parsed = request(pb::ReportKind::Fairness, &form, 90_000_000).ok().unwrap();
+        let parsed = build_request(pb::ReportKind::Fairness, &form, 90_000_000).ok().unwrap();
         assert_eq!((parsed.since_ms, parsed.until_ms), (Some(86_400_000), None));
         let links = download_links("fairness", &form).into_string();
         assert!(links.contains("?period=today&amp;format=html"), "{links}");
@@ -292,7 +292,7 @@ mod tests {
 
     #[test]
     fn an_unknown_format_or_a_bad_horizon_is_refused() {
-        assert!(download(&sample("A"), "kpi", "pdf").is_err());
-        assert!(request(pb::ReportKind::Forecast, &draft(&[("shifts", "0")]), 0).is_err());
+        assert!(download(&sample_report("A"), "kpi", "pdf").is_err());
+        assert!(build_request(pb::ReportKind::Forecast, &draft(&[("shifts", "0")]), 0).is_err());
     }
 }

@@ -13,10 +13,10 @@ use portcullis_proto::v1::rollout_service_client::RolloutServiceClient;
 
 use crate::Backend;
 use crate::api_client::ApiClient;
-use crate::controls::{Draft, FormError, READ_AFTER_WRITE, forbidden, notice, redirect_with_outcome};
+use crate::controls::{FormDraft, FormError, READ_AFTER_WRITE, forbidden, notice, redirect_with_outcome};
+use crate::formatting::hex;
 use crate::frame::{Frame, View, load_error_page};
 use crate::language::say;
-use crate::words::hex;
 
 const PAGE_PATH: &str = "/rollout";
 
@@ -25,7 +25,7 @@ pub(crate) fn routes() -> Router<Backend> {
 }
 
 async fn page(api: ApiClient, frame: Frame, Query(query): Query<Vec<(String, String)>>) -> Response {
-    show(&api, &frame, &Draft::new(query)).await
+    show(&api, &frame, &FormDraft::new(query)).await
 }
 
 async fn fetch_state(api: &ApiClient) -> Result<pb::GetRolloutResponse, tonic::Status> {
@@ -39,20 +39,20 @@ async fn fetch_state(api: &ApiClient) -> Result<pb::GetRolloutResponse, tonic::S
 }
 
 async fn submit(api: ApiClient, frame: Frame, Form(fields): Form<Vec<(String, String)>>) -> Response {
-    let mut draft = Draft::new(fields);
+    let mut draft = FormDraft::new(fields);
     match apply_form(&api, &frame, &draft).await {
         Ok(confirmation) => redirect_with_outcome(PAGE_PATH, confirmation),
         Err(problem) => {
-            draft.problem = Some(problem);
-            draft.respond(show(&api, &frame, &draft).await)
+            draft.error = Some(problem);
+            draft.with_error_status(show(&api, &frame, &draft).await)
         }
     }
 }
 
 /// Executes the submitted action. Returns the `done` value that selects the confirmation message.
-async fn apply_form(api: &ApiClient, frame: &Frame, draft: &Draft) -> Result<&'static str, FormError> {
+async fn apply_form(api: &ApiClient, frame: &Frame, draft: &FormDraft) -> Result<&'static str, FormError> {
     let mut client = RolloutServiceClient::new(api.clone());
-    let (context, reason) = (draft.context(frame), draft.get("reason").to_owned());
+    let (context, reason) = (draft.request_context(frame), draft.get("reason").to_owned());
     let state = fetch_state(api).await?;
     let matches_form = |digest: &[u8]| hex(digest) == draft.get("policy");
     let outdated = || FormError::Input(say!("rollout-outdated"));
@@ -106,16 +106,16 @@ async fn apply_form(api: &ApiClient, frame: &Frame, draft: &Draft) -> Result<&'s
     Ok("started")
 }
 
-async fn show(api: &ApiClient, frame: &Frame, draft: &Draft) -> Response {
+async fn show(api: &ApiClient, frame: &Frame, draft: &FormDraft) -> Response {
     let title = say!("rollout-title");
-    if !frame.may("RolloutService/GetRollout") {
+    if !frame.may_call("RolloutService/GetRollout") {
         return forbidden(frame, View::Rollout, &title);
     }
     let state = match fetch_state(api).await {
         Ok(state) => state,
         Err(status) => return load_error_page(&status),
     };
-    let warnings = match Box::pin(candidates::share_warnings(api, frame, &state)).await {
+    let warnings = match Box::pin(candidates::second_read_share_warnings(api, frame, &state)).await {
         Ok(warnings) => warnings,
         Err(status) => return load_error_page(&status),
     };
@@ -130,7 +130,7 @@ async fn show(api: &ApiClient, frame: &Frame, draft: &Draft) -> Response {
     let lanes: Vec<_> = state.observe_only_lanes.iter().map(u32::to_string).collect();
     let content = html! {
         (notice(confirmation))
-        @if let Some(problem) = &draft.problem { (problem.show()) }
+        @if let Some(problem) = &draft.error { (problem.render()) }
         h1 { (title) }
         p.gist.typed { (run::summary(&state)) }
         @if !lanes.is_empty() { p.soon { (say!("rollout-observe-only", lanes = lanes.join(", "))) } }

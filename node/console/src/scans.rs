@@ -12,10 +12,10 @@ use portcullis_proto::v1::scan_file::Kind;
 use tonic::Code;
 
 use crate::api_client::ApiClient;
-use crate::controls::{Draft, forbidden, form_page, redirect_with_outcome};
+use crate::controls::{FormDraft, forbidden, form_page, redirect_with_outcome};
+use crate::formatting::{container_number, full_timestamp, hex, tier_badge};
 use crate::frame::{Frame, View, load_error_page, refusal_page, status_message};
 use crate::language::{say, translate_code};
-use crate::words::{container, full_timestamp, hex, tier};
 use crate::{Backend, evidence, viewer};
 
 const IDENTIFY_METHOD: &str = "ScanService/IdentifyScan";
@@ -37,19 +37,19 @@ async fn file(api: ApiClient, Path((inspection, pass, file)): Path<(u64, u32, u3
         })
         .await
     {
-        Ok(found) => {
-            let found = found.into_inner();
-            let disposition = if found.media_type.starts_with("image/") {
+        Ok(response) => {
+            let response = response.into_inner();
+            let disposition = if response.media_type.starts_with("image/") {
                 "inline"
             } else {
                 "attachment"
             };
             (
                 [
-                    (CONTENT_TYPE, found.media_type),
+                    (CONTENT_TYPE, response.media_type),
                     (CONTENT_DISPOSITION, disposition.to_owned()),
                 ],
-                found.content,
+                response.content,
             )
                 .into_response()
         }
@@ -71,14 +71,14 @@ async fn identify(
     Path(inspection): Path<u64>,
     Form(fields): Form<Vec<(String, String)>>,
 ) -> Response {
-    let (mut draft, title) = (Draft::new(fields), say!("scan-identify"));
-    if !frame.may(IDENTIFY_METHOD) {
+    let (mut draft, title) = (FormDraft::new(fields), say!("scan-identify"));
+    if !frame.may_call(IDENTIFY_METHOD) {
         return forbidden(&frame, View::Queue, &title);
     }
     let scan = draft.get("scan").to_owned();
     let byte = |offset: usize| u8::from_str_radix(scan.get(offset..offset + 2)?, 16).ok();
     let request = pb::IdentifyScanRequest {
-        context: draft.context(&frame),
+        context: draft.request_context(&frame),
         inspection,
         scan: (0..scan.len())
             .step_by(2)
@@ -88,18 +88,18 @@ async fn identify(
     };
     match api.scans().identify_scan(request).await {
         Ok(moved) => return redirect_with_outcome(&format!("/case/{}", moved.get_ref().inspection), "identified"),
-        Err(status) => draft.problem = Some(status.into()),
+        Err(status) => draft.error = Some(status.into()),
     }
     let content = html! {
         (form(&frame, inspection, &scan, &draft)) p.gap { a href=(format!("/case/{inspection}")) { (say!("exams-open-case")) } }
     };
-    draft.respond(form_page(&frame, View::Queue, &title, &content))
+    draft.with_error_status(form_page(&frame, View::Queue, &title, &content))
 }
 
-fn form(frame: &Frame, inspection: u64, scan: &str, draft: &Draft) -> Markup {
+fn form(frame: &Frame, inspection: u64, scan: &str, draft: &FormDraft) -> Markup {
     html! {
         form.stacked.noprint method="post" action=(format!("/case/{inspection}/identify")) {
-            (draft.preamble())
+            (draft.error_and_request_id())
             input type="hidden" name="scan" value=(scan);
             label {
                 span { (say!("scan-right-container")) }
@@ -117,7 +117,7 @@ pub(crate) async fn section(api: &ApiClient, frame: &Frame, case: &pb::Inspectio
         return Markup::default();
     }
     let mut response = Ok(pb::GetScanRecordsResponse::default());
-    if frame.may("ScanService/GetScanRecords") {
+    if frame.may_call("ScanService/GetScanRecords") {
         let request = pb::GetScanRecordsRequest {
             inspection: case.number,
             ..Default::default()
@@ -134,8 +134,8 @@ pub(crate) async fn section(api: &ApiClient, frame: &Frame, case: &pb::Inspectio
         case.stage(),
         pb::Stage::Departed | pb::Stage::Withdrawn | pb::Stage::Closed
     );
-    let may_identify = is_open && frame.may(IDENTIFY_METHOD) && frame.decides_at(&case.terminal);
-    let displayed_passes = Vec::from_iter(viewer::headline_evidence(case).map(|one| one.pass));
+    let may_identify = is_open && frame.may_call(IDENTIFY_METHOD) && frame.is_officer_at(&case.terminal);
+    let displayed_passes = Vec::from_iter(viewer::headline_evidence(case).map(|item| item.pass));
     let others = viewer::other_images(case, &displayed_passes);
     html! {
         section.rule #scans {
@@ -143,15 +143,15 @@ pub(crate) async fn section(api: &ApiClient, frame: &Frame, case: &pb::Inspectio
             @if let Some(load_error) = &load_error { p role="alert" { (load_error) } }
             (candidates(&response.candidates))
             @for (index, scan) in case.scans.iter().enumerate() {
-                h3.gap { (full_timestamp(scan.captured_at_ms)) ", " (source(scan)) }
-                (facts(case, scan, response.records.get(index)))
+                h3.gap { (full_timestamp(scan.captured_at_ms)) ", " (source_label(scan)) }
+                (scan_details(case, scan, response.records.get(index)))
                 @for image in others.iter().filter(|image| image.evidence.pass == scan.pass) {
                     (viewer::figure(api, case, image, &[], viewer::Tools::None).await)
                 }
-                @if !displayed_passes.contains(&scan.pass) { @for one in viewer::scan_evidence(case, scan) { (evidence::findings(&one.findings)) } }
+                @if !displayed_passes.contains(&scan.pass) { @for item in viewer::scan_evidence(case, scan) { (evidence::findings(&item.findings)) } }
                 @if may_identify && scan.lane.is_none() && !matches!(scan.flaw.as_str(), "detached" | "nearby" | "candidate") {
-                    details.more.noprint open[crate::gate::has(case, "identity")] {
-                        summary { (say!("scan-identify")) } (form(frame, case.number, &hex(&scan.id), &Draft::new(Vec::new())))
+                    details.more.noprint open[crate::gate::has_condition(case, "identity")] {
+                        summary { (say!("scan-identify")) } (form(frame, case.number, &hex(&scan.id), &FormDraft::new(Vec::new())))
                     }
                 }
             }
@@ -163,12 +163,12 @@ pub(crate) async fn section(api: &ApiClient, frame: &Frame, case: &pb::Inspectio
     }
 }
 
-fn source(scan: &pb::Scan) -> String {
+fn source_label(scan: &pb::Scan) -> String {
     match (scan.lane, scan.signed_by_gateway) {
         _ if !scan.uploaded_by.is_empty() => say!(
             "upload-scan-source",
             scanner = &scan.scanner,
-            name = crate::words::person(&scan.uploaded_by)
+            name = crate::formatting::person_name(&scan.uploaded_by)
         ),
         (Some(lane), _) => say!("scan-by-lane", lane = lane),
         (None, true) => say!("scan-signed", scanner = &scan.scanner),
@@ -176,29 +176,29 @@ fn source(scan: &pb::Scan) -> String {
     }
 }
 
-fn candidates(all: &[pb::get_scan_records_response::Candidate]) -> Markup {
+fn candidates(items: &[pb::get_scan_records_response::Candidate]) -> Markup {
     html! {
-        @if !all.is_empty() {
+        @if !items.is_empty() {
             p { b { (say!("scan-candidates")) } }
             ul.notes {
-                @for item in all {
+                @for item in items {
                     li {
-                        a href=(format!("/case/{}", item.inspection)) { (container(&item.equipment_id)) } " "
+                        a href=(format!("/case/{}", item.inspection)) { (container_number(&item.equipment_id)) } " "
                         span.m { @match item.differences { _ if item.nearby => (say!("scan-nearby")), Some(0) => (say!("scan-mentioned")), Some(count) => (say!("scan-differs", count = count)), None => (say!("scan-awaited")) } }
                     }
                 }
             }
         }
-        datalist #candidates { @for item in all { option value=(item.equipment_id) {} } }
+        datalist #candidates { @for item in items { option value=(item.equipment_id) {} } }
     }
 }
 
-fn facts(case: &pb::Inspection, scan: &pb::Scan, record: Option<&pb::ScanRecord>) -> Markup {
-    let address = |file: usize| format!("/case/{}/scans/{}/{file}", case.number, scan.pass);
+fn scan_details(case: &pb::Inspection, scan: &pb::Scan, record: Option<&pb::ScanRecord>) -> Markup {
+    let file_url = |file: usize| format!("/case/{}/scans/{}/{file}", case.number, scan.pass);
     let files = Vec::from_iter(
         record
             .iter()
-            .flat_map(|one| &one.files)
+            .flat_map(|item| &item.files)
             .enumerate()
             .filter(|(_, file)| file.stored),
     );
@@ -206,7 +206,7 @@ fn facts(case: &pb::Inspection, scan: &pb::Scan, record: Option<&pb::ScanRecord>
     let (failed, others): (Vec<_>, Vec<_>) = scan
         .findings
         .iter()
-        .partition(|one| one.code == "RECOGNITION_INCOMPLETE");
+        .partition(|item| item.code == "RECOGNITION_INCOMPLETE");
     let noted = others.into_iter().map(|finding| pb::NotedFinding {
         sample: 0,
         finding: Some(finding.clone()),
@@ -218,11 +218,11 @@ fn facts(case: &pb::Inspection, scan: &pb::Scan, record: Option<&pb::ScanRecord>
                 dt { (say!("scan-result")) }
                 dd {
                     @if scan.inconclusive { b { (say!("scan-inconclusive")) } }
-                    @else if verdict == pb::Tier::Release { (say!("scan-clean")) } @else { (tier(verdict)) }
+                    @else if verdict == pb::Tier::Release { (say!("scan-clean")) } @else { (tier_badge(verdict)) }
                 }
             }
             @if !failed.is_empty() {
-                dt { (say!("scan-vendor-failed")) } dd.typed { (Vec::from_iter(failed.iter().map(|one| one.detail.as_str())).join(", ")) }
+                dt { (say!("scan-vendor-failed")) } dd.typed { (Vec::from_iter(failed.iter().map(|item| item.detail.as_str())).join(", ")) }
             }
             @if !scan.flaw.is_empty() {
                 dt { @if matches!(scan.flaw.as_str(), "nearby" | "candidate") { (say!("scan-attribution")) } @else { (say!("scan-does-not-count")) } }
@@ -241,18 +241,18 @@ fn facts(case: &pb::Inspection, scan: &pb::Scan, record: Option<&pb::ScanRecord>
                 dt { (say!("scan-files")) }
                 dd {
                     @for (index, file) in files.iter().filter(|(_, file)| file.kind() != Kind::Photo) {
-                        a href=(address(*index)) download=(file.name) { @if file.name.is_empty() { (index + 1) } @else { (file.name) } } " "
+                        a href=(file_url(*index)) download=(file.name) { @if file.name.is_empty() { (index + 1) } @else { (file.name) } } " "
                     }
                 }
             }
         }
         (evidence::findings(&Vec::from_iter(noted)))
         @if !photos.is_empty() {
-            details.more open[crate::gate::has(case, "identity")] {
+            details.more open[crate::gate::has_condition(case, "identity")] {
                 summary { (say!("scan-photos", count = photos.len())) }
                 ul.photos {
                     @for (number, (index, _)) in (1_u32..).zip(photos) {
-                        li { a href=(address(*index)) { img src=(address(*index)) loading="lazy" alt=(say!("photo-number", number = number)); } }
+                        li { a href=(file_url(*index)) { img src=(file_url(*index)) loading="lazy" alt=(say!("photo-number", number = number)); } }
                     }
                 }
             }
@@ -279,7 +279,7 @@ mod tests {
             }],
             ..Default::default()
         };
-        let page = facts(&pb::Inspection::default(), &scan, None).into_string();
+        let page = scan_details(&pb::Inspection::default(), &scan, None).into_string();
         assert!(
             page.contains("Inconclusive") && !page.contains("Nothing suspicious"),
             "{page}"

@@ -5,9 +5,11 @@ use maud::{Markup, html};
 use portcullis_proto::v1 as pb;
 use portcullis_proto::v1::reason::Reason;
 
+use crate::formatting::{
+    family_display_name, format_decibans, format_probability, modality_label, source_display_name, tier_badge,
+};
 use crate::language::{say, translate_code};
 use crate::verdict::{finding, reason_sentence};
-use crate::words::{decibels, family_named, format_probability, source, source_named, tier};
 
 /// The range of the common scale, in decibans.
 const SCALE_MIN: f64 = -44.0;
@@ -25,7 +27,7 @@ fn svg_x(milli_decibans: i32) -> String {
 }
 
 fn family_label(scores: &pb::FamilyExplanation) -> String {
-    family_named(scores.family(), &scores.custom_family)
+    family_display_name(scores.family(), &scores.custom_family)
 }
 
 /// Returns the verdict that the headline and explanation refer to: the leading scan's if there is such a scan,
@@ -57,8 +59,8 @@ fn is_from(term: &pb::Contribution, evidence: &pb::Evidence) -> bool {
 
 /// Returns whether `evidence` raised a score that reached a threshold (or any score, if none did), or has a finding
 /// that stops the container. Defaults to true if this cannot be determined.
-pub(crate) fn contributed(case: &pb::Inspection, evidence: &pb::Evidence) -> bool {
-    let (Some(explanation), Some(concluded)) = (&case.explanation, explained_verdict(case)) else {
+pub(crate) fn contributed_to_verdict(case: &pb::Inspection, evidence: &pb::Evidence) -> bool {
+    let (Some(explanation), Some(verdict)) = (&case.explanation, explained_verdict(case)) else {
         return true;
     };
     let is_flagged = |scores: &pb::FamilyExplanation| tier_reached(scores) != pb::Tier::Release;
@@ -72,9 +74,9 @@ pub(crate) fn contributed(case: &pb::Inspection, evidence: &pb::Evidence) -> boo
         evidence
             .findings
             .iter()
-            .any(|one| one.finding.as_ref().is_some_and(|one| one.code == *code))
+            .any(|item| item.finding.as_ref().is_some_and(|item| item.code == *code))
     };
-    let mut reasons = concluded.reasons.iter();
+    let mut reasons = verdict.reasons.iter();
     let is_scored = explanation
         .families
         .iter()
@@ -82,19 +84,19 @@ pub(crate) fn contributed(case: &pb::Inspection, evidence: &pb::Evidence) -> boo
         .any(|term| is_from(term, evidence));
     !is_scored
         || terms.any(|term| is_from(term, evidence) && term.adds_milli_decibans > 0)
-        || reasons.any(|one| matches!(&one.reason, Some(Reason::Found(code)) if has_finding(code)))
+        || reasons.any(|item| matches!(&item.reason, Some(Reason::Found(code)) if has_finding(code)))
 }
 
 /// Renders the number of marked regions. "No anomalies" is shown only if the image covers the whole load.
-pub(crate) fn anomalies(case: &pb::Inspection, image: &pb::Evidence, count: usize) -> Markup {
+pub(crate) fn anomaly_count_label(case: &pb::Inspection, image: &pb::Evidence, count: usize) -> Markup {
     let unreadable = case
         .image_reviews
         .iter()
-        .filter(|one| one.outcome() == pb::ImageVerdict::Unreadable);
+        .filter(|item| item.outcome() == pb::ImageVerdict::Unreadable);
     let mut unreadable = unreadable
-        .flat_map(|one| &one.evidence)
+        .flat_map(|item| &item.evidence)
         .filter_map(|index| case.evidence.get(*index as usize));
-    let ability = match unreadable.any(|one| one.digest == image.digest) {
+    let ability = match unreadable.any(|item| item.digest == image.digest) {
         true => pb::Ability::Shielded,
         false => image.total.as_ref().map(pb::EvidenceStep::ability).unwrap_or_default(),
     };
@@ -119,7 +121,7 @@ pub(crate) fn contribution_label(case: &pb::Inspection, evidence: &pb::Evidence)
     };
     html! {
         span.s.m {
-            @let cause = limit_cause(evidence).map(|one| translate_code("finding", &one.code, "").unwrap_or_else(|| one.meaning.clone()));
+            @let cause = limitation_cause(evidence).map(|limitation| translate_code("finding", &limitation.code, "").unwrap_or_else(|| limitation.meaning.clone()));
             @match term.ability() {
                 pb::Ability::Shielded => { b { (say!("source-inconclusive")) } " " (cause.unwrap_or_default()) " " },
                 pb::Ability::Degraded => { b { (say!("source-incomplete")) } " " (cause.unwrap_or_default()) " " },
@@ -138,24 +140,24 @@ pub(crate) fn contribution_label(case: &pb::Inspection, evidence: &pb::Evidence)
 
 /// Renders the conclusion's score breakdown, collapsed unless `open` is set.
 pub(crate) fn breakdown(case: &pb::Inspection, open: bool) -> Markup {
-    let (Some(concluded), Some(explanation)) = (explained_verdict(case), &case.explanation) else {
+    let (Some(verdict), Some(explanation)) = (explained_verdict(case), &case.explanation) else {
         return Markup::default();
     };
     let expanded = headline_family(case).or(explanation.families.first());
-    let limits = limits_of_evidence(case, explanation);
+    let limitations = evidence_limitations(case, explanation);
     html! {
         @if let Some(caveat) = simulation_caveat(case) { p.s.m { (caveat) } }
         details.rule.fold #why open[open] {
             summary { h2 { (say!("score-breakdown")) } span.s.m { (say!("ten-decibels-mean")) } }
             div.two {
-                div { @for one in &explanation.families { (waterfall(one, Some(one) == expanded)) } }
+                div { @for item in &explanation.families { (waterfall(item, Some(item) == expanded)) } }
                 div {
                     h3 { (say!("all-reasons")) }
-                    ul.notes.s { @for one in &concluded.reasons { li { (tier(one.tier())) br; (reason(case, one)) } } }
-                    @if let Some(look) = &case.second_look { p.s { (say!("rescan", source = source(look.with()))) } }
-                    @if !limits.is_empty() {
+                    ul.notes.s { @for item in &verdict.reasons { li { (tier_badge(item.tier())) br; (reason(case, item)) } } }
+                    @if let Some(rescan) = &case.second_look { p.s { (say!("rescan", source = modality_label(rescan.with()))) } }
+                    @if !limitations.is_empty() {
                         h3.gap { (say!("what-was-unseen")) }
-                        ul.notes.s { @for one in &limits { li { (one) } } }
+                        ul.notes.s { @for item in &limitations { li { (item) } } }
                     }
                 }
             }
@@ -164,8 +166,12 @@ pub(crate) fn breakdown(case: &pb::Inspection, open: bool) -> Markup {
 }
 
 fn simulation_caveat(case: &pb::Inspection) -> Option<String> {
-    let simulated_image_model = case.simulated_models().any(|one| one != pb::Modality::Manifest);
-    let simulated_manifest_model = case.simulated_models().any(|one| one == pb::Modality::Manifest);
+    let simulated_image_model = case
+        .simulated_models()
+        .any(|modality| modality != pb::Modality::Manifest);
+    let simulated_manifest_model = case
+        .simulated_models()
+        .any(|modality| modality == pb::Modality::Manifest);
     match (simulated_image_model, simulated_manifest_model) {
         (true, true) => Some(say!("simulated-models")),
         (true, false) => Some(say!("simulated-image-model")),
@@ -186,15 +192,15 @@ fn reason(case: &pb::Inspection, reason: &pb::Reason) -> String {
     let decisive = scores
         .contributions
         .iter()
-        .filter(|one| one.adds_milli_decibans > margin);
+        .filter(|term| term.adds_milli_decibans > margin);
     let decisive: Vec<_> = decisive
-        .map(|one| source_named(one.modality(), &one.sensor_kind))
+        .map(|term| source_display_name(term.modality(), &term.sensor_kind))
         .collect();
     let summary = say!(
         "past-threshold",
         family = family_label(scores),
         chance = format_probability(scores.probability_ppm),
-        decibels = decibels(margin, false)
+        decibels = format_decibans(margin, false)
     );
     match decisive.is_empty() {
         true => summary,
@@ -203,31 +209,32 @@ fn reason(case: &pb::Inspection, reason: &pb::Reason) -> String {
 }
 
 /// Lists the inconclusive or incomplete sources, with the cause if a finding gives one.
-fn limits_of_evidence(case: &pb::Inspection, explanation: &pb::Explanation) -> Vec<Markup> {
-    let limit = |view: &pb::SourceView| {
-        let source = source_named(view.modality(), &view.sensor_kind);
+fn evidence_limitations(case: &pb::Inspection, explanation: &pb::Explanation) -> Vec<Markup> {
+    let describe_limitation = |view: &pb::SourceView| {
+        let source = source_display_name(view.modality(), &view.sensor_kind);
         let description = match view.ability() {
             pb::Ability::Shielded if view.modality() == pb::Modality::Custom => say!("gave-no-result", source = source),
             pb::Ability::Shielded => say!("could-not-see", source = source),
             pb::Ability::Degraded => say!("saw-in-part", source = source),
             _ => return None,
         };
-        let matches_view = |one: &&pb::Evidence| one.modality == view.modality && one.sensor_kind == view.sensor_kind;
-        let cause = case.evidence.iter().rfind(matches_view).and_then(limit_cause);
+        let matches_view =
+            |evidence: &&pb::Evidence| evidence.modality == view.modality && evidence.sensor_kind == view.sensor_kind;
+        let cause = case.evidence.iter().rfind(matches_view).and_then(limitation_cause);
         Some(html! { (description) @if let Some(cause) = cause { " " (finding(cause)) } })
     };
-    explanation.sources.iter().filter_map(limit).collect()
+    explanation.sources.iter().filter_map(describe_limitation).collect()
 }
 
 /// Returns the finding that explains why a source was inconclusive or incomplete.
-fn limit_cause(evidence: &pb::Evidence) -> Option<&pb::Finding> {
+fn limitation_cause(evidence: &pb::Evidence) -> Option<&pb::Finding> {
     let mut findings = evidence.findings.iter().filter_map(|noted| noted.finding.as_ref());
     let routine = ["CONTAINER_LOCATED", "LOAD_SIGNATURE"];
-    let is_limit = |one: &&pb::Finding| !one.about_container && !routine.contains(&one.code.as_str());
+    let is_limitation = |item: &&pb::Finding| !item.about_container && !routine.contains(&item.code.as_str());
     findings
         .clone()
-        .find(|one| one.code == "NOT_PENETRATED")
-        .or_else(|| findings.find(is_limit))
+        .find(|item| item.code == "NOT_PENETRATED")
+        .or_else(|| findings.find(is_limitation))
 }
 
 fn tier_reached(scores: &pb::FamilyExplanation) -> pb::Tier {
@@ -238,48 +245,48 @@ fn tier_reached(scores: &pb::FamilyExplanation) -> pb::Tier {
     }
 }
 
-fn waterfall(sum: &pb::FamilyExplanation, open: bool) -> Markup {
-    let tier_reached = tier_reached(sum);
+fn waterfall(scores: &pb::FamilyExplanation, open: bool) -> Markup {
+    let tier_reached = tier_reached(scores);
     let dot = if tier_reached == pb::Tier::Release { "f1" } else { "fx" };
-    let neutral_sources: Vec<_> = sum
+    let neutral_sources: Vec<_> = scores
         .contributions
         .iter()
-        .filter(|one| one.adds_milli_decibans == 0)
-        .map(|one| source_named(one.modality(), &one.sensor_kind))
+        .filter(|term| term.adds_milli_decibans == 0)
+        .map(|term| source_display_name(term.modality(), &term.sensor_kind))
         .collect();
     // Contributions that raise the score come first, those that lower it last.
-    let mut terms: Vec<_> = sum
+    let mut terms: Vec<_> = scores
         .contributions
         .iter()
-        .filter(|one| one.adds_milli_decibans != 0)
+        .filter(|term| term.adds_milli_decibans != 0)
         .collect();
-    terms.sort_by_key(|one| -one.adds_milli_decibans);
-    let mut running_total = sum.prior_milli_decibans;
+    terms.sort_by_key(|term| -term.adds_milli_decibans);
+    let mut running_total = scores.prior_milli_decibans;
     let steps: Vec<_> = terms
         .iter()
-        .map(|one| {
+        .map(|term| {
             let before = running_total;
-            running_total += one.adds_milli_decibans;
+            running_total += term.adds_milli_decibans;
             (
-                source_named(one.modality(), &one.sensor_kind),
-                one.adds_milli_decibans,
+                source_display_name(term.modality(), &term.sensor_kind),
+                term.adds_milli_decibans,
                 before,
                 running_total,
             )
         })
         .collect();
-    let gap = sum.score_milli_decibans - sum.exam_milli_decibans;
+    let gap = scores.score_milli_decibans - scores.exam_milli_decibans;
     html! {
         details.fam open[open] {
             summary {
-                span { (family_label(sum)) }
-                span.r.s.m.nw { (decibels(sum.score_milli_decibans, true)) "\u{2002}" }
-                span.vh { (tier(tier_reached)) ", " (format_probability(sum.probability_ppm)) }
+                span { (family_label(scores)) }
+                span.r.s.m.nw { (format_decibans(scores.score_milli_decibans, true)) "\u{2002}" }
+                span.vh { (tier_badge(tier_reached)) ", " (format_probability(scores.probability_ppm)) }
                 svg height="28" aria-hidden="true" {
                     line class="k0" x1="0" x2="100%" y1="14" y2="14" {}
-                    line class="k3" x1=(svg_x(sum.review_milli_decibans)) x2=(svg_x(sum.review_milli_decibans)) y1="7" y2="21" {}
-                    line class="k1" x1=(svg_x(sum.exam_milli_decibans)) x2=(svg_x(sum.exam_milli_decibans)) y1="7" y2="21" {}
-                    circle class=(dot) cx=(svg_x(sum.score_milli_decibans)) cy="14" r="5" {}
+                    line class="k3" x1=(svg_x(scores.review_milli_decibans)) x2=(svg_x(scores.review_milli_decibans)) y1="7" y2="21" {}
+                    line class="k1" x1=(svg_x(scores.exam_milli_decibans)) x2=(svg_x(scores.exam_milli_decibans)) y1="7" y2="21" {}
+                    circle class=(dot) cx=(svg_x(scores.score_milli_decibans)) cy="14" r="5" {}
                 }
             }
             table.sum {
@@ -288,26 +295,26 @@ fn waterfall(sum: &pb::FamilyExplanation, open: bool) -> Markup {
                     td.r.s.m { (say!("score-unit")) }
                     td.t {
                         svg height="30" {
-                            @if sum.review_milli_decibans != sum.exam_milli_decibans {
-                                text x=(svg_x(sum.review_milli_decibans)) dx="-6" y="12" text-anchor="end" { (say!("review-from", decibels = decibels(sum.review_milli_decibans, false))) }
+                            @if scores.review_milli_decibans != scores.exam_milli_decibans {
+                                text x=(svg_x(scores.review_milli_decibans)) dx="-6" y="12" text-anchor="end" { (say!("review-from", decibels = format_decibans(scores.review_milli_decibans, false))) }
                             }
-                            text class="i" x=(svg_x(sum.exam_milli_decibans)) dx="6" y="12" { (say!("exam-begins", decibels = decibels(sum.exam_milli_decibans, false))) }
-                            (threshold_lines(sum, 17))
+                            text class="i" x=(svg_x(scores.exam_milli_decibans)) dx="6" y="12" { (say!("exam-begins", decibels = format_decibans(scores.exam_milli_decibans, false))) }
+                            (threshold_lines(scores, 17))
                         }
                     }
                 }
                 tr {
                     th scope="row" { (say!("before-anything")) }
-                    td.r { (decibels(sum.prior_milli_decibans, true)) }
-                    td.t { svg height="24" { (threshold_lines(sum, 0)) rect class="f2" x="0" y="9" width=(svg_x(sum.prior_milli_decibans)) height="6" {} } }
+                    td.r { (format_decibans(scores.prior_milli_decibans, true)) }
+                    td.t { svg height="24" { (threshold_lines(scores, 0)) rect class="f2" x="0" y="9" width=(svg_x(scores.prior_milli_decibans)) height="6" {} } }
                 }
                 @for (source, delta, before, after) in &steps {
                     tr {
                         th scope="row" { (source) }
-                        td.r { (decibels(*delta, true)) }
+                        td.r { (format_decibans(*delta, true)) }
                         td.t {
                             svg height="24" {
-                                (threshold_lines(sum, 0))
+                                (threshold_lines(scores, 0))
                                 line class="k1" x1=(svg_x(*before)) x2=(svg_x(*before)) y1="0" y2="8" {}
                                 rect class=(if *delta > 0 { "f3" } else { "f2" }) x=(svg_x(*before.min(after))) y="8"
                                     width=(format!("{:.2}%", (scale_position(*after) - scale_position(*before)).abs())) height="8" {}
@@ -318,11 +325,11 @@ fn waterfall(sum: &pb::FamilyExplanation, open: bool) -> Markup {
                 }
                 tr.eq {
                     th scope="row" { (say!("sum")) }
-                    td.r { (decibels(sum.score_milli_decibans, true)) }
+                    td.r { (format_decibans(scores.score_milli_decibans, true)) }
                     td.t {
                         svg height="24" {
-                            (threshold_lines(sum, 0))
-                            @let (from, to) = (scale_position(sum.exam_milli_decibans.min(sum.score_milli_decibans)), scale_position(sum.exam_milli_decibans.max(sum.score_milli_decibans)));
+                            (threshold_lines(scores, 0))
+                            @let (from, to) = (scale_position(scores.exam_milli_decibans.min(scores.score_milli_decibans)), scale_position(scores.exam_milli_decibans.max(scores.score_milli_decibans)));
                             rect class=(if gap >= 0 { "fx" } else { "f0" }) x=(format!("{from:.2}%")) y="4" width=(format!("{:.2}%", to - from)) height="16" {}
                             // The label goes inside the bar if it fits, else on the side that has room.
                             @let (class, x, anchor, gap_px) = match (to - from > 36.0, to < 64.0) {
@@ -331,8 +338,8 @@ fn waterfall(sum: &pb::FamilyExplanation, open: bool) -> Markup {
                                 (false, false) => ("i", from, "end", -6),
                             };
                             text class=(class) x=(format!("{x:.2}%")) dx=(gap_px) y="16" text-anchor=(anchor) {
-                                @if gap >= 0 { (say!("past-exam", decibels = decibels(gap, false))) }
-                                @else { (say!("below-exam", decibels = decibels(-gap, false))) }
+                                @if gap >= 0 { (say!("past-exam", decibels = format_decibans(gap, false))) }
+                                @else { (say!("below-exam", decibels = format_decibans(-gap, false))) }
                             }
                         }
                     }
@@ -421,7 +428,7 @@ mod tests {
                 ..Default::default()
             };
             assert!(
-                anomalies(&pb::Inspection::default(), &image, 0)
+                anomaly_count_label(&pb::Inspection::default(), &image, 0)
                     .into_string()
                     .contains(expected),
                 "{expected}"

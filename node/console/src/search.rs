@@ -13,16 +13,18 @@ use portcullis_proto::v1::get_inspection_request::Target;
 use portcullis_proto::v1::search_service_client::SearchServiceClient;
 use tonic::{Code, Status};
 
-use self::query::{DIRECTIONS, FILTERS, MAX_NAME_BYTES, OUTCOMES, Plan, Scope, TIERS};
+use self::query::{DIRECTIONS, FILTERS, MAX_NAME_BYTES, OUTCOMES, Scope, SearchPlan, TIERS};
 use crate::Backend;
 use crate::api_client::ApiClient;
-use crate::controls::{Draft, FormError, VESSEL_CALL_PATH, bill_page_url, case_link, forbidden, url_with_query};
+use crate::controls::{FormDraft, FormError, VESSEL_CALL_PATH, bill_page_url, case_link, forbidden, url_with_query};
+use crate::formatting::{
+    container_number, direction_label, stage_description, tier_badge, time_element, vessel_call_name,
+};
 use crate::frame::{Frame, View};
+use crate::input_format::short_date;
 use crate::language::say;
-use crate::typed::short_date;
-use crate::words::{call_name, container, direction, stage, tier, time_element};
 
-pub(crate) use traders::trader_address;
+pub(crate) use traders::trader_url;
 
 pub(crate) fn routes() -> Router<Backend> {
     Router::new()
@@ -32,34 +34,34 @@ pub(crate) fn routes() -> Router<Backend> {
 
 async fn page(api: ApiClient, frame: Frame, Query(query): Query<Vec<(String, String)>>) -> Response {
     let title = say!("lookup-title");
-    if !frame.may("SearchService/SearchInspections") && !frame.may(traders::SEARCH_METHOD) {
+    if !frame.may_call("SearchService/SearchInspections") && !frame.may_call(traders::SEARCH_METHOD) {
         return forbidden(&frame, View::Search, &title);
     }
-    let mut draft = Draft::new(query);
-    let found = Box::pin(find(&api, &frame, &draft)).await;
-    let found = found
-        .map_err(|problem| draft.problem = Some(problem))
-        .unwrap_or_default();
+    let mut draft = FormDraft::new(query);
+    let found = Box::pin(run_search(&api, &frame, &draft)).await;
+    let found = found.map_err(|problem| draft.error = Some(problem)).unwrap_or_default();
     let content = html! {
         h1 { (title) }
         (form(&frame, &draft))
         div #results {
-            @if let Some(problem) = &draft.problem { (problem.show()) }
+            @if let Some(problem) = &draft.error { (problem.render()) }
             (found)
         }
     };
-    draft.respond(frame.page(View::Search, &title, "", &content))
+    draft.with_error_status(frame.page(View::Search, &title, "", &content))
 }
 
-async fn find(api: &ApiClient, frame: &Frame, draft: &Draft) -> Result<Markup, FormError> {
-    let plan = Plan::from_form(draft)?;
+async fn run_search(api: &ApiClient, frame: &Frame, draft: &FormDraft) -> Result<Markup, FormError> {
+    let plan = SearchPlan::from_form(draft)?;
     let (mut groups, mut invalid_text_error) = (Vec::new(), None);
-    if frame.may("SearchService/SearchInspections") {
+    if frame.may_call("SearchService/SearchInspections") {
         if let Some(number) = plan.inspection {
-            groups.extend(inspection(api, number).await?);
+            groups.extend(find_by_case_number(api, number).await?);
         }
         for (scope, request) in &plan.searches {
-            if !frame.is_customs() && (request.found || matches!(scope, Scope::Find | Scope::Threat | Scope::Officer)) {
+            if !frame.has_customs_role()
+                && (request.found || matches!(scope, Scope::Find | Scope::Threat | Scope::Officer))
+            {
                 match request.found || !draft.get("in").is_empty() {
                     true => return Err(FormError::Input(say!("input-not-your-role"))),
                     false => continue,
@@ -67,7 +69,7 @@ async fn find(api: &ApiClient, frame: &Frame, draft: &Draft) -> Result<Markup, F
             }
             let mut client = SearchServiceClient::new(api.clone());
             match client.search_inspections(request.clone()).await {
-                Ok(page) => groups.extend(group(draft, *scope, &plan.text, page.get_ref())),
+                Ok(page) => groups.extend(result_group(draft, *scope, &plan.text, page.get_ref())),
                 // Text that cannot be a description of goods may still be a trader's name.
                 Err(status)
                     if status.code() == Code::InvalidArgument
@@ -84,23 +86,23 @@ async fn find(api: &ApiClient, frame: &Frame, draft: &Draft) -> Result<Markup, F
     }
     if plan.may_be_bill_or_vessel(draft) && frame.status.cluster_version >= 4 {
         let found = bill_and_vessel_links(api, frame, &plan.text).await;
-        groups.extend(found.unwrap_or_else(|status| Some(FormError::Node(status).show())));
+        groups.extend(found.unwrap_or_else(|status| Some(FormError::Node(status).render())));
     }
-    if plan.include_traders && frame.may(traders::SEARCH_METHOD) {
+    if plan.include_traders && frame.may_call(traders::SEARCH_METHOD) {
         // Still show the other results if the personal data store is unavailable.
-        let found = traders::group(api, &plan.text, plan.filtered).await;
-        groups.extend(found.unwrap_or_else(|status| Some(FormError::Node(status).show())));
+        let found = traders::result_group(api, &plan.text, plan.filtered).await;
+        groups.extend(found.unwrap_or_else(|status| Some(FormError::Node(status).render())));
     }
     if let Some(status) = invalid_text_error.filter(|_| groups.is_empty()) {
         return Err(status.into());
     }
-    let may_hold = plan.is_container_number() && frame.may("TargetingService/PlaceHold");
+    let may_hold = plan.is_container_number() && frame.may_call("TargetingService/PlaceHold");
     Ok(html! {
         @if groups.is_empty() {
             p.gist { (say!("lookup-nothing")) }
-            p.m { (say!("lookup-hint")) @if !frame.may(traders::SEARCH_METHOD) { " " (say!("lookup-no-traders")) } }
+            p.m { (say!("lookup-hint")) @if !frame.may_call(traders::SEARCH_METHOD) { " " (say!("lookup-no-traders")) } }
         }
-        @for one in groups { (one) }
+        @for section in groups { (section) }
         @if may_hold { p.gap { a.btn href=(url_with_query("/targeting", &[("container", &plan.text)]) + "#hold") { (say!("lookup-hold")) } } }
     })
 }
@@ -108,7 +110,7 @@ async fn find(api: &ApiClient, frame: &Frame, draft: &Draft) -> Result<Markup, F
 /// Renders links to the bill of lading and vessel calls that match `text`. Returns `None` if nothing matches.
 async fn bill_and_vessel_links(api: &ApiClient, frame: &Frame, text: &str) -> Result<Option<Markup>, Status> {
     let mut links = Vec::new();
-    if frame.may("VisitService/GetBill") {
+    if frame.may_call("VisitService/GetBill") {
         let request = pb::GetBillRequest {
             bill: text.to_owned(),
             ..Default::default()
@@ -121,13 +123,13 @@ async fn bill_and_vessel_links(api: &ApiClient, frame: &Frame, text: &str) -> Re
             ));
         }
     }
-    if frame.may("VisitService/ListVesselCalls") {
+    if frame.may_call("VisitService/ListVesselCalls") {
         let request = pb::ListVesselCallsRequest {
             vessel: text.to_owned(),
             ..Default::default()
         };
         for item in api.visits().list_vessel_calls(request).await?.into_inner().calls {
-            let name = item.call.as_ref().map(call_name).unwrap_or_default();
+            let name = item.call.as_ref().map(vessel_call_name).unwrap_or_default();
             let page = url_with_query(VESSEL_CALL_PATH, &[("vessel", &item.id), ("terminal", &item.terminal)]);
             links.push((page, format!("{name}, {}", item.terminal)));
         }
@@ -142,7 +144,7 @@ async fn bill_and_vessel_links(api: &ApiClient, frame: &Frame, text: &str) -> Re
     }))
 }
 
-async fn inspection(api: &ApiClient, number: u64) -> Result<Option<Markup>, FormError> {
+async fn find_by_case_number(api: &ApiClient, number: u64) -> Result<Option<Markup>, FormError> {
     let request = pb::GetInspectionRequest {
         target: Some(Target::Inspection(number)),
         view: pb::InspectionView::Basic.into(),
@@ -157,8 +159,8 @@ async fn inspection(api: &ApiClient, number: u64) -> Result<Option<Markup>, Form
         section.rule {
             header { h2 { (say!("inspection")) " " (number) } }
             p.tags {
-                a.case-link href=(format!("/case/{number}")) { (container(&case.equipment_id)) }
-                span { (stage(case.stage())) }
+                a.case-link href=(format!("/case/{number}")) { (container_number(&case.equipment_id)) }
+                span { (stage_description(case.stage())) }
                 span.m { (time_element(case.announced_at_ms, &short_date(case.announced_at_ms))) }
             }
         }
@@ -166,11 +168,11 @@ async fn inspection(api: &ApiClient, number: u64) -> Result<Option<Markup>, Form
 }
 
 /// Renders the results for one scope. Returns `None` if there are none.
-fn group(draft: &Draft, scope: Scope, text: &str, page: &pb::SearchInspectionsResponse) -> Option<Markup> {
+fn result_group(draft: &FormDraft, scope: Scope, text: &str, page: &pb::SearchInspectionsResponse) -> Option<Markup> {
     let title = match scope {
         Scope::Container => say!("lookup-by-container", text = text),
         Scope::Goods => say!("lookup-by-goods", text = text),
-        Scope::Code => say!("lookup-by-code", text = text),
+        Scope::CommodityCode => say!("lookup-by-code", text = text),
         Scope::Seal => say!("lookup-by-seal", text = text),
         Scope::Reference => say!("lookup-by-reference", text = text),
         Scope::Find => say!("lookup-by-find", text = text),
@@ -188,14 +190,14 @@ fn group(draft: &Draft, scope: Scope, text: &str, page: &pb::SearchInspectionsRe
         html! {
             section.rule {
                 header { h2.free { (title) } }
-                (results(&page.results))
+                (results_table(&page.results))
                 @if !page.next_page_token.is_empty() { p.gap { a.btn href=(url_with_query("/search", &next_page_query)) { (say!("lookup-older")) } } }
             }
         }
     })
 }
 
-pub(crate) fn outcome(outcome: pb::InspectionOutcome) -> String {
+pub(crate) fn outcome_label(outcome: pb::InspectionOutcome) -> String {
     match outcome {
         pb::InspectionOutcome::Pending => say!("lookup-pending"),
         pb::InspectionOutcome::Held => say!("lookup-held"),
@@ -209,7 +211,7 @@ pub(crate) fn outcome(outcome: pb::InspectionOutcome) -> String {
 }
 
 /// A table of inspections.
-pub(crate) fn results(results: &[pb::SearchResult]) -> Markup {
+pub(crate) fn results_table(results: &[pb::SearchResult]) -> Markup {
     let (announced, origin, proposal) = (say!("lookup-announced"), say!("lookup-origin"), say!("proposal"));
     html! {
         table.stack.hitlist {
@@ -226,8 +228,8 @@ pub(crate) fn results(results: &[pb::SearchResult]) -> Markup {
                         td { (case_link(&case.equipment_id, Some(case.number))) }
                         td {
                             @match result.outcome() {
-                                one @ (pb::InspectionOutcome::Held | pb::InspectionOutcome::Seized | pb::InspectionOutcome::Closed) => b { (outcome(one)) },
-                                other => (outcome(other)),
+                                emphasized @ (pb::InspectionOutcome::Held | pb::InspectionOutcome::Seized | pb::InspectionOutcome::Closed) => b { (outcome_label(emphasized)) },
+                                other => (outcome_label(other)),
                             }
                         }
                         td {
@@ -236,7 +238,7 @@ pub(crate) fn results(results: &[pb::SearchResult]) -> Markup {
                             @if result.goods_items > 1 { " " span.m { (say!("lookup-more-items", count = result.goods_items - 1)) } }
                         }
                         td data-label=(origin) { (result.origin) }
-                        td data-label=(proposal) { @if let Some(proposed) = crate::selection::proposed_tier(&case) { (tier(proposed)) } }
+                        td data-label=(proposal) { @if let Some(proposed) = crate::selection::proposed_tier(&case) { (tier_badge(proposed)) } }
                         td.nw data-label=(announced) { (time_element(case.announced_at_ms, &short_date(case.announced_at_ms))) }
                     }
                 }
@@ -245,53 +247,53 @@ pub(crate) fn results(results: &[pb::SearchResult]) -> Markup {
     }
 }
 
-fn form(frame: &Frame, draft: &Draft) -> Markup {
+fn form(frame: &Frame, draft: &FormDraft) -> Markup {
     let any = || ("", say!("lookup-any"));
     let mut scopes = vec![
         ("", say!("lookup-everywhere")),
         (Scope::Container.keyword(), say!("lookup-in-containers")),
         (Scope::Goods.keyword(), say!("lookup-goods")),
-        (Scope::Code.keyword(), say!("lookup-code")),
+        (Scope::CommodityCode.keyword(), say!("lookup-code")),
         (Scope::Seal.keyword(), say!("hits-seal")),
         (Scope::Reference.keyword(), say!("lookup-reference")),
     ];
-    if frame.is_customs() {
+    if frame.has_customs_role() {
         scopes.push((Scope::Find.keyword(), say!("today-finds")));
         scopes.push((Scope::Threat.keyword(), say!("lookup-threat")));
         scopes.push((Scope::Officer.keyword(), say!("officer")));
     }
-    if frame.may(traders::SEARCH_METHOD) {
-        scopes.push((query::TRADERS, say!("lookup-traders")));
+    if frame.may_call(traders::SEARCH_METHOD) {
+        scopes.push((query::TRADER_SCOPE, say!("lookup-traders")));
     }
     let outcomes: Vec<_> = [any()]
         .into_iter()
-        .chain(OUTCOMES.map(|(keyword, one)| (keyword, outcome(one))))
+        .chain(OUTCOMES.map(|(keyword, value)| (keyword, outcome_label(value))))
         .collect();
     let names = [say!("tier-release"), say!("tier-review"), say!("tier-exam")];
     let tiers: Vec<_> = [any()]
         .into_iter()
         .chain(TIERS.map(|(keyword, _)| keyword).into_iter().zip(names))
         .collect();
-    let directions = DIRECTIONS.map(|(keyword, one)| (keyword, direction(one)));
+    let directions = DIRECTIONS.map(|(keyword, value)| (keyword, direction_label(value)));
     let directions: Vec<_> = [any()].into_iter().chain(directions).collect();
-    let in_use = FILTERS.iter().chain(&["in"]).any(|name| !draft.get(name).is_empty());
+    let has_active_filter = FILTERS.iter().chain(&["in"]).any(|name| !draft.get(name).is_empty());
     html! {
-        details.more #filters open[in_use] {
+        details.more #filters open[has_active_filter] {
             summary { (say!("lookup-filters")) }
             form.filters method="get" action="/search" aria-label=(say!("lookup-filters")) {
-                div.double { (draft.text("q", &say!("lookup-text"), 512, false)) }
+                div.double { (draft.text_input("q", &say!("lookup-text"), 512, false)) }
                 (draft.select("in", &say!("lookup-in"), &scopes))
-                (draft.text("hs", &say!("lookup-code"), 400, false))
-                (draft.text("origin", &say!("lookup-origin-label"), 128, false))
-                (draft.text("bill", &say!("visit-bill"), MAX_NAME_BYTES, false))
-                (draft.text("vessel", &say!("lookup-vessel"), MAX_NAME_BYTES, false))
-                (draft.text("voyage", &say!("lookup-voyage"), MAX_NAME_BYTES, false))
+                (draft.text_input("hs", &say!("lookup-code"), 400, false))
+                (draft.text_input("origin", &say!("lookup-origin-label"), 128, false))
+                (draft.text_input("bill", &say!("visit-bill"), MAX_NAME_BYTES, false))
+                (draft.text_input("vessel", &say!("lookup-vessel"), MAX_NAME_BYTES, false))
+                (draft.text_input("voyage", &say!("lookup-voyage"), MAX_NAME_BYTES, false))
                 (draft.select("direction", &say!("visit-direction"), &directions))
-                (draft.date("since", &say!("lookup-since")))
-                (draft.date("until", &say!("lookup-until")))
+                (draft.date_input("since", &say!("lookup-since")))
+                (draft.date_input("until", &say!("lookup-until")))
                 (draft.select("outcome", &say!("lookup-outcome"), &outcomes))
                 (draft.select("tier", &say!("proposal"), &tiers))
-                @if frame.is_customs() { (draft.select("examination", &say!("examination"), &[any(), ("found", say!("exams-found"))])) }
+                @if frame.has_customs_role() { (draft.select("examination", &say!("examination"), &[any(), ("found", say!("exams-found"))])) }
                 button { (say!("lookup-apply")) }
             }
         }

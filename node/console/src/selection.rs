@@ -5,11 +5,11 @@ use portcullis_proto::v1 as pb;
 use portcullis_proto::v1::inspection::ExaminationResult;
 
 use crate::api_client::ApiClient;
+use crate::formatting::{modality_label, tier_badge};
 use crate::frame::{Frame, status_message};
 use crate::language::say;
-use crate::words::{source, tier};
 
-pub(crate) fn channel(channel: pb::Channel) -> Option<String> {
+pub(crate) fn channel_label(channel: pb::Channel) -> Option<String> {
     Some(match channel {
         pb::Channel::Release => say!("channel-release"),
         pb::Channel::DocumentCheck => say!("channel-document-check"),
@@ -34,11 +34,11 @@ pub(crate) fn recommendation(case: &pb::Inspection, verdict: &pb::Conclusion) ->
 }
 
 /// Renders the recommended tier for a list row, falling back to the channel.
-pub(crate) fn proposal(case: &pb::Inspection) -> Markup {
-    match (proposed_tier(case), channel(case.channel())) {
-        (Some(proposed), _) => tier(proposed),
+pub(crate) fn recommendation_label(case: &pb::Inspection) -> Markup {
+    match (proposed_tier(case), channel_label(case.channel())) {
+        (Some(proposed), _) => tier_badge(proposed),
         (None, Some(channel)) => html! { span { (channel) } },
-        (None, None) => tier(pb::Tier::Unspecified),
+        (None, None) => tier_badge(pb::Tier::Unspecified),
     }
 }
 
@@ -49,7 +49,7 @@ pub(crate) fn falls_under_tier(case: &pb::Inspection, tier: pb::Tier) -> bool {
     match (case.channel(), &case.conclusion) {
         (pb::Channel::Examination, _) if tier == pb::Tier::Exam => true,
         _ if tier != pb::Tier::Release && case.scans.iter().map(pb::Scan::suspicion).max() == Some(tier) => true,
-        (_, Some(concluded)) => concluded.tier() == tier,
+        (_, Some(conclusion)) => conclusion.tier() == tier,
         (pb::Channel::Release, None) => tier == pb::Tier::Release,
         (pb::Channel::DocumentCheck | pb::Channel::Scan, None) => tier == pb::Tier::Review,
         (pb::Channel::Examination | pb::Channel::Unspecified, None) => false,
@@ -60,7 +60,7 @@ pub(crate) fn falls_under_tier(case: &pb::Inspection, tier: pb::Tier) -> bool {
 pub(crate) fn facts(case: &pb::Inspection) -> Markup {
     let sensors: Vec<String> = case
         .required_sensors()
-        .map(source)
+        .map(modality_label)
         .chain(case.required_sensor_kinds.iter().cloned())
         .collect();
     let examined = match case.examination() {
@@ -69,7 +69,7 @@ pub(crate) fn facts(case: &pb::Inspection) -> Markup {
         ExaminationResult::None | ExaminationResult::Unspecified => None,
     };
     html! {
-        @if let Some(channel) = channel(case.channel()) { div { dt { (say!("channel")) } dd { (channel) } } }
+        @if let Some(channel) = channel_label(case.channel()) { div { dt { (say!("channel")) } dd { (channel) } } }
         @if !sensors.is_empty() && case.conclusion.is_none() { div { dt { (say!("required-sensors")) } dd { (sensors.join(", ")) } } }
         @if let Some(examined) = examined { div { dt { (say!("examination")) } dd { (examined) } } }
     }
@@ -83,9 +83,11 @@ pub(crate) async fn parties(
     case: &pb::Inspection,
     history_url: fn(&str) -> String,
 ) -> Markup {
-    let declared = case.manifest.as_ref().is_some_and(|one| !one.parties.is_empty());
+    let has_declared_parties = case.manifest.as_ref().is_some_and(|item| !item.parties.is_empty());
     let mut collectors = case.visit.iter().flat_map(|visit| &visit.collectors);
-    if !(declared || collectors.any(|one| !one.parties.is_empty())) || !frame.may("PrivacyService/GetParties") {
+    if !(has_declared_parties || collectors.any(|item| !item.parties.is_empty()))
+        || !frame.may_call("PrivacyService/GetParties")
+    {
         return Markup::default();
     }
     let request = pb::GetPartiesRequest {
@@ -105,7 +107,7 @@ fn party_list(parties: &[pb::NamedParty], history_url: fn(&str) -> String) -> Ma
     html! {
         dl.kv {
             @for party in parties {
-                dt { (role(party.role())) }
+                dt { (party_role_label(party.role())) }
                 @match party.state() {
                     pb::PersonalDataState::Stored => dd {
                         a href=(history_url(&party.name)) { (party.name) }
@@ -119,7 +121,7 @@ fn party_list(parties: &[pb::NamedParty], history_url: fn(&str) -> String) -> Ma
     }
 }
 
-pub(crate) fn role(role: pb::PartyRole) -> String {
+pub(crate) fn party_role_label(role: pb::PartyRole) -> String {
     match role {
         pb::PartyRole::Importer => say!("party-importer"),
         pb::PartyRole::Exporter => say!("party-exporter"),
@@ -156,7 +158,7 @@ mod tests {
     #[test]
     fn a_case_without_a_conclusion_shows_its_channel() {
         let check = case(pb::Stage::UnderReview, pb::Channel::DocumentCheck);
-        assert!(proposal(&check).into_string().contains("Document check"));
+        assert!(recommendation_label(&check).into_string().contains("Document check"));
         let mut held = case(pb::Stage::Held, pb::Channel::Examination);
         assert!(falls_under_tier(&held, pb::Tier::Exam) && !falls_under_tier(&check, pb::Tier::Exam));
         held.set_examination(ExaminationResult::NothingFound);

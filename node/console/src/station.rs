@@ -6,17 +6,17 @@ use tonic::Status;
 
 use crate::api_client::ApiClient;
 use crate::form::Fields;
+use crate::formatting::{container_number, format_number, full_timestamp, hex, modality_label};
 use crate::language::say;
 use crate::viewer::image_pane::{ViewerImage, finding_detail};
-use crate::viewer::tools::alert;
-use crate::viewer::{self, Scan, images};
-use crate::words::{container, full_timestamp, hex, number, source};
+use crate::viewer::tools::error_placeholder;
+use crate::viewer::{self, MarkedScan, images};
 use crate::{declaration, notes, verdict};
 
 /// Finding codes for parts of the load that the image does not show.
 const IMAGE_LIMITATION_CODES: [&str; 3] = ["NOT_PENETRATED", "COLUMNS_MISSING", "IMAGE_UNUSABLE"];
 
-fn unavailable(status: &Status) -> ViewerImage {
+fn unavailable_image(status: &Status) -> ViewerImage {
     ViewerImage {
         caption: viewer::unavailable_notice(status),
         ..ViewerImage::default()
@@ -25,13 +25,17 @@ fn unavailable(status: &Status) -> ViewerImage {
 
 /// Returns one viewer image per scan, followed by all original images of multi-image records, because the evidence
 /// contains only one of them.
-pub(crate) async fn films(api: &ApiClient, case: &pb::Inspection, scans: &[Scan<'_>]) -> Vec<ViewerImage> {
-    let mut named = Vec::new();
+pub(crate) async fn load_viewer_images(
+    api: &ApiClient,
+    case: &pb::Inspection,
+    scans: &[MarkedScan<'_>],
+) -> Vec<ViewerImage> {
+    let mut named_images = Vec::new();
     for scan in scans {
-        let picture = images::by_digest(api, &scan.evidence.digest).await;
-        let film =
-            picture.map(|picture| viewer::viewer_image_with_marks(&picture, scan, &[], images::address(scan.evidence)));
-        named.push((source(scan.evidence.modality()), film));
+        let picture = images::fetch_by_digest(api, &scan.evidence.digest).await;
+        let image = picture
+            .map(|picture| viewer::viewer_image_with_marks(&picture, scan, &[], images::digest_url(scan.evidence)));
+        named_images.push((modality_label(scan.evidence.modality()), image));
     }
     for record in &case.scans {
         let files = (0_u32..).zip(&record.files);
@@ -40,23 +44,23 @@ pub(crate) async fn films(api: &ApiClient, case: &pb::Inspection, scans: &[Scan<
             continue;
         }
         for (file, _) in files {
-            let address = format!("/image?inspection={}&pass={}&file={file}", case.number, record.pass);
-            let picture = images::original(api, case.number, record.pass, file).await;
-            named.push((
+            let url = format!("/image?inspection={}&pass={}&file={file}", case.number, record.pass);
+            let picture = images::fetch_original(api, case.number, record.pass, file).await;
+            named_images.push((
                 say!("station-original"),
-                picture.map(|picture| ViewerImage::new(&picture, "", address)),
+                picture.map(|picture| ViewerImage::new(&picture, "", url)),
             ));
         }
     }
-    if named.is_empty() {
-        named.push((String::new(), Err(Status::data_loss(say!("no-scan")))));
+    if named_images.is_empty() {
+        named_images.push((String::new(), Err(Status::data_loss(say!("no-scan")))));
     }
-    let count = named.len();
-    let captioned = (1_usize..).zip(named).map(|(position, (name, film))| {
-        let film = film.unwrap_or_else(|status| unavailable(&status));
+    let count = named_images.len();
+    let captioned = (1_usize..).zip(named_images).map(|(position, (name, image))| {
+        let image = image.unwrap_or_else(|status| unavailable_image(&status));
         let caption =
-            html! { @if count > 1 { (say!("station-view", number = position, count = count, name = name)) } (film.caption) };
-        ViewerImage { caption, ..film }
+            html! { @if count > 1 { (say!("station-view", number = position, count = count, name = name)) } (image.caption) };
+        ViewerImage { caption, ..image }
     });
     captioned.collect()
 }
@@ -73,11 +77,11 @@ fn shared_image_hint(evidence: &pb::Evidence) -> Option<String> {
 
 /// Renders a checkbox that applies the verdict to both containers of an image that is read as a whole. A script enables
 /// it once the other container's goods are shown.
-pub(crate) fn both_field(case: &pb::Inspection) -> Markup {
-    let is_whole = |one: &&pb::Evidence| shared_image_hint(one) == Some(say!("station-either"));
-    let pass = case.evidence.iter().find(is_whole).map(|one| one.pass);
+pub(crate) fn both_containers_checkbox(case: &pb::Inspection) -> Markup {
+    let is_read_as_whole = |item: &&pb::Evidence| shared_image_hint(item) == Some(say!("station-either"));
+    let pass = case.evidence.iter().find(is_read_as_whole).map(|item| item.pass);
     html! {
-        @if let Some(record) = case.scans.iter().find(|one| Some(one.pass) == pass) {
+        @if let Some(record) = case.scans.iter().find(|item| Some(item.pass) == pass) {
             label.both {
                 input type="checkbox" name="both" value=(hex(&record.id)) disabled aria-keyshortcuts="h";
                 (say!("station-both")) kbd aria-hidden="true" { "h" }
@@ -87,10 +91,10 @@ pub(crate) fn both_field(case: &pb::Inspection) -> Markup {
 }
 
 /// Renders the container number and the context needed to read its image.
-pub(crate) fn heading(case: &pb::Inspection, scans: &[Scan<'_>]) -> Markup {
-    let size = case.manifest.as_ref().map_or("", |one| &one.size_type);
+pub(crate) fn heading(case: &pb::Inspection, scans: &[MarkedScan<'_>]) -> Markup {
+    let size = case.manifest.as_ref().map_or("", |manifest| &manifest.size_type);
     html! {
-        h1 { (container(&case.equipment_id)) }
+        h1 { (container_number(&case.equipment_id)) }
         p.m {
             @if !size.is_empty() { (size) " · " } (case.terminal)
             @if let Some(scan) = scans.first() { " · " (full_timestamp(scan.evidence.captured_at_ms)) }
@@ -100,17 +104,17 @@ pub(crate) fn heading(case: &pb::Inspection, scans: &[Scan<'_>]) -> Markup {
 }
 
 /// Renders the declared goods and the findings of the image analysis.
-pub(crate) fn facts(case: &pb::Inspection, scans: &[Scan<'_>]) -> Markup {
+pub(crate) fn goods_and_findings(case: &pb::Inspection, scans: &[MarkedScan<'_>]) -> Markup {
     let undeclared = pb::Manifest::default();
     let manifest = case.manifest.as_ref().unwrap_or(&undeclared);
-    let kilograms = |grams: u64| format!("{} kg", number(grams / 1000));
+    let kilograms = |grams: u64| format!("{} kg", format_number(grams / 1000));
     let noted = scans.iter().flat_map(|scan| &scan.evidence.findings);
-    let relevant = Vec::from_iter(noted.filter_map(|one| one.finding.as_ref()).filter(|one| {
-        IMAGE_LIMITATION_CODES.contains(&one.code.as_str())
-            || (one.about_container
-                && one.place.is_none()
-                && one.code != "SHARED_IMAGE"
-                && !one.code.ends_with("_WEIGHED"))
+    let relevant = Vec::from_iter(noted.filter_map(|entry| entry.finding.as_ref()).filter(|entry| {
+        IMAGE_LIMITATION_CODES.contains(&entry.code.as_str())
+            || (entry.about_container
+                && entry.place.is_none()
+                && entry.code != "SHARED_IMAGE"
+                && !entry.code.ends_with("_WEIGHED"))
     }));
     html! {
         section.load {
@@ -133,7 +137,7 @@ pub(crate) fn facts(case: &pb::Inspection, scans: &[Scan<'_>]) -> Markup {
             section {
                 header { h2 { (say!("station-analysis")) } }
                 ul.marked {
-                    @for one in relevant { li { p { (verdict::finding(one)) } } }
+                    @for entry in relevant { li { p { (verdict::finding(entry)) } } }
                     @for scan in scans { (viewer::mark_items(scan)) }
                 }
             }
@@ -142,7 +146,7 @@ pub(crate) fn facts(case: &pb::Inspection, scans: &[Scan<'_>]) -> Markup {
 }
 
 /// Lays out the viewer next to the scrollable `details` and the fixed `panel`.
-pub(crate) fn sheet(key: &str, figure: &Markup, details: &Markup, panel: &Markup) -> Markup {
+pub(crate) fn layout(key: &str, figure: &Markup, details: &Markup, panel: &Markup) -> Markup {
     html! {
         article.scan-sheet data-sheet=(key) {
             (figure)
@@ -162,7 +166,7 @@ pub(crate) fn verdict_name(verdict: pb::ImageVerdict) -> String {
 
 /// Renders the form for marks and the verdict. It starts disabled, because only a script can confirm that the image was
 /// displayed. Unless `is_recorded` is set, the text fields and the "unreadable" option are omitted.
-pub(crate) fn verdict_panel(action: &str, recorded: bool, fields: &Markup) -> Markup {
+pub(crate) fn verdict_panel(action: &str, is_recorded: bool, fields: &Markup) -> Markup {
     use pb::ImageVerdict::{Clear, Suspicious, Unreadable};
     let verdicts = [(Clear, "c"), (Suspicious, "s"), (Unreadable, "r")];
     html! {
@@ -170,7 +174,7 @@ pub(crate) fn verdict_panel(action: &str, recorded: bool, fields: &Markup) -> Ma
             div.drafts {
                 template {
                     form {
-                        input name="text" hidden[!recorded] maxlength=(notes::MAX_NOTE_BYTES) autocomplete="off" aria-label=(say!("mark-text")) placeholder=(say!("station-comment"));
+                        input name="text" hidden[!is_recorded] maxlength=(notes::MAX_NOTE_BYTES) autocomplete="off" aria-label=(say!("mark-text")) placeholder=(say!("station-comment"));
                         button type="reset" { (say!("mark-discard")) }
                     }
                 }
@@ -179,15 +183,15 @@ pub(crate) fn verdict_panel(action: &str, recorded: bool, fields: &Markup) -> Ma
                 data-marked=(say!("station-marked")) data-unmarked=(say!("station-unmarked")) data-unchosen=(say!("station-unchosen")) {
                 fieldset.choose {
                     legend.vh { (say!("station-verdict")) }
-                    @for (verdict, key) in &verdicts[..if recorded { 3 } else { 2 }] {
+                    @for (verdict, key) in &verdicts[..if is_recorded { 3 } else { 2 }] {
                         label { input type="radio" name="verdict" value=(verdict.as_str_name()) aria-keyshortcuts=(key); span { (verdict_name(*verdict)) } kbd aria-hidden="true" { (key) } }
                     }
                 }
-                @if recorded {
+                @if is_recorded {
                     label.remark { span { (say!("station-remark")) kbd aria-hidden="true" { "n" } } textarea name="remark" maxlength=(notes::MAX_NOTE_BYTES) aria-keyshortcuts="n" {} }
                 }
                 (fields)
-                (alert())
+                (error_placeholder())
                 noscript { p.caution { (say!("station-needs-scripts")) } }
                 button.go disabled { (say!("station-send")) kbd aria-hidden="true" { "Enter" } }
             }
@@ -238,7 +242,7 @@ mod tests {
             parsed
                 .marks
                 .iter()
-                .map(|one| (one.mark.unwrap().left, one.comment.as_str())),
+                .map(|reported| (reported.mark.unwrap().left, reported.comment.as_str())),
         );
         assert_eq!((found, parsed.remark.as_str()), (vec![(1, ""), (5, "wall")], "two"));
         assert!(parse(marks).is_err());

@@ -23,7 +23,7 @@ use crate::controls::notice;
 use crate::frame::{Frame, View};
 use crate::language::say;
 
-pub(crate) use approvals::{rejections, section as approvals};
+pub(crate) use approvals::{rejection_forms, section as approvals};
 pub(crate) use grounds::grounds;
 pub(crate) use holds::{bill_form as bill_hold_form, list as hold_list};
 pub(crate) use watchlists::case_hits as hits;
@@ -35,7 +35,7 @@ const WATCHLISTS_PATH: &str = "/targeting/watchlists";
 pub(crate) fn routes() -> Router<Backend> {
     Router::new()
         .route(HOLDS_PATH, get(holds::page).post(holds::place))
-        .route("/targeting/approvals", post(approvals::approve))
+        .route("/targeting/approvals", post(approvals::submit))
         .route(RULES_PATH, get(rules::page).post(rules::submit))
         .route("/targeting/rules/retirement", post(rules::retire))
         .route("/targeting/traders", post(traders::add))
@@ -48,7 +48,7 @@ fn client(api: &ApiClient) -> TargetingServiceClient<ApiClient> {
 }
 
 /// Renders one of the three tabs. `done` selects the confirmation message for the preceding action.
-fn tab(frame: &Frame, current: &str, done: &str, content: &Markup) -> Response {
+fn tab_page(frame: &Frame, current: &str, done: &str, content: &Markup) -> Response {
     let tabs = [
         (HOLDS_PATH, say!("holds-tab")),
         (RULES_PATH, say!("rules-tab")),
@@ -67,14 +67,14 @@ fn tab(frame: &Frame, current: &str, done: &str, content: &Markup) -> Response {
         "retired" => Some(say!("rules-done-retired")),
         _ => None,
     };
-    let name = tabs.iter().find(|(address, _)| *address == current);
+    let name = tabs.iter().find(|(path, _)| *path == current);
     let title = name.map(|(_, name)| name.clone()).unwrap_or_default();
     let content = html! {
         (notice(confirmation))
         h1 { (say!("targeting-title")) }
         nav.subviews aria-label=(say!("targeting-title")) {
             // Other agencies see only the holds tab.
-            @for (address, name) in tabs.iter().filter(|(address, _)| *address == current || frame.may("TargetingService/ListRules")) { a href=(address) aria-current=[(*address == current).then_some("page")] { (name) } }
+            @for (path, name) in tabs.iter().filter(|(path, _)| *path == current || frame.may_call("TargetingService/ListRules")) { a href=(path) aria-current=[(*path == current).then_some("page")] { (name) } }
         }
         (content)
     };

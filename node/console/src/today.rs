@@ -10,9 +10,9 @@ use tonic::Status;
 
 use crate::api_client::ApiClient;
 use crate::controls::{VESSEL_CALL_PATH, case_link, forbidden, url_with_query};
+use crate::formatting::{format_duration, format_number, time, vessel_call_name};
 use crate::frame::{Frame, View, load_error_page, status_message};
 use crate::language::{phrase, say};
-use crate::words::{call_name, format_duration, number, time};
 
 const READ_METHOD: &str = "TargetingService/GetSelectionStatus";
 const REPORT_METHOD: &str = "ReportService/GetReport";
@@ -24,10 +24,10 @@ const MAX_TILE_LINES: usize = 3;
 /// The current state, read from the ledger.
 struct CurrentState {
     cases: pb::ListCasesResponse,
-    requests: Vec<pb::PendingApproval>,
+    pending_approvals: Vec<pb::PendingApproval>,
     budget: pb::GetSelectionStatusResponse,
     calls: pb::ListVesselCallsResponse,
-    room: pb::GetReadingRoomResponse,
+    reading_room: pb::GetReadingRoomResponse,
     /// The policy's activation time, if it lies within the seven-day trend window.
     policy_since: Option<u64>,
 }
@@ -42,7 +42,7 @@ struct WeekStats {
 }
 
 pub(crate) async fn page(api: ApiClient, frame: Frame) -> Response {
-    if !frame.may(READ_METHOD) {
+    if !frame.may_call(READ_METHOD) {
         return forbidden(&frame, View::Today, &say!("today"));
     }
     match Box::pin(dashboard(&api, &frame)).await {
@@ -60,7 +60,7 @@ pub(crate) async fn page(api: ApiClient, frame: Frame) -> Response {
 }
 
 pub(crate) async fn live(api: ApiClient, frame: Frame) -> Response {
-    if !frame.may(READ_METHOD) {
+    if !frame.may_call(READ_METHOD) {
         return forbidden(&frame, View::Today, &say!("today"));
     }
     let rendered = Box::pin(dashboard(&api, &frame)).await;
@@ -90,20 +90,20 @@ async fn load_current_state(api: &ApiClient, frame: &Frame) -> Result<CurrentSta
             .await;
         calls = listed?.into_inner();
     }
-    let mut room = pb::GetReadingRoomResponse::default();
-    if frame.status.cluster_version >= 5 && frame.may("ReadingRoomService/GetReadingRoom") {
+    let mut reading_room = pb::GetReadingRoomResponse::default();
+    if frame.status.cluster_version >= 5 && frame.may_call("ReadingRoomService/GetReadingRoom") {
         let request = pb::GetReadingRoomRequest::default();
-        room = api.reading_room().get_reading_room(request).await?.into_inner();
+        reading_room = api.reading_room().get_reading_room(request).await?.into_inner();
     }
     let policy = api.policies().get_policy(pb::GetPolicyRequest::default()).await.ok();
-    let activated = policy.and_then(|one| Some(one.into_inner().record?.activation?.at_ms));
+    let activated = policy.and_then(|response| Some(response.into_inner().record?.activation?.at_ms));
     Ok(CurrentState {
         policy_since: activated.filter(|at| at + 7 * DAY_MS > frame.now()),
         cases,
-        requests: requests.into_inner().approvals,
+        pending_approvals: requests.into_inner().approvals,
         budget,
         calls,
-        room,
+        reading_room,
     })
 }
 
@@ -111,7 +111,7 @@ async fn load_week_stats(api: &ApiClient, frame: &Frame) -> WeekStats {
     let read = async {
         // Roles restricted to one terminal may not read reports.
         let mut days = None;
-        if frame.may(REPORT_METHOD) {
+        if frame.may_call(REPORT_METHOD) {
             let request = pb::GetReportRequest {
                 kind: pb::ReportKind::Today.into(),
                 ..Default::default()
@@ -120,7 +120,7 @@ async fn load_week_stats(api: &ApiClient, frame: &Frame) -> WeekStats {
             days = report
                 .into_inner()
                 .report
-                .and_then(|one| one.sections.into_iter().next());
+                .and_then(|body| body.sections.into_iter().next());
         }
         let request = pb::SearchInspectionsRequest {
             found: true,
@@ -142,7 +142,7 @@ async fn load_week_stats(api: &ApiClient, frame: &Frame) -> WeekStats {
 impl WeekStats {
     /// Returns a column's daily values, oldest first. Durations are in milliseconds.
     fn series(&self, id: &str) -> Vec<Option<u64>> {
-        let index = self.days.columns.iter().position(|one| one.id == id);
+        let index = self.days.columns.iter().position(|column| column.id == id);
         let value = |row: &pb::ReportRow| match row.cells.get(index?)?.content.as_ref()? {
             Content::Count(count) => Some(*count),
             Content::Measure(seconds) => Some((seconds.value * 1000.0) as u64),
@@ -151,7 +151,7 @@ impl WeekStats {
         self.days.rows.iter().map(value).collect()
     }
 
-    fn last(&self, id: &str) -> Option<u64> {
+    fn latest_value(&self, id: &str) -> Option<u64> {
         self.series(id).pop().flatten()
     }
 }
@@ -185,29 +185,29 @@ impl Tile {
 
 fn tiles(frame: &Frame, current: &CurrentState, week: &WeekStats) -> Markup {
     let tiles = [
-        backlog(frame, current, week),
-        approvals(frame, current, week),
-        vessels(frame, current, week),
-        budget(frame, current, week),
-        finds(week),
-        release_time(week),
+        backlog_tile(frame, current, week),
+        approvals_tile(frame, current, week),
+        vessels_tile(frame, current, week),
+        budget_tile(frame, current, week),
+        finds_tile(week),
+        release_time_tile(week),
     ];
     html! {
         div #today {
             @if let Some(status) = &week.error { p.caution role="status" { (say!("today-no-trends")) " " (status_message(status)) } }
-            @else if !frame.may(REPORT_METHOD) { p.m { (say!("today-no-reports")) } }
-            div.tiles { @for tile in unread(&current.room).into_iter().chain(tiles) { (tile.show()) } }
+            @else if !frame.may_call(REPORT_METHOD) { p.m { (say!("today-no-reports")) } }
+            div.tiles { @for tile in unread_tile(&current.reading_room).into_iter().chain(tiles) { (tile.show()) } }
         }
     }
 }
 
 /// Builds the tile for unread scans. Returns `None` if the port has no reading room.
-fn unread(room: &pb::GetReadingRoomResponse) -> Option<Tile> {
+fn unread_tile(room: &pb::GetReadingRoomResponse) -> Option<Tile> {
     (room.enabled || room.waiting > 0).then(|| Tile {
         id: "unread",
         title: say!("today-unread"),
         link: "/reading/room".to_owned(),
-        value: number(room.waiting.into()),
+        value: format_number(room.waiting.into()),
         unit: say!("today-unread-unit"),
         alert: (room.waiting > 0 && room.analysts.is_empty()).then(|| phrase!("room-unstaffed")),
         details: html! {
@@ -219,9 +219,9 @@ fn unread(room: &pb::GetReadingRoomResponse) -> Option<Tile> {
     })
 }
 
-fn backlog(frame: &Frame, current: &CurrentState, week: &WeekStats) -> Tile {
+fn backlog_tile(frame: &Frame, current: &CurrentState, week: &WeekStats) -> Tile {
     let cases = &current.cases;
-    let all: u32 = cases.counts.iter().map(|one| one.count).sum();
+    let total: u32 = cases.counts.iter().map(|tier_count| tier_count.count).sum();
     let late = say!(
         "today-late",
         count = cases.late,
@@ -231,36 +231,43 @@ fn backlog(frame: &Frame, current: &CurrentState, week: &WeekStats) -> Tile {
         id: "backlog",
         title: say!("today-backlog"),
         link: "/queue".to_owned(),
-        value: number(all.into()),
-        unit: say!("today-backlog-unit", count = all),
+        value: format_number(total.into()),
+        unit: say!("today-backlog-unit", count = total),
         alert: (cases.late > 0).then(|| html! { a href="/queue?show=overdue" { (late) } }),
         details: html! {
             @if cases.late == 0 && cases.first_due_ms > 0 {
                 p { (say!("today-next-due", time = format_duration(cases.first_due_ms.saturating_sub(frame.now())))) }
             }
             @for group in cases.reasons.iter().take(MAX_TILE_LINES - 1) {
-                p { a href=(url_with_query("/queue", &[("reason", &group.name)])) { (crate::gate::reason_name(&group.name)) } " " (number(group.count.into())) }
+                p { a href=(url_with_query("/queue", &[("reason", &group.name)])) { (crate::gate::reason_name(&group.name)) } " " (format_number(group.count.into())) }
             }
         },
-        trend: trend(&say!("today-backlog-trend"), &week.series("backlog"), number),
+        trend: trend(&say!("today-backlog-trend"), &week.series("backlog"), format_number),
     }
 }
 
-fn approvals(frame: &Frame, current: &CurrentState, week: &WeekStats) -> Tile {
-    let (rulings, requests) = (u64::from(current.cases.awaiting_ruling), current.requests.len() as u64);
-    let expiry = current.requests.iter().map(|one| one.expires_at_ms).min();
+fn approvals_tile(frame: &Frame, current: &CurrentState, week: &WeekStats) -> Tile {
+    let (rulings, requests) = (
+        u64::from(current.cases.awaiting_ruling),
+        current.pending_approvals.len() as u64,
+    );
+    let expiry = current
+        .pending_approvals
+        .iter()
+        .map(|approval| approval.expires_at_ms)
+        .min();
     Tile {
         id: "approvals",
         title: say!("today-approvals"),
         link: "/queue?show=approvals".to_owned(),
-        value: number(rulings + requests),
+        value: format_number(rulings + requests),
         unit: say!("today-approvals-unit"),
         alert: (rulings + requests > 0)
             .then(|| phrase!("today-approvals-kinds", rulings = rulings, requests = requests)),
         details: html! {
             @if let Some(expiry) = expiry { p { (say!("today-approvals-expiry", time = format_duration(expiry.saturating_sub(frame.now())))) } }
         },
-        trend: trend(&say!("today-approvals-trend"), &week.series("approvals"), number),
+        trend: trend(&say!("today-approvals-trend"), &week.series("approvals"), format_number),
     }
 }
 
@@ -281,7 +288,7 @@ fn due_calls(calls: &[pb::VesselCallSummary], now: u64) -> Vec<(Option<u64>, &pb
     due
 }
 
-fn vessels(frame: &Frame, current: &CurrentState, week: &WeekStats) -> Tile {
+fn vessels_tile(frame: &Frame, current: &CurrentState, week: &WeekStats) -> Tile {
     let due = due_calls(&current.calls.calls, frame.now());
     let undeclared: u32 = due.iter().map(|(_, summary)| summary.without_manifest).sum();
     Tile {
@@ -290,7 +297,7 @@ fn vessels(frame: &Frame, current: &CurrentState, week: &WeekStats) -> Tile {
         link: "/vessels".to_owned(),
         value: format!(
             "{}{}",
-            number(due.len() as u64),
+            format_number(due.len() as u64),
             if current.calls.truncated { "+" } else { "" }
         ),
         unit: say!("today-vessels-unit"),
@@ -298,25 +305,25 @@ fn vessels(frame: &Frame, current: &CurrentState, week: &WeekStats) -> Tile {
         details: html! {
             @for (at, summary) in due.iter().take(MAX_TILE_LINES - usize::from(undeclared > 0)) {
                 p {
-                    a href=(url_with_query(VESSEL_CALL_PATH, &[("vessel", &summary.id), ("terminal", &summary.terminal)])) { (summary.call.as_ref().map(call_name).unwrap_or_default()) }
+                    a href=(url_with_query(VESSEL_CALL_PATH, &[("vessel", &summary.id), ("terminal", &summary.terminal)])) { (summary.call.as_ref().map(vessel_call_name).unwrap_or_default()) }
                     " " span.m { @if let Some(at) = at { (time(*at, frame.now())) ", " } (say!("today-expected", count = summary.expected)) }
                 }
             }
         },
-        trend: trend(&say!("today-vessels-trend"), &week.series("arrivals"), number),
+        trend: trend(&say!("today-vessels-trend"), &week.series("arrivals"), format_number),
     }
 }
 
-fn budget(frame: &Frame, current: &CurrentState, week: &WeekStats) -> Tile {
+fn budget_tile(frame: &Frame, current: &CurrentState, week: &WeekStats) -> Tile {
     let day = current.budget.today.unwrap_or_default();
     let (value, unit, details) = match current.budget.selective {
         true => (
-            number(day.random + day.risk),
+            format_number(day.random + day.risk),
             say!("today-budget-unit", budget = day.budget.round() as u64),
             phrase!("today-budget-mandatory", count = day.mandatory),
         ),
         false => (
-            or_dash(week.last("scans"), number),
+            or_dash(week.latest_value("scans"), format_number),
             say!("today-scans-unit"),
             match current.policy_since {
                 Some(since) => phrase!("today-no-budget-since", time = time(since, frame.now())),
@@ -332,34 +339,34 @@ fn budget(frame: &Frame, current: &CurrentState, week: &WeekStats) -> Tile {
         unit,
         alert: day.exceeded.then(|| phrase!("budget-exceeded")),
         details: html! { p { (details) } },
-        trend: trend(&say!("today-budget-trend"), &week.series("scans"), number),
+        trend: trend(&say!("today-budget-trend"), &week.series("scans"), format_number),
     }
 }
 
-fn finds(week: &WeekStats) -> Tile {
-    let cases = week.finds.iter().filter_map(|one| one.inspection.as_ref());
+fn finds_tile(week: &WeekStats) -> Tile {
+    let cases = week.finds.iter().filter_map(|result| result.inspection.as_ref());
     Tile {
         id: "finds",
         title: say!("today-finds"),
         link: "/search?examination=found".to_owned(),
-        value: or_dash(week.last("finds"), number),
+        value: or_dash(week.latest_value("finds"), format_number),
         unit: say!("today-finds-unit"),
         alert: None,
         details: html! {
             @for case in cases {
-                p { (case_link(&case.equipment_id, Some(case.number))) " " span.m { (crate::words::day(case.announced_at_ms)) } }
+                p { (case_link(&case.equipment_id, Some(case.number))) " " span.m { (crate::formatting::day(case.announced_at_ms)) } }
             }
         },
-        trend: trend(&say!("today-finds-trend"), &week.series("finds"), number),
+        trend: trend(&say!("today-finds-trend"), &week.series("finds"), format_number),
     }
 }
 
-fn release_time(week: &WeekStats) -> Tile {
+fn release_time_tile(week: &WeekStats) -> Tile {
     Tile {
         id: "release",
         title: say!("today-release"),
         link: "/reports/kpi#report-times".to_owned(),
-        value: or_dash(week.last("release_median"), format_duration),
+        value: or_dash(week.latest_value("release_median"), format_duration),
         unit: say!("today-release-unit"),
         alert: None,
         details: html! { p { (say!("today-release-means")) } },
@@ -424,7 +431,7 @@ mod tests {
 
     #[test]
     fn a_trend_compares_the_last_day_with_the_days_that_have_a_value() {
-        let rendered = trend("Scans", &[Some(10), None, Some(21), Some(4)], number).into_string();
+        let rendered = trend("Scans", &[Some(10), None, Some(21), Some(4)], format_number).into_string();
         assert!(rendered.contains("Scans: 10, –, 21, 4"), "{rendered}");
         assert!(rendered.contains("Last 24 h: 4. Mean before: 16"), "{rendered}");
         assert_eq!(rendered.matches("<rect").count(), 3, "{rendered}");
@@ -434,13 +441,13 @@ mod tests {
     fn budget_tile_shows_activation_time_of_a_recent_policy() {
         let current = CurrentState {
             cases: Default::default(),
-            requests: Vec::new(),
+            pending_approvals: Vec::new(),
             budget: Default::default(),
             calls: Default::default(),
-            room: Default::default(),
+            reading_room: Default::default(),
             policy_since: Some(DAY_MS),
         };
-        let rendered = budget(&Frame::for_test("", &[]), &current, &WeekStats::default())
+        let rendered = budget_tile(&Frame::for_test("", &[]), &current, &WeekStats::default())
             .details
             .into_string();
         assert!(
@@ -467,19 +474,23 @@ mod tests {
             call("tomorrow", 1, Some(2 * DAY_MS)),
             call("late", 1, Some(0)),
         ];
-        let due = Vec::from_iter(due_calls(&calls, DAY_MS).into_iter().map(|(_, one)| one.id.as_str()));
+        let due = Vec::from_iter(
+            due_calls(&calls, DAY_MS)
+                .into_iter()
+                .map(|(_, summary)| summary.id.as_str()),
+        );
         assert_eq!(due, ["late", "tomorrow", "undated"]);
     }
 
     #[test]
     fn unread_tile_appears_only_with_a_reading_room() {
-        assert!(unread(&pb::GetReadingRoomResponse::default()).is_none());
+        assert!(unread_tile(&pb::GetReadingRoomResponse::default()).is_none());
         let room = pb::GetReadingRoomResponse {
             enabled: true,
             waiting: 35,
             ..Default::default()
         };
-        let rendered = unread(&room).unwrap().show().into_string();
+        let rendered = unread_tile(&room).unwrap().show().into_string();
         assert!(
             rendered.contains("<b>35</b>") && rendered.contains("nobody is on duty"),
             "{rendered}"

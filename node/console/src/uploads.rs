@@ -4,9 +4,9 @@
 
 mod document;
 mod gate_outs;
-mod received;
 mod results;
 mod scan;
+mod upload_form;
 mod watchlist;
 
 use axum::Router;
@@ -18,7 +18,7 @@ use portcullis_proto::v1::upload_service_client::UploadServiceClient;
 
 use crate::Backend;
 use crate::api_client::ApiClient;
-use crate::controls::{Draft, forbidden};
+use crate::controls::{FormDraft, forbidden};
 use crate::frame::{Frame, View, load_error_page};
 use crate::language::say;
 
@@ -38,7 +38,7 @@ pub(crate) fn routes() -> Router<Backend> {
 
 async fn overview(api: ApiClient, frame: Frame) -> Response {
     let title = say!("upload-title");
-    if !frame.may(UPLOAD_METHOD) {
+    if !frame.may_call(UPLOAD_METHOD) {
         return forbidden(&frame, View::Uploads, &title);
     }
     let scanners = match scanners(&api).await {
@@ -48,8 +48,8 @@ async fn overview(api: ApiClient, frame: Frame) -> Response {
     let granted = frame.grants.iter().filter(|grant| grant.role() == pb::Role::Clerk);
     let mut terminals = granted
         .map(|grant| &grant.terminal)
-        .chain(scanners.iter().map(|one| &one.terminal));
-    let draft = Draft::new(vec![
+        .chain(scanners.iter().map(|scanner| &scanner.terminal));
+    let draft = FormDraft::new(vec![
         (
             "terminal".to_owned(),
             terminals.find(|name| !name.is_empty()).cloned().unwrap_or_default(),
@@ -63,7 +63,7 @@ async fn overview(api: ApiClient, frame: Frame) -> Response {
             section.panel { h2 { (say!("upload-exits")) } (gate_outs::form(&draft)) }
             section.panel { h2 { (say!("upload-scan")) } (scan::form(&frame, &draft, &scanners)) }
         }
-        @if frame.may(watchlist::IMPORT_METHOD) { p.gap { a.btn href="/uploads/watchlist" { (say!("upload-watchlist")) } } }
+        @if frame.may_call(watchlist::IMPORT_METHOD) { p.gap { a.btn href="/uploads/watchlist" { (say!("upload-watchlist")) } } }
     };
     frame.page(View::Uploads, &title, "", &content)
 }
@@ -74,7 +74,7 @@ async fn scanners(api: &ApiClient) -> Result<Vec<pb::ScannerDefinition>, tonic::
         .into_inner()
         .scanners
         .into_iter()
-        .filter_map(|one| one.definition)
+        .filter_map(|scanner| scanner.definition)
         .collect())
 }
 
@@ -84,7 +84,7 @@ fn client(api: &ApiClient) -> UploadServiceClient<ApiClient> {
 
 /// Renders a preview, result or error page with a back link.
 fn step_page(frame: &Frame, title: &str, content: &Markup) -> Response {
-    let (view, back) = match frame.may(UPLOAD_METHOD) {
+    let (view, back) = match frame.may_call(UPLOAD_METHOD) {
         true => (View::Uploads, "/uploads"),
         false => (View::Targeting, "/targeting/watchlists"),
     };

@@ -7,17 +7,18 @@ use portcullis_proto::v1::headline::{Control, Status};
 use portcullis_proto::v1::image_place::Appearance;
 use portcullis_proto::v1::reason::Reason;
 
-use crate::inspection::is_only_frozen;
-use crate::language::{Language, language, say, translate_code};
-use crate::words::{
-    capitalize, chart_name, decimal, family_named, first_finds, in_sentence, number, source_named, stage, tenths,
+use crate::formatting::{
+    capitalize, chart_name, family_display_name, format_number, format_one_decimal, localize_decimal_point,
+    lowercase_mid_sentence, source_display_name, stage_description, summarize_finds,
 };
+use crate::inspection::is_blocked_only_by_freeze;
+use crate::language::{Language, language, say, translate_code};
 
 /// Finding details that contain one of these terms are meant for specialists and start collapsed.
 const TECHNICAL_TERMS: [&str; 3] = ["sigma", " dB", "power "];
 
 /// Renders the status followed by the reason.
-pub(crate) fn sentence(case: &pb::Inspection) -> Markup {
+pub(crate) fn headline_sentence(case: &pb::Inspection) -> Markup {
     html! { b.status { (status(case)) "." } " " (reason(case)) }
 }
 
@@ -31,7 +32,7 @@ pub(crate) fn status(case: &pb::Inspection) -> String {
         Status::Scanning => say!("status-scanning"),
         Status::Released => say!("status-released"),
         Status::ReleasedByOfficer => say!("status-released-by-officer"),
-        Status::Review if is_only_frozen(case) => say!("status-frozen"),
+        Status::Review if is_blocked_only_by_freeze(case) => say!("status-frozen"),
         Status::Review => say!("status-review"),
         Status::Examination => say!("status-examination"),
         Status::Examined => say!("status-examined"),
@@ -42,7 +43,7 @@ pub(crate) fn status(case: &pb::Inspection) -> String {
         Status::Withdrawn => say!("status-withdrawn"),
         Status::Closed => say!("status-closed"),
         Status::Observed => say!("status-observed"),
-        Status::Unspecified => capitalize(&stage(case.stage())),
+        Status::Unspecified => capitalize(&stage_description(case.stage())),
     }
 }
 
@@ -90,8 +91,8 @@ pub(crate) fn reason(case: &pb::Inspection) -> String {
     let evidence_first = flagged && finds.is_none() && headline.control() != Control::LeftUnreleased;
     let labelled = flagged == cleared || headline.status() == Status::Observed || finds.is_some();
     let evidence = (!superseded).then(|| match labelled {
-        true => say!("screening-result", result = self::evidence(headline, cause)),
-        false => self::evidence(headline, cause),
+        true => say!("screening-result", result = self::evidence_text(headline, cause)),
+        false => self::evidence_text(headline, cause),
     });
     let rest = if evidence_first {
         [evidence, control]
@@ -136,11 +137,11 @@ fn fact_text(evidence: &pb::DecisiveEvidence) -> String {
 }
 
 fn source_label(modality: i32, kind: &str) -> String {
-    in_sentence(&source_named(modality.try_into().unwrap_or_default(), kind))
+    lowercase_mid_sentence(&source_display_name(modality.try_into().unwrap_or_default(), kind))
 }
 
 /// Describes the cause, followed by any gaps in the evidence (opaque load, unmet requirements).
-fn evidence(headline: &pb::Headline, cause: &pb::Reason) -> String {
+fn evidence_text(headline: &pb::Headline, cause: &pb::Reason) -> String {
     let opaque = headline
         .opaque_percent
         .map(|percent| say!("why-opaque", percent = percent));
@@ -183,7 +184,7 @@ fn finds_text(finds: &[pb::headline::Find]) -> String {
     let finds = finds
         .iter()
         .map(|find| (&*find.goods, find.quantity_thousandths, &*find.unit));
-    say!("headline-found", finds = first_finds(finds))
+    say!("headline-found", finds = summarize_finds(finds))
 }
 
 /// Translates the English substance name reported by a detector.
@@ -225,7 +226,7 @@ fn control_text(headline: &pb::Headline) -> Option<String> {
 
 fn family_in_sentence(family: pb::ThreatFamily, custom: &str) -> String {
     match custom {
-        "" => in_sentence(&family_named(family, "")),
+        "" => lowercase_mid_sentence(&family_display_name(family, "")),
         name => say!("suspicion-custom", name = name),
     }
 }
@@ -233,7 +234,7 @@ fn family_in_sentence(family: pb::ThreatFamily, custom: &str) -> String {
 /// Formats a reason as a sentence, including the decisive evidence if known.
 pub(crate) fn reason_sentence(reason: &pb::Reason, decisive: Option<&pb::DecisiveEvidence>) -> String {
     match (&reason.reason, decisive.map(fact_text)) {
-        (Some(Reason::ScoreReached(score)), seen) => {
+        (Some(Reason::ScoreReached(score)), observation) => {
             let family = match score.family() {
                 pb::ThreatFamily::Nuclear => say!("suspicion-nuclear"),
                 pb::ThreatFamily::People => say!("suspicion-people"),
@@ -241,11 +242,11 @@ pub(crate) fn reason_sentence(reason: &pb::Reason, decisive: Option<&pb::Decisiv
             };
             say!(
                 "why-score",
-                seen = seen.unwrap_or_else(|| say!("seen-score")),
+                seen = observation.unwrap_or_else(|| say!("seen-score")),
                 family = family
             )
         }
-        (Some(Reason::Found(_)), Some(seen)) => format!("{seen}."),
+        (Some(Reason::Found(_)), Some(observation)) => format!("{observation}."),
         (Some(Reason::Found(code)), None) => {
             translate_code("finding", code, "").unwrap_or_else(|| reason.meaning.clone())
         }
@@ -264,12 +265,12 @@ fn observation_text(decisive: &pb::DecisiveEvidence) -> String {
         return say!("seen-score");
     };
     match (decisive.excess_kg, &finding.place) {
-        (Some(kg), _) if kg < 0 => say!("seen-lighter", mass = number(kg.unsigned_abs().into())),
-        (Some(kg), _) => say!("seen-heavier", mass = number(kg.unsigned_abs().into())),
+        (Some(kg), _) if kg < 0 => say!("seen-lighter", mass = format_number(kg.unsigned_abs().into())),
+        (Some(kg), _) => say!("seen-heavier", mass = format_number(kg.unsigned_abs().into())),
         _ if decisive.past_finds => say!("seen-past-finds"),
         _ if !decisive.unit_price.is_empty() => say!(
             "seen-unit-price",
-            price = decimal(&decisive.unit_price),
+            price = localize_decimal_point(&decisive.unit_price),
             currency = &decisive.currency
         ),
         _ if !decisive.nuclides.is_empty() => say!("seen-nuclides", names = decisive.nuclides.join(", ")),
@@ -304,12 +305,12 @@ pub(crate) fn appearance(place: &pb::ImagePlace) -> String {
 
 /// Formats millimetres as metres with one decimal. Rounds half up to match the node.
 pub(crate) fn metres(millimetres: u32) -> String {
-    tenths(f64::from(millimetres.saturating_add(50) / 100) / 10.0)
+    format_one_decimal(f64::from(millimetres.saturating_add(50) / 100) / 10.0)
 }
 
 /// Returns the officer's next action, if any.
 pub(crate) fn next_step(case: &pb::Inspection) -> Option<String> {
-    let headline = case.headline.as_ref().filter(|_| !is_only_frozen(case))?;
+    let headline = case.headline.as_ref().filter(|_| !is_blocked_only_by_freeze(case))?;
     Some(match (headline.status(), headline.control()) {
         (_, Control::LeftUnreleased) => say!("step-left-unreleased"),
         (Status::OnHold, _) => say!("step-on-hold"),
@@ -329,7 +330,7 @@ pub(crate) fn next_step(case: &pb::Inspection) -> Option<String> {
 pub(crate) fn finding(finding: &pb::Finding) -> Markup {
     let meaning = translate_code("finding", &finding.code, "");
     let english = (language() != Language::English).then_some("en");
-    let translated = crate::catalogue::detail(&finding.detail);
+    let translated = crate::catalogue::translate_detail(&finding.detail);
     let show_field = matches!(finding.code.as_str(), "NQR_LINE_FOUND" | "ALGORITHM_SCORED");
     html! {
         @match meaning { Some(meaning) => (meaning), None => span lang=[english] { (finding.meaning) } }
@@ -427,7 +428,7 @@ mod tests {
             "Dichtes Objekt 3,7 m von vorn (Röntgenbild): Verdacht auf Kernmaterial oder radioaktive Stoffe. \
              Zur Beschau ausgewählt (Zufallsstichprobe). Weiterer Verdacht: <ivory>."
         );
-        assert!(sentence(&held).into_string().contains("&lt;ivory&gt;"));
+        assert!(headline_sentence(&held).into_string().contains("&lt;ivory&gt;"));
     }
 
     #[test]

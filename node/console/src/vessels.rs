@@ -13,10 +13,10 @@ use crate::api_client::ApiClient;
 use crate::controls::{
     READ_AFTER_WRITE, VESSEL_CALL_PATH, bill_link, case_link, forbidden, url_with_query, vessel_call_search_url,
 };
+use crate::formatting::{direction_label, format_number, time, vessel_call_name};
 use crate::frame::{Frame, View, load_error_page, refusal_page};
 use crate::language::say;
 use crate::verdict;
-use crate::words::{call_name, direction, number, time};
 
 const LIST_METHOD: &str = "VisitService/ListVesselCalls";
 const CONTAINERS_PER_PAGE: u32 = 200;
@@ -29,15 +29,15 @@ pub(crate) fn routes() -> Router<Backend> {
 }
 
 async fn list_page(api: ApiClient, frame: Frame) -> Response {
-    if !frame.may(LIST_METHOD) {
+    if !frame.may_call(LIST_METHOD) {
         return forbidden(&frame, View::Vessels, &say!("view-vessels"));
     }
-    render_list(&api, &frame, frame.parameter("vessel"), None).await
+    render_list(&api, &frame, frame.query_param("vessel"), None).await
 }
 
 /// Renders the list of calls. `problem` explains why the list is shown instead of a requested call.
 async fn render_list(api: &ApiClient, frame: &Frame, vessel: &str, problem: Option<(StatusCode, String)>) -> Response {
-    let terminal = frame.parameter("terminal");
+    let terminal = frame.query_param("terminal");
     let request = pb::ListVesselCallsRequest {
         vessel: vessel.to_owned(),
         terminal: terminal.to_owned(),
@@ -75,7 +75,7 @@ fn counts(call: &pb::VesselCallSummary) -> [(String, String); 9] {
         (say!("vessels-shortlanded"), call.shortlanded),
         (say!("vessels-overlanded"), call.overlanded),
     ]
-    .map(|(name, count)| (name, number(count.into())))
+    .map(|(name, count)| (name, format_number(count.into())))
 }
 
 fn progress_label(progress: pb::CallProgress) -> String {
@@ -103,7 +103,7 @@ fn calls_table(frame: &Frame, calls: &[pb::VesselCallSummary]) -> Markup {
                 @for summary in calls {
                     @let call = summary.call.clone().unwrap_or_default();
                     tr {
-                        td { a href=(url_with_query(VESSEL_CALL_PATH, &[("vessel", &summary.id), ("terminal", &summary.terminal)])) { (call_name(&call)) } }
+                        td { a href=(url_with_query(VESSEL_CALL_PATH, &[("vessel", &summary.id), ("terminal", &summary.terminal)])) { (vessel_call_name(&call)) } }
                         td data-label=(terminal) { (summary.terminal) }
                         td data-label=(arrives) { @if let Some(at) = call.arrives_at_ms { (time(at, frame.now())) } }
                         td data-label=(departs) { @if let Some(at) = call.departs_at_ms { (time(at, frame.now())) } }
@@ -116,27 +116,27 @@ fn calls_table(frame: &Frame, calls: &[pb::VesselCallSummary]) -> Markup {
 }
 
 async fn call_page(api: ApiClient, frame: Frame) -> Response {
-    if !frame.may("VisitService/GetVesselCall") {
+    if !frame.may_call("VisitService/GetVesselCall") {
         return forbidden(&frame, View::Vessels, &say!("view-vessels"));
     }
-    let vessel = frame.parameter("vessel");
+    let vessel = frame.query_param("vessel");
     let request = pb::GetVesselCallRequest {
         vessel: vessel.to_owned(),
-        terminal: frame.parameter("terminal").to_owned(),
+        terminal: frame.query_param("terminal").to_owned(),
         page_size: CONTAINERS_PER_PAGE,
-        page_token: frame.parameter("page").to_owned(),
+        page_token: frame.query_param("page").to_owned(),
         consistency: READ_AFTER_WRITE,
-        progress: match frame.parameter("progress") {
+        progress: match frame.query_param("progress") {
             "" => 0,
             name => pb::CallProgress::from_str_name(name).map_or(-1, i32::from),
         },
-        text: frame.parameter("text").to_owned(),
+        text: frame.query_param("text").to_owned(),
         order_by: sort_order(&frame).to_owned(),
     };
     let (vessel, problem) = match api.visits().get_vessel_call(request).await {
         Ok(response) => {
             let summary = response.get_ref().call.clone().unwrap_or_default();
-            let title = summary.call.as_ref().map(call_name).unwrap_or_default();
+            let title = summary.call.as_ref().map(vessel_call_name).unwrap_or_default();
             return frame.page(
                 View::Vessels,
                 &title,
@@ -159,7 +159,7 @@ async fn call_page(api: ApiClient, frame: Frame) -> Response {
 }
 
 fn sort_order(frame: &Frame) -> &str {
-    match frame.parameter("order") {
+    match frame.query_param("order") {
         "" => "status",
         order => order,
     }
@@ -172,13 +172,13 @@ fn filters(frame: &Frame, call: &pb::VesselCallSummary, matching: u32) -> Markup
             @for (name, value) in [("vessel", call.id.as_str()), ("terminal", call.terminal.as_str()), ("order", sort_order(frame))] {
                 input type="hidden" name=(name) value=(value);
             }
-            label.double { span { (say!("vessels-text")) } input name="text" value=(frame.parameter("text")) maxlength="64" autocomplete="off"; }
+            label.double { span { (say!("vessels-text")) } input name="text" value=(frame.query_param("text")) maxlength="64" autocomplete="off"; }
             label {
                 span { (say!("vessels-progress")) }
                 select name="progress" {
                     option value="" { (say!("lookup-any")) }
                     @for choice in [Held, WithoutManifest, Screening, Selected, Released] {
-                        option value=(choice.as_str_name()) selected[choice.as_str_name() == frame.parameter("progress")] { (progress_label(choice)) }
+                        option value=(choice.as_str_name()) selected[choice.as_str_name() == frame.query_param("progress")] { (progress_label(choice)) }
                     }
                 }
             }
@@ -197,7 +197,7 @@ fn call_details(frame: &Frame, summary: &pb::VesselCallSummary, response: &pb::G
             ("order", order),
             ("page", page),
         ];
-        query.extend(["text", "progress"].map(|name| (name, frame.parameter(name))));
+        query.extend(["text", "progress"].map(|name| (name, frame.query_param(name))));
         url_with_query(VESSEL_CALL_PATH, &query)
     };
     let sortable = |by: &str, title: String| {
@@ -205,8 +205,8 @@ fn call_details(frame: &Frame, summary: &pb::VesselCallSummary, response: &pb::G
     };
     html! {
         header.page-head {
-            h1.free { (call_name(&call)) }
-            @if frame.may("SearchService/SearchInspections") { a.btn href=(vessel_call_search_url(&call)) { (say!("vessels-all-containers")) } }
+            h1.free { (vessel_call_name(&call)) }
+            @if frame.may_call("SearchService/SearchInspections") { a.btn href=(vessel_call_search_url(&call)) { (say!("vessels-all-containers")) } }
         }
         dl.facts {
             @if !call.vessel_id.is_empty() { div { dt { (say!("call-vessel-id")) } dd { (call.vessel_id) } } }
@@ -236,7 +236,7 @@ fn row(container: &pb::CallContainer) -> Markup {
     html! {
         tr {
             td { (case_link(&case.equipment_id, Some(case.number))) }
-            td { @if container.progress() == pb::CallProgress::Held { (verdict::sentence(&case)) } @else { (progress_label(container.progress())) } }
+            td { @if container.progress() == pb::CallProgress::Held { (verdict::headline_sentence(&case)) } @else { (progress_label(container.progress())) } }
             td { @if container.goods == "empty" { (say!("documents-empty")) } @else { (container.goods) } }
             td {
                 @if container.shortlanded { b { (say!("vessels-shortlanded")) } }
@@ -245,7 +245,7 @@ fn row(container: &pb::CallContainer) -> Markup {
                 @else { (say!("vessels-arrived")) }
             }
             td { @if container.outbound { (say!("vessels-outbound")) } @else { (say!("vessels-inbound")) } }
-            td { (direction(routing.direction())) }
+            td { (direction_label(routing.direction())) }
             td {
                 @for bill in routing.bills.iter().take(MAX_BILLS_PER_ROW) { (bill_link(&bill.number)) " " }
                 @if routing.bills.len() > MAX_BILLS_PER_ROW { "…" }

@@ -17,15 +17,15 @@ pub(crate) use self::manual_marks::officer_marks;
 use self::tools::Viewer;
 use crate::api_client::ApiClient;
 use crate::controls::{READ_AFTER_WRITE, url_with_query};
-use crate::frame::sentence;
+use crate::formatting::{container_number, modality_label};
+use crate::frame::format_sentence;
 use crate::language::say;
-use crate::readings::{self, Picture};
-use crate::score_breakdown::{contributed, contribution_label};
+use crate::readings::{self, XrayPicture};
+use crate::score_breakdown::{contributed_to_verdict, contribution_label};
 use crate::verdict::{appearance, metres};
-use crate::words::{container, source};
 
 /// One X-ray image of a case, with its marks.
-pub(crate) struct Scan<'a> {
+pub(crate) struct MarkedScan<'a> {
     pub(crate) evidence: &'a pb::Evidence,
     /// Automatic marks, with the decisive mark first.
     pub(crate) marks: Vec<Mark>,
@@ -81,10 +81,10 @@ pub(crate) fn scan_evidence<'a>(
 }
 
 /// Returns the images of the conclusion and of all scans, without marks, excluding `shown_passes`.
-pub(crate) fn other_images<'a>(case: &'a pb::Inspection, shown_passes: &[u32]) -> Vec<Scan<'a>> {
-    let concluded = case.conclusion.iter().flat_map(|item| &item.evidence);
-    let concluded = concluded.filter_map(|index| case.evidence.get(*index as usize));
-    let lane_evidence = concluded.filter(|item| case.scans.iter().all(|scan| scan.pass != item.pass));
+pub(crate) fn other_images<'a>(case: &'a pb::Inspection, shown_passes: &[u32]) -> Vec<MarkedScan<'a>> {
+    let conclusion_evidence = case.conclusion.iter().flat_map(|item| &item.evidence);
+    let conclusion_evidence = conclusion_evidence.filter_map(|index| case.evidence.get(*index as usize));
+    let lane_evidence = conclusion_evidence.filter(|item| case.scans.iter().all(|scan| scan.pass != item.pass));
     let all = case
         .scans
         .iter()
@@ -92,7 +92,7 @@ pub(crate) fn other_images<'a>(case: &'a pb::Inspection, shown_passes: &[u32]) -
         .chain(lane_evidence);
     let others = all.filter(|item| is_image(item.modality()) && !shown_passes.contains(&item.pass));
     others
-        .map(|evidence| Scan {
+        .map(|evidence| MarkedScan {
             evidence,
             marks: Vec::new(),
             review_marks: Vec::new(),
@@ -110,7 +110,7 @@ pub(crate) fn device(evidence: &pb::Evidence) -> &str {
 }
 
 /// Returns the images behind the headline, plus any that an analyst did not clear.
-pub(crate) fn scans(case: &pb::Inspection) -> Vec<Scan<'_>> {
+pub(crate) fn displayed_scans(case: &pb::Inspection) -> Vec<MarkedScan<'_>> {
     let mut shown = Vec::from_iter(headline_evidence(case));
     let not_cleared = |review: &&pb::ImageReview| {
         review
@@ -128,18 +128,18 @@ pub(crate) fn scans(case: &pb::Inspection) -> Vec<Scan<'_>> {
             shown.push(item);
         }
     }
-    scans_of(case, shown)
+    scans_from_evidence(case, shown)
 }
 
 /// Like `displayed_scans`, but also returns earlier images that officers marked. Each mark is assigned to the first
 /// listed image of its view that existed when it was drawn.
-pub(crate) fn scans_with_notes<'a>(case: &'a pb::Inspection, notes: &[pb::CaseNote]) -> Vec<Scan<'a>> {
-    let mut all = Vec::<Scan<'a>>::new();
+pub(crate) fn scans_with_notes<'a>(case: &'a pb::Inspection, notes: &[pb::CaseNote]) -> Vec<MarkedScan<'a>> {
+    let mut all = Vec::<MarkedScan<'a>>::new();
     let earlier = case.evidence.iter().rev().filter(|item| is_image(item.modality()));
     let earlier = earlier.map(|evidence| {
         (
             false,
-            Scan {
+            MarkedScan {
                 evidence,
                 marks: Vec::new(),
                 review_marks: Vec::new(),
@@ -147,7 +147,11 @@ pub(crate) fn scans_with_notes<'a>(case: &'a pb::Inspection, notes: &[pb::CaseNo
             },
         )
     });
-    for (current, mut scan) in scans(case).into_iter().map(|scan| (true, scan)).chain(earlier) {
+    for (current, mut scan) in displayed_scans(case)
+        .into_iter()
+        .map(|scan| (true, scan))
+        .chain(earlier)
+    {
         let image = scan.evidence;
         let revisions = case
             .evidence
@@ -168,14 +172,17 @@ pub(crate) fn scans_with_notes<'a>(case: &'a pb::Inspection, notes: &[pb::CaseNo
 }
 
 /// Returns the images in `evidence`. The image with the decisive finding comes first, and that finding is mark 1.
-pub(crate) fn scans_of<'a>(case: &'a pb::Inspection, evidence: Vec<&'a pb::Evidence>) -> Vec<Scan<'a>> {
+pub(crate) fn scans_from_evidence<'a>(
+    case: &'a pb::Inspection,
+    evidence: Vec<&'a pb::Evidence>,
+) -> Vec<MarkedScan<'a>> {
     let decisive = case.headline.as_ref().and_then(|item| item.decisive.as_ref());
     let images = evidence.into_iter().filter(|item| is_image(item.modality()));
     let mut scans: Vec<_> = images
         .map(|evidence| {
-            let marks = marks_of(case, evidence, decisive.and_then(|item| item.finding.as_ref()));
+            let marks = automatic_marks(case, evidence, decisive.and_then(|item| item.finding.as_ref()));
             let review_marks = manual_marks::in_reviews(case, &case.image_reviews, evidence);
-            Scan {
+            MarkedScan {
                 evidence,
                 marks,
                 review_marks,
@@ -197,7 +204,7 @@ pub(crate) fn scans_of<'a>(case: &'a pb::Inspection, evidence: Vec<&'a pb::Evide
     scans
 }
 
-fn marks_of(case: &pb::Inspection, image: &pb::Evidence, decisive: Option<&pb::Finding>) -> Vec<Mark> {
+fn automatic_marks(case: &pb::Inspection, image: &pb::Evidence, decisive: Option<&pb::Finding>) -> Vec<Mark> {
     let analyses_this_image = |item: &&pb::Evidence| {
         item.modality() == pb::Modality::Custom && device(item) == device(image) && item.pass == image.pass
     };
@@ -210,7 +217,7 @@ fn marks_of(case: &pb::Inspection, image: &pb::Evidence, decisive: Option<&pb::F
                 place,
                 algorithm: Some(evidence.sensor_kind.clone()).filter(|kind| !kind.is_empty()),
                 decisive: decisive == Some(finding),
-                weak: decisive != Some(finding) && !contributed(case, evidence),
+                weak: decisive != Some(finding) && !contributed_to_verdict(case, evidence),
             }));
         }
     }
@@ -233,20 +240,20 @@ fn marks_of(case: &pb::Inspection, image: &pb::Evidence, decisive: Option<&pb::F
 }
 
 /// Returns the positions of the marks that contributed to the result, with the decisive mark first.
-pub(crate) fn places(case: &pb::Inspection) -> Vec<pb::ImagePlace> {
-    let marks = scans(case).into_iter().flat_map(|scan| scan.marks);
+pub(crate) fn contributing_mark_positions(case: &pb::Inspection) -> Vec<pb::ImagePlace> {
+    let marks = displayed_scans(case).into_iter().flat_map(|scan| scan.marks);
     marks.filter(|mark| !mark.weak).map(|mark| mark.place).collect()
 }
 
 /// Returns whether the engine, an analyst or an officer marked any region.
 pub(crate) fn is_marked(case: &pb::Inspection, notes: &[pb::CaseNote]) -> bool {
-    !places(case).is_empty()
+    !contributing_mark_positions(case).is_empty()
         || officer_marks(notes).next().is_some()
-        || scans(case).iter().any(|scan| !scan.review_marks.is_empty())
+        || displayed_scans(case).iter().any(|scan| !scan.review_marks.is_empty())
 }
 
 /// Fetches a case's image reviews, including their comments.
-pub(crate) async fn reviews(api: &ApiClient, inspection: u64) -> Result<Vec<pb::ImageReview>, Status> {
+pub(crate) async fn fetch_reviews(api: &ApiClient, inspection: u64) -> Result<Vec<pb::ImageReview>, Status> {
     let request = pb::GetImageReviewsRequest {
         inspection,
         consistency: READ_AFTER_WRITE,
@@ -260,7 +267,7 @@ pub(crate) async fn reviews(api: &ApiClient, inspection: u64) -> Result<Vec<pb::
 }
 
 /// Describes a position within the container.
-pub(crate) fn position(place: &pb::ImagePlace) -> String {
+pub(crate) fn describe_position(place: &pb::ImagePlace) -> String {
     let (front, across) = (metres(place.from_front_mm), metres(place.below_roof_mm));
     match place.from_above {
         true => say!("place-above", front = front, wall = across),
@@ -273,7 +280,7 @@ pub(crate) fn unavailable_notice(status: &Status) -> Markup {
     let reason = match status.code() {
         Code::PermissionDenied => say!("no-right-to-readings"),
         Code::NotFound => say!("readings-are-gone"),
-        _ => sentence(status.message()),
+        _ => format_sentence(status.message()),
     };
     html! { p.s.m { (reason) } }
 }
@@ -290,15 +297,15 @@ pub(crate) enum Tools {
 pub(crate) async fn read_only_images(api: &ApiClient, case: &pb::Inspection, notes: &[pb::CaseNote]) -> Markup {
     let scans = scans_with_notes(case, notes);
     html! {
-        @for scan in &scans { (figure(api, case, scan, notes, Tools::Viewing).await) (table(scan)) }
+        @for scan in &scans { (figure(api, case, scan, notes, Tools::Viewing).await) (marks_table(scan)) }
     }
 }
 
 /// Renders an image's heading: name, number of marks and contribution to the score.
-pub(crate) fn heading(case: &pb::Inspection, scan: &Scan<'_>) -> Markup {
+pub(crate) fn heading(case: &pb::Inspection, scan: &MarkedScan<'_>) -> Markup {
     html! {
-        h2 { (source(scan.evidence.modality())) }
-        (crate::score_breakdown::anomalies(case, scan.evidence, scan.marks.len() + scan.review_marks.len()))
+        h2 { (modality_label(scan.evidence.modality())) }
+        (crate::score_breakdown::anomaly_count_label(case, scan.evidence, scan.marks.len() + scan.review_marks.len()))
         (contribution_label(case, scan.evidence))
     }
 }
@@ -307,38 +314,38 @@ pub(crate) fn heading(case: &pb::Inspection, scan: &Scan<'_>) -> Markup {
 pub(crate) async fn figure(
     api: &ApiClient,
     case: &pb::Inspection,
-    scan: &Scan<'_>,
+    scan: &MarkedScan<'_>,
     notes: &[pb::CaseNote],
     tools: Tools,
 ) -> Markup {
     let reviews = if scan.review_marks.is_empty() {
         Ok(Vec::new())
     } else {
-        reviews(api, case.number).await
+        fetch_reviews(api, case.number).await
     };
     let mut all_manual_marks =
         manual_marks::in_reviews(case, reviews.as_ref().unwrap_or(&case.image_reviews), scan.evidence);
     all_manual_marks.extend(manual_marks::in_notes(notes, scan));
     // An analyst's marks belong to one revision of a scanner record, and only the digest identifies that revision.
-    let (picture, address) = if scan.review_marks.is_empty() {
+    let (picture, url) = if scan.review_marks.is_empty() {
         let (device, pass) = (device(scan.evidence), scan.evidence.pass);
         let contents = readings::load_for_device(api, case.number, device, pass).await;
-        let address = url_with_query(
+        let url = url_with_query(
             &format!("/case/{}/image", case.number),
             &[("device", device), ("pass", &pass.to_string())],
         );
         (
-            contents.and_then(|contents| images::require_picture(Picture::from_readings(&contents))),
-            address,
+            contents.and_then(|contents| images::require_picture(XrayPicture::from_readings(&contents))),
+            url,
         )
     } else {
         (
-            images::by_digest(api, &scan.evidence.digest).await,
-            images::address(scan.evidence),
+            images::fetch_by_digest(api, &scan.evidence.digest).await,
+            images::digest_url(scan.evidence),
         )
     };
     let viewer_image = match picture {
-        Ok(picture) => viewer_image_with_marks(&picture, scan, notes, address),
+        Ok(picture) => viewer_image_with_marks(&picture, scan, notes, url),
         Err(status) => return html! { (unavailable_notice(&status)) (manual_marks::list(&all_manual_marks, None)) },
     };
     let below = html! {
@@ -351,11 +358,11 @@ pub(crate) async fn figure(
     }
     let can_mark = matches!(tools, Tools::Marking(_)) && scan.note_period_ms.end == u64::MAX;
     let viewer = Viewer {
-        draft_key: format!("{} {} {can_mark}", case.equipment_id, viewer_image.address),
+        draft_key: format!("{} {} {can_mark}", case.equipment_id, viewer_image.url),
         images: vec![viewer_image],
         can_mark,
         comparable_url: None,
-        title: Some(html! { (container(&case.equipment_id)) " " (goods_line(case)) }),
+        title: Some(html! { (container_number(&case.equipment_id)) " " (goods_line(case)) }),
     };
     html! { (viewer.figure(&below)) (crate::assets::script("/xray.js")) }
 }
@@ -376,12 +383,12 @@ pub(crate) fn goods_line(case: &pb::Inspection) -> String {
 
 /// Builds the viewer image served at `url`, with all marks overlaid.
 pub(crate) fn viewer_image_with_marks(
-    picture: &Picture,
-    scan: &Scan<'_>,
+    picture: &XrayPicture,
+    scan: &MarkedScan<'_>,
     notes: &[pb::CaseNote],
-    address: String,
+    url: String,
 ) -> ViewerImage {
-    let unmarked = ViewerImage::new(picture, finding_detail(scan.evidence, "CONTAINER_LOCATED"), address);
+    let unmarked = ViewerImage::new(picture, finding_detail(scan.evidence, "CONTAINER_LOCATED"), url);
     let marks = html! {
         // The first mark is drawn last, over the others.
         @for mark in scan.marks.iter().rev() {
@@ -400,27 +407,27 @@ pub(crate) fn viewer_image_with_marks(
 }
 
 /// Renders the image at `url` with all marks but no tools.
-pub(crate) fn marked_image(picture: &Picture, scan: &Scan<'_>, notes: &[pb::CaseNote], address: &str) -> Markup {
-    viewer_image_with_marks(picture, scan, notes, address.to_owned()).static_image(false)
+pub(crate) fn marked_image(picture: &XrayPicture, scan: &MarkedScan<'_>, notes: &[pb::CaseNote], url: &str) -> Markup {
+    viewer_image_with_marks(picture, scan, notes, url.to_owned()).static_image(false)
 }
 
 /// Returns the padding around a mark, in PNG pixels, so that its outline does not hide a small object.
-fn margin(picture: &Picture) -> f64 {
-    picture.drawn_size().1 as f64 / 40.0
+fn margin(picture: &XrayPicture) -> f64 {
+    picture.rendered_size().1 as f64 / 40.0
 }
 
 /// Returns the rectangle around `place` in PNG pixels, including the margin.
-fn bounds(place: &pb::ImagePlace, picture: &Picture) -> [f64; 4] {
+fn bounds(place: &pb::ImagePlace, picture: &XrayPicture) -> [f64; 4] {
     let [x, y, width, height] = match place.pixels {
         Some(pixels) => [pixels.column, pixels.row, pixels.width, pixels.height].map(f64::from),
         None => [
             f64::from(place.from_front_mm) / picture.column_mm,
-            picture.roof + f64::from(place.below_roof_mm) / picture.row_mm,
+            picture.roof_row + f64::from(place.below_roof_mm) / picture.row_mm,
             f64::from(place.width_mm) / picture.column_mm,
             f64::from(place.height_mm) / picture.row_mm,
         ],
     };
-    let ((scale_x, scale_y), margin) = (picture.stretch(), margin(picture));
+    let ((scale_x, scale_y), margin) = (picture.scale_factors(), margin(picture));
     [
         x * scale_x - margin,
         y * scale_y - margin,
@@ -430,21 +437,21 @@ fn bounds(place: &pb::ImagePlace, picture: &Picture) -> [f64; 4] {
 }
 
 /// Renders an image's marks as items of a compact list.
-pub(crate) fn mark_items(scan: &Scan<'_>) -> Markup {
+pub(crate) fn mark_items(scan: &MarkedScan<'_>) -> Markup {
     html! {
         @for Mark { number, place, algorithm, .. } in &scan.marks {
             li {
                 a href=(format!("#m{number}")) { (say!("mark-number", number = *number)) }
                 span { @match algorithm { Some(name) => (say!("marked-by", name = name)), None => (appearance(place)) } }
                 button.link type="button" hidden data-adopt=(format!("m{number}")) { (say!("station-adopt")) }
-                span.m.s { (position(place)) }
+                span.m.s { (describe_position(place)) }
             }
         }
     }
 }
 
 /// Renders an image's marks as a table.
-pub(crate) fn table(scan: &Scan<'_>) -> Markup {
+pub(crate) fn marks_table(scan: &MarkedScan<'_>) -> Markup {
     html! {
         @if !scan.marks.is_empty() {
             table.marks {
@@ -460,7 +467,7 @@ pub(crate) fn table(scan: &Scan<'_>) -> Markup {
                             }
                             td.r.nw { @if place.mass_kg != 0 { @if place.mass_kg < 0 { "−" } @else { "+" } (place.mass_kg.unsigned_abs()) " kg" } }
                             td.nw.opt { (metres(place.width_mm)) " × " (metres(place.height_mm)) " m" }
-                            td { (position(place)) }
+                            td { (describe_position(place)) }
                         }
                     }
                 }
@@ -527,12 +534,15 @@ mod tests {
             }),
             ..pb::Inspection::default()
         };
-        let fronts: Vec<_> = places(&case).iter().map(|place| place.from_front_mm).collect();
+        let fronts: Vec<_> = contributing_mark_positions(&case)
+            .iter()
+            .map(|place| place.from_front_mm)
+            .collect();
         assert_eq!(fronts, [3_650, 900, 7_000, 5_000]);
-        let scans = scans(&case);
+        let scans = displayed_scans(&case);
         let external = &scans[1].marks[1];
         assert_eq!((external.number, external.algorithm.as_deref()), (4, Some("cnn")));
-        assert!(table(&scans[0]).into_string().contains("3.7 m from the front"));
+        assert!(marks_table(&scans[0]).into_string().contains("3.7 m from the front"));
     }
 
     #[test]

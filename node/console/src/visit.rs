@@ -10,13 +10,15 @@ use portcullis_proto::v1 as pb;
 use crate::Backend;
 use crate::api_client::ApiClient;
 use crate::controls::{
-    Draft, FormError, REASON_MAX, VESSEL_CALL_PATH, bill_link, forbidden, form_page, outcome_with_warning,
+    FormDraft, FormError, MAX_REASON_BYTES, VESSEL_CALL_PATH, bill_link, forbidden, form_page, outcome_with_warning,
     redirect_with_outcome, url_with_query, vessel_call_search_url,
+};
+use crate::formatting::{
+    agency_label, direction_label, format_duration, full_timestamp, person_name, vessel_call_name,
 };
 use crate::frame::{Frame, View};
 use crate::language::{phrase, say};
-use crate::selection::role;
-use crate::words::{agency, call_name, direction, format_duration, full_timestamp, person};
+use crate::selection::party_role_label;
 
 const HOUR_MS: u64 = 3_600_000;
 /// Matches the API's limit.
@@ -81,24 +83,24 @@ pub(crate) fn routes() -> Router<Backend> {
                             frame: Frame,
                             Path(inspection): Path<u64>,
                             Form(fields): Form<Vec<(String, String)>>| {
-            submit(api, frame, inspection, action, Draft::new(fields))
+            submit(api, frame, inspection, action, FormDraft::new(fields))
         };
         routes.route(&format!("/case/{{inspection}}/{}", action.keyword()), post(handler))
     })
 }
 
-async fn submit(api: ApiClient, frame: Frame, inspection: u64, action: VisitAction, mut draft: Draft) -> Response {
-    if !frame.may(action.method()) {
+async fn submit(api: ApiClient, frame: Frame, inspection: u64, action: VisitAction, mut draft: FormDraft) -> Response {
+    if !frame.may_call(action.method()) {
         return forbidden(&frame, View::Queue, &action.label());
     }
     let case_url = format!("/case/{inspection}");
     match execute(&api, &frame, inspection, action, &draft).await {
         Ok(applied) => return redirect_with_outcome(&case_url, &outcome_with_warning(action.keyword(), applied)),
-        Err(problem) => draft.problem = Some(problem),
+        Err(problem) => draft.error = Some(problem),
     }
     let content =
         html! { (form(&frame, inspection, action, &draft)) p.gap { a href=(case_url) { (say!("exams-open-case")) } } };
-    draft.respond(form_page(&frame, View::Queue, &action.label(), &content))
+    draft.with_error_status(form_page(&frame, View::Queue, &action.label(), &content))
 }
 
 async fn execute(
@@ -106,9 +108,13 @@ async fn execute(
     frame: &Frame,
     inspection: u64,
     action: VisitAction,
-    draft: &Draft,
+    draft: &FormDraft,
 ) -> Result<Option<pb::Applied>, FormError> {
-    let (context, reason, mut visits) = (draft.context(frame), draft.get("reason").to_owned(), api.visits());
+    let (context, reason, mut visits) = (
+        draft.request_context(frame),
+        draft.get("reason").to_owned(),
+        api.visits(),
+    );
     Ok(match action {
         VisitAction::Permit => {
             let request = pb::PermitMoveRequest {
@@ -140,7 +146,7 @@ async fn execute(
     })
 }
 
-fn transit_ms(draft: &Draft) -> Result<u64, FormError> {
+fn transit_ms(draft: &FormDraft) -> Result<u64, FormError> {
     let hours = draft
         .get("hours")
         .parse()
@@ -150,15 +156,15 @@ fn transit_ms(draft: &Draft) -> Result<u64, FormError> {
     Ok(hours * HOUR_MS)
 }
 
-fn form(frame: &Frame, inspection: u64, visit_action: VisitAction, draft: &Draft) -> Markup {
+fn form(frame: &Frame, inspection: u64, visit_action: VisitAction, draft: &FormDraft) -> Markup {
     html! {
         form.stacked method="post" action=(format!("/case/{inspection}/{}", visit_action.keyword())) {
-            (draft.preamble())
+            (draft.error_and_request_id())
             @match visit_action {
                 VisitAction::Permit => {
                     p.m { (say!("permit-means")) }
                     div.halves {
-                        (draft.text("destination", &say!("permit-destination"), 64, true))
+                        (draft.text_input("destination", &say!("permit-destination"), 64, true))
                         label { span { (say!("permit-hours")) } input type="number" name="hours" value=(draft.get("hours")) min="1" max=(MAX_TRANSIT_HOURS) required; }
                     }
                     div.ticks { label { input type="checkbox" name="returns" value="1" checked[!draft.get("returns").is_empty()]; (say!("permit-returns")) } }
@@ -166,7 +172,7 @@ fn form(frame: &Frame, inspection: u64, visit_action: VisitAction, draft: &Draft
                 VisitAction::CancelPermit => {}
                 VisitAction::Close => p.caution { (say!("visit-close-means")) },
             }
-            (draft.text("reason", &say!("input-reason-for-the-log"), REASON_MAX, true))
+            (draft.text_input("reason", &say!("input-reason-for-the-log"), MAX_REASON_BYTES, true))
             (frame.name_field())
             div { button { (visit_action.label()) } }
         }
@@ -175,7 +181,7 @@ fn form(frame: &Frame, inspection: u64, visit_action: VisitAction, draft: &Draft
 
 /// Returns the confirmation message for the action that redirected to this page.
 pub(crate) fn confirmation(frame: &Frame) -> Option<String> {
-    let done = frame.parameter("done");
+    let done = frame.query_param("done");
     Some(
         match VisitAction::ALL.into_iter().find(|action| action.keyword() == done) {
             Some(VisitAction::Permit) => say!("permit-done"),
@@ -199,19 +205,19 @@ fn has_ended(case: &pb::Inspection) -> bool {
 
 /// Renders the visit section of the case page.
 pub(crate) fn section(frame: &Frame, case: &pb::Inspection) -> Markup {
-    let can_act = frame.status.cluster_version >= 4 && frame.decides_at(&case.terminal);
+    let can_act = frame.status.cluster_version >= 4 && frame.is_officer_at(&case.terminal);
     let actions = Vec::from_iter(
         VisitAction::ALL
             .into_iter()
-            .filter(|action| can_act && frame.may(action.method()) && action.is_available(case)),
+            .filter(|action| can_act && frame.may_call(action.method()) && action.is_available(case)),
     );
     html! {
         @if case.visit.is_some() || !actions.is_empty() {
             section.rule.noprint[case.visit.is_none()] #visit {
                 header { h2 { (say!("visit-title")) } }
-                (facts(case, true))
+                (visit_details(case, true))
                 @for action in actions {
-                    details.more.noprint { summary { (action.label()) } (form(frame, case.number, action, &Draft::new(Vec::new()))) }
+                    details.more.noprint { summary { (action.label()) } (form(frame, case.number, action, &FormDraft::new(Vec::new()))) }
                 }
             }
         }
@@ -220,10 +226,10 @@ pub(crate) fn section(frame: &Frame, case: &pb::Inspection) -> Markup {
 
 /// Renders the visit section for a case file, without links or forms.
 pub(crate) fn case_file_section(case: &pb::Inspection) -> Markup {
-    html! { @if case.visit.is_some() { section.rule #visit { header { h2 { (say!("visit-title")) } } (facts(case, false)) } } }
+    html! { @if case.visit.is_some() { section.rule #visit { header { h2 { (say!("visit-title")) } } (visit_details(case, false)) } } }
 }
 
-fn facts(case: &pb::Inspection, linked: bool) -> Markup {
+fn visit_details(case: &pb::Inspection, linked: bool) -> Markup {
     let Some(visit) = &case.visit else {
         return Markup::default();
     };
@@ -240,12 +246,12 @@ fn facts(case: &pb::Inspection, linked: bool) -> Markup {
     ];
     html! {
         dl.kv {
-            @if routing.direction() != pb::Direction::Unspecified { dt { (say!("visit-direction")) } dd { (direction(routing.direction())) } }
+            @if routing.direction() != pb::Direction::Unspecified { dt { (say!("visit-direction")) } dd { (direction_label(routing.direction())) } }
             @for (name, call) in calls {
                 @if let Some(call) = call {
                     dt { (name) }
                     dd {
-                        (link(call_address(case, call), call_name(call)))
+                        (link(vessel_call_url(case, call), vessel_call_name(call)))
                         @if let Some(at) = call.arrives_at_ms { ", " (say!("call-arrives")) " " (full_timestamp(at)) }
                         @if let Some(at) = call.departs_at_ms { ", " (say!("call-departs")) " " (full_timestamp(at)) }
                     }
@@ -264,9 +270,9 @@ fn facts(case: &pb::Inspection, linked: bool) -> Markup {
             @for hold in &visit.holds {
                 dt { (say!("visit-hold")) }
                 dd {
-                    b { (agency(hold.agency())) }
+                    b { (agency_label(hold.agency())) }
                     @if !hold.bill.is_empty() { ", " (say!("visit-bill")) " " (bill(&hold.bill)) }
-                    ", " (person(&hold.placed_by)) ", " (full_timestamp(hold.placed_at_ms))
+                    ", " (person_name(&hold.placed_by)) ", " (full_timestamp(hold.placed_at_ms))
                 }
             }
             @if let Some(find) = &visit.related_find {
@@ -288,7 +294,7 @@ fn facts(case: &pb::Inspection, linked: bool) -> Markup {
 
 /// Returns the URL for a vessel call. A call only has a page while it has open inspections, so ended visits link to the
 /// search.
-fn call_address(case: &pb::Inspection, call: &pb::VesselCall) -> String {
+fn vessel_call_url(case: &pb::Inspection, call: &pb::VesselCall) -> String {
     if has_ended(case) {
         return vessel_call_search_url(call);
     }
@@ -308,7 +314,7 @@ fn permit(permit: &pb::Permit) -> Markup {
     html! {
         (say!("permit-to", destination = &permit.destination, time = format_duration(permit.within_ms)))
         @if permit.returns { ", " (say!("permit-and-back")) }
-        @if !permit.by.is_empty() { " (" (person(&permit.by)) ")" }
+        @if !permit.by.is_empty() { " (" (person_name(&permit.by)) ")" }
         ". "
         @match permit.left_at_ms.zip(permit.due_at_ms) {
             Some((left, due)) => b { (phrase!("permit-in-transit", left = full_timestamp(left), due = full_timestamp(due))) },
@@ -319,7 +325,7 @@ fn permit(permit: &pb::Permit) -> Markup {
 
 /// Renders a collector's check results. Names are omitted here; authorised users see them in the list of parties.
 fn collector(collector: &pb::Collector) -> Markup {
-    let roles = Vec::from_iter(collector.parties.iter().map(|party| role(party.role()))).join(", ");
+    let roles = Vec::from_iter(collector.parties.iter().map(|party| party_role_label(party.role()))).join(", ");
     html! {
         @match collector.identity_check() {
             pb::IdentityCheck::Passed => (say!("collector-passed")),

@@ -16,14 +16,14 @@ use futures::stream::FuturesUnordered;
 use portcullis_command::client::Cluster;
 use portcullis_command::failure::{Exit, Failure};
 use portcullis_command::files;
-use portcullis_command::output::{Output, remark};
+use portcullis_command::output::{Output, print_stderr};
 use portcullis_domain::id::ClusterId;
 use portcullis_proto::v1;
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 use tokio::time::{sleep, timeout};
 
-use crate::state::{lock, read_if_present, replace};
+use crate::state::{lock_state_dir, read_if_present, replace_file};
 
 const STATE_FILE: &str = "cluster.json";
 const PROBE_INTERVAL: Duration = Duration::from_secs(1);
@@ -114,19 +114,22 @@ impl Site {
     }
 
     /// Fetches the cluster's lineage and frozen state with a linearizable read.
-    pub(crate) async fn recovery(&self) -> Result<v1::GetRecoveryResponse, Failure> {
-        recovery(&self.cluster, v1::Consistency::Lease).await
+    pub(crate) async fn recovery_state(&self) -> Result<v1::GetRecoveryResponse, Failure> {
+        fetch_recovery_state(&self.cluster, v1::Consistency::Lease).await
     }
 }
 
 /// Returns the number of log entries that `cluster` restored from the cluster `former`.
-pub(crate) fn restored_entries(cluster: &v1::GetRecoveryResponse, former: &str) -> u64 {
+pub(crate) fn restored_log_size(cluster: &v1::GetRecoveryResponse, former: &str) -> u64 {
     let mut sizes = cluster.former_cluster_ids.iter().zip(&cluster.former_log_sizes);
     sizes.find(|(id, _)| *id == former).map_or(0, |(_, size)| *size)
 }
 
 /// Fetches the recovery state. For nodes older than 0.5.0, only the cluster ID is filled in.
-async fn recovery(cluster: &Cluster, consistency: v1::Consistency) -> Result<v1::GetRecoveryResponse, Failure> {
+async fn fetch_recovery_state(
+    cluster: &Cluster,
+    consistency: v1::Consistency,
+) -> Result<v1::GetRecoveryResponse, Failure> {
     let consistency = consistency.into();
     let request = v1::GetRecoveryRequest {
         consistency,
@@ -170,7 +173,7 @@ impl Endpoint {
     /// Returns whether the node responded.
     async fn probe(&self) -> bool {
         self.probe_state.borrow_mut().probing_since = Some(Instant::now());
-        let response = recovery(&self.node, v1::Consistency::Local).await;
+        let response = fetch_recovery_state(&self.node, v1::Consistency::Local).await;
         let mut state = self.probe_state.borrow_mut();
         (state.responded, state.probing_since) = (response.is_ok(), None);
         state.failure = response.as_ref().err().cloned();
@@ -224,7 +227,7 @@ impl Fence {
                 .map(endpoint)
                 .collect::<Result<_, _>>()?,
             timeout: all_endpoints.timeout(),
-            binding: RefCell::new(path.as_deref().map(load).transpose()?.unwrap_or_default()),
+            binding: RefCell::new(path.as_deref().map(load_binding).transpose()?.unwrap_or_default()),
             path,
             site: RefCell::default(),
         };
@@ -254,7 +257,7 @@ impl Fence {
     }
 
     /// Returns a client for the current cluster. Any switch of cluster is persisted first.
-    pub(crate) fn site(&self) -> Result<Rc<Site>, Failure> {
+    pub(crate) fn current_site(&self) -> Result<Rc<Site>, Failure> {
         let mut binding = self.binding.borrow().clone();
         binding.advance(&Vec::from_iter(self.endpoints.iter().filter_map(Endpoint::lineage)));
         let id = binding.current.id.clone();
@@ -265,7 +268,7 @@ impl Fence {
         if addresses.is_empty() {
             return Err(self.no_endpoint_error());
         }
-        self.warn();
+        self.warn_about_refused_endpoints();
         let mut site = self.site.borrow_mut();
         match &*site {
             Some(site) if site.id == id && site.cluster.addresses() == addresses => Ok(Rc::clone(site)),
@@ -290,7 +293,7 @@ impl Fence {
             return Ok(());
         }
         if let Some(path) = &self.path {
-            replace(path, json!(binding).to_string().as_bytes())?;
+            replace_file(path, json!(binding).to_string().as_bytes())?;
         }
         let new_id = binding.current.id.clone();
         let old_id = self.binding.replace(binding).current.id;
@@ -299,7 +302,7 @@ impl Fence {
             for endpoint in &self.endpoints {
                 endpoint.probe_state.borrow_mut().responded = false;
             }
-            remark(format!(
+            print_stderr(format!(
                 "Switched to cluster {new_id}. Cluster {old_id} is refused from now on."
             ));
         }
@@ -325,19 +328,19 @@ impl Fence {
         let follow = self.follow_command;
         Some(
             Failure::new(Exit::Precondition, message)
-                .next("stop that node, or correct --endpoint")
-                .next(format!(
+                .with_hint("stop that node, or correct --endpoint")
+                .with_hint(format!(
                     "if that cluster is the right one, stop the gateway and run: {follow} {id}"
                 )),
         )
     }
 
-    fn warn(&self) {
+    fn warn_about_refused_endpoints(&self) {
         for endpoint in &self.endpoints {
             let warned_at = endpoint.probe_state.borrow().warned_at;
             let is_due = warned_at.is_none_or(|at| at.elapsed() >= WARN_INTERVAL);
             if let Some(refusal) = self.refusal(endpoint).filter(|_| is_due) {
-                remark(refusal.to_string());
+                print_stderr(refusal.to_string());
                 endpoint.probe_state.borrow_mut().warned_at = Some(Instant::now());
             }
         }
@@ -356,13 +359,13 @@ impl Fence {
     }
 }
 
-fn load(path: &Path) -> Result<Binding, Failure> {
+fn load_binding(path: &Path) -> Result<Binding, Failure> {
     let Some(bytes) = read_if_present(path)? else {
         return Ok(Binding::default());
     };
     serde_json::from_slice(&bytes).map_err(|error| {
         files::failure(path, format!("the record of the gateway's cluster is damaged: {error}"))
-            .next("make sure that --endpoint names no former cluster, and delete the file")
+            .with_hint("make sure that --endpoint names no former cluster, and delete the file")
     })
 }
 
@@ -373,7 +376,7 @@ pub(crate) async fn follow(
     state_dir: &Path,
     id: ClusterId,
 ) -> Result<Exit, Failure> {
-    let (_lock, id) = (lock(state_dir)?, id.to_string());
+    let (_lock, id) = (lock_state_dir(state_dir)?, id.to_string());
     let fence = Fence::open(all_endpoints, Some(state_dir), "").await?;
     let seen = Vec::from_iter(fence.endpoints.iter().filter_map(Endpoint::lineage));
     if seen.is_empty() {
@@ -381,7 +384,7 @@ pub(crate) async fn follow(
     }
     let target = seen.iter().find(|candidate| candidate.id == id).ok_or_else(|| {
         Failure::new(Exit::NotFound, format!("No endpoint responds for cluster {id}."))
-            .next("name one of its nodes with --endpoint; `portcullis cluster status` shows a node's cluster")
+            .with_hint("name one of its nodes with --endpoint; `portcullis cluster status` shows a node's cluster")
     })?;
     let mut binding = fence.binding.borrow().clone();
     binding.switch_to(target);
@@ -390,7 +393,7 @@ pub(crate) async fn follow(
     binding.left.extend(others.map(|candidate| candidate.id.clone()));
     let result = json!({ "cluster_id": id, "refused_cluster_ids": binding.left });
     fence.save(binding)?;
-    output.element(
+    output.print_stream_item(
         || result,
         |_| format!("The gateway follows cluster {id}. Start it again."),
     )?;
@@ -493,7 +496,10 @@ mod tests {
         let text = json!(binding).to_string();
         for length in 0..=text.len() {
             std::fs::write(&path, &text[..length]).unwrap();
-            assert_eq!(load(&path).ok().as_ref(), (length == text.len()).then_some(&binding));
+            assert_eq!(
+                load_binding(&path).ok().as_ref(),
+                (length == text.len()).then_some(&binding)
+            );
         }
     }
 }

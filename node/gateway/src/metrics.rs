@@ -6,7 +6,7 @@ use std::net::SocketAddr;
 use std::time::Duration;
 
 use portcullis_command::failure::{Exit, Failure};
-use portcullis_command::output::remark;
+use portcullis_command::output::print_stderr;
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::net::TcpListener;
 use tokio::time::{sleep, timeout};
@@ -41,8 +41,8 @@ pub(crate) async fn listen(address: Option<SocketAddr>) -> Result<Option<TcpList
     };
     TcpListener::bind(address).await.map(Some).map_err(|error| {
         Failure::new(Exit::Error, format!("cannot listen on {address}: {error}"))
-            .field("metrics")
-            .next("choose a free port on an address of this machine")
+            .with_field("metrics")
+            .with_hint("choose a free port on an address of this machine")
     })
 }
 
@@ -50,7 +50,7 @@ pub(crate) async fn listen(address: Option<SocketAddr>) -> Result<Option<TcpList
 async fn listen_or_warn(address: &str) -> Option<TcpListener> {
     let listener = TcpListener::bind(address).await;
     if let Err(error) = &listener {
-        remark(format!(
+        print_stderr(format!(
             "warning: cannot serve metrics on {address} ({DEFAULT_ADDRESS_ENV}): {error}; set `metrics` to a free address"
         ));
     }

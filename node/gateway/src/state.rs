@@ -9,7 +9,7 @@ use std::time::Duration;
 use fs4::fs_std::FileExt;
 use portcullis_command::failure::Failure;
 use portcullis_command::files;
-use portcullis_command::output::remark;
+use portcullis_command::output::print_stderr;
 use tokio::time::sleep;
 
 const RETRY_DELAY: Duration = Duration::from_secs(3);
@@ -20,7 +20,7 @@ pub(crate) fn io_context<T>(path: &Path, action: &str, result: io::Result<T>) ->
 }
 
 /// Creates a directory that only the current user can access.
-pub(crate) fn create_private(directory: &Path) -> Result<(), Failure> {
+pub(crate) fn create_private_dir(directory: &Path) -> Result<(), Failure> {
     io_context(
         directory,
         "create the directory",
@@ -58,7 +58,7 @@ pub(crate) fn sync_dir(directory: &Path) -> Result<(), Failure> {
 }
 
 /// Atomically replaces a file, with owner-only permissions.
-pub(crate) fn replace(path: &Path, bytes: &[u8]) -> Result<(), Failure> {
+pub(crate) fn replace_file(path: &Path, bytes: &[u8]) -> Result<(), Failure> {
     let temporary = path.with_extension("tmp");
     write_durably(&temporary, bytes, 0o600)?;
     io_context(path, "replace the file", fs::rename(&temporary, path))?;
@@ -66,13 +66,13 @@ pub(crate) fn replace(path: &Path, bytes: &[u8]) -> Result<(), Failure> {
 }
 
 /// Locks the state directory. Two gateways sharing it would send everything twice.
-pub(crate) fn lock(state_dir: &Path) -> Result<File, Failure> {
-    create_private(state_dir)?;
+pub(crate) fn lock_state_dir(state_dir: &Path) -> Result<File, Failure> {
+    create_private_dir(state_dir)?;
     let path = state_dir.join(".lock");
     let file = io_context(&path, "open the file", File::create(&path))?;
     match io_context(&path, "lock the file", FileExt::try_lock_exclusive(&file))? {
         true => Ok(file),
-        false => Err(files::failure(state_dir, "another gateway uses this state directory").next("stop it first")),
+        false => Err(files::failure(state_dir, "another gateway uses this state directory").with_hint("stop it first")),
     }
 }
 
@@ -86,7 +86,7 @@ pub(crate) async fn poll_loop(
         match round().await {
             Ok(()) => {
                 if last_error.take().is_some() {
-                    remark("Recovered.");
+                    print_stderr("Recovered.");
                 }
                 sleep(pause).await;
             }
@@ -94,7 +94,7 @@ pub(crate) async fn poll_loop(
             Err(failure) if failure.what.is_empty() => return Err(failure),
             Err(failure) => {
                 if last_error.as_ref() != Some(&failure.what) {
-                    remark(format!("{failure}\n  Retrying every {} s.", RETRY_DELAY.as_secs()));
+                    print_stderr(format!("{failure}\n  Retrying every {} s.", RETRY_DELAY.as_secs()));
                 }
                 last_error = Some(failure.what);
                 sleep(RETRY_DELAY).await;

@@ -8,16 +8,16 @@ use rustls::ClientConfig;
 use rustls::pki_types::CertificateDer;
 use tokio::net::TcpStream;
 
-use crate::files::{FileError, Files, Material, certificates};
+use crate::files::{FileError, IdentityFiles, TlsMaterial, read_certificates};
 use crate::names::{NameMapper, NameRule, domains_of};
-use crate::tls::{ClientStream, Expected, client_config, dial, provider};
+use crate::tls::{ClientStream, ExpectedPeer, client_config, crypto_provider, dial};
 use crate::verify::Verifier;
 
 /// A TLS client that connects to nodes. Clones share the configuration.
 #[derive(Clone)]
 pub struct AnonymousClient {
     config: Arc<ClientConfig>,
-    naming: NameMapper,
+    name_mapper: NameMapper,
 }
 
 #[doc(hidden)]
@@ -36,7 +36,7 @@ impl AnonymousClient {
     /// # Errors
     /// Fails if the file is unreadable or contains no certificate.
     pub fn from_ca_file(authorities: &Path) -> Result<Self, FileError> {
-        let ca_certificates = certificates(authorities)?;
+        let ca_certificates = read_certificates(authorities)?;
         let client = match ca_certificates.is_empty() {
             true => Err("the file contains no PEM or DER certificate".to_owned()),
             false => Self::new(&ca_certificates, None),
@@ -56,12 +56,12 @@ impl AnonymousClient {
     ///
     /// # Errors
     /// Fails if the files are unusable or the certificate has expired.
-    pub fn with_certificate(files: &Files) -> Result<Self, FileError> {
-        Self::with_certificate_and_saved_lists(files, None)
+    pub fn with_certificate(files: &IdentityFiles) -> Result<Self, FileError> {
+        Self::with_certificate_and_saved_crls(files, None)
     }
 
     #[doc(hidden)]
-    pub fn presenting(files: &Files) -> Result<Self, FileError> {
+    pub fn presenting(files: &IdentityFiles) -> Result<Self, FileError> {
         Self::with_certificate(files)
     }
 
@@ -69,18 +69,21 @@ impl AnonymousClient {
     ///
     /// # Errors
     /// Also fails if a revocation list is older than the saved version.
-    pub fn with_certificate_and_saved_lists(files: &Files, saved: Option<&Path>) -> Result<Self, FileError> {
-        let material = files.load(saved)?;
-        if let Some(problem) = files.list_problem(&material.revoked) {
+    pub fn with_certificate_and_saved_crls(
+        files: &IdentityFiles,
+        saved_crls: Option<&Path>,
+    ) -> Result<Self, FileError> {
+        let material = files.load(saved_crls)?;
+        if let Some(problem) = files.crl_problem(&material.revoked) {
             return Err(problem);
         }
-        if let Some(path) = saved {
+        if let Some(path) = saved_crls {
             material
                 .revoked
                 .save(path)
                 .map_err(|reason| FileError::new(path, reason))?;
         }
-        let valid = material.validity().and_then(|validity| validity.check());
+        let valid = material.validity().and_then(|validity| validity.check_not_expired());
         let client = valid.and_then(|()| Self::new(&material.authorities, Some(&material)));
         client.map_err(|reason| FileError {
             path: files.certificate.clone(),
@@ -89,21 +92,21 @@ impl AnonymousClient {
     }
 
     #[doc(hidden)]
-    pub fn presenting_with_saved_lists(files: &Files, saved: Option<&Path>) -> Result<Self, FileError> {
-        Self::with_certificate_and_saved_lists(files, saved)
+    pub fn presenting_with_saved_lists(files: &IdentityFiles, saved: Option<&Path>) -> Result<Self, FileError> {
+        Self::with_certificate_and_saved_crls(files, saved)
     }
 
-    fn new(authorities: &[CertificateDer<'static>], material: Option<&Material>) -> Result<Self, String> {
+    fn new(authorities: &[CertificateDer<'static>], material: Option<&TlsMaterial>) -> Result<Self, String> {
         let revoked = material
             .map(|material| Arc::clone(&material.revoked))
             .unwrap_or_default();
-        let config = Verifier::new(authorities, revoked, &provider())
+        let config = Verifier::new(authorities, revoked, &crypto_provider())
             .and_then(|verifier| client_config(material, Arc::new(verifier)));
         let domains: Vec<String> = authorities.iter().flat_map(domains_of).collect();
         Ok(Self {
             config: Arc::new(config.map_err(|error| error.to_string())?),
             // Skip the trust domain check if no CA certificate specifies a domain.
-            naming: NameMapper {
+            name_mapper: NameMapper {
                 rules: Vec::new(),
                 domains: Some(domains).filter(|domains| !domains.is_empty()),
             },
@@ -113,7 +116,7 @@ impl AnonymousClient {
     /// Also accepts certificates that these rules map to a node.
     #[must_use]
     pub fn with_rules(mut self, rules: Vec<NameRule>) -> Self {
-        self.naming.rules = rules;
+        self.name_mapper.rules = rules;
         self
     }
 
@@ -122,6 +125,13 @@ impl AnonymousClient {
     /// # Errors
     /// Fails if the connection cannot be established or the peer is not a trusted node.
     pub async fn dial(&self, host: &str, port: u16) -> std::io::Result<ClientStream<TcpStream>> {
-        dial(Arc::clone(&self.config), &self.naming, host, port, Expected::AnyNode).await
+        dial(
+            Arc::clone(&self.config),
+            &self.name_mapper,
+            host,
+            port,
+            ExpectedPeer::AnyNode,
+        )
+        .await
     }
 }

@@ -16,9 +16,9 @@ use rustls::pki_types::pem::PemObject as _;
 use x509_cert::der::Decode as _;
 
 use crate::constraints::Constraints;
-use crate::files::{FileError, certificates};
+use crate::files::{FileError, read_certificates};
 use crate::revoked::CrlFile;
-use crate::tls::describe;
+use crate::tls::read_name_and_expiry;
 
 /// Certificates are backdated by this much to tolerate clock skew.
 const BACKDATE: Duration = Duration::from_secs(300);
@@ -26,7 +26,10 @@ const CA_LIFETIME: Duration = Duration::from_secs(10 * 365 * 24 * 3600);
 const CA_CERTIFICATE_FILE: &str = "authority.pem";
 const CA_KEY_FILE: &str = "authority.key";
 /// File name of the certificate revocation list (CRL) in the CA directory.
-pub const REVOKED: &str = "revoked.pem";
+pub const CRL_FILE: &str = "revoked.pem";
+
+#[doc(hidden)]
+pub use self::CRL_FILE as REVOKED;
 /// One line per issued certificate: serial number, name, hosts, lifetime in seconds and, since 0.3.0, expiry time.
 const ISSUED_FILE: &str = "issued.tsv";
 /// One revoked serial number per line.
@@ -46,7 +49,7 @@ pub struct Authority {
 
 /// A newly issued certificate and its private key.
 #[derive(Debug)]
-pub struct Issued {
+pub struct IssuedCertificate {
     /// The private key, certificate and CA certificate, concatenated as PEM.
     pub pem: String,
     /// The serial number, in hex.
@@ -55,9 +58,12 @@ pub struct Issued {
     pub ends: SystemTime,
 }
 
+#[doc(hidden)]
+pub use self::IssuedCertificate as Issued;
+
 /// The CA's record of an issued certificate.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Record {
+pub struct IssuanceRecord {
     /// The serial number, in hex.
     pub serial: String,
     /// The subject's name, such as `node/3`.
@@ -71,6 +77,9 @@ pub struct Record {
     /// Whether the certificate has been revoked.
     pub revoked: bool,
 }
+
+#[doc(hidden)]
+pub use self::IssuanceRecord as Record;
 
 impl std::fmt::Debug for Authority {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
@@ -204,7 +213,7 @@ impl Authority {
     ///
     /// # Errors
     /// Fails if the certificate cannot be written.
-    pub fn permit(&self, hosts: &[String]) -> Result<Self, FileError> {
+    pub fn permit_hosts(&self, hosts: &[String]) -> Result<Self, FileError> {
         if let Some(mut constraints) = self.constraints.clone() {
             hosts.iter().for_each(|host| constraints.add(host));
             let path = self.folder.join(CA_CERTIFICATE_FILE);
@@ -212,7 +221,7 @@ impl Authority {
             let certificate = params
                 .self_signed(self.issuer.key())
                 .map_err(|error| file_error(&path, error))?;
-            replace(&path, &certificate.pem())?;
+            replace_secret(&path, &certificate.pem())?;
         }
         Self::open(&self.folder)
     }
@@ -227,7 +236,7 @@ impl Authority {
     ///
     /// # Errors
     /// Fails if a host is invalid or excluded by the name constraints, or if the issuance cannot be recorded.
-    pub fn issue(&self, name: &Name, hosts: &[String], lifetime: Duration) -> Result<Issued, FileError> {
+    pub fn issue(&self, name: &Name, hosts: &[String], lifetime: Duration) -> Result<IssuedCertificate, FileError> {
         let to_error = |error: &dyn std::fmt::Display| file_error(&self.folder, error);
         let mut params = CertificateParams::default();
         params.distinguished_name = rcgen::DistinguishedName::new();
@@ -273,7 +282,7 @@ impl Authority {
             &self.folder.join(ISSUED_FILE),
             &format!("{serial}\t{name}\t{hosts}\t{seconds}\t{expires_at_s}\n"),
         )?;
-        Ok(Issued {
+        Ok(IssuedCertificate {
             pem: [key.serialize_pem(), certificate.pem(), self.certificate.clone()].concat(),
             serial,
             ends: expires_at,
@@ -284,7 +293,7 @@ impl Authority {
     ///
     /// # Errors
     /// Fails if no certificate was issued to `name`.
-    pub fn renew(&self, name: &Name) -> Result<Issued, FileError> {
+    pub fn renew(&self, name: &Name) -> Result<IssuedCertificate, FileError> {
         let last = self.last_issued(name)?;
         self.issue(name, &last.hosts, last.lifetime)
     }
@@ -293,9 +302,9 @@ impl Authority {
     ///
     /// # Errors
     /// Fails if this CA has never issued a certificate for that name.
-    pub fn renew_file(&self, file: &Path, lifetime: Option<Duration>) -> Result<(Name, Issued), FileError> {
-        let (name, _) = describe(file)?;
-        let serial = certificates(file)?.first().and_then(|first| {
+    pub fn renew_file(&self, file: &Path, lifetime: Option<Duration>) -> Result<(Name, IssuedCertificate), FileError> {
+        let (name, _) = read_name_and_expiry(file)?;
+        let serial = read_certificates(file)?.first().and_then(|first| {
             let certificate = x509_cert::Certificate::from_der(first).ok()?;
             Some(certificate.tbs_certificate().serial_number().as_bytes().to_vec())
         });
@@ -308,7 +317,7 @@ impl Authority {
         Ok((name, issued))
     }
 
-    fn last_issued(&self, name: &Name) -> Result<Record, FileError> {
+    fn last_issued(&self, name: &Name) -> Result<IssuanceRecord, FileError> {
         let not_issued = || {
             file_error(
                 &self.folder,
@@ -329,7 +338,7 @@ impl Authority {
             return Err(file_error(&self.folder, format!("no certificate was issued to {name}")));
         }
         let serials_path = self.folder.join(REVOKED_SERIALS_FILE);
-        for Record { serial, .. } in &issued {
+        for IssuanceRecord { serial, .. } in &issued {
             append(&serials_path, &format!("{serial}\n"))?;
         }
         let text = std::fs::read_to_string(&serials_path).map_err(|error| file_error(&serials_path, error))?;
@@ -339,7 +348,7 @@ impl Authority {
         Ok((issued.len(), self.write_crl(&serials)?))
     }
 
-    fn records_for(&self, name: &Name) -> Result<Vec<Record>, FileError> {
+    fn records_for(&self, name: &Name) -> Result<Vec<IssuanceRecord>, FileError> {
         let (mut records, name) = (self.records()?, name.to_string());
         records.retain(|record| record.name == name);
         Ok(records)
@@ -349,7 +358,7 @@ impl Authority {
     ///
     /// # Errors
     /// Fails if the record files cannot be read.
-    pub fn records(&self) -> Result<Vec<Record>, FileError> {
+    pub fn records(&self) -> Result<Vec<IssuanceRecord>, FileError> {
         let read = |name: &str| match std::fs::read_to_string(self.folder.join(name)) {
             Err(error) if error.kind() == std::io::ErrorKind::NotFound => Ok(String::new()),
             text => text.map_err(|error| file_error(&self.folder.join(name), error)),
@@ -360,7 +369,7 @@ impl Authority {
             let mut fields = line.split('\t');
             let serial = fields.next()?;
             let seconds = |text: &str| text.parse().ok().map(Duration::from_secs);
-            Some(Record {
+            Some(IssuanceRecord {
                 serial: serial.to_owned(),
                 name: fields.next()?.to_owned(),
                 hosts: fields
@@ -383,7 +392,7 @@ impl Authority {
     /// Writes a CRL that revokes the given hex serial numbers.
     fn write_crl(&self, serials: &[&str]) -> Result<PathBuf, FileError> {
         let now = SystemTime::now();
-        let path = self.folder.join(REVOKED);
+        let path = self.folder.join(CRL_FILE);
         // Nodes reject a lower CRL number, so it must increase even if the clock was set back.
         let previous = std::fs::read(&path)
             .ok()
@@ -407,7 +416,7 @@ impl Authority {
         };
         let list = list.signed_by(&self.issuer).and_then(|list| list.pem());
         let list = list.map_err(|error| file_error(&path, error))?;
-        replace(&path, &list)?;
+        replace_secret(&path, &list)?;
         // The CRL is public, and a node running as another user must be able to read a copy of it.
         let public = std::fs::set_permissions(&path, std::os::unix::fs::PermissionsExt::from_mode(0o644));
         public.map_err(|error| file_error(&path, error))?;
@@ -492,7 +501,7 @@ fn append(path: &Path, line: &str) -> Result<(), FileError> {
 ///
 /// # Errors
 /// Fails if the file cannot be written.
-pub fn replace(path: &Path, content: &str) -> Result<(), FileError> {
+pub fn replace_secret(path: &Path, content: &str) -> Result<(), FileError> {
     let mut temp_path = path.as_os_str().to_owned();
     temp_path.push(".new");
     let temp_path = PathBuf::from(temp_path);
@@ -500,6 +509,9 @@ pub fn replace(path: &Path, content: &str) -> Result<(), FileError> {
     write_secret(&temp_path, content)?;
     std::fs::rename(&temp_path, path).map_err(|error| file_error(path, error))
 }
+
+#[doc(hidden)]
+pub use self::replace_secret as replace;
 
 /// Creates a file that only its owner can read.
 ///

@@ -112,8 +112,8 @@ impl Constraints {
 mod tests {
     use std::time::Duration;
 
-    use crate::authority::{Authority, replace};
-    use crate::files::Files;
+    use crate::authority::{Authority, replace_secret};
+    use crate::files::IdentityFiles;
     use crate::tls::Identity;
 
     #[test]
@@ -131,8 +131,8 @@ mod tests {
         };
         let verify = |pem: &str| {
             let file = dir.path().join("node.pem");
-            replace(&file, pem).unwrap();
-            Identity::read(Files::from_bundle(file), Vec::new())
+            replace_secret(&file, pem).unwrap();
+            Identity::read(IdentityFiles::from_bundle(file), Vec::new())
         };
         for host in [
             "SCAN.customs.example",
@@ -154,7 +154,7 @@ mod tests {
 
         let earlier = issue(&ca, "10.0.0.1").unwrap();
         let added = ["other.example", "198.51.100.1"].map(str::to_owned);
-        let extended = ca.permit(&added).unwrap();
+        let extended = ca.permit_hosts(&added).unwrap();
         assert!(extended.permits(&hosts[0]));
         verify(&earlier.replace(ca.certificate(), extended.certificate())).unwrap();
         for host in added {

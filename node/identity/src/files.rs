@@ -24,7 +24,7 @@ fn is_der(content: &[u8]) -> bool {
 
 /// Paths to this process's certificate, private key, trusted CAs and revocation lists.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Files {
+pub struct IdentityFiles {
     /// The leaf certificate followed by any intermediates. May also contain the key and the CA certificates.
     pub certificate: PathBuf,
     /// The private key. Defaults to the `certificate` file.
@@ -34,6 +34,9 @@ pub struct Files {
     /// The certificate revocation lists (CRLs).
     pub revoked: Option<PathBuf>,
 }
+
+#[doc(hidden)]
+pub use self::IdentityFiles as Files;
 
 /// An error in reading, validating or writing a TLS file.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
@@ -56,7 +59,7 @@ impl FileError {
 
 /// The parsed contents of the TLS files.
 #[derive(Debug)]
-pub(crate) struct Material {
+pub(crate) struct TlsMaterial {
     /// The certificate chain, leaf first.
     pub(crate) chain: Vec<CertificateDer<'static>>,
     pub(crate) key: PrivateKeyDer<'static>,
@@ -71,14 +74,14 @@ pub(crate) struct Fingerprint {
     pub(crate) crl_metadata: Option<(u64, u64, i64, i64)>,
 }
 
-impl Material {
+impl TlsMaterial {
     /// Returns the validity period of the earliest-expiring certificate in the chain.
     pub(crate) fn validity(&self) -> Result<Validity, String> {
         Validity::from_chain(&self.chain[0], self.chain[1..].iter().chain(&self.authorities))
     }
 }
 
-impl Files {
+impl IdentityFiles {
     /// Uses a single file for the key, certificate and CAs, as written by `portcullis pki issue`.
     pub fn from_bundle(path: impl Into<PathBuf>) -> Self {
         Self {
@@ -109,29 +112,32 @@ impl Files {
     }
 
     /// Loads the files at startup. `saved_crls` holds the CRLs accepted in earlier runs.
-    pub(crate) fn load(&self, saved: Option<&Path>) -> Result<Material, FileError> {
-        let previous = match saved.filter(|_| self.revoked.is_some()) {
+    pub(crate) fn load(&self, saved_crls: Option<&Path>) -> Result<TlsMaterial, FileError> {
+        let previous = match saved_crls.filter(|_| self.revoked.is_some()) {
             Some(path) => Revocations::load(path).map_err(|reason| FileError::new(path, reason))?,
             None => Revocations::default(),
         };
         let material = self.load_with_revocations(&previous)?;
-        match self.list_problem(&material.revoked) {
+        match self.crl_problem(&material.revoked) {
             // A CRL problem is fatal only if there is no accepted CRL to fall back on.
             Some(problem) if material.revoked.issued_at().is_none() => Err(problem),
             _ => Ok(material),
         }
     }
 
-    pub(crate) fn list_problem(&self, revoked: &Revocations) -> Option<FileError> {
+    pub(crate) fn crl_problem(&self, revoked: &Revocations) -> Option<FileError> {
         Some(FileError::new(self.revoked.as_ref()?, revoked.problem.clone()?))
     }
 
-    pub(crate) fn missing_list(&self, revoked: &Revocations) -> Option<FileError> {
-        Some(FileError::new(self.revoked.as_ref()?, revoked.missing.clone()?))
+    pub(crate) fn missing_crl_warning(&self, revoked: &Revocations) -> Option<FileError> {
+        Some(FileError::new(
+            self.revoked.as_ref()?,
+            revoked.missing_crl_warning.clone()?,
+        ))
     }
 
     /// Reads the CRL file and returns `previous` updated with its contents.
-    pub(crate) fn revocations(
+    pub(crate) fn read_revocations(
         &self,
         previous: &Revocations,
         authorities: &[CertificateDer<'_>],
@@ -146,12 +152,12 @@ impl Files {
 
     /// Loads the files, starting from the `previous` revocations. A bad CRL is not an error here, so that it cannot
     /// block certificate renewal.
-    pub(crate) fn load_with_revocations(&self, previous: &Revocations) -> Result<Material, FileError> {
+    pub(crate) fn load_with_revocations(&self, previous: &Revocations) -> Result<TlsMaterial, FileError> {
         let error = |path: &Path, reason: &str| FileError {
             path: path.to_owned(),
             why: reason.to_owned(),
         };
-        let chain = certificates(&self.certificate)?;
+        let chain = read_certificates(&self.certificate)?;
         if chain.is_empty() {
             return Err(error(&self.certificate, "the file contains no PEM or DER certificate"));
         }
@@ -164,7 +170,7 @@ impl Files {
         let key = PrivateKeyDer::from_pem_slice(&read(key_file)?)
             .map_err(|_| error(key_file, "the file contains no unencrypted PEM private key"))?;
         let authorities = match &self.authorities {
-            Some(path) => certificates(path)?,
+            Some(path) => read_certificates(path)?,
             None => chain[1..].to_vec(),
         };
         if authorities.is_empty() {
@@ -174,8 +180,8 @@ impl Files {
                 "the file contains no CA certificate, so no peer would be trusted",
             ));
         }
-        let revoked = self.revocations(previous, &authorities, &chain);
-        Ok(Material {
+        let revoked = self.read_revocations(previous, &authorities, &chain);
+        Ok(TlsMaterial {
             chain,
             key,
             authorities,
@@ -207,7 +213,7 @@ pub fn read_secret(path: &Path) -> Result<String, FileError> {
 }
 
 /// Reads all certificates from a PEM file, or a single certificate from a DER file.
-pub(crate) fn certificates(path: &Path) -> Result<Vec<CertificateDer<'static>>, FileError> {
+pub(crate) fn read_certificates(path: &Path) -> Result<Vec<CertificateDer<'static>>, FileError> {
     let content = read(path)?;
     if is_der(&content) && x509_cert::Certificate::from_der(&content).is_ok() {
         return Ok(vec![content.into()]);
@@ -287,7 +293,7 @@ mod tests {
         let path = folder.path().join("node-1.pem");
         write_secret(&path, &issued.unwrap().pem).unwrap();
         let try_load = |path: &Path| {
-            Files::from_bundle(path)
+            IdentityFiles::from_bundle(path)
                 .load(None)
                 .map(|_| ())
                 .map_err(|error| error.why)
@@ -320,9 +326,9 @@ mod tests {
         );
         std::fs::write(folder.path().join("revoked.pem"), "garbage").unwrap();
         write_and_load(text.as_bytes()).unwrap();
-        let files = Files {
+        let files = IdentityFiles {
             revoked: Some(folder.path().join("revoked.pem")),
-            ..Files::from_bundle(&path)
+            ..IdentityFiles::from_bundle(&path)
         };
         let crl_error = files.load(None).map(|_| ()).unwrap_err();
         assert!(crl_error.why.contains("no PEM or DER revocation list"), "{crl_error}");

@@ -35,10 +35,16 @@ pub mod web_certificate;
 
 #[doc(hidden)]
 pub use self::AnonymousClient as Visitor;
+#[doc(hidden)]
+pub use self::ExpectedPeer as Expected;
+#[doc(hidden)]
+pub use self::IdentityFiles as Files;
+#[doc(hidden)]
+pub use self::read_name_and_expiry as describe;
 pub use anonymous_client::AnonymousClient;
-pub use files::{FileError, Files};
+pub use files::{FileError, IdentityFiles};
 pub use names::NameRule;
-pub use tls::{Expected, Identity, describe};
+pub use tls::{ExpectedPeer, Identity, read_name_and_expiry};
 pub use validity::Validity;
 
 /// The former path of [`anonymous_client`].

@@ -91,7 +91,7 @@ impl VerifiedCrl {
 
     /// Returns whether both CRLs have the same issuer name, scope and kind (complete or delta).
     fn same_scope_and_kind(&self, other: &Self) -> bool {
-        self.same_scope(other) && self.list.base.is_some() == other.list.base.is_some()
+        self.same_scope(other) && self.list.delta_base.is_some() == other.list.delta_base.is_some()
     }
 
     fn same_series(&self, other: &Self) -> bool {
@@ -100,7 +100,7 @@ impl VerifiedCrl {
 
     /// Returns the number of the accepted complete CRL with the same scope and key as this delta CRL.
     fn complete_crl_number<'a>(&self, accepted: &'a [Self]) -> Option<&'a Number> {
-        let mut complete = accepted.iter().filter(|crl| crl.list.base.is_none());
+        let mut complete = accepted.iter().filter(|crl| crl.list.delta_base.is_none());
         let complete = complete.find(|crl| crl.same_scope(self) && crl.signer.key == self.signer.key)?;
         complete.list.number.as_ref()
     }
@@ -115,7 +115,7 @@ pub(crate) struct Revocations {
     /// The first problem found in the file, with a suggested fix.
     pub(crate) problem: Option<String>,
     /// A warning about trusted CAs without a CRL. Their certificates' revocation status is unknown (RFC 5280, 6.3.3).
-    pub(crate) missing: Option<String>,
+    pub(crate) missing_crl_warning: Option<String>,
     /// The earliest `nextUpdate`.
     pub(crate) next_update: Option<SystemTime>,
 }
@@ -147,7 +147,7 @@ impl Revocations {
         next.accepted
             .retain(|crl| signers.iter().any(|signer| signer.key == crl.signer.key));
 
-        lists.sort_by_key(|list| list.base.is_some());
+        lists.sort_by_key(|list| list.delta_base.is_some());
         let candidates: Vec<_> = lists
             .into_iter()
             .filter_map(|list| next.verify(list, &signers))
@@ -157,15 +157,16 @@ impl Revocations {
         }
         // Drop delta CRLs that are covered by a complete CRL with the same or a higher number.
         let accepted = next.accepted.clone();
-        next.accepted
-            .retain(|crl| crl.list.base.is_none() || crl.complete_crl_number(&accepted) < crl.list.number.as_ref());
+        next.accepted.retain(|crl| {
+            crl.list.delta_base.is_none() || crl.complete_crl_number(&accepted) < crl.list.number.as_ref()
+        });
         next.compare_with_file(&candidates);
-        next.missing = next.missing_lists(&signers);
+        next.missing_crl_warning = next.describe_missing_crls(&signers);
         next
     }
 
     /// Describes the trusted CAs that have no CRL. Matches by key, because a CA and its successor may share a name.
-    fn missing_lists(&self, signers: &[Signer]) -> Option<String> {
+    fn describe_missing_crls(&self, signers: &[Signer]) -> Option<String> {
         let has_list = |signer: &Signer| self.accepted.iter().any(|crl| crl.signer.key == signer.key);
         let without_crl = signers
             .iter()
@@ -212,8 +213,8 @@ impl Revocations {
 
     fn accept(&mut self, candidate: &VerifiedCrl) {
         let list = &candidate.list;
-        if list.base.is_some()
-            && (list.number.is_none() || candidate.complete_crl_number(&self.accepted) < list.base.as_ref())
+        if list.delta_base.is_some()
+            && (list.number.is_none() || candidate.complete_crl_number(&self.accepted) < list.delta_base.as_ref())
         {
             self.report(list, "lacks the complete list that it extends; put both into the file");
         } else {

@@ -25,7 +25,7 @@ use tokio::sync::watch;
 use tokio_rustls::{TlsAcceptor, TlsConnector, client, server};
 use webpki::EndEntityCert;
 
-use crate::files::{FileError, Files, Fingerprint, Material, certificates, check_key_permissions};
+use crate::files::{FileError, Fingerprint, IdentityFiles, TlsMaterial, check_key_permissions, read_certificates};
 use crate::names::{NameMapper, NameRule, domains_of, name_of};
 use crate::revoked::{Revocations, Serial};
 use crate::validity::Validity;
@@ -44,23 +44,26 @@ pub type ClientStream<S> = client::TlsStream<S>;
 
 /// The server identity that a client requires.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Expected {
+pub enum ExpectedPeer {
     /// A specific node, regardless of its address.
     Node(NodeId),
     /// Any node of the cluster.
     AnyNode,
 }
 
+#[doc(hidden)]
+pub use self::ExpectedPeer as Expected;
+
 /// This process's TLS identity and trusted CAs. Clones share state, including reloads.
 #[derive(Clone)]
 pub struct Identity(Arc<Inner>);
 
 struct Inner {
-    files: Files,
+    files: IdentityFiles,
     rules: Vec<NameRule>,
     state: ArcSwap<TlsState>,
     /// The certificate for browsers, and its file.
-    web: ArcSwapOption<(Arc<WebCertificate>, PathBuf)>,
+    web_certificate: ArcSwapOption<(Arc<WebCertificate>, PathBuf)>,
     /// The fingerprint of the files that `state` was loaded from.
     loaded_fingerprint: Mutex<Fingerprint>,
     /// Publishes revocation updates to open connections.
@@ -71,13 +74,13 @@ struct Inner {
 
 struct TlsState {
     name: Name,
-    naming: NameMapper,
+    name_mapper: NameMapper,
     validity: Validity,
     /// Whether this process's own chain is revoked. The CRLs are enforced regardless.
     is_revoked: bool,
     server: Arc<ServerConfig>,
     client: Arc<ClientConfig>,
-    material: Material,
+    material: TlsMaterial,
 }
 
 impl fmt::Debug for Identity {
@@ -91,44 +94,62 @@ impl Identity {
     ///
     /// # Errors
     /// Fails if a file is unreadable or invalid.
-    pub fn read(files: Files, rules: Vec<NameRule>) -> Result<Self, FileError> {
-        Self::read_with_saved_lists(files, rules, None)
+    pub fn read(files: IdentityFiles, rules: Vec<NameRule>) -> Result<Self, FileError> {
+        Self::read_with_saved_crls(files, rules, None)
     }
 
-    /// Like [`Identity::read`], but the revocation lists written by [`Identity::save_lists`] stay in force until newer
+    /// Like [`Identity::read`], but the revocation lists written by [`Identity::save_crls`] stay in force until newer
     /// lists replace them.
     ///
     /// # Errors
     /// Fails if a file is unreadable or invalid.
-    pub fn read_with_saved_lists(files: Files, rules: Vec<NameRule>, saved: Option<&Path>) -> Result<Self, FileError> {
+    pub fn read_with_saved_crls(
+        files: IdentityFiles,
+        rules: Vec<NameRule>,
+        saved_crls: Option<&Path>,
+    ) -> Result<Self, FileError> {
         let file_fingerprint = files.fingerprint();
-        let state = TlsState::new(&files, &rules, files.load(saved)?)?;
+        let state = TlsState::new(&files, &rules, files.load(saved_crls)?)?;
         Ok(Self(Arc::new(Inner {
             files,
             rules,
             revoked: watch::Sender::new(Arc::clone(&state.material.revoked)),
             state: ArcSwap::from_pointee(state),
-            web: ArcSwapOption::empty(),
+            web_certificate: ArcSwapOption::empty(),
             loaded_fingerprint: Mutex::new(file_fingerprint),
             clients: Mutex::default(),
         })))
+    }
+
+    #[doc(hidden)]
+    pub fn read_with_saved_lists(
+        files: IdentityFiles,
+        rules: Vec<NameRule>,
+        saved_crls: Option<&Path>,
+    ) -> Result<Self, FileError> {
+        Self::read_with_saved_crls(files, rules, saved_crls)
     }
 
     /// Reloads the files if they have changed, and returns whether they had. New connections use the reloaded files.
     ///
     /// # Errors
     /// Fails if the certificates are unusable. The previous certificates then stay in use, but new revocation lists
-    /// still apply. A bad list is reported by [`Identity::list_problem`] instead.
-    pub fn reread(&self) -> Result<bool, FileError> {
+    /// still apply. A bad list is reported by [`Identity::crl_problem`] instead.
+    pub fn reload(&self) -> Result<bool, FileError> {
         let web = self
             .0
-            .web
+            .web_certificate
             .load_full()
             .map_or(Ok(()), |web| self.load_web_certificate(&web.1));
         match self.reload_identity()? {
             true => Ok(true),
             false => web.map(|()| false),
         }
+    }
+
+    #[doc(hidden)]
+    pub fn reread(&self) -> Result<bool, FileError> {
+        self.reload()
     }
 
     /// Loads a certificate and key from `file`, and presents the certificate to clients that request one of its hosts.
@@ -138,17 +159,19 @@ impl Identity {
     pub fn load_web_certificate(&self, file: &Path) -> Result<(), FileError> {
         check_key_permissions(file)?;
         let certificate = Arc::new(WebCertificate::read(file, file)?);
-        self.0.web.store(Some(Arc::new((certificate, file.to_owned()))));
+        self.0
+            .web_certificate
+            .store(Some(Arc::new((certificate, file.to_owned()))));
         Ok(())
     }
 
     /// Returns the validity period of the browser-facing certificate, if any.
     pub fn web_validity(&self) -> Option<Validity> {
-        self.0.web.load_full().map(|web| web.0.validity().clone())
+        self.0.web_certificate.load_full().map(|web| web.0.validity().clone())
     }
 
     /// Returns the last trusted CA certificate as DER. If the CAs form a chain, this is the root.
-    pub fn authority(&self) -> Vec<u8> {
+    pub fn ca_certificate(&self) -> Vec<u8> {
         let state = self.0.state.load();
         state
             .material
@@ -156,6 +179,11 @@ impl Identity {
             .last()
             .map(|der| der.to_vec())
             .unwrap_or_default()
+    }
+
+    #[doc(hidden)]
+    pub fn authority(&self) -> Vec<u8> {
+        self.ca_certificate()
     }
 
     fn reload_identity(&self) -> Result<bool, FileError> {
@@ -196,11 +224,11 @@ impl Identity {
         self.0.revoked.send_replace(revoked);
     }
 
-    /// Writes the accepted revocation lists for [`Identity::read_with_saved_lists`].
+    /// Writes the accepted revocation lists for [`Identity::read_with_saved_crls`].
     ///
     /// # Errors
     /// Fails if the file cannot be written.
-    pub fn save_lists(&self, path: &Path) -> Result<(), FileError> {
+    pub fn save_crls(&self, path: &Path) -> Result<(), FileError> {
         self.0
             .state
             .load()
@@ -210,16 +238,33 @@ impl Identity {
             .map_err(|reason| FileError::new(path, reason))
     }
 
+    #[doc(hidden)]
+    pub fn save_lists(&self, path: &Path) -> Result<(), FileError> {
+        self.save_crls(path)
+    }
+
     /// Returns the problem with the CRL file, if any. Previously accepted CRLs stay in force.
-    pub fn list_problem(&self) -> Option<FileError> {
+    pub fn crl_problem(&self) -> Option<FileError> {
         let (files, state) = (&self.0.files, self.0.state.load());
         let revoked = &state.material.revoked;
-        files.list_problem(revoked).or_else(|| files.missing_list(revoked))
+        files
+            .crl_problem(revoked)
+            .or_else(|| files.missing_crl_warning(revoked))
+    }
+
+    #[doc(hidden)]
+    pub fn list_problem(&self) -> Option<FileError> {
+        self.crl_problem()
     }
 
     /// Returns the issue time of the newest accepted revocation list.
-    pub fn lists_issued(&self) -> Option<SystemTime> {
+    pub fn crl_issued_at(&self) -> Option<SystemTime> {
         self.0.state.load().material.revoked.issued_at()
+    }
+
+    #[doc(hidden)]
+    pub fn lists_issued(&self) -> Option<SystemTime> {
+        self.crl_issued_at()
     }
 
     /// Returns the identity in this process's certificate.
@@ -244,7 +289,7 @@ impl Identity {
 
     /// Returns the remaining lifetime if it is short enough to warn about.
     pub fn expires_soon(&self) -> Option<Duration> {
-        self.0.state.load().validity.ends_soon()
+        self.0.state.load().validity.expires_soon()
     }
 
     #[doc(hidden)]
@@ -259,13 +304,18 @@ impl Identity {
     }
 
     /// Returns the earliest `nextUpdate` of the revocation lists. Overdue lists are still enforced.
-    pub fn lists_due(&self) -> Option<SystemTime> {
+    pub fn crl_next_update(&self) -> Option<SystemTime> {
         self.0.state.load().material.revoked.next_update
+    }
+
+    #[doc(hidden)]
+    pub fn lists_due(&self) -> Option<SystemTime> {
+        self.crl_next_update()
     }
 
     /// Returns the name and certificate validity of each client seen. Omits certificates that are revoked or expired
     /// over a day ago.
-    pub fn clients(&self) -> Vec<(Name, Validity)> {
+    pub fn client_validities(&self) -> Vec<(Name, Validity)> {
         let revoked = Arc::clone(&self.0.state.load().material.revoked);
         let mut clients = self.0.clients.lock().unwrap_or_else(PoisonError::into_inner);
         clients.retain(|_, (validity, serial)| {
@@ -276,6 +326,11 @@ impl Identity {
             .iter()
             .map(|(name, (validity, _))| (name.clone(), validity.clone()))
             .collect()
+    }
+
+    #[doc(hidden)]
+    pub fn clients(&self) -> Vec<(Name, Validity)> {
+        self.client_validities()
     }
 
     fn track_client(&self, name: &Name, leaf: &CertificateDer<'_>, intermediates: &[CertificateDer<'_>]) {
@@ -304,7 +359,7 @@ impl Identity {
         S: AsyncRead + AsyncWrite + Unpin,
     {
         let mut config = Arc::clone(&self.0.state.load().server);
-        if let Some(web) = self.0.web.load_full() {
+        if let Some(web) = self.0.web_certificate.load_full() {
             config = Arc::clone(&web.0).extend_config(&config);
         }
         let accepted = TlsAcceptor::from(config).accept(stream).into_fallible().await;
@@ -318,7 +373,7 @@ impl Identity {
         let Some([leaf, intermediates @ ..]) = stream.get_ref().1.peer_certificates() else {
             return Ok((stream, None));
         };
-        let name = self.0.state.load().naming.name_of(leaf);
+        let name = self.0.state.load().name_mapper.name_of(leaf);
         match &name {
             Ok(name) if name.kind != NameKind::Node => self.track_client(name, leaf, intermediates),
             Ok(_) => {}
@@ -332,7 +387,7 @@ impl Identity {
 
     /// Returns a future that resolves when the peer's certificate is revoked. It never resolves if the peer has no
     /// certificate.
-    pub fn revocation<S>(&self, stream: &server::TlsStream<S>) -> Pin<Box<dyn Future<Output = ()> + Send>> {
+    pub fn wait_for_revocation<S>(&self, stream: &server::TlsStream<S>) -> Pin<Box<dyn Future<Output = ()> + Send>> {
         let chain = stream.get_ref().1.peer_certificates();
         let serials: Vec<Serial> = chain
             .unwrap_or_default()
@@ -355,13 +410,18 @@ impl Identity {
         })
     }
 
+    #[doc(hidden)]
+    pub fn revocation<S>(&self, stream: &server::TlsStream<S>) -> Pin<Box<dyn Future<Output = ()> + Send>> {
+        self.wait_for_revocation(stream)
+    }
+
     /// Opens a TLS connection over TCP. `host` is a host name or IP address; IPv6 addresses may be in brackets.
     ///
     /// # Errors
     /// Fails if the TCP connection fails, or for the same reasons as [`Identity::connect`].
-    pub async fn dial(&self, host: &str, port: u16, expected: Expected) -> io::Result<ClientStream<TcpStream>> {
+    pub async fn dial(&self, host: &str, port: u16, expected: ExpectedPeer) -> io::Result<ClientStream<TcpStream>> {
         let state = self.0.state.load_full();
-        dial(Arc::clone(&state.client), &state.naming, host, port, expected).await
+        dial(Arc::clone(&state.client), &state.name_mapper, host, port, expected).await
     }
 
     /// Like [`Identity::dial`], but with a clock at which every certificate has expired. Used in drills.
@@ -372,12 +432,12 @@ impl Identity {
         &self,
         host: &str,
         port: u16,
-        expected: Expected,
+        expected: ExpectedPeer,
     ) -> io::Result<ClientStream<TcpStream>> {
         let state = self.0.state.load_full();
         let mut config = ClientConfig::clone(&state.client);
         config.time_provider = Arc::new(FarFutureClock);
-        dial(Arc::new(config), &state.naming, host, port, expected).await
+        dial(Arc::new(config), &state.name_mapper, host, port, expected).await
     }
 
     #[doc(hidden)]
@@ -385,7 +445,7 @@ impl Identity {
         &self,
         host: &str,
         port: u16,
-        expected: Expected,
+        expected: ExpectedPeer,
     ) -> io::Result<ClientStream<TcpStream>> {
         self.dial_after_expiry(host, port, expected).await
     }
@@ -395,12 +455,12 @@ impl Identity {
     /// # Errors
     /// Fails if the handshake fails, either side rejects the other's certificate, or the server is not the expected
     /// node.
-    pub async fn connect<S>(&self, stream: S, expected: Expected) -> io::Result<client::TlsStream<S>>
+    pub async fn connect<S>(&self, stream: S, expected: ExpectedPeer) -> io::Result<client::TlsStream<S>>
     where
         S: AsyncRead + AsyncWrite + Unpin,
     {
         let state = self.0.state.load_full();
-        connect(Arc::clone(&state.client), &state.naming, stream, None, expected).await
+        connect(Arc::clone(&state.client), &state.name_mapper, stream, None, expected).await
     }
 }
 
@@ -417,25 +477,25 @@ impl TimeProvider for FarFutureClock {
 /// Opens a TCP connection and calls [`connect`].
 pub(crate) async fn dial(
     config: Arc<ClientConfig>,
-    naming: &NameMapper,
+    name_mapper: &NameMapper,
     host: &str,
     port: u16,
-    expected: Expected,
+    expected: ExpectedPeer,
 ) -> io::Result<ClientStream<TcpStream>> {
     let host = host.trim_matches(['[', ']']);
     let stream = TcpStream::connect((host, port)).await?;
     stream.set_nodelay(true)?;
-    connect(config, naming, stream, Some(host), expected).await
+    connect(config, name_mapper, stream, Some(host), expected).await
 }
 
 /// Performs the client handshake and checks the server's identity. With `ExpectedPeer::AnyNode`, a certificate that
 /// maps to no name is also accepted if it is valid for the dialled host, as in HTTPS.
 async fn connect<S>(
     config: Arc<ClientConfig>,
-    naming: &NameMapper,
+    name_mapper: &NameMapper,
     stream: S,
-    dialled: Option<&str>,
-    expected: Expected,
+    dialled_host: Option<&str>,
+    expected: ExpectedPeer,
 ) -> io::Result<client::TlsStream<S>>
 where
     S: AsyncRead + AsyncWrite + Unpin,
@@ -445,26 +505,31 @@ where
     let stream = TlsConnector::from(config).connect(host, stream).await?;
     let chain = stream.get_ref().1.peer_certificates();
     let leaf = chain.and_then(|chain| chain.first());
-    let leaf = leaf.ok_or_else(|| refused("the node presented no certificate"))?;
-    let name = match naming.name_of(leaf) {
+    let leaf = leaf.ok_or_else(|| permission_denied("the node presented no certificate"))?;
+    let name = match name_mapper.name_of(leaf) {
         Ok(name) => name,
-        Err(_) if expected == Expected::AnyNode && dialled.is_some_and(|host| is_for_host(leaf, host)) => {
+        Err(_) if expected == ExpectedPeer::AnyNode && dialled_host.is_some_and(|host| is_for_host(leaf, host)) => {
             return Ok(stream);
         }
-        Err(reason) => return Err(refused(&format!("{UNNAMED_NODE}: {reason}"))),
+        Err(reason) => return Err(permission_denied(&format!("{UNMAPPED_NODE_ERROR_PREFIX}: {reason}"))),
     };
     let is_expected = match expected {
-        Expected::Node(node) => name.node() == Some(node),
-        Expected::AnyNode => name.kind == NameKind::Node,
+        ExpectedPeer::Node(node) => name.node() == Some(node),
+        ExpectedPeer::AnyNode => name.kind == NameKind::Node,
     };
     match is_expected {
         true => Ok(stream),
-        false => Err(refused(&format!("the server is {name}, but {expected} was expected"))),
+        false => Err(permission_denied(&format!(
+            "the server is {name}, but {expected} was expected"
+        ))),
     }
 }
 
 /// Prefix of the error returned when a server's certificate is valid but maps to no cluster identity.
-pub const UNNAMED_NODE: &str = "the node's certificate";
+pub const UNMAPPED_NODE_ERROR_PREFIX: &str = "the node's certificate";
+
+#[doc(hidden)]
+pub use self::UNMAPPED_NODE_ERROR_PREFIX as UNNAMED_NODE;
 
 fn is_for_host(certificate: &CertificateDer<'_>, host: &str) -> bool {
     let parsed = EndEntityCert::try_from(certificate)
@@ -473,7 +538,7 @@ fn is_for_host(certificate: &CertificateDer<'_>, host: &str) -> bool {
     parsed.is_some_and(|(certificate, host)| certificate.verify_is_valid_for_subject_name(&host).is_ok())
 }
 
-impl fmt::Display for Expected {
+impl fmt::Display for ExpectedPeer {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Node(node) => write!(f, "node/{}", node.0),
@@ -501,12 +566,12 @@ pub fn is_refused_certificate(error: &io::Error) -> bool {
     )
 }
 
-fn refused(reason: &str) -> io::Error {
+fn permission_denied(reason: &str) -> io::Error {
     io::Error::new(io::ErrorKind::PermissionDenied, reason)
 }
 
 impl TlsState {
-    fn new(files: &Files, rules: &[NameRule], material: Material) -> Result<Self, FileError> {
+    fn new(files: &IdentityFiles, rules: &[NameRule], material: TlsMaterial) -> Result<Self, FileError> {
         let to_error = |reason: String| FileError {
             path: files.certificate.clone(),
             why: reason,
@@ -514,9 +579,9 @@ impl TlsState {
         let (leaf, intermediates) = (&material.chain[0], &material.chain[1..]);
         let name = name_of(leaf, rules).map_err(to_error)?;
         let validity = material.validity().map_err(to_error)?;
-        validity.check().map_err(to_error)?;
+        validity.check_not_expired().map_err(to_error)?;
         let unusable = |error: Error| to_error(format!("certificate and key cannot be used: {error}"));
-        let verifier = Verifier::new(&material.authorities, Arc::clone(&material.revoked), &provider());
+        let verifier = Verifier::new(&material.authorities, Arc::clone(&material.revoked), &crypto_provider());
         let verifier = Arc::new(verifier.map_err(unusable)?);
         // Verify the chain only for nodes. A client's files need not include its own issuing CA.
         if name.kind == NameKind::Node {
@@ -528,7 +593,7 @@ impl TlsState {
         }
         Ok(Self {
             name,
-            naming: NameMapper {
+            name_mapper: NameMapper {
                 rules: rules.to_vec(),
                 domains: Some(domains),
             },
@@ -541,23 +606,27 @@ impl TlsState {
     }
 
     /// Returns a copy with the same certificates and reloaded CRLs.
-    fn with_reloaded_crls(&self, files: &Files) -> Result<Self, Error> {
-        let Material {
+    fn with_reloaded_crls(&self, files: &IdentityFiles) -> Result<Self, Error> {
+        let TlsMaterial {
             chain,
             key,
             authorities,
             revoked,
         } = &self.material;
-        let material = Material {
+        let material = TlsMaterial {
             chain: chain.clone(),
             key: key.clone_key(),
             authorities: authorities.clone(),
-            revoked: files.revocations(revoked, authorities, chain),
+            revoked: files.read_revocations(revoked, authorities, chain),
         };
-        let verifier = Arc::new(Verifier::new(authorities, Arc::clone(&material.revoked), &provider())?);
+        let verifier = Arc::new(Verifier::new(
+            authorities,
+            Arc::clone(&material.revoked),
+            &crypto_provider(),
+        )?);
         Ok(Self {
             name: self.name.clone(),
-            naming: self.naming.clone(),
+            name_mapper: self.name_mapper.clone(),
             validity: self.validity.clone(),
             is_revoked: material.revoked.revokes_any(chain),
             server: Arc::new(server_config(&material, Arc::clone(&verifier))?),
@@ -571,12 +640,12 @@ impl TlsState {
 ///
 /// # Errors
 /// Fails if the file contains no certificate, or the certificate maps to no name.
-pub fn describe(path: &Path) -> Result<(Name, SystemTime), FileError> {
+pub fn read_name_and_expiry(path: &Path) -> Result<(Name, SystemTime), FileError> {
     let to_error = |reason: String| FileError {
         path: path.to_owned(),
         why: reason,
     };
-    let chain = certificates(path)?;
+    let chain = read_certificates(path)?;
     let (leaf, intermediates) = chain
         .split_first()
         .ok_or_else(|| to_error("the file contains no PEM or DER certificate".to_owned()))?;
@@ -587,9 +656,12 @@ pub fn describe(path: &Path) -> Result<(Name, SystemTime), FileError> {
     ))
 }
 
+#[doc(hidden)]
+pub use self::read_name_and_expiry as describe;
+
 /// Returns a crypto provider that prefers the fastest post-quantum key exchange. The library's default would offer a
 /// slow group before X25519.
-pub(crate) fn provider() -> Arc<CryptoProvider> {
+pub(crate) fn crypto_provider() -> Arc<CryptoProvider> {
     use aws_lc_rs::kx_group::{SECP256R1, X25519, X25519MLKEM768};
     Arc::new(CryptoProvider {
         kx_groups: vec![X25519MLKEM768, X25519, SECP256R1],
@@ -597,8 +669,8 @@ pub(crate) fn provider() -> Arc<CryptoProvider> {
     })
 }
 
-fn server_config(material: &Material, verifier: Arc<Verifier>) -> Result<ServerConfig, Error> {
-    let mut config = ServerConfig::builder_with_provider(provider())
+fn server_config(material: &TlsMaterial, verifier: Arc<Verifier>) -> Result<ServerConfig, Error> {
+    let mut config = ServerConfig::builder_with_provider(crypto_provider())
         .with_protocol_versions(&[&rustls::version::TLS13])?
         .with_client_cert_verifier(verifier)
         .with_single_cert(material.chain.clone(), material.key.clone_key())?;
@@ -608,8 +680,8 @@ fn server_config(material: &Material, verifier: Arc<Verifier>) -> Result<ServerC
 }
 
 /// Builds the configuration for connecting to nodes, with an optional client certificate.
-pub(crate) fn client_config(material: Option<&Material>, verifier: Arc<Verifier>) -> Result<ClientConfig, Error> {
-    let builder = ClientConfig::builder_with_provider(provider())
+pub(crate) fn client_config(material: Option<&TlsMaterial>, verifier: Arc<Verifier>) -> Result<ClientConfig, Error> {
+    let builder = ClientConfig::builder_with_provider(crypto_provider())
         .with_protocol_versions(&[&rustls::version::TLS13])?
         .dangerous()
         .with_custom_certificate_verifier(verifier);
@@ -629,19 +701,19 @@ mod tests {
     use tokio::io::duplex;
 
     use super::*;
-    use crate::authority::{Authority, replace};
+    use crate::authority::{Authority, replace_secret};
 
     const DAY: Duration = Duration::from_secs(24 * 3600);
 
     fn issue_identity(authority: &Authority, name: &str, folder: &Path, lifetime: Duration) -> Identity {
         let path = folder.join(name.replace('/', "-"));
         let issued = authority.issue(&name.parse().unwrap(), &[], lifetime).unwrap();
-        replace(&path, &issued.pem).unwrap();
-        Identity::read(Files::from_bundle(path), Vec::new()).unwrap()
+        replace_secret(&path, &issued.pem).unwrap();
+        Identity::read(IdentityFiles::from_bundle(path), Vec::new()).unwrap()
     }
 
     /// Connects and echoes a message. Returns the client identity seen by the server, or either side's error.
-    async fn round_trip(client: &Identity, expected: Expected, server: &Identity) -> Result<Option<Name>, String> {
+    async fn round_trip(client: &Identity, expected: ExpectedPeer, server: &Identity) -> Result<Option<Name>, String> {
         let (client_io, server_io) = duplex(64 << 10);
         let server = server.clone();
         let serving = tokio::spawn(async move {
@@ -667,10 +739,12 @@ mod tests {
     /// Connects and returns the server's future that resolves when the client is revoked.
     async fn watch_revocation(client: &Identity, server: &Identity) -> Pin<Box<dyn Future<Output = ()> + Send>> {
         let (client_io, server_io) = duplex(64 << 10);
-        let (connected, accepted) =
-            tokio::join!(client.connect(client_io, Expected::AnyNode), server.accept(server_io));
+        let (connected, accepted) = tokio::join!(
+            client.connect(client_io, ExpectedPeer::AnyNode),
+            server.accept(server_io)
+        );
         connected.unwrap();
-        Box::pin(server.revocation(&accepted.unwrap().0))
+        Box::pin(server.wait_for_revocation(&accepted.unwrap().0))
     }
 
     /// Returns the future's output if it is ready.
@@ -689,19 +763,22 @@ mod tests {
         let (node_1, node_2) = ("node/1", "node/2");
         let node = |name| issue_identity(&authority, name, folder.path(), DAY);
         let (node_1, node_2, tos) = (node(node_1), node(node_2), node("system/tos-1"));
-        let expect_node_2 = Expected::Node(NodeId(2));
+        let expect_node_2 = ExpectedPeer::Node(NodeId(2));
         assert_eq!(
             round_trip(&node_1, expect_node_2, &node_2).await,
             Ok(Some(node_1.name()))
         );
-        assert_eq!(round_trip(&tos, Expected::AnyNode, &node_2).await, Ok(Some(tos.name())));
+        assert_eq!(
+            round_trip(&tos, ExpectedPeer::AnyNode, &node_2).await,
+            Ok(Some(tos.name()))
+        );
         let error = round_trip(&node_2, expect_node_2, &node_1).await.unwrap_err();
         assert!(
             error.contains("the server is node/1, but node/2 was expected"),
             "{error}"
         );
         // A client certificate cannot impersonate a node.
-        assert!(round_trip(&node_1, Expected::AnyNode, &tos).await.is_err());
+        assert!(round_trip(&node_1, ExpectedPeer::AnyNode, &tos).await.is_err());
     }
 
     #[tokio::test]
@@ -711,32 +788,32 @@ mod tests {
         let other_ca = Authority::init(&folder.path().join("other"), "north").unwrap();
         let node = issue_identity(&authority, "node/1", folder.path(), DAY);
         let foreign = issue_identity(&other_ca, "system/tos-1", folder.path(), DAY);
-        assert!(round_trip(&foreign, Expected::AnyNode, &node).await.is_err());
+        assert!(round_trip(&foreign, ExpectedPeer::AnyNode, &node).await.is_err());
         let expired = issue_identity(&authority, "system/old", folder.path(), Duration::from_secs(2));
         // Poll until expiry, since certificate times have one-second resolution.
         tokio::time::timeout(Duration::from_secs(30), async {
-            while round_trip(&expired, Expected::AnyNode, &node).await.is_ok() {
+            while round_trip(&expired, ExpectedPeer::AnyNode, &node).await.is_ok() {
                 tokio::time::sleep(Duration::from_millis(50)).await;
             }
         })
         .await
         .expect("the certificate should expire");
         assert!(expired.is_invalid());
-        let reloaded = Identity::read(Files::from_bundle(folder.path().join("system-old")), Vec::new());
+        let reloaded = Identity::read(IdentityFiles::from_bundle(folder.path().join("system-old")), Vec::new());
         assert!(reloaded.unwrap_err().why.contains("expired"));
 
         let tos = authority.issue(&"system/tos-2".parse().unwrap(), &[], DAY).unwrap();
         let path = folder.path().join("tos-2");
-        replace(&path, &tos.pem).unwrap();
-        let client = Identity::read(Files::from_bundle(&path), Vec::new()).unwrap();
+        replace_secret(&path, &tos.pem).unwrap();
+        let client = Identity::read(IdentityFiles::from_bundle(&path), Vec::new()).unwrap();
         let other = issue_identity(&authority, "system/tos-3", folder.path(), DAY);
-        let files = Files {
+        let files = IdentityFiles {
             revoked: Some(folder.path().join("pki/revoked.pem")),
-            ..Files::from_bundle(folder.path().join("node-1"))
+            ..IdentityFiles::from_bundle(folder.path().join("node-1"))
         };
         let node = Identity::read(files, Vec::new()).unwrap();
         for _ in 0..2 {
-            assert!(round_trip(&client, Expected::AnyNode, &node).await.is_ok());
+            assert!(round_trip(&client, ExpectedPeer::AnyNode, &node).await.is_ok());
         }
         let (mut client_revoked, mut other_revoked) = (
             watch_revocation(&client, &node).await,
@@ -744,12 +821,12 @@ mod tests {
         );
         assert!(poll_once(&mut client_revoked).await.is_none());
         assert_eq!(authority.revoke(&client.name()).unwrap().0, 1);
-        assert_eq!(node.reread(), Ok(true));
+        assert_eq!(node.reload(), Ok(true));
         client_revoked.await;
         assert!(poll_once(&mut other_revoked).await.is_none());
-        assert!(round_trip(&client, Expected::AnyNode, &node).await.is_err());
-        assert_eq!(node.reread(), Ok(false));
-        let watched: Vec<Name> = node.clients().into_iter().map(|(name, _)| name).collect();
+        assert!(round_trip(&client, ExpectedPeer::AnyNode, &node).await.is_err());
+        assert_eq!(node.reload(), Ok(false));
+        let watched: Vec<Name> = node.client_validities().into_iter().map(|(name, _)| name).collect();
         assert_eq!(watched, [other.name()]);
     }
 
@@ -762,15 +839,23 @@ mod tests {
         std::fs::write(&both, [old.certificate(), new.certificate()].concat()).unwrap();
         let member = |authority: &Authority, name: &str| {
             issue_identity(authority, name, folder.path(), DAY);
-            let files = Files {
+            let files = IdentityFiles {
                 authorities: Some(both.clone()),
-                ..Files::from_bundle(folder.path().join(name.replace('/', "-")))
+                ..IdentityFiles::from_bundle(folder.path().join(name.replace('/', "-")))
             };
             Identity::read(files, Vec::new()).unwrap()
         };
         let (node_1, node_2) = (member(&old, "node/1"), member(&new, "node/2"));
-        assert!(round_trip(&node_1, Expected::Node(NodeId(2)), &node_2).await.is_ok());
-        assert!(round_trip(&node_2, Expected::Node(NodeId(1)), &node_1).await.is_ok());
+        assert!(
+            round_trip(&node_1, ExpectedPeer::Node(NodeId(2)), &node_2)
+                .await
+                .is_ok()
+        );
+        assert!(
+            round_trip(&node_2, ExpectedPeer::Node(NodeId(1)), &node_1)
+                .await
+                .is_ok()
+        );
     }
 
     #[test]
@@ -787,13 +872,13 @@ mod tests {
             (&valid_pem[..valid_pem.len() - 40], "corrupt"),
         ] {
             std::fs::write(&path, content).unwrap();
-            let error = node.reread().unwrap_err();
+            let error = node.reload().unwrap_err();
             assert!(error.path == path && error.why.contains(expected), "{error}");
             assert_eq!(node.name().to_string(), "node/1");
         }
         let other_ca = Authority::init(&folder.path().join("other"), "north").unwrap();
         let foreign = other_ca.issue(&node.name(), &[], DAY).unwrap().pem;
         std::fs::write(&path, foreign.replace(other_ca.certificate(), authority.certificate())).unwrap();
-        assert!(node.reread().unwrap_err().why.contains("not issued by a trusted CA"));
+        assert!(node.reload().unwrap_err().why.contains("not issued by a trusted CA"));
     }
 }

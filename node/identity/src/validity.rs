@@ -62,14 +62,19 @@ impl Validity {
 
     /// Returns the remaining time if it is within both two weeks and a quarter of the validity period. The second limit
     /// avoids warnings for short-lived certificates, which are renewed before their last quarter.
-    pub fn ends_soon(&self) -> Option<Duration> {
+    pub fn expires_soon(&self) -> Option<Duration> {
         let left = self.ends.duration_since(SystemTime::now()).unwrap_or_default();
         let period = self.ends.duration_since(self.starts).unwrap_or_default();
         (left <= MAX_EXPIRY_WARNING.min(period / 4)).then_some(left)
     }
 
+    #[doc(hidden)]
+    pub fn ends_soon(&self) -> Option<Duration> {
+        self.expires_soon()
+    }
+
     /// Fails if the certificate has expired.
-    pub(crate) fn check(&self) -> Result<(), String> {
+    pub(crate) fn check_not_expired(&self) -> Result<(), String> {
         let expiry_date = time::OffsetDateTime::from(self.ends).date();
         match &self.authority {
             _ if !self.is_expired() => Ok(()),
@@ -95,7 +100,7 @@ mod tests {
                 ends: now + hours(remaining),
                 authority: None,
             }
-            .ends_soon()
+            .expires_soon()
             .is_some()
         };
         assert!(!warns(12, 12) && warns(20, 4));

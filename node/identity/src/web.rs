@@ -9,7 +9,7 @@ use rustls::{ClientConfig, RootCertStore};
 use tokio::net::TcpStream;
 use tokio_rustls::TlsConnector;
 
-use crate::files::{FileError, certificates};
+use crate::files::{FileError, read_certificates};
 use crate::tls::ClientStream;
 
 /// A TLS client for servers outside the cluster. Clones share the configuration and its trusted CAs.
@@ -36,7 +36,7 @@ impl WebTlsClient {
             why: reason.to_owned(),
         };
         let trusted = match authorities {
-            Some(path) => certificates(path)?,
+            Some(path) => read_certificates(path)?,
             None => rustls_native_certs::load_native_certs().certs,
         };
         let mut roots = RootCertStore::empty();

@@ -17,7 +17,7 @@ use x509_cert::der::Decode as _;
 use x509_cert::ext::pkix::SubjectAltName;
 use x509_cert::ext::pkix::name::GeneralName;
 
-use crate::files::{FileError, certificates, read};
+use crate::files::{FileError, read, read_certificates};
 use crate::validity::Validity;
 
 /// A server's certificate chain and its matching key.
@@ -42,7 +42,7 @@ impl WebCertificate {
     /// Fails if the certificate or the key is missing, or if they do not match.
     pub fn read(certificate: &Path, key_file: &Path) -> Result<Self, FileError> {
         let invalid = |reason: String| FileError::new(certificate, reason);
-        let chain = certificates(certificate)?;
+        let chain = read_certificates(certificate)?;
         let Some(leaf) = chain.first() else {
             let reason = "the file contains no PEM or DER certificate; convert PKCS#12 with `openssl pkcs12 -nodes`";
             return Err(invalid(reason.to_owned()));

@@ -9,13 +9,16 @@ use crate::client::{Client, Settings, SettingsError};
 
 /// A [`Client`] with its own runtime. It may be created, called and dropped on any thread.
 #[derive(Debug)]
-pub struct Blocking {
+pub struct BlockingClient {
     client: Client,
     /// `None` only during `drop`.
     runtime: Option<Runtime>,
 }
 
-impl Blocking {
+#[doc(hidden)]
+pub use self::BlockingClient as Blocking;
+
+impl BlockingClient {
     /// Starts a runtime and creates the client with [`Client::new`].
     ///
     /// # Errors
@@ -38,13 +41,18 @@ impl Blocking {
         }
     }
 
-    /// Blocking version of [`Client::ready`].
+    /// Blocking version of [`Client::check_model_ready`].
     ///
     /// # Errors
     /// Fails if this version of the model is currently unavailable.
-    pub fn ready(&self, model: &Model) -> Result<(), Failure> {
+    pub fn check_model_ready(&self, model: &Model) -> Result<(), Failure> {
         let (client, model) = (self.client.clone(), model.clone());
-        self.block_on(async move { client.ready(&model).await })
+        self.block_on(async move { client.check_model_ready(&model).await })
+    }
+
+    #[doc(hidden)]
+    pub fn ready(&self, model: &Model) -> Result<(), Failure> {
+        self.check_model_ready(model)
     }
 
     fn block_on<T: Send + 'static>(
@@ -57,18 +65,18 @@ impl Blocking {
             .map(move |runtime| runtime.spawn(async move { sender.send(work.await).is_ok() }));
         receiver
             .recv()
-            .unwrap_or_else(|_| Err(Cause::Unreachable.because("the client has stopped")))
+            .unwrap_or_else(|_| Err(Cause::Unreachable.with_detail("the client has stopped")))
     }
 }
 
-impl Scorer for Blocking {
+impl Scorer for BlockingClient {
     fn score(&self, model: &Model, input: &Input) -> Result<Output, Failure> {
         let (client, model, input) = (self.client.clone(), model.clone(), input.clone());
         self.block_on(async move { client.infer(&model, &input).await })
     }
 }
 
-impl Drop for Blocking {
+impl Drop for BlockingClient {
     fn drop(&mut self) {
         // Dropping a runtime blocks, which panics inside another runtime.
         if let Some(runtime) = self.runtime.take() {

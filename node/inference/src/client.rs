@@ -158,7 +158,7 @@ impl Client {
     ///
     /// # Errors
     /// Fails if the server is not ready, lacks a model or does not respond within the timeout.
-    pub async fn serves(&self, models: &[String]) -> Result<(), Failure> {
+    pub async fn check_server_ready(&self, models: &[String]) -> Result<(), Failure> {
         self.within_timeout(async {
             for name in models {
                 let request = ModelRequest {
@@ -170,25 +170,35 @@ impl Client {
             let ReadyResponse { ready } = self.call(protocol::SERVER_READY, ()).await?;
             ready
                 .then_some(())
-                .ok_or_else(|| Cause::ServerError.because("the server is not ready"))
+                .ok_or_else(|| Cause::ServerError.with_detail("the server is not ready"))
         })
         .await
+    }
+
+    #[doc(hidden)]
+    pub async fn serves(&self, models: &[String]) -> Result<(), Failure> {
+        self.check_server_ready(models).await
     }
 
     /// Checks that this version of the model is loaded.
     ///
     /// # Errors
     /// Fails if the version is not loaded or the server does not respond within the timeout.
-    pub async fn ready(&self, model: &Model) -> Result<(), Failure> {
+    pub async fn check_model_ready(&self, model: &Model) -> Result<(), Failure> {
         self.within_timeout(async {
             // Servers report an unknown model more clearly here than in ModelReady.
             self.metadata(model).await?;
             let ReadyResponse { ready } = self.call(protocol::MODEL_READY, model_request(model)).await?;
             ready
                 .then_some(())
-                .ok_or_else(|| Cause::ServerError.because("the model is not ready"))
+                .ok_or_else(|| Cause::ServerError.with_detail("the model is not ready"))
         })
         .await
+    }
+
+    #[doc(hidden)]
+    pub async fn ready(&self, model: &Model) -> Result<(), Failure> {
+        self.check_model_ready(model).await
     }
 
     /// Scores `input` with `model`. Returns within the timeout.
@@ -196,7 +206,7 @@ impl Client {
     /// # Errors
     /// Fails unless this version of the model returns a valid result.
     pub async fn infer(&self, model: &Model, input: &Input) -> Result<Output, Failure> {
-        let overloaded = || Cause::Overloaded.because("too many requests are waiting for the model server");
+        let overloaded = || Cause::Overloaded.with_detail("too many requests are waiting for the model server");
         let _admitted = self.admitted.try_acquire().map_err(|_| overloaded())?;
         self.within_timeout(Box::pin(async {
             let _running = self.running.acquire().await.map_err(|_| overloaded())?;
@@ -211,9 +221,9 @@ impl Client {
 
     async fn attempt(&self, model: &Model, input: &Input) -> Result<Output, Failure> {
         let metadata = self.metadata(model).await?;
-        let request = tensors::request(model, &metadata.inputs, input)?;
+        let request = tensors::build_request(model, &metadata.inputs, input)?;
         let response = self.call(protocol::MODEL_INFER, request).await?;
-        let output = tensors::output(model, &response, input)?;
+        let output = tensors::decode_output(model, &response, input)?;
         version::check_confirmed(model, &metadata.versions, &response)?;
         Ok(output)
     }
@@ -226,7 +236,7 @@ impl Client {
 
     async fn within_timeout<T>(&self, work: impl Future<Output = Result<T, Failure>>) -> Result<T, Failure> {
         let timeout = self.settings.timeout;
-        let timeout_error = |_| Cause::Timeout.because(format!("no response within {} ms", timeout.as_millis()));
+        let timeout_error = |_| Cause::Timeout.with_detail(format!("no response within {} ms", timeout.as_millis()));
         tokio::time::timeout(timeout, work).await.map_err(timeout_error)?
     }
 
@@ -237,12 +247,12 @@ impl Client {
     {
         let mut request = Request::new(message);
         let token = self.settings.token();
-        if let Some(token) = token.map_err(|error| Cause::Unauthorized.because(error.to_string()))? {
+        if let Some(token) = token.map_err(|error| Cause::Unauthorized.with_detail(error.to_string()))? {
             request.metadata_mut().insert("authorization", token);
         }
         let mut grpc = Grpc::new(self.channel.clone()).max_decoding_message_size(RESPONSE_BYTES_MAX);
         let ready = grpc.ready().await;
-        ready.map_err(|error| Cause::Unreachable.because(root_cause(&error)))?;
+        ready.map_err(|error| Cause::Unreachable.with_detail(root_cause(&error)))?;
         let response = grpc
             .unary(request, PathAndQuery::from_static(method), ProstCodec::default())
             .await;
@@ -262,7 +272,7 @@ fn model_request(model: &Model) -> ModelRequest {
 fn status_to_failure(status: &Status) -> Failure {
     // Only a status created on the client side has a source error.
     if let Some(source) = status.source() {
-        return Cause::Unreachable.because(format!(
+        return Cause::Unreachable.with_detail(format!(
             "{}; check that the server runs, and that the URL has its gRPC port and scheme",
             root_cause(source)
         ));
@@ -279,7 +289,7 @@ fn status_to_failure(status: &Status) -> Failure {
         _ => (Cause::ServerError, ""),
     };
     let message: String = status.message().chars().take(140).collect();
-    cause.because(format!("{message} ({:?}){hint}", status.code()))
+    cause.with_detail(format!("{message} ({:?}){hint}", status.code()))
 }
 
 fn root_cause(error: &(dyn Error + 'static)) -> String {

@@ -13,6 +13,8 @@ mod tensors;
 mod tests;
 mod version;
 
-pub use blocking::Blocking;
+#[doc(hidden)]
+pub use self::BlockingClient as Blocking;
+pub use blocking::BlockingClient;
 pub use client::{Client, Settings, SettingsError};
 pub use tensors::{Tensor, tensors};

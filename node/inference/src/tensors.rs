@@ -85,13 +85,17 @@ fn bytes_tensor(name: &'static str, values: &[Vec<u8>]) -> Tensor {
 }
 
 /// Builds a request with the input tensors that the model declares, or with all tensors if it declares none.
-pub(crate) fn request(model: &Model, declared: &[TensorMetadata], input: &Input) -> Result<ModelInferRequest, Failure> {
+pub(crate) fn build_request(
+    model: &Model,
+    declared: &[TensorMetadata],
+    input: &Input,
+) -> Result<ModelInferRequest, Failure> {
     let mut inputs = tensors(input);
     if !declared.is_empty() {
         let main = inputs[0].name;
         if declared.iter().all(|spec| spec.name != main) {
             let names = Vec::from_iter(declared.iter().map(|spec| spec.name.as_str())).join(", ");
-            return Err(Cause::BadInput.because(format!("the model has no input `{main}`; it declares {names}")));
+            return Err(Cause::BadInput.with_detail(format!("the model has no input `{main}`; it declares {names}")));
         }
         let chosen = declared.iter().map(|spec| match_declared_input(spec, &inputs, input));
         inputs = chosen.collect::<Result<_, _>>()?;
@@ -113,7 +117,7 @@ fn match_declared_input(expected: &TensorMetadata, available: &[Tensor], input: 
     let TensorMetadata { name, datatype, shape } = expected;
     let Some(tensor) = available.iter().find(|tensor| tensor.name == name) else {
         let names = Vec::from_iter(available.iter().map(|tensor| tensor.name)).join(", ");
-        return Err(Cause::BadInput.because(format!("the model declares input `{name}`; available are {names}")));
+        return Err(Cause::BadInput.with_detail(format!("the model declares input `{name}`; available are {names}")));
     };
     let tensor = match input {
         Input::Image(image) if name == "image" && datatype == "FP32" => {
@@ -125,7 +129,7 @@ fn match_declared_input(expected: &TensorMetadata, available: &[Tensor], input: 
     let fits = |(expected, size): (&i64, &usize)| *expected < 0 || *expected == *size as i64;
     let shape_fits = shape.len() == tensor.shape.len() && shape.iter().zip(&tensor.shape).all(fits);
     if tensor.datatype != datatype || !shape_fits {
-        return Err(Cause::BadInput.because(format!(
+        return Err(Cause::BadInput.with_detail(format!(
             "the model declares `{name}` as {datatype} {shape:?}, but it is {} {:?}",
             tensor.datatype, tensor.shape
         )));
@@ -134,13 +138,13 @@ fn match_declared_input(expected: &TensorMetadata, available: &[Tensor], input: 
 }
 
 /// Decodes and validates a response. Regions are read only for image inputs, and are clipped to the image.
-pub(crate) fn output(model: &Model, response: &ModelInferResponse, input: &Input) -> Result<Output, Failure> {
+pub(crate) fn decode_output(model: &Model, response: &ModelInferResponse, input: &Input) -> Result<Output, Failure> {
     // A response without a version is handled by `version::check_confirmed`.
     let (name, version) = (&response.model_name, &response.model_version);
     if *name != model.name || (!version.is_empty() && *version != model.version) {
-        return Err(Cause::WrongModel.because(format!("the response is from model `{name}`, version `{version}`")));
+        return Err(Cause::WrongModel.with_detail(format!("the response is from model `{name}`, version `{version}`")));
     }
-    let bad_output = |reason: String| Cause::BadOutput.because(reason);
+    let bad_output = |reason: String| Cause::BadOutput.with_detail(reason);
     let score = match output_values(response, "score").map_err(bad_output)?.as_deref() {
         Some([score]) => *score,
         Some(values) => return Err(bad_output(format!("`score` has {} values; expected 1", values.len()))),

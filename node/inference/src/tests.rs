@@ -20,7 +20,7 @@ use tonic_prost::ProstCodec;
 use tower::service_fn;
 
 use crate::protocol::*;
-use crate::{Blocking, Client, Settings, tensors};
+use crate::{BlockingClient, Client, Settings, tensors};
 
 fn model(name: &str) -> Model {
     format!("{name}:3").parse().unwrap()
@@ -153,7 +153,7 @@ fn long_timeout_settings(url: String) -> Settings {
 
 #[test]
 fn declared_inputs_are_sent_row_major_and_little_endian() {
-    let request = |inputs: &[TensorMetadata]| tensors::request(&model("net"), inputs, &image());
+    let request = |inputs: &[TensorMetadata]| tensors::build_request(&model("net"), inputs, &image());
     let all = request(&[]).unwrap();
     let names = Vec::from_iter(all.inputs.iter().map(|input| input.name.as_str()));
     assert_eq!(names, ["image", "pixel_mm", "energies_kev", "containers"]);
@@ -205,7 +205,7 @@ fn regions_are_clipped_and_ranked_and_padding_is_dropped() {
         fp64_contents: vec![-4.0],
         ..InferTensorContents::default()
     });
-    let output = tensors::output(&model("net"), &reply, &image()).unwrap();
+    let output = tensors::decode_output(&model("net"), &reply, &image()).unwrap();
     assert_eq!((output.score, output.regions.len()), (-4.0, REGIONS_MAX));
     assert_eq!((output.regions[0].bounds, output.regions[0].score), ([0, 0, 3, 1], 7.0));
 }
@@ -235,7 +235,7 @@ fn malformed_or_wrong_version_responses_are_rejected() {
         (changed(|message| message.model_version = "4".into()), "wrong_model"),
         (changed(|message| message.model_name = "other".into()), "wrong_model"),
     ] {
-        let failure = tensors::output(&model("net"), &reply, &image()).unwrap_err();
+        let failure = tensors::decode_output(&model("net"), &reply, &image()).unwrap_err();
         assert!(failure.to_string().contains(expected), "{failure}");
     }
 }
@@ -253,7 +253,7 @@ proptest! {
         if let Some(bytes) = odd_score {
             reply.raw_output_contents[0] = Bytes::from(bytes);
         }
-        if let Ok(output) = tensors::output(&model("net"), &reply, &image()) {
+        if let Ok(output) = tensors::decode_output(&model("net"), &reply, &image()) {
             prop_assert!(output.score.is_finite());
             for [column, row, width, height] in output.regions.iter().map(|region| region.bounds) {
                 prop_assert!(width > 0 && height > 0 && column + width <= 3 && row + height <= 2);
@@ -339,7 +339,7 @@ async fn stalled_server_times_out_and_queue_overflow_fails_immediately() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 1)]
 async fn blocking_client_works_inside_a_runtime_and_reports_failure_causes() {
-    let client = Blocking::new(long_timeout_settings(format!("http://{}", start_server().await.0))).unwrap();
+    let client = BlockingClient::new(long_timeout_settings(format!("http://{}", start_server().await.0))).unwrap();
     let score = |name| client.score(&model(name), &image());
     assert_eq!(score("absent").unwrap_err().cause, Cause::WrongModel);
     assert_eq!(score("huge").unwrap_err().cause, Cause::BadOutput);
@@ -357,7 +357,7 @@ async fn version_must_be_confirmed_by_response_metadata_or_model_name() {
         assert_eq!(failure.cause, Cause::WrongModel, "{name}");
     }
     assert_eq!(
-        client.ready(&model("mute+2")).await.unwrap_err().cause,
+        client.check_model_ready(&model("mute+2")).await.unwrap_err().cause,
         Cause::WrongModel
     );
 }

@@ -10,7 +10,9 @@ use crate::protocol::ModelInferResponse;
 pub(crate) fn check_listed(model: &Model, listed: &[String]) -> Result<(), Failure> {
     match listed.is_empty() || listed.contains(&model.version) {
         true => Ok(()),
-        false => Err(Cause::WrongModel.because(format!("the server has only the versions {:.100}", listed.join(", ")))),
+        false => {
+            Err(Cause::WrongModel.with_detail(format!("the server has only the versions {:.100}", listed.join(", "))))
+        }
     }
 }
 
@@ -25,7 +27,7 @@ pub(crate) fn check_confirmed(model: &Model, listed: &[String], response: &Model
         _ => listed.iter().all(|listed_version| listed_version == version),
     };
     is_confirmed.then_some(()).ok_or_else(|| {
-        Cause::WrongModel.because(format!(
+        Cause::WrongModel.with_detail(format!(
             "the server does not confirm version {version}; return model_version, or name the model `{name}-v{version}`"
         ))
     })

@@ -12,7 +12,7 @@ use portcullis_domain::inspection::{Inspection, RecordedEvidence, Ruling, Stage}
 use portcullis_domain::routing::{Routing, VesselCall, search_key};
 use portcullis_domain::selection::{Ground, Selection};
 use portcullis_domain::visit::{Cause, Closure};
-use portcullis_reports::facts::{Country, Due, Facts, Tracked};
+use portcullis_reports::facts::{Country, ExaminationReason, Facts, TrackedInspection};
 
 use crate::table::{Row, Table, Value, table};
 
@@ -44,7 +44,7 @@ pub(crate) fn from_leaves(
 ) -> Option<[Vec<Row>; TABLES.len()]> {
     let mut leaves = leaves.into_iter();
     let (first, leaf) = leaves.next()?;
-    let mut tracked = Tracked::open(EntryNo(first), leaf)?;
+    let mut tracked = TrackedInspection::open(EntryNo(first), leaf)?;
     let inspection = tracked.case.no.0;
     let key = |entry, at| RowKey {
         port,
@@ -64,10 +64,10 @@ pub(crate) fn from_leaves(
         decisions.extend(decision.map(|decision| decision_row(key, &decision, tracked.case.stage)));
     }
     let (facts, case) = (tracked.facts()?, &tracked.case);
-    let used = case.conclusion.as_ref().map_or(&[][..], |item| &item.evidence);
+    let used_evidence = case.conclusion.as_ref().map_or(&[][..], |item| &item.evidence);
     let evidence = (0u32..).zip(&case.evidence).map(|(position, item)| {
         let key = key(item.entry, item.at);
-        evidence_row(key, position, item, &item.evidence, used.contains(&position))
+        evidence_row(key, position, item, &item.evidence, used_evidence.contains(&position))
     });
     let selections = selections.iter().enumerate().map(|(at, (key, selection))| {
         let is_latest = at + 1 == selections.len();
@@ -127,12 +127,12 @@ table! {
         finding_codes: Texts = Value::set(case.findings.iter().map(|finding| finding.code.to_string()));
         channel: Text = facts.selection.map(|one| one.channel.as_str());
         random_draw: Text = facts.selection.and_then(|one| one.drawn).map(|channel| channel.as_str());
-        examination_ppm: Int = facts.due_for_examination().map(|(Due::Demanded(ppm) | Due::Random(ppm))| ppm);
+        examination_ppm: Int = facts.examination_reason().map(|(ExaminationReason::Demanded(ppm) | ExaminationReason::Random(ppm))| ppm);
         scanned: Bool = facts.is_scanned();
         tier: Text = facts.tier.map(|tier| tier.as_str());
         observed: Bool = facts.timeline.observed;
         held_for_cause: Bool = facts.is_held_for_cause();
-        found: Bool = facts.found();
+        found: Bool = facts.examination_had_find();
         seized: Bool = facts.timeline.seized;
         entries: Ints = Value::set(entries);
     }
@@ -149,7 +149,7 @@ table! {
         modality: Text = evidence.modality.name();
         device: Text = evidence.readings.as_ref().map(|readings| readings.device.as_str());
         interpreter: Text = evidence.interpreter.as_str();
-        ability: Text = evidence.total().map(|step| step.ability.as_str());
+        ability: Text = evidence.final_step().map(|step| step.ability.as_str());
         in_conclusion: Bool = used;
         narcotics: Int = weight(evidence, ThreatFamily::Narcotics);
         explosives: Int = weight(evidence, ThreatFamily::Explosives);
@@ -174,7 +174,7 @@ table! {
         document_check: Bool = selection.controls.review;
         scan: Bool = selection.controls.scan;
         examination: Bool = selection.controls.examine;
-        grounds: Texts = Value::set(selection.grounds.iter().map(ground));
+        grounds: Texts = Value::set(selection.grounds.iter().map(ground_code));
         rules: Ints = Value::set(selection.rules().map(|rule| rule.0));
         risk: Int = selection.draw.as_ref().map(|_| selection.risk);
         scan_ppm: Int = selection.scan_ppm;
@@ -195,13 +195,13 @@ table! {
         ruling: Text = decision.ruling.map(Ruling::as_str);
         four_eyes: Bool = decision.four_eyes;
         stage: Text = stage.as_str();
-        reasons: Texts = decision.verdict.as_ref().map(|verdict| Value::set(verdict.reasons.iter().map(reason)));
-        narcotics: Int = decision.scores().map(|scores| scores.of(ThreatFamily::Narcotics));
-        explosives: Int = decision.scores().map(|scores| scores.of(ThreatFamily::Explosives));
-        nuclear: Int = decision.scores().map(|scores| scores.of(ThreatFamily::Nuclear));
-        weapons: Int = decision.scores().map(|scores| scores.of(ThreatFamily::Weapons));
-        people: Int = decision.scores().map(|scores| scores.of(ThreatFamily::People));
-        undeclared: Int = decision.scores().map(|scores| scores.of(ThreatFamily::Undeclared));
+        reasons: Texts = decision.verdict.as_ref().map(|verdict| Value::set(verdict.reasons.iter().map(reason_code)));
+        narcotics: Int = decision.scores().map(|scores| scores.for_family(ThreatFamily::Narcotics));
+        explosives: Int = decision.scores().map(|scores| scores.for_family(ThreatFamily::Explosives));
+        nuclear: Int = decision.scores().map(|scores| scores.for_family(ThreatFamily::Nuclear));
+        weapons: Int = decision.scores().map(|scores| scores.for_family(ThreatFamily::Weapons));
+        people: Int = decision.scores().map(|scores| scores.for_family(ThreatFamily::People));
+        undeclared: Int = decision.scores().map(|scores| scores.for_family(ThreatFamily::Undeclared));
         policy_sha256: Text = decision.policy;
     }
 }
@@ -361,14 +361,14 @@ impl Decision {
 }
 
 fn weight(evidence: &Evidence, family: ThreatFamily) -> Option<i32> {
-    evidence.total().map(|step| step.weights.of(family))
+    evidence.final_step().map(|step| step.weights.for_family(family))
 }
 
 fn numeric_code(code: &str) -> Option<&str> {
     (!code.is_empty() && code.bytes().all(|byte| byte.is_ascii_digit())).then_some(code)
 }
 
-fn ground(ground: &Ground) -> &'static str {
+fn ground_code(ground: &Ground) -> &'static str {
     match ground {
         Ground::Everything => "everything",
         Ground::Rule(_) => "rule",
@@ -386,7 +386,7 @@ fn ground(ground: &Ground) -> &'static str {
     }
 }
 
-fn reason(reason: &Reason) -> Option<String> {
+fn reason_code(reason: &Reason) -> Option<String> {
     Some(match reason {
         Reason::Score { family, .. } => format!("score:{}", family.name()),
         Reason::Missing { modality, .. } => format!("missing:{}", modality.name()),

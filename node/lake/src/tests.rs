@@ -50,10 +50,10 @@ impl TestLog {
     fn new(id: u8) -> Self {
         let cluster = ClusterId([id; 16]);
         let leaves = Vec::new();
-        let mut port = Self { cluster, leaves };
-        let policy = Arc::new(Policy::first());
-        port.push(Event::Founded { cluster, policy });
-        port
+        let mut log = Self { cluster, leaves };
+        let policy = Arc::new(Policy::initial());
+        log.push(Event::Founded { cluster, policy });
+        log
     }
 
     /// Returns widely spaced numbers, so that a short log spans several files.
@@ -138,18 +138,18 @@ impl TestLog {
     /// Builds a log in which two containers and an exercise are examined and depart. The first container's examination
     /// record is then corrected.
     fn with_traffic(id: u8) -> Self {
-        let mut port = Self::new(id);
-        let first = port.announce(Vec::new());
-        let exercise = port.announce(vec![Finding::exercise()]);
+        let mut log = Self::new(id);
+        let first = log.announce(Vec::new());
+        let exercise = log.announce(vec![Finding::exercise()]);
         for inspection in [first, exercise] {
-            port.examine(inspection, false, false);
-            port.release(inspection);
+            log.examine(inspection, false, false);
+            log.release(inspection);
         }
-        let second = port.announce(Vec::new());
-        port.examine(second, false, false);
-        port.release(second);
-        port.examine(first, true, true);
-        port
+        let second = log.announce(Vec::new());
+        log.examine(second, false, false);
+        log.release(second);
+        log.examine(first, true, true);
+        log
     }
 
     fn truncated(&self, entries: usize) -> Self {
@@ -174,14 +174,14 @@ impl TestLog {
 struct MemoryLake(Arc<InMemory>);
 
 impl MemoryLake {
-    async fn run_export(&self, port: &TestLog, rebuild: bool) -> Result<Summary, ExportError<()>> {
+    async fn run_export(&self, log: &TestLog, rebuild: bool) -> Result<Summary, ExportError<()>> {
         let options = Options { name: None, rebuild };
-        Box::pin(export(port, &Lake::new(self.0.clone(), None), &options, |_| {})).await
+        Box::pin(export(log, &Lake::new(self.0.clone(), None), &options, |_| {})).await
     }
 
-    async fn from_log(port: &TestLog) -> Self {
+    async fn from_log(log: &TestLog) -> Self {
         let memory = Self::default();
-        memory.run_export(port, false).await.unwrap();
+        memory.run_export(log, false).await.unwrap();
         memory
     }
 
@@ -214,12 +214,12 @@ impl MemoryLake {
 
 #[tokio::test]
 async fn late_correction_replaces_row_and_exercises_are_skipped() {
-    let (port, flags) = (TestLog::with_traffic(1), |flags: &[bool]| {
+    let (log, flags) = (TestLog::with_traffic(1), |flags: &[bool]| {
         flags.iter().map(|flag| Value::Bool(*flag)).collect::<Vec<_>>()
     });
-    let lake = MemoryLake::from_log(&port.truncated(port.leaves.len() - 1)).await;
+    let lake = MemoryLake::from_log(&log.truncated(log.leaves.len() - 1)).await;
     assert_eq!(lake.column(&INSPECTIONS, "found").await, flags(&[false, false]));
-    assert_eq!(lake.run_export(&port, false).await.unwrap().files, 2);
+    assert_eq!(lake.run_export(&log, false).await.unwrap().files, 2);
     assert_eq!(lake.column(&INSPECTIONS, "found").await, flags(&[true, false]));
     assert_eq!(lake.column(&OUTCOMES, "superseded").await, flags(&[true, false, false]));
     assert_eq!(
@@ -241,9 +241,9 @@ async fn late_correction_replaces_row_and_exercises_are_skipped() {
 
 #[tokio::test]
 async fn visit_row_has_routing_and_closure_leaves_departed_at_null() {
-    let mut port = TestLog::new(1);
-    let (inspection, equipment) = (port.announce(Vec::new()), || "MSKU1234565".parse().unwrap());
-    port.announce(Vec::new());
+    let mut log = TestLog::new(1);
+    let (inspection, equipment) = (log.announce(Vec::new()), || "MSKU1234565".parse().unwrap());
+    log.announce(Vec::new());
     let routing = Routing {
         direction: Some(Direction::Import),
         inbound: Some(VesselCall {
@@ -257,7 +257,7 @@ async fn visit_row_has_routing_and_closure_leaves_departed_at_null() {
         }],
         ..Routing::default()
     };
-    port.push(Event::Moved {
+    log.push(Event::Moved {
         inspection,
         equipment: equipment(),
         amendment: Default::default(),
@@ -266,13 +266,13 @@ async fn visit_row_has_routing_and_closure_leaves_departed_at_null() {
         planned_mass_g: None,
         released: false,
     });
-    port.push(Event::VisitClosed {
+    log.push(Event::VisitClosed {
         inspection,
         equipment: equipment(),
         closure: Closure::Officer(SECRET.to_owned()),
         cleared: true,
     });
-    let lake = MemoryLake::from_log(&port).await;
+    let lake = MemoryLake::from_log(&log).await;
     for (column, value) in [
         ("direction", "import".into()),
         ("inbound_vessel", "NORDIC STAR".into()),
@@ -291,18 +291,18 @@ async fn visit_row_has_routing_and_closure_leaves_departed_at_null() {
 
 #[tokio::test]
 async fn incremental_and_interrupted_exports_produce_identical_files() {
-    let port = TestLog::with_traffic(1);
-    let expected = MemoryLake::from_log(&port).await.files().await;
+    let log = TestLog::with_traffic(1);
+    let expected = MemoryLake::from_log(&log).await.files().await;
     let stepwise = MemoryLake::default();
-    for entries in 1..=port.leaves.len() {
-        stepwise.run_export(&port.truncated(entries), false).await.unwrap();
+    for entries in 1..=log.leaves.len() {
+        stepwise.run_export(&log.truncated(entries), false).await.unwrap();
     }
-    assert_eq!(stepwise.run_export(&port, false).await.unwrap().files, 0);
+    assert_eq!(stepwise.run_export(&log, false).await.unwrap().files, 0);
     assert_eq!(stepwise.files().await, expected);
 
     // Simulate a full export that was interrupted after the first `written` tables, before it saved the cursor.
     for (entries, written) in [(2, 1), (4, 1), (4, 4), (10, 3), (13, 5)] {
-        let lake = MemoryLake::from_log(&port.truncated(entries)).await;
+        let lake = MemoryLake::from_log(&log.truncated(entries)).await;
         for (path, content) in &expected {
             if TABLES[..written]
                 .iter()
@@ -311,7 +311,7 @@ async fn incremental_and_interrupted_exports_produce_identical_files() {
                 lake.0.put(path, content.clone().into()).await.unwrap();
             }
         }
-        lake.run_export(&port, false).await.unwrap();
+        lake.run_export(&log, false).await.unwrap();
         assert_eq!(lake.files().await, expected, "{entries} entries, {written} tables");
     }
 }
@@ -353,18 +353,18 @@ async fn restored_cluster_supersedes_only_its_own_ports_files() {
 
 #[tokio::test]
 async fn corrupt_file_is_reported_and_replaced_by_rebuild() {
-    let port = TestLog::with_traffic(1);
-    let expected = MemoryLake::from_log(&port).await.files().await;
+    let log = TestLog::with_traffic(1);
+    let expected = MemoryLake::from_log(&log).await.files().await;
     for table in ["inspections", "ports"] {
-        let lake = MemoryLake::from_log(&port.truncated(2)).await;
+        let lake = MemoryLake::from_log(&log.truncated(2)).await;
         let path = expected.keys().find(|path| path.as_ref().starts_with(table)).unwrap();
         let other_columns = format::write(&OUTCOMES, &[]).unwrap();
         for content in [b"PAR1".to_vec(), other_columns] {
             lake.0.put(path, content.into()).await.unwrap();
-            let error = format!("{:?}", lake.run_export(&port, false).await.unwrap_err());
+            let error = format!("{:?}", lake.run_export(&log, false).await.unwrap_err());
             assert!(error.contains(path.as_ref()), "{error}");
         }
-        lake.run_export(&port, true).await.unwrap();
+        lake.run_export(&log, true).await.unwrap();
         assert_eq!(lake.files().await, expected);
     }
 }

@@ -7,11 +7,11 @@ use anyhow::Context;
 use portcullis_client::call::call;
 use portcullis_client::channel::endpoint;
 use portcullis_client::identity::{Credentials, connect_as};
-use portcullis_client::nodes::Nodes;
+use portcullis_client::nodes::FailoverClient;
 use portcullis_config::{NodeConfig, TlsSection};
 use portcullis_domain::access::{Name, Role};
-use portcullis_identity::authority::{Authority, replace};
-use portcullis_identity::{Files, Identity};
+use portcullis_identity::authority::{Authority, replace_secret};
+use portcullis_identity::{Identity, IdentityFiles};
 use portcullis_proto::v1 as pb;
 use portcullis_wire::access::encode_role;
 use portcullis_wire::login::encode_secret;
@@ -64,10 +64,10 @@ impl Certificates {
                 &["127.0.0.1".to_owned(), "localhost".to_owned()],
                 CERTIFICATE_LIFETIME,
             )?;
-            replace(&certificates.file(&name), &issued.pem)?;
+            replace_secret(&certificates.file(&name), &issued.pem)?;
         }
         let own = certificates.file(&OWN_NAME.parse()?);
-        portcullis_client::identity::identify(Credentials::read(&own)?);
+        portcullis_client::identity::set_credentials(Credentials::read(&own)?);
         Ok(certificates)
     }
 
@@ -93,8 +93,8 @@ impl Certificates {
     }
 
     /// Grants all identities their roles, retrying until the cluster accepts grants.
-    pub async fn grant(&self, addresses: &[String]) -> anyhow::Result<()> {
-        let nodes = Nodes::new(addresses.iter().map(String::as_str), Duration::from_secs(3))?;
+    pub async fn grant_roles(&self, addresses: &[String]) -> anyhow::Result<()> {
+        let nodes = FailoverClient::new(addresses.iter().map(String::as_str), Duration::from_secs(3))?;
         let people = DEMO_USERS
             .iter()
             .flat_map(|(id, role)| [(format!("person/{id}"), *role), (link_creator(id), Role::Administrator)]);
@@ -120,9 +120,19 @@ impl Certificates {
         Ok(())
     }
 
+    #[doc(hidden)]
+    pub async fn grant(&self, addresses: &[String]) -> anyhow::Result<()> {
+        self.grant_roles(addresses).await
+    }
+
     /// Returns the path of the operator's certificate, which allows monitoring the whole cluster.
-    pub fn operator(&self) -> PathBuf {
+    pub fn operator_certificate(&self) -> PathBuf {
         self.0.join(format!("person-{}.pem", DEMO_USERS[0].0))
+    }
+
+    #[doc(hidden)]
+    pub fn operator(&self) -> PathBuf {
+        self.operator_certificate()
     }
 
     /// Returns one line per demo user, with a new login link for a local browser and a certificate path for the CLI.
@@ -137,7 +147,10 @@ impl Certificates {
                 reason: "part of the demo".to_owned(),
                 secret: secret.clone(),
             };
-            let creator = Identity::read(Files::from_bundle(self.file(&link_creator(id).parse()?)), Vec::new())?;
+            let creator = Identity::read(
+                IdentityFiles::from_bundle(self.file(&link_creator(id).parse()?)),
+                Vec::new(),
+            )?;
             let node = connect_as(&endpoint(address)?, creator).await?;
             // This node may not have applied the creator's grant yet.
             let deadline = Instant::now() + GRANT_TIMEOUT;
@@ -169,10 +182,10 @@ fn link_creator(person: &str) -> String {
     format!("system/admin-of-{person}")
 }
 
-fn context(request: &str) -> pb::RequestContext {
+fn context(request_id: &str) -> pb::RequestContext {
     pb::RequestContext {
         source: "demo".to_owned(),
-        request_id: request.to_owned(),
+        request_id: request_id.to_owned(),
         principal: "demo".to_owned(),
     }
 }

@@ -8,11 +8,11 @@ use std::time::Duration;
 use anyhow::{Context, bail};
 use ed25519_dalek::SigningKey;
 use fs4::fs_std::FileExt;
-use portcullis_client::loopback::addresses;
+use portcullis_client::loopback::allocate_addresses;
 use portcullis_config::PortClock;
 use portcullis_domain::id::{ClusterId, DeviceId, LaneId};
 use portcullis_domain::lane::LaneSpec;
-use portcullis_simulator::Outfit;
+use portcullis_simulator::SensorSet;
 
 use crate::certificates::Certificates;
 use crate::process::{Server, stop_all};
@@ -30,7 +30,7 @@ pub struct ClusterSpec {
     /// The number of lanes.
     pub lanes: u32,
     /// The set of devices on each lane.
-    pub outfit: Outfit,
+    pub outfit: SensorSet,
     /// The first TCP port, or 0 to pick free ports.
     pub port: u16,
     /// The clock of the simulated port.
@@ -68,7 +68,7 @@ pub struct Cluster {
 
 impl Cluster {
     /// Creates the directories, keys and configuration files, removing those of an earlier demo.
-    pub fn lay_out(spec: &ClusterSpec) -> anyhow::Result<Self> {
+    pub fn prepare(spec: &ClusterSpec) -> anyhow::Result<Self> {
         let dir = &spec.dir;
         std::fs::create_dir_all(dir).with_context(|| format!("--dir: creating {}", dir.display()))?;
         let lock = File::create(dir.join("lock")).with_context(|| format!("--dir: writing to {}", dir.display()))?;
@@ -94,13 +94,13 @@ impl Cluster {
         for (device, key) in &keys {
             std::fs::write(key_dir.join(format!("{device}.key")), hex::encode(key.to_bytes()))?;
         }
-        let addresses = addresses(spec.nodes, spec.port)?;
+        let addresses = allocate_addresses(spec.nodes, spec.port)?;
         let cluster = ClusterId(rand::random());
         let certificates = spec
             .tls
             .then(|| Certificates::make(&dir.join("certificates"), addresses.keys().copied()));
         let certificates = certificates.transpose()?;
-        let nodes = Server::nodes(dir, cluster, &addresses, &spec.set, |config| {
+        let nodes = Server::configure_nodes(dir, cluster, &addresses, &spec.set, |config| {
             "demo".clone_into(&mut config.cluster.name);
             config.clock = spec.clock;
             config.lanes.clone_from(&lanes);
@@ -131,6 +131,11 @@ impl Cluster {
         })
     }
 
+    #[doc(hidden)]
+    pub fn lay_out(spec: &ClusterSpec) -> anyhow::Result<Self> {
+        Self::prepare(spec)
+    }
+
     /// Starts every node's process.
     pub fn start_all(&mut self) -> anyhow::Result<()> {
         for node in self.nodes.values_mut() {
@@ -154,7 +159,7 @@ impl Cluster {
             let Some(status) = node.take_exit_status()? else {
                 continue;
             };
-            if node.age() < MIN_UPTIME {
+            if node.uptime() < MIN_UPTIME {
                 bail!(
                     "node {} exited right after it started ({status}); see {}",
                     node.id,

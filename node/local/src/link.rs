@@ -60,7 +60,7 @@ pub fn parse_bandwidth(text: &str) -> Result<f64, String> {
 
 impl Link {
     /// Starts a proxy in front of the standby, with `delay` in each direction and no bandwidth limit.
-    pub async fn to(standby: SocketAddr, delay: Duration) -> io::Result<Self> {
+    pub async fn start(standby: SocketAddr, delay: Duration) -> io::Result<Self> {
         let listener = TcpListener::bind((standby.ip(), 0)).await?;
         let shared = Arc::new(Shared {
             delay,
@@ -101,7 +101,7 @@ impl Link {
     }
 
     /// Brings the link up or down. Data in flight is lost when it goes down.
-    pub fn set_up(&self, up: bool) {
+    pub fn set_connected(&self, up: bool) {
         self.shared.up.send_replace(up);
     }
 
@@ -118,7 +118,7 @@ impl Link {
 
 impl Drop for Link {
     fn drop(&mut self) {
-        self.set_up(false);
+        self.set_connected(false);
     }
 }
 
@@ -209,7 +209,7 @@ mod tests {
             TcpListener::bind("127.0.0.1:0").await.unwrap(),
             Duration::from_millis(30),
         );
-        let link = Link::to(listener.local_addr().unwrap(), delay).await.unwrap();
+        let link = Link::start(listener.local_addr().unwrap(), delay).await.unwrap();
         let mut client = TcpStream::connect(link.address).await.unwrap();
         let (mut server, began) = (listener.accept().await.unwrap().0, Instant::now());
         client.write_u8(7).await.unwrap();
@@ -218,7 +218,7 @@ mod tests {
         assert_eq!(client.read_u8().await.unwrap(), 7);
         assert!(began.elapsed() >= 2 * delay);
         client.write_u8(8).await.unwrap();
-        link.set_up(false);
+        link.set_connected(false);
         server.read_u8().await.unwrap_err();
     }
 
@@ -237,7 +237,7 @@ mod tests {
     async fn leader_pushes_and_standby_downloads_share_bandwidth() {
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let address = listener.local_addr().unwrap();
-        let mut link = Link::to(address, Duration::ZERO).await.unwrap();
+        let mut link = Link::start(address, Duration::ZERO).await.unwrap();
         let main = link.add_main_node(address).await.unwrap();
         link.set_bandwidth(Some(1.0));
         let (voter, node) = connect(main, &listener).await;

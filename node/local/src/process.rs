@@ -61,7 +61,7 @@ impl Server {
     /// Writes the configuration files for a new cluster in `dir`, and returns its nodes. Node N stores its data in
     /// `node-N/data`, and node 1 bootstraps the cluster. `adjust` modifies each node's default configuration, and
     /// `overrides` holds `KEY=VALUE` settings that take precedence.
-    pub fn nodes(
+    pub fn configure_nodes(
         dir: &Path,
         cluster: ClusterId,
         addresses: &BTreeMap<u64, SocketAddr>,
@@ -88,6 +88,17 @@ impl Server {
             nodes.insert(*id, Self::node(*id, address.to_string(), log, &path, overrides)?);
         }
         Ok(nodes)
+    }
+
+    #[doc(hidden)]
+    pub fn nodes(
+        dir: &Path,
+        cluster: ClusterId,
+        addresses: &BTreeMap<u64, SocketAddr>,
+        overrides: &[String],
+        adjust: impl Fn(&mut NodeConfig),
+    ) -> anyhow::Result<BTreeMap<u64, Self>> {
+        Self::configure_nodes(dir, cluster, addresses, overrides, adjust)
     }
 
     /// Starts the process.
@@ -120,8 +131,13 @@ impl Server {
     }
 
     /// Returns the time since the server was last started.
-    pub fn age(&self) -> Duration {
+    pub fn uptime(&self) -> Duration {
         self.started.elapsed()
+    }
+
+    #[doc(hidden)]
+    pub fn age(&self) -> Duration {
+        self.uptime()
     }
 
     /// Returns the exit status if the server exited unexpectedly or was killed externally. Each exit is reported once.

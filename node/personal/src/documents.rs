@@ -15,7 +15,7 @@ use crate::mentions::parse_document_names;
 use crate::name::normalize;
 use crate::record::{Kind, Record};
 use crate::statements::Statements;
-use crate::store::{Store, int, read};
+use crate::store::{Store, read, saturating_i64};
 
 impl Record {
     /// Builds the record that lists the names in `document`, or returns `None` if there are no names. The salt is
@@ -61,7 +61,7 @@ impl Store {
         self.statements().all(
             "SELECT id, size FROM link CROSS JOIN record ON record.no = link.record
              WHERE inspection = ? AND kind = ? AND cell IS NOT NULL ORDER BY record.no",
-            params![int(no.0), Kind::Document.code()],
+            params![saturating_i64(no.0), Kind::Document.code()],
             |row| Ok((Digest(row.get(0)?), row.get(1)?)),
         )
     }
@@ -105,10 +105,11 @@ mod tests {
         assert_eq!(ids[0], Digest::of(b"short"));
         assert_eq!(store.get(ids[0]).unwrap().found().unwrap().into_content(), b"short");
         assert_eq!(store.documents_of(InspectionNo(2)).unwrap(), [(ids[0], 5)]);
-        let about =
-            |store: &Store, name| BTreeSet::from_iter(store.about(name).unwrap().iter().map(|record| record.id));
-        assert_eq!(about(&store, "ANA NUNEZ"), ids.into());
-        assert!(about(&store, "Ana").is_empty());
+        let records_about = |store: &Store, name| {
+            BTreeSet::from_iter(store.records_about(name).unwrap().iter().map(|record| record.id))
+        };
+        assert_eq!(records_about(&store, "ANA NUNEZ"), ids.into());
+        assert!(records_about(&store, "Ana").is_empty());
 
         store
             .apply(&ids.map(|id| (Timestamp(6), Change::Erased(id))), Cursor::default())
@@ -119,7 +120,7 @@ mod tests {
             Lookup::Erased,
             "sending it again does not undo the erasure"
         );
-        assert!(about(&store, "Nordlicht GmbH").is_empty());
+        assert!(records_about(&store, "Nordlicht GmbH").is_empty());
     }
 
     #[test]

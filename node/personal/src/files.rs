@@ -99,13 +99,16 @@ pub(crate) fn checkpoint(db: &Connection, directory: &Path) -> Result<bool, Erro
 /// An iterator over a consistent copy of a store, split into named parts. The store may be in use. Erasures on its node
 /// do not become final until the iterator is dropped.
 #[derive(Debug)]
-pub struct Parts {
+pub struct BackupParts {
     _lock: Option<File>,
     /// The remaining files in reverse order, each with the number of parts read so far.
     files: Vec<(&'static str, io::Take<File>, u64)>,
 }
 
-impl Parts {
+#[doc(hidden)]
+pub use self::BackupParts as Parts;
+
+impl BackupParts {
     /// Starts reading the store in `directory`. Yields no parts if the store does not exist. Must not be called by the
     /// process that has the store open.
     ///
@@ -130,8 +133,13 @@ impl Parts {
     }
 
     /// Returns whether `name` is a valid part name. Valid part names are safe to use as file names.
-    pub fn is_name(name: &str) -> bool {
+    pub fn is_valid_name(name: &str) -> bool {
         file_name_of_part(name).is_some()
+    }
+
+    #[doc(hidden)]
+    pub fn is_name(name: &str) -> bool {
+        Self::is_valid_name(name)
     }
 
     /// Appends a part to the store being restored in `directory`. Parts must be passed in name order.
@@ -152,7 +160,7 @@ fn file_name_of_part(part: &str) -> Option<&str> {
     ([DATABASE, WAL].contains(&file) && number.parse::<u64>().is_ok()).then_some(file)
 }
 
-impl Iterator for Parts {
+impl Iterator for BackupParts {
     type Item = io::Result<(String, Vec<u8>)>;
 
     fn next(&mut self) -> Option<Self::Item> {

@@ -22,9 +22,15 @@ mod statements;
 mod store;
 mod traders;
 
+#[doc(hidden)]
+pub use self::BackupParts as Parts;
+#[doc(hidden)]
+pub use self::HitStatus as KnownHit;
+#[doc(hidden)]
+pub use self::LinkedRecord as Linked;
 pub use error::Error;
-pub use files::{DIRECTORY, Parts};
+pub use files::{BackupParts, DIRECTORY};
 pub use name::{normalize, redact, to_nfc};
-pub use queries::{Cutoffs, KnownHit, Linked, Trader, Visit};
+pub use queries::{Cutoffs, HitStatus, LinkedRecord, Trader, Visit};
 pub use record::{CONTENT_MAX, Kind, Lookup, Record, SALT_BYTES};
 pub use store::{Change, Cursor, Store};

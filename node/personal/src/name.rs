@@ -29,7 +29,7 @@ fn fold(c: char, out: &mut String) {
 /// Normalises a name so that its different spellings compare equal. A party's address and country are dropped. A name
 /// without letters or digits is only trimmed.
 pub fn normalize(name: &str) -> String {
-    let name = PartyDetails::of(name).name;
+    let name = PartyDetails::parse(name).name;
     let mut folded = String::with_capacity(name.len());
     name.chars().for_each(|c| fold(c, &mut folded));
     if folded.is_empty() {
@@ -115,7 +115,7 @@ mod tests {
         let value = PartyDetails { name, address, country }.to_value();
         assert_eq!(normalize(&value), normalize("ANA NUNEZ"));
         assert_eq!(redact("ask Ana Nunez", &[(&value, "[buyer]")]), "ask [buyer]");
-        let record = crate::Record::new(crate::Kind::of_code(26).unwrap(), [1; 16], value.as_bytes());
+        let record = crate::Record::new(crate::Kind::from_code(26).unwrap(), [1; 16], value.as_bytes());
         assert_eq!(record.subject().as_deref(), Some(name));
     }
 

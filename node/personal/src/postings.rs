@@ -203,7 +203,7 @@ fn add_buffered_visits(sql: &mut Statements<'_>) -> Result<(), Error> {
 }
 
 /// Whether the postings are exactly those of the tables' rows. SQLite's integrity check covers only its own indexes.
-pub(crate) fn match_tables(db: &Connection) -> Result<bool, Error> {
+pub(crate) fn is_consistent(db: &Connection) -> Result<bool, Error> {
     let expected = INDEXES
         .map(|index| format!("SELECT {}", index.postings()))
         .join(" UNION ALL ");

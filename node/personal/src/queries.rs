@@ -4,19 +4,19 @@ use std::collections::BTreeSet;
 
 use portcullis_domain::id::{Digest, InspectionNo, Timestamp};
 use portcullis_domain::manifest::PartyRole;
-use portcullis_domain::selection::History;
+use portcullis_domain::selection::TraderHistory;
 use rusqlite::{Row, params};
 
 use crate::error::Error;
 use crate::name::mentions;
 use crate::record::{Kind, Record};
 use crate::statements::Statements;
-use crate::store::{Store, int, read};
+use crate::store::{Store, read, saturating_i64};
 use crate::{documents, traders};
 
 /// The status of a match between a name and a watch-list entry.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum KnownHit {
+pub enum HitStatus {
     /// Neither logged for this inspection nor dismissed.
     New,
     /// Already logged for this inspection.
@@ -25,13 +25,16 @@ pub enum KnownHit {
     Dismissed,
 }
 
+#[doc(hidden)]
+pub use self::HitStatus as KnownHit;
+
 /// A trader, identified by its normalised name.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Trader {
     /// The name as spelled in the most recent visit.
     pub name: String,
     /// The trader's totals, excluding exercises and withdrawn announcements.
-    pub history: History,
+    pub history: TraderHistory,
     /// The trader's most recent inspections, newest first.
     pub visits: Vec<Visit>,
 }
@@ -53,7 +56,7 @@ pub struct Visit {
 
 /// A record that the log refers to.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Linked {
+pub struct LinkedRecord {
     /// The record's commitment.
     pub id: Digest,
     /// The record's kind, or `None` if this store has never had its content.
@@ -61,6 +64,9 @@ pub struct Linked {
     /// The inspections that the record is linked to, if any.
     pub inspections: Vec<InspectionNo>,
 }
+
+#[doc(hidden)]
+pub use self::LinkedRecord as Linked;
 
 /// Retention cutoffs. A record expires if its inspections were closed, or the rule, hold or list that owns it ended,
 /// before the cutoff.
@@ -74,8 +80,8 @@ pub struct Cutoffs {
     pub lists: Timestamp,
 }
 
-fn history_from_row(row: &Row<'_>) -> rusqlite::Result<History> {
-    Ok(History {
+fn history_from_row(row: &Row<'_>) -> rusqlite::Result<TraderHistory> {
+    Ok(TraderHistory {
         visits: row.get(0)?,
         examined: row.get(1)?,
         found: row.get(2)?,
@@ -98,7 +104,7 @@ fn read_intact(sql: &mut Statements<'_>, id: Digest) -> Result<Option<Record>, E
     }
 }
 
-fn load_links(sql: &mut Statements<'_>, id: Digest) -> Result<Linked, Error> {
+fn load_links(sql: &mut Statements<'_>, id: Digest) -> Result<LinkedRecord, Error> {
     let kind: Option<Option<u8>> = sql.first(
         "SELECT kind FROM by_id WHERE prefix = substr(?1, 1, 4) AND id = ?1",
         [&id.0[..]],
@@ -106,9 +112,9 @@ fn load_links(sql: &mut Statements<'_>, id: Digest) -> Result<Linked, Error> {
     )?;
     let links = "SELECT inspection FROM by_id CROSS JOIN link ON link.record = by_id.no
          WHERE prefix = substr(?1, 1, 4) AND id = ?1 ORDER BY inspection";
-    Ok(Linked {
+    Ok(LinkedRecord {
         id,
-        kind: kind.flatten().and_then(Kind::of_code),
+        kind: kind.flatten().and_then(Kind::from_code),
         inspections: sql.all(links, [&id.0[..]], inspection_from_row)?,
     })
 }
@@ -118,7 +124,7 @@ impl Store {
     ///
     /// At most 256 subsequent visits are subtracted from the current totals, because a vessel may bring thousands of
     /// one trader's containers at once.
-    pub fn history(&self, party: Digest) -> Result<History, Error> {
+    pub fn history(&self, party: Digest) -> Result<TraderHistory, Error> {
         let query = "
             WITH party AS (
                 SELECT trader, (SELECT max(inspection) FROM link WHERE record = no) AS own
@@ -140,9 +146,14 @@ impl Store {
     }
 
     /// Whether the log refers to a record that this store lacks.
-    pub fn is_wanted(&self, id: Digest) -> Result<bool, Error> {
+    pub fn is_missing(&self, id: Digest) -> Result<bool, Error> {
         let query = "SELECT 1 FROM by_id WHERE prefix = substr(?1, 1, 4) AND id = ?1 AND cell IS NULL AND erased = 0";
         Ok(self.statements().first(query, [&id.0[..]], |_| Ok(()))?.is_some())
+    }
+
+    #[doc(hidden)]
+    pub fn is_wanted(&self, id: Digest) -> Result<bool, Error> {
+        self.is_missing(id)
     }
 
     /// The stored party records of an inspection, including those that an amendment has replaced.
@@ -150,7 +161,7 @@ impl Store {
         let sql = &mut self.statements();
         let query =
             "SELECT id FROM link CROSS JOIN record ON record.no = link.record WHERE inspection = ? AND kind > 16";
-        let ids = sql.all(query, [int(no.0)], id_from_row)?;
+        let ids = sql.all(query, [saturating_i64(no.0)], id_from_row)?;
         ids.into_iter()
             .filter_map(|id| read_intact(sql, id).transpose())
             .collect()
@@ -161,42 +172,52 @@ impl Store {
         let (sql, mut seized) = (&mut self.statements(), BTreeSet::new());
         let query = "SELECT inspection FROM visit WHERE inspection = ? AND seized";
         for no in inspections {
-            seized.extend(sql.first(query, [int(no.0)], inspection_from_row)?);
+            seized.extend(sql.first(query, [saturating_i64(no.0)], inspection_from_row)?);
         }
         Ok(seized)
     }
 
     /// Returns the status of a match between the party or container `name` and the watch-list entry `entry`.
-    pub fn known_hit(&self, name: &str, entry: &str, no: InspectionNo) -> Result<KnownHit, Error> {
+    pub fn hit_status(&self, name: &str, entry: &str, no: InspectionNo) -> Result<HitStatus, Error> {
         let sql = &mut self.statements();
         let Some(trader) = traders::find(sql, name)? else {
-            return Ok(KnownHit::New);
+            return Ok(HitStatus::New);
         };
         // `kind < 16` selects the partial index of format 2.
         let hits = sql.all(
             "SELECT id, dismissed FROM record WHERE trader = ? AND kind < 16 AND kind = ?
              AND (dismissed OR EXISTS (SELECT 1 FROM link WHERE record = no AND inspection = ?)) ORDER BY dismissed DESC",
-            params![trader, Kind::Hit.code(), int(no.0)],
+            params![trader, Kind::Hit.code(), saturating_i64(no.0)],
             |row| Ok((id_from_row(row)?, row.get(1)?)),
         )?;
         for (hit, dismissed) in hits {
             if read_intact(sql, hit)?.and_then(|hit| hit.list_entry()).as_deref() == Some(entry) {
                 return Ok(if dismissed {
-                    KnownHit::Dismissed
+                    HitStatus::Dismissed
                 } else {
-                    KnownHit::Logged
+                    HitStatus::Logged
                 });
             }
         }
-        Ok(KnownHit::New)
+        Ok(HitStatus::New)
+    }
+
+    #[doc(hidden)]
+    pub fn known_hit(&self, name: &str, entry: &str, no: InspectionNo) -> Result<HitStatus, Error> {
+        self.hit_status(name, entry, no)
     }
 
     /// Returns up to `max` traders whose name contains `text` after both are normalised, each with up to `max_visits`
     /// inspections.
-    pub fn search(&self, text: &str, max: u32, visits: u32) -> Result<Vec<Trader>, Error> {
+    pub fn search_traders(&self, text: &str, max: u32, max_visits: u32) -> Result<Vec<Trader>, Error> {
         let sql = &mut self.statements();
         let found = traders::search(sql, text, max)?;
-        found.into_iter().map(|no| load_trader(sql, no, visits)).collect()
+        found.into_iter().map(|no| load_trader(sql, no, max_visits)).collect()
+    }
+
+    #[doc(hidden)]
+    pub fn search(&self, text: &str, max: u32, max_visits: u32) -> Result<Vec<Trader>, Error> {
+        self.search_traders(text, max, max_visits)
     }
 
     /// Returns the aliases that declarations give for the party `name`: its identification numbers, or its names if
@@ -216,7 +237,7 @@ impl Store {
     /// Returns the records that concern `name`, ordered by ID. These are its party records with their
     /// [aliases](Self::aliases) and hits; the notes, photos, scanner records and scanned plates of its inspections; and
     /// other notes and original documents that mention it.
-    pub fn about(&self, name: &str) -> Result<Vec<Linked>, Error> {
+    pub fn records_about(&self, name: &str) -> Result<Vec<LinkedRecord>, Error> {
         let sql = &mut self.statements();
         let (mut ids, aliases) = (BTreeSet::new(), self.aliases(name)?);
         if let Some(trader) = traders::find(sql, name)? {
@@ -274,13 +295,18 @@ impl Store {
         ids.into_iter().map(|id| load_links(sql, id)).collect()
     }
 
+    #[doc(hidden)]
+    pub fn about(&self, name: &str) -> Result<Vec<LinkedRecord>, Error> {
+        self.records_about(name)
+    }
+
     /// Returns up to `max` records that are past all of their retention periods and that `may_expire` accepts.
     pub fn expired(
         &self,
         cutoffs: Cutoffs,
         max: usize,
-        may_expire: impl Fn(&Linked) -> bool,
-    ) -> Result<Vec<Linked>, Error> {
+        may_expire: impl Fn(&LinkedRecord) -> bool,
+    ) -> Result<Vec<LinkedRecord>, Error> {
         let mut candidates = self.db.prepare(
             "SELECT id FROM (
                  SELECT record AS candidate FROM visit CROSS JOIN link USING (inspection)
@@ -293,7 +319,12 @@ impl Store {
              ) AND NOT EXISTS (SELECT 1 FROM standing WHERE record = candidate AND last_ms >= iif(kind = ?4, ?3, ?1))",
         )?;
         let Cutoffs { ordinary, found, lists } = cutoffs;
-        let parameters = params![int(ordinary.0), int(found.0), int(lists.0), Kind::WatchList.code()];
+        let parameters = params![
+            saturating_i64(ordinary.0),
+            saturating_i64(found.0),
+            saturating_i64(lists.0),
+            Kind::WatchList.code()
+        ];
         let (sql, mut seen, mut expired) = (&mut self.statements(), BTreeSet::new(), Vec::new());
         for candidate in candidates.query_map(parameters, id_from_row)? {
             let record = load_links(sql, candidate?)?;
@@ -328,7 +359,7 @@ fn load_trader(sql: &mut Statements<'_>, no: i64, max: u32) -> Result<Trader, Er
     for visit in &mut visits {
         let parties = sql.all(
             "SELECT id FROM link CROSS JOIN record ON record.no = link.record WHERE inspection = ? AND trader = ? ORDER BY kind",
-            [int(visit.inspection.0), no],
+            [saturating_i64(visit.inspection.0), no],
             id_from_row,
         )?;
         for party in parties {

@@ -86,8 +86,13 @@ impl Kind {
     }
 
     /// Returns the kind with the given numeric code.
-    pub fn of_code(code: u8) -> Option<Self> {
+    pub fn from_code(code: u8) -> Option<Self> {
         CODES.iter().find(|(known, _)| *known == code).map(|(_, kind)| *kind)
+    }
+
+    #[doc(hidden)]
+    pub fn of_code(code: u8) -> Option<Self> {
+        Self::from_code(code)
     }
 }
 
@@ -166,7 +171,7 @@ impl Record {
     /// # Errors
     /// Fails with [`Error::Mismatch`] if the record is malformed or `id` is not the commitment to `bytes`.
     pub fn verified(id: Digest, kind: u8, bytes: Vec<u8>) -> Result<Self, Error> {
-        let kind = Kind::of_code(kind).filter(|kind| bytes.len() >= kind.salt_bytes() && Digest::of(&bytes) == id);
+        let kind = Kind::from_code(kind).filter(|kind| bytes.len() >= kind.salt_bytes() && Digest::of(&bytes) == id);
         kind.map(|kind| Self { id, kind, bytes }).ok_or(Error::Mismatch(id))
     }
 
@@ -202,7 +207,7 @@ impl Record {
     pub fn subject(&self) -> Option<String> {
         match self.kind {
             Kind::Party(_) => Some(
-                PartyDetails::of(&String::from_utf8_lossy(self.content()))
+                PartyDetails::parse(&String::from_utf8_lossy(self.content()))
                     .name
                     .to_owned(),
             ),

@@ -1,16 +1,16 @@
 //! Opens the database, and stores, reads and deletes records.
 
-mod copies;
 mod format;
 mod integrity;
 mod links;
+mod repair;
 
 use std::path::{Path, PathBuf};
 
 use portcullis_domain::id::Digest;
 use rusqlite::{Connection, params};
 
-pub(crate) use self::links::int;
+pub(crate) use self::links::saturating_i64;
 pub use self::links::{Change, Cursor};
 use crate::cells::{self, Cell};
 use crate::error::Error;
@@ -187,7 +187,7 @@ impl Store {
     pub fn get(&mut self, id: Digest) -> Result<Lookup<Record>, Error> {
         let found = read(&mut self.statements(), id);
         match found {
-            Err(Error::Mismatch(_)) => self.write(true, |sql| clear(sql, id)).map(|()| Lookup::Missing),
+            Err(Error::Mismatch(_)) => self.write(true, |sql| erase_content(sql, id)).map(|()| Lookup::Missing),
             found => found,
         }
     }
@@ -205,7 +205,7 @@ impl Store {
                 let unreferenced =
                     "SELECT no FROM by_id WHERE prefix = substr(?1, 1, 4) AND id = ?1 AND NOT (referenced OR erased)";
                 if let Some(no) = sql.first(unreferenced, [&id.0[..]], |row| row.get::<_, i64>(0))? {
-                    clear(sql, *id)?;
+                    erase_content(sql, *id)?;
                     sql.run("DELETE FROM record WHERE no = ?", [no])?;
                 }
             }
@@ -244,7 +244,7 @@ pub(crate) fn read(sql: &mut Statements<'_>, id: Digest) -> Result<Lookup<Record
 }
 
 /// Erases a record's content, and its trader if this was the last record of that name. Keeps its row.
-pub(crate) fn clear(sql: &mut Statements<'_>, id: Digest) -> Result<(), Error> {
+pub(crate) fn erase_content(sql: &mut Statements<'_>, id: Digest) -> Result<(), Error> {
     let query =
         "SELECT no, cell, size, trader FROM by_id WHERE prefix = substr(?1, 1, 4) AND id = ?1 AND cell IS NOT NULL";
     let stored: Option<(i64, _, _, Option<i64>)> = sql.first(query, [&id.0[..]], |row| {

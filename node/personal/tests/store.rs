@@ -5,8 +5,8 @@ use std::path::Path;
 
 use portcullis_domain::id::{Digest, InspectionNo, Timestamp};
 use portcullis_domain::manifest::{PartyRole, Personal};
-use portcullis_domain::selection::History;
-use portcullis_personal::{Change, Cursor, Cutoffs, Error, Kind, KnownHit, Lookup, Parts, Record, Store};
+use portcullis_domain::selection::TraderHistory;
+use portcullis_personal::{BackupParts, Change, Cursor, Cutoffs, Error, HitStatus, Kind, Lookup, Record, Store};
 
 const KEY: [u8; 32] = [7; 32];
 const IMPORTER: Kind = Kind::Party(PartyRole::Importer);
@@ -176,18 +176,18 @@ fn history_counts_earlier_visits_across_spellings_and_reflects_corrections() {
             .into_iter()
             .chain([Change::Examined(no(5), true), Change::Examined(no(1), true)]),
     );
-    assert_eq!(store.wanted(0, 9).unwrap()[0].1, late.id());
+    assert_eq!(store.missing_records(0, 9).unwrap()[0].1, late.id());
     store.put([&late]).unwrap();
     let current = add(&mut store, 6, IMPORTER, "MÜLLER G.m.b.H.");
     add(&mut store, 7, IMPORTER, "Müller GmbH");
 
-    let history = |visits, examined, found| History {
+    let history = |visits, examined, found| TraderHistory {
         visits,
         examined,
         found,
     };
     assert_eq!(store.history(current).unwrap(), history(2, 2, 2));
-    assert_eq!(store.history(first).unwrap(), History::default());
+    assert_eq!(store.history(first).unwrap(), TraderHistory::default());
     apply(&mut store, 8, [Change::Examined(no(1), false), Change::Erased(first)]);
     assert_eq!(
         store.history(current).unwrap(),
@@ -197,7 +197,7 @@ fn history_counts_earlier_visits_across_spellings_and_reflects_corrections() {
     apply(&mut store, 9, [Change::Erased(late.id())]);
     assert_eq!(store.history(current).unwrap(), history(1, 1, 0));
 
-    let found = store.search("LLER", 9, 2).unwrap();
+    let found = store.search_traders("LLER", 9, 2).unwrap();
     assert_eq!(
         Vec::from_iter(found.iter().map(|trader| trader.name.as_str())),
         ["Müller GmbH", "Müller AG"]
@@ -218,17 +218,17 @@ fn hit_is_logged_per_inspection_but_dismissed_globally() {
         store.get(hit.id()).unwrap().map(Record::into_content),
         Lookup::Found(b"{}".to_vec())
     );
-    let known = |store: &Store, entry, no| store.known_hit("ZARVENKO llc", entry, InspectionNo(no)).unwrap();
-    assert_eq!(known(&store, "ofac/12", 1), KnownHit::New);
+    let status = |store: &Store, entry, no| store.hit_status("ZARVENKO llc", entry, InspectionNo(no)).unwrap();
+    assert_eq!(status(&store, "ofac/12", 1), HitStatus::New);
     apply(&mut store, 1, link(1, &hit));
     assert_eq!(
-        (known(&store, "ofac/12", 1), known(&store, "ofac/12", 2)),
-        (KnownHit::Logged, KnownHit::New)
+        (status(&store, "ofac/12", 1), status(&store, "ofac/12", 2)),
+        (HitStatus::Logged, HitStatus::New)
     );
     apply(&mut store, 2, [Change::Dismissed(hit.id())]);
     assert_eq!(
-        (known(&store, "ofac/12", 2), known(&store, "ofac/13", 2)),
-        (KnownHit::Dismissed, KnownHit::New)
+        (status(&store, "ofac/12", 2), status(&store, "ofac/13", 2)),
+        (HitStatus::Dismissed, HitStatus::New)
     );
 }
 
@@ -251,15 +251,18 @@ fn lookup_by_name_excludes_other_parties_and_watch_lists() {
             .chain([Change::Paired(number.id(), expected[0])]),
     );
     expected.extend([number.id(), add(&mut store, 5, Kind::Note, "see de 4711")]);
-    assert_eq!(store.about("DE4711").unwrap(), store.about("Ana Roe").unwrap());
+    assert_eq!(
+        store.records_about("DE4711").unwrap(),
+        store.records_about("Ana Roe").unwrap()
+    );
     let carrier = add(&mut store, 1, Kind::Party(PartyRole::Carrier), "Blue Line");
-    assert!(matches!(&store.about("Blue Line").unwrap()[..], [only] if only.id == carrier));
+    assert!(matches!(&store.records_about("Blue Line").unwrap()[..], [only] if only.id == carrier));
     add(&mut store, 2, IMPORTER, "Ana Roeder");
     add(&mut store, 3, Kind::Note, "called Ana Roeder");
     add(&mut store, 4, Kind::WatchList, "name\nAna Roe");
     expected.sort();
     assert_eq!(
-        Vec::from_iter(store.about("ana roe").unwrap().iter().map(|record| record.id)),
+        Vec::from_iter(store.records_about("ana roe").unwrap().iter().map(|record| record.id)),
         expected
     );
 }
@@ -310,18 +313,18 @@ fn online_backup_blocks_checkpoints_and_can_be_restored() {
     let mut store = Store::open(directory.path(), KEY).unwrap();
     let photo = add(&mut store, 1, Kind::Photo, &"x".repeat(9 << 20));
     let name = add(&mut store, 2, IMPORTER, "Ana Roe");
-    let parts = Parts::read(directory.path()).unwrap();
+    let parts = BackupParts::read(directory.path()).unwrap();
     let later = add(&mut store, 3, IMPORTER, "Blue Line");
     assert!(!store.checkpoint().unwrap());
     for part in parts {
         let (name, part) = part.unwrap();
-        Parts::restore(restored.path(), &name, &part).unwrap();
+        BackupParts::restore(restored.path(), &name, &part).unwrap();
     }
     assert!(store.checkpoint().unwrap());
-    assert!(Parts::restore(restored.path(), "../records.sqlite.1", b"").is_err());
+    assert!(BackupParts::restore(restored.path(), "../records.sqlite.1", b"").is_err());
 
     let mut copy = Store::open(restored.path(), [0; 32]).unwrap();
-    copy.forget_log().unwrap();
+    copy.reset_log_state().unwrap();
     assert_eq!(
         (copy.cursor().unwrap(), copy.unreferenced().unwrap()),
         (Cursor::default(), vec![photo, name])
@@ -393,8 +396,8 @@ fn scanned_plate_is_found_by_trader_by_plate_number_and_by_expiry() {
     apply(&mut store, 50, [Change::Departed(InspectionNo(1))]);
     let (ordinary, found, lists) = (Timestamp(10), Timestamp(10), Timestamp(10));
     for (records, expected) in [
-        (store.about("Nordlicht"), vec![trader, joined[0], joined[1]]),
-        (store.about("HH-B 2"), unjoined.to_vec()),
+        (store.records_about("Nordlicht"), vec![trader, joined[0], joined[1]]),
+        (store.records_about("HH-B 2"), unjoined.to_vec()),
         (
             store.expired(Cutoffs { ordinary, found, lists }, 100, |_| true),
             unjoined.to_vec(),

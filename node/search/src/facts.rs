@@ -34,9 +34,11 @@ pub(crate) fn store(db: &Connection, rows: impl Iterator<Item = (InspectionNo, O
     let mut replace = db.prepare("REPLACE INTO fact (no, active_ms, record) VALUES (?, ?, ?)")?;
     for (no, facts) in rows {
         match facts {
-            Some(facts) => {
-                replace.execute((no.0.cast_signed(), saturating_i64(facts.active_at().0), encode(&facts)))?
-            }
+            Some(facts) => replace.execute((
+                no.0.cast_signed(),
+                saturating_i64(facts.last_active_at().0),
+                encode(&facts),
+            ))?,
             None => db.execute("DELETE FROM fact WHERE no = ?", [no.0.cast_signed()])?,
         };
     }

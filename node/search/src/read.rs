@@ -24,8 +24,13 @@ impl Reader<'_> {
     ///
     /// # Errors
     /// Fails if the database cannot be read.
-    pub fn entries(&self) -> Result<u64, Error> {
+    pub fn entry_count(&self) -> Result<u64, Error> {
         Ok(write::cursor(self.0)?.map_or(0, |cursor| cursor.entry + 1))
+    }
+
+    #[doc(hidden)]
+    pub fn entries(&self) -> Result<u64, Error> {
+        self.entry_count()
     }
 
     /// Visits matches, newest first, until `visit` returns `false`. If more matches remain, returns the last visited
@@ -41,53 +46,94 @@ impl Reader<'_> {
     ///
     /// # Errors
     /// Fails if the database cannot be read.
+    pub fn search_at_terminals(
+        &self,
+        terminals: &BTreeSet<TerminalId>,
+        query: &Query,
+        visit: impl FnMut(Inspection) -> bool,
+    ) -> Result<Option<InspectionNo>, Error> {
+        match terms::expression_for_terminals(query, terminals) {
+            Some(expression) => self.visit_matches(Some(expression), query, visit),
+            None => Ok(None),
+        }
+    }
+
+    #[doc(hidden)]
     pub fn search_at(
         &self,
         terminals: &BTreeSet<TerminalId>,
         query: &Query,
         visit: impl FnMut(Inspection) -> bool,
     ) -> Result<Option<InspectionNo>, Error> {
-        match terms::at_terminals(query, terminals) {
-            Some(expression) => self.visit_matches(Some(expression), query, visit),
-            None => Ok(None),
-        }
+        self.search_at_terminals(terminals, query, visit)
     }
 
     /// Like [`Self::search`], but limited to inspections with an examination record.
     ///
     /// # Errors
     /// Fails if the database cannot be read.
+    pub fn search_examined(
+        &self,
+        query: &Query,
+        visit: impl FnMut(Inspection) -> bool,
+    ) -> Result<Option<InspectionNo>, Error> {
+        self.visit_matches(Some(terms::expression_with_flag(terms::EXAMINED, query)), query, visit)
+    }
+
+    #[doc(hidden)]
     pub fn examined(
         &self,
         query: &Query,
         visit: impl FnMut(Inspection) -> bool,
     ) -> Result<Option<InspectionNo>, Error> {
-        self.visit_matches(Some(terms::flagged(terms::EXAMINED, query)), query, visit)
+        self.search_examined(query, visit)
     }
 
     /// Like [`Self::search`], but limited to inspections with an image review that has an outcome.
     ///
     /// # Errors
     /// Fails if the database cannot be read.
+    pub fn search_reviewed(
+        &self,
+        query: &Query,
+        visit: impl FnMut(Inspection) -> bool,
+    ) -> Result<Option<InspectionNo>, Error> {
+        self.visit_matches(Some(terms::expression_with_flag(terms::REVIEWED, query)), query, visit)
+    }
+
+    #[doc(hidden)]
     pub fn reviewed(
         &self,
         query: &Query,
         visit: impl FnMut(Inspection) -> bool,
     ) -> Result<Option<InspectionNo>, Error> {
-        self.visit_matches(Some(terms::flagged(terms::REVIEWED, query)), query, visit)
+        self.search_reviewed(query, visit)
     }
 
     /// Like [`Self::search`], but limited to inspections with an X-ray image.
     ///
     /// # Errors
     /// Fails if the database cannot be read.
+    pub fn search_imaged(
+        &self,
+        query: &Query,
+        visit: impl FnMut(Inspection) -> bool,
+    ) -> Result<Option<InspectionNo>, Error> {
+        self.visit_matches(Some(terms::expression_with_flag(terms::IMAGED, query)), query, visit)
+    }
+
+    #[doc(hidden)]
     pub fn imaged(&self, query: &Query, visit: impl FnMut(Inspection) -> bool) -> Result<Option<InspectionNo>, Error> {
-        self.visit_matches(Some(terms::flagged(terms::IMAGED, query)), query, visit)
+        self.search_imaged(query, visit)
     }
 
     /// Returns a half-open range of inspection numbers that covers a period. Log time can move back after a clock
     /// error, so the range may include other inspections, and callers must also filter by each row's timestamp.
-    pub(crate) fn bounds(&self, since: Option<Timestamp>, until: Option<Timestamp>) -> Result<(i64, i64), Error> {
+    pub(crate) fn inspection_range(
+        &self,
+        since: Option<Timestamp>,
+        until: Option<Timestamp>,
+    ) -> Result<(i64, i64), Error> {
         let bounds = "SELECT ifnull(min(first), 0), ifnull(max(last) + 1, 0) FROM hour WHERE hour BETWEEN ? AND ?";
         let hours =
             [since.map_or(0, |at| at.0), until.map_or(u64::MAX, |at| at.0)].map(|ms| saturating_i64(ms) / HOUR_MS);
@@ -103,10 +149,10 @@ impl Reader<'_> {
     ) -> Result<Option<InspectionNo>, Error> {
         let since = query.since.map_or(0, |at| saturating_i64(at.0));
         let until = query.until.map_or(i64::MAX, |at| saturating_i64(at.0));
-        let (from, end) = self.bounds(query.since, query.until)?;
+        let (from, end) = self.inspection_range(query.since, query.until)?;
         let end = end.min(query.before.map_or(i64::MAX, |before| saturating_i64(before.0)));
         let (mut last, mut has_more) = (None, false);
-        let page = |case: Inspection| {
+        let visit_row = |case: Inspection| {
             has_more = last.is_some();
             if !has_more {
                 let no = case.no;
@@ -120,13 +166,13 @@ impl Reader<'_> {
                  WHERE terms MATCH ? AND terms.rowid >= ? AND terms.rowid < ? AND announced_ms >= ? AND announced_ms < ?
                  ORDER BY terms.rowid DESC",
                 (expression, from, end, since, until),
-                page,
+                visit_row,
             ),
             None => self.visit_rows(
                 "SELECT record FROM inspection WHERE no >= ? AND no < ? AND announced_ms >= ? AND announced_ms < ?
                  ORDER BY no DESC",
                 (from, end, since, until),
-                page,
+                visit_row,
             ),
         }?;
         Ok(last.filter(|_| has_more))
@@ -142,7 +188,7 @@ impl Reader<'_> {
         let mut count = 0;
         let select = "SELECT record FROM inspection INDEXED BY concluded WHERE concluded ORDER BY no DESC LIMIT ?";
         self.visit_rows(select, [max_rows], |case| {
-            count += usize::from(!case.is_simulated());
+            count += usize::from(!case.is_exercise());
             visit(case);
             count < limit
         })

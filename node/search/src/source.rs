@@ -79,7 +79,7 @@ impl From<Error> for source::Error {
 
 impl Source for Snapshot<'_> {
     fn inspections(&self, period: Period, visit: &mut dyn FnMut(&Facts)) -> Result<(), source::Error> {
-        let bounds = self.reader.bounds(Some(period.from), Some(period.until))?;
+        let bounds = self.reader.inspection_range(Some(period.from), Some(period.until))?;
         Ok(self.scan(
             "SELECT record FROM fact WHERE no >= ? AND no < ? ORDER BY no",
             bounds,

@@ -30,7 +30,7 @@ impl Terms {
         codes.extend(items().map(|item| term(ORIGIN, &item.origin)));
         codes.extend(case.proposed_tier().map(|tier| term(TIER, tier.as_str())));
         codes.push(term(DISPOSITION, Disposition::of(case).as_str()));
-        codes.extend(case.targeting.found().map(|_| EXAMINED.to_owned()));
+        codes.extend(case.targeting.examination_has_finds().map(|_| EXAMINED.to_owned()));
         let is_reviewed = case.image_reviews.iter().any(|review| review.outcome.is_some());
         codes.extend(is_reviewed.then(|| REVIEWED.to_owned()));
         let is_imaged = case
@@ -56,9 +56,9 @@ impl Terms {
                 .filter(|seal| !seal.is_empty())
                 .map(|seal| unicode_term(NEW_SEAL, seal)),
         );
-        codes.extend((case.targeting.found() == Some(true)).then(|| FOUND.to_owned()));
+        codes.extend((case.targeting.examination_has_finds() == Some(true)).then(|| HAS_FIND.to_owned()));
         for find in records.last().iter().flat_map(|record| &record.examination.finds) {
-            codes.extend(word_terms(FIND, &format!("{} {}", find.goods, find.family.name())));
+            codes.extend(word_terms(FIND_WORD, &format!("{} {}", find.goods, find.family.name())));
         }
         codes.extend(threats(case).iter().map(|threat| unicode_term(THREAT, threat)));
         codes.extend(officers(case).flat_map(|officer| officer_terms(officer.as_str())));
@@ -90,8 +90,8 @@ const VOYAGE: &str = "0v";
 const SEAL: &str = "0s";
 const NEW_SEAL: &str = "0w";
 const REFERENCE: &str = "0z";
-const FOUND: &str = "0g";
-const FIND: &str = "0f";
+const HAS_FIND: &str = "0g";
+const FIND_WORD: &str = "0f";
 const THREAT: &str = "0x";
 const OFFICER: &str = "0p";
 
@@ -116,7 +116,7 @@ fn routing_terms<'a>(routings: impl Iterator<Item = &'a Routing>) -> BTreeSet<St
         names.extend(vessels.iter().filter(|value| value.chars().any(char::is_alphabetic)));
         ids.extend(vessels);
     }
-    terms.extend(names.into_iter().map(|name| name_grams(name).join(" ")));
+    terms.extend(names.into_iter().map(|name| vessel_name_trigrams(name).join(" ")));
     terms.extend(
         ids.into_iter()
             .map(|id| vessel_id_term(id))
@@ -159,7 +159,7 @@ fn vessel_id_term(id: &str) -> String {
 
 /// Returns the trigram at each position of a name. The last two are truncated, so that any one- or two-character
 /// substring is a prefix of some term.
-fn name_grams(name: &str) -> Vec<String> {
+fn vessel_name_trigrams(name: &str) -> Vec<String> {
     let chars = Vec::from_iter(name.chars().filter(|c| c.is_alphanumeric()));
     let gram = |at| VESSEL_NAME.chars().chain(chars[at..].iter().copied().take(3)).collect();
     (0..chars.len()).map(gram).collect()
@@ -168,7 +168,7 @@ fn name_grams(name: &str) -> Vec<String> {
 /// Matches a part of a vessel's name, or its whole id.
 fn vessel_condition(text: &str) -> String {
     let id = vessel_id_term(text);
-    let name = match name_grams(text).as_slice() {
+    let name = match vessel_name_trigrams(text).as_slice() {
         [] => String::new(),
         [short] | [short, _] => format!(" OR \"{short}\"*"),
         [whole @ .., _, _] => format!(" OR \"{}\"", whole.join(" ")),
@@ -183,13 +183,13 @@ fn terminal_term(terminal: &TerminalId) -> String {
 }
 
 /// Like [`expression`], for the inspections of these terminals; `None` if there are no terminals.
-pub(crate) fn at_terminals(query: &Query, terminals: &BTreeSet<TerminalId>) -> Option<String> {
+pub(crate) fn expression_for_terminals(query: &Query, terminals: &BTreeSet<TerminalId>) -> Option<String> {
     let terminal_condition = match_any(terminals.iter().map(terminal_term), "")?;
     Some(Vec::from_iter(std::iter::once(terminal_condition).chain(expression(query))).join(" AND "))
 }
 
 /// Like [`expression`], for inspections with the term `flag`.
-pub(crate) fn flagged(flag: &str, query: &Query) -> String {
+pub(crate) fn expression_with_flag(flag: &str, query: &Query) -> String {
     let all: Vec<String> = match_any([flag.to_owned()], "")
         .into_iter()
         .chain(expression(query))
@@ -207,10 +207,14 @@ pub(crate) fn expression(query: &Query) -> Option<String> {
     });
     let seal_tags = [SEAL].into_iter().chain(query.examiners_seals.then_some(NEW_SEAL));
     let seals = seal_tags.filter(|_| !query.seal.is_empty());
-    let finds = query.find.iter().flat_map(|word| word_terms(FIND, word)).map(|term| {
-        let is_prefix = term.chars().count() >= FIND.len() + MIN_PREFIX_CHARS;
-        match_any([term], if is_prefix { "*" } else { "" })
-    });
+    let finds = query
+        .find
+        .iter()
+        .flat_map(|word| word_terms(FIND_WORD, word))
+        .map(|term| {
+            let is_prefix = term.chars().count() >= FIND_WORD.len() + MIN_PREFIX_CHARS;
+            match_any([term], if is_prefix { "*" } else { "" })
+        });
     let officers = query.officer.iter().flat_map(|word| officer_terms(word));
     let finds = finds.chain(officers.map(|term| match_any([term], "")));
     // Only words match by prefix: "weapon" matches "weapons", but "U-23" must not match "U-235".
@@ -223,7 +227,7 @@ pub(crate) fn expression(query: &Query) -> Option<String> {
             (!query.reference.is_empty()).then(|| unicode_term(REFERENCE, &query.reference)),
             "",
         ),
-        match_any(query.found.then(|| FOUND.to_owned()), ""),
+        match_any(query.found.then(|| HAS_FIND.to_owned()), ""),
         match_any(query.bill.iter().flat_map(bill_terms), ""),
         (!query.vessel.is_empty()).then(|| vessel_condition(&query.vessel)),
         match_any(call.map(|call| unicode_term(VOYAGE, &call.voyage_key())), ""),
@@ -265,7 +269,7 @@ fn term(tag: &str, value: &str) -> String {
 
 /// Returns the trigram terms of `text`. A phrase query over trigrams is a substring search.
 fn trigrams(text: &str) -> Vec<String> {
-    let windows = (0..text.len()).filter_map(|at| text.get(at..at + Query::CONTAINER_MIN));
+    let windows = (0..text.len()).filter_map(|at| text.get(at..at + Query::MIN_CONTAINER_FRAGMENT_LEN));
     windows.map(|trigram| term(TRIGRAM, trigram)).collect()
 }
 

@@ -6,7 +6,7 @@ use std::collections::btree_map::Entry;
 use portcullis_domain::codec;
 use portcullis_domain::event::{Event, Leaf};
 use portcullis_domain::id::{Digest, EntryNo, InspectionNo};
-use portcullis_reports::facts::Tracked;
+use portcullis_reports::facts::TrackedInspection;
 use rusqlite::{Connection, OptionalExtension as _};
 
 use crate::error::Error;
@@ -65,7 +65,7 @@ pub(crate) fn append(db: &mut Connection, entries: &[(u64, impl AsRef<[u8]>)]) -
 /// close while buffered, so they are written only once.
 #[derive(Default)]
 struct WriteBuffer {
-    rows: BTreeMap<InspectionNo, (Tracked, Option<Terms>)>,
+    rows: BTreeMap<InspectionNo, (TrackedInspection, Option<Terms>)>,
     bytes: usize,
 }
 
@@ -73,7 +73,7 @@ impl WriteBuffer {
     fn apply(&mut self, db: &Connection, entry: EntryNo, leaf: Leaf) -> Result<(), Error> {
         if matches!(leaf.event, Event::Announced { .. }) {
             self.rows
-                .extend(Tracked::open(entry, leaf).map(|tracked| (tracked.case.no, (tracked, None))));
+                .extend(TrackedInspection::open(entry, leaf).map(|tracked| (tracked.case.no, (tracked, None))));
             return Ok(());
         }
         facts::store_event(db, entry, &leaf)?;
@@ -86,7 +86,7 @@ impl WriteBuffer {
         Ok(())
     }
 
-    fn load(&mut self, db: &Connection, no: InspectionNo) -> Result<Option<&mut Tracked>, Error> {
+    fn load(&mut self, db: &Connection, no: InspectionNo) -> Result<Option<&mut TrackedInspection>, Error> {
         let (case, _) = match self.rows.entry(no) {
             Entry::Occupied(known) => known.into_mut(),
             Entry::Vacant(slot) => {
@@ -101,7 +101,7 @@ impl WriteBuffer {
                 let case = record::decode(&bytes)?;
                 let terms = Terms::from_inspection(&case);
                 let facts = fact.map(|fact| facts::decode(&fact)).transpose()?;
-                slot.insert((Tracked::resume(case, facts), Some(terms)))
+                slot.insert((TrackedInspection::resume(case, facts), Some(terms)))
             }
         };
         Ok(Some(case))
@@ -112,7 +112,7 @@ impl WriteBuffer {
             db.prepare("REPLACE INTO inspection (no, announced_ms, concluded, record) VALUES (?, ?, ?, ?)")?;
         let mut hour =
             db.prepare("INSERT INTO hour (hour, first, last) VALUES (?1, ?2, ?2) ON CONFLICT DO UPDATE SET last = ?2")?;
-        for (no, (Tracked { case, .. }, stored)) in &self.rows {
+        for (no, (TrackedInspection { case, .. }, stored)) in &self.rows {
             let (no, announced) = (
                 no.0.cast_signed(),
                 i64::try_from(case.announced_at.0).unwrap_or(i64::MAX),
@@ -125,7 +125,7 @@ impl WriteBuffer {
         facts::store(db, self.rows.iter().map(|(no, (tracked, _))| (*no, tracked.facts())))?;
         let mut delete = db.prepare("DELETE FROM terms WHERE rowid = ?")?;
         let mut insert = db.prepare("INSERT INTO terms (rowid, goods, codes) VALUES (?, ?, ?)")?;
-        for (no, (Tracked { case, .. }, stored)) in &self.rows {
+        for (no, (TrackedInspection { case, .. }, stored)) in &self.rows {
             let terms = Terms::from_inspection(case);
             match stored {
                 Some(stored) if *stored == terms => continue,

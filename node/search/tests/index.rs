@@ -104,7 +104,7 @@ impl Log {
 }
 
 /// A seeded generator of numbers below a bound.
-fn generator(mut state: u64) -> impl FnMut(usize) -> usize {
+fn seeded_rng(mut state: u64) -> impl FnMut(usize) -> usize {
     move |bound| {
         state = state
             .wrapping_mul(6_364_136_223_846_793_005)
@@ -119,7 +119,7 @@ const ORIGINS: [&str; 3] = ["CN", "BR", "VN"];
 
 /// Builds a log of 150 overlapping inspections, with amendments, rulings, departures and a backward clock jump.
 fn sample_log() -> Log {
-    let (mut log, mut random, mut open) = (Log::default(), generator(7), Vec::new());
+    let (mut log, mut random, mut open) = (Log::default(), seeded_rng(7), Vec::new());
     for step in 0..150 {
         let at = (step % 100) * HOUR_MS / 7;
         let mut goods = || {
@@ -195,7 +195,7 @@ fn matches(query: &Query, case: &Inspection) -> bool {
 
 #[test]
 fn random_searches_match_in_memory_filter_for_any_batch_size() {
-    let (log, mut random) = (sample_log(), generator(1));
+    let (log, mut random) = (sample_log(), seeded_rng(1));
     let all = log.inspections();
     let mut hits = 0;
     for batch in [1, 13, 1000] {
@@ -439,7 +439,7 @@ fn examined_inspections_are_listed_with_all_their_records() {
     let mut log = Log::default();
     let containers = ["ABCU1", "ABCU2", "ABCU3"];
     let numbers = containers.map(|container| log.announce(HOUR_MS, container, manifest("09", "coffee", "BR")));
-    for (at, correction) in [(0, None), (2, None), (0, Some("wrong method".to_owned()))] {
+    for (position, correction) in [(0, None), (2, None), (0, Some("wrong method".to_owned()))] {
         let examination = Examination {
             method: Method::Dog,
             examined_at: None,
@@ -449,8 +449,8 @@ fn examined_inspections_are_listed_with_all_their_records() {
             notes: None,
         };
         let event = Event::ExaminationRecorded {
-            inspection: numbers[at],
-            equipment: containers[at].parse().unwrap(),
+            inspection: numbers[position],
+            equipment: containers[position].parse().unwrap(),
             examination,
             found_before: correction.as_ref().map(|_| false),
             correction,
@@ -466,7 +466,7 @@ fn examined_inspections_are_listed_with_all_their_records() {
             pages.push(case);
             false
         };
-        query.before = index.read(|reader| reader.examined(&query, page)).unwrap();
+        query.before = index.read(|reader| reader.search_examined(&query, page)).unwrap();
         assert_eq!(query.before, next_cursor);
     }
     let mut expected = log.inspections();
@@ -498,7 +498,7 @@ fn report_data_is_independent_of_batch_size() {
             source.events(period.until, &mut |entry, leaf| events.push((entry, leaf.clone())))?;
             Ok((rows, events))
         };
-        let expected = read_all(&MemorySource::of_log(log.0.iter().cloned())).unwrap();
+        let expected = read_all(&MemorySource::from_log(log.0.iter().cloned())).unwrap();
         assert!(expected.0.len() > 50);
         for batch in [3, 10_000] {
             let directory = tempfile::tempdir().unwrap();

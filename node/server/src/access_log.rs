@@ -118,7 +118,7 @@ impl AccessLogStore {
     /// Reads every file, and describes the first damaged line.
     pub(crate) async fn find_corruption(&self) -> Option<String> {
         let inner = Arc::clone(&self.0);
-        let found = self.0.blocking.run(move || inner.first_damage()).await;
+        let found = self.0.blocking.run(move || inner.find_corruption()).await;
         found.unwrap_or_else(|error| Some(format!("a file cannot be read ({error})")))
     }
 
@@ -176,7 +176,7 @@ impl Inner {
         Ok(files)
     }
 
-    fn first_damage(&self) -> std::io::Result<Option<String>> {
+    fn find_corruption(&self) -> std::io::Result<Option<String>> {
         // A truncated line is not corruption: its write failed, so the data was never shown.
         let is_damaged =
             |line: &[u8]| serde_json::from_slice::<AccessLogEntry>(line).is_err_and(|error| !error.is_eof());
@@ -221,7 +221,7 @@ impl Inner {
 mod tests {
     use super::*;
 
-    const DAY: u64 = 24 * 3600 * 1000;
+    const DAY_MS: u64 = 24 * 3600 * 1000;
 
     fn case_entry(at_ms: u64, name: &str, inspection: u64) -> AccessLogEntry {
         AccessLogEntry {
@@ -255,9 +255,9 @@ mod tests {
             (2, "person/ana", 8),
             (3, "person/ana", 7),
         ] {
-            record(&log, case_entry(day * DAY, name, inspection)).await;
+            record(&log, case_entry(day * DAY_MS, name, inspection)).await;
         }
-        record(&log, case_entry(3 * DAY, "node/2", 7)).await;
+        record(&log, case_entry(3 * DAY_MS, "node/2", 7)).await;
         let (ana, ben) = (|no| ("person/ana".to_owned(), no), ("person/ben".to_owned(), 7));
         assert_eq!(
             listed(AccessLogFilter::default()).await,
@@ -275,17 +275,17 @@ mod tests {
             until_ms,
             ..AccessLogFilter::default()
         };
-        assert_eq!(listed(until(DAY)).await, [ana(7)]);
+        assert_eq!(listed(until(DAY_MS)).await, [ana(7)]);
         assert_eq!(listed(until(u64::MAX)).await.len(), 3);
         assert_eq!(listed(filter("", 7, 0)).await, [ben, ana(7)]);
-        assert_eq!(listed(filter("person/ana", 0, 2 * DAY)).await, [ana(8)]);
+        assert_eq!(listed(filter("person/ana", 0, 2 * DAY_MS)).await, [ana(8)]);
         // A line truncated by a crash is skipped.
         std::fs::write(folder.path().join("looks/1970-01-05.jsonl"), "{\"at_ms\":3").unwrap();
         assert_eq!(listed(filter("person/ana", 7, 0)).await, [ana(7)]);
     }
 
     #[tokio::test]
-    async fn a_truncated_or_damaged_line_hides_no_other_and_only_damage_is_reported() {
+    async fn bad_lines_are_skipped_and_truncation_is_not_reported_as_corruption() {
         for (line, damage) in [
             (&b"{\"at_ms\":3"[..], None),
             (b"\xff\0\n", Some("line 1 of 1970-01-01.jsonl is not an entry")),

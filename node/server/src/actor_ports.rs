@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use futures::future::BoxFuture;
-use portcullis_actors::{BlobError, Blobs, LedgerView, ProposeError, Proposer, Quorum, ReadingDecoder};
+use portcullis_actors::{BlobError, LedgerView, ProposeError, Proposer, Quorum, ReadingDecoder, ReadingStore};
 use portcullis_consensus::Consensus;
 use portcullis_domain::command::{Command, CommandBody};
 use portcullis_domain::id::{Digest, InspectionNo, Timestamp};
@@ -21,7 +21,7 @@ pub struct ConsensusAdapter(pub Consensus);
 pub use self::ConsensusAdapter as Core;
 
 /// Builds a command without a timestamp, which the leader assigns.
-pub fn unstamped(body: CommandBody, traceparent: String) -> Command {
+pub fn command_without_timestamp(body: CommandBody, traceparent: String) -> Command {
     Command {
         at: Timestamp::ZERO,
         traceparent,
@@ -29,10 +29,13 @@ pub fn unstamped(body: CommandBody, traceparent: String) -> Command {
     }
 }
 
+#[doc(hidden)]
+pub use self::command_without_timestamp as unstamped;
+
 impl Proposer for ConsensusAdapter {
     fn propose(&self, body: CommandBody, traceparent: String) -> BoxFuture<'_, Result<Outcome, ProposeError>> {
         Box::pin(async move {
-            let results = self.0.propose(vec![unstamped(body, traceparent)]).await;
+            let results = self.0.propose(vec![command_without_timestamp(body, traceparent)]).await;
             match results.into_iter().next() {
                 Some(Ok(outcome)) => Ok(outcome),
                 Some(Err(portcullis_consensus::ProposeError::NotApplied {
@@ -56,15 +59,15 @@ impl LedgerView for ConsensusAdapter {
     }
 
     fn peek(&self, read: &mut dyn FnMut(&Ledger)) {
-        self.0.peek(read);
+        self.0.with_ledger(read);
     }
 
     fn changes(&self) -> watch::Receiver<u64> {
-        self.0.applied()
+        self.0.watch_applied()
     }
 }
 
-impl Blobs for ConsensusAdapter {
+impl ReadingStore for ConsensusAdapter {
     fn put(&self, inspection: InspectionNo, blobs: Vec<(Digest, Arc<[u8]>)>) -> BoxFuture<'_, Result<(), BlobError>> {
         Box::pin(async move {
             let blobs = blobs

@@ -6,12 +6,15 @@ use std::time::Duration;
 
 use portcullis_consensus::Consensus;
 use portcullis_domain::command::CommandBody;
-use portcullis_domain::health_alarms::{Condition, Storage, causes, changes, storage_causes, store_causes};
+use portcullis_domain::health_alarms::{
+    HostHealth, ReadingStorageHealth, alarm_commands, host_and_lane_alarm_causes, reading_alarm_causes,
+    store_fault_alarm_causes,
+};
 use portcullis_domain::id::NodeId;
 use portcullis_domain::version::Rule;
 use tokio_util::sync::CancellationToken;
 
-use crate::actor_ports::unstamped;
+use crate::actor_ports::command_without_timestamp;
 use crate::heartbeat::Heartbeats;
 use crate::tasks::while_leader;
 
@@ -31,9 +34,11 @@ async fn raise_and_clear(consensus: &Consensus, heartbeats: &Heartbeats, stop: C
         if !view.ledger.is_rule_active(Rule::AlarmsStand) {
             continue;
         }
-        let mut current = causes(&view.ledger, |node| condition(heartbeats, node));
-        current.extend(storage_causes(&view.ledger, |node| storage(heartbeats, node)));
-        current.extend(store_causes(&view.ledger, |node| {
+        let mut current = host_and_lane_alarm_causes(&view.ledger, |node| node_condition(heartbeats, node));
+        current.extend(reading_alarm_causes(&view.ledger, |node| {
+            storage_health(heartbeats, node)
+        }));
+        current.extend(store_fault_alarm_causes(&view.ledger, |node| {
             heartbeats
                 .latest(node)
                 .map(|heartbeat| heartbeat.health.store_faults)
@@ -42,11 +47,11 @@ async fn raise_and_clear(consensus: &Consensus, heartbeats: &Heartbeats, stop: C
         // A new leader's first poll only sets the baseline.
         let changes = previous
             .replace(current.clone())
-            .map(|previous| changes(&view.ledger, &previous, &current));
+            .map(|previous| alarm_commands(&view.ledger, &previous, &current));
         let commands: Vec<_> = changes
             .into_iter()
             .flatten()
-            .map(|command| unstamped(CommandBody::Cluster(command), String::new()))
+            .map(|command| command_without_timestamp(CommandBody::Cluster(command), String::new()))
             .collect();
         if commands.is_empty() {
             continue;
@@ -59,8 +64,8 @@ async fn raise_and_clear(consensus: &Consensus, heartbeats: &Heartbeats, stop: C
     }
 }
 
-fn condition(heartbeats: &Heartbeats, node: NodeId) -> Condition {
-    Condition {
+fn node_condition(heartbeats: &Heartbeats, node: NodeId) -> HostHealth {
+    HostHealth {
         clock_error_ms: heartbeats.clock_error_ms(node),
         disk: heartbeats
             .latest(node)
@@ -68,12 +73,12 @@ fn condition(heartbeats: &Heartbeats, node: NodeId) -> Condition {
     }
 }
 
-fn storage(heartbeats: &Heartbeats, node: NodeId) -> Storage {
+fn storage_health(heartbeats: &Heartbeats, node: NodeId) -> ReadingStorageHealth {
     let health = heartbeats
         .latest(node)
         .map(|heartbeat| heartbeat.health)
         .unwrap_or_default();
-    Storage {
+    ReadingStorageHealth {
         lost: health.readings_lost,
         archive_fails: health.archive_fails && heartbeats.is_up(node),
     }

@@ -8,7 +8,7 @@ use portcullis_consensus::{Blocking, Disk};
 use portcullis_domain::command::{Command, CommandBody, ExternalBody, ExternalCommand};
 use portcullis_domain::id::{Principal, RequestId, SourceId};
 
-use crate::actor_ports::unstamped;
+use crate::actor_ports::command_without_timestamp;
 use crate::platform::Platform;
 
 /// The source of these commands in the decision log.
@@ -22,7 +22,7 @@ pub fn config_command(request: String, principal: Option<String>, body: External
         principal: Principal::new(principal.as_deref().unwrap_or(CONFIGURATION_SOURCE)).ok()?,
         body,
     };
-    Some(unstamped(CommandBody::External(command), String::new()))
+    Some(command_without_timestamp(CommandBody::External(command), String::new()))
 }
 
 #[doc(hidden)]
@@ -56,11 +56,11 @@ impl AppliedSetting {
     }
 
     /// Records the value that was just applied.
-    pub async fn write(&self, what: &str) {
-        let (disk, path, text) = (Arc::clone(&self.disk), self.path.clone(), format!("{what}\n"));
+    pub async fn write(&self, value: &str) {
+        let (disk, path, text) = (Arc::clone(&self.disk), self.path.clone(), format!("{value}\n"));
         let written = self.blocking.run(move || disk.publish(&path, text.as_bytes()));
         if let Err(error) = written.await {
-            tracing::warn!(%error, what, "cannot record that this was imported from the node's configuration");
+            tracing::warn!(%error, what = value, "cannot record that this was imported from the node's configuration");
         }
     }
 }

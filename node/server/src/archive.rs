@@ -203,7 +203,7 @@ pub fn open(section: &ArchiveSection) -> Result<Arc<dyn ObjectStore>, String> {
         let store = store.map_err(|_| "there is no such folder; create it, or mount its disk".to_owned())?;
         return Ok(Arc::new(store.with_fsync(true)));
     }
-    let (store, prefix) = cloud(&url, options(section, std::env::vars())?)?;
+    let (store, prefix) = cloud(&url, cloud_options(section, std::env::vars())?)?;
     Ok(Arc::new(PrefixStore::new(Arc::<dyn ObjectStore>::from(store), prefix)))
 }
 
@@ -214,7 +214,7 @@ pub(crate) fn is_remote(section: &ArchiveSection, environment: impl Iterator<Ite
         Some(Host::Ipv6(address)) => address.is_loopback() || address.is_unspecified(),
         host => host == Some(Host::Domain("localhost")),
     };
-    let options = options(section, environment).unwrap_or_default();
+    let options = cloud_options(section, environment).unwrap_or_default();
     let names = [
         "aws_endpoint",
         "aws_endpoint_url_s3",
@@ -227,7 +227,7 @@ pub(crate) fn is_remote(section: &ArchiveSection, environment: impl Iterator<Ite
 }
 
 /// Builds a cloud store's options from the configuration and the environment.
-fn options(
+fn cloud_options(
     section: &ArchiveSection,
     environment: impl Iterator<Item = (String, String)>,
 ) -> Result<BTreeMap<String, String>, String> {
@@ -281,19 +281,19 @@ fn cloud(url: &Url, options: BTreeMap<String, String>) -> Result<(Box<dyn Object
     let Some(bundle) = options.get("aws_ca_bundle").filter(|_| url.scheme().starts_with("s3")) else {
         return object_store::parse_url_opts(url, options).map_err(|error| error.to_string());
     };
-    let unusable = |why: &dyn std::fmt::Display| format!("AWS_CA_BUNDLE: {bundle}: {why}");
-    let pem = std::fs::read(bundle).map_err(|error| unusable(&error))?;
-    let authorities = Certificate::from_pem_bundle(&pem).map_err(|error| unusable(&error))?;
+    let bundle_error = |cause: &dyn std::fmt::Display| format!("AWS_CA_BUNDLE: {bundle}: {cause}");
+    let pem = std::fs::read(bundle).map_err(|error| bundle_error(&error))?;
+    let authorities = Certificate::from_pem_bundle(&pem).map_err(|error| bundle_error(&error))?;
     let client = authorities
         .into_iter()
         .fold(ClientOptions::new(), ClientOptions::with_root_certificate);
-    let known = options
+    let known_options = options
         .iter()
         .filter_map(|(name, value)| Some((name.parse().ok()?, value)));
     let builder = AmazonS3Builder::new()
         .with_url(url.as_str())
         .with_client_options(client);
-    let store = known
+    let store = known_options
         .fold(builder, |builder, (name, value)| builder.with_config(name, value))
         .build();
     let prefix = Path::from_url_path(url.path()).map_err(|error| error.to_string())?;
@@ -368,7 +368,7 @@ mod tests {
             endpoint: None,
             region: None,
         };
-        let options_with = |name: &str| options(&section, [(name.to_owned(), "http://x".to_owned())].into_iter());
+        let options_with = |name: &str| cloud_options(&section, [(name.to_owned(), "http://x".to_owned())].into_iter());
         assert_eq!(
             options_with("AZURE_STORAGE_KEY").unwrap()["azure_storage_account_key"],
             "http://x"
@@ -443,7 +443,7 @@ mod tests {
         let open = |section: &ArchiveSection| {
             let keys = ["AWS_ACCESS_KEY_ID", "AWS_SECRET_ACCESS_KEY"].map(|name| (name.to_owned(), "test".to_owned()));
             Ok(
-                cloud(&section.url.parse().unwrap(), options(section, keys.into_iter())?)?
+                cloud(&section.url.parse().unwrap(), cloud_options(section, keys.into_iter())?)?
                     .0
                     .into(),
             )
@@ -457,10 +457,10 @@ mod tests {
     #[cfg(not(feature = "cloud"))]
     #[tokio::test]
     async fn cloud_url_without_the_feature_suggests_the_build_flag() {
-        let why = archive("s3://readings/north".to_owned()).check().await.unwrap_err();
+        let error = archive("s3://readings/north".to_owned()).check().await.unwrap_err();
         assert!(
-            why.contains("s3://readings/north") && why.contains("--features cloud"),
-            "{why}"
+            error.contains("s3://readings/north") && error.contains("--features cloud"),
+            "{error}"
         );
     }
 

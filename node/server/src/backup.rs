@@ -32,7 +32,7 @@ use bytes::Bytes;
 use futures::future::BoxFuture;
 use portcullis_consensus::{
     Connector, Consensus, DataFolderError, Disk, HistoryReader, HistoryWriter, Member, OpenError, ReferencedReadings,
-    Settings, StdDisk, owner_of,
+    Settings, StdDisk, data_folder_owner,
 };
 use portcullis_domain::id::{ClusterId, CommandNo, Digest, NodeId, Timestamp};
 use portcullis_domain::ledger::Ledger;
@@ -40,10 +40,12 @@ use portcullis_domain::version::Rule;
 use tonic::transport::Endpoint;
 
 #[doc(hidden)]
+pub use self::MissingPersonalRecords as PersonalGap;
+#[doc(hidden)]
 pub use self::last_success_ms as last_made_ms;
 #[doc(hidden)]
 pub use self::note_success as note_made;
-pub use self::personal::{PersonalGap, PersonalRecords};
+pub use self::personal::{MissingPersonalRecords, PersonalRecords};
 pub use self::recovery::promotion::Promotion;
 pub use self::recovery::recover;
 pub use self::status::{
@@ -183,7 +185,7 @@ pub struct Backup {
     /// The error that prevented fetching missing readings from other nodes, if any.
     pub unasked: Option<String>,
     /// The personal records missing from the backup; `None` if they could not be counted.
-    pub personal: Option<PersonalGap>,
+    pub personal: Option<MissingPersonalRecords>,
     /// Descriptions of skipped corruption outside the decision log and the snapshot.
     pub damage: Vec<String>,
 }
@@ -193,8 +195,13 @@ pub struct Backup {
 ///
 /// # Errors
 /// Fails if the node is running but unresponsive, its data is corrupt, or the backup cannot be written.
-pub async fn make(data_dir: &Path, to: &Path, with_readings: bool, nodes: &dyn RunningNodes) -> anyhow::Result<Backup> {
-    let (cluster, node) = owner(data_dir)?;
+pub async fn create(
+    data_dir: &Path,
+    to: &Path,
+    with_readings: bool,
+    nodes: &dyn RunningNodes,
+) -> anyhow::Result<Backup> {
+    let (cluster, node) = read_owner(data_dir)?;
     ensure!(
         is_absent_or_empty(to)?,
         "--to: {} is not empty; specify a directory that does not exist yet",
@@ -210,7 +217,7 @@ pub async fn make(data_dir: &Path, to: &Path, with_readings: bool, nodes: &dyn R
         } else {
             None
         };
-        let (gap, mut damage) = personal::scan_store(data_dir, &reader, |_, _| Ok(()))?;
+        let (missing_records, mut damage) = personal::scan_store(data_dir, &reader, |_, _| Ok(()))?;
         drop(reader);
         personal::back_up(data_dir, to)?;
         damage.extend(
@@ -221,7 +228,7 @@ pub async fn make(data_dir: &Path, to: &Path, with_readings: bool, nodes: &dyn R
         );
         let backup = finish_backup(data_dir, to, cluster, node, with_readings.then_some(nodes)).await?;
         anyhow::Ok(Backup {
-            personal: Some(gap),
+            personal: Some(missing_records),
             damage,
             ..backup
         })
@@ -234,8 +241,11 @@ pub async fn make(data_dir: &Path, to: &Path, with_readings: bool, nodes: &dyn R
     result.with_context(|| format!("backing up {} to {}", data_dir.display(), to.display()))
 }
 
-fn owner(data_dir: &Path) -> anyhow::Result<(ClusterId, NodeId)> {
-    owner_of(&StdDisk, data_dir).with_context(|| {
+#[doc(hidden)]
+pub use self::create as make;
+
+fn read_owner(data_dir: &Path) -> anyhow::Result<(ClusterId, NodeId)> {
+    data_folder_owner(&StdDisk, data_dir).with_context(|| {
         format!(
             "{} is not the data directory of a node; check --data-dir or node.data_dir",
             data_dir.display()
@@ -250,7 +260,7 @@ async fn refresh_snapshot(
     node: NodeId,
     nodes: &dyn RunningNodes,
 ) -> anyhow::Result<bool> {
-    match snapshot_offline(settings(data_dir, cluster, node)).await {
+    match snapshot_offline(offline_settings(data_dir, cluster, node)).await {
         Err(error) if is_in_use(&error) => {
             let written = nodes.write_state(node).await;
             written.with_context(|| format!("{node} is running, but the request to write a snapshot failed"))?;
@@ -297,15 +307,15 @@ fn is_in_use(error: &anyhow::Error) -> bool {
 /// Copies the newest snapshot and the bundles that it refers to, and verifies the copy. Retries for a running node,
 /// which may still be writing the last bundle.
 async fn copy_state(data_dir: &Path, to: &Path, is_running: bool) -> anyhow::Result<()> {
-    copy(&data_dir.join("meta/node"), to, "meta/node")?;
+    copy_file(&data_dir.join("meta/node"), to, "meta/node")?;
     let snapshot = newest_snapshot(data_dir)?;
-    copy(&data_dir.join("snap").join(&snapshot), to, &format!("snap/{snapshot}"))?;
+    copy_file(&data_dir.join("snap").join(&snapshot), to, &format!("snap/{snapshot}"))?;
     let deadline = Instant::now() + BUNDLE_WAIT_TIMEOUT;
     loop {
         for name in list_dir(&data_dir.join("tlog"))? {
             let path = format!("tlog/{name}");
             if name.ends_with(".bundle") && !to.join(&path).exists() {
-                copy(&data_dir.join(&path), to, &path)?;
+                copy_file(&data_dir.join(&path), to, &path)?;
             }
         }
         let Err(error) = open_history(to)?.verify() else {
@@ -332,7 +342,7 @@ async fn finish_backup(
     if nodes.is_some() {
         for name in list_dir(&data_dir.join("blobs"))? {
             let path = format!("blobs/{name}");
-            match copy(&data_dir.join(&path), to, &path) {
+            match copy_file(&data_dir.join(&path), to, &path) {
                 // Retention has just deleted this file, after moving its remaining readings elsewhere.
                 Err(error) if is_not_found(&error) => {}
                 copied => copied?,
@@ -342,7 +352,7 @@ async fn finish_backup(
     let reader = open_history(to)?;
     let (readings, fetch_error) = match nodes {
         Some(nodes) => readings::fetch_missing(to, &reader, nodes).await?,
-        None => (reader.readings()?, None),
+        None => (reader.referenced_readings()?, None),
     };
     Ok(Backup {
         manifest: write_manifest(to, &reader, cluster, node)?,
@@ -375,7 +385,7 @@ fn write_manifest(to: &Path, reader: &HistoryReader, cluster: ClusterId, node: N
         node,
         size,
         root,
-        command: reader.ledger().number(),
+        command: reader.ledger().last_command_no(),
         files,
     };
     let path = to.join(MANIFEST);
@@ -451,20 +461,20 @@ fn verify_restorable(from: &Path) -> anyhow::Result<(Manifest, Vec<String>)> {
 /// Fails in the same cases as [`verify`].
 pub fn check(from: &Path) -> anyhow::Result<Backup> {
     let (manifest, reader) = (verify(from)?, open_history(from)?);
-    let (gap, damage) = personal::scan_backup(from, &reader).context("checking the personal data")?;
+    let (missing_records, damage) = personal::scan_backup(from, &reader).context("checking the personal data")?;
     Ok(Backup {
         manifest,
         readings: readings::verify_readings(from, &reader)?,
         unasked: None,
-        personal: Some(gap),
+        personal: Some(missing_records),
         damage,
     })
 }
 
 /// Returns whether an error was caused by the backup's content, rather than by permissions, a full disk or the network.
-pub fn is_damage(error: &anyhow::Error) -> bool {
+pub fn is_caused_by_corruption(error: &anyhow::Error) -> bool {
     use io::ErrorKind::{InvalidData, NotFound, UnexpectedEof};
-    let is_environment = |cause: &(dyn std::error::Error + 'static)| {
+    let is_environment_error = |cause: &(dyn std::error::Error + 'static)| {
         let io = cause.downcast_ref::<io::Error>();
         io.is_some_and(|error| !matches!(error.kind(), InvalidData | NotFound | UnexpectedEof))
             || cause
@@ -472,8 +482,11 @@ pub fn is_damage(error: &anyhow::Error) -> bool {
                 .is_some_and(|error| !is_cold(error))
             || matches!(cause.downcast_ref(), Some(portcullis_personal::Error::Storage(_)))
     };
-    !error.chain().any(is_environment)
+    !error.chain().any(is_environment_error)
 }
+
+#[doc(hidden)]
+pub use self::is_caused_by_corruption as is_damage;
 
 /// Restores a backup into the data directory of a new cluster's first node. The new cluster continues the backup's log.
 ///
@@ -497,11 +510,11 @@ pub fn restore(
         data_dir.display()
     );
     let reader = open_history(from)?;
-    let readings = reader.readings().context("looking for raw readings")?;
+    let readings = reader.referenced_readings().context("looking for raw readings")?;
     let written = write_data_dir(from, data_dir, &manifest, &reader, cluster, node, address);
     let written = written.and_then(|salvaged| {
         damage.extend(salvaged);
-        personal::gap_of_restored(data_dir, &reader)
+        personal::count_missing_after_restore(data_dir, &reader)
     });
     if written.is_err() {
         // Remove the partial directory, which would look like a node that lost its data.
@@ -526,17 +539,17 @@ fn write_data_dir(
     node: NodeId,
     address: &str,
 ) -> anyhow::Result<Option<String>> {
-    let mut writer = HistoryWriter::create(&settings(data_dir, cluster, node))?;
+    let mut writer = HistoryWriter::create(&offline_settings(data_dir, cluster, node))?;
     for leaf in reader.leaves(0) {
         writer.push(leaf?.1)?;
     }
     for name in manifest.files.keys().filter(|name| name.starts_with("blobs/")) {
-        copy(&from.join(name), data_dir, name)?;
+        copy_file(&from.join(name), data_dir, name)?;
     }
     let salvaged = personal::restore(from, manifest, data_dir)?;
     access_log::copy(from, manifest.node, data_dir)?;
     let members = BTreeMap::from([(node.0, Member::new(address))]);
-    writer.finish(&reader.ledger().detached(), members)?;
+    writer.finish(&reader.ledger().clone_for_restore(), members)?;
     Ok(salvaged)
 }
 
@@ -552,7 +565,7 @@ pub fn init_first_node(data_dir: &Path, cluster: ClusterId, node: NodeId, addres
         data_dir.display()
     );
     let members = BTreeMap::from([(node.0, Member::new(address))]);
-    Ok(HistoryWriter::create(&settings(data_dir, cluster, node))?.finish(&Ledger::new(), members)?)
+    Ok(HistoryWriter::create(&offline_settings(data_dir, cluster, node))?.finish(&Ledger::new(), members)?)
 }
 
 #[doc(hidden)]
@@ -571,7 +584,7 @@ async fn snapshot_offline(settings: Settings) -> anyhow::Result<()> {
         loop {
             // A single-node cluster may elect itself meanwhile and commit more entries.
             consensus
-                .snapshot()
+                .take_snapshot()
                 .await
                 .context("the data directory cannot be backed up")?;
             let status = consensus.status();
@@ -585,7 +598,7 @@ async fn snapshot_offline(settings: Settings) -> anyhow::Result<()> {
     snapshot.context("the snapshot was not finished in time")?
 }
 
-fn settings(data_dir: &Path, cluster: ClusterId, node: NodeId) -> Settings {
+fn offline_settings(data_dir: &Path, cluster: ClusterId, node: NodeId) -> Settings {
     Settings::new(data_dir, cluster, node.0, Arc::new(|| Some(Timestamp::ZERO)))
 }
 
@@ -647,7 +660,7 @@ fn file_entry(path: &Path) -> anyhow::Result<FileEntry> {
 }
 
 /// Copies a file durably.
-fn copy(source: &Path, to: &Path, name: &str) -> anyhow::Result<()> {
+fn copy_file(source: &Path, to: &Path, name: &str) -> anyhow::Result<()> {
     let content = std::fs::read(source).with_context(|| format!("reading {}", source.display()))?;
     let target: PathBuf = to.join(name);
     if let Some(parent) = target.parent() {

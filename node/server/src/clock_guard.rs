@@ -43,10 +43,15 @@ pub use self::ClockSample as Shown;
 impl ClockSample {
     /// Returns how many milliseconds the sampled clock is ahead of a clock that now reads `unix_ms`, assuming that the
     /// sampled clock has not jumped since.
-    pub fn ahead_of(&self, unix_ms: u64) -> i64 {
+    pub fn millis_ahead_of(&self, unix_ms: u64) -> i64 {
         let elapsed = u64::try_from(self.at.elapsed().as_millis()).unwrap_or(u64::MAX);
         let now = i64::try_from(self.unix_ms.saturating_add(elapsed)).unwrap_or(i64::MAX);
         now.saturating_sub(i64::try_from(unix_ms).unwrap_or(i64::MAX))
+    }
+
+    #[doc(hidden)]
+    pub fn ahead_of(&self, unix_ms: u64) -> i64 {
+        self.millis_ahead_of(unix_ms)
     }
 }
 
@@ -82,19 +87,19 @@ impl GuardedClock {
     /// Whether this clock was trusted and has not jumped since.
     fn is_trusted(&self, unix_ms: u64) -> bool {
         let trusted = *self.trusted.lock().unwrap_or_else(PoisonError::into_inner);
-        trusted.is_some_and(|sample| sample.ahead_of(unix_ms).unsigned_abs() <= MAX_JUMP_MS)
+        trusted.is_some_and(|sample| sample.millis_ahead_of(unix_ms).unsigned_abs() <= MAX_JUMP_MS)
     }
 
     /// Compares this clock with those of the other voters. `voters` counts all voters, including this node. `log_time`
     /// is the log's last timestamp, and `timed_out` means that the wait for further responses is over.
     pub fn compare(&self, voters: usize, others: &[ClockSample], log_time: Timestamp, timed_out: bool) -> ClockStatus {
         let unix_ms = self.port_time.unix_ms();
-        let others: Vec<i64> = others.iter().map(|other| other.ahead_of(unix_ms)).collect();
+        let others: Vec<i64> = others.iter().map(|other| other.millis_ahead_of(unix_ms)).collect();
         let distance_from_log = |ahead: i64| {
             let skewed_time = self.port_time.rate.port_time(unix_ms.saturating_add_signed(ahead));
             skewed_time.0.abs_diff(log_time.0)
         };
-        let mut status = compare(voters, &others);
+        let mut status = compare_with_quorum(voters, &others);
         if status == ClockStatus::Unknown && 2 * (others.len() + 1) > voters {
             status = match self.is_trusted(unix_ms) {
                 true => ClockStatus::Right,
@@ -145,7 +150,7 @@ fn agree(left: i64, right: i64) -> bool {
 
 /// Compares this clock with a quorum of voters whose clocks agree. `others` holds the other clocks' offsets from this
 /// one, positive if ahead.
-fn compare(voters: usize, others: &[i64]) -> ClockStatus {
+fn compare_with_quorum(voters: usize, others: &[i64]) -> ClockStatus {
     let clocks = || once(0).chain(others.iter().copied());
     let has_quorum = |clock: &i64| 2 * clocks().filter(|other| agree(*clock, *other)).count() > voters;
     match clocks().find(has_quorum) {
@@ -188,7 +193,7 @@ mod tests {
         )
     }
 
-    fn ahead(ms: i64) -> ClockSample {
+    fn sample_ahead_by(ms: i64) -> ClockSample {
         ClockSample {
             at: Instant::now(),
             unix_ms: NOW.saturating_add_signed(ms),
@@ -202,11 +207,11 @@ mod tests {
         assert_eq!(guarded.compare(3, &[], Timestamp(NOW), true), ClockStatus::Unknown);
         assert_eq!(guarded.now(), None);
         assert_eq!(
-            guarded.compare(3, &[ahead(900)], Timestamp(NOW), false),
+            guarded.compare(3, &[sample_ahead_by(900)], Timestamp(NOW), false),
             ClockStatus::Right
         );
         assert_eq!(guarded.now(), Some(Timestamp(NOW)));
-        let others = [ahead(-HOUR), ahead(-HOUR + 5)];
+        let others = [sample_ahead_by(-HOUR), sample_ahead_by(-HOUR + 5)];
         assert_eq!(
             guarded.compare(3, &others, Timestamp(NOW), false),
             ClockStatus::Off(-HOUR)
@@ -217,7 +222,7 @@ mod tests {
     #[tokio::test(start_paused = true)]
     async fn clock_jump_is_detected_immediately_and_against_earlier_samples() {
         let (wall_ms, guarded) = clock();
-        let others = [ahead(0), ahead(1)];
+        let others = [sample_ahead_by(0), sample_ahead_by(1)];
         assert_eq!(guarded.compare(3, &others, Timestamp(NOW), false), ClockStatus::Right);
         for jump in [HOUR, -HOUR] {
             wall_ms.store(NOW.saturating_add_signed(jump), Ordering::Relaxed);
@@ -234,7 +239,12 @@ mod tests {
         use portcullis_actors::Clock as _;
         let (wall_ms, guarded) = clock();
         let agreed = AgreedClock(guarded.clone());
-        guarded.compare(3, &[ahead(HOUR), ahead(HOUR)], Timestamp(NOW), false);
+        guarded.compare(
+            3,
+            &[sample_ahead_by(HOUR), sample_ahead_by(HOUR)],
+            Timestamp(NOW),
+            false,
+        );
         assert_eq!(agreed.now(), Timestamp(NOW.saturating_add_signed(HOUR)));
         wall_ms.store(0, Ordering::Relaxed);
         tokio::time::advance(std::time::Duration::from_secs(1)).await;
@@ -245,18 +255,27 @@ mod tests {
     async fn tie_goes_to_the_trusted_clock_or_else_the_one_nearest_log_time() {
         for skew in [HOUR, -HOUR] {
             let log = Timestamp(NOW - 60_000);
-            let (_, right) = clock();
-            assert_eq!(right.compare(3, &[ahead(skew)], log, false), ClockStatus::Unknown);
-            assert_eq!(right.compare(3, &[ahead(skew)], log, true), ClockStatus::Right);
-            let (wall_ms, wrong) = clock();
+            let (_, accurate) = clock();
+            assert_eq!(
+                accurate.compare(3, &[sample_ahead_by(skew)], log, false),
+                ClockStatus::Unknown
+            );
+            assert_eq!(
+                accurate.compare(3, &[sample_ahead_by(skew)], log, true),
+                ClockStatus::Right
+            );
+            let (wall_ms, skewed) = clock();
             wall_ms.store(NOW.saturating_add_signed(skew), Ordering::Relaxed);
-            assert_eq!(wrong.compare(3, &[ahead(0)], log, true), ClockStatus::Off(-skew));
+            assert_eq!(
+                skewed.compare(3, &[sample_ahead_by(0)], log, true),
+                ClockStatus::Off(-skew)
+            );
         }
         let (_, trusted) = clock();
-        trusted.compare(3, &[ahead(0), ahead(HOUR)], Timestamp(NOW), false);
+        trusted.compare(3, &[sample_ahead_by(0), sample_ahead_by(HOUR)], Timestamp(NOW), false);
         let stale_log_time = Timestamp(NOW - 7_200_000);
         assert_eq!(
-            trusted.compare(3, &[ahead(-HOUR)], stale_log_time, true),
+            trusted.compare(3, &[sample_ahead_by(-HOUR)], stale_log_time, true),
             ClockStatus::Right
         );
     }

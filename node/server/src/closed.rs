@@ -56,7 +56,7 @@ pub async fn load_events(consensus: &Consensus, inspection: InspectionNo) -> Res
 pub use self::load_events as course;
 
 /// Rebuilds an open or closed inspection and returns it with its events, or `None` if it does not exist.
-pub async fn read(
+pub async fn load_inspection(
     consensus: &Consensus,
     inspection: InspectionNo,
 ) -> Result<Option<(Inspection, InspectionEvents)>, LoadEventsError> {
@@ -66,6 +66,9 @@ pub async fn read(
     }
     Ok(Some((replay(inspection, &events)?, events)))
 }
+
+#[doc(hidden)]
+pub use self::load_inspection as read;
 
 /// Rebuilds an inspection from `events`, which must start with its first event.
 pub(crate) fn replay(inspection: InspectionNo, events: &[(u64, Bytes)]) -> Result<Inspection, LoadEventsError> {
@@ -95,7 +98,7 @@ pub(crate) fn logged_scans(events: &InspectionEvents) -> Vec<(usize, Arc<Scan>, 
 
 /// The deletion of an inspection's readings from the nodes' disks.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct Deletion {
+pub struct ReadingsDeletion {
     /// The log entry that records the deletion.
     pub entry: u64,
     /// The container's final outcome.
@@ -106,8 +109,11 @@ pub struct Deletion {
     pub archived: bool,
 }
 
+#[doc(hidden)]
+pub use self::ReadingsDeletion as Deletion;
+
 /// Returns the deletion of an inspection's readings, or `None` if they are still retained.
-pub fn deletion(events: &InspectionEvents) -> Option<Deletion> {
+pub fn readings_deletion(events: &InspectionEvents) -> Option<ReadingsDeletion> {
     // The deletion is not always the last entry, because an examination record can be corrected at any time.
     events
         .iter()
@@ -115,7 +121,7 @@ pub fn deletion(events: &InspectionEvents) -> Option<Deletion> {
         .find_map(|(entry, leaf)| match codec::from_bytes::<Leaf>(leaf).ok()?.event {
             Event::ReadingsDeleted {
                 fate, rule, archived, ..
-            } => Some(Deletion {
+            } => Some(ReadingsDeletion {
                 entry: *entry,
                 fate,
                 rule,
@@ -124,3 +130,6 @@ pub fn deletion(events: &InspectionEvents) -> Option<Deletion> {
             _ => None,
         })
 }
+
+#[doc(hidden)]
+pub use self::readings_deletion as deletion;

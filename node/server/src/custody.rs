@@ -43,7 +43,7 @@ impl CustodyTracker {
         }
         for inspection in event.subjects().inspections {
             if let Some(cached) = self.open.get_mut(&inspection) {
-                cached.follow(entry, event);
+                cached.apply(entry, event);
                 self.closing.extend(cached.is_closed().then_some(inspection));
             }
         }
@@ -83,11 +83,11 @@ impl CustodyTracker {
         if let Some(cached) = self.open.get(&inspection) {
             return Ok(cached.custody(reader, entry));
         }
-        let mut whereabouts = match Whereabouts::announced(event) {
+        let mut whereabouts = match Whereabouts::from_announcement(event) {
             Some(announced) => announced,
             None => whereabouts_before(&self.consensus, inspection, entry).await?,
         };
-        whereabouts.follow(entry, event);
+        whereabouts.apply(entry, event);
         let custody = whereabouts.custody(reader, entry);
         if !whereabouts.is_closed() {
             self.open.insert(inspection, whereabouts);
@@ -109,8 +109,8 @@ pub(crate) async fn whereabouts_before(
         for (_, bytes) in consensus.entries(entry, 1).await? {
             let leaf: Leaf = codec::from_bytes(&bytes).map_err(|error| damaged(format!("entry {entry}: {error}")))?;
             match &mut whereabouts {
-                Some(whereabouts) => whereabouts.follow(EntryNo(entry), &leaf.event),
-                None => whereabouts = Whereabouts::announced(&leaf.event),
+                Some(whereabouts) => whereabouts.apply(EntryNo(entry), &leaf.event),
+                None => whereabouts = Whereabouts::from_announcement(&leaf.event),
             }
         }
     }

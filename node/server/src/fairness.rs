@@ -14,7 +14,7 @@ use portcullis_reports::fairness::{DEFAULT_DAYS, alarm_commands, lasting_dispari
 use portcullis_reports::period::{DAY_MS, Period};
 use tokio_util::sync::CancellationToken;
 
-use crate::actor_ports::unstamped;
+use crate::actor_ports::command_without_timestamp;
 use crate::clock::PortTime;
 use crate::search::{QueryError, SearchIndex};
 use crate::tasks::{self, while_leader};
@@ -55,10 +55,10 @@ async fn run_checks(consensus: &Consensus, index: &SearchIndex, port_time: &Port
             check_candidates(consensus, index, &view).await?;
             if last_checked_day != Some(midnight) {
                 let period = Period::last_days(DEFAULT_DAYS, midnight);
-                let read = index.report(view.log_size, move |source| lasting_disparities(source, period, now));
-                let lasting = read.await??;
-                let commands =
-                    consensus.peek(|ledger| alarm_commands(ledger.alarms().get(&AlarmKey::Fairness), &lasting));
+                let query = index.report(view.log_size, move |source| lasting_disparities(source, period, now));
+                let disparities = query.await??;
+                let commands = consensus
+                    .with_ledger(|ledger| alarm_commands(ledger.alarms().get(&AlarmKey::Fairness), &disparities));
                 propose(consensus, commands).await?;
                 last_checked_day = Some(midnight);
             }
@@ -82,8 +82,8 @@ async fn run_checks(consensus: &Consensus, index: &SearchIndex, port_time: &Port
 
 async fn check_candidates(consensus: &Consensus, index: &SearchIndex, view: &View) -> anyhow::Result<()> {
     for (policy, containers) in Vec::from_iter(view.ledger.due_fairness_checks()) {
-        let read = index.report(view.log_size, move |source| shadow_disparities(source, policy));
-        let disparities = u32::try_from(read.await??.len())?;
+        let query = index.report(view.log_size, move |source| shadow_disparities(source, policy));
+        let disparities = u32::try_from(query.await??.len())?;
         let check = FairnessCheck {
             containers,
             disparities,
@@ -95,7 +95,7 @@ async fn check_candidates(consensus: &Consensus, index: &SearchIndex, view: &Vie
 
 async fn propose(consensus: &Consensus, commands: Vec<ClusterCommand>) -> anyhow::Result<()> {
     for command in commands {
-        let command = unstamped(CommandBody::Cluster(command), String::new());
+        let command = command_without_timestamp(CommandBody::Cluster(command), String::new());
         for result in consensus.propose(vec![command]).await {
             // A candidate may have been activated meanwhile.
             if let Outcome::Refused(refusal) = result? {

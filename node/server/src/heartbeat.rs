@@ -12,7 +12,7 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
 use portcullis_config::LivenessSection;
-use portcullis_consensus::{Agreement, Connector, Consensus};
+use portcullis_consensus::{Connector, Consensus, RootComparison};
 use portcullis_domain::id::{BootId, ClusterId, Incarnation, NodeId};
 use portcullis_domain::outcome::RefusalReason;
 use portcullis_domain::version::Version;
@@ -21,8 +21,8 @@ use portcullis_proto::internal::v1 as pb;
 use portcullis_proto::internal::v1::heartbeat_service_client::HeartbeatServiceClient;
 use portcullis_proto::internal::v1::heartbeat_service_server::HeartbeatService;
 use portcullis_wire::heartbeat::{
-    Heartbeat, HeartbeatAnswer, LogPoint, NodeLoad, decode_heartbeat, decode_heartbeat_answer, encode_heartbeat,
-    encode_heartbeat_answer,
+    Heartbeat, HeartbeatResponse, LogPoint, NodeLoad, decode_heartbeat, decode_heartbeat_response, encode_heartbeat,
+    encode_heartbeat_response,
 };
 use tokio::sync::watch;
 use tokio::time::Instant;
@@ -37,9 +37,9 @@ use crate::clock::PortTime;
 use crate::clock_guard::{ClockSample, ClockStatus, GuardedClock};
 use crate::link::HostSlot;
 use crate::neighbours::{Neighbours, PerNeighbour};
-use crate::platform::Space;
+use crate::platform::DiskSpace;
+use crate::promotion::{self, PromotionState};
 use crate::store_health::StoreHealth;
-use crate::succession::{self, PromotionState};
 use crate::tasks::{Tasks, supervise};
 
 /// The latest heartbeat received from a node.
@@ -85,7 +85,7 @@ struct Inner {
     node: NodeId,
     boot: BootId,
     address: String,
-    listens_on: String,
+    listen_address: String,
     capacity: u32,
     incarnation: Incarnation,
     neighbours: watch::Receiver<Neighbours>,
@@ -94,19 +94,19 @@ struct Inner {
     guarded_clock: GuardedClock,
     clock_status: watch::Sender<ClockStatus>,
     started: Instant,
-    memory: fn() -> u64,
-    space: watch::Receiver<Space>,
+    memory_usage: fn() -> u64,
+    disk_space: watch::Receiver<DiskSpace>,
     consensus: Consensus,
     host: HostSlot,
     table: Mutex<PeerTable>,
     quorum: watch::Sender<bool>,
     connected: watch::Sender<bool>,
     devices: Arc<AtomicU32>,
-    yielding: AtomicBool,
+    transferring_leadership: AtomicBool,
     identity: Option<Identity>,
     archive: Option<Archive>,
     tasks: Tasks,
-    succession: PromotionState,
+    promotion: PromotionState,
     stores: StoreHealth,
 }
 
@@ -134,7 +134,7 @@ pub struct HeartbeatSource {
     /// Returns the process's resident memory in bytes.
     pub memory: fn() -> u64,
     /// Free and total space on the data directory's disk.
-    pub space: watch::Receiver<Space>,
+    pub space: watch::Receiver<DiskSpace>,
     /// Number of devices attached to this node.
     pub devices: Arc<AtomicU32>,
     /// The node's TLS identity, if any.
@@ -142,7 +142,7 @@ pub struct HeartbeatSource {
     /// The archive, if one is configured.
     pub archive: Option<Archive>,
     /// The clusters that this cluster has superseded.
-    pub(crate) succession: PromotionState,
+    pub(crate) promotion: PromotionState,
 }
 
 #[doc(hidden)]
@@ -165,7 +165,7 @@ impl Heartbeats {
                 node: source.node,
                 boot: source.boot,
                 address: source.address,
-                listens_on: source.listens_on,
+                listen_address: source.listens_on,
                 capacity: source.capacity,
                 incarnation: consensus.incarnation(),
                 neighbours: neighbours.clone(),
@@ -174,18 +174,18 @@ impl Heartbeats {
                 guarded_clock: source.stamps,
                 clock_status: watch::channel(ClockStatus::Unknown).0,
                 started: Instant::now(),
-                memory: source.memory,
-                space: source.space,
+                memory_usage: source.memory,
+                disk_space: source.space,
                 consensus,
                 host,
                 table: Mutex::default(),
                 quorum: watch::channel(sole_voter).0,
                 connected: watch::channel(sole_voter).0,
                 devices: source.devices,
-                yielding: AtomicBool::new(false),
+                transferring_leadership: AtomicBool::new(false),
                 identity: source.identity,
                 archive: source.archive,
-                succession: source.succession,
+                promotion: source.promotion,
                 tasks: Tasks::current(),
                 stores: StoreHealth::default(),
             }),
@@ -255,10 +255,10 @@ impl Heartbeats {
                 .filter(|(node, at)| at.elapsed() <= self.inner.timing.suspect && voters.contains(node))
                 .collect()
         };
-        let successors = live_voters.into_iter().map(|(node, heard_at)| Successor {
+        let successors = live_voters.into_iter().map(|(node, last_heartbeat_at)| Successor {
             may_lead: self.may_lead(node),
-            in_service: !view.ledger.is_excluded_from_placement(node) && !self.is_impaired(node),
-            heard_at,
+            in_service: !view.ledger.is_excluded_from_placement(node) && !self.has_impaired_personal_store(node),
+            last_heartbeat_at,
             node,
         });
         successors.max().map(|best| best.node)
@@ -314,13 +314,13 @@ impl Heartbeats {
         let view = inner.consensus.view();
         let leadership = *inner.consensus.leadership().borrow();
         let host = inner.host.load();
-        let space = *inner.space.borrow();
-        let memory_bytes = (inner.memory)();
+        let space = *inner.disk_space.borrow();
+        let memory_bytes = (inner.memory_usage)();
         Heartbeat {
             cluster: inner.cluster,
             node: inner.node,
             boot: inner.boot,
-            applied: view.ledger.number(),
+            applied: view.ledger.last_command_no(),
             head: LogPoint {
                 size: view.log_size,
                 root: view.root,
@@ -331,7 +331,7 @@ impl Heartbeats {
             load: NodeLoad {
                 actors: host
                     .as_ref()
-                    .map_or(0, |host| u32::try_from(host.running().len()).unwrap_or(u32::MAX)),
+                    .map_or(0, |host| u32::try_from(host.running_actors().len()).unwrap_or(u32::MAX)),
                 devices: inner.devices.load(Ordering::Relaxed),
                 memory_bytes,
                 // A simulated node has no memory of its own.
@@ -349,7 +349,7 @@ impl Heartbeats {
             capacity: inner.capacity,
             incarnation: inner.incarnation,
             version: Version::NEWEST.number(),
-            listens_on: inner.listens_on.clone(),
+            listens_on: inner.listen_address.clone(),
             absent: host.as_ref().map(|host| host.absent_devices()).unwrap_or_default(),
             health: self.health(),
         }
@@ -367,9 +367,9 @@ impl Heartbeats {
         stop: CancellationToken,
     ) {
         // Cancel the per-peer senders when this task ends, even by a panic.
-        let run = stop.child_token();
-        let _cancel_guard = run.clone().drop_guard();
-        let mut senders = PerNeighbour::new(&run);
+        let senders_stop = stop.child_token();
+        let _cancel_guard = senders_stop.clone().drop_guard();
+        let mut senders = PerNeighbour::new(&senders_stop);
         let mut members = self.inner.consensus.membership();
         loop {
             members.mark_unchanged();
@@ -422,9 +422,9 @@ impl Heartbeats {
                 Ok(Ok(response)) => response,
                 Ok(Err(status)) => {
                     if let Some(reason) =
-                        fatal_rejection(&status).or_else(|| self.inner.succession.superseded_by(&status))
+                        fatal_rejection(&status).or_else(|| self.inner.promotion.record_if_superseded(&status))
                     {
-                        self.inner.consensus.stop_for(reason);
+                        self.inner.consensus.report_fatal_error(reason);
                         return;
                     }
                     // Connection errors are normal while a node is down, but a rejection indicates misconfiguration.
@@ -438,7 +438,7 @@ impl Heartbeats {
                 Err(_) => continue,
             };
             last_rejection = None;
-            let Ok(reply) = decode_heartbeat_answer(response.into_inner()) else {
+            let Ok(reply) = decode_heartbeat_response(response.into_inner()) else {
                 continue;
             };
             // Ignore responses from a different node that has taken over this address.
@@ -471,8 +471,8 @@ impl Heartbeats {
         let (responding, voters) = self.responding_voters();
         let has_quorum = rules::is_quorum(responding, voters);
         let received = self.table().received.values().map(|received| received.at).max();
-        let reached = received.unwrap_or(self.inner.started).elapsed() <= self.inner.timing.suspend;
-        let connected = rules::is_connected(has_quorum, reached, self.inner.consensus.leads());
+        let is_reachable = received.unwrap_or(self.inner.started).elapsed() <= self.inner.timing.suspend;
+        let connected = rules::is_connected(has_quorum, is_reachable, self.inner.consensus.is_leader());
         for (flag, value) in [(&self.inner.quorum, has_quorum), (&self.inner.connected, connected)] {
             flag.send_if_modified(|flag| std::mem::replace(flag, value) != value);
         }
@@ -492,7 +492,7 @@ impl Heartbeats {
             self.log_liveness_changes(&mut was_responding);
             let voters = self.inner.neighbours.borrow().voters.clone();
             if rules::has_diverged(&voters, |node| self.table().diverged.contains_key(&node)) {
-                self.inner.consensus.stop_for(
+                self.inner.consensus.report_fatal_error(
                     "the decision log of this node differs from that of the majority; keep its data directory for the \
                      auditors, remove the node from the cluster and add a new one with a new id",
                 );
@@ -521,12 +521,12 @@ impl Heartbeats {
 #[tonic::async_trait]
 impl HeartbeatService for Heartbeats {
     async fn beat(&self, request: Request<pb::BeatRequest>) -> Result<Response<pb::BeatResponse>, Status> {
-        let caller = Caller::of(&request);
+        let caller = Caller::from_request(&request);
         let heartbeat = decode_heartbeat(request.into_inner());
         let heartbeat = heartbeat.map_err(|invalid| portcullis_wire::status::invalid(&invalid))?;
         caller.require_node(heartbeat.node)?;
-        if self.inner.succession.supersedes(heartbeat.cluster) {
-            return Err(succession::refusal(self.inner.node, self.inner.cluster));
+        if self.inner.promotion.supersedes(heartbeat.cluster) {
+            return Err(promotion::superseded_error(self.inner.node, self.inner.cluster));
         }
         if heartbeat.cluster != self.inner.cluster {
             return Err(Status::failed_precondition(
@@ -549,29 +549,29 @@ impl HeartbeatService for Heartbeats {
             .consensus
             .check_root(heartbeat.head.size, &heartbeat.head.root)
         {
-            Agreement::Different => {
+            RootComparison::Different => {
                 tracing::error!(%node, size = heartbeat.head.size, "the decision logs of two nodes differ");
                 self.table().diverged.insert(node, heartbeat.head.size);
             }
-            Agreement::Same => {
+            RootComparison::Same => {
                 self.table().diverged.remove(&node);
             }
-            Agreement::Unknown => {}
+            RootComparison::Unknown => {}
         }
         let previous = self.last_received(node).map(|previous| previous.heartbeat.applied);
-        let send_only = rules::is_half_partitioned(
+        let send_only = rules::is_one_way_partitioned(
             self.is_responding(node),
             previous,
             heartbeat.applied,
-            view.ledger.number(),
+            view.ledger.last_command_no(),
         );
         self.table()
             .lag
-            .record_peer_position(heartbeat.applied, view.ledger.number());
+            .record_peer_position(heartbeat.applied, view.ledger.last_command_no());
         if heartbeat.leads && heartbeat.term >= self.inner.consensus.leadership().borrow().term {
             self.table()
                 .lag
-                .record_leader_position(heartbeat.applied, view.ledger.number());
+                .record_leader_position(heartbeat.applied, view.ledger.last_command_no());
         }
         self.table().received.insert(
             node,
@@ -582,9 +582,9 @@ impl HeartbeatService for Heartbeats {
             },
         );
         if let Some(host) = self.inner.host.load_full().filter(|_| !send_only) {
-            host.node_seen(node, boot);
+            host.record_heartbeat(node, boot);
         }
-        Ok(Response::new(encode_heartbeat_answer(&HeartbeatAnswer {
+        Ok(Response::new(encode_heartbeat_response(&HeartbeatResponse {
             node: self.inner.node,
             boot: self.inner.boot,
             port_time: self.inner.port_time.now(),

@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use anyhow::Context;
 use futures::future::{BoxFuture, join_all};
-use portcullis_actors::Algorithms;
+use portcullis_actors::AlgorithmClient;
 use portcullis_config::ModelServerSection;
 use portcullis_consensus::Consensus;
 use portcullis_detectors::algorithm::{self, Cause, Failure, Input, Model, Output};
@@ -22,9 +22,9 @@ use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
 
 use self::health::Health;
-use crate::actor_ports::unstamped;
+use crate::actor_ports::command_without_timestamp;
 use crate::log_throttle::LogThrottle;
-use crate::telemetry::metric::{Kind, MetricFamily};
+use crate::telemetry::metric::{MetricFamily, MetricKind};
 
 const PROBE_INTERVAL: Duration = Duration::from_secs(2);
 const WARN_INTERVAL: Duration = Duration::from_secs(60);
@@ -94,7 +94,9 @@ impl Inference {
         let server = listed.or_else(|| servers().find(|(models, _)| models.is_empty()));
         server
             .map(|(_, clients)| &clients[usize::from(self.background)])
-            .ok_or_else(|| Cause::NotConfigured.because("the node has no entry for this model in [[model_servers]]"))
+            .ok_or_else(|| {
+                Cause::NotConfigured.with_detail("the node has no entry for this model in [[model_servers]]")
+            })
     }
 
     fn health(&self) -> MutexGuard<'_, BTreeMap<Model, Health>> {
@@ -103,7 +105,7 @@ impl Inference {
 
     async fn request(&self, model: &Model, input: &Input) -> Result<Output, Failure> {
         if self.health().get(model).is_some_and(Health::is_stalled) {
-            return Err(Cause::Timeout.because("not sent, because the server's health checks time out"));
+            return Err(Cause::Timeout.with_detail("not sent, because the server's health checks time out"));
         }
         self.client(model)?.infer(model, input).await
     }
@@ -113,11 +115,11 @@ impl Inference {
         let probe_loop = async {
             loop {
                 tokio::time::sleep(PROBE_INTERVAL).await;
-                let models = consensus.peek(|ledger| models_for(ledger, node));
+                let models = consensus.with_ledger(|ledger| models_for(ledger, node));
                 let problems = self.probe(&models).await;
-                if let Some(command) = consensus.peek(|ledger| alarm_change(ledger, node, &problems)) {
+                if let Some(command) = consensus.with_ledger(|ledger| alarm_change(ledger, node, &problems)) {
                     // A failed proposal is retried in the next iteration.
-                    let command = unstamped(CommandBody::Cluster(command), String::new());
+                    let command = command_without_timestamp(CommandBody::Cluster(command), String::new());
                     consensus.propose(vec![command]).await;
                 }
             }
@@ -129,7 +131,7 @@ impl Inference {
     async fn probe(&self, models: &BTreeSet<Model>) -> Vec<(Model, Failure)> {
         let probes = models
             .iter()
-            .map(|model| async move { self.client(model)?.ready(model).await });
+            .map(|model| async move { self.client(model)?.check_model_ready(model).await });
         let results = join_all(probes).await;
         let mut health = self.health();
         for (model, model_health) in health.iter_mut() {
@@ -154,8 +156,8 @@ impl Inference {
         let help = "Requests to an external algorithm, by outcome.";
         let mut requests = MetricFamily::counter("portcullis_algorithm_requests", help);
         let help = "Latency of successful requests to an external algorithm.";
-        let mut latency =
-            MetricFamily::new("portcullis_algorithm_duration_seconds", Kind::Histogram, help).in_unit("seconds");
+        let mut latency = MetricFamily::new("portcullis_algorithm_duration_seconds", MetricKind::Histogram, help)
+            .with_unit("seconds");
         for (model, health) in self.health().iter() {
             let labels = || vec![("model", model.name.clone()), ("version", model.version.clone())];
             if health.in_use {
@@ -176,7 +178,7 @@ impl Inference {
     }
 }
 
-impl Algorithms for Inference {
+impl AlgorithmClient for Inference {
     fn score<'a>(&'a self, model: &'a Model, input: &'a Input) -> BoxFuture<'a, Result<Output, Failure>> {
         Box::pin(async move {
             let _slot = match self.background {
@@ -186,9 +188,9 @@ impl Algorithms for Inference {
             let started = Instant::now();
             let result = self.request(model, input).await;
             if let Err(failure) = &result
-                && let Some(more) = self.shared.warn_throttle.try_acquire()
+                && let Some(suppressed) = self.shared.warn_throttle.try_acquire()
             {
-                tracing::warn!(%model, %failure, more, "an external algorithm gave no result");
+                tracing::warn!(%model, %failure, more = suppressed, "an external algorithm gave no result");
             }
             let outcome = result.as_ref().map(|_| started.elapsed());
             self.health().entry(model.clone()).or_default().record_request(outcome);
@@ -205,11 +207,14 @@ fn models_for(ledger: &Ledger, node: NodeId) -> BTreeSet<Model> {
     }
     let runs_lanes = ledger.nodes().any(|(id, record)| id == node && record.capacity > 0);
     let active = ledger.policy().map(|(_, policy)| policy).filter(|_| runs_lanes);
-    let candidate = ledger.rollout().running().and_then(|run| ledger.policy_of(&run.policy));
+    let candidate = ledger
+        .rollout()
+        .running()
+        .and_then(|run| ledger.policy_by_digest(&run.policy));
     let algorithms = active
         .into_iter()
         .chain(candidate)
-        .flat_map(|policy| algorithm::of(policy));
+        .flat_map(|policy| algorithm::configured_in(policy));
     algorithms.map(|algorithm| algorithm.model).collect()
 }
 

@@ -22,7 +22,10 @@ const INDEX_RETRY_INTERVAL: Duration = Duration::from_secs(1);
 
 /// Lane statistics for the last hour. Clones share state.
 #[derive(Debug, Clone, Default)]
-pub struct LastHour(Arc<Mutex<LaneStats>>);
+pub struct LastHourStats(Arc<Mutex<LaneStats>>);
+
+#[doc(hidden)]
+pub use self::LastHourStats as LastHour;
 
 #[derive(Debug, Default)]
 struct LaneStats {
@@ -37,15 +40,15 @@ struct LaneStats {
     waits: VecDeque<(Timestamp, LaneId, u64)>,
 }
 
-impl Projection for LastHour {
+impl Projection for LastHourStats {
     async fn apply(&mut self, _: EntryNo, leaf: &Leaf) {
         self.lock().record(leaf);
     }
 }
 
-impl LastHour {
+impl LastHourStats {
     /// Consumes the log, starting one hour before `now`, until `stop` is cancelled.
-    pub async fn follow(self, consensus: Consensus, now: Timestamp, stop: CancellationToken) {
+    pub async fn follow_log(self, consensus: Consensus, now: Timestamp, stop: CancellationToken) {
         let window_start = Timestamp(now.0.saturating_sub(HOUR_MS));
         let from = loop {
             match consensus.first_entry_since(window_start).await {
@@ -56,9 +59,9 @@ impl LastHour {
                 },
             }
         };
-        let (exercises, queued) = consensus.peek(|ledger| {
+        let (exercises, queued) = consensus.with_ledger(|ledger| {
             let open = || ledger.inspections_from(InspectionNo(0));
-            let exercises = open().filter(|case| case.is_simulated()).map(|case| case.no);
+            let exercises = open().filter(|case| case.is_exercise()).map(|case| case.no);
             // Replay covers only the last hour, so take containers that were queued earlier from the ledger.
             let queued_earlier = open().filter(|case| case.ready_at < window_start);
             (
@@ -70,18 +73,33 @@ impl LastHour {
             let mut stats = self.lock();
             (stats.exercises, stats.queued) = (exercises, queued);
         }
-        projection::project(self, &consensus, from, &stop).await;
+        projection::run_projection(self, &consensus, from, &stop).await;
+    }
+
+    #[doc(hidden)]
+    pub async fn follow(self, consensus: Consensus, now: Timestamp, stop: CancellationToken) {
+        self.follow_log(consensus, now, stop).await
     }
 
     /// Returns the number of containers that `lane` scanned in the last hour, excluding exercises.
-    pub fn scanned(&self, lane: LaneId, now: Timestamp) -> u32 {
+    pub fn scanned_count(&self, lane: LaneId, now: Timestamp) -> u32 {
         let stats = self.lock();
-        let hour = stats.scanned.range((first_minute(now), LaneId(0))..);
-        let passes: u32 = hour.filter(|((_, id), _)| *id == lane).map(|(_, count)| count).sum();
+        let in_window = stats.scanned.range((window_start_minute(now), LaneId(0))..);
+        let passes: u32 = in_window
+            .filter(|((_, id), _)| *id == lane)
+            .map(|(_, count)| count)
+            .sum();
         // A container has several entries if the lane has several scanners, or if a record was revised.
-        let hour = stats.recorded.range((first_minute(now), LaneId(0), InspectionNo(0))..);
-        let recorded: HashSet<_> = hour.filter(|(_, id, _)| *id == lane).map(|(.., no)| no).collect();
+        let in_window = stats
+            .recorded
+            .range((window_start_minute(now), LaneId(0), InspectionNo(0))..);
+        let recorded: HashSet<_> = in_window.filter(|(_, id, _)| *id == lane).map(|(.., no)| no).collect();
         passes + recorded.len() as u32
+    }
+
+    #[doc(hidden)]
+    pub fn scanned(&self, lane: LaneId, now: Timestamp) -> u32 {
+        self.scanned_count(lane, now)
     }
 
     /// Returns the median queue wait of containers assigned to `lanes`, in milliseconds.
@@ -106,7 +124,7 @@ impl LastHour {
     }
 }
 
-fn first_minute(now: Timestamp) -> u64 {
+fn window_start_minute(now: Timestamp) -> u64 {
     (now.0 / MINUTE_MS).saturating_sub(59)
 }
 
@@ -193,10 +211,10 @@ impl LaneStats {
             _ => {}
         }
         // Log time can move backwards, so entries with later timestamps are retained.
-        self.scanned = self.scanned.split_off(&(first_minute(leaf.at), LaneId(0)));
+        self.scanned = self.scanned.split_off(&(window_start_minute(leaf.at), LaneId(0)));
         self.recorded = self
             .recorded
-            .split_off(&(first_minute(leaf.at), LaneId(0), InspectionNo(0)));
+            .split_off(&(window_start_minute(leaf.at), LaneId(0), InspectionNo(0)));
         let is_expired = |wait: &(Timestamp, LaneId, u64)| leaf.at.millis_since(wait.0) >= HOUR_MS;
         while self.waits.front().is_some_and(is_expired) || self.waits.len() > MAX_WAIT_SAMPLES {
             self.waits.pop_front();
@@ -211,26 +229,26 @@ mod tests {
 
     use super::*;
 
-    fn record_event(hour: &LastHour, minute: u64, event: Event) {
+    fn record_event(stats: &LastHourStats, minute: u64, event: Event) {
         let leaf = Leaf {
             number: CommandNo(minute),
             at: Timestamp(minute * MINUTE_MS),
             actor: Actor::Cluster,
             event,
         };
-        hour.lock().record(&leaf);
+        stats.lock().record(&leaf);
     }
 
     #[test]
     fn median_wait_covers_only_the_last_hour_and_the_given_lanes() {
-        let hour = LastHour::default();
-        for (no, lane, ready, called) in [(1, 1, 0, 5), (2, 1, 10, 40), (3, 2, 40, 50), (4, 1, 40, 59)] {
+        let stats = LastHourStats::default();
+        for (no, lane, ready, assigned) in [(1, 1, 0, 5), (2, 1, 10, 40), (3, 2, 40, 50), (4, 1, 40, 59)] {
             let inspection = InspectionNo(no);
-            record_event(&hour, ready, Event::Enqueued { inspection });
+            record_event(&stats, ready, Event::Enqueued { inspection });
             let lane = LaneId(lane);
             record_event(
-                &hour,
-                called,
+                &stats,
+                assigned,
                 Event::Assigned {
                     inspection,
                     lane,
@@ -240,7 +258,7 @@ mod tests {
         }
         let median = |lanes: &[u32], minute: u64| {
             let lanes: Vec<_> = lanes.iter().copied().map(LaneId).collect();
-            let waited = hour.median_wait_ms(&lanes, Timestamp(minute * MINUTE_MS));
+            let waited = stats.median_wait_ms(&lanes, Timestamp(minute * MINUTE_MS));
             waited.map(|waited| waited / MINUTE_MS)
         };
         assert_eq!((median(&[1], 60), median(&[2], 60)), (Some(19), Some(10)));

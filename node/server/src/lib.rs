@@ -46,7 +46,6 @@ pub mod access;
 pub mod access_log;
 pub mod actor_ports;
 pub mod alarms;
-mod allocator;
 pub mod applied_config;
 #[allow(clippy::disallowed_methods, reason = "reads the process environment")]
 pub mod archive;
@@ -59,6 +58,7 @@ pub mod closed;
 mod custody;
 mod fairness;
 pub mod heartbeat;
+mod image_allocator;
 pub mod inference;
 pub mod last_hour;
 pub mod link;
@@ -75,6 +75,8 @@ mod personal;
 pub mod platform;
 pub mod process;
 mod projection;
+#[allow(clippy::disallowed_methods, reason = "only runs on real disks")]
+mod promotion;
 pub mod retention;
 mod rollout;
 mod scrub;
@@ -82,8 +84,6 @@ mod search;
 mod selector;
 pub mod services;
 mod store_health;
-#[allow(clippy::disallowed_methods, reason = "only runs on real disks")]
-mod succession;
 mod tasks;
 pub mod telemetry;
 mod vague_goods;

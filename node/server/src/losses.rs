@@ -70,7 +70,7 @@ pub(crate) async fn report(path: PathBuf, platform: Platform, consensus: Consens
 
 /// Proposes one batch. Returns true if the ledger applied or refused it, and false if it must be retried.
 async fn propose(consensus: &Consensus, lost: &[Lost]) -> bool {
-    if consensus.peek(|ledger| ledger.cluster().is_none()) {
+    if consensus.with_ledger(|ledger| ledger.cluster().is_none()) {
         return false;
     }
     let report = RecoveryCommand::Report {

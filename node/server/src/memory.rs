@@ -35,8 +35,8 @@ impl fmt::Display for InsufficientMemory {
 }
 
 /// Checks that allocating `needed` bytes leaves `reserve_percent` of the limit free. Succeeds if the limit is unknown.
-pub(crate) fn check(needed: u64, reserve: u64) -> Result<(), InsufficientMemory> {
-    check_fits(needed, available_bytes(read_kernel, reserve))
+pub(crate) fn check_available(needed: u64, reserve_percent: u64) -> Result<(), InsufficientMemory> {
+    check_fits(needed, available_bytes(read_kernel_file, reserve_percent))
 }
 
 /// Checks that a peer has memory for an import, using the load in its heartbeat.
@@ -54,7 +54,7 @@ pub(crate) fn own_limit() -> u64 {
     let mut cached = CACHE.lock().unwrap_or_else(PoisonError::into_inner);
     cached.take_if(|(at, _)| at.elapsed() > LIMIT_CACHE_TTL);
     cached
-        .get_or_insert_with(|| (Instant::now(), limit(&read_kernel).unwrap_or(0)))
+        .get_or_insert_with(|| (Instant::now(), limit(&read_kernel_file).unwrap_or(0)))
         .1
 }
 
@@ -67,15 +67,15 @@ fn check_fits(needed: u64, available: Option<u64>) -> Result<(), InsufficientMem
     }
 }
 
-fn headroom(limit: u64, reserve: u64, resident: u64) -> u64 {
-    (limit - limit / 100 * reserve).saturating_sub(resident)
+fn headroom(limit: u64, reserve_percent: u64, resident: u64) -> u64 {
+    (limit - limit / 100 * reserve_percent).saturating_sub(resident)
 }
 
 #[allow(
     clippy::disallowed_methods,
     reason = "reads kernel memory limits, which simulated lists never approach"
 )]
-fn read_kernel(path: &Path) -> Option<String> {
+fn read_kernel_file(path: &Path) -> Option<String> {
     std::fs::read_to_string(path).ok()
 }
 
@@ -102,10 +102,10 @@ fn limit(read: &impl Fn(&Path) -> Option<String>) -> Option<u64> {
     Some(limit)
 }
 
-fn available_bytes(read: impl Fn(&Path) -> Option<String>, reserve: u64) -> Option<u64> {
+fn available_bytes(read: impl Fn(&Path) -> Option<String>, reserve_percent: u64) -> Option<u64> {
     let own = headroom(
         limit(&read)?,
-        reserve,
+        reserve_percent,
         read_proc_bytes(&read, "/proc/self/status", "VmRSS:")?,
     );
     Some(own.min(read_proc_bytes(&read, "/proc/meminfo", "MemAvailable:").unwrap_or(u64::MAX)))

@@ -32,7 +32,7 @@ impl Neighbours {
 
     fn from_raft(me: NodeId, members: &Members, consensus: &Consensus) -> Self {
         let all = members.all().map(|(node, member)| {
-            let address = consensus.address_now(node, member.address.clone());
+            let address = consensus.resolve_address(node, member.address.clone());
             (NodeId(node), address)
         });
         Self::from_members(me, all, members.voters.keys().copied().map(NodeId).collect())
@@ -40,7 +40,7 @@ impl Neighbours {
 }
 
 /// Returns a channel of the current neighbours. It holds `initial` until the Raft membership is known.
-pub fn follow(
+pub fn watch_membership(
     me: NodeId,
     initial: Neighbours,
     consensus: &Consensus,
@@ -79,6 +79,9 @@ pub fn follow(
     );
     receiver
 }
+
+#[doc(hidden)]
+pub use self::watch_membership as follow;
 
 /// One task or connection per neighbour. Each is restarted when its neighbour's address changes and cancelled when the
 /// neighbour leaves.
@@ -120,7 +123,7 @@ impl<T> PerNeighbour<T> {
     }
 
     #[doc(hidden)]
-    pub fn follow(
+    pub fn watch_membership(
         &mut self,
         others: &BTreeMap<NodeId, String>,
         start: impl FnMut(NodeId, &str, CancellationToken) -> T,

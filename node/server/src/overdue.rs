@@ -12,7 +12,7 @@ use portcullis_domain::overdue::{Deadlines, alarm_changes};
 use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
 
-use crate::actor_ports::unstamped;
+use crate::actor_ports::command_without_timestamp;
 use crate::clock::PortTime;
 use crate::tasks::while_leader;
 
@@ -23,7 +23,7 @@ const GATEWAY_GRACE: Duration = Duration::from_secs(25);
 
 /// Runs the checks while this node leads, until `stop` is cancelled.
 pub(crate) async fn watch(consensus: Consensus, port_time: PortTime, deadlines: Deadlines, stop: CancellationToken) {
-    let work = |term_stop| check(&consensus, &port_time, deadlines, term_stop);
+    let work = |term_stop| check_loop(&consensus, &port_time, deadlines, term_stop);
     while_leader(consensus.node(), consensus.leadership(), &stop, work).await;
 }
 
@@ -39,7 +39,7 @@ fn reports_silent_gateway(ledger: &Ledger, change: &ClusterCommand, now: Timesta
     state == Some(ScannerState::GatewaySilent)
 }
 
-async fn check(consensus: &Consensus, port_time: &PortTime, deadlines: Deadlines, stop: CancellationToken) {
+async fn check_loop(consensus: &Consensus, port_time: &PortTime, deadlines: Deadlines, stop: CancellationToken) {
     let elected_at = Instant::now();
     while tokio::time::timeout(CHECK_INTERVAL, stop.cancelled()).await.is_err() {
         // Use port time, because log time only advances on writes.
@@ -51,7 +51,7 @@ async fn check(consensus: &Consensus, port_time: &PortTime, deadlines: Deadlines
         if changes.is_empty() {
             continue;
         }
-        let command = |change| unstamped(CommandBody::Cluster(change), String::new());
+        let command = |change| command_without_timestamp(CommandBody::Cluster(change), String::new());
         let results = consensus.propose(changes.into_iter().map(command).collect()).await;
         if let Some(error) = results.into_iter().find_map(Result::err) {
             tracing::debug!(%error, "retrying an alarm about an overdue visit");

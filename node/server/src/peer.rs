@@ -10,22 +10,27 @@ pub struct Peer {
     /// The remote address.
     pub address: Option<SocketAddr>,
     /// The peer's authentication state.
-    pub proof: Proof,
+    pub proof: Authentication,
     /// Whether the connection is encrypted.
     pub encrypted: bool,
 }
 
 impl Peer {
     /// Whether the connection is safe for secrets: it is encrypted, on loopback, or has no network address.
-    pub fn is_private(&self) -> bool {
+    pub fn is_secure(&self) -> bool {
         let is_loopback = |address: SocketAddr| address.ip().to_canonical().is_loopback();
         self.encrypted || self.address.is_none_or(is_loopback)
+    }
+
+    #[doc(hidden)]
+    pub fn is_private(&self) -> bool {
+        self.is_secure()
     }
 }
 
 /// The authentication state of a peer.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub enum Proof {
+pub enum Authentication {
     /// No authentication: the name that the caller claims is trusted.
     #[default]
     Claimed,
@@ -34,3 +39,6 @@ pub enum Proof {
     /// Authenticated by a certificate or a session.
     Proved(Name),
 }
+
+#[doc(hidden)]
+pub use self::Authentication as Proof;

@@ -35,24 +35,24 @@ use portcullis_domain::outcome::{Refusal, RefusalReason};
 use portcullis_domain::recovery::{HOLD_NOTE, HOLD_NOTE_TEXT};
 use portcullis_domain::version::Rule;
 use portcullis_personal::{CONTENT_MAX, Error, Record, Store};
-pub(crate) use portcullis_personal::{Kind, KnownHit, Lookup};
+pub(crate) use portcullis_personal::{HitStatus, Kind, Lookup};
 use portcullis_wire::{InvalidField, status};
 use tokio::sync::{Notify, watch};
 use tokio::time::{Instant, timeout};
 use tokio_util::sync::CancellationToken;
 use tonic::Status;
 
-use self::commitments::InFlight;
+use self::commitments::InFlightParties;
 pub(crate) use self::expiry::erasure_batches;
-pub(crate) use self::fallback::WITHHELD;
-pub(crate) use self::follow::changes_of;
+pub(crate) use self::fallback::WITHHELD_PLACEHOLDER;
+pub(crate) use self::follow::store_changes_for;
 pub(crate) use self::parties::NamedParty;
 use self::peers::Peers;
 use self::refill::MissingCounts;
 use self::replica::Replica;
-pub(crate) use self::sealing::Target;
+pub(crate) use self::sealing::InspectionRef;
 pub(crate) use self::serve::ReplicaService;
-pub(crate) use self::withheld::{OtherForm, examination_texts};
+pub(crate) use self::withheld::{AlternateCommandForm, examination_texts};
 use crate::heartbeat::Heartbeats;
 use crate::store_health::StoreHealth;
 use crate::tasks::supervise;
@@ -78,20 +78,20 @@ struct Shared {
     /// Records pinned for commands that may still be in flight, with each pin's expiry time.
     pins: Mutex<BTreeMap<Digest, Instant>>,
     /// The parties in commands that this node has sealed but not yet responded to.
-    in_flight: Mutex<InFlight>,
+    in_flight: Mutex<InFlightParties>,
     /// Checks the names of a container's collectors (haulier, driver and vehicle) against the watch lists.
-    lists: OnceLock<ScreeningFn>,
+    screen_collectors: OnceLock<ScreeningFn>,
     vague_goods: VagueGoods,
     /// When a history query last waited for the replica to catch up.
     history_synced: Mutex<Option<Instant>>,
     /// The number of log entries applied to the replica. `awaited_log_size` is the highest number that a query has
     /// waited for.
-    consumed: watch::Sender<u64>,
-    awaited: watch::Sender<u64>,
+    applied_log_size: watch::Sender<u64>,
+    awaited_log_size: watch::Sender<u64>,
     /// The number of batches with erasures applied by this process. `purged_erasure_count` is its value at the start of
     /// the last completed purge.
-    erasures: watch::Sender<u64>,
-    purged: watch::Sender<Option<u64>>,
+    erasure_count: watch::Sender<u64>,
+    purged_erasure_count: watch::Sender<Option<u64>>,
     /// Signalled when a referenced record is missing locally.
     record_missing: Notify,
     /// Signalled to skip the refill delay, because a caller is waiting for missing records.
@@ -99,7 +99,7 @@ struct Shared {
     missing_counts: Mutex<MissingCounts>,
     writes: writes::Queue,
     health: StoreHealth,
-    scrubs: scrub::Scrubs,
+    scrubs: scrub::ScrubState,
     backlog: fallback::Backlog,
 }
 
@@ -122,29 +122,35 @@ impl PersonalData {
     ) -> Self {
         let personal = Self(Arc::new(Shared {
             consensus: consensus.clone(),
-            replica: Replica::new(disk, &config.node.data_dir, heartbeats.stores().clone()),
+            replica: Replica::new(disk, &config.node.data_dir, heartbeats.store_health().clone()),
             peers: Peers::new(cluster, consensus.clone(), Arc::clone(connector), heartbeats.clone()),
             call_timeout: config.limits.call,
             pins: Mutex::default(),
             in_flight: Mutex::default(),
-            lists: OnceLock::new(),
+            screen_collectors: OnceLock::new(),
             vague_goods: VagueGoods::new(&config.goods.vague_terms),
             history_synced: Mutex::default(),
-            consumed: watch::Sender::new(0),
-            awaited: watch::Sender::new(0),
-            erasures: watch::Sender::new(0),
-            purged: watch::Sender::new(None),
+            applied_log_size: watch::Sender::new(0),
+            awaited_log_size: watch::Sender::new(0),
+            erasure_count: watch::Sender::new(0),
+            purged_erasure_count: watch::Sender::new(None),
             record_missing: Notify::new(),
             refill_now: Notify::new(),
             missing_counts: Mutex::default(),
             writes: writes::Queue::default(),
-            health: heartbeats.stores().clone(),
-            scrubs: scrub::Scrubs::default(),
+            health: heartbeats.store_health().clone(),
+            scrubs: scrub::ScrubState::default(),
             backlog: fallback::Backlog::default(),
         }));
         let tasks = heartbeats.tasks();
-        supervise!(tasks, "personal-data", stop, [personal], personal.follow(stop));
-        supervise!(tasks, "personal-data-expiry", stop, [personal], personal.expire(stop));
+        supervise!(tasks, "personal-data", stop, [personal], personal.follow_log(stop));
+        supervise!(
+            tasks,
+            "personal-data-expiry",
+            stop,
+            [personal],
+            personal.expiry_loop(stop)
+        );
         supervise!(tasks, "personal-data-refill", stop, [personal], async move {
             stop.run_until_cancelled(personal.refill_loop()).await;
         });
@@ -156,12 +162,12 @@ impl PersonalData {
             "personal-data-alarm",
             stop,
             [personal],
-            personal.report_loss(stop)
+            personal.loss_alarm_loop(stop)
         );
         supervise!(tasks, "personal-data-backlog", stop, [personal], async move {
-            stop.run_until_cancelled(personal.store_backlog()).await;
+            stop.run_until_cancelled(personal.retry_deferred_notes()).await;
         });
-        if personal.0.replica.has_files() {
+        if personal.0.replica.is_on_real_disk() {
             supervise!(tasks, "personal-data-scrub", stop, [personal], async move {
                 stop.run_until_cancelled(personal.scrub_loop()).await;
             });
@@ -172,7 +178,7 @@ impl PersonalData {
     /// Installs watch-list screening. This happens after startup because the lists are loaded from this store. Until
     /// then, collectors count as unscreened.
     pub(crate) fn screen_collectors_with(&self, screen: ScreeningFn) {
-        let _ = self.0.lists.set(screen);
+        let _ = self.0.screen_collectors.set(screen);
     }
 
     /// Stores a record on a quorum and returns its commitment. It is deleted unless a log entry refers to it within a minute.
@@ -194,21 +200,21 @@ impl PersonalData {
             return Err(status::invalid(&InvalidField::new("content", reason)));
         }
         self.sync_cluster_version().await?;
-        self.0.consensus.peek(check_enabled)?;
+        self.0.consensus.with_ledger(check_enabled)?;
         let id = record.id();
         self.store(vec![Arc::new(record)]).await.map(|()| id)
     }
 
     /// Returns a record's content, fetching it from a peer if necessary. `Missing` means that no member has it.
     pub(crate) async fn get(&self, id: Digest) -> Result<Lookup, Status> {
-        Ok(self.record(id).await?.map(Record::into_content))
+        Ok(self.get_record(id).await?.map(Record::into_content))
     }
 
     /// Like `get`, but returns the whole record, including its salt and kind.
-    pub(crate) async fn record(&self, id: Digest) -> Result<Lookup<Record>, Status> {
-        let (mut found, responded) = self.records(vec![id]).await?;
+    pub(crate) async fn get_record(&self, id: Digest) -> Result<Lookup<Record>, Status> {
+        let (mut found, all_responded) = self.get_records(vec![id]).await?;
         match found.pop().unwrap_or(Lookup::Missing) {
-            Lookup::Missing if !responded => Err(unavailable(format!(
+            Lookup::Missing if !all_responded => Err(unavailable(format!(
                 "record {id} is on no node that responds; start the nodes that are down, and retry"
             ))),
             found => Ok(found),
@@ -216,12 +222,12 @@ impl PersonalData {
     }
 
     /// Returns an original document by digest. Other kinds of record, such as keys, are reported as `Missing`.
-    pub(crate) async fn document(&self, id: Digest) -> Result<Lookup, Status> {
-        let (mut found, responded) = self.records(vec![id]).await?;
+    pub(crate) async fn get_document(&self, id: Digest) -> Result<Lookup, Status> {
+        let (mut found, all_responded) = self.get_records(vec![id]).await?;
         match found.pop() {
             Some(Lookup::Found(record)) if record.kind() == Kind::Document => Ok(Lookup::Found(record.into_content())),
             Some(Lookup::Erased) => Ok(Lookup::Erased),
-            Some(Lookup::Missing) if !responded => Err(unavailable(format!(
+            Some(Lookup::Missing) if !all_responded => Err(unavailable(format!(
                 "document {id} is on no node that responds; start the nodes that are down, and retry"
             ))),
             _ => Ok(Lookup::Missing),
@@ -229,44 +235,46 @@ impl PersonalData {
     }
 
     /// Returns a note's text for display, or a placeholder if it is erased or unavailable.
-    pub(crate) async fn text(&self, id: Option<Digest>) -> Result<String, Status> {
+    pub(crate) async fn note_text(&self, id: Option<Digest>) -> Result<String, Status> {
         let Some(id) = id else { return Ok(String::new()) };
         if id == HOLD_NOTE {
             return Ok(HOLD_NOTE_TEXT.to_owned());
         }
         let text = |note: &Record| String::from_utf8_lossy(note.content()).into_owned();
-        Ok(match self.records(vec![id]).await.map(|(mut found, _)| found.pop()) {
-            Ok(Some(Lookup::Found(note))) => text(&note),
-            Ok(Some(Lookup::Erased)) => "(erased)".to_owned(),
-            Err(status) if self.fault().is_none() => return Err(status),
-            // Officers must still see their holds while the store is faulty.
-            _ => self
-                .0
-                .backlog
-                .note(id)
-                .map_or_else(|| "(unavailable)".to_owned(), |note| text(&note)),
-        })
+        Ok(
+            match self.get_records(vec![id]).await.map(|(mut found, _)| found.pop()) {
+                Ok(Some(Lookup::Found(note))) => text(&note),
+                Ok(Some(Lookup::Erased)) => "(erased)".to_owned(),
+                Err(status) if self.fault().is_none() => return Err(status),
+                // Officers must still see their holds while the store is faulty.
+                _ => self
+                    .0
+                    .backlog
+                    .note(id)
+                    .map_or_else(|| "(unavailable)".to_owned(), |note| text(&note)),
+            },
+        )
     }
 
     /// Returns one result per id, and whether every queried peer responded.
-    async fn records(&self, ids: Vec<Digest>) -> Result<(Vec<Lookup<Record>>, bool), Status> {
+    async fn get_records(&self, ids: Vec<Digest>) -> Result<(Vec<Lookup<Record>>, bool), Status> {
         if ids.is_empty() {
             return Ok((Vec::new(), true));
         }
         let wanted = ids.clone();
         let read_local = move |store: &mut Store| wanted.into_iter().map(|id| Ok((id, store.get(id)?))).collect();
         let (mut found, failure): (Vec<(Digest, Lookup<Record>)>, _) =
-            match self.0.replica.with_unboxed(read_local).await {
+            match self.0.replica.with_store_unboxed(read_local).await {
                 Ok(found) => (found, None),
                 Err(error) => (ids.into_iter().map(|id| (id, Lookup::Missing)).collect(), Some(error)),
             };
         let missing = found.iter().filter(|(_, record)| *record == Lookup::Missing);
         let missing: Vec<Digest> = missing.map(|(id, _)| *id).collect();
-        let mut responded = true;
+        let mut all_responded = true;
         if !missing.is_empty() {
             self.0.record_missing.notify_one();
             let fetched;
-            (fetched, responded) = Box::pin(self.0.peers.fetch(&missing, usize::MAX)).await;
+            (fetched, all_responded) = Box::pin(self.0.peers.fetch(&missing, usize::MAX)).await;
             for (id, record) in &mut found {
                 if let Some(fetched) = fetched.get(id) {
                     *record = fetched.clone();
@@ -276,7 +284,7 @@ impl PersonalData {
         if let Some(error) = failure.filter(|_| found.iter().any(|(_, record)| *record == Lookup::Missing)) {
             return Err(unavailable(error));
         }
-        Ok((found.into_iter().map(|(_, record)| record).collect(), responded))
+        Ok((found.into_iter().map(|(_, record)| record).collect(), all_responded))
     }
 
     /// Runs a query on the local replica without waiting for it to catch up.
@@ -284,16 +292,16 @@ impl PersonalData {
         &self,
         query: impl FnOnce(&mut Store) -> Result<T, Error> + Send + 'static,
     ) -> Result<T, Status> {
-        self.0.replica.with(query).await.map_err(unavailable)
+        self.0.replica.with_store(query).await.map_err(unavailable)
     }
 
     /// Waits briefly until the replica has applied `log_size` entries.
     pub(crate) async fn wait_caught_up(&self, log_size: u64) -> Result<(), Status> {
-        timeout(CATCH_UP_TIMEOUT, self.wait_consumed(log_size)).await.map_err(|_| {
-            let consumed = *self.0.consumed.borrow();
+        timeout(CATCH_UP_TIMEOUT, self.wait_applied(log_size)).await.map_err(|_| {
+            let applied = *self.0.applied_log_size.borrow();
             if let Some(fault) = self.fault() { return unavailable(fault); }
             unavailable(format!(
-                "the personal data store of this node is catching up with the decision log ({consumed} of {log_size} entries); \
+                "the personal data store of this node is catching up with the decision log ({applied} of {log_size} entries); \
                  retry, or use another node"
             ))
         })
@@ -308,14 +316,16 @@ impl PersonalData {
         Ok(pass.missing)
     }
 
-    async fn wait_consumed(&self, log_size: u64) {
-        if *self.0.consumed.borrow() < log_size {
-            self.0.awaited.send_modify(|awaited| *awaited = log_size.max(*awaited));
+    async fn wait_applied(&self, log_size: u64) {
+        if *self.0.applied_log_size.borrow() < log_size {
+            self.0
+                .awaited_log_size
+                .send_modify(|awaited| *awaited = log_size.max(*awaited));
             let _ = self
                 .0
-                .consumed
+                .applied_log_size
                 .subscribe()
-                .wait_for(|consumed| *consumed >= log_size)
+                .wait_for(|applied| *applied >= log_size)
                 .await;
         }
     }
@@ -353,9 +363,10 @@ fn no_quorum(reason: &str) -> Status {
 }
 
 /// Converts a read error into the status for a write that failed before its command was proposed.
-pub(crate) fn not_applied(read: Status) -> Status {
+pub(crate) fn read_error_to_write_error(read_error: Status) -> Status {
     not_stored(
-        read.message()
+        read_error
+            .message()
             .trim_start_matches(UNAVAILABLE)
             .trim_start_matches([':', ' ']),
     )

@@ -16,7 +16,7 @@ use std::time::Duration;
 use futures::future::BoxFuture;
 use futures::stream::BoxStream;
 use futures::{FutureExt as _, StreamExt as _, stream};
-use portcullis_consensus::{Blocking, Connector, Disk, LogSettings, OpenStore, StdDisk, sled_opener};
+use portcullis_consensus::{Blocking, Connector, Disk, LogSettings, StdDisk, StoreOpener, sled_opener};
 use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 use tokio::net::{TcpListener, TcpStream};
@@ -45,15 +45,18 @@ const REJECTION_WARN_INTERVAL: Duration = Duration::from_secs(60);
 
 /// Disk space in bytes. Both fields are 0 if unknown.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-pub struct Space {
+pub struct DiskSpace {
     /// The space available to this process.
     pub free: u64,
     /// The size of the disk.
     pub total: u64,
 }
 
+#[doc(hidden)]
+pub use self::DiskSpace as Space;
+
 /// Returns the space on the disk that contains a directory.
-pub type DiskSpaceFn = Arc<dyn Fn(&Path) -> Space + Send + Sync>;
+pub type DiskSpaceFn = Arc<dyn Fn(&Path) -> DiskSpace + Send + Sync>;
 
 #[doc(hidden)]
 pub use self::DiskSpaceFn as HowFull;
@@ -70,7 +73,7 @@ pub struct Platform {
     /// Segment settings of the Raft log.
     pub log: LogSettings,
     /// Opens the index store.
-    pub open_store: OpenStore,
+    pub open_store: StoreOpener,
     /// Runs blocking disk I/O.
     pub blocking: Blocking,
     /// The wall clock.
@@ -110,14 +113,14 @@ impl Platform {
         let faults = Faults::default();
         Self {
             listen: Arc::new(|address| listen(address).boxed()),
-            connector: faults.tcp(),
-            disk: faults.disk(Arc::new(StdDisk)),
+            connector: faults.tcp_connector(),
+            disk: faults.wrap_disk(Arc::new(StdDisk)),
             log: LogSettings::default(),
             open_store: sled_opener(),
             blocking: Blocking::Threads,
-            wall: faults.wall(Arc::new(unix_ms)),
+            wall: faults.wrap_clock(Arc::new(unix_ms)),
             memory: resident_bytes,
-            space: faults.space(Arc::new(space)),
+            space: faults.wrap_disk_space(Arc::new(disk_space)),
             faults,
             open_archive: Arc::new(archive::open),
             pages: no_console(),
@@ -192,11 +195,11 @@ impl Acceptor {
         }
     }
 
-    fn warn_rejected(&self, why: &str) {
-        if let Some(more) = self.warn_throttle.try_acquire() {
+    fn warn_rejected(&self, reason: &str) {
+        if let Some(suppressed) = self.warn_throttle.try_acquire() {
             tracing::warn!(
-                why,
-                more,
+                why = reason,
+                more = suppressed,
                 "rejecting connections; close some, or raise the open file limit (LimitNOFILE, ulimit -n)"
             );
         }
@@ -258,11 +261,11 @@ pub fn raise_file_limit() {
     }
 }
 
-fn space(dir: &Path) -> Space {
+fn disk_space(dir: &Path) -> DiskSpace {
     let Ok(disk) = rustix::fs::statvfs(dir) else {
-        return Space::default();
+        return DiskSpace::default();
     };
-    Space {
+    DiskSpace {
         free: disk.f_bavail.saturating_mul(disk.f_frsize),
         total: disk.f_blocks.saturating_mul(disk.f_frsize),
     }
@@ -303,8 +306,13 @@ impl Connection {
 
     /// Aborts the connection once `abort` resolves.
     #[must_use]
-    pub fn until(self, abort: BoxFuture<'static, ()>) -> Self {
+    pub fn abort_on(self, abort: BoxFuture<'static, ()>) -> Self {
         Self { abort, ..self }
+    }
+
+    #[doc(hidden)]
+    pub fn until(self, abort: BoxFuture<'static, ()>) -> Self {
+        self.abort_on(abort)
     }
 
     /// Holds `permit` for the lifetime of the connection.

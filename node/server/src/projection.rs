@@ -52,7 +52,7 @@ struct ProjectionConsumer<P> {
     cache: LeafCache,
     load: LogLoad,
     /// When the load was last measured, and whether the log was busy.
-    measured: (Instant, bool),
+    last_load_sample: (Instant, bool),
 }
 
 impl<P> ProjectionConsumer<P> {
@@ -61,7 +61,7 @@ impl<P> ProjectionConsumer<P> {
             projection,
             cache,
             load: LogLoad::new(from),
-            measured: (Instant::now(), false),
+            last_load_sample: (Instant::now(), false),
         }
     }
 }
@@ -78,11 +78,11 @@ impl<P: Projection> Consumer for ProjectionConsumer<P> {
             }
             tokio::task::coop::consume_budget().await;
         }
-        if self.measured.0.elapsed() >= LOAD_WINDOW {
-            self.measured = (Instant::now(), self.load.busy(next));
+        if self.last_load_sample.0.elapsed() >= LOAD_WINDOW {
+            self.last_load_sample = (Instant::now(), self.load.check_busy(next));
         }
         // A large batch means that the projection is catching up, so do not pause.
-        if self.measured.1 && count < MAX_BATCH_ENTRIES / 4 {
+        if self.last_load_sample.1 && count < MAX_BATCH_ENTRIES / 4 {
             tasks::set_cursor(next);
             tokio::time::sleep(BUSY_PAUSE).await;
         }
@@ -91,15 +91,20 @@ impl<P: Projection> Consumer for ProjectionConsumer<P> {
 }
 
 /// Runs a projection, starting at entry `from`, until `stop` is cancelled.
-pub(crate) async fn project(projection: impl Projection, consensus: &Consensus, from: u64, stop: &CancellationToken) {
+pub(crate) async fn run_projection(
+    projection: impl Projection,
+    consensus: &Consensus,
+    from: u64,
+    stop: &CancellationToken,
+) {
     let consumer = ProjectionConsumer::new(projection, consensus.leaf_cache().clone(), from);
-    follow(consumer, consensus, from, stop).await;
+    run_consumer(consumer, consensus, from, stop).await;
 }
 
 /// Runs a consumer, starting at entry `from`, until `stop` is cancelled.
-pub(crate) async fn follow(consumer: impl Consumer, consensus: &Consensus, from: u64, stop: &CancellationToken) {
+pub(crate) async fn run_consumer(consumer: impl Consumer, consensus: &Consensus, from: u64, stop: &CancellationToken) {
     let read = |next: u64| async move {
-        if consensus.changes().wait_for(|size| *size > next).await.is_err() {
+        if consensus.watch_log_size().wait_for(|size| *size > next).await.is_err() {
             return Err(ReadError::Stopped);
         }
         consensus.entries(next, MAX_BATCH_ENTRIES).await

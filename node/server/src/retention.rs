@@ -12,15 +12,15 @@ use portcullis_consensus::Consensus;
 use portcullis_domain::command::{ClusterCommand, CommandBody};
 use portcullis_domain::id::{Digest, EntryNo, InspectionNo, NodeId, Timestamp};
 use portcullis_domain::outcome::{Applied, Outcome};
-use portcullis_domain::replica_placement::{Mention, mentioned, readings_of};
-use portcullis_domain::retention::{DELETED_MAX, DeletionRule, Fate, Retention};
+use portcullis_domain::replica_placement::{ReadingEvent, decode_reading_event, readings_of};
+use portcullis_domain::retention::{DELETION_BATCH_MAX, DeletionRule, Fate, Retention};
 use portcullis_domain::version::Rule;
 use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
 
-use crate::actor_ports::unstamped;
+use crate::actor_ports::command_without_timestamp;
 use crate::archive::Archive;
-use crate::closed::{self, LoadEventsError, deletion};
+use crate::closed::{self, LoadEventsError, readings_deletion};
 use crate::heartbeat::Heartbeats;
 use crate::tasks::while_leader;
 
@@ -41,7 +41,12 @@ const MAX_INEFFECTIVE_RECLAIMS: u32 = 3;
 const PROGRESS_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// Runs retention sweeps while this node leads, until `stop` is cancelled.
-pub async fn watch(consensus: Consensus, heartbeats: Heartbeats, archive: Option<Archive>, stop: CancellationToken) {
+pub async fn run_sweeps(
+    consensus: Consensus,
+    heartbeats: Heartbeats,
+    archive: Option<Archive>,
+    stop: CancellationToken,
+) {
     let work = |term_stop: CancellationToken| {
         let mut sweep = Sweep::new(consensus.clone(), Some(heartbeats.clone()), archive.clone());
         async move {
@@ -55,6 +60,9 @@ pub async fn watch(consensus: Consensus, heartbeats: Heartbeats, archive: Option
     };
     while_leader(consensus.node(), consensus.leadership(), &stop, work).await;
 }
+
+#[doc(hidden)]
+pub use self::run_sweeps as watch;
 
 /// The result of scanning the log for expired readings.
 #[derive(Debug, Default)]
@@ -128,11 +136,11 @@ impl Sweep {
     /// Deletes a batch of readings that exceed their retention period. Returns the retention rules, or `None` if there
     /// are none or this node is not the leader.
     pub async fn expire_by_age(&mut self) -> Option<Retention> {
-        if !self.consensus.leads() {
+        if !self.consensus.is_leader() {
             self.scanned_until.clear();
             return None;
         }
-        let (rules, now, enabled) = self.consensus.peek(|ledger| {
+        let (rules, now, enabled) = self.consensus.with_ledger(|ledger| {
             let enabled = ledger.is_rule_active(Rule::ReadingsHaveRules);
             (ledger.retention().0, ledger.now(), enabled)
         });
@@ -140,8 +148,9 @@ impl Sweep {
             return None;
         }
         for fate in Fate::ALL {
-            if let Some((rule, before)) = rules.by_age(fate, now) {
-                self.delete(rules.archive, fate, (rule, before), DELETED_MAX).await;
+            if let Some((rule, before)) = rules.age_rule(fate, now) {
+                self.delete(rules.archive, fate, (rule, before), DELETION_BATCH_MAX)
+                    .await;
             }
         }
         Some(rules)
@@ -161,7 +170,10 @@ impl Sweep {
         };
         let mut ineffective = 0;
         if let Some(previous) = &mut self.last_reclaim {
-            let copies = self.consensus.copies_of(node, PROGRESS_TIMEOUT).await;
+            let copies = self
+                .consensus
+                .reading_replication_status_of(node, PROGRESS_TIMEOUT)
+                .await;
             let applied = copies
                 .ok()
                 .flatten()
@@ -185,7 +197,7 @@ impl Sweep {
         }
         let now = self.consensus.view().ledger.now();
         for fate in Fate::ALL {
-            let Some((rule, before)) = rules.by_space(fate, now) else {
+            let Some((rule, before)) = rules.low_space_rule(fate, now) else {
                 continue;
             };
             match self
@@ -230,10 +242,10 @@ impl Sweep {
         max: usize,
     ) -> DeleteOutcome {
         let max = if archived { max.min(ARCHIVE_BATCH_SIZE) } else { max };
-        let (swept, now) = self
+        let (cursor, now) = self
             .consensus
-            .peek(|ledger| (ledger.deletion_cursor(fate), ledger.now()));
-        let from = self.scanned_until.get(&fate).copied().unwrap_or(0).max(swept.0);
+            .with_ledger(|ledger| (ledger.deletion_cursor(fate), ledger.now()));
+        let from = self.scanned_until.get(&fate).copied().unwrap_or(0).max(cursor.0);
         let expired = match find_expired(&self.consensus, fate, from, (cutoff, now), max).await {
             Ok(expired) => expired,
             Err(error) => {
@@ -251,10 +263,13 @@ impl Sweep {
         }
         if archived {
             let uploaded = self.archive_readings(fate, &expired.inspections).await;
-            if let Err(why) = uploaded {
-                if self.last_archive_error.as_ref() != Some(&why) {
-                    tracing::warn!(why, "readings stay on the nodes' disks until the archive accepts them");
-                    self.last_archive_error = Some(why);
+            if let Err(reason) = uploaded {
+                if self.last_archive_error.as_ref() != Some(&reason) {
+                    tracing::warn!(
+                        why = reason,
+                        "readings stay on the nodes' disks until the archive accepts them"
+                    );
+                    self.last_archive_error = Some(reason);
                 }
                 return DeleteOutcome::RetryLater;
             }
@@ -264,7 +279,7 @@ impl Sweep {
         let command = ClusterCommand::DeleteReadings {
             fate,
             rule,
-            from: swept,
+            from: cursor,
             until: EntryNo(expired.until),
             inspections: expired
                 .inspections
@@ -273,14 +288,14 @@ impl Sweep {
                 .collect(),
             archived,
         };
-        let command = unstamped(CommandBody::Cluster(command), String::new());
+        let command = command_without_timestamp(CommandBody::Cluster(command), String::new());
         match self.consensus.propose(vec![command]).await.pop() {
             Some(Ok(Outcome::Applied(Applied { entry: Some(entry), .. }))) => {
                 tracing::info!(containers, %fate, %rule, archived, "readings have expired from the nodes' disks");
                 DeleteOutcome::Deleted(entry)
             }
-            answer => {
-                tracing::debug!(?answer, "readings were not deleted now");
+            outcome => {
+                tracing::debug!(answer = ?outcome, "readings were not deleted now");
                 DeleteOutcome::RetryLater
             }
         }
@@ -341,7 +356,9 @@ async fn find_expired(
             return Ok(expired);
         }
         for (entry, leaf) in entries {
-            if let Some(Mention::Closed(inspection, at)) = mentioned(&leaf).map_err(|error| error.to_string())? {
+            if let Some(ReadingEvent::Closed(inspection, at)) =
+                decode_reading_event(&leaf).map_err(|error| error.to_string())?
+            {
                 // A future timestamp from a skewed clock would block the sweep until that time. Skip the inspection and
                 // retain its readings.
                 let valid_timestamp = at <= now;
@@ -368,7 +385,7 @@ async fn find_expired(
 
 /// Returns the digests of a closed inspection's readings. Empty if its fate differs or they were already deleted.
 async fn retained_readings(consensus: &Consensus, inspection: InspectionNo, fate: Fate) -> Result<Vec<Digest>, String> {
-    let (closed, history) = match closed::read(consensus, inspection).await {
+    let (closed, history) = match closed::load_inspection(consensus, inspection).await {
         Ok(Some(closed)) => closed,
         Ok(None) => return Ok(Vec::new()),
         Err(LoadEventsError::Damaged(error)) => {
@@ -377,7 +394,7 @@ async fn retained_readings(consensus: &Consensus, inspection: InspectionNo, fate
         }
         Err(LoadEventsError::Read(error)) => return Err(error.to_string()),
     };
-    if Fate::of(&closed) != fate || deletion(&history).is_some() {
+    if Fate::of(&closed) != fate || readings_deletion(&history).is_some() {
         return Ok(Vec::new());
     }
     // Collect digests from the log, which also lists files that a scan update replaced.

@@ -39,18 +39,18 @@ impl Scrubber {
                 self.watch_volumes(),
                 self.watch_known_damage(),
                 self.repair_readings(),
-                repeat(|| self.consensus.scrub_log()),
-                repeat(|| self.consensus.scrub_readings(rand::random::<u32>() as usize)),
-                repeat(|| self.search.scrub()),
-                self.watch(StoreKind::Snapshots, || self.replace_damaged_snapshot()),
-                self.watch(StoreKind::AccessLog, || self.access_log.find_corruption()),
+                run_periodically(|| self.consensus.scrub_log()),
+                run_periodically(|| self.consensus.scrub_readings(rand::random::<u32>() as usize)),
+                run_periodically(|| self.search.scrub()),
+                self.watch_store(StoreKind::Snapshots, || self.replace_damaged_snapshot()),
+                self.watch_store(StoreKind::AccessLog, || self.access_log.find_corruption()),
             )
         };
         stop.run_until_cancelled(Box::pin(all)).await;
     }
 
     /// Checks a store periodically, and more often while it is damaged so that a repair is noticed quickly.
-    async fn watch<F: Future<Output = Option<String>>>(&self, store: StoreKind, check: impl Fn() -> F) {
+    async fn watch_store<F: Future<Output = Option<String>>>(&self, store: StoreKind, check: impl Fn() -> F) {
         loop {
             let (started, damage) = (Instant::now(), check().await);
             self.health.set(store, StoreCondition::Damaged, damage.as_deref());
@@ -62,7 +62,7 @@ impl Scrubber {
         let damage = self.consensus.snapshot_damage().await?;
         self.health
             .report(StoreKind::Snapshots, StoreCondition::Damaged, &damage);
-        if let Err(error) = self.consensus.snapshot().await {
+        if let Err(error) = self.consensus.take_snapshot().await {
             tracing::warn!(%error, "cannot replace the damaged snapshot; will retry");
         }
         self.consensus.snapshot_damage().await
@@ -72,7 +72,7 @@ impl Scrubber {
     async fn repair_readings(&self) {
         let (mut last_damaged, mut due) = (0, Instant::now());
         loop {
-            let (started, damaged) = (Instant::now(), self.consensus.damaged_readings());
+            let (started, damaged) = (Instant::now(), self.consensus.damaged_reading_count());
             if damaged != last_damaged || started >= due {
                 self.consensus.repair_readings().await;
                 (last_damaged, due) = (damaged, Instant::now() + scrub_interval(started.elapsed()));
@@ -137,7 +137,7 @@ fn try_write(directory: &Path) -> io::Result<()> {
     tempfile::tempfile_in(directory)?.write_all(&[1; 4096])
 }
 
-async fn repeat<F: Future<Output = ()>>(scrub: impl Fn() -> F) {
+async fn run_periodically<F: Future<Output = ()>>(scrub: impl Fn() -> F) {
     loop {
         let started = Instant::now();
         scrub().await;

@@ -22,9 +22,9 @@ use crate::tasks;
 /// Relative to the data directory.
 const DIRECTORY: &str = "search";
 /// Maximum number of concurrent queries.
-const READERS: usize = 4;
+const MAX_READERS: usize = 4;
 /// How many of the concurrent readers may run reports, which take seconds.
-const REPORTS: usize = 2;
+const MAX_REPORTS: usize = 2;
 /// How long a query waits for the index to catch up, and again for a reader permit.
 const WAIT_TIMEOUT: Duration = Duration::from_secs(2);
 /// The pause between batches, which groups writes to the same inspection. Skipped while a query is waiting.
@@ -45,7 +45,7 @@ pub(crate) enum QueryError {
     )]
     Behind { indexed: u64, size: u64 },
     /// All readers are busy.
-    #[error("this node runs at most {READERS} searches at once, and {REPORTS} reports among them; retry")]
+    #[error("this node runs at most {MAX_READERS} searches at once, and {MAX_REPORTS} reports among them; retry")]
     Busy,
     /// The database failed.
     #[error(transparent)]
@@ -63,7 +63,7 @@ struct Shared {
     /// The number of indexed entries. 0 until the index is verified to match this log.
     indexed: watch::Sender<u64>,
     /// The largest log size that a query has waited for.
-    awaited: watch::Sender<u64>,
+    awaited_log_size: watch::Sender<u64>,
     damaged: Notify,
     readers: Arc<Semaphore>,
     reports: Arc<Semaphore>,
@@ -85,10 +85,10 @@ impl SearchIndex {
             index: Index::new(&data_dir.join(DIRECTORY)),
             health,
             indexed: watch::Sender::new(0),
-            awaited: watch::Sender::new(0),
+            awaited_log_size: watch::Sender::new(0),
             damaged: Notify::new(),
-            readers: Arc::new(Semaphore::new(READERS)),
-            reports: Arc::new(Semaphore::new(REPORTS)),
+            readers: Arc::new(Semaphore::new(MAX_READERS)),
+            reports: Arc::new(Semaphore::new(MAX_REPORTS)),
         }))
     }
 
@@ -96,10 +96,10 @@ impl SearchIndex {
     pub(crate) async fn follow(self, consensus: Consensus, stop: CancellationToken) {
         let indexer = Indexer {
             shared: self.0,
-            load: LogLoad::new(*consensus.changes().borrow()),
+            load: LogLoad::new(*consensus.watch_log_size().borrow()),
             consensus: consensus.clone(),
         };
-        projection::follow(indexer, &consensus, 0, &stop).await;
+        projection::run_consumer(indexer, &consensus, 0, &stop).await;
     }
 
     /// Waits for the index to open, checks every page, and triggers a rebuild if any is damaged.
@@ -120,7 +120,9 @@ impl SearchIndex {
     ) -> Result<T, QueryError> {
         let shared = &self.0;
         let size = size.max(1);
-        shared.awaited.send_modify(|wanted| *wanted = size.max(*wanted));
+        shared
+            .awaited_log_size
+            .send_modify(|wanted| *wanted = size.max(*wanted));
         let mut indexed = shared.indexed.subscribe();
         let caught_up = timeout(WAIT_TIMEOUT, indexed.wait_for(|indexed| *indexed >= size))
             .await
@@ -132,9 +134,9 @@ impl SearchIndex {
         let Ok(Ok(permit)) = timeout(WAIT_TIMEOUT, Arc::clone(&shared.readers).acquire_owned()).await else {
             return Err(QueryError::Busy);
         };
-        let result = blocking(shared, move |index| {
+        let result = run_blocking(shared, move |index| {
             let _permit = permit;
-            index.read(|reader| match reader.entries()? {
+            index.read(|reader| match reader.entry_count()? {
                 // The index was reset after the wait above.
                 indexed if indexed < size => Ok(Err(QueryError::Behind { indexed, size })),
                 _ => query(reader).map(Ok),
@@ -170,7 +172,7 @@ impl SearchIndex {
 type BoxedWork = Box<dyn FnOnce() -> std::io::Result<Box<dyn Any + Send>> + Send>;
 
 /// Work and result are boxed, so that tokio's task code is compiled once instead of once for each caller.
-async fn blocking<T: Send + 'static>(
+async fn run_blocking<T: Send + 'static>(
     shared: &Arc<Shared>,
     work: impl FnOnce(&Index) -> Result<T, Error> + Send + 'static,
 ) -> Result<T, Error> {
@@ -202,14 +204,14 @@ impl Indexer {
 
 impl Consumer for Indexer {
     async fn resume(&mut self, _: u64) -> anyhow::Result<u64> {
-        let opened = blocking(&self.shared, Index::open).await;
+        let opened = run_blocking(&self.shared, Index::open).await;
         let mut cursor = opened.inspect_err(|error| self.shared.report_fault(error))?;
         if let Some(stored) = cursor
             && !self.matches_log(stored).await?
         {
             tracing::warn!("the search index was made from another decision log; it is being rebuilt");
             self.shared.index.discard();
-            cursor = blocking(&self.shared, Index::open).await?;
+            cursor = run_blocking(&self.shared, Index::open).await?;
         }
         let next = cursor.map_or(0, |cursor| cursor.entry + 1);
         self.shared.indexed.send_replace(next);
@@ -221,21 +223,28 @@ impl Consumer for Indexer {
             return Ok(());
         };
         let started = Instant::now();
-        let appended = blocking(&self.shared, move |index| index.append(&batch)).await;
+        let appended = run_blocking(&self.shared, move |index| index.append(&batch)).await;
         appended.inspect_err(|error| self.shared.report_fault(error))?;
         self.shared.indexed.send_replace(next);
         // Publish the cursor now, so that the pause does not count as lag.
         tasks::set_cursor(next);
-        let size = *self.consensus.changes().borrow();
+        let size = *self.consensus.watch_log_size().borrow();
         if size <= next + SKIP_PAUSE_LAG {
             self.shared.health.set(StoreKind::Search, StoreCondition::Damaged, None);
         }
-        let pause = match self.load.busy(size) {
+        let pause = match self.load.check_busy(size) {
             true => (started.elapsed() * BUSY_PAUSE_FACTOR).clamp(BATCH_PAUSE, MAX_BATCH_PAUSE),
             false if size > next + SKIP_PAUSE_LAG => return Ok(()),
             false => BATCH_PAUSE,
         };
-        let _ = timeout(pause, self.shared.awaited.subscribe().wait_for(|wanted| *wanted > next)).await;
+        let _ = timeout(
+            pause,
+            self.shared
+                .awaited_log_size
+                .subscribe()
+                .wait_for(|wanted| *wanted > next),
+        )
+        .await;
         Ok(())
     }
 

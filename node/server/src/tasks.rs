@@ -85,16 +85,16 @@ impl Tasks {
 
     /// Returns the names of tasks that panicked recently or whose retries keep failing.
     pub(crate) fn failing(&self) -> Vec<String> {
-        let is_failing = |record: &TaskStats| {
-            record.last_panic.is_some_and(|at| at.elapsed() < PANIC_REPORT_PERIOD)
-                || record
+        let is_failing = |stats: &TaskStats| {
+            stats.last_panic.is_some_and(|at| at.elapsed() < PANIC_REPORT_PERIOD)
+                || stats
                     .error_streak_start()
                     .is_some_and(|at| at.elapsed() >= ERROR_GRACE_PERIOD)
         };
-        let records = self.lock();
-        records
+        let stats_by_task = self.lock();
+        stats_by_task
             .iter()
-            .filter(|(_, record)| is_failing(record))
+            .filter(|(_, stats)| is_failing(stats))
             .map(|(name, _)| (*name).to_owned())
             .collect()
     }
@@ -108,10 +108,10 @@ impl Tasks {
 pub(crate) async fn run_catching_panic(work: impl Future<Output = ()>) -> bool {
     let completed = AssertUnwindSafe(work).catch_unwind().await.is_ok();
     if !completed {
-        update(|task, record| {
+        update_stats(|task, stats| {
             tracing::error!(task, "a background task panicked; this is a bug, please report it");
-            record.panics += 1;
-            record.last_panic = Some(Instant::now());
+            stats.panics += 1;
+            stats.last_panic = Some(Instant::now());
         });
     }
     completed
@@ -130,20 +130,20 @@ pub(crate) async fn run_detached<T: Send + 'static>(read: impl FnOnce() -> T + S
 
 /// Publishes the next log entry that the current task needs.
 pub(crate) fn set_cursor(next: u64) {
-    update(|_, record| record.cursor = Some(next));
+    update_stats(|_, stats| stats.cursor = Some(next));
 }
 
 /// Marks the current task as idle, clearing its cursor (and thus its lag) and its error streak.
 pub(crate) fn set_idle() {
-    update(|_, record| (record.cursor, record.error_streak) = (None, None));
+    update_stats(|_, stats| (stats.cursor, stats.error_streak) = (None, None));
 }
 
 /// Reports whether an attempt of the current task succeeded.
 pub(crate) fn record_attempt(succeeded: bool) {
-    update(|_, record| {
-        record.errors += u64::from(!succeeded);
+    update_stats(|_, stats| {
+        stats.errors += u64::from(!succeeded);
         let now = Instant::now();
-        record.error_streak = (!succeeded).then(|| (record.error_streak_start().unwrap_or(now), now));
+        stats.error_streak = (!succeeded).then(|| (stats.error_streak_start().unwrap_or(now), now));
     });
 }
 
@@ -183,7 +183,7 @@ pub(crate) async fn while_leader<F: Future<Output = ()>>(
 }
 
 /// Updates the current task's stats. Does nothing outside a supervised task.
-fn update(change: impl FnOnce(&'static str, &mut TaskStats)) {
+fn update_stats(change: impl FnOnce(&'static str, &mut TaskStats)) {
     let _ = CURRENT.try_with(|(tasks, name)| change(name, tasks.lock().entry(name).or_default()));
 }
 

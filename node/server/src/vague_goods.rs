@@ -4,7 +4,7 @@ use portcullis_detectors::manifest::VagueGoods;
 use portcullis_domain::command::{DocumentCommand, ExternalBody};
 use portcullis_domain::document::DocumentKind;
 
-pub(crate) fn add_findings(vague: &VagueGoods, body: &mut ExternalBody) {
+pub(crate) fn add_findings(vague_goods: &VagueGoods, body: &mut ExternalBody) {
     let (manifest, findings) = match body {
         ExternalBody::Announce(announcement)
         | ExternalBody::Document(DocumentCommand::Declare { announcement, .. }) => {
@@ -20,7 +20,7 @@ pub(crate) fn add_findings(vague: &VagueGoods, body: &mut ExternalBody) {
     if DocumentKind::of(manifest) == DocumentKind::Plan {
         return;
     }
-    for finding in vague.findings(manifest) {
+    for finding in vague_goods.findings(manifest) {
         finding.add_to(findings);
     }
 }

@@ -16,7 +16,7 @@ pub struct Secret(pub [u8; 32]);
 /// The keys of one edition.
 pub struct EditionKey {
     pub(crate) oprf: VoprfServer<Suite>,
-    signing: SigningKey,
+    signing_key: SigningKey,
     /// Seeds the padding tags, which must be the same on every node and unpredictable to the partner.
     padding_seed: [u8; 32],
 }
@@ -32,8 +32,13 @@ pub struct Evaluation {
 
 impl Secret {
     /// Returns the public signing key, which the partner pins.
+    pub fn public_key(&self) -> [u8; 32] {
+        self.signing_key().verifying_key().to_bytes()
+    }
+
+    #[doc(hidden)]
     pub fn public(&self) -> [u8; 32] {
-        self.signing().verifying_key().to_bytes()
+        self.public_key()
     }
 
     /// Derives the keys for `list_version` after `rotations` manual key rotations.
@@ -45,12 +50,12 @@ impl Secret {
         EditionKey {
             oprf: VoprfServer::new_from_seed(&self.derive(b"oprf", &[]), &info)
                 .expect("key derivation from a seed should succeed"),
-            signing: self.signing(),
+            signing_key: self.signing_key(),
             padding_seed: self.derive(b"fill", &info),
         }
     }
 
-    fn signing(&self) -> SigningKey {
+    fn signing_key(&self) -> SigningKey {
         SigningKey::from_bytes(&self.derive(b"sign", &[]))
     }
 
@@ -61,8 +66,13 @@ impl Secret {
 
 impl EditionKey {
     /// Returns the OPRF public key, which identifies the edition.
-    pub fn public(&self) -> [u8; 32] {
+    pub fn public_key(&self) -> [u8; 32] {
         Suite::serialize_elem(self.oprf.get_public_key()).into()
+    }
+
+    #[doc(hidden)]
+    pub fn public(&self) -> [u8; 32] {
+        self.public_key()
     }
 
     /// The tag of a listed identifier.
@@ -88,8 +98,8 @@ impl EditionKey {
         let dummy = |index: u64| tag_of(&Digest::of(&[&self.padding_seed[..], &index.to_be_bytes()].concat()).0);
         tags.extend((0..missing as u64).map(dummy));
         tags.sort_unstable();
-        let (public, tags) = (self.public(), tags.into_flattened());
-        let signature = self.signing.sign(&signed_message(&public, &tags)).to_bytes();
+        let (public, tags) = (self.public_key(), tags.into_flattened());
+        let signature = self.signing_key.sign(&signed_message(&public, &tags)).to_bytes();
         Ok(Edition {
             public,
             tags,
@@ -103,10 +113,10 @@ impl EditionKey {
     /// Fails with [`Error::BatchSize`] if the query is empty or too large, or with [`Error::Malformed`] if an element
     /// is invalid.
     pub fn evaluate(&self, blinded: &[u8]) -> Result<Evaluation, Error> {
-        self.evaluate_with(blinded, &mut OsRng)
+        self.evaluate_with_rng(blinded, &mut OsRng)
     }
 
-    pub(crate) fn evaluate_with(
+    pub(crate) fn evaluate_with_rng(
         &self,
         blinded: &[u8],
         rng: &mut (impl RngCore + CryptoRng),
@@ -124,8 +134,13 @@ impl EditionKey {
     ///
     /// # Errors
     /// Fails in the same cases as [`Self::evaluate`].
-    pub fn count(blinded: &[u8]) -> Result<u32, Error> {
+    pub fn count_identifiers(blinded: &[u8]) -> Result<u32, Error> {
         u32::try_from(parse(blinded)?.len()).map_err(|_| Error::BatchSize)
+    }
+
+    #[doc(hidden)]
+    pub fn count(blinded: &[u8]) -> Result<u32, Error> {
+        Self::count_identifiers(blinded)
     }
 }
 

@@ -46,8 +46,13 @@ impl VerifiedEdition {
     }
 
     /// Returns the OPRF public key, which identifies the edition.
-    pub fn public(&self) -> [u8; 32] {
+    pub fn public_key(&self) -> [u8; 32] {
         self.public
+    }
+
+    #[doc(hidden)]
+    pub fn public(&self) -> [u8; 32] {
+        self.public_key()
     }
 }
 

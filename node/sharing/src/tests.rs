@@ -14,7 +14,7 @@ fn publish(key: &EditionKey, listed: &[String]) -> Edition {
 }
 
 fn verified(edition: &Edition) -> Result<VerifiedEdition, Error> {
-    VerifiedEdition::new(&SECRET.public(), &edition.public, &edition.tags, &edition.signature)
+    VerifiedEdition::new(&SECRET.public_key(), &edition.public, &edition.tags, &edition.signature)
 }
 
 fn containers(numbers: std::ops::Range<u32>) -> Vec<String> {
@@ -61,7 +61,7 @@ fn messages_match_rfc_test_vectors() {
     let mut key = SECRET.edition_key(VERSION, 0);
     key.oprf = VoprfServer::new_from_seed(&[0xa3; 32], b"test key").unwrap();
     let public = "c803e2cc6b05fc15064549b5920659ca4a77b2cca6f04f6b357009335476ad4e";
-    assert_eq!(hex::encode(key.public()), public);
+    assert_eq!(hex::encode(key.public_key()), public);
     for (range, random, blinded, evaluated, proof) in [
         (
             0..1,
@@ -97,7 +97,7 @@ fn messages_match_rfc_test_vectors() {
         let rng = &mut FixedScalarRng(random);
         let query = Query::with_rng(&inputs[range.clone()], rng).unwrap();
         assert_eq!(hex::encode(query.blinded()), blinded);
-        let response = key.evaluate_with(query.blinded(), rng).unwrap();
+        let response = key.evaluate_with_rng(query.blinded(), rng).unwrap();
         assert_eq!(hex::encode(&response.elements), evaluated);
         assert_eq!(hex::encode(&response.proof), proof);
         let outputs = query.outputs(key.oprf.get_public_key(), &response.elements, &response.proof);
@@ -149,11 +149,17 @@ fn wrong_signer_tampered_list_and_wrong_oprf_key_are_rejected() {
 #[test]
 fn empty_oversized_and_malformed_queries_are_rejected() {
     let element = Query::new(&["MSKU1234565"]).unwrap().blinded().to_vec();
-    assert_eq!(EditionKey::count(&element.repeat(BATCH_MAX)), Ok(1024));
-    assert_eq!(EditionKey::count(&element.repeat(BATCH_MAX + 1)), Err(Error::BatchSize));
-    assert_eq!(EditionKey::count(&[]), Err(Error::BatchSize));
+    assert_eq!(EditionKey::count_identifiers(&element.repeat(BATCH_MAX)), Ok(1024));
+    assert_eq!(
+        EditionKey::count_identifiers(&element.repeat(BATCH_MAX + 1)),
+        Err(Error::BatchSize)
+    );
+    assert_eq!(EditionKey::count_identifiers(&[]), Err(Error::BatchSize));
     for malformed in [&element.repeat(2)[..40], &[0; 32]] {
-        assert_eq!(EditionKey::count(malformed), Err(Error::Malformed("blinded")));
+        assert_eq!(
+            EditionKey::count_identifiers(malformed),
+            Err(Error::Malformed("blinded"))
+        );
     }
 }
 

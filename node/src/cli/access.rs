@@ -9,9 +9,9 @@ use portcullis_proto::v1;
 use portcullis_wire::access::{decode_role, encode_role};
 use serde_json::json;
 
-use super::access_log::LooksArgs;
+use super::access_log::AccessLogArgs;
 use super::json::to_json;
-use super::request::{RequestOptions, context, encode, entry_text, receipt, report};
+use super::request::{RequestOptions, build_context, log_entry_label, print_receipt, receipt_json, to_proto_context};
 use super::sessions::{EndArgs, LinkArgs};
 use super::{access_log, sessions};
 use crate::client::Cluster;
@@ -92,7 +92,7 @@ Examples:
   portcullis access looks --inspection 4711
   portcullis access looks --name person/ana --since 2026-12-01")]
     #[command(visible_alias = "log")]
-    Looks(LooksArgs),
+    Looks(AccessLogArgs),
     /// Explain whether a person or system may call an API method.
     #[command(after_help = "\
 Example:
@@ -171,18 +171,18 @@ fn terminal_or_empty(terminal: Option<&TerminalId>) -> String {
 pub(super) async fn run(cluster: &Cluster, output: &mut Output, command: AccessCommand) -> Result<Exit, Failure> {
     match command {
         AccessCommand::Grant(args) => {
-            let context = context(&args.options, None)?;
+            let context = build_context(&args.options, None)?;
             let request = v1::GrantRoleRequest {
-                context: encode(&context),
+                context: to_proto_context(&context),
                 grant: Some(args.grant()),
                 reason: args.reason.clone(),
             };
             let applied = cluster.call(&request).await?.applied;
             if args.role == Role::System {
-                cluster.warn_if_observing().await;
+                cluster.warn_if_observe_only().await;
             }
             let summary = format!("{} is {}{}", args.name, args.role, args.terminal_suffix());
-            report(
+            print_receipt(
                 output,
                 applied,
                 &context,
@@ -197,14 +197,14 @@ pub(super) async fn run(cluster: &Cluster, output: &mut Output, command: AccessC
             issuer,
             reason,
             options,
-        } => sessions::bind(cluster, output, &name, Some((subject, issuer)), reason, &options).await,
+        } => sessions::set_account_binding(cluster, output, &name, Some((subject, issuer)), reason, &options).await,
         AccessCommand::Unbind { name, reason, options } => {
-            sessions::bind(cluster, output, &name, None, reason, &options).await
+            sessions::set_account_binding(cluster, output, &name, None, reason, &options).await
         }
         AccessCommand::Ls { name } => {
             let name = name.map(|name| name.to_string()).unwrap_or_default();
             let grants = cluster.call(&v1::ListGrantsRequest { name }).await?;
-            output.document(
+            output.print_document(
                 || to_json("ListGrantsResponse", &grants),
                 |layout| {
                     let names: Vec<&str> = grants.accounts.iter().map(|bound| bound.name.as_str()).collect();
@@ -221,7 +221,7 @@ pub(super) async fn run(cluster: &Cluster, output: &mut Output, command: AccessC
             )?;
             Ok(Exit::Ok)
         }
-        AccessCommand::Link(args) => sessions::link(cluster, output, &args).await,
+        AccessCommand::Link(args) => sessions::create_login_link(cluster, output, &args).await,
         AccessCommand::Sessions { name } => sessions::list(cluster, output, name.as_ref()).await,
         AccessCommand::End(args) => sessions::end(cluster, output, &args).await,
         AccessCommand::Looks(args) => access_log::list(cluster, output, &args).await,
@@ -237,7 +237,7 @@ pub(super) async fn run(cluster: &Cluster, output: &mut Output, command: AccessC
             };
             let explanation = cluster.call(&request).await?;
             let verdict = if explanation.allowed { "yes" } else { "no" };
-            output.document(
+            output.print_document(
                 || to_json("ExplainAccessResponse", &explanation),
                 |layout| layout.paragraph(&format!("{verdict}: {}", explanation.reason)),
             )?;
@@ -260,13 +260,12 @@ async fn revoke(cluster: &Cluster, output: &mut Output, args: &RevokeArgs) -> Re
         }
     };
     if roles.is_empty() {
-        return Err(
-            Failure::new(Exit::NotFound, format!("{name} has no role")).next("list role grants: portcullis access ls")
-        );
+        return Err(Failure::new(Exit::NotFound, format!("{name} has no role"))
+            .with_hint("list role grants: portcullis access ls"));
     }
     let mut revoked = Vec::new();
     for role in roles {
-        let mut context = context(&args.options, None)?;
+        let mut context = build_context(&args.options, None)?;
         if args.role.is_none() && args.options.request_id.is_some() {
             // Each role is revoked in a separate request, which needs its own id.
             let id = RequestId::new(format!("{}-{role}", context.request));
@@ -278,22 +277,25 @@ async fn revoke(cluster: &Cluster, output: &mut Output, args: &RevokeArgs) -> Re
             terminal: terminal_or_empty(args.terminal.as_ref()),
         };
         let request = v1::RevokeRoleRequest {
-            context: encode(&context),
+            context: to_proto_context(&context),
             grant: Some(grant.clone()),
             reason: args.reason.clone(),
         };
         let applied = cluster.call(&request).await?.applied;
-        let mut result_json = receipt(applied, &context);
+        let mut result_json = receipt_json(applied, &context);
         result_json["grant"] = to_json("Grant", &grant);
         let terminal_suffix = args.terminal.as_ref().map(|terminal| format!(" at {terminal}"));
         let terminal_suffix = terminal_suffix.unwrap_or_default();
         revoked.push((
             result_json,
-            format!("{name} is no longer {role}{terminal_suffix} ({})", entry_text(applied)),
+            format!(
+                "{name} is no longer {role}{terminal_suffix} ({})",
+                log_entry_label(applied)
+            ),
         ));
     }
     let (result_json, lines): (Vec<_>, Vec<_>) = revoked.into_iter().unzip();
-    output.document(|| json!({ "revoked": result_json }), |_| lines.join("\n"))?;
+    output.print_document(|| json!({ "revoked": result_json }), |_| lines.join("\n"))?;
     Ok(Exit::Ok)
 }
 
@@ -322,7 +324,7 @@ fn format_grants(grants: &[v1::GrantRecord], layout: Layout) -> String {
             grant.name,
             role,
             scope,
-            layout.time(record.granted_at_ms),
+            layout.format_time(record.granted_at_ms),
             record.reason.clone(),
         ]
     });

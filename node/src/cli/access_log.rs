@@ -5,16 +5,16 @@ use portcullis_domain::id::InspectionNo;
 use portcullis_proto::v1;
 
 use super::json::to_json;
-use super::moment::{TimeBound, resolve};
+use super::time_bound::{TimeBound, resolve};
 use crate::client::Cluster;
 use crate::failure::{Exit, Failure};
 use crate::layout::{Column, Layout};
-use crate::output::{Output, remark};
+use crate::output::{Output, print_stderr};
 use crate::time;
 
 /// Filters for the access log.
 #[derive(Debug, Clone, clap::Args)]
-pub struct LooksArgs {
+pub struct AccessLogArgs {
     /// Only this name, such as person/ana.
     #[arg(long)]
     name: Option<Name>,
@@ -22,11 +22,14 @@ pub struct LooksArgs {
     #[arg(long, value_name = "ID")]
     inspection: Option<InspectionNo>,
     /// Only records since this date or time (UTC), such as 2026-12-01, or of the last 7d, 24h or 90m.
-    #[arg(long, value_name = "TIME", value_parser = TimeBound::start)]
+    #[arg(long, value_name = "TIME", value_parser = TimeBound::parse_start)]
     since: Option<TimeBound>,
 }
 
-pub(super) async fn list(cluster: &Cluster, output: &mut Output, args: &LooksArgs) -> Result<Exit, Failure> {
+#[doc(hidden)]
+pub use self::AccessLogArgs as LooksArgs;
+
+pub(super) async fn list(cluster: &Cluster, output: &mut Output, args: &AccessLogArgs) -> Result<Exit, Failure> {
     let [since] = resolve(cluster, [args.since]).await?;
     let request = v1::ListLooksRequest {
         name: args.name.as_ref().map(ToString::to_string).unwrap_or_default(),
@@ -36,7 +39,7 @@ pub(super) async fn list(cluster: &Cluster, output: &mut Output, args: &LooksArg
         here: false,
     };
     let response = cluster.call(&request).await?;
-    output.document(
+    output.print_document(
         || to_json("ListLooksResponse", &response),
         |layout| render(&response.looks, layout),
     )?;
@@ -44,7 +47,7 @@ pub(super) async fn list(cluster: &Cluster, output: &mut Output, args: &LooksArg
         return Ok(Exit::Ok);
     }
     let unreachable: Vec<_> = response.silent.iter().map(|node| format!("node {node}")).collect();
-    remark(format!(
+    print_stderr(format!(
         "{} did not respond; its access records are missing from this list",
         unreachable.join(", ")
     ));

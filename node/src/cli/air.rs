@@ -1,13 +1,13 @@
 //! Formats a container's air quality: the safety warning shown before an examination, and gas readings with their
 //! exposure limits.
 
-use portcullis_domain::explanation::decibans;
+use portcullis_domain::explanation::format_decibans;
 use portcullis_proto::v1::{self, Exposure};
 
 use super::words;
 use crate::layout::{Column, Layout, or_dash};
 
-fn warning(air: &v1::ContainerAir) -> String {
+fn safety_warning(air: &v1::ContainerAir) -> String {
     let people = air
         .people_suspected
         .then_some("PEOPLE MAY BE INSIDE: the declared goods do not explain the carbon dioxide.");
@@ -25,8 +25,8 @@ fn warning(air: &v1::ContainerAir) -> String {
         }
         _ => "Toxic gas is not ruled out. Measure before opening the doors.",
     };
-    let numbers = Vec::from_iter(air.gas_emitting_goods.iter().map(|number| format!("UN {number}"))).join(", ");
-    let emitting = (!numbers.is_empty()).then(|| format!("THE GOODS CAN MAKE THE AIR HAZARDOUS: {numbers}."));
+    let un_numbers = Vec::from_iter(air.gas_emitting_goods.iter().map(|number| format!("UN {number}"))).join(", ");
+    let emitting = (!un_numbers.is_empty()).then(|| format!("THE GOODS CAN MAKE THE AIR HAZARDOUS: {un_numbers}."));
     let unassessed = air.gases.iter().filter(|gas| {
         gas.exposure() == Exposure::NoLimit && gas.reading.as_ref().and_then(detected_concentration).is_some()
     });
@@ -61,7 +61,7 @@ fn format_result(gas: &v1::GasResult) -> String {
     }
     let weight = gas
         .weight_milli_decibans
-        .map(|weight| format!("{} points at a lane", decibans(weight.into())));
+        .map(|weight| format!("{} points at a lane", format_decibans(weight.into())));
     format!(
         "{exposure}; marker of {}, {}",
         words::family(gas.marker_of),
@@ -92,12 +92,12 @@ fn format_limit(gas: &v1::GasResult) -> Option<String> {
 }
 
 /// Renders the "Container air" section. Returns an empty string if there is no air data and no examination is due.
-pub(super) fn section(inspection: &v1::Inspection, layout: Layout) -> String {
+pub(super) fn render_section(inspection: &v1::Inspection, layout: Layout) -> String {
     const COLUMNS: [Column<'_>; 6] = [
         Column::key("GAS"),
-        Column::key("PPM").number(),
-        Column::main("LIMIT").number(),
-        Column::key("RESULT").prose(),
+        Column::key("PPM").numeric(),
+        Column::main("LIMIT").numeric(),
+        Column::key("RESULT").wrapping(),
         Column::main("MEASURED"),
         Column::extra("BY"),
     ];
@@ -119,11 +119,11 @@ pub(super) fn section(inspection: &v1::Inspection, layout: Layout) -> String {
                 or_dash(gas.reading.as_ref().map(format_reading)),
                 or_dash(format_limit(gas)),
                 format_result(gas),
-                or_dash(gas.measured_at_ms.map(|at| layout.time(at))),
+                or_dash(gas.measured_at_ms.map(|at| layout.format_time(at))),
                 gas.by.clone(),
             ]
         };
-        let warning = layout.paragraph(&warning(air));
+        let warning = layout.paragraph(&safety_warning(air));
         match air.measurements.is_empty() {
             true => warning,
             false => format!(

@@ -7,10 +7,10 @@ use portcullis_domain::equipment::EquipmentId;
 use portcullis_proto::v1;
 use serde_json::json;
 
-use super::announce::port_time;
+use super::announce::resolve_time_option;
 use super::files::read_text;
 use super::json::to_json;
-use super::request::{RequestOptions, context, encode, report};
+use super::request::{RequestOptions, build_context, print_receipt, to_proto_context};
 use crate::client::Cluster;
 use crate::failure::{Exit, Failure};
 use crate::layout::{Column, Layout};
@@ -79,7 +79,7 @@ pub(super) async fn run(cluster: &Cluster, output: &mut Output, command: AlarmCo
                 with_shelved: shelved,
             };
             let list = cluster.call(&request).await?;
-            output.document(
+            output.print_document(
                 || to_json("ListAlarmsResponse", &list),
                 |layout| format_alarms(&list.alarms, layout),
             )?;
@@ -89,13 +89,13 @@ pub(super) async fn run(cluster: &Cluster, output: &mut Output, command: AlarmCo
             set: Some(file),
             options,
         } => {
-            let context = context(&options, None)?;
+            let context = build_context(&options, None)?;
             let request = v1::SetSafetyInstructionRequest {
-                context: encode(&context),
+                context: to_proto_context(&context),
                 text: read_text(&file)?,
             };
             let applied = cluster.call(&request).await?.applied;
-            report(
+            print_receipt(
                 output,
                 applied,
                 &context,
@@ -109,13 +109,13 @@ pub(super) async fn run(cluster: &Cluster, output: &mut Output, command: AlarmCo
                     "--request-id",
                     "it applies only to a write, and this command only reads",
                 );
-                return Err(failure.next("add --set FILE, or leave --request-id out"));
+                return Err(failure.with_hint("add --set FILE, or leave --request-id out"));
             }
             let request = v1::GetSafetyInstructionRequest {
                 consistency: v1::Consistency::Quorum.into(),
             };
             let instruction = cluster.call(&request).await?;
-            output.document(
+            output.print_document(
                 || to_json("GetSafetyInstructionResponse", &instruction),
                 |layout| match instruction.text.as_str() {
                     "" => "No radiation safety instruction is set; set one with --set FILE.".to_owned(),
@@ -125,16 +125,16 @@ pub(super) async fn run(cluster: &Cluster, output: &mut Output, command: AlarmCo
             Ok(Exit::Ok)
         }
         AlarmCommand::Ack { alarm, reason, options } => {
-            let context = context(&options, None)?;
+            let context = build_context(&options, None)?;
             let alarm = resolve_alarm_name(cluster, alarm, "ack").await?;
             let request = v1::AcknowledgeAlarmRequest {
-                context: encode(&context),
+                context: to_proto_context(&context),
                 alarm: alarm.clone(),
                 reason,
             };
             let applied = cluster.call(&request).await?.applied;
             let summary = format!("{alarm} is acknowledged");
-            report(output, applied, &context, json!({ "alarm": alarm }), &summary)
+            print_receipt(output, applied, &context, json!({ "alarm": alarm }), &summary)
         }
         AlarmCommand::Shelve {
             alarm,
@@ -142,25 +142,27 @@ pub(super) async fn run(cluster: &Cluster, output: &mut Output, command: AlarmCo
             reason,
             options,
         } => {
-            let context = context(&options, None)?;
+            let context = build_context(&options, None)?;
             let alarm = resolve_alarm_name(cluster, alarm, "shelve").await?;
-            let until = port_time(cluster, "--until", Some(&until)).await?.unwrap_or_default();
+            let until = resolve_time_option(cluster, "--until", Some(&until))
+                .await?
+                .unwrap_or_default();
             let request = v1::ShelveAlarmRequest {
-                context: encode(&context),
+                context: to_proto_context(&context),
                 alarm: alarm.clone(),
                 until_ms: until.0,
                 reason,
             };
             let applied = cluster.call(&request).await?.applied;
             let extra_fields = json!({ "alarm": alarm, "until_ms": until.0 });
-            report(output, applied, &context, extra_fields, &format!("{alarm} is shelved"))
+            print_receipt(output, applied, &context, extra_fields, &format!("{alarm} is shelved"))
         }
     }
 }
 
 /// Resolves `text` to an alarm name. Text with a colon is already a name; otherwise it must be a container with exactly
 /// one alarm.
-async fn resolve_alarm_name(cluster: &Cluster, text: String, verb: &str) -> Result<String, Failure> {
+async fn resolve_alarm_name(cluster: &Cluster, text: String, subcommand: &str) -> Result<String, Failure> {
     if text.contains(':') {
         return Ok(text);
     }
@@ -168,10 +170,10 @@ async fn resolve_alarm_name(cluster: &Cluster, text: String, verb: &str) -> Resu
         consistency: v1::Consistency::Quorum.into(),
         with_shelved: true,
     };
-    sole_alarm_for_container(&cluster.call(&request).await?.alarms, &text, verb)
+    sole_alarm_for_container(&cluster.call(&request).await?.alarms, &text, subcommand)
 }
 
-fn sole_alarm_for_container(alarms: &[v1::Alarm], text: &str, verb: &str) -> Result<String, Failure> {
+fn sole_alarm_for_container(alarms: &[v1::Alarm], text: &str, subcommand: &str) -> Result<String, Failure> {
     // Digits alone would also match nodes and lanes.
     let container = EquipmentId::new(text)
         .ok()
@@ -188,12 +190,12 @@ fn sole_alarm_for_container(alarms: &[v1::Alarm], text: &str, verb: &str) -> Res
             Exit::Error,
             format!("{text} is neither an alarm nor a container with one"),
         )
-        .field("alarm")
-        .next("list the alarms: portcullis alarm ls")),
+        .with_field("alarm")
+        .with_hint("list the alarms: portcullis alarm ls")),
         several => {
             let failure = Failure::usage("alarm", format!("{text} has {} alarms; name one", several.len()));
             Err(several.iter().fold(failure, |failure, item| {
-                failure.next(format!("portcullis alarm {verb} {} ({})", item.name, item.detail))
+                failure.with_hint(format!("portcullis alarm {subcommand} {} ({})", item.name, item.detail))
             }))
         }
     }
@@ -203,8 +205,8 @@ const COLUMNS: [Column<'_>; 5] = [
     Column::key("ALARM"),
     Column::key("STATE"),
     Column::main("SINCE"),
-    Column::main("WHAT").prose(),
-    Column::extra("TIMES").number(),
+    Column::main("WHAT").wrapping(),
+    Column::extra("TIMES").numeric(),
 ];
 
 fn format_alarms(alarms: &[v1::Alarm], layout: Layout) -> String {
@@ -214,8 +216,8 @@ fn format_alarms(alarms: &[v1::Alarm], layout: Layout) -> String {
     let rows = alarms.iter().map(|alarm| {
         vec![
             alarm.name.clone(),
-            state(alarm).to_owned(),
-            layout.time(alarm.raised_at_ms),
+            state_label(alarm).to_owned(),
+            layout.format_time(alarm.raised_at_ms),
             alarm.detail.clone(),
             alarm.times.to_string(),
         ]
@@ -223,7 +225,7 @@ fn format_alarms(alarms: &[v1::Alarm], layout: Layout) -> String {
     layout.table(&COLUMNS, rows.collect())
 }
 
-fn state(alarm: &v1::Alarm) -> &'static str {
+fn state_label(alarm: &v1::Alarm) -> &'static str {
     match (&alarm.shelved, alarm.returned_at_ms, &alarm.acknowledged) {
         (Some(_), ..) => "shelved",
         (None, Some(_), _) => "cleared, unacknowledged",

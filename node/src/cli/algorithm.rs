@@ -5,8 +5,8 @@ use std::path::{Path, PathBuf};
 use portcullis_detectors::algorithm::{Image, Input};
 use portcullis_detectors::radiography::{Bounds, SizeType, View};
 use portcullis_inference::{Tensor, tensors};
-use portcullis_learning::commission::{Container, Source, shipments};
-use portcullis_learning::recorded::Unreadable;
+use portcullis_learning::commission::{Container, Source, assign_shipment_ids};
+use portcullis_learning::recorded::UnreadableFile;
 use serde_json::{Value, json};
 
 use super::commission::progress::StepProgress;
@@ -14,7 +14,7 @@ use super::commission::{DEFAULT_CONTAINER_LIMIT, open_source, stored};
 use super::search::Period;
 use super::{GlobalOptions, files};
 use crate::failure::{Exit, Failure};
-use crate::output::{Output, remark};
+use crate::output::{Output, print_stderr};
 
 /// `portcullis algorithm`.
 #[derive(Debug, Clone, clap::Subcommand)]
@@ -55,66 +55,69 @@ pub(super) async fn run(
         to,
     } = command;
     if std::fs::read_dir(to).is_ok_and(|mut entries| entries.next().is_some()) {
-        return Err(files::failure(to, "the directory is not empty").next("choose a new directory for --to"));
+        return Err(files::failure(to, "the directory is not empty").with_hint("choose a new directory for --to"));
     }
-    let steps = StepProgress::new();
+    let progress = StepProgress::new();
     let source: Box<dyn Source> = if *from_cluster {
-        let existing = to
+        let existing_ancestor = to
             .ancestors()
             .find(|ancestor| ancestor.exists())
             .unwrap_or(Path::new("."));
-        let scratch = tempfile::tempfile_in(existing)
+        let scratch = tempfile::tempfile_in(existing_ancestor)
             .map_err(|error| files::failure(to, format!("cannot write the directory: {error}")))?;
         let limit = limit.unwrap_or(DEFAULT_CONTAINER_LIMIT) as usize;
-        Box::new(stored::fetch(&global.cluster()?, *period, limit, scratch, &steps).await?)
+        Box::new(stored::fetch(&global.cluster()?, *period, limit, scratch, &progress).await?)
     } else {
         Box::new(open_source(from)?)
     };
-    let (scans, unreadable) = export(&*source, to, &steps)?;
-    drop(steps);
-    for Unreadable { file, error } in &unreadable {
-        remark(format!("Skipped {file}: {error}"));
+    let (scans, unreadable) = export(&*source, to, &progress)?;
+    drop(progress);
+    for UnreadableFile { file, error } in &unreadable {
+        print_stderr(format!("Skipped {file}: {error}"));
     }
     if let [first, ..] = source.unused() {
-        remark(format!(
+        print_stderr(format!(
             "{} files have no row in the labels, or no readings, such as {first}.",
             source.unused().len()
         ));
     }
     if scans.is_empty() {
         return Err(match from_cluster {
-            true => {
-                Failure::new(Exit::Error, "the cluster has no scan of this period").next("widen --since and --until")
-            }
+            true => Failure::new(Exit::Error, "the cluster has no scan of this period")
+                .with_hint("widen --since and --until"),
             false => {
-                files::failure(from, "the folder has no readable scan").next("see docs/reference/training-data.md")
+                files::failure(from, "the folder has no readable scan").with_hint("see docs/reference/training-data.md")
             }
         });
     }
     let summary = format!("Exported {} scans to {}.\n", scans.len(), to.display());
     let index = json!({ "scans": scans, "unreadable": unreadable });
     files::write(&to.join("index.json"), format!("{index:#}\n"))?;
-    output.document(|| index, |_| summary)?;
+    output.print_document(|| index, |_| summary)?;
     Ok(Exit::Ok)
 }
 
 /// Writes the tensors. Returns the index entries and the files that were skipped as unreadable.
-fn export(source: &dyn Source, to: &Path, steps: &StepProgress) -> Result<(Vec<Value>, Vec<Unreadable>), Failure> {
+fn export(
+    source: &dyn Source,
+    output_dir: &Path,
+    progress: &StepProgress,
+) -> Result<(Vec<Value>, Vec<UnreadableFile>), Failure> {
     let (mut scans, mut unreadable) = (Vec::new(), source.unreadable().to_vec());
-    let shipments = shipments::<Failure>(source, |index, strips| {
-        steps.update("Exporting", index as u64 + 1, source.containers().len() as u64);
+    let shipments = assign_shipment_ids::<Failure>(source, |index, strips| {
+        progress.update("Exporting", index as u64 + 1, source.containers().len() as u64);
         let container = &source.containers()[index];
         let loaded = strips.and_then(|strips| {
-            let image = Image::of(&Vec::from_iter(&strips), View::Side, &container.manifest)?;
+            let image = Image::from_strips(&Vec::from_iter(&strips), View::Side, &container.manifest)?;
             Ok((image, source.marks(index, &strips)?))
         });
         match loaded {
             Ok((image, marks)) => {
                 let folder = format!("{:06}", scans.len() + 1);
                 scans.push((index, index_entry(&folder, container, &image, &marks)));
-                write_tensors(&to.join(folder), &Input::Image(image))?;
+                write_tensors(&output_dir.join(folder), &Input::Image(image))?;
             }
-            Err(error) => unreadable.push(Unreadable {
+            Err(error) => unreadable.push(UnreadableFile {
                 file: container.scan.clone().unwrap_or_default(),
                 error,
             }),
@@ -130,7 +133,7 @@ fn export(source: &dyn Source, to: &Path, steps: &StepProgress) -> Result<(Vec<V
 
 fn index_entry(folder: &str, container: &Container, image: &Image, marks: &[Bounds]) -> Value {
     let labels = [
-        (container.is_honest(), "honest"),
+        (container.is_compliant(), "honest"),
         (container.hides_object, "find"),
         (container.is_suspicious(), "suspicious"),
     ];
@@ -154,11 +157,11 @@ fn write_tensors(folder: &Path, input: &Input) -> Result<(), Failure> {
         .map_err(|error| files::failure(folder, format!("cannot create the directory: {error}")))?;
     tensors(input)
         .iter()
-        .try_for_each(|tensor| files::write(&folder.join(format!("{}.npy", tensor.name)), npy(tensor)))
+        .try_for_each(|tensor| files::write(&folder.join(format!("{}.npy", tensor.name)), encode_npy(tensor)))
 }
 
 /// Encodes a numeric tensor in NumPy's `.npy` format, version 1.0. The header is padded to a multiple of 64 bytes.
-fn npy(tensor: &Tensor) -> Vec<u8> {
+fn encode_npy(tensor: &Tensor) -> Vec<u8> {
     const MAGIC: &[u8] = b"\x93NUMPY\x01\x00";
     let dtype = if tensor.datatype == "UINT16" { "<u2" } else { "<f4" };
     let shape = Vec::from_iter(tensor.shape.iter().map(|size| format!("{size},"))).concat();

@@ -8,9 +8,9 @@ use portcullis_wire::announcement::encode_declaration;
 use portcullis_wire::vocabulary::encode_finding;
 use serde_json::json;
 
-use super::announce::{port_time, read_amended_container, untag_for_older_clusters};
+use super::announce::{read_amended_container, resolve_time_option, strip_reference_tags_before_v3};
 use super::inspection::parse_equipment_id;
-use super::request::{RequestOptions, context, encode, report};
+use super::request::{RequestOptions, build_context, print_receipt, to_proto_context};
 use super::words;
 use crate::client::Cluster;
 use crate::failure::{Exit, Failure};
@@ -45,23 +45,25 @@ pub struct AmendArgs {
 }
 
 pub(super) async fn amend(cluster: &Cluster, output: &mut Output, args: AmendArgs) -> Result<Exit, Failure> {
-    let context = context(&args.options, None)?;
+    let context = build_context(&args.options, None)?;
     let container = parse_equipment_id(&args.container)?;
     let mut declaration = match &args.declaration {
         Some(path) => read_amended_container(path, container.clone())?,
         None => None,
     };
-    untag_for_older_clusters(cluster, declaration.as_mut_slice()).await;
+    strip_reference_tags_before_v3(cluster, declaration.as_mut_slice()).await;
     let findings = declaration.iter().flat_map(|declared| &declared.findings);
     let findings = findings.filter(|finding| !container.findings().contains(finding));
     let request = v1::AmendAnnouncementRequest {
-        context: encode(&context),
+        context: to_proto_context(&context),
         equipment_id: container.to_string(),
         terminal: args.terminal,
-        ready_at_ms: port_time(cluster, "--ready", args.ready.as_deref())
+        ready_at_ms: resolve_time_option(cluster, "--ready", args.ready.as_deref())
             .await?
             .map(|at| at.0),
-        due_at_ms: port_time(cluster, "--due", args.due.as_deref()).await?.map(|at| at.0),
+        due_at_ms: resolve_time_option(cluster, "--due", args.due.as_deref())
+            .await?
+            .map(|at| at.0),
         priority: args.priority.map(u32::from),
         manifest: declaration
             .as_ref()
@@ -78,7 +80,7 @@ pub(super) async fn amend(cluster: &Cluster, output: &mut Output, args: AmendArg
         codes => format!(", with {}", codes.join(", ")),
     };
     let summary = format!("{container} (insp-{}) is {stage}{findings_suffix}", response.inspection);
-    report(output, response.applied, &context, extra_fields, &summary)
+    print_receipt(output, response.applied, &context, extra_fields, &summary)
 }
 
 pub(super) async fn withdraw(
@@ -88,16 +90,16 @@ pub(super) async fn withdraw(
     reason: String,
     options: &RequestOptions,
 ) -> Result<Exit, Failure> {
-    let context = context(options, None)?;
+    let context = build_context(options, None)?;
     let container = parse_equipment_id(container)?;
     let request = v1::WithdrawAnnouncementRequest {
-        context: encode(&context),
+        context: to_proto_context(&context),
         equipment_id: container.to_string(),
         reason,
     };
     let applied = cluster.call(&request).await?.applied;
     let extra_fields = json!({ "equipment_id": container.as_str() });
-    report(
+    print_receipt(
         output,
         applied,
         &context,

@@ -28,12 +28,12 @@ use serde_json::{Value, json};
 use self::routing::RoutingArgs;
 use super::files;
 use super::inspection::parse_equipment_id;
-use super::request::{RequestOptions, context, encode, entry_text, receipt};
+use super::request::{RequestOptions, build_context, log_entry_label, receipt_json, to_proto_context};
 use super::words;
 use crate::client::Cluster;
 use crate::failure::{Exit, Failure};
 use crate::layout::{Column, Layout};
-use crate::output::{Output, remark};
+use crate::output::{Output, print_stderr};
 use crate::time;
 
 /// `portcullis announce`.
@@ -91,18 +91,18 @@ pub(super) async fn announce(cluster: &Cluster, output: &mut Output, args: Annou
     let content = args
         .declaration
         .as_deref()
-        .map(read_limited)
+        .map(read_with_size_limit)
         .transpose()?
         .unwrap_or_default();
     let column_mapping = args
         .mapping
         .as_deref()
-        .map(read_limited)
+        .map(read_with_size_limit)
         .transpose()?
         .unwrap_or_default();
-    let format = Format::of(&content, &column_mapping);
+    let format = Format::detect(&content, &column_mapping);
     if args.print_mapping && format != Format::List {
-        return Err(Failure::usage("--print-mapping", "it applies only to a CSV or xlsx list").next("omit it"));
+        return Err(Failure::usage("--print-mapping", "it applies only to a CSV or xlsx list").with_hint("omit it"));
     }
     let input_spec = InputSpec::new(format, args.mapping.as_deref(), &column_mapping)?;
     if let Some(path) = args.declaration.as_deref().filter(|_| args.dry_run) {
@@ -122,8 +122,8 @@ pub(super) async fn announce(cluster: &Cluster, output: &mut Output, args: Annou
         }
         (None, None) => return Err(Failure::usage("--equipment", "no container was specified")),
     };
-    let due_at = port_time(cluster, "--due", args.due.as_deref()).await?;
-    let ready_at = port_time(cluster, "--ready", args.ready.as_deref()).await?;
+    let due_at = resolve_time_option(cluster, "--due", args.due.as_deref()).await?;
+    let ready_at = resolve_time_option(cluster, "--ready", args.ready.as_deref()).await?;
     let mut submission = v1::SubmitDocumentRequest {
         content: content.into(),
         column_mapping: column_mapping.into(),
@@ -140,32 +140,31 @@ pub(super) async fn announce(cluster: &Cluster, output: &mut Output, args: Annou
     let mut submitted = None;
     match &args.declaration {
         Some(path) if containers.is_empty() => {
-            let context = context(&args.options, None)?;
-            submission.context = encode(&context);
-            return document::report(output, &document::submit(cluster, path, &submission).await?, &context);
+            let context = build_context(&args.options, None)?;
+            submission.context = to_proto_context(&context);
+            return document::print_results(output, &document::submit(cluster, path, &submission).await?, &context);
         }
         Some(path) if supports_submit_document(cluster).await? => {
-            let context = context(
+            let context = build_context(
                 &args.options,
                 content_request_id(&submission.encode_to_vec()).filter(|_| !args.reapply),
             )?;
-            submission.context = encode(&context);
+            submission.context = to_proto_context(&context);
             submitted = Some((document::submit(cluster, path, &submission).await?, context));
         }
         _ if containers.len() > 1 && args.options.request_id.is_some() => {
             let message = format!("one request ID cannot cover {} containers", containers.len());
-            return Err(
-                Failure::usage("--request-id", message).next("announce one container with --equipment, or omit the ID")
-            );
+            return Err(Failure::usage("--request-id", message)
+                .with_hint("announce one container with --equipment, or omit the ID"));
         }
-        _ => untag_for_older_clusters(cluster, &mut containers).await,
+        _ => strip_reference_tags_before_v3(cluster, &mut containers).await,
     }
     let options = RequestOptions {
         request_id: args.options.request_id.clone().filter(|_| submitted.is_none()),
         ..args.options.clone()
     };
 
-    let accepted = submitted.as_ref().map(|(response, _)| {
+    let accepted_count = submitted.as_ref().map(|(response, _)| {
         let is_accepted = |item: &&DeclaredContainer| announce_response_for(response, &item.equipment).is_some();
         containers.iter().filter(is_accepted).count()
     });
@@ -198,13 +197,13 @@ pub(super) async fn announce(cluster: &Cluster, output: &mut Output, args: Annou
             // Also reached if `SubmitDocument` refused this container. Announcing it separately yields an error with
             // the right exit code and hints.
             None => {
-                let context = context(&options, default_request_id(&announcement).filter(|_| !args.reapply))?;
+                let context = build_context(&options, default_request_id(&announcement).filter(|_| !args.reapply))?;
                 let request = v1::AnnounceRequest {
-                    context: encode(&context),
+                    context: to_proto_context(&context),
                     announcement: Some(encode_announcement(&announcement)),
                 };
                 let reply = cluster.call(&request).await;
-                let announced_count = accepted.unwrap_or(announced.len());
+                let announced_count = accepted_count.unwrap_or(announced.len());
                 (
                     reply
                         .map_err(|failure| with_container_context(failure, &announcement.equipment, announced_count))?,
@@ -212,14 +211,14 @@ pub(super) async fn announce(cluster: &Cluster, output: &mut Output, args: Annou
                 )
             }
         };
-        announced.push(Announced {
+        announced.push(AnnounceResult {
             announcement,
             context,
             response: reply,
         });
     }
-    output.document(
-        || json!({ "announced": announced.iter().map(Announced::json).collect::<Vec<_>>() }),
+    output.print_document(
+        || json!({ "announced": announced.iter().map(AnnounceResult::json).collect::<Vec<_>>() }),
         |layout| {
             let texts = announced.iter().map(|item| item.text(layout));
             texts.collect::<Vec<_>>().join("\n")
@@ -228,13 +227,13 @@ pub(super) async fn announce(cluster: &Cluster, output: &mut Output, args: Annou
     Ok(Exit::Ok)
 }
 
-fn read_limited(path: &Path) -> Result<Vec<u8>, Failure> {
+fn read_with_size_limit(path: &Path) -> Result<Vec<u8>, Failure> {
     if std::fs::metadata(path).is_ok_and(|file| file.len() > BYTES_MAX as u64) {
         let message = format!(
             "the file has more than {} MiB; split it, or save XML as UTF-8 without indentation",
             BYTES_MAX >> 20
         );
-        return Err(files::failure(path, message).next("nothing was announced"));
+        return Err(files::failure(path, message).with_hint("nothing was announced"));
     }
     files::read(path)
 }
@@ -260,7 +259,7 @@ impl InputSpec {
             }
             (Some(_), _) => {
                 let message = "it applies only to a CSV or xlsx list, or as a layout to XML or JSON";
-                return Err(Failure::usage("--mapping", message).next("omit it"));
+                return Err(Failure::usage("--mapping", message).with_hint("omit it"));
             }
         }
         Ok(Self {
@@ -276,7 +275,7 @@ async fn require_version_4(cluster: &Cluster) -> Result<(), Failure> {
     match cluster.status().await {
         Ok(status) if status.cluster_version < Version::V4.number() => {
             let message = "a column mapping and the routing options need cluster version 4";
-            Err(Failure::new(Exit::Precondition, message).next("finish the upgrade, or omit them"))
+            Err(Failure::new(Exit::Precondition, message).with_hint("finish the upgrade, or omit them"))
         }
         Err(failure) if failure.exit != Exit::Denied => Err(failure),
         _ => Ok(()),
@@ -312,13 +311,13 @@ fn announce_response_for(
 }
 
 /// An announcement and the cluster's response.
-struct Announced {
+struct AnnounceResult {
     announcement: Announcement,
     context: Context,
     response: v1::AnnounceResponse,
 }
 
-impl Announced {
+impl AnnounceResult {
     /// Returns the local findings about the document and container id, followed by any additional ones from the
     /// cluster.
     fn findings(&self) -> Vec<v1::Finding> {
@@ -334,7 +333,7 @@ impl Announced {
     }
 
     fn json(&self) -> Value {
-        let mut json = receipt(self.response.applied, &self.context);
+        let mut json = receipt_json(self.response.applied, &self.context);
         let document = self.announcement.manifest.document.as_ref();
         let findings: Vec<Value> = self
             .findings()
@@ -359,11 +358,11 @@ impl Announced {
         const COLUMNS: [Column<'_>; 3] = [
             Column::key("FINDING"),
             Column::main("FIELD"),
-            Column::main("DETAIL").prose(),
+            Column::main("DETAIL").wrapping(),
         ];
         let document = self.announcement.manifest.document.as_ref();
         let known = if self.response.known { ", already open" } else { "" };
-        let facts = layout.facts(&[
+        let summary = layout.key_values(&[
             ("container", self.announcement.equipment.to_string()),
             ("inspection", format!("insp-{}{known}", self.response.inspection)),
             (
@@ -379,7 +378,7 @@ impl Announced {
                     count => format!("{count} items"),
                 },
             ),
-            ("recorded", entry_text(self.response.applied)),
+            ("recorded", log_entry_label(self.response.applied)),
             (
                 "unchanged",
                 match self.response.unchanged_fields.as_slice() {
@@ -399,7 +398,7 @@ impl Announced {
                 false => layout.table(&COLUMNS, rows),
             }
         });
-        format!("{facts}\n{findings}")
+        format!("{summary}\n{findings}")
     }
 }
 
@@ -408,18 +407,18 @@ pub(super) fn read_amended_container(
     path: &Path,
     container: EquipmentId,
 ) -> Result<Option<DeclaredContainer>, Failure> {
-    let content = read_limited(path)?;
-    if matches!(Format::of(&content, &[]), Format::Structured | Format::Edifact) {
+    let content = read_with_size_limit(path)?;
+    if matches!(Format::detect(&content, &[]), Format::Structured | Format::Edifact) {
         let message = "this is not a WCO declaration; other documents are amended by announcing the corrected file";
-        let next = format!("portcullis announce --declaration FILE --equipment {container}");
-        return Err(files::failure(path, message).next(next));
+        let hint = format!("portcullis announce --declaration FILE --equipment {container}");
+        return Err(files::failure(path, message).with_hint(hint));
     }
     let containers = parse_containers(path, &content, Some(container), declaration::read_amendment)?;
     Ok(containers.into_iter().next())
 }
 
 /// Returns the hint to show for a rejected file.
-fn next_step(error: &DeclarationError) -> &'static str {
+fn hint_for(error: &DeclarationError) -> &'static str {
     match error {
         DeclarationError::Correction | DeclarationError::PartialCorrection => {
             "portcullis inspection amend CONTAINER --declaration FILE"
@@ -441,22 +440,22 @@ fn parse_containers(
     requested_id: Option<EquipmentId>,
     read: fn(&[u8]) -> Result<Declaration, DeclarationError>,
 ) -> Result<Vec<DeclaredContainer>, Failure> {
-    let refused = |error: DeclarationError| files::failure(path, error_chain(&error)).next(next_step(&error));
-    containers(read(content).map_err(refused)?, path, requested_id)
+    let to_failure = |error: DeclarationError| files::failure(path, error_chain(&error)).with_hint(hint_for(&error));
+    select_containers(read(content).map_err(to_failure)?, path, requested_id)
 }
 
 /// Returns the containers in a declaration read from `path`. `requested_id` selects one of several containers, or
 /// replaces a single container's missing or different id.
-pub(super) fn containers(
+pub(super) fn select_containers(
     mut declaration: Declaration,
     path: &Path,
     requested_id: Option<EquipmentId>,
 ) -> Result<Vec<DeclaredContainer>, Failure> {
     let file = path.display().to_string();
     if let Some(requested_id) = &requested_id
-        && let Some(declared_id) = declaration.assign(requested_id)
+        && let Some(declared_id) = declaration.assign_to_container(requested_id)
     {
-        remark(format!(
+        print_stderr(format!(
             "The declaration names {declared_id}; announcing {requested_id} instead, as given by --equipment."
         ));
     }
@@ -472,8 +471,8 @@ pub(super) fn containers(
             None => "the declaration names no container".to_owned(),
         };
         return Err(Failure::new(Exit::Error, message)
-            .field(format!("{file}: TransportEquipment"))
-            .next("give its container ID with --equipment"));
+            .with_field(format!("{file}: TransportEquipment"))
+            .with_hint("give its container ID with --equipment"));
     }
     if let Some(requested_id) = requested_id {
         let declared_ids: Vec<String> = containers
@@ -484,8 +483,8 @@ pub(super) fn containers(
         if containers.is_empty() {
             return Err(
                 Failure::new(Exit::NotFound, format!("the declaration does not name {requested_id}"))
-                    .field(format!("{file}: TransportEquipment"))
-                    .next(format!("it names {}", declared_ids.join(", "))),
+                    .with_field(format!("{file}: TransportEquipment"))
+                    .with_hint(format!("it names {}", declared_ids.join(", "))),
             );
         }
     }
@@ -494,7 +493,7 @@ pub(super) fn containers(
 
 /// Strips tags from document references before cluster version 3, where the ledger would treat `R-1@3f` and `R-1` as
 /// different declarations.
-pub(super) async fn untag_for_older_clusters(cluster: &Cluster, containers: &mut [DeclaredContainer]) {
+pub(super) async fn strip_reference_tags_before_v3(cluster: &Cluster, containers: &mut [DeclaredContainer]) {
     let documents = containers
         .iter_mut()
         .filter_map(|container| container.manifest.document.as_mut());
@@ -503,7 +502,7 @@ pub(super) async fn untag_for_older_clusters(cluster: &Cluster, containers: &mut
     // Ignore a status error: the write will also fail, with a more useful message.
     if !references.is_empty() && cluster.status().await.is_ok_and(is_older) {
         for reference in references {
-            *reference = declaration::untagged(reference).into();
+            *reference = declaration::strip_declarant_tag(reference).into();
         }
     }
 }
@@ -549,23 +548,23 @@ fn content_request_id(request: &[u8]) -> Option<RequestId> {
 }
 
 /// Parses the value of a time option. Relative times such as `+90m` are resolved against the port's clock.
-pub(super) async fn port_time(
+pub(super) async fn resolve_time_option(
     cluster: &Cluster,
     option: &'static str,
     text: Option<&str>,
 ) -> Result<Option<Timestamp>, Failure> {
     let Some(text) = text else { return Ok(None) };
-    let bad = || {
+    let invalid_time = || {
         Failure::usage(option, format!("{text:?} is not a time"))
-            .next("use a time such as 2026-03-01T12:00Z or 2026-03-01T14:00+02:00, or +90m, +25h or +3d from now")
+            .with_hint("use a time such as 2026-03-01T12:00Z or 2026-03-01T14:00+02:00, or +90m, +25h or +3d from now")
     };
     match text.strip_prefix('+') {
         Some(span) => {
-            let span = crate::duration::parse_offset_ms(span).ok_or_else(bad)?;
+            let span = crate::duration::parse_offset_ms(span).ok_or_else(invalid_time)?;
             let now = Timestamp(cluster.status().await?.port_time_ms);
             Ok(Some(now.plus_millis(span)))
         }
-        None => time::parse(text).map(|ms| Some(Timestamp(ms))).ok_or_else(bad),
+        None => time::parse(text).map(|ms| Some(Timestamp(ms))).ok_or_else(invalid_time),
     }
 }
 
@@ -575,11 +574,11 @@ fn with_container_context(failure: Failure, equipment: &EquipmentId, announced_c
         .field
         .clone()
         .map_or_else(|| equipment.to_string(), |field| format!("{equipment}, {field}"));
-    let failure = failure.field(field);
+    let failure = failure.with_field(field);
     if announced_count == 0 {
         return failure;
     }
-    failure.next(format!(
+    failure.with_hint(format!(
         "fix this and run the command again; {announced_count} other containers of the file remain announced"
     ))
 }

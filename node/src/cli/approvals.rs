@@ -8,12 +8,12 @@ use prost::Message as _;
 use serde_json::json;
 
 use super::json::to_json;
-use super::request::{RequestOptions, context, encode, may_call, report};
+use super::request::{RequestOptions, build_context, may_call, print_receipt, to_proto_context};
 use super::words;
 use crate::client::Cluster;
 use crate::failure::{Exit, Failure, sanitize_text};
-use crate::layout::{Column, Layout, or_dash, short};
-use crate::output::{Output, remark};
+use crate::layout::{Column, Layout, or_dash, short_digest};
+use crate::output::{Output, print_stderr};
 
 /// `portcullis approvals`.
 #[derive(Debug, Clone, Args)]
@@ -46,7 +46,7 @@ struct RespondArgs {
 
 /// An approval request, withdrawal or decision that is waiting for a second officer.
 #[derive(Debug, Default)]
-struct Pending {
+struct PendingItem {
     /// Empty for a decision.
     id: String,
     action: String,
@@ -59,17 +59,17 @@ struct Pending {
     request: Option<Request>,
 }
 
-impl Pending {
+impl PendingItem {
     fn from_approval(approval: &v1::PendingApproval) -> Self {
         let action = approval.action.replace('_', " ");
         Self {
-            id: short(&Digest::of(&approval.encode_to_vec()).0),
+            id: short_digest(&Digest::of(&approval.encode_to_vec()).0),
             action: match approval.hit.is_empty() {
                 true if approval.agency > v1::Agency::Customs as i32 => {
                     format!("{action} ({})", words::agency(approval.agency))
                 }
                 true => action,
-                false => format!("{action} {}", short(&approval.hit)),
+                false => format!("{action} {}", short_digest(&approval.hit)),
             },
             subject: words::hold_target(&approval.equipment_id, &approval.bill),
             inspection: approval.inspection,
@@ -81,10 +81,10 @@ impl Pending {
     }
 
     fn from_withdrawal(withdrawal: &v1::PendingWithdrawal) -> Self {
-        let subject = words::cause(withdrawal.cause.as_ref());
+        let subject = words::stop_cause(withdrawal.cause.as_ref());
         Self {
-            id: short(&Digest::of(format!("{subject} {}", withdrawal.expires_at_ms).as_bytes()).0),
-            action: format!("withdraw from {}", words::containers(withdrawal.containers)),
+            id: short_digest(&Digest::of(format!("{subject} {}", withdrawal.expires_at_ms).as_bytes()).0),
+            action: format!("withdraw from {}", words::container_count(withdrawal.containers)),
             subject,
             inspection: None,
             requested_by: withdrawal.requested_by.clone(),
@@ -95,13 +95,13 @@ impl Pending {
     }
 
     fn from_decision(case: &v1::Inspection) -> Option<Self> {
-        let awaited = case.awaited.as_ref()?;
+        let pending_ruling = case.awaited.as_ref()?;
         Some(Self {
             action: "decide".to_owned(),
             subject: case.equipment_id.clone(),
             inspection: Some(case.number),
-            requested_by: awaited.by.join(" and "),
-            expires_at_ms: awaited.ends_at_ms,
+            requested_by: pending_ruling.by.join(" and "),
+            expires_at_ms: pending_ruling.ends_at_ms,
             ..Self::default()
         })
     }
@@ -130,29 +130,29 @@ pub(super) async fn run(cluster: &Cluster, output: &mut Output, args: ApprovalsA
         Some(Command::Approve(respond_args)) => (respond_args, true),
         Some(Command::Reject(respond_args)) => (respond_args, false),
     };
-    let request_context = context(&respond_args.options, None)?;
-    let (listed, decisions) = fetch_pending(cluster).await?;
+    let request_context = build_context(&respond_args.options, None)?;
+    let (requests, decisions) = fetch_pending(cluster).await?;
     let chosen = match respond_args.request.as_str() {
-        "recovery" => Pending {
+        "recovery" => PendingItem {
             action: "confirm".to_owned(),
             subject: "Recovery".to_owned(),
             request: Some(Request::Recovery(true)),
-            ..Pending::default()
+            ..PendingItem::default()
         },
-        text => find_request(merge_pending(&listed, &decisions), text)?,
+        text => find_request(merge_pending(&requests, &decisions), text)?,
     };
     let Some(request) = chosen.request else {
         let message = format!(
             "{} waits for your own decision, which you make without seeing the first",
             chosen.subject
         );
-        let next = format!(
+        let hint = format!(
             "portcullis inspection adjudicate {} release|hold|seize --reason TEXT",
             chosen.subject
         );
-        return Err(Failure::new(Exit::Precondition, message).next(next));
+        return Err(Failure::new(Exit::Precondition, message).with_hint(hint));
     };
-    let (context, reason) = (encode(&request_context), respond_args.reason);
+    let (context, reason) = (to_proto_context(&request_context), respond_args.reason);
     let (applied, state) = match approves {
         true => match approve(cluster, request, context, reason).await? {
             (applied, false) => (applied, "approved"),
@@ -168,13 +168,13 @@ pub(super) async fn run(cluster: &Cluster, output: &mut Output, args: ApprovalsA
         }
     };
     if state == "pending" {
-        remark("warning: nothing is approved. You are now the requester, and another officer must approve");
+        print_stderr("warning: nothing is approved. You are now the requester, and another officer must approve");
     }
     let summary = sanitize_text(&format!(
         "{}: the request \"{}\" is {state}",
         chosen.subject, chosen.action
     ));
-    report(
+    print_receipt(
         output,
         applied,
         &request_context,
@@ -183,7 +183,7 @@ pub(super) async fn run(cluster: &Cluster, output: &mut Output, args: ApprovalsA
     )
 }
 
-fn find_request(mut candidates: Vec<Pending>, text: &str) -> Result<Pending, Failure> {
+fn find_request(mut candidates: Vec<PendingItem>, text: &str) -> Result<PendingItem, Failure> {
     candidates.retain(|candidate| candidate.matches_query(text));
     if candidates.len() > 1 {
         let failure = Failure::usage(
@@ -191,7 +191,7 @@ fn find_request(mut candidates: Vec<Pending>, text: &str) -> Result<Pending, Fai
             format!("{text} has {} requests; name one by its ID", candidates.len()),
         );
         return Err(candidates.iter().fold(failure, |failure, candidate| {
-            failure.next(format!("{} {}", candidate.id, candidate.action))
+            failure.with_hint(format!("{} {}", candidate.id, candidate.action))
         }));
     }
     let not_found = || {
@@ -202,7 +202,7 @@ fn find_request(mut candidates: Vec<Pending>, text: &str) -> Result<Pending, Fai
     };
     candidates
         .pop()
-        .ok_or_else(|| not_found().next("list them: portcullis approvals"))
+        .ok_or_else(|| not_found().with_hint("list them: portcullis approvals"))
 }
 
 /// Approves a request by repeating the first officer's API call. The returned flag is `true` if a second officer is
@@ -217,7 +217,7 @@ async fn approve(
         Request::Approval(approval) => approval,
         Request::Recovery(_) => {
             let failure = Failure::usage("request", "a recovery is confirmed together with its open entries");
-            return Err(failure.next("portcullis recovery confirm --help"));
+            return Err(failure.with_hint("portcullis recovery confirm --help"));
         }
         Request::Withdrawal(cause) => {
             let cause = Some(cause);
@@ -266,24 +266,24 @@ async fn approve(
         }
         "dismiss_hit" => Err(
             Failure::new(Exit::Precondition, "compare both names before you dismiss a hit")
-                .next(format!("portcullis watchlist hits {inspection}"))
-                .next(format!("portcullis watchlist dismiss {inspection} HIT --reason TEXT")),
+                .with_hint(format!("portcullis watchlist hits {inspection}"))
+                .with_hint(format!("portcullis watchlist dismiss {inspection} HIT --reason TEXT")),
         ),
         other => Err(Failure::new(
             Exit::Error,
             format!("this version does not support the request {other}"),
         )
-        .next("use the console")),
+        .with_hint("use the console")),
     }
 }
 
 /// Fetches the pending requests, and the cases that are waiting for a second decision.
 async fn fetch_pending(cluster: &Cluster) -> Result<(v1::ListApprovalsResponse, Vec<v1::Inspection>), Failure> {
     let consistency = v1::Consistency::Quorum.into();
-    let listed = cluster.call(&v1::ListApprovalsRequest { consistency }).await?;
+    let requests = cluster.call(&v1::ListApprovalsRequest { consistency }).await?;
     // Other agencies see only their own requests.
     if !may_call(cluster, "CaseworkService/GetCasework").await? {
-        return Ok((listed, Vec::new()));
+        return Ok((requests, Vec::new()));
     }
     let request = v1::ListCasesRequest {
         awaiting_approval: true,
@@ -297,39 +297,43 @@ async fn fetch_pending(cluster: &Cluster) -> Result<(v1::ListApprovalsResponse, 
         .cases
         .into_iter()
         .filter_map(|case| case.inspection);
-    Ok((listed, cases.filter(|case| case.awaited.is_some()).collect()))
+    Ok((requests, cases.filter(|case| case.awaited.is_some()).collect()))
 }
 
-fn merge_pending(listed: &v1::ListApprovalsResponse, decisions: &[v1::Inspection]) -> Vec<Pending> {
-    let approvals = listed.approvals.iter().map(Pending::from_approval);
-    let requests = approvals.chain(listed.withdrawals.iter().map(Pending::from_withdrawal));
+fn merge_pending(response: &v1::ListApprovalsResponse, decisions: &[v1::Inspection]) -> Vec<PendingItem> {
+    let approvals = response.approvals.iter().map(PendingItem::from_approval);
+    let requests = approvals.chain(response.withdrawals.iter().map(PendingItem::from_withdrawal));
     requests
-        .chain(decisions.iter().filter_map(Pending::from_decision))
+        .chain(decisions.iter().filter_map(PendingItem::from_decision))
         .collect()
 }
 
 pub(super) async fn list(cluster: &Cluster, output: &mut Output) -> Result<Exit, Failure> {
-    let (listed, decisions) = fetch_pending(cluster).await?;
-    let all = merge_pending(&listed, &decisions);
-    output.document(
+    let (requests, decisions) = fetch_pending(cluster).await?;
+    let pending = merge_pending(&requests, &decisions);
+    output.print_document(
         || {
-            let mut json = to_json("ListApprovalsResponse", &listed);
-            let id_json = |item: &Pending| json!({ "id": item.id, "request": item.action, "about": item.subject });
-            json["ids"] = all.iter().filter(|item| item.request.is_some()).map(id_json).collect();
+            let mut json = to_json("ListApprovalsResponse", &requests);
+            let id_json = |item: &PendingItem| json!({ "id": item.id, "request": item.action, "about": item.subject });
+            json["ids"] = pending
+                .iter()
+                .filter(|item| item.request.is_some())
+                .map(id_json)
+                .collect();
             json["decisions"] = decisions.iter().map(|item| to_json("Inspection", item)).collect();
             json
         },
-        |layout| table(&all, layout),
+        |layout| render_table(&pending, layout),
     )?;
     Ok(Exit::Ok)
 }
 
 /// Renders the pending requests of one inspection as a table.
-pub(super) fn text(requests: &[v1::PendingApproval], layout: Layout) -> String {
-    table(&Vec::from_iter(requests.iter().map(Pending::from_approval)), layout)
+pub(super) fn render_requests(requests: &[v1::PendingApproval], layout: Layout) -> String {
+    render_table(&Vec::from_iter(requests.iter().map(PendingItem::from_approval)), layout)
 }
 
-fn table(all: &[Pending], layout: Layout) -> String {
+fn render_table(pending: &[PendingItem], layout: Layout) -> String {
     const COLUMNS: [Column<'_>; 7] = [
         Column::key("ID"),
         Column::key("REQUEST"),
@@ -337,19 +341,19 @@ fn table(all: &[Pending], layout: Layout) -> String {
         Column::extra("INSPECTION"),
         Column::main("OFFICER"),
         Column::extra("EXPIRES"),
-        Column::main("REASON").prose(),
+        Column::main("REASON").wrapping(),
     ];
-    if all.is_empty() && !layout.is_csv() {
+    if pending.is_empty() && !layout.is_csv() {
         return "No requests are waiting for a second officer.".to_owned();
     }
-    let rows = all.iter().map(|request| {
+    let rows = pending.iter().map(|request| {
         vec![
             request.id.clone(),
             request.action.clone(),
             request.subject.clone(),
             or_dash(request.inspection.map(|number| format!("insp-{number}"))),
             request.requested_by.clone(),
-            layout.time(request.expires_at_ms),
+            layout.format_time(request.expires_at_ms),
             request.reason.clone(),
         ]
     });
@@ -362,7 +366,7 @@ mod tests {
 
     #[test]
     fn request_id_is_required_if_container_is_ambiguous() {
-        let all = || {
+        let pending = || {
             let requests = [("waive", "A1"), ("lift_hold", "A1"), ("lift_hold", "A12")].map(|(action, container)| {
                 v1::PendingApproval {
                     action: action.to_owned(),
@@ -370,11 +374,11 @@ mod tests {
                     ..Default::default()
                 }
             });
-            Vec::from_iter(requests.iter().map(Pending::from_approval))
+            Vec::from_iter(requests.iter().map(PendingItem::from_approval))
         };
-        assert_eq!(find_request(all(), "a 12").unwrap().subject, "A12");
-        assert_eq!(find_request(all(), "A1").unwrap_err().exit, Exit::Usage);
-        assert_eq!(find_request(all(), &all()[0].id).unwrap().action, "waive");
-        assert_eq!(find_request(all(), "").unwrap_err().exit, Exit::NotFound);
+        assert_eq!(find_request(pending(), "a 12").unwrap().subject, "A12");
+        assert_eq!(find_request(pending(), "A1").unwrap_err().exit, Exit::Usage);
+        assert_eq!(find_request(pending(), &pending()[0].id).unwrap().action, "waive");
+        assert_eq!(find_request(pending(), "").unwrap_err().exit, Exit::NotFound);
     }
 }

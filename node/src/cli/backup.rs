@@ -11,7 +11,7 @@ use std::time::{SystemTime, UNIX_EPOCH};
 use anyhow::Context as _;
 use portcullis_consensus::ReferencedReadings;
 use portcullis_server::backup::store::{BackupRecord, Catalog, Store, UploadReport};
-use portcullis_server::backup::{self, Backup, PersonalGap};
+use portcullis_server::backup::{self, Backup, MissingPersonalRecords};
 use serde_json::{Value, json};
 use tempfile::TempDir;
 
@@ -23,7 +23,7 @@ use super::{GlobalOptions, this_node};
 use crate::client::Cluster;
 use crate::failure::{Exit, Failure};
 use crate::layout::{Column, Layout};
-use crate::output::{Output, remark};
+use crate::output::{Output, print_stderr};
 use crate::ownership::Owner;
 
 pub(super) const DEFAULT_KEEP_DAYS: u32 = 14;
@@ -107,7 +107,7 @@ impl SourceArgs {
                 newest.join(", ")
             );
             return Err(
-                Failure::usage("--backup", message).next("specify a backup of the most recently active cluster")
+                Failure::usage("--backup", message).with_hint("specify a backup of the most recently active cluster")
             );
         }
         Ok(())
@@ -140,7 +140,7 @@ impl SourceArgs {
         let lookup = async {
             let store = Store::open(url)?;
             let stored = store.find(self.backup.as_deref()).await?;
-            Ok((store, stored, work_directory(scratch)?))
+            Ok((store, stored, create_work_dir(scratch)?))
         };
         let (store, stored, work) = lookup.await.map_err(|error| to_failure(&error))?;
         let fetched = Box::pin(store.download(&stored, work.path(), true)).await;
@@ -155,7 +155,7 @@ impl SourceArgs {
 }
 
 /// Creates a temporary directory in `parent`, which is removed on drop.
-pub(super) fn work_directory(parent: &Path) -> anyhow::Result<TempDir> {
+pub(super) fn create_work_dir(parent: &Path) -> anyhow::Result<TempDir> {
     let result = std::fs::create_dir_all(parent)
         .and_then(|()| tempfile::Builder::new().prefix("portcullis-work-").tempdir_in(parent));
     result.with_context(|| format!("creating a directory in {}", parent.display()))
@@ -180,7 +180,7 @@ fn now_ms() -> u64 {
 
 /// Transfers ownership of files that root wrote in the data directory to the node's user.
 fn restore_ownership(data_dir: &Path) -> Result<(), Failure> {
-    let owner = Owner::of(data_dir).filter(|_| data_dir.join("meta/node").exists());
+    let owner = Owner::for_path(data_dir).filter(|_| data_dir.join("meta/node").exists());
     owner
         .map_or(Ok(()), |owner| owner.chown_root_files(data_dir))
         .map_err(|error| to_failure(&error))
@@ -190,10 +190,10 @@ fn restore_ownership(data_dir: &Path) -> Result<(), Failure> {
 pub(super) fn report_damage(damage: &[String]) {
     const MAX_SHOWN: usize = 10;
     for finding in damage.iter().take(MAX_SHOWN) {
-        remark(format!("Damage: {finding}."));
+        print_stderr(format!("Damage: {finding}."));
     }
     if damage.len() > MAX_SHOWN {
-        remark(format!("There are {} more findings.", damage.len() - MAX_SHOWN));
+        print_stderr(format!("There are {} more findings.", damage.len() - MAX_SHOWN));
     }
 }
 
@@ -205,15 +205,20 @@ pub(super) async fn create(global: &GlobalOptions, output: &mut Output, args: &B
             "only a store can be pruned; give --to as a URL, such as file:///srv/backups",
         ));
     }
-    let config = args.config.as_deref().map(this_node::load).transpose()?;
-    let cluster = this_node::cluster(global, config.as_ref())?;
+    let config = args
+        .config
+        .as_deref()
+        .map(this_node::load_config_and_identity)
+        .transpose()?;
+    let cluster = this_node::cluster_client(global, config.as_ref())?;
     let data_dir = config
         .map(|config| config.node.data_dir)
         .or_else(|| args.data_dir.clone())
         .unwrap_or_default();
     set_private_umask();
     let mut args = args.clone();
-    args.without_readings |= args.without_replicated_readings && Box::pin(nodes::has_several_machines(&cluster)).await;
+    args.without_readings |=
+        args.without_replicated_readings && Box::pin(nodes::has_replicas_on_several_hosts(&cluster)).await;
     let alarm_dir = (!args.job && data_dir.join("meta/node").exists()).then(|| data_dir.clone());
     let raise_alarm = move |cause: &str| {
         if let Some(data_dir) = &alarm_dir {
@@ -223,7 +228,7 @@ pub(super) async fn create(global: &GlobalOptions, output: &mut Output, args: &B
         }
     };
     let mount = Mount::for_destination(&args.to);
-    let _watchdog = mount.as_ref().map(|mount| mount.watch(raise_alarm.clone()));
+    let _watchdog = mount.as_ref().map(|mount| mount.start_watchdog(raise_alarm.clone()));
     // A non-empty target directory is a usage error, not a storage fault, so it raises no alarm.
     let target_in_use = url.is_none() && args.to.read_dir().is_ok_and(|mut entries| entries.next().is_some());
     let exit = Box::pin(write_backup(&cluster, output, &data_dir, &args, mount.as_ref())).await;
@@ -238,7 +243,7 @@ pub(super) async fn create(global: &GlobalOptions, output: &mut Output, args: &B
 
 fn warn_if_not_recorded(result: anyhow::Result<()>) {
     if let Err(error) = result {
-        remark(format!(
+        print_stderr(format!(
             "The result could not be recorded for the node's alarms: {error:#}"
         ));
     }
@@ -256,7 +261,7 @@ fn warn_if_erasure_blocked(store: &Store, data_dir: &Path) {
     }
     let cause = causes.join("; ");
     if !cause.is_empty() {
-        remark(format!(
+        print_stderr(format!(
             "The backup was written, but erased data may stay in its store: {cause}."
         ));
     }
@@ -279,7 +284,7 @@ async fn write_backup(
         .transpose()
         .map_err(|error| to_failure(&error))?;
     if let Some(mount) = mount {
-        mount.check(
+        mount.ensure_mounted(
             data_dir,
             store.as_ref().is_some_and(|store| store.was_used_by(data_dir)),
         )?;
@@ -291,7 +296,7 @@ async fn write_backup(
     };
     if let Some(mount) = mount {
         // The disk may have been unmounted during the backup.
-        mount.check(data_dir, false)?;
+        mount.ensure_mounted(data_dir, false)?;
         warn_if_not_recorded(mount.record_backup(data_dir).context("recording the destination"));
     }
     let record_off_site = |()| {
@@ -304,7 +309,7 @@ async fn write_backup(
     if exit == Exit::Ok
         && let Err(error) = backup::note_success(data_dir, now_ms).and_then(record_off_site)
     {
-        remark(format!(
+        print_stderr(format!(
             "The backup is complete, but could not be recorded in the node's metrics: {error:#}"
         ));
     }
@@ -319,8 +324,8 @@ async fn back_up_to_store(
     now_ms: u64,
     off_site: bool,
 ) -> Result<Exit, Failure> {
-    let (with_readings, days) = (!args.without_readings, args.keep_days.unwrap_or(DEFAULT_KEEP_DAYS));
-    let result = Box::pin(store.make(data_dir, with_readings, days, now_ms, &RemoteNodes(cluster))).await;
+    let (with_readings, keep_days) = (!args.without_readings, args.keep_days.unwrap_or(DEFAULT_KEEP_DAYS));
+    let result = Box::pin(store.create_backup(data_dir, with_readings, keep_days, now_ms, &RemoteNodes(cluster))).await;
     let UploadReport {
         stored,
         uploaded,
@@ -329,7 +334,7 @@ async fn back_up_to_store(
         readings_unverified,
         damage,
     } = result.map_err(|error| to_failure(&error))?;
-    output.document(
+    output.print_document(
         || {
             let mut document = stored_backup_json(&stored);
             (document["uploaded_bytes"], document["pruned"]) = (uploaded.into(), pruned.into());
@@ -342,7 +347,7 @@ async fn back_up_to_store(
             document
         },
         |layout| {
-            layout.facts(&[
+            layout.key_values(&[
                 ("backup", format!("{} in {}", stored.id, args.to.display())),
                 ("off site", if off_site { "yes" } else { "no" }.to_owned()),
                 ("cluster", stored.cluster.clone()),
@@ -356,19 +361,19 @@ async fn back_up_to_store(
     )?;
     warn_if_erasure_blocked(store, data_dir);
     if readings_unverified > 0 {
-        remark(format!(
+        print_stderr(format!(
             "{readings_unverified} raw readings are in the store but not verified yet; the next backup continues with them."
         ));
     }
     if let Some(first) = lost_objects.first() {
-        remark(format!(
+        print_stderr(format!(
             "The store had lost or damaged {} of its objects, such as {first}. This backup does not rely on them, but older ones may. Check the store's disks, and its rules for expiry and archive tiers.",
             lost_objects.len()
         ));
     }
     let exit = report_gaps_and_damage(stored.personal_gap, &damage);
     if with_readings && !stored.missing.is_empty() && !loss_is_acknowledged(cluster, stored.missing.len()).await {
-        remark(format!(
+        print_stderr(format!(
             "The backup lacks {} raw readings that no node supplied; the next backup retries them. See `portcullis cluster status`.",
             stored.missing.len()
         ));
@@ -378,13 +383,13 @@ async fn back_up_to_store(
 }
 
 /// Reports missing personal records and damage in a backup. Returns `Exit::Error` if there are any.
-fn report_gaps_and_damage(gap: Option<PersonalGap>, damage: &[String]) -> Exit {
+fn report_gaps_and_damage(gap: Option<MissingPersonalRecords>, damage: &[String]) -> Exit {
     report_damage(damage);
     match gap.filter(|gap| !gap.is_complete()) {
-        _ if !damage.is_empty() => remark(
+        _ if !damage.is_empty() => print_stderr(
             "The backup contains the log and all readable data, and no older backup was deleted. Back up another node. To repair a personal data store, stop its node and move `personal` out of its data directory: it refills from the other nodes, or with `portcullis cluster import`.",
         ),
-        Some(gap) => remark(format!(
+        Some(gap) => print_stderr(format!(
             "The backup lacks {} personal records, because the node lacks them too. Retry once `portcullis cluster wait` passes.",
             gap.missing
         )),
@@ -394,7 +399,7 @@ fn report_gaps_and_damage(gap: Option<PersonalGap>, damage: &[String]) -> Exit {
 }
 
 /// Describes how complete a backup's personal records are.
-pub(super) fn describe_personal_data(gap: Option<PersonalGap>) -> String {
+pub(super) fn describe_personal_data(gap: Option<MissingPersonalRecords>) -> String {
     match gap {
         None => "not counted".to_owned(),
         Some(gap) if gap.missing == 0 => "all".to_owned(),
@@ -431,7 +436,7 @@ pub(super) async fn list(output: &mut Output, url: &str) -> Result<Exit, Failure
     const COLUMNS: [Column<'_>; 6] = [
         Column::key("ID"),
         Column::key("MADE"),
-        Column::main("ENTRIES").number(),
+        Column::main("ENTRIES").numeric(),
         Column::main("READINGS"),
         Column::main("PERSONAL DATA"),
         Column::extra("CLUSTER"),
@@ -439,13 +444,13 @@ pub(super) async fn list(output: &mut Output, url: &str) -> Result<Exit, Failure
     let Catalog { backups, damaged } = async { Store::open(url)?.full_catalog().await }
         .await
         .map_err(|error| to_failure(&error))?;
-    output.document(
+    output.print_document(
         || json!({ "backups": backups.iter().map(stored_backup_json).collect::<Vec<_>>(), "damaged": damaged }),
         |layout| {
             let row = |stored: &BackupRecord| {
                 vec![
                     stored.id.clone(),
-                    layout.time(stored.made_ms),
+                    layout.format_time(stored.made_ms),
                     stored.log_size.to_string(),
                     describe_stored_readings(stored),
                     describe_personal_data(stored.personal_gap),
@@ -459,7 +464,7 @@ pub(super) async fn list(output: &mut Output, url: &str) -> Result<Exit, Failure
         },
     )?;
     for key in &damaged {
-        remark(format!(
+        print_stderr(format!(
             "{key} is damaged, so that backup cannot be restored. The next backup deletes it."
         ));
     }
@@ -473,7 +478,7 @@ async fn back_up_to_directory(
     to: &Path,
     with_readings: bool,
 ) -> Result<Exit, Failure> {
-    let created = Box::pin(backup::make(data_dir, to, with_readings, &RemoteNodes(cluster))).await;
+    let created = Box::pin(backup::create(data_dir, to, with_readings, &RemoteNodes(cluster))).await;
     let created = created.map_err(|error| to_failure(&error))?;
     let readings = &created.readings;
     let readings_text = if with_readings {
@@ -481,7 +486,7 @@ async fn back_up_to_directory(
     } else {
         "omitted".to_owned()
     };
-    output.document(
+    output.print_document(
         || backup_json(&created),
         |layout| render_backup(&created, to, layout, readings_text),
     )?;
@@ -493,7 +498,7 @@ async fn back_up_to_directory(
             .map_or("none of the queried nodes has them".to_owned(), |reason| {
                 format!("they could not be fetched: {reason}")
             });
-        remark(format!(
+        print_stderr(format!(
             "The backup lacks {} of {} raw readings; {reason}. To include them, repeat the backup while the other nodes are running, with --config, or with --endpoint and a node's or an auditor's --identity.",
             readings.missing.len(),
             readings.count
@@ -503,8 +508,8 @@ async fn back_up_to_directory(
     Ok(exit)
 }
 
-fn read_failure(error: &anyhow::Error) -> Failure {
-    match backup::is_damage(error) {
+fn read_error_to_failure(error: &anyhow::Error) -> Failure {
+    match backup::is_caused_by_corruption(error) {
         true => Failure::new(Exit::VerificationFailed, to_failure(error).what),
         false => to_failure(error),
     }
@@ -513,12 +518,12 @@ fn read_failure(error: &anyhow::Error) -> Failure {
 /// Verifies a backup by reading it in full.
 pub(super) async fn check(output: &mut Output, args: &CheckBackupArgs) -> Result<Exit, Failure> {
     set_private_umask();
-    let fetched = args.source.fetch(&std::env::temp_dir(), read_failure).await?;
+    let fetched = args.source.fetch(&std::env::temp_dir(), read_error_to_failure).await?;
     let is_backup = fetched.directory.join(backup::MANIFEST).exists();
     let checked = backup::check(&fetched.directory);
     let mut checked = checked.map_err(|error| {
         if is_backup {
-            read_failure(&error)
+            read_error_to_failure(&error)
         } else {
             to_failure(&error)
         }
@@ -530,7 +535,7 @@ pub(super) async fn check(output: &mut Output, args: &CheckBackupArgs) -> Result
         true => format!("{} omitted", readings.missing.len()),
         false => describe_readings(readings),
     };
-    output.document(
+    output.print_document(
         || backup_json(&checked),
         |layout| render_backup(&checked, &args.source.from, layout, readings_text),
     )?;
@@ -548,7 +553,7 @@ pub(super) async fn check(output: &mut Output, args: &CheckBackupArgs) -> Result
             Exit::VerificationFailed
         });
     }
-    remark(format!(
+    print_stderr(format!(
         "The backup lacks {}. Its log and state can be restored.",
         missing.join(" and ")
     ));
@@ -569,7 +574,7 @@ fn backup_json(backup: &Backup) -> Value {
 fn render_backup(backup: &Backup, path: &Path, layout: Layout, readings: String) -> String {
     let manifest = &backup.manifest;
     let size = format!("{} bytes in {} files", manifest.bytes(), manifest.files.len());
-    layout.facts(&[
+    layout.key_values(&[
         ("backup", path.display().to_string()),
         ("cluster", manifest.cluster.to_string()),
         ("node", manifest.node.to_string()),

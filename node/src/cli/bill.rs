@@ -14,7 +14,7 @@ use super::{hold, search, words};
 use crate::client::Cluster;
 use crate::failure::{Exit, Failure, sanitize_text};
 use crate::layout::{Column, Layout};
-use crate::output::{Output, remark};
+use crate::output::{Output, print_stderr};
 
 /// Maximum number of a container's bills to look up after a find. Master bills come first.
 const MAX_RELATED_BILLS: usize = 20;
@@ -34,14 +34,14 @@ Example:
 
 pub(super) async fn run(cluster: &Cluster, output: &mut Output, command: BillCommand) -> Result<Exit, Failure> {
     let BillCommand::Show { number: input } = command;
-    let response = get(cluster, parse_number("NUMBER", &input)?.as_str()).await?;
+    let response = fetch_bill(cluster, parse_number("NUMBER", &input)?.as_str()).await?;
     if !has_containers(&response) && response.holds.is_empty() {
         let message = format!("no container that you can see is on bill {}", response.bill);
         return Err(
-            Failure::new(Exit::NotFound, message).next("check the number; its manifest may not have arrived yet")
+            Failure::new(Exit::NotFound, message).with_hint("check the number; its manifest may not have arrived yet")
         );
     }
-    output.document(
+    output.print_document(
         || to_json("GetBillResponse", &response),
         |layout| render(&response, layout),
     )?;
@@ -54,7 +54,7 @@ pub(super) fn parse_number(option: &str, text: &str) -> Result<BillNo, Failure> 
 }
 
 /// Fetches a bill, following pagination.
-pub(super) async fn get(cluster: &Cluster, bill: &str) -> Result<v1::GetBillResponse, Failure> {
+pub(super) async fn fetch_bill(cluster: &Cluster, bill: &str) -> Result<v1::GetBillResponse, Failure> {
     let mut request = v1::GetBillRequest {
         bill: bill.to_owned(),
         page_token: String::new(),
@@ -78,7 +78,7 @@ pub(super) fn has_containers(bill: &v1::GetBillResponse) -> bool {
 fn render(response: &v1::GetBillResponse, layout: Layout) -> String {
     let holds = layout.section("Holds", |layout| match response.holds.is_empty() {
         true => String::new(),
-        false => hold::table(&response.holds, layout),
+        false => hold::render_holds(&response.holds, layout),
     });
     let containers = render_containers(response, layout);
     format!("Bill of lading {}\n{holds}{containers}", sanitize_text(&response.bill))
@@ -101,7 +101,7 @@ fn table(results: &[v1::SearchResult], layout: Layout) -> String {
         Column::key("STAGE"),
         Column::main("OUTCOME"),
         Column::main("TERMINAL"),
-        Column::extra("GOODS").prose(),
+        Column::extra("GOODS").wrapping(),
     ];
     let rows = results.iter().filter_map(|result| {
         let case = result.inspection.as_ref()?;
@@ -109,7 +109,7 @@ fn table(results: &[v1::SearchResult], layout: Layout) -> String {
             format!("insp-{}", case.number),
             case.equipment_id.clone(),
             words::inspection_status(case),
-            search::outcome(result.outcome()),
+            search::outcome_label(result.outcome()),
             case.terminal.clone(),
             result.goods.clone(),
         ])
@@ -135,18 +135,18 @@ impl RelatedContainers {
     /// Fetches the related containers. The find is already recorded, so a failure only prints a warning.
     pub(super) async fn fetch(cluster: &Cluster, inspection: u64) -> Self {
         let mut related = Self::default();
-        if let Err(failure) = related.fill(cluster, inspection).await {
+        if let Err(failure) = related.fetch_bills(cluster, inspection).await {
             related.incomplete_reason = Some(sanitize_text(&failure.what));
         }
         if let Some(reason) = &related.incomplete_reason {
-            remark(format!(
+            print_stderr(format!(
                 "warning: not all other containers on its bills of lading are listed: {reason}; see `portcullis bill show NUMBER`"
             ));
         }
         related
     }
 
-    async fn fill(&mut self, cluster: &Cluster, inspection: u64) -> Result<(), Failure> {
+    async fn fetch_bills(&mut self, cluster: &Cluster, inspection: u64) -> Result<(), Failure> {
         let request = v1::GetInspectionRequest {
             target: Some(Target::Inspection(inspection)),
             consistency: v1::Consistency::Quorum.into(),
@@ -157,14 +157,14 @@ impl RelatedContainers {
         bills.sort_by_key(|bill| bill.house);
         let mut seen = BTreeSet::from([inspection]);
         for bill in bills.iter().take(MAX_RELATED_BILLS) {
-            self.add(get(cluster, &bill.number).await?, &mut seen);
+            self.add_bill(fetch_bill(cluster, &bill.number).await?, &mut seen);
         }
         self.incomplete_reason = (bills.len() > MAX_RELATED_BILLS)
             .then(|| format!("only {MAX_RELATED_BILLS} of its {} bills were looked up", bills.len()));
         Ok(())
     }
 
-    fn add(&mut self, bill: v1::GetBillResponse, seen: &mut BTreeSet<u64>) {
+    fn add_bill(&mut self, bill: v1::GetBillResponse, seen: &mut BTreeSet<u64>) {
         let mut is_new =
             |result: &v1::SearchResult| result.inspection.as_ref().is_some_and(|case| seen.insert(case.number));
         self.departed.extend(bill.left.into_iter().filter(&mut is_new));
@@ -182,7 +182,7 @@ impl RelatedContainers {
                 let case = result.inspection.as_ref()?;
                 Some(json!({
                     "inspection": case.number, "equipment_id": case.equipment_id, "terminal": case.terminal,
-                    "stage": words::stage(case.stage), "outcome": search::outcome(result.outcome()),
+                    "stage": words::stage(case.stage), "outcome": search::outcome_label(result.outcome()),
                 }))
             };
             results.iter().filter_map(entry).collect()
@@ -228,8 +228,8 @@ mod tests {
             ..Default::default()
         };
         let (mut related, mut seen) = (RelatedContainers::default(), BTreeSet::from([1]));
-        related.add(bill.clone(), &mut seen);
-        related.add(bill, &mut seen);
+        related.add_bill(bill.clone(), &mut seen);
+        related.add_bill(bill, &mut seen);
         let json = related.json();
         for (list, inspection) in [("stopped", 2), ("released", 3), ("left", 4)] {
             assert_eq!(json[list].as_array().unwrap().len(), 1, "{json}");

@@ -6,7 +6,7 @@ use serde_json::json;
 
 use super::examination::TargetArg;
 use super::json::to_json;
-use super::request::{RequestOptions, context, encode, report};
+use super::request::{RequestOptions, build_context, print_receipt, to_proto_context};
 use crate::client::Cluster;
 use crate::failure::{Exit, Failure};
 use crate::layout::{Column, Layout};
@@ -72,16 +72,16 @@ Example:
 pub(super) async fn run(cluster: &Cluster, output: &mut Output, command: CaseworkCommand) -> Result<Exit, Failure> {
     match command {
         CaseworkCommand::Note { target, text, options } => {
-            let (context, inspection) = (context(&options, None)?, target.resolve(cluster).await?);
+            let (context, inspection) = (build_context(&options, None)?, target.resolve(cluster).await?);
             let request = v1::AddNoteRequest {
-                context: encode(&context),
+                context: to_proto_context(&context),
                 inspection,
                 text,
                 mark: None,
             };
             let applied = cluster.call(&request).await?.applied;
             let message = format!("Added the note to insp-{inspection}");
-            report(output, applied, &context, json!({ "inspection": inspection }), &message)
+            print_receipt(output, applied, &context, json!({ "inspection": inspection }), &message)
         }
         CaseworkCommand::Notes { target } => {
             let request = v1::GetCaseworkRequest {
@@ -89,22 +89,22 @@ pub(super) async fn run(cluster: &Cluster, output: &mut Output, command: Casewor
                 consistency: v1::Consistency::Quorum.into(),
             };
             let casework = cluster.call(&request).await?;
-            output.document(
+            output.print_document(
                 || to_json("GetCaseworkResponse", &casework),
-                |layout| table(&casework.notes, layout),
+                |layout| notes_table(&casework.notes, layout),
             )?;
             Ok(Exit::Ok)
         }
         CaseworkCommand::RetractNote { target, note, options } => {
-            let (context, inspection) = (context(&options, None)?, target.resolve(cluster).await?);
+            let (context, inspection) = (build_context(&options, None)?, target.resolve(cluster).await?);
             let request = v1::RetractNoteRequest {
-                context: encode(&context),
+                context: to_proto_context(&context),
                 inspection,
                 note,
             };
             let applied = cluster.call(&request).await?.applied;
             let extra_fields = json!({ "inspection": inspection, "note": note });
-            report(
+            print_receipt(
                 output,
                 applied,
                 &context,
@@ -113,9 +113,9 @@ pub(super) async fn run(cluster: &Cluster, output: &mut Output, command: Casewor
             )
         }
         CaseworkCommand::Reassign { target, to, options } => {
-            let (context, inspection) = (context(&options, None)?, target.resolve(cluster).await?);
+            let (context, inspection) = (build_context(&options, None)?, target.resolve(cluster).await?);
             let request = v1::ReassignInspectionRequest {
-                context: encode(&context),
+                context: to_proto_context(&context),
                 inspection,
                 to: to.clone().unwrap_or_default(),
             };
@@ -124,7 +124,7 @@ pub(super) async fn run(cluster: &Cluster, output: &mut Output, command: Casewor
                 "" => format!("insp-{inspection} is back in the queue"),
                 to => format!("insp-{inspection} is reserved for {to}"),
             };
-            report(
+            print_receipt(
                 output,
                 applied,
                 &context,
@@ -135,12 +135,12 @@ pub(super) async fn run(cluster: &Cluster, output: &mut Output, command: Casewor
     }
 }
 
-fn table(notes: &[v1::CaseNote], layout: Layout) -> String {
+fn notes_table(notes: &[v1::CaseNote], layout: Layout) -> String {
     const COLUMNS: [Column<'_>; 4] = [
-        Column::key("NOTE").number(),
+        Column::key("NOTE").numeric(),
         Column::main("TIME"),
         Column::key("OFFICER"),
-        Column::key("TEXT").prose(),
+        Column::key("TEXT").wrapping(),
     ];
     if notes.is_empty() && !layout.is_csv() {
         return "No notes.".to_owned();
@@ -153,7 +153,12 @@ fn table(notes: &[v1::CaseNote], layout: Layout) -> String {
             ""
         };
         let text = format!("{retracted}{mark}{}", note.text);
-        vec![note.entry.to_string(), layout.time(note.at_ms), note.by.clone(), text]
+        vec![
+            note.entry.to_string(),
+            layout.format_time(note.at_ms),
+            note.by.clone(),
+            text,
+        ]
     });
     layout.table(&COLUMNS, rows.collect())
 }

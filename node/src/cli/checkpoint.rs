@@ -3,14 +3,14 @@
 use std::path::{Path, PathBuf};
 
 use portcullis_proto::v1;
-use portcullis_tlog::{ConsistencyProof, KeyKind, Trust};
+use portcullis_tlog::{ConsistencyProof, KeyKind, TrustedKeys};
 use serde_json::json;
 
-use super::request::{RequestOptions, context, encode, report};
+use super::request::{RequestOptions, build_context, print_receipt, to_proto_context};
 use super::trust::{self, TrustArgs, verification_failure};
 use crate::client::Cluster;
 use crate::failure::{Exit, Failure};
-use crate::output::{Output, remark};
+use crate::output::{Output, print_stderr};
 
 /// Prints a new checkpoint only if every check passes, so that the user cannot save a checkpoint that failed
 /// verification.
@@ -24,10 +24,10 @@ pub(super) async fn print(
     let saved = since.iter().map(|file| trust::read_checkpoint(file));
     let saved: Vec<_> = saved.collect::<Result<_, _>>()?;
     let (signed, chain) = trust::fetch_checkpoint(cluster, true).await?;
-    let (new, mut remarks) = (signed.checkpoint(), Vec::new());
+    let (new, mut messages) = (signed.checkpoint(), Vec::new());
     if let Some(trust) = trust {
         let verified = trust.verify(&signed, &chain).map_err(verification_failure)?;
-        remarks.push(match trust.keys.contains(&verified.key) {
+        messages.push(match trust.keys.contains(&verified.key) {
             true => "The checkpoint is signed by the trusted key.".to_owned(),
             false => format!(
                 "The checkpoint is signed by {}, an endorsed successor of the trusted key. Save it: portcullis log key --follow KEY",
@@ -35,7 +35,7 @@ pub(super) async fn print(
             ),
         });
         let witnesses = verified.cosignatures.iter();
-        remarks.extend(witnesses.map(|(witness, _)| format!("It is cosigned by {}.", witness.name())));
+        messages.extend(witnesses.map(|(witness, _)| format!("It is cosigned by {}.", witness.name())));
     }
     for (file, old) in since.iter().zip(&saved) {
         let old = old.checkpoint();
@@ -44,7 +44,7 @@ pub(super) async fn print(
             true => "",
             false => " The cluster has been restored from a backup since.",
         };
-        remarks.push(format!(
+        messages.push(format!(
             "The log has {} entries. The {} of {} are unchanged.{restored}",
             new.size,
             old.size,
@@ -54,12 +54,12 @@ pub(super) async fn print(
     let text = signed.to_string();
     let json =
         || json!({ "origin": new.origin, "size": new.size, "root": hex::encode(new.root.0), "checkpoint": text });
-    output.file(json, &text)?;
-    remarks.into_iter().for_each(remark);
+    output.print_file(json, &text)?;
+    messages.into_iter().for_each(print_stderr);
     Ok(Exit::Ok)
 }
 
-pub(super) async fn consistency(
+pub(super) async fn print_consistency_proof(
     cluster: &Cluster,
     output: &mut Output,
     since: &Path,
@@ -84,11 +84,11 @@ pub(super) async fn consistency(
         checkpoint,
     };
     let text = proof.to_string();
-    output.file(|| json!({ "old_size": old_size, "size": size, "proof": text }), &text)?;
+    output.print_file(|| json!({ "old_size": old_size, "size": size, "proof": text }), &text)?;
     Ok(Exit::Ok)
 }
 
-pub(super) async fn key(
+pub(super) async fn print_key(
     cluster: &Cluster,
     output: &mut Output,
     follow: &[String],
@@ -100,9 +100,9 @@ pub(super) async fn key(
         if chain { response.key_chain } else { response.key }
     } else {
         let (signed, chain) = trust::fetch_checkpoint(cluster, false).await?;
-        let trust = Trust {
+        let trust = TrustedKeys {
             keys,
-            ..Trust::default()
+            ..TrustedKeys::default()
         };
         trust
             .verify(&signed, &chain)
@@ -111,23 +111,23 @@ pub(super) async fn key(
             .to_string()
     };
     if text.is_empty() {
-        remark("The chain is empty: no key of this log has endorsed a successor.");
+        print_stderr("The chain is empty: no key of this log has endorsed a successor.");
     }
     let field = if chain { "key_chain" } else { "key" };
-    output.file(|| json!({ field: text }), &text)?;
+    output.print_file(|| json!({ field: text }), &text)?;
     Ok(Exit::Ok)
 }
 
-pub(super) async fn rotate(
+pub(super) async fn rotate_key(
     cluster: &Cluster,
     output: &mut Output,
     reason: String,
     lost: bool,
     options: &RequestOptions,
 ) -> Result<Exit, Failure> {
-    let context = context(options, None)?;
+    let context = build_context(options, None)?;
     let request = v1::RotateLogKeyRequest {
-        context: encode(&context),
+        context: to_proto_context(&context),
         reason,
         lost,
     };
@@ -142,5 +142,5 @@ pub(super) async fn rotate(
         }
     };
     let extra_fields = json!({ "key": response.key, "endorsed": response.endorsed });
-    report(output, response.applied, &context, extra_fields, message)
+    print_receipt(output, response.applied, &context, extra_fields, message)
 }

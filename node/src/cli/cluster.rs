@@ -14,15 +14,15 @@ use super::backup::{BackupArgs, CheckBackupArgs, TestRestoreArgs};
 use super::json::to_json;
 use super::node::NodeRunArgs;
 use super::promote::PromoteArgs;
-use super::request::{RequestOptions, context, encode, report};
+use super::request::{RequestOptions, build_context, print_receipt, to_proto_context};
 use super::restore::{RecoverArgs, RestoreArgs};
 use super::upgrade::UpgradeCommand;
 use super::wait::WaitArgs;
 use super::{import, readings, status, upgrade};
 use crate::client::Cluster;
 use crate::failure::{Exit, Failure};
-use crate::output::{Output, remark};
-use crate::personal_copies;
+use crate::output::{Output, print_stderr};
+use crate::personal_data_replication;
 
 /// `portcullis cluster`.
 #[derive(Debug, Clone, Subcommand)]
@@ -197,23 +197,23 @@ pub(super) async fn run(cluster: &Cluster, output: &mut Output, command: Cluster
     match command {
         ClusterCommand::Status { placements } => status::show(cluster, output, placements).await,
         ClusterCommand::Init { members, options } => init(cluster, output, members, &options).await,
-        ClusterCommand::Drain { node, options } => drain(cluster, output, node, true, &options).await,
-        ClusterCommand::Undrain { node, options } => drain(cluster, output, node, false, &options).await,
+        ClusterCommand::Drain { node, options } => set_drained(cluster, output, node, true, &options).await,
+        ClusterCommand::Undrain { node, options } => set_drained(cluster, output, node, false, &options).await,
         ClusterCommand::Remove { node, force, options } => {
-            let context = context(&options, None)?;
+            let context = build_context(&options, None)?;
             remove(cluster, output, node, force, None, &context).await
         }
         ClusterCommand::Demote { node, options } => {
-            let context = context(&options, None)?;
+            let context = build_context(&options, None)?;
             let request = v1::DemoteNodeRequest {
-                context: encode(&context),
+                context: to_proto_context(&context),
                 node: node.0,
             };
             let message = format!(
                 "{node} is now a standby; `cluster wait --node {}` passes once all data is replicated",
                 node.0
             );
-            report(
+            print_receipt(
                 output,
                 cluster.call(&request).await?.applied,
                 &context,
@@ -222,7 +222,7 @@ pub(super) async fn run(cluster: &Cluster, output: &mut Output, command: Cluster
             )
         }
         ClusterCommand::Replace { old, with, options } => replace(cluster, output, old, &with, &options).await,
-        ClusterCommand::TransferLeader { node, options } => transfer(cluster, output, node, &options).await,
+        ClusterCommand::TransferLeader { node, options } => transfer_leader(cluster, output, node, &options).await,
         ClusterCommand::Upgrade(command) => upgrade::run(cluster, output, command).await,
         ClusterCommand::ImportReadings { from } => import::import(cluster, output, &from).await,
         ClusterCommand::SetCopies {
@@ -230,16 +230,16 @@ pub(super) async fn run(cluster: &Cluster, output: &mut Output, command: Cluster
             reason,
             options,
         } => {
-            let context = context(&options, None)?;
+            let context = build_context(&options, None)?;
             let request = v1::SetReadingCopiesRequest {
-                context: encode(&context),
+                context: to_proto_context(&context),
                 copies,
                 reason,
             };
             let message = format!(
                 "Each raw reading is now replicated to {copies} nodes, if the cluster has that many; `cluster status` shows the progress"
             );
-            report(
+            print_receipt(
                 output,
                 cluster.call(&request).await?.applied,
                 &context,
@@ -266,33 +266,33 @@ async fn init(
     members: Vec<(NodeId, String)>,
     options: &RequestOptions,
 ) -> Result<Exit, Failure> {
-    let context = context(options, None)?;
+    let context = build_context(options, None)?;
     let members: Vec<_> = members
         .into_iter()
         .map(|(node, address)| v1::FoundingMember { node: node.0, address })
         .collect();
     let response = cluster
         .call(&v1::InitClusterRequest {
-            context: encode(&context),
+            context: to_proto_context(&context),
             members: members.clone(),
         })
         .await?;
-    output.document(
+    output.print_document(
         || json!({ "cluster_id": response.cluster_id, "members": members.len().max(1) }),
         |_| format!("Bootstrapped cluster {}", response.cluster_id),
     )?;
     Ok(Exit::Ok)
 }
 
-async fn drain(
+async fn set_drained(
     cluster: &Cluster,
     output: &mut Output,
     node: NodeId,
     drained: bool,
     options: &RequestOptions,
 ) -> Result<Exit, Failure> {
-    let context = context(options, None)?;
-    let (encoded_context, node_id) = (encode(&context), node.0);
+    let context = build_context(options, None)?;
+    let (encoded_context, node_id) = (to_proto_context(&context), node.0);
     let applied = if drained {
         let request = v1::DrainNodeRequest {
             context: encoded_context,
@@ -311,7 +311,7 @@ async fn drain(
         false => format!("{node} is back in service"),
     };
     let extra_fields = json!({ "node": node.0, "drained": drained });
-    report(output, applied, &context, extra_fields, &message)
+    print_receipt(output, applied, &context, extra_fields, &message)
 }
 
 async fn remove(
@@ -323,7 +323,7 @@ async fn remove(
     context: &Context,
 ) -> Result<Exit, Failure> {
     let request = v1::RemoveNodeRequest {
-        context: encode(context),
+        context: to_proto_context(context),
         node: node.0,
         force,
     };
@@ -343,15 +343,18 @@ async fn remove(
         extra_fields["readings"] = to_json("GetReadingCopiesResponse", &copies);
         message = format!("{message}; raw readings: {}", readings::describe_replication(&copies));
     }
-    if let Ok(Some(copies)) = personal_copies::fetch(cluster).await
+    if let Ok(Some(copies)) = personal_data_replication::fetch(cluster).await
         && !copies.nodes.is_empty()
     {
         extra_fields["personal_data"] = to_json("GetPersonalDataCopiesResponse", &copies);
-        message = format!("{message}; personal data: {}", personal_copies::summary(&copies));
+        message = format!(
+            "{message}; personal data: {}",
+            personal_data_replication::summary(&copies)
+        );
     }
     message += ". Keep its data directory until `cluster wait` passes and `cluster status` reports no loss. Then delete it: erasures \
              of personal data do not reach it";
-    report(output, removed.applied, context, extra_fields, &message)
+    print_receipt(output, removed.applied, context, extra_fields, &message)
 }
 
 async fn replace(
@@ -361,7 +364,7 @@ async fn replace(
     replacement: &str,
     options: &RequestOptions,
 ) -> Result<Exit, Failure> {
-    let context = context(options, None)?;
+    let context = build_context(options, None)?;
     let new_id: Option<NodeId> = replacement.parse().ok();
     let is_new = |node: &v1::Node| match new_id {
         Some(new_id) => node.id == new_id.0,
@@ -387,7 +390,7 @@ async fn replace(
             }
             // Print the voter count, because the cluster shrinks if the "new" node was already a member.
             let remaining = status.nodes.iter().filter(|node| node.voter && node.id != old.0);
-            remark(format!(
+            print_stderr(format!(
                 "The cluster will have {} voters without {old}.",
                 remaining.count()
             ));
@@ -399,11 +402,11 @@ async fn replace(
                 None => format!("{replacement} is not a member of the cluster"),
             };
             return Err(Failure::new(Exit::Unreachable, message)
-                .field("--with")
-                .next("start the new node with `portcullis cluster join`, or wait longer with --timeout"));
+                .with_field("--with")
+                .with_hint("start the new node with `portcullis cluster join`, or wait longer with --timeout"));
         }
         if !printed_waiting {
-            remark(format!("Waiting for {replacement} to become a voter ..."));
+            print_stderr(format!("Waiting for {replacement} to become a voter ..."));
             printed_waiting = true;
         }
         sleep(POLL_INTERVAL).await;
@@ -411,20 +414,20 @@ async fn replace(
     remove(cluster, output, old, false, Some(new), &context).await
 }
 
-async fn transfer(
+async fn transfer_leader(
     cluster: &Cluster,
     output: &mut Output,
     node: Option<NodeId>,
     options: &RequestOptions,
 ) -> Result<Exit, Failure> {
-    let context = context(options, None)?;
+    let context = build_context(options, None)?;
     let response = cluster
         .call(&v1::TransferLeaderRequest {
-            context: encode(&context),
+            context: to_proto_context(&context),
             node: node.map(|node| node.0),
         })
         .await?;
-    output.document(
+    output.print_document(
         || json!({ "leader": response.leader, "held_us": response.held_us }),
         |_| {
             let pause = std::time::Duration::from_micros(response.held_us);

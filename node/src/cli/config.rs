@@ -4,7 +4,7 @@ use std::path::{Path, PathBuf};
 
 use clap::Subcommand;
 use portcullis_client::channel::error_chain;
-use portcullis_config::{ConfigError, Loaded, environment};
+use portcullis_config::{ConfigError, LoadedConfig, environment};
 use serde_json::{Value, json};
 
 use crate::failure::{Exit, Failure};
@@ -26,8 +26,8 @@ pub enum ConfigCommand {
 }
 
 pub(super) fn check(output: &mut Output, file: &Path, overrides: &[String]) -> Result<Exit, Failure> {
-    let loaded = Loaded::load(Some(file), environment(), overrides).map_err(|error| failure(&error, file))?;
-    output.document(
+    let loaded = LoadedConfig::load(Some(file), environment(), overrides).map_err(|error| to_failure(&error, file))?;
+    output.print_document(
         || {
             let settings: Vec<Value> = loaded
                 .settings
@@ -39,7 +39,11 @@ pub(super) fn check(output: &mut Output, file: &Path, overrides: &[String]) -> R
             json!({ "valid": true, "settings": settings })
         },
         |layout| {
-            const COLUMNS: [Column<'_>; 3] = [Column::key("KEY"), Column::key("VALUE").prose(), Column::main("SET BY")];
+            const COLUMNS: [Column<'_>; 3] = [
+                Column::key("KEY"),
+                Column::key("VALUE").wrapping(),
+                Column::main("SET BY"),
+            ];
             let rows = loaded
                 .settings
                 .iter()
@@ -51,10 +55,10 @@ pub(super) fn check(output: &mut Output, file: &Path, overrides: &[String]) -> R
     Ok(Exit::Ok)
 }
 
-pub(super) fn failure(error: &ConfigError, file: &Path) -> Failure {
+pub(super) fn to_failure(error: &ConfigError, file: &Path) -> Failure {
     match error.problems() {
-        [] => Failure::new(Exit::Error, error_chain(error)).field(file.display().to_string()),
-        [single] => Failure::new(Exit::Error, single.what.clone()).field(location(single, file)),
+        [] => Failure::new(Exit::Error, error_chain(error)).with_field(file.display().to_string()),
+        [single] => Failure::new(Exit::Error, single.what.clone()).with_field(location(single, file)),
         problems => {
             let mut failure = Failure::new(
                 Exit::Error,
@@ -87,16 +91,16 @@ mod tests {
     fn unknown_key_error_has_location_and_suggestion() {
         let file = tempfile::NamedTempFile::new().unwrap();
         std::fs::write(file.path(), "[raft]\nheartbeat_sm = 100\n").unwrap();
-        let error = Loaded::load(Some(file.path()), std::iter::empty(), &[]).unwrap_err();
-        let text = failure(&error, file.path()).to_string();
+        let error = LoadedConfig::load(Some(file.path()), std::iter::empty(), &[]).unwrap_err();
+        let text = to_failure(&error, file.path()).to_string();
         assert!(text.contains(":2:1") && text.contains("heartbeat_ms"), "{text}");
     }
 
     #[test]
     fn missing_file_error_names_the_file() {
         let file = Path::new("no-such.toml");
-        let error = Loaded::load(Some(file), std::iter::empty(), &[]).unwrap_err();
-        let failure = failure(&error, file);
+        let error = LoadedConfig::load(Some(file), std::iter::empty(), &[]).unwrap_err();
+        let failure = to_failure(&error, file);
         assert_eq!(
             (failure.exit, failure.field.as_deref()),
             (Exit::Error, Some("no-such.toml"))

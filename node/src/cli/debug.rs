@@ -18,7 +18,7 @@ use serde_json::json;
 use super::json::to_json;
 use crate::client::Cluster;
 use crate::failure::{Exit, Failure};
-use crate::output::{Output, remark};
+use crate::output::{Output, print_stderr};
 use crate::time;
 
 /// Collect diagnostics for troubleshooting.
@@ -57,7 +57,7 @@ pub(super) async fn run(cluster: &Cluster, output: &mut Output, command: DebugCo
 fn stream_tar(path: &Path) -> Result<Exit, Failure> {
     if io::stdout().is_terminal() {
         let failure = Failure::new(Exit::Usage, "a terminal would corrupt the archive");
-        return Err(failure.next("redirect standard output, and run `kubectl exec` or `docker exec` without -t"));
+        return Err(failure.with_hint("redirect standard output, and run `kubectl exec` or `docker exec` without -t"));
     }
     let result = std::fs::canonicalize(path).and_then(|source| {
         let name = path.file_name().map_or(Path::new("."), Path::new);
@@ -71,8 +71,8 @@ fn stream_tar(path: &Path) -> Result<Exit, Failure> {
     });
     result.map(|()| Exit::Ok).map_err(|error| {
         Failure::new(Exit::Error, format!("cannot be archived: {error}"))
-            .field(path.display().to_string())
-            .next("discard the output, and check the path and its permissions")
+            .with_field(path.display().to_string())
+            .with_hint("discard the output, and check the path and its permissions")
     })
 }
 
@@ -90,7 +90,7 @@ async fn collect_bundle(cluster: &Cluster, output: &mut Output, to: Option<PathB
             "" => node.address.clone(),
             observed_address => observed_address.to_owned(),
         }));
-        bundle.add("cluster.json", &pretty(&to_json("GetStatusResponse", status)))?;
+        bundle.add("cluster.json", &pretty_json(&to_json("GetStatusResponse", status)))?;
     }
     let requests = addresses.into_iter().map(async |address| {
         let response = call(&channel(&address), &v1::GetDiagnosticsRequest {}, DIAGNOSTICS_TIMEOUT).await;
@@ -115,7 +115,9 @@ async fn collect_bundle(cluster: &Cluster, output: &mut Output, to: Option<PathB
     if nodes.is_empty() {
         let reason = unreachable.values().next().cloned().unwrap_or_default();
         let failure = Failure::new(Exit::Unreachable, format!("no node returned diagnostics: {reason}"));
-        return Err(failure.next("specify the nodes with --endpoint; the operator or administrator role is required"));
+        return Err(
+            failure.with_hint("specify the nodes with --endpoint; the operator or administrator role is required")
+        );
     }
     let unreachable: BTreeMap<_, _> = match &status {
         // Failed addresses do not matter if every member responded at some address.
@@ -123,9 +125,9 @@ async fn collect_bundle(cluster: &Cluster, output: &mut Output, to: Option<PathB
         _ => unreachable,
     };
     let metadata = json!({ "made": time::format_date_time(now), "program": env!("CARGO_PKG_VERSION"), "nodes": nodes, "silent": unreachable });
-    bundle.add("about.json", &pretty(&metadata))?;
+    bundle.add("about.json", &pretty_json(&metadata))?;
     write_new_file(&to, &bundle.finish()?)?;
-    output.document(
+    output.print_document(
         || json!({ "file": to.display().to_string(), "nodes": nodes, "silent": unreachable }),
         |_| {
             format!(
@@ -136,7 +138,7 @@ async fn collect_bundle(cluster: &Cluster, output: &mut Output, to: Option<PathB
         },
     )?;
     for (address, reason) in &unreachable {
-        remark(format!("no diagnostics from {address}: {reason}"));
+        print_stderr(format!("no diagnostics from {address}: {reason}"));
     }
     Ok(if unreachable.is_empty() {
         Exit::Ok
@@ -152,14 +154,14 @@ fn describe_node_count(nodes: usize) -> String {
     }
 }
 
-fn pretty(json: &serde_json::Value) -> String {
+fn pretty_json(json: &serde_json::Value) -> String {
     format!("{json:#}\n")
 }
 
 fn write_new_file(path: &Path, bytes: &[u8]) -> Result<(), Failure> {
     let file = OpenOptions::new().write(true).create_new(true).open(path);
     file.and_then(|mut file| file.write_all(bytes)).map_err(|error| {
-        Failure::new(Exit::Error, format!("cannot write the file: {error}")).field(path.display().to_string())
+        Failure::new(Exit::Error, format!("cannot write the file: {error}")).with_field(path.display().to_string())
     })
 }
 
@@ -189,7 +191,7 @@ impl Bundle {
 
     fn add_node(&mut self, node: u64, response: &v1::GetDiagnosticsResponse) -> Result<(), Failure> {
         let status = response.status.clone().unwrap_or_default();
-        let status = pretty(&to_json("GetNodeStatusResponse", &status));
+        let status = pretty_json(&to_json("GetNodeStatusResponse", &status));
         self.add(&format!("node-{node}/status.json"), &status)?;
         self.add(&format!("node-{node}/configuration.toml"), &response.configuration)?;
         self.add(&format!("node-{node}/figures.txt"), &response.figures)?;

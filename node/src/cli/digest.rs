@@ -25,7 +25,7 @@ impl DigestPrefix {
         Self::new(text).ok_or_else(|| {
             let message =
                 format!("{text:?} is not a digest: {MIN_PREFIX_DIGITS} to {FULL_DIGEST_DIGITS} hexadecimal digits");
-            Failure::usage("DIGEST", message).next(format!("list digests: {list_command}"))
+            Failure::usage("DIGEST", message).with_hint(format!("list digests: {list_command}"))
         })
     }
 
@@ -48,12 +48,12 @@ impl DigestPrefix {
             (Some(digest), None) => Ok(digest),
             (None, _) => Err(
                 Failure::new(Exit::NotFound, "no file and no digest in the cluster matches")
-                    .field(self.as_str())
-                    .next(format!("list digests: {list_command}")),
+                    .with_field(self.as_str())
+                    .with_hint(format!("list digests: {list_command}")),
             ),
             (Some(_), Some(_)) => {
                 let message = format!("several digests begin with {}", self.0);
-                Err(Failure::usage("DIGEST", message).next("give more digits"))
+                Err(Failure::usage("DIGEST", message).with_hint("give more digits"))
             }
         }
     }

@@ -9,7 +9,7 @@ use portcullis_proto::v1;
 use serde_json::json;
 
 use super::GlobalOptions;
-use super::request::{RequestOptions, context, encode, report};
+use super::request::{RequestOptions, build_context, print_receipt, to_proto_context};
 use crate::failure::{Exit, Failure};
 use crate::output::Output;
 
@@ -63,14 +63,14 @@ pub(super) async fn run(global: &GlobalOptions, output: &mut Output, command: &E
             Box::pin(gateway::follow(global, output, &partners, cluster_id)).await
         }
         EdiCommand::Retire { terminal, options } => {
-            let context = context(&options, None)?;
+            let context = build_context(&options, None)?;
             let request = v1::RetireGatewayRequest {
-                context: encode(&context),
+                context: to_proto_context(&context),
                 terminal: terminal.clone(),
             };
             let applied = global.cluster()?.call(&request).await?.applied;
             let message = format!("Holds that do not reach {terminal} by EDIFACT no longer raise an alarm");
-            report(output, applied, &context, json!({ "terminal": terminal }), &message)
+            print_receipt(output, applied, &context, json!({ "terminal": terminal }), &message)
         }
     }
 }

@@ -22,7 +22,7 @@ use super::log::get_head;
 use crate::client::{Cluster, is_stream_retryable};
 use crate::failure::{CallKind, Exit, Failure, StatusDetails, sanitize_text};
 use crate::layout::Layout;
-use crate::output::{Output, remark};
+use crate::output::{Output, print_stderr};
 use crate::time;
 
 /// `portcullis events`.
@@ -94,17 +94,17 @@ pub(super) async fn tail(cluster: &Cluster, output: &mut Output, args: TailArgs)
     };
     let follow = args.follow && !args.no_follow;
     // Read the log size once, so that "now" and "the end" do not depend on which node serves the stream.
-    let head = get_head(cluster).await?.size;
-    let mut cursor = Cursor::new(args.from.as_deref(), if follow { head } else { 0 }, request);
-    if let Some(entry) = cursor.request.from_entry.filter(|entry| *entry > head) {
+    let log_size = get_head(cluster).await?.size;
+    let mut cursor = Cursor::new(args.from.as_deref(), if follow { log_size } else { 0 }, request);
+    if let Some(entry) = cursor.request.from_entry.filter(|entry| *entry > log_size) {
         return Err(Failure::new(
             Exit::NotFound,
-            format!("entry {entry} does not exist: the log has {head} entries"),
+            format!("entry {entry} does not exist: the log has {log_size} entries"),
         )
-        .field("--from")
-        .next("omit --from to follow new events"));
+        .with_field("--from")
+        .with_hint("omit --from to follow new events"));
     }
-    let until = (!follow).then_some(head);
+    let until = (!follow).then_some(log_size);
     tokio::select! {
         result = follow_log(cluster, output, &mut cursor, until, args.max) => {
             result.map_err(|failure| cursor.add_resume_hint(failure))
@@ -122,7 +122,7 @@ struct Cursor {
     /// The first entry not yet seen. Earlier entries were already printed or were not requested.
     next_entry: u64,
     /// Number of log entries that the server has scanned, according to events and bookmarks.
-    scanned: u64,
+    scanned_entries: u64,
     /// Whether the server has sent a resume token.
     received_token: bool,
 }
@@ -140,7 +140,7 @@ impl Cursor {
         Self {
             request,
             next_entry,
-            scanned: next_entry,
+            scanned_entries: next_entry,
             received_token: false,
         }
     }
@@ -157,11 +157,11 @@ impl Cursor {
             // Delivery is at least once, so skip duplicates.
             Some(Item::Event(event)) if event.entry >= self.next_entry => {
                 self.next_entry = event.entry + 1;
-                self.scanned = self.scanned.max(self.next_entry);
+                self.scanned_entries = self.scanned_entries.max(self.next_entry);
                 Some(event)
             }
             Some(Item::Bookmark(bookmark)) => {
-                self.scanned = self.scanned.max(bookmark.log_size);
+                self.scanned_entries = self.scanned_entries.max(bookmark.log_size);
                 None
             }
             Some(Item::Event(_)) | None => None,
@@ -174,7 +174,7 @@ impl Cursor {
             ("", None) => self.next_entry.to_string(),
             (token, _) => token.to_owned(),
         };
-        remark(format!("To continue from here: --from {from}"));
+        print_stderr(format!("To continue from here: --from {from}"));
     }
 
     /// Adds the resume token to `failure`, so that the user can continue from the same position.
@@ -182,7 +182,7 @@ impl Cursor {
         if !self.received_token || failure.what.is_empty() {
             return failure;
         }
-        failure.next(format!("continue later with --from {}", self.request.resume_token))
+        failure.with_hint(format!("continue later with --from {}", self.request.resume_token))
     }
 }
 
@@ -194,15 +194,15 @@ async fn follow_log(
     until: Option<u64>,
     max: Option<u64>,
 ) -> Result<Exit, Failure> {
-    let mut shown = 0;
+    let mut printed_count = 0;
     let mut last_day = String::new();
-    let mut node = 0;
+    let mut node_index = 0;
     let mut last_activity = Instant::now();
     loop {
-        let stream_error = match open_stream(cluster, node, &cursor.request).await {
+        let stream_error = match open_stream(cluster, node_index, &cursor.request).await {
             Err(status) => status,
             Ok((mut stream, address)) => loop {
-                if until.is_some_and(|until| cursor.scanned >= until) {
+                if until.is_some_and(|until| cursor.scanned_entries >= until) {
                     return Ok(Exit::Ok);
                 }
                 let response = match timeout(IDLE_TIMEOUT, stream.message()).await {
@@ -222,40 +222,48 @@ async fn follow_log(
                     return Ok(Exit::Ok);
                 }
                 print_event(output, &event, &cursor.request.resume_token, &mut last_day)?;
-                shown += 1;
-                if max.is_some_and(|max| shown >= max) {
+                printed_count += 1;
+                if max.is_some_and(|max| printed_count >= max) {
                     return Ok(Exit::Ok);
                 }
             },
         };
-        let is_lagging = StatusDetails::of(&stream_error, CallKind::Read).reason.as_deref() == Some(ENTRY_BEYOND_HEAD);
+        let is_lagging = StatusDetails::from_status(&stream_error, CallKind::Read)
+            .reason
+            .as_deref()
+            == Some(ENTRY_BEYOND_HEAD);
         // A lagging replica will catch up. Try another node in the meantime.
         if !(is_lagging || is_stream_retryable(&stream_error)) || last_activity.elapsed() > RECONNECT_TIMEOUT {
-            return Err(Failure::of_status(&stream_error, CallKind::Read));
+            return Err(Failure::from_status(&stream_error, CallKind::Read));
         }
         // Warn only once per round of all nodes, so that a rolling restart does not flood the output.
-        if node % cluster.size() == cluster.size() - 1 {
+        if node_index % cluster.endpoint_count() == cluster.endpoint_count() - 1 {
             let cause =
                 std::error::Error::source(&stream_error).map_or_else(|| stream_error.message().to_owned(), error_chain);
-            remark(format!(
+            print_stderr(format!(
                 "The event stream is unavailable on all nodes ({}). Retrying ...",
                 sanitize_text(&cause)
             ));
         }
-        node += 1;
+        node_index += 1;
         sleep(RETRY_DELAY).await;
     }
 }
 
 async fn open_stream(
     cluster: &Cluster,
-    node: usize,
+    node_index: usize,
     request: &v1::WatchRequest,
 ) -> Result<(Streaming<v1::WatchResponse>, String), Status> {
-    let (channel, address) = cluster.connect(node).await?;
+    let (channel, address) = cluster.connect(node_index).await?;
     // A gRPC deadline would end the whole stream, so use a local timeout that covers only opening it.
     let mut client = InspectionServiceClient::new(channel);
-    match timeout(cluster.timeout(), client.watch(identity::request(request.clone()))).await {
+    match timeout(
+        cluster.timeout(),
+        client.watch(identity::authenticated_request(request.clone())),
+    )
+    .await
+    {
         Ok(response) => Ok((response?.into_inner(), address)),
         Err(_) => Err(Status::deadline_exceeded(format!(
             "{address} did not open the stream in time"
@@ -265,7 +273,7 @@ async fn open_stream(
 
 /// Prints an event. Text output starts with a date heading if the event's date differs from `last_day`.
 fn print_event(output: &mut Output, event: &v1::Event, token: &str, last_day: &mut String) -> Result<(), Failure> {
-    output.element(
+    output.print_stream_item(
         || {
             let mut json = to_json("Event", event);
             json["resume_token"] = json!(token);
@@ -273,7 +281,7 @@ fn print_event(output: &mut Output, event: &v1::Event, token: &str, last_day: &m
         },
         |layout| {
             let line = format_event(event, layout);
-            let event_day = time::day(event.at_ms);
+            let event_day = time::format_date(event.at_ms);
             if *last_day == event_day {
                 return line;
             }
@@ -296,7 +304,7 @@ fn format_event(event: &v1::Event, layout: Layout) -> String {
         event.kind,
         details.join("  ")
     );
-    layout.line(sanitize_text(&text).trim_end())
+    layout.truncate_line(sanitize_text(&text).trim_end())
 }
 
 #[cfg(test)]
@@ -372,7 +380,10 @@ mod tests {
             item: Some(Item::Bookmark(bookmark)),
         };
         assert!(entries(&mut cursor, [response]).is_empty());
-        assert_eq!((cursor.scanned, cursor.request.resume_token.as_str()), (50, "m"));
+        assert_eq!(
+            (cursor.scanned_entries, cursor.request.resume_token.as_str()),
+            (50, "m")
+        );
     }
 
     #[test]

@@ -14,11 +14,11 @@ use portcullis_proto::v1;
 use portcullis_proto::v1::get_inspection_request::Target;
 use serde_json::json;
 
-use super::request::{RequestOptions, context, encode, report, report_with};
+use super::request::{RequestOptions, build_context, print_receipt, print_receipt_with_details, to_proto_context};
 use super::{air, inspection};
 use crate::client::Cluster;
 use crate::failure::{Exit, Failure};
-use crate::output::{Output, remark};
+use crate::output::{Output, print_stderr};
 
 /// The subcommands of `portcullis inspection` about examinations.
 #[derive(Debug, Clone, Subcommand)]
@@ -133,14 +133,14 @@ pub(super) async fn run(cluster: &Cluster, output: &mut Output, command: Examina
             reason,
             options,
         } => {
-            let context = context(&options, None)?;
+            let context = build_context(&options, None)?;
             let inspection = target.resolve(cluster).await?;
             let (channel, channel_name) = match scan {
                 true => (v1::Channel::Scan, "scan"),
                 false => (v1::Channel::Examination, "examination"),
             };
             let request = v1::ReferInspectionRequest {
-                context: encode(&context),
+                context: to_proto_context(&context),
                 inspection,
                 channel: channel.into(),
                 reason,
@@ -149,8 +149,8 @@ pub(super) async fn run(cluster: &Cluster, output: &mut Output, command: Examina
             let extra_fields = json!({ "inspection": inspection, "channel": channel_name });
             let message = format!("insp-{inspection} cannot be released before its {channel_name}");
             let case = fetch_inspection_or_default(cluster, inspection).await;
-            report_with(output, applied, &context, extra_fields, &message, |layout| {
-                air::section(&case, layout)
+            print_receipt_with_details(output, applied, &context, extra_fields, &message, |layout| {
+                air::render_section(&case, layout)
             })
         }
         ExaminationCommand::Examine(args) => record::run(cluster, output, &args).await,
@@ -166,10 +166,10 @@ pub(super) async fn run(cluster: &Cluster, output: &mut Output, command: Examina
             reason,
             options,
         } => {
-            let context = context(&options, None)?;
+            let context = build_context(&options, None)?;
             let inspection = target.resolve(cluster).await?;
             let request = v1::ReverseSeizureRequest {
-                context: encode(&context),
+                context: to_proto_context(&context),
                 inspection,
                 reason,
             };
@@ -179,7 +179,7 @@ pub(super) async fn run(cluster: &Cluster, output: &mut Output, command: Examina
                 false => format!("The seizure of insp-{inspection} is reversed; if still in the port, it is held"),
             };
             let extra_fields = json!({ "inspection": inspection, "awaits_officer": response.awaits_officer });
-            report(output, response.applied, &context, extra_fields, &message)
+            print_receipt(output, response.applied, &context, extra_fields, &message)
         }
     }
 }
@@ -193,7 +193,7 @@ async fn fetch_inspection_or_default(cluster: &Cluster, inspection: u64) -> v1::
         view: v1::InspectionView::Full.into(),
     };
     let found = cluster.call(&request).await.ok().and_then(|found| found.inspection);
-    found.unwrap_or_else(|| { remark(format!("The gas warnings could not be read; run `portcullis inspection show {inspection}` before opening the doors."));
+    found.unwrap_or_else(|| { print_stderr(format!("The gas warnings could not be read; run `portcullis inspection show {inspection}` before opening the doors."));
 v1::Inspection::default() })
 }
 

@@ -4,7 +4,7 @@ use std::process::ExitCode;
 use std::time::Duration;
 
 use clap::Args;
-use portcullis_client::nodes::Nodes;
+use portcullis_client::nodes::FailoverClient;
 use portcullis_proto::v1 as pb;
 use serde_json::json;
 
@@ -39,21 +39,21 @@ pub struct ExerciseArgs {
 /// Runs the exercise. The outcomes are printed even if it ends with an error.
 pub(crate) async fn run(global: &GlobalOptions, args: ExerciseArgs) -> anyhow::Result<ExitCode> {
     let shutdown = portcullis_client::signal::shutdown_signal();
-    let nodes = Nodes::new(global.endpoints.iter().map(String::as_str), global.timeout)?;
+    let nodes = FailoverClient::new(global.endpoints.iter().map(String::as_str), global.timeout)?;
     let options = Options {
         containers: args.containers,
         interval: args.every,
         unmarked: args.unmarked,
         source: args.source,
-        threats: args.threats,
+        threat_percent: args.threats,
         seed: args.seed.unwrap_or_else(rand::random),
     };
     let (outcomes, result) = exercise::run(nodes, &options, shutdown).await?;
-    print(global, &outcomes)?;
+    print_outcomes(global, &outcomes)?;
     result.map(|()| ExitCode::SUCCESS)
 }
 
-fn decisions(outcome: &Outcome) -> String {
+fn format_decisions(outcome: &Outcome) -> String {
     let parts = outcome
         .rulings
         .iter()
@@ -80,21 +80,21 @@ fn tier_name(tier: pb::Tier) -> &'static str {
 }
 
 /// Prints the outcome of each container that was announced.
-fn print(global: &GlobalOptions, outcomes: &[Outcome]) -> anyhow::Result<()> {
+fn print_outcomes(global: &GlobalOptions, outcomes: &[Outcome]) -> anyhow::Result<()> {
     let announced = || outcomes.iter().filter(|outcome| outcome.case.is_some());
-    let count = |right: bool| announced().filter(|item| item.is_correct() == Some(right)).count();
-    let (right, wrong) = (count(true), count(false));
+    let count = |correct: bool| announced().filter(|item| item.is_correct() == Some(correct)).count();
+    let (correct, incorrect) = (count(true), count(false));
     print_document(
         global,
         || {
             let rows = announced().map(|item| {
                 json!({
-                    "container": item.container, "inspection": item.case, "threat": item.threat, "truth": item.truth, "proposed": tier_name(item.proposed),
+                    "container": item.container, "inspection": item.case, "threat": item.has_threat, "truth": item.true_contents, "proposed": tier_name(item.recommendation),
                     "decided": item.rulings.iter().map(|(by, ruling)| json!({ "by": by, "ruling": ruling_name(*ruling) })).collect::<Vec<_>>(),
                     "right": item.is_correct(),
                 })
             });
-            json!({ "containers": rows.collect::<Vec<_>>(), "right": right, "wrong": wrong })
+            json!({ "containers": rows.collect::<Vec<_>>(), "right": correct, "wrong": incorrect })
         },
         |layout| {
             let rows = announced().map(|item| {
@@ -105,9 +105,9 @@ fn print(global: &GlobalOptions, outcomes: &[Outcome]) -> anyhow::Result<()> {
                 };
                 vec![
                     item.container.clone(),
-                    item.truth.clone(),
-                    tier_name(item.proposed).to_owned(),
-                    decisions(item),
+                    item.true_contents.clone(),
+                    tier_name(item.recommendation).to_owned(),
+                    format_decisions(item),
                     result.to_owned(),
                 ]
             });
@@ -115,7 +115,7 @@ fn print(global: &GlobalOptions, outcomes: &[Outcome]) -> anyhow::Result<()> {
             let table = layout.table(&columns, rows.collect());
             format!(
                 "{table}\n{}",
-                layout.paragraph(&format!("{right} correct, {wrong} incorrect."))
+                layout.paragraph(&format!("{correct} correct, {incorrect} incorrect."))
             )
         },
     )

@@ -17,7 +17,7 @@ use super::backup::store_url;
 use crate::client::Cluster;
 use crate::duration::parse_duration;
 use crate::failure::{Exit, Failure};
-use crate::output::{Output, remark};
+use crate::output::{Output, print_stderr};
 
 /// Delay before retrying a read from a replica that lags behind the log head.
 const LAG_RETRY_DELAY: Duration = Duration::from_millis(100);
@@ -53,7 +53,7 @@ pub(super) async fn run(cluster: &Cluster, output: &mut Output, args: ExportArgs
     tokio::select! {
         result = Box::pin(export(cluster, &lake, output, &args)) => result,
         () = stop => {
-            remark("Stopped. The next export continues from here.");
+            print_stderr("Stopped. The next export continues from here.");
             Ok(if args.follow { Exit::Ok } else { Exit::Interrupted })
         }
     }
@@ -87,14 +87,14 @@ async fn export(cluster: &Cluster, lake: &Lake, output: &mut Output, args: &Expo
     loop {
         let progress = |summary: &Summary| {
             if summary.entries < summary.head {
-                remark(format!("Exported {} of {} entries ...", summary.entries, summary.head));
+                print_stderr(format!("Exported {} of {} entries ...", summary.entries, summary.head));
             }
         };
         match portcullis_lake::export(&RemoteLog(cluster), lake, &options, progress).await {
             Ok(summary) if is_first || summary.entries > summary.from => print_summary(output, args, &summary)?,
             Ok(_) => {}
-            Err(error) if is_first || !is_transient(&error) => return Err(failure(error, &args.to)),
-            Err(error) => remark(format!("{}. Retrying ...", failure(error, &args.to).what)),
+            Err(error) if is_first || !is_transient(&error) => return Err(export_failure(error, &args.to)),
+            Err(error) => print_stderr(format!("{}. Retrying ...", export_failure(error, &args.to).what)),
         }
         if !args.follow {
             return Ok(Exit::Ok);
@@ -111,12 +111,12 @@ fn is_transient(error: &ExportError<Failure>) -> bool {
     }
 }
 
-fn failure(error: ExportError<Failure>, location: &Path) -> Failure {
+fn export_failure(error: ExportError<Failure>, location: &Path) -> Failure {
     let error = match error {
         ExportError::Log(failure) => return failure,
         ExportError::Lake(error) => error,
     };
-    let (exit, next) = match error {
+    let (exit, hint) = match error {
         LakeError::Store { .. } => (
             Exit::Error,
             "check the store and its permissions, then run the export again",
@@ -129,17 +129,17 @@ fn failure(error: ExportError<Failure>, location: &Path) -> Failure {
         ),
         LakeError::Entry { .. } => (Exit::Error, "run the export again, or through another node"),
     };
-    Failure::new(exit, format!("{}: {error}", location.display())).next(next)
+    Failure::new(exit, format!("{}: {error}", location.display())).with_hint(hint)
 }
 
 fn print_summary(output: &mut Output, args: &ExportArgs, summary: &Summary) -> Result<(), Failure> {
     if let Some(cluster) = &summary.superseded {
-        remark(format!("The port's earlier files are now in _superseded/{cluster}."));
+        print_stderr(format!("The port's earlier files are now in _superseded/{cluster}."));
     }
-    let (to, new) = (args.to.display(), summary.entries - summary.from);
+    let (to, new_entries) = (args.to.display(), summary.entries - summary.from);
     let json = || {
         json!({
-            "to": to.to_string(), "port": summary.port, "entries": summary.entries, "new_entries": new,
+            "to": to.to_string(), "port": summary.port, "entries": summary.entries, "new_entries": new_entries,
             "files_written": summary.files, "superseded": summary.superseded,
         })
     };
@@ -147,11 +147,11 @@ fn print_summary(output: &mut Output, args: &ExportArgs, summary: &Summary) -> R
         let Summary {
             entries, files, port, ..
         } = summary;
-        format!("{to} has {entries} log entries of port {port}: {new} new, {files} files written.")
+        format!("{to} has {entries} log entries of port {port}: {new_entries} new, {files} files written.")
     };
     match args.follow {
-        true => output.element(json, text),
-        false => output.document(json, text),
+        true => output.print_stream_item(json, text),
+        false => output.print_document(json, text),
     }
 }
 

@@ -150,8 +150,8 @@ fn long_help(root: &clap::Command) -> String {
     let mut lines = vec!["Commands:".to_owned()];
     for (title, entries) in GROUPS {
         lines.push(format!(" {title}"));
-        let facts: Vec<_> = entries.iter().map(|(name, _)| (*name, about(name))).collect();
-        lines.extend(layout.facts(&facts).lines().map(|line| format!("  {line}")));
+        let rows: Vec<_> = entries.iter().map(|(name, _)| (*name, about(name))).collect();
+        lines.extend(layout.key_values(&rows).lines().map(|line| format!("  {line}")));
         lines.push(String::new());
     }
     let options = GlobalOptions::augment_args(clap::Command::new("portcullis"))

@@ -6,15 +6,18 @@ use portcullis_proto::v1;
 use portcullis_proto::v1::get_inspection_request::Target;
 use serde_json::{Value, json};
 
-use super::inspection::{get, parse_equipment_id};
+use super::inspection::{fetch_inspection, parse_equipment_id};
 use super::json::to_json;
-use super::request::{RequestOptions, context, encode, may_call, report, report_with, require_visits};
+use super::request::{
+    RequestOptions, build_context, may_call, print_receipt, print_receipt_with_details, require_visit_support,
+    to_proto_context,
+};
 use super::rule::with_option_name;
 use super::{bill, words};
 use crate::client::Cluster;
 use crate::failure::{Exit, Failure, sanitize_text};
 use crate::layout::{Column, Layout, or_dash};
-use crate::output::{Output, remark};
+use crate::output::{Output, print_stderr};
 
 const USE_BILL_HINT: &str = "for a bill of lading, use --bill NUMBER";
 
@@ -99,12 +102,12 @@ impl HoldKey {
         let (container, bill) = match &scope.bill {
             Some(number) => (None, bill::parse_number("--bill", number)?.to_string()),
             None => {
-                let container = parse_equipment_id(container).map_err(|failure| failure.next(USE_BILL_HINT))?;
+                let container = parse_equipment_id(container).map_err(|failure| failure.with_hint(USE_BILL_HINT))?;
                 (Some(container), String::new())
             }
         };
         if container.is_none() || scope.agency != Agency::Customs {
-            require_visits(cluster, "--bill and --agency").await?;
+            require_visit_support(cluster, "--bill and --agency").await?;
         }
         let agency = scope.agency;
         Ok(Self {
@@ -170,7 +173,7 @@ async fn place(
     reason: String,
     options: &RequestOptions,
 ) -> Result<Exit, Failure> {
-    let context = context(options, None)?;
+    let context = build_context(options, None)?;
     let nonstandard_id = key.container.as_ref().filter(|item| !item.findings().is_empty());
     let can_read_bills =
         (nonstandard_id.is_some() || key.container.is_none()) && may_call(cluster, "VisitService/GetBill").await?;
@@ -178,7 +181,7 @@ async fn place(
         reject_bill_number(cluster, nonstandard_id).await?;
     }
     let request = v1::PlaceHoldRequest {
-        context: encode(&context),
+        context: to_proto_context(&context),
         equipment_id: key.equipment_id(),
         reason,
         agency: key.agency as i32,
@@ -201,7 +204,7 @@ async fn place(
         (_, None) => {
             // Warn, because a hold on a mistyped number would never match a container.
             if nonstandard_id.is_some() {
-                remark(format!(
+                print_stderr(format!(
                     "warning: {target} is not a valid ISO 6346 number; check it for a typing error, or, {USE_BILL_HINT}"
                 ));
             }
@@ -222,33 +225,33 @@ async fn place(
             .map(|response| bill::render_containers(&response, layout))
             .unwrap_or_default()
     };
-    report_with(output, placed.applied, &context, extra_fields, &message, details)
+    print_receipt_with_details(output, placed.applied, &context, extra_fields, &message, details)
 }
 
 /// Fails if `id` is a known bill number and not a known container, because a container hold on it would have no effect.
 async fn reject_bill_number(cluster: &Cluster, id: &EquipmentId) -> Result<(), Failure> {
-    let container = get(cluster, Target::EquipmentId(id.to_string()), v1::InspectionView::Basic).await;
+    let container = fetch_inspection(cluster, Target::EquipmentId(id.to_string()), v1::InspectionView::Basic).await;
     let unknown = container.is_err_and(|failure| failure.exit == Exit::NotFound);
     if unknown
-        && bill::get(cluster, id.as_str())
+        && bill::fetch_bill(cluster, id.as_str())
             .await
             .is_ok_and(|found| bill::has_containers(&found))
     {
         let failure = Failure::usage("CONTAINER", format!("{id} is a bill of lading, not a container"));
-        return Err(failure.next(format!("portcullis hold place --bill {id} --reason TEXT")));
+        return Err(failure.with_hint(format!("portcullis hold place --bill {id} --reason TEXT")));
     }
     Ok(())
 }
 
 /// Fetches the containers on a bill. The hold is already placed, so a failure only prints a warning.
 async fn fetch_bill_or_warn(cluster: &Cluster, number: &str) -> Option<v1::GetBillResponse> {
-    let response = bill::get(cluster, number).await;
+    let response = bill::fetch_bill(cluster, number).await;
     match &response {
         Ok(response) if bill::has_containers(response) => {}
-        Ok(_) => remark(format!(
+        Ok(_) => print_stderr(format!(
             "warning: no container is on bill {number} yet; check it for a typing error"
         )),
-        Err(failure) => remark(format!(
+        Err(failure) => print_stderr(format!(
             "warning: its containers cannot be listed: {}",
             sanitize_text(&failure.what)
         )),
@@ -263,9 +266,9 @@ async fn lift(
     reason: String,
     options: &RequestOptions,
 ) -> Result<Exit, Failure> {
-    let context = context(options, None)?;
+    let context = build_context(options, None)?;
     let request = v1::LiftHoldRequest {
-        context: encode(&context),
+        context: to_proto_context(&context),
         equipment_id: key.equipment_id(),
         reason,
         agency: key.agency as i32,
@@ -290,7 +293,7 @@ async fn lift(
     };
     let mut extra_fields = key.json();
     extra_fields["awaits_officer"] = json!(lifted.awaits_officer);
-    report(output, lifted.applied, &context, extra_fields, &message)
+    print_receipt(output, lifted.applied, &context, extra_fields, &message)
 }
 
 async fn list(cluster: &Cluster, output: &mut Output) -> Result<Exit, Failure> {
@@ -313,14 +316,14 @@ async fn list(cluster: &Cluster, output: &mut Output) -> Result<Exit, Failure> {
         response.holds.extend(page.holds);
         (response.more, response.next_after) = (page.more, page.next_after);
     }
-    output.document(
+    output.print_document(
         || to_json("ListHoldsResponse", &response),
-        |layout| table(&response.holds, layout),
+        |layout| render_holds(&response.holds, layout),
     )?;
     Ok(Exit::Ok)
 }
 
-pub(super) fn table(holds: &[v1::ContainerHold], layout: Layout) -> String {
+pub(super) fn render_holds(holds: &[v1::ContainerHold], layout: Layout) -> String {
     const COLUMNS: [Column<'_>; 8] = [
         Column::key("ON HOLD"),
         Column::key("AGENCY"),
@@ -329,7 +332,7 @@ pub(super) fn table(holds: &[v1::ContainerHold], layout: Layout) -> String {
         Column::extra("SINCE"),
         Column::main("OFFICER"),
         Column::extra("LIFTING REQUESTED BY"),
-        Column::key("REASON").prose(),
+        Column::key("REASON").wrapping(),
     ];
     if holds.is_empty() && !layout.is_csv() {
         return "No containers are on hold.".to_owned();
@@ -343,7 +346,7 @@ pub(super) fn table(holds: &[v1::ContainerHold], layout: Layout) -> String {
                 None if hold.bill.is_empty() => "not announced".to_owned(),
                 _ => words::stage(hold.stage),
             },
-            layout.time(hold.placed_at_ms),
+            layout.format_time(hold.placed_at_ms),
             hold.placed_by.clone(),
             or_dash(hold.lift_request.as_ref().map(|request| &request.requested_by)),
             hold.reason.clone(),

@@ -12,7 +12,9 @@ use self::report::ReportArgs;
 use super::case_file::image_reviews;
 use super::examination::TargetArg;
 use super::json::to_json;
-use super::request::{RequestOptions, context, encode, principal, report, report_with};
+use super::request::{
+    RequestOptions, build_context, print_receipt, print_receipt_with_details, resolve_principal, to_proto_context,
+};
 use crate::client::Cluster;
 use crate::failure::{Exit, Failure};
 use crate::output::Output;
@@ -73,24 +75,24 @@ pub(super) async fn run(cluster: &Cluster, output: &mut Output, args: ImagesArgs
     match args.command {
         Command::Status => {
             let room = cluster.call(&v1::GetReadingRoomRequest { consistency }).await?;
-            output.document(
+            output.print_document(
                 || to_json("GetReadingRoomResponse", &room),
-                |layout| text::render_room(&room, layout),
+                |layout| text::render_reading_room(&room, layout),
             )?;
             Ok(Exit::Ok)
         }
         Command::Start { options } => {
-            let context = context(&options, None)?;
+            let context = build_context(&options, None)?;
             let request = v1::StartDutyRequest {
-                context: encode(&context),
+                context: to_proto_context(&context),
             };
             let started = cluster.call(&request).await?;
-            report_work(output, started.applied, &context, started.work, "You are on duty")
+            print_receipt_with_images(output, started.applied, &context, started.work, "You are on duty")
         }
         Command::Stop { analyst, options } => {
-            let context = context(&options, None)?;
+            let context = build_context(&options, None)?;
             let request = v1::EndDutyRequest {
-                context: encode(&context),
+                context: to_proto_context(&context),
                 analyst: analyst.unwrap_or_default(),
             };
             let applied = cluster.call(&request).await?.applied;
@@ -99,28 +101,28 @@ pub(super) async fn run(cluster: &Cluster, output: &mut Output, args: ImagesArgs
                 (name, Some(_)) => format!("{name} is off duty"),
                 (name, None) => format!("{name} was not on duty; `portcullis images status` lists the names"),
             };
-            report(output, applied, &context, json!({}), &message)
+            print_receipt(output, applied, &context, json!({}), &message)
         }
         Command::Next { principal: name } => {
-            let principal = principal(name.as_deref())?.to_string();
+            let principal = resolve_principal(name.as_deref())?.to_string();
             let response = cluster
                 .call(&v1::GetImageWorkRequest { principal, consistency })
                 .await?;
-            output.document(
+            output.print_document(
                 || to_json("GetImageWorkResponse", &response),
-                |layout| text::render_work(response.work.as_ref(), layout),
+                |layout| text::render_assigned_images(response.work.as_ref(), layout),
             )?;
             Ok(Exit::Ok)
         }
         Command::Verdict(args) => {
-            let context = context(&args.options, None)?;
+            let context = build_context(&args.options, None)?;
             let request = v1::SubmitImageVerdictRequest {
-                context: encode(&context),
+                context: to_proto_context(&context),
                 review: args.review,
                 report: Some(args.into_report()),
             };
             let submitted = cluster.call(&request).await?;
-            report_work(
+            print_receipt_with_images(
                 output,
                 submitted.applied,
                 &context,
@@ -129,14 +131,14 @@ pub(super) async fn run(cluster: &Cluster, output: &mut Output, args: ImagesArgs
             )
         }
         Command::Arbitrate(args) => {
-            let (context, review) = (context(&args.options, None)?, args.review);
+            let (context, review) = (build_context(&args.options, None)?, args.review);
             let request = v1::ArbitrateImageRequest {
-                context: encode(&context),
+                context: to_proto_context(&context),
                 review,
                 report: Some(args.into_report()),
             };
             let applied = cluster.call(&request).await?.applied;
-            report(
+            print_receipt(
                 output,
                 applied,
                 &context,
@@ -152,7 +154,7 @@ pub(super) async fn run(cluster: &Cluster, output: &mut Output, args: ImagesArgs
                     consistency,
                 })
                 .await?;
-            output.document(
+            output.print_document(
                 || to_json("GetImageReviewsResponse", &response),
                 |layout| match response.reviews.is_empty() {
                     true => format!("No image of insp-{inspection} was sent to an analyst."),
@@ -164,7 +166,7 @@ pub(super) async fn run(cluster: &Cluster, output: &mut Output, args: ImagesArgs
     }
 }
 
-fn report_work(
+fn print_receipt_with_images(
     output: &mut Output,
     applied: Option<v1::Applied>,
     context: &Context,
@@ -172,7 +174,7 @@ fn report_work(
     message: &str,
 ) -> Result<Exit, Failure> {
     let extra_fields = json!({ "work": work.as_ref().map(|work| to_json("ImageWork", work)) });
-    report_with(output, applied, context, extra_fields, message, |layout| {
-        text::render_work(work.as_ref(), layout)
+    print_receipt_with_details(output, applied, context, extra_fields, message, |layout| {
+        text::render_assigned_images(work.as_ref(), layout)
     })
 }

@@ -8,12 +8,12 @@ use serde_json::json;
 
 use super::case_file;
 use super::json::to_json;
-use super::request::{RequestOptions, context, encode, may_call, report, require_visits};
+use super::request::{RequestOptions, build_context, may_call, print_receipt, require_visit_support, to_proto_context};
 use super::words;
 use crate::client::Cluster;
 use crate::failure::{Exit, Failure, sanitize_text};
 use crate::layout::{Column, Layout, or_dash};
-use crate::output::{Output, remark};
+use crate::output::{Output, print_stderr};
 
 const PAGE_SIZE: usize = 500;
 
@@ -57,7 +57,7 @@ pub(super) async fn ls(cluster: &Cluster, output: &mut Output, filter: ListFilte
     }
     inspections.truncate(limit);
     let has_more = !page_token.is_empty();
-    output.document(
+    output.print_document(
         || {
             let list = v1::ListInspectionsResponse {
                 inspections: inspections.clone(),
@@ -71,10 +71,10 @@ pub(super) async fn ls(cluster: &Cluster, output: &mut Output, filter: ListFilte
             }
             json
         },
-        |layout| list_text(&inspections, layout),
+        |layout| render_list(&inspections, layout),
     )?;
     if has_more {
-        remark(format!(
+        print_stderr(format!(
             "Showing the first {} inspections; --limit 0 shows all.",
             inspections.len()
         ));
@@ -92,13 +92,13 @@ const COLUMNS: [Column<'_>; 11] = [
     Column::main("RECOMMENDATION"),
     Column::main("LANE"),
     Column::main("ANNOUNCED"),
-    Column::extra("FINDINGS").number(),
+    Column::extra("FINDINGS").numeric(),
     Column::extra("TERMINAL"),
-    Column::extra("PRIORITY").number(),
+    Column::extra("PRIORITY").numeric(),
     Column::extra("DUE"),
 ];
 
-fn list_text(inspections: &[v1::Inspection], layout: Layout) -> String {
+fn render_list(inspections: &[v1::Inspection], layout: Layout) -> String {
     if inspections.is_empty() && !layout.is_csv() {
         return "No inspections found.".to_owned();
     }
@@ -110,11 +110,11 @@ fn list_text(inspections: &[v1::Inspection], layout: Layout) -> String {
             words::channel(inspection.channel),
             or_dash(words::proposed_tier(inspection)),
             or_dash(inspection.lane.map(|lane| format!("lane-{lane}"))),
-            layout.time(inspection.announced_at_ms),
+            layout.format_time(inspection.announced_at_ms),
             inspection.findings.len().to_string(),
             inspection.terminal.clone(),
             inspection.priority.to_string(),
-            or_dash(inspection.due_at_ms.map(|due| layout.time(due))),
+            or_dash(inspection.due_at_ms.map(|due| layout.format_time(due))),
         ]
     });
     let (mut columns, mut rows) = (COLUMNS.to_vec(), rows.collect::<Vec<_>>());
@@ -135,9 +135,9 @@ fn list_text(inspections: &[v1::Inspection], layout: Layout) -> String {
 }
 
 pub(super) async fn show(cluster: &Cluster, output: &mut Output, target: Target, full: bool) -> Result<Exit, Failure> {
-    let mut response = get(cluster, target, v1::InspectionView::Full).await?;
+    let mut response = fetch_inspection(cluster, target, v1::InspectionView::Full).await?;
     let parties = fetch_parties(cluster, &response).await.unwrap_or_else(|failure| {
-        remark(format!("The parties cannot be shown: {}", sanitize_text(&failure.what)));
+        print_stderr(format!("The parties cannot be shown: {}", sanitize_text(&failure.what)));
         Vec::new()
     });
     if !output.is_json() {
@@ -146,9 +146,9 @@ pub(super) async fn show(cluster: &Cluster, output: &mut Output, target: Target,
     let score_errors = response
         .inspection
         .as_ref()
-        .map(case_file::check_sums)
+        .map(case_file::score_inconsistencies)
         .unwrap_or_default();
-    output.document(
+    output.print_document(
         || {
             let mut json = to_json("GetInspectionResponse", &response);
             json["sums_add_up"] = json!(score_errors.is_empty());
@@ -166,8 +166,8 @@ pub(super) async fn show(cluster: &Cluster, output: &mut Output, target: Target,
         return Ok(Exit::Ok);
     }
     Err(Failure::new(Exit::VerificationFailed, score_errors.join("; "))
-        .field("explanation")
-        .next("compare with another node: --endpoint HOST:PORT"))
+        .with_field("explanation")
+        .with_hint("compare with another node: --endpoint HOST:PORT"))
 }
 
 /// Updates `closed_by` in the release gate where the release requires a second officer, to match the web console.
@@ -184,8 +184,8 @@ async fn mark_second_officer_required(cluster: &Cluster, response: &mut v1::GetI
         }
         let policy = policy.unwrap_or_default();
         for index in 0..case.release_gate.len() {
-            let closer = portcullis_console::closed_by(case, &policy, &case.release_gate[index]).to_owned();
-            case.release_gate[index].closed_by = closer;
+            let resolvable_by = portcullis_console::resolvable_by(case, &policy, &case.release_gate[index]).to_owned();
+            case.release_gate[index].closed_by = resolvable_by;
         }
     }
 }
@@ -214,7 +214,7 @@ async fn fetch_parties(
 }
 
 /// Fetches an inspection from any reachable node, with local consistency.
-pub(super) async fn get(
+pub(super) async fn fetch_inspection(
     cluster: &Cluster,
     target: Target,
     view: v1::InspectionView,
@@ -239,8 +239,8 @@ pub(super) fn parse_target(text: &str, as_container: bool) -> Result<Target, Fai
 pub(super) fn parse_equipment_id(text: &str) -> Result<EquipmentId, Failure> {
     EquipmentId::new(text).map_err(|error| {
         Failure::new(Exit::Error, error.to_string())
-            .field("equipment_id")
-            .next("a container ID has 1 to 17 letters and digits, such as MSKU1234565")
+            .with_field("equipment_id")
+            .with_hint("a container ID has 1 to 17 letters and digits, such as MSKU1234565")
     })
 }
 
@@ -250,15 +250,15 @@ pub(super) async fn depart(
     container: &str,
     options: &RequestOptions,
 ) -> Result<Exit, Failure> {
-    let context = context(options, None)?;
+    let context = build_context(options, None)?;
     let equipment = parse_equipment_id(container)?;
     let request = v1::ReportDepartureRequest {
-        context: encode(&context),
+        context: to_proto_context(&context),
         equipment_id: equipment.to_string(),
     };
     let applied = cluster.call(&request).await?.applied;
     let extra_fields = json!({ "equipment_id": equipment.as_str() });
-    report(
+    print_receipt(
         output,
         applied,
         &context,
@@ -283,7 +283,7 @@ pub(super) async fn reject_inspection_number(cluster: &Cluster, text: &str) -> R
         match cluster.call(&request).await {
             Ok(found) => Ok(found.inspection),
             Err(failure) if failure.exit == Exit::NotFound => Ok(None),
-            Err(failure) => Err(failure.next(override_hint.clone())),
+            Err(failure) => Err(failure.with_hint(override_hint.clone())),
         }
     };
     if find(parse_target(text, true)?).await?.is_some() {
@@ -292,14 +292,14 @@ pub(super) async fn reject_inspection_number(cluster: &Cluster, text: &str) -> R
     let Some(case) = find(Target::Inspection(number)).await? else {
         let message = format!("no container {text} is known, and its exit would raise an alarm");
         return Err(Failure::new(Exit::Error, message)
-            .field("equipment_id")
-            .next(override_hint.clone()));
+            .with_field("equipment_id")
+            .with_hint(override_hint.clone()));
     };
     let message = format!("{text} is an inspection number; an exit is reported by container");
     Err(Failure::new(Exit::Error, message)
-        .field("equipment_id")
-        .next(format!("portcullis inspection exit {}", case.equipment_id))
-        .next(override_hint.clone()))
+        .with_field("equipment_id")
+        .with_hint(format!("portcullis inspection exit {}", case.equipment_id))
+        .with_hint(override_hint.clone()))
 }
 
 /// Records a gate exit. `collector` is a partial request with the haulier, plate, driver and identity check.
@@ -311,13 +311,13 @@ pub(super) async fn record_exit(
     collector: v1::RecordExitRequest,
     options: &RequestOptions,
 ) -> Result<Exit, Failure> {
-    let context = context(options, None)?;
+    let context = build_context(options, None)?;
     let equipment = parse_equipment_id(container)?;
     if collector != v1::RecordExitRequest::default() {
-        require_visits(cluster, "--haulier, --plate, --driver and --identity-check").await?;
+        require_visit_support(cluster, "--haulier, --plate, --driver and --identity-check").await?;
     }
     let request = v1::RecordExitRequest {
-        context: encode(&context),
+        context: to_proto_context(&context),
         equipment_id: equipment.to_string(),
         gate,
         ..collector
@@ -337,7 +337,7 @@ pub(super) async fn record_exit(
     if request.identity_check() == v1::IdentityCheck::Failed {
         message.push_str("; the failed identity check raises an alarm");
     }
-    report(output, response.applied, &context, extra_fields, &message)
+    print_receipt(output, response.applied, &context, extra_fields, &message)
 }
 
 #[cfg(test)]
@@ -389,12 +389,12 @@ mod tests {
 INSPECTION  CONTAINER    STAGE    RECOMMENDATION  LANE    ANNOUNCED             FINDINGS  TERMINAL  PRIORITY  DUE
 insp-41     MSKU1234565  in_pass  -               lane-3  2026-03-01 12:00:00Z         0  T1               0  -
 insp-7      DM1234       held     exam            -       2026-03-01 12:00:00Z         1  T1               9  2026-03-01 13:00:00Z";
-        assert_eq!(list_text(&inspections, Layout::unbounded()), expected);
+        assert_eq!(render_list(&inspections, Layout::unbounded()), expected);
 
         let [mut selected, _] = inspections;
         selected.set_channel(v1::Channel::Scan);
         selected.on_hold = true;
-        let text = list_text(&[selected], Layout::unbounded());
+        let text = render_list(&[selected], Layout::unbounded());
         assert!(
             text.contains("CHANNEL") && text.contains("in_pass, on hold  scan "),
             "{text}"

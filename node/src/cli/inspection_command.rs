@@ -238,11 +238,15 @@ pub(super) async fn run(
             target,
             ruling,
             reason,
-            alone,
+            alone: emergency,
             options,
         } => {
             let target = inspection::parse_target(&target, false)?;
-            let ruling = ruling::RulingRequest { ruling, reason, alone };
+            let ruling = ruling::RulingRequest {
+                ruling,
+                reason,
+                emergency,
+            };
             ruling::adjudicate(cluster, output, target, ruling, &options).await
         }
         InspectionCommand::Queue {
@@ -258,7 +262,7 @@ pub(super) async fn run(
                 ..Default::default()
             };
             if mine {
-                request.reserved_by = super::whoami::login(cluster).await?.name;
+                request.reserved_by = super::whoami::fetch_login(cluster).await?.name;
             }
             ruling::queue(cluster, output, request).await
         }

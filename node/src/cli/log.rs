@@ -100,25 +100,27 @@ pub(super) async fn run(cluster: &Cluster, output: &mut Output, command: LogComm
     match command {
         LogCommand::Head => head(cluster, output).await,
         LogCommand::Entry { entry: number } => entry(cluster, output, number).await,
-        LogCommand::Key { follow, chain } => checkpoint::key(cluster, output, &follow, chain).await,
+        LogCommand::Key { follow, chain } => checkpoint::print_key(cluster, output, &follow, chain).await,
         LogCommand::Checkpoint { trust, since } => checkpoint::print(cluster, output, &trust, &since).await,
         LogCommand::Proof(args) => proof::print(cluster, output, &args).await,
-        LogCommand::Consistency { since, to } => checkpoint::consistency(cluster, output, &since, to.as_deref()).await,
+        LogCommand::Consistency { since, to } => {
+            checkpoint::print_consistency_proof(cluster, output, &since, to.as_deref()).await
+        }
         LogCommand::Verify(args) => proof::verify(output, &args),
         LogCommand::Tiles { to } => tiles::write(cluster, output, &to).await,
         LogCommand::RotateKey { reason, lost, options } => {
-            checkpoint::rotate(cluster, output, reason, lost, &options).await
+            checkpoint::rotate_key(cluster, output, reason, lost, &options).await
         }
     }
 }
 
 async fn head(cluster: &Cluster, output: &mut Output) -> Result<Exit, Failure> {
     let head = get_head(cluster).await?;
-    output.document(
+    output.print_document(
         || to_json("GetHeadResponse", &head),
         |layout| {
             let point = head.read_point.unwrap_or_default();
-            layout.facts(&[
+            layout.key_values(&[
                 ("cluster", head.cluster_id.clone()),
                 ("entries", head.size.to_string()),
                 ("root", hex::encode(&head.root)),
@@ -144,17 +146,17 @@ async fn entry(cluster: &Cluster, output: &mut Output, entry: u64) -> Result<Exi
     let response = cluster.call(&v1::GetEntryRequest { entry }).await?;
     if response.event.as_ref().is_some_and(v1::Event::redacted) {
         let message = format!("entry {entry} is confidential: verifying it needs a customs role, such as auditor");
-        let next = format!("see its public part: portcullis events tail --from {entry} --max 1");
-        return Err(Failure::new(Exit::Denied, message).next(next));
+        let hint = format!("see its public part: portcullis events tail --from {entry} --max 1");
+        return Err(Failure::new(Exit::Denied, message).with_hint(hint));
     }
     let checked = CheckedEntry::verify(&response, entry);
-    output.document(|| checked.json(&response), |layout| checked.text(&response, layout))?;
+    output.print_document(|| checked.json(&response), |layout| checked.text(&response, layout))?;
     if checked.problems.is_empty() {
         return Ok(Exit::Ok);
     }
     Err(Failure::new(Exit::VerificationFailed, checked.problems.join("; "))
-        .field(format!("log entry {entry}"))
-        .next("compare with other nodes: --endpoint HOST:PORT"))
+        .with_field(format!("log entry {entry}"))
+        .with_hint("compare with other nodes: --endpoint HOST:PORT"))
 }
 
 /// Width of the leaf's hex dump, chosen to fit in 60 columns.
@@ -220,7 +222,7 @@ impl CheckedEntry {
             false => "NOT VERIFIED",
         };
         let leaf_field = |show: fn(&Leaf) -> String| self.leaf.as_ref().map(show).unwrap_or_default();
-        let facts = layout.facts(&[
+        let facts = layout.key_values(&[
             ("entry", response.entry.to_string()),
             ("hash", format!("{} {verdict}", self.hash)),
             ("problems", self.problems.join("; ")),

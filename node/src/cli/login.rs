@@ -4,9 +4,9 @@ use std::io::{self, IsTerminal as _};
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use portcullis_client::identity::{Credentials, identify, read_session, session_file};
+use portcullis_client::identity::{Credentials, format_session_file, read_session, set_credentials};
 use portcullis_identity::AnonymousClient;
-use portcullis_identity::authority::replace;
+use portcullis_identity::authority::replace_secret;
 use portcullis_proto::v1;
 use portcullis_proto::v1::begin_login_request::Way;
 use portcullis_proto::v1::finish_login_request::Login;
@@ -16,10 +16,10 @@ use tokio::time::{Instant, sleep};
 
 use super::GlobalOptions;
 use super::files;
-use super::request::{RequestOptions, context, encode};
+use super::request::{RequestOptions, build_context, to_proto_context};
 use crate::client::Cluster;
 use crate::failure::{Exit, Failure};
-use crate::output::{Output, remark};
+use crate::output::{Output, print_stderr};
 
 const DEFAULT_SESSION_FILE: &str = "portcullis.session";
 
@@ -42,9 +42,13 @@ pub(super) async fn log_in(global: &GlobalOptions, output: &mut Output, args: Lo
     let identity_file = global.identity.as_ref();
     let existing_identity = identity_file.filter(|file| file.exists());
     let ca_file = args.authority.as_ref().or(existing_identity);
-    let visitor = ca_file.map(|file| AnonymousClient::from_ca_file(file)).transpose()?;
-    let visitor = visitor.map(|visitor| visitor.with_rules(global.node_rules()));
-    identify(Credentials::Person { visitor, session: None });
+    let anonymous_client = ca_file.map(|file| AnonymousClient::from_ca_file(file)).transpose()?;
+    let anonymous_client =
+        anonymous_client.map(|anonymous_client| anonymous_client.with_rules(global.node_name_rules()));
+    set_credentials(Credentials::Person {
+        visitor: anonymous_client,
+        session: None,
+    });
     let cluster = &global.cluster()?;
 
     let login_info = cluster.call(&v1::GetLoginRequest {}).await?;
@@ -66,11 +70,11 @@ pub(super) async fn log_in(global: &GlobalOptions, output: &mut Output, args: Lo
         Some(file) => extract_certificates(&files::read_text(file)?),
         None => String::new(),
     };
-    replace(&session_path, &session_file(&secret, &certificates))?;
-    output.document(
+    replace_secret(&session_path, &format_session_file(&secret, &certificates))?;
+    output.print_document(
         || json!({ "name": response.name, "ends_at_ms": response.ends_at_ms, "file": session_path }),
         |layout| {
-            let until = layout.time(response.ends_at_ms);
+            let until = layout.format_time(response.ends_at_ms);
             let file = session_path.display();
             format!(
                 "You are {} until {until}.\nNext: export PORTCULLIS_IDENTITY={file}",
@@ -83,16 +87,16 @@ pub(super) async fn log_in(global: &GlobalOptions, output: &mut Output, args: Lo
 
 async fn log_in_with_link(cluster: &Cluster, secret: &str) -> Result<v1::FinishLoginResponse, Failure> {
     if io::stdin().is_terminal() {
-        remark("Paste the login link from your administrator (`portcullis access link`):");
+        print_stderr("Paste the login link from your administrator (`portcullis access link`):");
     }
     let mut input = String::new();
     let read = io::stdin().read_line(&mut input);
-    read.map_err(|error| Failure::new(Exit::Error, format!("cannot read the link: {error}")).field("stdin"))?;
+    read.map_err(|error| Failure::new(Exit::Error, format!("cannot read the link: {error}")).with_field("stdin"))?;
     let input = input.trim();
     let link = input.split_once("link=").map_or(input, |(_, secret)| secret);
     if link.is_empty() {
         return Err(Failure::usage("stdin", "no link was given")
-            .next("ask an administrator to create one: portcullis access link person/YOU"));
+            .with_hint("ask an administrator to create one: portcullis access link person/YOU"));
     }
     let request = v1::FinishLoginRequest {
         secret: secret.to_owned(),
@@ -102,9 +106,9 @@ async fn log_in_with_link(cluster: &Cluster, secret: &str) -> Result<v1::FinishL
 }
 
 async fn log_in_with_provider(cluster: &Cluster, secret: &str) -> Result<v1::FinishLoginResponse, Failure> {
-    let way = Some(Way::Device(true));
-    let device_flow = cluster.call(&v1::BeginLoginRequest { way }).await?;
-    remark(format!(
+    let method = Some(Way::Device(true));
+    let device_flow = cluster.call(&v1::BeginLoginRequest { way: method }).await?;
+    print_stderr(format!(
         "Open {} in a browser and type {}",
         device_flow.url, device_flow.code
     ));
@@ -128,7 +132,7 @@ async fn log_in_with_provider(cluster: &Cluster, secret: &str) -> Result<v1::Fin
             return Ok(response);
         }
     }
-    Err(Failure::new(Exit::Denied, "The login was not completed in time").next("try again: portcullis login"))
+    Err(Failure::new(Exit::Denied, "The login was not completed in time").with_hint("try again: portcullis login"))
 }
 
 /// Extracts the certificates from PEM text, dropping any private key.
@@ -166,7 +170,7 @@ pub(super) async fn log_out(
     };
     if let Some(own_session) = own_session {
         let request = v1::EndSessionsRequest {
-            context: encode(&context(options, None)?),
+            context: to_proto_context(&build_context(options, None)?),
             name: own_session.name,
             id: own_session.id,
             reason: "logged out".to_owned(),
@@ -174,7 +178,7 @@ pub(super) async fn log_out(
         cluster.call(&request).await?;
     }
     remove(file)?;
-    output.document(|| json!({ "logged_out": true }), |_| "You are logged out.".to_owned())?;
+    output.print_document(|| json!({ "logged_out": true }), |_| "You are logged out.".to_owned())?;
     Ok(Exit::Ok)
 }
 

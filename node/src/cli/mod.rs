@@ -45,7 +45,6 @@ mod learning;
 mod log;
 mod login;
 mod model_server;
-mod moment;
 mod node;
 mod permit;
 mod pki;
@@ -82,6 +81,7 @@ mod status;
 mod synonyms;
 mod this_node;
 mod tiles;
+mod time_bound;
 mod trust;
 mod upgrade;
 mod user;
@@ -183,7 +183,7 @@ use self::shortcuts::Flags;
 pub use crate::failure::Exit;
 use crate::failure::Failure;
 pub use crate::output::Format;
-use crate::output::{Output, remark};
+use crate::output::{Output, print_stderr};
 
 impl Cli {
     /// Parses the process's arguments. Exits the process after printing help, the version or a usage error.
@@ -195,7 +195,7 @@ impl Cli {
     pub(crate) fn read_with_flags() -> (Self, Flags) {
         let command = Self::command();
         let args = synonyms::resolve(&command, std::env::args_os().collect());
-        if let Some(error) = synonyms::ambiguous(&args) {
+        if let Some(error) = synonyms::ambiguous_command_error(&args) {
             error.exit();
         }
         let matches = command.get_matches_from(args);
@@ -224,7 +224,7 @@ impl Cli {
 fn print_version(flags: Flags) -> Exit {
     let version = env!("CARGO_PKG_VERSION");
     let mut output = Output::stdout(None).with_file_format(flags.file_format);
-    let printed = output.file(
+    let printed = output.print_file(
         || serde_json::json!({ "version": version }),
         &format!("portcullis {version}"),
     );
@@ -233,7 +233,7 @@ fn print_version(flags: Flags) -> Exit {
 
 fn report_failure(failure: Failure) -> Exit {
     if !failure.what.is_empty() {
-        remark(failure.to_string());
+        print_stderr(failure.to_string());
     }
     failure.exit
 }

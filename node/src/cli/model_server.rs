@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use portcullis_detectors::algorithm::{self, Model};
 use portcullis_domain::policy::Policy;
-use portcullis_inference::{Blocking, Settings};
+use portcullis_inference::{BlockingClient, Settings};
 
 use crate::duration::parse_duration;
 use crate::failure::{Exit, Failure};
@@ -31,9 +31,9 @@ pub struct ModelServerArgs {
 
 impl ModelServerArgs {
     /// Creates a client, or returns `None` if `--model-server` was not given.
-    pub(crate) fn connect(&self) -> Result<Option<Blocking>, Failure> {
+    pub(crate) fn connect(&self) -> Result<Option<BlockingClient>, Failure> {
         let client = self.model_server.as_ref().map(|url| {
-            Blocking::new(Settings {
+            BlockingClient::new(Settings {
                 authorities: self.model_server_ca.clone(),
                 token_file: self.model_server_token_file.clone(),
                 timeout: self.model_server_timeout.unwrap_or(Duration::from_secs(60)),
@@ -48,7 +48,7 @@ impl ModelServerArgs {
 
     /// Creates a client and checks that all `models` are ready. Returns `None` if there are no models and no server.
     /// Giving only one of the two is a usage error.
-    pub(crate) fn for_models(&self, models: &[Model]) -> Result<Option<Blocking>, Failure> {
+    pub(crate) fn connect_for_models(&self, models: &[Model]) -> Result<Option<BlockingClient>, Failure> {
         let client = match (self.connect()?, models.first()) {
             (None, None) => return Ok(None),
             (Some(client), Some(_)) => client,
@@ -61,22 +61,24 @@ impl ModelServerArgs {
             (None, Some(model)) => {
                 return Err(
                     Failure::usage(OPTION_NAME, format!("the external algorithm {model} needs a server"))
-                        .next("start its model server and add --model-server http://HOST:PORT"),
+                        .with_hint("start its model server and add --model-server http://HOST:PORT"),
                 );
             }
         };
         for model in models {
-            client.ready(model).map_err(|failure| {
+            client.check_model_ready(model).map_err(|failure| {
                 let url = self.model_server.as_deref().unwrap_or_default();
                 Failure::new(Exit::Precondition, format!("cannot use {model} at {url}: {failure}"))
-                    .next("see docs/reference/protocols.md, under Inference failures")
+                    .with_hint("see docs/reference/protocols.md, under Inference failures")
             })?;
         }
         Ok(Some(client))
     }
 
     /// Like `connect_for_models`, with the external algorithms that `policy` references.
-    pub(crate) fn for_policy(&self, policy: &Policy) -> Result<Option<Blocking>, Failure> {
-        self.for_models(&Vec::from_iter(algorithm::of(policy).map(|algorithm| algorithm.model)))
+    pub(crate) fn connect_for_policy(&self, policy: &Policy) -> Result<Option<BlockingClient>, Failure> {
+        self.connect_for_models(&Vec::from_iter(
+            algorithm::configured_in(policy).map(|algorithm| algorithm.model),
+        ))
     }
 }

@@ -5,8 +5,8 @@ use portcullis_proto::v1;
 use serde_json::json;
 
 use super::json::to_json;
-use super::request::{RequestOptions, context, encode, report};
-use super::visit::{transit_time, with_option_name};
+use super::request::{RequestOptions, build_context, print_receipt, to_proto_context};
+use super::visit::{parse_transit_time, with_option_name};
 use crate::client::Cluster;
 use crate::duration::format_duration;
 use crate::failure::{Exit, Failure};
@@ -29,7 +29,7 @@ Example:
         #[arg(long, value_name = "TERMINAL")]
         to: String,
         /// Transit time from the gate-out, such as 90m or 4h, at most 3d. A later arrival raises an alarm.
-        #[arg(long, value_name = "TIME", value_parser = transit_time)]
+        #[arg(long, value_name = "TIME", value_parser = parse_transit_time)]
         within: u64,
         /// Reason, recorded in the log.
         #[arg(long, value_name = "TEXT")]
@@ -72,18 +72,18 @@ pub(super) async fn run(cluster: &Cluster, output: &mut Output, command: PermitC
             reason,
             options,
         } => {
-            let (context, time) = (context(&options, None)?, format_duration(within));
+            let (context, time) = (build_context(&options, None)?, format_duration(within));
             let extra_fields = json!({ "origin": from, "destination": to, "within_ms": within });
             let message = format!("Routine transhipments and exports may move from {from} to {to} within {time}");
             let request = v1::AddStandingPermitRequest {
-                context: encode(&context),
+                context: to_proto_context(&context),
                 origin: from,
                 destination: to,
                 within_ms: within,
                 reason,
             };
             let applied = cluster.call(&request).await.map_err(with_option_name)?.applied;
-            report(output, applied, &context, extra_fields, &message)
+            print_receipt(output, applied, &context, extra_fields, &message)
         }
         PermitCommand::Cancel {
             from,
@@ -91,22 +91,22 @@ pub(super) async fn run(cluster: &Cluster, output: &mut Output, command: PermitC
             reason,
             options,
         } => {
-            let context = context(&options, None)?;
+            let context = build_context(&options, None)?;
             let extra_fields = json!({ "origin": from, "destination": to });
             let message = format!("The standing permit from {from} to {to} is cancelled");
             let request = v1::CancelStandingPermitRequest {
-                context: encode(&context),
+                context: to_proto_context(&context),
                 origin: from,
                 destination: to,
                 reason,
             };
             let applied = cluster.call(&request).await.map_err(with_option_name)?.applied;
-            report(output, applied, &context, extra_fields, &message)
+            print_receipt(output, applied, &context, extra_fields, &message)
         }
         PermitCommand::Ls => {
             let consistency = v1::Consistency::Quorum.into();
             let response = cluster.call(&v1::ListStandingPermitsRequest { consistency }).await?;
-            output.document(
+            output.print_document(
                 || to_json("ListStandingPermitsResponse", &response),
                 |layout| render_table(&response.permits, layout),
             )?;
@@ -122,7 +122,7 @@ fn render_table(permits: &[v1::StandingPermit], layout: Layout) -> String {
         Column::key("WITHIN"),
         Column::extra("ISSUED"),
         Column::main("OFFICER"),
-        Column::main("REASON").prose(),
+        Column::main("REASON").wrapping(),
     ];
     if permits.is_empty() && !layout.is_csv() {
         return "There are no standing permits.".to_owned();
@@ -132,7 +132,7 @@ fn render_table(permits: &[v1::StandingPermit], layout: Layout) -> String {
             permit.origin.clone(),
             permit.destination.clone(),
             format_duration(permit.within_ms),
-            layout.time(permit.issued_at_ms),
+            layout.format_time(permit.issued_at_ms),
             permit.by.clone(),
             permit.reason.clone(),
         ]

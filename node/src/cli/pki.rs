@@ -10,8 +10,8 @@ use std::time::{Duration, SystemTime, UNIX_EPOCH};
 use clap::{Subcommand, ValueEnum};
 use portcullis_domain::access::{Name, NameKind, Role};
 use portcullis_domain::replica_placement::check_zone;
-use portcullis_identity::authority::{Authority, REVOKED, replace, write_secret};
-use portcullis_identity::describe;
+use portcullis_identity::authority::{Authority, CRL_FILE, replace_secret, write_secret};
+use portcullis_identity::read_name_and_expiry;
 use serde_json::json;
 
 use self::cluster::ClusterSpec;
@@ -191,12 +191,12 @@ pub(super) fn run(output: &mut Output, command: PkiCommand) -> Result<Exit, Fail
     match command {
         PkiCommand::Init { dir, name } => {
             Authority::init(&dir, &name)?;
-            let next = format!("portcullis pki issue --dir {} node 1 --address HOST", dir.display());
-            output.document(
+            let next_step = format!("portcullis pki issue --dir {} node 1 --address HOST", dir.display());
+            output.print_document(
                 || json!({ "dir": dir, "name": name }),
                 |_| {
                     format!(
-                        "{} now contains the CA for {name}. Do not store it on the nodes.\nNext: {next}",
+                        "{} now contains the CA for {name}. Do not store it on the nodes.\nNext: {next_step}",
                         dir.display()
                     )
                 },
@@ -221,15 +221,15 @@ pub(super) fn run(output: &mut Output, command: PkiCommand) -> Result<Exit, Fail
             let extension = if pkcs12 { "p12" } else { "pem" };
             let to = to.unwrap_or_else(|| PathBuf::from(format!("{}-{id}.{extension}", kind.name_kind().as_str())));
             if to.exists() {
-                let next = format!("portcullis pki renew --dir {} {}", dir.display(), to.display());
+                let next_step = format!("portcullis pki renew --dir {} {}", dir.display(), to.display());
                 let failure = Failure::new(Exit::Error, format!("{} already exists", to.display()));
                 return Err(failure
-                    .next(if pkcs12 {
+                    .with_hint(if pkcs12 {
                         "delete it".to_owned()
                     } else {
-                        format!("renew it: {next}")
+                        format!("renew it: {next_step}")
                     })
-                    .next("or choose another file: --to FILE"));
+                    .with_hint("or choose another file: --to FILE"));
             }
             if to
                 .parent()
@@ -240,14 +240,14 @@ pub(super) fn run(output: &mut Output, command: PkiCommand) -> Result<Exit, Fail
                     format!("the directory for {} does not exist", to.display()),
                 ));
             }
-            let validity = lifetime(days);
+            let validity = days_to_duration(days);
             let issued = Authority::open(&dir)?.issue(&name, &addresses, validity)?;
-            let next = role.map(|role| format!("portcullis access grant {name} {role} --reason REASON"));
+            let next_step = role.map(|role| format!("portcullis access grant {name} {role} --reason REASON"));
             if pkcs12 {
-                pkcs12::write(output, &name, &to, &issued, next.as_deref())?;
+                pkcs12::write(output, &name, &to, &issued, next_step.as_deref())?;
             } else {
                 write_secret(&to, &issued.pem)?;
-                print_certificate(output, &name, &to, issued.ends, next)?;
+                print_certificate(output, &name, &to, issued.ends, next_step)?;
             }
         }
         PkiCommand::Cluster {
@@ -255,22 +255,22 @@ pub(super) fn run(output: &mut Output, command: PkiCommand) -> Result<Exit, Fail
             nodes,
             administrator,
             days,
-            tokens,
+            tokens: write_tokens,
             zones,
             addresses,
             to,
         } => {
             let administrator = administrator.map(|id| Name::new(NameKind::Person, &id)).transpose();
             let administrator = administrator.map_err(|error| Failure::usage("--administrator", error.to_string()))?;
-            let plan = ClusterSpec {
+            let spec = ClusterSpec {
                 nodes,
                 administrator,
-                validity: lifetime(days),
-                tokens,
+                validity: days_to_duration(days),
+                write_tokens,
                 zones,
                 addresses,
             };
-            cluster::create_credentials(output, &dir, &plan, &to)?;
+            cluster::create_credentials(output, &dir, &spec, &to)?;
         }
         PkiCommand::Ls { dir, all } => list::list(output, &dir, all)?,
         PkiCommand::Invite {
@@ -289,7 +289,7 @@ pub(super) fn run(output: &mut Output, command: PkiCommand) -> Result<Exit, Fail
             let listen =
                 parse_listen_address(&address).map_err(|error| Failure::usage("--address", error.to_string()))?;
             let to = to.unwrap_or_else(|| PathBuf::from(format!("node-{node}.token")));
-            let validity = lifetime(days);
+            let validity = days_to_duration(days);
             let authority = Authority::open(&dir)?;
             let shared_config =
                 shared_config_for_ca(&dir).map_err(|error| Failure::new(Exit::Error, format!("{error:#}")))?;
@@ -299,7 +299,7 @@ pub(super) fn run(output: &mut Output, command: PkiCommand) -> Result<Exit, Fail
                 listen,
                 join,
                 certificate: issued.pem,
-                revoked: super::files::read_text(&dir.join(REVOKED))?,
+                revoked: super::files::read_text(&dir.join(CRL_FILE))?,
                 zone,
                 administrator: None,
                 first: false,
@@ -307,24 +307,24 @@ pub(super) fn run(output: &mut Output, command: PkiCommand) -> Result<Exit, Fail
                 shared_config,
             };
             write_secret(&to, &invitation.encode())?;
-            let next = format!(
+            let next_step = format!(
                 "copy it to the new machine and run there: portcullis node setup {0}, or without the package: portcullis node join {0}",
                 to.display()
             );
-            print_certificate(output, &name, &to, issued.ends, Some(next))?;
+            print_certificate(output, &name, &to, issued.ends, Some(next_step))?;
         }
         PkiCommand::Show { file } => {
-            let (name, expires_at) = describe(&file)?;
+            let (name, expires_at) = read_name_and_expiry(&file)?;
             print_certificate(output, &name, &file, expires_at, None)?;
         }
         PkiCommand::Renew { dir, file, days } => {
-            let (name, issued) = Authority::open(&dir)?.renew_file(&file, days.map(lifetime))?;
-            replace(&file, &issued.pem)?;
+            let (name, issued) = Authority::open(&dir)?.renew_file(&file, days.map(days_to_duration))?;
+            replace_secret(&file, &issued.pem)?;
             print_certificate(output, &name, &file, issued.ends, None)?;
         }
         PkiCommand::Revoke { dir, name } => {
             let (count, list) = Authority::open(&dir)?.revoke(&name)?;
-            output.document(
+            output.print_document(
                 || json!({ "name": name.to_string(), "certificates": count, "list": list }),
                 |_| {
                     let list = list.display();
@@ -336,7 +336,7 @@ pub(super) fn run(output: &mut Output, command: PkiCommand) -> Result<Exit, Fail
     Ok(Exit::Ok)
 }
 
-fn lifetime(days: u32) -> Duration {
+fn days_to_duration(days: u32) -> Duration {
     Duration::from_secs(u64::from(days) * 24 * 3600)
 }
 
@@ -349,19 +349,19 @@ fn print_certificate(
     name: &Name,
     file: &Path,
     expires_at: SystemTime,
-    next: Option<String>,
+    next_step: Option<String>,
 ) -> Result<(), Failure> {
     let expires_at_ms = expires_at.duration_since(UNIX_EPOCH).unwrap_or_default().as_millis() as u64;
-    output.document(
-        || json!({ "name": name.to_string(), "file": file, "ends_at_ms": expires_at_ms, "next": next }),
+    output.print_document(
+        || json!({ "name": name.to_string(), "file": file, "ends_at_ms": expires_at_ms, "next": next_step }),
         |layout| {
             let mut text = format!(
                 "{} identifies {name} until {}.",
                 file.display(),
-                layout.time(expires_at_ms)
+                layout.format_time(expires_at_ms)
             );
-            if let Some(next) = &next {
-                text.push_str(&format!("\nNext: {next}"));
+            if let Some(next_step) = &next_step {
+                text.push_str(&format!("\nNext: {next_step}"));
             }
             text
         },

@@ -11,7 +11,7 @@ use serde_json::json;
 
 use super::inspection;
 use super::json::to_json;
-use super::request::{RequestOptions, context, encode, receipt, report};
+use super::request::{RequestOptions, build_context, print_receipt, receipt_json, to_proto_context};
 use crate::client::Cluster;
 use crate::failure::{Exit, Failure};
 use crate::output::Output;
@@ -104,10 +104,10 @@ Example:
     #[command(group = clap::ArgGroup::new("periods").multiple(true))]
     Retention {
         /// Days to keep personal data after an inspection is closed.
-        #[arg(long, group = "periods", requires = "reason", value_parser = days())]
+        #[arg(long, group = "periods", requires = "reason", value_parser = days_parser())]
         days: Option<u32>,
         /// Days to keep personal data if something was found or seized; at least --days.
-        #[arg(long, value_name = "DAYS", group = "periods", requires = "reason", value_parser = days())]
+        #[arg(long, value_name = "DAYS", group = "periods", requires = "reason", value_parser = days_parser())]
         found_days: Option<u32>,
         /// Reason for a change, recorded in the log.
         #[arg(long, requires = "periods")]
@@ -118,7 +118,7 @@ Example:
     },
 }
 
-fn days() -> clap::builder::RangedI64ValueParser<u32> {
+fn days_parser() -> clap::builder::RangedI64ValueParser<u32> {
     clap::value_parser!(u32).range(..=i64::from(RETENTION_DAYS_MAX))
 }
 
@@ -130,9 +130,9 @@ pub(super) async fn run(cluster: &Cluster, output: &mut Output, command: Privacy
                 ..Default::default()
             };
             let response = cluster.call(&request).await?;
-            output.document(
+            output.print_document(
                 || to_json("GetPartiesResponse", &response),
-                |layout| text::parties(&response, layout),
+                |layout| text::render_parties(&response, layout),
             )?;
         }
         PrivacyCommand::Documents { target, out } => {
@@ -152,9 +152,9 @@ pub(super) async fn run(cluster: &Cluster, output: &mut Output, command: Privacy
                 ..Default::default()
             };
             let response = cluster.call(&request).await?;
-            output.document(
+            output.print_document(
                 || to_json("SearchPartiesResponse", &response),
-                |layout| text::traders(&response, layout),
+                |layout| text::render_traders(&response, layout),
             )?;
         }
         PrivacyCommand::Export { name } => export(cluster, output, name).await?,
@@ -164,9 +164,9 @@ pub(super) async fn run(cluster: &Cluster, output: &mut Output, command: Privacy
             force,
             options,
         } => {
-            let context = context(&options, None)?;
+            let context = build_context(&options, None)?;
             let request = v1::ErasePersonalDataRequest {
-                context: encode(&context),
+                context: to_proto_context(&context),
                 name,
                 reason,
                 force,
@@ -174,7 +174,7 @@ pub(super) async fn run(cluster: &Cluster, output: &mut Output, command: Privacy
             let outcome = cluster.call(&request).await?;
             let json = || {
                 let (mut json, extra_fields) = (
-                    receipt(outcome.applied, &context),
+                    receipt_json(outcome.applied, &context),
                     to_json("ErasePersonalDataResponse", &outcome),
                 );
                 for (field, value) in extra_fields
@@ -187,7 +187,7 @@ pub(super) async fn run(cluster: &Cluster, output: &mut Output, command: Privacy
                 }
                 json
             };
-            output.document(json, |layout| text::erasure(&outcome, layout))?;
+            output.print_document(json, |layout| text::render_erasure(&outcome, layout))?;
             if !outcome.faulty_nodes.is_empty() {
                 return Ok(Exit::Degraded);
             }
@@ -206,11 +206,11 @@ pub(super) async fn run(cluster: &Cluster, output: &mut Output, command: Privacy
             options,
         } => {
             let (context, inspection) = (
-                context(&options, None)?,
+                build_context(&options, None)?,
                 resolve_inspection(cluster, &inspection).await?,
             );
             let request = v1::SetLegalHoldRequest {
-                context: encode(&context),
+                context: to_proto_context(&context),
                 inspection,
                 held: !lift,
                 reason,
@@ -220,7 +220,7 @@ pub(super) async fn run(cluster: &Cluster, output: &mut Output, command: Privacy
                 "insp-{inspection} is {} a legal hold",
                 if lift { "not under" } else { "under" }
             );
-            return report(
+            return print_receipt(
                 output,
                 applied,
                 &context,
@@ -246,25 +246,31 @@ pub(super) async fn run(cluster: &Cluster, output: &mut Output, command: Privacy
                 })
                 .await?;
             let Some(reason) = reason else {
-                output.document(
+                output.print_document(
                     || to_json("GetPrivacySettingsResponse", &settings),
-                    |layout| text::settings(&settings, layout),
+                    |layout| text::render_settings(&settings, layout),
                 )?;
                 return Ok(Exit::Ok);
             };
-            let (context, before) = (context(&options, None)?, settings.retention.unwrap_or_default());
+            let (context, current) = (build_context(&options, None)?, settings.retention.unwrap_or_default());
             let retention = v1::PrivacyRetention {
-                days: days.unwrap_or(before.days),
-                found_days: found_days.unwrap_or(before.found_days),
+                days: days.unwrap_or(current.days),
+                found_days: found_days.unwrap_or(current.found_days),
             };
             let request = v1::SetPrivacyRetentionRequest {
-                context: encode(&context),
+                context: to_proto_context(&context),
                 retention: Some(retention),
                 reason,
             };
             let applied = cluster.call(&request).await?.applied;
             let extra_fields = json!({ "retention": to_json("PrivacyRetention", &retention) });
-            return report(output, applied, &context, extra_fields, &text::periods(retention));
+            return print_receipt(
+                output,
+                applied,
+                &context,
+                extra_fields,
+                &text::describe_retention(retention),
+            );
         }
     }
     Ok(Exit::Ok)
@@ -275,7 +281,7 @@ async fn resolve_inspection(cluster: &Cluster, text: &str) -> Result<u64, Failur
     match inspection::parse_target(text, false)? {
         Target::Inspection(number) => Ok(number),
         container => {
-            let response = inspection::get(cluster, container, v1::InspectionView::Basic).await?;
+            let response = inspection::fetch_inspection(cluster, container, v1::InspectionView::Basic).await?;
             Ok(response.inspection.unwrap_or_default().number)
         }
     }
@@ -309,5 +315,5 @@ async fn export(cluster: &Cluster, output: &mut Output, name: String) -> Result<
         let legacy = merged.legacy.as_ref().map(|legacy| to_json("LegacyNames", legacy));
         json!({ "name": request.name, "records": records, "unavailable_records": merged.unavailable_records, "legacy": legacy })
     };
-    output.document(json, |layout| text::records(&merged, layout))
+    output.print_document(json, |layout| text::render_records(&merged, layout))
 }

@@ -46,14 +46,14 @@ pub(super) async fn run(global: &GlobalOptions, output: &mut Output, args: &Prom
             "run this command on the standby's machine, with --config only",
         ));
     }
-    let config = this_node::load(&args.config)?;
+    let config = this_node::load_config_and_identity(&args.config)?;
     let (address, data_dir) = (this_node::address(&config), &config.node.data_dir);
     // If the standby is running, get the members from its status, so that a failed check does not interrupt it.
-    let running = call(&channel(&address), &v1::GetStatusRequest {}, PROBE_TIMEOUT)
+    let live_status = call(&channel(&address), &v1::GetStatusRequest {}, PROBE_TIMEOUT)
         .await
         .ok();
-    let gap = match &running {
-        Some(status) => check_running(status, args.force).await?,
+    let missing_data = match &live_status {
+        Some(status) => check_promotable(status, args.force).await?,
         None => None,
     };
     set_private_umask();
@@ -61,24 +61,24 @@ pub(super) async fn run(global: &GlobalOptions, output: &mut Output, args: &Prom
     let promotion = Promotion::prepare(data_dir, cluster, &address)
         .await
         .map_err(|error| to_failure(&error))?;
-    let (node, former, ledger) = (promotion.node, promotion.former, promotion.ledger.clone());
-    if running.is_none() {
+    let (node, former_cluster, ledger) = (promotion.node, promotion.former, promotion.ledger.clone());
+    if live_status.is_none() {
         let others = ledger
             .roster()
             .filter(|(other, member)| *other != node && !member.removed);
         ensure_members_down(others.map(|(_, member)| member.address.clone()).collect(), args.force).await?;
     }
-    losses::store(&promotion.staged(), Vec::from_iter(gap.map(Lost::change)))
+    losses::store(&promotion.staging_dir(), Vec::from_iter(missing_data.map(Lost::change)))
         .map_err(|error| to_failure(&error.into()))?;
-    let chown_result = Owner::of(&data_dir.join("raft"))
-        .map(|owner| owner.chown_root_files(&promotion.staged()))
+    let chown_result = Owner::for_path(&data_dir.join("raft"))
+        .map(|owner| owner.chown_root_files(&promotion.staging_dir()))
         .transpose();
     chown_result
         .and_then(|_| promotion.commit())
         .map_err(|error| to_failure(&error))?;
 
     let timeout = global.timeout.max(READY_TIMEOUT);
-    if running.is_some()
+    if live_status.is_some()
         && tokio::time::timeout(timeout, wait_until_ready(&address, cluster))
             .await
             .is_err()
@@ -87,28 +87,33 @@ pub(super) async fn run(global: &GlobalOptions, output: &mut Output, args: &Prom
             "{node} was promoted to cluster {cluster}, but is not ready after {} s",
             timeout.as_secs()
         );
-        return Err(Failure::new(Exit::Unreachable, message).next("check its log, then run `portcullis recovery show`"));
+        return Err(
+            Failure::new(Exit::Unreachable, message).with_hint("check its log, then run `portcullis recovery show`")
+        );
     }
-    let next = next_steps(&ledger, running.is_some());
+    let steps = next_steps(&ledger, live_status.is_some());
     let (size, until_ms) = (ledger.log().size(), ledger.now().0);
-    output.document(
+    output.print_document(
         || {
             json!({
-                "cluster_id": cluster.to_string(), "former_cluster_id": former.to_string(), "node": node.0,
-                "log_size": size, "restored_until_ms": until_ms, "serving": running.is_some(), "next": next,
+                "cluster_id": cluster.to_string(), "former_cluster_id": former_cluster.to_string(), "node": node.0,
+                "log_size": size, "restored_until_ms": until_ms, "serving": live_status.is_some(), "next": steps,
             })
         },
         |layout| {
-            let facts = layout.facts(&[
+            let facts = layout.key_values(&[
                 ("promoted", format!("{node} at {address}")),
                 ("cluster", format!("{cluster}, frozen")),
-                ("supersedes", former.to_string()),
+                ("supersedes", former_cluster.to_string()),
                 (
                     "log",
-                    format!("{size} entries, until {}; later writes are lost", layout.time(until_ms)),
+                    format!(
+                        "{size} entries, until {}; later writes are lost",
+                        layout.format_time(until_ms)
+                    ),
                 ),
             ]);
-            format!("{facts}\n{}", layout.section("Next", |layout| layout.bullets(&next)))
+            format!("{facts}\n{}", layout.section("Next", |layout| layout.bullets(&steps)))
         },
     )?;
     Ok(Exit::Ok)
@@ -121,7 +126,7 @@ fn next_steps(ledger: &Ledger, serving: bool) -> Vec<String> {
             "Webhook {name} is suspended during the freeze. To deliver holds now: `portcullis webhook replay {name}`."
         )
     }));
-    steps.extend(super::recovery::scan_steps(ledger));
+    steps.extend(super::recovery::scan_recovery_steps(ledger));
     let general = [
         "Point gateways, devices and clients at this node, unless they list it already.",
         "Releases are frozen until two officers confirm. Start with `portcullis recovery show`.",
@@ -136,7 +141,7 @@ fn next_steps(ledger: &Ledger, serving: bool) -> Vec<String> {
 
 /// Checks that a running node can be promoted, based on its own status. If `force` overrides incomplete replication,
 /// returns a description of the missing data.
-async fn check_running(status: &v1::GetStatusResponse, force: bool) -> Result<Option<String>, Failure> {
+async fn check_promotable(status: &v1::GetStatusResponse, force: bool) -> Result<Option<String>, Failure> {
     let own_id = status.answering_node;
     let Some(lag) = status
         .nodes
@@ -146,16 +151,17 @@ async fn check_running(status: &v1::GetStatusResponse, force: bool) -> Result<Op
     else {
         return Err(
             Failure::new(Exit::Precondition, format!("node-{own_id} is not a standby"))
-                .next("see `portcullis cluster status`; a voter that has lost its quorum needs `cluster recover`"),
+                .with_hint("see `portcullis cluster status`; a voter that has lost its quorum needs `cluster recover`"),
         );
     };
     let others = status.nodes.iter().filter(|node| node.id != own_id);
     ensure_members_down(others.map(|node| node.address.clone()).collect(), force).await?;
     let behind = standby::data_behind_log(lag).join(" and ");
     match (!behind.is_empty()).then(|| format!("The standby had not finished copying {behind}")) {
-        Some(gap) if !force => Err(Failure::new(Exit::Precondition, gap)
-            .next("promote it with --force, then recover the rest from a backup with `portcullis cluster import`")),
-        gap => Ok(gap),
+        Some(missing_data) if !force => Err(Failure::new(Exit::Precondition, missing_data).with_hint(
+            "promote it with --force, then recover the rest from a backup with `portcullis cluster import`",
+        )),
+        missing_data => Ok(missing_data),
     }
 }
 
@@ -176,8 +182,8 @@ async fn ensure_members_down(addresses: Vec<String>, force: bool) -> Result<(), 
         alive.join(", ")
     );
     Err(Failure::new(Exit::Precondition, message)
-        .next("if it has lost its quorum for good, run `portcullis cluster recover` on a surviving node")
-        .next("to promote the standby anyway, stop those nodes or add --force"))
+        .with_hint("if it has lost its quorum for good, run `portcullis cluster recover` on a surviving node")
+        .with_hint("to promote the standby anyway, stop those nodes or add --force"))
 }
 
 /// Returns whether a probe shows a live member. A node that rejects our certificate counts as alive; another standby
@@ -215,7 +221,7 @@ mod tests {
 
     #[test]
     fn responding_node_is_alive_unless_standby_without_quorum() {
-        let responds = |standby: bool, has_quorum| {
+        let counts_as_alive = |standby: bool, has_quorum| {
             let node = v1::Node {
                 standby: standby.then(Default::default),
                 ..Default::default()
@@ -226,7 +232,7 @@ mod tests {
                 ..Default::default()
             }))
         };
-        assert!(responds(false, false) && responds(true, true) && !responds(true, false));
+        assert!(counts_as_alive(false, false) && counts_as_alive(true, true) && !counts_as_alive(true, false));
         assert!(is_alive(&Err(Status::unavailable(
             "received fatal alert: CertificateExpired"
         ))));

@@ -21,7 +21,7 @@ use super::json::to_json;
 use super::trust::{self, TrustArgs, UNTRUSTED_WARNING, verification_failure};
 use crate::client::Cluster;
 use crate::failure::{Exit, Failure, sanitize_text};
-use crate::output::{Output, remark};
+use crate::output::{Output, print_stderr};
 use crate::time;
 
 /// Arguments of `portcullis log proof`.
@@ -68,16 +68,16 @@ pub(super) async fn print(cluster: &Cluster, output: &mut Output, args: &ProofAr
     let size = checkpoint.as_ref().map(|signed| signed.checkpoint().size).or(args.size);
     if let Some(size) = size.filter(|size| args.receipt && entry >= *size) {
         let message = format!("the log has {size} entries, numbered from 0; {entry} is out of range");
-        return Err(Failure::new(Exit::NotFound, message).field("entry"));
+        return Err(Failure::new(Exit::NotFound, message).with_field("entry"));
     }
     let proof = cluster.call(&v1::GetProofRequest { entry, size }).await?;
     if size.is_some_and(|size| size != proof.size) {
         let message = "the node runs an older version, which proves entries only at the current size";
-        return Err(Failure::new(Exit::Error, message).next("upgrade it, or try another one with --endpoint"));
+        return Err(Failure::new(Exit::Error, message).with_hint("upgrade it, or try another one with --endpoint"));
     }
     let text = match checkpoint {
         Some(checkpoint) => {
-            let hashes = proof.path.iter().map(|step| trust::digest(&step.hash));
+            let hashes = proof.path.iter().map(|step| trust::decode_digest(&step.hash));
             let receipt = Receipt {
                 extra: Some(proof.leaf.to_vec()),
                 index: entry,
@@ -97,18 +97,18 @@ pub(super) async fn print(cluster: &Cluster, output: &mut Output, args: &ProofAr
         }
     };
     let json = || json!({ "entry": entry, "size": proof.size, "root": hex::encode(&proof.root), "proof": text });
-    output.file(json, &text)?;
+    output.print_file(json, &text)?;
     Ok(Exit::Ok)
 }
 
 /// A parsed plain (unsigned) inclusion proof.
-struct Proof {
+struct PlainProof {
     leaf: Vec<u8>,
     path: Vec<(bool, Digest)>,
     root: Digest,
 }
 
-impl Proof {
+impl PlainProof {
     fn parse(text: &str) -> Result<Self, String> {
         let (mut leaf, mut root, mut path) = (None, None, Vec::new());
         let lines = text.lines().enumerate().filter(|(_, line)| !line.trim().is_empty());
@@ -149,8 +149,8 @@ struct Claim {
 impl Claim {
     /// Reads the file and checks its hashes.
     fn load(args: &VerifyArgs) -> Result<Self, Failure> {
-        let (file, text) = (&*args.file, trust::read(&args.file)?);
-        let signed = |checkpoint: SignedCheckpoint, entry, old_size| Self {
+        let (file, text) = (&*args.file, trust::read_normalized_text(&args.file)?);
+        let signed_claim = |checkpoint: SignedCheckpoint, entry, old_size| Self {
             root: checkpoint.checkpoint().root,
             checkpoint: Some(checkpoint),
             entry,
@@ -165,18 +165,19 @@ impl Claim {
                         "the proof starts at {} entries, this checkpoint has {}",
                         proof.old, old.size
                     );
-                    let failure = Failure::new(Exit::VerificationFailed, message).field(since.display().to_string());
-                    return Err(failure.next("get the proof for it: portcullis log consistency --since FILE"));
+                    let failure =
+                        Failure::new(Exit::VerificationFailed, message).with_field(since.display().to_string());
+                    return Err(failure.with_hint("get the proof for it: portcullis log consistency --since FILE"));
                 }
                 trust::check_extension(since, old, proof.checkpoint.checkpoint(), &proof.proof)?;
-                Ok(signed(proof.checkpoint, None, Some(old.size)))
+                Ok(signed_claim(proof.checkpoint, None, Some(old.size)))
             }
             (true, None) => Err(Failure::usage(
                 "--since",
                 "a consistency proof needs the earlier checkpoint",
             )),
             (false, Some(_)) => Err(Failure::usage("--since", "this option is for consistency proofs")
-                .next("get one: portcullis log consistency --since FILE")),
+                .with_hint("get one: portcullis log consistency --since FILE")),
             (false, None) if text.starts_with("c2sp.org/tlog-proof") => {
                 let receipt: Receipt = trust::parse(file, &text)?;
                 let leaf = receipt.extra.clone();
@@ -185,16 +186,21 @@ impl Claim {
                 receipt
                     .verify(&leaf)
                     .map_err(|error| with_file(verification_failure(error), file))?;
-                Ok(signed(receipt.checkpoint, Some((Some(receipt.index), leaf)), None))
+                Ok(signed_claim(
+                    receipt.checkpoint,
+                    Some((Some(receipt.index), leaf)),
+                    None,
+                ))
             }
-            (false, None) if text.starts_with("portcullis/") => Ok(signed(trust::parse(file, &text)?, None, None)),
+            (false, None) if text.starts_with("portcullis/") => {
+                Ok(signed_claim(trust::parse(file, &text)?, None, None))
+            }
             (false, None) => {
-                let proof = Proof::parse(&text).map_err(|message| files::failure(file, message))?;
+                let proof = PlainProof::parse(&text).map_err(|message| files::failure(file, message))?;
                 let root = root_from_proof(&proof.leaf, &proof.path);
                 if args.root.is_none() && root != proof.root {
-                    return Err(
-                        root_mismatch(file, &proof.root.to_string(), root).next("keep the file and notify the auditor")
-                    );
+                    return Err(root_mismatch(file, &proof.root.to_string(), root)
+                        .with_hint("keep the file and notify the auditor"));
                 }
                 Ok(Self {
                     root,
@@ -208,7 +214,7 @@ impl Claim {
 }
 
 fn with_file(failure: Failure, file: &Path) -> Failure {
-    failure.field(file.display().to_string())
+    failure.with_field(file.display().to_string())
 }
 
 fn root_mismatch(file: &Path, expected: &str, actual: Digest) -> Failure {
@@ -232,8 +238,8 @@ pub(super) fn verify(output: &mut Output, args: &VerifyArgs) -> Result<Exit, Fai
     let expected = args.root.as_ref().map(|root| root.trim().to_lowercase());
     if let Some(expected) = expected.filter(|expected| *expected != claim.root.to_string()) {
         return Err(root_mismatch(file, &expected, claim.root)
-            .next("a root verifies only proofs for its size; get one with: portcullis log proof ENTRY --size SIZE")
-            .next("if that proof fails too, keep the file and notify the auditor"));
+            .with_hint("a root verifies only proofs for its size; get one with: portcullis log proof ENTRY --size SIZE")
+            .with_hint("if that proof fails too, keep the file and notify the auditor"));
     }
     let verified = match (&keys, &claim.checkpoint) {
         (None, _) => None,
@@ -242,13 +248,13 @@ pub(super) fn verify(output: &mut Output, args: &VerifyArgs) -> Result<Exit, Fai
                 Exit::VerificationFailed,
                 "this proof has no signature for the key to verify",
             );
-            return Err(with_file(failure, file).next("get a signed one: portcullis log proof ENTRY --receipt"));
+            return Err(with_file(failure, file).with_hint("get a signed one: portcullis log proof ENTRY --receipt"));
         }
         (Some(keys), Some(checkpoint)) => {
             let chain = args
                 .key_chain
                 .as_deref()
-                .map(|file| trust::parse(file, &trust::read(file)?));
+                .map(|file| trust::parse(file, &trust::read_normalized_text(file)?));
             let chain: KeyChain = chain.transpose()?.unwrap_or_default();
             Some(
                 keys.verify(checkpoint, &chain)
@@ -296,8 +302,8 @@ pub(super) fn verify(output: &mut Output, args: &VerifyArgs) -> Result<Exit, Fai
         json["key"] = json!(verified.key.to_string());
         lines.push(format!("Signed by {}", verified.key.label()));
         let mut cosignatures = Vec::new();
-        for (witness, at) in verified.cosignatures {
-            let at_ms = at.saturating_mul(1000);
+        for (witness, cosigned_at_s) in verified.cosignatures {
+            let at_ms = cosigned_at_s.saturating_mul(1000);
             cosignatures.push(json!({ "witness": witness.name(), "at_ms": at_ms }));
             lines.push(format!(
                 "Cosigned by {} at {}",
@@ -308,9 +314,9 @@ pub(super) fn verify(output: &mut Output, args: &VerifyArgs) -> Result<Exit, Fai
         json["cosignatures"] = json!(cosignatures);
     }
     let lines: Vec<String> = lines.iter().map(|line| sanitize_text(line)).collect();
-    output.document(|| json, |_| lines.join("\n"))?;
+    output.print_document(|| json, |_| lines.join("\n"))?;
     if !trusted {
-        remark(format!(
+        print_stderr(format!(
             "warning: {UNTRUSTED_WARNING} Verify a receipt (`log proof ENTRY --receipt`) with --key, or give --root."
         ));
     }
@@ -324,12 +330,12 @@ mod tests {
     #[test]
     fn parses_valid_proof_and_reports_errors_by_line() {
         let hash = "ab".repeat(32);
-        let proof = Proof::parse(&format!("leaf 0102\r\nL {hash}\nR {hash}\n\nroot {hash}\n")).unwrap();
+        let proof = PlainProof::parse(&format!("leaf 0102\r\nL {hash}\nR {hash}\n\nroot {hash}\n")).unwrap();
         assert_eq!(
             (proof.leaf.as_slice(), proof.path.len(), proof.path[0].0),
             (&[1, 2][..], 2, true)
         );
-        let parse_error = |text: &str| Proof::parse(text).err().unwrap();
+        let parse_error = |text: &str| PlainProof::parse(text).err().unwrap();
         assert!(parse_error("leaf 01\nL 12").contains("line 2"));
         assert!(parse_error("leaf zz").contains("not hexadecimal") && parse_error("x 01").contains("expected leaf"));
         assert!(parse_error("").contains("missing"));

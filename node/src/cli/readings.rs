@@ -14,7 +14,7 @@ use portcullis_proto::v1::get_inspection_request::Target;
 use portcullis_proto::v1::get_reading_request::Target as ReadingTarget;
 use portcullis_proto::v1::reading_service_client::ReadingServiceClient;
 use portcullis_server::services::AS_STORED_HEADER;
-use portcullis_wire::kept::readings_to_blob;
+use portcullis_wire::reading_blob::readings_to_blob;
 use prost::Message as _;
 use serde_json::json;
 use tokio::time::{Instant, sleep};
@@ -39,9 +39,9 @@ const POLL_INTERVAL: Duration = Duration::from_millis(250);
 /// The form in which a node returns readings that are derived from an original scanner file.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum ReadingForm {
-    Readings,
+    Derived,
     /// Only the stored recipe for deriving the readings. Used by backups, which also contain the original file.
-    Stored,
+    AsStored,
 }
 
 /// Summary of the readings saved for one device and pass.
@@ -49,9 +49,9 @@ struct SavedReadings {
     device: String,
     pass: u32,
     digest: Digest,
-    readings: usize,
+    reading_count: usize,
     bytes: usize,
-    file: String,
+    file_stem: String,
 }
 
 /// Saves an inspection's readings in the directory `to`. Each device and pass gets a `.readings` file with the exact
@@ -62,25 +62,25 @@ pub(super) async fn save(cluster: &Cluster, output: &mut Output, target: Target,
         ..Default::default()
     };
     let inspection = cluster.call(&request).await?.inspection.unwrap_or_default();
-    let measured = inspection
+    let evidence_with_readings = inspection
         .evidence
         .iter()
         .filter_map(|entry| Some((entry, entry.readings.as_ref()?)));
-    let measured: Vec<_> = measured.collect();
-    if measured.is_empty() {
+    let evidence_with_readings: Vec<_> = evidence_with_readings.collect();
+    if evidence_with_readings.is_empty() {
         let message = format!("insp-{} has no readings yet", inspection.number);
         return Err(Failure::new(Exit::NotFound, message));
     }
     std::fs::create_dir_all(to).map_err(|error| files::failure(to, format!("cannot create the directory: {error}")))?;
     let (mut saved, mut missing) = (Vec::new(), Vec::new());
     let mut names = BTreeSet::new();
-    for (index, &(evidence, range)) in measured.iter().enumerate() {
+    for (index, &(evidence, range)) in evidence_with_readings.iter().enumerate() {
         let Ok(digest) = <[u8; 32]>::try_from(&evidence.digest[..]).map(Digest) else {
             continue;
         };
         // Prefer a request by source, which is logged under the inspection. A source identifies only a device's last
         // evidence in a pass, so earlier evidence is requested by digest.
-        let mut later = measured[index + 1..].iter();
+        let mut later = evidence_with_readings[index + 1..].iter();
         let target = match later.any(|(entry, other)| entry.pass == evidence.pass && other.device == range.device) {
             true => by_digest(digest),
             false => ReadingTarget::Source(v1::ReadingSource {
@@ -89,13 +89,13 @@ pub(super) async fn save(cluster: &Cluster, output: &mut Output, target: Target,
                 pass: evidence.pass,
             }),
         };
-        let readings = match get(cluster, &target).await {
+        let readings = match fetch(cluster, &target).await {
             Ok(readings) => readings,
             Err(status) if status.code() == Code::NotFound => {
                 missing.push(range.device.clone());
                 continue;
             }
-            Err(status) => return Err(Failure::of_status(&status, CallKind::Read)),
+            Err(status) => return Err(Failure::from_status(&status, CallKind::Read)),
         };
         let stored_bytes = readings_to_blob(&readings);
         if Digest::of(&stored_bytes) != digest {
@@ -114,12 +114,12 @@ pub(super) async fn save(cluster: &Cluster, output: &mut Output, target: Target,
             device: range.device.clone(),
             pass: evidence.pass,
             digest,
-            readings: readings.len(),
+            reading_count: readings.len(),
             bytes: stored_bytes.len(),
-            file: name,
+            file_stem: name,
         });
     }
-    show(output, inspection.number, &saved, &missing)?;
+    print_saved(output, inspection.number, &saved, &missing)?;
     match missing.as_slice() {
         [] => Ok(Exit::Ok),
         missing => {
@@ -129,20 +129,25 @@ pub(super) async fn save(cluster: &Cluster, output: &mut Output, target: Target,
     }
 }
 
-fn show(output: &mut Output, inspection: u64, saved: &[SavedReadings], missing: &[String]) -> Result<(), Failure> {
+fn print_saved(
+    output: &mut Output,
+    inspection: u64,
+    saved: &[SavedReadings],
+    missing: &[String],
+) -> Result<(), Failure> {
     const COLUMNS: [Column<'_>; 5] = [
         Column::key("DEVICE"),
-        Column::main("PASS").number(),
-        Column::main("READINGS").number(),
-        Column::main("BYTES").number(),
+        Column::main("PASS").numeric(),
+        Column::main("READINGS").numeric(),
+        Column::main("BYTES").numeric(),
         Column::main("FILES"),
     ];
-    output.document(
+    output.print_document(
         || {
             let saved = saved.iter().map(|entry| {
                 json!({
-                    "device": entry.device, "pass": entry.pass, "sha256": entry.digest.to_string(), "readings": entry.readings,
-                    "bytes": entry.bytes, "files": [format!("{}.readings", entry.file), format!("{}.jsonl", entry.file)],
+                    "device": entry.device, "pass": entry.pass, "sha256": entry.digest.to_string(), "readings": entry.reading_count,
+                    "bytes": entry.bytes, "files": [format!("{}.readings", entry.file_stem), format!("{}.jsonl", entry.file_stem)],
                 })
             });
             json!({ "inspection": inspection, "saved": saved.collect::<Vec<_>>(), "missing": missing })
@@ -152,9 +157,9 @@ fn show(output: &mut Output, inspection: u64, saved: &[SavedReadings], missing: 
                 vec![
                     entry.device.clone(),
                     entry.pass.to_string(),
-                    entry.readings.to_string(),
+                    entry.reading_count.to_string(),
                     entry.bytes.to_string(),
-                    format!("{}.readings, .jsonl", entry.file),
+                    format!("{}.readings, .jsonl", entry.file_stem),
                 ]
             });
             layout.table(&COLUMNS, rows.collect())
@@ -188,26 +193,26 @@ fn by_digest(digest: Digest) -> ReadingTarget {
 }
 
 /// Fetches readings, trying each node in turn.
-pub(super) async fn get(cluster: &Cluster, target: &ReadingTarget) -> Result<Vec<v1::SignedReading>, Status> {
-    get_in_form(cluster, target, ReadingForm::Readings).await
+pub(super) async fn fetch(cluster: &Cluster, target: &ReadingTarget) -> Result<Vec<v1::SignedReading>, Status> {
+    fetch_in_form(cluster, target, ReadingForm::Derived).await
 }
 
-async fn get_in_form(
+async fn fetch_in_form(
     cluster: &Cluster,
     target: &ReadingTarget,
     form: ReadingForm,
 ) -> Result<Vec<v1::SignedReading>, Status> {
     let mut last_error = Status::unavailable("no node was queried");
-    for number in 0..cluster.size() {
+    for node_index in 0..cluster.endpoint_count() {
         let activity = Activity::default();
         let download = async {
-            let (channel, _) = cluster.connect(number).await?;
+            let (channel, _) = cluster.connect(node_index).await?;
             let request = v1::GetReadingRequest {
                 target: Some(target.clone()),
                 here: false,
             };
-            let mut request = identity::request(request);
-            if form == ReadingForm::Stored {
+            let mut request = identity::authenticated_request(request);
+            if form == ReadingForm::AsStored {
                 request
                     .metadata_mut()
                     .insert(AS_STORED_HEADER, MetadataValue::from_static("1"));
@@ -239,7 +244,7 @@ async fn get_in_form(
 
 /// Fetches the readings with this digest as a single blob. Returns `None` if no reachable node has them.
 pub(super) async fn fetch_blob(cluster: &Cluster, digest: Digest, form: ReadingForm) -> anyhow::Result<Option<Bytes>> {
-    match get_in_form(cluster, &by_digest(digest), form).await {
+    match fetch_in_form(cluster, &by_digest(digest), form).await {
         Ok(readings) => {
             let blob = Bytes::from(readings_to_blob(&readings));
             anyhow::ensure!(blob_key(&blob) == digest, "a node returned different data");
@@ -258,13 +263,13 @@ fn is_replica_unreachable(status: &Status) -> bool {
 }
 
 /// Fetches the replica counts of the readings. Returns `None` if the node's version does not track them.
-pub(super) async fn count_copies(cluster: &Cluster) -> Result<Option<v1::GetReadingCopiesResponse>, Failure> {
+pub(super) async fn fetch_replica_counts(cluster: &Cluster) -> Result<Option<v1::GetReadingCopiesResponse>, Failure> {
     cluster.call_if_supported(&v1::GetReadingCopiesRequest {}).await
 }
 
 /// Like `fetch_replica_counts`, but returns `None` on any error.
 pub(super) async fn replication_status(cluster: &Cluster) -> Option<v1::GetReadingCopiesResponse> {
-    count_copies(cluster).await.ok().flatten()
+    fetch_replica_counts(cluster).await.ok().flatten()
 }
 
 /// Polls the replication status after a membership change, until all nodes have checked their replicas and none is
@@ -272,35 +277,35 @@ pub(super) async fn replication_status(cluster: &Cluster) -> Option<v1::GetReadi
 pub(super) async fn wait_for_replication(cluster: &Cluster) -> Option<v1::GetReadingCopiesResponse> {
     let deadline = Instant::now() + REPLICATION_TIMEOUT.min(cluster.timeout());
     loop {
-        let copies = replication_status(cluster).await?;
-        if (is_replica_check_current(&copies) && copies.missing == 0) || Instant::now() >= deadline {
-            return Some(copies);
+        let status = replication_status(cluster).await?;
+        if (is_replica_check_current(&status) && status.missing == 0) || Instant::now() >= deadline {
+            return Some(status);
         }
         sleep(POLL_INTERVAL).await;
     }
 }
 
-pub(super) fn is_replica_check_current(copies: &v1::GetReadingCopiesResponse) -> bool {
-    let is_current = |node: &v1::NodeCopies| node.answered && node.checked + MAX_LAG_ENTRIES >= copies.log_size;
-    copies.nodes.iter().all(is_current)
+pub(super) fn is_replica_check_current(status: &v1::GetReadingCopiesResponse) -> bool {
+    let is_current = |node: &v1::NodeCopies| node.answered && node.checked + MAX_LAG_ENTRIES >= status.log_size;
+    status.nodes.iter().all(is_current)
 }
 
 /// Summarises the replication status in one line.
-pub(super) fn describe_replication(copies: &v1::GetReadingCopiesResponse) -> String {
+pub(super) fn describe_replication(status: &v1::GetReadingCopiesResponse) -> String {
     let mut problems = Vec::new();
-    if copies.lost > 0 {
-        problems.push(format!("{} LOST, with no replica left", copies.lost));
+    if status.lost > 0 {
+        problems.push(format!("{} LOST, with no replica left", status.lost));
     }
-    if copies.missing > 0 {
-        problems.push(format!("{} copies still to be made", copies.missing));
+    if status.missing > 0 {
+        problems.push(format!("{} copies still to be made", status.missing));
     }
-    if !is_replica_check_current(copies) {
+    if !is_replica_check_current(status) {
         problems.push("nodes are still checking for missing copies, or do not respond".to_owned());
     }
-    match (copies.nodes.len(), problems.is_empty()) {
+    match (status.nodes.len(), problems.is_empty()) {
         (0, _) => String::new(),
-        (1, true) => format!("{} with one copy, as there is one node", copies.alone),
-        (_, true) if copies.copies > 2 => format!("each on {} nodes", copies.copies),
+        (1, true) => format!("{} with one copy, as there is one node", status.alone),
+        (_, true) if status.copies > 2 => format!("each on {} nodes", status.copies),
         (_, true) => "each on two nodes".to_owned(),
         _ => problems.join("; "),
     }
@@ -335,15 +340,18 @@ mod tests {
             lost,
             log_size: 9_000,
         };
-        let both = || vec![node(1, 9_000), node(2, 8_990)];
+        let two_current_nodes = || vec![node(1, 9_000), node(2, 8_990)];
         assert_eq!(describe_replication(&copies(vec![], 0, 0)), "");
-        assert_eq!(describe_replication(&copies(both(), 0, 0)), "each on two nodes");
+        assert_eq!(
+            describe_replication(&copies(two_current_nodes(), 0, 0)),
+            "each on two nodes"
+        );
         assert_eq!(
             describe_replication(&copies(vec![node(1, 9_000)], 0, 0)),
             "12 with one copy, as there is one node"
         );
         assert_eq!(
-            describe_replication(&copies(both(), 31, 2)),
+            describe_replication(&copies(two_current_nodes(), 31, 2)),
             "2 LOST, with no replica left; 31 copies still to be made"
         );
         let behind = copies(vec![node(1, 9_000), node(2, 100)], 0, 0);

@@ -180,8 +180,8 @@ struct CodeMeaning {
 }
 
 pub(super) fn list(output: &mut Output, code: Option<&str>) -> Result<Exit, Failure> {
-    let rows = rows(code)?;
-    output.document(
+    let rows = code_meanings(code)?;
+    output.print_document(
         || {
             let rows: Vec<Value> = rows
                 .iter()
@@ -192,7 +192,7 @@ pub(super) fn list(output: &mut Output, code: Option<&str>) -> Result<Exit, Fail
         |layout| {
             const COLUMNS: [Column<'_>; 3] = [
                 Column::key("CODE"),
-                Column::key("MEANING").prose(),
+                Column::key("MEANING").wrapping(),
                 Column::main("KIND"),
             ];
             let rows = rows
@@ -205,7 +205,7 @@ pub(super) fn list(output: &mut Output, code: Option<&str>) -> Result<Exit, Fail
     Ok(Exit::Ok)
 }
 
-fn rows(code: Option<&str>) -> Result<Vec<CodeMeaning>, Failure> {
+fn code_meanings(code: Option<&str>) -> Result<Vec<CodeMeaning>, Failure> {
     let refusals = RefusalReason::ALL.iter().map(|reason| CodeMeaning {
         kind: "refusal",
         code: reason.as_str(),
@@ -239,7 +239,7 @@ fn rows(code: Option<&str>) -> Result<Vec<CodeMeaning>, Failure> {
     if found.is_empty() {
         return Err(
             Failure::new(Exit::NotFound, format!("unknown reason or finding {code:?}"))
-                .next("list all known codes: portcullis errors"),
+                .with_hint("list all known codes: portcullis errors"),
         );
     }
     Ok(found)
@@ -253,7 +253,7 @@ mod tests {
 
     #[test]
     fn every_reason_is_listed_once_with_a_sentence() {
-        let rows = rows(None).unwrap();
+        let rows = code_meanings(None).unwrap();
         assert!(rows.len() >= RefusalReason::ALL.len() + FindingCode::ALL.len());
         assert!(rows.iter().all(|row| row.meaning.ends_with('.')));
         let reasons = rows.iter().filter(|row| row.kind != "finding");
@@ -272,7 +272,7 @@ mod tests {
             include_str!("../../console/texts/de/shift.ftl"),
             include_str!("../../console/texts/de/case.ftl")
         );
-        for row in rows(None).unwrap() {
+        for row in code_meanings(None).unwrap() {
             let kind = match row.kind {
                 "refusal" => "refusal",
                 "finding" => "finding",
@@ -288,8 +288,8 @@ mod tests {
 
     #[test]
     fn lookup_ignores_case_and_rejects_unknown_codes() {
-        let found = rows(Some("wrong_stage")).unwrap();
+        let found = code_meanings(Some("wrong_stage")).unwrap();
         assert_eq!((found.len(), found[0].kind), (1, "refusal"));
-        assert_eq!(rows(Some("NO_SUCH")).err().unwrap().exit, Exit::NotFound);
+        assert_eq!(code_meanings(Some("NO_SUCH")).err().unwrap().exit, Exit::NotFound);
     }
 }

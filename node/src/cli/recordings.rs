@@ -47,25 +47,25 @@ impl FromStr for PixelSize {
 
 /// Reads a radiation portal recording, optionally taking the background from a separate file.
 pub(super) fn read_portal(pass: &Path, background: Option<&Path>) -> Result<Recording, Failure> {
-    let recording = parse(pass, Recording::read)?;
+    let recording = parse_file(pass, Recording::read)?;
     match background {
-        Some(file) => parse(file, |bytes| recording.with_background(Background::read(bytes)?)),
+        Some(file) => parse_file(file, |bytes| recording.with_background(Background::read(bytes)?)),
         None => Ok(recording),
     }
 }
 
 /// Reads an X-ray image. `size_type` is the container's ISO 6346 size-type code, or empty if unknown.
 pub(super) fn read_image(file: &Path, size_type: &str, pixel: Option<PixelSize>) -> Result<Image, Failure> {
-    let scan = parse(file, Scan::read)?;
+    let scan = parse_file(file, Scan::read)?;
     let geometry = Geometry {
         size_type: (!size_type.is_empty()).then(|| size_type.to_owned()),
         column_um: pixel.map(|pixel| pixel.width_um),
         row_um: pixel.map(|pixel| pixel.height_um),
         ..Geometry::default()
     };
-    let strips = scan
-        .strips(&geometry)
-        .map_err(|error| files::failure(file, error_chain(&error)).next("check --size-type, or give --pixel-size"))?;
+    let strips = scan.strips(&geometry).map_err(|error| {
+        files::failure(file, error_chain(&error)).with_hint("check --size-type, or give --pixel-size")
+    })?;
     Ok(Image {
         prelude: scan.prelude(),
         strips: strips.into_iter().map(ReadingContent::ImageStrip).collect(),
@@ -86,7 +86,7 @@ pub(super) fn parse_size_type(text: &str) -> Result<String, String> {
     }
 }
 
-fn parse<T, E: Error + 'static>(file: &Path, parse: impl FnOnce(&[u8]) -> Result<T, E>) -> Result<T, Failure> {
+fn parse_file<T, E: Error + 'static>(file: &Path, parse: impl FnOnce(&[u8]) -> Result<T, E>) -> Result<T, Failure> {
     let bytes =
         input_file::read(file).map_err(|error| files::failure(file, format!("cannot read the file: {error}")))?;
     parse(&bytes).map_err(|error| files::failure(file, error_chain(&error)))

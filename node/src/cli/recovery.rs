@@ -8,17 +8,17 @@ use clap::Subcommand;
 use portcullis_command::files;
 use portcullis_domain::equipment::EquipmentId;
 use portcullis_domain::ledger::Ledger;
-use portcullis_domain::recovery::REPORT_MAX;
+use portcullis_domain::recovery::MAX_CONTAINERS_PER_REPORT;
 use portcullis_proto::v1;
 use portcullis_proto::v1::recovery_entry::{Check, Kind, State};
 use serde_json::json;
 
 use super::json::to_json;
-use super::request::{RequestOptions, context, encode, report, report_with};
+use super::request::{RequestOptions, build_context, print_receipt, print_receipt_with_details, to_proto_context};
 use crate::client::Cluster;
 use crate::failure::{Exit, Failure, sanitize_text};
 use crate::layout::{Column, Layout, or_dash};
-use crate::output::{Output, remark};
+use crate::output::{Output, print_stderr};
 use crate::time::format_date_time;
 
 /// Subcommands of `portcullis recovery`.
@@ -56,7 +56,7 @@ Examples:
     Hold {
         /// Entry numbers from `recovery show`; by default all reported stops, except containers that only await an
         /// analyst.
-        #[arg(value_name = "ENTRIES", value_delimiter = ',', value_parser = range)]
+        #[arg(value_name = "ENTRIES", value_delimiter = ',', value_parser = parse_entry_range)]
         entries: Vec<RangeInclusive<u16>>,
         /// Request options.
         #[command(flatten)]
@@ -71,7 +71,7 @@ Example:
         #[arg(long, value_name = "TEXT")]
         reason: String,
         /// Open entries from `recovery show` that need no further action. Each officer must list all of them.
-        #[arg(long, value_name = "ENTRIES", value_delimiter = ',', value_parser = range)]
+        #[arg(long, value_name = "ENTRIES", value_delimiter = ',', value_parser = parse_entry_range)]
         accept: Vec<RangeInclusive<u16>>,
         /// Request options.
         #[command(flatten)]
@@ -83,7 +83,7 @@ pub(super) async fn run(cluster: &Cluster, output: &mut Output, command: Recover
     match command {
         RecoveryCommand::Show => {
             let state = fetch_state(cluster).await?;
-            output.document(
+            output.print_document(
                 || to_json("GetRecoveryResponse", &state),
                 |layout| render_state(&state, layout),
             )?;
@@ -96,31 +96,31 @@ pub(super) async fn run(cluster: &Cluster, output: &mut Output, command: Recover
             options,
         } => {
             let (context, containers) = (
-                context(&options, None)?,
+                build_context(&options, None)?,
                 collect_stopped_containers(containers, file.as_deref())?,
             );
             let count = containers.len();
             let request = v1::ReportStoppedRequest {
-                context: encode(&context),
+                context: to_proto_context(&context),
                 terminal: terminal.unwrap_or_default(),
                 containers,
                 ..Default::default()
             };
             let applied = cluster.call(&request).await?.applied;
             let message = format!("Containers reported: {count}; see `portcullis recovery show`");
-            report(output, applied, &context, json!({ "containers": count }), &message)
+            print_receipt(output, applied, &context, json!({ "containers": count }), &message)
         }
         RecoveryCommand::Hold { entries, options } => {
-            let context = context(&options, None)?;
+            let context = build_context(&options, None)?;
             let request = v1::PlaceRecoveryHoldsRequest {
-                context: encode(&context),
+                context: to_proto_context(&context),
                 entries: expand_ranges(entries),
             };
             let applied = cluster.call(&request).await?.applied;
             // The write has been applied, so a failure of this read is not an error.
             let state = fetch_state(cluster).await.ok();
             let extra_fields = json!({ "open_entries": state.as_ref().map(|state| state.open_entries) });
-            report_with(
+            print_receipt_with_details(
                 output,
                 applied,
                 &context,
@@ -134,9 +134,9 @@ pub(super) async fn run(cluster: &Cluster, output: &mut Output, command: Recover
             accept,
             options,
         } => {
-            let context = context(&options, None)?;
+            let context = build_context(&options, None)?;
             let request = v1::ConfirmRecoveryRequest {
-                context: encode(&context),
+                context: to_proto_context(&context),
                 reason,
                 accepted: expand_ranges(accept),
             };
@@ -144,14 +144,14 @@ pub(super) async fn run(cluster: &Cluster, output: &mut Output, command: Recover
                 .call(&request)
                 .await
                 .map_err(|failure| match failure.field.as_deref() {
-                    Some("accepted") => failure.field("--accept"),
+                    Some("accepted") => failure.with_field("--accept"),
                     _ => failure,
                 })?;
             let message = match confirmed.frozen {
                 true => "Confirmed. Releases stay frozen until a second officer confirms, within 8 hours",
                 false => "Confirmed by two officers. Releases and webhooks have resumed",
             };
-            report(
+            print_receipt(
                 output,
                 confirmed.applied,
                 &context,
@@ -182,20 +182,20 @@ fn collect_stopped_containers(
         {
             let invalid_line = |error| {
                 files::failure(file, format!("line {number}: {error}"))
-                    .next("nothing was reported; write one container number on each line")
+                    .with_hint("nothing was reported; write one container number on each line")
             };
             containers.push(EquipmentId::new(line).map_err(invalid_line)?);
         }
     }
-    if containers.len() > REPORT_MAX {
+    if containers.len() > MAX_CONTAINERS_PER_REPORT {
         let message = format!(
-            "a report has at most {REPORT_MAX} containers, and this has {}",
+            "a report has at most {MAX_CONTAINERS_PER_REPORT} containers, and this has {}",
             containers.len()
         );
-        return Err(Failure::new(Exit::Usage, message).next("nothing was reported; split the list"));
+        return Err(Failure::new(Exit::Usage, message).with_hint("nothing was reported; split the list"));
     }
     for invalid_id in containers.iter().filter(|id| !id.findings().is_empty()) {
-        remark(format!(
+        print_stderr(format!(
             "{invalid_id} is not a valid container number; check it for a typing error."
         ));
     }
@@ -205,7 +205,7 @@ fn collect_stopped_containers(
     })))
 }
 
-fn range(text: &str) -> Result<RangeInclusive<u16>, String> {
+fn parse_entry_range(text: &str) -> Result<RangeInclusive<u16>, String> {
     let (first, last) = text.split_once('-').unwrap_or((text, text));
     match (first.trim().parse::<u16>(), last.trim().parse::<u16>()) {
         (Ok(first @ 1..), Ok(last)) if first <= last => Ok(first..=last),
@@ -241,7 +241,7 @@ fn render_state(state: &v1::GetRecoveryResponse, layout: Layout) -> String {
     }));
     if state.redacted {
         facts.push(("entries", "withheld: reading them needs a customs role".to_owned()));
-        return layout.facts(&facts);
+        return layout.key_values(&facts);
     }
     let reporters = if state.reporters.is_empty() {
         "nobody".to_owned()
@@ -264,8 +264,8 @@ fn render_state(state: &v1::GetRecoveryResponse, layout: Layout) -> String {
             ),
         ));
     }
-    let mut parts = vec![layout.facts(&facts)];
-    parts.extend((!state.entries.is_empty()).then(|| table(&state.entries, layout)));
+    let mut parts = vec![layout.key_values(&facts)];
+    parts.extend((!state.entries.is_empty()).then(|| render_entries(&state.entries, layout)));
     parts.extend(
         state
             .frozen
@@ -274,14 +274,14 @@ fn render_state(state: &v1::GetRecoveryResponse, layout: Layout) -> String {
     parts.join("\n")
 }
 
-fn table(entries: &[v1::RecoveryEntry], layout: Layout) -> String {
+fn render_entries(entries: &[v1::RecoveryEntry], layout: Layout) -> String {
     const COLUMNS: [Column<'_>; 6] = [
         Column::key("ENTRY"),
         Column::key("STATE"),
         Column::key("ABOUT"),
         Column::main("NOW"),
         Column::extra("SOURCE"),
-        Column::key("WHAT").prose(),
+        Column::key("WHAT").wrapping(),
     ];
     let rows = entries.iter().map(|entry| {
         let state = match entry.state() {
@@ -307,7 +307,7 @@ fn table(entries: &[v1::RecoveryEntry], layout: Layout) -> String {
 }
 
 /// Formats the numbers of the open entries for `check` as ranges, in the syntax of `--accept`.
-fn open_ranges(state: &v1::GetRecoveryResponse, check: Check) -> String {
+fn format_open_entries(state: &v1::GetRecoveryResponse, check: Check) -> String {
     let open = state
         .entries
         .iter()
@@ -321,7 +321,7 @@ fn open_ranges(state: &v1::GetRecoveryResponse, check: Check) -> String {
 }
 
 /// Returns the operator's next steps for scanners and image verdicts after a restore or promotion.
-pub(super) fn scan_steps(restored: &Ledger) -> Vec<String> {
+pub(super) fn scan_recovery_steps(restored: &Ledger) -> Vec<String> {
     let scanners = Vec::from_iter(restored.scanners().map(|scanner| scanner.spec.id.to_string())).join(", ");
     let has_analysts = restored
         .policy()
@@ -362,7 +362,7 @@ fn next_steps(state: &v1::GetRecoveryResponse) -> Vec<String> {
             .any(|entry| entry.kind() == kind && entry.check() == Check::Unspecified && entry.state() == State::Open)
     };
     let [scanners, verdicts, exits] =
-        [Check::Scanner, Check::Verdict, Check::Exit].map(|check| open_ranges(state, check));
+        [Check::Scanner, Check::Verdict, Check::Exit].map(|check| format_open_entries(state, check));
     let await_scanners = format!(
         "First wait for the scanners' gateways to catch up (entries {scanners}). For a scanner without a gateway, or with one \
          of 0.5.0, check that its scans are back, and accept its entry."
@@ -433,7 +433,11 @@ mod tests {
     #[test]
     fn parsed_entry_ranges_are_never_empty() {
         assert_eq!(
-            expand_ranges(["4-6", "1", "5"].map(|input| range(input).unwrap()).to_vec()),
+            expand_ranges(
+                ["4-6", "1", "5"]
+                    .map(|input| parse_entry_range(input).unwrap())
+                    .to_vec()
+            ),
             [1, 4, 5, 6]
         );
         // An empty list would mean all entries.
@@ -443,7 +447,7 @@ mod tests {
                 .map(|place| parts[seed / parts.len().pow(place) % parts.len()])
                 .collect();
             assert!(
-                range(&text)
+                parse_entry_range(&text)
                     .ok()
                     .is_none_or(|parsed| !parsed.is_empty() && *parsed.start() > 0),
                 "{text}"

@@ -13,7 +13,7 @@ use portcullis_test_support::ReferencePage;
 
 use super::Cli;
 use super::help::GROUPS;
-use super::shortcuts::TOP_LEVEL;
+use super::shortcuts::TOP_LEVEL_SHORTCUTS;
 
 /// Maps API terms to the terms used in the manual.
 const MANUAL_TERMS: [(&str, &str); 4] = [
@@ -136,9 +136,9 @@ fn link(path: &str) -> String {
 
 /// Appends the sections for a command and its subcommands. `request_rows` are the options shared by all write commands,
 /// which are documented only once.
-fn describe(command: &Command, path: &str, request_rows: &[String], text: &mut Vec<String>) {
+fn append_command_sections(command: &Command, path: &str, request_rows: &[String], text: &mut Vec<String>) {
     text.push(format!("{} {path}", if path.contains(' ') { "###" } else { "##" }));
-    if let Some((parent, _)) = TOP_LEVEL.iter().find(|(_, name)| *name == path) {
+    if let Some((parent, _)) = TOP_LEVEL_SHORTCUTS.iter().find(|(_, name)| *name == path) {
         text.push(format!("Short for {}.", link(&format!("{parent} {path}"))));
         return;
     }
@@ -164,7 +164,7 @@ fn describe(command: &Command, path: &str, request_rows: &[String], text: &mut V
     let links = Vec::from_iter(subcommands.iter().map(|(_, path)| format!("- {}", link(path))));
     text.extend((links.len() > 1).then(|| links.join("\n")));
     for (subcommand, path) in subcommands {
-        describe(subcommand, &path, request_rows, text);
+        append_command_sections(subcommand, &path, request_rows, text);
     }
 }
 
@@ -189,14 +189,14 @@ fn every_command_is_listed_with_its_help() {
             .map(Command::get_name)
             .filter(|name| *name != "help"),
     ) {
-        describe(root.find_subcommand(name).unwrap(), name, &request_rows, &mut text);
+        append_command_sections(root.find_subcommand(name).unwrap(), name, &request_rows, &mut text);
     }
     page.fill("commands", &text.join("\n\n"));
     page.check();
 }
 
 /// Renders `(heading, row)` pairs as one table per heading. Rows with the same heading must be consecutive.
-fn tables(header: &str, rows: impl Iterator<Item = (String, String)>) -> String {
+fn tables_by_heading(header: &str, rows: impl Iterator<Item = (String, String)>) -> String {
     let rule = "|---".repeat(header.split('|').count());
     let (mut text, mut last) = (String::new(), String::new());
     for (heading, row) in rows {
@@ -236,7 +236,7 @@ fn every_role_and_method_is_listed() {
         };
         (format!("### {service}"), format!("`{method}` | {purpose} | {callers}"))
     });
-    page.fill("methods", &tables("Method | Purpose | Roles", rows));
+    page.fill("methods", &tables_by_heading("Method | Purpose | Roles", rows));
     page.check();
 }
 
@@ -247,17 +247,17 @@ fn release_conditions_are_grouped_by_effect_of_a_release() {
         read_source("node/console/texts/en"),
     );
     let rest_of_line = |text: &str, start: String| split_at_marker(split_at_marker(text, &start).1, "\n").0.to_owned();
-    let on_release = |blocker: &Blocker| {
+    let release_effect = |blocker: &Blocker| {
         rest_of_line(
             &gate,
             format!("{blocker:?} {:?} {:?} ", blocker.as_str(), blocker.closed_by()),
         )
     };
     let mut page = ReferencePage::open("release-conditions.md");
-    for effect in BTreeSet::from_iter(Blocker::ALL.iter().map(on_release)) {
+    for effect in BTreeSet::from_iter(Blocker::ALL.iter().map(release_effect)) {
         let rows = Blocker::ALL
             .iter()
-            .filter(|blocker| on_release(blocker) == effect)
+            .filter(|blocker| release_effect(blocker) == effect)
             .map(|blocker| {
                 let title = rest_of_line(&texts, format!("\ngate-{} = ", blocker.as_str()));
                 [
@@ -282,7 +282,7 @@ fn every_finding_is_listed_under_its_topic() {
         (heading, format!("`{code}` | {}", to_markdown(code.meaning())))
     });
     let mut page = ReferencePage::open("findings.md");
-    page.fill("findings", &tables("Code | Meaning", rows));
+    page.fill("findings", &tables_by_heading("Code | Meaning", rows));
     page.check();
 }
 

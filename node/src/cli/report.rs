@@ -3,15 +3,15 @@
 use std::path::{Path, PathBuf};
 
 use clap::{Args, ValueEnum};
-use portcullis_client::nodes::Attempt;
+use portcullis_client::nodes::TimeoutSplit;
 use portcullis_console::{report_cell_text, report_csv, report_html, report_json};
 use portcullis_proto::v1;
 use portcullis_proto::v1::report_cell::Content;
 use serde_json::json;
 
 use super::files;
-use super::moment::{TimeBound, resolve};
 use super::search::{Period, check_range};
+use super::time_bound::{TimeBound, resolve};
 use crate::client::Cluster;
 use crate::failure::{Exit, Failure, sanitize_text};
 use crate::layout::{Column, Layout};
@@ -27,10 +27,10 @@ pub struct ReportArgs {
     #[command(flatten)]
     period: Period,
     /// kpi: compare with a second period that starts on this date.
-    #[arg(long, value_name = "DATE", value_parser = TimeBound::start)]
+    #[arg(long, value_name = "DATE", value_parser = TimeBound::parse_start)]
     compare_since: Option<TimeBound>,
     /// kpi: last day of the second period. If only its start or end is given, it is as long as the first period.
-    #[arg(long, value_name = "DATE", value_parser = TimeBound::end)]
+    #[arg(long, value_name = "DATE", value_parser = TimeBound::parse_end)]
     compare_until: Option<TimeBound>,
     /// kpi: only these lanes. Repeat or separate with commas.
     #[arg(long, value_name = "LANE", value_delimiter = ',')]
@@ -73,10 +73,13 @@ type Renderer = fn(&v1::Report) -> String;
 
 pub(super) async fn run(cluster: &Cluster, output: &mut Output, args: ReportArgs) -> Result<Exit, Failure> {
     let renderers: Vec<Renderer> = args.to.iter().map(|file| renderer(file)).collect::<Result<_, _>>()?;
-    let (since_ms, until_ms) = args.period.range(cluster).await?;
+    let (since_ms, until_ms) = args.period.resolve_range(cluster).await?;
     let [compare_since, compare_until] = resolve(cluster, [args.compare_since, args.compare_until]).await?;
-    check_range("--compare-since", compare_since, compare_until)
-        .map_err(|failure| failure.field("--compare-until").next("give a later --compare-until"))?;
+    check_range("--compare-since", compare_since, compare_until).map_err(|failure| {
+        failure
+            .with_field("--compare-until")
+            .with_hint("give a later --compare-until")
+    })?;
     let request = v1::GetReportRequest {
         kind: args.name as i32,
         since_ms,
@@ -89,7 +92,7 @@ pub(super) async fn run(cluster: &Cluster, output: &mut Output, args: ReportArgs
         shifts: args.shifts.unwrap_or(0),
         ..Default::default()
     };
-    let response = cluster.call_with(&request, Attempt::Whole).await?;
+    let response = cluster.call_with_split(&request, TimeoutSplit::Whole).await?;
     let report = response.report.unwrap_or_default();
     for (file, render) in args.to.iter().zip(renderers) {
         files::write(file, render(&report))?;
@@ -97,8 +100,8 @@ pub(super) async fn run(cluster: &Cluster, output: &mut Output, args: ReportArgs
     let written: Vec<String> = args.to.iter().map(|file| file.display().to_string()).collect();
     match written.is_empty() {
         true if output.is_csv() => output.write(&report_csv(&report))?,
-        true => output.document(|| report_json(&report), |layout| text(&report, layout))?,
-        false => output.document(
+        true => output.print_document(|| report_json(&report), |layout| render_report(&report, layout))?,
+        false => output.print_document(
             || json!({ "written": written }),
             |_| format!("Wrote {}.", written.join(", ")),
         )?,
@@ -115,13 +118,13 @@ fn renderer(file: &Path) -> Result<Renderer, Failure> {
         Some("json") => Ok(|report| format!("{:#}\n", report_json(report))),
         _ => Err(
             Failure::usage("--to", format!("{} has no supported file extension", file.display()))
-                .next("end the file name in .html, .csv or .json"),
+                .with_hint("end the file name in .html, .csv or .json"),
         ),
     }
 }
 
 /// Renders a report as plain text.
-pub(super) fn text(report: &v1::Report, layout: Layout) -> String {
+pub(super) fn render_report(report: &v1::Report, layout: Layout) -> String {
     let (since, until) = (
         time::format_date_time(report.since_ms),
         time::format_date_time(report.until_ms),
@@ -129,12 +132,14 @@ pub(super) fn text(report: &v1::Report, layout: Layout) -> String {
     let mut parts = vec![format!("{}\n{since} to {until}", sanitize_text(&report.title))];
     parts.extend(report.notes.iter().map(|note| layout.paragraph(&sanitize_text(note))));
     let sections = report.sections.iter();
-    parts.extend(sections.map(|item| layout.section(&sanitize_text(&item.title), |layout| section(item, layout))));
+    parts.extend(
+        sections.map(|item| layout.section(&sanitize_text(&item.title), |layout| render_section(item, layout))),
+    );
     let parts: Vec<&str> = parts.iter().map(|part| part.trim_matches('\n')).collect();
     parts.join("\n\n")
 }
 
-fn section(section: &v1::ReportSection, layout: Layout) -> String {
+fn render_section(section: &v1::ReportSection, layout: Layout) -> String {
     let mut parts: Vec<String> = section
         .notes
         .iter()
@@ -163,9 +168,9 @@ fn section(section: &v1::ReportSection, layout: Layout) -> String {
         cells.all(|content| matches!(content, Content::Count(_) | Content::Suppressed(_)))
     };
     let columns = titles.iter().enumerate().map(|(index, title)| match index {
-        0 => Column::key(title).prose(),
-        _ if is_count(index - 1) => Column::main(title).number(),
-        _ => Column::main(title).prose(),
+        0 => Column::key(title).wrapping(),
+        _ if is_count(index - 1) => Column::main(title).numeric(),
+        _ => Column::main(title).wrapping(),
     });
     let row = |row: &v1::ReportRow| -> Vec<String> {
         [row.title.clone()]

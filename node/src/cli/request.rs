@@ -9,7 +9,7 @@ use serde_json::{Value, json};
 use crate::client::Cluster;
 use crate::failure::{Exit, Failure};
 use crate::layout::Layout;
-use crate::output::{Output, remark};
+use crate::output::{Output, print_stderr};
 
 /// The sender and the idempotency key of a write.
 #[derive(Debug, Clone, Args)]
@@ -27,7 +27,7 @@ pub struct RequestOptions {
 }
 
 /// Builds the context of a write. The request ID is `--request-id` if given, otherwise `default_id`, otherwise random.
-pub(super) fn context(options: &RequestOptions, default_id: Option<RequestId>) -> Result<Context, Failure> {
+pub(super) fn build_context(options: &RequestOptions, default_id: Option<RequestId>) -> Result<Context, Failure> {
     let source = SourceId::new(&options.source).map_err(|error| invalid_id("--source", &error))?;
     let request = match (&options.request_id, default_id) {
         (Some(id), _) => RequestId::new(id).map_err(|error| invalid_id("--request-id", &error))?,
@@ -35,7 +35,7 @@ pub(super) fn context(options: &RequestOptions, default_id: Option<RequestId>) -
         (None, None) => RequestId::new(format!("cli-{:032x}", rand::random::<u128>()))
             .map_err(|error| invalid_id("--request-id", &error))?,
     };
-    let principal = principal(options.principal.as_deref())?;
+    let principal = resolve_principal(options.principal.as_deref())?;
     Ok(Context {
         source,
         request,
@@ -44,19 +44,19 @@ pub(super) fn context(options: &RequestOptions, default_id: Option<RequestId>) -
 }
 
 /// Parses the value of `--principal`, defaulting to the local user.
-pub(super) fn principal(name: Option<&str>) -> Result<Principal, Failure> {
+pub(super) fn resolve_principal(name: Option<&str>) -> Result<Principal, Failure> {
     name.map_or_else(local_user, |name| {
         Principal::new(name).map_err(|error| invalid_id("--principal", &error))
     })
 }
 
 /// Encodes the `context` field of a request.
-pub(super) fn encode(context: &Context) -> Option<v1::RequestContext> {
+pub(super) fn to_proto_context(context: &Context) -> Option<v1::RequestContext> {
     Some(encode_context(context))
 }
 
 /// Returns the JSON result of a write, including the identifiers needed to retry it.
-pub(super) fn receipt(applied: Option<v1::Applied>, context: &Context) -> Value {
+pub(super) fn receipt_json(applied: Option<v1::Applied>, context: &Context) -> Value {
     let applied = applied.unwrap_or_default();
     let mut json = json!({
             "write": "applied",
@@ -66,14 +66,14 @@ pub(super) fn receipt(applied: Option<v1::Applied>, context: &Context) -> Value 
             "source": context.source.as_str(),
             "principal": context.principal.as_str(),
     });
-    if let Some((code, _)) = warning(applied) {
+    if let Some((code, _)) = omission_warning(applied) {
         json["warning"] = json!(code);
     }
     json
 }
 
 /// Returns a warning code and message if a write was applied without its note or text.
-fn warning(applied: v1::Applied) -> Option<(&'static str, &'static str)> {
+fn omission_warning(applied: v1::Applied) -> Option<(&'static str, &'static str)> {
     match applied.warning() {
         v1::WriteWarning::Unspecified => None,
         v1::WriteWarning::NoteNotStored => Some((
@@ -89,15 +89,15 @@ fn warning(applied: v1::Applied) -> Option<(&'static str, &'static str)> {
 
 /// Warns on stderr if a write was applied without its note or text.
 pub(super) fn warn_of_omission(applied: Option<v1::Applied>) {
-    if let Some((_, message)) = applied.and_then(warning) {
-        remark(format!(
+    if let Some((_, message)) = applied.and_then(omission_warning) {
+        print_stderr(format!(
             "warning: this is in effect, but {message}; `portcullis cluster status` shows the cause"
         ));
     }
 }
 
 /// Formats the log entry number of a write, or "no change needed" if it created no entry.
-pub(super) fn entry_text(applied: Option<v1::Applied>) -> String {
+pub(super) fn log_entry_label(applied: Option<v1::Applied>) -> String {
     match applied.unwrap_or_default().entry {
         Some(entry) => format!("log entry {entry}"),
         None => "no change needed".to_owned(),
@@ -105,18 +105,18 @@ pub(super) fn entry_text(applied: Option<v1::Applied>) -> String {
 }
 
 /// Prints the result of a successful write: `message` for text output, or the receipt and `extra_fields` for JSON.
-pub(super) fn report(
+pub(super) fn print_receipt(
     output: &mut Output,
     applied: Option<v1::Applied>,
     context: &Context,
     extra_fields: Value,
     message: &str,
 ) -> Result<Exit, Failure> {
-    report_with(output, applied, context, extra_fields, message, |_| String::new())
+    print_receipt_with_details(output, applied, context, extra_fields, message, |_| String::new())
 }
 
 /// Like `print_receipt`, but appends `details` to the text output.
-pub(super) fn report_with(
+pub(super) fn print_receipt_with_details(
     output: &mut Output,
     applied: Option<v1::Applied>,
     context: &Context,
@@ -125,15 +125,15 @@ pub(super) fn report_with(
     details: impl FnOnce(Layout) -> String,
 ) -> Result<Exit, Failure> {
     warn_of_omission(applied);
-    output.document(
+    output.print_document(
         || {
-            let mut json = receipt(applied, context);
+            let mut json = receipt_json(applied, context);
             if let (Value::Object(json), Value::Object(extra_fields)) = (&mut json, extra_fields) {
                 json.extend(extra_fields);
             }
             json
         },
-        |layout| layout.paragraph(&format!("{message} ({})", entry_text(applied))) + "\n" + &details(layout),
+        |layout| layout.paragraph(&format!("{message} ({})", log_entry_label(applied))) + "\n" + &details(layout),
     )?;
     Ok(Exit::Ok)
 }
@@ -146,7 +146,7 @@ pub(super) async fn may_call(cluster: &Cluster, method: &str) -> Result<bool, Fa
 }
 
 /// Rejects visit-related options below cluster version 4, where older nodes would silently ignore them.
-pub(super) async fn require_visits(cluster: &Cluster, options: &str) -> Result<(), Failure> {
+pub(super) async fn require_visit_support(cluster: &Cluster, options: &str) -> Result<(), Failure> {
     require_version(cluster, 4, options).await
 }
 
@@ -162,7 +162,7 @@ pub(super) async fn require_version(cluster: &Cluster, needed: u32, options: &st
     }
     let message = format!("{options} need cluster version {needed}, and this cluster is at version {version}");
     Err(Failure::new(Exit::Precondition, message)
-        .next("leave them out, or finish the upgrade: portcullis cluster upgrade --help"))
+        .with_hint("leave them out, or finish the upgrade: portcullis cluster upgrade --help"))
 }
 
 /// Returns the principal used when `--principal` is not given.
@@ -183,7 +183,7 @@ fn local_user() -> Result<Principal, Failure> {
 }
 
 fn invalid_id(option: &str, error: &portcullis_domain::id::InvalidId) -> Failure {
-    Failure::usage(option, error.to_string()).next("use 1 to 64 visible ASCII characters without spaces")
+    Failure::usage(option, error.to_string()).with_hint("use 1 to 64 visible ASCII characters without spaces")
 }
 
 #[cfg(test)]
@@ -201,7 +201,8 @@ mod tests {
     #[test]
     fn request_id_falls_back_to_default_then_random() {
         let default_id = || Some(RequestId::new("default").unwrap());
-        let id = |given: Option<&str>, default_id| context(&options(given), default_id).unwrap().request.to_string();
+        let id =
+            |given: Option<&str>, default_id| build_context(&options(given), default_id).unwrap().request.to_string();
         assert_eq!(id(Some("mine"), default_id()), "mine");
         assert_eq!(id(None, default_id()), "default");
         assert_ne!(id(None, None), id(None, None));
@@ -209,7 +210,7 @@ mod tests {
 
     #[test]
     fn invalid_id_error_names_the_option() {
-        let failure = context(&options(Some("a b")), None).unwrap_err();
+        let failure = build_context(&options(Some("a b")), None).unwrap_err();
         assert_eq!(
             (failure.exit, failure.field.as_deref()),
             (Exit::Usage, Some("--request-id"))

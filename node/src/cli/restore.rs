@@ -14,8 +14,8 @@ use serde_json::json;
 
 use self::undone::UndoneChanges;
 use super::backup::{
-    SourceArgs, describe_personal_data, describe_readings, report_damage, set_private_umask, store_url, to_failure,
-    work_directory,
+    SourceArgs, create_work_dir, describe_personal_data, describe_readings, report_damage, set_private_umask,
+    store_url, to_failure,
 };
 use super::this_node;
 use crate::failure::{Exit, Failure};
@@ -62,16 +62,20 @@ struct RestoredNode {
     node: NodeId,
     data_dir: PathBuf,
     /// Messages about the other backups that supplied personal records.
-    supplements: Vec<String>,
+    personal_data_sources: Vec<String>,
     undone: UndoneChanges,
     /// Instructions for the operator.
     next_steps: Vec<String>,
     /// Suggested configuration for the node, if `--config` was not given.
-    settings: Option<String>,
+    suggested_config: Option<String>,
 }
 
 pub(super) async fn restore(output: &mut Output, args: &RestoreArgs) -> Result<Exit, Failure> {
-    let config = args.config.as_deref().map(this_node::load).transpose()?;
+    let config = args
+        .config
+        .as_deref()
+        .map(this_node::load_config_and_identity)
+        .transpose()?;
     let (data_dir, node, address) = match &config {
         Some(config) => (config.node.data_dir.clone(), config.node.id, this_node::address(config)),
         None => (
@@ -93,7 +97,7 @@ pub(super) async fn restore(output: &mut Output, args: &RestoreArgs) -> Result<E
         ));
     }
     set_private_umask();
-    let owner = config.as_ref().and_then(|_| Owner::of(&data_dir));
+    let owner = config.as_ref().and_then(|_| Owner::for_path(&data_dir));
     let cluster = args.cluster_id.unwrap_or_else(|| ClusterId(rand::random()));
     args.source.require_single_cluster().await?;
     let (store, scratch) = (store_url(&args.source.from), parent_of(&data_dir));
@@ -102,7 +106,7 @@ pub(super) async fn restore(output: &mut Output, args: &RestoreArgs) -> Result<E
     let mut backup = restored.map_err(|error| to_failure(&error))?;
     backup.damage.extend_from_slice(&fetched.damage);
     drop(fetched);
-    let mut supplements = Vec::new();
+    let mut personal_data_sources = Vec::new();
     if let Some(url) = store {
         let completed = async {
             Store::open(url)?
@@ -110,11 +114,12 @@ pub(super) async fn restore(output: &mut Output, args: &RestoreArgs) -> Result<E
                 .await
         }
         .await;
-        supplements = completed.unwrap_or_else(|error| vec![format!("the other backups could not be read: {error:#}")]);
+        personal_data_sources =
+            completed.unwrap_or_else(|error| vec![format!("the other backups could not be read: {error:#}")]);
     }
     let chown_result = owner.map(|owner| owner.chown_root_files(&data_dir)).transpose();
     chown_result.map_err(|error| to_failure(&error))?;
-    let undone = UndoneChanges::find(&data_dir, backup.manifest.cluster, store, &scratch).await;
+    let undone = UndoneChanges::find_and_store(&data_dir, backup.manifest.cluster, store, &scratch).await;
     let undone = undone.map_err(|error| to_failure(&error))?;
     let mut next_steps = match &config {
         Some(config) => startup_steps(config, cluster),
@@ -125,44 +130,53 @@ pub(super) async fn restore(output: &mut Output, args: &RestoreArgs) -> Result<E
     };
     next_steps
         .push("Roles that were revoked after the backup are valid again: check `portcullis access ls`.".to_owned());
-    let settings = config.is_none().then(|| {
+    let suggested_config = config.is_none().then(|| {
         format!(
             "[cluster]\nid = \"{cluster}\"\n\n[node]\nid = {}\ndata_dir = {data_dir:?}\nlisten = {address:?}",
             node.0
         )
     });
-    report(
+    print_restore_summary(
         output,
         RestoredNode {
             backup,
             cluster,
             node,
             data_dir,
-            supplements,
+            personal_data_sources,
             undone,
             next_steps,
-            settings,
+            suggested_config,
         },
     )
 }
 
 pub(super) async fn recover(output: &mut Output, args: &RecoverArgs) -> Result<Exit, Failure> {
-    let config = this_node::load(&args.config)?;
+    let config = this_node::load_config_and_identity(&args.config)?;
     set_private_umask();
     let restored = recover_node(&config, args.to.as_deref()).await;
-    report(output, restored.map_err(|error| to_failure(&error))?)
+    print_restore_summary(output, restored.map_err(|error| to_failure(&error))?)
 }
 
 async fn recover_node(config: &NodeConfig, to: Option<&Path>) -> anyhow::Result<RestoredNode> {
-    let old = std::fs::canonicalize(&config.node.data_dir)
+    let old_dir = std::fs::canonicalize(&config.node.data_dir)
         .with_context(|| format!("node.data_dir: {}", config.node.data_dir.display()))?;
-    let data_dir = to.unwrap_or(&old).to_owned();
-    let work = work_directory(&parent_of(&data_dir))?;
-    let new = to.map_or_else(|| work.path().join("new"), Path::to_owned);
+    let data_dir = to.unwrap_or(&old_dir).to_owned();
+    let work_dir = create_work_dir(&parent_of(&data_dir))?;
+    let new_dir = to.map_or_else(|| work_dir.path().join("new"), Path::to_owned);
     let cluster = ClusterId(rand::random());
-    let (node, backup) = backup::recover(&old, work.path(), &new, cluster, &this_node::address(config)).await?;
-    Owner::of(&old).map(|owner| owner.chown_root_files(&new)).transpose()?;
-    let undone = UndoneChanges::find(&new, backup.manifest.cluster, None, work.path()).await?;
+    let (node, backup) = backup::recover(
+        &old_dir,
+        work_dir.path(),
+        &new_dir,
+        cluster,
+        &this_node::address(config),
+    )
+    .await?;
+    Owner::for_path(&old_dir)
+        .map(|owner| owner.chown_root_files(&new_dir))
+        .transpose()?;
+    let undone = UndoneChanges::find_and_store(&new_dir, backup.manifest.cluster, None, work_dir.path()).await?;
     let mut next_steps = startup_steps(config, cluster);
     next_steps.insert(
         0,
@@ -174,13 +188,17 @@ async fn recover_node(config: &NodeConfig, to: Option<&Path>) -> anyhow::Result<
     match to {
         Some(to) => next_steps.insert(0, format!("Set node.data_dir = {to:?}.")),
         None => {
-            let mut renamed_dir = old.clone().into_os_string();
+            let mut renamed_dir = old_dir.clone().into_os_string();
             renamed_dir.push(format!(".of-cluster-{}", backup.manifest.cluster));
             let renamed_dir = PathBuf::from(renamed_dir);
-            std::fs::rename(&old, &renamed_dir)
-                .with_context(|| format!("{} cannot be renamed; specify a new directory with --to", old.display()))?;
-            if let Err(error) = std::fs::rename(&new, &old) {
-                std::fs::rename(&renamed_dir, &old).with_context(|| {
+            std::fs::rename(&old_dir, &renamed_dir).with_context(|| {
+                format!(
+                    "{} cannot be renamed; specify a new directory with --to",
+                    old_dir.display()
+                )
+            })?;
+            if let Err(error) = std::fs::rename(&new_dir, &old_dir) {
+                std::fs::rename(&renamed_dir, &old_dir).with_context(|| {
                     format!(
                         "the old data directory is now {}; rename it back",
                         renamed_dir.display()
@@ -199,10 +217,10 @@ async fn recover_node(config: &NodeConfig, to: Option<&Path>) -> anyhow::Result<
         cluster,
         node,
         data_dir,
-        supplements: Vec::new(),
+        personal_data_sources: Vec::new(),
         undone,
         next_steps,
-        settings: None,
+        suggested_config: None,
     })
 }
 
@@ -221,14 +239,14 @@ fn startup_steps(config: &NodeConfig, cluster: ClusterId) -> Vec<String> {
         steps.push(format!("Set cluster.id = \"{cluster}\"."));
     }
     // With `node.advertise`, new nodes may share this file and join through its peers.
-    if config.others().next().is_some() && config.node.advertise.is_none() {
+    if config.other_peers().next().is_some() && config.node.advertise.is_none() {
         steps.push("Remove the other nodes from [[cluster.peers]].".to_owned());
     }
     steps.push("Start the node.".to_owned());
     steps
 }
 
-fn report(output: &mut Output, restored: RestoredNode) -> Result<Exit, Failure> {
+fn print_restore_summary(output: &mut Output, restored: RestoredNode) -> Result<Exit, Failure> {
     let RestoredNode {
         backup:
             Backup {
@@ -241,13 +259,13 @@ fn report(output: &mut Output, restored: RestoredNode) -> Result<Exit, Failure> 
         cluster,
         node,
         data_dir,
-        supplements,
+        personal_data_sources,
         undone,
         mut next_steps,
-        settings,
+        suggested_config,
     } = restored;
     report_damage(&damage);
-    next_steps.extend(undone.steps());
+    next_steps.extend(undone.recovery_steps());
     next_steps.push(
         "Add nodes with IDs that the old cluster never used: `portcullis pki invite`, or without TLS `cluster join`."
             .to_owned(),
@@ -261,18 +279,18 @@ fn report(output: &mut Output, restored: RestoredNode) -> Result<Exit, Failure> 
             .push("Recover the missing data from other disks or backups: `portcullis cluster import`.".to_owned());
     }
     next_steps.push("Set the retention rules again, if there were any: `portcullis retention set`.".to_owned());
-    output.document(
+    output.print_document(
         || {
             json!({
                 "cluster_id": cluster.to_string(), "former_cluster_id": manifest.cluster.to_string(), "node": node.0,
                 "log_size": manifest.size, "log_root": manifest.root.to_string(),
                 "readings": readings.count, "readings_missing": readings.missing.len(), "next": next_steps,
-                "undone": undone, "personal_records_missing": personal.map(|gap| gap.missing), "personal_data_sources": supplements,
+                "undone": undone, "personal_records_missing": personal.map(|gap| gap.missing), "personal_data_sources": personal_data_sources,
                 "damage": damage,
             })
         },
         |layout| {
-            let facts = layout.facts(&[
+            let facts = layout.key_values(&[
                 ("data directory", data_dir.display().to_string()),
                 ("cluster", format!("{cluster}, new")),
                 (
@@ -281,12 +299,12 @@ fn report(output: &mut Output, restored: RestoredNode) -> Result<Exit, Failure> 
                 ),
                 ("log", format!("{} entries, verified", manifest.size)),
                 ("raw readings", describe_readings(&readings)),
-                ("personal data", [&[describe_personal_data(personal)], &supplements[..]].concat().join("; ")),
+                ("personal data", [&[describe_personal_data(personal)], &personal_data_sources[..]].concat().join("; ")),
             ]);
             let mut parts = vec![facts];
-            parts.extend(undone.text(layout));
+            parts.extend(undone.render(layout));
             parts.push(layout.section("Next", |layout| layout.bullets(&next_steps)));
-            parts.extend(settings.map(|settings| layout.section("Start the node with these settings:", |_| settings)));
+            parts.extend(suggested_config.map(|suggested_config| layout.section("Start the node with these settings:", |_| suggested_config)));
             parts.join("\n")
         },
     )?;

@@ -3,12 +3,12 @@
 use std::str::FromStr;
 
 use clap::{Subcommand, ValueEnum};
-use portcullis_domain::retention::{DAYS_MAX, FREE_MAX};
+use portcullis_domain::retention::{DAYS_MAX, FREE_PERCENT_MAX};
 use portcullis_proto::v1;
 use serde_json::json;
 
 use super::json::to_json;
-use super::request::{RequestOptions, context, encode, report};
+use super::request::{RequestOptions, build_context, print_receipt, to_proto_context};
 use crate::client::Cluster;
 use crate::failure::{Exit, Failure};
 use crate::layout::Layout;
@@ -70,7 +70,7 @@ impl FromStr for Percentage {
     type Err = String;
 
     fn from_str(text: &str) -> Result<Self, String> {
-        parse_limit(text, "off", FREE_MAX.into()).map(Self)
+        parse_limit(text, "off", FREE_PERCENT_MAX.into()).map(Self)
     }
 }
 
@@ -96,7 +96,7 @@ pub(super) async fn run(cluster: &Cluster, output: &mut Output, command: Retenti
     let current = cluster.call(&v1::GetRetentionRequest {}).await?;
     match command {
         RetentionCommand::Show => {
-            output.document(
+            output.print_document(
                 || to_json("GetRetentionResponse", &current),
                 |layout| render_retention(&current, layout),
             )?;
@@ -119,16 +119,16 @@ pub(super) async fn run(cluster: &Cluster, output: &mut Output, command: Retenti
                 free_percent: free.map_or(before.free_percent, |limit| limit.0),
                 archive: archive.map_or(before.archive, |archive| archive == OnOff::On),
             };
-            let context = context(&options, None)?;
+            let context = build_context(&options, None)?;
             let request = v1::SetRetentionRequest {
-                context: encode(&context),
+                context: to_proto_context(&context),
                 retention: Some(retention),
                 reason,
                 replaces: Some(before),
             };
             let applied = cluster.call(&request).await?.applied;
             let extra_fields = json!({ "retention": to_json("Retention", &retention) });
-            report(
+            print_receipt(
                 output,
                 applied,
                 &context,
@@ -169,7 +169,7 @@ fn render_retention(response: &v1::GetRetentionResponse, layout: Layout) -> Stri
     if response.by.is_empty() {
         lines.push("No retention rule is set: `portcullis retention set`.".to_owned());
     } else {
-        let (by, at, reason) = (&response.by, layout.time(response.set_at_ms), &response.reason);
+        let (by, at, reason) = (&response.by, layout.format_time(response.set_at_ms), &response.reason);
         lines.push(format!("Set by {by} on {at}: {reason}"));
     }
     if !response.archive.is_empty() {

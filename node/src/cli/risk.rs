@@ -15,11 +15,11 @@ use super::digest::DigestPrefix;
 use super::files;
 use super::json::to_json;
 use super::learning::{self, ExportsTrainArgs, ImagesTrainArgs, RiskTrainArgs, read_model};
-use super::request::{RequestOptions, context, encode, report};
+use super::request::{RequestOptions, build_context, print_receipt, to_proto_context};
 use super::words;
 use crate::client::Cluster;
 use crate::failure::{Exit, Failure};
-use crate::layout::{Column, short};
+use crate::layout::{Column, short_digest};
 use crate::output::Output;
 
 /// The command that lists the models of the cluster.
@@ -77,7 +77,7 @@ pub(super) async fn run(global: &GlobalOptions, output: &mut Output, command: &R
         RiskCommand::TrainImages(args) => learning::train_images(output, args),
         RiskCommand::TrainExports(args) => show_image_model(output, &learning::train_exports(args)?),
         RiskCommand::Show { model } => match read_model(model)? {
-            LearnedModel::Manifest(model) => show(output, &model),
+            LearnedModel::Manifest(model) => show_manifest_model(output, &model),
             LearnedModel::Image(model) => show_image_model(output, &model),
         },
         RiskCommand::Add { model, options } => add(&global.cluster()?, output, model, options).await,
@@ -86,61 +86,65 @@ pub(super) async fn run(global: &GlobalOptions, output: &mut Output, command: &R
     }
 }
 
-fn show(output: &mut Output, model: &RiskModel) -> Result<Exit, Failure> {
+fn show_manifest_model(output: &mut Output, model: &RiskModel) -> Result<Exit, Failure> {
     let parts = model.parts();
     let digest = model.digest().to_string();
-    let values: usize = parts.categories.iter().map(|table| table.categories.len()).sum();
-    let used: Vec<&str> = (0..parts.features.len())
+    let category_value_count: usize = parts.categories.iter().map(|table| table.categories.len()).sum();
+    let used_features: Vec<&str> = (0..parts.features.len())
         .filter(|index| uses_feature(model, *index))
         .filter_map(|index| model.feature_names().get(index).map(String::as_str))
         .collect();
-    output.document(
+    output.print_document(
         || {
             json!({
                 "digest": digest, "name": parts.name, "prior_milli_decibans": parts.prior,
-                "bias_milli_decibans": parts.bias, "trees": parts.trees.len(), "values": values,
-                "bytes": to_bytes(model).len(), "features": used,
+                "bias_milli_decibans": parts.bias, "trees": parts.trees.len(), "values": category_value_count,
+                "bytes": to_bytes(model).len(), "features": used_features,
             })
         },
         |layout| {
-            let facts = layout.facts(&[
+            let facts = layout.key_values(&[
                 ("digest", digest.clone()),
                 ("trained on", parts.name.clone()),
                 ("prior odds", format!("{:.3} points", f64::from(parts.prior) / 1000.0)),
                 ("trees", parts.trees.len().to_string()),
-                ("known values", values.to_string()),
+                ("known values", category_value_count.to_string()),
                 ("size", format!("{} bytes", to_bytes(model).len())),
             ]);
-            let used = layout.section("Fields that it uses", |_| used.join("\n"));
-            format!("{facts}\n{used}")
+            let used_features = layout.section("Fields that it uses", |_| used_features.join("\n"));
+            format!("{facts}\n{used_features}")
         },
     )?;
     Ok(Exit::Ok)
 }
 
 fn show_image_model(output: &mut Output, model: &ImageModel) -> Result<Exit, Failure> {
-    let (parts, name) = (model.parts(), model.training_data());
+    let (parts, name) = (model.parts(), model.training_description());
     let digest = model.digest().to_string();
     let mut targets: Vec<&str> = parts.side.ways.iter().map(|detector| detector.name.as_str()).collect();
-    let headings = model.headings();
-    targets.extend(model.site().map(|_| "objects added to the load"));
-    targets.extend(model.exports().map(|_| "objects added to the load, in 8-bit exports"));
+    let headings = model.hs_headings();
+    targets.extend(model.site_parts().map(|_| "objects added to the load"));
+    targets.extend(
+        model
+            .export_model()
+            .map(|_| "objects added to the load, in 8-bit exports"),
+    );
     targets.extend(headings.first().map(|_| "goods that do not look like their HS heading"));
-    let classifier_model = model.exports().unwrap_or(model);
+    let classifier_model = model.export_model().unwrap_or(model);
     let trees: usize = parts
         .side
         .ways
         .iter()
         .chain(&parts.above.ways)
         .map(|detector| detector.trees.len())
-        .chain(classifier_model.site().map(|site| site.classifier.trees.len()))
+        .chain(classifier_model.site_parts().map(|site| site.classifier.trees.len()))
         .sum();
     let (bytes, chapters) = (to_bytes(model).len(), parts.side.customary.chapters.len());
-    let kinds = match model.site() {
+    let goods_coverage = match model.site_parts() {
         Some(_) => format!("{} headings of the Harmonised System", headings.len()),
         None => format!("{chapters} chapters of the Harmonised System"),
     };
-    output.document(
+    output.print_document(
         || {
             json!({
                 "digest": digest, "name": name, "trees": trees, "chapters": chapters, "bytes": bytes, "finds": targets,
@@ -148,11 +152,11 @@ fn show_image_model(output: &mut Output, model: &ImageModel) -> Result<Exit, Fai
             })
         },
         |layout| {
-            let facts = layout.facts(&[
+            let facts = layout.key_values(&[
                 ("digest", digest.clone()),
                 ("trained on", name.clone()),
                 ("trees", trees.to_string()),
-                ("kinds of goods", kinds.clone()),
+                ("kinds of goods", goods_coverage.clone()),
                 ("size", format!("{bytes} bytes")),
             ]);
             let targets = layout.section("What it looks for", |_| targets.join("\n"));
@@ -171,9 +175,9 @@ fn uses_feature(model: &RiskModel, feature: usize) -> bool {
 
 async fn add(cluster: &Cluster, output: &mut Output, file: &Path, options: &RequestOptions) -> Result<Exit, Failure> {
     let model = read_model(file)?;
-    let context = context(options, None)?;
+    let context = build_context(options, None)?;
     let request = v1::AddModelRequest {
-        context: encode(&context),
+        context: to_proto_context(&context),
         model: model.bytes().into(),
     };
     let response = cluster.call(&request).await?;
@@ -184,7 +188,7 @@ async fn add(cluster: &Cluster, output: &mut Output, file: &Path, options: &Requ
         LearnedModel::Image(_) => "as image_model",
     };
     let message = format!("Added the model. To use it, name it {policy_key} in a policy: {digest}");
-    report(
+    print_receipt(
         output,
         response.applied,
         &context,
@@ -193,7 +197,7 @@ async fn add(cluster: &Cluster, output: &mut Output, file: &Path, options: &Requ
     )
 }
 
-async fn list(cluster: &Cluster) -> Result<v1::ListModelsResponse, Failure> {
+async fn fetch_models(cluster: &Cluster) -> Result<v1::ListModelsResponse, Failure> {
     let request = v1::ListModelsRequest {
         consistency: v1::Consistency::Quorum.into(),
     };
@@ -204,17 +208,17 @@ async fn ls(cluster: &Cluster, output: &mut Output) -> Result<Exit, Failure> {
     const COLUMNS: [Column<'_>; 4] = [
         Column::key("DIGEST"),
         Column::key("RATES"),
-        Column::main("TRAINED ON").prose(),
-        Column::extra("BYTES").number(),
+        Column::main("TRAINED ON").wrapping(),
+        Column::extra("BYTES").numeric(),
     ];
-    let response = list(cluster).await?;
-    output.document(
+    let response = fetch_models(cluster).await?;
+    output.print_document(
         || to_json("ListModelsResponse", &response),
         |layout| {
             let rows = response.models.iter().map(|record| {
                 let families: Vec<String> = record.weighs.iter().map(|family| words::family(*family)).collect();
                 vec![
-                    short(&record.sha256),
+                    short_digest(&record.sha256),
                     families.join(", "),
                     record.name.clone(),
                     record.size.to_string(),
@@ -234,7 +238,11 @@ async fn export(cluster: &Cluster, output: &mut Output, digest: &str, to: &Path)
     let sha256 = match digest.full_digest() {
         Some(full_digest) => full_digest,
         None => {
-            let digests = list(cluster).await?.models.into_iter().map(|record| record.sha256);
+            let digests = fetch_models(cluster)
+                .await?
+                .models
+                .into_iter()
+                .map(|record| record.sha256);
             digest.resolve(digests, LIST_COMMAND)?
         }
     };
@@ -246,12 +254,12 @@ async fn export(cluster: &Cluster, output: &mut Output, digest: &str, to: &Path)
     let received = LearnedModel::read(&response.model).ok();
     if received.is_none_or(|model| model.digest().0.as_slice() != sha256) {
         let message = "the node returned a model that does not match this digest";
-        return Err(Failure::new(Exit::VerificationFailed, message).field(digest.as_str()));
+        return Err(Failure::new(Exit::VerificationFailed, message).with_field(digest.as_str()));
     }
     files::write(to, &response.model)?;
-    output.document(
+    output.print_document(
         || json!({ "model": to, "digest": hex::encode(&sha256) }),
-        |_| format!("Wrote model {} to {}", short(&sha256), to.display()),
+        |_| format!("Wrote model {} to {}", short_digest(&sha256), to.display()),
     )?;
     Ok(Exit::Ok)
 }

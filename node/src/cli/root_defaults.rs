@@ -6,7 +6,7 @@ use clap::ArgMatches;
 use clap::parser::ValueSource;
 
 use super::GlobalOptions;
-use crate::installation::{INSTALLED_BINARY, Installation, NODE, ROOT};
+use crate::installation::{INSTALLED_BINARY, Installation, NODE_IDENTITY, ROOT_IDENTITY};
 
 /// Commands that get no defaults, because they start their own nodes or have their own identity.
 const INDEPENDENT_COMMANDS: [&str; 11] = [
@@ -29,26 +29,26 @@ pub(super) fn apply(matches: &ArgMatches, global: &mut GlobalOptions) {
         return;
     }
     let installation = Installation::system();
-    let (Ok(Some(settings)), Ok(program)) = (installation.settings(), std::env::current_exe()) else {
+    let (Ok(Some(settings)), Ok(current_exe)) = (installation.load_settings(), std::env::current_exe()) else {
         return;
     };
     // `user confirm` requires the node's own key; no role allows root to confirm an account.
     let is_user_confirm =
         matches!(matches.subcommand(), Some(("user", user)) if user.subcommand_name() == Some("confirm"));
-    let holder = if is_user_confirm { NODE } else { ROOT };
+    let holder = if is_user_confirm { NODE_IDENTITY } else { ROOT_IDENTITY };
     // Only the installed binary gets the defaults, so that a test build cannot reach the production cluster by
     // accident.
-    if program == settings.program || program == Path::new(INSTALLED_BINARY) {
-        fill(
+    if current_exe == settings.program || current_exe == Path::new(INSTALLED_BINARY) {
+        fill_defaults(
             matches,
             global,
             &settings.command_endpoints(),
-            &installation.file(holder.file),
+            &installation.config_path(holder.file),
         );
     }
 }
 
-fn fill(matches: &ArgMatches, global: &mut GlobalOptions, endpoints: &[String], identity: &Path) {
+fn fill_defaults(matches: &ArgMatches, global: &mut GlobalOptions, endpoints: &[String], identity: &Path) {
     if is_independent(matches) {
         return;
     }
@@ -103,7 +103,7 @@ mod tests {
                 .try_get_matches_from(format!("portcullis {line}").split(' '))
                 .unwrap();
             let mut global = GlobalOptions::from_arg_matches(&matches).unwrap();
-            fill(&matches, &mut global, &[ours.to_owned()], Path::new("root.pem"));
+            fill_defaults(&matches, &mut global, &[ours.to_owned()], Path::new("root.pem"));
             assert_eq!(global.endpoints[0], endpoint, "{line}");
             assert_eq!(global.identity.as_deref(), identity.map(Path::new), "{line}");
         }

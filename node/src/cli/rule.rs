@@ -10,11 +10,11 @@ use portcullis_wire::vocabulary::encode_modality;
 use serde_json::json;
 
 use super::device::parse_modality;
-use super::request::{RequestOptions, context, encode, report};
+use super::request::{RequestOptions, build_context, print_receipt, to_proto_context};
 use super::search::{self, Period};
 use crate::client::Cluster;
 use crate::failure::{Exit, Failure, sanitize_text};
-use crate::output::{Output, remark};
+use crate::output::{Output, print_stderr};
 use crate::time;
 
 /// Subcommands of `portcullis rule`.
@@ -128,18 +128,18 @@ enum OnUnknown {
 pub(super) async fn run(cluster: &Cluster, output: &mut Output, command: RuleCommand) -> Result<Exit, Failure> {
     match command {
         RuleCommand::Add(args) => add(cluster, output, *args).await,
-        RuleCommand::Ls { rule, all } => list::rules(cluster, output, rule.as_deref(), all).await,
+        RuleCommand::Ls { rule, all } => list::print_rules(cluster, output, rule.as_deref(), all).await,
         RuleCommand::Test { expression, period } => back_test::run(cluster, output, expression, period).await,
         RuleCommand::Retire { rule, reason, options } => {
-            let context = context(&options, None)?;
+            let context = build_context(&options, None)?;
             let request = v1::RetireRuleRequest {
-                context: encode(&context),
+                context: to_proto_context(&context),
                 rule,
                 reason,
             };
             let retired = cluster.call(&request).await.map_err(with_option_name)?;
             let message = format!("{} is retired; its selections stay", sanitize_text(&request.rule));
-            report(
+            print_receipt(
                 output,
                 retired.applied,
                 &context,
@@ -147,16 +147,16 @@ pub(super) async fn run(cluster: &Cluster, output: &mut Output, command: RuleCom
                 &message,
             )
         }
-        RuleCommand::Fields => list::fields(output),
+        RuleCommand::Fields => list::print_fields(output),
     }
 }
 
 async fn add(cluster: &Cluster, output: &mut Output, args: AddRuleArgs) -> Result<Exit, Failure> {
     check_expression(&args.expression)?;
     search::check_range("--from", args.from, args.until)?;
-    let context = context(&args.options, None)?;
+    let context = build_context(&args.options, None)?;
     let request = v1::AddRuleRequest {
-        context: encode(&context),
+        context: to_proto_context(&context),
         definition: Some(v1::RuleDefinition {
             name: args.name.clone(),
             expression: args.expression,
@@ -182,16 +182,16 @@ async fn add(cluster: &Cluster, output: &mut Output, args: AddRuleArgs) -> Resul
         added.rule
     );
     let extra_fields = json!({ "rule": added.rule, "name": args.name });
-    report(output, added.applied, &context, extra_fields, &message)
+    print_receipt(output, added.applied, &context, extra_fields, &message)
 }
 
 /// Compiles the rule locally, so that errors can show their position in the expression.
 fn check_expression(expression: &str) -> Result<(), Failure> {
     portcullis_rules::compile(expression).map(drop).map_err(|error| {
-        remark(error.excerpt(expression));
+        print_stderr(error.excerpt(expression));
         Failure::new(Exit::Error, error.to_string())
-            .field("expression")
-            .next("`portcullis rule fields` lists the fields, and docs/reference/rule-language.md the operators")
+            .with_field("expression")
+            .with_hint("`portcullis rule fields` lists the fields, and docs/reference/rule-language.md the operators")
     })
 }
 
@@ -203,5 +203,5 @@ pub(super) fn with_option_name(failure: Failure) -> Failure {
         Some(field @ ("reason" | "instructions" | "owner")) => format!("--{field}"),
         _ => return failure,
     };
-    failure.field(option)
+    failure.with_field(option)
 }

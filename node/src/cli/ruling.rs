@@ -7,15 +7,17 @@ use portcullis_proto::v1::get_inspection_request::Target;
 use serde_json::json;
 
 use super::bill::RelatedContainers;
-use super::inspection::get;
+use super::inspection::fetch_inspection;
 use super::json::to_json;
-use super::request::{RequestOptions, context, encode, report, report_with, require_visits};
+use super::request::{
+    RequestOptions, build_context, print_receipt, print_receipt_with_details, require_visit_support, to_proto_context,
+};
 use super::words;
 use crate::client::Cluster;
 use crate::duration::format_duration;
 use crate::failure::{Exit, Failure};
 use crate::layout::{Column, Layout};
-use crate::output::{Output, remark};
+use crate::output::{Output, print_stderr};
 
 /// An officer's decision on a container.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
@@ -32,14 +34,14 @@ pub enum Ruling {
 pub(super) struct RulingRequest {
     pub(super) ruling: Ruling,
     pub(super) reason: String,
-    pub(super) alone: bool,
+    pub(super) emergency: bool,
 }
 
 async fn resolve_inspection(cluster: &Cluster, target: Target) -> Result<u64, Failure> {
     match target {
         Target::Inspection(number) => Ok(number),
         container @ Target::EquipmentId(_) => {
-            let response = get(cluster, container, v1::InspectionView::Basic).await?;
+            let response = fetch_inspection(cluster, container, v1::InspectionView::Basic).await?;
             Ok(response.inspection.unwrap_or_default().number)
         }
     }
@@ -60,10 +62,8 @@ async fn check_reason(cluster: &Cluster, inspection: u64, ruling: v1::Ruling, re
     };
     let case = cluster.call(&request).await?.inspection.unwrap_or_default();
     match case.examination() {
-        v1::inspection::ExaminationResult::Found => {
-            Err(Failure::usage("--reason", contradiction)
-                .next(format!("portcullis inspection examination {inspection}")))
-        }
+        v1::inspection::ExaminationResult::Found => Err(Failure::usage("--reason", contradiction)
+            .with_hint(format!("portcullis inspection examination {inspection}"))),
         _ => Ok(()),
     }
 }
@@ -75,7 +75,7 @@ pub(super) async fn adjudicate(
     args: RulingRequest,
     options: &RequestOptions,
 ) -> Result<Exit, Failure> {
-    let context = context(options, None)?;
+    let context = build_context(options, None)?;
     let inspection = resolve_inspection(cluster, target).await?;
     let (ruling, new_state) = match args.ruling {
         Ruling::Release => (v1::Ruling::Release, "released"),
@@ -84,11 +84,11 @@ pub(super) async fn adjudicate(
     };
     check_reason(cluster, inspection, ruling, &args.reason).await?;
     let request = v1::AdjudicateRequest {
-        context: encode(&context),
+        context: to_proto_context(&context),
         inspection,
         ruling: ruling as i32,
         reason: args.reason,
-        alone: args.alone,
+        alone: args.emergency,
         ..v1::AdjudicateRequest::default()
     };
     let response = cluster.call(&request).await?;
@@ -104,7 +104,7 @@ pub(super) async fn adjudicate(
         related = Box::pin(RelatedContainers::fetch(cluster, inspection)).await;
         extra_fields["same_bill"] = related.json();
     }
-    report_with(output, response.applied, &context, extra_fields, &message, |layout| {
+    print_receipt_with_details(output, response.applied, &context, extra_fields, &message, |layout| {
         related.text(layout)
     })
 }
@@ -116,10 +116,10 @@ pub(super) async fn reserve(
     minutes: u64,
     options: &RequestOptions,
 ) -> Result<Exit, Failure> {
-    let context = context(options, None)?;
+    let context = build_context(options, None)?;
     let inspection = resolve_inspection(cluster, target).await?;
     let request = v1::ReserveInspectionRequest {
-        context: encode(&context),
+        context: to_proto_context(&context),
         inspection,
         lasts_ms: minutes * 60_000,
     };
@@ -129,7 +129,7 @@ pub(super) async fn reserve(
         minutes => format!("insp-{inspection} is reserved for you for {minutes} min"),
     };
     let extra_fields = json!({ "inspection": inspection, "minutes": minutes });
-    report(output, applied, &context, extra_fields, &message)
+    print_receipt(output, applied, &context, extra_fields, &message)
 }
 
 pub(super) async fn authorize_removal(
@@ -139,16 +139,16 @@ pub(super) async fn authorize_removal(
     reason: String,
     options: &RequestOptions,
 ) -> Result<Exit, Failure> {
-    let context = context(options, None)?;
+    let context = build_context(options, None)?;
     let inspection = resolve_inspection(cluster, target).await?;
     let request = v1::AuthorizeRemovalRequest {
-        context: encode(&context),
+        context: to_proto_context(&context),
         inspection,
         reason,
     };
     let applied = cluster.call(&request).await?.applied;
     let message = format!("insp-{inspection} stays seized and may leave the port");
-    report(output, applied, &context, json!({ "inspection": inspection }), &message)
+    print_receipt(output, applied, &context, json!({ "inspection": inspection }), &message)
 }
 
 pub(super) async fn queue(
@@ -158,15 +158,15 @@ pub(super) async fn queue(
 ) -> Result<Exit, Failure> {
     let filtered = request.overdue || !request.reserved_by.is_empty();
     if filtered {
-        require_visits(cluster, "--mine and --overdue").await?;
+        require_visit_support(cluster, "--mine and --overdue").await?;
     }
     let response = cluster.call(&request).await?;
-    output.document(
+    output.print_document(
         || to_json("ListCasesResponse", &response),
         |layout| render_queue(&response, filtered, layout),
     )?;
     if response.cases.len() == request.limit as usize {
-        remark(format!(
+        print_stderr(format!(
             "Showing the {} most urgent cases; there may be more. See --limit.",
             request.limit
         ));
@@ -181,7 +181,7 @@ fn render_queue(response: &v1::ListCasesResponse, filtered: bool, layout: Layout
         Column::key("INSPECTION"),
         Column::main("STAGE"),
         Column::extra("OFFICER"),
-        Column::main("BECAUSE").prose(),
+        Column::main("BECAUSE").wrapping(),
     ];
     if response.cases.is_empty() && !layout.is_csv() {
         return format!(
@@ -198,8 +198,8 @@ fn render_queue(response: &v1::ListCasesResponse, filtered: bool, layout: Layout
             deadline => format_duration(deadline - now),
         };
         let officer = match (&inspection.awaited, &inspection.reservation) {
-            (Some(awaited), _) if awaited.ends_at_ms > now => {
-                format!("someone other than {}", awaited.by.join(" and "))
+            (Some(pending_ruling), _) if pending_ruling.ends_at_ms > now => {
+                format!("someone other than {}", pending_ruling.by.join(" and "))
             }
             (_, Some(reserved)) if reserved.ends_at_ms > now => reserved.by.clone(),
             _ => String::new(),

@@ -18,10 +18,10 @@ use crate::client::Cluster;
 use crate::duration::{format_duration, parse_duration, parse_offset_ms};
 use crate::failure::{Exit, Failure};
 use crate::layout::{Column, Layout, or_dash};
-use crate::output::{Output, remark};
+use crate::output::{Output, print_stderr};
 
 /// The default of `--quiet`: 4 hours.
-const DEFAULT_QUIET_MS: u64 = 4 * 3600 * 1000;
+const DEFAULT_IDLE_ALARM_MS: u64 = 4 * 3600 * 1000;
 
 /// Arguments of `portcullis scanner`.
 #[derive(Debug, Clone, clap::Args)]
@@ -66,7 +66,7 @@ Example:
         #[arg(long, conflicts_with = "key")]
         no_key: bool,
         /// Raise an alarm after this long without a scan, such as 90m or 3d, or `never`; 4h for a new scanner.
-        #[arg(long, value_name = "TIME", value_parser = parse_quiet)]
+        #[arg(long, value_name = "TIME", value_parser = parse_idle_alarm_ms)]
         quiet: Option<u64>,
         #[command(flatten)]
         options: RequestOptions,
@@ -161,7 +161,7 @@ fn parse_offset(text: &str) -> Result<i64, &'static str> {
         .ok_or("expected a time such as 20s, -45s, 2m or 0")
 }
 
-fn parse_quiet(text: &str) -> Result<u64, &'static str> {
+fn parse_idle_alarm_ms(text: &str) -> Result<u64, &'static str> {
     let never = text.eq_ignore_ascii_case("never").then_some(0);
     never
         .or_else(|| parse_offset_ms(text))
@@ -183,7 +183,7 @@ pub(super) async fn run(global: &GlobalOptions, output: &mut Output, args: &Scan
             quiet,
             options,
         } => {
-            let (cluster, context) = (global.cluster()?, request::context(&options, None)?);
+            let (cluster, context) = (global.cluster()?, request::build_context(&options, None)?);
             let mut message = format!("Registered {name} at {terminal}");
             if lane.is_some() || !kind.is_empty() || offset.is_some() || window.is_some() {
                 check_cluster_has_scanner_lanes(&cluster).await?;
@@ -192,12 +192,12 @@ pub(super) async fn run(global: &GlobalOptions, output: &mut Output, args: &Scan
             let quiet_ms = quiet.or(existing.as_ref().map(|existing| existing.quiet_ms));
             let existing_key = existing.filter(|_| !no_key).map(|existing| existing.public_key);
             let request = v1::DefineScannerRequest {
-                context: request::encode(&context),
+                context: request::to_proto_context(&context),
                 definition: Some(v1::ScannerDefinition {
                     name: name.clone(),
                     terminal,
                     public_key: key.map(|key| key.to_vec().into()).or(existing_key).unwrap_or_default(),
-                    quiet_ms: quiet_ms.unwrap_or(DEFAULT_QUIET_MS),
+                    quiet_ms: quiet_ms.unwrap_or(DEFAULT_IDLE_ALARM_MS),
                     lane: lane.map(|lane| lane.0),
                     sensors: kind.iter().map(|kind| kind.modality().into()).collect(),
                     offset_ms: offset,
@@ -214,7 +214,7 @@ pub(super) async fn run(global: &GlobalOptions, output: &mut Output, args: &Scan
             if let Some(lane) = lane {
                 message += &format!(" on {}", LaneId(lane));
             }
-            request::report(
+            request::print_receipt(
                 output,
                 applied,
                 &context,
@@ -223,13 +223,13 @@ pub(super) async fn run(global: &GlobalOptions, output: &mut Output, args: &Scan
             )
         }
         ScannerCommand::Remove { name, options } => {
-            let context = request::context(&options, None)?;
+            let context = request::build_context(&options, None)?;
             let request = v1::RemoveScannerRequest {
-                context: request::encode(&context),
+                context: request::to_proto_context(&context),
                 name: name.clone(),
             };
             let applied = global.cluster()?.call(&request).await?.applied;
-            request::report(
+            request::print_receipt(
                 output,
                 applied,
                 &context,
@@ -240,7 +240,7 @@ pub(super) async fn run(global: &GlobalOptions, output: &mut Output, args: &Scan
         ScannerCommand::Ls => {
             let consistency = v1::Consistency::Quorum.into();
             let listed = global.cluster()?.call(&v1::ListScannersRequest { consistency }).await?;
-            output.document(
+            output.print_document(
                 || to_json("ListScannersResponse", &listed),
                 |layout| render_scanners(&listed, layout),
             )?;
@@ -254,8 +254,8 @@ pub(super) async fn run(global: &GlobalOptions, output: &mut Output, args: &Scan
             scan,
             options,
         } => {
-            let (cluster, context) = (global.cluster()?, request::context(&options, None)?);
-            let case = fetch_inspection(&cluster, &inspection).await?;
+            let (cluster, context) = (global.cluster()?, request::build_context(&options, None)?);
+            let case = fetch_full_inspection(&cluster, &inspection).await?;
             let chosen = case
                 .scans
                 .get(scan.unwrap_or(1).wrapping_sub(1))
@@ -267,7 +267,7 @@ pub(super) async fn run(global: &GlobalOptions, output: &mut Output, args: &Scan
                 )
             };
             let request = v1::IdentifyScanRequest {
-                context: request::encode(&context),
+                context: request::to_proto_context(&context),
                 inspection: case.number,
                 scan: chosen.ok_or_else(invalid_choice)?.id.clone(),
                 equipment_id: inspection::parse_equipment_id(&container)?.to_string(),
@@ -277,7 +277,7 @@ pub(super) async fn run(global: &GlobalOptions, output: &mut Output, args: &Scan
                 "The scan is now recorded with {} (insp-{}).",
                 request.equipment_id, response.inspection
             );
-            output.document(|| to_json("IdentifyScanResponse", &response), |_| message)?;
+            output.print_document(|| to_json("IdentifyScanResponse", &response), |_| message)?;
             Ok(Exit::Ok)
         }
     }
@@ -300,7 +300,7 @@ async fn check_cluster_has_scanner_lanes(cluster: &Cluster) -> Result<(), Failur
         active => {
             let message =
                 format!("--lane, --kind, --offset and --window need cluster version {needed}, and {active} is active.");
-            Err(Failure::new(Exit::Precondition, message).next("portcullis cluster upgrade status"))
+            Err(Failure::new(Exit::Precondition, message).with_hint("portcullis cluster upgrade status"))
         }
     }
 }
@@ -315,8 +315,8 @@ pub(super) fn fault_label(state: v1::ScannerState) -> Option<&'static str> {
     }
 }
 
-async fn fetch_inspection(cluster: &Cluster, text: &str) -> Result<v1::Inspection, Failure> {
-    let response = inspection::get(
+async fn fetch_full_inspection(cluster: &Cluster, text: &str) -> Result<v1::Inspection, Failure> {
+    let response = inspection::fetch_inspection(
         cluster,
         inspection::parse_target(text, false)?,
         v1::InspectionView::Full,
@@ -341,7 +341,7 @@ fn render_scanners(response: &v1::ListScannersResponse, layout: Layout) -> Strin
             definition.name,
             definition.terminal,
             state.to_owned(),
-            or_dash(scanner.last_scan_at_ms.map(|at| layout.time(at))),
+            or_dash(scanner.last_scan_at_ms.map(|at| layout.format_time(at))),
             scanner.scans_last_day.to_string(),
             or_dash((definition.quiet_ms > 0).then(|| format_duration(definition.quiet_ms))),
             if definition.public_key.is_empty() { "no" } else { "yes" }.to_owned(),
@@ -354,7 +354,7 @@ fn render_scanners(response: &v1::ListScannersResponse, layout: Layout) -> Strin
         Column::main("TERMINAL"),
         Column::key("STATE"),
         Column::main("LAST SCAN"),
-        Column::main("LAST DAY").number(),
+        Column::main("LAST DAY").numeric(),
         Column::extra("QUIET AFTER"),
         Column::extra("SIGNED"),
         Column::main("LANE"),
@@ -364,7 +364,7 @@ fn render_scanners(response: &v1::ListScannersResponse, layout: Layout) -> Strin
 }
 
 async fn show(cluster: &Cluster, output: &mut Output, inspection: &str, to: Option<PathBuf>) -> Result<Exit, Failure> {
-    let case = fetch_inspection(cluster, inspection).await?;
+    let case = fetch_full_inspection(cluster, inspection).await?;
     let (inspection, consistency) = (case.number, v1::Consistency::Quorum.into());
     let response = cluster
         .call(&v1::GetScanRecordsRequest {
@@ -389,7 +389,7 @@ async fn show(cluster: &Cluster, output: &mut Output, inspection: &str, to: Opti
                     .await
                 {
                     Err(failure) if failure.exit == Exit::NotFound => {
-                        remark(format!(
+                        print_stderr(format!(
                             "File {} of scan {number} is not written: {}",
                             file + 1,
                             failure.what
@@ -412,7 +412,7 @@ async fn show(cluster: &Cluster, output: &mut Output, inspection: &str, to: Opti
         json["scans"] = case.scans.iter().map(|scan| to_json("Scan", scan)).collect();
         json
     };
-    output.document(json, |layout| {
+    output.print_document(json, |layout| {
         let candidate = |entry: &v1::get_scan_records_response::Candidate| {
             let reason = match entry.differences {
                 _ if entry.nearby => "passed the lane at that time, and is stopped".to_owned(),

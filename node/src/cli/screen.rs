@@ -5,7 +5,7 @@ use std::time::{SystemTime, UNIX_EPOCH};
 
 use clap::{ArgGroup, Args};
 use portcullis_client::channel::error_chain;
-use portcullis_console::Report;
+use portcullis_console::ScreeningReport;
 use portcullis_detectors::algorithm::{self, Scorer};
 use portcullis_detectors::declaration::{self, DeclaredContainer};
 use portcullis_domain::equipment::EquipmentId;
@@ -15,7 +15,7 @@ use portcullis_domain::id::Timestamp;
 use portcullis_learning::screening::{self, ScreeningInput};
 use portcullis_proto::v1;
 use portcullis_wire::inspection::encode_verdict;
-use portcullis_wire::model::simulated_sources;
+use portcullis_wire::model::modalities_with_simulated_models;
 use portcullis_wire::reading::encode_content;
 use portcullis_wire::vocabulary::{encode_finding, encode_modality};
 use serde_json::json;
@@ -75,7 +75,7 @@ struct Inputs {
     /// Findings in the declaration.
     findings: Vec<Finding>,
     /// The files read and the assumptions made, for display.
-    facts: Vec<(&'static str, String)>,
+    summary_rows: Vec<(&'static str, String)>,
     size_type_assumed: Option<&'static str>,
 }
 
@@ -84,22 +84,22 @@ pub(super) fn run(output: &mut Output, args: &ScreenArgs) -> Result<Exit, Failur
     let Inputs {
         container,
         findings,
-        mut facts,
+        mut summary_rows,
         size_type_assumed,
     } = Inputs::read(args)?;
-    facts.push(("policy", policy.name.clone()));
+    summary_rows.push(("policy", policy.name.clone()));
     let now = SystemTime::now()
         .duration_since(UNIX_EPOCH)
         .map_or(0, |since| since.as_secs() * 1_000);
-    let needed =
-        algorithm::of(&policy).filter(|external| container.sensors.iter().any(|(sensor, _)| *sensor == external.input));
+    let needed_algorithms = algorithm::configured_in(&policy)
+        .filter(|external| container.sensors.iter().any(|(sensor, _)| *sensor == external.input));
     let server = args
         .server
-        .for_models(&Vec::from_iter(needed.map(|external| external.model)))?;
+        .connect_for_models(&Vec::from_iter(needed_algorithms.map(|external| external.model)))?;
     let scorer = server.as_ref().map(|server| server as &dyn Scorer);
-    let screened = screening::screen_with(&policy, &models, scorer, &container, Timestamp(now));
-    let pair = screened.pair.map(|tiers| tiers.map(|tier| tier.as_str()));
-    facts.extend(pair.map(|[left, right]| ("two containers", format!("left: {left}, right: {right}"))));
+    let screened = screening::screen_with_scorer(&policy, &models, scorer, &container, Timestamp(now));
+    let pair_tiers = screened.pair.map(|tiers| tiers.map(|tier| tier.as_str()));
+    summary_rows.extend(pair_tiers.map(|[left, right]| ("two containers", format!("left: {left}, right: {right}"))));
     let mut case = v1::Inspection {
         equipment_id: container
             .equipment
@@ -115,10 +115,11 @@ pub(super) fn run(output: &mut Output, args: &ScreenArgs) -> Result<Exit, Failur
             &screened.verdict,
         )
     };
-    case.simulated_models = simulated_sources(&case.evidence, None, models.simulated_image_model().as_slice());
+    case.simulated_models =
+        modalities_with_simulated_models(&case.evidence, None, models.simulated_image_model().as_slice());
     if let Some(file) = &args.report {
         let readings = container.sensors.iter().flat_map(|(_, readings)| readings);
-        let report = Report {
+        let report = ScreeningReport {
             case: &case,
             readings: &readings.map(encode_content).collect::<Vec<_>>(),
             not_checked: &screened
@@ -127,16 +128,16 @@ pub(super) fn run(output: &mut Output, args: &ScreenArgs) -> Result<Exit, Failur
                 .copied()
                 .map(encode_modality)
                 .collect::<Vec<_>>(),
-            inputs: &facts,
+            inputs: &summary_rows,
         };
         files::write(file, report.html())?;
-        facts.push(("report", file.display().to_string()));
+        summary_rows.push(("report", file.display().to_string()));
     }
-    output.document(
+    output.print_document(
         || {
             json!({
                 "tier": screened.verdict.tier.as_str(),
-                "pair": pair,
+                "pair": pair_tiers,
                 "sentence": case.explanation.as_ref().map(|explanation| &explanation.sentence),
                 "not_checked": screened.not_checked.iter().map(Modality::name).collect::<Vec<_>>(),
                 "size_type_assumed": size_type_assumed,
@@ -145,7 +146,7 @@ pub(super) fn run(output: &mut Output, args: &ScreenArgs) -> Result<Exit, Failur
                 "inspection": to_json("Inspection", &case),
             })
         },
-        |layout| text(&case, &facts, &screened.not_checked, args.full, layout),
+        |layout| render_result(&case, &summary_rows, &screened.not_checked, args.full, layout),
     )?;
     Ok(Exit::Ok)
 }
@@ -167,7 +168,7 @@ impl Inputs {
                 sensors: Vec::new(),
             };
             inputs.findings = container.findings;
-            inputs.facts.push(("declaration", file.display().to_string()));
+            inputs.summary_rows.push(("declaration", file.display().to_string()));
         }
         if let Some(code) = &args.size_type {
             let declared = std::mem::replace(&mut inputs.container.manifest.size_type, code.as_str().into());
@@ -177,18 +178,20 @@ impl Inputs {
             } else {
                 String::new()
             };
-            inputs.facts.push(("size and type", format!("{code}{instead}")));
+            inputs.summary_rows.push(("size and type", format!("{code}{instead}")));
         }
         if let Some(file) = &args.image {
             let image = recordings::read_image(file, &inputs.container.manifest.size_type, args.pixel_size)?;
             let readings = image.prelude.into_iter().chain(image.strips).collect();
             inputs.container.sensors.push((Modality::Radiography, readings));
-            inputs.facts.push(("image", file.display().to_string()));
+            inputs.summary_rows.push(("image", file.display().to_string()));
             inputs.size_type_assumed = image.assumed_size_type;
             let assumed = image
                 .assumed_size_type
                 .map(|code| format!("{code} assumed; specify the real one with --size-type"));
-            inputs.facts.extend(assumed.map(|assumed| ("size and type", assumed)));
+            inputs
+                .summary_rows
+                .extend(assumed.map(|assumed| ("size and type", assumed)));
         }
         if let Some(file) = &args.n42 {
             let recording = recordings::read_portal(file, args.background.as_deref())?;
@@ -196,8 +199,8 @@ impl Inputs {
                 .container
                 .sensors
                 .push((Modality::Radiation, recording.into_readings()));
-            inputs.facts.push(("portal record", file.display().to_string()));
-            inputs.facts.extend(
+            inputs.summary_rows.push(("portal record", file.display().to_string()));
+            inputs.summary_rows.extend(
                 args.background
                     .iter()
                     .map(|file| ("background", file.display().to_string())),
@@ -215,25 +218,25 @@ fn read_declared_container(
 ) -> Result<(Option<EquipmentId>, DeclaredContainer), Failure> {
     let declaration =
         declaration::read_amendment(&files::read(file)?).map_err(|error| files::failure(file, error_chain(&error)))?;
-    let unnamed = selected_id.is_none() && declaration.equipment.is_empty();
-    let selected_id = if unnamed {
+    let has_no_id = selected_id.is_none() && declaration.equipment.is_empty();
+    let selected_id = if has_no_id {
         Some(screening::placeholder_equipment_id())
     } else {
         selected_id
     };
-    match <[DeclaredContainer; 1]>::try_from(announce::containers(declaration, file, selected_id)?) {
-        Ok([only]) => Ok(((!unnamed).then(|| only.equipment.clone()), only)),
+    match <[DeclaredContainer; 1]>::try_from(announce::select_containers(declaration, file, selected_id)?) {
+        Ok([only]) => Ok(((!has_no_id).then(|| only.equipment.clone()), only)),
         Err(several) => {
             let ids: Vec<&str> = several.iter().map(|declared| declared.equipment.as_str()).collect();
             let message = format!("the declaration names {} containers", ids.len());
-            Err(files::failure(file, message).next(format!("choose one with --equipment: {}", ids.join(", "))))
+            Err(files::failure(file, message).with_hint(format!("choose one with --equipment: {}", ids.join(", "))))
         }
     }
 }
 
-fn text(
+fn render_result(
     case: &v1::Inspection,
-    facts: &[(&str, String)],
+    summary_rows: &[(&str, String)],
     not_checked: &[Modality],
     full: bool,
     layout: Layout,
@@ -249,12 +252,12 @@ fn text(
         ("container", case.equipment_id.clone()),
     ];
     if !full {
-        let summary = case_file::summary::render_verdict(case, &[&head, facts].concat(), layout);
+        let summary = case_file::summary::render_verdict(case, &[&head, summary_rows].concat(), layout);
         return summary + "\n--full adds what each source saw, and --report FILE the marked image.";
     }
     format!(
         "{}\n\n{}",
-        layout.facts(&[&head, facts].concat()),
+        layout.key_values(&[&head, summary_rows].concat()),
         case_file::render_rationale(case, layout)
     )
 }

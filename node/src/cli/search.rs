@@ -6,13 +6,13 @@ use portcullis_proto::v1;
 use serde_json::json;
 
 use super::json::to_json;
-use super::moment::{TimeBound, resolve};
-use super::request::{may_call, require_version, require_visits};
+use super::request::{may_call, require_version, require_visit_support};
+use super::time_bound::{TimeBound, resolve};
 use super::words;
 use crate::client::Cluster;
 use crate::failure::{Exit, Failure};
 use crate::layout::{Column, Layout, or_dash};
-use crate::output::{Output, remark};
+use crate::output::{Output, print_stderr};
 use crate::time;
 
 const MAX_PAGE_SIZE: usize = 500;
@@ -82,16 +82,16 @@ pub struct SearchArgs {
 pub struct Period {
     /// Announced on this date or later, such as 2026-12-01, from a time such as 2026-12-01T08:00+01:00 (UTC without
     /// an offset), or within the last 7d, 24h or 90m of the port's clock.
-    #[arg(long, value_name = "DATE", value_parser = TimeBound::start)]
+    #[arg(long, value_name = "DATE", value_parser = TimeBound::parse_start)]
     pub(super) since: Option<TimeBound>,
     /// Announced on this date or earlier, before this time, or more than 7d, 24h or 90m ago.
-    #[arg(long, value_name = "DATE", value_parser = TimeBound::end)]
+    #[arg(long, value_name = "DATE", value_parser = TimeBound::parse_end)]
     pub(super) until: Option<TimeBound>,
 }
 
 impl Period {
     /// Resolves the start and end to timestamps in milliseconds. Fails unless the end is after the start.
-    pub(super) async fn range(self, cluster: &Cluster) -> Result<(Option<u64>, Option<u64>), Failure> {
+    pub(super) async fn resolve_range(self, cluster: &Cluster) -> Result<(Option<u64>, Option<u64>), Failure> {
         let [since, until] = resolve(cluster, [self.since, self.until]).await?;
         check_range("--since", since, until)?;
         Ok((since, until))
@@ -103,7 +103,7 @@ pub(super) fn check_range(start_option: &str, start: Option<u64>, until: Option<
     match start.zip(until) {
         Some((start, until)) if until <= start => {
             Err(Failure::usage("--until", "the date range ends before it starts")
-                .next(format!("give an --until that is later than {start_option}")))
+                .with_hint(format!("give an --until that is later than {start_option}")))
         }
         _ => Ok(()),
     }
@@ -157,12 +157,12 @@ pub(super) fn parse_range_end(text: &str) -> Result<u64, String> {
 
 pub(super) async fn run(cluster: &Cluster, output: &mut Output, args: SearchArgs) -> Result<Exit, Failure> {
     let limit = if args.limit == 0 { usize::MAX } else { args.limit };
-    let (since_ms, until_ms) = args.period.range(cluster).await?;
+    let (since_ms, until_ms) = args.period.resolve_range(cluster).await?;
     if args.bill.is_some() || args.vessel.is_some() || args.voyage.is_some() || !args.direction.is_empty() {
-        require_visits(cluster, "--bill, --vessel, --voyage and --direction").await?;
+        require_visit_support(cluster, "--bill, --vessel, --voyage and --direction").await?;
     }
     if args.seal.is_some() || args.reference.is_some() || args.find.is_some() || args.found {
-        require_visits(cluster, "--seal, --reference, --find and --found").await?;
+        require_visit_support(cluster, "--seal, --reference, --find and --found").await?;
     }
     if args.threat.is_some() || args.officer.is_some() {
         require_version(cluster, 5, "--threat and --officer").await?;
@@ -192,7 +192,7 @@ pub(super) async fn run(cluster: &Cluster, output: &mut Output, args: SearchArgs
         "" => fetch_pages(cluster, request, limit).await?,
         text => Box::pin(search_free_text(cluster, &request, text, limit)).await?,
     };
-    output.document(
+    output.print_document(
         || {
             let mut json = to_json("SearchInspectionsResponse", &response);
             if let Some(fields) = json.as_object_mut() {
@@ -201,10 +201,10 @@ pub(super) async fn run(cluster: &Cluster, output: &mut Output, args: SearchArgs
             }
             json
         },
-        |layout| table(&response.results, layout),
+        |layout| render_results(&response.results, layout),
     )?;
     if has_more {
-        remark(format!(
+        print_stderr(format!(
             "Showing the newest {} matches; --limit 0 shows all.",
             response.results.len()
         ));
@@ -263,12 +263,12 @@ const TEXT_FIELDS: [TextField; 10] = [
 /// matches a container number, only the container matches are returned.
 async fn search_free_text(
     cluster: &Cluster,
-    options: &v1::SearchInspectionsRequest,
+    base_request: &v1::SearchInspectionsRequest,
     text: &str,
     limit: usize,
 ) -> Result<SearchResults, Failure> {
     let (mut merged, mut has_more) = SearchResults::default();
-    let (mut matched, mut refusal, mut capabilities) = (Vec::new(), None, None);
+    let (mut matched_options, mut refusal, mut capabilities) = (Vec::new(), None, None);
     for (name, min_version, needs_customs, field) in TEXT_FIELDS {
         if min_version > 0 && capabilities.is_none() {
             capabilities = Some((
@@ -276,7 +276,7 @@ async fn search_free_text(
                 may_call(cluster, "CaseworkService/GetCasework").await?,
             ));
         }
-        let ((version, is_customs), mut request) = (capabilities.unwrap_or_default(), options.clone());
+        let ((version, is_customs), mut request) = (capabilities.unwrap_or_default(), base_request.clone());
         let field = field(&mut request);
         if min_version > version || (needs_customs && !is_customs) || !field.is_empty() {
             continue;
@@ -298,16 +298,18 @@ async fn search_free_text(
             if name == "container" && text.contains(|c: char| c.is_ascii_digit()) {
                 return Ok((page, page_has_more));
             }
-            matched.push(format!("--{name}"));
+            matched_options.push(format!("--{name}"));
         }
         (merged.read_point, has_more) = (merged.read_point.or(page.read_point), has_more || page_has_more);
         merged.results.extend(page.results);
     }
     let too_short = text.chars().filter(|c| c.is_alphanumeric()).count() < 3;
     match refusal {
-        Some(failure) if merged.read_point.is_none() || (too_short && matched.is_empty()) => return Err(failure),
-        _ if matched.is_empty() => remark("For a trader's name, use `portcullis privacy search`."),
-        _ => remark(format!("Found as {}.", matched.join(", "))),
+        Some(failure) if merged.read_point.is_none() || (too_short && matched_options.is_empty()) => {
+            return Err(failure);
+        }
+        _ if matched_options.is_empty() => print_stderr("For a trader's name, use `portcullis privacy search`."),
+        _ => print_stderr(format!("Found as {}.", matched_options.join(", "))),
     }
     let number = |result: &v1::SearchResult| result.inspection.as_ref().map(|item| item.number);
     merged.results.sort_by_key(|item| std::cmp::Reverse(number(item)));
@@ -326,10 +328,10 @@ const COLUMNS: [Column<'_>; 8] = [
     Column::key("OUTCOME"),
     Column::extra("HS CODE"),
     Column::extra("ORIGIN"),
-    Column::main("GOODS").prose(),
+    Column::main("GOODS").wrapping(),
 ];
 
-pub(super) fn table(results: &[v1::SearchResult], layout: Layout) -> String {
+pub(super) fn render_results(results: &[v1::SearchResult], layout: Layout) -> String {
     if results.is_empty() && !layout.is_csv() {
         return "No inspections found.".to_owned();
     }
@@ -339,9 +341,9 @@ pub(super) fn table(results: &[v1::SearchResult], layout: Layout) -> String {
         Some(vec![
             format!("insp-{}", inspection.number),
             inspection.equipment_id.clone(),
-            layout.time(inspection.announced_at_ms),
+            layout.format_time(inspection.announced_at_ms),
             or_dash(words::proposed_tier(inspection)),
-            outcome(result.outcome()),
+            outcome_label(result.outcome()),
             text_or_dash(&result.hs_code),
             text_or_dash(&result.origin),
             match result.goods_items {
@@ -358,7 +360,7 @@ pub(super) fn table(results: &[v1::SearchResult], layout: Layout) -> String {
     layout.table(&columns, rows.collect())
 }
 
-pub(super) fn outcome(outcome: v1::InspectionOutcome) -> String {
+pub(super) fn outcome_label(outcome: v1::InspectionOutcome) -> String {
     outcome
         .as_str_name()
         .trim_start_matches("INSPECTION_OUTCOME_")

@@ -10,7 +10,7 @@ use portcullis_proto::v1::get_inspection_request::Target;
 use serde_json::json;
 
 pub use self::withdraw::WithdrawCauseArgs;
-use super::request::{RequestOptions, context, encode, report};
+use super::request::{RequestOptions, build_context, print_receipt, to_proto_context};
 use super::rule::with_option_name;
 use super::{inspection, words};
 use crate::client::Cluster;
@@ -92,10 +92,10 @@ pub(super) async fn run(cluster: &Cluster, output: &mut Output, command: Selecti
             reason,
             options,
         } => {
-            let context = context(&options, None)?;
+            let context = build_context(&options, None)?;
             let inspection = target.resolve(cluster).await?;
             let request = v1::WaiveSelectionRequest {
-                context: encode(&context),
+                context: to_proto_context(&context),
                 inspection,
                 reason,
             };
@@ -105,7 +105,7 @@ pub(super) async fn run(cluster: &Cluster, output: &mut Output, command: Selecti
                 false => format!("The selection of insp-{inspection} is waived"),
             };
             let extra_fields = json!({ "inspection": inspection, "awaits_officer": waived.awaits_officer });
-            report(output, waived.applied, &context, extra_fields, &message)
+            print_receipt(output, waived.applied, &context, extra_fields, &message)
         }
         SelectionCommand::Withdraw(args) => withdraw::run(cluster, output, args).await,
         SelectionCommand::Status => status::run(cluster, output).await,
@@ -124,11 +124,11 @@ pub(super) fn channel_label(channel: i32) -> String {
     }
 }
 
-pub(super) fn sensors(sensors: &[i32]) -> String {
+pub(super) fn format_sensors(sensors: &[i32]) -> String {
     Vec::from_iter(sensors.iter().copied().map(words::modality)).join(", ")
 }
 
 /// Formats parts per million as a percentage, without rounding.
-fn percent(ppm: u32) -> String {
+fn format_ppm_as_percent(ppm: u32) -> String {
     format!("{} %", f64::from(ppm) / 10_000.0)
 }

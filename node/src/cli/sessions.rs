@@ -7,7 +7,7 @@ use portcullis_wire::login::encode_secret;
 use serde_json::json;
 
 use super::json::to_json;
-use super::request::{RequestOptions, context, encode, entry_text, receipt, report};
+use super::request::{RequestOptions, build_context, log_entry_label, print_receipt, receipt_json, to_proto_context};
 use crate::client::Cluster;
 use crate::failure::{Exit, Failure};
 use crate::layout::{Column, Layout};
@@ -45,11 +45,15 @@ pub struct EndArgs {
     options: RequestOptions,
 }
 
-pub(super) async fn link(cluster: &Cluster, output: &mut Output, args: &LinkArgs) -> Result<Exit, Failure> {
-    let context = context(&args.options, None)?;
+pub(super) async fn create_login_link(
+    cluster: &Cluster,
+    output: &mut Output,
+    args: &LinkArgs,
+) -> Result<Exit, Failure> {
+    let context = build_context(&args.options, None)?;
     let secret = encode_secret(rand::random());
     let request = v1::CreateLoginLinkRequest {
-        context: encode(&context),
+        context: to_proto_context(&context),
         name: args.name.to_string(),
         minutes: args.minutes,
         reason: args.reason.clone(),
@@ -61,24 +65,24 @@ pub(super) async fn link(cluster: &Cluster, output: &mut Output, args: &LinkArgs
         None => login_url(&cluster.first_address(), &secret),
     };
     if args.base_url.is_none() && link.starts_with("https:") {
-        crate::output::remark(
+        crate::output::print_stderr(
             "The browser must trust the port's CA: import its authority.pem as a certificate authority.",
         );
     }
-    output.document(
+    output.print_document(
         || {
-            let mut json = receipt(response.applied, &context);
+            let mut json = receipt_json(response.applied, &context);
             json["name"] = json!(args.name.to_string());
             json["link"] = json!(link);
             json["ends_at_ms"] = json!(response.ends_at_ms);
             json
         },
         |layout| {
-            let until = layout.time(response.ends_at_ms);
+            let until = layout.format_time(response.ends_at_ms);
             format!(
                 "{link}\nlogs {} in once, until {until} ({})",
                 args.name,
-                entry_text(response.applied)
+                log_entry_label(response.applied)
             )
         },
     )?;
@@ -94,7 +98,7 @@ pub(super) fn parse_base_url(url: &str) -> Result<String, &'static str> {
 
 /// Binds an identity provider account, given as `(subject, issuer)`, to a person. If `account` is `None`, removes the
 /// person's binding.
-pub(super) async fn bind(
+pub(super) async fn set_account_binding(
     cluster: &Cluster,
     output: &mut Output,
     name: &Name,
@@ -102,11 +106,11 @@ pub(super) async fn bind(
     reason: String,
     options: &RequestOptions,
 ) -> Result<Exit, Failure> {
-    let context = context(options, None)?;
+    let context = build_context(options, None)?;
     let bound = account.is_some();
     let (subject, issuer) = account.unwrap_or_default();
     let request = v1::BindAccountRequest {
-        context: encode(&context),
+        context: to_proto_context(&context),
         name: name.to_string(),
         subject,
         issuer: issuer.unwrap_or_default(),
@@ -118,7 +122,7 @@ pub(super) async fn bind(
     } else {
         format!("No account logs in as {name}")
     };
-    report(
+    print_receipt(
         output,
         applied,
         &context,
@@ -143,7 +147,7 @@ pub(super) fn console_url(node: &str) -> String {
 pub(super) async fn list(cluster: &Cluster, output: &mut Output, name: Option<&Name>) -> Result<Exit, Failure> {
     let name = name.map(ToString::to_string).unwrap_or_default();
     let response = cluster.call(&v1::ListSessionsRequest { name }).await?;
-    output.document(
+    output.print_document(
         || to_json("ListSessionsResponse", &response),
         |layout| render_sessions(&response.sessions, layout),
     )?;
@@ -164,25 +168,25 @@ fn render_sessions(sessions: &[v1::SessionRecord], layout: Layout) -> String {
         let own = if session.own { " (this one)" } else { "" };
         vec![
             format!("{}{own}", session.name),
-            layout.time(session.began_at_ms),
-            layout.time(session.used_at_ms),
-            layout.time(session.ends_at_ms),
+            layout.format_time(session.began_at_ms),
+            layout.format_time(session.used_at_ms),
+            layout.format_time(session.ends_at_ms),
         ]
     });
     layout.table(&COLUMNS, rows.collect())
 }
 
 pub(super) async fn end(cluster: &Cluster, output: &mut Output, args: &EndArgs) -> Result<Exit, Failure> {
-    let context = context(&args.options, None)?;
+    let context = build_context(&args.options, None)?;
     let request = v1::EndSessionsRequest {
-        context: encode(&context),
+        context: to_proto_context(&context),
         name: args.name.to_string(),
         id: Vec::new().into(),
         reason: args.reason.clone(),
     };
     let applied = cluster.call(&request).await?.applied;
     let name = args.name.to_string();
-    report(
+    print_receipt(
         output,
         applied,
         &context,

@@ -6,7 +6,7 @@ use serde_json::json;
 
 use super::GlobalOptions;
 use super::json::to_json;
-use super::request::{RequestOptions, context, encode, report};
+use super::request::{RequestOptions, build_context, print_receipt, to_proto_context};
 use crate::failure::{Exit, Failure};
 use crate::layout::{Column, Layout};
 use crate::output::Output;
@@ -128,14 +128,14 @@ pub(super) async fn run(
                 consistency: v1::Consistency::Quorum.into(),
             };
             let response = cluster.call(&request).await?;
-            output.document(
+            output.print_document(
                 || to_json("ListSharingResponse", &response),
-                |layout| listing(&response, layout),
+                |layout| render_shares_and_partners(&response, layout),
             )?;
             return Ok(Exit::Ok);
         }
     };
-    let (request_context, mut extra_fields) = (context(&why.options, None)?, json!({ "name": name }));
+    let (request_context, mut extra_fields) = (build_context(&why.options, None)?, json!({ "name": name }));
     macro_rules! send {
         ($request:ident { $($field:ident: $value:expr),* }) => {{
             let request = v1::$request {
@@ -175,23 +175,23 @@ pub(super) async fn run(
         C::RemovePartner { .. } => (send!(RemovePartnerRequest {}).applied, format!("{name} is removed")),
         C::Ls => unreachable!("handled above"),
     };
-    report(output, applied, &request_context, extra_fields, &message)
+    print_receipt(output, applied, &request_context, extra_fields, &message)
 }
 
-fn listing(response: &v1::ListSharingResponse, layout: Layout) -> String {
+fn render_shares_and_partners(response: &v1::ListSharingResponse, layout: Layout) -> String {
     const SHARE_COLUMNS: [Column<'_>; 6] = [
         Column::key("SHARE"),
         Column::key("LIST"),
         Column::key("TO"),
-        Column::key("TODAY").number(),
-        Column::key("QUOTA").number(),
-        Column::main("TOTAL").number(),
+        Column::key("TODAY").numeric(),
+        Column::key("QUOTA").numeric(),
+        Column::main("TOTAL").numeric(),
     ];
     const PARTNER_COLUMNS: [Column<'_>; 4] = [
         Column::key("PARTNER"),
         Column::key("SHARE"),
         Column::key("ALARM"),
-        Column::key("NOT CHECKED").number(),
+        Column::key("NOT CHECKED").numeric(),
     ];
     let mut parts = Vec::new();
     if !response.shares.is_empty() || layout.is_csv() {

@@ -14,7 +14,7 @@ use crate::failure::{Exit, Failure};
 use crate::output::Output;
 
 /// Wraps the generated Bash function to also complete the container IDs of open inspections.
-const BASH_CONTAINERS: &str = r#"
+const BASH_CONTAINER_COMPLETION: &str = r#"
 _portcullis_with_containers() {
     _portcullis "$@"
     [[ $COMP_CWORD -ge 3 && $2 != -* ]] || return 0
@@ -50,8 +50,8 @@ Example:
 
 pub(super) fn run(output: &mut Output, command: &ShellCommand) -> Result<Exit, Failure> {
     match command {
-        ShellCommand::Completions { shell } => output.verbatim(&completions(*shell))?,
-        ShellCommand::ManPages { dir } => man_pages(dir)?,
+        ShellCommand::Completions { shell } => output.print_verbatim(&completions(*shell))?,
+        ShellCommand::ManPages { dir } => write_man_pages(dir)?,
     }
     Ok(Exit::Ok)
 }
@@ -64,7 +64,11 @@ fn completions(shell: Shell) -> String {
         "portcullis",
         &mut script,
     );
-    let containers = if shell == Shell::Bash { BASH_CONTAINERS } else { "" };
+    let containers = if shell == Shell::Bash {
+        BASH_CONTAINER_COMPLETION
+    } else {
+        ""
+    };
     format!("{}{containers}", String::from_utf8_lossy(&script))
 }
 
@@ -78,7 +82,7 @@ fn with_completion_values(command: clap::Command) -> clap::Command {
             Some("stage") => (1..=v1::Stage::Closed as i32)
                 .map(|stage| &*words::stage(stage).leak())
                 .collect(),
-            Some("kind") if is_device => DeviceKind::WORDS.to_vec(),
+            Some("kind") if is_device => DeviceKind::KEYWORDS.to_vec(),
             Some("kind") => EVENT_KINDS.iter().copied().chain([CLEARANCE_CHANGED]).collect(),
             _ => return arg,
         };
@@ -87,12 +91,12 @@ fn with_completion_values(command: clap::Command) -> clap::Command {
     command.mut_subcommands(with_completion_values)
 }
 
-fn man_pages(dir: &Path) -> Result<(), Failure> {
+fn write_man_pages(dir: &Path) -> Result<(), Failure> {
     // Drop the command overview, because man pages list the subcommands themselves.
     let command = Cli::command().before_help(None::<&str>).before_long_help(None::<&str>);
     let written = std::fs::create_dir_all(dir).and_then(|()| clap_mangen::generate_to(command, dir));
     written.map_err(|error| {
-        Failure::new(Exit::Error, format!("cannot write the man pages: {error}")).field(dir.display().to_string())
+        Failure::new(Exit::Error, format!("cannot write the man pages: {error}")).with_field(dir.display().to_string())
     })
 }
 

@@ -9,7 +9,7 @@ use super::{ClientCommand, ClusterCommand, InspectionCommand, Ruling, ShellComma
 use crate::output::{FileFormat, Format};
 
 /// Subcommands that also work without their parent.
-pub(super) const TOP_LEVEL: [(&str, &str); 6] = [
+pub(super) const TOP_LEVEL_SHORTCUTS: [(&str, &str); 6] = [
     ("cluster", "status"),
     ("inspection", "queue"),
     ("inspection", "ls"),
@@ -56,13 +56,13 @@ impl Flags {
         let is_explicit = matches.value_source("output") == Some(ValueSource::CommandLine);
         let format = matches.get_one::<Format>("output").filter(|_| is_explicit);
         let json = format == Some(&Format::Json);
-        let (mut path, mut last) = (Vec::new(), matches);
-        while let Some((name, child)) = last.subcommand() {
+        let (mut path, mut leaf_matches) = (Vec::new(), matches);
+        while let Some((name, child)) = leaf_matches.subcommand() {
             path.push(name);
-            last = child;
+            leaf_matches = child;
         }
-        let toml = path == ["lane", "show"] && last.get_flag("toml");
-        let no_json = match path.as_slice() {
+        let toml = path == ["lane", "show"] && leaf_matches.get_flag("toml");
+        let no_json_reason = match path.as_slice() {
             ["completions"] | ["shell", "completions"] => Some("prints a shell script"),
             ["shell", "man-pages"] => Some("only writes files"),
             ["worker"] => Some("runs until it is stopped and prints no result"),
@@ -71,7 +71,7 @@ impl Flags {
             _ if toml => Some("prints TOML with --toml"),
             _ => None,
         };
-        if let Some(reason) = no_json.filter(|_| json) {
+        if let Some(reason) = no_json_reason.filter(|_| json) {
             let message = format!("`portcullis {}` {reason}; leave out -o json\n", path.join(" "));
             return Err(clap::Error::raw(clap::error::ErrorKind::ArgumentConflict, message));
         }
@@ -79,7 +79,7 @@ impl Flags {
         let supports_csv = CSV_COMMANDS
             .iter()
             .any(|listed| *listed == name || path.last() == Some(listed))
-            || (name == "report" && !last.contains_id("to"));
+            || (name == "report" && !leaf_matches.contains_id("to"));
         if format == Some(&Format::Csv) && !supports_csv {
             let message = format!(
                 "-o csv is for listings, such as ls, queue and search; use -o table or -o json with `portcullis {name}`\n"
@@ -93,7 +93,7 @@ impl Flags {
                 (false, true) => FileFormat::Verbatim,
                 (false, false) => FileFormat::Auto,
             },
-            as_container: path == ["inspection", "exit"] && last.get_flag("as_container"),
+            as_container: path == ["inspection", "exit"] && leaf_matches.get_flag("as_container"),
         })
     }
 }
@@ -116,7 +116,7 @@ struct DecisionArgs {
 
 /// Adds the shortcuts and flags to the derived commands.
 pub(super) fn add(root: clap::Command) -> clap::Command {
-    let copies: Vec<clap::Command> = TOP_LEVEL
+    let copies: Vec<clap::Command> = TOP_LEVEL_SHORTCUTS
         .iter()
         .filter_map(|(parent, name)| root.find_subcommand(parent)?.find_subcommand(name).cloned())
         .collect();

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use portcullis_domain::health_alarms::{MAX_CLOCK_SKEW_MS, is_disk_nearly_full};
 use portcullis_proto::v1;
-use portcullis_wire::cluster::no_majority;
+use portcullis_wire::cluster::no_quorum_message;
 use serde_json::json;
 
 use super::json::to_json;
@@ -15,9 +15,9 @@ use super::words;
 use crate::client::Cluster;
 use crate::duration::format_duration;
 use crate::failure::{Exit, Failure};
-use crate::layout::{Column, Layout, or_dash, short};
+use crate::layout::{Column, Layout, or_dash, short_digest};
 use crate::output::Output;
-use crate::personal_copies;
+use crate::personal_data_replication;
 
 /// Name prefixes of the alarms for lost readings and lost personal records.
 const LOST_READINGS_PREFIX: &str = "lost:";
@@ -32,23 +32,33 @@ struct DataStatus {
     problems: Vec<String>,
 }
 
-pub(super) async fn show(cluster: &Cluster, output: &mut Output, placements: bool) -> Result<Exit, Failure> {
+pub(super) async fn show(cluster: &Cluster, output: &mut Output, all_placements: bool) -> Result<Exit, Failure> {
     let status = cluster.status().await?;
-    let (copies, personal) = futures::join!(readings::count_copies(cluster), personal_copies::fetch(cluster));
+    let (reading_replicas, personal) = futures::join!(
+        readings::fetch_replica_counts(cluster),
+        personal_data_replication::fetch(cluster)
+    );
     let mut data = DataStatus::default();
-    let copies = copies.unwrap_or_else(|failure| {
+    let reading_replicas = reading_replicas.unwrap_or_else(|failure| {
         data.problems
             .push(format!("the raw readings could not be counted: {}", failure.what));
         None
     });
-    data.readings = copies.as_ref().map(readings::describe_replication).unwrap_or_default();
-    let lost_count = copies.as_ref().map_or(0, |copies| copies.lost);
-    let complete = copies.as_ref().is_some_and(readings::is_replica_check_current);
+    data.readings = reading_replicas
+        .as_ref()
+        .map(readings::describe_replication)
+        .unwrap_or_default();
+    let lost_count = reading_replicas
+        .as_ref()
+        .map_or(0, |reading_replicas| reading_replicas.lost);
+    let complete = reading_replicas
+        .as_ref()
+        .is_some_and(readings::is_replica_check_current);
     let lost = fetch_unacknowledged_loss(cluster, &status, LOST_READINGS_PREFIX, lost_count, complete).await;
     data.problems.extend(loss_message(lost, "raw readings"));
     match &personal {
         Ok(Some(personal)) => {
-            let gaps = Vec::from_iter(personal_copies::gaps(personal));
+            let gaps = Vec::from_iter(personal_data_replication::gaps(personal));
             let lost =
                 fetch_unacknowledged_loss(cluster, &status, LOST_PERSONAL_PREFIX, personal.lost, gaps.is_empty()).await;
             data.problems.extend(loss_message(lost, "personal records"));
@@ -60,19 +70,19 @@ pub(super) async fn show(cluster: &Cluster, output: &mut Output, placements: boo
             };
             let gaps = gaps.into_iter().filter(|(node, _)| is_serving(*node));
             data.problems.extend(gaps.map(|(_, gap)| gap));
-            data.personal = personal_copies::summary(personal);
+            data.personal = personal_data_replication::summary(personal);
         }
         Ok(None) => {}
         Err(failure) => data
             .problems
             .push(format!("the personal records could not be counted: {}", failure.what)),
     }
-    let (exit, problems) = health(&status, &data.problems);
-    output.document(
+    let (exit, problems) = assess_health(&status, &data.problems);
+    output.print_document(
         || {
             let mut json = to_json("GetStatusResponse", &status);
-            if let Some(copies) = &copies {
-                json["readings"] = to_json("GetReadingCopiesResponse", copies);
+            if let Some(reading_replicas) = &reading_replicas {
+                json["readings"] = to_json("GetReadingCopiesResponse", reading_replicas);
             }
             if let Ok(Some(personal)) = &personal {
                 json["personal_data"] = to_json("GetPersonalDataCopiesResponse", personal);
@@ -81,7 +91,7 @@ pub(super) async fn show(cluster: &Cluster, output: &mut Output, placements: boo
             json["troubles"] = json!(problems);
             json
         },
-        |layout| render_status(&status, &data, placements, layout),
+        |layout| render_status(&status, &data, all_placements, layout),
     )?;
     Ok(exit)
 }
@@ -157,7 +167,7 @@ fn health_label(health: Exit) -> &'static str {
 }
 
 /// Returns the cluster's health as an exit code, and its problems, which include `data_problems`.
-fn health(status: &v1::GetStatusResponse, data_problems: &[String]) -> (Exit, Vec<String>) {
+fn assess_health(status: &v1::GetStatusResponse, data_problems: &[String]) -> (Exit, Vec<String>) {
     let mut exit = if data_problems.is_empty() {
         Exit::Ok
     } else {
@@ -217,7 +227,7 @@ fn health(status: &v1::GetStatusResponse, data_problems: &[String]) -> (Exit, Ve
         let voters = || status.nodes.iter().filter(|node| node.voter);
         let reason = match status.has_quorum {
             true => "no leader has been elected yet".to_owned(),
-            false => no_majority(voters().filter(|node| node.up).count(), voters().count()),
+            false => no_quorum_message(voters().filter(|node| node.up).count(), voters().count()),
         };
         problems.insert(0, reason);
     }
@@ -279,23 +289,23 @@ const NODE_COLUMNS: [Column<'_>; 17] = [
     Column::key("ADDRESS"),
     Column::key("STATE"),
     Column::main("ROLE"),
-    Column::main("LAG").number(),
-    Column::main("LAST SEEN").number(),
+    Column::main("LAG").numeric(),
+    Column::main("LAST SEEN").numeric(),
     Column::main("VERSION"),
     Column::extra("ZONE"),
     Column::extra("CERT EXPIRES"),
-    Column::extra("CLOCK").number(),
-    Column::extra("ACTORS").number(),
-    Column::extra("DEVICES").number(),
-    Column::extra("MEMORY").number(),
-    Column::extra("LOG").number(),
+    Column::extra("CLOCK").numeric(),
+    Column::extra("ACTORS").numeric(),
+    Column::extra("DEVICES").numeric(),
+    Column::extra("MEMORY").numeric(),
+    Column::extra("LOG").numeric(),
     Column::extra("ROOT"),
-    Column::extra("APPLIED").number(),
-    Column::extra("TERM").number(),
+    Column::extra("APPLIED").numeric(),
+    Column::extra("TERM").numeric(),
 ];
 
-fn render_status(status: &v1::GetStatusResponse, data: &DataStatus, placements: bool, layout: Layout) -> String {
-    let (health, problems) = health(status, &data.problems);
+fn render_status(status: &v1::GetStatusResponse, data: &DataStatus, all_placements: bool, layout: Layout) -> String {
+    let (health, problems) = assess_health(status, &data.problems);
     let stages = status
         .stages
         .iter()
@@ -303,7 +313,7 @@ fn render_status(status: &v1::GetStatusResponse, data: &DataStatus, placements: 
     let stages = stages.collect::<Vec<_>>().join(", ");
     let policy = status.active_policy.as_ref();
     let drill = status.drill.as_ref();
-    let facts = layout.facts(&[
+    let facts = layout.key_values(&[
         (
             "health",
             match problems.as_slice() {
@@ -330,7 +340,7 @@ fn render_status(status: &v1::GetStatusResponse, data: &DataStatus, placements: 
         (
             "policy",
             policy
-                .map(|policy| format!("{}, digest {}", policy.name, short(&policy.sha256)))
+                .map(|policy| format!("{}, digest {}", policy.name, short_digest(&policy.sha256)))
                 .unwrap_or_default(),
         ),
         ("drifting", status.adrift.join(", ")),
@@ -347,10 +357,10 @@ fn render_status(status: &v1::GetStatusResponse, data: &DataStatus, placements: 
         (
             "port time",
             match status.port_speed_permille {
-                0 | 1000 => layout.time(status.port_time_ms),
+                0 | 1000 => layout.format_time(status.port_time_ms),
                 speed => format!(
                     "{}, {} times real time",
-                    layout.time(status.port_time_ms),
+                    layout.format_time(status.port_time_ms),
                     format_permille(speed)
                 ),
             },
@@ -363,7 +373,7 @@ fn render_status(status: &v1::GetStatusResponse, data: &DataStatus, placements: 
             },
         ),
     ]);
-    let newest = status.nodes.iter().map(|node| node.applied_command).max().unwrap_or(0);
+    let max_applied = status.nodes.iter().map(|node| node.applied_command).max().unwrap_or(0);
     let nodes = status.nodes.iter().map(|node| {
         let load = node.load.unwrap_or_default();
         vec![
@@ -372,28 +382,28 @@ fn render_status(status: &v1::GetStatusResponse, data: &DataStatus, placements: 
             node_state_label(node).to_owned(),
             node.standby
                 .map_or_else(|| words::role(node.role), |_| "standby".to_owned()),
-            newest.saturating_sub(node.applied_command).to_string(),
+            max_applied.saturating_sub(node.applied_command).to_string(),
             or_dash(node.heartbeat_age_ms.map(format_duration)),
             or_dash(Some(&node.program_version).filter(|version| !version.is_empty())),
             or_dash(Some(&node.zone).filter(|zone| !zone.is_empty())),
-            or_dash(node.certificate_expires_ms.map(|ms| layout.time(ms))),
+            or_dash(node.certificate_expires_ms.map(|ms| layout.format_time(ms))),
             or_dash(node.clock_error_ms.map(signed_duration)),
             load.actors.to_string(),
             load.devices.to_string(),
             format!("{} MB", load.memory_bytes / 1_000_000),
             node.log_size.to_string(),
-            short(&node.root),
+            short_digest(&node.root),
             node.applied_command.to_string(),
             node.term.to_string(),
         ]
     });
     let nodes = layout.table(&NODE_COLUMNS, nodes.collect());
-    let title = match placements {
+    let title = match all_placements {
         true => "Actors",
         false => "Actors (--placements lists each fusion shard)",
     };
     let actors = layout.section(title, |layout| {
-        render_placements(&status.placements, placements, layout)
+        render_placements(&status.placements, all_placements, layout)
     });
     format!("{facts}\n\n{nodes}\n{actors}")
 }
@@ -415,7 +425,7 @@ fn render_placements(placements: &[v1::ActorPlacement], all: bool, layout: Layou
         Column::key("ACTOR"),
         Column::key("NODE"),
         Column::key("STATE"),
-        Column::extra("EPOCH").number(),
+        Column::extra("EPOCH").numeric(),
     ];
     let state = |live| if live { "running" } else { "UNPLACED" }.to_owned();
     let is_fusion = |placement: &&v1::ActorPlacement| {
@@ -556,7 +566,7 @@ Actors (--placements lists each fusion shard)
     fn a_node_that_is_down_degrades_the_cluster() {
         let mut status = status();
         status.nodes[1].up = false;
-        let (exit, problems) = health(&status, &[]);
+        let (exit, problems) = assess_health(&status, &[]);
         assert_eq!((exit, problems), (Exit::Degraded, vec!["node-2 is down".to_owned()]));
         let text = render_status(&status, &DataStatus::default(), false, Layout::unbounded());
         assert!(text.starts_with("health       DEGRADED: node-2 is down\n"), "{text}");
@@ -587,19 +597,19 @@ Actors (--placements lists each fusion shard)
         let mut status = status();
         status.nodes[1].failing_tasks = vec!["retention".to_owned()];
         let expected = "node-2 has background tasks that keep failing (retention); see its log";
-        assert_eq!(health(&status, &[]), (Exit::Degraded, vec![expected.to_owned()]));
+        assert_eq!(assess_health(&status, &[]), (Exit::Degraded, vec![expected.to_owned()]));
     }
 
     #[test]
     fn lost_readings_or_unready_node_degrade_cluster() {
         assert_eq!(
-            health(&status(), &Vec::from_iter(loss_message(8, "raw readings"))).0,
+            assess_health(&status(), &Vec::from_iter(loss_message(8, "raw readings"))).0,
             Exit::Degraded
         );
         let mut status = status();
         status.nodes[1].not_ready = "it lags".to_owned();
         assert_eq!(
-            health(&status, &[]),
+            assess_health(&status, &[]),
             (Exit::Degraded, vec!["node-2 is not ready: it lags".to_owned()])
         );
     }
@@ -608,7 +618,7 @@ Actors (--placements lists each fusion shard)
     fn reports_clock_skew_wrong_address_and_full_disk() {
         let mut status = status();
         status.nodes[0].clock_error_ms = Some(-2_000);
-        assert_eq!(health(&status, &[]).0, Exit::Ok);
+        assert_eq!(assess_health(&status, &[]).0, Exit::Ok);
         status.nodes[0].clock_error_ms = Some(-2_001);
         status.nodes[1].clock_error_ms = Some(3_600_001);
         status.nodes[1].found_at = "127.0.0.1:24033".to_owned();
@@ -622,27 +632,27 @@ Actors (--placements lists each fusion shard)
             "the disk of node-2 is almost full: 9 MB are free",
         ];
         assert_eq!(
-            health(&status, &[]),
+            assess_health(&status, &[]),
             (Exit::Degraded, expected.map(str::to_owned).to_vec())
         );
     }
 
     #[test]
     fn lost_quorum_or_diverged_replica_is_unhealthy() {
-        assert_eq!(health(&status(), &[]).0, Exit::Ok);
+        assert_eq!(assess_health(&status(), &[]).0, Exit::Ok);
         let leaderless = v1::GetStatusResponse {
             leader: None,
             has_quorum: false,
             ..status()
         };
-        assert_eq!(health(&leaderless, &[]).0, Exit::Unhealthy);
-        let mut alone = leaderless;
-        alone.nodes[1].up = false;
-        let (_, problems) = health(&alone, &[]);
+        assert_eq!(assess_health(&leaderless, &[]).0, Exit::Unhealthy);
+        let mut one_node_up = leaderless;
+        one_node_up.nodes[1].up = false;
+        let (_, problems) = assess_health(&one_node_up, &[]);
         assert_eq!(problems, ["No quorum: 1 of 2 nodes answers", "node-2 is down"]);
         let mut diverged = status();
         diverged.nodes[1].root = vec![8; 32].into();
-        let (exit, problems) = health(&diverged, &[]);
+        let (exit, problems) = assess_health(&diverged, &[]);
         assert_eq!(
             (exit, problems),
             (
@@ -652,6 +662,6 @@ Actors (--placements lists each fusion shard)
         );
         // Logs of different sizes are expected to have different roots.
         diverged.nodes[1].log_size = 76;
-        assert_eq!(health(&diverged, &[]).0, Exit::Ok);
+        assert_eq!(assess_health(&diverged, &[]).0, Exit::Ok);
     }
 }

@@ -4,7 +4,7 @@
 use std::ffi::OsString;
 
 /// Synonyms for command groups, as `(synonym, group, default subcommand)`.
-const GROUPS: [(&str, &str, &str); 17] = [
+const GROUP_SYNONYMS: [(&str, &str, &str); 17] = [
     ("alarms", "alarm", "ls"),
     ("approval", "approvals", "ls"),
     ("case", "inspection", "show"),
@@ -25,7 +25,7 @@ const GROUPS: [(&str, &str, &str); 17] = [
 ];
 
 /// Synonyms for single commands, as `(synonym, group, subcommand)`.
-const COMMANDS: [(&str, &str, &str); 12] = [
+const COMMAND_SYNONYMS: [(&str, &str, &str); 12] = [
     ("ack", "alarm", "ack"),
     ("approve", "approvals", "approve"),
     ("examine", "inspection", "examine"),
@@ -42,17 +42,19 @@ const COMMANDS: [(&str, &str, &str); 12] = [
 
 /// Replaces a synonym in `line` with its command. `line[0]` is the name of the binary.
 pub(super) fn resolve(root: &clap::Command, mut line: Vec<OsString>) -> Vec<OsString> {
-    let Some(index) = next_word(&line, 1) else { return line };
+    let Some(index) = next_positional_index(&line, 1) else {
+        return line;
+    };
     let find = |table: &[(&'static str, &'static str, &'static str)]| {
         table.iter().find(|(word, ..)| line[index] == **word).copied()
     };
     let has_subcommand = |group: &str| {
-        let next = next_word(&line, index + 1).map(|next| &line[next]);
+        let next = next_positional_index(&line, index + 1).map(|next| &line[next]);
         next.and_then(|next| root.find_subcommand(group)?.find_subcommand(next))
             .is_some()
     };
     let is_destination = |word: &OsString| word.to_string_lossy().split('=').next() == Some("--to");
-    let words = match (find(&GROUPS), find(&COMMANDS)) {
+    let words = match (find(&GROUP_SYNONYMS), find(&COMMAND_SYNONYMS)) {
         (Some((_, group, _)), _) if has_subcommand(group) => vec![group],
         (Some((_, group, command)), _) | (_, Some((_, group, command))) => vec![group, command],
         (None, None) if line[index] == *"backup" && line.iter().any(is_destination) => vec!["cluster", "backup"],
@@ -73,14 +75,14 @@ In the console, a clerk sends lists, scans and lists of gate-outs on the page Up
 ";
 
 /// Returns a usage error if the command is `import` or `upload`, which could mean several commands.
-pub(super) fn ambiguous(line: &[OsString]) -> Option<clap::Error> {
-    matches!(line[next_word(line, 1)?].to_str()?, "import" | "upload")
+pub(super) fn ambiguous_command_error(line: &[OsString]) -> Option<clap::Error> {
+    matches!(line[next_positional_index(line, 1)?].to_str()?, "import" | "upload")
         .then(|| clap::Error::raw(clap::error::ErrorKind::InvalidSubcommand, UPLOAD_HINT))
 }
 
 /// Returns the position of the first non-option argument at or after `index`. All global options take a value, which is
 /// skipped too.
-fn next_word(line: &[OsString], mut index: usize) -> Option<usize> {
+fn next_positional_index(line: &[OsString], mut index: usize) -> Option<usize> {
     loop {
         index += match line.get(index)?.to_str()? {
             word if !word.starts_with('-') => return Some(index),
@@ -100,7 +102,7 @@ mod tests {
     #[test]
     fn synonyms_map_to_existing_commands_without_shadowing() {
         let root = Cli::command();
-        for (word, group, command) in GROUPS.into_iter().chain(COMMANDS) {
+        for (word, group, command) in GROUP_SYNONYMS.into_iter().chain(COMMAND_SYNONYMS) {
             assert!(root.find_subcommand(word).is_none(), "{word}");
             assert!(
                 root.find_subcommand(group).unwrap().find_subcommand(command).is_some(),
@@ -111,7 +113,7 @@ mod tests {
 
     #[test]
     fn import_and_upload_suggest_specific_commands() {
-        let hint = |line: &str| ambiguous(&Vec::from_iter(line.split(' ').map(OsString::from)));
+        let hint = |line: &str| ambiguous_command_error(&Vec::from_iter(line.split(' ').map(OsString::from)));
         for line in ["portcullis import list.xlsx", "portcullis -o json upload"] {
             assert!(hint(line).unwrap().to_string().contains("announce --declaration"));
         }
@@ -122,7 +124,7 @@ mod tests {
     fn only_the_command_is_replaced() {
         let root = Cli::command();
         let words = |line: &str| Vec::from_iter(format!("portcullis {line}").split(' ').map(OsString::from));
-        for (typed, expected) in [
+        for (input, expected) in [
             ("case 41", "inspection show 41"),
             ("backup --to=dir", "cluster backup --to=dir"),
             ("backup status", "backup status"),
@@ -131,7 +133,7 @@ mod tests {
             ("--timeout=1s find release", "--timeout=1s inspection search release"),
             ("search cases", "search cases"),
         ] {
-            assert_eq!(resolve(&root, words(typed)), words(expected));
+            assert_eq!(resolve(&root, words(input)), words(expected));
         }
     }
 }

@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use portcullis_client::identity::{Credentials, identify};
+use portcullis_client::identity::{Credentials, set_credentials};
 use portcullis_config::NodeConfig;
 use portcullis_server::process;
 
@@ -11,12 +11,12 @@ use crate::client::Cluster;
 use crate::failure::{Exit, Failure};
 
 /// Reads a node's configuration and certificate. Without `--identity`, this process connects with that certificate from then on.
-pub(super) fn load(file: &Path) -> Result<NodeConfig, Failure> {
-    let to_failure = |message: String| Failure::new(Exit::Error, message).field("--config");
+pub(super) fn load_config_and_identity(file: &Path) -> Result<NodeConfig, Failure> {
+    let to_failure = |message: String| Failure::new(Exit::Error, message).with_field("--config");
     let config = NodeConfig::load(Some(file), portcullis_config::environment(), &[]);
     let mut config = config.map_err(|error| to_failure(error.to_string()))?;
-    if let Some(identity) = process::identify(&mut config).map_err(|error| to_failure(format!("{error:#}")))? {
-        identify(Credentials::Certificate(identity));
+    if let Some(identity) = process::load_identity(&mut config).map_err(|error| to_failure(format!("{error:#}")))? {
+        set_credentials(Credentials::Certificate(identity));
     }
     Ok(config)
 }
@@ -30,7 +30,7 @@ pub(super) fn address(config: &NodeConfig) -> String {
 
 /// Returns a client for this node and its configured peers. Uses the global options instead if there is no
 /// configuration or `--endpoint` is given.
-pub(super) fn cluster(global: &GlobalOptions, config: Option<&NodeConfig>) -> Result<Cluster, Failure> {
+pub(super) fn cluster_client(global: &GlobalOptions, config: Option<&NodeConfig>) -> Result<Cluster, Failure> {
     let Some(config) = config.filter(|_| !global.endpoints_given) else {
         return global.cluster();
     };
@@ -39,7 +39,10 @@ pub(super) fn cluster(global: &GlobalOptions, config: Option<&NodeConfig>) -> Re
 
 /// Returns this node's address, followed by the peer and join addresses in its configuration.
 pub(super) fn endpoints(config: &NodeConfig) -> Vec<String> {
-    let others = config.others().map(|peer| &peer.address).chain(&config.cluster.join);
+    let others = config
+        .other_peers()
+        .map(|peer| &peer.address)
+        .chain(&config.cluster.join);
     std::iter::once(address(config))
         .chain(others.map(ToString::to_string))
         .collect()

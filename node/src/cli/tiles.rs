@@ -48,7 +48,7 @@ pub(super) async fn write(cluster: &Cluster, output: &mut Output, directory: &Pa
         let leaves = cluster.call(&request).await?.leaves;
         if leaves.is_empty() {
             let message = format!("the node does not have entry {} yet", request.from);
-            return Err(Failure::new(Exit::Unreachable, message).next("run the command again"));
+            return Err(Failure::new(Exit::Unreachable, message).with_hint("run the command again"));
         }
         for leaf in leaves {
             for (tile, content) in tiler.push(&leaf).map_err(verification_failure)? {
@@ -59,11 +59,11 @@ pub(super) async fn write(cluster: &Cluster, output: &mut Output, directory: &Pa
     if (tiler.size(), tiler.root()) != (head.size, head.root) {
         let message = "the entries that the node sent do not match the root of its checkpoint";
         return Err(
-            Failure::new(Exit::VerificationFailed, message).next("compare with other nodes: --endpoint HOST:PORT")
+            Failure::new(Exit::VerificationFailed, message).with_hint("compare with other nodes: --endpoint HOST:PORT")
         );
     }
     let finish = || {
-        for (tile, content) in tiler.partial() {
+        for (tile, content) in tiler.partial_tiles() {
             write_atomically(&directory.join(tile.path()), &content)?;
         }
         write_atomically(&directory.join("key-chain"), chain.to_string().as_bytes())?;
@@ -72,7 +72,7 @@ pub(super) async fn write(cluster: &Cluster, output: &mut Output, directory: &Pa
         rustix::fs::syncfs(File::open(directory)?).map_err(io::Error::from)
     };
     finish().map_err(cannot_write)?;
-    for tile in Tile::partial(previous_size) {
+    for tile in Tile::partial_tiles(previous_size) {
         let full = directory.join(Tile { width: WIDTH, ..tile }.path());
         if full.exists() {
             // Best effort: superseded partial tiles only waste disk space.
@@ -80,7 +80,7 @@ pub(super) async fn write(cluster: &Cluster, output: &mut Output, directory: &Pa
         }
     }
     let added = head.size - previous_size;
-    output.document(
+    output.print_document(
         || json!({ "origin": head.origin, "size": head.size, "root": head.root.to_string(), "added": added }),
         |layout| {
             layout.paragraph(&format!(
@@ -95,10 +95,11 @@ pub(super) async fn write(cluster: &Cluster, output: &mut Output, directory: &Pa
 
 fn resume(directory: &Path, earlier: &Checkpoint) -> Result<Tiler, Failure> {
     let hint = "the directory is damaged; write the tiles to a new one";
-    let partial = Tile::partial(earlier.size).into_iter();
-    let contents = partial.map(|tile| files::read(&directory.join(tile.path())).map_err(|failure| failure.next(hint)));
+    let partial = Tile::partial_tiles(earlier.size).into_iter();
+    let contents =
+        partial.map(|tile| files::read(&directory.join(tile.path())).map_err(|failure| failure.with_hint(hint)));
     let contents: Vec<_> = contents.collect::<Result<_, _>>()?;
-    let damaged = |message: String| files::failure(directory, message).next(hint);
+    let damaged = |message: String| files::failure(directory, message).with_hint(hint);
     let tiler = Tiler::resume(earlier.size, &contents).map_err(|error: Error| damaged(error.to_string()))?;
     match tiler.root() == earlier.root {
         true => Ok(tiler),

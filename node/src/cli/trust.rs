@@ -9,12 +9,12 @@ use portcullis_domain::id::Digest;
 use portcullis_domain::text_file;
 use portcullis_proto::v1;
 use portcullis_tlog::proof::verify_consistency;
-use portcullis_tlog::{Checkpoint, Error, KeyChain, KeyKind, SignedCheckpoint, Trust, VerifierKey};
+use portcullis_tlog::{Checkpoint, Error, KeyChain, KeyKind, SignedCheckpoint, TrustedKeys, VerifierKey};
 
 use super::files;
 use crate::client::Cluster;
 use crate::failure::{Exit, Failure, sanitize_text};
-use crate::output::remark;
+use crate::output::print_stderr;
 
 /// Printed when a file was verified without a trusted key or root.
 pub(super) const UNTRUSTED_WARNING: &str = "Nothing was checked against a key or root that you trust, so this proves nothing about the \
@@ -38,8 +38,8 @@ pub struct TrustArgs {
 
 impl TrustArgs {
     /// Loads the trusted keys. Returns `None` if `--key` was not given.
-    pub(super) fn load(&self) -> Result<Option<Trust>, Failure> {
-        let trust = Trust {
+    pub(super) fn load(&self) -> Result<Option<TrustedKeys>, Failure> {
+        let trust = TrustedKeys {
             keys: read_keys("--key", &self.key, KeyKind::Log)?,
             witnesses: read_keys("--witness", &self.witness, KeyKind::Witness)?,
             quorum: self.witness_quorum,
@@ -59,7 +59,11 @@ pub(super) fn read_keys(option: &str, values: &[String], kind: KeyKind) -> Resul
     for value in values {
         let file = Path::new(value);
         let is_key = value.matches('+').count() >= 2 && !file.exists();
-        let text = if is_key { value.clone() } else { read(file)? };
+        let text = if is_key {
+            value.clone()
+        } else {
+            read_normalized_text(file)?
+        };
         let to_failure = |message: String| match is_key {
             true => Failure::usage(option, message),
             false => files::failure(file, message),
@@ -89,7 +93,7 @@ pub(super) fn read_keys(option: &str, values: &[String], kind: KeyKind) -> Resul
 
 /// Reads a small text file and normalises its encoding and line endings, so that signatures still verify after an
 /// editor or mail client has changed them.
-pub(super) fn read(file: &Path) -> Result<String, Failure> {
+pub(super) fn read_normalized_text(file: &Path) -> Result<String, Failure> {
     let mut bytes = Vec::new();
     File::open(file)
         .and_then(|open| open.take(MAX_FILE_BYTES + 1).read_to_end(&mut bytes))
@@ -112,7 +116,7 @@ pub(super) fn parse<T: FromStr<Err = Error>>(file: &Path, text: &str) -> Result<
 
 /// Reads a checkpoint from a file without verifying its signatures.
 pub(super) fn read_checkpoint(file: &Path) -> Result<SignedCheckpoint, Failure> {
-    parse(file, &read(file)?)
+    parse(file, &read_normalized_text(file)?)
 }
 
 /// Fetches a checkpoint of the current head without verifying it. Prints a warning for each witness that failed to
@@ -123,7 +127,7 @@ pub(super) async fn fetch_checkpoint(
 ) -> Result<(SignedCheckpoint, KeyChain), Failure> {
     let response = cluster.call(&v1::GetCheckpointRequest { cosigned }).await?;
     for error in &response.witness_errors {
-        remark(format!("warning: {}", sanitize_text(error)));
+        print_stderr(format!("warning: {}", sanitize_text(error)));
     }
     Ok((
         response.checkpoint.parse().map_err(verification_failure)?,
@@ -138,11 +142,11 @@ pub(super) async fn fetch_consistency(cluster: &Cluster, old: u64, new: u64) -> 
         new_size: new,
     };
     let response = cluster.call(&request).await?;
-    response.hashes.iter().map(|hash| digest(hash)).collect()
+    response.hashes.iter().map(|hash| decode_digest(hash)).collect()
 }
 
 /// Converts a hash from a response to a `Digest`, checking its length.
-pub(super) fn digest(bytes: &[u8]) -> Result<Digest, Failure> {
+pub(super) fn decode_digest(bytes: &[u8]) -> Result<Digest, Failure> {
     let hash = bytes.try_into().map(Digest);
     hash.map_err(|_| {
         Failure::new(
@@ -174,10 +178,10 @@ pub(super) fn check_extension(
     proof: &[Digest],
 ) -> Result<(), Failure> {
     verify_consistency(old, new, proof).map_err(|error| {
-        let failure = verification_failure(error).field(file.display().to_string());
+        let failure = verification_failure(error).with_field(file.display().to_string());
         match old.origin == new.origin {
             true => failure,
-            false => failure.next(format!(
+            false => failure.with_hint(format!(
                 "the earlier checkpoint is of {}, the later one of {}: another cluster, or a restore from a backup that \
                  lacked some of its entries (`portcullis events tail --from 0 --kind restored`)",
                 old.origin, new.origin
@@ -188,7 +192,7 @@ pub(super) fn check_extension(
 
 /// Converts a verification error to a failure with a suggested next step.
 pub(super) fn verification_failure(error: Error) -> Failure {
-    let next = match error {
+    let hint = match error {
         Error::UntrustedKey { .. } => {
             "check that the key is this port's; after a rotation or restore, offline checks need the key chain (`portcullis log \
              key --chain`); after a lost key, get the new one from the port's administrator"
@@ -196,5 +200,5 @@ pub(super) fn verification_failure(error: Error) -> Failure {
         Error::TooFewCosignatures { .. } => "get a new checkpoint once the witnesses cosign again: portcullis alarm ls",
         _ => "keep the files and notify the auditor",
     };
-    Failure::new(Exit::VerificationFailed, error.to_string()).next(next)
+    Failure::new(Exit::VerificationFailed, error.to_string()).with_hint(hint)
 }

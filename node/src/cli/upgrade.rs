@@ -6,12 +6,12 @@ use portcullis_proto::v1;
 use serde_json::json;
 
 use super::json::to_json;
-use super::request::{RequestOptions, context, encode, report};
+use super::request::{RequestOptions, build_context, print_receipt, to_proto_context};
 use super::status::node_state_label;
 use crate::client::Cluster;
 use crate::failure::{Exit, Failure, sanitize_text};
 use crate::layout::{Column, Layout};
-use crate::output::{Output, remark};
+use crate::output::{Output, print_stderr};
 
 /// Subcommands of `portcullis cluster upgrade`.
 #[derive(Debug, Clone, Subcommand)]
@@ -30,7 +30,7 @@ const FINISH_COMMAND: &str = "portcullis cluster upgrade finish";
 
 pub(super) async fn run(cluster: &Cluster, output: &mut Output, command: UpgradeCommand) -> Result<Exit, Failure> {
     match command {
-        UpgradeCommand::Status => status(cluster, output).await,
+        UpgradeCommand::Status => show_status(cluster, output).await,
         UpgradeCommand::Finish { options } => finish(cluster, output, &options).await,
     }
 }
@@ -78,7 +78,7 @@ pub(super) fn upgrade_hint(status: &v1::GetStatusResponse) -> String {
     }
 }
 
-async fn status(cluster: &Cluster, output: &mut Output) -> Result<Exit, Failure> {
+async fn show_status(cluster: &Cluster, output: &mut Output) -> Result<Exit, Failure> {
     let status = cluster.status().await?;
     let Some(upgrade) = &status.upgrade else {
         let message = format!(
@@ -86,31 +86,31 @@ async fn status(cluster: &Cluster, output: &mut Output) -> Result<Exit, Failure>
             status.answering_node
         );
         return Err(Failure::new(Exit::Precondition, message)
-            .next("connect to a node that runs the new version: --endpoint HOST:PORT"));
+            .with_hint("connect to a node that runs the new version: --endpoint HOST:PORT"));
     };
-    output.document(
+    output.print_document(
         || {
             let mut json = to_json("UpgradeStatus", upgrade);
             json["cluster_version"] = json!(status.cluster_version);
             json["progress"] = json!(Progress::from_status(&status, upgrade).as_str());
             json
         },
-        |layout| text(&status, upgrade, layout),
+        |layout| render_status(&status, upgrade, layout),
     )?;
     Ok(Exit::Ok)
 }
 
-fn text(status: &v1::GetStatusResponse, upgrade: &v1::UpgradeStatus, layout: Layout) -> String {
+fn render_status(status: &v1::GetStatusResponse, upgrade: &v1::UpgradeStatus, layout: Layout) -> String {
     const COLUMNS: [Column<'_>; 4] = [
         Column::key("NODE"),
         Column::key("ADDRESS"),
         Column::key("STATE"),
-        Column::key("SUPPORTS").number(),
+        Column::key("SUPPORTS").numeric(),
     ];
     let since = upgrade
         .active_since_ms
-        .map(|since| format!("{}, by {}", layout.time(since), upgrade.finished_by));
-    let facts = layout.facts(&[
+        .map(|since| format!("{}, by {}", layout.format_time(since), upgrade.finished_by));
+    let facts = layout.key_values(&[
         ("cluster version", status.cluster_version.to_string()),
         ("active since", since.unwrap_or_default()),
         (
@@ -127,7 +127,7 @@ fn text(status: &v1::GetStatusResponse, upgrade: &v1::UpgradeStatus, layout: Lay
         ]
     });
     let nodes = layout.table(&COLUMNS, nodes.collect());
-    let next = match Progress::from_status(status, upgrade) {
+    let next_step = match Progress::from_status(status, upgrade) {
         Progress::Finished => "There is nothing to upgrade.\n".to_owned(),
         Progress::Ready => format!(
             "Every node supports version {}. To activate it: {FINISH_COMMAND}\n",
@@ -141,13 +141,13 @@ fn text(status: &v1::GetStatusResponse, upgrade: &v1::UpgradeStatus, layout: Lay
             })
         }
     };
-    format!("{facts}\n\n{nodes}\n\n{}", next.trim_start())
+    format!("{facts}\n\n{nodes}\n\n{}", next_step.trim_start())
 }
 
 async fn finish(cluster: &Cluster, output: &mut Output, options: &RequestOptions) -> Result<Exit, Failure> {
-    let context = context(options, None)?;
+    let context = build_context(options, None)?;
     let request = v1::FinishUpgradeRequest {
-        context: encode(&context),
+        context: to_proto_context(&context),
     };
     let finished = cluster.call(&request).await?;
     let version = finished.cluster_version;
@@ -157,17 +157,17 @@ async fn finish(cluster: &Cluster, output: &mut Output, options: &RequestOptions
             "The upgrade to cluster version {} is not finished: the responding node supports versions up to {version} only",
             Version::NEWEST.number()
         );
-        let next = format!(
+        let hint = format!(
             "start portcullis {} on every node and retry; `portcullis cluster upgrade status` lists the nodes",
             Version::NEWEST.program()
         );
         if finished.applied.is_none_or(|applied| applied.entry.is_none()) {
-            return Err(Failure::new(Exit::Precondition, problem).next(next));
+            return Err(Failure::new(Exit::Precondition, problem).with_hint(hint));
         }
-        remark(format!("{problem}; {next}."));
+        print_stderr(format!("{problem}; {hint}."));
     }
     let message = format!("Cluster version {version} is active; nodes with older binaries can no longer take part");
-    report(
+    print_receipt(
         output,
         finished.applied,
         &context,
@@ -207,7 +207,7 @@ mod tests {
     }
 
     fn render(status: &v1::GetStatusResponse) -> String {
-        text(status, status.upgrade.as_ref().unwrap(), Layout::unbounded())
+        render_status(status, status.upgrade.as_ref().unwrap(), Layout::unbounded())
     }
 
     #[test]

@@ -9,7 +9,7 @@ use portcullis_wire::user::parse_user_name;
 use serde_json::json;
 
 use super::json::to_json;
-use super::request::{RequestOptions, context, encode, entry_text, receipt, report};
+use super::request::{RequestOptions, build_context, log_entry_label, print_receipt, receipt_json, to_proto_context};
 use super::sessions::{console_url, parse_base_url};
 use crate::client::Cluster;
 use crate::failure::{Exit, Failure};
@@ -87,9 +87,9 @@ pub struct UserChangeArgs {
 pub(super) async fn run(cluster: &Cluster, output: &mut Output, command: UserCommand) -> Result<Exit, Failure> {
     match command {
         UserCommand::Add { roles, invitation } => {
-            let (context, secret) = (context(&invitation.options, None)?, encode_secret(rand::random()));
+            let (context, secret) = (build_context(&invitation.options, None)?, encode_secret(rand::random()));
             let request = v1::InviteUserRequest {
-                context: encode(&context),
+                context: to_proto_context(&context),
                 name: invitation.name.to_string(),
                 roles: roles.into_iter().map(|role| i32::from(encode_role(role))).collect(),
                 secret: secret.clone(),
@@ -99,9 +99,9 @@ pub(super) async fn run(cluster: &Cluster, output: &mut Output, command: UserCom
             print_invitation(cluster, output, &invitation, &secret, applied, &context)
         }
         UserCommand::Reset(invitation) => {
-            let (context, secret) = (context(&invitation.options, None)?, encode_secret(rand::random()));
+            let (context, secret) = (build_context(&invitation.options, None)?, encode_secret(rand::random()));
             let request = v1::ResetUserRequest {
-                context: encode(&context),
+                context: to_proto_context(&context),
                 name: invitation.name.to_string(),
                 secret: secret.clone(),
                 reason: invitation.reason.clone(),
@@ -111,22 +111,22 @@ pub(super) async fn run(cluster: &Cluster, output: &mut Output, command: UserCom
         }
         UserCommand::Ls => {
             let response = cluster.call(&v1::ListUsersRequest {}).await?;
-            output.document(
+            output.print_document(
                 || to_json("ListUsersResponse", &response),
-                |layout| table(&response.users, layout),
+                |layout| render_users(&response.users, layout),
             )?;
             Ok(Exit::Ok)
         }
         UserCommand::Confirm(args) => {
-            let (context, name) = (context(&args.options, None)?, args.name.to_string());
+            let (context, name) = (build_context(&args.options, None)?, args.name.to_string());
             let request = v1::ConfirmUserRequest {
-                context: encode(&context),
+                context: to_proto_context(&context),
                 name: name.clone(),
                 revision: 0,
                 reason: args.reason,
             };
             let applied = cluster.call(&request).await?.applied;
-            report(
+            print_receipt(
                 output,
                 applied,
                 &context,
@@ -135,14 +135,14 @@ pub(super) async fn run(cluster: &Cluster, output: &mut Output, command: UserCom
             )
         }
         UserCommand::Remove(args) => {
-            let (context, name) = (context(&args.options, None)?, args.name.to_string());
+            let (context, name) = (build_context(&args.options, None)?, args.name.to_string());
             let request = v1::RemoveUserRequest {
-                context: encode(&context),
+                context: to_proto_context(&context),
                 name: name.clone(),
                 reason: args.reason,
             };
             let applied = cluster.call(&request).await?.applied;
-            report(
+            print_receipt(
                 output,
                 applied,
                 &context,
@@ -166,9 +166,9 @@ fn print_invitation(
         .clone()
         .unwrap_or_else(|| console_url(&cluster.first_address()));
     let (name, url) = (args.name.to_string(), format!("{base}/enrol?invitation={secret}"));
-    output.document(
+    output.print_document(
         || {
-            let mut json = receipt(applied, context);
+            let mut json = receipt_json(applied, context);
             json["name"] = json!(name);
             json["url"] = json!(url);
             json
@@ -176,14 +176,14 @@ fn print_invitation(
         |_| {
             format!(
                 "{url}\nlets {name} enrol once, within 24 hours ({})",
-                entry_text(applied)
+                log_entry_label(applied)
             )
         },
     )?;
     Ok(Exit::Ok)
 }
 
-fn table(users: &[v1::User], layout: Layout) -> String {
+fn render_users(users: &[v1::User], layout: Layout) -> String {
     const COLUMNS: [Column<'_>; 3] = [Column::key("NAME"), Column::main("ROLES"), Column::main("STATE")];
     if users.is_empty() && !layout.is_csv() {
         return "No local accounts. Invite somebody: portcullis user add NAME --role officer".to_owned();
@@ -200,7 +200,7 @@ fn table(users: &[v1::User], layout: Layout) -> String {
             0 if user.confirmed => "confirmed".to_owned(),
             0 if user.enrolled => format!("unconfirmed, counts as {}", user.counts_as.join(", ")),
             0 => "needs a new invitation".to_owned(),
-            until => format!("invited until {}", layout.time(until)),
+            until => format!("invited until {}", layout.format_time(until)),
         };
         vec![
             user.name.clone(),

@@ -11,7 +11,7 @@ use super::words;
 use crate::client::Cluster;
 use crate::failure::{Exit, Failure};
 use crate::layout::{Column, Layout, or_dash};
-use crate::output::{Output, remark};
+use crate::output::{Output, print_stderr};
 
 /// Maximum number of containers fetched per request.
 const PAGE_SIZE: u32 = 500;
@@ -65,7 +65,7 @@ Example:
 pub(super) async fn run(cluster: &Cluster, output: &mut Output, command: VesselCommand) -> Result<Exit, Failure> {
     match command {
         VesselCommand::Ls { terminal } => {
-            let response = list(cluster, "", &terminal.unwrap_or_default()).await?;
+            let response = fetch_vessel_calls(cluster, "", &terminal.unwrap_or_default()).await?;
             print_calls(output, &response)
         }
         VesselCommand::Show { vessel, terminal } => show(cluster, output, vessel, terminal.unwrap_or_default()).await,
@@ -74,7 +74,11 @@ pub(super) async fn run(cluster: &Cluster, output: &mut Output, command: VesselC
     }
 }
 
-async fn list(cluster: &Cluster, vessel: &str, terminal: &str) -> Result<v1::ListVesselCallsResponse, Failure> {
+async fn fetch_vessel_calls(
+    cluster: &Cluster,
+    vessel: &str,
+    terminal: &str,
+) -> Result<v1::ListVesselCallsResponse, Failure> {
     let request = v1::ListVesselCallsRequest {
         vessel: vessel.to_owned(),
         terminal: terminal.to_owned(),
@@ -84,13 +88,13 @@ async fn list(cluster: &Cluster, vessel: &str, terminal: &str) -> Result<v1::Lis
 }
 
 fn print_calls(output: &mut Output, response: &v1::ListVesselCallsResponse) -> Result<Exit, Failure> {
-    output.document(
+    output.print_document(
         || to_json("ListVesselCallsResponse", response),
         |layout| render_calls(&response.calls, layout),
     )?;
     if response.truncated {
         let shown = response.calls.len();
-        remark(format!("Showing the first {shown} calls; --terminal narrows the list."));
+        print_stderr(format!("Showing the first {shown} calls; --terminal narrows the list."));
     }
     Ok(Exit::Ok)
 }
@@ -107,11 +111,11 @@ async fn show(cluster: &Cluster, output: &mut Output, vessel: String, terminal: 
         Ok(response) => response,
         Err(mut failure) if failure.exit == Exit::NotFound => {
             failure.next.clear();
-            let failure = failure.next("list the calls with open inspections: portcullis vessel ls");
-            return Err(failure.next("find containers that have left: portcullis inspection search --vessel NAME"));
+            let failure = failure.with_hint("list the calls with open inspections: portcullis vessel ls");
+            return Err(failure.with_hint("find containers that have left: portcullis inspection search --vessel NAME"));
         }
         Err(failure) if matches!(failure.exit, Exit::Error | Exit::Usage) => {
-            let listed = list(cluster, &request.vessel, &request.terminal).await;
+            let listed = fetch_vessel_calls(cluster, &request.vessel, &request.terminal).await;
             let listed = listed.ok().filter(|listed| listed.calls.len() > 1).ok_or(failure)?;
             print_calls(output, &listed)?;
             return Err(ambiguous_query_failure(&request.vessel, &listed.calls));
@@ -124,7 +128,7 @@ async fn show(cluster: &Cluster, output: &mut Output, vessel: String, terminal: 
         response.containers.extend(page.containers);
         response.next_page_token = page.next_page_token;
     }
-    output.document(
+    output.print_document(
         || to_json("GetVesselCallResponse", &response),
         |layout| render_call(&response, layout),
     )?;
@@ -135,7 +139,7 @@ fn ambiguous_query_failure(text: &str, calls: &[v1::VesselCallSummary]) -> Failu
     let failure = Failure::usage("TEXT", format!("{} calls match {text:?}", calls.len()));
     calls.iter().take(MAX_SUGGESTIONS).fold(failure, |failure, summary| {
         let name = summary.call.as_ref().map(words::vessel_call).unwrap_or_default();
-        failure.next(format!(
+        failure.with_hint(format!(
             "for {name} at {}: portcullis vessel show {}",
             summary.terminal, summary.id
         ))
@@ -144,19 +148,19 @@ fn ambiguous_query_failure(text: &str, calls: &[v1::VesselCallSummary]) -> Failu
 
 fn render_calls(calls: &[v1::VesselCallSummary], layout: Layout) -> String {
     const COLUMNS: [Column<'_>; 14] = [
-        Column::key("CALL").prose(),
+        Column::key("CALL").wrapping(),
         Column::main("TERMINAL"),
         Column::main("ARRIVES"),
         Column::extra("DEPARTS"),
-        Column::main("OPEN").number(),
-        Column::main("EXPECTED").number(),
-        Column::key("NO MANIFEST").number(),
-        Column::extra("SCREENING").number(),
-        Column::key("SELECTED").number(),
-        Column::key("HELD").number(),
-        Column::key("RELEASED").number(),
-        Column::extra("SHORTLANDED").number(),
-        Column::extra("OVERLANDED").number(),
+        Column::main("OPEN").numeric(),
+        Column::main("EXPECTED").numeric(),
+        Column::key("NO MANIFEST").numeric(),
+        Column::extra("SCREENING").numeric(),
+        Column::key("SELECTED").numeric(),
+        Column::key("HELD").numeric(),
+        Column::key("RELEASED").numeric(),
+        Column::extra("SHORTLANDED").numeric(),
+        Column::extra("OVERLANDED").numeric(),
         Column::extra("ID"),
     ];
     if calls.is_empty() && !layout.is_csv() {
@@ -165,15 +169,15 @@ fn render_calls(calls: &[v1::VesselCallSummary], layout: Layout) -> String {
     let rows = calls.iter().map(|summary| {
         let call = summary.call.clone().unwrap_or_default();
         let mut row = vec![words::vessel_call(&call), summary.terminal.clone()];
-        row.extend([call.arrives_at_ms, call.departs_at_ms].map(|at| or_dash(at.map(|at| layout.time(at)))));
-        row.extend(counts(summary).map(|(_, count)| count));
+        row.extend([call.arrives_at_ms, call.departs_at_ms].map(|at| or_dash(at.map(|at| layout.format_time(at)))));
+        row.extend(container_counts(summary).map(|(_, count)| count));
         row.push(summary.id.clone());
         row
     });
     layout.table(&COLUMNS, rows.collect())
 }
 
-fn counts(call: &v1::VesselCallSummary) -> [(&'static str, String); 9] {
+fn container_counts(call: &v1::VesselCallSummary) -> [(&'static str, String); 9] {
     [
         ("open inspections", call.containers),
         ("expected", call.expected),
@@ -197,11 +201,11 @@ fn render_call(response: &v1::GetVesselCallResponse, layout: Layout) -> String {
         Column::main("MOVE"),
         Column::extra("DIRECTION"),
         Column::extra("STAGE"),
-        Column::extra("GOODS").prose(),
+        Column::extra("GOODS").wrapping(),
     ];
     let summary = response.call.clone().unwrap_or_default();
     let call = summary.call.clone().unwrap_or_default();
-    let time = |at: Option<u64>| at.map(|at| layout.time(at)).unwrap_or_default();
+    let time = |at: Option<u64>| at.map(|at| layout.format_time(at)).unwrap_or_default();
     let mut facts = vec![
         ("call", words::vessel_call(&call)),
         ("vessel ID", call.vessel_id.clone()),
@@ -209,7 +213,7 @@ fn render_call(response: &v1::GetVesselCallResponse, layout: Layout) -> String {
         ("arrives", time(call.arrives_at_ms)),
         ("departs", time(call.departs_at_ms)),
     ];
-    facts.extend(counts(&summary));
+    facts.extend(container_counts(&summary));
     let rows = response.containers.iter().filter_map(|container| {
         let case = container.inspection.as_ref()?;
         let routing = case.visit.as_ref().and_then(|visit| visit.routing.as_ref());
@@ -220,7 +224,7 @@ fn render_call(response: &v1::GetVesselCallResponse, layout: Layout) -> String {
                 v1::Stage::Seized => words::stage(case.stage),
                 _ => words::progress(container.progress),
             },
-            arrival(container).to_owned(),
+            arrival_label(container).to_owned(),
             if container.outbound { "outbound" } else { "inbound" }.to_owned(),
             words::direction(routing.map_or(0, |routing| routing.direction)),
             words::inspection_status(case),
@@ -228,10 +232,10 @@ fn render_call(response: &v1::GetVesselCallResponse, layout: Layout) -> String {
         ])
     });
     let containers = layout.section("Containers", |layout| layout.table(&COLUMNS, rows.collect()));
-    format!("{}\n{containers}", layout.facts(&facts))
+    format!("{}\n{containers}", layout.key_values(&facts))
 }
 
-fn arrival(container: &v1::CallContainer) -> &'static str {
+fn arrival_label(container: &v1::CallContainer) -> &'static str {
     match (container.shortlanded, container.overlanded, container.expected) {
         (true, ..) => "shortlanded",
         (_, true, _) => "overlanded",

@@ -8,7 +8,7 @@ use serde_json::json;
 
 use super::examination::TargetArg;
 use super::inspection::parse_equipment_id;
-use super::request::{RequestOptions, context, encode, report};
+use super::request::{RequestOptions, build_context, print_receipt, to_proto_context};
 use crate::client::Cluster;
 use crate::duration::format_duration;
 use crate::failure::{Exit, Failure, sanitize_text};
@@ -46,7 +46,7 @@ Example:
         #[arg(long, value_name = "TERMINAL")]
         to: String,
         /// Transit time from the gate-out, such as 90m or 4h, at most 3d. A later arrival raises an alarm.
-        #[arg(long, value_name = "TIME", value_parser = transit_time)]
+        #[arg(long, value_name = "TIME", value_parser = parse_transit_time)]
         within: u64,
         /// The permit also covers the return trip.
         #[arg(long = "return")]
@@ -128,7 +128,7 @@ impl CollectorArgs {
 }
 
 /// Parses a transit time into milliseconds. The unit is required, because `--within 4` would otherwise mean 4 seconds.
-pub(super) fn transit_time(text: &str) -> Result<u64, String> {
+pub(super) fn parse_transit_time(text: &str) -> Result<u64, String> {
     let ms = crate::duration::parse_offset_ms(text)
         .filter(|ms| *ms <= TRANSIT_MAX_MS && text.ends_with(char::is_alphabetic));
     ms.ok_or_else(|| "expected a time with its unit, such as 90m, 4h or 2d, above 0 and at most 3d".to_owned())
@@ -141,7 +141,7 @@ pub(super) async fn run(cluster: &Cluster, output: &mut Output, command: VisitCo
             terminal,
             discharge,
             options,
-        } => arrive(cluster, output, &container, terminal, discharge, &options).await,
+        } => record_arrival(cluster, output, &container, terminal, discharge, &options).await,
         VisitCommand::Permit {
             target,
             to,
@@ -150,7 +150,7 @@ pub(super) async fn run(cluster: &Cluster, output: &mut Output, command: VisitCo
             reason,
             options,
         } => {
-            let (context, inspection) = (context(&options, None)?, target.resolve(cluster).await?);
+            let (context, inspection) = (build_context(&options, None)?, target.resolve(cluster).await?);
             let extra_fields =
                 json!({ "inspection": inspection, "destination": to, "within_ms": within, "returns": returns });
             let (back, time) = (if returns { " and back" } else { "" }, format_duration(within));
@@ -159,7 +159,7 @@ pub(super) async fn run(cluster: &Cluster, output: &mut Output, command: VisitCo
                 sanitize_text(&to)
             );
             let request = v1::PermitMoveRequest {
-                context: encode(&context),
+                context: to_proto_context(&context),
                 inspection,
                 destination: to,
                 within_ms: within,
@@ -167,42 +167,42 @@ pub(super) async fn run(cluster: &Cluster, output: &mut Output, command: VisitCo
                 reason,
             };
             let applied = cluster.call(&request).await.map_err(with_option_name)?.applied;
-            report(output, applied, &context, extra_fields, &message)
+            print_receipt(output, applied, &context, extra_fields, &message)
         }
         VisitCommand::CancelPermit {
             target,
             reason,
             options,
         } => {
-            let (context, inspection) = (context(&options, None)?, target.resolve(cluster).await?);
+            let (context, inspection) = (build_context(&options, None)?, target.resolve(cluster).await?);
             let request = v1::CancelPermitRequest {
-                context: encode(&context),
+                context: to_proto_context(&context),
                 inspection,
                 reason,
             };
             let applied = cluster.call(&request).await.map_err(with_option_name)?.applied;
             let message = format!("The permit to move insp-{inspection} is cancelled");
-            report(output, applied, &context, json!({ "inspection": inspection }), &message)
+            print_receipt(output, applied, &context, json!({ "inspection": inspection }), &message)
         }
         VisitCommand::Close {
             target,
             reason,
             options,
         } => {
-            let (context, inspection) = (context(&options, None)?, target.resolve(cluster).await?);
+            let (context, inspection) = (build_context(&options, None)?, target.resolve(cluster).await?);
             let request = v1::CloseVisitRequest {
-                context: encode(&context),
+                context: to_proto_context(&context),
                 inspection,
                 reason,
             };
             let applied = cluster.call(&request).await.map_err(with_option_name)?.applied;
             let message = format!("The visit of insp-{inspection} is closed; this is not a release");
-            report(output, applied, &context, json!({ "inspection": inspection }), &message)
+            print_receipt(output, applied, &context, json!({ "inspection": inspection }), &message)
         }
     }
 }
 
-async fn arrive(
+async fn record_arrival(
     cluster: &Cluster,
     output: &mut Output,
     container: &str,
@@ -210,13 +210,13 @@ async fn arrive(
     discharge: bool,
     options: &RequestOptions,
 ) -> Result<Exit, Failure> {
-    let (container, context) = (parse_equipment_id(container)?, context(options, None)?);
+    let (container, context) = (parse_equipment_id(container)?, build_context(options, None)?);
     let (mode, mode_name) = match discharge {
         true => (v1::ArrivalMode::Discharge, "discharge"),
         false => (v1::ArrivalMode::GateIn, "gate_in"),
     };
     let request = v1::RecordArrivalRequest {
-        context: encode(&context),
+        context: to_proto_context(&context),
         equipment_id: container.to_string(),
         terminal,
         mode: mode.into(),
@@ -225,7 +225,7 @@ async fn arrive(
     let (inspection, terminal) = (arrived.inspection, &request.terminal);
     let extra_fields = json!({ "equipment_id": request.equipment_id, "inspection": inspection, "terminal": terminal, "mode": mode_name });
     let message = format!("{container} (insp-{inspection}) has arrived at {terminal}");
-    report(output, arrived.applied, &context, extra_fields, &message)
+    print_receipt(output, arrived.applied, &context, extra_fields, &message)
 }
 
 /// Replaces the API field name in a failure with the corresponding command-line option.
@@ -238,7 +238,7 @@ pub(super) fn with_option_name(failure: Failure) -> Failure {
         Some("reason") => "--reason",
         _ => return failure,
     };
-    failure.field(option)
+    failure.with_field(option)
 }
 
 #[cfg(test)]
@@ -247,10 +247,10 @@ mod tests {
 
     #[test]
     fn a_transit_time_has_a_unit_and_is_at_most_three_days() {
-        assert_eq!(transit_time("4h"), Ok(4 * 3_600_000));
-        assert_eq!(transit_time("3d"), Ok(TRANSIT_MAX_MS));
+        assert_eq!(parse_transit_time("4h"), Ok(4 * 3_600_000));
+        assert_eq!(parse_transit_time("3d"), Ok(TRANSIT_MAX_MS));
         for text in ["4", "0h", "73h", "h", ""] {
-            assert!(transit_time(text).is_err(), "{text}");
+            assert!(parse_transit_time(text).is_err(), "{text}");
         }
     }
 }

@@ -15,7 +15,7 @@ use super::{readings, standby, this_node};
 use crate::client::Cluster;
 use crate::failure::{Exit, Failure};
 use crate::output::Output;
-use crate::personal_copies;
+use crate::personal_data_replication;
 
 const POLL_INTERVAL: Duration = Duration::from_millis(100);
 
@@ -50,9 +50,13 @@ struct CatchUpTarget {
 }
 
 pub(super) async fn wait(global: &GlobalOptions, output: &mut Output, args: &WaitArgs) -> Result<Exit, Failure> {
-    let config = args.config.as_deref().map(this_node::load).transpose()?;
+    let config = args
+        .config
+        .as_deref()
+        .map(this_node::load_config_and_identity)
+        .transpose()?;
     let mut options = global.clone();
-    let mut cluster = this_node::cluster(&options, config.as_ref())?;
+    let mut cluster = this_node::cluster_client(&options, config.as_ref())?;
     let started = Instant::now();
     let deadline = started + cluster.timeout();
     let mut target = None;
@@ -62,17 +66,17 @@ pub(super) async fn wait(global: &GlobalOptions, output: &mut Output, args: &Wai
         let waited = started.elapsed();
         match timeout_at(deadline, cluster.status()).await {
             Ok(Ok(status)) => {
-                let newest = status.nodes.iter().map(|node| node.applied_command).max().unwrap_or(0);
+                let max_applied = status.nodes.iter().map(|node| node.applied_command).max().unwrap_or(0);
                 reasons = not_ready_reasons(
                     &status,
                     CatchUpTarget {
-                        applied: *target.get_or_insert(newest),
+                        applied: *target.get_or_insert(max_applied),
                         elapsed: waited,
                     },
                     args,
                 );
                 if reasons.is_empty() {
-                    let missing = timeout_at(deadline, missing_copies(&cluster, &status)).await;
+                    let missing = timeout_at(deadline, replication_problems(&cluster, &status)).await;
                     // If the count times out, keep the previous result, which is more informative.
                     replica_problems = missing.unwrap_or(replica_problems);
                     reasons.clone_from(&replica_problems);
@@ -82,7 +86,7 @@ pub(super) async fn wait(global: &GlobalOptions, output: &mut Output, args: &Wai
                         status.nodes.iter().filter(|node| args.should_wait_for(node)).count(),
                         started.elapsed().as_millis() as u64,
                     );
-                    output.document(
+                    output.print_document(
                         || json!({ "ready": true, "nodes": nodes, "waited_ms": waited_ms }),
                         |_| format!("All {nodes} nodes are ready"),
                     )?;
@@ -91,7 +95,7 @@ pub(super) async fn wait(global: &GlobalOptions, output: &mut Output, args: &Wai
                 // A 0.2.0 node does not report binary versions, so try the next endpoint.
                 if options.endpoints.len() > 1 && status.nodes.iter().all(|node| node.program_version.is_empty()) {
                     options.endpoints.rotate_left(1);
-                    cluster = this_node::cluster(&options, config.as_ref())?;
+                    cluster = this_node::cluster_client(&options, config.as_ref())?;
                 }
             }
             // Retry all but usage errors: a new cluster briefly has no roles, and a starting node may not be listening
@@ -108,13 +112,16 @@ pub(super) async fn wait(global: &GlobalOptions, output: &mut Output, args: &Wai
         reasons.join("; ")
     );
     Err(Failure::new(Exit::Unreachable, message)
-        .next("do not stop another node; check the logs of these nodes, or wait longer with --timeout"))
+        .with_hint("do not stop another node; check the logs of these nodes, or wait longer with --timeout"))
 }
 
 /// Describes the raw readings and personal records that are not yet replicated, and any unacknowledged loss of personal
 /// records.
-async fn missing_copies(cluster: &Cluster, status: &v1::GetStatusResponse) -> Vec<String> {
-    let (copies, personal) = futures::join!(readings::count_copies(cluster), personal_copies::fetch(cluster));
+async fn replication_problems(cluster: &Cluster, status: &v1::GetStatusResponse) -> Vec<String> {
+    let (copies, personal) = futures::join!(
+        readings::fetch_replica_counts(cluster),
+        personal_data_replication::fetch(cluster)
+    );
     let readings_problem = match copies {
         Ok(copies) => copies
             .filter(|copies| copies.missing > 0 || !readings::is_replica_check_current(copies))
@@ -130,11 +137,11 @@ async fn missing_copies(cluster: &Cluster, status: &v1::GetStatusResponse) -> Ve
                     .iter()
                     .all(|node| node.id != id || (!node.leaving && node.standby.is_none()))
             };
-            let gaps = personal_copies::gaps(&personal).filter(|(node, _)| is_required(*node));
+            let gaps = personal_data_replication::gaps(&personal).filter(|(node, _)| is_required(*node));
             reasons.extend(gaps.map(|(_, gap)| gap));
             // Older cluster versions have no alarm to acknowledge, so a loss would block the upgrade that introduces
             // the alarm.
-            if status.cluster_version >= AlarmKey::LostPersonal(0).since().number() {
+            if status.cluster_version >= AlarmKey::LostPersonal(0).min_version().number() {
                 let lost = fetch_unacknowledged_loss(cluster, status, LOST_PERSONAL_PREFIX, personal.lost, true).await;
                 reasons.extend(loss_message(lost, "personal records"));
             }
@@ -143,7 +150,7 @@ async fn missing_copies(cluster: &Cluster, status: &v1::GetStatusResponse) -> Ve
             static WARNED: std::sync::Once = std::sync::Once::new();
             let warning = "warning: a node older than 0.4.0 responded, so personal records were not counted; \
                            delete no store until every node is upgraded";
-            WARNED.call_once(|| crate::output::remark(warning));
+            WARNED.call_once(|| crate::output::print_stderr(warning));
         }
         Err(failure) => reasons.push(failure.what),
     }
@@ -167,11 +174,11 @@ fn not_ready_reasons(status: &v1::GetStatusResponse, target: CatchUpTarget, args
             || node
                 .heartbeat_age_ms
                 .is_some_and(|age| Duration::from_millis(age + 1) < target.elapsed);
-        let named = args.nodes.is_empty() || args.nodes.contains(&NodeId(node.id));
+        let needs_version_check = args.nodes.is_empty() || args.nodes.contains(&NodeId(node.id));
         let reason = match args
             .runs
             .as_ref()
-            .filter(|wanted| named && **wanted != node.program_version)
+            .filter(|wanted| needs_version_check && **wanted != node.program_version)
         {
             _ if !node.up => "is down".to_owned(),
             _ if !has_fresh_heartbeat => "has sent no heartbeat".to_owned(),

@@ -18,10 +18,10 @@ use self::text::HitView;
 use super::GlobalOptions;
 use super::inspection;
 use super::json::to_json;
-use super::request::{RequestOptions, context, encode, report};
+use super::request::{RequestOptions, build_context, print_receipt, to_proto_context};
 use crate::client::Cluster;
 use crate::failure::{Exit, Failure};
-use crate::output::{Output, remark};
+use crate::output::{Output, print_stderr};
 
 /// Quorum reads ensure that a preceding import or dismissal is visible on any node.
 const CONSISTENCY: i32 = v1::Consistency::Quorum as i32;
@@ -122,21 +122,21 @@ pub(super) async fn run(
                 consistency: CONSISTENCY,
             };
             let response = global.cluster()?.call(&request).await?;
-            output.document(
+            output.print_document(
                 || to_json("ListWatchlistsResponse", &response),
-                |layout| text::lists(&response.lists, layout),
+                |layout| text::render_lists(&response.lists, layout),
             )?;
             Ok(Exit::Ok)
         }
         WatchlistCommand::Remove { name, reason, options } => {
-            let context = context(options, None)?;
+            let context = build_context(options, None)?;
             let request = v1::RemoveWatchlistRequest {
-                context: encode(&context),
+                context: to_proto_context(&context),
                 name: name.clone(),
                 reason: reason.clone(),
             };
             let applied = global.cluster()?.call(&request).await?.applied;
-            report(
+            print_receipt(
                 output,
                 applied,
                 &context,
@@ -167,7 +167,9 @@ pub(super) async fn run(
             let threshold = if *threshold == 0 { DEFAULT_THRESHOLD } else { *threshold };
             offline::check(output, list, names, id, threshold)
         }
-        WatchlistCommand::Hits { inspection } if inspection.is_empty() => open_hits(&global.cluster()?, output).await,
+        WatchlistCommand::Hits { inspection } if inspection.is_empty() => {
+            show_open_hits(&global.cluster()?, output).await
+        }
         WatchlistCommand::Hits { inspection } => {
             let cluster = &global.cluster()?;
             let request = v1::ListHitsRequest {
@@ -175,9 +177,9 @@ pub(super) async fn run(
                 consistency: CONSISTENCY,
             };
             let response = cluster.call(&request).await?;
-            output.document(
+            output.print_document(
                 || to_json("ListHitsResponse", &response),
-                |layout| text::hits(&response, layout),
+                |layout| text::render_inspection_hits(&response, layout),
             )?;
             Ok(Exit::Ok)
         }
@@ -187,10 +189,10 @@ pub(super) async fn run(
             reason,
             options,
         } => {
-            let (cluster, context) = (&global.cluster()?, context(options, None)?);
+            let (cluster, context) = (&global.cluster()?, build_context(options, None)?);
             let inspection = resolve_inspection(cluster, inspection).await?;
             let request = v1::DismissHitRequest {
-                context: encode(&context),
+                context: to_proto_context(&context),
                 inspection,
                 hit: *hit,
                 reason: reason.clone(),
@@ -202,13 +204,13 @@ pub(super) async fn run(
             };
             let extra_fields =
                 json!({ "inspection": inspection, "hit": hit, "awaits_officer": response.awaits_officer });
-            report(output, response.applied, &context, extra_fields, &message)
+            print_receipt(output, response.applied, &context, extra_fields, &message)
         }
         WatchlistCommand::Show { files } => offline::show(output, files),
     }
 }
 
-async fn open_hits(cluster: &Cluster, output: &mut Output) -> Result<Exit, Failure> {
+async fn show_open_hits(cluster: &Cluster, output: &mut Output) -> Result<Exit, Failure> {
     let mut merged = v1::ListOpenHitsResponse::default();
     loop {
         let request = v1::ListOpenHitsRequest {
@@ -222,7 +224,7 @@ async fn open_hits(cluster: &Cluster, output: &mut Output) -> Result<Exit, Failu
             break;
         }
     }
-    output.document(
+    output.print_document(
         || to_json("ListOpenHitsResponse", &merged),
         |layout| {
             if merged.inspections.is_empty() {
@@ -231,7 +233,10 @@ async fn open_hits(cluster: &Cluster, output: &mut Output) -> Result<Exit, Failu
                 }
                 return "No open watch-list hits.".to_owned();
             }
-            let texts = merged.inspections.iter().map(|hits| text::hits(hits, layout));
+            let texts = merged
+                .inspections
+                .iter()
+                .map(|hits| text::render_inspection_hits(hits, layout));
             texts.collect::<Vec<_>>().join("\n\n")
         },
     )?;
@@ -241,17 +246,17 @@ async fn open_hits(cluster: &Cluster, output: &mut Output) -> Result<Exit, Failu
 async fn check(cluster: &Cluster, output: &mut Output, request: &v1::CheckNameRequest) -> Result<Exit, Failure> {
     let response = cluster.call(request).await?;
     for list in response.lists.iter().filter(|list| list.stale) {
-        remark(format!(
+        print_stderr(format!(
             "warning: {} is older than its maximum age; import its current version",
             list.name
         ));
     }
-    output.document(
+    output.print_document(
         || to_json("CheckNameResponse", &response),
         |layout| {
             let texts = response.checks.iter().map(|check| {
                 let hits: Vec<_> = check.hits.iter().map(HitView::from_match).collect();
-                text::check(&check.query, &hits, check.omitted, layout)
+                text::render_query_hits(&check.query, &hits, check.omitted, layout)
             });
             texts.collect::<Vec<_>>().join("\n\n")
         },
@@ -264,7 +269,7 @@ async fn resolve_inspection(cluster: &Cluster, inspection: &str) -> Result<u64, 
     match inspection::parse_target(inspection, false)? {
         Target::Inspection(number) => Ok(number),
         container @ Target::EquipmentId(_) => {
-            let response = inspection::get(cluster, container, v1::InspectionView::Basic).await?;
+            let response = inspection::fetch_inspection(cluster, container, v1::InspectionView::Basic).await?;
             Ok(response.inspection.unwrap_or_default().number)
         }
     }

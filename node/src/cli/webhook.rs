@@ -9,11 +9,11 @@ use serde_json::{Value, json};
 
 use super::files;
 use super::json::to_json;
-use super::request::{RequestOptions, context, encode, entry_text, receipt, report};
+use super::request::{RequestOptions, build_context, log_entry_label, print_receipt, receipt_json, to_proto_context};
 use crate::client::Cluster;
 use crate::failure::{Exit, Failure};
 use crate::layout::{Column, Layout, or_dash};
-use crate::output::{Output, remark};
+use crate::output::{Output, print_stderr};
 
 /// Subcommands of `portcullis webhook`.
 #[derive(Debug, Clone, Subcommand)]
@@ -113,7 +113,7 @@ impl SecretOption {
         let Some(file) = &self.secret_file else {
             return match options.request_id {
                 Some(_) => Err(Failure::usage("--request-id", "a retry would generate another secret")
-                    .next("add --secret-file, or leave --request-id out")),
+                    .with_hint("add --secret-file, or leave --request-id out")),
                 None => Ok(encode_secret(&Secret(rand::random::<[u8; 32]>().to_vec()))),
             };
         };
@@ -124,12 +124,12 @@ impl SecretOption {
     }
 
     /// Prints the result of a write. The secret is included only if it was generated.
-    fn report(&self, output: &mut Output, mut json: Value, message: &str, secret: &str) -> Result<Exit, Failure> {
+    fn print_result(&self, output: &mut Output, mut json: Value, message: &str, secret: &str) -> Result<Exit, Failure> {
         let generated = self.secret_file.is_none();
         if generated {
             json["secret"] = json!(secret);
         }
-        output.document(
+        output.print_document(
             || json,
             |layout| match generated {
                 true => {
@@ -166,9 +166,9 @@ pub(super) async fn run(cluster: &Cluster, output: &mut Output, command: Webhook
             secret,
             options,
         } => {
-            let context = context(&options, None)?;
+            let context = build_context(&options, None)?;
             let request = v1::AddWebhookRequest {
-                context: encode(&context),
+                context: to_proto_context(&context),
                 name: name.clone(),
                 target: Some(v1::WebhookTarget {
                     url,
@@ -183,18 +183,18 @@ pub(super) async fn run(cluster: &Cluster, output: &mut Output, command: Webhook
                 .await
                 .map_err(|failure| secret.with_advice(failure))?
                 .applied;
-            let mut json = receipt(applied, &context);
+            let mut json = receipt_json(applied, &context);
             json["name"] = json!(name);
-            cluster.warn_if_observing().await;
-            let message = format!("Webhook {name} is added ({})", entry_text(applied));
-            secret.report(output, json, &message, &request.secret)
+            cluster.warn_if_observe_only().await;
+            let message = format!("Webhook {name} is added ({})", log_entry_label(applied));
+            secret.print_result(output, json, &message, &request.secret)
         }
         WebhookCommand::Ls => list(cluster, output).await,
-        WebhookCommand::Test { name } => test(cluster, output, name).await,
+        WebhookCommand::Test { name } => send_test_event(cluster, output, name).await,
         WebhookCommand::Replay { name, from, options } => {
-            let context = context(&options, None)?;
+            let context = build_context(&options, None)?;
             let request = v1::ReplayWebhookRequest {
-                context: encode(&context),
+                context: to_proto_context(&context),
                 name: name.clone(),
                 from_entry: from,
             };
@@ -205,7 +205,7 @@ pub(super) async fn run(cluster: &Cluster, output: &mut Output, command: Webhook
                 }
                 None => format!("Webhook {name} resumes at its committed cursor"),
             };
-            report(output, applied, &context, json!({ "name": name }), &message)
+            print_receipt(output, applied, &context, json!({ "name": name }), &message)
         }
         WebhookCommand::Rotate {
             name,
@@ -213,9 +213,9 @@ pub(super) async fn run(cluster: &Cluster, output: &mut Output, command: Webhook
             secret,
             options,
         } => {
-            let context = context(&options, None)?;
+            let context = build_context(&options, None)?;
             let request = v1::RotateWebhookSecretRequest {
-                context: encode(&context),
+                context: to_proto_context(&context),
                 name: name.clone(),
                 secret: secret.read_or_generate(&options)?,
                 overlap_ms: overlap_hours * 3_600_000,
@@ -225,7 +225,7 @@ pub(super) async fn run(cluster: &Cluster, output: &mut Output, command: Webhook
                 .await
                 .map_err(|failure| secret.with_advice(failure))?
                 .applied;
-            let mut json = receipt(applied, &context);
+            let mut json = receipt_json(applied, &context);
             json["name"] = json!(name);
             let old_secret_state = match overlap_hours {
                 0 => "no longer signs".to_owned(),
@@ -233,18 +233,18 @@ pub(super) async fn run(cluster: &Cluster, output: &mut Output, command: Webhook
             };
             let message = format!(
                 "Webhook {name} has a new secret, and the old one {old_secret_state} ({})",
-                entry_text(applied)
+                log_entry_label(applied)
             );
-            secret.report(output, json, &message, &request.secret)
+            secret.print_result(output, json, &message, &request.secret)
         }
         WebhookCommand::Remove { name, options } => {
-            let context = context(&options, None)?;
+            let context = build_context(&options, None)?;
             let request = v1::RemoveWebhookRequest {
-                context: encode(&context),
+                context: to_proto_context(&context),
                 name: name.clone(),
             };
             let applied = cluster.call(&request).await?.applied;
-            report(
+            print_receipt(
                 output,
                 applied,
                 &context,
@@ -264,10 +264,10 @@ fn with_option_name(failure: Failure) -> Failure {
         Some(field) if field.starts_with("target.kinds") => "--kind",
         _ => return failure,
     };
-    failure.field(option)
+    failure.with_field(option)
 }
 
-async fn test(cluster: &Cluster, output: &mut Output, name: String) -> Result<Exit, Failure> {
+async fn send_test_event(cluster: &Cluster, output: &mut Output, name: String) -> Result<Exit, Failure> {
     let response = cluster.call(&v1::TestWebhookRequest { name }).await?;
     let text = match (
         response.ok,
@@ -284,7 +284,7 @@ async fn test(cluster: &Cluster, output: &mut Output, name: String) -> Result<Ex
         ),
         (false, None) => format!("The test from node-{} failed: {}.", response.node, response.problem),
     };
-    output.document(
+    output.print_document(
         || to_json("TestWebhookResponse", &response),
         |layout| layout.paragraph(&text),
     )?;
@@ -295,22 +295,22 @@ async fn list(cluster: &Cluster, output: &mut Output) -> Result<Exit, Failure> {
     let consistency = v1::Consistency::Local.into();
     let response = cluster.call(&v1::ListWebhooksRequest { consistency }).await?;
     if !response.live && !response.webhooks.is_empty() {
-        remark("warning: the leader did not respond, so this shows the committed cursors");
+        print_stderr("warning: the leader did not respond, so this shows the committed cursors");
     }
-    output.document(
+    output.print_document(
         || to_json("ListWebhooksResponse", &response),
-        |layout| table(&response.webhooks, layout),
+        |layout| render_webhooks(&response.webhooks, layout),
     )?;
     Ok(Exit::Ok)
 }
 
-fn table(webhooks: &[v1::Webhook], layout: Layout) -> String {
+fn render_webhooks(webhooks: &[v1::Webhook], layout: Layout) -> String {
     const COLUMNS: [Column<'_>; 8] = [
         Column::key("NAME"),
         Column::key("STATE"),
-        Column::extra("FIRST").number(),
-        Column::main("NEXT").number(),
-        Column::key("LAG").number(),
+        Column::extra("FIRST").numeric(),
+        Column::main("NEXT").numeric(),
+        Column::key("LAG").numeric(),
         Column::main("SUBSCRIBER"),
         Column::extra("KINDS"),
         Column::main("URL"),
@@ -338,7 +338,7 @@ fn table(webhooks: &[v1::Webhook], layout: Layout) -> String {
     });
     let mut lines = vec![layout.table(&COLUMNS, rows.collect())];
     for webhook in webhooks {
-        let overlap = |until| format!("the previous secret also signs until {}", layout.time(until));
+        let overlap = |until| format!("the previous secret also signs until {}", layout.format_time(until));
         let problem = Some(webhook.problem.clone()).filter(|problem| !problem.is_empty());
         let notes = problem.into_iter().chain(webhook.previous_secret_until_ms.map(overlap));
         lines.extend(notes.map(|note| layout.paragraph(&format!("{}: {note}", webhook.name))));

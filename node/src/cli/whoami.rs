@@ -10,13 +10,12 @@ use crate::failure::{Exit, Failure};
 use crate::output::Output;
 
 /// Fetches the caller's login. Without TLS, the name is the unauthenticated default principal used for writes.
-pub(super) async fn login(cluster: &Cluster) -> Result<v1::GetLoginResponse, Failure> {
+pub(super) async fn fetch_login(cluster: &Cluster) -> Result<v1::GetLoginResponse, Failure> {
     let mut login = cluster.call(&v1::GetLoginRequest::default()).await?;
     if login.name.is_empty() {
         if !login.claimed {
-            return Err(
-                Failure::new(Exit::Denied, "you are not logged in").next("use --identity FILE, or: portcullis login")
-            );
+            return Err(Failure::new(Exit::Denied, "you are not logged in")
+                .with_hint("use --identity FILE, or: portcullis login"));
         }
         login.name = default_principal()?.to_string();
     }
@@ -24,7 +23,7 @@ pub(super) async fn login(cluster: &Cluster) -> Result<v1::GetLoginResponse, Fai
 }
 
 pub(super) async fn run(cluster: &Cluster, output: &mut Output) -> Result<Exit, Failure> {
-    let login = login(cluster).await?;
+    let login = fetch_login(cluster).await?;
     let role = |grant: &v1::Grant| {
         let role = decode_role(grant.role())
             .map(|role| role.to_string())
@@ -39,11 +38,11 @@ pub(super) async fn run(cluster: &Cluster, output: &mut Output) -> Result<Exit, 
         [] => "none granted; see `portcullis access explain --help`".to_owned(),
         grants => Vec::from_iter(grants.iter().map(role)).join(", "),
     };
-    output.document(
+    output.print_document(
         || to_json("GetLoginResponse", &login),
         |layout| {
-            let expiry = (login.ends_at_ms > 0).then(|| layout.time(login.ends_at_ms));
-            layout.facts(&[
+            let expiry = (login.ends_at_ms > 0).then(|| layout.format_time(login.ends_at_ms));
+            layout.key_values(&[
                 ("name", login.name.clone()),
                 ("roles", roles),
                 ("session ends", expiry.unwrap_or_default()),

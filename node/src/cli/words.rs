@@ -68,7 +68,7 @@ pub(super) fn party(name: &str, address: &str, country: &str) -> String {
 }
 
 /// Returns `sensor_kind` for a custom modality, otherwise the built-in modality's label.
-pub(super) fn any_modality(number: i32, sensor_kind: &str) -> String {
+pub(super) fn modality_or_custom(number: i32, sensor_kind: &str) -> String {
     match sensor_kind {
         "" => modality(number),
         name => name.to_owned(),
@@ -76,7 +76,7 @@ pub(super) fn any_modality(number: i32, sensor_kind: &str) -> String {
 }
 
 /// Returns `custom_family` for a custom threat family, otherwise the built-in family's label.
-pub(super) fn any_family(number: i32, custom_family: &str) -> String {
+pub(super) fn family_or_custom(number: i32, custom_family: &str) -> String {
     match custom_family {
         "" => family(number),
         name => name.to_owned(),
@@ -121,18 +121,18 @@ pub(super) fn parse_stage(text: &str) -> Result<i32, Failure> {
         _ => {
             let known: Vec<String> = (1..=v1::Stage::Closed as i32).map(stage).collect();
             Err(Failure::usage("--stage", format!("{text:?} is not a valid stage"))
-                .next(format!("stages are {}", known.join(", "))))
+                .with_hint(format!("stages are {}", known.join(", "))))
         }
     }
 }
 
 /// Formats a count as "1 container" or "N containers".
-pub(super) fn containers(count: u32) -> String {
+pub(super) fn container_count(count: u32) -> String {
     format!("{count} container{}", if count == 1 { "" } else { "s" })
 }
 
 /// Describes the cause of a stop: a find, a watch list or an unassigned scan.
-pub(super) fn cause(cause: Option<&v1::StopCause>) -> String {
+pub(super) fn stop_cause(cause: Option<&v1::StopCause>) -> String {
     match cause.and_then(|stop| stop.cause.as_ref()) {
         Some(v1::stop_cause::Cause::Find(number)) => format!("find in insp-{number}"),
         Some(v1::stop_cause::Cause::List(name)) => format!("watch list {name}"),

@@ -18,12 +18,12 @@ use tokio::sync::watch;
 use tokio::time::sleep;
 use tokio_util::sync::CancellationToken;
 
-use super::backup::{self, jobs::list};
-use super::request::{RequestOptions, context, encode};
+use super::backup::{self, jobs::fetch_jobs};
+use super::request::{RequestOptions, build_context, to_proto_context};
 use super::{GlobalOptions, files, policy, this_node};
 use crate::client::Cluster;
-use crate::failure::{Exit, Failure, WriteAnswer};
-use crate::output::remark;
+use crate::failure::{Exit, FailedWriteOutcome, Failure};
+use crate::output::print_stderr;
 
 const DEFAULT_CONFIG: &str = "/etc/portcullis/node.toml";
 const POLL_INTERVAL: Duration = Duration::from_secs(2);
@@ -68,12 +68,12 @@ struct Worker {
     cluster: Cluster,
     options: RequestOptions,
     /// Path of this binary, resolved at startup because an upgrade unlinks the running executable.
-    program: PathBuf,
+    binary: PathBuf,
     data_dir: PathBuf,
     store_url: String,
     keep_days: u32,
     /// Temporary directory that exists only while a job runs.
-    scratch: PathBuf,
+    scratch_dir: PathBuf,
     nightly: Option<DailyTime>,
     /// Port time of the first successful poll.
     started_ms: Option<u64>,
@@ -83,20 +83,20 @@ struct Worker {
 pub(super) async fn run(global: &GlobalOptions, args: &WorkerArgs) -> Result<Exit, Failure> {
     backup::set_private_umask();
     let mut worker = Worker::new(global, args)?;
-    let _lock = lock(&args.work_dir)?;
+    let _lock = lock_work_dir(&args.work_dir)?;
     let (signal, stop) = (shutdown_signal(), worker.stop.clone());
     tokio::spawn(async move {
         signal.await;
         stop.cancel();
     });
-    remark(format!("Waiting for jobs. Backups go to {}.", worker.store_url));
+    print_stderr(format!("Waiting for jobs. Backups go to {}.", worker.store_url));
     let mut last_error = None;
     while !worker.stop.is_cancelled() {
         let failure = Box::pin(worker.poll()).await.err();
         let denied = failure.as_ref().is_some_and(|failure| failure.exit == Exit::Denied);
         let error = failure.map(|failure| failure.to_string());
         if let Some(message) = error.as_ref().filter(|_| error != last_error) {
-            remark(message);
+            print_stderr(message);
         }
         last_error = error;
         let pause = if denied { DENIED_RETRY_INTERVAL } else { POLL_INTERVAL };
@@ -109,11 +109,11 @@ fn directory_failure(path: &Path, error: &std::io::Error) -> Failure {
     files::failure(path, format!("cannot use the directory: {error}"))
 }
 
-fn lock(work_dir: &Path) -> Result<File, Failure> {
+fn lock_work_dir(work_dir: &Path) -> Result<File, Failure> {
     let file = fs::create_dir_all(work_dir).and_then(|()| File::create(work_dir.join("worker.lock")));
     let file = file.map_err(|error| directory_failure(work_dir, &error))?;
     flock(&file, FlockOperation::NonBlockingLockExclusive)
-        .map_err(|_| files::failure(work_dir, "another worker uses this directory").next("stop it first"))?;
+        .map_err(|_| files::failure(work_dir, "another worker uses this directory").with_hint("stop it first"))?;
     Ok(file)
 }
 
@@ -122,7 +122,7 @@ fn store_url(destination: &Path) -> Result<String, Failure> {
         // Skip the check for local stores: an unmounted disk must fail the job, which raises an alarm, instead of
         // preventing startup.
         if !url.starts_with("file:///") {
-            Store::open(url).map_err(|error| backup::to_failure(&error).field("--backup-to"))?;
+            Store::open(url).map_err(|error| backup::to_failure(&error).with_field("--backup-to"))?;
         }
         return Ok(url.to_owned());
     }
@@ -138,7 +138,8 @@ impl Worker {
         let (data_dir, node_zone) = match &args.data_dir {
             Some(data_dir) => (data_dir.clone(), "UTC".to_owned()),
             None => {
-                let config = this_node::load(args.config.as_deref().unwrap_or(Path::new(DEFAULT_CONFIG)))?;
+                let config =
+                    this_node::load_config_and_identity(args.config.as_deref().unwrap_or(Path::new(DEFAULT_CONFIG)))?;
                 if !global.endpoints_given {
                     global.endpoints = this_node::endpoints(&config);
                 }
@@ -147,7 +148,7 @@ impl Worker {
         };
         if global.identity.is_none() && portcullis_client::identity::is_encrypted() {
             return Err(Failure::usage("--identity", "a worker needs its own certificate")
-                .next("issue one for system/worker, and grant that name the role worker"));
+                .with_hint("issue one for system/worker, and grant that name the role worker"));
         }
         let nightly = match (args.backup_at.as_str(), args.time_zone.as_deref()) {
             ("never", None) => None,
@@ -167,12 +168,12 @@ impl Worker {
                 request_id: None,
                 principal: Some("system/worker".to_owned()),
             },
-            program: std::env::current_exe()
+            binary: std::env::current_exe()
                 .map_err(|error| Failure::new(Exit::Error, format!("cannot locate the portcullis binary: {error}")))?,
             data_dir,
             store_url: store_url(&args.backup_to)?,
             keep_days: args.keep_days,
-            scratch: work_dir.join("portcullis-job"),
+            scratch_dir: work_dir.join("portcullis-job"),
             nightly,
             started_ms: None,
             stop: CancellationToken::new(),
@@ -180,12 +181,12 @@ impl Worker {
     }
 
     fn context(&self) -> Result<Option<v1::RequestContext>, Failure> {
-        Ok(encode(&context(&self.options, None)?))
+        Ok(to_proto_context(&build_context(&self.options, None)?))
     }
 
     /// Runs the oldest queued job. If there is none, requests the scheduled job that is due, if any.
     async fn poll(&mut self) -> Result<(), Failure> {
-        let jobs = list(&self.cluster).await?;
+        let jobs = fetch_jobs(&self.cluster).await?;
         let nightly = self.nightly.is_some();
         // Disable the schedule only at startup, so that two workers with different flags do not keep toggling it.
         if jobs.nightly_backup != nightly && (nightly || self.started_ms.is_none()) {
@@ -210,8 +211,8 @@ impl Worker {
     }
 
     async fn run_job(&self, job: &v1::Job) -> Result<(), Failure> {
-        self.update(job.id, Update::Claim(true)).await?;
-        remark(format!(
+        self.update_job(job.id, Update::Claim(true)).await?;
+        print_stderr(format!(
             "Job {} started: {}.",
             job.id,
             backup::jobs::kind_name(job.kind())
@@ -220,31 +221,31 @@ impl Worker {
         // Dropping `execute` kills the child process.
         let outcome = tokio::select! {
             outcome = Box::pin(self.execute(job, &progress)) => Some(outcome),
-            () = Box::pin(self.report_until_ended(job.id, &latest)) => None,
+            () = Box::pin(self.report_progress_until_ended(job.id, &latest)) => None,
             () = sleep(JOB_TIMEOUT) => Some(Err(Failure::new(Exit::Error, "it did not finish within 24 hours"))),
             () = self.stop.cancelled() => Some(Err(Failure::new(Exit::Error, "the worker was stopped"))),
         };
-        _ = fs::remove_dir_all(&self.scratch);
+        _ = fs::remove_dir_all(&self.scratch_dir);
         let delivered = match outcome {
-            Some(Ok(success)) => self.update(job.id, Update::Success(success)).await,
+            Some(Ok(success)) => self.update_job(job.id, Update::Success(success)).await,
             Some(Err(failure)) => Err(failure),
             None => {
-                remark(format!("Job {} was cancelled.", job.id));
+                print_stderr(format!("Job {} was cancelled.", job.id));
                 return Ok(());
             }
         };
         match delivered {
-            Ok(()) => remark(format!("Job {} succeeded.", job.id)),
+            Ok(()) => print_stderr(format!("Job {} succeeded.", job.id)),
             Err(failure) => {
                 let cause = child::summarize_error(&failure.to_string());
-                remark(format!("Job {} failed: {cause}", job.id));
-                self.update(job.id, Update::Failure(cause)).await?;
+                print_stderr(format!("Job {} failed: {cause}", job.id));
+                self.update_job(job.id, Update::Failure(cause)).await?;
             }
         }
         Ok(())
     }
 
-    async fn update(&self, job: u64, update: Update) -> Result<(), Failure> {
+    async fn update_job(&self, job: u64, update: Update) -> Result<(), Failure> {
         let request = v1::UpdateJobRequest {
             context: self.context()?,
             job,
@@ -260,7 +261,7 @@ impl Worker {
             let result = Box::pin(write()).await;
             attempts += 1;
             let is_transient = result.as_ref().is_err_and(|failure| {
-                failure.exit == Exit::Unreachable || matches!(failure.write, Some(WriteAnswer::Unknown))
+                failure.exit == Exit::Unreachable || matches!(failure.write, Some(FailedWriteOutcome::Unknown))
             });
             if !is_transient || attempts == DELIVERY_ATTEMPTS || self.stop.is_cancelled() {
                 return result;
@@ -270,11 +271,13 @@ impl Worker {
     }
 
     /// Reports progress until the job is cancelled or replaced. A cluster outage does not end the job.
-    async fn report_until_ended(&self, id: u64, latest: &watch::Receiver<Progress>) {
+    async fn report_progress_until_ended(&self, id: u64, latest: &watch::Receiver<Progress>) {
         let (mut sent, mut sent_at) = (Progress::default(), Instant::now());
         loop {
             sleep(POLL_INTERVAL).await;
-            let Ok(jobs) = list(&self.cluster).await else { continue };
+            let Ok(jobs) = fetch_jobs(&self.cluster).await else {
+                continue;
+            };
             let is_running = jobs
                 .jobs
                 .iter()
@@ -288,7 +291,7 @@ impl Worker {
             if is_running && sent_at.elapsed() < interval {
                 continue;
             }
-            match self.update(id, Update::Progress(progress.clone())).await {
+            match self.update_job(id, Update::Progress(progress.clone())).await {
                 Err(failure) if matches!(failure.reason.as_deref(), Some("JOB_CONFLICT" | "UNKNOWN_JOB")) => return,
                 _ => (sent, sent_at) = (progress, Instant::now()),
             }
@@ -297,9 +300,9 @@ impl Worker {
 
     async fn execute(&self, job: &v1::Job, progress: &watch::Sender<Progress>) -> Result<Success, Failure> {
         // A killed worker leaves its files behind.
-        _ = fs::remove_dir_all(&self.scratch);
-        fs::create_dir_all(&self.scratch).map_err(|error| directory_failure(&self.scratch, &error))?;
-        let training_dir = self.scratch.join("trained");
+        _ = fs::remove_dir_all(&self.scratch_dir);
+        fs::create_dir_all(&self.scratch_dir).map_err(|error| directory_failure(&self.scratch_dir, &error))?;
+        let training_dir = self.scratch_dir.join("trained");
         child::run(self.command(job, &training_dir)?, progress).await?;
         if job.kind() != v1::JobKind::Training {
             return Ok(Success::default());
@@ -314,7 +317,7 @@ impl Worker {
 
     /// Builds a job's command line. Only numeric values from the request are interpolated into it.
     fn command(&self, job: &v1::Job, training_dir: &Path) -> Result<Command, Failure> {
-        let mut command = Command::new(&self.program);
+        let mut command = Command::new(&self.binary);
         match job.kind() {
             v1::JobKind::Backup => command
                 .args(["cluster", "backup", "--job", "--to", self.store_url.as_str()])
@@ -350,7 +353,7 @@ impl Worker {
                     .iter()
                     .map(|name| format!("--server-name={name}")),
             )
-            .env("TMPDIR", &self.scratch);
+            .env("TMPDIR", &self.scratch_dir);
         if let Some(identity) = &self.global.identity {
             command.arg("--identity").arg(identity);
         }

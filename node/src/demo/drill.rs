@@ -48,7 +48,7 @@ impl Drill {
             plan,
             lasts_ms: ttl_ms.clamp(1, DURATION_MAX_MS),
         };
-        let channel = nodes.at(&node.address);
+        let channel = nodes.channel_to(&node.address);
         let applied = call(&channel, &begin, CALL_TIMEOUT).await?.applied;
         let drill = Self {
             entry: applied.and_then(|applied| applied.entry).unwrap_or_default(),

@@ -109,23 +109,23 @@ impl EventTracker {
     }
 
     /// Returns the number of announced containers.
-    pub(super) fn announced(&self) -> usize {
+    pub(super) fn announced_count(&self) -> usize {
         self.announced.len()
     }
 
     /// Returns the number of concluded inspections.
-    pub(super) fn concluded(&self) -> usize {
+    pub(super) fn concluded_count(&self) -> usize {
         self.concluded.len()
     }
 
     /// Returns the number of inspections that are concluded or were decided on documents.
-    pub(super) fn decided(&self) -> usize {
+    pub(super) fn decided_count(&self) -> usize {
         self.concluded.len() + self.decided_on_documents.len()
     }
 
     /// Returns the number of announced inspections that are still undecided.
-    pub(super) fn open(&self) -> usize {
-        self.announced().saturating_sub(self.decided())
+    pub(super) fn undecided_count(&self) -> usize {
+        self.announced_count().saturating_sub(self.decided_count())
     }
 
     /// Returns the number of rescans granted before a decision.
@@ -145,7 +145,7 @@ impl EventTracker {
     }
 
     /// Returns whether all evidence of the inspection's current pass is recorded.
-    pub(super) fn is_complete(&self, inspection: u64) -> bool {
+    pub(super) fn has_complete_evidence(&self, inspection: u64) -> bool {
         self.evidence_complete_at.contains_key(&inspection)
     }
 
@@ -205,7 +205,14 @@ mod tests {
             ("evidence_recorded", &[1], None),
             ("concluded", &[1], None),
         ]);
-        assert_eq!((tracker.announced(), tracker.concluded(), tracker.open()), (1, 1, 0));
+        assert_eq!(
+            (
+                tracker.announced_count(),
+                tracker.concluded_count(),
+                tracker.undecided_count()
+            ),
+            (1, 1, 0)
+        );
         assert_eq!((tracker.double_assigned(), tracker.double_concluded()), (0, 0));
         assert_eq!(tracker.latency_ms(0.5), Some(10));
     }
@@ -254,7 +261,7 @@ mod tests {
             ..WatchedEvent::default()
         };
         assert!(tracker.apply(&event).is_ok());
-        assert_eq!(tracker.announced(), 1);
+        assert_eq!(tracker.announced_count(), 1);
         event.entry = 7;
         assert!(tracker.apply(&event).is_err());
     }

@@ -14,7 +14,7 @@ use tokio::time::Instant;
 use super::drill::Drill;
 use super::event_tracker::EventTracker;
 use crate::cli::{FaultKind, FaultSpec};
-use crate::simulated_port::{Nodes, WatchedEvent, host_of};
+use crate::simulated_port::{Nodes, WatchedEvent, lane_host};
 
 /// Maximum time from a fault to the verdict of its drill.
 const VERDICT_TIMEOUT: Duration = Duration::from_secs(60);
@@ -32,7 +32,7 @@ pub(super) struct InjectedFault {
     affected_work: Option<NodeWork>,
     /// The first log entry at which a conclusion counts as recovery. Earlier conclusions were already in flight.
     recovery_from_entry: Option<u64>,
-    pub(super) recovery: Option<Duration>,
+    pub(super) recovery_time: Option<Duration>,
 }
 
 /// Returns how long the node stays killed or paused.
@@ -59,7 +59,7 @@ pub(super) async fn inject(
         FaultKind::KillLeader => Some(leader),
         FaultKind::KillLaneHost | FaultKind::PauseLaneHost => tracker
             .scanning_lanes()
-            .filter_map(|lane| host_of(lane, status))
+            .filter_map(|lane| lane_host(lane, status))
             .find(|node| *node != leader),
     };
     let Some(node) = node else { return Ok(None) };
@@ -95,7 +95,7 @@ pub(super) async fn inject(
         drill: drill.ok(),
         affected_work,
         recovery_from_entry,
-        recovery: None,
+        recovery_time: None,
     }))
 }
 
@@ -127,7 +127,7 @@ fn work_on_node(node: u64, status: &pb::GetStatusResponse, tracker: &EventTracke
         .assignments()
         .filter(|(inspection, lane)| {
             // A completed pass depends only on its fusion shard, no longer on the lane.
-            !tracker.is_complete(*inspection) && host_of(*lane, status) == Some(node)
+            !tracker.has_complete_evidence(*inspection) && lane_host(*lane, status) == Some(node)
         })
         .map(|(inspection, _)| inspection);
     let shards: BTreeSet<u32> = status
@@ -150,14 +150,14 @@ impl InjectedFault {
     pub(super) fn observe(&mut self, event: &WatchedEvent) {
         match (event.kind.as_str(), self.recovery_from_entry) {
             ("node_down" | "node_up", None) => self.recovery_from_entry = Some(event.entry),
-            ("concluded", Some(from)) if event.entry >= from && self.recovery.is_none() => {
-                let owned = |inspection: &u64| {
+            ("concluded", Some(from)) if event.entry >= from && self.recovery_time.is_none() => {
+                let affected = |inspection: &u64| {
                     self.affected_work
                         .as_ref()
-                        .is_none_or(|owned| owned.contains(*inspection))
+                        .is_none_or(|affected| affected.contains(*inspection))
                 };
-                if event.inspections.iter().any(owned) {
-                    self.recovery = Some(self.injected_at.elapsed());
+                if event.inspections.iter().any(affected) {
+                    self.recovery_time = Some(self.injected_at.elapsed());
                 }
             }
             _ => {}
@@ -188,7 +188,7 @@ impl InjectedFault {
         self.drill.as_ref().filter(|_| self.healed)?;
         let is_up = |status: pb::GetStatusResponse| status.nodes.iter().any(|node| node.id == self.node && node.up);
         let rejoined = nodes.status().await.is_ok_and(is_up);
-        let (verdict, reason) = match self.recovery {
+        let (verdict, reason) = match self.recovery_time {
             _ if tracker.double_assigned() + tracker.double_concluded() > 0 => {
                 (DrillVerdict::Failed, "a container was assigned or concluded twice")
             }

@@ -34,17 +34,17 @@ pub(super) fn write(cluster: &Cluster, args: &DemoArgs, until: Timestamp) -> any
     }
     let key = SecretKey(rand::random());
     let record = Record::new(Kind::DrawKey, rand::random(), &key.0);
-    let past = DemoHistory {
+    let history = DemoHistory {
         seed: args.seed,
         period: Period::last_days(days(args).into(), until),
         key,
         key_record: record.id(),
     };
     let directory = |node: u64| cluster.dir.join(format!("node-{node}/data"));
-    let create = |node: &u64| writer(directory(*node), cluster.id, *node, until);
+    let create = |node: &u64| create_writer(directory(*node), cluster.id, *node, until);
     let mut writers: Vec<_> = cluster.nodes.keys().map(create).collect::<Result<_, _>>()?;
     let cargo = HistoryCargo::new(args.seed, args.cargo.unwrap_or_default().into())?;
-    let ledger = write_demo_history_with(past, cluster.id, Some(&cargo), &mut |leaf| {
+    let ledger = write_demo_history_with(history, cluster.id, Some(&cargo), &mut |leaf| {
         let leaf = Bytes::from(leaf);
         Ok(writers.iter_mut().try_for_each(|writer| writer.push(leaf.clone()))?)
     })?;
@@ -58,7 +58,7 @@ pub(super) fn write(cluster: &Cluster, args: &DemoArgs, until: Timestamp) -> any
     Ok(ledger.log().size())
 }
 
-fn writer(directory: PathBuf, cluster: ClusterId, node: u64, now: Timestamp) -> anyhow::Result<HistoryWriter> {
+fn create_writer(directory: PathBuf, cluster: ClusterId, node: u64, now: Timestamp) -> anyhow::Result<HistoryWriter> {
     let settings = Settings::new(directory, cluster, node, Arc::new(move || Some(now)));
     HistoryWriter::create(&settings).with_context(|| format!("writing the history of node {node}"))
 }

@@ -18,9 +18,9 @@ use portcullis_domain::policy::Policy;
 use portcullis_domain::reading::ReadingContent;
 use portcullis_learning::screening::{ScreeningInput, screen};
 use portcullis_reports::simulation::Cargo;
-use portcullis_simulator::{Concealed, Outfit, PortOptions, PortPlan, ReadingSource, Visit};
-use portcullis_wire::kept::readings_to_blob;
+use portcullis_simulator::{ConcealedItem, PortOptions, PortPlan, ReadingSource, SensorSet, Visit};
 use portcullis_wire::reading::encode_signed_reading;
+use portcullis_wire::reading_blob::readings_to_blob;
 
 use crate::simulated_port::TERMINAL;
 
@@ -39,10 +39,10 @@ pub(super) struct HistoryCargo {
 }
 
 impl HistoryCargo {
-    pub(super) fn new(seed: u64, cargo: portcullis_simulator::Cargo) -> anyhow::Result<Self> {
+    pub(super) fn new(seed: u64, cargo: portcullis_simulator::CargoModel) -> anyhow::Result<Self> {
         // Invert the seed so that the loads differ from the live traffic.
         let plan = PortPlan::new(!seed, LOAD_POOL_SIZE, PortOptions::for_terminal(TERMINAL)?);
-        let is_compliant_load = |visit: &&Visit| visit.truth.is_honest() && !visit.announcement.manifest.empty;
+        let is_compliant_load = |visit: &&Visit| visit.truth.is_compliant() && !visit.announcement.manifest.empty;
         let policy = all_detectors_policy()?;
         let find_shipped_model = |digest: &Digest| {
             let bytes = shipped_models()
@@ -52,15 +52,15 @@ impl HistoryCargo {
         };
         Ok(Self {
             loads: plan.visits().iter().filter(is_compliant_load).cloned().collect(),
-            source: ReadingSource::new(seed, Outfit::Full).with_cargo(cargo),
+            source: ReadingSource::new(seed, SensorSet::Full).with_cargo(cargo),
             key: SigningKey::from_bytes(&rand::random()),
-            models: LearnedModels::of(&policy, find_shipped_model),
+            models: LearnedModels::for_policy(&policy, find_shipped_model),
             policy,
             images: RefCell::default(),
         })
     }
 
-    fn load(&self, container: u64) -> &Visit {
+    fn visit_for(&self, container: u64) -> &Visit {
         &self.loads[container as usize % self.loads.len()]
     }
 
@@ -97,12 +97,18 @@ impl Cargo for HistoryCargo {
                 format: "simulated/1".into(),
                 reference: Some(format!("PAST-{container:06}").into()),
             }),
-            ..Manifest::clone(&self.load(container).announcement.manifest)
+            ..Manifest::clone(&self.visit_for(container).announcement.manifest)
         }
     }
 
     fn find(&self, container: u64) -> Find {
-        let goods = match self.load(container).announcement.manifest.dispatch_country.as_str() {
+        let goods = match self
+            .visit_for(container)
+            .announcement
+            .manifest
+            .dispatch_country
+            .as_str()
+        {
             "AR" | "BR" | "CL" | "CO" | "CR" | "EC" | "MX" | "PA" | "PE" => "cocaine",
             _ => ["cannabis", "heroin", "methamphetamine", "cocaine"][container as usize % 4],
         };
@@ -129,11 +135,11 @@ impl Cargo for HistoryCargo {
         case: &Inspection,
         evidence: &mut Evidence,
     ) -> Option<ImageMark> {
-        let mut visit = self.load(container).clone();
+        let mut visit = self.visit_for(container).clone();
         if has_contraband {
             let (family, mass_g) = (ThreatFamily::Narcotics, hidden_mass_g(container));
             visit.truth.families.insert(family);
-            visit.truth.concealed.push(Concealed { family, mass_g });
+            visit.truth.concealed.push(ConcealedItem { family, mass_g });
             visit.truth.true_mass_g += mass_g;
         }
         let image = Vec::from_iter(
@@ -149,7 +155,7 @@ impl Cargo for HistoryCargo {
         range.last = image.len() as u64;
         let scanner = ReadingSigner::new(range.device.clone(), range.boot, self.key.clone());
         let sign = |(sample, strip)| {
-            scanner.reading(
+            scanner.sign_next_reading(
                 strip,
                 at,
                 Some((case.no, case.passes)),
@@ -173,11 +179,11 @@ impl Cargo for HistoryCargo {
         // others to that sample.
         evidence
             .findings
-            .retain(|noted| noted.finding.code != FindingCode::ImageWeighed);
+            .retain(|sample_finding| sample_finding.finding.code != FindingCode::ImageWeighed);
         evidence
             .findings
             .iter_mut()
-            .for_each(|noted| noted.sample = SampleNo(1));
+            .for_each(|sample_finding| sample_finding.sample = SampleNo(1));
         mark
     }
 }

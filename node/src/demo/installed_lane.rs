@@ -17,11 +17,11 @@ use portcullis_domain::reading::ReadingContent;
 use portcullis_gateway::scanner::watch;
 use portcullis_learning::commission::sample::{image_file, portal_file};
 use portcullis_proto::v1 as pb;
-use portcullis_simulator::{Condition, Outfit, PortOptions, PortPlan, ReadingSource, Visit};
+use portcullis_simulator::{PortOptions, PortPlan, ReadingSource, ScanCondition, SensorSet, Visit};
 use tokio::sync::mpsc;
 
 use crate::client::Cluster;
-use crate::simulated_port::{CALL_TIMEOUT, Port, WatchedEvent, announce, announcement, demo_context};
+use crate::simulated_port::{CALL_TIMEOUT, SimulatedPort, WatchedEvent, announce, announcement, demo_context};
 use crate::time;
 
 /// Higher than the IDs of the other demo lanes, and lower than the lane IDs in the simulated history.
@@ -47,18 +47,18 @@ const MIN_TRUCK_INTERVAL: Duration = Duration::from_secs(20);
 /// The lane's directory and its planned container visits.
 pub(super) struct InstalledLane {
     pub(super) folder: PathBuf,
-    port: Arc<Port>,
+    port: Arc<SimulatedPort>,
     visits: Vec<Visit>,
 }
 
 impl InstalledLane {
     /// Creates the folders and registers the devices.
-    pub(super) async fn set_up(demo: &Path, port: Arc<Port>) -> anyhow::Result<Self> {
+    pub(super) async fn set_up(demo_dir: &Path, port: Arc<SimulatedPort>) -> anyhow::Result<Self> {
         let plan = PortPlan::new(!port.plan.seed(), CONTAINERS, PortOptions::for_terminal(TERMINAL)?);
         let is_usable =
             |visit: &&Visit| visit.equipment.findings().is_empty() && port.plan.visit(&visit.equipment).is_none();
         let lane = Self {
-            folder: demo.join(format!("lane-{LANE}")),
+            folder: demo_dir.join(format!("lane-{LANE}")),
             visits: plan.visits().iter().filter(is_usable).cloned().collect(),
             port,
         };
@@ -114,7 +114,7 @@ impl InstalledLane {
             .port
             .clock
             .rate
-            .real_wait(TRUCK_INTERVAL_MS)
+            .real_duration(TRUCK_INTERVAL_MS)
             .max(MIN_TRUCK_INTERVAL);
         for planned in &self.visits {
             let mut next = planned.clone();
@@ -143,7 +143,7 @@ impl InstalledLane {
 
 /// Writes the device files for one drive-through. `pass` is used in the file names and seeds the sensor noise.
 fn write_records(folder: &Path, visit: &Visit, pass: u64) -> anyhow::Result<()> {
-    let source = ReadingSource::new(pass, Outfit::Basic).with_condition(Condition::Plain);
+    let source = ReadingSource::new(pass, SensorSet::Basic).with_condition(ScanCondition::Plain);
     let (image, counts) = (
         image_file(&source, visit).context("simulating an image")?,
         portal_file(&source, visit),

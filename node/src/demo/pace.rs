@@ -36,13 +36,13 @@ pub(super) fn choose_speed(args: &DemoArgs) -> f64 {
 
 /// Estimates the real time in seconds that this machine needs to process one container.
 fn seconds_per_container(args: &DemoArgs) -> f64 {
-    let (seed, outfit) = (args.seed, args.sensors.outfit());
+    let (seed, sensor_set) = (args.seed, args.sensors.sensor_set());
     let options = PortOptions::for_terminal(TERMINAL).unwrap_or_else(|_| unreachable!("a valid label"));
     let plan = PortPlan::new(seed, BENCHMARK_CONTAINERS, options);
-    let source = ReadingSource::new(seed, outfit).with_cargo(args.cargo.unwrap_or_default().into());
+    let source = ReadingSource::new(seed, sensor_set).with_cargo(args.cargo.unwrap_or_default().into());
     let started = Instant::now();
     for visit in plan.visits() {
-        for modality in outfit.modalities() {
+        for modality in sensor_set.modalities() {
             source.readings(*modality, visit).for_each(|reading| {
                 black_box(reading);
             });

@@ -37,8 +37,8 @@ impl Progress {
     }
 
     /// Updates the bar. `elapsed` is the time since the demo started.
-    pub(super) fn show(&mut self, tracker: &EventTracker, speed: f64, elapsed: Duration) {
-        let concluded = tracker.decided() as u64;
+    pub(super) fn update(&mut self, tracker: &EventTracker, speed: f64, elapsed: Duration) {
+        let concluded = tracker.decided_count() as u64;
         let since_sample = elapsed.saturating_sub(self.last_sample.1);
         if since_sample >= Duration::from_secs(2) {
             // A released container that is referred for a scan is undecided again.
@@ -51,7 +51,7 @@ impl Progress {
         bar.set_message(format!(
             "{:.0} a minute, {} open, {} on lanes, recommendation after {latency:.1} ms",
             self.per_minute,
-            tracker.open(),
+            tracker.undecided_count(),
             tracker.assignments().count(),
         ));
     }

@@ -149,7 +149,7 @@ impl Report {
     }
 
     /// Renders the report as human-readable text.
-    pub(super) fn text(&self) -> String {
+    pub(super) fn render_text(&self) -> String {
         let containers = &self.containers;
         let on_documents = containers.on_documents.map(|count| format!(", {count} on documents"));
         let mut text = format!(
@@ -183,7 +183,7 @@ impl Report {
             self.truth.honest[1],
             self.truth.honest[2]
         );
-        text.extend(self.selection.as_ref().map(SelectionReport::text));
+        text.extend(self.selection.as_ref().map(SelectionReport::render_text));
         for replica in &self.replicas {
             text += &format!(
                 "node {}       {} commands, {} log entries, root {}\n",

@@ -35,7 +35,7 @@ use super::vessels::with_vessel_call;
 use super::{history, policy};
 use crate::certificates::Certificates;
 use crate::cli::{Cargo, DemoArgs, Format, Sensors};
-use crate::simulated_port::{Nodes, Port, announce_all, follow, start_devices};
+use crate::simulated_port::{Nodes, SimulatedPort, announce_all, follow_log, start_devices};
 
 const READY_TIMEOUT: Duration = Duration::from_secs(30);
 /// How long the final report waits for recovered nodes to rejoin the cluster.
@@ -62,11 +62,11 @@ pub async fn run(args: DemoArgs, format: Format) -> anyhow::Result<ExitCode> {
     };
     let shutdown_signal = portcullis_client::signal::shutdown_signal();
     let dir: PathBuf = args.dir.clone().unwrap_or_else(default_dir);
-    let mut cluster = Cluster::lay_out(&ClusterSpec {
+    let mut cluster = Cluster::prepare(&ClusterSpec {
         dir,
         nodes: args.nodes,
         lanes: args.lanes,
-        outfit: args.sensors.outfit(),
+        outfit: args.sensors.sensor_set(),
         port: args.port,
         clock,
         hasty: true,
@@ -101,7 +101,7 @@ const MONDAY_MORNING_MS: u64 = 1_767_592_800_000;
 fn print(report: &Report, format: Format) -> anyhow::Result<()> {
     match format {
         Format::Json => println!("{}", serde_json::to_string_pretty(report)?),
-        Format::Table | Format::Csv => print!("{}", report.text()),
+        Format::Table | Format::Csv => print!("{}", report.render_text()),
     }
     Ok(())
 }
@@ -109,15 +109,15 @@ fn print(report: &Report, format: Format) -> anyhow::Result<()> {
 struct Demo<'a> {
     args: &'a DemoArgs,
     cluster: &'a mut Cluster,
-    port: Arc<Port>,
+    port: Arc<SimulatedPort>,
     nodes: Nodes,
     clock: PortTime,
     tracker: EventTracker,
-    selective: Option<SelectionTracker>,
+    selection_tracker: Option<SelectionTracker>,
     showcase: Option<Showcase>,
-    faults: Vec<crate::cli::FaultSpec>,
-    injected: Vec<InjectedFault>,
-    restarts: Vec<(u64, Instant)>,
+    pending_faults: Vec<crate::cli::FaultSpec>,
+    injected_faults: Vec<InjectedFault>,
+    pending_restarts: Vec<(u64, Instant)>,
     progress: Progress,
     /// The showcase's policy. Taken and replaced when a drill requires all sensors.
     showcase_policy: Option<Policy>,
@@ -133,11 +133,11 @@ impl<'a> Demo<'a> {
             args.containers
                 .unwrap_or(OPEN_ENDED_CONTAINERS)
                 .max(if has_showcase { OPEN_ENDED_CONTAINERS } else { 0 });
-        let lanes = (args.lanes, args.sensors.outfit());
-        let port = Port::new(args.seed, count, lanes, clock, nodes.clone(), stop);
+        let lanes = (args.lanes, args.sensors.sensor_set());
+        let port = SimulatedPort::new(args.seed, count, lanes, clock, nodes.clone(), stop);
         let port = Arc::new(port.with_cargo(args.cargo.unwrap_or_default().into()));
-        let mut faults = args.faults.clone();
-        faults.sort_by_key(|fault| std::cmp::Reverse(fault.at_percent));
+        let mut pending_faults = args.faults.clone();
+        pending_faults.sort_by_key(|fault| std::cmp::Reverse(fault.at_percent));
         Self {
             args,
             cluster,
@@ -146,10 +146,10 @@ impl<'a> Demo<'a> {
             nodes,
             clock: PortTime::new(clock),
             tracker: EventTracker::default(),
-            selective: args.scan_budget.map(SelectionTracker::new),
-            faults,
-            injected: Vec::new(),
-            restarts: Vec::new(),
+            selection_tracker: args.scan_budget.map(SelectionTracker::new),
+            pending_faults,
+            injected_faults: Vec::new(),
+            pending_restarts: Vec::new(),
             progress: Progress::default(),
             showcase_policy: None,
             in_drill: false,
@@ -168,12 +168,12 @@ impl<'a> Demo<'a> {
             .print_startup_step("waiting for the cluster to elect a leader");
         self.cluster.start_all()?;
         if let Some(certificates) = &self.cluster.certificates {
-            certificates.grant(&self.cluster.addresses()).await?;
+            certificates.grant_roles(&self.cluster.addresses()).await?;
         }
         self.wait_until_ready(Instant::now()).await?;
         self.progress.print_startup_step("setting up the port");
         self.activate_policy().await?;
-        let installed = self.install_scanners().await?;
+        let installed_lane = self.install_scanners().await?;
         let (addresses, scan_messages) = (self.cluster.addresses(), RefCell::default());
         let mut scanner_watcher = Box::pin(scanner::run(
             addresses.clone(),
@@ -181,14 +181,16 @@ impl<'a> Demo<'a> {
             &scan_messages,
         ));
         let (installed_events_tx, installed_events) = tokio::sync::mpsc::unbounded_channel();
-        let installed_lane_task = installed.as_ref().map(|lane| lane.run(&addresses, installed_events));
+        let installed_lane_task = installed_lane
+            .as_ref()
+            .map(|lane| lane.run(&addresses, installed_events));
         let mut installed_lane_task = Box::pin(OptionFuture::from(installed_lane_task));
         let ready_s = started.elapsed().as_secs_f64();
-        self.print_banner(ready_s, installed.as_ref()).await?;
+        self.print_banner(ready_s, installed_lane.as_ref()).await?;
         self.progress.start(self.args.containers);
 
         start_devices(&self.cluster.lanes, &self.cluster.keys, &self.port);
-        let mut events = follow(self.nodes.clone(), first_entry, self.port.stop.clone());
+        let mut events = follow_log(self.nodes.clone(), first_entry, self.port.stop.clone());
         let terminal_task = self.start_terminal();
         let target_count = self.args.containers.map(|count| count as usize);
         let mut ticks = tokio::time::interval(Duration::from_millis(100));
@@ -198,7 +200,7 @@ impl<'a> Demo<'a> {
                 event = events.recv() => {
                     let event = event.context("the event stream ended")?;
                     self.tracker.apply(&event).map_err(|gap| anyhow::anyhow!("{gap}"))?;
-                    if installed.as_ref().is_some_and(|lane| lane.visit(&event.equipment).is_some()) {
+                    if installed_lane.as_ref().is_some_and(|lane| lane.visit(&event.equipment).is_some()) {
                         _ = installed_events_tx.send(event);
                         continue;
                     }
@@ -207,11 +209,11 @@ impl<'a> Demo<'a> {
                     }
                     self.prepare_for_drill(&event.kind).await;
                     // The simulated officer leaves the showcase's cases for the user to decide.
-                    let prepared = self.showcase.as_ref().is_some_and(|showcase| showcase.contains(&event.equipment));
-                    if let Some(selective) = self.selective.as_mut().filter(|_| !prepared) {
-                        selective.handle_event(&event, &self.port);
+                    let is_showcase_case = self.showcase.as_ref().is_some_and(|showcase| showcase.contains(&event.equipment));
+                    if let Some(selection_tracker) = self.selection_tracker.as_mut().filter(|_| !is_showcase_case) {
+                        selection_tracker.handle_event(&event, &self.port);
                     }
-                    for injected in &mut self.injected {
+                    for injected in &mut self.injected_faults {
                         injected.observe(&event);
                     }
                 }
@@ -219,26 +221,26 @@ impl<'a> Demo<'a> {
                 Some(Err(error)) = &mut installed_lane_task => return Err(error.context("running the lane of installed equipment")),
                 _ = ticks.tick() => {
                     scan_messages.take().iter().for_each(|line| self.progress.println(line));
-                    self.progress.show(&self.tracker, self.clock.rate.speed, started.elapsed());
+                    self.progress.update(&self.tracker, self.clock.rate.speed, started.elapsed());
                     self.restart_exited_nodes()?;
                     self.collect_examinations()?;
                     self.inject_and_heal_faults().await?;
                     self.evaluate_drills(false).await;
                 }
             }
-            if self.tracker.decided() > last_progress.0 {
-                last_progress = (self.tracker.decided(), Instant::now());
+            if self.tracker.decided_count() > last_progress.0 {
+                last_progress = (self.tracker.decided_count(), Instant::now());
             }
-            let done = target_count.is_some_and(|target_count| self.tracker.decided() >= target_count)
+            let done = target_count.is_some_and(|target_count| self.tracker.decided_count() >= target_count)
                 && self.all_faults_healed();
-            if done && self.args.until_done && self.selective.as_ref().is_none_or(SelectionTracker::is_idle) {
+            if done && self.args.until_done && self.selection_tracker.as_ref().is_none_or(SelectionTracker::is_idle) {
                 break;
             }
             if self.args.until_done && last_progress.1.elapsed() > STALL_TIMEOUT {
                 bail!(
                     "nothing was concluded for {} s with {} containers open; the nodes' logs are in {}",
                     STALL_TIMEOUT.as_secs(),
-                    self.tracker.open(),
+                    self.tracker.undecided_count(),
                     self.cluster.dir.display()
                 );
             }
@@ -328,10 +330,10 @@ impl<'a> Demo<'a> {
     /// The initial policy covers only the basic detectors, so fully equipped lanes get a policy trained for all
     /// detectors. A scan budget adds a selection section to either policy.
     async fn activate_policy(&mut self) -> anyhow::Result<()> {
-        let selection = self.selective.as_ref().map(|selective| selective.policy.clone());
+        let selection = self.selection_tracker.as_ref().map(|tracker| tracker.policy.clone());
         let (policy, reason) = match (self.args.sensors, &selection) {
             (Sensors::Basic, None) => return Ok(()),
-            (Sensors::Basic, Some(_)) => (Policy::first(), "the demo has a scan budget"),
+            (Sensors::Basic, Some(_)) => (Policy::initial(), "the demo has a scan budget"),
             (Sensors::All, None) => (all_detectors_policy()?, "the lanes have every detector"),
             (Sensors::All, Some(_)) => (selective_policy()?, "the demo has a scan budget"),
         };
@@ -378,7 +380,11 @@ impl<'a> Demo<'a> {
     /// Collects finished examinations. A refusal is fatal only with `--until-done`: in an open-ended demo, the user may
     /// have decided the case first.
     fn collect_examinations(&mut self) -> anyhow::Result<()> {
-        match self.selective.as_mut().map_or(Ok(()), SelectionTracker::join_finished) {
+        match self
+            .selection_tracker
+            .as_mut()
+            .map_or(Ok(()), SelectionTracker::join_finished)
+        {
             Err(error) if !self.args.until_done => self.progress.println(&format!("{error:#}")),
             other => other?,
         }
@@ -467,12 +473,16 @@ impl<'a> Demo<'a> {
                 }
             }
         }
-        if let Some(container) = self.showcase.as_ref().and_then(Showcase::tip_off) {
+        if let Some(container) = self.showcase.as_ref().and_then(Showcase::tip_off_container) {
             self.progress.println(&format!(
                 "tip-off    {container} hides narcotics; put it on hold under Targeting, and it arrives"
             ));
         }
-        let identity = self.cluster.certificates.as_ref().map(Certificates::operator);
+        let identity = self
+            .cluster
+            .certificates
+            .as_ref()
+            .map(Certificates::operator_certificate);
         let identity = identity.map_or_else(String::new, |file| format!(" --identity {}", file.display()));
         self.progress.println(&format!(
             "try        portcullis cluster status --endpoint http://{first_address}{identity}, inspection ls, events tail, log head"
@@ -481,7 +491,7 @@ impl<'a> Demo<'a> {
     }
 
     fn all_faults_healed(&self) -> bool {
-        self.faults.is_empty() && self.injected.iter().all(InjectedFault::is_healed)
+        self.pending_faults.is_empty() && self.injected_faults.iter().all(InjectedFault::is_healed)
     }
 
     /// Restarts nodes that exited unexpectedly after a delay, as a process supervisor would.
@@ -491,10 +501,10 @@ impl<'a> Demo<'a> {
                 "node {node} has exited; restarting it in {} s",
                 RESTART_DELAY.as_secs()
             ));
-            self.restarts.push((node, Instant::now() + RESTART_DELAY));
+            self.pending_restarts.push((node, Instant::now() + RESTART_DELAY));
         }
         let due: Vec<u64> = self
-            .restarts
+            .pending_restarts
             .extract_if(.., |(_, at)| *at <= Instant::now())
             .map(|(node, _)| node)
             .collect();
@@ -508,7 +518,7 @@ impl<'a> Demo<'a> {
     }
 
     async fn evaluate_drills(&mut self, is_final: bool) {
-        for injected in &mut self.injected {
+        for injected in &mut self.injected_faults {
             if let Some(verdict) = injected.try_end_drill(&self.nodes, &self.tracker, is_final).await {
                 self.progress.println(&verdict);
             }
@@ -516,19 +526,19 @@ impl<'a> Demo<'a> {
     }
 
     async fn inject_and_heal_faults(&mut self) -> anyhow::Result<()> {
-        for injected in &mut self.injected {
-            let was_over = injected.is_healed();
+        for injected in &mut self.injected_faults {
+            let was_healed = injected.is_healed();
             injected.heal_when_due(self.cluster)?;
-            if !was_over && injected.is_healed() {
+            if !was_healed && injected.is_healed() {
                 self.progress
                     .println(&format!("fault over: node {} is back", injected.node));
             }
         }
         let total = self.args.containers.unwrap_or(u32::MAX) as usize;
-        let Some(due) = self.faults.last().copied() else {
+        let Some(due) = self.pending_faults.last().copied() else {
             return Ok(());
         };
-        if self.tracker.decided() * 100 < total * usize::from(due.at_percent) {
+        if self.tracker.decided_count() * 100 < total * usize::from(due.at_percent) {
             return Ok(());
         }
         let Ok(status) = self.nodes.status().await else {
@@ -541,8 +551,8 @@ impl<'a> Demo<'a> {
                     "injecting it with a signal, because no drill can start: {reason}"
                 ));
             }
-            self.injected.push(injected);
-            self.faults.pop();
+            self.injected_faults.push(injected);
+            self.pending_faults.pop();
         }
         Ok(())
     }
@@ -552,7 +562,7 @@ impl<'a> Demo<'a> {
         let (by_tier, digest) = summarize_decisions(&inspections);
         let (replicas, replicas_agree) = self.wait_for_replicas().await;
         let status = self.nodes.status().await.context("reading the status")?;
-        let assessment = Assessment::of(&self.port.plan, |equipment| tier_of(&inspections, equipment));
+        let assessment = Assessment::from_decisions(&self.port.plan, |equipment| tier_of(&inspections, equipment));
         let planned = self.port.plan.visits().len();
         let mut faults = self.args.faults.iter().map(ToString::to_string).collect::<Vec<_>>();
         faults.sort();
@@ -562,10 +572,11 @@ impl<'a> Demo<'a> {
             lanes: self.args.lanes,
             faults,
             containers: ContainerCounts {
-                announced: self.tracker.announced(),
-                concluded: self.tracker.concluded(),
-                on_documents: (self.selective.as_ref()).map(|_| self.tracker.decided() - self.tracker.concluded()),
-                lost: planned - self.tracker.decided().min(planned),
+                announced: self.tracker.announced_count(),
+                concluded: self.tracker.concluded_count(),
+                on_documents: (self.selection_tracker.as_ref())
+                    .map(|_| self.tracker.decided_count() - self.tracker.concluded_count()),
+                lost: planned - self.tracker.decided_count().min(planned),
                 double_concluded: self.tracker.double_concluded(),
                 double_assigned: self.tracker.double_assigned(),
                 second_looks: self.tracker.rescans(),
@@ -577,16 +588,16 @@ impl<'a> Demo<'a> {
                 threats: assessment.threats,
                 order: ["release", "review", "exam"],
             },
-            selection: (self.selective.as_ref()).map(|selective| selective.report(&inspections, &self.port)),
+            selection: (self.selection_tracker.as_ref()).map(|tracker| tracker.report(&inspections, &self.port)),
             replicas,
             replicas_agree,
             fenced_commands: status.fenced_commands,
             stale_barrier_orders: self.port.stale_orders.load(Ordering::Relaxed),
             conclusion_latency_ms: Latency::in_real_time(&self.tracker, self.clock.rate.speed),
             recovery_ms: self
-                .injected
+                .injected_faults
                 .first()
-                .and_then(|injected| injected.recovery)
+                .and_then(|injected| injected.recovery_time)
                 .map(|recovery| u64::try_from(recovery.as_millis()).unwrap_or(u64::MAX)),
             ready_s: (ready_s * 100.0).round() / 100.0,
             elapsed_s: (started.elapsed().as_secs_f64() * 100.0).round() / 100.0,

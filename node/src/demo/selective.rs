@@ -12,13 +12,13 @@ use portcullis_wire::selection::encode_channel;
 use serde::Serialize;
 use tokio::task::JoinSet;
 
-use crate::simulated_port::{Port, WatchedEvent, examine};
+use crate::simulated_port::{SimulatedPort, WatchedEvent, examine};
 
 /// Tracks the demo's selections and running examinations.
 pub(super) struct SelectionTracker {
     pub(super) policy: SelectionPolicy,
     /// The kinds of selection reasons, such as `random` or `budget`, by inspection number.
-    grounds: BTreeMap<u64, Vec<String>>,
+    selection_reasons: BTreeMap<u64, Vec<String>>,
     examinations: JoinSet<anyhow::Result<()>>,
 }
 
@@ -27,19 +27,19 @@ impl SelectionTracker {
         let budget_ppm = (budget_percent / 100.0 * f64::from(CERTAIN_PPM)).round() as u32;
         Self {
             policy: SelectionPolicy::with_budget(budget_ppm),
-            grounds: BTreeMap::new(),
+            selection_reasons: BTreeMap::new(),
             examinations: JoinSet::new(),
         }
     }
 
     /// Records a selection, and starts an examination if the container's first selection or its conclusion requires
     /// one. Later referrals are left to the user who made them.
-    pub(super) fn handle_event(&mut self, event: &WatchedEvent, port: &Arc<Port>) {
+    pub(super) fn handle_event(&mut self, event: &WatchedEvent, port: &Arc<SimulatedPort>) {
         let Some(&inspection) = event.inspections.first() else {
             return;
         };
         let is_reselection =
-            (event.grounds.clone()).is_some_and(|grounds| self.grounds.insert(inspection, grounds).is_some());
+            (event.grounds.clone()).is_some_and(|reasons| self.selection_reasons.insert(inspection, reasons).is_some());
         if event.decided == Some(pb::Tier::Exam)
             && !is_reselection
             && let Ok(equipment) = event.equipment.parse()
@@ -66,7 +66,7 @@ impl SelectionTracker {
         self.examinations.is_empty()
     }
 
-    pub(super) fn report(&self, inspections: &[pb::Inspection], port: &Port) -> SelectionReport {
+    pub(super) fn report(&self, inspections: &[pb::Inspection], port: &SimulatedPort) -> SelectionReport {
         let mut report = SelectionReport {
             budget_percent: f64::from(self.policy.budget_ppm) * 100.0 / f64::from(CERTAIN_PPM),
             channels: Channel::ALL.map(|channel| (channel.as_str(), 0)).into(),
@@ -78,19 +78,22 @@ impl SelectionTracker {
                 continue;
             };
             *report.channels.entry(channel.as_str()).or_default() += 1;
-            let grounds = self.grounds.get(&inspection.number).map_or(&[][..], Vec::as_slice);
-            let has_ground = |kind: &str| grounds.iter().any(|ground| ground == kind);
+            let reasons = self
+                .selection_reasons
+                .get(&inspection.number)
+                .map_or(&[][..], Vec::as_slice);
+            let has_reason = |kind: &str| reasons.iter().any(|reason| reason == kind);
             match channel {
                 Channel::Release | Channel::DocumentCheck => {}
-                _ if has_ground("random") => report.random += 1,
-                _ if has_ground("budget") => report.by_risk += 1,
+                _ if has_reason("random") => report.random += 1,
+                _ if has_reason("budget") => report.by_risk += 1,
                 _ => report.mandatory += 1,
             }
             let found = inspection.examination() == ExaminationResult::Found;
             report.examinations += u32::from(found || inspection.examination() == ExaminationResult::NothingFound);
             let equipment = inspection.equipment_id.parse().ok();
             let visit = equipment.and_then(|equipment| port.plan.visit(&equipment));
-            if visit.is_some_and(|visit| !visit.truth.is_honest()) {
+            if visit.is_some_and(|visit| !visit.truth.is_compliant()) {
                 report.threats.add(inspection, found);
             }
         }
@@ -145,7 +148,7 @@ impl ThreatOutcomes {
 
 impl SelectionReport {
     /// Renders this section as lines of the text report.
-    pub(super) fn text(&self) -> String {
+    pub(super) fn render_text(&self) -> String {
         let count = |channel: Channel| format!("{} {}", self.channels[channel.as_str()], channel.as_str());
         let threats = &self.threats;
         format!(

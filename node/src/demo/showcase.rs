@@ -15,7 +15,9 @@ use portcullis_wire::policy::encode_policy;
 use super::policy::IMAGE_REVIEW_RULE;
 use super::vessels::{AT_SEA_CONTAINERS, VesselReporter, documents_at_sea, with_vessel_call};
 use crate::cli::{DemoArgs, Sensors};
-use crate::simulated_port::{Nodes, Port, WatchedEvent, announce, announcement, demo_context, with_names};
+use crate::simulated_port::{
+    Nodes, SimulatedPort, WatchedEvent, announce, announcement, demo_context, with_party_names,
+};
 
 /// Demos with fewer containers have no showcase.
 const CONTAINERS_MIN: u32 = 20;
@@ -37,15 +39,15 @@ const SAFETY_INSTRUCTION: &str = "Do not open the container. Keep people 30 m aw
 /// The example cases. A case is omitted if the port's plan has no suitable visit.
 pub(super) struct Showcase {
     /// Visits that arrive immediately, with party names filled in.
-    early: Vec<Visit>,
+    early_arrivals: Vec<Visit>,
     /// Visits that arrive after `early_arrivals`. Their scans wait for an image analyst.
     for_image_review: Vec<Visit>,
     /// Container number of the early visit that is put on hold.
-    held: Option<String>,
+    held_container: Option<String>,
     /// A visit that arrives once the user puts its container on hold.
     tip_off: Option<Visit>,
     /// A visit that is on hold and never arrives.
-    awaited: Option<Visit>,
+    held_before_arrival: Option<Visit>,
     /// Visits on vessels that are still days from the port.
     at_sea: Vec<Visit>,
     /// `None` if the demo has a fixed number of containers.
@@ -68,30 +70,33 @@ impl Showcase {
                 .enumerate()
                 .filter_map(|(index, visit)| Some((score(visit)?, Reverse(index))));
             let (_, Reverse(index)) = scores.max()?;
-            let mut visit = with_names(pool.remove(index), importer);
+            let mut visit = with_party_names(pool.remove(index), importer);
             visit.ready_after_ms = 0;
             Some(visit)
         };
         let narcotics = |visit: &Visit| {
             Some(concealed_mass_g(visit, ThreatFamily::Narcotics)? * if is_fruit(visit) { 10 } else { 1 })
         };
-        let compliant = |visit: &Visit, eligible: bool| (eligible && visit.truth.is_honest()).then_some(0);
+        let compliant = |visit: &Visit, eligible: bool| (eligible && visit.truth.is_compliant()).then_some(0);
         let tip_off = take(Some(FRUIT_IMPORTER), &narcotics);
         let held = take(None, &|visit| {
             concealed_mass_g(visit, ThreatFamily::Weapons).filter(|_| !visit.announcement.manifest.empty)
         });
-        let early = [
+        let early_arrivals = [
             take(None, &unshielded_source_cps),
             take(Some(FRUIT_IMPORTER), &narcotics),
             held.clone(),
             take(None, &|visit| {
-                concealed_mass_g(visit, ThreatFamily::Undeclared).filter(|_| is_dangerous(visit))
+                concealed_mass_g(visit, ThreatFamily::Undeclared).filter(|_| has_dangerous_goods(visit))
             }),
-            take(Some(LISTED_IMPORTER), &|visit| compliant(visit, is_dangerous(visit))).map(with_importer_details),
+            take(Some(LISTED_IMPORTER), &|visit| {
+                compliant(visit, has_dangerous_goods(visit))
+            })
+            .map(with_importer_details),
             take(Some(FRUIT_IMPORTER), &|visit| compliant(visit, is_fruit(visit))),
             take(Some(FRUIT_IMPORTER), &|visit| compliant(visit, is_fruit(visit))),
         ];
-        let awaited = take(None, &|visit| Some(visit.index.into()));
+        let held_before_arrival = take(None, &|visit| Some(visit.index.into()));
         let last_laden =
             |visit: &Visit| compliant(visit, !visit.announcement.manifest.empty).map(|_| visit.index.into());
         let is_laden = |visit: &Visit| !visit.announcement.manifest.empty;
@@ -113,26 +118,26 @@ impl Showcase {
             for_image_review: for_image_review.into_iter().flatten().collect(),
             at_sea: Vec::from_iter((0..AT_SEA_CONTAINERS).filter_map(|_| take(None, &last_laden))),
             reporter: None,
-            early: early.into_iter().flatten().collect(),
-            held: held.map(|visit| visit.equipment.to_string()),
+            early_arrivals: early_arrivals.into_iter().flatten().collect(),
+            held_container: held.map(|visit| visit.equipment.to_string()),
             tip_off,
-            awaited,
+            held_before_arrival,
         }
     }
 
     /// Sends the documents of the vessels at sea, and starts reporting the discharge of the other containers.
-    pub(super) fn start_vessels(&mut self, port: &Arc<Port>) {
+    pub(super) fn start_vessels(&mut self, port: &Arc<SimulatedPort>) {
         let documents = documents_at_sea(&self.at_sea, port.plan.options().starts_at);
         let early = self.visits().map(|visit| visit.equipment.to_string()).collect();
         self.reporter = Some(VesselReporter::start(port.clone(), documents, early));
     }
 
     /// Returns the visits to announce: the example cases, then the rest of the plan.
-    pub(super) fn arrivals(&self, port: Arc<Port>, count: u32) -> impl Iterator<Item = Visit> + use<> {
+    pub(super) fn arrivals(&self, port: Arc<SimulatedPort>, count: u32) -> impl Iterator<Item = Visit> + use<> {
         let taken: Vec<u32> = self.visits().chain(&self.at_sea).map(|visit| visit.index).collect();
         let others = (0..port.plan.visits().len()).filter(move |index| !taken.contains(&(*index as u32)));
-        let others = others.map(move |index| with_names(&port.plan.visits()[index], None));
-        self.early
+        let others = others.map(move |index| with_party_names(&port.plan.visits()[index], None));
+        self.early_arrivals
             .clone()
             .into_iter()
             .chain(self.for_image_review.clone())
@@ -141,11 +146,11 @@ impl Showcase {
     }
 
     fn visits(&self) -> impl Iterator<Item = &Visit> {
-        self.early
+        self.early_arrivals
             .iter()
             .chain(&self.for_image_review)
             .chain(&self.tip_off)
-            .chain(&self.awaited)
+            .chain(&self.held_before_arrival)
     }
 
     pub(super) fn contains(&self, equipment: &str) -> bool {
@@ -153,15 +158,15 @@ impl Showcase {
     }
 
     /// The container that arrives when it is put on hold.
-    pub(super) fn tip_off(&self) -> Option<&str> {
+    pub(super) fn tip_off_container(&self) -> Option<&str> {
         self.tip_off.as_ref().map(|visit| visit.equipment.as_str())
     }
 
     /// Reacts to a log event: records an air measurement for the held container, reports discharges, and announces the
     /// tip-off container once it is on hold. Announcing is idempotent.
-    pub(super) fn handle_event(&self, event: &WatchedEvent, port: &Arc<Port>) {
+    pub(super) fn handle_event(&self, event: &WatchedEvent, port: &Arc<SimulatedPort>) {
         if event.kind == "announced"
-            && self.held.as_ref() == Some(&event.equipment)
+            && self.held_container.as_ref() == Some(&event.equipment)
             && let [inspection] = event.inspections[..]
         {
             tokio::spawn(measure_air(port.clone(), inspection));
@@ -170,7 +175,7 @@ impl Showcase {
             && let Some(visit) = event.equipment.parse().ok().and_then(|id| port.plan.visit(&id))
             && self.at_sea.iter().all(|at_sea| at_sea.index != visit.index)
         {
-            reporter.discharge(visit);
+            reporter.report_discharge(visit);
         }
         let is_put_on_hold =
             |visit: &&Visit| event.kind == "hold_placed" && visit.equipment.as_str() == event.equipment;
@@ -207,14 +212,17 @@ impl Showcase {
             ..Default::default()
         };
         nodes.write(&list).await.context("importing the watch list")?;
-        let awaited = self.awaited.as_ref().map(|visit| visit.equipment.to_string());
+        let held_before_arrival = self
+            .held_before_arrival
+            .as_ref()
+            .map(|visit| visit.equipment.to_string());
         let holds = [
             (
-                self.held.clone(),
+                self.held_container.clone(),
                 "Police tip-off: weapons may be hidden among the cargo.",
             ),
             (
-                awaited,
+                held_before_arrival,
                 "Customs at the port of loading reports a replaced seal. Expected with next week's vessel.",
             ),
         ];
@@ -267,7 +275,11 @@ impl Showcase {
             "",
         ));
         if active.selection.is_some() {
-            let numbers: Vec<&str> = self.early.iter().map(|visit| visit.equipment.as_str()).collect();
+            let numbers: Vec<&str> = self
+                .early_arrivals
+                .iter()
+                .map(|visit| visit.equipment.as_str())
+                .collect();
             let expression = format!("container.number in {numbers:?}");
             rules.push(scan(
                 "demo-cases",
@@ -300,7 +312,7 @@ fn with_importer_details(mut visit: Visit) -> Visit {
 }
 
 /// Records an air measurement that shows an undeclared fumigant.
-async fn measure_air(port: Arc<Port>, inspection: u64) {
+async fn measure_air(port: Arc<SimulatedPort>, inspection: u64) {
     let gas = |gas: &str, ppm, detection_limit| pb::GasReading {
         gas: gas.to_owned(),
         concentration: Some(ppm),
@@ -370,7 +382,7 @@ fn is_fruit(visit: &Visit) -> bool {
     goods.any(|item| item.commodity_code.starts_with("08") && FRUIT_ORIGINS.contains(&item.origin.as_str()))
 }
 
-fn is_dangerous(visit: &Visit) -> bool {
+fn has_dangerous_goods(visit: &Visit) -> bool {
     let mut goods = visit.announcement.manifest.goods.iter();
     goods.any(|item| item.dangerous_goods.is_some()) && visit.truth.sources.is_empty()
 }
@@ -396,11 +408,11 @@ mod tests {
             assert_eq!(numbers.len(), 15, "seed {seed}");
             assert!(
                 showcase
-                    .early
+                    .early_arrivals
                     .iter()
                     .any(|visit| unshielded_source_cps(visit).is_some())
             );
-            assert!(showcase.tip_off.is_some_and(|visit| !visit.truth.is_honest()));
+            assert!(showcase.tip_off.is_some_and(|visit| !visit.truth.is_compliant()));
         }
     }
 }

@@ -15,7 +15,7 @@ use portcullis_proto::v1 as pb;
 use portcullis_simulator::Visit;
 use tokio::sync::mpsc;
 
-use crate::simulated_port::{Port, TERMINAL, demo_context};
+use crate::simulated_port::{SimulatedPort, TERMINAL, demo_context};
 
 /// Names and call signs.
 const FLEET: [(&str, &str); 5] = [
@@ -30,7 +30,7 @@ const PORT: &str = "NLRTM";
 const CALL_INTERVAL_MS: u64 = 3_600_000;
 /// The calls of the vessels at sea, due 3 and 5 days after the demo starts, each with the number of containers that
 /// have a manifest.
-const AT_SEA: [(Call, usize); 2] = [(Call(72), 9), (Call(123), 0)];
+const AT_SEA: [(CallIndex, usize); 2] = [(CallIndex(72), 9), (CallIndex(123), 0)];
 const CONTAINERS_PER_VESSEL: usize = 12;
 /// Total number of containers on the vessels at sea.
 pub(super) const AT_SEA_CONTAINERS: usize = AT_SEA.len() * CONTAINERS_PER_VESSEL;
@@ -40,9 +40,9 @@ const REPORT_INTERVAL: Duration = Duration::from_secs(3);
 
 /// A vessel call, numbered from the start of the demo.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-struct Call(u64);
+struct CallIndex(u64);
 
-impl Call {
+impl CallIndex {
     fn for_visit(visit: &Visit) -> Self {
         Self(visit.ready_after_ms / CALL_INTERVAL_MS)
     }
@@ -82,7 +82,7 @@ pub(super) fn with_vessel_call(mut visit: Visit, start: Timestamp) -> Visit {
     let bill = bill.filter(|_| !manifest.empty);
     manifest.routing = Routing {
         direction: Some(Direction::Import),
-        inbound: Some(Call::for_visit(&visit).details(start)),
+        inbound: Some(CallIndex::for_visit(&visit).details(start)),
         discharge_port: PORT.into(),
         bills: Vec::from_iter(bill.map(|number| Bill { number, house: false })),
         ..Routing::default()
@@ -153,15 +153,15 @@ fn strip_separators(text: &str) -> String {
 
 /// Sends documents and discharge reports in the background. Failures are logged and do not stop the demo.
 pub(super) struct VesselReporter {
-    early: BTreeSet<String>,
-    discharged: mpsc::UnboundedSender<(Call, String)>,
+    early_arrivals: BTreeSet<String>,
+    discharged: mpsc::UnboundedSender<(CallIndex, String)>,
 }
 
 impl VesselReporter {
     /// Spawns the background task. Containers in `early_arrivals` are reported with the first call, regardless of the
     /// plan.
-    pub(super) fn start(port: Arc<Port>, documents: Vec<String>, early: BTreeSet<String>) -> Self {
-        let (discharged, mut queue) = mpsc::unbounded_channel::<(Call, String)>();
+    pub(super) fn start(port: Arc<SimulatedPort>, documents: Vec<String>, early_arrivals: BTreeSet<String>) -> Self {
+        let (discharged, mut queue) = mpsc::unbounded_channel::<(CallIndex, String)>();
         tokio::spawn(async move {
             for (number, document) in documents.into_iter().enumerate() {
                 submit(&port, &format!("at-sea-{number}"), document).await;
@@ -169,7 +169,7 @@ impl VesselReporter {
             let (start, mut batch) = (port.plan.options().starts_at, Vec::new());
             let mut number = 0;
             while queue.recv_many(&mut batch, 1_000).await > 0 && !port.stop.is_cancelled() {
-                let mut calls = BTreeMap::<Call, String>::new();
+                let mut calls = BTreeMap::<CallIndex, String>::new();
                 for (call, equipment) in batch.drain(..) {
                     calls.entry(call).or_default().push_str(&equipment);
                 }
@@ -181,21 +181,24 @@ impl VesselReporter {
                 tokio::time::sleep(REPORT_INTERVAL).await;
             }
         });
-        Self { early, discharged }
+        Self {
+            early_arrivals,
+            discharged,
+        }
     }
 
     /// Queues a discharge report for an announced container.
-    pub(super) fn discharge(&self, visit: &Visit) {
-        let call = match self.early.contains(visit.equipment.as_str()) {
-            true => Call(0),
-            false => Call::for_visit(visit),
+    pub(super) fn report_discharge(&self, visit: &Visit) {
+        let call = match self.early_arrivals.contains(visit.equipment.as_str()) {
+            true => CallIndex(0),
+            false => CallIndex::for_visit(visit),
         };
         // The receiver is dropped only when the demo stops.
         let _ = self.discharged.send((call, equipment_segment(visit)));
     }
 }
 
-async fn submit(port: &Port, request_id: &str, document: String) {
+async fn submit(port: &SimulatedPort, request_id: &str, document: String) {
     let request = pb::SubmitDocumentRequest {
         context: Some(demo_context(request_id)),
         content: document.into(),
@@ -216,7 +219,7 @@ mod tests {
     use portcullis_simulator::{PortOptions, PortPlan};
 
     use super::*;
-    use crate::simulated_port::with_names;
+    use crate::simulated_port::with_party_names;
 
     #[test]
     fn messages_parse_completely_with_their_calls_and_bills() {
@@ -226,10 +229,15 @@ mod tests {
             let manifest = &visit.announcement.manifest;
             !manifest.empty && visit.equipment.findings().is_empty()
         });
-        let visits = Vec::from_iter(laden.take(AT_SEA_CONTAINERS).map(|visit| with_names(visit, None)));
+        let visits = Vec::from_iter(laden.take(AT_SEA_CONTAINERS).map(|visit| with_party_names(visit, None)));
         let mut documents = documents_at_sea(&visits, start);
-        documents.push(Call(0).message(start, ("COARRI", "98+DIS1", 11), &equipment_segment(&visits[0])));
-        let expected = [(Call(72), 12), (Call(72), 9), (Call(123), 12), (Call(0), 1)];
+        documents.push(CallIndex(0).message(start, ("COARRI", "98+DIS1", 11), &equipment_segment(&visits[0])));
+        let expected = [
+            (CallIndex(72), 12),
+            (CallIndex(72), 9),
+            (CallIndex(123), 12),
+            (CallIndex(0), 1),
+        ];
         assert_eq!(documents.len(), expected.len());
         for (document, (call, containers)) in documents.iter().zip(expected) {
             let parsed = portcullis_edifact::read(document.as_bytes(), &ReadOptions::default(), || [0; 16]).unwrap();

@@ -72,7 +72,7 @@ pub(super) fn run_checks(transcript: &Transcript, key: &VerifyingKey, phantom: O
         return vec![Check::failed("attach", "no device attached", fix)];
     };
     let mut checks = vec![check_attach(transcript, hello)];
-    if transcript.attach_error.is_some() && transcript.start.is_none() {
+    if transcript.attach_error.is_some() && transcript.start_pass.is_none() {
         return checks;
     }
     checks.push(check_pongs(transcript));
@@ -81,7 +81,7 @@ pub(super) fn run_checks(transcript: &Transcript, key: &VerifyingKey, phantom: O
         .iter()
         .map(|reading| pb::ReadingBody::decode(&*reading.signed.body).ok())
         .collect();
-    let Some(start) = &transcript.start else {
+    let Some(start) = &transcript.start_pass else {
         let found = "the pass did not start";
         checks.push(Check::failed(
             "pass",
@@ -152,7 +152,7 @@ fn precedes_pass(body: &pb::ReadingBody) -> bool {
 fn check_attach(transcript: &Transcript, hello: &pb::Hello) -> Check {
     let identity = format!("{} of lane {}, boot {}", hello.device, hello.lane, hello.boot);
     match &transcript.attach_error {
-        Some(reason) if transcript.start.is_none() => Check::failed(
+        Some(reason) if transcript.start_pass.is_none() => Check::failed(
             "attach",
             format!("{identity}: {reason}"),
             "send the lane and device IDs that this check prints",
@@ -439,7 +439,7 @@ mod tests {
                 ..pb::Hello::default()
             }),
             readings: (1..=4).map(|sequence| reading(sequence, &mutate)).collect(),
-            start: Some(pb::StartPass {
+            start_pass: Some(pb::StartPass {
                 inspection: 9,
                 pass: 1,
                 ..pb::StartPass::default()

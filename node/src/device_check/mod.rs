@@ -15,7 +15,7 @@ use std::time::Duration;
 
 use anyhow::Context;
 use ed25519_dalek::{SigningKey, VerifyingKey};
-use portcullis_client::loopback::{addresses, free_port};
+use portcullis_client::loopback::{allocate_addresses, free_port};
 use portcullis_client::{call, channel};
 use portcullis_config::PeerAddress;
 use portcullis_domain::id::{ClusterId, DeviceId, LaneId, TerminalId};
@@ -57,8 +57,11 @@ pub(crate) async fn run(global: &GlobalOptions, args: DeviceCheckArgs) -> anyhow
     let phantom = Phantom::for_modality(args.modality).filter(|_| !args.no_phantom);
     let phantom_file = phantom.as_ref().map(|phantom| phantom.write(&dir)).transpose()?;
 
-    let address = *addresses(1, args.port)?.first_entry().context("no address")?.get();
-    let data = tempfile::tempdir().context("creating a directory for the node")?;
+    let address = *allocate_addresses(1, args.port)?
+        .first_entry()
+        .context("no address")?
+        .get();
+    let node_dir = tempfile::tempdir().context("creating a directory for the node")?;
     let spec = LaneSpec {
         id: LaneId(LANE),
         terminal: TerminalId::new(TERMINAL)?,
@@ -73,7 +76,7 @@ pub(crate) async fn run(global: &GlobalOptions, args: DeviceCheckArgs) -> anyhow
     };
     let node_address = free_port()?;
     let cluster = ClusterId(rand::random());
-    let mut nodes = Server::nodes(data.path(), cluster, &[(1, node_address)].into(), &[], |config| {
+    let mut nodes = Server::configure_nodes(node_dir.path(), cluster, &[(1, node_address)].into(), &[], |config| {
         "device-check".clone_into(&mut config.cluster.name);
         config.lanes = vec![spec.clone()];
         // Advertise the tap's address, so that a driver that looks up the lane's node still connects through the tap.
@@ -224,8 +227,8 @@ fn print(global: &GlobalOptions, args: &DeviceCheckArgs, checks: &[Check]) -> an
             let columns = [
                 Column::key("CHECK"),
                 Column::key("RESULT"),
-                Column::main("FOUND").prose(),
-                Column::main("WHAT TO DO").prose(),
+                Column::main("FOUND").wrapping(),
+                Column::main("WHAT TO DO").wrapping(),
             ];
             let rows = checks.iter().map(|check| {
                 vec![
@@ -236,12 +239,12 @@ fn print(global: &GlobalOptions, args: &DeviceCheckArgs, checks: &[Check]) -> an
                 ]
             });
             let table = layout.table(&columns, rows.collect());
-            let end = if passed {
+            let summary = if passed {
                 "The driver passed."
             } else {
                 "The driver did not pass."
             };
-            format!("{table}\n\n{end}")
+            format!("{table}\n\n{summary}")
         },
     )
 }

@@ -53,7 +53,7 @@ pub(super) fn manifest() -> pb::Manifest {
 }
 
 /// Returns the gamma and neutron counts of a time slice. The front third of the container holds a weak source.
-fn counts(slice: usize) -> (u32, u32) {
+fn slice_counts(slice: usize) -> (u32, u32) {
     let noise = (slice * 7 % 13) as u32;
     let source_counts = if (10..20).contains(&slice) { 60 } else { 0 };
     (790 + noise + source_counts, 2 + (slice % 2) as u32)
@@ -90,8 +90,8 @@ impl Phantom {
                 picture::WIDTH,
                 picture::HEIGHT,
                 picture::PIXEL_UM / 1000,
-                picture::ROWS.start,
-                picture::ROWS.end,
+                picture::CONTAINER_ROWS.start,
+                picture::CONTAINER_ROWS.end,
             ),
             Self::Weighbridge => "  one weighing of a truck".to_owned(),
             Self::Ocr => "a recognised container number, with its confidence".to_owned(),
@@ -122,8 +122,10 @@ impl Phantom {
 
     fn radiation_file_text(self) -> String {
         let line = |(gamma, neutron): (u32, u32)| format!("{SLICE_S} {gamma} {neutron}\n");
-        let background: String = (0..BACKGROUND_SLICES).map(|slice| line(counts(20 + slice))).collect();
-        let pass: String = (0..PASS_SLICES).map(|slice| line(counts(slice))).collect();
+        let background: String = (0..BACKGROUND_SLICES)
+            .map(|slice| line(slice_counts(20 + slice)))
+            .collect();
+        let pass: String = (0..PASS_SLICES).map(|slice| line(slice_counts(slice))).collect();
         format!("{background}\n{pass}")
     }
 
@@ -189,7 +191,7 @@ fn check_radiation<'a>(contents: impl Iterator<Item = &'a Content>) -> Vec<Check
     let (gamma, neutron) = (sum(pb::RadiationKind::Gamma), sum(pb::RadiationKind::Neutron));
     // The lane may have stopped the pass early.
     let slices = samples.len().min(PASS_SLICES);
-    let expected = (0..slices).map(counts).fold((0.0, 0.0), |sum, (gamma, neutron)| {
+    let expected = (0..slices).map(slice_counts).fold((0.0, 0.0), |sum, (gamma, neutron)| {
         (sum.0 + f64::from(gamma), sum.1 + f64::from(neutron))
     });
     let time_us: u64 = samples.iter().map(|sample| sample.real_time_us).sum();
@@ -408,7 +410,7 @@ fn check_recognition<'a>(mut contents: impl Iterator<Item = &'a Content>) -> Vec
 
 #[cfg(test)]
 mod tests {
-    use super::picture::Mistake;
+    use super::picture::EncodingMistake;
     use super::picture::tests::phantom_strips;
     use super::*;
 
@@ -427,7 +429,7 @@ mod tests {
     }
 
     fn slice(number: usize, mutate: impl Fn(&mut pb::RadiationSample)) -> Content {
-        let (gamma, neutron) = counts(number);
+        let (gamma, neutron) = slice_counts(number);
         let detector = |name: &str, kind: pb::RadiationKind, counts: u32| pb::DetectorCounts {
             name: name.to_owned(),
             kind: kind.into(),
@@ -468,7 +470,7 @@ mod tests {
 
     #[test]
     fn checks_image_orientation_units_and_open_beam() {
-        let image = |mistakes: &[Mistake], mutate: fn(&mut pb::ImageStrip)| {
+        let image = |mistakes: &[EncodingMistake], mutate: fn(&mut pb::ImageStrip)| {
             let strips = phantom_strips(mistakes).into_iter().map(|mut strip| {
                 mutate(&mut strip);
                 Content::ImageStrip(strip)
@@ -476,7 +478,7 @@ mod tests {
             failures(Phantom::Radiography, strips.collect())
         };
         assert_eq!(image(&[], |_| {}), [""; 0]);
-        let flipped = image(&[Mistake::Mirrored, Mistake::UpsideDown], |_| {});
+        let flipped = image(&[EncodingMistake::Mirrored, EncodingMistake::UpsideDown], |_| {});
         assert!(
             flipped[0].contains("mirrored") && flipped[1].contains("upside down"),
             "{flipped:?}"

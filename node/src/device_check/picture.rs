@@ -7,7 +7,7 @@ pub(super) const WIDTH: usize = 640;
 pub(super) const HEIGHT: usize = 300;
 pub(super) const PIXEL_UM: u32 = 10_000;
 /// Rows from the roof to the floor of the container.
-pub(super) const ROWS: std::ops::Range<u32> = 20..280;
+pub(super) const CONTAINER_ROWS: std::ops::Range<u32> = 20..280;
 /// The corrected pixel value of the open (unattenuated) beam.
 pub(super) const OPEN_BEAM: f64 = 60_000.0;
 /// Columns and rows of the grid that images are downsampled to, so that comparisons are independent of resolution.
@@ -27,11 +27,11 @@ pub(super) struct Picture {
 
 /// A mistake in a driver's image encoding.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Mistake {
+pub(super) enum EncodingMistake {
     /// 16-bit values are little-endian.
     LittleEndian,
     /// Pixels are in row-major order.
-    ByRow,
+    RowMajor,
     /// The first column is the rear end.
     Mirrored,
     /// The first row is the floor.
@@ -40,10 +40,10 @@ pub(super) enum Mistake {
     Negative,
 }
 
-impl Mistake {
+impl EncodingMistake {
     pub(super) const ALL: [Self; 5] = [
         Self::LittleEndian,
-        Self::ByRow,
+        Self::RowMajor,
         Self::Mirrored,
         Self::UpsideDown,
         Self::Negative,
@@ -56,7 +56,7 @@ impl Mistake {
                 "the bytes of each pixel are swapped",
                 "write `pixels` as 16-bit big-endian values, the high byte first",
             ),
-            Self::ByRow => (
+            Self::RowMajor => (
                 "pixels are in row-major order",
                 "write `pixels` in column-major order, from top to bottom",
             ),
@@ -80,7 +80,7 @@ impl Mistake {
 #[derive(Debug, Clone, PartialEq)]
 pub(super) enum PhantomMatch {
     /// The image shows the phantom. Contains the encoding mistakes and the relative open-beam level (1 is correct).
-    Recognised(Vec<Mistake>, f32),
+    Recognised(Vec<EncodingMistake>, f32),
     Unrecognised,
 }
 
@@ -138,32 +138,33 @@ impl Picture {
         let phantom = Self::phantom().downsampled();
         let decodings = [(false, false), (true, false), (false, true), (true, true)];
         let Some(decodings) = decodings
-            .map(|(little_endian, by_row)| downsample_strips(strips, little_endian, by_row))
+            .map(|(little_endian, row_major)| downsample_strips(strips, little_endian, row_major))
             .into_iter()
             .collect::<Option<Vec<_>>>()
         else {
             return PhantomMatch::Unrecognised;
         };
-        let mut best: Option<(f32, Vec<Mistake>, Vec<f32>)> = None;
-        for mask in 0..1_u32 << Mistake::ALL.len() {
-            let mistakes: Vec<Mistake> = (0..)
-                .zip(Mistake::ALL)
+        let mut best: Option<(f32, Vec<EncodingMistake>, Vec<f32>)> = None;
+        for mask in 0..1_u32 << EncodingMistake::ALL.len() {
+            let mistakes: Vec<EncodingMistake> = (0..)
+                .zip(EncodingMistake::ALL)
                 .filter_map(|(bit, mistake)| (mask >> bit & 1 == 1).then_some(mistake))
                 .collect();
             let has = |mistake| mistakes.contains(&mistake);
-            let mut cells =
-                decodings[usize::from(has(Mistake::LittleEndian)) + 2 * usize::from(has(Mistake::ByRow))].clone();
-            if has(Mistake::Mirrored) {
+            let mut cells = decodings
+                [usize::from(has(EncodingMistake::LittleEndian)) + 2 * usize::from(has(EncodingMistake::RowMajor))]
+            .clone();
+            if has(EncodingMistake::Mirrored) {
                 cells = cells.chunks(GRID_SIZE.1).rev().flatten().copied().collect();
             }
-            if has(Mistake::UpsideDown) {
+            if has(EncodingMistake::UpsideDown) {
                 cells = cells
                     .chunks(GRID_SIZE.1)
                     .flat_map(|column| column.iter().rev())
                     .copied()
                     .collect();
             }
-            if has(Mistake::Negative) {
+            if has(EncodingMistake::Negative) {
                 cells.iter_mut().for_each(|cell| *cell = 1.0 - *cell);
             }
             let similarity = correlation(&phantom, &cells);
@@ -177,9 +178,9 @@ impl Picture {
         }
         match best {
             Some((similarity, mistakes, cells)) if similarity >= MIN_CORRELATION => {
-                let open = phantom.iter().zip(&cells).filter(|(phantom, _)| **phantom > 0.999);
-                let open: Vec<f32> = open.map(|(_, cell)| *cell).collect();
-                let level = open.iter().sum::<f32>() / open.len().max(1) as f32;
+                let open_beam_cells = phantom.iter().zip(&cells).filter(|(phantom, _)| **phantom > 0.999);
+                let open_beam_cells: Vec<f32> = open_beam_cells.map(|(_, cell)| *cell).collect();
+                let level = open_beam_cells.iter().sum::<f32>() / open_beam_cells.len().max(1) as f32;
                 PhantomMatch::Recognised(mistakes, level)
             }
             _ => PhantomMatch::Unrecognised,
@@ -217,7 +218,7 @@ fn downsample(width: usize, height: usize, transmission: impl Fn(usize, usize) -
 }
 
 /// Decodes the strips with the given byte and pixel order, and downsamples the combined image.
-fn downsample_strips(strips: &[&pb::ImageStrip], little_endian: bool, by_row: bool) -> Option<Vec<f32>> {
+fn downsample_strips(strips: &[&pb::ImageStrip], little_endian: bool, row_major: bool) -> Option<Vec<f32>> {
     let mut strips = strips.to_vec();
     strips.sort_by_key(|strip| strip.first_column);
     let height = strips.first()?.height as usize;
@@ -239,7 +240,7 @@ fn downsample_strips(strips: &[&pb::ImageStrip], little_endian: bool, by_row: bo
             return Some(1.0);
         }
         let image = strip.energies.first()?;
-        let index = match by_row {
+        let index = match row_major {
             true => row * strip.width as usize + strip_column,
             false => strip_column * height + row,
         };
@@ -273,28 +274,28 @@ pub(super) mod tests {
     use super::*;
 
     /// Encodes the phantom as a driver with the given mistakes would.
-    pub(in super::super) fn phantom_strips(mistakes: &[Mistake]) -> Vec<pb::ImageStrip> {
+    pub(in super::super) fn phantom_strips(mistakes: &[EncodingMistake]) -> Vec<pb::ImageStrip> {
         let phantom = Picture::phantom();
         let has = |mistake| mistakes.contains(&mistake);
         let value = |column: usize, row: usize| {
-            let column = if has(Mistake::Mirrored) {
+            let column = if has(EncodingMistake::Mirrored) {
                 WIDTH - 1 - column
             } else {
                 column
             };
-            let row = if has(Mistake::UpsideDown) {
+            let row = if has(EncodingMistake::UpsideDown) {
                 HEIGHT - 1 - row
             } else {
                 row
             };
             let transmission = phantom.pixels[column * HEIGHT + row];
-            let transmission = if has(Mistake::Negative) {
+            let transmission = if has(EncodingMistake::Negative) {
                 1.0 - transmission
             } else {
                 transmission
             };
             let value = (transmission * OPEN_BEAM as f32) as u16;
-            if has(Mistake::LittleEndian) {
+            if has(EncodingMistake::LittleEndian) {
                 value.to_le_bytes()
             } else {
                 value.to_be_bytes()
@@ -302,7 +303,7 @@ pub(super) mod tests {
         };
         let width = 64;
         let strip = |first: usize| {
-            let pixels: Vec<u8> = match has(Mistake::ByRow) {
+            let pixels: Vec<u8> = match has(EncodingMistake::RowMajor) {
                 true => (0..HEIGHT)
                     .flat_map(|row| (0..width).flat_map(move |x| value(first + x, row)))
                     .collect(),
@@ -317,8 +318,8 @@ pub(super) mod tests {
                 column_um: PIXEL_UM,
                 row_um: PIXEL_UM,
                 container_rows: Some(pb::RowRange {
-                    first: ROWS.start,
-                    end: ROWS.end,
+                    first: CONTAINER_ROWS.start,
+                    end: CONTAINER_ROWS.end,
                 }),
                 energies: vec![pb::EnergyImage {
                     endpoint_kev: 6_000,
@@ -334,7 +335,7 @@ pub(super) mod tests {
     #[test]
     fn detects_every_mistake_alone_and_in_pairs() {
         let match_with =
-            |mistakes: &[Mistake]| Picture::match_phantom(&phantom_strips(mistakes).iter().collect::<Vec<_>>());
+            |mistakes: &[EncodingMistake]| Picture::match_phantom(&phantom_strips(mistakes).iter().collect::<Vec<_>>());
         let PhantomMatch::Recognised(false_positives, level) = match_with(&[]) else {
             panic!("the phantom was not recognised");
         };
@@ -342,8 +343,8 @@ pub(super) mod tests {
             false_positives.is_empty() && (level - 1.0).abs() < 0.01,
             "{false_positives:?} {level}"
         );
-        for (index, first) in Mistake::ALL.into_iter().enumerate() {
-            for second in &Mistake::ALL[index..] {
+        for (index, first) in EncodingMistake::ALL.into_iter().enumerate() {
+            for second in &EncodingMistake::ALL[index..] {
                 let injected = if first == *second {
                     vec![first]
                 } else {

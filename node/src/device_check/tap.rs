@@ -11,8 +11,8 @@ use anyhow::Context;
 use futures::future::BoxFuture;
 use futures::stream::BoxStream;
 use portcullis_proto::v1 as pb;
-use portcullis_proto::v1::device_message::Message as Said;
-use portcullis_proto::v1::lane_message::Message as Told;
+use portcullis_proto::v1::device_message::Message as FromDevice;
+use portcullis_proto::v1::lane_message::Message as FromLane;
 use portcullis_proto::v1::lane_service_client::LaneServiceClient;
 use portcullis_proto::v1::lane_service_server::{LaneService, LaneServiceServer};
 use portcullis_server::clock::unix_ms;
@@ -50,7 +50,7 @@ pub(super) struct Transcript {
     pub(super) attach_error: Option<String>,
     pub(super) readings: Vec<RecordedReading>,
     pub(super) arrived: bool,
-    pub(super) start: Option<pb::StartPass>,
+    pub(super) start_pass: Option<pb::StartPass>,
     /// Number of readings received when the last pass ended. They are discarded when the next pass starts.
     pub(super) previous_pass_readings: usize,
     pub(super) pass_ended: bool,
@@ -102,7 +102,7 @@ impl Tap {
 
     fn record_device_message(&self, message: &mut pb::DeviceMessage) {
         self.transcript.send_modify(|transcript| match &mut message.message {
-            Some(Said::Hello(hello)) => {
+            Some(FromDevice::Hello(hello)) => {
                 // A restarted driver resends everything, so reset the transcript.
                 *transcript = Transcript {
                     hello: Some(hello.clone()),
@@ -112,16 +112,16 @@ impl Tap {
                 };
                 hello.pass_reports = true;
             }
-            Some(Said::Reading(reading)) => transcript.readings.push(RecordedReading {
+            Some(FromDevice::Reading(reading)) => transcript.readings.push(RecordedReading {
                 signed: reading.clone(),
                 received_at_ms: unix_ms(),
             }),
-            Some(Said::Arrived(_)) => transcript.arrived = true,
-            Some(Said::PassEnded(_)) => {
+            Some(FromDevice::Arrived(_)) => transcript.arrived = true,
+            Some(FromDevice::PassEnded(_)) => {
                 transcript.pass_ended = true;
                 transcript.previous_pass_readings = transcript.readings.len();
             }
-            Some(Said::Pong(pong)) => {
+            Some(FromDevice::Pong(pong)) => {
                 if let Some((_, since)) = transcript.pending_ping.take_if(|(nonce, _)| *nonce == pong.nonce) {
                     transcript.slowest_pong = transcript.slowest_pong.max(since.elapsed());
                 }
@@ -135,19 +135,19 @@ impl Tap {
     fn record_lane_message(&self, message: &pb::LaneMessage) -> bool {
         let mut should_forward = true;
         self.transcript.send_modify(|transcript| match &message.message {
-            Some(Told::StartPass(start)) => {
-                transcript.start = Some(start.clone());
+            Some(FromLane::StartPass(start)) => {
+                transcript.start_pass = Some(start.clone());
                 let stale_count = std::mem::take(&mut transcript.previous_pass_readings);
                 transcript.readings.drain(..stale_count);
                 transcript.pass_ended = false;
             }
-            Some(Told::Refused(refused)) => transcript.refused.push(refused.clone()),
-            Some(Told::PassReport(report)) => {
+            Some(FromLane::Refused(refused)) => transcript.refused.push(refused.clone()),
+            Some(FromLane::PassReport(report)) => {
                 transcript.report = Some(report.clone());
                 should_forward = transcript.hello.as_ref().is_some_and(|hello| hello.pass_reports);
             }
-            Some(Told::Barrier(_)) => transcript.barrier_ordered = true,
-            Some(Told::Ping(ping)) => {
+            Some(FromLane::Barrier(_)) => transcript.barrier_ordered = true,
+            Some(FromLane::Ping(ping)) => {
                 transcript.pending_ping.get_or_insert((ping.nonce, Instant::now()));
             }
             _ => {}
@@ -171,7 +171,7 @@ impl Tap {
                     return;
                 }
             };
-            if matches!(message.message, Some(Told::Welcome(_))) {
+            if matches!(message.message, Some(FromLane::Welcome(_))) {
                 tokio::spawn(self.clone().report_arrival_if_missing(to_node.clone()));
             }
             if self.record_lane_message(&message) && to_driver.send(Ok(message)).await.is_err() {
@@ -187,7 +187,7 @@ impl Tap {
             let arrived = pb::Arrived {
                 equipment_id: CONTAINER.to_owned(),
             };
-            let message = Some(Said::Arrived(arrived));
+            let message = Some(FromDevice::Arrived(arrived));
             let _ = to_node.send(pb::DeviceMessage { message }).await;
         }
     }
@@ -264,7 +264,7 @@ impl LaneService for Tap {
     }
 }
 
-macro_rules! passed_on {
+macro_rules! forwarded_services {
     ($($name:ident $service:literal)*) => {$(
         /// A service that is forwarded to the node without recording.
         #[derive(Clone)]
@@ -291,7 +291,7 @@ macro_rules! passed_on {
     )*};
 }
 
-passed_on! {
+forwarded_services! {
     Cluster "portcullis.v1.ClusterService"
     Inspections "portcullis.v1.InspectionService"
     Reflection "grpc.reflection.v1.ServerReflection"

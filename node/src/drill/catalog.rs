@@ -19,8 +19,8 @@ pub(crate) fn built_in() -> impl Iterator<Item = DrillFile> {
 pub(crate) fn find(name: &str) -> Result<DrillFile, Failure> {
     let invalid = |error: String| {
         Failure::new(Exit::Usage, format!("Invalid drill file: {error}"))
-            .field(name)
-            .next("see an example: portcullis drill show leader-lost")
+            .with_field(name)
+            .with_hint("see an example: portcullis drill show leader-lost")
     };
     if let Some(drill) = built_in().find(|drill| drill.name == name) {
         return Ok(drill);
@@ -32,8 +32,8 @@ pub(crate) fn find(name: &str) -> Result<DrillFile, Failure> {
             Exit::NotFound,
             format!("No built-in drill has this name, and it cannot be read as a file: {error}"),
         )
-        .field(name)
-        .next("list the built-in drills: portcullis drill ls")
+        .with_field(name)
+        .with_hint("list the built-in drills: portcullis drill ls")
     })?;
     if bytes.len() > MAX_FILE_BYTES {
         return Err(invalid(format!("it is longer than the limit of {PLAN_MAX} bytes")));

@@ -8,10 +8,10 @@ use portcullis_proto::v1;
 
 use super::faults::{FaultRecord, words};
 use super::log::LogReader;
-use super::ms;
 use super::probe_writes::ProbeResults;
-use super::report::{Check, FaultReport, seconds};
-use crate::personal_copies;
+use super::report::{Check, FaultReport, format_seconds};
+use super::to_millis;
+use crate::personal_data_replication;
 
 /// A drill with fewer acknowledged writes is inconclusive.
 const MIN_ACKNOWLEDGED_WRITES: usize = 20;
@@ -19,14 +19,14 @@ const MIN_ACKNOWLEDGED_WRITES: usize = 20;
 /// Reports a fault's effect and the cluster's recovery times. `speed` is the speed of the port's clock relative to real
 /// time.
 pub(super) fn fault_report(record: &FaultRecord, probes: &ProbeResults, logs: &[LogReader], speed: f64) -> FaultReport {
-    let injected_ms = ms(record.injected_at);
-    let since_injection = |time: Duration| ms(time).saturating_sub(injected_ms);
+    let injected_ms = to_millis(record.injected_at);
+    let since_injection = |time: Duration| to_millis(time).saturating_sub(injected_ms);
     let detections = logs
         .iter()
-        .flat_map(|log| &log.detections)
+        .flat_map(|log| &log.detected_failures)
         .filter(|(node, _)| Some(*node) == record.node);
     let detections = detections.map(|(_, port_ms)| (*port_ms as f64 / speed) as u64);
-    let fault_window = injected_ms..=record.recovered_at.map_or(u64::MAX, ms);
+    let fault_window = injected_ms..=record.recovered_at.map_or(u64::MAX, to_millis);
     FaultReport {
         node: record.node,
         what: words(record.kind),
@@ -38,8 +38,8 @@ pub(super) fn fault_report(record: &FaultRecord, probes: &ProbeResults, logs: &[
         new_leader_ms: record.new_leader_at.map(since_injection),
         first_answer_ms: record.node.and(probes.time_to_first_ack(injected_ms)),
         back_ms: record.recovered_at.map(since_injection),
-        proof: record.proof.clone().ok(),
-        why_not: record.proof.clone().err(),
+        proof: record.observed_effect.clone().ok(),
+        why_not: record.observed_effect.clone().err(),
     }
 }
 
@@ -48,19 +48,19 @@ pub(super) fn check_availability(drill: &DrillFile, (gap_ms, gap_start_ms): (u64
     let limit = u64::from(drill.holds.silent_at_most_ms);
     let found = format!(
         "at most {} without a response, starting at {}; the limit is {}",
-        seconds(gap_ms),
-        seconds(gap_start_ms),
-        seconds(limit)
+        format_seconds(gap_ms),
+        format_seconds(gap_start_ms),
+        format_seconds(limit)
     );
     Check::new("The cluster went on answering", gap_ms <= limit, found)
 }
 
-pub(super) fn check_recovery(drill: &DrillFile, back: &Result<Duration, String>) -> Check {
-    let found = match back {
-        Ok(time) => format!("{} after the last fault", seconds(ms(*time))),
+pub(super) fn check_recovery(drill: &DrillFile, recovery: &Result<Duration, String>) -> Check {
+    let found = match recovery {
+        Ok(time) => format!("{} after the last fault", format_seconds(to_millis(*time))),
         Err(missing) => format!("{missing}; the limit is {} s", drill.holds.back_within_s),
     };
-    Check::new("Every node is back and has no fault", back.is_ok(), found)
+    Check::new("Every node is back and has no fault", recovery.is_ok(), found)
 }
 
 /// Checks the median write latency during the given phase of the drill.
@@ -81,7 +81,7 @@ pub(super) fn check_steady_state(drill: &DrillFile, phase: &str, median_ms: Opti
 pub(super) fn check_disk_failures(records: &[FaultRecord]) -> Option<Check> {
     let failed = records
         .iter()
-        .filter(|records| records.kind == FaultAction::FailingDisk && records.proof.is_ok())
+        .filter(|records| records.kind == FaultAction::FailingDisk && records.observed_effect.is_ok())
         .count();
     let kept_running = records.iter().filter(|records| records.ignored_disk_failure).count();
     (failed > 0).then(|| {
@@ -101,7 +101,7 @@ pub(super) fn check_personal_data(lost_before: u64, after: &v1::GetPersonalDataC
     // peers.
     let missing_everywhere = responding.map(|node| node.missing + after.lost).min()?;
     let found = match missing_everywhere.saturating_sub(lost_before) {
-        0 => personal_copies::summary(after),
+        0 => personal_data_replication::summary(after),
         newly_lost => format!("no node that responds has {newly_lost} records"),
     };
     Some(Check::new(
@@ -134,11 +134,11 @@ pub(super) struct Observations {
     /// Checks that must pass if the drill completes.
     pub(super) expectations: Vec<Check>,
     /// The reason, if the drill was aborted.
-    pub(super) aborted: Option<String>,
+    pub(super) abort_reason: Option<String>,
     /// The reason, if some checks could not be evaluated.
-    pub(super) unverified: Option<String>,
+    pub(super) unverified_reason: Option<String>,
     pub(super) faults: Vec<FaultReport>,
-    pub(super) acknowledged: usize,
+    pub(super) acknowledged_writes: usize,
 }
 
 impl Observations {
@@ -149,15 +149,15 @@ impl Observations {
             .faults
             .iter()
             .find_map(|fault| Some(format!("{}: {}", fault.description(), fault.why_not.as_ref()?)));
-        let too_few_writes = (self.acknowledged < MIN_ACKNOWLEDGED_WRITES)
-            .then(|| format!("only {} writes were acknowledged", self.acknowledged));
+        let too_few_writes = (self.acknowledged_writes < MIN_ACKNOWLEDGED_WRITES)
+            .then(|| format!("only {} writes were acknowledged", self.acknowledged_writes));
         let by_severity = [
             (DrillVerdict::Failed, first_failure(&self.invariants)),
-            (DrillVerdict::Aborted, self.aborted.clone()),
+            (DrillVerdict::Aborted, self.abort_reason.clone()),
             (DrillVerdict::Failed, first_failure(&self.expectations)),
             (
                 DrillVerdict::Inconclusive,
-                self.unverified.clone().or(ineffective_fault).or(too_few_writes),
+                self.unverified_reason.clone().or(ineffective_fault).or(too_few_writes),
             ),
         ];
         let found = by_severity
@@ -174,7 +174,7 @@ mod tests {
     #[test]
     fn verdict_reflects_the_most_severe_observation() {
         let mut observations = Observations {
-            acknowledged: 100,
+            acknowledged_writes: 100,
             ..Observations::default()
         };
         assert_eq!(observations.verdict().0, DrillVerdict::Passed);
@@ -189,7 +189,7 @@ mod tests {
                 ..observations.clone()
             },
             Observations {
-                unverified: Some("unread".to_owned()),
+                unverified_reason: Some("unread".to_owned()),
                 ..observations.clone()
             },
         ] {
@@ -199,7 +199,7 @@ mod tests {
             .expectations
             .push(Check::new("All are back", false, "one is not"));
         assert_eq!(observations.verdict().0, DrillVerdict::Failed);
-        observations.aborted = Some("stopped".to_owned());
+        observations.abort_reason = Some("stopped".to_owned());
         assert_eq!(observations.verdict().0, DrillVerdict::Aborted);
         observations
             .invariants

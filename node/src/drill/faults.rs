@@ -13,9 +13,9 @@ use tokio::time::{Instant, sleep, sleep_until, timeout};
 use tonic::Code;
 
 use super::members::{Member, Members};
-use super::ms;
-use crate::output::remark;
-use crate::simulated_port::{DrillCoordinator, host_of};
+use super::to_millis;
+use crate::output::print_stderr;
+use crate::simulated_port::{DrillCoordinator, lane_host};
 
 /// A node reverts a fault this long after the last renewal.
 const LEASE_TTL: Duration = Duration::from_secs(5);
@@ -42,13 +42,13 @@ pub(super) struct FaultRecord {
     /// Whether the node kept running after its disk failed.
     pub(super) ignored_disk_failure: bool,
     /// Evidence that the fault had an effect, or the reason why there is none.
-    pub(super) proof: Result<String, String>,
+    pub(super) observed_effect: Result<String, String>,
 }
 
 pub(super) struct FaultInjector<'a> {
     pub(super) members: &'a Members,
-    pub(super) scene: &'a DrillCoordinator,
-    pub(super) drill: u64,
+    pub(super) coordinator: &'a DrillCoordinator,
+    pub(super) drill_entry: u64,
     started_at: Instant,
     /// How long to wait for nodes to recover before the next one is taken down.
     recovery_timeout: Duration,
@@ -63,15 +63,15 @@ pub(super) struct FaultInjector<'a> {
 impl<'a> FaultInjector<'a> {
     pub(super) fn new(
         members: &'a Members,
-        scene: &'a DrillCoordinator,
-        drill: u64,
+        coordinator: &'a DrillCoordinator,
+        drill_entry: u64,
         started_at: Instant,
         recovery_timeout: Duration,
     ) -> Self {
         Self {
             members,
-            scene,
-            drill,
+            coordinator,
+            drill_entry,
             started_at,
             recovery_timeout,
             outage_lock: Mutex::new(()),
@@ -88,7 +88,7 @@ impl<'a> FaultInjector<'a> {
         let injections = drill.faults.iter().map(async |fault| {
             let ended_at = self.inject_planned(fault, trigger_timeout).await;
             if fault.during.is_some() {
-                self.scene.resume();
+                self.coordinator.resume();
             }
             ended_at.unwrap_or_else(|reason| {
                 self.add_record(None, fault, reason);
@@ -117,13 +117,16 @@ impl<'a> FaultInjector<'a> {
 
     async fn inject_planned(&self, fault: &PlannedFault, trigger_timeout: Duration) -> Result<Instant, &'static str> {
         sleep_until(self.started_at + fault.after).await;
-        if let Some(moment) = fault.during
-            && timeout(trigger_timeout, self.scene.pause_at(moment)).await != Ok(true)
+        if let Some(trigger) = fault.during
+            && timeout(trigger_timeout, self.coordinator.pause_at(trigger)).await != Ok(true)
         {
             return Err("its trigger never occurred");
         }
         let lane = match fault.on {
-            FaultTarget::LaneHost => timeout(trigger_timeout, self.scene.lane()).await.ok().flatten(),
+            FaultTarget::LaneHost => timeout(trigger_timeout, self.coordinator.wait_for_first_lane())
+                .await
+                .ok()
+                .flatten(),
             _ => None,
         };
         let ids = || self.members.0.iter().map(|member| member.id);
@@ -147,7 +150,7 @@ impl<'a> FaultInjector<'a> {
             let is_target = |id: u64| match target {
                 FaultTarget::Leader => status.leader == Some(id),
                 FaultTarget::Follower => ids().find(|id| Some(*id) != status.leader) == Some(id),
-                FaultTarget::LaneHost => lane.and_then(|lane| host_of(lane.0, &status)) == Some(id),
+                FaultTarget::LaneHost => lane.and_then(|lane| lane_host(lane.0, &status)) == Some(id),
                 FaultTarget::Node(node) => node == id,
                 FaultTarget::EveryNode | FaultTarget::EachNode => true,
             };
@@ -173,7 +176,7 @@ impl<'a> FaultInjector<'a> {
             new_leader_at: None,
             recovered_at: None,
             ignored_disk_failure: false,
-            proof: Err(reason.to_owned()),
+            observed_effect: Err(reason.to_owned()),
         });
         records.len() - 1
     }
@@ -182,7 +185,7 @@ impl<'a> FaultInjector<'a> {
     async fn wait_for_leader(&self) -> Option<v1::GetStatusResponse> {
         let poll = async {
             loop {
-                match self.members.status(|status| status.leader.is_some()).await {
+                match self.members.find_status(|status| status.leader.is_some()).await {
                     Some(status) => return status,
                     None => sleep(POLL_INTERVAL).await,
                 }
@@ -206,7 +209,9 @@ impl<'a> FaultInjector<'a> {
                 };
                 status.nodes.iter().filter(is_healthy).count() >= node_count
             };
-            while self.members.status(all_healthy).await.is_none() || self.members.personal_data_gap().await.is_some() {
+            while self.members.find_status(all_healthy).await.is_none()
+                || self.members.personal_data_gap().await.is_some()
+            {
                 sleep(POLL_INTERVAL).await;
             }
         };
@@ -224,7 +229,7 @@ impl<'a> FaultInjector<'a> {
         };
         let has_restarted = |status: &v1::GetStatusResponse| boot(status).is_some() && boot(status) != boot(before);
         let poll = async {
-            while self.members.status(has_restarted).await.is_none() {
+            while self.members.find_status(has_restarted).await.is_none() {
                 sleep(POLL_INTERVAL).await;
             }
         };
@@ -235,7 +240,7 @@ impl<'a> FaultInjector<'a> {
         let node = member.id;
         let index = self.add_record(Some(node), fault, "the drill was stopped meanwhile");
         let record = || RefMut::map(self.records.borrow_mut(), |record| &mut record[index]);
-        remark(format!(
+        print_stderr(format!(
             "{:5.1} s  node-{node} {}",
             record().injected_at.as_secs_f64(),
             words(fault.does)
@@ -247,12 +252,12 @@ impl<'a> FaultInjector<'a> {
             } else {
                 peer_fault.clone()
             };
-            Some(FaultLease::acquire(peer, self.drill, kind?, fault))
+            Some(FaultLease::acquire(peer, self.drill_entry, kind?, fault))
         });
         let leases: Vec<FaultLease<'_>> = match join_all(acquisitions).await.into_iter().collect() {
             Ok(leases) => leases,
             Err(reason) => {
-                record().proof = Err(reason);
+                record().observed_effect = Err(reason);
                 self.has_unconfirmed_fault.set(true);
                 return;
             }
@@ -265,13 +270,13 @@ impl<'a> FaultInjector<'a> {
         }
         record().injected_at = self.started_at.elapsed();
         if fault.during.is_some() {
-            self.scene.resume();
+            self.coordinator.resume();
         }
         let hold_and_recover = async {
-            let proof = if fault.does.ends_process() && self.wait_for_restart(node, status).await {
+            let observed_effect = if fault.does.ends_process() && self.wait_for_restart(node, status).await {
                 Ok("the process was restarted".to_owned())
             } else {
-                let hits: u64 = join_all(leases.into_iter().map(FaultLease::hold))
+                let hits: u64 = join_all(leases.into_iter().map(FaultLease::renew_until_end))
                     .await
                     .into_iter()
                     .sum();
@@ -283,7 +288,7 @@ impl<'a> FaultInjector<'a> {
                     times => Ok(format!("it took effect {times} times")),
                 }
             };
-            record().proof = proof;
+            record().observed_effect = observed_effect;
             if !fault.does.makes_unavailable() || self.wait_for_all_nodes().await {
                 record().recovered_at = Some(self.started_at.elapsed());
             }
@@ -292,7 +297,12 @@ impl<'a> FaultInjector<'a> {
             if status.leader == Some(node) && fault.on != FaultTarget::EveryNode {
                 let has_new_leader =
                     |status: &v1::GetStatusResponse| status.leader.is_some_and(|leader| leader != node);
-                while self.members.status_without(Some(node), has_new_leader).await.is_none() {
+                while self
+                    .members
+                    .find_status_excluding(Some(node), has_new_leader)
+                    .await
+                    .is_none()
+                {
                     sleep(POLL_INTERVAL).await;
                 }
                 record().new_leader_at = Some(self.started_at.elapsed());
@@ -319,13 +329,13 @@ impl<'a> FaultLease<'a> {
     async fn acquire(member: &'a Member, drill: u64, kind: Kind, fault: &PlannedFault) -> Result<Self, String> {
         let ttl = match fault.does {
             FaultAction::Stall => fault.lasts,
-            does if does.ends_process() => LEASE_TTL,
+            action if action.ends_process() => LEASE_TTL,
             _ => fault.lasts.min(LEASE_TTL),
         };
         let mut request = v1::SetFaultRequest {
             drill,
             fault: Some(v1::Fault { kind: Some(kind) }),
-            lasts_ms: ms(ttl) as u32,
+            lasts_ms: to_millis(ttl) as u32,
             number: 0,
         };
         let first_attempt = Instant::now();
@@ -351,7 +361,7 @@ impl<'a> FaultLease<'a> {
 
     /// Renews the lease until the fault is due to end. Returns the last observed count of operations that the fault
     /// affected, because a node loses the count when it exits.
-    async fn hold(mut self) -> u64 {
+    async fn renew_until_end(mut self) -> u64 {
         let mut hits = 0;
         loop {
             sleep_until(match self.renewable {
@@ -359,7 +369,7 @@ impl<'a> FaultLease<'a> {
                 false => self.until + PROCESS_FAULT_DELAY,
             })
             .await;
-            let remaining_ms = ms(self.until.saturating_duration_since(Instant::now()).min(LEASE_TTL));
+            let remaining_ms = to_millis(self.until.saturating_duration_since(Instant::now()).min(LEASE_TTL));
             if remaining_ms > 0 {
                 self.request.lasts_ms = remaining_ms as u32;
                 let _ = self.member.call(&self.request).await;

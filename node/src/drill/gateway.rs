@@ -11,9 +11,9 @@ use tokio::time::{Instant, sleep};
 use tonic::{Code, Status};
 
 use super::members::Members;
-use super::ms;
-use super::recovery::alarms;
-use super::report::{Check, seconds};
+use super::recovery::list_alarms;
+use super::report::{Check, format_seconds};
+use super::to_millis;
 
 /// The name of the simulated scanner, and of its terminal.
 pub(super) const NAME: &str = "gateway-drill";
@@ -102,7 +102,7 @@ impl SimulatedGateway<'_> {
             if state != ScannerState::GatewaySilent {
                 self.send_heartbeat(state == ScannerState::FolderUnreadable).await?;
             }
-            let all_alarms = alarms(self.members).await;
+            let all_alarms = list_alarms(self.members).await;
             let is_raised = all_alarms
                 .iter()
                 .any(|alarm| alarm.name == name && alarm.returned_at_ms.is_none());
@@ -110,7 +110,7 @@ impl SimulatedGateway<'_> {
                 return Ok(Check::new(
                     description,
                     true,
-                    format!("after {}", seconds(ms(started.elapsed()))),
+                    format!("after {}", format_seconds(to_millis(started.elapsed()))),
                 ));
             }
             sleep(POLL_INTERVAL).await;
@@ -118,7 +118,7 @@ impl SimulatedGateway<'_> {
         Ok(Check::new(
             description,
             false,
-            format!("not within {}", seconds(ms(STEP_TIMEOUT))),
+            format!("not within {}", format_seconds(to_millis(STEP_TIMEOUT))),
         ))
     }
 

@@ -6,7 +6,7 @@ use super::report::Report;
 
 impl Report {
     /// Renders the report with one test case per check.
-    pub(super) fn junit(&self) -> String {
+    pub(super) fn to_junit_xml(&self) -> String {
         let failures = self.checks.iter().filter(|check| !check.held).count();
         let skipped = usize::from(!matches!(self.verdict.as_str(), "passed" | "failed"));
         let mut xml = format!(

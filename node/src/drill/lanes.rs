@@ -15,26 +15,26 @@ use crate::simulated_port::DrillCoordinator;
 
 pub(super) struct LaneSimulation {
     config: SimulatedLanes,
-    scene: Arc<DrillCoordinator>,
+    coordinator: Arc<DrillCoordinator>,
     stop: CancellationToken,
     thread: JoinHandle<anyhow::Result<Vec<Outcome>>>,
 }
 
 impl LaneSimulation {
-    pub(super) fn start(config: &SimulatedLanes, scene: &Arc<DrillCoordinator>, members: &Members) -> Self {
+    pub(super) fn start(config: &SimulatedLanes, coordinator: &Arc<DrillCoordinator>, members: &Members) -> Self {
         let stop = CancellationToken::new();
         let addresses: Vec<String> = members.0.iter().map(|member| member.address.clone()).collect();
         let thread = std::thread::spawn({
-            let (config, scene, stop) = (config.clone(), Arc::clone(scene), stop.clone());
+            let (config, coordinator, stop) = (config.clone(), Arc::clone(coordinator), stop.clone());
             move || {
-                let _finished_guard = scene.over.clone().drop_guard();
+                let _finished_guard = coordinator.over.clone().drop_guard();
                 let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
-                runtime.block_on(run_drill_containers(&addresses, &config, scene, stop))
+                runtime.block_on(run_drill_containers(&addresses, &config, coordinator, stop))
             }
         });
         Self {
             config: config.clone(),
-            scene: Arc::clone(scene),
+            coordinator: Arc::clone(coordinator),
             stop,
             thread,
         }
@@ -43,22 +43,26 @@ impl LaneSimulation {
     /// Stops the simulation and returns its checks, or the reason why the containers could not be screened.
     pub(super) async fn finish(self) -> Result<Vec<Check>, String> {
         self.stop.cancel();
-        self.scene.resume();
-        self.scene.over.cancelled().await;
+        self.coordinator.resume();
+        self.coordinator.over.cancelled().await;
         match self.thread.join() {
-            Ok(Ok(_)) if self.config.wrong.is_some() && self.scene.faulty_passes() == 0 => {
+            Ok(Ok(_)) if self.config.wrong.is_some() && self.coordinator.faulty_passes() == 0 => {
                 Err("the faulty detector took part in no scan".to_owned())
             }
-            Ok(Ok(outcomes)) => Ok(checks(&self.config, &outcomes, self.scene.faulty_passes())),
+            Ok(Ok(outcomes)) => Ok(check_outcomes(
+                &self.config,
+                &outcomes,
+                self.coordinator.faulty_passes(),
+            )),
             Ok(Err(error)) => Err(format!("the simulated containers could not be screened: {error:#}")),
             Err(_) => Err("the simulated port stopped unexpectedly".to_owned()),
         }
     }
 }
 
-fn checks(config: &SimulatedLanes, outcomes: &[Outcome], faulty_scans: u32) -> Vec<Check> {
+fn check_outcomes(config: &SimulatedLanes, outcomes: &[Outcome], faulty_scans: u32) -> Vec<Check> {
     let total = outcomes.len();
-    let with_tier = |tier| outcomes.iter().filter(move |outcome| outcome.proposed == tier);
+    let with_tier = |tier| outcomes.iter().filter(move |outcome| outcome.recommendation == tier);
     let undecided: Vec<_> = with_tier(v1::Tier::Unspecified)
         .map(|outcome| outcome.container.as_str())
         .collect();
@@ -75,8 +79,12 @@ fn checks(config: &SimulatedLanes, outcomes: &[Outcome], faulty_scans: u32) -> V
         },
     )];
     if let Some((detector, DetectorFault::Silent | DetectorFault::Forging | DetectorFault::Replaying)) = config.wrong {
-        let what = format!("No container was let go without {detector}");
-        checks.push(Check::new(what, released == 0, format!("{released} of {total} were")));
+        let description = format!("No container was let go without {detector}");
+        checks.push(Check::new(
+            description,
+            released == 0,
+            format!("{released} of {total} were"),
+        ));
     }
     if config.officer {
         let applied_once = outcomes

@@ -65,7 +65,7 @@ pub(super) struct LogReader {
     conclusions: usize,
     began_at: Option<Timestamp>,
     /// Node failures that the cluster detected, as (node ID, port-clock milliseconds since the drill started).
-    pub(super) detections: Vec<(u64, u64)>,
+    pub(super) detected_failures: Vec<(u64, u64)>,
     /// Raised alarms, and whether each was acknowledged. Tracked here because `ListAlarms` omits an acknowledged alarm
     /// once it clears.
     raised_alarms: BTreeMap<AlarmKey, bool>,
@@ -82,15 +82,15 @@ impl LogReader {
     }
 
     /// Returns the number of the next entry to read.
-    fn end(&self) -> u64 {
+    fn next_entry(&self) -> u64 {
         self.first_entry + self.entries.len() as u64
     }
 
     /// Reads the remaining entries below `size` from `member`.
     pub(super) async fn read(&mut self, member: &Member, size: u64) -> Result<(), Status> {
         let size = size.min(self.first_entry + ENTRIES_MAX);
-        while self.end() < size {
-            let batch = self.end()..size.min(self.end() + BATCH_SIZE);
+        while self.next_entry() < size {
+            let batch = self.next_entry()..size.min(self.next_entry() + BATCH_SIZE);
             let requests = join_all(batch.map(async |entry| member.call(&v1::GetEntryRequest { entry }).await));
             for response in tokio::join!(requests, sleep(BATCH_INTERVAL)).0 {
                 let response = response?;
@@ -104,10 +104,10 @@ impl LogReader {
     }
 
     fn ingest(&mut self, bytes: &[u8]) -> Result<(), Status> {
-        let entry = self.end();
+        let entry = self.next_entry();
         let leaf: Leaf =
             from_bytes(bytes).map_err(|error| Status::data_loss(format!("this version cannot read it: {error}")))?;
-        self.audit.follow(entry, &leaf);
+        self.audit.check_entry(entry, &leaf);
         let elapsed_ms = leaf.at.millis_since(*self.began_at.get_or_insert(leaf.at));
         let mut probe_mark = None;
         match &leaf.event {
@@ -173,7 +173,7 @@ impl LogReader {
                     },
                 },
             };
-            self.audit.follow(self.end(), &leaf);
+            self.audit.check_entry(self.next_entry(), &leaf);
         }
         self.redacted = true;
         self.entries.push((hash, None));
@@ -190,7 +190,7 @@ impl LogReader {
 
     fn record_alarm(&mut self, alarm: AlarmKey, elapsed_ms: u64) {
         if let AlarmKey::Node(node) | AlarmKey::Clock(node) | AlarmKey::Disk(node) = &alarm {
-            self.detections.push((node.0, elapsed_ms));
+            self.detected_failures.push((node.0, elapsed_ms));
         }
         self.raised_alarms.entry(alarm).or_default();
     }
@@ -219,8 +219,8 @@ pub(super) async fn read_from_all_nodes(members: &Members, first: u64, last: u64
         let mut log = LogReader::from_entry(first);
         let (mut stuck_at, mut tries) = (first, 0);
         while let Err(status) = log.read(member, last + 1).await {
-            tries = if stuck_at == log.end() { tries + 1 } else { 1 };
-            stuck_at = log.end();
+            tries = if stuck_at == log.next_entry() { tries + 1 } else { 1 };
+            stuck_at = log.next_entry();
             if tries == MAX_ATTEMPTS {
                 log.truncated = status.code() == Code::OutOfRange;
                 let reason = format!(
@@ -232,7 +232,7 @@ pub(super) async fn read_from_all_nodes(members: &Members, first: u64, last: u64
             }
             sleep(RETRY_DELAY).await;
         }
-        let too_long = (log.end() <= last).then(|| format!("only the first {ENTRIES_MAX} entries were checked"));
+        let too_long = (log.next_entry() <= last).then(|| format!("only the first {ENTRIES_MAX} entries were checked"));
         (log, too_long)
     });
     let (logs, errors): (Vec<_>, Vec<_>) = join_all(reads).await.into_iter().unzip();
@@ -246,11 +246,11 @@ pub(super) fn check_invariants(
     probes: &ProbeResults,
     barrier_orders: Option<&[EquipmentId]>,
 ) -> Vec<Check> {
-    let Some(longest) = logs.iter().max_by_key(|log| log.end()) else {
+    let Some(longest) = logs.iter().max_by_key(|log| log.next_entry()) else {
         return Vec::new();
     };
     // An entry that no node has is lost. A node that lacks an entry that others have is merely lagging.
-    let is_on_no_node = |entry| entry >= longest.end() && logs.iter().all(|log| log.truncated);
+    let is_on_no_node = |entry| entry >= longest.next_entry() && logs.iter().all(|log| log.truncated);
     let writes = probes.acknowledged.iter();
     let lost = writes
         .filter(|write| {
@@ -285,7 +285,7 @@ pub(super) fn check_invariants(
         !(redacted && matches!(invariant, AuditInvariant::SelectionStands | AuditInvariant::ReleaseGate))
     });
     checks.extend(audited.map(|(invariant, description)| {
-        let mut breaches = logs.iter().flat_map(|log| log.audit.breaches());
+        let mut breaches = logs.iter().flat_map(|log| log.audit.violations());
         let breach = breaches
             .find(|breach| breach.promise == invariant)
             .map(|breach| breach.what.clone());
@@ -318,7 +318,7 @@ mod tests {
         let mut log = LogReader::from_entry(10);
         for &mark in marks {
             let leaf = Leaf {
-                number: CommandNo(log.end()),
+                number: CommandNo(log.next_entry()),
                 at: Timestamp(0),
                 actor: Actor::Cluster,
                 event: Event::DrillMarked { mark },
@@ -379,7 +379,7 @@ mod tests {
                 },
             };
             log.ingest(&departed.bytes()).unwrap();
-            let mut breaches = log.audit.breaches().iter();
+            let mut breaches = log.audit.violations().iter();
             breaches.all(|breach| breach.promise != AuditInvariant::LeavesFree)
         };
         assert!(may_depart_after(true) && !may_depart_after(false));

@@ -4,20 +4,20 @@ use std::time::Duration;
 
 use futures::stream::FuturesUnordered;
 use futures::{StreamExt as _, future::join_all};
-use portcullis_client::nodes::{Nodes, write_retry_delay};
+use portcullis_client::nodes::{FailoverClient, write_retry_delay};
 use portcullis_proto::{Call, v1};
 use tonic::{Code, Status};
 
 use crate::client::Cluster;
 use crate::failure::{Exit, Failure};
-use crate::personal_copies;
+use crate::personal_data_replication;
 
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(2);
 
 pub(crate) struct Member {
     pub(crate) id: u64,
     pub(crate) address: String,
-    client: Nodes,
+    client: FailoverClient,
 }
 
 impl Member {
@@ -44,8 +44,9 @@ impl Members {
                 true => &node.address,
                 false => &node.found_at,
             };
-            let client = Nodes::new([address.as_str()], REQUEST_TIMEOUT).map_err(|error| {
-                Failure::new(Exit::Error, format!("cannot connect to node-{}: {error}", node.id)).field(address.clone())
+            let client = FailoverClient::new([address.as_str()], REQUEST_TIMEOUT).map_err(|error| {
+                Failure::new(Exit::Error, format!("cannot connect to node-{}: {error}", node.id))
+                    .with_field(address.clone())
             })?;
             Ok(Member {
                 id: node.id,
@@ -71,15 +72,15 @@ impl Members {
     }
 
     /// Queries all nodes and returns the first status that reports a quorum and satisfies `predicate`.
-    pub(crate) async fn status(
+    pub(crate) async fn find_status(
         &self,
         predicate: impl Fn(&v1::GetStatusResponse) -> bool,
     ) -> Option<v1::GetStatusResponse> {
-        self.status_without(None, predicate).await
+        self.find_status_excluding(None, predicate).await
     }
 
     /// Like `find_status`, but skips the node `excluded`, which may be unresponsive or stale.
-    pub(crate) async fn status_without(
+    pub(crate) async fn find_status_excluding(
         &self,
         excluded: Option<u64>,
         predicate: impl Fn(&v1::GetStatusResponse) -> bool,
@@ -99,7 +100,7 @@ impl Members {
 
     /// Returns the replication status of personal data from the first node that responds, or `None` if the nodes are
     /// older than 0.4.0.
-    pub(crate) async fn personal_copies(&self) -> Result<Option<v1::GetPersonalDataCopiesResponse>, Status> {
+    pub(crate) async fn personal_data_replication(&self) -> Result<Option<v1::GetPersonalDataCopiesResponse>, Status> {
         let mut last_error = Status::unavailable("the cluster has no nodes");
         for member in &self.0 {
             match member.call(&v1::GetPersonalDataCopiesRequest {}).await {
@@ -116,10 +117,12 @@ impl Members {
 
     /// Returns a message about the first member that is not known to have every personal record.
     pub(crate) async fn personal_data_gap(&self) -> Option<String> {
-        match self.personal_copies().await {
+        match self.personal_data_replication().await {
             Ok(copies) => {
                 let is_member = |(node, _): &(u64, String)| self.0.iter().any(|member| member.id == *node);
-                personal_copies::gaps(&copies?).find(is_member).map(|(_, gap)| gap)
+                personal_data_replication::gaps(&copies?)
+                    .find(is_member)
+                    .map(|(_, gap)| gap)
             }
             Err(status) => Some(format!(
                 "no node has counted the personal records: {}",

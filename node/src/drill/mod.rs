@@ -26,6 +26,7 @@ mod faults;
 mod gateway;
 mod guards;
 mod junit;
+mod lane_stalls;
 mod lanes;
 mod log;
 mod members;
@@ -37,7 +38,6 @@ mod recovery;
 mod report;
 mod run;
 pub(crate) mod site_loss;
-mod standstill;
 mod stop;
 
 use std::time::Duration;
@@ -45,11 +45,11 @@ use std::time::Duration;
 pub(crate) use catalog::{built_in, find};
 pub(crate) use faults::words;
 pub(crate) use members::Members;
-pub(crate) use plan::{blockers, interrupts_port, refusal};
+pub(crate) use plan::{blockers, cannot_start_error, interrupts_port};
 pub(crate) use report::{Report, Summary};
-pub(crate) use run::Run;
-pub(crate) use stop::{Stopped, stop};
+pub(crate) use run::DrillRun;
+pub(crate) use stop::{StopOutcome, stop};
 
-fn ms(time: Duration) -> u64 {
+fn to_millis(time: Duration) -> u64 {
     u64::try_from(time.as_millis()).unwrap_or(u64::MAX)
 }

@@ -9,7 +9,7 @@ const WIDTH: f64 = 900.0;
 const HEIGHT: f64 = 100.0;
 
 impl Report {
-    pub(super) fn html(&self) -> String {
+    pub(super) fn to_html(&self) -> String {
         let page = html! {
             (DOCTYPE)
             html lang="en" {
@@ -23,7 +23,7 @@ impl Report {
                     h1 { (self.drill) ": " span class=(self.verdict) { (self.verdict) } }
                     p { (self.about) }
                     table {
-                        @for (what, fact) in self.facts().iter().skip(1).filter(|(_, fact)| !fact.is_empty()) {
+                        @for (what, fact) in self.overview_rows().iter().skip(1).filter(|(_, fact)| !fact.is_empty()) {
                             tr { th scope="row" { (what) } td { (fact) } }
                         }
                     }
@@ -74,8 +74,8 @@ impl Report {
                     rect.fault x=(x(fault.after_ms)) width=(fault.back_ms.map_or(WIDTH, x)) height=(HEIGHT) {}
                 }
                 @for (second, count) in counts.iter().enumerate() {
-                    @let (left, high) = (second as f64 * step, 0.9 * HEIGHT * f64::from(*count) / f64::from(max_count));
-                    rect x=(left + 0.15 * step) y=(HEIGHT - high) width=(0.7 * step) height=(high) {}
+                    @let (left, bar_height) = (second as f64 * step, 0.9 * HEIGHT * f64::from(*count) / f64::from(max_count));
+                    rect x=(left + 0.15 * step) y=(HEIGHT - bar_height) width=(0.7 * step) height=(bar_height) {}
                     @if second % (5 * counts.len().div_ceil(50)) == 0 {
                         text x=(left) y=(HEIGHT + 16.0) { (second) " s" }
                     }

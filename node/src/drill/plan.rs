@@ -7,7 +7,7 @@ use portcullis_wire::context::Context;
 use tonic::Code;
 
 use super::members::Members;
-use crate::exercise::{TERMINAL, serves_exercise};
+use crate::exercise::{TERMINAL, is_used_by_exercise};
 use crate::failure::{Exit, Failure};
 
 /// With this much added latency on the leader or a quorum, the cluster commits almost nothing.
@@ -15,10 +15,10 @@ const DISRUPTIVE_DELAY_MS: u32 = 1_000;
 /// A drill that tolerates a longer outage counts as interrupting the port.
 const MAX_TOLERABLE_OUTAGE_S: u32 = 30;
 
-pub(crate) fn refusal(drill: &DrillFile, reasons: &[String]) -> Failure {
+pub(crate) fn cannot_start_error(drill: &DrillFile, reasons: &[String]) -> Failure {
     let message = format!("The drill {} cannot start now: {}", drill.name, reasons.join("; "));
     Failure::new(Exit::DrillRefused, message)
-        .next("resolve this and run it again; `portcullis drill plan` checks without starting it")
+        .with_hint("resolve this and run it again; `portcullis drill plan` checks without starting it")
 }
 
 /// Returns whether the drill may halt the port for longer than a leader election.
@@ -92,7 +92,7 @@ pub(crate) async fn blockers(
     if let Some(member) = members.0.first().filter(|_| drill.lanes.is_some())
         && let Ok(list) = member.call(&v1::ListLanesRequest::default()).await
     {
-        if list.lanes.iter().any(serves_exercise) {
+        if list.lanes.iter().any(is_used_by_exercise) {
             add("the simulated lanes are in use by an exercise".to_owned());
         }
         if drill.lanes.as_ref().is_some_and(|lanes| lanes.wrong.is_some()) && has_only_file_sensors(&list.lanes) {

@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use portcullis_client::nodes::write_retry_delay;
 use portcullis_client::{call, channel};
-use portcullis_config::Load;
+use portcullis_config::WriteLoad;
 use portcullis_domain::id::RequestId;
 use portcullis_proto::v1;
 use portcullis_server::telemetry::calls;
@@ -19,7 +19,7 @@ use tonic::transport::Channel;
 use tonic::{Code, Status};
 
 use super::members::Members;
-use super::ms;
+use super::to_millis;
 
 /// The initial timeout of a request to one node, before the next node is tried. Each round adds the same amount.
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(1);
@@ -53,7 +53,7 @@ pub(super) struct ProbeResults {
     /// Writes that failed with a non-retryable error.
     pub(super) refused: u64,
     /// The reason for the last refusal.
-    pub(super) refusal: Option<String>,
+    pub(super) last_refusal: Option<String>,
     /// Write attempts, counted by gRPC status code.
     pub(super) codes: BTreeMap<String, u64>,
     /// Linearizable reads that succeeded.
@@ -98,51 +98,57 @@ impl ProbeResults {
 }
 
 /// A writer and a reader for each node.
-pub(super) struct Writers {
+pub(super) struct ProbeWriters {
     shared: Arc<Shared>,
     tasks: JoinSet<()>,
 }
 
 struct Shared {
     nodes: Vec<(u64, Channel)>,
-    drill: u64,
+    drill_entry: u64,
     context: Context,
     started_at: Instant,
-    probes: Mutex<ProbeResults>,
+    results: Mutex<ProbeResults>,
     stop: CancellationToken,
 }
 
-impl Writers {
-    pub(super) fn start(members: &Members, load: &Load, drill: u64, context: &Context, started_at: Instant) -> Self {
+impl ProbeWriters {
+    pub(super) fn start(
+        members: &Members,
+        load: &WriteLoad,
+        drill_entry: u64,
+        context: &Context,
+        started_at: Instant,
+    ) -> Self {
         let shared = Arc::new(Shared {
             nodes: members
                 .0
                 .iter()
                 .map(|member| (member.id, channel(&member.address)))
                 .collect(),
-            drill,
+            drill_entry,
             context: context.clone(),
             started_at,
-            probes: Mutex::default(),
+            results: Mutex::default(),
             stop: CancellationToken::new(),
         });
         let pause = Duration::from_secs(members.0.len() as u64) / load.writes_per_s;
         let mut tasks = JoinSet::new();
         for node_index in 0..members.0.len() {
-            tasks.spawn(Arc::clone(&shared).write(node_index, pause));
-            tasks.spawn(Arc::clone(&shared).read(node_index));
+            tasks.spawn(Arc::clone(&shared).write_loop(node_index, pause));
+            tasks.spawn(Arc::clone(&shared).read_loop(node_index));
         }
         Self { shared, tasks }
     }
 
     /// The results so far.
-    pub(super) fn probes(&self) -> MutexGuard<'_, ProbeResults> {
-        self.shared.probes()
+    pub(super) fn results(&self) -> MutexGuard<'_, ProbeResults> {
+        self.shared.results()
     }
 
     pub(super) fn time_since_last_ack(&self) -> Duration {
         let last = self
-            .probes()
+            .results()
             .acknowledged
             .last()
             .map_or(0, |write| write.acknowledged_at);
@@ -155,23 +161,23 @@ impl Writers {
     pub(super) async fn stop(mut self) -> ProbeResults {
         self.shared.stop.cancel();
         let _ = timeout(DRAIN_TIMEOUT, async { while self.tasks.join_next().await.is_some() {} }).await;
-        std::mem::take(&mut self.probes())
+        std::mem::take(&mut self.results())
     }
 }
 
 impl Shared {
-    fn probes(&self) -> MutexGuard<'_, ProbeResults> {
-        self.probes.lock().unwrap_or_else(PoisonError::into_inner)
+    fn results(&self) -> MutexGuard<'_, ProbeResults> {
+        self.results.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    async fn write(self: Arc<Self>, node_index: usize, pause: Duration) {
+    async fn write_loop(self: Arc<Self>, node_index: usize, pause: Duration) {
         while !self.stop.is_cancelled() {
             let mark = {
-                let mut probes = self.probes();
+                let mut probes = self.results();
                 probes.sent += 1;
                 probes.sent
             };
-            let Ok(request) = RequestId::new(format!("drill-{}-{mark}", self.drill)) else {
+            let Ok(request) = RequestId::new(format!("drill-{}-{mark}", self.drill_entry)) else {
                 return;
             };
             let context = Some(encode_context(&Context {
@@ -179,11 +185,11 @@ impl Shared {
                 ..self.context.clone()
             }));
             let request = v1::MarkDrillRequest { context, mark };
-            let sent_at = ms(self.started_at.elapsed());
+            let sent_at = to_millis(self.started_at.elapsed());
             match self.send_with_retries(node_index, &request).await {
                 Ok(entry) => {
-                    let mut probes = self.probes();
-                    let acknowledged_at = ms(self.started_at.elapsed());
+                    let mut probes = self.results();
+                    let acknowledged_at = to_millis(self.started_at.elapsed());
                     probes.acknowledged.push(AcknowledgedWrite {
                         mark,
                         entry,
@@ -192,9 +198,9 @@ impl Shared {
                     });
                 }
                 Err(status) => {
-                    let mut probes = self.probes();
+                    let mut probes = self.results();
                     probes.refused += 1;
-                    probes.refusal = Some(status.message().to_owned());
+                    probes.last_refusal = Some(status.message().to_owned());
                     return;
                 }
             }
@@ -215,7 +221,7 @@ impl Shared {
                 let response = call(node, request, REQUEST_TIMEOUT * round).await;
                 let code = response.as_ref().map_or_else(Status::code, |_| Code::Ok);
                 *self
-                    .probes()
+                    .results()
                     .codes
                     .entry(calls::status_code_name(code).to_owned())
                     .or_default() += 1;
@@ -230,22 +236,22 @@ impl Shared {
     }
 
     /// A node may refuse a linearizable read, but its response must include every acknowledged write.
-    async fn read(self: Arc<Self>, node_index: usize) {
+    async fn read_loop(self: Arc<Self>, node_index: usize) {
         let (id, node) = &self.nodes[node_index];
         for consistency in [v1::Consistency::Quorum, v1::Consistency::Lease].into_iter().cycle() {
             if timeout(READ_INTERVAL, self.stop.cancelled()).await.is_ok() {
                 return;
             }
             let last_acknowledged = self
-                .probes()
+                .results()
                 .acknowledged
                 .last()
-                .map_or(self.drill, |write| write.entry);
+                .map_or(self.drill_entry, |write| write.entry);
             let request = v1::GetHeadRequest {
                 consistency: consistency.into(),
             };
             if let Ok(head) = call(node, &request, REQUEST_TIMEOUT).await {
-                let mut probes = self.probes();
+                let mut probes = self.results();
                 probes.reads += 1;
                 if head.size <= last_acknowledged {
                     probes

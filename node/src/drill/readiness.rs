@@ -8,8 +8,8 @@ use portcullis_proto::v1;
 use tokio::time::{Instant, sleep};
 
 use super::members::Members;
-use super::ms;
 use super::report::Check;
+use super::to_millis;
 
 const POLL_INTERVAL: Duration = Duration::from_millis(500);
 /// The node and the leader detect a failure at about the same time. The margin allows for a poll delayed by an
@@ -22,7 +22,7 @@ pub(super) struct ReadinessMonitor {
     /// When each down node was first seen to report itself as ready.
     ready_since: BTreeMap<u64, Instant>,
     /// The longest false-ready period and its node ID. `None` until a down node has responded.
-    longest: Option<(Duration, u64)>,
+    longest_false_ready: Option<(Duration, u64)>,
 }
 
 impl ReadinessMonitor {
@@ -60,17 +60,17 @@ impl ReadinessMonitor {
             if node.not_ready.is_empty() {
                 self.ready_since.insert(node.id, since);
             }
-            self.longest = self.longest.max(Some((now - since, node.id)));
+            self.longest_false_ready = self.longest_false_ready.max(Some((now - since, node.id)));
         }
     }
 
     /// Returns `None` if no node responded while it was declared down.
     pub(super) fn check(&self) -> Option<Check> {
-        let (longest, node) = self.longest?;
+        let (longest, node) = self.longest_false_ready?;
         let found = format!(
             "node-{node} did for {} ms after it was declared down; {} ms are allowed",
-            ms(longest),
-            ms(GRACE_PERIOD)
+            to_millis(longest),
+            to_millis(GRACE_PERIOD)
         );
         Some(Check::new(
             "No node that could not serve said that it was ready",

@@ -19,13 +19,13 @@ const POLL_INTERVAL: Duration = Duration::from_millis(200);
 pub(super) async fn wait_for_recovery(
     members: &Members,
     entry: u64,
-    before: &AlarmCounts,
+    baseline: &AlarmCounts,
     since: Instant,
     time_limit: Duration,
 ) -> Result<Duration, String> {
     loop {
         let problem = match unmet_condition(members, entry).await {
-            None => active_fault_alarm(members, before).await,
+            None => active_fault_alarm(members, baseline).await,
             problem => problem,
         };
         match problem {
@@ -38,8 +38,8 @@ pub(super) async fn wait_for_recovery(
 }
 
 /// Describes a fault alarm that was raised since `baseline` and is still active, if there is one.
-async fn active_fault_alarm(members: &Members, before: &AlarmCounts) -> Option<String> {
-    let new = new_alarms(members, before).await.into_iter();
+async fn active_fault_alarm(members: &Members, baseline: &AlarmCounts) -> Option<String> {
+    let new = new_alarms(members, baseline).await.into_iter();
     let mut active = new.filter(|alarm| {
         let kind = alarm.name.split(':').next().unwrap_or_default();
         alarm.returned_at_ms.is_none() && FAULT_ALARMS.contains(&kind)
@@ -53,7 +53,7 @@ async fn active_fault_alarm(members: &Members, before: &AlarmCounts) -> Option<S
 pub(super) type AlarmCounts = BTreeMap<String, u32>;
 
 /// Lists the current alarms, including acknowledged and shelved ones.
-pub(super) async fn alarms(members: &Members) -> Vec<v1::Alarm> {
+pub(super) async fn list_alarms(members: &Members) -> Vec<v1::Alarm> {
     let request = v1::ListAlarmsRequest {
         consistency: v1::Consistency::Local.into(),
         with_shelved: true,
@@ -75,9 +75,9 @@ fn is_about_cargo(name: &str) -> bool {
 }
 
 /// Returns the alarms raised or re-raised since `baseline`, except cargo alarms.
-pub(super) async fn new_alarms(members: &Members, before: &AlarmCounts) -> Vec<v1::Alarm> {
-    let current = alarms(members).await.into_iter();
-    let raised = |alarm: &v1::Alarm| before.get(&alarm.name).is_none_or(|times| alarm.times > *times);
+pub(super) async fn new_alarms(members: &Members, baseline: &AlarmCounts) -> Vec<v1::Alarm> {
+    let current = list_alarms(members).await.into_iter();
+    let raised = |alarm: &v1::Alarm| baseline.get(&alarm.name).is_none_or(|times| alarm.times > *times);
     current
         .filter(raised)
         .filter(|alarm| !is_about_cargo(&alarm.name))
@@ -85,7 +85,7 @@ pub(super) async fn new_alarms(members: &Members, before: &AlarmCounts) -> Vec<v
 }
 
 async fn unmet_condition(members: &Members, entry: u64) -> Option<String> {
-    let Some(status) = members.status(|status| status.leader.is_some()).await else {
+    let Some(status) = members.find_status(|status| status.leader.is_some()).await else {
         return Some("no node knows a leader".to_owned());
     };
     if let Some(node) = status.nodes.iter().find(|node| !node.up && !node.leaving) {

@@ -114,8 +114,8 @@ impl Summary {
             truncate_to_minute(&self.began_at),
             self.drill.clone(),
             self.verdict.clone(),
-            seconds(self.silent_ms),
-            or_dash(self.new_leader_ms.map(seconds)),
+            format_seconds(self.silent_ms),
+            or_dash(self.new_leader_ms.map(format_seconds)),
             self.reason.clone(),
         ]
     }
@@ -125,9 +125,9 @@ impl Summary {
             Column::key("BEGAN (UTC)"),
             Column::key("DRILL"),
             Column::key("VERDICT"),
-            Column::main("SILENT").number(),
-            Column::main("NEW LEADER").number(),
-            Column::main("WHY").prose(),
+            Column::main("SILENT").numeric(),
+            Column::main("NEW LEADER").numeric(),
+            Column::main("WHY").wrapping(),
         ];
         layout.table(&COLUMNS, runs.iter().map(|run| run.cells().into()).collect())
     }
@@ -147,17 +147,17 @@ pub(super) struct Check {
 }
 
 impl Check {
-    pub(super) fn new(what: impl Into<String>, held: bool, found: impl Into<String>) -> Self {
+    pub(super) fn new(description: impl Into<String>, held: bool, found: impl Into<String>) -> Self {
         Self {
-            what: what.into(),
+            what: description.into(),
             held,
             found: found.into(),
         }
     }
 
     /// Creates a check that fails with `violation` if there is one, and otherwise passes with `coverage` as its result.
-    pub(super) fn from_violation(what: &str, violation: Option<String>, coverage: String) -> Self {
-        Self::new(what, violation.is_none(), violation.unwrap_or(coverage))
+    pub(super) fn from_violation(description: &str, violation: Option<String>, coverage: String) -> Self {
+        Self::new(description, violation.is_none(), violation.unwrap_or(coverage))
     }
 
     /// Formats a failed check as the reason for a verdict.
@@ -170,7 +170,7 @@ impl Check {
     }
 }
 
-pub(super) fn seconds(ms: u64) -> String {
+pub(super) fn format_seconds(ms: u64) -> String {
     format!("{:.1} s", ms as f64 / 1000.0)
 }
 
@@ -184,10 +184,10 @@ impl FaultReport {
     }
 
     pub(super) fn cells(&self) -> [String; 6] {
-        let time = |ms: Option<u64>| or_dash(ms.map(seconds));
+        let time = |ms: Option<u64>| or_dash(ms.map(format_seconds));
         let effect = self.proof.as_deref().or(self.why_not.as_deref()).unwrap_or_default();
         [
-            seconds(self.after_ms),
+            format_seconds(self.after_ms),
             time(self.new_leader_ms),
             time(self.first_answer_ms),
             time(self.noticed_ms),
@@ -220,22 +220,22 @@ impl Report {
 
     pub(crate) fn text(&self, layout: Layout) -> String {
         const FAULTS: [Column<'_>; 6] = [
-            Column::key("AT").number(),
-            Column::main("NEW LEADER").number(),
-            Column::main("ANSWER").number(),
-            Column::main("NOTICED").number(),
-            Column::main("BACK").number(),
-            Column::main("WHAT").prose(),
+            Column::key("AT").numeric(),
+            Column::main("NEW LEADER").numeric(),
+            Column::main("ANSWER").numeric(),
+            Column::main("NOTICED").numeric(),
+            Column::main("BACK").numeric(),
+            Column::main("WHAT").wrapping(),
         ];
         const CHECKS: [Column<'_>; 3] = [
             Column::key("HELD"),
-            Column::main("WHAT").prose(),
-            Column::main("FOUND").prose(),
+            Column::main("WHAT").wrapping(),
+            Column::main("FOUND").wrapping(),
         ];
         let faults = self.faults.iter().map(|fault| fault.cells().into()).collect();
         let check = |check: &Check| vec![check.status_label().to_owned(), check.what.clone(), check.found.clone()];
         let checks = self.checks.iter().map(check).collect();
-        let facts = layout.facts(&self.facts());
+        let facts = layout.key_values(&self.overview_rows());
         let (faults, checks) = (layout.table(&FAULTS, faults), layout.table(&CHECKS, checks));
         match self.faults.is_empty() {
             true => format!("{facts}\n\n{checks}"),
@@ -243,7 +243,7 @@ impl Report {
         }
     }
 
-    pub(super) fn facts(&self) -> [(&'static str, String); 8] {
+    pub(super) fn overview_rows(&self) -> [(&'static str, String); 8] {
         let WriteStats {
             asked,
             acknowledged,
@@ -256,7 +256,7 @@ impl Report {
         let previous_gap = self
             .earlier
             .first()
-            .map(|run| format!("; {} the last time", seconds(run.silent_ms)));
+            .map(|run| format!("; {} the last time", format_seconds(run.silent_ms)));
         [
             ("drill", self.drill.clone()),
             ("verdict", format!("{}: {}", self.verdict.to_uppercase(), self.reason)),
@@ -272,7 +272,7 @@ impl Report {
             ("tries", codes.join(", ")),
             (
                 "longest silence",
-                seconds(self.silent_ms) + &previous_gap.unwrap_or_default(),
+                format_seconds(self.silent_ms) + &previous_gap.unwrap_or_default(),
             ),
             ("alarms", self.alarms.join(", ")),
         ]
@@ -287,9 +287,9 @@ impl Report {
         let time = self.began_at.replace([':', '-'], "").replace('T', "-");
         let name = format!("{}-{}", self.drill, time.split('.').next().unwrap_or(&time));
         std::fs::write(folder.join(format!("{name}.json")), serde_json::to_vec_pretty(self)?)?;
-        std::fs::write(folder.join(format!("{name}.xml")), self.junit())?;
+        std::fs::write(folder.join(format!("{name}.xml")), self.to_junit_xml())?;
         let page = folder.join(format!("{name}.html"));
-        std::fs::write(&page, self.html())?;
+        std::fs::write(&page, self.to_html())?;
         Ok(page)
     }
 
@@ -297,7 +297,7 @@ impl Report {
     ///
     /// # Errors
     /// Fails if the directory or a JSON file in it cannot be read.
-    pub(crate) fn read_all(folder: &Path) -> std::io::Result<Vec<Summary>> {
+    pub(crate) fn read_summaries(folder: &Path) -> std::io::Result<Vec<Summary>> {
         let mut reports = Vec::new();
         for file in std::fs::read_dir(folder)? {
             let path = file?.path();
@@ -361,7 +361,7 @@ mod tests {
             "{xml}"
         );
         std::fs::write(folder.path().join("other.json"), "{}").unwrap();
-        let summaries = Report::read_all(folder.path()).unwrap();
+        let summaries = Report::read_summaries(folder.path()).unwrap();
         assert_eq!(summaries.len(), 1);
         assert_eq!(summaries[0].silent_ms, 1_234);
         let mut next = report("passed");
@@ -386,7 +386,7 @@ mod tests {
         ] {
             assert!(text.contains(part), "{part}: {text}");
         }
-        let aborted = report("aborted").junit();
+        let aborted = report("aborted").to_junit_xml();
         assert!(
             aborted.contains("skipped=\"1\"") && aborted.contains("tests=\"3\""),
             "{aborted}"

@@ -17,17 +17,17 @@ use tonic::Code;
 use super::evaluate::{self, Observations};
 use super::faults::FaultInjector;
 use super::gateway::{self, SimulatedGateway};
+use super::lane_stalls::LaneStallMonitor;
 use super::lanes::LaneSimulation;
 use super::members::Members;
-use super::plan::refusal;
-use super::probe_writes::{ProbeResults, Writers};
+use super::plan::cannot_start_error;
+use super::probe_writes::{ProbeResults, ProbeWriters};
 use super::readiness::ReadinessMonitor;
-use super::recovery::{AlarmCounts, alarms, new_alarms, wait_for_recovery};
+use super::recovery::{AlarmCounts, list_alarms, new_alarms, wait_for_recovery};
 use super::report::{Report, WriteStats};
-use super::standstill::LaneStallMonitor;
-use super::{guards, log, ms};
+use super::{guards, log, to_millis};
 use crate::failure::{CallKind, Exit, Failure};
-use crate::output::remark;
+use crate::output::print_stderr;
 use crate::simulated_port::DrillCoordinator;
 use crate::time::{format_rfc3339, now};
 
@@ -39,7 +39,7 @@ const MAX_TIME_PER_CONTAINER: Duration = Duration::from_secs(900);
 const DURATION_MARGIN: Duration = Duration::from_secs(60);
 
 /// One run of a drill.
-pub(crate) struct Run {
+pub(crate) struct DrillRun {
     pub(crate) members: Members,
     pub(crate) status: v1::GetStatusResponse,
     pub(crate) drill: DrillFile,
@@ -48,27 +48,27 @@ pub(crate) struct Run {
     pub(crate) rerun_command: String,
 }
 
-impl Run {
+impl DrillRun {
     pub(crate) async fn run(self) -> Result<Report, Failure> {
         let (members, drill) = (&self.members, &self.drill);
         let shutdown_signal = shutdown_signal();
-        let before: AlarmCounts = alarms(members)
+        let before: AlarmCounts = list_alarms(members)
             .await
             .into_iter()
             .map(|alarm| (alarm.name, alarm.times))
             .collect();
-        let personal_before = members.personal_copies().await.ok().flatten();
+        let personal_before = members.personal_data_replication().await.ok().flatten();
         let entry = self.begin().await?;
         let (started, began_at) = (Instant::now(), format_rfc3339(now()));
-        remark(format!(
+        print_stderr(format!(
             "The drill {} has started, log entry {entry}. Ctrl-C reverts all faults.",
             drill.name
         ));
-        let writers = Writers::start(members, &drill.load, entry, &self.context, started);
-        let scene = Arc::new(DrillCoordinator::new(
+        let writers = ProbeWriters::start(members, &drill.load, entry, &self.context, started);
+        let coordinator = Arc::new(DrillCoordinator::new(
             drill.lanes.as_ref().and_then(|lanes| lanes.wrong),
         ));
-        let faults = FaultInjector::new(members, &scene, entry, started, self.recovery_timeout());
+        let injector = FaultInjector::new(members, &coordinator, entry, started, self.recovery_timeout());
         let (mut observations, mut lanes) = (Observations::default(), None);
         let simulated_gateway = drill.gateway.then_some(SimulatedGateway {
             members,
@@ -76,9 +76,9 @@ impl Run {
         });
 
         let check_steady_state = async |phase| {
-            let since = ms(started.elapsed());
+            let since = to_millis(started.elapsed());
             sleep(STEADY_STATE_WINDOW).await;
-            evaluate::check_steady_state(drill, phase, writers.probes().median_latency(since))
+            evaluate::check_steady_state(drill, phase, writers.results().median_latency(since))
         };
         let scenario = async {
             let baseline = check_steady_state("before").await;
@@ -89,22 +89,22 @@ impl Run {
             lanes = drill
                 .lanes
                 .as_ref()
-                .map(|config| LaneSimulation::start(config, &scene, members));
+                .map(|config| LaneSimulation::start(config, &coordinator, members));
             if let Some(simulated) = &simulated_gateway {
                 match Box::pin(simulated.run()).await {
                     Ok(checks) => observations.expectations.extend(checks),
                     Err(status) => return Some(format!("the simulated gateway failed: {}", status.message())),
                 }
             }
-            let faults_ended_at = faults.inject_all(drill, self.screening_timeout()).await;
-            let newest = writers.probes().newest_entry();
+            let faults_ended_at = injector.inject_all(drill, self.screening_timeout()).await;
+            let newest = writers.results().newest_entry();
             let recovery = wait_for_recovery(members, newest, &before, faults_ended_at, self.recovery_timeout()).await;
             observations
                 .expectations
                 .push(evaluate::check_recovery(drill, &recovery));
             if lanes.is_some() {
                 // Containers that take longer are reported as undecided.
-                let _ = tokio::time::timeout(self.screening_timeout(), scene.over.cancelled()).await;
+                let _ = tokio::time::timeout(self.screening_timeout(), coordinator.over.cancelled()).await;
             }
             observations.expectations.push(check_steady_state("afterwards").await);
             None
@@ -112,19 +112,19 @@ impl Run {
         let mut stall_monitor = LaneStallMonitor::default();
         let mut readiness = ReadinessMonitor::default();
         let max_lane_stall = Duration::from_secs((drill.holds.lane_stands_at_most_s + drill.guards.patience_s).into());
-        observations.aborted = tokio::select! {
+        observations.abort_reason = tokio::select! {
             abort_reason = scenario => abort_reason,
             () = shutdown_signal => Some(guards::STOPPED_BY_USER.to_owned()),
-            cause = guards::wait_for_abort(drill, &faults, &writers) => Some(cause),
-            cause = stall_monitor.watch(&faults, max_lane_stall) => Some(cause),
+            cause = guards::wait_for_abort(drill, &injector, &writers) => Some(cause),
+            cause = stall_monitor.watch(&injector, max_lane_stall) => Some(cause),
             never = readiness.watch(members) => match never {},
         };
         observations.expectations.extend(stall_monitor.check(&drill.holds));
-        let observed_ms = ms(started.elapsed());
+        let observed_ms = to_millis(started.elapsed());
         tokio::spawn(exit_on_signal());
         members.end_faults(Some(entry)).await;
-        if let Some(cause) = &observations.aborted {
-            remark(format!("Reverting all faults: {cause}. Ctrl-C exits without a report."));
+        if let Some(cause) = &observations.abort_reason {
+            print_stderr(format!("Reverting all faults: {cause}. Ctrl-C exits without a report."));
             let recovery = wait_for_recovery(members, entry, &before, Instant::now(), self.recovery_timeout()).await;
             observations
                 .expectations
@@ -133,19 +133,19 @@ impl Run {
         if let Some(simulated) = &simulated_gateway
             && let Err(status) = Box::pin(simulated.remove()).await
         {
-            remark(format!(
+            print_stderr(format!(
                 "The simulated scanner remains ({}); run `portcullis scanner remove {}`.",
                 status.message(),
                 gateway::NAME
             ));
         }
         if let Some(lanes) = lanes {
-            if !scene.over.is_cancelled() {
-                remark("The simulated lanes are removed once their scans are over, which can take minutes.");
+            if !coordinator.over.is_cancelled() {
+                print_stderr("The simulated lanes are removed once their scans are over, which can take minutes.");
             }
             match lanes.finish().await {
                 Ok(checks) => observations.expectations.extend(checks),
-                Err(cause) => observations.unverified = Some(cause),
+                Err(cause) => observations.unverified_reason = Some(cause),
             }
         }
 
@@ -155,17 +155,17 @@ impl Run {
             .expectations
             .insert(0, evaluate::check_availability(drill, longest_gap));
         let alarms = self
-            .run_final_checks(&mut observations, &faults, &probes, &before)
+            .run_final_checks(&mut observations, &injector, &probes, &before)
             .await;
         observations.invariants.extend(readiness.check());
-        if let (Some(before), Ok(Some(after))) = (personal_before, members.personal_copies().await) {
+        if let (Some(before), Ok(Some(after))) = (personal_before, members.personal_data_replication().await) {
             observations
                 .invariants
                 .extend(evaluate::check_personal_data(before.lost, &after));
         }
         let (verdict, reason) = observations.verdict();
         if let Err(cause) = end_drill(members, &self.context, Some(entry), verdict, &reason).await {
-            remark(format!(
+            print_stderr(format!(
                 "The verdict could not be recorded; the drill will expire automatically: {cause}"
             ));
         }
@@ -193,9 +193,9 @@ impl Run {
     async fn run_final_checks(
         &self,
         observations: &mut Observations,
-        faults: &FaultInjector<'_>,
+        injector: &FaultInjector<'_>,
         probes: &ProbeResults,
-        before: &AlarmCounts,
+        alarms_before: &AlarmCounts,
     ) -> Vec<String> {
         // Read to the end of the log, because a duplicate write would follow the acknowledged one.
         let last = self
@@ -204,21 +204,21 @@ impl Run {
             .await
             .saturating_sub(1)
             .max(probes.newest_entry())
-            .max(faults.drill);
+            .max(injector.drill_entry);
         // Let the last writes replicate to all nodes before reading them.
-        let _ = wait_for_recovery(&self.members, last, before, Instant::now(), STEADY_STATE_WINDOW).await;
-        let (logs, read_error) = log::read_from_all_nodes(&self.members, faults.drill, last).await;
-        let barrier_orders = self.drill.lanes.as_ref().map(|_| faults.scene.barrier_orders());
+        let _ = wait_for_recovery(&self.members, last, alarms_before, Instant::now(), STEADY_STATE_WINDOW).await;
+        let (logs, read_error) = log::read_from_all_nodes(&self.members, injector.drill_entry, last).await;
+        let barrier_orders = self.drill.lanes.as_ref().map(|_| injector.coordinator.barrier_orders());
         observations.invariants = log::check_invariants(&logs, probes, barrier_orders.as_deref());
-        let records = faults.records();
+        let records = injector.records();
         observations.invariants.extend(evaluate::check_disk_failures(&records));
-        observations.unverified = observations.unverified.take().or(read_error);
-        observations.acknowledged = probes.acknowledged.len();
+        observations.unverified_reason = observations.unverified_reason.take().or(read_error);
+        observations.acknowledged_writes = probes.acknowledged.len();
         observations.faults = records
             .iter()
-            .map(|records| evaluate::fault_report(records, probes, &logs, self.speed()))
+            .map(|records| evaluate::fault_report(records, probes, &logs, self.port_clock_speed()))
             .collect();
-        let mut alarms: Vec<String> = new_alarms(&self.members, before)
+        let mut alarms: Vec<String> = new_alarms(&self.members, alarms_before)
             .await
             .into_iter()
             .map(|alarm| alarm.name)
@@ -227,7 +227,7 @@ impl Run {
         alarms.sort();
         alarms.dedup();
         // A fault without effect cannot be expected to raise an alarm.
-        if observations.aborted.is_none() && observations.faults.iter().all(|fault| fault.proof.is_some()) {
+        if observations.abort_reason.is_none() && observations.faults.iter().all(|fault| fault.proof.is_some()) {
             observations.expectations.extend(
                 self.drill
                     .holds
@@ -240,7 +240,7 @@ impl Run {
     }
 
     /// Returns the number of port seconds per real second.
-    fn speed(&self) -> f64 {
+    fn port_clock_speed(&self) -> f64 {
         f64::from(self.status.port_speed_permille.max(1)) / 1000.0
     }
 
@@ -251,7 +251,10 @@ impl Run {
     /// Returns the wall-clock time limit for screening all simulated containers.
     fn screening_timeout(&self) -> Duration {
         let containers = self.drill.lanes.as_ref().map_or(0, |lanes| lanes.containers);
-        MAX_TIME_PER_CONTAINER.div_f64(self.speed()).max(DURATION_MARGIN) * containers
+        MAX_TIME_PER_CONTAINER
+            .div_f64(self.port_clock_speed())
+            .max(DURATION_MARGIN)
+            * containers
     }
 
     /// Returns the drill's worst-case duration, with all faults running sequentially.
@@ -281,14 +284,14 @@ impl Run {
             context: Some(encode_context(&self.context)),
             name: self.drill.name.clone(),
             plan: self.drill.text.clone(),
-            lasts_ms: ms(self.max_duration().mul_f64(self.speed())).clamp(1, DURATION_MAX_MS),
+            lasts_ms: to_millis(self.max_duration().mul_f64(self.port_clock_speed())).clamp(1, DURATION_MAX_MS),
         };
         match self.members.write(&request).await {
             Ok(response) => Ok(response.applied.and_then(|applied| applied.entry).unwrap_or_default()),
             Err(status) if status.code() == Code::FailedPrecondition => {
-                Err(refusal(&self.drill, &[status.message().to_owned()]))
+                Err(cannot_start_error(&self.drill, &[status.message().to_owned()]))
             }
-            Err(status) => Err(Failure::of_status(
+            Err(status) => Err(Failure::from_status(
                 &status,
                 CallKind::Write(self.context.request.as_str()),
             )),

@@ -4,14 +4,14 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use anyhow::Context as _;
-use portcullis_client::nodes::Nodes;
-use portcullis_config::{Moment, SimulatedLanes};
+use portcullis_client::nodes::FailoverClient;
+use portcullis_config::{FaultTrigger, SimulatedLanes};
 use portcullis_proto::v1 as pb;
-use portcullis_simulator::Outfit;
+use portcullis_simulator::SensorSet;
 use tokio_util::sync::CancellationToken;
 
-use super::{Decider, Exercise, Options, Outcome, plan};
-use crate::simulated_port::{self, DrillCoordinator, Port};
+use super::{Decider, Exercise, Options, Outcome, port_plan};
+use crate::simulated_port::{self, DrillCoordinator, SimulatedPort};
 
 /// Interval between containers, in port time.
 const ARRIVAL_INTERVAL: Duration = Duration::from_secs(60);
@@ -26,12 +26,12 @@ const SOURCE: &str = "drill";
 pub(crate) async fn run_drill_containers(
     addresses: &[String],
     config: &SimulatedLanes,
-    scene: Arc<DrillCoordinator>,
+    coordinator: Arc<DrillCoordinator>,
     stop: CancellationToken,
 ) -> anyhow::Result<Vec<Outcome>> {
-    let nodes = Nodes::new(addresses.iter().map(String::as_str), REQUEST_TIMEOUT)?;
+    let nodes = FailoverClient::new(addresses.iter().map(String::as_str), REQUEST_TIMEOUT)?;
     let decider = match config.officer {
-        true => Decider::Simulated(Arc::clone(&scene)),
+        true => Decider::SimulatedOfficer(Arc::clone(&coordinator)),
         false => Decider::Engine,
     };
     let (exercise, clock) = Exercise::begin(nodes, SOURCE.to_owned(), decider).await?;
@@ -40,19 +40,19 @@ pub(crate) async fn run_drill_containers(
         interval: ARRIVAL_INTERVAL,
         unmarked: false,
         source: SOURCE.to_owned(),
-        threats: 0,
+        threat_percent: 0,
         seed: rand::random(),
     };
     let stop_devices = CancellationToken::new();
     let _stop_guard = stop_devices.clone().drop_guard();
-    let port = Port::from_plan(
-        plan(&options, clock.origin)?,
-        Outfit::Full,
+    let port = SimulatedPort::from_plan(
+        port_plan(&options, clock.origin)?,
+        SensorSet::Full,
         clock,
         simulated_port::Nodes::new(&exercise.nodes.addresses()),
         stop_devices,
     );
-    let port = Arc::new(port.with_drill(scene));
+    let port = Arc::new(port.with_drill(coordinator));
     let mut outcomes: Vec<_> = port.plan.visits().iter().map(Outcome::for_visit).collect();
     let run_result = tokio::select! {
         result = exercise.execute(&port, &options, &mut outcomes) => result,
@@ -70,10 +70,10 @@ impl Exercise {
     pub(super) async fn adjudicate_twice(
         &self,
         case: u64,
-        proposed: pb::Tier,
-        scene: &DrillCoordinator,
+        recommendation: pb::Tier,
+        coordinator: &DrillCoordinator,
     ) -> anyhow::Result<usize> {
-        let ruling = match proposed {
+        let ruling = match recommendation {
             pb::Tier::Exam => pb::Ruling::Seize,
             _ => pb::Ruling::Hold,
         };
@@ -84,7 +84,7 @@ impl Exercise {
             reason: "ruled by the simulated officer of a drill".to_owned(),
             ..pb::AdjudicateRequest::default()
         };
-        scene.reach(Moment::Ruling).await;
+        coordinator.pause_if_requested(FaultTrigger::Ruling).await;
         self.call(&request).await.context("ruling")?;
         self.call(&request).await.context("sending a ruling again")?;
         let query = pb::GetInspectionRequest {

@@ -17,21 +17,21 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use anyhow::{Context as _, bail};
-use portcullis_client::nodes::{CallError, Nodes, read_retry_delay};
+use portcullis_client::nodes::{CallError, FailoverClient, read_retry_delay};
 use portcullis_config::PortClock;
 use portcullis_domain::id::{LaneId, Timestamp};
 use portcullis_domain::lane::LaneSpec;
 use portcullis_proto::Call;
 use portcullis_proto::v1 as pb;
 use portcullis_server::clock::unix_ms;
-use portcullis_simulator::{Arrivals, Outfit, PortOptions, PortPlan, Visit};
+use portcullis_simulator::{Arrivals, PortOptions, PortPlan, SensorSet, Visit};
 use portcullis_wire::lane::encode_lane_spec;
 use tokio::time::{Instant, sleep};
 use tokio_util::sync::CancellationToken;
 
 pub(crate) use self::drill::run_drill_containers;
 pub(crate) use self::outcome::Outcome;
-use crate::simulated_port::{self, DrillCoordinator, Port, announcement, simulated_lane, start_devices};
+use crate::simulated_port::{self, DrillCoordinator, SimulatedPort, announcement, simulated_lane, start_devices};
 
 /// The terminal reserved for exercises.
 pub(crate) const TERMINAL: &str = "exercise";
@@ -54,7 +54,7 @@ pub(crate) struct Options {
     /// The system that announces the containers.
     pub(crate) source: String,
     /// Approximate percentage of containers that hide a threat.
-    pub(crate) threats: u32,
+    pub(crate) threat_percent: u32,
     pub(crate) seed: u64,
 }
 
@@ -65,7 +65,7 @@ pub(crate) struct Options {
 /// # Errors
 /// Fails if the exercise cannot start, for example because a role is missing.
 pub(crate) async fn run(
-    nodes: Nodes,
+    nodes: FailoverClient,
     options: &Options,
     shutdown: impl Future<Output = ()>,
 ) -> anyhow::Result<(Vec<Outcome>, anyhow::Result<()>)> {
@@ -73,9 +73,9 @@ pub(crate) async fn run(
 
     let stop = CancellationToken::new();
     let _stop_guard = stop.clone().drop_guard();
-    let port = Port::from_plan(
-        plan(options, clock.origin)?,
-        Outfit::Full,
+    let port = SimulatedPort::from_plan(
+        port_plan(options, clock.origin)?,
+        SensorSet::Full,
         clock,
         simulated_port::Nodes::new(&exercise.nodes.addresses()),
         stop.clone(),
@@ -92,14 +92,14 @@ pub(crate) async fn run(
     Ok((outcomes, run_result.and(refresh_result).and(cleanup_result)))
 }
 
-fn plan(exercise: &Options, starts_at: Timestamp) -> anyhow::Result<PortPlan> {
+fn port_plan(exercise: &Options, starts_at: Timestamp) -> anyhow::Result<PortPlan> {
     let mut options = PortOptions::for_terminal(TERMINAL)?;
     options.starts_at = starts_at;
     options.arrivals = Arrivals::Constant {
         every_ms: u64::try_from(exercise.interval.as_millis())?.max(1_000),
     };
     // Make all threat families equally likely, so that officers encounter each of them.
-    let compliant_share = 1.0 - f64::from(exercise.threats) / 100.0;
+    let compliant_share = 1.0 - f64::from(exercise.threat_percent) / 100.0;
     options.threat_permille = [((1.0 - compliant_share.powf(1.0 / 6.0)) * 1000.0) as u32; 6];
     options.swapped_permille = 0;
     Ok(PortPlan::new(exercise.seed, exercise.containers, options))
@@ -107,7 +107,7 @@ fn plan(exercise: &Options, starts_at: Timestamp) -> anyhow::Result<PortPlan> {
 
 /// A running exercise and its cluster connection.
 struct Exercise {
-    nodes: Nodes,
+    nodes: FailoverClient,
     run_id: String,
     /// The source system named in the announcements.
     source: String,
@@ -119,12 +119,12 @@ enum Decider {
     Officers,
     Engine,
     /// Used by drills.
-    Simulated(Arc<DrillCoordinator>),
+    SimulatedOfficer(Arc<DrillCoordinator>),
 }
 
 impl Exercise {
     /// Checks that the cluster can run an exercise, reads its clock, and cleans up after any earlier exercise.
-    async fn begin(nodes: Nodes, source: String, decider: Decider) -> anyhow::Result<(Self, PortClock)> {
+    async fn begin(nodes: FailoverClient, source: String, decider: Decider) -> anyhow::Result<(Self, PortClock)> {
         let status =
             with_status_message(nodes.call(&pb::GetStatusRequest {}).await).context("reading the cluster status")?;
         if status.cluster_version < MIN_CLUSTER_VERSION {
@@ -152,21 +152,26 @@ impl Exercise {
 
     /// Fails if another exercise is running, because the two would remove each other's lanes.
     async fn ensure_none_running(&self) -> anyhow::Result<()> {
-        if self.lanes(TERMINAL).await?.iter().any(serves_exercise) {
+        if self.list_lanes(TERMINAL).await?.iter().any(is_used_by_exercise) {
             bail!("an exercise is already running: stop it, or wait until it finishes");
         }
         Ok(())
     }
 
     /// Defines the lanes, starts their devices and sends the containers through.
-    async fn execute(&self, port: &Arc<Port>, options: &Options, outcomes: &mut [Outcome]) -> anyhow::Result<()> {
+    async fn execute(
+        &self,
+        port: &Arc<SimulatedPort>,
+        options: &Options,
+        outcomes: &mut [Outcome],
+    ) -> anyhow::Result<()> {
         let interval_s = options.interval.as_secs().max(1);
         let lane_count = (3_600 / interval_s).div_ceil(SCANS_PER_LANE_PER_HOUR).clamp(1, 16) as u32;
-        let existing = self.lanes("").await?;
+        let existing = self.list_lanes("").await?;
         let existing = existing.iter().filter_map(|lane| lane.definition.as_ref());
         let first = existing.map(|definition| definition.lane).max().unwrap_or(0) + 1;
         let mut keys = BTreeMap::new();
-        let specs = (first..first + lane_count).map(|lane| simulated_lane(TERMINAL, lane, Outfit::Full, &mut keys));
+        let specs = (first..first + lane_count).map(|lane| simulated_lane(TERMINAL, lane, SensorSet::Full, &mut keys));
         let specs: Vec<LaneSpec> = specs.collect::<Result<_, _>>()?;
         for spec in &specs {
             self.define_lane(spec).await?;
@@ -182,24 +187,29 @@ impl Exercise {
     }
 
     /// Announces each container when it is due, and closes its case once it is decided.
-    async fn drive_containers(&self, port: &Port, unmarked: bool, outcomes: &mut [Outcome]) -> anyhow::Result<()> {
-        let begin = port.clock.now();
+    async fn drive_containers(
+        &self,
+        port: &SimulatedPort,
+        unmarked: bool,
+        outcomes: &mut [Outcome],
+    ) -> anyhow::Result<()> {
+        let started_at = port.clock.now();
         while outcomes.iter().any(|outcome| !self.is_finished(outcome)) {
             let now = port.clock.now();
             for (visit, outcome) in port.plan.visits().iter().zip(&mut *outcomes) {
-                if self.is_finished(outcome) || begin.plus_millis(visit.ready_after_ms) > now {
+                if self.is_finished(outcome) || started_at.plus_millis(visit.ready_after_ms) > now {
                     continue;
                 }
                 match outcome.case {
-                    None => outcome.case = Some(self.announce(visit, begin, unmarked).await?),
+                    None => outcome.case = Some(self.announce(visit, started_at, unmarked).await?),
                     Some(case) => {
                         self.refresh_outcome(case, outcome).await?;
                         if self.is_finished(outcome) {
-                            if let Decider::Simulated(scene) = &self.decider {
+                            if let Decider::SimulatedOfficer(coordinator) = &self.decider {
                                 outcome.ruling_apply_count =
-                                    Some(self.adjudicate_twice(case, outcome.proposed, scene).await?);
+                                    Some(self.adjudicate_twice(case, outcome.recommendation, coordinator).await?);
                             }
-                            self.depart(visit.equipment.as_str(), case).await?;
+                            self.report_departure(visit.equipment.as_str(), case).await?;
                         }
                     }
                 }
@@ -209,13 +219,13 @@ impl Exercise {
         Ok(())
     }
 
-    async fn announce(&self, visit: &Visit, begin: Timestamp, unmarked: bool) -> anyhow::Result<u64> {
-        let mut request = announcement(visit, begin);
+    async fn announce(&self, visit: &Visit, started_at: Timestamp, unmarked: bool) -> anyhow::Result<u64> {
+        let mut request = announcement(visit, started_at);
         request.context = self.context(&format!("visit-{}", visit.index));
         if let Some(announced) = &mut request.announcement {
             announced.exercise = Some(pb::Exercise {
                 unmarked,
-                threat: Some(!visit.truth.is_honest()),
+                threat: Some(!visit.truth.is_compliant()),
                 truth: visit.truth.summary(),
             });
         }
@@ -246,7 +256,7 @@ impl Exercise {
         Ok(())
     }
 
-    async fn depart(&self, equipment: &str, case: u64) -> anyhow::Result<()> {
+    async fn report_departure(&self, equipment: &str, case: u64) -> anyhow::Result<()> {
         let request = pb::ReportDepartureRequest {
             context: self.context(&format!("depart-{case}")),
             equipment_id: equipment.to_owned(),
@@ -305,7 +315,7 @@ impl Exercise {
                     remaining += usize::from(self.nodes.call(&request).await.is_err());
                 }
                 pb::Stage::Assigned | pb::Stage::InPass => remaining += 1,
-                _ => self.depart(&case.equipment_id, case.number).await?,
+                _ => self.report_departure(&case.equipment_id, case.number).await?,
             }
         }
         Ok(remaining)
@@ -314,7 +324,7 @@ impl Exercise {
     /// Closes the lanes of the terminal, removes those that are empty, and returns the others.
     async fn remove_lanes(&self) -> anyhow::Result<Vec<LaneId>> {
         let mut remaining = Vec::new();
-        for lane in self.lanes(TERMINAL).await? {
+        for lane in self.list_lanes(TERMINAL).await? {
             let number = lane.definition.map_or(0, |definition| definition.lane);
             let close = pb::CloseLaneRequest {
                 context: self.context(&format!("close-{number}-{}", lane.entry)),
@@ -334,7 +344,7 @@ impl Exercise {
     }
 
     /// Lists the lanes of `terminal`, or all lanes if `terminal` is empty.
-    async fn lanes(&self, terminal: &str) -> anyhow::Result<Vec<pb::Lane>> {
+    async fn list_lanes(&self, terminal: &str) -> anyhow::Result<Vec<pb::Lane>> {
         let request = pb::ListLanesRequest {
             terminal: terminal.to_owned(),
             consistency: pb::Consistency::Lease.into(),
@@ -368,7 +378,7 @@ impl Exercise {
 
 /// Returns whether a running exercise is using the lane. Lanes left behind by a killed exercise have no attached
 /// devices and do not count.
-pub(crate) fn serves_exercise(lane: &pb::Lane) -> bool {
+pub(crate) fn is_used_by_exercise(lane: &pb::Lane) -> bool {
     let attached = |definition: &pb::LaneDefinition| {
         definition.terminal == TERMINAL && lane.absent.len() < definition.devices.len()
     };

@@ -8,13 +8,13 @@ use portcullis_simulator::Visit;
 pub(crate) struct Outcome {
     pub(crate) container: String,
     /// Whether the container conceals a threat.
-    pub(crate) threat: bool,
+    pub(crate) has_threat: bool,
     /// A summary of the true contents.
-    pub(crate) truth: String,
+    pub(crate) true_contents: String,
     /// The inspection number, once the container is announced.
     pub(crate) case: Option<u64>,
     /// The engine's recommendation, or `Unspecified` until there is a conclusion.
-    pub(crate) proposed: pb::Tier,
+    pub(crate) recommendation: pb::Tier,
     /// How many times the simulated officer's ruling was applied. Should be exactly once.
     pub(crate) ruling_apply_count: Option<usize>,
     /// Whether the case has departed, been withdrawn or been closed.
@@ -27,10 +27,10 @@ impl Outcome {
     pub(super) fn for_visit(visit: &Visit) -> Self {
         Self {
             container: visit.equipment.to_string(),
-            threat: !visit.truth.is_honest(),
-            truth: visit.truth.summary(),
+            has_threat: !visit.truth.is_compliant(),
+            true_contents: visit.truth.summary(),
             case: None,
-            proposed: pb::Tier::Unspecified,
+            recommendation: pb::Tier::Unspecified,
             ruling_apply_count: None,
             ended: false,
             rulings: Vec::new(),
@@ -38,7 +38,7 @@ impl Outcome {
     }
 
     pub(super) fn update(&mut self, case: &pb::Inspection) {
-        self.proposed = case
+        self.recommendation = case
             .conclusion
             .as_ref()
             .map_or(pb::Tier::Unspecified, pb::Conclusion::tier);
@@ -54,22 +54,22 @@ impl Outcome {
     }
 
     pub(super) fn is_concluded(&self) -> bool {
-        self.proposed != pb::Tier::Unspecified
+        self.recommendation != pb::Tier::Unspecified
     }
 
     /// Returns whether the container needs no further decision.
     pub(super) fn is_finished(&self) -> bool {
-        self.ended || self.proposed == pb::Tier::Release || !self.rulings.is_empty()
+        self.ended || self.recommendation == pb::Tier::Release || !self.rulings.is_empty()
     }
 
     /// Returns whether the decision matches the true contents, or `None` if there is no decision yet.
     pub(crate) fn is_correct(&self) -> Option<bool> {
         let released = match self.rulings.last() {
             Some((_, ruling)) => *ruling == pb::Ruling::Release,
-            None if self.proposed == pb::Tier::Release => true,
+            None if self.recommendation == pb::Tier::Release => true,
             None => return None,
         };
-        Some(released != self.threat)
+        Some(released != self.has_threat)
     }
 }
 
@@ -81,10 +81,10 @@ mod tests {
     fn releasing_a_threat_is_incorrect() {
         let mut outcome = Outcome {
             container: "MSKU1234565".to_owned(),
-            threat: true,
-            truth: "weapons (20 kg)".to_owned(),
+            has_threat: true,
+            true_contents: "weapons (20 kg)".to_owned(),
             case: Some(7),
-            proposed: pb::Tier::Exam,
+            recommendation: pb::Tier::Exam,
             ruling_apply_count: None,
             ended: false,
             rulings: Vec::new(),
@@ -94,7 +94,7 @@ mod tests {
         assert_eq!((outcome.is_finished(), outcome.is_correct()), (true, Some(false)));
         outcome.rulings.push(("person/ben".to_owned(), pb::Ruling::Seize));
         assert_eq!(outcome.is_correct(), Some(true));
-        (outcome.rulings, outcome.proposed) = (Vec::new(), pb::Tier::Release);
+        (outcome.rulings, outcome.recommendation) = (Vec::new(), pb::Tier::Release);
         assert_eq!((outcome.is_finished(), outcome.is_correct()), (true, Some(false)));
     }
 }

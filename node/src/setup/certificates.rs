@@ -6,19 +6,26 @@ use std::time::{Duration, SystemTime};
 
 use anyhow::{Context as _, anyhow, ensure};
 use portcullis_domain::access::Name;
-use portcullis_identity::authority::{Authority, REVOKED};
+use portcullis_identity::authority::{Authority, CRL_FILE};
 use portcullis_identity::web_certificate::WebCertificate;
-use portcullis_identity::{Files, Identity};
+use portcullis_identity::{Identity, IdentityFiles};
 
 use super::{commands, network};
 use crate::cli::SetupArgs;
 use crate::installation::{
-    CertificateHolder, DOCUMENTS, GATEWAY, Installation, NODE, ROOT, Settings, WEB_CERTIFICATE, WORKER,
+    CertificateHolder, DOCUMENTS_IDENTITY, GATEWAY_IDENTITY, Installation, NODE_IDENTITY, ROOT_IDENTITY, Settings,
+    WEB_CERTIFICATE, WORKER_IDENTITY,
 };
-use crate::output::remark;
+use crate::output::print_stderr;
 
 const CA_DIRECTORY: &str = "pki";
-const HOLDERS: [CertificateHolder; 5] = [NODE, GATEWAY, DOCUMENTS, WORKER, ROOT];
+const HOLDERS: [CertificateHolder; 5] = [
+    NODE_IDENTITY,
+    GATEWAY_IDENTITY,
+    DOCUMENTS_IDENTITY,
+    WORKER_IDENTITY,
+    ROOT_IDENTITY,
+];
 const LIFETIME: Duration = Duration::from_secs(90 * 24 * 3600);
 /// Renew well ahead of the expiry warnings, which start 14 days before a certificate expires.
 const RENEW_BEFORE: Duration = Duration::from_secs(30 * 24 * 3600);
@@ -26,7 +33,7 @@ const RENEW_BEFORE: Duration = Duration::from_secs(30 * 24 * 3600);
 const CHECK_INTERVAL: Duration = Duration::from_secs(60);
 
 pub(super) fn open_ca(installation: &Installation) -> anyhow::Result<Authority> {
-    let dir = installation.file(CA_DIRECTORY);
+    let dir = installation.config_path(CA_DIRECTORY);
     ensure!(
         dir.exists(),
         "the CA is missing; copy {} back from where you keep it",
@@ -39,7 +46,7 @@ pub(super) fn open_ca(installation: &Installation) -> anyhow::Result<Authority> 
 pub(super) fn check(installation: &Installation, settings: &Settings, args: &SetupArgs) -> anyhow::Result<()> {
     let (address, allowed) = (&settings.address, allowed_hosts(&args.allow)?);
     if let Some((certificate, key)) = &settings.certificate {
-        let installed = installation.file(WEB_CERTIFICATE);
+        let installed = installation.config_path(WEB_CERTIFICATE);
         let web = match args.certificate.is_none() && installed.exists() {
             true => WebCertificate::read(&installed, &installed)?,
             false => WebCertificate::read(certificate, key).context("--certificate")?,
@@ -77,7 +84,7 @@ fn allowed_hosts(allow: &[String]) -> anyhow::Result<Vec<String>> {
 pub(super) fn install(installation: &Installation, settings: &Settings, allow: &[String]) -> anyhow::Result<()> {
     let mut hosts = allowed_hosts(allow)?;
     hosts.extend(settings.certificate.is_none().then(|| settings.address.clone()));
-    let dir = installation.file(CA_DIRECTORY);
+    let dir = installation.config_path(CA_DIRECTORY);
     if !dir.exists() && !settings.provisioned {
         hosts.push(settings.listen.ip().to_string());
         // Renamed when complete, so that an interruption leaves no partial CA.
@@ -89,8 +96,8 @@ pub(super) fn install(installation: &Installation, settings: &Settings, allow: &
     }
     let authority = open_ca(installation)?;
     if !hosts.iter().all(|host| authority.permits(host)) {
-        authority.permit(&hosts)?;
-        remark(
+        authority.permit_hosts(&hosts)?;
+        print_stderr(
             "The CA now covers more hosts. Import it into the browsers again, and renew other machines' certificates.",
         );
     }
@@ -102,9 +109,9 @@ pub(super) async fn renew(installation: &Installation, settings: &Settings) -> a
     let renewed = issue_due(installation, settings, SystemTime::now())?;
     // Present each new certificate to every node. A node keeps warning about a client's expiry until it sees the new
     // certificate, which never happens on an existing connection.
-    for holder in renewed.iter().filter(|holder| **holder != NODE) {
+    for holder in renewed.iter().filter(|holder| **holder != NODE_IDENTITY) {
         for endpoint in settings.endpoints() {
-            let mut command = commands::command(installation, settings, *holder);
+            let mut command = commands::command_as(installation, settings, *holder);
             let _ = command
                 .args(["whoami", "--timeout=2s", "--endpoint", &endpoint])
                 .output()
@@ -118,7 +125,7 @@ pub(super) async fn renew_forever(installation: &Installation, settings: &Settin
     loop {
         tokio::time::sleep(CHECK_INTERVAL).await;
         if let Err(error) = renew(installation, settings).await {
-            remark(format!("The certificates could not be renewed: {error:#}"));
+            print_stderr(format!("The certificates could not be renewed: {error:#}"));
         }
     }
 }
@@ -128,37 +135,37 @@ fn issue_due(
     settings: &Settings,
     now: SystemTime,
 ) -> anyhow::Result<Vec<CertificateHolder>> {
-    let (authority, dir) = (open_ca(installation)?, installation.file(CA_DIRECTORY));
+    let (authority, dir) = (open_ca(installation)?, installation.config_path(CA_DIRECTORY));
     // Lock the CA, because the renewal timer may fire while setup is running.
     let lock = File::open(&dir)?;
     lock.lock()?;
     let mut renewed = Vec::new();
     for holder in HOLDERS {
-        if holder == DOCUMENTS && settings.document_folder.is_none() {
+        if holder == DOCUMENTS_IDENTITY && settings.document_folder.is_none() {
             continue;
         }
         let mut hosts = vec![settings.address.clone(), settings.listen.ip().to_string()];
         hosts.dedup();
-        hosts.retain(|host| holder == NODE && authority.permits(host));
-        let mut pem = std::fs::read_to_string(installation.file(holder.file)).unwrap_or_default();
+        hosts.retain(|host| holder == NODE_IDENTITY && authority.permits(host));
+        let mut pem = std::fs::read_to_string(installation.config_path(holder.file)).unwrap_or_default();
         if !pem.ends_with(authority.certificate()) || !is_current(installation, holder, &hosts, now) {
             let name = holder.name.parse::<Name>().map_err(|error| anyhow!("{error}"))?;
             pem = authority.issue(&name, &hosts, LIFETIME)?.pem;
             renewed.push(holder);
         }
-        installation.write(holder.file, &pem)?;
+        installation.write_config(holder.file, &pem)?;
     }
-    let list = std::fs::read_to_string(dir.join(REVOKED)).context("reading the CA's revocation list")?;
-    installation.write(REVOKED, &list)?;
+    let list = std::fs::read_to_string(dir.join(CRL_FILE)).context("reading the CA's revocation list")?;
+    installation.write_config(CRL_FILE, &list)?;
     copy_web_certificate(installation, settings)?;
     Ok(renewed)
 }
 
 fn is_current(installation: &Installation, holder: CertificateHolder, hosts: &[String], now: SystemTime) -> bool {
-    let file = installation.file(holder.file);
-    let files = Files {
-        revoked: Some(installation.file(CA_DIRECTORY).join(REVOKED)),
-        ..Files::from_bundle(&file)
+    let file = installation.config_path(holder.file);
+    let files = IdentityFiles {
+        revoked: Some(installation.config_path(CA_DIRECTORY).join(CRL_FILE)),
+        ..IdentityFiles::from_bundle(&file)
     };
     Identity::read(files, Vec::new()).is_ok_and(|identity| !identity.is_invalid())
         && WebCertificate::read(&file, &file).is_ok_and(|leaf| {
@@ -174,11 +181,11 @@ fn copy_web_certificate(installation: &Installation, settings: &Settings) -> any
         return Ok(());
     };
     let problem = match WebCertificate::read(certificate, key) {
-        Ok(web) if web.covers(&settings.address) => return installation.write(WEB_CERTIFICATE, &web.to_pem()),
+        Ok(web) if web.covers(&settings.address) => return installation.write_config(WEB_CERTIFICATE, &web.to_pem()),
         Ok(_) => format!("{} is not valid for {}", certificate.display(), settings.address),
         Err(error) => error.to_string(),
     };
-    remark(format!("Browsers still get the previous certificate: {problem}"));
+    print_stderr(format!("Browsers still get the previous certificate: {problem}"));
     Ok(())
 }
 
@@ -189,8 +196,8 @@ mod tests {
     #[test]
     fn certificates_are_reissued_when_they_are_old_revoked_or_for_another_address() {
         let dir = tempfile::tempdir().unwrap();
-        let installation = &Installation::under(dir.path());
-        std::fs::create_dir(&installation.config).unwrap();
+        let installation = &Installation::in_directory(dir.path());
+        std::fs::create_dir(&installation.config_dir).unwrap();
         let settings = "address = '10.0.0.1'\nlisten = '10.0.0.1:7401'\ntime_zone = ''\nterminal = ''\nscanner_folder = ''\n\
                         document_folder = ''\n\
                         backup_to = ''\nadmin = ''\npending_roles = []\npeers = []\nprogram = ''\nprovisioned = false";
@@ -206,14 +213,19 @@ mod tests {
 
         open_ca(installation)
             .unwrap()
-            .revoke(&WORKER.name.parse().unwrap())
+            .revoke(&WORKER_IDENTITY.name.parse().unwrap())
             .unwrap();
-        assert_eq!(due(&settings, 0), [WORKER]);
+        assert_eq!(due(&settings, 0), [WORKER_IDENTITY]);
         settings.address = "192.168.1.9".to_owned();
-        assert_eq!(due(&settings, 0), [NODE]);
+        assert_eq!(due(&settings, 0), [NODE_IDENTITY]);
 
         settings.address = "scan.customs.example".to_owned();
         install(installation, &settings, &[]).unwrap();
-        assert!(is_current(installation, NODE, &[settings.address], SystemTime::now()));
+        assert!(is_current(
+            installation,
+            NODE_IDENTITY,
+            &[settings.address],
+            SystemTime::now()
+        ));
     }
 }

@@ -6,17 +6,17 @@ use anyhow::{Context as _, ensure};
 use serde_json::Value;
 use tokio::process::Command;
 
-use crate::installation::{CertificateHolder, Installation, ROOT, Settings};
+use crate::installation::{CertificateHolder, Installation, ROOT_IDENTITY, Settings};
 
 /// Builds a command that runs this binary in the configuration directory, with the cluster's endpoints and the identity
 /// of `holder`.
-pub(super) fn command(installation: &Installation, settings: &Settings, holder: CertificateHolder) -> Command {
+pub(super) fn command_as(installation: &Installation, settings: &Settings, holder: CertificateHolder) -> Command {
     let current_exe = std::env::current_exe().ok().filter(|program| program.exists());
     let mut command = Command::new(current_exe.as_ref().unwrap_or(&settings.program));
     command
-        .current_dir(&installation.config)
+        .current_dir(&installation.config_dir)
         .env("PORTCULLIS_ENDPOINT", settings.endpoints().join(","))
-        .env("PORTCULLIS_IDENTITY", installation.file(holder.file))
+        .env("PORTCULLIS_IDENTITY", installation.config_path(holder.file))
         .env_remove("PORTCULLIS_SERVER_NAME")
         .env_remove("PORTCULLIS_PRINCIPAL")
         .stdin(Stdio::null())
@@ -30,7 +30,7 @@ pub(super) struct RootShell<'a>(pub(super) &'a Installation, pub(super) &'a Sett
 impl RootShell<'_> {
     /// Runs a command and returns its JSON output. `subcommand` is split at spaces; `values` are passed verbatim.
     pub(super) async fn run(&self, subcommand: &str, values: &[&str]) -> anyhow::Result<Value> {
-        let mut command = command(self.0, self.1, ROOT);
+        let mut command = command_as(self.0, self.1, ROOT_IDENTITY);
         command
             .args(subcommand.split(' '))
             .args(values)

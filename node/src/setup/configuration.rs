@@ -8,16 +8,17 @@ use std::process::Command;
 use anyhow::{Context as _, ensure};
 use portcullis_config::NodeConfig;
 use portcullis_domain::id::{ClusterId, NodeId};
-use portcullis_identity::authority::REVOKED;
+use portcullis_identity::authority::CRL_FILE;
 use portcullis_server::backup::init_first_node;
 use toml::{Table, Value};
 
 use super::questions::backup_directory;
 use super::token::PACKAGED_CONFIG;
 use crate::installation::{
-    DOCUMENTS, GATEWAY, GATEWAY_CONFIG, Installation, NODE, NODE_CONFIG, ROOT, Settings, WEB_CERTIFICATE,
+    DOCUMENTS_IDENTITY, GATEWAY_CONFIG, GATEWAY_IDENTITY, Installation, NODE_CONFIG, NODE_IDENTITY, ROOT_IDENTITY,
+    Settings, WEB_CERTIFICATE,
 };
-use crate::output::remark;
+use crate::output::print_stderr;
 use crate::ownership::SERVICE_USER;
 
 /// The name under which the scanner is registered.
@@ -25,9 +26,9 @@ pub(super) const SCANNER: &str = "scanner-1";
 
 /// Refuses to take over a node that setup did not configure, or to replace lost data with an empty cluster.
 pub(super) fn check_existing(installation: &Installation, saved: Option<&Settings>) -> anyhow::Result<()> {
-    let (config, data) = (installation.file(NODE_CONFIG), data_directory(installation)?);
+    let (config, data) = (installation.config_path(NODE_CONFIG), data_directory(installation)?);
     ensure!(
-        saved.is_some() || !config.exists() || is_packaged(&config),
+        saved.is_some() || !config.exists() || is_packaged_default(&config),
         "{} was not written by setup; edit it by hand, or move it away first",
         config.display()
     );
@@ -40,7 +41,7 @@ pub(super) fn check_existing(installation: &Installation, saved: Option<&Setting
     Ok(())
 }
 
-fn is_packaged(config: &Path) -> bool {
+fn is_packaged_default(config: &Path) -> bool {
     std::fs::read(config).is_ok_and(|content| content == PACKAGED_CONFIG.as_bytes())
 }
 
@@ -49,8 +50,8 @@ fn is_empty(directory: &Path) -> bool {
     !std::fs::read_dir(directory).is_ok_and(|entries| entries.flatten().any(|entry| entry.file_name() != "lost+found"))
 }
 
-pub(super) fn read(installation: &Installation, name: &str) -> anyhow::Result<Table> {
-    match is_packaged(&installation.file(name)) {
+pub(super) fn read_config(installation: &Installation, name: &str) -> anyhow::Result<Table> {
+    match is_packaged_default(&installation.config_path(name)) {
         true => Ok(Table::new()),
         false => Ok(installation.read_toml::<Table>(name)?.unwrap_or_default()),
     }
@@ -58,9 +59,12 @@ pub(super) fn read(installation: &Installation, name: &str) -> anyhow::Result<Ta
 
 /// Returns the configured data directory, which may have been moved, for example by `cluster recover --to`.
 fn data_directory(installation: &Installation) -> anyhow::Result<PathBuf> {
-    let config = read(installation, NODE_CONFIG)?;
+    let config = read_config(installation, NODE_CONFIG)?;
     let configured = config.get("node").and_then(|node| node.get("data_dir")?.as_str());
-    Ok(configured.map_or_else(|| installation.data.clone(), |path| installation.config.join(path)))
+    Ok(configured.map_or_else(
+        || installation.data_dir.clone(),
+        |path| installation.config_dir.join(path),
+    ))
 }
 
 /// Creates a directory with `mode`, regardless of the umask. An existing directory keeps its mode.
@@ -85,11 +89,11 @@ pub(super) fn create_directories(
     if saved.is_none_or(|saved| saved.scanner_folder != *folder) {
         if !folder.exists() {
             create_directory(folder, 0o755).context("--scanner-folder")?;
-            remark(format!("Created {}, which did not exist.", folder.display()));
+            print_stderr(format!("Created {}, which did not exist.", folder.display()));
         }
         check_access(installation, folder, "-r", "read").context("--scanner-folder")?;
     } else if let Err(error) = check_access(installation, folder, "-r", "read") {
-        remark(format!("Warning: no scans will arrive, because {error}."));
+        print_stderr(format!("Warning: no scans will arrive, because {error}."));
     }
     let is_new_store = saved.is_none_or(|saved| saved.backup_to != settings.backup_to);
     if let Some(backups) = backup_directory(&settings.backup_to) {
@@ -103,11 +107,11 @@ pub(super) fn create_directories(
             }
         }
         match check_access(installation, &backups, "-w", "write to") {
-            Err(error) if !is_new_store => remark(format!("Warning: backups will fail, because {error}.")),
+            Err(error) if !is_new_store => print_stderr(format!("Warning: backups will fail, because {error}.")),
             result => result.context("--backup-to")?,
         }
     }
-    create_directory(&installation.config, 0o755)?;
+    create_directory(&installation.config_dir, 0o755)?;
     for directory in [&installation.gateway_state, &installation.worker_state] {
         create_directory(directory, 0o700)?;
         chown_to_service_user(installation, directory)?;
@@ -158,23 +162,23 @@ pub(super) fn write(installation: &Installation, settings: &Settings, use_system
     let path = |path: &Path| Some(Value::from(path.display().to_string()));
     let text = |text: &str| Some(Value::from(text));
     let (data, listen) = (data_directory(installation)?, settings.listen.to_string());
-    let web = path(&installation.file(WEB_CERTIFICATE)).filter(|_| settings.certificate.is_some());
+    let web = path(&installation.config_path(WEB_CERTIFICATE)).filter(|_| settings.certificate.is_some());
     let mut keys = vec![
         ("node.data_dir", path(&data)),
         ("node.listen", text(&listen)),
         ("cluster.join", Some(Value::from(vec![listen.as_str()]))),
         ("clock.time_zone", text(&settings.time_zone)),
-        ("tls.certificate", path(&installation.file(NODE.file))),
-        ("tls.revoked", path(&installation.file(REVOKED))),
+        ("tls.certificate", path(&installation.config_path(NODE_IDENTITY.file))),
+        ("tls.revoked", path(&installation.config_path(CRL_FILE))),
         ("tls.web_certificate", web),
-        ("access.administrator", text(ROOT.name)),
+        ("access.administrator", text(ROOT_IDENTITY.name)),
     ];
     if !use_systemd && !settings.provisioned {
         // Routine log lines would scroll the invitation off the terminal.
         keys.push(("log.filter", text("warn")));
     }
-    update(installation, NODE_CONFIG, keys)?;
-    NodeConfig::load(Some(&installation.file(NODE_CONFIG)), std::iter::empty(), &[])?;
+    update_config(installation, NODE_CONFIG, keys)?;
+    NodeConfig::load(Some(&installation.config_path(NODE_CONFIG)), std::iter::empty(), &[])?;
 
     let folder = format!("scanners.{SCANNER}.folder");
     let keys = vec![
@@ -182,7 +186,7 @@ pub(super) fn write(installation: &Installation, settings: &Settings, use_system
         ("time_zone", text(&settings.time_zone)),
         (folder.as_str(), path(&settings.scanner_folder)),
     ];
-    update(installation, GATEWAY_CONFIG, keys)?;
+    update_config(installation, GATEWAY_CONFIG, keys)?;
     write_gateway_environment(installation, settings)?;
 
     if is_empty(&data) {
@@ -202,39 +206,44 @@ pub(super) fn write_gateway_environment(installation: &Installation, settings: &
     let edi = settings
         .document_folder
         .is_some()
-        .then_some(("edi.environment", DOCUMENTS));
-    for (name, holder) in edi.into_iter().chain([("gateway.environment", GATEWAY)]) {
-        let identity = installation.file(holder.file);
+        .then_some(("edi.environment", DOCUMENTS_IDENTITY));
+    for (name, holder) in edi.into_iter().chain([("gateway.environment", GATEWAY_IDENTITY)]) {
+        let identity = installation.config_path(holder.file);
         let content = format!(
             "PORTCULLIS_ENDPOINT={endpoints}\nPORTCULLIS_IDENTITY={}\n",
             identity.display()
         );
-        installation.write(name, &content)?;
+        installation.write_config(name, &content)?;
     }
     Ok(())
 }
 
 /// Sets or removes dotted keys, and keeps all others. A change loses the comments, so the previous file is kept as `NAME.old`.
-pub(super) fn update(installation: &Installation, name: &str, keys: Vec<(&str, Option<Value>)>) -> anyhow::Result<()> {
-    let before = read(installation, name)?;
+pub(super) fn update_config(
+    installation: &Installation,
+    name: &str,
+    keys: Vec<(&str, Option<Value>)>,
+) -> anyhow::Result<()> {
+    let before = read_config(installation, name)?;
     let mut table = before.clone();
     for (key, value) in keys {
-        set(&mut table, key, value).with_context(|| format!("{name}: {key} is not in a table; correct the file"))?;
+        set_dotted_key(&mut table, key, value)
+            .with_context(|| format!("{name}: {key} is not in a table; correct the file"))?;
     }
-    let previous = std::fs::read_to_string(installation.file(name)).unwrap_or_default();
+    let previous = std::fs::read_to_string(installation.config_path(name)).unwrap_or_default();
     if table == before {
-        return installation.write(name, &previous);
+        return installation.write_config(name, &previous);
     }
     if !previous.is_empty() {
-        installation.write(&format!("{name}.old"), &previous)?;
+        installation.write_config(&format!("{name}.old"), &previous)?;
     }
-    installation.write(name, &toml::to_string(&table)?)
+    installation.write_config(name, &toml::to_string(&table)?)
 }
 
-fn set(table: &mut Table, key: &str, value: Option<Value>) -> Option<()> {
+fn set_dotted_key(table: &mut Table, key: &str, value: Option<Value>) -> Option<()> {
     if let Some((section, rest)) = key.split_once('.') {
         let section = table.entry(section).or_insert(Value::Table(Table::new()));
-        return set(section.as_table_mut()?, rest, value);
+        return set_dotted_key(section.as_table_mut()?, rest, value);
     }
     match value {
         Some(value) => table.insert(key.to_owned(), value),
@@ -259,7 +268,7 @@ mod tests {
     #[test]
     fn a_missing_folder_is_not_blamed_on_permissions() {
         let dir = tempfile::tempdir().unwrap();
-        let installation = Installation::under(dir.path());
+        let installation = Installation::in_directory(dir.path());
         let error = check_access(&installation, &installation.default_scans, "-r", "read").unwrap_err();
         assert!(error.to_string().contains("mount or create it"), "{error}");
     }

@@ -5,10 +5,10 @@ use std::path::Path;
 use anyhow::{Context as _, ensure};
 use toml::Value;
 
-use super::configuration::{check_access, chown_to_service_user, create_directory, read, update};
+use super::configuration::{check_access, chown_to_service_user, create_directory, read_config, update_config};
 use super::questions::backup_directory;
 use crate::installation::{Installation, PARTNERS_CONFIG, Settings};
-use crate::output::remark;
+use crate::output::print_stderr;
 
 /// Matches the default backup retention, so that the gateway can resubmit documents lost in a restore.
 const KEEP_PROCESSED_DAYS: i64 = 15;
@@ -17,12 +17,12 @@ const KEEP_PROCESSED_DAYS: i64 = 15;
 /// cannot be enabled or disabled if other partners are configured, because that would break them.
 pub(super) fn check(installation: &Installation, settings: &Settings, previous: Option<&Path>) -> anyhow::Result<()> {
     if settings.document_folder.is_some() != previous.is_some() {
-        let config = read(installation, PARTNERS_CONFIG)?;
+        let config = read_config(installation, PARTNERS_CONFIG)?;
         let partners = config.get("partners").and_then(Value::as_table);
         ensure!(
             partners.is_none_or(|all| all.keys().all(|name| name == "documents")),
             "--document-folder: {} has partners of your own; edit it by hand",
-            installation.file(PARTNERS_CONFIG).display()
+            installation.config_path(PARTNERS_CONFIG).display()
         );
     }
     let Some(folder) = &settings.document_folder else {
@@ -31,8 +31,8 @@ pub(super) fn check(installation: &Installation, settings: &Settings, previous: 
     let backups = backup_directory(&settings.backup_to);
     for other in backups.iter().chain([
         &settings.scanner_folder,
-        &installation.config,
-        &installation.data,
+        &installation.config_dir,
+        &installation.data_dir,
         &installation.gateway_state,
         &installation.edi_state,
         &installation.worker_state,
@@ -53,7 +53,7 @@ pub(super) fn create(installation: &Installation, folder: &Path, previous: Optio
     if is_new && !folder.exists() {
         create_directory(folder, 0o770).context("--document-folder")?;
         chown_to_service_user(installation, folder)?;
-        remark(format!(
+        print_stderr(format!(
             "Created {}. Share it with those who receive the documents.",
             folder.display()
         ));
@@ -66,7 +66,7 @@ pub(super) fn create(installation: &Installation, folder: &Path, previous: Optio
         );
     }
     match check_access(installation, folder, "-w", "write to") {
-        Err(error) if !is_new => remark(format!("Warning: no documents will arrive, because {error}.")),
+        Err(error) if !is_new => print_stderr(format!("Warning: no documents will arrive, because {error}.")),
         result => result.context("--document-folder")?,
     }
     create_directory(&installation.edi_state, 0o700)?;
@@ -86,8 +86,8 @@ pub(super) fn configure(installation: &Installation, settings: &Settings) -> any
             Some(Value::from(settings.terminal.as_str())),
         ),
     ];
-    if !installation.file(PARTNERS_CONFIG).exists() {
+    if !installation.config_path(PARTNERS_CONFIG).exists() {
         keys.push(("keep_processed_days", Some(Value::from(KEEP_PROCESSED_DAYS))));
     }
-    update(installation, PARTNERS_CONFIG, keys)
+    update_config(installation, PARTNERS_CONFIG, keys)
 }

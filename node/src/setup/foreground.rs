@@ -9,9 +9,10 @@ use tokio_util::sync::CancellationToken;
 
 use super::commands;
 use crate::installation::{
-    CertificateHolder, DOCUMENTS, GATEWAY, GATEWAY_CONFIG, Installation, NODE, NODE_CONFIG, PARTNERS_CONFIG, Settings,
+    CertificateHolder, DOCUMENTS_IDENTITY, GATEWAY_CONFIG, GATEWAY_IDENTITY, Installation, NODE_CONFIG, NODE_IDENTITY,
+    PARTNERS_CONFIG, Settings,
 };
-use crate::output::remark;
+use crate::output::print_stderr;
 
 /// Holds the supervisor's process ID. The name must not start with `PORTCULLIS_`, or a node would parse it as a
 /// configuration key.
@@ -35,15 +36,15 @@ pub(super) struct Children(Vec<(CancellationToken, JoinHandle<()>)>);
 impl Children {
     /// Starts the node, a gateway or the worker, and restarts it whenever it exits.
     pub(super) fn start(&mut self, installation: &Installation, settings: &Settings, service: CertificateHolder) {
-        let mut command = commands::command(installation, settings, service);
+        let mut command = commands::command_as(installation, settings, service);
         match service {
-            NODE => command
+            NODE_IDENTITY => command
                 .args(["node", "run", "--config", NODE_CONFIG])
                 // Drills terminate only nodes that will be restarted.
                 .env("PORTCULLIS_SUPERVISED", "1")
                 .env_remove("PORTCULLIS_IDENTITY"),
-            GATEWAY => command.args(["scanner", "run", "--config", GATEWAY_CONFIG, "--output=table"]),
-            DOCUMENTS => command.args(["edi", "run", "--partners", PARTNERS_CONFIG, "--output=table"]),
+            GATEWAY_IDENTITY => command.args(["scanner", "run", "--config", GATEWAY_CONFIG, "--output=table"]),
+            DOCUMENTS_IDENTITY => command.args(["edi", "run", "--partners", PARTNERS_CONFIG, "--output=table"]),
             _ => command
                 .args(["worker", "--config", NODE_CONFIG, "--backup-to", &settings.backup_to])
                 .arg("--work-dir")
@@ -85,7 +86,7 @@ async fn supervise(name: &'static str, mut command: Command, stop: CancellationT
             delay = MIN_RESTART_DELAY;
         }
         let cause = status.map_or_else(|error| error.to_string(), |status| status.to_string());
-        remark(format!(
+        print_stderr(format!(
             "{name} has stopped ({cause}); restarting it in {} s.",
             delay.as_secs()
         ));

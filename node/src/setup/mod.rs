@@ -23,8 +23,10 @@ use serde_json::json;
 
 use self::foreground::Children;
 use crate::cli::{GlobalOptions, SetupArgs, print_document};
-use crate::installation::{DOCUMENTS, GATEWAY, Installation, NODE, Settings, WORKER};
-use crate::output::remark;
+use crate::installation::{
+    DOCUMENTS_IDENTITY, GATEWAY_IDENTITY, Installation, NODE_IDENTITY, Settings, WORKER_IDENTITY,
+};
+use crate::output::print_stderr;
 
 pub(crate) async fn run(global: &GlobalOptions, args: &SetupArgs) -> anyhow::Result<()> {
     ensure!(
@@ -32,11 +34,11 @@ pub(crate) async fn run(global: &GlobalOptions, args: &SetupArgs) -> anyhow::Res
         "--endpoint: setup configures this machine; use --address and --port"
     );
     let installation = &match &args.dir {
-        Some(dir) => Installation::under(&std::path::absolute(dir).context("--dir")?),
+        Some(dir) => Installation::in_directory(&std::path::absolute(dir).context("--dir")?),
         None if rustix::process::geteuid().is_root() => Installation::system(),
         None => bail!("installing services needs root; use sudo, or keep everything in one directory with --dir DIR"),
     };
-    let saved = installation.settings()?;
+    let saved = installation.load_settings()?;
     if args.renew {
         let settings = saved.context("there is nothing to renew; run `portcullis setup` first")?;
         let renewed = certificates::renew(installation, &settings).await?;
@@ -65,17 +67,17 @@ pub(crate) async fn run(global: &GlobalOptions, args: &SetupArgs) -> anyhow::Res
     if let Some(folder) = &settings.document_folder {
         document_folder::create(installation, folder, previous_folder)?;
     }
-    let lock = File::open(&installation.config)?;
+    let lock = File::open(&installation.config_dir)?;
     ensure!(
         lock.try_lock().is_ok(),
         "setup is already running for {}; stop it first",
-        installation.config.display()
+        installation.config_dir.display()
     );
 
     if use_systemd && previous_folder.is_some() && settings.document_folder.is_none() {
         systemd::disable_edi()?;
     }
-    installation.save(&settings)?;
+    installation.save_settings(&settings)?;
     certificates::install(installation, &settings, &args.allow)?;
     configuration::write(installation, &settings, use_systemd)?;
     document_folder::configure(installation, &settings)?;
@@ -85,7 +87,7 @@ pub(crate) async fn run(global: &GlobalOptions, args: &SetupArgs) -> anyhow::Res
     let listen = settings.listen;
     drop(TcpListener::bind(listen).with_context(|| format!("cannot listen on {listen}; choose another --port"))?);
 
-    remark("Starting Portcullis...");
+    print_stderr("Starting Portcullis...");
     if !use_systemd {
         return Box::pin(run_in_foreground(global, args, installation, settings)).await;
     }
@@ -96,7 +98,7 @@ pub(crate) async fn run(global: &GlobalOptions, args: &SetupArgs) -> anyhow::Res
         systemd::start_clients(&settings)?;
     }
     provisioned.context("setup is incomplete; see `journalctl -u portcullis`, and run it again")?;
-    let link = provision::invite(installation, &mut settings).await?;
+    let link = provision::invite_administrator(installation, &mut settings).await?;
     summary::print(global, args, installation, &settings, link.as_deref())
 }
 
@@ -109,22 +111,22 @@ async fn run_in_foreground(
     let stop = shutdown_signal();
     let mut children = Children::default();
     let serve = async {
-        children.start(installation, &settings, NODE);
+        children.start(installation, &settings, NODE_IDENTITY);
         match provision::run(installation, &mut settings).await {
             // The other nodes may still be down, and need this one for a quorum.
-            Err(error) if settings.provisioned => remark(format!("The cluster could not be checked: {error:#}")),
+            Err(error) if settings.provisioned => print_stderr(format!("The cluster could not be checked: {error:#}")),
             result => result.context("setup is incomplete; run it again")?,
         }
-        children.start(installation, &settings, GATEWAY);
-        children.start(installation, &settings, WORKER);
+        children.start(installation, &settings, GATEWAY_IDENTITY);
+        children.start(installation, &settings, WORKER_IDENTITY);
         if settings.document_folder.is_some() {
-            children.start(installation, &settings, DOCUMENTS);
+            children.start(installation, &settings, DOCUMENTS_IDENTITY);
         }
-        match provision::invite(installation, &mut settings).await {
+        match provision::invite_administrator(installation, &mut settings).await {
             Ok(link) => summary::print(global, args, installation, &settings, link.as_deref())?,
-            Err(error) => remark(format!("The administrator's account could not be set up: {error:#}")),
+            Err(error) => print_stderr(format!("The administrator's account could not be set up: {error:#}")),
         }
-        remark("Running in the foreground. Ctrl-C stops Portcullis, and the same command starts it again.");
+        print_stderr("Running in the foreground. Ctrl-C stops Portcullis, and the same command starts it again.");
         certificates::renew_forever(installation, &settings).await;
         anyhow::Ok(())
     };

@@ -7,7 +7,9 @@ use serde_json::Value;
 
 use super::commands::{self, RootShell};
 use super::configuration::{SCANNER, chown_to_service_user, write_gateway_environment};
-use crate::installation::{DOCUMENTS, GATEWAY, GATEWAY_CONFIG, Installation, ROOT, Settings, WORKER};
+use crate::installation::{
+    DOCUMENTS_IDENTITY, GATEWAY_CONFIG, GATEWAY_IDENTITY, Installation, ROOT_IDENTITY, Settings, WORKER_IDENTITY,
+};
 
 const POLICY: &str = include_str!("../../../cluster-config/policies/x-ray-only.toml");
 const LANE_FILE: &str = "setup-lane.toml";
@@ -20,19 +22,25 @@ pub(super) async fn run(installation: &Installation, settings: &mut Settings) ->
     let shell = RootShell(installation, settings);
     let deadline = Instant::now() + START_TIMEOUT;
     // The first write also shows that the node has a quorum.
-    while let Err(error) = shell.run("access grant", &[ROOT.name, "operator", REASON]).await {
+    while let Err(error) = shell
+        .run("access grant", &[ROOT_IDENTITY.name, "operator", REASON])
+        .await
+    {
         if Instant::now() > deadline {
             return Err(error.context("the node is not ready"));
         }
         tokio::time::sleep(START_POLL_INTERVAL).await;
     }
-    for (holder, role) in [(GATEWAY, "device"), (WORKER, "worker")] {
+    for (holder, role) in [(GATEWAY_IDENTITY, "device"), (WORKER_IDENTITY, "worker")] {
         shell.run("access grant", &[holder.name, role, REASON]).await?;
     }
     if settings.document_folder.is_some() {
         let terminal = format!("--terminal={}", settings.terminal);
         shell
-            .run("access grant", &[DOCUMENTS.name, "system", terminal.as_str(), REASON])
+            .run(
+                "access grant",
+                &[DOCUMENTS_IDENTITY.name, "system", terminal.as_str(), REASON],
+            )
             .await?;
     }
     if !settings.provisioned {
@@ -40,10 +48,10 @@ pub(super) async fn run(installation: &Installation, settings: &mut Settings) ->
     }
     register_scanner(&shell).await?;
     // Ignore the exit code: `status` fails while a node is down, but still lists the members.
-    let mut status = commands::command(installation, settings, ROOT);
+    let mut status = commands::command_as(installation, settings, ROOT_IDENTITY);
     let status = Box::pin(status.args(["status", "--output=json"]).output()).await?;
     if let Ok(status) = serde_json::from_slice::<Value>(&status.stdout) {
-        let others = items(&status["nodes"])
+        let others = array_items(&status["nodes"])
             .iter()
             .filter(|node| node["id"] != 1 && node["standby"].is_null());
         settings.peers = others
@@ -52,10 +60,10 @@ pub(super) async fn run(installation: &Installation, settings: &mut Settings) ->
     }
     settings.provisioned = true;
     write_gateway_environment(installation, settings)?;
-    installation.save(settings)
+    installation.save_settings(settings)
 }
 
-fn items(list: &Value) -> &[Value] {
+fn array_items(list: &Value) -> &[Value] {
     list.as_array().map_or(&[], Vec::as_slice)
 }
 
@@ -63,8 +71,8 @@ fn items(list: &Value) -> &[Value] {
 async fn activate_policy(shell: &RootShell<'_>) -> anyhow::Result<()> {
     let listed = shell.run("policy ls", &[]).await?;
     let is_initial = |policy: &Value| policy["active"] == true && policy["activation"]["principal"] == "";
-    if items(&listed["policies"]).iter().any(is_initial) {
-        shell.0.write("x-ray-only.toml", POLICY)?;
+    if array_items(&listed["policies"]).iter().any(is_initial) {
+        shell.0.write_config("x-ray-only.toml", POLICY)?;
         shell.run("policy activate ./x-ray-only.toml", &[REASON]).await?;
     }
     Ok(())
@@ -79,7 +87,9 @@ async fn register_scanner(shell: &RootShell<'_>) -> anyhow::Result<()> {
     chown_to_service_user(installation, &installation.gateway_state)?;
 
     let listed = shell.run("scanner ls", &[]).await?;
-    let mut definitions = items(&listed["scanners"]).iter().map(|scanner| &scanner["definition"]);
+    let mut definitions = array_items(&listed["scanners"])
+        .iter()
+        .map(|scanner| &scanner["definition"]);
     let existing = definitions.find(|definition| definition["name"] == SCANNER);
     let existing_key = existing
         .and_then(|existing| existing["public_key"].as_str())
@@ -92,7 +102,7 @@ async fn register_scanner(shell: &RootShell<'_>) -> anyhow::Result<()> {
         return Ok(());
     }
     if existing_key.is_empty() {
-        add_observed_scanner(shell, terminal).await?;
+        add_observe_only_scanner(shell, terminal).await?;
     }
     shell
         .run(
@@ -104,11 +114,11 @@ async fn register_scanner(shell: &RootShell<'_>) -> anyhow::Result<()> {
 }
 
 /// Adds the scanner on an unscheduled, observe-only lane. Uses lane 1 unless the cluster already has lanes.
-async fn add_observed_scanner(shell: &RootShell<'_>, terminal: &str) -> anyhow::Result<()> {
+async fn add_observe_only_scanner(shell: &RootShell<'_>, terminal: &str) -> anyhow::Result<()> {
     let listed = shell.run("lane ls", &[]).await?;
     let terminal_option = format!("--terminal={terminal}");
     let mut values = vec![SCANNER, terminal_option.as_str()];
-    values.extend(items(&listed["lanes"]).is_empty().then_some("--lane=1"));
+    values.extend(array_items(&listed["lanes"]).is_empty().then_some("--lane=1"));
     // `--quiet 3d` avoids an alarm over a weekend without scans. A dead gateway or a missing folder is still reported.
     let added = shell.run("scanner add --kind radiography --quiet 3d", &values).await?;
     let lane = added["lane"].as_u64().context("the scanner has no lane")?;
@@ -117,20 +127,23 @@ async fn add_observed_scanner(shell: &RootShell<'_>, terminal: &str) -> anyhow::
         // `scanner add --lane` creates a scheduled lane.
         let terminal = toml::Value::from(terminal);
         let definition = format!("[[lanes]]\nid = 1\nterminal = {terminal}\nusual_pass_s = 60\nscheduled = false\n");
-        shell.0.write(LANE_FILE, &definition)?;
+        shell.0.write_config(LANE_FILE, &definition)?;
         shell.run("lane define --file", &[LANE_FILE]).await?;
-        std::fs::remove_file(shell.0.file(LANE_FILE)).with_context(|| format!("removing {LANE_FILE}"))?;
+        std::fs::remove_file(shell.0.config_path(LANE_FILE)).with_context(|| format!("removing {LANE_FILE}"))?;
     }
     Ok(())
 }
 
 /// Returns an invitation for the administrator, unless they have enrolled or were removed.
-pub(super) async fn invite(installation: &Installation, settings: &mut Settings) -> anyhow::Result<Option<String>> {
+pub(super) async fn invite_administrator(
+    installation: &Installation,
+    settings: &mut Settings,
+) -> anyhow::Result<Option<String>> {
     let (shell, admin) = (RootShell(installation, settings), settings.admin.as_str());
     let listed = shell.run("user ls", &[]).await?;
     let base_url = format!("--base-url=https://{}", settings.public_endpoint());
     let mut invitation = Value::Null;
-    if let Some(user) = items(&listed["users"]).iter().find(|user| user["name"] == admin) {
+    if let Some(user) = array_items(&listed["users"]).iter().find(|user| user["name"] == admin) {
         for role in &settings.pending_roles {
             shell.run("access grant", &[admin, role, REASON]).await?;
         }
@@ -143,6 +156,6 @@ pub(super) async fn invite(installation: &Installation, settings: &mut Settings)
         invitation = shell.run("user add", &values).await?;
     }
     settings.pending_roles.clear();
-    installation.save(settings)?;
+    installation.save_settings(settings)?;
     Ok(invitation["url"].as_str().map(str::to_owned))
 }

@@ -12,7 +12,7 @@ use url::Url;
 use super::network;
 use crate::cli::SetupArgs;
 use crate::installation::{Installation, Settings};
-use crate::output::remark;
+use crate::output::print_stderr;
 
 const DEFAULT_PORT: u16 = 7401;
 
@@ -23,13 +23,13 @@ impl Prompt {
     /// Parses the value of a flag if there is one, and otherwise asks until the answer is valid.
     fn ask<T>(
         &mut self,
-        (flag, given): (&'static str, Option<&str>),
+        (flag, flag_value): (&'static str, Option<&str>),
         question: &str,
         default: &str,
         parse: impl Fn(&str) -> anyhow::Result<T>,
     ) -> anyhow::Result<T> {
-        let (None, Some(input)) = (given, &mut self.0) else {
-            return parse(given.unwrap_or(default)).context(flag);
+        let (None, Some(input)) = (flag_value, &mut self.0) else {
+            return parse(flag_value.unwrap_or(default)).context(flag);
         };
         loop {
             eprint!("{question} [{default}]: ");
@@ -41,7 +41,7 @@ impl Prompt {
             let answer = line.trim();
             match parse(if answer.is_empty() { default } else { answer }) {
                 Ok(value) => return Ok(value),
-                Err(error) => remark(format!("  {error:#}")),
+                Err(error) => print_stderr(format!("  {error:#}")),
             }
         }
     }
@@ -66,7 +66,7 @@ pub(super) fn resolve(
 ) -> anyhow::Result<Settings> {
     let mut prompt = Prompt(None);
     if saved.is_none() && std::io::stdin().is_terminal() && std::io::stderr().is_terminal() {
-        remark("Press Enter to accept a value in brackets.");
+        print_stderr("Press Enter to accept a value in brackets.");
         prompt.0 = Some(Box::new(std::io::stdin().lock()));
     }
     let (address, listen) = ask_address(&mut prompt, args, saved)?;
@@ -104,13 +104,14 @@ pub(super) fn resolve(
             || installation.default_backups.display().to_string(),
             |saved| saved.backup_to.clone(),
         ),
-        parse_store,
+        parse_backup_store,
     )?;
     let backups = backup_directory(&backup_to);
-    for directory in backups
-        .iter()
-        .chain([&installation.data, &installation.gateway_state, &installation.config])
-    {
+    for directory in backups.iter().chain([
+        &installation.data_dir,
+        &installation.gateway_state,
+        &installation.config_dir,
+    ]) {
         ensure!(
             !directory.starts_with(&scanner_folder),
             "--scanner-folder: it contains {}, whose files would be mistaken for scans; choose another folder",
@@ -125,7 +126,7 @@ pub(super) fn resolve(
     )?;
     Ok(Settings {
         pending_roles: ask_roles(&mut prompt, args, saved.filter(|saved| saved.admin == admin))?,
-        terminal: terminal(args, saved)?,
+        terminal: resolve_terminal(args, saved)?,
         certificate: match &args.certificate {
             Some(file) => Some((
                 std::path::absolute(file)?,
@@ -210,7 +211,7 @@ fn ask_roles(prompt: &mut Prompt, args: &SetupArgs, saved: Option<&Settings>) ->
     Ok(roles)
 }
 
-fn terminal(args: &SetupArgs, saved: Option<&Settings>) -> anyhow::Result<String> {
+fn resolve_terminal(args: &SetupArgs, saved: Option<&Settings>) -> anyhow::Result<String> {
     let previous = saved.map_or("T1", |saved| saved.terminal.as_str());
     let terminal = args
         .terminal
@@ -239,7 +240,7 @@ fn parse_directory(text: &str) -> anyhow::Result<PathBuf> {
 }
 
 /// Returns the URL of a backup store.
-fn parse_store(text: &str) -> anyhow::Result<String> {
+fn parse_backup_store(text: &str) -> anyhow::Result<String> {
     let directory = match Url::parse(text) {
         Ok(url) if matches!(url.scheme(), "s3" | "az" | "gs") && url.has_host() => return Ok(url.to_string()),
         Ok(_) => backup_directory(text).context("expected a directory, or a file://, s3://, az:// or gs:// URL")?,
@@ -284,7 +285,8 @@ mod tests {
     #[test]
     fn invalid_answer_prompts_again_and_invalid_flag_fails() {
         let mut prompt = Prompt(Some(Box::new(&b"Berlin\n Europe/Berlin \n\n"[..])));
-        let mut ask = |given: Option<&str>| prompt.ask(("--time-zone", given), "Zone", "UTC", parse_time_zone);
+        let mut ask =
+            |flag_value: Option<&str>| prompt.ask(("--time-zone", flag_value), "Zone", "UTC", parse_time_zone);
         assert_eq!(ask(Some("Mars")).unwrap_err().to_string(), "--time-zone");
         assert_eq!(ask(None).unwrap(), "Europe/Berlin");
         assert_eq!(ask(None).unwrap(), "UTC");
@@ -293,10 +295,10 @@ mod tests {
 
     #[test]
     fn backups_go_to_a_directory_or_an_object_store() {
-        let store = parse_store("/mnt/night backups").unwrap();
+        let store = parse_backup_store("/mnt/night backups").unwrap();
         assert_eq!(backup_directory(&store), Some(PathBuf::from("/mnt/night backups")));
-        assert_eq!(parse_store(&store).unwrap(), store);
-        assert_eq!(backup_directory(&parse_store("s3://bucket/port").unwrap()), None);
+        assert_eq!(parse_backup_store(&store).unwrap(), store);
+        assert_eq!(backup_directory(&parse_backup_store("s3://bucket/port").unwrap()), None);
         for text in [
             "",
             "smb://nas/backups",
@@ -304,7 +306,7 @@ mod tests {
             r"\\nas\backups",
             "file:///a%0Ab",
         ] {
-            assert!(parse_store(text).is_err(), "{text}");
+            assert!(parse_backup_store(text).is_err(), "{text}");
         }
     }
 }

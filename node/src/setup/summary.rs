@@ -4,7 +4,7 @@ use serde_json::json;
 
 use super::certificates::open_ca;
 use crate::cli::{GlobalOptions, SetupArgs, print_document};
-use crate::installation::{Installation, NODE_CONFIG, ROOT, Settings};
+use crate::installation::{Installation, NODE_CONFIG, ROOT_IDENTITY, Settings};
 
 pub(super) fn print(
     global: &GlobalOptions,
@@ -17,21 +17,24 @@ pub(super) fn print(
         format!("https://{}", settings.public_endpoint()),
         open_ca(installation)?,
     );
-    let (endpoint, identity) = (settings.command_endpoints().join(","), installation.file(ROOT.file));
+    let (endpoint, identity) = (
+        settings.command_endpoints().join(","),
+        installation.config_path(ROOT_IDENTITY.file),
+    );
     let user = settings.admin.trim_start_matches("person/");
     let mut paragraphs = vec![format!(
         "Portcullis is running at {console}\nScans are read from {}.\nBackups go to {} every night.\n\
          They omit {}, which has the CA's key: keep a copy of it in a safe place.",
         settings.scanner_folder.display(),
         settings.backup_to,
-        installation.config.display()
+        installation.config_dir.display()
     )];
     if let Some(folder) = &settings.document_folder {
         paragraphs.push(format!(
             "Put manifests, declarations and lists into {}. The results appear in its folder \"answers\".\n\
              Containers for other ports are announced too, unless cluster.locodes in {} names your port.",
             folder.display(),
-            installation.file(NODE_CONFIG).display()
+            installation.config_path(NODE_CONFIG).display()
         ));
     }
     if args.dir.is_some() {
@@ -62,7 +65,7 @@ pub(super) fn print(
                 "url": link,
                 "endpoint": endpoint,
                 "identity": identity,
-                "authority": installation.file("pki/authority.pem"),
+                "authority": installation.config_path("pki/authority.pem"),
                 "authority_sha256": authority.fingerprint(),
                 "scanner_folder": settings.scanner_folder,
                 "document_folder": settings.document_folder,

@@ -60,7 +60,7 @@ pub(super) fn check_stopped() -> anyhow::Result<()> {
 
 /// Creates the service user, after checking that the services would run this binary with these settings.
 pub(super) fn prepare(installation: &Installation, settings: &Settings, args: &SetupArgs) -> anyhow::Result<()> {
-    let environment = installation.file("environment");
+    let environment = installation.config_path("environment");
     let variables = std::fs::read_to_string(&environment).unwrap_or_default();
     ensure!(
         args.backup_to.is_none() || !variables.lines().any(|line| line.starts_with("BACKUP_TO=")),
@@ -74,7 +74,7 @@ pub(super) fn prepare(installation: &Installation, settings: &Settings, args: &S
         );
         return Ok(());
     }
-    write(
+    write_atomically(
         Path::new("/usr/lib/sysusers.d/portcullis.conf"),
         SYSUSERS.as_bytes(),
         0o644,
@@ -94,19 +94,19 @@ pub(super) fn install(installation: &Installation, settings: &Settings) -> anyho
         ])?;
     } else {
         if settings.program != Path::new(INSTALLED_BINARY) {
-            write(Path::new(INSTALLED_BINARY), &std::fs::read(&settings.program)?, 0o755)?;
+            write_atomically(Path::new(INSTALLED_BINARY), &std::fs::read(&settings.program)?, 0o755)?;
         }
         for (name, unit) in UNITS {
-            write(&Path::new("/lib/systemd/system").join(name), unit.as_bytes(), 0o644)?;
+            write_atomically(&Path::new("/lib/systemd/system").join(name), unit.as_bytes(), 0o644)?;
         }
     }
-    for (unit, service) in overrides(installation, settings) {
+    for (unit, service) in unit_overrides(installation, settings) {
         let content = format!(
             "# Written by `portcullis setup`. Add your own settings with `systemctl edit`.\n\
              [Unit]\nWants={RENEWAL}\nAfter={RENEWAL}\n\n[Service]\n{service}"
         );
         let path = format!("/etc/systemd/system/{unit}.d/10-setup.conf");
-        write(Path::new(&path), content.as_bytes(), 0o644)?;
+        write_atomically(Path::new(&path), content.as_bytes(), 0o644)?;
     }
     systemctl(&["daemon-reload"])?;
     if settings.document_folder.is_some() {
@@ -139,7 +139,7 @@ pub(super) fn start_clients(settings: &Settings) -> anyhow::Result<()> {
 }
 
 /// The `[Service]` lines that each unit needs for these settings.
-fn overrides(installation: &Installation, settings: &Settings) -> Vec<(&'static str, String)> {
+fn unit_overrides(installation: &Installation, settings: &Settings) -> Vec<(&'static str, String)> {
     let node = match settings.listen.port() < FIRST_UNPRIVILEGED_PORT {
         true => "CapabilityBoundingSet=CAP_NET_BIND_SERVICE\nAmbientCapabilities=CAP_NET_BIND_SERVICE\n",
         false => "",
@@ -150,23 +150,23 @@ fn overrides(installation: &Installation, settings: &Settings) -> Vec<(&'static 
         let writable = quote(&format!("-{}", backups.display()));
         worker += &format!(
             "ReadWritePaths={writable}\n{}\n[Unit]\nAfter=remote-fs.target\n",
-            expose(&backups)
+            sandbox_exception(&backups)
         );
     }
     let mut all = vec![
         (NODE, node.to_owned()),
-        (GATEWAY, expose(&settings.scanner_folder).to_owned()),
+        (GATEWAY, sandbox_exception(&settings.scanner_folder).to_owned()),
         (WORKER, worker),
     ];
     if let Some(folder) = &settings.document_folder {
         let writable = quote(&format!("-{}", folder.display()));
-        all.push((EDI, format!("ReadWritePaths={writable}\n{}", expose(folder))));
+        all.push((EDI, format!("ReadWritePaths={writable}\n{}", sandbox_exception(folder))));
     }
     all
 }
 
 /// Returns the directive that makes `directory` visible in the unit's sandbox, if one is needed.
-fn expose(directory: &Path) -> &'static str {
+fn sandbox_exception(directory: &Path) -> &'static str {
     let is_under = |roots: &[&str]| roots.iter().any(|root| directory.starts_with(root));
     if is_under(&["/home", "/root", "/run/user"]) {
         "ProtectHome=read-only\n"
@@ -186,7 +186,7 @@ fn quote(text: &str) -> String {
 }
 
 /// Replaces a file by renaming, which also works for a running binary.
-fn write(path: &Path, content: &[u8], mode: u32) -> anyhow::Result<()> {
+fn write_atomically(path: &Path, content: &[u8], mode: u32) -> anyhow::Result<()> {
     path.parent().map_or(Ok(()), |parent| create_directory(parent, 0o755))?;
     let staged = path.with_extension("new");
     std::fs::write(&staged, content)

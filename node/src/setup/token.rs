@@ -22,7 +22,7 @@ pub(crate) fn run(global: &GlobalOptions, args: &NodeSetupArgs) -> anyhow::Resul
             config.display()
         );
     }
-    let owner = Owner::service();
+    let owner = Owner::service_user();
     if let Some(parent) = args
         .data_dir
         .parent()

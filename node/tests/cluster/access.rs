@@ -2,17 +2,17 @@
 
 use std::path::Path;
 
-use portcullis_identity::authority::replace;
+use portcullis_identity::authority::replace_secret;
 use serde_json::Value;
 use tokio::io::{AsyncBufReadExt as _, BufReader};
 
-use crate::support::{Timeouts, eventually, free_port, program};
-use crate::tls_cluster::{COMMAND_TIMEOUT, Port, assert_denied, run};
+use crate::support::{Timeouts, eventually, free_port, portcullis_process};
+use crate::tls_cluster::{COMMAND_TIMEOUT, TestSeaport, assert_denied, run};
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow: access"]
 async fn roles_are_enforced_and_the_log_records_the_authenticated_name() {
-    let port = Port::launch().await;
+    let port = TestSeaport::launch().await;
     let announce = |terminal: &'static str, equipment: &'static str| {
         [
             "announce",
@@ -73,7 +73,7 @@ async fn roles_are_enforced_and_the_log_records_the_authenticated_name() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow: access"]
 async fn missing_foreign_and_revoked_certificates_are_refused_with_a_reason() {
-    let port = Port::launch().await;
+    let port = TestSeaport::launch().await;
     let endpoints = port.addresses.join(",");
     // Without a certificate, the command fails immediately, names the missing option and states that nothing was
     // written.
@@ -87,7 +87,7 @@ async fn missing_foreign_and_revoked_certificates_are_refused_with_a_reason() {
         .await
         .ok_json();
     std::fs::rename(port.path("person-ben.pem"), port.path("ben-before.pem")).unwrap();
-    port.issue(&foreign_ca, "person", "ben").await;
+    port.issue_certificate(&foreign_ca, "person", "ben").await;
     let foreign = port.run_as("person-ben", &["cluster", "status"]).await;
     assert_denied(&foreign, "cannot be verified with the CA in your identity file");
 
@@ -95,7 +95,7 @@ async fn missing_foreign_and_revoked_certificates_are_refused_with_a_reason() {
     port.run_as("system-tos-1", &["lane", "ls"]).await.ok_json();
     let endpoints = port.addresses.join(",");
     let identity = port.path("system-tos-1.pem");
-    let mut tail = program()
+    let mut tail = portcullis_process()
         .args([
             "events",
             "tail",
@@ -156,15 +156,15 @@ async fn missing_foreign_and_revoked_certificates_are_refused_with_a_reason() {
     let text = std::fs::read_to_string(port.path("node-2.toml")).unwrap();
     let swapped = text.replace("node-2.pem", "node-3.pem").replace("data-2", "data-9");
     std::fs::write(port.path("swapped.toml"), swapped).unwrap();
-    let swapped = run_node(&port.path("swapped.toml")).await;
+    let swapped = node_startup_error(&port.path("swapped.toml")).await;
     assert!(
         swapped.contains("it belongs to node-3, but this is node-2"),
         "{swapped}"
     );
 }
 
-async fn run_node(config: &str) -> String {
-    let output = program().args(["node", "run", "--config", config]).output();
+async fn node_startup_error(config: &str) -> String {
+    let output = portcullis_process().args(["node", "run", "--config", config]).output();
     let output = tokio::time::timeout(COMMAND_TIMEOUT, output).await.unwrap().unwrap();
     String::from_utf8_lossy(&output.stderr).into_owned()
 }
@@ -172,7 +172,7 @@ async fn run_node(config: &str) -> String {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow: access"]
 async fn certificates_and_ca_rotate_under_load_without_failed_requests() {
-    let port = Port::launch().await;
+    let port = TestSeaport::launch().await;
     port.grant("system/tos-1", "system", &[]).await;
     let reload_count = |node: usize| {
         let log = std::fs::read_to_string(port.path(&format!("log-{node}"))).unwrap();
@@ -193,7 +193,7 @@ async fn certificates_and_ca_rotate_under_load_without_failed_requests() {
     let reload_counts = || [1, 2, 3].map(reload_count);
     let identities = ["node-1", "node-2", "node-3", "system-tos-1", "person-ana"];
     let read = |name: &str| std::fs::read_to_string(port.path(name)).unwrap();
-    let write = |name: &str, content: &str| replace(Path::new(&port.path(name)), content).unwrap();
+    let write = |name: &str, content: &str| replace_secret(Path::new(&port.path(name)), content).unwrap();
 
     let (pki, before) = (port.path("pki"), reload_counts());
     for node in &identities[..3] {
@@ -251,7 +251,7 @@ async fn certificates_and_ca_rotate_under_load_without_failed_requests() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow: access"]
 async fn node_joins_by_token_and_its_removal_logs_the_authenticated_caller() {
-    let port = Port::launch().await;
+    let port = TestSeaport::launch().await;
     let (pki, token, dir) = (port.path("pki"), port.path("node-4.token"), port.path("node-4"));
     let (address, join) = (free_port().unwrap().to_string(), port.addresses.join(","));
     let invite = [
@@ -269,7 +269,7 @@ async fn node_joins_by_token_and_its_removal_logs_the_authenticated_caller() {
     ];
     run(&invite).await.ok_json();
     let log = std::fs::File::create(port.path("log-4")).unwrap();
-    let mut joining = program();
+    let mut joining = portcullis_process();
     joining.args(["node", "join", &token, "--dir", &dir]).stderr(log);
     // Use the same timeouts as the other nodes.
     joining.envs(Timeouts::Long.environment());
@@ -310,7 +310,7 @@ async fn node_joins_by_token_and_its_removal_logs_the_authenticated_caller() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow: access"]
 async fn enabling_tls_preserves_existing_data() {
-    let mut port = Port::prepare_with_short_timeouts().await;
+    let mut port = TestSeaport::prepare_with_short_timeouts().await;
     port.start(false);
     port.init(&[]).await;
     let endpoints = port.addresses.join(",");

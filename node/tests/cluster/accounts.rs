@@ -3,7 +3,7 @@
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex};
 
-use portcullis_client::identity::session_file;
+use portcullis_client::identity::format_session_file;
 use portcullis_config::policy_to_toml;
 use portcullis_domain::policy::{Policy, SelectionPolicy};
 use rustix::process::{Pid, Signal, kill_process};
@@ -12,19 +12,19 @@ use tokio::io::{AsyncBufReadExt as _, AsyncReadExt as _, AsyncWriteExt as _, Buf
 use tokio::net::{TcpListener, TcpStream};
 use tokio::process::Command;
 
-use crate::python_client::interpreter;
+use crate::python_client::python_with_modules;
 use crate::security::{curl, has_program};
 use crate::support::{CommandOutput, eventually};
-use crate::tls_cluster::{Port, assert_denied, run};
+use crate::tls_cluster::{TestSeaport, assert_denied, run};
 
 const PASSWORD: &str = "gulls over the quay";
 const NEW_PASSWORD: &str = "cranes in the fog";
 const ADMINISTRATOR: &str = "person-ana";
 const ROOT: &str = "node-1";
-const DISPUTED: &str = "TGHU1234567";
+const DISPUTED_CONTAINER: &str = "TGHU1234567";
 
 /// A script that prints every row of a Parquet export, whose compressed files cannot be searched directly.
-const PRINT_LAKE: &str = "import duckdb, glob, sys
+const PRINT_PARQUET_SCRIPT: &str = "import duckdb, glob, sys
 for file in glob.glob(sys.argv[1] + '/*/*.parquet'): print(duckdb.read_parquet(file).fetchall())";
 
 /// An independent TOTP implementation. Its arguments are the key and an offset in time steps.
@@ -41,7 +41,7 @@ async fn totp_code(key: &str, offset: &str) -> String {
     String::from_utf8(output.unwrap().stdout).unwrap()
 }
 
-fn between(text: &str, start: &str, end: char) -> Vec<String> {
+fn extract_between(text: &str, start: &str, end: char) -> Vec<String> {
     text.split(start)
         .skip(1)
         .map(|rest| rest.split(end).next().unwrap().to_owned())
@@ -54,17 +54,17 @@ struct Credentials {
 }
 
 struct Office {
-    port: Port,
+    port: TestSeaport,
     /// The index of the node whose console is used.
-    console: usize,
+    console_node: usize,
     secrets: Vec<String>,
 }
 
 impl Office {
     async fn start(configuration: &str) -> Self {
         let office = Self {
-            port: Port::launch_with_config(configuration).await,
-            console: 0,
+            port: TestSeaport::launch_with_config(configuration).await,
+            console_node: 0,
             secrets: vec![PASSWORD.to_owned(), NEW_PASSWORD.to_owned()],
         };
         office.port.grant("person/ana", "auditor", &[]).await;
@@ -72,7 +72,7 @@ impl Office {
         // Nothing is scanned, so no lane is needed.
         let policy = Policy {
             selection: Some(SelectionPolicy::with_budget(0)),
-            ..Policy::first()
+            ..Policy::initial()
         };
         let file = office.port.path("selective.toml");
         std::fs::write(&file, policy_to_toml(&policy).unwrap()).unwrap();
@@ -89,7 +89,7 @@ impl Office {
             .as_u64()
             .unwrap() as usize;
         self.port.nodes[leader - 1].kill().await.unwrap();
-        self.console = leader % 3;
+        self.console_node = leader % 3;
         self.retry_as(ADMINISTRATOR, "users").await;
     }
 
@@ -110,7 +110,7 @@ impl Office {
     }
 
     async fn fetch_page(&self, path: &str, fields: &[(&str, &str)]) -> String {
-        let mut args = vec![format!("https://{}{path}", self.port.addresses[self.console])];
+        let mut args = vec![format!("https://{}{path}", self.port.addresses[self.console_node])];
         for (name, value) in fields {
             args.extend(["--data-urlencode".to_owned(), format!("{name}={value}")]);
         }
@@ -118,21 +118,21 @@ impl Office {
     }
 
     /// Submits a login form and saves the session for the CLI. Returns the response page, as `Err` if the login failed.
-    async fn submit(&self, name: &str, path: &str, fields: &[(&str, &str)]) -> Result<String, String> {
+    async fn submit_login_form(&self, name: &str, path: &str, fields: &[(&str, &str)]) -> Result<String, String> {
         let page = self.fetch_page(path, &[fields, &[("name", name)]].concat()).await;
-        let Some(secret) = between(&page, "portcullis-session=", ';').pop() else {
+        let Some(secret) = extract_between(&page, "portcullis-session=", ';').pop() else {
             return Err(page);
         };
         let authorities = std::fs::read_to_string(self.port.path("authorities.pem")).unwrap();
         let mut file = tempfile::NamedTempFile::new_in(self.port.path("")).unwrap();
-        std::io::Write::write_all(&mut file, session_file(&secret, &authorities).as_bytes()).unwrap();
+        std::io::Write::write_all(&mut file, format_session_file(&secret, &authorities).as_bytes()).unwrap();
         file.persist(self.port.path(&format!("{name}.pem"))).unwrap();
         self.retry_as(name, "access sessions").await;
         Ok(page)
     }
 
     async fn log_in(&self, name: &str, password: &str, code: &str) -> Result<String, String> {
-        self.submit(name, "/login/password", &[("password", password), ("code", code)])
+        self.submit_login_form(name, "/login/password", &[("password", password), ("code", code)])
             .await
     }
 
@@ -151,7 +151,7 @@ impl Office {
     async fn enrol(&mut self, inviter: &str, line: &str) -> Credentials {
         let invitation = self.invite(inviter, line).await;
         let page = self.fetch_page(&format!("/enrol?invitation={invitation}"), &[]).await;
-        let key = between(&page, "name=\"key\" value=\"", '"').pop().expect(&page);
+        let key = extract_between(&page, "name=\"key\" value=\"", '"').pop().expect(&page);
         let code = totp_code(&key, "0").await;
         let fields = [
             ("invitation", invitation.as_str()),
@@ -161,10 +161,10 @@ impl Office {
             ("new-code", code.as_str()),
         ];
         let page = self
-            .submit(line.split(' ').nth(2).unwrap(), "/enrol", &fields)
+            .submit_login_form(line.split(' ').nth(2).unwrap(), "/enrol", &fields)
             .await
             .unwrap();
-        let recovery_codes = between(&page, "<li><code>", '<');
+        let recovery_codes = extract_between(&page, "<li><code>", '<');
         assert_eq!(recovery_codes.len(), 10, "{page}");
         self.secrets.push(key.clone());
         self.secrets.push(recovery_codes[0].clone());
@@ -215,12 +215,12 @@ impl Office {
     }
 
     /// Asserts that no account controlled by the administrator can act as a second officer or confirm one.
-    async fn assert_one_person(&self, container: &str) {
+    async fn assert_admin_accounts_count_as_one(&self, container: &str) {
         let link = self
             .run_as(ADMINISTRATOR, "access link person/ghost --reason test")
             .await
             .ok_json();
-        self.submit("ghost", "/login", &[("link", link["link"].as_str().unwrap())])
+        self.submit_login_form("ghost", "/login", &[("link", link["link"].as_str().unwrap())])
             .await
             .unwrap();
         for confirmer in ["ghost", "it2", "spare", "x"] {
@@ -240,7 +240,7 @@ impl Office {
 }
 
 /// Stores the bodies of the OTLP/HTTP requests on one connection.
-async fn collect(stream: TcpStream, received: Arc<Mutex<Vec<u8>>>) -> std::io::Result<()> {
+async fn collect_otlp_requests(stream: TcpStream, received: Arc<Mutex<Vec<u8>>>) -> std::io::Result<()> {
     let (mut stream, mut line, mut length) = (BufReader::new(stream), String::new(), 0_usize);
     while stream.read_line(&mut line).await? > 0 {
         if let Some(value) = line.to_ascii_lowercase().strip_prefix("content-length:") {
@@ -266,7 +266,7 @@ fn files_under(path: &Path) -> Vec<PathBuf> {
 }
 
 /// Returns the file as hex, so that binary content can be searched as text. Omits preallocated space at the end.
-fn hex_of(file: &Path) -> String {
+fn read_as_hex(file: &Path) -> String {
     let bytes = std::fs::read(file).unwrap();
     let used = bytes
         .chunks(4096)
@@ -278,13 +278,18 @@ fn hex_of(file: &Path) -> String {
 /// Asserts that credentials appear only in the personal data store. Searches a node's data directory, output and
 /// telemetry, an audit pack and the exports.
 fn assert_no_secrets(office: &Office) {
-    let node = office.console + 1;
+    let node = office.console_node + 1;
     let store = PathBuf::from(office.port.path(&format!("data-{node}"))).join(portcullis_personal::DIRECTORY);
     let mut needles = Vec::from_iter(office.secrets.iter().map(hex::encode));
     for file in files_under(&store) {
         let text = String::from_utf8_lossy(&std::fs::read(file).unwrap()).into_owned();
         assert!(!text.contains(PASSWORD));
-        for list in [between(&text, "\"hash\":[", ']'), between(&text, "\"totp_key\":[", ']')].concat() {
+        for list in [
+            extract_between(&text, "\"hash\":[", ']'),
+            extract_between(&text, "\"totp_key\":[", ']'),
+        ]
+        .concat()
+        {
             if let Ok(bytes) = serde_json::from_str::<Vec<u8>>(&format!("[{list}]")) {
                 needles.extend([
                     hex::encode(&list),
@@ -309,7 +314,7 @@ fn assert_no_secrets(office: &Office) {
         let files = files_under(Path::new(&office.port.path(location)));
         assert!(!files.is_empty(), "{location}");
         for file in files.iter().filter(|file| !file.starts_with(&store)) {
-            let content = hex_of(file);
+            let content = read_as_hex(file);
             assert!(
                 !needles.iter().any(|needle| content.contains(needle.as_str())),
                 "{} has a secret",
@@ -321,7 +326,7 @@ fn assert_no_secrets(office: &Office) {
 
 /// Asserts that the administrator cannot pose as two officers by using new accounts, a second administrator account or
 /// a promoted spare account.
-async fn takeovers_fail(office: &mut Office) -> [(&'static str, Credentials); 3] {
+async fn assert_takeovers_fail(office: &mut Office) -> [(&'static str, Credentials); 3] {
     let it2 = office
         .enrol(ADMINISTRATOR, "user add it2 --role administrator --role officer")
         .await;
@@ -331,7 +336,7 @@ async fn takeovers_fail(office: &mut Office) -> [(&'static str, Credentials); 3]
     office.port.grant("person/spare", "officer", &[]).await;
     office.retry_as("spare", "user ls").await;
     office.port.grant("person/ghost", "officer", &[]).await;
-    office.assert_one_person("CSQU3054383").await;
+    office.assert_admin_accounts_count_as_one("CSQU3054383").await;
     let page = office.fetch_page("/targeting", &[]).await;
     assert!(
         page.contains("count as one person") && !page.contains(">Approve<"),
@@ -345,7 +350,7 @@ async fn takeovers_fail(office: &mut Office) -> [(&'static str, Credentials); 3]
 }
 
 /// Failed logins must not lock the officer out, even if they come from the officer's own IP address.
-async fn a_stranger_cannot_lock_an_officer_out(office: &Office, eva: &Credentials) {
+async fn assert_failed_logins_do_not_lock_out(office: &Office, eva: &Credentials) {
     eventually("the stranger is delayed", async || {
         let page = office.log_in("eva", "not her password", "000000").await.unwrap_err();
         page.contains("many failed logins").then_some(()).ok_or(page)
@@ -354,7 +359,7 @@ async fn a_stranger_cannot_lock_an_officer_out(office: &Office, eva: &Credential
     office.log_in("eva", PASSWORD, &eva.recovery_codes[3]).await.unwrap();
 }
 
-async fn used_codes_stay_invalid_after_a_failover(office: &mut Office, eva: &Credentials, kim: &Credentials) {
+async fn assert_used_codes_invalid_after_failover(office: &mut Office, eva: &Credentials, kim: &Credentials) {
     let code = totp_code(&eva.key, "1").await;
     office.log_in("eva", PASSWORD, &code).await.unwrap();
     office.log_in("eva", PASSWORD, &eva.recovery_codes[0]).await.unwrap();
@@ -368,7 +373,7 @@ async fn used_codes_stay_invalid_after_a_failover(office: &mut Office, eva: &Cre
         ("nobody", PASSWORD, &code),
     ] {
         let page = office.log_in(name, password, code).await.unwrap_err();
-        errors.push(between(&page, "role=\"alert\">", '<').concat());
+        errors.push(extract_between(&page, "role=\"alert\">", '<').concat());
     }
     assert!(
         errors[0].contains("is wrong") && errors.iter().all(|error| *error == errors[0]),
@@ -382,20 +387,23 @@ async fn used_codes_stay_invalid_after_a_failover(office: &mut Office, eva: &Cre
         ("new-password", NEW_PASSWORD),
         ("repeated", NEW_PASSWORD),
     ];
-    office.submit("kim", "/me/password", &fields[1..]).await.unwrap_err();
+    office
+        .submit_login_form("kim", "/me/password", &fields[1..])
+        .await
+        .unwrap_err();
     let page = office
-        .submit("kim", "/login/forgotten-password", &fields)
+        .submit_login_form("kim", "/login/forgotten-password", &fields)
         .await
         .unwrap();
-    let codes = between(&page, "<li><code>", '<');
+    let codes = extract_between(&page, "<li><code>", '<');
     office.log_in("kim", PASSWORD, &codes[0]).await.unwrap_err();
     office.log_in("kim", NEW_PASSWORD, &codes[0]).await.unwrap();
     assert!(office.can_lift_hold("eva", "kim", "MSKU1234565").await);
-    office.assert_one_person("TSTU2044032").await;
+    office.assert_admin_accounts_count_as_one("TSTU2044032").await;
 }
 
-async fn two_officers_recover_from_a_restore(office: &mut Office, eva: &Credentials, invitation: &str) {
-    let node = office.console + 1;
+async fn restore_and_confirm_with_two_officers(office: &mut Office, eva: &Credentials, invitation: &str) {
+    let node = office.console_node + 1;
     let [data, config, backup] =
         [format!("data-{node}"), format!("node-{node}.toml"), "backup".to_owned()].map(|name| office.port.path(&name));
     run(&["cluster", "backup", "--data-dir", &data, "--to", &backup])
@@ -405,7 +413,7 @@ async fn two_officers_recover_from_a_restore(office: &mut Office, eva: &Credenti
     run(&["cluster", "restore", "--config", &config, "--from", &backup])
         .await
         .ok_json();
-    office.port.nodes = vec![office.port.node(node, true)];
+    office.port.nodes = vec![office.port.spawn_node(node, true)];
     let listed = eventually("the freeze lists the accounts", async || {
         let output = office.run_as(ADMINISTRATOR, "recovery show").await;
         if output.stdout.contains("account person/eva") {
@@ -442,11 +450,15 @@ async fn two_officers_recover_from_a_restore(office: &mut Office, eva: &Credenti
     office.resolve_dispute("TEST0000001").await;
 }
 
-async fn takeovers_fail_after_a_restore(office: &mut Office, eva: &Credentials, controlled: &[(&str, Credentials)]) {
+async fn assert_takeovers_fail_after_restore(
+    office: &mut Office,
+    eva: &Credentials,
+    controlled: &[(&str, Credentials)],
+) {
     for (name, person) in controlled {
         office.log_in(name, PASSWORD, &person.recovery_codes[0]).await.unwrap();
     }
-    office.assert_one_person("TEST0000002").await;
+    office.assert_admin_accounts_count_as_one("TEST0000002").await;
 
     assert_denied(&office.run_as(ROOT, "user reset kim").await, "NOT_PERMITTED");
     office.enrol(ROOT, "user reset it2").await;
@@ -471,7 +483,7 @@ async fn four_eyes_approval_and_secrecy_survive_failover_and_restore() {
     if !has_program("curl").await || !has_program("python3").await {
         return;
     }
-    let Some(python) = interpreter("duckdb").await else {
+    let Some(python) = python_with_modules("duckdb").await else {
         return;
     };
     let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
@@ -483,7 +495,7 @@ async fn four_eyes_approval_and_secrecy_survive_failover_and_restore() {
     let sink = Arc::clone(&received);
     tokio::spawn(async move {
         while let Ok((stream, _)) = listener.accept().await {
-            tokio::spawn(collect(stream, Arc::clone(&sink)));
+            tokio::spawn(collect_otlp_requests(stream, Arc::clone(&sink)));
         }
     });
     let office = &mut Office::start(&telemetry).await;
@@ -491,11 +503,11 @@ async fn four_eyes_approval_and_secrecy_survive_failover_and_restore() {
         .enrol(ADMINISTRATOR, "user add eva --role officer --role administrator")
         .await;
     let kim = office.enrol(ADMINISTRATOR, "user add kim --role officer").await;
-    let controlled = Box::pin(takeovers_fail(office)).await;
-    office.create_dispute(DISPUTED).await;
-    Box::pin(used_codes_stay_invalid_after_a_failover(office, &eva, &kim)).await;
-    office.resolve_dispute(DISPUTED).await;
-    Box::pin(a_stranger_cannot_lock_an_officer_out(office, &eva)).await;
+    let controlled = Box::pin(assert_takeovers_fail(office)).await;
+    office.create_dispute(DISPUTED_CONTAINER).await;
+    Box::pin(assert_used_codes_invalid_after_failover(office, &eva, &kim)).await;
+    office.resolve_dispute(DISPUTED_CONTAINER).await;
+    Box::pin(assert_failed_logins_do_not_lock_out(office, &eva)).await;
     let invitation = office.invite(ADMINISTRATOR, "user add late --role officer").await;
 
     let (pack, lake) = (office.port.path("pack"), office.port.path("lake"));
@@ -511,12 +523,12 @@ async fn four_eyes_approval_and_secrecy_survive_failover_and_restore() {
         .await
         .ok_json();
     let rows = Command::new(python)
-        .args(["-c", PRINT_LAKE, &lake])
+        .args(["-c", PRINT_PARQUET_SCRIPT, &lake])
         .output()
         .await
         .unwrap();
     assert!(
-        rows.status.success() && String::from_utf8_lossy(&rows.stdout).contains(DISPUTED),
+        rows.status.success() && String::from_utf8_lossy(&rows.stdout).contains(DISPUTED_CONTAINER),
         "{rows:?}"
     );
     std::fs::write(office.port.path("lake-rows"), rows.stdout).unwrap();
@@ -532,8 +544,8 @@ async fn four_eyes_approval_and_secrecy_survive_failover_and_restore() {
     std::fs::write(office.port.path("telemetry"), received.lock().unwrap().as_slice()).unwrap();
     assert_no_secrets(office);
 
-    Box::pin(two_officers_recover_from_a_restore(office, &eva, &invitation)).await;
-    Box::pin(takeovers_fail_after_a_restore(office, &eva, &controlled)).await;
+    Box::pin(restore_and_confirm_with_two_officers(office, &eva, &invitation)).await;
+    Box::pin(assert_takeovers_fail_after_restore(office, &eva, &controlled)).await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

@@ -8,7 +8,7 @@ use portcullis_proto::v1::alarm_service_client::AlarmServiceClient;
 use portcullis_simulator::{PortOptions, PortPlan};
 use tonic::Code;
 
-use crate::support::{Cluster, Refused, context, deadline, full_lane, scan_visit, visit_announcement};
+use crate::support::{Cluster, RpcRefusal, deadline, full_lane, request_context, scan_visit, visit_announcement};
 
 const RPC_TIMEOUT: Duration = Duration::from_secs(5);
 
@@ -34,9 +34,9 @@ fn declaration(reference: &str, code: &str, mass_kg: u64) -> pb::Manifest {
     }
 }
 
-fn announcement(request: &str, manifest: pb::Manifest) -> pb::AnnounceRequest {
+fn announcement(request_id: &str, manifest: pb::Manifest) -> pb::AnnounceRequest {
     pb::AnnounceRequest {
-        context: context(request),
+        context: request_context(request_id),
         announcement: Some(pb::Announcement {
             equipment_id: "GRPU1000010".to_owned(),
             terminal: "T1".to_owned(),
@@ -70,7 +70,7 @@ async fn declarations_are_merged_and_can_be_amended_and_withdrawn() {
     assert_eq!(case.declarations.len(), 2);
 
     let other_terminal = pb::AnnounceRequest {
-        context: context("c"),
+        context: request_context("c"),
         announcement: Some(pb::Announcement {
             terminal: "T9".to_owned(),
             ..announcement("", declaration("A-1", "0901", 1_300))
@@ -80,14 +80,14 @@ async fn declarations_are_merged_and_can_be_amended_and_withdrawn() {
     };
     assert_eq!(cluster.announce(&other_terminal).await.unchanged_fields, ["terminal"]);
     let amend = pb::AmendAnnouncementRequest {
-        context: context("d"),
+        context: request_context("d"),
         equipment_id: "GRPU1000010".to_owned(),
         terminal: Some("T9".to_owned()),
         priority: Some(7),
         ..pb::AmendAnnouncementRequest::default()
     };
     let amended = cluster
-        .inspections(1)
+        .inspection_client(1)
         .amend_announcement(deadline(amend, RPC_TIMEOUT))
         .await
         .unwrap()
@@ -97,12 +97,12 @@ async fn declarations_are_merged_and_can_be_amended_and_withdrawn() {
     assert_eq!((case.terminal.as_str(), case.priority), ("T9", 7));
 
     let withdraw = pb::WithdrawAnnouncementRequest {
-        context: context("e"),
+        context: request_context("e"),
         equipment_id: "GRPU1000010".to_owned(),
         reason: "it goes by another ship".to_owned(),
     };
     cluster
-        .inspections(1)
+        .inspection_client(1)
         .withdraw_announcement(deadline(withdraw, RPC_TIMEOUT))
         .await
         .unwrap();
@@ -123,7 +123,7 @@ async fn unauthorised_exit_raises_an_alarm_and_released_container_can_be_held() 
     let equipment_id = visit.equipment.to_string();
     let exit = |request: &str| {
         let request = pb::RecordExitRequest {
-            context: context(request),
+            context: request_context(request),
             equipment_id: equipment_id.clone(),
             gate: "west".to_owned(),
             ..pb::RecordExitRequest::default()
@@ -131,7 +131,7 @@ async fn unauthorised_exit_raises_an_alarm_and_released_container_can_be_held() 
         deadline(request, RPC_TIMEOUT)
     };
     let unauthorised_exit = cluster
-        .inspections(1)
+        .inspection_client(1)
         .record_exit(exit("exit-1"))
         .await
         .unwrap()
@@ -140,7 +140,7 @@ async fn unauthorised_exit_raises_an_alarm_and_released_container_can_be_held() 
         (unauthorised_exit.was_free, unauthorised_exit.inspection),
         (false, Some(inspection_no))
     );
-    let mut alarms = cluster.alarms(1);
+    let mut alarms = cluster.alarm_client(1);
     let list = async |alarms: &mut AlarmServiceClient<_>| {
         let request = pb::ListAlarmsRequest {
             consistency: pb::Consistency::Quorum.into(),
@@ -154,7 +154,7 @@ async fn unauthorised_exit_raises_an_alarm_and_released_container_can_be_held() 
     assert_eq!(active.iter().map(|alarm| &alarm.name).collect::<Vec<_>>(), [&name]);
     let message = |request: &str, alarm: &str| {
         let request = pb::AcknowledgeAlarmRequest {
-            context: context(request),
+            context: request_context(request),
             alarm: alarm.to_owned(),
             reason: "it was brought back".to_owned(),
         };
@@ -166,22 +166,22 @@ async fn unauthorised_exit_raises_an_alarm_and_released_container_can_be_held() 
         .await
         .unwrap_err();
     assert_eq!(
-        Refused::of(&unknown),
-        Refused::new(Code::NotFound, "UNKNOWN_ALARM", "alarm")
+        RpcRefusal::from_status(&unknown),
+        RpcRefusal::new(Code::NotFound, "UNKNOWN_ALARM", "alarm")
     );
 
     // The container is brought back and scanned.
     scan_visit(&cluster, inspection_no, visit, 1).await;
     let adjudicate = async |request: &str, ruling: pb::Ruling| {
         let request = pb::AdjudicateRequest {
-            context: context(request),
+            context: request_context(request),
             inspection: inspection_no,
             ruling: ruling.into(),
             reason: "looked at".to_owned(),
             ..pb::AdjudicateRequest::default()
         };
         cluster
-            .inspections(1)
+            .inspection_client(1)
             .adjudicate(deadline(request, RPC_TIMEOUT))
             .await
             .map(drop)
@@ -196,24 +196,24 @@ async fn unauthorised_exit_raises_an_alarm_and_released_container_can_be_held() 
     adjudicate("hold", pb::Ruling::Hold).await.unwrap();
     adjudicate("release-2", pb::Ruling::Release).await.unwrap();
     let authorised_exit = cluster
-        .inspections(1)
+        .inspection_client(1)
         .record_exit(exit("exit-2"))
         .await
         .unwrap()
         .into_inner();
     assert!(authorised_exit.was_free);
     let departed = pb::ReportDepartureRequest {
-        context: context("gone"),
+        context: request_context("gone"),
         equipment_id: equipment_id.clone(),
     };
     cluster
-        .inspections(1)
+        .inspection_client(1)
         .report_departure(deadline(departed, RPC_TIMEOUT))
         .await
         .expect("reporting a departure is idempotent");
     assert_eq!(list(&mut alarms).await, []);
 
-    let events = cluster.events(1, 0, cluster.head().await.size).await;
+    let events = cluster.events(1, 0, cluster.converged_log_head().await.size).await;
     let clearance: Vec<bool> = events.iter().filter_map(|event| event.may_leave).collect();
     assert!(clearance.ends_with(&[true, false, true, false]), "{clearance:?}");
 }

@@ -11,7 +11,7 @@ use portcullis_proto::v1::get_reading_request::Target;
 use portcullis_proto::v1::reading_service_client::ReadingServiceClient;
 use portcullis_simulator::{PortOptions, PortPlan};
 use portcullis_test_support::Missing;
-use portcullis_wire::kept::readings_to_blob;
+use portcullis_wire::reading_blob::readings_to_blob;
 use tonic::{Code, Status};
 
 use crate::support::{
@@ -69,11 +69,11 @@ async fn archive_round_trip(archive_config: &str) -> Vec<Digest> {
     assert!(refused.stderr.contains("archive.url"), "{refused:?}");
     for node in cluster.ids() {
         cluster.node(node).stop().await;
-        cluster.node(node).move_clock(3);
-        cluster.node(node).configure(archive_config);
+        cluster.node(node).advance_clock_days(3);
+        cluster.node(node).append_config(archive_config);
         cluster.node(node).start();
     }
-    cluster.ready().await;
+    cluster.wait_until_ready().await;
     run(&cluster, &set_retention).await.ok_json();
 
     let evidence = inspection
@@ -169,7 +169,7 @@ pub(crate) async fn s3_server(server: &Path) -> (tokio::process::Child, u16, tem
         .unwrap();
     // SeaweedFS accepts connections before it has created the bucket.
     eventually("the bucket can be listed", async || {
-        let mut list = crate::support::program();
+        let mut list = crate::support::portcullis_process();
         list.args(["cluster", "list-backups", "--from", "s3://readings/empty"]);
         let output = list
             .env("AWS_ENDPOINT_URL", format!("http://127.0.0.1:{port}"))

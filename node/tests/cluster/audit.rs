@@ -8,7 +8,7 @@ use portcullis_domain::policy::{Policy, SelectionPolicy};
 use serde_json::{Value, json};
 
 use crate::support::{CommandOutput, Demo, eventually, portcullis};
-use crate::tls_cluster::{COMMAND_TIMEOUT, Port, assert_denied};
+use crate::tls_cluster::{COMMAND_TIMEOUT, TestSeaport, assert_denied};
 
 const CONTAINER: &str = "MSKU1234565";
 const OTHER_CONTAINER: &str = "CSQU3054383";
@@ -18,19 +18,19 @@ async fn run(line: &str) -> CommandOutput {
     portcullis(&Vec::from_iter(line.split(' ')), 3 * COMMAND_TIMEOUT).await
 }
 
-async fn run_as(port: &Port, identity: &str, line: &str) -> CommandOutput {
+async fn run_as(port: &TestSeaport, identity: &str, line: &str) -> CommandOutput {
     port.run_as(identity, &Vec::from_iter(line.split(' '))).await
 }
 
-fn files(directory: &Path) -> Vec<PathBuf> {
+fn files_under(directory: &Path) -> Vec<PathBuf> {
     let paths = directory.read_dir().unwrap().map(|file| file.unwrap().path());
     paths
-        .flat_map(|path| if path.is_dir() { files(&path) } else { vec![path] })
+        .flat_map(|path| if path.is_dir() { files_under(&path) } else { vec![path] })
         .collect()
 }
 
-fn mentions(pack: &str, text: &str) -> bool {
-    let mut contents = files(Path::new(pack))
+fn pack_contains(pack: &str, text: &str) -> bool {
+    let mut contents = files_under(Path::new(pack))
         .into_iter()
         .map(|file| std::fs::read(file).unwrap());
     contents.any(|bytes| bytes.windows(text.len()).any(|part| part == text.as_bytes()))
@@ -45,13 +45,13 @@ fn file_count(report: &Value, kind: &str, omitted: Option<&str>) -> u64 {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow: privacy"]
 async fn evidence_pack_covers_one_case_lists_omissions_and_requires_a_role() {
-    let mut port = Port::launch_with_short_timeouts().await;
+    let mut port = TestSeaport::launch_with_short_timeouts().await;
     let (ana, ben, tos) = ("person-ana", "person-ben", "system-tos-1");
     port.grant("system/tos-1", "system", &[]).await;
     port.grant("person/ben", "officer", &[]).await;
     let policy = Policy {
         selection: Some(SelectionPolicy::with_budget(0)),
-        ..Policy::first()
+        ..Policy::initial()
     };
     let [file, list, photo, key, checkpoint] =
         ["policy.toml", "list.csv", "floor.jpg", "key", "kept"].map(|name| port.path(name));
@@ -94,7 +94,7 @@ async fn evidence_pack_covers_one_case_lists_omissions_and_requires_a_role() {
         report
     };
     assert_denied(&run_as(&port, ben, &export(&full)).await, "NOT_PERMITTED");
-    assert_eq!(files(Path::new(&port.path("packs"))), [""; 0].map(PathBuf::from));
+    assert_eq!(files_under(Path::new(&port.path("packs"))), [""; 0].map(PathBuf::from));
     port.grant("person/ana", "auditor", &[]).await;
     port.grant("person/ana", "privacy-officer", &[]).await;
 
@@ -108,7 +108,9 @@ async fn evidence_pack_covers_one_case_lists_omissions_and_requires_a_role() {
         (3, 1)
     );
     assert!(
-        mentions(&full, "photo-of-the-floor") && !mentions(&full, OTHER_CONTAINER) && !mentions(&full, "Lindqvist")
+        pack_contains(&full, "photo-of-the-floor")
+            && !pack_contains(&full, OTHER_CONTAINER)
+            && !pack_contains(&full, "Lindqvist")
     );
     let summary = std::fs::read_to_string(format!("{full}/summary.html")).unwrap();
     for part in [
@@ -135,7 +137,7 @@ async fn evidence_pack_covers_one_case_lists_omissions_and_requires_a_role() {
     assert!(
         !["Okonkwo", "driver-ran", "photo-of"]
             .iter()
-            .any(|text| mentions(&no_personal_data, text))
+            .any(|text| pack_contains(&no_personal_data, text))
     );
 
     let period = port.path("packs/period");
@@ -143,7 +145,7 @@ async fn evidence_pack_covers_one_case_lists_omissions_and_requires_a_role() {
         .await
         .ok_json();
     assert_eq!(file_count(&verify(&period).await, "documents", None), 1);
-    assert!(mentions(&period, "Lindqvist"));
+    assert!(pack_contains(&period, "Lindqvist"));
 
     // Even after departure, a seizure protects the case's records from erasure, including the list shared with another
     // trader.
@@ -176,7 +178,7 @@ async fn evidence_pack_covers_one_case_lists_omissions_and_requires_a_role() {
         .await
         .ok_json();
     assert_eq!(file_count(&verify(&erased).await, "personal", Some("erased")), 3);
-    assert!(!mentions(&erased, "Okonkwo"));
+    assert!(!pack_contains(&erased, "Okonkwo"));
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -221,9 +223,12 @@ async fn demo_log_verifies_and_a_tampered_reading_fails_at_its_entry() {
     let untrusted = run(&format!("audit verify {case}")).await;
     assert_eq!(untrusted.ok_json()["trusted"], false);
     assert!(untrusted.stderr.contains("proves nothing"), "{untrusted:?}");
-    assert!(mentions(&case, "data:image/png"), "the summary shows the X-ray image");
+    assert!(
+        pack_contains(&case, "data:image/png"),
+        "the summary shows the X-ray image"
+    );
 
-    let readings = files(&Path::new(&case).join("readings"));
+    let readings = files_under(&Path::new(&case).join("readings"));
     std::fs::copy(&readings[0], &readings[1]).unwrap();
     let swapped = run(&format!("audit verify {case} --key {key}")).await;
     assert_eq!(swapped.code, Some(12), "{swapped:?}");

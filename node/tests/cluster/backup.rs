@@ -11,7 +11,7 @@ use portcullis_simulator::{PortOptions, PortPlan};
 use prost::Message as _;
 use serde_json::Value;
 
-use crate::support::{Cluster, CommandOutput, Node, announce, announce_and_scan, full_lane, portcullis};
+use crate::support::{Cluster, CommandOutput, Node, announce_and_scan, announce_request, full_lane, portcullis};
 
 const COMMAND_TIMEOUT: Duration = Duration::from_secs(40);
 
@@ -29,23 +29,26 @@ async fn run(args: &[&str], paths: &[(&str, &Path)]) -> CommandOutput {
 #[ignore = "slow: backup"]
 async fn backup_restores_as_a_new_cluster_with_the_same_data() {
     let mut cluster = Cluster::start_with_short_timeouts(3, Vec::new()).await;
-    let first = announce("req-1", "MSKU1234565", "T9");
+    let first = announce_request("req-1", "MSKU1234565", "T9");
     let first_response = cluster.announce(&first).await;
     // Write enough entries to fill more than one log bundle.
-    let more: Vec<_> = (0..2200)
-        .map(|number| announce(&format!("more-{number}"), &format!("MORE{number}"), "T9"))
+    let filler_requests: Vec<_> = (0..2200)
+        .map(|number| announce_request(&format!("more-{number}"), &format!("MORE{number}"), "T9"))
         .collect();
-    for batch in more.chunks(50) {
+    for batch in filler_requests.chunks(50) {
         futures::future::join_all(batch.iter().map(|request| cluster.announce(request))).await;
     }
-    let head = cluster.head().await;
+    let head = cluster.converged_log_head().await;
     let data = cluster.node(2).data_dir();
     let backup_dir = data.with_extension("backup");
 
     // Backing up a running node fails if its endpoint is unreachable.
     let unreachable_args = ["backup", "--endpoint", "127.0.0.1:1", "--timeout", "100ms"];
-    let busy = run(&unreachable_args, &[("--data-dir", &data), ("--to", &backup_dir)]).await;
-    assert!(busy.stderr.contains("node-2 is running, but the request"), "{busy:?}");
+    let refused = run(&unreachable_args, &[("--data-dir", &data), ("--to", &backup_dir)]).await;
+    assert!(
+        refused.stderr.contains("node-2 is running, but the request"),
+        "{refused:?}"
+    );
     for id in cluster.ids() {
         cluster.node(id).stop().await;
     }
@@ -97,7 +100,7 @@ async fn backup_restores_as_a_new_cluster_with_the_same_data() {
             .inspection
             .is_some()
     );
-    cluster.ready().await;
+    cluster.wait_until_ready().await;
 
     let size = backup["log_size"].as_u64().unwrap();
     let event = cluster.events(9, size, size + 1).await.remove(0);
@@ -115,7 +118,7 @@ async fn backup_restores_as_a_new_cluster_with_the_same_data() {
 
     // New nodes can join, and the old cluster's node IDs are not reused.
     assert_eq!(cluster.join("tenth", 9).await, 10);
-    cluster.head().await;
+    cluster.converged_log_head().await;
 }
 
 async fn assert_failed_backup_leaves_no_files(data: &Path) {
@@ -171,7 +174,8 @@ async fn backup_under_load_restores_with_the_same_node_id() {
     let announcing = async {
         let mut number = 0;
         loop {
-            let requests = (number..number + 50).map(|no| announce(&format!("load-{no}"), &format!("LOAD{no}"), "T9"));
+            let requests =
+                (number..number + 50).map(|no| announce_request(&format!("load-{no}"), &format!("LOAD{no}"), "T9"));
             let requests: Vec<_> = requests.collect();
             let responses = requests.iter().map(|request| cluster.announce(request));
             futures::future::join_all(responses).await;
@@ -215,7 +219,7 @@ async fn backup_under_load_restores_with_the_same_node_id() {
     cluster.nodes.clear();
     cluster.id = cluster_id;
     cluster.nodes.insert(2, Node::spawn(&config));
-    cluster.ready().await;
+    cluster.wait_until_ready().await;
     assert_eq!(cluster.events(2, size - 1, size).await, last);
     let restored_inspection = cluster.inspection(2, scanned.number).await.inspection.unwrap();
     assert_eq!(restored_inspection.evidence, scanned.evidence);

@@ -8,15 +8,16 @@ use portcullis_domain::evidence::Modality;
 use portcullis_domain::id::{ClusterId, EntryNo, InspectionNo, LaneId, PassNo, SampleNo, TerminalId};
 use portcullis_domain::lane::{DeviceKind, LaneSpec};
 use portcullis_domain::message::FromDevice;
-use portcullis_domain::reading::{Candidate, ReadingContent, Recognition, Weighing};
+use portcullis_domain::reading::{OcrCandidate, ReadingContent, Recognition, Weighing};
 use portcullis_proto::v1 as pb;
 use portcullis_proto::v1::lane_service_client::LaneServiceClient;
 use portcullis_wire::status::WriteFailure;
-use portcullis_wire::token::{Conditions, encode_page_token, encode_resume_token};
+use portcullis_wire::token::{FilterHash, encode_page_token, encode_resume_token};
 use tonic::{Code, Response, Status};
 
 use crate::support::{
-    Cluster, Refused, TestDevice, announce, context, deadline, device, portcullis, sensor_of, sign_as,
+    Cluster, RpcRefusal, TestDevice, announce_request, deadline, device_spec, portcullis, request_context, sensor_spec,
+    sign_as,
 };
 
 const RPC_TIMEOUT: Duration = Duration::from_secs(5);
@@ -26,10 +27,10 @@ const TERMINAL_WITHOUT_LANES: &str = "T9";
 #[ignore = "slow: consensus"]
 async fn invalid_requests_are_refused_without_side_effects() {
     let cluster = Cluster::start(3, vec![spare_lane(1)]).await;
-    let good = announce("req-1", "MSKU1234565", TERMINAL_WITHOUT_LANES);
+    let good = announce_request("req-1", "MSKU1234565", TERMINAL_WITHOUT_LANES);
     let inspection = cluster.announce(&good).await.inspection;
     cluster.wait_for_stage(1, inspection, pb::Stage::Queued).await;
-    let before = cluster.head().await.size;
+    let before = cluster.converged_log_head().await.size;
 
     check_invalid_announcements(&cluster, &good).await;
     check_invalid_tokens(&cluster).await;
@@ -38,7 +39,7 @@ async fn invalid_requests_are_refused_without_side_effects() {
     check_size_limits(&cluster).await;
 
     // Only the cluster's internal events may have been logged in the meantime.
-    let after = cluster.head().await.size;
+    let after = cluster.converged_log_head().await.size;
     for event in cluster.events(2, before, after).await {
         let is_external = matches!(
             event.actor.as_ref().and_then(|actor| actor.actor.as_ref()),
@@ -51,7 +52,7 @@ async fn invalid_requests_are_refused_without_side_effects() {
     }
     check_retry_after_expired_deadline(&cluster).await;
     let response = cluster
-        .announce(&announce("req-good", "CSQU3054383", TERMINAL_WITHOUT_LANES))
+        .announce(&announce_request("req-good", "CSQU3054383", TERMINAL_WITHOUT_LANES))
         .await;
     assert!(!response.known && response.applied.unwrap().entry.is_some());
     cluster.wait_for_stage(3, response.inspection, pb::Stage::Queued).await;
@@ -63,7 +64,7 @@ async fn invalid_readings_become_findings_and_never_cause_a_release() {
     let cluster = Cluster::start(3, vec![spare_lane(1)]).await;
     let channel = cluster.nodes[&2].channel.clone();
     let inspection = cluster
-        .announce(&announce("req-1", "MSKU1234565", "T1"))
+        .announce(&announce_request("req-1", "MSKU1234565", "T1"))
         .await
         .inspection;
     let mut scale = TestDevice::attach(&channel, 1, "lane-1-weighbridge", 5).await;
@@ -74,15 +75,15 @@ async fn invalid_readings_become_findings_and_never_cause_a_release() {
     let equipment = EquipmentId::new("MSKU1234565").unwrap();
     let first_pass = (InspectionNo(inspection), PassNo(1));
     let subject = Some((first_pass, &equipment));
-    let early = scale.reading(weighing(), subject, SampleNo(1));
+    let early = scale.signed_reading(weighing(), subject, SampleNo(1));
     scale.send(FromDevice::Reading(early)).await;
-    assert_eq!(scale.refusal().await, (1, "NO_PASS".to_owned()));
+    assert_eq!(scale.wait_for_refusal().await, (1, "NO_PASS".to_owned()));
     controller
         .send(FromDevice::Arrived {
             equipment: EquipmentId::new("TGHU7654322").unwrap(),
         })
         .await;
-    assert_eq!(controller.refusal().await.1, "UNKNOWN_CONTAINER");
+    assert_eq!(controller.wait_for_refusal().await.1, "UNKNOWN_CONTAINER");
 
     // Start a pass for the announced container.
     controller
@@ -90,33 +91,36 @@ async fn invalid_readings_become_findings_and_never_cause_a_release() {
             equipment: equipment.clone(),
         })
         .await;
-    let (started, pass) = scale.start_of_pass().await;
+    let (started, pass) = scale.wait_for_pass_start().await;
     assert_eq!(started.0, inspection);
-    assert_eq!(camera.start_of_pass().await, (started, pass));
-    let before = cluster.head().await.size;
+    assert_eq!(camera.wait_for_pass_start().await, (started, pass));
+    let before = cluster.converged_log_head().await.size;
 
-    let mut forged = scale.reading(weighing(), subject, SampleNo(1));
+    let mut forged = scale.signed_reading(weighing(), subject, SampleNo(1));
     forged.signature[10] ^= 1;
     scale.send(FromDevice::Reading(forged)).await;
-    assert_eq!(scale.refusal().await.1, "SIGNATURE_INVALID");
+    assert_eq!(scale.wait_for_refusal().await.1, "SIGNATURE_INVALID");
     // A weighbridge reading signed with the key of another device on the lane.
-    let mut foreign = scale.reading(weighing(), subject, SampleNo(1));
+    let mut foreign = scale.signed_reading(weighing(), subject, SampleNo(1));
     sign_as("lane-1-ocr", &mut foreign);
     scale.send(FromDevice::Reading(foreign)).await;
-    assert_eq!(scale.refusal().await.1, "SIGNATURE_INVALID");
+    assert_eq!(scale.wait_for_refusal().await.1, "SIGNATURE_INVALID");
     let other = EquipmentId::new("TGHU7654322").unwrap();
-    let wrong_container = scale.reading(weighing(), Some((first_pass, &other)), SampleNo(1));
+    let wrong_container = scale.signed_reading(weighing(), Some((first_pass, &other)), SampleNo(1));
     scale.send(FromDevice::Reading(wrong_container)).await;
-    assert_eq!(scale.refusal().await, (4, "READING_FOR_ANOTHER_CONTAINER".to_owned()));
-    let wrong_modality = scale.reading(recognition(), subject, SampleNo(1));
+    assert_eq!(
+        scale.wait_for_refusal().await,
+        (4, "READING_FOR_ANOTHER_CONTAINER".to_owned())
+    );
+    let wrong_modality = scale.signed_reading(recognition(), subject, SampleNo(1));
     scale.send(FromDevice::Reading(wrong_modality)).await;
-    assert_eq!(scale.refusal().await, (5, "WRONG_MODALITY".to_owned()));
-    let valid = scale.reading(weighing(), subject, SampleNo(1));
+    assert_eq!(scale.wait_for_refusal().await, (5, "WRONG_MODALITY".to_owned()));
+    let valid = scale.signed_reading(weighing(), subject, SampleNo(1));
     scale.send(FromDevice::Reading(valid.clone())).await;
     scale.send(FromDevice::Reading(valid)).await;
-    assert_eq!(scale.refusal().await, (6, "READING_REPLAYED".to_owned()));
+    assert_eq!(scale.wait_for_refusal().await, (6, "READING_REPLAYED".to_owned()));
     // Alarms and membership entries may be logged meanwhile.
-    let size = cluster.head().await.size;
+    let size = cluster.converged_log_head().await.size;
     if size > before {
         let logged = cluster.events(2, before, size).await;
         let recorded = logged.iter().any(|event| event.kind.starts_with("evidence"));
@@ -127,7 +131,7 @@ async fn invalid_readings_become_findings_and_never_cause_a_release() {
     }
 
     // The device streams remain usable after the refusals.
-    let ocr_reading = camera.reading(recognition(), subject, SampleNo(1));
+    let ocr_reading = camera.signed_reading(recognition(), subject, SampleNo(1));
     camera.send(FromDevice::Reading(ocr_reading)).await;
     camera
         .send(FromDevice::PassEnded {
@@ -223,9 +227,9 @@ fn spare_lane(lane: u32) -> LaneSpec {
         id: LaneId(lane),
         terminal: TerminalId::new("T1").unwrap(),
         devices: vec![
-            device(&format!("lane-{lane}-controller"), DeviceKind::Controller),
-            sensor_of(lane, Modality::Weighbridge),
-            sensor_of(lane, Modality::Ocr),
+            device_spec(&format!("lane-{lane}-controller"), DeviceKind::Controller),
+            sensor_spec(lane, Modality::Weighbridge),
+            sensor_spec(lane, Modality::Ocr),
         ],
         nodes: Vec::new(),
         usual_pass_s: 90,
@@ -244,7 +248,7 @@ fn weighing() -> ReadingContent {
 }
 
 fn recognition() -> ReadingContent {
-    let candidate = Candidate {
+    let candidate = OcrCandidate {
         text: "MSKU1234565".to_owned(),
         confidence_permille: 990,
     };
@@ -254,18 +258,18 @@ fn recognition() -> ReadingContent {
     })
 }
 
-fn refusal<T: std::fmt::Debug>(result: Result<Response<T>, Status>) -> Refused {
-    Refused::of(&result.expect_err("the request should be refused"))
+fn refusal<T: std::fmt::Debug>(result: Result<Response<T>, Status>) -> RpcRefusal {
+    RpcRefusal::from_status(&result.expect_err("the request should be refused"))
 }
 
 async fn check_invalid_announcements(cluster: &Cluster, good: &pb::AnnounceRequest) {
-    let invalid = |field: &str| Refused::new(Code::InvalidArgument, "INVALID_ARGUMENT", field);
+    let invalid = |field: &str| RpcRefusal::new(Code::InvalidArgument, "INVALID_ARGUMENT", field);
     let altered = |alter: &dyn Fn(&mut pb::AnnounceRequest)| {
-        let mut request = announce("req-bad", "CSQU3054383", TERMINAL_WITHOUT_LANES);
+        let mut request = announce_request("req-bad", "CSQU3054383", TERMINAL_WITHOUT_LANES);
         alter(&mut request);
         request
     };
-    let mut cases: Vec<(pb::AnnounceRequest, Refused)> = [
+    let mut cases: Vec<(pb::AnnounceRequest, RpcRefusal)> = [
         "",
         "ABCDEFGHIJKLMNOPQR",
         "MSKU\u{7}1234565",
@@ -277,7 +281,7 @@ async fn check_invalid_announcements(cluster: &Cluster, good: &pb::AnnounceReque
     .into_iter()
     .map(|id| {
         (
-            announce("req-bad", id, TERMINAL_WITHOUT_LANES),
+            announce_request("req-bad", id, TERMINAL_WITHOUT_LANES),
             invalid("announcement.equipment_id"),
         )
     })
@@ -312,46 +316,46 @@ async fn check_invalid_announcements(cluster: &Cluster, good: &pb::AnnounceReque
     let mut reused = good.clone();
     reused.announcement.as_mut().unwrap().equipment_id = "CSQU3054383".to_owned();
     for _ in cluster.ids() {
-        let expected = Refused::new(Code::AlreadyExists, "REQUEST_ID_REUSED", "context.request_id");
+        let expected = RpcRefusal::new(Code::AlreadyExists, "REQUEST_ID_REUSED", "context.request_id");
         cases.push((reused.clone(), expected));
     }
     let mut node = cluster.ids().into_iter().cycle();
     for (request, expected) in cases {
         let id = node.next().unwrap();
         let result = cluster
-            .inspections(id)
+            .inspection_client(id)
             .announce(deadline(request.clone(), RPC_TIMEOUT))
             .await;
         assert_eq!(refusal(result), expected, "{request:?}");
     }
     let invalid_container = pb::ReportDepartureRequest {
-        context: context("req-bad"),
+        context: request_context("req-bad"),
         equipment_id: "*".to_owned(),
     };
     assert_eq!(
-        refusal(cluster.inspections(1).report_departure(invalid_container).await),
+        refusal(cluster.inspection_client(1).report_departure(invalid_container).await),
         invalid("equipment_id")
     );
     let missing_target = pb::GetInspectionRequest::default();
     assert_eq!(
-        refusal(cluster.inspections(1).get_inspection(missing_target).await),
+        refusal(cluster.inspection_client(1).get_inspection(missing_target).await),
         invalid("inspection")
     );
     let blank_reason = pb::AdjudicateRequest {
-        context: context("req-bad"),
+        context: request_context("req-bad"),
         inspection: 1,
         ruling: pb::Ruling::Hold.into(),
         reason: " ".to_owned(),
         ..pb::AdjudicateRequest::default()
     };
     assert_eq!(
-        refusal(cluster.inspections(1).adjudicate(blank_reason).await),
+        refusal(cluster.inspection_client(1).adjudicate(blank_reason).await),
         invalid("reason")
     );
 }
 
 async fn check_invalid_tokens(cluster: &Cluster) {
-    let conditions = Conditions([0; 8]);
+    let conditions = FilterHash([0; 8]);
     let other_cluster = ClusterId([9; 16]);
     let (invalid, out_of_range) = (Code::InvalidArgument, Code::OutOfRange);
     let tokens = [
@@ -379,8 +383,8 @@ async fn check_invalid_tokens(cluster: &Cluster) {
             page_token,
             ..pb::ListInspectionsRequest::default()
         };
-        let result = cluster.inspections(1).list_inspections(request).await;
-        assert_eq!(refusal(result), Refused::new(code, reason, "page_token"));
+        let result = cluster.inspection_client(1).list_inspections(request).await;
+        assert_eq!(refusal(result), RpcRefusal::new(code, reason, "page_token"));
     }
     let tokens = [
         ("garbage".to_owned(), invalid, "TOKEN_MALFORMED"),
@@ -401,33 +405,36 @@ async fn check_invalid_tokens(cluster: &Cluster) {
             ..pb::WatchRequest::default()
         };
         assert_eq!(
-            refusal(cluster.inspections(2).watch(request).await),
-            Refused::new(code, reason, "resume_token")
+            refusal(cluster.inspection_client(2).watch(request).await),
+            RpcRefusal::new(code, reason, "resume_token")
         );
     }
     let beyond_head = pb::WatchRequest {
         from_entry: Some(u64::MAX),
         ..pb::WatchRequest::default()
     };
-    let expected = Refused::new(Code::OutOfRange, "ENTRY_BEYOND_HEAD", "entry");
-    assert_eq!(refusal(cluster.inspections(2).watch(beyond_head).await), expected);
+    let expected = RpcRefusal::new(Code::OutOfRange, "ENTRY_BEYOND_HEAD", "entry");
+    assert_eq!(refusal(cluster.inspection_client(2).watch(beyond_head).await), expected);
     let unknown_kind = pb::WatchRequest {
         kinds: vec!["conclude".to_owned()],
         ..pb::WatchRequest::default()
     };
-    let expected = Refused::new(Code::InvalidArgument, "INVALID_ARGUMENT", "kinds[0]");
-    assert_eq!(refusal(cluster.inspections(2).watch(unknown_kind).await), expected);
+    let expected = RpcRefusal::new(Code::InvalidArgument, "INVALID_ARGUMENT", "kinds[0]");
+    assert_eq!(
+        refusal(cluster.inspection_client(2).watch(unknown_kind).await),
+        expected
+    );
 }
 
 async fn check_unknown_ids(cluster: &Cluster) {
-    let not_found = |reason: &str, field: &str| Refused::new(Code::NotFound, reason, field);
+    let not_found = |reason: &str, field: &str| RpcRefusal::new(Code::NotFound, reason, field);
     for id in cluster.ids() {
         let request = pb::OpenLaneRequest {
-            context: context("req-no-lane"),
+            context: request_context("req-no-lane"),
             lane: 99,
             reason: String::new(),
         };
-        let result = cluster.lanes(id).open_lane(deadline(request, RPC_TIMEOUT)).await;
+        let result = cluster.lane_client(id).open_lane(deadline(request, RPC_TIMEOUT)).await;
         assert_eq!(refusal(result), not_found("UNKNOWN_LANE", "lane"));
     }
     let by_number = pb::GetInspectionRequest {
@@ -436,7 +443,7 @@ async fn check_unknown_ids(cluster: &Cluster) {
     };
     let expected = not_found("UNKNOWN_INSPECTION", "inspection");
     assert_eq!(
-        refusal(cluster.inspections(1).get_inspection(by_number).await),
+        refusal(cluster.inspection_client(1).get_inspection(by_number).await),
         expected
     );
     let by_container = pb::GetInspectionRequest {
@@ -447,37 +454,37 @@ async fn check_unknown_ids(cluster: &Cluster) {
     };
     let expected = not_found("UNKNOWN_CONTAINER", "equipment_id");
     assert_eq!(
-        refusal(cluster.inspections(2).get_inspection(by_container).await),
+        refusal(cluster.inspection_client(2).get_inspection(by_container).await),
         expected
     );
     let departure = pb::ReportDepartureRequest {
-        context: context("req-gone"),
+        context: request_context("req-gone"),
         equipment_id: "TGHU7654322".to_owned(),
     };
     assert_eq!(
-        refusal(cluster.inspections(3).report_departure(departure).await),
+        refusal(cluster.inspection_client(3).report_departure(departure).await),
         expected
     );
     let ruling = pb::AdjudicateRequest {
-        context: context("req-nothing"),
+        context: request_context("req-nothing"),
         inspection: 999_999,
         ruling: pb::Ruling::Hold.into(),
         reason: "suspicious".to_owned(),
         ..pb::AdjudicateRequest::default()
     };
     let expected = not_found("UNKNOWN_INSPECTION", "inspection");
-    assert_eq!(refusal(cluster.inspections(1).adjudicate(ruling).await), expected);
+    assert_eq!(refusal(cluster.inspection_client(1).adjudicate(ruling).await), expected);
 }
 
 async fn check_invalid_device_attachments(cluster: &Cluster) {
     let channel = || cluster.nodes[&1].channel.clone();
     let refused = async |lane, name: &str| {
         let result = TestDevice::try_attach(channel(), lane, name, 1).await;
-        Refused::of(&result.err().expect("the device should be refused"))
+        RpcRefusal::from_status(&result.err().expect("the device should be refused"))
     };
-    let expected = Refused::new(Code::NotFound, "UNKNOWN_LANE", "hello.lane");
+    let expected = RpcRefusal::new(Code::NotFound, "UNKNOWN_LANE", "hello.lane");
     assert_eq!(refused(99, "lane-1-ocr").await, expected);
-    let expected = Refused::new(Code::InvalidArgument, "INVALID_ARGUMENT", "hello.device");
+    let expected = RpcRefusal::new(Code::InvalidArgument, "INVALID_ARGUMENT", "hello.device");
     assert_eq!(refused(1, "stranger").await, expected);
     // The first message must be `hello`.
     let pong = pb::DeviceMessage {
@@ -488,7 +495,7 @@ async fn check_invalid_device_attachments(cluster: &Cluster) {
         .await;
     assert_eq!(
         refusal(result),
-        Refused::new(Code::InvalidArgument, "INVALID_ARGUMENT", "message")
+        RpcRefusal::new(Code::InvalidArgument, "INVALID_ARGUMENT", "message")
     );
     let empty = pb::DeviceMessage { message: None };
     let result = LaneServiceClient::new(channel())
@@ -496,12 +503,12 @@ async fn check_invalid_device_attachments(cluster: &Cluster) {
         .await;
     assert_eq!(
         refusal(result),
-        Refused::new(Code::InvalidArgument, "INVALID_ARGUMENT", "message")
+        RpcRefusal::new(Code::InvalidArgument, "INVALID_ARGUMENT", "message")
     );
 }
 
 async fn check_size_limits(cluster: &Cluster) {
-    let mut request = announce("req-large", "CSQU3054383", TERMINAL_WITHOUT_LANES);
+    let mut request = announce_request("req-large", "CSQU3054383", TERMINAL_WITHOUT_LANES);
     request
         .announcement
         .as_mut()
@@ -511,7 +518,7 @@ async fn check_size_limits(cluster: &Cluster) {
         .unwrap()
         .size_type = "x".repeat(5 << 20);
     let status = cluster
-        .inspections(2)
+        .inspection_client(2)
         .announce(deadline(request, RPC_TIMEOUT))
         .await
         .unwrap_err();
@@ -521,21 +528,24 @@ async fn check_size_limits(cluster: &Cluster) {
     );
     assert!(status.message().contains("4194304"), "the limit is named: {status:?}");
     // A field can exceed its own limit even if the message is small enough.
-    let mut request = announce("req-long", "CSQU3054383", TERMINAL_WITHOUT_LANES);
+    let mut request = announce_request("req-long", "CSQU3054383", TERMINAL_WITHOUT_LANES);
     request.announcement.as_mut().unwrap().manifest.as_mut().unwrap().goods[0].description = "x".repeat(513);
-    let result = cluster.inspections(2).announce(deadline(request, RPC_TIMEOUT)).await;
+    let result = cluster
+        .inspection_client(2)
+        .announce(deadline(request, RPC_TIMEOUT))
+        .await;
     let field = "announcement.manifest.goods[0].description";
     assert_eq!(
         refusal(result),
-        Refused::new(Code::InvalidArgument, "INVALID_ARGUMENT", field)
+        RpcRefusal::new(Code::InvalidArgument, "INVALID_ARGUMENT", field)
     );
 }
 
 async fn check_retry_after_expired_deadline(cluster: &Cluster) {
-    let request = announce("req-hurry", "HLXU2008419", TERMINAL_WITHOUT_LANES);
+    let request = announce_request("req-hurry", "HLXU2008419", TERMINAL_WITHOUT_LANES);
     let follower = cluster.follower().await;
     let short_deadline = deadline(request.clone(), Duration::from_millis(1));
-    if let Err(status) = cluster.inspections(follower).announce(short_deadline).await {
+    if let Err(status) = cluster.inspection_client(follower).announce(short_deadline).await {
         let codes = [
             Code::DeadlineExceeded,
             Code::Cancelled,
@@ -557,7 +567,7 @@ async fn check_retry_after_expired_deadline(cluster: &Cluster) {
         consistency: pb::Consistency::Quorum.into(),
     };
     if let Err(status) = cluster
-        .log(follower)
+        .log_client(follower)
         .get_head(deadline(read, Duration::from_nanos(1)))
         .await
     {

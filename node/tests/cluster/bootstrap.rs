@@ -11,7 +11,9 @@ use portcullis_domain::id::NodeId;
 use portcullis_proto::v1 as pb;
 use tokio::process::Child;
 
-use crate::support::{Cluster, CommandOutput, Node, announce, deadline, eventually, free_port, portcullis, program};
+use crate::support::{
+    Cluster, CommandOutput, Node, announce_request, deadline, eventually, free_port, portcullis, portcullis_process,
+};
 
 const RPC_TIMEOUT: Duration = Duration::from_secs(5);
 const COMMAND_TIMEOUT: Duration = Duration::from_secs(40);
@@ -63,7 +65,7 @@ fn start_example(text: &str, dir: &Path) -> (Vec<Child>, SocketAddr) {
     let shipped = NodeConfig::with_defaults(config.node.id, dir, config.node.listen).unwrap();
     assert_eq!(config.raft, shipped.raft, "the examples test the default timeouts");
     let start = |peer: &Peer| {
-        let mut command = program();
+        let mut command = portcullis_process();
         if peer.id != config.node.id {
             command
                 .env("PORTCULLIS_NODE__ID", peer.id.0.to_string())
@@ -141,13 +143,13 @@ async fn init_without_a_cluster_id_needs_all_members_and_survives_restart() {
         }
     })
     .await;
-    cluster.ready().await;
-    let announced = cluster.announce(&announce("req-1", "MSKU1234565", "T9")).await;
+    cluster.wait_until_ready().await;
+    let announced = cluster.announce(&announce_request("req-1", "MSKU1234565", "T9")).await;
     cluster.kill_all().await;
     for id in cluster.ids() {
         cluster.node(id).start();
     }
-    cluster.ready().await;
+    cluster.wait_until_ready().await;
     assert!(cluster.inspection(2, announced.inspection).await.inspection.is_some());
 }
 
@@ -155,7 +157,7 @@ async fn init_without_a_cluster_id_needs_all_members_and_survives_restart() {
 #[ignore = "slow: membership"]
 async fn cluster_recovers_when_all_nodes_restart_at_new_addresses() {
     let mut cluster = Cluster::start_with_short_timeouts(3, Vec::new()).await;
-    let announced = cluster.announce(&announce("req-1", "MSKU1234565", "T9")).await;
+    let announced = cluster.announce(&announce_request("req-1", "MSKU1234565", "T9")).await;
     cluster.kill_all().await;
     let mut moved = free_addresses(3);
     // Node 1 takes over the old address of node 2.
@@ -165,7 +167,7 @@ async fn cluster_recovers_when_all_nodes_restart_at_new_addresses() {
         config.cluster.peers = peers(&moved);
         cluster.nodes.insert(*id, Node::spawn(&config));
     }
-    cluster.ready().await;
+    cluster.wait_until_ready().await;
     assert!(cluster.inspection(3, announced.inspection).await.inspection.is_some());
     // The membership now records the new addresses.
     wait_until_healthy(moved[&3]).await;
@@ -175,10 +177,10 @@ async fn cluster_recovers_when_all_nodes_restart_at_new_addresses() {
 #[ignore = "slow: membership"]
 async fn wrong_bootstrap_address_is_reported_and_fixed_by_reconfiguring() {
     let mut cluster = Cluster::start_with_short_timeouts(0, Vec::new()).await;
-    let right = free_addresses(3);
-    let mut wrong = right.clone();
+    let actual = free_addresses(3);
+    let mut wrong = actual.clone();
     wrong.insert(3, free_port().unwrap());
-    for (id, address) in &right {
+    for (id, address) in &actual {
         let mut config = cluster.config(&format!("node-{id}"), *id, *address);
         config.cluster.bootstrap = *id == 1;
         config.cluster.peers = peers(&wrong);
@@ -186,10 +188,10 @@ async fn wrong_bootstrap_address_is_reported_and_fixed_by_reconfiguring() {
     }
     let expected = format!(
         "the cluster expects node-3 at {}, but it listens on {}",
-        wrong[&3], right[&3]
+        wrong[&3], actual[&3]
     );
     eventually("the wrong address is reported", async || {
-        let status = status(right[&1]).await;
+        let status = status(actual[&1]).await;
         match status.stdout.contains(&expected) {
             true => Ok(()),
             false => Err(status.stdout),
@@ -198,10 +200,10 @@ async fn wrong_bootstrap_address_is_reported_and_fixed_by_reconfiguring() {
     .await;
 
     cluster.node(3).stop().await;
-    let mut config = cluster.config("node-3", 3, right[&3]);
-    config.cluster.peers = peers(&right);
+    let mut config = cluster.config("node-3", 3, actual[&3]);
+    config.cluster.peers = peers(&actual);
     cluster.nodes.insert(3, Node::spawn(&config));
-    wait_until_healthy(right[&1]).await;
+    wait_until_healthy(actual[&1]).await;
     let request = deadline(pb::GetStatusRequest {}, RPC_TIMEOUT);
     let status = cluster
         .cluster_client(1)
@@ -209,5 +211,5 @@ async fn wrong_bootstrap_address_is_reported_and_fixed_by_reconfiguring() {
         .await
         .unwrap()
         .into_inner();
-    assert_eq!(status.nodes[2].address, right[&3].to_string());
+    assert_eq!(status.nodes[2].address, actual[&3].to_string());
 }

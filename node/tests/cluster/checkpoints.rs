@@ -14,8 +14,8 @@ use serde_json::{Value, json};
 use tempfile::TempDir;
 use tokio::process::Command;
 
-use crate::support::{Cluster, CommandOutput, DEADLINE, announce, eventually, free_port, program};
-use crate::tls_cluster::{Port, assert_denied};
+use crate::support::{Cluster, CommandOutput, DEADLINE, announce_request, eventually, free_port, portcullis_process};
+use crate::tls_cluster::{TestSeaport, assert_denied};
 
 const MANUAL: &str = concat!(
     include_str!("../../../docs/audit.md"),
@@ -35,7 +35,7 @@ impl Auditor {
         let (args, file) = line
             .split_once(" > ")
             .map_or((line, None), |(args, file)| (args, Some(file)));
-        let mut command = program();
+        let mut command = portcullis_process();
         command.args(args.split_whitespace()).current_dir(&self.directory);
         command
             .env("PORTCULLIS_ENDPOINT", &self.endpoint)
@@ -53,9 +53,9 @@ impl Auditor {
     }
 
     async fn run_ok(&self, line: &str) -> CommandOutput {
-        let finished = self.run(line).await;
-        assert_eq!(finished.code, Some(0), "{line}: {finished:?}");
-        finished
+        let output = self.run(line).await;
+        assert_eq!(output.code, Some(0), "{line}: {output:?}");
+        output
     }
 
     /// Like `run_ok`, but also asserts that the command appears in the manual.
@@ -68,9 +68,9 @@ impl Auditor {
     }
 
     async fn assert_fails(&self, line: &str, message: &str) {
-        let finished = self.run(line).await;
-        let as_expected = finished.code == Some(12) && finished.stderr.contains(message) && finished.stdout.is_empty();
-        assert!(as_expected, "{line}: {finished:?}");
+        let output = self.run(line).await;
+        let as_expected = output.code == Some(12) && output.stderr.contains(message) && output.stdout.is_empty();
+        assert!(as_expected, "{line}: {output:?}");
     }
 
     fn read(&self, file: &str) -> String {
@@ -84,7 +84,7 @@ impl Auditor {
 
 async fn grow_log(cluster: &Cluster, containers: std::ops::Range<u32>) {
     let announced = stream::iter(containers).for_each_concurrent(100, async |number| {
-        let request = announce(&format!("load-{number}"), &format!("LOAD{number}"), "T9");
+        let request = announce_request(&format!("load-{number}"), &format!("LOAD{number}"), "T9");
         cluster.announce(&request).await;
     });
     announced.await;
@@ -150,8 +150,8 @@ async fn checkpoints_verify_across_growth_key_rotation_and_restore() {
     auditor.run_ok("log verify mailed --key port.vkey").await;
     auditor.run_ok("log tiles --to tiles").await;
     verify_with_go(&auditor).await;
-    proofs_match_the_reference_implementation(&cluster).await;
-    unsigned_proofs_are_trusted_only_with_a_root(&auditor, &monday).await;
+    assert_proofs_match_reference(&cluster).await;
+    assert_unsigned_proofs_need_a_root(&auditor, &monday).await;
 
     auditor.write(
         "moved",
@@ -185,7 +185,7 @@ async fn checkpoints_verify_across_growth_key_rotation_and_restore() {
         .await;
 
     // The new signing key is replicated, so the other nodes can sign after the node that generated it stops.
-    cluster.head().await;
+    cluster.converged_log_head().await;
     cluster.node(3).stop().await;
     let data = cluster.node(3).data_dir();
     auditor
@@ -203,7 +203,7 @@ async fn checkpoints_verify_across_growth_key_rotation_and_restore() {
     let id = &auditor.run_ok(&restore).await.json()["cluster_id"];
     let config = format!("[cluster]\nid = {id}\n[node]\nid = 3\ndata_dir = \"restored\"\nlisten = \"{address}\"\n");
     auditor.write("restored.toml", &config);
-    let mut node = program();
+    let mut node = portcullis_process();
     node.args(["node", "run", "--config", "restored.toml"]);
     let _node = node
         .current_dir(&auditor.directory)
@@ -212,12 +212,10 @@ async fn checkpoints_verify_across_growth_key_rotation_and_restore() {
         .unwrap();
     auditor.endpoint = address.to_string();
     let restored = eventually("the restored cluster signs", async || {
-        let finished = auditor
+        let output = auditor
             .run("log checkpoint --key port.vkey --since tuesday.checkpoint")
             .await;
-        (finished.code == Some(0))
-            .then_some(finished.stdout)
-            .ok_or(finished.stderr)
+        (output.code == Some(0)).then_some(output.stdout).ok_or(output.stderr)
     })
     .await;
     assert!(restored.starts_with(&format!("portcullis/{}\n", id.as_str().unwrap())));
@@ -252,8 +250,8 @@ async fn verify_with_go(auditor: &Auditor) {
     assert_eq!(stdout, format!("verified {size} entries\n"), "{output:?}");
 }
 
-async fn proofs_match_the_reference_implementation(cluster: &Cluster) {
-    let (mut log, mut hashes) = (cluster.log(1), Vec::new());
+async fn assert_proofs_match_reference(cluster: &Cluster) {
+    let (mut log, mut hashes) = (cluster.log_client(1), Vec::new());
     while hashes.len() < 4200 {
         let request = pb::GetEntriesRequest {
             from: hashes.len() as u64,
@@ -287,7 +285,7 @@ async fn proofs_match_the_reference_implementation(cluster: &Cluster) {
     assert_eq!(beyond.await.unwrap_err().code(), tonic::Code::OutOfRange);
 }
 
-async fn unsigned_proofs_are_trusted_only_with_a_root(auditor: &Auditor, head: &Value) {
+async fn assert_unsigned_proofs_need_a_root(auditor: &Auditor, head: &Value) {
     let with_root = format!("log verify plain --root {} -o table", head["root"].as_str().unwrap());
     auditor.run_ok("log proof 42 > plain").await;
     auditor.assert_fails(&with_root, "--size").await;
@@ -359,15 +357,15 @@ async fn external_witness_cosigns_and_its_failures_raise_an_alarm() {
     let pid = Pid::from_raw(server.id().unwrap().cast_signed()).unwrap();
 
     let settings = format!("[[witnesses]]\nurl = \"http://{address}\"\nkey = \"{key}\"\ninterval_s = 1\n");
-    let port = Port::launch_with_config(&settings).await;
+    let port = TestSeaport::launch_with_config(&settings).await;
     port.grant("person/ben", "auditor", &[]).await;
     port.grant("system/tos-1", "system", &[]).await;
     let run_as =
         async |identity: &str, args: &[&str]| port.run_as(identity, &[args, &["--timeout", "30s"]].concat()).await;
-    let ben = async |args: &[&str]| run_as("person-ben", args).await;
+    let run_as_auditor = async |args: &[&str]| run_as("person-ben", args).await;
     let wait_for_alarm = async |expected: Option<&str>| {
         eventually("the alarm reflects the state of the witness", async || {
-            let alarms = ben(&["alarm", "ls"]).await.json();
+            let alarms = run_as_auditor(&["alarm", "ls"]).await.json();
             let mut all = alarms["alarms"].as_array().unwrap().iter();
             let open = all.find(|item| item["name"] == "witness:audit.example/w" && item["returned_at_ms"].is_null());
             match (open.and_then(|item| item["detail"].as_str()), expected) {
@@ -379,7 +377,7 @@ async fn external_witness_cosigns_and_its_failures_raise_an_alarm() {
         .await;
     };
     let register = async || {
-        let key = ben(&["log", "key"]).await.stdout.trim().to_owned();
+        let key = run_as_auditor(&["log", "key"]).await.stdout.trim().to_owned();
         let origin = key.split('+').next().unwrap();
         let added = witness(&["add-log", "--origin", origin, "--vkey", &key]).output().await;
         assert!(added.unwrap().status.success());
@@ -388,15 +386,15 @@ async fn external_witness_cosigns_and_its_failures_raise_an_alarm() {
     };
 
     wait_for_alarm(Some("does not know this log")).await;
-    let first_key = ben(&["log", "key"]).await.stdout.trim().to_owned();
+    let first_key = run_as_auditor(&["log", "key"]).await.stdout.trim().to_owned();
     let check = ["log", "checkpoint", "--key", &first_key, "--witness", key];
-    let unwitnessed = ben(&check).await;
+    let unwitnessed = run_as_auditor(&check).await;
     assert_eq!(unwitnessed.code, Some(12), "{unwitnessed:?}");
     let wait_for_cosignature = async || {
         wait_for_alarm(None).await;
         eventually("the witness cosigns", async || {
-            let finished = ben(&check).await;
-            (finished.code == Some(0)).then_some(()).ok_or(finished.stderr)
+            let output = run_as_auditor(&check).await;
+            (output.code == Some(0)).then_some(()).ok_or(output.stderr)
         })
         .await;
     };
@@ -404,7 +402,7 @@ async fn external_witness_cosigns_and_its_failures_raise_an_alarm() {
     wait_for_cosignature().await;
 
     let (rotate, tiles) = (["log", "rotate-key", "--reason", "yearly"], port.path("tiles"));
-    assert_denied(&ben(&rotate).await, "administrator");
+    assert_denied(&run_as_auditor(&rotate).await, "administrator");
     assert_denied(
         &run_as("system-tos-1", &["log", "tiles", "--to", &tiles]).await,
         "auditor",
@@ -416,7 +414,7 @@ async fn external_witness_cosigns_and_its_failures_raise_an_alarm() {
 
     server.kill().await.unwrap();
     wait_for_alarm(Some("unavailable")).await;
-    let without_witness = ben(&["log", "checkpoint", "--key", &first_key]).await;
+    let without_witness = run_as_auditor(&["log", "checkpoint", "--key", &first_key]).await;
     assert!(
         without_witness.code == Some(0) && without_witness.stderr.contains("warning: witness"),
         "{without_witness:?}"

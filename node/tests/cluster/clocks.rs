@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicI64, Ordering};
 use std::time::Duration;
 
-use portcullis_client::nodes::Nodes;
+use portcullis_client::nodes::FailoverClient;
 use portcullis_config::{NodeConfig, Peer, PeerAddress};
 use portcullis_domain::codec::from_bytes;
 use portcullis_domain::event::Leaf;
@@ -18,7 +18,7 @@ use tokio::sync::watch;
 use tokio::task::JoinHandle;
 use tokio_util::sync::CancellationToken;
 
-use crate::support::{Timeouts, announce, eventually, free_port};
+use crate::support::{Timeouts, announce_request, eventually, free_port};
 
 const HOUR_MS: i64 = 3_600_000;
 /// Slightly more than the bound documented in `docs/running.md`.
@@ -89,11 +89,11 @@ async fn skewed_clock_never_timestamps_an_entry() {
     let folder = tempfile::tempdir().unwrap();
     let (mut machines, addresses) = start_machines(folder.path());
     let endpoints: Vec<String> = addresses.iter().map(ToString::to_string).collect();
-    let nodes = Nodes::new(endpoints.iter().map(String::as_str), Duration::from_secs(10)).unwrap();
+    let nodes = FailoverClient::new(endpoints.iter().map(String::as_str), Duration::from_secs(10)).unwrap();
     let mut announced = 0;
     let mut next_request = || {
         announced += 1;
-        announce(&format!("req-{announced}"), &format!("CLOCK{announced}"), "T9")
+        announce_request(&format!("req-{announced}"), &format!("CLOCK{announced}"), "T9")
     };
     let write = async |request: pb::AnnounceRequest| {
         let before = unix_ms();

@@ -11,7 +11,8 @@ use prost::Message as _;
 use tonic::Code;
 
 use crate::support::{
-    Cluster, Refused, context, deadline, eventually, full_lane, release_and_depart, scan_visit, visit_announcement,
+    Cluster, RpcRefusal, deadline, eventually, full_lane, release_and_depart, request_context, scan_visit,
+    visit_announcement,
 };
 
 const RPC_TIMEOUT: Duration = Duration::from_secs(5);
@@ -74,19 +75,19 @@ async fn departed_inspection_survives_restart_and_index_loss() {
             equipment_id: equipment_id.to_owned(),
             ..pb::ListInspectionsRequest::default()
         };
-        let found = cluster.inspections(1).list_inspections(request).await.unwrap();
+        let found = cluster.inspection_client(1).list_inspections(request).await.unwrap();
         let found = found.into_inner().inspections;
         found.iter().map(|inspection| inspection.number).collect::<Vec<_>>()
     };
     assert_eq!(list_departed(visit.equipment.as_str()).await, [inspection_no]);
     assert_eq!(list_departed("CSQU3054383").await, [0; 0]);
     let unknown = cluster
-        .inspections(1)
+        .inspection_client(1)
         .get_inspection(get_request(Target::Inspection(inspection_no + 1)))
         .await;
     assert_eq!(
-        Refused::of(&unknown.unwrap_err()),
-        Refused::new(Code::NotFound, "UNKNOWN_INSPECTION", "inspection")
+        RpcRefusal::from_status(&unknown.unwrap_err()),
+        RpcRefusal::new(Code::NotFound, "UNKNOWN_INSPECTION", "inspection")
     );
     let watched = watch_events(&cluster, visit, by_number.timeline.len()).await;
     assert_eq!(
@@ -102,7 +103,7 @@ async fn departed_inspection_survives_restart_and_index_loss() {
             std::fs::remove_dir_all(sled).unwrap();
         }
         cluster.node(1).start();
-        cluster.ready().await;
+        cluster.wait_until_ready().await;
         let after_restart = fetch_inspection(&cluster, Target::EquipmentId(visit.equipment.to_string())).await;
         assert_eq!(after_restart.inspection, by_number.inspection);
         assert_eq!(after_restart.timeline, by_number.timeline);
@@ -114,20 +115,20 @@ async fn departed_inspection_survives_restart_and_index_loss() {
         );
     }
     let adjudicate = pb::AdjudicateRequest {
-        context: context("too-late"),
+        context: request_context("too-late"),
         inspection: inspection_no,
         ruling: pb::Ruling::Hold.into(),
         reason: "something was found elsewhere".to_owned(),
         ..pb::AdjudicateRequest::default()
     };
     let refused = cluster
-        .inspections(1)
+        .inspection_client(1)
         .adjudicate(deadline(adjudicate, RPC_TIMEOUT))
         .await;
     let refused = refused.unwrap_err();
     assert_eq!(
-        Refused::of(&refused),
-        Refused::new(Code::NotFound, "UNKNOWN_INSPECTION", "inspection")
+        RpcRefusal::from_status(&refused),
+        RpcRefusal::new(Code::NotFound, "UNKNOWN_INSPECTION", "inspection")
     );
     assert!(refused.message().contains("has left"), "{refused}");
 }
@@ -144,7 +145,11 @@ fn get_request(target: Target) -> tonic::Request<pb::GetInspectionRequest> {
 /// Fetches an inspection. Retries on `Unavailable`, which a node returns while its index catches up after a start.
 async fn fetch_inspection(cluster: &Cluster, target: Target) -> pb::GetInspectionResponse {
     eventually("the inspection is shown", async || {
-        match cluster.inspections(1).get_inspection(get_request(target.clone())).await {
+        match cluster
+            .inspection_client(1)
+            .get_inspection(get_request(target.clone()))
+            .await
+        {
             Ok(found) => Ok(found.into_inner()),
             Err(status) => {
                 assert_eq!(status.code(), Code::Unavailable, "{status}");
@@ -166,7 +171,7 @@ async fn list_inspection_numbers(cluster: &Cluster, stages: &[pb::Stage]) -> Vec
             ..pb::ListInspectionsRequest::default()
         };
         let page = cluster
-            .inspections(1)
+            .inspection_client(1)
             .list_inspections(deadline(request, RPC_TIMEOUT))
             .await;
         let page = page.unwrap().into_inner();
@@ -185,7 +190,7 @@ async fn watch_events(cluster: &Cluster, visit: &Visit, count: usize) -> Vec<pb:
         equipment_ids: vec![visit.equipment.to_string()],
         ..pb::WatchRequest::default()
     };
-    let stream = cluster.inspections(1).watch(request).await.unwrap();
+    let stream = cluster.inspection_client(1).watch(request).await.unwrap();
     let mut stream = stream.into_inner();
     let mut events = Vec::new();
     while events.len() < count {

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use crate::support::{Cluster, announce, eventually, full_lane, portcullis, program};
+use crate::support::{Cluster, announce_request, eventually, full_lane, portcullis, portcullis_process};
 
 const COMMAND_TIMEOUT: Duration = Duration::from_secs(60);
 const CONTAINER: &str = "MSKU1234565";
@@ -12,12 +12,15 @@ const CONTAINER: &str = "MSKU1234565";
 #[ignore = "slow: screening"]
 async fn shortcuts_ages_and_output_formats_work() {
     let mut cluster = Cluster::start_with_short_timeouts(1, vec![full_lane()]).await;
-    let number = cluster.announce(&announce("first", CONTAINER, "T9")).await.inspection;
+    let number = cluster
+        .announce(&announce_request("first", CONTAINER, "T9"))
+        .await
+        .inspection;
     // Advance the port's clock, so that the announcement is three days old in port time but recent in wall-clock time.
     cluster.node(1).stop().await;
-    cluster.node(1).move_clock(3);
+    cluster.node(1).advance_clock_days(3);
     cluster.node(1).start();
-    cluster.ready().await;
+    cluster.wait_until_ready().await;
     let endpoint = cluster.endpoint(1);
     let run = async |line: &str| {
         let args = Vec::from_iter(line.split(' ').chain(["--endpoint", &endpoint]));
@@ -42,7 +45,7 @@ async fn shortcuts_ages_and_output_formats_work() {
 
     let key = run("log key").await.stdout;
     assert_eq!(run("log key -o json").await.ok_json()["key"], key.trim());
-    let mut preferring_json = program();
+    let mut preferring_json = portcullis_process();
     preferring_json
         .env("PORTCULLIS_OUTPUT", "json")
         .args(["log", "key", "--endpoint", &endpoint]);

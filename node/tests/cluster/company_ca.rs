@@ -6,7 +6,7 @@ use portcullis_test_support::Missing;
 use tempfile::TempDir;
 use tokio::process::{Child, Command};
 
-use crate::support::{CommandOutput, eventually, free_port, program};
+use crate::support::{CommandOutput, eventually, free_port, portcullis_process};
 use crate::tls_cluster::{assert_denied, run};
 
 const SERVER_AND_CLIENT_AUTH: &str = "serverAuth,clientAuth";
@@ -97,8 +97,8 @@ impl Company {
     }
 
     /// Runs `doctor` and returns its finding about the certificate.
-    async fn doctor(&self) -> String {
-        let output = program()
+    async fn doctor_certificate_finding(&self) -> String {
+        let output = portcullis_process()
             .args(["doctor", "--config", &self.path("node.toml"), "-o", "json"])
             .output()
             .await
@@ -118,7 +118,7 @@ impl Company {
 
     async fn start(&self) -> Child {
         let log = std::fs::File::create(self.path("log")).unwrap();
-        let node = program()
+        let node = portcullis_process()
             .args(["node", "run", "--config", &self.path("node.toml")])
             .stderr(log)
             .spawn()
@@ -184,7 +184,7 @@ async fn documented_name_mappings_work_and_foreign_trust_domain_is_refused() {
         )
         .await;
     company.configure(&[]);
-    assert!(company.doctor().await.contains("is for node/1"));
+    assert!(company.doctor_certificate_finding().await.contains("is for node/1"));
     let _node = company.start().await;
     company
         .run_as(
@@ -232,8 +232,8 @@ async fn doctor_agrees_with_startup_and_checks_the_whole_chain() {
     let Some(company) = Company::new().await else { return };
     company.issue("node", "root", NODE_SAN, "serverAuth").await;
     company.configure(&[]);
-    assert!(company.doctor().await.contains("lacks clientAuth"));
-    let started = program()
+    assert!(company.doctor_certificate_finding().await.contains("lacks clientAuth"));
+    let started = portcullis_process()
         .args(["node", "run", "--config", &company.path("node.toml")])
         .stderr(Stdio::piped())
         .output()
@@ -255,7 +255,7 @@ async fn doctor_agrees_with_startup_and_checks_the_whole_chain() {
     company.issue("node", "middle", NODE_SAN, SERVER_AND_CLIENT_AUTH).await;
     company.sh("openssl x509 -in root.crt -outform DER -out root.cer").await;
     company.configure(&[("authorities", "root.cer")]);
-    let finding = company.doctor().await;
+    let finding = company.doctor_certificate_finding().await;
     assert!(
         finding.contains("expires in 23 h") || finding.contains("expires in 24 h"),
         "the intermediate expires first: {finding}"
@@ -287,7 +287,7 @@ async fn revocation_lists_work_in_all_formats_and_after_ca_key_renewal() {
         ))
         .await;
     company.configure(&[("authorities", "both.crt"), ("revoked", "list")]);
-    assert!(company.doctor().await.contains("nextUpdate"));
+    assert!(company.doctor_certificate_finding().await.contains("nextUpdate"));
     let _node = company.start().await;
     assert_denied(&company.run_as("ben", &["access", "ls"]).await, "NOT_PERMITTED");
 
@@ -340,7 +340,7 @@ async fn older_crl_raises_an_alarm_and_is_ignored_even_after_restart() {
         )
         .await
         .ok_json();
-    let alarm_is_listed = async |expected: bool| {
+    let wait_for_alarm = async |expected: bool| {
         eventually("the alarm follows the file", async || {
             let alarms = company.run_as("ana", &["alarm", "ls"]).await;
             let as_expected = alarms.code == Some(0) && alarms.stdout.contains("revocation:1") == expected;
@@ -349,11 +349,16 @@ async fn older_crl_raises_an_alarm_and_is_ignored_even_after_restart() {
         .await;
     };
     company.sh("mv older list").await;
-    alarm_is_listed(true).await;
+    wait_for_alarm(true).await;
     assert_denied(&company.run_as("ben", &["access", "ls"]).await, "CERTIFICATE_REFUSED");
 
     node.kill().await.unwrap();
-    assert!(company.doctor().await.contains("the file has an older one"));
+    assert!(
+        company
+            .doctor_certificate_finding()
+            .await
+            .contains("the file has an older one")
+    );
     let _node = company.start().await;
     assert_denied(&company.run_as("ben", &["access", "ls"]).await, "CERTIFICATE_REFUSED");
     company
@@ -361,5 +366,5 @@ async fn older_crl_raises_an_alarm_and_is_ignored_even_after_restart() {
         .await
         .ok_json();
     company.sh("mv current list").await;
-    alarm_is_listed(false).await;
+    wait_for_alarm(false).await;
 }

@@ -7,7 +7,7 @@ use serde_json::{Value, json};
 
 use crate::security::{curl, has_program};
 use crate::support::eventually;
-use crate::tls_cluster::{Port, assert_denied};
+use crate::tls_cluster::{TestSeaport, assert_denied};
 
 const OFFICER: &str = "person-ben";
 const TERMINAL: &str = "system-tos-1";
@@ -19,7 +19,7 @@ const DECLARANT: &str = "XX000000001";
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow: access"]
 async fn officer_sees_full_case_but_terminal_sees_only_channel_and_clearance() {
-    let port = Port::launch().await;
+    let port = TestSeaport::launch().await;
     port.grant("person/ben", "officer", &[]).await;
     port.grant("system/tos-1", "system", &[]).await;
     activate_document_checks(&port).await;
@@ -86,13 +86,13 @@ async fn officer_sees_full_case_but_terminal_sees_only_channel_and_clearance() {
 }
 
 /// Activates a policy that scans nothing and checks the documents of every container.
-async fn activate_document_checks(port: &Port) {
+async fn activate_document_checks(port: &TestSeaport) {
     let policy = Policy {
         selection: Some(SelectionPolicy {
             check_from: Some(-987_654),
             ..SelectionPolicy::with_budget(0)
         }),
-        ..Policy::first()
+        ..Policy::initial()
     };
     let (file, digest) = (port.path("checks.toml"), policy.digest().to_string());
     std::fs::write(&file, policy_to_toml(&policy).unwrap()).unwrap();
@@ -102,7 +102,7 @@ async fn activate_document_checks(port: &Port) {
     let show = ["policy", "show", &digest];
     assert!(port.run_as(OFFICER, &show).await.stdout.contains("987654"));
     assert_denied(&port.run_as(TERMINAL, &show).await, "NOT_PERMITTED");
-    port.issue(&port.path("pki"), "person", "olga").await;
+    port.issue_certificate(&port.path("pki"), "person", "olga").await;
     port.grant("person/olga", "observer", &[]).await;
     let public = port.run_as(OBSERVER, &show).await.ok_json();
     assert_eq!(
@@ -116,7 +116,7 @@ async fn activate_document_checks(port: &Port) {
     );
 }
 
-async fn decide_in_the_console(port: &Port, number: &Value) {
+async fn decide_in_the_console(port: &TestSeaport, number: &Value) {
     let base = format!("https://{}", port.addresses[0]);
     let get = async |name: &str, path: &str, extra_args: &[&str]| {
         let (identity, address) = (port.path(&format!("{name}.pem")), format!("{base}{path}"));

@@ -10,15 +10,15 @@ use serde_json::Value;
 use tokio::io::{AsyncBufReadExt as _, AsyncWriteExt as _, BufReader, Lines};
 use tokio::process::{Child, ChildStdout, Command};
 
-use crate::monitoring::kill;
-use crate::python_client::interpreter;
+use crate::monitoring::kill_demo_nodes;
+use crate::python_client::python_with_modules;
 use crate::support::{CommandOutput, DEADLINE, Demo, eventually, portcullis, test_data};
 
 /// Arguments for the smallest demo that includes the showcase cases and the tip-off.
 const SMALL_DEMO: [&str; 4] = ["--lanes", "3", "--containers", "20"];
 
 /// Python with Playwright, and Chromium.
-struct Tools {
+struct BrowserTools {
     python: OsString,
     browser: String,
 }
@@ -29,7 +29,7 @@ struct BrowserScript {
     stdout: Lines<BufReader<ChildStdout>>,
 }
 
-fn on_path(name: &str) -> Option<String> {
+fn find_on_path(name: &str) -> Option<String> {
     let directories = std::env::var_os("PATH")?;
     let found = std::env::split_paths(&directories)
         .map(|directory| directory.join(name))
@@ -38,19 +38,19 @@ fn on_path(name: &str) -> Option<String> {
 }
 
 /// The path of an executable. Reports a skip if it is missing.
-pub(crate) fn program(name: &str) -> Option<String> {
-    let found = on_path(name);
+pub(crate) fn find_program_or_skip(name: &str) -> Option<String> {
+    let found = find_on_path(name);
     if found.is_none() {
         Missing::Program(name).skip("not installed");
     }
     found
 }
 
-impl Tools {
+impl BrowserTools {
     async fn find() -> Option<Self> {
-        let python = interpreter("axe_playwright_python").await?;
+        let python = python_with_modules("axe_playwright_python").await?;
         // The headless shell has the same engine, and needs less than half the CPU time.
-        let browser = on_path("chromium-headless-shell").or_else(|| program("chromium"))?;
+        let browser = find_on_path("chromium-headless-shell").or_else(|| find_program_or_skip("chromium"))?;
         Some(Self { python, browser })
     }
 
@@ -94,7 +94,9 @@ impl BrowserScript {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow: browser"]
 async fn shift_workflow_on_a_phone_without_tls() {
-    let Some(tools) = Tools::find().await else { return };
+    let Some(tools) = BrowserTools::find().await else {
+        return;
+    };
     let dir = tempfile::tempdir().unwrap();
     let demo = Demo::start(dir.path(), &[&SMALL_DEMO[..], &["--nodes", "1"]].concat()).await;
     tools
@@ -108,7 +110,9 @@ async fn shift_workflow_on_a_phone_without_tls() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow: browser"]
 async fn shift_workflow_with_tls_and_four_eyes_release_during_failover() {
-    let Some(tools) = Tools::find().await else { return };
+    let Some(tools) = BrowserTools::find().await else {
+        return;
+    };
     let dir = tempfile::tempdir().unwrap();
     // Use long timeouts even though they slow the failover, because no election may happen earlier in the shift.
     let demo = Demo::start(dir.path(), &[&SMALL_DEMO[..], &["--tls"]].concat()).await;
@@ -121,7 +125,7 @@ async fn shift_workflow_with_tls_and_four_eyes_release_during_failover() {
     let analyst = link("analyst").await;
     let mut shift = tools.start("console.py", &demo, &[&first, &second, &analyst]).await;
     shift.wait_for_step("first").await;
-    downloads_are_logged_with_their_inspection(&demo).await;
+    assert_downloads_are_logged(&demo).await;
     let (leader, term) = eventually("all nodes are healthy", async || {
         let status = cluster_status(&demo, 1).await;
         let leader = (status.code == Some(0)).then(|| leader_and_term(&status));
@@ -130,7 +134,7 @@ async fn shift_workflow_with_tls_and_four_eyes_release_during_failover() {
     .await;
     shift.send_line(&demo.endpoints[leader as usize - 1]).await;
     shift.wait_for_step("watching").await;
-    kill(&demo, &[leader]);
+    kill_demo_nodes(&demo, &[leader]);
     for node in (1..=3).filter(|node| *node != leader) {
         eventually("the node knows a new leader", async || {
             let status = cluster_status(&demo, node).await;
@@ -147,7 +151,9 @@ async fn shift_workflow_with_tls_and_four_eyes_release_during_failover() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow: browser"]
 async fn rules_holds_hits_corrections_and_a_canary_are_handled_in_the_browser() {
-    let Some(tools) = Tools::find().await else { return };
+    let Some(tools) = BrowserTools::find().await else {
+        return;
+    };
     let dir = tempfile::tempdir().unwrap();
     let with_history = ["--nodes", "1", "--history", "36"];
     let demo = Demo::start(dir.path(), &[&SMALL_DEMO[..], &with_history].concat()).await;
@@ -162,7 +168,9 @@ async fn rules_holds_hits_corrections_and_a_canary_are_handled_in_the_browser() 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow: browser"]
 async fn an_open_case_stays_current_requests_are_rejected_and_supervisors_drill_down() {
-    let Some(tools) = Tools::find().await else { return };
+    let Some(tools) = BrowserTools::find().await else {
+        return;
+    };
     let dir = tempfile::tempdir().unwrap();
     let demo = Demo::start(dir.path(), &[&SMALL_DEMO[..], &["--nodes", "1"]].concat()).await;
     let script = tools.start("console_case.py", &demo, &[&demo.endpoints[0]]).await;
@@ -173,7 +181,9 @@ async fn an_open_case_stays_current_requests_are_rejected_and_supervisors_drill_
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow: reading-mode"]
 async fn keyboard_review_of_real_scans_passes_marks_to_the_examiner() {
-    let Some(tools) = Tools::find().await else { return };
+    let Some(tools) = BrowserTools::find().await else {
+        return;
+    };
     let Some(data) = test_data("reading mode") else { return };
     take_cluster_slot();
     let script = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/support/reading_test.py");
@@ -187,7 +197,7 @@ async fn keyboard_review_of_real_scans_passes_marks_to_the_examiner() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow: firefox"]
 async fn marks_keys_and_thin_objects_work_in_chromium_and_firefox_with_a_private_ca() {
-    let (Some(tools), Some(_)) = (Tools::find().await, program("certutil")) else {
+    let (Some(tools), Some(_)) = (BrowserTools::find().await, find_program_or_skip("certutil")) else {
         return;
     };
     let Some(data) = test_data("reading in two browsers") else {
@@ -195,7 +205,7 @@ async fn marks_keys_and_thin_objects_work_in_chromium_and_firefox_with_a_private
     };
     take_cluster_slot();
     let script = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/support/reading_browsers.py");
-    for browser in std::iter::once(tools.browser).chain(program("firefox-esr")) {
+    for browser in std::iter::once(tools.browser).chain(find_program_or_skip("firefox-esr")) {
         let mut command = Command::new(&tools.python);
         command
             .args(["-B", script, &browser, env!("CARGO_BIN_EXE_portcullis")])
@@ -207,7 +217,7 @@ async fn marks_keys_and_thin_objects_work_in_chromium_and_firefox_with_a_private
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow: pilot"]
 async fn one_administrator_and_two_officers_run_a_pilot_from_setup_to_enforcement() {
-    let (Some(tools), Some(_)) = (Tools::find().await, program("certutil")) else {
+    let (Some(tools), Some(_)) = (BrowserTools::find().await, find_program_or_skip("certutil")) else {
         return;
     };
     let Some(data) = test_data("the pilot") else { return };
@@ -218,7 +228,7 @@ async fn one_administrator_and_two_officers_run_a_pilot_from_setup_to_enforcemen
         .args(["-B", script, env!("CARGO_BIN_EXE_portcullis")])
         .args(["--chromium", &tools.browser, "--scans"])
         .arg(data.join("scans"))
-        .args(program("firefox-esr").map(|path| format!("--firefox={path}")));
+        .args(find_program_or_skip("firefox-esr").map(|path| format!("--firefox={path}")));
     assert!(command.status().await.unwrap().success());
 }
 
@@ -239,7 +249,7 @@ fn leader_and_term(status: &CommandOutput) -> Option<(u64, u64)> {
 
 /// Downloads the tip-off container's readings as an officer, and asserts that the access log lists the downloads under
 /// that inspection.
-async fn downloads_are_logged_with_their_inspection(demo: &Demo) {
+async fn assert_downloads_are_logged(demo: &Demo) {
     let run_as = async |name: &str, arguments: &[&str]| {
         let identity = format!("{}/certificates/{name}.pem", demo.dir.display());
         let connection = ["--endpoint", &demo.endpoints[0], "--identity", &identity];

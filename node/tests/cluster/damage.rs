@@ -13,7 +13,7 @@ use portcullis_test_support::Missing;
 use rustix::process::Signal;
 use serde_json::{Value, json};
 
-use crate::support::{Cluster, CommandOutput, announce, eventually, portcullis};
+use crate::support::{Cluster, CommandOutput, announce_request, eventually, portcullis};
 
 const CONTAINERS: [&str; 3] = ["MSKU1234565", "CSQU3054383", "CBHU6192031"];
 const IMPORTER: &str = "Quillfeather";
@@ -44,7 +44,7 @@ async fn wait_for_output(cluster: &Cluster, line: &str, text: &str) {
 async fn wait_for_alarm(cluster: &Cluster, name: &str, active: bool) -> String {
     eventually(&format!("{name} active: {active}"), async || {
         let listed = cluster
-            .alarms(1)
+            .alarm_client(1)
             .list_alarms(portcullis_proto::v1::ListAlarmsRequest::default())
             .await;
         let alarms = listed.map_err(|status| status.to_string())?.into_inner().alarms;
@@ -86,10 +86,10 @@ fn declaration(cluster: &Cluster, container: &str, importer: &str) -> String {
 }
 
 /// Announces `CONTAINERS` for one importer and waits until they are released on their documents.
-async fn release_all(cluster: &Cluster) {
+async fn announce_and_release_all(cluster: &Cluster) {
     let policy = Policy {
         selection: Some(SelectionPolicy::with_budget(0)),
-        ..Policy::first()
+        ..Policy::initial()
     };
     let policy = write_file(cluster, "policy.toml", &policy_to_toml(&policy).unwrap());
     run_on(cluster, 1, &format!("policy activate {policy}")).await.ok_json();
@@ -120,7 +120,7 @@ async fn restart(cluster: &mut Cluster, node: u64, change: impl FnOnce(&Path)) {
     cluster.node(node).stop().await;
     change(&personal_data_dir(cluster, node));
     cluster.node(node).start();
-    cluster.ready().await;
+    cluster.wait_until_ready().await;
 }
 
 /// Applies `change` to the database file at every occurrence of `marker`.
@@ -147,7 +147,7 @@ async fn corrupt_key_is_reported_and_blocks_erasure_confirmation_until_repaired(
         Store::open(store, PSEUDONYM_KEY).unwrap();
     })
     .await;
-    release_all(&cluster).await;
+    announce_and_release_all(&cluster).await;
     restart(&mut cluster, 3, |store| {
         corrupt(store, &PSEUDONYM_KEY, |bytes, at| bytes[at] ^= 1)
     })
@@ -184,7 +184,7 @@ async fn corrupt_key_is_reported_and_blocks_erasure_confirmation_until_repaired(
 #[ignore = "slow: privacy"]
 async fn zeroed_name_pages_block_erasure_but_not_casework() {
     let mut cluster = Cluster::start(1, Vec::new()).await;
-    release_all(&cluster).await;
+    announce_and_release_all(&cluster).await;
     restart(&mut cluster, 1, |store| corrupt(store, IMPORTER.as_bytes(), zero_page)).await;
     assert_degraded(
         &cluster,
@@ -217,7 +217,7 @@ async fn zeroed_name_pages_block_erasure_but_not_casework() {
 #[ignore = "slow: privacy"]
 async fn a_trader_whose_history_is_damaged_goes_to_review_until_the_store_is_salvaged() {
     let mut cluster = Cluster::start(1, Vec::new()).await;
-    release_all(&cluster).await;
+    announce_and_release_all(&cluster).await;
     // A visit record contains the container number followed by a timestamp.
     let marker = [CONTAINERS[1].as_bytes(), &[1]].concat();
     restart(&mut cluster, 1, |store| corrupt(store, &marker, zero_page)).await;
@@ -230,11 +230,15 @@ async fn a_trader_whose_history_is_damaged_goes_to_review_until_the_store_is_sal
     assert_eq!(stage(&cluster, "TGHU0000008").await, "under_review");
     wait_for_alarm(&cluster, "store:1:personal", true).await;
 
-    let aside = cluster.nodes[&1].data_dir().with_file_name("aside");
-    restart(&mut cluster, 1, |store| std::fs::rename(store, &aside).unwrap()).await;
-    run_on(&cluster, 1, &format!("cluster import --from {}", aside.display()))
-        .await
-        .ok_json();
+    let damaged_store = cluster.nodes[&1].data_dir().with_file_name("aside");
+    restart(&mut cluster, 1, |store| std::fs::rename(store, &damaged_store).unwrap()).await;
+    run_on(
+        &cluster,
+        1,
+        &format!("cluster import --from {}", damaged_store.display()),
+    )
+    .await
+    .ok_json();
     wait_until_repaired(&cluster, "store:1:personal").await;
     wait_for_output(&cluster, &format!("privacy search {IMPORTER}"), "TGHU0000008").await;
 }
@@ -243,7 +247,7 @@ async fn a_trader_whose_history_is_damaged_goes_to_review_until_the_store_is_sal
 #[ignore = "slow: privacy"]
 async fn a_pause_during_selection_sends_only_the_listed_vessel_to_review() {
     let cluster = Cluster::start(1, Vec::new()).await;
-    release_all(&cluster).await;
+    announce_and_release_all(&cluster).await;
     let list = write_file(&cluster, "own.csv", "Vessel\nQuillon Star\n");
     run_on(&cluster, 1, &format!("watchlist import own {list}"))
         .await
@@ -321,7 +325,7 @@ async fn on_a_full_volume_holds_take_effect_and_their_notes_are_stored_later() {
         std::os::unix::fs::symlink(volume.0.path(), store).unwrap();
     })
     .await;
-    release_all(&cluster).await;
+    announce_and_release_all(&cluster).await;
     let ballast = volume.0.path().join("ballast");
     std::fs::write(&ballast, vec![1; 17 << 20]).unwrap_err();
     assert_degraded(
@@ -383,7 +387,7 @@ async fn on_a_full_volume_holds_take_effect_and_their_notes_are_stored_later() {
 async fn damaged_logs_are_reported_and_inspections_stay_readable_during_reindexing() {
     let mut cluster = Cluster::start(1, Vec::new()).await;
     // Write enough entries to fill a log bundle.
-    let requests = Vec::from_iter((0..2200).map(|n| announce(&format!("r{n}"), &format!("MORE{n}"), "T9")));
+    let requests = Vec::from_iter((0..2200).map(|n| announce_request(&format!("r{n}"), &format!("MORE{n}"), "T9")));
     for batch in requests.chunks(100) {
         futures::future::join_all(batch.iter().map(|request| cluster.announce(request))).await;
     }

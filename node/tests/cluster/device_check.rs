@@ -7,13 +7,13 @@ use std::time::Duration;
 use portcullis_client::channel;
 use portcullis_domain::id::SampleNo;
 use portcullis_domain::message::{FromDevice, ToDevice};
-use portcullis_domain::reading::{Candidate, ReadingContent, Recognition};
+use portcullis_domain::reading::{OcrCandidate, ReadingContent, Recognition};
 use serde_json::Value;
 use tokio::process::{Child, Command};
 use tokio::time::timeout;
 
-use super::python_client::{Script, interpreter};
-use crate::support::{PROGRAM, TestDevice, device, free_port};
+use super::python_client::{Script, python_with_modules};
+use crate::support::{BINARY_PATH, TestDevice, device_spec, free_port};
 
 /// A running `device check` process.
 struct CheckProcess {
@@ -24,7 +24,7 @@ struct CheckProcess {
 impl CheckProcess {
     fn start(arguments: &[&str]) -> Self {
         let address = free_port().unwrap();
-        let child = Command::new(PROGRAM)
+        let child = Command::new(BINARY_PATH)
             .args(["device", "check", "-o", "json", "--port", &address.port().to_string()])
             .args(arguments)
             .stdout(Stdio::piped())
@@ -60,7 +60,7 @@ fn checks_with_result(report: &Value, result: &str) -> Vec<String> {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow: integrations"]
 async fn correct_driver_passes_and_wrong_unit_is_reported() {
-    let key = hex::encode(device("camera-1", portcullis_domain::lane::DeviceKind::Controller).public_key);
+    let key = hex::encode(device_spec("camera-1", portcullis_domain::lane::DeviceKind::Controller).public_key);
     for (confidence_permille, passes) in [(970, true), (97, false)] {
         let dir = tempfile::tempdir().unwrap();
         let folder = dir.path().to_str().unwrap();
@@ -78,7 +78,7 @@ async fn correct_driver_passes_and_wrong_unit_is_reported() {
         let mut camera = TestDevice::attach(&channel(&check.address), 1, "camera-1", 5).await;
         // The driver does not report the container's arrival, so the check does.
         let (equipment, pass) = camera
-            .expect("start", |message| match message {
+            .expect_message("start", |message| match message {
                 ToDevice::Start {
                     inspection,
                     pass,
@@ -88,12 +88,12 @@ async fn correct_driver_passes_and_wrong_unit_is_reported() {
                 _ => None,
             })
             .await;
-        let candidates = vec![Candidate {
+        let candidates = vec![OcrCandidate {
             text: equipment.to_string(),
             confidence_permille,
         }];
         let content = ReadingContent::Recognition(Recognition { candidates, seal: None });
-        let reading = camera.reading(content, Some((pass, &equipment)), SampleNo(1));
+        let reading = camera.signed_reading(content, Some((pass, &equipment)), SampleNo(1));
         camera.send(FromDevice::Reading(reading)).await;
         let (inspection, pass) = pass;
         camera.send(FromDevice::PassEnded { inspection, pass }).await;
@@ -109,7 +109,7 @@ async fn correct_driver_passes_and_wrong_unit_is_reported() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow: integrations"]
 async fn the_python_device_passes_the_check() {
-    let Some(python) = interpreter("grpc, grpc_reflection, grpc_status, cryptography").await else {
+    let Some(python) = python_with_modules("grpc, grpc_reflection, grpc_status, cryptography").await else {
         return;
     };
     let dir = tempfile::tempdir().unwrap();

@@ -9,8 +9,10 @@ use portcullis_test_support::Missing;
 use serde_json::Value;
 
 use crate::archive::s3_server;
-use crate::monitoring::get;
-use crate::support::{Cluster, CommandOutput, announce, announce_and_scan, eventually, full_lane, program};
+use crate::monitoring::http_get;
+use crate::support::{
+    Cluster, CommandOutput, announce_and_scan, announce_request, eventually, full_lane, portcullis_process,
+};
 use crate::tls_cluster::run;
 
 async fn run_on(cluster: &Cluster, node: u64, args: &[&str]) -> CommandOutput {
@@ -75,26 +77,26 @@ fn has_readings(data_dir: &Path) -> bool {
 async fn removing_last_replicas_needs_force_and_readings_can_be_reimported() {
     let mut cluster = Cluster::start_with_short_timeouts(5, vec![full_lane()]).await;
     let cases = scan(&cluster, 0..1).await;
-    let (holders, others): (Vec<u64>, Vec<u64>) = cluster
+    let (replica_nodes, others): (Vec<u64>, Vec<u64>) = cluster
         .ids()
         .into_iter()
         .partition(|id| has_readings(&cluster.nodes[id].data_dir()));
-    for id in &holders[..2] {
+    for id in &replica_nodes[..2] {
         cluster.node(*id).kill().await;
     }
     // On a busy machine, a third node may store a fallback replica, even after the write was acknowledged. Delete such
     // replicas too.
-    let extras: Vec<u64> = (holders[2..].iter().chain(&others).copied())
+    let extra_replica_nodes: Vec<u64> = (replica_nodes[2..].iter().chain(&others).copied())
         .filter(|id| has_readings(&cluster.nodes[id].data_dir()))
         .collect();
-    for extra in &extras {
+    for extra in &extra_replica_nodes {
         cluster.node(*extra).kill().await;
     }
-    for extra in &extras {
+    for extra in &extra_replica_nodes {
         std::fs::remove_dir_all(cluster.nodes[extra].data_dir().join("blobs")).unwrap();
         cluster.node(*extra).start();
     }
-    let (alive, dead) = (others[0], [holders[0].to_string(), holders[1].to_string()]);
+    let (alive, dead) = (others[0], [replica_nodes[0].to_string(), replica_nodes[1].to_string()]);
     wait_for_status(&cluster, alive, "both are down", |status| {
         status["troubles"].as_array().unwrap().len() == 2 && status["health"] == "degraded"
     })
@@ -126,7 +128,7 @@ async fn removing_last_replicas_needs_force_and_readings_can_be_reimported() {
     })
     .await;
 
-    let disk = cluster.nodes[&holders[0]].data_dir();
+    let disk = cluster.nodes[&replica_nodes[0]].data_dir();
     let imported = run_on(
         &cluster,
         alive,
@@ -143,7 +145,7 @@ async fn removing_last_replicas_needs_force_and_readings_can_be_reimported() {
 }
 
 /// Removes the cluster ID and the other peers from a node's configuration, as on a new machine.
-fn forget_cluster(config: &Path) {
+fn clear_cluster_config(config: &Path) {
     let loaded = portcullis_config::NodeConfig::load(Some(config), std::iter::empty(), &[]);
     let mut loaded = loaded.unwrap();
     (loaded.cluster.id, loaded.cluster.bootstrap) = (None, false);
@@ -175,7 +177,7 @@ async fn cluster_survives_zone_loss_and_restores_from_backup_store_alone() {
             .all(|node| node["zone"] != "")
     })
     .await;
-    cluster.ready().await;
+    cluster.wait_until_ready().await;
 
     // Use a real S3 server if one is available.
     let folder = tempfile::tempdir().unwrap();
@@ -190,8 +192,8 @@ async fn cluster_survives_zone_loss_and_restores_from_backup_store_alone() {
         Some((_, port, _)) => ("s3://readings/backups".to_owned(), format!("http://127.0.0.1:{port}")),
         None => (format!("file://{}", path_str(folder.path())), String::new()),
     };
-    let with_store = async |args: &[&str]| {
-        let output = program()
+    let run_with_store = async |args: &[&str]| {
+        let output = portcullis_process()
             .args(args)
             .args(["-o", "json"])
             .env("AWS_ENDPOINT_URL", &endpoint)
@@ -204,7 +206,7 @@ async fn cluster_survives_zone_loss_and_restores_from_backup_store_alone() {
     let config = cluster.nodes[&1].config.clone();
     let backup = ["cluster", "backup", "--config", path_str(&config), "--to", &url];
     let mut cases = scan(&cluster, 0..6).await;
-    let first = with_store(&backup).await;
+    let first = run_with_store(&backup).await;
 
     for id in [4, 5] {
         cluster.node(id).kill().await;
@@ -215,28 +217,30 @@ async fn cluster_survives_zone_loss_and_restores_from_backup_store_alone() {
     .await;
     assert_readable(&cluster, 1, &cases).await;
     cases.extend(scan(&cluster, 6..7).await);
-    let second = with_store(&backup).await;
+    let second = run_with_store(&backup).await;
     let uploaded = |report: &Value| report["uploaded_bytes"].as_u64().unwrap();
     assert!(
         uploaded(&second) < uploaded(&first),
         "the second backup is incremental: {first} {second}"
     );
-    let (_, metrics) = get(&cluster.nodes[&1].address.to_string(), "/metrics").await.unwrap();
+    let (_, metrics) = http_get(&cluster.nodes[&1].address.to_string(), "/metrics")
+        .await
+        .unwrap();
     assert!(metrics.contains("portcullis_backup_timestamp_seconds 1"), "{metrics}");
     // No zone holds all replicas of a reading, so `--force` is not needed.
     run_on(&cluster, 1, &["cluster", "remove", "5"]).await.ok_json();
     for _ in 0..11 {
-        with_store(&backup).await;
+        run_with_store(&backup).await;
     }
     assert_eq!(
-        with_store(&["cluster", "list-backups", "--from", &url]).await["backups"]
+        run_with_store(&["cluster", "list-backups", "--from", &url]).await["backups"]
             .as_array()
             .unwrap()
             .len(),
         12
     );
     assert_eq!(
-        with_store(&["cluster", "check-backup", "--from", &url]).await["readings_missing"],
+        run_with_store(&["cluster", "check-backup", "--from", &url]).await["readings_missing"],
         0
     );
 
@@ -246,8 +250,8 @@ async fn cluster_survives_zone_loss_and_restores_from_backup_store_alone() {
     for node in cluster.nodes.values() {
         std::fs::remove_dir_all(node.data_dir()).unwrap();
     }
-    forget_cluster(&config);
-    let restored = with_store(&["cluster", "restore", "--config", path_str(&config), "--from", &url]).await;
+    clear_cluster_config(&config);
+    let restored = run_with_store(&["cluster", "restore", "--config", path_str(&config), "--from", &url]).await;
     assert_eq!(restored["readings_missing"], 0);
     assert_eq!(
         cluster.nodes[&1].data_dir().metadata().unwrap().permissions().mode() & 0o077,
@@ -257,8 +261,8 @@ async fn cluster_survives_zone_loss_and_restores_from_backup_store_alone() {
     run_on(&cluster, 1, &["cluster", "wait"]).await.ok_json();
     assert_readable(&cluster, 1, &cases).await;
 
-    with_store(&backup).await;
-    let mut second_restore = program();
+    run_with_store(&backup).await;
+    let mut second_restore = portcullis_process();
     second_restore.args(["cluster", "restore", "--config", path_str(&config), "--from", &url]);
     let refused = second_restore
         .env("AWS_ENDPOINT_URL", &endpoint)
@@ -279,7 +283,7 @@ async fn recovery_keeps_entries_not_yet_known_to_be_committed() {
     // Kill the third node first, so that every acknowledged entry must be on the survivor.
     let third = 6 - leader - survivor;
     cluster.node(third).kill().await;
-    let last = cluster.announce(&announce("last", "MSKU1234565", "T9")).await;
+    let last = cluster.announce(&announce_request("last", "MSKU1234565", "T9")).await;
     for id in [survivor, leader] {
         cluster.node(id).kill().await;
     }
@@ -293,7 +297,7 @@ async fn recovery_keeps_entries_not_yet_known_to_be_committed() {
             .contains("Remove the other nodes from [[cluster.peers]]"),
         "{recovered}"
     );
-    forget_cluster(&config);
+    clear_cluster_config(&config);
     cluster.node(survivor).start();
     run_on(&cluster, survivor, &["cluster", "wait"]).await.ok_json();
     let while_running = run(&["cluster", "recover", "--config", path_str(&config)]).await;

@@ -11,7 +11,7 @@ use portcullis_edifact::{Action, ReadOptions};
 use serde_json::{Value, json};
 
 use crate::support::{CommandOutput, eventually, test_data};
-use crate::tls_cluster::{Port, assert_denied};
+use crate::tls_cluster::{TestSeaport, assert_denied};
 
 const TOS: &str = "system-tos-1";
 const BEN: &str = "person-ben";
@@ -44,7 +44,7 @@ fn manifest(function: u8, goods: &str) -> String {
     interchange("CUSCAR", "85+M1", function, &body)
 }
 
-async fn send(port: &Port, content: &str, extra_args: &[&str]) -> CommandOutput {
+async fn submit_document(port: &TestSeaport, content: &str, extra_args: &[&str]) -> CommandOutput {
     let file = port.path("document");
     std::fs::write(&file, content).unwrap();
     port.run_as(
@@ -55,17 +55,17 @@ async fn send(port: &Port, content: &str, extra_args: &[&str]) -> CommandOutput 
 }
 
 /// Returns the non-zero counts of a response.
-fn counts(sent: &CommandOutput) -> Value {
-    let mut counts = sent.json()["counts"].as_object().unwrap().clone();
+fn counts(output: &CommandOutput) -> Value {
+    let mut counts = output.json()["counts"].as_object().unwrap().clone();
     counts.retain(|_, count| *count != 0);
     counts.into()
 }
 
-async fn get_inspection(port: &Port, container: &str) -> Value {
+async fn get_inspection(port: &TestSeaport, container: &str) -> Value {
     port.run_as(BEN, &["inspection", "show", container]).await.ok_json()["inspection"].clone()
 }
 
-async fn wait_for_stage(port: &Port, container: &str, stage: &str) {
+async fn wait_for_stage(port: &TestSeaport, container: &str, stage: &str) {
     eventually("the container reaches its stage", async || {
         let current = get_inspection(port, container).await["stage"].clone();
         (current == stage)
@@ -83,11 +83,11 @@ fn minimal_manifest(number: &str, transport: &str, container: &str, discharge: &
 }
 
 /// Activates a policy that releases every container with declared goods on its documents.
-async fn activate_selection(port: &Port) {
+async fn activate_selection(port: &TestSeaport) {
     let policy = Policy {
         name: "selective".to_owned(),
         selection: Some(SelectionPolicy::with_budget(0)),
-        ..Policy::first()
+        ..Policy::initial()
     };
     let file = port.path("selective.toml");
     std::fs::write(&file, policy_to_toml(&policy).unwrap()).unwrap();
@@ -98,10 +98,10 @@ async fn activate_selection(port: &Port) {
 
 /// Asserts that a stowage plan alone releases no laden container. Sends the plan, then a manifest for its last laden
 /// container without dangerous goods or unparsed text. Returns that container, the only laden one released.
-async fn assert_release_requires_manifest(port: &Port, plan: &str) -> String {
+async fn assert_release_requires_manifest(port: &TestSeaport, plan: &str) -> String {
     let parsed = portcullis_edifact::read(plan.as_bytes(), &ReadOptions::default(), || [0; 16]).unwrap();
     let sent = eventually("the plan is applied", async || {
-        let sent = send(port, plan, &[]).await;
+        let sent = submit_document(port, plan, &[]).await;
         if sent.code == Some(0) {
             Ok(sent.json())
         } else {
@@ -124,7 +124,7 @@ async fn assert_release_requires_manifest(port: &Port, plan: &str) -> String {
         }
     }
     wait_for_stage(port, &declared, "profiled").await;
-    send(port, &minimal_manifest(&declared, "", &declared, "NLRTM"), &[])
+    submit_document(port, &minimal_manifest(&declared, "", &declared, "NLRTM"), &[])
         .await
         .ok_json();
     wait_for_stage(port, &declared, "released").await;
@@ -142,7 +142,7 @@ async fn assert_release_requires_manifest(port: &Port, plan: &str) -> String {
 }
 
 /// Runs the EDI gateway once, and returns for each container whether the gateway reported a release.
-async fn reported_as_released<const N: usize>(port: &Port, containers: [&str; N]) -> [bool; N] {
+async fn reported_as_released<const N: usize>(port: &TestSeaport, containers: [&str; N]) -> [bool; N] {
     let partners = port.path("partners.toml");
     std::fs::write(&partners, include_str!("../../../docs/samples/partners.toml")).unwrap();
     std::fs::create_dir_all(port.path("north-quay/inbox")).unwrap();
@@ -160,9 +160,9 @@ async fn reported_as_released<const N: usize>(port: &Port, containers: [&str; N]
     })
 }
 
-async fn loading_ends_a_visit_and_discharge_or_arrival_begins_one(port: &Port) {
+async fn assert_vessel_reports_end_and_start_visits(port: &TestSeaport) {
     const HOUR_MS: u64 = 3_600_000;
-    let apply = async |content: &str| counts(&send(port, content, &[]).await);
+    let apply = async |content: &str| counts(&submit_document(port, content, &[]).await);
     let report = |name: &str, function, moves: &[(&str, u8)]| {
         let moved = |(id, status): &(&str, u8)| format!("EQD+CN+{id}+45G1++{status}+5'");
         interchange("COARRI", name, function, &moves.iter().map(moved).collect::<String>())
@@ -219,13 +219,17 @@ async fn loading_ends_a_visit_and_discharge_or_arrival_begins_one(port: &Port) {
     assert!(ready_at_ms(released).await < now + HOUR_MS);
     assert_eq!(apply(&discharge).await, json!({ "duplicates": 2 }));
 
-    let far = arriving(now + 100 * 24 * HOUR_MS);
-    let implausible = send(port, &minimal_manifest("M3", &far, "VSLU000004", "NLRTM"), &[])
-        .await
-        .ok_json();
+    let distant_arrival = arriving(now + 100 * 24 * HOUR_MS);
+    let implausible = submit_document(
+        port,
+        &minimal_manifest("M3", &distant_arrival, "VSLU000004", "NLRTM"),
+        &[],
+    )
+    .await
+    .ok_json();
     assert_eq!(implausible["messages"][0]["findings"][0]["code"], "ELEMENT_UNUSED");
     assert!(ready_at_ms("VSLU000004").await < now + HOUR_MS);
-    send(
+    submit_document(
         port,
         &minimal_manifest("M4", &arriving(eta), "VSLU000005", "NLRTM"),
         &["--ready", "+5d"],
@@ -238,7 +242,7 @@ async fn loading_ends_a_visit_and_discharge_or_arrival_begins_one(port: &Port) {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow: privacy"]
 async fn fumigation_is_read_from_remarks_and_handling_instructions() {
-    let port = Port::launch_with_config("[cluster]\nlocodes = [\"NLRTM\"]\n").await;
+    let port = TestSeaport::launch_with_config("[cluster]\nlocodes = [\"NLRTM\"]\n").await;
     port.grant("system/tos-1", "system", &["--terminal", "T1"]).await;
     port.grant("person/ben", "officer", &[]).await;
     let remarks = [
@@ -248,7 +252,7 @@ async fn fumigation_is_read_from_remarks_and_handling_instructions() {
     ];
     for (id, (remark, warns)) in CONTAINERS.into_iter().zip(remarks) {
         let body = format!("EQD+CN+{id}++++5'CNI+1'LOC+11+NLRTM'FTX+{remark}'GID+1'FTX+AAA+++TEA'SGP+{id}'");
-        send(
+        submit_document(
             &port,
             &interchange("CUSCAR", &format!("85+{}", &id[..4]), 9, &body),
             &[],
@@ -268,12 +272,13 @@ async fn fumigation_is_read_from_remarks_and_handling_instructions() {
 async fn documents_are_merged_deduplicated_and_erased_with_their_trader() {
     // Announcing a whole vessel keeps every core busy.
     portcullis_test_support::take_all_cluster_slots();
-    let port = Port::launch_with_config("[cluster]\nlocodes = [\"NLRTM\", \"CAHAL\", \"BHBAH\", \"BHKBS\"]\n").await;
+    let port =
+        TestSeaport::launch_with_config("[cluster]\nlocodes = [\"NLRTM\", \"CAHAL\", \"BHBAH\", \"BHKBS\"]\n").await;
     port.grant("system/tos-1", "system", &["--terminal", "T1"]).await;
     for role in ["officer", "privacy-officer"] {
         port.grant("person/ben", role, &[]).await;
     }
-    let apply = async |content: &str| counts(&send(&port, content, &[]).await);
+    let apply = async |content: &str| counts(&submit_document(&port, content, &[]).await);
     let goods = async || get_inspection(&port, CONTAINERS[0]).await["manifest"]["goods"][0]["description"].clone();
 
     let first = stowage_plan(
@@ -284,8 +289,11 @@ async fn documents_are_merged_deduplicated_and_erased_with_their_trader() {
             (CONTAINERS[2], "DEHAM"),
         ],
     );
-    assert_denied(&send(&port, &first, &["--terminal", "T2"]).await, "NOT_PERMITTED");
-    let truncated = send(&port, &first[..first.len() - 30], &[]).await;
+    assert_denied(
+        &submit_document(&port, &first, &["--terminal", "T2"]).await,
+        "NOT_PERMITTED",
+    );
+    let truncated = submit_document(&port, &first[..first.len() - 30], &[]).await;
     assert!(
         truncated.code == Some(1) && truncated.stderr.contains("truncated"),
         "{truncated:?}"
@@ -308,7 +316,7 @@ async fn documents_are_merged_deduplicated_and_erased_with_their_trader() {
         json!({ "announced": 1, "unchanged": 1, "withdrawn": 1 })
     );
     assert_eq!(goods().await, "COCOA");
-    let resent = send(&port, &first, &["--source", "another"]).await;
+    let resent = submit_document(&port, &first, &["--source", "another"]).await;
     assert_eq!(counts(&resent), json!({ "duplicates": 2, "skipped": 1 }));
     assert_eq!(get_inspection(&port, CONTAINERS[1]).await["stage"], "withdrawn");
     assert_eq!(
@@ -322,7 +330,7 @@ async fn documents_are_merged_deduplicated_and_erased_with_their_trader() {
         "an old replacement cancels nothing"
     );
 
-    let list = send(
+    let list = submit_document(
         &port,
         &format!("Container;Goods\n{};tea\nsee note;\n", CONTAINERS[2]),
         &[],
@@ -388,7 +396,7 @@ async fn documents_are_merged_deduplicated_and_erased_with_their_trader() {
     assert_eq!(get_inspection(&port, CONTAINERS[0]).await["stage"], "withdrawn");
 
     activate_selection(&port).await;
-    Box::pin(loading_ends_a_visit_and_discharge_or_arrival_begins_one(&port)).await;
+    Box::pin(assert_vessel_reports_end_and_start_visits(&port)).await;
 
     let Some(data) = test_data("a vessel's stowage plan") else {
         return;
@@ -427,7 +435,7 @@ async fn documents_are_merged_deduplicated_and_erased_with_their_trader() {
 #[ignore = "slow: privacy"]
 async fn asycuda_manifest_supports_house_bills_appending_and_reloading() {
     let Some(data) = test_data("ASYCUDA") else { return };
-    let port = Port::launch_with_config("[cluster]\nlocodes = [\"BBBGI\"]\n").await;
+    let port = TestSeaport::launch_with_config("[cluster]\nlocodes = [\"BBBGI\"]\n").await;
     activate_selection(&port).await;
     port.grant("system/tos-1", "system", &["--terminal", "T1"]).await;
     port.grant("person/ben", "officer", &[]).await;
@@ -442,7 +450,7 @@ async fn asycuda_manifest_supports_house_bills_appending_and_reloading() {
         ("sad/two-containers", json!({ "amended": 2 })),
     ] {
         let content = std::fs::read_to_string(data.join(format!("asycuda-{file}.xml"))).unwrap();
-        assert_eq!(counts(&send(&port, &content, &[]).await), expected, "{file}");
+        assert_eq!(counts(&submit_document(&port, &content, &[]).await), expected, "{file}");
     }
     for (container, goods, differs) in [
         ("EXLU1000016", "rice", false),

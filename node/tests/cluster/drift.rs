@@ -3,14 +3,14 @@
 use std::time::Duration;
 
 use portcullis_domain::evidence::Modality;
-use portcullis_domain::policy::{Policy, Tier, Watch, WeightReference};
+use portcullis_domain::policy::{DriftBaseline, Policy, Tier, WeightBaseline};
 use portcullis_proto::v1 as pb;
 use portcullis_proto::v1::policy_service_client::PolicyServiceClient;
 use portcullis_simulator::{PortOptions, PortPlan};
 use portcullis_wire::policy::encode_policy;
 use tonic::{Code, Status};
 
-use crate::support::{Cluster, Refused, announce_and_scan, context, deadline, full_lane};
+use crate::support::{Cluster, RpcRefusal, announce_and_scan, deadline, full_lane, request_context};
 
 const RPC_TIMEOUT: Duration = Duration::from_secs(5);
 /// The name of the drift chart for the weighbridge of [`full_lane`].
@@ -20,10 +20,10 @@ const CHART: &str = "device:lane-1-weighbridge";
 fn drift_policy() -> Policy {
     Policy {
         name: "watching".to_owned(),
-        watch: Some(Watch {
+        watch: Some(DriftBaseline {
             shift_permille: 1_000,
             limit: 1_000_000,
-            weights: vec![WeightReference {
+            weights: vec![WeightBaseline {
                 modality: Modality::Weighbridge,
                 low: 400_000,
                 high: 420_000,
@@ -36,11 +36,11 @@ fn drift_policy() -> Policy {
             device_tier: Tier::Exam,
             port_tier: Tier::Review,
         }),
-        ..Policy::first()
+        ..Policy::initial()
     }
 }
 
-async fn charts(cluster: &Cluster, node: u64) -> pb::ListChartsResponse {
+async fn list_charts(cluster: &Cluster, node: u64) -> pb::ListChartsResponse {
     let rpc = async |_| {
         let request = pb::ListChartsRequest {
             consistency: pb::Consistency::Quorum.into(),
@@ -52,9 +52,9 @@ async fn charts(cluster: &Cluster, node: u64) -> pb::ListChartsResponse {
     cluster.call_with_retry("the charts are listed", rpc).await.unwrap()
 }
 
-async fn reset(cluster: &Cluster, id: &str, chart: &str, reason: &str) -> Result<pb::ResetChartResponse, Status> {
+async fn reset_chart(cluster: &Cluster, id: &str, chart: &str, reason: &str) -> Result<pb::ResetChartResponse, Status> {
     let request = pb::ResetChartRequest {
-        context: context(id),
+        context: request_context(id),
         chart: chart.to_owned(),
         reason: reason.to_owned(),
     };
@@ -72,7 +72,10 @@ async fn drifting_charts_and_devices(cluster: &Cluster, node: u64) -> (Vec<Strin
         terminal: String::new(),
         consistency: pb::Consistency::Quorum.into(),
     };
-    let lanes = cluster.lanes(node).list_lanes(deadline(request, RPC_TIMEOUT)).await;
+    let lanes = cluster
+        .lane_client(node)
+        .list_lanes(deadline(request, RPC_TIMEOUT))
+        .await;
     let mut lanes = lanes.unwrap().into_inner().lanes;
     (status.unwrap().into_inner().adrift, lanes.remove(0).adrift)
 }
@@ -94,7 +97,7 @@ async fn drifting_device_raises_an_alarm_and_is_distrusted_until_reset() {
     let plan = PortPlan::new(7, 4, PortOptions::for_terminal("T1").unwrap());
     let rpc = async |channel| {
         let request = pb::ActivatePolicyRequest {
-            context: context("watching"),
+            context: request_context("watching"),
             policy: Some(encode_policy(&drift_policy())),
             reason: "watch the scale".to_owned(),
         };
@@ -103,7 +106,7 @@ async fn drifting_device_raises_an_alarm_and_is_distrusted_until_reset() {
             .await
     };
     cluster.call_with_retry("the policy is active", rpc).await.unwrap();
-    assert_eq!(charts(&cluster, 1).await.charts, []);
+    assert_eq!(list_charts(&cluster, 1).await.charts, []);
 
     // The alarm does not affect the container that triggers it, only later containers.
     let trigger = announce_and_scan(&cluster, &plan.visits()[0], 1).await;
@@ -122,9 +125,9 @@ async fn drifting_device_raises_an_alarm_and_is_distrusted_until_reset() {
     for id in cluster.ids() {
         cluster.node(id).start();
     }
-    cluster.ready().await;
+    cluster.wait_until_ready().await;
     for node in cluster.ids() {
-        let listed = charts(&cluster, node).await;
+        let listed = list_charts(&cluster, node).await;
         let [chart] = &listed.charts[..] else {
             panic!("{listed:?}")
         };
@@ -137,19 +140,25 @@ async fn drifting_device_raises_an_alarm_and_is_distrusted_until_reset() {
     }
 
     // An operator checks the weighbridge and resets the chart.
-    let invalid = |field: &str| Refused::new(Code::InvalidArgument, "INVALID_ARGUMENT", field);
-    let refused = reset(&cluster, "r-1", CHART, " ").await.unwrap_err();
-    assert_eq!(Refused::of(&refused), invalid("reason"));
-    let refused = reset(&cluster, "r-2", "scale", "looked").await.unwrap_err();
-    assert_eq!(Refused::of(&refused), invalid("chart"));
-    let refused = reset(&cluster, "r-3", "device:nobody", "looked").await.unwrap_err();
+    let invalid = |field: &str| RpcRefusal::new(Code::InvalidArgument, "INVALID_ARGUMENT", field);
+    let refused = reset_chart(&cluster, "r-1", CHART, " ").await.unwrap_err();
+    assert_eq!(RpcRefusal::from_status(&refused), invalid("reason"));
+    let refused = reset_chart(&cluster, "r-2", "scale", "looked").await.unwrap_err();
+    assert_eq!(RpcRefusal::from_status(&refused), invalid("chart"));
+    let refused = reset_chart(&cluster, "r-3", "device:nobody", "looked")
+        .await
+        .unwrap_err();
     assert_eq!(
-        Refused::of(&refused),
-        Refused::new(Code::NotFound, "UNKNOWN_CHART", "chart")
+        RpcRefusal::from_status(&refused),
+        RpcRefusal::new(Code::NotFound, "UNKNOWN_CHART", "chart")
     );
-    let response = reset(&cluster, "r-4", CHART, "weighed with test masses").await.unwrap();
+    let response = reset_chart(&cluster, "r-4", CHART, "weighed with test masses")
+        .await
+        .unwrap();
     let entry = response.applied.unwrap().entry.expect("the reset is logged");
-    let retried = reset(&cluster, "r-4", CHART, "weighed with test masses").await.unwrap();
+    let retried = reset_chart(&cluster, "r-4", CHART, "weighed with test masses")
+        .await
+        .unwrap();
     assert_eq!(
         retried.applied.unwrap().entry,
         Some(entry),
@@ -159,7 +168,7 @@ async fn drifting_device_raises_an_alarm_and_is_distrusted_until_reset() {
     assert_eq!(event.kind, "chart_reset");
     assert_eq!(event.actor.unwrap().text, "gate-clerk via tos-1");
     assert!(event.detail_json.contains("weighed with test masses"));
-    assert_eq!(charts(&cluster, 2).await.charts, []);
+    assert_eq!(list_charts(&cluster, 2).await.charts, []);
     let after = announce_and_scan(&cluster, &plan.visits()[2], 3).await;
     assert_eq!(drift_reasons(&after), []);
 }

@@ -9,7 +9,7 @@ use portcullis_proto::v1 as pb;
 use portcullis_proto::v1::drill_service_client::DrillServiceClient;
 use serde_json::Value;
 
-use crate::support::{Cluster, DEADLINE, Demo, deadline, eventually, portcullis, program, test_data};
+use crate::support::{Cluster, DEADLINE, Demo, deadline, eventually, portcullis, portcullis_process, test_data};
 
 const RPC_TIMEOUT: Duration = Duration::from_secs(5);
 const DRILL_TIMEOUT: Duration = Duration::from_secs(120);
@@ -30,7 +30,7 @@ async fn supervised_nodes_lose_no_writes_on_crash_stop_or_disk_failure() {
         node.kill().await;
         node.start_supervised();
     }
-    cluster.ready().await;
+    cluster.wait_until_ready().await;
     let dir = tempfile::tempdir().unwrap();
     let (report_dir, endpoint) = (dir.path().to_str().unwrap(), cluster.endpoint(1));
     let faults =
@@ -236,7 +236,7 @@ async fn assert_lanes_fail_over(fault_kind: &str) {
         &format!("[[faults]]\ndoes = \"{fault_kind}\"\non = \"node-{host}\"\nlasts_s = 120"),
     );
     wait_until_drill_can_start(&[&drill_file, "--endpoint", endpoint(other)]).await;
-    let mut drill_process = program()
+    let mut drill_process = portcullis_process()
         .args(["drill", "run", &drill_file, "--endpoint", endpoint(other)])
         .stdout(Stdio::null())
         .spawn()
@@ -294,7 +294,7 @@ async fn faults_are_cleared_when_the_drill_process_or_another_node_dies() {
         "[[faults]]\ndoes = \"cut-off\"\non = \"follower\"\nlasts_s = 120",
     );
     wait_until_drill_can_start(&[&drill_file, "--endpoint", &endpoint]).await;
-    let mut drill_process = program()
+    let mut drill_process = portcullis_process()
         .args(["drill", "run", &drill_file, "--endpoint", &endpoint])
         .stdout(Stdio::null())
         .spawn()
@@ -306,7 +306,7 @@ async fn faults_are_cleared_when_the_drill_process_or_another_node_dies() {
     for node in 1..=3 {
         wait_for_faults(&cluster, node, 0).await;
     }
-    cluster.ready().await;
+    cluster.wait_until_ready().await;
 
     let second = run(&["drill", "run", "slow-disks"]).await;
     assert_eq!(second.code, Some(16), "{second:?}");

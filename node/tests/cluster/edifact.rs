@@ -10,22 +10,22 @@ use portcullis_domain::policy::{Policy, SelectionPolicy};
 use serde_json::{Value, json};
 use tokio::process::{Child, Command};
 
-use crate::python_client::interpreter;
-use crate::support::{eventually, program};
-use crate::tls_cluster::Port;
+use crate::python_client::python_with_modules;
+use crate::support::{eventually, portcullis_process};
+use crate::tls_cluster::TestSeaport;
 
 const MANIFEST: &str = include_str!("../../../docs/samples/manifest.edi");
 const PARTNERS: &str = include_str!("../../../docs/samples/partners.toml");
-const COFFEE: &str = "MSKU1234565";
-const ETHANOL: &str = "CSQU3054383";
-const TIP: &str = "informant Nightjar";
+const COFFEE_CONTAINER: &str = "MSKU1234565";
+const ETHANOL_CONTAINER: &str = "CSQU3054383";
+const HOLD_REASON: &str = "informant Nightjar";
 /// A document number that would add a release to the acknowledgement if it were not escaped.
 const INJECTION_ATTEMPT: &str = "X'GIS+4'A:B?";
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow: integrations"]
 async fn responses_are_sent_once_and_in_order_across_gateway_and_node_failures() {
-    let Some(python) = interpreter("pydifact").await else {
+    let Some(python) = python_with_modules("pydifact").await else {
         return;
     };
     let mut port = selective_port().await;
@@ -57,25 +57,25 @@ async fn responses_are_sent_once_and_in_order_across_gateway_and_node_failures()
 
     let mut gateway = start_gateway(&port, &partners);
     fs::write(inbox.join("1.edi"), MANIFEST.replace("MAN-0042", "X?'GIS?+4?'A?:B??")).unwrap();
-    wait_for_last_code(&python, &outbox, COFFEE, "4").await;
-    wait_for_last_code(&python, &outbox, ETHANOL, "4").await;
+    wait_for_last_code(&python, &outbox, COFFEE_CONTAINER, "4").await;
+    wait_for_last_code(&python, &outbox, ETHANOL_CONTAINER, "4").await;
     let second = port.run_as("system-tos-1", &once).await;
     assert!(second.stderr.contains("another gateway uses"), "{second:?}");
 
     // Kill the node at the gateway's first endpoint, then the gateway.
     port.nodes[0].kill().await.unwrap();
-    hold(&port, COFFEE).await;
-    wait_for_last_code(&python, &outbox, COFFEE, "7").await;
+    place_hold(&port, COFFEE_CONTAINER).await;
+    wait_for_last_code(&python, &outbox, COFFEE_CONTAINER, "7").await;
     gateway.kill().await.unwrap();
-    hold(&port, ETHANOL).await;
+    place_hold(&port, ETHANOL_CONTAINER).await;
     for _ in 0..2 {
         let again = port.run_as("system-tos-1", &once).await;
         assert_eq!(again.code, Some(0), "{again:?}");
     }
 
     let interchanges = parse_outbox(&python, &outbox).await;
-    for container in [COFFEE, ETHANOL] {
-        let codes = codes(&interchanges, container);
+    for container in [COFFEE_CONTAINER, ETHANOL_CONTAINER] {
+        let codes = status_codes(&interchanges, container);
         // The first hold is omitted if the container is already released when the gateway polls.
         assert!(
             codes == ["5", "4", "7"] || codes == ["4", "7"],
@@ -96,7 +96,7 @@ async fn responses_are_sent_once_and_in_order_across_gateway_and_node_failures()
         .map(|aperak| json!([segment(aperak, "BGM")[4], segment(aperak, "RFF")[1][1]]))
         .collect();
     assert_eq!(responses, [json!(["RE", "1001"]), json!(["AP", INJECTION_ATTEMPT])]);
-    assert!(!json!(interchanges).to_string().contains(TIP));
+    assert!(!json!(interchanges).to_string().contains(HOLD_REASON));
     assert!(files(&inbox).is_empty() && files(Path::new(&port.path("state/north-quay/processed"))).is_empty());
 }
 
@@ -110,12 +110,12 @@ async fn a_partners_rejection_and_a_blocked_inbox_raise_an_alarm() {
     let once = ["edi", "run", "--partners", &partners, "--once"];
     let alarms = async || port.run_as("person-ben", &["alarm", "ls"]).await.stdout;
     for (function, is_rejected) in [(29, false), (27, true)] {
-        let aperak = format!("UNH+1+APERAK:D:00B:UN'BGM+7+A1+{function}'RFF+EQ:{COFFEE}'UNT+4+1'");
+        let aperak = format!("UNH+1+APERAK:D:00B:UN'BGM+7+A1+{function}'RFF+EQ:{COFFEE_CONTAINER}'UNT+4+1'");
         fs::write(inbox.join("1.edi"), aperak).unwrap();
         assert_eq!(port.run_as("system-tos-1", &once).await.code, Some(0));
         let alarms = alarms().await;
         assert_eq!(
-            alarms.contains(&format!("PARTNER_REJECTED for {COFFEE}")),
+            alarms.contains(&format!("PARTNER_REJECTED for {COFFEE_CONTAINER}")),
             is_rejected,
             "{alarms}"
         );
@@ -133,14 +133,14 @@ async fn a_partners_rejection_and_a_blocked_inbox_raise_an_alarm() {
 }
 
 /// A cluster that releases on documents unless an officer objects.
-async fn selective_port() -> Port {
-    let port = Port::launch_with_short_timeouts().await;
+async fn selective_port() -> TestSeaport {
+    let port = TestSeaport::launch_with_short_timeouts().await;
     port.grant("person/ben", "officer", &[]).await;
     port.grant("system/tos-1", "system", &["--terminal", "T1"]).await;
     let policy = Policy {
         name: "selective".to_owned(),
         selection: Some(SelectionPolicy::with_budget(0)),
-        ..Policy::first()
+        ..Policy::initial()
     };
     let file = port.path("selective.toml");
     fs::write(&file, policy_to_toml(&policy).unwrap()).unwrap();
@@ -150,7 +150,7 @@ async fn selective_port() -> Port {
     port
 }
 
-fn start_gateway(port: &Port, partners: &str) -> Child {
+fn start_gateway(port: &TestSeaport, partners: &str) -> Child {
     let (identity, endpoints) = (port.path("system-tos-1.pem"), port.addresses.join(","));
     let arguments = [
         "edi",
@@ -162,15 +162,27 @@ fn start_gateway(port: &Port, partners: &str) -> Child {
         "--endpoint",
         &endpoints,
     ];
-    program().args(arguments).stdout(Stdio::null()).spawn().unwrap()
+    portcullis_process()
+        .args(arguments)
+        .stdout(Stdio::null())
+        .spawn()
+        .unwrap()
 }
 
-async fn hold(port: &Port, container: &str) {
+async fn place_hold(port: &TestSeaport, container: &str) {
     eventually("the hold is placed", async || {
         let placed = port
             .run_as(
                 "person-ben",
-                &["hold", "place", container, "--reason", TIP, "--request-id", container],
+                &[
+                    "hold",
+                    "place",
+                    container,
+                    "--reason",
+                    HOLD_REASON,
+                    "--request-id",
+                    container,
+                ],
             )
             .await;
         if placed.code == Some(0) {
@@ -213,7 +225,7 @@ fn segment<'a>(message: &'a Value, tag: &str) -> &'a Value {
     segments.find(|segment| segment[0] == tag).unwrap_or(&Value::Null)
 }
 
-fn codes<'a>(interchanges: &'a [Value], container: &str) -> Vec<&'a str> {
+fn status_codes<'a>(interchanges: &'a [Value], container: &str) -> Vec<&'a str> {
     let matching = messages(interchanges).filter(|message| segment(message, "EQD")[2] == container);
     matching
         .map(|message| segment(message, "GIS")[1].as_str().unwrap())
@@ -223,7 +235,7 @@ fn codes<'a>(interchanges: &'a [Value], container: &str) -> Vec<&'a str> {
 async fn wait_for_last_code(python: &OsString, outbox: &Path, container: &str, code: &str) {
     eventually("the status is sent", async || {
         let interchanges = parse_outbox(python, outbox).await;
-        let codes = codes(&interchanges, container);
+        let codes = status_codes(&interchanges, container);
         if codes.last() == Some(&code) {
             Ok(())
         } else {

@@ -5,12 +5,12 @@ use portcullis_domain::policy::{Policy, SelectionPolicy};
 use serde_json::{Value, json};
 
 use crate::support::{CommandOutput, eventually, portcullis};
-use crate::tls_cluster::{Port, assert_denied};
+use crate::tls_cluster::{TestSeaport, assert_denied};
 
 const CONTAINER: &str = "MSKU1234565";
 
 /// Runs a command whose arguments have no spaces.
-async fn run_as(port: &Port, user: &str, line: &str) -> CommandOutput {
+async fn run_as(port: &TestSeaport, user: &str, line: &str) -> CommandOutput {
     port.run_as(user, &Vec::from_iter(line.split(' '))).await
 }
 
@@ -18,12 +18,12 @@ fn assert_fails_with(output: &CommandOutput, message: &str) {
     assert!(output.code != Some(0) && output.stderr.contains(message), "{output:?}");
 }
 
-async fn outcomes(port: &Port) -> Value {
+async fn outcomes(port: &TestSeaport) -> Value {
     run_as(port, "person-ben", "policy outcomes").await.ok_json()["outcomes"].clone()
 }
 
 /// A senior officer reassigns the case, which has a note that only customs can read.
-async fn hand_over(port: &Port) {
+async fn assert_notes_and_reassignment(port: &TestSeaport) {
     let (ana, ben, tos) = ("person-ana", "person-ben", "system-tos-1");
     let note = format!("inspection note {CONTAINER} broker-calls-back --request-id note-1");
     let entry = run_as(port, ben, &note).await.ok_json()["entry"].clone();
@@ -56,9 +56,9 @@ async fn hand_over(port: &Port) {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow: screening"]
 async fn correcting_an_examination_after_departure_updates_outcomes() {
-    let port = Port::launch().await;
+    let port = TestSeaport::launch().await;
     let (ana, ben, eve, tos) = ("person-ana", "person-ben", "person-eve", "system-tos-1");
-    port.issue(&port.path("pki"), "person", "eve").await;
+    port.issue_certificate(&port.path("pki"), "person", "eve").await;
     port.grant("system/tos-1", "system", &[]).await;
     port.grant("person/ana", "officer", &[]).await;
     port.grant("person/ben", "officer", &["--terminal", "T1"]).await;
@@ -66,7 +66,7 @@ async fn correcting_an_examination_after_departure_updates_outcomes() {
     // Nothing is scanned, so no lane is needed.
     let policy = Policy {
         selection: Some(SelectionPolicy::with_budget(0)),
-        ..Policy::first()
+        ..Policy::initial()
     };
     let file = port.path("selective.toml");
     std::fs::write(&file, policy_to_toml(&policy).unwrap()).unwrap();
@@ -84,7 +84,7 @@ async fn correcting_an_examination_after_departure_updates_outcomes() {
         (referred.code == Some(0)).then_some(()).ok_or(referred.stderr)
     })
     .await;
-    hand_over(&port).await;
+    assert_notes_and_reassignment(&port).await;
     let adjudicate = |ruling: &str| format!("inspection adjudicate {CONTAINER} {ruling} --reason examined");
     assert_fails_with(&run_as(&port, ben, &adjudicate("release")).await, "CONTROL_OUTSTANDING");
 
@@ -193,14 +193,14 @@ async fn correcting_an_examination_after_departure_updates_outcomes() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow: screening"]
 async fn nqr_alarm_is_recorded_and_requires_a_new_examination_and_two_officers() {
-    let port = Port::launch().await;
+    let port = TestSeaport::launch().await;
     let (ana, ben, tos) = ("person-ana", "person-ben", "system-tos-1");
     port.grant("system/tos-1", "system", &[]).await;
     port.grant("person/ana", "officer", &[]).await;
     port.grant("person/ben", "officer", &["--terminal", "T1"]).await;
     let policy = Policy {
         selection: Some(SelectionPolicy::with_budget(0)),
-        ..Policy::first()
+        ..Policy::initial()
     };
     let file = port.path("selective.toml");
     std::fs::write(&file, policy_to_toml(&policy).unwrap()).unwrap();
@@ -228,7 +228,7 @@ HMX,explosives,3737,1,-20,50,1380,125,6.75,NRL table";
     }
     std::fs::write(format!("{samples}/broken.jsonl"), "{").unwrap();
     assert_fails_with(&run_as(&port, ben, &record("broken")).await, "--samples-to");
-    let gate = async || {
+    let release_conditions = async || {
         let shown = run_as(&port, ana, &format!("inspection show {CONTAINER}"))
             .await
             .ok_json();
@@ -237,10 +237,10 @@ HMX,explosives,3737,1,-20,50,1380,125,6.75,NRL table";
             .unwrap_or_else(|| panic!("{shown}"));
         Vec::from_iter(entries.iter().map(|entry| entry["kind"].as_str().unwrap())).join(" ")
     };
-    assert_eq!(gate().await, "nqr_check examination");
+    assert_eq!(release_conditions().await, "nqr_check examination");
     std::fs::write(&lines, rows).unwrap();
     assert_eq!(run_as(&port, ben, &with_lines).await.ok_json()["result"], "no_alarm");
-    assert_eq!(gate().await, "examination");
+    assert_eq!(release_conditions().await, "examination");
     let in_tin = run_as(&port, ben, &record("cocaine-in-tin")).await.ok_json();
     assert_eq!(in_tin["result"], "inconclusive");
     let release = format!("inspection adjudicate {CONTAINER} release --reason examined");
@@ -276,7 +276,7 @@ HMX,explosives,3737,1,-20,50,1380,125,6.75,NRL table";
         .await
         .ok_json();
     run_as(&port, ben, &release).await.ok_json();
-    assert_eq!(gate().await, "nqr_alarm");
+    assert_eq!(release_conditions().await, "nqr_alarm");
     let found = format!("{examine} --found narcotics --goods cocaine --correct laboratory");
     run_as(&port, ben, &found).await.ok_json();
     let seize = format!("inspection adjudicate {CONTAINER} seize --reason examined");

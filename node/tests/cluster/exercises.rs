@@ -6,7 +6,7 @@ use std::time::Duration;
 use rustix::process::{Pid, Signal, kill_process};
 use serde_json::Value;
 
-use crate::support::{Demo, eventually, portcullis, program};
+use crate::support::{Demo, eventually, portcullis, portcullis_process};
 
 const COMMAND_TIMEOUT: Duration = Duration::from_secs(20);
 
@@ -30,7 +30,7 @@ async fn unmarked_exercise_is_revealed_after_the_ruling_and_cleaned_up() {
         "--seed",
         "1",
     ];
-    let exercise = program()
+    let exercise = portcullis_process()
         .args(exercise)
         .args(["--unmarked", "-o", "json", "--endpoint", &demo.endpoints[1]])
         .stdout(Stdio::piped())

@@ -11,7 +11,7 @@ use portcullis_domain::codec::from_bytes;
 use portcullis_domain::equipment::EquipmentId;
 use portcullis_domain::event::Leaf;
 use portcullis_domain::evidence::{Evidence, Modality};
-use portcullis_domain::explanation::Place;
+use portcullis_domain::explanation::ImageRegion;
 use portcullis_domain::finding::FindingCode;
 use portcullis_domain::id::{EntryNo, InspectionNo, SampleNo};
 use portcullis_domain::inspection::Inspection;
@@ -25,12 +25,14 @@ use portcullis_proto::v1 as pb;
 use rustix::process::Signal;
 
 use self::model_server::ModelServer;
-use crate::monitoring::get;
-use crate::support::{Cluster, TestDevice, announce, device, eventually, full_lane, portcullis, sensor_of};
+use crate::monitoring::http_get;
+use crate::support::{
+    Cluster, TestDevice, announce_request, device_spec, eventually, full_lane, portcullis, sensor_spec,
+};
 
 const COMMAND_TIMEOUT: Duration = Duration::from_secs(60);
 
-fn docs(file: &str) -> PathBuf {
+fn docs_path(file: &str) -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("../docs").join(file)
 }
 
@@ -40,9 +42,9 @@ fn path_str(path: &Path) -> &str {
 
 /// Writes the example policy, calibrated on the neural network's scores for the two sample images.
 async fn write_calibrated_policy(dir: &Path, server: &ModelServer) -> PathBuf {
-    let example = docs("../actors/network/policy.toml");
+    let example = docs_path("../actors/network/policy.toml");
     let score = async |image: &str| {
-        let image = docs("samples").join(image);
+        let image = docs_path("samples").join(image);
         let screen = [
             "screen",
             "--image",
@@ -58,12 +60,15 @@ async fn write_calibrated_policy(dir: &Path, server: &ModelServer) -> PathBuf {
             .filter_map(|part| part.strip_prefix("score ")?.parse::<f64>().ok());
         scores.next().expect(&stdout)
     };
-    let (honest, hidden) = (score("honest.png").await, score("hidden.png").await);
-    assert!(honest < hidden, "{honest} against {hidden}");
+    let (compliant_score, threat_score) = (score("honest.png").await, score("hidden.png").await);
+    assert!(
+        compliant_score < threat_score,
+        "{compliant_score} against {threat_score}"
+    );
     let policy = std::fs::read_to_string(&example)
         .unwrap()
-        .replace("= 0.0,", &format!("= {honest:.6},"))
-        .replace("= 4.0,", &format!("= {hidden:.6},"));
+        .replace("= 0.0,", &format!("= {compliant_score:.6},"))
+        .replace("= 4.0,", &format!("= {threat_score:.6},"));
     std::fs::write(dir.join("policy.toml"), policy).unwrap();
     dir.join("policy.toml")
 }
@@ -76,26 +81,26 @@ struct Lane {
 impl Lane {
     /// Scans a container. `before_end` runs between the last strip and the end of the pass, and `after_end` afterwards.
     /// Returns the inspection number, and whether the barrier opened.
-    async fn pass(
+    async fn run_pass(
         &mut self,
         cluster: &Cluster,
         (container, image): (&str, &str),
         before_end: impl FnOnce(),
         after_end: impl AsyncFnOnce(),
     ) -> (InspectionNo, bool) {
-        cluster.announce(&announce(container, container, "T1")).await;
+        cluster.announce(&announce_request(container, container, "T1")).await;
         let equipment = EquipmentId::new(container).unwrap();
         let arrived = FromDevice::Arrived {
             equipment: equipment.clone(),
         };
         self.controller.send(arrived).await;
-        let (inspection, pass) = self.scanner.start_of_pass().await;
-        let scan = Scan::read(&std::fs::read(docs("samples").join(image)).unwrap()).unwrap();
+        let (inspection, pass) = self.scanner.wait_for_pass_start().await;
+        let scan = Scan::read(&std::fs::read(docs_path("samples").join(image)).unwrap()).unwrap();
         for (sample, strip) in (1..).zip(scan.strips(&Geometry::default()).unwrap()) {
             let subject = Some(((inspection, pass), &equipment));
             let reading = self
                 .scanner
-                .reading(ReadingContent::ImageStrip(strip), subject, SampleNo(sample));
+                .signed_reading(ReadingContent::ImageStrip(strip), subject, SampleNo(sample));
             self.scanner.send(FromDevice::Reading(reading)).await;
         }
         before_end();
@@ -103,7 +108,7 @@ impl Lane {
         after_end().await;
         let order = self
             .controller
-            .expect("an order to the barrier", |message| match message {
+            .expect_message("an order to the barrier", |message| match message {
                 ToDevice::Barrier {
                     inspection: target,
                     open,
@@ -118,8 +123,12 @@ impl Lane {
 /// Rebuilds the inspections from the raw decision log alone.
 async fn rebuild_from_log(cluster: &Cluster, numbers: &[InspectionNo]) -> Vec<Inspection> {
     let mut leaves = Vec::new();
-    for entry in 0..cluster.head().await.size {
-        let response = cluster.log(1).get_entry(pb::GetEntryRequest { entry }).await.unwrap();
+    for entry in 0..cluster.converged_log_head().await.size {
+        let response = cluster
+            .log_client(1)
+            .get_entry(pb::GetEntryRequest { entry })
+            .await
+            .unwrap();
         leaves.push((EntryNo(entry), from_bytes::<Leaf>(&response.get_ref().leaf).unwrap()));
     }
     let rebuild_inspection = |number: &InspectionNo| {
@@ -142,15 +151,15 @@ async fn model_server_failure_blocks_release_and_verdicts_stay_reproducible() {
         return;
     };
     let devices = vec![
-        device("lane-1-controller", DeviceKind::Controller),
-        sensor_of(1, Modality::Radiography),
+        device_spec("lane-1-controller", DeviceKind::Controller),
+        sensor_spec(1, Modality::Radiography),
     ];
     let mut cluster = Cluster::start_with_short_timeouts(1, vec![LaneSpec { devices, ..full_lane() }]).await;
     let node = cluster.node(1);
     node.stop().await;
-    node.configure(&format!("[[model_servers]]\nurl = \"{}\"", server.url));
+    node.append_config(&format!("[[model_servers]]\nurl = \"{}\"", server.url));
     node.start();
-    cluster.ready().await;
+    cluster.wait_until_ready().await;
     let (endpoint, policy) = (cluster.endpoint(1), write_calibrated_policy(dir.path(), &server).await);
     let activate = [
         "policy",
@@ -170,25 +179,31 @@ async fn model_server_failure_blocks_release_and_verdicts_stay_reproducible() {
     let address = cluster.nodes[&1].address.to_string();
     let wait_for_metric = async |line: &str| {
         let scrape = async || {
-            let (_, page) = get(&address, "/metrics").await?;
+            let (_, page) = http_get(&address, "/metrics").await?;
             page.contains(line).then_some(()).ok_or(page)
         };
         eventually(line, scrape).await;
     };
     let up = "portcullis_algorithm_up{model=\"cargo\",version=\"1\"}";
     let (stall, kill) = (|| server.signal(Signal::STOP), async || server.signal(Signal::KILL));
-    let honest = |container| (container, "honest.png");
+    let compliant = |container| (container, "honest.png");
 
     let mut passes = vec![
-        lane.pass(&cluster, ("CSQU3054383", "hidden.png"), || (), async || ())
+        lane.run_pass(&cluster, ("CSQU3054383", "hidden.png"), || (), async || ())
             .await,
     ];
-    passes.push(lane.pass(&cluster, honest("TGHU7654322"), stall, async || ()).await);
+    passes.push(
+        lane.run_pass(&cluster, compliant("TGHU7654322"), stall, async || ())
+            .await,
+    );
     server.signal(Signal::CONT);
     wait_for_metric(&format!("{up} 1")).await;
-    passes.push(lane.pass(&cluster, honest("MSKU1234565"), || (), async || ()).await);
+    passes.push(
+        lane.run_pass(&cluster, compliant("MSKU1234565"), || (), async || ())
+            .await,
+    );
     // Suspend the server first, so that it cannot respond before it is killed.
-    passes.push(lane.pass(&cluster, honest("CBHU6192031"), stall, kill).await);
+    passes.push(lane.run_pass(&cluster, compliant("CBHU6192031"), stall, kill).await);
     wait_for_metric(&format!("{up} 0")).await;
     wait_for_metric("outcome=\"ok\"} 2").await;
     eventually("the alarm", async || {
@@ -215,15 +230,17 @@ async fn model_server_failure_blocks_release_and_verdicts_stay_reproducible() {
     for (case, failure) in cases.iter().zip([None, Some("timeout"), None, Some("unreachable")]) {
         let (conclusion, evidence) = (case.conclusion.as_ref().unwrap(), algorithm_evidence(case));
         assert_eq!(
-            case.judged(&policy, &case.evidence_set(), conclusion.at, &[]),
+            case.compute_legacy_verdict(&policy, &case.evidence_set(), conclusion.at, &[]),
             conclusion.verdict
         );
-        let mut findings = evidence.findings.iter().map(|noted| &noted.finding);
+        let mut findings = evidence.findings.iter().map(|sample_finding| &sample_finding.finding);
         let failed = findings.find(|finding| finding.code == FindingCode::AlgorithmFailed);
         assert_eq!(failed.map(|finding| finding.field.as_str()), failure, "{evidence:?}");
         assert_eq!((case.passes.0, evidence.score.is_some()), (1, failure.is_none()));
         assert!(failure.is_none() || conclusion.verdict.tier == Tier::Review);
     }
     let mut findings = algorithm_evidence(&cases[0]).findings.iter();
-    assert!(findings.any(|noted| Place::of(&noted.finding.detail).is_some_and(|place| place.pixels.is_some())));
+    assert!(findings.any(|sample_finding| {
+        ImageRegion::parse(&sample_finding.finding.detail).is_some_and(|place| place.pixels.is_some())
+    }));
 }

@@ -9,7 +9,7 @@ use std::process::{Child, Command, Stdio};
 use portcullis_test_support::Missing;
 use rustix::process::{Pid, Signal, geteuid, kill_process_group};
 
-use crate::scanner_lanes::{port_with_scanner, wait_for_alarm, wait_for_state};
+use crate::scanner_lanes::{port_with_scanner, wait_for_alarm, wait_for_scanner_state};
 use crate::scanners::wait_for_case;
 use crate::support::{eventually, free_port};
 
@@ -129,23 +129,23 @@ async fn a_share_that_hangs_or_is_unmounted_raises_an_alarm_and_loses_no_scan() 
     };
     let server = start_samba(dir.path(), smb_port).await;
     let mounted = mount(smb_port, &site.folder).await;
-    let mut gateway = site.start(&port, &port.addresses);
+    let mut gateway = site.start_gateway(&port, &port.addresses);
     scan("honest.png", "MSKU1234565.png");
     site.wait_for_metrics(&[("submissions_total", 1), ("failing", 0)]).await;
 
     server.signal(Signal::STOP);
     site.wait_for_metrics(&[("failing", 1)]).await;
-    wait_for_state(&port, "folder_unreadable").await;
+    wait_for_scanner_state(&port, "folder_unreadable").await;
     server.signal(Signal::CONT);
     site.wait_for_metrics(&[("failing", 0)]).await;
-    wait_for_state(&port, "ok").await;
+    wait_for_scanner_state(&port, "ok").await;
 
     gateway.kill().await.unwrap();
     drop(mounted);
-    let _gateway = site.start(&port, &port.addresses);
+    let _gateway = site.start_gateway(&port, &port.addresses);
     site.wait_for_metrics(&[("failing", 1), ("last_listing_timestamp_seconds", 0)])
         .await;
-    wait_for_state(&port, "folder_unreadable").await;
+    wait_for_scanner_state(&port, "folder_unreadable").await;
     wait_for_alarm(&port, "scanner:north", Some("check the mount")).await;
     fs::rename(export.join("MSKU1234565.png"), export.join("archive/MSKU1234565.png")).unwrap();
     let _mounted = mount(smb_port, &site.folder).await;

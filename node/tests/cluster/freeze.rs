@@ -117,15 +117,17 @@ async fn releases_resume_only_after_confirmation_and_exclude_held_containers() {
     let receiver = TcpListener::bind("127.0.0.1:0").await.unwrap();
     let url = format!("http://{}/", receiver.local_addr().unwrap());
     cluster.node(1).stop().await;
-    cluster.node(1).configure(&format!("[webhooks]\nallow = [{url:?}]\n"));
+    cluster
+        .node(1)
+        .append_config(&format!("[webhooks]\nallow = [{url:?}]\n"));
     cluster.node(1).start();
-    cluster.ready().await;
+    cluster.wait_until_ready().await;
     let (file, selection) = (path(&cluster, "policy.toml"), Some(SelectionPolicy::with_budget(0)));
     std::fs::write(
         &file,
         policy_to_toml(&Policy {
             selection,
-            ..Policy::first()
+            ..Policy::initial()
         })
         .unwrap(),
     )
@@ -164,7 +166,7 @@ async fn releases_resume_only_after_confirmation_and_exclude_held_containers() {
         ..Default::default()
     };
     let mut events = cluster
-        .inspections(1)
+        .inspection_client(1)
         .watch(deadline(watch, DEADLINE))
         .await
         .unwrap()
@@ -231,9 +233,9 @@ async fn a_barrier_stays_closed_for_a_clean_scan_and_opens_with_the_confirmation
         ToDevice::Barrier { open, .. } => Some(open),
         _ => None,
     };
-    assert!(!controller.expect("the order during the freeze", opens).await);
+    assert!(!controller.expect_message("the order during the freeze", opens).await);
     for officer in ["ana", "ben"] {
         confirm(&cluster, officer).await.ok_json();
     }
-    assert!(controller.expect("the order after the freeze", opens).await);
+    assert!(controller.expect_message("the order after the freeze", opens).await);
 }

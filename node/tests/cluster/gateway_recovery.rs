@@ -10,8 +10,8 @@ use serde_json::{Value, json};
 use tokio::process::Child;
 
 use crate::security::{curl, has_program};
-use crate::support::{CommandOutput, eventually, free_port, program};
-use crate::tls_cluster::{Port, run};
+use crate::support::{CommandOutput, eventually, free_port, portcullis_process};
+use crate::tls_cluster::{TestSeaport, run};
 
 const PARTNERS: &str = include_str!("../../../docs/samples/partners.toml");
 const ANA: &str = "person-ana";
@@ -19,8 +19,8 @@ const BEN: &str = "person-ben";
 const GATEWAY: &str = "system-tos-1";
 const HELD: &str = "MSKU1234565";
 const SEIZED: &str = "CSQU3054383";
-const ON_BILL: &str = "CBHU6192031";
-const LISTED: &str = "MSKU0000006";
+const HELD_BY_BILL: &str = "CBHU6192031";
+const WATCHLISTED: &str = "MSKU0000006";
 const ORDINARY: &str = "ZLXU8782101";
 /// The `LATE_*` containers are announced after the backup.
 const LATE_HELD: &str = "SIMU0000002";
@@ -30,20 +30,20 @@ const LATE_DEPARTED: &str = "MSKU0000027";
 const MAIN: usize = 0;
 const RECOVERY: usize = 3;
 
-struct Sites(Port);
+struct Sites(TestSeaport);
 
 impl Sites {
     /// A cluster that releases on documents unless an officer objects.
     async fn start(partner_settings: &str) -> Self {
-        let mut port = Port::launch().await;
-        port.issue(&port.path("pki"), "node", "4").await;
+        let mut port = TestSeaport::launch().await;
+        port.issue_certificate(&port.path("pki"), "node", "4").await;
         port.grant("person/ana", "senior-officer", &[]).await;
         port.grant("person/ben", "officer", &[]).await;
         port.grant("system/tos-1", "system", &["--terminal", "T1"]).await;
         port.addresses.push(free_port().unwrap().to_string());
         let policy = Policy {
             selection: Some(SelectionPolicy::with_budget(0)),
-            ..Policy::first()
+            ..Policy::initial()
         };
         fs::write(port.path("policy.toml"), policy_to_toml(&policy).unwrap()).unwrap();
         fs::write(
@@ -91,7 +91,7 @@ impl Sites {
     fn start_gateway(&self, user: &str, line: &str) -> Child {
         let log = File::create(self.0.path("gateway.log")).unwrap();
         let arguments = self.arguments(&self.0.addresses.join(","), user, line);
-        program()
+        portcullis_process()
             .args(arguments)
             .stdout(log.try_clone().unwrap())
             .stderr(log)
@@ -103,12 +103,18 @@ impl Sites {
         self.start_gateway(GATEWAY, "edi run --partners ./partners.toml")
     }
 
-    fn log(&self) -> String {
+    fn gateway_log(&self) -> String {
         fs::read_to_string(self.0.path("gateway.log")).unwrap()
     }
 
     async fn wait_for_log(&self, part: &str) {
-        eventually(part, async || self.log().contains(part).then_some(()).ok_or(self.log())).await;
+        eventually(part, async || {
+            self.gateway_log()
+                .contains(part)
+                .then_some(())
+                .ok_or(self.gateway_log())
+        })
+        .await;
     }
 
     async fn back_up(&self) {
@@ -116,14 +122,14 @@ impl Sites {
             .await;
     }
 
-    async fn lose_and_restore(&mut self) {
+    async fn kill_main_site_and_restore(&mut self) {
         for node in &mut self.0.nodes {
             node.kill().await.unwrap();
         }
         let address = &self.0.addresses[RECOVERY];
         let restore = format!("cluster restore --from ./backup --data-dir ./data-4 --node-id 4 --address {address}");
         self.run_ok(RECOVERY, ANA, &restore).await;
-        let node = self.0.node(4, true);
+        let node = self.0.spawn_node(4, true);
         self.0.nodes.push(node);
         self.wait_for_output(RECOVERY, BEN, "recovery show", "").await;
     }
@@ -131,7 +137,7 @@ impl Sites {
     /// Restarts the main site's nodes and returns their cluster ID.
     async fn restart_main_site(&mut self) -> String {
         for index in 0..3 {
-            self.0.nodes[index] = self.0.node(index + 1, true);
+            self.0.nodes[index] = self.0.spawn_node(index + 1, true);
         }
         self.wait_for_output(MAIN, BEN, "hold ls", "").await;
         self.run_ok(MAIN, ANA, "log head").await["cluster_id"]
@@ -148,13 +154,13 @@ impl Sites {
         let path = self.0.path(&format!("north-quay/inbox/{name}.edi"));
         fs::write(&path, text).unwrap();
         eventually(name, async || {
-            (!Path::new(&path).exists()).then_some(()).ok_or(self.log())
+            (!Path::new(&path).exists()).then_some(()).ok_or(self.gateway_log())
         })
         .await;
     }
 
     async fn deliver_manifest(&self, container: &str) {
-        let consignee = if container == LISTED {
+        let consignee = if container == WATCHLISTED {
             "Zarvenko Shipping"
         } else {
             "Example Roasters"
@@ -168,7 +174,7 @@ impl Sites {
     }
 
     /// Returns the status codes sent to the terminal for `container`, in order.
-    fn codes(&self, container: &str) -> String {
+    fn status_codes(&self, container: &str) -> String {
         let entries = fs::read_dir(self.0.path("north-quay/outbox")).unwrap();
         let mut files = Vec::from_iter(entries.map(|entry| entry.unwrap().path()).filter(|path| path.is_file()));
         files.sort();
@@ -186,16 +192,16 @@ impl Sites {
     async fn wait_for_code(&self, containers: &[&str], code: char) {
         for container in containers {
             eventually(&format!("{container} gets {code}"), async || {
-                match self.codes(container) {
+                match self.status_codes(container) {
                     codes if codes.ends_with(code) => Ok(()),
-                    codes => Err(format!("{codes}\n{}", self.log())),
+                    codes => Err(format!("{codes}\n{}", self.gateway_log())),
                 }
             })
             .await;
         }
     }
 
-    async fn release(&self, containers: &[&str]) {
+    async fn deliver_and_await_release(&self, containers: &[&str]) {
         for container in containers {
             self.deliver_manifest(container).await;
         }
@@ -205,7 +211,7 @@ impl Sites {
     fn release_count(&self, containers: &[&str]) -> usize {
         containers
             .iter()
-            .map(|container| self.codes(container).matches('4').count())
+            .map(|container| self.status_codes(container).matches('4').count())
             .sum()
     }
 
@@ -225,7 +231,7 @@ impl Sites {
 }
 
 #[track_caller]
-fn assert_has(text: &str, parts: &[&str]) {
+fn assert_contains_all(text: &str, parts: &[&str]) {
     for part in parts {
         assert!(text.contains(part), "{part} is not in {text}");
     }
@@ -236,13 +242,13 @@ async fn recover_in_the_console(sites: &Sites, stopped: &[&str]) {
     let get = async |path| sites.https(RECOVERY, BEN, path, &[]).await;
     let post = async |user, path, form| sites.https(RECOVERY, user, path, &["--data", form]).await;
     for path in ["/queue", "/targeting", "/alarms", "/live/frame"] {
-        assert_has(&get(path).await, &["Releases are frozen."]);
+        assert_contains_all(&get(path).await, &["Releases are frozen."]);
     }
-    assert_has(&get("/recovery").await, &[stopped, &["Place 5 holds"]].concat());
+    assert_contains_all(&get("/recovery").await, &[stopped, &["Place 5 holds"]].concat());
     let german = sites
         .https(RECOVERY, BEN, "/recovery", &["--header", "Accept-Language: de"])
         .await;
-    assert_has(
+    assert_contains_all(
         &german,
         &[
             "Freigaben sind gesperrt.",
@@ -254,18 +260,18 @@ async fn recover_in_the_console(sites: &Sites, stopped: &[&str]) {
     );
     assert!(!sites.https(RECOVERY, GATEWAY, "/recovery", &[]).await.contains(HELD));
 
-    assert_has(
+    assert_contains_all(
         &post(BEN, "/recovery", "request=1&reason=checked").await,
         &["Entries are still open"],
     );
-    assert_has(&post(BEN, "/recovery/holds", "request=2").await, &["done=held"]);
-    assert_has(
+    assert_contains_all(&post(BEN, "/recovery/holds", "request=2").await, &["done=held"]);
+    assert_contains_all(
         &post(BEN, "/recovery", "request=3&reason=checked").await,
         &["done=confirmed"],
     );
     sites.wait_for_code(stopped, '7').await;
-    assert!(sites.codes(ORDINARY).ends_with('5'));
-    assert_has(
+    assert!(sites.status_codes(ORDINARY).ends_with('5'));
+    assert_contains_all(
         &post(ANA, "/recovery", "request=4&reason=checked").await,
         &["done=confirmed"],
     );
@@ -280,9 +286,13 @@ async fn no_stopped_container_is_released_by_a_restore_or_by_the_return_of_the_f
     }
     let mut sites = Sites::start("keep_processed_days = 2").await;
     let mut gateway = sites.start_edi_gateway();
-    sites.release(&[HELD, SEIZED, ON_BILL, LISTED, ORDINARY]).await;
+    sites
+        .deliver_and_await_release(&[HELD, SEIZED, HELD_BY_BILL, WATCHLISTED, ORDINARY])
+        .await;
     sites.back_up().await;
-    sites.release(&[LATE_HELD, LATE_ORDINARY, LATE_DEPARTED]).await;
+    sites
+        .deliver_and_await_release(&[LATE_HELD, LATE_ORDINARY, LATE_DEPARTED])
+        .await;
     let now = chrono::DateTime::<chrono::Utc>::from(std::time::SystemTime::now()).format("%Y%m%d%H%M%S");
     let gate_out = format!("BGM+36+G1+9'EQD+CN+{LATE_DEPARTED}+45G1++3+5'DTM+7:{now}:204'");
     sites.deliver("gate-out", "CODECO", &gate_out).await;
@@ -290,7 +300,7 @@ async fn no_stopped_container_is_released_by_a_restore_or_by_the_return_of_the_f
     for line in [
         format!("hold place {HELD} --reason tip"),
         format!("hold place {LATE_HELD} --reason tip"),
-        format!("hold place --bill EXL{} --reason tip", &ON_BILL[4..]),
+        format!("hold place --bill EXL{} --reason tip", &HELD_BY_BILL[4..]),
         format!("inspection adjudicate {SEIZED} hold --reason tip"),
         format!("inspection examine {SEIZED} --method full --found narcotics --goods cocaine"),
         format!("inspection adjudicate {SEIZED} seize --reason found"),
@@ -299,14 +309,14 @@ async fn no_stopped_container_is_released_by_a_restore_or_by_the_return_of_the_f
         sites.run_ok(MAIN, ANA, &line).await;
     }
     sites
-        .wait_for_output(MAIN, BEN, &format!("inspection show {LISTED}"), "watchlist_hit")
+        .wait_for_output(MAIN, BEN, &format!("inspection show {WATCHLISTED}"), "watchlist_hit")
         .await;
-    sites.wait_for_code(&[HELD, SEIZED, ON_BILL, LATE_HELD], '7').await;
-    sites.wait_for_code(&[LISTED], '5').await;
-    let stopped = [HELD, SEIZED, ON_BILL, LISTED, LATE_HELD];
+    sites.wait_for_code(&[HELD, SEIZED, HELD_BY_BILL, LATE_HELD], '7').await;
+    sites.wait_for_code(&[WATCHLISTED], '5').await;
+    let stopped = [HELD, SEIZED, HELD_BY_BILL, WATCHLISTED, LATE_HELD];
     let releases = sites.release_count(&stopped);
 
-    sites.lose_and_restore().await;
+    sites.kill_main_site_and_restore().await;
     sites.wait_for_code(&[ORDINARY, LATE_ORDINARY], '5').await;
     sites
         .wait_for_output(
@@ -318,7 +328,12 @@ async fn no_stopped_container_is_released_by_a_restore_or_by_the_return_of_the_f
         .await;
     recover_in_the_console(&sites, &stopped).await;
     sites.wait_for_code(&[ORDINARY, LATE_ORDINARY], '4').await;
-    assert_eq!(sites.log().matches("\"resubmitted\"").count(), 4, "{}", sites.log());
+    assert_eq!(
+        sites.gateway_log().matches("\"resubmitted\"").count(),
+        4,
+        "{}",
+        sites.gateway_log()
+    );
 
     // The former cluster, which comes first in --endpoint, still considers this container released.
     sites
@@ -329,7 +344,7 @@ async fn no_stopped_container_is_released_by_a_restore_or_by_the_return_of_the_f
     let refusal = format!("is refused: it belongs to the former cluster {former}");
     sites.wait_for_log(&refusal).await;
     let fresh = "MSKU0000032";
-    sites.release(&[fresh]).await;
+    sites.deliver_and_await_release(&[fresh]).await;
     assert!(
         !sites
             .run_ok(MAIN, BEN, "inspection ls")
@@ -339,7 +354,7 @@ async fn no_stopped_container_is_released_by_a_restore_or_by_the_return_of_the_f
     );
     let call = ["--json", "{}", "--header", &format!("portcullis-cluster: {former}")];
     for (node, expected) in [(MAIN, "clusterId"), (RECOVERY, "OTHER_CLUSTER")] {
-        assert_has(
+        assert_contains_all(
             &sites
                 .https(node, GATEWAY, "/portcullis.v1.LogService/GetHead", &call)
                 .await,
@@ -363,12 +378,12 @@ async fn no_stopped_container_is_released_by_a_restore_or_by_the_return_of_the_f
             &format!("edi follow --partners ./partners.toml {former}"),
         )
         .await;
-    assert_has(
+    assert_contains_all(
         &sites.run_at(MAIN, GATEWAY, once).await.stdout,
         &["stops_kept", ORDINARY, fresh],
     );
     assert_eq!(sites.run_at(RECOVERY, GATEWAY, once).await.code, Some(6));
-    assert!(sites.codes(ORDINARY).ends_with('7'));
+    assert!(sites.status_codes(ORDINARY).ends_with('7'));
     assert_eq!(sites.release_count(&stopped), releases);
 }
 
@@ -377,10 +392,10 @@ async fn no_stopped_container_is_released_by_a_restore_or_by_the_return_of_the_f
 async fn gateway_that_missed_the_recovery_preserves_holds_and_reports_lost_files() {
     let mut sites = Sites::start("").await;
     let mut gateway = sites.start_edi_gateway();
-    sites.release(&[HELD]).await;
-    sites.release(&[ORDINARY]).await;
+    sites.deliver_and_await_release(&[HELD]).await;
+    sites.deliver_and_await_release(&[ORDINARY]).await;
     sites.back_up().await;
-    sites.release(&[LATE_HELD, LATE_ORDINARY]).await;
+    sites.deliver_and_await_release(&[LATE_HELD, LATE_ORDINARY]).await;
     for container in [HELD, LATE_HELD] {
         sites
             .run_ok(MAIN, BEN, &format!("hold place {container} --reason tip"))
@@ -389,7 +404,7 @@ async fn gateway_that_missed_the_recovery_preserves_holds_and_reports_lost_files
     sites.wait_for_code(&[HELD, LATE_HELD], '7').await;
     gateway.kill().await.unwrap();
 
-    sites.lose_and_restore().await;
+    sites.kill_main_site_and_restore().await;
     for officer in [ANA, BEN] {
         sites
             .run_ok(RECOVERY, officer, "recovery confirm --reason checked --accept 1")
@@ -400,20 +415,20 @@ async fn gateway_that_missed_the_recovery_preserves_holds_and_reports_lost_files
     let _gateway = sites.start_edi_gateway();
     sites.wait_for_log("Switched to cluster").await;
     sites.wait_for_output(RECOVERY, BEN, "recovery show", "(2 lost)").await;
-    let log = sites.log();
+    let log = sites.gateway_log();
     let lost: String = log.lines().filter(|line| line.contains("\"lost\"")).collect();
-    assert_has(&lost, &[LATE_HELD, LATE_ORDINARY]);
+    assert_contains_all(&lost, &[LATE_HELD, LATE_ORDINARY]);
     sites.wait_for_code(&[LATE_ORDINARY], '5').await;
 
     sites.deliver_manifest(LATE_HELD).await;
-    sites.release(&[LATE_ORDINARY]).await;
-    assert_has(
+    sites.deliver_and_await_release(&[LATE_ORDINARY]).await;
+    assert_contains_all(
         &sites.run_ok(RECOVERY, BEN, "hold ls").await.to_string(),
         &[HELD, LATE_HELD],
     );
     sites.wait_for_code(&[HELD, LATE_HELD], '7').await;
     assert_eq!(sites.release_count(&[HELD, LATE_HELD]), 2, "no release after the holds");
-    assert!(sites.codes(ORDINARY).ends_with('4'));
+    assert!(sites.status_codes(ORDINARY).ends_with('4'));
 
     // Once two officers lift the hold, the gateway drops it too. The scan that the hold ordered is still pending.
     for officer in [ANA, BEN] {
@@ -454,13 +469,13 @@ async fn inbox_only_partner_resubmits_mapped_files_and_can_be_unfrozen() {
         &json!({ "call": "42", "bills": [bill] }).to_string(),
     );
     eventually("both files are accepted", async || {
-        (sites.log().matches("\"accepted\"").count() == 3)
+        (sites.gateway_log().matches("\"accepted\"").count() == 3)
             .then_some(())
-            .ok_or(sites.log())
+            .ok_or(sites.gateway_log())
     })
     .await;
 
-    sites.lose_and_restore().await;
+    sites.kill_main_site_and_restore().await;
     for (container, goods) in [(LATE_ORDINARY, "Tiles"), (LATE_DEPARTED, "Rice")] {
         sites
             .wait_for_output(RECOVERY, BEN, &format!("inspection show {container}"), goods)
@@ -481,10 +496,10 @@ async fn scanner_gateway_resubmits_lost_scans_and_rejects_the_former_cluster() {
     let mut sites = Sites::start("").await;
     let config = "state_dir = 'state'\nsettle_ms = 100\n[scanners.north]\nfolder = 'scans'\n";
     fs::write(sites.0.path("gateway.toml"), config).unwrap();
-    sites.0.issue(&sites.0.path("pki"), "system", "north").await;
+    sites.0.issue_certificate(&sites.0.path("pki"), "system", "north").await;
     sites.0.grant("system/north", "device", &["--terminal", "T1"]).await;
     sites.run_ok(MAIN, ANA, "scanner add north --terminal T1").await;
-    let has_scan = async |sites: &Sites, node, container: &str| {
+    let wait_for_scan = async |sites: &Sites, node, container: &str| {
         let (show, file) = (format!("inspection show {container}"), format!("{container}.png"));
         sites.wait_for_log(&file).await;
         let case = sites.wait_for_output(node, BEN, &show, "scan_recorded").await;
@@ -497,17 +512,17 @@ async fn scanner_gateway_resubmits_lost_scans_and_rejects_the_former_cluster() {
             [image, container.as_bytes()].concat(),
         )
         .unwrap();
-        has_scan(sites, node, container).await;
+        wait_for_scan(sites, node, container).await;
     };
     let mut gateway = sites.start_gateway("system-north", "scanner run --config ./gateway.toml");
     scan(&sites, MAIN, ORDINARY).await;
     sites.back_up().await;
     scan(&sites, MAIN, LATE_ORDINARY).await;
 
-    sites.lose_and_restore().await;
+    sites.kill_main_site_and_restore().await;
     sites.wait_for_log("1 files are submitted again").await;
-    has_scan(&sites, RECOVERY, LATE_ORDINARY).await;
-    has_scan(&sites, RECOVERY, ORDINARY).await;
+    wait_for_scan(&sites, RECOVERY, LATE_ORDINARY).await;
+    wait_for_scan(&sites, RECOVERY, ORDINARY).await;
     // No EDI gateway runs, so only the scanner's entry can resolve.
     let recovery = sites
         .wait_for_output(RECOVERY, BEN, "recovery show", "\"resolved\"")
@@ -528,7 +543,7 @@ async fn scanner_gateway_resubmits_lost_scans_and_rejects_the_former_cluster() {
     let refused = sites
         .run_at(MAIN, "system-north", "scanner submit ./scans --config ./gateway.toml")
         .await;
-    assert_has(&refused.stderr, &["belongs to the former cluster", "scanner follow"]);
+    assert_contains_all(&refused.stderr, &["belongs to the former cluster", "scanner follow"]);
     assert!(
         !sites
             .run_ok(MAIN, BEN, "inspection ls")

@@ -10,9 +10,9 @@ use tokio::io::{AsyncBufReadExt as _, BufReader, Lines};
 use tokio::process::{Child, ChildStdout, Command};
 use tokio::time::timeout;
 
-use crate::python_client::interpreter;
-use crate::support::{Cluster, DEADLINE, announce, eventually, spare_lane};
-use crate::tls_cluster::Port;
+use crate::python_client::python_with_modules;
+use crate::support::{Cluster, DEADLINE, announce_request, eventually, portal_only_lane};
+use crate::tls_cluster::TestSeaport;
 
 const MANUAL: &str = include_str!("../../../docs/integrating.md");
 const ROOT: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/..");
@@ -79,7 +79,7 @@ impl EventStream {
     }
 
     /// Returns the ID and data of the next event named `wanted`. Decision log events have an empty name.
-    async fn next(&mut self, wanted: &str) -> (String, Value) {
+    async fn next_event(&mut self, wanted: &str) -> (String, Value) {
         let (mut name, mut id) = (String::new(), String::new());
         let search = async {
             loop {
@@ -102,7 +102,7 @@ async fn documented_curl_commands_work() {
     if !has_curl().await {
         return;
     }
-    let cluster = Cluster::start(1, vec![spare_lane()]).await;
+    let cluster = Cluster::start(1, vec![portal_only_lane()]).await;
     let commands = documented_commands(&cluster.nodes[&1].address.to_string());
     let [announce, query, follow, ..] = &commands[..] else {
         panic!("{commands:?}")
@@ -117,19 +117,19 @@ async fn documented_curl_commands_work() {
     let (status, reused) = call_with_retry(ROOT, &announce.replace("cocoa", "shea")).await;
     assert_eq!((status, &reused["outcome"]), (409, &json!("refused")), "{reused}");
     assert_eq!(reused["details"][0]["debug"]["reason"], "REQUEST_ID_REUSED");
-    let (_, misspelt) = call_with_retry(ROOT, &announce.replace("\"T1\"", "1")).await;
-    assert_eq!(misspelt["field"], "announcement.terminal", "{misspelt}");
+    let (_, wrong_type) = call_with_retry(ROOT, &announce.replace("\"T1\"", "1")).await;
+    assert_eq!(wrong_type["field"], "announcement.terminal", "{wrong_type}");
     let (_, found) = call_with_retry(ROOT, query).await;
     assert_eq!(found["inspection"]["number"], announced["inspection"], "{found}");
 
     let mut events = EventStream::open(ROOT, follow);
-    let (id, first) = events.next("").await;
+    let (id, first) = events.next_event("").await;
     assert_eq!(
         (&first["kind"], &first["entry"]),
         (&json!("announced"), &announced["applied"]["entry"])
     );
     let mut resumed = EventStream::open(ROOT, &format!("{follow} -H 'Last-Event-ID: {id}'"));
-    assert_eq!(resumed.next("").await, events.next("").await);
+    assert_eq!(resumed.next_event("").await, events.next_event("").await);
 
     let document = commands
         .iter()
@@ -143,8 +143,8 @@ async fn documented_curl_commands_work() {
     );
 
     for line in [query, follow] {
-        let (status, rebound) = call(ROOT, &format!("{line} -H 'Host: other.example'")).await;
-        assert_eq!((status, &rebound["reason"]), (403, &json!("CROSS_ORIGIN")));
+        let (status, body) = call(ROOT, &format!("{line} -H 'Host: other.example'")).await;
+        assert_eq!((status, &body["reason"]), (403, &json!("CROSS_ORIGIN")));
     }
 }
 
@@ -154,42 +154,44 @@ async fn roles_are_enforced_and_streams_end_on_revocation_but_not_on_timeout() {
     if !has_curl().await {
         return;
     }
-    let port = Port::launch_with_config("[limits]\ncall_ms = 4000\n").await;
+    let port = TestSeaport::launch_with_config("[limits]\ncall_ms = 4000\n").await;
     let (directory, address) = (port.path(""), &port.addresses[1]);
     let commands = documented_commands(address);
     let query = commands.iter().find(|command| command.contains("https://")).unwrap();
-    let refusal = async |line: &str| {
+    let status_and_reason = async |line: &str| {
         let (status, body) = call_with_retry(&directory, line).await;
         (status, body["reason"].as_str().unwrap_or_default().to_owned())
     };
-    assert_eq!(refusal(query).await, (403, "NOT_PERMITTED".to_owned()));
+    assert_eq!(status_and_reason(query).await, (403, "NOT_PERMITTED".to_owned()));
     port.grant("system/tos-1", "system", &[]).await;
-    eventually("the node has applied the grant", async || match refusal(query).await {
-        (200, _) => Ok(()),
-        other => Err(format!("{other:?}")),
+    eventually("the node has applied the grant", async || {
+        match status_and_reason(query).await {
+            (200, _) => Ok(()),
+            other => Err(format!("{other:?}")),
+        }
     })
     .await;
     let anonymous = query.replace("--cert system-tos-1.pem", "");
     for line in [&anonymous, &anonymous.replace("https:", "http:")] {
-        assert_eq!(refusal(line).await, (401, "NO_CERTIFICATE".to_owned()));
+        assert_eq!(status_and_reason(line).await, (401, "NO_CERTIFICATE".to_owned()));
     }
     for version in ["--http1.1", "--http2"] {
         let same_origin = format!("{query} {version} -H 'Origin: https://{address}'");
-        assert_eq!(refusal(&same_origin).await.0, 200);
+        assert_eq!(status_and_reason(&same_origin).await.0, 200);
         let cross_origin = format!("{query} {version} -H 'Origin: https://other.example'");
-        assert_eq!(refusal(&cross_origin).await, (403, "CROSS_ORIGIN".to_owned()));
+        assert_eq!(status_and_reason(&cross_origin).await, (403, "CROSS_ORIGIN".to_owned()));
     }
 
     let curl = format!("curl -N --cert system-tos-1.pem --cacert pki/authority.pem https://{address}");
     let mut events = EventStream::open(&directory, &format!("{curl}/events?kinds=announced"));
     // The second keep-alive follows the first by five seconds.
-    events.next("bookmark").await;
-    events.next("bookmark").await;
+    events.next_event("bookmark").await;
+    events.next_event("bookmark").await;
     let announcement = commands[0].replace(&format!("curl http://{address}"), &curl);
-    assert_eq!(refusal(&announcement).await.0, 200);
-    let (_, event) = events.next("").await;
+    assert_eq!(status_and_reason(&announcement).await.0, 200);
+    let (_, event) = events.next_event("").await;
     assert!(event["actor"].to_string().contains("system/tos-1"), "{event}");
-    if let Some(python) = interpreter("connectrpc, grpc_tools").await {
+    if let Some(python) = python_with_modules("connectrpc, grpc_tools").await {
         let mut client = Command::new(python);
         client.arg(format!("{ROOT}/node/tests/support/connect_client.py"));
         client.args([
@@ -205,7 +207,7 @@ async fn roles_are_enforced_and_streams_end_on_revocation_but_not_on_timeout() {
     }
     let revoke = ["access", "revoke", "system/tos-1", "system", "--reason", "left"];
     port.run_as("person-ana", &revoke).await.ok_json();
-    assert_eq!(events.next("error").await.1["code"], "permission_denied");
+    assert_eq!(events.next_event("error").await.1["code"], "permission_denied");
     assert_eq!(
         timeout(DEADLINE, events.0.next_line())
             .await
@@ -220,11 +222,11 @@ async fn roles_are_enforced_and_streams_end_on_revocation_but_not_on_timeout() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow: integrations"]
 async fn schemathesis_finds_no_server_errors_or_schema_violations() {
-    let Some(python) = interpreter("schemathesis, openapi_spec_validator").await else {
+    let Some(python) = python_with_modules("schemathesis, openapi_spec_validator").await else {
         return;
     };
-    let cluster = Cluster::start(1, vec![spare_lane()]).await;
-    cluster.announce(&announce("req-1", "MSKU1234565", "T1")).await;
+    let cluster = Cluster::start(1, vec![portal_only_lane()]).await;
+    cluster.announce(&announce_request("req-1", "MSKU1234565", "T1")).await;
     let mut command = Command::new(python);
     command
         .arg(format!("{ROOT}/node/tests/support/api_fuzz.py"))

@@ -8,7 +8,7 @@ use tokio::net::TcpListener;
 
 use crate::security::{curl, has_program};
 use crate::support::{CommandOutput, eventually};
-use crate::tls_cluster::{Port, assert_denied};
+use crate::tls_cluster::{TestSeaport, assert_denied};
 use crate::webhooks::scripted::PendingDelivery;
 
 const ADMIN: &str = "person-ana";
@@ -24,12 +24,12 @@ const FOREIGN: &str = "TEMU3412100";
 const UNKNOWN: &str = "CBHU6192031";
 const REASON: &str = "tip-from-informant";
 
-async fn run_as(port: &Port, user: &str, command: &str) -> CommandOutput {
+async fn run_as(port: &TestSeaport, user: &str, command: &str) -> CommandOutput {
     port.run_as(user, &Vec::from_iter(command.split(' '))).await
 }
 
 /// Retries a command until its output contains `text`.
-async fn wait_for_output(port: &Port, user: &str, command: &str, text: &str) -> String {
+async fn wait_for_output(port: &TestSeaport, user: &str, command: &str, text: &str) -> String {
     eventually(text, async || {
         let output = run_as(port, user, command).await;
         match output.stdout.contains(text) {
@@ -45,15 +45,15 @@ async fn wait_for_output(port: &Port, user: &str, command: &str, text: &str) -> 
 async fn a_terminal_gets_only_the_status_of_its_own_containers_and_every_revoked_release() {
     let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
     let url = format!("http://{}/", listener.local_addr().unwrap());
-    let port = Port::launch_with_config(&format!("[webhooks]\nallow = [{url:?}]\n")).await;
-    port.issue(&port.path("pki"), "system", "tos-2").await;
+    let port = TestSeaport::launch_with_config(&format!("[webhooks]\nallow = [{url:?}]\n")).await;
+    port.issue_certificate(&port.path("pki"), "system", "tos-2").await;
     port.grant("system/tos-1", "system", &["--terminal", "T1"]).await;
     port.grant("system/tos-2", "system", &["--terminal", "T2"]).await;
     port.grant("person/ben", "officer", &[]).await;
     port.grant("person/ana", "operator", &[]).await;
     let policy = Policy {
         selection: Some(SelectionPolicy::with_budget(0)),
-        ..Policy::first()
+        ..Policy::initial()
     };
     let file = port.path("policy.toml");
     std::fs::write(&file, policy_to_toml(&policy).unwrap()).unwrap();
@@ -114,7 +114,7 @@ fn leaks_officer_details(text: &str) -> bool {
     text.contains(REASON) || text.contains("person/ben")
 }
 
-async fn assert_foreign_container_is_unknown(port: &Port) {
+async fn assert_foreign_container_is_unknown(port: &TestSeaport) {
     for command in ["inspection show", "inspection withdraw --reason rolled"] {
         let foreign = run_as(port, T1, &format!("{command} {FOREIGN}")).await;
         let unknown = run_as(port, T1, &format!("{command} {UNKNOWN}")).await;
@@ -123,7 +123,7 @@ async fn assert_foreign_container_is_unknown(port: &Port) {
     }
 }
 
-async fn assert_lists_are_isolated(port: &Port) {
+async fn assert_lists_are_isolated(port: &TestSeaport) {
     for (command, own, at_t2) in [
         ("inspection ls", HELD, MOVED),
         ("inspection search --goods tea", HELD, FOREIGN),
@@ -167,18 +167,18 @@ async fn assert_lists_are_isolated(port: &Port) {
     assert!(by_number.stderr.contains("UNKNOWN_INSPECTION"), "{by_number:?}");
 }
 
-async fn assert_log_is_isolated(port: &Port) {
+async fn assert_log_is_isolated(port: &TestSeaport) {
     let events = async |user| {
         let printed = wait_for_output(port, user, "events tail --no-follow", "\"amended\"").await;
         Vec::from_iter(printed.lines().map(|line| serde_json::from_str::<Value>(line).unwrap()))
     };
-    let (all, first, second) = (events(OFFICER).await, events(T1).await, events(T2).await);
-    for (events, hidden, after_move) in [(&first, FOREIGN, false), (&second, HELD, true)] {
+    let (all, t1_events, t2_events) = (events(OFFICER).await, events(T1).await, events(T2).await);
+    for (events, hidden, may_leave_after_move) in [(&t1_events, FOREIGN, false), (&t2_events, HELD, true)] {
         assert!((0..).zip(events).all(|(entry, event)| event["entry"] == entry));
         let text = json!(events).to_string();
         assert!(!text.contains(hidden) && !leaks_officer_details(&text), "{text}");
         let moved = events.iter().find(|event| event["kind"] == "amended").unwrap();
-        assert_eq!(moved["may_leave"], after_move);
+        assert_eq!(moved["may_leave"], may_leave_after_move);
     }
     let event_for = |container: &str| all.iter().find(|event| event["equipment_id"] == container).unwrap();
     let ruling = all.iter().find(|event| event.to_string().contains(REASON)).unwrap();
@@ -191,7 +191,7 @@ async fn assert_log_is_isolated(port: &Port) {
     }
 }
 
-async fn assert_http_is_isolated(port: &Port) {
+async fn assert_http_is_isolated(port: &TestSeaport) {
     let (identity, base) = (
         port.path(&format!("{T2}.pem")),
         format!("https://{}", port.addresses[0]),

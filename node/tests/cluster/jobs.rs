@@ -6,8 +6,8 @@ use std::time::{Duration, Instant};
 use serde_json::Value;
 
 use crate::security::{curl, has_program};
-use crate::support::{eventually, portcullis, program};
-use crate::tls_cluster::{Port, assert_denied};
+use crate::support::{eventually, portcullis, portcullis_process};
+use crate::tls_cluster::{TestSeaport, assert_denied};
 
 const TRAINING_TIMEOUT: Duration = Duration::from_secs(180);
 const POLICY: &str = concat!(
@@ -15,14 +15,14 @@ const POLICY: &str = concat!(
     "/../cluster-config/policies/x-ray-only.toml"
 );
 
-async fn run_as_ana(port: &Port, line: &str) -> Value {
+async fn run_as_ana(port: &TestSeaport, line: &str) -> Value {
     port.run_as("person-ana", &Vec::from_iter(line.split(' ')))
         .await
         .ok_json()
 }
 
 /// Gets a page, or posts a form, on a node other than the worker's.
-async fn console(port: &Port, path: &str, form: Option<&str>) -> String {
+async fn console_request(port: &TestSeaport, path: &str, form: Option<&str>) -> String {
     let (identity, address) = (
         port.path("person-ana.pem"),
         format!("https://{}{path}", port.addresses[2]),
@@ -32,8 +32,8 @@ async fn console(port: &Port, path: &str, form: Option<&str>) -> String {
     curl(port, &args).await
 }
 
-async fn post(port: &Port, path: &str, form: &str) {
-    let response = console(port, path, Some(form)).await;
+async fn post(port: &TestSeaport, path: &str, form: &str) {
+    let response = console_request(port, path, Some(form)).await;
     assert_eq!(response.split(' ').nth(1), Some("303"), "{response}");
 }
 
@@ -44,7 +44,7 @@ fn attribute<'a>(page: &'a str, start: &str) -> &'a str {
         .unwrap_or_else(|| panic!("{start}: {page}"))
 }
 
-async fn scan_a_sample_site(port: &Port) {
+async fn scan_a_sample_site(port: &TestSeaport) {
     let site = port.path("site");
     portcullis(&["sample-site", "--to", &site], TRAINING_TIMEOUT)
         .await
@@ -84,13 +84,13 @@ async fn a_worker_backs_up_and_trains_and_only_a_person_activates() {
     if !has_program("curl").await {
         return;
     }
-    let port = Port::launch().await;
-    port.issue(&port.path("pki"), "system", "worker").await;
+    let port = TestSeaport::launch().await;
+    port.issue_certificate(&port.path("pki"), "system", "worker").await;
     port.grant("system/worker", "worker", &[]).await;
     for role in ["analyst", "operator"] {
         port.grant("person/ana", role, &[]).await;
     }
-    let mut command = program();
+    let mut command = portcullis_process();
     command.arg("worker").kill_on_drop(true);
     for (flag, name) in [
         ("--config", "node-1.toml"),
@@ -110,7 +110,11 @@ async fn a_worker_backs_up_and_trains_and_only_a_person_activates() {
         alarms.contains("backup:failed").then_some(()).ok_or(alarms)
     })
     .await;
-    assert!(console(&port, "/equipment", None).await.contains("mount its disk"));
+    assert!(
+        console_request(&port, "/equipment", None)
+            .await
+            .contains("mount its disk")
+    );
     fs::create_dir(port.path("backup disk")).unwrap();
     assert_eq!(run_as_ana(&port, "backup").await["state"], "succeeded");
     eventually("the backup is tested", async || {
@@ -125,7 +129,7 @@ async fn a_worker_backs_up_and_trains_and_only_a_person_activates() {
     post(&port, "/policies/training", "request=train&hold_rate=20&quick=1").await;
     let started = Instant::now();
     let page = loop {
-        let page = console(&port, "/policies/training", None).await;
+        let page = console_request(&port, "/policies/training", None).await;
         if page.contains("Read the report") {
             break page;
         }
@@ -136,13 +140,13 @@ async fn a_worker_backs_up_and_trains_and_only_a_person_activates() {
         tokio::time::sleep(Duration::from_secs(1)).await;
     };
     let (job, digest) = (attribute(&page, "data-job=\""), attribute(&page, "/rollout#policy-"));
-    let report = console(&port, &format!("/policies/training/{job}/report"), None).await;
+    let report = console_request(&port, &format!("/policies/training/{job}/report"), None).await;
     assert!(report.contains("content-security-policy: sandbox;") && report.contains(&format!("trained-{job}")));
 
     let activate = ["policy", "activate", POLICY, "--reason", "unattended"];
     assert_denied(&port.run_as("system-worker", &activate).await, "NOT_PERMITTED");
     let settings = "/policies/second-readings";
-    let form = console(&port, settings, None).await;
+    let form = console_request(&port, settings, None).await;
     let active = attribute(&form, "name=\"policy\" value=\"");
     post(
         &port,
@@ -150,7 +154,7 @@ async fn a_worker_backs_up_and_trains_and_only_a_person_activates() {
         &format!("request=raise&policy={active}&share=50&reason=audit"),
     )
     .await;
-    let rollout = console(&port, "/rollout", None).await;
+    let rollout = console_request(&port, "/rollout", None).await;
     assert!(rollout.contains("second readings from 50 % to 5 %"), "{rollout}");
     assert!(rollout.contains("Hold rate and training"), "{rollout}");
     for action in ["shadow", "activate"] {
@@ -160,7 +164,7 @@ async fn a_worker_backs_up_and_trains_and_only_a_person_activates() {
             &format!("request={action}&do={action}&policy={digest}&reason=trained"),
         )
         .await;
-        let form = console(&port, settings, None).await;
+        let form = console_request(&port, settings, None).await;
         assert_eq!(form.contains("ends the trial run"), action == "shadow", "{form}");
     }
     // This form is refused unless it names the active policy.
@@ -171,7 +175,7 @@ async fn a_worker_backs_up_and_trains_and_only_a_person_activates() {
     )
     .await;
     assert_eq!(
-        attribute(&console(&port, settings, None).await, "name=\"share\" value=\""),
+        attribute(&console_request(&port, settings, None).await, "name=\"share\" value=\""),
         "25"
     );
 }

@@ -3,18 +3,18 @@
 use portcullis_test_support::{Missing, take_all_cluster_slots};
 use tokio::process::Command;
 
-use crate::python_client::interpreter;
-use crate::support::PROGRAM;
+use crate::python_client::python_with_modules;
+use crate::support::BINARY_PATH;
 use crate::upgrade::unpack_release;
 
 /// `unshare` flags: the script gets a loopback-only network, and all its processes die when it exits.
-const NAMESPACES: [&str; 5] = ["--net", "--mount", "--pid", "--mount-proc", "--kill-child"];
+const UNSHARE_FLAGS: [&str; 5] = ["--net", "--mount", "--pid", "--mount-proc", "--kill-child"];
 
 #[tokio::test]
 #[ignore = "slow: deployment"]
 async fn pods_are_upgraded_replaced_added_backed_up_and_restored() {
     let probe = Command::new("unshare")
-        .args(NAMESPACES)
+        .args(UNSHARE_FLAGS)
         .args(["ip", "link", "set", "lo", "up"])
         .output()
         .await;
@@ -22,28 +22,28 @@ async fn pods_are_upgraded_replaced_added_backed_up_and_restored() {
         Missing::Namespaces.skip("pods need root, unshare and ip");
         return;
     }
-    let Some(python) = interpreter("yaml").await else {
+    let Some(python) = python_with_modules("yaml").await else {
         return;
     };
     let Some(s3) = std::env::var_os("PORTCULLIS_TEST_S3") else {
         Missing::S3.skip("set PORTCULLIS_TEST_S3, as .ci/run does");
         return;
     };
-    let released = unpack_release("upgrading pods", "0.3.0/portcullis.xz").await;
+    let old_release = unpack_release("upgrading pods", "0.3.0/portcullis.xz").await;
     // The pods use the default election timeouts, which would expire if other test clusters shared the CPU.
     take_all_cluster_slots();
     let work = tempfile::tempdir().unwrap();
     let output = Command::new("unshare")
-        .args(NAMESPACES)
+        .args(UNSHARE_FLAGS)
         .arg(python)
         .args([
             "-B",
             concat!(env!("CARGO_MANIFEST_DIR"), "/tests/support/kubernetes_procedures.py"),
-            PROGRAM,
+            BINARY_PATH,
         ])
         .arg(s3)
         .arg(work.path())
-        .args(released.as_ref().map(|released| &released.program))
+        .args(old_release.as_ref().map(|old_release| &old_release.program))
         .kill_on_drop(true)
         .output()
         .await

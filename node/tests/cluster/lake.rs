@@ -9,8 +9,8 @@ use portcullis_proto::v1::inspection_service_client::InspectionServiceClient;
 use serde_json::Value;
 use tokio::process::Command;
 
-use crate::python_client::interpreter;
-use crate::support::{CommandOutput, Demo, announce, channel, eventually, portcullis, program};
+use crate::python_client::python_with_modules;
+use crate::support::{CommandOutput, Demo, announce_request, channel, eventually, portcullis, portcullis_process};
 
 const CONTAINERS: u64 = 30;
 
@@ -22,10 +22,8 @@ async fn run(demo: &Demo, line: &str) -> CommandOutput {
 
 async fn run_until_ok(demo: &Demo, line: &str) -> Value {
     eventually(line, async || {
-        let finished = run(demo, line).await;
-        (finished.code == Some(0))
-            .then(|| finished.json())
-            .ok_or(finished.stderr)
+        let output = run(demo, line).await;
+        (output.code == Some(0)).then(|| output.json()).ok_or(output.stderr)
     })
     .await
 }
@@ -58,7 +56,7 @@ async fn add_cases(demo: &Demo) {
     .await;
     let policy = Policy {
         selection: Some(SelectionPolicy::with_budget(0)),
-        ..Policy::first()
+        ..Policy::initial()
     };
     let file = demo.dir.join("no-scans.toml");
     std::fs::write(&file, policy_to_toml(&policy).unwrap()).unwrap();
@@ -88,7 +86,7 @@ async fn add_cases(demo: &Demo) {
     ] {
         run_until_ok(demo, line).await;
     }
-    let mut exercise = announce("exercise-1", "TEST0000005", "T9");
+    let mut exercise = announce_request("exercise-1", "TEST0000005", "T9");
     exercise.announcement.as_mut().unwrap().simulated = true;
     let address = demo.endpoints[0].trim_start_matches("http://");
     let mut client = InspectionServiceClient::new(channel(address));
@@ -100,7 +98,7 @@ async fn add_cases(demo: &Demo) {
 }
 
 async fn assert_sql_matches_report(engine: &str, module: &str) {
-    let Some(python) = interpreter(module).await else {
+    let Some(python) = python_with_modules(module).await else {
         return;
     };
     let directory = tempfile::tempdir().unwrap();
@@ -109,7 +107,7 @@ async fn assert_sql_matches_report(engine: &str, module: &str) {
     let lake = directory.path().join("lake");
     let export = format!("export --to {} --name north", lake.display());
 
-    let mut follow = program();
+    let mut follow = portcullis_process();
     follow
         .args(export.split(' '))
         .args(["--follow", "--every", "100ms", "--endpoint", &demo.endpoints[0]]);
@@ -121,8 +119,9 @@ async fn assert_sql_matches_report(engine: &str, module: &str) {
     .await;
     follow.kill().await.unwrap();
     run(&demo, &export).await.ok_json();
-    let late = "inspection examine TEST0000001 --method full --found narcotics --goods Wanjiru --correct Wanjiru";
-    run_until_ok(&demo, late).await;
+    let late_correction =
+        "inspection examine TEST0000001 --method full --found narcotics --goods Wanjiru --correct Wanjiru";
+    run_until_ok(&demo, late_correction).await;
 
     // The demo is still running, so retry until the log does not grow between the export and the report.
     let report = eventually("the export and the report cover the same entries", async || {

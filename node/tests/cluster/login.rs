@@ -8,16 +8,16 @@ use serde_json::Value;
 use tokio::io::{AsyncBufReadExt as _, AsyncWriteExt as _, BufReader};
 use tokio::process::{Child, Command};
 
-use crate::python_client::interpreter;
-use crate::support::{eventually, free_port, program};
-use crate::tls_cluster::{COMMAND_TIMEOUT, Port, assert_denied, run};
+use crate::python_client::python_with_modules;
+use crate::support::{eventually, free_port, portcullis_process};
+use crate::tls_cluster::{COMMAND_TIMEOUT, TestSeaport, assert_denied, run};
 
 const TAIL_COMMAND: &str = "events tail --from 0 --follow --timeout 3s";
 
 /// Logs in with `link`, saves the session to `{file}.pem`, and returns the command's output.
-async fn log_in(port: &Port, link: &str, file: &str) -> Output {
+async fn log_in(port: &TestSeaport, link: &str, file: &str) -> Output {
     let session_path = port.path(&format!("{file}.pem"));
-    let mut login = program()
+    let mut login = portcullis_process()
         .args([
             "login",
             "--with-link",
@@ -41,7 +41,7 @@ async fn log_in(port: &Port, link: &str, file: &str) -> Output {
         .unwrap()
 }
 
-async fn link_for(port: &Port, issuer: &str, name: &str) -> Value {
+async fn link_for(port: &TestSeaport, issuer: &str, name: &str) -> Value {
     let args = ["access", "link", name, "--reason", "first day"];
     port.run_as(issuer, &args).await.ok_json()["link"].clone()
 }
@@ -49,7 +49,7 @@ async fn link_for(port: &Port, issuer: &str, name: &str) -> Value {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow: access"]
 async fn login_link_is_single_use_and_revocation_ends_the_session_on_all_nodes() {
-    let port = Port::launch().await;
+    let port = TestSeaport::launch().await;
     port.grant("person/ben", "officer", &[]).await;
     port.grant("person/ana", "system", &[]).await;
     let link = link_for(&port, "person-ana", "person/ben").await;
@@ -81,7 +81,7 @@ async fn login_link_is_single_use_and_revocation_ends_the_session_on_all_nodes()
     assert_eq!(access_log["looks"][0]["detail"], "MSKU1234565", "{access_log}");
     assert_denied(&port.run_as("ben", &["access", "looks"]).await, "NOT_PERMITTED");
 
-    let mut tail = program()
+    let mut tail = portcullis_process()
         .args(TAIL_COMMAND.split(' '))
         .args(["--identity", &port.path("ben.pem"), "--endpoint", &port.addresses[0]])
         .stdout(Stdio::piped())
@@ -117,7 +117,7 @@ async fn login_link_is_single_use_and_revocation_ends_the_session_on_all_nodes()
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow: access"]
 async fn node_identity_issues_only_admin_links_and_isolated_node_serves_only_status() {
-    let mut port = Port::launch_with_short_timeouts().await;
+    let mut port = TestSeaport::launch_with_short_timeouts().await;
     let for_ben = ["access", "link", "person/ben", "--reason", "night"];
     assert_denied(&port.run_as("node-1", &for_ben).await, "NOT_PERMITTED");
     let link = link_for(&port, "node-1", "person/ana").await;
@@ -214,20 +214,20 @@ fn script(python: &OsString, action: &str) -> Command {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow: access"]
 async fn identity_provider_login_works_in_browser_and_cli() {
-    let Some(python) = interpreter("oauth2_provider, jwcrypto").await else {
+    let Some(python) = python_with_modules("oauth2_provider, jwcrypto").await else {
         return;
     };
     // The provider needs the nodes' redirect URIs, and the nodes need the provider's URL.
-    let mut port = Port::prepare_with_short_timeouts().await;
+    let mut port = TestSeaport::prepare_with_short_timeouts().await;
     let redirect_uri = |address: &String| format!("http://{address}/login/done");
     let provider = Provider::start(&python, &port.addresses.iter().map(redirect_uri).collect::<Vec<_>>()).await;
-    let login = |client: &str| {
+    let login_config = |client: &str| {
         let issuer = &provider.issuer;
         format!(
             "[login]\nissuer = {issuer:?}\nclient = {client:?}\ndevice_endpoint = \"{issuer}/device-authorization/\"\n"
         )
     };
-    port.extra_config = login("browsers");
+    port.extra_config = login_config("browsers");
     port.start(true);
     port.init(&["--identity", &port.path("person-ana.pem")]).await;
     port.wait_for_administrator().await;
@@ -257,14 +257,14 @@ async fn identity_provider_login_works_in_browser_and_cli() {
     assert!(page.contains(">ana</a>") && page.contains("Log out"), "{page}");
 
     // The CLI uses a separate OAuth client.
-    port.extra_config = login("commands");
+    port.extra_config = login_config("commands");
     for mut node in std::mem::take(&mut port.nodes) {
         node.kill().await.unwrap();
     }
     port.start(true);
     port.wait_for_administrator().await;
     let file = port.path("session.pem");
-    let mut login_process = program()
+    let mut login_process = portcullis_process()
         .args([
             "login",
             "--authority",

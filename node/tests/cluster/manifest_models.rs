@@ -11,7 +11,9 @@ use portcullis_proto::v1 as pb;
 use portcullis_proto::v1::policy_service_client::PolicyServiceClient;
 use tonic::Code;
 
-use crate::support::{Cluster, CommandOutput, Refused, announce, context, deadline, full_lane, portcullis};
+use crate::support::{
+    Cluster, CommandOutput, RpcRefusal, announce_request, deadline, full_lane, portcullis, request_context,
+};
 
 const COMMAND_TIMEOUT: Duration = Duration::from_secs(60);
 const RPC_TIMEOUT: Duration = Duration::from_secs(5);
@@ -26,7 +28,7 @@ async fn run_cli(cluster: &Cluster, arguments: &[&str]) -> CommandOutput {
 
 /// Writes a variant of the initial policy that scores narcotics with `model`, and returns its path.
 fn write_policy(folder: &Path, model: Digest) -> String {
-    let mut policy = Policy::first();
+    let mut policy = Policy::initial();
     policy.name = "with a model".to_owned();
     policy.manifest_models.push(ManifestModel {
         family: ThreatFamily::Narcotics,
@@ -39,7 +41,7 @@ fn write_policy(folder: &Path, model: Digest) -> String {
 
 /// Announces a container and returns the evidence derived from its manifest.
 async fn manifest_evidence(cluster: &Cluster, node: u64, request: &str, equipment: &str) -> pb::Evidence {
-    let mut request = announce(request, equipment, "T1");
+    let mut request = announce_request(request, equipment, "T1");
     let manifest = request.announcement.as_mut().unwrap().manifest.as_mut().unwrap();
     manifest.dispatch_country = "EC".to_owned();
     for item in &mut manifest.goods {
@@ -84,12 +86,13 @@ async fn trained_model_scores_manifests_on_every_node_and_survives_a_crash() {
     // A model must be added before a policy can reference it. The policy goes in a separate directory, because a model
     // file next to it would be uploaded automatically.
     let policy_dir = tempfile::tempdir().unwrap();
-    let with_model = write_policy(policy_dir.path(), digest);
-    let early = run_cli(&cluster, &["policy", "activate", &with_model]).await;
+    let policy_file = write_policy(policy_dir.path(), digest);
+    let premature_activation = run_cli(&cluster, &["policy", "activate", &policy_file]).await;
     assert!(
-        early.stderr.contains("UNKNOWN_MODEL") && early.stderr.contains("policy.manifest_models.narcotics"),
+        premature_activation.stderr.contains("UNKNOWN_MODEL")
+            && premature_activation.stderr.contains("policy.manifest_models.narcotics"),
         "{}",
-        early.stderr
+        premature_activation.stderr
     );
     let added = run_cli(&cluster, &["risk", "add", file, "--request-id", "m-1"])
         .await
@@ -100,7 +103,7 @@ async fn trained_model_scores_manifests_on_every_node_and_survives_a_crash() {
     );
     let again = run_cli(&cluster, &["risk", "add", file]).await.ok_json();
     assert!(again["entry"].is_null(), "the model already exists: {again}");
-    run_cli(&cluster, &["policy", "activate", &with_model]).await.ok_json();
+    run_cli(&cluster, &["policy", "activate", &policy_file]).await.ok_json();
 
     let by_model = Box::pin(manifest_evidence(&cluster, 3, "after", "CBHU6192031")).await;
     assert!(
@@ -108,7 +111,7 @@ async fn trained_model_scores_manifests_on_every_node_and_survives_a_crash() {
         "{}",
         by_model.interpreter
     );
-    let findings = by_model.findings.iter().filter_map(|noted| noted.finding.clone());
+    let findings = by_model.findings.iter().filter_map(|entry| entry.finding.clone());
     let findings: Vec<_> = findings
         .filter(|finding| finding.code == "DECLARATION_WEIGHED")
         .collect();
@@ -129,7 +132,7 @@ async fn trained_model_scores_manifests_on_every_node_and_survives_a_crash() {
     for id in cluster.ids() {
         cluster.node(id).start();
     }
-    cluster.ready().await;
+    cluster.wait_until_ready().await;
     let later = Box::pin(manifest_evidence(&cluster, 1, "later", "HLXU8095617")).await;
     assert_eq!(later.interpreter, by_model.interpreter);
     assert_eq!(later.total.unwrap().weights.unwrap().narcotics, weight);
@@ -149,19 +152,19 @@ async fn trained_model_scores_manifests_on_every_node_and_survives_a_crash() {
 #[ignore = "slow: models"]
 async fn invalid_model_is_rejected_without_a_log_entry() {
     let cluster = Cluster::start(1, vec![full_lane()]).await;
-    let before = cluster.head().await;
+    let before = cluster.converged_log_head().await;
     let client = || PolicyServiceClient::new(cluster.nodes[&1].channel.clone());
-    let invalid = |field: &str| Refused::new(Code::InvalidArgument, "INVALID_ARGUMENT", field);
+    let invalid = |field: &str| RpcRefusal::new(Code::InvalidArgument, "INVALID_ARGUMENT", field);
     for (number, bytes) in [b"".as_slice(), b"PCRISK", b"seizures of March"]
         .into_iter()
         .enumerate()
     {
         let request = pb::AddModelRequest {
-            context: context(&format!("bad-{number}")),
+            context: request_context(&format!("bad-{number}")),
             model: bytes.to_vec().into(),
         };
         let refused = client().add_model(deadline(request, RPC_TIMEOUT)).await.unwrap_err();
-        assert_eq!(Refused::of(&refused), invalid("model"), "{refused}");
+        assert_eq!(RpcRefusal::from_status(&refused), invalid("model"), "{refused}");
     }
     let get_request = |sha256: &[u8]| pb::GetModelRequest {
         sha256: sha256.to_vec().into(),
@@ -172,15 +175,15 @@ async fn invalid_model_is_rejected_without_a_log_entry() {
         .await
         .unwrap_err();
     assert_eq!(
-        Refused::of(&refused),
-        Refused::new(Code::NotFound, "UNKNOWN_MODEL", "sha256")
+        RpcRefusal::from_status(&refused),
+        RpcRefusal::new(Code::NotFound, "UNKNOWN_MODEL", "sha256")
     );
     let refused = client()
         .get_model(deadline(get_request(&[7; 5]), RPC_TIMEOUT))
         .await
         .unwrap_err();
-    assert_eq!(Refused::of(&refused), invalid("sha256"));
-    assert_eq!(cluster.head().await.size, before.size);
+    assert_eq!(RpcRefusal::from_status(&refused), invalid("sha256"));
+    assert_eq!(cluster.converged_log_head().await.size, before.size);
 
     let folder = tempfile::tempdir().unwrap();
     let file = folder.path().join("no.model");

@@ -7,7 +7,7 @@ use portcullis_domain::id::{ClusterId, NodeId};
 use portcullis_proto::v1 as pb;
 use serde_json::Value;
 
-use crate::support::{Cluster, CommandOutput, Node, announce, deadline, eventually, portcullis};
+use crate::support::{Cluster, CommandOutput, Node, announce_request, deadline, eventually, portcullis};
 
 const RPC_TIMEOUT: Duration = Duration::from_secs(5);
 const COMMAND_TIMEOUT: Duration = Duration::from_secs(40);
@@ -51,8 +51,8 @@ fn live_actor_count(status: &pb::GetStatusResponse, node: u64) -> usize {
 }
 
 /// Returns all logged events of type `kind`.
-async fn events(cluster: &Cluster, node: u64, kind: &str) -> Vec<pb::Event> {
-    let head = cluster.head().await;
+async fn events_of_kind(cluster: &Cluster, node: u64, kind: &str) -> Vec<pb::Event> {
+    let head = cluster.converged_log_head().await;
     let mut events = cluster.events(node, 0, head.size).await;
     events.retain(|event| event.kind == kind);
     events
@@ -62,7 +62,7 @@ async fn events(cluster: &Cluster, node: u64, kind: &str) -> Vec<pb::Event> {
 #[ignore = "slow: membership"]
 async fn nodes_join_drain_and_leave_a_running_cluster() {
     let mut cluster = Cluster::start_with_short_timeouts(3, Vec::new()).await;
-    let announced = cluster.announce(&announce("req-1", "MSKU1234565", "T9")).await;
+    let announced = cluster.announce(&announce_request("req-1", "MSKU1234565", "T9")).await;
 
     let fourth = a_new_node_gets_a_fresh_id_and_a_vote(&mut cluster).await;
     assert_eq!(
@@ -81,17 +81,17 @@ async fn nodes_join_drain_and_leave_a_running_cluster() {
     a_replaced_node_leaves_when_the_new_one_votes(&mut cluster, fourth).await;
     a_leader_that_is_removed_hands_over_first(&mut cluster).await;
 
-    let again = cluster.announce(&announce("req-1", "MSKU1234565", "T9")).await;
+    let again = cluster.announce(&announce_request("req-1", "MSKU1234565", "T9")).await;
     assert_eq!(again.inspection, announced.inspection, "no data is lost");
-    cluster.head().await;
+    cluster.converged_log_head().await;
 }
 
 async fn a_new_node_gets_a_fresh_id_and_a_vote(cluster: &mut Cluster) -> u64 {
     let fourth = cluster.join("fourth", 2).await;
     assert_eq!(fourth, 4);
-    cluster.ready().await;
+    cluster.wait_until_ready().await;
     assert_eq!(voters(&status(cluster, fourth).await), [1, 2, 3, 4]);
-    let enrolled = events(cluster, fourth, "node_enrolled").await;
+    let enrolled = events_of_kind(cluster, fourth, "node_enrolled").await;
     let last: Value = serde_json::from_str(&enrolled.last().unwrap().detail_json).unwrap();
     assert_eq!(last["node"], 4);
     let actor = enrolled.last().unwrap().actor.clone().unwrap().text;
@@ -100,7 +100,7 @@ async fn a_new_node_gets_a_fresh_id_and_a_vote(cluster: &mut Cluster) -> u64 {
     // On restart, the node reads its ID from the data directory.
     cluster.node(fourth).stop().await;
     cluster.node(fourth).start();
-    cluster.ready().await;
+    cluster.wait_until_ready().await;
     fourth
 }
 
@@ -122,7 +122,7 @@ async fn drained_node_runs_no_actors_but_still_votes(cluster: &mut Cluster, node
             .iter()
             .any(|member| member.id == node && member.drained && member.voter)
     );
-    let drained = events(cluster, 1, "node_drained").await;
+    let drained = events_of_kind(cluster, 1, "node_drained").await;
     assert_eq!(drained[0].actor.clone().unwrap().text, "ana via cli");
 
     let output = cluster_command(cluster, 2, &["undrain", &node.to_string()]).await;
@@ -141,15 +141,15 @@ async fn leadership_transfers_to_the_requested_node(cluster: &Cluster, target: u
 }
 
 async fn join_is_rejected_for_a_foreign_cluster_or_a_used_id(cluster: &Cluster) {
-    let mut foreign = cluster.join_config("foreign", 1);
-    foreign.cluster.id = Some(ClusterId([9; 16]));
-    let mut node = Node::spawn(&foreign);
+    let mut foreign_config = cluster.join_config("foreign", 1);
+    foreign_config.cluster.id = Some(ClusterId([9; 16]));
+    let mut node = Node::spawn(&foreign_config);
     assert!(!node.wait_for_exit().await);
     assert!(node.stderr().contains("this is cluster"), "{}", node.stderr());
 
-    let mut used = cluster.join_config("used", 1);
-    used.node.id = NodeId(2);
-    let mut node = Node::spawn(&used);
+    let mut duplicate_id_config = cluster.join_config("used", 1);
+    duplicate_id_config.node.id = NodeId(2);
+    let mut node = Node::spawn(&duplicate_id_config);
     assert!(!node.wait_for_exit().await);
     assert!(
         node.stderr().contains("node-2 belongs to another data folder"),
@@ -172,7 +172,7 @@ async fn wiped_node_cannot_rejoin_with_its_old_id(cluster: &mut Cluster, node: u
     std::fs::remove_dir_all(&data).unwrap();
     std::fs::rename(&saved, &data).unwrap();
     cluster.node(3).start();
-    cluster.ready().await;
+    cluster.wait_until_ready().await;
     assert!(voters(&status(cluster, node).await).contains(&3));
 }
 
@@ -202,7 +202,7 @@ async fn a_replaced_node_leaves_when_the_new_one_votes(cluster: &mut Cluster, ol
     let removed = cluster_command(cluster, 5, &["drain", &old.to_string()]).await;
     assert_eq!(removed.code, Some(6), "{removed:?}");
     assert!(removed.stderr.contains("NODE_REMOVED"), "{removed:?}");
-    cluster.ready().await;
+    cluster.wait_until_ready().await;
 }
 
 async fn a_leader_that_is_removed_hands_over_first(cluster: &mut Cluster) {
@@ -212,7 +212,7 @@ async fn a_leader_that_is_removed_hands_over_first(cluster: &mut Cluster) {
     assert_eq!(output.ok_json()["left"], true);
     let mut old_leader = cluster.nodes.remove(&leader).unwrap();
     assert!(!old_leader.wait_for_exit().await, "a removed node stops itself");
-    cluster.ready().await;
+    cluster.wait_until_ready().await;
 
     // With one of three voters down, removing another would lose quorum.
     let [down, other]: [u64; 2] = {
@@ -230,14 +230,14 @@ async fn a_leader_that_is_removed_hands_over_first(cluster: &mut Cluster) {
     })
     .await;
     cluster.node(down).start();
-    cluster.ready().await;
+    cluster.wait_until_ready().await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow: membership"]
 async fn single_node_accepts_joins_after_changing_its_address() {
     let mut cluster = Cluster::start_with_short_timeouts(1, Vec::new()).await;
-    let announced = cluster.announce(&announce("req-1", "MSKU1234565", "T9")).await;
+    let announced = cluster.announce(&announce_request("req-1", "MSKU1234565", "T9")).await;
     cluster.node(1).stop().await;
     let config = cluster.config("node-1", 1, crate::support::free_port().unwrap());
     let address = config.node.listen.to_string();
@@ -255,38 +255,42 @@ async fn single_node_accepts_joins_after_changing_its_address() {
 
     // A joining node receives the address recorded in the membership, and catches up from that address.
     let second = cluster.join("second", 1).await;
-    cluster.ready().await;
+    cluster.wait_until_ready().await;
     let found = cluster
         .inspection(second, announced.inspection)
         .await
         .inspection
         .unwrap();
     assert_eq!(found.number, announced.inspection);
-    cluster.head().await;
+    cluster.converged_log_head().await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow: membership"]
 async fn leader_rejoins_after_changing_its_address() {
     let mut cluster = Cluster::start_with_short_timeouts(3, Vec::new()).await;
-    let moving = cluster.leader().await;
-    cluster.node(moving).stop().await;
-    let config = cluster.config(&format!("node-{moving}"), moving, crate::support::free_port().unwrap());
+    let moved_node = cluster.leader().await;
+    cluster.node(moved_node).stop().await;
+    let config = cluster.config(
+        &format!("node-{moved_node}"),
+        moved_node,
+        crate::support::free_port().unwrap(),
+    );
     let address = config.node.listen.to_string();
-    cluster.nodes.insert(moving, Node::spawn(&config));
-    let other = moving % 3 + 1;
+    cluster.nodes.insert(moved_node, Node::spawn(&config));
+    let other = moved_node % 3 + 1;
     eventually("the node is a member at its new address", async || {
         let mut client = cluster.cluster_client(other);
         let status = client.get_status(deadline(pb::GetStatusRequest {}, RPC_TIMEOUT)).await;
         let status = status.map_err(|error| error.to_string())?.into_inner();
-        match status.nodes.iter().find(|node| node.id == moving) {
+        match status.nodes.iter().find(|node| node.id == moved_node) {
             Some(node) if node.address == address && node.up && node.voter => Ok(()),
             other => Err(format!("{other:?}")),
         }
     })
     .await;
-    cluster.announce(&announce("req-1", "MSKU1234565", "T9")).await;
-    cluster.head().await;
+    cluster.announce(&announce_request("req-1", "MSKU1234565", "T9")).await;
+    cluster.converged_log_head().await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -309,9 +313,9 @@ async fn init_bootstraps_waiting_nodes_into_one_cluster() {
         .iter()
         .map(|(id, node)| format!("{id}={}", node.address))
         .collect();
-    let swapped = members.join(",").replace("1=", "3=");
+    let wrong_members = members.join(",").replace("1=", "3=");
     let refused = eventually("the node responds", async || {
-        let output = cluster_command(&cluster, 1, &["init", "--members", &swapped]).await;
+        let output = cluster_command(&cluster, 1, &["init", "--members", &wrong_members]).await;
         match output.code {
             Some(3) => Err(format!("{output:?}")),
             _ => Ok(output),
@@ -327,6 +331,6 @@ async fn init_bootstraps_waiting_nodes_into_one_cluster() {
     let id = bootstrapped.ok_json()["cluster_id"].as_str().unwrap().to_owned();
     assert_eq!(id, cluster.id.to_string());
     assert_ne!(id, previous_id.to_string());
-    cluster.ready().await;
-    cluster.announce(&announce("req-1", "MSKU1234565", "T9")).await;
+    cluster.wait_until_ready().await;
+    cluster.announce(&announce_request("req-1", "MSKU1234565", "T9")).await;
 }

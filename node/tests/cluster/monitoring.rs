@@ -25,7 +25,7 @@ fn deploy_path(file: &str) -> PathBuf {
 }
 
 /// Sends a plain HTTP GET and returns the status and body.
-pub(crate) async fn get(address: &str, path: &str) -> Result<(u16, String), String> {
+pub(crate) async fn http_get(address: &str, path: &str) -> Result<(u16, String), String> {
     let exchange = async {
         let mut stream = TcpStream::connect(address).await?;
         let request = format!("GET {path} HTTP/1.1\r\nHost: {address}\r\nConnection: close\r\n\r\n");
@@ -110,7 +110,7 @@ impl Prometheus {
 
     async fn query(&self, expression: &str) -> Result<Vec<Value>, String> {
         let encoded: String = expression.bytes().map(|byte| format!("%{byte:02X}")).collect();
-        let (_, body) = get(&self.address, &format!("/api/v1/query?query={encoded}")).await?;
+        let (_, body) = http_get(&self.address, &format!("/api/v1/query?query={encoded}")).await?;
         // Strip the chunked-encoding framing. The JSON arrives as a single chunk.
         let json = &body[body.find('{').ok_or("no answer")?..=body.rfind('}').ok_or("no answer")?];
         let response: Value = serde_json::from_str(json).map_err(|error| format!("{error}: {body}"))?;
@@ -121,7 +121,7 @@ impl Prometheus {
     }
 
     /// Waits until a query returns data, and prints it.
-    async fn print(&self, expression: &str) {
+    async fn wait_for_data(&self, expression: &str) {
         let results = eventually(expression, async || match self.query(expression).await? {
             results if results.is_empty() => Err("no data".to_owned()),
             results => Ok(results),
@@ -133,9 +133,9 @@ impl Prometheus {
         }
     }
 
-    async fn print_panels(&self, dashboard: &str) {
+    async fn wait_for_panel_data(&self, dashboard: &str) {
         for expression in panel_queries(dashboard) {
-            self.print(&expression).await;
+            self.wait_for_data(&expression).await;
         }
     }
 
@@ -155,8 +155,8 @@ impl Prometheus {
 
 /// Returns the PromQL expressions of all panels in a dashboard.
 fn panel_queries(file: &str) -> Vec<String> {
-    let board: Value = serde_json::from_slice(&std::fs::read(deploy_path(file)).unwrap()).unwrap();
-    let panels = board["panels"].as_array().unwrap().iter();
+    let dashboard: Value = serde_json::from_slice(&std::fs::read(deploy_path(file)).unwrap()).unwrap();
+    let panels = dashboard["panels"].as_array().unwrap().iter();
     let targets = panels.flat_map(|panel| panel["targets"].as_array().unwrap());
     targets
         .map(|target| target["expr"].as_str().unwrap().to_owned())
@@ -164,7 +164,7 @@ fn panel_queries(file: &str) -> Vec<String> {
 }
 
 /// Sends SIGKILL to the given nodes. The demo restarts them.
-pub(crate) fn kill(demo: &Demo, nodes: &[u64]) {
+pub(crate) fn kill_demo_nodes(demo: &Demo, nodes: &[u64]) {
     let processes = std::fs::read_dir("/proc")
         .unwrap()
         .filter_map(|entry| entry.ok()?.file_name().to_str()?.parse::<i32>().ok());
@@ -187,10 +187,10 @@ async fn every_panel_has_data_and_faults_fire_and_resolve_alerts() {
     let Some(prometheus) = Prometheus::start(&nodes, &[], &[]).await else {
         return;
     };
-    assert_eq!(get(&nodes[0], "/healthz").await.unwrap().0, 200);
-    assert_eq!(get(&nodes[0], "/readyz").await.unwrap().0, 200);
+    assert_eq!(http_get(&nodes[0], "/healthz").await.unwrap().0, 200);
+    assert_eq!(http_get(&nodes[0], "/readyz").await.unwrap().0, 200);
     for file in ["grafana/port.json", "grafana/cluster.json"] {
-        prometheus.print_panels(file).await;
+        prometheus.wait_for_panel_data(file).await;
     }
 
     // A held container leaves through a gate, and an officer acknowledges the alarm.
@@ -246,12 +246,12 @@ async fn every_panel_has_data_and_faults_fire_and_resolve_alerts() {
     .ok_json();
     prometheus.wait_for_alert("DecidedAlone", false).await;
 
-    kill(&demo, &[2]);
+    kill_demo_nodes(&demo, &[2]);
     prometheus.wait_for_alert("NodeDown", true).await;
     prometheus.wait_for_alert("NodeDown", false).await;
-    kill(&demo, &[1, 3]);
+    kill_demo_nodes(&demo, &[1, 3]);
     prometheus.wait_for_alert("NoLeader", true).await;
-    assert_eq!(get(&nodes[1], "/readyz").await.unwrap().0, 503);
+    assert_eq!(http_get(&nodes[1], "/readyz").await.unwrap().0, 503);
     assert_eq!(
         health(&nodes[1], "portcullis.v1.LogService").await,
         ServingStatus::Serving
@@ -276,8 +276,8 @@ async fn every_panel_has_data_and_faults_fire_and_resolve_alerts() {
 
 /// Starts an OTLP collector that logs everything it receives. Returns the process, its gRPC and HTTP URLs, the log path
 /// and the temporary directory.
-pub(crate) async fn collector() -> Option<(Child, [String; 2], PathBuf, tempfile::TempDir)> {
-    let python = crate::python_client::interpreter("rotel").await?;
+pub(crate) async fn start_collector() -> Option<(Child, [String; 2], PathBuf, tempfile::TempDir)> {
+    let python = crate::python_client::python_with_modules("rotel").await?;
     let module = Command::new(python)
         .args(["-c", "import rotel; print(rotel.__path__[0])"])
         .output()
@@ -331,13 +331,13 @@ fn trace_spans(collector_log: &str, trace: &str) -> Vec<(String, String)> {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow: telemetry"]
 async fn held_container_has_a_trace_with_spans_from_all_nodes() {
-    let Some((_collector, [address, _], collector_log, _folder)) = collector().await else {
+    let Some((_collector, [address, _], collector_log, _folder)) = start_collector().await else {
         return;
     };
     let dir = tempfile::tempdir().unwrap();
     let settings = [("PORTCULLIS_TELEMETRY__COLLECTOR", address)];
     let arguments = ["--lanes", "3"];
-    let demo = Demo::start_with(dir.path(), &arguments, &settings).await;
+    let demo = Demo::start_with_env(dir.path(), &arguments, &settings).await;
     let run = async |args: &[&str]| {
         let args = [args, &["-o", "json", "--endpoint", &demo.endpoints[0]]].concat();
         portcullis(&args, Duration::from_secs(20)).await.ok_json()

@@ -13,8 +13,8 @@ use opentelemetry_proto::tonic::collector::metrics::v1::{ExportMetricsServiceReq
 use rustix::process::{Pid, Signal, kill_process};
 use tonic::{Request, Response, Status};
 
-use crate::monitoring::get;
-use crate::support::{eventually, free_port, program};
+use crate::monitoring::http_get;
+use crate::support::{eventually, free_port, portcullis_process};
 
 /// A mock collector. Fails the first log batch with a non-retryable error, rejects 1,000 records of the second, and
 /// accepts the rest.
@@ -85,7 +85,7 @@ async fn exporter_uses_otel_variables_drops_rejected_batches_and_flushes_on_exit
     let config = format!("[cluster]\nbootstrap = true\n[node]\nid = 1\ndata_dir = \"data\"\nlisten = {address:?}\n");
     std::fs::write(folder.path().join("node.toml"), config).unwrap();
     let command = || {
-        let mut command = program();
+        let mut command = portcullis_process();
         command
             .args(["node", "run", "--config", "node.toml"])
             .current_dir(folder.path())
@@ -103,7 +103,7 @@ async fn exporter_uses_otel_variables_drops_rejected_batches_and_flushes_on_exit
     };
     let mut node = command().stderr(std::process::Stdio::null()).spawn().unwrap();
     eventually("refused and rejected lines are counted", async || {
-        let (_, metrics) = get(&address, "/metrics").await?;
+        let (_, metrics) = http_get(&address, "/metrics").await?;
         let dropped = metrics.lines().find_map(|line| {
             line.strip_prefix("portcullis_telemetry_dropped_total ")?
                 .parse::<f64>()
@@ -121,9 +121,9 @@ async fn exporter_uses_otel_variables_drops_rejected_batches_and_flushes_on_exit
     .unwrap();
     assert!(node.wait().await.unwrap().success());
 
-    let lines = collector.log_batches.lock().unwrap();
-    assert_ne!(lines[0], lines[1], "a refused batch is not sent again");
-    let last = lines.last().unwrap();
+    let batches = collector.log_batches.lock().unwrap();
+    assert_ne!(batches[0], batches[1], "a refused batch is not sent again");
+    let last = batches.last().unwrap();
     assert!(
         ["node has stopped", "gatehouse", "trial"]
             .iter()
@@ -145,14 +145,14 @@ async fn exporter_uses_otel_variables_drops_rejected_batches_and_flushes_on_exit
 #[tokio::test]
 #[ignore = "slow: telemetry"]
 async fn http_export_works_and_unsupported_variables_only_warn() {
-    let Some((_collector, [_, url], collector_log, folder)) = crate::monitoring::collector().await else {
+    let Some((_collector, [_, url], collector_log, folder)) = crate::monitoring::start_collector().await else {
         return;
     };
     let address = free_port().unwrap().to_string();
     let config = format!("[cluster]\nbootstrap = true\n[node]\nid = 1\ndata_dir = \"data\"\nlisten = {address:?}\n");
     std::fs::write(folder.path().join("node.toml"), config).unwrap();
     let command = |words: &[&str]| {
-        let mut command = program();
+        let mut command = portcullis_process();
         command
             .args(words)
             .args(["--config", "node.toml"])

@@ -12,7 +12,7 @@ use prost::Message as _;
 use tonic::transport::Channel;
 use tonic::{Code, Status};
 
-use crate::support::{Cluster, Refused, announce_and_scan, context, deadline, full_lane};
+use crate::support::{Cluster, RpcRefusal, announce_and_scan, deadline, full_lane, request_context};
 
 const RPC_TIMEOUT: Duration = Duration::from_secs(5);
 
@@ -21,8 +21,8 @@ fn client(cluster: &Cluster, node: u64) -> PolicyServiceClient<Channel> {
 }
 
 /// Returns a policy whose thresholds are so low that every container needs at least a review.
-fn strict() -> Policy {
-    let mut policy = Policy::first();
+fn strict_policy() -> Policy {
+    let mut policy = Policy::initial();
     policy.name = "strict".to_owned();
     for rule in &mut policy.families {
         rule.review = -900_000;
@@ -30,9 +30,9 @@ fn strict() -> Policy {
     policy
 }
 
-fn request(id: &str, policy: &Policy) -> pb::ActivatePolicyRequest {
+fn activation_request(id: &str, policy: &Policy) -> pb::ActivatePolicyRequest {
     pb::ActivatePolicyRequest {
-        context: context(id),
+        context: request_context(id),
         policy: Some(encode_policy(policy)),
         reason: "a seizure upstream".to_owned(),
     }
@@ -83,20 +83,22 @@ fn policy_and_tier(case: &pb::Inspection) -> (&[u8], pb::Tier) {
 async fn activated_policy_applies_to_later_conclusions_and_survives_a_crash() {
     let mut cluster = Cluster::start_with_short_timeouts(3, vec![full_lane()]).await;
     let plan = PortPlan::new(7, 2, PortOptions::for_terminal("T1").unwrap());
-    let (first, strict) = (Policy::first(), strict());
+    let (initial_policy, strict) = (Policy::initial(), strict_policy());
 
-    let initial = list_policies(&cluster, 2).await;
-    let [only] = &initial[..] else { panic!("{initial:?}") };
-    assert_eq!(only.sha256.as_ref(), first.digest().0);
+    let initial_records = list_policies(&cluster, 2).await;
+    let [only] = &initial_records[..] else {
+        panic!("{initial_records:?}")
+    };
+    assert_eq!(only.sha256.as_ref(), initial_policy.digest().0);
     assert_eq!((only.name.as_str(), only.algorithm, only.active), ("first", 1, true));
     let activation = only.activation.as_ref().unwrap();
     assert_eq!((activation.entry, activation.principal.as_str()), (0, ""));
     let before = announce_and_scan(&cluster, &plan.visits()[0], 1).await;
-    assert_eq!(policy_and_tier(&before).0, first.digest().0);
+    assert_eq!(policy_and_tier(&before).0, initial_policy.digest().0);
 
     // Activation works through a follower, and a retry on any node is idempotent.
     let follower = cluster.follower().await;
-    let activate_request = request("strict-1", &strict);
+    let activate_request = activation_request("strict-1", &strict);
     let response = client(&cluster, follower)
         .activate_policy(deadline(activate_request.clone(), RPC_TIMEOUT))
         .await;
@@ -109,7 +111,9 @@ async fn activated_policy_applies_to_later_conclusions_and_survives_a_crash() {
             .await;
         assert_eq!(again.unwrap().into_inner().encode_to_vec(), response.encode_to_vec());
     }
-    let once_more = activate(&cluster, &request("strict-2", &strict)).await.unwrap();
+    let once_more = activate(&cluster, &activation_request("strict-2", &strict))
+        .await
+        .unwrap();
     assert_eq!(once_more.applied.unwrap().entry, None, "the policy is already active");
     let event = cluster.events(follower, entry, entry + 1).await.remove(0);
     assert_eq!(event.kind, "policy_adopted");
@@ -137,7 +141,7 @@ async fn activated_policy_applies_to_later_conclusions_and_survives_a_crash() {
     for id in cluster.ids() {
         cluster.node(id).start();
     }
-    cluster.ready().await;
+    cluster.wait_until_ready().await;
     for node in cluster.ids() {
         let policies = list_policies(&cluster, node).await;
         let names: Vec<_> = policies.iter().map(|item| (item.name.as_str(), item.active)).collect();
@@ -151,8 +155,8 @@ async fn activated_policy_applies_to_later_conclusions_and_survives_a_crash() {
         assert_eq!(activation.reason, "a seizure upstream");
         assert_eq!(activation.at_ms, event.at_ms);
     }
-    let fetched = get_policy(&cluster, 3, &first.digest().0).await.unwrap();
-    assert_eq!(decode_policy(fetched.policy.unwrap()), Ok(first.clone()));
+    let fetched = get_policy(&cluster, 3, &initial_policy.digest().0).await.unwrap();
+    assert_eq!(decode_policy(fetched.policy.unwrap()), Ok(initial_policy.clone()));
     assert!(!fetched.record.unwrap().active);
     let active = get_policy(&cluster, 3, &[]).await.unwrap();
     assert_eq!(decode_policy(active.policy.unwrap()), Ok(strict));
@@ -160,20 +164,22 @@ async fn activated_policy_applies_to_later_conclusions_and_survives_a_crash() {
     // Dry-run the previous policy on both containers before rolling back.
     let rpc = async |_| {
         let request = pb::TryPolicyRequest {
-            policy: Some(encode_policy(&first)),
+            policy: Some(encode_policy(&initial_policy)),
             ..pb::TryPolicyRequest::default()
         };
         client(&cluster, 2).try_policy(deadline(request, RPC_TIMEOUT)).await
     };
-    let tried = cluster.call_with_retry("the dry run completes", rpc).await.unwrap();
-    assert_eq!(tried.containers, 2);
-    assert!(tried.counts.iter().all(|item| item.active() != pb::Tier::Release));
-    let released = tried.differences.iter().find(|item| item.inspection == before.number);
+    let dry_run = cluster.call_with_retry("the dry run completes", rpc).await.unwrap();
+    assert_eq!(dry_run.containers, 2);
+    assert!(dry_run.counts.iter().all(|item| item.active() != pb::Tier::Release));
+    let released = dry_run.differences.iter().find(|item| item.inspection == before.number);
     assert_eq!(released.unwrap().tried(), policy_and_tier(&before).1);
     assert!(!released.unwrap().because.is_empty());
 
     // Roll back to the previous policy.
-    activate(&cluster, &request("back", &first)).await.unwrap();
+    activate(&cluster, &activation_request("back", &initial_policy))
+        .await
+        .unwrap();
     let names: Vec<_> = list_policies(&cluster, 1)
         .await
         .into_iter()
@@ -187,8 +193,8 @@ async fn activated_policy_applies_to_later_conclusions_and_survives_a_crash() {
 async fn invalid_policy_is_rejected_with_its_field_and_changes_nothing() {
     let cluster = Cluster::start(1, vec![full_lane()]).await;
     type Mutation = fn(&mut pb::ActivatePolicyRequest, &mut pb::Policy);
-    let invalid = |field: &str| Refused::new(Code::InvalidArgument, "INVALID_ARGUMENT", field);
-    let cases: [(Mutation, Refused); 11] = [
+    let invalid = |field: &str| RpcRefusal::new(Code::InvalidArgument, "INVALID_ARGUMENT", field);
+    let cases: [(Mutation, RpcRefusal); 11] = [
         (|r, _| r.context = None, invalid("context")),
         (|r, _| r.reason = "x".repeat(513), invalid("reason")),
         (|_, p| p.algorithm = 2, invalid("policy.algorithm")),
@@ -210,43 +216,49 @@ async fn invalid_policy_is_rejected_with_its_field_and_changes_nothing() {
         ),
         (
             |_, p| p.required[0].modality = pb::Modality::Nqr.into(),
-            Refused::new(Code::FailedPrecondition, "LANE_UNABLE", "policy.required[0]"),
+            RpcRefusal::new(Code::FailedPrecondition, "LANE_UNABLE", "policy.required[0]"),
         ),
     ];
-    let before = cluster.head().await;
+    let before = cluster.converged_log_head().await;
     for (number, (mutate, expected)) in cases.into_iter().enumerate() {
-        let mut bad_request = request(&format!("bad-{number}"), &strict());
+        let mut bad_request = activation_request(&format!("bad-{number}"), &strict_policy());
         let mut policy = bad_request.policy.take().unwrap();
         mutate(&mut bad_request, &mut policy);
         bad_request.policy = Some(policy);
         let refused = activate(&cluster, &bad_request).await.unwrap_err();
-        assert_eq!(Refused::of(&refused), expected, "{refused}");
+        assert_eq!(RpcRefusal::from_status(&refused), expected, "{refused}");
     }
     let without_policy = pb::ActivatePolicyRequest {
         policy: None,
-        ..request("nothing", &strict())
+        ..activation_request("nothing", &strict_policy())
     };
     let refused = activate(&cluster, &without_policy).await.unwrap_err();
-    assert_eq!(Refused::of(&refused), invalid("policy"));
-    assert_eq!(cluster.head().await.size, before.size, "the log is unchanged");
+    assert_eq!(RpcRefusal::from_status(&refused), invalid("policy"));
+    assert_eq!(
+        cluster.converged_log_head().await.size,
+        before.size,
+        "the log is unchanged"
+    );
     let [only] = &list_policies(&cluster, 1).await[..] else {
         panic!("expected exactly one policy")
     };
     assert!(only.active);
 
-    activate(&cluster, &request("once", &strict())).await.unwrap();
-    let refused = activate(&cluster, &request("once", &Policy::first()))
+    activate(&cluster, &activation_request("once", &strict_policy()))
+        .await
+        .unwrap();
+    let refused = activate(&cluster, &activation_request("once", &Policy::initial()))
         .await
         .unwrap_err();
     assert_eq!(
-        Refused::of(&refused),
-        Refused::new(Code::AlreadyExists, "REQUEST_ID_REUSED", "context.request_id")
+        RpcRefusal::from_status(&refused),
+        RpcRefusal::new(Code::AlreadyExists, "REQUEST_ID_REUSED", "context.request_id")
     );
     let refused = get_policy(&cluster, 1, &Digest::of(b"nobody's").0).await.unwrap_err();
     assert_eq!(
-        Refused::of(&refused),
-        Refused::new(Code::NotFound, "UNKNOWN_POLICY", "sha256")
+        RpcRefusal::from_status(&refused),
+        RpcRefusal::new(Code::NotFound, "UNKNOWN_POLICY", "sha256")
     );
     let refused = get_policy(&cluster, 1, &[7; 31]).await.unwrap_err();
-    assert_eq!(Refused::of(&refused), invalid("sha256"));
+    assert_eq!(RpcRefusal::from_status(&refused), invalid("sha256"));
 }

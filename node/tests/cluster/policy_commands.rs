@@ -11,7 +11,7 @@ use crate::support::{Cluster, CommandOutput, full_lane, portcullis};
 const COMMAND_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// Runs `portcullis policy` against node 1.
-async fn policy(cluster: &Cluster, arguments: &[&str]) -> CommandOutput {
+async fn policy_command(cluster: &Cluster, arguments: &[&str]) -> CommandOutput {
     let endpoint = cluster.endpoint(1);
     let mut all = vec!["policy", "--endpoint", &endpoint, "--timeout", "30s"];
     all.extend(arguments);
@@ -19,7 +19,7 @@ async fn policy(cluster: &Cluster, arguments: &[&str]) -> CommandOutput {
 }
 
 fn write_policy(folder: &Path, name: &str, change: impl FnOnce(&mut Policy)) -> (String, Policy) {
-    let mut policy = Policy::first();
+    let mut policy = Policy::initial();
     policy.name = name.to_owned();
     change(&mut policy);
     let file = folder.join(format!("{name}.toml"));
@@ -33,7 +33,7 @@ async fn policy_round_trips_through_activate_and_export() {
     let cluster = Cluster::start(1, vec![full_lane()]).await;
     let folder = tempfile::tempdir().unwrap();
     let (calm_file, calm_policy) = write_policy(folder.path(), "calm", |policy| policy.families[5].review = -7_000);
-    let (first, digest) = (Policy::first().digest().to_string(), calm_policy.digest().to_string());
+    let (initial_digest, digest) = (Policy::initial().digest().to_string(), calm_policy.digest().to_string());
 
     let activate = [
         "activate",
@@ -45,7 +45,7 @@ async fn policy_round_trips_through_activate_and_export() {
         "--request-id",
         "p-1",
     ];
-    let activated = policy(&cluster, &activate).await.ok_json();
+    let activated = policy_command(&cluster, &activate).await.ok_json();
     assert_eq!(
         (&activated["write"], &activated["principal"]),
         (&"applied".into(), &"ana".into())
@@ -56,12 +56,12 @@ async fn policy_round_trips_through_activate_and_export() {
     );
     assert!(activated["entry"].is_u64(), "{activated}");
     assert_eq!(
-        policy(&cluster, &activate).await.ok_json(),
+        policy_command(&cluster, &activate).await.ok_json(),
         activated,
         "a retry returns the same response"
     );
 
-    let listed = policy(&cluster, &["ls"]).await.ok_json();
+    let listed = policy_command(&cluster, &["ls"]).await.ok_json();
     let listed = listed["policies"].as_array().unwrap();
     let states: Vec<_> = listed
         .iter()
@@ -70,22 +70,24 @@ async fn policy_round_trips_through_activate_and_export() {
     assert_eq!(states, [("calm", true), ("first", false)]);
     assert_eq!(listed[0]["activation"]["reason"], "learned in March");
     assert_eq!(listed[0]["activation"]["principal"], "ana");
-    let table = policy(&cluster, &["ls", "-o", "table"]).await.stdout;
+    let table = policy_command(&cluster, &["ls", "-o", "table"]).await.stdout;
     assert!(
         table.contains("ana via cli") && table.contains("initial configuration"),
         "{table}"
     );
 
     // A policy can be referenced by file, digest or digest prefix.
-    let from_file = policy(&cluster, &["show", &calm_file]).await.ok_json();
-    let from_cluster = policy(&cluster, &["show", &digest[..8]]).await.ok_json();
+    let from_file = policy_command(&cluster, &["show", &calm_file]).await.ok_json();
+    let from_cluster = policy_command(&cluster, &["show", &digest[..8]]).await.ok_json();
     assert_eq!(from_cluster["policy"], from_file["policy"]);
     assert_eq!(from_cluster["digest"], digest);
     assert_eq!(
         (&from_cluster["record"]["active"], from_file.get("record")),
         (&true.into(), None)
     );
-    let changed = policy(&cluster, &["diff", &first, &calm_file]).await.ok_json();
+    let changed = policy_command(&cluster, &["diff", &initial_digest, &calm_file])
+        .await
+        .ok_json();
     let changed: Vec<_> = changed["changed"]
         .as_array()
         .unwrap()
@@ -94,28 +96,28 @@ async fn policy_round_trips_through_activate_and_export() {
         .collect();
     assert_eq!(changed, ["families.undeclared.review", "name"]);
 
-    let out = policy(&cluster, &["export", &digest]).await;
+    let out = policy_command(&cluster, &["export", &digest]).await;
     assert_eq!(
         policy_from_toml(&out.stdout).unwrap(),
         calm_policy,
         "TOML, also when piped"
     );
     let export_path = folder.path().join("again.toml");
-    policy(
+    policy_command(
         &cluster,
-        &["export", &first[..12], "--to", export_path.to_str().unwrap()],
+        &["export", &initial_digest[..12], "--to", export_path.to_str().unwrap()],
     )
     .await
     .ok_json();
     let text = std::fs::read_to_string(&export_path).unwrap();
-    assert_eq!(policy_from_toml(&text).unwrap(), Policy::first());
+    assert_eq!(policy_from_toml(&text).unwrap(), Policy::initial());
 
     // Reactivate the previous policy by its digest.
-    let reactivated = policy(&cluster, &["activate", &first, "--reason", "too many reviews"])
+    let reactivated = policy_command(&cluster, &["activate", &initial_digest, "--reason", "too many reviews"])
         .await
         .ok_json();
     assert_eq!(reactivated["name"], "first");
-    let listed = policy(&cluster, &["ls"]).await.ok_json();
+    let listed = policy_command(&cluster, &["ls"]).await.ok_json();
     assert_eq!(listed["policies"][0]["name"], "first");
 }
 
@@ -139,7 +141,7 @@ async fn errors_name_the_cause_and_the_field() {
         (["show", "0123456789"], 5, "policy ls"),
         (["export", "calm.toml"], 2, "hexadecimal"),
     ] {
-        let refused = policy(&cluster, &arguments).await;
+        let refused = policy_command(&cluster, &arguments).await;
         assert_eq!(
             (refused.code, refused.stdout.as_str()),
             (Some(code), ""),
@@ -147,6 +149,6 @@ async fn errors_name_the_cause_and_the_field() {
         );
         assert!(refused.stderr.contains(expected), "{arguments:?}: {}", refused.stderr);
     }
-    let listed = policy(&cluster, &["ls"]).await.ok_json();
+    let listed = policy_command(&cluster, &["ls"]).await.ok_json();
     assert_eq!(listed["policies"].as_array().unwrap().len(), 1, "{listed}");
 }

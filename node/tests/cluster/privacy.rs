@@ -5,19 +5,19 @@ use std::path::{Path, PathBuf};
 
 use serde_json::{Value, json};
 
-use crate::support::{eventually, free_port, program};
-use crate::tls_cluster::{Port, assert_denied, run};
+use crate::support::{eventually, free_port, portcullis_process};
+use crate::tls_cluster::{TestSeaport, assert_denied, run};
 
 const DECLARATION: &str = include_str!("../../../docs/samples/declaration.xml");
-const NAME: &str = "Quillfeather Trading GmbH";
+const TRADER_NAME: &str = "Quillfeather Trading GmbH";
 const TRADER_ID: &str = "DE99887766";
-const OTHER: &str = "Bluebell Foods";
+const OTHER_TRADER: &str = "Bluebell Foods";
 const SYSTEM: &str = "system-tos-1";
 /// An officer and privacy officer.
 const BEN: &str = "person-ben";
 
 /// Writes a declaration with the given importer and returns its path.
-fn declaration(port: &Port, container: &str, importer: &str) -> String {
+fn write_declaration(port: &TestSeaport, container: &str, importer: &str) -> String {
     let party = format!("<Importer>{importer}</Importer><ExportCountry>");
     let text = DECLARATION
         .replace("MSKU1234565", container)
@@ -27,7 +27,7 @@ fn declaration(port: &Port, container: &str, importer: &str) -> String {
     file
 }
 
-async fn announce(port: &Port, file: &str) -> Value {
+async fn announce(port: &TestSeaport, file: &str) -> Value {
     port.run_as(SYSTEM, &["announce", "--declaration", file])
         .await
         .ok_json()["announced"][0]
@@ -35,7 +35,7 @@ async fn announce(port: &Port, file: &str) -> Value {
 }
 
 /// Returns the name of each importer entry, or the entry's state if the name is not stored.
-fn importer(parties: &Value) -> Vec<&str> {
+fn importer_entries(parties: &Value) -> Vec<&str> {
     let importers = parties["parties"]
         .as_array()
         .unwrap()
@@ -52,10 +52,10 @@ fn importer(parties: &Value) -> Vec<&str> {
 
 /// Returns the files under `path` that contain `text` verbatim, in lower or upper case, or hex-encoded. Decompresses
 /// gzip files.
-fn files_with(path: &Path, text: &str) -> Vec<PathBuf> {
+fn files_containing(path: &Path, text: &str) -> Vec<PathBuf> {
     if let Ok(entries) = std::fs::read_dir(path) {
         return entries
-            .flat_map(|entry| files_with(&entry.unwrap().path(), text))
+            .flat_map(|entry| files_containing(&entry.unwrap().path(), text))
             .collect();
     }
     // Ignore read errors: a running node may have just replaced the file.
@@ -88,8 +88,8 @@ fn files_with(path: &Path, text: &str) -> Vec<PathBuf> {
     )
 }
 
-async fn erase(port: &Port) -> Value {
-    let reason = format!("request by {NAME}, {TRADER_ID}");
+async fn force_erase(port: &TestSeaport) -> Value {
+    let reason = format!("request by {TRADER_NAME}, {TRADER_ID}");
     port.run_as(
         BEN,
         &[
@@ -108,19 +108,19 @@ async fn erase(port: &Port) -> Value {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow: privacy"]
 async fn erasure_reaches_every_node_despite_downtime_and_proofs_still_verify() {
-    let mut port = Port::launch_with_short_timeouts().await;
+    let mut port = TestSeaport::launch_with_short_timeouts().await;
     port.grant("system/tos-1", "system", &[]).await;
     port.grant("person/ben", "officer", &[]).await;
     assert_denied(
         &port
-            .run_as("person-ana", &["privacy", "erase", NAME, "--reason", "x"])
+            .run_as("person-ana", &["privacy", "erase", TRADER_NAME, "--reason", "x"])
             .await,
         "privacy-officer",
     );
     port.grant("person/ben", "privacy-officer", &[]).await;
 
-    let trader = format!("<ID>{TRADER_ID}</ID><Name>{NAME}</Name>");
-    let file = declaration(&port, "MSKU1234565", &trader);
+    let trader = format!("<ID>{TRADER_ID}</ID><Name>{TRADER_NAME}</Name>");
+    let file = write_declaration(&port, "MSKU1234565", &trader);
     let first = announce(&port, &file).await;
     assert_eq!(announce(&port, &file).await["entry"], first["entry"]);
     let unchanged = port
@@ -132,17 +132,17 @@ async fn erasure_reaches_every_node_despite_downtime_and_proofs_still_verify() {
         Value::Null,
         "the same parties keep their commitments: {unchanged}"
     );
-    announce(&port, &declaration(&port, "TEMU3412100", &trader)).await;
-    let mentioning = announce(
+    announce(&port, &write_declaration(&port, "TEMU3412100", &trader)).await;
+    let mentioning_case = announce(
         &port,
-        &declaration(&port, "CSQU3054383", &format!("<Name>{OTHER}</Name>")),
+        &write_declaration(&port, "CSQU3054383", &format!("<Name>{OTHER_TRADER}</Name>")),
     )
     .await;
-    let reason = format!("{} cancelled", NAME.to_uppercase());
+    let reason = format!("{} cancelled", TRADER_NAME.to_uppercase());
     port.run_as(SYSTEM, &["inspection", "withdraw", "TEMU3412100", "--reason", &reason])
         .await
         .ok_json();
-    let tip = format!("same driver as {NAME}");
+    let tip = format!("same driver as {TRADER_NAME}");
     port.run_as(BEN, &["hold", "place", "CSQU3054383", "--reason", &tip])
         .await
         .ok_json();
@@ -154,16 +154,20 @@ async fn erasure_reaches_every_node_despite_downtime_and_proofs_still_verify() {
         &port.run_as(SYSTEM, &["privacy", "parties", "MSKU1234565"]).await,
         "NOT_PERMITTED",
     );
-    let parties = async |port: &Port, container| port.run_as(BEN, &["privacy", "parties", container]).await.ok_json();
-    assert_eq!(importer(&parties(&port, "MSKU1234565").await), [TRADER_ID, NAME]);
+    let parties =
+        async |port: &TestSeaport, container| port.run_as(BEN, &["privacy", "parties", container]).await.ok_json();
+    assert_eq!(
+        importer_entries(&parties(&port, "MSKU1234565").await),
+        [TRADER_ID, TRADER_NAME]
+    );
     let found = port.run_as(BEN, &["privacy", "search", "QUILL"]).await.ok_json();
     let trader = &found["traders"][0];
     assert_eq!(
         (&trader["name"], trader["visits"].as_array().unwrap().len()),
-        (&json!(NAME), 2),
+        (&json!(TRADER_NAME), 2),
         "{found}"
     );
-    let export = port.run_as(BEN, &["privacy", "export", NAME]).await.ok_json();
+    let export = port.run_as(BEN, &["privacy", "export", TRADER_NAME]).await.ok_json();
     let texts = Vec::from_iter(
         export["records"]
             .as_array()
@@ -193,7 +197,7 @@ async fn erasure_reaches_every_node_despite_downtime_and_proofs_still_verify() {
     .await
     .ok_json();
     for data in &data {
-        let files = files_with(data, "Quillfeather");
+        let files = files_containing(data, "Quillfeather");
         assert!(
             !files.is_empty() && files.iter().all(|file| file.starts_with(data.join("personal"))),
             "{files:?}"
@@ -201,50 +205,60 @@ async fn erasure_reaches_every_node_despite_downtime_and_proofs_still_verify() {
     }
 
     let counts = |parties, notes| json!({ "parties": parties, "hits": 0, "notes": notes, "photos": 0, "documents": 1 });
-    let open = json!([first["inspection"], mentioning["inspection"]]);
+    let open_inspections = json!([first["inspection"], mentioning_case["inspection"]]);
     let unforced = port
-        .run_as(BEN, &["privacy", "erase", NAME, "--reason", "request"])
+        .run_as(BEN, &["privacy", "erase", TRADER_NAME, "--reason", "request"])
         .await;
     assert_eq!(unforced.code, Some(6), "{unforced:?}");
     let unforced = unforced.json();
     assert_eq!(
         (&unforced["spared"], &unforced["spared_open"], &unforced["kept"]),
-        (&counts(2, 1), &open, &counts(2, 0)),
+        (&counts(2, 1), &open_inspections, &counts(2, 0)),
         "{unforced}"
     );
     assert!(unforced["next_step"].as_str().unwrap().contains("--force"));
-    assert_eq!(importer(&parties(&port, "MSKU1234565").await), [TRADER_ID, NAME]);
+    assert_eq!(
+        importer_entries(&parties(&port, "MSKU1234565").await),
+        [TRADER_ID, TRADER_NAME]
+    );
 
     // Force overrides the open inspections, but not the legal hold.
     port.nodes[2].kill().await.unwrap();
-    let partial = erase(&port).await;
-    assert_eq!(partial["forced"], open, "{partial}");
+    let partial = force_erase(&port).await;
+    assert_eq!(partial["forced"], open_inspections, "{partial}");
     assert_eq!(
         (&partial["erased"], &partial["kept"]),
         (&counts(2, 1), &counts(2, 0)),
         "{partial}"
     );
-    assert_eq!(importer(&parties(&port, "TEMU3412100").await), [TRADER_ID, NAME]);
+    assert_eq!(
+        importer_entries(&parties(&port, "TEMU3412100").await),
+        [TRADER_ID, TRADER_NAME]
+    );
     port.run_as(
         BEN,
         &["privacy", "hold", "TEMU3412100", "--lift", "--reason", "case closed"],
     )
     .await
     .ok_json();
-    let rest = erase(&port).await;
+    let rest = force_erase(&port).await;
     assert_eq!(rest["erased"], counts(2, 0), "{rest}");
     assert!(
         rest["unconfirmed_nodes"].as_array().unwrap().contains(&json!(3)),
         "{rest}"
     );
     // Node 3 is down, so it must fetch this record after it restarts.
-    announce(&port, &declaration(&port, "MSCU6639870", "<Name>Latecomer Ltd</Name>")).await;
+    announce(
+        &port,
+        &write_declaration(&port, "MSCU6639870", "<Name>Latecomer Ltd</Name>"),
+    )
+    .await;
 
-    port.nodes[2] = port.node(3, true);
+    port.nodes[2] = port.spawn_node(3, true);
     eventually("every node confirms the erasure, and node 3 catches up", async || {
-        let again = erase(&port).await;
-        let done =
-            again["unconfirmed_nodes"] == json!([]) && !files_with(&data[2].join("personal"), "Latecomer").is_empty();
+        let again = force_erase(&port).await;
+        let done = again["unconfirmed_nodes"] == json!([])
+            && !files_containing(&data[2].join("personal"), "Latecomer").is_empty();
         done.then_some(()).ok_or(again.to_string())
     })
     .await;
@@ -255,11 +269,14 @@ async fn erasure_reaches_every_node_despite_downtime_and_proofs_still_verify() {
     let others = [bundle, port.path("log-1"), port.path("log-2"), port.path("log-3")].map(PathBuf::from);
     for path in data.iter().chain(&others) {
         for text in ["Quillfeather", TRADER_ID] {
-            assert_eq!(files_with(path, text), Vec::<PathBuf>::new(), "{text}");
+            assert_eq!(files_containing(path, text), Vec::<PathBuf>::new(), "{text}");
         }
     }
-    assert_eq!(importer(&parties(&port, "MSKU1234565").await), ["erased", "erased"]);
-    assert_eq!(importer(&parties(&port, "CSQU3054383").await), [OTHER]);
+    assert_eq!(
+        importer_entries(&parties(&port, "MSKU1234565").await),
+        ["erased", "erased"]
+    );
+    assert_eq!(importer_entries(&parties(&port, "CSQU3054383").await), [OTHER_TRADER]);
     let proof = port.run_as(BEN, &["log", "proof", &first["entry"].to_string()]).await;
     std::fs::write(port.path("proof"), proof.stdout).unwrap();
     run(&["log", "verify", &port.path("proof")]).await.ok_json();
@@ -267,7 +284,7 @@ async fn erasure_reaches_every_node_despite_downtime_and_proofs_still_verify() {
     a_restored_cluster_has_the_names_and_they_expire(&port, &backup).await;
 }
 
-async fn a_restored_cluster_has_the_names_and_they_expire(port: &Port, backup: &str) {
+async fn a_restored_cluster_has_the_names_and_they_expire(port: &TestSeaport, backup: &str) {
     let (address, data, config) = (
         free_port().unwrap().to_string(),
         port.path("restored"),
@@ -292,7 +309,7 @@ async fn a_restored_cluster_has_the_names_and_they_expire(port: &Port, backup: &
     )
     .unwrap();
     let log = std::fs::File::create(port.path("log-9")).unwrap();
-    let _node = program()
+    let _node = portcullis_process()
         .args(["node", "run", "--config", &config])
         .stderr(log)
         .spawn()
@@ -301,13 +318,13 @@ async fn a_restored_cluster_has_the_names_and_they_expire(port: &Port, backup: &
     let wait_for_importer = async |container, expected: [&str; 2]| {
         eventually("the parties are as expected", async || {
             let shown = run_restored(&["privacy", "parties", container]).await;
-            (shown.code == Some(0) && importer(&shown.json()) == expected)
+            (shown.code == Some(0) && importer_entries(&shown.json()) == expected)
                 .then_some(())
                 .ok_or(format!("{shown:?}"))
         })
         .await;
     };
-    wait_for_importer("TEMU3412100", [TRADER_ID, NAME]).await;
+    wait_for_importer("TEMU3412100", [TRADER_ID, TRADER_NAME]).await;
     run_restored(&["privacy", "hold", "TEMU3412100", "--lift", "--reason", "case closed"])
         .await
         .ok_json();
@@ -316,5 +333,5 @@ async fn a_restored_cluster_has_the_names_and_they_expire(port: &Port, backup: &
         .ok_json();
     wait_for_importer("TEMU3412100", ["erased", "erased"]).await;
     // This container's inspection is still open, so its parties are retained.
-    wait_for_importer("MSKU1234565", [TRADER_ID, NAME]).await;
+    wait_for_importer("MSKU1234565", [TRADER_ID, TRADER_NAME]).await;
 }

@@ -15,12 +15,12 @@ use tokio::io::AsyncWriteExt as _;
 use tokio::process::{Child, Command};
 use tokio::time::timeout;
 
-use crate::support::{Cluster, Demo, announce, seed_of, sensor_of};
+use crate::support::{Cluster, Demo, announce_request, sensor_spec, signing_key_hex};
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow: integrations"]
 async fn the_python_script_announces_a_container_and_follows_it_to_its_conclusion() {
-    let Some(python) = interpreter("grpc, grpc_reflection").await else {
+    let Some(python) = python_with_modules("grpc, grpc_reflection").await else {
         return;
     };
     let dir = tempfile::tempdir().unwrap();
@@ -57,24 +57,24 @@ async fn the_python_script_announces_a_container_and_follows_it_to_its_conclusio
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow: integrations"]
 async fn python_device_completes_a_pass_across_a_lane_failover() {
-    let Some(python) = interpreter("grpc, grpc_reflection, grpc_status, cryptography").await else {
+    let Some(python) = python_with_modules("grpc, grpc_reflection, grpc_status, cryptography").await else {
         return;
     };
     let lane = LaneSpec {
         id: LaneId(1),
         terminal: TerminalId::new("T1").unwrap(),
-        devices: vec![sensor_of(1, Modality::Radiation)],
+        devices: vec![sensor_spec(1, Modality::Radiation)],
         nodes: vec![NodeId(2), NodeId(3)],
         usual_pass_s: 90,
         scheduled: false,
     };
     let mut cluster = Cluster::start_with_short_timeouts(3, vec![lane]).await;
-    let request = announce("req-1", "CSQU3054383", "T1");
+    let request = announce_request("req-1", "CSQU3054383", "T1");
     let inspection = cluster.announce(&request).await.inspection;
 
     let dir = tempfile::tempdir().unwrap();
     let key = dir.path().join("radiation.key");
-    std::fs::write(&key, seed_of("lane-1-radiation")).unwrap();
+    std::fs::write(&key, signing_key_hex("lane-1-radiation")).unwrap();
     let address = |node| cluster.nodes[&node].address.to_string();
     let (first, second) = (address(2), address(3));
     let arguments = [
@@ -117,7 +117,7 @@ async fn python_device_completes_a_pass_across_a_lane_failover() {
 }
 
 /// Returns a Python interpreter that can import `modules`. Otherwise reports a skip and returns `None`.
-pub(super) async fn interpreter(modules: &str) -> Option<OsString> {
+pub(super) async fn python_with_modules(modules: &str) -> Option<OsString> {
     let python = std::env::var_os("PORTCULLIS_TEST_PYTHON").unwrap_or_else(|| "python3".into());
     let imports = Command::new(&python)
         .args(["-c", &format!("import {modules}")])

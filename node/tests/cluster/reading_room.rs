@@ -5,10 +5,10 @@ use std::fs;
 use portcullis_config::{policy_from_toml, policy_to_toml};
 use serde_json::{Value, json};
 
-use crate::scanners::{Site, announce, images, run_as, wait_for_case};
+use crate::scanners::{ScannerSite, announce_empty_containers, load_images, run_as, wait_for_case};
 use crate::security::{curl, has_program};
 use crate::support::{eventually, test_data};
-use crate::tls_cluster::{Port, assert_denied, run};
+use crate::tls_cluster::{TestSeaport, assert_denied, run};
 
 const AUDITOR: &str = "person-ana";
 const SENIOR: &str = "person-ben";
@@ -18,11 +18,11 @@ const IDA: &str = "person-ida";
 const JON: &str = "person-jon";
 const TERMINAL: &str = "system-tos-1";
 const SAMPLES: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../docs/samples");
-const SUSPICIOUS: &str = "suspicious --mark 4,55,9,90:slab<b> --remark Stirnwand";
+const SUSPICIOUS_VERDICT: &str = "suspicious --mark 4,55,9,90:slab<b> --remark Stirnwand";
 
-async fn set_up_users(port: &Port) {
+async fn set_up_users(port: &TestSeaport) {
     for name in ["ida", "jon"] {
-        port.issue(&port.path("pki"), "person", name).await;
+        port.issue_certificate(&port.path("pki"), "person", name).await;
     }
     for (name, role) in [
         ("system/tos-1", "system"),
@@ -35,7 +35,7 @@ async fn set_up_users(port: &Port) {
     }
 }
 
-async fn activate(port: &Port, second_read_ppm: u32, timeout_s: u32) {
+async fn activate_review_policy(port: &TestSeaport, second_read_ppm: u32, timeout_s: u32) {
     let mut policy = policy_from_toml(include_str!("../../../cluster-config/policies/x-ray-only.toml")).unwrap();
     let section = policy.image_review.as_mut().unwrap();
     (section.second_read_ppm, section.timeout_s) = (second_read_ppm, timeout_s);
@@ -47,7 +47,7 @@ async fn activate(port: &Port, second_read_ppm: u32, timeout_s: u32) {
 }
 
 /// Retries a command until it succeeds and its JSON output satisfies `predicate`.
-async fn run_until(port: &Port, user: &str, line: &str, predicate: impl Fn(&Value) -> bool) -> Value {
+async fn run_until(port: &TestSeaport, user: &str, line: &str, predicate: impl Fn(&Value) -> bool) -> Value {
     eventually(line, async || {
         let output = run_as(port, user, line).await;
         let shown = (output.code == Some(0)).then(|| output.json());
@@ -56,18 +56,18 @@ async fn run_until(port: &Port, user: &str, line: &str, predicate: impl Fn(&Valu
     .await
 }
 
-async fn current_task(port: &Port, user: &str) -> Value {
+async fn current_task(port: &TestSeaport, user: &str) -> Value {
     run_until(port, user, "images next", |shown| shown["work"]["tasks"][0].is_object()).await["work"]["tasks"][0].take()
 }
 
 /// Submits verdicts for `count` images, sending each twice to check idempotency.
-async fn review_images(port: &Port, user: &str, count: usize, suspected: &[&String]) {
+async fn review_images(port: &TestSeaport, user: &str, count: usize, suspected: &[&String]) {
     for _ in 0..count {
         let task = current_task(port, user).await;
         let is_suspected = suspected
             .iter()
             .any(|number| task["inspection"]["equipment_id"] == **number);
-        let (review, verdict) = (&task["review"], if is_suspected { SUSPICIOUS } else { "clear" });
+        let (review, verdict) = (&task["review"], if is_suspected { SUSPICIOUS_VERDICT } else { "clear" });
         let line = format!("images verdict {review} {verdict} --request-id {user}-{review}");
         let first = run_until(port, user, &line, |_| true).await;
         let again = run_until(port, user, &line, |shown| shown["work"].is_object()).await;
@@ -77,7 +77,7 @@ async fn review_images(port: &Port, user: &str, count: usize, suspected: &[&Stri
 }
 
 /// Calls a method as JSON over HTTPS.
-async fn call(port: &Port, user: &str, method: &str, request: Value) -> Value {
+async fn call_json_api(port: &TestSeaport, user: &str, method: &str, request: Value) -> Value {
     let (identity, body) = (port.path(&format!("{user}.pem")), request.to_string());
     let url = format!("https://{}/portcullis.v1.{method}", port.addresses[0]);
     eventually(method, async || {
@@ -102,7 +102,7 @@ async fn call(port: &Port, user: &str, method: &str, request: Value) -> Value {
     .await
 }
 
-async fn assert_verdict_is_hidden(port: &Port, user: &str, container: &str) {
+async fn assert_verdict_is_hidden(port: &TestSeaport, user: &str, container: &str) {
     for line in [
         &format!("inspection show {container}"),
         "events tail --no-follow",
@@ -143,10 +143,10 @@ async fn two_analysts_read_real_scans_blind_through_a_failover_and_a_senior_arbi
     if !has_program("curl").await {
         return;
     }
-    let mut port = Port::launch().await;
+    let mut port = TestSeaport::launch().await;
     set_up_users(&port).await;
     port.grant("person/ida", "image-analyst", &[]).await;
-    activate(&port, 1_000_000, 600).await;
+    activate_review_policy(&port, 1_000_000, 600).await;
     let numbers = [
         "TSTU2000008",
         "TSTU2111110",
@@ -155,20 +155,20 @@ async fn two_analysts_read_real_scans_blind_through_a_failover_and_a_senior_arbi
         "TSTU2444445",
     ]
     .map(str::to_owned);
-    announce(&port, &numbers.each_ref(), "T1").await;
-    let site = Site::register(&port, "north", "T1").await;
-    for (number, image) in numbers.iter().zip(images(&data, "empty")) {
+    announce_empty_containers(&port, &numbers.each_ref(), "T1").await;
+    let site = ScannerSite::register(&port, "north", "T1").await;
+    for (number, image) in numbers.iter().zip(load_images(&data, "empty")) {
         fs::write(site.folder.join(format!("{number}.jpg")), image).unwrap();
     }
-    let _gateway = site.start(&port, &port.addresses);
-    let mut ordinary = Vec::new();
+    let _gateway = site.start_gateway(&port, &port.addresses);
+    let mut awaiting_only_review = Vec::new();
     for number in &numbers {
         let case = wait_for_case(&port, number, |case| case["conclusion"].is_object()).await;
         assert_eq!(case["may_leave"], false);
-        ordinary.extend(case["release_gate"][1].is_null().then_some(number));
+        awaiting_only_review.extend(case["release_gate"][1].is_null().then_some(number));
     }
-    let [compliant, disputed, contraband, ..] = ordinary[..] else {
-        panic!("too few containers are blocked only by image review: {ordinary:?}")
+    let [compliant, disputed, contraband, ..] = awaiting_only_review[..] else {
+        panic!("too few containers are blocked only by image review: {awaiting_only_review:?}")
     };
     assert!(!run_as(&port, SENIOR, "queue").await.stdout.contains(compliant));
 
@@ -185,13 +185,13 @@ async fn two_analysts_read_real_scans_blind_through_a_failover_and_a_senior_arbi
     let events = run_as(&port, JON, "events tail --no-follow").await.stdout;
     let first: Value =
         serde_json::from_str(events.lines().find(|line| line.contains("\"image_read\"")).unwrap()).unwrap();
-    for (method, key, bytes) in [
+    for (method, key, leaf_field) in [
         ("GetEntry", "entry", "leaf"),
         ("GetProof", "entry", "leaf"),
         ("GetEntries", "from", "leaves"),
     ] {
         for (user, is_visible) in [(JON, false), (AUDITOR, true)] {
-            let response = call(
+            let response = call_json_api(
                 &port,
                 user,
                 &format!("LogService/{method}"),
@@ -199,7 +199,7 @@ async fn two_analysts_read_real_scans_blind_through_a_failover_and_a_senior_arbi
             )
             .await;
             assert_eq!(
-                response.get(bytes).is_some_and(|bytes| bytes != ""),
+                response.get(leaf_field).is_some_and(|leaf_field| leaf_field != ""),
                 is_visible,
                 "{user}, {method}: {response}"
             );
@@ -224,7 +224,7 @@ async fn two_analysts_read_real_scans_blind_through_a_failover_and_a_senior_arbi
 
     // A terminal cannot distinguish a suspicious container from one that is still waiting.
     assert_verdict_is_hidden(&port, TERMINAL, contraband).await;
-    let mut public = Vec::new();
+    let mut terminal_views = Vec::new();
     for number in [disputed, contraband] {
         let shown = run_as(&port, TERMINAL, &format!("inspection show {number}"))
             .await
@@ -237,12 +237,12 @@ async fn two_analysts_read_real_scans_blind_through_a_failover_and_a_senior_arbi
             "proposed_tier",
             "findings",
         ];
-        public.push((
+        terminal_views.push((
             fields.map(|field| shown["inspection"][field].clone()),
             shown["timeline"].as_array().unwrap().len(),
         ));
     }
-    assert_eq!(public[0], public[1]);
+    assert_eq!(terminal_views[0], terminal_views[1]);
     for line in [
         "queue",
         "inspection search --tier review",
@@ -296,8 +296,8 @@ async fn two_analysts_read_real_scans_blind_through_a_failover_and_a_senior_arbi
         );
     }
 
-    port.nodes[leader - 1] = port.node(leader, true);
-    let listed = call(
+    port.nodes[leader - 1] = port.spawn_node(leader, true);
+    let listed = call_json_api(
         &port,
         AUDITOR,
         "ReadingRoomService/ListImageReviews",
@@ -334,12 +334,12 @@ async fn analyst_sees_only_allocated_images_until_timeout_or_revocation() {
     if !has_program("curl").await {
         return;
     }
-    let port = Port::launch().await;
+    let port = TestSeaport::launch().await;
     set_up_users(&port).await;
     port.grant("person/ida", "image-analyst", &["--terminal", "T2"]).await;
-    activate(&port, 0, 600).await;
+    activate_review_policy(&port, 0, 600).await;
     let (site, declaration) = (
-        Site::register(&port, "north", "T1").await,
+        ScannerSite::register(&port, "north", "T1").await,
         format!("{SAMPLES}/declaration.xml"),
     );
     port.run_as(
@@ -356,16 +356,16 @@ async fn analyst_sees_only_allocated_images_until_timeout_or_revocation() {
         .unwrap()
     };
     scan("honest.png");
-    let _gateway = site.start(&port, &port.addresses);
+    let _gateway = site.start_gateway(&port, &port.addresses);
     let case = wait_for_case(&port, CONTAINER, |case| case["conclusion"].is_object()).await;
-    let verdict = |args: &str| format!("images verdict {} {args}", case["image_reviews"][0]["id"]);
-    let file = async |decode: bool| {
+    let verdict_command = |args: &str| format!("images verdict {} {args}", case["image_reviews"][0]["id"]);
+    let get_scan_file = async |decode: bool| {
         let request = json!({ "inspection": case["number"], "pass": case["scans"][0]["pass"], "decode": decode });
-        call(&port, IDA, "ScanService/GetScanFile", request).await
+        call_json_api(&port, IDA, "ScanService/GetScanFile", request).await
     };
     let references = async |user| {
         let request = json!({ "inspection": case["number"], "consistency": "CONSISTENCY_QUORUM" });
-        call(&port, user, "ReadingRoomService/ListReferenceImages", request).await
+        call_json_api(&port, user, "ReadingRoomService/ListReferenceImages", request).await
     };
 
     // The image belongs to another terminal.
@@ -374,12 +374,12 @@ async fn analyst_sees_only_allocated_images_until_timeout_or_revocation() {
         json!([])
     );
     assert!(
-        run_as(&port, IDA, &verdict("clear"))
+        run_as(&port, IDA, &verdict_command("clear"))
             .await
             .stderr
             .contains("a different scope")
     );
-    assert_eq!(file(true).await["code"], "permission_denied");
+    assert_eq!(get_scan_file(true).await["code"], "permission_denied");
     assert_eq!(references(IDA).await["code"], "permission_denied");
     for line in [
         &format!("inspection show {CONTAINER}"),
@@ -396,10 +396,10 @@ async fn analyst_sees_only_allocated_images_until_timeout_or_revocation() {
     .await;
     let shown = &started["work"]["tasks"][0]["inspection"];
     assert!(shown["manifest"] == case["manifest"] && shown["conclusion"].is_null());
-    assert!(file(true).await["strips"][0].is_object());
-    assert_eq!(file(false).await["code"], "permission_denied");
+    assert!(get_scan_file(true).await["strips"][0].is_object());
+    assert_eq!(get_scan_file(false).await["code"], "permission_denied");
     assert!(
-        run_as(&port, IDA, &verdict("suspicious"))
+        run_as(&port, IDA, &verdict_command("suspicious"))
             .await
             .stderr
             .contains("mark at least one place")
@@ -416,14 +416,14 @@ async fn analyst_sees_only_allocated_images_until_timeout_or_revocation() {
     .await
     .ok_json();
     current_task(&port, JON).await;
-    activate(&port, 0, 1).await;
+    activate_review_policy(&port, 0, 1).await;
     run_until(&port, JON, "images next", |shown| shown["work"]["on_duty"] == false).await;
     run_until(&port, SENIOR, "report analysts", |report| {
         report_cell(report, "analyst_volume", "all analysts", "timeouts") == 1
     })
     .await;
     // The image has not been reallocated yet, so the late verdict is still accepted.
-    run_as(&port, JON, &verdict("clear")).await.ok_json();
+    run_as(&port, JON, &verdict_command("clear")).await.ok_json();
     wait_for_case(&port, CONTAINER, |case| case["may_leave"] == true).await;
 
     scan("hidden.png");
@@ -436,7 +436,7 @@ async fn analyst_sees_only_allocated_images_until_timeout_or_revocation() {
     assert_eq!(earlier["inspection"]["evidence"][0]["pass"], case["scans"][0]["pass"]);
 
     // When a scan is reassigned to another container, its verdict and comment move with it.
-    activate(&port, 0, 600).await;
+    activate_review_policy(&port, 0, 600).await;
     run_as(&port, JON, "images start").await.ok_json();
     review_images(&port, JON, 1, &[&CONTAINER.to_owned()]).await;
     run_as(

@@ -8,12 +8,13 @@ use portcullis_proto::v1 as pb;
 use portcullis_proto::v1::get_reading_request::Target;
 use portcullis_proto::v1::reading_service_client::ReadingServiceClient;
 use portcullis_simulator::{PortOptions, PortPlan, Visit};
-use portcullis_wire::kept::readings_to_blob;
+use portcullis_wire::reading_blob::readings_to_blob;
 use serde_json::{Value, json};
 use tonic::{Code, Status};
 
 use crate::support::{
-    Cluster, CommandOutput, Refused, announce_and_scan, deadline, eventually, full_lane, portcullis, release_and_depart,
+    Cluster, CommandOutput, RpcRefusal, announce_and_scan, deadline, eventually, full_lane, portcullis,
+    release_and_depart,
 };
 
 const RPC_TIMEOUT: Duration = Duration::from_secs(5);
@@ -26,7 +27,12 @@ fn visits(count: u32) -> Vec<Visit> {
 }
 
 /// Fetches readings from `node`. With `local_only`, the node reads only its own disk.
-async fn get(cluster: &Cluster, node: u64, target: Target, local_only: bool) -> Result<Vec<pb::SignedReading>, Status> {
+async fn get_readings(
+    cluster: &Cluster,
+    node: u64,
+    target: Target,
+    local_only: bool,
+) -> Result<Vec<pb::SignedReading>, Status> {
     let request = pb::GetReadingRequest {
         target: Some(target),
         here: local_only,
@@ -43,7 +49,7 @@ async fn get(cluster: &Cluster, node: u64, target: Target, local_only: bool) -> 
 }
 
 /// Returns the digests of an inspection's raw readings.
-fn digests(inspection: &pb::Inspection) -> Vec<Digest> {
+fn reading_digests(inspection: &pb::Inspection) -> Vec<Digest> {
     let measured = inspection
         .evidence
         .iter()
@@ -54,28 +60,28 @@ fn digests(inspection: &pb::Inspection) -> Vec<Digest> {
 }
 
 /// Returns the nodes that store an intact local copy of the readings.
-async fn holders(cluster: &Cluster, digest: Digest) -> Vec<u64> {
-    let mut holders = Vec::new();
+async fn replica_nodes(cluster: &Cluster, digest: Digest) -> Vec<u64> {
+    let mut replicas = Vec::new();
     for node in cluster.ids() {
         let target = Target::Digest(digest.0.to_vec().into());
-        match get(cluster, node, target, true).await {
+        match get_readings(cluster, node, target, true).await {
             Ok(readings) => {
                 assert_eq!(Digest::of(&readings_to_blob(&readings)), digest);
-                holders.push(node);
+                replicas.push(node);
             }
             Err(status) => assert_eq!(status.code(), Code::NotFound, "{status}"),
         }
     }
-    holders
+    replicas
 }
 
 /// Waits until each digest is stored on at least two nodes.
 async fn wait_until_replicated(cluster: &Cluster, digests: &[Digest]) {
     eventually("all readings are on two nodes", async || {
         for digest in digests {
-            let holders = holders(cluster, *digest).await;
-            if holders.len() < 2 {
-                return Err(format!("{digest} is on {holders:?}"));
+            let replicas = replica_nodes(cluster, *digest).await;
+            if replicas.len() < 2 {
+                return Err(format!("{digest} is on {replicas:?}"));
             }
         }
         Ok(())
@@ -98,19 +104,19 @@ fn path_str(path: &Path) -> &str {
 #[ignore = "slow: backup"]
 async fn readings_are_replicated_by_conclusion_and_survive_replacing_every_node() {
     let mut cluster = Cluster::start_with_short_timeouts(3, vec![full_lane()]).await;
-    let mut all = Vec::new();
+    let mut all_digests = Vec::new();
     let mut inspections = Vec::new();
     for (boot, visit) in (1..).zip(visits(4)) {
         let inspection = announce_and_scan(&cluster, &visit, boot).await;
-        let digests = digests(&inspection);
+        let digests = reading_digests(&inspection);
         assert!(digests.len() >= 3, "{inspection:?}");
         for digest in &digests {
             assert!(
-                holders(&cluster, *digest).await.len() >= 2,
+                replica_nodes(&cluster, *digest).await.len() >= 2,
                 "readings are replicated before the conclusion"
             );
         }
-        all.extend(digests);
+        all_digests.extend(digests);
         inspections.push(inspection);
     }
 
@@ -123,8 +129,8 @@ async fn readings_are_replicated_by_conclusion_and_survive_replacing_every_node(
             .await
             .ok_json();
         assert_eq!(removal["readings"]["lost"], 0, "{removal}");
-        wait_until_replicated(&cluster, &all).await;
-        cluster.ready().await;
+        wait_until_replicated(&cluster, &all_digests).await;
+        cluster.wait_until_ready().await;
         assert!(cluster.ids().contains(&new));
     }
 
@@ -137,7 +143,7 @@ async fn readings_are_replicated_by_conclusion_and_survive_replacing_every_node(
     );
     let mut removed_node = cluster.nodes.remove(&1).unwrap();
     assert!(!removed_node.wait_for_exit().await, "a removed node stops itself");
-    wait_until_replicated(&cluster, &all).await;
+    wait_until_replicated(&cluster, &all_digests).await;
     let status = run(&cluster, 5, &["cluster", "status"]).await.ok_json();
     assert_eq!(
         (&status["readings"]["missing"], &status["readings"]["lost"]),
@@ -160,7 +166,7 @@ async fn cli_saves_readings(cluster: &Cluster, inspection: &pb::Inspection) {
     .await
     .ok_json();
     let files = saved["saved"].as_array().unwrap();
-    assert_eq!(files.len(), digests(inspection).len(), "{saved}");
+    assert_eq!(files.len(), reading_digests(inspection).len(), "{saved}");
     for entry in files {
         let bytes = std::fs::read(output_dir.join(entry["files"][0].as_str().unwrap())).unwrap();
         assert_eq!(Digest::of(&bytes).to_string(), entry["sha256"].as_str().unwrap());
@@ -187,7 +193,12 @@ async fn requests_for_missing_readings_fail(cluster: &Cluster, inspection: &pb::
         })
     };
     for pass in [0, 1] {
-        assert!(!get(cluster, 5, source(&device, pass), false).await.unwrap().is_empty());
+        assert!(
+            !get_readings(cluster, 5, source(&device, pass), false)
+                .await
+                .unwrap()
+                .is_empty()
+        );
     }
     let unknown = Target::Digest(vec![7; 32].into());
     for (target, field) in [
@@ -195,15 +206,15 @@ async fn requests_for_missing_readings_fail(cluster: &Cluster, inspection: &pb::
         (source("nobody", 0), "source.device"),
         (unknown, "digest"),
     ] {
-        let refused = Refused::of(&get(cluster, 5, target, false).await.unwrap_err());
-        assert_eq!(refused, Refused::new(Code::NotFound, "READING_MISSING", field));
+        let refused = RpcRefusal::from_status(&get_readings(cluster, 5, target, false).await.unwrap_err());
+        assert_eq!(refused, RpcRefusal::new(Code::NotFound, "READING_MISSING", field));
     }
-    let short = get(cluster, 5, Target::Digest(vec![7; 5].into()), false)
+    let short = get_readings(cluster, 5, Target::Digest(vec![7; 5].into()), false)
         .await
         .unwrap_err();
     assert_eq!(
-        Refused::of(&short),
-        Refused::new(Code::InvalidArgument, "INVALID_ARGUMENT", "digest")
+        RpcRefusal::from_status(&short),
+        RpcRefusal::new(Code::InvalidArgument, "INVALID_ARGUMENT", "digest")
     );
 }
 
@@ -213,11 +224,11 @@ async fn unreplicated_readings_are_reported_and_copied_to_a_new_node() {
     let mut cluster = Cluster::start_with_short_timeouts(1, vec![full_lane()]).await;
     let visits = visits(2);
     let inspection = announce_and_scan(&cluster, &visits[0], 1).await;
-    let digests = digests(&inspection);
+    let digests = reading_digests(&inspection);
     eventually("the status counts the unreplicated readings", async || {
         let status = run(&cluster, 1, &["cluster", "status"]).await.ok_json();
         match status["readings"]["alone"].as_u64() {
-            Some(alone) if alone == digests.len() as u64 => Ok(()),
+            Some(unreplicated) if unreplicated == digests.len() as u64 => Ok(()),
             _ => Err(status["readings"].to_string()),
         }
     })
@@ -258,7 +269,7 @@ async fn backup_fetches_readings_from_peers_or_reports_them_missing() {
     let mut cluster = Cluster::start_with_short_timeouts(3, vec![full_lane()]).await;
     let mut count = 0;
     for (boot, visit) in (1..).zip(visits(6)) {
-        count += digests(&announce_and_scan(&cluster, &visit, boot).await).len() as u64;
+        count += reading_digests(&announce_and_scan(&cluster, &visit, boot).await).len() as u64;
     }
     let data = cluster.node(3).data_dir();
     cluster.node(3).stop().await;
@@ -317,12 +328,12 @@ async fn retention_deletes_readings_but_preserves_evidence() {
     release_and_depart(&cluster, departed).await;
     for node in cluster.ids() {
         cluster.node(node).stop().await;
-        cluster.node(node).move_clock(3);
+        cluster.node(node).advance_clock_days(3);
     }
     for node in cluster.ids() {
         cluster.node(node).start();
     }
-    cluster.ready().await;
+    cluster.wait_until_ready().await;
     let settings = run(&cluster, 1, &["retention", "show"]).await.ok_json();
     assert_eq!(
         settings["retention"],
@@ -342,25 +353,25 @@ async fn retention_deletes_readings_but_preserves_evidence() {
     ];
     run(&cluster, 1, &rule).await.ok_json();
     eventually("the readings of the container that left are deleted", async || {
-        let mut left = 0;
-        for digest in digests(departed) {
-            left += holders(&cluster, digest).await.len();
+        let mut remaining_copies = 0;
+        for digest in reading_digests(departed) {
+            remaining_copies += replica_nodes(&cluster, digest).await.len();
         }
-        if left == 0 {
+        if remaining_copies == 0 {
             Ok(())
         } else {
-            Err(format!("{left} copies"))
+            Err(format!("{remaining_copies} copies"))
         }
     })
     .await;
-    wait_until_replicated(&cluster, &digests(in_port)).await;
+    wait_until_replicated(&cluster, &reading_digests(in_port)).await;
 
     let source = Target::Source(pb::ReadingSource {
         inspection: departed.number,
         device: "anything".to_owned(),
         pass: 0,
     });
-    let refused = get(&cluster, 2, source, false).await.unwrap_err();
+    let refused = get_readings(&cluster, 2, source, false).await.unwrap_err();
     assert!(refused.message().contains("deleted by the port's rules"), "{refused}");
     let shown = cluster.inspection(2, departed.number).await;
     assert_eq!(
@@ -381,10 +392,10 @@ async fn retention_deletes_readings_but_preserves_evidence() {
 #[ignore = "slow: backup"]
 async fn corrupted_readings_are_repaired_on_a_running_node() {
     let cluster = Cluster::start(3, vec![full_lane()]).await;
-    let all = digests(&announce_and_scan(&cluster, &visits(1)[0], 1).await);
+    let all_digests = reading_digests(&announce_and_scan(&cluster, &visits(1)[0], 1).await);
     run(&cluster, 1, &["cluster", "wait"]).await.ok_json();
     // Corrupt all copies but one.
-    for node in &holders(&cluster, all[0]).await[1..] {
+    for node in &replica_nodes(&cluster, all_digests[0]).await[1..] {
         for file in cluster.nodes[node]
             .data_dir()
             .join("blobs")
@@ -395,5 +406,5 @@ async fn corrupted_readings_are_repaired_on_a_running_node() {
             std::fs::write(file.path(), vec![0; file.metadata().unwrap().len() as usize]).unwrap();
         }
     }
-    wait_until_replicated(&cluster, &all).await;
+    wait_until_replicated(&cluster, &all_digests).await;
 }

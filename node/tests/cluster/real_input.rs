@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use serde_json::Value;
 
-use crate::support::{Cluster, CommandOutput, portcullis, seed_of, spare_lane, test_data};
+use crate::support::{Cluster, CommandOutput, portal_only_lane, portcullis, signing_key_hex, test_data};
 
 const COMMAND_TIMEOUT: Duration = Duration::from_secs(30);
 
@@ -31,20 +31,20 @@ async fn declaration_and_recorded_pass_lead_to_a_review_with_all_findings() {
     let Some(data) = test_data("the recorded pass") else {
         return;
     };
-    let cluster = Cluster::start(3, vec![spare_lane()]).await;
+    let cluster = Cluster::start(3, vec![portal_only_lane()]).await;
     let cli = Cli {
         endpoint: cluster.endpoint(cluster.follower().await),
     };
     let dir = tempfile::tempdir().unwrap();
     let key = dir.path().join("radiation.key");
-    std::fs::write(&key, seed_of("lane-1-radiation")).unwrap();
+    std::fs::write(&key, signing_key_hex("lane-1-radiation")).unwrap();
 
     let declaration = data.join("wco-dm/declarations/TT_IM004a.xml");
     let announced = cli
         .run_ok(&[
             "announce",
             "--declaration",
-            path(&declaration),
+            path_str(&declaration),
             "--equipment",
             "MSKU1234565",
         ])
@@ -55,7 +55,7 @@ async fn declaration_and_recorded_pass_lead_to_a_review_with_all_findings() {
         .run_ok(&[
             "announce",
             "--declaration",
-            path(&declaration),
+            path_str(&declaration),
             "--equipment",
             "MSKU1234565",
         ])
@@ -74,15 +74,15 @@ async fn declaration_and_recorded_pass_lead_to_a_review_with_all_findings() {
         "--container",
         "MSKU1234565",
         "--n42",
-        path(&n42),
+        path_str(&n42),
         "--fast",
         "--key",
-        path(&key),
+        path_str(&key),
     ];
-    let played = cli.run_ok(&replay).await;
-    assert_eq!(played["samples_recorded"], 133, "{played}");
-    assert_eq!(played["passes"], 1, "{played}");
-    assert_eq!(played["refused"], Value::Array(Vec::new()), "{played}");
+    let replayed = cli.run_ok(&replay).await;
+    assert_eq!(replayed["samples_recorded"], 133, "{replayed}");
+    assert_eq!(replayed["passes"], 1, "{replayed}");
+    assert_eq!(replayed["refused"], Value::Array(Vec::new()), "{replayed}");
 
     let shown = cli.run_ok(&["inspection", "show", "MSKU1234565"]).await;
     let case = &shown["inspection"];
@@ -138,7 +138,7 @@ async fn declaration_and_recorded_pass_lead_to_a_review_with_all_findings() {
 }
 
 /// Parses a `u64` from a JSON number, or from the string that protobuf's JSON mapping uses.
-fn number(value: &Value) -> u64 {
+fn json_u64(value: &Value) -> u64 {
     value
         .as_u64()
         .or_else(|| value.as_str()?.parse().ok())
@@ -149,8 +149,8 @@ async fn read_commands_work_against_a_follower(cli: &Cli) {
     let status = cli.run_ok(&["cluster", "status"]).await;
     assert_eq!(status["health"], "healthy", "{status}");
     assert_ne!(
-        number(&status["leader"]),
-        number(&status["answering_node"]),
+        json_u64(&status["leader"]),
+        json_u64(&status["answering_node"]),
         "the response comes from a follower"
     );
     let lanes = cli.run_ok(&["lane", "ls"]).await;
@@ -172,7 +172,7 @@ async fn read_commands_work_against_a_follower(cli: &Cli) {
         .collect();
     assert_eq!(lines.len(), 5, "{tail:?}");
     let head = cli.run_ok(&["log", "head"]).await;
-    assert!(number(&head["size"]) > 5, "{head}");
+    assert!(json_u64(&head["size"]) > 5, "{head}");
     let entry = cli.run_ok(&["log", "entry", "0"]).await;
     assert_eq!(
         (&entry["verified"], &entry["event"]["kind"]),
@@ -186,19 +186,19 @@ async fn every_declaration_is_announced_or_refused_with_the_file_and_the_element
     let Some(data) = test_data("announcing the declarations") else {
         return;
     };
-    let cluster = Cluster::start(1, vec![spare_lane()]).await;
+    let cluster = Cluster::start(1, vec![portal_only_lane()]).await;
     let cli = Cli {
         endpoint: cluster.endpoint(1),
     };
     let mut announced = 0;
-    for file in files(&data.join("wco-dm/declarations")) {
+    for file in sorted_files(&data.join("wco-dm/declarations")) {
         let output = cli
-            .run(&["announce", "--declaration", path(&file), "--terminal", "T9"])
+            .run(&["announce", "--declaration", path_str(&file), "--terminal", "T9"])
             .await;
         if output.code == Some(0) {
             announced += output.json()["announced"].as_array().unwrap().len();
         } else {
-            assert!(output.stderr.contains(path(&file)), "{output:?}");
+            assert!(output.stderr.contains(path_str(&file)), "{output:?}");
             assert!(
                 output.stderr.contains("TransportEquipment"),
                 "the element is named: {output:?}"
@@ -208,7 +208,7 @@ async fn every_declaration_is_announced_or_refused_with_the_file_and_the_element
     }
     assert!(announced > 0, "some of the declarations name containers");
     // A malformed declaration is rejected with its file name, and announces nothing.
-    let before = number(&cli.run_ok(&["log", "head"]).await["size"]);
+    let before = json_u64(&cli.run_ok(&["log", "head"]).await["size"]);
     let valid = std::fs::read(data.join("wco-dm/declarations/TT_IM004a.xml")).unwrap();
     let dir = tempfile::tempdir().unwrap();
     let deeply_nested = "<a>".repeat(100_000);
@@ -224,19 +224,19 @@ async fn every_declaration_is_announced_or_refused_with_the_file_and_the_element
         let file = dir.path().join(name);
         std::fs::write(&file, bytes).unwrap();
         let output = cli
-            .run(&["announce", "--declaration", path(&file), "--terminal", "T9"])
+            .run(&["announce", "--declaration", path_str(&file), "--terminal", "T9"])
             .await;
         assert_eq!(output.code, Some(1), "{output:?}");
         assert!(
-            output.stderr.contains(path(&file)) && output.stderr.contains("nothing was announced"),
+            output.stderr.contains(path_str(&file)) && output.stderr.contains("nothing was announced"),
             "{output:?}"
         );
         assert!(output.elapsed < Duration::from_secs(10), "{output:?}");
     }
-    assert_eq!(number(&cli.run_ok(&["log", "head"]).await["size"]), before);
+    assert_eq!(json_u64(&cli.run_ok(&["log", "head"]).await["size"]), before);
 }
 
-fn files(folder: &Path) -> Vec<std::path::PathBuf> {
+fn sorted_files(folder: &Path) -> Vec<std::path::PathBuf> {
     let mut files: Vec<_> = std::fs::read_dir(folder)
         .unwrap()
         .map(|entry| entry.unwrap().path())
@@ -246,6 +246,6 @@ fn files(folder: &Path) -> Vec<std::path::PathBuf> {
     files
 }
 
-fn path(path: &Path) -> &str {
+fn path_str(path: &Path) -> &str {
     path.to_str().unwrap()
 }

@@ -4,12 +4,12 @@
 use std::fs;
 
 use crate::support::test_data;
-use crate::week::harness::{OFFICER, POLICE, RELEASED, T1, Week};
+use crate::week::harness::{OFFICER, POLICE, RELEASED, T1, WeekFixture};
 use crate::week::messages::{Cargo, Vessel, gate_move};
 
 const PETREL: Vessel = Vessel::new("AMBER PETREL", "ZZA101", "101W");
 
-async fn hold_bill(week: &Week, bill: &str) {
+async fn hold_bill(week: &WeekFixture, bill: &str) {
     week.run_ok(
         POLICE[0],
         &format!("hold place --bill {bill} --agency police --reason tip"),
@@ -17,7 +17,7 @@ async fn hold_bill(week: &Week, bill: &str) {
     .await;
 }
 
-async fn import_watchlist(week: &Week, name: &str, rows: &str) {
+async fn import_watchlist(week: &WeekFixture, name: &str, rows: &str) {
     let file = week.port.path("list.csv");
     fs::write(&file, rows).unwrap();
     week.port
@@ -27,7 +27,7 @@ async fn import_watchlist(week: &Week, name: &str, rows: &str) {
 }
 
 /// Submits a document and returns the command's exit code.
-async fn announce(week: &Week, content: impl AsRef<[u8]>) -> Option<i32> {
+async fn submit_document(week: &WeekFixture, content: impl AsRef<[u8]>) -> Option<i32> {
     let file = week.port.path("document");
     fs::write(&file, content).unwrap();
     week.port
@@ -39,7 +39,7 @@ async fn announce(week: &Week, content: impl AsRef<[u8]>) -> Option<i32> {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow: screening"]
 async fn holds_and_watch_lists_match_any_cell_before_or_after_announcement() {
-    let week = Box::pin(Week::start()).await;
+    let week = Box::pin(WeekFixture::start()).await;
     let cells = [
         ("Goods", "tiles"),
         ("B/L", "EXL100"),
@@ -60,7 +60,7 @@ async fn holds_and_watch_lists_match_any_cell_before_or_after_announcement() {
         for column in 0..=cells.len() {
             let row = (0..)
                 .zip(cells)
-                .map(|(cell, (_, usual))| if cell == column { value } else { usual });
+                .map(|(cell, (_, default_value))| if cell == column { value } else { default_value });
             rows.push(format!(
                 "{},{}",
                 container(number, column),
@@ -70,13 +70,13 @@ async fn holds_and_watch_lists_match_any_cell_before_or_after_announcement() {
     }
     hold_bill(&week, flagged_values[0]).await;
     import_watchlist(&week, "before", &format!("Identifier\n{}\n", flagged_values[1])).await;
-    assert_eq!(announce(&week, rows.join("\n")).await, Some(0));
+    assert_eq!(submit_document(&week, rows.join("\n")).await, Some(0));
     week.wait_for_status(&T1, &[&container(3, cells.len())], RELEASED).await;
     hold_bill(&week, flagged_values[2]).await;
     import_watchlist(&week, "after", &format!("Identifier\n{}\n", flagged_values[3])).await;
-    for (number, entry) in ["agency_hold", "watchlist_hit"].repeat(2).into_iter().enumerate() {
+    for (number, condition) in ["agency_hold", "watchlist_hit"].repeat(2).into_iter().enumerate() {
         for column in 0..cells.len() {
-            week.wait_until_blocked(&container(number, column), entry).await;
+            week.wait_until_blocked(&container(number, column), condition).await;
         }
         assert_eq!(week.case(&container(number, cells.len())).await["may_leave"], true);
     }
@@ -86,13 +86,13 @@ async fn holds_and_watch_lists_match_any_cell_before_or_after_announcement() {
 #[ignore = "slow: screening"]
 async fn rejected_and_late_documents_raise_alarms_but_test_messages_do_not() {
     let (week, [truncated, departed, empty]) = (
-        Box::pin(Week::start()).await,
+        Box::pin(WeekFixture::start()).await,
         ["MSKU1234565", "TEMU3412100", "CSQU3054383"],
     );
     import_watchlist(&week, "own", "Name,Seal\nNordlicht Handel GmbH,\n,TIP777001\n").await;
     let both = [truncated, departed];
     let manifest = |function| PETREL.manifest("M1", function, &[Cargo::new("EXL100", &both, "COFFEE")]);
-    assert_ne!(announce(&week, manifest(53)).await, Some(0));
+    assert_ne!(submit_document(&week, manifest(53)).await, Some(0));
     week.assert_fails(OFFICER, &format!("inspection show {departed}"), "UNKNOWN_CONTAINER")
         .await;
     assert!(!week.run_ok(OFFICER, "alarm ls").await.to_string().contains("refused"));
@@ -100,13 +100,13 @@ async fn rejected_and_late_documents_raise_alarms_but_test_messages_do_not() {
     week.wait_for_status(&T1, &both, RELEASED).await;
 
     week.send(&T1, &gate_move(36, "G1", departed)).await;
-    let listed = Cargo::new("EXL100", &both[1..], "COFFEE").shipped_by("Nordlicht Handel GmbH");
-    week.send(&T1, &PETREL.manifest("M1", 4, &[listed])).await;
+    let watchlisted_cargo = Cargo::new("EXL100", &both[1..], "COFFEE").shipped_by("Nordlicht Handel GmbH");
+    week.send(&T1, &PETREL.manifest("M1", 4, &[watchlisted_cargo])).await;
     week.wait_for_alarm(&format!("late:{departed}")).await;
     assert_eq!(week.case(departed).await["stage"], "departed");
 
     assert_ne!(
-        announce(
+        submit_document(
             &week,
             format!("UNH+1+CUSCAR:D:95B:UN'BGM+85+M2+9'EQD+CN+{truncated}'FTX+AAA+++RIF")
         )
@@ -117,7 +117,7 @@ async fn rejected_and_late_documents_raise_alarms_but_test_messages_do_not() {
     week.send(&T1, &gate_move(36, "G2", truncated)).await;
     week.wait_for_alarm(&format!("late:{truncated}")).await;
 
-    announce(
+    submit_document(
         &week,
         format!("UNH+1+CODECO:D:95B:UN'BGM+36+G3+9'EQD+CN+{empty}+45G1++2+4'SEL+TIP777001'UNT+5+1'"),
     )
@@ -137,7 +137,7 @@ async fn the_files_that_release_0_4_misread_stop_the_right_containers() {
     let Some(data) = test_data("reconciliation") else {
         return;
     };
-    let (week, folder) = (Box::pin(Week::start()).await, data.join("faults-0.4"));
+    let (week, folder) = (Box::pin(WeekFixture::start()).await, data.join("faults-0.4"));
     import_watchlist(
         &week,
         "own",
@@ -162,7 +162,7 @@ async fn the_files_that_release_0_4_misread_stop_the_right_containers() {
         "59-stowage-plan-3.1.edi",
         "60-gate-out-and-status-change.edi",
     ] {
-        announce(&week, fs::read(folder.join(file)).unwrap()).await;
+        submit_document(&week, fs::read(folder.join(file)).unwrap()).await;
     }
     for container in ["TSTU5400522", "TSTU5400538", "TSTU5400570"] {
         week.wait_until_blocked(container, "agency_hold").await;

@@ -8,17 +8,17 @@ use std::sync::Arc;
 use portcullis_consensus::{HistoryWriter, Member, Settings};
 use portcullis_domain::id::{ClusterId, Timestamp};
 use portcullis_reports::period::{DAY_MS, Date, Period};
-use portcullis_reports::simulation::{Bias, Scenario, Truth, write_log};
+use portcullis_reports::simulation::{Bias, GroundTruth, Scenario, write_log};
 use portcullis_server::clock::unix_ms;
 use serde_json::Value;
 
 use crate::support::eventually;
-use crate::tls_cluster::{Port, assert_denied};
+use crate::tls_cluster::{TestSeaport, assert_denied};
 
 const CONTAINERS: u64 = 9000;
 
 /// Writes a synthetic history into the data directory of node 1, and returns its ground truth.
-fn write_history(port: &Port, period: Period) -> Truth {
+fn write_history(port: &TestSeaport, period: Period) -> GroundTruth {
     let (cluster, folder) = (ClusterId(rand::random()), port.path("data-1"));
     let settings = Settings::new(Path::new(&folder), cluster, 1, Arc::new(|| Some(Timestamp(unix_ms()))));
     let mut writer = HistoryWriter::create(&settings).unwrap();
@@ -39,14 +39,14 @@ fn write_history(port: &Port, period: Period) -> Truth {
 }
 
 /// Runs a report, retrying while the index is being built.
-async fn report(port: &Port, user: &str, line: &str) -> Value {
+async fn report(port: &TestSeaport, user: &str, line: &str) -> Value {
     eventually("the report is ready", async || {
-        let finished = port
+        let output = port
             .run_as(user, &Vec::from_iter(["report"].into_iter().chain(line.split(' '))))
             .await;
-        match finished.code {
-            Some(0) => Ok(finished.json()),
-            _ => Err(finished.stderr),
+        match output.code {
+            Some(0) => Ok(output.json()),
+            _ => Err(output.stderr),
         }
     })
     .await
@@ -62,12 +62,12 @@ fn cells<'a>(report: &'a Value, section: &str, row: &str) -> &'a Value {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow: screening"]
 async fn each_role_reads_its_reports_and_a_lasting_disparity_raises_the_alarm() {
-    let mut port = Port::prepare_with_short_timeouts().await;
+    let mut port = TestSeaport::prepare_with_short_timeouts().await;
     port.addresses.truncate(1);
     port.extra_config = "[costs]\ncurrency = \"EUR\"\nscan = 12\n".to_owned();
     let period = Period::last_days(28, Timestamp(unix_ms() - DAY_MS));
     let truth = write_history(&port, period);
-    port.nodes = vec![port.node(1, true)];
+    port.nodes = vec![port.spawn_node(1, true)];
     port.wait_for_administrator().await;
     let (ana, ben, tos) = ("person-ana", "person-ben", "system-tos-1");
     port.grant("system/tos-1", "system", &[]).await;
@@ -114,7 +114,8 @@ async fn each_role_reads_its_reports_and_a_lasting_disparity_raises_the_alarm() 
     );
     let public = report(&port, ana, "transparency").await;
     // Only completed months are reported. Late in a month, the whole history may fall within the current month.
-    let has_completed_month = Date::of(period.from).month_number() < Date::of(Timestamp(unix_ms())).month_number();
+    let has_completed_month =
+        Date::from_timestamp(period.from).month_number() < Date::from_timestamp(Timestamp(unix_ms())).month_number();
     assert_eq!(
         cells(&public, "counts", "total").is_object(),
         has_completed_month,

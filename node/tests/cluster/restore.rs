@@ -14,7 +14,9 @@ use serde_json::{Value, json};
 use tokio_util::sync::CancellationToken;
 use tonic::transport::Channel;
 
-use crate::support::{Cluster, announce, channel, deadline, eventually, free_port, portcullis, program};
+use crate::support::{
+    Cluster, announce_request, channel, deadline, eventually, free_port, portcullis, portcullis_process,
+};
 
 const MANUAL: &str = include_str!("../../../docs/backup.md");
 const RPC_TIMEOUT: Duration = Duration::from_secs(5);
@@ -37,7 +39,7 @@ async fn announce_until_stopped(channel: Channel, stop: CancellationToken) -> u6
     let mut client = InspectionServiceClient::new(channel);
     let mut announced = 0;
     while !stop.is_cancelled() {
-        let request = announce(&format!("load-{announced}"), &format!("LOAD{announced}"), "T9");
+        let request = announce_request(&format!("load-{announced}"), &format!("LOAD{announced}"), "T9");
         // A failed request is retried with the same request ID.
         if client.announce(deadline(request, RPC_TIMEOUT)).await.is_ok() {
             announced += 1;
@@ -65,13 +67,13 @@ async fn documented_commands_back_up_and_restore_a_node_under_load() {
     let load = tokio::spawn(announce_until_stopped(cluster.node(1).channel.clone(), stop.clone()));
 
     let data = cluster.node(3).data_dir();
-    let text = |path: &Path| path.to_str().unwrap().to_owned();
+    let path_string = |path: &Path| path.to_str().unwrap().to_owned();
     let (backup, restored) = (data.with_extension("backup"), data.with_extension("restored"));
     let address = free_port().unwrap();
     let substitutions = [
-        ("data-3", text(&data)),
-        ("backup-3", text(&backup)),
-        ("restored-3", text(&restored)),
+        ("data-3", path_string(&data)),
+        ("backup-3", path_string(&backup)),
+        ("restored-3", path_string(&restored)),
         ("127.0.0.1:7403", address.to_string()),
     ];
     let substitutions = substitutions
@@ -97,7 +99,7 @@ async fn documented_commands_back_up_and_restore_a_node_under_load() {
     let settings: Vec<&str> = settings.lines().map(str::trim).collect();
     std::fs::write(&config, settings.join("\n")).unwrap();
 
-    let mut node = program()
+    let mut node = portcullis_process()
         .args(["node", "run", "--config"])
         .arg(&config)
         .stdout(Stdio::null())
@@ -105,7 +107,7 @@ async fn documented_commands_back_up_and_restore_a_node_under_load() {
         .spawn()
         .unwrap();
     let restored_channel = channel(address);
-    let request = announce("after", "MSKU1234565", "T9");
+    let request = announce_request("after", "MSKU1234565", "T9");
     eventually("the restored node accepts an announcement", async || {
         if let Some(exit_status) = node.try_wait().unwrap() {
             panic!("the restored node exited: {exit_status}");
@@ -135,7 +137,7 @@ async fn a_restore_lists_the_holds_erasures_and_webhooks_that_it_undoes() {
         path("data")
     );
     std::fs::write(&config, settings).unwrap();
-    let _node = program()
+    let _node = portcullis_process()
         .args(["node", "run", "--config", &config])
         .stderr(Stdio::null())
         .spawn()

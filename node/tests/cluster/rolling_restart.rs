@@ -13,7 +13,7 @@ use prost::Message as _;
 use tokio::task::JoinHandle;
 use tonic::transport::Channel;
 
-use crate::support::{Cluster, announce, channel, context, deadline, eventually};
+use crate::support::{Cluster, announce_request, channel, deadline, eventually, request_context};
 
 /// Upper bound for a request including its retries, even during a restart.
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(5);
@@ -29,13 +29,13 @@ pub(super) struct LoadResults {
 }
 
 /// Clients that announce containers continuously, round-robin over all endpoints.
-pub(super) struct Load {
+pub(super) struct LoadGenerator {
     stop: Arc<AtomicBool>,
     completed: Arc<AtomicU64>,
     clients: Vec<JoinHandle<LoadResults>>,
 }
 
-impl Load {
+impl LoadGenerator {
     /// Starts the clients. A request is sent up to `max_attempts` times under the same ID, each time to the next node.
     fn start(cluster: &Cluster, max_attempts: usize) -> Self {
         Self::start_from(0, cluster, max_attempts)
@@ -127,7 +127,7 @@ async fn announce_with_retry(
         );
         let mut client = InspectionServiceClient::new(channels[(first_node + attempt) % channels.len()].clone());
         match client
-            .announce(deadline(announce(id, container, "T9"), remaining))
+            .announce(deadline(announce_request(id, container, "T9"), remaining))
             .await
         {
             Ok(response) => return response.into_inner(),
@@ -153,8 +153,8 @@ pub(super) async fn assert_no_lost_writes(cluster: &Cluster, results: &LoadResul
         let container = format!("C{client}N{container}");
         let node = cluster.ids()[number % cluster.ids().len()];
         let replayed = eventually("the replayed request succeeds", async || {
-            let request = deadline(announce(id, &container, "T9"), REQUEST_TIMEOUT);
-            let response = cluster.inspections(node).announce(request).await;
+            let request = deadline(announce_request(id, &container, "T9"), REQUEST_TIMEOUT);
+            let response = cluster.inspection_client(node).announce(request).await;
             response
                 .map(tonic::Response::into_inner)
                 .map_err(|status| status.to_string())
@@ -162,18 +162,18 @@ pub(super) async fn assert_no_lost_writes(cluster: &Cluster, results: &LoadResul
         .await;
         assert_eq!(replayed.encode_to_vec(), *response, "{id}");
     }
-    cluster.head().await;
+    cluster.converged_log_head().await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow: membership"]
 async fn every_node_is_restarted_under_load_and_no_request_fails() {
     let mut cluster = Cluster::start_with_short_timeouts(3, Vec::new()).await;
-    let load = Load::start(&cluster, usize::MAX);
+    let load = LoadGenerator::start(&cluster, usize::MAX);
     for id in cluster.ids() {
         cluster.node(id).stop().await;
         cluster.node(id).start();
-        cluster.ready().await;
+        cluster.wait_until_ready().await;
         load.wait_for_responses(40).await;
     }
     let results = load.finish().await;
@@ -195,13 +195,13 @@ async fn every_node_is_restarted_under_load_and_no_request_fails() {
 #[ignore = "slow: membership"]
 async fn leadership_moves_under_load_and_no_request_has_to_be_sent_twice() {
     let cluster = Cluster::start(3, Vec::new()).await;
-    let load = Load::start(&cluster, 1);
+    let load = LoadGenerator::start(&cluster, 1);
     let mut pauses = Vec::new();
     for _ in 0..2 {
         for target in cluster.ids() {
             load.wait_for_responses(40).await;
             let request = pb::TransferLeaderRequest {
-                context: context(&format!("move-{}", pauses.len())),
+                context: request_context(&format!("move-{}", pauses.len())),
                 node: Some(target),
             };
             let moved = cluster

@@ -3,19 +3,23 @@
 use std::path::Path;
 use std::time::Duration;
 
-use portcullis_client::nodes::Nodes;
+use portcullis_client::nodes::FailoverClient;
 use portcullis_proto::v1 as pb;
 use serde_json::{Value, json};
 use tokio::process::Command;
 use tokio_util::sync::CancellationToken;
 
-use crate::support::{Cluster, CommandOutput, DEADLINE, PROGRAM, announce, eventually, portcullis};
+use crate::support::{BINARY_PATH, Cluster, CommandOutput, DEADLINE, announce_request, eventually, portcullis};
 use crate::upgrade::unpack_release;
 
 /// Runs the upgrade script on three nodes, upgrading the first endpoint last. The restart command signals this test
 /// through a file and does not wait for readiness, like `systemctl restart` of a simple service. Returns the restarted
 /// nodes, and the script's stderr if it failed.
-async fn upgrade(cluster: &mut Cluster, wait: &str, broken: Option<u64>) -> (Vec<u64>, Result<(), String>) {
+async fn run_upgrade_script(
+    cluster: &mut Cluster,
+    wait: &str,
+    broken_node: Option<u64>,
+) -> (Vec<u64>, Result<(), String>) {
     let folder = tempfile::tempdir().unwrap();
     let endpoints: Vec<String> = cluster.ids().into_iter().map(|id| cluster.endpoint(id)).collect();
     let script = Command::new(Path::new(env!("CARGO_MANIFEST_DIR")).join("../deploy/rolling-upgrade"))
@@ -28,7 +32,7 @@ async fn upgrade(cluster: &mut Cluster, wait: &str, broken: Option<u64>) -> (Vec
         ])
         .env(
             "PATH",
-            format!("{}:/usr/bin:/bin", Path::new(PROGRAM).parent().unwrap().display()),
+            format!("{}:/usr/bin:/bin", Path::new(BINARY_PATH).parent().unwrap().display()),
         )
         .env("PORTCULLIS_ENDPOINT", endpoints.join(","))
         .env("WAIT", wait)
@@ -47,9 +51,9 @@ async fn upgrade(cluster: &mut Cluster, wait: &str, broken: Option<u64>) -> (Vec
         if folder.path().join(format!("asked-{next}")).exists() {
             let node = cluster.node(next);
             node.stop().await;
-            node.program = PROGRAM.into();
-            if broken == Some(next) {
-                node.configure("[typo]");
+            node.program = BINARY_PATH.into();
+            if broken_node == Some(next) {
+                node.append_config("[typo]");
             }
             node.start();
             restarted.push(next);
@@ -76,7 +80,7 @@ fn importer_of(container: &str) -> String {
 }
 
 async fn assert_importers(node: &str, announced: &[(u64, String)]) {
-    let client = Nodes::new([node], Duration::from_secs(30)).unwrap();
+    let client = FailoverClient::new([node], Duration::from_secs(30)).unwrap();
     for (inspection, container) in announced {
         let request = pb::GetPartiesRequest {
             inspection: *inspection,
@@ -91,13 +95,13 @@ async fn assert_importers(node: &str, announced: &[(u64, String)]) {
 /// once. Returns their inspections and container numbers.
 async fn upgrade_under_load(cluster: &mut Cluster) -> Vec<(u64, String)> {
     let endpoints = endpoints(cluster);
-    let early = run_at(&endpoints[0], "cluster upgrade finish").await;
+    let premature_finish = run_at(&endpoints[0], "cluster upgrade finish").await;
     assert!(
-        early.code == Some(6) && early.stderr.contains("is not finished"),
-        "{early:?}"
+        premature_finish.code == Some(6) && premature_finish.stderr.contains("is not finished"),
+        "{premature_finish:?}"
     );
 
-    let nodes = Nodes::new(endpoints.iter().map(String::as_str), Duration::from_secs(30)).unwrap();
+    let nodes = FailoverClient::new(endpoints.iter().map(String::as_str), Duration::from_secs(30)).unwrap();
     let stop = CancellationToken::new();
     let load = async {
         let mut acknowledged = Vec::new();
@@ -106,7 +110,7 @@ async fn upgrade_under_load(cluster: &mut Cluster) -> Vec<(u64, String)> {
         while !stop.is_cancelled() {
             pace.tick().await;
             let container = format!("LOAD{}", acknowledged.len());
-            let mut request = announce(&container, &container, "T9");
+            let mut request = announce_request(&container, &container, "T9");
             let manifest = request.announcement.as_mut().unwrap().manifest.as_mut().unwrap();
             manifest.parties.push(pb::Party {
                 role: pb::PartyRole::Importer.into(),
@@ -120,13 +124,13 @@ async fn upgrade_under_load(cluster: &mut Cluster) -> Vec<(u64, String)> {
     };
     let upgrading = async {
         let _stop_guard = stop.clone().drop_guard();
-        let (restarted, result) = upgrade(cluster, "60s", None).await;
+        let (restarted, result) = run_upgrade_script(cluster, "60s", None).await;
         assert_eq!((restarted, result), (vec![3, 2, 1], Ok(())));
         run_at(&endpoints.join(","), "cluster upgrade finish").await.ok_json();
         run_at(&endpoints.join(","), "cluster wait").await.ok_json();
     };
     let (acknowledged, ()) = tokio::join!(load, upgrading);
-    let events = cluster.events(1, 0, cluster.head().await.size).await;
+    let events = cluster.events(1, 0, cluster.converged_log_head().await.size).await;
     let announced = events.iter().filter(|event| event.kind == "announced");
     let logged = announced
         .map(|event| &event.equipment_id)
@@ -142,10 +146,10 @@ async fn upgrade_under_load(cluster: &mut Cluster) -> Vec<(u64, String)> {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow: upgrade"]
 async fn upgrade_from_0_2_0_keeps_every_write_and_erasure_reports_legacy_data() {
-    let Some(released) = unpack_release("the rolling upgrade", "0.2.0/portcullis.xz").await else {
+    let Some(old_release) = unpack_release("the rolling upgrade", "0.2.0/portcullis.xz").await else {
         return;
     };
-    let mut cluster = Cluster::start_with_binary(&released.program, 3, Vec::new()).await;
+    let mut cluster = Cluster::start_with_binary(&old_release.program, 3, Vec::new()).await;
     let acknowledged = upgrade_under_load(&mut cluster).await;
     let first = acknowledged[0].0;
 
@@ -155,18 +159,28 @@ async fn upgrade_from_0_2_0_keeps_every_write_and_erasure_reports_legacy_data() 
     let export = run_at(&node, "privacy export importer-of-load0").await.ok_json();
     assert_eq!(export["legacy"]["open_inspections"], json!([first]), "{export}");
     let erase = "privacy erase importer-of-load0 --force --reason request";
-    let open = run_at(&node, &format!("{erase} -o table")).await;
-    assert_eq!(open.code, Some(6), "{open:?}");
+    let erase_while_open = run_at(&node, &format!("{erase} -o table")).await;
+    assert_eq!(erase_while_open.code, Some(6), "{erase_while_open:?}");
     assert!(
-        open.stdout.starts_with("Nothing was erased") && open.stdout.contains(&format!("parties`): insp-{first}.")),
-        "{open:?}"
+        erase_while_open.stdout.starts_with("Nothing was erased")
+            && erase_while_open.stdout.contains(&format!("parties`): insp-{first}.")),
+        "{erase_while_open:?}"
     );
     run_at(&node, "inspection withdraw LOAD0 --reason cancelled")
         .await
         .ok_json();
-    let closed = run_at(&node, erase).await.ok_json();
-    assert_eq!(closed["legacy"]["open_inspections"], json!([]), "{closed}");
-    assert!(closed["legacy"]["warning"].as_str().unwrap().contains("Raft log"));
+    let erase_after_close = run_at(&node, erase).await.ok_json();
+    assert_eq!(
+        erase_after_close["legacy"]["open_inspections"],
+        json!([]),
+        "{erase_after_close}"
+    );
+    assert!(
+        erase_after_close["legacy"]["warning"]
+            .as_str()
+            .unwrap()
+            .contains("Raft log")
+    );
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -174,28 +188,28 @@ async fn upgrade_from_0_2_0_keeps_every_write_and_erasure_reports_legacy_data() 
 async fn an_upgrade_from_0_3_0_under_load_keeps_all_personal_data_and_keys() {
     // The current image model needs cluster version 4.
     let image_model = "718bcff407c8ede8f67c106212ff1e169df4eb43b98436ad7915428837e2e7f2";
-    keeps_all_personal_data_and_keys("0.3.0/portcullis.xz", Some(image_model)).await;
+    assert_upgrade_keeps_personal_data_and_keys("0.3.0/portcullis.xz", Some(image_model)).await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow: upgrade"]
 async fn an_upgrade_from_0_4_0_under_load_keeps_all_personal_data_and_keys() {
-    keeps_all_personal_data_and_keys("0.4.0/portcullis.xz", None).await;
+    assert_upgrade_keeps_personal_data_and_keys("0.4.0/portcullis.xz", None).await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow: upgrade"]
 async fn an_upgrade_from_0_5_0_under_load_keeps_all_personal_data_and_keys() {
-    keeps_all_personal_data_and_keys("0.5.0/portcullis.xz", None).await;
+    assert_upgrade_keeps_personal_data_and_keys("0.5.0/portcullis.xz", None).await;
 }
 
 /// `image_model` overrides the shipped policy's image model, for releases that do not support the current model.
-async fn keeps_all_personal_data_and_keys(binary: &str, image_model: Option<&str>) {
+async fn assert_upgrade_keeps_personal_data_and_keys(binary: &str, image_model: Option<&str>) {
     const PHOTO: &[u8] = include_bytes!("../../../docs/samples/honest.png");
-    let Some(released) = unpack_release("the rolling upgrade", binary).await else {
+    let Some(old_release) = unpack_release("the rolling upgrade", binary).await else {
         return;
     };
-    let mut cluster = Cluster::start_with_binary(&released.program, 3, Vec::new()).await;
+    let mut cluster = Cluster::start_with_binary(&old_release.program, 3, Vec::new()).await;
     let folder = tempfile::tempdir().unwrap();
     let file = |name: &str, content: &[u8]| {
         let path = folder.path().join(name);
@@ -304,55 +318,57 @@ async fn keeps_all_personal_data_and_keys(binary: &str, image_model: Option<&str
 async fn the_script_stops_at_a_node_that_does_not_start_and_the_cluster_keeps_its_quorum() {
     // The nodes already run the target version, so only the readiness check can stop the script.
     let mut cluster = Cluster::start_with_short_timeouts(3, Vec::new()).await;
-    let (restarted, result) = upgrade(&mut cluster, "12s", Some(3)).await;
+    let (restarted, result) = run_upgrade_script(&mut cluster, "12s", Some(3)).await;
     assert_eq!(restarted, [3]);
     let stderr = result.unwrap_err();
     assert!(stderr.contains("node-3 is down"), "{stderr}");
-    cluster.announce(&announce("after", "MSKU1234565", "T9")).await;
+    cluster.announce(&announce_request("after", "MSKU1234565", "T9")).await;
 }
 
 /// Release 0.4.0 uses a different openraft version, whose vote request differs.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow: upgrade"]
 async fn a_cluster_mixed_with_0_4_0_elects_and_transfers_leadership_in_both_directions() {
-    elects_and_transfers_leadership("0.4.0/portcullis.xz").await;
+    assert_mixed_cluster_elects_and_transfers_leadership("0.4.0/portcullis.xz").await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow: upgrade"]
 async fn a_cluster_mixed_with_0_5_0_elects_and_transfers_leadership_in_both_directions() {
-    elects_and_transfers_leadership("0.5.0/portcullis.xz").await;
+    assert_mixed_cluster_elects_and_transfers_leadership("0.5.0/portcullis.xz").await;
 }
 
-async fn elects_and_transfers_leadership(binary: &str) {
-    let Some(released) = unpack_release("the mixed cluster", binary).await else {
+async fn assert_mixed_cluster_elects_and_transfers_leadership(binary: &str) {
+    let Some(old_release) = unpack_release("the mixed cluster", binary).await else {
         return;
     };
-    let mut cluster = Cluster::start_with_binary(&released.program, 3, Vec::new()).await;
-    let all = endpoints(&cluster).join(",");
+    let mut cluster = Cluster::start_with_binary(&old_release.program, 3, Vec::new()).await;
+    let all_endpoints = endpoints(&cluster).join(",");
     let mut acknowledged = Vec::new();
     let mut write = async |cluster: &Cluster| {
         let container = format!("MIXED{}", acknowledged.len());
-        cluster.announce(&announce(&container, &container, "T9")).await;
+        cluster.announce(&announce_request(&container, &container, "T9")).await;
         acknowledged.push(container);
     };
     // First the new release is the minority, then the majority. Node 1 stays old.
     for upgraded in [3, 2] {
         let node = cluster.node(upgraded);
         node.stop().await;
-        node.program = PROGRAM.into();
+        node.program = BINARY_PATH.into();
         node.start();
-        run_at(&all, "cluster wait").await.ok_json();
+        run_at(&all_endpoints, "cluster wait").await.ok_json();
         // Every ordered pair of nodes.
         for to in [1, 2, 3, 1, 3, 2, 1] {
-            let moved = run_at(&all, &format!("cluster transfer-leader {to}")).await.ok_json();
+            let moved = run_at(&all_endpoints, &format!("cluster transfer-leader {to}"))
+                .await
+                .ok_json();
             assert_eq!(moved["leader"], to, "{moved}");
             write(&cluster).await;
         }
     }
     // Only the survivor with the longer log can win, and it needs the vote of the other release.
     for (winner, voter) in [(1, 3), (3, 1)] {
-        run_at(&all, "cluster transfer-leader 2").await.ok_json();
+        run_at(&all_endpoints, "cluster transfer-leader 2").await.ok_json();
         cluster.node(voter).kill().await;
         write(&cluster).await;
         cluster.node(2).kill().await;
@@ -360,9 +376,9 @@ async fn elects_and_transfers_leadership(binary: &str) {
         write(&cluster).await;
         assert_eq!(cluster.leader().await, winner);
         cluster.node(2).start();
-        run_at(&all, "cluster wait").await.ok_json();
+        run_at(&all_endpoints, "cluster wait").await.ok_json();
     }
-    let size = cluster.head().await.size;
+    let size = cluster.converged_log_head().await.size;
     for node in cluster.ids() {
         let events = cluster.events(node, 0, size).await.into_iter();
         let logged = events

@@ -11,12 +11,12 @@ use portcullis_domain::policy::Policy;
 use portcullis_proto::v1 as pb;
 use portcullis_proto::v1::login_service_client::LoginServiceClient;
 use portcullis_proto::v1::pilot_service_client::PilotServiceClient;
-use portcullis_simulator::{Outfit, PortOptions, PortPlan, ReadingSource, Visit};
+use portcullis_simulator::{PortOptions, PortPlan, ReadingSource, SensorSet, Visit};
 use serde_json::{Value, json};
 
 use crate::support::{
-    Cluster, CommandOutput, TestDevice, announce_visit, context, device, eventually, full_lane, portcullis,
-    release_and_depart, sensor_of,
+    Cluster, CommandOutput, TestDevice, announce_visit, device_spec, eventually, full_lane, portcullis,
+    release_and_depart, request_context, sensor_spec,
 };
 
 const SENSORS: [Modality; 4] = [
@@ -26,14 +26,14 @@ const SENSORS: [Modality; 4] = [
     Modality::Ocr,
 ];
 
-struct Port {
+struct RolloutFixture {
     cluster: Cluster,
     /// Reused for every pass, so that evidence is comparable between passes.
     visit: Visit,
     passes: u64,
 }
 
-impl Port {
+impl RolloutFixture {
     async fn run_as(&self, principal: &str, line: &str) -> CommandOutput {
         let endpoints = Vec::from_iter(self.cluster.ids().into_iter().map(|id| self.cluster.endpoint(id))).join(",");
         let mut arguments: Vec<&str> = line.split(' ').collect();
@@ -47,20 +47,20 @@ impl Port {
     /// Waits until the rollout has compared the given number of containers, and returns its status.
     async fn wait_for_rollout(&self, containers: u64) -> Value {
         eventually("the rollout has compared the containers", async || {
-            let run = self.run_as("", "policy rollout").await.ok_json()["rollout"].clone();
-            (run["containers"] == containers)
-                .then(|| run.clone())
-                .ok_or(run.to_string())
+            let rollout = self.run_as("", "policy rollout").await.ok_json()["rollout"].clone();
+            (rollout["containers"] == containers)
+                .then(|| rollout.clone())
+                .ok_or(rollout.to_string())
         })
         .await
     }
 
     /// Scans the container on the lane. Returns the concluded inspection and the lane's controller.
-    async fn pass(&mut self) -> (pb::Inspection, TestDevice) {
+    async fn scan(&mut self) -> (pb::Inspection, TestDevice) {
         self.passes += 1;
         let (cluster, visit, boot) = (&self.cluster, &self.visit, self.passes);
         let number = announce_visit(cluster, visit, &format!("visit-{boot}")).await;
-        let (channel, source) = (&cluster.nodes[&1].channel, ReadingSource::new(7, Outfit::Full));
+        let (channel, source) = (&cluster.nodes[&1].channel, ReadingSource::new(7, SensorSet::Full));
         let controller = TestDevice::attach(channel, 1, "lane-1-controller", boot).await;
         let mut sensors = Vec::new();
         for modality in SENSORS {
@@ -84,7 +84,7 @@ impl Port {
     }
 
     async fn scan_and_depart(&mut self) -> pb::Inspection {
-        let (case, _) = self.pass().await;
+        let (case, _) = self.scan().await;
         release_and_depart(&self.cluster, &case).await;
         case
     }
@@ -100,7 +100,7 @@ impl Port {
         })
         .await;
         self.cluster.node(leader).start();
-        self.cluster.ready().await;
+        self.cluster.wait_until_ready().await;
     }
 }
 
@@ -131,9 +131,9 @@ fn image_evidence(case: &pb::Inspection) -> pb::Evidence {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow: screening"]
 async fn a_shadow_changes_no_decision_and_a_bad_canary_rolls_back_across_leader_failovers() {
-    let mut devices = vec![device("lane-1-controller", DeviceKind::Controller)];
-    devices.extend(SENSORS.map(|modality| sensor_of(1, modality)));
-    let mut port = Port {
+    let mut devices = vec![device_spec("lane-1-controller", DeviceKind::Controller)];
+    devices.extend(SENSORS.map(|modality| sensor_spec(1, modality)));
+    let mut fixture = RolloutFixture {
         cluster: Cluster::start_with_short_timeouts(3, vec![LaneSpec { devices, ..full_lane() }]).await,
         visit: PortPlan::new(7, 1, PortOptions::for_terminal("T1").unwrap()).visits()[0].clone(),
         passes: 0,
@@ -142,32 +142,40 @@ async fn a_shadow_changes_no_decision_and_a_bad_canary_rolls_back_across_leader_
     // The candidate has an image model, and holds everything.
     let folder = tempfile::tempdir().unwrap();
     let model = include_bytes!("../../../cluster-config/models/images.model");
-    let mut bad = Policy::first();
-    (bad.name, bad.image_model) = ("bad".to_owned(), Some(Digest::of(model)));
-    bad.families[0].review = -200_000;
+    let mut bad_policy = Policy::initial();
+    (bad_policy.name, bad_policy.image_model) = ("bad".to_owned(), Some(Digest::of(model)));
+    bad_policy.families[0].review = -200_000;
     let report = json!({
-        "policy_digest": bad.digest().to_string(),
+        "policy_digest": bad_policy.digest().to_string(),
         "hold_rate": { "count": 1, "of": 200, "low": 0.0001, "high": 0.028 },
     });
     let [file, evaluation] = ["policy.toml", "report.json"].map(|name| folder.path().join(name).display().to_string());
     std::fs::write(folder.path().join("images.model"), model).unwrap();
-    std::fs::write(&file, policy_to_toml(&bad).unwrap()).unwrap();
+    std::fs::write(&file, policy_to_toml(&bad_policy).unwrap()).unwrap();
     std::fs::write(&evaluation, report.to_string()).unwrap();
-    let released = (pb::Tier::Release, Policy::first().digest());
+    let released = (pb::Tier::Release, Policy::initial().digest());
 
-    port.run_as("ana", "lane observe 1 --reason trial").await.ok_json();
-    let (observed, mut controller) = port.pass().await;
+    fixture.run_as("ana", "lane observe 1 --reason trial").await.ok_json();
+    let (observed, mut controller) = fixture.scan().await;
     assert_eq!(
         (observed.stage(), tier_and_policy(&observed)),
         (pb::Stage::Observed, released)
     );
     let depart = pb::ReportDepartureRequest {
-        context: context("gone"),
+        context: request_context("gone"),
         equipment_id: observed.equipment_id.clone(),
     };
-    port.cluster.inspections(1).report_departure(depart).await.unwrap();
-    port.run_as("ana", "lane enforce 1 --reason done").await.ok_json();
-    let events = port.cluster.events(1, 0, port.cluster.head().await.size).await;
+    fixture
+        .cluster
+        .inspection_client(1)
+        .report_departure(depart)
+        .await
+        .unwrap();
+    fixture.run_as("ana", "lane enforce 1 --reason done").await.ok_json();
+    let events = fixture
+        .cluster
+        .events(1, 0, fixture.cluster.converged_log_head().await.size)
+        .await;
     assert!(events.iter().any(|event| event.kind == "observed"));
     assert!(
         events
@@ -181,61 +189,73 @@ async fn a_shadow_changes_no_decision_and_a_bad_canary_rolls_back_across_leader_
     );
 
     let require = "policy require --evaluation --shadow-containers 2 --fairness 2 --second-approver --reason rules";
-    port.run_as("ana", require).await.ok_json();
+    fixture.run_as("ana", require).await.ok_json();
     let shadow = format!("policy shadow {file} --evaluation {evaluation}");
-    port.run_as("ana", &shadow).await.ok_json();
+    fixture.run_as("ana", &shadow).await.ok_json();
     let canary = format!("policy canary {file} --share 100");
-    let early = port.run_as("ana", &canary).await;
-    assert!(early.stderr.contains("CHECKPOINT_UNMET"), "{early:?}");
-    assert_eq!(tier_and_policy(&port.scan_and_depart().await), released);
-    port.fail_over().await;
-    let in_shadow = port.scan_and_depart().await;
+    let premature_canary = fixture.run_as("ana", &canary).await;
+    assert!(
+        premature_canary.stderr.contains("CHECKPOINT_UNMET"),
+        "{premature_canary:?}"
+    );
+    assert_eq!(tier_and_policy(&fixture.scan_and_depart().await), released);
+    fixture.fail_over().await;
+    let in_shadow = fixture.scan_and_depart().await;
     assert_eq!(
         (tier_and_policy(&in_shadow), image_evidence(&in_shadow)),
         (released, image_evidence(&observed))
     );
-    let run = port.wait_for_rollout(2).await;
-    assert_eq!((&run["disagreed"], &run["skipped"]), (&json!(2), &json!(0)), "{run}");
-    assert_eq!(run["disagreements"][0]["inspection"], in_shadow.number);
+    let rollout = fixture.wait_for_rollout(2).await;
+    assert_eq!(
+        (&rollout["disagreed"], &rollout["skipped"]),
+        (&json!(2), &json!(0)),
+        "{rollout}"
+    );
+    assert_eq!(rollout["disagreements"][0]["inspection"], in_shadow.number);
     eventually("the candidate has its fairness check", async || {
-        let check = port.run_as("", "policy rollout").await.ok_json()["candidates"][0]["fairness"].clone();
+        let check = fixture.run_as("", "policy rollout").await.ok_json()["candidates"][0]["fairness"].clone();
         (check == json!({ "containers": 2, "disparities": 0 }))
             .then_some(())
             .ok_or(check.to_string())
     })
     .await;
-    let fairness = port.run_as("", "report fairness").await;
+    let fairness = fixture.run_as("", "report fairness").await;
     assert!(fairness.stdout.contains("Candidate policy bad"), "{fairness:?}");
 
-    port.run_as("ben", &format!("policy approve {file} --reason read"))
+    fixture
+        .run_as("ben", &format!("policy approve {file} --reason read"))
         .await
         .ok_json();
-    port.run_as("ana", &canary).await.ok_json();
-    let by_canary = port.scan_and_depart().await;
-    assert_eq!(tier_and_policy(&by_canary), (pb::Tier::Review, bad.digest()));
+    fixture.run_as("ana", &canary).await.ok_json();
+    let by_canary = fixture.scan_and_depart().await;
+    assert_eq!(tier_and_policy(&by_canary), (pb::Tier::Review, bad_policy.digest()));
     assert_ne!(
         image_evidence(&by_canary).interpreter,
         image_evidence(&observed).interpreter
     );
-    port.fail_over().await;
-    assert_eq!(tier_and_policy(&port.scan_and_depart().await).1, bad.digest());
-    port.scan_and_depart().await;
+    fixture.fail_over().await;
+    assert_eq!(tier_and_policy(&fixture.scan_and_depart().await).1, bad_policy.digest());
+    fixture.scan_and_depart().await;
     assert_eq!(
-        tier_and_policy(&port.scan_and_depart().await),
+        tier_and_policy(&fixture.scan_and_depart().await),
         released,
         "the fourth hold triggers the rollback"
     );
-    assert_eq!(port.wait_for_rollout(4).await["state"], "rolled_back_high");
-    let alarms = port.run_as("", "alarm ls").await;
+    assert_eq!(fixture.wait_for_rollout(4).await["state"], "rolled_back_high");
+    let alarms = fixture.run_as("", "alarm ls").await;
     assert!(alarms.stdout.contains("rollout:canary"), "{alarms:?}");
 
     // Once the candidate is active, the lane produces the same image evidence as the canary did.
-    port.run_as("ben", &format!("policy approve {file} --reason anyway"))
+    fixture
+        .run_as("ben", &format!("policy approve {file} --reason anyway"))
         .await
         .ok_json();
-    port.run_as("ana", &format!("policy activate {file}")).await.ok_json();
+    fixture
+        .run_as("ana", &format!("policy activate {file}"))
+        .await
+        .ok_json();
     assert_eq!(
-        image_evidence(&port.scan_and_depart().await),
+        image_evidence(&fixture.scan_and_depart().await),
         image_evidence(&by_canary)
     );
 }
@@ -243,25 +263,30 @@ async fn a_shadow_changes_no_decision_and_a_bad_canary_rolls_back_across_leader_
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow: screening"]
 async fn observe_only_pilot_compares_reference_results_and_switches_to_enforcement() {
-    let mut devices = vec![device("lane-1-controller", DeviceKind::Controller)];
-    devices.extend(SENSORS.map(|modality| sensor_of(1, modality)));
-    let mut port = Port {
+    let mut devices = vec![device_spec("lane-1-controller", DeviceKind::Controller)];
+    devices.extend(SENSORS.map(|modality| sensor_spec(1, modality)));
+    let mut fixture = RolloutFixture {
         cluster: Cluster::start(1, vec![LaneSpec { devices, ..full_lane() }]).await,
         visit: PortPlan::new(7, 1, PortOptions::for_terminal("T1").unwrap()).visits()[0].clone(),
         passes: 0,
     };
-    port.run_as("ana", "lane observe 1 --reason pilot").await.ok_json();
-    let (first, _) = port.pass().await;
-    let mut login = LoginServiceClient::new(port.cluster.nodes[&1].channel.clone());
+    fixture.run_as("ana", "lane observe 1 --reason pilot").await.ok_json();
+    let (first, _) = fixture.scan().await;
+    let mut login = LoginServiceClient::new(fixture.cluster.nodes[&1].channel.clone());
     let login_info = login.get_login(pb::GetLoginRequest {}).await.unwrap();
     assert_eq!(login_info.get_ref().observe_only_lanes, [1]);
     let depart = pb::ReportDepartureRequest {
-        context: context("gone"),
+        context: request_context("gone"),
         equipment_id: first.equipment_id.clone(),
     };
-    port.cluster.inspections(1).report_departure(depart).await.unwrap();
+    fixture
+        .cluster
+        .inspection_client(1)
+        .report_departure(depart)
+        .await
+        .unwrap();
 
-    let mut pilot = PilotServiceClient::new(port.cluster.nodes[&1].channel.clone());
+    let mut pilot = PilotServiceClient::new(fixture.cluster.nodes[&1].channel.clone());
     let content = format!("Container;Result\n{};Found\nTSTU0000000;released\n", first.equipment_id).into();
     let list = pb::PreviewReferenceResultsRequest { content };
     let rows = pilot
@@ -278,15 +303,15 @@ async fn observe_only_pilot_compares_reference_results_and_switches_to_enforceme
     };
     for (id, result, differs) in [("list", found, true), ("correction", corrected, false)] {
         let request = pb::RecordReferenceResultsRequest {
-            context: context(id),
+            context: request_context(id),
             results: vec![result],
         };
         pilot.record_reference_results(request).await.unwrap();
-        let report = port.run_as("", "report agreement").await.ok_json().to_string();
+        let report = fixture.run_as("", "report agreement").await.ok_json().to_string();
         assert_eq!(report.contains(&first.equipment_id), differs, "{report}");
     }
 
-    let (second, _) = port.pass().await;
+    let (second, _) = fixture.scan().await;
     let rows = pilot.preview_reference_results(list).await.unwrap().into_inner().rows;
     assert_eq!(rows[0].problem(), pb::reference_row::Problem::SeveralVisits);
 
@@ -296,7 +321,7 @@ async fn observe_only_pilot_compares_reference_results_and_switches_to_enforceme
     let progress = pilot.get_pilot_progress(request).await.unwrap().into_inner();
     assert_eq!((progress.compliant_scans, progress.shipments), (2, 1));
 
-    let granted = port
+    let granted = fixture
         .run_as("ana", "access grant system/tos system --reason terminal")
         .await;
     assert!(granted.stderr.contains("lane 1 is observe-only"), "{granted:?}");
@@ -305,8 +330,9 @@ async fn observe_only_pilot_compares_reference_results_and_switches_to_enforceme
         .await
         .unwrap();
     assert_eq!(affected.get_ref().containers[0].inspection, second.number);
-    port.run_as("ana", "lane enforce 1 --reason done").await.ok_json();
-    port.cluster
+    fixture.run_as("ana", "lane enforce 1 --reason done").await.ok_json();
+    fixture
+        .cluster
         .wait_for_stage(1, second.number, pb::Stage::UnderReview)
         .await;
 }

@@ -5,9 +5,9 @@ use std::fs;
 use portcullis_command::time;
 use serde_json::{Value, json};
 
-use crate::scanners::{Site, run_as, wait_for_case};
+use crate::scanners::{ScannerSite, run_as, wait_for_case};
 use crate::support::{CommandOutput, eventually};
-use crate::tls_cluster::{Port, run};
+use crate::tls_cluster::{TestSeaport, run};
 
 const ANA: &str = "person-ana";
 const OFFICER: &str = "person-ben";
@@ -18,8 +18,8 @@ fn repository_file(path: &str) -> String {
 }
 
 /// Starts a cluster with the X-ray scanner `north` on lane 3 and the shipped `x-ray-only` policy.
-pub(crate) async fn port_with_scanner() -> (Port, Site) {
-    let port = Port::launch_with_short_timeouts().await;
+pub(crate) async fn port_with_scanner() -> (TestSeaport, ScannerSite) {
+    let port = TestSeaport::launch_with_short_timeouts().await;
     for (name, role) in [
         ("system/tos-1", "system"),
         ("person/ben", "officer"),
@@ -27,7 +27,7 @@ pub(crate) async fn port_with_scanner() -> (Port, Site) {
     ] {
         port.grant(name, role, &[]).await;
     }
-    let site = Site::register(&port, "north", "T1").await;
+    let site = ScannerSite::register(&port, "north", "T1").await;
     let added = run_as(
         &port,
         ANA,
@@ -43,20 +43,17 @@ pub(crate) async fn port_with_scanner() -> (Port, Site) {
 }
 
 #[track_caller]
-fn assert_fails(finished: &CommandOutput, message: &str) {
-    assert!(
-        finished.code == Some(1) && finished.stderr.contains(message),
-        "{finished:?}"
-    );
+fn assert_fails(output: &CommandOutput, message: &str) {
+    assert!(output.code == Some(1) && output.stderr.contains(message), "{output:?}");
 }
 
-async fn only_lane(port: &Port) -> Value {
+async fn only_lane(port: &TestSeaport) -> Value {
     let mut lanes = run_as(port, ANA, "lane ls").await.ok_json()["lanes"].take();
     assert!(lanes[1].is_null(), "{lanes}");
     lanes[0].take()
 }
 
-pub(crate) async fn wait_for_state(port: &Port, state: &str) {
+pub(crate) async fn wait_for_scanner_state(port: &TestSeaport, state: &str) {
     eventually(&format!("the scanner is {state}"), async || {
         let scanner = run_as(port, ANA, "scanner ls").await.ok_json()["scanners"][0].take();
         (scanner["state"] == state).then_some(()).ok_or(scanner.to_string())
@@ -65,7 +62,7 @@ pub(crate) async fn wait_for_state(port: &Port, state: &str) {
 }
 
 /// Waits until the alarm is active with `cause` in its detail or, if `cause` is `None`, until it is inactive.
-pub(crate) async fn wait_for_alarm(port: &Port, name: &str, cause: Option<&str>) {
+pub(crate) async fn wait_for_alarm(port: &TestSeaport, name: &str, cause: Option<&str>) {
     eventually(&format!("the alarm {name} is {cause:?}"), async || {
         let listed = run_as(port, ANA, "alarm ls").await.ok_json();
         let mut alarms = listed["alarms"].as_array().into_iter().flatten();
@@ -80,7 +77,7 @@ pub(crate) async fn wait_for_alarm(port: &Port, name: &str, cause: Option<&str>)
 }
 
 /// Exports audit packs for the whole log and for the container's case, and verifies both.
-async fn verify_audit_packs(port: &Port) {
+async fn verify_audit_packs(port: &TestSeaport) {
     let directory = tempfile::tempdir().unwrap();
     let [key, log, pack] =
         ["key", "log-pack", "case-pack"].map(|name| format!("{}/{name}", directory.path().display()));
@@ -106,7 +103,7 @@ fn without_dates(record: &str) -> String {
 #[ignore = "slow: scanners"]
 async fn lane_mode_canary_and_reports_apply_to_file_scans() {
     let (port, site) = port_with_scanner().await;
-    let _gateway = site.start(&port, &port.addresses);
+    let _gateway = site.start_gateway(&port, &port.addresses);
     assert_fails(
         &run_as(&port, ANA, "scanner add south --terminal T2 --lane 3").await,
         "lane-3 is at terminal T1",
@@ -179,25 +176,25 @@ async fn lane_mode_canary_and_reports_apply_to_file_scans() {
 #[ignore = "slow: scanners"]
 async fn a_vanished_folder_and_a_dead_gateway_raise_an_alarm_unless_the_lane_is_closed() {
     let (port, site) = port_with_scanner().await;
-    let mut gateway = site.start(&port, &port.addresses);
-    let away = port.path("away");
-    fs::rename(&site.folder, &away).unwrap();
+    let mut gateway = site.start_gateway(&port, &port.addresses);
+    let moved_folder = port.path("away");
+    fs::rename(&site.folder, &moved_folder).unwrap();
     wait_for_alarm(&port, "scanner:north", Some("cannot read the scanner's folder")).await;
     assert_eq!(only_lane(&port).await["scanners"][0]["state"], "folder_unreadable");
-    fs::rename(&away, &site.folder).unwrap();
-    wait_for_state(&port, "ok").await;
+    fs::rename(&moved_folder, &site.folder).unwrap();
+    wait_for_scanner_state(&port, "ok").await;
 
     gateway.kill().await.unwrap();
-    let killed = std::time::Instant::now();
+    let killed_at = std::time::Instant::now();
     wait_for_alarm(&port, "scanner:north", None).await;
     // A heartbeat stays valid for longer than the timeout of `eventually`, so wait in two steps.
-    let is_due = async || (killed.elapsed().as_secs() >= 30).then_some(()).ok_or(String::new());
+    let is_due = async || (killed_at.elapsed().as_secs() >= 30).then_some(()).ok_or(String::new());
     eventually("half of the heartbeat's validity has passed", is_due).await;
-    wait_for_state(&port, "gateway_silent").await;
+    wait_for_scanner_state(&port, "gateway_silent").await;
     wait_for_alarm(&port, "scanner:north", Some("has stopped reporting")).await;
 
     run_as(&port, ANA, "lane close 3 --reason maintenance").await.ok_json();
-    wait_for_state(&port, "closed").await;
+    wait_for_scanner_state(&port, "closed").await;
     wait_for_alarm(&port, "scanner:north", None).await;
     assert_fails(
         &run_as(&port, ANA, "lane remove 3").await,
@@ -220,7 +217,7 @@ async fn an_unknown_data_file_is_reported_by_the_dry_run_and_by_the_gateway() {
 
     let config = fs::read_to_string(&site.config).unwrap();
     fs::write(&site.config, format!("incomplete_timeout_s = 1\n{config}")).unwrap();
-    let _gateway = site.start(&port, &port.addresses);
+    let _gateway = site.start_gateway(&port, &port.addresses);
     wait_for_alarm(&port, "record:north", Some("data files that are not screened")).await;
 }
 
@@ -228,7 +225,7 @@ async fn an_unknown_data_file_is_reported_by_the_dry_run_and_by_the_gateway() {
 #[ignore = "slow: scanners"]
 async fn a_portal_alarm_without_a_number_stops_its_truck_and_a_clean_record_opens_no_case() {
     let (port, x_ray) = port_with_scanner().await;
-    let portal = Site::register(&port, "portal", "T1").await;
+    let portal = ScannerSite::register(&port, "portal", "T1").await;
     run_as(
         &port,
         ANA,
@@ -236,7 +233,7 @@ async fn a_portal_alarm_without_a_number_stops_its_truck_and_a_clean_record_open
     )
     .await
     .ok_json();
-    let _gateways = [&x_ray, &portal].map(|site| site.start(&port, &port.addresses));
+    let _gateways = [&x_ray, &portal].map(|site| site.start_gateway(&port, &port.addresses));
     let declaration = repository_file("docs/samples/declaration.xml");
     run_as(
         &port,
@@ -283,7 +280,7 @@ async fn a_portal_alarm_without_a_number_stops_its_truck_and_a_clean_record_open
 }
 
 /// Waits until both the API and the latest CUSRES message give the terminal this instruction.
-async fn wait_for_instruction(port: &Port, action: &str, text: &str) {
+async fn wait_for_instruction(port: &TestSeaport, action: &str, text: &str) {
     eventually(&format!("the instruction is {text}"), async || {
         let shown = run_as(port, "system-tos-1", &format!("inspection show {CONTAINER}"))
             .await
@@ -307,7 +304,7 @@ async fn wait_for_instruction(port: &Port, action: &str, text: &str) {
     .await;
 }
 
-async fn read_image(port: &Port, verdict: &str) {
+async fn submit_image_verdict(port: &TestSeaport, verdict: &str) {
     let review = eventually("an image is allocated", async || {
         let work = run_as(port, OFFICER, "images next").await.ok_json();
         work["work"]["tasks"][0]["review"].as_u64().ok_or(work.to_string())
@@ -323,8 +320,8 @@ async fn three_scanners_feed_one_decision_and_the_terminal_gets_each_instruction
     let (mut port, x_ray) = port_with_scanner().await;
     port.grant("person/ben", "image-analyst", &[]).await;
     let (portal, scale) = (
-        Site::register(&port, "portal", "T1").await,
-        Site::register(&port, "scale", "T1").await,
+        ScannerSite::register(&port, "portal", "T1").await,
+        ScannerSite::register(&port, "scale", "T1").await,
     );
     for device in ["portal --kind radiation", "scale --kind weighbridge"] {
         run_as(
@@ -355,7 +352,7 @@ async fn three_scanners_feed_one_decision_and_the_terminal_gets_each_instruction
     )
     .await
     .ok_json();
-    let _gateways = [&x_ray, &portal, &scale].map(|site| site.start(&port, &port.addresses));
+    let _gateways = [&x_ray, &portal, &scale].map(|site| site.start_gateway(&port, &port.addresses));
     let declaration = repository_file("docs/samples/declaration.xml");
     run_as(
         &port,
@@ -380,7 +377,7 @@ async fn three_scanners_feed_one_decision_and_the_terminal_gets_each_instruction
     );
     fs::write(scale.folder.join("tickets.csv"), ticket).unwrap();
     port.nodes[1].kill().await.unwrap();
-    port.nodes[1] = port.node(2, true);
+    port.nodes[1] = port.spawn_node(2, true);
     let case = wait_for_case(&port, CONTAINER, |case| case["conclusion"].is_object()).await;
     let joined = Vec::from_iter(
         case["scans"]
@@ -393,7 +390,7 @@ async fn three_scanners_feed_one_decision_and_the_terminal_gets_each_instruction
     wait_for_instruction(&port, "wait", "WAIT").await;
 
     run_as(&port, OFFICER, "images start").await.ok_json();
-    read_image(&port, "unreadable --remark blurred").await;
+    submit_image_verdict(&port, "unreadable --remark blurred").await;
     run_as(
         &port,
         OFFICER,
@@ -417,7 +414,7 @@ async fn three_scanners_feed_one_decision_and_the_terminal_gets_each_instruction
         time::format_rfc3339(time::now())
     );
     fs::write(scale.folder.join("tickets-2.csv"), ticket).unwrap();
-    read_image(&port, "clear").await;
+    submit_image_verdict(&port, "clear").await;
     wait_for_instruction(&port, "leave", "LEAVE").await;
     assert_eq!(
         run_as(&port, OFFICER, "inspection queue").await.ok_json()["cases"],
@@ -439,7 +436,7 @@ async fn licence_plate_matches_a_weighing_to_its_truck_and_is_not_logged() {
         ("ocr", "containers = ['Box']\ncamera = true", camera, 1),
         ("weighbridge", "gross_mass = 'Gross'\nmass_unit = 'kg'", ticket, 2),
     ] {
-        let site = Site::register(&port, kind, "T1").await;
+        let site = ScannerSite::register(&port, kind, "T1").await;
         run_as(
             &port,
             ANA,
@@ -455,7 +452,7 @@ async fn licence_plate_matches_a_weighing_to_its_truck_and_is_not_logged() {
         let config = fs::read_to_string(&site.config).unwrap();
         fs::write(&site.config, format!("{config}mapping = '{kind}-rows.toml'\n")).unwrap();
         fs::write(site.folder.join("rows.csv"), rows).unwrap();
-        gateways.push(site.start(&port, &port.addresses));
+        gateways.push(site.start_gateway(&port, &port.addresses));
         wait_for_case(&port, CONTAINER, |case| {
             case["scans"].as_array().map(Vec::len) == Some(scans)
         })

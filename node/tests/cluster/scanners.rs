@@ -16,34 +16,34 @@ use tokio::net::{TcpListener, TcpStream};
 use tokio::process::Child;
 use tokio::task::{JoinHandle, JoinSet};
 
-use crate::support::{Cluster, CommandOutput, eventually, free_port, portcullis, program, test_data};
-use crate::tls_cluster::{Port, assert_denied, run};
+use crate::support::{Cluster, CommandOutput, eventually, free_port, portcullis, portcullis_process, test_data};
+use crate::tls_cluster::{TestSeaport, assert_denied, run};
 
 const ANA: &str = "person-ana";
 const OFFICER: &str = "person-ben";
 
 /// A row of `expected.csv`, paired with a real image that shows the same number of containers.
 struct Scan {
-    record: PathBuf,
+    record_path: PathBuf,
     time: String,
     containers: Vec<String>,
     image_name: String,
     image: Vec<u8>,
 }
 
-pub(crate) struct Site {
+pub(crate) struct ScannerSite {
     name: &'static str,
     pub(crate) folder: PathBuf,
     pub(crate) config: String,
-    metrics: String,
+    metrics_address: String,
 }
 
 /// Runs a command whose arguments have no spaces.
-pub(crate) async fn run_as(port: &Port, user: &str, line: &str) -> CommandOutput {
+pub(crate) async fn run_as(port: &TestSeaport, user: &str, line: &str) -> CommandOutput {
     port.run_as(user, &Vec::from_iter(line.split(' '))).await
 }
 
-pub(crate) fn images(data: &Path, set: &str) -> impl Iterator<Item = Vec<u8>> + use<> {
+pub(crate) fn load_images(data: &Path, set: &str) -> impl Iterator<Item = Vec<u8>> + use<> {
     let labels = fs::read_to_string(data.join("scans/labels.csv")).unwrap();
     let rows = labels
         .lines()
@@ -53,13 +53,13 @@ pub(crate) fn images(data: &Path, set: &str) -> impl Iterator<Item = Vec<u8>> + 
 }
 
 fn load_scans(data: &Path) -> Vec<Scan> {
-    let (mut single, mut twins) = (images(data, "empty"), images(data, "two"));
+    let (mut single, mut twins) = (load_images(data, "empty"), load_images(data, "two"));
     let expected = fs::read_to_string(data.join("scanner-xml/expected.csv")).unwrap();
     let scan = |row: &str| {
         let cells = Vec::from_iter(row.trim().split(','));
         let containers = Vec::from_iter(cells[4].split(' ').map(str::to_owned));
         Scan {
-            record: data.join("scanner-xml").join(cells[0]),
+            record_path: data.join("scanner-xml").join(cells[0]),
             time: cells[3].to_owned(),
             image: if containers.len() == 2 {
                 twins.next()
@@ -76,8 +76,8 @@ fn load_scans(data: &Path) -> Vec<Scan> {
 
 impl Scan {
     /// Returns the record in its original encoding, with the capture time set to `at` and `from` replaced by `to`.
-    fn record(&self, at: &str, (from, to): (&str, &str)) -> Vec<u8> {
-        let bytes = fs::read(&self.record).unwrap();
+    fn edited_record(&self, at: &str, (from, to): (&str, &str)) -> Vec<u8> {
+        let bytes = fs::read(&self.record_path).unwrap();
         let text = portcullis_domain::text_file::decode(&bytes).unwrap();
         let text = text.replace(&self.time, at).replace(from, to);
         match bytes.starts_with(&[0xff, 0xfe]) {
@@ -91,33 +91,33 @@ impl Scan {
     }
 
     /// Writes the image and the record, each truncated to the given number of tenths (10 is the whole file).
-    fn write(&self, site: &Site, record: &[u8], [image_tenths, record_tenths]: [usize; 2]) {
+    fn write(&self, site: &ScannerSite, record: &[u8], [image_tenths, record_tenths]: [usize; 2]) {
         fs::write(
             site.folder.join(&self.image_name),
             &self.image[..self.image.len() * image_tenths / 10],
         )
         .unwrap();
         fs::write(
-            site.folder.join(self.record.file_name().unwrap()),
+            site.folder.join(self.record_path.file_name().unwrap()),
             &record[..record.len() * record_tenths / 10],
         )
         .unwrap();
     }
 }
 
-impl Site {
-    pub(crate) async fn register(port: &Port, name: &'static str, terminal: &str) -> Self {
-        let (folder, config, metrics) = (
+impl ScannerSite {
+    pub(crate) async fn register(port: &TestSeaport, name: &'static str, terminal: &str) -> Self {
+        let (folder, config, metrics_address) = (
             port.path(name),
             port.path(&format!("{name}.toml")),
             free_port().unwrap().to_string(),
         );
         fs::create_dir(&folder).unwrap();
         let text = format!(
-            "state_dir = '{name}-state'\nmetrics = '{metrics}'\nsettle_ms = 100\n[scanners.{name}]\nfolder = '{name}'\n"
+            "state_dir = '{name}-state'\nmetrics = '{metrics_address}'\nsettle_ms = 100\n[scanners.{name}]\nfolder = '{name}'\n"
         );
         fs::write(&config, text).unwrap();
-        port.issue(&port.path("pki"), "system", name).await;
+        port.issue_certificate(&port.path("pki"), "system", name).await;
         port.grant(&format!("system/{name}"), "device", &["--terminal", terminal])
             .await;
         let key = run(&["scanner", "key", "--config", &config]).await.stdout;
@@ -141,11 +141,11 @@ impl Site {
             name,
             folder,
             config,
-            metrics,
+            metrics_address,
         }
     }
 
-    pub(crate) fn start(&self, port: &Port, endpoints: &[String]) -> Child {
+    pub(crate) fn start_gateway(&self, port: &TestSeaport, endpoints: &[String]) -> Child {
         let identity = port.path(&format!("system-{}.pem", self.name));
         let arguments = [
             "scanner",
@@ -157,7 +157,7 @@ impl Site {
             "--timeout",
             "3s",
         ];
-        let mut command = program();
+        let mut command = portcullis_process();
         command
             .args(arguments)
             .args(["--endpoint", &endpoints.join(",")])
@@ -171,22 +171,22 @@ impl Site {
         eventually(&format!("{} reports {values:?}", self.name), async || {
             let (mut text, mut stream) = (
                 String::new(),
-                TcpStream::connect(&self.metrics)
+                TcpStream::connect(&self.metrics_address)
                     .await
                     .map_err(|error| error.to_string())?,
             );
             stream.write_all(b"GET /metrics HTTP/1.1\r\n\r\n").await.unwrap();
             let _ = stream.read_to_string(&mut text).await;
-            let has =
+            let has_metric =
                 |(name, value): &(&str, u64)| text.contains(&format!("_{name}{{scanner=\"{}\"}} {value}\n", self.name));
-            values.iter().all(has).then_some(()).ok_or(text)
+            values.iter().all(has_metric).then_some(()).ok_or(text)
         })
         .await;
     }
 }
 
 /// Proxies each of `proxy_addresses` to one node. Aborting the task drops every connection.
-async fn start_proxy(proxy_addresses: &[String], port: &Port) -> JoinHandle<()> {
+async fn start_proxy(proxy_addresses: &[String], port: &TestSeaport) -> JoinHandle<()> {
     let mut listeners = JoinSet::new();
     for (address, node) in proxy_addresses.iter().zip(port.addresses.clone()) {
         let listener = TcpListener::bind(address).await.unwrap();
@@ -201,7 +201,7 @@ async fn start_proxy(proxy_addresses: &[String], port: &Port) -> JoinHandle<()> 
     tokio::spawn(async move { drop(listeners.join_all().await) })
 }
 
-pub(crate) async fn announce(port: &Port, containers: &[&String], terminal: &str) {
+pub(crate) async fn announce_empty_containers(port: &TestSeaport, containers: &[&String], terminal: &str) {
     let (list, rows) = (
         port.path("empties.csv"),
         containers.iter().map(|number| format!("{number},yes\n")),
@@ -216,7 +216,7 @@ pub(crate) async fn announce(port: &Port, containers: &[&String], terminal: &str
     .ok_json();
 }
 
-pub(crate) async fn wait_for_case(port: &Port, container: &str, predicate: impl Fn(&Value) -> bool) -> Value {
+pub(crate) async fn wait_for_case(port: &TestSeaport, container: &str, predicate: impl Fn(&Value) -> bool) -> Value {
     eventually(&format!("{container} is as expected"), async || {
         let shown = run_as(port, OFFICER, &format!("inspection show {container}")).await;
         let case = serde_json::from_str::<Value>(&shown.stdout).map_err(|_| shown.stderr)?["inspection"].take();
@@ -227,7 +227,7 @@ pub(crate) async fn wait_for_case(port: &Port, container: &str, predicate: impl 
 }
 
 /// Has the analysts clear every image, including any second readings.
-async fn clear_images(port: &Port, analysts: [&str; 2]) {
+async fn clear_images(port: &TestSeaport, analysts: [&str; 2]) {
     for analyst in analysts {
         run_as(port, analyst, "images start").await.ok_json();
     }
@@ -251,7 +251,7 @@ async fn clear_images(port: &Port, analysts: [&str; 2]) {
 #[ignore = "slow: scanners"]
 async fn two_sites_record_every_scan_once_and_decisions_are_reproducible() {
     let Some(data) = test_data("scanners") else { return };
-    let mut port = Port::launch_with_short_timeouts().await;
+    let mut port = TestSeaport::launch_with_short_timeouts().await;
     for (name, role) in [
         ("system/tos-1", "system"),
         ("person/ben", "officer"),
@@ -261,7 +261,7 @@ async fn two_sites_record_every_scan_once_and_decisions_are_reproducible() {
     ] {
         port.grant(name, role, &[]).await;
     }
-    port.issue(&port.path("pki"), "person", "ida").await;
+    port.issue_certificate(&port.path("pki"), "person", "ida").await;
     let policy = concat!(
         env!("CARGO_MANIFEST_DIR"),
         "/../cluster-config/policies/x-ray-only.toml"
@@ -270,8 +270,8 @@ async fn two_sites_record_every_scan_once_and_decisions_are_reproducible() {
         .await
         .ok_json();
     let (north, south) = (
-        Site::register(&port, "north", "T1").await,
-        Site::register(&port, "south", "T2").await,
+        ScannerSite::register(&port, "north", "T1").await,
+        ScannerSite::register(&port, "south", "T2").await,
     );
     let (scans, now) = (
         load_scans(&data),
@@ -281,16 +281,16 @@ async fn two_sites_record_every_scan_once_and_decisions_are_reproducible() {
     let deliver = |scans: &[Scan], site| {
         scans
             .iter()
-            .for_each(|scan| scan.write(site, &scan.record(&now, ("\0", "")), [10; 2]))
+            .for_each(|scan| scan.write(site, &scan.edited_record(&now, ("\0", "")), [10; 2]))
     };
     let numbers = |scans| Vec::from_iter(<[Scan]>::iter(scans).flat_map(|scan| &scan.containers));
-    announce(&port, &numbers(north_scans), "T1").await;
+    announce_empty_containers(&port, &numbers(north_scans), "T1").await;
 
     // Half-written files wait, and do not block the scans after them.
-    north_scans[0].write(&north, &north_scans[0].record(&now, ("\0", "")), [5, 10]);
-    north_scans[1].write(&north, &north_scans[1].record(&now, ("\0", "")), [10, 5]);
+    north_scans[0].write(&north, &north_scans[0].edited_record(&now, ("\0", "")), [5, 10]);
+    north_scans[1].write(&north, &north_scans[1].edited_record(&now, ("\0", "")), [10, 5]);
     deliver(&north_scans[2..3], &north);
-    let mut gateway = north.start(&port, &port.addresses);
+    let mut gateway = north.start_gateway(&port, &port.addresses);
     north
         .wait_for_metrics(&[("submissions_total", 1), ("pending_scans", 2)])
         .await;
@@ -309,14 +309,14 @@ async fn two_sites_record_every_scan_once_and_decisions_are_reproducible() {
     state
         .filter(|file| file.extension().is_some_and(|extension| extension == "journal"))
         .for_each(|file| fs::remove_file(file).unwrap());
-    let _north_gateway = north.start(&port, &port.addresses);
+    let _north_gateway = north.start_gateway(&port, &port.addresses);
 
     // The remote site loses its connection. The leader crashes while the site catches up, and the site's containers are
     // announced only afterwards.
     let proxy_addresses = Vec::from_iter((0..3).map(|_| free_port().unwrap().to_string()));
     let (proxy, _south_gateway) = (
         start_proxy(&proxy_addresses, &port).await,
-        south.start(&port, &proxy_addresses),
+        south.start_gateway(&port, &proxy_addresses),
     );
     deliver(&south_scans[..1], &south);
     south.wait_for_metrics(&[("submissions_total", 1)]).await;
@@ -335,12 +335,12 @@ async fn two_sites_record_every_scan_once_and_decisions_are_reproducible() {
     .await;
     port.nodes[leader - 1].kill().await.unwrap();
     south.wait_for_metrics(&[("pending_scans", 0), ("failing", 0)]).await;
-    port.nodes[leader - 1] = port.node(leader, true);
-    announce(&port, &numbers(south_scans), "T2").await;
+    port.nodes[leader - 1] = port.spawn_node(leader, true);
+    announce_empty_containers(&port, &numbers(south_scans), "T2").await;
 
     // A misread container number goes to an officer, with the correct number as a suggestion.
     let (misread, correct) = ("TSTU1000887", &north_scans[7].containers[0]);
-    north_scans[7].write(&north, &north_scans[7].record(&now, (correct, misread)), [10; 2]);
+    north_scans[7].write(&north, &north_scans[7].edited_record(&now, (correct, misread)), [10; 2]);
     wait_for_case(&port, misread, |case| {
         case["headline"]["control"] == "unidentified" && case["scans"][0].is_object()
     })
@@ -383,7 +383,7 @@ async fn two_sites_record_every_scan_once_and_decisions_are_reproducible() {
         .unwrap();
     alarmed.write(
         &south,
-        &alarmed.record(&now, ("<Result>None<", "<Result>Alarm<")),
+        &alarmed.edited_record(&now, ("<Result>None<", "<Result>Alarm<")),
         [10; 2],
     );
     wait_for_case(&port, &alarmed.containers[0], |case| {
@@ -394,7 +394,7 @@ async fn two_sites_record_every_scan_once_and_decisions_are_reproducible() {
         stages["released"][0],
         port.path(&format!("{}.jpg", stages["released"][0])),
     );
-    fs::write(&file, images(&data, "laden").next().unwrap()).unwrap();
+    fs::write(&file, load_images(&data, "laden").next().unwrap()).unwrap();
     assert_denied(
         &run_as(&port, "system-north", &format!("scanner submit {file} --scanner north")).await,
         "have to be signed",
@@ -475,7 +475,7 @@ async fn an_image_is_stored_once_and_its_readings_survive_backup_and_import() {
     let Some(data) = test_data("scanners") else { return };
     let mut cluster = Cluster::start_with_short_timeouts(3, Vec::new()).await;
     let scratch = tempfile::tempdir().unwrap();
-    let (directory, image) = (scratch.path().display(), images(&data, "laden").next().unwrap());
+    let (directory, image) = (scratch.path().display(), load_images(&data, "laden").next().unwrap());
     let file = format!("{directory}/{CONTAINER}.jpg");
     fs::write(&file, &image).unwrap();
     run_at(&cluster, 1, "scanner add north --terminal T1").await.ok_json();

@@ -6,7 +6,9 @@ use std::time::Duration;
 use portcullis_simulator::{PortOptions, PortPlan};
 use serde_json::Value;
 
-use crate::support::{Cluster, announce, announce_and_scan, eventually, full_lane, portcullis, release_and_depart};
+use crate::support::{
+    Cluster, announce_and_scan, announce_request, eventually, full_lane, portcullis, release_and_depart,
+};
 
 const COMMAND_TIMEOUT: Duration = Duration::from_secs(60);
 
@@ -19,24 +21,24 @@ async fn search(cluster: &Cluster, arguments: &[&str]) -> Vec<Value> {
     ]
     .concat();
     eventually("the search succeeds", async || {
-        let run = portcullis(&arguments, COMMAND_TIMEOUT).await;
-        match run.code {
-            Some(0) => Ok(run.json()["results"].as_array().unwrap().clone()),
-            _ => Err(format!("{run:?}")),
+        let output = portcullis(&arguments, COMMAND_TIMEOUT).await;
+        match output.code {
+            Some(0) => Ok(output.json()["results"].as_array().unwrap().clone()),
+            _ => Err(format!("{output:?}")),
         }
     })
     .await
 }
 
-async fn containers(cluster: &Cluster, arguments: &[&str]) -> Vec<String> {
+async fn search_containers(cluster: &Cluster, arguments: &[&str]) -> Vec<String> {
     let results = search(cluster, arguments).await;
     let name = |result: &Value| result["inspection"]["equipment_id"].as_str().unwrap().to_owned();
     results.iter().map(name).collect()
 }
 
 /// Announces a container at a terminal without lanes, so that it stays pending.
-async fn declare(cluster: &Cluster, container: &str, code: &str, description: &str, origin: &str) {
-    let mut request = announce(container, container, "T9");
+async fn announce_goods(cluster: &Cluster, container: &str, code: &str, description: &str, origin: &str) {
+    let mut request = announce_request(container, container, "T9");
     let item = &mut request.announcement.as_mut().unwrap().manifest.as_mut().unwrap().goods[0];
     (item.commodity_code, item.description, item.origin) = (code.to_owned(), description.to_owned(), origin.to_owned());
     cluster.announce(&request).await;
@@ -50,8 +52,8 @@ async fn open_and_closed_inspections_are_found_and_a_deleted_index_gives_the_sam
     let case = announce_and_scan(&cluster, &plan.visits()[0], 1).await;
     release_and_depart(&cluster, &case).await;
     let (departed, tyres, coffee) = (case.equipment_id.as_str(), "MSKU1234565", "CSQU3054383");
-    declare(&cluster, tyres, "40122000", "Used TYRES, retreadable", "NL").await;
-    declare(&cluster, coffee, "090111", "Café vert", "BR").await;
+    announce_goods(&cluster, tyres, "40122000", "Used TYRES, retreadable", "NL").await;
+    announce_goods(&cluster, coffee, "090111", "Café vert", "BR").await;
 
     let tier = case
         .conclusion
@@ -76,7 +78,7 @@ async fn open_and_closed_inspections_are_found_and_a_deleted_index_gives_the_sam
         (&["--outcome", "seized,held"], &[]),
     ];
     for (arguments, expected) in cases {
-        assert_eq!(containers(&cluster, arguments).await, expected, "{arguments:?}");
+        assert_eq!(search_containers(&cluster, arguments).await, expected, "{arguments:?}");
     }
     let refused = portcullis(
         &[
@@ -106,18 +108,18 @@ async fn open_and_closed_inspections_are_found_and_a_deleted_index_gives_the_sam
     cluster.kill_all().await;
     cluster.node(1).start();
     assert_eq!(search(&cluster, &[departed]).await, before, "after a crash");
-    assert_eq!(containers(&cluster, &[]).await, [coffee, tyres, departed]);
+    assert_eq!(search_containers(&cluster, &[]).await, [coffee, tyres, departed]);
 
     cluster.kill_all().await;
     let mut other = Cluster::start_with_short_timeouts(1, Vec::new()).await;
-    declare(&other, coffee, "090111", "Coffee", "BR").await;
+    announce_goods(&other, coffee, "090111", "Coffee", "BR").await;
     other.kill_all().await;
     let foreign = other.node(1).data_dir().join("search");
     std::fs::remove_dir_all(&foreign).unwrap();
     std::fs::rename(&index, &foreign).unwrap();
     other.node(1).start();
     assert_eq!(
-        containers(&other, &[]).await,
+        search_containers(&other, &[]).await,
         [coffee],
         "the index of another log is not used"
     );
@@ -128,9 +130,9 @@ async fn open_and_closed_inspections_are_found_and_a_deleted_index_gives_the_sam
 async fn a_rule_is_back_tested_and_a_missing_field_is_neither_a_match_nor_a_miss() {
     let cluster = Cluster::start(1, Vec::new()).await;
     for (container, origin) in [("AAAU1", "EC"), ("AAAU2", "NL"), ("AAAU3", ""), ("AAAU4", "EC")] {
-        declare(&cluster, container, "080390", "Bananas", origin).await;
+        announce_goods(&cluster, container, "080390", "Bananas", origin).await;
     }
-    assert_eq!(containers(&cluster, &[]).await.len(), 4);
+    assert_eq!(search_containers(&cluster, &[]).await.len(), 4);
     let endpoint = cluster.endpoint(1);
     let test = async |args: &[&str]| {
         portcullis(

@@ -3,15 +3,15 @@
 use std::path::Path;
 use std::time::Duration;
 
-use portcullis_identity::authority::{Authority, replace};
+use portcullis_identity::authority::{Authority, replace_secret};
 use portcullis_test_support::Missing;
 use tokio::process::Command;
 
-use crate::monitoring::get;
+use crate::monitoring::http_get;
 use crate::support::{eventually, free_port};
-use crate::tls_cluster::{Port, assert_denied, run};
+use crate::tls_cluster::{TestSeaport, assert_denied, run};
 
-async fn wait_for_alarm(port: &Port, name: &str) {
+async fn wait_for_alarm(port: &TestSeaport, name: &str) {
     eventually(name, async || {
         let alarms = port.run_as("person-ana", &["alarm", "ls"]).await.stdout;
         alarms.contains(name).then_some(()).ok_or(alarms)
@@ -22,7 +22,7 @@ async fn wait_for_alarm(port: &Port, name: &str) {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow: access"]
 async fn repeated_refusals_and_bulk_reads_raise_alarms_and_structured_events() {
-    let port = Port::launch_with_config("[log]\nformat = \"json\"\n[limits]\nbulk_reads = 5\n").await;
+    let port = TestSeaport::launch_with_config("[log]\nformat = \"json\"\n[limits]\nbulk_reads = 5\n").await;
     for role in ["operator", "device", "auditor"] {
         port.grant("person/ana", role, &[]).await;
     }
@@ -33,7 +33,7 @@ async fn repeated_refusals_and_bulk_reads_raise_alarms_and_structured_events() {
             .stdout
             .contains("security")
     );
-    let ana = async |line: &str| port.run_as("person-ana", &line.split(' ').collect::<Vec<_>>()).await;
+    let run_as_ana = async |line: &str| port.run_as("person-ana", &line.split(' ').collect::<Vec<_>>()).await;
 
     for _ in 0..20 {
         assert_denied(&port.run_as("person-ben", &["access", "ls"]).await, "NOT_PERMITTED");
@@ -48,7 +48,7 @@ async fn repeated_refusals_and_bulk_reads_raise_alarms_and_structured_events() {
     let events = log
         .lines()
         .filter_map(|line| serde_json::from_str::<serde_json::Value>(line).ok());
-    let denied: Vec<String> = events
+    let security_events: Vec<String> = events
         .filter(|line| line["target"] == "portcullis::security")
         .map(|line| line.to_string())
         .collect();
@@ -56,50 +56,52 @@ async fn repeated_refusals_and_bulk_reads_raise_alarms_and_structured_events() {
         line.contains(r#""event":"denied""#) && line.contains(r#""subject":"person/ben""#) && line.contains("127.0.0.1")
     };
     assert_eq!(
-        denied.iter().filter(is_denial_for_ben).count(),
+        security_events.iter().filter(is_denial_for_ben).count(),
         21,
-        "one event per call, plus the alarm: {denied:?}"
+        "one event per call, plus the alarm: {security_events:?}"
     );
 
     let (keys, scan) = (
         port.path(""),
         Path::new(env!("CARGO_MANIFEST_DIR")).join("../docs/samples/quiet.n42"),
     );
-    ana(&format!(
+    run_as_ana(&format!(
         "lane add 1 --terminal T1 --device portal=radiation --unscheduled --keys {keys}"
     ))
     .await
     .ok_json();
-    ana("announce --equipment MSKU1234565 --goods pipes --terminal T1")
+    run_as_ana("announce --equipment MSKU1234565 --goods pipes --terminal T1")
         .await
         .ok_json();
-    ana(&format!(
+    run_as_ana(&format!(
         "lane replay --lane 1 --container MSKU1234565 --key {keys} --fast --n42 {}",
         scan.display()
     ))
     .await
     .ok_json();
-    ana(&format!("inspection readings MSKU1234565 --to {}", port.path("saved")))
+    run_as_ana(&format!("inspection readings MSKU1234565 --to {}", port.path("saved")))
         .await
         .ok_json();
-    let number = ana("inspection ls").await.ok_json()["inspections"][0]["number"].clone();
-    let access_log = ana(&format!("access looks --inspection {number}")).await.stdout;
+    let number = run_as_ana("inspection ls").await.ok_json()["inspections"][0]["number"].clone();
+    let access_log = run_as_ana(&format!("access looks --inspection {number}")).await.stdout;
     assert!(
         access_log.contains(r#""what":"readings""#),
         "a download by digest is listed under its inspection: {access_log}"
     );
     for _ in 0..5 {
-        ana("inspection show MSKU1234565").await.ok_json();
+        run_as_ana("inspection show MSKU1234565").await.ok_json();
     }
     wait_for_alarm(&port, "security:bulk-read").await;
-    ana("alarm ack security:bulk-read --reason audit").await.ok_json();
-    assert!(!ana("alarm ls").await.stdout.contains("bulk-read"));
+    run_as_ana("alarm ack security:bulk-read --reason audit")
+        .await
+        .ok_json();
+    assert!(!run_as_ana("alarm ls").await.stdout.contains("bulk-read"));
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow: access"]
 async fn leader_with_expired_certificate_steps_down_and_recovers_after_renewal() {
-    let port = Port::launch_with_short_timeouts().await;
+    let port = TestSeaport::launch_with_short_timeouts().await;
     port.run_as("person-ana", &["cluster", "wait", "--timeout", "30s"])
         .await
         .ok_json();
@@ -110,7 +112,7 @@ async fn leader_with_expired_certificate_steps_down_and_recovers_after_renewal()
     let short_lived = authority
         .issue(&"node/3".parse().unwrap(), &[], Duration::from_secs(10))
         .unwrap();
-    replace(Path::new(&port.path("node-3.pem")), &short_lived.pem).unwrap();
+    replace_secret(Path::new(&port.path("node-3.pem")), &short_lived.pem).unwrap();
     eventually("the expiry is reported, and another node leads", async || {
         let status = port.run_as("person-ana", &["cluster", "status"]).await;
         let is_reported = status.code == Some(11)
@@ -122,7 +124,7 @@ async fn leader_with_expired_certificate_steps_down_and_recovers_after_renewal()
             .ok_or(format!("{status:?}"))
     })
     .await;
-    assert_eq!(get(&port.addresses[2], "/readyz").await.unwrap().0, 503);
+    assert_eq!(http_get(&port.addresses[2], "/readyz").await.unwrap().0, 503);
     // A certificate is valid throughout its last second.
     eventually("the client reports the expired certificate", async || {
         let direct = run(&[
@@ -164,7 +166,7 @@ async fn leader_with_expired_certificate_steps_down_and_recovers_after_renewal()
 }
 
 /// Runs curl with a cookie jar, and returns the response's status line, headers and body.
-pub(crate) async fn curl(port: &Port, args: &[&str]) -> String {
+pub(crate) async fn curl(port: &TestSeaport, args: &[&str]) -> String {
     let jar = port.path("cookies");
     let options = [
         "--silent",
@@ -203,7 +205,7 @@ pub(crate) async fn has_program(program: &str) -> bool {
 }
 
 /// Logs a user in to the web console. Like an older browser, sends `Origin` but not `Sec-Fetch-Site`.
-async fn log_in(port: &Port, name: &str, base: &str) -> String {
+async fn log_in(port: &TestSeaport, name: &str, base: &str) -> String {
     let created = port
         .run_as(
             "person-ana",
@@ -236,7 +238,7 @@ async fn the_console_works_behind_nginx_with_the_shipped_configuration() {
     if !has_program("nginx").await || !has_program("curl").await {
         return;
     }
-    let mut port = Port::prepare().await;
+    let mut port = TestSeaport::prepare().await;
     let authority = Authority::open(Path::new(&port.path("pki"))).unwrap();
     for node in [1, 2, 3, 9] {
         let hosts = ["127.0.0.1", "customs.port.example"].map(str::to_owned);
@@ -247,21 +249,21 @@ async fn the_console_works_behind_nginx_with_the_shipped_configuration() {
                 Duration::from_secs(86_400),
             )
             .unwrap();
-        replace(Path::new(&port.path(&format!("node-{node}.pem"))), &issued.pem).unwrap();
+        replace_secret(Path::new(&port.path(&format!("node-{node}.pem"))), &issued.pem).unwrap();
     }
     port.extra_config = "[login]\ntrusted_proxies = [\"127.0.0.1\"]\n".to_owned();
     port.start(true);
     port.init(&["--identity", &port.path("person-ana.pem")]).await;
     port.wait_for_administrator().await;
 
-    let public = free_port().unwrap();
+    let proxy_address = free_port().unwrap();
     let mut site =
         std::fs::read_to_string(Path::new(env!("CARGO_MANIFEST_DIR")).join("../deploy/nginx/portcullis.conf")).unwrap();
     for (shipped, local) in [
         ("10.0.0.1:7401", port.addresses[0].clone()),
         ("10.0.0.2:7401", port.addresses[1].clone()),
         ("10.0.0.3:7401", port.addresses[2].clone()),
-        ("listen 443", format!("listen {public}")),
+        ("listen 443", format!("listen {proxy_address}")),
         ("/etc/nginx/customs.pem", port.path("node-9.pem")),
         ("/etc/nginx/customs.key", port.path("node-9.pem")),
         ("/etc/nginx/portcullis-authority.pem", port.path("authorities.pem")),
@@ -282,7 +284,7 @@ async fn the_console_works_behind_nginx_with_the_shipped_configuration() {
         .kill_on_drop(true)
         .spawn()
         .unwrap();
-    let base = format!("https://{public}");
+    let base = format!("https://{proxy_address}");
     eventually("nginx serves the login", async || {
         Some(curl(&port, &[&format!("{base}/login")]).await)
             .filter(|page| page.starts_with("HTTP/1.1 200"))
@@ -316,7 +318,7 @@ async fn auto_refresh_does_not_extend_an_idle_session() {
     if !has_program("curl").await {
         return;
     }
-    let port = Port::launch_with_config("[login]\nidle_minutes = 1\n").await;
+    let port = TestSeaport::launch_with_config("[login]\nidle_minutes = 1\n").await;
     port.grant("person/ben", "viewer", &[]).await;
     let base = format!("https://{}", port.addresses[0]);
     log_in(&port, "person/ben", &base).await;

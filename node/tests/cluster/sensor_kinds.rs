@@ -6,10 +6,10 @@ use std::time::Duration;
 use futures::future::join_all;
 use portcullis_proto::v1 as pb;
 
-use crate::python_client::{Script, interpreter};
-use crate::support::{Cluster, CommandOutput, announce, portcullis};
+use crate::python_client::{Script, python_with_modules};
+use crate::support::{Cluster, CommandOutput, announce_request, portcullis};
 
-const PAGE: &str = include_str!("../../../docs/sensor-kinds.md");
+const MANUAL: &str = include_str!("../../../docs/sensor-kinds.md");
 
 async fn run(cluster: &Cluster, line: &str, extra_args: &[&str]) -> CommandOutput {
     let endpoint = cluster.endpoint(1);
@@ -18,32 +18,32 @@ async fn run(cluster: &Cluster, line: &str, extra_args: &[&str]) -> CommandOutpu
     portcullis(&arguments, Duration::from_secs(60)).await
 }
 
-fn documented(line: &str) -> &str {
-    assert!(PAGE.contains(&format!("portcullis {line}")), "the page lacks {line}");
+fn assert_documented(line: &str) -> &str {
+    assert!(MANUAL.contains(&format!("portcullis {line}")), "the page lacks {line}");
     line
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow: integrations"]
 async fn a_configured_detector_holds_a_high_score_releases_a_low_one_and_fails_closed() {
-    let Some(python) = interpreter("grpc, grpc_reflection, grpc_status, cryptography").await else {
+    let Some(python) = python_with_modules("grpc, grpc_reflection, grpc_status, cryptography").await else {
         return;
     };
     let mut cluster = Cluster::start_with_short_timeouts(1, Vec::new()).await;
     let dir = tempfile::tempdir().unwrap();
     let keys = ["--keys", dir.path().to_str().unwrap()];
-    let add = documented("lane add 20 --terminal T1 --device bio-20=custom:bio_agent --unscheduled");
+    let add = assert_documented("lane add 20 --terminal T1 --device bio-20=custom:bio_agent --unscheduled");
     run(&cluster, add, &keys).await.ok_json();
     let add = "lane add 21 --terminal T1 --device bio-21=custom:bio_agent --device rpm-21=radiation --unscheduled";
     run(&cluster, add, &keys).await.ok_json();
     let policy = Path::new(env!("CARGO_MANIFEST_DIR")).join("../cluster-config/policies/bio-agent.toml");
-    documented("policy activate cluster-config/policies/bio-agent.toml");
+    assert_documented("policy activate cluster-config/policies/bio-agent.toml");
     run(&cluster, "policy activate", &[policy.to_str().unwrap()])
         .await
         .ok_json();
 
     let address = cluster.nodes[&1].address.to_string();
-    let drive = async |container: &str, &(script, lane, device, lines): &(&str, u32, &str, &str)| {
+    let run_driver = async |container: &str, &(script, lane, device, lines): &(&str, u32, &str, &str)| {
         let key = dir.path().join(format!("{device}.key"));
         let line = format!("--endpoint {address} --lane {lane} --device {device} --container {container} --key");
         let arguments: Vec<&str> = line.split(' ').chain(key.to_str()).collect();
@@ -51,17 +51,20 @@ async fn a_configured_detector_holds_a_high_score_releases_a_low_one_and_fails_c
         driver.write_stdin(lines).await;
         driver.finish().await.pop().unwrap()
     };
-    let pass = async |container: &str, drivers: &[(&str, u32, &str, &str)]| {
-        let number = cluster.announce(&announce(container, container, "T1")).await.inspection;
-        let orders = join_all(drivers.iter().map(|driver| drive(container, driver))).await;
+    let run_pass = async |container: &str, drivers: &[(&str, u32, &str, &str)]| {
+        let number = cluster
+            .announce(&announce_request(container, container, "T1"))
+            .await
+            .inspection;
+        let orders = join_all(drivers.iter().map(|driver| run_driver(container, driver))).await;
         let case = cluster.inspection(1, number).await.inspection.unwrap();
         let conclusion = case.conclusion.as_ref().unwrap();
         assert_eq!(orders[0]["barrier"] == "open", conclusion.tier() == pb::Tier::Release);
         (conclusion.reasons[0].clone(), case)
     };
-    let bio = |lines| [("score_device.py", 20, "bio-20", lines)];
+    let bio_driver = |lines| [("score_device.py", 20, "bio-20", lines)];
 
-    let (reason, held) = pass("CSQU3054383", &bio("0.2\n0.93\n0.1\n")).await;
+    let (reason, held) = run_pass("CSQU3054383", &bio_driver("0.2\n0.93\n0.1\n")).await;
     assert_eq!(
         (reason.tier(), reason.custom_family.as_str()),
         (pb::Tier::Exam, "biological")
@@ -76,10 +79,10 @@ async fn a_configured_detector_holds_a_high_score_releases_a_low_one_and_fails_c
     );
     assert!(explanation.sentence.contains("biological"), "{}", explanation.sentence);
 
-    let (reason, _) = pass("MSKU1234565", &bio("0.02\n")).await;
+    let (reason, _) = run_pass("MSKU1234565", &bio_driver("0.02\n")).await;
     assert_eq!(reason.tier(), pb::Tier::Release);
 
-    let (reason, _) = pass("MSKU7654328", &bio("fault\n")).await;
+    let (reason, _) = run_pass("MSKU7654328", &bio_driver("fault\n")).await;
     assert!(
         matches!(reason.reason, Some(pb::reason::Reason::NotSeen(_))),
         "{reason:?}"
@@ -91,7 +94,7 @@ async fn a_configured_detector_holds_a_high_score_releases_a_low_one_and_fails_c
         ("device.py", 21, "rpm-21", counts.as_str()),
         ("score_device.py", 21, "bio-21", "\n"),
     ];
-    let (reason, _) = pass("TEMU3412100", &drivers).await;
+    let (reason, _) = run_pass("TEMU3412100", &drivers).await;
     assert!(
         matches!(reason.reason, Some(pb::reason::Reason::Missing(_))),
         "{reason:?}"
@@ -108,7 +111,7 @@ async fn a_configured_detector_holds_a_high_score_releases_a_low_one_and_fails_c
         .await
         .ok_json();
     for (line, shown) in [
-        (documented("inspection show CSQU3054383"), "biological"),
+        (assert_documented("inspection show CSQU3054383"), "biological"),
         ("lane ls", "bio_agent"),
         ("lane show", "custom:bio_agent"),
         ("inspection examination CSQU3054383", "biological: cultures"),
@@ -129,7 +132,7 @@ async fn a_configured_detector_holds_a_high_score_releases_a_low_one_and_fails_c
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow: integrations"]
 async fn gas_analyser_detects_people_and_hazard_persists_until_remeasured_after_venting() {
-    let Some(python) = interpreter("grpc, grpc_reflection, grpc_status, cryptography").await else {
+    let Some(python) = python_with_modules("grpc, grpc_reflection, grpc_status, cryptography").await else {
         return;
     };
     let cluster = Cluster::start_with_short_timeouts(1, Vec::new()).await;

@@ -58,5 +58,5 @@ async fn unresponsive_device_is_dropped_after_five_seconds_but_idle_device_is_no
 
     let equipment = EquipmentId::new("TGHU7654322").unwrap();
     idle.send(FromDevice::Arrived { equipment }).await;
-    assert_eq!(idle.refusal().await.1, "UNKNOWN_CONTAINER");
+    assert_eq!(idle.wait_for_refusal().await.1, "UNKNOWN_CONTAINER");
 }

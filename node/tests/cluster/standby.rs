@@ -8,9 +8,9 @@ use portcullis_simulator::{PortOptions, PortPlan};
 use rustix::process::Signal;
 use serde_json::{Value, json};
 
-use crate::monitoring::get;
+use crate::monitoring::http_get;
 use crate::support::{
-    Cluster, CommandOutput, Node, announce, announce_and_scan, eventually, full_lane, portcullis, test_data,
+    Cluster, CommandOutput, Node, announce_and_scan, announce_request, eventually, full_lane, portcullis, test_data,
 };
 use crate::tls_cluster::run;
 
@@ -30,11 +30,8 @@ async fn run_with_config(node: &Node, command: &str) -> CommandOutput {
     .await
 }
 
-fn assert_fails(finished: &CommandOutput, text: &str) {
-    assert!(
-        finished.code != Some(0) && finished.stderr.contains(text),
-        "{finished:?}"
-    );
+fn assert_fails(output: &CommandOutput, text: &str) {
+    assert!(output.code != Some(0) && output.stderr.contains(text), "{output:?}");
 }
 
 /// Adds node 2 as a standby to a single-node cluster.
@@ -48,7 +45,7 @@ async fn add_standby(cluster: &Cluster) -> Node {
 
 async fn announce_with_consignee(cluster: &Cluster, container: &str, consignee: &str) {
     // T2 has no lane.
-    let mut request = announce(container, container, "T2");
+    let mut request = announce_request(container, container, "T2");
     let manifest = request.announcement.as_mut().unwrap().manifest.as_mut().unwrap();
     manifest.parties.push(pb::Party {
         role: pb::PartyRole::Consignee.into(),
@@ -148,7 +145,7 @@ async fn a_hung_standby_stops_nothing_and_all_data_survives_promotion_and_failba
     .await;
     assert_eq!(erased.json()["unconfirmed_nodes"], json!([2]), "{erased:?}");
     eventually("every lag grows, and the status shows it", async || {
-        let metrics = get(&cluster.nodes[&1].address.to_string(), "/metrics").await?.1;
+        let metrics = http_get(&cluster.nodes[&1].address.to_string(), "/metrics").await?.1;
         let lags = metrics
             .lines()
             .filter(|line| line.starts_with("portcullis_standby_lag_seconds{"));
@@ -161,32 +158,32 @@ async fn a_hung_standby_stops_nothing_and_all_data_survives_promotion_and_failba
     standby.signal(Signal::CONT);
     run_at(&cluster, 1, "cluster wait --node 2").await.ok_json();
 
-    let mut old = cluster.nodes.remove(&1).unwrap();
-    old.kill().await;
+    let mut old_primary = cluster.nodes.remove(&1).unwrap();
+    old_primary.kill().await;
     let promoted = run_with_config(&standby, "cluster promote").await.ok_json();
     cluster.id = promoted["cluster_id"].as_str().unwrap().parse::<ClusterId>().unwrap();
     cluster.nodes.insert(2, standby);
     assert_has_data(&cluster, 2, &cases).await;
-    old.start();
+    old_primary.start();
     assert!(
-        !old.wait_for_exit().await && old.stderr().contains("CLUSTER_SUPERSEDED"),
+        !old_primary.wait_for_exit().await && old_primary.stderr().contains("CLUSTER_SUPERSEDED"),
         "{}",
-        old.stderr()
+        old_primary.stderr()
     );
 
-    let home = cluster.join("home", 2).await;
-    run_at(&cluster, home, "cluster demote 2").await.ok_json();
-    run_at(&cluster, home, "cluster wait --node 2").await.ok_json();
-    assert_eq!(voters(&cluster, home).await, [home]);
+    let failback_node = cluster.join("home", 2).await;
+    run_at(&cluster, failback_node, "cluster demote 2").await.ok_json();
+    run_at(&cluster, failback_node, "cluster wait --node 2").await.ok_json();
+    assert_eq!(voters(&cluster, failback_node).await, [failback_node]);
     cluster.node(2).kill().await;
-    assert_has_data(&cluster, home, &cases).await;
-    run_at(&cluster, home, "hold place MSKU1234565 --reason tip")
+    assert_has_data(&cluster, failback_node, &cases).await;
+    run_at(&cluster, failback_node, "hold place MSKU1234565 --reason tip")
         .await
         .ok_json();
     // The old node has persisted that it was superseded, so it refuses to start even with the promoted node
     // unreachable.
-    assert_fails(&run_with_config(&old, "node run").await, "superseded");
-    assert_fails(&run_with_config(&old, "cluster recover").await, "superseded");
+    assert_fails(&run_with_config(&old_primary, "node run").await, "superseded");
+    assert_fails(&run_with_config(&old_primary, "cluster recover").await, "superseded");
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -251,7 +248,7 @@ async fn drill_with_scans(flag: &str) -> Option<Value> {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow: outages"]
-async fn stops_and_real_scans_survive_a_site_loss_over_a_slow_link() {
+async fn holds_and_real_scans_survive_a_site_loss_over_a_slow_link() {
     if let Some(report) = drill_with_scans("--bandwidth=2").await {
         assert_eq!(report["link_bandwidth_mbit"], 2.0);
     }
@@ -259,7 +256,7 @@ async fn stops_and_real_scans_survive_a_site_loss_over_a_slow_link() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow: outages"]
-async fn stops_and_real_scans_survive_the_restore_of_a_single_machine() {
+async fn holds_and_real_scans_survive_the_restore_of_a_single_machine() {
     if let Some(report) = drill_with_scans("--single-machine").await {
         assert_eq!(report["link_bytes_to_standby"], 0);
     }

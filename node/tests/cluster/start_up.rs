@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use tokio::process::Child;
 
-use crate::support::{CommandOutput, eventually, free_port, portcullis, program};
+use crate::support::{CommandOutput, eventually, free_port, portcullis, portcullis_process};
 
 /// Generous enough for a busy machine. These commands normally exit immediately.
 const EXIT_TIMEOUT: Duration = Duration::from_secs(15);
@@ -30,7 +30,7 @@ impl Fixture {
     }
 
     /// Writes a configuration file with the given cluster ID, listen address and extra TOML, and returns its path.
-    fn config(&self, name: &str, cluster: &str, listen: impl std::fmt::Display, extra: &str) -> PathBuf {
+    fn write_config(&self, name: &str, cluster: &str, listen: impl std::fmt::Display, extra: &str) -> PathBuf {
         let path = self.dir.path().join(name);
         let text = format!(
             "[cluster]\nid = \"{cluster}\"\nbootstrap = true\n\n[node]\nid = 1\ndata_dir = {data:?}\nlisten = \
@@ -63,7 +63,7 @@ fn assert_stderr_contains(output: &CommandOutput, phrases: &[&str]) {
 
 /// Starts a node and waits until it is healthy.
 async fn start_node(config: &Path, address: SocketAddr) -> Child {
-    let child = program()
+    let child = portcullis_process()
         .args(["node", "run", "--stop-with-stdin", "--config"])
         .arg(config)
         .stdin(Stdio::piped())
@@ -87,7 +87,7 @@ async fn start_node(config: &Path, address: SocketAddr) -> Child {
 #[tokio::test]
 async fn unknown_key_error_has_a_location_and_a_suggestion() {
     let fixture = Fixture::new();
-    let config = fixture.config(
+    let config = fixture.write_config(
         "node.toml",
         CLUSTER_ID,
         free_port().unwrap(),
@@ -117,7 +117,7 @@ async fn missing_config_file_error_names_the_file() {
 #[tokio::test]
 async fn an_address_that_is_not_loopback_is_refused() {
     let fixture = Fixture::new();
-    let output = run_failing_node(&fixture.config("node.toml", CLUSTER_ID, "0.0.0.0:7401", "")).await;
+    let output = run_failing_node(&fixture.write_config("node.toml", CLUSTER_ID, "0.0.0.0:7401", "")).await;
     assert_stderr_contains(
         &output,
         &["node.listen", "0.0.0.0:7401", "only loopback addresses", "127.0.0.1"],
@@ -129,7 +129,7 @@ async fn port_in_use_error_names_the_address_and_the_setting() {
     let fixture = Fixture::new();
     let taken = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
     let address = taken.local_addr().unwrap();
-    let output = run_failing_node(&fixture.config("node.toml", CLUSTER_ID, address, "")).await;
+    let output = run_failing_node(&fixture.write_config("node.toml", CLUSTER_ID, address, "")).await;
     assert_stderr_contains(
         &output,
         &["node.listen", &address.to_string(), "in use", "--set node.listen="],
@@ -140,10 +140,10 @@ async fn port_in_use_error_names_the_address_and_the_setting() {
 async fn data_directory_is_locked_and_bound_to_its_cluster_and_node() {
     let fixture = Fixture::new();
     let address = free_port().unwrap();
-    let config = fixture.config("node.toml", CLUSTER_ID, address, "");
+    let config = fixture.write_config("node.toml", CLUSTER_ID, address, "");
     let mut first = start_node(&config, address).await;
 
-    let second = fixture.config("second.toml", CLUSTER_ID, free_port().unwrap(), "");
+    let second = fixture.write_config("second.toml", CLUSTER_ID, free_port().unwrap(), "");
     let folder = fixture.data_dir();
     let folder = folder.to_str().unwrap();
     let output = run_failing_node(&second).await;
@@ -165,7 +165,7 @@ async fn data_directory_is_locked_and_bound_to_its_cluster_and_node() {
     assert!(status.success(), "{status}");
 
     let other = "ffeeddccbbaa99887766554433221100";
-    let output = run_failing_node(&fixture.config("other.toml", other, free_port().unwrap(), "")).await;
+    let output = run_failing_node(&fixture.write_config("other.toml", other, free_port().unwrap(), "")).await;
     assert_stderr_contains(
         &output,
         &[
@@ -175,7 +175,7 @@ async fn data_directory_is_locked_and_bound_to_its_cluster_and_node() {
             "correct the cluster id",
         ],
     );
-    let node_2_config = fixture.config("two.toml", CLUSTER_ID, free_port().unwrap(), "");
+    let node_2_config = fixture.write_config("two.toml", CLUSTER_ID, free_port().unwrap(), "");
     let text = std::fs::read_to_string(&node_2_config)
         .unwrap()
         .replace("\nid = 1\n", "\nid = 2\n");

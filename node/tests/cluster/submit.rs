@@ -8,7 +8,7 @@ use portcullis_proto::v1::submission::Command;
 use portcullis_proto::v1::submit_result::Result as Outcome;
 use tonic::transport::Channel;
 
-use crate::support::{Cluster, DEADLINE, announce, context};
+use crate::support::{Cluster, DEADLINE, announce_request, request_context};
 
 /// Containers announced for this terminal are never scanned, so their state is stable.
 const LANELESS_TERMINAL: &str = "T9";
@@ -18,10 +18,14 @@ fn submission(command: Command) -> pb::Submission {
 }
 
 fn announce_submission(request_id: &str, equipment: &str) -> pb::Submission {
-    submission(Command::Announce(announce(request_id, equipment, LANELESS_TERMINAL)))
+    submission(Command::Announce(announce_request(
+        request_id,
+        equipment,
+        LANELESS_TERMINAL,
+    )))
 }
 
-fn inspection(result: &pb::SubmitResult) -> u64 {
+fn inspection_number(result: &pb::SubmitResult) -> u64 {
     match result.result.as_ref().unwrap() {
         Outcome::Announced(announced) => announced.inspection,
         other => panic!("{other:?}"),
@@ -62,7 +66,7 @@ async fn each_batch_gets_a_response_and_writes_are_readable_on_every_node() {
         // A retry of the first request, which must return the same result.
         announce_submission("req-1", "MSKU1234565"),
         submission(Command::ReportDeparture(pb::ReportDepartureRequest {
-            context: context("req-3"),
+            context: request_context("req-3"),
             equipment_id: "MSKU1234565".to_owned(),
         })),
     ];
@@ -82,12 +86,12 @@ async fn each_batch_gets_a_response_and_writes_are_readable_on_every_node() {
             submissions: Vec::new(),
         },
     ];
-    let results = submit_batches(cluster.inspections(follower), batches).await;
+    let results = submit_batches(cluster.inspection_client(follower), batches).await;
     assert_eq!(results.keys().copied().collect::<Vec<_>>(), [7, 8, 9]);
 
     let mixed = &results[&7];
-    let number = inspection(&mixed[0]);
-    assert!(number > 0 && inspection(&mixed[2]) > 0 && inspection(&mixed[2]) != number);
+    let number = inspection_number(&mixed[0]);
+    assert!(number > 0 && inspection_number(&mixed[2]) > 0 && inspection_number(&mixed[2]) != number);
     assert_eq!(mixed[3], mixed[0]);
     let missing_command = failure(&mixed[1]);
     assert_eq!(missing_command.code, tonic::Code::InvalidArgument as i32);
@@ -100,7 +104,7 @@ async fn each_batch_gets_a_response_and_writes_are_readable_on_every_node() {
     assert_eq!(not_released.code, tonic::Code::FailedPrecondition as i32);
     assert!(!not_released.details.is_empty());
 
-    let bulk_inspections: std::collections::BTreeSet<u64> = results[&8].iter().map(inspection).collect();
+    let bulk_inspections: std::collections::BTreeSet<u64> = results[&8].iter().map(inspection_number).collect();
     assert_eq!(
         bulk_inspections.len(),
         200,
@@ -116,7 +120,7 @@ async fn each_batch_gets_a_response_and_writes_are_readable_on_every_node() {
                 view: pb::InspectionView::Basic.into(),
             };
             let found = cluster
-                .inspections(id)
+                .inspection_client(id)
                 .get_inspection(request)
                 .await
                 .unwrap()
@@ -145,7 +149,7 @@ async fn coalesced_batches_each_get_their_own_results() {
         }
         pb::SubmitRequest { batch, submissions }
     });
-    let results = submit_batches(cluster.inspections(1), batches).await;
+    let results = submit_batches(cluster.inspection_client(1), batches).await;
     assert!(results.keys().copied().eq(0..BATCHES));
     for (batch, results) in results {
         if batch % 7 == 0 {
@@ -157,13 +161,13 @@ async fn coalesced_batches_each_get_their_own_results() {
             assert!(failure(&results[0]).message.contains("submissions[0].command"));
         }
         let request = pb::GetInspectionRequest {
-            target: Some(pb::get_inspection_request::Target::Inspection(inspection(
+            target: Some(pb::get_inspection_request::Target::Inspection(inspection_number(
                 results.last().unwrap(),
             ))),
             consistency: pb::Consistency::Lease.into(),
             view: pb::InspectionView::Basic.into(),
         };
-        let found = cluster.inspections(1).get_inspection(request).await.unwrap();
+        let found = cluster.inspection_client(1).get_inspection(request).await.unwrap();
         let found = found.into_inner().inspection.unwrap();
         assert_eq!(found.equipment_id, equipment(batch));
     }
@@ -178,7 +182,7 @@ async fn oversized_batch_and_unknown_consistency_errors_name_the_field() {
         submissions: vec![pb::Submission { command: None }; 1025],
     };
     let mut responses = cluster
-        .inspections(1)
+        .inspection_client(1)
         .submit(tokio_stream::once(batch))
         .await
         .unwrap()
@@ -188,7 +192,7 @@ async fn oversized_batch_and_unknown_consistency_errors_name_the_field() {
     assert!(refused.message().contains("submissions"), "{refused}");
 
     let refused = cluster
-        .log(1)
+        .log_client(1)
         .get_head(pb::GetHeadRequest { consistency: 9 })
         .await
         .unwrap_err();

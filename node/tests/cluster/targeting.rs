@@ -5,7 +5,7 @@ use portcullis_domain::policy::{Policy, SelectionPolicy};
 use serde_json::{Value, json};
 
 use crate::support::{CommandOutput, eventually, portcullis};
-use crate::tls_cluster::{COMMAND_TIMEOUT, Port, assert_denied};
+use crate::tls_cluster::{COMMAND_TIMEOUT, TestSeaport, assert_denied};
 
 /// An officer and auditor of the whole port.
 const BEN: &str = "person-ben";
@@ -69,9 +69,9 @@ async fn selection_takes_two_officers_to_undo_and_its_reasons_are_hidden_from_te
     port.run_as(BEN, &release).await.ok_json();
     wait_for_stage(&port, RULE_TARGET, "released").await;
 
-    let tipped = a_hold_precedes_the_announcement(&port).await;
+    let tip_inspection = a_hold_precedes_the_announcement(&port).await;
     let proof = released["draw"]["proof"].as_str().unwrap();
-    assert_no_leak_to_terminal(&port, &[&first, &second, &tipped], proof).await;
+    assert_no_leak_to_terminal(&port, &[&first, &second, &tip_inspection], proof).await;
     assert_needs_two_officers(
         &port,
         &["hold", "lift", TIP_TARGET, "--reason", "wrong container"],
@@ -91,7 +91,7 @@ async fn selection_takes_two_officers_to_undo_and_its_reasons_are_hidden_from_te
     };
     assert_eq!((total("containers"), total("mandatory")), (2, 2), "{status}");
     assert!(
-        table(&port, &["selection", "status"])
+        table_output(&port, &["selection", "status"])
             .await
             .contains("exceed the scan budget")
     );
@@ -116,10 +116,10 @@ async fn selection_takes_two_officers_to_undo_and_its_reasons_are_hidden_from_te
 }
 
 /// A cluster whose policy has a budget of 0, so that only rules and holds select.
-async fn selective_port() -> Port {
-    let port = Port::launch().await;
+async fn selective_port() -> TestSeaport {
+    let port = TestSeaport::launch().await;
     for person in ["cleo", "dan"] {
-        port.issue(&port.path("pki"), "person", person).await;
+        port.issue_certificate(&port.path("pki"), "person", person).await;
     }
     port.grant("person/ben", "officer", &[]).await;
     port.grant("person/ben", "auditor", &[]).await;
@@ -130,7 +130,7 @@ async fn selective_port() -> Port {
     let policy = Policy {
         name: "selective".to_owned(),
         selection: Some(SelectionPolicy::with_budget(0)),
-        ..Policy::first()
+        ..Policy::initial()
     };
     let file = port.path("selective.toml");
     std::fs::write(&file, policy_to_toml(&policy).unwrap()).unwrap();
@@ -140,7 +140,7 @@ async fn selective_port() -> Port {
     port
 }
 
-async fn a_new_rule_reselects(port: &Port) {
+async fn a_new_rule_reselects(port: &TestSeaport) {
     let add = [
         "rule",
         "add",
@@ -161,7 +161,7 @@ async fn a_new_rule_reselects(port: &Port) {
     port.run_as(DAN, &add).await.ok_json();
     assert_fails_with(&port.run_as(DAN, &add).await, "has this name");
     wait_for_stage(port, RULE_TARGET, "queued").await;
-    let shown = table(port, &["selection", "show", RULE_TARGET]).await;
+    let shown = table_output(port, &["selection", "show", RULE_TARGET]).await;
     for part in [RULE, RULE_REASON, INSTRUCTIONS, "yes, on this machine"] {
         assert!(shown.contains(part), "{shown}");
     }
@@ -177,12 +177,12 @@ async fn a_new_rule_reselects(port: &Port) {
     assert_eq!(port.run_as(DAN, &["rule", "test", &deep]).await.ok_json()["matched"], 1);
 }
 
-async fn a_hold_precedes_the_announcement(port: &Port) -> String {
+async fn a_hold_precedes_the_announcement(port: &TestSeaport) -> String {
     let place = ["hold", "place", TIP_TARGET, "--reason", TIP, "--request-id", "tip-1"];
     assert_denied(&port.run_as(CLEO, &place).await, "NOT_PERMITTED");
     let placed = port.run_as(BEN, &place).await.ok_json();
     assert_eq!(placed["inspection"], Value::Null);
-    let listed = table(port, &["hold", "ls"]).await;
+    let listed = table_output(port, &["hold", "ls"]).await;
     assert!(listed.contains("not announced") && listed.contains(TIP), "{listed}");
     let inspection = announce(port, TIP_TARGET, "flowers").await;
     let shown = wait_for_stage(port, TIP_TARGET, "queued").await;
@@ -200,7 +200,7 @@ async fn a_hold_precedes_the_announcement(port: &Port) -> String {
 
 /// Asserts that `command` needs a second officer. Neither a repeat by the first officer nor an officer of another
 /// terminal counts.
-async fn assert_needs_two_officers(port: &Port, command: &[&str], container: &str, stage: &str) {
+async fn assert_needs_two_officers(port: &TestSeaport, command: &[&str], container: &str, stage: &str) {
     assert_eq!(port.run_as(BEN, command).await.ok_json()["awaits_officer"], true);
     assert_fails_with(&port.run_as(BEN, command).await, "another officer");
     assert_denied(&port.run_as(DAN, command).await, "NOT_PERMITTED");
@@ -214,7 +214,7 @@ async fn assert_needs_two_officers(port: &Port, command: &[&str], container: &st
     assert_eq!(port.run_as(CLEO, command).await.ok_json()["awaits_officer"], false);
 }
 
-async fn assert_no_leak_to_terminal(port: &Port, inspections: &[&str], proof: &str) {
+async fn assert_no_leak_to_terminal(port: &TestSeaport, inspections: &[&str], proof: &str) {
     for command in [
         &["rule", "ls"][..],
         &["hold", "ls"],
@@ -260,7 +260,7 @@ async fn assert_no_leak_to_terminal(port: &Port, inspections: &[&str], proof: &s
     let events = port.run_as(BEN, &tail).await.stdout;
     let events = events.lines().map(|line| serde_json::from_str::<Value>(line).unwrap());
     let kinds = ["rule_added", "selected", "hold_placed"].map(Value::from);
-    let mut audited = Vec::new();
+    let mut seen_by_auditor = Vec::new();
     for event in events.filter(|event| kinds.contains(&event["kind"])) {
         let entry = event["entry"].to_string();
         for command in [["log", "entry", &entry], ["log", "proof", &entry]] {
@@ -270,21 +270,21 @@ async fn assert_no_leak_to_terminal(port: &Port, inspections: &[&str], proof: &s
                 "{command:?}: {output:?}"
             );
         }
-        audited.extend(leaked(&port.run_as(BEN, &["log", "entry", &entry]).await));
+        seen_by_auditor.extend(leaked(&port.run_as(BEN, &["log", "entry", &entry]).await));
     }
     // An auditor does find the rule and the proof in these entries. Notes are not in the log at all.
     assert!(
-        audited.contains(&hex::encode(RULE)) && audited.iter().any(|found| found == proof),
-        "{audited:?}"
+        seen_by_auditor.contains(&hex::encode(RULE)) && seen_by_auditor.iter().any(|found| found == proof),
+        "{seen_by_auditor:?}"
     );
     assert!(
-        !audited.contains(&hex::encode(TIP)) && !audited.contains(&hex::encode(INSTRUCTIONS)),
-        "{audited:?}"
+        !seen_by_auditor.contains(&hex::encode(TIP)) && !seen_by_auditor.contains(&hex::encode(INSTRUCTIONS)),
+        "{seen_by_auditor:?}"
     );
 }
 
 /// Returns the number of the inspection.
-async fn announce(port: &Port, container: &str, goods: &str) -> String {
+async fn announce(port: &TestSeaport, container: &str, goods: &str) -> String {
     let announced = port
         .run_as(TERMINAL, &["announce", "--equipment", container, "--goods", goods])
         .await;
@@ -292,7 +292,7 @@ async fn announce(port: &Port, container: &str, goods: &str) -> String {
 }
 
 /// Waits until a container is at a stage, and returns `selection show`.
-async fn wait_for_stage(port: &Port, container: &str, stage: &str) -> Value {
+async fn wait_for_stage(port: &TestSeaport, container: &str, stage: &str) -> Value {
     eventually(&format!("{container} is {stage}"), async || {
         let shown = port.run_as(BEN, &["selection", "show", container]).await.ok_json();
         if shown["stage"] == stage {
@@ -305,7 +305,7 @@ async fn wait_for_stage(port: &Port, container: &str, stage: &str) -> Value {
 }
 
 /// Runs a command as an officer and returns its table output.
-async fn table(port: &Port, command: &[&str]) -> String {
+async fn table_output(port: &TestSeaport, command: &[&str]) -> String {
     let (identity, endpoints) = (port.path(&format!("{BEN}.pem")), port.addresses.join(","));
     let options = ["--identity", &identity, "--endpoint", &endpoints, "-o", "table"];
     let shown = portcullis(&[command, &options].concat(), COMMAND_TIMEOUT).await;
@@ -313,9 +313,6 @@ async fn table(port: &Port, command: &[&str]) -> String {
     shown.stdout
 }
 
-fn assert_fails_with(finished: &CommandOutput, message: &str) {
-    assert!(
-        finished.code != Some(0) && finished.stderr.contains(message),
-        "{finished:?}"
-    );
+fn assert_fails_with(output: &CommandOutput, message: &str) {
+    assert!(output.code != Some(0) && output.stderr.contains(message), "{output:?}");
 }

@@ -9,8 +9,8 @@ use portcullis_domain::merkle::leaf_hash;
 use portcullis_domain::message::{FromDevice, ToDevice};
 use portcullis_proto::v1 as pb;
 use portcullis_proto::v1::watch_response::Item;
-use portcullis_simulator::{Outfit, PortOptions, PortPlan, ReadingSource};
-use portcullis_wire::status::{LaneHome, WriteFailure};
+use portcullis_simulator::{PortOptions, PortPlan, ReadingSource, SensorSet};
+use portcullis_wire::status::{LaneOwner, WriteFailure};
 use prost::Message as _;
 use tonic::Code;
 use tonic_health::pb::HealthCheckRequest;
@@ -18,8 +18,8 @@ use tonic_health::pb::health_check_response::ServingStatus;
 use tonic_health::pb::health_client::HealthClient;
 
 use crate::support::{
-    Cluster, DEADLINE, Refused, TestDevice, announce, announce_visit, context, deadline, eventually, full_lane,
-    spare_lane,
+    Cluster, DEADLINE, RpcRefusal, TestDevice, announce_request, announce_visit, deadline, eventually, full_lane,
+    portal_only_lane, request_context,
 };
 
 /// Containers announced for this terminal are never scanned, so their state is stable.
@@ -28,17 +28,17 @@ const RPC_TIMEOUT: Duration = Duration::from_secs(5);
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn nodes_respond_consistently_and_survive_leader_and_full_cluster_crashes() {
-    let mut cluster = Cluster::start_with_short_timeouts(3, vec![spare_lane()]).await;
+    let mut cluster = Cluster::start_with_short_timeouts(3, vec![portal_only_lane()]).await;
     every_node_serves_status_health_and_reflection(&cluster).await;
 
-    let first = announce("req-1", "MSKU1234565", LANELESS_TERMINAL);
+    let first = announce_request("req-1", "MSKU1234565", LANELESS_TERMINAL);
     let response = write_through_follower_is_visible_to_linearizable_reads(&cluster, &first).await;
     let refused = refusals_are_identical_on_retry(&cluster, response.inspection).await;
     pagination_works_across_nodes(&cluster).await;
     a_lane_closes_and_opens(&cluster).await;
     verify_log(&cluster).await;
     let token = watch_resumes_on_another_node_without_gaps_or_duplicates(&cluster).await;
-    let before = cluster.head().await;
+    let before = cluster.converged_log_head().await;
 
     // The leader dies.
     let leader = cluster.leader().await;
@@ -49,11 +49,11 @@ async fn nodes_respond_consistently_and_survive_leader_and_full_cluster_crashes(
         response.encode_to_vec(),
         "a retry returns identical bytes"
     );
-    let second = announce("req-2", "CSQU3054383", LANELESS_TERMINAL);
+    let second = announce_request("req-2", "CSQU3054383", LANELESS_TERMINAL);
     let second_response = cluster.announce(&second).await;
     assert!(!second_response.known);
     cluster.node(leader).start();
-    cluster.ready().await;
+    cluster.wait_until_ready().await;
 
     // All nodes crash at once. Every acknowledged write must be on disk.
     cluster.kill_all().await;
@@ -62,7 +62,7 @@ async fn nodes_respond_consistently_and_survive_leader_and_full_cluster_crashes(
     for id in [2, 3] {
         cluster.node(id).start();
     }
-    cluster.ready().await;
+    cluster.wait_until_ready().await;
     for (request, response) in [(&first, &response), (&second, &second_response)] {
         let retried = cluster.announce(request).await;
         assert_eq!(
@@ -71,7 +71,10 @@ async fn nodes_respond_consistently_and_survive_leader_and_full_cluster_crashes(
             "a retry returns identical bytes"
         );
     }
-    assert_eq!(depart(&cluster, 3, "req-depart", "MSKU1234565").await, refused);
+    assert_eq!(
+        refused_departure(&cluster, 3, "req-depart", "MSKU1234565").await,
+        refused
+    );
     let after = verify_log(&cluster).await;
     assert_eq!(
         root_of(&after[..usize::try_from(before.size).unwrap()]),
@@ -91,24 +94,24 @@ async fn nodes_respond_consistently_and_survive_leader_and_full_cluster_crashes(
     assert_eq!(missed[0].0, token.1, "the resume token survives a restart");
 }
 
-async fn home_only_device_is_redirected_to_the_lanes_node(cluster: &Cluster) {
+async fn direct_attach_is_redirected_to_the_lanes_node(cluster: &Cluster) {
     let attach = async |node: u64| {
         let channel = cluster.nodes[&node].channel.clone();
-        TestDevice::try_attach_at_home(channel, 1, "lane-1-controller", 1).await
+        TestDevice::try_attach_without_relay(channel, 1, "lane-1-controller", 1).await
     };
     let refused = attach(3).await.err().expect("another node runs the lane");
     assert_eq!(
-        Refused::of(&refused),
-        Refused::new(Code::FailedPrecondition, "LANE_ELSEWHERE", "hello.home_only")
+        RpcRefusal::from_status(&refused),
+        RpcRefusal::new(Code::FailedPrecondition, "LANE_ELSEWHERE", "hello.home_only")
     );
-    let home = LaneHome::from_status(&refused).expect("the error names the node");
+    let home = LaneOwner::from_status(&refused).expect("the error names the node");
     assert_eq!(
         (home.node, home.address),
         (NodeId(2), cluster.nodes[&2].address.to_string())
     );
     let mut device = attach(2).await.expect("node 2 hosts the lane");
     let welcome = |message| matches!(message, ToDevice::Welcome { .. }).then_some(());
-    device.expect("a welcome", welcome).await;
+    device.expect_message("a welcome", welcome).await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -131,14 +134,14 @@ async fn devices_complete_a_pass_through_a_relaying_node() {
         .expect("the lane is placed");
     assert_eq!(home.node, 2, "the lane runs on its configured node");
     let channel = cluster.nodes[&3].channel.clone();
-    home_only_device_is_redirected_to_the_lanes_node(&cluster).await;
+    direct_attach_is_redirected_to_the_lanes_node(&cluster).await;
 
     let plan = PortPlan::new(7, 1, PortOptions::for_terminal("T1").unwrap());
     let visit = &plan.visits()[0];
-    let source = ReadingSource::new(7, Outfit::Basic);
+    let source = ReadingSource::new(7, SensorSet::Basic);
     let mut controller = TestDevice::attach(&channel, 1, "lane-1-controller", 1).await;
     let mut sensors = Vec::new();
-    for modality in Outfit::Basic.modalities().iter().copied() {
+    for modality in SensorSet::Basic.modalities().iter().copied() {
         sensors.push((
             modality,
             TestDevice::attach(&channel, 1, &format!("lane-1-{modality}"), 1).await,
@@ -147,7 +150,7 @@ async fn devices_complete_a_pass_through_a_relaying_node() {
 
     let inspection = announce_visit(&cluster, visit, "visit-0").await;
     let called = controller
-        .expect("a call-up", |message| match message {
+        .expect_message("a call-up", |message| match message {
             ToDevice::CallUp {
                 inspection, equipment, ..
             } => Some((inspection.0, equipment)),
@@ -165,7 +168,7 @@ async fn devices_complete_a_pass_through_a_relaying_node() {
         .map(|(modality, sensor)| sensor.measure(*modality, &source, visit));
     futures::future::join_all(passes).await;
     let (open, barrier_inspection) = controller
-        .expect("an order to the barrier", |message| match message {
+        .expect_message("an order to the barrier", |message| match message {
             ToDevice::Barrier { open, inspection, .. } => Some((open, inspection.0)),
             _ => None,
         })
@@ -232,8 +235,8 @@ async fn every_node_serves_status_health_and_reflection(cluster: &Cluster) {
 
         wait_for_health(cluster, id, ServingStatus::Serving).await;
         let channel = cluster.nodes[&id].channel.clone();
-        let (services, described) = reflect_v1(channel.clone()).await;
-        assert_eq!(reflect_v1alpha(channel).await, (services.clone(), described));
+        let (services, has_descriptor) = reflect_v1(channel.clone()).await;
+        assert_eq!(reflect_v1alpha(channel).await, (services.clone(), has_descriptor));
         for service in [
             "portcullis.v1.InspectionService",
             "portcullis.v1.LaneService",
@@ -244,7 +247,7 @@ async fn every_node_serves_status_health_and_reflection(cluster: &Cluster) {
                 "{service} is not among {services:?}"
             );
         }
-        assert!(described, "reflection returns the symbol's descriptor");
+        assert!(has_descriptor, "reflection returns the symbol's descriptor");
     }
 }
 
@@ -320,7 +323,7 @@ async fn write_through_follower_is_visible_to_linearizable_reads(
 ) -> pb::AnnounceResponse {
     let follower = cluster.follower().await;
     let response = cluster
-        .inspections(follower)
+        .inspection_client(follower)
         .announce(deadline(request.clone(), RPC_TIMEOUT))
         .await
         .unwrap()
@@ -340,7 +343,7 @@ async fn write_through_follower_is_visible_to_linearizable_reads(
             ..pb::GetInspectionRequest::default()
         };
         let found = cluster
-            .inspections(id)
+            .inspection_client(id)
             .get_inspection(deadline(request, RPC_TIMEOUT))
             .await
             .unwrap()
@@ -352,7 +355,7 @@ async fn write_through_follower_is_visible_to_linearizable_reads(
     }
     for id in cluster.ids() {
         let retried = cluster
-            .inspections(id)
+            .inspection_client(id)
             .announce(deadline(request.clone(), RPC_TIMEOUT))
             .await
             .unwrap()
@@ -365,22 +368,25 @@ async fn write_through_follower_is_visible_to_linearizable_reads(
     }
     // A new request for the same container returns the existing open inspection.
     let duplicate = cluster
-        .announce(&announce("req-1-again", "MSKU1234565", LANELESS_TERMINAL))
+        .announce(&announce_request("req-1-again", "MSKU1234565", LANELESS_TERMINAL))
         .await;
     assert_eq!((duplicate.inspection, duplicate.known), (response.inspection, true));
     response
 }
 
-async fn refusals_are_identical_on_retry(cluster: &Cluster, inspection: u64) -> Refused {
+async fn refusals_are_identical_on_retry(cluster: &Cluster, inspection: u64) -> RpcRefusal {
     cluster.wait_for_stage(1, inspection, pb::Stage::Queued).await;
-    let refused = depart(cluster, 1, "req-depart", "MSKU1234565").await;
+    let refused = refused_departure(cluster, 1, "req-depart", "MSKU1234565").await;
     assert_eq!(
         refused,
-        Refused::new(Code::FailedPrecondition, "NOT_RELEASED", "equipment_id")
+        RpcRefusal::new(Code::FailedPrecondition, "NOT_RELEASED", "equipment_id")
     );
-    assert_eq!(depart(cluster, 2, "req-depart", "MSKU1234565").await, refused);
+    assert_eq!(
+        refused_departure(cluster, 2, "req-depart", "MSKU1234565").await,
+        refused
+    );
     let request = pb::AdjudicateRequest {
-        context: context("req-adjudicate"),
+        context: request_context("req-adjudicate"),
         inspection,
         ruling: pb::Ruling::Release.into(),
         reason: "looks fine".to_owned(),
@@ -388,26 +394,26 @@ async fn refusals_are_identical_on_retry(cluster: &Cluster, inspection: u64) -> 
     };
     for id in cluster.ids() {
         let status = cluster
-            .inspections(id)
+            .inspection_client(id)
             .adjudicate(deadline(request.clone(), RPC_TIMEOUT))
             .await
             .unwrap_err();
         assert_eq!(
-            Refused::of(&status),
-            Refused::new(Code::FailedPrecondition, "WRONG_STAGE", "inspection")
+            RpcRefusal::from_status(&status),
+            RpcRefusal::new(Code::FailedPrecondition, "WRONG_STAGE", "inspection")
         );
     }
     refused
 }
 
-async fn depart(cluster: &Cluster, node: u64, request_id: &str, equipment_id: &str) -> Refused {
+async fn refused_departure(cluster: &Cluster, node: u64, request_id: &str, equipment_id: &str) -> RpcRefusal {
     let request = pb::ReportDepartureRequest {
-        context: context(request_id),
+        context: request_context(request_id),
         equipment_id: equipment_id.to_owned(),
     };
-    Refused::of(
+    RpcRefusal::from_status(
         &cluster
-            .inspections(node)
+            .inspection_client(node)
             .report_departure(deadline(request, RPC_TIMEOUT))
             .await
             .unwrap_err(),
@@ -417,7 +423,7 @@ async fn depart(cluster: &Cluster, node: u64, request_id: &str, equipment_id: &s
 async fn pagination_works_across_nodes(cluster: &Cluster) {
     let mut announced = Vec::new();
     for number in 0..7 {
-        let request = announce(&format!("page-{number}"), &format!("PAGE{number}"), "T8");
+        let request = announce_request(&format!("page-{number}"), &format!("PAGE{number}"), "T8");
         announced.push(cluster.announce(&request).await.inspection);
     }
     let (mut listed, mut page_token, mut pages) = (Vec::new(), String::new(), 0);
@@ -432,7 +438,7 @@ async fn pagination_works_across_nodes(cluster: &Cluster) {
         };
         let node = 1 + pages % 3;
         let page = cluster
-            .inspections(node)
+            .inspection_client(node)
             .list_inspections(deadline(request, RPC_TIMEOUT))
             .await
             .unwrap()
@@ -457,12 +463,12 @@ async fn a_lane_closes_and_opens(cluster: &Cluster) {
         let id = format!("lane-{open}");
         let applied = if open {
             let request = pb::OpenLaneRequest {
-                context: context(&id),
+                context: request_context(&id),
                 lane: 1,
                 reason: String::new(),
             };
             cluster
-                .lanes(node)
+                .lane_client(node)
                 .open_lane(deadline(request, RPC_TIMEOUT))
                 .await
                 .unwrap()
@@ -470,12 +476,12 @@ async fn a_lane_closes_and_opens(cluster: &Cluster) {
                 .applied
         } else {
             let request = pb::CloseLaneRequest {
-                context: context(&id),
+                context: request_context(&id),
                 lane: 1,
                 reason: String::new(),
             };
             cluster
-                .lanes(node)
+                .lane_client(node)
                 .close_lane(deadline(request, RPC_TIMEOUT))
                 .await
                 .unwrap()
@@ -488,7 +494,7 @@ async fn a_lane_closes_and_opens(cluster: &Cluster) {
             ..pb::ListLanesRequest::default()
         };
         let lanes = cluster
-            .lanes(3)
+            .lane_client(3)
             .list_lanes(deadline(request, RPC_TIMEOUT))
             .await
             .unwrap()
@@ -500,13 +506,13 @@ async fn a_lane_closes_and_opens(cluster: &Cluster) {
 
 /// Reads the whole log, round-robin over the nodes, checks its hashes, and returns the leaves.
 async fn verify_log(cluster: &Cluster) -> Vec<Vec<u8>> {
-    let head = cluster.head().await;
+    let head = cluster.converged_log_head().await;
     let mut leaves: Vec<Vec<u8>> = Vec::new();
     for entry in 0..head.size {
         let node = 1 + entry % 3;
         let request = pb::GetEntryRequest { entry };
         let found = cluster
-            .log(node)
+            .log_client(node)
             .get_entry(deadline(request, RPC_TIMEOUT))
             .await
             .unwrap()
@@ -527,13 +533,13 @@ async fn verify_log(cluster: &Cluster) -> Vec<Vec<u8>> {
         entry: head.size + 1000,
     };
     let status = cluster
-        .log(1)
+        .log_client(1)
         .get_entry(deadline(beyond, RPC_TIMEOUT))
         .await
         .unwrap_err();
     assert_eq!(
-        Refused::of(&status),
-        Refused::new(Code::OutOfRange, "ENTRY_BEYOND_HEAD", "entry")
+        RpcRefusal::from_status(&status),
+        RpcRefusal::new(Code::OutOfRange, "ENTRY_BEYOND_HEAD", "entry")
     );
     leaves
 }
@@ -546,7 +552,7 @@ fn root_of(leaves: &[Vec<u8>]) -> [u8; 32] {
 /// Watches the first half of the log on one node and resumes on another. Returns the resume token and the entry at
 /// which it resumes.
 async fn watch_resumes_on_another_node_without_gaps_or_duplicates(cluster: &Cluster) -> (String, u64) {
-    let size = cluster.head().await.size;
+    let size = cluster.converged_log_head().await.size;
     let half = usize::try_from(size / 2).unwrap();
     let from_start = pb::WatchRequest {
         from_entry: Some(0),
@@ -576,7 +582,12 @@ async fn watch_resumes_on_another_node_without_gaps_or_duplicates(cluster: &Clus
 
 /// Returns the entry number and resume token of the first `count` events.
 async fn watch(cluster: &Cluster, node: u64, request: pb::WatchRequest, count: usize) -> Vec<(u64, String)> {
-    let mut stream = cluster.inspections(node).watch(request).await.unwrap().into_inner();
+    let mut stream = cluster
+        .inspection_client(node)
+        .watch(request)
+        .await
+        .unwrap()
+        .into_inner();
     let mut events = Vec::new();
     let receive_all = async {
         while events.len() < count {
@@ -599,22 +610,22 @@ async fn node_without_quorum_serves_only_local_reads(cluster: &Cluster, id: u64)
     };
     // A local read succeeds, and is marked as not linearizable.
     let local = cluster
-        .log(id)
+        .log_client(id)
         .get_head(deadline(request(pb::Consistency::Local), RPC_TIMEOUT))
         .await
         .unwrap()
         .into_inner();
     assert!(!local.read_point.unwrap().linearizable);
-    let (mut log, mut inspections) = (cluster.log(id), cluster.inspections(id));
-    let write = announce("req-alone", "HLXU2008419", LANELESS_TERMINAL);
+    let (mut log, mut inspections) = (cluster.log_client(id), cluster.inspection_client(id));
+    let write = announce_request("req-alone", "HLXU2008419", LANELESS_TERMINAL);
     let (read, written) = tokio::join!(
         // The server responds before the client's deadline, so that the error carries a reason.
         log.get_head(deadline(request(pb::Consistency::Quorum), Duration::from_secs(2))),
         inspections.announce(deadline(write, Duration::from_secs(3))),
     );
     assert_eq!(
-        Refused::of(&read.unwrap_err()),
-        Refused::new(Code::Unavailable, "NO_QUORUM", "")
+        RpcRefusal::from_status(&read.unwrap_err()),
+        RpcRefusal::new(Code::Unavailable, "NO_QUORUM", "")
     );
     let outcome = WriteFailure::from_status(&written.unwrap_err());
     assert!(outcome.retry_delay().is_some(), "the write is retryable: {outcome:?}");

@@ -6,12 +6,12 @@ use serde_json::Value;
 use tempfile::TempDir;
 use tokio::process::Child;
 
-use crate::support::{CommandOutput, Timeouts, eventually, free_port, portcullis, program};
+use crate::support::{CommandOutput, Timeouts, eventually, free_port, portcullis, portcullis_process};
 
 pub(crate) const COMMAND_TIMEOUT: Duration = Duration::from_secs(40);
 
 /// A seaport's three-node cluster with mTLS. Each node is a separate process.
-pub(crate) struct Port {
+pub(crate) struct TestSeaport {
     folder: TempDir,
     timeouts: Timeouts,
     /// Additional TOML appended to each node's configuration file.
@@ -20,7 +20,7 @@ pub(crate) struct Port {
     pub(crate) nodes: Vec<Child>,
 }
 
-impl Port {
+impl TestSeaport {
     /// Creates a CA and certificates for three nodes, the users ana and ben, and a terminal system. The nodes will use
     /// [`Timeouts::Long`].
     pub(crate) async fn prepare() -> Self {
@@ -44,7 +44,7 @@ impl Port {
             ("person", "ben"),
             ("system", "tos-1"),
         ] {
-            port.issue(&pki, kind, id).await;
+            port.issue_certificate(&pki, kind, id).await;
         }
         port
     }
@@ -58,10 +58,10 @@ impl Port {
 
     /// Starts the nodes, with or without TLS.
     pub(crate) fn start(&mut self, tls: bool) {
-        self.nodes = (1..=3).map(|node| self.node(node, tls)).collect();
+        self.nodes = (1..=3).map(|node| self.spawn_node(node, tls)).collect();
     }
 
-    pub(crate) fn node(&self, node: usize, tls: bool) -> Child {
+    pub(crate) fn spawn_node(&self, node: usize, tls: bool) -> Child {
         let file = self.path(&format!("node-{node}.toml"));
         let mut text = String::new();
         for (key, ms) in self.timeouts.settings() {
@@ -83,7 +83,10 @@ impl Port {
         text += &self.extra_config;
         std::fs::write(&file, text).unwrap();
         let log = std::fs::File::create(self.path(&format!("log-{node}"))).unwrap();
-        let node = program().args(["node", "run", "--config", &file]).stderr(log).spawn();
+        let node = portcullis_process()
+            .args(["node", "run", "--config", &file])
+            .stderr(log)
+            .spawn();
         node.unwrap()
     }
 
@@ -141,7 +144,7 @@ impl Port {
         self
     }
 
-    pub(crate) async fn issue(&self, pki: &str, kind: &str, id: &str) {
+    pub(crate) async fn issue_certificate(&self, pki: &str, kind: &str, id: &str) {
         let to = self.path(&format!("{kind}-{id}.pem"));
         run(&[
             "pki",
@@ -180,9 +183,6 @@ pub(crate) async fn run(args: &[&str]) -> CommandOutput {
     portcullis(args, COMMAND_TIMEOUT).await
 }
 
-pub(crate) fn assert_denied(finished: &CommandOutput, reason: &str) {
-    assert!(
-        finished.code == Some(4) && finished.stderr.contains(reason),
-        "{finished:?}"
-    );
+pub(crate) fn assert_denied(output: &CommandOutput, reason: &str) {
+    assert!(output.code == Some(4) && output.stderr.contains(reason), "{output:?}");
 }

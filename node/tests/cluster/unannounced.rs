@@ -7,7 +7,7 @@ use portcullis_domain::lane::{DeviceKind, LaneSpec};
 use portcullis_domain::message::{FromDevice, ToDevice};
 use portcullis_domain::reading::{ReadingContent, Weighing};
 
-use crate::support::{Cluster, TestDevice, announce, device, eventually, full_lane, sensor_of};
+use crate::support::{Cluster, TestDevice, announce_request, device_spec, eventually, full_lane, sensor_spec};
 use crate::tls_cluster::run;
 
 const CONTAINER: &str = "MSKU1234565";
@@ -17,8 +17,8 @@ const CONTAINER: &str = "MSKU1234565";
 async fn unannounced_container_is_weighed_and_checked_against_its_late_manifest() {
     let lane = LaneSpec {
         devices: vec![
-            device("lane-1-controller", DeviceKind::Controller),
-            sensor_of(1, Modality::Weighbridge),
+            device_spec("lane-1-controller", DeviceKind::Controller),
+            sensor_spec(1, Modality::Weighbridge),
         ],
         scheduled: false,
         ..full_lane()
@@ -33,7 +33,7 @@ async fn unannounced_container_is_weighed_and_checked_against_its_late_manifest(
             equipment: equipment.clone(),
         })
         .await;
-    let (inspection, pass) = scale.start_of_pass().await;
+    let (inspection, pass) = scale.wait_for_pass_start().await;
     let weighing = Weighing {
         gross_mass_kg: 43_000,
         vehicle_mass_kg: Some(14_000),
@@ -41,7 +41,7 @@ async fn unannounced_container_is_weighed_and_checked_against_its_late_manifest(
         speed_mm_s: 0,
         axles_kg: Vec::new(),
     };
-    let reading = scale.reading(
+    let reading = scale.signed_reading(
         ReadingContent::Weighing(weighing),
         Some(((inspection, pass), &equipment)),
         SampleNo(1),
@@ -52,10 +52,13 @@ async fn unannounced_container_is_weighed_and_checked_against_its_late_manifest(
         ToDevice::Barrier { open, .. } => Some(open),
         _ => None,
     };
-    assert!(!controller.expect("a barrier order", opens).await);
+    assert!(!controller.expect_message("a barrier order", opens).await);
 
     assert_eq!(
-        cluster.announce(&announce("late", CONTAINER, "T1")).await.inspection,
+        cluster
+            .announce(&announce_request("late", CONTAINER, "T1"))
+            .await
+            .inspection,
         inspection.0
     );
     let case = eventually("the case is concluded", async || {

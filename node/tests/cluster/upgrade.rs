@@ -14,13 +14,13 @@ use portcullis_wire::announcement::encode_announcement;
 use serde_json::Value;
 use tempfile::TempDir;
 
-use super::rolling_restart::{Load, assert_no_lost_writes};
+use super::rolling_restart::{LoadGenerator, assert_no_lost_writes};
 use crate::support::{
-    Cluster, CommandOutput, Node, PROGRAM, announce, context, deadline, full_lane, portcullis, program, scan_visit,
-    test_data,
+    BINARY_PATH, Cluster, CommandOutput, Node, announce_request, deadline, full_lane, portcullis, portcullis_process,
+    request_context, scan_visit, test_data,
 };
 
-const NEWEST: u32 = Version::NEWEST as u32;
+const NEWEST_VERSION: u32 = Version::NEWEST as u32;
 const RPC_TIMEOUT: Duration = Duration::from_secs(5);
 const COMMAND_TIMEOUT: Duration = Duration::from_secs(40);
 /// Keeps the request numbers of successive load generators from overlapping.
@@ -65,7 +65,7 @@ pub(crate) async fn unpack_release(test: &str, path: &str) -> Option<ReleasedBin
     })
 }
 
-async fn upgrade(cluster: &Cluster, node: u64, subcommand: &[&str]) -> CommandOutput {
+async fn upgrade_command(cluster: &Cluster, node: u64, subcommand: &[&str]) -> CommandOutput {
     let endpoint = cluster.endpoint(node);
     let mut arguments = vec!["cluster", "upgrade"];
     arguments.extend(subcommand);
@@ -73,7 +73,7 @@ async fn upgrade(cluster: &Cluster, node: u64, subcommand: &[&str]) -> CommandOu
     portcullis(&arguments, COMMAND_TIMEOUT).await
 }
 
-async fn version(cluster: &Cluster, node: u64) -> u32 {
+async fn cluster_version(cluster: &Cluster, node: u64) -> u32 {
     let request = deadline(pb::GetStatusRequest {}, RPC_TIMEOUT);
     let status = cluster.cluster_client(node).get_status(request).await.unwrap();
     status.into_inner().cluster_version
@@ -84,7 +84,7 @@ async fn restart_with_binary(cluster: &mut Cluster, id: u64, program: &Path) {
     node.stop().await;
     node.program = program.to_owned();
     node.start();
-    cluster.ready().await;
+    cluster.wait_until_ready().await;
 }
 
 /// Announces and scans the next container, and asserts that it is concluded.
@@ -94,7 +94,7 @@ async fn screen_next_container(cluster: &Cluster, visits: &mut impl Iterator<Ite
     announcement.ready_at_ms = None;
     announcement.due_at_ms = None;
     let request = pb::AnnounceRequest {
-        context: context(&format!("visit-{number}")),
+        context: request_context(&format!("visit-{number}")),
         announcement: Some(announcement),
     };
     let announced = cluster.announce(&request).await;
@@ -103,8 +103,8 @@ async fn screen_next_container(cluster: &Cluster, visits: &mut impl Iterator<Ite
     assert!(inspection.conclusion.is_some());
 }
 
-async fn activations(cluster: &Cluster, node: u64) -> Vec<pb::Event> {
-    let head = cluster.head().await;
+async fn version_activations(cluster: &Cluster, node: u64) -> Vec<pb::Event> {
+    let head = cluster.converged_log_head().await;
     let mut events = cluster.events(node, 0, head.size).await;
     events.retain(|event| event.kind == "version_activated");
     events
@@ -113,87 +113,90 @@ async fn activations(cluster: &Cluster, node: u64) -> Vec<pb::Event> {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow: upgrade"]
 async fn first_release_upgrades_under_load_and_then_rejects_old_binaries() {
-    let Some(first) = first_release("upgrading a cluster").await else {
+    let Some(old_release) = first_release("upgrading a cluster").await else {
         return;
     };
-    let new = Path::new(PROGRAM);
-    let mut cluster = Cluster::start_with_binary(&first.program, 3, vec![full_lane()]).await;
+    let new_binary = Path::new(BINARY_PATH);
+    let mut cluster = Cluster::start_with_binary(&old_release.program, 3, vec![full_lane()]).await;
     let plan = PortPlan::new(7, 6, PortOptions::for_terminal("T1").unwrap());
     let mut visits = (1..).zip(plan.visits().to_vec());
     screen_next_container(&cluster, &mut visits).await;
 
     for id in cluster.ids() {
-        let load = Load::start_from(id * REQUEST_NUMBER_STRIDE, &cluster, usize::MAX);
-        restart_with_binary(&mut cluster, id, new).await;
+        let load = LoadGenerator::start_from(id * REQUEST_NUMBER_STRIDE, &cluster, usize::MAX);
+        restart_with_binary(&mut cluster, id, new_binary).await;
         load.wait_for_responses(40).await;
         let results = load.finish().await;
         screen_next_container(&cluster, &mut visits).await;
         // This also checks that old and new binaries wrote identical logs.
         assert_no_lost_writes(&cluster, &results).await;
         if id < 3 {
-            let early = upgrade(&cluster, id, &["finish"]).await;
-            assert_eq!(early.code, Some(6), "{early:?}");
+            let premature_finish = upgrade_command(&cluster, id, &["finish"]).await;
+            assert_eq!(premature_finish.code, Some(6), "{premature_finish:?}");
             assert!(
-                early.stderr.contains(&format!(
+                premature_finish.stderr.contains(&format!(
                     "node-{} runs a program that knows versions up to 1 only",
                     id + 1
                 )),
-                "{early:?}"
+                "{premature_finish:?}"
             );
         }
     }
-    downgraded_node_blocks_the_upgrade_even_while_down(&mut cluster, &first).await;
+    downgraded_node_blocks_the_upgrade_even_while_down(&mut cluster, &old_release).await;
     assert_eq!(
-        activations(&cluster, 2).await,
+        version_activations(&cluster, 2).await,
         [],
         "starting new binaries activates nothing"
     );
 
-    node_downgraded_while_offline_exits_at_the_version_activation(&mut cluster, &first).await;
-    new_node_with_an_old_binary_cannot_join(&cluster, &first).await;
+    node_downgraded_while_offline_exits_at_the_version_activation(&mut cluster, &old_release).await;
+    new_node_with_an_old_binary_cannot_join(&cluster, &old_release).await;
     screen_next_container(&cluster, &mut visits).await;
-    cluster.head().await;
+    cluster.converged_log_head().await;
 }
 
-async fn downgraded_node_blocks_the_upgrade_even_while_down(cluster: &mut Cluster, first: &ReleasedBinary) {
-    let ready = upgrade(cluster, 1, &["status"]).await.ok_json();
+async fn downgraded_node_blocks_the_upgrade_even_while_down(cluster: &mut Cluster, old_release: &ReleasedBinary) {
+    let ready = upgrade_command(cluster, 1, &["status"]).await.ok_json();
     assert_eq!(
         (&ready["progress"], &ready["cluster_version"]),
         (&"ready".into(), &1.into())
     );
-    restart_with_binary(cluster, 3, &first.program).await;
+    restart_with_binary(cluster, 3, &old_release.program).await;
     // The first release reports ready before the leader has logged its version.
     crate::support::eventually("the old version is logged", async || {
-        let status = upgrade(cluster, 1, &["status"]).await.ok_json();
+        let status = upgrade_command(cluster, 1, &["status"]).await.ok_json();
         (status["progress"] == "waiting")
             .then_some(())
             .ok_or(status.to_string())
     })
     .await;
     cluster.node(3).stop().await;
-    let waiting = upgrade(cluster, 1, &["status"]).await.ok_json();
+    let waiting = upgrade_command(cluster, 1, &["status"]).await.ok_json();
     assert_eq!(
         (&waiting["progress"], &waiting["behind"][0]["node"]),
         (&"waiting".into(), &3.into())
     );
-    let refused = upgrade(cluster, 2, &["finish"]).await;
+    let refused = upgrade_command(cluster, 2, &["finish"]).await;
     assert_eq!(refused.code, Some(6), "{refused:?}");
-    cluster.node(3).program = PROGRAM.into();
+    cluster.node(3).program = BINARY_PATH.into();
     cluster.node(3).start();
-    cluster.ready().await;
+    cluster.wait_until_ready().await;
 }
 
-async fn node_downgraded_while_offline_exits_at_the_version_activation(cluster: &mut Cluster, first: &ReleasedBinary) {
+async fn node_downgraded_while_offline_exits_at_the_version_activation(
+    cluster: &mut Cluster,
+    old_release: &ReleasedBinary,
+) {
     cluster.node(3).stop().await;
-    let finished = upgrade(
+    let finished = upgrade_command(
         cluster,
         2,
         &["finish", "--principal", "ana", "--request-id", "last-step"],
     )
     .await;
     let finished: Value = finished.ok_json();
-    assert_eq!(finished["cluster_version"], NEWEST);
-    let again = upgrade(
+    assert_eq!(finished["cluster_version"], NEWEST_VERSION);
+    let again = upgrade_command(
         cluster,
         1,
         &["finish", "--principal", "ana", "--request-id", "last-step"],
@@ -207,34 +210,35 @@ async fn node_downgraded_while_offline_exits_at_the_version_activation(cluster: 
 
     // On its first start the node receives the activation entry through replication. On the second it finds the entry
     // in its own log.
-    cluster.node(3).program.clone_from(&first.program);
+    cluster.node(3).program.clone_from(&old_release.program);
     for _ in 0..2 {
         let node = cluster.node(3);
         node.start();
         assert!(!node.wait_for_exit().await, "{}", node.stderr());
         assert!(node.stderr().contains("start that version"), "{}", node.stderr());
     }
-    cluster.node(3).program = PROGRAM.into();
+    cluster.node(3).program = BINARY_PATH.into();
     cluster.node(3).start();
-    cluster.ready().await;
-    let activations = activations(cluster, 3).await;
+    cluster.wait_until_ready().await;
+    let activations = version_activations(cluster, 3).await;
     assert_eq!(activations.len(), 1);
     assert_eq!(activations[0].actor.clone().unwrap().text, "ana via cli");
-    let status = upgrade(cluster, 3, &["status"]).await.ok_json();
+    let status = upgrade_command(cluster, 3, &["status"]).await.ok_json();
     assert_eq!(
         (&status["progress"], &status["finished_by"]),
         (&"finished".into(), &"ana via cli".into())
     );
 }
 
-async fn new_node_with_an_old_binary_cannot_join(cluster: &Cluster, first: &ReleasedBinary) {
-    let mut late = Node::spawn_with_binary(&first.program, &cluster.join_config("late", 1));
-    assert!(!late.wait_for_exit().await);
+async fn new_node_with_an_old_binary_cannot_join(cluster: &Cluster, old_release: &ReleasedBinary) {
+    let mut joining_node = Node::spawn_with_binary(&old_release.program, &cluster.join_config("late", 1));
+    assert!(!joining_node.wait_for_exit().await);
     assert!(
-        late.stderr()
+        joining_node
+            .stderr()
             .contains(concat!("install portcullis ", env!("CARGO_PKG_VERSION"), " or newer")),
         "{}",
-        late.stderr()
+        joining_node.stderr()
     );
 }
 
@@ -242,29 +246,29 @@ async fn new_node_with_an_old_binary_cannot_join(cluster: &Cluster, first: &Rele
 #[ignore = "slow: upgrade"]
 async fn only_new_clusters_get_the_newest_version_automatically() {
     let new = Cluster::start(1, Vec::new()).await;
-    assert_eq!(version(&new, 1).await, NEWEST);
+    assert_eq!(cluster_version(&new, 1).await, NEWEST_VERSION);
 
-    let Some(first) = first_release("starting an old cluster with a new program").await else {
+    let Some(old_release) = first_release("starting an old cluster with a new program").await else {
         return;
     };
-    let mut old = Cluster::start_with_binary(&first.program, 1, Vec::new()).await;
-    old.announce(&announce("r-1", "MSKU1234565", "T9")).await;
+    let mut old = Cluster::start_with_binary(&old_release.program, 1, Vec::new()).await;
+    old.announce(&announce_request("r-1", "MSKU1234565", "T9")).await;
     // A single node becomes leader before it has replayed its log.
-    restart_with_binary(&mut old, 1, Path::new(PROGRAM)).await;
-    old.announce(&announce("r-2", "MSKU1234570", "T9")).await;
-    assert_eq!(version(&old, 1).await, 1);
-    assert_eq!(activations(&old, 1).await, []);
+    restart_with_binary(&mut old, 1, Path::new(BINARY_PATH)).await;
+    old.announce(&announce_request("r-2", "MSKU1234570", "T9")).await;
+    assert_eq!(cluster_version(&old, 1).await, 1);
+    assert_eq!(version_activations(&old, 1).await, []);
 
     // The model is refused, because a node rolled back to the old release could not read the shipped models.
     let model = concat!(env!("CARGO_MANIFEST_DIR"), "/../cluster-config/models/narcotics.model");
-    let early = portcullis(&["risk", "add", model, "--endpoint", &old.endpoint(1)], COMMAND_TIMEOUT).await;
-    assert!(early.stderr.contains("needs cluster version 3"), "{early:?}");
+    let refused = portcullis(&["risk", "add", model, "--endpoint", &old.endpoint(1)], COMMAND_TIMEOUT).await;
+    assert!(refused.stderr.contains("needs cluster version 3"), "{refused:?}");
 }
 
 /// Starts the nodes of an unpacked cluster. They are killed when dropped.
 fn start_stored_nodes(folder: &Path) -> [tokio::process::Child; 3] {
     [1, 2, 3].map(|id| {
-        program()
+        portcullis_process()
             .args(["node", "run", "--stop-with-stdin", "--config", "node.toml"])
             .current_dir(folder.join(format!("node-{id}")))
             .stdin(Stdio::piped())
@@ -324,30 +328,34 @@ async fn the_stored_cluster_of_0_5_0_activates_the_newest_version_and_keeps_its_
     let run = async |endpoint: &str, line: &str| {
         let line = line.replace("$DIR", folder.path().to_str().unwrap());
         let args = line.split(' ').chain(["--endpoint", endpoint, "--timeout", "30s"]);
-        let finished = portcullis(&Vec::from_iter(args), COMMAND_TIMEOUT).await;
-        assert_eq!(finished.code, Some(0), "{line}: {finished:?}");
-        finished
+        let output = portcullis(&Vec::from_iter(args), COMMAND_TIMEOUT).await;
+        assert_eq!(output.code, Some(0), "{line}: {output:?}");
+        output
     };
-    let all = NODES.join(",");
+    let all_endpoints = NODES.join(",");
 
     let nodes = start_stored_nodes(folder.path());
-    run(&all, "cluster wait").await;
+    run(&all_endpoints, "cluster wait").await;
     assert_eq!(
-        run(&all, "cluster upgrade status").await.ok_json()["cluster_version"],
+        run(&all_endpoints, "cluster upgrade status").await.ok_json()["cluster_version"],
         5
     );
-    let scans = run(&all, "scanner show 244").await.ok_json()["scans"].take();
+    let scans = run(&all_endpoints, "scanner show 244").await.ok_json()["scans"].take();
     assert!(!scans.as_array().unwrap().is_empty());
-    run(&all, "scanner add old-gateway --terminal T1").await;
+    run(&all_endpoints, "scanner add old-gateway --terminal T1").await;
     let Some(old) = unpack_release("a gateway of 0.5.0", "0.5.0/portcullis.xz").await else {
         return;
     };
-    let _gateway = start_gateway(&old.program, folder.path(), &all);
+    let _gateway = start_gateway(&old.program, folder.path(), &all_endpoints);
     let deliver = async |sample: &str, container: &str| {
         let sample = format!("{}/../docs/samples/{sample}", env!("CARGO_MANIFEST_DIR"));
         std::fs::copy(sample, folder.path().join(format!("incoming/{container}.png"))).unwrap();
         crate::support::eventually("the old gateway has delivered the scan", async || {
-            let shown = portcullis(&["scanner", "show", container, "--endpoint", &all], COMMAND_TIMEOUT).await;
+            let shown = portcullis(
+                &["scanner", "show", container, "--endpoint", &all_endpoints],
+                COMMAND_TIMEOUT,
+            )
+            .await;
             let scan = (shown.code == Some(0)).then(|| shown.json()["scans"][0].clone());
             scan.filter(|scan| scan.is_object()).ok_or(shown.stderr)
         })
@@ -355,22 +363,29 @@ async fn the_stored_cluster_of_0_5_0_activates_the_newest_version_and_keeps_its_
     };
     assert!(deliver("honest.png", "TSTU2000034").await["scanner_lane"].is_null());
     let decided = async || {
-        let listed = run(&all, "inspection ls --stage released,under_review,held --limit 0")
-            .await
-            .ok_json();
+        let listed = run(
+            &all_endpoints,
+            "inspection ls --stage released,under_review,held --limit 0",
+        )
+        .await
+        .ok_json();
         let cases = listed["inspections"].as_array().unwrap().iter();
         Vec::from_iter(cases.map(|case| (case["number"].clone(), case["stage"].clone())))
     };
     let before = decided().await;
-    let finished = crate::support::eventually("the upgrade is finished", async || {
-        let finished = portcullis(&["cluster", "upgrade", "finish", "--endpoint", &all], COMMAND_TIMEOUT).await;
-        match finished.code {
-            Some(0) => Ok(finished.ok_json()),
-            _ => Err(finished.stderr),
+    let output = crate::support::eventually("the upgrade is finished", async || {
+        let output = portcullis(
+            &["cluster", "upgrade", "finish", "--endpoint", &all_endpoints],
+            COMMAND_TIMEOUT,
+        )
+        .await;
+        match output.code {
+            Some(0) => Ok(output.ok_json()),
+            _ => Err(output.stderr),
         }
     })
     .await;
-    assert_eq!(finished["cluster_version"], NEWEST);
+    assert_eq!(output["cluster_version"], NEWEST_VERSION);
     assert!(!before.is_empty());
     assert_eq!(
         decided().await,
@@ -384,14 +399,18 @@ async fn the_stored_cluster_of_0_5_0_activates_the_newest_version_and_keeps_its_
         node.kill().await.unwrap();
     }
     let _nodes = start_stored_nodes(folder.path());
-    run(&all, "cluster wait").await;
-    run(&all, "announce --equipment TSTU2000029 --goods pipes").await;
+    run(&all_endpoints, "cluster wait").await;
+    run(&all_endpoints, "announce --equipment TSTU2000029 --goods pipes").await;
     for node in NODES {
         let status = run(node, "cluster upgrade status").await.ok_json();
-        assert_eq!(status["cluster_version"], NEWEST, "{node}");
+        assert_eq!(status["cluster_version"], NEWEST_VERSION, "{node}");
         assert_eq!(run(node, "scanner show 244").await.ok_json()["scans"], scans, "{node}");
     }
-    run(&all, "log checkpoint --key $DIR/key.txt --since $DIR/checkpoint.txt").await;
-    run(&all, "audit export --to $DIR/new-pack --no-readings").await;
-    run(&all, "audit verify $DIR/new-pack --key $DIR/key.txt").await;
+    run(
+        &all_endpoints,
+        "log checkpoint --key $DIR/key.txt --since $DIR/checkpoint.txt",
+    )
+    .await;
+    run(&all_endpoints, "audit export --to $DIR/new-pack --no-readings").await;
+    run(&all_endpoints, "audit verify $DIR/new-pack --key $DIR/key.txt").await;
 }

@@ -2,16 +2,16 @@
 
 use tokio::process::Command;
 
-use crate::scanners::{Site, run_as};
+use crate::scanners::{ScannerSite, run_as};
 use crate::security::has_program;
 use crate::support::eventually;
-use crate::tls_cluster::Port;
+use crate::tls_cluster::TestSeaport;
 
 const ROOT: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/..");
 const CONTAINER: &str = "TEMU3412100";
 
 /// Sends curl's `arguments` to a page below `/uploads`, and returns the response, which must have the status `code`.
-async fn send(port: &Port, user: &str, page: &str, arguments: &[&str], code: u16) -> String {
+async fn send(port: &TestSeaport, user: &str, page: &str, arguments: &[&str], code: u16) -> String {
     // Send confirmations to a different node than previews.
     let address = &port.addresses[usize::from(page.ends_with("confirm"))];
     let output = Command::new("curl")
@@ -36,19 +36,19 @@ async fn send(port: &Port, user: &str, page: &str, arguments: &[&str], code: u16
 }
 
 /// Extracts a form field from `page`, as `name=value`.
-fn field(page: &str, name: &str) -> String {
+fn form_field(page: &str, name: &str) -> String {
     let (_, rest) = page.split_once(&format!("name=\"{name}\" value=\"")).unwrap();
     format!("{name}={}", rest.split('"').next().unwrap())
 }
 
-fn file(port: &Port, name: &str, content: &str) -> String {
+fn file_upload_arg(port: &TestSeaport, name: &str, content: &str) -> String {
     std::fs::write(port.path(name), content).unwrap();
     format!("file=@{}", port.path(name))
 }
 
-async fn send_list(port: &Port, goods: &str, voyage: &str) {
+async fn send_list(port: &TestSeaport, goods: &str, voyage: &str) {
     let rows = format!("Container;Goods;Consignee;Vessel;Voyage\n{CONTAINER};{goods};<i>Nordlicht;Aurora;{voyage}\n");
-    let list = file(port, "list.csv", &rows);
+    let list = file_upload_arg(port, "list.csv", &rows);
     let preview = send(
         port,
         "kim",
@@ -61,7 +61,7 @@ async fn send_list(port: &Port, goods: &str, voyage: &str) {
         preview.contains(goods) && preview.contains("&lt;i&gt;Nordlicht"),
         "{preview}"
     );
-    let [request, content] = ["request", "content"].map(|name| field(&preview, name));
+    let [request, content] = ["request", "content"].map(|name| form_field(&preview, name));
     let result = send(
         port,
         "kim",
@@ -79,15 +79,15 @@ async fn a_clerk_uploads_a_list_a_scan_and_gate_outs_and_cannot_release_the_scan
     if !has_program("curl").await {
         return;
     }
-    let port = Port::launch().await;
-    port.issue(&port.path("pki"), "person", "kim").await;
+    let port = TestSeaport::launch().await;
+    port.issue_certificate(&port.path("pki"), "person", "kim").await;
     port.grant("person/kim", "clerk", &[]).await;
     port.grant("person/ben", "senior-officer", &[]).await;
     let policy = format!("{ROOT}/cluster-config/policies/x-ray-only.toml");
     port.run_as("person-ana", &["policy", "activate", &policy, "--reason", "test"])
         .await
         .ok_json();
-    Site::register(&port, "north", "T1").await;
+    ScannerSite::register(&port, "north", "T1").await;
 
     assert!(send(&port, "kim", "", &[], 200).await.contains("Upload scan"));
     let pasted = format!("-Fnumbers={CONTAINER}");
@@ -111,7 +111,7 @@ async fn a_clerk_uploads_a_list_a_scan_and_gate_outs_and_cannot_release_the_scan
     send_list(&port, "Green coffee", "101N").await;
 
     let image = format!("-Ffile=@{ROOT}/docs/samples/honest.png;filename={CONTAINER}.png");
-    let captured = field(&send(&port, "kim", "", &[], 200).await, "captured");
+    let captured = form_field(&send(&port, "kim", "", &[], 200).await, "captured");
     send(
         &port,
         "kim",
@@ -131,7 +131,7 @@ async fn a_clerk_uploads_a_list_a_scan_and_gate_outs_and_cannot_release_the_scan
 
     let preview = send(&port, "kim", "/gate-outs", &[&pasted], 200).await;
     assert!(preview.contains(" checked>"), "{preview}");
-    let exit = field(&preview, "exit");
+    let exit = form_field(&preview, "exit");
     let result = send(&port, "kim", "/gate-outs/confirm", &["-d", &exit, "-drequest=e1"], 200).await;
     assert!(result.contains("Gate-out recorded"), "{result}");
 
@@ -147,25 +147,25 @@ async fn a_clerk_uploads_a_list_a_scan_and_gate_outs_and_cannot_release_the_scan
 
     // The confirmation has to carry the layout too.
     let xml = std::fs::read_to_string(format!("{ROOT}/actors/edifact/src/read/tests/asycuda.xml")).unwrap();
-    let national = file(&port, "manifest.xml", &xml.replace("ctn_segment", "Box"));
-    let layout = file(
+    let national_manifest = file_upload_arg(&port, "manifest.xml", &xml.replace("ctn_segment", "Box"));
+    let layout = file_upload_arg(
         &port,
         "own.toml",
         "name = 'own'\nextends = 'asycuda'\ncontainer.each = 'Box'",
     )
     .replacen("file", "mapping", 1);
-    let form = ["-F", &national, "-F", &layout, "-Fterminal=T1", "-Frequest=a"];
+    let form = ["-F", &national_manifest, "-F", &layout, "-Fterminal=T1", "-Frequest=a"];
     let preview = send(&port, "kim", "/list", &form, 200).await;
     assert!(
         preview.contains("MANIFEST") && preview.contains("Green coffee"),
         "{preview}"
     );
-    let [request, content, layout] = ["request", "content", "mapping"].map(|name| field(&preview, name));
+    let [request, content, layout] = ["request", "content", "mapping"].map(|name| form_field(&preview, name));
     let form = ["-F", &request, "-F", &content, "-F", &layout, "-Fterminal=T1"];
     let result = send(&port, "kim", "/list/confirm", &form, 200).await;
     assert!(result.contains("New case"), "{result}");
 
-    let names = file(&port, "local.csv", "Name\nExample Trading Ltd\n");
+    let names = file_upload_arg(&port, "local.csv", "Name\nExample Trading Ltd\n");
     let import = ["-F", &names, "-Fname=local", "-Frequest=w"];
     send(&port, "kim", "/watchlist", &import, 403).await;
     let result = send(&port, "ben", "/watchlist", &import, 200).await;

@@ -7,7 +7,7 @@ use portcullis_domain::policy::{Policy, SelectionPolicy};
 use serde_json::{Value, json};
 
 use crate::support::{CommandOutput, eventually};
-use crate::tls_cluster::{Port, assert_denied};
+use crate::tls_cluster::{TestSeaport, assert_denied};
 
 /// An officer, analyst, auditor and privacy officer.
 const BEN: &str = "person-ben";
@@ -32,12 +32,12 @@ async fn hit_requires_review_and_dismissal_survives_list_updates_new_visits_and_
         &port.run_as(BEN, &["watchlist", "check", TRADER]).await,
         "has no watch list",
     );
-    announce(&port, EARLIER, TRADER).await;
+    announce_with_importer(&port, EARLIER, TRADER).await;
     wait_for_stage(&port, EARLIER, "released").await;
 
     // An import also rescreens containers that were already released.
-    let first = "Name,Container,Reason\nOOO Zarvenko Shipping,,undervaluation\nBrellik Marine,,\nQuillon Oil,,\n";
-    let imported = import(&port, first, &["--max-age-days", "2"]).await.ok_json();
+    let first_list = "Name,Container,Reason\nOOO Zarvenko Shipping,,undervaluation\nBrellik Marine,,\nQuillon Oil,,\n";
+    let imported = import(&port, first_list, &["--max-age-days", "2"]).await.ok_json();
     assert_eq!(imported["entries"], 3);
     wait_for_stage(&port, EARLIER, "under_review").await;
     let hit = hits(&port, EARLIER).await.remove(0);
@@ -60,13 +60,13 @@ async fn hit_requires_review_and_dismissal_survives_list_updates_new_visits_and_
     ];
     assert_fails_with(&port.run_as(BEN, &release).await, "CONTROL_OUTSTANDING");
 
-    damaged_files_leave_the_list_alone(&port, first, &imported["version"]).await;
-    two_officers_dismiss(&port).await;
+    damaged_files_do_not_change_the_list(&port, first_list, &imported["version"]).await;
+    dismissal_needs_two_officers(&port).await;
 
     // In the new version the entry is on another line.
-    let second = first.replace("Reason\n", &format!("Reason\n,{LISTED},tip-off\nDorvath Metals,,\n"));
-    assert_eq!(import(&port, &second, &[]).await.ok_json()["previous_entries"], 3);
-    announce(&port, LISTED, "Honest Cocoa BV").await;
+    let second_list = first_list.replace("Reason\n", &format!("Reason\n,{LISTED},tip-off\nDorvath Metals,,\n"));
+    assert_eq!(import(&port, &second_list, &[]).await.ok_json()["previous_entries"], 3);
+    announce_with_importer(&port, LISTED, "Honest Cocoa BV").await;
     wait_for_stage(&port, LISTED, "queued").await;
     assert_eq!(hits(&port, LISTED).await[0]["listed"]["exact"], true);
 
@@ -76,8 +76,8 @@ async fn hit_requires_review_and_dismissal_survives_list_updates_new_visits_and_
     // The new leader has the lists, the dismissal and the key for random sampling.
     let leader = port.run_as(BEN, &["cluster", "status"]).await.ok_json()["leader"].as_u64();
     port.nodes[leader.unwrap() as usize - 1].kill().await.unwrap();
-    announce(&port, RETURNING, TRADER).await;
-    announce(&port, LATER, "Metals Dorvath Ltd").await;
+    announce_with_importer(&port, RETURNING, TRADER).await;
+    announce_with_importer(&port, LATER, "Metals Dorvath Ltd").await;
     wait_for_stage(&port, RETURNING, "released").await;
     wait_for_stage(&port, LATER, "under_review").await;
     for (container, count) in [(EARLIER, 1), (LISTED, 1), (RETURNING, 0), (LATER, 1)] {
@@ -89,15 +89,15 @@ async fn hit_requires_review_and_dismissal_survives_list_updates_new_visits_and_
         .ok_json();
     restart_days_later(&mut port, 3).await;
     wait_for_alarm_state(&port, "list:local", true).await;
-    assert_eq!(import(&port, &second, &[]).await.ok_json()["renewed"], true);
+    assert_eq!(import(&port, &second_list, &[]).await.ok_json()["renewed"], true);
     wait_for_alarm_state(&port, "list:local", false).await;
-    an_overdue_manifest_raises_an_alarm_until_it_comes(&port).await;
+    an_overdue_manifest_raises_an_alarm_until_it_arrives(&port).await;
 
     // A released container whose importer was erased cannot be screened against the next list version, so it needs a
     // review.
     let erase = ["privacy", "erase", TRADER, "--force", "--reason", "request"];
     port.run_as(BEN, &erase).await.ok_json();
-    import(&port, &format!("{second}Tessaly Grain,,\n"), &[])
+    import(&port, &format!("{second_list}Tessaly Grain,,\n"), &[])
         .await
         .ok_json();
     wait_for_stage(&port, RETURNING, "under_review").await;
@@ -120,7 +120,7 @@ async fn hit_requires_review_and_dismissal_survives_list_updates_new_visits_and_
     assert!(!access_log.contains("Sarwenko"), "{access_log}");
 }
 
-async fn send(port: &Port, kind: &str, body: &str) {
+async fn send_edifact(port: &TestSeaport, kind: &str, body: &str) {
     let file = port.path("message.edi");
     let count = body.matches('\'').count() + 2;
     std::fs::write(&file, format!("UNH+1+{kind}:D:95B:UN'{body}UNT+{count}+1'")).unwrap();
@@ -129,11 +129,11 @@ async fn send(port: &Port, kind: &str, body: &str) {
         .ok_json();
 }
 
-async fn names_in_goods_and_plans_are_hits(port: &Port) {
+async fn names_in_goods_and_plans_are_hits(port: &TestSeaport) {
     let [described, planned, replanned, compliant] = ["MSKU0000011", "MSKU0000027", "MSKU0000032", "MSKU0000048"];
     let declare = async |id: &str, goods: &str| {
         let body = format!("BGM+85+M{id}+9'EQD+CN+{id}'CNI+1'GID+1'FTX+AAA+++{goods}'SGP+{id}'");
-        send(port, "CUSCAR", &body).await;
+        send_edifact(port, "CUSCAR", &body).await;
     };
     declare(described, "Bilge pumps for Brellik Marine in crates").await;
     declare(replanned, "Cocoa butter").await;
@@ -144,7 +144,7 @@ async fn names_in_goods_and_plans_are_hits(port: &Port) {
         (compliant, "Example Line"),
     ];
     let cells = cells.map(|(id, carrier)| format!("LOC+147+1'EQD+CN+{id}+45G1+++5'NAD+CA+++{carrier}'"));
-    send(port, "BAPLIE", &format!("BGM++P1+9'{}", cells.concat())).await;
+    send_edifact(port, "BAPLIE", &format!("BGM++P1+9'{}", cells.concat())).await;
     declare(planned, "Cocoa butter").await;
     for (id, field) in [(described, "goods"), (planned, "carrier")] {
         wait_for_stage(port, id, "under_review").await;
@@ -155,9 +155,9 @@ async fn names_in_goods_and_plans_are_hits(port: &Port) {
 }
 
 /// Uses a container without a manifest, which is guaranteed to be still unscreened, regardless of timing.
-async fn a_visit_that_ends_before_its_screening_raises_an_alarm(port: &Port) {
+async fn a_visit_that_ends_before_its_screening_raises_an_alarm(port: &TestSeaport) {
     let id = "MSKU0000053";
-    send(
+    send_edifact(
         port,
         "COPRAR",
         &format!("BGM+43+O1+9'EQD+CN+{id}+45G1+++5'NAD+CN+++Dorvath Metals'"),
@@ -170,7 +170,7 @@ async fn a_visit_that_ends_before_its_screening_raises_an_alarm(port: &Port) {
     wait_for_alarm_state(port, &format!("late:{id}"), true).await;
 }
 
-async fn an_overdue_manifest_raises_an_alarm_until_it_comes(port: &Port) {
+async fn an_overdue_manifest_raises_an_alarm_until_it_arrives(port: &TestSeaport) {
     let alarm = format!("manifest:{UNDECLARED}");
     wait_for_alarm_state(port, &alarm, true).await;
     wait_for_stage(port, UNDECLARED, "profiled").await;
@@ -178,12 +178,12 @@ async fn an_overdue_manifest_raises_an_alarm_until_it_comes(port: &Port) {
         let shown = port.run_as(reader, &["inspection", "show", UNDECLARED]).await.ok_json();
         assert_eq!(shown["inspection"]["release_gate"][0]["kind"], entry, "{shown}");
     }
-    announce(port, UNDECLARED, "Honest Cocoa BV").await;
+    announce_with_importer(port, UNDECLARED, "Honest Cocoa BV").await;
     wait_for_stage(port, UNDECLARED, "released").await;
     wait_for_alarm_state(port, &alarm, false).await;
 }
 
-async fn damaged_files_leave_the_list_alone(port: &Port, complete_csv: &str, version: &Value) {
+async fn damaged_files_do_not_change_the_list(port: &TestSeaport, complete_csv: &str, version: &Value) {
     assert_fails_with(&import(port, "", &["--allow-shrink"]).await, "is empty");
     let cut_in_a_row = &complete_csv[..complete_csv.find("Marine").unwrap()];
     assert_fails_with(&import(port, cut_in_a_row, &["--allow-shrink"]).await, "local.csv");
@@ -201,7 +201,7 @@ async fn damaged_files_leave_the_list_alone(port: &Port, complete_csv: &str, ver
     import(port, complete_csv, &[]).await.ok_json();
 }
 
-async fn two_officers_dismiss(port: &Port) {
+async fn dismissal_needs_two_officers(port: &TestSeaport) {
     let reason = format!("{TRADER} is not OOO Zarvenko Shipping");
     let dismiss = ["watchlist", "dismiss", EARLIER, "1", "--reason", &reason];
     assert_eq!(port.run_as(BEN, &dismiss).await.ok_json()["awaits_officer"], true);
@@ -218,9 +218,9 @@ async fn two_officers_dismiss(port: &Port) {
 }
 
 /// A cluster whose policy has a budget of 0, so that only the lists select.
-async fn selective_port() -> Port {
-    let port = Port::launch_with_short_timeouts().await;
-    port.issue(&port.path("pki"), "person", "cleo").await;
+async fn selective_port() -> TestSeaport {
+    let port = TestSeaport::launch_with_short_timeouts().await;
+    port.issue_certificate(&port.path("pki"), "person", "cleo").await;
     for role in ["officer", "analyst", "auditor", "privacy-officer"] {
         port.grant("person/ben", role, &[]).await;
     }
@@ -229,7 +229,7 @@ async fn selective_port() -> Port {
     let policy = Policy {
         name: "selective".to_owned(),
         selection: Some(SelectionPolicy::with_budget(0)),
-        ..Policy::first()
+        ..Policy::initial()
     };
     let file = port.path("selective.toml");
     std::fs::write(&file, policy_to_toml(&policy).unwrap()).unwrap();
@@ -238,7 +238,7 @@ async fn selective_port() -> Port {
     port
 }
 
-async fn restart_days_later(port: &mut Port, days: u64) {
+async fn restart_days_later(port: &mut TestSeaport, days: u64) {
     for node in &mut port.nodes {
         // Ignore errors: one node has already been killed.
         let _ = node.kill().await;
@@ -251,7 +251,7 @@ async fn restart_days_later(port: &mut Port, days: u64) {
     port.start(true);
 }
 
-async fn wait_for_alarm_state(port: &Port, name: &str, expect_active: bool) {
+async fn wait_for_alarm_state(port: &TestSeaport, name: &str, expect_active: bool) {
     eventually(&format!("the alarm {name} changes"), async || {
         let listed = port.run_as("person-ana", &["alarm", "ls"]).await;
         let alarms = serde_json::from_str::<Value>(&listed.stdout).map_err(|_| listed.stderr)?;
@@ -272,20 +272,20 @@ async fn threshold_persists_across_imports_and_lowering_it_rescreens() {
     let checked = port.run_as(BEN, &["watchlist", "check", TRADER]).await.ok_json();
     assert_eq!(checked["lists"][0]["threshold"], 99);
     assert_eq!(checked["checks"][0]["hits"], json!([]));
-    announce(&port, EARLIER, TRADER).await;
+    announce_with_importer(&port, EARLIER, TRADER).await;
     wait_for_stage(&port, EARLIER, "released").await;
     import(&port, second, &["--threshold", "70"]).await.ok_json();
     wait_for_stage(&port, EARLIER, "under_review").await;
 }
 
-async fn import(port: &Port, csv: &str, options: &[&str]) -> CommandOutput {
+async fn import(port: &TestSeaport, csv: &str, options: &[&str]) -> CommandOutput {
     let file = port.path("local.csv");
     std::fs::write(&file, csv).unwrap();
     port.run_as(BEN, &[&["watchlist", "import", "local", &file], options].concat())
         .await
 }
 
-pub(crate) async fn announce(port: &Port, container: &str, importer: &str) {
+pub(crate) async fn announce_with_importer(port: &TestSeaport, container: &str, importer: &str) {
     let declaration = format!(
         "<?xml version='1.0'?><MetaData xmlns='urn:wco:datamodel:WCO:DocumentMetaData-DMS:2'>\
          <WCODataModelVersionCode>3.6</WCODataModelVersionCode><WCOTypeName>DEC</WCOTypeName><Declaration>\
@@ -304,7 +304,7 @@ pub(crate) async fn announce(port: &Port, container: &str, importer: &str) {
         .ok_json();
 }
 
-async fn wait_for_stage(port: &Port, container: &str, stage: &str) {
+async fn wait_for_stage(port: &TestSeaport, container: &str, stage: &str) {
     eventually(&format!("{container} is {stage}"), async || {
         let shown = port.run_as(CLEO, &["inspection", "show", container]).await;
         let json = serde_json::from_str::<Value>(&shown.stdout).map_err(|_| shown.stderr)?;
@@ -313,15 +313,12 @@ async fn wait_for_stage(port: &Port, container: &str, stage: &str) {
     .await;
 }
 
-async fn hits(port: &Port, container: &str) -> Vec<Value> {
+async fn hits(port: &TestSeaport, container: &str) -> Vec<Value> {
     let listed = port.run_as(CLEO, &["watchlist", "hits", container]).await.ok_json();
     assert_eq!(listed["unscreened"], false, "{listed}");
     listed["hits"].as_array().unwrap().clone()
 }
 
-fn assert_fails_with(finished: &CommandOutput, message: &str) {
-    assert!(
-        finished.code != Some(0) && finished.stderr.contains(message),
-        "{finished:?}"
-    );
+fn assert_fails_with(output: &CommandOutput, message: &str) {
+    assert!(output.code != Some(0) && output.stderr.contains(message), "{output:?}");
 }

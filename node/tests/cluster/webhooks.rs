@@ -15,9 +15,9 @@ use portcullis_wire::webhook::decode_secret;
 use serde_json::{Value, json};
 use tokio::process::{Child, Command};
 
-use crate::python_client::interpreter;
+use crate::python_client::python_with_modules;
 use crate::support::{eventually, free_port};
-use crate::tls_cluster::{Port, assert_denied};
+use crate::tls_cluster::{TestSeaport, assert_denied};
 
 const ADMIN: &str = "person-ana";
 const OFFICER: &str = "person-ben";
@@ -34,7 +34,7 @@ struct Receiver {
 }
 
 impl Receiver {
-    fn start(&mut self, port: &Port) {
+    fn start(&mut self, port: &TestSeaport) {
         let printed = File::options().create(true).append(true).open(port.path("received"));
         let process = Command::new(&self.python)
             .arg(Path::new(env!("CARGO_MANIFEST_DIR")).join("../docs/webhook_receiver.py"))
@@ -59,7 +59,7 @@ impl Receiver {
 }
 
 /// Returns the received events in arrival order, deduplicated by ID as a minimal receiver would do.
-fn first_arrivals(port: &Port) -> Vec<Value> {
+fn deduplicated_events(port: &TestSeaport) -> Vec<Value> {
     let (printed, mut seen) = (std::fs::read_to_string(port.path("received")).unwrap(), BTreeSet::new());
     // A line may be unfinished.
     let lines = printed
@@ -70,18 +70,19 @@ fn first_arrivals(port: &Port) -> Vec<Value> {
     events.filter(is_new).collect()
 }
 
-fn entry(event: &Value) -> u64 {
+fn entry_number(event: &Value) -> u64 {
     event["data"]["entry"].as_str().unwrap().parse().unwrap()
 }
 
 /// Waits until a container's clearances have arrived as expected; a superseded release counts as `null`.
-async fn wait_for_clearances(port: &Port, container: &str, expected: Value) {
+async fn wait_for_clearances(port: &TestSeaport, container: &str, expected: Value) {
     eventually("the clearances arrive", async || {
-        let events = first_arrivals(port)
+        let events = deduplicated_events(port)
             .into_iter()
             .filter(|event| event["subject"] == container);
-        let clearing = events.filter(|event| event["data"]["mayLeave"].is_boolean() || event["superseded"] == true);
-        let mut arrived = Vec::from_iter(clearing.map(|event| event["data"]["mayLeave"].clone()));
+        let clearance_events =
+            events.filter(|event| event["data"]["mayLeave"].is_boolean() || event["superseded"] == true);
+        let mut arrived = Vec::from_iter(clearance_events.map(|event| event["data"]["mayLeave"].clone()));
         // A hold triggers a new selection event with the same `mayLeave` value.
         arrived.dedup();
         let arrived = Value::from(arrived);
@@ -92,7 +93,7 @@ async fn wait_for_clearances(port: &Port, container: &str, expected: Value) {
 }
 
 /// Waits until `field` of the named webhook contains `text` in `webhook ls`.
-async fn wait_for_webhook_field(port: &Port, name: &str, field: &str, text: &str) -> Value {
+async fn wait_for_webhook_field(port: &TestSeaport, name: &str, field: &str, text: &str) -> Value {
     eventually(text, async || {
         let listing = port.run_as(ADMIN, &["webhook", "ls"]).await;
         let json = serde_json::from_str(&listing.stdout).unwrap_or(Value::Null);
@@ -110,7 +111,7 @@ async fn wait_for_webhook_field(port: &Port, name: &str, field: &str, text: &str
 }
 
 /// Runs a write command, retrying with the same request ID in case an election is in progress.
-async fn write(port: &Port, user: &str, args: &[&str]) {
+async fn write_with_retry(port: &TestSeaport, user: &str, args: &[&str]) {
     let id = format!("r{}", rand::random::<u64>());
     eventually("the write is applied", async || {
         let output = port.run_as(user, &[args, &["--request-id", &id]].concat()).await;
@@ -119,8 +120,8 @@ async fn write(port: &Port, user: &str, args: &[&str]) {
     .await;
 }
 
-async fn release(port: &Port, container: &str) {
-    write(
+async fn announce_and_await_release(port: &TestSeaport, container: &str) {
+    write_with_retry(
         port,
         TERMINAL,
         &[
@@ -142,12 +143,12 @@ async fn release(port: &Port, container: &str) {
     .await;
 }
 
-async fn hold(port: &Port, container: &str) {
-    write(port, OFFICER, &["hold", "place", container, "--reason", "tip-off"]).await;
+async fn hold(port: &TestSeaport, container: &str) {
+    write_with_retry(port, OFFICER, &["hold", "place", container, "--reason", "tip-off"]).await;
 }
 
 /// Kills the leader, which delivers the webhooks, and returns its node ID.
-async fn kill_leader(port: &mut Port) -> usize {
+async fn kill_leader(port: &mut TestSeaport) -> usize {
     let leader = eventually("the leader responds", async || {
         let listing = port.run_as(ADMIN, &["webhook", "ls"]).await.stdout;
         let json = serde_json::from_str(&listing).unwrap_or(Value::Null);
@@ -162,9 +163,9 @@ async fn kill_leader(port: &mut Port) -> usize {
 }
 
 /// A cluster with TLS that releases every container at once.
-async fn releasing_port(allowed: &[&str]) -> Port {
-    let mut port = Port::prepare_with_short_timeouts().await;
-    port.issue(&port.path("pki"), "node", "9").await;
+async fn launch_without_scanning(allowed: &[&str]) -> TestSeaport {
+    let mut port = TestSeaport::prepare_with_short_timeouts().await;
+    port.issue_certificate(&port.path("pki"), "node", "9").await;
     let authorities = port.path("authorities.pem");
     port.extra_config = format!(
         "[webhooks]\nallow = {allowed:?}\nauthorities = {authorities:?}\ntimeout_ms = 3000\nalarm_after_ms = 1000\n"
@@ -176,18 +177,18 @@ async fn releasing_port(allowed: &[&str]) -> Port {
     port.grant("system/tos-1", "system", &[]).await;
     let policy = Policy {
         selection: Some(SelectionPolicy::with_budget(0)),
-        ..Policy::first()
+        ..Policy::initial()
     };
     let file = port.path("policy.toml");
     std::fs::write(&file, policy_to_toml(&policy).unwrap()).unwrap();
-    write(&port, ADMIN, &["policy", "activate", &file, "--reason", "test"]).await;
+    write_with_retry(&port, ADMIN, &["policy", "activate", &file, "--reason", "test"]).await;
     port
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow: integrations"]
 async fn delivery_is_complete_and_ordered_across_leader_and_receiver_crashes() {
-    let Some(python) = interpreter("standardwebhooks, cloudevents").await else {
+    let Some(python) = python_with_modules("standardwebhooks, cloudevents").await else {
         return;
     };
     let (address, process) = (free_port().unwrap(), None);
@@ -202,7 +203,7 @@ async fn delivery_is_complete_and_ordered_across_leader_and_receiver_crashes() {
         format!("https://{address}/hooks"),
         format!("http://{}/", silent.local_addr().unwrap()),
     );
-    let mut port = releasing_port(&[&url, &silent_url]).await;
+    let mut port = launch_without_scanning(&[&url, &silent_url]).await;
 
     let add = [
         "webhook",
@@ -234,7 +235,7 @@ async fn delivery_is_complete_and_ordered_across_leader_and_receiver_crashes() {
     port.run_as(ADMIN, &add_silent).await.ok_json();
     receiver.start(&port);
 
-    release(&port, FIRST).await;
+    announce_and_await_release(&port, FIRST).await;
     wait_for_clearances(&port, FIRST, json!([false, true])).await;
     wait_for_webhook_field(&port, "silent", "state", "stalled").await;
     assert!(
@@ -246,11 +247,11 @@ async fn delivery_is_complete_and_ordered_across_leader_and_receiver_crashes() {
 
     let killed = kill_leader(&mut port).await;
     hold(&port, FIRST).await;
-    port.nodes[killed - 1] = port.node(killed, true);
+    port.nodes[killed - 1] = port.spawn_node(killed, true);
     wait_for_clearances(&port, FIRST, json!([false, true, false])).await;
 
     receiver.kill().await;
-    release(&port, SECOND).await;
+    announce_and_await_release(&port, SECOND).await;
     hold(&port, SECOND).await;
     kill_leader(&mut port).await;
     receiver.start(&port);
@@ -259,10 +260,10 @@ async fn delivery_is_complete_and_ordered_across_leader_and_receiver_crashes() {
 
     delivered_events_match_the_watch_stream(&port).await;
     old_secret_is_valid_only_during_the_overlap(&port).await;
-    the_secret_is_in_the_personal_store_alone(&port, &secret).await;
+    the_secret_is_only_in_the_personal_store(&port, &secret).await;
     grants_apply_to_the_next_delivery(&port).await;
 
-    write(&port, ADMIN, &["webhook", "remove", "silent"]).await;
+    write_with_retry(&port, ADMIN, &["webhook", "remove", "silent"]).await;
     eventually("the webhook's alarm clears", async || {
         let alarms = port.run_as(ADMIN, &["alarm", "ls"]).await.stdout;
         (!alarms.contains("webhook:silent")).then_some(()).ok_or(alarms)
@@ -270,23 +271,23 @@ async fn delivery_is_complete_and_ordered_across_leader_and_receiver_crashes() {
     .await;
 }
 
-async fn delivered_events_match_the_watch_stream(port: &Port) {
+async fn delivered_events_match_the_watch_stream(port: &TestSeaport) {
     let watched = port.run_as(TERMINAL, &["events", "tail", "--no-follow"]).await.stdout;
     let watched = Vec::from_iter(watched.lines().map(|line| serde_json::from_str::<Value>(line).unwrap()));
     let shown = watched.iter().filter(|event| event["kind"] != "withheld");
     let expected = Vec::from_iter(shown.map(|event| (event["entry"].as_u64().unwrap(), event["kind"].clone())));
     assert!(expected.len() > 64 && expected.len() < watched.len(), "{watched:?}");
     let arrived = eventually("every event arrives", async || {
-        let arrived = first_arrivals(port);
+        let arrived = deduplicated_events(port);
         let count = arrived.len();
         (count >= expected.len()).then_some(arrived).ok_or(count.to_string())
     })
     .await;
-    assert!(arrived.is_sorted_by(|a, b| entry(a) < entry(b)));
-    let outlines = arrived
+    assert!(arrived.is_sorted_by(|a, b| entry_number(a) < entry_number(b)));
+    let entries_and_kinds = arrived
         .iter()
-        .map(|event| (entry(event), event["data"]["kind"].clone()));
-    assert_eq!(Vec::from_iter(outlines.take(expected.len())), expected);
+        .map(|event| (entry_number(event), event["data"]["kind"].clone()));
+    assert_eq!(Vec::from_iter(entries_and_kinds.take(expected.len())), expected);
     let to_leave = Vec::from_iter(
         arrived
             .iter()
@@ -304,7 +305,7 @@ async fn delivered_events_match_the_watch_stream(port: &Port) {
     }
 }
 
-async fn old_secret_is_valid_only_during_the_overlap(port: &Port) {
+async fn old_secret_is_valid_only_during_the_overlap(port: &TestSeaport) {
     let test = async || {
         eventually("the receiver responds to a test event", async || {
             let tested = port.run_as(ADMIN, &["webhook", "test", "tos"]).await;
@@ -332,13 +333,13 @@ async fn old_secret_is_valid_only_during_the_overlap(port: &Port) {
     test().await.ok_json();
 }
 
-async fn the_secret_is_in_the_personal_store_alone(port: &Port, secret: &str) {
+async fn the_secret_is_only_in_the_personal_store(port: &TestSeaport, secret: &str) {
     let (key, encoded) = (decode_secret(secret).unwrap().0, &secret["whsec_".len()..]);
     for command in [&["webhook", "ls"][..], &["events", "tail", "--no-follow"]] {
         let printed = port.run_as(ADMIN, command).await.stdout;
         assert!(printed.contains("/hooks") && !printed.contains(encoded) && !printed.contains(&hex::encode(&key)));
     }
-    let (mut paths, mut holders) = (
+    let (mut paths, mut files_with_secret) = (
         vec![Path::new(&port.path("data-1")).to_owned(), port.path("log-1").into()],
         Vec::new(),
     );
@@ -355,19 +356,19 @@ async fn the_secret_is_in_the_personal_store_alone(port: &Port, secret: &str) {
             .iter()
             .any(|part| bytes.windows(part.len()).any(|window| window == *part))
         {
-            holders.push(path);
+            files_with_secret.push(path);
         }
     }
     assert!(
-        holders
+        files_with_secret
             .iter()
             .all(|path| path.starts_with(port.path("data-1/personal"))),
-        "{holders:?}"
+        "{files_with_secret:?}"
     );
 }
 
-async fn grants_apply_to_the_next_delivery(port: &Port) {
-    write(
+async fn grants_apply_to_the_next_delivery(port: &TestSeaport) {
+    write_with_retry(
         port,
         ADMIN,
         &[
@@ -384,13 +385,13 @@ async fn grants_apply_to_the_next_delivery(port: &Port) {
     // A hold on an unannounced container is visible only to customs roles.
     hold(port, "TGHU0000008").await;
     assert!(
-        first_arrivals(port)
+        deduplicated_events(port)
             .iter()
             .all(|event| event["data"]["kind"] != "role_revoked")
     );
     port.grant("system/tos-1", "viewer", &[]).await;
     eventually("the backlog arrives in full", async || {
-        let arrived = first_arrivals(port);
+        let arrived = deduplicated_events(port);
         let held = arrived.iter().any(|event| event["subject"] == "TGHU0000008");
         held.then_some(()).ok_or(format!("{:?}", arrived.last()))
     })
@@ -400,7 +401,7 @@ async fn grants_apply_to_the_next_delivery(port: &Port) {
 #[tokio::test]
 #[ignore = "slow: integrations"]
 async fn the_example_receiver_refuses_a_former_cluster_and_lists_the_holds_that_a_restore_lost() {
-    let Some(python) = interpreter("standardwebhooks, cloudevents").await else {
+    let Some(python) = python_with_modules("standardwebhooks, cloudevents").await else {
         return;
     };
     let script = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/support/receiver_fencing.py");

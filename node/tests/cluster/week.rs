@@ -6,7 +6,7 @@ pub(crate) mod messages;
 
 use serde_json::Value;
 
-use self::harness::{DETAINED, FOOD_SAFETY, OFFICER, POLICE, RELEASED, T1, T2, WAITING, Week};
+use self::harness::{DETAINED, FOOD_SAFETY, OFFICER, POLICE, RELEASED, T1, T2, WAITING, WeekFixture};
 use self::messages::{Cargo, Vessel, gate_move, now_ms};
 use crate::tls_cluster::assert_denied;
 
@@ -50,7 +50,7 @@ const SKUA: Vessel = Vessel::new("INDIGO SKUA", "ZZD404", "9W");
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn terminals_get_correct_clearances_through_a_week_of_port_traffic() {
-    let week = Box::pin(Week::start()).await;
+    let week = Box::pin(WeekFixture::start()).await;
     Box::pin(a_stowage_plan_releases_nothing(&week)).await;
     Box::pin(manifests_release_containers_without_contradictions(&week)).await;
     Box::pin(a_rolled_container_keeps_its_inspection(&week)).await;
@@ -66,7 +66,7 @@ async fn terminals_get_correct_clearances_through_a_week_of_port_traffic() {
     Box::pin(nothing_leaked_to_terminals(&week)).await;
 }
 
-async fn a_stowage_plan_releases_nothing(week: &Week) {
+async fn a_stowage_plan_releases_nothing(week: &WeekFixture) {
     week.send(&T1, &PETREL.stowage_plan(&DISCHARGED, EXPLOSIVE, FOR_HAMBURG))
         .await;
     for container in DISCHARGED {
@@ -86,14 +86,14 @@ async fn a_stowage_plan_releases_nothing(week: &Week) {
     assert_eq!([&call["expected"], &call["without_manifest"]], [9, 9], "{call}");
 }
 
-async fn manifests_release_containers_without_contradictions(week: &Week) {
+async fn manifests_release_containers_without_contradictions(week: &WeekFixture) {
     let cargo = [
         Cargo::new(COFFEE_BILL, &[SEIZED, TRANSFERRED, SIBLING], "COFFEE").consigned_to(ROASTER),
         Cargo::new(FISH_BILL, &[FISH], "FROZEN FISH"),
         Cargo::new("EXL300", &[LISTED], "TILES").shipped_by(SANCTIONED),
         Cargo::new("EXL400", &[EXPLOSIVE], "COFFEE"),
         Cargo::new("EXL500", &[RETURNING], "TOYS"),
-        Cargo::new("EXL600", &[FOR_HAMBURG], "TEA").between("BRSSZ", "DEHAM"),
+        Cargo::new("EXL600", &[FOR_HAMBURG], "TEA").with_ports("BRSSZ", "DEHAM"),
     ];
     week.send(&T1, &PETREL.manifest("M1", 9, &cargo)).await;
     let coffee = Cargo::new("EXL700", &[AMENDED], "COFFEE");
@@ -106,7 +106,7 @@ async fn manifests_release_containers_without_contradictions(week: &Week) {
     assert!(foreign.stderr.contains("UNKNOWN_CONTAINER"), "{foreign:?}");
 }
 
-async fn a_rolled_container_keeps_its_inspection(week: &Week) {
+async fn a_rolled_container_keeps_its_inspection(week: &WeekFixture) {
     let cargo = [Cargo::new("EXL800", &[ROLLED], "TEA")];
     week.send(&T1, &PETREL.manifest("M3", 9, &cargo)).await;
     week.wait_for_status(&T1, &[ROLLED], RELEASED).await;
@@ -120,8 +120,8 @@ async fn a_rolled_container_keeps_its_inspection(week: &Week) {
     assert!(case["number"] == number && case["terminal"] == "T2", "{case}");
 }
 
-async fn the_discharge_makes_containers_available(week: &Week) {
-    week.send(&T1, &PETREL.discharge("D1", &DISCHARGED)).await;
+async fn the_discharge_makes_containers_available(week: &WeekFixture) {
+    week.send(&T1, &PETREL.discharge_report("D1", &DISCHARGED)).await;
     let case = week.case(UNDECLARED).await;
     assert!(case["ready_at_ms"].as_u64().unwrap() <= now_ms() + 60_000, "{case}");
     let call = vessel_call(week, "101W").await;
@@ -131,7 +131,7 @@ async fn the_discharge_makes_containers_available(week: &Week) {
     assert!(shown.contains(UNDECLARED) && !shown.contains(ROLLED), "{shown}");
 }
 
-async fn an_amendment_and_a_hit_revoke_releases(week: &Week) {
+async fn an_amendment_and_a_hit_revoke_releases(week: &WeekFixture) {
     let rifles = Cargo::new("EXL700", &[AMENDED], "RIFLES");
     week.send(&T1, &PETREL.manifest("M2", 5, &[rifles])).await;
     week.wait_until_blocked(AMENDED, "contradiction").await;
@@ -148,7 +148,7 @@ async fn an_amendment_and_a_hit_revoke_releases(week: &Week) {
     week.wait_for_status(&T1, &[AMENDED, LISTED], WAITING).await;
 }
 
-async fn an_unreleased_exit_raises_alarms_and_is_closed(week: &Week) {
+async fn an_unreleased_exit_raises_alarms_and_is_closed(week: &WeekFixture) {
     week.deliver(&T1, &gate_move(36, "G1", UNDECLARED)).await;
     week.wait_for_alarm(&format!("exit:{UNDECLARED}")).await;
     let number = week.case(UNDECLARED).await["number"].take();
@@ -163,7 +163,7 @@ async fn an_unreleased_exit_raises_alarms_and_is_closed(week: &Week) {
     week.assert_never_released(&T1, UNDECLARED).await;
 }
 
-async fn a_seizure_stops_its_bill_and_outlasts_an_erasure(week: &Week) {
+async fn a_seizure_stops_its_bill_and_outlasts_an_erasure(week: &WeekFixture) {
     for ruling in ["hold", "seize"] {
         let adjudicate = format!("inspection adjudicate {SEIZED} {ruling} --reason {TIP}");
         week.run_ok(OFFICER, &adjudicate).await;
@@ -183,7 +183,7 @@ async fn a_seizure_stops_its_bill_and_outlasts_an_erasure(week: &Week) {
     assert!(parties.to_string().contains(ROASTER), "{parties} after {erased:?}");
 }
 
-async fn gate_out_at_another_terminal_does_not_prevent_a_hold(week: &Week) {
+async fn gate_out_at_another_terminal_does_not_prevent_a_hold(week: &WeekFixture) {
     week.deliver(&T2, &gate_move(36, "G2", FISH)).await;
     week.wait_for_alarm(&format!("exit:{FISH}")).await;
     let hold = format!("hold place {FISH} --agency food-safety --reason {TIP}");
@@ -191,7 +191,7 @@ async fn gate_out_at_another_terminal_does_not_prevent_a_hold(week: &Week) {
     week.wait_for_status(&T1, &[FISH], DETAINED).await;
 }
 
-async fn each_agency_lifts_its_own_hold(week: &Week) {
+async fn each_agency_lifts_its_own_hold(week: &WeekFixture) {
     let police = format!("--bill {FISH_BILL} --agency police --reason {TIP}");
     let food = format!("hold lift {FISH} --agency food-safety --reason {TIP}");
     week.run_ok(POLICE[0], &format!("hold place {police}")).await;
@@ -207,7 +207,7 @@ async fn each_agency_lifts_its_own_hold(week: &Week) {
     week.wait_for_status(&T1, &[FISH], RELEASED).await;
 }
 
-async fn a_permit_moves_a_container_without_releasing_it(week: &Week) {
+async fn a_permit_moves_a_container_without_releasing_it(week: &WeekFixture) {
     let permit = format!("inspection permit {TRANSFERRED} --to T2 --within 4h --reason {TIP}");
     week.run_ok(OFFICER, &permit).await;
     week.send(&T1, &gate_move(36, "G3", TRANSFERRED)).await;
@@ -227,19 +227,19 @@ async fn a_permit_moves_a_container_without_releasing_it(week: &Week) {
     week.wait_for_alarm(&format!("collector:{TRANSFERRED}")).await;
 }
 
-async fn loading_ends_a_visit(week: &Week) {
-    let machines = Cargo::new("EXL1000", &[EXPORT], "MACHINES").between("NLRTM", "USNYC");
+async fn loading_ends_a_visit(week: &WeekFixture) {
+    let machines = Cargo::new("EXL1000", &[EXPORT], "MACHINES").with_ports("NLRTM", "USNYC");
     week.send(&T2, &FULMAR.export_manifest("M6", &[machines])).await;
     week.send(&T2, &gate_move(34, "G5", EXPORT)).await;
     week.wait_for_status(&T2, &[EXPORT], RELEASED).await;
     // T2 is now known to report gate-ins.
-    let pumps = Cargo::new("EXL1001", &[NEXT_EXPORT], "PUMPS").between("NLRTM", "USNYC");
+    let pumps = Cargo::new("EXL1001", &[NEXT_EXPORT], "PUMPS").with_ports("NLRTM", "USNYC");
     week.send(&T2, &FULMAR.export_manifest("M9", &[pumps])).await;
     week.wait_until_blocked(NEXT_EXPORT, "arrival").await;
     week.wait_for_status(&T2, &[NEXT_EXPORT], WAITING).await;
     week.send(&T2, &gate_move(34, "G6", NEXT_EXPORT)).await;
     week.wait_for_status(&T2, &[NEXT_EXPORT], RELEASED).await;
-    week.send(&T2, &FULMAR.loading("L1", &[EXPORT])).await;
+    week.send(&T2, &FULMAR.loading_report("L1", &[EXPORT])).await;
     let first = week.case(EXPORT).await;
     assert_eq!(first["stage"], "departed", "{first}");
     assert_eq!(first["visit"]["routing"]["direction"], "export", "{first}");
@@ -252,7 +252,7 @@ async fn loading_ends_a_visit(week: &Week) {
 }
 
 /// `RETURNING` was discharged and released at T1, which never reported its gate-out.
-async fn a_later_voyage_inherits_no_release(week: &Week) {
+async fn a_later_voyage_inherits_no_release(week: &WeekFixture) {
     let first = week.case(RETURNING).await;
     assert_eq!(first["stage"], "released", "{first}");
     let toys = Cargo::new("EXL1200", &[RETURNING], "TOYS").shipped_by(SANCTIONED);
@@ -266,7 +266,7 @@ async fn a_later_voyage_inherits_no_release(week: &Week) {
     week.wait_for_alarm(&format!("exit:{RETURNING}")).await;
 }
 
-async fn nothing_leaked_to_terminals(week: &Week) {
+async fn nothing_leaked_to_terminals(week: &WeekFixture) {
     for container in [EXPLOSIVE, UNDECLARED] {
         week.assert_never_released(&T1, container).await;
     }
@@ -291,7 +291,7 @@ async fn nothing_leaked_to_terminals(week: &Week) {
 }
 
 /// The row of `vessel ls` for a voyage.
-async fn vessel_call(week: &Week, voyage: &str) -> Value {
+async fn vessel_call(week: &WeekFixture, voyage: &str) -> Value {
     let listed = week.run_ok(OFFICER, "vessel ls").await;
     let mut calls = listed["calls"].as_array().into_iter().flatten();
     let call = calls.find(|call| call.to_string().contains(voyage));

@@ -24,7 +24,7 @@ use tokio::process::{Child, Command};
 use tonic::transport::{Channel, Endpoint};
 use tonic::{Request, Response, Status};
 
-use super::{PROGRAM, Timeouts, channel, deadline, eventually, free_port, program_at};
+use super::{BINARY_PATH, Timeouts, channel, clean_env_command, deadline, eventually, free_port};
 
 const RPC_TIMEOUT: Duration = Duration::from_secs(5);
 
@@ -52,12 +52,12 @@ pub(crate) struct Node {
 impl Cluster {
     /// Starts `nodes` nodes with [`Timeouts::Long`], and waits until all are serving and every actor is placed.
     pub(crate) async fn start(nodes: u64, lanes: Vec<LaneSpec>) -> Self {
-        Self::launch(Path::new(PROGRAM), Timeouts::Long, nodes, lanes).await
+        Self::launch(Path::new(BINARY_PATH), Timeouts::Long, nodes, lanes).await
     }
 
     /// Like `start`, with [`Timeouts::Short`].
     pub(crate) async fn start_with_short_timeouts(nodes: u64, lanes: Vec<LaneSpec>) -> Self {
-        Self::launch(Path::new(PROGRAM), Timeouts::Short, nodes, lanes).await
+        Self::launch(Path::new(BINARY_PATH), Timeouts::Short, nodes, lanes).await
     }
 
     /// Like `start`, with the binary of another release. Uses [`Timeouts::Short`], because an upgrade restarts every
@@ -88,7 +88,7 @@ impl Cluster {
             config.cluster.peers = addresses.iter().map(peer).collect();
             cluster.nodes.insert(*number, Node::spawn_with_binary(program, &config));
         }
-        cluster.ready().await;
+        cluster.wait_until_ready().await;
         cluster
     }
 
@@ -122,7 +122,7 @@ impl Cluster {
         let node = Node::spawn(&self.join_config(name, via));
         let mut status = self.cluster_client(via);
         let id = eventually("the new node votes", async || {
-            let status = call(status.get_status(deadline(pb::GetStatusRequest {}, RPC_TIMEOUT))).await?;
+            let status = call_with_timeout(status.get_status(deadline(pb::GetStatusRequest {}, RPC_TIMEOUT))).await?;
             let address = node.address.to_string();
             let new = status.nodes.iter().find(|new| new.address == address);
             match new {
@@ -147,19 +147,19 @@ impl Cluster {
         format!("http://{}", self.nodes[&id].address)
     }
 
-    pub(crate) fn alarms(&self, id: u64) -> AlarmServiceClient<Channel> {
+    pub(crate) fn alarm_client(&self, id: u64) -> AlarmServiceClient<Channel> {
         AlarmServiceClient::new(self.nodes[&id].channel.clone())
     }
 
-    pub(crate) fn inspections(&self, id: u64) -> InspectionServiceClient<Channel> {
+    pub(crate) fn inspection_client(&self, id: u64) -> InspectionServiceClient<Channel> {
         InspectionServiceClient::new(self.nodes[&id].channel.clone())
     }
 
-    pub(crate) fn lanes(&self, id: u64) -> LaneServiceClient<Channel> {
+    pub(crate) fn lane_client(&self, id: u64) -> LaneServiceClient<Channel> {
         LaneServiceClient::new(self.nodes[&id].channel.clone())
     }
 
-    pub(crate) fn log(&self, id: u64) -> LogServiceClient<Channel> {
+    pub(crate) fn log_client(&self, id: u64) -> LogServiceClient<Channel> {
         LogServiceClient::new(self.nodes[&id].channel.clone())
     }
 
@@ -168,13 +168,13 @@ impl Cluster {
     }
 
     /// Waits until every node reports a leader, a quorum, all nodes up and all actors running.
-    pub(crate) async fn ready(&self) {
+    pub(crate) async fn wait_until_ready(&self) {
         let terminals: BTreeSet<_> = self.lanes.iter().map(|lane| &lane.terminal).collect();
         let expected_actors = self.lanes.len() + usize::from(FUSION_SHARDS) + terminals.len();
         eventually("the cluster is ready", async || {
             for id in self.nodes.keys() {
                 let mut client = self.cluster_client(*id);
-                let status = call(client.get_status(deadline(pb::GetStatusRequest {}, RPC_TIMEOUT)))
+                let status = call_with_timeout(client.get_status(deadline(pb::GetStatusRequest {}, RPC_TIMEOUT)))
                     .await
                     .map_err(|error| format!("{error}; {}", self.log_tails()))?;
                 let up = status.nodes.iter().filter(|node| node.up).count();
@@ -198,7 +198,8 @@ impl Cluster {
             let mut votes: BTreeMap<u64, usize> = BTreeMap::new();
             for id in self.nodes.keys() {
                 let mut client = self.cluster_client(*id);
-                if let Ok(status) = call(client.get_status(deadline(pb::GetStatusRequest {}, RPC_TIMEOUT))).await
+                if let Ok(status) =
+                    call_with_timeout(client.get_status(deadline(pb::GetStatusRequest {}, RPC_TIMEOUT))).await
                     && let Some(leader) = status.leader.filter(|_| status.has_quorum)
                 {
                     *votes.entry(leader).or_default() += 1;
@@ -255,7 +256,11 @@ impl Cluster {
                 consistency: pb::Consistency::Quorum.into(),
                 ..pb::GetInspectionRequest::default()
             };
-            call(self.inspections(node).get_inspection(deadline(request, RPC_TIMEOUT))).await
+            call_with_timeout(
+                self.inspection_client(node)
+                    .get_inspection(deadline(request, RPC_TIMEOUT)),
+            )
+            .await
         })
         .await
     }
@@ -274,7 +279,7 @@ impl Cluster {
     }
 
     /// Waits until all nodes have the same log head, and returns it.
-    pub(crate) async fn head(&self) -> pb::GetHeadResponse {
+    pub(crate) async fn converged_log_head(&self) -> pb::GetHeadResponse {
         eventually("all nodes have the same log", async || {
             let mut heads = Vec::new();
             for id in self.nodes.keys() {
@@ -284,7 +289,7 @@ impl Cluster {
                     },
                     RPC_TIMEOUT,
                 );
-                heads.push(call(self.log(*id).get_head(request)).await?);
+                heads.push(call_with_timeout(self.log_client(*id).get_head(request)).await?);
             }
             let same = heads
                 .windows(2)
@@ -305,7 +310,7 @@ impl Cluster {
             // Retry, because a follower may apply the entry slightly later than the node that handled the write.
             let event = eventually("the node has the entry", async || {
                 let request = deadline(pb::GetEntryRequest { entry }, RPC_TIMEOUT);
-                let response = self.log(node).get_entry(request).await;
+                let response = self.log_client(node).get_entry(request).await;
                 response.map_err(|status| status.message().to_owned())
             });
             events.push(event.await.into_inner().event.unwrap());
@@ -336,7 +341,7 @@ impl Cluster {
 impl Node {
     /// Writes `config` next to the data directory and starts a node with it.
     pub(crate) fn spawn(config: &NodeConfig) -> Self {
-        Self::spawn_with_binary(Path::new(PROGRAM), config)
+        Self::spawn_with_binary(Path::new(BINARY_PATH), config)
     }
 
     /// Like `spawn`, with the binary of another release.
@@ -344,7 +349,7 @@ impl Node {
         let folder = config.node.data_dir.parent().unwrap();
         let path = folder.join("node.toml");
         let text = to_toml(config);
-        let text = match is_older(program) {
+        let text = match is_other_release(program) {
             true => strip_newer_sections(&text),
             false => text,
         };
@@ -371,7 +376,7 @@ impl Node {
     }
 
     /// Sets the node's simulated clock `days` ahead, effective from the next start.
-    pub(crate) fn move_clock(&self, days: u64) {
+    pub(crate) fn advance_clock_days(&self, days: u64) {
         let now = SystemTime::now().duration_since(UNIX_EPOCH).unwrap().as_millis() as u64;
         // Round down to the hour, so that successive calls give all nodes the same values.
         let epoch = now - now % (3600 * 1000);
@@ -386,7 +391,7 @@ impl Node {
     }
 
     /// Appends to the configuration file. Takes effect on the next start or reload.
-    pub(crate) fn configure(&self, toml: &str) {
+    pub(crate) fn append_config(&self, toml: &str) {
         let text = std::fs::read_to_string(&self.config).unwrap();
         std::fs::write(&self.config, format!("{text}\n{toml}\n")).unwrap();
     }
@@ -418,14 +423,14 @@ impl Node {
 
     /// Starts the node's process. It exits when the test process does.
     pub(crate) fn start(&mut self) {
-        self.start_with_command(program_at(&self.program));
+        self.start_with_command(clean_env_command(&self.program));
     }
 
     /// Like `start`, under a supervisor that mimics systemd: it restarts the node a second after each exit, for five
     /// runs in total.
     pub(crate) fn start_supervised(&mut self) {
         let supervisor = r#"for _ in 1 2 3 4 5; do sh -c 'SYSTEMD_EXEC_PID=$$ exec "$@"' - "$@"; sleep 1; done"#;
-        let mut command = program_at(Path::new("sh"));
+        let mut command = clean_env_command(Path::new("sh"));
         command.args(["-c", supervisor, "-"]).arg(&self.program);
         self.start_with_command(command);
     }
@@ -450,7 +455,7 @@ impl Node {
 }
 
 /// Returns whether `program` has a different version than the binary under test.
-fn is_older(program: &Path) -> bool {
+fn is_other_release(program: &Path) -> bool {
     let version = |program: &Path| {
         std::process::Command::new(program)
             .arg("--version")
@@ -458,7 +463,7 @@ fn is_older(program: &Path) -> bool {
             .unwrap()
             .stdout
     };
-    version(program) != version(Path::new(PROGRAM))
+    version(program) != version(Path::new(BINARY_PATH))
 }
 
 /// Removes the configuration sections that the first release does not support.
@@ -475,7 +480,7 @@ fn strip_newer_sections(text: &str) -> String {
     lines.fold(String::new(), |text, line| text + line + "\n")
 }
 
-async fn call<T>(rpc: impl Future<Output = Result<Response<T>, Status>>) -> Result<T, String> {
+async fn call_with_timeout<T>(rpc: impl Future<Output = Result<Response<T>, Status>>) -> Result<T, String> {
     match tokio::time::timeout(RPC_TIMEOUT, rpc).await {
         Ok(Ok(response)) => Ok(response.into_inner()),
         Ok(Err(status)) => Err(status.to_string()),

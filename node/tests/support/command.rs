@@ -34,17 +34,17 @@ impl CommandOutput {
 }
 
 /// Path of the binary under test.
-pub(crate) const PROGRAM: &str = env!("CARGO_BIN_EXE_portcullis");
+pub(crate) const BINARY_PATH: &str = env!("CARGO_BIN_EXE_portcullis");
 
 /// Returns a command for the binary with all `PORTCULLIS_*` variables removed, so that the host's settings cannot
 /// affect a test.
-pub(crate) fn program() -> Command {
-    program_at(Path::new(PROGRAM))
+pub(crate) fn portcullis_process() -> Command {
+    clean_env_command(Path::new(BINARY_PATH))
 }
 
 /// Like `portcullis_process`, for the binary at `path`. Waits for a cluster slot first, because many commands start
 /// nodes.
-pub(crate) fn program_at(path: &Path) -> Command {
+pub(crate) fn clean_env_command(path: &Path) -> Command {
     take_cluster_slot();
     let mut command = Command::new(path);
     for (name, _) in std::env::vars_os() {
@@ -58,12 +58,16 @@ pub(crate) fn program_at(path: &Path) -> Command {
 
 /// Runs the binary to completion. Panics if it takes longer than `time_limit`.
 pub(crate) async fn portcullis(arguments: &[&str], time_limit: Duration) -> CommandOutput {
-    run_to_completion(&mut program(), arguments, time_limit).await
+    run_to_completion(&mut portcullis_process(), arguments, time_limit).await
 }
 
 /// Like `portcullis`, for a command that starts nodes. The nodes inherit `timeouts`.
-pub(crate) async fn portcullis_with(timeouts: Timeouts, arguments: &[&str], time_limit: Duration) -> CommandOutput {
-    run_to_completion(program().envs(timeouts.environment()), arguments, time_limit).await
+pub(crate) async fn portcullis_with_timeouts(
+    timeouts: Timeouts,
+    arguments: &[&str],
+    time_limit: Duration,
+) -> CommandOutput {
+    run_to_completion(portcullis_process().envs(timeouts.environment()), arguments, time_limit).await
 }
 
 async fn run_to_completion(command: &mut Command, arguments: &[&str], time_limit: Duration) -> CommandOutput {

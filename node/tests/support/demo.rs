@@ -11,7 +11,7 @@ use tokio::process::Child;
 use tokio::task::JoinHandle;
 use tokio::time::timeout;
 
-use super::{DEADLINE, Timeouts, eventually, program};
+use super::{DEADLINE, Timeouts, eventually, portcullis_process};
 
 /// A running demo process.
 pub(crate) struct Demo {
@@ -26,7 +26,7 @@ pub(crate) struct Demo {
 impl Demo {
     /// Starts a demo on free ports and waits until it is ready. Its nodes use [`Timeouts::Long`].
     pub(crate) async fn start(dir: &Path, arguments: &[&str]) -> Self {
-        Self::start_with(dir, arguments, &[]).await
+        Self::start_with_env(dir, arguments, &[]).await
     }
 
     /// Like `start`, with [`Timeouts::Short`].
@@ -35,22 +35,22 @@ impl Demo {
     }
 
     /// Like [`Demo::start`], with settings for its nodes in the environment.
-    pub(crate) async fn start_with(dir: &Path, arguments: &[&str], settings: &[(&str, String)]) -> Self {
+    pub(crate) async fn start_with_env(dir: &Path, arguments: &[&str], settings: &[(&str, String)]) -> Self {
         Self::launch(dir, arguments, Timeouts::Long, settings).await
     }
 
     async fn launch(dir: &Path, arguments: &[&str], timeouts: Timeouts, settings: &[(&str, String)]) -> Self {
         // Unless the test overrides these options, start with an empty log and a faster clock than the interactive
         // default.
-        let unless_given = |option: [&'static str; 2]| {
-            let given = arguments.contains(&option[0]) || arguments.contains(&"--until-done");
-            option.into_iter().filter(move |_| !given)
+        let default_option = |option: [&'static str; 2]| {
+            let is_overridden = arguments.contains(&option[0]) || arguments.contains(&"--until-done");
+            option.into_iter().filter(move |_| !is_overridden)
         };
-        let mut child = program()
+        let mut child = portcullis_process()
             .args(["demo", "--port", "0", "--dir"])
             .arg(dir)
             .args(arguments)
-            .args(unless_given(["--history", "0"]).chain(unless_given(["--speed", "20"])))
+            .args(default_option(["--history", "0"]).chain(default_option(["--speed", "20"])))
             .envs(timeouts.environment())
             .envs(settings.iter().map(|(name, value)| (*name, value)))
             .stdout(Stdio::piped())
@@ -68,7 +68,7 @@ impl Demo {
                     .unwrap()
                     .unwrap_or_else(|| panic!("the demo ended: {stderr_lines:?}"));
                 if line.starts_with("nodes ") {
-                    return endpoints(&line);
+                    return parse_endpoints(&line);
                 }
                 stderr_lines.push(line);
             }
@@ -129,7 +129,7 @@ impl Demo {
 }
 
 /// The addresses in the line `nodes      node 1 http://127.0.0.1:1, node 2 ...`.
-fn endpoints(line: &str) -> Vec<String> {
+fn parse_endpoints(line: &str) -> Vec<String> {
     line.split([' ', ','])
         .filter(|word| word.starts_with("http://"))
         .map(str::to_owned)

@@ -23,38 +23,38 @@ use super::{DEADLINE, eventually};
 
 /// A device that is attached to a lane.
 pub(crate) struct TestDevice {
-    pub(crate) author: Arc<ReadingSigner>,
+    pub(crate) signer: Arc<ReadingSigner>,
     to_lane: LaneSender,
     inbox: mpsc::Receiver<ToDevice>,
 }
 
 /// Derives a device's signing key from its name.
-fn key_of(name: &str) -> SigningKey {
+fn signing_key(name: &str) -> SigningKey {
     SigningKey::from_bytes(&Digest::of(name.as_bytes()).0)
 }
 
 /// Signs `reading` with the key of the device `name`.
 pub(crate) fn sign_as(name: &str, reading: &mut SignedReading) {
-    reading.signature = key_of(name).sign(&reading.digest().0).to_bytes().to_vec();
+    reading.signature = signing_key(name).sign(&reading.digest().0).to_bytes().to_vec();
 }
 
 /// Returns a device's signing key in hex, the format of the CLI's key files.
-pub(crate) fn seed_of(name: &str) -> String {
-    hex::encode(key_of(name).to_bytes())
+pub(crate) fn signing_key_hex(name: &str) -> String {
+    hex::encode(signing_key(name).to_bytes())
 }
 
 /// A device for a lane's definition.
-pub(crate) fn device(name: &str, kind: DeviceKind) -> DeviceSpec {
+pub(crate) fn device_spec(name: &str, kind: DeviceKind) -> DeviceSpec {
     DeviceSpec {
         id: DeviceId::new(name).unwrap(),
         kind,
-        public_key: key_of(name).verifying_key().to_bytes(),
+        public_key: signing_key(name).verifying_key().to_bytes(),
     }
 }
 
 /// A sensor for a lane's definition, named by lane and modality.
-pub(crate) fn sensor_of(lane: u32, modality: Modality) -> DeviceSpec {
-    device(&format!("lane-{lane}-{modality}"), DeviceKind::Sensor(modality))
+pub(crate) fn sensor_spec(lane: u32, modality: Modality) -> DeviceSpec {
+    device_spec(&format!("lane-{lane}-{modality}"), DeviceKind::Sensor(modality))
 }
 
 impl TestDevice {
@@ -64,21 +64,26 @@ impl TestDevice {
     }
 
     /// Like `try_attach`, but fails unless that node hosts the lane.
-    pub(crate) async fn try_attach_at_home(channel: Channel, lane: u32, name: &str, boot: u64) -> Result<Self, Status> {
+    pub(crate) async fn try_attach_without_relay(
+        channel: Channel,
+        lane: u32,
+        name: &str,
+        boot: u64,
+    ) -> Result<Self, Status> {
         Self::handshake(channel, lane, name, boot, true).await
     }
 
     async fn handshake(channel: Channel, lane: u32, name: &str, boot: u64, home_only: bool) -> Result<Self, Status> {
-        let author = ReadingSigner::new(DeviceId::new(name).unwrap(), boot, key_of(name));
+        let signer = ReadingSigner::new(DeviceId::new(name).unwrap(), boot, signing_key(name));
         let hello = Hello {
             lane: LaneId(lane),
-            device: author.id().clone(),
+            device: signer.id().clone(),
             boot,
             home_only,
             pass_reports: true,
         };
         let mut attachment = Attachment::open(channel, hello, 256, DEADLINE).await?;
-        let to_lane = attachment.to_lane();
+        let to_lane = attachment.sender();
         let (sender, inbox) = mpsc::channel(256);
         // Poll in the background, so that pings get a response while the test is busy.
         tokio::spawn(async move {
@@ -87,7 +92,7 @@ impl TestDevice {
             }
         });
         Ok(Self {
-            author: Arc::new(author),
+            signer: Arc::new(signer),
             to_lane,
             inbox,
         })
@@ -108,7 +113,11 @@ impl TestDevice {
     }
 
     /// Waits for the first message for which `pick` returns a value, discarding earlier messages.
-    pub(crate) async fn expect<T>(&mut self, description: &str, mut pick: impl FnMut(ToDevice) -> Option<T>) -> T {
+    pub(crate) async fn expect_message<T>(
+        &mut self,
+        description: &str,
+        mut pick: impl FnMut(ToDevice) -> Option<T>,
+    ) -> T {
         let mut others = Vec::new();
         let found = timeout(DEADLINE, async {
             while let Some(message) = self.inbox.recv().await {
@@ -123,7 +132,7 @@ impl TestDevice {
         found.unwrap_or_else(|| {
             panic!(
                 "{}: {description} did not arrive; received {others:?}",
-                self.author.id()
+                self.signer.id()
             )
         })
     }
@@ -134,8 +143,8 @@ impl TestDevice {
     }
 
     /// Waits for the start of a pass.
-    pub(crate) async fn start_of_pass(&mut self) -> (InspectionNo, PassNo) {
-        self.expect("start", |message| match message {
+    pub(crate) async fn wait_for_pass_start(&mut self) -> (InspectionNo, PassNo) {
+        self.expect_message("start", |message| match message {
             ToDevice::Start { inspection, pass, .. } => Some((inspection, pass)),
             _ => None,
         })
@@ -143,8 +152,8 @@ impl TestDevice {
     }
 
     /// Waits for a refusal and returns its sequence number and reason.
-    pub(crate) async fn refusal(&mut self) -> (u64, String) {
-        self.expect("a refusal", |message| match message {
+    pub(crate) async fn wait_for_refusal(&mut self) -> (u64, String) {
+        self.expect_message("a refusal", |message| match message {
             ToDevice::Refused {
                 sequence,
                 reason,
@@ -163,7 +172,7 @@ impl TestDevice {
     }
 
     /// Builds and signs a reading with the next sequence number.
-    pub(crate) fn reading(
+    pub(crate) fn signed_reading(
         &mut self,
         content: ReadingContent,
         subject: Option<((InspectionNo, PassNo), &EquipmentId)>,
@@ -172,17 +181,18 @@ impl TestDevice {
         let since_1970 = SystemTime::now().duration_since(UNIX_EPOCH).unwrap();
         let now = Timestamp(u64::try_from(since_1970.as_millis()).unwrap());
         let (pass, equipment) = subject.unzip();
-        self.author.reading(content, now, pass, equipment, sample)
+        self.signer.sign_next_reading(content, now, pass, equipment, sample)
     }
 
     /// Waits for a pass to start, sends simulated readings for `modality`, and ends the pass.
     pub(crate) async fn measure(&mut self, modality: Modality, source: &ReadingSource, visit: &Visit) {
-        let (inspection, pass) = self.start_of_pass().await;
-        self.measure_started(inspection, pass, modality, source, visit).await;
+        let (inspection, pass) = self.wait_for_pass_start().await;
+        self.measure_started_pass(inspection, pass, modality, source, visit)
+            .await;
     }
 
     /// Like `measure`, for a pass that has already started.
-    pub(crate) async fn measure_started(
+    pub(crate) async fn measure_started_pass(
         &mut self,
         inspection: InspectionNo,
         pass: PassNo,
@@ -195,7 +205,7 @@ impl TestDevice {
                 break;
             }
             let subject = (sample != SampleNo(0)).then_some(((inspection, pass), &visit.equipment));
-            let reading = self.reading(content, subject, sample);
+            let reading = self.signed_reading(content, subject, sample);
             self.send(FromDevice::Reading(reading)).await;
         }
         self.send(FromDevice::PassEnded { inspection, pass }).await;

@@ -11,15 +11,17 @@ mod timeouts;
 mod wait;
 
 pub(crate) use cluster::{Cluster, Node};
-pub(crate) use command::{CommandOutput, PROGRAM, portcullis, portcullis_with, program, program_at, test_data};
+pub(crate) use command::{
+    BINARY_PATH, CommandOutput, clean_env_command, portcullis, portcullis_process, portcullis_with_timeouts, test_data,
+};
 pub(crate) use demo::Demo;
-pub(crate) use device::{TestDevice, device, seed_of, sensor_of, sign_as};
+pub(crate) use device::{TestDevice, device_spec, sensor_spec, sign_as, signing_key_hex};
 pub(crate) use pass::{
-    announce_and_scan, announce_visit, full_lane, release_and_depart, scan_visit, spare_lane, visit_announcement,
+    announce_and_scan, announce_visit, full_lane, portal_only_lane, release_and_depart, scan_visit, visit_announcement,
 };
 pub(crate) use portcullis_client::channel;
 pub(crate) use portcullis_client::request_with_timeout as deadline;
-pub(crate) use request::{Refused, announce, context, manifest};
+pub(crate) use request::{RpcRefusal, announce_request, manifest, request_context};
 pub(crate) use timeouts::Timeouts;
 pub(crate) use wait::{DEADLINE, eventually};
 

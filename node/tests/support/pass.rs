@@ -7,35 +7,35 @@ use portcullis_domain::id::{LaneId, TerminalId};
 use portcullis_domain::lane::{DeviceKind, LaneSpec};
 use portcullis_domain::message::{FromDevice, ToDevice};
 use portcullis_proto::v1 as pb;
-use portcullis_simulator::{Outfit, ReadingSource, Visit};
+use portcullis_simulator::{ReadingSource, SensorSet, Visit};
 use portcullis_wire::announcement::encode_announcement;
 
-use super::{Cluster, TestDevice, context, deadline, device, sensor_of};
+use super::{Cluster, TestDevice, deadline, device, request_context, sensor_spec};
 
 const RPC_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// Lane 1 of terminal T1, with a controller and the sensors that the simulator has readings for.
 pub(crate) fn full_lane() -> LaneSpec {
-    let mut devices = vec![device("lane-1-controller", DeviceKind::Controller)];
+    let mut devices = vec![device_spec("lane-1-controller", DeviceKind::Controller)];
     devices.extend(
-        Outfit::Basic
+        SensorSet::Basic
             .modalities()
             .iter()
-            .map(|modality| sensor_of(1, *modality)),
+            .map(|modality| sensor_spec(1, *modality)),
     );
     LaneSpec {
         devices,
         scheduled: true,
-        ..spare_lane()
+        ..portal_only_lane()
     }
 }
 
 /// Lane 1 of terminal T1, with only a radiation portal. It is unscheduled, so it scans any container that arrives.
-pub(crate) fn spare_lane() -> LaneSpec {
+pub(crate) fn portal_only_lane() -> LaneSpec {
     LaneSpec {
         id: LaneId(1),
         terminal: TerminalId::new("T1").unwrap(),
-        devices: vec![sensor_of(1, Modality::Radiation)],
+        devices: vec![sensor_spec(1, Modality::Radiation)],
         nodes: Vec::new(),
         usual_pass_s: 90,
         scheduled: false,
@@ -48,7 +48,7 @@ pub(crate) fn visit_announcement(visit: &Visit, request_id: &str) -> pb::Announc
     announcement.ready_at_ms = None;
     announcement.due_at_ms = None;
     pb::AnnounceRequest {
-        context: context(request_id),
+        context: request_context(request_id),
         announcement: Some(announcement),
     }
 }
@@ -71,10 +71,10 @@ pub(crate) async fn announce_and_scan(cluster: &Cluster, visit: &Visit, boot: u6
 /// Runs a complete pass on [`full_lane`] through node 1, up to the barrier order. `boot` must increase with each call.
 pub(crate) async fn scan_visit(cluster: &Cluster, inspection: u64, visit: &Visit, boot: u64) {
     let channel = cluster.nodes[&1].channel.clone();
-    let source = ReadingSource::new(7, Outfit::Basic);
+    let source = ReadingSource::new(7, SensorSet::Basic);
     let mut controller = TestDevice::attach(&channel, 1, "lane-1-controller", boot).await;
     let mut sensors = Vec::new();
-    for modality in Outfit::Basic.modalities().iter().copied() {
+    for modality in SensorSet::Basic.modalities().iter().copied() {
         let sensor = TestDevice::attach(&channel, 1, &format!("lane-1-{modality}"), boot).await;
         sensors.push((modality, sensor));
     }
@@ -85,10 +85,10 @@ pub(crate) async fn scan_visit(cluster: &Cluster, inspection: u64, visit: &Visit
         .map(|(modality, sensor)| sensor.measure(*modality, &source, visit));
     futures::future::join_all(passes).await;
     controller
-        .expect("an order to the barrier", |message| {
+        .expect_message("an order to the barrier", |message| {
             // The lane resends its last order when a controller attaches, and that order may be for the previous
             // container.
-            matches!(message, ToDevice::Barrier { inspection: of, .. } if of.0 == inspection).then_some(())
+            matches!(message, ToDevice::Barrier { inspection: number, .. } if number.0 == inspection).then_some(())
         })
         .await;
 }
@@ -97,7 +97,7 @@ pub(crate) async fn scan_visit(cluster: &Cluster, inspection: u64, visit: &Visit
 async fn release(cluster: &Cluster, inspection: u64, request_id: &str) {
     for officer in ["ana", "ben"] {
         let adjudicate = pb::AdjudicateRequest {
-            context: context(&format!("{request_id}-{officer}")).map(|context| pb::RequestContext {
+            context: request_context(&format!("{request_id}-{officer}")).map(|context| pb::RequestContext {
                 principal: officer.to_owned(),
                 ..context
             }),
@@ -107,7 +107,7 @@ async fn release(cluster: &Cluster, inspection: u64, request_id: &str) {
             ..pb::AdjudicateRequest::default()
         };
         let ruled = cluster
-            .inspections(1)
+            .inspection_client(1)
             .adjudicate(deadline(adjudicate, RPC_TIMEOUT))
             .await;
         if !ruled.unwrap().into_inner().awaits_officer {
@@ -123,11 +123,11 @@ pub(crate) async fn release_and_depart(cluster: &Cluster, case: &pb::Inspection)
         release(cluster, case.number, &format!("release-{}", case.number)).await;
     }
     let depart = pb::ReportDepartureRequest {
-        context: context(&format!("gone-{}", case.number)),
+        context: request_context(&format!("gone-{}", case.number)),
         equipment_id: case.equipment_id.clone(),
     };
     cluster
-        .inspections(1)
+        .inspection_client(1)
         .report_departure(deadline(depart, RPC_TIMEOUT))
         .await
         .unwrap();

@@ -5,7 +5,7 @@ use tonic::{Code, Status};
 use tonic_types::StatusExt as _;
 
 /// Returns the request context for a write.
-pub(crate) fn context(request_id: &str) -> Option<pb::RequestContext> {
+pub(crate) fn request_context(request_id: &str) -> Option<pb::RequestContext> {
     Some(pb::RequestContext {
         source: "tos-1".to_owned(),
         request_id: request_id.to_owned(),
@@ -29,9 +29,9 @@ pub(crate) fn manifest() -> pb::Manifest {
 }
 
 /// Builds a request that announces a container at `terminal`.
-pub(crate) fn announce(request_id: &str, equipment_id: &str, terminal: &str) -> pb::AnnounceRequest {
+pub(crate) fn announce_request(request_id: &str, equipment_id: &str, terminal: &str) -> pb::AnnounceRequest {
     pb::AnnounceRequest {
-        context: context(request_id),
+        context: request_context(request_id),
         announcement: Some(pb::Announcement {
             equipment_id: equipment_id.to_owned(),
             terminal: terminal.to_owned(),
@@ -43,13 +43,13 @@ pub(crate) fn announce(request_id: &str, equipment_id: &str, terminal: &str) -> 
 
 /// The code, reason and field of a gRPC error, for comparison in assertions.
 #[derive(Debug, PartialEq, Eq)]
-pub(crate) struct Refused {
+pub(crate) struct RpcRefusal {
     pub(crate) code: Code,
     pub(crate) reason: String,
     pub(crate) field: String,
 }
 
-impl Refused {
+impl RpcRefusal {
     pub(crate) fn new(code: Code, reason: &str, field: &str) -> Self {
         Self {
             code,
@@ -60,7 +60,7 @@ impl Refused {
 
     /// Parses `status`. Panics unless it has a Portcullis `ErrorInfo` whose reason and field also appear in the
     /// message.
-    pub(crate) fn of(status: &Status) -> Self {
+    pub(crate) fn from_status(status: &Status) -> Self {
         let details = status.get_error_details();
         let info = details
             .error_info()

@@ -10,7 +10,7 @@ use rustix::process::{Pid, Signal, kill_process, test_kill_process};
 use serde_json::Value;
 use tempfile::TempDir;
 
-use crate::support::{Timeouts, eventually, portcullis, program};
+use crate::support::{Timeouts, eventually, portcullis, portcullis_process};
 
 /// Long enough for any of these benchmarks on a busy machine.
 const BENCH_TIMEOUT: Duration = Duration::from_secs(150);
@@ -19,7 +19,7 @@ const ETCD: &str = "/usr/bin/etcd";
 /// Runs `bench` with a private `TMPDIR`, asserts that it leaves no files there, and returns its report.
 async fn bench(arguments: &[&str]) -> Value {
     let dir = tempfile::tempdir().unwrap();
-    let mut command = program();
+    let mut command = portcullis_process();
     command
         .arg("bench")
         .args(arguments)
@@ -56,7 +56,7 @@ async fn bench(arguments: &[&str]) -> Value {
     serde_json::from_slice(&output.stdout).unwrap()
 }
 
-fn number(row: &Value, key: &str) -> f64 {
+fn number_field(row: &Value, key: &str) -> f64 {
     row[key]
         .as_f64()
         .unwrap_or_else(|| panic!("{key} is not a number in {row}"))
@@ -75,8 +75,12 @@ fn assert_valid_row(row: &Value, system: &str, mode: &str, clients: u64, batch: 
         (&system.into(), &mode.into(), &clients.into(), &batch.into(), &0.into()),
         "{row}"
     );
-    assert!(number(row, "ops_per_s") > 0.0, "{row}");
-    let (p50, p99, max) = (number(row, "p50_us"), number(row, "p99_us"), number(row, "max_us"));
+    assert!(number_field(row, "ops_per_s") > 0.0, "{row}");
+    let (p50, p99, max) = (
+        number_field(row, "p50_us"),
+        number_field(row, "p99_us"),
+        number_field(row, "max_us"),
+    );
     assert!(0.0 < p50 && p50 <= p99 && p99 <= max, "{row}");
 }
 
@@ -99,14 +103,14 @@ async fn commit_bench_reports_each_client_count_and_the_machine() {
     assert_eq!(rows.len(), 2, "{report}");
     assert_valid_row(&rows[0], "portcullis", "commit", 1, 1);
     assert_valid_row(&rows[1], "portcullis", "commit", 4, 1);
-    assert!(number(&rows[0], "server_cpu_us") > 0.0, "{report}");
+    assert!(number_field(&rows[0], "server_cpu_us") > 0.0, "{report}");
     assert_eq!(report["ratios"], Value::Array(Vec::new()), "no baseline was requested");
     let machine = &report["machine"];
     for key in ["cpu", "kernel", "file_system", "directory", "program", "rustc"] {
         assert!(!machine[key].as_str().unwrap().is_empty(), "{key}: {machine}");
     }
     for key in ["cores", "memory_mb", "fdatasync_p50_us", "fdatasync_p99_us"] {
-        assert!(number(machine, key) > 0.0, "{key}: {machine}");
+        assert!(number_field(machine, key) > 0.0, "{key}: {machine}");
     }
 }
 
@@ -117,10 +121,10 @@ async fn a_standby_catches_up_over_a_slow_link_without_repeated_transfers() {
     let result = &report["results"][0];
     assert_eq!(result["limited"]["caught_up"], true, "{result}");
     assert!(
-        number(&result["limited"], "bytes_sent") > 2e6,
+        number_field(&result["limited"], "bytes_sent") > 2e6,
         "the scans bypassed the link: {result}"
     );
-    assert!(number(result, "ratio") < 1.5, "{result}");
+    assert!(number_field(result, "ratio") < 1.5, "{result}");
 }
 
 #[tokio::test]
@@ -140,15 +144,22 @@ async fn commit_bench_respects_the_target_rate() {
     .await;
     let row = &report["rows"][0];
     assert_valid_row(row, "portcullis", "commit", 8, 1);
-    let rate = number(row, "ops_per_s");
+    let rate = number_field(row, "ops_per_s");
     assert!((20.0..=45.0).contains(&rate), "{row}");
 }
 
 #[tokio::test]
 #[ignore = "slow: demo"]
 async fn stream_bench_measures_batches_and_echo_baselines() {
-    let small = ["--seconds", "1", "--rounds", "1", "--warm-up", "100ms"];
-    let report = bench(&[&["stream", "--window", "8", "--batch", "16", "--ceilings"][..], &small].concat()).await;
+    let short_run_args = ["--seconds", "1", "--rounds", "1", "--warm-up", "100ms"];
+    let report = bench(
+        &[
+            &["stream", "--window", "8", "--batch", "16", "--ceilings"][..],
+            &short_run_args,
+        ]
+        .concat(),
+    )
+    .await;
     let rows = report["rows"].as_array().unwrap();
     assert_eq!(rows.len(), 3, "{report}");
     assert_valid_row(&rows[0], "portcullis", "stream", 8, 16);
@@ -159,7 +170,7 @@ async fn stream_bench_measures_batches_and_echo_baselines() {
 #[tokio::test]
 #[ignore = "slow: demo"]
 async fn read_bench_covers_every_consistency_on_leader_and_follower() {
-    let small = [
+    let short_run_args = [
         "--clients",
         "4",
         "--known",
@@ -171,7 +182,7 @@ async fn read_bench_covers_every_consistency_on_leader_and_follower() {
         "--warm-up",
         "50ms",
     ];
-    let report = bench(&[&["read"][..], &small].concat()).await;
+    let report = bench(&[&["read"][..], &short_run_args].concat()).await;
     let rows = report["rows"].as_array().unwrap();
     let modes: Vec<_> = rows.iter().map(|row| row["mode"].as_str().unwrap()).collect();
     let expected =
@@ -197,10 +208,14 @@ async fn killing_the_leader_loses_no_acknowledged_write() {
         (&0.into(), &true.into()),
         "{row}"
     );
-    assert!(number(row, "acked") >= 40.0, "{row}");
-    let (p50, p99, max) = (number(row, "p50_ms"), number(row, "p99_ms"), number(row, "max_ms"));
+    assert!(number_field(row, "acked") >= 40.0, "{row}");
+    let (p50, p99, max) = (
+        number_field(row, "p50_ms"),
+        number_field(row, "p99_ms"),
+        number_field(row, "max_ms"),
+    );
     assert!(0.0 < p50 && p50 <= p99 && p99 <= max, "{row}");
-    assert!(number(row, "disk_max_ms") > 0.0, "{row}");
+    assert!(number_field(row, "disk_max_ms") > 0.0, "{row}");
 }
 
 #[tokio::test]
@@ -211,7 +226,10 @@ async fn inspect_bench_keeps_up_with_the_announcement_rate() {
     assert_eq!(rows.len(), 2, "{report}");
     assert_valid_row(&rows[0], "portcullis", "inspect", 8, 1);
     assert_valid_row(&rows[1], "portcullis", "inspect, from record", 8, 1);
-    assert!(number(&rows[1], "p50_us") <= number(&rows[0], "p50_us"), "{report}");
+    assert!(
+        number_field(&rows[1], "p50_us") <= number_field(&rows[0], "p50_us"),
+        "{report}"
+    );
 }
 
 #[tokio::test]
@@ -225,7 +243,7 @@ async fn searches_are_timed_and_writes_succeed_while_the_index_is_rebuilt() {
         (&row("container number")["results"], &row("tier and outcome")["results"]),
         (&1.into(), &10.into())
     );
-    assert!(number(row("write during a rebuild"), "p50_ms") > 0.0, "{report}");
+    assert!(number_field(row("write during a rebuild"), "p50_ms") > 0.0, "{report}");
 }
 
 #[tokio::test]
@@ -271,7 +289,7 @@ async fn sigterm_ends_a_benchmark_that_is_writing_its_log_and_leaves_no_file() {
         ("restart", "data"),
     ] {
         let dir = tempfile::tempdir().unwrap();
-        let mut command = program();
+        let mut command = portcullis_process();
         command.args(["bench", name]).env("TMPDIR", dir.path());
         let mut child = command.stdout(Stdio::null()).spawn().unwrap();
         eventually("the benchmark writes its log", async || {
@@ -304,11 +322,11 @@ async fn nodes_start_on_a_long_history_and_a_new_one_catches_up() {
         "{row}"
     );
     assert!(
-        number(row, "entries") > 6000.0,
+        number_field(row, "entries") > 6000.0,
         "each inspection logs its full lifecycle: {row}"
     );
     for key in ["serve_s", "catch_up_s", "catch_up_mb_per_s", "rss_mb", "folder_mb"] {
-        assert!(number(row, key) > 0.0, "{key}: {row}");
+        assert!(number_field(row, key) > 0.0, "{key}: {row}");
     }
 }
 
@@ -319,7 +337,7 @@ async fn etcd_is_measured_in_the_same_run_where_it_is_installed() {
         Missing::Program("etcd").skip(format_args!("{ETCD} not found (Debian: apt-get install etcd-server)"));
         return;
     }
-    let small = [
+    let short_run_args = [
         "--seconds",
         "1",
         "--rounds",
@@ -331,14 +349,17 @@ async fn etcd_is_measured_in_the_same_run_where_it_is_installed() {
         "--etcd",
         ETCD,
     ];
-    let report = bench(&[&["commit", "--clients", "4"][..], &small].concat()).await;
+    let report = bench(&[&["commit", "--clients", "4"][..], &short_run_args].concat()).await;
     let rows = report["rows"].as_array().unwrap();
     assert_valid_row(&rows[0], "portcullis", "commit", 4, 1);
     assert_valid_row(&rows[1], "etcd", "commit", 4, 1);
     let ratio = &report["ratios"][0];
-    let expected = number(&rows[0], "ops_per_s") / number(&rows[1], "ops_per_s");
-    assert!((number(ratio, "ops_per_s") - expected).abs() < 0.01, "{report}");
-    assert!(number(ratio, "p50") > 0.0 && number(ratio, "p99") > 0.0, "{report}");
+    let expected = number_field(&rows[0], "ops_per_s") / number_field(&rows[1], "ops_per_s");
+    assert!((number_field(ratio, "ops_per_s") - expected).abs() < 0.01, "{report}");
+    assert!(
+        number_field(ratio, "p50") > 0.0 && number_field(ratio, "p99") > 0.0,
+        "{report}"
+    );
     assert!(
         report["machine"]["etcd"].as_str().unwrap().starts_with("etcd 3."),
         "{report}"
@@ -417,7 +438,7 @@ async fn non_empty_directory_is_rejected() {
 
 /// Starts a long benchmark and waits until its nodes are running. Returns the benchmark process and the nodes' PIDs.
 async fn start_long_benchmark(dir: &TempDir) -> (tokio::process::Child, Vec<Pid>) {
-    let mut command = program();
+    let mut command = portcullis_process();
     command
         .args(["bench", "commit", "--clients", "1", "--seconds", "600"])
         .env("TMPDIR", dir.path());
@@ -481,7 +502,7 @@ async fn a_document_is_measured_until_its_last_container_is_selected() {
     let row = &report["results"][0];
     assert_eq!([&row["containers"], &row["list_entries"]], [200, 1000], "{report}");
     assert!(
-        number(row, "selected_s") > 0.0 && number(&row["lanes_before"], "count") > 0.0,
+        number_field(row, "selected_s") > 0.0 && number_field(&row["lanes_before"], "count") > 0.0,
         "{report}"
     );
 }
@@ -495,7 +516,7 @@ async fn scans_are_measured_one_at_a_time_and_as_a_backlog() {
     assert_eq!(row["backlog_scans"], 4, "{report}");
     // The gateway waits for a second before it reads a file.
     assert!(
-        number(row, "single_median_s") >= 1.0 && number(row, "decode_ms") > 0.0,
+        number_field(row, "single_median_s") >= 1.0 && number_field(row, "decode_ms") > 0.0,
         "{report}"
     );
 }
@@ -517,11 +538,11 @@ async fn visits_are_measured_with_restart_backups_and_restore() {
         "incremental_mean_mb",
         "restore_serving_s",
     ] {
-        assert!(number(row, key) > 0.0, "{key}: {report}");
+        assert!(number_field(row, key) > 0.0, "{key}: {report}");
     }
-    assert!(number(&row["disk_mb"], "personal") > 0.1, "{report}");
+    assert!(number_field(&row["disk_mb"], "personal") > 0.1, "{report}");
     assert!(
-        number(row, "incremental_mean_mb") < number(row, "full_backup_mb"),
+        number_field(row, "incremental_mean_mb") < number_field(row, "full_backup_mb"),
         "{report}"
     );
 }
@@ -531,8 +552,8 @@ async fn visits_are_measured_with_restart_backups_and_restore() {
 async fn scheduler_misses_at_most_half_as_many_deadlines_as_round_robin_when_a_lane_fails() {
     let report = bench(&["schedule"]).await;
     let row = &report["results"][0];
-    assert!(number(row, "missed_by_round_robin") > 300.0, "{row}");
-    assert!(number(row, "ratio") <= 0.5, "{row}");
+    assert!(number_field(row, "missed_by_round_robin") > 300.0, "{row}");
+    assert!(number_field(row, "ratio") <= 0.5, "{row}");
 }
 
 #[tokio::test]

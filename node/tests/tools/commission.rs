@@ -6,10 +6,10 @@ use std::time::Duration;
 
 use serde_json::{Value, json};
 
-use crate::support::{CommandOutput, Demo, PROGRAM, portcullis};
+use crate::support::{BINARY_PATH, CommandOutput, Demo, portcullis};
 
 const COMMAND_TIMEOUT: Duration = Duration::from_secs(900);
-const PAGE: &str = include_str!("../../../docs/commissioning.md");
+const MANUAL: &str = include_str!("../../../docs/commissioning.md");
 
 async fn run(arguments: &[&str]) -> CommandOutput {
     portcullis(arguments, COMMAND_TIMEOUT).await
@@ -21,12 +21,12 @@ fn read_json(file: &Path) -> Value {
 
 /// Joins the manual page's shell blocks into a script, adding `--quick` to each `commission` command.
 fn script() -> String {
-    let blocks = PAGE
+    let blocks = MANUAL
         .split("```sh\n")
         .skip(1)
         .map(|rest| rest.split("```").next().unwrap());
     let commands = String::from_iter(blocks).replace("portcullis commission ", "portcullis commission --quick ");
-    format!("portcullis() {{ '{PROGRAM}' \"$@\" > \"$1-$2.json\"; }}\n{commands}")
+    format!("portcullis() {{ '{BINARY_PATH}' \"$@\" > \"$1-$2.json\"; }}\n{commands}")
 }
 
 #[tokio::test]
@@ -34,7 +34,7 @@ fn script() -> String {
 async fn documented_procedure_activates_a_policy_with_the_reported_hold_rate() {
     let folder = tempfile::tempdir().unwrap();
     let arguments = "--nodes 1 --lanes 1 --containers 1";
-    assert!(PAGE.contains(&format!("portcullis demo {arguments}\n")));
+    assert!(MANUAL.contains(&format!("portcullis demo {arguments}\n")));
     let demo = Demo::start(&folder.path().join("demo"), &Vec::from_iter(arguments.split(' '))).await;
     let shell = tokio::process::Command::new("bash")
         .args(["-exc", &script()])
@@ -50,10 +50,14 @@ async fn documented_procedure_activates_a_policy_with_the_reported_hold_rate() {
     let [report, second, rollout, search] = ["result/report", "second/report", "policy-rollout", "inspection-search"]
         .map(|name| read_json(&folder.path().join(format!("{name}.json"))));
 
-    let stated = &report["hold_rate"];
-    assert_eq!((&stated["count"], &stated["of"]), (&json!(3), &json!(30)), "{report}");
+    let reported_rate = &report["hold_rate"];
+    assert_eq!(
+        (&reported_rate["count"], &reported_rate["of"]),
+        (&json!(3), &json!(30)),
+        "{report}"
+    );
     assert!(
-        report["detection"]["low"].as_f64() > stated["value"].as_f64(),
+        report["detection"]["low"].as_f64() > reported_rate["value"].as_f64(),
         "{report}"
     );
     let count = |load: &Value, cause: &str| load["honest"][cause]["count"].as_u64().unwrap();
@@ -80,10 +84,10 @@ async fn documented_procedure_activates_a_policy_with_the_reported_hold_rate() {
     let tiers = search["results"].as_array().unwrap().iter();
     let tiers = Vec::from_iter(tiers.map(|item| item["inspection"]["conclusion"]["tier"].as_str().unwrap()));
     let held = tiers.iter().filter(|tier| **tier != "release").count() as f64 / tiers.len() as f64;
-    let interval = stated["low"].as_f64().unwrap()..=stated["high"].as_f64().unwrap();
+    let interval = reported_rate["low"].as_f64().unwrap()..=reported_rate["high"].as_f64().unwrap();
     assert!(
         tiers.len() == 48 && interval.contains(&held),
-        "{tiers:?} against {stated}"
+        "{tiers:?} against {reported_rate}"
     );
 
     let policies = run(&["policy", "ls", "--endpoint", &demo.endpoints[0]]).await.ok_json();
@@ -109,12 +113,9 @@ async fn insufficient_training_data_is_rejected_or_only_evaluated() {
     let commission = async |extra_args: &[&str]| {
         run(&[&["commission", "--quick", "--from", from, "--to", to], extra_args].concat()).await
     };
-    let refused = async |extra_args: &[&str], cause: &str| {
-        let finished = commission(extra_args).await;
-        assert!(
-            finished.code == Some(1) && finished.stderr.contains(cause),
-            "{finished:?}"
-        );
+    let assert_refused = async |extra_args: &[&str], cause: &str| {
+        let output = commission(extra_args).await;
+        assert!(output.code == Some(1) && output.stderr.contains(cause), "{output:?}");
         assert_eq!(
             std::fs::read_dir(folder.path()).unwrap().count(),
             1,
@@ -127,15 +128,15 @@ async fn insufficient_training_data_is_rejected_or_only_evaluated() {
         files.sort();
         files
     };
-    refused(&["--hold-rate", "1"], "needs at least 100 compliant scans").await;
+    assert_refused(&["--hold-rate", "1"], "needs at least 100 compliant scans").await;
 
     let scans = files_with_extension("jpg");
     scans[1..].iter().for_each(|file| std::fs::remove_file(file).unwrap());
     std::fs::copy(&scans[0], site.join("copy.jpg")).unwrap();
     std::fs::write(site.join("<b>broken.png"), "no image").unwrap();
     let passes = files_with_extension("n42");
-    let quiet = Vec::from_iter(passes.iter().map(|file| std::fs::read_to_string(file).unwrap()));
-    for (file, xml) in passes.iter().zip(&quiet) {
+    let original_passes = Vec::from_iter(passes.iter().map(|file| std::fs::read_to_string(file).unwrap()));
+    for (file, xml) in passes.iter().zip(&original_passes) {
         let (background, pass) = xml.split_once("Foreground").unwrap();
         std::fs::write(
             file,
@@ -143,11 +144,11 @@ async fn insufficient_training_data_is_rejected_or_only_evaluated() {
         )
         .unwrap();
     }
-    refused(&[], "held for: score for nuclear").await;
+    assert_refused(&[], "held for: score for nuclear").await;
 
     passes
         .iter()
-        .zip(&quiet)
+        .zip(&original_passes)
         .for_each(|(file, xml)| std::fs::write(file, xml).unwrap());
     let report = commission(&[]).await.ok_json();
     assert_eq!(report["image_model"], Value::Null);
@@ -166,9 +167,9 @@ async fn insufficient_training_data_is_rejected_or_only_evaluated() {
 #[tokio::test]
 #[ignore = "slow: models"]
 async fn policy_learn_rejects_outcomes_combined_with_an_image_model() {
-    let finished = run(&["policy", "learn", "--outcomes", "a.jsonl", "--image-model", "a.model"]).await;
+    let output = run(&["policy", "learn", "--outcomes", "a.jsonl", "--image-model", "a.model"]).await;
     assert!(
-        finished.code == Some(2) && finished.stderr.contains("portcullis commission"),
-        "{finished:?}"
+        output.code == Some(2) && output.stderr.contains("portcullis commission"),
+        "{output:?}"
     );
 }

@@ -12,7 +12,7 @@ const TIMEOUT: Duration = Duration::from_secs(1_800);
 const MAX_COUNTER_GAP: u32 = 16;
 
 /// Copies the scans of the selected shipments to `to`, and adds a shipment column to their labels.
-fn subset(scans: &Path, to: &Path, is_selected: impl Fn(u32) -> bool) {
+fn copy_subset(scans: &Path, to: &Path, is_selected: impl Fn(u32) -> bool) {
     let labels = fs::read_to_string(scans.join("labels.csv")).unwrap();
     let mut rows = Vec::from_iter(labels.lines());
     let mut selected = format!("{},shipment\n", rows.remove(0));
@@ -39,11 +39,11 @@ async fn unseen_shipments_are_held_no_more_often_than_the_report_allows() {
     let Some(data) = test_data("commissioning on real scans") else {
         return;
     };
-    let third: u32 = std::env::var("TRAINING_THIRD").map_or(0, |third| third.parse().unwrap());
+    let training_fold: u32 = std::env::var("TRAINING_THIRD").map_or(0, |training_fold| training_fold.parse().unwrap());
     let folder = tempfile::tempdir().unwrap();
     let paths = ["training", "unseen", "result", "result/policy.toml"].map(|name| folder.path().join(name));
-    subset(&data.join("scans"), &paths[0], |shipment| shipment % 3 == third);
-    subset(&data.join("scans"), &paths[1], |shipment| shipment % 3 != third);
+    copy_subset(&data.join("scans"), &paths[0], |shipment| shipment % 3 == training_fold);
+    copy_subset(&data.join("scans"), &paths[1], |shipment| shipment % 3 != training_fold);
     let [training, unseen, result, policy] = paths.each_ref().map(|path| path.to_str().unwrap());
 
     let report = portcullis(&["commission", "--quick", "--from", training, "--to", result], TIMEOUT)
@@ -54,9 +54,9 @@ async fn unseen_shipments_are_held_no_more_often_than_the_report_allows() {
         .ok_json();
     let files = evaluation["files"].as_array().unwrap();
     let held = files.iter().filter(|file| file["held"] == true).count();
-    let stated = &report["hold_rate"];
+    let reported_rate = &report["hold_rate"];
     println!(
-        "stated: {stated}\nunseen: {held} of {}\nwarnings: {:#}",
+        "stated: {reported_rate}\nunseen: {held} of {}\nwarnings: {:#}",
         files.len(),
         report["warnings"]
     );
@@ -64,13 +64,18 @@ async fn unseen_shipments_are_held_no_more_often_than_the_report_allows() {
     for part in parts {
         println!("{}: {} of {}", part["kind"], part["held"]["count"], part["scans"]);
     }
-    assert!(held as f64 / files.len() as f64 <= stated["high"].as_f64().unwrap());
-    let unseeable = Vec::from_iter(
+    assert!(held as f64 / files.len() as f64 <= reported_rate["high"].as_f64().unwrap());
+    let opaque_or_cut_off = Vec::from_iter(
         parts
             .iter()
             .filter(|part| part["kind"] == "opaque" || part["kind"] == "cut-off"),
     );
-    assert!(!unseeable.is_empty() && unseeable.iter().all(|part| part["held"]["count"] == part["scans"]));
+    assert!(
+        !opaque_or_cut_off.is_empty()
+            && opaque_or_cut_off
+                .iter()
+                .all(|part| part["held"]["count"] == part["scans"])
+    );
     let warns = report["warnings"].to_string().contains("not the requested 10 %");
-    assert_eq!(warns, stated["value"].as_f64().unwrap() > 0.1);
+    assert_eq!(warns, reported_rate["value"].as_f64().unwrap() > 0.1);
 }

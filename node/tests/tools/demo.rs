@@ -8,7 +8,7 @@ use std::time::Duration;
 use fs4::fs_std::FileExt;
 use serde_json::Value;
 
-use crate::support::{Demo, Timeouts, portcullis, portcullis_with};
+use crate::support::{Demo, Timeouts, portcullis, portcullis_with_timeouts};
 
 /// Longer than a demo of this size takes on a busy machine.
 const DEMO_TIMEOUT: Duration = Duration::from_secs(110);
@@ -17,10 +17,10 @@ const DEMO_TIMEOUT: Duration = Duration::from_secs(110);
 #[ignore = "slow: demo"]
 async fn leader_crash_and_paused_lane_host_do_not_change_conclusions() {
     // One demo at a time: the test holds one cluster slot.
-    let (baseline, _) = demo(None).await;
-    let killed = drill("kill-leader@40", |_| true).await;
+    let (baseline, _) = run_demo(None).await;
+    let killed = run_until_drill_passes("kill-leader@40", |_| true).await;
     // In about one run in ten, the paused node has no command in flight and nothing is fenced, so retry.
-    let paused = drill("pause-lane-host@40", |report| {
+    let paused = run_until_drill_passes("pause-lane-host@40", |report| {
         report["fenced_commands"].as_u64() > Some(0)
     })
     .await;
@@ -31,8 +31,8 @@ async fn leader_crash_and_paused_lane_host_do_not_change_conclusions() {
             (&320.into(), &320.into()),
             "{report}"
         );
-        for bad in ["lost", "double_concluded", "double_assigned"] {
-            assert_eq!(containers[bad], 0, "{bad}: {report}");
+        for violation in ["lost", "double_concluded", "double_assigned"] {
+            assert_eq!(containers[violation], 0, "{violation}: {report}");
         }
         assert_eq!(report["replicas_agree"], true, "{report}");
         let replicas = report["replicas"].as_array().unwrap();
@@ -66,7 +66,7 @@ async fn with_a_scan_budget_the_rest_is_released_on_documents_and_every_threat_i
     let line = "demo --scan-budget 30 --containers 200 --lanes 16 --sensors basic --speed 200 --tls --until-done";
     let mut arguments: Vec<&str> = line.split(' ').collect();
     arguments.extend(["--port", "0", "--dir", dir.path().to_str().unwrap(), "-o", "json"]);
-    let report = portcullis_with(Timeouts::Long, &arguments, DEMO_TIMEOUT)
+    let report = portcullis_with_timeouts(Timeouts::Long, &arguments, DEMO_TIMEOUT)
         .await
         .ok_json();
     let count = |pointer: &str| report.pointer(pointer).and_then(Value::as_u64).unwrap();
@@ -92,10 +92,10 @@ async fn with_a_scan_budget_the_rest_is_released_on_documents_and_every_threat_i
 
 /// Reruns the demo until the fault has run as a passing drill and some report satisfies `accept`. Returns the reports
 /// of all attempts, because the invariants must hold in each.
-async fn drill(fault: &str, accept: impl Fn(&Value) -> bool) -> Vec<Value> {
+async fn run_until_drill_passes(fault: &str, accept: impl Fn(&Value) -> bool) -> Vec<Value> {
     let (mut reports, mut any_passed) = (Vec::new(), false);
     for _ in 0..4 {
-        let (report, passed) = demo(Some(fault)).await;
+        let (report, passed) = run_demo(Some(fault)).await;
         any_passed |= passed;
         reports.push(report);
         if any_passed && reports.iter().any(&accept) {
@@ -106,7 +106,7 @@ async fn drill(fault: &str, accept: impl Fn(&Value) -> bool) -> Vec<Value> {
 }
 
 /// Runs a demo to its end. Returns its report, which must be all of stdout, and whether a drill passed.
-async fn demo(fault: Option<&str>) -> (Value, bool) {
+async fn run_demo(fault: Option<&str>) -> (Value, bool) {
     let dir = tempfile::tempdir().unwrap();
     let dir = dir.path().to_str().unwrap();
     let mut arguments = vec![
@@ -129,17 +129,17 @@ async fn demo(fault: Option<&str>) -> (Value, bool) {
         "json",
     ];
     arguments.extend(fault.into_iter().flat_map(|fault| ["--fault", fault]));
-    let finished = match fault {
+    let output = match fault {
         // The demo's own timeouts are short.
         Some(_) => portcullis(&arguments, DEMO_TIMEOUT).await,
-        None => portcullis_with(Timeouts::Long, &arguments, DEMO_TIMEOUT).await,
+        None => portcullis_with_timeouts(Timeouts::Long, &arguments, DEMO_TIMEOUT).await,
     };
-    let report = finished.ok_json();
-    let passed = finished.stderr.contains("drill passed");
+    let report = output.ok_json();
+    let passed = output.stderr.contains("drill passed");
     // On a busy machine the failure detector may suspect a node just then. The cluster then refuses the drill, and the
     // demo injects the fault with a signal instead.
-    let refused = finished.stderr.contains("no drill can start");
-    assert_eq!(passed || refused, fault.is_some(), "{finished:?}");
+    let refused = output.stderr.contains("no drill can start");
+    assert_eq!(passed || refused, fault.is_some(), "{output:?}");
     assert_eq!(report["faults"].as_array().unwrap().len(), usize::from(fault.is_some()));
     (report, passed)
 }

@@ -10,7 +10,7 @@ use portcullis_domain::id::InspectionNo;
 use portcullis_proto::v1 as pb;
 use portcullis_proto::v1::judge_practice_response::Outcome;
 use portcullis_proto::v1::practice_service_client::PracticeServiceClient;
-use portcullis_wire::practice::encode_exercise;
+use portcullis_wire::practice::encode_exercise_id;
 use serde_json::Value;
 use tonic::Code;
 use tonic::transport::Channel;
@@ -58,7 +58,7 @@ async fn connect(demo: &Demo, user: &str) -> Channel {
         .unwrap()
 }
 
-async fn image(channel: &Channel, exercise: &str, original: bool) -> Result<Vec<pb::ImageStrip>, Code> {
+async fn practice_image(channel: &Channel, exercise: &str, original: bool) -> Result<Vec<pb::ImageStrip>, Code> {
     let request = pb::GetPracticeImageRequest {
         exercise: exercise.to_owned(),
         original,
@@ -103,8 +103,11 @@ async fn history_is_populated_and_practice_uses_only_cleared_scans() {
     let report = run(&demo, "officer-2", "report analysts -o csv").await;
     assert!(report.stdout.contains("analyst_volume,image-analyst-3"), "{report:?}");
     run(&demo, "operator", "cluster wait --timeout 60s").await.ok_json();
-    let me = run(&demo, "image-analyst-1", "whoami -o table").await.stdout;
-    assert!(me.contains("person/image-analyst-1\nroles  image-analyst"), "{me}");
+    let whoami = run(&demo, "image-analyst-1", "whoami -o table").await.stdout;
+    assert!(
+        whoami.contains("person/image-analyst-1\nroles  image-analyst"),
+        "{whoami}"
+    );
 
     let (analyst, mut seen, mut exercise) = (connect(&demo, "image-analyst-1").await, BTreeSet::new(), String::new());
     while seen.len() < 2 {
@@ -120,8 +123,8 @@ async fn history_is_populated_and_practice_uses_only_cleared_scans() {
             call(&analyst, &request, DEADLINE).await.unwrap()
         };
         let cleared = judge(Vec::new()).await;
-        let has_object =
-            image(&analyst, &exercise, false).await.unwrap() != image(&analyst, &exercise, true).await.unwrap();
+        let has_object = practice_image(&analyst, &exercise, false).await.unwrap()
+            != practice_image(&analyst, &exercise, true).await.unwrap();
         let corner = pb::ImageMark {
             view: pb::Modality::Radiography.into(),
             left: 0,
@@ -139,11 +142,20 @@ async fn history_is_populated_and_practice_uses_only_cleared_scans() {
         seen.insert(has_object);
     }
 
-    let seized = encode_exercise(InspectionNo(finds[0]), 1);
-    assert_eq!(image(&analyst, &seized, true).await.err(), Some(Code::NotFound));
-    assert_eq!(image(&analyst, "7", true).await.err(), Some(Code::InvalidArgument));
+    let seized = encode_exercise_id(InspectionNo(finds[0]), 1);
+    assert_eq!(
+        practice_image(&analyst, &seized, true).await.err(),
+        Some(Code::NotFound)
+    );
+    assert_eq!(
+        practice_image(&analyst, "7", true).await.err(),
+        Some(Code::InvalidArgument)
+    );
     let other = connect(&demo, "operator").await;
-    assert_eq!(image(&other, &exercise, true).await.err(), Some(Code::PermissionDenied));
+    assert_eq!(
+        practice_image(&other, &exercise, true).await.err(),
+        Some(Code::PermissionDenied)
+    );
     run(
         &demo,
         "administrator-1",
@@ -151,7 +163,10 @@ async fn history_is_populated_and_practice_uses_only_cleared_scans() {
     )
     .await
     .ok_json();
-    assert_eq!(image(&other, &exercise, true).await.err(), Some(Code::NotFound));
+    assert_eq!(
+        practice_image(&other, &exercise, true).await.err(),
+        Some(Code::NotFound)
+    );
     let drawn = call(&other, &pb::DrawPracticeRequest {}, DEADLINE).await;
     assert_eq!(drawn.unwrap_err().code(), Code::NotFound);
     demo.interrupt().await;

@@ -22,7 +22,7 @@ fn markdown_files(folder: &Path) -> Vec<PathBuf> {
 }
 
 /// Extracts the `portcullis` commands from code blocks and inline code.
-fn commands(text: &str) -> Vec<String> {
+fn extract_commands(text: &str) -> Vec<String> {
     let mut found = Vec::new();
     let mut in_block = false;
     for line in text.replace("\\\n", " ").lines() {
@@ -59,7 +59,7 @@ fn shell_split(command: &str) -> Vec<String> {
 fn every_documented_command_parses() {
     let (mut failures, mut count) = (Vec::new(), 0);
     for file in markdown_files(&Path::new(env!("CARGO_MANIFEST_DIR")).join("..")) {
-        for command in commands(&std::fs::read_to_string(&file).unwrap()) {
+        for command in extract_commands(&std::fs::read_to_string(&file).unwrap()) {
             let words = shell_split(&command);
             count += 1;
             let Err(error) = Cli::command().try_get_matches_from(&words) else {
@@ -68,14 +68,14 @@ fn every_documented_command_parses() {
             // Tolerate placeholders such as NUMBER, and commands that are mentioned without their arguments.
             let is_placeholder =
                 |word: &String| word.contains("...") || word.chars().filter(char::is_ascii_uppercase).count() > 1;
-            let is_fine = match error.kind() {
+            let is_tolerated = match error.kind() {
                 ErrorKind::InvalidValue | ErrorKind::ValueValidation => {
                     words.iter().any(is_placeholder) || words.last().is_some_and(|word| word.starts_with("--"))
                 }
                 ErrorKind::UnknownArgument | ErrorKind::InvalidSubcommand => words.iter().any(|word| word == "..."),
                 kind => kind != ErrorKind::ArgumentConflict,
             };
-            if !is_fine {
+            if !is_tolerated {
                 failures.push(format!("{}: {command}\n{error}", file.display()));
             }
         }

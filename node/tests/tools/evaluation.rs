@@ -15,13 +15,9 @@ async fn run_json(arguments: &[&str]) -> Value {
 }
 
 async fn run_failing(arguments: &[&str]) -> String {
-    let finished = portcullis(arguments, COMMAND_TIMEOUT).await;
-    assert_eq!(
-        (finished.code, finished.stdout.as_str()),
-        (Some(1), ""),
-        "{arguments:?}"
-    );
-    finished.stderr
+    let output = portcullis(arguments, COMMAND_TIMEOUT).await;
+    assert_eq!((output.code, output.stdout.as_str()), (Some(1), ""), "{arguments:?}");
+    output.stderr
 }
 
 fn scenario_path(name: &str) -> String {
@@ -29,7 +25,7 @@ fn scenario_path(name: &str) -> String {
     worlds.join(name).to_str().unwrap().to_owned()
 }
 
-fn value(report: &Value, key: &str) -> f64 {
+fn rate_value(report: &Value, key: &str) -> f64 {
     report[key]["value"]
         .as_f64()
         .unwrap_or_else(|| panic!("{key} in {report}"))
@@ -68,14 +64,14 @@ async fn trained_policy_meets_its_error_rates_in_its_scenario() {
     ];
     let report = run_json(&evaluate).await;
     assert_eq!(report, run_json(&evaluate).await, "the same seed gives the same report");
-    let false_positive_rate = value(&report, "needless_review") + value(&report, "needless_exam");
+    let false_positive_rate = rate_value(&report, "needless_review") + rate_value(&report, "needless_exam");
     assert!(false_positive_rate < 0.135, "{false_positive_rate}");
-    assert!(value(&report, "missed") < 0.05, "{report}");
+    assert!(rate_value(&report, "missed") < 0.05, "{report}");
     assert!(report["missed"]["low"].as_f64() >= report["bayes_limit_missed"]["low"].as_f64());
     let naive = &report["naive"];
-    let naive_false_positive_rate = value(naive, "needless_review") + value(naive, "needless_exam");
+    let naive_false_positive_rate = rate_value(naive, "needless_review") + rate_value(naive, "needless_exam");
     assert!(
-        naive_false_positive_rate > value(naive, "claimed_needless") + 0.01,
+        naive_false_positive_rate > rate_value(naive, "claimed_needless") + 0.01,
         "naive fusion should understate its false positives: {naive}"
     );
 
@@ -105,15 +101,21 @@ async fn errors_identify_the_invalid_input() {
                 d_prime = { narcotics = 1.0 }\nseconds = 0.0\n";
     std::fs::write(&file, text).unwrap();
     let file = file.to_str().unwrap();
-    let missing = run_failing(&["evaluate", "fusion", "--world", "no-such-world.toml"]).await;
-    assert!(missing.contains("no-such-world.toml"), "{missing}");
-    let ghosts = run_failing(&["policy", "learn", "--world", file]).await;
-    assert!(ghosts.contains("ghosts"), "{ghosts}");
-    let policy = run_failing(&["policy", "show", file]).await;
-    assert!(policy.contains("containers") && policy.contains("file"), "{policy}");
-    let spectra = run_failing(&["evaluate", "radiation", "--spectra", file]).await;
-    assert!(spectra.contains("file"), "{spectra}");
-    let records = run_failing(&["risk", "train", "--train", file, "--to", "never-written.risk"]).await;
-    assert!(records.contains("Declaration ID"), "{records}");
+    let missing_file_error = run_failing(&["evaluate", "fusion", "--world", "no-such-world.toml"]).await;
+    assert!(
+        missing_file_error.contains("no-such-world.toml"),
+        "{missing_file_error}"
+    );
+    let unknown_threat_error = run_failing(&["policy", "learn", "--world", file]).await;
+    assert!(unknown_threat_error.contains("ghosts"), "{unknown_threat_error}");
+    let policy_error = run_failing(&["policy", "show", file]).await;
+    assert!(
+        policy_error.contains("containers") && policy_error.contains("file"),
+        "{policy_error}"
+    );
+    let spectra_error = run_failing(&["evaluate", "radiation", "--spectra", file]).await;
+    assert!(spectra_error.contains("file"), "{spectra_error}");
+    let records_error = run_failing(&["risk", "train", "--train", file, "--to", "never-written.risk"]).await;
+    assert!(records_error.contains("Declaration ID"), "{records_error}");
     assert!(!Path::new("never-written.risk").exists());
 }

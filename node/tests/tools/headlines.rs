@@ -3,7 +3,7 @@
 #![expect(clippy::print_stdout, reason = "the long run prints its results")]
 
 use portcullis_config::{all_detectors_policy, shipped_models};
-use portcullis_console::Report;
+use portcullis_console::ScreeningReport;
 use portcullis_detectors::{LearnedModel, LearnedModels};
 use portcullis_domain::event::{Actor, Event, Leaf};
 use portcullis_domain::evidence::Modality;
@@ -11,11 +11,11 @@ use portcullis_domain::id::{CommandNo, Digest, EntryNo, InspectionNo, PassNo, Ti
 use portcullis_domain::inspection::{Inspection, Ruling};
 use portcullis_domain::manifest::Manifest;
 use portcullis_domain::policy::{Policy, Tier};
-use portcullis_domain::rebuilding::{advance, open};
+use portcullis_domain::rebuilding::{apply_entry, open_inspection};
 use portcullis_domain::rescan::recommend_rescan;
 use portcullis_learning::screening::{Screening, ScreeningInput, screen};
 use portcullis_proto::v1 as pb;
-use portcullis_simulator::{Outfit, PortOptions, PortPlan, ReadingSource, Visit};
+use portcullis_simulator::{PortOptions, PortPlan, ReadingSource, SensorSet, Visit};
 use portcullis_wire::audience::Audience;
 use portcullis_wire::inspection::{InspectionView, encode_inspection_for};
 
@@ -36,7 +36,7 @@ fn leaf(number: u64, event: Event) -> Leaf {
 
 fn with_event(case: &Inspection, event: Event) -> Inspection {
     let (mut case, number) = (case.clone(), case.version.0 + 1);
-    advance(&mut case, EntryNo(number), leaf(number, event));
+    apply_entry(&mut case, EntryNo(number), leaf(number, event));
     case
 }
 
@@ -48,23 +48,29 @@ fn screen_visit(policy: &Policy, models: &LearnedModels, source: &ReadingSource,
             source.readings(modality, visit).map(|(_, content)| content).collect(),
         )
     };
-    let mut given = ScreeningInput {
+    let mut input = ScreeningInput {
         equipment: Some(visit.equipment.clone()),
         manifest: Manifest::clone(&visit.announcement.manifest),
         declared: true,
-        sensors: Outfit::Full.modalities().iter().copied().map(readings).collect(),
+        sensors: SensorSet::Full.modalities().iter().copied().map(readings).collect(),
     };
     let announced = Event::Announced {
         inspection: INSPECTION,
         announcement: visit.announcement.clone(),
         findings: Vec::new(),
     };
-    let case = open(EntryNo(1), leaf(1, announced)).unwrap();
-    let mut screened = screen(policy, models, &given, Timestamp::ZERO);
-    let first = Vec::from_iter(&screened.evidence);
-    if recommend_rescan(policy, &case.as_case(&first, Timestamp::ZERO, &[]), &screened.verdict).is_some() {
-        given.sensors.push(readings(Modality::RadiographyAbove));
-        screened = screen(policy, models, &given, Timestamp::ZERO);
+    let case = open_inspection(EntryNo(1), leaf(1, announced)).unwrap();
+    let mut screened = screen(policy, models, &input, Timestamp::ZERO);
+    let first_pass_evidence = Vec::from_iter(&screened.evidence);
+    if recommend_rescan(
+        policy,
+        &case.as_fusion_case(&first_pass_evidence, Timestamp::ZERO, &[]),
+        &screened.verdict,
+    )
+    .is_some()
+    {
+        input.sensors.push(readings(Modality::RadiographyAbove));
+        screened = screen(policy, models, &input, Timestamp::ZERO);
     }
     let Screening { evidence, verdict, .. } = screened;
     let conclusion = Event::Concluded {
@@ -86,7 +92,7 @@ fn screen_visit(policy: &Policy, models: &LearnedModels, source: &ReadingSource,
 /// Returns the case as concluded and after each possible officer action, paired with the expected status text.
 fn later_states(case: &Inspection, tier: Tier) -> Vec<(Inspection, &'static str)> {
     let (inspection, equipment) = (INSPECTION, case.equipment.clone());
-    let ruled = |case: &Inspection, ruling| {
+    let with_ruling = |case: &Inspection, ruling| {
         let (equipment, reason) = (equipment.clone(), "seen".to_owned());
         with_event(
             case,
@@ -103,14 +109,14 @@ fn later_states(case: &Inspection, tier: Tier) -> Vec<(Inspection, &'static str)
         equipment: equipment.clone(),
         note: Digest::of(b"tip-off"),
     };
-    let held = ruled(case, Ruling::Hold);
-    let released = ruled(&held, Ruling::Release);
+    let held = with_ruling(case, Ruling::Hold);
+    let released = with_ruling(&held, Ruling::Release);
     let status = match tier {
         Tier::Release => "Released.",
         Tier::Review => "Held for review.",
         Tier::Exam => "Held for examination.",
     };
-    let seized = ruled(&held, Ruling::Seize);
+    let seized = with_ruling(&held, Ruling::Seize);
     vec![
         (case.clone(), status),
         (with_event(case, hold), "On hold."),
@@ -141,11 +147,11 @@ struct Tally {
     /// Screened containers that need an officer.
     cases: u32,
     /// Cases decided by a score threshold.
-    by_score: u32,
+    decided_by_score: u32,
     /// Cases in `decided_by_score` where an image was decisive and contains a hidden object.
-    by_image: u32,
+    decided_by_image: u32,
     /// Cases in `decided_by_image` whose first mark overlaps a hidden object.
-    on_object: u32,
+    marks_on_object: u32,
 }
 
 /// Returns the HTML of the first mark's table row, or an empty string if there is none.
@@ -157,9 +163,9 @@ fn first_mark(page: &str) -> &str {
 }
 
 /// Screens containers and checks their headlines, until `cases` of them need an officer.
-fn check(seed: u64, cases: u32) -> Tally {
+fn check_headlines(seed: u64, cases: u32) -> Tally {
     let policy = all_detectors_policy().unwrap();
-    let models = LearnedModels::of(&policy, |digest| {
+    let models = LearnedModels::for_policy(&policy, |digest| {
         let mut shipped = shipped_models()
             .into_iter()
             .map(|bytes| LearnedModel::read(bytes).unwrap());
@@ -169,7 +175,7 @@ fn check(seed: u64, cases: u32) -> Tally {
         threat_permille: [120, 80, 80, 100, 80, 80],
         ..PortOptions::for_terminal("T1").unwrap()
     };
-    let source = ReadingSource::new(seed, Outfit::Full);
+    let source = ReadingSource::new(seed, SensorSet::Full);
     let shown = |case: &Inspection| {
         let shown = encode_inspection_for(
             Audience::Customs,
@@ -178,7 +184,7 @@ fn check(seed: u64, cases: u32) -> Tally {
             InspectionView::Full,
             Timestamp::ZERO,
         );
-        let report = Report {
+        let report = ScreeningReport {
             case: &shown,
             readings: &[],
             not_checked: &[],
@@ -221,13 +227,13 @@ fn check(seed: u64, cases: u32) -> Tally {
         // The base rate alone can be above a threshold that a rescan has lowered.
         let largest = Some(largest.modality).filter(|_| largest.adds_milli_decibans > 0);
         // The headline may cite a finding that adds at least 3 dB instead of a larger contribution that has no finding.
-        let cites_finding = headline.decisive.as_ref().is_some_and(|named| {
-            let mut matching = sum.contributions.iter().filter(|item| item.modality == named.modality);
-            named.finding.is_some() && matching.any(|item| item.adds_milli_decibans >= 3_000)
+        let cites_finding = headline.decisive.as_ref().is_some_and(|cited| {
+            let mut matching = sum.contributions.iter().filter(|item| item.modality == cited.modality);
+            cited.finding.is_some() && matching.any(|item| item.adds_milli_decibans >= 3_000)
         });
-        let named = headline.decisive.as_ref().map(|item| item.modality);
-        assert!(named == largest || cites_finding, "{}", headline.sentence);
-        tally.by_score += 1;
+        let cited = headline.decisive.as_ref().map(|item| item.modality);
+        assert!(cited == largest || cites_finding, "{}", headline.sentence);
+        tally.decided_by_score += 1;
 
         let Some(decisive) = headline.decisive else { continue };
         let truth = match decisive.modality() {
@@ -265,8 +271,8 @@ fn check(seed: u64, cases: u32) -> Tally {
             };
             hidden.iter().any(|object| object.bounds.overlaps(&mark))
         });
-        tally.by_image += 1;
-        tally.on_object += u32::from(hit);
+        tally.decided_by_image += 1;
+        tally.marks_on_object += u32::from(hit);
         if !hit {
             println!("{}, {}: {}", visit.equipment, visit.truth.summary(), headline.sentence);
         }
@@ -278,9 +284,9 @@ fn check(seed: u64, cases: u32) -> Tally {
 #[test]
 #[ignore = "slow: screening"]
 fn a_headline_gives_the_current_status_a_decisive_source_and_the_hidden_object() {
-    let tally = check(3, 12);
+    let tally = check_headlines(3, 12);
     assert!(
-        tally.by_image >= 2 && 2 * tally.on_object >= tally.by_image,
+        tally.decided_by_image >= 2 && 2 * tally.marks_on_object >= tally.decided_by_image,
         "{tally:?}"
     );
 }
@@ -288,9 +294,9 @@ fn a_headline_gives_the_current_status_a_decisive_source_and_the_hidden_object()
 #[test]
 #[ignore = "manual: takes two minutes"]
 fn in_two_hundred_cases_nine_of_ten_first_marks_are_on_the_hidden_object() {
-    let tally = check(45, 200);
+    let tally = check_headlines(45, 200);
     assert!(
-        tally.cases == 200 && 10 * tally.on_object >= 9 * tally.by_image,
+        tally.cases == 200 && 10 * tally.marks_on_object >= 9 * tally.decided_by_image,
         "{tally:?}"
     );
 }

@@ -10,7 +10,7 @@ use portcullis_test_support::{Missing, take_all_cluster_slots};
 use rustix::process::getuid;
 use tokio::process::Command;
 
-use crate::support::{PROGRAM, eventually};
+use crate::support::{BINARY_PATH, eventually};
 
 fn deploy_path(file: &str) -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("../deploy").join(file)
@@ -121,7 +121,7 @@ async fn compose_cluster_survives_crash_partition_upgrade_and_drill() {
     take_all_cluster_slots();
     let project = format!("portcullis-test-{}", std::process::id());
     let images = [format!("{project}:first"), format!("{project}:second")];
-    run(Command::new(deploy_path("container/build")).args([PROGRAM, &images[0]]))
+    run(Command::new(deploy_path("container/build")).args([BINARY_PATH, &images[0]]))
         .await
         .unwrap();
     run(Command::new("docker").arg("tag").args(&images)).await.unwrap();

@@ -32,7 +32,7 @@ fn evidence<'a>(case: &'a Value, modality: &str) -> &'a Value {
         .unwrap_or_else(|| panic!("no {modality} in {case}"))
 }
 
-fn sentence(case: &Value) -> &str {
+fn explanation_sentence(case: &Value) -> &str {
     case["explanation"]["sentence"].as_str().unwrap()
 }
 
@@ -93,7 +93,10 @@ async fn html_report_shows_image_and_spectrum_and_escapes_declared_text() {
     ])
     .await;
     assert_ne!(screened["tier"], "release");
-    assert!(sentence(&screened["inspection"]).contains("Cs-137"), "{screened}");
+    assert!(
+        explanation_sentence(&screened["inspection"]).contains("Cs-137"),
+        "{screened}"
+    );
     let page = std::fs::read_to_string(&report).unwrap();
     for part in [
         "data:image/png;base64,",
@@ -225,8 +228,8 @@ async fn live_and_offline_screening_identify_cobalt_with_or_without_a_declared_p
         ("faults-0.2/17-no-invoice-line.xml", "TSTU2000179"),
     ] {
         let declaration = path_string(data.join(declaration));
-        let declared = ["--declaration", &declaration, "--equipment", container];
-        run_on_demo(&[&["announce"], &declared[..]].concat()).await;
+        let declaration_args = ["--declaration", &declaration, "--equipment", container];
+        run_on_demo(&[&["announce"], &declaration_args[..]].concat()).await;
         let replay = [
             "lane",
             "replay",
@@ -238,18 +241,22 @@ async fn live_and_offline_screening_identify_cobalt_with_or_without_a_declared_p
             "--key",
             &key,
         ];
-        let played = run_on_demo(&[&replay[..], &files].concat()).await;
-        for device in played["devices"].as_array().unwrap() {
+        let replayed = run_on_demo(&[&replay[..], &files].concat()).await;
+        for device in replayed["devices"].as_array().unwrap() {
             assert_eq!(
                 (&device["samples_sent"], &device["refused"]),
                 (&device["samples_recorded"], &json!([]))
             );
         }
-        let screened = screen(&[&declared[..], &files].concat()).await;
-        let (on_lane, offline) = (&played["inspection"], &screened["inspection"]);
+        let screened = screen(&[&declaration_args[..], &files].concat()).await;
+        let (on_lane, offline) = (&replayed["inspection"], &screened["inspection"]);
         for case in [on_lane, offline] {
             assert_ne!(case["conclusion"]["tier"], "release");
-            assert!(sentence(case).contains("Co-60"), "{}", sentence(case));
+            assert!(
+                explanation_sentence(case).contains("Co-60"),
+                "{}",
+                explanation_sentence(case)
+            );
             assert_ne!(evidence(case, "radiography")["total"]["ability"], "shielded", "{case}");
         }
         let weights = |case| evidence(case, "radiation")["total"]["weights"].clone();

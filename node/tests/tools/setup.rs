@@ -4,7 +4,7 @@ use std::path::{Path, PathBuf};
 use std::process::Stdio;
 use std::time::Duration;
 
-use portcullis_identity::authority::{Authority, replace};
+use portcullis_identity::authority::{Authority, replace_secret};
 use portcullis_identity::web::WebTlsClient;
 use portcullis_test_support::Missing;
 use rustix::process::{Pid, Signal, kill_process};
@@ -12,19 +12,19 @@ use serde_json::{Value, json};
 use tokio::io::{AsyncBufReadExt as _, AsyncReadExt as _, AsyncWriteExt as _, BufReader};
 use tokio::process::{Child, Command};
 
-use crate::support::{DEADLINE, Timeouts, eventually, free_port, program, test_data};
+use crate::support::{DEADLINE, Timeouts, eventually, free_port, portcullis_process, test_data};
 
-const CA: &str = "site/config/pki";
+const CA_DIR: &str = "site/config/pki";
 
 /// A working directory, with an installation in `site`.
-struct Office {
+struct Installation {
     dir: tempfile::TempDir,
     port: u16,
     /// The output of the latest `setup`.
     summary: Value,
 }
 
-impl Office {
+impl Installation {
     fn new() -> Self {
         Self {
             dir: tempfile::tempdir().unwrap(),
@@ -38,7 +38,7 @@ impl Office {
     }
 
     fn command(&self, line: &str) -> Command {
-        let mut command = program();
+        let mut command = portcullis_process();
         command
             .current_dir(self.dir.path())
             .envs(Timeouts::Long.environment())
@@ -117,24 +117,24 @@ impl Office {
     }
 
     /// Reissues all four certificates with the given lifetime.
-    fn shorten_certificates(&self, lifetime: Duration) {
-        let ca = Authority::open(&self.path(CA)).unwrap();
+    fn reissue_certificates(&self, lifetime: Duration) {
+        let ca = Authority::open(&self.path(CA_DIR)).unwrap();
         for name in ["node", "gateway", "worker", "root"] {
             let file = self.path(&format!("site/config/{name}.pem"));
-            replace(&file, &ca.renew_file(&file, Some(lifetime)).unwrap().1.pem).unwrap();
+            replace_secret(&file, &ca.renew_file(&file, Some(lifetime)).unwrap().1.pem).unwrap();
         }
     }
 }
 
 /// The supervisor's child processes, oldest first.
-fn services(setup: &Child) -> Vec<i32> {
+fn service_pids(setup: &Child) -> Vec<i32> {
     let id = setup.id().unwrap();
     let children = std::fs::read_to_string(format!("/proc/{id}/task/{id}/children")).unwrap();
     children.split_whitespace().map(|id| id.parse().unwrap()).collect()
 }
 
 async fn stop(mut setup: Child) {
-    let services = services(&setup);
+    let services = service_pids(&setup);
     kill_process(Pid::from_raw(setup.id().unwrap() as i32).unwrap(), Signal::TERM).unwrap();
     assert!(setup.wait().await.unwrap().success());
     assert!(services.iter().all(|id| !Path::new(&format!("/proc/{id}")).exists()));
@@ -143,98 +143,84 @@ async fn stop(mut setup: Child) {
 #[tokio::test]
 #[ignore = "slow: setup"]
 async fn setup_handles_a_scan_and_settings_survive_restore_at_a_new_address() {
-    let mut office = Office::new();
-    let setup = office
+    let mut site = Installation::new();
+    let setup = site
         .setup("--address 127.0.0.1 --time-zone Africa/Accra --admin ana --role clerk")
         .await;
     let (console, url) = (
-        office.summary["console"].as_str().unwrap(),
-        office.summary["url"].as_str().unwrap(),
+        site.summary["console"].as_str().unwrap(),
+        site.summary["url"].as_str().unwrap(),
     );
-    let page = office
-        .browse(CA, "127.0.0.1", url.strip_prefix(console).unwrap())
+    let page = site
+        .browse(CA_DIR, "127.0.0.1", url.strip_prefix(console).unwrap())
         .await
         .unwrap();
     assert!(page.starts_with("HTTP/1.1 200"), "{page}");
-    let download = office.browse(CA, "127.0.0.1", "/authority.crt").await.unwrap();
+    let download = site.browse(CA_DIR, "127.0.0.1", "/authority.crt").await.unwrap();
     assert!(download.contains("x-x509-ca-cert") && download.contains("spiffe://port"));
-    assert!(office.run("access ls person/ana").await.to_string().contains("clerk"));
-    assert_eq!(office.run("policy ls").await["policies"][0]["name"], "x-ray-only");
-    assert_eq!(office.run("lane ls").await["lanes"][0]["observe_only"], true);
-    assert_eq!(office.run("lane show 1 -o json").await["lanes"][0]["scheduled"], false);
+    assert!(site.run("access ls person/ana").await.to_string().contains("clerk"));
+    assert_eq!(site.run("policy ls").await["policies"][0]["name"], "x-ray-only");
+    assert_eq!(site.run("lane ls").await["lanes"][0]["observe_only"], true);
+    assert_eq!(site.run("lane show 1 -o json").await["lanes"][0]["scheduled"], false);
     assert!(
-        office
-            .try_run("setup --dir site")
+        site.try_run("setup --dir site")
             .await
             .unwrap_err()
             .contains("already running")
     );
 
-    office.scan().await;
-    office.run(&format!("pki issue --dir {CA} person ben")).await;
+    site.scan().await;
+    site.run(&format!("pki issue --dir {CA_DIR} person ben")).await;
     for role in ["officer", "image-analyst"] {
-        office
-            .run(&format!("access grant person/ben {role} --reason test"))
-            .await;
+        site.run(&format!("access grant person/ben {role} --reason test")).await;
     }
-    let ben = |line: &str| format!("--identity person-ben.pem {line}");
-    office.run(&ben("images start")).await;
-    let work = office
-        .wait_for(&ben("images next"), |next| next["work"]["tasks"][0].is_object())
+    let as_ben = |line: &str| format!("--identity person-ben.pem {line}");
+    site.run(&as_ben("images start")).await;
+    let work = site
+        .wait_for(&as_ben("images next"), |next| next["work"]["tasks"][0].is_object())
         .await;
     let review = &work["work"]["tasks"][0]["review"];
-    office
-        .run(&ben(&format!(
-            "images verdict {review} suspicious --mark 79,40,85,62:dense"
-        )))
-        .await;
-    office
-        .wait_for(&ben("inspection seize MSKU1234565 --reason undeclared"), |_| true)
+    site.run(&as_ben(&format!(
+        "images verdict {review} suspicious --mark 79,40,85,62:dense"
+    )))
+    .await;
+    site.wait_for(&as_ben("inspection seize MSKU1234565 --reason undeclared"), |_| true)
         .await;
 
-    let policy = std::fs::read_to_string(office.path("site/config/x-ray-only.toml")).unwrap();
+    let policy = std::fs::read_to_string(site.path("site/config/x-ray-only.toml")).unwrap();
     std::fs::write(
-        office.path("own.toml"),
+        site.path("own.toml"),
         policy.replace("\"x-ray-only\"", "\"commissioned\""),
     )
     .unwrap();
-    office.run("policy activate ./own.toml --reason trained").await;
-    office.run("lane enforce 1 --reason accepted").await;
-    office.run("cluster backup --data-dir site/data --to saved").await;
+    site.run("policy activate ./own.toml --reason trained").await;
+    site.run("lane enforce 1 --reason accepted").await;
+    site.run("cluster backup --data-dir site/data --to saved").await;
     stop(setup).await;
 
-    std::fs::rename(office.path("site/data"), office.path("lost")).unwrap();
+    std::fs::rename(site.path("site/data"), site.path("lost")).unwrap();
     assert!(
-        office
-            .try_run("setup --dir site")
+        site.try_run("setup --dir site")
             .await
             .unwrap_err()
             .contains("restore a backup")
     );
-    office
-        .run("cluster restore --config site/config/node.toml --from saved")
+    site.run("cluster restore --config site/config/node.toml --from saved")
         .await;
     // A new machine has only the configuration and the restored data.
     for directory in ["site/gateway", "site/worker", "site/backups"] {
-        std::fs::remove_dir_all(office.path(directory)).unwrap();
+        std::fs::remove_dir_all(site.path(directory)).unwrap();
     }
-    let setup = office.setup("--address 127.0.0.2").await;
-    assert!(office.path("site/backups").is_dir());
-    let key = office
-        .run("scanner key --config site/config/gateway.toml -o json")
-        .await;
-    let listed = office.run("scanner ls").await;
+    let setup = site.setup("--address 127.0.0.2").await;
+    assert!(site.path("site/backups").is_dir());
+    let key = site.run("scanner key --config site/config/gateway.toml -o json").await;
+    let listed = site.run("scanner ls").await;
     assert_eq!(listed["scanners"][0]["definition"]["public_key"], key["public_key"]);
-    assert!(
-        office.summary["url"]
-            .as_str()
-            .unwrap()
-            .starts_with("https://127.0.0.2:")
-    );
-    office.browse(CA, "127.0.0.2", "/healthz").await.unwrap();
-    assert_eq!(office.run("policy ls").await["policies"][0]["name"], "commissioned");
-    assert_eq!(office.run("lane ls").await["lanes"][0]["observe_only"], false);
-    let config = std::fs::read_to_string(office.path("site/config/node.toml")).unwrap();
+    assert!(site.summary["url"].as_str().unwrap().starts_with("https://127.0.0.2:"));
+    site.browse(CA_DIR, "127.0.0.2", "/healthz").await.unwrap();
+    assert_eq!(site.run("policy ls").await["policies"][0]["name"], "commissioned");
+    assert_eq!(site.run("lane ls").await["lanes"][0]["observe_only"], false);
+    let config = std::fs::read_to_string(site.path("site/config/node.toml")).unwrap();
     assert!(config.contains("Africa/Accra"));
     stop(setup).await;
 }
@@ -242,20 +228,20 @@ async fn setup_handles_a_scan_and_settings_survive_restore_at_a_new_address() {
 #[tokio::test]
 #[ignore = "slow: setup"]
 async fn expired_certificates_are_renewed_and_reloaded_by_a_running_gateway() {
-    let mut office = Office::new();
-    stop(office.setup("--address 127.0.0.1").await).await;
-    office.shorten_certificates(Duration::ZERO);
-    let setup = office.setup("").await;
-    assert_eq!(office.run("setup --dir site --renew").await["renewed"], json!([]));
+    let mut site = Installation::new();
+    stop(site.setup("--address 127.0.0.1").await).await;
+    site.reissue_certificates(Duration::ZERO);
+    let setup = site.setup("").await;
+    assert_eq!(site.run("setup --dir site --renew").await["renewed"], json!([]));
 
     // Revoke the gateway's original certificate, then kill the node to force the gateway to reconnect.
-    office.run(&format!("pki revoke --dir {CA} system/gateway")).await;
-    office.run("setup --dir site --renew").await;
-    let before = services(&setup);
+    site.run(&format!("pki revoke --dir {CA_DIR} system/gateway")).await;
+    site.run("setup --dir site --renew").await;
+    let before = service_pids(&setup);
     kill_process(Pid::from_raw(before[0]).unwrap(), Signal::KILL).unwrap();
-    office.run("cluster wait --timeout 1m").await;
-    office.scan().await;
-    let after = services(&setup);
+    site.run("cluster wait --timeout 1m").await;
+    site.scan().await;
+    let after = service_pids(&setup);
     assert!(
         !after.contains(&before[0]) && after.contains(&before[1]),
         "{before:?} {after:?}"
@@ -266,14 +252,13 @@ async fn expired_certificates_are_renewed_and_reloaded_by_a_running_gateway() {
 #[tokio::test]
 #[ignore = "slow: setup"]
 async fn custom_certificate_is_served_and_can_be_replaced() {
-    let mut office = Office::new();
+    let mut site = Installation::new();
     for ca in ["first", "second"] {
-        office.run(&format!("pki init --dir {ca} --name office")).await;
-        office
-            .run(&format!(
-                "pki issue --dir {ca} node 9 --address localhost --to {ca}.pem"
-            ))
-            .await;
+        site.run(&format!("pki init --dir {ca} --name office")).await;
+        site.run(&format!(
+            "pki issue --dir {ca} node 9 --address localhost --to {ca}.pem"
+        ))
+        .await;
     }
     for (options, cause) in [
         ("--address 127.0.0.1 --certificate first.pem", "not valid for 127.0.0.1"),
@@ -288,26 +273,18 @@ async fn custom_certificate_is_served_and_can_be_replaced() {
         ("--address localhost --time-zone Mars", "--time-zone"),
         ("--address localhost --scanner-folder .", "--scanner-folder"),
     ] {
-        let error = office
-            .try_run(&format!("setup --dir site {options}"))
-            .await
-            .unwrap_err();
-        assert!(error.contains(cause) && !office.path("site").exists(), "{error}");
+        let error = site.try_run(&format!("setup --dir site {options}")).await.unwrap_err();
+        assert!(error.contains(cause) && !site.path("site").exists(), "{error}");
     }
-    let setup = office.setup("--address localhost --certificate first.pem").await;
-    assert!(
-        office.summary["url"]
-            .as_str()
-            .unwrap()
-            .starts_with("https://localhost:")
-    );
-    office.browse("first", "localhost", "/healthz").await.unwrap();
-    office.run("scanner ls").await;
+    let setup = site.setup("--address localhost --certificate first.pem").await;
+    assert!(site.summary["url"].as_str().unwrap().starts_with("https://localhost:"));
+    site.browse("first", "localhost", "/healthz").await.unwrap();
+    site.run("scanner ls").await;
 
-    std::fs::rename(office.path("second.pem"), office.path("first.pem")).unwrap();
-    office.run("setup --dir site --renew").await;
+    std::fs::rename(site.path("second.pem"), site.path("first.pem")).unwrap();
+    site.run("setup --dir site --renew").await;
     Box::pin(eventually("the new certificate is served", async || {
-        office.browse("second", "localhost", "/healthz").await
+        site.browse("second", "localhost", "/healthz").await
     }))
     .await;
     stop(setup).await;
@@ -319,14 +296,14 @@ async fn document_folder_imports_every_format_and_writes_responses() {
     let Some(data) = test_data("the document folder") else {
         return;
     };
-    let mut office = Office::new();
-    let setup = office.setup("--address 127.0.0.1 --document-folder in").await;
+    let mut site = Installation::new();
+    let setup = site.setup("--address 127.0.0.1 --document-folder in").await;
     let sample = |path: &str| std::fs::read(data.join(path)).unwrap();
     let barbados = |name: &str| sample(&format!("asycuda-manifest/barbados-{name}.xml"));
-    let put = |name: &str, content: &[u8]| std::fs::write(office.path("in").join(name), content).unwrap();
+    let put = |name: &str, content: &[u8]| std::fs::write(site.path("in").join(name), content).unwrap();
     let wait_for_response = async |suffix: &str| {
         Box::pin(eventually("the file is answered", async || {
-            let entries = std::fs::read_dir(office.path("in/answers")).into_iter().flatten();
+            let entries = std::fs::read_dir(site.path("in/answers")).into_iter().flatten();
             let paths = Vec::from_iter(entries.map(|entry| entry.unwrap().path()));
             let found = paths.iter().find(|path| path.to_string_lossy().ends_with(suffix));
             found
@@ -336,13 +313,13 @@ async fn document_folder_imports_every_format_and_writes_responses() {
         .await
     };
     let show_case =
-        async |container: &str| office.run(&format!("inspection show {container}")).await["inspection"].clone();
+        async |container: &str| site.run(&format!("inspection show {container}")).await["inspection"].clone();
     let awaits_house_bills = |case: &Value| case["release_gate"].to_string().contains("house_bills");
 
     put("0.xml", &barbados("2-houses")[..2000]);
     put("1.xml", &barbados("1-manifest"));
     wait_for_response("-ACCEPTED-1.xml.txt").await;
-    assert!(awaits_house_bills(&show_case("EXLU1000042").await) && office.path("in/0.xml").exists());
+    assert!(awaits_house_bills(&show_case("EXLU1000042").await) && site.path("in/0.xml").exists());
 
     let files = [
         ("0.xml", barbados("2-houses")),
@@ -365,8 +342,8 @@ async fn document_folder_imports_every_format_and_writes_responses() {
             .await
             .contains("Correct the file")
     );
-    assert!(office.run("alarm ls").await.to_string().contains("refused:T1"));
-    assert!(office.path("in/~$other.xlsx").exists() && !office.path("in/7.edi").exists());
+    assert!(site.run("alarm ls").await.to_string().contains("refused:T1"));
+    assert!(site.path("in/~$other.xlsx").exists() && !site.path("in/7.edi").exists());
     for (container, expected) in [
         ("EXLU1000016", "exlmia260001"),
         ("EXLU1000037", "rifles"),
@@ -390,38 +367,37 @@ async fn document_folder_imports_every_format_and_writes_responses() {
 #[tokio::test]
 #[ignore = "slow: setup"]
 async fn the_installation_grows_to_three_nodes() {
-    let mut office = Office::new();
-    let setup = office.setup("--address 127.0.0.1 --time-zone Africa/Accra").await;
+    let mut site = Installation::new();
+    let setup = site.setup("--address 127.0.0.1 --time-zone Africa/Accra").await;
     let mut nodes = Vec::new();
     for node in [2, 3] {
-        let (address, port) = (free_port().unwrap(), office.port);
-        office
-            .run(&format!(
-                "pki invite --dir {CA} {node} --address {address} --join 127.0.0.1:{port}"
-            ))
-            .await;
-        let mut join = office.command(&format!("node join node-{node}.token --dir node-{node}"));
+        let (address, port) = (free_port().unwrap(), site.port);
+        site.run(&format!(
+            "pki invite --dir {CA_DIR} {node} --address {address} --join 127.0.0.1:{port}"
+        ))
+        .await;
+        let mut join = site.command(&format!("node join node-{node}.token --dir node-{node}"));
         nodes.push(join.stderr(Stdio::null()).spawn().unwrap());
-        office.run(&format!("cluster wait --node {node} --timeout 1m")).await;
-        let config = std::fs::read_to_string(office.path(&format!("node-{node}/node.toml"))).unwrap();
+        site.run(&format!("cluster wait --node {node} --timeout 1m")).await;
+        let config = std::fs::read_to_string(site.path(&format!("node-{node}/node.toml"))).unwrap();
         assert!(config.contains("Africa/Accra"), "{config}");
     }
     stop(setup).await;
-    let setup = office.setup("").await;
+    let setup = site.setup("").await;
     assert_eq!(
-        office.summary["endpoint"].as_str().unwrap().split(',').count(),
+        site.summary["endpoint"].as_str().unwrap().split(',').count(),
         nodes.len() + 1
     );
-    office.scan().await;
+    site.scan().await;
     stop(setup).await;
 }
 
 #[tokio::test]
 #[ignore = "slow: setup"]
 async fn openssl_and_nss_import_a_pkcs12_file_only_with_its_password() {
-    let office = Office::new();
-    office.run("pki init --dir pki").await;
-    let issued = office.run("pki issue --dir pki person ana --pkcs12").await;
+    let site = Installation::new();
+    site.run("pki init --dir pki").await;
+    let issued = site.run("pki issue --dir pki person ana --pkcs12").await;
     for (tool, script) in [
         (
             "openssl",
@@ -436,7 +412,7 @@ async fn openssl_and_nss_import_a_pkcs12_file_only_with_its_password() {
         let succeeds = |script: &str, argument: &str| {
             let mut shell = std::process::Command::new("sh");
             shell
-                .current_dir(office.dir.path())
+                .current_dir(site.dir.path())
                 .args(["-ec", script, argument])
                 .output()
                 .unwrap()

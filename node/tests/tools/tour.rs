@@ -8,7 +8,7 @@ use std::path::Path;
 use tokio::process::Command;
 use tokio::time::timeout;
 
-use crate::support::{DEADLINE, Demo, PROGRAM, eventually, portcullis};
+use crate::support::{BINARY_PATH, DEADLINE, Demo, eventually, portcullis};
 
 const ROOT: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/..");
 const START_COMMAND: &str = "portcullis demo --dir /tmp/tour --port 7501";
@@ -47,7 +47,7 @@ fn matches_excerpt(output: &str, excerpt: &str) -> bool {
 /// Runs commands with table output, as on a terminal. Fails if a command fails or the output does not match the
 /// excerpt.
 async fn run(commands: &str, excerpt: &str) -> Result<(), String> {
-    let binaries = Path::new(PROGRAM).parent().unwrap().display();
+    let binaries = Path::new(BINARY_PATH).parent().unwrap().display();
     let mut shell = Command::new("sh");
     shell
         .args(["-ec", &format!("exec 2>&1\n{commands}")])

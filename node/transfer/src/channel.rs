@@ -105,7 +105,7 @@ mod tests {
         Ok(())
     }
 
-    async fn length(mut body: Body) -> usize {
+    async fn body_length(mut body: Body) -> usize {
         let mut length = 0;
         while let Some(frame) = poll_fn(|cx| Pin::new(&mut body).poll_frame(cx)).await {
             length += frame.unwrap().data_ref().map_or(0, bytes::Bytes::len);
@@ -114,7 +114,7 @@ mod tests {
     }
 
     async fn echo(request: Request<Body>) -> Result<Response<Body>, Infallible> {
-        let length = length(request.into_body()).await;
+        let length = body_length(request.into_body()).await;
         Ok(Response::new(Body::new("x".repeat(length))))
     }
 
@@ -144,7 +144,7 @@ mod tests {
         let request = request.body(Body::new("x".repeat(MESSAGE_BYTES))).unwrap();
         let call = activity.timeout(TIMEOUT, async {
             let response = PacedChannel::new(channel).oneshot(request).await.unwrap();
-            length(response.into_body()).await
+            body_length(response.into_body()).await
         });
         tokio::select! {
             received = call => assert_eq!(received, Ok(MESSAGE_BYTES)),

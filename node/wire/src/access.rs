@@ -45,7 +45,7 @@ pub fn decode_bind_account(
 ) -> Result<ExternalCommand, InvalidField> {
     let context = decode_context(request.context)?;
     // The length limit is from OpenID Connect Core, section 2.
-    let subject: String = invalid::text("subject", request.subject, 255)?;
+    let subject: String = invalid::bounded_text("subject", request.subject, 255)?;
     let account = match (subject.as_str(), request.issuer.as_str(), issuer) {
         ("", "", _) => None,
         ("", _, _) => return Err(InvalidField::missing("subject")),
@@ -135,12 +135,12 @@ pub fn encode_grant(grant: &Grant) -> pb::Grant {
 }
 
 /// Encodes a role grant with its grantor, time and reason.
-pub fn encode_grant_record(grant: &Grant, since: &Activation) -> pb::GrantRecord {
+pub fn encode_grant_record(grant: &Grant, activation: &Activation) -> pb::GrantRecord {
     pb::GrantRecord {
         grant: Some(encode_grant(grant)),
-        by: since.by.to_string(),
-        granted_at_ms: since.at.0,
-        reason: since.reason.clone(),
+        by: activation.by.to_string(),
+        granted_at_ms: activation.at.0,
+        reason: activation.reason.clone(),
     }
 }
 

@@ -1,6 +1,6 @@
 //! Protobuf conversions for container air measurements and their assessment, including unit conversion.
 
-use portcullis_domain::air::{AirCheck, CarbonDioxide, Exposure, GasResult, Measurement};
+use portcullis_domain::air::{AirCheck, CarbonDioxideResult, Exposure, GasResult, Measurement};
 use portcullis_domain::command::{ExternalBody, ExternalCommand, VisitCommand};
 use portcullis_domain::evidence::Score;
 use portcullis_domain::gas::{FLAMMABILITY, GASES_MAX, Gas, GasReading};
@@ -36,11 +36,11 @@ fn resolve_gas_and_unit(gas: Gas, unit: &str) -> Result<(Gas, f64), InvalidField
         true if is_flammable => Ok((invalid::parse("gas", FLAMMABILITY)?, 1.0)),
         true => refuse("use ppm for this gas, or record the %LEL reading as the gas \"flammability\""),
         false if gas.is_flammability() => refuse("use %LEL, percent of the lower explosive limit"),
-        false => Ok((gas, ppm_per(unit, gas)?)),
+        false => Ok((gas, ppm_per_unit(unit, gas)?)),
     }
 }
 
-fn ppm_per(unit: &str, gas: Gas) -> Result<f64, InvalidField> {
+fn ppm_per_unit(unit: &str, gas: Gas) -> Result<f64, InvalidField> {
     let refuse = |reason: String| InvalidField::new("unit", format!("{gas}: {reason}"));
     let milligrams = match unit.trim().to_lowercase().replace('³', "3").as_str() {
         "ppm" | "ppmv" | "ml/m3" => return Ok(1.0),
@@ -86,7 +86,7 @@ fn decode_gas(reading: pb::GasReading) -> Result<GasReading, InvalidField> {
 }
 
 pub(crate) fn decode_gases(gases: Vec<pb::GasReading>) -> Result<Vec<GasReading>, InvalidField> {
-    let gases = invalid::list("gases", gases, GASES_MAX, decode_gas)?;
+    let gases = invalid::bounded_list("gases", gases, GASES_MAX, decode_gas)?;
     GasReading::check_all(&gases).map_err(|reason| InvalidField::new("gases", reason))?;
     Ok(gases)
 }
@@ -98,7 +98,9 @@ pub(crate) fn decode_gases(gases: Vec<pb::GasReading>) -> Result<Vec<GasReading>
 pub fn decode_record_air(request: pb::RecordAirRequest) -> Result<ExternalCommand, InvalidField> {
     let context = decode_context(request.context)?;
     let inspection = InspectionNo(invalid::positive("inspection", request.inspection)?);
-    let measured_at = request.measured_at_ms.map(|ms| invalid::time("measured_at_ms", ms));
+    let measured_at = request
+        .measured_at_ms
+        .map(|ms| invalid::timestamp("measured_at_ms", ms));
     let check = AirCheck {
         gases: decode_gases(request.gases)?,
         vented: request.vented,
@@ -144,14 +146,14 @@ pub(crate) fn encode_measurement(measurement: &Measurement<'_>) -> pb::AirMeasur
 }
 
 pub(crate) fn encode_air(case: &Inspection, policy: &Policy, now: Timestamp) -> pb::ContainerAir {
-    let air = case.air(policy, now);
+    let air = case.assess_air(policy, now);
     let result = |item: &GasResult<'_>| pb::GasResult {
         gas: item.gas.to_string(),
         exposure: encode_exposure(item.exposure).into(),
         limit_ppm: item.limit.filter(|_| !item.gas.is_flammability()).map(Score::to_f64),
         limit_percent_lel: item.limit.filter(|_| item.gas.is_flammability()).map(Score::to_f64),
-        maximum_ppm: item.gas.maximum().map(Score::to_f64),
-        limit_is_minimum: item.gas.has_minimum(),
+        maximum_ppm: item.gas.max_safe_concentration().map(Score::to_f64),
+        limit_is_minimum: item.gas.limit_is_minimum(),
         reading: item.reading.map(|(reading, _)| encode_gas(&reading)),
         by: item.reading.map_or("", |(_, measurement)| measurement.by).to_owned(),
         measured_at_ms: item.reading.map(|(_, measurement)| measurement.at.0),
@@ -165,7 +167,7 @@ pub(crate) fn encode_air(case: &Inspection, policy: &Policy, now: Timestamp) -> 
         fumigation_declared: air.fumigation_declared,
         gas_emitting_goods: case.gas_emitting_goods().into_iter().map(u32::from).collect(),
         people_suspected: air.carbon_dioxide.suggests_people(),
-        carbon_dioxide_explained: air.carbon_dioxide == CarbonDioxide::Explained,
+        carbon_dioxide_explained: air.carbon_dioxide == CarbonDioxideResult::Explained,
     }
 }
 

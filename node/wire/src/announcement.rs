@@ -20,7 +20,7 @@ use crate::vocabulary::{decode_finding, encode_finding};
 /// # Errors
 /// Fails with the path of the first invalid field relative to the announcement, such as `manifest.goods[3].origin`.
 pub fn decode_announcement(announcement: pb::Announcement, salt: &[u8; 16]) -> Result<Announcement, InvalidField> {
-    let time = |field: &str, ms: Option<u64>| ms.map(|ms| invalid::time(field, ms)).transpose();
+    let time = |field: &str, ms: Option<u64>| ms.map(|ms| invalid::timestamp(field, ms)).transpose();
     let (ready_at, due_at) = (
         time("ready_at_ms", announcement.ready_at_ms)?,
         time("due_at_ms", announcement.due_at_ms)?,
@@ -29,7 +29,7 @@ pub fn decode_announcement(announcement: pb::Announcement, salt: &[u8; 16]) -> R
         let reason = "the container would have to leave before it can be called up (ready_at_ms)";
         return Err(InvalidField::new("due_at_ms", reason));
     }
-    let mut findings = invalid::list("findings", announcement.findings, FINDINGS_MAX, decode_finding)?;
+    let mut findings = invalid::bounded_list("findings", announcement.findings, FINDINGS_MAX, decode_finding)?;
     let exercise = announcement
         .exercise
         .map(decode_exercise)
@@ -37,9 +37,9 @@ pub fn decode_announcement(announcement: pb::Announcement, salt: &[u8; 16]) -> R
         .within("exercise")?;
     let exercise = exercise.or(announcement.simulated.then(Exercise::default));
     if let Some(exercise) = exercise.filter(|_| !is_exercise(&findings)) {
-        let marks = exercise.findings();
-        findings.truncate(FINDINGS_MAX - marks.len());
-        findings.extend(marks);
+        let exercise_findings = exercise.findings();
+        findings.truncate(FINDINGS_MAX - exercise_findings.len());
+        findings.extend(exercise_findings);
     }
     Ok(Announcement {
         equipment: decode_equipment("equipment_id", &announcement.equipment_id)?,
@@ -78,12 +78,12 @@ fn encode_announcement_inner(announcement: &Announcement, reveal_names: bool) ->
         manifest: Some(encode_manifest(&announcement.manifest, reveal_names)),
         findings: announcement.findings.iter().map(encode_finding).collect(),
         simulated: is_exercise(&announcement.findings),
-        exercise: Exercise::of(&announcement.findings).map(encode_exercise),
+        exercise: Exercise::from_findings(&announcement.findings).map(encode_exercise),
     }
 }
 
 fn decode_exercise(exercise: pb::Exercise) -> Result<Exercise, InvalidField> {
-    let truth: String = invalid::text("truth", exercise.truth, DETAIL_MAX)?;
+    let truth: String = invalid::bounded_text("truth", exercise.truth, DETAIL_MAX)?;
     if exercise.threat.is_none() && !truth.is_empty() {
         let reason = "specify whether an officer should find something in it";
         return Err(InvalidField::new("threat", reason));
@@ -112,21 +112,21 @@ pub fn decode_equipment(field: &str, text: &str) -> Result<EquipmentId, InvalidF
 }
 
 pub(crate) fn decode_manifest(manifest: pb::Manifest, salt: &[u8; 16]) -> Result<Manifest, InvalidField> {
-    let mut number = 0_u32;
+    let mut party_number = 0_u32;
     Ok(Manifest {
         document: manifest.document.map(decode_document).transpose().within("document")?,
-        goods: invalid::list("goods", manifest.goods, GOODS_ITEMS_MAX, decode_goods_item)?,
+        goods: invalid::bounded_list("goods", manifest.goods, GOODS_ITEMS_MAX, decode_goods_item)?,
         gross_mass_g: manifest.gross_mass_g,
         tare_mass_g: manifest.tare_mass_g,
-        size_type: invalid::text("size_type", manifest.size_type, TEXT_MAX)?,
+        size_type: invalid::bounded_text("size_type", manifest.size_type, TEXT_MAX)?,
         empty: manifest.empty,
-        dispatch_country: invalid::text("dispatch_country", manifest.dispatch_country, TEXT_MAX)?,
-        seals: invalid::list("seals", manifest.seals, SEALS_MAX, |seal| {
-            invalid::text("", seal, TEXT_MAX)
+        dispatch_country: invalid::bounded_text("dispatch_country", manifest.dispatch_country, TEXT_MAX)?,
+        seals: invalid::bounded_list("seals", manifest.seals, SEALS_MAX, |seal| {
+            invalid::bounded_text("", seal, TEXT_MAX)
         })?,
-        parties: invalid::list("parties", manifest.parties, PARTIES_MAX, |party| {
-            number += 1;
-            decode_party(party, derive_salt(salt, number))
+        parties: invalid::bounded_list("parties", manifest.parties, PARTIES_MAX, |party| {
+            party_number += 1;
+            decode_party(party, derive_salt(salt, party_number))
         })?,
         routing: decode_routing(manifest.routing.unwrap_or_default()).within("routing")?,
     })
@@ -178,10 +178,10 @@ pub(crate) fn encode_document(document: &Document) -> pb::Document {
 fn decode_document(document: pb::Document) -> Result<Document, InvalidField> {
     Ok(Document {
         digest: invalid::digest("sha256", &document.sha256)?,
-        format: invalid::text("format", document.format, TEXT_MAX)?,
+        format: invalid::bounded_text("format", document.format, TEXT_MAX)?,
         reference: document
             .reference
-            .map(|reference| invalid::text("reference", reference, TEXT_MAX))
+            .map(|reference| invalid::bounded_text("reference", reference, TEXT_MAX))
             .transpose()?,
     })
 }
@@ -195,18 +195,18 @@ fn decode_goods_item(item: pb::GoodsItem) -> Result<GoodsItem, InvalidField> {
     }
     Ok(GoodsItem {
         sequence: item.sequence,
-        commodity_code: invalid::text("commodity_code", item.commodity_code, TEXT_MAX)?,
-        description: invalid::characters("description", item.description, TEXT_MAX)?,
+        commodity_code: invalid::bounded_text("commodity_code", item.commodity_code, TEXT_MAX)?,
+        description: invalid::bounded_chars("description", item.description, TEXT_MAX)?,
         gross_mass_g: item.gross_mass_g,
         net_mass_g: item.net_mass_g,
         packages: item.packages,
-        origin: invalid::text("origin", item.origin, TEXT_MAX)?,
+        origin: invalid::bounded_text("origin", item.origin, TEXT_MAX)?,
         amount: item
             .amount
             .map(|amount| {
                 Ok(Amount {
                     hundredths: amount.hundredths,
-                    currency: invalid::text("currency", amount.currency, 16)?,
+                    currency: invalid::bounded_text("currency", amount.currency, 16)?,
                 })
             })
             .transpose()
@@ -242,7 +242,7 @@ fn encode_goods_item(item: &GoodsItem) -> pb::GoodsItem {
 }
 
 fn decode_role(value: i32) -> Result<PartyRole, InvalidField> {
-    invalid::known("role", value, |role| match role {
+    invalid::known_enum("role", value, |role| match role {
         pb::PartyRole::Unspecified => None,
         pb::PartyRole::Importer => Some(PartyRole::Importer),
         pb::PartyRole::Exporter => Some(PartyRole::Exporter),
@@ -290,8 +290,8 @@ fn decode_party(party: pb::Party, salt: [u8; 16]) -> Result<Party, InvalidField>
         None => Err(InvalidField::missing("value")),
         Some(Identity::Value(value)) if value.is_empty() => Err(InvalidField::missing("value")),
         Some(Identity::Value(value)) => {
-            let name: String = invalid::text("value", value, TEXT_MAX)?;
-            let address: String = invalid::text("address", party.address, TEXT_MAX)?;
+            let name: String = invalid::bounded_text("value", value, TEXT_MAX)?;
+            let address: String = invalid::bounded_text("address", party.address, TEXT_MAX)?;
             let country = party.country.to_ascii_uppercase();
             if !matches!(country.as_bytes(), [] | [b'A'..=b'Z', b'A'..=b'Z']) {
                 return Err(InvalidField::new(
@@ -318,7 +318,7 @@ pub(crate) fn encode_party(party: &Party, reveal_name: bool) -> pb::Party {
     let mut details = PartyDetails::default();
     let identity = match &party.identity {
         Personal::Open { value, .. } if reveal_name => {
-            details = PartyDetails::of(value);
+            details = PartyDetails::parse(value);
             Identity::Value(details.name.to_owned())
         }
         other => match other.sealed() {

@@ -93,7 +93,7 @@ impl Audience {
             | E::Reported { .. }
             | E::CauseRemoved { .. }
             | events_in!(ImageReview)
-                if event.clearance().is_some() =>
+                if event.clearance_change().is_some() =>
             {
                 Disclosure::Clearance
             }
@@ -368,7 +368,7 @@ mod tests {
         let policy = samples::selective_policy();
         let alarm: AlarmKey = "list:ofac".parse().unwrap();
         let (detail, reason) = (SECRET.to_owned(), SECRET.to_owned());
-        let mut reviewing = portcullis_domain::policy::Policy::first();
+        let mut reviewing = portcullis_domain::policy::Policy::initial();
         reviewing.image_review.get_or_insert_default().share_ppm = 54_321;
         let events = [
             Event::PolicyAdded {
@@ -432,7 +432,7 @@ mod tests {
             ] {
                 assert!(!text.contains(part), "{text}");
             }
-            assert_eq!(public.may_leave, event.clearance());
+            assert_eq!(public.may_leave, event.clearance_change());
             assert_eq!(
                 (encoded.leaf.is_empty(), public.actor.is_none()),
                 (public.redacted(), public.redacted())
@@ -506,7 +506,7 @@ mod tests {
                     | Event::EvidenceCompleted { .. }
                     | events_in!(ImageReview)
             ) {
-                let (may_leave, encoded) = (event.clearance(), encode_for(Audience::Logistics, event));
+                let (may_leave, encoded) = (event.clearance_change(), encode_for(Audience::Logistics, event));
                 let event = encoded.event.unwrap();
                 assert!(encoded.leaf.is_empty() && event.details.is_none() && event.may_leave == may_leave);
             }
@@ -516,7 +516,7 @@ mod tests {
     #[test]
     fn only_customs_gets_the_proposal_of_an_observe_only_lane() {
         for (audience, visible) in [(Audience::Logistics, false), (Audience::Customs, true)] {
-            let encoded = encode_for(audience, samples::observing_events().remove(1));
+            let encoded = encode_for(audience, samples::observe_only_events().remove(1));
             let event = encoded.event.unwrap();
             let Some(Details::Observed(observed)) = event.details else {
                 panic!("{event:?}")
@@ -557,7 +557,7 @@ mod tests {
             let text = String::from_utf8_lossy(&encoded.encode_to_vec()).into_owned();
             assert!(!text.contains(SECRET) && !text.contains("ofac"), "{text}");
             let public = encoded.event.unwrap();
-            assert_eq!(public.may_leave, event.clearance());
+            assert_eq!(public.may_leave, event.clearance_change());
             kinds.push(public.kind);
         }
         let expected = "delivery_confirmed standing_permit_set withheld clearance_changed withheld withheld withheld clearance_changed";

@@ -1,6 +1,6 @@
 //! Filters, paginates and encodes vessel calls and their containers.
 
-use portcullis_domain::calls::{Call, CallContainer, Progress};
+use portcullis_domain::calls::{Call, CallContainer, ClearanceProgress};
 use portcullis_domain::id::{ClusterId, InspectionNo, TerminalId, Timestamp};
 use portcullis_domain::inspection::{Inspection, Stage};
 use portcullis_domain::ledger::Ledger;
@@ -11,9 +11,9 @@ use crate::case_list::{encode_waiting_case, goods_summary};
 use crate::inspection::InspectionView;
 use crate::invalid::{self, InvalidField};
 use crate::reader::Reader;
-use crate::routing::encode_call;
+use crate::routing::encode_vessel_call;
 use crate::search::page_size;
-use crate::token::{Conditions, decode_page_token};
+use crate::token::{FilterHash, decode_page_token};
 use crate::watch::InvalidQuery;
 
 const DAY_MS: u64 = 24 * 3600 * 1000;
@@ -40,7 +40,7 @@ impl CallFilter {
         }
         let terminal = (!terminal.is_empty()).then(|| invalid::parse("terminal", terminal));
         Ok(Self {
-            vessel: invalid::text("vessel", vessel.to_owned(), 4 * NAME_MAX)?,
+            vessel: invalid::bounded_text("vessel", vessel.to_owned(), 4 * NAME_MAX)?,
             terminal: terminal.transpose()?,
         })
     }
@@ -65,7 +65,7 @@ pub struct CallPage {
     /// Maximum number of containers on the page.
     pub size: usize,
     /// The query conditions that page tokens are bound to.
-    pub conditions: Conditions,
+    pub conditions: FilterHash,
     /// If set, selects only containers in this progress state.
     pub progress: Option<pb::CallProgress>,
     /// Selects only containers with this search key in their number, goods or bills.
@@ -94,7 +94,7 @@ impl CallPage {
             "status" => all.sort_by_key(|(container, case)| {
                 (
                     case.stage != Stage::Seized,
-                    container.progress != Progress::Held,
+                    container.progress != ClearanceProgress::Held,
                     encode_progress(container.progress),
                 )
             }),
@@ -112,18 +112,27 @@ impl CallPage {
     }
 
     /// Returns the `after` cursor for the next page, given all containers up to the end of this page.
-    pub fn next(&self, listed: &[(CallContainer, &Inspection)]) -> Option<InspectionNo> {
+    pub fn next_cursor(&self, listed: &[(CallContainer, &Inspection)]) -> Option<InspectionNo> {
         match self.order_by.is_empty() {
             true => listed.last().map(|(container, _)| container.inspection),
             false => Some(InspectionNo(listed.len() as u64)),
         }
     }
 
+    #[doc(hidden)]
+    pub fn next(&self, listed: &[(CallContainer, &Inspection)]) -> Option<InspectionNo> {
+        self.next_cursor(listed)
+    }
+
     fn matches(&self, case: &Inspection) -> bool {
-        let has = |text: &str| search_key(text).contains(&self.text);
-        has(case.equipment.as_str())
-            || case.manifest.goods.iter().any(|item| has(&item.description))
-            || case.routing().bills.iter().any(|bill| has(bill.number.as_str()))
+        let matches_text = |text: &str| search_key(text).contains(&self.text);
+        matches_text(case.equipment.as_str())
+            || case.manifest.goods.iter().any(|item| matches_text(&item.description))
+            || case
+                .routing()
+                .bills
+                .iter()
+                .any(|bill| matches_text(bill.number.as_str()))
     }
 }
 
@@ -141,7 +150,11 @@ pub fn decode_call_page(request: &pb::GetVesselCallRequest, cluster: ClusterId) 
     let progress = pb::CallProgress::try_from(request.progress)
         .map_err(|_| InvalidField::new("progress", "expected a value of CallProgress"))?;
     let progress = (progress != pb::CallProgress::Unspecified).then_some(progress);
-    let text = search_key(&invalid::text::<String>("text", request.text.clone(), NAME_MAX)?);
+    let text = search_key(&invalid::bounded_text::<String>(
+        "text",
+        request.text.clone(),
+        NAME_MAX,
+    )?);
     if text.is_empty() && !request.text.is_empty() {
         return Err(InvalidField::new("text", "give at least one letter or digit").into());
     }
@@ -150,7 +163,7 @@ pub fn decode_call_page(request: &pb::GetVesselCallRequest, cluster: ClusterId) 
     if progress.is_some() || !text.is_empty() || !request.order_by.is_empty() {
         conditions.extend([request.progress.to_string(), text.clone(), request.order_by.clone()]);
     }
-    let conditions = Conditions::of(&[conditions]);
+    let conditions = FilterHash::of(&[conditions]);
     let after = (!request.page_token.is_empty()).then(|| decode_page_token(&request.page_token, cluster, conditions));
     Ok(CallPage {
         filter: CallFilter::decode(&request.vessel, &request.terminal)?,
@@ -177,7 +190,7 @@ fn call_id(terminal_call: &Call) -> String {
 /// Encodes a call with its container counts.
 pub fn encode_summary(call: &Call) -> pb::VesselCallSummary {
     let mut summary = pb::VesselCallSummary {
-        call: Some(encode_call(&call.call)),
+        call: Some(encode_vessel_call(&call.call)),
         terminal: call.terminal.to_string(),
         id: call_id(call),
         ..Default::default()
@@ -188,11 +201,11 @@ pub fn encode_summary(call: &Call) -> pb::VesselCallSummary {
         summary.shortlanded += u32::from(container.shortlanded);
         summary.overlanded += u32::from(container.overlanded);
         *match container.progress {
-            Progress::WithoutManifest => &mut summary.without_manifest,
-            Progress::Screening => &mut summary.screening,
-            Progress::Selected => &mut summary.selected,
-            Progress::Held => &mut summary.held,
-            Progress::Released => &mut summary.released,
+            ClearanceProgress::WithoutManifest => &mut summary.without_manifest,
+            ClearanceProgress::Screening => &mut summary.screening,
+            ClearanceProgress::Selected => &mut summary.selected,
+            ClearanceProgress::Held => &mut summary.held,
+            ClearanceProgress::Released => &mut summary.released,
         } += 1;
     }
     summary
@@ -219,13 +232,13 @@ pub fn encode_row(
     }
 }
 
-fn encode_progress(progress: Progress) -> pb::CallProgress {
+fn encode_progress(progress: ClearanceProgress) -> pb::CallProgress {
     match progress {
-        Progress::WithoutManifest => pb::CallProgress::WithoutManifest,
-        Progress::Screening => pb::CallProgress::Screening,
-        Progress::Selected => pb::CallProgress::Selected,
-        Progress::Held => pb::CallProgress::Held,
-        Progress::Released => pb::CallProgress::Released,
+        ClearanceProgress::WithoutManifest => pb::CallProgress::WithoutManifest,
+        ClearanceProgress::Screening => pb::CallProgress::Screening,
+        ClearanceProgress::Selected => pb::CallProgress::Selected,
+        ClearanceProgress::Held => pb::CallProgress::Held,
+        ClearanceProgress::Released => pb::CallProgress::Released,
     }
 }
 
@@ -257,7 +270,11 @@ mod tests {
             overlanded: no > 1,
             progress,
         };
-        let progress = [Progress::WithoutManifest, Progress::Held, Progress::Held];
+        let progress = [
+            ClearanceProgress::WithoutManifest,
+            ClearanceProgress::Held,
+            ClearanceProgress::Held,
+        ];
         Call {
             call: VesselCall {
                 vessel_name: "Nordic Star".into(),

@@ -9,7 +9,7 @@ use portcullis_reports::facts::call_label;
 
 use crate::audience::Audience;
 use crate::casework::encode_radiation_alarm;
-use crate::inspection::{InspectionView, encode_headline, encode_sum, encode_with_policy};
+use crate::inspection::{InspectionView, encode_family_explanation, encode_headline, encode_with_policy};
 
 const GOODS_SUMMARY_MAX_CHARS: usize = 60;
 
@@ -21,7 +21,9 @@ pub fn encode_waiting_case(
     case: &Inspection,
     audience: Audience,
 ) -> pb::WaitingCase {
-    let policy = case.explained_policy().and_then(|digest| ledger.policy_of(digest));
+    let policy = case
+        .explained_policy()
+        .and_then(|digest| ledger.policy_by_digest(digest));
     let explained = policy.and_then(|policy| explain(policy, case));
     let headline = encode_headline(audience, case, explained.as_ref());
     pb::WaitingCase {
@@ -33,10 +35,10 @@ pub fn encode_waiting_case(
         decide_by_ms: deadline.map_or(0, |at| at.0),
         worst: explained
             .as_ref()
-            .and_then(|explained| Some(encode_sum(explained.sums.first()?))),
+            .and_then(|explained| Some(encode_family_explanation(explained.sums.first()?))),
         goods: goods_summary(case),
         radiation: case.radiation_alarm().map(encode_radiation_alarm),
-        images_cleared: audience == Audience::Customs && case.is_read_as_clear(),
+        images_cleared: audience == Audience::Customs && case.are_image_reviews_clear(),
         call: call_name(case),
         notes: match audience {
             Audience::Customs => case.targeting.notes.iter().filter(|note| !note.retracted).count() as u32,

@@ -10,10 +10,13 @@ use crate::heartbeat::{Heartbeat, NodeLoad, StandbyLag, encode_store_faults};
 use crate::vocabulary::encode_actor_key;
 
 /// Returns the message shown to users when too few nodes respond to form a quorum.
-pub fn no_majority(responding: usize, voters: usize) -> String {
+pub fn no_quorum_message(responding: usize, voters: usize) -> String {
     let verb = if responding == 1 { "answers" } else { "answer" };
     format!("No quorum: {responding} of {voters} nodes {verb}")
 }
+
+#[doc(hidden)]
+pub use self::no_quorum_message as no_majority;
 
 /// Encodes an actor's placement.
 pub fn encode_placement(key: &ActorKey, placement: &Placement) -> pb::ActorPlacement {
@@ -114,7 +117,7 @@ mod tests {
         let encoded = encode_placement(&ActorKey::Fusion(7), &samples::placement());
         assert_eq!(encoded.text, "fusion/7");
         assert_eq!(encoded.epoch, samples::placement().epoch.0);
-        assert_eq!(encode_policy_name(&Policy::first()).sha256.len(), 32);
+        assert_eq!(encode_policy_name(&Policy::initial()).sha256.len(), 32);
     }
 
     #[test]

@@ -228,7 +228,7 @@ fn decode_pass_report(report: pb::PassReport) -> Result<PassReport, InvalidField
         pass: PassNo(report.pass),
         broke_off: report.broke_off,
         taken: report.taken,
-        refused: invalid::list("refused", report.refused, REASONS_MAX, |refused| {
+        refused: invalid::bounded_list("refused", report.refused, REASONS_MAX, |refused| {
             Ok(RefusedReadings {
                 reason: refused.reason.as_str().into(),
                 count: refused.count,
@@ -237,9 +237,9 @@ fn decode_pass_report(report: pb::PassReport) -> Result<PassReport, InvalidField
         })?,
         ability: match report.ability {
             0 => None,
-            given => Some(decode_ability("ability", given)?),
+            code => Some(decode_ability("ability", code)?),
         },
-        findings: invalid::list("findings", report.findings, EVIDENCE_FINDINGS_MAX, decode_finding)?,
+        findings: invalid::bounded_list("findings", report.findings, EVIDENCE_FINDINGS_MAX, decode_finding)?,
     })
 }
 
@@ -272,7 +272,7 @@ mod tests {
     #[test]
     fn device_frames_round_trip() {
         let hello = DeviceFrame::Hello(samples::hello());
-        let messages = samples::from_device().into_iter().map(DeviceFrame::Message);
+        let messages = samples::messages_from_device().into_iter().map(DeviceFrame::Message);
         for frame in messages.chain([hello, DeviceFrame::Pong(7)]) {
             assert_eq!(decode_device_message(encode_device_message(&frame)), Ok(frame));
         }
@@ -280,7 +280,7 @@ mod tests {
 
     #[test]
     fn lane_frames_round_trip() {
-        for frame in samples::to_device()
+        for frame in samples::messages_to_device()
             .into_iter()
             .map(LaneFrame::Message)
             .chain([LaneFrame::Ping(7)])

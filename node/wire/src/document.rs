@@ -71,7 +71,7 @@ pub fn decode_submission(request: pb::SubmitDocumentRequest) -> Result<Submissio
         let reason = format!("the mapping has more than {} KiB", MAPPING_BYTES_MAX >> 10);
         return Err(InvalidField::new("column_mapping", reason));
     }
-    let time = |field: &str, ms: Option<u64>| ms.map(|ms| invalid::time(field, ms)).transpose();
+    let time = |field: &str, ms: Option<u64>| ms.map(|ms| invalid::timestamp(field, ms)).transpose();
     let (ready_at, due_at) = (
         time("ready_at_ms", request.ready_at_ms)?,
         time("due_at_ms", request.due_at_ms)?,
@@ -96,7 +96,7 @@ pub fn decode_submission(request: pb::SubmitDocumentRequest) -> Result<Submissio
 
 impl Submission {
     /// The command that binds the caller's request id to this request. `document` is the digest of the content.
-    pub fn begin(&self, document: Digest) -> DocumentCommand {
+    pub fn begin_command(&self, document: Digest) -> DocumentCommand {
         let mut bytes = document.0.to_vec();
         self.ready_at.put(&mut bytes);
         self.due_at.put(&mut bytes);
@@ -107,6 +107,11 @@ impl Submission {
             terminal: self.terminal.clone(),
             request: Digest::of(&bytes),
         }
+    }
+
+    #[doc(hidden)]
+    pub fn begin(&self, document: Digest) -> DocumentCommand {
+        self.begin_command(document)
     }
 
     /// Returns the text that the column mapping contributes to the request ID of each step. Empty if there is no
@@ -128,20 +133,31 @@ pub fn decode_digest(sha256: &[u8]) -> Result<Digest, InvalidField> {
 }
 
 /// Marks a container as skipped or refused.
-pub fn decline(result: &mut pb::ContainerResult, outcome: Effect, reason: &str, detail: String) {
+pub fn mark_declined(result: &mut pb::ContainerResult, outcome: Effect, reason: &str, detail: String) {
     result.set_outcome(outcome);
     let reason = reason.to_owned();
     result.refusal = Some(pb::DocumentRefusal { reason, detail });
 }
 
+#[doc(hidden)]
+pub use self::mark_declined as decline;
+
 /// Records the outcome of a container's command in `result`. A command numbered below `first_command` came from an
 /// earlier request, and is marked as a duplicate.
-pub fn record(result: &mut pb::ContainerResult, outcome: &Outcome, begun: CommandNo) {
-    record_step(result, outcome, begun, false);
+pub fn record_outcome(result: &mut pb::ContainerResult, outcome: &Outcome, first_command: CommandNo) {
+    record_step_outcome(result, outcome, first_command, false);
 }
 
-/// Like [`record`], with `is_declare` set if the command was a `Declare`.
-pub fn record_step(result: &mut pb::ContainerResult, outcome: &Outcome, begun: CommandNo, is_declare: bool) {
+#[doc(hidden)]
+pub use self::record_outcome as record;
+
+/// Like [`record_outcome`], with `is_declare` set if the command was a `Declare`.
+pub fn record_step_outcome(
+    result: &mut pb::ContainerResult,
+    outcome: &Outcome,
+    first_command: CommandNo,
+    is_declare: bool,
+) {
     // A restow is always reported as skipped, because its log entry would reveal a hold to the sender.
     if result.outcome() == Effect::Skipped {
         return;
@@ -153,10 +169,10 @@ pub fn record_step(result: &mut pb::ContainerResult, outcome: &Outcome, begun: C
             return result.set_outcome(Effect::Unchanged);
         }
         Outcome::Refused(refusal) => {
-            return decline(result, Effect::Refused, refusal.reason.as_str(), refusal.detail.clone());
+            return mark_declined(result, Effect::Refused, refusal.reason.as_str(), refusal.detail.clone());
         }
     };
-    (result.applied, result.duplicate) = (Some(encode_applied(applied)), applied.number < begun);
+    (result.applied, result.duplicate) = (Some(encode_applied(applied)), applied.number < first_command);
     let (effect, inspection, stage) = match &applied.answer {
         Answer::Inspection { inspection, .. }
         | Answer::Announced {
@@ -181,11 +197,11 @@ pub fn record_step(result: &mut pb::ContainerResult, outcome: &Outcome, begun: C
         Answer::Moving { inspection } => (Effect::Moving, Some(*inspection), None),
         _ if is_declare => {
             let detail = "it came in empty and was not announced, or it has already left";
-            return decline(result, Effect::Skipped, "NO_VISIT", detail.to_owned());
+            return mark_declined(result, Effect::Skipped, "NO_VISIT", detail.to_owned());
         }
         _ => {
             let detail = "it left empty and was not announced";
-            return decline(result, Effect::Skipped, "EMPTY_OUT", detail.to_owned());
+            return mark_declined(result, Effect::Skipped, "EMPTY_OUT", detail.to_owned());
         }
     };
     result.set_outcome(effect);
@@ -203,6 +219,9 @@ pub fn record_step(result: &mut pb::ContainerResult, outcome: &Outcome, begun: C
     }
 }
 
+#[doc(hidden)]
+pub use self::record_step_outcome as record_step;
+
 /// Appends the `findings` that are not already in `known`.
 pub fn add_findings(known: &mut Vec<pb::Finding>, findings: &[Finding]) {
     for finding in findings.iter().map(encode_finding) {
@@ -213,7 +232,7 @@ pub fn add_findings(known: &mut Vec<pb::Finding>, findings: &[Finding]) {
 }
 
 /// Fills in the response's counts, and drops any details that would make it too large.
-pub fn finish(response: &mut pb::SubmitDocumentResponse) {
+pub fn finalize_response(response: &mut pb::SubmitDocumentResponse) {
     let (mut counts, mut bytes) = (pb::DocumentCounts::default(), 0);
     let mut fits = |findings: &[pb::Finding], refusal: Option<&pb::DocumentRefusal>| {
         bytes +=
@@ -249,6 +268,9 @@ pub fn finish(response: &mut pb::SubmitDocumentResponse) {
     response.counts = Some(counts);
 }
 
+#[doc(hidden)]
+pub use self::finalize_response as finish;
+
 #[cfg(test)]
 mod tests {
     use portcullis_domain::finding::FindingCode;
@@ -260,7 +282,7 @@ mod tests {
     fn expired_request_is_reported_as_duplicate() {
         let mut result = pb::ContainerResult::default();
         let expired = Outcome::Refused(Refusal::new(RefusalReason::RequestExpired, "", ""));
-        record(&mut result, &expired, CommandNo(9));
+        record_outcome(&mut result, &expired, CommandNo(9));
         assert_eq!(
             (result.outcome(), result.duplicate, result.refusal),
             (Effect::Unchanged, true, None)
@@ -275,7 +297,7 @@ mod tests {
             outcome: Effect::Moving.into(),
             ..pb::ContainerResult::default()
         });
-        finish(&mut response);
+        finalize_response(&mut response);
         assert_eq!(
             response.counts.map(|counts| (counts.moving, counts.departed)),
             Some((1, 0))
@@ -290,7 +312,7 @@ mod tests {
             position: 1 << 20,
             ..pb::ContainerResult::default()
         };
-        decline(&mut result, Effect::Refused, "UNKNOWN_CONTAINER", "x".repeat(200));
+        mark_declined(&mut result, Effect::Refused, "UNKNOWN_CONTAINER", "x".repeat(200));
         add_findings(
             &mut result.findings,
             &[Finding::new(FindingCode::MassMissing, "", "x".repeat(200))],
@@ -300,7 +322,7 @@ mod tests {
             containers: vec![result; 2 * CONTAINERS_MAX],
             ..pb::DocumentMessage::default()
         });
-        finish(&mut response);
+        finalize_response(&mut response);
         assert!(
             response.details_truncated && response.encoded_len() < 4 << 20,
             "{}",

@@ -4,7 +4,7 @@ use portcullis_domain::command::{ExternalBody, ExternalCommand};
 use portcullis_domain::drift::{ActiveDriftAlarm, Chart, ChartKey, Trend};
 use portcullis_domain::evidence::Modality;
 use portcullis_domain::ledger::Ledger;
-use portcullis_domain::policy::{SENSOR_KINDS_MAX, Share, ShareReference, Watch, WeightReference};
+use portcullis_domain::policy::{DriftBaseline, SENSOR_KINDS_MAX, Share, ShareBaseline, WeightBaseline};
 use portcullis_proto::v1 as pb;
 
 use crate::context::decode_context;
@@ -27,16 +27,16 @@ pub fn decode_reset_chart(request: pb::ResetChartRequest) -> Result<ExternalComm
 ///
 /// # Errors
 /// Fails on the first malformed field. Semantic validation is left to the ledger.
-pub fn decode_watch(watch: pb::PolicyWatch) -> Result<Watch, InvalidField> {
-    Ok(Watch {
-        shift_permille: watch.shift_permille,
-        limit: watch.limit_micro_nats,
-        weights: invalid::list(
+pub fn decode_drift_baseline(baseline: pb::PolicyWatch) -> Result<DriftBaseline, InvalidField> {
+    Ok(DriftBaseline {
+        shift_permille: baseline.shift_permille,
+        limit: baseline.limit_micro_nats,
+        weights: invalid::bounded_list(
             "weights",
-            watch.weights,
+            baseline.weights,
             Modality::ALL.len() + SENSOR_KINDS_MAX,
             |reference| {
-                Ok(WeightReference {
+                Ok(WeightBaseline {
                     modality: decode_any_modality(reference.modality, &reference.sensor_kind)?,
                     low: reference.low_milli_decibans,
                     high: reference.high_milli_decibans,
@@ -47,22 +47,25 @@ pub fn decode_watch(watch: pb::PolicyWatch) -> Result<Watch, InvalidField> {
                 })
             },
         )?,
-        shares: invalid::list("shares", watch.shares, Share::ALL.len(), |reference| {
-            Ok(ShareReference {
+        shares: invalid::bounded_list("shares", baseline.shares, Share::ALL.len(), |reference| {
+            Ok(ShareBaseline {
                 share: decode_share("share", reference.share)?,
                 ppm: reference.ppm,
                 hit: reference.hit_micro_nats,
                 toll: reference.toll_micro_nats,
             })
         })?,
-        device_tier: decode_tier("device_tier", watch.device_tier)?,
-        port_tier: decode_tier("port_tier", watch.port_tier)?,
+        device_tier: decode_tier("device_tier", baseline.device_tier)?,
+        port_tier: decode_tier("port_tier", baseline.port_tier)?,
     })
 }
 
+#[doc(hidden)]
+pub use self::decode_drift_baseline as decode_watch;
+
 /// Encodes a policy's drift baseline.
-pub fn encode_watch(watch: &Watch) -> pb::PolicyWatch {
-    let weight = |reference: &WeightReference| pb::PolicyWeightReference {
+pub fn encode_drift_baseline(baseline: &DriftBaseline) -> pb::PolicyWatch {
+    let weight = |reference: &WeightBaseline| pb::PolicyWeightReference {
         modality: encode_modality(reference.modality).into(),
         sensor_kind: encode_sensor_kind(reference.modality),
         low_milli_decibans: reference.low,
@@ -72,24 +75,27 @@ pub fn encode_watch(watch: &Watch) -> pb::PolicyWatch {
         rise_toll_micro_nats: reference.rise_toll,
         fall_toll_micro_nats: reference.fall_toll,
     };
-    let share = |reference: &ShareReference| pb::PolicyShareReference {
+    let share = |reference: &ShareBaseline| pb::PolicyShareReference {
         share: encode_share(reference.share).into(),
         ppm: reference.ppm,
         hit_micro_nats: reference.hit,
         toll_micro_nats: reference.toll,
     };
     pb::PolicyWatch {
-        shift_permille: watch.shift_permille,
-        limit_micro_nats: watch.limit,
-        weights: watch.weights.iter().map(weight).collect(),
-        shares: watch.shares.iter().map(share).collect(),
-        device_tier: encode_tier(watch.device_tier).into(),
-        port_tier: encode_tier(watch.port_tier).into(),
+        shift_permille: baseline.shift_permille,
+        limit_micro_nats: baseline.limit,
+        weights: baseline.weights.iter().map(weight).collect(),
+        shares: baseline.shares.iter().map(share).collect(),
+        device_tier: encode_tier(baseline.device_tier).into(),
+        port_tier: encode_tier(baseline.port_tier).into(),
     }
 }
 
+#[doc(hidden)]
+pub use self::encode_drift_baseline as encode_watch;
+
 fn decode_share(field: &str, value: i32) -> Result<Share, InvalidField> {
-    invalid::known(field, value, |variant| match variant {
+    invalid::known_enum(field, value, |variant| match variant {
         pb::DriftShare::Unspecified => None,
         pb::DriftShare::Held => Some(Share::Held),
         pb::DriftShare::Examined => Some(Share::Examined),
@@ -117,20 +123,20 @@ pub(crate) fn encode_trend(trend: Trend) -> pb::DriftTrend {
 
 /// Encodes the ledger's drift charts, ordered by name.
 pub fn encode_charts(ledger: &Ledger) -> Vec<pb::DriftChart> {
-    let watch = ledger.policy().and_then(|(_, policy)| policy.watch.as_ref());
-    let charts = ledger.charts();
+    let baseline = ledger.policy().and_then(|(_, policy)| policy.watch.as_ref());
+    let charts = ledger.drift_charts();
     charts
         .iter()
         .map(|(key, chart)| pb::DriftChart {
-            lane: lane_of(ledger, key),
-            ..encode_chart(watch, key, chart, charts.active_alarm(key))
+            lane: device_lane(ledger, key),
+            ..encode_chart(baseline, key, chart, charts.active_alarm(key))
         })
         .collect()
 }
 
 /// Returns the lane of a chart's device. The chart's own `lane` is that of the last conclusion, which differs after a
 /// rescan.
-fn lane_of(ledger: &Ledger, key: &ChartKey) -> Option<u32> {
+fn device_lane(ledger: &Ledger, key: &ChartKey) -> Option<u32> {
     let ChartKey::Device(device) = key else { return None };
     let mut lanes = ledger.lanes();
     let found = lanes.find(|(_, lane)| lane.spec.device(device).is_some());
@@ -144,7 +150,7 @@ fn lane_of(ledger: &Ledger, key: &ChartKey) -> Option<u32> {
 }
 
 fn encode_chart(
-    watch: Option<&Watch>,
+    baseline: Option<&DriftBaseline>,
     key: &ChartKey,
     chart: &Chart,
     active: Option<&ActiveDriftAlarm>,
@@ -165,14 +171,19 @@ fn encode_chart(
             inspection: active.alarm.inspection.0,
             entry: active.entry.0,
             at_ms: active.at.0,
-            tier: watch.map_or(0, |watch| encode_tier(watch.tier(key)).into()),
+            tier: baseline.map_or(0, |baseline| encode_tier(baseline.min_tier_for(key)).into()),
         }),
     }
 }
 
 /// Returns the names of the charts with an active drift alarm.
 pub fn encode_drifting_charts(ledger: &Ledger) -> Vec<String> {
-    ledger.charts().drifting().iter().map(ToString::to_string).collect()
+    ledger
+        .drift_charts()
+        .drifting()
+        .iter()
+        .map(ToString::to_string)
+        .collect()
 }
 
 #[doc(hidden)]
@@ -180,7 +191,7 @@ pub use self::encode_drifting_charts as encode_adrift;
 
 #[cfg(test)]
 mod tests {
-    use portcullis_domain::drift::{DriftAlarm, Sum};
+    use portcullis_domain::drift::{Cusum, DriftAlarm};
     use portcullis_domain::id::{EntryNo, InspectionNo, LaneId, Timestamp};
     use portcullis_domain::policy::Tier;
 
@@ -188,11 +199,11 @@ mod tests {
     use crate::context::encode_context;
     use crate::samples;
 
-    fn watch() -> Watch {
-        Watch {
+    fn sample_baseline() -> DriftBaseline {
+        DriftBaseline {
             shift_permille: 250,
             limit: 14_150_000,
-            weights: vec![WeightReference {
+            weights: vec![WeightBaseline {
                 modality: Modality::Radiation,
                 low: -9_000,
                 high: 3_000,
@@ -202,7 +213,7 @@ mod tests {
                 fall_toll: 31_300,
             }],
             shares: Share::ALL
-                .map(|share| ShareReference {
+                .map(|share| ShareBaseline {
                     share,
                     ppm: 10_000,
                     hit: 405_465,
@@ -215,17 +226,20 @@ mod tests {
     }
 
     #[test]
-    fn drift_settings_round_trip() {
-        assert_eq!(decode_watch(encode_watch(&watch())), Ok(watch()));
+    fn drift_baseline_round_trips() {
+        assert_eq!(
+            decode_drift_baseline(encode_drift_baseline(&sample_baseline())),
+            Ok(sample_baseline())
+        );
     }
 
     #[test]
-    fn invalid_drift_settings_are_reported_by_path() {
+    fn invalid_baseline_is_reported_by_field_path() {
         type Mutation = fn(&mut pb::PolicyWatch);
         let field = |mutate: Mutation| {
-            let mut watch = encode_watch(&watch());
-            mutate(&mut watch);
-            decode_watch(watch).map_err(|invalid| invalid.field)
+            let mut baseline = encode_drift_baseline(&sample_baseline());
+            mutate(&mut baseline);
+            decode_drift_baseline(baseline).map_err(|invalid| invalid.field)
         };
         let cases: [(Mutation, &str); 5] = [
             (|w| w.weights[0].modality = 0, "weights[0].modality"),
@@ -265,8 +279,8 @@ mod tests {
             lane: Some(LaneId(3)),
             modality: Some(Modality::Radiation),
             seen: 77,
-            rises: Sum::default(),
-            falls: Sum {
+            rises: Cusum::default(),
+            falls: Cusum {
                 nats: 15_000_000,
                 run: 40,
                 since: Timestamp(5),
@@ -286,7 +300,7 @@ mod tests {
             entry: EntryNo(100),
             at: Timestamp(6),
         };
-        let encoded = encode_chart(Some(&watch()), &key, &chart, Some(&active));
+        let encoded = encode_chart(Some(&sample_baseline()), &key, &chart, Some(&active));
         assert_eq!((encoded.chart.as_str(), encoded.lane), ("device:portal", Some(3)));
         assert_eq!((encoded.rises_micro_nats, encoded.falls_micro_nats), (0, 15_000_000));
         let alarm = encoded.alarm.unwrap();

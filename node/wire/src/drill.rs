@@ -16,8 +16,8 @@ use crate::invalid::{self, InvalidField};
 pub fn decode_begin_drill(request: pb::BeginDrillRequest) -> Result<ExternalCommand, InvalidField> {
     let context = decode_context(request.context)?;
     Ok(context.command(ExternalBody::BeginDrill {
-        name: invalid::text("name", request.name, NAME_MAX)?,
-        plan: invalid::text("plan", request.plan, PLAN_MAX)?,
+        name: invalid::bounded_text("name", request.name, NAME_MAX)?,
+        plan: invalid::bounded_text("plan", request.plan, PLAN_MAX)?,
         lasts_ms: request.lasts_ms,
     }))
 }
@@ -29,8 +29,8 @@ pub fn decode_begin_drill(request: pb::BeginDrillRequest) -> Result<ExternalComm
 pub fn decode_approve_drill(request: pb::ApproveDrillRequest) -> Result<ExternalCommand, InvalidField> {
     let context = decode_context(request.context)?;
     Ok(context.command(ExternalBody::ApproveDrill {
-        name: invalid::text("name", request.name, NAME_MAX)?,
-        plan: invalid::text("plan", request.plan, PLAN_MAX)?,
+        name: invalid::bounded_text("name", request.name, NAME_MAX)?,
+        plan: invalid::bounded_text("plan", request.plan, PLAN_MAX)?,
     }))
 }
 
@@ -61,7 +61,7 @@ pub fn decode_mark_drill(request: pb::MarkDrillRequest) -> Result<ExternalComman
 /// Fails on the first invalid field.
 pub fn decode_end_drill(request: pb::EndDrillRequest) -> Result<ExternalCommand, InvalidField> {
     let context = decode_context(request.context)?;
-    let verdict = invalid::known("verdict", request.verdict, |variant| match variant {
+    let verdict = invalid::known_enum("verdict", request.verdict, |variant| match variant {
         pb::DrillVerdict::Unspecified => None,
         pb::DrillVerdict::Passed => Some(DrillVerdict::Passed),
         pb::DrillVerdict::Failed => Some(DrillVerdict::Failed),
@@ -71,7 +71,7 @@ pub fn decode_end_drill(request: pb::EndDrillRequest) -> Result<ExternalCommand,
     Ok(context.command(ExternalBody::EndDrill {
         drill: request.drill.map(EntryNo),
         verdict,
-        reason: invalid::text("reason", request.reason, TEXT_MAX)?,
+        reason: invalid::bounded_text("reason", request.reason, TEXT_MAX)?,
     }))
 }
 

@@ -56,7 +56,7 @@ pub fn encode_event_for(audience: Audience, entry: EntryNo, leaf: &Leaf) -> pb::
             .unwrap_or_default(),
         lane: subjects.lane.map(|lane| lane.0),
         detail_json: "{}".to_owned(),
-        may_leave: leaf.event.clearance(),
+        may_leave: leaf.event.clearance_change(),
         instruction: None,
         redacted: Some(true),
         details: None,

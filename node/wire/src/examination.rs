@@ -63,7 +63,8 @@ pub fn decode_result(
         return reject("examined_at_ms", "it looks like seconds; give milliseconds since 1970");
     }
     let finds = result.finds.into_iter().enumerate();
-    let finds = finds.map(|(at, find)| decode_find(find).map_err(|error| error.within(format!("result.finds[{at}]"))));
+    let finds =
+        finds.map(|(index, find)| decode_find(find).map_err(|error| error.within(format!("result.finds[{index}]"))));
     let previous = corrected.map(|record| &record.examination);
     let examination = Examination {
         method,
@@ -136,10 +137,10 @@ fn encode_find(find: &Find) -> pb::ExaminationFind {
 
 /// Encodes an examined inspection as training data. Returns `None` for an exercise or if there was no examination.
 pub fn encode_examination_outcome(case: &Inspection, now: Timestamp) -> Option<pb::ExaminationOutcome> {
-    let record = case.targeting.examinations.last().filter(|_| !case.is_simulated())?;
+    let record = case.targeting.examinations.last().filter(|_| !case.is_exercise())?;
     let selection = case.targeting.selection.as_deref();
     let finds = record.examination.finds.iter();
-    let custom_found: BTreeSet<_> = finds.clone().filter_map(|find| find.family.custom()).collect();
+    let custom_found: BTreeSet<_> = finds.clone().filter_map(|find| find.family.custom_name()).collect();
     let found: BTreeSet<i32> = finds.map(|find| encode_family(find.family).into()).collect();
     Some(pb::ExaminationOutcome {
         air: case
@@ -161,7 +162,7 @@ pub fn encode_examination_outcome(case: &Inspection, now: Timestamp) -> Option<p
         custom_found: custom_found.iter().map(ToString::to_string).collect(),
         scan_ppm: selection.map_or(CERTAIN_PPM, |selection| selection.scan_ppm),
         examination_ppm: case.examination_ppm(),
-        random: selection.is_some_and(|selection| selection.drawn() == Some(Channel::Examination)),
+        random: selection.is_some_and(|selection| selection.drawn_channel() == Some(Channel::Examination)),
         scanned: case.conclusion.is_some() && selection.is_none_or(|selection| selection.controls.scan),
     })
 }

@@ -118,7 +118,7 @@ pub struct NodeLoad {
 
 /// The response to a heartbeat.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct HeartbeatAnswer {
+pub struct HeartbeatResponse {
     /// The responding node.
     pub node: NodeId,
     /// The boot id of the responder's process.
@@ -129,6 +129,9 @@ pub struct HeartbeatAnswer {
     pub unix_time_ms: u64,
 }
 
+#[doc(hidden)]
+pub use self::HeartbeatResponse as HeartbeatAnswer;
+
 /// Decodes a heartbeat.
 ///
 /// # Errors
@@ -138,10 +141,10 @@ pub fn decode_heartbeat(heartbeat: pb::BeatRequest) -> Result<Heartbeat, Invalid
     Ok(Heartbeat {
         cluster: invalid::cluster_id("cluster_id", &heartbeat.cluster_id)?,
         node: NodeId(heartbeat.node),
-        boot: invalid::boot("boot", heartbeat.boot)?,
+        boot: invalid::boot_id("boot", heartbeat.boot)?,
         applied: CommandNo(heartbeat.applied_command),
         head: decode_log_point(invalid::required("head", heartbeat.head)?).within("head")?,
-        checkpoints: invalid::list("checkpoints", heartbeat.checkpoints, CHECKPOINTS_MAX, decode_log_point)?,
+        checkpoints: invalid::bounded_list("checkpoints", heartbeat.checkpoints, CHECKPOINTS_MAX, decode_log_point)?,
         port_time: Timestamp(heartbeat.port_time_ms),
         unix_time_ms: heartbeat.unix_time_ms,
         load: NodeLoad {
@@ -154,20 +157,20 @@ pub fn decode_heartbeat(heartbeat: pb::BeatRequest) -> Result<Heartbeat, Invalid
         },
         term: heartbeat.term,
         leads: heartbeat.leads,
-        address: invalid::text("address", heartbeat.address, ADDRESS_MAX)?,
+        address: invalid::bounded_text("address", heartbeat.address, ADDRESS_MAX)?,
         capacity: heartbeat.capacity,
         incarnation: Incarnation(invalid::cluster_id("incarnation", &heartbeat.incarnation)?.0),
         version: heartbeat.version,
-        listens_on: invalid::text("listens_on", heartbeat.listens_on, ADDRESS_MAX)?,
-        absent: invalid::list(
+        listens_on: invalid::bounded_text("listens_on", heartbeat.listens_on, ADDRESS_MAX)?,
+        absent: invalid::bounded_list(
             "absent_devices",
             heartbeat.absent_devices,
             ABSENT_DEVICES_MAX,
             |device| invalid::parse("", &device),
         )?,
         health: NodeHealth {
-            program: invalid::text("program", heartbeat.program, LABEL_MAX)?,
-            not_ready: invalid::text("not_ready", heartbeat.not_ready, TEXT_MAX)?,
+            program: invalid::bounded_text("program", heartbeat.program, LABEL_MAX)?,
+            not_ready: invalid::bounded_text("not_ready", heartbeat.not_ready, TEXT_MAX)?,
             certificate_expires_ms: heartbeat.certificate_expires_ms,
             readings_lost: heartbeat.readings_lost,
             archive_fails: heartbeat.archive_fails,
@@ -234,17 +237,20 @@ pub fn encode_heartbeat(heartbeat: &Heartbeat) -> pb::BeatRequest {
 ///
 /// # Errors
 /// Fails if the boot id is missing.
-pub fn decode_heartbeat_answer(response: pb::BeatResponse) -> Result<HeartbeatAnswer, InvalidField> {
-    Ok(HeartbeatAnswer {
+pub fn decode_heartbeat_response(response: pb::BeatResponse) -> Result<HeartbeatResponse, InvalidField> {
+    Ok(HeartbeatResponse {
         node: NodeId(response.node),
-        boot: invalid::boot("boot", response.boot)?,
+        boot: invalid::boot_id("boot", response.boot)?,
         port_time: Timestamp(response.port_time_ms),
         unix_time_ms: response.unix_time_ms,
     })
 }
 
+#[doc(hidden)]
+pub use self::decode_heartbeat_response as decode_heartbeat_answer;
+
 /// Encodes a heartbeat response.
-pub fn encode_heartbeat_answer(response: &HeartbeatAnswer) -> pb::BeatResponse {
+pub fn encode_heartbeat_response(response: &HeartbeatResponse) -> pb::BeatResponse {
     pb::BeatResponse {
         node: response.node.0,
         boot: response.boot.0,
@@ -252,6 +258,9 @@ pub fn encode_heartbeat_answer(response: &HeartbeatAnswer) -> pb::BeatResponse {
         unix_time_ms: response.unix_time_ms,
     }
 }
+
+#[doc(hidden)]
+pub use self::encode_heartbeat_response as encode_heartbeat_answer;
 
 /// Returns `None` for an unknown store, so that heartbeats from a newer release are still accepted.
 fn decode_store_fault(fault: &v1::StoreFault) -> Option<StoreFault> {
@@ -261,7 +270,7 @@ fn decode_store_fault(fault: &v1::StoreFault) -> Option<StoreFault> {
         v1::StoreCondition::AlmostFull => StoreCondition::AlmostFull,
     };
     Some(StoreFault::new(
-        StoreKind::of_directory(&fault.store)?,
+        StoreKind::from_directory(&fault.store)?,
         condition,
         &fault.cause,
     ))
@@ -305,14 +314,14 @@ mod tests {
     fn heartbeat_and_response_round_trip() {
         let heartbeat = samples::heartbeat();
         assert_eq!(decode_heartbeat(encode_heartbeat(&heartbeat)), Ok(heartbeat));
-        let response = HeartbeatAnswer {
+        let response = HeartbeatResponse {
             node: NodeId(2),
             boot: BootId(9),
             port_time: Timestamp(7),
             unix_time_ms: 8,
         };
         assert_eq!(
-            decode_heartbeat_answer(encode_heartbeat_answer(&response)),
+            decode_heartbeat_response(encode_heartbeat_response(&response)),
             Ok(response)
         );
     }
@@ -340,7 +349,9 @@ mod tests {
         );
         assert_eq!(field(|heartbeat| heartbeat.address = "x".repeat(262)), "address");
         assert_eq!(
-            decode_heartbeat_answer(pb::BeatResponse::default()).unwrap_err().field,
+            decode_heartbeat_response(pb::BeatResponse::default())
+                .unwrap_err()
+                .field,
             "boot"
         );
     }

@@ -9,23 +9,25 @@ pub(crate) mod scans;
 use std::collections::BTreeSet;
 
 use portcullis_domain::evidence::{Evidence, Modality};
-use portcullis_domain::explanation::{Explanation, Headline, Sum, Term, describe_rescan, explain, explain_verdict};
+use portcullis_domain::explanation::{
+    Explanation, Headline, ScoreBreakdown, ScoreTerm, describe_rescan, explain, explain_verdict,
+};
 use portcullis_domain::finding::{Exercise, Finding, FindingCode};
-use portcullis_domain::fusion::{Reason, Verdict, required_of};
+use portcullis_domain::fusion::{Reason, Verdict, applicable_requirements};
 use portcullis_domain::gate::Blocker;
 use portcullis_domain::id::{Digest, EntryNo, PassNo, Timestamp};
 use portcullis_domain::inspection::{Adjudication, Conclusion, Inspection, Stage};
 use portcullis_domain::ledger::Ledger;
 use portcullis_domain::manifest::Manifest;
 use portcullis_domain::policy::{Policy, Tier};
-use portcullis_domain::rescan::SecondLook;
+use portcullis_domain::rescan::GrantedRescan;
 use portcullis_domain::ruling::Awaited;
 use portcullis_proto::v1 as pb;
 
 use crate::air::{encode_air, encode_gases};
 use crate::announcement::{encode_digest, encode_exercise, encode_manifest};
 use crate::audience::Audience;
-use crate::model::simulated_sources;
+use crate::model::modalities_with_simulated_models;
 use crate::selection::{encode_channel, encode_examination_result, encode_sensors};
 use crate::visit::encode_visit;
 use crate::vocabulary::{
@@ -74,7 +76,7 @@ pub fn encode_with_policy(
     audience: Audience,
 ) -> pb::Inspection {
     let policy = match case.explained_policy() {
-        Some(digest) => ledger.policy_of(digest),
+        Some(digest) => ledger.policy_by_digest(digest),
         None => ledger.policy().map(|(_, active)| active),
     };
     let air_policy = ledger
@@ -82,19 +84,30 @@ pub fn encode_with_policy(
         .filter(|_| view == InspectionView::Full && audience == Audience::Customs);
     let mut encoded = pb::Inspection {
         air: air_policy.map(|(_, active)| encode_air(case, active, now)),
-        release_gate: gate::encode_gate(audience, &ledger.release_gate(case)),
+        release_gate: gate::encode_gate(audience, &ledger.release_blockers(case)),
         may_leave: Some(ledger.may_leave(case)),
         instruction: ledger
             .instruction(case, now)
             .map(crate::instruction::encode_instruction),
-        ..encode_inspection_for(audience, &ledger.shown(case), policy.map(AsRef::as_ref), view, now)
+        ..encode_inspection_for(
+            audience,
+            &ledger.inspection_for_clients(case),
+            policy.map(AsRef::as_ref),
+            view,
+            now,
+        )
     };
     if !encoded.evidence.is_empty() {
         let simulated = ledger.models().filter(|(_, model)| model.is_simulated());
         let simulated = Vec::from_iter(simulated.map(|(digest, _)| *digest));
-        encoded.simulated_models = simulated_sources(&encoded.evidence, policy.map(AsRef::as_ref), &simulated);
+        encoded.simulated_models =
+            modalities_with_simulated_models(&encoded.evidence, policy.map(AsRef::as_ref), &simulated);
     }
-    if let Some(headline) = encoded.headline.as_mut().filter(|_| ledger.freezes(case.stage)) {
+    if let Some(headline) = encoded
+        .headline
+        .as_mut()
+        .filter(|_| ledger.is_blocked_by_freeze(case.stage))
+    {
         let reason = Blocker::Frozen.description().to_owned();
         *headline = pb::Headline {
             status: headline.status,
@@ -125,7 +138,7 @@ pub fn encode_inspection_for(
     let required = policy
         .into_iter()
         .flat_map(|policy| required_sensors(inspection, policy));
-    let (custom, built_in): (BTreeSet<_>, BTreeSet<_>) = required.partition(|one| one.custom().is_some());
+    let (custom, built_in): (BTreeSet<_>, BTreeSet<_>) = required.partition(|item| item.custom_name().is_some());
     let is_visible = |finding: &&Finding| match finding.code {
         FindingCode::HiddenInExercise => false,
         FindingCode::Simulated => exercise.is_some(),
@@ -156,7 +169,7 @@ pub fn encode_inspection_for(
         evidence: if full {
             let pieces = inspection.evidence.iter();
             pieces
-                .map(|one| encode_evidence(&one.evidence, one.entry, one.pass, one.at))
+                .map(|item| encode_evidence(&item.evidence, item.entry, item.pass, item.at))
                 .collect()
         } else {
             Vec::new()
@@ -169,7 +182,7 @@ pub fn encode_inspection_for(
         adjudications: inspection
             .adjudications
             .iter()
-            .map(|one| encode_adjudication_for(one, audience))
+            .map(|item| encode_adjudication_for(item, audience))
             .collect(),
         departed_at_ms: inspection.departed_at.map(|at| at.0),
         headline: full.then(|| encode_headline(audience, inspection, explanation.as_ref())),
@@ -181,13 +194,13 @@ pub fn encode_inspection_for(
             .map(|declaration| encode_manifest(declaration, false))
             .collect(),
         facts: inspection.facts_version().0,
-        reservation: inspection.reserved(now).map(|one| pb::Reservation {
-            by: one.by.to_string(),
-            ends_at_ms: one.ends.0,
+        reservation: inspection.active_reservation(now).map(|item| pb::Reservation {
+            by: item.by.to_string(),
+            ends_at_ms: item.ends.0,
         }),
-        awaited: inspection.awaited(now).map(encode_awaited),
+        awaited: inspection.pending_ruling(now).map(encode_pending_ruling),
         exercise,
-        second_look: inspection.second_look.as_ref().map(encode_second_look),
+        second_look: inspection.second_look.as_ref().map(encode_rescan),
         channel: inspection
             .targeting
             .channel()
@@ -235,7 +248,7 @@ fn required_sensors(inspection: &Inspection, policy: &Policy) -> Vec<Modality> {
         return Vec::new();
     }
     let policy = inspection.policy_for(policy);
-    let required = required_of(&policy, &inspection.manifest).map(|requirement| requirement.modality);
+    let required = applicable_requirements(&policy, &inspection.manifest).map(|requirement| requirement.modality);
     required.filter(|modality| modality.is_measured()).collect()
 }
 
@@ -280,12 +293,15 @@ pub fn encode_verdict(
         evidence: evidence.iter().map(encode_item).collect(),
         conclusion: Some(encode_conclusion(&conclusion)),
         explanation: Some(encode_explanation(&explanation)),
-        headline: Some(headline::encode(&Headline::of_verdict(verdict.tier, explanation.cause))),
+        headline: Some(headline::encode(&Headline::from_verdict(
+            verdict.tier,
+            explanation.cause,
+        ))),
         ..pb::Inspection::default()
     }
 }
 
-fn encode_second_look(rescan: &SecondLook) -> pb::SecondLook {
+fn encode_rescan(rescan: &GrantedRescan) -> pb::SecondLook {
     pb::SecondLook {
         with: encode_modality(rescan.with) as i32,
         after_pass: rescan.after.0,
@@ -301,16 +317,16 @@ fn encode_second_look(rescan: &SecondLook) -> pb::SecondLook {
 
 /// Encodes the exercise, withholding its details while it is undecided so that officers treat it like any other case.
 fn encode_visible_exercise(inspection: &Inspection) -> Option<pb::Exercise> {
-    let exercise = Exercise::of(&inspection.findings).filter(|_| inspection.is_known_exercise())?;
+    let exercise = Exercise::from_findings(&inspection.findings).filter(|_| inspection.is_disclosed_exercise())?;
     Some(match inspection.is_undecided() {
         true => pb::Exercise::default(),
         false => encode_exercise(exercise),
     })
 }
 
-fn encode_awaited(awaited: &Awaited) -> pb::Awaited {
-    let ends_at_ms = awaited.ends().0;
-    match awaited {
+fn encode_pending_ruling(pending: &Awaited) -> pb::Awaited {
+    let ends_at_ms = pending.expires_at().0;
+    match pending {
         Awaited::Second { by, at, .. } => pb::Awaited {
             by: vec![by.to_string()],
             since_ms: at.0,
@@ -351,7 +367,7 @@ pub(crate) fn encode_evidence(evidence: &Evidence, entry: EntryNo, pass: PassNo,
                 finding: Some(encode_finding(&noted.finding)),
             })
             .collect(),
-        total: evidence.total().map(|step| pb::EvidenceStep {
+        total: evidence.final_step().map(|step| pb::EvidenceStep {
             sample: step.sample.0,
             ability: encode_ability(step.ability) as i32,
             weights: Some(encode_weights(step.weights)),
@@ -434,8 +450,8 @@ pub(crate) fn encode_adjudication(adjudication: &Adjudication) -> pb::Adjudicati
 }
 
 /// Encodes the prior and the contributions that add up to a threat family's score.
-pub fn encode_sum(sum: &Sum) -> pb::FamilyExplanation {
-    let contribution = |term: &Term| pb::Contribution {
+pub fn encode_family_explanation(sum: &ScoreBreakdown) -> pb::FamilyExplanation {
+    let contribution = |term: &ScoreTerm| pb::Contribution {
         source: term.source.clone(),
         modality: encode_modality(term.modality) as i32,
         sensor_kind: encode_sensor_kind(term.modality),
@@ -456,10 +472,13 @@ pub fn encode_sum(sum: &Sum) -> pb::FamilyExplanation {
     }
 }
 
+#[doc(hidden)]
+pub use self::encode_family_explanation as encode_sum;
+
 fn encode_explanation(explanation: &Explanation) -> pb::Explanation {
     pb::Explanation {
         sentence: explanation.sentence.clone(),
-        families: explanation.sums.iter().map(encode_sum).collect(),
+        families: explanation.sums.iter().map(encode_family_explanation).collect(),
         unseen: explanation.unseen.clone(),
         would_change: explanation.would_change.clone(),
         sources: explanation
@@ -483,7 +502,7 @@ mod tests {
 
     #[test]
     fn full_view_contributions_add_up_to_the_score() {
-        let policy = Policy::first();
+        let policy = Policy::initial();
         let inspection = samples::concluded_inspection(&policy);
         let encoded = encode_inspection(&inspection, Some(&policy), InspectionView::Full, Timestamp(0));
         let conclusion = encoded.conclusion.unwrap();
@@ -509,7 +528,7 @@ mod tests {
 
     #[test]
     fn basic_view_omits_large_fields() {
-        let policy = Policy::first();
+        let policy = Policy::initial();
         let encoded = encode_inspection(
             &samples::concluded_inspection(&policy),
             Some(&policy),
@@ -526,7 +545,7 @@ mod tests {
     #[test]
     fn without_the_policy_there_is_no_explanation() {
         let encoded = encode_inspection(
-            &samples::concluded_inspection(&Policy::first()),
+            &samples::concluded_inspection(&Policy::initial()),
             None,
             InspectionView::Full,
             Timestamp(0),

@@ -69,7 +69,7 @@ where
 }
 
 /// Checks that `text` has at most `max` bytes.
-pub(crate) fn text<T: From<String>>(field: &str, text: String, max: usize) -> Result<T, InvalidField> {
+pub(crate) fn bounded_text<T: From<String>>(field: &str, text: String, max: usize) -> Result<T, InvalidField> {
     if text.len() > max {
         return Err(InvalidField::new(
             field,
@@ -80,7 +80,7 @@ pub(crate) fn text<T: From<String>>(field: &str, text: String, max: usize) -> Re
 }
 
 /// Checks that `text` has at most `max` Unicode characters.
-pub(crate) fn characters<T: From<String>>(field: &str, text: String, max: usize) -> Result<T, InvalidField> {
+pub(crate) fn bounded_chars<T: From<String>>(field: &str, text: String, max: usize) -> Result<T, InvalidField> {
     match text.chars().count() {
         count if count > max => Err(InvalidField::new(
             field,
@@ -95,11 +95,11 @@ pub(crate) fn reason(reason: String) -> Result<String, InvalidField> {
     if reason.trim().is_empty() {
         return Err(InvalidField::missing("reason"));
     }
-    text("reason", reason, TEXT_MAX)
+    bounded_text("reason", reason, TEXT_MAX)
 }
 
 /// Decodes a timestamp on the port's clock, rejecting values that appear to be in seconds.
-pub(crate) fn time(field: &str, ms: u64) -> Result<Timestamp, InvalidField> {
+pub(crate) fn timestamp(field: &str, ms: u64) -> Result<Timestamp, InvalidField> {
     // As seconds, these values are dates from 1973 on. As milliseconds, they are dates from 1970 to 1973.
     const LIKELY_SECONDS: std::ops::Range<u64> = 100_000_000..100_000_000_000;
     if LIKELY_SECONDS.contains(&ms) {
@@ -110,7 +110,7 @@ pub(crate) fn time(field: &str, ms: u64) -> Result<Timestamp, InvalidField> {
 }
 
 /// Decodes a list of at most `max` elements, adding the element's index to the path of any error.
-pub(crate) fn list<A, B>(
+pub(crate) fn bounded_list<A, B>(
     field: &str,
     values: Vec<A>,
     max: usize,
@@ -156,7 +156,7 @@ pub(crate) fn cluster_id(field: &str, bytes: &[u8]) -> Result<ClusterId, Invalid
 }
 
 /// Decodes a boot id, which must be nonzero.
-pub(crate) fn boot(field: &str, boot: u64) -> Result<BootId, InvalidField> {
+pub(crate) fn boot_id(field: &str, boot: u64) -> Result<BootId, InvalidField> {
     match boot {
         0 => Err(InvalidField::missing(field)),
         boot => Ok(BootId(boot)),
@@ -172,7 +172,11 @@ pub fn positive<T: PartialEq + From<u8>>(field: &str, value: T) -> Result<T, Inv
 }
 
 /// Decodes a required enum field, rejecting unknown values.
-pub(crate) fn known<P, D>(field: &str, value: i32, to_domain: impl FnOnce(P) -> Option<D>) -> Result<D, InvalidField>
+pub(crate) fn known_enum<P, D>(
+    field: &str,
+    value: i32,
+    to_domain: impl FnOnce(P) -> Option<D>,
+) -> Result<D, InvalidField>
 where
     P: TryFrom<i32>,
 {

@@ -16,9 +16,9 @@ use crate::rollout::{decode_evaluation, encode_evaluation};
 /// The maximum size of a training report.
 pub const REPORT_BYTES_MAX: usize = 8 << 20;
 
-type Decoded = Result<ExternalCommand, InvalidField>;
+type CommandResult = Result<ExternalCommand, InvalidField>;
 
-fn command(context: Option<pb::RequestContext>, change: JobChange) -> Decoded {
+fn command(context: Option<pb::RequestContext>, change: JobChange) -> CommandResult {
     Ok(decode_context(context)?.command(ExternalBody::Job(change)))
 }
 
@@ -26,7 +26,7 @@ fn command(context: Option<pb::RequestContext>, change: JobChange) -> Decoded {
 ///
 /// # Errors
 /// Returns the first invalid field.
-pub fn decode_request_backup(request: pb::RequestBackupRequest) -> Decoded {
+pub fn decode_request_backup(request: pb::RequestBackupRequest) -> CommandResult {
     let spec = if request.test_restore {
         JobSpec::TestRestore
     } else {
@@ -39,7 +39,7 @@ pub fn decode_request_backup(request: pb::RequestBackupRequest) -> Decoded {
 ///
 /// # Errors
 /// Returns the first invalid field.
-pub fn decode_request_training(request: pb::RequestTrainingRequest) -> Decoded {
+pub fn decode_request_training(request: pb::RequestTrainingRequest) -> CommandResult {
     let spec = JobSpec::Training {
         hold_rate_ppm: request.hold_rate_ppm,
         quick: request.quick,
@@ -51,8 +51,8 @@ pub fn decode_request_training(request: pb::RequestTrainingRequest) -> Decoded {
 ///
 /// # Errors
 /// Returns the first invalid field.
-pub fn decode_cancel_job(request: pb::CancelJobRequest) -> Decoded {
-    let kind = invalid::known("kind", request.kind, |kind: pb::JobKind| match kind {
+pub fn decode_cancel_job(request: pb::CancelJobRequest) -> CommandResult {
+    let kind = invalid::known_enum("kind", request.kind, |kind: pb::JobKind| match kind {
         pb::JobKind::Unspecified => None,
         pb::JobKind::Backup => Some(JobKind::Backup),
         pb::JobKind::TestRestore => Some(JobKind::TestRestore),
@@ -66,7 +66,7 @@ pub fn decode_cancel_job(request: pb::CancelJobRequest) -> Decoded {
 ///
 /// # Errors
 /// Returns the first invalid field.
-pub fn decode_set_backup_schedule(request: pb::SetBackupScheduleRequest) -> Decoded {
+pub fn decode_set_backup_schedule(request: pb::SetBackupScheduleRequest) -> CommandResult {
     command(request.context, JobChange::Schedule(request.nightly))
 }
 
@@ -74,15 +74,15 @@ pub fn decode_set_backup_schedule(request: pb::SetBackupScheduleRequest) -> Deco
 ///
 /// # Errors
 /// Returns the first invalid field.
-pub fn decode_update_job(request: pb::UpdateJobRequest, commit: impl FnOnce(&[u8]) -> Digest) -> Decoded {
+pub fn decode_update_job(request: pb::UpdateJobRequest, commit: impl FnOnce(&[u8]) -> Digest) -> CommandResult {
     let update = match invalid::required("update", request.update)? {
         Update::Claim(true) => JobUpdate::Claim,
         Update::Claim(false) => return Err(InvalidField::new("claim", "must be true if set")),
         Update::Progress(progress) => JobUpdate::Progress {
-            step: invalid::text("progress.step", progress.step, TEXT_MAX)?,
+            step: invalid::bounded_text("progress.step", progress.step, TEXT_MAX)?,
             percent: progress.percent,
         },
-        Update::Failure(cause) => JobUpdate::Failure(invalid::text("failure", cause, TEXT_MAX)?),
+        Update::Failure(cause) => JobUpdate::Failure(invalid::bounded_text("failure", cause, TEXT_MAX)?),
         Update::Success(success) if success == Success::default() => JobUpdate::Success(None),
         Update::Success(success) => JobUpdate::Success(Some(decode_result(success, commit).within("success")?)),
     };
@@ -111,12 +111,12 @@ pub fn encode_jobs(jobs: &Jobs, audience: Audience, now: Timestamp, read_point: 
     let visible = jobs
         .newest_first()
         .filter(|job| audience == Audience::Customs || job.spec.kind() != JobKind::Training);
-    let last_good = |kind| jobs.last_good(kind).map(|job| encode_job(job, now));
+    let last_good = |kind| jobs.last_successful(kind).map(|job| encode_job(job, now));
     pb::ListJobsResponse {
         jobs: visible.map(|job| encode_job(job, now)).collect(),
         last_good_backup: last_good(JobKind::Backup),
         last_good_test_restore: last_good(JobKind::TestRestore),
-        nightly_backup: jobs.is_nightly(),
+        nightly_backup: jobs.expects_nightly_backup(),
         now_ms: now.0,
         read_point: Some(read_point),
     }

@@ -9,7 +9,7 @@ use portcullis_domain::fusion::{Reason, Verdict};
 use portcullis_domain::id::{InspectionNo, Timestamp};
 use portcullis_domain::lane::LaneSpec;
 use portcullis_domain::manifest::{Announcement, GoodsItem, Manifest, PartyRole, Personal};
-use portcullis_domain::policy::{Policy, Scope, Watch};
+use portcullis_domain::policy::{DriftBaseline, Policy, Scope};
 use portcullis_domain::text::Text;
 use serde_json::{Map, Value, json};
 
@@ -178,7 +178,7 @@ fn millis(at: Option<Timestamp>) -> Option<u64> {
 fn weights_json(weights: Weights) -> Value {
     let by_family: Map<String, Value> = ThreatFamily::ALL
         .into_iter()
-        .map(|family| (family.as_str().to_owned(), json!(weights.of(family))))
+        .map(|family| (family.as_str().to_owned(), json!(weights.for_family(family))))
         .collect();
     Value::Object(by_family)
 }
@@ -281,7 +281,7 @@ fn evidence_json(evidence: &Evidence) -> Value {
             value["sample"] = json!(noted.sample.0);
             value
         }).collect::<Vec<_>>(),
-        "total": evidence.total().map(step_json),
+        "total": evidence.final_step().map(step_json),
         "step_count": evidence.steps.len(),
     });
     if let Some(score) = evidence.score {
@@ -383,15 +383,15 @@ fn policy_json(policy: &Policy) -> Value {
         "calibration": policy.calibration.iter().map(|point| json!({
             "score_milli_decibans": point.score, "ppm": point.ppm,
         })).collect::<Vec<_>>(),
-        "manifest_models": policy.manifest_models.iter().map(|one| {
-            (one.family.as_str().to_owned(), json!(one.model.to_string()))
+        "manifest_models": policy.manifest_models.iter().map(|entry| {
+            (entry.family.as_str().to_owned(), json!(entry.model.to_string()))
         }).collect::<Map<_, _>>(),
-        "watch": policy.watch.as_ref().map(watch_json),
+        "watch": policy.watch.as_ref().map(drift_baseline_json),
     });
     for kind in &policy.sensor_kinds {
         value["sensor_kinds"][kind.name.as_str()] = json!({
-            "algorithm": kind.algorithm.as_ref().map(|one| json!({
-                "model": one.model, "version": one.version, "input": one.input.name(),
+            "algorithm": kind.algorithm.as_ref().map(|entry| json!({
+                "model": entry.model, "version": entry.version, "input": entry.input.name(),
             })),
             "families": kind.families.iter().map(ThreatFamily::name).collect::<Vec<_>>(),
             "calibration": kind.calibration.iter().map(|point| json!({
@@ -402,24 +402,24 @@ fn policy_json(policy: &Policy) -> Value {
     value
 }
 
-fn watch_json(watch: &Watch) -> Value {
+fn drift_baseline_json(baseline: &DriftBaseline) -> Value {
     json!({
-        "shift_permille": watch.shift_permille,
-        "limit_micro_nats": watch.limit,
-        "weights": watch.weights.iter().map(|one| {
+        "shift_permille": baseline.shift_permille,
+        "limit_micro_nats": baseline.limit,
+        "weights": baseline.weights.iter().map(|reference| {
             let value = json!({
-                "low_milli_decibans": one.low, "high_milli_decibans": one.high, "mean_milli_decibans": one.mean,
-                "deviation_milli_decibans": one.deviation, "rise_toll_micro_nats": one.rise_toll,
-                "fall_toll_micro_nats": one.fall_toll,
+                "low_milli_decibans": reference.low, "high_milli_decibans": reference.high, "mean_milli_decibans": reference.mean,
+                "deviation_milli_decibans": reference.deviation, "rise_toll_micro_nats": reference.rise_toll,
+                "fall_toll_micro_nats": reference.fall_toll,
             });
-            (one.modality.name().to_owned(), value)
+            (reference.modality.name().to_owned(), value)
         }).collect::<Map<_, _>>(),
-        "shares": watch.shares.iter().map(|one| {
-            let value = json!({ "ppm": one.ppm, "hit_micro_nats": one.hit, "toll_micro_nats": one.toll });
-            (one.share.as_str().to_owned(), value)
+        "shares": baseline.shares.iter().map(|reference| {
+            let value = json!({ "ppm": reference.ppm, "hit_micro_nats": reference.hit, "toll_micro_nats": reference.toll });
+            (reference.share.as_str().to_owned(), value)
         }).collect::<Map<_, _>>(),
-        "device_tier": watch.device_tier.as_str(),
-        "port_tier": watch.port_tier.as_str(),
+        "device_tier": baseline.device_tier.as_str(),
+        "port_tier": baseline.port_tier.as_str(),
     })
 }
 
@@ -456,7 +456,7 @@ mod tests {
 
     #[test]
     fn a_policy_shows_all_its_parts() {
-        let rendered = policy_json(&Policy::first());
+        let rendered = policy_json(&Policy::initial());
         assert_eq!(rendered["families_milli_decibans"]["narcotics"]["prior"], -24_000);
         assert_eq!(rendered["required"][1]["of"], "laden");
         assert_eq!(rendered["coefficients_permille"]["ocr"], 900);

@@ -21,8 +21,8 @@ pub fn decode_lane_spec(definition: pb::LaneDefinition) -> Result<LaneSpec, Inva
     let spec = LaneSpec {
         id: LaneId(definition.lane),
         terminal: invalid::parse("terminal", &definition.terminal)?,
-        devices: invalid::list("devices", definition.devices, DEVICES_MAX, decode_device)?,
-        nodes: invalid::list("nodes", definition.nodes, NODES_MAX, |node| Ok(NodeId(node)))?,
+        devices: invalid::bounded_list("devices", definition.devices, DEVICES_MAX, decode_device)?,
+        nodes: invalid::bounded_list("nodes", definition.nodes, NODES_MAX, |node| Ok(NodeId(node)))?,
         usual_pass_s: invalid::positive("usual_pass_s", definition.usual_pass_s)?,
         scheduled: definition.scheduled,
     };

@@ -31,7 +31,6 @@ pub mod instruction;
 pub mod invalid;
 pub mod job;
 mod json;
-pub mod kept;
 pub mod lane;
 pub mod link;
 pub mod log_key;
@@ -43,6 +42,7 @@ pub mod policy;
 pub mod practice;
 pub mod reader;
 pub mod reading;
+pub mod reading_blob;
 pub mod reading_room;
 pub mod reconciliation;
 pub mod recovery;
@@ -76,3 +76,6 @@ pub use invalid::InvalidField;
 
 #[cfg(test)]
 mod samples;
+
+#[doc(hidden)]
+pub use self::reading_blob as kept;

@@ -23,7 +23,10 @@ use crate::vocabulary::{
 /// The version of this protocol.
 pub const LINK_VERSION: u32 = 1;
 /// The default time to live of a message, used if the sender specifies none.
-pub const TTL: Duration = Duration::from_millis(1000);
+pub const DEFAULT_TTL: Duration = Duration::from_millis(1000);
+
+#[doc(hidden)]
+pub use self::DEFAULT_TTL as TTL;
 
 const TRACEPARENT_MAX: usize = 128;
 const REASON_MAX: usize = 64;
@@ -34,11 +37,11 @@ pub enum Frame {
     /// The handshake, which is the first frame in each direction.
     Hello(Hello),
     /// A message to an actor.
-    Tell(Tell),
+    Tell(ActorMessage),
     /// Grants the peer flow-control credit to send more frames.
     Credit {
         /// The traffic class that the credit applies to.
-        class: Class,
+        class: TrafficClass,
         /// The number of additional frames allowed.
         count: u32,
     },
@@ -90,7 +93,7 @@ pub struct Hello {
 
 /// A one-way message to an actor.
 #[derive(Debug, Clone, PartialEq)]
-pub struct Tell {
+pub struct ActorMessage {
     /// The message id, unique within the stream.
     pub id: u64,
     /// The time to live, in real time.
@@ -99,14 +102,20 @@ pub struct Tell {
     pub envelope: Envelope,
 }
 
+#[doc(hidden)]
+pub use self::ActorMessage as Tell;
+
 /// A traffic class. Each class has its own flow control.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub enum Class {
+pub enum TrafficClass {
     /// Messages between actors.
     Actor,
     /// Relayed device frames.
     Device,
 }
+
+#[doc(hidden)]
+pub use self::TrafficClass as Class;
 
 /// A negative acknowledgement of an undelivered message.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -157,12 +166,12 @@ pub fn decode_frame(frame: pb::LinkFrame) -> Result<Frame, InvalidField> {
     use pb::link_frame::Frame as Kind;
     Ok(match invalid::required("frame", frame.frame)? {
         Kind::Hello(hello) => Frame::Hello(decode_hello(&hello).within("hello")?),
-        Kind::Tell(tell) => Frame::Tell(decode_tell(tell).within("tell")?),
+        Kind::Tell(tell) => Frame::Tell(decode_actor_message(tell).within("tell")?),
         Kind::Credit(credit) => Frame::Credit {
-            class: invalid::known("credit.class", credit.class, |class| match class {
+            class: invalid::known_enum("credit.class", credit.class, |class| match class {
                 pb::LinkClass::Unspecified => None,
-                pb::LinkClass::Actor => Some(Class::Actor),
-                pb::LinkClass::Device => Some(Class::Device),
+                pb::LinkClass::Actor => Some(TrafficClass::Actor),
+                pb::LinkClass::Device => Some(TrafficClass::Device),
             })?,
             count: credit.count,
         },
@@ -203,7 +212,7 @@ pub fn decode_frame(frame: pb::LinkFrame) -> Result<Frame, InvalidField> {
             }
         }
         Kind::DeviceClose(close) => {
-            let reason: String = invalid::text("device_close.reason", close.reason, REASON_MAX)?;
+            let reason: String = invalid::bounded_text("device_close.reason", close.reason, REASON_MAX)?;
             Frame::DeviceClose {
                 attachment: close.attachment,
                 reason: reason.as_str().into(),
@@ -224,8 +233,8 @@ pub fn encode_frame(frame: &Frame) -> pb::LinkFrame {
         }),
         Frame::Credit { class, count } => {
             let class = match class {
-                Class::Actor => pb::LinkClass::Actor,
-                Class::Device => pb::LinkClass::Device,
+                TrafficClass::Actor => pb::LinkClass::Actor,
+                TrafficClass::Device => pb::LinkClass::Device,
             };
             Kind::Credit(pb::LinkCredit {
                 class: class as i32,
@@ -267,7 +276,7 @@ fn decode_hello(hello: &pb::LinkHello) -> Result<Hello, InvalidField> {
     Ok(Hello {
         cluster: invalid::cluster_id("cluster_id", &hello.cluster_id)?,
         node: NodeId(hello.node),
-        boot: invalid::boot("boot", hello.boot)?,
+        boot: invalid::boot_id("boot", hello.boot)?,
         proto_min: hello.proto_min,
         proto_max: hello.proto_max,
         applied: CommandNo(hello.applied_command),
@@ -288,7 +297,7 @@ fn encode_hello(hello: &Hello) -> pb::LinkHello {
 }
 
 fn decode_nack_reason(field: &str, reason: i32) -> Result<NackReason, InvalidField> {
-    invalid::known(field, reason, |reason| match reason {
+    invalid::known_enum(field, reason, |reason| match reason {
         pb::LinkNackReason::Unspecified => None,
         pb::LinkNackReason::NotHere => Some(NackReason::NotHere),
         pb::LinkNackReason::OtherEpoch => Some(NackReason::OtherEpoch),
@@ -308,11 +317,11 @@ fn encode_nack_reason(reason: NackReason) -> pb::LinkNackReason {
     }
 }
 
-fn decode_tell(tell: pb::LinkTell) -> Result<Tell, InvalidField> {
-    Ok(Tell {
+fn decode_actor_message(tell: pb::LinkTell) -> Result<ActorMessage, InvalidField> {
+    Ok(ActorMessage {
         id: tell.msg_id,
         ttl: match tell.ttl_ms {
-            0 => TTL,
+            0 => DEFAULT_TTL,
             millis => Duration::from_millis(u64::from(millis)),
         },
         envelope: decode_envelope(invalid::required("envelope", tell.envelope)?).within("envelope")?,
@@ -325,7 +334,7 @@ fn decode_envelope(envelope: pb::LinkEnvelope) -> Result<Envelope, InvalidField>
         to: decode_actor_key(invalid::required("to", envelope.to)?).within("to")?,
         to_epoch: Epoch(envelope.to_epoch),
         from: decode_actor_key(invalid::required("from", envelope.from)?).within("from")?,
-        traceparent: invalid::text("traceparent", envelope.traceparent, TRACEPARENT_MAX)?,
+        traceparent: invalid::bounded_text("traceparent", envelope.traceparent, TRACEPARENT_MAX)?,
         message: match invalid::required("message", envelope.message)? {
             Kind::Feature(feature) => Message::Feature(decode_feature(feature).within("feature")?),
             Kind::Steer(steer) => Message::Steer(Steer {
@@ -368,13 +377,13 @@ fn encode_envelope(envelope: &Envelope) -> pb::LinkEnvelope {
             live: load
                 .live
                 .iter()
-                .filter(|modality| modality.custom().is_none())
+                .filter(|modality| modality.custom_name().is_none())
                 .map(|modality| encode_modality(*modality) as i32)
                 .collect(),
             live_kinds: load
                 .live
                 .iter()
-                .filter_map(|one| Some(one.custom()?.to_string()))
+                .filter_map(|sensor| Some(sensor.custom_name()?.to_string()))
                 .collect(),
             controller: load.controller,
             free_at_ms: load.free_at.0,
@@ -407,8 +416,10 @@ fn decode_feature(feature: pb::LinkFeature) -> Result<Feature, InvalidField> {
 }
 
 fn decode_lane_load(load: pb::LinkLaneLoad) -> Result<LaneLoad, InvalidField> {
-    let built_in = invalid::list("live", load.live, Modality::ALL.len(), |one| decode_modality("", one))?;
-    let custom = invalid::list("live_kinds", load.live_kinds, DEVICES_MAX, |name| {
+    let built_in = invalid::bounded_list("live", load.live, Modality::ALL.len(), |modality| {
+        decode_modality("", modality)
+    })?;
+    let custom = invalid::bounded_list("live_kinds", load.live_kinds, DEVICES_MAX, |name| {
         invalid::parse("", &name).map(Modality::Custom)
     })?;
     Ok(LaneLoad {
@@ -443,7 +454,7 @@ mod tests {
             panic!("expected a Tell frame")
         };
         tell.ttl_ms = 0;
-        assert!(matches!(decode_frame(sent), Ok(Frame::Tell(tell)) if tell.ttl == TTL));
+        assert!(matches!(decode_frame(sent), Ok(Frame::Tell(tell)) if tell.ttl == DEFAULT_TTL));
     }
 
     #[test]

@@ -44,7 +44,7 @@ pub fn encode_secret(random: [u8; 32]) -> String {
 /// Returns the first invalid field.
 pub fn decode_create_login_link(
     request: pb::CreateLoginLinkRequest,
-    port_ms: impl Fn(Duration) -> u64,
+    to_port_ms: impl Fn(Duration) -> u64,
 ) -> Result<ExternalCommand, InvalidField> {
     let context = decode_context(request.context)?;
     let minutes = match request.minutes {
@@ -60,7 +60,7 @@ pub fn decode_create_login_link(
     Ok(context.command(ExternalBody::MakeLoginLink {
         link: digest_of_secret("secret", &request.secret)?,
         name: decode_person("name", &request.name)?,
-        lasts_ms: port_ms(Duration::from_secs(u64::from(minutes) * 60)),
+        lasts_ms: to_port_ms(Duration::from_secs(u64::from(minutes) * 60)),
         reason: invalid::reason(request.reason)?,
     }))
 }

@@ -7,7 +7,7 @@ use portcullis_domain::evidence::ThreatFamily;
 use portcullis_domain::finding::FindingCode;
 use portcullis_domain::id::Digest;
 use portcullis_domain::ledger::Ledger;
-use portcullis_domain::model::{Model, SIMULATED_TRADE};
+use portcullis_domain::model::{Model, SIMULATED_MODEL_MARKER};
 use portcullis_domain::policy::Policy;
 use portcullis_proto::v1 as pb;
 
@@ -39,8 +39,8 @@ pub fn encode_model_record(ledger: &Ledger, digest: &Digest, model: &Model, name
     let policy = ledger.policy().map(|(_, policy)| policy);
     let scores_family = |family: &ThreatFamily| {
         policy.is_some_and(|policy| {
-            let manifest_models = policy.manifest_models.iter().filter(|one| one.family == *family);
-            let mut digests = manifest_models.map(|one| one.model).chain(policy.image_model);
+            let manifest_models = policy.manifest_models.iter().filter(|entry| entry.family == *family);
+            let mut digests = manifest_models.map(|entry| entry.model).chain(policy.image_model);
             digests.any(|model| model == *digest)
         })
     };
@@ -58,18 +58,22 @@ pub fn encode_model_record(ledger: &Ledger, digest: &Digest, model: &Model, name
 
 /// Returns the modalities whose evidence was scored by one of the `simulated` models, for
 /// `Inspection.simulated_models`.
-pub fn simulated_sources(evidence: &[pb::Evidence], policy: Option<&Policy>, simulated: &[Digest]) -> Vec<i32> {
+pub fn modalities_with_simulated_models(
+    evidence: &[pb::Evidence],
+    policy: Option<&Policy>,
+    simulated: &[Digest],
+) -> Vec<i32> {
     let mut manifest_models = policy.into_iter().flat_map(|policy| &policy.manifest_models);
     let is_in_policy = manifest_models.any(|item| simulated.contains(&item.model));
     let is_simulated = |item: &&pb::Evidence| match item.modality() {
-        // Findings from 0.5.0 lack the `SIMULATED_TRADE` marker, so also check the policy.
+        // Findings from 0.5.0 lack the `SIMULATED_MODEL_MARKER` marker, so also check the policy.
         pb::Modality::Manifest => item
             .findings
             .iter()
             .filter_map(|noted| noted.finding.as_ref())
             .any(|finding| {
                 finding.code == FindingCode::DeclarationWeighed.as_str()
-                    && (is_in_policy || finding.detail.contains(SIMULATED_TRADE))
+                    && (is_in_policy || finding.detail.contains(SIMULATED_MODEL_MARKER))
             }),
         // The interpreter's name ends with a prefix of its model's digest.
         pb::Modality::Radiography | pb::Modality::RadiographyAbove => item
@@ -111,17 +115,19 @@ mod tests {
     #[test]
     fn record_lists_the_families_scored_under_the_active_policy() {
         let model = Model::new([1, 2, 3].as_slice()).unwrap();
-        let mut policy = Policy::first();
+        let mut policy = Policy::initial();
         policy.manifest_models.push(ManifestModel {
             family: ThreatFamily::People,
             model: model.digest(),
         });
-        let mut driver = LedgerDriver::at(Version::NEWEST);
-        driver.external("ana", ExternalBody::AddModel(model.clone())).unwrap();
+        let mut driver = LedgerDriver::at_version(Version::NEWEST);
+        driver
+            .send_external("ana", ExternalBody::AddModel(model.clone()))
+            .unwrap();
         let unused = encode_model_record(&driver.ledger, &model.digest(), &model, "by hand".to_owned());
         assert_eq!((unused.size, unused.weighs.len()), (3, 0));
 
-        driver.adopt(policy).unwrap();
+        driver.activate_policy(policy).unwrap();
         let used = encode_model_record(&driver.ledger, &model.digest(), &model, "by hand".to_owned());
         assert_eq!(used.weighs, [i32::from(encode_family(ThreatFamily::People))]);
         assert_eq!(used.sha256, model.digest().0.to_vec());
@@ -141,7 +147,10 @@ mod tests {
                 interpreter,
                 ..Default::default()
             };
-            assert_eq!(simulated_sources(&[evidence], None, &[simulated]), expected);
+            assert_eq!(
+                modalities_with_simulated_models(&[evidence], None, &[simulated]),
+                expected
+            );
         }
     }
 }

@@ -17,8 +17,8 @@ const LISTED_CONTAINERS_MAX: usize = 200;
 pub fn decode_results(
     results: Vec<pb::ReferenceResult>,
 ) -> Result<Vec<(InspectionNo, Option<ReferenceOutcome>)>, InvalidField> {
-    invalid::list("results", results, REFERENCE_RESULTS_MAX, |result| {
-        let outcome = invalid::known(
+    invalid::bounded_list("results", results, REFERENCE_RESULTS_MAX, |result| {
+        let outcome = invalid::known_enum(
             "outcome",
             result.outcome,
             |outcome: pb::ReferenceOutcome| match outcome {

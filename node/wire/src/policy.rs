@@ -11,17 +11,18 @@ use portcullis_domain::id::Digest;
 use portcullis_domain::ledger::{Activation, Ledger};
 use portcullis_domain::manifest::TEXT_MAX;
 use portcullis_domain::policy::{
-    CUSTOM_FAMILIES_MAX, CalibrationPoint, Coefficient, Difference, FamilyRule, FindingRule, ManifestModel, MaximumAge,
-    NAME_MAX, POINTS_MAX, Policy, RULES_MAX, Requirement, Response, SENSOR_KINDS_MAX, Scope, Stopping,
+    CALIBRATION_POINTS_MAX, CUSTOM_FAMILIES_MAX, CalibrationPoint, Coefficient, Difference, EarlyStopping, FamilyRule,
+    FindingRule, ManifestModel, MaximumAge, NAME_MAX, Policy, RULES_MAX, Requirement, Response, SENSOR_KINDS_MAX,
+    Scope,
 };
 use portcullis_domain::rescan::RescanPolicy;
-use portcullis_domain::ruling::TwoOfficers;
+use portcullis_domain::ruling::FourEyesRule;
 use portcullis_proto::v1 as pb;
 
 use crate::announcement::encode_digest;
 use crate::audience::Audience;
 use crate::context::decode_context;
-use crate::drift::{decode_watch, encode_watch};
+use crate::drift::{decode_drift_baseline, encode_drift_baseline};
 use crate::invalid::{self, InvalidField, Within};
 use crate::selection::{decode_selection_policy, encode_selection_policy};
 use crate::sensor_kind::{decode_gas_rule, decode_kind, encode_gas_rule, encode_kind};
@@ -40,7 +41,7 @@ pub fn decode_activate_policy(request: pb::ActivatePolicyRequest) -> Result<Exte
     let policy = invalid::required("policy", request.policy)?;
     Ok(context.command(ExternalBody::AdoptPolicy {
         policy: decode_policy(policy).within("policy")?.into(),
-        reason: invalid::text("reason", request.reason, TEXT_MAX)?,
+        reason: invalid::bounded_text("reason", request.reason, TEXT_MAX)?,
     }))
 }
 
@@ -84,7 +85,7 @@ pub fn decode_policy(policy: pb::Policy) -> Result<Policy, InvalidField> {
         Modality::ALL.len() + policy.sensor_kinds.len().min(SENSOR_KINDS_MAX),
         ThreatFamily::ALL.len(),
     ];
-    let rules = invalid::list(
+    let rules = invalid::bounded_list(
         "families",
         policy.families,
         family_count + CUSTOM_FAMILIES_MAX,
@@ -97,12 +98,12 @@ pub fn decode_policy(policy: pb::Policy) -> Result<Policy, InvalidField> {
             })
         },
     )?;
-    let (custom_families, built_in) = rules.into_iter().partition(|rule| rule.family.custom().is_some());
+    let (custom_families, built_in) = rules.into_iter().partition(|rule| rule.family.custom_name().is_some());
     let policy = Policy {
-        name: invalid::text("name", policy.name, NAME_MAX)?,
+        name: invalid::bounded_text("name", policy.name, NAME_MAX)?,
         algorithm: u16::try_from(policy.algorithm)
             .map_err(|_| InvalidField::new("algorithm", format!("version {} is not known", policy.algorithm)))?,
-        coefficients: invalid::list("coefficients", policy.coefficients, modality_count, |entry| {
+        coefficients: invalid::bounded_list("coefficients", policy.coefficients, modality_count, |entry| {
             Ok(Coefficient {
                 modality: decode_any_modality(entry.modality, &entry.sensor_kind)?,
                 permille: entry.permille,
@@ -110,33 +111,33 @@ pub fn decode_policy(policy: pb::Policy) -> Result<Policy, InvalidField> {
         })?,
         families: built_in,
         custom_families,
-        sensor_kinds: invalid::list("sensor_kinds", policy.sensor_kinds, SENSOR_KINDS_MAX, decode_kind)?,
-        required: invalid::list("required", policy.required, RULES_MAX, decode_requirement)?,
-        findings: invalid::list("findings", policy.findings, RULES_MAX, |entry| {
+        sensor_kinds: invalid::bounded_list("sensor_kinds", policy.sensor_kinds, SENSOR_KINDS_MAX, decode_kind)?,
+        required: invalid::bounded_list("required", policy.required, RULES_MAX, decode_requirement)?,
+        findings: invalid::bounded_list("findings", policy.findings, RULES_MAX, |entry| {
             Ok(FindingRule {
                 code: invalid::parse("code", &entry.code)?,
                 tier: decode_tier("tier", entry.tier)?,
             })
         })?,
-        maximum_ages: invalid::list("maximum_ages", policy.maximum_ages, modality_count, |entry| {
+        maximum_ages: invalid::bounded_list("maximum_ages", policy.maximum_ages, modality_count, |entry| {
             Ok(MaximumAge {
                 modality: decode_any_modality(entry.modality, &entry.sensor_kind)?,
                 seconds: entry.seconds,
             })
         })?,
-        stopping: Stopping {
+        stopping: EarlyStopping {
             least_samples: stopping.least_samples,
             release_margin: stopping.release_margin_milli_decibans,
             exam_margin: stopping.exam_margin_milli_decibans,
         },
         passes_max: policy.passes_max,
-        calibration: invalid::list("calibration", policy.calibration, POINTS_MAX, |point| {
+        calibration: invalid::bounded_list("calibration", policy.calibration, CALIBRATION_POINTS_MAX, |point| {
             Ok(CalibrationPoint {
                 score: point.score_milli_decibans,
                 ppm: point.ppm,
             })
         })?,
-        manifest_models: invalid::list("manifest_models", policy.manifest_models, family_count, |entry| {
+        manifest_models: invalid::bounded_list("manifest_models", policy.manifest_models, family_count, |entry| {
             Ok(ManifestModel {
                 family: decode_family("family", entry.family)?,
                 model: invalid::digest("model_sha256", &entry.model_sha256)?,
@@ -147,9 +148,9 @@ pub fn decode_policy(policy: pb::Policy) -> Result<Policy, InvalidField> {
             .map(decode_rates)
             .transpose()
             .within("exchange_rates")?,
-        watch: policy.watch.map(decode_watch).transpose().within("watch")?,
-        two_officers: invalid::list("two_officers", policy.two_officers, RULES_MAX, |entry| {
-            Ok(TwoOfficers {
+        watch: policy.watch.map(decode_drift_baseline).transpose().within("watch")?,
+        two_officers: invalid::bounded_list("two_officers", policy.two_officers, RULES_MAX, |entry| {
+            Ok(FourEyesRule {
                 concluded: decode_tier("concluded", entry.concluded)?,
                 ruling: decode_ruling("ruling", entry.ruling)?,
             })
@@ -160,7 +161,7 @@ pub fn decode_policy(policy: pb::Policy) -> Result<Policy, InvalidField> {
         },
         look_again: policy
             .look_again
-            .map(decode_look_again)
+            .map(decode_rescan_policy)
             .transpose()
             .within("look_again")?,
         selection: policy
@@ -174,13 +175,13 @@ pub fn decode_policy(policy: pb::Policy) -> Result<Policy, InvalidField> {
             .map(image_review::decode)
             .transpose()
             .within("image_review")?,
-        gases: invalid::list("gases", policy.gases, GASES_MAX, decode_gas_rule)?,
+        gases: invalid::bounded_list("gases", policy.gases, GASES_MAX, decode_gas_rule)?,
     };
-    Ok(policy.in_order())
+    Ok(policy.normalized())
 }
 
 fn decode_differences(rows: Vec<pb::PolicyDifference>) -> Result<Vec<(Difference, Response)>, InvalidField> {
-    let mut rows = invalid::list("differences", rows, Difference::ALL.len(), |row| {
+    let mut rows = invalid::bounded_list("differences", rows, Difference::ALL.len(), |row| {
         Ok((
             invalid::parse("kind", &row.kind)?,
             invalid::parse("response", &row.response)?,
@@ -190,7 +191,7 @@ fn decode_differences(rows: Vec<pb::PolicyDifference>) -> Result<Vec<(Difference
     Ok(rows)
 }
 
-fn decode_look_again(rescan: pb::PolicyLookAgain) -> Result<RescanPolicy, InvalidField> {
+fn decode_rescan_policy(rescan: pb::PolicyLookAgain) -> Result<RescanPolicy, InvalidField> {
     Ok(RescanPolicy {
         with: decode_modality("with", rescan.with)?,
         from: rescan.from_milli_decibans,
@@ -266,7 +267,7 @@ pub fn encode_policy_for(audience: Audience, policy: &Policy) -> pb::Policy {
         passes_max: policy.passes_max,
         calibration: policy.calibration.iter().map(point).collect(),
         exchange_rates: policy.exchange_rates.as_ref().map(encode_rates),
-        watch: policy.watch.as_ref().map(encode_watch),
+        watch: policy.watch.as_ref().map(encode_drift_baseline),
         manifest_models: policy
             .manifest_models
             .iter()
@@ -315,10 +316,10 @@ pub fn encode_policy_for(audience: Audience, policy: &Policy) -> pb::Policy {
 
 fn decode_rates(table: pb::PolicyExchangeRates) -> Result<ExchangeRates, InvalidField> {
     Ok(ExchangeRates {
-        base: invalid::text("base", table.base, NAME_MAX)?,
-        rates: invalid::list("rates", table.rates, RATES_MAX, |rate| {
+        base: invalid::bounded_text("base", table.base, NAME_MAX)?,
+        rates: invalid::bounded_list("rates", table.rates, RATES_MAX, |rate| {
             Ok(ExchangeRate {
-                currency: invalid::text("currency", rate.currency, NAME_MAX)?,
+                currency: invalid::bounded_text("currency", rate.currency, NAME_MAX)?,
                 first_day: rate.first_day,
                 last_day: rate.last_day,
                 per_base: rate.per_base_billionths,
@@ -391,7 +392,7 @@ mod tests {
     use crate::samples;
 
     fn policy() -> Policy {
-        let mut policy = Policy::first();
+        let mut policy = Policy::initial();
         policy.required.push(Requirement {
             modality: Modality::Nqr,
             scope: Scope::Commodity("3602".to_owned()),
@@ -517,10 +518,10 @@ mod tests {
         let cluster = ClusterId([7; 16]);
         let bootstrap = ClusterCommand::Found {
             cluster,
-            policy: Policy::first().into(),
+            policy: Policy::initial().into(),
         };
         apply(1_000, CommandBody::Cluster(bootstrap));
-        let mut other = Policy::first();
+        let mut other = Policy::initial();
         other.name = "other".to_owned();
         let body = ExternalBody::AdoptPolicy {
             policy: other.clone().into(),
@@ -542,7 +543,7 @@ mod tests {
             reason: "as learned in March".to_owned(),
         };
         assert_eq!(adopted.activation, Some(expected));
-        let initial = record(&Policy::first());
+        let initial = record(&Policy::initial());
         assert!(!initial.active);
         let expected = pb::PolicyActivation {
             at_ms: 1_000,
@@ -560,7 +561,7 @@ mod tests {
 
     #[test]
     fn differences_round_trip_in_any_order_and_are_customs_only() {
-        let mut policy = Policy::first().in_order();
+        let mut policy = Policy::initial().normalized();
         policy.differences = vec![(Difference::Seal, Response::Stop), (Difference::Load, Response::Note)];
         let mut sent = encode_policy(&policy);
         sent.differences.reverse();

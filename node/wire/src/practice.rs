@@ -13,25 +13,31 @@ use crate::invalid::InvalidField;
 use crate::reading::encode_content;
 
 /// Returns the id of the exercise generated from an inspection's scan with `seed`.
-pub fn encode_exercise(inspection: InspectionNo, seed: u64) -> String {
+pub fn encode_exercise_id(inspection: InspectionNo, seed: u64) -> String {
     format!("{:032x}", (u128::from(seed) << 64) | u128::from(inspection.0))
 }
+
+#[doc(hidden)]
+pub use self::encode_exercise_id as encode_exercise;
 
 /// Decodes an exercise id into its inspection number and seed.
 ///
 /// # Errors
 /// Fails if `id` is not a 32-digit hex number.
-pub fn decode_exercise(id: &str) -> Result<(InspectionNo, u64), InvalidField> {
+pub fn decode_exercise_id(id: &str) -> Result<(InspectionNo, u64), InvalidField> {
     let number = u128::from_str_radix(id, 16).ok().filter(|_| id.len() == 32);
     let number = number.ok_or_else(|| InvalidField::new("exercise", "expected an id from DrawPractice"))?;
     Ok((InspectionNo(number as u64), (number >> 64) as u64))
 }
 
+#[doc(hidden)]
+pub use self::decode_exercise_id as decode_exercise;
+
 /// Decodes the marks that an analyst submits for an exercise.
 ///
 /// # Errors
 /// Fails if there are too many marks or a mark is invalid.
-pub fn decode_answer(marks: &[pb::ImageMark]) -> Result<Vec<ImageMark>, InvalidField> {
+pub fn decode_submitted_marks(marks: &[pb::ImageMark]) -> Result<Vec<ImageMark>, InvalidField> {
     if marks.len() > MARKS_MAX {
         return Err(InvalidField::new("marks", format!("expected at most {MARKS_MAX}")));
     }
@@ -51,6 +57,9 @@ pub fn decode_answer(marks: &[pb::ImageMark]) -> Result<Vec<ImageMark>, InvalidF
     };
     marks.iter().enumerate().map(decode).collect()
 }
+
+#[doc(hidden)]
+pub use self::decode_submitted_marks as decode_answer;
 
 /// Encodes an image as one message per strip. Only the first message includes `goods`.
 pub fn encode_image(strips: Vec<ImageStrip>, mut goods: String) -> impl Iterator<Item = pb::GetPracticeImageResponse> {

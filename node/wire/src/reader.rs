@@ -78,8 +78,13 @@ impl Reader {
     }
 
     /// Returns whether the reader may see the containers at `terminal`.
-    pub fn covers(&self, terminal: &TerminalId) -> bool {
+    pub fn covers_terminal(&self, terminal: &TerminalId) -> bool {
         self.terminals.as_ref().is_none_or(|own| own.contains(terminal))
+    }
+
+    #[doc(hidden)]
+    pub fn covers(&self, terminal: &TerminalId) -> bool {
+        self.covers_terminal(terminal)
     }
 
     /// Returns whether the reader is limited to container status or to specific terminals.
@@ -87,7 +92,7 @@ impl Reader {
         self.status_only || self.terminals.is_some()
     }
 
-    /// Encodes the parts of an inspection that the reader may see. The caller must check [`Self::covers`] first.
+    /// Encodes the parts of an inspection that the reader may see. The caller must check [`Self::covers_terminal`] first.
     pub fn encode_inspection(
         &self,
         ledger: &Ledger,
@@ -96,13 +101,13 @@ impl Reader {
         view: InspectionView,
     ) -> pb::Inspection {
         self.redact_inspection(
-            &ledger.shown(case),
+            &ledger.inspection_for_clients(case),
             encode_with_policy(ledger, now, case, view, self.audience),
         )
     }
 
     /// Removes the fields that the reader may not see from `encoded`, which is `case` encoded for the reader's
-    /// audience. The caller must check [`Self::covers`] first.
+    /// audience. The caller must check [`Self::covers_terminal`] first.
     pub fn redact_inspection(&self, case: &Inspection, encoded: pb::Inspection) -> pb::Inspection {
         if !self.status_only {
             return encoded;
@@ -124,7 +129,7 @@ impl Reader {
             evidence: Vec::new(),
             simulated_models: Vec::new(),
             scans: Vec::new(),
-            proposed_tier: encoded.conclusion.as_ref().map_or(0, |one| one.tier),
+            proposed_tier: encoded.conclusion.as_ref().map_or(0, |conclusion| conclusion.tier),
             explanation: None,
             reservation: None,
             awaited: None,
@@ -175,7 +180,7 @@ impl Reader {
             AlarmKey::Late(_) | AlarmKey::Collector(_) | AlarmKey::Scan(_) | AlarmKey::ImageReview(_) => {
                 !self.is_restricted()
             }
-            AlarmKey::Refused(terminal) | AlarmKey::Undelivered(terminal) => self.covers(terminal),
+            AlarmKey::Refused(terminal) | AlarmKey::Undelivered(terminal) => self.covers_terminal(terminal),
             _ => true,
         }
     }

@@ -8,7 +8,7 @@ mod trace;
 use portcullis_domain::id::{InspectionNo, PassNo, SampleNo, Timestamp};
 use portcullis_domain::manifest::FINDINGS_MAX;
 use portcullis_domain::reading::{
-    Candidate, DetectorCounts, RadiationKind, RadiationSample, Reading, ReadingContent, ReadingHeader, Recognition,
+    DetectorCounts, OcrCandidate, RadiationKind, RadiationSample, Reading, ReadingContent, ReadingHeader, Recognition,
     SealReading, SealState, SignedReading, SourceDocument, Spectrum, Weighing,
 };
 use portcullis_proto::v1 as pb;
@@ -164,10 +164,10 @@ fn decode_content(content: pb::reading_body::Content) -> Result<ReadingContent, 
             vehicle_mass_kg: weighing.vehicle_mass_kg,
             sigma_kg: weighing.sigma_kg,
             speed_mm_s: weighing.speed_mm_s,
-            axles_kg: invalid::list("weighing.axles_kg", weighing.axles_kg, AXLES_MAX, Ok)?,
+            axles_kg: invalid::bounded_list("weighing.axles_kg", weighing.axles_kg, AXLES_MAX, Ok)?,
         }),
         Content::Recognition(recognition) => ReadingContent::Recognition(Recognition {
-            candidates: invalid::list(
+            candidates: invalid::bounded_list(
                 "recognition.candidates",
                 recognition.candidates,
                 CANDIDATES_MAX,
@@ -208,28 +208,28 @@ fn at_most(field: &str, value: u32, max: u32) -> Result<u32, InvalidField> {
     Ok(value)
 }
 
-fn decode_candidate(candidate: pb::recognition::Candidate) -> Result<Candidate, InvalidField> {
+fn decode_candidate(candidate: pb::recognition::Candidate) -> Result<OcrCandidate, InvalidField> {
     if candidate.confidence_permille > 1000 {
         return Err(InvalidField::new(
             "confidence_permille",
             format!("{} is above 1000", candidate.confidence_permille),
         ));
     }
-    Ok(Candidate {
-        text: invalid::text("text", candidate.text, NAME_MAX)?,
+    Ok(OcrCandidate {
+        text: invalid::bounded_text("text", candidate.text, NAME_MAX)?,
         confidence_permille: candidate.confidence_permille,
     })
 }
 
 fn decode_seal(seal: pb::SealReading) -> Result<SealReading, InvalidField> {
     Ok(SealReading {
-        state: invalid::known("state", seal.state, |state| match state {
+        state: invalid::known_enum("state", seal.state, |state| match state {
             pb::SealState::Unspecified => None,
             pb::SealState::Intact => Some(SealState::Intact),
             pb::SealState::Broken => Some(SealState::Broken),
             pb::SealState::Absent => Some(SealState::Absent),
         })?,
-        candidates: invalid::list("candidates", seal.candidates, CANDIDATES_MAX, decode_candidate)?,
+        candidates: invalid::bounded_list("candidates", seal.candidates, CANDIDATES_MAX, decode_candidate)?,
     })
 }
 
@@ -245,7 +245,7 @@ fn encode_seal(seal: &SealReading) -> pb::SealReading {
     }
 }
 
-fn encode_candidates(candidates: &[Candidate]) -> Vec<pb::recognition::Candidate> {
+fn encode_candidates(candidates: &[OcrCandidate]) -> Vec<pb::recognition::Candidate> {
     candidates
         .iter()
         .map(|candidate| pb::recognition::Candidate {
@@ -258,22 +258,22 @@ fn encode_candidates(candidates: &[Candidate]) -> Vec<pb::recognition::Candidate
 fn decode_source_document(document: pb::SourceDocument) -> Result<SourceDocument, InvalidField> {
     Ok(SourceDocument {
         digest: invalid::digest("sha256", &document.sha256)?,
-        format: invalid::text("format", document.format, NAME_MAX)?,
-        findings: invalid::list("findings", document.findings, FINDINGS_MAX, decode_finding)?,
+        format: invalid::bounded_text("format", document.format, NAME_MAX)?,
+        findings: invalid::bounded_list("findings", document.findings, FINDINGS_MAX, decode_finding)?,
     })
 }
 
 fn decode_radiation(sample: pb::RadiationSample) -> Result<RadiationSample, InvalidField> {
     Ok(RadiationSample {
         real_time_us: sample.real_time_us,
-        detectors: invalid::list("detectors", sample.detectors, DETECTORS_MAX, decode_detector)?,
+        detectors: invalid::bounded_list("detectors", sample.detectors, DETECTORS_MAX, decode_detector)?,
     })
 }
 
 fn decode_detector(detector: pb::DetectorCounts) -> Result<DetectorCounts, InvalidField> {
     Ok(DetectorCounts {
-        name: invalid::text("name", detector.name, NAME_MAX)?,
-        kind: invalid::known("kind", detector.kind, |kind| match kind {
+        name: invalid::bounded_text("name", detector.name, NAME_MAX)?,
+        kind: invalid::known_enum("kind", detector.kind, |kind| match kind {
             pb::RadiationKind::Unspecified => None,
             pb::RadiationKind::Gamma => Some(RadiationKind::Gamma),
             pb::RadiationKind::Neutron => Some(RadiationKind::Neutron),
@@ -288,13 +288,18 @@ fn decode_detector(detector: pb::DetectorCounts) -> Result<DetectorCounts, Inval
 
 fn decode_spectrum(spectrum: pb::Spectrum) -> Result<Spectrum, InvalidField> {
     Ok(Spectrum {
-        calibration_kev: invalid::list("calibration_kev", spectrum.calibration_kev, COEFFICIENTS_MAX, |value| {
-            if value.is_finite() {
-                Ok(value)
-            } else {
-                Err(InvalidField::new("", "it is not a finite number"))
-            }
-        })?,
+        calibration_kev: invalid::bounded_list(
+            "calibration_kev",
+            spectrum.calibration_kev,
+            COEFFICIENTS_MAX,
+            |value| {
+                if value.is_finite() {
+                    Ok(value)
+                } else {
+                    Err(InvalidField::new("", "it is not a finite number"))
+                }
+            },
+        )?,
         counts: if spectrum.counts.len() <= CHANNELS_MAX {
             spectrum.counts
         } else {
@@ -350,9 +355,9 @@ mod tests {
         let has_sample = |modality| {
             readings
                 .iter()
-                .any(|one| one.content.modality().is_some() && one.content.is_valid_for(modality))
+                .any(|candidate| candidate.content.modality().is_some() && candidate.content.is_valid_for(modality))
         };
-        for modality in Modality::ALL.into_iter().filter(|one| one.is_measured()) {
+        for modality in Modality::ALL.into_iter().filter(|candidate| candidate.is_measured()) {
             assert!(has_sample(modality), "`samples::readings` has none of {modality}");
         }
         for reading in readings {

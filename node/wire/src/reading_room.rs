@@ -30,18 +30,19 @@ pub fn decode_image_report(report: Option<pb::ImageReport>) -> Result<(ImageRepo
 }
 
 fn decode_report(report: pb::ImageReport) -> Result<(ImageReport, Option<String>), InvalidField> {
-    let text =
-        |field: &str, text: &str| invalid::text::<String>(field, text.trim().replace(SEPARATOR, "\n"), NOTE_BYTES_MAX);
-    let verdict = invalid::known("verdict", report.verdict, |verdict| match verdict {
+    let text = |field: &str, text: &str| {
+        invalid::bounded_text::<String>(field, text.trim().replace(SEPARATOR, "\n"), NOTE_BYTES_MAX)
+    };
+    let verdict = invalid::known_enum("verdict", report.verdict, |verdict| match verdict {
         pb::ImageVerdict::Unspecified => None,
         pb::ImageVerdict::Clear => Some(ImageVerdict::Clear),
         pb::ImageVerdict::Suspicious => Some(ImageVerdict::Suspicious),
         pb::ImageVerdict::Unreadable => Some(ImageVerdict::Unreadable),
     })?;
     let mut texts = vec![text("remark", &report.remark)?];
-    let marks = invalid::list("marks", report.marks, MARKS_MAX, |one| {
-        texts.push(text("comment", &one.comment)?);
-        decode_mark(&invalid::required("mark", one.mark)?)
+    let marks = invalid::bounded_list("marks", report.marks, MARKS_MAX, |entry| {
+        texts.push(text("comment", &entry.comment)?);
+        decode_mark(&invalid::required("mark", entry.mark)?)
     })?;
     let note = texts.iter().any(|text| !text.is_empty()).then(|| texts.join(SEPARATOR));
     let report = ImageReport {
@@ -54,13 +55,16 @@ fn decode_report(report: pb::ImageReport) -> Result<(ImageReport, Option<String>
 }
 
 /// Fills in the remark and comments of a reading from its note.
-pub fn add_texts(reading: &mut pb::ImageReading, note: &str) {
+pub fn fill_texts_from_note(reading: &mut pb::ImageReading, note: &str) {
     let comments = reading.marks.iter_mut().map(|mark| &mut mark.comment);
     let fields = std::iter::once(&mut reading.remark).chain(comments);
     for (field, text) in fields.zip(note.split(SEPARATOR)) {
         text.clone_into(field);
     }
 }
+
+#[doc(hidden)]
+pub use self::fill_texts_from_note as add_texts;
 
 /// Decodes the name of an analyst.
 ///
@@ -72,7 +76,7 @@ pub fn decode_analyst(field: &str, name: &str) -> Result<Principal, InvalidField
 
 /// Encodes an image analyst's view of an inspection: the declared goods and `images`, but no stage, verdict or
 /// selection.
-pub fn encode_images(case: &Inspection, images: &[&RecordedEvidence]) -> pb::Inspection {
+pub fn encode_analyst_view(case: &Inspection, images: &[&RecordedEvidence]) -> pb::Inspection {
     let scans = case
         .scans
         .iter()
@@ -96,8 +100,16 @@ pub fn encode_images(case: &Inspection, images: &[&RecordedEvidence]) -> pb::Ins
     }
 }
 
+#[doc(hidden)]
+pub use self::encode_analyst_view as encode_images;
+
 /// Encodes an analyst's duty status. `tasks` are the reviews assigned to the analyst.
-pub fn encode_work(ledger: &Ledger, now: Timestamp, analyst: &Principal, tasks: Vec<pb::ImageTask>) -> pb::ImageWork {
+pub fn encode_analyst_work(
+    ledger: &Ledger,
+    now: Timestamp,
+    analyst: &Principal,
+    tasks: Vec<pb::ImageTask>,
+) -> pb::ImageWork {
     let (duty, backlog) = (ledger.duty(analyst), ledger.review_backlog());
     let timeout_ms = u64::from(ledger.image_review_policy().timeout_s) * 1000;
     let busy = duty.filter(|duty| !duty.held.is_empty());
@@ -111,10 +123,13 @@ pub fn encode_work(ledger: &Ledger, now: Timestamp, analyst: &Principal, tasks: 
     }
 }
 
+#[doc(hidden)]
+pub use self::encode_analyst_work as encode_work;
+
 /// Encodes the state of the reading room, without a read point.
-pub fn encode_room(ledger: &Ledger, now: Timestamp, with_disputes: bool) -> pb::GetReadingRoomResponse {
+pub fn encode_reading_room(ledger: &Ledger, now: Timestamp, with_disputes: bool) -> pb::GetReadingRoomResponse {
     let backlog = ledger.review_backlog();
-    let analysts = ledger.duties().map(|(name, duty)| Analyst {
+    let analysts = ledger.analysts_on_duty().map(|(name, duty)| Analyst {
         name: name.to_string(),
         since_ms: duty.since.0,
         terminals: duty.terminals.iter().map(ToString::to_string).collect(),
@@ -141,6 +156,9 @@ pub fn encode_room(ledger: &Ledger, now: Timestamp, with_disputes: bool) -> pb::
         read_point: None,
     }
 }
+
+#[doc(hidden)]
+pub use self::encode_reading_room as encode_room;
 
 fn saturating_u32(count: usize) -> u32 {
     u32::try_from(count).unwrap_or(u32::MAX)
@@ -175,7 +193,7 @@ mod tests {
             marks: report("", &[""; 3]).marks,
             ..Default::default()
         };
-        add_texts(&mut reading, &note.unwrap());
+        fill_texts_from_note(&mut reading, &note.unwrap());
         assert_eq!(reading.remark, "a\nb");
         assert_eq!(reading.marks, report("", &["", "Stirnwand\n<b>", ""]).marks);
         assert_eq!(decode_image_report(Some(report(" ", &[""]))).unwrap().1, None);

@@ -12,7 +12,7 @@ use crate::audience::Audience;
 use crate::context::decode_context;
 use crate::invalid::{self, InvalidField, Within as _};
 use crate::reader::Reader;
-use crate::routing::decode_call;
+use crate::routing::decode_vessel_call;
 use crate::visit::encode_cause;
 
 /// Decodes a request to move a vessel call to another terminal.
@@ -23,7 +23,7 @@ pub fn decode_move_vessel_call(request: pb::MoveVesselCallRequest) -> Result<Ext
     let context = decode_context(request.context)?;
     Ok(
         context.command(ExternalBody::Visit(VisitCommand::ChangeCall(CallChange {
-            call: decode_call(invalid::required("call", request.call)?).within("call")?,
+            call: decode_vessel_call(invalid::required("call", request.call)?).within("call")?,
             terminal: invalid::parse("terminal", &request.terminal)?,
             to: Some(invalid::parse("destination", &request.destination)?),
             reason: invalid::reason(request.reason)?,
@@ -39,7 +39,7 @@ pub fn decode_cancel_vessel_call(request: pb::CancelVesselCallRequest) -> Result
     let context = decode_context(request.context)?;
     Ok(
         context.command(ExternalBody::Visit(VisitCommand::ChangeCall(CallChange {
-            call: decode_call(invalid::required("call", request.call)?).within("call")?,
+            call: decode_vessel_call(invalid::required("call", request.call)?).within("call")?,
             terminal: invalid::parse("terminal", &request.terminal)?,
             to: None,
             reason: invalid::reason(request.reason)?,
@@ -118,16 +118,18 @@ pub fn decode_withdraw_cause(request: pb::WithdrawCauseRequest) -> Result<Extern
 /// # Errors
 /// Returns the first invalid field.
 pub fn decode_cause(cause: Option<pb::StopCause>) -> Result<Cause, InvalidField> {
-    Ok(match invalid::required("cause", cause.and_then(|one| one.cause))? {
-        pb::stop_cause::Cause::Find(no) => Cause::Find(InspectionNo(invalid::positive("cause.find", no)?)),
-        pb::stop_cause::Cause::List(name) => Cause::List(invalid::parse("cause.list", &name)?),
-        pb::stop_cause::Cause::Scan(_) => {
-            return Err(InvalidField::new(
-                "cause.scan",
-                "a scan cannot be withdrawn; assign it with `scanner identify`",
-            ));
-        }
-    })
+    Ok(
+        match invalid::required("cause", cause.and_then(|message| message.cause))? {
+            pb::stop_cause::Cause::Find(no) => Cause::Find(InspectionNo(invalid::positive("cause.find", no)?)),
+            pb::stop_cause::Cause::List(name) => Cause::List(invalid::parse("cause.list", &name)?),
+            pb::stop_cause::Cause::Scan(_) => {
+                return Err(InvalidField::new(
+                    "cause.scan",
+                    "a scan cannot be withdrawn; assign it with `scanner identify`",
+                ));
+            }
+        },
+    )
 }
 
 /// Returns the numbers of containers that a write changed and left unchanged, in that order.
@@ -142,7 +144,7 @@ pub fn encode_counts(answer: &Answer) -> [u32; 2] {
 
 /// Counts the containers stopped because of a find or watch list.
 pub fn count_stopped(ledger: &Ledger, cause: &Cause) -> u32 {
-    u32::try_from(ledger.stopped_by(cause).count()).unwrap_or(u32::MAX)
+    u32::try_from(ledger.inspections_stopped_by(cause).count()).unwrap_or(u32::MAX)
 }
 
 /// Encodes the withdrawals that await a second officer's approval.
@@ -169,7 +171,7 @@ pub fn encode_standing_permits(ledger: &Ledger, reader: &Reader) -> Vec<pb::Stan
     let visible = ledger
         .standing_permits()
         .filter(|_| reader.audience() == Audience::Customs || !ledger.is_frozen())
-        .filter(|((from, to), _)| reader.covers(from) || reader.covers(to));
+        .filter(|((from, to), _)| reader.covers_terminal(from) || reader.covers_terminal(to));
     Vec::from_iter(visible.map(|((from, to), permit)| pb::StandingPermit {
         origin: from.to_string(),
         destination: to.to_string(),

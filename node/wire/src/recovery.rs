@@ -6,7 +6,7 @@ use portcullis_domain::event::Event;
 use portcullis_domain::id::{ClusterId, EntryNo};
 use portcullis_domain::ledger::Ledger;
 use portcullis_domain::manifest::TEXT_MAX;
-use portcullis_domain::recovery::{Check, Confirmation, Entry, EntryState, Lost, REPORT_MAX};
+use portcullis_domain::recovery::{Check, Confirmation, Entry, EntryState, Lost, MAX_CONTAINERS_PER_REPORT};
 use portcullis_domain::visit::{Agency, StopTarget};
 use portcullis_proto::v1 as pb;
 use portcullis_proto::v1::recovery_entry::{self, Kind, State};
@@ -25,16 +25,21 @@ pub fn decode_report_stopped(request: pb::ReportStoppedRequest) -> Result<Extern
     let terminal = (!request.terminal.is_empty())
         .then(|| invalid::parse("terminal", &request.terminal))
         .transpose()?;
-    let mut lost = invalid::list("containers", request.containers, REPORT_MAX, |container| {
-        let equipment = decode_equipment("equipment_id", &container.equipment_id)?;
-        Ok(if container.review_only {
-            Lost::Review(equipment)
-        } else {
-            Lost::hold(equipment)
-        })
-    })?;
+    let mut lost = invalid::bounded_list(
+        "containers",
+        request.containers,
+        MAX_CONTAINERS_PER_REPORT,
+        |container| {
+            let equipment = decode_equipment("equipment_id", &container.equipment_id)?;
+            Ok(if container.review_only {
+                Lost::Review(equipment)
+            } else {
+                Lost::hold(equipment)
+            })
+        },
+    )?;
     if !request.lost.is_empty() {
-        lost.push(Lost::Change(invalid::text("lost", request.lost, TEXT_MAX)?));
+        lost.push(Lost::Change(invalid::bounded_text("lost", request.lost, TEXT_MAX)?));
     }
     let complete = !request.more;
     Ok(context.command(ExternalBody::Recovery(RecoveryCommand::Report {
@@ -90,7 +95,7 @@ pub fn encode_recovery(
         former_log_sizes: ledger.former_clusters().map(|(_, size, _)| size).collect(),
         restored_at_ms,
         restored_log_size,
-        restored_until_ms: ledger.recovery().map_or(0, |one| one.restored_until.0),
+        restored_until_ms: ledger.recovery().map_or(0, |current| current.restored_until.0),
         frozen: ledger.is_frozen(),
         redacted: audience != Audience::Customs,
         ..Default::default()
@@ -123,7 +128,7 @@ fn encode_entry(ledger: &Ledger, number: u16, entry: &Entry, state: EntryState) 
         EntryState::Resolved => State::Resolved,
         EntryState::Accepted => State::Accepted,
     };
-    let (mut encoded, check) = (encode_lost(&entry.lost), ledger.recovery_check(number));
+    let (mut encoded, check) = (encode_lost_entry(&entry.lost), ledger.recovery_check(number));
     if let Some(check) = check {
         let (kind, subject, check) = match check {
             Check::Scanner(id) => (Kind::Gateway, id.to_string(), recovery_entry::Check::Scanner),
@@ -133,7 +138,7 @@ fn encode_entry(ledger: &Ledger, number: u16, entry: &Entry, state: EntryState) 
             Check::Exit { equipment, .. } => (Kind::Container, equipment.to_string(), recovery_entry::Check::Exit),
         };
         (encoded.kind, encoded.subject, encoded.check) = (kind.into(), subject, check.into());
-    } else if ledger.is_explained_by_reading(&entry.lost) {
+    } else if ledger.is_explained_by_image_review(&entry.lost) {
         encoded.set_check(recovery_entry::Check::Verdict);
         "was under review; its image is the only known cause and takes two readers".clone_into(&mut encoded.detail);
     }
@@ -143,7 +148,7 @@ fn encode_entry(ledger: &Ledger, number: u16, entry: &Entry, state: EntryState) 
         _ => None,
     };
     let stage = stage.map_or("", |stage| {
-        if ledger.freezes(stage) {
+        if ledger.is_blocked_by_freeze(stage) {
             "frozen"
         } else {
             stage.as_str()
@@ -158,7 +163,7 @@ fn encode_entry(ledger: &Ledger, number: u16, entry: &Entry, state: EntryState) 
     }
 }
 
-pub(crate) fn encode_lost(lost: &Lost) -> pb::RecoveryEntry {
+pub(crate) fn encode_lost_entry(lost: &Lost) -> pb::RecoveryEntry {
     let (kind, subject, detail) = match lost {
         Lost::Hold(key) => match (&key.target, key.agency) {
             (StopTarget::Container(id), Agency::Customs) => {
@@ -194,17 +199,20 @@ pub(crate) fn encode_lost(lost: &Lost) -> pb::RecoveryEntry {
 
 /// Sets `may_leave` to false if the freeze overrides the event's clearance. The details remain as a record of the
 /// decision.
-pub fn freeze_clearance(ledger: &Ledger, encoded: &mut pb::Event) {
+pub fn mask_frozen_clearance(ledger: &Ledger, encoded: &mut pb::Event) {
     if encoded.may_leave == Some(true) && ledger.is_frozen_at(EntryNo(encoded.entry)) {
         encoded.may_leave = Some(false);
     }
 }
 
+#[doc(hidden)]
+pub use self::mask_frozen_clearance as freeze_clearance;
+
 /// Like `mask_frozen_clearance`, but also masks the kind and details of an event that permits an exit, because stream
 /// and webhook receivers may act on them. The masked event states only that its container may not leave. `encoded` is
 /// `event` as encoded for the reader.
-pub fn freeze_event(ledger: &Ledger, event: &Event, encoded: &mut pb::Event) {
-    freeze_clearance(ledger, encoded);
+pub fn mask_frozen_event(ledger: &Ledger, event: &Event, encoded: &mut pb::Event) {
+    mask_frozen_clearance(ledger, encoded);
     if ledger.is_frozen_at(EntryNo(encoded.entry)) && event.permits_exit() {
         let has_container = !encoded.inspections.is_empty();
         let kind = if has_container { CLEARANCE_CHANGED } else { WITHHELD };
@@ -213,3 +221,6 @@ pub fn freeze_event(ledger: &Ledger, event: &Event, encoded: &mut pb::Event) {
             (None, None, "{}".to_owned(), Some(true));
     }
 }
+
+#[doc(hidden)]
+pub use self::mask_frozen_event as freeze_event;

@@ -7,7 +7,7 @@ use portcullis_domain::id::{LaneId, Timestamp};
 use portcullis_domain::lane::DeviceKind;
 use portcullis_proto::v1::{GetReportRequest, ReportKind};
 use portcullis_reports::kpi::{self, Comparison};
-use portcullis_reports::period::{LATEST, Period, format_time};
+use portcullis_reports::period::{MAX_TIMESTAMP, Period, format_time};
 use portcullis_reports::{agreement, analysts, fairness, forecast, transparency};
 
 use crate::invalid::{self, InvalidField};
@@ -51,7 +51,7 @@ pub fn decode_report_request(request: GetReportRequest, now: Timestamp) -> Resul
     ];
     if let Some((field, _)) = kpi_only_fields
         .iter()
-        .find(|(_, given)| *given && kind != ReportKind::Kpi)
+        .find(|(_, is_set)| *is_set && kind != ReportKind::Kpi)
     {
         return Err(InvalidField::new(*field, "only the kpi report uses it; leave it out"));
     }
@@ -118,11 +118,11 @@ fn decode_period(
     default: &dyn Fn(Timestamp) -> Period,
 ) -> Result<Period, InvalidField> {
     let time = |(field, ms): (&str, Option<u64>)| match ms {
-        Some(ms) if ms > LATEST.0 => Err(InvalidField::new(
+        Some(ms) if ms > MAX_TIMESTAMP.0 => Err(InvalidField::new(
             field,
             "it is after the year 9999; give milliseconds since 1970",
         )),
-        ms => ms.map(|ms| invalid::time(field, ms)).transpose(),
+        ms => ms.map(|ms| invalid::timestamp(field, ms)).transpose(),
     };
     let until = time(until)?.unwrap_or(default_until).min(end);
     match time(since)? {
@@ -151,7 +151,7 @@ fn decode_comparison(
     main: Period,
     end: Timestamp,
 ) -> Result<Option<Comparison>, InvalidField> {
-    let mut given = Vec::new();
+    let mut comparisons = Vec::new();
     if request.compare_since_ms.or(request.compare_until_ms).is_some() {
         let fields = [
             ("compare_since_ms", request.compare_since_ms),
@@ -165,16 +165,16 @@ fn decode_comparison(
             until,
         };
         let period = decode_period(fields, since.plus_millis(main.millis()).min(limit), end, &same_length)?;
-        given.push(("compare_since_ms", Comparison::Period(period)));
+        comparisons.push(("compare_since_ms", Comparison::Period(period)));
     }
     if !request.compare_lanes.is_empty() {
-        given.push((
+        comparisons.push((
             "compare_lanes",
             Comparison::Lanes(decode_lanes("compare_lanes", &request.compare_lanes)?),
         ));
     }
     if !request.compare_sensors.is_empty() {
-        let mut kinds = invalid::list(
+        let mut kinds = invalid::bounded_list(
             "compare_sensors",
             request.compare_sensors.clone(),
             VALUES_MAX,
@@ -183,20 +183,20 @@ fn decode_comparison(
         .concat();
         kinds.sort_unstable();
         kinds.dedup();
-        given.push(("compare_sensors", Comparison::Sensors(kinds)));
+        comparisons.push(("compare_sensors", Comparison::Sensors(kinds)));
     }
-    match given.get(1) {
+    match comparisons.get(1) {
         Some((field, _)) => Err(InvalidField::new(
             *field,
             "a report has one comparison: of periods, of lanes or of sensors; choose one",
         )),
-        None => Ok(given.pop().map(|(_, comparison)| comparison)),
+        None => Ok(comparisons.pop().map(|(_, comparison)| comparison)),
     }
 }
 
 fn decode_lanes(field: &str, texts: &[String]) -> Result<BTreeSet<LaneId>, InvalidField> {
     let parse_lane = |text: String| invalid::parse("", &text.trim().to_ascii_lowercase());
-    Ok(invalid::list(field, texts.to_vec(), VALUES_MAX, parse_lane)?
+    Ok(invalid::bounded_list(field, texts.to_vec(), VALUES_MAX, parse_lane)?
         .into_iter()
         .collect())
 }
@@ -207,7 +207,7 @@ fn decode_sensors(text: String) -> Result<Vec<Modality>, InvalidField> {
         _ if word == "quantum" => Ok(vec![Modality::Magnetometer, Modality::Nqr]),
         Ok(DeviceKind::Sensor(modality)) => Ok(vec![modality]),
         _ => {
-            let known = DeviceKind::WORDS[1..].join(", ");
+            let known = DeviceKind::KEYWORDS[1..].join(", ");
             Err(InvalidField::new(
                 "",
                 format!("unknown sensor kind; expected quantum, {known} or custom:NAME"),

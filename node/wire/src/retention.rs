@@ -2,7 +2,7 @@
 
 use portcullis_domain::command::{ExternalBody, ExternalCommand};
 use portcullis_domain::ledger::Ledger;
-use portcullis_domain::retention::{FREE_MAX, Retention};
+use portcullis_domain::retention::{FREE_PERCENT_MAX, Retention};
 use portcullis_proto::v1 as pb;
 
 use crate::context::decode_context;
@@ -27,7 +27,7 @@ pub fn decode_set_retention(request: pb::SetRetentionRequest) -> Result<External
 fn decode_retention(rules: &pb::Retention) -> Result<Retention, InvalidField> {
     let free_percent = rules.free_percent.map(u8::try_from).transpose();
     let free_percent =
-        free_percent.map_err(|_| InvalidField::new("free_percent", format!("expected 1 to {FREE_MAX}")))?;
+        free_percent.map_err(|_| InvalidField::new("free_percent", format!("expected 1 to {FREE_PERCENT_MAX}")))?;
     Ok(Retention {
         released: rules.released_days,
         held: rules.held_days,
@@ -49,7 +49,7 @@ pub fn encode_retention(rules: &Retention) -> pb::Retention {
 }
 
 /// Encodes the ledger's current retention rules and who set them.
-pub fn encode_retention_of(ledger: &Ledger) -> pb::GetRetentionResponse {
+pub fn encode_current_retention(ledger: &Ledger) -> pb::GetRetentionResponse {
     let (rules, change) = ledger.retention();
     pb::GetRetentionResponse {
         retention: Some(encode_retention(&rules)),
@@ -59,6 +59,9 @@ pub fn encode_retention_of(ledger: &Ledger) -> pb::GetRetentionResponse {
         archive: String::new(),
     }
 }
+
+#[doc(hidden)]
+pub use self::encode_current_retention as encode_retention_of;
 
 /// Decodes a request to set the number of nodes that store each reading.
 ///

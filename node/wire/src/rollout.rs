@@ -3,7 +3,7 @@
 use std::cmp::Reverse;
 
 use portcullis_domain::command::{ExternalBody, ExternalCommand, RolloutCommand};
-use portcullis_domain::explanation::describe;
+use portcullis_domain::explanation::describe_reason;
 use portcullis_domain::id::{Digest, LaneId, Timestamp};
 use portcullis_domain::ledger::{Ending, Ledger, Run};
 use portcullis_domain::manifest::TEXT_MAX;
@@ -19,13 +19,13 @@ use crate::vocabulary::encode_tier;
 /// The maximum number of lanes in a canary.
 const LANES_MAX: usize = 1024;
 
-type Decoded = Result<ExternalCommand, InvalidField>;
+type CommandResult = Result<ExternalCommand, InvalidField>;
 
 /// Decodes a request to propose a candidate policy.
 ///
 /// # Errors
 /// Returns the first invalid field.
-pub fn decode_propose_policy(request: pb::ProposePolicyRequest) -> Decoded {
+pub fn decode_propose_policy(request: pb::ProposePolicyRequest) -> CommandResult {
     let context = decode_context(request.context)?;
     let evaluation = request.evaluation.as_ref().map(decode_evaluation);
     Ok(context.command(ExternalBody::Rollout(RolloutCommand::Propose {
@@ -49,7 +49,7 @@ pub(crate) fn decode_evaluation(evaluation: &pb::PolicyEvaluation) -> Result<Eva
 ///
 /// # Errors
 /// Returns the first invalid field.
-pub fn decode_approve_policy(request: pb::ApprovePolicyRequest) -> Decoded {
+pub fn decode_approve_policy(request: pb::ApprovePolicyRequest) -> CommandResult {
     let context = decode_context(request.context)?;
     Ok(context.command(ExternalBody::Rollout(RolloutCommand::Approve {
         policy: invalid::digest("sha256", &request.sha256)?,
@@ -61,19 +61,19 @@ pub fn decode_approve_policy(request: pb::ApprovePolicyRequest) -> Decoded {
 ///
 /// # Errors
 /// Returns the first invalid field.
-pub fn decode_start_rollout(request: pb::StartRolloutRequest) -> Decoded {
+pub fn decode_start_rollout(request: pb::StartRolloutRequest) -> CommandResult {
     let context = decode_context(request.context)?;
     let canary = request.canary.map(|spec| {
         Ok::<_, InvalidField>(Canary {
             share_ppm: spec.share_ppm,
-            lanes: invalid::list("canary.lanes", spec.lanes, LANES_MAX, |lane| Ok(LaneId(lane)))?,
+            lanes: invalid::bounded_list("canary.lanes", spec.lanes, LANES_MAX, |lane| Ok(LaneId(lane)))?,
             band: decode_band("canary.band", spec.band)?,
         })
     });
     Ok(context.command(ExternalBody::Rollout(RolloutCommand::Start {
         policy: invalid::digest("sha256", &request.sha256)?,
         canary: canary.transpose()?,
-        reason: invalid::text("reason", request.reason, TEXT_MAX)?,
+        reason: invalid::bounded_text("reason", request.reason, TEXT_MAX)?,
     })))
 }
 
@@ -81,7 +81,7 @@ pub fn decode_start_rollout(request: pb::StartRolloutRequest) -> Decoded {
 ///
 /// # Errors
 /// Returns the first invalid field.
-pub fn decode_stop_rollout(request: pb::StopRolloutRequest) -> Decoded {
+pub fn decode_stop_rollout(request: pb::StopRolloutRequest) -> CommandResult {
     let context = decode_context(request.context)?;
     let reason = invalid::reason(request.reason)?;
     Ok(context.command(ExternalBody::Rollout(RolloutCommand::Stop { reason })))
@@ -91,7 +91,7 @@ pub fn decode_stop_rollout(request: pb::StopRolloutRequest) -> Decoded {
 ///
 /// # Errors
 /// Returns the first invalid field.
-pub fn decode_set_requirements(request: pb::SetRolloutRequirementsRequest) -> Decoded {
+pub fn decode_set_requirements(request: pb::SetRolloutRequirementsRequest) -> CommandResult {
     let context = decode_context(request.context)?;
     let required = invalid::required("requirements", request.requirements)?;
     Ok(context.command(ExternalBody::Rollout(RolloutCommand::Require {
@@ -110,7 +110,7 @@ pub fn decode_set_requirements(request: pb::SetRolloutRequirementsRequest) -> De
 ///
 /// # Errors
 /// Returns the first invalid field.
-pub fn decode_set_lane_mode(request: pb::SetLaneModeRequest) -> Decoded {
+pub fn decode_set_lane_mode(request: pb::SetLaneModeRequest) -> CommandResult {
     let context = decode_context(request.context)?;
     Ok(context.command(ExternalBody::Rollout(RolloutCommand::SetLaneMode {
         lane: LaneId(request.lane),
@@ -177,25 +177,30 @@ pub(crate) fn encode_comparison(comparison: &Comparison) -> pb::PolicyComparison
         active: encode_tier(comparison.active).into(),
         candidate: comparison.candidate.map_or(pb::Tier::Unspecified, encode_tier).into(),
         nuclear: comparison.nuclear,
-        because: comparison.reason.as_ref().map(describe).unwrap_or_default(),
+        because: comparison.reason.as_ref().map(describe_reason).unwrap_or_default(),
     }
 }
 
 /// Encodes the state of the rollout at `now`, without the read point.
 pub fn encode_rollout(ledger: &Ledger, now: Timestamp) -> pb::GetRolloutResponse {
     let rollout = ledger.rollout();
-    let name = |digest: &Digest| ledger.policy_of(digest).map(|one| one.name.clone()).unwrap_or_default();
+    let name = |digest: &Digest| {
+        ledger
+            .policy_by_digest(digest)
+            .map(|record| record.name.clone())
+            .unwrap_or_default()
+    };
     let mut candidates = Vec::from_iter(&rollout.candidates);
     candidates.sort_by_key(|(_, candidate)| Reverse(candidate.entry));
     let candidates = candidates.into_iter().map(|(digest, candidate)| {
-        let unmet = ledger.unmet_checkpoints(digest, None, now);
+        let unmet = ledger.unmet_promotion_criteria(digest, None, now);
         pb::PolicyCandidate {
             policy_sha256: encode_digest(digest),
             policy_name: name(digest),
             evaluation: candidate.evaluation.as_ref().map(encode_evaluation),
             shadow_ms: rollout.shadow_ms(digest, now),
             shadow_containers: candidate.shadow_containers,
-            approvals: Vec::from_iter(candidate.approvals.iter().map(|(one, _)| encode_activation(one))),
+            approvals: Vec::from_iter(candidate.approvals.iter().map(|(record, _)| encode_activation(record))),
             unmet: unmet.iter().map(ToString::to_string).collect(),
             fairness: candidate.fairness.map(encode_fairness),
         }
@@ -240,7 +245,7 @@ fn encode_run(run: &Run, policy_name: String) -> pb::Rollout {
         containers: tally.containers(),
         active_held: tally.active_held(),
         candidate_held: tally.candidate_held(),
-        disagreed: tally.disagreed(),
+        disagreed: tally.disagreement_count(),
         nuclear: tally.nuclear,
         skipped: tally.skipped,
         counts: counts.collect(),

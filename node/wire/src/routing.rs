@@ -18,23 +18,27 @@ pub(crate) fn decode_routing(routing: pb::Routing) -> Result<Routing, InvalidFie
     }
     let direction = (routing.direction != 0).then(|| decode_direction("direction", routing.direction));
     let texts = |field, values| {
-        invalid::list(field, values, REFERENCES_MAX, |text| {
-            invalid::text::<Text>("", text, NAME_MAX)
+        invalid::bounded_list(field, values, REFERENCES_MAX, |text| {
+            invalid::bounded_text::<Text>("", text, NAME_MAX)
         })
     };
     let references = BTreeSet::from_iter(
         texts("references", routing.references)?
             .iter()
-            .map(|one| search_key(one)),
+            .map(|reference| search_key(reference)),
     );
     let references = references.into_iter().map(Text::from).collect();
     Ok(Routing {
         direction: direction.transpose()?,
-        inbound: routing.inbound.map(decode_call).transpose().within("inbound")?,
-        outbound: routing.outbound.map(decode_call).transpose().within("outbound")?,
-        loading_port: invalid::text("loading_port", routing.loading_port, NAME_MAX)?,
-        discharge_port: invalid::text("discharge_port", routing.discharge_port, NAME_MAX)?,
-        bills: invalid::list("bills", routing.bills, BILLS_MAX, |bill| {
+        inbound: routing.inbound.map(decode_vessel_call).transpose().within("inbound")?,
+        outbound: routing
+            .outbound
+            .map(decode_vessel_call)
+            .transpose()
+            .within("outbound")?,
+        loading_port: invalid::bounded_text("loading_port", routing.loading_port, NAME_MAX)?,
+        discharge_port: invalid::bounded_text("discharge_port", routing.discharge_port, NAME_MAX)?,
+        bills: invalid::bounded_list("bills", routing.bills, BILLS_MAX, |bill| {
             Ok(Bill {
                 number: invalid::parse("number", &bill.number)?,
                 house: bill.house,
@@ -50,18 +54,18 @@ pub(crate) fn decode_routing(routing: pb::Routing) -> Result<Routing, InvalidFie
     })
 }
 
-pub(crate) fn decode_call(call: pb::VesselCall) -> Result<VesselCall, InvalidField> {
+pub(crate) fn decode_vessel_call(call: pb::VesselCall) -> Result<VesselCall, InvalidField> {
     // A call with no vessel id, vessel name or voyage would match every other call.
     let names = [&call.vessel_id, &call.vessel_name, &call.voyage];
     if names.iter().all(|name| search_key(name).is_empty()) {
         let reason = "a call needs vessel_id, vessel_name or voyage; leave it out if none is known";
         return Err(InvalidField::new("vessel_name", reason));
     }
-    let time = |field: &str, ms: Option<u64>| ms.map(|ms| invalid::time(field, ms)).transpose();
+    let time = |field: &str, ms: Option<u64>| ms.map(|ms| invalid::timestamp(field, ms)).transpose();
     Ok(VesselCall {
-        vessel_id: invalid::text("vessel_id", call.vessel_id, NAME_MAX)?,
-        vessel_name: invalid::text("vessel_name", call.vessel_name, NAME_MAX)?,
-        voyage: invalid::text("voyage", call.voyage, NAME_MAX)?,
+        vessel_id: invalid::bounded_text("vessel_id", call.vessel_id, NAME_MAX)?,
+        vessel_name: invalid::bounded_text("vessel_name", call.vessel_name, NAME_MAX)?,
+        voyage: invalid::bounded_text("voyage", call.voyage, NAME_MAX)?,
         arrives_at: time("arrives_at_ms", call.arrives_at_ms)?,
         departs_at: time("departs_at_ms", call.departs_at_ms)?,
     })
@@ -74,9 +78,11 @@ pub(crate) fn encode_routing(routing: &Routing) -> Option<pb::Routing> {
         house: bill.house,
     };
     let encoded = (!routing.is_empty()).then(|| pb::Routing {
-        direction: routing.direction.map_or(0, |one| encode_direction(one).into()),
-        inbound: routing.inbound.as_ref().map(encode_call),
-        outbound: routing.outbound.as_ref().map(encode_call),
+        direction: routing
+            .direction
+            .map_or(0, |direction| encode_direction(direction).into()),
+        inbound: routing.inbound.as_ref().map(encode_vessel_call),
+        outbound: routing.outbound.as_ref().map(encode_vessel_call),
         loading_port: routing.loading_port.to_string(),
         discharge_port: routing.discharge_port.to_string(),
         bills: routing.bills.iter().map(bill).collect(),
@@ -88,7 +94,7 @@ pub(crate) fn encode_routing(routing: &Routing) -> Option<pb::Routing> {
     encoded.filter(|encoded| *encoded != pb::Routing::default())
 }
 
-pub(crate) fn encode_call(call: &VesselCall) -> pb::VesselCall {
+pub(crate) fn encode_vessel_call(call: &VesselCall) -> pb::VesselCall {
     pb::VesselCall {
         vessel_id: call.vessel_id.to_string(),
         vessel_name: call.vessel_name.to_string(),
@@ -99,8 +105,10 @@ pub(crate) fn encode_call(call: &VesselCall) -> pb::VesselCall {
 }
 
 pub(crate) fn decode_direction(field: &str, value: i32) -> Result<Direction, InvalidField> {
-    invalid::known(field, value, |encoded: pb::Direction| {
-        Direction::ALL.into_iter().find(|one| encode_direction(*one) == encoded)
+    invalid::known_enum(field, value, |encoded: pb::Direction| {
+        Direction::ALL
+            .into_iter()
+            .find(|direction| encode_direction(*direction) == encoded)
     })
 }
 

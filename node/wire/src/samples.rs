@@ -19,7 +19,7 @@ use portcullis_domain::evidence::{
     Ability, Evidence, Modality, ReadingRange, SampleFinding, Step, ThreatFamily, Weights,
 };
 use portcullis_domain::finding::{Finding, FindingCode};
-use portcullis_domain::fusion::{Case, Reason, Verdict, judge};
+use portcullis_domain::fusion::{FusionCase, Reason, Verdict, judge};
 use portcullis_domain::id::{
     BootId, ClusterId, CommandNo, Digest, EntryNo, Epoch, Incarnation, InspectionNo, LaneId, NodeId, PassNo, SampleNo,
     Timestamp,
@@ -33,25 +33,25 @@ use portcullis_domain::message::{
 use portcullis_domain::placement::{ActorKey, Placement};
 use portcullis_domain::policy::{Policy, Tier};
 use portcullis_domain::reading::{
-    AbilityAssessment, AlarmDecision, BoundingBox, Calibrant, Candidate, DetectorCounts, DriftSpectrum, EnergyImage,
-    ImageStrip, IonMobility, Iq, MagneticProfile, MagneticSensor, NqrWaveform, Polarity, RadiationKind,
-    RadiationSample, Reading, ReadingContent, ReadingHeader, Recognition, References, RowRange, SealReading, SealState,
-    SignedReading, SourceDocument, Spectrum, SwabPurpose, ThreatCategory, ThreatFlag, ThreatObject, ThreatReport,
-    TraceAlarm, Weighing,
+    AbilityAssessment, AlarmDecision, BoundingBox, Calibrant, DetectorCounts, DriftSpectrum, EnergyImage,
+    FlatFieldCalibration, ImageStrip, IonMobility, Iq, MagneticProfile, MagneticSensor, NqrWaveform, OcrCandidate,
+    Polarity, RadiationKind, RadiationSample, Reading, ReadingContent, ReadingHeader, Recognition, RowRange,
+    SealReading, SealState, SignedReading, SourceDocument, Spectrum, SwabPurpose, ThreatCategory, ThreatFlag,
+    ThreatObject, ThreatReport, TraceAlarm, Weighing,
 };
 use portcullis_domain::retention::{DeletionRule, Fate};
 use portcullis_domain::store_fault::{StoreCondition, StoreFault, StoreKind};
 
 use self::golden_events::golden_events;
 pub(crate) use self::reconciliation::reconciliation_events;
-pub(crate) use self::rollout::{candidate_events, observing_events};
+pub(crate) use self::rollout::{candidate_events, observe_only_events};
 pub(crate) use self::scan::scan_events;
 pub(crate) use self::targeting::{SECRET, examined_inspection, selective_policy, targeting_events};
 pub(crate) use self::visit::visit_events;
 use crate::context::Context;
 use crate::device::Hello;
 use crate::heartbeat::{Heartbeat, LogPoint, NodeLoad};
-use crate::link::{Class, DeviceOpen, Frame, Hello as LinkHello, Nack, NackReason, Tell};
+use crate::link::{ActorMessage, DeviceOpen, Frame, Hello as LinkHello, Nack, NackReason, TrafficClass};
 
 pub(crate) const PARTY: &str = "Example Trading Ltd";
 
@@ -239,13 +239,13 @@ pub(crate) fn readings() -> Vec<Reading> {
         (
             header.clone(),
             ReadingContent::Recognition(Recognition {
-                candidates: vec![Candidate {
+                candidates: vec![OcrCandidate {
                     text: "MSKU123456?".to_owned(),
                     confidence_permille: 870,
                 }],
                 seal: Some(SealReading {
                     state: SealState::Broken,
-                    candidates: vec![Candidate {
+                    candidates: vec![OcrCandidate {
                         text: "SL0012345".to_owned(),
                         confidence_permille: 640,
                     }],
@@ -317,7 +317,7 @@ fn image_strip() -> ImageStrip {
         energies: vec![
             EnergyImage {
                 endpoint_kev: 6_000,
-                references: Some(References {
+                references: Some(FlatFieldCalibration {
                     dark: vec![100, 101, 102],
                     air: vec![50_000, 50_100, 50_200],
                 }),
@@ -394,7 +394,7 @@ pub(crate) fn hello() -> Hello {
     }
 }
 
-pub(crate) fn from_device() -> Vec<FromDevice> {
+pub(crate) fn messages_from_device() -> Vec<FromDevice> {
     vec![
         FromDevice::Reading(SignedReading {
             body: vec![1, 2],
@@ -408,7 +408,7 @@ pub(crate) fn from_device() -> Vec<FromDevice> {
     ]
 }
 
-pub(crate) fn to_device() -> Vec<ToDevice> {
+pub(crate) fn messages_to_device() -> Vec<ToDevice> {
     let (inspection, lane_epoch, entry) = (InspectionNo(9), Epoch(5), EntryNo(30));
     vec![
         ToDevice::Welcome { lane_epoch },
@@ -463,7 +463,7 @@ pub(crate) fn to_device() -> Vec<ToDevice> {
     ]
 }
 
-pub(crate) fn actor_message() -> Tell {
+pub(crate) fn actor_message() -> ActorMessage {
     let feature = Feature {
         lane: LaneId(3),
         lane_epoch: Epoch(5),
@@ -477,7 +477,7 @@ pub(crate) fn actor_message() -> Tell {
         last: true,
         sources: 3,
     };
-    Tell {
+    ActorMessage {
         id: 8,
         ttl: Duration::from_millis(250),
         envelope: Envelope {
@@ -492,8 +492,8 @@ pub(crate) fn actor_message() -> Tell {
 
 pub(crate) fn frames() -> Vec<Frame> {
     let frame_with = |message| {
-        let Tell { id, ttl, envelope } = actor_message();
-        Frame::Tell(Tell {
+        let ActorMessage { id, ttl, envelope } = actor_message();
+        Frame::Tell(ActorMessage {
             id,
             ttl,
             envelope: Envelope { message, ..envelope },
@@ -525,11 +525,11 @@ pub(crate) fn frames() -> Vec<Frame> {
             pass_s: 170,
         })),
         Frame::Credit {
-            class: Class::Actor,
+            class: TrafficClass::Actor,
             count: 64,
         },
         Frame::Credit {
-            class: Class::Device,
+            class: TrafficClass::Device,
             count: 1,
         },
         Frame::DeviceOpen(DeviceOpen {
@@ -561,12 +561,12 @@ pub(crate) fn frames() -> Vec<Frame> {
         }),
     );
     frames.extend(
-        from_device()
+        messages_from_device()
             .into_iter()
             .map(|message| Frame::DeviceIn { attachment: 1, message }),
     );
     frames.extend(
-        to_device()
+        messages_to_device()
             .into_iter()
             .map(|message| Frame::DeviceOut { attachment: 1, message }),
     );
@@ -712,7 +712,7 @@ pub(crate) fn concluded_inspection(policy: &Policy) -> Inspection {
     let now = Timestamp(6_000);
     let verdict = judge(
         policy,
-        &Case {
+        &FusionCase {
             manifest: &manifest,
             evidence: &all,
             passes: 1,
@@ -783,9 +783,9 @@ pub(crate) fn events() -> Vec<Event> {
     [
         events_with_json_form(),
         golden_events(),
-        variations(),
+        event_variations(),
         targeting_events(),
-        observing_events(),
+        observe_only_events(),
         candidate_events(),
         crate::webhook::tests::events(),
         visit_events(),
@@ -809,7 +809,7 @@ fn with_golden_events(mut events: Vec<Event>, filter: impl Fn(&Event) -> bool) -
 /// Returns the inputs for `tests/golden/detail_json.txt`, in file order. Newer kinds have no JSON form, so this list
 /// does not grow.
 fn events_with_json_form() -> Vec<Event> {
-    let policy = Policy::first();
+    let policy = Policy::initial();
     let (inspection, lane, node, boot) = (InspectionNo(9), LaneId(3), NodeId(2), BootId(77));
     let radiation_evidence = || evidence(Modality::Radiation, Weights([1, 2, 3, 4, 5, 6]), Ability::Clear);
     let verdict = Verdict {
@@ -957,7 +957,7 @@ fn events_with_json_form() -> Vec<Event> {
 }
 
 /// Returns events whose optional fields or enum values differ from those of their golden leaves.
-fn variations() -> Vec<Event> {
+fn event_variations() -> Vec<Event> {
     let (inspection, lane, node) = (InspectionNo(9), LaneId(3), NodeId(2));
     vec![
         Event::Ruled {

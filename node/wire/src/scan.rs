@@ -9,13 +9,15 @@ use portcullis_domain::equipment::EquipmentId;
 use portcullis_domain::evidence::Modality;
 use portcullis_domain::id::{DeviceId, InspectionNo, LaneId, Timestamp};
 use portcullis_domain::ledger::{Ledger, Scanner, ScannerState};
-use portcullis_domain::scan::{FileKind, Order, PassTiming, Scan, ScanFile, ScannerSpec, Setup};
+use portcullis_domain::scan::{FileKind, ImageSetup, Order, PassTiming, Scan, ScanFile, ScannerSpec};
 use portcullis_proto::v1 as pb;
 use portcullis_proto::v1::scan_file::Kind;
 
+#[doc(hidden)]
+pub use self::INTERPRETED_FILES_MAX as INTERPRETED_MAX;
 pub use self::signed::{SignedFields, SignedRecord};
 pub use self::submission::{
-    FILE_BYTES_MAX, INTERPRETED_MAX, NAME_BYTES_MAX, REMARKS_MAX, REQUEST_BYTES_MAX, Submission, SubmittedFile,
+    FILE_BYTES_MAX, INTERPRETED_FILES_MAX, NAME_BYTES_MAX, REMARKS_MAX, REQUEST_BYTES_MAX, Submission, SubmittedFile,
     decode_record,
 };
 use crate::announcement::encode_digest;
@@ -46,7 +48,7 @@ pub fn encode_file_kind(kind: FileKind) -> Kind {
 }
 
 /// Encodes the scanner settings needed to interpret its images.
-pub fn encode_setup(setup: Setup) -> pb::ScanSetup {
+pub fn encode_setup(setup: ImageSetup) -> pb::ScanSetup {
     let order = match setup.order {
         Order::Unknown => pb::scan_setup::Order::Unspecified,
         Order::LeftToRight => pb::scan_setup::Order::LeftToRight,
@@ -68,7 +70,7 @@ pub fn encode_setup(setup: Setup) -> pb::ScanSetup {
 pub fn decode_scanner_name(field: &str, name: &str) -> Result<DeviceId, InvalidField> {
     invalid::parse(
         field,
-        &invalid::text::<String>(field, name.to_owned(), SCANNER_NAME_MAX)?,
+        &invalid::bounded_text::<String>(field, name.to_owned(), SCANNER_NAME_MAX)?,
     )
 }
 
@@ -76,7 +78,7 @@ pub fn decode_scanner_name(field: &str, name: &str) -> Result<DeviceId, InvalidF
 ///
 /// # Errors
 /// Fails if a field is missing or invalid.
-pub fn decode_define(request: pb::DefineScannerRequest) -> Result<ExternalCommand, InvalidField> {
+pub fn decode_define_scanner(request: pb::DefineScannerRequest) -> Result<ExternalCommand, InvalidField> {
     let context = decode_context(request.context)?;
     let definition = invalid::required("definition", request.definition)?;
     let key = Some(&definition.public_key).filter(|key| !key.is_empty());
@@ -89,7 +91,7 @@ pub fn decode_define(request: pb::DefineScannerRequest) -> Result<ExternalComman
         quiet_ms: definition.quiet_ms,
     };
     let lane = definition.lane.map(LaneId);
-    let sensors = invalid::list(
+    let sensors = invalid::bounded_list(
         "definition.sensors",
         definition.sensors,
         Modality::ALL.len(),
@@ -110,22 +112,28 @@ pub fn decode_define(request: pb::DefineScannerRequest) -> Result<ExternalComman
     Ok(context.command(ExternalBody::Scan(command)))
 }
 
+#[doc(hidden)]
+pub use self::decode_define_scanner as decode_define;
+
 /// Decodes `RemoveScanner`.
 ///
 /// # Errors
 /// Fails if a field is missing or invalid.
-pub fn decode_remove(request: pb::RemoveScannerRequest) -> Result<ExternalCommand, InvalidField> {
+pub fn decode_remove_scanner(request: pb::RemoveScannerRequest) -> Result<ExternalCommand, InvalidField> {
     let context = decode_context(request.context)?;
     let name = decode_scanner_name("name", &request.name)?;
     Ok(context.command(ExternalBody::Scan(ScanCommand::Remove(name))))
 }
+
+#[doc(hidden)]
+pub use self::decode_remove_scanner as decode_remove;
 
 fn encode_sensors(sensors: &[Modality]) -> Vec<i32> {
     sensors.iter().map(|sensor| encode_modality(*sensor).into()).collect()
 }
 
 /// Encodes the health of a scanner.
-pub fn encode_state(state: ScannerState) -> pb::ScannerState {
+pub fn encode_scanner_state(state: ScannerState) -> pb::ScannerState {
     match state {
         ScannerState::Ok => pb::ScannerState::Ok,
         ScannerState::Closed => pb::ScannerState::Closed,
@@ -137,11 +145,11 @@ pub fn encode_state(state: ScannerState) -> pb::ScannerState {
 
 /// Encodes the status of a lane's installed scanners as of `now`.
 pub fn encode_lane_scanners(ledger: &Ledger, lane: LaneId, now: Timestamp) -> Vec<pb::LaneScanner> {
-    let is_drifting = |device| ledger.charts().active_alarm(&ChartKey::Device(device)).is_some();
+    let is_drifting = |device| ledger.drift_charts().active_alarm(&ChartKey::Device(device)).is_some();
     let encode = |scanner: &Scanner| pb::LaneScanner {
         name: scanner.spec.id.to_string(),
         sensors: encode_sensors(&scanner.sensors()),
-        state: encode_state(ledger.scanner_state(scanner, now)).into(),
+        state: encode_scanner_state(ledger.scanner_state(scanner, now)).into(),
         drifting: scanner.devices().into_iter().any(is_drifting),
     };
     ledger.scanners_of(lane).map(encode).collect()
@@ -174,8 +182,8 @@ pub fn encode_scanner(scanner: &Scanner, now: Timestamp) -> pb::list_scanners_re
         definition: Some(encode_definition(&scanner.spec, installed)),
         last_scan_at_ms: scanner.last_recorded.map(|at| at.0),
         restored_until_ms: scanner.restored_until.map(|at| at.0),
-        quiet: scanner.is_quiet(now),
-        scans_last_day: scanner.volume(Timestamp(now.0.saturating_sub(DAY_MS)), now.plus_millis(1)),
+        quiet: scanner.is_inactive(now),
+        scans_last_day: scanner.scan_count(Timestamp(now.0.saturating_sub(DAY_MS)), now.plus_millis(1)),
         state: pb::ScannerState::Unspecified.into(),
         sensors: encode_sensors(&scanner.sensors()),
     }
@@ -183,7 +191,7 @@ pub fn encode_scanner(scanner: &Scanner, now: Timestamp) -> pb::list_scanners_re
 
 /// Encodes the inspection that one container of a submitted record was assigned to. `known` is true if that part of the
 /// record was already stored before this request.
-pub fn encode_part(no: InspectionNo, equipment: &EquipmentId, known: bool) -> pb::submit_scan_response::Part {
+pub fn encode_record_part(no: InspectionNo, equipment: &EquipmentId, known: bool) -> pb::submit_scan_response::Part {
     pb::submit_scan_response::Part {
         equipment_id: equipment.to_string(),
         inspection: no.0,

@@ -14,7 +14,7 @@ use crate::inspection::{InspectionView, encode_inspection};
 use crate::invalid::{self, InvalidField};
 use crate::routing::decode_direction;
 use crate::stop::decode_bill;
-use crate::token::{Conditions, decode_page_token};
+use crate::token::{FilterHash, decode_page_token};
 use crate::vocabulary::decode_tier;
 use crate::watch::InvalidQuery;
 
@@ -43,7 +43,7 @@ pub struct Search {
     /// The maximum number of results per page.
     pub page_size: usize,
     /// A fingerprint of the conditions, which binds page tokens to this search.
-    pub conditions: Conditions,
+    pub conditions: FilterHash,
 }
 
 /// Validates and normalises a search request.
@@ -54,8 +54,8 @@ pub fn decode_search(request: pb::SearchInspectionsRequest, cluster: ClusterId) 
     let mut query = Query {
         container: decode_container_fragment(&request.container)?,
         goods: decode_words("goods", &request.goods)?,
-        hs_codes: invalid::list("hs_codes", request.hs_codes, VALUES_MAX, decode_hs_code)?,
-        origins: invalid::list("origins", request.origins, VALUES_MAX, decode_origin)?,
+        hs_codes: invalid::bounded_list("hs_codes", request.hs_codes, VALUES_MAX, decode_hs_code)?,
+        origins: invalid::bounded_list("origins", request.origins, VALUES_MAX, decode_origin)?,
         bill: (!request.bill.is_empty())
             .then(|| decode_bill(&request.bill))
             .transpose()?,
@@ -68,13 +68,13 @@ pub fn decode_search(request: pb::SearchInspectionsRequest, cluster: ClusterId) 
         found: request.found,
         threat: decode_term("threat", request.threat)?,
         officer: decode_words("officer", &request.officer)?,
-        directions: invalid::list("directions", request.directions, VALUES_MAX, |one| {
-            decode_direction("", one)
+        directions: invalid::bounded_list("directions", request.directions, VALUES_MAX, |value| {
+            decode_direction("", value)
         })?,
         since: request.since_ms.map(Timestamp),
         until: request.until_ms.map(Timestamp),
-        tiers: invalid::list("tiers", request.tiers, VALUES_MAX, |tier| decode_tier("", tier))?,
-        dispositions: invalid::list("outcomes", request.outcomes, VALUES_MAX, decode_disposition)?,
+        tiers: invalid::bounded_list("tiers", request.tiers, VALUES_MAX, |tier| decode_tier("", tier))?,
+        dispositions: invalid::bounded_list("outcomes", request.outcomes, VALUES_MAX, decode_disposition)?,
         before: None,
     };
     if query
@@ -92,18 +92,22 @@ pub fn decode_search(request: pb::SearchInspectionsRequest, cluster: ClusterId) 
         query.since.iter().map(|at| at.0.to_string()).collect(),
         query.until.iter().map(|at| at.0.to_string()).collect(),
         query.tiers.iter().map(|tier| tier.as_str().to_owned()).collect(),
-        query.dispositions.iter().map(|one| one.as_str().to_owned()).collect(),
+        query
+            .dispositions
+            .iter()
+            .map(|value| value.as_str().to_owned())
+            .collect(),
     ];
     let bill = query.bill.as_ref().map(ToString::to_string).unwrap_or_default();
     let mut routing = vec![bill, query.vessel.clone(), query.voyage.clone()];
-    routing.extend(query.directions.iter().map(|one| one.as_str().to_owned()));
+    routing.extend(query.directions.iter().map(|value| value.as_str().to_owned()));
     // Omit these conditions when unused, so that nodes on older releases still accept the token.
-    if routing.iter().any(|one| !one.is_empty()) {
+    if routing.iter().any(|value| !value.is_empty()) {
         conditions.push(routing);
     }
     let mut evidence = vec![query.seal.clone(), query.reference.clone(), query.find.join(" ")];
     evidence.extend(query.found.then(|| "found".to_owned()));
-    if evidence.iter().any(|one| !one.is_empty()) {
+    if evidence.iter().any(|value| !value.is_empty()) {
         conditions.extend([vec!["seal, reference, find".to_owned()], evidence]);
     }
     if !query.threat.is_empty() || !query.officer.is_empty() {
@@ -113,7 +117,7 @@ pub fn decode_search(request: pb::SearchInspectionsRequest, cluster: ClusterId) 
             query.officer.join(" "),
         ]);
     }
-    let conditions = Conditions::of(&conditions);
+    let conditions = FilterHash::of(&conditions);
     if !request.page_token.is_empty() {
         query.before = Some(decode_page_token(&request.page_token, cluster, conditions)?);
     }
@@ -136,20 +140,20 @@ pub(crate) fn page_size(requested: u32) -> usize {
 fn decode_term(field: &str, text: String) -> Result<String, InvalidField> {
     match !text.is_empty() && search_key(&text).is_empty() {
         true => Err(InvalidField::new(field, "give at least one letter or digit")),
-        false => invalid::text(field, text, NAME_MAX),
+        false => invalid::bounded_text(field, text, NAME_MAX),
     }
 }
 
 fn decode_container_fragment(text: &str) -> Result<String, InvalidField> {
     let part: String = text.chars().filter(|c| !c.is_whitespace() && *c != '-').collect();
-    let valid = (Query::CONTAINER_MIN..=EQUIPMENT_ID_MAX).contains(&part.len())
+    let valid = (Query::MIN_CONTAINER_FRAGMENT_LEN..=EQUIPMENT_ID_MAX).contains(&part.len())
         && part.chars().all(|c| c.is_ascii_alphanumeric());
     if text.is_empty() || valid {
         return Ok(part.to_ascii_uppercase());
     }
     let reason = format!(
         "expected {} to {EQUIPMENT_ID_MAX} letters and digits from any part of the container number, without wildcards",
-        Query::CONTAINER_MIN
+        Query::MIN_CONTAINER_FRAGMENT_LEN
     );
     Err(InvalidField::new("container", reason))
 }
@@ -206,7 +210,9 @@ fn decode_disposition(value: i32) -> Result<Disposition, InvalidField> {
 
 /// Encodes a container's current disposition.
 pub fn encode_outcome(case: &Inspection) -> pb::InspectionOutcome {
-    let found = OUTCOMES.iter().find(|(_, one)| *one == Disposition::of(case));
+    let found = OUTCOMES
+        .iter()
+        .find(|(_, disposition)| *disposition == Disposition::of(case));
     found.map(|(outcome, _)| *outcome).unwrap_or_default()
 }
 

@@ -27,7 +27,7 @@ pub fn encode_channel(channel: Channel) -> pb::Channel {
 /// # Errors
 /// Fails if the value is unspecified or unknown.
 pub fn decode_channel(field: &str, value: i32) -> Result<Channel, InvalidField> {
-    invalid::known(field, value, |wanted: pb::Channel| {
+    invalid::known_enum(field, value, |wanted: pb::Channel| {
         Channel::ALL
             .into_iter()
             .find(|channel| encode_channel(*channel) == wanted)
@@ -46,7 +46,7 @@ pub(crate) fn encode_sensor_list(sensors: &[Modality]) -> Vec<i32> {
 }
 
 pub(crate) fn encode_examination_result(inspection: &Inspection, audience: Audience) -> ExaminationResult {
-    match (audience, inspection.targeting.found()) {
+    match (audience, inspection.targeting.examination_has_finds()) {
         (Audience::Logistics, _) => ExaminationResult::Unspecified,
         (Audience::Customs, None) => ExaminationResult::None,
         (Audience::Customs, Some(false)) => ExaminationResult::NothingFound,
@@ -55,7 +55,11 @@ pub(crate) fn encode_examination_result(inspection: &Inspection, audience: Audie
 }
 
 pub(crate) fn encode_selection_policy(section: &SelectionPolicy, audience: Audience) -> pb::PolicySelection {
-    let passive = section.passive.iter().map(|one| encode_modality(*one).into()).collect();
+    let passive = section
+        .passive
+        .iter()
+        .map(|sensor| encode_modality(*sensor).into())
+        .collect();
     match audience {
         Audience::Logistics => pb::PolicySelection {
             passive,
@@ -86,8 +90,8 @@ pub(crate) fn decode_selection_policy(section: pb::PolicySelection) -> Result<Se
         budget_ppm: section.budget_ppm,
         random_scan_ppm: section.random_scan_ppm,
         random_examination_ppm: section.random_examination_ppm,
-        passive: invalid::list("passive", section.passive, Modality::ALL.len(), |one| {
-            decode_modality("", one)
+        passive: invalid::bounded_list("passive", section.passive, Modality::ALL.len(), |sensor| {
+            decode_modality("", sensor)
         })?,
         check_from: section.check_from_milli_decibans,
         scan_from: section.scan_from_milli_decibans,

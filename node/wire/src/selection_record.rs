@@ -3,7 +3,7 @@
 use portcullis_domain::id::{RuleNo, Timestamp};
 use portcullis_domain::inspection::Inspection;
 use portcullis_domain::ledger::Ledger;
-use portcullis_domain::selection::{CERTAIN_PPM, Channel, Day, Draw, Ground, Selection, draw};
+use portcullis_domain::selection::{CERTAIN_PPM, Channel, DailyCounts, Draw, Ground, Selection, draw};
 use portcullis_proto::v1 as pb;
 use prost::bytes::Bytes;
 
@@ -41,7 +41,7 @@ pub fn encode_selection(ledger: &Ledger, case: &Inspection, selection: &Selectio
 pub fn encode_selection_status(ledger: &Ledger, now: Timestamp) -> pb::GetSelectionStatusResponse {
     let policy = ledger.policy().map(|(_, policy)| policy);
     let section = policy.and_then(|policy| policy.selection.as_ref());
-    let [today, yesterday] = last_days(ledger.selection_days(), now);
+    let [today, yesterday] = today_and_yesterday(ledger.daily_selection_stats(), now);
     let key = ledger.draw_key();
     pb::GetSelectionStatusResponse {
         selective: section.is_some(),
@@ -166,9 +166,9 @@ fn encode_draw(ledger: &Ledger, case: &Inspection, draw: &Draw) -> pb::DrawProof
 
 /// Returns the counts for today and yesterday. `counted` holds the last two days that had selections, which may be
 /// older.
-fn last_days(counted: [Day; 2], now: Timestamp) -> [Day; 2] {
-    let today = Day::of(now);
-    let yesterday = Day::of(Timestamp(today.start.0.saturating_sub(1)));
+fn today_and_yesterday(counted: [DailyCounts; 2], now: Timestamp) -> [DailyCounts; 2] {
+    let today = DailyCounts::for_day(now);
+    let yesterday = DailyCounts::for_day(Timestamp(today.start.0.saturating_sub(1)));
     [today, yesterday].map(|empty| {
         counted
             .into_iter()
@@ -177,7 +177,7 @@ fn last_days(counted: [Day; 2], now: Timestamp) -> [Day; 2] {
     })
 }
 
-fn encode_day(day: Day) -> pb::BudgetDay {
+fn encode_day(day: DailyCounts) -> pb::BudgetDay {
     pb::BudgetDay {
         start_ms: day.start.0,
         containers: day.containers,
@@ -185,7 +185,7 @@ fn encode_day(day: Day) -> pb::BudgetDay {
         random: day.random,
         risk: day.risk,
         mandatory: day.mandatory,
-        exceeded: day.is_exceeded(),
+        exceeded: day.is_over_budget(),
     }
 }
 
@@ -196,11 +196,11 @@ mod tests {
     #[test]
     fn counts_of_earlier_days_are_not_shown_as_todays() {
         let noon = |day: u64| Timestamp((day * 24 + 12) * 3_600_000);
-        let counted = [(10, 70), (8, 50)].map(|(day, containers)| Day {
+        let counted = [(10, 70), (8, 50)].map(|(day, containers)| DailyCounts {
             containers,
-            ..Day::of(noon(day))
+            ..DailyCounts::for_day(noon(day))
         });
-        let containers = |day| last_days(counted, noon(day)).map(|day| day.containers);
+        let containers = |day| today_and_yesterday(counted, noon(day)).map(|day| day.containers);
         assert_eq!([10, 11, 12].map(containers), [[70, 0], [0, 70], [0, 0]]);
     }
 }

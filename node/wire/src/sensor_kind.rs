@@ -18,16 +18,16 @@ pub(crate) fn decode_kind(kind: pb::PolicySensorKind) -> Result<SensorKind, Inva
                 pb::Modality::Custom => Modality::Custom(name),
                 _ => decode_modality("algorithm.input", spec.input)?,
             },
-            model: invalid::text("algorithm.model", spec.model, NAME_MAX)?,
-            version: invalid::text("algorithm.version", spec.version, NAME_MAX)?,
+            model: invalid::bounded_text("algorithm.model", spec.model, NAME_MAX)?,
+            version: invalid::bounded_text("algorithm.version", spec.version, NAME_MAX)?,
         })
     };
     let families_max = ThreatFamily::ALL.len() + CUSTOM_FAMILIES_MAX;
     Ok(SensorKind {
         name,
         algorithm: kind.algorithm.map(algorithm).transpose()?,
-        families: invalid::list("families", kind.families, families_max, |family| {
-            invalid::parse("", &family).map(ThreatFamily::named)
+        families: invalid::bounded_list("families", kind.families, families_max, |family| {
+            invalid::parse("", &family).map(ThreatFamily::from_name)
         })?,
         calibration: decode_points(kind.calibration)?,
     })
@@ -47,7 +47,7 @@ pub(crate) fn encode_kind(kind: &SensorKind) -> pb::PolicySensorKind {
 }
 
 fn decode_points(points: Vec<pb::PolicyScorePoint>) -> Result<Vec<ScorePoint>, InvalidField> {
-    invalid::list("calibration", points, SCORE_POINTS_MAX, |point| {
+    invalid::bounded_list("calibration", points, SCORE_POINTS_MAX, |point| {
         Ok(ScorePoint {
             score: Score(point.score_millionths),
             weight: point.weight_milli_decibans,
@@ -69,7 +69,7 @@ pub(crate) fn decode_gas_rule(rule: pb::PolicyGas) -> Result<GasRule, InvalidFie
         gas: invalid::parse("gas", &rule.gas)?,
         limit: rule.limit_ppm_millionths.map(Score),
         required: rule.required,
-        marker_of: family.transpose()?.map(ThreatFamily::named),
+        marker_of: family.transpose()?.map(ThreatFamily::from_name),
         calibration: decode_points(rule.calibration)?,
     })
 }

@@ -7,7 +7,7 @@ use portcullis_domain::alarm::AlarmKey;
 use portcullis_domain::command::{ExternalBody, ExternalCommand, TargetingCommand};
 use portcullis_domain::id::{InspectionNo, ListName, Principal, Timestamp};
 use portcullis_domain::ledger::Ledger;
-use portcullis_domain::sharing::{Change, ChangeKind, Partner, Share};
+use portcullis_domain::sharing::{Change, ChangeKind, Partner, SharedList};
 use portcullis_proto::v1 as pb;
 use portcullis_proto::v1::event::{self as of, Details};
 
@@ -55,7 +55,7 @@ pub fn decode_add_partner(request: pb::AddPartnerRequest) -> Result<ExternalComm
 }
 
 /// Encodes a share, including its quota usage on the day that contains `now`.
-pub fn encode_share(name: &ListName, share: &Share, now: Timestamp) -> pb::Share {
+pub fn encode_share(name: &ListName, share: &SharedList, now: Timestamp) -> pb::Share {
     pb::Share {
         name: name.to_string(),
         list: share.terms.list.to_string(),
@@ -112,7 +112,12 @@ pub(crate) fn encode_query(share: &ListName, grantee: &Principal, identifiers: u
 pub fn encode_partners(ledger: &Ledger) -> Vec<pb::Partner> {
     let mut unchecked = BTreeMap::<ListName, u32>::new();
     for case in ledger.inspections_from(InspectionNo(0)) {
-        for partner in case.targeting.selection.iter().flat_map(|one| one.unchecked()) {
+        for partner in case
+            .targeting
+            .selection
+            .iter()
+            .flat_map(|selection| selection.unchecked_partners())
+        {
             *unchecked.entry(partner.clone()).or_default() += 1;
         }
     }

@@ -167,7 +167,7 @@ pub fn invalid(invalid: &InvalidField) -> Status {
 }
 
 /// Returns the status for an invalid resume or page token.
-pub fn token(field: &str, error: TokenError) -> Status {
+pub fn invalid_token(field: &str, error: TokenError) -> Status {
     let detail = error.to_string();
     let mut details = details(error.reason(), &[(WRITE_KEY, REFUSED), (FIELD_KEY, field)]);
     let code = match error {
@@ -180,13 +180,19 @@ pub fn token(field: &str, error: TokenError) -> Status {
     Status::with_error_details(code, message(error.reason(), field, &detail), details)
 }
 
+#[doc(hidden)]
+pub use self::invalid_token as token;
+
 /// Returns the status for an invalid watch or list request. `token_field` is the name of the request's token field.
-pub fn unusable(token_field: &str, unusable: &InvalidQuery) -> Status {
+pub fn invalid_query(token_field: &str, unusable: &InvalidQuery) -> Status {
     match unusable {
         InvalidQuery::Field(field) => invalid(field),
-        InvalidQuery::Token(error) => token(token_field, *error),
+        InvalidQuery::Token(error) => invalid_token(token_field, *error),
     }
 }
+
+#[doc(hidden)]
+pub use self::invalid_query as unusable;
 
 /// Returns the status for an unauthenticated or unauthorised request.
 pub fn denied(code: Code, reason: &str, detail: &str) -> Status {
@@ -222,12 +228,15 @@ pub fn timed_out(reason: &str, detail: &str) -> Status {
 }
 
 /// Returns the status for a write that may have taken effect or may still do so.
-pub fn unknown(detail: &str) -> Status {
+pub fn outcome_unknown(detail: &str) -> Status {
     let detail = truncate(detail);
     let outcome = portcullis_domain::mutant!(UnknownIsRefused, REFUSED, UNKNOWN);
     let text = format!("{OUTCOME_UNKNOWN}: {detail}; retry with the same request id and body");
     Status::with_error_details(Code::Unknown, text, details(OUTCOME_UNKNOWN, &[(WRITE_KEY, outcome)]))
 }
+
+#[doc(hidden)]
+pub use self::outcome_unknown as unknown;
 
 /// Returns the status for an entry beyond the end of the log.
 pub fn beyond_head(entry: u64, log_size: u64) -> Status {
@@ -250,8 +259,8 @@ pub fn reading_missing(field: &str, detail: &str) -> Status {
 }
 
 /// Returns the status that redirects a device to its lane's node, for devices that opted out of relaying.
-pub fn lane_elsewhere(lane: LaneId, home: &LaneHome) -> Status {
-    let LaneHome { node, address } = home;
+pub fn lane_elsewhere(lane: LaneId, owner: &LaneOwner) -> Status {
+    let LaneOwner { node, address } = owner;
     let text = format!("{LANE_ELSEWHERE} (hello.home_only): {lane} runs on {node} at {address}; attach there");
     let node = node.0.to_string();
     let details = details(
@@ -267,14 +276,17 @@ pub fn lane_elsewhere(lane: LaneId, home: &LaneHome) -> Status {
 
 /// The node that runs a lane.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct LaneHome {
+pub struct LaneOwner {
     /// The node's id.
     pub node: NodeId,
     /// The node's address.
     pub address: String,
 }
 
-impl LaneHome {
+#[doc(hidden)]
+pub use self::LaneOwner as LaneHome;
+
+impl LaneOwner {
     /// Extracts the node to attach to from a `LANE_ELSEWHERE` status. Returns `None` for any other status.
     pub fn from_status(status: &Status) -> Option<Self> {
         let info = status.get_details_error_info()?;
@@ -289,7 +301,7 @@ impl LaneHome {
 }
 
 /// Returns the status for an internal error during a read. If an internal error hides the outcome of a write, use
-/// [`unknown`] instead.
+/// [`outcome_unknown`] instead.
 pub fn internal(detail: &str) -> Status {
     Status::with_error_details(
         Code::Internal,
@@ -411,7 +423,7 @@ mod tests {
     use super::*;
 
     /// Passes a status through HTTP headers, as a client would receive it.
-    fn received(status: &Status) -> Status {
+    fn through_headers(status: &Status) -> Status {
         let mut headers = tonic::codegen::http::HeaderMap::new();
         status.add_header(&mut headers).unwrap();
         Status::from_header_map(&headers).unwrap()
@@ -420,7 +432,7 @@ mod tests {
     #[test]
     fn every_ledger_refusal_reaches_the_client_with_its_field() {
         for reason in RefusalReason::ALL {
-            let status = received(&refused(&Refusal::new(*reason, "some.field", "what was found")));
+            let status = through_headers(&refused(&Refusal::new(*reason, "some.field", "what was found")));
             assert_ne!(status.code(), Code::Unknown);
             let WriteFailure::Refused {
                 code,
@@ -460,7 +472,7 @@ mod tests {
 
     #[test]
     fn invalid_field_maps_to_a_field_violation() {
-        let status = received(&invalid(&InvalidField::new(
+        let status = through_headers(&invalid(&InvalidField::new(
             "announcement.priority",
             "300 is above 255",
         )));
@@ -480,11 +492,11 @@ mod tests {
             ("OVERLOADED", Code::ResourceExhausted),
             ("NO_LEADER", Code::Unavailable),
         ] {
-            let status = received(&not_applied(reason, "busy", wait));
+            let status = through_headers(&not_applied(reason, "busy", wait));
             assert_eq!(status.code(), code);
             assert_eq!(WriteFailure::from_status(&status).retry_delay(), Some(wait));
         }
-        let permanent = received(&not_applied("COMMAND_TOO_LARGE", "5 MiB", Duration::ZERO));
+        let permanent = through_headers(&not_applied("COMMAND_TOO_LARGE", "5 MiB", Duration::ZERO));
         assert_eq!(WriteFailure::from_status(&permanent).retry_delay(), None);
         assert!(
             unavailable("NO_LEADER", "no quorum", wait)
@@ -496,19 +508,19 @@ mod tests {
 
     #[test]
     fn lane_redirect_round_trips() {
-        let home = LaneHome {
+        let owner = LaneOwner {
             node: NodeId(3),
             address: "10.0.0.3:7443".to_owned(),
         };
-        let status = received(&lane_elsewhere(LaneId(2), &home));
-        assert_eq!(LaneHome::from_status(&status), Some(home));
-        let other = received(&unavailable("LANE_NOT_RUNNING", "it moves", Duration::ZERO));
-        assert_eq!(LaneHome::from_status(&other), None);
+        let status = through_headers(&lane_elsewhere(LaneId(2), &owner));
+        assert_eq!(LaneOwner::from_status(&status), Some(owner));
+        let other = through_headers(&unavailable("LANE_NOT_RUNNING", "it moves", Duration::ZERO));
+        assert_eq!(LaneOwner::from_status(&other), None);
     }
 
     #[test]
     fn unknown_outcome_is_reported_and_retried_immediately() {
-        let status = received(&unknown("the leader was lost"));
+        let status = through_headers(&outcome_unknown("the leader was lost"));
         assert_eq!(status.code(), Code::Unknown);
         assert_eq!(status.get_error_details().error_info().unwrap().reason, OUTCOME_UNKNOWN);
         let failure = WriteFailure::from_status(&status);
@@ -544,23 +556,26 @@ mod tests {
 
     #[test]
     fn stale_tokens_are_out_of_range_and_malformed_tokens_are_invalid() {
-        assert_eq!(token("resume_token", TokenError::TooOld).code(), Code::OutOfRange);
         assert_eq!(
-            token("resume_token", TokenError::OtherCluster(ClusterId([1; 16]))).code(),
+            invalid_token("resume_token", TokenError::TooOld).code(),
             Code::OutOfRange
         );
         assert_eq!(
-            unusable("page_token", &InvalidQuery::Token(TokenError::Malformed)).code(),
+            invalid_token("resume_token", TokenError::OtherCluster(ClusterId([1; 16]))).code(),
+            Code::OutOfRange
+        );
+        assert_eq!(
+            invalid_query("page_token", &InvalidQuery::Token(TokenError::Malformed)).code(),
             Code::InvalidArgument
         );
         let field = InvalidQuery::Field(InvalidField::missing("stages"));
-        assert_eq!(unusable("page_token", &field).code(), Code::InvalidArgument);
+        assert_eq!(invalid_query("page_token", &field).code(), Code::InvalidArgument);
         assert_eq!(beyond_head(7, 7).code(), Code::OutOfRange);
     }
 
     #[test]
     fn long_detail_with_control_characters_fits_in_headers() {
-        let status = received(&refused(&Refusal::new(
+        let status = through_headers(&refused(&Refusal::new(
             RefusalReason::WrongStage,
             "f",
             "ä\n\u{0}".repeat(20_000),

@@ -1,6 +1,6 @@
 //! Conversions for stops: holds on bills of lading, and holds by agencies other than customs.
 
-use portcullis_domain::ledger::{Ledger, StopRecord};
+use portcullis_domain::ledger::{AgencyHoldRecord, Ledger};
 use portcullis_domain::routing::BillNo;
 use portcullis_domain::visit::{Agency, Stop, StopKey, StopTarget};
 use portcullis_proto::v1 as pb;
@@ -17,8 +17,10 @@ const BILL_PREFIX: &str = "bill:";
 /// # Errors
 /// Fails if the value is unknown.
 pub fn decode_agency(value: i32) -> Result<Option<Agency>, InvalidField> {
-    let find = |encoded: pb::Agency| Agency::ALL.into_iter().find(|one| encode_agency(*one) == encoded);
-    (value != 0).then(|| invalid::known("agency", value, find)).transpose()
+    let find = |encoded: pb::Agency| Agency::ALL.into_iter().find(|agency| encode_agency(*agency) == encoded);
+    (value != 0)
+        .then(|| invalid::known_enum("agency", value, find))
+        .transpose()
 }
 
 /// Encodes an agency.
@@ -55,8 +57,8 @@ pub fn decode_stop_key(equipment_id: &str, bill: &str, agency: i32) -> Result<St
 /// Decodes the pagination cursor `after` of a request to list holds. Returns `None` for the first page.
 ///
 /// # Errors
-/// Fails if `after` is neither a container number nor a result of [`encode_position`].
-pub fn decode_position(after: &str) -> Result<Option<StopTarget>, InvalidField> {
+/// Fails if `after` is neither a container number nor a result of [`encode_cursor`].
+pub fn decode_cursor(after: &str) -> Result<Option<StopTarget>, InvalidField> {
     Ok(match after.strip_prefix(BILL_PREFIX) {
         Some(bill) => Some(StopTarget::Bill(invalid::parse("after", bill)?)),
         None if after.is_empty() => None,
@@ -64,13 +66,19 @@ pub fn decode_position(after: &str) -> Result<Option<StopTarget>, InvalidField> 
     })
 }
 
+#[doc(hidden)]
+pub use self::decode_cursor as decode_position;
+
 /// Encodes the last target on a page of holds as a pagination cursor.
-pub fn encode_position(last: &StopTarget) -> String {
+pub fn encode_cursor(last: &StopTarget) -> String {
     match last {
         StopTarget::Container(equipment) => equipment.to_string(),
         StopTarget::Bill(number) => format!("{BILL_PREFIX}{number}"),
     }
 }
+
+#[doc(hidden)]
+pub use self::encode_cursor as encode_position;
 
 pub(crate) fn encode_stop_key(key: &StopKey) -> pb::AgencyHold {
     let (equipment_id, bill) = match &key.target {
@@ -94,7 +102,7 @@ pub(crate) fn encode_stop(stop: &Stop) -> pb::AgencyHold {
 }
 
 /// Encodes an active hold. `reason` comes from the personal data store.
-pub fn encode_stop_record(ledger: &Ledger, record: &StopRecord, reason: String) -> pb::ContainerHold {
+pub fn encode_stop_record(ledger: &Ledger, record: &AgencyHoldRecord, reason: String) -> pb::ContainerHold {
     let hold = encode_stop(&record.stop);
     let case = match &record.stop.key.target {
         StopTarget::Container(equipment) => ledger.open_inspection(equipment),
@@ -115,7 +123,7 @@ pub fn encode_stop_record(ledger: &Ledger, record: &StopRecord, reason: String) 
 }
 
 /// Encodes the pending request to lift a hold, unless the request has expired.
-pub(crate) fn encode_lift_request(ledger: &Ledger, record: &StopRecord) -> Option<pb::PendingApproval> {
+pub(crate) fn encode_lift_request(ledger: &Ledger, record: &AgencyHoldRecord) -> Option<pb::PendingApproval> {
     let request = record.lift.as_ref().filter(|request| ledger.now() < request.ends)?;
     let hold = encode_stop_key(&record.stop.key);
     Some(pb::PendingApproval {
@@ -138,8 +146,8 @@ mod tests {
     fn stop_key_requires_one_target_and_defaults_to_customs() {
         let key = |container, bill, agency| match decode_stop_key(container, bill, agency) {
             Ok(key) => {
-                let position = decode_position(&encode_position(&key.target));
-                assert_eq!(position, Ok(Some(key.target.clone())));
+                let cursor = decode_cursor(&encode_cursor(&key.target));
+                assert_eq!(cursor, Ok(Some(key.target.clone())));
                 key.to_string()
             }
             Err(invalid) => invalid.field,

@@ -12,7 +12,7 @@ use crate::{status, visit, write};
 
 /// The kind of a submitted write, which determines its result message.
 #[derive(Debug, Clone, Copy)]
-pub enum Kind {
+pub enum WriteKind {
     /// Announces a container.
     Announce,
     /// Records an officer's ruling.
@@ -27,6 +27,9 @@ pub enum Kind {
     RecordExit,
 }
 
+#[doc(hidden)]
+pub use self::WriteKind as Kind;
+
 /// Decodes the write at `index` of a batch. `ruling_salt` is passed to [`write::decode_adjudicate`]; `new_salt` is
 /// called once for an announcement, an amendment or an exit, and must return random bytes.
 ///
@@ -37,25 +40,25 @@ pub fn decode_submission(
     submission: pb::Submission,
     ruling_salt: Option<[u8; 16]>,
     new_salt: fn() -> [u8; 16],
-) -> Result<(Kind, ExternalCommand), Status> {
+) -> Result<(WriteKind, ExternalCommand), Status> {
     let decoded = match submission.command {
         Some(Command::Announce(request)) => {
-            write::decode_announce(request, &new_salt()).map(|command| (Kind::Announce, command))
+            write::decode_announce(request, &new_salt()).map(|command| (WriteKind::Announce, command))
         }
         Some(Command::Adjudicate(request)) => {
-            write::decode_adjudicate(request, ruling_salt).map(|command| (Kind::Adjudicate, command))
+            write::decode_adjudicate(request, ruling_salt).map(|command| (WriteKind::Adjudicate, command))
         }
         Some(Command::ReportDeparture(request)) => {
-            write::decode_report_departure(request).map(|command| (Kind::ReportDeparture, command))
+            write::decode_report_departure(request).map(|command| (WriteKind::ReportDeparture, command))
         }
         Some(Command::AmendAnnouncement(request)) => {
-            write::decode_amend_announcement(request, &new_salt()).map(|command| (Kind::Amend, command))
+            write::decode_amend_announcement(request, &new_salt()).map(|command| (WriteKind::Amend, command))
         }
         Some(Command::WithdrawAnnouncement(request)) => {
-            write::decode_withdraw_announcement(request).map(|command| (Kind::Withdraw, command))
+            write::decode_withdraw_announcement(request).map(|command| (WriteKind::Withdraw, command))
         }
         Some(Command::RecordExit(request)) => {
-            visit::decode_exit(request, &new_salt()).map(|command| (Kind::RecordExit, command))
+            visit::decode_exit(request, &new_salt()).map(|command| (WriteKind::RecordExit, command))
         }
         None => Err(InvalidField::missing("command")),
     };
@@ -66,28 +69,35 @@ pub fn decode_submission(
 }
 
 /// Encodes the result of a write that was applied.
-pub fn encode_success(kind: Kind, applied: &Applied) -> pb::SubmitResult {
-    let done = Some(write::encode_applied(applied));
+pub fn encode_success(kind: WriteKind, applied: &Applied) -> pb::SubmitResult {
+    let encoded = Some(write::encode_applied(applied));
     let result = match kind {
-        Kind::Announce => Reply::Announced(write::encode_announce(applied)),
-        Kind::Adjudicate => Reply::Adjudicated(write::encode_adjudicate(applied)),
-        Kind::ReportDeparture => Reply::Departed(pb::ReportDepartureResponse { applied: done }),
-        Kind::Amend => Reply::Amended(write::encode_amend_announcement(applied)),
-        Kind::Withdraw => Reply::Withdrawn(pb::WithdrawAnnouncementResponse { applied: done }),
-        Kind::RecordExit => Reply::Exit(write::encode_record_exit(applied)),
+        WriteKind::Announce => Reply::Announced(write::encode_announce(applied)),
+        WriteKind::Adjudicate => Reply::Adjudicated(write::encode_adjudicate(applied)),
+        WriteKind::ReportDeparture => Reply::Departed(pb::ReportDepartureResponse { applied: encoded }),
+        WriteKind::Amend => Reply::Amended(write::encode_amend_announcement(applied)),
+        WriteKind::Withdraw => Reply::Withdrawn(pb::WithdrawAnnouncementResponse { applied: encoded }),
+        WriteKind::RecordExit => Reply::Exit(write::encode_record_exit(applied)),
     };
     pb::SubmitResult { result: Some(result) }
 }
 
 /// Like [`encode_success`], but attaches `warning` if the write was applied without its text. In a stream, this can
 /// only happen to a ruling.
-pub fn encode_warned_success(kind: Kind, applied: &Applied, warning: Option<pb::WriteWarning>) -> pb::SubmitResult {
+pub fn encode_success_with_warning(
+    kind: WriteKind,
+    applied: &Applied,
+    warning: Option<pb::WriteWarning>,
+) -> pb::SubmitResult {
     let mut encoded = encode_success(kind, applied);
     if let Some(Reply::Adjudicated(ruled)) = &mut encoded.result {
-        ruled.applied = Some(write::encode_warned(applied, warning));
+        ruled.applied = Some(write::encode_applied_with_warning(applied, warning));
     }
     encoded
 }
+
+#[doc(hidden)]
+pub use self::encode_success_with_warning as encode_warned_success;
 
 /// Encodes the result of a write that failed, or whose outcome is unknown.
 pub fn encode_failure(status: &Status) -> pb::SubmitResult {

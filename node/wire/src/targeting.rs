@@ -159,7 +159,11 @@ pub fn encode_pending_approvals(ledger: &Ledger) -> Vec<pb::PendingApproval> {
         }
     });
     let mut approvals: Vec<_> = approvals.collect();
-    approvals.extend(ledger.stops().filter_map(|record| encode_lift_request(ledger, record)));
+    approvals.extend(
+        ledger
+            .agency_holds()
+            .filter_map(|record| encode_lift_request(ledger, record)),
+    );
     // All requests have the same lifetime, so expiry order equals creation order.
     approvals.sort_by_key(|approval| (approval.expires_at_ms, approval.entry));
     approvals

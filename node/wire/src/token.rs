@@ -60,9 +60,12 @@ enum TokenKind {
 
 /// A hash of the filters of a watch or listing. A token is valid only for the same hash.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct Conditions(pub [u8; 8]);
+pub struct FilterHash(pub [u8; 8]);
 
-impl Conditions {
+#[doc(hidden)]
+pub use self::FilterHash as Conditions;
+
+impl FilterHash {
     /// Hashes filters, given in canonical order as lists of strings. Order and duplicates within a list affect the
     /// hash, so callers must first sort and deduplicate lists where these should not matter.
     pub fn of(lists: &[Vec<String>]) -> Self {
@@ -74,29 +77,29 @@ impl Conditions {
 }
 
 /// Encodes a token that resumes a watch at entry `next`.
-pub fn encode_resume_token(cluster: ClusterId, next: EntryNo, conditions: Conditions) -> String {
-    encode(TokenKind::Resume, cluster, next.0, conditions)
+pub fn encode_resume_token(cluster: ClusterId, next: EntryNo, filter_hash: FilterHash) -> String {
+    encode(TokenKind::Resume, cluster, next.0, filter_hash)
 }
 
 /// Decodes a resume token into the entry to resume at.
 ///
 /// # Errors
 /// Fails if `text` is not a resume token, or was issued for another cluster or other filters.
-pub fn decode_resume_token(text: &str, cluster: ClusterId, conditions: Conditions) -> Result<EntryNo, TokenError> {
-    decode(TokenKind::Resume, text, cluster, conditions).map(EntryNo)
+pub fn decode_resume_token(text: &str, cluster: ClusterId, filter_hash: FilterHash) -> Result<EntryNo, TokenError> {
+    decode(TokenKind::Resume, text, cluster, filter_hash).map(EntryNo)
 }
 
 /// Encodes a token for the page that starts after `last`.
-pub fn encode_page_token(cluster: ClusterId, last: InspectionNo, conditions: Conditions) -> String {
-    encode(TokenKind::Page, cluster, last.0, conditions)
+pub fn encode_page_token(cluster: ClusterId, last: InspectionNo, filter_hash: FilterHash) -> String {
+    encode(TokenKind::Page, cluster, last.0, filter_hash)
 }
 
 /// Decodes a page token into the last inspection of the previous page.
 ///
 /// # Errors
 /// Fails if `text` is not a page token, or was issued for another cluster or other filters.
-pub fn decode_page_token(text: &str, cluster: ClusterId, conditions: Conditions) -> Result<InspectionNo, TokenError> {
-    decode(TokenKind::Page, text, cluster, conditions).map(InspectionNo)
+pub fn decode_page_token(text: &str, cluster: ClusterId, filter_hash: FilterHash) -> Result<InspectionNo, TokenError> {
+    decode(TokenKind::Page, text, cluster, filter_hash).map(InspectionNo)
 }
 
 fn checksum(bytes: &[u8]) -> [u8; 4] {
@@ -105,17 +108,17 @@ fn checksum(bytes: &[u8]) -> [u8; 4] {
     prefix
 }
 
-fn encode(kind: TokenKind, cluster: ClusterId, position: u64, conditions: Conditions) -> String {
+fn encode(kind: TokenKind, cluster: ClusterId, position: u64, filter_hash: FilterHash) -> String {
     let mut bytes = Vec::with_capacity(TOKEN_BYTES);
     bytes.extend([VERSION, kind as u8]);
     bytes.extend(cluster.0);
     bytes.extend(position.to_be_bytes());
-    bytes.extend(conditions.0);
+    bytes.extend(filter_hash.0);
     bytes.extend(checksum(&bytes));
     URL_SAFE_NO_PAD.encode(bytes)
 }
 
-fn decode(kind: TokenKind, text: &str, cluster: ClusterId, conditions: Conditions) -> Result<u64, TokenError> {
+fn decode(kind: TokenKind, text: &str, cluster: ClusterId, filter_hash: FilterHash) -> Result<u64, TokenError> {
     // Reject oversized input before spending time on decoding it.
     if text.len() > 4 * TOKEN_BYTES {
         return Err(TokenError::Malformed);
@@ -139,7 +142,7 @@ fn decode(kind: TokenKind, text: &str, cluster: ClusterId, conditions: Condition
         Err(TokenError::OtherCall)
     } else if issuer != cluster {
         Err(TokenError::OtherCluster(issuer))
-    } else if body[26..34] != conditions.0 {
+    } else if body[26..34] != filter_hash.0 {
         Err(TokenError::OtherConditions)
     } else {
         Ok(u64::from_be_bytes(position))
@@ -155,40 +158,40 @@ mod tests {
     const CLUSTER: ClusterId = ClusterId([5; 16]);
     const OTHER: ClusterId = ClusterId([6; 16]);
 
-    fn conditions(text: &str) -> Conditions {
-        Conditions::of(&[vec![text.to_owned()]])
+    fn filter_hash(text: &str) -> FilterHash {
+        FilterHash::of(&[vec![text.to_owned()]])
     }
 
     #[test]
     fn tokens_round_trip_and_are_url_safe() {
-        let token = encode_resume_token(CLUSTER, EntryNo(77), conditions("a"));
-        assert_eq!(decode_resume_token(&token, CLUSTER, conditions("a")), Ok(EntryNo(77)));
+        let token = encode_resume_token(CLUSTER, EntryNo(77), filter_hash("a"));
+        assert_eq!(decode_resume_token(&token, CLUSTER, filter_hash("a")), Ok(EntryNo(77)));
         assert!(token.chars().all(|c| c.is_ascii_alphanumeric() || c == '-' || c == '_'));
-        let token = encode_page_token(CLUSTER, InspectionNo(u64::MAX), conditions("a"));
+        let token = encode_page_token(CLUSTER, InspectionNo(u64::MAX), filter_hash("a"));
         assert_eq!(
-            decode_page_token(&token, CLUSTER, conditions("a")),
+            decode_page_token(&token, CLUSTER, filter_hash("a")),
             Ok(InspectionNo(u64::MAX))
         );
     }
 
     #[test]
     fn each_mismatch_has_a_distinct_error() {
-        let token = encode_resume_token(CLUSTER, EntryNo(77), conditions("a"));
+        let token = encode_resume_token(CLUSTER, EntryNo(77), filter_hash("a"));
         assert_eq!(
-            decode_resume_token(&token, OTHER, conditions("a")),
+            decode_resume_token(&token, OTHER, filter_hash("a")),
             Err(TokenError::OtherCluster(CLUSTER))
         );
         assert_eq!(
-            decode_resume_token(&token, CLUSTER, conditions("b")),
+            decode_resume_token(&token, CLUSTER, filter_hash("b")),
             Err(TokenError::OtherConditions)
         );
         assert_eq!(
-            decode_page_token(&token, CLUSTER, conditions("a")),
+            decode_page_token(&token, CLUSTER, filter_hash("a")),
             Err(TokenError::OtherCall)
         );
         let newer = URL_SAFE_NO_PAD.encode([2, 1, 1]);
         assert_eq!(
-            decode_resume_token(&newer, CLUSTER, conditions("a")),
+            decode_resume_token(&newer, CLUSTER, filter_hash("a")),
             Err(TokenError::Version(2))
         );
     }
@@ -197,37 +200,37 @@ mod tests {
     fn hash_depends_on_list_and_string_boundaries() {
         let texts = |list: &[&str]| list.iter().map(ToString::to_string).collect::<Vec<_>>();
         assert_ne!(
-            Conditions::of(&[texts(&["a", "b"]), vec![]]),
-            Conditions::of(&[texts(&["a"]), texts(&["b"])])
+            FilterHash::of(&[texts(&["a", "b"]), vec![]]),
+            FilterHash::of(&[texts(&["a"]), texts(&["b"])])
         );
-        assert_ne!(Conditions::of(&[texts(&["ab"])]), Conditions::of(&[texts(&["a", "b"])]));
+        assert_ne!(FilterHash::of(&[texts(&["ab"])]), FilterHash::of(&[texts(&["a", "b"])]));
     }
 
     #[test]
     fn typos_are_detected() {
-        let token = encode_resume_token(CLUSTER, EntryNo(77), conditions("a"));
+        let token = encode_resume_token(CLUSTER, EntryNo(77), filter_hash("a"));
         for at in 0..token.len() {
-            let mut typed = token.clone().into_bytes();
-            typed[at] = if typed[at] == b'A' { b'B' } else { b'A' };
-            let typed = String::from_utf8(typed).unwrap();
+            let mut mistyped = token.clone().into_bytes();
+            mistyped[at] = if mistyped[at] == b'A' { b'B' } else { b'A' };
+            let mistyped = String::from_utf8(mistyped).unwrap();
             assert!(
-                decode_resume_token(&typed, CLUSTER, conditions("a")).is_err(),
+                decode_resume_token(&mistyped, CLUSTER, filter_hash("a")).is_err(),
                 "position {at}"
             );
         }
-        assert!(decode_resume_token(&token[..20], CLUSTER, conditions("a")).is_err());
+        assert!(decode_resume_token(&token[..20], CLUSTER, filter_hash("a")).is_err());
     }
 
     proptest! {
         #[test]
         fn arbitrary_text_is_refused_and_never_panics(text in ".{0,200}") {
-            prop_assert!(decode_resume_token(&text, CLUSTER, conditions("a")).is_err());
+            prop_assert!(decode_resume_token(&text, CLUSTER, filter_hash("a")).is_err());
         }
 
         #[test]
         fn arbitrary_bytes_in_base64_are_refused_and_never_panic(bytes in prop::collection::vec(any::<u8>(), 0..60)) {
             let text = URL_SAFE_NO_PAD.encode(bytes);
-            prop_assert!(decode_page_token(&text, CLUSTER, conditions("a")).is_err());
+            prop_assert!(decode_page_token(&text, CLUSTER, filter_hash("a")).is_err());
         }
     }
 }

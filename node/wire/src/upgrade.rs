@@ -10,14 +10,14 @@ use portcullis_proto::v1 as pb;
 pub fn encode_upgrade(ledger: &Ledger, members: impl IntoIterator<Item = NodeId>) -> pb::UpgradeStatus {
     let newest = Version::NEWEST;
     let activation = ledger.version_activation();
-    let behind = match ledger.version() < newest.number() {
+    let blockers = match ledger.version() < newest.number() {
         true => ledger.upgrade_blockers(newest, members),
         false => Vec::new(),
     };
     pb::UpgradeStatus {
         newest_version: newest.number(),
         needed_program: newest.program().to_owned(),
-        behind: behind.iter().map(encode_behind).collect(),
+        behind: blockers.iter().map(encode_blocker).collect(),
         active_since_ms: activation.map(|activation| activation.at.0),
         finished_by: activation
             .map(|activation| activation.by.to_string())
@@ -25,11 +25,11 @@ pub fn encode_upgrade(ledger: &Ledger, members: impl IntoIterator<Item = NodeId>
     }
 }
 
-fn encode_behind(behind: &UpgradeBlocker) -> pb::MemberBehind {
+fn encode_blocker(blocker: &UpgradeBlocker) -> pb::MemberBehind {
     pb::MemberBehind {
-        node: behind.node.0,
-        version: behind.knows,
-        detail: behind.to_string(),
+        node: blocker.node.0,
+        version: blocker.knows,
+        detail: blocker.to_string(),
     }
 }
 
@@ -55,7 +55,7 @@ mod tests {
         };
         apply(CommandBody::Cluster(ClusterCommand::Found {
             cluster: ClusterId([1; 16]),
-            policy: Policy::first().into(),
+            policy: Policy::initial().into(),
         }));
         let mut start_node = |boot, expect, version| {
             apply(CommandBody::Cluster(ClusterCommand::NodeUp {
@@ -67,7 +67,11 @@ mod tests {
             }))
         };
         let outdated = encode_upgrade(&start_node(1, None, 1), [NodeId(1), NodeId(2)]);
-        let behind: Vec<_> = outdated.behind.iter().map(|one| (one.node, one.version)).collect();
+        let behind: Vec<_> = outdated
+            .behind
+            .iter()
+            .map(|member| (member.node, member.version))
+            .collect();
         assert_eq!(behind, [(1, Some(1)), (2, None)]);
         assert!(outdated.behind[0].detail.contains(&format!(
             "start portcullis {} or newer there",

@@ -18,7 +18,10 @@ use crate::write::encode_record_exit;
 const PREVIEW_ITEMS_MAX: usize = 5;
 
 /// Summarises the command that a document produces for one container.
-pub fn encode_previewed(mut result: pb::ContainerResult, command: Option<&DocumentCommand>) -> pb::PreviewedContainer {
+pub fn encode_container_preview(
+    mut result: pb::ContainerResult,
+    command: Option<&DocumentCommand>,
+) -> pb::PreviewedContainer {
     let empty_manifest = Manifest::default();
     let (kind, manifest): (&str, &Manifest) = match command {
         Some(DocumentCommand::Declare { announcement, .. }) => match ReportKind::of(&announcement.manifest) {
@@ -32,7 +35,7 @@ pub fn encode_previewed(mut result: pb::ContainerResult, command: Option<&Docume
         _ => ("", &empty_manifest),
     };
     let parties = manifest.parties.iter().filter_map(|party| match &party.identity {
-        Personal::Open { value, .. } => Some(PartyDetails::of(value).name),
+        Personal::Open { value, .. } => Some(PartyDetails::parse(value).name),
         Personal::Sealed(_) => None,
     });
     let masses = manifest.goods.iter().filter_map(|item| item.gross_mass_g);
@@ -106,7 +109,7 @@ pub fn encode_gate_out_result(equipment_id: String, applied: Option<&Applied>) -
     };
     let Some(exit) = applied.map(encode_record_exit) else {
         let reason = "its exit was recorded or another visit began since the preview; preview the list again";
-        crate::document::decline(
+        crate::document::mark_declined(
             &mut result,
             pb::ContainerOutcome::Skipped,
             "CASE_CHANGED",
@@ -150,15 +153,15 @@ mod tests {
             (Some(4), true, false),
             (None, true, false),
         ] {
-            let seen = pb::GateOut {
+            let previewed = pb::GateOut {
                 equipment_id: "MSKU1234565".to_owned(),
                 inspection,
                 left_before,
             };
             assert_eq!(
-                decode_gate_out(&context, &seen, |_| returned).unwrap().is_some(),
+                decode_gate_out(&context, &previewed, |_| returned).unwrap().is_some(),
                 is_sent,
-                "{seen:?}"
+                "{previewed:?}"
             );
         }
     }

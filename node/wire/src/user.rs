@@ -61,7 +61,7 @@ pub fn decode_invite_user(request: pb::InviteUserRequest, lasts_ms: u64) -> Resu
     let roles = request
         .roles
         .iter()
-        .map(|role| invalid::known("roles", *role, decode_role));
+        .map(|role| invalid::known_enum("roles", *role, decode_role));
     let roles = roles.collect::<Result<Vec<Role>, InvalidField>>()?;
     let change = invitation(&request.secret, lasts_ms, false, request.reason)?;
     command(request.context, &request.name, change, roles)

@@ -29,7 +29,7 @@ pub fn decode_record_arrival(request: pb::RecordArrivalRequest) -> Result<Extern
     Ok(context.command(ExternalBody::Visit(VisitCommand::RecordArrival {
         equipment: decode_equipment("equipment_id", &request.equipment_id)?,
         terminal: invalid::parse("terminal", &request.terminal)?,
-        mode: invalid::known("mode", request.mode, |mode| match mode {
+        mode: invalid::known_enum("mode", request.mode, |mode| match mode {
             pb::ArrivalMode::Unspecified => None,
             pb::ArrivalMode::Discharge => Some(ArrivalMode::Discharge),
             pb::ArrivalMode::GateIn => Some(ArrivalMode::GateIn),
@@ -84,7 +84,7 @@ pub fn decode_report_nqr(request: pb::ReportNqrRequest) -> Result<ExternalComman
     let context = decode_context(request.context)?;
     Ok(context.command(ExternalBody::Visit(VisitCommand::ReportNqr {
         inspection: InspectionNo(invalid::positive("inspection", request.inspection)?),
-        status: invalid::known("status", request.status, |status| match status {
+        status: invalid::known_enum("status", request.status, |status| match status {
             pb::NqrStatus::Unspecified => None,
             pb::NqrStatus::Ordered => Some(NqrStatus::Ordered),
             pb::NqrStatus::NoAlarm => Some(NqrStatus::NoAlarm),
@@ -112,7 +112,7 @@ pub fn encode_nqr_status(status: NqrStatus) -> pb::NqrStatus {
 pub fn decode_exit(request: pb::RecordExitRequest, salt: &[u8; 16]) -> Result<ExternalCommand, InvalidField> {
     let context = decode_context(request.context)?;
     let equipment = decode_equipment("equipment_id", &request.equipment_id)?;
-    let gate = invalid::text("gate", request.gate, TEXT_MAX)?;
+    let gate = invalid::bounded_text("gate", request.gate, TEXT_MAX)?;
     let mut collector = Collector::default();
     let party_fields = [
         ("haulier", PartyRole::Haulier, request.haulier),
@@ -120,7 +120,7 @@ pub fn decode_exit(request: pb::RecordExitRequest, salt: &[u8; 16]) -> Result<Ex
         ("plate", PartyRole::Vehicle, request.plate),
     ];
     for (number, (field, role, name)) in (1..).zip(party_fields) {
-        let name: String = invalid::text(field, name, TEXT_MAX)?;
+        let name: String = invalid::bounded_text(field, name, TEXT_MAX)?;
         if !name.trim().is_empty() {
             let details = PartyDetails {
                 name: &name,
@@ -132,11 +132,12 @@ pub fn decode_exit(request: pb::RecordExitRequest, salt: &[u8; 16]) -> Result<Ex
         }
     }
     if request.identity_check != 0 {
-        collector.identity_check = invalid::known("identity_check", request.identity_check, |check| match check {
-            pb::IdentityCheck::Unspecified => None,
-            pb::IdentityCheck::Passed => Some(IdentityCheck::Passed),
-            pb::IdentityCheck::Failed => Some(IdentityCheck::Failed),
-        })?;
+        collector.identity_check =
+            invalid::known_enum("identity_check", request.identity_check, |check| match check {
+                pb::IdentityCheck::Unspecified => None,
+                pb::IdentityCheck::Passed => Some(IdentityCheck::Passed),
+                pb::IdentityCheck::Failed => Some(IdentityCheck::Failed),
+            })?;
     }
     Ok(context.command(match collector == Collector::default() {
         true => ExternalBody::RecordExit { equipment, gate },
@@ -178,13 +179,13 @@ pub(crate) fn encode_visit(audience: Audience, case: &Inspection, all_bills: boo
     let stops = visit.stops.iter().filter(|_| is_customs);
     let encoded = pb::Visit {
         routing: encode_routing(&routing),
-        arrival: encode_arrival(visit.arrival.map(|one| one.mode)).into(),
-        arrived_at_ms: visit.arrival.map(|one| one.at.0),
+        arrival: encode_arrival(visit.arrival.map(|item| item.mode)).into(),
+        arrived_at_ms: visit.arrival.map(|item| item.at.0),
         permit: visit.permit.as_deref().filter(|_| case.is_open()).map(permit),
         holds: stops.map(|stop| encode_stop(stop)).collect(),
         related_find: visit.related_find.as_deref().filter(|_| is_customs).map(find),
-        collectors: Vec::from_iter(visit.collectors.iter().map(|one| encode_collector(audience, one))),
-        closure: visit.closure.as_deref().map(|one| encode_closure(audience, one)),
+        collectors: Vec::from_iter(visit.collectors.iter().map(|item| encode_collector(audience, item))),
+        closure: visit.closure.as_deref().map(|item| encode_closure(audience, item)),
     };
     (encoded != pb::Visit::default()).then_some(encoded)
 }
@@ -199,7 +200,11 @@ pub(crate) fn encode_collector(audience: Audience, collector: &Collector) -> pb:
     };
     let lists = collector.listed_on.iter().filter(|_| is_customs);
     pb::Collector {
-        parties: collector.parties.iter().map(|one| encode_party(one, false)).collect(),
+        parties: collector
+            .parties
+            .iter()
+            .map(|party| encode_party(party, false))
+            .collect(),
         identity_check: check.into(),
         listed_on: lists.map(ToString::to_string).collect(),
         unscreened: is_customs && collector.unscreened,
@@ -261,9 +266,10 @@ mod tests {
                 ..Default::default()
             };
             decode_exit(request, &[7; 16]).map(|command| match command.body {
-                ExternalBody::Visit(VisitCommand::RecordExit { collector, .. }) => {
-                    Some((collector.parties.first().map(|one| one.role), collector.identity_check))
-                }
+                ExternalBody::Visit(VisitCommand::RecordExit { collector, .. }) => Some((
+                    collector.parties.first().map(|party| party.role),
+                    collector.identity_check,
+                )),
                 _ => None,
             })
         };
@@ -279,7 +285,7 @@ mod tests {
 
     #[test]
     fn logistics_sees_a_hold_but_no_confidential_details() {
-        let mut case = samples::concluded_inspection(&Policy::first());
+        let mut case = samples::concluded_inspection(&Policy::initial());
         for event in samples::visit_events() {
             match event {
                 Event::StopApplied { stop, .. } => case.visit.stops.push(stop),

@@ -2,7 +2,7 @@
 //! actor keys.
 
 use portcullis_domain::evidence::{Ability, Modality, ThreatFamily, Weights};
-use portcullis_domain::explanation::{Appearance, Place};
+use portcullis_domain::explanation::{Appearance, ImageRegion};
 use portcullis_domain::finding::Finding;
 use portcullis_domain::id::LaneId;
 use portcullis_domain::inspection::{Ruling, Stage};
@@ -21,7 +21,7 @@ macro_rules! enum_conversions {
         /// # Errors
         /// Fails if the value is unspecified or unknown.
         pub fn $decode(field: &str, value: i32) -> Result<$name, InvalidField> {
-            invalid::known(field, value, |encoded| match encoded {
+            invalid::known_enum(field, value, |encoded| match encoded {
                 pb::$name::Unspecified => None,
                 $(pb::$name::$variant => Some($name::$variant),)*
             })
@@ -45,7 +45,7 @@ enum_conversions! {
 /// # Errors
 /// Fails if the value is unspecified, unknown or custom.
 pub fn decode_family(field: &str, value: i32) -> Result<ThreatFamily, InvalidField> {
-    invalid::known(field, value, |encoded: pb::ThreatFamily| {
+    invalid::known_enum(field, value, |encoded: pb::ThreatFamily| {
         let mut all = ThreatFamily::ALL.into_iter();
         all.find(|family| encode_family(*family) == encoded)
     })
@@ -57,7 +57,7 @@ pub fn decode_family(field: &str, value: i32) -> Result<ThreatFamily, InvalidFie
 /// Fails if the value is unspecified or unknown, or the two fields are inconsistent.
 pub fn decode_any_family(value: i32, custom_family: &str) -> Result<ThreatFamily, InvalidField> {
     if value == i32::from(pb::ThreatFamily::Custom) {
-        return match ThreatFamily::named(invalid::parse("custom_family", custom_family)?) {
+        return match ThreatFamily::from_name(invalid::parse("custom_family", custom_family)?) {
             custom @ ThreatFamily::Custom(_) => Ok(custom),
             built_in => Err(InvalidField::new(
                 "custom_family",
@@ -86,7 +86,7 @@ pub fn encode_family(family: ThreatFamily) -> pb::ThreatFamily {
 
 /// Encodes a `custom_family` field: empty for a built-in family.
 pub fn encode_custom_family(family: ThreatFamily) -> String {
-    family.custom().map(|name| name.to_string()).unwrap_or_default()
+    family.custom_name().map(|name| name.to_string()).unwrap_or_default()
 }
 
 /// Decodes a modality that may be custom, from the fields `modality` and `sensor_kind`.
@@ -105,7 +105,7 @@ pub fn decode_any_modality(value: i32, sensor_kind: &str) -> Result<Modality, In
 
 /// Encodes a `sensor_kind` field: empty for a built-in modality.
 pub fn encode_sensor_kind(modality: Modality) -> String {
-    modality.custom().map(|name| name.to_string()).unwrap_or_default()
+    modality.custom_name().map(|name| name.to_string()).unwrap_or_default()
 }
 
 /// Decodes a built-in modality, whose protobuf number equals its storage tag. Errors are reported for `field`.
@@ -113,7 +113,7 @@ pub fn encode_sensor_kind(modality: Modality) -> String {
 /// # Errors
 /// Fails if the value is unspecified or unknown.
 pub fn decode_modality(field: &str, value: i32) -> Result<Modality, InvalidField> {
-    invalid::known(field, value, |_: pb::Modality| {
+    invalid::known_enum(field, value, |_: pb::Modality| {
         let mut all = Modality::ALL.into_iter();
         all.find(|modality| i32::from(modality.tag()) == value)
     })
@@ -153,7 +153,7 @@ pub fn encode_stage(stage: Stage) -> pb::Stage {
 /// # Errors
 /// Fails if the value is unspecified or unknown.
 pub fn decode_stage(field: &str, value: i32) -> Result<pb::Stage, InvalidField> {
-    invalid::known(field, value, |stage: pb::Stage| Some(stage))
+    invalid::known_enum(field, value, |stage: pb::Stage| Some(stage))
 }
 
 /// Decodes weights.
@@ -201,12 +201,12 @@ pub fn encode_finding(finding: &Finding) -> pb::Finding {
         field: finding.field.clone(),
         detail: finding.detail.clone(),
         meaning: finding.code.meaning().to_owned(),
-        place: Place::of(&finding.detail).map(encode_place),
+        place: ImageRegion::parse(&finding.detail).map(encode_place),
         about_container: finding.code.is_about_the_container(),
     }
 }
 
-fn encode_place(place: Place) -> pb::ImagePlace {
+fn encode_place(place: ImageRegion) -> pb::ImagePlace {
     use pb::image_place::Appearance as To;
     let appearance = match place.appearance {
         Appearance::Dense => To::Dense,
@@ -320,7 +320,10 @@ mod tests {
     fn weights_round_trip_in_family_order() {
         let weights = Weights([1, -2, 3, -4, 5, -6]);
         assert_eq!(decode_weights(encode_weights(weights)), weights);
-        assert_eq!(encode_weights(weights).undeclared, weights.of(ThreatFamily::Undeclared));
+        assert_eq!(
+            encode_weights(weights).undeclared,
+            weights.for_family(ThreatFamily::Undeclared)
+        );
     }
 
     #[test]

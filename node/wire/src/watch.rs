@@ -12,14 +12,17 @@ use crate::announcement::decode_equipment;
 use crate::audience::{Audience, CLEARANCE_CHANGED, DisclosedSummary};
 use crate::inspection::{InspectionView, decode_view};
 use crate::invalid::{self, InvalidField};
-use crate::token::{Conditions, TokenError, decode_page_token, decode_resume_token};
+use crate::token::{FilterHash, TokenError, decode_page_token, decode_resume_token};
 use crate::visit::voids_permit;
 use crate::vocabulary::{decode_stage, encode_stage};
 
 /// The maximum number of values per filter condition.
 const VALUES_MAX: usize = 1000;
 /// The default number of inspections per page.
-pub const PAGE_SIZE: usize = 50;
+pub const PAGE_SIZE_DEFAULT: usize = 50;
+
+#[doc(hidden)]
+pub use self::PAGE_SIZE_DEFAULT as PAGE_SIZE;
 /// The maximum number of inspections per page.
 pub const PAGE_SIZE_MAX: usize = 500;
 
@@ -48,24 +51,34 @@ pub struct WatchFilter {
 
 impl WatchFilter {
     /// Creates a filter for the given event kinds. An empty list matches all kinds.
-    pub fn of_kinds(kinds: &[String]) -> Self {
+    pub fn for_kinds(kinds: &[String]) -> Self {
         Self {
             kinds: kinds.iter().cloned().collect(),
             ..Self::default()
         }
     }
 
+    #[doc(hidden)]
+    pub fn of_kinds(kinds: &[String]) -> Self {
+        Self::for_kinds(kinds)
+    }
+
     /// Returns the hash that binds resume tokens to this filter.
-    pub fn conditions(&self) -> Conditions {
+    pub fn filter_hash(&self) -> FilterHash {
         fn texts<T: ToString>(values: &BTreeSet<T>) -> Vec<String> {
             values.iter().map(ToString::to_string).collect()
         }
-        Conditions::of(&[
+        FilterHash::of(&[
             texts(&self.inspections),
             texts(&self.equipment),
             texts(&self.kinds),
             texts(&self.lanes),
         ])
+    }
+
+    #[doc(hidden)]
+    pub fn conditions(&self) -> FilterHash {
+        self.filter_hash()
     }
 
     /// Returns the container numbers in the filter.
@@ -82,7 +95,7 @@ impl WatchFilter {
         equipment_of: impl Fn(InspectionNo) -> Option<EquipmentId>,
     ) -> bool {
         let DisclosedSummary { kind, subjects } = DisclosedSummary::new(event, audience);
-        self.matches_outline(kind, &subjects, event.clearance().is_some(), equipment_of)
+        self.matches_summary(kind, &subjects, event.clearance_change().is_some(), equipment_of)
     }
 
     /// Like [`Self::matches`], for an event that is already redacted.
@@ -96,7 +109,7 @@ impl WatchFilter {
             equipment: EquipmentId::new(&event.equipment_id).ok(),
             lane: event.lane.map(LaneId),
         };
-        self.matches_outline(&event.kind, &subjects, event.may_leave.is_some(), equipment_of)
+        self.matches_summary(&event.kind, &subjects, event.may_leave.is_some(), equipment_of)
     }
 
     /// Returns whether an event could match after being rewritten for a terminal, even if the original does not. A move
@@ -106,7 +119,7 @@ impl WatchFilter {
         match event {
             Event::Amended { amendment, .. } | Event::Moved { amendment, .. } if amendment.terminal.is_some() => true,
             Event::MovePermitted { .. } | Event::Moved { .. } => self.matches_kind("permit_cancelled"),
-            _ => (event.closes().is_some() || voids_permit(event)) && self.matches_kind("permit_cancelled"),
+            _ => (event.closed_inspection().is_some() || voids_permit(event)) && self.matches_kind("permit_cancelled"),
         }
     }
 
@@ -115,18 +128,23 @@ impl WatchFilter {
     }
 
     /// Returns whether the filter includes every hold and release of the selected containers.
-    pub fn follows_clearance(&self) -> bool {
+    pub fn includes_clearance_changes(&self) -> bool {
         self.matches_kind(CLEARANCE_CHANGED)
     }
 
-    fn matches_outline(
+    #[doc(hidden)]
+    pub fn follows_clearance(&self) -> bool {
+        self.includes_clearance_changes()
+    }
+
+    fn matches_summary(
         &self,
         kind: &str,
         subjects: &Subjects,
         sets_clearance: bool,
         equipment_of: impl Fn(InspectionNo) -> Option<EquipmentId>,
     ) -> bool {
-        let kind = self.matches_kind(kind) || (sets_clearance && self.follows_clearance());
+        let kind = self.matches_kind(kind) || (sets_clearance && self.includes_clearance_changes());
         let lane = self.lanes.is_empty() || subjects.lane.is_some_and(|lane| self.lanes.contains(&lane));
         let inspection = self.inspections.is_empty()
             || subjects
@@ -164,14 +182,14 @@ pub enum WatchFrom {
 /// # Errors
 /// Fails if a field or the resume token is invalid.
 pub fn decode_watch(request: pb::WatchRequest, cluster: ClusterId) -> Result<(WatchFilter, WatchFrom), InvalidQuery> {
-    let inspections = invalid::list("inspections", request.inspections, VALUES_MAX, |number| {
+    let inspections = invalid::bounded_list("inspections", request.inspections, VALUES_MAX, |number| {
         Ok(InspectionNo(number))
     })?;
-    let equipment = invalid::list("equipment_ids", request.equipment_ids, VALUES_MAX, |text| {
+    let equipment = invalid::bounded_list("equipment_ids", request.equipment_ids, VALUES_MAX, |text| {
         decode_equipment("", &text)
     })?;
     let kinds = decode_kinds(request.kinds)?;
-    let lanes = invalid::list("lanes", request.lanes, VALUES_MAX, |lane| Ok(LaneId(lane)))?;
+    let lanes = invalid::bounded_list("lanes", request.lanes, VALUES_MAX, |lane| Ok(LaneId(lane)))?;
     let filter = WatchFilter {
         inspections: inspections.into_iter().collect(),
         equipment: equipment.into_iter().collect(),
@@ -182,7 +200,7 @@ pub fn decode_watch(request: pb::WatchRequest, cluster: ClusterId) -> Result<(Wa
         ("", None, None) => WatchFrom::Now,
         ("", Some(entry), None) => WatchFrom::Entry(EntryNo(entry)),
         ("", None, Some(at)) => WatchFrom::Time(Timestamp(at)),
-        (token, None, None) => WatchFrom::Entry(decode_resume_token(token, cluster, filter.conditions())?),
+        (token, None, None) => WatchFrom::Entry(decode_resume_token(token, cluster, filter.filter_hash())?),
         (_, _, Some(_)) => {
             let reason = "it cannot be given together with resume_token or from_entry";
             return Err(InvalidField::new("from_time_ms", reason).into());
@@ -196,7 +214,7 @@ pub fn decode_watch(request: pb::WatchRequest, cluster: ClusterId) -> Result<(Wa
 
 /// Decodes the field `kinds` of a filter.
 pub(crate) fn decode_kinds(kinds: Vec<String>) -> Result<Vec<String>, InvalidField> {
-    invalid::list("kinds", kinds, VALUES_MAX, |kind| {
+    invalid::bounded_list("kinds", kinds, VALUES_MAX, |kind| {
         if EVENT_KINDS.contains(&kind.as_str()) || kind == CLEARANCE_CHANGED {
             Ok(kind)
         } else {
@@ -232,13 +250,18 @@ pub struct ListQuery {
 
 impl ListQuery {
     /// Returns the hash that binds page tokens to this query's filters.
-    pub fn conditions(&self) -> Conditions {
-        list_conditions(
+    pub fn filter_hash(&self) -> FilterHash {
+        list_filter_hash(
             &self.stages,
             self.terminal.as_ref(),
             &self.prefix,
             self.container.as_ref(),
         )
+    }
+
+    #[doc(hidden)]
+    pub fn conditions(&self) -> FilterHash {
+        self.filter_hash()
     }
 
     /// Returns whether an inspection matches the filters, ignoring pagination.
@@ -256,13 +279,13 @@ impl ListQuery {
     }
 }
 
-fn list_conditions(
+fn list_filter_hash(
     stages: &BTreeSet<i32>,
     terminal: Option<&TerminalId>,
     prefix: &str,
     container: Option<&EquipmentId>,
-) -> Conditions {
-    Conditions::of(&[
+) -> FilterHash {
+    FilterHash::of(&[
         stages.iter().map(ToString::to_string).collect(),
         terminal.iter().map(ToString::to_string).collect(),
         [prefix.to_owned()]
@@ -277,7 +300,7 @@ fn list_conditions(
 /// # Errors
 /// Fails if a field or the page token is invalid.
 pub fn decode_list(request: pb::ListInspectionsRequest, cluster: ClusterId) -> Result<ListQuery, InvalidQuery> {
-    let stages: BTreeSet<i32> = invalid::list("stages", request.stages, VALUES_MAX, |stage| {
+    let stages: BTreeSet<i32> = invalid::bounded_list("stages", request.stages, VALUES_MAX, |stage| {
         decode_stage("", stage).map(|stage| stage as i32)
     })?
     .into_iter()
@@ -309,11 +332,11 @@ pub fn decode_list(request: pb::ListInspectionsRequest, cluster: ClusterId) -> R
         token => Some(decode_page_token(
             token,
             cluster,
-            list_conditions(&stages, terminal.as_ref(), &prefix, container.as_ref()),
+            list_filter_hash(&stages, terminal.as_ref(), &prefix, container.as_ref()),
         )?),
     };
     let page_size = match usize::try_from(request.page_size).unwrap_or(usize::MAX) {
-        0 => PAGE_SIZE,
+        0 => PAGE_SIZE_DEFAULT,
         size => size.min(PAGE_SIZE_MAX),
     };
     Ok(ListQuery {
@@ -372,7 +395,7 @@ mod tests {
             ..defaults()
         });
         for event in samples::targeting_events() {
-            let (kind, sets_clearance) = (event.kind(), event.clearance().is_some());
+            let (kind, sets_clearance) = (event.kind(), event.clearance_change().is_some());
             let public =
                 |filter: &WatchFilter| filter.matches(&event, Audience::default(), |_| Some(samples::equipment()));
             assert!(
@@ -459,7 +482,7 @@ mod tests {
             lanes: vec![2, 1, 1],
             ..defaults()
         };
-        let resume_token = encode_resume_token(CLUSTER, EntryNo(9), filter(original).conditions());
+        let resume_token = encode_resume_token(CLUSTER, EntryNo(9), filter(original).filter_hash());
         // Order and duplicates do not affect the filter's hash.
         let resumed = pb::WatchRequest {
             lanes: vec![1, 2],
@@ -502,7 +525,7 @@ mod tests {
 
     #[test]
     fn list_filters_by_stage_prefix_and_terminal() {
-        let inspection = samples::concluded_inspection(&Policy::first());
+        let inspection = samples::concluded_inspection(&Policy::initial());
         let stage = encode_stage(inspection.stage) as i32;
         let matches = |request| decode_list(request, CLUSTER).unwrap().matches(&inspection);
         let defaults = pb::ListInspectionsRequest::default;
@@ -552,13 +575,13 @@ mod tests {
     fn page_sizes_are_coerced_and_page_tokens_need_the_same_conditions() {
         let list = |request| decode_list(request, CLUSTER);
         let defaults = pb::ListInspectionsRequest::default;
-        assert_eq!(list(defaults()).unwrap().page_size, PAGE_SIZE);
+        assert_eq!(list(defaults()).unwrap().page_size, PAGE_SIZE_DEFAULT);
         let large = pb::ListInspectionsRequest {
             page_size: u32::MAX,
             ..defaults()
         };
         assert_eq!(list(large).unwrap().page_size, PAGE_SIZE_MAX);
-        let page_token = encode_page_token(CLUSTER, InspectionNo(9), list(defaults()).unwrap().conditions());
+        let page_token = encode_page_token(CLUSTER, InspectionNo(9), list(defaults()).unwrap().filter_hash());
         let next = pb::ListInspectionsRequest {
             page_token,
             ..defaults()

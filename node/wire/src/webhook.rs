@@ -96,7 +96,7 @@ pub fn decode_target(target: Option<pb::WebhookTarget>) -> Result<Target, Invali
         }
         let subscriber = Some(target.subscriber.as_str()).filter(|name| !name.is_empty());
         Ok(Target {
-            url: invalid::text("url", target.url, URL_MAX)?,
+            url: invalid::bounded_text("url", target.url, URL_MAX)?,
             subscriber: subscriber.map(|name| invalid::parse("subscriber", name)).transpose()?,
             kinds,
         })
@@ -119,11 +119,14 @@ pub fn decode_command(
 
 /// Derives the salt for a secret's record from the request id, so that a retry produces an identical command. A
 /// predictable salt is safe because the secret is unguessable.
-pub fn salt(context: Option<&pb::RequestContext>) -> [u8; 16] {
+pub fn derive_secret_salt(context: Option<&pb::RequestContext>) -> [u8; 16] {
     let (source, request) = context.map_or(("", ""), |context| (&context.source, &context.request_id));
     let digest = Digest::of(format!("webhook {source} {request}").as_bytes());
     std::array::from_fn(|at| digest.0[at])
 }
+
+#[doc(hidden)]
+pub use self::derive_secret_salt as salt;
 
 fn encode_target(target: &Target) -> pb::WebhookTarget {
     pb::WebhookTarget {
@@ -167,7 +170,7 @@ pub fn encode_webhook(
         next_entry: delivery.next,
         committed_entry: webhook.cursor.0,
         lag_entries: log_size.saturating_sub(delivery.next),
-        previous_secret_until_ms: webhook.overlap(now).map(|(_, until)| until.0),
+        previous_secret_until_ms: webhook.unexpired_previous_secret(now).map(|(_, until)| until.0),
     }
 }
 
@@ -251,7 +254,7 @@ pub(crate) mod tests {
             }
             // Moves are exempt: they only transfer an existing release, which is withheld from receivers that would
             // miss a later hold.
-            if event.clearance() == Some(true) && !matches!(event, Event::Moved { .. }) {
+            if event.clearance_change() == Some(true) && !matches!(event, Event::Moved { .. }) {
                 assert_eq!(target(&[event.kind()]).unwrap_err().field, "target.kinds");
                 assert!(target(&[event.kind(), CLEARANCE_CHANGED]).is_ok());
                 releasing.push(event.kind());

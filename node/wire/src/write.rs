@@ -84,7 +84,7 @@ pub fn decode_amend_announcement(
     salt: &[u8; 16],
 ) -> Result<ExternalCommand, InvalidField> {
     let context = decode_context(request.context)?;
-    let time = |field: &str, ms: Option<u64>| ms.map(|ms| invalid::time(field, ms)).transpose();
+    let time = |field: &str, ms: Option<u64>| ms.map(|ms| invalid::timestamp(field, ms)).transpose();
     let amendment = Amendment {
         terminal: request
             .terminal
@@ -95,13 +95,13 @@ pub fn decode_amend_announcement(
         priority: request.priority.map(decode_priority).transpose()?,
     };
     let declaration = request.manifest.map(|manifest| decode_manifest(manifest, salt));
-    let replaces: Text = invalid::text("replaces_reference", request.replaces_reference, TEXT_MAX)?;
+    let replaces: Text = invalid::bounded_text("replaces_reference", request.replaces_reference, TEXT_MAX)?;
     Ok(context.command(ExternalBody::Amend {
         equipment: decode_equipment("equipment_id", &request.equipment_id)?,
         amendment,
         declaration: declaration.transpose().within("manifest")?.map(Into::into),
         replaces: Some(replaces).filter(|reference| !reference.is_empty()),
-        findings: invalid::list("findings", request.findings, FINDINGS_MAX, decode_finding)?,
+        findings: invalid::bounded_list("findings", request.findings, FINDINGS_MAX, decode_finding)?,
     }))
 }
 
@@ -183,7 +183,7 @@ pub fn decode_close_lane(request: pb::CloseLaneRequest) -> Result<ExternalComman
 }
 
 fn open_or_close_lane(lane: LaneId, open: bool, reason: String) -> Result<ExternalBody, InvalidField> {
-    let reason: String = invalid::text("reason", reason, TEXT_MAX)?;
+    let reason: String = invalid::bounded_text("reason", reason, TEXT_MAX)?;
     Ok(match (reason.trim().is_empty(), open) {
         (true, true) => ExternalBody::OpenLane { lane },
         (true, false) => ExternalBody::CloseLane { lane },
@@ -258,12 +258,15 @@ fn stage_and_findings(answer: &Answer) -> (i32, Vec<pb::Finding>) {
 }
 
 /// Like [`encode_applied`], but attaches `warning` if the write was applied without its text.
-pub fn encode_warned(applied: &Applied, warning: Option<pb::WriteWarning>) -> pb::Applied {
+pub fn encode_applied_with_warning(applied: &Applied, warning: Option<pb::WriteWarning>) -> pb::Applied {
     pb::Applied {
         warning: warning.map(Into::into),
         ..encode_applied(applied)
     }
 }
+
+#[doc(hidden)]
+pub use self::encode_applied_with_warning as encode_warned;
 
 #[cfg(test)]
 mod tests {

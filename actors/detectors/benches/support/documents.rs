@@ -2,16 +2,16 @@
 
 use std::fmt::Write as _;
 
-use super::noise::Noise;
+use super::noise::TestRng;
 
 /// Formats a spectrum whose counts fall with energy, so that most are small. `compress_zeros` run-length encodes zeros,
 /// as instruments do.
-fn channel_data(noise: &mut Noise, channels: usize, compress_zeros: bool) -> String {
+fn channel_data(rng: &mut TestRng, channels: usize, compress_zeros: bool) -> String {
     let mut text = String::new();
     let mut zeros = 0;
     for channel in 0..channels {
         let mean = 30.0 * (-6.0 * channel as f64 / channels as f64).exp();
-        let count = (mean + mean.sqrt() * noise.normal()).max(0.0) as u32;
+        let count = (mean + mean.sqrt() * rng.normal()).max(0.0) as u32;
         if compress_zeros && count == 0 {
             zeros += 1;
             continue;
@@ -32,7 +32,7 @@ fn channel_data(noise: &mut Noise, channels: usize, compress_zeros: bool) -> Str
 }
 
 /// Generates a pass in the 2006 edition.
-pub fn form_2006(noise: &mut Noise, samples: usize, detectors: usize, channels: usize, compress_zeros: bool) -> String {
+pub fn n42_2006(rng: &mut TestRng, samples: usize, detectors: usize, channels: usize, compress_zeros: bool) -> String {
     let compression = if compress_zeros {
         " Compression=\"CountedZeroes\""
     } else {
@@ -45,7 +45,7 @@ pub fn form_2006(noise: &mut Noise, samples: usize, detectors: usize, channels: 
     for sample in 1..=samples {
         text.push_str("<DetectorData>\n");
         for detector in 0..detectors {
-            let counts = channel_data(noise, channels, compress_zeros);
+            let counts = channel_data(rng, channels, compress_zeros);
             writeln!(
                 text,
                 "<DetectorMeasurement Detector=\"A{detector}\" DetectorType=\"Gamma\"><SpectrumMeasurement>\
@@ -64,7 +64,7 @@ pub fn form_2006(noise: &mut Noise, samples: usize, detectors: usize, channels: 
 }
 
 /// Generates a pass in the 2012 edition.
-pub fn form_2012(noise: &mut Noise, samples: usize, detectors: usize, channels: usize, compress_zeros: bool) -> String {
+pub fn n42_2012(rng: &mut TestRng, samples: usize, detectors: usize, channels: usize, compress_zeros: bool) -> String {
     let compression = if compress_zeros {
         " compressionCode=\"CountedZeroes\""
     } else {
@@ -91,7 +91,7 @@ pub fn form_2012(noise: &mut Noise, samples: usize, detectors: usize, channels: 
         )
         .unwrap();
         for detector in 0..detectors {
-            let counts = channel_data(noise, channels, compress_zeros);
+            let counts = channel_data(rng, channels, compress_zeros);
             writeln!(
                 text,
                 "<Spectrum id=\"M{sample}S{detector}\" radDetectorInformationReference=\"A{detector}\" \

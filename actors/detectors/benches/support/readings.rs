@@ -7,10 +7,10 @@ use portcullis_domain::reading::{
     TRANSMISSION_FULL, TraceAlarm,
 };
 
-use super::noise::Noise;
+use super::noise::TestRng;
 
 /// A container of bananas with a declared mass.
-pub fn bananas() -> Manifest {
+pub fn banana_manifest() -> Manifest {
     Manifest {
         goods: vec![GoodsItem {
             commodity_code: "080390".into(),
@@ -24,7 +24,7 @@ pub fn bananas() -> Manifest {
 
 /// Generates a portal sample covering 0 to 3 MeV, with a background that falls with energy, the potassium line and two
 /// neutrons.
-pub fn radiation(noise: &mut Noise, real_s: f64, detectors: usize, channels: usize) -> RadiationSample {
+pub fn radiation(rng: &mut TestRng, real_s: f64, detectors: usize, channels: usize) -> RadiationSample {
     let kev_per_channel = 3_000.0 / channels as f64;
     let real_time_us = (real_s * 1e6) as u64;
     let mut all: Vec<DetectorCounts> = (0..detectors)
@@ -32,12 +32,12 @@ pub fn radiation(noise: &mut Noise, real_s: f64, detectors: usize, channels: usi
             let mut counts: Vec<u32> = (0..channels)
                 .map(|channel| {
                     let mean = real_s * 5.0 * kev_per_channel * (-(channel as f64) * kev_per_channel / 280.0).exp();
-                    mean as u32 + u32::from(noise.unit() < mean.fract())
+                    mean as u32 + u32::from(rng.uniform() < mean.fract())
                 })
                 .collect();
             for _ in 0..(60.0 * real_s) as usize {
                 let width = if channels > 4_096 { 0.8 } else { 30.0 };
-                let channel = ((1_460.8 + width * noise.normal()) / kev_per_channel) as usize;
+                let channel = ((1_460.8 + width * rng.normal()) / kev_per_channel) as usize;
                 counts[channel.min(channels - 1)] += 1;
             }
             DetectorCounts {
@@ -71,7 +71,7 @@ pub fn radiation(noise: &mut Noise, real_s: f64, detectors: usize, channels: usi
 
 /// Generates a profile from eight magnetometers, four on each side of the lane. The sources are the tractor, the
 /// chassis and a 30 A m2 crate of weapons, modelled as dipoles and projected onto the direction of the Earth's field.
-pub fn magnetic(noise: &mut Noise, samples: usize) -> MagneticProfile {
+pub fn magnetic_profile(rng: &mut TestRng, samples: usize) -> MagneticProfile {
     const EARTH: [f64; 3] = [18e6, 2e6, -44e6];
     const NOISE_PT: f64 = 200.0;
     let strength = EARTH.iter().map(|part| part * part).sum::<f64>().sqrt();
@@ -84,7 +84,7 @@ pub fn magnetic(noise: &mut Noise, samples: usize) -> MagneticProfile {
     let positions: Vec<f64> = (0..samples)
         .map(|number| -2.0 + 16.5 * number as f64 / samples as f64)
         .collect();
-    let drift: Vec<f64> = positions.iter().map(|_| 20_000.0 * noise.normal()).collect();
+    let drift: Vec<f64> = positions.iter().map(|_| 20_000.0 * rng.normal()).collect();
     let mut sensors = Vec::new();
     for y in [-2.2, 2.2] {
         for z in [1.0, 2.0, 3.0, 4.0] {
@@ -106,7 +106,7 @@ pub fn magnetic(noise: &mut Noise, samples: usize) -> MagneticProfile {
                 z_mm: (z * 1_000.0) as i32,
                 noise_pt: NOISE_PT as u32,
                 field_pt: values
-                    .map(|(front, drift)| (field(*front) + drift + NOISE_PT * noise.normal()) as i64)
+                    .map(|(front, drift)| (field(*front) + drift + NOISE_PT * rng.normal()) as i64)
                     .collect(),
             });
         }
@@ -121,14 +121,14 @@ pub fn magnetic(noise: &mut Noise, samples: usize) -> MagneticProfile {
 
 /// Generates an NQR echo train at the RDX frequency: 48 samples per echo at 100 kHz, one echo every 500 us. The
 /// reference is 20 echoes long.
-pub fn resonance(noise: &mut Noise, echoes: u32) -> NqrWaveform {
+pub fn nqr_waveform(rng: &mut TestRng, echoes: u32) -> NqrWaveform {
     const SAMPLES_PER_ECHO: u32 = 48;
     let mut samples = |count: u32| -> Vec<Iq> {
         let count_of = |value: f64| (4_000.0 * value) as i32;
         (0..count)
             .map(|_| Iq {
-                i: count_of(noise.normal()),
-                q: count_of(noise.normal()),
+                i: count_of(rng.normal()),
+                q: count_of(rng.normal()),
             })
             .collect()
     };

@@ -35,7 +35,7 @@ impl Image {
     ///
     /// # Errors
     /// Fails if `strips` is empty, a strip is malformed or mismatched, or the image exceeds [`PIXELS_MAX`] pixels.
-    pub fn of(strips: &[&ImageStrip], view: View, manifest: &Manifest) -> Result<Self, String> {
+    pub fn from_strips(strips: &[&ImageStrip], view: View, manifest: &Manifest) -> Result<Self, String> {
         let first = strips.first().ok_or("the scanner sent no image")?;
         let geometry = |strip: &ImageStrip| (strip.height, strip.column_um, strip.row_um, strip.energies.len());
         if let Some(invalid) = strips
@@ -58,12 +58,12 @@ impl Image {
             for (energy, channel) in strip.energies.iter().zip(pixels.chunks_exact_mut(columns * rows)) {
                 for (column, raw) in (strip.first_column as usize..).zip(energy.pixels.chunks_exact(rows)) {
                     for (row, raw) in raw.iter().enumerate() {
-                        channel[row * columns + column] = corrected(energy, row, *raw);
+                        channel[row * columns + column] = corrected_pixel(energy, row, *raw);
                     }
                 }
             }
         }
-        let mut locator = RadiographyInterpreter::seen_from(view);
+        let mut locator = RadiographyInterpreter::for_view(view);
         for strip in strips {
             locator.push_strip(strip);
         }
@@ -79,6 +79,11 @@ impl Image {
             view,
             front_at_left: outline.is_none_or(|located| located.front_at_left),
         })
+    }
+
+    #[doc(hidden)]
+    pub fn of(strips: &[&ImageStrip], view: View, manifest: &Manifest) -> Result<Self, String> {
+        Self::from_strips(strips, view, manifest)
     }
 
     /// Describes a rectangle's size and position in the format shared by all image findings. Distances are measured
@@ -120,7 +125,7 @@ fn is_complete(strip: &ImageStrip) -> bool {
     strip.width > 0 && rows > 0 && !strip.energies.is_empty() && strip.energies.iter().all(complete)
 }
 
-fn corrected(energy: &EnergyImage, row: usize, raw: u16) -> u16 {
+fn corrected_pixel(energy: &EnergyImage, row: usize, raw: u16) -> u16 {
     let Some(references) = &energy.references else {
         return raw;
     };

@@ -83,7 +83,7 @@ impl FromStr for Model {
 }
 
 /// Returns the external algorithms configured in `policy`.
-pub fn of(policy: &Policy) -> impl Iterator<Item = Algorithm> {
+pub fn configured_in(policy: &Policy) -> impl Iterator<Item = Algorithm> {
     policy.sensor_kinds.iter().filter_map(|kind| {
         let algorithm = kind.algorithm.as_ref()?;
         Some(Algorithm {
@@ -97,17 +97,29 @@ pub fn of(policy: &Policy) -> impl Iterator<Item = Algorithm> {
     })
 }
 
+#[doc(hidden)]
+pub use self::configured_in as of;
+
 impl Input {
     /// Whether a reading can be part of an input.
-    pub fn takes(content: &ReadingContent) -> bool {
+    pub fn accepts_reading(content: &ReadingContent) -> bool {
         matches!(content, ReadingContent::ImageStrip(_) | ReadingContent::Opaque(_))
+    }
+
+    #[doc(hidden)]
+    pub fn takes(content: &ReadingContent) -> bool {
+        Self::accepts_reading(content)
     }
 
     /// Builds the input from a sensor's readings.
     ///
     /// # Errors
     /// Fails if there are no usable readings, or the strips do not form a valid image.
-    pub fn of(readings: &[ReadingContent], modality: Modality, manifest: &Manifest) -> Result<Self, Failure> {
+    pub fn from_readings(
+        readings: &[ReadingContent],
+        modality: Modality,
+        manifest: &Manifest,
+    ) -> Result<Self, Failure> {
         let (mut strips, mut opaque) = (Vec::new(), Vec::new());
         for reading in readings {
             match reading {
@@ -116,11 +128,16 @@ impl Input {
                 _ => {}
             }
         }
-        match modality.custom() {
+        match modality.custom_name() {
             None => Self::from_strips(&strips, modality, manifest),
-            Some(_) if opaque.is_empty() => Err(Cause::BadInput.because("the sensor sent no opaque reading")),
+            Some(_) if opaque.is_empty() => Err(Cause::BadInput.with_detail("the sensor sent no opaque reading")),
             Some(_) => Ok(Self::Readings(opaque)),
         }
+    }
+
+    #[doc(hidden)]
+    pub fn of(readings: &[ReadingContent], modality: Modality, manifest: &Manifest) -> Result<Self, Failure> {
+        Self::from_readings(readings, modality, manifest)
     }
 
     /// Builds the input from the strips of an X-ray image.
@@ -136,7 +153,7 @@ impl Input {
             Modality::RadiographyAbove => View::Above,
             _ => View::Side,
         };
-        let image = Image::of(strips, view, manifest).map_err(|error| Cause::BadInput.because(error))?;
+        let image = Image::from_strips(strips, view, manifest).map_err(|error| Cause::BadInput.with_detail(error))?;
         Ok(Self::Image(image))
     }
 }
@@ -146,10 +163,11 @@ impl Algorithm {
     /// is never better than the sensor's.
     pub fn evidence(&self, sensor: &Evidence, result: Result<(&Input, Output), Failure>) -> Evidence {
         let (sample, sensor_ability) = sensor
-            .total()
+            .final_step()
             .map_or((SampleNo(0), Ability::Shielded), |step| (step.sample, step.ability));
         let scored = result.and_then(|(input, output)| {
-            let score = Score::from_f64(output.score).map_err(|error| Cause::BadOutput.because(error.to_string()))?;
+            let score =
+                Score::from_f64(output.score).map_err(|error| Cause::BadOutput.with_detail(error.to_string()))?;
             Ok((score, self.findings(score, input, &output.regions)))
         });
         let (score, ability, findings) = match scored {
@@ -229,21 +247,24 @@ pub fn merge(evidence: &mut Vec<Evidence>, scored: Vec<Evidence>) {
 }
 
 /// Runs each of the policy's algorithms that uses this sensor, and returns the evidence that a lane would record.
-pub fn screen(
+pub fn run_for_sensor(
     policy: &Policy,
     scorer: Option<&dyn Scorer>,
     sensor: &Evidence,
     readings: &[ReadingContent],
     manifest: &Manifest,
 ) -> Vec<Evidence> {
-    let input = std::cell::LazyCell::new(|| Input::of(readings, sensor.modality, manifest));
+    let input = std::cell::LazyCell::new(|| Input::from_readings(readings, sensor.modality, manifest));
     let run = |algorithm: &Algorithm| {
-        let scorer = scorer.ok_or_else(|| Cause::NotConfigured.because("no model server was given"))?;
+        let scorer = scorer.ok_or_else(|| Cause::NotConfigured.with_detail("no model server was given"))?;
         let input = input.as_ref().map_err(Failure::clone)?;
         Ok((input, scorer.score(&algorithm.model, input)?))
     };
-    of(policy)
+    configured_in(policy)
         .filter(|algorithm| algorithm.input == sensor.modality)
         .map(|algorithm| algorithm.evidence(sensor, run(&algorithm)))
         .collect()
 }
+
+#[doc(hidden)]
+pub use self::run_for_sensor as screen;

@@ -72,11 +72,16 @@ impl Cause {
     }
 
     /// Creates a failure with this cause.
-    pub fn because(self, detail: impl Into<String>) -> Failure {
+    pub fn with_detail(self, detail: impl Into<String>) -> Failure {
         Failure {
             cause: self,
             detail: detail.into(),
         }
+    }
+
+    #[doc(hidden)]
+    pub fn because(self, detail: impl Into<String>) -> Failure {
+        self.with_detail(detail)
     }
 }
 

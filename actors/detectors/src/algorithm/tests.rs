@@ -1,7 +1,7 @@
 use portcullis_domain::evidence::ReadingRange;
-use portcullis_domain::explanation::Place;
+use portcullis_domain::explanation::ImageRegion;
 use portcullis_domain::id::{DeviceId, Digest, Timestamp};
-use portcullis_domain::reading::{EnergyImage, References};
+use portcullis_domain::reading::{EnergyImage, FlatFieldCalibration};
 
 use super::*;
 
@@ -22,7 +22,7 @@ fn strip(first_column: u32, pixels: &[u16]) -> ImageStrip {
 }
 
 fn image(strips: &[ImageStrip]) -> Result<Image, String> {
-    Image::of(&Vec::from_iter(strips), View::Side, &Manifest::default())
+    Image::from_strips(&Vec::from_iter(strips), View::Side, &Manifest::default())
 }
 
 fn algorithm() -> Algorithm {
@@ -33,7 +33,7 @@ fn algorithm() -> Algorithm {
     }
 }
 
-fn sensor(modality: Modality, ability: Ability) -> Evidence {
+fn sensor_evidence(modality: Modality, ability: Ability) -> Evidence {
     let sample = SampleNo(9);
     Evidence {
         modality,
@@ -63,7 +63,7 @@ fn sensor(modality: Modality, ability: Ability) -> Evidence {
 #[test]
 fn joins_unordered_strips_with_gaps_and_references() {
     let mut raw = strip(3, &[600, 100]);
-    raw.energies[0].references = Some(References {
+    raw.energies[0].references = Some(FlatFieldCalibration {
         dark: vec![100, 100],
         air: vec![1_100, 100],
     });
@@ -99,7 +99,7 @@ fn evidence_records_raw_score_and_region_positions() {
             score: 0.5,
         }],
     };
-    let imager = sensor(Modality::Radiography, Ability::Degraded);
+    let imager = sensor_evidence(Modality::Radiography, Ability::Degraded);
     let evidence = algorithm().evidence(&imager, Ok((&input, output)));
     evidence.check().unwrap();
     assert_eq!(
@@ -107,8 +107,8 @@ fn evidence_records_raw_score_and_region_positions() {
         (Some(Score(1_250_000)), "cargo/7")
     );
     assert_eq!((&evidence.readings, evidence.digest), (&imager.readings, imager.digest));
-    assert_eq!(evidence.total().unwrap().ability, Ability::Degraded);
-    let place = Place::of(&evidence.findings[1].finding.detail).unwrap();
+    assert_eq!(evidence.final_step().unwrap().ability, Ability::Degraded);
+    let place = ImageRegion::parse(&evidence.findings[1].finding.detail).unwrap();
     assert_eq!(place.pixels, Some([1_000, 60, 40, 15]));
     assert_eq!((place.from_front_mm, place.below_roof_mm), (2_600, 1_000));
     assert_eq!((place.width_mm, place.height_mm), (400, 300));
@@ -122,14 +122,14 @@ fn failure_or_invalid_score_gives_shielded_evidence_with_cause() {
         Ok((&input, Output { score, regions }))
     };
     for (result, cause) in [
-        (Err(Cause::Timeout.because("late\x1b[2J")), "timeout"),
+        (Err(Cause::Timeout.with_detail("late\x1b[2J")), "timeout"),
         (scored(f64::NAN), "bad_output"),
         (scored(-1e300), "bad_output"),
     ] {
-        let evidence = algorithm().evidence(&sensor(Modality::Radiography, Ability::Clear), result);
+        let evidence = algorithm().evidence(&sensor_evidence(Modality::Radiography, Ability::Clear), result);
         evidence.check().unwrap();
         assert_eq!(
-            (evidence.score, evidence.total().unwrap().ability),
+            (evidence.score, evidence.final_step().unwrap().ability),
             (None, Ability::Shielded)
         );
         let finding = &evidence.findings[0].finding;
@@ -140,9 +140,9 @@ fn failure_or_invalid_score_gives_shielded_evidence_with_cause() {
 
 #[test]
 fn merge_replaces_opaque_evidence_and_appends_image_evidence() {
-    let failed = |source: &Evidence| algorithm().evidence(source, Err(Cause::Timeout.because("late")));
+    let failed = |source: &Evidence| algorithm().evidence(source, Err(Cause::Timeout.with_detail("late")));
     for (modality, evidence_count, finding_count) in [(algorithm().kind, 1, 2), (Modality::Radiography, 2, 1)] {
-        let mut evidence = vec![sensor(modality, Ability::Clear)];
+        let mut evidence = vec![sensor_evidence(modality, Ability::Clear)];
         let scored = vec![failed(&evidence[0])];
         merge(&mut evidence, scored);
         let last = evidence.last().unwrap();

@@ -11,7 +11,7 @@ use multiversion::multiversion;
 
 /// Evaluates the three Anderson functions at `w`.
 #[inline(always)]
-fn functions(w: f64) -> [f64; 3] {
+fn anderson_functions(w: f64) -> [f64; 3] {
     let square = 1.0 + w * w;
     let first = 1.0 / (square * square * square.sqrt());
     [first, first * w, first * w * w]
@@ -21,7 +21,7 @@ fn functions(w: f64) -> [f64; 3] {
 /// pi/128 and 3 pi/128 for powers 0, 2 and 4 of w. Gram-Schmidt removes the third function's component along the first.
 pub(super) fn orthonormal(w: f64) -> [f64; 3] {
     use std::f64::consts::PI;
-    let [first, second, third] = functions(w);
+    let [first, second, third] = anderson_functions(w);
     [
         first * (128.0 / (35.0 * PI)).sqrt(),
         second * (128.0 / (5.0 * PI)).sqrt(),
@@ -34,7 +34,7 @@ pub(super) struct PassingDipole {
     /// For each axis, the coefficients of the three functions for a moment of 1 A m2, in picotesla.
     coefficients: [[f64; 3]; 3],
     /// Distance at closest approach, in metres.
-    closest: f64,
+    closest_distance: f64,
 }
 
 impl PassingDipole {
@@ -44,13 +44,13 @@ impl PassingDipole {
     /// `across` is the offset from the dipole to the sensor perpendicular to the lane, in metres. `earth` is the
     /// direction along which the field is measured.
     pub(super) fn new(across: [f64; 2], earth: [f64; 3]) -> Option<Self> {
-        let closest = across[0].hypot(across[1]);
-        if closest.is_nan() || closest < 0.05 {
+        let closest_distance = across[0].hypot(across[1]);
+        if closest_distance.is_nan() || closest_distance < 0.05 {
             return None;
         }
-        let unit = [0.0, across[0] / closest, across[1] / closest];
+        let unit = [0.0, across[0] / closest_distance, across[1] / closest_distance];
         let earth_across = earth[1] * unit[1] + earth[2] * unit[2];
-        let scale = 1e5 / closest.powi(3);
+        let scale = 1e5 / closest_distance.powi(3);
         let axis_coefficients = |axis: usize| {
             let along = f64::from(u8::from(axis == 0));
             [
@@ -61,7 +61,7 @@ impl PassingDipole {
         };
         Some(Self {
             coefficients: [axis_coefficients(0), axis_coefficients(1), axis_coefficients(2)],
-            closest,
+            closest_distance,
         })
     }
 
@@ -80,11 +80,15 @@ fn write_field(
     inverse_noise: &[f64],
     columns: [&mut [f64]; 3],
 ) {
-    let PassingDipole { coefficients, closest } = passing;
+    let PassingDipole {
+        coefficients,
+        closest_distance,
+    } = passing;
     let [x, y, z] = columns;
     let values = x.iter_mut().zip(y).zip(z);
     for ((((x, y), z), position), inverse_noise) in values.zip(positions).zip(inverse_noise) {
-        let [first, second, third] = functions((nearest - position) / closest).map(|function| function * inverse_noise);
+        let [first, second, third] =
+            anderson_functions((nearest - position) / closest_distance).map(|function| function * inverse_noise);
         let [field_x, field_y, field_z] = coefficients.map(|row| row[0] * first + row[1] * second + row[2] * third);
         (*x, *y, *z) = (field_x, field_y, field_z);
     }
@@ -119,14 +123,17 @@ mod tests {
         let earth = [0.36, 0.1, -0.928_8];
         let moment = [3.0, -7.0, 11.0];
         let across = [1.3, -0.8];
-        let PassingDipole { coefficients, closest } = PassingDipole::new(across, earth).unwrap();
+        let PassingDipole {
+            coefficients,
+            closest_distance,
+        } = PassingDipole::new(across, earth).unwrap();
         for x in [-4.0, -1.0, 0.0, 0.3, 2.5] {
             let r: [f64; 3] = [x, across[0], across[1]];
             let distance = r.iter().map(|part| part * part).sum::<f64>().sqrt();
             let dot = |a: [f64; 3], b: [f64; 3]| a.iter().zip(b).map(|(a, b)| a * b).sum::<f64>();
             let direct =
                 1e5 * (3.0 * dot(moment, r) * dot(earth, r) / distance.powi(5) - dot(moment, earth) / distance.powi(3));
-            let values = functions(x / closest);
+            let values = anderson_functions(x / closest_distance);
             let summed: f64 = coefficients
                 .iter()
                 .zip(moment)

@@ -1,7 +1,7 @@
 //! Fits dipoles at candidate positions and greedily searches a profile for the strongest ones.
 
 use super::gradient::{Gradient, MIN_OBSERVABLE_FRACTION, Position};
-use super::nuisance::{Gram, Projected};
+use super::nuisance::{Gram, ProjectedColumns};
 use super::refine::{COARSE_ITERATIONS, MAX_ITERATIONS, refine};
 use super::solve::{cholesky, solve};
 
@@ -27,7 +27,7 @@ pub(super) struct Fit {
 /// A candidate position and the sensor response to a dipole there.
 pub(super) struct Candidate {
     pub(super) position: Position,
-    pub(super) dipole: Projected,
+    pub(super) dipole: ProjectedColumns,
     pub(super) gram: Gram,
 }
 
@@ -109,7 +109,7 @@ impl Fit {
     /// Returns the natural-log likelihood ratio of a dipole at this position versus none. Each component of the moment
     /// has a normal prior with standard deviation `scale`, in A m2. The noise power is `misfit` times its nominal
     /// value.
-    pub(super) fn log_ratio(&self, scale: f64, misfit: f64) -> f64 {
+    pub(super) fn log_likelihood_ratio(&self, scale: f64, misfit: f64) -> f64 {
         let variance = scale * scale;
         let mut matrix = self.products;
         for (axis, row) in matrix.iter_mut().enumerate() {
@@ -155,7 +155,7 @@ pub(super) fn candidates(gradient: &Gradient) -> Vec<Candidate> {
 
 /// Adds dipoles greedily, strongest first, until the residual is noise. After each addition, refines every position
 /// given the other dipoles. Returns the dipoles, and the profile with them removed.
-pub(super) fn find(base: &Gradient, candidates: &[Candidate]) -> (Vec<Dipole>, Gradient) {
+pub(super) fn find_dipoles(base: &Gradient, candidates: &[Candidate]) -> (Vec<Dipole>, Gradient) {
     let mut positions: Vec<Position> = Vec::new();
     let mut residual = base.clone();
     while positions.len() < DIPOLES_MAX {

@@ -22,14 +22,17 @@ pub(super) struct DriftFilter {
     /// The Kalman gain.
     gain: f64,
     /// Standard deviation of the prediction, in picotesla.
-    error: f64,
+    prediction_sigma: f64,
 }
 
 impl DriftFilter {
     /// Estimates the filter from the residual after vehicle and common-mode removal, and from its white noise. Both are
     /// in picotesla, with `samples` values per sensor. Returns `None` if there is no significant drift.
     pub(super) fn estimate(residual: &[f64], noise: &[f64], samples: usize) -> Option<Self> {
-        let (lag_one, lag_two) = (roughness(residual, samples, 1)?, roughness(residual, samples, 2)?);
+        let (lag_one, lag_two) = (
+            fourth_difference_variance(residual, samples, 1)?,
+            fourth_difference_variance(residual, samples, 2)?,
+        );
         if lag_two <= MIN_VARIANCE_RATIO * lag_one {
             return None;
         }
@@ -44,7 +47,7 @@ impl DriftFilter {
         let gain = predicted / (predicted + white);
         (step_variance >= MIN_STEP_PT.powi(2)).then(|| Self {
             gain,
-            error: predicted.sqrt(),
+            prediction_sigma: predicted.sqrt(),
         })
     }
 
@@ -58,14 +61,14 @@ impl DriftFilter {
     }
 
     /// Returns the noise of a value after whitening, given its original white noise.
-    pub(super) fn noise(self, white: f64) -> f64 {
-        white.hypot(self.error)
+    pub(super) fn whitened_noise(self, white: f64) -> f64 {
+        white.hypot(self.prediction_sigma)
     }
 }
 
 /// Estimates the variance of fourth differences at `lag`. Uses the median, so that the load's smooth field has little
 /// effect.
-fn roughness(values: &[f64], samples: usize, lag: usize) -> Option<f64> {
+fn fourth_difference_variance(values: &[f64], samples: usize, lag: usize) -> Option<f64> {
     let squared = |run: &[f64]| {
         let weighted = run.iter().step_by(lag).zip([1.0, -4.0, 6.0, -4.0, 1.0]);
         weighted.map(|(value, weight)| value * weight).sum::<f64>().powi(2)
@@ -82,14 +85,14 @@ fn median(mut values: Vec<f64>) -> Option<f64> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::test_noise::Noise;
+    use crate::test_noise::TestRng;
 
     const SAMPLES: usize = 4_000;
     const WHITE_PT: f64 = 5_000.0;
 
     /// Generates a random walk plus white noise. `step` is relative to the white noise.
-    fn row(step: f64) -> Vec<f64> {
-        let (mut noise, mut level) = (Noise(9), 0.0);
+    fn noisy_random_walk(step: f64) -> Vec<f64> {
+        let (mut noise, mut level) = (TestRng(9), 0.0);
         let next = |_| {
             level += step * noise.normal();
             WHITE_PT * (level + noise.normal())
@@ -99,17 +102,17 @@ mod tests {
 
     #[test]
     fn white_noise_needs_no_filter() {
-        assert!(DriftFilter::estimate(&row(0.0), &[WHITE_PT; SAMPLES], SAMPLES).is_none());
+        assert!(DriftFilter::estimate(&noisy_random_walk(0.0), &[WHITE_PT; SAMPLES], SAMPLES).is_none());
     }
 
     #[test]
     fn whitens_random_walk_to_predicted_noise_level() {
-        let mut row = row(3.0);
+        let mut row = noisy_random_walk(3.0);
         let filter = DriftFilter::estimate(&row, &[WHITE_PT; SAMPLES], SAMPLES).unwrap();
         filter.whiten(&mut row);
         let power: f64 = row.iter().map(|value| value * value).sum();
         let correlation = row.windows(2).map(|pair| pair[0] * pair[1]).sum::<f64>() / power;
-        let noise_ratio = (power / SAMPLES as f64).sqrt() / filter.noise(WHITE_PT);
+        let noise_ratio = (power / SAMPLES as f64).sqrt() / filter.whitened_noise(WHITE_PT);
         assert!(
             correlation.abs() < 0.1 && (0.85..1.15).contains(&noise_ratio),
             "{correlation} {noise_ratio}"

@@ -4,7 +4,9 @@
 use portcullis_domain::reading::{MAGNETIC_SENSORS_MAX, MAGNETIC_VALUES_MAX, MagneticProfile};
 
 use super::drift::DriftFilter;
-use super::nuisance::{Column, Columns, Gram, INDEPENDENCE_TOLERANCE, Nuisance, Projected, inner};
+use super::nuisance::{
+    Column, Columns, Gram, INDEPENDENCE_TOLERANCE, NuisanceSubspace, ProjectedColumns, inner_product,
+};
 use super::{anderson, vehicle};
 
 /// Minimum number of samples in a usable profile.
@@ -36,11 +38,11 @@ pub(super) struct Gradient {
     pub(super) sensors: Vec<SensorPosition>,
     /// The x coordinate of the container's front at each retained sample, in metres.
     positions: Vec<f64>,
-    earth: [f64; 3],
+    earth_direction: [f64; 3],
     /// Length of the container, in metres.
     pub(super) length: f64,
     /// Fraction of the container that passed the sensors.
-    pub(super) covered: f64,
+    pub(super) coverage: f64,
     /// Standard deviation of the noise in each value, in picotesla.
     noise: Column,
     /// Whitening filter for per-sensor drift, if the drift is significant. Applied to both the measurement and the
@@ -49,7 +51,7 @@ pub(super) struct Gradient {
     /// The noise-normalised measurement with the nuisance subspace removed.
     pub(super) residual: Column,
     /// The subspace that is projected out of the measurement and of every dipole response.
-    nuisance: Nuisance,
+    nuisance: NuisanceSubspace,
 }
 
 impl Gradient {
@@ -151,24 +153,24 @@ impl Gradient {
                     && positions.last().is_some_and(|last| last - row.x >= from_front)
             })
         };
-        let covered = (0..40)
+        let coverage = (0..40)
             .filter(|part| is_covered(length * (f64::from(*part) + 0.5) / 40.0))
             .count() as f64
             / 40.0;
         let mut gradient = Self {
             sensors: sensor_positions,
             positions,
-            earth: profile.earth_pt.map(|part| f64::from(part) / strength),
+            earth_direction: profile.earth_pt.map(|part| f64::from(part) / strength),
             length,
-            covered,
-            nuisance: Nuisance::new(sensor_count, &noise),
+            coverage,
+            nuisance: NuisanceSubspace::new(sensor_count, &noise),
             noise,
             drift_filter: None,
             residual: Vec::new(),
         };
         // Fit the vehicle twice: first with sensor noise only, to estimate its field, then with `MODEL_ERROR` of that
         // field added to the noise.
-        let mut columns = vehicle::columns(&gradient);
+        let mut columns = vehicle::response_columns(&gradient);
         let vehicle = gradient.remove_vehicle(&measured, &columns);
         let residual = gradient.residual.iter().zip(&gradient.noise);
         let residual: Column = residual.map(|(residual, noise)| residual * noise).collect();
@@ -184,9 +186,9 @@ impl Gradient {
             gradient
                 .noise
                 .iter_mut()
-                .for_each(|noise| *noise = filter.noise(*noise));
-            gradient.nuisance = Nuisance::new(sensor_count, &gradient.noise);
-            columns = vehicle::columns(&gradient);
+                .for_each(|noise| *noise = filter.whitened_noise(*noise));
+            gradient.nuisance = NuisanceSubspace::new(sensor_count, &gradient.noise);
+            columns = vehicle::response_columns(&gradient);
             measured.chunks_mut(groups.len()).for_each(|row| filter.whiten(row));
         }
         gradient.remove_vehicle(&measured, &columns);
@@ -197,7 +199,7 @@ impl Gradient {
     /// are noise-normalised. Returns the fitted vehicle field without the common mode, in picotesla.
     fn remove_vehicle(&mut self, measured: &[f64], vehicle: &[Columns]) -> Column {
         let samples = self.positions.len();
-        self.nuisance = Nuisance::new(self.sensors.len(), &self.noise);
+        self.nuisance = NuisanceSubspace::new(self.sensors.len(), &self.noise);
         for sensor in 0..self.sensors.len() {
             let mut offset = vec![0.0; measured.len()];
             let range = sensor * samples..(sensor + 1) * samples;
@@ -222,7 +224,7 @@ impl Gradient {
         let samples = self.positions.len();
         for (sensor, location) in self.sensors.iter().enumerate() {
             let across = [location.y - position[1], location.z - position[2]];
-            let Some(passing) = anderson::PassingDipole::new(across, self.earth) else {
+            let Some(passing) = anderson::PassingDipole::new(across, self.earth_direction) else {
                 continue;
             };
             let range = sensor * samples..(sensor + 1) * samples;
@@ -254,17 +256,17 @@ impl Gradient {
     }
 
     /// Precomputes the projections of `columns` onto the nuisance subspace.
-    pub(super) fn project(&self, columns: Columns) -> Projected {
+    pub(super) fn project(&self, columns: Columns) -> ProjectedColumns {
         self.nuisance.project(columns)
     }
 
     /// Returns the inner products of two sets of columns after removing the nuisance subspace.
-    pub(super) fn products(&self, a: &Projected, b: &Projected) -> [[f64; 3]; 3] {
+    pub(super) fn products(&self, a: &ProjectedColumns, b: &ProjectedColumns) -> [[f64; 3]; 3] {
         self.nuisance.products(a, b)
     }
 
     /// Returns the columns' inner products with each other and with the residual, after removing the nuisance subspace.
-    pub(super) fn gram(&self, columns: &Projected) -> Gram {
+    pub(super) fn gram(&self, columns: &ProjectedColumns) -> Gram {
         self.nuisance.gram(columns, &self.residual)
     }
 
@@ -295,7 +297,7 @@ impl Gradient {
             .len()
             .saturating_sub(self.nuisance.len() + common_modes)
             .max(1);
-        inner(&self.residual, &self.residual) / degrees_of_freedom as f64
+        inner_product(&self.residual, &self.residual) / degrees_of_freedom as f64
     }
 
     /// Returns true if the residual near `position` is concentrated in one sensor, as for an electrical spike. Compares

@@ -43,7 +43,7 @@ use gradient::Gradient;
 pub const VERSION: &str = "magnetometer-dipoles/2";
 
 /// Per-axis standard deviations of the moment for the components of the mixture prior, in A m2.
-const SCALES: [f64; 6] = [1.0, 3.0, 10.0, 30.0, 100.0, 300.0];
+const MOMENT_SCALES: [f64; 6] = [1.0, 3.0, 10.0, 30.0, 100.0, 300.0];
 /// The result is `Degraded` if the detection limit exceeds this at more than a tenth of the positions. In A m2.
 const DEGRADED_DETECTION_LIMIT: f64 = 3.0;
 /// The result is `Shielded` if the detection limit exceeds this at half of the positions. In A m2.
@@ -56,16 +56,16 @@ const MIN_CLEAR_COVERAGE: f64 = 0.95;
 const MIN_USABLE_COVERAGE: f64 = 0.5;
 
 /// The probability of a dipole at each of [`MOMENT_SCALES`]. The remainder is the probability of no dipole.
-type ScalePrior = [f64; SCALES.len()];
+type ScalePrior = [f64; MOMENT_SCALES.len()];
 
 /// Declared goods with negligible iron.
-const NON_FERROUS: ScalePrior = [0.20, 0.15, 0.07, 0.02, 0.01, 0.002];
+const NEGLIGIBLE_IRON_PRIOR: ScalePrior = [0.20, 0.15, 0.07, 0.02, 0.01, 0.002];
 /// Declared goods with a moderate amount of iron.
-const SOME_IRON: ScalePrior = [0.20, 0.20, 0.20, 0.15, 0.10, 0.05];
+const MODERATE_IRON_PRIOR: ScalePrior = [0.20, 0.20, 0.20, 0.15, 0.10, 0.05];
 /// Magnetically detectable weapons.
-const WEAPONS: ScalePrior = [0.0, 0.20, 0.35, 0.30, 0.13, 0.02];
+const WEAPONS_PRIOR: ScalePrior = [0.0, 0.20, 0.35, 0.30, 0.13, 0.02];
 /// Undeclared ferrous goods.
-const UNDECLARED_IRON: ScalePrior = [0.0, 0.10, 0.20, 0.30, 0.25, 0.15];
+const UNDECLARED_IRON_PRIOR: ScalePrior = [0.0, 0.10, 0.20, 0.30, 0.25, 0.15];
 /// Fractions of weapons and of undeclared goods that look like an ordinary load.
 const WEAPONS_UNDETECTABLE: f64 = 0.3;
 const UNDECLARED_UNDETECTABLE: f64 = 0.6;
@@ -81,16 +81,16 @@ pub fn interpret(profile: &MagneticProfile, manifest: &Manifest) -> Interpretati
         Ok(gradient) => gradient,
         Err((field, reason)) => return shielded(FindingCode::MagneticUnusable, field, reason),
     };
-    if gradient.covered < MIN_USABLE_COVERAGE {
-        let reason = format!("{:.0} % of the container passed the sensors", 100.0 * gradient.covered);
+    if gradient.coverage < MIN_USABLE_COVERAGE {
+        let reason = format!("{:.0} % of the container passed the sensors", 100.0 * gradient.coverage);
         return shielded(FindingCode::MagneticIncomplete, "positions_mm", reason);
     }
     let mut findings = Vec::new();
     let mut ability = Ability::Clear;
-    if gradient.covered < MIN_CLEAR_COVERAGE || gradient.sensors.len() < 2 {
+    if gradient.coverage < MIN_CLEAR_COVERAGE || gradient.sensors.len() < 2 {
         let detail = format!(
             "{:.0} % of the container passed {} sensors",
-            100.0 * gradient.covered,
+            100.0 * gradient.coverage,
             gradient.sensors.len()
         );
         findings.push(Finding::new(FindingCode::MagneticIncomplete, "sensors", detail));
@@ -98,7 +98,7 @@ pub fn interpret(profile: &MagneticProfile, manifest: &Manifest) -> Interpretati
     }
     let candidates = dipole::candidates(&gradient);
     let fits: Vec<Fit> = candidates.iter().map(dipole::Candidate::fit).collect();
-    let (found, residual) = dipole::find(&gradient, &candidates);
+    let (dipoles, residual) = dipole::find_dipoles(&gradient, &candidates);
     let misfit = residual.misfit().max(1.0);
     let mut detection_limits: Vec<f64> = fits.iter().map(|fit| fit.detection_limit(misfit)).collect();
     detection_limits.sort_by(f64::total_cmp);
@@ -137,7 +137,7 @@ pub fn interpret(profile: &MagneticProfile, manifest: &Manifest) -> Interpretati
         FindingCode::MagneticDipole
     };
     // A signal in only one sensor is an electrical spike or an object in the next lane.
-    let reported = found
+    let reported = dipoles
         .iter()
         .filter(|dipole| !dipole.is_single_sensor && dipole.magnitude() >= MIN_REPORTED_MOMENT);
     for (number, dipole) in reported.enumerate() {
@@ -152,24 +152,24 @@ pub fn interpret(profile: &MagneticProfile, manifest: &Manifest) -> Interpretati
         findings.push(Finding::new(code, format!("dipole {}", number + 1), detail));
     }
     Interpretation {
-        weights: weigh(expected_iron, &log_ratios_by_scale(&fits, misfit)),
+        weights: threat_weights(expected_iron, &log_ratios_by_scale(&fits, misfit)),
         ability,
         findings,
     }
 }
 
 /// Returns, for each scale, the natural-log likelihood ratio of a dipole at any position versus none.
-fn log_ratios_by_scale(fits: &[Fit], misfit: f64) -> [f64; SCALES.len()] {
-    SCALES.map(|scale| {
-        let by_position: Vec<f64> = fits.iter().map(|fit| fit.log_ratio(scale, misfit)).collect();
+fn log_ratios_by_scale(fits: &[Fit], misfit: f64) -> [f64; MOMENT_SCALES.len()] {
+    MOMENT_SCALES.map(|scale| {
+        let by_position: Vec<f64> = fits.iter().map(|fit| fit.log_likelihood_ratio(scale, misfit)).collect();
         log_sum_exp(&by_position) - (fits.len().max(1) as f64).ln()
     })
 }
 
-fn weigh(expected_iron: ExpectedIron, ratios: &[f64; SCALES.len()]) -> Weights {
+fn threat_weights(expected_iron: ExpectedIron, ratios: &[f64; MOMENT_SCALES.len()]) -> Weights {
     let as_declared = match expected_iron {
-        ExpectedIron::Negligible => NON_FERROUS,
-        ExpectedIron::Moderate => SOME_IRON,
+        ExpectedIron::Negligible => NEGLIGIBLE_IRON_PRIOR,
+        ExpectedIron::Moderate => MODERATE_IRON_PRIOR,
         ExpectedIron::Unlimited => return Weights::ZERO,
     };
     let log_mixture = |prior: ScalePrior| {
@@ -187,10 +187,13 @@ fn weigh(expected_iron: ExpectedIron, ratios: &[f64; SCALES.len()]) -> Weights {
         milli_decibans(ratio, -WEIGHT_CAP, WEIGHT_CAP)
     };
     Weights::ZERO
-        .with(ThreatFamily::Weapons, threat_weight(WEAPONS_UNDETECTABLE, WEAPONS))
-        .with(
+        .with_weight(
+            ThreatFamily::Weapons,
+            threat_weight(WEAPONS_UNDETECTABLE, WEAPONS_PRIOR),
+        )
+        .with_weight(
             ThreatFamily::Undeclared,
-            threat_weight(UNDECLARED_UNDETECTABLE, UNDECLARED_IRON),
+            threat_weight(UNDECLARED_UNDETECTABLE, UNDECLARED_IRON_PRIOR),
         )
 }
 

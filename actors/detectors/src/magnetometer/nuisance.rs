@@ -16,13 +16,13 @@ pub(super) type Columns = [Column; 3];
 /// A column is linearly independent if more than this fraction of its power remains after orthogonalisation.
 pub(super) const INDEPENDENCE_TOLERANCE: f64 = 1e-6;
 /// Number of independent accumulators, which allow SIMD vectorisation.
-const LANES: usize = 16;
+const SIMD_LANES: usize = 16;
 /// Number of values processed against all directions at a time, so that they stay in the L1 cache.
 const BLOCK_LEN: usize = 512;
 
 /// A basis of the nuisance subspace.
 #[derive(Debug, Clone)]
-pub(super) struct Nuisance {
+pub(super) struct NuisanceSubspace {
     samples: usize,
     /// 1/noise for each value. This is also the direction of each sample's common mode after noise normalisation.
     inverse_noise: Column,
@@ -34,7 +34,7 @@ pub(super) struct Nuisance {
 
 /// Columns together with their coordinates in the nuisance subspace.
 #[derive(Debug, Clone)]
-pub(super) struct Projected {
+pub(super) struct ProjectedColumns {
     pub(super) columns: Columns,
     /// Coordinates along each sample's normalised common-mode direction.
     common_mode: Columns,
@@ -53,7 +53,7 @@ pub(super) struct Gram {
     pub(super) rhs: [f64; 3],
 }
 
-impl Nuisance {
+impl NuisanceSubspace {
     /// Creates a subspace that contains only the common mode. `noise` must have one positive entry per value.
     pub(super) fn new(sensors: usize, noise: &[f64]) -> Self {
         let inverse_noise: Column = noise.iter().map(|noise| 1.0 / noise).collect();
@@ -117,7 +117,7 @@ impl Nuisance {
         column
     }
 
-    /// Like [`Nuisance::project_out`], for three columns at once.
+    /// Like [`NuisanceSubspace::project_out`], for three columns at once.
     fn project_out_each(&self, columns: Columns) -> Columns {
         let mut columns = columns.map(|column| self.remove_common_mode(column));
         let coordinates = coordinates_along_each(&columns, &self.directions);
@@ -127,7 +127,7 @@ impl Nuisance {
 
     /// Extends the subspace with `column`. Returns false if the subspace already contains it.
     pub(super) fn add(&mut self, column: Column) -> bool {
-        let raw_power = inner(&column, &column);
+        let raw_power = inner_product(&column, &column);
         let orthogonal = self.project_out(self.project_out(column));
         self.push_direction(orthogonal, INDEPENDENCE_TOLERANCE * raw_power)
     }
@@ -136,7 +136,7 @@ impl Nuisance {
     /// directions from `residual`.
     pub(super) fn add_each(&mut self, columns: Columns, min_fraction: f64, residual: &mut [f64]) {
         let first_new = self.directions.len();
-        let raw_power = columns.each_ref().map(|column| inner(column, column));
+        let raw_power = columns.each_ref().map(|column| inner_product(column, column));
         let orthogonal = self.project_out_each(self.project_out_each(columns));
         for (mut orthogonal, raw_power) in orthogonal.into_iter().zip(raw_power) {
             for _ in 0..2 {
@@ -156,7 +156,7 @@ impl Nuisance {
     /// orthogonalised it twice, which leaves only rounding error (Giraud, Langou and Rozloznik, Computers and
     /// Mathematics with Applications 50 (2005) 1069).
     fn push_direction(&mut self, mut orthogonal: Column, min_power: f64) -> bool {
-        let power = inner(&orthogonal, &orthogonal);
+        let power = inner_product(&orthogonal, &orthogonal);
         let is_new = power.is_finite() && power > min_power;
         if is_new {
             let length = power.sqrt();
@@ -166,9 +166,9 @@ impl Nuisance {
         is_new
     }
 
-    /// Precomputes the coordinates that [`Nuisance::products`] needs.
-    pub(super) fn project(&self, columns: Columns) -> Projected {
-        Projected {
+    /// Precomputes the coordinates that [`NuisanceSubspace::products`] needs.
+    pub(super) fn project(&self, columns: Columns) -> ProjectedColumns {
+        ProjectedColumns {
             common_mode: columns.each_ref().map(|column| self.common_mode(column)),
             coordinates: coordinates_along_each(&columns, &self.directions),
             columns,
@@ -176,7 +176,7 @@ impl Nuisance {
     }
 
     /// Returns the pairwise inner products of two sets of columns, excluding their nuisance components.
-    pub(super) fn products(&self, a: &Projected, b: &Projected) -> [[f64; 3]; 3] {
+    pub(super) fn products(&self, a: &ProjectedColumns, b: &ProjectedColumns) -> [[f64; 3]; 3] {
         let mut products = inner_products(&a.columns, &b.columns);
         for (products, common) in products.iter_mut().zip(inner_products(&a.common_mode, &b.common_mode)) {
             products
@@ -191,11 +191,14 @@ impl Nuisance {
     }
 
     /// Returns the columns' inner products with each other and with `residual`.
-    pub(super) fn gram(&self, projected: &Projected, residual: &[f64]) -> Gram {
+    pub(super) fn gram(&self, projected: &ProjectedColumns, residual: &[f64]) -> Gram {
         Gram {
-            raw_power: projected.columns.each_ref().map(|column| inner(column, column)),
+            raw_power: projected.columns.each_ref().map(|column| inner_product(column, column)),
             products: self.products(projected, projected),
-            rhs: projected.columns.each_ref().map(|column| inner(column, residual)),
+            rhs: projected
+                .columns
+                .each_ref()
+                .map(|column| inner_product(column, residual)),
         }
     }
 
@@ -209,7 +212,7 @@ impl Nuisance {
         Gram {
             raw_power: gram.raw_power,
             products,
-            rhs: columns.each_ref().map(|column| inner(column, residual)),
+            rhs: columns.each_ref().map(|column| inner_product(column, residual)),
         }
     }
 }
@@ -225,12 +228,12 @@ fn subtract_outer_product(products: &mut [[f64; 3]; 3], a: &[f64; 3], b: &[f64; 
 
 /// Returns the dot product of two columns.
 #[multiversion(targets("x86_64+avx512f", "x86_64+avx2"))]
-pub(super) fn inner(left: &[f64], right: &[f64]) -> f64 {
-    let mut sums = [0.0; LANES];
-    let (left, left_tail) = left.as_chunks::<LANES>();
-    let (right, right_tail) = right.as_chunks::<LANES>();
+pub(super) fn inner_product(left: &[f64], right: &[f64]) -> f64 {
+    let mut sums = [0.0; SIMD_LANES];
+    let (left, left_tail) = left.as_chunks::<SIMD_LANES>();
+    let (right, right_tail) = right.as_chunks::<SIMD_LANES>();
     for (left, right) in left.iter().zip(right) {
-        for lane in 0..LANES {
+        for lane in 0..SIMD_LANES {
             sums[lane] += left[lane] * right[lane];
         }
     }
@@ -241,7 +244,7 @@ pub(super) fn inner(left: &[f64], right: &[f64]) -> f64 {
 }
 
 fn inner_products(a: &Columns, b: &Columns) -> [[f64; 3]; 3] {
-    a.each_ref().map(|a| b.each_ref().map(|b| inner(a, b)))
+    a.each_ref().map(|a| b.each_ref().map(|b| inner_product(a, b)))
 }
 
 /// Adds the element-wise product of `left` and `right` to `sums`.
@@ -263,11 +266,11 @@ fn coordinates_along_each(columns: &Columns, directions: &[Column]) -> Vec<[f64;
 /// Returns the inner products of the columns with one direction.
 #[multiversion(targets("x86_64+avx512f", "x86_64+avx2"))]
 fn coordinates_along(columns: &Columns, direction: &[f64]) -> [f64; 3] {
-    let mut sums = [[0.0; LANES]; 3];
-    let (direction, tail) = direction.as_chunks::<LANES>();
-    let [x, y, z] = columns.each_ref().map(|column| column.as_chunks::<LANES>());
+    let mut sums = [[0.0; SIMD_LANES]; 3];
+    let (direction, tail) = direction.as_chunks::<SIMD_LANES>();
+    let [x, y, z] = columns.each_ref().map(|column| column.as_chunks::<SIMD_LANES>());
     for (((x, y), z), direction) in x.0.iter().zip(y.0).zip(z.0).zip(direction) {
-        for lane in 0..LANES {
+        for lane in 0..SIMD_LANES {
             sums[0][lane] += x[lane] * direction[lane];
             sums[1][lane] += y[lane] * direction[lane];
             sums[2][lane] += z[lane] * direction[lane];
@@ -309,7 +312,7 @@ fn subtract_projections(columns: &mut Columns, directions: &[Column], coordinate
 
 /// Subtracts from `column` its component along the unit vector `direction`.
 fn subtract_projection(column: &mut [f64], direction: &[f64]) {
-    let coordinate = inner(direction, column);
+    let coordinate = inner_product(direction, column);
     for (value, direction) in column.iter_mut().zip(direction) {
         *value -= coordinate * direction;
     }
@@ -318,36 +321,36 @@ fn subtract_projection(column: &mut [f64], direction: &[f64]) {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::test_noise::Noise;
+    use crate::test_noise::TestRng;
 
     const SENSORS: usize = 3;
     const VALUES: usize = 60;
 
-    fn column(noise: &mut Noise) -> Column {
+    fn random_column(noise: &mut TestRng) -> Column {
         (0..VALUES).map(|_| noise.normal()).collect()
     }
 
     #[test]
     fn inner_products_match_explicit_projection() {
-        let mut noise = Noise(5);
-        let sigma: Column = (0..VALUES).map(|_| 1.0 + noise.unit()).collect();
-        let mut nuisance = Nuisance::new(SENSORS, &sigma);
+        let mut noise = TestRng(5);
+        let sigma: Column = (0..VALUES).map(|_| 1.0 + noise.uniform()).collect();
+        let mut nuisance = NuisanceSubspace::new(SENSORS, &sigma);
         let mut early_gram = None;
-        let columns = [0; 3].map(|_| column(&mut noise));
-        let others = [0; 3].map(|_| column(&mut noise));
+        let columns = [0; 3].map(|_| random_column(&mut noise));
+        let others = [0; 3].map(|_| random_column(&mut noise));
         for directions in 1..=10 {
-            assert!(nuisance.add(column(&mut noise)));
-            let residual = nuisance.project_out(column(&mut noise));
+            assert!(nuisance.add(random_column(&mut noise)));
+            let residual = nuisance.project_out(random_column(&mut noise));
             let projected = nuisance.project(columns.clone());
             let gram = nuisance.gram(&projected, &residual);
             let with_others = nuisance.products(&projected, &nuisance.project(others.clone()));
             let orthogonal = columns.clone().map(|column| nuisance.project_out(column));
             for a in 0..3 {
                 for b in 0..3 {
-                    assert!((gram.products[a][b] - inner(&orthogonal[a], &orthogonal[b])).abs() < 1e-9);
-                    assert!((with_others[a][b] - inner(&orthogonal[a], &others[b])).abs() < 1e-9);
+                    assert!((gram.products[a][b] - inner_product(&orthogonal[a], &orthogonal[b])).abs() < 1e-9);
+                    assert!((with_others[a][b] - inner_product(&orthogonal[a], &others[b])).abs() < 1e-9);
                 }
-                assert!((gram.rhs[a] - inner(&orthogonal[a], &residual)).abs() < 1e-9);
+                assert!((gram.rhs[a] - inner_product(&orthogonal[a], &residual)).abs() < 1e-9);
             }
             if directions == 3 {
                 early_gram = Some(gram);
@@ -367,10 +370,10 @@ mod tests {
 
     #[test]
     fn rejects_duplicate_direction_and_removes_common_mode() {
-        let mut noise = Noise(6);
-        let sigma: Column = (0..VALUES).map(|_| 1.0 + noise.unit()).collect();
-        let mut nuisance = Nuisance::new(SENSORS, &sigma);
-        let first = column(&mut noise);
+        let mut noise = TestRng(6);
+        let sigma: Column = (0..VALUES).map(|_| 1.0 + noise.uniform()).collect();
+        let mut nuisance = NuisanceSubspace::new(SENSORS, &sigma);
+        let first = random_column(&mut noise);
         assert!(nuisance.add(first.clone()));
         assert!(!nuisance.add(first));
         // A noise-normalised field that varies over time but is the same for all sensors.
@@ -378,6 +381,6 @@ mod tests {
             .map(|at| ((at % (VALUES / SENSORS)) as f64).sin() / sigma[at])
             .collect();
         let residual = nuisance.project_out(drift);
-        assert!(inner(&residual, &residual) < 1e-20);
+        assert!(inner_product(&residual, &residual) < 1e-20);
     }
 }

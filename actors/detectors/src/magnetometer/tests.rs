@@ -3,10 +3,10 @@ use portcullis_domain::reading::MagneticSensor;
 use proptest::prelude::*;
 
 use super::*;
-use crate::test_noise::Noise;
+use crate::test_noise::TestRng;
 
-const EARTH: [f64; 3] = [18e6, 2e6, -44e6];
-const LENGTH: f64 = 12.192;
+const EARTH_FIELD_PT: [f64; 3] = [18e6, 2e6, -44e6];
+const CONTAINER_LENGTH_M: f64 = 12.192;
 const NOISE_PT: f64 = 200.0;
 
 /// A dipole's position in the container, in metres, and its moment, in A m2.
@@ -15,7 +15,7 @@ type Source = ([f64; 3], [f64; 3]);
 /// Returns the total field magnitude at a sensor. Adds the dipole fields to the Earth's field directly, without using
 /// Anderson functions.
 fn field(sensor: [f64; 3], front: f64, sources: &[Source]) -> f64 {
-    let mut total = EARTH;
+    let mut total = EARTH_FIELD_PT;
     for (position, moment) in sources {
         let r = [
             sensor[0] - (front - position[0]),
@@ -33,7 +33,7 @@ fn field(sensor: [f64; 3], front: f64, sources: &[Source]) -> f64 {
 }
 
 /// Generates the vehicle's dipoles with random moments.
-fn vehicle(noise: &mut Noise) -> Vec<Source> {
+fn vehicle(noise: &mut TestRng) -> Vec<Source> {
     let mut moment = |size: f64| {
         [
             size * (0.4 + 0.2 * noise.normal()),
@@ -45,19 +45,19 @@ fn vehicle(noise: &mut Noise) -> Vec<Source> {
         ([-3.0, 0.0, 1.0], moment(300.0)),
         ([-1.5, 0.0, 1.0], moment(100.0)),
         ([0.0, 0.0, 2.5], moment(40.0)),
-        ([LENGTH, 0.0, 2.5], moment(40.0)),
+        ([CONTAINER_LENGTH_M, 0.0, 2.5], moment(40.0)),
     ];
     let floor = moment(150.0);
     sources.extend((0..48).map(|part| {
-        let behind = LENGTH * (f64::from(part) + 0.5) / 48.0;
-        ([behind, 0.0, 1.0], floor.map(|part| part / 48.0))
+        let from_front = CONTAINER_LENGTH_M * (f64::from(part) + 0.5) / 48.0;
+        ([from_front, 0.0, 1.0], floor.map(|part| part / 48.0))
     }));
     sources
 }
 
 /// Generates a 150-sample profile from eight sensors, four on each side of the lane.
 fn profile(load: &[Source], seed: u64) -> MagneticProfile {
-    let mut noise = Noise(seed);
+    let mut noise = TestRng(seed);
     let mut sources = vehicle(&mut noise);
     sources.extend_from_slice(load);
     let positions: Vec<f64> = (0..150).map(|number| -2.0 + 0.11 * f64::from(number)).collect();
@@ -86,7 +86,7 @@ fn profile(load: &[Source], seed: u64) -> MagneticProfile {
         }
     }
     MagneticProfile {
-        earth_pt: EARTH.map(|part| part as i32),
+        earth_pt: EARTH_FIELD_PT.map(|part| part as i32),
         box_length_mm: 12_192,
         positions_mm: positions.iter().map(|position| (position * 1_000.0) as i32).collect(),
         sensors,
@@ -103,25 +103,25 @@ fn manifest_with_code(code: &str) -> Manifest {
     }
 }
 
-fn weapons(result: &Interpretation) -> i32 {
-    result.weights.of(ThreatFamily::Weapons)
+fn weapons_weight(result: &Interpretation) -> i32 {
+    result.weights.for_family(ThreatFamily::Weapons)
 }
 
-fn undeclared(result: &Interpretation) -> i32 {
-    result.weights.of(ThreatFamily::Undeclared)
+fn undeclared_weight(result: &Interpretation) -> i32 {
+    result.weights.for_family(ThreatFamily::Undeclared)
 }
 
-fn count(result: &Interpretation, code: FindingCode) -> usize {
+fn count_findings(result: &Interpretation, code: FindingCode) -> usize {
     result.findings.iter().filter(|finding| finding.code == code).count()
 }
 
 /// A crate of arms: 30 A m2.
-const CRATE: Source = ([5.3, 0.4, 1.9], [10.0, 0.0, -28.3]);
+const ARMS_CRATE: Source = ([5.3, 0.4, 1.9], [10.0, 0.0, -28.3]);
 
 #[test]
 fn recovers_dipole_position_and_moment() {
     for (number, source) in [
-        CRATE,
+        ARMS_CRATE,
         ([8.1, -0.7, 2.4], [-20.0, 20.0, 10.0]),
         ([3.2, 0.1, 3.2], [0.0, 100.0, 0.0]),
         ([9.0, -0.2, 1.6], [0.0, 0.0, -50.0]),
@@ -131,7 +131,7 @@ fn recovers_dipole_position_and_moment() {
     {
         for seed in 0..3 {
             let gradient = Gradient::new(&profile(&[source], seed)).unwrap();
-            let (found, _) = dipole::find(&gradient, &dipole::candidates(&gradient));
+            let (found, _) = dipole::find_dipoles(&gradient, &dipole::candidates(&gradient));
             let first = found.first().expect("a dipole");
             let expected = source.1.iter().map(|part| part * part).sum::<f64>().sqrt();
             let squared_error: f64 = first.position.iter().zip(source.0).map(|(a, b)| (a - b).powi(2)).sum();
@@ -148,25 +148,38 @@ fn recovers_dipole_position_and_moment() {
 fn ordinary_container_has_no_dipole_and_slightly_negative_weights() {
     for seed in 0..10 {
         let result = interpret(&profile(&[], seed), &manifest_with_code("080390"));
-        assert_eq!(count(&result, FindingCode::MagneticDipole), 0, "{seed}: {result:?}");
+        assert_eq!(
+            count_findings(&result, FindingCode::MagneticDipole),
+            0,
+            "{seed}: {result:?}"
+        );
         assert_eq!(result.ability, Ability::Clear, "{result:?}");
-        assert!((-6_000..-1_000).contains(&weapons(&result)), "{result:?}");
-        assert!((-3_000..-300).contains(&undeclared(&result)), "{result:?}");
+        assert!((-6_000..-1_000).contains(&weapons_weight(&result)), "{result:?}");
+        assert!((-3_000..-300).contains(&undeclared_weight(&result)), "{result:?}");
     }
 }
 
 #[test]
 fn dipole_is_suspicious_in_bananas_but_not_in_machinery() {
-    let reading = profile(&[CRATE], 1);
+    let reading = profile(&[ARMS_CRATE], 1);
     let bananas = interpret(&reading, &manifest_with_code("080390"));
-    assert!(weapons(&bananas) > 5_000 && undeclared(&bananas) > 2_000, "{bananas:?}");
-    assert!(count(&bananas, FindingCode::MagneticDipole) >= 1, "{bananas:?}");
+    assert!(
+        weapons_weight(&bananas) > 5_000 && undeclared_weight(&bananas) > 2_000,
+        "{bananas:?}"
+    );
+    assert!(
+        count_findings(&bananas, FindingCode::MagneticDipole) >= 1,
+        "{bananas:?}"
+    );
     let furniture = interpret(&reading, &manifest_with_code("940360"));
-    assert!(weapons(&furniture) < weapons(&bananas) - 3_000, "{furniture:?}");
+    assert!(
+        weapons_weight(&furniture) < weapons_weight(&bananas) - 3_000,
+        "{furniture:?}"
+    );
     let machines = interpret(&reading, &manifest_with_code("842951"));
     assert_eq!(machines.weights, Weights::ZERO);
-    assert_eq!(count(&machines, FindingCode::MagneticDipole), 0);
-    assert!(count(&machines, FindingCode::MagneticExplained) >= 1);
+    assert_eq!(count_findings(&machines, FindingCode::MagneticDipole), 0);
+    assert!(count_findings(&machines, FindingCode::MagneticExplained) >= 1);
 }
 
 #[test]
@@ -175,11 +188,11 @@ fn iron_in_container_declared_empty_is_suspicious() {
         empty: true,
         ..Manifest::default()
     };
-    let load = [CRATE, ([9.5, 0.0, 1.7], [30.0, 0.0, -80.0])];
+    let load = [ARMS_CRATE, ([9.5, 0.0, 1.7], [30.0, 0.0, -80.0])];
     let result = interpret(&profile(&load, 4), &empty);
-    assert!(undeclared(&result) > 3_000, "{result:?}");
-    assert_eq!(count(&result, FindingCode::MagneticDipole), 2, "{result:?}");
-    assert!(undeclared(&interpret(&profile(&[], 4), &empty)) < 0);
+    assert!(undeclared_weight(&result) > 3_000, "{result:?}");
+    assert_eq!(count_findings(&result, FindingCode::MagneticDipole), 2, "{result:?}");
+    assert!(undeclared_weight(&interpret(&profile(&[], 4), &empty)) < 0);
 }
 
 #[test]
@@ -217,14 +230,14 @@ fn single_sensor_spike_is_not_reported_as_dipole() {
         }
     }
     let result = interpret(&reading, &manifest_with_code("080390"));
-    assert_eq!(count(&result, FindingCode::MagneticDipole), 0, "{result:?}");
-    assert!(weapons(&result) < 5_000, "{result:?}");
+    assert_eq!(count_findings(&result, FindingCode::MagneticDipole), 0, "{result:?}");
+    assert!(weapons_weight(&result) < 5_000, "{result:?}");
 }
 
 #[test]
 fn noisy_or_partial_pass_is_degraded_or_shielded() {
     let mut noisy = profile(&[], 1);
-    let mut noise = Noise(9);
+    let mut noise = TestRng(9);
     for sensor in &mut noisy.sensors {
         sensor.noise_pt = 3_000_000;
         for value in &mut sensor.field_pt {
@@ -237,7 +250,7 @@ fn noisy_or_partial_pass_is_degraded_or_shielded() {
         (Ability::Shielded, Weights::ZERO),
         "{blind:?}"
     );
-    assert_eq!(count(&blind, FindingCode::MagneticBlind), 1);
+    assert_eq!(count_findings(&blind, FindingCode::MagneticBlind), 1);
 
     let truncated = |samples: usize| {
         let mut reading = profile(&[], 1);
@@ -250,7 +263,7 @@ fn noisy_or_partial_pass_is_degraded_or_shielded() {
     assert_eq!(truncated(60).ability, Ability::Shielded);
     assert_eq!(truncated(60).weights, Weights::ZERO);
     assert_eq!(truncated(110).ability, Ability::Degraded);
-    assert_eq!(count(&truncated(110), FindingCode::MagneticIncomplete), 1);
+    assert_eq!(count_findings(&truncated(110), FindingCode::MagneticIncomplete), 1);
 }
 
 #[test]
@@ -305,7 +318,7 @@ proptest! {
         let reading = MagneticProfile { earth_pt, box_length_mm, positions_mm, sensors };
         let result = interpret(&reading, &manifest_with_code("080390"));
         for family in ThreatFamily::ALL {
-            prop_assert!(result.weights.of(family).abs() <= WEIGHT_CAP);
+            prop_assert!(result.weights.for_family(family).abs() <= WEIGHT_CAP);
         }
         if result.ability == Ability::Shielded {
             prop_assert_eq!(result.weights, Weights::ZERO);

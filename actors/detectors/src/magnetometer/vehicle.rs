@@ -4,7 +4,7 @@ use super::gradient::Gradient;
 use super::nuisance::Columns;
 
 /// Returns the sensor response columns for each of the vehicle's iron parts.
-pub(super) fn columns(gradient: &Gradient) -> Vec<Columns> {
+pub(super) fn response_columns(gradient: &Gradient) -> Vec<Columns> {
     /// Heights above the road. The engine is at chassis height.
     const CHASSIS_HEIGHT_M: f64 = 1.0;
     const MID_HEIGHT_M: f64 = 2.5;

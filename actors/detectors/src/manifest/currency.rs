@@ -5,7 +5,7 @@ use portcullis_domain::id::Timestamp;
 
 /// A policy's exchange rates at a point in time.
 #[derive(Debug, Clone, Copy)]
-pub(super) struct Exchange<'a> {
+pub(super) struct CurrencyExchange<'a> {
     pub(super) table: Option<&'a ExchangeRates>,
     /// The time of the conversion. If `None`, no rate is valid.
     pub(super) at: Option<Timestamp>,
@@ -18,9 +18,9 @@ pub(super) struct Rate {
     denominator: u64,
 }
 
-impl<'a> Exchange<'a> {
+impl<'a> CurrencyExchange<'a> {
     /// The currency that the rates are quoted against.
-    pub(super) fn base(self) -> Option<&'a str> {
+    pub(super) fn base_currency(self) -> Option<&'a str> {
         self.table.map(|table| table.base.as_str())
     }
 

@@ -6,7 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use portcullis_domain::finding::{Finding, FindingCode};
 use portcullis_domain::manifest::{GoodsItem, Manifest};
 
-use super::currency::Exchange;
+use super::currency::CurrencyExchange;
 use crate::risk::{DeclaredItem, Input, RiskModel};
 
 /// Maximum number of input findings per manifest.
@@ -16,13 +16,13 @@ const FINDINGS_MAX: usize = 16;
 /// currency. Fields available only to customs systems (office, parties, duties) are left empty, in both training and
 /// scoring.
 pub fn declared_item(manifest: &Manifest, item: &GoodsItem) -> DeclaredItem {
-    let stated = |mass: Option<u64>| mass.filter(|grams| *grams > 0);
+    let nonzero = |mass: Option<u64>| mass.filter(|grams| *grams > 0);
     DeclaredItem {
         // National codes are longer; the first six digits are the same everywhere.
         hs6: item.commodity_code.chars().take(6).collect(),
         departure: manifest.dispatch_country.to_string(),
         origin: item.origin.to_string(),
-        net_mass_g: stated(item.net_mass_g).or(item.gross_mass_g).unwrap_or(0),
+        net_mass_g: nonzero(item.net_mass_g).or(item.gross_mass_g).unwrap_or(0),
         price: item
             .amount
             .as_ref()
@@ -36,13 +36,13 @@ pub fn declared_item(manifest: &Manifest, item: &GoodsItem) -> DeclaredItem {
 /// Prepares a manifest's goods items for scoring, and records which inputs were converted or dropped.
 pub(super) struct InputFilter<'a> {
     manifest: &'a Manifest,
-    exchange: Exchange<'a>,
+    exchange: CurrencyExchange<'a>,
     /// The numbers of the goods items that each remark applies to.
     remarks: BTreeMap<(FindingCode, Input, String), BTreeSet<u32>>,
 }
 
 impl<'a> InputFilter<'a> {
-    pub(super) fn new(manifest: &'a Manifest, exchange: Exchange<'a>) -> Self {
+    pub(super) fn new(manifest: &'a Manifest, exchange: CurrencyExchange<'a>) -> Self {
         Self {
             manifest,
             exchange,
@@ -57,16 +57,19 @@ impl<'a> InputFilter<'a> {
         if model.uses_input(Input::Price) {
             self.convert_price(model, goods, &mut item);
         }
-        if !Input::Code.is_missing(&item) && !model.has_seen(Input::Code, &item) && !model.expects_new_goods() {
+        if !Input::Code.is_missing(&item)
+            && !model.training_data_covers(Input::Code, &item)
+            && !model.handles_unseen_commodity_codes()
+        {
             let reason = "these goods are not in the training data, so rules were used instead of the model";
-            self.remark(FindingCode::InputNotWeighed, Input::Code, goods, reason);
+            self.add_remark(FindingCode::InputNotWeighed, Input::Code, goods, reason);
             return None;
         }
         let inputs = || Input::ALL.into_iter().filter(|input| model.uses_input(*input));
         for input in inputs() {
             if let Some(reason) = exclusion_reason(model, input, &item) {
-                self.remark(FindingCode::InputNotWeighed, input, goods, reason);
-                input.remove(&mut item);
+                self.add_remark(FindingCode::InputNotWeighed, input, goods, reason);
+                input.remove_from(&mut item);
             }
         }
         inputs().any(|input| !input.is_missing(&item)).then_some(item)
@@ -75,9 +78,9 @@ impl<'a> InputFilter<'a> {
     /// Converts the price to the model's currency, or removes it if that is impossible. A model without a currency is
     /// assumed to use the base currency.
     fn convert_price(&mut self, model: &RiskModel, goods: &GoodsItem, item: &mut DeclaredItem) {
-        let stated = goods.amount.as_ref().filter(|_| item.price > 0);
-        let stated = stated.map(|amount| amount.currency.as_str());
-        let reason = match (stated, model.currency().or(self.exchange.base())) {
+        let declared = goods.amount.as_ref().filter(|_| item.price > 0);
+        let declared = declared.map(|amount| amount.currency.as_str());
+        let reason = match (declared, model.currency().or(self.exchange.base_currency())) {
             (None, _) => "not stated".to_owned(),
             (Some(_), None) => "the model records no currency, and the policy has no exchange rates".to_owned(),
             (Some(from), Some(to)) if from == to => return,
@@ -86,15 +89,15 @@ impl<'a> InputFilter<'a> {
                 Some(rate) => {
                     item.price = rate.convert(item.price);
                     let detail = format!("converted at 1 {from} = {:.6} {to}", rate.to_f64());
-                    return self.remark(FindingCode::CurrencyConverted, Input::Price, goods, detail);
+                    return self.add_remark(FindingCode::CurrencyConverted, Input::Price, goods, detail);
                 }
             },
         };
-        Input::Price.remove(item);
-        self.remark(FindingCode::PriceNotWeighed, Input::Price, goods, reason);
+        Input::Price.remove_from(item);
+        self.add_remark(FindingCode::PriceNotWeighed, Input::Price, goods, reason);
     }
 
-    fn remark(&mut self, code: FindingCode, input: Input, goods: &GoodsItem, detail: impl Into<String>) {
+    fn add_remark(&mut self, code: FindingCode, input: Input, goods: &GoodsItem, detail: impl Into<String>) {
         let items = self.remarks.entry((code, input, detail.into())).or_default();
         items.insert(goods.sequence);
     }
@@ -121,6 +124,6 @@ fn exclusion_reason(model: &RiskModel, input: Input, item: &DeclaredItem) -> Opt
         _ if input.is_missing(item) => (input != Input::Price).then_some("not stated"),
         Input::Mass | Input::Price if lacks(Input::Code) => Some("it cannot be scored without a known commodity code"),
         Input::Price if lacks(Input::Mass) => Some("it cannot be scored without a usable mass"),
-        _ => (!model.has_seen(input, item)).then_some("outside the training data"),
+        _ => (!model.training_data_covers(input, item)).then_some("outside the training data"),
     }
 }

@@ -3,14 +3,17 @@
 use portcullis_domain::evidence::ThreatFamily;
 use portcullis_domain::finding::{Finding, FindingCode};
 use portcullis_domain::manifest::Manifest;
-use portcullis_domain::model::SIMULATED_TRADE;
+use portcullis_domain::model::SIMULATED_MODEL_MARKER;
 
 use super::inputs::InputFilter;
 use crate::risk::RiskModel;
 
 /// Maximum absolute weight that documents alone can give a threat family, in milli-decibans: a likelihood ratio of
 /// about 30.
-pub const LEARNED_CAP: i32 = 15_000;
+pub const MODEL_WEIGHT_CAP: i32 = 15_000;
+
+#[doc(hidden)]
+pub use self::MODEL_WEIGHT_CAP as LEARNED_CAP;
 /// Number of feature contributions listed in a finding. The rest are summed.
 const LISTED_CONTRIBUTIONS: usize = 4;
 
@@ -25,7 +28,7 @@ pub(super) struct ModelAssessment {
 
 /// Returns the weight of the riskiest goods item: its predicted odds relative to the base odds of the training data.
 /// Returns `None` if the model can score no item.
-pub(super) fn weigh(
+pub(super) fn assess(
     model: &RiskModel,
     family: ThreatFamily,
     manifest: &Manifest,
@@ -41,7 +44,7 @@ pub(super) fn weigh(
         .into_iter()
         .max_by_key(|(item, score)| (score.total, std::cmp::Reverse(item.sequence)))?;
     let ratio = i64::from(score.total) - i64::from(model.parts().prior);
-    let weight = ratio.clamp(-i64::from(LEARNED_CAP), i64::from(LEARNED_CAP)) as i32;
+    let weight = ratio.clamp(-i64::from(MODEL_WEIGHT_CAP), i64::from(MODEL_WEIGHT_CAP)) as i32;
     let listed = model.explain(&score, LISTED_CONTRIBUTIONS);
     // The bias term plus the unlisted features.
     let rest = ratio
@@ -59,7 +62,11 @@ pub(super) fn weigh(
     } else {
         format!(", capped at {} dB", decibans(i64::from(weight)))
     };
-    let basis = if model.is_simulated() { SIMULATED_TRADE } else { "" };
+    let basis = if model.is_simulated() {
+        SIMULATED_MODEL_MARKER
+    } else {
+        ""
+    };
     let detail = format!(
         "{family}, goods item {}: {} dB{basis}{capped} = {}",
         item.sequence,
@@ -155,15 +162,15 @@ mod tests {
         portcullis_domain::equipment::EquipmentId::new("CBHU6192031").unwrap()
     }
 
-    fn narcotics(risky_score: i32) -> ManifestModels {
-        ManifestModels::none().with(ThreatFamily::Narcotics, Some(Arc::new(model(risky_score))))
+    fn narcotics_models(risky_score: i32) -> ManifestModels {
+        ManifestModels::none().with_model(ThreatFamily::Narcotics, Some(Arc::new(model(risky_score))))
     }
 
     #[test]
     fn riskiest_item_sets_weight_and_contributions_add_up() {
-        let result = interpret(&manifest(&["BE", "CO"]), &equipment_id(), &narcotics(5_000));
+        let result = interpret(&manifest(&["BE", "CO"]), &equipment_id(), &narcotics_models(5_000));
         // A bias of -20.5 dB plus a leaf of 6 dB, relative to a prior of -20 dB.
-        assert_eq!(result.weights.of(ThreatFamily::Narcotics), 5_500);
+        assert_eq!(result.weights.for_family(ThreatFamily::Narcotics), 5_500);
         let detail = &result.findings.last().unwrap().detail;
         assert_eq!(
             detail,
@@ -174,22 +181,22 @@ mod tests {
     #[test]
     fn families_without_model_use_rule_weights() {
         let by_rules = interpret(&manifest(&["BE"]), &equipment_id(), &ManifestModels::none());
-        let result = interpret(&manifest(&["BE"]), &equipment_id(), &narcotics(5_000));
-        assert_eq!(result.weights.of(ThreatFamily::Narcotics), -2_000);
+        let result = interpret(&manifest(&["BE"]), &equipment_id(), &narcotics_models(5_000));
+        assert_eq!(result.weights.for_family(ThreatFamily::Narcotics), -2_000);
         assert_eq!(
-            result.weights.with(ThreatFamily::Narcotics, 0),
-            by_rules.weights.with(ThreatFamily::Narcotics, 0)
+            result.weights.with_weight(ThreatFamily::Narcotics, 0),
+            by_rules.weights.with_weight(ThreatFamily::Narcotics, 0)
         );
         assert!(
-            by_rules.weights.of(ThreatFamily::Narcotics) > 0,
+            by_rules.weights.for_family(ThreatFamily::Narcotics) > 0,
             "the rules should flag fruit"
         );
     }
 
     #[test]
     fn model_weight_is_capped() {
-        let result = interpret(&manifest(&["CO"]), &equipment_id(), &narcotics(60_000));
-        assert_eq!(result.weights.of(ThreatFamily::Narcotics), LEARNED_CAP);
+        let result = interpret(&manifest(&["CO"]), &equipment_id(), &narcotics_models(60_000));
+        assert_eq!(result.weights.for_family(ThreatFamily::Narcotics), MODEL_WEIGHT_CAP);
         let detail = &result.findings.last().unwrap().detail;
         assert!(detail.contains("+60.500 dB, capped at +15.000 dB"), "{detail}");
     }
@@ -200,31 +207,31 @@ mod tests {
             empty: true,
             ..Manifest::default()
         };
-        let result = interpret(&empty, &equipment_id(), &narcotics(5_000));
+        let result = interpret(&empty, &equipment_id(), &narcotics_models(5_000));
         assert_eq!((result.weights, result.findings.len()), (Weights::ZERO, 0));
     }
 
     #[test]
     fn unreadable_model_is_reported_and_falls_back_to_rules() {
-        let models = ManifestModels::none().with(ThreatFamily::Narcotics, None);
+        let models = ManifestModels::none().with_model(ThreatFamily::Narcotics, None);
         let result = interpret(&manifest(&["CO"]), &equipment_id(), &models);
         assert_eq!(result.ability, Ability::Degraded);
         assert_eq!(result.findings.last().unwrap().code, FindingCode::ModelUnreadable);
-        assert!(result.weights.of(ThreatFamily::Narcotics) > 0);
+        assert!(result.weights.for_family(ThreatFamily::Narcotics) > 0);
         assert_eq!(models.version(), "manifest-rules/2");
     }
 
     #[test]
     fn version_identifies_the_models() {
-        let models = narcotics(5_000);
+        let models = narcotics_models(5_000);
         let version = models.version();
         assert!(
             version.starts_with("manifest-learned/2:") && version.len() <= 64,
             "{version}"
         );
-        assert_eq!(version, narcotics(5_000).version());
-        assert_ne!(version, narcotics(5_001).version());
-        let other = ManifestModels::none().with(ThreatFamily::People, Some(Arc::new(model(5_000))));
+        assert_eq!(version, narcotics_models(5_000).version());
+        assert_ne!(version, narcotics_models(5_001).version());
+        let other = ManifestModels::none().with_model(ThreatFamily::People, Some(Arc::new(model(5_000))));
         assert_ne!(version, other.version());
     }
 
@@ -234,8 +241,8 @@ mod tests {
             name: "9 declarations from simulation to simulation, seed 7".to_owned(),
             ..model(5_000).parts().clone()
         };
-        let mut models =
-            narcotics(5_000).with(ThreatFamily::Undeclared, Some(Arc::new(RiskModel::new(parts).unwrap())));
+        let mut models = narcotics_models(5_000)
+            .with_model(ThreatFamily::Undeclared, Some(Arc::new(RiskModel::new(parts).unwrap())));
         let result = interpret(&manifest(&["CO"]), &equipment_id(), &models);
         let detail = &result.findings.last().unwrap().detail;
         assert!(
@@ -243,6 +250,6 @@ mod tests {
             "{detail}"
         );
         assert_eq!(models.remove_simulated(), [ThreatFamily::Undeclared]);
-        assert_eq!(models.version(), narcotics(5_000).version());
+        assert_eq!(models.version(), narcotics_models(5_000).version());
     }
 }

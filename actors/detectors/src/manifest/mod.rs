@@ -22,14 +22,22 @@ use portcullis_domain::finding::{Finding, FindingCode};
 use portcullis_domain::id::{Digest, Timestamp};
 use portcullis_domain::manifest::Manifest;
 
-use self::currency::Exchange;
+use self::currency::CurrencyExchange;
 use self::inputs::InputFilter;
 use crate::interpretation::Interpretation;
 use crate::risk::RiskModel;
 
+#[doc(hidden)]
+pub use self::MODEL_WEIGHT_CAP as LEARNED_CAP;
+#[doc(hidden)]
+pub use self::MatchedRule as Applied;
+#[doc(hidden)]
+pub use self::RULE_WEIGHT_CAP as CAP;
+#[doc(hidden)]
+pub use self::matching_rules as applied;
 pub use inputs::declared_item;
-pub use learned::LEARNED_CAP;
-pub use rules::{Applied, CAP, applied};
+pub use learned::MODEL_WEIGHT_CAP;
+pub use rules::{MatchedRule, RULE_WEIGHT_CAP, matching_rules};
 pub use vague::VagueGoods;
 
 /// Interpreter name and version when only rules are used.
@@ -60,7 +68,7 @@ impl ManifestModels {
 
     /// Sets or replaces the model for `family`. `None` means that a model is configured but could not be loaded.
     #[must_use]
-    pub fn with(mut self, family: ThreatFamily, model: Option<Arc<RiskModel>>) -> Self {
+    pub fn with_model(mut self, family: ThreatFamily, model: Option<Arc<RiskModel>>) -> Self {
         self.models.retain(|(existing, _)| *existing != family);
         self.unreadable.retain(|existing| *existing != family);
         match model {
@@ -71,6 +79,11 @@ impl ManifestModels {
         self.unreadable.sort_unstable();
         self.version = version_of(&self.models);
         self
+    }
+
+    #[doc(hidden)]
+    pub fn with(self, family: ThreatFamily, model: Option<Arc<RiskModel>>) -> Self {
+        self.with_model(family, model)
     }
 
     /// Removes the models that were trained on simulated data, and returns their families.
@@ -98,12 +111,12 @@ fn version_of(models: &[(ThreatFamily, Arc<RiskModel>)]) -> String {
     if models.is_empty() {
         return RULES_VERSION.to_owned();
     }
-    let mut names = Vec::new();
+    let mut digest_input = Vec::new();
     for (family, model) in models {
-        names.extend_from_slice(family.as_str().as_bytes());
-        names.extend_from_slice(&model.digest().0);
+        digest_input.extend_from_slice(family.as_str().as_bytes());
+        digest_input.extend_from_slice(&model.digest().0);
     }
-    let digest = Digest::of(&names).to_string();
+    let digest = Digest::of(&digest_input).to_string();
     format!("{LEARNED_VERSION}:{}", digest.get(..16).unwrap_or(&digest))
 }
 
@@ -117,31 +130,31 @@ pub fn interpret_at(
     models: &ManifestModels,
     at: Timestamp,
 ) -> Interpretation {
-    weigh(manifest, equipment, models, Some(at))
+    score_manifest(manifest, equipment, models, Some(at))
 }
 
 /// Like [`interpret_at`], but without exchange rates. Prices are used only if they are already in the model's currency.
 pub fn interpret(manifest: &Manifest, equipment: &EquipmentId, models: &ManifestModels) -> Interpretation {
-    weigh(manifest, equipment, models, None)
+    score_manifest(manifest, equipment, models, None)
 }
 
-fn weigh(
+fn score_manifest(
     manifest: &Manifest,
     equipment: &EquipmentId,
     models: &ManifestModels,
     at: Option<Timestamp>,
 ) -> Interpretation {
-    let mut result = rules::weigh(manifest, equipment);
+    let mut result = rules::score(manifest, equipment);
     let table = models.rates.as_deref();
-    let mut filter = InputFilter::new(manifest, Exchange { table, at });
+    let mut filter = InputFilter::new(manifest, CurrencyExchange { table, at });
     let mut breakdowns = Vec::new();
     for (family, model) in &models.models {
-        let Some(assessment) = learned::weigh(model, *family, manifest, &mut filter) else {
+        let Some(assessment) = learned::assess(model, *family, manifest, &mut filter) else {
             continue;
         };
         // If the model skipped some items, its score for the others must not lower the rules' weight.
-        if !assessment.partial || assessment.weight >= result.weights.of(*family) {
-            result.weights = result.weights.with(*family, assessment.weight);
+        if !assessment.partial || assessment.weight >= result.weights.for_family(*family) {
+            result.weights = result.weights.with_weight(*family, assessment.weight);
             breakdowns.push(assessment.finding);
         }
     }

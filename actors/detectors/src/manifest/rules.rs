@@ -1,7 +1,7 @@
 //! Rule-based baseline scoring of a manifest.
 //!
 //! Each rule is a simple condition with a small weight, chosen by judgement rather than fitted to data. The rules help
-//! prioritise unusual declarations, but are too weak to decide a case alone (see [`CAP`]). No rule uses a country, a
+//! prioritise unusual declarations, but are too weak to decide a case alone (see [`RULE_WEIGHT_CAP`]). No rule uses a country, a
 //! name or a person.
 //!
 //! Legal goods that resemble a threat (arms, explosives, radioactive material) add weight to that family because a
@@ -19,11 +19,14 @@ use portcullis_domain::manifest::{GoodsItem, Manifest};
 use crate::interpretation::Interpretation;
 
 /// Maximum absolute weight of all rules combined for one family, in milli-decibans.
-pub const CAP: i32 = 6_000;
+pub const RULE_WEIGHT_CAP: i32 = 6_000;
+
+#[doc(hidden)]
+pub use self::RULE_WEIGHT_CAP as CAP;
 
 /// A rule that applies to a manifest.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct Applied {
+pub struct MatchedRule {
     /// Description of the rule, shown to officers.
     pub statement: &'static str,
     /// The threat family that the rule affects.
@@ -32,8 +35,11 @@ pub struct Applied {
     pub weight: i32,
 }
 
+#[doc(hidden)]
+pub use self::MatchedRule as Applied;
+
 /// Commodity chapters (first two digits) whose goods resemble or commonly conceal a threat, and so need a sensor check.
-const CHAPTERS: [(&str, ThreatFamily, i32, &str); 4] = [
+const CHAPTER_RULES: [(&str, ThreatFamily, i32, &str); 4] = [
     (
         "36",
         ThreatFamily::Explosives,
@@ -46,7 +52,7 @@ const CHAPTERS: [(&str, ThreatFamily, i32, &str); 4] = [
 ];
 
 /// Like `CHAPTER_RULES`, for commodity headings (first four digits).
-const HEADINGS: [(&str, ThreatFamily, i32, &str); 3] = [
+const HEADING_RULES: [(&str, ThreatFamily, i32, &str); 3] = [
     ("2844", ThreatFamily::Nuclear, 3_000, "radioactive material is declared"),
     ("2845", ThreatFamily::Nuclear, 1_000, "isotopes are declared"),
     (
@@ -70,11 +76,14 @@ const VAGUE_PHRASES: [&str; 8] = [
 ];
 
 /// Scores a manifest using only the rules.
-pub(super) fn weigh(manifest: &Manifest, equipment: &EquipmentId) -> Interpretation {
+pub(super) fn score(manifest: &Manifest, equipment: &EquipmentId) -> Interpretation {
     let mut weights = Weights::ZERO;
-    for rule in applied(manifest, equipment) {
-        let sum = weights.of(rule.family).saturating_add(rule.weight).clamp(-CAP, CAP);
-        weights = weights.with(rule.family, sum);
+    for rule in matching_rules(manifest, equipment) {
+        let sum = weights
+            .for_family(rule.family)
+            .saturating_add(rule.weight)
+            .clamp(-RULE_WEIGHT_CAP, RULE_WEIGHT_CAP);
+        weights = weights.with_weight(rule.family, sum);
     }
     let findings = findings(manifest);
     // A laden container with no descriptions or codes cannot be properly assessed.
@@ -92,11 +101,11 @@ pub(super) fn weigh(manifest: &Manifest, equipment: &EquipmentId) -> Interpretat
 }
 
 /// Returns the matching rules, in a fixed order.
-pub fn applied(manifest: &Manifest, equipment: &EquipmentId) -> Vec<Applied> {
+pub fn matching_rules(manifest: &Manifest, equipment: &EquipmentId) -> Vec<MatchedRule> {
     let mut rules = Vec::new();
-    let mut rule = |applies: bool, statement, family, weight| {
+    let mut add_if = |applies: bool, statement, family, weight| {
         if applies {
-            rules.push(Applied {
+            rules.push(MatchedRule {
                 statement,
                 family,
                 weight,
@@ -105,64 +114,65 @@ pub fn applied(manifest: &Manifest, equipment: &EquipmentId) -> Vec<Applied> {
     };
     let undeclared = ThreatFamily::Undeclared;
     let goods = &manifest.goods;
-    let any = |test: fn(&GoodsItem) -> bool| goods.iter().any(test);
+    let any_item = |test: fn(&GoodsItem) -> bool| goods.iter().any(test);
     let laden = !manifest.empty;
     let blank = laden && goods.is_empty();
-    rule(blank, "a laden container without goods items", undeclared, 2_000);
+    add_if(blank, "a laden container without goods items", undeclared, 2_000);
     let mass = manifest.declared_mass_g();
-    rule(
+    add_if(
         laden && !blank && mass == Some(0),
         "a mass of zero is declared",
         undeclared,
         1_000,
     );
-    rule(
-        any(net_above_gross),
+    add_if(
+        any_item(net_above_gross),
         "the net mass exceeds the gross mass",
         undeclared,
         1_000,
     );
-    rule(any(is_vague), "a vague goods description", undeclared, 1_500);
-    rule(
-        any(|item| !item.commodity_code.is_empty() && has_invalid_code(item)),
+    add_if(any_item(is_vague), "a vague goods description", undeclared, 1_500);
+    add_if(
+        any_item(|item| !item.commodity_code.is_empty() && has_invalid_code(item)),
         "a malformed commodity code",
         undeclared,
         1_000,
     );
     let malformed_id = !equipment.findings().is_empty();
-    rule(
+    add_if(
         malformed_id,
         "the container number deviates from ISO 6346",
         undeclared,
         500,
     );
-    rule(
+    add_if(
         manifest.empty && !goods.is_empty(),
         "goods in a container declared empty",
         undeclared,
         2_000,
     );
-    let complete = mass.is_some_and(|mass| mass > 0) && !any(has_invalid_code);
-    let is_consistent = laden && !blank && complete && !malformed_id && !any(net_above_gross) && !any(is_vague);
-    rule(
+    let complete = mass.is_some_and(|mass| mass > 0) && !any_item(has_invalid_code);
+    let is_consistent =
+        laden && !blank && complete && !malformed_id && !any_item(net_above_gross) && !any_item(is_vague);
+    add_if(
         is_consistent,
         "a complete and consistent declaration",
         undeclared,
         -1_000,
     );
-    for (code, family, weight, statement) in CHAPTERS.into_iter().chain(HEADINGS) {
+    for (code, family, weight, statement) in CHAPTER_RULES.into_iter().chain(HEADING_RULES) {
         let declared = goods.iter().any(|item| item.commodity_code.starts_with(code));
-        rule(declared, statement, family, weight);
+        add_if(declared, statement, family, weight);
     }
     let class_one = |item: &GoodsItem| item.dangerous_goods.is_some_and(is_explosive);
-    rule(
+    add_if(
         goods.iter().any(class_one),
         "dangerous goods of class 1",
         ThreatFamily::Explosives,
         1_000,
     );
     let class_seven = |item: &GoodsItem| item.dangerous_goods.is_some_and(is_radioactive);
-    rule(
+    add_if(
         goods.iter().any(class_seven),
         "dangerous goods of class 7",
         ThreatFamily::Nuclear,
@@ -170,6 +180,9 @@ pub fn applied(manifest: &Manifest, equipment: &EquipmentId) -> Vec<Applied> {
     );
     rules
 }
+
+#[doc(hidden)]
+pub use self::matching_rules as applied;
 
 fn findings(manifest: &Manifest) -> Vec<Finding> {
     /// A manifest may have 999 items. Reporting the first few is enough.
@@ -236,7 +249,7 @@ fn is_vague(item: &GoodsItem) -> bool {
 mod tests {
     use super::*;
 
-    fn cocoa() -> Manifest {
+    fn cocoa_manifest() -> Manifest {
         Manifest {
             goods: vec![GoodsItem {
                 sequence: 1,
@@ -257,25 +270,36 @@ mod tests {
 
     #[test]
     fn complete_declaration_slightly_lowers_risk() {
-        let result = weigh(&cocoa(), &equipment_id());
-        assert_eq!(result.weights, Weights::ZERO.with(ThreatFamily::Undeclared, -1_000));
+        let result = score(&cocoa_manifest(), &equipment_id());
+        assert_eq!(
+            result.weights,
+            Weights::ZERO.with_weight(ThreatFamily::Undeclared, -1_000)
+        );
         assert_eq!((result.ability, result.findings.len()), (Ability::Clear, 0));
     }
 
     #[test]
     fn missing_fields_add_no_weight() {
-        let undeclared = |change: fn(&mut Manifest)| {
-            let mut manifest = cocoa();
+        let undeclared_weight = |change: fn(&mut Manifest)| {
+            let mut manifest = cocoa_manifest();
             change(&mut manifest);
-            weigh(&manifest, &equipment_id()).weights.of(ThreatFamily::Undeclared)
+            score(&manifest, &equipment_id())
+                .weights
+                .for_family(ThreatFamily::Undeclared)
         };
-        assert_eq!(undeclared(|manifest| manifest.goods[0].gross_mass_g = None), 0);
-        assert_eq!(undeclared(|manifest| manifest.goods[0].commodity_code = "".into()), 0);
-        assert_eq!(undeclared(|manifest| manifest.seals.clear()), -1_000);
-        assert_eq!(undeclared(|manifest| manifest.goods[0].description = "".into()), -1_000);
-        assert_eq!(undeclared(|manifest| manifest.gross_mass_g = Some(0)), 1_000);
+        assert_eq!(undeclared_weight(|manifest| manifest.goods[0].gross_mass_g = None), 0);
         assert_eq!(
-            undeclared(|manifest| manifest.goods[0].commodity_code = "1804000".into()),
+            undeclared_weight(|manifest| manifest.goods[0].commodity_code = "".into()),
+            0
+        );
+        assert_eq!(undeclared_weight(|manifest| manifest.seals.clear()), -1_000);
+        assert_eq!(
+            undeclared_weight(|manifest| manifest.goods[0].description = "".into()),
+            -1_000
+        );
+        assert_eq!(undeclared_weight(|manifest| manifest.gross_mass_g = Some(0)), 1_000);
+        assert_eq!(
+            undeclared_weight(|manifest| manifest.goods[0].commodity_code = "1804000".into()),
             1_000
         );
     }
@@ -287,17 +311,20 @@ mod tests {
             ("360410", ThreatFamily::Explosives),
             ("284410", ThreatFamily::Nuclear),
         ] {
-            let mut manifest = cocoa();
+            let mut manifest = cocoa_manifest();
             manifest.goods[0].commodity_code = code.into();
-            assert!(weigh(&manifest, &equipment_id()).weights.of(family) >= 1_000, "{code}");
+            assert!(
+                score(&manifest, &equipment_id()).weights.for_family(family) >= 1_000,
+                "{code}"
+            );
         }
     }
 
     #[test]
     fn blank_manifest_is_degraded() {
-        let result = weigh(&Manifest::default(), &equipment_id());
+        let result = score(&Manifest::default(), &equipment_id());
         assert_eq!(result.ability, Ability::Degraded);
-        assert_eq!(result.weights.of(ThreatFamily::Undeclared), 2_000);
+        assert_eq!(result.weights.for_family(ThreatFamily::Undeclared), 2_000);
         assert_eq!(result.findings[0].code, FindingCode::ElementMissing);
     }
 
@@ -307,13 +334,13 @@ mod tests {
             empty: true,
             ..Manifest::default()
         };
-        let result = weigh(&manifest, &equipment_id());
+        let result = score(&manifest, &equipment_id());
         assert_eq!((result.weights, result.findings.len()), (Weights::ZERO, 0));
     }
 
     #[test]
     fn combined_rule_weight_is_capped() {
-        let mut manifest = cocoa();
+        let mut manifest = cocoa_manifest();
         manifest.seals.clear();
         manifest.empty = true;
         manifest.goods[0] = GoodsItem {
@@ -324,8 +351,8 @@ mod tests {
             ..GoodsItem::default()
         };
         let malformed_id = EquipmentId::new("DM1234").unwrap();
-        let result = weigh(&manifest, &malformed_id);
-        assert_eq!(result.weights.of(ThreatFamily::Undeclared), CAP);
-        assert!(applied(&manifest, &malformed_id).len() >= 5);
+        let result = score(&manifest, &malformed_id);
+        assert_eq!(result.weights.for_family(ThreatFamily::Undeclared), RULE_WEIGHT_CAP);
+        assert!(matching_rules(&manifest, &malformed_id).len() >= 5);
     }
 }

@@ -59,14 +59,17 @@ pub struct VagueGoods {
 impl VagueGoods {
     /// Combines the built-in terms with a port's own. Matching ignores case, punctuation, numbers and English plurals.
     pub fn new(extra_terms: &[String]) -> Self {
-        let single = [GENERIC, FILLER, PACKAGING, MATERIALS].map(str::split_whitespace);
-        let all = single.into_iter().flatten().chain(PHRASES.split(','));
-        let terms: BTreeSet<_> = all.chain(extra_terms.iter().map(String::as_str)).map(words).collect();
+        let single_words = [GENERIC, FILLER, PACKAGING, MATERIALS].map(str::split_whitespace);
+        let all = single_words.into_iter().flatten().chain(PHRASES.split(','));
+        let terms: BTreeSet<_> = all
+            .chain(extra_terms.iter().map(String::as_str))
+            .map(normalised_words)
+            .collect();
         Self {
             max_term_words: terms.iter().map(Vec::len).max().unwrap_or(0),
             terms,
-            packaging: words(PACKAGING).into_iter().collect(),
-            materials: words(MATERIALS).into_iter().collect(),
+            packaging: normalised_words(PACKAGING).into_iter().collect(),
+            materials: normalised_words(MATERIALS).into_iter().collect(),
         }
     }
 
@@ -99,7 +102,7 @@ impl VagueGoods {
     }
 
     fn is_vague(&self, description: &str) -> bool {
-        let words = words(description);
+        let words = normalised_words(description);
         // `steel drums` identifies goods, but `steel parts in drums` and `general cargo on wooden pallets` do not.
         if let [.., material, packaging] = words.as_slice()
             && self.materials.contains(material)
@@ -119,7 +122,7 @@ impl VagueGoods {
 }
 
 /// Splits `text` into lower-case singular words, dropping numbers and single ASCII letters.
-fn words(text: &str) -> Vec<String> {
+fn normalised_words(text: &str) -> Vec<String> {
     let all = text.split(|ch: char| !ch.is_alphabetic());
     let singular = |word: String| match (
         word.strip_suffix("ies"),
@@ -214,7 +217,7 @@ mod tests {
     #[test]
     fn flag_rates_on_held_out_hmrc_descriptions() {
         let list = VagueGoods::new(&[]);
-        let flagged = |file: &str, has_codes: bool| {
+        let flag_rate = |file: &str, has_codes: bool| {
             let text = String::from_utf8(test_data::load(&format!("goods-hmrc/{file}"))?).unwrap();
             let lines = text.trim_start_matches('\u{feff}').lines().skip(has_codes.into());
             let cells = lines.map(|line| {
@@ -233,7 +236,8 @@ mod tests {
             println!("{file}: {count} of {} flagged", held_out.len());
             Some(count as f64 / held_out.len() as f64)
         };
-        if let Some((vague, precise)) = flagged("vague_terms.csv", false).zip(flagged("extra_references.csv", true)) {
+        if let Some((vague, precise)) = flag_rate("vague_terms.csv", false).zip(flag_rate("extra_references.csv", true))
+        {
             assert!(vague > 0.1 && precise < 0.02, "{vague} {precise}");
         }
     }

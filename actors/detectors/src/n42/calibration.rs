@@ -8,23 +8,23 @@ use std::rc::Rc;
 use portcullis_domain::finding::FindingCode;
 
 use super::CHANNELS_MAX;
-use super::deviations::Deviations;
-use super::notes::Notes;
+use super::deviations::DeviationPairs;
+use super::notes::FindingCollector;
 use crate::xml::Element;
 
 /// Maximum number of polynomial coefficients.
 const COEFFICIENTS_MAX: usize = 16;
 /// Highest plausible end of a spectrum. Cargo emits no gamma rays above this, so a larger value suggests a mislabelled
 /// calibration.
-const HIGHEST_KEV: f64 = 50_000.0;
+const MAX_SPECTRUM_END_KEV: f64 = 50_000.0;
 /// Lowest plausible end of a spectrum. Weaker photons cannot penetrate a detector's housing.
-const LOWEST_KEV: f64 = 10.0;
+const MIN_SPECTRUM_END_KEV: f64 = 10.0;
 /// Spectra with fewer channels are coarse counts, so their energy range is not checked.
 const MIN_CHANNELS_FOR_RANGE_CHECK: usize = 32;
 
 /// An energy calibration as written in the document. All energies are in keV.
 #[derive(Debug, Clone, PartialEq)]
-pub(super) enum Scale {
+pub(super) enum EnergyScale {
     /// The polynomial evaluated at i gives the lower edge of channel i.
     Polynomial(Vec<f64>),
     /// A polynomial in i/n, where n is the number of channels. A fifth coefficient c adds c / (1 + 60 i/n).
@@ -34,7 +34,7 @@ pub(super) enum Scale {
     /// (channel, energy) points, interpolated linearly.
     Points(Vec<(f64, f64)>),
     /// A base scale with a non-linearity correction.
-    Corrected(Rc<Scale>, Rc<Deviations>),
+    Corrected(Rc<EnergyScale>, Rc<DeviationPairs>),
 }
 
 /// An energy scale resolved for a specific number of channels.
@@ -50,7 +50,7 @@ pub(super) struct ResolvedScale {
 impl ResolvedScale {
     /// Energy of the lower edge of a channel.
     pub(super) fn energy(&self, channel: usize) -> Option<f64> {
-        let energy = evaluate(&self.polynomial, channel as f64);
+        let energy = evaluate_polynomial(&self.polynomial, channel as f64);
         (!self.polynomial.is_empty() && energy.is_finite()).then_some(energy)
     }
 
@@ -64,7 +64,7 @@ impl ResolvedScale {
             .map(|channel| {
                 let energy = match channel == counts.len() {
                     true => f64::INFINITY,
-                    false => evaluate(&self.polynomial, channel as f64),
+                    false => evaluate_polynomial(&self.polynomial, channel as f64),
                 };
                 while let Some(((_, _), count)) = source_bins.next_if(|((_, high), _)| **high <= energy) {
                     below += f64::from(*count);
@@ -82,9 +82,9 @@ impl ResolvedScale {
     }
 }
 
-impl Scale {
+impl EnergyScale {
     /// Parses a 2006 `Calibration`. Returns `None` if it is invalid or is not an energy calibration.
-    pub(super) fn parse_2006(calibration: &Element<'_>, notes: &mut Notes) -> Option<Self> {
+    pub(super) fn parse_2006(calibration: &Element<'_>, notes: &mut FindingCollector) -> Option<Self> {
         let is_energy = |kind: &str| kind.is_empty() || kind.eq_ignore_ascii_case("Energy");
         if !calibration.attribute("Type").is_none_or(is_energy) {
             return None;
@@ -104,7 +104,7 @@ impl Scale {
         if let Some(equation) = calibration.child("Equation")
             && let Some(coefficients) = equation.child("Coefficients")
         {
-            let text = match coefficients.trimmed() {
+            let text = match coefficients.trimmed_text() {
                 "" => coefficients.attribute("Subequation").unwrap_or_default(),
                 text => text,
             };
@@ -132,7 +132,7 @@ impl Scale {
                 }
             });
         }
-        let points = points(calibration.child("ArrayXY")?);
+        let points = parse_points(calibration.child("ArrayXY")?);
         let mut points: Vec<(f64, f64)> = points.map(|(channel, energy)| (channel, energy * unit)).collect();
         points.sort_by(|a, b| a.0.total_cmp(&b.0));
         points.dedup_by(|next, before| next.0 <= before.0);
@@ -150,7 +150,7 @@ impl Scale {
     }
 
     /// Parses a 2012 `EnergyCalibration`.
-    pub(super) fn parse_2012(calibration: &Element<'_>, notes: &mut Notes) -> Option<Self> {
+    pub(super) fn parse_2012(calibration: &Element<'_>, notes: &mut FindingCollector) -> Option<Self> {
         let scale = match calibration.child("CoefficientValues") {
             Some(values) => Self::Polynomial(parse_polynomial(&values.text, values.name, notes)?),
             None => {
@@ -158,7 +158,7 @@ impl Scale {
                 Self::Edges(parse_edges(&values.text, values.name, notes)?)
             }
         };
-        Some(match Deviations::parse_2012(calibration, notes) {
+        Some(match DeviationPairs::parse_2012(calibration, notes) {
             Some(deviations) => Self::Corrected(Rc::new(scale), Rc::new(deviations)),
             None => scale,
         })
@@ -166,7 +166,7 @@ impl Scale {
 
     /// Resolves the scale for a spectrum with `channels` channels. An implausible calibration is reported as a finding,
     /// and invalid edges give an empty scale.
-    pub(super) fn resolve(&self, channels: usize, notes: &mut Notes) -> ResolvedScale {
+    pub(super) fn resolve(&self, channels: usize, notes: &mut FindingCollector) -> ResolvedScale {
         let size = channels.max(1) as f64;
         let as_fraction = |values: &[f64]| -> Vec<f64> {
             let mut scale = 1.0;
@@ -190,15 +190,17 @@ impl Scale {
                 edges.map_or(uncorrected, |edges| fit_edges(corrected(edges), notes))
             }
             Self::Polynomial(values) => {
-                let highest = evaluate(values, size);
-                if channels < MIN_CHANNELS_FOR_RANGE_CHECK || (LOWEST_KEV..=HIGHEST_KEV).contains(&highest) {
+                let highest = evaluate_polynomial(values, size);
+                if channels < MIN_CHANNELS_FOR_RANGE_CHECK
+                    || (MIN_SPECTRUM_END_KEV..=MAX_SPECTRUM_END_KEV).contains(&highest)
+                {
                     return from_polynomial(values.clone());
                 }
                 // The model or unit may be mislabelled, so try the likely alternatives.
                 let fraction = as_fraction(values);
                 let from_mev: Vec<f64> = values.iter().map(|value| value * 1_000.0).collect();
                 for (candidate, label) in [(fraction, "fractions of the full range"), (from_mev, "MeV")] {
-                    if (300.0..=HIGHEST_KEV).contains(&evaluate(&candidate, size)) {
+                    if (300.0..=MAX_SPECTRUM_END_KEV).contains(&evaluate_polynomial(&candidate, size)) {
                         notes.add(FindingCode::CalibrationOdd, "Coefficients", || {
                             format!(
                                 "a spectrum would end at {highest:.0} keV; the coefficients were interpreted as {label}"
@@ -218,7 +220,7 @@ impl Scale {
                     let edge = |channel: usize| {
                         let part = channel as f64 / size;
                         let polynomial: Vec<f64> = values.iter().take(4).copied().collect();
-                        evaluate(&polynomial, part) + last / (1.0 + 60.0 * part)
+                        evaluate_polynomial(&polynomial, part) + last / (1.0 + 60.0 * part)
                     };
                     fit_edges((0..=channels).map(edge).collect(), notes)
                 }
@@ -262,7 +264,7 @@ impl Scale {
 }
 
 /// Returns the valid points of an `ArrayXY`. A second number in a coordinate is its uncertainty, and is ignored.
-pub(super) fn points<'e>(array: &'e Element<'_>) -> impl Iterator<Item = (f64, f64)> + 'e {
+pub(super) fn parse_points<'e>(array: &'e Element<'_>) -> impl Iterator<Item = (f64, f64)> + 'e {
     let first = |point: &Element<'_>, name: &str| {
         let text = point.text_at(&[name])?.split_ascii_whitespace().next()?;
         text.parse().ok().filter(|value: &f64| value.is_finite())
@@ -280,7 +282,7 @@ fn next_edge(edges: &[f64]) -> Option<f64> {
 
 /// Fits a polynomial through five of the edges. If it misses any edge by more than half a channel, returns a linear
 /// scale and keeps the edges for rebinning.
-fn fit_edges(edges: Vec<f64>, notes: &mut Notes) -> ResolvedScale {
+fn fit_edges(edges: Vec<f64>, notes: &mut FindingCollector) -> ResolvedScale {
     let channels = edges.len().saturating_sub(1);
     let rising = edges.iter().zip(edges.iter().skip(1)).all(|(low, high)| low <= high);
     let (Some(first), Some(last)) = (edges.first(), edges.last()) else {
@@ -297,7 +299,7 @@ fn fit_edges(edges: Vec<f64>, notes: &mut Notes) -> ResolvedScale {
     let fits = edges.iter().enumerate().all(|(channel, edge)| {
         let neighbour = edges.get(channel + 1).or_else(|| edges.get(channel.wrapping_sub(1)));
         let width = neighbour.map_or(0.0, |other| (other - edge).abs());
-        (evaluate(&polynomial, channel as f64) - edge).abs() <= 0.5 * width
+        (evaluate_polynomial(&polynomial, channel as f64) - edge).abs() <= 0.5 * width
     });
     if fits {
         return ResolvedScale {
@@ -341,12 +343,12 @@ fn interpolate(nodes: &[usize], edges: &[f64]) -> Vec<f64> {
     coefficients
 }
 
-pub(super) fn evaluate(polynomial: &[f64], x: f64) -> f64 {
+pub(super) fn evaluate_polynomial(polynomial: &[f64], x: f64) -> f64 {
     polynomial.iter().rev().fold(0.0, |sum, term| sum * x + term)
 }
 
 /// Parses polynomial coefficients. The schema requires three, but devices write two to five.
-fn parse_polynomial(text: &str, field: &str, notes: &mut Notes) -> Option<Vec<f64>> {
+fn parse_polynomial(text: &str, field: &str, notes: &mut FindingCollector) -> Option<Vec<f64>> {
     let values = parse_numbers(text, COEFFICIENTS_MAX, field, notes)?;
     if values.len() != 3 {
         notes.add(FindingCode::CalibrationOdd, field, || {
@@ -356,13 +358,13 @@ fn parse_polynomial(text: &str, field: &str, notes: &mut Notes) -> Option<Vec<f6
     Some(values)
 }
 
-fn parse_edges(text: &str, field: &str, notes: &mut Notes) -> Option<Vec<f64>> {
+fn parse_edges(text: &str, field: &str, notes: &mut FindingCollector) -> Option<Vec<f64>> {
     parse_numbers(text, CHANNELS_MAX + 1, field, notes)
 }
 
 /// Parses up to `max_len` whitespace-separated numbers. Decimal commas and comma separators are accepted with a
 /// finding.
-pub(super) fn parse_numbers(text: &str, max_len: usize, field: &str, notes: &mut Notes) -> Option<Vec<f64>> {
+pub(super) fn parse_numbers(text: &str, max_len: usize, field: &str, notes: &mut FindingCollector) -> Option<Vec<f64>> {
     let read = |text: &str, is_separator: fn(char) -> bool| -> Option<Vec<f64>> {
         text.split(is_separator)
             .filter(|token| !token.is_empty())
@@ -394,7 +396,7 @@ pub(super) fn parse_numbers(text: &str, max_len: usize, field: &str, notes: &mut
     values
 }
 
-fn report_unreadable(notes: &mut Notes, field: &str) {
+fn report_unreadable(notes: &mut FindingCollector, field: &str) {
     notes.add(FindingCode::CalibrationOdd, field, || {
         "the calibration is unreadable and was ignored".to_owned()
     });
@@ -408,8 +410,8 @@ fn shortened(text: &str) -> String {
 mod tests {
     use super::*;
 
-    fn resolve_with_findings(scale: &Scale, channels: usize) -> (ResolvedScale, Vec<FindingCode>) {
-        let mut notes = Notes::new(Vec::new());
+    fn resolve_with_findings(scale: &EnergyScale, channels: usize) -> (ResolvedScale, Vec<FindingCode>) {
+        let mut notes = FindingCollector::new(Vec::new());
         let resolved = scale.resolve(channels, &mut notes);
         (resolved, notes.finish().iter().map(|finding| finding.code).collect())
     }
@@ -426,13 +428,16 @@ mod tests {
 
     #[test]
     fn full_range_fraction_is_scaled_by_channel_count() {
-        let (scale, notes) = resolve_with_findings(&Scale::FullRangeFraction(vec![-4.0, 3_000.0, 40.0]), 1_024);
+        let (scale, notes) = resolve_with_findings(&EnergyScale::FullRangeFraction(vec![-4.0, 3_000.0, 40.0]), 1_024);
         assert_energies(&scale, &[(0, -4.0), (512, 1_506.0), (1_024, 3_036.0)]);
         assert_eq!((scale.edges, notes), (None, vec![]));
         // The fifth term matters only at low energies.
-        let (scale, _) = resolve_with_findings(&Scale::FullRangeFraction(vec![0.0, 3_000.0, 0.0, 0.0, 6.0]), 64);
+        let (scale, _) = resolve_with_findings(&EnergyScale::FullRangeFraction(vec![0.0, 3_000.0, 0.0, 0.0, 6.0]), 64);
         assert_energies(&scale, &[(0, 6.0)]);
-        let (scale, _) = resolve_with_findings(&Scale::FullRangeFraction(vec![0.0, 3_000.0, 0.0, 0.0, 30.0]), 1_024);
+        let (scale, _) = resolve_with_findings(
+            &EnergyScale::FullRangeFraction(vec![0.0, 3_000.0, 0.0, 0.0, 30.0]),
+            1_024,
+        );
         assert!((scale.edges.unwrap()[512] - (1_500.0 + 30.0 / 31.0)).abs() < 1e-9);
     }
 
@@ -441,16 +446,16 @@ mod tests {
         let quadratic_edges: Vec<f64> = (0..=256)
             .map(|channel| 20.0 + 0.045 * f64::from(channel * channel))
             .collect();
-        for given in [&quadratic_edges[..], &quadratic_edges[..256]] {
-            let (scale, notes) = resolve_with_findings(&Scale::Edges(given.to_vec()), 256);
+        for edges in [&quadratic_edges[..], &quadratic_edges[..256]] {
+            let (scale, notes) = resolve_with_findings(&EnergyScale::Edges(edges.to_vec()), 256);
             assert_energies(&scale, &[(0, 20.0), (100, 470.0), (200, 1_820.0)]);
             assert_eq!((scale.edges, notes), (None, vec![]));
         }
         assert_eq!(
-            resolve_with_findings(&Scale::Edges(quadratic_edges), 100).1,
+            resolve_with_findings(&EnergyScale::Edges(quadratic_edges), 100).1,
             [FindingCode::CalibrationOdd]
         );
-        let falling = Scale::Edges(vec![0.0, 10.0, 5.0]);
+        let falling = EnergyScale::Edges(vec![0.0, 10.0, 5.0]);
         assert_eq!(
             resolve_with_findings(&falling, 2),
             (ResolvedScale::default(), vec![FindingCode::CalibrationOdd])
@@ -469,7 +474,7 @@ mod tests {
                 }
             })
             .collect();
-        let (scale, _) = resolve_with_findings(&Scale::Edges(edges), 40);
+        let (scale, _) = resolve_with_findings(&EnergyScale::Edges(edges), 40);
         assert_energies(&scale, &[(0, 0.0), (40, 2_100.0)]);
         let mut counts = vec![0; 40];
         counts[30] = 1_000;
@@ -482,18 +487,18 @@ mod tests {
     #[test]
     fn implausible_scale_is_reinterpreted_and_reported() {
         for (values, highest) in [(vec![0.0, 3_000.0, 0.0], 3_000.0), (vec![0.0, 0.003, 0.0], 3_072.0)] {
-            let (scale, notes) = resolve_with_findings(&Scale::Polynomial(values), 1_024);
+            let (scale, notes) = resolve_with_findings(&EnergyScale::Polynomial(values), 1_024);
             assert_energies(&scale, &[(1_024, highest)]);
             assert_eq!(notes, [FindingCode::CalibrationOdd]);
         }
-        let (valid, notes) = resolve_with_findings(&Scale::Polynomial(vec![0.0, 3.0, 0.0]), 1_024);
+        let (valid, notes) = resolve_with_findings(&EnergyScale::Polynomial(vec![0.0, 3.0, 0.0]), 1_024);
         assert_energies(&valid, &[(100, 300.0)]);
         assert_eq!(notes, []);
     }
 
     #[test]
     fn points_are_interpolated_linearly() {
-        let (scale, _) = resolve_with_findings(&Scale::Points(vec![(0.0, 0.0), (512.0, 1_500.0)]), 1_024);
+        let (scale, _) = resolve_with_findings(&EnergyScale::Points(vec![(0.0, 0.0), (512.0, 1_500.0)]), 1_024);
         assert_energies(&scale, &[(512, 1_500.0), (1_024, 3_000.0)]);
     }
 
@@ -509,7 +514,7 @@ mod tests {
             ("nan 1", None),
         ] {
             assert_eq!(
-                parse_numbers(text, 16, "x", &mut Notes::new(Vec::new())),
+                parse_numbers(text, 16, "x", &mut FindingCollector::new(Vec::new())),
                 expected,
                 "{text}"
             );

@@ -19,11 +19,11 @@ pub(super) struct ChannelSummary {
 
 /// An error in channel data.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(super) enum BadCounts {
+pub(super) enum ChannelDataError {
     /// A value is not a valid count.
-    Value(String),
+    InvalidValue(String),
     /// The number of channels exceeds the limit.
-    TooMany,
+    TooManyChannels,
 }
 
 /// Parses at most `limit` channels, appending the values to `output` if given. With `counted_zeros`, `0 n` encodes n
@@ -33,7 +33,7 @@ pub(super) fn parse_channels(
     counted_zeros: bool,
     mut output: Option<&mut Vec<u32>>,
     limit: usize,
-) -> Result<ChannelSummary, BadCounts> {
+) -> Result<ChannelSummary, ChannelDataError> {
     let mut tally = Tally::new(counted_zeros);
     let consumed = parse_fast(text.as_bytes(), &mut tally, output.as_deref_mut(), limit);
     let rest = text.get(consumed..).unwrap_or_default();
@@ -119,7 +119,7 @@ fn parse_fast(bytes: &[u8], tally: &mut Tally, mut output: Option<&mut Vec<u32>>
         };
         // Each number takes at least two bytes, including its separator.
         let mut numbers = [0_u32; BLOCK_BYTES / 2];
-        let mut found = 0;
+        let mut number_count = 0;
         let mut start = consumed;
         while spaces != 0 {
             let end = index * BLOCK_BYTES + spaces.trailing_zeros() as usize;
@@ -130,16 +130,18 @@ fn parse_fast(bytes: &[u8], tally: &mut Tally, mut output: Option<&mut Vec<u32>>
                 continue;
             }
             let number = match digits {
-                1..=4 => up_to_4_digits(bytes, end, digits),
-                5..=8 => up_to_8_digits(bytes, end, digits),
+                1..=4 => parse_up_to_4_digits(bytes, end, digits),
+                5..=8 => parse_up_to_8_digits(bytes, end, digits),
                 _ => return consumed,
             };
-            if let Some(slot) = numbers.get_mut(found) {
+            if let Some(slot) = numbers.get_mut(number_count) {
                 *slot = number;
             }
-            found += 1;
+            number_count += 1;
         }
-        let Some(numbers) = numbers.get(..found) else { break };
+        let Some(numbers) = numbers.get(..number_count) else {
+            break;
+        };
         let mut next = *tally;
         if !next.add_integers(numbers) || next.len > limit {
             break;
@@ -176,7 +178,7 @@ fn whitespace_mask(block: &[u8; BLOCK_BYTES]) -> Option<u64> {
 /// Pract. Exp. 51 (2021) 1700). Masks out the preceding bytes, combines adjacent digits into pairs, then combines the
 /// pairs.
 #[inline(always)]
-fn up_to_4_digits(bytes: &[u8], end: usize, digits: usize) -> u32 {
+fn parse_up_to_4_digits(bytes: &[u8], end: usize, digits: usize) -> u32 {
     let four = match bytes.get(..end).and_then(<[u8]>::last_chunk) {
         Some(four) => u32::from_le_bytes(*four),
         // Fewer than four bytes precede `end`, so pad with zeros.
@@ -190,14 +192,19 @@ fn up_to_4_digits(bytes: &[u8], end: usize, digits: usize) -> u32 {
     (pairs & 0x00ff_00ff).wrapping_mul(100 * 0x1_0000 + 1) >> 16
 }
 
-/// Like [`up_to_4_digits`], for five to eight digits.
+/// Like [`parse_up_to_4_digits`], for five to eight digits.
 #[inline(always)]
-fn up_to_8_digits(bytes: &[u8], end: usize, digits: usize) -> u32 {
-    10_000 * up_to_4_digits(bytes, end - 4, digits - 4) + up_to_4_digits(bytes, end, 4)
+fn parse_up_to_8_digits(bytes: &[u8], end: usize, digits: usize) -> u32 {
+    10_000 * parse_up_to_4_digits(bytes, end - 4, digits - 4) + parse_up_to_4_digits(bytes, end, 4)
 }
 
 /// Parses the remaining text one token at a time.
-fn parse_slow(text: &str, tally: &mut Tally, mut output: Option<&mut Vec<u32>>, limit: usize) -> Result<(), BadCounts> {
+fn parse_slow(
+    text: &str,
+    tally: &mut Tally,
+    mut output: Option<&mut Vec<u32>>,
+    limit: usize,
+) -> Result<(), ChannelDataError> {
     let mut emit = |word: u32| {
         if let Some(output) = &mut output {
             output.push(word);
@@ -206,9 +213,9 @@ fn parse_slow(text: &str, tally: &mut Tally, mut output: Option<&mut Vec<u32>>, 
     for token in text.split_ascii_whitespace() {
         let invalid_run = || {
             let reason = format!("{:?} is not the length of a run of zeros", shortened(token));
-            BadCounts::Value(reason)
+            ChannelDataError::InvalidValue(reason)
         };
-        match parse_count(token).map_err(BadCounts::Value)? {
+        match parse_count(token).map_err(ChannelDataError::InvalidValue)? {
             Count::Integer(number) => {
                 if !tally.add_integers(&[number]) {
                     return Err(invalid_run());
@@ -227,11 +234,11 @@ fn parse_slow(text: &str, tally: &mut Tally, mut output: Option<&mut Vec<u32>>, 
             }
         }
         if tally.len > limit {
-            return Err(BadCounts::TooMany);
+            return Err(ChannelDataError::TooManyChannels);
         }
     }
     if tally.expects_run_length {
-        return Err(BadCounts::Value(
+        return Err(ChannelDataError::InvalidValue(
             "the data ends in the middle of a run of zeros".to_owned(),
         ));
     }
@@ -270,7 +277,7 @@ mod tests {
     use super::*;
 
     /// Returns the unpacked counts and their summary.
-    fn counts_of(text: &str, counted_zeros: bool) -> Result<(Vec<u32>, ChannelSummary), BadCounts> {
+    fn counts_of(text: &str, counted_zeros: bool) -> Result<(Vec<u32>, ChannelSummary), ChannelDataError> {
         let mut words = Vec::new();
         let summary = parse_channels(text, counted_zeros, Some(&mut words), 100)?;
         let counts = PackedCounts::new(&words, counted_zeros, summary.len).unpack();
@@ -342,12 +349,21 @@ mod tests {
     fn rejects_invalid_counts_and_oversized_runs() {
         for text in ["1 x", "-1", "nan", "inf", "1e99", "0", "0 0", "0 1.5"] {
             assert!(
-                matches!(parse_channels(text, true, None, 10), Err(BadCounts::Value(_))),
+                matches!(
+                    parse_channels(text, true, None, 10),
+                    Err(ChannelDataError::InvalidValue(_))
+                ),
                 "{text}"
             );
         }
-        assert_eq!(parse_channels("0 11", true, None, 10), Err(BadCounts::TooMany));
-        assert_eq!(parse_channels("0 4294967295", true, None, 10), Err(BadCounts::TooMany));
+        assert_eq!(
+            parse_channels("0 11", true, None, 10),
+            Err(ChannelDataError::TooManyChannels)
+        );
+        assert_eq!(
+            parse_channels("0 4294967295", true, None, 10),
+            Err(ChannelDataError::TooManyChannels)
+        );
     }
 
     /// Generates channel data with the irregular numbers and separators that devices produce.

@@ -7,7 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use portcullis_domain::finding::FindingCode;
 
-use super::notes::Notes;
+use super::notes::FindingCollector;
 use super::samples::{DetectorEntry, PendingSample};
 use super::{DetectorKind, SampleClass};
 
@@ -20,12 +20,12 @@ const CORROBORATED_THRESHOLD: f64 = 4.0;
 const NAMED_SUM_THRESHOLD: f64 = 1.0;
 
 /// Adds a finding that duplicated data was counted only once.
-pub(super) fn report_duplicate(notes: &mut Notes, field: &str, detail: impl FnOnce() -> String) {
+pub(super) fn report_duplicate(notes: &mut FindingCollector, field: &str, detail: impl FnOnce() -> String) {
     notes.add(FindingCode::CountedOnce, field, detail);
 }
 
 /// Removes samples and detectors that duplicate or sum other samples and detectors.
-pub(super) fn drop_redundant(samples: &mut Vec<PendingSample<'_>>, notes: &mut Notes) {
+pub(super) fn drop_redundant(samples: &mut Vec<PendingSample<'_>>, notes: &mut FindingCollector) {
     drop_copies(samples, notes);
     drop_exact_sums(samples, notes);
     drop_overlapping_samples(samples, notes);
@@ -39,7 +39,7 @@ fn match_surprisal(counts: u64) -> f64 {
 }
 
 /// Removes samples with identical start times and data, which occur when one record is copied into another.
-fn drop_copies(samples: &mut Vec<PendingSample<'_>>, notes: &mut Notes) {
+fn drop_copies(samples: &mut Vec<PendingSample<'_>>, notes: &mut FindingCollector) {
     let mut first_seen: BTreeMap<(SampleClass, i64, Option<u64>, u64), usize> = BTreeMap::new();
     let mut copies = BTreeSet::new();
     for (index, sample) in samples.iter().enumerate() {
@@ -82,7 +82,7 @@ fn drop_copies(samples: &mut Vec<PendingSample<'_>>, notes: &mut Notes) {
 
 /// Removes a sample whose counts are exactly the sum of all other samples of its class, and whose duration matches
 /// their total.
-fn drop_exact_sums(samples: &mut Vec<PendingSample<'_>>, notes: &mut Notes) {
+fn drop_exact_sums(samples: &mut Vec<PendingSample<'_>>, notes: &mut FindingCollector) {
     let mut totals: BTreeMap<(SampleClass, DetectorKind, &str), u64> = BTreeMap::new();
     let mut times: BTreeMap<SampleClass, (u64, usize)> = BTreeMap::new();
     for sample in samples.iter() {
@@ -134,7 +134,7 @@ fn span(sample: &PendingSample<'_>) -> Option<(i64, i64)> {
 
 /// Resolves samples whose time span contains other samples from the same detectors, and which therefore include their
 /// counts. Drops the enclosing sample if the parts cover at least half of it, and the parts otherwise.
-fn drop_overlapping_samples(samples: &mut [PendingSample<'_>], notes: &mut Notes) {
+fn drop_overlapping_samples(samples: &mut [PendingSample<'_>], notes: &mut FindingCollector) {
     /// Work budget, in neighbour comparisons per sample. Realistic documents stay below it.
     const STEPS_PER_SAMPLE: usize = 256;
     let mut spans: Vec<(i64, i64, usize)> = samples
@@ -233,7 +233,7 @@ struct SumCandidate {
     has_sole_spectrum: bool,
 }
 
-fn drop_sums_of_detectors(samples: &mut [PendingSample<'_>], notes: &mut Notes) {
+fn drop_sums_of_detectors(samples: &mut [PendingSample<'_>], notes: &mut FindingCollector) {
     let mut candidates: BTreeMap<(DetectorKind, String), SumCandidate> = BTreeMap::new();
     for sample in samples.iter() {
         for entry in &sample.entries {

@@ -4,8 +4,8 @@ use portcullis_domain::finding::FindingCode;
 use portcullis_domain::reading::{DetectorDescription, DetectorMaterial};
 
 use super::CHANNELS_MAX;
-use super::calibration::{ResolvedScale, evaluate, parse_numbers, points};
-use super::notes::Notes;
+use super::calibration::{ResolvedScale, evaluate_polynomial, parse_numbers, parse_points};
+use super::notes::FindingCollector;
 use crate::xml::Element;
 
 /// The Cs-137 line, at which resolution is conventionally quoted.
@@ -17,11 +17,11 @@ const FWHM_MIN_KEV: f64 = 0.3;
 pub(super) fn from_texts<'t>(texts: impl IntoIterator<Item = &'t str>) -> DetectorDescription {
     texts.into_iter().fold(DetectorDescription::default(), |known, text| {
         let text = text.to_ascii_lowercase();
-        let named = DetectorDescription {
-            material: text.split(|c: char| !c.is_ascii_alphabetic()).find_map(material),
+        let parsed = DetectorDescription {
+            material: text.split(|c: char| !c.is_ascii_alphabetic()).find_map(parse_material),
             fwhm_662_kev: quoted_fwhm(&text),
         };
-        merge(known, named)
+        merge(known, parsed)
     })
 }
 
@@ -34,7 +34,7 @@ pub(super) fn merge(known: DetectorDescription, other: DetectorDescription) -> D
 }
 
 /// Maps a lower-case word to a detector material.
-fn material(word: &str) -> Option<DetectorMaterial> {
+fn parse_material(word: &str) -> Option<DetectorMaterial> {
     Some(match word {
         "pvt" | "ps" | "plastic" | "polyvinyl" | "polyvinyltoluene" | "polystyrene" => DetectorMaterial::Pvt,
         "nai" | "naitl" | "nail" | "sodium" => DetectorMaterial::NaI,
@@ -60,10 +60,10 @@ fn quoted_fwhm(text: &str) -> Option<f64> {
         .trim_end()
         .rsplit(|c: char| !c.is_ascii_digit() && c != '.')
         .next()?;
-    plausible(number.parse::<f64>().ok()? / 100.0 * REFERENCE_KEV)
+    plausible_fwhm(number.parse::<f64>().ok()? / 100.0 * REFERENCE_KEV)
 }
 
-fn plausible(fwhm_kev: f64) -> Option<f64> {
+fn plausible_fwhm(fwhm_kev: f64) -> Option<f64> {
     (FWHM_MIN_KEV..=REFERENCE_KEV).contains(&fwhm_kev).then_some(fwhm_kev)
 }
 
@@ -81,17 +81,17 @@ const TERMS_MAX: usize = 6;
 
 impl Resolution {
     /// Parses a 2012 `FWHMCalibration`.
-    pub(super) fn parse_2012(calibration: &Element<'_>, notes: &mut Notes) -> Option<Self> {
+    pub(super) fn parse_2012(calibration: &Element<'_>, notes: &mut FindingCollector) -> Option<Self> {
         let mut list = |name| parse_numbers(calibration.text_at(&[name])?, CHANNELS_MAX, name, notes);
         let pairs = list("EnergyValues").zip(list("FWHMValues"));
         let fwhm = pairs
             .filter(|(energies, widths)| energies.len() == widths.len())
-            .and_then(|(energies, widths)| interpolated(energies.into_iter().zip(widths)));
+            .and_then(|(energies, widths)| interpolate_fwhm(energies.into_iter().zip(widths)));
         report_if_none(fwhm.map(Self::Kev), notes)
     }
 
     /// Parses a 2006 `Calibration`. Returns `None` if it is unusable or its type is not `FWHM`.
-    pub(super) fn parse_2006(calibration: &Element<'_>, notes: &mut Notes) -> Option<Self> {
+    pub(super) fn parse_2006(calibration: &Element<'_>, notes: &mut FindingCollector) -> Option<Self> {
         if !calibration.attribute("Type")?.eq_ignore_ascii_case("FWHM") {
             return None;
         }
@@ -101,17 +101,22 @@ impl Resolution {
         };
         let in_channels = attribute_is("FWHMUnits", "Channels");
         let in_kev = !in_channels && !attribute_is("EnergyUnits", "eV") && !attribute_is("EnergyUnits", "MeV");
-        let resolution = match (polynomial(calibration, notes), calibration.child("ArrayXY")) {
+        let resolution = match (parse_fwhm_polynomial(calibration, notes), calibration.child("ArrayXY")) {
             (Some(terms), _) if in_channels => Some(Self::Channels(terms)),
-            (Some(terms), _) if in_kev => plausible(evaluate(&terms, REFERENCE_KEV)).map(Self::Kev),
-            (None, Some(array)) if in_kev => interpolated(points(array)).map(Self::Kev),
+            (Some(terms), _) if in_kev => plausible_fwhm(evaluate_polynomial(&terms, REFERENCE_KEV)).map(Self::Kev),
+            (None, Some(array)) if in_kev => interpolate_fwhm(parse_points(array)).map(Self::Kev),
             _ => None,
         };
         report_if_none(resolution, notes)
     }
 
     /// Returns the FWHM at 662 keV, in keV, for a spectrum with the given energy scale.
-    pub(super) fn fwhm_662_kev(&self, scale: &ResolvedScale, channels: usize, notes: &mut Notes) -> Option<f64> {
+    pub(super) fn fwhm_662_kev(
+        &self,
+        scale: &ResolvedScale,
+        channels: usize,
+        notes: &mut FindingCollector,
+    ) -> Option<f64> {
         let terms = match self {
             Self::Kev(fwhm) => return Some(*fwhm),
             Self::Channels(terms) => terms,
@@ -125,13 +130,13 @@ impl Resolution {
                     false => high = middle,
                 }
             }
-            plausible(evaluate(terms, low as f64) * (scale.energy(low + 1)? - scale.energy(low)?))
+            plausible_fwhm(evaluate_polynomial(terms, low as f64) * (scale.energy(low + 1)? - scale.energy(low)?))
         };
         report_if_none(from_channels(), notes)
     }
 }
 
-fn polynomial(calibration: &Element<'_>, notes: &mut Notes) -> Option<[f64; TERMS_MAX]> {
+fn parse_fwhm_polynomial(calibration: &Element<'_>, notes: &mut FindingCollector) -> Option<[f64; TERMS_MAX]> {
     let equation = calibration.child("Equation")?;
     let model = equation.attribute("Model");
     if !model.is_none_or(|model| model.eq_ignore_ascii_case("Polynomial")) {
@@ -143,7 +148,7 @@ fn polynomial(calibration: &Element<'_>, notes: &mut Notes) -> Option<[f64; TERM
 
 /// Estimates the FWHM at 662 keV from (energy, FWHM) pairs. Interpolates with a power law, and extrapolates with the
 /// square root of energy.
-fn interpolated(pairs: impl Iterator<Item = (f64, f64)>) -> Option<f64> {
+fn interpolate_fwhm(pairs: impl Iterator<Item = (f64, f64)>) -> Option<f64> {
     let (below, above): (Vec<_>, Vec<_>) = pairs
         .filter(|(energy, fwhm)| *energy > 0.0 && *fwhm > 0.0)
         .partition(|(energy, _)| *energy <= REFERENCE_KEV);
@@ -153,10 +158,10 @@ fn interpolated(pairs: impl Iterator<Item = (f64, f64)>) -> Option<f64> {
         .zip(above)
         .map_or(0.5, |(low, high)| libm::log(high.1 / low.1) / libm::log(high.0 / low.0));
     let (energy, fwhm) = below.or(above)?;
-    plausible(fwhm * libm::pow(REFERENCE_KEV / energy, exponent))
+    plausible_fwhm(fwhm * libm::pow(REFERENCE_KEV / energy, exponent))
 }
 
-fn report_if_none<T>(value: Option<T>, notes: &mut Notes) -> Option<T> {
+fn report_if_none<T>(value: Option<T>, notes: &mut FindingCollector) -> Option<T> {
     if value.is_none() {
         notes.add(FindingCode::ElementUnused, "FWHM", || {
             "the resolution calibration gives no usable width at 662 keV".to_owned()

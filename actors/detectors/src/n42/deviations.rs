@@ -6,7 +6,7 @@
 use portcullis_domain::finding::FindingCode;
 
 use super::calibration::parse_numbers;
-use super::notes::Notes;
+use super::notes::FindingCollector;
 use crate::xml::Element;
 
 /// Maximum number of deviation pairs per calibration.
@@ -14,23 +14,23 @@ const PAIRS_MAX: usize = 1024;
 
 /// (uncorrected energy, offset) pairs in keV, sorted by energy.
 #[derive(Debug, Clone, PartialEq)]
-pub(super) struct Deviations(Vec<(f64, f64)>);
+pub(super) struct DeviationPairs(Vec<(f64, f64)>);
 
-impl Deviations {
+impl DeviationPairs {
     /// Parses a 2006 `NonlinearityCorrection`. Returns `None` if all offsets are zero or the pairs are invalid. Invalid
     /// pairs also produce a finding.
-    pub(super) fn parse_2006(correction: &Element<'_>, notes: &mut Notes) -> Option<Self> {
+    pub(super) fn parse_2006(correction: &Element<'_>, notes: &mut FindingCollector) -> Option<Self> {
         let pair = |deviation: &Element<'_>| match parse_numbers(&deviation.text, 2, correction.name, notes)?.as_slice()
         {
             [energy, offset] => Some((*energy, *offset)),
             _ => None,
         };
         let pairs = correction.children("Deviation").take(PAIRS_MAX + 1).map(pair).collect();
-        Self::checked(pairs, correction.name, notes)
+        Self::validate(pairs, correction.name, notes)
     }
 
     /// Like `parse_2006`, for a 2012 `EnergyCalibration`.
-    pub(super) fn parse_2012(calibration: &Element<'_>, notes: &mut Notes) -> Option<Self> {
+    pub(super) fn parse_2012(calibration: &Element<'_>, notes: &mut FindingCollector) -> Option<Self> {
         const FIELD: &str = "EnergyDeviationValues";
         let offsets = parse_numbers(calibration.text_at(&[FIELD])?, PAIRS_MAX, FIELD, notes)?;
         let energies = calibration.text_at(&["EnergyValues"]);
@@ -38,10 +38,10 @@ impl Deviations {
             .and_then(|text| parse_numbers(text, PAIRS_MAX, FIELD, notes))
             .filter(|energies| energies.len() == offsets.len())
             .map(|energies| energies.into_iter().zip(offsets).collect());
-        Self::checked(pairs, FIELD, notes)
+        Self::validate(pairs, FIELD, notes)
     }
 
-    fn checked(pairs: Option<Vec<(f64, f64)>>, field: &str, notes: &mut Notes) -> Option<Self> {
+    fn validate(pairs: Option<Vec<(f64, f64)>>, field: &str, notes: &mut FindingCollector) -> Option<Self> {
         if pairs
             .as_ref()
             .is_some_and(|pairs| pairs.iter().all(|pair| pair.1 == 0.0))
@@ -90,7 +90,7 @@ mod tests {
 
     #[test]
     fn pairs_map_measured_energy_to_true_energy() {
-        let deviations = Deviations::new(vec![(660.0, -40.0), (60.0, -20.0)]).unwrap();
+        let deviations = DeviationPairs::new(vec![(660.0, -40.0), (60.0, -20.0)]).unwrap();
         for (measured, expected) in [
             (0.0, 0.0),
             (80.0, 60.0),
@@ -104,6 +104,6 @@ mod tests {
 
     #[test]
     fn rejects_non_monotonic_pairs() {
-        assert_eq!(Deviations::new(vec![(60.0, -50.0), (70.0, 0.0)]), None);
+        assert_eq!(DeviationPairs::new(vec![(60.0, -50.0), (70.0, 0.0)]), None);
     }
 }

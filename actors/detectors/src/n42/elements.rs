@@ -2,26 +2,30 @@
 
 use portcullis_domain::finding::FindingCode;
 
-use super::notes::Notes;
+use super::notes::FindingCollector;
 use super::{N42Error, location_of, values};
 use crate::xml::Element;
 
 /// Parses a duration, in microseconds, from the child with one of `names`. An empty element counts as missing.
-pub(super) fn duration(element: &Element<'_>, names: &[&str], notes: &mut Notes) -> Result<Option<u64>, N42Error> {
-    let Some(found) = names.iter().find_map(|name| element.child(name)) else {
+pub(super) fn parse_duration(
+    element: &Element<'_>,
+    names: &[&str],
+    notes: &mut FindingCollector,
+) -> Result<Option<u64>, N42Error> {
+    let Some(child) = names.iter().find_map(|name| element.child(name)) else {
         return Ok(None);
     };
-    if found.trimmed().is_empty() {
+    if child.trimmed_text().is_empty() {
         return Ok(None);
     }
-    let parsed = values::duration(found.trimmed()).map_err(|why| N42Error::Value {
-        element: found.name.to_owned(),
-        place: location_of(found, element.name),
+    let parsed = values::parse_duration(child.trimmed_text()).map_err(|why| N42Error::Value {
+        element: child.name.to_owned(),
+        place: location_of(child, element.name),
         why,
     })?;
     if !parsed.is_standard {
-        notes.add(FindingCode::ValueSpelling, found.name, || {
-            let written = values::shortened(found.trimmed());
+        notes.add(FindingCode::ValueSpelling, child.name, || {
+            let written = values::shortened(child.trimmed_text());
             format!("{written:?} was read as {} s", parsed.us as f64 / 1e6)
         });
     }
@@ -41,9 +45,18 @@ pub(super) struct InheritedTimes {
 
 impl InheritedTimes {
     /// Reads the times of an enclosing element. They override those from outer elements.
-    pub(super) fn update(&mut self, element: &Element<'_>, real: &[&str], live: &[&str], notes: &mut Notes) {
-        for (names, time) in [(real, &mut self.real_us), (live, &mut self.live_us)] {
-            match duration(element, names, notes) {
+    pub(super) fn update(
+        &mut self,
+        element: &Element<'_>,
+        real_time_names: &[&str],
+        live_time_names: &[&str],
+        notes: &mut FindingCollector,
+    ) {
+        for (names, time) in [
+            (real_time_names, &mut self.real_us),
+            (live_time_names, &mut self.live_us),
+        ] {
+            match parse_duration(element, names, notes) {
                 Ok(None) => {}
                 Ok(found) => *time = found,
                 Err(error) => {
@@ -58,15 +71,15 @@ impl InheritedTimes {
     }
 
     /// Returns the real and live time of a counts element. The live time falls back to the inherited value.
-    pub(super) fn times(
+    pub(super) fn resolve(
         &self,
         counts: &Element<'_>,
-        real: &[&str],
-        live: &[&str],
-        notes: &mut Notes,
+        real_time_names: &[&str],
+        live_time_names: &[&str],
+        notes: &mut FindingCollector,
     ) -> Result<(Option<u64>, Option<u64>), N42Error> {
-        let live_us = duration(counts, live, notes)?.or(self.live_us);
-        let real_us = match duration(counts, real, notes) {
+        let live_us = parse_duration(counts, live_time_names, notes)?.or(self.live_us);
+        let real_us = match parse_duration(counts, real_time_names, notes) {
             Err(N42Error::Value { element, why, .. }) if live_us.is_some() => {
                 notes.add(FindingCode::ValueUnreadable, &element, || why);
                 None
@@ -82,40 +95,40 @@ impl InheritedTimes {
 
 /// Parses a start time from the child with one of `names`. An invalid time is only a finding, because the counts are
 /// still usable.
-pub(super) fn start_time(element: &Element<'_>, names: &[&str], notes: &mut Notes) -> Option<i64> {
-    let found = names.iter().find_map(|name| element.child(name))?;
-    match values::time_ms(found.trimmed()) {
+pub(super) fn parse_start_time(element: &Element<'_>, names: &[&str], notes: &mut FindingCollector) -> Option<i64> {
+    let child = names.iter().find_map(|name| element.child(name))?;
+    match values::parse_time_ms(child.trimmed_text()) {
         Ok(Some(start)) => Some(start),
         Ok(None) => {
-            notes.add(FindingCode::TimesMixed, found.name, || {
+            notes.add(FindingCode::TimesMixed, child.name, || {
                 format!(
                     "{:?} has no time zone, so the absolute time is unknown",
-                    found.trimmed()
+                    child.trimmed_text()
                 )
             });
             None
         }
         Err(reason) => {
-            notes.add(FindingCode::ValueUnreadable, found.name, || reason);
+            notes.add(FindingCode::ValueUnreadable, child.name, || reason);
             None
         }
     }
 }
 
 /// Parses a start time that has no time zone as if it were UTC.
-pub(super) fn local_start_time(element: &Element<'_>, names: &[&str]) -> Option<i64> {
-    let text = names.iter().find_map(|name| element.child(name))?.trimmed();
-    let is_local = values::time_ms(text) == Ok(None);
-    is_local.then(|| values::time_ms(&format!("{text}Z")).ok()?)?
+pub(super) fn parse_local_start_time(element: &Element<'_>, names: &[&str]) -> Option<i64> {
+    let text = names.iter().find_map(|name| element.child(name))?.trimmed_text();
+    let is_local = values::parse_time_ms(text) == Ok(None);
+    is_local.then(|| values::parse_time_ms(&format!("{text}Z")).ok()?)?
 }
 
 /// Returns whether `data` uses `CountedZeroes` compression. Also accepts the other edition's attribute name, with a
 /// finding.
-pub(super) fn compression(
+pub(super) fn uses_counted_zeros(
     data: &Element<'_>,
     attribute_name: &str,
     fallback_name: &str,
-    notes: &mut Notes,
+    notes: &mut FindingCollector,
 ) -> Result<bool, N42Error> {
     let value = data.attribute(attribute_name).or_else(|| {
         let value = data.attribute(fallback_name)?;
@@ -150,7 +163,7 @@ pub(super) fn compression(
 }
 
 /// Parses a boolean. Reports a finding if the text is invalid.
-pub(super) fn flag_value(text: &str, field: &str, notes: &mut Notes) -> Option<bool> {
+pub(super) fn parse_flag(text: &str, field: &str, notes: &mut FindingCollector) -> Option<bool> {
     match text {
         "1" | "true" | "True" | "TRUE" => Some(true),
         "0" | "false" | "False" | "FALSE" => Some(false),

@@ -10,13 +10,13 @@ use std::rc::Rc;
 use portcullis_domain::finding::FindingCode;
 use portcullis_domain::reading::DetectorDescription;
 
-use super::calibration::Scale;
+use super::calibration::EnergyScale;
 use super::description::{self, Resolution};
-use super::deviations::Deviations;
-use super::elements::{InheritedTimes, compression, flag_value, local_start_time, start_time};
-use super::notes::Notes;
+use super::deviations::DeviationPairs;
+use super::elements::{InheritedTimes, parse_flag, parse_local_start_time, parse_start_time, uses_counted_zeros};
+use super::notes::FindingCollector;
 use super::samples::{DetectorEntry, Interval, IntervalKey, SampleCollector, channel_text};
-use super::windows::Windows;
+use super::windows::WindowRanges;
 use super::{
     DetectorInfo, DetectorKind, DetectorSample, Instrument, N42Error, SampleClass, location_of, values, windows,
 };
@@ -59,31 +59,37 @@ struct Context {
 
 /// Calibrations shared between spectra, either by id or because a device writes them only in the first sample.
 #[derive(Default)]
-struct Scales<'e> {
-    by_id: BTreeMap<&'e str, Rc<Scale>>,
-    by_detector: BTreeMap<String, Rc<Scale>>,
+struct Calibrations<'e> {
+    scales_by_id: BTreeMap<&'e str, Rc<EnergyScale>>,
+    last_scale_by_detector: BTreeMap<String, Rc<EnergyScale>>,
     resolutions: BTreeMap<&'e str, Resolution>,
     /// Non-linearity corrections by detector name. The empty name applies to all detectors.
-    deviations: BTreeMap<&'e str, Option<Rc<Deviations>>>,
+    deviations: BTreeMap<&'e str, Option<Rc<DeviationPairs>>>,
 }
 
-impl<'e> Scales<'e> {
+impl<'e> Calibrations<'e> {
     /// Collects the `NonlinearityCorrection`s of an element and its `InstrumentInformation`. They apply until replaced.
-    fn collect_deviations(&mut self, element: &'e Element<'_>, detector: &'e str, notes: &mut Notes) {
+    fn collect_deviations(&mut self, element: &'e Element<'_>, detector: &'e str, notes: &mut FindingCollector) {
         for parent in element.children("InstrumentInformation").chain([element]) {
             for correction in parent.children("NonlinearityCorrection") {
                 let detector = correction.attribute("Detector").unwrap_or(detector);
                 self.deviations
-                    .insert(detector, Deviations::parse_2006(correction, notes).map(Rc::new));
+                    .insert(detector, DeviationPairs::parse_2006(correction, notes).map(Rc::new));
             }
         }
     }
 
     /// Applies the spectrum's non-linearity correction to `scale`, falling back to the detector's.
-    fn corrected(&self, scale: Rc<Scale>, spectrum: &Element<'_>, detector: &str, notes: &mut Notes) -> Rc<Scale> {
+    fn corrected(
+        &self,
+        scale: Rc<EnergyScale>,
+        spectrum: &Element<'_>,
+        detector: &str,
+        notes: &mut FindingCollector,
+    ) -> Rc<EnergyScale> {
         let mut parents = spectrum.children("Calibration").chain([spectrum]);
         let deviations = match parents.find_map(|parent| parent.child("NonlinearityCorrection")) {
-            Some(own) => Deviations::parse_2006(own, notes).map(Rc::new),
+            Some(own) => DeviationPairs::parse_2006(own, notes).map(Rc::new),
             None => self
                 .deviations
                 .get(detector)
@@ -92,13 +98,13 @@ impl<'e> Scales<'e> {
                 .flatten(),
         };
         match deviations {
-            Some(deviations) => Rc::new(Scale::Corrected(scale, deviations)),
+            Some(deviations) => Rc::new(EnergyScale::Corrected(scale, deviations)),
             None => scale,
         }
     }
 
     /// Returns the spectrum's inline resolution calibration, or else a referenced one.
-    fn resolution(&self, spectrum: &Element<'_>, notes: &mut Notes) -> Option<Resolution> {
+    fn resolution(&self, spectrum: &Element<'_>, notes: &mut FindingCollector) -> Option<Resolution> {
         let own = spectrum
             .children("Calibration")
             .find_map(|own| Resolution::parse_2006(own, notes));
@@ -116,32 +122,32 @@ pub(super) fn read<'e>(
     roots: &[&'e Element<'_>],
     records: &[&'e Element<'_>],
     samples: &mut SampleCollector<'e>,
-    notes: &mut Notes,
+    notes: &mut FindingCollector,
 ) -> Result<Instrument, N42Error> {
-    let mut scales = Scales::default();
-    let all_elements = || roots.iter().flat_map(|root| root.all());
+    let mut calibrations = Calibrations::default();
+    let all_elements = || roots.iter().flat_map(|root| root.self_and_descendants());
     let shared = all_elements().filter(|element| element.name == "Calibration");
     for calibration in shared {
         if let Some(id) = calibration.attribute("ID")
-            && !scales.by_id.contains_key(id)
-            && let Some(scale) = Scale::parse_2006(calibration, notes)
+            && !calibrations.scales_by_id.contains_key(id)
+            && let Some(scale) = EnergyScale::parse_2006(calibration, notes)
         {
-            scales.by_id.insert(id, Rc::new(scale));
+            calibrations.scales_by_id.insert(id, Rc::new(scale));
         }
         if let Some(id) = calibration.attribute("ID")
             && let Some(resolution) = Resolution::parse_2006(calibration, notes)
         {
-            scales.resolutions.entry(id).or_insert(resolution);
+            calibrations.resolutions.entry(id).or_insert(resolution);
         }
     }
     for root in roots {
-        scales.collect_deviations(root, "", notes);
+        calibrations.collect_deviations(root, "", notes);
     }
     let mut instrument: Option<Instrument> = None;
     let mut position = 0;
     for record in records {
         if !roots.iter().any(|root| std::ptr::eq(*root, *record)) {
-            scales.collect_deviations(record, "", notes);
+            calibrations.collect_deviations(record, "", notes);
         }
         // Some devices describe the instrument once for all measurements.
         let record_info = record.child("InstrumentInformation").into_iter();
@@ -175,13 +181,13 @@ pub(super) fn read<'e>(
                 kind: None,
                 description: DetectorDescription::default(),
             };
-            let mut ctx = context(measurement, &outer, notes);
+            let mut ctx = inner_context(measurement, &outer, notes);
             // The start time of a whole measurement is not the start time of each interval.
             ctx.has_own_start = false;
-            walk(measurement, &ctx, &mut position, &mut scales, samples, notes)?;
+            walk(measurement, &ctx, &mut position, &mut calibrations, samples, notes)?;
         }
     }
-    let mut corrected = scales.deviations.keys();
+    let mut corrected = calibrations.deviations.keys();
     if let Some(name) = corrected.find(|name| !name.is_empty() && samples.kind_of(name).is_none()) {
         notes.add(FindingCode::ElementUnused, "NonlinearityCorrection", || {
             format!(
@@ -238,14 +244,14 @@ fn walk<'e>(
     element: &'e Element<'_>,
     ctx: &Context,
     position: &mut usize,
-    scales: &mut Scales<'e>,
+    calibrations: &mut Calibrations<'e>,
     samples: &mut SampleCollector<'e>,
-    notes: &mut Notes,
+    notes: &mut FindingCollector,
 ) -> Result<(), N42Error> {
-    scales.collect_deviations(element, element.attribute("Detector").unwrap_or_default(), notes);
+    calibrations.collect_deviations(element, element.attribute("Detector").unwrap_or_default(), notes);
     for child in &element.children {
         match child.name {
-            "Spectrum" => read_spectrum(child, &context(child, ctx, notes), scales, samples, notes)?,
+            "Spectrum" => read_spectrum(child, &inner_context(child, ctx, notes), calibrations, samples, notes)?,
             "DetectorData" => {
                 // Each `DetectorData` is a separate interval, unless sample numbers group them differently.
                 *position += 1;
@@ -253,8 +259,8 @@ fn walk<'e>(
                     position: *position,
                     ..ctx.clone()
                 };
-                let inner = context(child, &outer, notes);
-                walk(child, &inner, position, scales, samples, notes)?;
+                let inner = inner_context(child, &outer, notes);
+                walk(child, &inner, position, calibrations, samples, notes)?;
             }
             "InstrumentInformation"
             | "MeasuredItemInformation"
@@ -262,12 +268,12 @@ fn walk<'e>(
             | "Calibration"
             | "NonlinearityCorrection" => {}
             name if GROSS_COUNTS.contains(&name) => {
-                read_gross_counts(child, &context(child, ctx, notes), samples, notes)?
+                read_gross_counts(child, &inner_context(child, ctx, notes), samples, notes)?
             }
             _ if child.children.is_empty() => {}
             _ => {
-                let inner = context(child, ctx, notes);
-                walk(child, &inner, position, scales, samples, notes)?;
+                let inner = inner_context(child, ctx, notes);
+                walk(child, &inner, position, calibrations, samples, notes)?;
             }
         }
     }
@@ -275,7 +281,7 @@ fn walk<'e>(
 }
 
 /// Returns the context inside `element`, whose own values override those of `outer`.
-fn context(element: &Element<'_>, outer: &Context, notes: &mut Notes) -> Context {
+fn inner_context(element: &Element<'_>, outer: &Context, notes: &mut FindingCollector) -> Context {
     let mut ctx = outer.clone();
     if let Some(name) = detector_name(element, notes) {
         ctx.detector = name.to_owned();
@@ -302,14 +308,14 @@ fn context(element: &Element<'_>, outer: &Context, notes: &mut Notes) -> Context
             }),
         }
     }
-    ctx.local_start_ms = local_start_time(element, &["StartTime", "StartDateTime"]).or(ctx.local_start_ms);
-    if let Some(start) = start_time(element, &["StartTime", "StartDateTime"], notes) {
+    ctx.local_start_ms = parse_local_start_time(element, &["StartTime", "StartDateTime"]).or(ctx.local_start_ms);
+    if let Some(start) = parse_start_time(element, &["StartTime", "StartDateTime"], notes) {
         ctx.start_ms = Some(start);
         ctx.has_own_start = true;
     }
     ctx.inherited_times.update(element, &["SampleRealTime"], &[], notes);
     if let Some(flag) = element.text_at(&["Occupied"]) {
-        ctx.occupied = flag_value(flag, "Occupied", notes);
+        ctx.occupied = parse_flag(flag, "Occupied", notes);
     }
     ctx
 }
@@ -317,9 +323,9 @@ fn context(element: &Element<'_>, outer: &Context, notes: &mut Notes) -> Context
 fn read_spectrum<'e>(
     element: &'e Element<'_>,
     ctx: &Context,
-    scales: &mut Scales<'e>,
+    calibrations: &mut Calibrations<'e>,
     samples: &mut SampleCollector<'e>,
-    notes: &mut Notes,
+    notes: &mut FindingCollector,
 ) -> Result<(), N42Error> {
     let Some(data) = element
         .child("ChannelData")
@@ -348,23 +354,23 @@ fn read_spectrum<'e>(
         .or(ctx.kind.filter(|kind| *kind != DetectorKind::Other))
         .or_else(|| contains_ignore_case(&ctx.detector, "neutron").then_some(DetectorKind::Neutron))
         .unwrap_or(DetectorKind::Gamma);
-    let counted_zeros = compression(data, "Compression", "compressionCode", notes)?;
+    let counted_zeros = uses_counted_zeros(data, "Compression", "compressionCode", notes)?;
     let (scale, scale_count) = match kind {
-        DetectorKind::Gamma => scale_of(element, &ctx.detector, scales, notes),
+        DetectorKind::Gamma => find_energy_scale(element, &ctx.detector, calibrations, notes),
         _ => (None, 1),
     };
-    let scale = scale.map(|scale| scales.corrected(scale, element, &ctx.detector, notes));
+    let scale = scale.map(|scale| calibrations.corrected(scale, element, &ctx.detector, notes));
     let parsed = samples.parse_spectrum(data, counted_zeros, scale.as_deref(), scale_count, &ctx.detector, notes)?;
     let (real, live) = ctx
         .inherited_times
-        .times(element, &REAL_TIME_NAMES, &LIVE_TIME_NAMES, notes)?;
+        .resolve(element, &REAL_TIME_NAMES, &LIVE_TIME_NAMES, notes)?;
     let is_gamma = kind == DetectorKind::Gamma;
-    let resolution = scales.resolution(element, notes).filter(|_| is_gamma);
+    let resolution = calibrations.resolution(element, notes).filter(|_| is_gamma);
     let calibrated = DetectorDescription {
         material: None,
         fwhm_662_kev: resolution.and_then(|known| known.fwhm_662_kev(&parsed.scale, parsed.channels, notes)),
     };
-    let share = DetectorEntry {
+    let entry = DetectorEntry {
         sample: DetectorSample {
             detector: ctx.detector.clone(),
             kind,
@@ -385,20 +391,20 @@ fn read_spectrum<'e>(
         .filter(|name| self::parse_kind(name).is_none())
         .map(str::to_owned);
     let interval = interval(element, ctx, notes);
-    samples.add(element, interval, share, description, notes)
+    samples.add(element, interval, entry, description, notes)
 }
 
 /// Returns a spectrum's energy scale. Tries its inline calibration, a referenced one, the detector's previous one, and
 /// finally the document's only one. Also returns the number of scales whose channel data is concatenated in the
 /// spectrum.
-fn scale_of<'e>(
+fn find_energy_scale<'e>(
     spectrum: &'e Element<'_>,
     detector: &str,
-    scales: &mut Scales<'e>,
-    notes: &mut Notes,
-) -> (Option<Rc<Scale>>, usize) {
+    calibrations: &mut Calibrations<'e>,
+    notes: &mut FindingCollector,
+) -> (Option<Rc<EnergyScale>>, usize) {
     let own = spectrum.children("Calibration").find_map(|calibration| {
-        let scale = Scale::parse_2006(calibration, notes)?;
+        let scale = EnergyScale::parse_2006(calibration, notes)?;
         let sets = calibration
             .child("Equation")
             .map_or(1, |equation| equation.children("Coefficients").count());
@@ -410,14 +416,18 @@ fn scale_of<'e>(
         .attribute("CalibrationIDs")
         .unwrap_or_default()
         .split_ascii_whitespace();
-    let referred = || {
+    let referenced = || {
         references
-            .find_map(|id| scales.by_id.get(id))
+            .find_map(|id| calibrations.scales_by_id.get(id))
             .map(|scale| (Rc::clone(scale), 1))
     };
-    let found = own.or_else(referred).or_else(|| {
-        let only = scales.by_id.values().next().filter(|_| scales.by_id.len() == 1);
-        let found = scales.by_detector.get(detector).or(only)?;
+    let found = own.or_else(referenced).or_else(|| {
+        let only = calibrations
+            .scales_by_id
+            .values()
+            .next()
+            .filter(|_| calibrations.scales_by_id.len() == 1);
+        let found = calibrations.last_scale_by_detector.get(detector).or(only)?;
         notes.add(FindingCode::CalibrationOdd, "Calibration", || {
             "a spectrum has no energy calibration; that of other spectra was used".to_owned()
         });
@@ -429,9 +439,13 @@ fn scale_of<'e>(
         });
         return (None, 1);
     };
-    match scales.by_detector.get_mut(detector) {
+    match calibrations.last_scale_by_detector.get_mut(detector) {
         Some(last) => *last = Rc::clone(&scale),
-        None => _ = scales.by_detector.insert(detector.to_owned(), Rc::clone(&scale)),
+        None => {
+            _ = calibrations
+                .last_scale_by_detector
+                .insert(detector.to_owned(), Rc::clone(&scale))
+        }
     }
     (Some(scale), sets)
 }
@@ -440,7 +454,7 @@ fn read_gross_counts(
     element: &Element<'_>,
     ctx: &Context,
     samples: &mut SampleCollector<'_>,
-    notes: &mut Notes,
+    notes: &mut FindingCollector,
 ) -> Result<(), N42Error> {
     let kind = element
         .text_at(&["DetectorType"])
@@ -467,9 +481,12 @@ fn read_gross_counts(
     let parent = value.map_or(element, |value| timing_parent(element, value));
     let (real, live) = ctx
         .inherited_times
-        .times(parent, &REAL_TIME_NAMES, &LIVE_TIME_NAMES, notes)?;
+        .resolve(parent, &REAL_TIME_NAMES, &LIVE_TIME_NAMES, notes)?;
     let time = live.or(real).or(ctx.inherited_times.real_us);
-    let ranges = value.into_iter().chain([parent, element]).find_map(Windows::parse_2006);
+    let ranges = value
+        .into_iter()
+        .chain([parent, element])
+        .find_map(WindowRanges::parse_2006);
     let ranges = ranges.as_ref().map(Option::as_ref);
     let counts = match (value, rate) {
         (Some(value), _) => {
@@ -500,10 +517,10 @@ fn read_gross_counts(
             )
         });
     }
-    let mut share = DetectorEntry::gross(ctx.detector.clone(), kind, (real, live), counts);
-    share.sample.description = ctx.description;
+    let mut entry = DetectorEntry::from_gross_counts(ctx.detector.clone(), kind, (real, live), counts);
+    entry.sample.description = ctx.description;
     let interval = interval(element, ctx, notes);
-    samples.add(element, interval, share, None, notes)
+    samples.add(element, interval, entry, None, notes)
 }
 
 /// Returns the element that contains the count: the innermost one with a known name.
@@ -513,7 +530,7 @@ fn count_element<'e, 'a>(element: &'e Element<'a>) -> Option<&'e Element<'a>> {
         .iter()
         .filter(|child| COUNT_VALUES.contains(&child.name) || GROSS_COUNTS.contains(&child.name))
         .find_map(count_element);
-    let has_value = element.children.is_empty() && !element.trimmed().is_empty();
+    let has_value = element.children.is_empty() && !element.trimmed_text().is_empty();
     inner.or(has_value.then_some(element))
 }
 
@@ -526,13 +543,13 @@ fn timing_parent<'e, 'a>(element: &'e Element<'a>, value: &Element<'a>) -> &'e E
         .unwrap_or(element)
 }
 
-fn interval(element: &Element<'_>, ctx: &Context, notes: &mut Notes) -> Interval {
+fn interval(element: &Element<'_>, ctx: &Context, notes: &mut FindingCollector) -> Interval {
     Interval {
         key: ctx
             .sample_number
             .map_or(IntervalKey::Position(ctx.position), IntervalKey::Number),
         position: ctx.position,
-        class: class(element, notes),
+        class: parse_class(element, notes),
         start_ms: ctx.start_ms,
         local_start_ms: ctx.local_start_ms,
         has_own_start: ctx.has_own_start,
@@ -542,7 +559,7 @@ fn interval(element: &Element<'_>, ctx: &Context, notes: &mut Notes) -> Interval
     }
 }
 
-fn class(element: &Element<'_>, notes: &mut Notes) -> SampleClass {
+fn parse_class(element: &Element<'_>, notes: &mut FindingCollector) -> SampleClass {
     if element
         .attribute("ID")
         .is_some_and(|id| id.eq_ignore_ascii_case("intrinsicActivity"))
@@ -572,7 +589,7 @@ fn class(element: &Element<'_>, notes: &mut Notes) -> SampleClass {
     )
 }
 
-fn detector_name<'e>(element: &'e Element<'_>, notes: &mut Notes) -> Option<&'e str> {
+fn detector_name<'e>(element: &'e Element<'_>, notes: &mut FindingCollector) -> Option<&'e str> {
     if let Some(name) = element.attribute("Detector") {
         return Some(name);
     }

@@ -6,12 +6,12 @@ use std::collections::{BTreeMap, BTreeSet};
 use portcullis_domain::finding::FindingCode;
 use portcullis_domain::reading::DetectorDescription;
 
-use super::calibration::Scale;
+use super::calibration::EnergyScale;
 use super::description::{self, Resolution};
-use super::elements::{InheritedTimes, compression, flag_value, local_start_time, start_time};
-use super::notes::Notes;
+use super::elements::{InheritedTimes, parse_flag, parse_local_start_time, parse_start_time, uses_counted_zeros};
+use super::notes::FindingCollector;
 use super::samples::{DetectorEntry, Interval, IntervalKey, SampleCollector, channel_text};
-use super::windows::Windows;
+use super::windows::WindowRanges;
 use super::{
     DetectorInfo, DetectorKind, DetectorSample, Instrument, N42Error, SampleClass, dedup, location_of, values,
 };
@@ -23,9 +23,9 @@ pub(super) const LIVE_TIME_NAMES: [&str; 2] = ["LiveTimeDuration", "LiveTime"];
 
 /// Definitions that measurements refer to, keyed by id.
 struct References<'e> {
-    scales: BTreeMap<&'e str, Scale>,
+    scales: BTreeMap<&'e str, EnergyScale>,
     resolutions: BTreeMap<&'e str, Resolution>,
-    windows: BTreeMap<&'e str, Windows>,
+    windows: BTreeMap<&'e str, WindowRanges>,
     /// Detectors that report gamma rays as spectra and neutrons as gross counts.
     dual_mode_detectors: BTreeSet<&'e str>,
 }
@@ -34,7 +34,7 @@ struct References<'e> {
 pub(super) fn read<'e>(
     records: &[&'e Element<'_>],
     samples: &mut SampleCollector<'e>,
-    notes: &mut Notes,
+    notes: &mut FindingCollector,
 ) -> Result<Instrument, N42Error> {
     let children = |name: &'static str| records.iter().flat_map(move |record| record.children(name));
     let mut references = References {
@@ -64,7 +64,7 @@ pub(super) fn read<'e>(
             "Remark",
         ];
         let texts = texts.iter().flat_map(|name| information.children(name));
-        samples.describe(name, description::from_texts(texts.map(Element::trimmed)));
+        samples.update_description(name, description::from_texts(texts.map(Element::trimmed_text)));
     }
     for calibration in children("FWHMCalibration") {
         let id = calibration.attribute("id").unwrap_or_default();
@@ -75,13 +75,13 @@ pub(super) fn read<'e>(
     for calibration in children("EnergyCalibration") {
         let id = calibration.attribute("id").unwrap_or_default();
         if !references.scales.contains_key(id)
-            && let Some(scale) = Scale::parse_2012(calibration, notes)
+            && let Some(scale) = EnergyScale::parse_2012(calibration, notes)
         {
             references.scales.insert(id, scale);
         }
     }
     for windows in children("EnergyWindows") {
-        match windows.attribute("id").zip(Windows::parse_2012(windows)) {
+        match windows.attribute("id").zip(WindowRanges::parse_2012(windows)) {
             Some((id, parsed)) => _ = references.windows.entry(id).or_insert(parsed),
             None => notes.add(FindingCode::ElementUnused, "EnergyWindows", || {
                 "the element was ignored: it lacks an id, or a window does not end above its start".to_owned()
@@ -106,7 +106,7 @@ pub(super) fn read<'e>(
         .any(|(class, present)| *present && *class != SampleClass::Background);
     let mut intervals: BTreeMap<(Option<&str>, Option<&str>), usize> = BTreeMap::new();
     for derived in children("DerivedData") {
-        let class = parse_class(derived, &mut Notes::new(Vec::new()));
+        let class = parse_class(derived, &mut FindingCollector::new(Vec::new()));
         let has_original = match class {
             SampleClass::Background => measured.contains(&(class, true)),
             _ => has_non_background,
@@ -156,7 +156,7 @@ fn read_measurement<'e>(
     position: usize,
     references: &References<'e>,
     samples: &mut SampleCollector<'e>,
-    notes: &mut Notes,
+    notes: &mut FindingCollector,
 ) -> Result<(), N42Error> {
     let mut inherited = InheritedTimes::default();
     inherited.update(measurement, &REAL_TIME_NAMES, &LIVE_TIME_NAMES, notes);
@@ -164,14 +164,14 @@ fn read_measurement<'e>(
         key: IntervalKey::Position(position),
         position,
         class: parse_class(measurement, notes),
-        start_ms: start_time(measurement, &["StartDateTime", "StartTime"], notes),
-        local_start_ms: local_start_time(measurement, &["StartDateTime", "StartTime"]),
+        start_ms: parse_start_time(measurement, &["StartDateTime", "StartTime"], notes),
+        local_start_ms: parse_local_start_time(measurement, &["StartDateTime", "StartTime"]),
         has_own_start: true,
         real_time_us: inherited.real_us,
         occupied: measurement
             .text_at(&["OccupancyIndicator"])
             .or_else(|| measurement.text_at(&["Occupied"]))
-            .and_then(|flag| flag_value(flag, "OccupancyIndicator", notes)),
+            .and_then(|flag| parse_flag(flag, "OccupancyIndicator", notes)),
         key_is_unique: true,
     };
     for element in &measurement.children {
@@ -192,14 +192,14 @@ fn read_spectrum<'e>(
     inherited: &InheritedTimes,
     references: &References<'e>,
     samples: &mut SampleCollector<'e>,
-    notes: &mut Notes,
+    notes: &mut FindingCollector,
 ) -> Result<Option<DetectorEntry<'e>>, N42Error> {
     let Some(data) = data_element(element, "ChannelData", notes) else {
         return Ok(None);
     };
     let detector = detector_name(element, DetectorKind::Gamma, samples);
     let kind = samples.kind_of(&detector).unwrap_or(DetectorKind::Gamma);
-    let counted_zeros = compression(data, "compressionCode", "Compression", notes)?;
+    let counted_zeros = uses_counted_zeros(data, "compressionCode", "Compression", notes)?;
     let reference = element.attribute("energyCalibrationReference").unwrap_or_default();
     let scale = match (references.scales.get(reference), references.scales.first_key_value()) {
         (Some(scale), _) => Some(scale),
@@ -223,7 +223,7 @@ fn read_spectrum<'e>(
         }
     };
     let parsed = samples.parse_spectrum(data, counted_zeros, scale, 1, &detector, notes)?;
-    let (real, live) = inherited.times(element, &REAL_TIME_NAMES, &LIVE_TIME_NAMES, notes)?;
+    let (real, live) = inherited.resolve(element, &REAL_TIME_NAMES, &LIVE_TIME_NAMES, notes)?;
     let resolution = resolution(element, references, samples);
     Ok(Some(DetectorEntry {
         sample: DetectorSample {
@@ -269,7 +269,7 @@ fn read_gross_counts<'e>(
     inherited: &InheritedTimes,
     references: &References<'e>,
     samples: &mut SampleCollector<'e>,
-    notes: &mut Notes,
+    notes: &mut FindingCollector,
 ) -> Result<Option<DetectorEntry<'e>>, N42Error> {
     let Some(data) = data_element(element, "CountData", notes) else {
         return Ok(None);
@@ -285,7 +285,7 @@ fn read_gross_counts<'e>(
             format!("the type of detector {detector:?} is not stated; its counts were ignored")
         });
     }
-    let (real, live) = inherited.times(element, &REAL_TIME_NAMES, &LIVE_TIME_NAMES, notes)?;
+    let (real, live) = inherited.resolve(element, &REAL_TIME_NAMES, &LIVE_TIME_NAMES, notes)?;
     let real = real.or(inherited.real_us);
     let reference = element.attribute("energyWindowsReference").filter(|id| !id.is_empty());
     let windows = reference.map(|id| references.windows.get(id));
@@ -297,11 +297,20 @@ fn read_gross_counts<'e>(
                 why,
             }
         })?;
-    Ok(Some(DetectorEntry::gross(detector, kind, (real, live), counts)))
+    Ok(Some(DetectorEntry::from_gross_counts(
+        detector,
+        kind,
+        (real, live),
+        counts,
+    )))
 }
 
 /// Returns the child `name`, which holds the counts. Adds a finding and returns `None` if it is missing or empty.
-fn data_element<'e, 'a>(element: &'e Element<'a>, name: &'static str, notes: &mut Notes) -> Option<&'e Element<'a>> {
+fn data_element<'e, 'a>(
+    element: &'e Element<'a>,
+    name: &'static str,
+    notes: &mut FindingCollector,
+) -> Option<&'e Element<'a>> {
     let data = element.child(name).filter(|data| !channel_text(data).trim().is_empty());
     if data.is_none() {
         notes.add(FindingCode::ElementMissing, name, || {
@@ -328,7 +337,7 @@ fn parse_detector_kind(text: Option<&str>) -> DetectorKind {
     }
 }
 
-fn parse_class(measurement: &Element<'_>, notes: &mut Notes) -> SampleClass {
+fn parse_class(measurement: &Element<'_>, notes: &mut FindingCollector) -> SampleClass {
     let Some(code) = measurement.text_at(&["MeasurementClassCode"]) else {
         notes.add(FindingCode::ElementMissing, "MeasurementClassCode", || {
             "a measurement has no class code".to_owned()

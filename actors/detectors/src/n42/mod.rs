@@ -30,8 +30,8 @@ use portcullis_domain::reading::{
 use thiserror::Error;
 
 use crate::file_type;
-use crate::xml::{Element, Limits, Place, Source, XmlError};
-use notes::Notes;
+use crate::xml::{Element, Limits, Source, XmlError, XmlLocation};
+use notes::FindingCollector;
 pub use packed::{PackedCounts, PackedSpectrum};
 use samples::SampleCollector;
 
@@ -47,27 +47,33 @@ pub const DETECTORS_MAX: usize = 256;
 
 /// The edition of the N42.42 standard.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Form {
+pub enum Edition {
     /// `N42InstrumentData`.
     Form2006,
     /// `RadInstrumentData`.
     Form2012,
 }
 
+#[doc(hidden)]
+pub use self::Edition as Form;
+
 /// Whether the parser retains spectra or only their total counts.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Spectra {
+pub enum SpectrumRetention {
     /// Retains spectra, with runs of zeros still compressed. Memory use is about the size of the document.
     Keep,
     /// Validates and sums the channels, then discards them. Accepts and rejects exactly the same documents as `Keep`.
     SumOnly,
 }
 
+#[doc(hidden)]
+pub use self::SpectrumRetention as Spectra;
+
 /// A parsed N42.42 document.
 #[derive(Debug, Clone, PartialEq)]
 pub struct RadiationRecord {
     /// The edition of the standard that the document uses.
-    pub form: Form,
+    pub form: Edition,
     /// The document's id, if it has one.
     pub document_id: Option<String>,
     /// The instrument that took the measurements.
@@ -206,7 +212,7 @@ pub enum N42Error {
         /// The element's local name.
         element: String,
         /// The element's location in the document.
-        place: Place,
+        place: XmlLocation,
         /// The reason that the value is invalid.
         why: String,
     },
@@ -218,7 +224,7 @@ pub enum N42Error {
         /// The limit.
         limit: usize,
         /// The location at which the limit was exceeded.
-        place: Place,
+        place: XmlLocation,
     },
 }
 
@@ -244,18 +250,17 @@ fn advice(name: &str) -> &'static str {
 /// Fails if the input is not a usable N42.42 record. The [`N42Error`] gives the element, byte offset, reason and
 /// remedy.
 pub fn read(bytes: &[u8]) -> Result<RadiationRecord, N42Error> {
-    read_with(bytes, Spectra::Keep)
+    read_with(bytes, SpectrumRetention::Keep)
 }
 
 /// Parses a record. `spectra` selects whether spectra are retained.
 ///
 /// # Errors
 /// The same as [`read`].
-pub fn read_with(bytes: &[u8], spectra: Spectra) -> Result<RadiationRecord, N42Error> {
+pub fn read_with(bytes: &[u8], spectra: SpectrumRetention) -> Result<RadiationRecord, N42Error> {
     read_record(bytes, spectra).map_err(|error| {
-        let other_type = || {
-            file_type::name_of(bytes).filter(|name| ![file_type::N42_RECORD, file_type::XML_DOCUMENT].contains(name))
-        };
+        let other_type =
+            || file_type::detect(bytes).filter(|name| ![file_type::N42_RECORD, file_type::XML_DOCUMENT].contains(name));
         match error {
             N42Error::Xml(_) | N42Error::Root { .. } => other_type().map_or(error, |name| N42Error::FileType { name }),
             _ => error,
@@ -263,58 +268,58 @@ pub fn read_with(bytes: &[u8], spectra: Spectra) -> Result<RadiationRecord, N42E
     })
 }
 
-fn read_record(bytes: &[u8], spectra: Spectra) -> Result<RadiationRecord, N42Error> {
+fn read_record(bytes: &[u8], spectra: SpectrumRetention) -> Result<RadiationRecord, N42Error> {
     let content = without_padding(bytes);
-    let source = Source::decode(content, &Limits::READING)?;
-    let document = source.parse_joined(&Limits::READING)?;
-    let mut notes = Notes::new(document.findings);
+    let source = Source::decode(content, &Limits::DETECTOR_FILE)?;
+    let document = source.parse_concatenated(&Limits::DETECTOR_FILE)?;
+    let mut notes = FindingCollector::new(document.findings);
     if content.len() < bytes.len() {
         notes.add(FindingCode::ValueSpelling, "padding", || {
             format!("{} bytes of padding follow the record", bytes.len() - content.len())
         });
     }
     let mut samples = SampleCollector::new(spectra);
-    let (form, records) = find_records(&document.root, &document.further, &mut notes)?;
-    let namespace = match form {
-        Form::Form2006 => "ANSIN4242",
-        Form::Form2012 => "N42/2011/N42",
+    let (edition, records) = find_records(&document.root, &document.further, &mut notes)?;
+    let namespace = match edition {
+        Edition::Form2006 => "ANSIN4242",
+        Edition::Form2012 => "N42/2011/N42",
     };
     // A record inside an envelope declares its own namespace, so the root's namespace is irrelevant.
-    let enveloped = document.root.name != form.root();
+    let enveloped = document.root.name != edition.root_element_name();
     if !enveloped && !document.namespace.as_deref().is_some_and(|uri| uri.contains(namespace)) {
         let found = document.namespace.as_deref().unwrap_or("none");
-        notes.add(FindingCode::NamespaceUnexpected, form.root(), || {
+        notes.add(FindingCode::NamespaceUnexpected, edition.root_element_name(), || {
             format!("namespace {found}")
         });
     }
-    let instrument = match form {
-        Form::Form2006 => {
+    let instrument = match edition {
+        Edition::Form2006 => {
             let roots: Vec<&Element<'_>> = std::iter::once(&document.root).chain(&document.further).collect();
             form_2006::read(&roots, &records, &mut samples, &mut notes)?
         }
-        Form::Form2012 => form_2012::read(&records, &mut samples, &mut notes)?,
+        Edition::Form2012 => form_2012::read(&records, &mut samples, &mut notes)?,
     };
     for root in std::iter::once(&document.root).chain(&document.further) {
         report_local_times(root, &mut notes);
     }
     let (detectors, samples) = samples.finish(&mut notes);
     if samples.is_empty() {
-        return Err(empty_record_error(form, &records));
+        return Err(empty_record_error(edition, &records));
     }
     let document_id = ["n42DocUUID", "UUID"]
         .iter()
         .find_map(|name| records.first()?.attribute(name))
         .filter(|id| !id.is_empty())
         .map(str::to_owned);
-    if form == Form::Form2012 && document_id.is_none() {
+    if edition == Edition::Form2012 && document_id.is_none() {
         notes.add(FindingCode::DocumentIdEmpty, "n42DocUUID", || {
             "the document id is empty or missing".to_owned()
         });
     }
-    passes::report(&samples, &records, &mut notes);
-    schema::report_unused(form, &records, &mut notes);
+    passes::report_multiple_vehicles(&samples, &records, &mut notes);
+    schema::report_unused(edition, &records, &mut notes);
     Ok(RadiationRecord {
-        form,
+        form: edition,
         document_id,
         instrument,
         detectors,
@@ -339,48 +344,54 @@ fn without_padding(bytes: &[u8]) -> &[u8] {
 fn find_records<'e, 'a>(
     root: &'e Element<'a>,
     extra_roots: &'e [Element<'a>],
-    notes: &mut Notes,
-) -> Result<(Form, Vec<&'e Element<'a>>), N42Error> {
-    let form_of = |element: &Element<'_>| {
-        [Form::Form2012, Form::Form2006]
+    notes: &mut FindingCollector,
+) -> Result<(Edition, Vec<&'e Element<'a>>), N42Error> {
+    let edition_of = |element: &Element<'_>| {
+        [Edition::Form2012, Edition::Form2006]
             .into_iter()
-            .find(|form| form.root() == element.name)
+            .find(|edition| edition.root_element_name() == element.name)
     };
-    let all = || std::iter::once(root).chain(extra_roots).flat_map(Element::all);
+    let all = || {
+        std::iter::once(root)
+            .chain(extra_roots)
+            .flat_map(Element::self_and_descendants)
+    };
     // A document with both editions contains the same data twice. Prefer 2012.
-    let form = all().filter_map(form_of).min_by_key(|form| *form == Form::Form2006);
-    let Some(form) = form else {
+    let edition = all()
+        .filter_map(edition_of)
+        .min_by_key(|edition| *edition == Edition::Form2006);
+    let Some(edition) = edition else {
         return Err(N42Error::Root {
             root: root.name.chars().take(80).collect(),
         });
     };
-    let found: Vec<&Element<'_>> = all().filter(|element| form_of(element) == Some(form)).collect();
-    if all().any(|element| form_of(element).is_some_and(|other| other != form)) {
-        dedup::report_duplicate(notes, Form::Form2006.root(), || {
+    let records: Vec<&Element<'_>> = all().filter(|element| edition_of(element) == Some(edition)).collect();
+    if all().any(|element| edition_of(element).is_some_and(|other| other != edition)) {
+        dedup::report_duplicate(notes, Edition::Form2006.root_element_name(), || {
             "the file has both 2006 and 2012 records; the 2012 record was read".to_owned()
         });
     }
-    if form_of(root) != Some(form) {
-        notes.add(FindingCode::ElementMisplaced, form.root(), || {
+    if edition_of(root) != Some(edition) {
+        notes.add(FindingCode::ElementMisplaced, edition.root_element_name(), || {
             format!(
                 "the record is nested in {}",
                 root.name.chars().take(80).collect::<String>()
             )
         });
     }
-    if found.len() > 1 {
-        notes.add(FindingCode::ElementMisplaced, form.root(), || {
-            format!("{} nested or consecutive records were read as one", found.len())
+    if records.len() > 1 {
+        notes.add(FindingCode::ElementMisplaced, edition.root_element_name(), || {
+            format!("{} nested or consecutive records were read as one", records.len())
         });
     }
-    Ok((form, found))
+    Ok((edition, records))
 }
 
 /// Builds the error for a record with no samples, naming any other data that it contains.
-fn empty_record_error(form: Form, records: &[&Element<'_>]) -> N42Error {
-    let element = match form {
-        Form::Form2006 => "Measurement",
-        Form::Form2012 => "RadMeasurement",
+fn empty_record_error(edition: Edition, records: &[&Element<'_>]) -> N42Error {
+    let element = match edition {
+        Edition::Form2006 => "Measurement",
+        Edition::Form2012 => "RadMeasurement",
     };
     let others = [
         "AnalysisResults",
@@ -389,7 +400,7 @@ fn empty_record_error(form: Form, records: &[&Element<'_>]) -> N42Error {
         "ExposureRate",
         "MultimediaData",
     ];
-    let all = || records.iter().flat_map(|record| record.all());
+    let all = || records.iter().flat_map(|record| record.self_and_descendants());
     let found = others
         .into_iter()
         .find(|name| all().any(|element| element.name == *name));
@@ -399,8 +410,8 @@ fn empty_record_error(form: Form, records: &[&Element<'_>]) -> N42Error {
     }
 }
 
-impl Form {
-    fn root(self) -> &'static str {
+impl Edition {
+    fn root_element_name(self) -> &'static str {
         match self {
             Self::Form2006 => "N42InstrumentData",
             Self::Form2012 => "RadInstrumentData",
@@ -418,8 +429,13 @@ impl Form {
 
 impl RadiationRecord {
     /// Returns the samples of `class`.
-    pub fn of_class(&self, class: SampleClass) -> impl Iterator<Item = &Sample> {
+    pub fn samples_of_class(&self, class: SampleClass) -> impl Iterator<Item = &Sample> {
         self.samples.iter().filter(move |sample| sample.class == class)
+    }
+
+    #[doc(hidden)]
+    pub fn of_class(&self, class: SampleClass) -> impl Iterator<Item = &Sample> {
+        self.samples_of_class(class)
     }
 }
 
@@ -467,13 +483,13 @@ impl From<Sample> for RadiationSample {
 }
 
 /// Reports remarks that contain a local time. Such times must not be compared with the UTC start time.
-fn report_local_times(element: &Element<'_>, notes: &mut Notes) {
+fn report_local_times(element: &Element<'_>, notes: &mut FindingCollector) {
     for child in &element.children {
         if child.name == "Remark" && child.text.contains("Local") && child.text.contains("Time") {
             notes.add(FindingCode::TimesMixed, "Remark", || {
                 format!(
                     "{:?} was ignored because the start times have a time zone",
-                    child.trimmed()
+                    child.trimmed_text()
                 )
             });
         } else {
@@ -483,8 +499,8 @@ fn report_local_times(element: &Element<'_>, notes: &mut Notes) {
 }
 
 /// Returns the location of `element` for error messages.
-fn location_of(element: &Element<'_>, parent: &str) -> Place {
-    Place {
+fn location_of(element: &Element<'_>, parent: &str) -> XmlLocation {
+    XmlLocation {
         path: format!("{parent}/{}", element.name),
         offset: element.offset,
     }

@@ -5,15 +5,15 @@ use std::collections::BTreeMap;
 use portcullis_domain::finding::{Finding, FindingCode};
 
 /// Maximum distinct findings per document. Leaves room for the XML parser's findings in the same piece of evidence.
-const NOTES_MAX: usize = 48;
+const FINDINGS_MAX: usize = 48;
 
 /// Collects one finding per code and field, with an occurrence count.
-pub(super) struct Notes {
+pub(super) struct FindingCollector {
     xml_findings: Vec<Finding>,
     notes: BTreeMap<(FindingCode, String), (String, usize)>,
 }
 
-impl Notes {
+impl FindingCollector {
     pub(super) fn new(xml_findings: Vec<Finding>) -> Self {
         Self {
             xml_findings,
@@ -25,7 +25,7 @@ impl Notes {
     pub(super) fn add(&mut self, code: FindingCode, field: &str, detail: impl FnOnce() -> String) {
         if let Some((_, count)) = self.notes.get_mut(&(code, field.to_owned())) {
             *count += 1;
-        } else if self.notes.len() < NOTES_MAX {
+        } else if self.notes.len() < FINDINGS_MAX {
             self.notes.insert((code, field.to_owned()), (detail(), 1));
         }
     }

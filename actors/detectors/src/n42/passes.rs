@@ -5,12 +5,12 @@ use std::collections::BTreeSet;
 
 use portcullis_domain::finding::FindingCode;
 
-use super::notes::Notes;
+use super::notes::FindingCollector;
 use super::{RadiationRecord, Sample, SampleClass};
 use crate::xml::Element;
 
 /// Longer pauses between samples produce a finding. Allows for start times that are rounded to whole seconds.
-const PAUSE_REPORTED_MS: i64 = 2_000;
+const PAUSE_REPORT_THRESHOLD_MS: i64 = 2_000;
 /// A longer pause ends the pass.
 const PAUSE_MAX_MS: i64 = 60_000;
 /// If the lane is vacant for longer, the next occupancy is a new vehicle. The gap between tractor and trailer is
@@ -21,26 +21,34 @@ const VACANT_MAX_MS: i64 = 5_000;
 struct Break {
     next_sample: u32,
     /// Whether the timestamps prove that a new pass begins here.
-    certain: bool,
+    starts_new_pass: bool,
 }
 
 impl RadiationRecord {
     /// Returns the number of passes (at least 1), based on start times and occupancy flags. An ambiguous interruption
     /// only produces a finding.
+    pub fn pass_count(&self) -> usize {
+        1 + find_breaks(&self.samples)
+            .iter()
+            .filter(|gap| gap.starts_new_pass)
+            .count()
+    }
+
+    #[doc(hidden)]
     pub fn passes(&self) -> usize {
-        1 + find_breaks(&self.samples).iter().filter(|gap| gap.certain).count()
+        self.pass_count()
     }
 }
 
-pub(super) fn report(samples: &[Sample], records: &[&Element<'_>], notes: &mut Notes) {
+pub(super) fn report_multiple_vehicles(samples: &[Sample], records: &[&Element<'_>], notes: &mut FindingCollector) {
     for Break { next_sample, .. } in find_breaks(samples) {
         notes.add(FindingCode::SampleGap, "passes", || {
             format!("the pass is interrupted before sample {next_sample}, so the record may hold several vehicles")
         });
     }
-    let all = || records.iter().flat_map(|record| record.all());
+    let all = || records.iter().flat_map(|record| record.self_and_descendants());
     let occupancies = all().filter_map(|element| match element.name {
-        "OccupancyNumber" => Some(element.trimmed()),
+        "OccupancyNumber" => Some(element.trimmed_text()),
         _ => element.attribute("OccupancyNumber"),
     });
     let items = all().filter(|element| element.name == "RadItemInformation");
@@ -84,13 +92,13 @@ fn find_breaks(samples: &[Sample]) -> Vec<Break> {
         let pause = since(latest.map(|(_, end)| end));
         let occupied = sample.occupied == Some(true);
         let reoccupied = occupied && vacated;
-        if pause > PAUSE_REPORTED_MS || reoccupied || background_between {
+        if pause > PAUSE_REPORT_THRESHOLD_MS || reoccupied || background_between {
             // Unoccupied samples do not form a separate pass.
             let paused = pause > PAUSE_MAX_MS && sample.occupied != Some(false) && (was_occupied || !occupied);
             let vacant = reoccupied && since(occupied_until) > VACANT_MAX_MS;
             breaks.push(Break {
                 next_sample: sample.number,
-                certain: has_start_times && (paused || vacant),
+                starts_new_pass: has_start_times && (paused || vacant),
             });
         }
         if let Some(start) = start(sample) {
@@ -161,7 +169,7 @@ mod tests {
             .findings
             .iter()
             .any(|finding| finding.detail.contains("vehicles"));
-        (record.passes(), reported)
+        (record.pass_count(), reported)
     }
 
     proptest! {
@@ -204,8 +212,8 @@ mod tests {
         let flickering = record(&[(0, true), (1, false), (2, true)], true, Some("Z"), true);
         assert_eq!(passes_and_warning(flickering), (1, true));
         let items = "<RadItemInformation id='a'/><RadItemInformation id='b'/><RadMeasurement ";
-        let named = record(&[(0, true)], false, None, false).replace("<RadMeasurement ", items);
-        assert_eq!(passes_and_warning(named), (1, true));
+        let two_items = record(&[(0, true)], false, None, false).replace("<RadMeasurement ", items);
+        assert_eq!(passes_and_warning(two_items), (1, true));
     }
 
     #[test]

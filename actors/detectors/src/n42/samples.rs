@@ -5,14 +5,14 @@ use std::collections::{BTreeMap, BTreeSet};
 use portcullis_domain::finding::FindingCode;
 use portcullis_domain::reading::DetectorDescription;
 
-use super::calibration::{ResolvedScale, Scale};
-use super::counts::{self, BadCounts, ChannelSummary};
-use super::notes::Notes;
+use super::calibration::{EnergyScale, ResolvedScale};
+use super::counts::{self, ChannelDataError, ChannelSummary};
+use super::notes::FindingCollector;
 use super::packed::{PackedCounts, PackedSpectrum};
 use super::windows::GrossCounts;
 use super::{
     CHANNELS_MAX, DETECTORS_MAX, DetectorInfo, DetectorKind, DetectorSample, N42Error, RECORD_CHANNELS_MAX,
-    SAMPLES_MAX, Sample, SampleClass, Spectra, dedup, description, join, location_of,
+    SAMPLES_MAX, Sample, SampleClass, SpectrumRetention, dedup, description, join, location_of,
 };
 use crate::xml::Element;
 
@@ -60,7 +60,7 @@ pub(super) struct DetectorEntry<'e> {
 
 impl<'e> DetectorEntry<'e> {
     /// Creates an entry from gross counts, with no spectrum.
-    pub(super) fn gross(
+    pub(super) fn from_gross_counts(
         detector: String,
         kind: DetectorKind,
         (real_time_us, live_time_us): (Option<u64>, Option<u64>),
@@ -161,20 +161,20 @@ impl PendingSample<'_> {
 
 /// Accumulates samples and detectors while a document is parsed.
 pub(super) struct SampleCollector<'e> {
-    spectra: Spectra,
+    retention: SpectrumRetention,
     samples: Vec<PendingSample<'e>>,
     index: BTreeMap<(IntervalKey, SampleClass), usize>,
     detectors: Vec<DetectorInfo>,
     /// Position in `detectors`, by name.
     detector_index: BTreeMap<String, usize>,
-    declared: BTreeSet<String>,
-    with_data: BTreeSet<String>,
+    declared_detectors: BTreeSet<String>,
+    detectors_with_data: BTreeSet<String>,
     /// Gamma detector descriptions merged from the whole document, because a device may give them only in the first
     /// sample.
     descriptions: BTreeMap<String, DetectorDescription>,
     channels_left: usize,
     /// The counts of the most recently parsed spectrum. Retained to reuse the allocation.
-    words: Vec<u32>,
+    counts_buffer: Vec<u32>,
 }
 
 #[derive(Debug)]
@@ -187,24 +187,24 @@ pub(super) struct ParsedSpectrum {
 }
 
 impl<'e> SampleCollector<'e> {
-    pub(super) fn new(spectra: Spectra) -> Self {
+    pub(super) fn new(retention: SpectrumRetention) -> Self {
         Self {
-            spectra,
+            retention,
             samples: Vec::new(),
             index: BTreeMap::new(),
             detectors: Vec::new(),
             detector_index: BTreeMap::new(),
-            declared: BTreeSet::new(),
-            with_data: BTreeSet::new(),
+            declared_detectors: BTreeSet::new(),
+            detectors_with_data: BTreeSet::new(),
             descriptions: BTreeMap::new(),
             channels_left: RECORD_CHANNELS_MAX,
-            words: Vec::new(),
+            counts_buffer: Vec::new(),
         }
     }
 
     /// Registers a detector that the document declares.
     pub(super) fn declare(&mut self, element: &Element<'_>, detector: DetectorInfo) -> Result<(), N42Error> {
-        self.declared.insert(detector.name.clone());
+        self.declared_detectors.insert(detector.name.clone());
         self.register(element, detector)
     }
 
@@ -232,7 +232,7 @@ impl<'e> SampleCollector<'e> {
     }
 
     /// Fills in missing fields of a gamma detector's description from `update`.
-    pub(super) fn describe(&mut self, detector: &str, update: DetectorDescription) {
+    pub(super) fn update_description(&mut self, detector: &str, update: DetectorDescription) {
         if update != DetectorDescription::default() {
             let existing = self.descriptions.entry(detector.to_owned()).or_default();
             *existing = description::merge(*existing, update);
@@ -264,30 +264,30 @@ impl<'e> SampleCollector<'e> {
         &mut self,
         data: &Element<'_>,
         counted_zeros: bool,
-        scale: Option<&Scale>,
+        scale: Option<&EnergyScale>,
         scale_count: usize,
         detector: &str,
-        notes: &mut Notes,
+        notes: &mut FindingCollector,
     ) -> Result<ParsedSpectrum, N42Error> {
-        let keep = self.spectra == Spectra::Keep;
+        let keep = self.retention == SpectrumRetention::Keep;
         let limit = CHANNELS_MAX.min(self.channels_left);
-        self.words.clear();
-        let words = (keep || scale_count > 1).then_some(&mut self.words);
+        self.counts_buffer.clear();
+        let words = (keep || scale_count > 1).then_some(&mut self.counts_buffer);
         let text = channel_text(data);
         let parsed = counts::parse_channels(text, counted_zeros, words, limit).map_err(|error| {
             let place = location_of(data, "Spectrum");
             match error {
-                BadCounts::Value(why) => N42Error::Value {
+                ChannelDataError::InvalidValue(why) => N42Error::Value {
                     element: data.name.to_owned(),
                     place,
                     why,
                 },
-                BadCounts::TooMany if limit == CHANNELS_MAX => N42Error::Limit {
+                ChannelDataError::TooManyChannels if limit == CHANNELS_MAX => N42Error::Limit {
                     what: "channels in one spectrum",
                     limit,
                     place,
                 },
-                BadCounts::TooMany => N42Error::Limit {
+                ChannelDataError::TooManyChannels => N42Error::Limit {
                     what: "channels in one record",
                     limit: RECORD_CHANNELS_MAX,
                     place,
@@ -303,14 +303,14 @@ impl<'e> SampleCollector<'e> {
         let mut counted_zeros = counted_zeros;
         let mut parsed = parsed;
         if scale_count > 1 && parsed.len >= scale_count {
-            let mut counts = PackedCounts::new(&self.words, counted_zeros, parsed.len).unpack();
+            let mut counts = PackedCounts::new(&self.counts_buffer, counted_zeros, parsed.len).unpack();
             counts.truncate(parsed.len / scale_count);
             parsed = ChannelSummary {
                 len: counts.len(),
                 total: counts.iter().copied().map(u64::from).sum(),
                 ..parsed
             };
-            (self.words, counted_zeros) = (counts, false);
+            (self.counts_buffer, counted_zeros) = (counts, false);
             dedup::report_duplicate(notes, "ChannelData", || {
                 format!("detector {detector:?} has one exposure on {scale_count} energy scales in one list")
             });
@@ -320,7 +320,7 @@ impl<'e> SampleCollector<'e> {
             None => ResolvedScale::default(),
         };
         let spectrum = keep.then(|| {
-            let mut counts = PackedCounts::new(&self.words, counted_zeros, parsed.len);
+            let mut counts = PackedCounts::new(&self.counts_buffer, counted_zeros, parsed.len);
             if calibration.edges.is_some() {
                 counts = PackedCounts::new(&calibration.rebin(counts.unpack()), false, parsed.len);
             }
@@ -348,15 +348,15 @@ impl<'e> SampleCollector<'e> {
         interval: Interval,
         entry: DetectorEntry<'e>,
         description: Option<String>,
-        notes: &mut Notes,
+        notes: &mut FindingCollector,
     ) -> Result<(), N42Error> {
         let entry = DetectorEntry {
             start_ms: interval.start_ms,
             ..entry
         };
         let detector = &entry.sample.detector;
-        self.with_data.insert(detector.clone());
-        self.describe(detector, entry.sample.description);
+        self.detectors_with_data.insert(detector.clone());
+        self.update_description(detector, entry.sample.description);
         self.register(
             element,
             DetectorInfo {
@@ -447,7 +447,7 @@ impl<'e> SampleCollector<'e> {
     }
 
     /// Merges and deduplicates the samples, runs the whole-document checks, and returns the detectors and samples.
-    pub(super) fn finish(mut self, notes: &mut Notes) -> (Vec<DetectorInfo>, Vec<Sample>) {
+    pub(super) fn finish(mut self, notes: &mut FindingCollector) -> (Vec<DetectorInfo>, Vec<Sample>) {
         let initial_count = self.samples.len();
         join::join_parts(&mut self.samples);
         self.samples.retain(|sample| !sample.entries.is_empty());
@@ -457,13 +457,13 @@ impl<'e> SampleCollector<'e> {
             self.renumber();
         }
         self.complete_descriptions();
-        for name in self.declared.difference(&self.with_data) {
+        for name in self.declared_detectors.difference(&self.detectors_with_data) {
             notes.add(FindingCode::DetectorSilent, "Detector", || {
                 format!("detector {name:?} is declared but sent no data")
             });
         }
-        if !self.declared.is_empty() {
-            for name in self.with_data.difference(&self.declared) {
+        if !self.declared_detectors.is_empty() {
+            for name in self.detectors_with_data.difference(&self.declared_detectors) {
                 notes.add(FindingCode::DetectorUndeclared, "Detector", || {
                     format!("detector {name:?} sent data but is not declared")
                 });
@@ -530,12 +530,12 @@ impl<'e> SampleCollector<'e> {
 /// Returns the raw channel data, which some devices wrap in a `Data` child element.
 pub(super) fn channel_text<'e>(data: &'e Element<'_>) -> &'e str {
     match data.child("Data") {
-        Some(inner) if data.trimmed().is_empty() => &inner.text,
+        Some(inner) if data.trimmed_text().is_empty() => &inner.text,
         _ => &data.text,
     }
 }
 
-fn check_times(interval: Interval, sample: &DetectorSample, notes: &mut Notes) {
+fn check_times(interval: Interval, sample: &DetectorSample, notes: &mut FindingCollector) {
     let detector = &sample.detector;
     let real = sample.real_time_us.or(interval.real_time_us);
     match (sample.live_time_us, real) {

@@ -9,9 +9,9 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use portcullis_domain::finding::FindingCode;
 
-use super::notes::Notes;
+use super::notes::FindingCollector;
 use super::values::shortened;
-use super::{Form, form_2006, form_2012};
+use super::{Edition, form_2006, form_2012};
 use crate::xml::Element;
 
 /// Maximum number of element names that get their own finding. Further names share one finding.
@@ -27,12 +27,12 @@ enum Role {
     /// One element is read per id, or per type if there is no id.
     Calibration(&'static Scope),
     /// Skipped with its descendants, because it does not affect counts, times or energies.
-    Harmless,
+    Irrelevant,
     /// Skipped, but reported because it may affect counts, times or energies.
     Unused,
 }
 
-use Role::{Calibration, Each, Harmless, One, Unused};
+use Role::{Calibration, Each, Irrelevant, One, Unused};
 
 /// The children allowed in an element.
 #[derive(Debug)]
@@ -93,7 +93,7 @@ static RECORD_2012: Scope = Scope {
                 "AnalysisResults",
                 "MultimediaData",
             ],
-            Harmless,
+            Irrelevant,
         ),
         (
             &[
@@ -130,7 +130,7 @@ static MEASUREMENT_2012: Scope = strict(&[
             "RadDetectorState",
             "RadItemState",
         ],
-        Harmless,
+        Irrelevant,
     ),
 ]);
 static SPECTRUM_2012: Scope = strict(&[
@@ -148,12 +148,12 @@ static ENERGY_2012: Scope = strict(&[
     (&["CoefficientValues", "EnergyBoundaryValues"], One(&VALUE)),
     (&["EnergyValues"], One(&VALUE)),
     (&["EnergyDeviationValues"], One(&VALUE)),
-    (&["CalibrationDateTime"], Harmless),
+    (&["CalibrationDateTime"], Irrelevant),
 ]);
 static FWHM_2012: Scope = strict(&[
     (&["EnergyValues"], One(&VALUE)),
     (&["FWHMValues"], One(&VALUE)),
-    (&["FWHMUncertaintyValues", "CalibrationDateTime"], Harmless),
+    (&["FWHMUncertaintyValues", "CalibrationDateTime"], Irrelevant),
 ]);
 static WINDOWS_2012: Scope = strict(&[
     (&["WindowStartEnergyValues"], One(&VALUE)),
@@ -166,7 +166,7 @@ static RECORD_2006: Scope = Scope {
         (&["InstrumentInformation"], Each(&INSTRUMENT_2006)),
         (&["Calibration"], Calibration(&SHARED_CALIBRATION_2006)),
         (&["NonlinearityCorrection"], Each(&DEVIATIONS_2006)),
-        (&["AnalysisResults"], Harmless),
+        (&["AnalysisResults"], Irrelevant),
     ],
     unknown: OnUnknown::ReportIfData,
 };
@@ -200,7 +200,7 @@ static LEVEL_2006: Scope = Scope {
                 "Speed",
                 "SpectrumAvailable",
             ],
-            Harmless,
+            Irrelevant,
         ),
     ],
     unknown: OnUnknown::Descend,
@@ -216,7 +216,7 @@ static SPECTRUM_2006: Scope = strict(&[
     (&["DetectorType"], One(&VALUE)),
     (&["Occupied"], One(&VALUE)),
     (&["SpectrumSize"], One(&VALUE)),
-    (&["Speed"], Harmless),
+    (&["Speed"], Irrelevant),
 ]);
 static GROSS_2006: Scope = strict(&[
     (
@@ -244,54 +244,54 @@ static GROSS_2006: Scope = strict(&[
     (&["Occupied"], One(&VALUE)),
     (
         &["DoseRate", "TotalDose", "ExposureRate", "TotalExposure", "Speed"],
-        Harmless,
+        Irrelevant,
     ),
     (&["BackgroundCounts"], Unused),
 ]);
 static CALIBRATION_2006: Scope = strict(&[
     (&["Equation", "ArrayXY"], One(&CURVE_2006)),
     (&["NonlinearityCorrection"], One(&DEVIATIONS_2006)),
-    (&["CalibrationCreationDate"], Harmless),
+    (&["CalibrationCreationDate"], Irrelevant),
 ]);
 /// A calibration outside a spectrum, which spectra refer to by its id.
 static SHARED_CALIBRATION_2006: Scope = strict(&[
     (&["Equation", "ArrayXY"], One(&CURVE_2006)),
-    (&["CalibrationCreationDate"], Harmless),
+    (&["CalibrationCreationDate"], Irrelevant),
 ]);
 static CURVE_2006: Scope = strict(&[
     (&["Coefficients"], One(&VALUE)),
     (&["PointXY"], Each(&POINT_2006)),
-    (&["Covariance"], Harmless),
+    (&["Covariance"], Irrelevant),
 ]);
 static POINT_2006: Scope = strict(&[(&["X"], One(&VALUE)), (&["Y"], One(&VALUE))]);
 static DEVIATIONS_2006: Scope = strict(&[(&["Deviation"], Each(&VALUE))]);
 
 /// Reports the elements of `records` that the parser for `edition` does not use.
-pub(super) fn report_unused(form: Form, records: &[&Element<'_>], notes: &mut Notes) {
-    let mut audit = Audit {
-        form,
+pub(super) fn report_unused(edition: Edition, records: &[&Element<'_>], notes: &mut FindingCollector) {
+    let mut checker = SchemaChecker {
+        edition,
         notes,
         calibrations: BTreeMap::new(),
         reported_names: BTreeSet::new(),
     };
-    let scope = match form {
-        Form::Form2006 => &RECORD_2006,
-        Form::Form2012 => &RECORD_2012,
+    let scope = match edition {
+        Edition::Form2006 => &RECORD_2006,
+        Edition::Form2012 => &RECORD_2012,
     };
     for record in records {
-        audit.check(record, scope);
+        checker.check(record, scope);
     }
 }
 
-struct Audit<'e, 'a, 'n> {
-    form: Form,
-    notes: &'n mut Notes,
+struct SchemaChecker<'e, 'a, 'n> {
+    edition: Edition,
+    notes: &'n mut FindingCollector,
     /// The first shared calibration of each name, type and id.
     calibrations: BTreeMap<(&'a str, String, &'e str), &'e Element<'a>>,
     reported_names: BTreeSet<&'a str>,
 }
 
-impl<'e, 'a> Audit<'e, 'a, '_> {
+impl<'e, 'a> SchemaChecker<'e, 'a, '_> {
     fn check(&mut self, parent: &'e Element<'a>, scope: &Scope) {
         // The (row, calibration type) pairs that have already matched a child.
         let mut seen: BTreeSet<(usize, String)> = BTreeSet::new();
@@ -306,7 +306,7 @@ impl<'e, 'a> Audit<'e, 'a, '_> {
                 continue;
             };
             let outcome = match *role {
-                Harmless => continue,
+                Irrelevant => continue,
                 Unused => Err("is not used"),
                 Each(inner) => Ok(inner),
                 One(inner) if seen.insert((row, String::new())) => Ok(inner),
@@ -340,7 +340,7 @@ impl<'e, 'a> Audit<'e, 'a, '_> {
         match scope.unknown {
             OnUnknown::Descend if !element.children.is_empty() => self.check(element, scope),
             OnUnknown::ReportIfData if !has_data(element) => {}
-            _ if element.children.is_empty() && element.attributes.is_empty() && element.trimmed().is_empty() => {}
+            _ if element.children.is_empty() && element.attributes.is_empty() && element.trimmed_text().is_empty() => {}
             _ => self.report(element, parent, "is not expected there and was not used"),
         }
     }
@@ -363,8 +363,8 @@ impl<'e, 'a> Audit<'e, 'a, '_> {
                 .then_some(())
                 .ok_or("repeats another of its type; only one was used");
         }
-        let id = match (calibration.attribute("id"), self.form) {
-            (None, Form::Form2006) => return Err("has no ID that a spectrum could refer to and was not used"),
+        let id = match (calibration.attribute("id"), self.edition) {
+            (None, Edition::Form2006) => return Err("has no ID that a spectrum could refer to and was not used"),
             (id, _) => id.unwrap_or_default(),
         };
         let existing = *self
@@ -402,7 +402,7 @@ fn has_data(element: &Element<'_>) -> bool {
 fn same_content(left: &Element<'_>, right: &Element<'_>) -> bool {
     left.name == right.name
         && left.text.len() <= 2 * right.text.len() + 64
-        && left.trimmed() == right.trimmed()
+        && left.trimmed_text() == right.trimmed_text()
         && left.children.len() == right.children.len()
         && left
             .children

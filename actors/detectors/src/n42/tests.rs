@@ -16,7 +16,7 @@ fn codes(record: &RadiationRecord) -> BTreeSet<FindingCode> {
     record.findings.iter().map(|finding| finding.code).collect()
 }
 
-fn gamma(sample: &Sample) -> u64 {
+fn gamma_counts(sample: &Sample) -> u64 {
     sample.counts(DetectorKind::Gamma).unwrap()
 }
 
@@ -26,7 +26,7 @@ fn portal_pass_matches_published_values() {
         return;
     };
     let record = read(&bytes).unwrap();
-    assert_eq!(record.form, Form::Form2006);
+    assert_eq!(record.form, Edition::Form2006);
     assert_eq!(record.instrument.manufacturer.as_deref(), Some("ORTEC"));
     assert_eq!(record.instrument.model.as_deref(), Some("OSASP"));
     assert_eq!(record.instrument.serial.as_deref(), Some("Serial #10000033"));
@@ -41,11 +41,11 @@ fn portal_pass_matches_published_values() {
     );
     assert_eq!(record.detectors[0].description.as_deref(), Some("HPGe 50%"));
     assert_eq!(record.samples.len(), 133);
-    assert_eq!(gamma(&record.samples[0]), 454);
+    assert_eq!(gamma_counts(&record.samples[0]), 454);
     assert_eq!(record.samples[90].number, 91);
-    assert_eq!(gamma(&record.samples[90]), 20_301);
-    assert_eq!(record.samples.iter().map(gamma).max(), Some(20_301));
-    assert_eq!(record.samples.iter().map(gamma).sum::<u64>(), 600_266);
+    assert_eq!(gamma_counts(&record.samples[90]), 20_301);
+    assert_eq!(record.samples.iter().map(gamma_counts).max(), Some(20_301));
+    assert_eq!(record.samples.iter().map(gamma_counts).sum::<u64>(), 600_266);
     let first = &record.samples[0];
     assert_eq!((first.class, first.occupied), (SampleClass::Foreground, Some(true)));
     assert_eq!(
@@ -73,8 +73,8 @@ fn portal_pass_matches_published_values() {
             FindingCode::NeutronsAbsent,
         ])
     );
-    let summed = read_with(&bytes, Spectra::SumOnly).unwrap();
-    assert_eq!(summed.samples.iter().map(gamma).sum::<u64>(), 600_266);
+    let summed = read_with(&bytes, SpectrumRetention::SumOnly).unwrap();
+    assert_eq!(summed.samples.iter().map(gamma_counts).sum::<u64>(), 600_266);
     assert!(summed.samples[0].detectors[0].spectrum.is_none());
     assert_eq!(summed.findings, record.findings);
 }
@@ -104,7 +104,7 @@ fn background_and_barium_files_match_published_values() {
         let record = read(&bytes).unwrap();
         assert_eq!(record.samples.len(), 1, "{file}");
         let sample = &record.samples[0];
-        assert_eq!(gamma(sample), total, "{file}");
+        assert_eq!(gamma_counts(sample), total, "{file}");
         assert_eq!(
             sample.detectors.iter().filter_map(|d| d.live_time_us).min(),
             Some(live_min)
@@ -123,8 +123,8 @@ fn parses_helicopter_file_with_one_measurement_per_sample() {
     };
     let record = read(&bytes).unwrap();
     assert_eq!(record.samples.len(), 81);
-    assert_eq!(record.samples.iter().map(gamma).max(), Some(418_494));
-    assert_eq!(record.samples.iter().map(gamma).sum::<u64>(), 2_769_195);
+    assert_eq!(record.samples.iter().map(gamma_counts).max(), Some(418_494));
+    assert_eq!(record.samples.iter().map(gamma_counts).sum::<u64>(), 2_769_195);
     assert_eq!((record.samples[0].number, record.samples[80].number), (5623, 5703));
     assert_eq!(record.detectors[0].name, "Fusion.Vgd00");
     assert_eq!(record.samples[33].detectors[0].live_time_us, Some(986_407));
@@ -140,12 +140,15 @@ fn parses_uranium_file_despite_undeclared_prefix() {
         return;
     };
     let record = read(&bytes).unwrap();
-    assert_eq!(record.form, Form::Form2012);
+    assert_eq!(record.form, Edition::Form2012);
     assert_eq!(record.document_id, None);
-    let foreground: Vec<_> = record.of_class(SampleClass::Foreground).collect();
-    let background: Vec<_> = record.of_class(SampleClass::Background).collect();
+    let foreground: Vec<_> = record.samples_of_class(SampleClass::Foreground).collect();
+    let background: Vec<_> = record.samples_of_class(SampleClass::Background).collect();
     assert_eq!((foreground.len(), background.len()), (1, 1));
-    assert_eq!((gamma(foreground[0]), gamma(background[0])), (247_264, 148_833));
+    assert_eq!(
+        (gamma_counts(foreground[0]), gamma_counts(background[0])),
+        (247_264, 148_833)
+    );
     assert_eq!(foreground[0].detectors[0].live_time_us, Some(1_800_000_000));
     assert_eq!(foreground[0].detectors[0].real_time_us, Some(1_808_689_941));
     let spectrum = foreground[0].detectors[0].spectrum.as_ref().unwrap();
@@ -168,7 +171,7 @@ fn parses_every_test_data_file() {
         let Some(bytes) = test_data::load(&file) else {
             continue;
         };
-        let record = read_with(&bytes, Spectra::SumOnly).unwrap_or_else(|error| panic!("{file}: {error:?}"));
+        let record = read_with(&bytes, SpectrumRetention::SumOnly).unwrap_or_else(|error| panic!("{file}: {error:?}"));
         assert!(!record.samples.is_empty(), "{file}");
     }
 }
@@ -180,7 +183,7 @@ fn truncated_file_error_reports_the_offset() {
     };
     let end = bytes.iter().rposition(|byte| *byte == b'>').unwrap();
     for cut in (1..end).step_by(997) {
-        match read_with(&bytes[..cut], Spectra::SumOnly) {
+        match read_with(&bytes[..cut], SpectrumRetention::SumOnly) {
             Err(N42Error::Xml(XmlError::Truncated { place })) => {
                 assert_eq!(place.offset, cut);
                 assert!(
@@ -195,7 +198,7 @@ fn truncated_file_error_reports_the_offset() {
 }
 
 /// Wraps `spectrum` in a 2006-edition document.
-fn form_2006(spectrum: &str) -> String {
+fn document_2006(spectrum: &str) -> String {
     format!(
         "<?xml version='1.0'?><N42InstrumentData xmlns='http://physics.nist.gov/Divisions/Div846/Gp4/ANSIN4242/2005/ANSIN4242'>\
          <Measurement><InstrumentInformation/><DetectorData><DetectorMeasurement DetectorType='Gamma'><SpectrumMeasurement>\
@@ -204,7 +207,7 @@ fn form_2006(spectrum: &str) -> String {
 }
 
 /// Wraps `content` in the root element of a 2012-edition document.
-fn form_2012(content: &str) -> String {
+fn document_2012(content: &str) -> String {
     format!(
         "<?xml version='1.0'?><RadInstrumentData n42DocUUID='x' xmlns='http://physics.nist.gov/N42/2011/N42'>{content}</RadInstrumentData>"
     )
@@ -219,7 +222,7 @@ const CALIBRATION: &str =
 
 #[test]
 fn parses_2012_gamma_and_neutron_gross_counts() {
-    let text = form_2012(
+    let text = document_2012(
         "<RadDetectorInformation id='g'><RadDetectorCategoryCode>Gamma</RadDetectorCategoryCode></RadDetectorInformation>\
          <RadDetectorInformation id='n'><RadDetectorCategoryCode>Neutron</RadDetectorCategoryCode></RadDetectorInformation>\
          <RadDetectorInformation id='silent'><RadDetectorCategoryCode>Gamma</RadDetectorCategoryCode></RadDetectorInformation>\
@@ -244,7 +247,7 @@ fn parses_2012_gamma_and_neutron_gross_counts() {
 
 #[test]
 fn parses_2006_neutron_counts_alongside_spectra() {
-    let text = form_2006(&format!(
+    let text = document_2006(&format!(
         "<Spectrum Detector='A' SampleNumber='1'><RealTime>PT1S</RealTime><LiveTime>PT1S</LiveTime>{CALIBRATION}<ChannelData>1 2</ChannelData></Spectrum>"
     ))
     .replace(
@@ -297,14 +300,17 @@ fn exposure_on_several_energy_scales_keeps_the_best_spectrum() {
     let content =
         [("part", 7), ("c", 9), ("wide", 9)].map(|(calibration, counts)| spectrum_2012("g", calibration, counts));
     let all = content.concat() + &gross_2012("g", 1_000) + &gross_2012("n", 3);
-    let record = read_text(&form_2012(&format!(
+    let record = read_text(&document_2012(&format!(
         "{DEFINITIONS}{}",
         measurement("Foreground", 0, 1, &all)
     )))
     .unwrap();
     assert_eq!(record.samples.len(), 1);
     let sample = &record.samples[0];
-    assert_eq!((gamma(sample), sample.counts(DetectorKind::Neutron)), (450, Some(3)));
+    assert_eq!(
+        (gamma_counts(sample), sample.counts(DetectorKind::Neutron)),
+        (450, Some(3))
+    );
     assert_eq!(sample.detectors[0].spectrum.as_ref().unwrap().calibration_kev[1], 60.0);
     assert_eq!(
         codes(&record),
@@ -318,10 +324,16 @@ fn exposure_on_several_energy_scales_keeps_the_best_spectrum() {
             flat_channels(counts)
         )
     };
-    let scales = read_text(&form_2006(&(spectrum(10, 7) + &spectrum(60, 9) + &spectrum(180, 9)))).unwrap();
-    assert_eq!(scales.samples.iter().map(gamma).collect::<Vec<_>>(), [450]);
-    let series = read_text(&form_2006(&(spectrum(60, 7) + &spectrum(60, 9) + &spectrum(61, 8)))).unwrap();
-    assert_eq!(series.samples.iter().map(gamma).collect::<Vec<_>>(), [350, 450, 400]);
+    let scales = read_text(&document_2006(
+        &(spectrum(10, 7) + &spectrum(60, 9) + &spectrum(180, 9)),
+    ))
+    .unwrap();
+    assert_eq!(scales.samples.iter().map(gamma_counts).collect::<Vec<_>>(), [450]);
+    let series = read_text(&document_2006(&(spectrum(60, 7) + &spectrum(60, 9) + &spectrum(61, 8)))).unwrap();
+    assert_eq!(
+        series.samples.iter().map(gamma_counts).collect::<Vec<_>>(),
+        [350, 450, 400]
+    );
 }
 
 #[test]
@@ -335,10 +347,10 @@ fn drops_sample_that_sums_the_others() {
     let whole = spectrum_2012("g", "c", slices.iter().sum());
     let expected: Vec<u64> = slices.iter().map(|counts| u64::from(50 * counts)).collect();
     let gammas = |content: &str| {
-        let record = read_text(&form_2012(&format!("{DEFINITIONS}{content}"))).unwrap();
+        let record = read_text(&document_2012(&format!("{DEFINITIONS}{content}"))).unwrap();
         let numbers: Vec<u32> = record.samples.iter().map(|sample| sample.number).collect();
         assert_eq!(numbers, (1..).take(numbers.len()).collect::<Vec<_>>());
-        record.samples.iter().map(gamma).collect::<Vec<_>>()
+        record.samples.iter().map(gamma_counts).collect::<Vec<_>>()
     };
     assert_eq!(gammas(&parts), expected);
     assert_eq!(
@@ -390,11 +402,11 @@ fn drops_detector_that_sums_the_others() {
     };
     let read = |summed: fn(u32) -> u32| {
         let samples: String = (0..3).map(|start| sample(start, summed(start))).collect();
-        read_text(&form_2012(&format!("{declared}{calibration}{samples}"))).unwrap()
+        read_text(&document_2012(&format!("{declared}{calibration}{samples}"))).unwrap()
     };
     let record = read(|start| 4 * start + 46);
     assert!(record.samples.iter().all(|sample| sample.detectors.len() == 4));
-    assert_eq!(gamma(&record.samples[0]), 50 * 46);
+    assert_eq!(gamma_counts(&record.samples[0]), 50 * 46);
     assert!(codes(&record).contains(&FindingCode::CountedOnce));
     // A fifth detector whose counts only approximate the sum is treated as real.
     let fifth = read(|start| 4 * start + 45);
@@ -405,19 +417,20 @@ fn drops_detector_that_sums_the_others() {
 fn merges_nested_and_consecutive_records() {
     let outer = measurement("Foreground", 0, 1, &spectrum_2012("g", "c", 5));
     let inner = measurement("Foreground", 1, 1, &spectrum_2012("g", "c", 6));
-    let nested = form_2012(&format!(
+    let nested = document_2012(&format!(
         "{DEFINITIONS}{outer}<RadInstrumentData>{inner}<RadInstrumentData/></RadInstrumentData>"
     ));
-    let joined =
-        form_2012(&format!("{DEFINITIONS}{outer}")) + "\r\n\u{feff}" + &form_2012(&format!("{DEFINITIONS}{inner}"));
+    let joined = document_2012(&format!("{DEFINITIONS}{outer}"))
+        + "\r\n\u{feff}"
+        + &document_2012(&format!("{DEFINITIONS}{inner}"));
     // A copy of an earlier measurement does not add a sample.
-    let copied = form_2012(&format!(
+    let copied = document_2012(&format!(
         "{DEFINITIONS}{outer}{inner}<Extension><RadInstrumentData>{outer}</RadInstrumentData></Extension>"
     ));
     for text in [nested, joined, copied] {
         let record = read_text(&text).unwrap_or_else(|error| panic!("{text}: {error}"));
         assert_eq!(
-            record.samples.iter().map(gamma).collect::<Vec<_>>(),
+            record.samples.iter().map(gamma_counts).collect::<Vec<_>>(),
             [250, 300],
             "{text}"
         );
@@ -431,12 +444,12 @@ fn derived_data_is_only_a_fallback() {
     let derived = |class: &str, counts| {
         measurement(class, 0, 1, &spectrum_2012("g", "c", counts)).replace("RadMeasurement", "DerivedData")
     };
-    let read = |content: String| read_text(&form_2012(&format!("{DEFINITIONS}{content}"))).unwrap();
+    let read = |content: String| read_text(&document_2012(&format!("{DEFINITIONS}{content}"))).unwrap();
     let mixed = read(measured.clone() + &derived("Foreground", 4) + &derived("Background", 3));
     let found: Vec<_> = mixed
         .samples
         .iter()
-        .map(|sample| (sample.class, gamma(sample)))
+        .map(|sample| (sample.class, gamma_counts(sample)))
         .collect();
     assert_eq!(found, [(SampleClass::Foreground, 250), (SampleClass::Background, 150)]);
     assert!(codes(&mixed).is_superset(&BTreeSet::from([
@@ -445,25 +458,25 @@ fn derived_data_is_only_a_fallback() {
     ])));
     // Derived results for the same interval count as one exposure.
     let derived_only = read(derived("Foreground", 4) + &derived("Foreground", 3));
-    assert_eq!(derived_only.samples.iter().map(gamma).collect::<Vec<_>>(), [200]);
+    assert_eq!(derived_only.samples.iter().map(gamma_counts).collect::<Vec<_>>(), [200]);
 }
 
 #[test]
 fn gross_counts_of_dual_mode_detector_are_neutrons() {
-    let parts = DEFINITIONS.replace(
+    let definitions = DEFINITIONS.replace(
         "Gamma</RadDetectorCategoryCode>",
         "Gamma</RadDetectorCategoryCode><RadDetectorDescription>Gamma and Neutron</RadDetectorDescription>",
     );
     let content = spectrum_2012("g", "c", 5) + &gross_2012("g", 4);
-    let record = read_text(&form_2012(&format!(
-        "{parts}{}",
+    let record = read_text(&document_2012(&format!(
+        "{definitions}{}",
         measurement("Foreground", 0, 1, &content)
     )))
     .unwrap();
     assert_eq!(record.samples.len(), 1);
     assert_eq!(
         (
-            gamma(&record.samples[0]),
+            gamma_counts(&record.samples[0]),
             record.samples[0].counts(DetectorKind::Neutron)
         ),
         (250, Some(4))
@@ -482,7 +495,7 @@ fn drops_minimum_and_maximum_pseudo_detectors() {
         gross_2012(names[2], 40),
     ]
     .concat();
-    let record = read_text(&form_2012(
+    let record = read_text(&document_2012(
         &(declared.concat() + &measurement("Foreground", 0, 20, &counts)),
     ))
     .unwrap();
@@ -492,7 +505,7 @@ fn drops_minimum_and_maximum_pseudo_detectors() {
 #[test]
 fn calibrations_agree_across_models_units_and_references() {
     let spectrum = |attributes: &str, inner: &str| {
-        form_2006(&format!(
+        document_2006(&format!(
             "<Spectrum {attributes}><RealTime>PT1S</RealTime><LiveTime>PT1S</LiveTime>{inner}<ChannelData>{}</ChannelData></Spectrum>",
             flat_channels(1)
         ))
@@ -507,7 +520,7 @@ fn calibrations_agree_across_models_units_and_references() {
         "<EnergyCalibration id='c'><EnergyBoundaryValues>{}</EnergyBoundaryValues></EnergyCalibration>",
         edges.join(" ")
     );
-    let by_edges = form_2012(&(edges_2012 + &measurement("Foreground", 0, 1, &spectrum_2012("g", "c", 1))));
+    let by_edges = document_2012(&(edges_2012 + &measurement("Foreground", 0, 1, &spectrum_2012("g", "c", 1))));
     let shared = equation("ID='en' Type='Energy'", "Polynomial", "0 60 0");
     let shape = equation("ID='shape' Type='FWHM'", "Other", "1 2 3");
     for text in [
@@ -548,16 +561,16 @@ fn calibrations_agree_across_models_units_and_references() {
 
 #[test]
 fn uses_first_of_two_concatenated_energy_scales() {
-    let text = form_2006(&format!(
+    let text = document_2006(&format!(
         "<Spectrum><RealTime>PT1S</RealTime><LiveTime>PT1S</LiveTime><ray:SpectrumSize>50</ray:SpectrumSize><Calibration><Equation>\
          <Coefficients>0 60 0</Coefficients><Coefficients>0 180 0</Coefficients></Equation></Calibration>\
          <ChannelData>{}{}</ChannelData></Spectrum>",
         flat_channels(7),
         flat_channels(3)
     ));
-    for spectra in [Spectra::Keep, Spectra::SumOnly] {
+    for spectra in [SpectrumRetention::Keep, SpectrumRetention::SumOnly] {
         let record = read_with(text.as_bytes(), spectra).unwrap();
-        assert_eq!(gamma(&record.samples[0]), 350);
+        assert_eq!(gamma_counts(&record.samples[0]), 350);
     }
     let record = read_text(&text).unwrap();
     assert_eq!(
@@ -573,10 +586,10 @@ fn invalid_duration_fails_only_if_counts_have_no_valid_duration() {
         let marker = format!(
             "<RadMeasurement><MeasurementClassCode>NotSpecified</MeasurementClassCode><RealTimeDuration>{marker}</RealTimeDuration></RadMeasurement>"
         );
-        let record = read_text(&form_2012(&format!("{DEFINITIONS}{marker}{with_counts}"))).unwrap();
+        let record = read_text(&document_2012(&format!("{DEFINITIONS}{marker}{with_counts}"))).unwrap();
         assert_eq!(record.samples.len(), 1);
     }
-    let bad_real_time = read_text(&form_2012(&format!(
+    let bad_real_time = read_text(&document_2012(&format!(
         "{DEFINITIONS}{}",
         with_counts.replace("<RealTimeDuration>PT1S", "<RealTimeDuration>soon")
     )))
@@ -584,7 +597,7 @@ fn invalid_duration_fails_only_if_counts_have_no_valid_duration() {
     assert_eq!(bad_real_time.samples[0].detectors[0].live_time_us, Some(1_000_000));
     assert!(codes(&bad_real_time).contains(&FindingCode::ValueUnreadable));
     let both_times_bad = with_counts.replace("PT1S", "soon");
-    assert!(read_text(&form_2012(&format!("{DEFINITIONS}{both_times_bad}"))).is_err());
+    assert!(read_text(&document_2012(&format!("{DEFINITIONS}{both_times_bad}"))).is_err());
 }
 
 #[test]
@@ -653,7 +666,7 @@ fn each_deviation_of_a_spectrum_is_a_finding() {
         ),
     ];
     for (spectrum, code) in cases {
-        let record = read_text(&form_2006(&spectrum)).unwrap_or_else(|error| panic!("{spectrum}: {error}"));
+        let record = read_text(&document_2006(&spectrum)).unwrap_or_else(|error| panic!("{spectrum}: {error}"));
         let mut found = codes(&record);
         assert!(found.remove(&FindingCode::NeutronsAbsent));
         assert_eq!(found, BTreeSet::from([code]), "{spectrum}");
@@ -662,7 +675,7 @@ fn each_deviation_of_a_spectrum_is_a_finding() {
 
 #[test]
 fn accepts_2006_compression_attribute_in_2012_document() {
-    let text = form_2012(
+    let text = document_2012(
         "<RadMeasurement><MeasurementClassCode>Background</MeasurementClassCode><Spectrum><LiveTimeDuration>PT1S</LiveTimeDuration>\
          <ChannelData Compression='CountedZeroes'>0 5 7</ChannelData></Spectrum></RadMeasurement>",
     );
@@ -676,13 +689,13 @@ fn accepts_2006_compression_attribute_in_2012_document() {
 
 #[test]
 fn errors_name_the_element_and_reason() {
-    let spectrum = |inner: &str| form_2006(&format!("<Spectrum>{inner}</Spectrum>"));
+    let spectrum = |inner: &str| document_2006(&format!("<Spectrum>{inner}</Spectrum>"));
     for (text, expected) in [
         ("<gpx/>".to_owned(), "gpx"),
-        (form_2012(""), "RadMeasurement"),
-        (form_2012("<RadMeasurement/>"), "RadMeasurement"),
-        (form_2012("<AnalysisResults/>"), "found AnalysisResults instead"),
-        (form_2006(""), "Measurement"),
+        (document_2012(""), "RadMeasurement"),
+        (document_2012("<RadMeasurement/>"), "RadMeasurement"),
+        (document_2012("<AnalysisResults/>"), "found AnalysisResults instead"),
+        (document_2006(""), "Measurement"),
         (
             spectrum("<RealTime>soon</RealTime><ChannelData>1</ChannelData>"),
             "RealTime",
@@ -711,8 +724,8 @@ fn errors_name_the_element_and_reason() {
 #[test]
 fn runs_of_zeros_cannot_fill_memory() {
     let spectrum = "<Spectrum><ChannelData Compression='CountedZeroes'>0 65536</ChannelData></Spectrum>";
-    let text = form_2006(&spectrum.repeat(RECORD_CHANNELS_MAX / CHANNELS_MAX + 1));
-    let error = read_with(text.as_bytes(), Spectra::SumOnly).unwrap_err();
+    let text = document_2006(&spectrum.repeat(RECORD_CHANNELS_MAX / CHANNELS_MAX + 1));
+    let error = read_with(text.as_bytes(), SpectrumRetention::SumOnly).unwrap_err();
     assert!(
         matches!(
             error,
@@ -763,12 +776,12 @@ proptest! {
 
     #[test]
     fn arbitrary_values_in_valid_xml_never_panic(counts in "[ 0-9.eE+-]{0,60}", time in "[-PTDHMS0-9.]{0,12}", start in "[-TZ:+0-9.]{0,24}", flag in "[01a]?") {
-        let text = form_2006(&format!(
+        let text = document_2006(&format!(
             "<Spectrum SampleNumber='{flag}'><StartTime>{start}</StartTime><LiveTime>{time}</LiveTime><Occupied>{flag}</Occupied>\
              <ChannelData Compression='CountedZeroes'>{counts}</ChannelData></Spectrum>"
         ));
         let kept = read_text(&text);
-        let summed = read_with(text.as_bytes(), Spectra::SumOnly);
+        let summed = read_with(text.as_bytes(), SpectrumRetention::SumOnly);
         prop_assert_eq!(kept.is_ok(), summed.is_ok());
     }
 }

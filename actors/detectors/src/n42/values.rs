@@ -13,7 +13,7 @@ pub(super) struct Duration {
 
 /// Parses an `xs:duration` of days and smaller units (years and months have no fixed length). Also accepts non-standard
 /// forms: plain seconds (`1`, `0.25 s`), clock time (`00:01:30`) and decimal commas.
-pub(super) fn duration(text: &str) -> Result<Duration, String> {
+pub(super) fn parse_duration(text: &str) -> Result<Duration, String> {
     let standard = duration_us(text);
     let from_standard = |us| Duration { us, is_standard: true };
     standard.map(from_standard).or_else(|error| {
@@ -33,10 +33,10 @@ fn seconds_us(text: &str) -> Option<u64> {
     let number = ["SECONDS", "SEC", "S"].iter().find_map(|unit| text.strip_suffix(unit));
     let parts: Vec<&str> = number.unwrap_or(text).trim_end().splitn(4, ':').collect();
     match parts.as_slice() {
-        [seconds] => scaled(seconds, SECOND),
+        [seconds] => parse_scaled(seconds, SECOND),
         [hours, minutes, seconds] if two_digits(minutes, 59).is_some() => {
-            let whole = scaled(hours, 3_600 * SECOND)?.checked_add(scaled(minutes, 60 * SECOND)?)?;
-            whole.checked_add(scaled(seconds, SECOND)?)
+            let whole = parse_scaled(hours, 3_600 * SECOND)?.checked_add(parse_scaled(minutes, 60 * SECOND)?)?;
+            whole.checked_add(parse_scaled(seconds, SECOND)?)
         }
         _ => None,
     }
@@ -83,7 +83,7 @@ fn duration_us(text: &str) -> Result<u64, String> {
             (Some('Y' | 'M'), false) if number.bytes().all(|digit| digit == b'0') && !number.is_empty() => 0,
             _ => return invalid("units are D, then T, then H, M and S"),
         };
-        let Some(part) = scaled(number, scale) else {
+        let Some(part) = parse_scaled(number, scale) else {
             return invalid("a number is missing, malformed or too large");
         };
         let Some(sum) = total.checked_add(part) else {
@@ -101,7 +101,7 @@ fn duration_us(text: &str) -> Result<u64, String> {
 }
 
 /// Parses the decimal `number` and multiplies it by `scale`, rounding half up.
-fn scaled(number: &str, scale: u64) -> Option<u64> {
+fn parse_scaled(number: &str, scale: u64) -> Option<u64> {
     let (whole, fraction) = number.split_once('.').unwrap_or((number, ""));
     if whole.is_empty() && fraction.is_empty() {
         return None;
@@ -120,7 +120,7 @@ fn scaled(number: &str, scale: u64) -> Option<u64> {
 
 /// Parses an `xs:dateTime` into milliseconds since 1970 UTC. Accepts a space in place of the `T`. Returns `None` if
 /// there is no time zone.
-pub(super) fn time_ms(text: &str) -> Result<Option<i64>, String> {
+pub(super) fn parse_time_ms(text: &str) -> Result<Option<i64>, String> {
     let invalid = || format!("{:?} is not a time such as 2010-01-24T00:08:24.078Z", shortened(text));
     let (date, time) = text.split_once(['T', 't', ' ']).ok_or_else(invalid)?;
     let mut parts = date.splitn(3, '-');
@@ -157,7 +157,7 @@ fn clock_ms(text: &str) -> Option<i64> {
     }
     let whole = seconds.split('.').next()?;
     two_digits(whole, 60)?;
-    let millis = i64::try_from(scaled(seconds, 1000)?).ok()?;
+    let millis = i64::try_from(parse_scaled(seconds, 1000)?).ok()?;
     Some(hours * 3_600_000 + minutes * 60_000 + millis)
 }
 
@@ -224,7 +224,7 @@ mod tests {
 
     #[test]
     fn parses_non_standard_durations() {
-        let us = |text: &str| duration(text).map(|parsed| (parsed.us, parsed.is_standard));
+        let us = |text: &str| parse_duration(text).map(|parsed| (parsed.us, parsed.is_standard));
         assert_eq!(us("PT0.25S"), Ok((250_000, true)));
         for (text, expected) in [
             ("1", 1_000_000),
@@ -259,13 +259,16 @@ mod tests {
 
     #[test]
     fn timestamps_require_a_time_zone() {
-        assert_eq!(time_ms("1970-01-01T00:00:00Z"), Ok(Some(0)));
-        assert_eq!(time_ms("2010-01-24T00:08:24.078Z"), Ok(Some(1_264_291_704_078)));
-        assert_eq!(time_ms("2016-02-29T01:00:00+01:00"), Ok(Some(1_456_704_000_000)));
-        assert_eq!(time_ms("2016-02-29 01:00:00+0100"), Ok(Some(1_456_704_000_000)));
-        assert_eq!(time_ms("2016-02-29T01:00:00+01"), Ok(Some(1_456_704_000_000)));
-        assert_eq!(time_ms("2016-02-31T00:00:00Z"), time_ms("2016-03-02T00:00:00Z"));
-        assert_eq!(time_ms("2010-04-17T11:33:19.409"), Ok(None));
+        assert_eq!(parse_time_ms("1970-01-01T00:00:00Z"), Ok(Some(0)));
+        assert_eq!(parse_time_ms("2010-01-24T00:08:24.078Z"), Ok(Some(1_264_291_704_078)));
+        assert_eq!(parse_time_ms("2016-02-29T01:00:00+01:00"), Ok(Some(1_456_704_000_000)));
+        assert_eq!(parse_time_ms("2016-02-29 01:00:00+0100"), Ok(Some(1_456_704_000_000)));
+        assert_eq!(parse_time_ms("2016-02-29T01:00:00+01"), Ok(Some(1_456_704_000_000)));
+        assert_eq!(
+            parse_time_ms("2016-02-31T00:00:00Z"),
+            parse_time_ms("2016-03-02T00:00:00Z")
+        );
+        assert_eq!(parse_time_ms("2010-04-17T11:33:19.409"), Ok(None));
         for text in [
             "",
             "2010-13-01T00:00:00Z",
@@ -274,7 +277,7 @@ mod tests {
             "T",
             "2010-01-01T00:00:00+5",
         ] {
-            assert!(time_ms(text).is_err(), "{text}");
+            assert!(parse_time_ms(text).is_err(), "{text}");
         }
     }
 }

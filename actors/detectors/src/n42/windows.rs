@@ -4,7 +4,7 @@ use portcullis_domain::finding::FindingCode;
 use portcullis_domain::reading::{EnergyWindow, WINDOWS_MAX};
 
 use super::counts;
-use super::notes::Notes;
+use super::notes::FindingCollector;
 use super::values::shortened;
 use super::{DetectorKind, dedup};
 use crate::xml::Element;
@@ -14,12 +14,12 @@ const VALUES_MAX: usize = 1024;
 
 /// The `(start, end)` of each energy window in keV, in the same order as the counts.
 #[derive(Debug, Clone, PartialEq)]
-pub(super) struct Windows(Vec<(f64, f64)>);
+pub(super) struct WindowRanges(Vec<(f64, f64)>);
 
-impl Windows {
+impl WindowRanges {
     /// Parses a 2012 `EnergyWindows` element. Returns `None` unless every start has a higher end.
     pub(super) fn parse_2012(element: &Element<'_>) -> Option<Self> {
-        let list = |name| energies(element.text_at(&[name])?, None);
+        let list = |name| parse_energies_kev(element.text_at(&[name])?, None);
         Self::new(list("WindowStartEnergyValues")?, list("WindowEndEnergyValues")?)
     }
 
@@ -27,8 +27,11 @@ impl Windows {
     /// absent, and `Some(None)` if they are invalid.
     pub(super) fn parse_2006(counts: &Element<'_>) -> Option<Option<Self>> {
         let list = |name| match counts.child(name) {
-            Some(edge) => Some(energies(&edge.text, edge.attribute("Units"))),
-            None => Some(energies(counts.attribute(name)?, counts.attribute("WindowUnits"))),
+            Some(edge) => Some(parse_energies_kev(&edge.text, edge.attribute("Units"))),
+            None => Some(parse_energies_kev(
+                counts.attribute(name)?,
+                counts.attribute("WindowUnits"),
+            )),
         };
         let edges = list("WindowStart")?.zip(list("WindowEnd").flatten());
         Some(edges.and_then(|(starts, ends)| Self::new(starts, ends)))
@@ -42,7 +45,7 @@ impl Windows {
 }
 
 /// Parses a list of energies and converts them to keV. Returns `None` for an unknown unit or an invalid number.
-fn energies(text: &str, unit: Option<&str>) -> Option<Vec<f64>> {
+fn parse_energies_kev(text: &str, unit: Option<&str>) -> Option<Vec<f64>> {
     let kev = match unit.map(str::to_ascii_lowercase).as_deref() {
         None | Some("" | "kev") => 1.0,
         Some("ev") => 0.001,
@@ -107,10 +110,10 @@ impl GrossCounts {
     /// Returns the total without double counting, and the windows to include in the reading.
     pub(super) fn total_and_windows(&self) -> (u64, Vec<EnergyWindow>) {
         let sum = |windows: &[WindowCounts]| windows.iter().map(|window| window.counts).sum::<u64>();
-        let widest = disjoint(&self.ranged, |window| window.end - window.start);
+        let widest = best_disjoint_subset(&self.ranged, |window| window.end - window.start);
         let greatest = self.unranged.iter().copied().max().unwrap_or(0);
         let counts = self.total.unwrap_or(0).max(sum(&widest)).max(greatest);
-        let finest = disjoint(&self.ranged, |_| 1.0);
+        let finest = best_disjoint_subset(&self.ranged, |_| 1.0);
         let ranged = if sum(&finest) <= counts { finest } else { widest };
         let window = |range_kev, counts| EnergyWindow { range_kev, counts };
         let windows: Vec<EnergyWindow> = match ranged.is_empty() {
@@ -131,7 +134,7 @@ impl GrossCounts {
 
 /// Returns the non-overlapping subset with the highest total `weight`, in ascending energy order (weighted interval
 /// scheduling).
-fn disjoint(windows: &[WindowCounts], weight: impl Fn(&WindowCounts) -> f64) -> Vec<WindowCounts> {
+fn best_disjoint_subset(windows: &[WindowCounts], weight: impl Fn(&WindowCounts) -> f64) -> Vec<WindowCounts> {
     let mut windows = windows.to_vec();
     windows.sort_by(|a, b| a.end.total_cmp(&b.end).then(b.start.total_cmp(&a.start)));
     let below = |window: &WindowCounts| windows.partition_point(|other| other.end <= window.start);
@@ -160,9 +163,9 @@ fn disjoint(windows: &[WindowCounts], weight: impl Fn(&WindowCounts) -> f64) -> 
 pub(super) fn parse_counts(
     text: &str,
     kind: DetectorKind,
-    windows: Option<Option<&Windows>>,
+    windows: Option<Option<&WindowRanges>>,
     time_us: Option<u64>,
-    notes: &mut Notes,
+    notes: &mut FindingCollector,
 ) -> Result<GrossCounts, String> {
     let text = text.trim();
     if let Some(rate) = text.to_ascii_lowercase().strip_suffix("cps") {
@@ -181,7 +184,7 @@ pub(super) fn parse_counts(
         .filter(|parsed| parsed.len > 0)
         .ok_or_else(|| format!("{:?} is not a list of counts", shortened(text)))?;
     let mut values: Vec<u64> = values.into_iter().map(u64::from).collect();
-    if let Some(Windows(ranges)) = windows.flatten().filter(|windows| windows.0.len() == values.len()) {
+    if let Some(WindowRanges(ranges)) = windows.flatten().filter(|windows| windows.0.len() == values.len()) {
         let ranged = ranges.iter().zip(values);
         return Ok(GrossCounts {
             ranged: ranged
@@ -217,18 +220,24 @@ pub(super) fn parse_counts(
 mod tests {
     use super::*;
 
-    fn parse_total(text: &str, kind: DetectorKind, windows: Option<Option<&Windows>>) -> Result<u64, String> {
-        let parsed = parse_counts(text, kind, windows, Some(2_000_000), &mut Notes::new(Vec::new()));
+    fn parse_total(text: &str, kind: DetectorKind, windows: Option<Option<&WindowRanges>>) -> Result<u64, String> {
+        let parsed = parse_counts(
+            text,
+            kind,
+            windows,
+            Some(2_000_000),
+            &mut FindingCollector::new(Vec::new()),
+        );
         parsed.map(|gross| gross.total_and_windows().0)
     }
 
-    fn parse_windows(text: &str, windows: Option<&Windows>) -> Vec<(Option<(f64, f64)>, u64)> {
+    fn parse_windows(text: &str, windows: Option<&WindowRanges>) -> Vec<(Option<(f64, f64)>, u64)> {
         let parsed = parse_counts(
             text,
             DetectorKind::Gamma,
             Some(windows),
             None,
-            &mut Notes::new(Vec::new()),
+            &mut FindingCollector::new(Vec::new()),
         );
         let (_, windows) = parsed.unwrap().total_and_windows();
         windows.iter().map(|window| (window.range_kev, window.counts)).collect()
@@ -236,7 +245,7 @@ mod tests {
 
     #[test]
     fn selects_finest_disjoint_windows_in_ascending_order() {
-        let windows = Windows(vec![(0.0, 3_000.0), (400.0, 3_000.0), (0.0, 400.0)]);
+        let windows = WindowRanges(vec![(0.0, 3_000.0), (400.0, 3_000.0), (0.0, 400.0)]);
         assert_eq!(
             parse_windows("500 200 300", Some(&windows)),
             [(Some((0.0, 400.0)), 300), (Some((400.0, 3_000.0)), 200)]
@@ -246,19 +255,19 @@ mod tests {
 
     #[test]
     fn merges_windows_above_the_limit() {
-        let many = Windows((0..64).map(|at| (f64::from(at), f64::from(at + 1))).collect());
+        let many = WindowRanges((0..64).map(|at| (f64::from(at), f64::from(at + 1))).collect());
         let windows = parse_windows(&"3 ".repeat(64), Some(&many));
         assert_eq!((windows.len(), windows[1]), (WINDOWS_MAX, (Some((2.0, 4.0)), 6)));
     }
 
     #[test]
     fn overlapping_windows_are_not_added() {
-        let windows = Windows(vec![(0.0, 3_000.0), (0.0, 400.0), (400.0, 3_000.0), (1_000.0, 2_000.0)]);
+        let windows = WindowRanges(vec![(0.0, 3_000.0), (0.0, 400.0), (400.0, 3_000.0), (1_000.0, 2_000.0)]);
         assert_eq!(
             parse_total("500 300 200 90", DetectorKind::Gamma, Some(Some(&windows))),
             Ok(500)
         );
-        let parts = Windows(vec![(0.0, 400.0), (300.0, 900.0), (900.0, 3_000.0)]);
+        let parts = WindowRanges(vec![(0.0, 400.0), (300.0, 900.0), (900.0, 3_000.0)]);
         assert_eq!(
             parse_total("300 250 100", DetectorKind::Gamma, Some(Some(&parts))),
             Ok(350)
@@ -287,7 +296,7 @@ mod tests {
                 DetectorKind::Neutron,
                 None,
                 None,
-                &mut Notes::new(Vec::new())
+                &mut FindingCollector::new(Vec::new())
             )
             .is_err()
         );

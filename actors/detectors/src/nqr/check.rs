@@ -7,20 +7,23 @@ use portcullis_domain::reading::NqrWaveform;
 use portcullis_domain::visit::NqrStatus;
 
 use super::line_table::LineTable;
+use super::quality::assess_reading;
 use super::search::{SearchResults, Signal};
-use super::view::assess_reading;
 
 /// A higher detection limit is meaningless for a package, so the substance is reported as not checked.
 const LIMIT_MAX_KG: f64 = 100.0;
 
 /// The result for one package. It does not apply to the rest of the load.
 #[derive(Debug, Clone, PartialEq)]
-pub struct Check {
+pub struct PackageCheck {
     /// One result per substance, in line table order.
     pub substances: Vec<SubstanceResult>,
     /// Conditions that limited the measurement, such as metal. At most one finding per code.
     pub findings: Vec<Finding>,
 }
+
+#[doc(hidden)]
+pub use self::PackageCheck as Check;
 
 /// The result for one substance.
 #[derive(Debug, Clone, PartialEq)]
@@ -59,9 +62,9 @@ pub enum Detection {
     NotChecked,
 }
 
-impl Check {
+impl PackageCheck {
     /// Searches the readings of one package. There is one reading per carrier frequency.
-    pub fn of(readings: &[NqrWaveform], table: &LineTable, manifest: &Manifest) -> Self {
+    pub fn from_readings(readings: &[NqrWaveform], table: &LineTable, manifest: &Manifest) -> Self {
         let mut substances: Vec<SubstanceResult> = table
             .substances
             .iter()
@@ -87,7 +90,7 @@ impl Check {
                     Signal::MaskedBy(other) => Detection::Masked {
                         by: table.substances[other].name.clone(),
                     },
-                    Signal::Nothing => match searches.limit_kg(search) {
+                    Signal::Nothing => match searches.detection_limit_kg(search) {
                         Some(limit_kg) if limit_kg <= LIMIT_MAX_KG => Detection::NotFound { limit_kg },
                         _ => Detection::NotChecked,
                     },
@@ -116,6 +119,11 @@ impl Check {
         findings.sort_by_key(|finding| finding.code);
         findings.dedup_by_key(|finding| finding.code);
         Self { substances, findings }
+    }
+
+    #[doc(hidden)]
+    pub fn of(readings: &[NqrWaveform], table: &LineTable, manifest: &Manifest) -> Self {
+        Self::from_readings(readings, table, manifest)
     }
 
     /// Returns the overall status, which is never [`NqrStatus::Ordered`].

@@ -8,8 +8,8 @@ use std::sync::LazyLock;
 use portcullis_domain::evidence::ThreatFamily;
 use thiserror::Error;
 
-use super::lines::{Line, Substance};
-use crate::table::{Place, Row, Table, TableError};
+use super::lines::{ResonanceLine, Substance};
+use crate::table::{CellLocation, Row, Table, TableError};
 
 /// The required numeric columns and their valid ranges. The ranges also bound the search time.
 const NUMERIC_COLUMNS: [(&str, RangeInclusive<f64>); 7] = [
@@ -46,7 +46,7 @@ pub enum LineTableError {
     #[error("line {}, column {:?}: {:?} {why}", .place.line, .place.column, .place.value)]
     Cell {
         /// The cell's location and value.
-        place: Place,
+        place: CellLocation,
         /// The reason that the cell is invalid.
         why: String,
     },
@@ -69,8 +69,13 @@ impl LineTable {
     /// # Errors
     /// Fails if the file is not a valid line table. For an invalid cell, the error gives the line and column of the
     /// first one.
-    pub fn extended(file: &[u8]) -> Result<Self, LineTableError> {
+    pub fn built_in_extended_with(file: &[u8]) -> Result<Self, LineTableError> {
         Self::built_in().clone().with_rows(file)
+    }
+
+    #[doc(hidden)]
+    pub fn extended(file: &[u8]) -> Result<Self, LineTableError> {
+        Self::built_in_extended_with(file)
     }
 
     fn with_rows(mut self, file: &[u8]) -> Result<Self, LineTableError> {
@@ -84,23 +89,23 @@ impl LineTable {
             return Err(LineTableError::Rows(rows));
         }
         for row in table.rows() {
-            self.add(Cells { table: &table, row })?;
+            self.add_row(Cells { table: &table, row })?;
         }
         Ok(self)
     }
 
-    fn add(&mut self, cells: Cells<'_>) -> Result<(), LineTableError> {
-        let new = cells.substance()?;
+    fn add_row(&mut self, cells: Cells<'_>) -> Result<(), LineTableError> {
+        let new = cells.parse_substance()?;
         let mut existing = self.substances.iter_mut();
         let Some(existing) = existing.find(|substance| substance.name.eq_ignore_ascii_case(&new.name)) else {
             self.substances.push(new);
             return Ok(());
         };
         let differs =
-            |column| Err(cells.invalid(column, format!("differs from the earlier rows of {}", existing.name)));
+            |column| Err(cells.invalid_cell(column, format!("differs from the earlier rows of {}", existing.name)));
         if new.family != existing.family {
             return differs("family");
-        } else if !new.headings.is_empty() && new.headings != existing.headings {
+        } else if !new.lawful_headings.is_empty() && new.lawful_headings != existing.lawful_headings {
             return differs("headings");
         }
         existing.lines.extend(new.lines);
@@ -117,30 +122,30 @@ struct Cells<'t> {
 
 impl<'t> Cells<'t> {
     /// Parses the row into a substance with one line.
-    fn substance(self) -> Result<Substance, LineTableError> {
+    fn parse_substance(self) -> Result<Substance, LineTableError> {
         let name = self.text("substance");
         if name.is_empty() || name.len() > NAME_BYTES_MAX || name.contains(char::is_control) {
-            return Err(self.invalid("substance", format!("is not a name of 1 to {NAME_BYTES_MAX} bytes")));
+            return Err(self.invalid_cell("substance", format!("is not a name of 1 to {NAME_BYTES_MAX} bytes")));
         }
         let family = match self.text("family").to_ascii_lowercase().as_str() {
             "narcotics" => Some(ThreatFamily::Narcotics),
             "explosives" => Some(ThreatFamily::Explosives),
             "benign" => None,
-            _ => return Err(self.invalid("family", "is not narcotics, explosives or benign")),
+            _ => return Err(self.invalid_cell("family", "is not narcotics, explosives or benign")),
         };
-        let headings: Vec<String> = self.text("headings").split_whitespace().map(str::to_owned).collect();
+        let lawful_headings: Vec<String> = self.text("headings").split_whitespace().map(str::to_owned).collect();
         let is_code = |code: &String| (4..=10).contains(&code.len()) && code.bytes().all(|byte| byte.is_ascii_digit());
-        if !headings.iter().all(is_code) {
-            return Err(self.invalid("headings", "is not a list of HS codes of 4 to 10 digits"));
+        if !lawful_headings.iter().all(is_code) {
+            return Err(self.invalid_cell("headings", "is not a list of HS codes of 4 to 10 digits"));
         }
         if self.text("source").is_empty() {
-            return Err(self.invalid("source", "is empty; name the publication or the measurement"));
+            return Err(self.invalid_cell("source", "is empty; name the publication or the measurement"));
         }
         let is_number = |column: &str| NUMERIC_COLUMNS.iter().any(|(name, _)| *name == column);
         if !self.text("assumed").split_whitespace().all(is_number) {
-            return Err(self.invalid("assumed", "is not a list of columns, such as width_hz decay_ms"));
+            return Err(self.invalid_cell("assumed", "is not a list of columns, such as width_hz decay_ms"));
         }
-        let share = match self.text("share") {
+        let prior = match self.text("share") {
             "" => 0.0,
             _ => self.number("share", &(0.0..=1.0))?,
         };
@@ -153,20 +158,20 @@ impl<'t> Cells<'t> {
             decay_ms,
             moles_per_kg,
         ] = NUMERIC_COLUMNS.map(|(column, range)| self.number(column, &range));
-        let line = Line {
+        let line = ResonanceLine {
             hertz: khz? * 1e3,
             tolerance_hz: khz_tolerance? * 1e3,
             slope: slope?,
             slope_tolerance: slope_tolerance?,
-            width: width?,
+            width_hz: width?,
             decay_s: decay_ms? * 1e-3,
             moles_per_kg: moles_per_kg?,
         };
         Ok(Substance {
             name: name.to_owned(),
             family,
-            share,
-            headings,
+            prior,
+            lawful_headings,
             lines: vec![line],
         })
     }
@@ -179,15 +184,15 @@ impl<'t> Cells<'t> {
         let number = self.table.column(column).and_then(|at| self.row.number(at).ok());
         number.filter(|number| range.contains(number)).ok_or_else(|| {
             let reason = format!("is not a number from {} to {}", range.start(), range.end());
-            self.invalid(column, reason)
+            self.invalid_cell(column, reason)
         })
     }
 
-    fn invalid(self, column: &str, why: impl Into<String>) -> LineTableError {
-        let place = Place {
+    fn invalid_cell(self, column: &str, why: impl Into<String>) -> LineTableError {
+        let place = CellLocation {
             line: self.row.line,
             column: column.to_owned(),
-            value: crate::table::shortened(self.text(column)),
+            value: crate::table::excerpt(self.text(column)),
         };
         LineTableError::Cell { place, why: why.into() }
     }
@@ -202,7 +207,7 @@ mod tests {
     const ROW: &str = "HMX,explosives,3602,3737,1,-20,50,1380,125,6.75,decay_ms,NRL table";
 
     fn extended(rows: &str) -> Result<LineTable, String> {
-        LineTable::extended(format!("{HEADER}\n{rows}").as_bytes()).map_err(|error| error.to_string())
+        LineTable::built_in_extended_with(format!("{HEADER}\n{rows}").as_bytes()).map_err(|error| error.to_string())
     }
 
     #[test]
@@ -238,7 +243,7 @@ mod tests {
             assert!(error.starts_with(&format!("line 3, column {column:?}")), "{error}");
         }
         assert!(extended("").unwrap_err().contains("0 rows"));
-        let short = LineTable::extended(HEADER.replace(",source", "").as_bytes());
+        let short = LineTable::built_in_extended_with(HEADER.replace(",source", "").as_bytes());
         assert!(short.unwrap_err().to_string().contains("source"));
     }
 }

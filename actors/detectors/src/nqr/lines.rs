@@ -17,15 +17,15 @@ pub(super) struct Substance {
     /// None for a benign substance.
     pub(super) family: Option<ThreatFamily>,
     /// The assumed probability that a hidden threat of this family is this substance.
-    pub(super) share: f64,
+    pub(super) prior: f64,
     /// Harmonised System headings whose goods lawfully contain this substance.
-    pub(super) headings: Vec<String>,
-    pub(super) lines: Vec<Line>,
+    pub(super) lawful_headings: Vec<String>,
+    pub(super) lines: Vec<ResonanceLine>,
 }
 
 /// One resonance line.
 #[derive(Debug, Clone, Copy)]
-pub(super) struct Line {
+pub(super) struct ResonanceLine {
     /// Frequency at 297 K, in hertz.
     pub(super) hertz: f64,
     /// Uncertainty of the frequency at 297 K.
@@ -35,7 +35,7 @@ pub(super) struct Line {
     /// Uncertainty of `slope`, in hertz per kelvin.
     pub(super) slope_tolerance: f64,
     /// Full width at half maximum, in hertz.
-    pub(super) width: f64,
+    pub(super) width_hz: f64,
     /// Decay time of the echo train (T2e), in seconds.
     pub(super) decay_s: f64,
     /// Moles of nuclei at this molecular site per kilogram, derived from the molar mass.
@@ -46,13 +46,17 @@ impl Substance {
     /// Whether declared goods contain the substance lawfully.
     pub(super) fn is_declared(&self, manifest: &Manifest) -> bool {
         let mut codes = manifest.goods.iter().map(|item| &item.commodity_code);
-        codes.any(|code| self.headings.iter().any(|heading| code.starts_with(heading.as_str())))
+        codes.any(|code| {
+            self.lawful_headings
+                .iter()
+                .any(|heading| code.starts_with(heading.as_str()))
+        })
     }
 }
 
-impl Line {
+impl ResonanceLine {
     /// Returns the range of possible line frequencies, in hertz. `kelvin` is the temperature of the goods, if measured.
-    pub(super) fn window(&self, kelvin: Option<f64>) -> (f64, f64) {
+    pub(super) fn frequency_window(&self, kelvin: Option<f64>) -> (f64, f64) {
         let (cold, warm) = kelvin.map_or(DEFAULT_RANGE_K, |kelvin| {
             (kelvin - TEMPERATURE_TOLERANCE_K, kelvin + TEMPERATURE_TOLERANCE_K)
         });
@@ -113,15 +117,15 @@ mod tests {
     }
 
     #[test]
-    fn shares_add_up_and_a_measured_temperature_narrows_the_window() {
+    fn priors_sum_to_one_and_measured_temperature_narrows_window() {
         for family in [ThreatFamily::Explosives, ThreatFamily::Narcotics] {
             let members = substances().iter().filter(|entry| entry.family == Some(family));
-            let sum: f64 = members.map(|substance| substance.share).sum();
+            let sum: f64 = members.map(|substance| substance.prior).sum();
             assert!((sum - 1.0).abs() < 1e-12);
         }
         for line in substances().iter().flat_map(|substance| &substance.lines) {
-            let (low, high) = line.window(None);
-            let (from, to) = line.window(Some(297.0));
+            let (low, high) = line.frequency_window(None);
+            let (from, to) = line.frequency_window(Some(297.0));
             assert!(
                 low <= from && from < line.hertz && line.hertz < to && to <= high,
                 "{line:?}"
@@ -154,7 +158,7 @@ mod tests {
             compared += 1;
             for kelvin in [258.0, 278.0, 297.0, 328.0] {
                 let hertz = 1e3 * (khz + slope * (kelvin - REFERENCE_K));
-                let (low, high) = line.window(Some(kelvin));
+                let (low, high) = line.frequency_window(Some(kelvin));
                 assert!((low..=high).contains(&hertz), "{name} {khz} at {kelvin} K");
             }
         }

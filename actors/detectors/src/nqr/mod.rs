@@ -1,6 +1,6 @@
 //! Converts nuclear quadrupole resonance (NQR) readings into weights of evidence for explosives and narcotics.
 //!
-//! [`NqrInterpreter`] scores the readings of a lane's coil, and [`Check`] reports on a package that was unloaded for an
+//! [`NqrInterpreter`] scores the readings of a lane's coil, and [`PackageCheck`] reports on a package that was unloaded for an
 //! examination. Both search for the resonance lines in a [`LineTable`].
 //!
 //! # Hypotheses
@@ -25,10 +25,10 @@ mod complex;
 mod interference;
 mod line_table;
 mod lines;
+mod quality;
 mod search;
 mod statistic;
 mod train;
-mod view;
 
 use portcullis_domain::evidence::{Ability, ThreatFamily, Weights};
 use portcullis_domain::finding::{Finding, FindingCode};
@@ -38,7 +38,9 @@ use portcullis_domain::reading::NqrWaveform;
 use crate::interpretation::{Interpretation, WEIGHT_CAP, log_sum_exp, milli_decibans};
 use search::{LineSearch, SearchResults, Signal};
 
-pub use check::{Check, Detection, SubstanceResult};
+#[doc(hidden)]
+pub use self::PackageCheck as Check;
+pub use check::{Detection, PackageCheck, SubstanceResult};
 pub use line_table::{LineTable, LineTableError};
 
 /// Name and version of this interpreter.
@@ -49,16 +51,19 @@ pub const QUALITY_SHIELDED: f64 = 0.4;
 /// A reading counts as degraded if the quality factor is below this fraction of the empty coil's.
 pub const QUALITY_DEGRADED: f64 = 0.8;
 /// Maximum probability of detecting a line in a reading that contains none.
-pub const FALSE_ALARM: f64 = 1e-3;
+pub const FALSE_ALARM_PROBABILITY: f64 = 1e-3;
+
+#[doc(hidden)]
+pub use self::FALSE_ALARM_PROBABILITY as FALSE_ALARM;
 
 /// The mass that must be detectable for a reading to count as clear.
 const REFERENCE_MASS_KG: f64 = 2.0;
 /// Fraction of hidden threats that this sensor cannot detect.
 const UNDETECTABLE_FRACTION: f64 = 0.3;
 /// Minimum expected score of the reference mass in a clear reading. Pure noise reaches it once in 3,000 trials.
-const SCORE_CLEAR: f64 = 8.0;
+const MIN_CLEAR_SCORE: f64 = 8.0;
 /// If the reference mass has a lower expected score, the reading is too insensitive to use.
-const SCORE_BLIND: f64 = 2.0;
+const MIN_USABLE_SCORE: f64 = 2.0;
 /// Prior probability that a threat's mass fits a detected line when none of the candidate masses does.
 const OTHER_MASS_PRIOR: f64 = 0.01;
 
@@ -120,7 +125,7 @@ impl NqrInterpreter {
             let terms: Vec<f64> = substances
                 .filter(|(substance, _)| substance.family == Some(family))
                 .map(|(substance, ratios)| {
-                    substance.share.ln() + ratios.best_line.map_or(ratios.summed, |n| n.max(ratios.summed))
+                    substance.prior.ln() + ratios.best_line.map_or(ratios.summed, |n| n.max(ratios.summed))
                 })
                 .collect();
             let ratio = log_sum_exp(&[
@@ -131,11 +136,13 @@ impl NqrInterpreter {
         };
         [ThreatFamily::Explosives, ThreatFamily::Narcotics]
             .into_iter()
-            .fold(Weights::ZERO, |weights, family| weights.with(family, weight(family)))
+            .fold(Weights::ZERO, |weights, family| {
+                weights.with_weight(family, weight(family))
+            })
     }
 
     fn process(&mut self, waveform: &NqrWaveform, manifest: &Manifest, findings: &mut Vec<Finding>) -> Ability {
-        let Some((train, ability)) = view::assess_reading(waveform, findings) else {
+        let Some((train, ability)) = quality::assess_reading(waveform, findings) else {
             return Ability::Shielded;
         };
         let searches = SearchResults::compute(&train, LineTable::built_in());
@@ -155,10 +162,10 @@ impl NqrInterpreter {
             );
             findings.push(Finding::new(FindingCode::NqrInterference, "echo_train", detail));
         }
-        let per_kg2 = threats.iter().map(|search| search.score_per_kg2).fold(0.0, f64::max);
-        let reference_score = per_kg2 * REFERENCE_MASS_KG * REFERENCE_MASS_KG;
+        let score_per_kg2 = threats.iter().map(|search| search.score_per_kg2).fold(0.0, f64::max);
+        let reference_score = score_per_kg2 * REFERENCE_MASS_KG * REFERENCE_MASS_KG;
         // A large mass can produce a signal even if the reference mass would not.
-        if reference_score < SCORE_BLIND && threats.iter().all(|search| matches!(search.signal, Signal::Nothing)) {
+        if reference_score < MIN_USABLE_SCORE && threats.iter().all(|search| matches!(search.signal, Signal::Nothing)) {
             let detail = if threats.is_empty() {
                 "no target line can be near this carrier frequency".to_owned()
             } else {
@@ -199,7 +206,7 @@ impl NqrInterpreter {
                 }
             }
         }
-        if masked || reference_score < SCORE_CLEAR || excluded_hz.len() * 2 > searches.frequency_count {
+        if masked || reference_score < MIN_CLEAR_SCORE || excluded_hz.len() * 2 > searches.frequency_count {
             Ability::Degraded
         } else {
             Ability::Clear

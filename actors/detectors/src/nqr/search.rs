@@ -1,10 +1,10 @@
 //! Searches an echo train for every line in a table, and attributes signals to substances.
 
-use super::FALSE_ALARM;
+use super::FALSE_ALARM_PROBABILITY;
 use super::interference::Interference;
 use super::line_table::LineTable;
-use super::lines::Line;
-use super::statistic::{Filter, Fit};
+use super::lines::ResonanceLine;
+use super::statistic::{Fit, MatchedFilter};
 use super::train::EchoTrain;
 use crate::interpretation::log_sum_exp;
 
@@ -15,7 +15,7 @@ const SEARCH_STEP: f64 = 0.4;
 /// Fits above this score are checked for being an interfering tone.
 const TONE_CHECK_SCORE: f64 = 4.0;
 /// No detection limit is reported if a larger fraction of the window was not searched.
-const UNCOVERED_MAX: f64 = 0.1;
+const UNSEARCHED_FRACTION_MAX: f64 = 0.1;
 /// A signal is attributed to another substance only if that one explains more power by this multiple of the noise.
 /// Otherwise both are reported.
 const MASKING_MARGIN: f64 = 3.0;
@@ -42,7 +42,7 @@ pub(super) struct LineSearch {
     /// Frequencies excluded because of interference or a failed fit.
     pub(super) excluded_hz: Vec<f64>,
     frequency_count: usize,
-    covered: bool,
+    is_window_covered: bool,
     resolution_hz: f64,
     /// The fits that remain after excluding interference.
     fits: Vec<Fit>,
@@ -63,7 +63,7 @@ impl SearchResults {
         let (mut lines, mut frequency_count) = (Vec::new(), 0);
         for (index, substance) in table.substances.iter().enumerate() {
             for line in &substance.lines {
-                if let Some(search) = search(train, index, line, &interference) {
+                if let Some(search) = search_line(train, index, line, &interference) {
                     frequency_count += if substance.family.is_some() {
                         search.frequency_count
                     } else {
@@ -77,10 +77,10 @@ impl SearchResults {
             0 => lines.iter().map(|search| search.frequency_count).sum(),
             frequency_count => frequency_count,
         };
-        let threshold = (tested.max(1) as f64 / FALSE_ALARM).ln();
+        let threshold = (tested.max(1) as f64 / FALSE_ALARM_PROBABILITY).ln();
         let signal: Vec<Signal> = lines
             .iter()
-            .map(|search| search.attribute(&lines, threshold, train.rate_hz))
+            .map(|search| search.attribute_signal(&lines, threshold, train.rate_hz))
             .collect();
         for (search, signal) in lines.iter_mut().zip(signal) {
             search.signal = signal;
@@ -95,14 +95,14 @@ impl SearchResults {
 
     /// Returns the mass detectable with 90 % probability, in kilograms, or `None` if too little of the window was
     /// searched.
-    pub(super) fn limit_kg(&self, search: &LineSearch) -> Option<f64> {
+    pub(super) fn detection_limit_kg(&self, search: &LineSearch) -> Option<f64> {
         /// z(0.9) / sqrt(2), because the square root of the signal-to-noise ratio is approximately normal with variance
         /// 1/2.
         const MARGIN_90_PERCENT: f64 = 0.91;
         let degrees_of_freedom = self.echoes.saturating_sub(2) as f64;
         let ratio = degrees_of_freedom * (self.threshold / degrees_of_freedom).exp_m1();
         let kg = (ratio.sqrt() + MARGIN_90_PERCENT) / search.score_per_kg2.sqrt();
-        (search.covered && kg.is_finite()).then_some(kg)
+        (search.is_window_covered && kg.is_finite()).then_some(kg)
     }
 }
 
@@ -112,7 +112,7 @@ impl LineSearch {
     /// The spectral skirts of a strong line decay like the line itself, so they can be mistaken for neighbouring lines.
     /// Their power falls at least with the square of the frequency distance. Only a signal above that bound is
     /// attributed to this line.
-    fn attribute(&self, all: &[Self], threshold: f64, rate_hz: f64) -> Signal {
+    fn attribute_signal(&self, all: &[Self], threshold: f64, rate_hz: f64) -> Signal {
         let others = all.iter().filter(|other| other.substance != self.substance);
         let peaks: Vec<(&Self, Fit)> = others
             .filter_map(|other| Some((other, strongest(other.fits_above(threshold))?)))
@@ -149,16 +149,21 @@ fn strongest(fits: impl Iterator<Item = Fit>) -> Option<Fit> {
 }
 
 /// Searches the part of the line's window that lies within the receiver's band. Returns `None` if they do not overlap.
-fn search(train: &EchoTrain, substance: usize, line: &Line, interference: &Interference) -> Option<LineSearch> {
+fn search_line(
+    train: &EchoTrain,
+    substance: usize,
+    line: &ResonanceLine,
+    interference: &Interference,
+) -> Option<LineSearch> {
     /// As a fraction of the sample rate. The receiver's filters roll off beyond this.
     const USABLE_HALF_BAND: f64 = 0.45;
-    let (low, high) = line.window(train.kelvin);
+    let (low, high) = line.frequency_window(train.kelvin);
     let from = low.max(train.carrier_hz - USABLE_HALF_BAND * train.rate_hz);
     let to = high.min(train.carrier_hz + USABLE_HALF_BAND * train.rate_hz);
     if from > to || train.times.is_empty() {
         return None;
     }
-    let filter = Filter::new(train, line);
+    let filter = MatchedFilter::new(train, line);
     // A tone leaks into the whole band except at the filter's narrow nulls. Use finer steps to find those.
     let step_factor = if interference.hertz.is_empty() { 1.0 } else { 0.5 };
     let step = step_factor * SEARCH_STEP * filter.resolution_hz();
@@ -205,7 +210,7 @@ fn search(train: &EchoTrain, substance: usize, line: &Line, interference: &Inter
         substance,
         signal: Signal::Nothing,
         frequency_count: inside,
-        covered: unsearched as f64 <= UNCOVERED_MAX * (inside + outside) as f64,
+        is_window_covered: unsearched as f64 <= UNSEARCHED_FRACTION_MAX * (inside + outside) as f64,
         score_per_kg2: gain * per_kg * per_kg,
         resolution_hz: filter.resolution_hz(),
         fits,

@@ -17,7 +17,7 @@
 //! the F(2, 2m) distribution, so the score S = m ln(1 + F/m) is exponential with mean 1.
 
 use super::complex::{Complex, dot};
-use super::lines::Line;
+use super::lines::ResonanceLine;
 use super::train::EchoTrain;
 
 /// The tone search first sums adjacent echoes into at most this many blocks.
@@ -40,9 +40,9 @@ pub(super) struct Fit {
 
 /// The matched filter for one line in one echo train.
 #[derive(Debug)]
-pub(super) struct Filter<'a> {
+pub(super) struct MatchedFilter<'a> {
     train: &'a EchoTrain,
-    line: &'a Line,
+    line: &'a ResonanceLine,
     /// The expected decay at each echo, with the mean subtracted.
     decay: Vec<f64>,
     decay_power: f64,
@@ -54,8 +54,8 @@ pub(super) struct FilterOutput {
     shape_power: f64,
 }
 
-impl<'a> Filter<'a> {
-    pub(super) fn new(train: &'a EchoTrain, line: &'a Line) -> Self {
+impl<'a> MatchedFilter<'a> {
+    pub(super) fn new(train: &'a EchoTrain, line: &'a ResonanceLine) -> Self {
         let echoes = train.echoes.len();
         let mut decay: Vec<f64> = (0..echoes)
             .map(|echo| (-(echo as f64) * train.spacing_s / line.decay_s).exp())
@@ -75,7 +75,7 @@ impl<'a> Filter<'a> {
 
     /// Returns the frequency resolution.
     pub(super) fn resolution_hz(&self) -> f64 {
-        self.line.width.max(1.0 / self.train.window_s())
+        self.line.width_hz.max(1.0 / self.train.window_s())
     }
 
     /// Correlates each echo with the line's echo shape at frequency `hertz`.
@@ -88,7 +88,7 @@ impl<'a> Filter<'a> {
             .times
             .iter()
             .map(|time| {
-                let envelope = (-PI * self.line.width * time.abs()).exp();
+                let envelope = (-PI * self.line.width_hz * time.abs()).exp();
                 shape_power += envelope * envelope;
                 Complex::from_phase(-TAU * offset * time).scale(envelope)
             })

@@ -2,10 +2,10 @@ use portcullis_domain::manifest::GoodsItem;
 use portcullis_domain::reading::Iq;
 use proptest::prelude::*;
 
-use super::statistic::Filter;
+use super::statistic::MatchedFilter;
 use super::train::EchoTrain;
 use super::*;
-use crate::test_noise::Noise;
+use crate::test_noise::TestRng;
 use portcullis_domain::visit::NqrStatus;
 
 /// Parameters of a simulated NQR measurement.
@@ -23,8 +23,8 @@ struct Scene {
     /// Standard deviation of the noise in each of I and Q, in picovolts.
     noise_pv: f64,
     /// Autoregressive coefficient of the noise. Positive values concentrate the noise in the middle of the band.
-    colour: f64,
-    quality: u32,
+    noise_correlation: f64,
+    quality_factor: u32,
     kelvin: Option<f64>,
 }
 
@@ -37,22 +37,25 @@ const QUIET: Scene = Scene {
     tone: None,
     ringing: None,
     noise_pv: 1_000.0,
-    colour: 0.0,
-    quality: 100,
+    noise_correlation: 0.0,
+    quality_factor: 100,
     kelvin: Some(297.0),
 };
 
 const SAMPLES_PER_ECHO: usize = 48;
 
 fn simulate(scene: &Scene, seed: u64) -> NqrWaveform {
-    let mut noise = Noise(seed.wrapping_mul(0x2545_f491_4f6c_dd1d).wrapping_add(1));
+    let mut noise = TestRng(seed.wrapping_mul(0x2545_f491_4f6c_dd1d).wrapping_add(1));
     let rate = 100_000.0;
     let spacing_s = f64::from(scene.spacing_us) * 1e-6;
     let start_s = spacing_s / 2.0 - 0.5 * SAMPLES_PER_ECHO as f64 / rate;
     let mut previous = (0.0, 0.0);
     let mut sample = |time: f64, extra: (f64, f64)| {
         let fresh = (noise.normal() * scene.noise_pv, noise.normal() * scene.noise_pv);
-        let value = (fresh.0 + scene.colour * previous.0, fresh.1 + scene.colour * previous.1);
+        let value = (
+            fresh.0 + scene.noise_correlation * previous.0,
+            fresh.1 + scene.noise_correlation * previous.1,
+        );
         previous = value;
         let tone = scene.tone.map_or((0.0, 0.0), |(hertz, picovolts, _)| {
             let phase = std::f64::consts::TAU * (hertz - f64::from(scene.carrier_hz)) * time + 0.7;
@@ -97,7 +100,7 @@ fn simulate(scene: &Scene, seed: u64) -> NqrWaveform {
         echo_spacing_us: scene.spacing_us,
         window_start_us: (start_s * 1e6) as u32,
         goods_temperature_mk: scene.kelvin.map(|kelvin| (kelvin * 1_000.0) as u32),
-        quality_factor: scene.quality,
+        quality_factor: scene.quality_factor,
         quality_factor_empty: 100,
         picovolts_per_mole: 50,
         echo_train,
@@ -110,10 +113,10 @@ fn interpret_scene(scene: &Scene, seed: u64) -> Interpretation {
 }
 
 fn explosives_weight(result: &Interpretation) -> i32 {
-    result.weights.of(ThreatFamily::Explosives)
+    result.weights.for_family(ThreatFamily::Explosives)
 }
 
-fn detected(result: &Interpretation) -> Option<&str> {
+fn detected_substance(result: &Interpretation) -> Option<&str> {
     let found = |finding: &&Finding| finding.code == FindingCode::NqrLineFound;
     result.findings.iter().find(found).map(|finding| finding.field.as_str())
 }
@@ -132,7 +135,10 @@ const RDX: Scene = Scene {
 #[test]
 fn reliably_detects_two_kg_of_rdx() {
     let results: Vec<_> = (0..40).map(|seed| interpret_scene(&RDX, seed)).collect();
-    let found = results.iter().filter(|result| detected(result) == Some("RDX")).count();
+    let found = results
+        .iter()
+        .filter(|result| detected_substance(result) == Some("RDX"))
+        .count();
     assert!(found >= 36, "{found} of 40");
     let mut weights: Vec<i32> = results.iter().map(explosives_weight).collect();
     weights.sort_unstable();
@@ -152,7 +158,7 @@ fn false_alarm_rate_is_within_the_stated_bound() {
     let mut sum = 0.0;
     for seed in 0..TRIALS {
         let result = interpret_scene(&QUIET, seed);
-        alarms += u32::from(detected(&result).is_some());
+        alarms += u32::from(detected_substance(&result).is_some());
         // Expected likelihood ratios without a threat are 1.
         sum += 10_f64.powf(f64::from(explosives_weight(&result)) / 10_000.0);
     }
@@ -164,14 +170,17 @@ fn false_alarm_rate_is_within_the_stated_bound() {
 
 #[test]
 fn score_is_exponential_in_white_and_coloured_noise() {
-    for colour in [0.0, 0.8] {
-        let scene = Scene { colour, ..QUIET };
+    for noise_correlation in [0.0, 0.8] {
+        let scene = Scene {
+            noise_correlation,
+            ..QUIET
+        };
         let line = &LineTable::built_in().substances[0].lines[0];
         let trials = 2_000;
         let mut exceedances = [0; 2];
         for seed in 0..trials {
             let train = EchoTrain::new(&simulate(&scene, seed)).unwrap();
-            let score = Filter::new(&train, line).fit(3_413_000.0).unwrap().score;
+            let score = MatchedFilter::new(&train, line).fit(3_413_000.0).unwrap().score;
             exceedances[0] += u32::from(score > 10_f64.ln());
             exceedances[1] += u32::from(score > 1_000_f64.ln());
         }
@@ -221,7 +230,7 @@ fn steady_tone_at_line_frequency_does_not_alarm() {
                 };
                 let result = interpret_scene(&scene, seed);
                 assert_eq!(
-                    detected(&result),
+                    detected_substance(&result),
                     None,
                     "{hertz} {picovolts} {in_reference} {seed}: {result:?}"
                 );
@@ -240,7 +249,7 @@ fn strong_tone_is_reported_and_does_not_mask_distant_line() {
         tone: Some((3_425_000.0, 20_000.0, true)),
         ..RDX
     };
-    assert_eq!(detected(&interpret_scene(&scene, 3)), Some("RDX"));
+    assert_eq!(detected_substance(&interpret_scene(&scene, 3)), Some("RDX"));
     let near = Scene {
         tone: Some((3_411_000.0, 20_000.0, true)),
         ..QUIET
@@ -258,7 +267,7 @@ fn detects_temperature_shifted_line_with_or_without_thermometer() {
         for kelvin in [None, Some(297.0 + delta_k)] {
             let scene = Scene { kelvin, ..moved };
             let found = (0..20)
-                .filter(|seed| detected(&interpret_scene(&scene, *seed)) == Some("RDX"))
+                .filter(|seed| detected_substance(&interpret_scene(&scene, *seed)) == Some("RDX"))
                 .count();
             assert!(found >= 18, "{delta_k} K, {kelvin:?}: {found} of 20");
         }
@@ -275,7 +284,7 @@ fn detects_low_frequency_tnt_line() {
         ..QUIET
     };
     let found = (0..20)
-        .filter(|seed| detected(&interpret_scene(&scene, *seed)) == Some("TNT"))
+        .filter(|seed| detected_substance(&interpret_scene(&scene, *seed)) == Some("TNT"))
         .count();
     assert!(found >= 18, "{found} of 20");
 }
@@ -288,7 +297,8 @@ fn chlorate_window_follows_temperature() {
         kelvin: Some(307.0),
         ..QUIET
     };
-    let found = (0..20).filter(|seed| detected(&interpret_scene(&scene, *seed)) == Some("potassium chlorate"));
+    let found =
+        (0..20).filter(|seed| detected_substance(&interpret_scene(&scene, *seed)) == Some("potassium chlorate"));
     let found = found.count();
     assert!(found >= 17, "{found} of 20");
     // The line shifts by 49 kHz per 10 K, so at 297 K this frequency cannot be chlorate.
@@ -296,7 +306,7 @@ fn chlorate_window_follows_temperature() {
         kelvin: Some(297.0),
         ..scene
     };
-    assert!((0..20).all(|seed| detected(&interpret_scene(&colder, seed)).is_none()));
+    assert!((0..20).all(|seed| detected_substance(&interpret_scene(&colder, seed)).is_none()));
 }
 
 #[test]
@@ -304,7 +314,7 @@ fn metal_shielding_gives_no_evidence() {
     for line in [None, RDX.line] {
         let shielded = interpret_scene(
             &Scene {
-                quality: 39,
+                quality_factor: 39,
                 line,
                 ..QUIET
             },
@@ -313,10 +323,22 @@ fn metal_shielding_gives_no_evidence() {
         assert_eq!((shielded.ability, shielded.weights), (Ability::Shielded, Weights::ZERO));
         assert!(has_finding(&shielded, FindingCode::NqrMetalLoad));
     }
-    let degraded = interpret_scene(&Scene { quality: 70, ..QUIET }, 1);
+    let degraded = interpret_scene(
+        &Scene {
+            quality_factor: 70,
+            ..QUIET
+        },
+        1,
+    );
     assert_eq!(degraded.ability, Ability::Degraded);
     assert!(has_finding(&degraded, FindingCode::NqrMetalLoad));
-    let implausible = interpret_scene(&Scene { quality: 126, ..QUIET }, 1);
+    let implausible = interpret_scene(
+        &Scene {
+            quality_factor: 126,
+            ..QUIET
+        },
+        1,
+    );
     assert_eq!(implausible.ability, Ability::Shielded);
     assert!(has_finding(&implausible, FindingCode::NqrUnusable));
 }
@@ -329,11 +351,11 @@ fn detects_line_after_trimming_ringing() {
         ..RDX
     };
     let found = (0..20)
-        .filter(|seed| detected(&interpret_scene(&scene, *seed)) == Some("RDX"))
+        .filter(|seed| detected_substance(&interpret_scene(&scene, *seed)) == Some("RDX"))
         .count();
     assert!(found >= 15, "{found} of 20");
     let quiet = Scene { line: None, ..scene };
-    assert!((0..40).all(|seed| detected(&interpret_scene(&quiet, seed)).is_none()));
+    assert!((0..40).all(|seed| detected_substance(&interpret_scene(&quiet, seed)).is_none()));
     // At 423 kHz the same coil rings eight times as long, which covers the whole 0.5 ms window.
     let low = interpret_scene(
         &Scene {
@@ -365,10 +387,13 @@ fn fertiliser_explains_ammonium_nitrate_and_nothing_else() {
     };
     let reading = simulate(&scene, 5);
     let unexplained = NqrInterpreter::new().push(&reading, &declared("080390"));
-    assert_eq!(detected(&unexplained), Some("ammonium nitrate"));
+    assert_eq!(detected_substance(&unexplained), Some("ammonium nitrate"));
     assert!(explosives_weight(&unexplained) > 20_000, "{unexplained:?}");
     let explained = NqrInterpreter::new().push(&reading, &declared("310230"));
-    assert_eq!((detected(&explained), explosives_weight(&explained)), (None, 0));
+    assert_eq!(
+        (detected_substance(&explained), explosives_weight(&explained)),
+        (None, 0)
+    );
     assert!(has_finding(&explained, FindingCode::NqrLineExplained));
 }
 
@@ -394,10 +419,10 @@ fn evidence_accumulates_over_carriers_and_ignores_blind_ones() {
         echoes: 128,
         ..QUIET
     };
-    let more = pass.push(&simulate(&tnt, 2), &Manifest::default());
+    let combined = pass.push(&simulate(&tnt, 2), &Manifest::default());
     assert!(
-        explosives_weight(&more) < explosives_weight(&first),
-        "{more:?} {first:?}"
+        explosives_weight(&combined) < explosives_weight(&first),
+        "{combined:?} {first:?}"
     );
 }
 
@@ -459,12 +484,12 @@ const COCAINE: Scene = Scene {
     ..QUIET
 };
 
-fn check(table: &LineTable, scenes: &[Scene]) -> Check {
+fn check(table: &LineTable, scenes: &[Scene]) -> PackageCheck {
     let readings: Vec<NqrWaveform> = scenes.iter().map(|scene| simulate(scene, 1)).collect();
-    Check::of(&readings, table, &Manifest::default())
+    PackageCheck::from_readings(&readings, table, &Manifest::default())
 }
 
-fn detection<'a>(check: &'a Check, name: &str) -> &'a Detection {
+fn detection<'a>(check: &'a PackageCheck, name: &str) -> &'a Detection {
     &check
         .substances
         .iter()
@@ -477,11 +502,14 @@ fn detection<'a>(check: &'a Check, name: &str) -> &'a Detection {
 fn a_cocaine_line_counts_for_narcotics_and_not_for_explosives() {
     for seed in 0..10 {
         let result = interpret_scene(&COCAINE, seed);
-        assert_eq!(detected(&result), Some("cocaine base"), "{result:?}");
-        assert!(result.weights.of(ThreatFamily::Narcotics) > 10_000, "{result:?}");
+        assert_eq!(detected_substance(&result), Some("cocaine base"), "{result:?}");
+        assert!(
+            result.weights.for_family(ThreatFamily::Narcotics) > 10_000,
+            "{result:?}"
+        );
         assert_eq!(explosives_weight(&result), 0);
     }
-    assert_eq!(interpret_scene(&RDX, 1).weights.of(ThreatFamily::Narcotics), 0);
+    assert_eq!(interpret_scene(&RDX, 1).weights.for_family(ThreatFamily::Narcotics), 0);
 }
 
 #[test]
@@ -489,8 +517,11 @@ fn detected_line_counts_even_far_below_candidate_masses() {
     let mut reading = simulate(&COCAINE, 1);
     reading.picovolts_per_mole *= 100;
     let result = NqrInterpreter::new().push(&reading, &Manifest::default());
-    assert_eq!(detected(&result), Some("cocaine base"));
-    assert!(result.weights.of(ThreatFamily::Narcotics) > 10_000, "{result:?}");
+    assert_eq!(detected_substance(&result), Some("cocaine base"));
+    assert!(
+        result.weights.for_family(ThreatFamily::Narcotics) > 10_000,
+        "{result:?}"
+    );
 }
 
 #[test]
@@ -499,7 +530,7 @@ fn weak_coil_still_detects_large_mass() {
     reading.picovolts_per_mole = 1;
     let result = NqrInterpreter::new().push(&reading, &Manifest::default());
     assert_eq!(
-        (detected(&result), result.ability),
+        (detected_substance(&result), result.ability),
         (Some("cocaine base"), Ability::Degraded)
     );
 }
@@ -516,7 +547,7 @@ fn ammonium_nitrate_is_found_at_its_upper_line_in_cold_and_in_warm_goods() {
             ..QUIET
         };
         assert_eq!(
-            detected(&interpret_scene(&scene, 1)),
+            detected_substance(&interpret_scene(&scene, 1)),
             Some("ammonium nitrate"),
             "{delta_k}"
         );
@@ -530,7 +561,7 @@ fn lane_interpreter_clamps_negative_weights_to_zero() {
 
     let (manifest, equipment) = (Manifest::default(), "MSKU1234565".parse().unwrap());
     let lane_weights = |scene: &Scene| {
-        let declared = crate::Declared {
+        let declared = crate::DeclaredContainer {
             manifest: &manifest,
             equipment: &equipment,
         };
@@ -552,7 +583,7 @@ fn masking_by_strong_benign_line_is_inconclusive() {
         ..COCAINE
     };
     let result = interpret_scene(&tablets, 1);
-    assert_eq!((detected(&result), result.weights), (None, Weights::ZERO));
+    assert_eq!((detected_substance(&result), result.weights), (None, Weights::ZERO));
     assert!(has_finding(&result, FindingCode::NqrInterference));
     let checked = check(LineTable::built_in(), &[tablets]);
     assert!(matches!(detection(&checked, "carbamazepine"), Detection::Found { .. }));
@@ -582,14 +613,24 @@ fn detection_limit_is_accurate_and_absent_for_unchecked_substances() {
     let Detection::NotFound { limit_kg } = *detection(&checked, "cocaine base") else {
         panic!("{checked:?}");
     };
-    let found = |kg: f64| {
+    let detection_count = |kg: f64| {
         let line = Some((3_817_000.0, kg * 3.297 * 50.0, 0.081));
-        let is_detected = |seed: &u64| detected(&interpret_scene(&Scene { line, ..COCAINE }, *seed)).is_some();
+        let is_detected =
+            |seed: &u64| detected_substance(&interpret_scene(&Scene { line, ..COCAINE }, *seed)).is_some();
         (0..60).filter(is_detected).count()
     };
-    assert!(found(limit_kg) >= 46 && found(limit_kg / 2.0) <= 30, "{limit_kg}");
+    assert!(
+        detection_count(limit_kg) >= 46 && detection_count(limit_kg / 2.0) <= 30,
+        "{limit_kg}"
+    );
 
-    let in_steel = check(LineTable::built_in(), &[Scene { quality: 10, ..COCAINE }]);
+    let in_steel = check(
+        LineTable::built_in(),
+        &[Scene {
+            quality_factor: 10,
+            ..COCAINE
+        }],
+    );
     assert!(
         in_steel
             .substances
@@ -603,7 +644,7 @@ fn detection_limit_is_accurate_and_absent_for_unchecked_substances() {
 fn custom_substance_is_detected_only_with_extended_table() {
     let rows = "substance,family,khz,khz_tolerance,hz_per_k,hz_per_k_tolerance,width_hz,decay_ms,moles_per_kg,source
 HMX,explosives,3737,1,-20,50,1380,125,6.75,NRL table";
-    let table = LineTable::extended(rows.as_bytes()).unwrap();
+    let table = LineTable::built_in_extended_with(rows.as_bytes()).unwrap();
     let scene = Scene {
         carrier_hz: 3_770_000,
         line: Some((3_737_000.0, 700.0, 0.125)),

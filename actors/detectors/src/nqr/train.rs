@@ -20,7 +20,7 @@ pub(super) struct EchoTrain {
     /// First-echo amplitude per mole of nuclei, corrected for the coil's current load.
     pub(super) picovolts_per_mole: f64,
     /// The coil's quality factor, as a fraction of the empty coil's.
-    pub(super) quality: f64,
+    pub(super) relative_quality: f64,
     /// Time of each sample that remains after trimming, in seconds from the echo's centre.
     pub(super) times: Vec<f64>,
     /// The echoes, in picovolts. Each has the same length as `times`.
@@ -28,7 +28,7 @@ pub(super) struct EchoTrain {
     /// The noise reference, recorded without excitation, in picovolts.
     pub(super) reference: Vec<Complex>,
     /// Fraction of each window that was trimmed because of coil ringing.
-    pub(super) ringing: f64,
+    pub(super) ringing_fraction: f64,
 }
 
 impl EchoTrain {
@@ -49,17 +49,18 @@ impl EchoTrain {
         let picovolts_per_count =
             check_range("femtovolts_per_count", waveform.femtovolts_per_count, 1, u32::MAX)? / 1_000.0;
         let spacing_s = check_range("echo_spacing_us", waveform.echo_spacing_us, 20, 1_000_000)? * 1e-6;
-        let empty = check_range("quality_factor_empty", waveform.quality_factor_empty, 1, 100_000)?;
-        let loaded = check_range("quality_factor", waveform.quality_factor, 1, 100_000)?;
+        let empty_quality = check_range("quality_factor_empty", waveform.quality_factor_empty, 1, 100_000)?;
+        let loaded_quality = check_range("quality_factor", waveform.quality_factor, 1, 100_000)?;
         let per_mole = check_range("picovolts_per_mole", waveform.picovolts_per_mole, 1, u32::MAX)?;
         let kelvin = waveform
             .goods_temperature_mk
             .map(|millikelvin| check_range("goods_temperature_mk", millikelvin, 200_000, 400_000))
             .transpose()?
             .map(|millikelvin| millikelvin / 1_000.0);
-        let quality = loaded / empty;
-        if quality > 1.25 {
-            let reason = format!("the loaded Q factor {loaded} exceeds that of the empty coil, {empty}");
+        let relative_quality = loaded_quality / empty_quality;
+        if relative_quality > 1.25 {
+            let reason =
+                format!("the loaded Q factor {loaded_quality} exceeds that of the empty coil, {empty_quality}");
             return Err(("quality_factor", reason));
         }
         let samples = waveform.echo_train.len();
@@ -99,7 +100,7 @@ impl EchoTrain {
         let mut times: Vec<f64> = (0..length)
             .map(|sample| start_s + sample as f64 / rate_hz - middle_s)
             .collect();
-        let cut = ringing_samples(&echoes, loaded, carrier_hz, rate_hz).min(length);
+        let cut = ringing_samples(&echoes, loaded_quality, carrier_hz, rate_hz).min(length);
         times.drain(..cut);
         for echo in &mut echoes {
             echo.drain(..cut);
@@ -109,12 +110,12 @@ impl EchoTrain {
             rate_hz,
             spacing_s,
             kelvin,
-            picovolts_per_mole: per_mole * quality,
-            quality,
+            picovolts_per_mole: per_mole * relative_quality,
+            relative_quality,
             times,
             echoes,
             reference: to_picovolts(&waveform.reference),
-            ringing: cut as f64 / length as f64,
+            ringing_fraction: cut as f64 / length as f64,
         })
     }
 

@@ -1,11 +1,11 @@
 //! Computes the likelihood of an OCR text given the painted number, by summing over all alignments.
 //!
-//! Characters can be substituted (see [`Character`]), deleted, inserted or transposed, and the image can crop either
+//! Characters can be substituted (see [`SymbolDistribution`]), deleted, inserted or transposed, and the image can crop either
 //! end of the number. The sum is the forward algorithm of a pair hidden Markov model (Durbin et al., Biological
 //! Sequence Analysis, 1998, chapter 4). Path probabilities are not normalised over all texts, so only ratios for the
 //! same text are meaningful.
 
-use super::confusion::{Character, SYMBOLS, Symbol};
+use super::confusion::{SYMBOL_COUNT, Symbol, SymbolDistribution};
 
 /// Assumed probability that the reader skips a painted character.
 const P_DELETION: f64 = 0.000_5;
@@ -18,11 +18,11 @@ const P_CROPPED: f64 = 0.005;
 
 /// Returns the likelihood of reading `text` given the `painted` characters. It is positive for texts of up to a few
 /// dozen symbols.
-pub(super) fn likelihood(painted: &[Character], text: &[Symbol]) -> f64 {
+pub(super) fn likelihood(painted: &[SymbolDistribution], text: &[Symbol]) -> f64 {
     let (rows, columns) = (painted.len(), text.len());
     let width = columns + 1;
     let p_crop_here = P_CROPPED / rows.max(1) as f64;
-    let p_insert_symbol = P_INSERTION / (SYMBOLS - 1) as f64;
+    let p_insert_symbol = P_INSERTION / (SYMBOL_COUNT - 1) as f64;
     let p_match = 1.0 - P_DELETION - P_INSERTION - P_TRANSPOSITION;
     // Row `i` holds the likelihood of each prefix of `text` after `i` painted characters. Only the previous two rows
     // are needed.
@@ -72,18 +72,18 @@ pub(super) fn likelihood(painted: &[Character], text: &[Symbol]) -> f64 {
 mod tests {
     use proptest::prelude::*;
 
-    use super::super::confusion::{ReadQuality, symbols};
+    use super::super::confusion::{ReadQuality, parse_symbols};
     use super::*;
 
-    fn painted(text: &str) -> Vec<Character> {
-        symbols(text)
+    fn painted(text: &str) -> Vec<SymbolDistribution> {
+        parse_symbols(text)
             .iter()
-            .map(|symbol| Character::painted(*symbol, ReadQuality::Sharp))
+            .map(|symbol| SymbolDistribution::painted(*symbol, ReadQuality::Sharp))
             .collect()
     }
 
     fn likelihood_of(number: &str, text: &str) -> f64 {
-        likelihood(&painted(number), &symbols(text))
+        likelihood(&painted(number), &parse_symbols(text))
     }
 
     #[test]

@@ -9,7 +9,7 @@ use std::fmt::{self, Write as _};
 use std::sync::LazyLock;
 
 /// Alphabet size: digits, letters, and a placeholder for an illegible character.
-pub(super) const SYMBOLS: usize = 37;
+pub(super) const SYMBOL_COUNT: usize = 37;
 /// Index of the placeholder for an illegible character.
 const ILLEGIBLE: usize = 36;
 
@@ -96,7 +96,7 @@ impl fmt::Display for Symbol {
 }
 
 /// Converts `text` to symbols. Separators are skipped, and other non-alphanumeric characters become illegible.
-pub(super) fn symbols(text: &str) -> Vec<Symbol> {
+pub(super) fn parse_symbols(text: &str) -> Vec<Symbol> {
     text.chars()
         .filter(|c| !matches!(c, ' ' | '-' | '/'))
         .map(|c| Symbol::from_char(c).unwrap_or(Symbol(ILLEGIBLE)))
@@ -105,7 +105,7 @@ pub(super) fn symbols(text: &str) -> Vec<Symbol> {
 
 /// The probability distribution of the symbol read at one position of a number.
 #[derive(Debug, Clone, PartialEq)]
-pub(super) struct Character([f64; SYMBOLS]);
+pub(super) struct SymbolDistribution([f64; SYMBOL_COUNT]);
 
 /// Selects the OCR error model.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -116,20 +116,20 @@ pub(super) enum ReadQuality {
     Blurred,
 }
 
-impl Character {
+impl SymbolDistribution {
     /// Returns the distribution for a position where `symbol` is painted.
     pub(super) fn painted(symbol: Symbol, quality: ReadQuality) -> Self {
         let row = match quality {
-            ReadQuality::Sharp => MATRIX.get(symbol.0).copied(),
-            ReadQuality::Blurred => Some(blurred(symbol)),
+            ReadQuality::Sharp => CONFUSION_MATRIX.get(symbol.0).copied(),
+            ReadQuality::Blurred => Some(blurred_row(symbol)),
         };
         // Only the illegible symbol has no row, and it is never painted.
-        Self(row.unwrap_or([1.0 / SYMBOLS as f64; SYMBOLS]))
+        Self(row.unwrap_or([1.0 / SYMBOL_COUNT as f64; SYMBOL_COUNT]))
     }
 
     /// Returns the distribution for a position where each symbol in `painted` is equally likely.
     pub(super) fn any_of(painted: impl Iterator<Item = Symbol>, quality: ReadQuality) -> Self {
-        let mut sum = [0.0; SYMBOLS];
+        let mut sum = [0.0; SYMBOL_COUNT];
         let mut count = 0.0;
         for symbol in painted {
             count += 1.0;
@@ -146,8 +146,8 @@ impl Character {
     }
 }
 
-static MATRIX: LazyLock<[[f64; SYMBOLS]; ILLEGIBLE]> = LazyLock::new(|| {
-    let mut matrix = [[P_DISSIMILAR / (ILLEGIBLE - 1) as f64; SYMBOLS]; ILLEGIBLE];
+static CONFUSION_MATRIX: LazyLock<[[f64; SYMBOL_COUNT]; ILLEGIBLE]> = LazyLock::new(|| {
+    let mut matrix = [[P_DISSIMILAR / (ILLEGIBLE - 1) as f64; SYMBOL_COUNT]; ILLEGIBLE];
     for (a, b, share) in LOOKALIKES {
         if let (Some(Symbol(a)), Some(Symbol(b))) = (Symbol::from_char(a), Symbol::from_char(b)) {
             matrix[a][b] = share;
@@ -163,8 +163,8 @@ static MATRIX: LazyLock<[[f64; SYMBOLS]; ILLEGIBLE]> = LazyLock::new(|| {
 });
 
 /// Returns the confusion row for a blurred character, where all substitutions are equally likely.
-fn blurred(Symbol(index): Symbol) -> [f64; SYMBOLS] {
-    let mut row = [P_BLURRED_ERROR / (ILLEGIBLE - 1) as f64; SYMBOLS];
+fn blurred_row(Symbol(index): Symbol) -> [f64; SYMBOL_COUNT] {
+    let mut row = [P_BLURRED_ERROR / (ILLEGIBLE - 1) as f64; SYMBOL_COUNT];
     row[ILLEGIBLE] = P_ILLEGIBLE;
     if let Some(correct) = row.get_mut(index) {
         *correct = 1.0 - P_BLURRED_ERROR - P_ILLEGIBLE;
@@ -177,7 +177,7 @@ mod tests {
     use super::*;
 
     fn read(painted: char, read: char, quality: ReadQuality) -> f64 {
-        Character::painted(Symbol::from_char(painted).unwrap(), quality)
+        SymbolDistribution::painted(Symbol::from_char(painted).unwrap(), quality)
             .probability_of(Symbol::from_char(read).unwrap())
     }
 
@@ -185,10 +185,10 @@ mod tests {
     fn distributions_sum_to_one() {
         for quality in [ReadQuality::Sharp, ReadQuality::Blurred] {
             for symbol in Symbol::digits().chain(Symbol::letters()) {
-                let total: f64 = Character::painted(symbol, quality).0.iter().sum();
+                let total: f64 = SymbolDistribution::painted(symbol, quality).0.iter().sum();
                 assert!((total - 1.0).abs() < 1e-12, "{symbol:?}");
             }
-            let total: f64 = Character::any_of(Symbol::letters(), quality).0.iter().sum();
+            let total: f64 = SymbolDistribution::any_of(Symbol::letters(), quality).0.iter().sum();
             assert!((total - 1.0).abs() < 1e-12);
         }
     }
@@ -213,9 +213,9 @@ mod tests {
 
     #[test]
     fn skips_separators_and_marks_other_characters_illegible() {
-        let text = symbols("cbhu 61-9/2?ä");
+        let text = parse_symbols("cbhu 61-9/2?ä");
         assert_eq!(text.len(), 10);
         assert_eq!(text.iter().filter(|symbol| symbol.is_legible()).count(), 8);
-        assert_eq!(symbols("CBHU6192")[..], text[..8]);
+        assert_eq!(parse_symbols("CBHU6192")[..], text[..8]);
     }
 }

@@ -6,13 +6,13 @@ use super::confusion::Symbol;
 pub(super) const EQUIVALENT_LETTERS: [&str; 10] = ["AKU", "BLV", "CMW", "DNX", "EOY", "FPZ", "GQ", "HR", "IS", "JT"];
 
 /// Describes the differences, as a suffix (starting with a colon) for a finding's detail.
-pub(super) fn differences(read: &[Symbol], announced: &[Symbol]) -> String {
+pub(super) fn describe_differences(read: &[Symbol], announced: &[Symbol]) -> String {
     if read.len() != announced.len() {
         return format!(": {} characters instead of {}", read.len(), announced.len());
     }
-    let unread = read.iter().filter(|symbol| !symbol.is_legible()).count();
-    if unread > 0 {
-        return format!(": {unread} characters could not be read");
+    let illegible = read.iter().filter(|symbol| !symbol.is_legible()).count();
+    if illegible > 0 {
+        return format!(": {illegible} characters could not be read");
     }
     let at: Vec<usize> = (0..read.len())
         .filter(|at| read.get(*at) != announced.get(*at))
@@ -46,7 +46,7 @@ fn are_equivalent_letters(a: Symbol, b: Symbol) -> bool {
 mod tests {
     use portcullis_domain::equipment::Iso6346;
 
-    use super::super::confusion::symbols;
+    use super::super::confusion::parse_symbols;
     use super::*;
 
     #[test]
@@ -62,7 +62,11 @@ mod tests {
                 ": 1 characters differ; the check digit cannot distinguish these letters",
             ),
         ] {
-            assert_eq!(differences(&symbols(read), &symbols("CBHU6192031")), expected, "{read}");
+            assert_eq!(
+                describe_differences(&parse_symbols(read), &parse_symbols("CBHU6192031")),
+                expected,
+                "{read}"
+            );
         }
     }
 
@@ -71,7 +75,7 @@ mod tests {
         for group in EQUIVALENT_LETTERS {
             let digits: Vec<_> = group
                 .chars()
-                .map(|letter| match Iso6346::of(&format!("{letter}SKU1234565")) {
+                .map(|letter| match Iso6346::parse(&format!("{letter}SKU1234565")) {
                     Iso6346::Number { expected, .. } => expected,
                     Iso6346::Other => panic!("expected an ISO 6346 number for {letter}"),
                 })

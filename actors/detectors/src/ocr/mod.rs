@@ -30,11 +30,11 @@ use portcullis_domain::equipment::{EquipmentId, Iso6346};
 use portcullis_domain::evidence::{Ability, ThreatFamily, Weights};
 use portcullis_domain::finding::{Finding, FindingCode};
 use portcullis_domain::manifest::Manifest;
-use portcullis_domain::reading::{Candidate, Recognition};
+use portcullis_domain::reading::{OcrCandidate, Recognition};
 
 use self::confusion::ReadQuality;
-use self::differences::differences;
-use self::numbers::{NumberModel, Text};
+use self::differences::describe_differences;
+use self::numbers::{NumberModel, OcrText};
 use crate::interpretation::{Interpretation, WEIGHT_CAP, log_sum_exp, milli_decibans};
 
 /// Name and version of this interpreter.
@@ -70,8 +70,8 @@ pub fn interpret(recognitions: &[Recognition], announced: &EquipmentId, manifest
     let mut result = interpret_number(recognitions, announced);
     let seals = seal::interpret(recognitions, manifest);
     for (family, weight) in seals.weights {
-        let sum = result.weights.of(family).saturating_add(weight);
-        result.weights = result.weights.with(family, sum.clamp(-WEIGHT_CAP, WEIGHT_CAP));
+        let sum = result.weights.for_family(family).saturating_add(weight);
+        result.weights = result.weights.with_weight(family, sum.clamp(-WEIGHT_CAP, WEIGHT_CAP));
     }
     result.findings.extend(seals.findings);
     result
@@ -80,7 +80,7 @@ pub fn interpret(recognitions: &[Recognition], announced: &EquipmentId, manifest
 /// One evaluated camera read of the container number.
 struct CameraRead {
     /// Candidates and their probabilities, most confident first. Ties are ordered by text.
-    texts: Vec<(Text, f64)>,
+    texts: Vec<(OcrText, f64)>,
     /// One minus the total probability of the candidates.
     residual: f64,
     /// Likelihood ratio for each variant of the announced number, including the residual probability.
@@ -92,7 +92,7 @@ struct CameraRead {
 }
 
 impl CameraRead {
-    fn new(candidates: &[Candidate], model: &NumberModel) -> Option<Self> {
+    fn new(candidates: &[OcrCandidate], model: &NumberModel) -> Option<Self> {
         let (texts, residual) = rank_candidates(candidates)?;
         let total_confidence = 1.0 - residual;
         let mut variant_ratios = vec![0.0; model.variant_priors().count()];
@@ -128,7 +128,7 @@ impl CameraRead {
         })
     }
 
-    fn best(&self) -> Option<&Text> {
+    fn best_text(&self) -> Option<&OcrText> {
         self.texts.first().map(|(text, _)| text)
     }
 }
@@ -139,12 +139,12 @@ fn min_confidence() -> f64 {
 
 /// Returns the legible candidates with their probabilities, and the residual probability. Returns `None` if no
 /// candidate is confident enough.
-fn rank_candidates(candidates: &[Candidate]) -> Option<(Vec<(Text, f64)>, f64)> {
-    let mut legible: Vec<(Text, f64)> = candidates
+fn rank_candidates(candidates: &[OcrCandidate]) -> Option<(Vec<(OcrText, f64)>, f64)> {
+    let mut legible: Vec<(OcrText, f64)> = candidates
         .iter()
         .filter_map(|candidate| {
             Some((
-                Text::parse(&candidate.text)?,
+                OcrText::parse(&candidate.text)?,
                 f64::from(candidate.confidence_permille.min(1_000)) / 1_000.0,
             ))
         })
@@ -190,14 +190,14 @@ fn interpret_number(recognitions: &[Recognition], announced: &EquipmentId) -> In
             findings: vec![Finding::new(FindingCode::OcrUnreadable, "ocr", detail)],
         };
     }
-    let announced_ratio = combine(&reads, &model);
-    let comparable = Iso6346::of(announced.as_str()) != Iso6346::Other;
+    let announced_ratio = announced_log_ratio(&reads, &model);
+    let comparable = Iso6346::parse(announced.as_str()) != Iso6346::Other;
     let (ability, findings) = assess_reads(&reads, announced_ratio.exp(), announced, &model, comparable);
     // If the announced id is not a container number (a trailer's plate, for example), a mismatch is not evidence.
     let max_weight = if comparable { WEIGHT_CAP } else { 0 };
-    let weight = milli_decibans(log_ratio(announced_ratio), -WEIGHT_CAP, max_weight);
+    let weight = milli_decibans(undeclared_log_ratio(announced_ratio), -WEIGHT_CAP, max_weight);
     Interpretation {
-        weights: Weights::ZERO.with(ThreatFamily::Undeclared, weight),
+        weights: Weights::ZERO.with_weight(ThreatFamily::Undeclared, weight),
         ability,
         findings,
     }
@@ -205,7 +205,7 @@ fn interpret_number(recognitions: &[Recognition], announced: &EquipmentId) -> In
 
 /// Returns the natural log-likelihood ratio of the announced number (possibly mistyped) against another number, over
 /// all reads.
-fn combine(reads: &[CameraRead], model: &NumberModel) -> f64 {
+fn announced_log_ratio(reads: &[CameraRead], model: &NumberModel) -> f64 {
     let scale = correlation_discount(reads.len());
     let terms: Vec<f64> = model
         .variant_priors()
@@ -227,7 +227,7 @@ fn correlation_discount(read_count: usize) -> f64 {
 }
 
 /// Converts the natural log-likelihood ratio of the announced number into that of undeclared goods.
-fn log_ratio(announced: f64) -> f64 {
+fn undeclared_log_ratio(announced: f64) -> f64 {
     let compliant = log_sum_exp(&[(1.0 - P_MIXED_UP).ln() + announced, P_MIXED_UP.ln()]);
     log_sum_exp(&[(1.0 - P_SWAPPED).ln(), P_SWAPPED.ln() - compliant])
 }
@@ -247,7 +247,7 @@ fn assess_reads(
     let Some(reported) = mismatch.or_else(|| reads.first()) else {
         return (Ability::Shielded, Vec::new());
     };
-    let Some(read) = reported.best() else {
+    let Some(read) = reported.best_text() else {
         return (Ability::Shielded, Vec::new());
     };
     if exact && mismatch.is_none() {
@@ -270,12 +270,12 @@ fn assess_reads(
         }
         Some(_) => {
             let decisive = ratio <= 1.0 / DECISIVE_RATIO;
-            detail.push_str(&differences(&read.symbols, model.symbols()));
+            detail.push_str(&describe_differences(&read.symbols, model.symbols()));
             let ability = if decisive { Ability::Clear } else { Ability::Degraded };
             (ability, FindingCode::OcrMismatch)
         }
         None => {
-            detail.push_str(&differences(&read.symbols, model.symbols()));
+            detail.push_str(&describe_differences(&read.symbols, model.symbols()));
             (Ability::Degraded, FindingCode::OcrUncertain)
         }
     };

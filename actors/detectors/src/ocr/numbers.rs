@@ -6,7 +6,7 @@ use std::fmt;
 use portcullis_domain::equipment::{EquipmentId, Iso6346};
 
 use super::alignment::likelihood;
-use super::confusion::{Character, ReadQuality, Symbol, symbols};
+use super::confusion::{ReadQuality, Symbol, SymbolDistribution, parse_symbols};
 
 /// Assumed probability that an announced number has a typo: one substitution, or one transposition of adjacent
 /// characters.
@@ -35,12 +35,12 @@ const TEXT_LENGTH_COUNT: f64 = 17.0;
 /// A hypothesis about the painted number, with its prior probability.
 struct Hypothesis {
     prior: f64,
-    sharp: Vec<Character>,
-    blurred: Vec<Character>,
+    sharp: Vec<SymbolDistribution>,
+    blurred: Vec<SymbolDistribution>,
 }
 
 impl Hypothesis {
-    fn new(prior: f64, characters: impl Fn(ReadQuality) -> Vec<Character>) -> Self {
+    fn new(prior: f64, characters: impl Fn(ReadQuality) -> Vec<SymbolDistribution>) -> Self {
         Self {
             prior,
             sharp: characters(ReadQuality::Sharp),
@@ -48,7 +48,7 @@ impl Hypothesis {
         }
     }
 
-    fn characters(&self, quality: ReadQuality) -> &[Character] {
+    fn characters(&self, quality: ReadQuality) -> &[SymbolDistribution] {
         match quality {
             ReadQuality::Sharp => &self.sharp,
             ReadQuality::Blurred => &self.blurred,
@@ -58,7 +58,7 @@ impl Hypothesis {
 
 /// A parsed OCR result.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) struct Text {
+pub(super) struct OcrText {
     pub(super) symbols: Vec<Symbol>,
     /// `None` unless the text is a complete ISO 6346 number.
     pub(super) check_digit: Option<CheckDigit>,
@@ -78,22 +78,22 @@ const SYMBOLS_MAX: usize = 24;
 /// A number has eleven characters; one may be missing.
 const LEGIBLE_MIN: usize = 10;
 
-impl fmt::Display for Text {
+impl fmt::Display for OcrText {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         self.symbols.iter().try_for_each(|symbol| symbol.fmt(f))
     }
 }
 
-impl Text {
+impl OcrText {
     /// Parses raw OCR output. Returns `None` if it has no legible character or is far too long to be a number.
     pub(super) fn parse(text: &str) -> Option<Self> {
-        let symbols = symbols(text);
+        let symbols = parse_symbols(text);
         if symbols.len() > SYMBOLS_MAX || !symbols.iter().any(|symbol| symbol.is_legible()) {
             return None;
         }
         let check_digit = EquipmentId::new(text)
             .ok()
-            .and_then(|id| match Iso6346::of(id.as_str()) {
+            .and_then(|id| match Iso6346::parse(id.as_str()) {
                 Iso6346::Number { expected, found, .. } => found.map(|found| CheckDigit {
                     expected,
                     is_valid: found == expected,
@@ -117,7 +117,7 @@ impl Text {
 /// All hypotheses about the painted number, given the announced one.
 pub(super) struct NumberModel {
     symbols: Vec<Symbol>,
-    announced: Vec<Hypothesis>,
+    announced_variants: Vec<Hypothesis>,
     same_owner: Option<Hypothesis>,
     any_owner: Hypothesis,
 }
@@ -126,20 +126,20 @@ impl NumberModel {
     /// Builds the model for `announced`. Appends the check digit if an ISO 6346 number lacks one.
     pub(super) fn new(announced: &EquipmentId) -> Self {
         let mut text = announced.as_str().to_owned();
-        let shape = Iso6346::of(&text);
+        let shape = Iso6346::parse(&text);
         if let Iso6346::Number {
             expected, found: None, ..
         } = shape
         {
             text.push(char::from(b'0' + expected % 10));
         }
-        let symbols = symbols(&text);
+        let symbols = parse_symbols(&text);
         let owner = symbols.get(..4).filter(|_| shape != Iso6346::Other);
         Self {
             same_owner: owner
                 .map(|owner| Hypothesis::new(P_SAME_OWNER, |quality| iso_number_pattern(Some(owner), quality))),
             any_owner: Hypothesis::new(1.0 - P_SAME_OWNER, |quality| iso_number_pattern(None, quality)),
-            announced: typo_variants(&symbols),
+            announced_variants: typo_variants(&symbols),
             symbols,
         }
     }
@@ -151,11 +151,11 @@ impl NumberModel {
 
     /// Returns the prior probability of each variant of the announced number. They sum to 1.
     pub(super) fn variant_priors(&self) -> impl Iterator<Item = f64> {
-        self.announced.iter().map(|variant| variant.prior)
+        self.announced_variants.iter().map(|variant| variant.prior)
     }
 
     /// Returns the likelihood ratio of `text` for each variant, against another container's number.
-    pub(super) fn variant_ratios(&self, text: &Text, quality: ReadQuality) -> Vec<f64> {
+    pub(super) fn variant_ratios(&self, text: &OcrText, quality: ReadQuality) -> Vec<f64> {
         let well_formed = self.well_formed_likelihood(text, quality);
         // In a blurred read, the check digit is valid only by chance.
         let real = match (quality, text.check_digit) {
@@ -166,14 +166,14 @@ impl NumberModel {
             STRAY_REAL * real + STRAY_WELL_FORMED * well_formed + STRAY_ARBITRARY * arbitrary_text_likelihood(text);
         let with_stray = |likelihood: f64| (1.0 - P_STRAY) * likelihood + P_STRAY * stray;
         let other = with_stray(real);
-        self.announced
+        self.announced_variants
             .iter()
             .map(|variant| with_stray(likelihood(variant.characters(quality), &text.symbols)) / other)
             .collect()
     }
 
     /// Returns the likelihood of `text` given another ISO 6346 number, ignoring the check digit.
-    fn well_formed_likelihood(&self, text: &Text, quality: ReadQuality) -> f64 {
+    fn well_formed_likelihood(&self, text: &OcrText, quality: ReadQuality) -> f64 {
         let any = likelihood(self.any_owner.characters(quality), &text.symbols);
         match &self.same_owner {
             Some(same) => same.prior * likelihood(same.characters(quality), &text.symbols) + self.any_owner.prior * any,
@@ -192,35 +192,35 @@ fn check_digit_factor(digit: CheckDigit) -> f64 {
 }
 
 /// Returns the likelihood of `text` as a uniformly random string.
-fn arbitrary_text_likelihood(text: &Text) -> f64 {
+fn arbitrary_text_likelihood(text: &OcrText) -> f64 {
     let per_symbol = 1.0 / (Symbol::digits().count() + Symbol::letters().count()) as f64;
     text.symbols.iter().map(|_| per_symbol).product::<f64>() / TEXT_LENGTH_COUNT
 }
 
 /// Returns the pattern of an ISO 6346 number: three letters, U, six digits and a check digit. `owner`, if given, fixes
 /// the owner code and category.
-fn iso_number_pattern(owner: Option<&[Symbol]>, quality: ReadQuality) -> Vec<Character> {
+fn iso_number_pattern(owner: Option<&[Symbol]>, quality: ReadQuality) -> Vec<SymbolDistribution> {
     let letters = match owner {
         Some(owner) => owner
             .iter()
-            .map(|letter| Character::painted(*letter, quality))
+            .map(|letter| SymbolDistribution::painted(*letter, quality))
             .collect(),
         None => {
-            let mut letters = vec![Character::any_of(Symbol::letters(), quality); 3];
-            letters.extend(Symbol::from_char('U').map(|category| Character::painted(category, quality)));
+            let mut letters = vec![SymbolDistribution::any_of(Symbol::letters(), quality); 3];
+            letters.extend(Symbol::from_char('U').map(|category| SymbolDistribution::painted(category, quality)));
             letters
         }
     };
-    let digit = Character::any_of(Symbol::digits(), quality);
+    let digit = SymbolDistribution::any_of(Symbol::digits(), quality);
     letters.into_iter().chain(std::iter::repeat_n(digit, 7)).collect()
 }
 
 /// Returns the announced number and all variants that are one typo away.
 fn typo_variants(announced: &[Symbol]) -> Vec<Hypothesis> {
-    let to_characters = |symbols: &[Symbol], quality: ReadQuality| -> Vec<Character> {
+    let to_characters = |symbols: &[Symbol], quality: ReadQuality| -> Vec<SymbolDistribution> {
         symbols
             .iter()
-            .map(|symbol| Character::painted(*symbol, quality))
+            .map(|symbol| SymbolDistribution::painted(*symbol, quality))
             .collect()
     };
     let transpositions: Vec<Vec<Symbol>> = (1..announced.len())
@@ -246,9 +246,9 @@ fn typo_variants(announced: &[Symbol]) -> Vec<Hypothesis> {
             let mut characters = to_characters(announced, quality);
             if let Some(character) = characters.get_mut(index) {
                 *character = if typed.is_digit() {
-                    Character::any_of(Symbol::digits().filter(differs_from_typed), quality)
+                    SymbolDistribution::any_of(Symbol::digits().filter(differs_from_typed), quality)
                 } else {
-                    Character::any_of(Symbol::letters().filter(differs_from_typed), quality)
+                    SymbolDistribution::any_of(Symbol::letters().filter(differs_from_typed), quality)
                 };
             }
             characters
@@ -272,7 +272,7 @@ mod tests {
     /// Returns the likelihood ratio of `text` for the announced number (possibly mistyped), against another number.
     fn match_ratio(announced: &str, text: &str) -> f64 {
         let model = model_for(announced);
-        let factors = model.variant_ratios(&Text::parse(text).unwrap(), ReadQuality::Sharp);
+        let factors = model.variant_ratios(&OcrText::parse(text).unwrap(), ReadQuality::Sharp);
         model
             .variant_priors()
             .zip(factors)
@@ -318,7 +318,7 @@ mod tests {
     #[test]
     fn valid_check_digit_distinguishes_nearby_serial_from_misread() {
         // Serial 619205 instead of 619203, with a valid check digit, so two digits differ.
-        let Iso6346::Number { expected, .. } = Iso6346::of("CBHU619205") else {
+        let Iso6346::Number { expected, .. } = Iso6346::parse("CBHU619205") else {
             panic!("expected an ISO 6346 number")
         };
         let ratio = match_ratio("CBHU6192031", &format!("CBHU619205{expected}"));
@@ -327,7 +327,11 @@ mod tests {
 
     #[test]
     fn rejects_illegible_and_overlong_texts() {
-        assert!(Text::parse("").is_none() && Text::parse("????").is_none() && Text::parse(&"A1".repeat(13)).is_none());
-        assert_eq!(Text::parse("cbhu 619203-1"), Text::parse("CBHU6192031"));
+        assert!(
+            OcrText::parse("").is_none()
+                && OcrText::parse("????").is_none()
+                && OcrText::parse(&"A1".repeat(13)).is_none()
+        );
+        assert_eq!(OcrText::parse("cbhu 619203-1"), OcrText::parse("CBHU6192031"));
     }
 }

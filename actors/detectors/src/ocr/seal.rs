@@ -13,8 +13,8 @@ use portcullis_domain::manifest::Manifest;
 use portcullis_domain::reading::{Recognition, SealReading, SealState};
 
 use super::alignment::likelihood;
-use super::confusion::{Character, ReadQuality, Symbol};
-use super::numbers::Text;
+use super::confusion::{ReadQuality, Symbol, SymbolDistribution};
+use super::numbers::OcrText;
 use super::{DECISIVE_RATIO, rank_candidates};
 use crate::interpretation::{WEIGHT_CAP, milli_decibans};
 
@@ -62,11 +62,11 @@ impl SealEvidence {
 
 /// Compares the seal readings with the declared seals. Returns empty evidence if none was declared.
 pub(super) fn interpret(recognitions: &[Recognition], manifest: &Manifest) -> SealEvidence {
-    let declared: Vec<Text> = manifest
+    let declared: Vec<OcrText> = manifest
         .seals
         .iter()
         .take(SEALS_MAX)
-        .filter_map(|seal| Text::parse(seal))
+        .filter_map(|seal| OcrText::parse(seal))
         .collect();
     if declared.is_empty() {
         return SealEvidence::default();
@@ -85,25 +85,29 @@ pub(super) fn interpret(recognitions: &[Recognition], manifest: &Manifest) -> Se
     reads.into_iter().next().unwrap_or_default()
 }
 
-fn evaluate_read(seal: &SealReading, declared: &[Text]) -> SealEvidence {
-    let names = || {
-        let names: Vec<String> = declared.iter().map(Text::to_string).collect();
-        names.join(", ")
+fn evaluate_read(seal: &SealReading, declared: &[OcrText]) -> SealEvidence {
+    let seal_numbers = || {
+        let seal_numbers: Vec<String> = declared.iter().map(OcrText::to_string).collect();
+        seal_numbers.join(", ")
     };
-    let open = |code, problem: &str| SealEvidence {
+    let open_seal_evidence = |code, problem: &str| SealEvidence {
         weights: weights(|rates| rates.open / P_COMPLIANT_OPEN),
-        findings: vec![Finding::new(code, "seal", format!("{problem}; declared {}", names()))],
+        findings: vec![Finding::new(
+            code,
+            "seal",
+            format!("{problem}; declared {}", seal_numbers()),
+        )],
     };
     match seal.state {
-        SealState::Broken => return open(FindingCode::SealBroken, "the seal is broken or open"),
-        SealState::Absent => return open(FindingCode::SealAbsent, "there is no seal on the doors"),
+        SealState::Broken => return open_seal_evidence(FindingCode::SealBroken, "the seal is broken or open"),
+        SealState::Absent => return open_seal_evidence(FindingCode::SealAbsent, "there is no seal on the doors"),
         SealState::Intact => {}
     }
     let Some((read, residual)) = rank_candidates(&seal.candidates) else {
         let detail = format!(
             "{} candidates, none readable; declared {}",
             seal.candidates.len(),
-            names()
+            seal_numbers()
         );
         return SealEvidence {
             weights: Vec::new(),
@@ -120,7 +124,7 @@ fn evaluate_read(seal: &SealReading, declared: &[Text]) -> SealEvidence {
     if candidate_ratio <= (1.0 - residual) / DECISIVE_RATIO
         && let Some((text, _)) = read.first()
     {
-        let detail = format!("read {text}, declared {}", names());
+        let detail = format!("read {text}, declared {}", seal_numbers());
         findings.push(Finding::new(FindingCode::SealDiffers, "seal", detail));
     }
     SealEvidence {
@@ -140,14 +144,14 @@ fn weights(ratio: impl Fn(&SealRates) -> f64) -> Vec<(ThreatFamily, i32)> {
 }
 
 /// Returns the likelihood ratio of `text` for a declared seal, against a random alphanumeric seal of the same length.
-fn match_ratio(text: &Text, declared: &[Text]) -> f64 {
-    let painted = |seal: &Text| -> Vec<Character> {
+fn match_ratio(text: &OcrText, declared: &[OcrText]) -> f64 {
+    let painted = |seal: &OcrText| -> Vec<SymbolDistribution> {
         seal.symbols
             .iter()
-            .map(|symbol| Character::painted(*symbol, ReadQuality::Sharp))
+            .map(|symbol| SymbolDistribution::painted(*symbol, ReadQuality::Sharp))
             .collect()
     };
-    let any = Character::any_of(Symbol::digits().chain(Symbol::letters()), ReadQuality::Sharp);
+    let any = SymbolDistribution::any_of(Symbol::digits().chain(Symbol::letters()), ReadQuality::Sharp);
     let other = likelihood(&vec![any; text.symbols.len()], &text.symbols);
     let announced: f64 = declared
         .iter()
@@ -158,7 +162,7 @@ fn match_ratio(text: &Text, declared: &[Text]) -> f64 {
 
 #[cfg(test)]
 mod tests {
-    use portcullis_domain::reading::Candidate;
+    use portcullis_domain::reading::OcrCandidate;
 
     use super::*;
 
@@ -166,7 +170,7 @@ mod tests {
         Recognition {
             seal: Some(SealReading {
                 state,
-                candidates: vec![Candidate {
+                candidates: vec![OcrCandidate {
                     text: text.to_owned(),
                     confidence_permille,
                 }],
@@ -175,7 +179,7 @@ mod tests {
         }
     }
 
-    fn declared() -> Manifest {
+    fn manifest_with_seals() -> Manifest {
         Manifest {
             seals: vec!["SL0012345".into(), "EU-884411".into()],
             ..Manifest::default()
@@ -189,7 +193,7 @@ mod tests {
     #[test]
     fn matching_seal_is_weak_negative_evidence_even_if_misread() {
         for text in ["SL0012345", "SLOO12345", "eu 884411", "SL001234"] {
-            let seals = interpret(&[seal_read(SealState::Intact, text, 900)], &declared());
+            let seals = interpret(&[seal_read(SealState::Intact, text, 900)], &manifest_with_seals());
             assert!(
                 (-1_000..0).contains(&weight(&seals, ThreatFamily::Narcotics)),
                 "{text}: {seals:?}"
@@ -200,7 +204,10 @@ mod tests {
 
     #[test]
     fn mismatch_suggests_narcotics_more_than_undeclared_goods() {
-        let seals = interpret(&[seal_read(SealState::Intact, "QX7755119", 950)], &declared());
+        let seals = interpret(
+            &[seal_read(SealState::Intact, "QX7755119", 950)],
+            &manifest_with_seals(),
+        );
         let (narcotics, undeclared) = (
             weight(&seals, ThreatFamily::Narcotics),
             weight(&seals, ThreatFamily::Undeclared),
@@ -216,7 +223,7 @@ mod tests {
             (SealState::Broken, FindingCode::SealBroken),
             (SealState::Absent, FindingCode::SealAbsent),
         ] {
-            let seals = interpret(&[seal_read(state, "", 0)], &declared());
+            let seals = interpret(&[seal_read(state, "", 0)], &manifest_with_seals());
             // 0.04 against 0.005 is 9.03 decibans.
             assert_eq!(weight(&seals, ThreatFamily::Narcotics), 9_031);
             assert_eq!(seals.findings[0].code, code);
@@ -225,7 +232,7 @@ mod tests {
 
     #[test]
     fn unreadable_seal_gives_a_finding_but_no_weight() {
-        let seals = interpret(&[seal_read(SealState::Intact, "????", 900)], &declared());
+        let seals = interpret(&[seal_read(SealState::Intact, "????", 900)], &manifest_with_seals());
         assert!(seals.weights.is_empty());
         assert_eq!(seals.findings[0].code, FindingCode::SealUnreadable);
     }
@@ -235,7 +242,7 @@ mod tests {
         let read = seal_read(SealState::Broken, "", 0);
         assert_eq!(interpret(&[read], &Manifest::default()), SealEvidence::default());
         assert_eq!(
-            interpret(&[Recognition::default()], &declared()),
+            interpret(&[Recognition::default()], &manifest_with_seals()),
             SealEvidence::default()
         );
     }
@@ -247,7 +254,13 @@ mod tests {
             seal_read(SealState::Intact, "SL0012345", 990),
         ];
         let reversed = [reads[1].clone(), reads[0].clone()];
-        assert_eq!(interpret(&reads, &declared()), interpret(&reversed, &declared()));
-        assert_eq!(interpret(&reads, &declared()).findings[0].code, FindingCode::SealBroken);
+        assert_eq!(
+            interpret(&reads, &manifest_with_seals()),
+            interpret(&reversed, &manifest_with_seals())
+        );
+        assert_eq!(
+            interpret(&reads, &manifest_with_seals()).findings[0].code,
+            FindingCode::SealBroken
+        );
     }
 }

@@ -3,8 +3,8 @@ use proptest::prelude::*;
 
 use super::*;
 
-fn candidate(text: &str, confidence_permille: u32) -> Candidate {
-    Candidate {
+fn candidate(text: &str, confidence_permille: u32) -> OcrCandidate {
+    OcrCandidate {
         text: text.to_owned(),
         confidence_permille,
     }
@@ -23,7 +23,7 @@ fn recognition(candidates: &[(&str, u32)]) -> Recognition {
 fn interpret_reads(reads: &[Recognition], announced: &str) -> (i32, Ability, Vec<FindingCode>) {
     let result = interpret(reads, &EquipmentId::new(announced).unwrap(), &Manifest::default());
     (
-        result.weights.of(ThreatFamily::Undeclared),
+        result.weights.for_family(ThreatFamily::Undeclared),
         result.ability,
         result.findings.iter().map(|finding| finding.code).collect(),
     )
@@ -67,7 +67,7 @@ fn single_wrong_character_is_a_misread_even_with_valid_check_digit() {
 
 #[test]
 fn same_owner_number_with_valid_check_digit_is_a_mismatch() {
-    let Iso6346::Number { expected, .. } = Iso6346::of("CBHU619757") else {
+    let Iso6346::Number { expected, .. } = Iso6346::parse("CBHU619757") else {
         panic!("expected an ISO 6346 number")
     };
     let (weight, _, codes) = interpret_text(&format!("CBHU619757{expected}"), 980, "CBHU6192031");
@@ -201,8 +201,8 @@ fn the_seal_adds_its_weight_and_its_finding() {
         candidates: Vec::new(),
     });
     let result = interpret(&[read], &EquipmentId::new("CBHU6192031").unwrap(), &manifest);
-    assert_eq!(result.weights.of(ThreatFamily::Narcotics), 9_031);
-    assert_eq!(result.weights.of(ThreatFamily::Undeclared), 7_782 - 3_010);
+    assert_eq!(result.weights.for_family(ThreatFamily::Narcotics), 9_031);
+    assert_eq!(result.weights.for_family(ThreatFamily::Undeclared), 7_782 - 3_010);
     assert_eq!(result.findings[0].code, FindingCode::SealBroken);
 }
 
@@ -233,7 +233,7 @@ proptest! {
             .collect();
         let announced = EquipmentId::new(&announced).unwrap();
         let result = interpret(&reads, &announced, &Manifest::default());
-        let weight = result.weights.of(ThreatFamily::Undeclared);
+        let weight = result.weights.for_family(ThreatFamily::Undeclared);
         prop_assert!((-3_011..=WEIGHT_CAP).contains(&weight), "{weight}");
         let mut reversed = reads;
         reversed.reverse();

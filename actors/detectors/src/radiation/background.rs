@@ -24,12 +24,15 @@ pub struct Rate {
 
 /// The source of a background estimate.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Origin {
+pub enum BackgroundOrigin {
     /// A dedicated background measurement.
     Measured,
     /// The end of the pass with the lower count rate.
     Pass,
 }
+
+#[doc(hidden)]
+pub use self::BackgroundOrigin as Origin;
 
 /// The count rates of an empty portal.
 #[derive(Debug, Clone, Copy, PartialEq)]
@@ -39,7 +42,7 @@ pub struct Background {
     /// Neutron rate.
     pub neutron: Option<Rate>,
     /// The source of the estimate.
-    pub origin: Origin,
+    pub origin: BackgroundOrigin,
 }
 
 impl Background {
@@ -48,7 +51,7 @@ impl Background {
         Self::estimate(
             samples.into_iter().map(SampleCounts::from_sample),
             MEASURED_SYSTEMATIC_ERROR,
-            Origin::Measured,
+            BackgroundOrigin::Measured,
         )
     }
 
@@ -66,7 +69,7 @@ impl Background {
             return None;
         }
         let estimate = |end: &mut dyn Iterator<Item = &SampleCounts>| {
-            Self::estimate(end.copied(), PASS_SYSTEMATIC_ERROR, Origin::Pass)
+            Self::estimate(end.copied(), PASS_SYSTEMATIC_ERROR, BackgroundOrigin::Pass)
         };
         let first = estimate(&mut samples.iter().take(count))?;
         let last = estimate(&mut samples.iter().rev().take(count))?;
@@ -74,22 +77,26 @@ impl Background {
         Some(if rate(&last) < rate(&first) { last } else { first })
     }
 
-    fn estimate(samples: impl IntoIterator<Item = SampleCounts>, systematic: f64, origin: Origin) -> Option<Self> {
+    fn estimate(
+        samples: impl IntoIterator<Item = SampleCounts>,
+        systematic: f64,
+        origin: BackgroundOrigin,
+    ) -> Option<Self> {
         let (mut gamma, mut neutron) = (Vec::new(), Vec::new());
         for sample in samples {
             gamma.extend(sample.gamma);
             neutron.extend(sample.neutron);
         }
         // Zero gamma counts indicate a dead detector. Zero neutron counts over several seconds are normal.
-        let gamma = rate(&gamma, systematic, 0.0).filter(|rate| rate.cps > 0.0);
-        let neutron = rate(&neutron, systematic, 0.5);
+        let gamma = estimate_rate(&gamma, systematic, 0.0).filter(|rate| rate.cps > 0.0);
+        let neutron = estimate_rate(&neutron, systematic, 0.5);
         (gamma.is_some() || neutron.is_some()).then_some(Self { gamma, neutron, origin })
     }
 }
 
 /// Returns total counts divided by live time. Adds `prior` pseudo-counts (1/2 for the Jeffreys prior), so that zero
 /// counts need not give a zero rate.
-fn rate(samples: &[SummedCounts], systematic: f64, prior: f64) -> Option<Rate> {
+fn estimate_rate(samples: &[SummedCounts], systematic: f64, prior: f64) -> Option<Rate> {
     let live: f64 = samples.iter().map(|sample| sample.live_us as f64 / 1e6).sum();
     if live <= 0.0 {
         return None;

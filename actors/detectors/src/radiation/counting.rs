@@ -1,6 +1,6 @@
 //! Compares the counts of a pass with the background. If no background was measured, it is estimated from the pass.
 
-use super::scan::{Hypotheses, Scan};
+use super::scan::{Hypotheses, WindowScan};
 use super::{Background, SampleCounts};
 
 /// Maximum number of samples buffered to estimate the background.
@@ -30,8 +30,8 @@ pub(super) struct CountAnalysis {
 /// Statistics accumulated against one background estimate.
 #[derive(Debug, Clone)]
 pub(super) struct CountStats {
-    pub(super) gamma: Option<Scan>,
-    pub(super) neutron: Option<Scan>,
+    pub(super) gamma: Option<WindowScan>,
+    pub(super) neutron: Option<WindowScan>,
     pub(super) samples: usize,
     pub(super) gamma_seen: bool,
     pub(super) neutron_seen: bool,
@@ -105,8 +105,8 @@ impl CountStats {
         Self {
             gamma: gamma
                 .filter(|_| scored == ScoredCounts::Both)
-                .map(|rate| Scan::new(Hypotheses::gamma(), rate, planned_samples)),
-            neutron: neutron.map(|rate| Scan::new(Hypotheses::neutron(rate.cps), rate, planned_samples)),
+                .map(|rate| WindowScan::new(Hypotheses::gamma(), rate, planned_samples)),
+            neutron: neutron.map(|rate| WindowScan::new(Hypotheses::neutron(rate.cps), rate, planned_samples)),
             samples: 0,
             gamma_seen: false,
             neutron_seen: false,

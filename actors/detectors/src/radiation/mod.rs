@@ -42,12 +42,14 @@ use portcullis_domain::finding::{Finding, FindingCode};
 use portcullis_domain::manifest::Manifest;
 use portcullis_domain::reading::{RadiationKind, RadiationSample};
 
-pub use background::{Background, Origin, Rate};
+#[doc(hidden)]
+pub use self::BackgroundOrigin as Origin;
+pub use background::{Background, BackgroundOrigin, Rate};
 pub use portal::PortalInterpreter;
 
 use crate::interpretation::{WEIGHT_CAP, milli_decibans};
 use counting::{CountAnalysis, ScoredCounts};
-use gross::{Monitor, Verdict};
+use gross::{GammaMonitor, GammaVerdict};
 
 /// Name and version of this interpreter.
 pub const VERSION: &str = "radiation-gross/2";
@@ -59,7 +61,7 @@ pub const GAMMA_CAP: i32 = 15_000;
 pub const UNEXPLAINED_WEIGHT: i32 = 13_000;
 
 /// Maximum weight of gamma counts without an unexplained alarm.
-const QUIET_CAP: i32 = 2_000;
+const NO_ALARM_WEIGHT_CAP: i32 = 2_000;
 
 /// Default expected number of samples per pass: 16 s at 4 Hz.
 pub const PLANNED_SAMPLES: usize = 64;
@@ -101,11 +103,11 @@ pub struct Progress {
 #[derive(Debug, Clone)]
 pub struct RadiationInterpreter {
     analysis: CountAnalysis,
-    monitor: Monitor,
+    monitor: GammaMonitor,
     /// Whether any gamma counts were recorded. If not, the portal is considered dead.
     has_gamma_counts: bool,
     /// The gamma result. Set when the pass ends.
-    verdict: Option<Verdict>,
+    verdict: Option<GammaVerdict>,
 }
 
 impl SummedCounts {
@@ -141,11 +143,11 @@ impl RadiationInterpreter {
     /// Starts a pass with only a total background rate and no declared goods. If `background` is `None`, it is
     /// estimated from the ends of the pass, which adds uncertainty and a finding. `planned_samples` is the expected
     /// number of samples, not a limit.
-    pub fn new(background: Option<Background>, planned: usize) -> Self {
-        let measured = background.filter(|background| background.origin == Origin::Measured);
+    pub fn new(background: Option<Background>, planned_samples: usize) -> Self {
+        let measured = background.filter(|background| background.origin == BackgroundOrigin::Measured);
         Self {
-            analysis: CountAnalysis::new(background, planned, ScoredCounts::Both),
-            monitor: Monitor::from_rate(measured.and_then(|background| background.gamma)),
+            analysis: CountAnalysis::new(background, planned_samples, ScoredCounts::Both),
+            monitor: GammaMonitor::from_rate(measured.and_then(|background| background.gamma)),
             has_gamma_counts: false,
             verdict: None,
         }
@@ -153,10 +155,10 @@ impl RadiationInterpreter {
 
     /// Starts a pass that compares each panel and energy window with its own background. `backgrounds` are samples of
     /// the empty portal, and may be empty. `manifest` lists the goods that could explain an alarm.
-    pub fn with_backgrounds(backgrounds: &[RadiationSample], manifest: &Manifest, planned: usize) -> Self {
+    pub fn with_backgrounds(backgrounds: &[RadiationSample], manifest: &Manifest, planned_samples: usize) -> Self {
         Self {
-            monitor: Monitor::new(backgrounds, manifest),
-            ..Self::new(Background::measured(backgrounds), planned)
+            monitor: GammaMonitor::new(backgrounds, manifest),
+            ..Self::new(Background::measured(backgrounds), planned_samples)
         }
     }
 
@@ -187,7 +189,7 @@ impl RadiationInterpreter {
         let neutron = neutron.map_or(0, |scan| milli_decibans(scan.log_ratio(), -WEIGHT_CAP, WEIGHT_CAP));
         let weight = (self.gamma_weight() + neutron).clamp(self.weight_floor(), WEIGHT_CAP);
         Progress {
-            weights: Weights::ZERO.with(ThreatFamily::Nuclear, weight),
+            weights: Weights::ZERO.with_weight(ThreatFamily::Nuclear, weight),
             ability: match &self.verdict {
                 None => Ability::Shielded,
                 Some(_) if !self.has_gamma_counts => Ability::Shielded,
@@ -203,9 +205,9 @@ impl RadiationInterpreter {
             // Neutral: radioactive goods do not indicate nuclear material, but could mask it.
             Some(Some(Ok(_))) => (0, 0),
             Some(Some(Err(_))) => (UNEXPLAINED_WEIGHT, GAMMA_CAP),
-            None if self.monitor.alarm().is_some() && !self.monitor.has_natural_goods() => (0, GAMMA_CAP),
+            None if self.monitor.alarm().is_some() && !self.monitor.has_radioactive_goods() => (0, GAMMA_CAP),
             Some(None) if !background_known => (0, 0),
-            Some(None) | None => (-WEIGHT_CAP, QUIET_CAP),
+            Some(None) | None => (-WEIGHT_CAP, NO_ALARM_WEIGHT_CAP),
         };
         let scan = self.analysis.stats.gamma.as_ref();
         milli_decibans(scan.map_or(0.0, |scan| scan.log_ratio()), low, high)
@@ -224,7 +226,7 @@ impl RadiationInterpreter {
         }
     }
 
-    fn is_clear(&self, verdict: &Verdict) -> bool {
+    fn is_clear(&self, verdict: &GammaVerdict) -> bool {
         let stats = &self.analysis.stats;
         stats.min_live_fraction >= MIN_LIVE_FRACTION
             && stats.gamma_seen
@@ -237,7 +239,7 @@ impl RadiationInterpreter {
 
     fn neutron_alarm(&self) -> Option<String> {
         let scan = self.analysis.stats.neutron.as_ref()?;
-        (scan.evidence() > NEUTRON_ALARM_LOG_RATIO).then(|| scan.describe_peak())
+        (scan.any_source_log_ratio() > NEUTRON_ALARM_LOG_RATIO).then(|| scan.describe_peak())
     }
 
     /// Returns the background in use.
@@ -247,7 +249,7 @@ impl RadiationInterpreter {
 
     /// Returns the neutron background estimated from the pass, if only the gamma background was measured.
     fn fallback_neutron_cps(&self) -> Option<f64> {
-        let measured = self.background()?.origin == Origin::Measured;
+        let measured = self.background()?.origin == BackgroundOrigin::Measured;
         self.analysis.estimated_neutron_cps().filter(|_| measured)
     }
 
@@ -268,7 +270,7 @@ impl RadiationInterpreter {
                 "no background was measured, and the pass has no empty-lane samples".to_owned(),
             ),
             Some(Background {
-                origin: Origin::Pass,
+                origin: BackgroundOrigin::Pass,
                 gamma,
                 ..
             }) => report(
@@ -334,12 +336,12 @@ impl RadiationInterpreter {
                 format!("counts fell to {:.0} % of the background", fraction * 100.0),
             );
         }
-        findings.extend(self.alarms());
+        findings.extend(self.alarm_findings());
         findings
     }
 
     /// Returns findings for the alarms so far. After the pass ends, also reports whether the gamma alarm is explained.
-    fn alarms(&self) -> Vec<Finding> {
+    fn alarm_findings(&self) -> Vec<Finding> {
         let verdict = self.verdict.as_ref();
         let gamma = verdict.map_or(self.monitor.alarm(), |verdict| verdict.alarm.as_deref());
         let explanation = verdict.and_then(|verdict| verdict.explanation.as_ref());

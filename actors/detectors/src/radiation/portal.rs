@@ -79,7 +79,7 @@ impl PortalInterpreter {
         match self {
             Self::Counts(counts) => interpretation(counts.finish(), counts.findings()),
             Self::Spectra(spectra) => interpretation(spectra.finish(), spectra.findings()),
-            Self::Hybrid(counts, spectra) => combined(
+            Self::Hybrid(counts, spectra) => select_hybrid_result(
                 interpretation(counts.finish(), counts.findings()),
                 interpretation(spectra.finish(), spectra.findings()),
             ),
@@ -105,9 +105,9 @@ fn interpretation(progress: Progress, findings: Vec<Finding>) -> Interpretation 
 
 /// Returns the spectral result, unless the panels have a higher weight from an unexplained alarm and the spectra
 /// identify no nuclide.
-fn combined(panels: Interpretation, spectra: Interpretation) -> Interpretation {
+fn select_hybrid_result(panels: Interpretation, spectra: Interpretation) -> Interpretation {
     let has_finding = |result: &Interpretation, code| result.findings.iter().any(|finding| finding.code == code);
-    let weight = |result: &Interpretation| result.weights.of(ThreatFamily::Nuclear);
+    let weight = |result: &Interpretation| result.weights.for_family(ThreatFamily::Nuclear);
     let unidentified =
         has_finding(&panels, FindingCode::GammaUnexplained) && !has_finding(&spectra, FindingCode::NuclideFound);
     if unidentified && weight(&panels) > weight(&spectra) {

@@ -4,10 +4,10 @@ use std::collections::BTreeSet;
 
 use portcullis_domain::manifest::Manifest;
 
-use super::spectral::tests::{ambient_spectrum, sample, source};
+use super::spectral::tests::{ambient_spectrum, sample, source_spectrum};
 use super::*;
 use crate::Interpretation;
-use crate::test_noise::Noise;
+use crate::test_noise::TestRng;
 
 const CAESIUM: &[(f64, f64)] = &[(661.7, 1.0)];
 const ALARMS: [FindingCode; 4] = [
@@ -28,10 +28,10 @@ struct Portal {
 }
 
 impl Portal {
-    fn sample(&self, noise: &mut Noise, seconds: f64, source_cps: f64) -> RadiationSample {
+    fn sample(&self, noise: &mut TestRng, seconds: f64, source_cps: f64) -> RadiationSample {
         let neutrons = Some(noise.poisson(self.neutron_cps * seconds));
         if self.spectra {
-            let parts = [ambient_spectrum(self.cps), source(CAESIUM, source_cps)];
+            let parts = [ambient_spectrum(self.cps), source_spectrum(CAESIUM, source_cps)];
             return sample(noise, seconds, &[&parts[0], &parts[1]], neutrons);
         }
         let mut sample = sample(noise, seconds, &[], neutrons);
@@ -42,8 +42,8 @@ impl Portal {
 
     /// Simulates a 30-second pass with a source in its middle third. Returns the final weight and every finding code
     /// reported along the way.
-    fn pass(&self, seed: u64, source_cps: f64) -> (i32, BTreeSet<FindingCode>) {
-        let mut noise = Noise(seed);
+    fn simulate_pass(&self, seed: u64, source_cps: f64) -> (i32, BTreeSet<FindingCode>) {
+        let mut noise = TestRng(seed);
         let background = (self.background_s > 0.0).then(|| self.sample(&mut noise, self.background_s, 0.0));
         let mut codes = BTreeSet::new();
         let mut interpreter: Option<PortalInterpreter> = None;
@@ -56,7 +56,7 @@ impl Portal {
         }
         let last = interpreter.unwrap().finish();
         codes.extend(last.findings.iter().map(|finding| finding.code));
-        (last.weights.of(ThreatFamily::Nuclear), codes)
+        (last.weights.for_family(ThreatFamily::Nuclear), codes)
     }
 }
 
@@ -73,7 +73,7 @@ fn no_false_alarms_for_any_background_duration() {
                     spectra,
                 };
                 for seed in 0..8 {
-                    let (weight, codes) = portal.pass(1_000 * seed + cps as u64, 0.0);
+                    let (weight, codes) = portal.simulate_pass(1_000 * seed + cps as u64, 0.0);
                     assert!(
                         ALARMS.iter().all(|code| !codes.contains(code)),
                         "{portal:?} {seed}: {weight} {codes:?}"
@@ -104,7 +104,7 @@ fn detects_sources_for_any_background_duration() {
                     spectra,
                 };
                 for seed in 0..3 {
-                    let (_, codes) = portal.pass(seed, cps);
+                    let (_, codes) = portal.simulate_pass(seed, cps);
                     assert!(codes.contains(&FindingCode::GammaAlarm), "{portal:?} {seed}: {codes:?}");
                 }
             }
@@ -115,7 +115,7 @@ fn detects_sources_for_any_background_duration() {
 #[test]
 fn missing_neutron_background_is_estimated_from_the_pass() {
     let run_pass = |neutrons: f64| {
-        let mut noise = Noise(5);
+        let mut noise = TestRng(5);
         let mut interpreter: Option<PortalInterpreter> = None;
         for second in 0..30 {
             let rate = if (10..20).contains(&second) { neutrons } else { 1.0 };
@@ -136,9 +136,9 @@ fn missing_neutron_background_is_estimated_from_the_pass() {
     };
     let (source, quiet) = (run_pass(60.0), run_pass(1.0));
     assert!(codes(&source).contains(&FindingCode::NeutronAlarm), "{source:?}");
-    assert!(source.weights.of(ThreatFamily::Nuclear) > 10_000, "{source:?}");
+    assert!(source.weights.for_family(ThreatFamily::Nuclear) > 10_000, "{source:?}");
     assert!(!codes(&quiet).contains(&FindingCode::NeutronAlarm), "{quiet:?}");
-    assert!(quiet.weights.of(ThreatFamily::Nuclear) < 1_000, "{quiet:?}");
+    assert!(quiet.weights.for_family(ThreatFamily::Nuclear) < 1_000, "{quiet:?}");
     for result in [source, quiet] {
         assert!(codes(&result).contains(&FindingCode::BackgroundFromPass));
         assert!(!codes(&result).contains(&FindingCode::BackgroundMissing));
@@ -148,5 +148,5 @@ fn missing_neutron_background_is_estimated_from_the_pass() {
 
 /// Returns a Poisson count for one second, seeded by `second`.
 fn neutron_counts(second: u64, rate: f64) -> u64 {
-    Noise(second).poisson(rate)
+    TestRng(second).poisson(rate)
 }

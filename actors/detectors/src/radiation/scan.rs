@@ -19,13 +19,13 @@ pub(super) struct Hypotheses {
     /// Indexed by source strength, then by background multiplier.
     with_source: Vec<Vec<Level>>,
     /// Log prior of each strength, given nuclear material.
-    threat: Vec<f64>,
+    threat_log_priors: Vec<f64>,
     /// Log prior of each strength, given no nuclear material.
-    harmless: Vec<f64>,
+    benign_log_priors: Vec<f64>,
     /// Log probability of no detectable emission, given nuclear material.
-    hidden: f64,
+    log_p_undetectable: f64,
     /// Log probability of no emission, given no nuclear material.
-    clean: f64,
+    log_p_no_source: f64,
 }
 
 /// One level of counts, as a multiple of the expected background.
@@ -35,7 +35,7 @@ struct Level {
     /// Natural log of `level`, precomputed because every window uses it.
     log_level: f64,
     /// Log prior of this level's background multiplier.
-    prior: f64,
+    log_prior: f64,
 }
 
 impl Hypotheses {
@@ -44,12 +44,12 @@ impl Hypotheses {
     fn levels<const N: usize>(background: [(f64, f64); N], strengths: &[f64]) -> (Vec<Level>, Vec<Vec<Level>>) {
         const { assert!(N <= MULTIPLIERS_MAX) };
         let levels_for = |strength: f64| {
-            Vec::from(background.map(|(multiplier, prior)| {
+            Vec::from(background.map(|(multiplier, log_prior)| {
                 let level = multiplier + strength;
                 Level {
                     level,
                     log_level: level.ln(),
-                    prior,
+                    log_prior,
                 }
             }))
         };
@@ -75,7 +75,7 @@ impl Hypotheses {
             .iter()
             .map(|strength| (P_NATURAL * natural(*strength) / natural_sum + P_OTHER_BENIGN * uniform).ln());
         // A shadow of up to 50 % in steps of 5 %, and 5 % above for rain and drift.
-        let background = normalised([
+        let background = to_log_priors([
             (1.05, 0.04),
             (1.0, 0.20),
             (0.95, 0.12),
@@ -93,10 +93,10 @@ impl Hypotheses {
         Self {
             without_source,
             with_source,
-            harmless: harmless.collect(),
-            threat: vec![((1.0 - P_UNDETECTABLE) * uniform).ln(); strengths.len()],
-            hidden: f64::ln(P_UNDETECTABLE),
-            clean: (1.0 - P_NATURAL - P_OTHER_BENIGN).ln(),
+            benign_log_priors: harmless.collect(),
+            threat_log_priors: vec![((1.0 - P_UNDETECTABLE) * uniform).ln(); strengths.len()],
+            log_p_undetectable: f64::ln(P_UNDETECTABLE),
+            log_p_no_source: (1.0 - P_NATURAL - P_OTHER_BENIGN).ln(),
         }
     }
 
@@ -112,7 +112,7 @@ impl Hypotheses {
             .map(|excess| excess / floor)
             .collect();
         let uniform = 1.0 / strengths.len() as f64;
-        let background = normalised([
+        let background = to_log_priors([
             (0.5, 0.03),
             (0.7, 0.10),
             (0.85, 0.20),
@@ -126,21 +126,21 @@ impl Hypotheses {
         Self {
             without_source,
             with_source,
-            harmless: vec![(P_BENIGN * uniform).ln(); strengths.len()],
-            threat: vec![((1.0 - P_UNDETECTABLE) * uniform).ln(); strengths.len()],
-            hidden: f64::ln(P_UNDETECTABLE),
-            clean: (1.0 - P_BENIGN).ln(),
+            benign_log_priors: vec![(P_BENIGN * uniform).ln(); strengths.len()],
+            threat_log_priors: vec![((1.0 - P_UNDETECTABLE) * uniform).ln(); strengths.len()],
+            log_p_undetectable: f64::ln(P_UNDETECTABLE),
+            log_p_no_source: (1.0 - P_BENIGN).ln(),
         }
     }
 }
 
 /// Averages the likelihood ratios of all windows of a pass.
 #[derive(Debug, Clone)]
-pub(super) struct Scan {
+pub(super) struct WindowScan {
     hypotheses: Hypotheses,
-    rate: Rate,
+    background_rate: Rate,
     /// Relative variance that does not decrease with more counts.
-    systematic: f64,
+    systematic_variance: f64,
     planned_samples: usize,
     /// Counts and expected counts of the last samples.
     recent: VecDeque<(f64, f64)>,
@@ -149,34 +149,35 @@ pub(super) struct Scan {
     windows: [usize; WIDTHS.len()],
     /// For each width and strength: the log of the sum of likelihood ratios.
     sums: [Vec<f64>; WIDTHS.len()],
-    highest: (f64, usize),
-    lowest: f64,
+    peak_ratio_and_sample: (f64, usize),
+    lowest_ratio: f64,
 }
 
-impl Scan {
-    pub(super) fn new(hypotheses: Hypotheses, rate: Rate, planned_samples: usize) -> Self {
+impl WindowScan {
+    pub(super) fn new(hypotheses: Hypotheses, background_rate: Rate, planned_samples: usize) -> Self {
         /// Discretisation error. Background multipliers are 5 % apart, and half a step must not look like a source.
         const GRID_ERROR: f64 = 0.02;
         let empty = vec![f64::NEG_INFINITY; hypotheses.with_source.len()];
         Self {
             hypotheses,
-            rate,
-            systematic: rate.relative_sigma * rate.relative_sigma + GRID_ERROR * GRID_ERROR,
+            background_rate,
+            systematic_variance: background_rate.relative_sigma * background_rate.relative_sigma
+                + GRID_ERROR * GRID_ERROR,
             planned_samples,
             recent: VecDeque::with_capacity(WIDTH_MAX),
             samples: 0,
             windows: [0; WIDTHS.len()],
             sums: [empty.clone(), empty.clone(), empty],
-            highest: (0.0, 0),
-            lowest: f64::INFINITY,
+            peak_ratio_and_sample: (0.0, 0),
+            lowest_ratio: f64::INFINITY,
         }
     }
 
     /// Adds a sample. A sample with no live time or no detectors contributes no evidence.
     pub(super) fn push(&mut self, totals: &SummedCounts) {
         self.samples += 1;
-        let detectors = f64::from(totals.detectors) / f64::from(self.rate.detectors.max(1));
-        let expected = self.rate.cps * detectors * totals.live_us as f64 / 1e6;
+        let detectors = f64::from(totals.detectors) / f64::from(self.background_rate.detectors.max(1));
+        let expected = self.background_rate.cps * detectors * totals.live_us as f64 / 1e6;
         if expected <= 0.0 {
             return;
         }
@@ -185,8 +186,8 @@ impl Scan {
         }
         self.recent.push_back((totals.counts as f64, expected));
         let ratio = totals.counts as f64 / expected;
-        if ratio > self.highest.0 {
-            self.highest = (ratio, self.samples);
+        if ratio > self.peak_ratio_and_sample.0 {
+            self.peak_ratio_and_sample = (ratio, self.samples);
         }
         for (index, width) in WIDTHS.into_iter().enumerate() {
             if self.recent.len() < width {
@@ -205,16 +206,16 @@ impl Scan {
     fn add_window(&mut self, index: usize, counts: f64, expected: f64) {
         if index > 0 {
             // Record suppression only if it exceeds the combined uncertainty of this window and the background.
-            let background_sigma = self.rate.relative_sigma;
+            let background_sigma = self.background_rate.relative_sigma;
             let noise_margin = 3.0 * (background_sigma * background_sigma + 1.0 / expected).sqrt();
             let ratio = counts / expected;
             if 1.0 - ratio > noise_margin {
-                self.lowest = self.lowest.min(ratio);
+                self.lowest_ratio = self.lowest_ratio.min(ratio);
             }
         }
         // Quasi-Poisson likelihood: discount the counts by the systematic variance, so that a 2 % drift over ten
         // minutes does not become overwhelming evidence.
-        let discount = 1.0 / (1.0 + self.systematic * counts.max(expected));
+        let discount = 1.0 / (1.0 + self.systematic_variance * counts.max(expected));
         let likelihood = |levels: &[Level]| {
             let mut terms = [0.0; MULTIPLIERS_MAX];
             for (
@@ -222,11 +223,11 @@ impl Scan {
                 Level {
                     level,
                     log_level,
-                    prior,
+                    log_prior,
                 },
             ) in terms.iter_mut().zip(levels)
             {
-                *term = prior + discount * (counts * log_level - expected * level);
+                *term = log_prior + discount * (counts * log_level - expected * level);
             }
             log_sum_exp(&terms[..levels.len()])
         };
@@ -239,7 +240,7 @@ impl Scan {
 
     /// Returns, for each strength, the log of the likelihood ratio averaged over widths and windows. Future windows
     /// have a ratio of 1.
-    fn averages(&self) -> impl Iterator<Item = f64> + '_ {
+    fn average_log_ratios(&self) -> impl Iterator<Item = f64> + '_ {
         let samples = self.planned_samples.max(self.samples);
         (0..self.hypotheses.with_source.len()).map(move |strength| {
             let mut terms = [f64::NEG_INFINITY; WIDTHS.len()];
@@ -266,31 +267,31 @@ impl Scan {
     /// Natural log of the likelihood ratio of nuclear material against none.
     pub(super) fn log_ratio(&self) -> f64 {
         let hypotheses = &self.hypotheses;
-        let mut threat = vec![hypotheses.hidden];
-        let mut harmless = vec![hypotheses.clean];
-        for (index, average) in self.averages().enumerate() {
-            threat.push(hypotheses.threat[index] + average);
-            harmless.push(hypotheses.harmless[index] + average);
+        let mut threat = vec![hypotheses.log_p_undetectable];
+        let mut harmless = vec![hypotheses.log_p_no_source];
+        for (index, average) in self.average_log_ratios().enumerate() {
+            threat.push(hypotheses.threat_log_priors[index] + average);
+            harmless.push(hypotheses.benign_log_priors[index] + average);
         }
         log_sum_exp(&threat) - log_sum_exp(&harmless)
     }
 
     /// Returns the natural log-likelihood ratio of any source, benign or not, against none.
-    pub(super) fn evidence(&self) -> f64 {
-        let averages: Vec<f64> = self.averages().collect();
+    pub(super) fn any_source_log_ratio(&self) -> f64 {
+        let averages: Vec<f64> = self.average_log_ratios().collect();
         log_sum_exp(&averages) - (averages.len() as f64).ln()
     }
 
     /// Describes the sample with the highest rate, for a finding.
     pub(super) fn describe_peak(&self) -> String {
-        let (ratio, sample) = self.highest;
+        let (ratio, sample) = self.peak_ratio_and_sample;
         format!("{ratio:.1} times the background at sample {sample}")
     }
 
     /// Returns the lowest rate in a multi-sample window as a fraction of the background, if it is significantly
     /// suppressed.
     pub(super) fn suppression(&self) -> Option<f64> {
-        (self.lowest < 0.9).then_some(self.lowest)
+        (self.lowest_ratio < 0.9).then_some(self.lowest_ratio)
     }
 }
 
@@ -299,7 +300,7 @@ fn log_spaced(low: f64, high: f64, count: usize) -> Vec<f64> {
     (0..count).map(|index| low * (step * index as f64).exp()).collect()
 }
 
-fn normalised<const N: usize>(weights: [(f64, f64); N]) -> [(f64, f64); N] {
+fn to_log_priors<const N: usize>(weights: [(f64, f64); N]) -> [(f64, f64); N] {
     let sum: f64 = weights.iter().map(|(_, weight)| weight).sum();
     weights.map(|(value, weight)| (value, (weight / sum).ln()))
 }

@@ -7,9 +7,9 @@ use portcullis_domain::reading::DetectorCounts;
 
 use super::counting::BACKGROUND_SAMPLES_MAX;
 use super::*;
-use crate::n42::{self, SampleClass, Spectra};
+use crate::n42::{self, SampleClass, SpectrumRetention};
 use crate::test_data;
-use crate::test_noise::Noise;
+use crate::test_noise::TestRng;
 
 const BACKGROUND_CPS: f64 = 2_000.0;
 const NEUTRON_CPS: f64 = 2.0;
@@ -34,8 +34,8 @@ fn sample(gamma: u64, neutron: Option<u64>) -> RadiationSample {
 
 /// Simulates a pass in which the vehicle reduces the background by the fraction `suppression`, except at both ends. In
 /// the middle quarter, a source adds `gamma` and `neutron` counts per second.
-fn pass(seed: u64, samples: usize, suppression: f64, gamma: f64, neutron: f64) -> Vec<RadiationSample> {
-    let mut noise = Noise(seed);
+fn simulate_pass(seed: u64, samples: usize, suppression: f64, gamma: f64, neutron: f64) -> Vec<RadiationSample> {
+    let mut noise = TestRng(seed);
     (0..samples)
         .map(|index| {
             let position = index as f64 / samples as f64;
@@ -52,7 +52,7 @@ fn pass(seed: u64, samples: usize, suppression: f64, gamma: f64, neutron: f64) -
 }
 
 fn background() -> Background {
-    let mut noise = Noise(7);
+    let mut noise = TestRng(7);
     let samples: Vec<_> = (0..2_400)
         .map(|_| {
             sample(
@@ -73,10 +73,13 @@ fn interpret(background: Option<Background>, samples: &[RadiationSample]) -> (i3
             "the vehicle is still passing"
         );
     }
-    (interpreter.finish().weights.of(ThreatFamily::Nuclear), interpreter)
+    (
+        interpreter.finish().weights.for_family(ThreatFamily::Nuclear),
+        interpreter,
+    )
 }
 
-fn codes(interpreter: &RadiationInterpreter) -> Vec<FindingCode> {
+fn finding_codes(interpreter: &RadiationInterpreter) -> Vec<FindingCode> {
     interpreter.findings().iter().map(|finding| finding.code).collect()
 }
 
@@ -84,7 +87,7 @@ fn codes(interpreter: &RadiationInterpreter) -> Vec<FindingCode> {
 fn pass_without_source_has_small_negative_weight() {
     for seed in 0..20 {
         for suppression in [0.0, 0.1, 0.3, 0.5] {
-            let (weight, interpreter) = interpret(Some(background()), &pass(seed, 60, suppression, 0.0, 0.0));
+            let (weight, interpreter) = interpret(Some(background()), &simulate_pass(seed, 60, suppression, 0.0, 0.0));
             assert!((-8_000..0).contains(&weight), "{seed} {suppression}: {weight}");
             assert_eq!(interpreter.progress().ability, Ability::Clear);
         }
@@ -93,16 +96,16 @@ fn pass_without_source_has_small_negative_weight() {
 
 #[test]
 fn suppressed_background_is_reported_without_alarm() {
-    let (weight, interpreter) = interpret(Some(background()), &pass(1, 60, 0.3, 0.0, 0.0));
+    let (weight, interpreter) = interpret(Some(background()), &simulate_pass(1, 60, 0.3, 0.0, 0.0));
     assert!(weight < 0, "{weight}");
-    assert_eq!(codes(&interpreter), [FindingCode::BackgroundSuppressed]);
+    assert_eq!(finding_codes(&interpreter), [FindingCode::BackgroundSuppressed]);
 }
 
 #[test]
 fn weight_rises_with_the_strength_of_a_gamma_source_up_to_its_cap() {
     let weights: Vec<i32> = [0.0, 400.0, 1_000.0, 3_000.0, 10_000.0, 100_000.0]
         .iter()
-        .map(|cps| interpret(Some(background()), &pass(3, 60, 0.1, *cps, 0.0)).0)
+        .map(|cps| interpret(Some(background()), &simulate_pass(3, 60, 0.1, *cps, 0.0)).0)
         .collect();
     eprintln!("0 to 50 times the background: {weights:?}");
     assert!(weights.is_sorted(), "{weights:?}");
@@ -115,18 +118,21 @@ fn weight_rises_with_the_strength_of_a_gamma_source_up_to_its_cap() {
 
 #[test]
 fn weak_unexplained_alarm_gets_minimum_alarm_weight() {
-    let (weight, interpreter) = interpret(Some(background()), &pass(3, 60, 0.1, 600.0, 0.0));
+    let (weight, interpreter) = interpret(Some(background()), &simulate_pass(3, 60, 0.1, 600.0, 0.0));
     assert!(weight >= UNEXPLAINED_WEIGHT, "{weight}");
-    assert!(codes(&interpreter).contains(&FindingCode::GammaUnexplained));
+    assert!(finding_codes(&interpreter).contains(&FindingCode::GammaUnexplained));
 }
 
 #[test]
 fn neutron_weight_can_exceed_gamma_cap() {
-    let (weight, interpreter) = interpret(Some(background()), &pass(4, 60, 0.1, 0.0, 100.0));
+    let (weight, interpreter) = interpret(Some(background()), &simulate_pass(4, 60, 0.1, 0.0, 100.0));
     assert!(weight > GAMMA_CAP, "{weight}");
-    assert!(codes(&interpreter).contains(&FindingCode::NeutronAlarm));
-    let few = interpret(Some(background()), &pass(4, 60, 0.1, 0.0, 1.0)).0;
-    assert!(few < 3_000, "the ship effect can add one neutron per second: {few}");
+    assert!(finding_codes(&interpreter).contains(&FindingCode::NeutronAlarm));
+    let weak_source_weight = interpret(Some(background()), &simulate_pass(4, 60, 0.1, 0.0, 1.0)).0;
+    assert!(
+        weak_source_weight < 3_000,
+        "the ship effect can add one neutron per second: {weak_source_weight}"
+    );
 }
 
 #[test]
@@ -134,7 +140,7 @@ fn longer_pass_does_not_inflate_evidence() {
     let mut worst = i32::MIN;
     for seed in 0..10 {
         for samples in [60, 200, 600] {
-            worst = worst.max(interpret(Some(background()), &pass(seed, samples, 0.15, 0.0, 0.0)).0);
+            worst = worst.max(interpret(Some(background()), &simulate_pass(seed, samples, 0.15, 0.0, 0.0)).0);
         }
     }
     assert!(worst < 0, "{worst}");
@@ -145,7 +151,7 @@ fn mean_likelihood_ratio_of_compliant_traffic_is_at_most_one() {
     // A calibrated likelihood ratio has an expected value of 1 without a threat. One container in 20 is naturally
     // radioactive. Its goods are declared, because an unexplained alarm gets the weight that the policy needs,
     // regardless of its likelihood.
-    let background = pass(7, 600, 0.0, 0.0, 0.0);
+    let background = simulate_pass(7, 600, 0.0, 0.0, 0.0);
     let potash = Manifest {
         goods: vec![GoodsItem {
             commodity_code: "310420".into(),
@@ -155,14 +161,14 @@ fn mean_likelihood_ratio_of_compliant_traffic_is_at_most_one() {
     };
     let ratios: Vec<f64> = (0..300)
         .map(|seed| {
-            let mut noise = Noise(1_000 + seed);
-            let (suppression, strength) = (0.3 * noise.unit(), 0.05 * 30.0_f64.powf(noise.unit()));
+            let mut noise = TestRng(1_000 + seed);
+            let (suppression, strength) = (0.3 * noise.uniform(), 0.05 * 30.0_f64.powf(noise.uniform()));
             let natural = if seed % 20 == 0 { strength * BACKGROUND_CPS } else { 0.0 };
             let mut interpreter = RadiationInterpreter::with_backgrounds(&background, &potash, 60);
-            for sample in pass(seed, 60, suppression, natural, 0.0) {
+            for sample in simulate_pass(seed, 60, suppression, natural, 0.0) {
                 interpreter.push(&sample);
             }
-            let weight = interpreter.finish().weights.of(ThreatFamily::Nuclear);
+            let weight = interpreter.finish().weights.for_family(ThreatFamily::Nuclear);
             10.0_f64.powf(f64::from(weight) / 10_000.0)
         })
         .collect();
@@ -173,11 +179,11 @@ fn mean_likelihood_ratio_of_compliant_traffic_is_at_most_one() {
 
 #[test]
 fn negative_weight_builds_up_gradually_during_pass() {
-    let samples = pass(5, 60, 0.1, 0.0, 0.0);
+    let samples = simulate_pass(5, 60, 0.1, 0.0, 0.0);
     let mut interpreter = RadiationInterpreter::new(Some(background()), 60);
     let weights: Vec<i32> = samples
         .iter()
-        .map(|sample| interpreter.push(sample).weights.of(ThreatFamily::Nuclear))
+        .map(|sample| interpreter.push(sample).weights.for_family(ThreatFamily::Nuclear))
         .collect();
     assert!(weights[0] > -500, "{weights:?}");
     assert!(weights[59] < weights[10], "{weights:?}");
@@ -185,15 +191,15 @@ fn negative_weight_builds_up_gradually_during_pass() {
 
 #[test]
 fn missing_background_is_estimated_from_pass_ends_and_reported() {
-    let (weight, interpreter) = interpret(None, &pass(6, 60, 0.1, 10_000.0, 0.0));
+    let (weight, interpreter) = interpret(None, &simulate_pass(6, 60, 0.1, 10_000.0, 0.0));
     assert!(weight > 5_000, "{weight}");
-    assert!(codes(&interpreter).contains(&FindingCode::BackgroundFromPass));
-    let (weight, _) = interpret(None, &pass(6, 60, 0.2, 0.0, 0.0));
+    assert!(finding_codes(&interpreter).contains(&FindingCode::BackgroundFromPass));
+    let (weight, _) = interpret(None, &simulate_pass(6, 60, 0.2, 0.0, 0.0));
     assert!(weight < 1_000, "{weight}");
 }
 
 /// Replays `samples` into a new interpreter, with a background estimated from those samples.
-fn from_scratch(samples: &[RadiationSample]) -> RadiationInterpreter {
+fn replay_from_scratch(samples: &[RadiationSample]) -> RadiationInterpreter {
     let mut interpreter = RadiationInterpreter::new(Background::from_quiet_ends(samples), PLANNED_SAMPLES);
     if interpreter.background().is_none() {
         // These samples yield no background, so disable the incremental background search too.
@@ -205,11 +211,11 @@ fn from_scratch(samples: &[RadiationSample]) -> RadiationInterpreter {
 
 #[test]
 fn incremental_background_estimate_matches_full_recomputation() {
-    let mut rising = pass(11, 70, 0.2, 5_000.0, 20.0);
+    let mut rising = simulate_pass(11, 70, 0.2, 5_000.0, 20.0);
     rising.sort_by_key(|sample| sample.detectors[0].counts);
     let mut falling = rising.clone();
     falling.reverse();
-    let mut gaps = pass(12, 40, 0.1, 500.0, 0.0);
+    let mut gaps = simulate_pass(12, 40, 0.1, 500.0, 0.0);
     for (index, sample) in gaps.iter_mut().enumerate() {
         match index % 7 {
             0 => sample.detectors.clear(),
@@ -218,8 +224,8 @@ fn incremental_background_estimate_matches_full_recomputation() {
             _ => {}
         }
     }
-    let suppressed = pass(13, 70, 0.3, 0.0, 0.0);
-    let long = pass(14, BACKGROUND_SAMPLES_MAX + 8, 0.1, 300.0, 3.0);
+    let suppressed = simulate_pass(13, 70, 0.3, 0.0, 0.0);
+    let long = simulate_pass(14, BACKGROUND_SAMPLES_MAX + 8, 0.1, 300.0, 3.0);
     let mut reused = 0;
     for samples in [rising, falling, gaps, suppressed, long] {
         let mut interpreter = RadiationInterpreter::new(None, PLANNED_SAMPLES);
@@ -231,7 +237,7 @@ fn incremental_background_estimate_matches_full_recomputation() {
             // The background search stops after `BACKGROUND_SAMPLES_MAX`, so later samples are not compared.
             let so_far = &samples[..=index.min(BACKGROUND_SAMPLES_MAX - 1)];
             if index < BACKGROUND_SAMPLES_MAX && (index < 80 || index % 40 == 0) {
-                let expected = from_scratch(so_far);
+                let expected = replay_from_scratch(so_far);
                 assert_eq!(interpreter.progress(), expected.progress(), "sample {index}");
                 assert_eq!(interpreter.findings(), expected.findings(), "sample {index}");
                 assert_eq!(interpreter.background(), expected.background(), "sample {index}");
@@ -249,22 +255,22 @@ fn pass_without_counts_is_inconclusive_with_zero_weight() {
     };
     let (weight, interpreter) = interpret(None, &[empty.clone(), empty.clone()]);
     assert_eq!((weight, interpreter.progress().ability), (0, Ability::Shielded));
-    assert!(codes(&interpreter).contains(&FindingCode::BackgroundMissing));
+    assert!(finding_codes(&interpreter).contains(&FindingCode::BackgroundMissing));
     let (weight, interpreter) = interpret(Some(background()), &[empty]);
     assert_eq!((weight, interpreter.progress().ability), (0, Ability::Shielded));
-    assert!(codes(&interpreter).contains(&FindingCode::DetectorSilent));
+    assert!(finding_codes(&interpreter).contains(&FindingCode::DetectorSilent));
 }
 
 #[test]
 fn saturated_detector_is_degraded_but_weight_stays_high() {
-    let mut samples = pass(8, 60, 0.1, 50_000.0, 0.0);
+    let mut samples = simulate_pass(8, 60, 0.1, 50_000.0, 0.0);
     for sample in &mut samples[24..39] {
         sample.detectors[0].live_time_us = 40_000;
     }
     let (weight, interpreter) = interpret(Some(background()), &samples);
     assert!(weight > 10_000, "{weight}");
     assert_eq!(interpreter.progress().ability, Ability::Degraded);
-    assert!(codes(&interpreter).contains(&FindingCode::DeadTimeHigh));
+    assert!(finding_codes(&interpreter).contains(&FindingCode::DeadTimeHigh));
 }
 
 #[test]
@@ -276,12 +282,12 @@ fn missing_detector_scales_background_and_is_reported() {
         sample.detectors.push(other);
         sample
     };
-    let quiet = pass(9, 600, 0.0, 0.0, 0.0);
+    let quiet = simulate_pass(9, 600, 0.0, 0.0, 0.0);
     let doubled: Vec<_> = quiet.iter().map(add_second_detector).collect();
     let background = Background::measured(&doubled).unwrap();
     let (weight, interpreter) = interpret(Some(background), &quiet[..60]);
     assert!((-8_000..0).contains(&weight), "{weight}");
-    assert!(codes(&interpreter).contains(&FindingCode::DetectorSilent));
+    assert!(finding_codes(&interpreter).contains(&FindingCode::DetectorSilent));
 }
 
 #[test]
@@ -302,8 +308,14 @@ fn extreme_counts_and_times_give_bounded_weights() {
 
 fn load_recording(path: &str, class: SampleClass) -> Option<Vec<RadiationSample>> {
     let bytes = test_data::load(path)?;
-    let record = n42::read_with(&bytes, Spectra::SumOnly).unwrap();
-    Some(record.of_class(class).cloned().map(RadiationSample::from).collect())
+    let record = n42::read_with(&bytes, SpectrumRetention::SumOnly).unwrap();
+    Some(
+        record
+            .samples_of_class(class)
+            .cloned()
+            .map(RadiationSample::from)
+            .collect(),
+    )
 }
 
 #[test]

@@ -12,14 +12,14 @@ mod prediction;
 pub(super) mod scene;
 pub(super) mod search;
 
-use field::{Field, Window, quantile, regions};
+use field::{Field, Window, connected_regions, quantile};
 use greys::GreyDepth;
 use scene::Scene;
 use search::{Peak, Sign, WindowScores};
 
-use super::body::{self, Silhouette};
 use super::goods::Packing;
 use super::grid::Grid;
+use super::silhouette::{self, Silhouette};
 
 /// Windows with a lower score are not outlined.
 const SCORE_MIN: f32 = 1.0;
@@ -33,7 +33,7 @@ const TYPICAL_MISFIT: f32 = 3.0;
 const IRREGULARITY_MIN: f32 = 0.25;
 const MAX_CELLS_PER_GOODS_CELL: usize = 10;
 /// The minimum width and height of a cavity in the goods.
-const MIN_HOLLOW_MM: (f64, f64) = (180.0, 180.0);
+const MIN_CAVITY_MM: (f64, f64) = (180.0, 180.0);
 /// Parts that are at most this many cells apart are one object.
 const MAX_GAP_CELLS: usize = 2;
 
@@ -55,14 +55,14 @@ pub(super) struct Anomaly {
     /// Height of the lower edge above the floor, in millimetres. In a top view, the distance from the right wall.
     pub(super) clearance_mm: f64,
     /// The object's fraction of the total mass of the goods.
-    pub(super) share: f64,
+    pub(super) mass_fraction: f64,
     /// The beam did not penetrate a quarter or more of the object, so mass and contrast are lower bounds.
     pub(super) opaque: bool,
 }
 
 /// The result of the anomaly search.
 #[derive(Debug, Clone, Default, PartialEq)]
-pub(super) struct Outliers {
+pub(super) struct AnomalyResults {
     /// Sorted by descending score.
     pub(super) anomalies: Vec<Anomaly>,
     /// Possible people, largest first.
@@ -72,24 +72,24 @@ pub(super) struct Outliers {
     /// Median absolute prediction error over the goods, in g/cm². High for irregular loads.
     pub(super) misfit: f64,
     /// The area in cm² where most of the predicted goods are missing, and the remainder is as thick as a limb or body.
-    pub(super) hollow_cm2: f64,
+    pub(super) cavity_cm2: f64,
 }
 
 /// Returns each cell's areal mass minus its prediction from similar columns, in g/cm².
 pub(super) fn residual(scene: &Scene) -> Field {
-    let expected = prediction::expected(scene);
+    let expected = prediction::predict_mass(scene);
     expected.map_cells(|column, row| scene.mass.at(column, row) - expected.at(column, row))
 }
 
 /// Searches the scene for anomalies, silhouettes and cavities.
-pub(super) fn find(grid: &Grid, scene: &Scene, residual: &Field, order: Packing) -> Outliers {
+pub(super) fn find(grid: &Grid, scene: &Scene, residual: &Field, packing: Packing) -> AnomalyResults {
     let cells = scene.mass.values.iter().zip(&residual.values);
-    let goods = cells.filter(|(mass, _)| **mass > scene.goods_min);
+    let goods = cells.filter(|(mass, _)| **mass > scene.goods_threshold);
     let mut misfits: Vec<f32> = goods.map(|(_, residual)| residual.abs()).collect();
     let misfit = quantile(&mut misfits, 0.5);
     // A low misfit is not evidence of a regular load if there are few goods or they are uniformly black.
     let misfit_is_reliable =
-        scene.greys == GreyDepth::Fine && misfits.len() * MAX_CELLS_PER_GOODS_CELL >= residual.values.len();
+        scene.grey_depth == GreyDepth::Fine && misfits.len() * MAX_CELLS_PER_GOODS_CELL >= residual.values.len();
     let irregularity = if misfit_is_reliable {
         (misfit / TYPICAL_MISFIT).clamp(IRREGULARITY_MIN, 1.0)
     } else {
@@ -111,14 +111,14 @@ pub(super) fn find(grid: &Grid, scene: &Scene, residual: &Field, order: Packing)
             anomalies.extend(anomaly);
         }
     }
-    let hollow = residual.solid_regions(scene.cells(MIN_HOLLOW_MM), |column, row| {
+    let cavities = residual.solid_regions(scene.mm_to_cells(MIN_CAVITY_MM), |column, row| {
         let mass = scene.mass.at(column, row);
-        (scene.goods_min..body::AREAL_MASS.end).contains(&mass) && mass < -residual.at(column, row)
+        (scene.goods_threshold..silhouette::AREAL_MASS.end).contains(&mass) && mass < -residual.at(column, row)
     });
-    Outliers {
-        hollow_cm2: hollow.iter().map(|region| region.cells.len()).sum::<usize>() as f64 * scene.cell_cm2(),
+    AnomalyResults {
+        cavity_cm2: cavities.iter().map(|region| region.cells.len()).sum::<usize>() as f64 * scene.cell_cm2(),
         anomalies,
-        silhouettes: body::find(scene, order),
+        silhouettes: silhouette::find(scene, packing),
         windows,
         misfit: f64::from(misfit),
     }
@@ -129,10 +129,10 @@ fn grow_anomaly(peak: &Peak, grid: &Grid, scene: &Scene, residual: &Field) -> Op
     let excess = |(column, row): (usize, usize)| peak.sign.factor() * residual.at(column, row);
     let mut inside: Vec<f32> = peak.window.cells().map(excess).collect();
     let threshold = 0.5 * quantile(&mut inside, 0.7).max(peak.contrast);
-    let search_area = peak.window.grown(scene.cells((MAX_GROWTH_MM, 0.0)).0, residual);
+    let search_area = peak.window.grown(scene.mm_to_cells((MAX_GROWTH_MM, 0.0)).0, residual);
     let in_window =
         |(column, row): &&(usize, usize)| peak.window.columns.contains(column) && peak.window.rows.contains(row);
-    let region = regions(&search_area, |column, row| excess((column, row)) >= threshold)
+    let region = connected_regions(&search_area, |column, row| excess((column, row)) >= threshold)
         .into_iter()
         .max_by_key(|region| region.cells.iter().filter(in_window).count())?;
     let mut excesses: Vec<f32> = region.cells.iter().copied().map(excess).collect();
@@ -143,19 +143,24 @@ fn grow_anomaly(peak: &Peak, grid: &Grid, scene: &Scene, residual: &Field) -> Op
     let dark = region.cells.iter().filter(|cell| scene.is_dark(grid, **cell)).count();
     let factor = f64::from(peak.sign.factor());
     let sum = f64::from(excesses.iter().sum::<f32>());
-    let goods: f32 = scene.mass.values.iter().filter(|mass| **mass > scene.goods_min).sum();
+    let goods: f32 = scene
+        .mass
+        .values
+        .iter()
+        .filter(|mass| **mass > scene.goods_threshold)
+        .sum();
     let below = Window {
         columns: region.bounds.columns.clone(),
         rows: region.bounds.rows.end..residual.rows,
     };
     Some(Anomaly {
         clearance_mm: scene.bounds_mm(&below)[3],
-        share: sum / f64::from(goods).max(sum),
+        mass_fraction: sum / f64::from(goods).max(sum),
         excess_kg: factor * sum * scene.cell_cm2() / 1_000.0,
         contrast: factor * f64::from(quantile(&mut excesses, 0.7)),
         background: f64::from(quantile(&mut predicted.collect::<Vec<_>>(), 0.5)),
         score: f64::from(peak.score),
-        raw_score: f64::from(search::size_factor(peak.size) * peak.raw_score()),
+        raw_score: f64::from(search::size_factor(peak.size_index) * peak.raw_score()),
         opaque: peak.sign == Sign::Denser && dark * 4 >= region.cells.len(),
         window: region.bounds,
     })

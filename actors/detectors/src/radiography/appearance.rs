@@ -7,7 +7,7 @@ use super::anomaly::field::quantile;
 use super::anomaly::scene::Scene;
 
 /// The assumed distance between neighbouring packages.
-const NEIGHBOUR_MM: f64 = 380.0;
+const PACKAGE_SPACING_MM: f64 = 380.0;
 
 /// Summary statistics of a load.
 #[derive(Debug, Clone, PartialEq)]
@@ -25,7 +25,7 @@ pub(super) struct Appearance {
 impl Appearance {
     pub(super) fn measure(scene: &Scene) -> Self {
         let mass = &scene.mass;
-        let is_goods = |cell: &&f32| **cell > scene.goods_min;
+        let is_goods = |cell: &&f32| **cell > scene.goods_threshold;
         let goods = mass.values.iter().filter(is_goods).count() as f64;
         let mut heights: Vec<f32> = (0..mass.columns)
             .map(|column| mass.column(column).iter().filter(is_goods).count() as f32 / mass.rows as f32)
@@ -34,7 +34,7 @@ impl Appearance {
         heights
             .iter_mut()
             .for_each(|height| *height = (*height - median_height).abs());
-        let (offset, _) = scene.cells((NEIGHBOUR_MM, 0.0));
+        let (offset, _) = scene.mm_to_cells((PACKAGE_SPACING_MM, 0.0));
         let neighbours = mass.values.iter().zip(mass.values.iter().skip(offset * mass.rows));
         let mut differences: Vec<f32> = neighbours
             .step_by(7)

@@ -1,21 +1,21 @@
 //! Computes weights and findings for a located load, combining rules, a trained model and vendor reports.
 
+pub(super) mod analysis;
 mod assessment;
 mod duct;
 mod empty;
 mod machinery;
 mod marks;
 mod site_model;
-pub(super) mod study;
 mod unmodelled;
 
+use analysis::ImageAnalysis;
 use assessment::ImageAssessment;
 use machinery::Machinery;
 use marks::Marks;
 use portcullis_domain::evidence::{Ability, ThreatFamily, Weights};
 use portcullis_domain::finding::{Finding, FindingCode};
 use portcullis_domain::manifest::Manifest;
-use study::Study;
 
 use super::anomaly::{self, greys::GreyDepth, scene::Scene};
 use super::features::FeatureGroup;
@@ -24,12 +24,12 @@ use super::grid::Grid;
 use super::load::Load;
 use super::model::ImageModel;
 use super::report::VendorAssessment;
-use super::signature::Signature;
+use super::signature::LoadSignature;
 use super::site::candidates::{self, Candidate};
 use super::site::structure::{Structure, StructureLocation, StructurePicture};
 use super::{
-    Bounds, COVERAGE_CLEAR, COVERAGE_MIN, DARK_CLEAR, DARK_MAX, ImageFeatures, ImageWeighing, RadiographyInterpreter,
-    View, weigh,
+    Bounds, ImageFeatures, ImageScoring, MAX_CLEAR_DARK_FRACTION, MAX_USABLE_DARK_FRACTION, MIN_CLEAR_COVERAGE,
+    MIN_USABLE_COVERAGE, RadiographyInterpreter, View, rules,
 };
 use crate::interpretation::{Interpretation, WEIGHT_CAP, milli_decibans};
 
@@ -39,7 +39,7 @@ type ImageWeights = [Option<i32>; 6];
 impl RadiographyInterpreter {
     /// Assesses the pass against the manifest. The image only contributes once the pass has ended.
     pub fn interpret(&self, manifest: &Manifest) -> Interpretation {
-        self.with_reports(self.finished.then(|| self.assess_image(manifest)).flatten())
+        self.merge_vendor_reports(self.finished.then(|| self.assess_image(manifest)).flatten())
     }
 
     /// Assesses two containers on one trailer separately, from left to right. Returns `None` unless the pass has ended
@@ -49,11 +49,11 @@ impl RadiographyInterpreter {
         let load = Load::find(grid, self.view, manifest, &DeclaredGoods::from_manifest(manifest))?;
         Some(load.split_twins(grid, self.view, manifest)?.map(|(grid, load)| {
             let assessment = self.assess_container(&grid, &load, manifest, None);
-            self.with_reports(Some(self.with_quality(assessment, &grid, &load)))
+            self.merge_vendor_reports(Some(self.add_quality_findings(assessment, &grid, &load)))
         }))
     }
 
-    fn with_reports(&self, image: Option<ImageAssessment>) -> Interpretation {
+    fn merge_vendor_reports(&self, image: Option<ImageAssessment>) -> Interpretation {
         let vendor = VendorAssessment::from_reports(&self.reports);
         let mut findings = vendor.findings;
         let (image_weights, mut ability) = match image {
@@ -78,12 +78,12 @@ impl RadiographyInterpreter {
         let mut weights = Weights::ZERO;
         for family in ThreatFamily::ALL {
             // Both weights come from the same image, so take the maximum rather than the sum.
-            let reported = vendor.log_ratios[family.index()].map(weight);
+            let reported = vendor.log_ratios[family.index()].map(log_ratio_to_weight);
             if let Some(greater) = image_weights[family.index()].max(reported) {
-                weights = weights.with(family, greater.max(min_weight));
+                weights = weights.with_weight(family, greater.max(min_weight));
             }
         }
-        if matches!(self.weighing, ImageWeighing::Unreadable) {
+        if matches!(self.scoring, ImageScoring::Unreadable) {
             findings.push(Finding::new(
                 FindingCode::ModelUnreadable,
                 "image",
@@ -103,7 +103,7 @@ impl RadiographyInterpreter {
         let declared = DeclaredGoods::from_manifest(manifest);
         let grid = self.grid.as_ref()?;
         let load = Load::find(grid, self.view, manifest, &declared).filter(|load| self.is_fully_imaged(grid, load))?;
-        let study = Study::new(
+        let analysis = ImageAnalysis::new(
             grid,
             &load,
             self.view,
@@ -111,7 +111,7 @@ impl RadiographyInterpreter {
             manifest,
             &declared,
         )?;
-        Some(ImageFeatures::extract(&study))
+        Some(ImageFeatures::extract(&analysis))
     }
 
     #[doc(hidden)]
@@ -121,23 +121,23 @@ impl RadiographyInterpreter {
 
     /// Returns the image features and load signature for training a site model. Returns `None` if site models do not
     /// apply to this image.
-    pub fn site_features(&self, manifest: &Manifest) -> Option<(ImageFeatures, Option<Signature>)> {
+    pub fn site_features(&self, manifest: &Manifest) -> Option<(ImageFeatures, Option<LoadSignature>)> {
         let declared = DeclaredGoods::from_manifest(manifest);
         let grid = self.grid.as_ref()?;
         let load = Load::find(grid, self.view, manifest, &declared).filter(|load| self.is_searchable(grid, load))?;
-        let study = Study::new(
+        let analysis = ImageAnalysis::new(
             grid,
             &load,
             self.view,
-            GreyDepth::detect_for_site(grid, &load),
+            GreyDepth::detect_for_site_model(grid, &load),
             manifest,
             &declared,
         )?;
-        Some((ImageFeatures::extract(&study), self.signature(&study)))
+        Some((ImageFeatures::extract(&analysis), self.signature(&analysis)))
     }
 
     #[doc(hidden)]
-    pub fn overview(&self, manifest: &Manifest) -> Option<(ImageFeatures, Option<Signature>)> {
+    pub fn overview(&self, manifest: &Manifest) -> Option<(ImageFeatures, Option<LoadSignature>)> {
         self.site_features(manifest)
     }
 
@@ -148,7 +148,13 @@ impl RadiographyInterpreter {
         let load = Load::find(grid, self.view, manifest, &DeclaredGoods::from_manifest(manifest));
         let load = load.filter(|load| self.is_searchable(grid, load))?;
         let search = |grid: &Grid, load: &Load| {
-            let scene = Scene::new(grid, load, self.view, GreyDepth::detect_for_site(grid, load), manifest)?;
+            let scene = Scene::new(
+                grid,
+                load,
+                self.view,
+                GreyDepth::detect_for_site_model(grid, load),
+                manifest,
+            )?;
             let found = candidates::find(grid, &scene, &anomaly::residual(&scene), wanted);
             Some(Vec::from_iter(found.into_iter().map(|(candidate, _)| candidate)))
         };
@@ -160,16 +166,21 @@ impl RadiographyInterpreter {
 
     /// Returns pictures of the container's structures for training a site model. The reefer unit is only included if a
     /// reefer is declared.
-    pub fn structures(&self, manifest: &Manifest) -> Vec<StructurePicture> {
+    pub fn structure_pictures(&self, manifest: &Manifest) -> Vec<StructurePicture> {
         let Some(grid) = &self.grid else { return Vec::new() };
         let load = Load::find(grid, self.view, manifest, &DeclaredGoods::from_manifest(manifest));
         let Some(load) = load.filter(|load| self.is_searchable(grid, load)) else {
             return Vec::new();
         };
-        let mut mountings = StructureLocation::locate_all(grid, &load, manifest.empty);
-        mountings.retain(|mounting| load.reefer_declared || mounting.structure != Structure::ReeferUnit);
-        let greys = GreyDepth::detect_for_site(grid, &load);
-        mountings.iter().map(|mounting| mounting.picture(greys)).collect()
+        let mut locations = StructureLocation::locate_all(grid, &load, manifest.empty);
+        locations.retain(|location| load.reefer_declared || location.structure != Structure::ReeferUnit);
+        let grey_depth = GreyDepth::detect_for_site_model(grid, &load);
+        locations.iter().map(|location| location.picture(grey_depth)).collect()
+    }
+
+    #[doc(hidden)]
+    pub fn structures(&self, manifest: &Manifest) -> Vec<StructurePicture> {
+        self.structure_pictures(manifest)
     }
 
     /// Assesses the image, or returns `None` if it shows no load.
@@ -183,10 +194,10 @@ impl RadiographyInterpreter {
             ]),
             None => self.assess_container(grid, &load, manifest, None),
         };
-        Some(self.with_quality(assessment, grid, &load))
+        Some(self.add_quality_findings(assessment, grid, &load))
     }
 
-    fn with_quality(&self, mut assessment: ImageAssessment, grid: &Grid, load: &Load) -> ImageAssessment {
+    fn add_quality_findings(&self, mut assessment: ImageAssessment, grid: &Grid, load: &Load) -> ImageAssessment {
         let mut findings = Vec::new();
         self.report_quality(grid, load, &mut findings);
         findings.append(&mut assessment.findings);
@@ -195,32 +206,33 @@ impl RadiographyInterpreter {
 
     /// Assesses one container. `side` labels it if the trailer carries two.
     fn assess_container(&self, grid: &Grid, load: &Load, manifest: &Manifest, side: Option<&str>) -> ImageAssessment {
-        let greys = match &self.weighing {
-            ImageWeighing::Learned(model) if model.exports().unwrap_or(model).site().is_some() => {
-                GreyDepth::detect_for_site(grid, load)
+        let grey_depth = match &self.scoring {
+            ImageScoring::Learned(model) if model.export_model().unwrap_or(model).site_parts().is_some() => {
+                GreyDepth::detect_for_site_model(grid, load)
             }
             _ => GreyDepth::detect(grid, load),
         };
-        let Some(study) = Study::new(
+        let Some(analysis) = ImageAnalysis::new(
             grid,
             load,
             self.view,
-            greys,
+            grey_depth,
             manifest,
             &DeclaredGoods::from_manifest(manifest),
         ) else {
             return ImageAssessment::INCONCLUSIVE;
         };
-        let mut weights = ThreatFamily::ALL.map(|family| weigh::rules_log_ratio(family, &study).map(weight));
-        let (mut marks, mut findings) = (Marks::new(&study), Vec::new());
-        match &self.weighing {
-            ImageWeighing::Learned(model) => self.apply_model(model, &study, &mut weights, &mut marks, &mut findings),
-            ImageWeighing::Rules | ImageWeighing::Unreadable => mark_by_rules(&study, &mut marks),
+        let mut weights =
+            ThreatFamily::ALL.map(|family| rules::family_log_ratio(family, &analysis).map(log_ratio_to_weight));
+        let (mut marks, mut findings) = (Marks::new(&analysis), Vec::new());
+        match &self.scoring {
+            ImageScoring::Learned(model) => self.apply_model(model, &analysis, &mut weights, &mut marks, &mut findings),
+            ImageScoring::Rules | ImageScoring::Unreadable => mark_by_rules(&analysis, &mut marks),
         }
-        unmodelled::search_blobs(&study, &mut weights, &mut marks, &mut findings);
-        unmodelled::search_duct(&study, &mut weights, &mut marks, &mut findings);
-        let marks = marks.details(side);
-        findings.extend(whole_load_finding(&study, marks.is_empty()));
+        unmodelled::search_blobs(&analysis, &mut weights, &mut marks, &mut findings);
+        unmodelled::search_duct(&analysis, &mut weights, &mut marks, &mut findings);
+        let marks = marks.into_descriptions(side);
+        findings.extend(whole_load_finding(&analysis, marks.is_empty()));
         ImageAssessment {
             weights,
             ability: self.ability(grid, load),
@@ -232,93 +244,105 @@ impl RadiographyInterpreter {
     fn apply_model(
         &self,
         model: &ImageModel,
-        study: &Study<'_>,
+        analysis: &ImageAnalysis<'_>,
         weights: &mut ImageWeights,
         marks: &mut Marks<'_>,
         findings: &mut Vec<Finding>,
     ) {
-        let fully_imaged = self.is_fully_imaged(study.grid, study.load);
-        let signature = self.signature(study);
-        let export_model = model.exports().filter(|_| study.scene.greys == GreyDepth::Coarse);
+        let fully_imaged = self.is_fully_imaged(analysis.grid, analysis.load);
+        let signature = self.signature(analysis);
+        let export_model = model
+            .export_model()
+            .filter(|_| analysis.scene.grey_depth == GreyDepth::Coarse);
         let search_model = export_model.unwrap_or(model);
         match search_model
-            .site()
-            .filter(|_| self.is_searchable(study.grid, study.load))
+            .site_parts()
+            .filter(|_| self.is_searchable(analysis.grid, analysis.load))
         {
-            Some(site) => match search_model.abstention_reason(View::Side, &ImageFeatures::extract(study)) {
-                None if export_model.is_some() => {
-                    let rule_weights = *weights;
-                    let model_finding = site_model::find_objects(site, study, fully_imaged, weights, marks);
-                    findings.extend(site_model::corroborate(study, weights, marks).or(model_finding));
-                    site_model::restore_rule_results(&rule_weights, study, weights, marks);
-                    site_model::weigh_as_undeclared(study, weights);
-                    mark_machinery_and_load(study, marks);
+            Some(site) => {
+                match search_model.abstention_reason(View::Side, &ImageFeatures::extract(analysis)) {
+                    None if export_model.is_some() => {
+                        let rule_weights = *weights;
+                        let model_finding = site_model::find_objects(site, analysis, fully_imaged, weights, marks);
+                        findings.extend(site_model::corroborate_with_rules(analysis, weights, marks).or(model_finding));
+                        site_model::restore_rule_results(&rule_weights, analysis, weights, marks);
+                        site_model::weigh_as_undeclared(analysis, weights);
+                        mark_machinery_and_load(analysis, marks);
+                    }
+                    None => {
+                        findings.extend(site_model::find_objects(site, analysis, fully_imaged, weights, marks));
+                        findings.extend(site_model::match_structures(
+                            model.structure_baselines(),
+                            analysis,
+                            weights,
+                            marks,
+                        ));
+                        findings.extend(signature.and_then(|load_signature| {
+                            site_model::match_goods(site, analysis, &load_signature, weights)
+                        }));
+                        mark_machinery_and_load(analysis, marks);
+                    }
+                    Some(reason) => {
+                        findings.push(Finding::new(FindingCode::ModelAbstained, "image", reason));
+                        mark_by_rules(analysis, marks);
+                    }
                 }
-                None => {
-                    findings.extend(site_model::find_objects(site, study, fully_imaged, weights, marks));
-                    findings.extend(site_model::match_structures(model.structures(), study, weights, marks));
-                    findings.extend(signature.and_then(|load| site_model::match_goods(site, study, &load, weights)));
-                    mark_machinery_and_load(study, marks);
-                }
-                Some(reason) => {
-                    findings.push(Finding::new(FindingCode::ModelAbstained, "image", reason));
-                    mark_by_rules(study, marks);
-                }
-            },
+            }
             None => {
-                mark_by_rules(study, marks);
+                mark_by_rules(analysis, marks);
                 if fully_imaged {
-                    apply_whole_image_model(model, study, weights, marks, findings);
+                    apply_whole_image_model(model, analysis, weights, marks, findings);
                 }
             }
         }
-        findings.extend(signature.map(|load| load.finding()));
+        findings.extend(signature.map(|load_signature| load_signature.finding()));
     }
 
     /// Returns whether a site model can search the image. It needs a side view with known container rows and enough
     /// coverage, but accepts dark or degraded images.
     fn is_searchable(&self, grid: &Grid, load: &Load) -> bool {
         let rows_known = grid.is_located() || grid.raster().reported_rows().is_some();
-        self.view == View::Side && rows_known && load.coverage >= COVERAGE_MIN
+        self.view == View::Side && rows_known && load.coverage >= MIN_USABLE_COVERAGE
     }
 
     /// Returns the load's signature if the image shows the whole load of a single container from the side.
-    fn signature(&self, study: &Study<'_>) -> Option<Signature> {
-        let comparable =
-            self.view == View::Side && self.is_fully_imaged(study.grid, study.load) && study.load.mass_comparable;
-        comparable.then(|| Signature::from_scene(&study.scene, &study.residual))?
+    fn signature(&self, analysis: &ImageAnalysis<'_>) -> Option<LoadSignature> {
+        let comparable = self.view == View::Side
+            && self.is_fully_imaged(analysis.grid, analysis.load)
+            && analysis.load.mass_comparable;
+        comparable.then(|| LoadSignature::from_scene(&analysis.scene, &analysis.residual))?
     }
 }
 
-fn weight(log_ratio: f64) -> i32 {
+fn log_ratio_to_weight(log_ratio: f64) -> i32 {
     milli_decibans(log_ratio, -WEIGHT_CAP, WEIGHT_CAP)
 }
 
-fn mark_by_rules(study: &Study<'_>, marks: &mut Marks<'_>) {
-    if let Some(packets) = study.machinery.as_ref().and_then(Machinery::packets) {
+fn mark_by_rules(analysis: &ImageAnalysis<'_>, marks: &mut Marks<'_>) {
+    if let Some(packets) = analysis.machinery.as_ref().and_then(Machinery::suspected_packets) {
         marks.add_in_machinery(packets);
     }
     // In a mostly unpenetrated load, the remaining anomalies are just edges.
-    if study.load.dark_share > DARK_MAX {
+    if analysis.load.dark_fraction > MAX_USABLE_DARK_FRACTION {
         return;
     }
-    let silhouettes = study.outliers.silhouettes.iter();
+    let silhouettes = analysis.search_results.silhouettes.iter();
     silhouettes.for_each(|silhouette| marks.add_silhouette(silhouette));
-    let anomalies = study.outliers.anomalies.iter();
-    let suspect = anomalies.filter(|anomaly| weigh::is_suspect(anomaly, study));
+    let anomalies = analysis.search_results.anomalies.iter();
+    let suspect = anomalies.filter(|anomaly| rules::is_suspect(anomaly, analysis));
     suspect.for_each(|anomaly| marks.add_anomaly(anomaly));
-    if let Some(contents) = study.contents.as_ref().filter(|contents| contents.is_load()) {
+    if let Some(contents) = analysis.contents.as_ref().filter(|contents| contents.is_load()) {
         marks.add_load(contents);
     }
 }
 
 /// Adds the rule-based marks that a site model does not cover: packets in the reefer unit, and a load in a container
 /// declared empty.
-fn mark_machinery_and_load(study: &Study<'_>, marks: &mut Marks<'_>) {
-    if let Some(packets) = study.machinery.as_ref().and_then(Machinery::packets) {
+fn mark_machinery_and_load(analysis: &ImageAnalysis<'_>, marks: &mut Marks<'_>) {
+    if let Some(packets) = analysis.machinery.as_ref().and_then(Machinery::suspected_packets) {
         marks.add_in_machinery(packets);
     }
-    if let Some(contents) = study.contents.as_ref().filter(|contents| contents.is_load()) {
+    if let Some(contents) = analysis.contents.as_ref().filter(|contents| contents.is_load()) {
         marks.add_load(contents);
     }
 }
@@ -326,57 +350,64 @@ fn mark_machinery_and_load(study: &Study<'_>, marks: &mut Marks<'_>) {
 /// Replaces the rule-based weights with the model's, unless the model abstains.
 fn apply_whole_image_model(
     model: &ImageModel,
-    study: &Study<'_>,
+    analysis: &ImageAnalysis<'_>,
     weights: &mut ImageWeights,
     marks: &mut Marks<'_>,
     findings: &mut Vec<Finding>,
 ) {
-    let scores = match model.weigh(study.scene.view, &ImageFeatures::extract(study)) {
+    let scores = match model.score_families(analysis.scene.view, &ImageFeatures::extract(analysis)) {
         Ok(scores) => scores,
         Err(reason) => return findings.push(Finding::new(FindingCode::ModelAbstained, "image", reason)),
     };
     // The model needs a mass comparison to detect undeclared goods. Without it, keep the rule-based weight, which only
     // covers containers declared empty.
-    let uses_model = |family| family != ThreatFamily::Undeclared || study.mass.is_some();
+    let uses_model = |family| family != ThreatFamily::Undeclared || analysis.mass_comparison.is_some();
     for score in scores.into_iter().filter(|score| uses_model(score.family)) {
         weights[score.family.index()] = Some(score.weight);
-        let Some((finding, group)) = score.reason else { continue };
+        let Some((finding, group)) = score.explanation else {
+            continue;
+        };
         findings.push(finding);
         let best = |denser: bool| {
-            let mut anomalies = study.outliers.anomalies.iter();
+            let mut anomalies = analysis.search_results.anomalies.iter();
             anomalies.find(|anomaly| (anomaly.excess_kg > 0.0) == denser)
         };
-        match (group, &study.machinery) {
-            (FeatureGroup::Thicker | FeatureGroup::Thinner, _) => {
-                best(group == FeatureGroup::Thicker).inspect(|anomaly| marks.add_anomaly(anomaly));
+        match (group, &analysis.machinery) {
+            (FeatureGroup::Denser | FeatureGroup::Lighter, _) => {
+                best(group == FeatureGroup::Denser).inspect(|anomaly| marks.add_anomaly(anomaly));
             }
-            (FeatureGroup::Machinery, Some(unit)) => marks.add_in_machinery(unit.packets().unwrap_or(unit.thickest())),
+            (FeatureGroup::Machinery, Some(unit)) => {
+                marks.add_in_machinery(unit.suspected_packets().unwrap_or(unit.thickest_block()))
+            }
             _ => {}
         }
     }
 }
 
 /// Returns the finding, if any, about the total mass or about a container declared empty.
-fn whole_load_finding(study: &Study<'_>, unmarked: bool) -> Option<Finding> {
-    let Study { load, manifest, .. } = study;
-    if let Some(contents) = &study.contents {
+fn whole_load_finding(analysis: &ImageAnalysis<'_>, unmarked: bool) -> Option<Finding> {
+    let ImageAnalysis { load, manifest, .. } = analysis;
+    if let Some(contents) = &analysis.contents {
         if contents.is_load() {
             let detail = format!("about {:.0} kg in the image", contents.kg);
             return Some(Finding::new(FindingCode::LoadInEmpty, "image", detail));
         }
-        let complete = !load.truncated && study.grid.row_counts(load.columns).lost == 0;
-        let verified = unmarked && complete && load.coverage >= COVERAGE_CLEAR && load.dark_share <= 5.0 * DARK_CLEAR;
-        let detail = match load.machinery {
+        let complete = !load.truncated && analysis.grid.row_counts(load.columns).lost == 0;
+        let verified = unmarked
+            && complete
+            && load.coverage >= MIN_CLEAR_COVERAGE
+            && load.dark_fraction <= 5.0 * MAX_CLEAR_DARK_FRACTION;
+        let detail = match load.reefer_unit_columns {
             Some(_) => "no load and no object in the cargo space; this does not cover the reefer unit's machinery",
             None => "no load and no object in the cargo space",
         };
         return verified.then(|| Finding::new(FindingCode::EmptyVerified, "image", detail));
     }
-    if load.mass_comparable && study::declared_kg(manifest).is_none() {
+    if load.mass_comparable && analysis::declared_kg(manifest).is_none() {
         let detail = "the manifest declares no mass to compare with the mass in the image";
         return Some(Finding::new(FindingCode::MassUnknown, "gross_mass_g", detail));
     }
-    let mass = study.mass.as_ref().filter(|mass| mass.is_significant())?;
+    let mass = analysis.mass_comparison.as_ref().filter(|mass| mass.is_significant())?;
     let code = if mass.excess_kg > 0.0 {
         FindingCode::MassOverDeclared
     } else {

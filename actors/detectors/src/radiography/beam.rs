@@ -21,28 +21,28 @@ pub(super) const PENETRATION_LIMIT: f64 = 4e-4;
 /// The supported range of endpoint energies, in keV.
 pub const ENDPOINTS_KEV: std::ops::RangeInclusive<u32> = 2_000..=10_000;
 
-const POINTS: usize = 17;
-const ENERGIES_MEV: [f64; POINTS] = [
+const TABLE_LEN: usize = 17;
+const ENERGIES_MEV: [f64; TABLE_LEN] = [
     0.15, 0.2, 0.3, 0.4, 0.5, 0.6, 0.8, 1.0, 1.25, 1.5, 2.0, 3.0, 4.0, 5.0, 6.0, 8.0, 10.0,
 ];
 /// This and the following tables are mass attenuation coefficients at `ENERGIES_MEV`, in cm²/g.
-const WATER: [f64; POINTS] = [
+const WATER: [f64; TABLE_LEN] = [
     0.1505, 0.1370, 0.1186, 0.1061, 0.09687, 0.08956, 0.07865, 0.07072, 0.06323, 0.05754, 0.04942, 0.03969, 0.03403,
     0.03031, 0.02770, 0.02429, 0.02219,
 ];
-const CARBON: [f64; POINTS] = [
+const CARBON: [f64; TABLE_LEN] = [
     0.1347, 0.1229, 0.1066, 0.09546, 0.08715, 0.08058, 0.07076, 0.06361, 0.05690, 0.05179, 0.04442, 0.03562, 0.03047,
     0.02708, 0.02469, 0.02154, 0.01959,
 ];
-const ALUMINIUM: [f64; POINTS] = [
+const ALUMINIUM: [f64; TABLE_LEN] = [
     0.1378, 0.1223, 0.1042, 0.09276, 0.08445, 0.07802, 0.06841, 0.06146, 0.05496, 0.05006, 0.04324, 0.03541, 0.03106,
     0.02836, 0.02655, 0.02437, 0.02318,
 ];
-const IRON: [f64; POINTS] = [
+const IRON: [f64; TABLE_LEN] = [
     0.1964, 0.1460, 0.1099, 0.09400, 0.08414, 0.07704, 0.06699, 0.05995, 0.05350, 0.04883, 0.04265, 0.03621, 0.03312,
     0.03146, 0.03057, 0.02991, 0.02994,
 ];
-const TUNGSTEN: [f64; POINTS] = [
+const TUNGSTEN: [f64; TABLE_LEN] = [
     1.581, 0.7844, 0.3238, 0.1925, 0.1378, 0.1093, 0.08066, 0.06618, 0.05577, 0.05000, 0.04433, 0.04075, 0.04038,
     0.04103, 0.04210, 0.04472, 0.04747,
 ];
@@ -53,7 +53,7 @@ const TARGET_THICKNESS: f64 = 5.8;
 const SCINTILLATOR_THICKNESS: f64 = 19.8;
 const ENERGY_BINS: u32 = 64;
 /// Curves are tabulated up to this areal mass, in steps of 1 g/cm².
-const MASS_MAX: u16 = 420;
+const MAX_AREAL_MASS: u16 = 420;
 
 /// The material classes that the beam can distinguish.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -83,11 +83,11 @@ impl Material {
 }
 
 /// Interpolates a table on a log-log scale. The result is constant outside the table's range.
-fn interpolate(values: &[f64; POINTS], mev: f64) -> f64 {
+fn interpolate(values: &[f64; TABLE_LEN], mev: f64) -> f64 {
     let above = ENERGIES_MEV.partition_point(|energy| *energy < mev);
     match above {
         0 => values[0],
-        POINTS => values[POINTS - 1],
+        TABLE_LEN => values[TABLE_LEN - 1],
         _ => {
             let fraction = (mev / ENERGIES_MEV[above - 1]).ln() / (ENERGIES_MEV[above] / ENERGIES_MEV[above - 1]).ln();
             values[above - 1] * (values[above] / values[above - 1]).powf(fraction)
@@ -99,7 +99,7 @@ fn interpolate(values: &[f64; POINTS], mev: f64) -> f64 {
 #[derive(Debug, Clone)]
 struct TransmissionCurve {
     /// Natural log of the transmission at 0, 1, 2, ... g/cm². Strictly decreasing.
-    log: Vec<f64>,
+    log_transmissions: Vec<f64>,
 }
 
 impl TransmissionCurve {
@@ -109,7 +109,7 @@ impl TransmissionCurve {
             .map(|(mev, weight)| (material.attenuation(*mev), *weight))
             .collect();
         let total: f64 = spectrum.iter().map(|(_, weight)| weight).sum();
-        let log = (0..=MASS_MAX)
+        let log_transmissions = (0..=MAX_AREAL_MASS)
             .map(|mass| {
                 let transmitted: f64 = attenuation
                     .iter()
@@ -118,30 +118,30 @@ impl TransmissionCurve {
                 (transmitted / total).ln()
             })
             .collect();
-        Self { log }
+        Self { log_transmissions }
     }
 
     /// Converts a log transmission to areal mass in g/cm². The mass is negative if the transmission exceeds open beam.
     fn mass(&self, log: f64) -> f64 {
-        self.mass_between(self.first_below(log), log)
+        self.interpolate_mass(self.first_below(log), log)
     }
 
     /// Returns the index of the first entry that is at most `log`.
     fn first_below(&self, log: f64) -> usize {
-        self.log.partition_point(|value| *value > log)
+        self.log_transmissions.partition_point(|value| *value > log)
     }
 
     /// Like [`TransmissionCurve::mass`], with a precomputed [`TransmissionCurve::first_below`].
-    fn mass_between(&self, first_below: usize, log: f64) -> f64 {
-        let above = first_below.clamp(1, self.log.len() - 1);
-        let (low, high) = (self.log[above - 1], self.log[above]);
-        ((above - 1) as f64 + (low - log) / (low - high)).min(f64::from(MASS_MAX))
+    fn interpolate_mass(&self, first_below: usize, log: f64) -> f64 {
+        let above = first_below.clamp(1, self.log_transmissions.len() - 1);
+        let (low, high) = (self.log_transmissions[above - 1], self.log_transmissions[above]);
+        ((above - 1) as f64 + (low - log) / (low - high)).min(f64::from(MAX_AREAL_MASS))
     }
 
     /// Returns the log transmission of an areal mass, extrapolating linearly below 0.
     fn log_transmission(&self, mass: f64) -> f64 {
-        let at = (mass.max(0.0) as usize).min(self.log.len() - 2);
-        self.log[at] + (self.log[at + 1] - self.log[at]) * (mass - at as f64)
+        let at = (mass.max(0.0) as usize).min(self.log_transmissions.len() - 2);
+        self.log_transmissions[at] + (self.log_transmissions[at + 1] - self.log_transmissions[at]) * (mass - at as f64)
     }
 }
 
@@ -152,7 +152,7 @@ pub(super) struct Beam {
     /// The cellulose-equivalent areal mass of each corrected pixel value, in g/cm².
     mass_by_level: Vec<f32>,
     /// For each material, the first curve index that transmits no more than 0, 1, 2, ... g/cm² of cellulose.
-    from_cellulose: [Vec<usize>; 4],
+    index_by_cellulose_mass: [Vec<usize>; 4],
 }
 
 impl Beam {
@@ -190,20 +190,20 @@ impl Beam {
                 curves[0].mass(transmission.max(PENETRATION_LIMIT).ln()) as f32
             })
             .collect();
-        let from_cellulose = curves.each_ref().map(|curve| {
-            let cellulose = curves[0].log.iter();
+        let index_by_cellulose_mass = curves.each_ref().map(|curve| {
+            let cellulose = curves[0].log_transmissions.iter();
             cellulose.map(|log| curve.first_below(*log)).collect()
         });
         Self {
             curves,
             mass_by_level,
-            from_cellulose,
+            index_by_cellulose_mass,
         }
     }
 
     /// Converts a transmission to the nearest pixel value. Ties round up, and NaN becomes 0.
     #[inline(always)]
-    pub(super) fn level(transmission: f64) -> u16 {
+    pub(super) fn pixel_level(transmission: f64) -> u16 {
         /// Adding 2^52 rounds a smaller value to an integer, which ends up in the low mantissa bits.
         const ROUNDING_BIAS: f64 = (1_u64 << 52) as f64;
         let pixel = (transmission * f64::from(TRANSMISSION_FULL))
@@ -215,15 +215,15 @@ impl Beam {
         (nearest + up + ROUNDING_BIAS).to_bits() as u16
     }
 
-    /// Returns the cellulose-equivalent areal mass for a [`Beam::level`], in g/cm².
+    /// Returns the cellulose-equivalent areal mass for a [`Beam::pixel_level`], in g/cm².
     #[inline]
-    pub(super) fn cellulose(&self, level: u16) -> f32 {
+    pub(super) fn cellulose_mass(&self, level: u16) -> f32 {
         self.mass_by_level[usize::from(level)]
     }
 
-    /// The sum of [`Beam::cellulose`] over these levels, added in order.
+    /// The sum of [`Beam::cellulose_mass`] over these levels, added in order.
     #[inline(always)]
-    pub(super) fn cellulose_sum(&self, levels: &[u16]) -> f32 {
+    pub(super) fn cellulose_mass_sum(&self, levels: &[u16]) -> f32 {
         // One bounds check instead of one for each level.
         let (by_pixel, mut sum) = (&self.mass_by_level[..1 << 16], 0.0);
         for level in levels {
@@ -233,23 +233,26 @@ impl Beam {
     }
 
     /// Converts an areal mass of cellulose to the mass of `material` with the same transmission, in g/cm².
-    pub(super) fn as_material(&self, cellulose: f64, material: Material) -> f64 {
+    pub(super) fn cellulose_to_material(&self, cellulose: f64, material: Material) -> f64 {
         match material {
             Material::Cellulose => cellulose,
             _ => {
                 let log = self.curves[0].log_transmission(cellulose);
                 let curve = &self.curves[material as usize];
                 // The target is only a step or two past the precomputed index, so search linearly.
-                let index = (cellulose.max(0.0) as usize).min(usize::from(MASS_MAX));
-                let from = self.from_cellulose[material as usize][index];
-                let steps = curve.log[from..].iter().take_while(|value| **value > log).count();
-                curve.mass_between(from + steps, log)
+                let index = (cellulose.max(0.0) as usize).min(usize::from(MAX_AREAL_MASS));
+                let from = self.index_by_cellulose_mass[material as usize][index];
+                let steps = curve.log_transmissions[from..]
+                    .iter()
+                    .take_while(|value| **value > log)
+                    .count();
+                curve.interpolate_mass(from + steps, log)
             }
         }
     }
 
     /// Converts an areal mass of `material` to the mass of cellulose with the same transmission, in g/cm².
-    pub(super) fn as_cellulose(&self, mass: f64, material: Material) -> f64 {
+    pub(super) fn material_to_cellulose(&self, mass: f64, material: Material) -> f64 {
         self.curves[0].mass(self.curves[material as usize].log_transmission(mass))
     }
 }
@@ -264,7 +267,7 @@ mod tests {
             let beam = Beam::for_endpoint(endpoint).unwrap();
             for material in Material::ALL {
                 let curve = &beam.curves[material as usize];
-                assert!(curve.log.is_sorted_by(|a, b| a > b));
+                assert!(curve.log_transmissions.is_sorted_by(|a, b| a > b));
                 for mass in [0.0, 0.4, 7.3, 55.5, 180.0] {
                     assert!((curve.mass(curve.log_transmission(mass)) - mass).abs() < 1e-9);
                 }
@@ -296,13 +299,13 @@ mod tests {
     fn any_transmission_maps_to_a_finite_mass() {
         let beam = Beam::for_endpoint(6_000).unwrap();
         for transmission in [-1.0, 0.0, 1e-9, 2.0, f64::NAN, f64::INFINITY, f64::NEG_INFINITY] {
-            assert!(beam.cellulose(Beam::level(transmission)).is_finite());
+            assert!(beam.cellulose_mass(Beam::pixel_level(transmission)).is_finite());
         }
-        assert!(beam.cellulose(Beam::level(1.0)).abs() < 1e-6);
-        assert!(beam.cellulose(Beam::level(1.05)) < 0.0);
+        assert!(beam.cellulose_mass(Beam::pixel_level(1.0)).abs() < 1e-6);
+        assert!(beam.cellulose_mass(Beam::pixel_level(1.05)) < 0.0);
         // The first two cases are rounding ties: 937.5 and 2,812.5.
         for (transmission, level) in [(1.0 / 64.0, 938), (3.0 / 64.0, 2_813), (1.09, 65_400), (1.2, u16::MAX)] {
-            assert_eq!(Beam::level(transmission), level, "{transmission}");
+            assert_eq!(Beam::pixel_level(transmission), level, "{transmission}");
         }
     }
 }

@@ -10,12 +10,12 @@ use multiversion::multiversion;
 use portcullis_domain::reading::TRANSMISSION_FULL;
 
 /// Detects dark rows by comparing each row's brightest pixel with its neighbours'.
-const DARK: DipDetector = DipDetector {
+const DARK_ROW_DETECTOR: DipDetector = DipDetector {
     ratio: 0.6,
     neighbour_min: 0.3,
 };
 /// Detects stuck rows by comparing each row's range of values with its neighbours'.
-const STUCK: DipDetector = DipDetector {
+const STUCK_ROW_DETECTOR: DipDetector = DipDetector {
     ratio: 0.1,
     neighbour_min: 0.2,
 };
@@ -72,8 +72,8 @@ impl RowExtremes {
     pub(super) fn mark_dead(&self, max_run: usize, dead: &mut [bool]) {
         let range = |(brightest, darkest): (&u16, &u16)| brightest.saturating_sub(*darkest);
         let ranges: Vec<u16> = self.brightest.iter().zip(&self.darkest).map(range).collect();
-        DARK.mark(&self.brightest, TRANSMISSION_FULL, max_run, dead);
-        STUCK.mark(&ranges, 0, max_run, dead);
+        DARK_ROW_DETECTOR.mark(&self.brightest, TRANSMISSION_FULL, max_run, dead);
+        STUCK_ROW_DETECTOR.mark(&ranges, 0, max_run, dead);
     }
 }
 

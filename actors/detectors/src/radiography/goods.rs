@@ -37,7 +37,7 @@ impl DeclaredGoods {
                 materials: vec![(Material::Iron, 1.0)],
             };
         }
-        let chapters = chapters(manifest);
+        let chapters = declared_chapters(manifest);
         if chapters.is_empty() {
             return Self {
                 packing: Packing::Unknown,
@@ -78,7 +78,7 @@ impl DeclaredGoods {
 /// chapter.
 ///
 /// Items are weighted equally if any of them has no mass.
-pub(super) fn chapters(manifest: &Manifest) -> Vec<(u8, f64)> {
+pub(super) fn declared_chapters(manifest: &Manifest) -> Vec<(u8, f64)> {
     let grams = |item: &GoodsItem| item.gross_mass_g.or(item.net_mass_g).filter(|grams| *grams > 0);
     let all_have_mass = manifest.goods.iter().all(|item| grams(item).is_some());
     let mut chapters: BTreeMap<u8, f64> = BTreeMap::new();

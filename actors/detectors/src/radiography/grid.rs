@@ -76,7 +76,7 @@ fn fallback_rows(raster: &Raster) -> Range<usize> {
 
 /// Samples a cell in `frame` coordinates by bilinear interpolation.
 fn sample(raster: &Raster, frame: Frame, column: usize, row: usize) -> Option<Cell> {
-    let (x, y) = frame.in_image(column as f64, row as f64);
+    let (x, y) = frame.image_position(column as f64, row as f64);
     if frame.is_level() {
         return raster.cell(column, y as usize);
     }
@@ -84,11 +84,11 @@ fn sample(raster: &Raster, frame: Frame, column: usize, row: usize) -> Option<Ce
     let nearest = raster.cell((x + 0.5) as usize, (y + 0.5) as usize)?;
     let (left, top) = (x as usize, y as usize);
     let (right_share, lower_share) = ((x - left as f64) as f32, (y - top as f64) as f32);
-    let at = |column, row| raster.cell(column, row).unwrap_or(nearest).areal;
+    let at = |column, row| raster.cell(column, row).unwrap_or(nearest).areal_mass;
     let lerp = |a: [f32; 2], b: [f32; 2], share: f32| [a[0] + share * (b[0] - a[0]), a[1] + share * (b[1] - a[1])];
     let lerp_row = |row| lerp(at(left, row), at(left + 1, row), right_share);
-    let areal = lerp(lerp_row(top), lerp_row(top + 1), lower_share);
-    Some(Cell { areal, ..nearest })
+    let areal_mass = lerp(lerp_row(top), lerp_row(top + 1), lower_share);
+    Some(Cell { areal_mass, ..nearest })
 }
 
 impl Grid {
@@ -133,7 +133,7 @@ impl Grid {
         };
         Some([left, right].map(|body| Self {
             raster: Arc::clone(&self.raster),
-            vehicle: vehicle.with_only(body, &self.raster, self.view).into(),
+            vehicle: vehicle.with_single_container(body, &self.raster, self.view).into(),
             rectified: OnceLock::new(),
             ..*self
         }))
@@ -178,13 +178,13 @@ impl Grid {
 
     /// Returns a cell's mean cellulose-equivalent areal mass in g/cm², or `None` if too few of its pixels have arrived.
     #[inline]
-    pub(super) fn areal(&self, column: usize, row: usize, energy: usize) -> Option<f64> {
-        self.cell(column, row).map(|cell| f64::from(cell.areal[energy]))
+    pub(super) fn areal_mass(&self, column: usize, row: usize, energy: usize) -> Option<f64> {
+        self.cell(column, row).map(|cell| f64::from(cell.areal_mass[energy]))
     }
 
     /// Like `areal_mass`, but in the frame of `body`. `row` may be below the floor.
-    pub(super) fn areal_in_body(&self, body: &ContainerBody, column: usize, row: usize) -> Option<f32> {
-        sample(&self.raster, body.frame, column, row).map(|cell| cell.areal[0])
+    pub(super) fn areal_mass_in_body(&self, body: &ContainerBody, column: usize, row: usize) -> Option<f32> {
+        sample(&self.raster, body.frame, column, row).map(|cell| cell.areal_mass[0])
     }
 
     /// Returns the imaged area of a cell.
@@ -207,23 +207,23 @@ impl Grid {
     }
 
     /// Maps a rectangle of the grid to its corners in image pixels.
-    pub(super) fn corners(&self, [left, top, right, bottom]: [f64; 4]) -> Corners {
+    pub(super) fn pixel_corners(&self, [left, top, right, bottom]: [f64; 4]) -> Corners {
         let body = self.body_at(left.midpoint(right));
         let frame = body.map_or_else(|| Frame::level(fallback_rows(&self.raster).start), |body| body.frame);
         [(left, top), (right, top), (right, bottom), (left, bottom)].map(|(column, row)| {
-            let (x, y) = frame.in_image(column, row);
-            self.raster.pixel(x, y)
+            let (x, y) = frame.image_position(column, row);
+            self.raster.cell_to_pixel(x, y)
         })
     }
 
     /// Returns the pixel corners of a container's `columns`, from roof to floor.
     pub(super) fn span_corners(&self, columns: &Range<usize>) -> Corners {
         let rows = self.body_at(columns.start as f64).map_or(0, |body| body.rows);
-        self.corners([columns.start, 0, columns.end, rows].map(|cells| cells as f64))
+        self.pixel_corners([columns.start, 0, columns.end, rows].map(|cells| cells as f64))
     }
 
     /// Counts the container's pixel columns in which the beam intensity changed too much to be corrected.
-    pub(super) fn unsteady_columns(&self) -> usize {
+    pub(super) fn count_unsteady_columns(&self) -> usize {
         let bodies = self.vehicle().map(|vehicle| &vehicle.bodies);
         let has_headroom = |column: &usize| {
             let at = *column as f64;
@@ -236,12 +236,12 @@ impl Grid {
     /// The pixel row of the top of the roof in a column.
     fn roof_row(&self, column: f64) -> u32 {
         let roof_rows = self.body_at(column).map_or(0, |body| body.roof_rows);
-        self.corners([column, -(roof_rows as f64), column, 0.0])[0].1
+        self.pixel_corners([column, -(roof_rows as f64), column, 0.0])[0].1
     }
 
     /// Counts the total and dead pixel rows that cross the given grid columns.
     pub(super) fn row_counts(&self, (from, to): (usize, usize)) -> RowCounts {
-        let [a, b, c, d] = self.corners([from as f64, 0.0, to as f64, self.size().1 as f64]);
+        let [a, b, c, d] = self.pixel_corners([from as f64, 0.0, to as f64, self.size().1 as f64]);
         let rows = a.1.min(b.1) as usize..c.1.max(d.1) as usize;
         let dead = self.raster.dead_rows();
         RowCounts {

@@ -11,23 +11,23 @@ use super::View;
 use super::beam::Material;
 use super::goods::DeclaredGoods;
 use super::grid::Grid;
-use super::locate::{ContainerBody, END_MM, FloorSource, ReeferUnit, Side};
+use super::locate::{ContainerBody, END_FRAME_MIN_MM, FloorSource, ReeferUnit, Side};
 use super::outline::Outline;
 use super::size_type::SizeType;
 
 /// Areal mass of two 1.6 mm corrugated steel walls, in g/cm²: 2 x 0.16 cm x 7.86 g/cm³ x 1.2 for the corrugation. The
 /// standard deviation covers sheets of 1.5 to 2 mm.
-pub(super) const WALLS: f64 = 3.0;
+pub(super) const WALLS_MASS: f64 = 3.0;
 const WALLS_SIGMA: f64 = 0.3;
 /// Areal mass of a reefer's two insulated walls, in g/cm²: thin steel or aluminium skins, foam and lining.
-const INSULATED_WALLS: f64 = 4.5;
+const INSULATED_WALLS_MASS: f64 = 4.5;
 const INSULATED_SIGMA: f64 = 1.2;
 /// Areal mass of the roof and floor, in g/cm²: one wall sheet, 28 mm of plywood and an average of 2.2 for cross
 /// members. The standard deviation covers variation in the sheet, and members of 3 to 4.5 mm.
-const ROOF_AND_FLOOR: f64 = 5.9;
+const ROOF_AND_FLOOR_MASS: f64 = 5.9;
 const ROOF_AND_FLOOR_SIGMA: f64 = 0.8;
 /// Like `ROOF_AND_FLOOR_MASS`, with insulation.
-const INSULATED_ROOF_AND_FLOOR: f64 = 7.4;
+const INSULATED_ROOF_AND_FLOOR_MASS: f64 = 7.4;
 /// The imaged and declared lengths may differ by this factor, because column spacing depends on vehicle speed. Lengths
 /// are corrected beyond `LENGTH_TOLERANCE`, which covers doors and rounding to cells.
 const MAX_LENGTH_RATIO: f64 = 1.25;
@@ -36,10 +36,10 @@ const LENGTH_TOLERANCE: f64 = 1.04;
 const MAX_AREAL_MASS: f64 = 235.0 * 7.86;
 /// The minimum areal mass that counts as goods, in g/cm². Top views need a higher value, because floor cross members
 /// are denser than light goods.
-const GOODS_MIN: f64 = 5.0;
-const GOODS_MIN_ABOVE: f64 = 14.0;
+const GOODS_THRESHOLD: f64 = 5.0;
+const GOODS_THRESHOLD_TOP_VIEW: f64 = 14.0;
 /// The minimum areal mass for dual-energy material discrimination, in g/cm².
-const MATERIAL_MIN: f64 = 20.0;
+const MIN_DUAL_ENERGY_MASS: f64 = 20.0;
 
 /// Measurements of the imaged part of the load.
 #[derive(Debug, Clone)]
@@ -47,7 +47,7 @@ pub(super) struct Load {
     /// The half-open range of cell columns.
     pub(super) columns: (usize, usize),
     /// The columns of the reefer unit, which are not part of `columns`.
-    pub(super) machinery: Option<(usize, usize)>,
+    pub(super) reefer_unit_columns: Option<(usize, usize)>,
     /// Whether the size and type code indicates a reefer.
     pub(super) reefer_declared: bool,
     /// Whether the mass can be compared with the manifest: the image shows one container, with no length mismatch.
@@ -62,18 +62,18 @@ pub(super) struct Load {
     /// An end of a container is outside the image.
     pub(super) truncated: bool,
     /// The unpenetrated fraction of the imaged area. With two containers, the larger of their fractions.
-    pub(super) dark_share: f64,
+    pub(super) dark_fraction: f64,
     /// The mass of the goods in the imaged columns. `sigma_kg` is its standard deviation.
     pub(super) goods_kg: f64,
     pub(super) sigma_kg: f64,
     /// Upper bound on additional mass in the unpenetrated area.
     pub(super) hidden_kg_max: f64,
     /// Cellulose-equivalent areal mass of the walls, in g/cm².
-    pub(super) walls: f64,
+    pub(super) wall_mass: f64,
     /// The minimum areal mass that counts as goods, in g/cm².
-    pub(super) goods_min: f64,
+    pub(super) goods_threshold: f64,
     /// Median cellulose-equivalent areal mass of the cells with goods, excluding the walls, in g/cm².
-    pub(super) median_areal: f64,
+    pub(super) median_areal_mass: f64,
 }
 
 /// The result of comparing the container's imaged and expected lengths.
@@ -84,7 +84,7 @@ pub(super) enum LengthCheck {
     Consistent,
     /// Either this is not the declared container, or the reported pixel size is badly wrong.
     Mismatch {
-        seen_mm: f64,
+        imaged_mm: f64,
         declared_mm: f64,
     },
 }
@@ -92,7 +92,7 @@ pub(super) enum LengthCheck {
 /// The columns of the load, and how they compare with the declared container.
 struct Extent {
     columns: (usize, usize),
-    unit: Option<ReeferUnit>,
+    reefer_unit: Option<ReeferUnit>,
     /// The number of columns in the load, including any that were not received.
     expected_columns: f64,
     length: LengthCheck,
@@ -106,7 +106,7 @@ impl Extent {
             let columns = grid.size().0;
             return grid.is_finished().then_some(Self {
                 columns: (0, columns),
-                unit: None,
+                reefer_unit: None,
                 expected_columns: columns as f64,
                 length: LengthCheck::Unknown,
                 length_scale: 1.0,
@@ -115,46 +115,47 @@ impl Extent {
         let (bodies, cell_mm) = (&vehicle.bodies, grid.cell_mm().0);
         let (first, last) = (bodies.first()?, bodies.last()?);
         let ends = (first.interior.start, last.interior.end);
-        let unit = vehicle
-            .unit
+        let reefer_unit = vehicle
+            .reefer_unit
             .clone()
-            .filter(|unit| unit.evident || size_type.is_reefer() == Some(true));
-        let columns = match &unit {
-            Some(unit) if unit.side == Side::Left => (unit.columns.end, ends.1),
-            Some(unit) => (ends.0, unit.columns.start),
+            .filter(|reefer_unit| reefer_unit.evident || size_type.is_reefer() == Some(true));
+        let columns = match &reefer_unit {
+            Some(reefer_unit) if reefer_unit.side == Side::Left => (reefer_unit.columns.end, ends.1),
+            Some(reefer_unit) => (ends.0, reefer_unit.columns.start),
             None => ends,
         };
         let interiors: usize = bodies.iter().map(|body| body.interior.len()).sum();
-        let found = (interiors + columns.1 - columns.0).saturating_sub(ends.1 - ends.0) as f64;
-        let seen_mm =
+        let load_columns = (interiors + columns.1 - columns.0).saturating_sub(ends.1 - ends.0) as f64;
+        let imaged_mm =
             bodies.iter().map(|body| body.columns.len()).sum::<usize>() as f64 * cell_mm / bodies.len() as f64;
-        let whole = bodies.iter().all(|body| body.complete);
+        let complete = bodies.iter().all(|body| body.complete);
         let mut extent = Self {
             columns,
-            unit,
-            expected_columns: found,
+            reefer_unit,
+            expected_columns: load_columns,
             length: LengthCheck::Consistent,
             length_scale: 1.0,
         };
         let Some(declared_mm) = size_type.length_mm() else {
-            if !whole && grid.raster().fraction_received().is_none() {
+            if !complete && grid.raster().fraction_received().is_none() {
                 extent.length = LengthCheck::Unknown;
             }
             return Some(extent);
         };
-        let ratio = (seen_mm / declared_mm).max(declared_mm / seen_mm);
+        let ratio = (imaged_mm / declared_mm).max(declared_mm / imaged_mm);
         // A short length is not a mismatch if an end is out of view.
-        let measured = whole || seen_mm > declared_mm;
+        let measured = complete || imaged_mm > declared_mm;
         if measured && ratio <= MAX_LENGTH_RATIO {
             extent.length_scale = if ratio > LENGTH_TOLERANCE {
-                declared_mm / seen_mm
+                declared_mm / imaged_mm
             } else {
                 1.0
             };
         } else {
-            extent.expected_columns += (declared_mm - seen_mm - END_MM).max(0.0) / cell_mm * bodies.len() as f64;
+            extent.expected_columns +=
+                (declared_mm - imaged_mm - END_FRAME_MIN_MM).max(0.0) / cell_mm * bodies.len() as f64;
             if measured {
-                extent.length = LengthCheck::Mismatch { seen_mm, declared_mm };
+                extent.length = LengthCheck::Mismatch { imaged_mm, declared_mm };
             }
         }
         Some(extent)
@@ -162,7 +163,7 @@ impl Extent {
 
     /// The end with the reefer unit, or else the front of the vehicle.
     fn front(&self, grid: &Grid) -> Side {
-        let by_unit = self.unit.as_ref().map(|unit| unit.side);
+        let by_unit = self.reefer_unit.as_ref().map(|unit| unit.side);
         by_unit.or_else(|| grid.vehicle()?.front).unwrap_or(Side::Left)
     }
 }
@@ -174,7 +175,8 @@ fn is_truncated(grid: &Grid, size_type: SizeType) -> bool {
         [body] if !body.complete => {
             let long_enough = match size_type.length_mm() {
                 Some(declared_mm) => {
-                    LENGTH_TOLERANCE * (body.columns.len() as f64 * grid.cell_mm().0 + 2.0 * END_MM) >= declared_mm
+                    LENGTH_TOLERANCE * (body.columns.len() as f64 * grid.cell_mm().0 + 2.0 * END_FRAME_MIN_MM)
+                        >= declared_mm
                 }
                 None => body.columns.len() + 2 >= grid.size().0,
             };
@@ -186,7 +188,7 @@ fn is_truncated(grid: &Grid, size_type: SizeType) -> bool {
 
 /// Returns the larger unpenetrated fraction of two containers, so that a light container cannot offset a dark one.
 /// Returns `None` unless there are two.
-fn darkest_share(grid: &Grid, (from, to): (usize, usize)) -> Option<f64> {
+fn max_twin_dark_fraction(grid: &Grid, (from, to): (usize, usize)) -> Option<f64> {
     let share = |body: &ContainerBody| {
         let columns = body.columns.start.max(from)..body.columns.end.min(to);
         let cells = columns.flat_map(|column| (0..body.rows).map(move |row| (column, row)));
@@ -202,7 +204,7 @@ fn darkest_share(grid: &Grid, (from, to): (usize, usize)) -> Option<f64> {
 
 /// Returns the uncertainty of the floor's position, in rows.
 fn floor_sigma_rows(body: &ContainerBody) -> f64 {
-    match body.floor {
+    match body.floor_source {
         FloorSource::Reported => 0.0,
         FloorSource::Detected if body.frame.is_level() => 1.0,
         FloorSource::Detected => 2.0,
@@ -217,37 +219,37 @@ impl Load {
         let size_type = SizeType(&manifest.size_type);
         let extent = Extent::measure(grid, size_type)?;
         let ((from, to), rows) = (extent.columns, grid.size().1);
-        let (walls, walls_sigma) = match (view, size_type.is_insulated()) {
-            (View::Side, false) => (WALLS, WALLS_SIGMA),
-            (View::Side, true) => (INSULATED_WALLS, INSULATED_SIGMA),
-            (View::Above, false) => (ROOF_AND_FLOOR, ROOF_AND_FLOOR_SIGMA),
-            (View::Above, true) => (INSULATED_ROOF_AND_FLOOR, INSULATED_SIGMA),
+        let (wall_mass, walls_sigma) = match (view, size_type.is_insulated()) {
+            (View::Side, false) => (WALLS_MASS, WALLS_SIGMA),
+            (View::Side, true) => (INSULATED_WALLS_MASS, INSULATED_SIGMA),
+            (View::Above, false) => (ROOF_AND_FLOOR_MASS, ROOF_AND_FLOOR_SIGMA),
+            (View::Above, true) => (INSULATED_ROOF_AND_FLOOR_MASS, INSULATED_SIGMA),
         };
-        let goods_min = match view {
-            View::Side => GOODS_MIN,
-            View::Above => GOODS_MIN_ABOVE,
+        let goods_threshold = match view {
+            View::Side => GOODS_THRESHOLD,
+            View::Above => GOODS_THRESHOLD_TOP_VIEW,
         };
-        let walls = beam.as_cellulose(walls, Material::Iron);
-        let materials = materials(grid, (from, to), declared, walls);
-        let as_goods = |cellulose: f64| -> f64 {
+        let wall_mass = beam.material_to_cellulose(wall_mass, Material::Iron);
+        let materials = materials(grid, (from, to), declared, wall_mass);
+        let to_goods_mass = |cellulose: f64| -> f64 {
             materials
                 .iter()
-                .map(|(material, share)| share * beam.as_material(cellulose, *material))
+                .map(|(material, share)| share * beam.cellulose_to_material(cellulose, *material))
                 .sum()
         };
-        let walls_as_goods = as_goods(walls);
+        let walls_as_goods = to_goods_mass(wall_mass);
         let (mut goods_g, mut area, mut dark, mut seen_columns) = (0.0, 0.0, 0.0, 0_usize);
-        let mut goods_areals = Vec::new();
+        let mut goods_masses = Vec::new();
         let mut floor_sigma_g = 0.0;
         for column in from..to {
             let mut bottom_cell_g = None;
             for row in 0..rows {
-                let Some(areal) = grid.areal(column, row, 0) else {
+                let Some(areal) = grid.areal_mass(column, row, 0) else {
                     continue;
                 };
                 let cell = grid.area_cm2(column, row) * extent.length_scale;
-                goods_areals.extend(Some(areal - walls).filter(|goods| *goods > goods_min));
-                goods_g += *bottom_cell_g.insert((as_goods(areal) - walls_as_goods) * cell);
+                goods_masses.extend(Some(areal - wall_mass).filter(|goods| *goods > goods_threshold));
+                goods_g += *bottom_cell_g.insert((to_goods_mass(areal) - walls_as_goods) * cell);
                 area += cell;
                 dark += if grid.is_dark(column, row) { cell } else { 0.0 };
             }
@@ -255,16 +257,19 @@ impl Load {
             floor_sigma_g += bottom_cell_g.unwrap_or(0.0) * grid.body_at(column as f64).map_or(0.0, floor_sigma_rows);
         }
         // Either the scanner's planned length or the declared length may be wrong, so use the lower coverage.
-        let planned = grid.raster().fraction_received().unwrap_or(1.0);
+        let fraction_received = grid.raster().fraction_received().unwrap_or(1.0);
         let coverage = (seen_columns as f64 / extent.expected_columns.max(1.0))
-            .min(planned)
+            .min(fraction_received)
             .min(1.0);
         let vehicle = grid.vehicle();
         let single_container = vehicle.is_some_and(|vehicle| vehicle.bodies.len() == 1);
         let goods_kg = goods_g / 1_000.0;
         Some(Self {
             columns: (from, to),
-            machinery: extent.unit.as_ref().map(|unit| (unit.columns.start, unit.columns.end)),
+            reefer_unit_columns: extent
+                .reefer_unit
+                .as_ref()
+                .map(|unit| (unit.columns.start, unit.columns.end)),
             reefer_declared: size_type.is_reefer() == Some(true),
             mass_comparable: single_container && !matches!(extent.length, LengthCheck::Mismatch { .. }),
             front: extent.front(grid),
@@ -272,13 +277,17 @@ impl Load {
             coverage,
             length: extent.length,
             truncated: is_truncated(grid, size_type),
-            dark_share: darkest_share(grid, (from, to)).unwrap_or(if area > 0.0 { dark / area } else { 1.0 }),
+            dark_fraction: max_twin_dark_fraction(grid, (from, to)).unwrap_or(if area > 0.0 {
+                dark / area
+            } else {
+                1.0
+            }),
             goods_kg,
             sigma_kg: (declared.relative_sigma() * goods_kg).hypot((walls_sigma * area).hypot(floor_sigma_g) / 1_000.0),
             hidden_kg_max: dark * MAX_AREAL_MASS / 1_000.0,
-            walls,
-            goods_min,
-            median_areal: median(&mut goods_areals),
+            wall_mass,
+            goods_threshold,
+            median_areal_mass: median(&mut goods_masses),
         })
     }
 
@@ -304,7 +313,7 @@ impl Load {
         let (cell_width, cell_height) = grid.cell_mm();
         let [left, top, width, height] = bounds_mm;
         let (from, to) = (left / cell_width, (left + width) / cell_width);
-        let [a, b, c, d] = grid.corners([from, top / cell_height, to, (top + height) / cell_height]);
+        let [a, b, c, d] = grid.pixel_corners([from, top / cell_height, to, (top + height) / cell_height]);
         let body = grid.body_at(from.midpoint(to));
         let columns = body.map_or(0..grid.size().0, |body| body.columns.clone());
         let from_front = match self.front {
@@ -337,7 +346,7 @@ pub(super) fn outline(grid: &Grid, manifest: &Manifest) -> Option<Outline> {
             .collect(),
         whole: vehicle.bodies.iter().all(|body| body.complete),
         front_at_left: extent.front(grid) == Side::Left,
-        reefer_unit: extent.unit.map(|unit| grid.span_corners(&unit.columns)),
+        reefer_unit: extent.reefer_unit.map(|unit| grid.span_corners(&unit.columns)),
     })
 }
 
@@ -351,26 +360,26 @@ fn median(values: &mut [f64]) -> f64 {
 }
 
 /// Returns the declared materials, falling back to a dual-energy estimate and then to cellulose.
-fn materials(grid: &Grid, columns: (usize, usize), declared: &DeclaredGoods, walls: f64) -> Vec<(Material, f64)> {
+fn materials(grid: &Grid, columns: (usize, usize), declared: &DeclaredGoods, wall_mass: f64) -> Vec<(Material, f64)> {
     if !declared.materials.is_empty() {
         return declared.materials.clone();
     }
     vec![(
-        dual_energy_material(grid, columns, walls).unwrap_or(Material::Cellulose),
+        dual_energy_material(grid, columns, wall_mass).unwrap_or(Material::Cellulose),
         1.0,
     )]
 }
 
 /// Returns the material for which the two energies agree best on the mass. Returns `None` with a single energy or too
 /// little mass.
-fn dual_energy_material(grid: &Grid, columns: (usize, usize), walls: f64) -> Option<Material> {
+fn dual_energy_material(grid: &Grid, columns: (usize, usize), wall_mass: f64) -> Option<Material> {
     let (low, high) = (grid.beam(0)?, grid.beam(1)?);
     let (_, rows) = grid.size();
     let cells: Vec<(f64, f64)> = (columns.0..columns.1)
         .flat_map(|column| (0..rows).map(move |row| (column, row)))
         .filter(|(column, row)| !grid.is_dark(*column, *row))
-        .filter_map(|(column, row)| Some((grid.areal(column, row, 0)?, grid.areal(column, row, 1)?)))
-        .filter(|(areal, _)| *areal > walls + MATERIAL_MIN)
+        .filter_map(|(column, row)| Some((grid.areal_mass(column, row, 0)?, grid.areal_mass(column, row, 1)?)))
+        .filter(|(areal, _)| *areal > wall_mass + MIN_DUAL_ENERGY_MASS)
         .collect();
     if cells.is_empty() {
         return None;
@@ -378,8 +387,8 @@ fn dual_energy_material(grid: &Grid, columns: (usize, usize), walls: f64) -> Opt
     let disagreement = |material: Material| {
         let (a, b) = cells.iter().fold((0.0, 0.0), |(a, b), (at_low, at_high)| {
             (
-                a + low.as_material(*at_low, material),
-                b + high.as_material(*at_high, material),
+                a + low.cellulose_to_material(*at_low, material),
+                b + high.cellulose_to_material(*at_high, material),
             )
         });
         ((a - b) / (a + b)).abs()

@@ -38,7 +38,6 @@ mod anomaly;
 mod appearance;
 mod assess;
 mod beam;
-mod body;
 mod dead_rows;
 mod features;
 mod goods;
@@ -50,12 +49,13 @@ mod outline;
 mod quality;
 mod raster;
 mod report;
+mod rules;
 mod signature;
+mod silhouette;
 mod site;
 mod size_type;
 mod sorted_blocks;
 mod sorted_window;
-mod weigh;
 
 use std::sync::Arc;
 
@@ -63,43 +63,65 @@ use portcullis_domain::manifest::Manifest;
 use portcullis_domain::reading::{ImageStrip, ThreatReport};
 
 #[doc(hidden)]
+pub use self::CANDIDATE_FEATURE_COUNT as FEATURES;
+#[doc(hidden)]
 pub use self::ConcealmentMethod as Way;
 #[doc(hidden)]
 pub use self::GoodsBaseline as Customary;
 #[doc(hidden)]
+pub use self::GoodsMatcher as GoodsMatch;
+#[doc(hidden)]
 pub use self::ImageFeatures as Look;
 #[doc(hidden)]
+pub use self::ImageModelParts as ImageParts;
+#[doc(hidden)]
+pub use self::LOAD_TRAIT_COUNT as TRAITS;
+#[doc(hidden)]
+pub use self::LinearMap as Line;
+#[doc(hidden)]
+pub use self::LoadSignature as Signature;
+#[doc(hidden)]
+pub use self::MAX_REFERENCE_SCANS as REFERENCES_MAX;
+#[doc(hidden)]
+pub use self::MIN_SCANS_PER_HEADING as HEADING_MIN;
+#[doc(hidden)]
+pub use self::SIGNATURE_COMPONENTS as COMPONENTS;
+#[doc(hidden)]
+pub use self::SiteModelParts as SiteParts;
+#[doc(hidden)]
 pub use self::TraitStats as Looks;
+#[doc(hidden)]
+pub use self::ViewParameters as ViewParts;
 pub use beam::ENDPOINTS_KEV;
-pub use features::{ImageFeatures, TRAITS};
+pub use features::{ImageFeatures, LOAD_TRAIT_COUNT};
 use goods::DeclaredGoods;
 use grid::Grid;
 use load::Load;
-pub use model::{ConcealmentMethod, GoodsBaseline, ImageModel, ImageParts, TraitStats, ViewParts};
+pub use model::{ConcealmentMethod, GoodsBaseline, ImageModel, ImageModelParts, TraitStats, ViewParameters};
 pub use outline::{Bounds, Corners, Outline};
 use raster::PushOutcome;
 pub use raster::{HEIGHT_MAX_UM, LENGTH_MAX_UM, PITCH_UM};
-pub use signature::{COMPONENTS, Signature};
-pub use site::candidates::{Candidate, FEATURES};
-pub use site::goods_match::{GoodsMatch, HEADING_MIN, REFERENCES_MAX, declared_heading};
+pub use signature::{LoadSignature, SIGNATURE_COMPONENTS};
+pub use site::candidates::{CANDIDATE_FEATURE_COUNT, Candidate};
+pub use site::goods_match::{GoodsMatcher, MAX_REFERENCE_SCANS, MIN_SCANS_PER_HEADING, declared_heading};
 pub use site::structure::{Structure, StructurePicture};
-pub use site::{Classifier, Line, SiteParts};
+pub use site::{Classifier, LinearMap, SiteModelParts};
 pub use size_type::SizeType;
 
 /// Name and version of this interpreter.
 pub const VERSION: &str = "radiography-areal/5";
 /// Name and version when a trained model is used. The model's digest is appended.
-const LEARNED_VERSION: &str = "radiography-learned/4";
+const MODEL_VERSION: &str = "radiography-learned/4";
 
 /// The maximum number of threat reports per pass. Further reports are ignored.
 pub const REPORTS_MAX: usize = 16;
 
-/// The view is shielded below this scanned fraction of the load, and degraded below [`COVERAGE_CLEAR`].
-const COVERAGE_MIN: f64 = 0.5;
-const COVERAGE_CLEAR: f64 = 0.93;
-/// The view is shielded above this unpenetrated fraction of the load, and degraded above [`DARK_CLEAR`].
-const DARK_MAX: f64 = 0.25;
-const DARK_CLEAR: f64 = 0.01;
+/// The view is shielded below this scanned fraction of the load, and degraded below [`MIN_CLEAR_COVERAGE`].
+const MIN_USABLE_COVERAGE: f64 = 0.5;
+const MIN_CLEAR_COVERAGE: f64 = 0.93;
+/// The view is shielded above this unpenetrated fraction of the load, and degraded above [`MAX_CLEAR_DARK_FRACTION`].
+const MAX_USABLE_DARK_FRACTION: f64 = 0.25;
+const MAX_CLEAR_DARK_FRACTION: f64 = 0.01;
 /// `push_strip` requests a new interpretation each time the image grows by this length.
 const UPDATE_INTERVAL_MM: f64 = 500.0;
 
@@ -125,7 +147,7 @@ impl View {
 
 /// The method used to score images.
 #[derive(Debug, Clone, Default)]
-pub enum ImageWeighing {
+pub enum ImageScoring {
     /// The built-in rules.
     #[default]
     Rules,
@@ -134,6 +156,9 @@ pub enum ImageWeighing {
     /// The built-in rules, as a fallback because this node cannot read the policy's model.
     Unreadable,
 }
+
+#[doc(hidden)]
+pub use self::ImageScoring as ImageWeighing;
 
 /// Accumulates the strips of one pass and interprets the image.
 #[derive(Debug, Clone, Default)]
@@ -147,7 +172,7 @@ pub struct RadiographyInterpreter {
     first_rejection: Option<String>,
     strips_out_of_order: u32,
     finished: bool,
-    weighing: ImageWeighing,
+    scoring: ImageScoring,
     /// Overrides `VERSION` when a trained model is used.
     version: Option<String>,
 }
@@ -160,25 +185,35 @@ impl RadiographyInterpreter {
 
     /// Creates a rule-based interpreter for the given view.
     #[must_use]
-    pub fn seen_from(view: View) -> Self {
+    pub fn for_view(view: View) -> Self {
         Self {
             view,
             ..Self::default()
         }
     }
 
+    #[doc(hidden)]
+    pub fn seen_from(view: View) -> Self {
+        Self::for_view(view)
+    }
+
     /// Sets the scoring method.
     #[must_use]
-    pub fn weighed_by(mut self, weighing: ImageWeighing) -> Self {
-        self.version = match &weighing {
-            ImageWeighing::Learned(model) => {
+    pub fn with_scoring(mut self, scoring: ImageScoring) -> Self {
+        self.version = match &scoring {
+            ImageScoring::Learned(model) => {
                 let digest = model.digest().to_string();
-                Some(format!("{LEARNED_VERSION}:{}", digest.get(..16).unwrap_or(&digest)))
+                Some(format!("{MODEL_VERSION}:{}", digest.get(..16).unwrap_or(&digest)))
             }
-            ImageWeighing::Rules | ImageWeighing::Unreadable => None,
+            ImageScoring::Rules | ImageScoring::Unreadable => None,
         };
-        self.weighing = weighing;
+        self.scoring = scoring;
         self
+    }
+
+    #[doc(hidden)]
+    pub fn weighed_by(self, scoring: ImageScoring) -> Self {
+        self.with_scoring(scoring)
     }
 
     /// Returns the name and version of the scoring method.
@@ -238,8 +273,13 @@ impl RadiographyInterpreter {
     }
 
     /// Returns `true` if no strip was rejected.
-    pub fn took_all_strips(&self) -> bool {
+    pub fn all_strips_accepted(&self) -> bool {
         self.strips_rejected == 0
+    }
+
+    #[doc(hidden)]
+    pub fn took_all_strips(&self) -> bool {
+        self.all_strips_accepted()
     }
 
     /// Returns the mass of the imaged load and its standard deviation, in kilograms, or `None` if the container was not

@@ -24,10 +24,12 @@ use portcullis_domain::id::Digest;
 use training::TrainingRanges;
 
 use super::View;
-use super::features::{FeatureGroup, IMAGE_FEATURES, ImageFeatures, TRAITS, UNKNOWN, thousandths};
-use super::site::SiteParts;
+use super::features::{
+    FeatureGroup, IMAGE_FEATURE_COUNT, ImageFeatures, LOAD_TRAIT_COUNT, MISSING_FEATURE, to_thousandths,
+};
+use super::site::SiteModelParts;
 use super::site::structure::{Structure, StructurePicture};
-use super::site::structure_match::StructureMatch;
+use super::site::structure_match::StructureBaseline;
 use crate::interpretation::{WEIGHT_CAP, log_sum_exp, milli_decibans};
 use crate::tree::{self, Tree, check_count, put_list, put_trees, take_list, take_trees};
 
@@ -49,9 +51,9 @@ const MAX_METHODS: usize = 64;
 /// The number of Harmonised System chapters.
 const CHAPTERS: usize = 99;
 /// A chapter needs this many training images to be considered as an alternative to the declared chapters.
-const IMAGES_MIN: u32 = 5;
+const MIN_IMAGES_PER_CHAPTER: u32 = 5;
 /// The number of inputs to the trees.
-const TREE_INPUTS: usize = IMAGE_FEATURES + 1 + TRAITS;
+const TREE_INPUTS: usize = IMAGE_FEATURE_COUNT + 1 + LOAD_TRAIT_COUNT;
 /// Limit on the sum of absolute contributions along any path through a method's trees, in milli-decibans.
 const SUM_LIMIT: i64 = 1_000_000_000;
 /// The number of feature groups listed in a finding. The rest are reported as one sum.
@@ -63,9 +65,9 @@ const EXPLANATION_THRESHOLD: i32 = 3_000;
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct TraitStats {
     /// The central value of each trait.
-    pub middle: [i32; TRAITS],
+    pub middle: [i32; LOAD_TRAIT_COUNT],
     /// The standard deviation of each trait. Must be positive.
-    pub spread: [i32; TRAITS],
+    pub spread: [i32; LOAD_TRAIT_COUNT],
     /// The number of training images.
     pub images: u32,
 }
@@ -74,7 +76,7 @@ pub struct TraitStats {
 pub use self::TraitStats as Looks;
 
 impl TraitStats {
-    fn middle(&self, index: usize) -> f64 {
+    fn centre(&self, index: usize) -> f64 {
         f64::from(self.middle[index]) / 1_000.0
     }
 
@@ -108,7 +110,9 @@ impl GoodsBaseline {
     pub fn tree_inputs(&self, features: &ImageFeatures) -> Vec<i32> {
         let comparison = self
             .compare_with_declared(features)
-            .map_or([UNKNOWN; 1 + TRAITS], |values| values.map(thousandths));
+            .map_or([MISSING_FEATURE; 1 + LOAD_TRAIT_COUNT], |values| {
+                values.map(to_thousandths)
+            });
         features.values.into_iter().chain(comparison).collect()
     }
 
@@ -119,14 +123,14 @@ impl GoodsBaseline {
 
     /// Returns the natural-log likelihood ratio of other chapters to the declared chapters, followed by each trait's
     /// z-score against the declared chapters. Returns `None` unless goods and mass are declared.
-    fn compare_with_declared(&self, features: &ImageFeatures) -> Option<[f64; 1 + TRAITS]> {
+    fn compare_with_declared(&self, features: &ImageFeatures) -> Option<[f64; 1 + LOAD_TRAIT_COUNT]> {
         /// Z-scores are clamped, because the normal model is unreliable in its tails.
         const MAX_Z_SCORE: f64 = 4.0;
-        let mut comparison = [0.0; 1 + TRAITS];
+        let mut comparison = [0.0; 1 + LOAD_TRAIT_COUNT];
         let traits = features.traits.filter(|_| !features.chapters.is_empty())?;
-        let log_likelihood = |middle: &dyn Fn(usize) -> f64, spread: &dyn Fn(usize) -> f64| -> f64 {
+        let log_likelihood = |centre: &dyn Fn(usize) -> f64, spread: &dyn Fn(usize) -> f64| -> f64 {
             let term = |(index, value): (usize, &f64)| {
-                let deviations = ((value - middle(index)) / spread(index)).clamp(-MAX_Z_SCORE, MAX_Z_SCORE);
+                let deviations = ((value - centre(index)) / spread(index)).clamp(-MAX_Z_SCORE, MAX_Z_SCORE);
                 -0.5 * deviations * deviations - libm::log(spread(index))
             };
             traits.iter().enumerate().map(term).sum()
@@ -137,27 +141,27 @@ impl GoodsBaseline {
                 .map(|(chapter, share)| share * term(self.for_chapter(*chapter), index))
                 .sum()
         };
-        let (middle, spread) = (
-            |index| weighted_mean(TraitStats::middle, index),
+        let (centre, spread) = (
+            |index| weighted_mean(TraitStats::centre, index),
             |index| weighted_mean(TraitStats::spread, index),
         );
-        let declared_fit = log_likelihood(&middle, &spread);
+        let declared_fit = log_likelihood(&centre, &spread);
         let is_other = |(chapter, stats): &&(u8, TraitStats)| {
-            stats.images >= IMAGES_MIN && features.chapters.iter().all(|(declared, _)| declared != chapter)
+            stats.images >= MIN_IMAGES_PER_CHAPTER && features.chapters.iter().all(|(declared, _)| declared != chapter)
         };
         let others = || self.chapters.iter().filter(is_other);
         let images: f64 = others().map(|(_, stats)| f64::from(stats.images)).sum();
         let terms: Vec<f64> = others()
             .map(|(_, stats)| {
                 let share = f64::from(stats.images) / images;
-                libm::log(share) + log_likelihood(&|index| stats.middle(index), &|index| stats.spread(index))
+                libm::log(share) + log_likelihood(&|index| stats.centre(index), &|index| stats.spread(index))
             })
             .collect();
         if !terms.is_empty() {
             comparison[0] = (log_sum_exp(&terms) - declared_fit).clamp(-8.0, 8.0);
         }
         for (index, value) in traits.iter().enumerate() {
-            comparison[1 + index] = ((value - middle(index)) / spread(index)).clamp(-MAX_Z_SCORE, MAX_Z_SCORE);
+            comparison[1 + index] = ((value - centre(index)) / spread(index)).clamp(-MAX_Z_SCORE, MAX_Z_SCORE);
         }
         Some(comparison)
     }
@@ -181,26 +185,32 @@ pub use self::ConcealmentMethod as Way;
 
 /// A model's parameters for one view.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct ViewParts {
+pub struct ViewParameters {
     /// The typical appearance of goods.
     pub customary: GoodsBaseline,
     /// The concealment methods that the model detects.
     pub ways: Vec<ConcealmentMethod>,
 }
 
+#[doc(hidden)]
+pub use self::ViewParameters as ViewParts;
+
 /// The unvalidated parameters of a model.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct ImageParts {
+pub struct ImageModelParts {
     /// A human-readable description of the training data.
     pub name: String,
     /// Parameters for side views.
-    pub side: ViewParts,
+    pub side: ViewParameters,
     /// Parameters for top views, which score the evidence beyond that of the side view. If `ways` is empty, the rules
     /// are used.
-    pub above: ViewParts,
+    pub above: ViewParameters,
 }
 
-impl ViewParts {
+#[doc(hidden)]
+pub use self::ImageModelParts as ImageParts;
+
+impl ViewParameters {
     fn check(&self) -> Result<(), String> {
         check_count("concealment methods", self.ways.len(), MAX_METHODS)?;
         check_count("chapters", self.customary.chapters.len(), CHAPTERS)?;
@@ -231,8 +241,8 @@ impl ViewParts {
     }
 }
 
-impl ImageParts {
-    fn for_view(&self, view: View) -> &ViewParts {
+impl ImageModelParts {
+    fn for_view(&self, view: View) -> &ViewParameters {
         match view {
             View::Side => &self.side,
             View::Above => &self.above,
@@ -243,15 +253,15 @@ impl ImageParts {
 /// A validated, immutable model, identified by the digest of its canonical encoding.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ImageModel {
-    parts: ImageParts,
+    parts: ImageModelParts,
     /// The training ranges for side and top views.
-    training: Option<[TrainingRanges; 2]>,
+    training_ranges: Option<[TrainingRanges; 2]>,
     /// Set for site models, whose `parts` contain only a name.
-    site: Option<SiteParts>,
+    site: Option<SiteModelParts>,
     /// Baselines for the structures that had enough compliant examples at the site.
-    structures: Vec<StructureMatch>,
+    structure_baselines: Vec<StructureBaseline>,
     /// The site model for 8-bit side views, on which the trees in `parts` abstain.
-    exports: Option<Box<Self>>,
+    export_model: Option<Box<Self>>,
     digest: CachedDigest,
 }
 
@@ -268,20 +278,20 @@ impl PartialEq for CachedDigest {
 impl Eq for CachedDigest {}
 
 impl ImageModel {
-    /// Validates `parts` and builds a model. It abstains until [`ImageModel::trained_on`] records its training ranges.
+    /// Validates `parts` and builds a model. It abstains until [`ImageModel::with_training_ranges`] records its training ranges.
     ///
     /// # Errors
     /// Fails if a limit is exceeded, the chapters are unsorted or duplicated, or a tree is malformed.
-    pub fn new(parts: ImageParts) -> Result<Self, String> {
+    pub fn new(parts: ImageModelParts) -> Result<Self, String> {
         check_count("bytes in the name", parts.name.len(), MAX_NAME_BYTES)?;
         parts.side.check()?;
         parts.above.check()?;
         Ok(Self {
             parts,
-            training: None,
+            training_ranges: None,
             site: None,
-            structures: Vec::new(),
-            exports: None,
+            structure_baselines: Vec::new(),
+            export_model: None,
             digest: CachedDigest::default(),
         })
     }
@@ -291,24 +301,33 @@ impl ImageModel {
     ///
     /// # Errors
     /// Fails if `site` is invalid.
-    pub fn of_site<'a>(
+    pub fn new_site_model<'a>(
         name: &str,
-        site: SiteParts,
+        site: SiteModelParts,
         images: impl IntoIterator<Item = &'a ImageFeatures>,
     ) -> Result<Self, String> {
         let name = &name[..(0..=MAX_NAME_BYTES.min(name.len()))
             .rfind(|at| name.is_char_boundary(*at))
             .unwrap_or(0)];
-        Self::with_site(name.to_owned(), site, TrainingRanges::from_images(images).widened())
+        Self::from_site_parts(name.to_owned(), site, TrainingRanges::from_images(images).widened())
     }
 
-    fn with_site(name: String, site: SiteParts, training: TrainingRanges) -> Result<Self, String> {
+    #[doc(hidden)]
+    pub fn of_site<'a>(
+        name: &str,
+        site: SiteModelParts,
+        images: impl IntoIterator<Item = &'a ImageFeatures>,
+    ) -> Result<Self, String> {
+        Self::new_site_model(name, site, images)
+    }
+
+    fn from_site_parts(name: String, site: SiteModelParts, training: TrainingRanges) -> Result<Self, String> {
         site.check()?;
-        let empty_view = || ViewParts {
+        let empty_view = || ViewParameters {
             customary: GoodsBaseline {
                 all: TraitStats {
-                    middle: [0; TRAITS],
-                    spread: [1_000; TRAITS],
+                    middle: [0; LOAD_TRAIT_COUNT],
+                    spread: [1_000; LOAD_TRAIT_COUNT],
                     images: 0,
                 },
                 chapters: Vec::new(),
@@ -317,47 +336,67 @@ impl ImageModel {
         };
         let (side, above) = (empty_view(), empty_view());
         Ok(Self {
-            training: Some([training, TrainingRanges::from_images([])]),
+            training_ranges: Some([training, TrainingRanges::from_images([])]),
             site: Some(site),
-            ..Self::new(ImageParts { name, side, above })?
+            ..Self::new(ImageModelParts { name, side, above })?
         })
     }
 
     /// Returns the site parameters if this is a site model.
-    pub fn site(&self) -> Option<&SiteParts> {
+    pub fn site_parts(&self) -> Option<&SiteModelParts> {
         self.site.as_ref()
+    }
+
+    #[doc(hidden)]
+    pub fn site(&self) -> Option<&SiteModelParts> {
+        self.site_parts()
     }
 
     /// Embeds the classifier of the site model `other`, for searching 8-bit side views.
     ///
     /// # Errors
     /// Fails if `self` is a site model or has no training ranges, or if `other` is not a site model.
-    pub fn with_exports(self, other: &Self) -> Result<Self, String> {
-        if self.site.is_some() || self.training.is_none() {
+    pub fn with_export_model(self, other: &Self) -> Result<Self, String> {
+        if self.site.is_some() || self.training_ranges.is_none() {
             return Err("the base model is a site model or was trained by version 0.2.0".to_owned());
         }
-        let (Some(site), Some([training, _])) = (&other.site, other.training) else {
+        let (Some(site), Some([training, _])) = (&other.site, other.training_ranges) else {
             return Err("the model for exports is not a site model".to_owned());
         };
-        let exports = Self::with_site(other.parts.name.clone(), site.clone(), training)?;
+        let export_model = Self::from_site_parts(other.parts.name.clone(), site.clone(), training)?;
         Ok(Self {
-            exports: Some(Box::new(exports)),
+            export_model: Some(Box::new(export_model)),
             ..self.reset_digest()
         })
     }
 
-    /// Returns the embedded site model for 8-bit side views, if any.
-    pub fn exports(&self) -> Option<&Self> {
-        self.exports.as_deref()
+    #[doc(hidden)]
+    pub fn with_exports(self, other: &Self) -> Result<Self, String> {
+        self.with_export_model(other)
     }
 
-    /// Reverses [`ImageModel::with_exports`], restoring the original digest.
+    /// Returns the embedded site model for 8-bit side views, if any.
+    pub fn export_model(&self) -> Option<&Self> {
+        self.export_model.as_deref()
+    }
+
+    #[doc(hidden)]
+    pub fn exports(&self) -> Option<&Self> {
+        self.export_model()
+    }
+
+    /// Reverses [`ImageModel::with_export_model`], restoring the original digest.
     #[must_use]
-    pub fn without_exports(self) -> Self {
+    pub fn without_export_model(self) -> Self {
         Self {
-            exports: None,
+            export_model: None,
             ..self.reset_digest()
         }
+    }
+
+    #[doc(hidden)]
+    pub fn without_exports(self) -> Self {
+        self.without_export_model()
     }
 
     /// Adds structure baselines from compliant `(shipment, picture)` pairs. Structures seen in fewer than 8 shipments
@@ -366,59 +405,81 @@ impl ImageModel {
     pub fn with_structures(self, pictures: &[(u64, &StructurePicture)]) -> Self {
         let wanted = Structure::ALL.into_iter().filter(|_| self.site.is_some());
         Self {
-            structures: wanted
-                .filter_map(|structure| StructureMatch::train(structure, pictures))
+            structure_baselines: wanted
+                .filter_map(|structure| StructureBaseline::train(structure, pictures))
                 .collect(),
             ..self.reset_digest()
         }
     }
 
     /// Returns the number of compliant reference pictures for `structure`.
-    pub fn references(&self, structure: Structure) -> usize {
-        let baseline = self.structures.iter().find(|baseline| baseline.structure == structure);
-        baseline.map_or(0, StructureMatch::len)
+    pub fn reference_count(&self, structure: Structure) -> usize {
+        let baseline = self
+            .structure_baselines
+            .iter()
+            .find(|baseline| baseline.structure == structure);
+        baseline.map_or(0, StructureBaseline::len)
     }
 
-    pub(super) fn structures(&self) -> &[StructureMatch] {
-        &self.structures
+    #[doc(hidden)]
+    pub fn references(&self, structure: Structure) -> usize {
+        self.reference_count(structure)
+    }
+
+    pub(super) fn structure_baselines(&self) -> &[StructureBaseline] {
+        &self.structure_baselines
     }
 
     /// Returns whether the model has parts that version 0.3.0 cannot read.
-    pub(crate) fn is_extended(&self) -> bool {
-        !self.structures.is_empty() || self.exports.is_some()
+    pub(crate) fn has_post_v0_3_parts(&self) -> bool {
+        !self.structure_baselines.is_empty() || self.export_model.is_some()
     }
 
     /// Returns the four-digit HS headings that the model can compare loads with, in ascending order. Empty unless this
     /// is a site model.
-    pub fn headings(&self) -> Vec<u16> {
+    pub fn hs_headings(&self) -> Vec<u16> {
         let goods = self.site.as_ref().and_then(|site| site.goods.as_ref());
         goods.map(|goods| goods.headings()).unwrap_or_default()
     }
 
+    #[doc(hidden)]
+    pub fn headings(&self) -> Vec<u16> {
+        self.hs_headings()
+    }
+
     /// Returns the reason why the model abstains on an image, if any.
     pub(super) fn abstention_reason(&self, view: View, features: &ImageFeatures) -> Option<String> {
-        match &self.training {
-            Some([side, above]) => if view == View::Side { side } else { above }.out_of_range(features),
+        match &self.training_ranges {
+            Some([side, above]) => if view == View::Side { side } else { above }.out_of_range_reason(features),
             None => Some("the model does not record its training data; retrain it".to_owned()),
         }
     }
 
     /// Records the ranges of the side-view and top-view training images. The model abstains outside these ranges.
     #[must_use]
-    pub fn trained_on<'a>(
+    pub fn with_training_ranges<'a>(
         self,
         side: impl IntoIterator<Item = &'a ImageFeatures>,
         above: impl IntoIterator<Item = &'a ImageFeatures>,
     ) -> Self {
         Self {
-            training: Some([TrainingRanges::from_images(side), TrainingRanges::from_images(above)]),
+            training_ranges: Some([TrainingRanges::from_images(side), TrainingRanges::from_images(above)]),
             ..self.reset_digest()
         }
     }
 
+    #[doc(hidden)]
+    pub fn trained_on<'a>(
+        self,
+        side: impl IntoIterator<Item = &'a ImageFeatures>,
+        above: impl IntoIterator<Item = &'a ImageFeatures>,
+    ) -> Self {
+        self.with_training_ranges(side, above)
+    }
+
     /// Returns whether the model has training ranges. Models from version 0.2.0 do not.
-    pub(crate) fn records_training(&self) -> bool {
-        self.training.is_some()
+    pub(crate) fn has_training_ranges(&self) -> bool {
+        self.training_ranges.is_some()
     }
 
     /// Returns whether `bytes` start with the image model header.
@@ -427,15 +488,20 @@ impl ImageModel {
     }
 
     /// Describes the training data, including that of an embedded site model.
-    pub fn training_data(&self) -> String {
-        match &self.exports {
+    pub fn training_description(&self) -> String {
+        match &self.export_model {
             Some(exports) => format!("{}; {}", self.parts.name, exports.parts.name),
             None => self.parts.name.clone(),
         }
     }
 
+    #[doc(hidden)]
+    pub fn training_data(&self) -> String {
+        self.training_description()
+    }
+
     /// Returns the model's parameters.
-    pub fn parts(&self) -> &ImageParts {
+    pub fn parts(&self) -> &ImageModelParts {
         &self.parts
     }
 
@@ -452,8 +518,8 @@ impl ImageModel {
     }
 
     /// Scores an image for each family that the model covers. Fails with the reason if the model abstains.
-    pub(super) fn weigh(&self, view: View, features: &ImageFeatures) -> Result<Vec<FamilyScore>, String> {
-        let ViewParts {
+    pub(super) fn score_families(&self, view: View, features: &ImageFeatures) -> Result<Vec<FamilyScore>, String> {
+        let ViewParameters {
             customary: baseline,
             ways: methods,
         } = self.parts.for_view(view);
@@ -476,7 +542,7 @@ impl ImageModel {
             Some(FamilyScore {
                 family,
                 weight,
-                reason: (weight >= EXPLANATION_THRESHOLD).then(|| best.explain(weight)),
+                explanation: (weight >= EXPLANATION_THRESHOLD).then(|| best.explain(weight)),
             })
         };
         Ok(ThreatFamily::ALL.into_iter().filter_map(score_family).collect())
@@ -489,7 +555,7 @@ pub(super) struct FamilyScore {
     /// In milli-decibans.
     pub(super) weight: i32,
     /// The weight's breakdown and its largest contributor, if the weight reaches `EXPLANATION_THRESHOLD`.
-    pub(super) reason: Option<(Finding, FeatureGroup)>,
+    pub(super) explanation: Option<(Finding, FeatureGroup)>,
 }
 
 /// Sums the likelihood ratios of `scores`, and returns the result in milli-decibans.
@@ -568,7 +634,7 @@ fn take_stats(from: &mut Reader<'_>) -> Result<TraitStats, CodecError> {
     })
 }
 
-fn put_view(view: &ViewParts, out: &mut Vec<u8>) {
+fn put_view(view: &ViewParameters, out: &mut Vec<u8>) {
     put_stats(&view.customary.all, out);
     put_list(&view.customary.chapters, out, |(chapter, stats), out| {
         chapter.put(out);
@@ -582,8 +648,8 @@ fn put_view(view: &ViewParts, out: &mut Vec<u8>) {
     });
 }
 
-fn take_view(from: &mut Reader<'_>) -> Result<ViewParts, CodecError> {
-    Ok(ViewParts {
+fn take_view(from: &mut Reader<'_>) -> Result<ViewParameters, CodecError> {
+    Ok(ViewParameters {
         customary: GoodsBaseline {
             all: take_stats(from)?,
             chapters: take_list(from, CHAPTERS, "chapters", |from| {
@@ -612,7 +678,7 @@ fn invalid(reason: String) -> CodecError {
 
 impl ImageModel {
     fn put_site(&self, out: &mut Vec<u8>) {
-        if let (Some(site), Some([training, _])) = (&self.site, &self.training) {
+        if let (Some(site), Some([training, _])) = (&self.site, &self.training_ranges) {
             self.parts.name.put(out);
             site.put(out);
             training.put(out);
@@ -620,7 +686,12 @@ impl ImageModel {
     }
 
     fn take_site(from: &mut Reader<'_>) -> Result<Self, CodecError> {
-        Self::with_site(String::take(from)?, SiteParts::take(from)?, TrainingRanges::take(from)?).map_err(invalid)
+        Self::from_site_parts(
+            String::take(from)?,
+            SiteModelParts::take(from)?,
+            TrainingRanges::take(from)?,
+        )
+        .map_err(invalid)
     }
 }
 
@@ -628,15 +699,15 @@ impl Canonical for ImageModel {
     fn put(&self, out: &mut Vec<u8>) {
         MAGIC.put(out);
         if self.site.is_some() {
-            if self.structures.is_empty() {
+            if self.structure_baselines.is_empty() {
                 ALGORITHM_SITE.put(out);
                 return self.put_site(out);
             }
             ALGORITHM_SITE_STRUCTURES.put(out);
             self.put_site(out);
-            return put_list(&self.structures, out, StructureMatch::put);
+            return put_list(&self.structure_baselines, out, StructureBaseline::put);
         }
-        match (&self.exports, self.training) {
+        match (&self.export_model, self.training_ranges) {
             (Some(_), _) => ALGORITHM_EXPORTS,
             (None, Some(_)) => ALGORITHM_TREES,
             (None, None) => ALGORITHM_LEGACY,
@@ -645,8 +716,11 @@ impl Canonical for ImageModel {
         self.parts.name.put(out);
         put_view(&self.parts.side, out);
         put_view(&self.parts.above, out);
-        self.training.iter().flatten().for_each(|training| training.put(out));
-        self.exports.iter().for_each(|exports| exports.put_site(out));
+        self.training_ranges
+            .iter()
+            .flatten()
+            .for_each(|training| training.put(out));
+        self.export_model.iter().for_each(|exports| exports.put_site(out));
     }
 
     fn take(from: &mut Reader<'_>) -> Result<Self, CodecError> {
@@ -657,9 +731,9 @@ impl Canonical for ImageModel {
         if matches!(algorithm, ALGORITHM_SITE | ALGORITHM_SITE_STRUCTURES) {
             let site = Self::take_site(from)?;
             let structures = (algorithm == ALGORITHM_SITE_STRUCTURES)
-                .then(|| take_list(from, Structure::ALL.len(), "structures", StructureMatch::take));
+                .then(|| take_list(from, Structure::ALL.len(), "structures", StructureBaseline::take));
             return Ok(Self {
-                structures: structures.transpose()?.unwrap_or_default(),
+                structure_baselines: structures.transpose()?.unwrap_or_default(),
                 ..site
             });
         }
@@ -668,20 +742,20 @@ impl Canonical for ImageModel {
                 "algorithm {algorithm} is unknown; this version supports up to {ALGORITHM_EXPORTS}: retrain the model"
             )));
         }
-        let parts = ImageParts {
+        let parts = ImageModelParts {
             name: String::take(from)?,
             side: take_view(from)?,
             above: take_view(from)?,
         };
-        let training = match algorithm {
+        let training_ranges = match algorithm {
             ALGORITHM_LEGACY => None,
             _ => Some([TrainingRanges::take(from)?, TrainingRanges::take(from)?]),
         };
         let checked = Self::new(parts).map_err(invalid)?;
         let exports = (algorithm == ALGORITHM_EXPORTS).then(|| Self::take_site(from).map(Box::new));
         Ok(Self {
-            training,
-            exports: exports.transpose()?,
+            training_ranges,
+            export_model: exports.transpose()?,
             ..checked
         })
     }

@@ -6,7 +6,9 @@ use portcullis_domain::finding::{Finding, FindingCode};
 use super::grid::{Grid, RowCounts};
 use super::load::{LengthCheck, Load};
 use super::locate::{Side, Vehicle};
-use super::{COVERAGE_CLEAR, COVERAGE_MIN, DARK_CLEAR, DARK_MAX, RadiographyInterpreter};
+use super::{
+    MAX_CLEAR_DARK_FRACTION, MAX_USABLE_DARK_FRACTION, MIN_CLEAR_COVERAGE, MIN_USABLE_COVERAGE, RadiographyInterpreter,
+};
 
 /// The view is degraded if a larger fraction of the container's rows is interpolated.
 const MAX_INTERPOLATED_FRACTION: f64 = 0.05;
@@ -14,25 +16,29 @@ const MAX_INTERPOLATED_FRACTION: f64 = 0.05;
 impl RadiographyInterpreter {
     /// Returns whether the pass has ended and covers the whole load, as whole-image models require.
     pub(super) fn is_fully_imaged(&self, grid: &Grid, load: &Load) -> bool {
-        self.finished && grid.is_located() && load.coverage >= COVERAGE_CLEAR && !load.truncated
+        self.finished && grid.is_located() && load.coverage >= MIN_CLEAR_COVERAGE && !load.truncated
     }
 
     pub(super) fn ability(&self, grid: &Grid, load: &Load) -> Ability {
         let position_unknown = !grid.is_located() && grid.raster().reported_rows().is_none();
-        if !self.finished || position_unknown || load.coverage < COVERAGE_MIN || load.dark_share > DARK_MAX {
+        if !self.finished
+            || position_unknown
+            || load.coverage < MIN_USABLE_COVERAGE
+            || load.dark_fraction > MAX_USABLE_DARK_FRACTION
+        {
             return Ability::Shielded;
         }
         let rows = grid.row_counts(load.columns);
-        if is_missing_end(grid, load) || rows.lost as f64 > DARK_MAX * rows.total as f64 {
+        if is_missing_end(grid, load) || rows.lost as f64 > MAX_USABLE_DARK_FRACTION * rows.total as f64 {
             return Ability::Shielded;
         }
-        let clear = load.coverage >= COVERAGE_CLEAR
+        let clear = load.coverage >= MIN_CLEAR_COVERAGE
             && !load.truncated
             && load.length == LengthCheck::Consistent
-            && load.dark_share <= DARK_CLEAR
+            && load.dark_fraction <= MAX_CLEAR_DARK_FRACTION
             && grid.is_located()
-            && !grid.raster().has_hole()
-            && grid.unsteady_columns() == 0
+            && !grid.raster().has_column_gap()
+            && grid.count_unsteady_columns() == 0
             && rows.lost == 0
             && rows.interpolated as f64 <= MAX_INTERPOLATED_FRACTION * rows.total as f64
             && self.strips_rejected == 0
@@ -43,7 +49,11 @@ impl RadiographyInterpreter {
     pub(super) fn report_quality(&self, grid: &Grid, load: &Load, findings: &mut Vec<Finding>) {
         let mut report = |code, field: &str, detail: String| findings.push(Finding::new(code, field, detail));
         match grid.vehicle() {
-            Some(vehicle) => report(FindingCode::ContainerLocated, "image", describe(vehicle, grid, load)),
+            Some(vehicle) => report(
+                FindingCode::ContainerLocated,
+                "image",
+                describe_containers(vehicle, grid, load),
+            ),
             None => {
                 let detail = "no container was found in the image".to_owned();
                 report(FindingCode::OutlineUnknown, "container_rows", detail);
@@ -52,13 +62,16 @@ impl RadiographyInterpreter {
         if self.finished && is_missing_end(grid, load) {
             let detail = "an end of the container is outside the image; scan it again".to_owned();
             report(FindingCode::ColumnsMissing, "image", detail);
-        } else if let LengthCheck::Mismatch { seen_mm, declared_mm } = load.length {
-            let (seen, declared) = (seen_mm / 1_000.0, declared_mm / 1_000.0);
+        } else if let LengthCheck::Mismatch { imaged_mm, declared_mm } = load.length {
+            let (seen, declared) = (imaged_mm / 1_000.0, declared_mm / 1_000.0);
             let detail = format!(
                 "the container is {seen:.1} m long in the image, but {declared:.1} m according to its size code"
             );
             report(FindingCode::OutlineUnknown, "size_type", detail);
-        } else if grid.raster().has_hole() || load.truncated || (grid.is_located() && load.coverage < COVERAGE_CLEAR) {
+        } else if grid.raster().has_column_gap()
+            || load.truncated
+            || (grid.is_located() && load.coverage < MIN_CLEAR_COVERAGE)
+        {
             let detail = format!("{:.0} % of the load was scanned", load.coverage * 100.0);
             report(FindingCode::ColumnsMissing, "image", detail);
         }
@@ -69,7 +82,7 @@ impl RadiographyInterpreter {
             );
             report(FindingCode::ColumnsDisordered, "first_column", detail);
         }
-        if let unsteady @ 1.. = grid.unsteady_columns() {
+        if let unsteady @ 1.. = grid.count_unsteady_columns() {
             report(FindingCode::BeamUnsteady, "image", format!("in {unsteady} columns"));
         }
         let RowCounts {
@@ -88,8 +101,8 @@ impl RadiographyInterpreter {
             let detail = format!("the references of {lost} rows show no beam");
             report(FindingCode::ImageUnusable, "references", detail);
         }
-        if load.dark_share > DARK_CLEAR {
-            let detail = format!("{:.0} % of the scanned load", load.dark_share * 100.0);
+        if load.dark_fraction > MAX_CLEAR_DARK_FRACTION {
+            let detail = format!("{:.0} % of the scanned load", load.dark_fraction * 100.0);
             report(FindingCode::NotPenetrated, "image", detail);
         }
     }
@@ -102,7 +115,7 @@ fn is_missing_end(grid: &Grid, load: &Load) -> bool {
 }
 
 /// Describes the located containers, for example `12.2 m container with a reefer unit (pixels 10,35 to 438,228)`.
-fn describe(vehicle: &Vehicle, grid: &Grid, load: &Load) -> String {
+fn describe_containers(vehicle: &Vehicle, grid: &Grid, load: &Load) -> String {
     let (left, top) = vehicle
         .bodies
         .first()
@@ -118,7 +131,7 @@ fn describe(vehicle: &Vehicle, grid: &Grid, load: &Load) -> String {
         ),
         _ => "two containers".to_owned(),
     };
-    let unit = match (load.machinery, load.reefer_declared) {
+    let unit = match (load.reefer_unit_columns, load.reefer_declared) {
         (None, _) => "",
         (Some(_), true) => " with a reefer unit",
         (Some(_), false) => " with an undeclared reefer unit",

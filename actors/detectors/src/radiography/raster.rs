@@ -14,7 +14,7 @@ use super::dead_rows::{DeadRows, RowExtremes};
 /// The target cell size, in micrometres.
 const CELL_UM: u32 = 30_000;
 /// The minimum width of the fine columns that resolve a reefer unit's metal sheets, in micrometres.
-const FINE_UM: u32 = 4_000;
+const MIN_FINE_COLUMN_UM: u32 = 4_000;
 /// The supported pixel pitch, in micrometres. Finer scanners do not exist, and coarser ones cannot resolve objects of
 /// interest.
 pub const PITCH_UM: RangeInclusive<u32> = 1_000..=50_000;
@@ -23,7 +23,7 @@ pub const LENGTH_MAX_UM: u64 = 30_000_000;
 /// The maximum image height, in micrometres: the height of a portal.
 pub const HEIGHT_MAX_UM: u64 = 8_000_000;
 /// Dead runs are interpolated up to this height in micrometres, or up to `INTERPOLATED_ROWS` rows if that is more.
-const INTERPOLATED_UM: u32 = 60_000;
+const MAX_INTERPOLATED_UM: u32 = 60_000;
 const INTERPOLATED_ROWS: u32 = 3;
 /// The minimum and maximum number of air rows at the top that are used to correct beam drift.
 const AIR_ROWS: RangeInclusive<usize> = 4..=32;
@@ -111,7 +111,7 @@ impl Geometry {
 #[derive(Debug, Clone, Copy, Default, PartialEq)]
 struct CellSums {
     /// Cellulose-equivalent areal mass at each energy, in g/cm².
-    areal: [f32; 2],
+    areal_mass: [f32; 2],
     pixels: u16,
     /// Pixels below the penetration limit at every energy.
     dark: u16,
@@ -128,7 +128,7 @@ struct RowRun {
 #[derive(Debug, Clone, Copy, PartialEq)]
 pub(super) struct Cell {
     /// Mean cellulose-equivalent areal mass at each energy, in g/cm².
-    pub(super) areal: [f32; 2],
+    pub(super) areal_mass: [f32; 2],
     pub(super) area_cm2: f32,
     /// The beam did not penetrate the cell.
     pub(super) dark: bool,
@@ -158,13 +158,13 @@ pub(super) struct Raster {
     /// Derived from `sums`.
     cells: Vec<Option<Cell>>,
     /// Mean areal mass at the first energy per fine column and cell row, in g/cm². Zero where no data was received.
-    fine: Vec<f32>,
+    fine_mass: Vec<f32>,
     /// Whether each pixel column has been received.
-    covered: Vec<bool>,
+    column_received: Vec<bool>,
     next_column: u32,
     columns_planned: Option<u32>,
     /// Pixel columns whose top rows were flat like air, but too far from open beam for drift correction.
-    uncorrected: Vec<usize>,
+    uncorrected_pixel_columns: Vec<usize>,
     extremes: RowExtremes,
     /// Rows whose references showed no beam in at least one strip.
     reported_dead: Vec<bool>,
@@ -193,11 +193,11 @@ impl Raster {
             row_edges: geometry.row_edges(cell_pixels.1),
             sums: Vec::new(),
             cells: Vec::new(),
-            fine: Vec::new(),
-            covered: Vec::new(),
+            fine_mass: Vec::new(),
+            column_received: Vec::new(),
             next_column: strip.first_column,
             columns_planned: None,
-            uncorrected: Vec::new(),
+            uncorrected_pixel_columns: Vec::new(),
             extremes: RowExtremes::new(strip.height as usize),
             reported_dead: vec![false; strip.height as usize],
             dead_rows: DeadRows::default(),
@@ -214,21 +214,26 @@ impl Raster {
         }
         let (first, rows) = (strip.first_column as usize, strip.height as usize);
         let end = first + strip.width as usize;
-        if self.covered.len() < end {
-            self.covered.resize(end, false);
+        if self.column_received.len() < end {
+            self.column_received.resize(end, false);
             let cells = end.div_ceil(self.cell_pixels.0) * self.rows();
             self.sums.resize(cells, CellSums::default());
             self.cells.resize(cells, None);
-            self.fine.resize(end.div_ceil(self.fine_pixels()) * self.rows(), 0.0);
+            self.fine_mass
+                .resize(end.div_ceil(self.pixels_per_fine_column()) * self.rows(), 0.0);
         }
-        self.count_values(&strip.energies[0].pixels);
+        self.count_distinct_values(&strip.energies[0].pixels);
         let step_before = self.coarse_step();
-        let mut energies: Vec<Vec<u16>> = strip.energies.iter().map(|energy| self.correct(energy)).collect();
+        let mut energies: Vec<Vec<u16>> = strip
+            .energies
+            .iter()
+            .map(|energy| self.pixels_to_levels(energy))
+            .collect();
         self.find_dead_rows(&energies[0]);
         let runs = self.row_runs();
         let mut repeated = false;
         for column in first..end {
-            if std::mem::replace(&mut self.covered[column], true) {
+            if std::mem::replace(&mut self.column_received[column], true) {
                 repeated = true;
                 continue;
             }
@@ -238,13 +243,13 @@ impl Raster {
                 self.dead_rows.interpolate(&mut levels[pixel_range.clone()]);
                 corrected &= self.correct_drift(&mut levels[pixel_range.clone()]);
             }
-            self.uncorrected.extend((!corrected).then_some(column));
+            self.uncorrected_pixel_columns.extend((!corrected).then_some(column));
             let (low, high) = (
                 &energies[0][pixel_range.clone()],
                 energies.get(1).map(|levels| &levels[pixel_range]),
             );
             for run in &runs {
-                self.bin(column, run, low, high);
+                self.bin_column(column, run, low, high);
             }
         }
         let changed = if self.coarse_step() == step_before {
@@ -253,7 +258,7 @@ impl Raster {
             0..self.cells.len()
         };
         for at in changed {
-            self.cells[at] = self.resolve(self.sums[at]);
+            self.cells[at] = self.cell_from_sums(self.sums[at]);
         }
         self.columns_planned = strip.columns_planned.or(self.columns_planned);
         let in_order = strip.first_column == self.next_column && !repeated;
@@ -289,7 +294,7 @@ impl Raster {
     }
 
     /// Converts pixels to transmission levels, where 0 is dark and [`TRANSMISSION_FULL`] is open beam.
-    fn correct(&mut self, energy: &EnergyImage) -> Vec<u16> {
+    fn pixels_to_levels(&mut self, energy: &EnergyImage) -> Vec<u16> {
         let mut levels = energy.pixels.clone();
         if let Some(references) = &energy.references {
             let open = references.air.iter().zip(&references.dark);
@@ -307,9 +312,9 @@ impl Raster {
         levels
     }
 
-    fn count_values(&mut self, pixels: &[u16]) {
+    fn count_distinct_values(&mut self, pixels: &[u16]) {
         for pixel in pixels.iter().step_by(VALUE_SAMPLE_STRIDE) {
-            if !self.has_8_bits() {
+            if !self.fits_in_8_bits() {
                 return;
             }
             let (word, bit) = (&mut self.seen_values[usize::from(pixel / 64)], 1 << (pixel % 64));
@@ -321,19 +326,19 @@ impl Raster {
     }
 
     /// Returns whether the distinct pixel values fit in 8 bits.
-    pub(super) fn has_8_bits(&self) -> bool {
+    pub(super) fn fits_in_8_bits(&self) -> bool {
         self.distinct_values <= 256
     }
 
     /// Returns whether the distinct pixel values fit in 8 bits and use most of that range.
-    pub(super) fn fills_8_bits(&self) -> bool {
-        self.has_8_bits() && self.distinct_values > 200
+    pub(super) fn spans_8_bit_range(&self) -> bool {
+        self.fits_in_8_bits() && self.distinct_values > 200
     }
 
     fn find_dead_rows(&mut self, levels: &[u16]) {
         let mut dead = self.reported_dead.clone();
         self.extremes.observe(levels);
-        let max_run = (INTERPOLATED_UM / self.geometry.row_um).max(INTERPOLATED_ROWS) as usize;
+        let max_run = (MAX_INTERPOLATED_UM / self.geometry.row_um).max(INTERPOLATED_ROWS) as usize;
         self.extremes.mark_dead(max_run, &mut dead);
         self.dead_rows = DeadRows::from_flags(&dead, max_run);
     }
@@ -372,7 +377,7 @@ impl Raster {
     }
 
     /// Adds one pixel column to the cells of `run`. `low` and `high` are its levels at each energy.
-    fn bin(&mut self, column: usize, run: &RowRun, low: &[u16], high: Option<&[u16]>) {
+    fn bin_column(&mut self, column: usize, run: &RowRun, low: &[u16], high: Option<&[u16]>) {
         // A constant height unrolls the loops over a cell's few pixels. These heights cover pixels of 3 to 12 mm.
         macro_rules! unrolled_for {
             ($($height:literal)*) => {
@@ -387,23 +392,27 @@ impl Raster {
 
     #[inline(always)]
     fn bin_rows(&mut self, column: usize, cell_rows: &Range<usize>, height: usize, low: &[u16], high: Option<&[u16]>) {
-        let (rows, fine_pixels, top) = (self.rows(), self.fine_pixels(), self.row_edges[cell_rows.start]);
-        let fine = &mut self.fine[column / fine_pixels * rows..][cell_rows.clone()];
+        let (rows, fine_pixels, top) = (
+            self.rows(),
+            self.pixels_per_fine_column(),
+            self.row_edges[cell_rows.start],
+        );
+        let fine = &mut self.fine_mass[column / fine_pixels * rows..][cell_rows.clone()];
         let cells = &mut self.sums[column / self.cell_pixels.0 * rows..][cell_rows.clone()];
         let (beam, fine_area): (&Beam, _) = (&self.beams[0], (height * fine_pixels) as f32);
         let high: Option<(&[u16], &Beam)> = high.zip(self.beams.get(1).map(AsRef::as_ref));
         for (row, cell) in cells.iter_mut().enumerate() {
             let first = top + row * height;
             let low = &low[first..][..height];
-            let sum = beam.cellulose_sum(low);
+            let sum = beam.cellulose_mass_sum(low);
             cell.pixels += height as u16;
-            cell.areal[0] += sum;
+            cell.areal_mass[0] += sum;
             fine[row] += sum / fine_area;
             cell.dark += match high {
                 None => count_dark(low, low),
                 Some((high, beam)) => {
                     let high = &high[first..][..height];
-                    cell.areal[1] += beam.cellulose_sum(high);
+                    cell.areal_mass[1] += beam.cellulose_mass_sum(high);
                     count_dark(low, high)
                 }
             };
@@ -420,23 +429,23 @@ impl Raster {
     /// A cell is dark if most of its pixels are below the penetration limit. In a coarsely quantised image, a zero
     /// pixel only means less than half a grey step, which is several times that limit. Such pixels are treated as half
     /// a step, and a cell is only dark if all its pixels are zero.
-    fn resolve(&self, sums: CellSums) -> Option<Cell> {
+    fn cell_from_sums(&self, sums: CellSums) -> Option<Cell> {
         // Require only a quarter of a full cell, because edge cells are partial.
         if usize::from(sums.pixels) * 4 < self.cell_pixels.0 * self.cell_pixels.1 {
             return None;
         }
-        let (mut areal, mut dark) = (sums.areal, sums.dark * 2 > sums.pixels);
+        let (mut areal, mut dark) = (sums.areal_mass, sums.dark * 2 > sums.pixels);
         if sums.dark > 0
             && let Some(step) = self.coarse_step()
         {
             for (sum, beam) in areal.iter_mut().zip(&self.beams) {
-                *sum -= f32::from(sums.dark) * (beam.cellulose(0) - beam.cellulose(step / 2));
+                *sum -= f32::from(sums.dark) * (beam.cellulose_mass(0) - beam.cellulose_mass(step / 2));
             }
             dark = sums.dark == sums.pixels;
         }
         let pixels = f32::from(sums.pixels);
         Some(Cell {
-            areal: [areal[0] / pixels, areal[1] / pixels],
+            areal_mass: [areal[0] / pixels, areal[1] / pixels],
             area_cm2: pixels * self.geometry.column_um as f32 * self.geometry.row_um as f32 * 1e-8,
             dark,
         })
@@ -455,24 +464,24 @@ impl Raster {
 
     /// Returns a cell's mean cellulose-equivalent areal mass at the first energy, in g/cm².
     #[inline]
-    pub(super) fn areal(&self, column: usize, row: usize) -> Option<f32> {
-        Some(self.cell(column, row)?.areal[0])
+    pub(super) fn areal_mass(&self, column: usize, row: usize) -> Option<f32> {
+        Some(self.cell(column, row)?.areal_mass[0])
     }
 
-    fn fine_pixels(&self) -> usize {
-        FINE_UM.div_ceil(self.geometry.column_um) as usize
+    fn pixels_per_fine_column(&self) -> usize {
+        MIN_FINE_COLUMN_UM.div_ceil(self.geometry.column_um) as usize
     }
 
     /// Returns the mean areal mass of a narrow segment of a cell row, in g/cm². Positions outside the image count as
     /// air.
     #[inline]
-    pub(super) fn fine_areal(&self, middle_mm: f64, width_mm: f64, row: usize) -> f32 {
-        let (rows, fine_mm) = (self.rows(), self.fine_pixels() as f64 * self.column_mm());
+    pub(super) fn fine_areal_mass(&self, middle_mm: f64, width_mm: f64, row: usize) -> f32 {
+        let (rows, fine_mm) = (self.rows(), self.pixels_per_fine_column() as f64 * self.column_mm());
         if middle_mm < 0.0 || row >= rows {
             return 0.0;
         }
         let at = |mm: f64| {
-            self.fine
+            self.fine_mass
                 .get((mm / fine_mm) as usize * rows + row)
                 .map_or(0.0, |areal| *areal)
         };
@@ -515,18 +524,18 @@ impl Raster {
     }
 
     /// Converts cell coordinates to the nearest pixel corner, clamped to the image.
-    pub(super) fn pixel(&self, column: f64, row: f64) -> (u32, u32) {
+    pub(super) fn cell_to_pixel(&self, column: f64, row: f64) -> (u32, u32) {
         let row = row.clamp(0.0, self.rows() as f64);
         let cell_row = (row as usize).min(self.rows() - 1);
         let (top, bottom) = (self.row_edges[cell_row] as f64, self.row_edges[cell_row + 1] as f64);
-        let column = (column * self.cell_pixels.0 as f64).min(self.covered.len() as f64);
+        let column = (column * self.cell_pixels.0 as f64).min(self.column_received.len() as f64);
         let row = top + (row - cell_row as f64) * (bottom - top);
         (column.round() as u32, row.round() as u32)
     }
 
     /// Returns the number of pixel columns received.
     pub(super) fn columns_received(&self) -> usize {
-        self.covered.iter().filter(|covered| **covered).count()
+        self.column_received.iter().filter(|covered| **covered).count()
     }
 
     /// Returns the fraction of the planned columns received, or `None` if the scanner reports no planned length.
@@ -536,14 +545,16 @@ impl Raster {
     }
 
     /// Whether columns between the first and the last are missing.
-    pub(super) fn has_hole(&self) -> bool {
-        let first = self.covered.iter().position(|covered| *covered);
-        first.is_some_and(|first| self.covered[first..].iter().any(|covered| !covered))
+    pub(super) fn has_column_gap(&self) -> bool {
+        let first = self.column_received.iter().position(|covered| *covered);
+        first.is_some_and(|first| self.column_received[first..].iter().any(|covered| !covered))
     }
 
     /// Returns the cell column of each pixel column whose beam drift could not be corrected.
     pub(super) fn uncorrected_columns(&self) -> impl Iterator<Item = usize> {
-        self.uncorrected.iter().map(|column| column / self.cell_pixels.0)
+        self.uncorrected_pixel_columns
+            .iter()
+            .map(|column| column / self.cell_pixels.0)
     }
 
     /// The number of pixel rows of air above the container that drift correction needs.
@@ -578,7 +589,7 @@ fn air_level(top: &[u16]) -> Option<f64> {
 #[multiversion(targets("x86_64+avx512f", "x86_64+avx2"))]
 fn apply_references(pixels: &mut [u16], dark: &[u16], gains: &[f64]) {
     for ((pixel, dark), gain) in pixels.iter_mut().zip(dark).zip(gains) {
-        *pixel = Beam::level(f64::from(pixel.saturating_sub(*dark)) * gain);
+        *pixel = Beam::pixel_level(f64::from(pixel.saturating_sub(*dark)) * gain);
     }
 }
 
@@ -586,7 +597,7 @@ fn apply_references(pixels: &mut [u16], dark: &[u16], gains: &[f64]) {
 #[multiversion(targets("x86_64+avx512f", "x86_64+avx2"))]
 fn scale(levels: &mut [u16], gain: f64) {
     for level in levels {
-        *level = Beam::level(f64::from(*level) * gain);
+        *level = Beam::pixel_level(f64::from(*level) * gain);
     }
 }
 
@@ -627,15 +638,15 @@ mod tests {
                 columns_planned: None,
                 width: 1,
                 height: 100,
-                column_um: FINE_UM / 2,
+                column_um: MIN_FINE_COLUMN_UM / 2,
                 row_um: CELL_UM / cell_height,
                 container_rows: Some(RowRange { first, end }),
                 energies: levels.iter().cloned().zip([6_000, 9_000]).map(energy).collect(),
             }).unwrap();
-            (raster.sums, raster.fine) = (vec![CellSums::default(); raster.rows()], vec![0.0; raster.rows()]);
+            (raster.sums, raster.fine_mass) = (vec![CellSums::default(); raster.rows()], vec![0.0; raster.rows()]);
             raster.dead_rows.lost.push(lost.clone());
             for run in raster.row_runs() {
-                raster.bin(0, &run, &levels[0], levels.get(1).map(Vec::as_slice));
+                raster.bin_column(0, &run, &levels[0], levels.get(1).map(Vec::as_slice));
             }
             for (cell, edges) in raster.row_edges.windows(2).enumerate() {
                 let (rows, mut expected) = (edges[0]..edges[1], CellSums::default());
@@ -644,11 +655,11 @@ mod tests {
                     expected.pixels += 1;
                     expected.dark += u16::from(levels.iter().all(|levels| levels[row] < DARK_LEVEL));
                     for (energy, levels) in levels.iter().enumerate() {
-                        expected.areal[energy] += raster.beams[energy].cellulose(levels[row]);
+                        expected.areal_mass[energy] += raster.beams[energy].cellulose_mass(levels[row]);
                     }
                 }
                 prop_assert_eq!(raster.sums[cell], expected);
-                prop_assert_eq!(raster.fine[cell], expected.areal[0] / (2 * rows.len()) as f32);
+                prop_assert_eq!(raster.fine_mass[cell], expected.areal_mass[0] / (2 * rows.len()) as f32);
             }
         }
     }

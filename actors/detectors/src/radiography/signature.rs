@@ -8,7 +8,10 @@ use super::anomaly::field::{Field, quantile};
 use super::anomaly::scene::Scene;
 
 /// Number of components in a signature.
-pub const COMPONENTS: usize = 24;
+pub const SIGNATURE_COMPONENTS: usize = 24;
+
+#[doc(hidden)]
+pub use self::SIGNATURE_COMPONENTS as COMPONENTS;
 /// Typical spread of a component across all kinds of goods, in quantisation steps.
 const QUANTIZED_SPREAD: f32 = 24.0;
 /// Minimum areal mass of goods, in g/cm². The roof and floor, seen at an angle, stay below it.
@@ -22,83 +25,101 @@ const PERIODS_MM: (f64, f64) = (240.0, 1_600.0);
 
 /// Extent, thickness, texture and periodicity of a load, independent of the direction of travel.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct Signature(pub [u8; COMPONENTS]);
+pub struct LoadSignature(pub [u8; SIGNATURE_COMPONENTS]);
 
-impl Signature {
+#[doc(hidden)]
+pub use self::LoadSignature as Signature;
+
+impl LoadSignature {
     /// Returns `None` if the scene contains no load.
     pub(super) fn from_scene(scene: &Scene, residual: &Field) -> Option<Self> {
-        let (closed, open) = (&scene.mass, &scene.with_gaps);
-        let is_goods = |&(column, row): &(usize, usize)| closed.at(column, row) > MIN_GOODS_MASS;
-        let goods: Vec<(usize, usize)> = closed.bounds().cells().filter(is_goods).collect();
-        let mut heights = vec![0.0; closed.columns];
+        let (gaps_filled, with_gaps) = (&scene.mass, &scene.mass_with_gaps);
+        let is_goods = |&(column, row): &(usize, usize)| gaps_filled.at(column, row) > MIN_GOODS_MASS;
+        let goods: Vec<(usize, usize)> = gaps_filled.bounds().cells().filter(is_goods).collect();
+        let mut heights = vec![0.0; gaps_filled.columns];
         goods
             .iter()
-            .for_each(|cell| heights[cell.0] += 1.0 / closed.rows as f32);
-        let laden: Vec<usize> = (0..closed.columns).filter(|at| heights[*at] > FILLED_MIN.1).collect();
-        let filled = goods.len() as f32 / closed.values.len() as f32;
-        if filled < FILLED_MIN.0 || laden.is_empty() {
+            .for_each(|cell| heights[cell.0] += 1.0 / gaps_filled.rows as f32);
+        let laden_columns: Vec<usize> = (0..gaps_filled.columns)
+            .filter(|at| heights[*at] > FILLED_MIN.1)
+            .collect();
+        let filled = goods.len() as f32 / gaps_filled.values.len() as f32;
+        if filled < FILLED_MIN.0 || laden_columns.is_empty() {
             return None;
         }
         let sample_goods = |value: &dyn Fn(usize, usize) -> Option<f32>| -> Vec<f32> {
             let cells = goods.iter().step_by(3);
             cells.filter_map(|&(column, row)| value(column, row)).collect()
         };
-        let texture = |along: usize, down: usize| {
+        let texture = |horizontal: usize, vertical: usize| {
             let mut steps = sample_goods(&|column, row| {
-                let other = (column + along, row + down);
-                let inside = other.0 < open.columns && other.1 < open.rows && is_goods(&other);
-                inside.then(|| (open.at(column, row) - open.at(other.0, other.1)).abs())
+                let other = (column + horizontal, row + vertical);
+                let inside = other.0 < with_gaps.columns && other.1 < with_gaps.rows && is_goods(&other);
+                inside.then(|| (with_gaps.at(column, row) - with_gaps.at(other.0, other.1)).abs())
             });
-            (log(quantile(&mut steps, 0.6), 0.3), log(mean(&steps), 0.3))
+            (
+                offset_log(quantile(&mut steps, 0.6), 0.3),
+                offset_log(mean(&steps), 0.3),
+            )
         };
-        let lags = LAGS_MM.map(|mm| scene.cells((mm, mm)));
-        let (along, down) = (lags.map(|lag| texture(lag.0, 0)), lags.map(|lag| texture(0, lag.1)));
+        let lags = LAGS_MM.map(|mm| scene.mm_to_cells((mm, mm)));
+        let (horizontal, vertical) = (lags.map(|lag| texture(lag.0, 0)), lags.map(|lag| texture(0, lag.1)));
         let height_roughness = |mm: f64| {
-            let lag = scene.cells((mm, 0.0)).0;
-            let pairs = laden
+            let lag = scene.mm_to_cells((mm, 0.0)).0;
+            let pairs = laden_columns
                 .iter()
                 .filter_map(|at| Some((heights[*at], *heights.get(at + lag)?)));
             let steps = pairs.filter(|pair| pair.1 > FILLED_MIN.1).map(|(a, b)| (a - b).abs());
-            log(mean(&steps.collect::<Vec<_>>()), 0.01)
+            offset_log(mean(&steps.collect::<Vec<_>>()), 0.01)
         };
-        let mut masses = sample_goods(&|column, row| Some(closed.at(column, row)));
+        let mut masses = sample_goods(&|column, row| Some(gaps_filled.at(column, row)));
         let [thin, typical, thick] = [0.2, 0.5, 0.9].map(|share| quantile(&mut masses, share));
-        let gaps = sample_goods(&|column, row| Some((closed.at(column, row) - open.at(column, row)) / typical));
+        let gaps =
+            sample_goods(&|column, row| Some((gaps_filled.at(column, row) - with_gaps.at(column, row)) / typical));
         let mut abs_residuals = sample_goods(&|column, row| Some(residual.at(column, row).abs()));
-        let profile: Vec<f32> = (0..open.columns).map(|column| mean(open.column(column))).collect();
-        let (period, periodicity) = period(scene, &profile[laden[0]..=laden[laden.len() - 1]]);
-        let cells_per_metre = scene.cells((1_000.0, 0.0)).0 as f32;
+        let profile: Vec<f32> = (0..with_gaps.columns)
+            .map(|column| mean(with_gaps.column(column)))
+            .collect();
+        let (period, periodicity) = period(
+            scene,
+            &profile[laden_columns[0]..=laden_columns[laden_columns.len() - 1]],
+        );
+        let cells_per_metre = scene.mm_to_cells((1_000.0, 0.0)).0 as f32;
         let is_seam = |at: &&usize| {
             let around = &profile[at.saturating_sub(3)..(**at + 4).min(profile.len())];
-            around.iter().all(|other| *other >= profile[**at]) && profile[**at] < 0.92 * mean(closed.column(**at))
+            around.iter().all(|other| *other >= profile[**at]) && profile[**at] < 0.92 * mean(gaps_filled.column(**at))
         };
-        let seams = laden.iter().filter(is_seam).count() as f32 * cells_per_metre / laden.len() as f32;
+        let seams = laden_columns.iter().filter(is_seam).count() as f32 * cells_per_metre / laden_columns.len() as f32;
         // Each entry is (value, typical value, spread).
-        let components: [(f32, f32, f32); COMPONENTS] = [
+        let components: [(f32, f32, f32); SIGNATURE_COMPONENTS] = [
             (filled, 0.55, 0.25),
-            (laden.len() as f32 / closed.columns as f32, 0.8, 0.25),
-            (filled * closed.columns as f32 / laden.len() as f32, 0.65, 0.2),
-            (log(closed.columns as f32 / cells_per_metre, 0.0), 2.1, 0.6),
+            (laden_columns.len() as f32 / gaps_filled.columns as f32, 0.8, 0.25),
+            (
+                filled * gaps_filled.columns as f32 / laden_columns.len() as f32,
+                0.65,
+                0.2,
+            ),
+            (offset_log(gaps_filled.columns as f32 / cells_per_metre, 0.0), 2.1, 0.6),
             (height_roughness(150.0), -3.5, 0.6),
             (height_roughness(900.0), -3.0, 0.7),
-            (log(typical, 0.0), 4.2, 0.45),
-            (log(thick, 0.0), 4.5, 0.45),
+            (offset_log(typical, 0.0), 4.2, 0.45),
+            (offset_log(thick, 0.0), 4.5, 0.45),
             (thin / thick, 0.55, 0.2),
             (typical / thick, 0.8, 0.15),
-            (log(mean(&gaps), 0.005), -3.2, 0.7),
-            (log(seams, 0.2), 0.0, 0.6),
-            (log(quantile(&mut abs_residuals, 0.5), 0.3), 0.5, 0.6),
-            (log(period / cells_per_metre, 0.0), -0.3, 0.6),
+            (offset_log(mean(&gaps), 0.005), -3.2, 0.7),
+            (offset_log(seams, 0.2), 0.0, 0.6),
+            (offset_log(quantile(&mut abs_residuals, 0.5), 0.3), 0.5, 0.6),
+            (offset_log(period / cells_per_metre, 0.0), -0.3, 0.6),
             (periodicity, 0.4, 0.3),
-            (along[0].0, 0.5, 0.7),
-            (along[1].0, 1.3, 0.8),
-            (along[2].0, 1.8, 0.8),
-            (along[0].1 - along[0].0, 0.7, 0.5),
-            (down[0].0, 0.7, 0.6),
-            (down[1].0, 1.6, 0.6),
-            (down[2].0, 2.6, 0.7),
-            (down[0].1 - down[0].0, 0.4, 0.35),
-            (along[1].1 - down[1].1, 0.0, 0.6),
+            (horizontal[0].0, 0.5, 0.7),
+            (horizontal[1].0, 1.3, 0.8),
+            (horizontal[2].0, 1.8, 0.8),
+            (horizontal[0].1 - horizontal[0].0, 0.7, 0.5),
+            (vertical[0].0, 0.7, 0.6),
+            (vertical[1].0, 1.6, 0.6),
+            (vertical[2].0, 2.6, 0.7),
+            (vertical[0].1 - vertical[0].0, 0.4, 0.35),
+            (horizontal[1].1 - vertical[1].1, 0.0, 0.6),
         ];
         let quantize =
             |(value, typical, spread): (f32, f32, f32)| (128.5 + QUANTIZED_SPREAD * (value - typical) / spread) as u8;
@@ -106,15 +127,20 @@ impl Signature {
     }
 
     /// Parses the signature recorded in a scan's findings, if any.
-    pub fn in_findings<'a>(findings: impl IntoIterator<Item = &'a Finding>) -> Option<Self> {
+    pub fn from_findings<'a>(findings: impl IntoIterator<Item = &'a Finding>) -> Option<Self> {
         let found = findings
             .into_iter()
             .find(|finding| finding.code == FindingCode::LoadSignature)?;
-        let mut bytes = [0; COMPONENTS];
+        let mut bytes = [0; SIGNATURE_COMPONENTS];
         for (at, byte) in bytes.iter_mut().enumerate() {
             *byte = u8::from_str_radix(found.detail.get(2 * at..2 * at + 2)?, 16).ok()?;
         }
         Some(Self(bytes))
+    }
+
+    #[doc(hidden)]
+    pub fn in_findings<'a>(findings: impl IntoIterator<Item = &'a Finding>) -> Option<Self> {
+        Self::from_findings(findings)
     }
 
     /// Encodes the signature as a finding.
@@ -125,18 +151,18 @@ impl Signature {
     /// Returns the similarity of two loads: 1,000 for equal signatures, about 350 for unrelated goods.
     pub fn similarity_permille(&self, other: &Self) -> u32 {
         let distance: f32 = self.0.iter().zip(other.0).map(|(a, b)| f32::from(a.abs_diff(b))).sum();
-        (1_000.0 * libm::expf(-distance / (QUANTIZED_SPREAD * COMPONENTS as f32))).round() as u32
+        (1_000.0 * libm::expf(-distance / (QUANTIZED_SPREAD * SIGNATURE_COMPONENTS as f32))).round() as u32
     }
 }
 
-impl fmt::Display for Signature {
+impl fmt::Display for LoadSignature {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         self.0.iter().try_for_each(|byte| write!(f, "{byte:02x}"))
     }
 }
 
-fn log(value: f32, floor: f32) -> f32 {
-    libm::logf(value + floor)
+fn offset_log(value: f32, offset: f32) -> f32 {
+    libm::logf(value + offset)
 }
 
 /// Returns 0 for an empty slice.
@@ -146,7 +172,7 @@ fn mean(values: &[f32]) -> f32 {
 
 /// Returns a profile's period in columns and the peak autocorrelation of its slope.
 fn period(scene: &Scene, profile: &[f32]) -> (f32, f32) {
-    let [shortest, longest] = [PERIODS_MM.0, PERIODS_MM.1].map(|mm| scene.cells((mm, 0.0)).0);
+    let [shortest, longest] = [PERIODS_MM.0, PERIODS_MM.1].map(|mm| scene.mm_to_cells((mm, 0.0)).0);
     let slopes: Vec<f32> = profile
         .windows(5)
         .map(|five| five[4] + five[3] - five[1] - five[0])

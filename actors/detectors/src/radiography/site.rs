@@ -14,30 +14,33 @@ pub(super) mod structure_match;
 
 use portcullis_domain::codec::{Canonical, CodecError, Reader};
 
-use self::candidates::{Candidate, FEATURES};
-use self::goods_match::{GoodsMatch, REFERENCES_MAX};
+use self::candidates::{CANDIDATE_FEATURE_COUNT, Candidate};
+use self::goods_match::{GoodsMatcher, MAX_REFERENCE_SCANS};
 use crate::tree::{self, Tree, check_count, put_trees, take_trees};
 
 /// Natural-log odds of one milli-deciban.
 const MILLI_DECIBAN: f64 = std::f64::consts::LN_10 / 10_000.0;
 /// Bound on the ranking weight, as a natural log (6 dB).
-const RANKING_MAX: f64 = 1.38;
+const MAX_RANK_WEIGHT: f64 = 1.38;
 /// Maximum number of trees used to shortlist candidates, and the length of the shortlist.
 const SHORTLIST_LIMITS: (usize, usize) = (200, 48);
 
 /// A linear map from a score to a natural-log likelihood ratio.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct Line {
+pub struct LinearMap {
     /// Slope, in thousandths.
     pub slope: i32,
     /// Intercept, in thousandths.
     pub offset: i32,
 }
 
-impl Line {
+#[doc(hidden)]
+pub use self::LinearMap as Line;
+
+impl LinearMap {
     /// Creates a linear map from its slope and offset.
     pub fn new(slope: f64, offset: f64) -> Self {
-        let [slope, offset] = [slope, offset].map(super::features::thousandths);
+        let [slope, offset] = [slope, offset].map(super::features::to_thousandths);
         Self { slope, offset }
     }
 
@@ -46,12 +49,12 @@ impl Line {
     }
 
     /// Returns the likelihood ratio, which approaches `cap` asymptotically to preserve the order of scores.
-    fn ratio(self, score: f64, cap: f64) -> f64 {
+    fn likelihood_ratio(self, score: f64, cap: f64) -> f64 {
         1.0 / (libm::exp(-self.evaluate(score)) + 1.0 / cap)
     }
 }
 
-impl Canonical for Line {
+impl Canonical for LinearMap {
     fn put(&self, out: &mut Vec<u8>) {
         [self.slope, self.offset].put(out);
     }
@@ -118,40 +121,46 @@ fn leaf_value(tree: &Tree, candidate: &Candidate) -> Option<f64> {
 
 /// The trained parameters of a site model.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct SiteParts {
+pub struct SiteModelParts {
     /// Scores candidates.
     pub classifier: Classifier,
     /// Maps an image score to the likelihood ratio of a visible object.
-    pub calibration: Line,
+    pub calibration: LinearMap,
     /// Cap on the likelihood ratio, based on the number of compliant scans.
     pub ratio_max: u32,
     /// Share of hidden objects that are visible in a scan, in thousandths.
     pub shown: u16,
     /// Maps an image score to its rank among compliant scans: 0 near their median, 1 at their 90th percentile.
-    pub ranking: Line,
+    pub ranking: LinearMap,
     /// Reference data for goods matching, or `None` if too few scans had an HS heading.
-    pub goods: Option<GoodsMatch>,
+    pub goods: Option<GoodsMatcher>,
 }
 
-impl SiteParts {
+#[doc(hidden)]
+pub use self::SiteModelParts as SiteParts;
+
+impl SiteModelParts {
     pub(super) fn check(&self) -> Result<(), String> {
         tree::check_sizes(&self.classifier.trees)?;
         for (index, tree) in self.classifier.trees.iter().enumerate() {
-            tree.check(FEATURES)
+            tree.check(CANDIDATE_FEATURE_COUNT)
                 .map_err(|reason| format!("tree {index}: {reason}"))?;
         }
         if self.ratio_max == 0 || self.shown >= 1_000 {
             return Err("the calibration is out of range".to_owned());
         }
         let references = self.goods.as_ref().map_or(0, |goods| goods.references.len());
-        check_count("reference scans", references, REFERENCES_MAX)
+        check_count("reference scans", references, MAX_REFERENCE_SCANS)
     }
 
     /// Returns the natural-log likelihood ratio of a hidden object. `plausibility` is the fraction of such objects that
     /// would resemble the scored object.
-    pub(super) fn log_ratio(&self, score: f64, fit: f64) -> f64 {
+    pub(super) fn log_ratio(&self, score: f64, plausibility: f64) -> f64 {
         let visible_share = f64::from(self.shown) / 1_000.0;
-        libm::log(1.0 - visible_share + visible_share * fit * self.calibration.ratio(score, f64::from(self.ratio_max)))
+        libm::log(
+            1.0 - visible_share
+                + visible_share * plausibility * self.calibration.likelihood_ratio(score, f64::from(self.ratio_max)),
+        )
     }
 
     /// Returns a weight based only on rank: 0 for the median compliant scan, 3 dB at the 90th percentile, at most 6 dB.
@@ -160,11 +169,11 @@ impl SiteParts {
     /// rate is often below 1. Without the rank weight, no threshold could reach that rate.
     pub(super) fn rank_weight(&self, score: f64) -> f64 {
         let rank = self.ranking.evaluate(score);
-        RANKING_MAX * rank / (1.0 + rank.abs())
+        MAX_RANK_WEIGHT * rank / (1.0 + rank.abs())
     }
 }
 
-impl Canonical for SiteParts {
+impl Canonical for SiteModelParts {
     fn put(&self, out: &mut Vec<u8>) {
         self.classifier.bias.put(out);
         put_trees(&self.classifier.trees, out);
@@ -181,10 +190,10 @@ impl Canonical for SiteParts {
                 bias: i32::take(from)?,
                 trees: take_trees(from)?,
             },
-            calibration: Line::take(from)?,
+            calibration: LinearMap::take(from)?,
             ratio_max: u32::take(from)?,
             shown: u16::take(from)?,
-            ranking: Line::take(from)?,
+            ranking: LinearMap::take(from)?,
             goods: Canonical::take(from)?,
         })
     }

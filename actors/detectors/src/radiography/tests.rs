@@ -2,17 +2,17 @@ use portcullis_domain::evidence::{Ability, ThreatFamily, Weights};
 use portcullis_domain::finding::FindingCode;
 use portcullis_domain::manifest::GoodsItem;
 use portcullis_domain::reading::{
-    AbilityAssessment, AlarmDecision, EnergyImage, References, RowRange, TRANSMISSION_FULL, ThreatCategory, ThreatFlag,
-    ThreatObject,
+    AbilityAssessment, AlarmDecision, EnergyImage, FlatFieldCalibration, RowRange, TRANSMISSION_FULL, ThreatCategory,
+    ThreatFlag, ThreatObject,
 };
 use proptest::prelude::*;
 
 use super::*;
 use crate::{Interpretation, WEIGHT_CAP};
 
-mod learned;
 mod marks;
 mod site;
+mod trained_model;
 
 const PITCH_UM: u32 = 10_000;
 const ROWS: u32 = 240;
@@ -58,7 +58,7 @@ fn strips(goods: impl Fn(u32, u32) -> f64 + Copy) -> Vec<ImageStrip> {
         .collect()
 }
 
-fn rice() -> Manifest {
+fn rice_manifest() -> Manifest {
     Manifest {
         goods: vec![GoodsItem {
             commodity_code: "100630".into(),
@@ -92,11 +92,11 @@ fn interpreter_with(strips: &[ImageStrip]) -> RadiographyInterpreter {
 fn interpret(strips: &[ImageStrip]) -> Interpretation {
     let mut interpreter = interpreter_with(strips);
     interpreter.finish();
-    interpreter.interpret(&rice())
+    interpreter.interpret(&rice_manifest())
 }
 
 /// Returns the finding codes, except the routine `ContainerLocated`.
-fn codes(result: &Interpretation) -> Vec<FindingCode> {
+fn finding_codes(result: &Interpretation) -> Vec<FindingCode> {
     let codes = result.findings.iter().map(|finding| finding.code);
     codes.filter(|code| *code != FindingCode::ContainerLocated).collect()
 }
@@ -108,20 +108,20 @@ fn metres_from_front(detail: &str) -> f64 {
 }
 
 fn narcotics_weight(result: &Interpretation) -> i32 {
-    result.weights.of(ThreatFamily::Narcotics)
+    result.weights.for_family(ThreatFamily::Narcotics)
 }
 
 #[test]
 fn detects_and_locates_block_in_uniform_goods() {
     let uniform = interpret(&strips(half_full));
     assert_eq!(
-        (uniform.ability, codes(&uniform)),
+        (uniform.ability, finding_codes(&uniform)),
         (Ability::Clear, vec![]),
         "{uniform:?}"
     );
     assert!((-10_000..0).contains(&narcotics_weight(&uniform)), "{uniform:?}");
     let result = interpret(&strips(with_block));
-    assert_eq!(codes(&result), [FindingCode::DensityAnomaly]);
+    assert_eq!(finding_codes(&result), [FindingCode::DensityAnomaly]);
     // The block is 0.4 m square and begins 2.8 m behind the front wall; cells are 3 cm.
     let mark = &result.findings.last().unwrap().detail;
     assert!(
@@ -129,7 +129,10 @@ fn detects_and_locates_block_in_uniform_goods() {
         "{mark}"
     );
     assert!(narcotics_weight(&result) > 10_000, "{result:?}");
-    assert_eq!(narcotics_weight(&result), result.weights.of(ThreatFamily::Explosives));
+    assert_eq!(
+        narcotics_weight(&result),
+        result.weights.for_family(ThreatFamily::Explosives)
+    );
 }
 
 /// Cartons of about 65 g/cm², stacked 1.7 m high.
@@ -155,8 +158,8 @@ fn with_weapons(column: u32, row: u32) -> f64 {
     cartons(column, row) * if in_crate { 0.05 } else { 1.0 }
 }
 
-fn shoes() -> Manifest {
-    let mut manifest = rice();
+fn shoes_manifest() -> Manifest {
+    let mut manifest = rice_manifest();
     manifest.goods[0].commodity_code = "640399".into();
     manifest
 }
@@ -166,12 +169,12 @@ fn distinguishes_person_from_goods_and_empty_cavity() {
     let people = |goods: fn(u32, u32) -> f64| {
         let mut interpreter = interpreter_with(&strips(goods));
         interpreter.finish();
-        let result = interpreter.interpret(&shoes());
+        let result = interpreter.interpret(&shoes_manifest());
         let person_reported = result
             .findings
             .iter()
             .any(|finding| finding.detail.contains("possible person"));
-        (result.weights.of(ThreatFamily::People), person_reported)
+        (result.weights.for_family(ThreatFamily::People), person_reported)
     };
     let (weight, person_reported) = people(with_person);
     assert!(weight > 10_000 && person_reported, "{weight}");
@@ -186,7 +189,10 @@ fn detects_weapons_denser_than_surrounding_goods() {
     let weapons_weight = |goods: fn(u32, u32) -> f64| {
         let mut interpreter = interpreter_with(&strips(goods));
         interpreter.finish();
-        interpreter.interpret(&shoes()).weights.of(ThreatFamily::Weapons)
+        interpreter
+            .interpret(&shoes_manifest())
+            .weights
+            .for_family(ThreatFamily::Weapons)
     };
     assert!(weapons_weight(with_weapons) > 6_000, "{}", weapons_weight(with_weapons));
     // If some stacks lack a carton, the full stacks are denser than the rest of that row but no denser than the goods.
@@ -206,7 +212,7 @@ fn raw_pixels_with_references_match_corrected_pixels() {
         .iter()
         .map(|strip| {
             let mut strip = strip.clone();
-            let references = References {
+            let references = FlatFieldCalibration {
                 dark: (0..ROWS).map(|row| 500 + row as u16).collect(),
                 air: (0..ROWS).map(|row| 60_500 + row as u16 % 9).collect(),
             };
@@ -223,12 +229,12 @@ fn raw_pixels_with_references_match_corrected_pixels() {
     for (a, b) in a.weights.0.iter().zip(b.weights.0) {
         assert!((a - b).abs() < 100, "{a} {b}");
     }
-    assert_eq!(codes(&a), codes(&b));
+    assert_eq!(finding_codes(&a), finding_codes(&b));
 }
 
 #[test]
 fn beam_drift_is_corrected_and_beam_failure_is_reported() {
-    let dim = |share: f64| {
+    let with_beam_intensity = |share: f64| {
         let mut strips = strips(with_block);
         for (number, strip) in strips.iter_mut().enumerate() {
             let share = if number % 2 == 0 { share } else { 1.0 };
@@ -238,21 +244,25 @@ fn beam_drift_is_corrected_and_beam_failure_is_reported() {
         }
         interpret(&strips)
     };
-    let (steady, drifting, failing) = (dim(1.0), dim(0.9), dim(0.6));
+    let (steady, drifting, failing) = (
+        with_beam_intensity(1.0),
+        with_beam_intensity(0.9),
+        with_beam_intensity(0.6),
+    );
     assert!(
         (narcotics_weight(&steady) - narcotics_weight(&drifting)).abs() < 300,
         "{steady:?} {drifting:?}"
     );
     assert_eq!(drifting.ability, Ability::Clear);
-    assert!(codes(&failing).contains(&FindingCode::BeamUnsteady));
+    assert!(finding_codes(&failing).contains(&FindingCode::BeamUnsteady));
     assert_eq!(failing.ability, Ability::Degraded);
 }
 
 #[test]
 fn unfinished_pass_is_inconclusive() {
     let interpreter = interpreter_with(&strips(half_full));
-    assert_eq!(interpreter.interpret(&rice()).ability, Ability::Shielded);
-    let no_strips = RadiographyInterpreter::new().interpret(&rice());
+    assert_eq!(interpreter.interpret(&rice_manifest()).ability, Ability::Shielded);
+    let no_strips = RadiographyInterpreter::new().interpret(&rice_manifest());
     assert_eq!(
         (no_strips.ability, no_strips.weights),
         (Ability::Shielded, Weights::ZERO)
@@ -266,41 +276,51 @@ fn reports_and_tolerates_missing_duplicate_and_reordered_columns() {
     with_gap.remove(1);
     let result = interpret(&with_gap);
     assert_eq!(result.ability, Ability::Degraded);
-    assert!(codes(&result).contains(&FindingCode::ColumnsMissing), "{result:?}");
+    assert!(
+        finding_codes(&result).contains(&FindingCode::ColumnsMissing),
+        "{result:?}"
+    );
     assert!(narcotics_weight(&result) > 10_000, "{result:?}");
 
     let mut swapped = complete.clone();
     swapped.swap(1, 2);
     let result = interpret(&swapped);
-    assert!(codes(&result).contains(&FindingCode::ColumnsDisordered));
+    assert!(finding_codes(&result).contains(&FindingCode::ColumnsDisordered));
     assert_eq!(result.ability, Ability::Degraded);
     assert_eq!(result.weights, interpret(&complete).weights);
 
     let mut repeated = complete.clone();
     repeated.insert(2, strip(100, 100, |_, _| 1e-5));
     let result = interpret(&repeated);
-    assert!(codes(&result).contains(&FindingCode::ColumnsDisordered));
+    assert!(finding_codes(&result).contains(&FindingCode::ColumnsDisordered));
     assert_eq!(result.weights, interpret(&complete).weights);
 
-    let third = interpret(&complete[..2]);
-    assert_eq!(third.ability, Ability::Shielded, "{third:?}");
+    let first_third = interpret(&complete[..2]);
+    assert_eq!(first_third.ability, Ability::Shielded, "{first_third:?}");
 }
 
 #[test]
 fn opaque_area_degrades_or_shields_depending_on_size() {
-    let mut heavy = rice();
+    let mut heavy = rice_manifest();
     heavy.goods[0].gross_mass_g = Some(25_000_000);
-    let dark = |rows: u32| {
+    let with_opaque_rows = |rows: u32| {
         let mut interpreter = interpreter_with(&strips(move |_, row| if row >= ROWS - rows { 1e-6 } else { 1.0 }));
         interpreter.finish();
         interpreter.interpret(&heavy)
     };
-    let small_area = dark(30);
+    let small_area = with_opaque_rows(30);
     assert_eq!(small_area.ability, Ability::Degraded);
-    assert_eq!(codes(&small_area), [FindingCode::NotPenetrated], "{small_area:?}");
+    assert_eq!(
+        finding_codes(&small_area),
+        [FindingCode::NotPenetrated],
+        "{small_area:?}"
+    );
     // The opaque area may hide the missing mass, so the shortfall is not evidence.
-    assert!(small_area.weights.of(ThreatFamily::Undeclared) < 0, "{small_area:?}");
-    let large_area = dark(100);
+    assert!(
+        small_area.weights.for_family(ThreatFamily::Undeclared) < 0,
+        "{small_area:?}"
+    );
+    let large_area = with_opaque_rows(100);
     assert_eq!(large_area.ability, Ability::Shielded);
     assert!(large_area.weights.0.iter().all(|weight| *weight == 0), "{large_area:?}");
 }
@@ -316,7 +336,7 @@ fn invalid_strips_are_skipped_and_reported() {
         |strip| strip.energies[0].pixels.truncate(7),
         |strip| strip.energies[0].endpoint_kev = 160,
         |strip| strip.first_column = u32::MAX - 100,
-        |strip| strip.energies[0].references = Some(References::default()),
+        |strip| strip.energies[0].references = Some(FlatFieldCalibration::default()),
         |strip| strip.container_rows = Some(RowRange { first: 9, end: 9 }),
     ];
     for corrupt in corrupt {
@@ -324,25 +344,31 @@ fn invalid_strips_are_skipped_and_reported() {
         corrupt(&mut bad);
         let alone = interpret(&[bad.clone()]);
         assert_eq!((alone.ability, alone.weights), (Ability::Shielded, Weights::ZERO));
-        assert_eq!(codes(&alone), [FindingCode::ImageUnusable]);
+        assert_eq!(finding_codes(&alone), [FindingCode::ImageUnusable]);
         let mut mixed = good.clone();
         mixed.insert(0, bad);
         let result = interpret(&mixed);
         assert_eq!(result.ability, Ability::Degraded);
-        assert!(codes(&result).contains(&FindingCode::ImageUnusable), "{result:?}");
+        assert!(
+            finding_codes(&result).contains(&FindingCode::ImageUnusable),
+            "{result:?}"
+        );
         assert_eq!(result.weights, interpret(&good).weights);
     }
 }
 
 #[test]
 fn container_is_located_when_its_rows_are_not_given() {
-    let mut unstated = strips(with_block);
-    for strip in &mut unstated {
+    let mut strips_without_rows = strips(with_block);
+    for strip in &mut strips_without_rows {
         strip.container_rows = None;
     }
-    let (result, stated) = (interpret(&unstated), interpret(&strips(with_block)));
-    assert_eq!((result.ability, codes(&result)), (stated.ability, codes(&stated)));
-    assert!(result.weights.of(ThreatFamily::Undeclared) < 0, "{result:?}");
+    let (result, with_rows) = (interpret(&strips_without_rows), interpret(&strips(with_block)));
+    assert_eq!(
+        (result.ability, finding_codes(&result)),
+        (with_rows.ability, finding_codes(&with_rows))
+    );
+    assert!(result.weights.for_family(ThreatFamily::Undeclared) < 0, "{result:?}");
     assert!(narcotics_weight(&result) > 10_000, "{result:?}");
 }
 
@@ -350,15 +376,15 @@ fn container_is_located_when_its_rows_are_not_given() {
 fn dual_energy_estimates_mass_without_commodity_code() {
     use beam::{Beam, Material};
     let (six, nine) = (Beam::for_endpoint(6_000).unwrap(), Beam::for_endpoint(9_000).unwrap());
-    let mut manifest = rice();
+    let mut manifest = rice_manifest();
     manifest.goods[0].commodity_code = "".into();
     for (material, areal) in [(Material::Iron, 90.0), (Material::Water, 60.0)] {
         let energies = [(6_000, &six), (9_000, &nine)].map(|(endpoint_kev, beam)| {
             // Find the pixel value that corresponds to this areal mass of the material.
-            let target = beam.as_cellulose(areal, material);
+            let target = beam.material_to_cellulose(areal, material);
             let full = f64::from(TRANSMISSION_FULL);
             let value = (1..60_000_u16)
-                .find(|pixel| f64::from(beam.cellulose(Beam::level(f64::from(*pixel) / full))) <= target);
+                .find(|pixel| f64::from(beam.cellulose_mass(Beam::pixel_level(f64::from(*pixel) / full))) <= target);
             (endpoint_kev, f64::from(value.unwrap()) / full / 0.87)
         });
         let mut interpreter = RadiographyInterpreter::new();
@@ -372,7 +398,7 @@ fn dual_energy_estimates_mass_without_commodity_code() {
         }
         let (kg, _) = interpreter.goods_kg(&manifest).unwrap();
         // The expected mass excludes the container's ends and walls.
-        let expected = (areal - load::WALLS) * (606.0 - 24.0) * 220.0 / 1_000.0;
+        let expected = (areal - load::WALLS_MASS) * (606.0 - 24.0) * 220.0 / 1_000.0;
         assert!((kg / expected - 1.0).abs() < 0.05, "{material:?}: {kg} {expected}");
     }
 }
@@ -399,16 +425,16 @@ fn object(category: ThreatCategory, probability_ppm: Option<u32>) -> ThreatObjec
     }
 }
 
-fn with_report(report: &ThreatReport) -> Interpretation {
+fn interpret_with_report(report: &ThreatReport) -> Interpretation {
     let mut interpreter = interpreter_with(&strips(half_full));
     interpreter.push_report(report);
     interpreter.finish();
-    interpreter.interpret(&rice())
+    interpreter.interpret(&rice_manifest())
 }
 
 #[test]
 fn vendor_probability_is_adjusted_for_test_prevalence() {
-    let weapons = |report: &ThreatReport| with_report(report).weights.of(ThreatFamily::Weapons);
+    let weapons = |report: &ThreatReport| interpret_with_report(report).weights.for_family(ThreatFamily::Weapons);
     let weight_for = |probability, prevalence| {
         let mut report = report(vec![object(ThreatCategory::ProhibitedItem, probability)]);
         report.test_prevalence_ppm = prevalence;
@@ -428,10 +454,10 @@ fn vendor_probability_is_adjusted_for_test_prevalence() {
 fn incomplete_recognition_degrades_the_result() {
     let mut shielded = object(ThreatCategory::Explosive, Some(0));
     shielded.ability = AbilityAssessment::Shield;
-    let result = with_report(&report(vec![shielded]));
+    let result = interpret_with_report(&report(vec![shielded]));
     assert_eq!(result.ability, Ability::Degraded);
     assert!(
-        codes(&result).contains(&FindingCode::RecognitionIncomplete),
+        finding_codes(&result).contains(&FindingCode::RecognitionIncomplete),
         "{result:?}"
     );
     // The evidence from the image itself is unchanged.
@@ -441,12 +467,12 @@ fn incomplete_recognition_degrades_the_result() {
     let mut aborted = report(vec![object(ThreatCategory::ProhibitedItem, Some(1_000))]);
     aborted.abort = Some("TIME_OUT".to_owned());
     aborted.decision = AlarmDecision::Clear;
-    let result = with_report(&aborted);
+    let result = interpret_with_report(&aborted);
     assert_eq!((result.ability, result.weights), (Ability::Degraded, image_weights));
 
     let mut clear = report(Vec::new());
     clear.decision = AlarmDecision::Clear;
-    assert_eq!(with_report(&clear).weights, image_weights);
+    assert_eq!(interpret_with_report(&clear).weights, image_weights);
 }
 
 #[test]
@@ -454,10 +480,10 @@ fn report_without_image_adds_evidence_but_is_inconclusive() {
     let mut interpreter = RadiographyInterpreter::new();
     interpreter.push_report(&report(vec![object(ThreatCategory::Contraband, None)]));
     interpreter.finish();
-    let result = interpreter.interpret(&rice());
+    let result = interpreter.interpret(&rice_manifest());
     assert_eq!(result.ability, Ability::Shielded);
     assert!(narcotics_weight(&result) > 0);
-    assert!(codes(&result).contains(&FindingCode::ImageUnusable));
+    assert!(finding_codes(&result).contains(&FindingCode::ImageUnusable));
 }
 
 #[test]
@@ -468,7 +494,7 @@ fn reports_beyond_the_limit_are_ignored() {
     (0..REPORTS_MAX).for_each(|_| interpreter.push_report(&unknown));
     interpreter.push_report(&report(vec![object(ThreatCategory::Contraband, None)]));
     interpreter.finish();
-    assert!(narcotics_weight(&interpreter.interpret(&rice())) < 0);
+    assert!(narcotics_weight(&interpreter.interpret(&rice_manifest())) < 0);
 }
 
 proptest! {
@@ -506,7 +532,7 @@ proptest! {
             let mut words = |count: usize| (0..count).map(|_| word()).collect::<Vec<u16>>();
             let energy = EnergyImage {
                 endpoint_kev,
-                references: (references > 0).then(|| References { dark: words(references), air: words(references) }),
+                references: (references > 0).then(|| FlatFieldCalibration { dark: words(references), air: words(references) }),
                 pixels: words(count),
             };
             interpreter.push_strip(&ImageStrip {
@@ -521,7 +547,7 @@ proptest! {
             });
         }
         interpreter.finish();
-        let manifest = Manifest { empty, ..rice() };
+        let manifest = Manifest { empty, ..rice_manifest() };
         let result = interpreter.interpret(&manifest);
         prop_assert!(result.weights.0.iter().all(|weight| weight.abs() <= WEIGHT_CAP));
         if result.ability == Ability::Shielded {
@@ -562,7 +588,7 @@ proptest! {
         let mut interpreter = RadiographyInterpreter::new();
         interpreter.push_report(&report);
         interpreter.finish();
-        let result = interpreter.interpret(&rice());
+        let result = interpreter.interpret(&rice_manifest());
         prop_assert!(result.weights.0.iter().all(|weight| (0..=WEIGHT_CAP).contains(weight)));
     }
 }

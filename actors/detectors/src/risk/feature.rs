@@ -61,7 +61,11 @@ impl Feature {
             Self::UnitPrice | Self::Overprice(_) => &[Input::Price, Input::Mass],
             Self::Odds(_) | Self::CriticalOdds(_) | Self::Count(_) | Self::Unseen(_) | Self::TaxRate => &[],
         };
-        let key_inputs = self.fields(categories, prices).iter().copied().filter_map(Input::of);
+        let key_inputs = self
+            .fields(categories, prices)
+            .iter()
+            .copied()
+            .filter_map(Input::for_field);
         key_inputs.chain(quantities.iter().copied()).collect()
     }
 
@@ -99,7 +103,7 @@ impl Feature {
             Self::UnitPrice => log_unit_price(item),
             Self::Overprice(table) => match (log_unit_price(item), prices.get(usize::from(table))) {
                 (MISSING, _) | (_, None) => MISSING,
-                (price, Some(table)) => price.saturating_sub(table.usual(item)),
+                (price, Some(table)) => price.saturating_sub(table.median_for(item)),
             },
         }
     }

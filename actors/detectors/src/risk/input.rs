@@ -22,13 +22,18 @@ impl Input {
     pub const ALL: [Self; 5] = [Self::Code, Self::Origin, Self::Departure, Self::Mass, Self::Price];
 
     /// Returns the input that a field is derived from, or `None` for fields available only in customs systems.
-    pub fn of(field: Field) -> Option<Self> {
+    pub fn for_field(field: Field) -> Option<Self> {
         match field {
             Field::Hs6 | Field::Heading | Field::Chapter => Some(Self::Code),
             Field::Origin => Some(Self::Origin),
             Field::Departure => Some(Self::Departure),
             _ => None,
         }
+    }
+
+    #[doc(hidden)]
+    pub fn of(field: Field) -> Option<Self> {
+        Self::for_field(field)
     }
 
     /// Returns the name used in findings.
@@ -54,7 +59,7 @@ impl Input {
     }
 
     /// Clears this input in `item`.
-    pub fn remove(self, item: &mut DeclaredItem) {
+    pub fn remove_from(self, item: &mut DeclaredItem) {
         match self {
             Self::Code => item.hs6.clear(),
             Self::Origin => item.origin.clear(),
@@ -62,6 +67,11 @@ impl Input {
             Self::Mass => item.net_mass_g = 0,
             Self::Price => item.price = 0,
         }
+    }
+
+    #[doc(hidden)]
+    pub fn remove(self, item: &mut DeclaredItem) {
+        self.remove_from(item)
     }
 }
 

@@ -116,7 +116,7 @@ impl DeclaredItem {
     /// Returns a copy with only the manifest fields that the decision log stores in plain text: commodity code,
     /// countries, mass and price. Models that score manifests in a cluster are trained on these fields.
     #[must_use]
-    pub fn as_in_manifest(&self) -> Self {
+    pub fn manifest_fields_only(&self) -> Self {
         Self {
             hs6: self.hs6.clone(),
             departure: self.departure.clone(),
@@ -127,8 +127,13 @@ impl DeclaredItem {
         }
     }
 
+    #[doc(hidden)]
+    pub fn as_in_manifest(&self) -> Self {
+        self.manifest_fields_only()
+    }
+
     /// Returns the value of a field.
-    pub fn text(&self, field: Field) -> &str {
+    pub fn field_value(&self, field: Field) -> &str {
         match field {
             Field::Office => &self.office,
             Field::ProcessType => &self.process_type,
@@ -150,16 +155,21 @@ impl DeclaredItem {
         }
     }
 
+    #[doc(hidden)]
+    pub fn text(&self, field: Field) -> &str {
+        self.field_value(field)
+    }
+
     /// Returns the table key formed by joining the values of `fields`.
     pub fn key(&self, fields: &[Field]) -> Cow<'_, str> {
         match fields {
             [] => Cow::Borrowed(""),
-            [field] => Cow::Borrowed(self.text(*field)),
+            [field] => Cow::Borrowed(self.field_value(*field)),
             [first, rest @ ..] => {
-                let mut key = self.text(*first).to_owned();
+                let mut key = self.field_value(*first).to_owned();
                 for field in rest {
                     key.push(KEY_SEPARATOR);
-                    key.push_str(self.text(*field));
+                    key.push_str(self.field_value(*field));
                 }
                 Cow::Owned(key)
             }
@@ -184,7 +194,7 @@ mod tests {
                 ..Default::default()
             };
             assert_eq!(
-                (item.text(Field::Heading), item.text(Field::Chapter)),
+                (item.field_value(Field::Heading), item.field_value(Field::Chapter)),
                 (heading, chapter)
             );
         }
@@ -192,7 +202,11 @@ mod tests {
             hs6: "1€2".to_owned(),
             ..Default::default()
         };
-        assert_eq!(odd.text(Field::Chapter), "1€2", "the cut would fall inside a character");
+        assert_eq!(
+            odd.field_value(Field::Chapter),
+            "1€2",
+            "the cut would fall inside a character"
+        );
     }
 
     #[test]

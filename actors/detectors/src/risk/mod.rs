@@ -13,7 +13,7 @@
 //!
 //! This module does inference only.
 
-mod bytes;
+mod codec;
 mod feature;
 mod input;
 mod item;
@@ -30,17 +30,24 @@ use thiserror::Error;
 
 #[doc(hidden)]
 pub use self::CategoryLookup as Known;
-pub use crate::tree::{NODE_LIMIT, Node, Split, Tree};
+#[doc(hidden)]
+pub use self::MAX_NODE_VALUE as NODE_LIMIT;
+#[doc(hidden)]
+pub use self::MedianPrice as UsualPrice;
+pub use crate::tree::{MAX_NODE_VALUE, Node, Split, Tree};
 pub use feature::{CategoryLookup, Feature};
 pub use input::{Input, Inputs};
 pub use item::{DeclaredItem, Field};
-pub use tables::{Category, CategoryTable, MISSING, PriceTable, UsualPrice, log_quantity, log_unit_price};
+pub use tables::{Category, CategoryTable, MISSING, MedianPrice, PriceTable, log_quantity, log_unit_price};
 pub use training_data::{SIMULATED_CURRENCY, TrainingData};
 
-use training_data::Coverage;
+use training_data::FeatureCoverage;
 
 /// The latest scoring algorithm version. Newer models are rejected. Version 1 models have no [`TrainingData`].
-pub const ALGORITHM: u16 = 2;
+pub const ALGORITHM_VERSION: u16 = 2;
+
+#[doc(hidden)]
+pub use self::ALGORITHM_VERSION as ALGORITHM;
 
 /// Limit on the sum of absolute contributions along any path through all trees, in milli-decibans. Keeps every sum well
 /// within 32 bits.
@@ -77,8 +84,8 @@ pub struct ModelParts {
 pub struct RiskModel {
     parts: ModelParts,
     training_data: Option<TrainingData>,
-    names: Vec<String>,
-    coverage: Vec<Coverage>,
+    feature_names: Vec<String>,
+    coverage: Vec<FeatureCoverage>,
 }
 
 /// An item's risk score and its breakdown by feature.
@@ -109,21 +116,21 @@ impl RiskModel {
     /// Builds a model after validating size limits, table order, table indices and tree structure.
     pub fn new(parts: ModelParts) -> Result<Self, InvalidModel> {
         check(&parts).map_err(|why| InvalidModel { why })?;
-        let names = parts
+        let feature_names = parts
             .features
             .iter()
             .map(|feature| feature.label(&parts.categories, &parts.prices, is_simulated_name(&parts.name)))
             .collect();
         Ok(Self {
-            coverage: Coverage::for_features(&parts),
+            coverage: FeatureCoverage::for_features(&parts),
             parts,
             training_data: None,
-            names,
+            feature_names,
         })
     }
 
     /// Attaches a summary of the training data, which also marks the model as trained with dropped inputs.
-    pub fn trained_on(mut self, data: TrainingData) -> Result<Self, InvalidModel> {
+    pub fn with_training_data(mut self, data: TrainingData) -> Result<Self, InvalidModel> {
         data.check(&self.parts)?;
         for (feature, range) in self.coverage.iter_mut().zip(&data.ranges) {
             feature.range = *range;
@@ -132,15 +139,25 @@ impl RiskModel {
         Ok(self)
     }
 
+    #[doc(hidden)]
+    pub fn trained_on(self, data: TrainingData) -> Result<Self, InvalidModel> {
+        self.with_training_data(data)
+    }
+
     /// Records the ISO 4217 currency of the training prices.
-    pub fn priced_in(mut self, currency: &str) -> Result<Self, InvalidModel> {
+    pub fn with_currency(mut self, currency: &str) -> Result<Self, InvalidModel> {
         let data = self.training_data.take().ok_or_else(|| InvalidModel {
             why: "a model of algorithm 1 cannot record a currency; retrain it".to_owned(),
         })?;
-        self.trained_on(TrainingData {
+        self.with_training_data(TrainingData {
             currency: Some(currency.to_owned()),
             ..data
         })
+    }
+
+    #[doc(hidden)]
+    pub fn priced_in(self, currency: &str) -> Result<Self, InvalidModel> {
+        self.with_currency(currency)
     }
 
     /// Returns whether the model has a training data summary. Models from 0.2.0 do not.
@@ -164,19 +181,19 @@ impl RiskModel {
 
     /// Returns the features' display names, in the order of a score's contributions.
     pub fn feature_names(&self) -> &[String] {
-        &self.names
+        &self.feature_names
     }
 
     /// Scores one item.
     pub fn score(&self, item: &DeclaredItem) -> Score {
-        self.score_with(item, |_, _, _| true)
+        self.score_usable_features(item, |_, _, _| true)
     }
 
     /// Scores an item by the features that are `usable`, averaging over the others.
-    fn score_with(
+    fn score_usable_features(
         &self,
         item: &DeclaredItem,
-        usable: impl Fn(Feature, &Coverage, &[CategoryLookup<'_>]) -> bool,
+        usable: impl Fn(Feature, &FeatureCoverage, &[CategoryLookup<'_>]) -> bool,
     ) -> Score {
         let ModelParts {
             categories,
@@ -191,7 +208,7 @@ impl RiskModel {
             .map(|table| CategoryLookup::new(table, item))
             .collect();
         let missing = Inputs::missing_from(item);
-        let value = |(feature, coverage): (&Feature, &Coverage)| match coverage.inputs.intersects(missing) {
+        let value = |(feature, coverage): (&Feature, &FeatureCoverage)| match coverage.inputs.intersects(missing) {
             true => self.training_data.is_some().then_some(MISSING),
             false => usable(*feature, coverage, &lookups).then(|| feature.value(item, &lookups, prices)),
         };
@@ -213,7 +230,7 @@ impl RiskModel {
     /// Returns up to `limit` non-zero contributions with their feature names, largest magnitude first.
     pub fn explain(&self, score: &Score, limit: usize) -> Vec<(&str, i32)> {
         let mut terms: Vec<(&str, i32)> = self
-            .names
+            .feature_names
             .iter()
             .map(String::as_str)
             .zip(score.contributions.iter().copied())
@@ -243,7 +260,7 @@ fn contributions(trees: &[Tree], values: &[Option<i32>]) -> Vec<i32> {
 }
 
 fn check(parts: &ModelParts) -> Result<(), String> {
-    bytes::check_sizes(parts)?;
+    codec::check_sizes(parts)?;
     for (index, table) in parts.categories.iter().enumerate() {
         if !table.categories.is_sorted_by(|a, b| a.key < b.key) {
             return Err(format!("category table {index} is unsorted or has a duplicate value"));

@@ -46,12 +46,15 @@ impl CategoryTable {
 
 /// The median unit price for one key.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct UsualPrice {
+pub struct MedianPrice {
     /// The value, or several values joined ([`DeclaredItem::key`]).
     pub key: String,
     /// Median of [`log_unit_price`], in milli-decibans.
     pub median: i32,
 }
+
+#[doc(hidden)]
+pub use self::MedianPrice as UsualPrice;
 
 /// Median unit prices, keyed by a field or combination of fields.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -61,12 +64,12 @@ pub struct PriceTable {
     /// Median over all declarations, used for keys missing from the table.
     pub otherwise: i32,
     /// Entries sorted by key, without duplicates.
-    pub prices: Vec<UsualPrice>,
+    pub prices: Vec<MedianPrice>,
 }
 
 impl PriceTable {
     /// Returns the entry for an item's key, or `None` if the key was too rare in training.
-    pub fn look_up(&self, item: &DeclaredItem) -> Option<&UsualPrice> {
+    pub fn look_up(&self, item: &DeclaredItem) -> Option<&MedianPrice> {
         let key = item.key(&self.fields);
         let index = self
             .prices
@@ -76,8 +79,13 @@ impl PriceTable {
     }
 
     /// Returns the median log unit price for an item's key in milli-decibans, falling back to the overall median.
-    pub fn usual(&self, item: &DeclaredItem) -> i32 {
+    pub fn median_for(&self, item: &DeclaredItem) -> i32 {
         self.look_up(item).map_or(self.otherwise, |price| price.median)
+    }
+
+    #[doc(hidden)]
+    pub fn usual(&self, item: &DeclaredItem) -> i32 {
+        self.median_for(item)
     }
 }
 
@@ -125,14 +133,14 @@ mod tests {
         let table = PriceTable {
             fields: vec![Field::Hs6],
             otherwise: 7,
-            prices: vec![UsualPrice {
+            prices: vec![MedianPrice {
                 key: "010129".to_owned(),
                 median: 9,
             }],
         };
         let mut item = DeclaredItem::default();
-        assert_eq!(table.usual(&item), 7);
+        assert_eq!(table.median_for(&item), 7);
         item.hs6 = "010129".to_owned();
-        assert_eq!(table.usual(&item), 9);
+        assert_eq!(table.median_for(&item), 9);
     }
 }

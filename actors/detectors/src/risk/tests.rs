@@ -116,7 +116,10 @@ fn training_data() -> TrainingData {
 
 #[test]
 fn model_trained_with_dropped_inputs_takes_missing_value_branch() {
-    let model = RiskModel::new(parts()).unwrap().trained_on(training_data()).unwrap();
+    let model = RiskModel::new(parts())
+        .unwrap()
+        .with_training_data(training_data())
+        .unwrap();
     assert_eq!(model.score(&item("XX", 0)).contributions, [-700, 1_100, 0]);
     assert_eq!(
         model.score(&item("", 2_000)).contributions,
@@ -129,15 +132,15 @@ fn model_trained_with_dropped_inputs_takes_missing_value_branch() {
 fn training_data_and_currency_round_trip_and_are_validated() {
     let v1_model = RiskModel::new(parts()).unwrap();
     assert_eq!(to_bytes(&v1_model)[..8], *b"PCRISK\0\x01");
-    assert!(v1_model.clone().priced_in("KRW").is_err());
-    let trained = v1_model.clone().trained_on(training_data()).unwrap();
-    assert!(trained.clone().priced_in("won").is_err());
-    let model = trained.priced_in("KRW").unwrap();
+    assert!(v1_model.clone().with_currency("KRW").is_err());
+    let trained = v1_model.clone().with_training_data(training_data()).unwrap();
+    assert!(trained.clone().with_currency("won").is_err());
+    let model = trained.with_currency("KRW").unwrap();
     let decoded: RiskModel = from_bytes(&to_bytes(&model)).unwrap();
     assert_eq!((decoded.currency(), &decoded), (Some("KRW"), &model));
     let mut short = training_data();
     short.ranges.pop();
-    let error = v1_model.trained_on(short).unwrap_err();
+    let error = v1_model.with_training_data(short).unwrap_err();
     assert!(error.to_string().contains("2 ranges for 3 features"), "{error}");
 }
 
@@ -305,7 +308,7 @@ fn any_model() -> impl Strategy<Value = RiskModel> {
                     otherwise,
                     prices: prices
                         .into_iter()
-                        .map(|(key, median)| UsualPrice { key, median })
+                        .map(|(key, median)| MedianPrice { key, median })
                         .collect(),
                 }],
                 features: vec![

@@ -26,20 +26,20 @@ pub struct TrainingData {
 impl TrainingData {
     pub(super) fn check(&self, parts: &ModelParts) -> Result<(), InvalidModel> {
         let is_code = |code: &String| code.len() == 3 && code.bytes().all(|byte| byte.is_ascii_uppercase());
-        let why = if self.ranges.len() != parts.features.len() {
+        let reason = if self.ranges.len() != parts.features.len() {
             format!("{} ranges for {} features", self.ranges.len(), parts.features.len())
         } else if !self.currency.iter().all(is_code) {
             "the currency is not an ISO 4217 code, such as EUR".to_owned()
         } else {
             return Ok(());
         };
-        Err(InvalidModel { why })
+        Err(InvalidModel { why: reason })
     }
 }
 
 /// Precomputed dependencies and training coverage of one feature.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) struct Coverage {
+pub(super) struct FeatureCoverage {
     /// The inputs that the feature depends on.
     pub(super) inputs: Inputs,
     /// Whether a manifest alone is enough to compute the feature.
@@ -50,7 +50,7 @@ pub(super) struct Coverage {
     pub(super) range: (i32, i32),
 }
 
-impl Coverage {
+impl FeatureCoverage {
     pub(super) fn for_features(parts: &ModelParts) -> Vec<Self> {
         let handles_unseen: Vec<bool> = parts.categories.iter().map(has_many_singletons).collect();
         let mut thresholds: Vec<Option<(i32, i32)>> = vec![None; parts.features.len()];
@@ -70,7 +70,8 @@ impl Coverage {
             let table = feature.category_table().map(usize::from);
             Self {
                 inputs: feature.inputs(&parts.categories, &parts.prices),
-                in_manifest: *feature != Feature::TaxRate && fields.iter().all(|field| Input::of(*field).is_some()),
+                in_manifest: *feature != Feature::TaxRate
+                    && fields.iter().all(|field| Input::for_field(*field).is_some()),
                 handles_unseen: table.is_some_and(|table| handles_unseen.get(table) == Some(&true)),
                 range: thresholds.map_or((i32::MIN, i32::MAX), |(low, high)| {
                     (
@@ -103,13 +104,16 @@ impl RiskModel {
     }
 
     /// Returns whether the training data covers the item's value for `input`.
-    pub(crate) fn has_seen(&self, input: Input, item: &DeclaredItem) -> bool {
-        let known = |field| self.table_of(field).is_none_or(|table| table.look_up(item).is_some());
+    pub(crate) fn training_data_covers(&self, input: Input, item: &DeclaredItem) -> bool {
+        let known = |field| {
+            self.table_for_field(field)
+                .is_none_or(|table| table.look_up(item).is_some())
+        };
         let in_range = |is_relevant: fn(&Feature) -> bool| {
             let features = self.parts.features.iter().zip(&self.coverage);
             features
                 .filter(|(feature, _)| is_relevant(feature) && self.has_reference_price(**feature, item))
-                .all(|(feature, Coverage { range, .. })| {
+                .all(|(feature, FeatureCoverage { range, .. })| {
                     let value = feature.value(item, &[], &self.parts.prices);
                     value == MISSING || (range.0..=range.1).contains(&value)
                 })
@@ -127,14 +131,14 @@ impl RiskModel {
 
     /// Returns whether new commodity codes were common in training. If not, an unseen code indicates a different trade
     /// from the one in the training data.
-    pub(crate) fn expects_new_goods(&self) -> bool {
-        self.table_of(Field::Hs6).is_none_or(has_many_singletons)
+    pub(crate) fn handles_unseen_commodity_codes(&self) -> bool {
+        self.table_for_field(Field::Hs6).is_none_or(has_many_singletons)
     }
 
     /// Scores a manifest item. Unlike [`score`](Self::score), averages over features that a manifest cannot supply or
     /// that have no matching table entry.
     pub(crate) fn score_manifest_item(&self, item: &DeclaredItem) -> Score {
-        self.score_with(item, |feature, coverage, lookups| {
+        self.score_usable_features(item, |feature, coverage, lookups| {
             let table = feature
                 .category_table()
                 .and_then(|index| lookups.get(usize::from(index)));
@@ -151,7 +155,7 @@ impl RiskModel {
         table.is_none_or(|table| table.look_up(item).is_some())
     }
 
-    fn table_of(&self, field: Field) -> Option<&CategoryTable> {
+    fn table_for_field(&self, field: Field) -> Option<&CategoryTable> {
         self.parts.categories.iter().find(|table| table.fields == [field])
     }
 }

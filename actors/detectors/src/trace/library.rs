@@ -26,7 +26,7 @@ pub(super) struct Ion {
 
 impl Ion {
     /// Converts an entry of a device's calibration. The error explains why the entry is unusable.
-    pub(super) fn calibrated(ion: &CalibratedIon, polarity: Polarity) -> Result<Self, &'static str> {
+    pub(super) fn from_calibration(ion: &CalibratedIon, polarity: Polarity) -> Result<Self, &'static str> {
         let mobility = Some(f64::from(ion.reduced_mobility) / 1e4).filter(|mobility| MOBILITIES.contains(mobility));
         Ok(Self {
             substance: ion.substance.clone().into(),
@@ -72,7 +72,7 @@ const fn narcotic(substance: &'static str, reduced_mobility: f64) -> Ion {
 }
 
 /// The library: (M-H)- of TNT, chloride adducts of the other explosives, (M+H)+ of narcotics.
-pub(super) const IONS: [Ion; 7] = [
+pub(super) const PUBLISHED_IONS: [Ion; 7] = [
     explosive("TNT", 1.451),
     explosive("RDX", 1.389),
     explosive("PETN", 1.15),
@@ -148,7 +148,7 @@ mod tests {
         ] {
             assert_eq!(family_of(name), family, "{name}");
         }
-        for ion in IONS {
+        for ion in PUBLISHED_IONS {
             assert_eq!(family_of(&ion.substance), Some(ion.family));
         }
     }

@@ -18,16 +18,16 @@
 //! value has little weight and does not raise `SUBSTANCE_FOUND`.
 
 mod library;
+mod likelihood;
 mod spectrum;
-mod weigh;
 
 use portcullis_domain::evidence::{Ability, ThreatFamily, Weights};
 use portcullis_domain::finding::{Finding, FindingCode};
 use portcullis_domain::reading::{CALIBRATED_IONS_MAX, DriftSpectrum, IonMobility, Polarity, SwabPurpose, TraceAlarm};
 
 use crate::interpretation::{Interpretation, WEIGHT_CAP, milli_decibans};
-use library::{IONS, Ion};
-use spectrum::{Peak, ScaledSpectrum, Unusable};
+use library::{Ion, PUBLISHED_IONS};
+use spectrum::{Peak, ScaledSpectrum, SpectrumError};
 
 /// Name and version of this interpreter.
 pub const VERSION: &str = "trace-ims/2";
@@ -50,20 +50,20 @@ struct Carryover {
 /// Incrementally interprets the swab analyses of one container.
 #[derive(Debug, Clone, Default)]
 pub struct TraceInterpreter {
-    analyses: usize,
+    analysis_count: usize,
     /// Polarities with a usable blank.
-    blanks: Vec<Polarity>,
+    blank_polarities: Vec<Polarity>,
     carryover: Vec<Carryover>,
     /// Polarities with a sample spectrum, usable or not.
-    analysed: Vec<Polarity>,
+    analysed_polarities: Vec<Polarity>,
     /// Polarities with a usable sample spectrum.
-    usable: Vec<Polarity>,
+    usable_polarities: Vec<Polarity>,
     has_alarms: bool,
     log_ratios: [Option<f64>; 6],
     degraded: bool,
     findings: Vec<Finding>,
     /// Set by `finish`.
-    ended: bool,
+    finished: bool,
 }
 
 impl TraceInterpreter {
@@ -74,23 +74,23 @@ impl TraceInterpreter {
 
     /// Adds an analysis. A blank applies to the swabs that follow it.
     pub fn push(&mut self, analysis: &IonMobility) {
-        if self.analyses >= ANALYSES_MAX {
+        if self.analysis_count >= ANALYSES_MAX {
             return;
         }
-        self.analyses += 1;
+        self.analysis_count += 1;
         if let Some(spectrum) = &analysis.spectrum {
-            if analysis.purpose == SwabPurpose::Sample && !self.analysed.contains(&analysis.polarity) {
-                self.analysed.push(analysis.polarity);
+            if analysis.purpose == SwabPurpose::Sample && !self.analysed_polarities.contains(&analysis.polarity) {
+                self.analysed_polarities.push(analysis.polarity);
             }
-            let ions = self.ions(spectrum, analysis.polarity);
+            let ions = self.target_ions(spectrum, analysis.polarity);
             match (ScaledSpectrum::new(spectrum), analysis.purpose) {
                 (Ok(scaled), SwabPurpose::Blank) => self.process_blank(&scaled, &ions, analysis.polarity),
                 (Ok(scaled), SwabPurpose::Sample) => self.process_sample(&scaled, &ions, analysis),
                 (Err(unusable), _) => {
                     self.degraded = true;
                     let (code, reason) = match unusable {
-                        Unusable::Spectrum(reason) => (FindingCode::TraceUnusable, reason),
-                        Unusable::Calibrant(reason) => (FindingCode::CalibrantMissing, reason),
+                        SpectrumError::Spectrum(reason) => (FindingCode::TraceUnusable, reason),
+                        SpectrumError::Calibrant(reason) => (FindingCode::CalibrantMissing, reason),
                     };
                     self.add_finding(code, &analysis.swab, reason);
                 }
@@ -109,10 +109,10 @@ impl TraceInterpreter {
     }
 
     /// Returns the device's calibrated ions, plus library ions for any uncalibrated substances.
-    fn ions(&mut self, spectrum: &DriftSpectrum, polarity: Polarity) -> Vec<Ion> {
+    fn target_ions(&mut self, spectrum: &DriftSpectrum, polarity: Polarity) -> Vec<Ion> {
         let mut ions = Vec::new();
         for entry in spectrum.calibration.iter().take(CALIBRATED_IONS_MAX) {
-            match Ion::calibrated(entry, polarity) {
+            match Ion::from_calibration(entry, polarity) {
                 Ok(ion) => ions.push(ion),
                 Err(reason) => {
                     let detail = format!("the calibration of {} was not used: {reason}", entry.substance);
@@ -125,7 +125,7 @@ impl TraceInterpreter {
             let detail = "the spectrum has no calibration; send the mobilities that this device measures for reference standards";
             self.add_finding(FindingCode::TraceUncalibrated, "calibration", detail.to_owned());
         }
-        for published in IONS {
+        for published in PUBLISHED_IONS {
             if published.polarity == polarity && !ions.iter().any(|own| published.matches_name(&own.substance)) {
                 ions.push(published);
             }
@@ -134,12 +134,12 @@ impl TraceInterpreter {
     }
 
     fn process_blank(&mut self, scaled: &ScaledSpectrum<'_>, ions: &[Ion], polarity: Polarity) {
-        self.blanks.push(polarity);
+        self.blank_polarities.push(polarity);
         // Only the latest blank reflects the instrument's current state.
         self.carryover.retain(|carryover| carryover.ion.polarity != polarity);
         for ion in ions {
             let peaks = scaled.peaks(ion.reduced_mobility, MIN_PEAK_SNR).unwrap_or_default();
-            if let Some(peak) = peaks.iter().find(|peak| weigh::is_match(ion, peak)) {
+            if let Some(peak) = peaks.iter().find(|peak| likelihood::is_match(ion, peak)) {
                 self.carryover.push(Carryover {
                     ion: ion.clone(),
                     height: peak.height,
@@ -149,7 +149,7 @@ impl TraceInterpreter {
     }
 
     fn process_sample(&mut self, scaled: &ScaledSpectrum<'_>, ions: &[Ion], analysis: &IonMobility) {
-        let has_blank = self.blanks.contains(&analysis.polarity);
+        let has_blank = self.blank_polarities.contains(&analysis.polarity);
         if !has_blank {
             self.degraded = true;
             self.add_finding(
@@ -165,28 +165,28 @@ impl TraceInterpreter {
                 self.add_finding(FindingCode::TraceUnusable, &ion.substance, detail);
                 continue;
             };
-            if !self.usable.contains(&ion.polarity) {
-                self.usable.push(ion.polarity);
+            if !self.usable_polarities.contains(&ion.polarity) {
+                self.usable_polarities.push(ion.polarity);
             }
             let nearest = peaks.iter().min_by(|a, b| a.offset.abs().total_cmp(&b.offset.abs()));
             match nearest {
                 Some(peak) => self.process_peak(ion, peak, has_blank),
-                None => self.record_ratio(ion.family, weigh::no_peak_log_ratio(ion)),
+                None => self.record_ratio(ion.family, likelihood::no_peak_log_ratio(ion)),
             }
         }
     }
 
     fn process_peak(&mut self, ion: &Ion, peak: &Peak, has_blank: bool) {
-        let ratio = weigh::peak_log_ratio(ion, peak, has_blank);
-        let fits = weigh::is_match(ion, peak);
-        if peak.saturated && fits {
+        let ratio = likelihood::peak_log_ratio(ion, peak, has_blank);
+        let is_match = likelihood::is_match(ion, peak);
+        if peak.saturated && is_match {
             self.degraded = true;
             let detail = format!("at the peak of {}", ion.substance);
             self.add_finding(FindingCode::SpectrumSaturated, &ion.substance, detail);
         }
         let carryover = self.carryover.iter().find(|carryover| carryover.ion.is_same(ion));
         if let Some(carryover) =
-            carryover.filter(|carryover| fits && peak.height <= MAX_CARRYOVER_RATIO * carryover.height)
+            carryover.filter(|carryover| is_match && peak.height <= MAX_CARRYOVER_RATIO * carryover.height)
         {
             self.degraded = true;
             let detail = format!(
@@ -199,7 +199,7 @@ impl TraceInterpreter {
             self.record_ratio(ion.family, 0.0);
             return;
         }
-        if fits {
+        if is_match {
             let detail = format!(
                 "{}: reduced mobility {:.3} cm2/(V s), {:+.2} % from {}, {:.0} times the noise",
                 ion.substance,
@@ -225,7 +225,7 @@ impl TraceInterpreter {
         let detail = format!("{} ({family_name}), channel {}", alarm.substance, alarm.channel);
         self.add_finding(FindingCode::TraceAlarm, &alarm.substance, detail);
         if let Some(family) = family {
-            self.record_ratio(family, weigh::alarm_log_ratio(family, alarm));
+            self.record_ratio(family, likelihood::alarm_log_ratio(family, alarm));
         }
     }
 
@@ -246,14 +246,14 @@ impl TraceInterpreter {
 
     /// Marks the end of input. A polarity not analysed by now is reported as missing.
     pub fn finish(&mut self) {
-        self.ended = true;
+        self.finished = true;
     }
 
     /// Returns the interpretation of all analyses so far.
     pub fn interpret(&self) -> Interpretation {
         let mut findings = self.findings.clone();
-        let single_polarity = self.usable.len() == 1;
-        if let ([only], true) = (self.analysed.as_slice(), self.ended) {
+        let single_polarity = self.usable_polarities.len() == 1;
+        if let ([only], true) = (self.analysed_polarities.as_slice(), self.finished) {
             let (sign, missed) = match only {
                 Polarity::Positive => ("positive", ThreatFamily::Explosives),
                 Polarity::Negative => ("negative", ThreatFamily::Narcotics),
@@ -261,7 +261,7 @@ impl TraceInterpreter {
             let detail = format!("{sign} ions only: {} were not tested for", missed.as_str());
             findings.push(Finding::new(FindingCode::ElementMissing, "polarity", detail));
         }
-        let ability = match (self.usable.is_empty(), self.has_alarms) {
+        let ability = match (self.usable_polarities.is_empty(), self.has_alarms) {
             (true, false) => Ability::Shielded,
             (true, true) => Ability::Degraded,
             (false, _) if self.degraded || single_polarity => Ability::Degraded,
@@ -270,7 +270,7 @@ impl TraceInterpreter {
         let mut weights = Weights::ZERO;
         for family in ThreatFamily::ALL {
             if let Some(ratio) = self.log_ratios[family.index()] {
-                weights = weights.with(family, milli_decibans(ratio, -WEIGHT_CAP, WEIGHT_CAP));
+                weights = weights.with_weight(family, milli_decibans(ratio, -WEIGHT_CAP, WEIGHT_CAP));
             }
         }
         Interpretation {

@@ -34,7 +34,7 @@ const NOISE_SAMPLES_MIN: usize = 12;
 
 /// The reason a spectrum cannot be interpreted.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(super) enum Unusable {
+pub(super) enum SpectrumError {
     /// The spectrum is malformed.
     Spectrum(String),
     /// The calibrant was not found.
@@ -68,14 +68,14 @@ pub(super) struct ScaledSpectrum<'a> {
 
 impl<'a> ScaledSpectrum<'a> {
     /// Validates the spectrum, estimates its noise, and derives the scale and peak width from the calibrant.
-    pub(super) fn new(spectrum: &'a DriftSpectrum) -> Result<Self, Unusable> {
+    pub(super) fn new(spectrum: &'a DriftSpectrum) -> Result<Self, SpectrumError> {
         let points = &spectrum.intensities;
         if !(POINTS_MIN..=DRIFT_POINTS_MAX).contains(&points.len()) {
             let reason = format!(
                 "{} points; {POINTS_MIN} to {DRIFT_POINTS_MAX} are supported",
                 points.len()
             );
-            return Err(Unusable::Spectrum(reason));
+            return Err(SpectrumError::Spectrum(reason));
         }
         let end = spectrum.start_ns as f64 + f64::from(spectrum.step_ns) * points.len() as f64;
         if spectrum.step_ns == 0 || end > DRIFT_MAX_NS {
@@ -84,45 +84,47 @@ impl<'a> ScaledSpectrum<'a> {
                 end / 1e6,
                 spectrum.step_ns
             );
-            return Err(Unusable::Spectrum(reason));
+            return Err(SpectrumError::Spectrum(reason));
         }
         let Some(calibrant) = &spectrum.calibrant else {
-            return Err(Unusable::Calibrant("the instrument reports no calibrant".to_owned()));
+            return Err(SpectrumError::Calibrant(
+                "the instrument reports no calibrant".to_owned(),
+            ));
         };
         let mobility = f64::from(calibrant.reduced_mobility) / 1e4;
         if !MOBILITIES.contains(&mobility) {
             let reason = format!("no ion has a reduced mobility of {mobility} cm2/(V s)");
-            return Err(Unusable::Calibrant(reason));
+            return Err(SpectrumError::Calibrant(reason));
         }
         let mut scaled = Self {
             spectrum,
-            noise: noise(points),
+            noise: estimate_noise(points),
             drift_constant: 0.0,
             resolving_power: 0.0,
         };
         let (time, width) = scaled
             .highest_peak(calibrant.expected_ns as f64)
-            .map_err(|reason| Unusable::Calibrant(format!("{}: {reason}", calibrant.name)))?;
+            .map_err(|reason| SpectrumError::Calibrant(format!("{}: {reason}", calibrant.name)))?;
         scaled.drift_constant = mobility * time;
         scaled.resolving_power = time / width;
-        let peak = scaled.fit(mobility, 0.0, scaled.filtered_noise(mobility));
+        let peak = scaled.fit_peak_at_offset(mobility, 0.0, scaled.filtered_noise(mobility));
         if peak.is_some_and(|peak| peak.significance < CALIBRANT_SNR) {
             let reason = format!(
                 "{}: the peak near {:.2} ms is within the noise",
                 calibrant.name,
                 time / 1e6
             );
-            return Err(Unusable::Calibrant(reason));
+            return Err(SpectrumError::Calibrant(reason));
         }
         Ok(scaled)
     }
 
-    fn time(&self, point: usize) -> f64 {
+    fn drift_time_ns(&self, point: usize) -> f64 {
         self.spectrum.start_ns as f64 + f64::from(self.spectrum.step_ns) * point as f64
     }
 
     /// Returns the indices of the points between two drift times.
-    fn between(&self, from: f64, to: f64) -> std::ops::Range<usize> {
+    fn index_range(&self, from: f64, to: f64) -> std::ops::Range<usize> {
         let point = |time: f64| {
             let at = ((time - self.spectrum.start_ns as f64) / f64::from(self.spectrum.step_ns)).ceil();
             (at.max(0.0) as usize).min(self.spectrum.intensities.len())
@@ -133,7 +135,7 @@ impl<'a> ScaledSpectrum<'a> {
 
     /// Returns the drift time and FWHM of the highest peak near the `expected` drift time.
     fn highest_peak(&self, expected: f64) -> Result<(f64, f64), String> {
-        let range = self.between(
+        let range = self.index_range(
             expected * (1.0 - CALIBRANT_TOLERANCE),
             expected * (1.0 + CALIBRANT_TOLERANCE),
         );
@@ -156,9 +158,9 @@ impl<'a> ScaledSpectrum<'a> {
         for (index, point) in points.iter().enumerate().take(last + 1).skip(first) {
             let above = f64::from(*point) - base;
             sum += above;
-            moment += above * self.time(index);
+            moment += above * self.drift_time_ns(index);
         }
-        let (time, width) = (moment / sum, self.time(last + 1) - self.time(first));
+        let (time, width) = (moment / sum, self.drift_time_ns(last + 1) - self.drift_time_ns(first));
         if !RESOLVING_POWER.contains(&(time / width)) {
             return Err(format!(
                 "the peak near {:.2} ms is {:.2} ms wide",
@@ -172,7 +174,7 @@ impl<'a> ScaledSpectrum<'a> {
     /// Returns the peaks near `mobility` that reach `significance`, or `None` if the spectrum does not cover the search
     /// range.
     pub(super) fn peaks(&self, mobility: f64, significance: f64) -> Option<Vec<Peak>> {
-        let inside = self.between(
+        let inside = self.index_range(
             self.drift_constant / mobility * (1.0 - SEARCH_RADIUS),
             self.drift_constant / mobility * (1.0 + SEARCH_RADIUS),
         );
@@ -182,7 +184,7 @@ impl<'a> ScaledSpectrum<'a> {
         let noise = self.filtered_noise(mobility);
         let fits: Vec<Option<Peak>> = (-SEARCH_STEPS..=SEARCH_STEPS)
             .map(|step| {
-                self.fit(
+                self.fit_peak_at_offset(
                     mobility,
                     f64::from(step) / f64::from(SEARCH_STEPS) * SEARCH_RADIUS,
                     noise,
@@ -212,13 +214,13 @@ impl<'a> ScaledSpectrum<'a> {
             let centres = (0..points).map(|step| from + (FILTER_RADIUS + step as f64) * sigma);
             let centres = centres.take_while(|centre| centre + FILTER_RADIUS * sigma <= to);
             centres
-                .filter_map(|centre| Some(self.filter(centre, sigma, 1.0)?.significance.abs()))
+                .filter_map(|centre| Some(self.fit_gaussian(centre, sigma, 1.0)?.significance.abs()))
                 .collect()
         };
         let first_ion = self.drift_constant / MAX_ION_MOBILITY;
-        let mut samples = outputs(self.time(0).max(GATE_TRANSIENT * first_ion), first_ion);
+        let mut samples = outputs(self.drift_time_ns(0).max(GATE_TRANSIENT * first_ion), first_ion);
         if samples.len() < NOISE_SAMPLES_MIN {
-            samples = outputs(self.time(0), self.time(points));
+            samples = outputs(self.drift_time_ns(0), self.drift_time_ns(points));
         }
         samples.sort_by(f64::total_cmp);
         let Some(median) = samples.get(samples.len() / 2).copied() else {
@@ -233,22 +235,22 @@ impl<'a> ScaledSpectrum<'a> {
         (deviation * (1.0 + 13.0 / count)).max(self.noise)
     }
 
-    fn fit(&self, mobility: f64, offset: f64, noise: f64) -> Option<Peak> {
+    fn fit_peak_at_offset(&self, mobility: f64, offset: f64, noise: f64) -> Option<Peak> {
         let centre = self.drift_constant / (mobility * (1.0 + offset));
-        let peak = self.filter(centre, centre / self.resolving_power / FWHM_PER_SIGMA, noise)?;
+        let peak = self.fit_gaussian(centre, centre / self.resolving_power / FWHM_PER_SIGMA, noise)?;
         Some(Peak { offset, ..peak })
     }
 
     /// Fits a Gaussian peak of known position and width over a linear baseline by least squares.
-    fn filter(&self, centre: f64, sigma: f64, noise: f64) -> Option<Peak> {
-        let range = self.between(centre - FILTER_RADIUS * sigma, centre + FILTER_RADIUS * sigma);
+    fn fit_gaussian(&self, centre: f64, sigma: f64, noise: f64) -> Option<Peak> {
+        let range = self.index_range(centre - FILTER_RADIUS * sigma, centre + FILTER_RADIUS * sigma);
         if range.len() < 6 {
             return None;
         }
         let points = &self.spectrum.intensities[range.clone()];
         // Gram-Schmidt: project the linear baseline out of the peak shape.
         let count = range.len() as f64;
-        let x: Vec<f64> = range.map(|at| (self.time(at) - centre) / sigma).collect();
+        let x: Vec<f64> = range.map(|at| (self.drift_time_ns(at) - centre) / sigma).collect();
         let shape: Vec<f64> = x.iter().map(|x| (-0.5 * x.powi(2)).exp()).collect();
         let mean_x = x.iter().sum::<f64>() / count;
         let mean_shape = shape.iter().sum::<f64>() / count;
@@ -276,7 +278,7 @@ impl<'a> ScaledSpectrum<'a> {
 
 /// Estimates the Gaussian noise per point from the median absolute difference of neighbours, which is robust to peaks.
 /// The result is at least the quantisation noise.
-fn noise(points: &[u32]) -> f64 {
+fn estimate_noise(points: &[u32]) -> f64 {
     let mut differences: Vec<u32> = points.windows(2).map(|pair| pair[0].abs_diff(pair[1])).collect();
     let middle = differences.len() / 2;
     let median = *differences.select_nth_unstable(middle).1;

@@ -36,7 +36,7 @@ fn spectrum(calibrant: (&str, f64), peaks: &[(f64, f64)], stretch: f64) -> Drift
     }
 }
 
-fn calibrated(substance: &str, mobility: f64) -> CalibratedIon {
+fn calibrated_ion(substance: &str, mobility: f64) -> CalibratedIon {
     CalibratedIon {
         substance: substance.to_owned(),
         reduced_mobility: (mobility * 1e4).round() as u32,
@@ -48,9 +48,9 @@ fn analysis(purpose: SwabPurpose, polarity: Polarity, peaks: &[(f64, f64)], stre
         Polarity::Positive => ("nicotinamide", 1.860),
         Polarity::Negative => ("4-nitrobenzonitrile", 1.652),
     };
-    let ions = IONS.into_iter().filter(|ion| ion.polarity == polarity);
+    let ions = PUBLISHED_IONS.into_iter().filter(|ion| ion.polarity == polarity);
     let calibration = ions
-        .map(|ion| calibrated(&ion.substance, ion.reduced_mobility))
+        .map(|ion| calibrated_ion(&ion.substance, ion.reduced_mobility))
         .collect();
     IonMobility {
         swab: "swab-1".to_owned(),
@@ -87,7 +87,7 @@ fn codes(result: &Interpretation) -> Vec<FindingCode> {
 
 #[test]
 fn identifies_each_substance_and_raises_its_family_weight() {
-    for ion in IONS {
+    for ion in PUBLISHED_IONS {
         let peaks = [(ion.reduced_mobility, 600.0)];
         let result = match ion.polarity {
             Polarity::Positive => interpret(&swabs(&peaks, &[], 1.0)),
@@ -97,7 +97,7 @@ fn identifies_each_substance_and_raises_its_family_weight() {
         assert_eq!(codes(&result), [FindingCode::SubstanceFound], "{ion:?} {result:?}");
         assert_eq!(result.findings[0].field, ion.substance);
         for family in ThreatFamily::ALL {
-            let weight = result.weights.of(family);
+            let weight = result.weights.for_family(family);
             if family == ion.family {
                 assert!((12_000..25_000).contains(&weight), "{ion:?} {result:?}");
             } else {
@@ -112,7 +112,10 @@ fn clean_swabs_are_weak_negative_evidence() {
     let result = interpret(&swabs(&[], &[], 1.0));
     assert_eq!((result.ability, codes(&result)), (Ability::Clear, vec![]));
     for family in [ThreatFamily::Narcotics, ThreatFamily::Explosives] {
-        assert!((-4_000..-1_000).contains(&result.weights.of(family)), "{result:?}");
+        assert!(
+            (-4_000..-1_000).contains(&result.weights.for_family(family)),
+            "{result:?}"
+        );
     }
 }
 
@@ -121,7 +124,7 @@ fn calibrant_compensates_for_scaled_drift_times() {
     for stretch in [0.96, 0.985, 1.03, 1.05] {
         let result = interpret(&swabs(&[(1.161, 600.0)], &[], stretch));
         assert_eq!(codes(&result), [FindingCode::SubstanceFound], "{stretch}: {result:?}");
-        assert!(result.weights.of(ThreatFamily::Narcotics) > 12_000);
+        assert!(result.weights.for_family(ThreatFamily::Narcotics) > 12_000);
     }
 }
 
@@ -138,26 +141,26 @@ fn contaminated_blank_suppresses_matching_peak() {
     let result = interpret(&analyses);
     assert_eq!(codes(&result), [FindingCode::BlankContaminated]);
     assert_eq!(
-        result.weights.of(ThreatFamily::Narcotics),
+        result.weights.for_family(ThreatFamily::Narcotics),
         0,
         "cocaine may be present, so the absence of heroin must not lower the weight"
     );
     assert_eq!(result.ability, Ability::Degraded);
-    assert!(result.weights.of(ThreatFamily::Narcotics) <= 0, "{result:?}");
+    assert!(result.weights.for_family(ThreatFamily::Narcotics) <= 0, "{result:?}");
     // A peak ten times higher than the blank's is not carry-over.
     analyses[2] = analysis(SwabPurpose::Sample, Polarity::Positive, &[(1.161, 5_000.0)], 1.0);
-    assert!(interpret(&analyses).weights.of(ThreatFamily::Narcotics) > 12_000);
+    assert!(interpret(&analyses).weights.for_family(ThreatFamily::Narcotics) > 12_000);
     // A later clean blank supersedes the contaminated one.
     analyses[2] = analysis(SwabPurpose::Sample, Polarity::Positive, &[(1.161, 600.0)], 1.0);
     analyses.insert(1, analysis(SwabPurpose::Blank, Polarity::Positive, &[], 1.0));
-    assert!(interpret(&analyses).weights.of(ThreatFamily::Narcotics) > 12_000);
+    assert!(interpret(&analyses).weights.for_family(ThreatFamily::Narcotics) > 12_000);
 }
 
 #[test]
 fn contaminated_blank_still_applies_after_recalibration() {
     let mut analyses = swabs(&[(1.161, 600.0)], &[], 1.0);
     analyses[0] = analysis(SwabPurpose::Blank, Polarity::Positive, &[(1.161, 500.0)], 1.0);
-    analyses[0].spectrum.as_mut().unwrap().calibration = vec![calibrated("Cocaine-1", 1.162)];
+    analyses[0].spectrum.as_mut().unwrap().calibration = vec![calibrated_ion("Cocaine-1", 1.162)];
     assert_eq!(codes(&interpret(&analyses)), [FindingCode::BlankContaminated]);
 }
 
@@ -167,7 +170,7 @@ fn missing_blank_reduces_peak_weight() {
     let result = interpret(&analyses[1..]);
     assert!(codes(&result).contains(&FindingCode::BlankMissing));
     assert_eq!(result.ability, Ability::Degraded);
-    let weight = |result: &Interpretation| result.weights.of(ThreatFamily::Narcotics);
+    let weight = |result: &Interpretation| result.weights.for_family(ThreatFamily::Narcotics);
     assert!(0 < weight(&result) && weight(&result) < weight(&interpret(&analyses)));
 }
 
@@ -201,7 +204,7 @@ fn saturated_peak_is_scored_and_reported() {
     let result = interpret(&analyses);
     assert!(codes(&result).contains(&FindingCode::SpectrumSaturated), "{result:?}");
     assert_eq!(result.ability, Ability::Degraded);
-    assert!(result.weights.of(ThreatFamily::Narcotics) > 8_000, "{result:?}");
+    assert!(result.weights.for_family(ThreatFamily::Narcotics) > 8_000, "{result:?}");
 }
 
 #[test]
@@ -209,8 +212,8 @@ fn single_polarity_gives_no_evidence_on_other_family() {
     let analyses = swabs(&[], &[], 1.0);
     let result = interpret(&[analyses[0].clone(), analyses[2].clone()]);
     assert_eq!(result.ability, Ability::Degraded);
-    assert_eq!(result.weights.of(ThreatFamily::Explosives), 0);
-    assert!(result.weights.of(ThreatFamily::Narcotics) < 0);
+    assert_eq!(result.weights.for_family(ThreatFamily::Explosives), 0);
+    assert!(result.weights.for_family(ThreatFamily::Narcotics) < 0);
 }
 
 #[test]
@@ -253,7 +256,7 @@ fn alarm_weight_follows_reported_error_rates() {
         }];
         interpret(&[alarm_only])
     };
-    let weight = |result: &Interpretation| result.weights.of(ThreatFamily::Explosives);
+    let weight = |result: &Interpretation| result.weights.for_family(ThreatFamily::Explosives);
     let good = alarm(Some(950_000), Some(1_000));
     let default_rates = alarm(None, None);
     let poor = alarm(Some(500_000), Some(400_000));
@@ -279,7 +282,7 @@ fn alarm_on_blank_is_reported_as_contamination() {
     }];
     let result = interpret(&analyses);
     assert_eq!(codes(&result), [FindingCode::BlankContaminated]);
-    assert!(result.weights.of(ThreatFamily::Narcotics) < 0);
+    assert!(result.weights.for_family(ThreatFamily::Narcotics) < 0);
 }
 
 #[test]
@@ -301,9 +304,9 @@ fn identification_and_full_weight_require_device_calibration() {
         let mut analyses = swabs(&[(mobility, 600.0)], &[], 1.0);
         analyses[2].spectrum.as_mut().unwrap().calibration = calibration.to_vec();
         let result = interpret(&analyses);
-        (codes(&result), result.weights.of(ThreatFamily::Narcotics))
+        (codes(&result), result.weights.for_family(ThreatFamily::Narcotics))
     };
-    let device_ions = [calibrated("Cocaine-1", 1.175), calibrated("MDMA", 1.47)];
+    let device_ions = [calibrated_ion("Cocaine-1", 1.175), calibrated_ion("MDMA", 1.47)];
     for mobility in [1.175, 1.47] {
         let (codes, weight) = run(&device_ions, mobility);
         assert!(
@@ -359,7 +362,7 @@ fn measured_spectra_give_no_false_peaks_or_detections() {
             ..analysis(SwabPurpose::Sample, Polarity::Positive, &[], 1.0)
         }]);
         assert!(!codes(&result).contains(&FindingCode::SubstanceFound), "{result:?}");
-        assert!(result.weights.of(ThreatFamily::Narcotics) < 3_000, "{result:?}");
+        assert!(result.weights.for_family(ThreatFamily::Narcotics) < 3_000, "{result:?}");
     }
     assert_eq!(false_peaks, []);
     assert!(with_real_peak > 100, "{with_real_peak}");

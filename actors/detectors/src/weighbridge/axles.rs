@@ -7,11 +7,11 @@ use super::scale::{AXLE_ERROR_FACTOR, Tare, relative_sigma, sigma_kg, speed_kmh}
 /// Maximum rounding error of one axle load.
 const ROUNDING_KG: f64 = 10.0;
 /// Significance threshold, in standard deviations.
-const SIGMAS: f64 = 3.0;
+const THRESHOLD_SIGMAS: f64 = 3.0;
 
 /// The result of validating a weighing's axle loads.
 #[derive(Debug, Clone, PartialEq)]
-pub(super) enum Axles {
+pub(super) enum AxleCheck {
     /// The scale reports no axle loads.
     None,
     /// The axle loads add up to the gross mass.
@@ -32,7 +32,7 @@ pub(super) struct AxleLoads {
     sigma: f64,
 }
 
-impl Axles {
+impl AxleCheck {
     /// Validates the axle loads of a weighing.
     pub(super) fn from_weighing(weighing: &Weighing) -> Self {
         let axles_kg: Vec<f64> = weighing.axles_kg.iter().map(|kg| f64::from(*kg)).collect();
@@ -53,7 +53,7 @@ impl Axles {
         let sigma = AXLE_ERROR_FACTOR * relative_sigma(speed_kmh(weighing)).max(sigma_kg(weighing) / gross.max(1.0));
         let difference = axles_kg.iter().sum::<f64>() - gross;
         let scatter = axles_kg.iter().map(|kg| (sigma * kg).powi(2)).sum::<f64>().sqrt();
-        let allowed = SIGMAS * scatter.hypot(sigma_kg(weighing)) + ROUNDING_KG * axles_kg.len() as f64;
+        let allowed = THRESHOLD_SIGMAS * scatter.hypot(sigma_kg(weighing)) + ROUNDING_KG * axles_kg.len() as f64;
         if difference.abs() > allowed {
             return Self::SumMismatch(difference);
         }
@@ -82,7 +82,8 @@ const VEHICLE_MAX_KG: [(usize, f64); 3] = [(4, 38_000.0), (5, 42_000.0), (6, 44_
 impl AxleLoads {
     /// Returns a message for the officer if a legal limit is exceeded by more than the scale's error.
     pub(super) fn describe_overload(&self) -> Option<String> {
-        let exceeds = |kg: f64, limit: f64, axles: f64| kg * (1.0 - SIGMAS * self.sigma / axles.sqrt()) > limit;
+        let exceeds =
+            |kg: f64, limit: f64, axles: f64| kg * (1.0 - THRESHOLD_SIGMAS * self.sigma / axles.sqrt()) > limit;
         if let Some((index, kg)) = self
             .axles_kg
             .iter()
@@ -94,7 +95,7 @@ impl AxleLoads {
                 index + 1
             ));
         }
-        let (group, count) = self.trailer()?;
+        let (group, count) = self.trailer_load()?;
         let limit = if count == 2 { TANDEM_MAX_KG } else { TRIPLE_MAX_KG };
         if exceeds(group, limit, count as f64) {
             return Some(format!(
@@ -109,7 +110,7 @@ impl AxleLoads {
     }
 
     /// Returns the trailer axles' total load in kilograms, and their count.
-    fn trailer(&self) -> Option<(f64, usize)> {
+    fn trailer_load(&self) -> Option<(f64, usize)> {
         let trailer = self.axles_kg.get(self.tractor_axles?..)?;
         Some((trailer.iter().sum(), trailer.len()))
     }
@@ -119,23 +120,23 @@ impl AxleLoads {
     /// The load rests on the king pin and the trailer axles, so the trailer axle load determines its position. The
     /// chassis geometry is not reported, so typical dimensions are assumed, with a wide error. Returns `None` if the
     /// load is too light.
-    pub(super) fn load_offset(&self, goods_kg: f64, container: Tare, geometry: ChassisGeometry) -> Option<Offset> {
+    pub(super) fn load_offset(&self, goods_kg: f64, container: Tare, geometry: ChassisGeometry) -> Option<LoadOffset> {
         /// The effect of lighter goods is smaller than the uncertainty about the chassis.
         const GOODS_MIN_KG: f64 = 5_000.0;
         if goods_kg < GOODS_MIN_KG {
             return None;
         }
-        let (group, count) = self.trailer()?;
-        let goods = group - CHASSIS_ON_AXLES_KG - geometry.even_share * container.kg;
+        let (group, count) = self.trailer_load()?;
+        let goods = group - CHASSIS_ON_AXLES_KG - geometry.trailer_share * container.kg;
         let share = goods / goods_kg;
         let sigma_group = self.sigma * group / (count as f64).sqrt();
         let sigma_goods = sigma_group
             .hypot(CHASSIS_SIGMA_KG)
-            .hypot(geometry.even_sigma * container.kg)
+            .hypot(geometry.trailer_share_sigma * container.kg)
             / goods_kg;
-        Some(Offset {
-            metres: (share - geometry.even_share) * geometry.wheelbase_m,
-            sigma_m: sigma_goods.hypot(geometry.even_sigma) * geometry.wheelbase_m,
+        Some(LoadOffset {
+            metres: (share - geometry.trailer_share) * geometry.wheelbase_m,
+            sigma_m: sigma_goods.hypot(geometry.trailer_share_sigma) * geometry.wheelbase_m,
         })
     }
 }
@@ -151,19 +152,19 @@ pub(super) struct ChassisGeometry {
     /// Distance from the king pin to the centre of the trailer axles.
     wheelbase_m: f64,
     /// Share of an even load that the trailer's axles carry.
-    even_share: f64,
+    trailer_share: f64,
     /// Standard deviation of `trailer_share` between chassis.
-    even_sigma: f64,
+    trailer_share_sigma: f64,
 }
 
 impl ChassisGeometry {
     /// Returns the geometry for an ISO 6346 size code, or `None` for uncommon lengths.
     pub(super) fn for_size_type(size_type: &str) -> Option<Self> {
-        let geometry = |container_length_m, wheelbase_m, even_sigma| Self {
+        let geometry = |container_length_m, wheelbase_m, trailer_share_sigma| Self {
             container_length_m,
             wheelbase_m,
-            even_share: 0.62,
-            even_sigma,
+            trailer_share: 0.62,
+            trailer_share_sigma,
         };
         match size_type.chars().next()? {
             // The position of a short container varies more between chassis.
@@ -177,14 +178,14 @@ impl ChassisGeometry {
 
 /// Distance of the centre of mass behind the middle of the container.
 #[derive(Debug, Clone, Copy, PartialEq)]
-pub(super) struct Offset {
+pub(super) struct LoadOffset {
     /// Negative values are towards the front.
     pub(super) metres: f64,
     /// Standard deviation of `metres`.
     pub(super) sigma_m: f64,
 }
 
-impl Offset {
+impl LoadOffset {
     /// Returns whether the offset exceeds a tenth of the container length plus the measurement error. The CTU Code
     /// (IMO/ILO/UNECE 2014) allows at most 60 % of the load in one half, an offset of a twentieth if each half is
     /// evenly loaded.
@@ -228,26 +229,26 @@ mod tests {
     }
 
     fn valid_loads(axles_kg: &[u32]) -> AxleLoads {
-        match Axles::from_weighing(&weighing(axles_kg)) {
-            Axles::Consistent(loads) => loads,
+        match AxleCheck::from_weighing(&weighing(axles_kg)) {
+            AxleCheck::Consistent(loads) => loads,
             other => panic!("{other:?}"),
         }
     }
 
     #[test]
     fn validates_axle_loads() {
-        assert_eq!(Axles::from_weighing(&weighing(&[])), Axles::None);
+        assert_eq!(AxleCheck::from_weighing(&weighing(&[])), AxleCheck::None);
         assert!(matches!(
-            Axles::from_weighing(&weighing(&[6_000, 9_000, 0, 6_000, 6_000])),
-            Axles::Implausible(_)
+            AxleCheck::from_weighing(&weighing(&[6_000, 9_000, 0, 6_000, 6_000])),
+            AxleCheck::Implausible(_)
         ));
         assert!(matches!(
-            Axles::from_weighing(&weighing(&[6_000; 5])),
-            Axles::Implausible(_)
+            AxleCheck::from_weighing(&weighing(&[6_000; 5])),
+            AxleCheck::Implausible(_)
         ));
         let mut light = weighing(&[6_000, 9_000, 6_000, 6_020, 6_000]);
         light.gross_mass_kg += 4_000;
-        assert_eq!(Axles::from_weighing(&light), Axles::SumMismatch(-4_000.0));
+        assert_eq!(AxleCheck::from_weighing(&light), AxleCheck::SumMismatch(-4_000.0));
         valid_loads(&[6_000, 9_000, 6_000, 6_020, 6_000]);
         valid_loads(&[6_000, 6_000]);
     }
@@ -299,7 +300,7 @@ mod tests {
     #[test]
     fn absurd_offsets_stay_bounded() {
         let forty_foot = ChassisGeometry::for_size_type("45G1").unwrap();
-        let absurd = Offset {
+        let absurd = LoadOffset {
             metres: 1e6,
             sigma_m: 0.1,
         };

@@ -8,7 +8,7 @@ const ADDED_KG: (f64, f64) = (50.0, 12_000.0);
 const MISSING_SHARE: (f64, f64) = (0.05, 0.9);
 
 /// Clamps `excess`, in kilograms, to the range that the model covers.
-pub(super) fn nearest_modelled(excess: f64, declared_kg: f64) -> f64 {
+pub(super) fn clamp_to_model_range(excess: f64, declared_kg: f64) -> f64 {
     excess.clamp(-MISSING_SHARE.1 * declared_kg, ADDED_KG.1)
 }
 

@@ -27,7 +27,7 @@ use portcullis_domain::finding::{Finding, FindingCode};
 use portcullis_domain::manifest::Manifest;
 use portcullis_domain::reading::Weighing;
 
-use self::axles::{AxleLoads, Axles, ChassisGeometry};
+use self::axles::{AxleCheck, AxleLoads, ChassisGeometry};
 use self::scale::{Tare, container_tare, sigma_kg, speed_kmh, vehicle_tare};
 use crate::interpretation::{Interpretation, WEIGHT_CAP, milli_decibans};
 
@@ -45,7 +45,7 @@ const RATING_USUAL_KG: f64 = 30_480.0;
 /// Maximum gross mass rating of any container (ISO 668, amendment 2 of 2016).
 const RATING_MAX_KG: f64 = 36_000.0;
 /// Assumed standard deviation due to wood, lashings and water left in an empty container.
-const DUNNAGE_KG: f64 = 80.0;
+const DUNNAGE_SIGMA_KG: f64 = 80.0;
 
 /// Compares a weighing with what the manifest declares.
 pub fn interpret(weighing: &Weighing, manifest: &Manifest) -> Interpretation {
@@ -65,7 +65,7 @@ pub fn interpret(weighing: &Weighing, manifest: &Manifest) -> Interpretation {
         findings.push(Finding::new(FindingCode::WeighingTooFast, "speed_mm_s", detail));
         ability = Ability::Degraded;
     }
-    let (axle_loads, extra_sigma_kg, axle_finding) = assess_axles(Axles::from_weighing(weighing));
+    let (axle_loads, extra_sigma_kg, axle_finding) = assess_axles(AxleCheck::from_weighing(weighing));
     if let Some(axle_finding) = axle_finding {
         findings.push(axle_finding);
         ability = Ability::Degraded;
@@ -74,9 +74,9 @@ pub fn interpret(weighing: &Weighing, manifest: &Manifest) -> Interpretation {
         findings.push(Finding::new(FindingCode::AxleOverloaded, "axles_kg", detail));
     }
     let (vehicle, container) = (vehicle_tare(weighing), container_tare(manifest));
-    let box_sigma = sigma_kg(weighing).hypot(vehicle.sigma_kg).hypot(extra_sigma_kg);
-    let box_kg = weighing.gross_mass_kg as f64 - vehicle.kg;
-    findings.extend(over_rating(box_kg, box_sigma));
+    let container_gross_sigma = sigma_kg(weighing).hypot(vehicle.sigma_kg).hypot(extra_sigma_kg);
+    let container_gross_kg = weighing.gross_mass_kg as f64 - vehicle.kg;
+    findings.extend(check_container_rating(container_gross_kg, container_gross_sigma));
     let declared_kg = match declared_kg(manifest) {
         Ok(kg) => kg,
         Err(unknown) => {
@@ -102,12 +102,12 @@ pub fn interpret(weighing: &Weighing, manifest: &Manifest) -> Interpretation {
         findings.push(Finding::new(FindingCode::ElementMissing, "vehicle_mass_kg", detail));
         ability = Ability::Degraded;
     }
-    let goods_kg = box_kg - container.kg;
-    let dunnage_kg = if manifest.empty { DUNNAGE_KG } else { 0.0 };
-    let sigma = box_sigma.hypot(container.sigma_kg).hypot(dunnage_kg);
+    let goods_kg = container_gross_kg - container.kg;
+    let dunnage_kg = if manifest.empty { DUNNAGE_SIGMA_KG } else { 0.0 };
+    let sigma = container_gross_sigma.hypot(container.sigma_kg).hypot(dunnage_kg);
     let mismatch = mass_mismatch(goods_kg, declared_kg, sigma);
     let excess = goods_kg - declared_kg;
-    let modelled = mass::nearest_modelled(excess, declared_kg);
+    let modelled = mass::clamp_to_model_range(excess, declared_kg);
     let mass_log_ratio = match mismatch.is_some() && modelled != excess {
         true => log_likelihood_ratio(modelled, declared_kg, sigma).max(0.0),
         false => log_likelihood_ratio(excess, declared_kg, sigma),
@@ -117,7 +117,7 @@ pub fn interpret(weighing: &Weighing, manifest: &Manifest) -> Interpretation {
     findings.extend(finding);
     let weight = milli_decibans(mass_log_ratio + position_log_ratio, -WEIGHT_CAP, WEIGHT_CAP);
     Interpretation {
-        weights: Weights::ZERO.with(ThreatFamily::Undeclared, weight),
+        weights: Weights::ZERO.with_weight(ThreatFamily::Undeclared, weight),
         ability,
         findings,
     }
@@ -157,15 +157,15 @@ fn invalid_reason(weighing: &Weighing) -> Option<String> {
 
 /// Returns the usable axle loads, the extra uncertainty of the gross mass in kilograms, and a finding if the loads are
 /// invalid.
-fn assess_axles(axles: Axles) -> (Option<AxleLoads>, f64, Option<Finding>) {
+fn assess_axles(axles: AxleCheck) -> (Option<AxleLoads>, f64, Option<Finding>) {
     match axles {
-        Axles::None => (None, 0.0, None),
-        Axles::Consistent(loads) => (Some(loads), 0.0, None),
-        Axles::Implausible(detail) => {
+        AxleCheck::None => (None, 0.0, None),
+        AxleCheck::Consistent(loads) => (Some(loads), 0.0, None),
+        AxleCheck::Implausible(detail) => {
             let finding = Finding::new(FindingCode::AxleSilent, "axles_kg", detail);
             (None, 0.0, Some(finding))
         }
-        Axles::SumMismatch(difference_kg) => {
+        AxleCheck::SumMismatch(difference_kg) => {
             let detail = format!(
                 "the sum of the axle loads differs from the gross mass by {difference_kg:+.0} kg; have the scale checked"
             );
@@ -176,8 +176,8 @@ fn assess_axles(axles: Axles) -> (Option<AxleLoads>, f64, Option<Finding>) {
     }
 }
 
-fn over_rating(box_kg: f64, sigma: f64) -> Option<Finding> {
-    let lower_bound = box_kg - 2.0 * sigma;
+fn check_container_rating(container_gross_kg: f64, sigma: f64) -> Option<Finding> {
+    let lower_bound = container_gross_kg - 2.0 * sigma;
     let comparison = if lower_bound > RATING_MAX_KG {
         format!("more than the maximum container rating of {RATING_MAX_KG:.0} kg")
     } else if lower_bound > RATING_USUAL_KG {
@@ -185,7 +185,7 @@ fn over_rating(box_kg: f64, sigma: f64) -> Option<Finding> {
     } else {
         return None;
     };
-    let detail = format!("container and goods weigh {box_kg:.0} kg, {comparison}");
+    let detail = format!("container and goods weigh {container_gross_kg:.0} kg, {comparison}");
     Some(Finding::new(FindingCode::MassOverRating, "gross_mass_kg", detail))
 }
 

@@ -33,7 +33,7 @@ fn weigh(goods_kg: i64, declared_kg: u64) -> Interpretation {
 }
 
 fn undeclared_weight(result: &Interpretation) -> i32 {
-    result.weights.of(ThreatFamily::Undeclared)
+    result.weights.for_family(ThreatFamily::Undeclared)
 }
 
 #[test]
@@ -42,7 +42,7 @@ fn matching_mass_is_weak_negative_evidence() {
     assert!((-4_000..0).contains(&undeclared_weight(&result)), "{result:?}");
     assert_eq!((result.ability, result.findings.len()), (Ability::Clear, 0));
     for family in ThreatFamily::ALL {
-        assert!(family == ThreatFamily::Undeclared || result.weights.of(family) == 0);
+        assert!(family == ThreatFamily::Undeclared || result.weights.for_family(family) == 0);
     }
 }
 

@@ -53,7 +53,7 @@ fn shipped_models(exchange_rates: Option<ExchangeRates>) -> ManifestModels {
     let policy = Policy {
         manifest_models: entries.collect(),
         exchange_rates,
-        ..Policy::first()
+        ..Policy::initial()
     };
     let find = |digest: &_| {
         models
@@ -61,7 +61,7 @@ fn shipped_models(exchange_rates: Option<ExchangeRates>) -> ManifestModels {
             .map(|(_, model)| model.clone())
             .find(|model| model.digest() == *digest)
     };
-    LearnedModels::of(&policy, find).manifests
+    LearnedModels::for_policy(&policy, find).manifests
 }
 
 fn equipment_id() -> EquipmentId {
@@ -95,10 +95,10 @@ const TYPICAL_PRICE: i64 = 168_000;
 const LOW_PRICE: i64 = TYPICAL_PRICE / 8;
 
 fn undeclared_weight(result: &Interpretation) -> i32 {
-    result.weights.of(ThreatFamily::Undeclared)
+    result.weights.for_family(ThreatFamily::Undeclared)
 }
 
-fn detail<'k>(result: &'k Interpretation, code: FindingCode, field: &str) -> &'k str {
+fn finding_detail<'k>(result: &'k Interpretation, code: FindingCode, field: &str) -> &'k str {
     let found = result
         .findings
         .iter()
@@ -118,12 +118,12 @@ fn foreign_price_is_converted_at_valid_rate_or_ignored() {
         );
         let in_yen = interpret_at(&shirts(euros * 200, "JPY"), &equipment_id(), &models, RATE_DAY_START);
         assert_eq!(in_yen.weights, in_euros.weights);
-        let message = detail(&in_yen, FindingCode::CurrencyConverted, "price");
+        let message = finding_detail(&in_yen, FindingCode::CurrencyConverted, "price");
         assert_eq!(message, "goods item 1: converted at 1 JPY = 0.005000 EUR");
     }
     let unpriced = interpret(&shirts(0, "EUR"), &equipment_id(), &models);
     assert_eq!(
-        detail(&unpriced, FindingCode::PriceNotWeighed, "price"),
+        finding_detail(&unpriced, FindingCode::PriceNotWeighed, "price"),
         "goods item 1: not stated"
     );
     for (currency, models, at) in [
@@ -133,7 +133,7 @@ fn foreign_price_is_converted_at_valid_rate_or_ignored() {
     ] {
         let result = interpret_at(&shirts(LOW_PRICE, currency), &equipment_id(), models, at);
         assert_eq!(result.weights, unpriced.weights);
-        assert!(detail(&result, FindingCode::PriceNotWeighed, "price").contains("no valid exchange rate"));
+        assert!(finding_detail(&result, FindingCode::PriceNotWeighed, "price").contains("no valid exchange rate"));
     }
 }
 
@@ -153,7 +153,7 @@ fn missing_or_out_of_range_input_is_reported_and_scores_low() {
         let mut manifest = shirts(TYPICAL_PRICE, "EUR");
         change(&mut manifest.goods[0]);
         let result = interpret(&manifest, &equipment_id(), &models);
-        assert!(detail(&result, FindingCode::InputNotWeighed, input).starts_with("goods item 1: "));
+        assert!(finding_detail(&result, FindingCode::InputNotWeighed, input).starts_with("goods item 1: "));
         assert!(
             undeclared_weight(&result).abs() < REVIEW_THRESHOLD,
             "{input}: {result:?}"
@@ -174,7 +174,7 @@ fn description_alone_gives_no_evidence() {
     let result = interpret(&described, &equipment_id(), &shipped_models(None));
     assert_eq!(result.weights, Weights::ZERO);
     assert_eq!(
-        detail(&result, FindingCode::PriceNotWeighed, "price"),
+        finding_detail(&result, FindingCode::PriceNotWeighed, "price"),
         "goods item 1: not stated"
     );
 }
@@ -191,7 +191,7 @@ fn known_goods_do_not_lower_risk_of_unknown_goods() {
     }));
     let result = interpret(&manifest, &equipment_id(), &shipped_models(None));
     assert_eq!(undeclared_weight(&result), 0);
-    let message = detail(&result, FindingCode::InputNotWeighed, "commodity code");
+    let message = finding_detail(&result, FindingCode::InputNotWeighed, "commodity code");
     assert!(
         message.starts_with("goods item 2 and 1 more: these goods are not in the training data"),
         "{message}"
@@ -207,9 +207,10 @@ fn model_without_currency_scores_only_base_currency_prices() {
         name: "a port's own".to_owned(),
         ..model.parts().clone()
     };
-    let v1_models = ManifestModels::none().with(ThreatFamily::Undeclared, Some(RiskModel::new(parts).unwrap().into()));
+    let v1_models =
+        ManifestModels::none().with_model(ThreatFamily::Undeclared, Some(RiskModel::new(parts).unwrap().into()));
     let result = interpret(&shirts(LOW_PRICE, "USD"), &equipment_id(), &v1_models);
-    assert!(detail(&result, FindingCode::PriceNotWeighed, "price").contains("records no currency"));
+    assert!(finding_detail(&result, FindingCode::PriceNotWeighed, "price").contains("records no currency"));
     assert!(undeclared_weight(&result).abs() < REVIEW_THRESHOLD, "{result:?}");
     let result = interpret(
         &shirts(LOW_PRICE, "USD"),
@@ -219,7 +220,7 @@ fn model_without_currency_scores_only_base_currency_prices() {
     assert!(undeclared_weight(&result) > REVIEW_THRESHOLD, "{result:?}");
 }
 
-fn manifest(name: &str) -> Option<Manifest> {
+fn load_manifest(name: &str) -> Option<Manifest> {
     let parsed = declaration::read_amendment(&test_data::load(name)?).unwrap_or_else(|error| panic!("{name}: {error}"));
     Some(parsed.containers(|| [0; 16]).remove(0).manifest)
 }
@@ -228,9 +229,12 @@ fn manifest(name: &str) -> Option<Manifest> {
 fn public_declarations_score_below_review_threshold() {
     let models = shipped_models(None);
     for name in test_data::list("wco-dm/declarations") {
-        let result = interpret(&manifest(&name).unwrap(), &equipment_id(), &models);
+        let result = interpret(&load_manifest(&name).unwrap(), &equipment_id(), &models);
         for (family, _) in SHIPPED_MODELS {
-            assert!(result.weights.of(family).abs() < REVIEW_THRESHOLD, "{name}: {result:?}");
+            assert!(
+                result.weights.for_family(family).abs() < REVIEW_THRESHOLD,
+                "{name}: {result:?}"
+            );
         }
     }
 }

@@ -4,7 +4,7 @@
 use std::path::PathBuf;
 
 use portcullis_detectors::n42::{self, DetectorKind, RadiationRecord, SampleClass};
-use portcullis_detectors::{Declared, Interpretation, Interpreter};
+use portcullis_detectors::{DeclaredContainer, Interpretation, Interpreter};
 use portcullis_domain::equipment::EquipmentId;
 use portcullis_domain::evidence::{Modality, ThreatFamily};
 use portcullis_domain::finding::{Finding, FindingCode};
@@ -27,7 +27,7 @@ fn load(name: &str) -> Option<Vec<u8>> {
     bytes
 }
 
-fn record(name: &str) -> Option<RadiationRecord> {
+fn load_record(name: &str) -> Option<RadiationRecord> {
     Some(n42::read(&load(name)?).unwrap_or_else(|error| panic!("{name}: {error}")))
 }
 
@@ -36,19 +36,23 @@ fn has_finding(findings: &[Finding], code: FindingCode) -> bool {
 }
 
 fn samples(record: &RadiationRecord, class: SampleClass) -> Vec<RadiationSample> {
-    record.of_class(class).cloned().map(RadiationSample::from).collect()
+    record
+        .samples_of_class(class)
+        .cloned()
+        .map(RadiationSample::from)
+        .collect()
 }
 
 /// Interprets a pass the same way as a lane.
 fn interpret_pass(backgrounds: Vec<RadiationSample>, pass: Vec<RadiationSample>) -> Interpretation {
     let equipment = EquipmentId::new("MSKU1234565").unwrap();
-    let declared = Declared {
+    let declared = DeclaredContainer {
         manifest: &Manifest::default(),
         equipment: &equipment,
     };
     let mut interpreter = Interpreter::new(Modality::Radiation);
     for background in backgrounds {
-        interpreter.take_prelude(&ReadingContent::RadiationBackground(background));
+        interpreter.push_background(&ReadingContent::RadiationBackground(background));
     }
     for sample in pass {
         interpreter.push(&ReadingContent::Radiation(sample), declared);
@@ -58,11 +62,13 @@ fn interpret_pass(backgrounds: Vec<RadiationSample>, pass: Vec<RadiationSample>)
 
 #[test]
 fn detects_source_with_embedded_or_separate_background() {
-    let Some(combined) = record("01-own-background.n42") else {
+    let Some(combined) = load_record("01-own-background.n42") else {
         return;
     };
-    let (Some(pass), Some(background_only)) = (record("01-foreground-only.n42"), record("01-background-only.n42"))
-    else {
+    let (Some(pass), Some(background_only)) = (
+        load_record("01-foreground-only.n42"),
+        load_record("01-background-only.n42"),
+    ) else {
         return;
     };
     let backgrounds = samples(&combined, SampleClass::Background);
@@ -95,7 +101,7 @@ fn detects_source_with_embedded_or_separate_background() {
 #[test]
 fn exposure_on_three_energy_scales_is_interpreted_as_one_sample() {
     for (name, width_kev) in [("02-three-scales-source.n42", 6.0), ("02-three-scales-quiet.n42", 24.0)] {
-        let Some(record) = record(name) else { continue };
+        let Some(record) = load_record(name) else { continue };
         assert_eq!(record.samples.len(), 1, "{name}");
         let sample = &record.samples[0];
         assert_eq!(
@@ -112,7 +118,7 @@ fn exposure_on_three_energy_scales_is_interpreted_as_one_sample() {
         let result = interpret_pass(Vec::new(), samples(&record, SampleClass::Foreground));
         let has_source = name.contains("source");
         assert_eq!(
-            result.weights.of(ThreatFamily::Nuclear),
+            result.weights.for_family(ThreatFamily::Nuclear),
             if has_source { 13_000 } else { 0 },
             "{name}"
         );
@@ -126,18 +132,22 @@ fn exposure_on_three_energy_scales_is_interpreted_as_one_sample() {
 
 #[test]
 fn tolerates_marker_without_counts() {
-    let Some(record) = record("03-marker-before-start.n42") else {
+    let Some(record) = load_record("03-marker-before-start.n42") else {
         return;
     };
     assert_eq!(record.samples.len(), 12);
     assert!(has_finding(&record.findings, FindingCode::ValueUnreadable));
     let result = interpret_pass(Vec::new(), samples(&record, SampleClass::Foreground));
-    assert!(result.weights.of(ThreatFamily::Nuclear) > 0, "{:?}", result.findings);
+    assert!(
+        result.weights.for_family(ThreatFamily::Nuclear) > 0,
+        "{:?}",
+        result.findings
+    );
 }
 
 #[test]
 fn parses_derived_data_and_event_envelopes() {
-    if let Some(record) = record("04-derived-data.n42") {
+    if let Some(record) = load_record("04-derived-data.n42") {
         assert_eq!(record.samples.len(), 1);
         assert_eq!(record.samples[0].detectors[0].live_time_us, Some(60_000_000));
         let reported = record
@@ -147,7 +157,7 @@ fn parses_derived_data_and_event_envelopes() {
             .unwrap();
         assert_eq!(reported.code, FindingCode::ElementMisplaced);
     }
-    if let Some(record) = record("05-event-envelope.n42") {
+    if let Some(record) = load_record("05-event-envelope.n42") {
         assert!(record.samples.len() > 1);
         assert_eq!(record.instrument.class.as_deref(), Some("Portal"));
         assert!(has_finding(&record.findings, FindingCode::ElementMisplaced));
@@ -156,7 +166,7 @@ fn parses_derived_data_and_event_envelopes() {
 
 #[test]
 fn recognises_neutron_detector_declared_in_an_element() {
-    let Some(record) = record("07-neutron-named-by-element.n42") else {
+    let Some(record) = load_record("07-neutron-named-by-element.n42") else {
         return;
     };
     let neutrons = record
@@ -209,7 +219,7 @@ fn neutron_alarm_uses_background_from_same_record() {
 
 #[test]
 fn parses_bare_seconds_as_duration() {
-    let Some(record) = record("08-plain-seconds.n42") else {
+    let Some(record) = load_record("08-plain-seconds.n42") else {
         return;
     };
     let times = record
@@ -236,7 +246,7 @@ fn nuclides(record: &RadiationRecord) -> String {
 
 #[test]
 fn neutrons_without_a_source_type_belong_to_the_spectrum_beside_them() {
-    let Some(record) = record("18-neutrons-beside-spectra.n42") else {
+    let Some(record) = load_record("18-neutrons-beside-spectra.n42") else {
         return;
     };
     let pass = samples(&record, SampleClass::Foreground);
@@ -249,7 +259,7 @@ fn neutrons_without_a_source_type_belong_to_the_spectrum_beside_them() {
 #[test]
 fn identifies_americium_after_non_linearity_correction() {
     for name in ["19-nonlinear.n42", "19-same-linear.n42"] {
-        let Some(record) = record(name) else { continue };
+        let Some(record) = load_record(name) else { continue };
         let identified = nuclides(&record);
         assert!(
             identified.contains("Am241") && !identified.contains("Xe133"),

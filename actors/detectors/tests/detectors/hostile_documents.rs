@@ -8,11 +8,11 @@
 use portcullis_detectors::WEIGHT_CAP;
 use portcullis_detectors::declaration;
 use portcullis_detectors::manifest::{self, ManifestModels};
-use portcullis_detectors::n42::{self, CHANNELS_MAX, N42Error, RadiationRecord, Spectra};
+use portcullis_detectors::n42::{self, CHANNELS_MAX, N42Error, RadiationRecord, SpectrumRetention};
 use portcullis_detectors::radiation::RadiationInterpreter;
 use portcullis_detectors::risk::{
-    Category, CategoryTable, DeclaredItem, Feature, Field, ModelParts, Node, PriceTable, RiskModel, Split, Tree,
-    UsualPrice,
+    Category, CategoryTable, DeclaredItem, Feature, Field, MedianPrice, ModelParts, Node, PriceTable, RiskModel, Split,
+    Tree,
 };
 use portcullis_domain::codec::{from_bytes, to_bytes};
 use portcullis_domain::equipment::EquipmentId;
@@ -20,7 +20,7 @@ use portcullis_domain::evidence::ThreatFamily;
 use portcullis_domain::finding::FindingCode;
 use portcullis_domain::reading::RadiationSample;
 
-use crate::support::noise::Noise;
+use crate::support::noise::TestRng;
 use crate::support::{cases, documents, mutator};
 
 /// Heap budget per input byte. It mostly covers the element tree, since an element can take as few as four input bytes.
@@ -29,16 +29,16 @@ const HEAP_PER_INPUT_BYTE: usize = 64;
 const BASE_HEAP_BYTES: usize = 64 << 10;
 
 fn seed_records() -> Vec<Vec<u8>> {
-    let mut noise = Noise(7);
-    let mut all = Vec::new();
+    let mut rng = TestRng(7);
+    let mut seeds = Vec::new();
     for zeros_counted in [false, true] {
-        all.push(documents::form_2006(&mut noise, 3, 2, 64, zeros_counted).into_bytes());
-        all.push(documents::form_2012(&mut noise, 3, 2, 64, zeros_counted).into_bytes());
+        seeds.push(documents::n42_2006(&mut rng, 3, 2, 64, zeros_counted).into_bytes());
+        seeds.push(documents::n42_2012(&mut rng, 3, 2, 64, zeros_counted).into_bytes());
     }
-    all.push(QUIRKY_2006.as_bytes().to_vec());
-    all.push(QUIRKY_2012.as_bytes().to_vec());
-    all.push(QUIRKY_2012.encode_utf16().flat_map(u16::to_le_bytes).collect());
-    all
+    seeds.push(QUIRKY_2006.as_bytes().to_vec());
+    seeds.push(QUIRKY_2012.as_bytes().to_vec());
+    seeds.push(QUIRKY_2012.encode_utf16().flat_map(u16::to_le_bytes).collect());
+    seeds
 }
 
 /// An N42-2006 document with many device quirks: an envelope, referenced calibrations of every model, two scales in one
@@ -91,7 +91,7 @@ fn check_record(record: &RadiationRecord) {
     for sample in record.samples.iter().take(300).cloned() {
         interpreter.push(&RadiationSample::from(sample));
     }
-    let weight = interpreter.finish().weights.of(ThreatFamily::Nuclear);
+    let weight = interpreter.finish().weights.for_family(ThreatFamily::Nuclear);
     assert!(weight.abs() <= WEIGHT_CAP);
 }
 
@@ -99,15 +99,15 @@ fn check_record(record: &RadiationRecord) {
 fn fuzz_radiation_records() {
     let seeds = seed_records();
     let (mut accepted, mut rejected) = (0_u32, 0_u32);
-    cases::run("n42", 1, |noise| {
-        let mut bytes = seeds[noise.below(seeds.len())].clone();
-        let other = &seeds[noise.below(seeds.len())];
-        mutator::text(noise, &mut bytes, other);
+    cases::run("n42", 1, |rng| {
+        let mut bytes = seeds[rng.below(seeds.len())].clone();
+        let other = &seeds[rng.below(seeds.len())];
+        mutator::mutate_text(rng, &mut bytes, other);
         // A few bytes of run-length-encoded zeros can expand to the maximum number of channels.
         let spectra = bytes.windows(8).filter(|window| window == b"<Spectru").count();
         let heap_budget = BASE_HEAP_BYTES + HEAP_PER_INPUT_BYTE * bytes.len() + (spectra + 1) * 8 * CHANNELS_MAX;
         let full = n42::read(&bytes);
-        let summed = n42::read_with(&bytes, Spectra::SumOnly);
+        let summed = n42::read_with(&bytes, SpectrumRetention::SumOnly);
         match (&full, &summed) {
             (Ok(full), Ok(summed)) => {
                 accepted += 1;
@@ -179,7 +179,7 @@ fn invalid_counts_times_and_calibrations_are_not_accepted() {
 }
 
 /// A declaration in an envelope, with quirks seen in real submissions.
-const SUBMITTED: &str = "<?xml version='1.0' encoding='EUC-KR'?><submit><requestDetail><MetaData><Declaration><FunctionCode>9</FunctionCode>\
+const QUIRKY_DECLARATION: &str = "<?xml version='1.0' encoding='EUC-KR'?><submit><requestDetail><MetaData><Declaration><FunctionCode>9</FunctionCode>\
     <TotalGrossMassMeasure unitCode='kgm'>1.300,5</TotalGrossMassMeasure><GoodsShipment><Consignment>\
     <TransportEquipment><SequenceNumeric>1</SequenceNumeric><ID>CBHU 619203-1</ID></TransportEquipment>\
     <TransportEquipment><SequenceNumeric>2</SequenceNumeric><ID>box 2 (left)</ID></TransportEquipment></Consignment>\
@@ -206,9 +206,9 @@ fn fuzz_declarations() {
     let other = seed_records().swap_remove(0);
     let equipment = EquipmentId::new("CBHU6192031").unwrap();
     let (mut accepted, mut rejected) = (0_u32, 0_u32);
-    cases::run("declaration", 1, |noise| {
-        let mut bytes = [DECLARATION, SUBMITTED][noise.below(2)].as_bytes().to_vec();
-        mutator::text(noise, &mut bytes, &other);
+    cases::run("declaration", 1, |rng| {
+        let mut bytes = [DECLARATION, QUIRKY_DECLARATION][rng.below(2)].as_bytes().to_vec();
+        mutator::mutate_text(rng, &mut bytes, &other);
         match declaration::read(&bytes) {
             Ok(declared) => {
                 accepted += 1;
@@ -256,7 +256,7 @@ fn model() -> RiskModel {
         prices: vec![PriceTable {
             fields: vec![Field::Hs6, Field::Origin],
             otherwise: 500,
-            prices: vec![UsualPrice {
+            prices: vec![MedianPrice {
                 key: "180400BR".to_owned(),
                 median: 700,
             }],
@@ -290,10 +290,10 @@ fn fuzz_risk_models() {
         ..DeclaredItem::default()
     };
     let (mut accepted, mut rejected) = (0_u32, 0_u32);
-    cases::run("risk model", 1, |noise| {
+    cases::run("risk model", 1, |rng| {
         let mut bytes = valid.clone();
-        for _ in 0..=noise.below(3) {
-            mutator::binary(noise, &mut bytes, &valid);
+        for _ in 0..=rng.below(3) {
+            mutator::mutate_bytes(rng, &mut bytes, &valid);
         }
         match from_bytes::<RiskModel>(&bytes) {
             Ok(model) => {

@@ -12,12 +12,12 @@ use portcullis_detectors::{Interpretation, WEIGHT_CAP, magnetometer, ocr, weighb
 use portcullis_domain::equipment::EquipmentId;
 use portcullis_domain::evidence::{Ability, EVIDENCE_FINDINGS_MAX, Weights};
 use portcullis_domain::reading::{
-    AbilityAssessment, AlarmDecision, BoundingBox, Candidate, RadiationKind, RadiationSample, Recognition, SealReading,
-    SealState, ThreatCategory, ThreatFlag, ThreatObject, ThreatReport, Weighing,
+    AbilityAssessment, AlarmDecision, BoundingBox, OcrCandidate, RadiationKind, RadiationSample, Recognition,
+    SealReading, SealState, ThreatCategory, ThreatFlag, ThreatObject, ThreatReport, Weighing,
 };
 
-use crate::support::noise::Noise;
-use crate::support::spoil::Spoil;
+use crate::support::noise::TestRng;
+use crate::support::spoil::Corrupt;
 use crate::support::{cases, readings};
 
 const MEBIBYTE: usize = 1 << 20;
@@ -44,27 +44,27 @@ fn assert_inconclusive(result: &Interpretation, label: &str) {
     assert!(!result.findings.is_empty(), "{label}");
 }
 
-fn corrupted<T: Spoil + Clone>(noise: &mut Noise, valid: &T) -> T {
+fn corrupted<T: Corrupt + Clone>(rng: &mut TestRng, valid: &T) -> T {
     let mut reading = valid.clone();
-    for _ in 0..=noise.below(4) {
-        reading.spoil(noise);
+    for _ in 0..=rng.below(4) {
+        reading.corrupt(rng);
     }
     reading
 }
 
 fn valid_samples() -> Vec<RadiationSample> {
-    let mut noise = Noise(3);
-    (0..10).map(|_| readings::radiation(&mut noise, 0.5, 2, 256)).collect()
+    let mut rng = TestRng(3);
+    (0..10).map(|_| readings::radiation(&mut rng, 0.5, 2, 256)).collect()
 }
 
 #[test]
-fn radiation_samples() {
+fn fuzz_radiation_samples() {
     let valid = valid_samples();
     let mut interpreter = SpectralInterpreter::new(None, None, 5);
     valid.iter().for_each(|sample| _ = interpreter.push(sample));
     assert_ne!(interpreter.finish().ability, Ability::Shielded);
-    cases::run("radiation", 60, |noise| {
-        let samples = corrupted(noise, &valid);
+    cases::run("radiation", 60, |rng| {
+        let samples = corrupted(rng, &valid);
         let mut gross = RadiationInterpreter::new(None, samples.len());
         let mut spectral = SpectralInterpreter::new(None, None, 5);
         for sample in &samples {
@@ -140,12 +140,12 @@ fn invalid_spectra_give_no_weight() {
 }
 
 #[test]
-fn magnetic_profiles() {
-    let valid = readings::magnetic(&mut Noise(4), 60);
-    let manifest = readings::bananas();
+fn fuzz_magnetic_profiles() {
+    let valid = readings::magnetic_profile(&mut TestRng(4), 60);
+    let manifest = readings::banana_manifest();
     assert_ne!(magnetometer::interpret(&valid, &manifest).ability, Ability::Shielded);
-    cases::run("magnetic profile", 60, |noise| {
-        let result = magnetometer::interpret(&corrupted(noise, &valid), &manifest);
+    cases::run("magnetic profile", 60, |rng| {
+        let result = magnetometer::interpret(&corrupted(rng, &valid), &manifest);
         assert_within_limits(&result);
         if result.ability == Ability::Shielded {
             assert_inconclusive(&result, "profile");
@@ -155,14 +155,14 @@ fn magnetic_profiles() {
 }
 
 #[test]
-fn resonance_waveforms() {
-    let valid = readings::resonance(&mut Noise(5), 64);
-    let manifest = readings::bananas();
+fn fuzz_resonance_waveforms() {
+    let valid = readings::nqr_waveform(&mut TestRng(5), 64);
+    let manifest = readings::banana_manifest();
     assert_ne!(NqrInterpreter::new().push(&valid, &manifest).ability, Ability::Shielded);
-    cases::run("resonance", 60, |noise| {
+    cases::run("resonance", 60, |rng| {
         let mut interpreter = NqrInterpreter::new();
         assert_within_limits(&interpreter.push(&valid, &manifest));
-        assert_within_limits(&interpreter.push(&corrupted(noise, &valid), &manifest));
+        assert_within_limits(&interpreter.push(&corrupted(rng, &valid), &manifest));
         8 * MEBIBYTE
     });
 }
@@ -194,23 +194,23 @@ fn report() -> ThreatReport {
 }
 
 #[test]
-fn image_strips_and_threat_reports() {
+fn fuzz_image_strips_and_threat_reports() {
     let strips = readings::image(20_000);
-    let manifest = readings::bananas();
+    let manifest = readings::banana_manifest();
     let valid_report = report();
     let mut interpreter = RadiographyInterpreter::new();
     strips.iter().for_each(|strip| _ = interpreter.push_strip(strip));
     interpreter.finish();
     assert_ne!(interpreter.interpret(&manifest).ability, Ability::Shielded);
-    cases::run("image", 30, |noise| {
-        let strips = corrupted(noise, &strips);
+    cases::run("image", 30, |rng| {
+        let strips = corrupted(rng, &strips);
         let mut interpreter = RadiographyInterpreter::new();
         for strip in &strips {
-            if interpreter.push_strip(strip) && noise.below(3) == 0 {
+            if interpreter.push_strip(strip) && rng.below(3) == 0 {
                 assert_within_limits(&interpreter.interpret(&manifest));
             }
         }
-        interpreter.push_report(&corrupted(noise, &valid_report));
+        interpreter.push_report(&corrupted(rng, &valid_report));
         interpreter.finish();
         assert_within_limits(&interpreter.interpret(&manifest));
         24 * MEBIBYTE
@@ -218,14 +218,14 @@ fn image_strips_and_threat_reports() {
 }
 
 #[test]
-fn ion_mobility_spectra() {
+fn fuzz_ion_mobility_spectra() {
     let valid = readings::swabs();
     let mut interpreter = TraceInterpreter::new();
     valid.iter().for_each(|swab| interpreter.push(swab));
     assert_ne!(interpreter.interpret().ability, Ability::Shielded);
-    cases::run("trace", 6, |noise| {
+    cases::run("trace", 6, |rng| {
         let mut interpreter = TraceInterpreter::new();
-        for swab in corrupted(noise, &valid).iter().take(20) {
+        for swab in corrupted(rng, &valid).iter().take(20) {
             interpreter.push(swab);
         }
         assert_within_limits(&interpreter.interpret());
@@ -234,7 +234,7 @@ fn ion_mobility_spectra() {
 }
 
 #[test]
-fn weighings_and_recognitions() {
+fn fuzz_weighings_and_ocr_readings() {
     let weighing = Weighing {
         gross_mass_kg: 36_000,
         vehicle_mass_kg: Some(15_000),
@@ -244,7 +244,7 @@ fn weighings_and_recognitions() {
     };
     let recognition = Recognition {
         candidates: vec![
-            Candidate {
+            OcrCandidate {
                 text: "MSKU1234565".to_owned(),
                 confidence_permille: 950,
             };
@@ -252,25 +252,25 @@ fn weighings_and_recognitions() {
         ],
         seal: Some(SealReading {
             state: SealState::Intact,
-            candidates: vec![Candidate {
+            candidates: vec![OcrCandidate {
                 text: "ML-GB1234567".to_owned(),
                 confidence_permille: 900,
             }],
         }),
     };
     let recognitions = vec![recognition; 3];
-    let manifest = readings::bananas();
+    let manifest = readings::banana_manifest();
     let equipment = EquipmentId::new("MSKU1234565").unwrap();
-    cases::run("weighing", 1, |noise| {
-        let result = weighbridge::interpret(&corrupted(noise, &weighing), &manifest);
+    cases::run("weighing", 1, |rng| {
+        let result = weighbridge::interpret(&corrupted(rng, &weighing), &manifest);
         assert_within_limits(&result);
         if result.ability == Ability::Shielded {
             assert_inconclusive(&result, "weighing");
         }
         MEBIBYTE
     });
-    cases::run("recognition", 1, |noise| {
-        assert_within_limits(&ocr::interpret(&corrupted(noise, &recognitions), &equipment, &manifest));
+    cases::run("recognition", 1, |rng| {
+        assert_within_limits(&ocr::interpret(&corrupted(rng, &recognitions), &equipment, &manifest));
         MEBIBYTE
     });
 }

@@ -35,7 +35,7 @@ impl Pass {
             return None;
         };
         let record = n42::read(&bytes).unwrap();
-        let of_class = |class| record.of_class(class).cloned().map(RadiationSample::from);
+        let of_class = |class| record.samples_of_class(class).cloned().map(RadiationSample::from);
         Some(Self {
             background: of_class(SampleClass::Background).collect(),
             samples: of_class(SampleClass::Foreground)
@@ -53,7 +53,7 @@ impl Pass {
         })
     }
 
-    fn recorded(detector: &str, name: &str) -> Option<Self> {
+    fn load_recording(detector: &str, name: &str) -> Option<Self> {
         Self::load_with_background(
             &format!("recorded/{detector}/{name}.n42"),
             &format!("recorded/{detector}/background.n42"),
@@ -99,14 +99,14 @@ fn nuclide_names(result: &Interpretation) -> Vec<&str> {
         .collect()
 }
 
-fn weight(result: &Interpretation) -> i32 {
-    result.weights.of(ThreatFamily::Nuclear)
+fn nuclear_weight(result: &Interpretation) -> i32 {
+    result.weights.for_family(ThreatFamily::Nuclear)
 }
 
 fn assert_held_for(result: &Interpretation, nuclide: &str) {
     assert!(nuclide_names(result).contains(&nuclide), "{nuclide}: {result:?}");
     assert!(finding(result, FindingCode::GammaUnexplained).is_some(), "{result:?}");
-    assert!(weight(result) >= UNEXPLAINED_WEIGHT, "{result:?}");
+    assert!(nuclear_weight(result) >= UNEXPLAINED_WEIGHT, "{result:?}");
 }
 
 #[test]
@@ -147,7 +147,7 @@ fn quiet_pass_without_background_gives_no_evidence() {
         };
         let result = pass.interpret();
         assert_eq!(
-            (weight(&result), result.ability),
+            (nuclear_weight(&result), result.ability),
             (0, Ability::Degraded),
             "{detector}: {result:?}"
         );
@@ -157,15 +157,15 @@ fn quiet_pass_without_background_gives_no_evidence() {
 #[test]
 fn distinguishes_low_enriched_uranium_from_gallium() {
     for seconds in [5, 60] {
-        let Some(uranium) = Pass::recorded(PORTAL_NAI, &format!("U235_Unshielded_0300-{seconds}s")) else {
+        let Some(uranium) = Pass::load_recording(PORTAL_NAI, &format!("U235_Unshielded_0300-{seconds}s")) else {
             return;
         };
         assert_held_for(&uranium.interpret(), "U235");
-        let gallium = Pass::recorded(PORTAL_NAI, &format!("Ga67_Unshielded-{seconds}s"))
+        let gallium = Pass::load_recording(PORTAL_NAI, &format!("Ga67_Unshielded-{seconds}s"))
             .unwrap()
             .interpret();
         assert_eq!(nuclide_names(&gallium), ["Ga67"]);
-        assert!(weight(&gallium) < HOLD_THRESHOLD);
+        assert!(nuclear_weight(&gallium) < HOLD_THRESHOLD);
     }
 }
 
@@ -177,12 +177,12 @@ fn long_measurement_of_medical_source_causes_no_false_positive() {
             ("I131_Phantom", "I131"),
             ("Tl201_Shielded", "Tl201"),
         ] {
-            let Some(pass) = Pass::recorded(detector, &format!("{name}-60s")) else {
+            let Some(pass) = Pass::load_recording(detector, &format!("{name}-60s")) else {
                 return;
             };
             let result = pass.interpret();
             assert_eq!(nuclide_names(&result), [nuclide], "{detector}");
-            assert!(weight(&result) <= 0, "{detector}: {result:?}");
+            assert!(nuclear_weight(&result) <= 0, "{detector}: {result:?}");
         }
     }
 }
@@ -194,7 +194,7 @@ fn holds_neptunium_plutonium_and_source_with_pile_up() {
         ("Pu238_Unshielded", "Pu238"),
         ("Co60_Shielded", "Co60"),
     ] {
-        let Some(pass) = Pass::recorded(HPGE, &format!("{name}-5s")) else {
+        let Some(pass) = Pass::load_recording(HPGE, &format!("{name}-5s")) else {
             return;
         };
         assert_held_for(&pass.interpret(), nuclide);
@@ -203,7 +203,7 @@ fn holds_neptunium_plutonium_and_source_with_pile_up() {
 
 #[test]
 fn severe_pile_up_is_not_mistaken_for_natural_radioactivity() {
-    let Some(pass) = Pass::recorded(PORTAL_NAI, "Co60_Shielded-5s") else {
+    let Some(pass) = Pass::load_recording(PORTAL_NAI, "Co60_Shielded-5s") else {
         return;
     };
     let result = pass.interpret();
@@ -213,15 +213,18 @@ fn severe_pile_up_is_not_mistaken_for_natural_radioactivity() {
 #[test]
 fn gain_drift_is_reported_without_alarm() {
     for (number, gain) in [0.95, 0.97, 1.03, 1.05].into_iter().enumerate() {
-        let Some(mut pass) = Pass::recorded(PORTAL_NAI, &format!("quiet-{number}")) else {
+        let Some(mut pass) = Pass::load_recording(PORTAL_NAI, &format!("quiet-{number}")) else {
             return;
         };
-        pass.samples
-            .extend(Pass::recorded(PORTAL_NAI, &format!("quiet-1{number}")).unwrap().samples);
+        pass.samples.extend(
+            Pass::load_recording(PORTAL_NAI, &format!("quiet-1{number}"))
+                .unwrap()
+                .samples,
+        );
         apply_gain_drift(&mut pass.samples, gain);
         let result = pass.interpret();
         assert!(
-            weight(&result) < 0 && finding(&result, FindingCode::GammaAlarm).is_none(),
+            nuclear_weight(&result) < 0 && finding(&result, FindingCode::GammaAlarm).is_none(),
             "{gain}: {result:?}"
         );
         assert!(
@@ -235,7 +238,7 @@ fn gain_drift_is_reported_without_alarm() {
 fn correct_nuclide_ranks_first_despite_gain_drift() {
     for detector in [PORTAL_NAI, CZT, HPGE] {
         for background_too in [false, true] {
-            let Some(mut pass) = Pass::recorded(detector, "Ba133_Unshielded-5s") else {
+            let Some(mut pass) = Pass::load_recording(detector, "Ba133_Unshielded-5s") else {
                 return;
             };
             apply_gain_drift(&mut pass.samples, 1.03);
@@ -255,7 +258,7 @@ fn correct_nuclide_ranks_first_despite_gain_drift() {
 #[test]
 fn missing_detector_type_is_inferred_from_peak_width() {
     for (detector, kind) in [(PORTAL_NAI, "NaI"), (HPGE, "HPGe")] {
-        let Some(mut pass) = Pass::recorded(detector, "Eu152_Unshielded-5s") else {
+        let Some(mut pass) = Pass::load_recording(detector, "Eu152_Unshielded-5s") else {
             return;
         };
         assert!(finding(&pass.interpret(), FindingCode::DetectorAssumed).is_none());
@@ -280,7 +283,7 @@ fn pure_continuum_is_held_with_no_nuclide_identified() {
     let result = pass.interpret();
     assert!(finding(&result, FindingCode::GammaUnexplained).is_some(), "{result:?}");
     assert!(
-        weight(&result) >= UNEXPLAINED_WEIGHT && nuclide_names(&result).is_empty(),
+        nuclear_weight(&result) >= UNEXPLAINED_WEIGHT && nuclide_names(&result).is_empty(),
         "{result:?}"
     );
 }
@@ -293,22 +296,22 @@ fn harmless_nuclides_do_not_mask_beta_source() {
         (HPGE, "Ra226_Shielded-5s"),
     ] {
         let (Some(mut pass), Some(mut beta)) = (
-            Pass::recorded(detector, name),
-            Pass::recorded(detector, "Sr90_Unshielded-5s"),
+            Pass::load_recording(detector, name),
+            Pass::load_recording(detector, "Sr90_Unshielded-5s"),
         ) else {
             return;
         };
-        assert!(weight(&pass.interpret()) < HOLD_THRESHOLD, "{name}");
-        for (own, added) in detectors(&mut pass.samples).zip(detectors(&mut beta.samples)) {
-            own.counts += added.counts;
-            let channels = own.spectrum.as_mut().unwrap().counts.iter_mut();
+        assert!(nuclear_weight(&pass.interpret()) < HOLD_THRESHOLD, "{name}");
+        for (target, added) in detectors(&mut pass.samples).zip(detectors(&mut beta.samples)) {
+            target.counts += added.counts;
+            let channels = target.spectrum.as_mut().unwrap().counts.iter_mut();
             channels
                 .zip(&added.spectrum.as_ref().unwrap().counts)
-                .for_each(|(own, added)| *own += added);
+                .for_each(|(target, added)| *target += added);
         }
         // The summed spectrum contains the background twice, so double the background rate.
         pass.background.iter_mut().for_each(|sample| sample.real_time_us /= 2);
         detectors(&mut pass.background).for_each(|detector| detector.live_time_us /= 2);
-        assert!(weight(&pass.interpret()) >= UNEXPLAINED_WEIGHT, "{name}");
+        assert!(nuclear_weight(&pass.interpret()) >= UNEXPLAINED_WEIGHT, "{name}");
     }
 }

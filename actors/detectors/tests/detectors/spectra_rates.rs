@@ -21,7 +21,7 @@ fn samples(path: &Path) -> Vec<RadiationSample> {
         n42::SampleClass::Foreground,
         n42::SampleClass::Unspecified,
     ];
-    let all = classes.into_iter().flat_map(|class| record.of_class(class));
+    let all = classes.into_iter().flat_map(|class| record.samples_of_class(class));
     all.cloned().map(RadiationSample::from).collect()
 }
 
@@ -80,7 +80,7 @@ fn measure_labelled_spectra() {
             .iter()
             .flat_map(|finding| finding.detail.split([' ', ',']));
         let identified = names.any(|name| nuclides.split('|').any(|expected| expected == name));
-        let held = result.weights.of(ThreatFamily::Nuclear) >= HOLD_THRESHOLD;
+        let held = result.weights.for_family(ThreatFamily::Nuclear) >= HOLD_THRESHOLD;
         let class = if matches!(class, "natural" | "medical") {
             "harmless"
         } else {

@@ -9,7 +9,7 @@ use portcullis_domain::manifest::{GoodsItem, Manifest};
 use portcullis_domain::reading::{
     DetectorCounts, DetectorDescription, DetectorMaterial, EnergyWindow, RadiationKind, RadiationSample,
 };
-use portcullis_test_support::outside_xz;
+use portcullis_test_support::read_external_xz;
 
 const SAMPLE_S: f64 = 0.2;
 /// Inferred from the log's background rates, which are multiples of 0.05 counts/s.
@@ -26,8 +26,8 @@ struct Pass {
     samples: Vec<Windows>,
 }
 
-fn passes(name: &str) -> Option<Vec<Pass>> {
-    let text = outside_xz(&format!("portal-rapiscan/{name}.csv.xz"))?;
+fn load_passes(name: &str) -> Option<Vec<Pass>> {
+    let text = read_external_xz(&format!("portal-rapiscan/{name}.csv.xz"))?;
     let (mut passes, mut pass) = (Vec::new(), Pass::default());
     for line in text.lines() {
         let mut cells = line.split(',');
@@ -113,7 +113,7 @@ fn count_held(passes: &[Pass], manifest: &Manifest, use_windows: bool) -> usize 
 
 #[test]
 fn vehicle_shadowing_raises_no_alarm_but_compact_source_always_does() {
-    let (Some(quiet), Some(source_passes)) = (passes("S2-C0-NONE"), passes("S2-C3-NORM2")) else {
+    let (Some(quiet), Some(source_passes)) = (load_passes("S2-C0-NONE"), load_passes("S2-C3-NORM2")) else {
         return;
     };
     let ore = Manifest {
@@ -132,15 +132,15 @@ fn vehicle_shadowing_raises_no_alarm_but_compact_source_always_does() {
 #[test]
 #[allow(clippy::print_stdout, reason = "prints results for docs/measurements.md")]
 fn energy_windows_detect_weak_source_more_often_than_gross_counts() {
-    let (Some(quiet), Some(source)) = (passes("S2-C0-NONE"), passes("S2-C3-NORM2")) else {
+    let (Some(quiet), Some(source)) = (load_passes("S2-C0-NONE"), load_passes("S2-C3-NORM2")) else {
         return;
     };
-    let mut noise = crate::support::noise::Noise(1);
+    let mut rng = crate::support::noise::TestRng(1);
     let (mut by_gross, mut by_windows) = (0, 0);
     for strength in [0.15, 0.25, 0.35, 0.5] {
         let pairs = quiet.iter().zip(&source);
         let mixed =
-            Vec::from_iter(pairs.map(|(quiet, source)| quiet.with_source(source, strength, &mut || noise.unit())));
+            Vec::from_iter(pairs.map(|(quiet, source)| quiet.with_source(source, strength, &mut || rng.uniform())));
         let [gross, windows] = [false, true].map(|use_windows| count_held(&mixed, &Manifest::default(), use_windows));
         println!("{strength} times the background, of 25: gross counts {gross}, windows {windows}");
         assert!(strength < 0.5 || windows == 25, "{windows}");

@@ -30,7 +30,7 @@ pub(super) enum Column {
     Tare,
     Vgm,
     /// The mass of the container plus its cargo, as reported by a terminal.
-    WithTare,
+    GrossWithTare,
     MassUnit,
     Vessel,
     Imo,
@@ -48,7 +48,7 @@ pub(super) enum Column {
     /// Ignored, because the content cannot affect screening.
     Irrelevant,
     /// Numbers and codes are ignored as irrelevant to screening, but words are reported.
-    Codes,
+    IgnoredCodes,
     /// Not recognised. The content is reported as unread.
     Unknown,
 }
@@ -134,7 +134,7 @@ const NAMES: [(Column, &str, &str); 34] = [
     (Column::Tare, "tare", "taremass tareweight tarewt containertare tw tara"),
     (Column::Vgm, "VGM", "verifiedgrossmass vgmweight"),
     (
-        Column::WithTare,
+        Column::GrossWithTare,
         "container gross mass",
         "containergrossweight containergrosswt cntrgrossweight weightincltare grossweightincltare scaleweight",
     ),
@@ -177,7 +177,7 @@ const NAMES: [(Column, &str, &str); 34] = [
         "stowage stow slot bay tier cell bayrowtier cbm volume volumecbm volumem3 m3 measurement measurementcbm meas teu temperature temp temperaturec tempc date phone tel telephone fax currency incoterms freightterms tstate vstate transitstate visitstate lastmove timein timeout dwell dwelldays yardposition yardlocation yardslot stowposition stowageposition reqspower temprequired temprequiredc ibactualvisit obactualvisit ibvisit obvisit obintendedvisit vesselvisit",
     ),
     (
-        Column::Codes,
+        Column::IgnoredCodes,
         "ignore codes",
         "no nr sn sno slno srno serial seq sequence item pos position row index booking bookingref bookingreference invoice po order packagetype packaging imoclass imdgclass dgclass bkg lot batch",
     ),
@@ -225,7 +225,7 @@ const IDENTITY_WORDS: &str = "party name company and eori vat tax id code no nr 
 const NON_LATIN_MASS_WORDS: &str =
     "毛重 净重 淨重 皮重 重量 总重 總重 总重量 總重量 総重量 总毛重 总净重 вес масса брутто нетто тара в";
 
-static BY_NAME: LazyLock<BTreeMap<String, Column>> = LazyLock::new(|| {
+static COLUMNS_BY_NAME: LazyLock<BTreeMap<String, Column>> = LazyLock::new(|| {
     let names = NAMES.iter().flat_map(|(column, first, others)| {
         let all = others
             .split_whitespace()
@@ -268,7 +268,7 @@ pub(super) fn parse_mass_unit(name: &str) -> Option<f64> {
     })
 }
 
-fn by_name(words: &[String]) -> Option<Column> {
+fn column_by_name(words: &[String]) -> Option<Column> {
     let joined = words.concat();
     let unnumbered = joined.trim_end_matches(|c: char| c.is_ascii_digit());
     // Text with more than two trailing digits, such as "HBL260012", is a value and not a header.
@@ -278,25 +278,34 @@ fn by_name(words: &[String]) -> Option<Column> {
     let stems = IGNORED_SUFFIXES
         .iter()
         .filter_map(|ending| unnumbered.strip_suffix(ending));
-    let exact = BY_NAME.get(&joined).copied();
+    let exact = COLUMNS_BY_NAME.get(&joined).copied();
     // "Weight 1000" must not match as a numbered weight column, nor "Cargo No." as a description.
-    let numbered = || BY_NAME.get(unnumbered).copied().filter(|column| column.may_repeat());
+    let numbered = || {
+        COLUMNS_BY_NAME
+            .get(unnumbered)
+            .copied()
+            .filter(|column| column.may_repeat())
+    };
     let stem = || {
-        stems.filter_map(|stem| BY_NAME.get(stem).copied()).find(|column| {
-            !column.is_mass()
-                && (*column != Column::Goods || joined.ends_with("name"))
-                && (!column.is_ignored() || !joined.ends_with("name"))
-        })
+        stems
+            .filter_map(|stem| COLUMNS_BY_NAME.get(stem).copied())
+            .find(|column| {
+                !column.is_mass()
+                    && (*column != Column::Goods || joined.ends_with("name"))
+                    && (!column.is_ignored() || !joined.ends_with("name"))
+            })
     };
     exact.or_else(numbered).or_else(stem)
 }
 
 /// Parses a header made of a role and an attribute, such as "Notify party 2 address".
 fn parse_party_header(words: &[String]) -> Option<Column> {
-    let (role, rest) = (1..words.len()).rev().find_map(|end| match by_name(&words[..end]) {
-        Some(Column::Party(role)) => Some((role, &words[end..])),
-        _ => None,
-    })?;
+    let (role, rest) = (1..words.len())
+        .rev()
+        .find_map(|end| match column_by_name(&words[..end]) {
+            Some(Column::Party(role)) => Some((role, &words[end..])),
+            _ => None,
+        })?;
     let rest = rest
         .iter()
         .map(|word| word.trim_end_matches(|c: char| c.is_ascii_digit()));
@@ -331,7 +340,7 @@ impl ColumnMeaning {
         if name.len() > 100 {
             return None;
         } else if name.trim() == "#" {
-            return Some(Self::new(Column::Codes));
+            return Some(Self::new(Column::IgnoredCodes));
         }
         // The non-Latin part of a bilingual header is used only for the mass unit. An unknown unit makes the whole
         // column unknown.
@@ -350,7 +359,7 @@ impl ColumnMeaning {
         // "G.W. (t)" has the same letters as "G.Wt.", so check for a delimited unit first.
         let unit_split = name.trim().rsplit_once(['(', '[', ' ', '_', '/', ',', '-', '\n']);
         if let Some((mass, grams)) = unit_split.and_then(|(mass, last)| Some((mass, parse_mass_unit(last)?)))
-            && let Some(column) = by_name(&self::words(mass)).filter(|column| column.is_mass())
+            && let Some(column) = column_by_name(&self::words(mass)).filter(|column| column.is_mass())
         {
             let grams = Some(grams);
             return Some(Self {
@@ -358,15 +367,17 @@ impl ColumnMeaning {
                 grams_per_unit: grams,
             });
         }
-        if let Some(column) = by_name(&words).or_else(|| parse_party_header(&words)) {
+        if let Some(column) = column_by_name(&words).or_else(|| parse_party_header(&words)) {
             return Some(Self::new(column));
         }
         words.retain(|word| !contains_word("in total metric", word));
         let mass_column = |words: &[String]| {
-            let reversed = || by_name(&Vec::from_iter(words.iter().rev().cloned()));
+            let reversed = || column_by_name(&Vec::from_iter(words.iter().rev().cloned()));
             match words {
                 [] => Some(Column::Gross),
-                words => by_name(words).or_else(reversed).filter(|column| column.is_mass()),
+                words => column_by_name(words)
+                    .or_else(reversed)
+                    .filter(|column| column.is_mass()),
             }
         };
         let with_unit = (0..words.len()).rev().find_map(|index| {
@@ -387,11 +398,14 @@ impl ColumnMeaning {
 
 impl Column {
     pub(super) fn is_mass(self) -> bool {
-        matches!(self, Self::Gross | Self::Net | Self::Tare | Self::Vgm | Self::WithTare)
+        matches!(
+            self,
+            Self::Gross | Self::Net | Self::Tare | Self::Vgm | Self::GrossWithTare
+        )
     }
 
     pub(super) fn is_ignored(self) -> bool {
-        matches!(self, Self::Irrelevant | Self::Codes)
+        matches!(self, Self::Irrelevant | Self::IgnoredCodes)
     }
 
     /// Returns the role of the party that the column describes, if any.
@@ -411,7 +425,7 @@ impl Column {
     /// Returns whether a list may have several columns of this kind, such as a consignee's number and name.
     pub(super) fn may_repeat(self) -> bool {
         use Column::{
-            Address, Bill, Codes, Country, Goods, HouseBill, HsCode, Irrelevant, Packages, Party, Remarks, Seal,
+            Address, Bill, Country, Goods, HouseBill, HsCode, IgnoredCodes, Irrelevant, Packages, Party, Remarks, Seal,
             SizeType, Status, UnNumber, Unknown,
         };
         matches!(
@@ -429,7 +443,7 @@ impl Column {
                 | Address(_)
                 | Country(_)
                 | Irrelevant
-                | Codes
+                | IgnoredCodes
                 | Unknown
         )
     }

@@ -14,14 +14,14 @@ use portcullis_domain::routing::{BILLS_MAX, Direction, NAME_MAX, VesselCall, sea
 
 use super::columns::{Column, ColumnMeaning, contains_word, parse_mass_unit, words};
 use super::mass_columns::MassColumns;
-use super::masses::Masses;
+use super::masses::CargoMasses;
 use super::values::{self, count_long_words, one_line, truncate};
 use super::{ListError, dates, references};
 use crate::decimal::{DecimalError, DecimalMark, normalize_decimal};
 use crate::declaration::DeclaredContainer;
 use crate::goods_codes::{self, CODES_MAX};
 use crate::identifiers::Identifiers;
-use crate::table::{Place, normalize_code, shortened};
+use crate::table::{CellLocation, excerpt, normalize_code};
 use crate::unread::{Relevance, UsageTracker, is_phrase};
 use crate::{country, multi_value};
 
@@ -52,7 +52,7 @@ pub(super) struct Notation {
 
 /// The part of a sheet that a set of fields comes from.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Source {
+pub(super) enum FieldSource {
     Row,
     /// A row without a container number of its own.
     Continuation,
@@ -62,10 +62,10 @@ pub(super) enum Source {
 
 /// Builder for one manifest.
 #[derive(Default)]
-pub(super) struct Draft {
+pub(super) struct ManifestDraft {
     pub(super) usage: UsageTracker<CellPosition>,
     /// Whether a mass cell is merged across several rows, and so covers the items without their own mass.
-    pub(super) shared_mass: bool,
+    pub(super) has_merged_mass_cell: bool,
     /// Goods descriptions in total rows. They stay unread even after being screened as names.
     pub(super) unread_goods: Vec<CellPosition>,
     manifest: Manifest,
@@ -74,8 +74,8 @@ pub(super) struct Draft {
     review_findings: Vec<Finding>,
     identifiers: Identifiers,
     /// Cells of the current row that were parsed as an amount, a date or a code.
-    parsed: Vec<CellPosition>,
-    masses: Masses,
+    parsed_cells: Vec<CellPosition>,
+    masses: CargoMasses,
     mass_columns: MassColumns,
     /// Items for each commodity code and UN number after the first in a row.
     extra_items: Vec<GoodsItem>,
@@ -87,8 +87,8 @@ pub(super) struct Draft {
     /// The sheet of each goods item.
     item_sheets: Vec<usize>,
     empty: bool,
-    vessel: [Option<String>; 3],
-    times: [Option<Timestamp>; 2],
+    vessel_fields: [Option<String>; 3],
+    eta_and_etd: [Option<Timestamp>; 2],
     codes: [Option<String>; 4],
 }
 
@@ -116,9 +116,9 @@ fn invalid_reference_relevance(text: &str) -> Relevance {
     if is_name { Relevance::Text } else { Relevance::Value }
 }
 
-impl Draft {
+impl ManifestDraft {
     pub(super) fn add_finding(&mut self, code: FindingCode, field: &str, detail: &str) {
-        let finding = Finding::new(code, shortened(field), detail);
+        let finding = Finding::new(code, excerpt(field), detail);
         if self.findings.len() < FINDINGS_MAX / 2 && !self.findings.contains(&finding) {
             self.findings.push(finding);
         }
@@ -137,13 +137,13 @@ impl Draft {
         self.identifiers.count() * size_of::<String>() + self.extra_items.len() * TEXT_MAX
     }
 
-    pub(super) fn stated_mass_g(&self) -> u64 {
+    pub(super) fn listed_mass_g(&self) -> u64 {
         self.masses.listed_total_g(&self.manifest)
     }
 
     /// Requires a review if a mass without a unit is implausible in kilograms. `total_g` covers all of the container's
     /// manifests.
-    pub(super) fn check_unit(&mut self, total_g: u64) {
+    pub(super) fn check_mass_unit(&mut self, total_g: u64) {
         if let Some((_, line, _)) = self.masses.implausible_cell(total_g) {
             let detail = format!("line {line} has no unit and is implausible in kilograms; read the original");
             self.require_review("gross mass", &detail);
@@ -152,7 +152,7 @@ impl Draft {
 
     /// Parses a cell. On failure, adds a finding that describes the `expected` content, and any words in the cell stay
     /// unread.
-    fn parse<T>(
+    fn parse_cell<T>(
         &mut self,
         field: Option<&Field<'_>>,
         expected: &str,
@@ -169,7 +169,7 @@ impl Draft {
             self.usage.mark_used(&field.position);
         }
         if value.is_some() && !matches!(field.meaning.column, Column::Voyage | Column::Imo) {
-            self.parsed.push(field.position);
+            self.parsed_cells.push(field.position);
         }
         if value.is_none() {
             self.add_finding(
@@ -206,10 +206,10 @@ impl Draft {
         });
         let number = match normalize_decimal(number, notation.decimal_mark) {
             Err(DecimalError::Ambiguous) if count_long_words(number) == 0 => {
-                return Err(ListError::Ambiguous(Place {
+                return Err(ListError::Ambiguous(CellLocation {
                     line: field.position.1,
-                    column: shortened(field.header),
-                    value: shortened(field.text),
+                    column: excerpt(field.header),
+                    value: excerpt(field.text),
                 }));
             }
             number => number.ok().and_then(|number| number.parse::<f64>().ok()),
@@ -218,26 +218,31 @@ impl Draft {
         let grams = grams.filter(|grams| (0.0..=MASS_MAX_G).contains(grams));
         let has_unit = cell_unit.or(field.meaning.grams_per_unit).is_some()
             || row_unit.is_some_and(|text| !values::is_count(text));
-        if !has_unit && matches!(column, Column::Gross | Column::WithTare) {
+        if !has_unit && matches!(column, Column::Gross | Column::GrossWithTare) {
             let mass = grams.map(|grams| (grams as u64, field.position));
-            self.masses.without_unit = self.masses.without_unit.max(mass);
+            self.masses.largest_unitless = self.masses.largest_unitless.max(mass);
         }
         let expected = match per_unit.is_some_and(f64::is_finite) {
             true => "a mass of up to 200 t",
             false => "in a clear unit; write kg, t or lb",
         };
-        Ok(self.parse(Some(field), expected, |_| grams.map(|grams| grams.round() as u64)))
+        Ok(self.parse_cell(Some(field), expected, |_| grams.map(|grams| grams.round() as u64)))
     }
 
     /// Adds a row, or the fields of a title block.
-    pub(super) fn add(&mut self, fields: &[Field<'_>], source: Source, notation: Notation) -> Result<(), ListError> {
+    pub(super) fn add_fields(
+        &mut self,
+        fields: &[Field<'_>],
+        source: FieldSource,
+        notation: Notation,
+    ) -> Result<(), ListError> {
         for field in fields {
             let relevance = match field.meaning.column {
                 Column::Irrelevant | Column::Container => Relevance::Irrelevant,
-                Column::Codes if values::has_prose(field.text) => Relevance::Text,
-                Column::Codes => Relevance::Irrelevant,
+                Column::IgnoredCodes if values::has_prose(field.text) => Relevance::Text,
+                Column::IgnoredCodes => Relevance::Irrelevant,
                 Column::MassUnit if count_long_words(field.text) <= 1 => Relevance::Irrelevant,
-                _ => Relevance::of_unknown(field.text),
+                _ => Relevance::of_unknown_field(field.text),
             };
             self.usage.register(field.position, relevance);
         }
@@ -245,13 +250,13 @@ impl Draft {
             let column = field.meaning.column;
             column.is_mass() || matches!(column, Column::HsCode | Column::UnNumber | Column::Packages)
         });
-        let is_wrapped_text = source == Source::Continuation && !has_amounts;
-        self.add_goods(fields, is_wrapped_text || source == Source::Title, notation)?;
+        let is_wrapped_text = source == FieldSource::Continuation && !has_amounts;
+        self.add_goods(fields, is_wrapped_text || source == FieldSource::Title, notation)?;
         self.add_equipment(fields);
         self.add_routing(fields, notation);
         let above = std::mem::take(&mut self.names_above);
         self.add_parties(fields, if is_wrapped_text { &above } else { &[] });
-        if source == Source::Title {
+        if source == FieldSource::Title {
             self.names_above = above;
         }
         self.add_references(fields);
@@ -273,18 +278,18 @@ impl Draft {
 
     /// Extracts references from every cell that was not parsed as another kind of value.
     fn add_references(&mut self, fields: &[Field<'_>]) {
-        let mut parsed = std::mem::take(&mut self.parsed);
+        let mut parsed = std::mem::take(&mut self.parsed_cells);
         parsed.sort_unstable();
         for field in fields
             .iter()
             .filter(|field| parsed.binary_search(&field.position).is_err())
         {
-            let is_unread = self.usage.unused(&field.position) == Some(Relevance::Text);
+            let is_unread = self.usage.relevance_if_unused(&field.position) == Some(Relevance::Text);
             match field.meaning.column {
                 Column::Container | Column::Party(_) | Column::Address(_) => {}
                 Column::Remarks if field.text.contains(char::is_alphabetic) => {}
                 Column::Remarks | Column::Country(_) => self.identifiers.add(field.text, |_| true),
-                Column::Unknown | Column::Irrelevant | Column::Codes => {
+                Column::Unknown | Column::Irrelevant | Column::IgnoredCodes => {
                     if references::may_contain_reference(field.text) {
                         self.identifiers
                             .add(field.text, |_| is_unread || references::may_be_personal(field.header));
@@ -306,7 +311,7 @@ impl Draft {
         for field in fields_in(fields, Column::HsCode) {
             let (raw_codes, fully_parsed) = goods_codes::commodity_codes(field.text);
             let expected = codes.len() + raw_codes.len();
-            for (code, restored) in raw_codes.iter().filter_map(|code| values::hs_code(code)) {
+            for (code, restored) in raw_codes.iter().filter_map(|code| values::parse_hs_code(code)) {
                 if restored {
                     self.add_finding(FindingCode::ValueSpelling, field.header, "a leading zero was restored");
                 }
@@ -329,7 +334,7 @@ impl Draft {
         for (position, fully_parsed) in cells {
             if fully_parsed {
                 self.usage.mark_used(&position);
-                self.parsed.push(position);
+                self.parsed_cells.push(position);
             } else {
                 self.usage.register(position, Relevance::Text);
             }
@@ -339,7 +344,7 @@ impl Draft {
 
     /// Accumulates a row's goods and masses. If `is_continuation` is set, a description on its own extends the previous
     /// item's.
-    fn add_goods(&mut self, fields: &[Field<'_>], continues: bool, notation: Notation) -> Result<(), ListError> {
+    fn add_goods(&mut self, fields: &[Field<'_>], is_continuation: bool, notation: Notation) -> Result<(), ListError> {
         let first = |column| fields_in(fields, column).next();
         let (codes, un_numbers) = self.goods_codes(fields);
         let count = |text: &str| {
@@ -349,8 +354,8 @@ impl Draft {
                 .ok()?;
             number.to_string().parse::<u32>().ok()
         };
-        let packages = self.parse(first(Column::Packages), "a whole number", count);
-        let origin = self.parse(first(Column::Origin), "a country", country::lookup);
+        let packages = self.parse_cell(first(Column::Packages), "a whole number", count);
+        let origin = self.parse_cell(first(Column::Origin), "a country", country::lookup);
         let (gross, net) = (
             self.parse_mass(fields, Column::Gross, notation)?,
             self.parse_mass(fields, Column::Net, notation)?,
@@ -360,8 +365,8 @@ impl Draft {
             self.parse_mass(fields, Column::Vgm, notation)?,
         );
         set_once(&mut self.usage, &mut self.manifest.tare_mass_g, tare);
-        let with_tare = self.parse_mass(fields, Column::WithTare, notation)?;
-        set_once(&mut self.usage, &mut self.masses.with_tare, with_tare);
+        let with_tare = self.parse_mass(fields, Column::GrossWithTare, notation)?;
+        set_once(&mut self.usage, &mut self.masses.gross_with_tare_g, with_tare);
         self.mass_columns.add(gross, net, vgm.or(with_tare));
         let cargo = vgm.filter(|_| gross.is_none());
         let cargo =
@@ -396,7 +401,7 @@ impl Draft {
         }
         let sheet = fields.first().map_or(0, |field| field.position.0);
         let is_coded = !item.commodity_code.is_empty() || item.dangerous_goods.is_some();
-        for extra in goods_codes::further_items(&item, &codes, &un_numbers) {
+        for extra in goods_codes::extra_items(&item, &codes, &un_numbers) {
             if !self.extra_items.contains(&extra) {
                 self.extra_items.push(extra);
             }
@@ -426,7 +431,7 @@ impl Draft {
                 .for_each(|position| self.usage.register(position, Relevance::Value));
         } else if on_other_sheets.any(|(existing, _)| *existing == item) {
             self.add_finding(FindingCode::CountedOnce, "goods", "another sheet repeats an item");
-        } else if !(continues && !is_coded && origin.is_none() && self.extend_description(&item.description)) {
+        } else if !(is_continuation && !is_coded && origin.is_none() && self.extend_description(&item.description)) {
             self.manifest.goods.push(item);
             self.item_sheets.push(sheet);
         }
@@ -439,13 +444,13 @@ impl Draft {
     }
 
     /// Appends to the last item's description. Returns false if there is no item or the text does not fit.
-    fn extend_description(&mut self, more: &str) -> bool {
+    fn extend_description(&mut self, suffix: &str) -> bool {
         let Some(item) = self.manifest.goods.last_mut() else {
             return false;
         };
-        let combined = format!("{} {more}", item.description.as_str());
+        let combined = format!("{} {suffix}", item.description.as_str());
         let fits = combined.chars().count() <= TEXT_MAX;
-        if fits && item.description.as_str() != more {
+        if fits && item.description.as_str() != suffix {
             item.description = combined.trim().into();
         }
         fits
@@ -453,7 +458,7 @@ impl Draft {
 
     fn add_equipment(&mut self, fields: &[Field<'_>]) {
         for field in fields_in(fields, Column::Status) {
-            match self.parse(Some(field), "full or empty", |text| {
+            match self.parse_cell(Some(field), "full or empty", |text| {
                 values::parse_empty_status(text, field.header)
             }) {
                 Some((true, _)) => self.empty = true,
@@ -464,20 +469,20 @@ impl Draft {
         // Size and type may be in separate columns.
         let parts: Vec<_> = fields_in(fields, Column::SizeType).collect();
         let joined = |parts: &mut dyn Iterator<Item = &&Field<'_>>| {
-            values::size_type(&String::from_iter(parts.map(|part| normalize_code(part.text))))
+            values::parse_size_type(&String::from_iter(parts.map(|part| normalize_code(part.text))))
         };
-        let together = joined(&mut parts.iter()).or_else(|| joined(&mut parts.iter().rev()));
+        let combined = joined(&mut parts.iter()).or_else(|| joined(&mut parts.iter().rev()));
         for field in parts {
-            let read = |text: &str| together.clone().or_else(|| values::size_type(text));
-            let size_type = self.parse(Some(field), "a size and type such as 45G1", read);
+            let read = |text: &str| combined.clone().or_else(|| values::parse_size_type(text));
+            let size_type = self.parse_cell(Some(field), "a size and type such as 45G1", read);
             set_once(&mut self.usage, &mut self.codes[0], size_type);
         }
         let read = |text: &str| country::lookup(text).map(str::to_owned);
-        let dispatch = self.parse(fields_in(fields, Column::Dispatch).next(), "a country", read);
+        let dispatch = self.parse_cell(fields_in(fields, Column::Dispatch).next(), "a country", read);
         set_once(&mut self.usage, &mut self.codes[1], dispatch);
         for field in fields_in(fields, Column::Seal) {
             self.usage.mark_used(&field.position);
-            for seal in multi_value::numbers(field.text) {
+            for seal in multi_value::split_numbers(field.text) {
                 if seal.len() > TEXT_MAX || count_long_words(&seal) > 1 {
                     self.usage.register(field.position, Relevance::Text);
                 }
@@ -492,7 +497,7 @@ impl Draft {
 
     fn add_routing(&mut self, fields: &[Field<'_>], notation: Notation) {
         let mut bills = fields_in(fields, Column::Bill).chain(fields_in(fields, Column::HouseBill));
-        let has_bill = bills.any(|field| values::bills(field.text, false).any(|(_, bill)| bill.is_some()));
+        let has_bill = bills.any(|field| values::parse_bills(field.text, false).any(|(_, bill)| bill.is_some()));
         // The first value wins, so put actual times before estimates and IMO numbers before call signs.
         let mut ordered = Vec::from_iter(fields);
         ordered.sort_by_cached_key(|field| match field.meaning.column {
@@ -504,7 +509,7 @@ impl Draft {
         for field in ordered {
             let (column, position) = (field.meaning.column, field.position);
             match column {
-                Column::Reference if !values::is_reference(field.text) => {
+                Column::Reference if !values::is_storable_reference(field.text) => {
                     self.usage.register(position, invalid_reference_relevance(field.text))
                 }
                 // A bill of lading takes precedence as the reference.
@@ -517,7 +522,7 @@ impl Draft {
                     let text = one_line(field.text);
                     let (name, voyage) =
                         match column == Column::VesselAndVoyage || text.contains(" / ") || text.contains(" V.") {
-                            true => values::vessel_and_voyage(&text),
+                            true => values::split_vessel_and_voyage(&text),
                             false => (text.as_str(), ""),
                         };
                     if text.len() <= NAME_MAX {
@@ -525,29 +530,33 @@ impl Draft {
                     }
                     let name = truncate(name, NAME_MAX);
                     self.identifiers.add_vessel(name);
-                    match &self.vessel[1] {
+                    match &self.vessel_fields[1] {
                         Some(first) if search_key(first) != search_key(name) => {
                             self.usage.register(position, Relevance::Text)
                         }
-                        _ => self.vessel[1] = Some(name.to_owned()),
+                        _ => self.vessel_fields[1] = Some(name.to_owned()),
                     }
                     let voyage = (!voyage.is_empty()).then(|| (truncate(voyage, NAME_MAX).to_owned(), position));
-                    set_once(&mut self.usage, &mut self.vessel[2], voyage);
+                    set_once(&mut self.usage, &mut self.vessel_fields[2], voyage);
                 }
                 Column::Voyage => {
-                    let voyage = self.parse(Some(field), "a voyage number", |text| {
+                    let voyage = self.parse_cell(Some(field), "a voyage number", |text| {
                         Some(one_line(text)).filter(|text| text.len() <= NAME_MAX && count_long_words(text) <= 1)
                     });
-                    set_once(&mut self.usage, &mut self.vessel[2], voyage);
+                    set_once(&mut self.usage, &mut self.vessel_fields[2], voyage);
                 }
                 Column::Imo => {
-                    let id = self.parse(Some(field), "a vessel's IMO number or call sign", values::vessel_id);
+                    let id = self.parse_cell(
+                        Some(field),
+                        "a vessel's IMO number or call sign",
+                        values::parse_vessel_id,
+                    );
                     id.iter().for_each(|(id, _)| self.identifiers.add_vessel(id));
                     // A call sign next to an IMO number identifies the same vessel, so it is not a conflict.
                     let is_number = id.as_ref().is_some_and(|(id, _)| id.parse::<u32>().is_ok());
                     set_once(
                         &mut self.usage,
-                        &mut self.vessel[0],
+                        &mut self.vessel_fields[0],
                         id.filter(|_| is_number || !has_imo),
                     );
                     has_imo |= is_number;
@@ -560,19 +569,20 @@ impl Draft {
                         ),
                         [dmy, mdy] => (dmy.or(mdy), "a date such as 2027-03-01"),
                     };
-                    let time = self.parse(Some(field), expected, |_| time);
+                    let time = self.parse_cell(Some(field), expected, |_| time);
                     set_once(
                         &mut self.usage,
-                        &mut self.times[usize::from(column == Column::Etd)],
+                        &mut self.eta_and_etd[usize::from(column == Column::Etd)],
                         time,
                     );
                 }
                 Column::Direction => {
-                    let direction = self.parse(Some(field), "import, export or transhipment", values::direction);
+                    let direction =
+                        self.parse_cell(Some(field), "import, export or transhipment", values::parse_direction);
                     set_once(&mut self.usage, &mut self.manifest.routing.direction, direction);
                 }
                 Column::LoadingPort | Column::DischargePort => {
-                    let port = self.parse(Some(field), "a UN/LOCODE such as NLRTM", values::port);
+                    let port = self.parse_cell(Some(field), "a UN/LOCODE such as NLRTM", values::parse_locode);
                     set_once(
                         &mut self.usage,
                         &mut self.codes[2 + usize::from(column == Column::DischargePort)],
@@ -586,10 +596,10 @@ impl Draft {
 
     fn add_bills(&mut self, field: &Field<'_>) {
         self.usage.mark_used(&field.position);
-        for (text, bill) in values::bills(field.text, field.meaning.column == Column::HouseBill) {
+        for (text, bill) in values::parse_bills(field.text, field.meaning.column == Column::HouseBill) {
             let bills = &mut self.manifest.routing.bills;
             let Some(bill) = bill else {
-                if self.usage.unused(&field.position) != Some(Relevance::Text) {
+                if self.usage.relevance_if_unused(&field.position) != Some(Relevance::Text) {
                     self.usage.register(field.position, invalid_reference_relevance(&text));
                 }
                 continue;
@@ -615,7 +625,7 @@ impl Draft {
                 Column::Country(role) => (role.unwrap_or(PartyRole::Other), 2),
                 _ => continue,
             };
-            if let Some(other) = values::same_as(field.text, field.meaning.column) {
+            if let Some(other) = values::parse_same_as_role(field.text, field.meaning.column) {
                 self.usage.mark_used(&field.position);
                 self.role_aliases
                     .extend((part == 0).then_some(((role, other), field.position)));
@@ -640,7 +650,7 @@ impl Draft {
             }
             let mut country = None;
             for field in countries {
-                let parsed = self.parse(Some(field), "a party's country", |text| {
+                let parsed = self.parse_cell(Some(field), "a party's country", |text| {
                     country::lookup(text).filter(|_| !names.is_empty())
                 });
                 if country::lookup(field.text).is_some() {
@@ -754,8 +764,8 @@ impl Draft {
                 );
             }
         }
-        let has_call = self.vessel.iter().any(Option::is_some);
-        if !has_call && self.times.iter().any(Option::is_some) {
+        let has_call = self.vessel_fields.iter().any(Option::is_some);
+        if !has_call && self.eta_and_etd.iter().any(Option::is_some) {
             self.add_finding(
                 FindingCode::ElementUnused,
                 "ETA, ETD",
@@ -767,7 +777,7 @@ impl Draft {
         (1..)
             .zip(&mut manifest.goods)
             .for_each(|(number, item)| item.sequence = number);
-        if self.shared_mass && manifest.gross_mass_g.is_none() {
+        if self.has_merged_mass_cell && manifest.gross_mass_g.is_none() {
             manifest.gross_mass_g = manifest
                 .goods
                 .iter()
@@ -782,14 +792,14 @@ impl Draft {
             routing.discharge_port,
         ] = self.codes.map(|code| code.unwrap_or_default().into());
         let is_export = routing.direction == Some(Direction::Export);
-        let [arrives_at, departs_at] = match self.times {
+        let [arrives_at, departs_at] = match self.eta_and_etd {
             // The times are the two ends of the voyage, so only one applies to this port.
             [Some(arrival), Some(departure)] if departure < arrival => {
                 [(!is_export).then_some(arrival), is_export.then_some(departure)]
             }
             times => times,
         };
-        let [vessel_id, vessel_name, voyage] = self.vessel.map(|text| text.unwrap_or_default().into());
+        let [vessel_id, vessel_name, voyage] = self.vessel_fields.map(|text| text.unwrap_or_default().into());
         let call = VesselCall {
             vessel_id,
             vessel_name,
@@ -813,7 +823,7 @@ impl Draft {
         manifest.document = Some(document);
         // Put unread text first, so that truncating the findings cannot drop it.
         let mut findings = self.usage.findings(describe);
-        findings.extend(self.identifiers.store(&equipment, &mut manifest, |_| salt()));
+        findings.extend(self.identifiers.add_to_manifest(&equipment, &mut manifest, |_| salt()));
         findings.extend(self.review_findings);
         findings.extend(self.findings);
         DeclaredContainer {

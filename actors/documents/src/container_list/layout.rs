@@ -8,9 +8,9 @@ use super::ListError;
 use super::columns::{Column, ColumnMeaning, column_letters, contains_word, parse_mass_unit, words};
 use super::mapping::{Mapping, header_key};
 use super::notes::parse_unit_note;
-use super::values::{container, find_container_numbers, is_placeholder, trimmed};
+use super::values::{find_container_numbers, is_placeholder, parse_container_number, trimmed};
 use crate::multi_value;
-use crate::table::{Sheet, shortened};
+use crate::table::{Sheet, excerpt};
 
 /// Maximum number of columns in a table.
 const COLUMNS_MAX: usize = 256;
@@ -22,7 +22,7 @@ pub(super) struct Header {
     pub(super) line: u64,
     /// The name and meaning of each column.
     pub(super) columns: Vec<(String, ColumnMeaning)>,
-    pub(super) container: usize,
+    pub(super) container_column: usize,
 }
 
 pub(super) fn cell(row: &StringRecord, column: usize) -> &str {
@@ -36,10 +36,10 @@ pub(super) fn non_empty_cells(row: &StringRecord) -> impl Iterator<Item = (usize
 
 /// If the row could be a header, returns its count of recognised names and the indices of its container columns.
 fn header_candidate(row: &StringRecord, mapping: &Mapping) -> Option<(usize, Vec<usize>)> {
-    let (mut known, mut containers) = (0, Vec::new());
+    let (mut recognised_count, mut containers) = (0, Vec::new());
     for (index, text) in non_empty_cells(row).take(COLUMNS_MAX) {
         let meaning = meaning_by_letter(mapping, index).or_else(|| mapping.meaning(text));
-        known += usize::from(meaning.is_some());
+        recognised_count += usize::from(meaning.is_some());
         containers.extend(
             meaning
                 .filter(|matched| matched.column == Column::Container)
@@ -47,7 +47,7 @@ fn header_candidate(row: &StringRecord, mapping: &Mapping) -> Option<(usize, Vec
         );
     }
     let is_data = || non_empty_cells(row).any(|(_, text)| find_container_numbers(text).next().is_some());
-    (!containers.is_empty() && !is_data()).then_some((known, containers))
+    (!containers.is_empty() && !is_data()).then_some((recognised_count, containers))
 }
 
 fn meaning_by_letter(mapping: &Mapping, index: usize) -> Option<ColumnMeaning> {
@@ -65,25 +65,25 @@ pub(super) fn header_rows(sheet: &Sheet, mapping: &Mapping) -> Vec<(usize, usize
     for (index, (_, row)) in sheet.rows.iter().enumerate() {
         let has_number = |columns: &[usize]| {
             let mut cells = columns.iter().map(|index| cell(row, *index));
-            cells.any(|text| container(text).is_some() || multi_value::containers(text).is_some())
+            cells.any(|text| parse_container_number(text).is_some() || multi_value::split_containers(text).is_some())
         };
-        if let Some((index, known, columns)) = pending.take_if(|(.., columns)| has_number(columns)) {
-            found.push((index, known));
+        if let Some((index, recognised_count, columns)) = pending.take_if(|(.., columns)| has_number(columns)) {
+            found.push((index, recognised_count));
             current = columns;
         } else if has_number(&current) {
             pending = None;
-        } else if let Some((known, columns)) = header_candidate(row, mapping)
-            && (found.is_empty() || known > 1 || non_empty_cells(row).count() == 1)
-            && pending.as_ref().is_none_or(|(_, best, _)| known >= *best)
+        } else if let Some((recognised_count, columns)) = header_candidate(row, mapping)
+            && (found.is_empty() || recognised_count > 1 || non_empty_cells(row).count() == 1)
+            && pending.as_ref().is_none_or(|(_, best, _)| recognised_count >= *best)
         {
-            pending = Some((index, known, columns));
+            pending = Some((index, recognised_count, columns));
         }
     }
     // Also accept a table whose container numbers are all missing or invalid.
     found.extend(
         pending
-            .filter(|(index, known, _)| *known > 1 || *index == 0)
-            .map(|(index, known, _)| (index, known)),
+            .filter(|(index, recognised_count, _)| *recognised_count > 1 || *index == 0)
+            .map(|(index, recognised_count, _)| (index, recognised_count)),
     );
     found
 }
@@ -128,14 +128,15 @@ fn parse_header(sheet: &Sheet, index: usize, previous_end: usize, mapping: &Mapp
         }
     }
     for (_, lower) in sheet.rows.iter().skip(index + 1).take(2) {
-        let (joined, known) = merge_header_rows(&names, &texts(lower), mapping);
+        let (joined, recognised_count) = merge_header_rows(&names, &texts(lower), mapping);
         let is_value =
             |(_, text): (usize, &str)| text.contains(':') || text.bytes().filter(u8::is_ascii_digit).count() > 1;
         let has_unit = non_empty_cells(lower).any(|(index, text)| {
             let meaning = names.get(index).and_then(|name| mapping.meaning(name));
             parse_mass_unit(text).is_some() && meaning.is_some_and(|matched| matched.column.is_mass())
         });
-        let is_recognised = known > 0 && (has_unit || 2 * known >= non_empty_cells(lower).count());
+        let is_recognised =
+            recognised_count > 0 && (has_unit || 2 * recognised_count >= non_empty_cells(lower).count());
         if !is_recognised || non_empty_cells(lower).any(is_value) || lower.len() > COLUMNS_MAX {
             break;
         }
@@ -156,7 +157,7 @@ fn parse_header(sheet: &Sheet, index: usize, previous_end: usize, mapping: &Mapp
             let is_cargo_mass =
                 || mapping.entries.contains_key(&header_key(&name)) || name.to_lowercase().contains("cargo");
             if is_terminal_export && matched.column == Column::Gross && !is_cargo_mass() {
-                matched.column = Column::WithTare;
+                matched.column = Column::GrossWithTare;
             }
             matched
         });
@@ -174,14 +175,14 @@ fn parse_header(sheet: &Sheet, index: usize, previous_end: usize, mapping: &Mapp
         rows,
         line: *line,
         columns,
-        container,
+        container_column: container,
     })
 }
 
 /// Merges two header rows. Returns the combined names and the count of recognised cells in the lower row. An upper cell
 /// spans the empty cells to its right.
 fn merge_header_rows(upper: &[String], lower: &[String], mapping: &Mapping) -> (Vec<String>, usize) {
-    let (mut names, mut known, mut span) = (Vec::new(), 0, "");
+    let (mut names, mut recognised_count, mut span) = (Vec::new(), 0, "");
     let is_known = |name: &str| mapping.meaning(name).is_some();
     for index in 0..upper.len().max(lower.len()) {
         let [top, low] = [upper, lower].map(|row| row.get(index).map_or("", String::as_str));
@@ -216,10 +217,10 @@ fn merge_header_rows(upper: &[String], lower: &[String], mapping: &Mapping) -> (
         let is_unit = parse_mass_unit(low).is_some()
             || contains_word("ton tons cbm m3", &words(low).concat())
             || (is_mass(top) && words(low).len() == 1 && !is_placeholder(low));
-        known += usize::from(!low.is_empty() && (is_unit || is_known(&name)));
+        recognised_count += usize::from(!low.is_empty() && (is_unit || is_known(&name)));
         names.push(name);
     }
-    (names, known)
+    (names, recognised_count)
 }
 
 /// Resolves columns whose meaning depends on other columns, and rejects duplicate meanings.
@@ -255,7 +256,7 @@ fn disambiguate_columns(columns: &mut [(String, ColumnMeaning)]) -> Result<(), L
         if let Some((first, _)) = earlier.find(|(other, candidate)| {
             candidate.column == meaning.column && (!has_variants || header_key(other) == header_key(name))
         }) {
-            return Err(ListError::Twice(shortened(first), shortened(name)));
+            return Err(ListError::Twice(excerpt(first), excerpt(name)));
         }
     }
     Ok(())

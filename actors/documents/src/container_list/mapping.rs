@@ -2,9 +2,9 @@
 
 use std::collections::BTreeMap;
 
-use super::ColumnRead;
+use super::ColumnInfo;
 use super::columns::{ColumnMeaning, words};
-use crate::table::{Table, shortened};
+use crate::table::{Table, excerpt};
 
 /// Assigns meanings to column headers, overriding automatic recognition.
 #[derive(Debug, Clone, Default, PartialEq)]
@@ -41,7 +41,7 @@ impl Mapping {
             let Some(meaning) = ColumnMeaning::from_header(meaning) else {
                 return reject(format!(
                     "{:?} is not a known meaning; use one such as goods, consignee, gross mass (t) or ignore",
-                    shortened(meaning)
+                    excerpt(meaning)
                 ));
             };
             if meaning.column.is_ignored()
@@ -49,7 +49,7 @@ impl Mapping {
             {
                 return reject(format!(
                     "{:?} names parties or goods and cannot be ignored",
-                    shortened(header)
+                    excerpt(header)
                 ));
             } else if header.is_empty() || entries.insert(header_key(header), (meaning, row.line)).is_some() {
                 return reject("name each column once".to_owned());
@@ -62,23 +62,23 @@ impl Mapping {
     }
 
     /// Returns an editable CSV mapping that records how these columns were interpreted.
-    pub fn template(columns: &[ColumnRead]) -> String {
+    pub fn template(columns: &[ColumnInfo]) -> String {
         let mut seen = std::collections::BTreeSet::new();
         let mut text = "Column,Meaning\n".to_owned();
         for column in columns {
-            let repeated = |other: &ColumnRead| other.header == column.header && other.meaning != column.meaning;
+            let repeated = |other: &ColumnInfo| other.header == column.header && other.meaning != column.meaning;
             let name = match column.header.is_empty() || columns.iter().any(repeated) {
                 true => format!("column {}", column.letter),
                 false => column.header.replace('"', "\"\""),
             };
             // Escape names that a spreadsheet would interpret as formulas.
-            let guard = if name.starts_with(['=', '+', '-', '@']) {
+            let escape_prefix = if name.starts_with(['=', '+', '-', '@']) {
                 "'"
             } else {
                 ""
             };
             if seen.insert(header_key(&name)) {
-                text += &format!("\"{guard}{name}\",{}\n", column.meaning);
+                text += &format!("\"{escape_prefix}{name}\",{}\n", column.meaning);
             }
         }
         text

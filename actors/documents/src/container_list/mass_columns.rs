@@ -18,7 +18,7 @@ struct RowMasses {
 pub(super) struct MassColumns {
     rows: Vec<RowMasses>,
     /// The first sheet on which each pair of masses appears. Occurrences on other sheets are duplicates.
-    sheets: BTreeMap<RowMasses, usize>,
+    first_sheets: BTreeMap<RowMasses, usize>,
     /// The VGM or the container's gross mass, in grams.
     total: Option<u64>,
     pub(super) net_cells: Vec<CellPosition>,
@@ -42,7 +42,7 @@ impl MassColumns {
         let Some((_, (sheet, ..))) = gross.or(net) else { return };
         let [gross, net] = [gross, net].map(|cell| cell.map(|(grams, _)| grams));
         let row = RowMasses { gross, net };
-        if *self.sheets.entry(row).or_insert(sheet) == sheet {
+        if *self.first_sheets.entry(row).or_insert(sheet) == sheet {
             self.rows.push(row);
         }
     }
@@ -72,7 +72,7 @@ impl MassColumns {
         let nets = || self.rows.iter().filter_map(|row| row.net);
         let net_sum: u64 = nets().sum();
         let matching_net = |gross: Option<u64>, net: Option<u64>| {
-            net.filter(|net| gross.is_some_and(|gross| tare::is_included(gross, tare, *net)))
+            net.filter(|net| gross.is_some_and(|gross| tare::is_included_in_gross(gross, tare, *net)))
         };
         // Each column holds either the container's total repeated in every row, or per-row amounts to be summed.
         let repeated = common_value(grosses());

@@ -16,16 +16,16 @@ const PLAUSIBLE_MAX_G: u64 = 45_000_000;
 const TARE_MARGIN_G: u64 = 3_000_000;
 
 #[derive(Default)]
-pub(super) struct Masses {
+pub(super) struct CargoMasses {
     /// The mass of each row without goods, with the cells that distinguish its lot.
     lots: BTreeSet<(u64, Vec<String>)>,
     /// The sheet that lists the lots. Lots on other sheets are treated as duplicates.
     sheet: Option<usize>,
     has_duplicates: bool,
     /// Mass including the tare, in grams.
-    pub(super) with_tare: Option<u64>,
+    pub(super) gross_with_tare_g: Option<u64>,
     /// The largest gross mass for which no unit is stated.
-    pub(super) without_unit: Option<(u64, CellPosition)>,
+    pub(super) largest_unitless: Option<(u64, CellPosition)>,
 }
 
 /// Detects a total repeated in every row: all masses are equal and their sum exceeds any payload.
@@ -34,7 +34,7 @@ fn repeated_total(masses: &[u64]) -> Option<u64> {
     (rest.iter().all(|mass| mass == first) && masses.iter().sum::<u64>() > PAYLOAD_MAX_G).then_some(*first)
 }
 
-impl Masses {
+impl CargoMasses {
     /// Adds a row without goods. Returns false if the row is dropped without being a duplicate of a known lot.
     pub(super) fn add_lot(&mut self, grams: u64, sheet: usize, row: &[Field<'_>]) -> bool {
         if *self.sheet.get_or_insert(sheet) != sheet {
@@ -51,7 +51,7 @@ impl Masses {
             | Column::Reference
             | Column::Bill
             | Column::HouseBill => true,
-            Column::Codes | Column::Unknown => words(field.header)
+            Column::IgnoredCodes | Column::Unknown => words(field.header)
                 .iter()
                 .any(|word| contains_word("lot batch item order po invoice booking", word)),
             _ => false,
@@ -67,7 +67,7 @@ impl Masses {
         let items = manifest.goods.iter().filter_map(|item| item.gross_mass_g);
         items
             .chain(self.lots.iter().map(|lot| lot.0))
-            .chain(self.with_tare)
+            .chain(self.gross_with_tare_g)
             .chain(manifest.gross_mass_g)
             .sum()
     }
@@ -75,13 +75,13 @@ impl Masses {
     /// Returns the cell of a unitless mass that is implausible in kilograms. `total_g` covers all of the container's
     /// manifests.
     pub(super) fn implausible_cell(&self, total_g: u64) -> Option<CellPosition> {
-        let (largest, position) = self.without_unit.filter(|(grams, _)| *grams > 0)?;
+        let (largest, position) = self.largest_unitless.filter(|(grams, _)| *grams > 0)?;
         (largest > PLAUSIBLE_MAX_G || total_g <= PLAUSIBLE_MAX_G / 1_000).then_some(position)
     }
 
     /// Returns whether the container is too heavy to be empty, even if its mass includes the tare.
     pub(super) fn is_laden(&self, manifest: &Manifest) -> bool {
-        self.with_tare.max(manifest.gross_mass_g) > Some(tare::estimate(manifest).mass_g + TARE_MARGIN_G)
+        self.gross_with_tare_g.max(manifest.gross_mass_g) > Some(tare::estimate(manifest).mass_g + TARE_MARGIN_G)
     }
 
     /// Sets the manifest's cargo mass. Returns whether any repeated mass was deduplicated.
@@ -111,7 +111,7 @@ impl Masses {
         if manifest.declared_mass_g().is_none() && !is_empty {
             let tare = tare::estimate(manifest).mass_g;
             manifest.gross_mass_g = self
-                .with_tare
+                .gross_with_tare_g
                 .filter(|grams| *grams > 0)
                 .map(|grams| grams.saturating_sub(tare));
         }

@@ -21,7 +21,7 @@ mod values;
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use portcullis_domain::document::LIST_FORMAT;
+use portcullis_domain::document::LIST_FORMAT_PREFIX;
 use portcullis_domain::finding::{Finding, FindingCode};
 use portcullis_domain::id::Digest;
 use portcullis_domain::manifest::{Document, FINDINGS_MAX};
@@ -35,7 +35,7 @@ use self::reader::Reader;
 use crate::decimal::{DecimalMark, infer_mark};
 use crate::declaration::DeclaredContainer;
 use crate::file_type;
-use crate::table::{self, Place, Sheet, TableError, shortened};
+use crate::table::{self, CellLocation, Sheet, TableError, excerpt};
 
 /// Maximum number of rows in a list.
 pub const ROWS_MAX: usize = 250_000;
@@ -54,12 +54,12 @@ pub struct ContainerList {
     /// File-level findings, such as unused sheets, columns and rows.
     pub findings: Vec<Finding>,
     /// The columns of all tables. A repeated header is listed once.
-    pub columns: Vec<ColumnRead>,
+    pub columns: Vec<ColumnInfo>,
 }
 
 /// Describes how a column was interpreted.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct ColumnRead {
+pub struct ColumnInfo {
     /// Sheet name, or empty for a text file.
     pub sheet: String,
     /// 1-based line number of the header.
@@ -71,6 +71,9 @@ pub struct ColumnRead {
     /// The column's meaning, as written in a [`Mapping`].
     pub meaning: String,
 }
+
+#[doc(hidden)]
+pub use self::ColumnInfo as ColumnRead;
 
 /// One container's entry in a list.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -99,7 +102,7 @@ pub enum ListError {
          and with one or two decimals if any",
         .0.line, .0.column, .0.value
     )]
-    Ambiguous(Place),
+    Ambiguous(CellLocation),
     /// The given line has goods or parties that cannot be assigned to a container.
     #[error(
         "line {0} has goods or parties but no container number, and does not clearly continue the row above; repeat the number"
@@ -133,7 +136,7 @@ impl ListError {
     fn layout(sheet: &Sheet, line: u64, why: &'static str) -> Self {
         let place = match sheet.separator {
             Some(_) => format!("line {line}"),
-            None => format!("sheet {:?}, row {line}", shortened(&sheet.name)),
+            None => format!("sheet {:?}, row {line}", excerpt(&sheet.name)),
         };
         Self::Layout { place, why }
     }
@@ -141,7 +144,7 @@ impl ListError {
 
 /// Returns whether a file is a table, or at least is not recognised as another format.
 pub fn may_be_list(bytes: &[u8]) -> bool {
-    match file_type::name_of(bytes) {
+    match file_type::detect(bytes) {
         Some(name) => name == file_type::CSV_TABLE || name == file_type::EXCEL_WORKBOOK,
         // Skip byte-order marks and UTF-16 zero bytes.
         None => bytes
@@ -156,19 +159,19 @@ pub fn may_be_list(bytes: &[u8]) -> bool {
 /// # Errors
 /// Fails if the list is malformed, ambiguous or too large. The [`ListError`] gives the line or column and a remedy.
 pub fn read(bytes: &[u8], salt: impl FnMut() -> [u8; 16]) -> Result<ContainerList, ListError> {
-    read_mapped(bytes, &Mapping::default(), salt)
+    read_with_mapping(bytes, &Mapping::default(), salt)
 }
 
 /// Parses a container list with a mapping that overrides automatic column recognition.
 ///
 /// # Errors
 /// Fails like [`read`], and also if the mapping matches no column.
-pub fn read_mapped(
+pub fn read_with_mapping(
     bytes: &[u8],
     mapping: &Mapping,
     mut salt: impl FnMut() -> [u8; 16],
 ) -> Result<ContainerList, ListError> {
-    let workbook = file_type::name_of(bytes) == Some(file_type::EXCEL_WORKBOOK);
+    let workbook = file_type::detect(bytes) == Some(file_type::EXCEL_WORKBOOK);
     let too_long = ListError::Limit {
         what: "rows",
         limit: ROWS_MAX,
@@ -178,7 +181,7 @@ pub fn read_mapped(
     if !workbook && count_breaks(b'\n').max(count_breaks(b'\r')) > 5 * ROWS_MAX {
         return Err(too_long);
     }
-    let sheets = table::sheets(bytes, |sheet| {
+    let sheets = table::read_sheets(bytes, |sheet| {
         layout::header_rows(sheet, mapping)
             .first()
             .map_or(0, |(_, known)| *known)
@@ -217,19 +220,19 @@ pub fn read_mapped(
         rows.chain(
             sheet
                 .annotations
-                .texts
+                .floating_texts
                 .iter()
                 .filter_map(|text| notes::parse_unit_note(text)),
         )
     }));
-    for (number, (sheet, headers)) in all_sheets().filter(|(_, (_, headers))| !headers.is_empty()) {
-        reader.read_table_sheet(number, sheet, headers, unit)?;
+    for (sheet_index, (sheet, headers)) in all_sheets().filter(|(_, (_, headers))| !headers.is_empty()) {
+        reader.read_table_sheet(sheet_index, sheet, headers, unit)?;
     }
-    for (number, (sheet, _)) in all_sheets().filter(|(_, (_, headers))| headers.is_empty()) {
-        reader.read_auxiliary_sheet(number, sheet)?;
+    for (sheet_index, (sheet, _)) in all_sheets().filter(|(_, (_, headers))| headers.is_empty()) {
+        reader.read_auxiliary_sheet(sheet_index, sheet)?;
     }
-    reader.apply_mentions()?;
-    reader.check_units();
+    reader.apply_container_notes()?;
+    reader.check_mass_units();
     if reader.entries.is_empty() {
         return Err(ListError::Empty);
     }
@@ -249,11 +252,11 @@ pub fn read_mapped(
         }
     };
     let (columns, mut findings) = describe_columns(&sheets, &headers, mapping)?;
-    findings.append(&mut reader.wrong_totals);
+    findings.append(&mut reader.total_mismatches);
     findings.extend(reader.usage.findings(describe));
     let document = Document {
         digest: Digest::of(bytes),
-        format: format!("{LIST_FORMAT}{}", if workbook { "xlsx" } else { "csv" }).into(),
+        format: format!("{LIST_FORMAT_PREFIX}{}", if workbook { "xlsx" } else { "csv" }).into(),
         reference: None,
     };
     let rows = reader.entries.into_iter().map(|entry| ListEntry {
@@ -280,9 +283,12 @@ pub fn read_mapped(
     })
 }
 
+#[doc(hidden)]
+pub use self::read_with_mapping as read_mapped;
+
 /// Infers a file's decimal mark and date order from its masses and dates.
 fn infer_notation(sheets: &[Sheet], headers: &[Vec<Header>]) -> Result<Notation, TableError> {
-    let (mut point, mut comma, mut orders) = (None, None, BTreeSet::new());
+    let (mut point, mut comma, mut date_orders) = (None, None, BTreeSet::new());
     for (sheet, headers) in sheets.iter().zip(headers) {
         let ends = headers
             .iter()
@@ -293,7 +299,7 @@ fn infer_notation(sheets: &[Sheet], headers: &[Vec<Header>]) -> Result<Notation,
             for (line, row) in &sheet.rows[header.rows.end..end] {
                 for (text, (name, meaning)) in row.iter().map(values::trimmed).zip(&header.columns) {
                     if matches!(meaning.column, Column::Eta | Column::Etd) {
-                        orders.extend(dates::infer_day_first(text));
+                        date_orders.extend(dates::infer_day_first(text));
                     } else if meaning.column.is_mass() {
                         let number = values::split_unit(text).0;
                         let seen = match infer_mark(number).filter(|_| {
@@ -305,10 +311,10 @@ fn infer_notation(sheets: &[Sheet], headers: &[Vec<Header>]) -> Result<Notation,
                             Some(DecimalMark::Comma) => &mut comma,
                             None => continue,
                         };
-                        seen.get_or_insert_with(|| Place {
+                        seen.get_or_insert_with(|| CellLocation {
                             line: *line,
-                            column: shortened(name),
-                            value: shortened(text),
+                            column: excerpt(name),
+                            value: excerpt(text),
                         });
                     }
                 }
@@ -317,7 +323,7 @@ fn infer_notation(sheets: &[Sheet], headers: &[Vec<Header>]) -> Result<Notation,
     }
     Ok(Notation {
         decimal_mark: table::decimal_mark(point, comma, sheets.first().and_then(|sheet| sheet.separator))?,
-        day_first: orders.first().copied().filter(|_| orders.len() == 1),
+        day_first: date_orders.first().copied().filter(|_| date_orders.len() == 1),
     })
 }
 
@@ -326,7 +332,7 @@ fn describe_columns(
     sheets: &[Sheet],
     headers: &[Vec<Header>],
     mapping: &Mapping,
-) -> Result<(Vec<ColumnRead>, Vec<Finding>), ListError> {
+) -> Result<(Vec<ColumnInfo>, Vec<Finding>), ListError> {
     let (mut columns, mut findings) = (Vec::new(), Vec::new());
     let mut unmatched: BTreeMap<_, _> = mapping.entries.iter().collect();
     let mut add_finding = |code, field: String, detail: &str| {
@@ -336,7 +342,7 @@ fn describe_columns(
         }
     };
     for (sheet, headers) in sheets.iter().zip(headers) {
-        let name = || format!("sheet {} {:?}", sheet.number, shortened(&sheet.name));
+        let name = || format!("sheet {} {:?}", sheet.number, excerpt(&sheet.name));
         if sheet.hidden {
             add_finding(
                 FindingCode::ElementUnused,
@@ -369,7 +375,7 @@ fn describe_columns(
                     if name.is_empty() {
                         position.clone()
                     } else {
-                        shortened(name)
+                        excerpt(name)
                     }
                 };
                 if meaning.column == Column::Unknown {
@@ -380,8 +386,8 @@ fn describe_columns(
                 {
                     add_finding(FindingCode::ElementUnused, field(), "the mapping ignores the column");
                 }
-                columns.extend((columns.len() < COLUMNS_SHOWN_MAX).then(|| ColumnRead {
-                    sheet: shortened(&sheet.name),
+                columns.extend((columns.len() < COLUMNS_SHOWN_MAX).then(|| ColumnInfo {
+                    sheet: excerpt(&sheet.name),
                     line: header.line,
                     letter: column_letters(index),
                     header: values::truncate(name, 200).to_owned(),

@@ -12,18 +12,18 @@ use super::values::{is_boilerplate, is_placeholder, mentions_total, trimmed};
 /// Returns a label's meaning if it can apply to several containers. An amount outside the table is a total and belongs
 /// to no single container.
 fn label_meaning(text: &str, mapping: &Mapping) -> Option<ColumnMeaning> {
-    use Column::{Codes, Container, Irrelevant, MassUnit, Packages, Seal, SizeType, Status, Unknown};
+    use Column::{Container, IgnoredCodes, Irrelevant, MassUnit, Packages, Seal, SizeType, Status, Unknown};
     let meaning = mapping.meaning(text)?;
     let is_table_only = matches!(
         meaning.column,
-        Codes | Container | Irrelevant | MassUnit | Packages | Seal | SizeType | Status | Unknown
+        IgnoredCodes | Container | Irrelevant | MassUnit | Packages | Seal | SizeType | Status | Unknown
     );
     (!is_table_only && !meaning.column.is_mass()).then_some(meaning)
 }
 
 /// Parses a row into fields such as `Shipper: X`, written in one or two cells. Free text gets an empty header and the
 /// meaning `Unknown`.
-pub(super) fn fields<'a>(sheet: usize, line: u64, row: &'a StringRecord, mapping: &Mapping) -> Vec<Field<'a>> {
+pub(super) fn parse_fields<'a>(sheet: usize, line: u64, row: &'a StringRecord, mapping: &Mapping) -> Vec<Field<'a>> {
     let split = |text: &'a str| {
         let (name, value) = text.split_once([':', '\u{ff1a}']).unwrap_or((text, ""));
         Some((label_meaning(name, mapping)?, trimmed(name), trimmed(value)))
@@ -94,7 +94,7 @@ pub(super) fn parse_unit_note(text: &str) -> Option<f64> {
     const UNIT: &str = "unit units uom 单位 單位";
     let words = words(text);
     let has = |list| words.iter().any(|word| contains_word(list, word));
-    let is_plain = |word: &String| {
+    let is_expected_word = |word: &String| {
         is_boilerplate(word)
             || parse_mass_unit(word).is_some()
             || [MASS, UNIT, "ton tons stated given в"]
@@ -102,10 +102,10 @@ pub(super) fn parse_unit_note(text: &str) -> Option<f64> {
                 .any(|list| contains_word(list, word))
     };
     let (last, before) = words.split_last().filter(|_| has(MASS) || has(UNIT))?;
-    let all_plain = words.iter().all(is_plain);
+    let all_expected = words.iter().all(is_expected_word);
     let tons = if has("metric") { 1e6 } else { f64::NAN };
     // A unit that follows a number belongs to a total.
-    let mut pairs = words.windows(2).filter(|pair| match all_plain {
+    let mut pairs = words.windows(2).filter(|pair| match all_expected {
         true => !pair[0].ends_with(|c: char| c.is_ascii_digit()),
         false => has(MASS) && contains_word("in metric short long", &pair[0]),
     });
@@ -116,7 +116,7 @@ pub(super) fn parse_unit_note(text: &str) -> Option<f64> {
         .is_some_and(|word| contains_word("in unit uom", word) || (contains_word(MASS, word) && text.ends_with(')')));
     let is_unknown = is_unit
         && has(MASS)
-        && before.iter().all(is_plain)
+        && before.iter().all(is_expected_word)
         && last.chars().all(char::is_alphabetic)
         && (last.len() < 3 || !is_boilerplate(last));
     known.or(is_unknown.then_some(f64::NAN))

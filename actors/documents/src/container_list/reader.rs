@@ -5,8 +5,8 @@ mod entries;
 mod fields;
 mod outside;
 mod row;
+mod sheet_state;
 mod table;
-mod walk;
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -17,9 +17,9 @@ use portcullis_domain::manifest::{PartyRole, TEXT_MAX};
 
 use self::outside::{metadata_references, row_references};
 use self::row::TableRow;
-use self::walk::SheetState;
+use self::sheet_state::SheetState;
 use super::columns::{Column, ColumnMeaning};
-use super::draft::{CellPosition, Draft, Field, Notation, Source};
+use super::draft::{CellPosition, Field, FieldSource, ManifestDraft, Notation};
 use super::layout::{Header, non_empty_cells};
 use super::mapping::Mapping;
 use super::references::{DEFAULT_LABEL, reference_field};
@@ -38,12 +38,12 @@ const FREE_TEXTS_MAX: usize = 20;
 /// Maximum number of labelled values outside a table that apply to a container at once.
 const LABELS_MAX: usize = 1_000;
 /// Maximum number of notes about specific containers, counted once per container.
-const MENTIONS_MAX: usize = 500_000;
+const CONTAINER_NOTES_MAX: usize = 500_000;
 
 /// A manifest, or a row with no valid container number.
 pub(super) struct Entry {
     pub(super) line: u64,
-    pub(super) container: Result<(EquipmentId, Option<String>, Draft), String>,
+    pub(super) container: Result<(EquipmentId, Option<String>, ManifestDraft), String>,
 }
 
 pub(super) struct Reader<'a> {
@@ -51,14 +51,14 @@ pub(super) struct Reader<'a> {
     /// Unused cells to report for the file as a whole. Some are also reported for individual containers.
     pub(super) usage: UsageTracker<CellPosition>,
     pub(super) names: BTreeSet<String>,
-    pub(super) wrong_totals: Vec<Finding>,
+    pub(super) total_mismatches: Vec<Finding>,
     totals: Totals,
     mapping: &'a Mapping,
     notation: Notation,
     entry_indices: BTreeMap<EquipmentId, BTreeMap<Option<String>, usize>>,
     /// Notes about specific containers, deferred because the container may be listed later. Text is reported as unread
     /// unless it is marked as a remark.
-    mentions: Vec<(EquipmentId, Field<'a>)>,
+    container_notes: Vec<(EquipmentId, Field<'a>)>,
     text_bytes: usize,
     /// Total size of all references and extra goods items.
     derived_bytes: usize,
@@ -84,12 +84,12 @@ impl<'a> Reader<'a> {
             entries: Vec::new(),
             usage: UsageTracker::default(),
             names: BTreeSet::new(),
-            wrong_totals: Vec::new(),
+            total_mismatches: Vec::new(),
             totals: Totals::default(),
             mapping,
             notation,
             entry_indices: BTreeMap::new(),
-            mentions: Vec::new(),
+            container_notes: Vec::new(),
             text_bytes: 0,
             derived_bytes: 0,
         }
@@ -111,15 +111,15 @@ impl<'a> Reader<'a> {
     }
 
     /// Defers a note about a container until all containers are known.
-    fn defer_mention(&mut self, id: EquipmentId, field: Field<'a>) -> Result<(), ListError> {
-        if self.mentions.len() >= MENTIONS_MAX {
+    fn defer_container_note(&mut self, id: EquipmentId, field: Field<'a>) -> Result<(), ListError> {
+        if self.container_notes.len() >= CONTAINER_NOTES_MAX {
             let (what, limit) = (
                 "notes about containers, counting each for every container that it names",
-                MENTIONS_MAX,
+                CONTAINER_NOTES_MAX,
             );
             return Err(ListError::Limit { what, limit });
         }
-        self.mentions.push((id, field));
+        self.container_notes.push((id, field));
         self.charge_text_budget(&[field])
     }
 
@@ -128,15 +128,15 @@ impl<'a> Reader<'a> {
         &mut self,
         entry: usize,
         fields: &[Field<'_>],
-        source: Source,
-    ) -> Result<Option<&mut Draft>, ListError> {
+        source: FieldSource,
+    ) -> Result<Option<&mut ManifestDraft>, ListError> {
         self.charge_text_budget(fields)?;
         let Ok((.., draft)) = &mut self.entries[entry].container else {
             return Ok(None);
         };
         if !fields.is_empty() {
             let before = draft.derived_bytes();
-            draft.add(fields, source, self.notation)?;
+            draft.add_fields(fields, source, self.notation)?;
             self.derived_bytes += draft.derived_bytes() - before;
         }
         if self.derived_bytes > TEXT_BYTES_MAX {
@@ -151,12 +151,12 @@ impl<'a> Reader<'a> {
 
     /// Collects text that may contain names, so that it can be found for erasure.
     fn collect_names(&mut self, fields: &[Field<'_>]) {
-        use Column::{Address, Bill, Codes, HouseBill, Irrelevant, Party, Reference, Remarks, Unknown};
+        use Column::{Address, Bill, HouseBill, IgnoredCodes, Irrelevant, Party, Reference, Remarks, Unknown};
         for field in fields {
             let column = field.meaning.column;
             if matches!(column, Party(_))
-                || (matches!(column, Bill | HouseBill | Reference) && !values::is_reference(field.text))
-                || (matches!(column, Address(_) | Remarks | Unknown | Irrelevant | Codes)
+                || (matches!(column, Bill | HouseBill | Reference) && !values::is_storable_reference(field.text))
+                || (matches!(column, Address(_) | Remarks | Unknown | Irrelevant | IgnoredCodes)
                     && field.text.contains(char::is_alphabetic))
             {
                 self.names.insert(one_line(truncate(field.text, TEXT_MAX)));
@@ -167,7 +167,7 @@ impl<'a> Reader<'a> {
     /// Reads a sheet that contains tables. `unit` is the default mass unit from the cover sheets.
     pub(super) fn read_table_sheet(
         &mut self,
-        number: usize,
+        sheet_index: usize,
         sheet: &'a Sheet,
         headers: &'a [Header],
         unit: Option<f64>,
@@ -186,7 +186,7 @@ impl<'a> Reader<'a> {
                 Some(header) => {
                     let mut nth = 0;
                     while nth == 0 || nth < state.row_container_count {
-                        let resolved = TableRow::resolve(&state, number, sheet, header, position)?;
+                        let resolved = TableRow::resolve(&state, sheet_index, sheet, header, position)?;
                         let Some(entry) = self.read_row(&mut state, resolved, nth)? else {
                             break;
                         };
@@ -194,18 +194,20 @@ impl<'a> Reader<'a> {
                         nth += 1;
                     }
                 }
-                None => self.read_note(&mut state, number, *line, row, None)?,
+                None => self.read_note(&mut state, sheet_index, *line, row, None)?,
             }
         }
         for ((line, column), text) in &sheet.annotations.cell_notes {
-            let position = (number, *line, *column);
+            let position = (sheet_index, *line, *column);
             match entries_by_line.get(line) {
                 Some(entries) => {
                     self.collect_names(&[free_text(text, position)]);
                     for entry in entries {
-                        if let Some(draft) =
-                            self.add_fields(*entry, reference_field("", text, position).as_slice(), Source::Title)?
-                        {
+                        if let Some(draft) = self.add_fields(
+                            *entry,
+                            reference_field("", text, position).as_slice(),
+                            FieldSource::Title,
+                        )? {
                             draft.usage.register(position, Relevance::Text);
                         }
                     }
@@ -223,10 +225,10 @@ impl<'a> Reader<'a> {
         state.free_text.extend(
             sheet
                 .annotations
-                .texts
+                .floating_texts
                 .iter()
                 .enumerate()
-                .map(|(position, text)| free_text(text, (number, 0, position))),
+                .map(|(position, text)| free_text(text, (sheet_index, 0, position))),
         );
         state.free_text.retain(|field| !is_boilerplate(field.text));
         if let Some(field) = state
@@ -245,12 +247,12 @@ impl<'a> Reader<'a> {
         state.free_text.truncate(2 * FREE_TEXTS_MAX);
         self.flag_pictures(sheet, headers.first(), &entries_by_line, state.entries.iter().copied());
         let mut strays = self.sheet_wide_references(state.stray_references);
-        strays.extend(metadata_references(number, sheet, headers));
+        strays.extend(metadata_references(sheet_index, sheet, headers));
         self.collect_names(&strays);
         for entry in state.entries {
             self.add_stray_references(entry, &strays)?;
-            self.add_fields(entry, &state.pending_labels, Source::Title)?;
-            self.add_fields(entry, &state.free_text, Source::Title)?;
+            self.add_fields(entry, &state.pending_labels, FieldSource::Title)?;
+            self.add_fields(entry, &state.free_text, FieldSource::Title)?;
         }
         Ok(())
     }
@@ -269,9 +271,9 @@ impl<'a> Reader<'a> {
         if let Some(unit) =
             notes::parse_unit_note(&text).filter(|_| state.last_entry.is_none() || !mentions_total(&text))
         {
-            state.unit = notes::common_unit(state.footer_unit.into_iter().chain([unit]));
+            state.grams_per_unit = notes::common_unit(state.footer_unit.into_iter().chain([unit]));
         }
-        let fields = notes::fields(sheet, line, row, self.mapping);
+        let fields = notes::parse_fields(sheet, line, row, self.mapping);
         self.collect_names(&fields);
         let mentioned_ids: Vec<_> = non_empty_cells(row)
             .flat_map(|(_, text)| find_container_numbers(text))
@@ -283,7 +285,7 @@ impl<'a> Reader<'a> {
                 .extend(mentioned_ids.is_empty().then_some(field));
             mentioned_ids
                 .iter()
-                .try_for_each(|id| self.defer_mention(id.clone(), field))?;
+                .try_for_each(|id| self.defer_container_note(id.clone(), field))?;
             state
                 .stray_references
                 .container_like
@@ -301,7 +303,7 @@ impl<'a> Reader<'a> {
                 field.meaning = ColumnMeaning::new(Column::Remarks);
                 mentioned_ids
                     .iter()
-                    .try_for_each(|id| self.defer_mention(id.clone(), field))?;
+                    .try_for_each(|id| self.defer_container_note(id.clone(), field))?;
             } else if is_free_text {
                 state.free_text.push(field);
             } else {
@@ -316,23 +318,23 @@ impl<'a> Reader<'a> {
 
     /// Requires a review of implausible unitless masses. Uses each container's total, because a single lot may be
     /// light.
-    pub(super) fn check_units(&mut self) {
+    pub(super) fn check_mass_units(&mut self) {
         for entries in self.entry_indices.values() {
             let drafts = entries
                 .values()
                 .filter_map(|entry| self.entries[*entry].container.as_ref().ok());
-            let total_g = drafts.map(|(.., draft)| draft.stated_mass_g()).sum();
+            let total_g = drafts.map(|(.., draft)| draft.listed_mass_g()).sum();
             for entry in entries.values() {
                 if let Ok((.., draft)) = &mut self.entries[*entry].container {
-                    draft.check_unit(total_g);
+                    draft.check_mass_unit(total_g);
                 }
             }
         }
     }
 
     /// Applies the deferred notes. Call after all containers are known.
-    pub(super) fn apply_mentions(&mut self) -> Result<(), ListError> {
-        for (id, field) in std::mem::take(&mut self.mentions) {
+    pub(super) fn apply_container_notes(&mut self) -> Result<(), ListError> {
+        for (id, field) in std::mem::take(&mut self.container_notes) {
             let entries = Vec::from_iter(
                 self.entry_indices
                     .get(&id)
@@ -341,7 +343,7 @@ impl<'a> Reader<'a> {
                     .copied(),
             );
             for entry in entries {
-                self.add_fields(entry, &[field], Source::Title)?;
+                self.add_fields(entry, &[field], FieldSource::Title)?;
             }
         }
         Ok(())

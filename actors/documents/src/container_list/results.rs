@@ -53,7 +53,7 @@ impl ListedResult {
     ///
     /// # Errors
     /// Fails unless exactly one visit matches.
-    pub fn visit(&self, visits: &[(InspectionNo, u64)]) -> Result<InspectionNo, RowProblem> {
+    pub fn select_visit(&self, visits: &[(InspectionNo, u64)]) -> Result<InspectionNo, RowProblem> {
         let age = |local_ms: u64| match self.day {
             Some(day) => day
                 .checked_sub(local_ms / DAY_MS)
@@ -74,6 +74,11 @@ impl ListedResult {
             [(no, _)] => Ok(*no),
             _ => Err(RowProblem::SeveralVisits),
         }
+    }
+
+    #[doc(hidden)]
+    pub fn visit(&self, visits: &[(InspectionNo, u64)]) -> Result<InspectionNo, RowProblem> {
+        self.select_visit(visits)
     }
 }
 
@@ -120,12 +125,15 @@ pub fn read(bytes: &[u8]) -> Result<Vec<ResultRow>, String> {
             "the list has {count} rows; send 1 to {REFERENCE_RESULTS_MAX} at a time"
         ));
     }
-    let orders = Vec::from_iter(
+    let date_orders = Vec::from_iter(
         table
             .rows()
             .filter_map(|row| dates::infer_day_first(row.text(columns[2]?))),
     );
-    let day_first = orders.first().copied().filter(|first| !orders.contains(&!*first));
+    let day_first = date_orders
+        .first()
+        .copied()
+        .filter(|first| !date_orders.contains(&!*first));
     let rows = table.rows().map(|row| {
         let cells = columns.map(|index| index.map_or("", |index| row.text(index)));
         ResultRow {
@@ -197,7 +205,7 @@ mod tests {
             ("", Err(RowProblem::SeveralVisits)),
         ] {
             assert_eq!(
-                row(&format!("MSKU1234565,found,{date}")).unwrap().visit(&visits),
+                row(&format!("MSKU1234565,found,{date}")).unwrap().select_visit(&visits),
                 expected,
                 "{date}"
             );

@@ -1,4 +1,4 @@
-mod facts;
+mod cargo;
 mod layouts;
 mod references;
 
@@ -8,7 +8,7 @@ use proptest::prelude::*;
 
 use super::*;
 
-const CLEAN: &str = "Container,Size type,Goods,HS code,Gross mass (kg),Consignee,Seal\n\
+const VALID_LIST: &str = "Container,Size type,Goods,HS code,Gross mass (kg),Consignee,Seal\n\
     MSKU1234565,45G1,Café beans,090111,12000.5,Nordlicht GmbH,S1\n\
     MSKU1234565,45G1,Cocoa,180400,800,Nordlicht GmbH,S1\n\
     CBHU6192031,22G1,,,9000,,\n";
@@ -29,13 +29,13 @@ fn manifests(bytes: &[u8]) -> Vec<(String, Manifest)> {
     containers.map(without_document).collect()
 }
 
-fn error(text: &str) -> String {
+fn parse_error(text: &str) -> String {
     read(text.as_bytes(), || [0; 16]).unwrap_err().to_string()
 }
 
 #[test]
 fn merges_rows_by_container_and_treats_row_without_goods_as_load_plan() {
-    let list = read(CLEAN.as_bytes(), || [0; 16]).unwrap();
+    let list = read(VALID_LIST.as_bytes(), || [0; 16]).unwrap();
     let [with_goods, without_goods] = [0, 1].map(|at| list.rows[at].container.clone().unwrap().manifest);
     assert_eq!(
         (with_goods.goods.len(), with_goods.declared_mass_g()),
@@ -70,12 +70,12 @@ fn other_spellings_separators_and_encodings_give_the_same_containers() {
         msku 123456-5;45g1;Cafe\u{301} beans;90111;12,0005;Nordlicht GmbH;S1\r\n\
         MSKU1234565;45G1;Cocoa;1804.00;800 kg;Nordlicht GmbH;S1\r\n\
         CBHU6192031;22G1;-;;9;n/a;\r\nTotal;;;;21,8;;\r\n";
-    let utf16: Vec<u8> = format!("\u{feff}{}", CLEAN.replace(',', "\t"))
+    let utf16: Vec<u8> = format!("\u{feff}{}", VALID_LIST.replace(',', "\t"))
         .encode_utf16()
         .flat_map(u16::to_le_bytes)
         .collect();
     for bytes in [german.as_bytes(), &utf16] {
-        assert_eq!(manifests(bytes), manifests(CLEAN.as_bytes()));
+        assert_eq!(manifests(bytes), manifests(VALID_LIST.as_bytes()));
     }
 }
 
@@ -103,13 +103,14 @@ fn bad_cells_and_unknown_columns_are_reported_without_their_text() {
 #[test]
 fn rejects_ambiguous_empty_and_oversized_lists() {
     assert!(
-        error("Container;Weight\nMSKU1234565;12.500\n").starts_with("line 2, column \"Weight\": \"12.500\" may have")
+        parse_error("Container;Weight\nMSKU1234565;12.500\n")
+            .starts_with("line 2, column \"Weight\": \"12.500\" may have")
     );
-    assert!(error("Container,Goods\nMSKU1234565,tea\n\n,rifles\n").starts_with("line 4 has goods"));
-    assert!(error("Container,Weight,Gross mass\nMSKU1234565,1,2\n").contains("mean the same"));
-    assert!(error("Container,Goods\n").contains("no container"));
-    assert!(error("Name,Goods\nx,tea\n").contains("no header with the columns \"Container\""));
-    assert!(error(&format!("Container\n{}", "A1234\n".repeat(ROWS_MAX + 1))).contains("more than 250000 rows"));
+    assert!(parse_error("Container,Goods\nMSKU1234565,tea\n\n,rifles\n").starts_with("line 4 has goods"));
+    assert!(parse_error("Container,Weight,Gross mass\nMSKU1234565,1,2\n").contains("mean the same"));
+    assert!(parse_error("Container,Goods\n").contains("no container"));
+    assert!(parse_error("Name,Goods\nx,tea\n").contains("no header with the columns \"Container\""));
+    assert!(parse_error(&format!("Container\n{}", "A1234\n".repeat(ROWS_MAX + 1))).contains("more than 250000 rows"));
 }
 
 proptest! {
@@ -117,9 +118,9 @@ proptest! {
 
     #[test]
     fn corrupted_list_is_rejected_or_gives_valid_manifests(
-        edits in prop::collection::vec((0..CLEAN.len(), 0_usize..12, "[,;\t\n\"]|[0-9.,eE-]{0,22}|\\PC{0,4}|é{600}| ?(kg|t|lbs)|VGM|Tare|UN|Empty"), 1..5),
+        edits in prop::collection::vec((0..VALID_LIST.len(), 0_usize..12, "[,;\t\n\"]|[0-9.,eE-]{0,22}|\\PC{0,4}|é{600}| ?(kg|t|lbs)|VGM|Tare|UN|Empty"), 1..5),
     ) {
-        let mut bytes = CLEAN.as_bytes().to_vec();
+        let mut bytes = VALID_LIST.as_bytes().to_vec();
         for (at, length, text) in edits {
             let at = at.min(bytes.len());
             bytes.splice(at..(at + length).min(bytes.len()), text.into_bytes());

@@ -21,7 +21,7 @@ const MASS_TOLERANCE: f64 = 0.001;
 type Sums = [f64; SUMMED_COLUMNS.len()];
 
 /// A table row. `cells` holds the raw values, so that a merged cell is counted only once.
-pub(super) struct Row<'a> {
+pub(super) struct AmountRow<'a> {
     pub(super) cells: &'a StringRecord,
     /// The cell texts with merged cells, ditto marks and number formats resolved.
     pub(super) texts: &'a [&'a str],
@@ -31,7 +31,7 @@ pub(super) struct Row<'a> {
     pub(super) decimal_mark: Option<DecimalMark>,
 }
 
-impl Row<'_> {
+impl AmountRow<'_> {
     /// Parses the cell in `column`. Returns the number, the unit stated in this row, and the column's default unit.
     fn amount(&self, column: Column) -> Option<(f64, Option<f64>, f64)> {
         let position = |column| {
@@ -86,9 +86,9 @@ fn container_count(row: &StringRecord) -> Option<f64> {
 pub(super) struct TotalCheck {
     pub(super) label: &'static str,
     /// The total equals the sum of the rows above.
-    pub(super) agrees: bool,
+    pub(super) matches_sum: bool,
     /// The total exceeds the sum of the rows, so some cargo may be missing from the list.
-    pub(super) exceeds: bool,
+    pub(super) exceeds_sum: bool,
     pub(super) is_subtotal: bool,
 }
 
@@ -115,7 +115,7 @@ impl Totals {
         *containers += f64::from(is_new);
     }
 
-    pub(super) fn add(&mut self, row: &Row<'_>, is_new_container: bool) {
+    pub(super) fn add(&mut self, row: &AmountRow<'_>, is_new_container: bool) {
         if is_new_container {
             self.container_start = self.sums;
         }
@@ -130,7 +130,7 @@ impl Totals {
     }
 
     /// Compares each amount in a total row with the running sums, then starts a new section.
-    pub(super) fn check(&mut self, row: &Row<'_>) -> Vec<TotalCheck> {
+    pub(super) fn check(&mut self, row: &AmountRow<'_>) -> Vec<TotalCheck> {
         let text = notes::join_cells(row.cells);
         let label_unit = row.cells.iter().find_map(notes::parse_unit_note);
         let is_subtotal = text.to_lowercase().contains("sub") || values::find_container_numbers(&text).next().is_some();
@@ -165,8 +165,8 @@ impl Totals {
             let row_sum = section_sum.filter(|sum| *sum > 0.0).unwrap_or(self.sums[index]);
             checks.push(TotalCheck {
                 label: name,
-                agrees,
-                exceeds: !agrees && number * units[0] > row_sum,
+                matches_sum: agrees,
+                exceeds_sum: !agrees && number * units[0] > row_sum,
                 is_subtotal,
             });
         }

@@ -61,7 +61,7 @@ pub(super) fn is_ditto(text: &str) -> bool {
 
 /// Returns the role that a text such as `SAME AS CONSIGNEE` refers to. For a notify party, `SAME` alone means the
 /// consignee.
-pub(super) fn same_as(text: &str, column: Column) -> Option<PartyRole> {
+pub(super) fn parse_same_as_role(text: &str, column: Column) -> Option<PartyRole> {
     let column_role = column.role().filter(|_| text.len() <= 40)?;
     let words = words(text);
     let rest = words.iter().position(|word| !contains_word("the same as see", word));
@@ -84,7 +84,7 @@ pub(super) fn same_as(text: &str, column: Column) -> Option<PartyRole> {
 pub(super) fn has_prose(text: &str) -> bool {
     let is_number = text.bytes().filter(u8::is_ascii_digit).count() >= 3;
     let mut words = text.split(|c: char| !c.is_alphanumeric()).filter(|word| {
-        Relevance::of_unknown(word) == Relevance::Text
+        Relevance::of_unknown_field(word) == Relevance::Text
             && ![COMMON_WORDS, PACKAGE_WORDS, HARMLESS_WORDS]
                 .iter()
                 .any(|list| contains_word(list, word))
@@ -96,7 +96,7 @@ pub(super) fn has_prose(text: &str) -> bool {
 
 /// Returns whether `text` is safe to store as a reference. Possible names are excluded because the decision log cannot
 /// be erased.
-pub(super) fn is_reference(text: &str) -> bool {
+pub(super) fn is_storable_reference(text: &str) -> bool {
     !unread::is_phrase(text)
         && (text.contains(|c: char| c.is_ascii_digit())
             || !(unread::is_prose(text) || text.contains(char::is_whitespace)))
@@ -104,9 +104,9 @@ pub(super) fn is_reference(text: &str) -> bool {
 
 /// Splits a cell into bills of lading. Yields each part with its parsed bill, or with `None` for a phrase or
 /// placeholder.
-pub(super) fn bills(text: &str, house: bool) -> impl Iterator<Item = (String, Option<Bill>)> {
-    multi_value::numbers(text).into_iter().map(move |part| {
-        let bill = unread::bill(&part, house).filter(|_| is_reference(&part));
+pub(super) fn parse_bills(text: &str, house: bool) -> impl Iterator<Item = (String, Option<Bill>)> {
+    multi_value::split_numbers(text).into_iter().map(move |part| {
+        let bill = unread::parse_bill(&part, house).filter(|_| is_storable_reference(&part));
         (part, bill)
     })
 }
@@ -142,7 +142,7 @@ pub(super) fn count_long_words(text: &str) -> usize {
 
 /// Parses a container number. Stricter than `EquipmentId`, which accepts any 17 letters and digits, so that footnotes,
 /// dates and totals are rejected.
-pub(super) fn container(text: &str) -> Option<EquipmentId> {
+pub(super) fn parse_container_number(text: &str) -> Option<EquipmentId> {
     let id = EquipmentId::new(&normalize_code(text)).ok()?;
     let digits = id.as_str().bytes().filter(u8::is_ascii_digit).count();
     let is_label = mentions_total(text) || (text.matches(['-', '/']).count() == 2 && digits == id.as_str().len());
@@ -199,7 +199,7 @@ pub(super) fn strip_package_type(text: &str) -> &str {
 
 /// Parses an HS code, restoring the zeros that a spreadsheet drops from numeric cells (`90111`, `901.1`). The flag is
 /// true if a leading zero was restored.
-pub(super) fn hs_code(text: &str) -> Option<(String, bool)> {
+pub(super) fn parse_hs_code(text: &str) -> Option<(String, bool)> {
     let digits = match text.split_once(['.', ',']) {
         Some((heading, rest)) if (3..=4).contains(&heading.len()) && (1..=2).contains(&rest.len()) && rest != "0" => {
             format!("{heading}{rest:0<2}")
@@ -212,7 +212,7 @@ pub(super) fn hs_code(text: &str) -> Option<(String, bool)> {
 }
 
 /// Parses an ISO 6346 size and type code, or a trade abbreviation such as `40'HC`.
-pub(super) fn size_type(text: &str) -> Option<String> {
+pub(super) fn parse_size_type(text: &str) -> Option<String> {
     let text = words(text).concat().to_uppercase().replace("FT", "");
     let (length, kind) = text.split_at_checked(2)?;
     let (high, kind) = match kind {
@@ -259,7 +259,7 @@ pub(super) fn parse_empty_status(text: &str, header: &str) -> Option<bool> {
     }
 }
 
-pub(super) fn direction(text: &str) -> Option<Direction> {
+pub(super) fn parse_direction(text: &str) -> Option<Direction> {
     match words(text).concat().as_str() {
         "i" | "im" | "imp" | "imprt" | "inbound" => Some(Direction::Import),
         "e" | "ex" | "exp" | "exprt" | "outbound" => Some(Direction::Export),
@@ -269,7 +269,7 @@ pub(super) fn direction(text: &str) -> Option<Direction> {
 }
 
 /// Parses a UN/LOCODE, either on its own or in brackets after the port name.
-pub(super) fn port(text: &str) -> Option<String> {
+pub(super) fn parse_locode(text: &str) -> Option<String> {
     let inner = text.strip_suffix(')').and_then(|text| text.rsplit_once('('));
     let inner = inner
         .filter(|(name, _)| count_long_words(name) <= 2)
@@ -284,7 +284,7 @@ pub(super) fn port(text: &str) -> Option<String> {
 
 /// Parses an IMO number with a correct check digit, or a call sign. Rejects hazard classes, which also appear under the
 /// header "IMO".
-pub(super) fn vessel_id(text: &str) -> Option<String> {
+pub(super) fn parse_vessel_id(text: &str) -> Option<String> {
     let text = normalize_code(text).to_uppercase();
     let id = text.trim_start_matches("IMO").trim();
     let digits: Vec<u32> = id.chars().filter_map(|c| c.to_digit(10)).collect();
@@ -296,7 +296,7 @@ pub(super) fn vessel_id(text: &str) -> Option<String> {
 }
 
 /// Splits `NORDIC STAR / 042W` and `NORDIC STAR V.042W`.
-pub(super) fn vessel_and_voyage(text: &str) -> (&str, &str) {
+pub(super) fn split_vessel_and_voyage(text: &str) -> (&str, &str) {
     match text.rsplit_once([' ', '/']) {
         Some((vessel, voyage)) if voyage.contains(|c: char| c.is_ascii_digit()) => {
             let vessel = vessel.trim_end_matches([' ', '/', '-', ',']);

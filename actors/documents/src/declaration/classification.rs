@@ -3,8 +3,8 @@
 
 use portcullis_domain::finding::FindingCode;
 
+use super::excerpt;
 use super::reader::Reader;
-use super::shortened;
 use crate::goods_codes::{CODES_MAX, commodity_codes};
 use crate::multi_value::digit_count;
 use crate::xml::Element;
@@ -55,7 +55,7 @@ impl Reader {
             .into_iter()
             .flat_map(|parent| parent.children("Classification"))
         {
-            let Some(element) = class.child("ID").filter(|id| !id.trimmed().is_empty()) else {
+            let Some(element) = class.child("ID").filter(|id| !id.trimmed_text().is_empty()) else {
                 continue;
             };
             let kind = class
@@ -66,10 +66,10 @@ impl Reader {
                 self.mark_used(element);
                 continue;
             }
-            let (codes, _) = commodity_codes(element.trimmed());
+            let (codes, _) = commodity_codes(element.trimmed_text());
             let first = codes.first().filter(|_| codes.len() > 1);
             let code = first
-                .map_or(element.trimmed(), String::as_str)
+                .map_or(element.trimmed_text(), String::as_str)
                 .replace(|c: char| c == '.' || c.is_whitespace(), "");
             classes.push(Classification { kind, element, code });
         }
@@ -99,9 +99,12 @@ impl Reader {
     }
 
     /// Returns every full commodity code in a goods item.
-    pub(super) fn all_codes(&mut self, item: &Element<'_>) -> Vec<String> {
+    pub(super) fn all_commodity_codes(&mut self, item: &Element<'_>) -> Vec<String> {
         let mut item_codes = Vec::new();
-        for class in item.all().filter(|element| element.name == "Classification") {
+        for class in item
+            .self_and_descendants()
+            .filter(|element| element.name == "Classification")
+        {
             let kind = class
                 .text_at(&["IdentificationTypeCode"])
                 .unwrap_or("HS")
@@ -117,14 +120,14 @@ impl Reader {
                         && codes.iter().all(|code| matches!(digit_count(code), 6 | 8 | 10))
                 }
             };
-            for id in class.children("ID").filter(|id| is_code(id.trimmed())) {
-                let (raw_codes, mut is_fully_parsed) = commodity_codes(id.trimmed());
+            for id in class.children("ID").filter(|id| is_code(id.trimmed_text())) {
+                let (raw_codes, mut is_fully_parsed) = commodity_codes(id.trimmed_text());
                 for code in raw_codes.iter().map(|code| code.replace(['.', ','], "")) {
                     is_fully_parsed &= code.len() <= DIGITS_MAX;
                     item_codes.extend((code.len() <= DIGITS_MAX).then_some(code));
                 }
                 self.mark_used(id);
-                self.unreadable
+                self.unparsed_code_offsets
                     .extend((!is_fully_parsed || item_codes.len() > CODES_MAX).then_some(id.offset));
             }
         }
@@ -132,14 +135,14 @@ impl Reader {
     }
 
     fn report_irregular_code(&mut self, main: &Classification<'_>, field: &str) {
-        let raw = shortened(main.element.trimmed());
+        let raw = excerpt(main.element.trimmed_text());
         if !main.is_commodity_code() {
             let detail = format!("{raw:?} is not 6 or 8 to {DIGITS_MAX} digits");
             self.add_finding(FindingCode::CommodityCodeOdd, field, detail);
         } else if !main.has_known_type() {
             let detail = format!(
                 "{raw:?} of unknown type {:?} was used as the commodity code",
-                shortened(&main.kind)
+                excerpt(&main.kind)
             );
             self.add_finding(FindingCode::CommodityCodeOdd, field, detail);
         } else if raw != main.code {

@@ -33,7 +33,7 @@ impl Declaration {
     /// omitted for goods spread over several containers, because their total must not be compared with the weight of a
     /// single container.
     pub fn containers(&self, mut salt: impl FnMut() -> [u8; 16]) -> Vec<DeclaredContainer> {
-        let shared = !self.is_single_container()
+        let has_shared_goods = !self.is_single_container()
             && self
                 .goods
                 .iter()
@@ -45,7 +45,7 @@ impl Declaration {
             .map(|equipment| {
                 let mut findings = self.findings.clone();
                 findings.extend(equipment.id.findings());
-                if shared {
+                if has_shared_goods {
                     findings.push(Finding::new(
                         FindingCode::SharedManifest,
                         "TransportEquipment",
@@ -57,7 +57,7 @@ impl Declaration {
                 }
                 if let Some(grams) = self
                     .gross_mass_g
-                    .filter(|_| !self.is_single_container() && !shared && lacks_masses)
+                    .filter(|_| !self.is_single_container() && !has_shared_goods && lacks_masses)
                 {
                     let detail = format!("{grams} g is the total mass of all containers and was ignored");
                     findings.push(Finding::new(
@@ -99,8 +99,8 @@ impl Declaration {
                 let mut identifiers = self.identifiers.clone();
                 scopes.iter().for_each(|scope| identifiers.merge(&scope.identifiers));
                 let salt_of = |value: &str| *number_salts.entry(value.to_owned()).or_insert_with(&mut salt);
-                findings.extend(identifiers.store(&equipment.id, &mut manifest, salt_of));
-                unread::truncate(&mut findings, FINDINGS_MAX);
+                findings.extend(identifiers.add_to_manifest(&equipment.id, &mut manifest, salt_of));
+                unread::truncate_findings(&mut findings, FINDINGS_MAX);
                 DeclaredContainer {
                     equipment: equipment.id.clone(),
                     manifest,
@@ -177,7 +177,7 @@ impl Declaration {
     }
 
     /// Assigns a declaration with at most one container to container `id`. Returns the declared id if it was different.
-    pub fn assign(&mut self, id: &EquipmentId) -> Option<EquipmentId> {
+    pub fn assign_to_container(&mut self, id: &EquipmentId) -> Option<EquipmentId> {
         match self.equipment.as_mut_slice() {
             [] => self.equipment.push(Equipment {
                 id: id.clone(),
@@ -198,6 +198,11 @@ impl Declaration {
         None
     }
 
+    #[doc(hidden)]
+    pub fn assign(&mut self, id: &EquipmentId) -> Option<EquipmentId> {
+        self.assign_to_container(id)
+    }
+
     /// Returns the reference that distinguishes this declaration from others for the same container.
     ///
     /// A trader's reference is only unique per trader, so it gets a tag: `2026-0001@3f`. The tag is a short hash of the
@@ -211,7 +216,7 @@ impl Declaration {
         let Some((_, issuer)) = ISSUER_ROLES.into_iter().find_map(find_party) else {
             return Some(local.clone());
         };
-        let issuer = PartyDetails::of(issuer)
+        let issuer = PartyDetails::parse(issuer)
             .name
             .replace(char::is_whitespace, "")
             .to_uppercase();
@@ -234,22 +239,26 @@ impl Declaration {
             several if several.is_empty() || several.contains(&equipment.id) => Some((goods, false)),
             _ => None,
         });
-        let container_item = |item: &GoodsItem, is_whole: bool| GoodsItem {
-            gross_mass_g: item.gross_mass_g.filter(|_| is_whole),
-            net_mass_g: item.net_mass_g.filter(|_| is_whole),
+        let container_item = |item: &GoodsItem, is_sole_container: bool| GoodsItem {
+            gross_mass_g: item.gross_mass_g.filter(|_| is_sole_container),
+            net_mass_g: item.net_mass_g.filter(|_| is_sole_container),
             ..item.clone()
         };
         let mut goods = Vec::from_iter(
             contents
                 .clone()
-                .map(|(goods, is_whole)| container_item(&goods.item, is_whole)),
+                .map(|(goods, is_sole_container)| container_item(&goods.item, is_sole_container)),
         );
         let has_item_masses = goods
             .iter()
             .all(|item| item.gross_mass_g.is_some_and(|grams| grams > 0));
         let last_sequence = self.goods.iter().map(|goods| goods.item.sequence).max().unwrap_or(0);
-        let extra_items =
-            contents.flat_map(|(goods, is_whole)| goods.further.iter().map(move |item| container_item(item, is_whole)));
+        let extra_items = contents.flat_map(|(goods, is_sole_container)| {
+            goods
+                .further
+                .iter()
+                .map(move |item| container_item(item, is_sole_container))
+        });
         goods.extend(
             extra_items
                 .take(GOODS_ITEMS_MAX)
@@ -280,10 +289,13 @@ impl Declaration {
 }
 
 /// Strips the declarant tag from a reference, giving the form that release 0.2.0 used.
-pub fn untagged(reference: &str) -> &str {
+pub fn strip_declarant_tag(reference: &str) -> &str {
     let is_tag = |tag: &str| tag.len() == TAG_DIGITS && tag.bytes().all(|byte| byte.is_ascii_hexdigit());
     reference
         .rsplit_once('@')
         .filter(|(_, tag)| is_tag(tag))
         .map_or(reference, |(stem, _)| stem)
 }
+
+#[doc(hidden)]
+pub use self::strip_declarant_tag as untagged;

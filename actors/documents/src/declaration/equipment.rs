@@ -7,7 +7,7 @@ use portcullis_domain::finding::FindingCode;
 use portcullis_domain::manifest::{SEALS_MAX, TEXT_MAX};
 
 use super::reader::Reader;
-use super::{DeclarationError, EQUIPMENT_MAX, Equipment, shortened};
+use super::{DeclarationError, EQUIPMENT_MAX, Equipment, excerpt};
 use crate::multi_value;
 use crate::xml::Element;
 
@@ -28,31 +28,31 @@ pub(super) struct Containers {
     index_by_id: BTreeMap<EquipmentId, usize>,
     by_sequence: BTreeMap<String, Vec<EquipmentId>>,
     /// The raw text of invalid container ids.
-    pub(super) unreadable: BTreeSet<String>,
+    pub(super) invalid_ids: BTreeSet<String>,
 }
 
 impl Reader {
     /// Resolves the containers that `element` refers to, adding new ones to `containers`.
-    pub(super) fn equipment(
+    pub(super) fn resolve_containers(
         &mut self,
         element: &Element<'_>,
         containers: &mut Containers,
     ) -> Result<ContainerReference, DeclarationError> {
         let sequence = element.text_at(&["SequenceNumeric"]).unwrap_or_default();
-        let Some(raw_id) = element.child("ID").and_then(|id| self.take(id)) else {
+        let Some(raw_id) = element.child("ID").and_then(|id| self.consume_text(id)) else {
             // A goods item may refer to a container of the consignment by sequence number alone.
             if let Some(ids) = containers.by_sequence.get(sequence) {
                 return Ok(ContainerReference::Known(ids.clone()));
             }
             let detail = format!(
                 "equipment {:?} has no id, so it identifies no container",
-                shortened(sequence)
+                excerpt(sequence)
             );
             self.add_finding(FindingCode::ElementMissing, "TransportEquipment/ID", detail);
             return Ok(ContainerReference::Missing);
         };
         let single_id = EquipmentId::new(raw_id).map(|id| vec![id]);
-        let ids = match single_id.or_else(|error| multi_value::containers(raw_id).ok_or(error)) {
+        let ids = match single_id.or_else(|error| multi_value::split_containers(raw_id).ok_or(error)) {
             Ok(ids) => ids,
             Err(error) => {
                 let detail = format!(
@@ -60,7 +60,7 @@ impl Reader {
                      goods were ignored"
                 );
                 self.add_finding(FindingCode::ValueUnreadable, "TransportEquipment/ID", detail);
-                containers.unreadable.insert(shortened(raw_id));
+                containers.invalid_ids.insert(excerpt(raw_id));
                 return Ok(ContainerReference::Unreadable);
             }
         };
@@ -79,7 +79,7 @@ impl Reader {
                 if !sequence.is_empty() {
                     containers
                         .by_sequence
-                        .entry(shortened(sequence))
+                        .entry(excerpt(sequence))
                         .or_insert_with(|| ids.clone());
                 }
                 containers.known.push(Equipment {
@@ -97,9 +97,9 @@ impl Reader {
     fn add_details(&mut self, element: &Element<'_>, equipment: &mut Equipment) {
         for seal in element.children("Seal") {
             let raw_seals = (equipment.seals.len() < SEALS_MAX)
-                .then(|| self.text(seal, "ID"))
+                .then(|| self.read_child_text(seal, "ID"))
                 .flatten();
-            for seal in multi_value::numbers(&raw_seals.unwrap_or_default()) {
+            for seal in multi_value::split_numbers(&raw_seals.unwrap_or_default()) {
                 // Seals that exceed these limits are still screened as references.
                 if equipment.seals.len() < SEALS_MAX && seal.len() <= TEXT_MAX && !equipment.seals.contains(&seal) {
                     equipment.seals.push(seal);
@@ -107,7 +107,7 @@ impl Reader {
             }
         }
         if equipment.size_type.is_empty() {
-            equipment.size_type = self.text(element, "CharacteristicCode").unwrap_or_default();
+            equipment.size_type = self.read_child_text(element, "CharacteristicCode").unwrap_or_default();
         }
     }
 }

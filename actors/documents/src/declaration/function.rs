@@ -1,18 +1,18 @@
 //! Determines whether a message is an original declaration, a correction or a cancellation.
 
-use super::{DeclarationError, shortened};
-use crate::xml::{Element, Place};
+use super::{DeclarationError, excerpt};
+use crate::xml::{Element, XmlLocation};
 
 /// The message function of a declaration that lists goods.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Function {
+pub(super) enum MessageFunction {
     /// A new or retransmitted declaration.
     Original,
     /// Replaces an earlier declaration.
     Correction,
 }
 
-impl Function {
+impl MessageFunction {
     /// Parses the `FunctionCode` (UN/EDIFACT code list 1225). Some administrations send every follow-up message as a
     /// request (13) and distinguish them by `TypeCode`. A message without a code is an original.
     pub(super) fn parse(root: &Element<'_>) -> Result<Self, DeclarationError> {
@@ -20,7 +20,7 @@ impl Function {
             return Ok(Self::Original);
         };
         let kind = root.text_at(&["TypeCode"]).map(str::to_ascii_uppercase);
-        let code = shortened(element.trimmed());
+        let code = excerpt(element.trimmed_text());
         match (code.parse::<u8>(), kind.as_deref()) {
             // Original, duplicate, copy, retransmission.
             (Ok(9 | 7 | 31 | 35), _) => Ok(Self::Original),
@@ -32,7 +32,7 @@ impl Function {
             (Ok(2), _) => Err(DeclarationError::PartialCorrection),
             _ => Err(DeclarationError::Value {
                 element: "FunctionCode",
-                place: Place {
+                place: XmlLocation {
                     path: format!("Declaration/{}", element.name),
                     offset: element.offset,
                 },
@@ -44,12 +44,12 @@ impl Function {
 
 /// Returns whether a correction repeats the whole declaration. Applying a partial correction would erase the omitted
 /// data.
-pub(super) fn is_complete(root: &Element<'_>) -> bool {
+pub(super) fn is_complete_correction(root: &Element<'_>) -> bool {
     let items: Vec<&Element<'_>> = root
         .children("GoodsShipment")
         .flat_map(|shipment| shipment.children("GovernmentAgencyGoodsItem"))
         .collect();
-    let has = |parent: &Element<'_>, name: &str| parent.all().any(|element| element.name == name);
+    let has = |parent: &Element<'_>, name: &str| parent.self_and_descendants().any(|element| element.name == name);
     let all_have = |name: &str| items.iter().all(|item| has(item, name));
     let count = root
         .text_at(&["GoodsItemQuantity"])

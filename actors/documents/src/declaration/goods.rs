@@ -6,7 +6,7 @@ use portcullis_domain::manifest::{Amount, GOODS_ITEMS_MAX, GoodsItem, TEXT_MAX};
 use super::equipment::{ContainerReference, Containers};
 use super::reader::Reader;
 use super::values::normalised;
-use super::{DeclarationError, Goods, shortened};
+use super::{DeclarationError, Goods, excerpt};
 use crate::dangerous_goods::{is_explosive, is_radioactive};
 use crate::goods_codes::{self, CODES_MAX};
 use crate::unread;
@@ -60,7 +60,7 @@ impl Reader {
                 &field_path("TransportEquipment"),
                 "the container is listed under Commodity instead of Consignment; it was accepted",
             );
-            match self.equipment(equipment_element, containers)? {
+            match self.resolve_containers(equipment_element, containers)? {
                 ContainerReference::Known(ids) => {
                     for id in ids {
                         if !equipment.contains(&id) {
@@ -86,7 +86,7 @@ impl Reader {
             .into_iter()
             .chain(others)
             .filter_map(|origin| origin.child("CountryCode"));
-        let origin = self.take_first(origins).unwrap_or_default();
+        let origin = self.consume_first_text(origins).unwrap_or_default();
         let mut item = GoodsItem {
             sequence,
             commodity_code: self.commodity_code(commodity, &field_path).into(),
@@ -94,11 +94,11 @@ impl Reader {
             gross_mass_g: gross,
             net_mass_g: net,
             packages: self.packages(element, &field_path),
-            origin: self.country(origin, &field_path("Origin/CountryCode")).into(),
+            origin: self.parse_country(origin, &field_path("Origin/CountryCode")).into(),
             amount: self.price(element, &field_path),
             dangerous_goods: None,
         };
-        let (codes, numbers) = (self.all_codes(element), self.un_numbers(element, &field_path));
+        let (codes, numbers) = (self.all_commodity_codes(element), self.un_numbers(element, &field_path));
         if item.commodity_code.is_empty() {
             item.commodity_code = codes.first().map_or("", String::as_str).into();
         }
@@ -108,7 +108,7 @@ impl Reader {
             .copied()
             .min_by_key(|number| !(is_explosive(*number) || is_radioactive(*number)));
         Ok(Goods {
-            further: goods_codes::further_items(&item, &codes, &numbers),
+            further: goods_codes::extra_items(&item, &codes, &numbers),
             item,
             equipment,
             elsewhere: has_unreadable_container,
@@ -121,12 +121,12 @@ impl Reader {
         let is_description = |element: &&Element<'_>| element.name.ends_with("Description") || element.name == "Name";
         let mut texts: Vec<&str> = elements
             .filter(is_description)
-            .filter_map(|element| self.take(element))
+            .filter_map(|element| self.consume_text(element))
             .collect();
         texts.dedup();
         let mut text = normalised(&texts.join("; "));
         if let Some((end, _)) = text.char_indices().nth(TEXT_MAX) {
-            self.truncation
+            self.truncation_finding
                 .get_or_insert_with(|| unread::truncation_finding(&field_path("Description")));
             text.truncate(end);
         }
@@ -139,8 +139,8 @@ impl Reader {
             .children("Packaging")
             .filter_map(|packaging| packaging.child("QuantityQuantity"));
         let counts = counts.filter_map(|count| {
-            let text = self.take(count)?;
-            self.number(text, 0, &field_path("Packaging"), "number of packages")
+            let text = self.consume_text(count)?;
+            self.parse_number(text, 0, &field_path("Packaging"), "number of packages")
         });
         counts
             .reduce(u64::saturating_add)
@@ -166,8 +166,8 @@ impl Reader {
                 "neither gross nor net mass is stated",
             );
         }
-        let gross = gross.and_then(|mass| self.mass(mass, field_path));
-        let net = net.and_then(|mass| self.mass(mass, field_path));
+        let gross = gross.and_then(|mass| self.read_mass_g(mass, field_path));
+        let net = net.and_then(|mass| self.read_mass_g(mass, field_path));
         if let (Some(gross), Some(net)) = (gross, net)
             && net > gross
         {
@@ -187,9 +187,9 @@ impl Reader {
         let mut price = item
             .child("Commodity")
             .and_then(|commodity| self.invoice_total(commodity, field_path));
-        for element in FALLBACK_PATHS.into_iter().filter_map(|path| item.at(path)) {
+        for element in FALLBACK_PATHS.into_iter().filter_map(|path| item.child_at_path(path)) {
             if price.as_ref().is_none_or(|price| price.hundredths == 0) {
-                price = self.amount(element, field_path).or(price);
+                price = self.read_amount(element, field_path).or(price);
             }
         }
         price
@@ -201,7 +201,7 @@ impl Reader {
         let lines = commodity
             .children("InvoiceLine")
             .filter_map(|line| line.child("ItemChargeAmount"));
-        let amounts: Vec<Option<Amount>> = lines.map(|line| self.amount(line, field_path)).collect();
+        let amounts: Vec<Option<Amount>> = lines.map(|line| self.read_amount(line, field_path)).collect();
         let mut amounts = amounts.into_iter().collect::<Option<Vec<Amount>>>()?.into_iter();
         let first = amounts.next()?;
         let sum = amounts.try_fold(first, |sum, line| {
@@ -218,19 +218,21 @@ impl Reader {
     /// Returns every UN number in a goods item.
     fn un_numbers(&mut self, item: &Element<'_>, field_path: &impl Fn(&str) -> String) -> Vec<u16> {
         let mut numbers = Vec::new();
-        for element in item.all().filter(|element| element.name == "UNDGID") {
-            let Some(raw) = self.take(element) else { continue };
+        for element in item.self_and_descendants().filter(|element| element.name == "UNDGID") {
+            let Some(raw) = self.consume_text(element) else {
+                continue;
+            };
             let (parsed, is_fully_parsed) = goods_codes::un_numbers(raw);
             numbers.extend(parsed);
             if !is_fully_parsed {
-                let detail = format!("{:?} is not a UN number", shortened(raw));
+                let detail = format!("{:?} is not a UN number", excerpt(raw));
                 self.add_finding(
                     FindingCode::ValueUnreadable,
                     &field_path("DangerousGoods/UNDGID"),
                     detail,
                 );
             }
-            self.unreadable
+            self.unparsed_code_offsets
                 .extend((!is_fully_parsed || numbers.len() > CODES_MAX).then_some(element.offset));
         }
         numbers

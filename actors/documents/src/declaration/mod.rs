@@ -27,11 +27,13 @@ use portcullis_domain::manifest::{GoodsItem, Manifest, PartyRole};
 use portcullis_domain::routing::{Bill, Routing};
 use thiserror::Error;
 
+#[doc(hidden)]
+pub use self::strip_declarant_tag as untagged;
 use crate::file_type;
 pub use crate::identifiers::Identifiers;
-use crate::xml::{Element, Limits, Place, Source, XmlError};
-pub use containers::untagged;
-use function::Function;
+use crate::xml::{Element, Limits, Source, XmlError, XmlLocation};
+pub use containers::strip_declarant_tag;
+use function::MessageFunction;
 use reader::Reader;
 
 /// Name and version of this reader.
@@ -179,7 +181,7 @@ pub enum DeclarationError {
         /// The element's local name.
         element: &'static str,
         /// The element's location.
-        place: Place,
+        place: XmlLocation,
         /// Why the value is invalid.
         why: String,
     },
@@ -219,7 +221,7 @@ pub enum DeclarationError {
 /// Fails if `bytes` is not a usable original declaration. The [`DeclarationError`] gives the element, its location if
 /// known, the reason and a remedy.
 pub fn read(bytes: &[u8]) -> Result<Declaration, DeclarationError> {
-    read_as(bytes, &[Function::Original]).map_err(|error| with_file_type(error, bytes))
+    read_message(bytes, &[MessageFunction::Original]).map_err(|error| with_file_type(error, bytes))
 }
 
 /// Reads a replacement for an earlier declaration: either an original or a complete correction.
@@ -227,19 +229,20 @@ pub fn read(bytes: &[u8]) -> Result<Declaration, DeclarationError> {
 /// # Errors
 /// Fails like [`read`], but never with [`DeclarationError::Correction`].
 pub fn read_amendment(bytes: &[u8]) -> Result<Declaration, DeclarationError> {
-    read_as(bytes, &[Function::Original, Function::Correction]).map_err(|error| with_file_type(error, bytes))
+    read_message(bytes, &[MessageFunction::Original, MessageFunction::Correction])
+        .map_err(|error| with_file_type(error, bytes))
 }
 
 /// Returns every name and identifier in a document, including those of parties omitted from manifests. Empty if parsing
 /// fails.
-pub fn names(bytes: &[u8]) -> Vec<String> {
+pub fn names_and_ids(bytes: &[u8]) -> Vec<String> {
     let collect = |source: Source<'_>| {
         let document = source.parse(&Limits::DECLARATION).ok()?;
         let elements = document
             .root
-            .all()
+            .self_and_descendants()
             .filter(|element| matches!(element.name, "Name" | "ID"));
-        Some(elements.map(|element| element.trimmed().to_owned()).collect())
+        Some(elements.map(|element| element.trimmed_text().to_owned()).collect())
     };
     Source::decode(bytes, &Limits::DECLARATION)
         .ok()
@@ -247,18 +250,21 @@ pub fn names(bytes: &[u8]) -> Vec<String> {
         .unwrap_or_default()
 }
 
+#[doc(hidden)]
+pub use self::names_and_ids as names;
+
 /// Reports the file type instead of the parse error, if the type is recognised.
 fn with_file_type(error: DeclarationError, bytes: &[u8]) -> DeclarationError {
     if !matches!(error, DeclarationError::Xml(_) | DeclarationError::Root { .. }) {
         return error;
     }
-    match file_type::name_of(bytes) {
+    match file_type::detect(bytes) {
         None | Some(file_type::XML_DOCUMENT | file_type::WCO_DECLARATION) => error,
         Some(found) => DeclarationError::FileType { found },
     }
 }
 
-fn read_as(bytes: &[u8], accepted: &[Function]) -> Result<Declaration, DeclarationError> {
+fn read_message(bytes: &[u8], accepted_functions: &[MessageFunction]) -> Result<Declaration, DeclarationError> {
     let source = Source::decode(bytes, &Limits::DECLARATION)?;
     let document = source.parse(&Limits::DECLARATION)?;
     let mut reader = Reader::new(document.findings);
@@ -274,11 +280,11 @@ fn read_as(bytes: &[u8], accepted: &[Function]) -> Result<Declaration, Declarati
         path: "MetaData/Declaration",
         why: "it contains all declared data",
     })?;
-    let function = Function::parse(declaration)?;
-    if function == Function::Correction && !function::is_complete(declaration) {
+    let function = MessageFunction::parse(declaration)?;
+    if function == MessageFunction::Correction && !function::is_complete_correction(declaration) {
         return Err(DeclarationError::PartialCorrection);
     }
-    if !accepted.contains(&function) {
+    if !accepted_functions.contains(&function) {
         return Err(DeclarationError::Correction);
     }
     let outermost = meta.unwrap_or(declaration);
@@ -286,7 +292,7 @@ fn read_as(bytes: &[u8], accepted: &[Function]) -> Result<Declaration, Declarati
         reader.add_finding(
             FindingCode::ElementMisplaced,
             outermost.name,
-            format!("the declaration is nested in {}", shortened(root.name)),
+            format!("the declaration is nested in {}", excerpt(root.name)),
         );
     } else if !document
         .namespace
@@ -317,10 +323,13 @@ fn find_declaration<'e, 'a>(
     root: &'e Element<'a>,
 ) -> Result<(Option<&'e Element<'a>>, Option<&'e Element<'a>>), DeclarationError> {
     let too_many = |count| DeclarationError::Several {
-        root: shortened(root.name),
+        root: excerpt(root.name),
         count,
     };
-    let metas: Vec<&Element<'_>> = root.all().filter(|element| element.name == "MetaData").collect();
+    let metas: Vec<&Element<'_>> = root
+        .self_and_descendants()
+        .filter(|element| element.name == "MetaData")
+        .collect();
     match metas.as_slice() {
         [] => {}
         [meta] => {
@@ -339,17 +348,17 @@ fn find_declaration<'e, 'a>(
     // Envelopes also use the name `Declaration` for unrelated elements.
     let is_declaration =
         |element: &&Element<'_>| element.name == "Declaration" && element.child("GoodsShipment").is_some();
-    let declarations: Vec<&Element<'_>> = root.all().filter(is_declaration).collect();
+    let declarations: Vec<&Element<'_>> = root.self_and_descendants().filter(is_declaration).collect();
     match declarations.as_slice() {
         [] => Err(DeclarationError::Root {
-            root: shortened(root.name),
+            root: excerpt(root.name),
         }),
         [declaration] => Ok((None, Some(declaration))),
         declarations => Err(too_many(declarations.len())),
     }
 }
 
-fn shortened(text: &str) -> String {
+fn excerpt(text: &str) -> String {
     text.chars().take(40).collect()
 }
 

@@ -16,13 +16,13 @@ use crate::xml::Element;
 pub(super) struct Reader {
     findings: Vec<Finding>,
     /// The offsets of the elements that were used, or reported as unusable.
-    used: BTreeSet<usize>,
+    used_offsets: BTreeSet<usize>,
     /// The offsets of commodity codes and UN numbers that were not fully parsed and need manual review.
-    pub(super) unreadable: BTreeSet<usize>,
+    pub(super) unparsed_code_offsets: BTreeSet<usize>,
     /// Maps the offset of a container-specific element to the containers it applies to.
     pub(super) scopes: BTreeMap<usize, Vec<EquipmentId>>,
     /// The finding for the first truncated text, if any.
-    pub(super) truncation: Option<Finding>,
+    pub(super) truncation_finding: Option<Finding>,
 }
 
 impl Reader {
@@ -30,42 +30,45 @@ impl Reader {
     pub(super) fn new(findings: Vec<Finding>) -> Self {
         Self {
             findings,
-            used: BTreeSet::new(),
-            unreadable: BTreeSet::new(),
+            used_offsets: BTreeSet::new(),
+            unparsed_code_offsets: BTreeSet::new(),
             scopes: BTreeMap::new(),
-            truncation: None,
+            truncation_finding: None,
         }
     }
 
     /// Returns all findings. Earlier findings are truncated if needed, so that those in `unused` always fit at the end.
     pub(super) fn finish(mut self, mut unused: Vec<Finding>) -> Vec<Finding> {
-        unused.extend(self.truncation);
-        unread::truncate(&mut self.findings, FINDINGS_MAX - unused.len());
+        unused.extend(self.truncation_finding);
+        unread::truncate_findings(&mut self.findings, FINDINGS_MAX - unused.len());
         self.findings.extend(unused);
         self.findings
     }
 
     pub(super) fn is_used(&self, element: &Element<'_>) -> bool {
-        self.used.contains(&element.offset)
+        self.used_offsets.contains(&element.offset)
     }
 
     pub(super) fn mark_used(&mut self, element: &Element<'_>) {
-        self.used.insert(element.offset);
+        self.used_offsets.insert(element.offset);
     }
 
     /// Marks `element` as used and returns its text, or `None` if it is empty.
-    pub(super) fn take<'e>(&mut self, element: &'e Element<'_>) -> Option<&'e str> {
+    pub(super) fn consume_text<'e>(&mut self, element: &'e Element<'_>) -> Option<&'e str> {
         self.mark_used(element);
-        Some(element.trimmed()).filter(|text| !text.is_empty())
+        Some(element.trimmed_text()).filter(|text| !text.is_empty())
     }
 
     /// Returns the first non-empty text in `elements`, and marks every element with that text as used.
-    pub(super) fn take_first<'e>(&mut self, elements: impl Iterator<Item = &'e Element<'e>>) -> Option<&'e str> {
+    pub(super) fn consume_first_text<'e>(
+        &mut self,
+        elements: impl Iterator<Item = &'e Element<'e>>,
+    ) -> Option<&'e str> {
         let mut first = None;
-        for element in elements.filter(|element| !element.trimmed().is_empty()) {
+        for element in elements.filter(|element| !element.trimmed_text().is_empty()) {
             if first
-                .get_or_insert(element.trimmed())
-                .eq_ignore_ascii_case(element.trimmed())
+                .get_or_insert(element.trimmed_text())
+                .eq_ignore_ascii_case(element.trimmed_text())
             {
                 self.mark_used(element);
             }
@@ -103,7 +106,7 @@ impl Reader {
                 ),
             );
         }
-        let local_reference = self.text(root, "FunctionalReferenceID");
+        let local_reference = self.read_child_text(root, "FunctionalReferenceID");
         if local_reference.is_none() {
             self.add_finding(
                 FindingCode::ElementMissing,
@@ -119,7 +122,7 @@ impl Reader {
                 .children("Consignment")
                 .flat_map(|parent| parent.children("TransportEquipment"))
             {
-                if let ContainerReference::Known(ids) = self.equipment(element, &mut containers)? {
+                if let ContainerReference::Known(ids) = self.resolve_containers(element, &mut containers)? {
                     self.scopes.insert(element.offset, ids);
                 }
             }
@@ -155,7 +158,7 @@ impl Reader {
             && item.amount.as_ref().is_none_or(|amount| amount.hundredths == 0)
             && let Some(total) = root.child("InvoiceAmount")
         {
-            item.amount = self.amount(total, &str::to_owned);
+            item.amount = self.read_amount(total, &str::to_owned);
         }
         let gross_mass_g = self.total_mass(root, &goods);
         self.check_counts(root, &goods);
@@ -191,31 +194,33 @@ impl Reader {
             .iter()
             .copied()
             .chain(items)
-            .filter_map(|parent| parent.at(&["ExportCountry", "ID"]));
-        let dispatch_country = self.take_first(countries).unwrap_or_default();
-        let dispatch_country = self.country(dispatch_country, "ExportCountry/ID");
+            .filter_map(|parent| parent.child_at_path(&["ExportCountry", "ID"]));
+        let dispatch_country = self.consume_first_text(countries).unwrap_or_default();
+        let dispatch_country = self.parse_country(dispatch_country, "ExportCountry/ID");
         let transport = consignment.and_then(|parent| parent.child("ArrivalTransportMeans"));
         Ok(Declaration {
             digest: Digest::of(&[]),
             model_version: None,
             local_reference,
-            movement_reference: self.text(root, "ID"),
-            kind: self.text(root, "TypeCode"),
-            equipment_named: containers.known.len() + containers.unreadable.len(),
+            movement_reference: self.read_child_text(root, "ID"),
+            kind: self.read_child_text(root, "TypeCode"),
+            equipment_named: containers.known.len() + containers.invalid_ids.len(),
             equipment: containers.known,
             gross_mass_g,
             goods,
             parties: Vec::new(),
             dispatch_country,
             arrival_transport: transport.and_then(|means| {
-                let kind = self.text(means, "IdentificationTypeCode").unwrap_or_default();
-                Some((self.text(means, "ID")?, kind))
+                let kind = self
+                    .read_child_text(means, "IdentificationTypeCode")
+                    .unwrap_or_default();
+                Some((self.read_child_text(means, "ID")?, kind))
             }),
             goods_location: consignment
                 .and_then(|parent| parent.child("GoodsLocation"))
-                .and_then(|location| self.text(location, "Name")),
+                .and_then(|location| self.read_child_text(location, "Name")),
             findings: Vec::new(),
-            routing: self.routing(root),
+            routing: self.read_routing(root),
             particulars: Vec::new(),
             identifiers: Identifiers::default(),
         })
@@ -223,7 +228,7 @@ impl Reader {
 
     /// Returns the header's gross mass in grams. Adds a finding if it differs from the sum of the items.
     fn total_mass(&mut self, root: &Element<'_>, goods: &[Goods]) -> Option<u64> {
-        let total = self.mass(root.child("TotalGrossMassMeasure")?, &|name| name.to_owned())?;
+        let total = self.read_mass_g(root.child("TotalGrossMassMeasure")?, &|name| name.to_owned())?;
         let mut item_masses = goods.iter().map(|goods| goods.item.gross_mass_g);
         let sum = item_masses.try_fold(0_u64, |sum, mass| sum.checked_add(mass?));
         if let Some(sum) = sum.filter(|sum| *sum != total) {
@@ -242,7 +247,7 @@ impl Reader {
             .sum();
         let items = goods.len() as u64;
         for (name, found) in [("GoodsItemQuantity", items), ("TotalPackageQuantity", packages)] {
-            let Some(stated) = root.child(name).and_then(|count| self.take(count)) else {
+            let Some(stated) = root.child(name).and_then(|count| self.consume_text(count)) else {
                 self.add_finding(FindingCode::ElementMissing, name, "the count is not stated");
                 continue;
             };

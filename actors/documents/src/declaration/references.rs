@@ -73,7 +73,7 @@ impl PartyNumbers {
     pub(super) fn new<'e>(parties: impl Iterator<Item = &'e Element<'e>>) -> Self {
         let keys = parties
             .flat_map(|party| party.children("ID"))
-            .map(|id| search_key(id.trimmed()));
+            .map(|id| search_key(id.trimmed_text()));
         let id_prefix = |key: String| {
             let digits = key.trim_start_matches(char::is_alphabetic);
             let part = if digits.len() >= ID_PREFIX_LEN { digits } else { &key };

@@ -10,7 +10,7 @@ use crate::xml::Element;
 
 impl Reader {
     /// Reads the routing. Bills of lading are omitted because they may differ between containers.
-    pub(super) fn routing(&mut self, root: &Element<'_>) -> Routing {
+    pub(super) fn read_routing(&mut self, root: &Element<'_>) -> Routing {
         let kind = root.text_at(&["TypeCode"]).unwrap_or_default().to_ascii_uppercase();
         let direction = match kind.get(..2) {
             Some("IM") => Some(Direction::Import),
@@ -28,7 +28,7 @@ impl Reader {
             ..Routing::default()
         };
         let mut call = VesselCall::default();
-        for element in root.all() {
+        for element in root.self_and_descendants() {
             let port = match element.name {
                 "LoadingLocation" => &mut routing.loading_port,
                 "UnloadingLocation" => &mut routing.discharge_port,
@@ -39,8 +39,9 @@ impl Reader {
                     continue;
                 }
             };
-            let is_locode =
-                |id: &&Element<'_>| id.trimmed().len() == 5 && id.trimmed().bytes().all(|c| c.is_ascii_alphanumeric());
+            let is_locode = |id: &&Element<'_>| {
+                id.trimmed_text().len() == 5 && id.trimmed_text().bytes().all(|c| c.is_ascii_alphanumeric())
+            };
             element
                 .children("ID")
                 .filter(is_locode)
@@ -58,19 +59,19 @@ impl Reader {
 
     /// Copies the details of a sea-going vessel into `call`. Identification type 10 is an IMO number, 11 is a vessel
     /// name, and mode 1 is sea transport.
-    fn read_vessel(&mut self, means: &Element<'_>, is_export: bool, call: &mut VesselCall) {
-        let kind = means.text_at(&["IdentificationTypeCode"]);
-        if !(matches!(kind, Some("10" | "11")) || kind.is_none() && means.text_at(&["ModeCode"]) == Some("1")) {
+    fn read_vessel(&mut self, transport: &Element<'_>, is_export: bool, call: &mut VesselCall) {
+        let kind = transport.text_at(&["IdentificationTypeCode"]);
+        if !(matches!(kind, Some("10" | "11")) || kind.is_none() && transport.text_at(&["ModeCode"]) == Some("1")) {
             return;
         }
-        for child in &means.children {
-            let digits = child.trimmed().trim_start_matches("IMO").trim();
+        for child in &transport.children {
+            let digits = child.trimmed_text().trim_start_matches("IMO").trim();
             let is_imo = digits.len() == 7 && digits.bytes().all(|c| c.is_ascii_digit());
             match child.name {
-                "ID" if is_imo => self.set_text_once(&mut call.vessel_id, child, means.name),
-                "ID" if kind == Some("11") => self.set_text_once(&mut call.vessel_name, child, means.name),
-                "Name" => self.set_text_once(&mut call.vessel_name, child, means.name),
-                "JourneyID" => self.set_text_once(&mut call.voyage, child, means.name),
+                "ID" if is_imo => self.set_text_once(&mut call.vessel_id, child, transport.name),
+                "ID" if kind == Some("11") => self.set_text_once(&mut call.vessel_name, child, transport.name),
+                "Name" => self.set_text_once(&mut call.vessel_name, child, transport.name),
+                "JourneyID" => self.set_text_once(&mut call.voyage, child, transport.name),
                 // An import's departure time and an export's arrival time refer to the other port, so skip them.
                 name if name.ends_with("ArrivalDateTime") && !is_export => {
                     self.set_time_once(&mut call.arrives_at, child)
@@ -84,7 +85,7 @@ impl Reader {
     }
 
     fn set_text_once(&mut self, target: &mut Text, element: &Element<'_>, parent: &str) {
-        let Some(text) = self.take(element) else { return };
+        let Some(text) = self.consume_text(element) else { return };
         if target.is_empty() && text.len() <= NAME_MAX {
             *target = text.into();
         } else if !target.eq_ignore_ascii_case(text) {
@@ -104,7 +105,7 @@ impl Reader {
     fn set_time_once(&mut self, target: &mut Option<Timestamp>, element: &Element<'_>) {
         let text = element.children.first().unwrap_or(element);
         if let Some(parsed) =
-            parse_timestamp(text.trimmed()).filter(|parsed| target.is_none_or(|target| target == *parsed))
+            parse_timestamp(text.trimmed_text()).filter(|parsed| target.is_none_or(|target| target == *parsed))
         {
             *target = Some(parsed);
             self.mark_used(text);

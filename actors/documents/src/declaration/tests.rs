@@ -1,7 +1,7 @@
 //! Tests the parser on real declarations, individual deviations from the standard, and malicious input.
 
-mod accounting;
 mod edge_cases;
+mod parties_and_unread_text;
 mod profiles;
 mod references;
 mod schema;
@@ -288,7 +288,7 @@ fn parses_transport_and_goods_location() {
     assert_eq!(parsed.arrival_transport, Some(("12345".to_owned(), "10".to_owned())));
     assert_eq!(parsed.goods_location.as_deref(), Some("CW1117770GB"));
     let exporter = parsed.parties.iter().find(|(role, _)| *role == PartyRole::Exporter);
-    let exporter = PartyDetails::of(&exporter.unwrap().1);
+    let exporter = PartyDetails::parse(&exporter.unwrap().1);
     assert_eq!((exporter.name, exporter.country), ("US Trading Commodities Inc.", "US"));
     assert!(exporter.address.contains("New York"), "{exporter:?}");
 }

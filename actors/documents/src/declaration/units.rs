@@ -12,11 +12,11 @@ pub(super) const DECIMAL_PLACES: usize = 6;
 
 /// A unit of mass.
 #[derive(Debug, Clone, Copy)]
-pub(super) struct Unit {
+pub(super) struct MassUnit {
     nanograms: u64,
 }
 
-impl Unit {
+impl MassUnit {
     pub(super) const KILOGRAM: Self = Self {
         nanograms: 1_000 * GRAM,
     };

@@ -50,7 +50,7 @@ fn is_time_text(parent: &str, name: &str) -> bool {
 pub(super) fn is_quantity(parent: &str, element: &Element<'_>) -> bool {
     (ends_with_any(element.name, &VALUE_SUFFIXES) || is_time_text(parent, element.name))
         && !element
-            .trimmed()
+            .trimmed_text()
             .contains(|c: char| c.is_alphabetic() && !matches!(c, 'T' | 'Z'))
 }
 
@@ -62,7 +62,7 @@ pub(super) fn element_relevance(
     in_irrelevant_group: bool,
     repeated: bool,
 ) -> Relevance {
-    let (name, text) = (element.name, element.trimmed());
+    let (name, text) = (element.name, element.trimmed_text());
     let describes_goods = match parent {
         "Classification" | "ExportCountry" | "Seal" => name == "ID",
         "TransportEquipment" => matches!(name, "ID" | "CharacteristicCode"),
@@ -75,7 +75,7 @@ pub(super) fn element_relevance(
     if IRRELEVANT_ELEMENTS.contains(&name) || (in_irrelevant_group && !is_value) {
         Relevance::Irrelevant
     } else if !is_value && !is_code {
-        Relevance::of_unknown(text)
+        Relevance::of_unknown_field(text)
     } else if is_phrase(text) || (name == "UNDGID" && !is_placeholder_code(text)) {
         Relevance::Text
     } else if is_value || repeated {
@@ -92,6 +92,6 @@ pub(super) fn attribute_relevance(name: &str, value: &str) -> Relevance {
             .any(|prefix| name.to_lowercase().starts_with(&prefix.to_lowercase()))
     {
         true => Relevance::Irrelevant,
-        false => Relevance::of_unknown(value),
+        false => Relevance::of_unknown_field(value),
     }
 }

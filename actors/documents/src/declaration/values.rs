@@ -4,15 +4,15 @@ use portcullis_domain::finding::FindingCode;
 use portcullis_domain::manifest::{Amount, TEXT_MAX};
 use unicode_normalization::UnicodeNormalization as _;
 
+use super::excerpt;
 use super::reader::Reader;
-use super::shortened;
-use super::units::{self, Unit};
+use super::units::{self, MassUnit};
 use crate::country;
 use crate::decimal::{self, DecimalError};
 use crate::xml::Element;
 
 impl Reader {
-    pub(super) fn mass(&mut self, element: &Element<'_>, field_path: &impl Fn(&str) -> String) -> Option<u64> {
+    pub(super) fn read_mass_g(&mut self, element: &Element<'_>, field_path: &impl Fn(&str) -> String) -> Option<u64> {
         self.mark_used(element);
         let field = field_path(element.name);
         // A unit may carry a qualifier after `#`.
@@ -26,18 +26,18 @@ impl Reader {
                     &format!("{field}@unitCode"),
                     "kilograms were assumed",
                 );
-                Unit::KILOGRAM
+                MassUnit::KILOGRAM
             }
-            Some(code) => Unit::from_code(&code).or_else(|| {
+            Some(code) => MassUnit::from_code(&code).or_else(|| {
                 let detail = format!(
                     "{:?} is not a UN/ECE Recommendation 20 unit of mass; the mass was ignored",
-                    shortened(&code)
+                    excerpt(&code)
                 );
                 self.add_finding(FindingCode::ValueUnreadable, &field, detail);
                 None
             })?,
         };
-        let millionths = self.number(element.trimmed(), units::DECIMAL_PLACES, &field, "mass")?;
+        let millionths = self.parse_number(element.trimmed_text(), units::DECIMAL_PLACES, &field, "mass")?;
         let Some(grams) = unit.grams(millionths) else {
             self.add_finding(
                 FindingCode::ValueUnreadable,
@@ -52,10 +52,14 @@ impl Reader {
         Some(grams)
     }
 
-    pub(super) fn amount(&mut self, element: &Element<'_>, field_path: &impl Fn(&str) -> String) -> Option<Amount> {
+    pub(super) fn read_amount(
+        &mut self,
+        element: &Element<'_>,
+        field_path: &impl Fn(&str) -> String,
+    ) -> Option<Amount> {
         self.mark_used(element);
         let field = field_path(element.name);
-        let hundredths = self.number(element.trimmed(), 2, &field, "monetary amount")?;
+        let hundredths = self.parse_number(element.trimmed_text(), 2, &field, "monetary amount")?;
         let currency = element.attribute("currencyID").unwrap_or_default().to_ascii_uppercase();
         let is_valid_currency = currency.len() == 3 && currency.bytes().all(|byte| byte.is_ascii_uppercase());
         match i64::try_from(hundredths) {
@@ -64,7 +68,7 @@ impl Reader {
                 currency: currency.into(),
             }),
             _ => {
-                let (raw, currency) = (shortened(element.trimmed()), shortened(&currency));
+                let (raw, currency) = (excerpt(element.trimmed_text()), excerpt(&currency));
                 let detail = format!("{raw:?} in currency {currency:?} is invalid and was ignored");
                 self.add_finding(FindingCode::ValueUnreadable, &field, detail);
                 None
@@ -74,11 +78,11 @@ impl Reader {
 
     /// Parses a number and scales it by 10^`places`. Reports non-standard formats, and returns `None` for an ambiguous
     /// or invalid number.
-    pub(super) fn number(&mut self, text: &str, places: usize, field: &str, label: &str) -> Option<u64> {
+    pub(super) fn parse_number(&mut self, text: &str, places: usize, field: &str, label: &str) -> Option<u64> {
         if let Some(value) = parse_scaled(text, places) {
             return Some(value);
         }
-        let raw = shortened(text);
+        let raw = excerpt(text);
         let result = decimal::normalize_decimal(text, None);
         let value = result
             .as_ref()
@@ -99,7 +103,7 @@ impl Reader {
         value
     }
 
-    pub(super) fn country(&mut self, code: &str, field: &str) -> String {
+    pub(super) fn parse_country(&mut self, code: &str, field: &str) -> String {
         let upper = code.to_ascii_uppercase();
         if upper != code && country::is_known(&upper) {
             self.add_finding(
@@ -122,8 +126,8 @@ impl Reader {
     }
 
     /// Returns the text of the child `name`, truncated to `TEXT_MAX` bytes.
-    pub(super) fn text(&mut self, parent: &Element<'_>, name: &str) -> Option<String> {
-        let mut text = normalised(self.take(parent.child(name)?)?);
+    pub(super) fn read_child_text(&mut self, parent: &Element<'_>, name: &str) -> Option<String> {
+        let mut text = normalised(self.consume_text(parent.child(name)?)?);
         if text.len() > TEXT_MAX {
             let end = (0..=TEXT_MAX).rev().find(|at| text.is_char_boundary(*at)).unwrap_or(0);
             let detail = format!("the text has {} bytes and was truncated to {end}", text.len());

@@ -10,7 +10,7 @@ use portcullis_domain::manifest::{PARTIES_MAX, PartyDetails, PartyRole};
 use super::reader::Reader;
 use super::references::{self, PartyNumbers};
 use super::values::normalised;
-use super::{ScopedDetails, shortened, unused};
+use super::{ScopedDetails, excerpt, unused};
 use crate::multi_value;
 use crate::unread::{self, Relevance, UsageTracker};
 use crate::xml::Element;
@@ -31,9 +31,9 @@ struct Scope<'e> {
 
 pub(super) struct Walker<'r, 'e> {
     reader: &'r mut Reader,
-    current: Scope<'e>,
+    current_scope: Scope<'e>,
     unused_values: UsageTracker<Location<'e>>,
-    scoped: Vec<ScopedDetails>,
+    finished_scopes: Vec<ScopedDetails>,
     party_numbers: PartyNumbers,
     /// The offsets of elements already included in a party.
     party_offsets: BTreeSet<usize>,
@@ -63,7 +63,7 @@ fn role_of(name: &str) -> Option<PartyRole> {
 fn findings(tracker: &UsageTracker<Location<'_>>) -> Vec<Finding> {
     tracker.findings(|(offset, parent, name)| {
         (
-            format!("{}/{}", shortened(parent), shortened(name)),
+            format!("{}/{}", excerpt(parent), excerpt(name)),
             format!("the element at byte {offset}"),
         )
     })
@@ -90,10 +90,13 @@ impl<'r, 'e> Walker<'r, 'e> {
     ) -> (ScopedDetails, Vec<ScopedDetails>) {
         let mut walk = Self {
             reader,
-            current: Scope::default(),
+            current_scope: Scope::default(),
             unused_values: UsageTracker::default(),
-            scoped: Vec::new(),
-            party_numbers: PartyNumbers::new(root.all().filter(|element| role_of(element.name).is_some())),
+            finished_scopes: Vec::new(),
+            party_numbers: PartyNumbers::new(
+                root.self_and_descendants()
+                    .filter(|element| role_of(element.name).is_some()),
+            ),
             party_offsets: BTreeSet::new(),
             in_personal_group: false,
         };
@@ -111,22 +114,23 @@ impl<'r, 'e> Walker<'r, 'e> {
             }
         }
         walk.visit("", root, false, false);
-        let mut shared = walk.current.finish();
+        let mut shared = walk.current_scope.finish();
         shared.findings.extend(findings(&walk.unused_values));
-        (shared, walk.scoped)
+        (shared, walk.finished_scopes)
     }
 
     /// Visits `element` and its descendants. The XML parser's depth limit bounds the recursion.
     fn visit(&mut self, parent: &'e str, element: &'e Element<'e>, in_irrelevant_group: bool, repeated: bool) {
         let scope = self.reader.scopes.remove(&element.offset);
-        let outer = scope.is_some().then(|| std::mem::take(&mut self.current));
+        let outer = scope.is_some().then(|| std::mem::take(&mut self.current_scope));
         let role = role_of(element.name);
         let in_irrelevant_group = role.is_none() && (in_irrelevant_group || unused::is_irrelevant_group(element.name));
         // Traders sometimes put free text in a document's `ID`.
         let is_reference = element.name == "ID" && parent.ends_with("Document");
         if let Some(role) = role {
             self.read_party(element, role, true);
-        } else if REMARK_ELEMENTS.contains(&element.name) || (is_reference && unread::is_phrase(element.trimmed())) {
+        } else if REMARK_ELEMENTS.contains(&element.name) || (is_reference && unread::is_phrase(element.trimmed_text()))
+        {
             self.read_remark(element);
         } else if !in_irrelevant_group && element.name != "Commodity" && element.child("Name").is_some() {
             self.read_party(element, PartyRole::Other, false);
@@ -137,50 +141,50 @@ impl<'r, 'e> Walker<'r, 'e> {
         let was_personal = self.in_personal_group;
         self.in_personal_group |= role.is_some() || references::is_personal_group(element);
         self.collect_identifiers(parent, element);
-        if self.reader.unreadable.contains(&element.offset) {
-            self.register((element.offset, parent, element.name), Relevance::Text);
-        } else if !element.trimmed().is_empty() && !self.reader.is_used(element) {
+        if self.reader.unparsed_code_offsets.contains(&element.offset) {
+            self.register_unused((element.offset, parent, element.name), Relevance::Text);
+        } else if !element.trimmed_text().is_empty() && !self.reader.is_used(element) {
             let relevance = unused::element_relevance(parent, element, in_irrelevant_group, repeated);
-            self.register((element.offset, parent, element.name), relevance);
+            self.register_unused((element.offset, parent, element.name), relevance);
         }
         for (name, value) in &element.attributes {
-            self.register(
+            self.register_unused(
                 (element.offset, element.name, name),
                 unused::attribute_relevance(name, value),
             );
         }
         let mut previous: Option<&Element<'_>> = None;
         for child in &element.children {
-            let repeated =
-                previous.is_some_and(|previous| previous.name == child.name && previous.trimmed() != child.trimmed());
+            let repeated = previous
+                .is_some_and(|previous| previous.name == child.name && previous.trimmed_text() != child.trimmed_text());
             self.visit(element.name, child, in_irrelevant_group, repeated);
             previous = Some(child);
         }
         self.in_personal_group = was_personal;
         if let Some((equipment, outer)) = scope.zip(outer) {
-            let found = std::mem::replace(&mut self.current, outer).finish();
+            let found = std::mem::replace(&mut self.current_scope, outer).finish();
             if found != ScopedDetails::default() {
-                self.scoped.push(ScopedDetails { equipment, ..found });
+                self.finished_scopes.push(ScopedDetails { equipment, ..found });
             }
         }
     }
 
     /// Collects vessel names, and the references in any element that was not parsed as something else.
     fn collect_identifiers(&mut self, parent: &str, element: &Element<'_>) {
-        let (identifiers, text) = (&mut self.current.details.identifiers, element.trimmed());
+        let (identifiers, text) = (&mut self.current_scope.details.identifiers, element.trimmed_text());
         if references::is_vessel(element) {
             let names = element.children("ID").chain(element.children("Name"));
-            names.for_each(|name| identifiers.add_vessel(name.trimmed()));
+            names.for_each(|name| identifiers.add_vessel(name.trimmed_text()));
         }
         for (name, value) in &element.attributes {
             if unused::attribute_relevance(name, value) != Relevance::Irrelevant {
                 identifiers.add(value, |_| true);
             }
         }
-        let is_read = || self.reader.is_used(element) && !self.reader.unreadable.contains(&element.offset);
+        let is_read = || self.reader.is_used(element) && !self.reader.unparsed_code_offsets.contains(&element.offset);
         let is_parsed = match (parent, element.name) {
             ("TransportEquipment", "ID") => {
-                is_read() && (EquipmentId::new(text).is_ok() || multi_value::containers(text).is_some())
+                is_read() && (EquipmentId::new(text).is_ok() || multi_value::split_containers(text).is_some())
             }
             ("Classification", "ID") => {
                 is_read() && !text.contains(char::is_alphabetic) && multi_value::digit_count(text).is_multiple_of(2)
@@ -197,9 +201,9 @@ impl<'r, 'e> Walker<'r, 'e> {
         }
     }
 
-    fn register(&mut self, location: Location<'e>, relevance: Relevance) {
+    fn register_unused(&mut self, location: Location<'e>, relevance: Relevance) {
         match relevance {
-            Relevance::Text => self.current.unused_text.register(location, relevance),
+            Relevance::Text => self.current_scope.unused_text.register(location, relevance),
             _ => self.unused_values.register(location, relevance),
         }
     }
@@ -209,7 +213,7 @@ impl<'r, 'e> Walker<'r, 'e> {
     fn read_party(&mut self, element: &'e Element<'e>, role: PartyRole, has_id: bool) {
         let mut take = |part: &'e Element<'e>| {
             self.party_offsets.insert(part.offset);
-            self.reader.take(part)
+            self.reader.consume_text(part)
         };
         let ids = element.children("ID").filter(|_| has_id).filter_map(&mut take);
         let mut names: Vec<String> = ids.map(normalised).collect();
@@ -219,7 +223,7 @@ impl<'r, 'e> Walker<'r, 'e> {
         let (mut lines, mut country) = (Vec::new(), String::new());
         for part in element
             .children("Address")
-            .flat_map(Element::all)
+            .flat_map(Element::self_and_descendants)
             .filter(|part| part.name != "TypeCode")
         {
             match take(part) {
@@ -253,7 +257,7 @@ impl<'r, 'e> Walker<'r, 'e> {
     }
 
     fn read_remark(&mut self, element: &'e Element<'e>) {
-        let text = self.reader.take(element).unwrap_or_default();
+        let text = self.reader.consume_text(element).unwrap_or_default();
         // A statement that indicates the declarant contains only a role name, which needs no screening.
         let is_role = ["importer", "exporter"]
             .iter()
@@ -272,12 +276,12 @@ impl<'r, 'e> Walker<'r, 'e> {
     }
 
     fn add_party(&mut self, role: PartyRole, party: PartyDetails<'_>, field: &str) {
-        let (value, is_complete) = unread::party_value(party);
+        let (value, is_complete) = unread::encode_party(party);
         let Scope {
             details, seen_parties, ..
-        } = &mut self.current;
+        } = &mut self.current_scope;
         if !is_complete && details.findings.is_empty() {
-            details.findings.push(unread::truncation_finding(&shortened(field)));
+            details.findings.push(unread::truncation_finding(&excerpt(field)));
         }
         if !party.name.is_empty() && seen_parties.insert((role, value.clone())) {
             details.parties.push((role, value));
@@ -294,12 +298,12 @@ impl<'r, 'e> Walker<'r, 'e> {
             _ => return,
         };
         for id in document.children("ID") {
-            for bill in multi_value::numbers(id.trimmed())
+            for bill in multi_value::split_numbers(id.trimmed_text())
                 .iter()
-                .filter_map(|number| unread::bill(number, house))
+                .filter_map(|number| unread::parse_bill(number, house))
             {
                 self.reader.mark_used(id);
-                self.current.details.bills.push(bill);
+                self.current_scope.details.bills.push(bill);
             }
         }
     }

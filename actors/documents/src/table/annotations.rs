@@ -11,19 +11,19 @@ use zip::ZipArchive;
 
 use super::TableError;
 use super::picture::{Picture, ROW_EMU};
-use super::workbook::{Budget, UNPACKED_MAX, workbook_error};
+use super::workbook::{Budget, UNPACKED_BYTES_MAX, workbook_error};
 
 /// The annotations of one sheet. Lines count from 1, columns from 0.
 #[derive(Debug, Default)]
 pub(crate) struct Annotations {
     /// Maps the first (column, line) of each multi-row merged range to its last line.
-    pub(crate) merged: BTreeMap<(usize, u64), u64>,
+    pub(crate) merged_ranges: BTreeMap<(usize, u64), u64>,
     pub(crate) hidden_rows: BTreeSet<u64>,
     pub(crate) has_hidden_columns: bool,
     /// Cell comments by (line, column). An empty string marks a formula that was saved without its value.
     pub(crate) cell_notes: BTreeMap<(u64, usize), String>,
     /// Text boxes, page headers and page footers.
-    pub(crate) texts: Vec<String>,
+    pub(crate) floating_texts: Vec<String>,
     pub(crate) pictures: Vec<Picture>,
 }
 
@@ -46,7 +46,7 @@ impl<'b> Package<'b> {
     pub(super) fn open(bytes: &'b [u8]) -> Result<Self, TableError> {
         let mut package = Self {
             archive: ZipArchive::new(Cursor::new(bytes)).map_err(workbook_error)?,
-            read_budget: Budget::new(UNPACKED_MAX, "bytes when unpacked"),
+            read_budget: Budget::new(UNPACKED_BYTES_MAX, "bytes when unpacked"),
             sheets: BTreeMap::new(),
         };
         let mut roots = package.relationships("")?.into_values();
@@ -105,7 +105,7 @@ impl<'b> Package<'b> {
                     .and_then(|(a, b)| parse_cell_ref(a).zip(parse_cell_ref(b)))
                     && first.0 < last.0
                 {
-                    annotations.merged.insert((first.1, first.0), last.0);
+                    annotations.merged_ranges.insert((first.1, first.0), last.0);
                 }
             }
             Node::Open("headerFooter", _) => header_footer = Some(String::new()),
@@ -113,7 +113,7 @@ impl<'b> Package<'b> {
                 .iter_mut()
                 .for_each(|annotations| annotations.push_str(text)),
             Node::Close("headerFooter") => annotations
-                .texts
+                .floating_texts
                 .extend(header_footer.take().as_deref().map(strip_format_codes)),
             _ => {}
         })?;
@@ -142,10 +142,10 @@ impl<'b> Package<'b> {
                     Node::Close("pic" | "blipFill") => annotations.pictures.push(anchor),
                     Node::Open("t", _) => in_text = true,
                     Node::Close("t") => in_text = false,
-                    Node::Text(more) if in_text => text.push_str(more),
+                    Node::Text(fragment) if in_text => text.push_str(fragment),
                     Node::Close("p") => text.push(' '),
                     Node::Close("comment") => drop(annotations.cell_notes.insert(position, std::mem::take(&mut text))),
-                    Node::Close("txBody") => annotations.texts.push(std::mem::take(&mut text)),
+                    Node::Close("txBody") => annotations.floating_texts.push(std::mem::take(&mut text)),
                     _ => {}
                 })?;
             }
@@ -157,10 +157,13 @@ impl<'b> Package<'b> {
     fn relationships(&mut self, part: &str) -> Result<BTreeMap<String, (String, String)>, TableError> {
         let (folder, name) = part.rsplit_once('/').unwrap_or(("", part));
         let mut related = BTreeMap::new();
-        self.scan(&resolve(folder, &format!("_rels/{name}.rels")), |node| {
+        self.scan(&resolve_path(folder, &format!("_rels/{name}.rels")), |node| {
             if let Node::Open("Relationship", tag) = node {
                 let kind = attribute(tag, "Type").rsplit('/').next().unwrap_or_default().to_owned();
-                related.insert(attribute(tag, "Id"), (kind, resolve(folder, &attribute(tag, "Target"))));
+                related.insert(
+                    attribute(tag, "Id"),
+                    (kind, resolve_path(folder, &attribute(tag, "Target"))),
+                );
             }
         })?;
         Ok(related)
@@ -173,7 +176,7 @@ impl<'b> Package<'b> {
         };
         let mut bytes = Vec::new();
         member
-            .take(UNPACKED_MAX + 1)
+            .take(UNPACKED_BYTES_MAX + 1)
             .read_to_end(&mut bytes)
             .map_err(workbook_error)?;
         self.read_budget.spend(bytes.len() as u64)?;
@@ -208,17 +211,17 @@ fn attribute(tag: &BytesStart<'_>, name: &str) -> String {
     value.unwrap_or_default()
 }
 
-fn resolve(folder: &str, target: &str) -> String {
-    let mut steps = Vec::new();
+fn resolve_path(folder: &str, target: &str) -> String {
+    let mut components = Vec::new();
     let folder = if target.starts_with('/') { "" } else { folder };
-    for step in folder.split('/').chain(target.split('/')) {
-        match step {
+    for component in folder.split('/').chain(target.split('/')) {
+        match component {
             "" | "." => {}
-            ".." => drop(steps.pop()),
-            step => steps.push(step),
+            ".." => drop(components.pop()),
+            component => components.push(component),
         }
     }
-    steps.join("/")
+    components.join("/")
 }
 
 /// Parses a cell reference such as `B7` into (line, column).

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use csv::StringRecord;
 use unicode_normalization::UnicodeNormalization as _;
 
-use super::{TableError, shortened};
+use super::{TableError, excerpt};
 
 /// Number of rows searched for the header, which may follow a title or export metadata.
 const HEADER_SEARCH_ROWS: usize = 20;
@@ -53,7 +53,7 @@ impl Header {
     }
 
     /// Formats the missing required columns for an error message. Returns `None` if all are present.
-    pub(super) fn missing(&self, required: &[&str]) -> Option<String> {
+    pub(super) fn describe_missing_columns(&self, required: &[&str]) -> Option<String> {
         let present: BTreeSet<String> = self.names.iter().map(|name| normalize_name(name)).collect();
         let missing = required.iter().filter(|name| !present.contains(&normalize_name(name)));
         let missing: Vec<String> = missing.map(|name| format!("{name:?}")).collect();
@@ -74,7 +74,7 @@ pub(super) fn not_found_error(required: &[&str], first_line: &str) -> TableError
     let examples: Vec<String> = required.iter().take(3).map(|name| format!("{name:?}")).collect();
     TableError::Header {
         wanted: examples.join(", ") + if required.len() > 3 { " and so on" } else { "" },
-        found: shortened(first_line),
+        found: excerpt(first_line),
     }
 }
 

@@ -24,14 +24,14 @@ pub(crate) struct Sheet {
     /// The non-empty rows, with their 1-based line numbers.
     pub(crate) rows: Vec<(u64, StringRecord)>,
     /// The displayed text, such as `24.5 t`, of cells whose number format includes a unit. Keyed by (line, column).
-    pub(crate) with_units: BTreeMap<(u64, usize), String>,
+    pub(crate) cells_with_unit_format: BTreeMap<(u64, usize), String>,
     pub(crate) annotations: Annotations,
 }
 
 /// Returns the non-empty sheets. A text file is split with the separator that gets the highest `score`.
-pub(crate) fn sheets(bytes: &[u8], score: impl Fn(&Sheet) -> usize) -> Result<Vec<Sheet>, TableError> {
-    let mut sheets = if file_type::name_of(bytes) == Some(file_type::EXCEL_WORKBOOK) {
-        workbook::sheets(bytes)?
+pub(crate) fn read_sheets(bytes: &[u8], score: impl Fn(&Sheet) -> usize) -> Result<Vec<Sheet>, TableError> {
+    let mut sheets = if file_type::detect(bytes) == Some(file_type::EXCEL_WORKBOOK) {
+        workbook::read_sheets(bytes)?
     } else {
         let text = text_file::decode(bytes).map_err(|error| file_type_error(bytes).unwrap_or(error.into()))?;
         let score = |separator: &u8| parse_text(&text, *separator, SAMPLE_ROWS).map_or(0, |sample| score(&sample));
@@ -43,7 +43,7 @@ pub(crate) fn sheets(bytes: &[u8], score: impl Fn(&Sheet) -> usize) -> Result<Ve
         vec![parse_text(&text, best.unwrap_or(b','), usize::MAX)?]
     };
     sheets.retain(|sheet| {
-        !sheet.rows.is_empty() || !sheet.annotations.texts.is_empty() || !sheet.annotations.pictures.is_empty()
+        !sheet.rows.is_empty() || !sheet.annotations.floating_texts.is_empty() || !sheet.annotations.pictures.is_empty()
     });
     Ok(sheets)
 }
@@ -60,7 +60,7 @@ pub(crate) fn no_header_error(bytes: &[u8], sheets: &[Sheet], required: &[&str])
 
 fn file_type_error(bytes: &[u8]) -> Option<TableError> {
     let name =
-        file_type::name_of(bytes).filter(|name| ![file_type::CSV_TABLE, file_type::EXCEL_WORKBOOK].contains(name));
+        file_type::detect(bytes).filter(|name| ![file_type::CSV_TABLE, file_type::EXCEL_WORKBOOK].contains(name));
     name.map(TableError::FileType)
 }
 

@@ -27,12 +27,12 @@ pub(crate) fn zip(members: &[(String, String)]) -> Vec<u8> {
 /// Builds a workbook from the row XML of each sheet. Shared string 0 is "Name", and style 1 is a date.
 pub(crate) fn workbook(sheets: &[&str]) -> Vec<u8> {
     let sheets = Vec::from_iter(sheets.iter().map(|rows| format!("<sheetData>{rows}</sheetData>")));
-    package(&sheets, &[], &[])
+    workbook_with_parts(&sheets, &[], &[])
 }
 
 /// Builds a workbook from the full XML content of each sheet. `hidden` lists 1-based sheet numbers, and `parts` adds
 /// archive entries. Style 2 displays tonnes, and style 3 displays kilograms as tonnes.
-pub(crate) fn package(sheets: &[String], hidden: &[usize], parts: &[(&str, &str)]) -> Vec<u8> {
+pub(crate) fn workbook_with_parts(sheets: &[String], hidden: &[usize], parts: &[(&str, &str)]) -> Vec<u8> {
     const RELS_NS: &str = "http://schemas.openxmlformats.org/officeDocument/2006/relationships";
     let per_sheet = |text: &dyn Fn(usize) -> String| (1..=sheets.len()).map(text).collect::<String>();
     let state = |n| if hidden.contains(&n) { "hidden" } else { "visible" };

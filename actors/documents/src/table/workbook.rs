@@ -13,11 +13,11 @@ use super::annotations::Package;
 use super::{Sheet, TableError};
 
 /// Maximum uncompressed size of a workbook, and maximum total size of its cell texts, in bytes.
-pub(super) const UNPACKED_MAX: u64 = 256 << 20;
+pub(super) const UNPACKED_BYTES_MAX: u64 = 256 << 20;
 /// Maximum number of cells, including empty ones before the end of a row.
 const CELLS_MAX: u64 = 16 << 20;
 /// Maximum number of files in the archive.
-const MEMBERS_MAX: u64 = 4_096;
+const ARCHIVE_ENTRIES_MAX: u64 = 4_096;
 /// Maximum number of sheets.
 const SHEETS_MAX: u64 = 256;
 /// The serial number of 10000-01-01, the first date that Excel cannot display.
@@ -49,13 +49,13 @@ impl Budget {
 }
 
 /// Reads all worksheets, in order.
-pub(super) fn sheets(bytes: &[u8]) -> Result<Vec<Sheet>, TableError> {
-    check_unpacked_size(bytes, UNPACKED_MAX)?;
+pub(super) fn read_sheets(bytes: &[u8]) -> Result<Vec<Sheet>, TableError> {
+    check_unpacked_size(bytes, UNPACKED_BYTES_MAX)?;
     let mut workbook = Xlsx::new(Cursor::new(bytes)).map_err(workbook_error)?;
     let names = workbook.sheet_names();
     Budget::new(SHEETS_MAX, "sheets").spend(names.len() as u64)?;
-    let mut cells = Budget::new(CELLS_MAX, "cells");
-    let mut texts = Budget::new(UNPACKED_MAX, "bytes of text");
+    let mut cell_budget = Budget::new(CELLS_MAX, "cells");
+    let mut text_budget = Budget::new(UNPACKED_BYTES_MAX, "bytes of text");
     let mut sheets = Vec::new();
     let mut package = Package::open(bytes)?;
     let is_hidden = |sheet: &calamine::Sheet| sheet.visible != SheetVisible::Visible;
@@ -67,11 +67,11 @@ pub(super) fn sheets(bytes: &[u8]) -> Result<Vec<Sheet>, TableError> {
             reader => reader.map_err(workbook_error)?,
         };
         let mut rows: Vec<(u64, StringRecord)> = Vec::new();
-        let (mut units, mut with_units) = (BTreeMap::new(), BTreeMap::new());
+        let (mut units, mut cells_with_unit_format) = (BTreeMap::new(), BTreeMap::new());
         while let Some((cell, style)) = reader.next_cell_with_style_id().map_err(workbook_error)? {
-            cells.spend(1)?;
+            cell_budget.spend(1)?;
             let text = cell_text(cell.get_value());
-            texts.spend(text.len() as u64)?;
+            text_budget.spend(text.len() as u64)?;
             if text.trim().is_empty() {
                 continue;
             }
@@ -88,16 +88,18 @@ pub(super) fn sheets(bytes: &[u8]) -> Result<Vec<Sheet>, TableError> {
                 )));
             };
             let gap = column - row.len();
-            cells.spend(gap as u64)?;
+            cell_budget.spend(gap as u64)?;
             row.extend(std::iter::repeat_n("", gap));
             row.push_field(&text);
             if let (DataRef::Float(value), Some(cell_style)) = (cell.get_value(), reader.styles().get(style))
                 && let Some(format) = &cell_style.number_format
-                && let Some((divisor, unit)) = units.entry(style).or_insert_with(|| unit_of(&format.format_code))
+                && let Some((divisor, unit)) = units
+                    .entry(style)
+                    .or_insert_with(|| parse_format_unit(&format.format_code))
             {
                 let shown = format!("{} {unit}", format_number(value / *divisor));
-                texts.spend(shown.len() as u64 + 64)?;
-                with_units.insert((line, column), shown);
+                text_budget.spend(shown.len() as u64 + 64)?;
+                cells_with_unit_format.insert((line, column), shown);
             }
         }
         let annotations = package.annotations(&name)?;
@@ -107,7 +109,7 @@ pub(super) fn sheets(bytes: &[u8]) -> Result<Vec<Sheet>, TableError> {
             hidden,
             separator: None,
             rows,
-            with_units,
+            cells_with_unit_format,
             annotations,
         });
     }
@@ -116,7 +118,7 @@ pub(super) fn sheets(bytes: &[u8]) -> Result<Vec<Sheet>, TableError> {
 
 /// Extracts the divisor and unit text from a number format such as `0.0" t"`. Each comma after the digits divides by
 /// 1,000.
-fn unit_of(format: &str) -> Option<(f64, String)> {
+fn parse_format_unit(format: &str) -> Option<(f64, String)> {
     let (mut unit, mut digits, mut chars) = (String::new(), String::new(), format.chars());
     while let Some(c) = chars.next() {
         match c {
@@ -162,8 +164,8 @@ fn packed_parts(bytes: &[u8]) -> impl Iterator<Item = &[u8]> {
 
 /// Decompresses and visits the parts of a possibly damaged archive, up to the size and entry limits.
 pub(crate) fn inflate_parts(bytes: &[u8], mut visit: impl FnMut(&[u8])) {
-    let mut remaining = UNPACKED_MAX;
-    for data in packed_parts(bytes).take(MEMBERS_MAX as usize) {
+    let mut remaining = UNPACKED_BYTES_MAX;
+    for data in packed_parts(bytes).take(ARCHIVE_ENTRIES_MAX as usize) {
         let (mut decoder, mut part) = (DeflateDecoder::new(data), Vec::new());
         // Ignore errors and use the data decoded so far.
         let _ = decoder.by_ref().take(remaining).read_to_end(&mut part);
@@ -175,7 +177,7 @@ pub(crate) fn inflate_parts(bytes: &[u8], mut visit: impl FnMut(&[u8])) {
 /// Rejects an archive that decompresses to more than `limit` bytes. Declared sizes are untrusted, so the data after
 /// every local file header is inflated and counted.
 fn check_unpacked_size(bytes: &[u8], limit: u64) -> Result<(), TableError> {
-    let mut members = Budget::new(MEMBERS_MAX, "parts");
+    let mut members = Budget::new(ARCHIVE_ENTRIES_MAX, "parts");
     let mut unpacked = Budget::new(limit, "bytes when unpacked");
     unpacked.spend(bytes.len() as u64)?;
     for data in packed_parts(bytes) {

@@ -14,7 +14,7 @@ impl Node {
     ///
     /// # Errors
     /// Fails if the JSON is malformed or has more than `values_max` values.
-    pub fn of_json(text: &str, values_max: usize) -> Result<Self, serde_json::Error> {
+    pub fn from_json(text: &str, values_max: usize) -> Result<Self, serde_json::Error> {
         let (mut nodes, mut count) = (Vec::new(), 0);
         let mut parser = serde_json::Deserializer::from_str(text);
         let builder = Builder {
@@ -124,13 +124,13 @@ mod tests {
     #[test]
     fn repeated_keys_are_kept_and_values_are_limited() {
         let text = r#"{"a": "x", "a": [1.5, null, true]}"#;
-        let root = Node::of_json(text, 6).unwrap();
+        let root = Node::from_json(text, 6).unwrap();
         assert_eq!(
             Vec::from_iter(root.children.iter().map(|node| node.text.as_str())),
             ["x", "1.5", "true"]
         );
         assert!(
-            Node::of_json(text, 5)
+            Node::from_json(text, 5)
                 .unwrap_err()
                 .to_string()
                 .contains("more than 5 values")

@@ -5,7 +5,7 @@ use serde::Deserialize;
 use super::Node;
 
 /// Returns whether `text` matches `pattern`, in which `*` is a wildcard. ASCII case is ignored.
-pub fn matches(pattern: &str, text: &str) -> bool {
+pub fn glob_matches(pattern: &str, text: &str) -> bool {
     let Some((first, rest)) = pattern.split_once('*') else {
         return pattern.eq_ignore_ascii_case(text);
     };
@@ -17,6 +17,9 @@ pub fn matches(pattern: &str, text: &str) -> bool {
     let after = |text, part| str::split_once(text, part).map(|(_, after)| after);
     inner.is_some_and(|inner| middle.split('*').try_fold(inner, after).is_some())
 }
+
+#[doc(hidden)]
+pub use self::glob_matches as matches;
 
 /// A parsed path that selects descendants of a node.
 #[derive(Debug, Clone, Deserialize)]
@@ -38,7 +41,7 @@ struct Step {
 #[derive(Debug, Clone)]
 struct Predicate {
     child: String,
-    equal: bool,
+    must_match: bool,
     /// None if the child only has to exist.
     value: Option<String>,
 }
@@ -66,7 +69,7 @@ impl TryFrom<String> for Path {
                 let (child, value) = predicate.split_once('=').ok_or_else(syntax_error)?;
                 predicates.push(Predicate {
                     child: child.trim_end_matches('!').trim().to_owned(),
-                    equal: !child.ends_with('!'),
+                    must_match: !child.ends_with('!'),
                     value: Some(value.trim().trim_matches(['\'', '"']).to_owned()),
                 });
             }
@@ -88,19 +91,19 @@ impl Step {
     fn matches_node(&self, node: &Node) -> bool {
         let is_satisfied = |predicate: &Predicate| {
             let mut children = node.children.iter();
-            let child = children.find(|child| matches(&predicate.child, &child.name));
+            let child = children.find(|child| glob_matches(&predicate.child, &child.name));
             let text = match predicate.child.as_str() {
                 "." => &node.text,
                 _ => child.map_or("", |child| &child.text),
             };
             match &predicate.value {
-                Some(value) => matches(value, text) == predicate.equal,
+                Some(value) => glob_matches(value, text) == predicate.must_match,
                 None => predicate.child == "." || child.is_some(),
             }
         };
         let is_attribute = node.name.starts_with('@');
         is_attribute == self.name.starts_with('@')
-            && matches(&self.name, &node.name)
+            && glob_matches(&self.name, &node.name)
             && self.predicates.iter().all(is_satisfied)
     }
 }
@@ -121,7 +124,7 @@ impl Path {
     }
 
     /// Returns a copy whose predicates only require the tested child to exist, whatever its value.
-    pub fn for_any_value(&self) -> Self {
+    pub fn without_value_predicates(&self) -> Self {
         let mut path = self.clone();
         for predicate in path.steps.iter_mut().flat_map(|step| &mut step.predicates) {
             predicate.value = None;

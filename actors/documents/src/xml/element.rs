@@ -9,7 +9,7 @@ use portcullis_domain::finding::Finding;
 pub struct Document<'a> {
     /// The root element.
     pub root: Element<'a>,
-    /// The roots of documents that follow in the same file; see [`Source::parse_joined`](super::Source::parse_joined).
+    /// The roots of documents that follow in the same file; see [`Source::parse_concatenated`](super::Source::parse_concatenated).
     pub further: Vec<Element<'a>>,
     /// The namespace of the root, if it has a declared one.
     pub namespace: Option<String>,
@@ -44,18 +44,30 @@ impl<'a> Element<'a> {
     }
 
     /// Follows a path of child names, taking the first match at each step.
-    pub fn at(&self, path: &[&str]) -> Option<&Element<'a>> {
+    pub fn child_at_path(&self, path: &[&str]) -> Option<&Element<'a>> {
         path.iter().try_fold(self, |element, name| element.child(name))
+    }
+
+    #[doc(hidden)]
+    pub fn at(&self, path: &[&str]) -> Option<&Element<'a>> {
+        self.child_at_path(path)
     }
 
     /// Returns the trimmed text at `path`, or `None` if the element is missing or empty.
     pub fn text_at(&self, path: &[&str]) -> Option<&str> {
-        self.at(path).map(Element::trimmed).filter(|text| !text.is_empty())
+        self.child_at_path(path)
+            .map(Element::trimmed_text)
+            .filter(|text| !text.is_empty())
     }
 
     /// Returns the text without surrounding whitespace.
-    pub fn trimmed(&self) -> &str {
+    pub fn trimmed_text(&self) -> &str {
         self.text.trim()
+    }
+
+    #[doc(hidden)]
+    pub fn trimmed(&self) -> &str {
+        self.trimmed_text()
     }
 
     /// Returns the trimmed value of an attribute, falling back to a case-insensitive name match.
@@ -66,12 +78,17 @@ impl<'a> Element<'a> {
     }
 
     /// Iterates over this element and its descendants, in document order.
-    pub fn all(&self) -> impl Iterator<Item = &Element<'a>> {
+    pub fn self_and_descendants(&self) -> impl Iterator<Item = &Element<'a>> {
         let mut stack = vec![self];
         std::iter::from_fn(move || {
             let next = stack.pop()?;
             stack.extend(next.children.iter().rev());
             Some(next)
         })
+    }
+
+    #[doc(hidden)]
+    pub fn all(&self) -> impl Iterator<Item = &Element<'a>> {
+        self.self_and_descendants()
     }
 }

@@ -38,7 +38,7 @@ pub struct Limits {
 impl Limits {
     /// Limits for detector files. A 30-second portal pass has 3.4 MB and 13,000 elements. The depth allows for devices
     /// that nest each record inside the previous one.
-    pub const READING: Self = Self {
+    pub const DETECTOR_FILE: Self = Self {
         bytes: 32 << 20,
         depth: 128,
         elements: 250_000,
@@ -46,6 +46,9 @@ impl Limits {
         text: 4 << 20,
         prefixes: 64,
     };
+
+    #[doc(hidden)]
+    pub const READING: Self = Self::DETECTOR_FILE;
 
     /// Limits for declarations. A typical declaration is 20 kB, or about 10 MB with the customs maximum of 999 goods
     /// items.
@@ -61,14 +64,17 @@ impl Limits {
 
 /// A location in a document.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Place {
+pub struct XmlLocation {
     /// Local names from the root, joined by `/`; empty before the root.
     pub path: String,
     /// Bytes from the start of the document.
     pub offset: usize,
 }
 
-impl fmt::Display for Place {
+#[doc(hidden)]
+pub use self::XmlLocation as Place;
+
+impl fmt::Display for XmlLocation {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         if self.path.is_empty() {
             write!(f, "at byte {}, outside any element", self.offset)
@@ -104,7 +110,7 @@ pub enum XmlError {
     #[error("a DOCTYPE was found {place}; document types are rejected because they can declare entities: remove it")]
     Doctype {
         /// The location of the DOCTYPE.
-        place: Place,
+        place: XmlLocation,
     },
     /// A reference to an entity that is not predefined, or to a character that XML forbids.
     #[error(
@@ -114,7 +120,7 @@ pub enum XmlError {
         /// The entity name, truncated.
         name: String,
         /// The location of the reference.
-        place: Place,
+        place: XmlLocation,
     },
     /// A limit other than the document size is exceeded.
     #[error("there are more than {limit} {what} {place}; simplify or split the document")]
@@ -124,13 +130,13 @@ pub enum XmlError {
         /// The limit.
         limit: usize,
         /// The location at which the limit was exceeded.
-        place: Place,
+        place: XmlLocation,
     },
     /// The document ends early.
     #[error("the document ends {place}, before that element is closed; it is truncated: send it again in full")]
     Truncated {
         /// The innermost open element, and where the document ends.
-        place: Place,
+        place: XmlLocation,
     },
     /// Any other well-formedness error.
     #[error("not well-formed {place}: {detail}; correct the document")]
@@ -138,7 +144,7 @@ pub enum XmlError {
         /// A description of the problem.
         detail: String,
         /// The location of the error.
-        place: Place,
+        place: XmlLocation,
     },
 }
 

@@ -8,30 +8,30 @@ use quick_xml::escape::{resolve_xml_entity, unescape_with};
 use quick_xml::events::attributes::Attributes;
 use quick_xml::events::{BytesRef, BytesStart, Event};
 
-use super::{Element, Limits, Place, Source, XmlError};
+use super::{Element, Limits, Source, XmlError, XmlLocation};
 
 /// Parser state.
 pub(super) struct Parser<'a> {
     reader: Reader<&'a [u8]>,
     source: &'a Source<'a>,
     limits: Limits,
-    open: Vec<Element<'a>>,
+    open_elements: Vec<Element<'a>>,
     /// Namespace declarations in scope, as (element depth, prefix, URI).
-    scope: Vec<(usize, &'a str, Cow<'a, str>)>,
+    namespaces_in_scope: Vec<(usize, &'a str, Cow<'a, str>)>,
     /// The first root element and its namespace.
     pub(super) root: Option<(Element<'a>, Option<String>)>,
     /// Whether concatenated documents are accepted. Roots after the first are collected in `extra_roots`.
-    joined: bool,
-    pub(super) further: Vec<Element<'a>>,
-    namespace: Option<String>,
-    elements: usize,
-    declaration: bool,
+    multi_document: bool,
+    pub(super) extra_roots: Vec<Element<'a>>,
+    root_namespace: Option<String>,
+    element_count: usize,
+    has_declaration: bool,
     leading_whitespace: bool,
-    undeclared: Vec<(String, String)>,
+    undeclared_prefixes: Vec<(String, String)>,
 }
 
 impl<'a> Parser<'a> {
-    pub(super) fn new(source: &'a Source<'a>, limits: Limits, joined: bool) -> Self {
+    pub(super) fn new(source: &'a Source<'a>, limits: Limits, multi_document: bool) -> Self {
         let mut reader = Reader::from_str(&source.text);
         reader.config_mut().expand_empty_elements = false;
         reader.config_mut().check_end_names = true;
@@ -39,16 +39,16 @@ impl<'a> Parser<'a> {
             reader,
             source,
             limits,
-            open: Vec::new(),
-            scope: Vec::new(),
+            open_elements: Vec::new(),
+            namespaces_in_scope: Vec::new(),
             root: None,
-            joined,
-            further: Vec::new(),
-            namespace: None,
-            elements: 0,
-            declaration: false,
+            multi_document,
+            extra_roots: Vec::new(),
+            root_namespace: None,
+            element_count: 0,
+            has_declaration: false,
             leading_whitespace: source.text.starts_with(char::is_whitespace),
-            undeclared: Vec::new(),
+            undeclared_prefixes: Vec::new(),
         }
     }
 
@@ -68,11 +68,11 @@ impl<'a> Parser<'a> {
                     let character = self.resolve_reference(&reference, event_offset)?;
                     self.append_text(Cow::Owned(character), event_offset)?;
                 }
-                Ok(Event::Decl(_)) => self.declaration = true,
+                Ok(Event::Decl(_)) => self.has_declaration = true,
                 Ok(Event::Comment(_) | Event::PI(_)) => {}
                 Ok(Event::DocType(_)) => {
                     return Err(XmlError::Doctype {
-                        place: self.place(event_offset),
+                        place: self.location(event_offset),
                     });
                 }
                 Ok(Event::Eof) => return self.check_eof(),
@@ -82,23 +82,23 @@ impl<'a> Parser<'a> {
     }
 
     fn open_element(&mut self, tag: &BytesStart<'a>, offset: usize) -> Result<(), XmlError> {
-        if self.root.is_some() && !self.joined {
+        if self.root.is_some() && !self.multi_document {
             return Err(self.malformed("a second root element; send each document separately", offset));
         }
         self.check_limit(
-            self.open.len() >= self.limits.depth,
+            self.open_elements.len() >= self.limits.depth,
             "levels of elements",
             self.limits.depth,
             offset,
         )?;
-        self.elements += 1;
+        self.element_count += 1;
         self.check_limit(
-            self.elements > self.limits.elements,
+            self.element_count > self.limits.elements,
             "elements",
             self.limits.elements,
             offset,
         )?;
-        let depth = self.open.len();
+        let depth = self.open_elements.len();
         let qualified_len = tag.name().0.len();
         // Borrow the tag from the source text: slices from the reader live only as long as the event.
         let content = self
@@ -113,7 +113,7 @@ impl<'a> Parser<'a> {
             let attribute = attribute.map_err(|error| self.malformed(&error.to_string(), offset))?;
             let attribute_count = attributes.len()
                 + self
-                    .scope
+                    .namespaces_in_scope
                     .iter()
                     .filter(|(declared_depth, ..)| *declared_depth == depth)
                     .count();
@@ -129,17 +129,17 @@ impl<'a> Parser<'a> {
             };
             let value = unescaped.map_err(|_| XmlError::Entity {
                 name: bad_reference(&attribute.value),
-                place: self.place(offset),
+                place: self.location(offset),
             })?;
             self.check_characters(&value, offset)?;
             let key: &'a str = attribute.key.0;
             match key.split_once(':') {
-                None if key == "xmlns" => self.scope.push((depth, "", value)),
-                Some(("xmlns", prefix)) => self.scope.push((depth, prefix, value)),
+                None if key == "xmlns" => self.namespaces_in_scope.push((depth, "", value)),
+                Some(("xmlns", prefix)) => self.namespaces_in_scope.push((depth, prefix, value)),
                 _ => attributes.push((key, value)),
             }
             self.check_limit(
-                self.scope.len() > self.limits.prefixes,
+                self.namespaces_in_scope.len() > self.limits.prefixes,
                 "namespace declarations in scope",
                 self.limits.prefixes,
                 offset,
@@ -155,19 +155,19 @@ impl<'a> Parser<'a> {
         }
         if depth == 0 {
             let prefix = qualified.split_once(':').map_or("", |(prefix, _)| prefix);
-            self.namespace = self
-                .scope
+            self.root_namespace = self
+                .namespaces_in_scope
                 .iter()
                 .rev()
                 .find(|(_, declared, _)| *declared == prefix)
                 .map(|(.., uri)| uri.clone().into_owned());
         }
-        self.open.push(Element {
+        self.open_elements.push(Element {
             name,
             attributes,
             text: Cow::Borrowed(""),
             children: Vec::new(),
-            offset: offset + self.source.skipped,
+            offset: offset + self.source.skipped_bytes,
         });
         Ok(())
     }
@@ -177,23 +177,31 @@ impl<'a> Parser<'a> {
         let Some((prefix, local)) = qualified.split_once(':') else {
             return qualified;
         };
-        let known = prefix == "xml" || self.scope.iter().any(|(_, declared, _)| *declared == prefix);
-        let skip_report = self.undeclared.len() >= 8 || self.undeclared.iter().any(|(p, _)| p == prefix);
+        let known = prefix == "xml"
+            || self
+                .namespaces_in_scope
+                .iter()
+                .any(|(_, declared, _)| *declared == prefix);
+        let skip_report =
+            self.undeclared_prefixes.len() >= 8 || self.undeclared_prefixes.iter().any(|(p, _)| p == prefix);
         if !known && !skip_report {
-            self.undeclared.push((prefix.to_owned(), qualified.to_owned()));
+            self.undeclared_prefixes.push((prefix.to_owned(), qualified.to_owned()));
         }
         local
     }
 
     fn close_element(&mut self) {
         // The reader has checked that each end tag has its start tag.
-        let Some(element) = self.open.pop() else { return };
-        let depth = self.open.len();
-        self.scope.retain(|(declared_depth, ..)| *declared_depth < depth);
-        match self.open.last_mut() {
+        let Some(element) = self.open_elements.pop() else {
+            return;
+        };
+        let depth = self.open_elements.len();
+        self.namespaces_in_scope
+            .retain(|(declared_depth, ..)| *declared_depth < depth);
+        match self.open_elements.last_mut() {
             Some(parent) => parent.children.push(element),
-            None if self.root.is_some() => self.further.push(element),
-            None => self.root = Some((element, self.namespace.take())),
+            None if self.root.is_some() => self.extra_roots.push(element),
+            None => self.root = Some((element, self.root_namespace.take())),
         }
     }
 
@@ -201,9 +209,11 @@ impl<'a> Parser<'a> {
         let blank = piece.trim().is_empty();
         self.check_characters(&piece, offset)?;
         let limit = self.limits.text;
-        let Some(element) = self.open.last_mut() else {
+        let Some(element) = self.open_elements.last_mut() else {
             // Concatenated files each start with a byte-order mark.
-            return if blank || (self.joined && piece.trim_matches(['\u{feff}', ' ', '\t', '\r', '\n']).is_empty()) {
+            return if blank
+                || (self.multi_document && piece.trim_matches(['\u{feff}', ' ', '\t', '\r', '\n']).is_empty())
+            {
                 Ok(())
             } else {
                 Err(self.malformed("text outside the root element", offset))
@@ -231,17 +241,17 @@ impl<'a> Parser<'a> {
         character
             .filter(|text| !text.contains(is_forbidden))
             .ok_or_else(|| XmlError::Entity {
-                name: shortened(name),
-                place: self.place(offset),
+                name: excerpt(name),
+                place: self.location(offset),
             })
     }
 
     fn check_eof(&self) -> Result<(), XmlError> {
-        if self.open.is_empty() {
+        if self.open_elements.is_empty() {
             return Ok(());
         }
         Err(XmlError::Truncated {
-            place: self.place(self.source.text.len()),
+            place: self.location(self.source.text.len()),
         })
     }
 
@@ -251,20 +261,20 @@ impl<'a> Parser<'a> {
         match error {
             // These errors occur only at the end of the input.
             quick_xml::Error::Syntax(kind) if *kind != SyntaxError::InvalidBangMarkup => XmlError::Truncated {
-                place: self.place(self.source.text.len()),
+                place: self.location(self.source.text.len()),
             },
             quick_xml::Error::IllFormed(IllFormedError::UnclosedReference)
                 if self.position() >= self.source.text.len() =>
             {
                 XmlError::Truncated {
-                    place: self.place(self.source.text.len()),
+                    place: self.location(self.source.text.len()),
                 }
             }
             quick_xml::Error::Syntax(SyntaxError::InvalidBangMarkup)
                 if self.source.text.len() < offset + "<![CDATA[".len() =>
             {
                 XmlError::Truncated {
-                    place: self.place(self.source.text.len()),
+                    place: self.location(self.source.text.len()),
                 }
             }
             other => self.malformed(&other.to_string(), offset),
@@ -287,21 +297,21 @@ impl<'a> Parser<'a> {
                 "white space precedes the first markup",
             ));
         }
-        if !self.declaration {
+        if !self.has_declaration {
             findings.push(Finding::new(
                 FindingCode::XmlDeclarationMissing,
                 "document",
                 "there is no <?xml ...?> line; version 1.0 and UTF-8 were assumed",
             ));
         }
-        if let Some(label) = &self.source.misdeclared {
+        if let Some(label) = &self.source.misdeclared_encoding {
             findings.push(Finding::new(
                 FindingCode::ValueSpelling,
                 "encoding",
                 format!("{label:?} is declared, but the text is UTF-8"),
             ));
         }
-        findings.extend(self.undeclared.iter().map(|(prefix, name)| {
+        findings.extend(self.undeclared_prefixes.iter().map(|(prefix, name)| {
             Finding::new(
                 FindingCode::PrefixUndeclared,
                 name.clone(),
@@ -315,25 +325,25 @@ impl<'a> Parser<'a> {
         usize::try_from(self.reader.buffer_position()).unwrap_or(usize::MAX)
     }
 
-    fn place(&self, offset: usize) -> Place {
+    fn location(&self, offset: usize) -> XmlLocation {
         /// Maximum number of path segments (the innermost are retained) and of characters per segment. Normal documents
         /// stay below both.
         const PATH_LIMITS: (usize, usize) = (12, 48);
-        let omitted = self.open.len().saturating_sub(PATH_LIMITS.0);
+        let omitted = self.open_elements.len().saturating_sub(PATH_LIMITS.0);
         let ellipsis = (omitted > 0).then(|| "...".to_owned());
-        let segments = self.open.iter().skip(omitted);
+        let segments = self.open_elements.iter().skip(omitted);
         let segments = segments.map(|element| element.name.chars().take(PATH_LIMITS.1).collect());
         let names: Vec<String> = ellipsis.into_iter().chain(segments).collect();
-        Place {
+        XmlLocation {
             path: names.join("/"),
-            offset: offset.saturating_add(self.source.skipped),
+            offset: offset.saturating_add(self.source.skipped_bytes),
         }
     }
 
     fn malformed(&self, detail: &str, offset: usize) -> XmlError {
         XmlError::Malformed {
-            detail: shortened(detail),
-            place: self.place(offset),
+            detail: excerpt(detail),
+            place: self.location(offset),
         }
     }
 
@@ -342,7 +352,7 @@ impl<'a> Parser<'a> {
             Err(XmlError::Limit {
                 what,
                 limit,
-                place: self.place(offset),
+                place: self.location(offset),
             })
         } else {
             Ok(())
@@ -379,7 +389,7 @@ fn bad_reference(text: &str) -> String {
     let bad = |name: &&str| {
         resolve_xml_entity(name).is_none() && !matches!(BytesRef::new(*name).resolve_char_ref(), Ok(Some(_)))
     };
-    shortened(names.clone().find(bad).unwrap_or_default())
+    excerpt(names.clone().find(bad).unwrap_or_default())
 }
 
 /// Returns whether `character` is a control character that XML 1.0 forbids.
@@ -387,6 +397,6 @@ fn is_forbidden(character: char) -> bool {
     (character < ' ') & (character != '\t') & (character != '\n') & (character != '\r')
 }
 
-fn shortened(text: &str) -> String {
+fn excerpt(text: &str) -> String {
     text.chars().take(120).collect()
 }

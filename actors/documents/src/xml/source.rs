@@ -13,10 +13,10 @@ use super::{Document, Limits, XmlError};
 pub struct Source<'a> {
     pub(super) text: Cow<'a, str>,
     /// Bytes skipped before `text`. Added to offsets so that they are relative to the original input.
-    pub(super) skipped: usize,
+    pub(super) skipped_bytes: usize,
     pub(super) byte_order_mark: bool,
     /// The declared encoding, if it is wrong.
-    pub(super) misdeclared: Option<String>,
+    pub(super) misdeclared_encoding: Option<String>,
     /// The offset of an incomplete character at the end of the input, if any.
     pub(super) truncated_at: Option<usize>,
 }
@@ -34,25 +34,25 @@ impl<'a> Source<'a> {
                 limit: limits.bytes,
             });
         }
-        let detected = DetectedEncoding::of(bytes);
+        let detected = DetectedEncoding::detect(bytes);
         if detected.form != UnicodeForm::Utf8 {
             return Self::utf16(bytes, detected);
         }
-        let skipped = detected.mark;
-        let rest = bytes.get(skipped..).unwrap_or_default();
+        let skipped_bytes = detected.mark;
+        let rest = bytes.get(skipped_bytes..).unwrap_or_default();
         let mut source = Self {
             text: Cow::Borrowed(""),
-            skipped,
-            byte_order_mark: skipped > 0,
-            misdeclared: None,
+            skipped_bytes,
+            byte_order_mark: skipped_bytes > 0,
+            misdeclared_encoding: None,
             truncated_at: None,
         };
         // A byte-order mark overrides the declaration, which programs often copy from elsewhere.
-        let declared = declared_encoding(rest).filter(|_| skipped == 0);
+        let declared = declared_encoding(rest).filter(|_| skipped_bytes == 0);
         match declared.as_deref().map(|label| (label, encoding_of(label))) {
             None | Some((_, Some(DeclaredEncoding::Utf8))) => {}
             // The declaration itself was readable as single bytes, so it must be wrong.
-            Some((label, Some(DeclaredEncoding::Utf16))) => source.misdeclared = Some(label.to_owned()),
+            Some((label, Some(DeclaredEncoding::Utf16))) => source.misdeclared_encoding = Some(label.to_owned()),
             Some((label, Some(DeclaredEncoding::Legacy(encoding)))) => {
                 let text = encoding.decode_without_bom_handling_and_without_replacement(rest);
                 source.text = text.ok_or_else(|| XmlError::Encoding {
@@ -64,7 +64,7 @@ impl<'a> Source<'a> {
             Some((label, None)) => {
                 let label: String = label.chars().take(40).collect();
                 return Err(XmlError::Encoding {
-                    offset: skipped,
+                    offset: skipped_bytes,
                     detail: format!("the declared encoding {label:?} is not supported"),
                 });
             }
@@ -75,11 +75,11 @@ impl<'a> Source<'a> {
             Err(error) if error.error_len().is_none() => {
                 let valid_prefix = rest.get(..error.valid_up_to()).unwrap_or_default();
                 source.text = String::from_utf8_lossy(valid_prefix);
-                source.truncated_at = Some(skipped + valid_prefix.len());
+                source.truncated_at = Some(skipped_bytes + valid_prefix.len());
             }
             Err(error) => {
                 return Err(XmlError::Encoding {
-                    offset: skipped + error.valid_up_to(),
+                    offset: skipped_bytes + error.valid_up_to(),
                     detail: match declared {
                         Some(label) => format!("it is not valid UTF-8, and {label:?} is declared"),
                         None => "it is not valid UTF-8, and no other encoding is declared".to_owned(),
@@ -98,9 +98,9 @@ impl<'a> Source<'a> {
         })?;
         Ok(Self {
             text,
-            skipped: 0,
+            skipped_bytes: 0,
             byte_order_mark: detected.mark > 0,
-            misdeclared: None,
+            misdeclared_encoding: None,
             truncated_at: (complete_units.len() < bytes.len()).then_some(complete_units.len()),
         })
     }
@@ -118,8 +118,13 @@ impl<'a> Source<'a> {
     ///
     /// # Errors
     /// Fails like [`parse`](Self::parse), except that additional root elements are allowed.
-    pub fn parse_joined(&self, limits: &Limits) -> Result<Document<'_>, XmlError> {
+    pub fn parse_concatenated(&self, limits: &Limits) -> Result<Document<'_>, XmlError> {
         self.read(limits, true)
+    }
+
+    #[doc(hidden)]
+    pub fn parse_joined(&self, limits: &Limits) -> Result<Document<'_>, XmlError> {
+        self.parse_concatenated(limits)
     }
 
     fn read(&self, limits: &Limits, multi_document: bool) -> Result<Document<'_>, XmlError> {
@@ -132,7 +137,7 @@ impl<'a> Source<'a> {
         }
         Ok(Document {
             root,
-            further: std::mem::take(&mut parser.further),
+            further: std::mem::take(&mut parser.extra_roots),
             namespace,
             findings: parser.findings(),
         })

@@ -40,9 +40,9 @@ fn text_attributes_and_children_are_read_by_local_name() {
     assert_eq!(document.namespace.as_deref(), Some("urn:x"));
     assert_eq!(document.root.name, "a");
     assert_eq!(document.root.attribute("k"), Some("1 < 2"));
-    assert_eq!(document.root.trimmed(), "x &A<");
+    assert_eq!(document.root.trimmed_text(), "x &A<");
     assert_eq!(document.root.children("b").count(), 2);
-    assert_eq!(document.root.children[1].trimmed(), "2");
+    assert_eq!(document.root.children[1].trimmed_text(), "2");
     assert!(document.findings.is_empty());
 }
 
@@ -138,17 +138,17 @@ fn wrong_encoding_declaration_is_a_finding() {
 }
 
 #[test]
-fn only_parse_joined_accepts_concatenated_documents() {
+fn only_parse_concatenated_accepts_several_roots() {
     let text = "<?xml version='1.0'?><a>1</a>\r\n\u{feff}<?xml version='1.0'?><a>2</a><b/>";
     let source = Source::decode(text.as_bytes(), &SMALL_LIMITS).unwrap();
     assert!(matches!(source.parse(&SMALL_LIMITS), Err(XmlError::Malformed { .. })));
-    let document = source.parse_joined(&SMALL_LIMITS).unwrap();
+    let document = source.parse_concatenated(&SMALL_LIMITS).unwrap();
     assert_eq!(document.root.text, "1");
     let extra_roots: Vec<&str> = document.further.iter().map(|root| root.name).collect();
     assert_eq!(extra_roots, ["a", "b"]);
     let stray = Source::decode(b"<a/>x<a/>", &SMALL_LIMITS).unwrap();
     assert!(matches!(
-        stray.parse_joined(&SMALL_LIMITS),
+        stray.parse_concatenated(&SMALL_LIMITS),
         Err(XmlError::Malformed { .. })
     ));
 }
@@ -158,7 +158,7 @@ fn traversal_is_in_order_and_attribute_lookup_ignores_case() {
     let text = "<a K='1'><b><c/></b><d k='2' K='3'/></a>";
     let source = Source::decode(text.as_bytes(), &SMALL_LIMITS).unwrap();
     let root = source.parse(&SMALL_LIMITS).unwrap().root;
-    let names: Vec<&str> = root.all().map(|element| element.name).collect();
+    let names: Vec<&str> = root.self_and_descendants().map(|element| element.name).collect();
     assert_eq!(names, ["a", "b", "c", "d"]);
     assert_eq!(root.attribute("k"), Some("1"));
     assert_eq!(root.child("d").unwrap().attribute("K"), Some("3"));

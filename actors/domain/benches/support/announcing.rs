@@ -11,7 +11,7 @@ use portcullis_driver::{LedgerDriver, Version};
 const START_MS: u64 = 1_767_225_600_000;
 
 /// Builds the announcement of container `number`, with one goods item and one party.
-pub(crate) fn announce(number: u64) -> Command {
+pub(crate) fn announce_command(number: u64) -> Command {
     let body = ExternalBody::Announce(Announcement {
         equipment: EquipmentId::new(&format!("ABCU{number:07}")).unwrap(),
         terminal: TerminalId::new("T1").unwrap(),
@@ -56,10 +56,10 @@ fn command(body: CommandBody) -> Command {
 }
 
 /// Builds a bootstrapped ledger with `open` open inspections.
-pub(crate) fn ledger(open: u64) -> Ledger {
-    let mut ledger = LedgerDriver::at(Version::V1).ledger;
+pub(crate) fn ledger_with_inspections(open: u64) -> Ledger {
+    let mut ledger = LedgerDriver::at_version(Version::V1).ledger;
     for number in 0..open {
-        ledger.apply(announce(number));
+        ledger.apply(announce_command(number));
     }
     assert_eq!(ledger.inspection_count() as u64, open);
     ledger

@@ -34,7 +34,7 @@ impl ApprovalAudit {
                 if officer.is_none_or(|second| second == first) {
                     report_violation(format!("{first} alone decides to {action}"));
                 }
-                let requested = match self.0.insert(action.clone(), None) {
+                let has_valid_request = match self.0.insert(action.clone(), None) {
                     Some(request) => request.is_some_and(|(requester, ends)| requester == *first && leaf.at < ends),
                     None => match *action {
                         Action::Waive { inspection }
@@ -44,7 +44,7 @@ impl ApprovalAudit {
                         Action::LiftHold { .. } => !coverage.is_complete(),
                     },
                 };
-                if !requested {
+                if !has_valid_request {
                     report_violation(format!("there is no current request of {first} to {action}"));
                 }
             }

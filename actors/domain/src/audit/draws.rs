@@ -13,7 +13,7 @@ use crate::screening::selection::{Channel, Draw, Selection};
 
 /// The random sampling rates of a selective policy, in parts per million.
 #[derive(Debug, Clone, Copy)]
-struct Rates {
+struct SamplingRates {
     examination: u32,
     scan: u32,
 }
@@ -24,8 +24,8 @@ pub(super) struct DrawAudit {
     /// The proof of the current entry is already verified.
     pub(super) proof_verified: bool,
     key: Option<PublicKey>,
-    selective_policies: BTreeMap<Digest, Rates>,
-    active_rates: Option<Rates>,
+    selective_policies: BTreeMap<Digest, SamplingRates>,
+    active_rates: Option<SamplingRates>,
 }
 
 /// A selection to check, with the context of its visit.
@@ -34,7 +34,7 @@ pub(super) struct SelectionContext<'a> {
     pub(super) equipment: &'a EquipmentId,
     pub(super) selection: &'a Selection,
     /// The container's previous draw, from this announcement or a withdrawn one.
-    pub(super) earlier: Option<&'a Draw>,
+    pub(super) previous_draw: Option<&'a Draw>,
     /// True if this is known to be the inspection's first selection.
     pub(super) is_first: bool,
 }
@@ -52,9 +52,9 @@ impl DrawAudit {
         }
     }
 
-    fn register_policy(&mut self, policy: &Policy) -> Option<Rates> {
+    fn register_policy(&mut self, policy: &Policy) -> Option<SamplingRates> {
         let section = policy.selection.as_ref()?;
-        let rates = Rates {
+        let rates = SamplingRates {
             examination: section.random_examination_ppm,
             scan: section.random_scan_ppm,
         };
@@ -77,7 +77,7 @@ impl DrawAudit {
             inspection, equipment, ..
         } = *context;
         let mut report_violation = |problem: &str| report_violation(format!("{equipment} ({inspection}) {problem}"));
-        match (context.earlier, &context.selection.draw) {
+        match (context.previous_draw, &context.selection.draw) {
             (Some(earlier), draw) if draw.as_ref() != Some(earlier) => {
                 return report_violation(&format!("loses the draw that was made for {}", earlier.visit));
             }
@@ -87,10 +87,10 @@ impl DrawAudit {
                     report_violation("has a draw that its proof does not give");
                 }
                 // A visit that predates the audited range may have been drawn under a key that the audit has not seen.
-                let is_new = coverage.covers(draw.visit);
-                if is_new && draw.visit != inspection {
+                let is_in_audited_range = coverage.covers(draw.visit);
+                if is_in_audited_range && draw.visit != inspection {
                     report_violation(&format!("has the draw of {}, which it does not inherit", draw.visit));
-                } else if is_new && self.key.map_or(coverage.is_complete(), |key| key != draw.key) {
+                } else if is_in_audited_range && self.key.map_or(coverage.is_complete(), |key| key != draw.key) {
                     report_violation("has a draw under another key than the logged one");
                 }
             }
@@ -105,7 +105,7 @@ impl DrawAudit {
         };
         let controls = &context.selection.controls;
         let applied = required.is_none_or(|required| controls.scan && controls.channel() >= required);
-        if context.selection.drawn() != required || !applied {
+        if context.selection.drawn_channel() != required || !applied {
             let required = required.map_or("no control", Channel::as_str);
             report_violation(&format!(
                 "does not follow the logged rates, by which its lot {} means {required}",

@@ -21,7 +21,7 @@ pub(super) struct ExitAudit {
     /// Whether each lane is observe-only, for lanes whose mode appears in the audited entries.
     observe_only: BTreeMap<LaneId, bool>,
     /// The lane of each pass in progress.
-    passes: BTreeMap<InspectionNo, LaneId>,
+    pass_lanes: BTreeMap<InspectionNo, LaneId>,
     /// For each open inspection, maps scan ids to their lanes.
     scans: BTreeMap<InspectionNo, BTreeMap<Digest, LaneId>>,
 }
@@ -32,12 +32,12 @@ impl ExitAudit {
         match &leaf.event {
             Event::LaneModeSet { lane, observe_only, .. } => drop(self.observe_only.insert(*lane, *observe_only)),
             Event::LaneRemoved { lane } => drop(self.observe_only.insert(*lane, false)),
-            Event::PassStarted { inspection, lane, .. } => drop(self.passes.insert(*inspection, *lane)),
+            Event::PassStarted { inspection, lane, .. } => drop(self.pass_lanes.insert(*inspection, *lane)),
             Event::Concluded { inspection, .. } | Event::Aborted { inspection, .. } => {
-                self.passes.remove(inspection);
+                self.pass_lanes.remove(inspection);
             }
             Event::NodeUp { aborted, .. } | Event::NodeDown { aborted, .. } | Event::Placed { aborted, .. } => {
-                self.passes.retain(|inspection, _| !aborted.contains(inspection));
+                self.pass_lanes.retain(|inspection, _| !aborted.contains(inspection));
             }
             Event::ScanRecorded {
                 inspection,
@@ -59,14 +59,14 @@ impl ExitAudit {
             }
             Event::Observed { inspection, .. } => {
                 let scan_lanes = self.scans.remove(inspection).unwrap_or_default().into_values();
-                for lane in BTreeSet::from_iter(scan_lanes.chain(self.passes.remove(inspection))) {
+                for lane in BTreeSet::from_iter(scan_lanes.chain(self.pass_lanes.remove(inspection))) {
                     if !self.observe_only.get(&lane).copied().unwrap_or(!coverage.is_complete()) {
                         report_violation(format!("{inspection} is only observed on {lane}, which enforces"));
                     }
                 }
             }
             other => {
-                other.closes().map(|closed| self.scans.remove(&closed));
+                other.closed_inspection().map(|closed| self.scans.remove(&closed));
             }
         }
     }
@@ -151,7 +151,7 @@ impl ExitAudit {
             | Event::ScanDetached { inspection, .. }
             | Event::RescanOrdered { inspection, .. }
             | Event::ImageReviewOpened { inspection, .. }
-                if leaf.event.clearance() == Some(false) =>
+                if leaf.event.clearance_change() == Some(false) =>
             {
                 self.cleared.remove(inspection);
             }
@@ -219,6 +219,6 @@ impl ExitAudit {
         self.cleared.remove(&inspection);
         self.seized.remove(&inspection);
         self.exercises.remove(&inspection);
-        self.passes.remove(&inspection);
+        self.pass_lanes.remove(&inspection);
     }
 }

@@ -22,7 +22,7 @@ impl FreezeAudit {
     pub(super) fn apply(&mut self, leaf: &Leaf, coverage: Coverage, report_violation: &mut impl FnMut(String)) {
         let exempt = leaf
             .event
-            .closes()
+            .closed_inspection()
             .is_some_and(|no| self.exempt.remove(&no) || !coverage.covers(no));
         match (&leaf.event, self.frozen_since) {
             (Event::VersionActivated { version }, _) => {

@@ -21,7 +21,7 @@ use crate::sensing::evidence::{Modality, ThreatFamily};
 #[derive(Debug, Default)]
 struct Visit {
     /// A document has listed the goods or declared the container empty.
-    declared: bool,
+    contents_declared: bool,
     has_draw: bool,
     hits: BTreeMap<Digest, ListName>,
     dismissed_hits: BTreeSet<Digest>,
@@ -46,7 +46,7 @@ struct Visit {
     scans: BTreeMap<Digest, bool>,
     unannounced: bool,
     /// Two officers disagreed, so the next ruling comes from a third officer.
-    disagreed: bool,
+    officers_disagreed: bool,
     /// The container may leave. Distinguishes a new release from a selection that only repeats the `Released` stage.
     cleared: bool,
 }
@@ -77,7 +77,7 @@ impl GateAudit {
                     exercise: is_exercise(findings),
                     unannounced: findings.iter().any(|finding| finding.code == FindingCode::Unannounced),
                     remains_on_board: announcement.manifest.routing.direction == Some(Direction::RemainingOnBoard),
-                    declared: is_exercise(findings) || declares_contents(&announcement.manifest),
+                    contents_declared: is_exercise(findings) || declares_contents(&announcement.manifest),
                     ..Visit::default()
                 };
                 visit.record_findings(findings);
@@ -112,7 +112,7 @@ impl GateAudit {
                     visit.seized = *ruling == Ruling::Seize;
                     visit.rescan_ordered &= *ruling == Ruling::Hold;
                 }
-                visit.cleared = event.clearance().unwrap_or(visit.cleared);
+                visit.cleared = event.clearance_change().unwrap_or(visit.cleared);
                 if let Some(condition) = unmet.filter(|_| self.enforced) {
                     report_violation(format!("it releases {no} {condition}"));
                 }
@@ -132,14 +132,14 @@ impl Visit {
             } => {
                 self.remains_on_board = false;
                 self.unannounced &= declaration.is_none();
-                self.declared |= declaration.as_ref().is_some_and(|one| declares_contents(one));
+                self.contents_declared |= declaration.as_ref().is_some_and(|item| declares_contents(item));
                 self.record_findings(findings);
             }
             Event::Selected { selection, stage, .. } => {
                 let hits = selection.hits().map(|hit| (hit.record, hit.list.clone())).collect();
-                let restated = self.cleared && hits == self.hits;
+                let repeats_release = self.cleared && hits == self.hits;
                 (self.has_draw, self.hits) = (selection.draw.is_some(), hits);
-                return (*stage == Stage::Released && !restated).then_some(ReleasedBy::System);
+                return (*stage == Stage::Released && !repeats_release).then_some(ReleasedBy::System);
             }
             Event::Approved { action, stage, .. } => {
                 if let Action::DismissHit { hit, .. } = action {
@@ -167,8 +167,8 @@ impl Visit {
                 return released.then_some(ReleasedBy::System);
             }
             Event::EvidenceRecorded { evidence, .. } if !self.exercise => {
-                let portal = evidence.iter().filter(|one| one.modality == Modality::Radiation);
-                for recorded in portal.flat_map(|one| &one.findings) {
+                let radiation_evidence = evidence.iter().filter(|item| item.modality == Modality::Radiation);
+                for recorded in radiation_evidence.flat_map(|item| &item.findings) {
                     self.neutron_alarm |= recorded.finding.code == FindingCode::NeutronAlarm;
                     self.gamma_alarm |= recorded.finding.code == FindingCode::GammaAlarm;
                 }
@@ -216,9 +216,9 @@ impl Visit {
                 return (verdict.tier == Tier::Release).then_some(ReleasedBy::System);
             }
             Event::Observed { .. } => return Some(ReleasedBy::System),
-            Event::RulingsDiffer { .. } => self.disagreed = true,
+            Event::RulingsDiffer { .. } => self.officers_disagreed = true,
             Event::Adjudicated { ruling, .. } => {
-                let is_tiebreak = std::mem::take(&mut self.disagreed);
+                let is_tiebreak = std::mem::take(&mut self.officers_disagreed);
                 return (*ruling == Ruling::Release).then_some(if is_tiebreak {
                     ReleasedBy::TwoOfficers
                 } else {
@@ -240,21 +240,21 @@ impl Visit {
         self.documents_conflict |= codes.any(|code| matches!(code, GoodsDiffer | GoodsLate | PlanDiffers));
     }
 
-    fn unmet_condition(&self, by: ReleasedBy) -> Option<&'static str> {
-        let unreviewed = by == ReleasedBy::System;
+    fn unmet_condition(&self, released_by: ReleasedBy) -> Option<&'static str> {
+        let unreviewed = released_by == ReleasedBy::System;
         let conditions = [
             (self.seized, "although it is seized"),
             (!self.stops.is_empty(), "past an agency's hold"),
             (
-                self.radiation_alarm && by != ReleasedBy::TwoOfficers,
+                self.radiation_alarm && released_by != ReleasedBy::TwoOfficers,
                 "after a radiation alarm, without two officers",
             ),
             (
-                self.nqr_alarm && by != ReleasedBy::TwoOfficers,
+                self.nqr_alarm && released_by != ReleasedBy::TwoOfficers,
                 "after an NQR alarm, without two officers",
             ),
             (
-                self.nqr_ordered && by != ReleasedBy::TwoOfficers,
+                self.nqr_ordered && released_by != ReleasedBy::TwoOfficers,
                 "before its NQR check, without two officers",
             ),
             (
@@ -270,7 +270,7 @@ impl Visit {
                 "without a review of its suspicious scan",
             ),
             (
-                self.rescan_ordered && by != ReleasedBy::TwoOfficers,
+                self.rescan_ordered && released_by != ReleasedBy::TwoOfficers,
                 "before its rescan, without two officers",
             ),
             (self.unannounced, "although no document has named it"),
@@ -286,9 +286,12 @@ impl Visit {
                 self.hits.keys().any(|hit| !self.dismissed_hits.contains(hit)),
                 "past an open watch-list hit",
             ),
-            (self.has_draw && !self.declared, "before its goods are declared"),
             (
-                self.has_find && by != ReleasedBy::TwoOfficers,
+                self.has_draw && !self.contents_declared,
+                "before its goods are declared",
+            ),
+            (
+                self.has_find && released_by != ReleasedBy::TwoOfficers,
                 "after a find, without two officers",
             ),
             (

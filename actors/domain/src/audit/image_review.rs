@@ -2,7 +2,7 @@
 //! (invariant P19).
 //!
 //! If the policy requires every image to be read, the expected images are derived from the evidence. Under other
-//! policies, the choice of images is checked by [`Replay`](crate::ledger::Replay).
+//! policies, the choice of images is checked by [`Replay`](crate::ledger_with_inspections::Replay).
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -27,7 +27,7 @@ struct Visit {
     /// The worst such verdict not yet resolved by an examination or rescan.
     unresolved_verdict: Option<ImageVerdict>,
     /// Two officers disagreed, so the next ruling comes from a third officer.
-    disagreed: bool,
+    officers_disagreed: bool,
     /// Images that are read while the truck drives on. They block only a later conclusion.
     drive_on_images: Vec<ImageSource>,
     /// Since the last release, an officer has ordered a rescan or an image file was defective.
@@ -39,7 +39,7 @@ struct Visit {
 pub(super) struct ImageReviewAudit {
     /// The policies that require every image to be read.
     read_all_policies: BTreeSet<Digest>,
-    reads_all: bool,
+    must_read_all_images: bool,
     visits: BTreeMap<InspectionNo, Visit>,
 }
 
@@ -54,8 +54,10 @@ impl ImageReviewAudit {
             self.read_all_policies.insert(policy.digest());
         }
         match &leaf.event {
-            Event::PolicyActivated { policy } => self.reads_all = self.read_all_policies.contains(policy),
-            Event::PolicyAdopted { policy, .. } => self.reads_all = self.read_all_policies.contains(&policy.digest()),
+            Event::PolicyActivated { policy } => self.must_read_all_images = self.read_all_policies.contains(policy),
+            Event::PolicyAdopted { policy, .. } => {
+                self.must_read_all_images = self.read_all_policies.contains(&policy.digest())
+            }
             Event::Announced {
                 inspection, findings, ..
             } if !is_exercise(findings) => {
@@ -64,12 +66,15 @@ impl ImageReviewAudit {
             // A release freeze does not change decisions.
             Event::ReleaseSuspended { .. } | Event::ReleaseResumed { .. } => {}
             event => {
-                if let Some(no) = event.closes() {
+                if let Some(no) = event.closed_inspection() {
                     self.visits.remove(&no);
                 } else if let [no] = event.subjects().inspections[..]
                     && let Some(visit) = self.visits.get_mut(&no)
                 {
-                    let violations = [visit.apply(entry, leaf), visit.check_release(event, self.reads_all)];
+                    let violations = [
+                        visit.apply(entry, leaf),
+                        visit.check_release(event, self.must_read_all_images),
+                    ];
                     violations
                         .into_iter()
                         .flatten()
@@ -99,26 +104,26 @@ impl Visit {
             Event::ExaminationRecorded { correction: None, .. } => self.unresolved_verdict = None,
             Event::Concluded { .. } => self.drive_on_images.clear(),
             Event::RescanOrdered { .. } => self.image_replaceable = true,
-            Event::RulingsDiffer { .. } => self.disagreed = true,
+            Event::RulingsDiffer { .. } => self.officers_disagreed = true,
             Event::ImageReviewOpened { task, .. } => {
                 self.open_reviews.insert(entry, (task.source, task.inherited.clone()));
                 let drives_on = task.ground == ReviewGround::DriveOn;
                 self.drive_on_images.retain(|item| *item != task.source);
                 self.drive_on_images.extend(drives_on.then_some(task.source));
-                let stays_released = self.cleared && leaf.event.clearance().is_none() && !drives_on;
+                let stays_released = self.cleared && leaf.event.clearance_change().is_none() && !drives_on;
                 return stays_released.then_some("stays released with an unread image");
             }
             Event::ImageRead { review, reading, .. } => {
-                let (_, earlier) = self.open_reviews.get_mut(&review.0)?;
+                let (_, earlier_readings) = self.open_reviews.get_mut(&review.0)?;
                 let is_submitted_by_reader =
                     matches!(&leaf.actor, Actor::External { principal, .. } if *principal == reading.by);
                 // A reader may settle a disagreement, but never supplies both readings that clear an image.
                 let is_clear = |item: &ImageReading| item.report.verdict == ImageVerdict::Clear;
-                let settles = earlier.len() == 2;
-                let is_repeated = earlier
+                let is_tiebreak = earlier_readings.len() == 2;
+                let is_repeated = earlier_readings
                     .iter()
-                    .any(|item| item.by == reading.by && (!settles || (is_clear(item) && is_clear(reading))));
-                earlier.push(reading.clone());
+                    .any(|item| item.by == reading.by && (!is_tiebreak || (is_clear(item) && is_clear(reading))));
+                earlier_readings.push(reading.clone());
                 return (is_repeated || !is_submitted_by_reader)
                     .then_some("has an image reading that is not another person's own");
             }
@@ -142,23 +147,24 @@ impl Visit {
                 (self.stopping_verdict.max(outcome), self.unresolved_verdict.max(outcome));
             return None;
         }
-        let clear = readings
+        let clear_readings = readings
             .iter()
             .filter(|reading| reading.report.verdict == ImageVerdict::Clear)
             .count();
-        let needed = if readings.len() > 1 || readings.iter().any(|reading| reading.second_due) {
+        let required_readings = if readings.len() > 1 || readings.iter().any(|reading| reading.second_due) {
             2
         } else {
             1
         };
-        (clear < needed).then_some("has an image cleared without the readings that this takes")
+        (clear_readings < required_readings).then_some("has an image cleared without the readings that this takes")
     }
 
-    fn check_release(&mut self, event: &Event, reads_all: bool) -> Option<&'static str> {
+    fn check_release(&mut self, event: &Event, must_read_all_images: bool) -> Option<&'static str> {
         let was_cleared = self.cleared;
-        self.cleared = event.clearance().unwrap_or(was_cleared) && !matches!(event, Event::LeftUnreleased { .. });
-        let officers = match event {
-            Event::Adjudicated { .. } => 1 + u8::from(std::mem::take(&mut self.disagreed)),
+        self.cleared =
+            event.clearance_change().unwrap_or(was_cleared) && !matches!(event, Event::LeftUnreleased { .. });
+        let officer_count = match event {
+            Event::Adjudicated { .. } => 1 + u8::from(std::mem::take(&mut self.officers_disagreed)),
             Event::Ruled { .. } => 2,
             _ => 0,
         };
@@ -174,17 +180,17 @@ impl Visit {
         let unread = self
             .images
             .iter()
-            .filter(|image| reads_all && !self.reviewed_images.contains(image));
+            .filter(|image| must_read_all_images && !self.reviewed_images.contains(image));
         let mut unread = unread.chain(self.open_reviews.values().map(|(source, _)| source));
         let is_unread = unread.any(|image| !self.drive_on_images.contains(image));
         match event {
             // Emergency releases are exempt because they raise an alarm.
             Event::Ruled { first: None, .. } => None,
             _ if is_unread && !was_cleared => Some("is released with an unread image"),
-            _ if stopped.is_some() && !is_replaced && officers == 0 => {
+            _ if stopped.is_some() && !is_replaced && officer_count == 0 => {
                 Some("is released against an analyst's verdict, without an officer")
             }
-            _ if unresolved.is_some() && !is_rescanned && officers < 2 => {
+            _ if unresolved.is_some() && !is_rescanned && officer_count < 2 => {
                 Some("is released against an analyst's verdict, without an examination or two officers")
             }
             _ => None,

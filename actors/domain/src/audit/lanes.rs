@@ -10,8 +10,8 @@ use crate::sensing::lane::DeviceKind;
 
 /// The containers and devices currently on a lane.
 #[derive(Debug, Default)]
-struct OnLane {
-    called: Option<InspectionNo>,
+struct LaneOccupancy {
+    called_up: Option<InspectionNo>,
     in_pass: Option<InspectionNo>,
     /// The lane's devices, ignoring their keys. `None` if the lane was defined before the audited range.
     devices: Option<BTreeSet<(DeviceId, DeviceKind)>>,
@@ -19,7 +19,7 @@ struct OnLane {
 
 #[derive(Debug, Default)]
 pub(super) struct LaneAudit {
-    lanes: BTreeMap<LaneId, OnLane>,
+    lanes: BTreeMap<LaneId, LaneOccupancy>,
     open_inspections: BTreeMap<EquipmentId, InspectionNo>,
 }
 
@@ -64,7 +64,7 @@ impl LaneAudit {
                     None => {}
                 }
                 let on_lane = self.lanes.entry(*lane).or_default();
-                if let Some(other) = on_lane.called.replace(*inspection) {
+                if let Some(other) = on_lane.called_up.replace(*inspection) {
                     report_violation(format!(
                         "{inspection} is called up to {lane}, to which {other} is called up"
                     ));
@@ -72,13 +72,13 @@ impl LaneAudit {
             }
             Event::PassStarted { inspection, lane, .. } => {
                 let on_lane = self.lanes.entry(*lane).or_default();
-                if on_lane.called != Some(*inspection) && coverage.covers(*inspection) {
+                if on_lane.called_up != Some(*inspection) && coverage.covers(*inspection) {
                     report_violation(format!(
                         "a pass of {inspection} starts on {lane}, to which {:?} is called up",
-                        on_lane.called
+                        on_lane.called_up
                     ));
                 }
-                on_lane.called = None;
+                on_lane.called_up = None;
                 if let Some(other) = on_lane.in_pass.replace(*inspection) {
                     report_violation(format!(
                         "a pass of {inspection} starts on {lane}, where {other} is in one"
@@ -107,15 +107,15 @@ impl LaneAudit {
             Event::LaneDefined { spec } => {
                 let on_lane = self.lanes.entry(spec.id).or_default();
                 let devices = spec.devices.iter().map(|device| (device.id.clone(), device.kind));
-                let before = on_lane.devices.replace(devices.collect());
-                let devices_changed = before.is_some() && before != on_lane.devices;
-                if (on_lane.called.is_some() || on_lane.in_pass.is_some()) && devices_changed {
+                let previous_devices = on_lane.devices.replace(devices.collect());
+                let devices_changed = previous_devices.is_some() && previous_devices != on_lane.devices;
+                if (on_lane.called_up.is_some() || on_lane.in_pass.is_some()) && devices_changed {
                     report_violation(format!("{} gets other devices while it has {on_lane:?}", spec.id));
                 }
             }
             Event::LaneRemoved { lane } => {
                 let on_lane = self.lanes.remove(lane).unwrap_or_default();
-                if on_lane.called.is_some() || on_lane.in_pass.is_some() {
+                if on_lane.called_up.is_some() || on_lane.in_pass.is_some() {
                     report_violation(format!("{lane} is removed while it has {on_lane:?}"));
                 }
             }
@@ -129,7 +129,7 @@ impl LaneAudit {
 
     fn lane_of(&self, inspection: InspectionNo) -> Option<LaneId> {
         let has_inspection =
-            |on_lane: &OnLane| on_lane.called == Some(inspection) || on_lane.in_pass == Some(inspection);
+            |on_lane: &LaneOccupancy| on_lane.called_up == Some(inspection) || on_lane.in_pass == Some(inspection);
         self.lanes
             .iter()
             .find(|(_, on_lane)| has_inspection(on_lane))
@@ -138,7 +138,7 @@ impl LaneAudit {
 
     fn remove_from_lanes(&mut self, inspection: InspectionNo) {
         for on_lane in self.lanes.values_mut() {
-            on_lane.called.take_if(|called| *called == inspection);
+            on_lane.called_up.take_if(|called| *called == inspection);
             on_lane.in_pass.take_if(|in_pass| *in_pass == inspection);
         }
     }

@@ -53,12 +53,15 @@ pub use self::AuditInvariant as Promise;
 
 /// A violation of an invariant by a log entry.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Breach {
+pub struct AuditViolation {
     /// The violated invariant.
     pub promise: AuditInvariant,
     /// The entry number and a description of the violation.
     pub what: String,
 }
+
+#[doc(hidden)]
+pub use self::AuditViolation as Breach;
 
 /// The range of the log that an audit covers.
 #[derive(Debug, Clone, Copy)]
@@ -102,12 +105,12 @@ pub struct Audit {
     freeze: FreezeAudit,
     selections: SelectionAudit,
     approvals: ApprovalAudit,
-    breaches: Vec<Breach>,
+    violations: Vec<AuditViolation>,
 }
 
 impl Audit {
     /// Creates an audit for only the entries of one case and its configuration. Lane and placement checks are skipped.
-    pub fn of_case(inspection: InspectionNo) -> Self {
+    pub fn for_case(inspection: InspectionNo) -> Self {
         Self {
             coverage: Some(Coverage::Since(CommandNo(inspection.0))),
             single_case: true,
@@ -115,16 +118,31 @@ impl Audit {
         }
     }
 
+    #[doc(hidden)]
+    pub fn of_case(inspection: InspectionNo) -> Self {
+        Self::for_case(inspection)
+    }
+
     /// Checks the next entry.
-    pub fn follow(&mut self, entry: u64, leaf: &Leaf) {
+    pub fn check_entry(&mut self, entry: u64, leaf: &Leaf) {
         self.selections.draws.proof_verified = false;
         self.check(entry, leaf);
     }
 
+    #[doc(hidden)]
+    pub fn follow(&mut self, entry: u64, leaf: &Leaf) {
+        self.check_entry(entry, leaf)
+    }
+
     /// Like `check_entry`, but skips the draw proof, which has already been verified.
-    pub fn follow_proved(&mut self, entry: u64, leaf: &DrawVerifiedLeaf) {
+    pub fn check_verified_entry(&mut self, entry: u64, leaf: &DrawVerifiedLeaf) {
         self.selections.draws.proof_verified = true;
         self.check(entry, leaf.leaf());
+    }
+
+    #[doc(hidden)]
+    pub fn follow_proved(&mut self, entry: u64, leaf: &DrawVerifiedLeaf) {
+        self.check_verified_entry(entry, leaf)
     }
 
     fn check(&mut self, entry: u64, leaf: &Leaf) {
@@ -134,7 +152,7 @@ impl Audit {
         });
         let mut report = |invariant, detail: String| {
             let detail = format!("entry {entry}: {detail}");
-            self.breaches.push(Breach {
+            self.violations.push(AuditViolation {
                 promise: invariant,
                 what: detail,
             });
@@ -187,20 +205,28 @@ impl Audit {
     }
 
     /// Returns the violations found so far, in log order.
-    pub fn breaches(&self) -> &[Breach] {
-        &self.breaches
+    pub fn violations(&self) -> &[AuditViolation] {
+        &self.violations
+    }
+
+    #[doc(hidden)]
+    pub fn breaches(&self) -> &[AuditViolation] {
+        self.violations()
     }
 }
 
 /// Returns whether `leaf` authorises opening a barrier for this container (invariant P7).
-pub fn releases(leaf: &Leaf, no: InspectionNo, container: &EquipmentId) -> bool {
-    let opens = match &leaf.event {
+pub fn authorizes_release(leaf: &Leaf, no: InspectionNo, container: &EquipmentId) -> bool {
+    let opens_barrier = match &leaf.event {
         // A repeat pass of a container that stays released.
         Event::ScanRecorded { result, .. } => {
             result.stage == Some(Stage::Released) && result.suspicion == Tier::Release
         }
-        other => other.clearance() == Some(true),
+        other => other.clearance_change() == Some(true),
     };
     let subjects = leaf.event.subjects();
-    opens && subjects.inspections == [no] && subjects.equipment.as_ref() == Some(container)
+    opens_barrier && subjects.inspections == [no] && subjects.equipment.as_ref() == Some(container)
 }
+
+#[doc(hidden)]
+pub use self::authorizes_release as releases;

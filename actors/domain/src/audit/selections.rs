@@ -71,7 +71,7 @@ impl SelectionAudit {
             Event::Announced {
                 inspection, findings, ..
             } => {
-                let visit = self.visit(*inspection);
+                let visit = self.visit_mut(*inspection);
                 visit.exercise = is_exercise(findings);
                 visit.unannounced = findings.iter().any(|finding| finding.code == FindingCode::Unannounced);
             }
@@ -79,7 +79,7 @@ impl SelectionAudit {
                 inspection,
                 reopened: true,
                 ..
-            } => self.visit(*inspection).unannounced = false,
+            } => self.visit_mut(*inspection).unannounced = false,
             Event::ScanRecorded {
                 inspection,
                 result:
@@ -94,18 +94,18 @@ impl SelectionAudit {
                 stage: Some(Stage::UnderReview),
                 ..
             } => {
-                let visit = self.visit(*inspection);
+                let visit = self.visit_mut(*inspection);
                 if visit.unannounced && visit.baseline.is_none() {
                     (visit.stopped_by_scan, visit.awaits_selection) = (true, false);
                 }
             }
             Event::Profiled { inspection, .. } => {
                 let selective = self.draws.is_policy_selective() && coverage.covers(*inspection);
-                let visit = self.visit(*inspection);
+                let visit = self.visit_mut(*inspection);
                 visit.awaits_selection = selective && !visit.had_pass;
                 visit.stopped_by_scan = false;
             }
-            Event::PassStarted { inspection, .. } => self.visit(*inspection).had_pass = true,
+            Event::PassStarted { inspection, .. } => self.visit_mut(*inspection).had_pass = true,
             Event::Selected {
                 inspection,
                 equipment,
@@ -142,7 +142,7 @@ impl SelectionAudit {
             Event::Observed {
                 inspection, equipment, ..
             } => {
-                self.visit(*inspection).concluded = true;
+                self.visit_mut(*inspection).concluded = true;
                 released = Some((inspection, equipment));
             }
             Event::Concluded {
@@ -151,7 +151,7 @@ impl SelectionAudit {
                 verdict,
                 ..
             } => {
-                self.visit(*inspection).concluded = true;
+                self.visit_mut(*inspection).concluded = true;
                 released = (verdict.tier == Tier::Release).then_some((inspection, equipment));
             }
             Event::Adjudicated {
@@ -166,7 +166,7 @@ impl SelectionAudit {
                 ruling,
                 ..
             } => {
-                let visit = self.visit(*inspection);
+                let visit = self.visit_mut(*inspection);
                 visit.seized = *ruling == Ruling::Seize;
                 // An officer's release counts as the document check.
                 visit.review_due &= *ruling != Ruling::Release;
@@ -179,7 +179,7 @@ impl SelectionAudit {
                 stage,
                 ..
             } => {
-                let visit = self.visit(*inspection);
+                let visit = self.visit_mut(*inspection);
                 if let Some((baseline, controls)) = visit.baseline.as_mut().zip(controls.as_ref()) {
                     visit.review_due &= controls.review;
                     (baseline.controls.review, baseline.controls.scan) =
@@ -244,13 +244,13 @@ impl SelectionAudit {
             _ => {}
         }
         if let Some((inspection, equipment)) = released
-            && let Some(reason) = self.outstanding(*inspection, equipment)
+            && let Some(reason) = self.release_blocker(*inspection, equipment)
         {
             report_violation(format!("it releases {equipment} ({inspection}) {reason}"));
         }
     }
 
-    fn visit(&mut self, inspection: InspectionNo) -> &mut Visit {
+    fn visit_mut(&mut self, inspection: InspectionNo) -> &mut Visit {
         self.visits.entry(inspection).or_default()
     }
 
@@ -279,7 +279,7 @@ impl SelectionAudit {
             inspection: *inspection,
             equipment,
             selection,
-            earlier: baseline
+            previous_draw: baseline
                 .and_then(|baseline| baseline.draw.as_ref())
                 .filter(|_| !visit.stopped_by_scan),
             is_first,
@@ -296,13 +296,13 @@ impl SelectionAudit {
             ));
         }
         // Controls that predate the audit may already have been carried out, so they are not marked as due.
-        let before = match &previous {
+        let previous_controls = match &previous {
             Some(previous) => previous.controls.clone(),
             None if is_first => Controls::default(),
             None => controls.clone(),
         };
-        visit.review_due |= added.review || (controls.review && !before.review);
-        visit.examination_due |= added.examine || (controls.examine && !before.examine);
+        visit.review_due |= added.review || (controls.review && !previous_controls.review);
+        visit.examination_due |= added.examine || (controls.examine && !previous_controls.examine);
         visit.concluded |=
             !coverage.covers(*inspection) && matches!(stage, Stage::Released | Stage::UnderReview | Stage::Held);
         (visit.awaits_selection, visit.needs_passive_scan) = (false, !selection.passive.is_empty());
@@ -318,7 +318,7 @@ impl SelectionAudit {
     fn apply_action(&mut self, action: &Action) {
         match action {
             Action::Waive { inspection } => {
-                let visit = self.visit(*inspection);
+                let visit = self.visit_mut(*inspection);
                 (visit.review_due, visit.examination_due) = (false, false);
                 if let Some(baseline) = &mut visit.baseline {
                     // Without a draw, the policy itself requires the scan, which cannot be waived.
@@ -345,19 +345,19 @@ impl SelectionAudit {
         coverage: Coverage,
         report_violation: &mut impl FnMut(String),
     ) {
-        let outstanding = self.outstanding(no, equipment);
+        let blocker = self.release_blocker(no, equipment);
         let visit = self.visits.remove(&no).unwrap_or_default();
         if visit.exercise {
             return;
         }
         self.holds.remove(equipment);
-        if let Some(reason) = outstanding.filter(|_| !visit.seized && coverage.covers(no)) {
+        if let Some(reason) = blocker.filter(|_| !visit.seized && coverage.covers(no)) {
             report_violation(format!("it lets {equipment} ({no}) leave {reason}"));
         }
     }
 
     /// Describes the first hold or outstanding control that blocks the container's release.
-    fn outstanding(&self, no: InspectionNo, equipment: &EquipmentId) -> Option<&'static str> {
+    fn release_blocker(&self, no: InspectionNo, equipment: &EquipmentId) -> Option<&'static str> {
         if self.holds.contains(equipment) {
             return Some("while it is on hold");
         }
@@ -385,6 +385,8 @@ fn dropped_control(before: &Controls, after: &Controls) -> Option<&'static str> 
         (before.review && !after.review, "document check"),
     ];
     let sensor = before.sensors.iter().find(|sensor| !after.sensors.contains(sensor));
-    let control = controls.into_iter().find_map(|(gone, name)| gone.then_some(name));
+    let control = controls
+        .into_iter()
+        .find_map(|(is_dropped, name)| is_dropped.then_some(name));
     control.or(sensor.map(|sensor| sensor.as_str()))
 }

@@ -142,7 +142,7 @@ roles! {
 
 impl Role {
     /// Returns the first cluster version in which the role can be granted.
-    pub fn since(self) -> Version {
+    pub fn min_version(self) -> Version {
         match self {
             Self::Worker => Version::V6,
             Self::Monitor | Self::Observer | Self::PrivacyOfficer => Version::V3,
@@ -151,6 +151,11 @@ impl Role {
             Self::Clerk => Version::V6,
             _ => Version::V2,
         }
+    }
+
+    #[doc(hidden)]
+    pub fn since(self) -> Version {
+        self.min_version()
     }
 }
 
@@ -188,8 +193,13 @@ canonical!(struct Grant { name, role, terminal });
 
 impl Grant {
     /// Returns whether this is a port-wide administrator grant.
-    pub fn administers(&self) -> bool {
+    pub fn is_port_wide_admin(&self) -> bool {
         self.role == Role::Administrator && self.terminal.is_none()
+    }
+
+    #[doc(hidden)]
+    pub fn administers(&self) -> bool {
+        self.is_port_wide_admin()
     }
 
     /// Returns whether this grant includes `other`: same name and role, and either the same terminal or all terminals.

@@ -4,7 +4,7 @@ use crate::base::codec::canonical;
 use crate::base::id::{Digest, Timestamp};
 
 /// The number of recovery codes in a credential record.
-pub const RECOVERY_CODES: usize = 10;
+pub const RECOVERY_CODE_COUNT: usize = 10;
 
 /// The state of an account. It is retained after the account is removed, so that its pending requests can still be
 /// traced to its sponsors.

@@ -74,8 +74,13 @@ canonical!(struct Webhook { target, secret, previous, first, cursor, run, suspen
 
 impl Webhook {
     /// Returns the previous secret and its expiry time, unless it has expired.
-    pub fn overlap(&self, now: Timestamp) -> Option<(Digest, Timestamp)> {
+    pub fn unexpired_previous_secret(&self, now: Timestamp) -> Option<(Digest, Timestamp)> {
         self.previous.filter(|(_, until)| now < *until)
+    }
+
+    #[doc(hidden)]
+    pub fn overlap(&self, now: Timestamp) -> Option<(Digest, Timestamp)> {
+        self.unexpired_previous_secret(now)
     }
 }
 
@@ -151,12 +156,15 @@ canonical!(struct Restore { entry, at, former });
 /// Identifies the cluster that wrote an entry. Needed because a restored cluster reuses entry numbers beyond the
 /// backup.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct Origin {
+pub struct EntryOrigin {
     /// The cluster.
     pub cluster: ClusterId,
     /// The time at which the cluster was restored, or zero for the original cluster.
     pub since: Timestamp,
 }
+
+#[doc(hidden)]
+pub use self::EntryOrigin as Origin;
 
 /// The webhooks of a cluster. Cloning is O(1).
 #[derive(Debug, Clone, PartialEq, Default)]
@@ -187,10 +195,10 @@ impl Webhooks {
     }
 
     /// Returns the origin of an entry in the log of cluster `current`. The result is stable across later restores.
-    pub fn origin(&self, entry: EntryNo, current: ClusterId) -> Origin {
+    pub fn origin(&self, entry: EntryNo, current: ClusterId) -> EntryOrigin {
         let later = self.restores.iter().find(|restore| entry < restore.entry);
         let earlier = self.restores.iter().rfind(|restore| restore.entry <= entry);
-        Origin {
+        EntryOrigin {
             cluster: later.map_or(current, |restore| restore.former),
             since: earlier.map_or(Timestamp::ZERO, |restore| restore.at),
         }

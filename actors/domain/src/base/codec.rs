@@ -47,7 +47,7 @@ pub enum CodecError {
 #[derive(Debug)]
 pub struct Reader<'a> {
     rest: &'a [u8],
-    longest_text: usize,
+    max_text_len: usize,
 }
 
 impl<'a> Reader<'a> {
@@ -55,14 +55,14 @@ impl<'a> Reader<'a> {
     pub fn new(bytes: &'a [u8]) -> Self {
         Self {
             rest: bytes,
-            longest_text: 0,
+            max_text_len: 0,
         }
     }
 
     /// Takes exactly `count` bytes.
-    pub fn take(&mut self, count: usize, what: &'static str) -> Result<&'a [u8], CodecError> {
+    pub fn take(&mut self, count: usize, type_name: &'static str) -> Result<&'a [u8], CodecError> {
         if self.rest.len() < count {
-            return Err(CodecError::Truncated { what });
+            return Err(CodecError::Truncated { what: type_name });
         }
         let (head, tail) = self.rest.split_at(count);
         self.rest = tail;
@@ -70,16 +70,16 @@ impl<'a> Reader<'a> {
     }
 
     /// Takes a fixed-size array.
-    pub fn array<const N: usize>(&mut self, what: &'static str) -> Result<[u8; N], CodecError> {
+    pub fn array<const N: usize>(&mut self, type_name: &'static str) -> Result<[u8; N], CodecError> {
         let mut out = [0; N];
-        out.copy_from_slice(self.take(N, what)?);
+        out.copy_from_slice(self.take(N, type_name)?);
         Ok(out)
     }
 
     /// Reads a string without copying it.
-    pub(crate) fn text(&mut self) -> Result<&'a str, CodecError> {
+    pub(crate) fn take_str(&mut self) -> Result<&'a str, CodecError> {
         let len = u32::take(self)? as usize;
-        self.longest_text = self.longest_text.max(len);
+        self.max_text_len = self.max_text_len.max(len);
         std::str::from_utf8(self.take(len, "text")?).map_err(|error| CodecError::Invalid {
             what: "text",
             why: error.to_string(),
@@ -97,8 +97,8 @@ impl<'a> Reader<'a> {
     }
 
     /// Returns the length of the longest string read or skipped so far, in bytes.
-    pub(crate) fn longest_text(&self) -> usize {
-        self.longest_text
+    pub(crate) fn max_text_len(&self) -> usize {
+        self.max_text_len
     }
 }
 
@@ -213,7 +213,7 @@ impl Canonical for String {
         put_text(self, out);
     }
     fn take(from: &mut Reader<'_>) -> Result<Self, CodecError> {
-        from.text().map(str::to_owned)
+        from.take_str().map(str::to_owned)
     }
 }
 
@@ -430,7 +430,7 @@ pub(crate) fn put_tagged<T: Canonical + Default + PartialEq>(tag: u8, value: &T,
 /// Reads a field written by [`put_tagged`].
 pub(crate) fn take_tagged<T: Canonical + Default + PartialEq>(
     tag: u8,
-    what: &'static str,
+    type_name: &'static str,
     from: &mut Reader<'_>,
 ) -> Result<T, CodecError> {
     if from.rest().first() != Some(&tag) {
@@ -439,7 +439,7 @@ pub(crate) fn take_tagged<T: Canonical + Default + PartialEq>(
     u8::skip(from)?;
     let value = Some(T::take(from)?).filter(|value| *value != T::default());
     value.ok_or_else(|| CodecError::Invalid {
-        what,
+        what: type_name,
         why: "an empty one is left out".to_owned(),
     })
 }

@@ -212,7 +212,7 @@ finding_codes! {
 
 impl FindingCode {
     /// Returns the cluster version that introduced this code.
-    pub fn since(self) -> Version {
+    pub fn min_version(self) -> Version {
         match self {
             Self::ValueSpelling
             | Self::CountedOnce
@@ -255,10 +255,15 @@ impl FindingCode {
         }
     }
 
+    #[doc(hidden)]
+    pub fn since(self) -> Version {
+        self.min_version()
+    }
+
     /// Returns whether to omit this finding at cluster version `version`. Applies to newer informational codes whose
     /// only older substitutes would indicate a fault.
     pub fn is_omitted_at(self, version: Version) -> bool {
-        version < self.since()
+        version < self.min_version()
             && matches!(
                 self,
                 Self::ContainerLocated | Self::EmptyVerified | Self::CurrencyConverted | Self::LoadSignature
@@ -276,7 +281,7 @@ impl FindingCode {
     /// contains one must wait for the upgrade.
     pub fn downgrade_to(self, version: Version) -> Self {
         match self {
-            known if known.since() <= version => known,
+            known if known.min_version() <= version => known,
             Self::TextUnread => Self::ElementUnused.downgrade_to(version),
             Self::GoodsVague => Self::ValueUnreadable,
             Self::ValueSpelling => Self::AttributeSpelling,
@@ -416,33 +421,38 @@ pub struct Exercise {
     pub truth: String,
 }
 
-const UNMARKED: &str = "unmarked";
-const THREAT: &str = "threat";
+const UNMARKED_FIELD: &str = "unmarked";
+const THREAT_FIELD: &str = "threat";
 
 impl Exercise {
     /// Extracts the details from the findings of an announcement or inspection. Returns `None` if it is not an
     /// exercise.
-    pub fn of(findings: &[Finding]) -> Option<Self> {
+    pub fn from_findings(findings: &[Finding]) -> Option<Self> {
         let with_code = |code| findings.iter().find(|finding| finding.code == code);
         let truth = with_code(FindingCode::HiddenInExercise);
         Some(Self {
-            unmarked: with_code(FindingCode::Simulated)?.field == UNMARKED,
-            threat: truth.map(|truth| truth.field == THREAT),
+            unmarked: with_code(FindingCode::Simulated)?.field == UNMARKED_FIELD,
+            threat: truth.map(|truth| truth.field == THREAT_FIELD),
             truth: truth.map(|truth| truth.detail.clone()).unwrap_or_default(),
         })
     }
 
+    #[doc(hidden)]
+    pub fn of(findings: &[Finding]) -> Option<Self> {
+        Self::from_findings(findings)
+    }
+
     /// Encodes the exercise as findings.
     pub fn findings(&self) -> Vec<Finding> {
-        let mut mark = Finding::exercise();
+        let mut marker = Finding::exercise();
         if self.unmarked {
-            UNMARKED.clone_into(&mut mark.field);
+            UNMARKED_FIELD.clone_into(&mut marker.field);
         }
         let truth = self.threat.map(|threat| {
-            let field = if threat { THREAT } else { "nothing" };
+            let field = if threat { THREAT_FIELD } else { "nothing" };
             Finding::new(FindingCode::HiddenInExercise, field, &self.truth)
         });
-        std::iter::once(mark).chain(truth).collect()
+        std::iter::once(marker).chain(truth).collect()
     }
 }
 
@@ -450,7 +460,7 @@ impl Exercise {
 #[expect(clippy::owned_cow, reason = "`Canonical` is implemented for `Vec`, not for slices")]
 pub(crate) fn downgrade_to_v1(findings: &Vec<Finding>) -> Cow<'_, Vec<Finding>> {
     let mut findings = Cow::Borrowed(findings);
-    if findings.iter().any(|finding| finding.code.since() > Version::V1) {
+    if findings.iter().any(|finding| finding.code.min_version() > Version::V1) {
         // The node adds `GoodsVague` from its own word list, and only since cluster version 4.
         findings
             .to_mut()
@@ -534,8 +544,8 @@ mod tests {
         ];
         for version in Version::ALL {
             for code in FindingCode::ALL {
-                let is_supported = code.downgrade_to(*version).since() <= *version;
-                let needs_upgrade = not_downgradable.contains(code) && code.since() > *version;
+                let is_supported = code.downgrade_to(*version).min_version() <= *version;
+                let needs_upgrade = not_downgradable.contains(code) && code.min_version() > *version;
                 assert_eq!(is_supported, !needs_upgrade, "{code} {version:?}");
             }
         }

@@ -3,7 +3,7 @@
 //! On CPUs without SHA-256 instructions, sequential hashing costs more than all other work for a command. Hashing
 //! several messages in parallel with SIMD takes a fifth of the time.
 
-mod lanes;
+mod simd;
 
 use std::sync::LazyLock;
 
@@ -19,7 +19,7 @@ pub(crate) fn sha256_batch(prefix: &[u8], messages: &[&[u8]]) -> Vec<Digest> {
     if messages.len() < MIN_SIMD_BATCH || !*USE_SIMD {
         return hash_sequentially(prefix, messages);
     }
-    lanes::sha256_batch(prefix, messages).into_iter().map(Digest).collect()
+    simd::sha256_batch(prefix, messages).into_iter().map(Digest).collect()
 }
 
 fn hash_sequentially(prefix: &[u8], messages: &[&[u8]]) -> Vec<Digest> {
@@ -51,7 +51,7 @@ fn simd_self_test() -> bool {
 }
 
 fn simd_matches_sequential(prefix: &[u8], messages: &[&[u8]]) -> bool {
-    let simd_digests = lanes::sha256_batch(prefix, messages).into_iter().map(Digest);
+    let simd_digests = simd::sha256_batch(prefix, messages).into_iter().map(Digest);
     simd_digests.eq(hash_sequentially(prefix, messages))
 }
 

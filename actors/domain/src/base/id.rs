@@ -21,11 +21,11 @@ pub struct InvalidId {
 }
 
 impl InvalidId {
-    pub(crate) fn new(what: &'static str, value: &str, why: impl Into<String>) -> Self {
+    pub(crate) fn new(id_kind: &'static str, value: &str, reason: impl Into<String>) -> Self {
         Self {
-            what,
+            what: id_kind,
             value: value.chars().take(40).collect(),
-            why: why.into(),
+            why: reason.into(),
         }
     }
 }
@@ -267,20 +267,20 @@ macro_rules! label_id {
     };
 }
 
-fn check_label(what: &'static str, text: &str) -> Result<(), InvalidId> {
+fn check_label(id_kind: &'static str, text: &str) -> Result<(), InvalidId> {
     if text.is_empty() {
-        return Err(InvalidId::new(what, text, "it is empty"));
+        return Err(InvalidId::new(id_kind, text, "it is empty"));
     }
     if text.len() > LABEL_MAX {
         return Err(InvalidId::new(
-            what,
+            id_kind,
             text,
             format!("it is longer than {LABEL_MAX} characters"),
         ));
     }
     match text.chars().find(|c| !c.is_ascii_graphic()) {
         Some(bad) => Err(InvalidId::new(
-            what,
+            id_kind,
             text,
             format!("character {bad:?} is not visible ASCII"),
         )),

@@ -10,9 +10,9 @@ impl Canonical for Text {
         put_text(self, out);
     }
     fn take(from: &mut Reader<'_>) -> Result<Self, CodecError> {
-        from.text().map(Self::new)
+        from.take_str().map(Self::new)
     }
     fn skip(from: &mut Reader<'_>) -> Result<(), CodecError> {
-        from.text().map(drop)
+        from.take_str().map(drop)
     }
 }

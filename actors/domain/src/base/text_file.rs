@@ -31,7 +31,7 @@ pub use self::DetectedEncoding as Marked;
 
 /// An error for input that is invalid in its detected encoding.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct NotText {
+pub struct TextDecodeError {
     /// The line number of the first invalid character, from 1.
     pub line: usize,
     /// The character's offset from the start of the file, in bytes.
@@ -40,7 +40,10 @@ pub struct NotText {
     byte: Option<u8>,
 }
 
-impl fmt::Display for NotText {
+#[doc(hidden)]
+pub use self::TextDecodeError as NotText;
+
+impl fmt::Display for TextDecodeError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "line {}: ", self.line)?;
         match (self.form, self.byte) {
@@ -59,13 +62,13 @@ impl fmt::Display for NotText {
     }
 }
 
-impl std::error::Error for NotText {}
+impl std::error::Error for TextDecodeError {}
 
 impl DetectedEncoding {
     /// Detects the encoding. Without a byte-order mark, a zero in the first two bytes implies UTF-16, since text does
     /// not start with NUL.
-    pub fn of(bytes: &[u8]) -> Self {
-        let (form, mark) = match bytes {
+    pub fn detect(bytes: &[u8]) -> Self {
+        let (form, bom_len) = match bytes {
             [0xef, 0xbb, 0xbf, ..] => (UnicodeForm::Utf8, 3),
             [0xff, 0xfe, ..] => (UnicodeForm::Utf16Little, 2),
             [0xfe, 0xff, ..] => (UnicodeForm::Utf16Big, 2),
@@ -73,7 +76,12 @@ impl DetectedEncoding {
             [0, (1..), ..] => (UnicodeForm::Utf16Big, 0),
             _ => (UnicodeForm::Utf8, 0),
         };
-        Self { form, mark }
+        Self { form, mark: bom_len }
+    }
+
+    #[doc(hidden)]
+    pub fn of(bytes: &[u8]) -> Self {
+        Self::detect(bytes)
     }
 }
 
@@ -81,16 +89,16 @@ impl DetectedEncoding {
 ///
 /// # Errors
 /// Fails with [`TextDecodeError`], which gives the line and a remedy, if the input is invalid in its detected encoding.
-pub fn decode(bytes: &[u8]) -> Result<Cow<'_, str>, NotText> {
-    let DetectedEncoding { form, mark } = DetectedEncoding::of(bytes);
-    let rest = bytes.get(mark..).unwrap_or_default();
+pub fn decode(bytes: &[u8]) -> Result<Cow<'_, str>, TextDecodeError> {
+    let DetectedEncoding { form, mark: bom_len } = DetectedEncoding::detect(bytes);
+    let rest = bytes.get(bom_len..).unwrap_or_default();
     let line_count = |text: &str| text.matches('\n').count() + 1;
     match form {
         UnicodeForm::Utf8 => std::str::from_utf8(rest).map(Cow::Borrowed).map_err(|error| {
             let valid_prefix = rest.get(..error.valid_up_to()).unwrap_or_default();
-            NotText {
+            TextDecodeError {
                 line: line_count(&String::from_utf8_lossy(valid_prefix)),
-                offset: mark + valid_prefix.len(),
+                offset: bom_len + valid_prefix.len(),
                 form,
                 byte: error.error_len().and_then(|_| rest.get(valid_prefix.len()).copied()),
             }
@@ -111,9 +119,9 @@ pub fn decode(bytes: &[u8]) -> Result<Cow<'_, str>, NotText> {
             if units == pairs.len() && odd_byte.is_empty() {
                 return Ok(Cow::Owned(text));
             }
-            Err(NotText {
+            Err(TextDecodeError {
                 line: line_count(&text),
-                offset: mark + 2 * units,
+                offset: bom_len + 2 * units,
                 form,
                 byte: None,
             })

@@ -149,8 +149,13 @@ impl Version {
     }
 
     /// Returns the version with this number, if this binary supports it.
-    pub fn of(number: u32) -> Option<Self> {
+    pub fn from_number(number: u32) -> Option<Self> {
         Self::ALL.iter().copied().find(|version| version.number() == number)
+    }
+
+    #[doc(hidden)]
+    pub fn of(number: u32) -> Option<Self> {
+        Self::from_number(number)
     }
 }
 
@@ -165,7 +170,7 @@ impl Canonical for Version {
     fn take(from: &mut Reader<'_>) -> Result<Self, CodecError> {
         let number = u32::take(from)?;
         let release = String::take(from)?;
-        match Self::of(number) {
+        match Self::from_number(number) {
             Some(version) if version.program() == release => Ok(version),
             Some(version) => Err(version_decode_error(format!(
                 "{number} came with program {}, not {release:?}",
@@ -179,16 +184,16 @@ impl Canonical for Version {
     }
 }
 
-pub(crate) fn version_decode_error(why: String) -> CodecError {
+pub(crate) fn version_decode_error(reason: String) -> CodecError {
     CodecError::Invalid {
         what: "cluster version",
-        why,
+        why: reason,
     }
 }
 
 /// Builds the refusal for a node whose binary does not support the active version.
-pub fn outdated(active: u32) -> Refusal {
-    let release = Version::of(active).unwrap_or(Version::NEWEST).program();
+pub fn outdated_binary_refusal(active: u32) -> Refusal {
+    let release = Version::from_number(active).unwrap_or(Version::NEWEST).program();
     Refusal::new(
         RefusalReason::ProgramOutdated,
         "version",
@@ -197,6 +202,9 @@ pub fn outdated(active: u32) -> Refusal {
         ),
     )
 }
+
+#[doc(hidden)]
+pub use self::outdated_binary_refusal as outdated;
 
 #[cfg(test)]
 mod tests {

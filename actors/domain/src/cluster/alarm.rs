@@ -328,7 +328,7 @@ impl AlarmKey {
     }
 
     /// Returns the first cluster version in which this alarm can be raised.
-    pub fn since(&self) -> Version {
+    pub fn min_version(&self) -> Version {
         match self {
             Self::Lost(_) | Self::Archive(_) | Self::Security(_) | Self::Draw | Self::List(_) => Version::V3,
             Self::Rollout(_) | Self::Observing(_) | Self::Algorithm(_) | Self::Radiation(_) => Version::V3,
@@ -346,6 +346,11 @@ impl AlarmKey {
             Self::Recovery(_) | Self::ImageReview(_) => Version::V5,
             _ => Version::V2,
         }
+    }
+
+    #[doc(hidden)]
+    pub fn since(&self) -> Version {
+        self.min_version()
     }
 }
 
@@ -422,7 +427,7 @@ impl FromStr for AlarmKey {
                 let (node, store) = rest.split_once(':').ok_or_else(invalid)?;
                 Ok(Self::Store {
                     node: node.parse()?,
-                    store: StoreKind::of_directory(store).ok_or_else(invalid)?,
+                    store: StoreKind::from_directory(store).ok_or_else(invalid)?,
                 })
             }
             Some(("recovery", "frozen")) => Ok(Self::Recovery(RecoveryAlarm::Frozen)),
@@ -688,7 +693,7 @@ mod tests {
         }
     }
 
-    fn raised() -> Alarms {
+    fn alarms_with_one_raised() -> Alarms {
         let mut alarms = Alarms::default();
         alarms.raise(KEY, EntryNo(4), Timestamp(10), "gone".to_owned());
         alarms
@@ -696,13 +701,13 @@ mod tests {
 
     #[test]
     fn alarm_is_removed_once_acknowledged_and_cleared_in_either_order() {
-        let mut alarms = raised();
+        let mut alarms = alarms_with_one_raised();
         alarms.acknowledge(&KEY, response(11));
         assert!(alarms.is_raised(&KEY));
         alarms.clear(&KEY, Timestamp(12));
         assert_eq!(alarms.get(&KEY), None);
 
-        let mut alarms = raised();
+        let mut alarms = alarms_with_one_raised();
         alarms.clear(&KEY, Timestamp(12));
         assert!(!alarms.is_raised(&KEY) && alarms.get(&KEY).is_some());
         alarms.acknowledge(&KEY, response(13));
@@ -711,7 +716,7 @@ mod tests {
 
     #[test]
     fn recurring_cause_raises_alarm_again_and_is_counted() {
-        let mut alarms = raised();
+        let mut alarms = alarms_with_one_raised();
         alarms.raise(KEY, EntryNo(5), Timestamp(11), "still gone".to_owned());
         assert_eq!(alarms.get(&KEY).unwrap().times, 1);
         alarms.clear(&KEY, Timestamp(12));
@@ -723,7 +728,7 @@ mod tests {
 
     #[test]
     fn shelving_expires_and_can_be_undone() {
-        let mut alarms = raised();
+        let mut alarms = alarms_with_one_raised();
         alarms.shelve(&KEY, Timestamp(20), response(11));
         let alarm = alarms.get(&KEY).unwrap();
         assert!(alarm.is_shelved(Timestamp(19)) && !alarm.is_shelved(Timestamp(20)));

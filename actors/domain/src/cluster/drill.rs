@@ -40,8 +40,13 @@ canonical!(struct Drills { begun, second_person, approvals });
 
 impl Drills {
     /// Returns the approvals that have not expired at `now`.
-    pub fn approvals(&self, now: Timestamp) -> impl Iterator<Item = &Approval> {
+    pub fn unexpired_approvals(&self, now: Timestamp) -> impl Iterator<Item = &Approval> {
         self.approvals.iter().filter(move |approval| now < approval.ends)
+    }
+
+    #[doc(hidden)]
+    pub fn approvals(&self, now: Timestamp) -> impl Iterator<Item = &Approval> {
+        self.unexpired_approvals(now)
     }
 
     pub(crate) fn approve(&mut self, new: Approval, now: Timestamp) {

@@ -237,7 +237,7 @@ impl Jobs {
     }
 
     /// Returns the last successful job of a kind.
-    pub fn last_good(&self, kind: JobKind) -> Option<&Job> {
+    pub fn last_successful(&self, kind: JobKind) -> Option<&Job> {
         self.of_kind(kind).find(|job| job.state == JobState::Succeeded)
     }
 
@@ -247,7 +247,7 @@ impl Jobs {
     }
 
     /// Returns whether a backup is expected every night.
-    pub fn is_nightly(&self) -> bool {
+    pub fn expects_nightly_backup(&self) -> bool {
         self.nightly_since.is_some()
     }
 
@@ -268,11 +268,11 @@ impl Jobs {
             causes
                 .extend(cause.map(|cause| (AlarmKey::Backup(alarm), format!("the last {name} failed: {cause:.120}"))));
         }
-        let last_good = self
-            .last_good(JobKind::Backup)
+        let last_success_at = self
+            .last_successful(JobKind::Backup)
             .map_or(Timestamp::ZERO, |job| job.updated_at);
         if let Some(since) = self.nightly_since
-            && now.millis_since(since.max(last_good)) > BACKUP_OVERDUE_HOURS * 3_600_000
+            && now.millis_since(since.max(last_success_at)) > BACKUP_OVERDUE_HOURS * 3_600_000
         {
             let detail = format!("no backup has succeeded for more than {BACKUP_OVERDUE_HOURS} hours");
             causes.push((AlarmKey::Backup(BackupAlarm::Overdue), detail));
@@ -319,12 +319,12 @@ impl Jobs {
 
     /// Fences the worker of an expired job, and prunes the history.
     fn retire_earlier_jobs(&mut self, kind: JobKind) {
-        let last_good = self.last_good(kind).map(|job| job.id);
+        let last_successful = self.last_successful(kind).map(|job| job.id);
         let earlier = Vec::from_iter(self.of_kind(kind).map(|job| (job.id, job.state)));
         for (age, (id, state)) in earlier.into_iter().enumerate() {
             if state == JobState::Running {
                 self.edit(id, |job| job.state = JobState::Lost);
-            } else if age + 1 >= HISTORY_PER_KIND && Some(id) != last_good {
+            } else if age + 1 >= HISTORY_PER_KIND && Some(id) != last_successful {
                 self.recent.remove(&id);
             }
         }

@@ -124,14 +124,17 @@ pub struct Move {
 /// a busy actor. Suspect nodes neither gain nor lose actors.
 ///
 /// Targets are chosen by rendezvous hashing with bounded load, so losing a node moves only that node's actors.
-pub fn solve(actors: &[PlaceableActor], nodes: &[EligibleNode]) -> Vec<Move> {
+pub fn plan_moves(actors: &[PlaceableActor], nodes: &[EligibleNode]) -> Vec<Move> {
     let mut moves = Vec::new();
-    for is_in_class in [is_lane as fn(&ActorKey) -> bool, is_fusion, is_scheduler] {
-        let group: Vec<&PlaceableActor> = actors.iter().filter(|actor| is_in_class(&actor.key)).collect();
-        solve_class(&group, nodes, &mut moves);
+    for is_of_kind in [is_lane as fn(&ActorKey) -> bool, is_fusion, is_scheduler] {
+        let group: Vec<&PlaceableActor> = actors.iter().filter(|actor| is_of_kind(&actor.key)).collect();
+        plan_moves_for_kind(&group, nodes, &mut moves);
     }
     moves
 }
+
+#[doc(hidden)]
+pub use self::plan_moves as solve;
 
 fn is_lane(key: &ActorKey) -> bool {
     matches!(key, ActorKey::Lane(_))
@@ -145,7 +148,7 @@ fn is_scheduler(key: &ActorKey) -> bool {
     matches!(key, ActorKey::Scheduler(_))
 }
 
-fn solve_class(actors: &[&PlaceableActor], nodes: &[EligibleNode], moves: &mut Vec<Move>) {
+fn plan_moves_for_kind(actors: &[&PlaceableActor], nodes: &[EligibleNode], moves: &mut Vec<Move>) {
     let capacity: u64 = nodes.iter().map(|host| u64::from(host.capacity)).sum();
     if capacity == 0 {
         return;
@@ -165,7 +168,7 @@ fn solve_class(actors: &[&PlaceableActor], nodes: &[EligibleNode], moves: &mut V
         load[host] += 1;
     }
     let mut place = |actor: &PlaceableActor, load: &mut [u64], from: Option<usize>| {
-        let preferred = nodes.iter().any(|host| actor.prefers.contains(&host.node));
+        let has_eligible_preference = nodes.iter().any(|host| actor.prefers.contains(&host.node));
         let is_valid_target =
             |index: &usize| nodes[*index].capacity > 0 && !nodes[*index].suspect && Some(*index) != from;
         let target = (0..nodes.len())
@@ -174,7 +177,7 @@ fn solve_class(actors: &[&PlaceableActor], nodes: &[EligibleNode], moves: &mut V
             .max_by_key(|index| {
                 let node = nodes[*index].node;
                 (
-                    preferred && actor.prefers.contains(&node),
+                    has_eligible_preference && actor.prefers.contains(&node),
                     rendezvous_score(&actor.key, node),
                 )
             });
@@ -252,10 +255,10 @@ mod tests {
             .collect()
     }
 
-    fn solve_until_stable(mut actors: Vec<PlaceableActor>, nodes: &[EligibleNode]) -> (Vec<PlaceableActor>, usize) {
+    fn plan_until_stable(mut actors: Vec<PlaceableActor>, nodes: &[EligibleNode]) -> (Vec<PlaceableActor>, usize) {
         let mut moved = 0;
         for _ in 0..100 {
-            let moves = solve(&actors, nodes);
+            let moves = plan_moves(&actors, nodes);
             if moves.is_empty() {
                 return (actors, moved);
             }
@@ -283,7 +286,7 @@ mod tests {
 
     #[test]
     fn placement_converges_within_the_load_bound() {
-        let (actors, _) = solve_until_stable(shards(|_| None), &eligible_nodes(&[1, 2, 3]));
+        let (actors, _) = plan_until_stable(shards(|_| None), &eligible_nodes(&[1, 2, 3]));
         for node in 1..=3 {
             assert!(
                 (1..=27).contains(&count_on_node(&actors, node)),
@@ -295,49 +298,49 @@ mod tests {
 
     #[test]
     fn losing_a_node_moves_only_its_actors() {
-        let (actors, _) = solve_until_stable(shards(|_| None), &eligible_nodes(&[1, 2, 3]));
+        let (actors, _) = plan_until_stable(shards(|_| None), &eligible_nodes(&[1, 2, 3]));
         let lost = count_on_node(&actors, 3);
-        let (after, moved) = solve_until_stable(actors, &eligible_nodes(&[1, 2]));
+        let (after, moved) = plan_until_stable(actors, &eligible_nodes(&[1, 2]));
         assert_eq!(count_on_node(&after, 3), 0);
         assert_eq!(moved, lost);
     }
 
     #[test]
     fn suspect_node_neither_gains_nor_loses_actors() {
-        let (actors, _) = solve_until_stable(shards(|_| None), &eligible_nodes(&[1, 2, 3]));
+        let (actors, _) = plan_until_stable(shards(|_| None), &eligible_nodes(&[1, 2, 3]));
         let kept = count_on_node(&actors, 2);
         let mut with_suspect = eligible_nodes(&[1, 2, 3]);
         with_suspect[1].suspect = true;
         assert_eq!(
-            solve(&actors, &with_suspect),
+            plan_moves(&actors, &with_suspect),
             [],
             "suspicion alone must not move actors"
         );
         // Node 3 now fails, and all its actors go to the only node that is not suspect.
-        let (after, _) = solve_until_stable(actors, &with_suspect[..2]);
+        let (after, _) = plan_until_stable(actors, &with_suspect[..2]);
         assert_eq!(count_on_node(&after, 2), kept);
         assert_eq!(count_on_node(&after, 1), usize::from(FUSION_SHARDS) - kept);
     }
 
     #[test]
     fn node_restart_places_all_its_actors_again() {
-        let (actors, _) = solve_until_stable(shards(|_| None), &eligible_nodes(&[1]));
+        let (actors, _) = plan_until_stable(shards(|_| None), &eligible_nodes(&[1]));
         let restarted = [EligibleNode {
             node: NodeId(1),
             boot: BootId(99),
             capacity: 100,
             suspect: false,
         }];
-        assert_eq!(solve(&actors, &restarted).len(), usize::from(FUSION_SHARDS));
+        assert_eq!(plan_moves(&actors, &restarted).len(), usize::from(FUSION_SHARDS));
     }
 
     #[test]
     fn rebalancing_is_gradual_and_skips_busy_actors() {
-        let (mut actors, _) = solve_until_stable(shards(|_| None), &eligible_nodes(&[1, 2]));
+        let (mut actors, _) = plan_until_stable(shards(|_| None), &eligible_nodes(&[1, 2]));
         for actor in &mut actors {
             actor.busy = count_on_node(std::slice::from_ref(actor), 1) == 1;
         }
-        let first = solve(&actors, &eligible_nodes(&[1, 2, 3]));
+        let first = plan_moves(&actors, &eligible_nodes(&[1, 2, 3]));
         assert!(first.len() <= 6, "{}", first.len());
         assert!(
             first
@@ -356,7 +359,7 @@ mod tests {
                 busy: false,
             })
             .collect();
-        for step in solve(&lanes, &eligible_nodes(&[1, 2, 3])) {
+        for step in plan_moves(&lanes, &eligible_nodes(&[1, 2, 3])) {
             let ActorKey::Lane(lane) = step.key else {
                 panic!("expected a lane")
             };

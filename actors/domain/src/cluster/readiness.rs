@@ -7,7 +7,7 @@ use crate::base::id::NodeId;
 
 /// The node-local inputs to the readiness check.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct Vitals {
+pub struct ReadinessInputs {
     /// The node's certificate is expired or revoked.
     pub certificate_invalid: bool,
     /// More than half of the voters respond to this node.
@@ -19,6 +19,9 @@ pub struct Vitals {
     /// How long this node has been missing an entry that another node has applied, in milliseconds.
     pub overtaken_ms: u64,
 }
+
+#[doc(hidden)]
+pub use self::ReadinessInputs as Vitals;
 
 /// The leader, as a node sees it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -72,7 +75,7 @@ impl fmt::Display for NotReady {
     }
 }
 
-impl Vitals {
+impl ReadinessInputs {
     /// Checks readiness, tolerating up to `lag_max_ms` of replication lag.
     ///
     /// # Errors
@@ -107,14 +110,14 @@ mod tests {
             answers,
             behind_ms,
         };
-        let healthy = Vitals {
+        let healthy = ReadinessInputs {
             certificate_invalid: false,
             has_quorum: true,
             leader: remote_leader(true, Some(3_000)),
             registered: true,
             overtaken_ms: 0,
         };
-        let with_leader = |leader| Vitals { leader, ..healthy };
+        let with_leader = |leader| ReadinessInputs { leader, ..healthy };
         for (vitals, expected) in [
             (healthy, Ok(())),
             (with_leader(Leader::Itself), Ok(())),
@@ -129,21 +132,21 @@ mod tests {
             ),
             (with_leader(remote_leader(true, None)), Err(NotReady::Lagging(node))),
             (
-                Vitals {
+                ReadinessInputs {
                     registered: false,
                     ..healthy
                 },
                 Err(NotReady::Starting),
             ),
             (
-                Vitals {
+                ReadinessInputs {
                     has_quorum: false,
                     ..with_leader(Leader::Itself)
                 },
                 Err(NotReady::NoQuorum),
             ),
             (
-                Vitals {
+                ReadinessInputs {
                     certificate_invalid: true,
                     ..with_leader(Leader::Itself)
                 },
@@ -156,7 +159,7 @@ mod tests {
 
     #[test]
     fn a_leader_whose_disk_stalls_is_not_ready() {
-        let leader = |overtaken_ms| Vitals {
+        let leader = |overtaken_ms| ReadinessInputs {
             certificate_invalid: false,
             has_quorum: true,
             leader: Leader::Itself,

@@ -11,7 +11,10 @@ use crate::screening::visit::{Agency, StopKey, StopTarget};
 /// Maximum number of entries that reports can add to a recovery.
 pub const ENTRIES_MAX: usize = 20_000;
 /// Maximum number of containers in one report.
-pub const REPORT_MAX: usize = 1000;
+pub const MAX_CONTAINERS_PER_REPORT: usize = 1000;
+
+#[doc(hidden)]
+pub use self::MAX_CONTAINERS_PER_REPORT as REPORT_MAX;
 /// A sentinel note digest for holds reinstated by a recovery. It refers to no record, so these holds do not depend on
 /// the personal data store.
 pub const HOLD_NOTE: Digest = Digest([0; 32]);

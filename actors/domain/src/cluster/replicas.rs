@@ -3,9 +3,15 @@
 use crate::base::id::LABEL_MAX;
 
 /// Default number of replicas per raw reading, if the cluster has enough nodes.
-pub const COPIES: usize = 2;
+pub const DEFAULT_REPLICAS: usize = 2;
+
+#[doc(hidden)]
+pub use self::DEFAULT_REPLICAS as COPIES;
 /// Maximum configurable number of replicas.
-pub const COPIES_MAX: usize = 9;
+pub const MAX_REPLICAS: usize = 9;
+
+#[doc(hidden)]
+pub use self::MAX_REPLICAS as COPIES_MAX;
 
 /// Validates a zone name.
 ///

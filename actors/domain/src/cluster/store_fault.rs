@@ -59,8 +59,13 @@ impl StoreKind {
     }
 
     /// Returns the store with this [directory](Self::directory).
-    pub fn of_directory(name: &str) -> Option<Self> {
+    pub fn from_directory(name: &str) -> Option<Self> {
         Self::ALL.into_iter().find(|store| store.directory() == name)
+    }
+
+    #[doc(hidden)]
+    pub fn of_directory(name: &str) -> Option<Self> {
+        Self::from_directory(name)
     }
 
     fn title(self) -> &'static str {
@@ -141,7 +146,7 @@ impl StoreFault {
     /// Returns a message with the node, store, cause and remedy.
     pub fn describe(&self, node: NodeId) -> String {
         let (title, directory, cause) = (self.store.title(), self.store.directory(), &self.cause);
-        let enlarge =
+        let space_advice =
             format!("Enlarge the volume of `{directory}` or free space on it, but delete none of the node's files");
         match self.condition {
             StoreCondition::Damaged => format!(
@@ -150,10 +155,12 @@ impl StoreFault {
             ),
             StoreCondition::Unwritable => {
                 format!(
-                    "the {title} of {node} cannot be written: {cause}. {enlarge}. If it is not full, check permissions and disk"
+                    "the {title} of {node} cannot be written: {cause}. {space_advice}. If it is not full, check permissions and disk"
                 )
             }
-            StoreCondition::AlmostFull => format!("the {title} of {node} is running out of space: {cause}. {enlarge}"),
+            StoreCondition::AlmostFull => {
+                format!("the {title} of {node} is running out of space: {cause}. {space_advice}")
+            }
         }
     }
 

@@ -3,13 +3,13 @@
 use std::cmp::Reverse;
 
 use super::facts::{declaration_fact, is_image, opaque_percent};
-use super::place::{Appearance, Place};
-use super::{Sum, View};
+use super::place::{Appearance, ImageRegion};
+use super::{ScoreBreakdown, SourceSummary};
 use crate::evidence::{Modality, ThreatFamily};
 use crate::finding::{Finding, FindingCode};
 use crate::fusion::{Reason, Verdict};
 use crate::manifest::Manifest;
-use crate::screening::radiation_alarm::nuclides;
+use crate::screening::radiation_alarm::parse_nuclides;
 
 /// Nuclides that occur naturally in stone, ceramics and fertiliser.
 const NATURAL_NUCLIDES: [&str; 3] = ["K-40", "Ra-226", "Th-232"];
@@ -25,13 +25,13 @@ pub struct Cause {
     /// The leading reason.
     pub reason: Reason,
     /// The main source for `reason`, if any.
-    pub decisive: Option<Decisive>,
+    pub decisive: Option<CitedEvidence>,
     /// Other families whose scores lead to the same tier, worst first.
     pub also: Vec<ThreatFamily>,
     /// Identified nuclides that `decisive` does not name.
     pub nuclides: Vec<String>,
     /// Up to three observations that raise suspicion, starting with `decisive`.
-    pub key_facts: Vec<Decisive>,
+    pub key_facts: Vec<CitedEvidence>,
     /// All missing required evidence. If `reason` is an unmet requirement, inconclusive and stale evidence is included
     /// too.
     pub unmet: Vec<Reason>,
@@ -44,22 +44,25 @@ pub struct Cause {
 /// The source with the largest contribution is cited, unless it has only a score and another source with a notable
 /// contribution has a concrete observation. For undeclared goods, notable facts about the whole load take precedence.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Decisive {
+pub struct CitedEvidence {
     /// The device id, or the modality's name if there is no device.
     pub source: String,
     /// The source's modality.
     pub modality: Modality,
     /// The observation.
-    pub observed: Observed,
+    pub observed: SourceObservation,
     /// The finding from which the observation was derived.
     pub finding: Option<Finding>,
 }
 
+#[doc(hidden)]
+pub use self::CitedEvidence as Decisive;
+
 /// A source's observation, in a structured form that can be localised.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Observed {
+pub enum SourceObservation {
     /// A region of an image.
-    Object(Place),
+    Object(ImageRegion),
     /// Measured minus declared mass, in kilograms.
     ExcessMass(i32),
     /// Nuclides, such as `Cs-137`.
@@ -81,10 +84,18 @@ pub enum Observed {
     PastFinds,
 }
 
+#[doc(hidden)]
+pub use self::SourceObservation as Observed;
+
 impl Cause {
     /// `sums` must be sorted worst first, and `views` must be in the same order as each sum's terms.
-    pub(super) fn from_verdict(verdict: &Verdict, sums: &[Sum], views: &[View], manifest: Option<&Manifest>) -> Self {
-        let verdict = verdict.without_outstanding();
+    pub(super) fn from_verdict(
+        verdict: &Verdict,
+        sums: &[ScoreBreakdown],
+        views: &[SourceSummary],
+        manifest: Option<&Manifest>,
+    ) -> Self {
+        let verdict = verdict.without_outstanding_controls();
         let observations = |reason: &Reason| observations(reason, sums, views, manifest);
         let tier_reasons = verdict.reasons.iter().filter(|reason| reason.tier() == verdict.tier);
         let mut causes: Vec<_> = tier_reasons
@@ -102,8 +113,8 @@ impl Cause {
         let mut causes = causes.into_iter();
         let (reason, decisive) = causes.next().unwrap_or((&Reason::NothingAgainst, None));
         let unexplained = views.iter().filter(|view| !view.is_explained_by_goods());
-        let mut nuclides = nuclides(unexplained.flat_map(|view| &view.findings));
-        if let Some(Observed::Nuclides(named)) = decisive.as_ref().map(|item| &item.observed) {
+        let mut nuclides = parse_nuclides(unexplained.flat_map(|view| &view.findings));
+        if let Some(SourceObservation::Nuclides(named)) = decisive.as_ref().map(|item| &item.observed) {
             nuclides.retain(|item| !named.contains(item));
         }
         let opaque_percent = opaque_percent(views);
@@ -132,12 +143,12 @@ impl Cause {
     }
 }
 
-impl Decisive {
-    fn from_view(view: &View, finding: Option<&Finding>) -> Self {
+impl CitedEvidence {
+    fn from_view(view: &SourceSummary, finding: Option<&Finding>) -> Self {
         Self {
             source: view.source.clone(),
             modality: view.modality,
-            observed: finding.map_or(Observed::Score, |finding| observed(finding, view)),
+            observed: finding.map_or(SourceObservation::Score, |finding| parse_observation(finding, view)),
             finding: finding.cloned(),
         }
     }
@@ -146,12 +157,12 @@ impl Decisive {
         use FindingCode::{GoodsMismatch, LoadInEmpty};
         matches!(
             self.observed,
-            Observed::ExcessMass(_) | Observed::Finding(LoadInEmpty | GoodsMismatch)
+            SourceObservation::ExcessMass(_) | SourceObservation::Finding(LoadInEmpty | GoodsMismatch)
         )
     }
 }
 
-impl View {
+impl SourceSummary {
     /// Returns whether the declared goods explain the gamma alarm and there is no other radiation alarm.
     fn is_explained_by_goods(&self) -> bool {
         let has = |code| self.finding(code).is_some();
@@ -159,7 +170,7 @@ impl View {
         has(FindingCode::NaturalExplained)
             && !has(FindingCode::GammaUnexplained)
             && !has(FindingCode::NeutronAlarm)
-            && nuclides(self.findings.iter()).iter().all(natural)
+            && parse_nuclides(self.findings.iter()).iter().all(natural)
     }
 }
 
@@ -178,7 +189,12 @@ fn family_of(reason: &Reason) -> Option<ThreatFamily> {
 }
 
 /// Returns the contribution and observation of each source that supports `reason`, with the decisive source first.
-fn observations(reason: &Reason, sums: &[Sum], views: &[View], manifest: Option<&Manifest>) -> Vec<(i32, Decisive)> {
+fn observations(
+    reason: &Reason,
+    sums: &[ScoreBreakdown],
+    views: &[SourceSummary],
+    manifest: Option<&Manifest>,
+) -> Vec<(i32, CitedEvidence)> {
     match reason {
         Reason::Score { family, .. } => {
             let terms = sums
@@ -186,14 +202,16 @@ fn observations(reason: &Reason, sums: &[Sum], views: &[View], manifest: Option<
                 .filter(|sum| sum.family == *family)
                 .flat_map(|sum| &sum.terms);
             let positive_terms = terms.zip(views).filter(|(term, _)| term.adds > 0);
-            let mut all =
-                Vec::from_iter(positive_terms.map(|(term, view)| (term.adds, observation(view, *family, manifest))));
+            let mut all = Vec::from_iter(
+                positive_terms.map(|(term, view)| (term.adds, best_observation(view, *family, manifest))),
+            );
             all.sort_by_key(|(contribution, fact)| {
-                let is_vague = matches!(fact.observed, Observed::Score | Observed::PastFinds);
-                let concrete =
+                let is_vague = matches!(fact.observed, SourceObservation::Score | SourceObservation::PastFinds);
+                let is_concrete =
                     *contribution >= NOTABLE_MILLI_DECIBANS && (!is_vague || fact.modality == Modality::Radiation);
-                let whole = concrete && *family == ThreatFamily::Undeclared && fact.is_about_the_whole_load();
-                (whole, concrete, *contribution)
+                let is_whole_load_fact =
+                    is_concrete && *family == ThreatFamily::Undeclared && fact.is_about_the_whole_load();
+                (is_whole_load_fact, is_concrete, *contribution)
             });
             all.reverse();
             all
@@ -205,7 +223,7 @@ fn observations(reason: &Reason, sums: &[Sum], views: &[View], manifest: Option<
                 let nuclide = nuclide.filter(|_| *code == FindingCode::GammaUnexplained);
                 (
                     i32::MAX,
-                    Decisive::from_view(view, nuclide.or_else(|| view.finding(*code))),
+                    CitedEvidence::from_view(view, nuclide.or_else(|| view.finding(*code))),
                 )
             }))
         }
@@ -213,21 +231,21 @@ fn observations(reason: &Reason, sums: &[Sum], views: &[View], manifest: Option<
     }
 }
 
-fn observation(view: &View, family: ThreatFamily, manifest: Option<&Manifest>) -> Decisive {
+fn best_observation(view: &SourceSummary, family: ThreatFamily, manifest: Option<&Manifest>) -> CitedEvidence {
     let is_model_score =
         |candidate: &&Finding| candidate.code == FindingCode::DeclarationWeighed && candidate.field == family.name();
-    let declared = view.findings.iter().find(is_model_score).and_then(|finding| {
-        Some(Decisive {
+    let from_declaration = view.findings.iter().find(is_model_score).and_then(|finding| {
+        Some(CitedEvidence {
             observed: declaration_fact(&finding.detail, manifest?)?,
-            ..Decisive::from_view(view, Some(finding))
+            ..CitedEvidence::from_view(view, Some(finding))
         })
     });
     let ranked = view
         .findings
         .iter()
-        .filter_map(|candidate| Some((rank(candidate, family)?, candidate)));
-    declared.unwrap_or_else(|| {
-        Decisive::from_view(
+        .filter_map(|candidate| Some((relevance_rank(candidate, family)?, candidate)));
+    from_declaration.unwrap_or_else(|| {
+        CitedEvidence::from_view(
             view,
             ranked.min_by_key(|(rank, _)| *rank).map(|(_, candidate)| candidate),
         )
@@ -235,13 +253,14 @@ fn observation(view: &View, family: ThreatFamily, manifest: Option<&Manifest>) -
 }
 
 /// Returns the decisive observation, then the other notable observations by contribution, with unexplained scores last.
-fn key_facts(decisive: Option<&Decisive>, mut others: Vec<(i32, Decisive)>) -> Vec<Decisive> {
+fn key_facts(decisive: Option<&CitedEvidence>, mut others: Vec<(i32, CitedEvidence)>) -> Vec<CitedEvidence> {
     others.retain(|(contribution, _)| *contribution >= NOTABLE_MILLI_DECIBANS);
-    others.sort_by_key(|(contribution, fact)| (fact.observed == Observed::Score, Reverse(*contribution)));
+    others.sort_by_key(|(contribution, fact)| (fact.observed == SourceObservation::Score, Reverse(*contribution)));
     let mut facts = Vec::from_iter(decisive.cloned());
     for (_, fact) in others {
-        let is_duplicate = |known: &Decisive| {
-            known.modality == fact.modality && (known.observed == fact.observed || fact.observed == Observed::Score)
+        let is_duplicate = |known: &CitedEvidence| {
+            known.modality == fact.modality
+                && (known.observed == fact.observed || fact.observed == SourceObservation::Score)
         };
         if facts.len() < MAX_KEY_FACTS && !facts.iter().any(is_duplicate) {
             facts.push(fact);
@@ -252,7 +271,7 @@ fn key_facts(decisive: Option<&Decisive>, mut others: Vec<(i32, Decisive)>) -> V
 
 /// Ranks how well a finding explains a suspicion of `family`: 0 is best, and `None` means not at all. Callers break
 /// ties by the source's order of findings.
-fn rank(finding: &Finding, family: ThreatFamily) -> Option<u8> {
+fn relevance_rank(finding: &Finding, family: ThreatFamily) -> Option<u8> {
     use FindingCode as F;
     let refers_to = |family: ThreatFamily| finding.field == family.name();
     if !finding.code.is_about_the_container()
@@ -263,7 +282,7 @@ fn rank(finding: &Finding, family: ThreatFamily) -> Option<u8> {
         return None;
     }
     let undeclared = family == ThreatFamily::Undeclared;
-    if let Some(place) = Place::of(&finding.detail) {
+    if let Some(place) = ImageRegion::parse(&finding.detail) {
         return Some(match (family, place.appearance) {
             _ if refers_to(family) => 1,
             (ThreatFamily::Undeclared, _) => 5,
@@ -286,21 +305,21 @@ fn rank(finding: &Finding, family: ThreatFamily) -> Option<u8> {
     }
 }
 
-fn observed(finding: &Finding, view: &View) -> Observed {
+fn parse_observation(finding: &Finding, view: &SourceSummary) -> SourceObservation {
     let same_code = view.findings.iter().filter(|other| other.code == finding.code);
     let specific = match finding.code {
         FindingCode::MassOverDeclared | FindingCode::MassUnderDeclared => {
-            excess_kg(&finding.detail).map(Observed::ExcessMass)
+            excess_kg(&finding.detail).map(SourceObservation::ExcessMass)
         }
-        FindingCode::NuclideFound => Some(nuclides(same_code))
+        FindingCode::NuclideFound => Some(parse_nuclides(same_code))
             .filter(|named| !named.is_empty())
-            .map(Observed::Nuclides),
-        FindingCode::SubstanceFound | FindingCode::NqrLineFound => Some(Observed::Substances(distinct(
+            .map(SourceObservation::Nuclides),
+        FindingCode::SubstanceFound | FindingCode::NqrLineFound => Some(SourceObservation::Substances(distinct(
             same_code.map(|other| other.field.clone()),
         ))),
-        _ => Place::of(&finding.detail).map(Observed::Object),
+        _ => ImageRegion::parse(&finding.detail).map(SourceObservation::Object),
     };
-    specific.unwrap_or(Observed::Finding(finding.code))
+    specific.unwrap_or(SourceObservation::Finding(finding.code))
 }
 
 /// Parses a detail such as `measured 21400 kg, declared 18600 kg` and returns the first mass minus the second.
@@ -323,36 +342,36 @@ fn distinct(names: impl Iterator<Item = String>) -> Vec<String> {
 
 #[cfg(test)]
 mod tests {
-    use super::super::{Headline, Term};
+    use super::super::{Headline, ScoreTerm};
     use super::*;
     use crate::evidence::{Ability, Weights};
     use crate::id::SampleNo;
     use crate::manifest::{Amount, GoodsItem};
     use crate::policy::Tier;
 
-    const SPOT: &str = "0.13 x 0.13 m at 3.65 m from the front, 1.09 m below the roof";
+    const REGION_DETAIL: &str = "0.13 x 0.13 m at 3.65 m from the front, 1.09 m below the roof";
 
     /// Builds the headline for an `Exam` verdict on `families`, worst first. Each source adds its given contribution to
     /// every family.
     fn sentence(families: &[ThreatFamily], sources: &[(Modality, i32, &[Finding])]) -> String {
-        Headline::of_verdict(Tier::Exam, cause(families, sources, None)).sentence()
+        Headline::from_verdict(Tier::Exam, cause(families, sources, None)).sentence()
     }
 
     fn cause(families: &[ThreatFamily], sources: &[(Modality, i32, &[Finding])], manifest: Option<&Manifest>) -> Cause {
         let (ability, tier, source) = (Ability::Clear, Tier::Exam, String::new);
-        let term = |&(modality, adds, _): &(Modality, i32, &[Finding])| Term {
+        let term = |&(modality, adds, _): &(Modality, i32, &[Finding])| ScoreTerm {
             source: source(),
             modality,
             ability,
             adds,
         };
-        let view = |&(modality, _, found): &(Modality, i32, &[Finding])| View {
+        let view = |&(modality, _, found): &(Modality, i32, &[Finding])| SourceSummary {
             source: source(),
             modality,
             ability,
             findings: found.to_vec(),
         };
-        let sum = |&family: &ThreatFamily| Sum {
+        let sum = |&family: &ThreatFamily| ScoreBreakdown {
             family,
             prior: 0,
             terms: sources.iter().map(term).collect(),
@@ -384,16 +403,20 @@ mod tests {
     }
 
     #[test]
-    fn a_nuclear_suspicion_cites_the_dense_object_and_not_the_first_mark() {
+    fn nuclear_suspicion_cites_the_dense_object_not_the_first_anomaly() {
         let lighter = "lighter: -6 kg, 0.42 x 0.42 m at 0.90 m from the front, 1.44 m below the roof";
-        let marks = [
+        let anomalies = [
             Finding::new(FindingCode::DensityAnomaly, "image.1", lighter),
-            Finding::new(FindingCode::DensityAnomaly, "image.2", format!("dense: +6 kg, {SPOT}")),
+            Finding::new(
+                FindingCode::DensityAnomaly,
+                "image.2",
+                format!("dense: +6 kg, {REGION_DETAIL}"),
+            ),
         ];
         assert_eq!(
             sentence(
                 &[ThreatFamily::Nuclear, ThreatFamily::Weapons],
-                &[(Modality::Radiography, 30_000, &marks)]
+                &[(Modality::Radiography, 30_000, &anomalies)]
             ),
             "Held for examination. Dense object 3.7 m from the front (X-ray image): possible nuclear or radioactive \
              material. Also flagged: weapons."
@@ -406,7 +429,7 @@ mod tests {
             Finding::new(
                 FindingCode::DensityAnomaly,
                 "image.1",
-                format!("denser: +16 kg, {SPOT}"),
+                format!("denser: +16 kg, {REGION_DETAIL}"),
             ),
             Finding::new(
                 FindingCode::MassOverDeclared,
@@ -445,9 +468,9 @@ mod tests {
         let image = [Finding::new(
             FindingCode::DensityAnomaly,
             "image.1",
-            format!("not penetrated: +15 kg, {SPOT}"),
+            format!("not penetrated: +15 kg, {REGION_DETAIL}"),
         )];
-        let scale = [Finding::new(
+        let weighbridge = [Finding::new(
             FindingCode::MassOverDeclared,
             "",
             "measured 31590 kg, declared 24292 kg, sigma 459 kg",
@@ -469,12 +492,12 @@ mod tests {
             (Modality::Manifest, 16_695, &declared[..]),
             (Modality::Radiography, 10_981, &image[..]),
             (Modality::Magnetometer, 12_000, &[][..]),
-            (Modality::Weighbridge, 9_907, &scale[..]),
+            (Modality::Weighbridge, 9_907, &weighbridge[..]),
         ];
         let cause = cause(&[ThreatFamily::Undeclared], &sources, Some(&manifest));
         assert_eq!(cause.decisive.as_ref(), cause.key_facts.first());
         assert_eq!(
-            Vec::from_iter(cause.key_facts.iter().map(Decisive::sentence)),
+            Vec::from_iter(cause.key_facts.iter().map(CitedEvidence::sentence)),
             [
                 "7,298 kg heavier than declared (weighbridge)",
                 "Unusual declared value of 0.14 EUR/kg (declaration)",
@@ -491,13 +514,13 @@ mod tests {
             "image",
             "83 % of the scanned load",
         )];
-        let side = View {
+        let side = SourceSummary {
             source: String::new(),
             modality,
             ability,
             findings,
         };
-        let reason = |reasons: &[Reason], views: &[View]| {
+        let reason = |reasons: &[Reason], views: &[SourceSummary]| {
             let verdict = Verdict {
                 tier,
                 scores: Weights::ZERO,
@@ -505,7 +528,7 @@ mod tests {
                 stopped: false,
                 reasons: reasons.to_vec(),
             };
-            Headline::of_verdict(reasons[0].tier(), Cause::from_verdict(&verdict, &[], views, None)).reason()
+            Headline::from_verdict(reasons[0].tier(), Cause::from_verdict(&verdict, &[], views, None)).reason()
         };
         let missing = [Modality::Magnetometer, Modality::Trace, Modality::Weighbridge];
         let mut reasons = Vec::from(missing.map(|modality| Reason::Missing { modality, tier }));
@@ -514,7 +537,7 @@ mod tests {
             ability,
             tier,
         });
-        let above = View {
+        let above = SourceSummary {
             modality: Modality::RadiographyAbove,
             ability: Ability::Clear,
             ..side.clone()

@@ -1,12 +1,12 @@
 //! Extracts facts about declarations and opaque images by parsing finding details. The wording of those details is part
 //! of the log format.
 
-use super::View;
-use super::decisive::Observed;
+use super::SourceSummary;
+use super::decisive::SourceObservation;
 use crate::evidence::{Ability, Modality};
 use crate::finding::FindingCode;
 use crate::manifest::{GoodsItem, Manifest};
-use crate::model::SIMULATED_TRADE;
+use crate::model::SIMULATED_MODEL_MARKER;
 
 pub(super) fn is_image(modality: Modality) -> bool {
     matches!(modality, Modality::Radiography | Modality::RadiographyAbove)
@@ -14,9 +14,9 @@ pub(super) fn is_image(modality: Modality) -> bool {
 
 /// Returns the percentage of the load that X-rays did not penetrate in the best image, or `None` if any image is
 /// conclusive.
-pub(super) fn opaque_percent(views: &[View]) -> Option<u32> {
+pub(super) fn opaque_percent(views: &[SourceSummary]) -> Option<u32> {
     let images = views.iter().filter(|view| is_image(view.modality));
-    let percent = |view: &View| -> Option<u32> {
+    let percent = |view: &SourceSummary| -> Option<u32> {
         view.finding(FindingCode::NotPenetrated)?
             .detail
             .split_once(" %")?
@@ -31,14 +31,14 @@ pub(super) fn opaque_percent(views: &[View]) -> Option<u32> {
 /// Derives a fact from the largest positive factor in a model's score detail, such as
 /// `undeclared, goods item 1: +7.378 dB = unit price +4.224, mass -0.329`. Models trained on simulated data are
 /// ignored, because their factors do not describe this port.
-pub(super) fn declaration_fact(detail: &str, manifest: &Manifest) -> Option<Observed> {
+pub(super) fn declaration_fact(detail: &str, manifest: &Manifest) -> Option<SourceObservation> {
     let (head, terms) = detail
         .split_once(" = ")
-        .filter(|(head, _)| !head.contains(SIMULATED_TRADE))?;
+        .filter(|(head, _)| !head.contains(SIMULATED_MODEL_MARKER))?;
     let mut terms = terms.split(", ").filter_map(|term| term.rsplit_once(' '));
     let (factor, _) = terms.find(|(_, contribution)| contribution.starts_with('+'))?;
     if factor.ends_with(" finds") {
-        return Some(Observed::PastFinds);
+        return Some(SourceObservation::PastFinds);
     }
     let sequence: u32 = head.split_once("goods item ")?.1.split_once(':')?.0.parse().ok()?;
     let mut items = manifest.goods.iter().filter(|item| item.sequence == sequence);
@@ -48,14 +48,14 @@ pub(super) fn declaration_fact(detail: &str, manifest: &Manifest) -> Option<Obse
     }
 }
 
-fn unit_price(item: &GoodsItem) -> Option<Observed> {
+fn unit_price(item: &GoodsItem) -> Option<SourceObservation> {
     let (amount, grams) = (item.amount.as_ref()?, item.gross_mass_g.or(item.net_mass_g)?);
     let millionths = (u128::try_from(amount.hundredths).ok()? * 10_000_000).checked_div(grams.into())?;
     let per_kg = match (millionths + 5_000) / 10_000 {
         0 => format!("0.{:04}", (millionths + 50) / 100),
         hundredths => format!("{}.{:02}", hundredths / 100, hundredths % 100),
     };
-    Some(Observed::UnitPrice {
+    Some(SourceObservation::UnitPrice {
         per_kg,
         currency: amount.currency.to_string(),
     })
@@ -82,14 +82,14 @@ mod tests {
             ..Manifest::default()
         };
         for factor in ["origin: past finds", "unit price"] {
-            let fact = |mark| {
+            let fact = |suffix| {
                 declaration_fact(
-                    &format!("undeclared, goods item 1: +4.000 dB{mark} = {factor} +4.000"),
+                    &format!("undeclared, goods item 1: +4.000 dB{suffix} = {factor} +4.000"),
                     &manifest,
                 )
             };
             assert!(fact("").is_some());
-            assert_eq!(fact(SIMULATED_TRADE), None);
+            assert_eq!(fact(SIMULATED_MODEL_MARKER), None);
         }
     }
 }

@@ -2,7 +2,7 @@
 //! all get this reason from [`headline`].
 
 use super::decisive::Cause;
-use super::{Explanation, words};
+use super::{Explanation, english};
 use crate::examination::Find;
 use crate::fusion::Reason;
 use crate::image_review::ImageVerdict;
@@ -19,10 +19,10 @@ pub struct Headline {
     /// The cause derived from the evidence, or `None` if there is no verdict to show.
     pub cause: Option<Cause>,
     /// The main circumstance other than the evidence, such as a hold.
-    pub control: Option<Control>,
-    /// The kinds of grounds for a selection that is still due, such as `rule`; empty for [`Reader::Public`].
+    pub control: Option<Circumstance>,
+    /// The kinds of grounds for a selection that is still due, such as `rule`; empty for [`HeadlineAudience::Public`].
     pub grounds: Vec<&'static str>,
-    /// The finds of the latest examination; empty for [`Reader::Public`].
+    /// The finds of the latest examination; empty for [`HeadlineAudience::Public`].
     pub finds: Vec<Find>,
 }
 
@@ -63,7 +63,7 @@ pub enum Status {
 
 /// A circumstance, other than the evidence, that explains a case's status.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Control {
+pub enum Circumstance {
     /// An officer placed a hold.
     Hold,
     /// An examination is due.
@@ -106,20 +106,26 @@ pub enum Control {
     ScanUploaded,
 }
 
+#[doc(hidden)]
+pub use self::Circumstance as Control;
+
 /// The audience of a headline, which determines how much is disclosed.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Reader {
+pub enum HeadlineAudience {
     /// May see selection grounds and examination results.
     Customs,
     /// May see only the channel and any hold.
     Public,
 }
 
+#[doc(hidden)]
+pub use self::HeadlineAudience as Reader;
+
 /// Builds a case's headline. Pass the `explanation` of its conclusion to have the reason cite a source.
-pub fn headline(case: &Inspection, explanation: Option<&Explanation>, reader: Reader) -> Headline {
+pub fn headline(case: &Inspection, explanation: Option<&Explanation>, reader: HeadlineAudience) -> Headline {
     // A terminal system must not act on the proposal of an observe-only lane.
-    let disclosed = reader == Reader::Customs || !case.rollout.observed;
-    let is_opaque = explanation.is_some_and(|one| one.cause.opaque_percent.is_some());
+    let disclosed = reader == HeadlineAudience::Customs || !case.rollout.observed;
+    let is_opaque = explanation.is_some_and(|item| item.cause.opaque_percent.is_some());
     let scan = case
         .leading_scan()
         .filter(|scan| is_opaque || !case.is_inconclusive(scan));
@@ -129,22 +135,23 @@ pub fn headline(case: &Inspection, explanation: Option<&Explanation>, reader: Re
         Some(explanation) => explanation.cause.clone(),
         None => Cause::from_verdict(verdict, &[], &[], None),
     });
-    let flagged = cause.as_ref().is_some_and(|one| one.reason != Reason::NothingAgainst);
+    let flagged = cause.as_ref().is_some_and(|item| item.reason != Reason::NothingAgainst);
     // "No risk indicators" would contradict the analyst.
-    let has_adverse_review = reader == Reader::Customs && case.image_reviews.iter().any(|one| one.is_adverse());
-    let cause =
-        cause.filter(|one| flagged || !has_adverse_review || one.opaque_percent.is_some() || !one.nuclides.is_empty());
-    let control = control(case, reader, flagged);
+    let has_adverse_review =
+        reader == HeadlineAudience::Customs && case.image_reviews.iter().any(|item| item.is_adverse());
+    let cause = cause
+        .filter(|item| flagged || !has_adverse_review || item.opaque_percent.is_some() || !item.nuclides.is_empty());
+    let control = main_circumstance(case, reader, flagged);
     let examined = case.targeting.examinations.last();
-    let finds = examined.filter(|_| reader == Reader::Customs);
+    let finds = examined.filter(|_| reader == HeadlineAudience::Customs);
     let finds = finds.map_or_else(Vec::new, |record| record.examination.finds.clone());
-    let selected = matches!(control, Some(Control::Examination | Control::DocumentCheck));
+    let selected = matches!(control, Some(Circumstance::Examination | Circumstance::DocumentCheck));
     Headline {
         status: status(case, control),
         cause,
         control,
-        grounds: match selected && reader == Reader::Customs {
-            true => grounds(case),
+        grounds: match selected && reader == HeadlineAudience::Customs {
+            true => ground_kinds(case),
             false => Vec::new(),
         },
         finds,
@@ -153,11 +160,11 @@ pub fn headline(case: &Inspection, explanation: Option<&Explanation>, reader: Re
 
 impl Headline {
     /// Builds the headline for a verdict alone, before any officer has acted.
-    pub fn of_verdict(tier: Tier, cause: Cause) -> Self {
+    pub fn from_verdict(tier: Tier, cause: Cause) -> Self {
         let flagged = cause.reason != Reason::NothingAgainst;
         let (status, control) = match tier {
             Tier::Release => (Status::Released, None),
-            Tier::Review => (Status::Review, (!flagged).then_some(Control::DocumentCheck)),
+            Tier::Review => (Status::Review, (!flagged).then_some(Circumstance::DocumentCheck)),
             Tier::Exam => (Status::Examination, None),
         };
         Self {
@@ -169,14 +176,19 @@ impl Headline {
         }
     }
 
+    #[doc(hidden)]
+    pub fn of_verdict(tier: Tier, cause: Cause) -> Self {
+        Self::from_verdict(tier, cause)
+    }
+
     /// Returns the reason in English, without the status. Empty if there is no reason yet.
     pub fn reason(&self) -> String {
-        words::reason(self)
+        english::reason_text(self)
     }
 
     /// Returns the status and reason in English.
     pub fn sentence(&self) -> String {
-        format!("{}. {}", words::status(self.status), self.reason())
+        format!("{}. {}", english::status_label(self.status), self.reason())
             .trim_end()
             .to_owned()
     }
@@ -195,16 +207,16 @@ fn is_seizure_reversed(case: &Inspection) -> bool {
     seizure.is_some_and(|seizure| !records.any(|record| record.correction.is_none() && record.at > seizure.at))
 }
 
-fn status(case: &Inspection, control: Option<Control>) -> Status {
+fn status(case: &Inspection, control: Option<Circumstance>) -> Status {
     match (case.stage, control) {
         (Stage::Announced | Stage::Profiled, _) => Status::Announced,
         (Stage::Queued | Stage::Assigned { .. }, _) => Status::AwaitingScan,
         (Stage::InPass { .. }, _) => Status::Scanning,
         (Stage::Released, _) if last_ruling(case) == Some(Ruling::Release) => Status::ReleasedByOfficer,
         (Stage::Released, _) => Status::Released,
-        (Stage::UnderReview | Stage::Held, Some(Control::Hold)) => Status::OnHold,
+        (Stage::UnderReview | Stage::Held, Some(Circumstance::Hold)) => Status::OnHold,
         (Stage::UnderReview, _) => Status::Review,
-        (Stage::Held, Some(Control::Found | Control::NothingFound)) => Status::Examined,
+        (Stage::Held, Some(Circumstance::Found | Circumstance::NothingFound)) => Status::Examined,
         (Stage::Held, _) => Status::Examination,
         (Stage::Seized, _) => Status::Seized,
         (Stage::Departed, _) if last_ruling(case) == Some(Ruling::Seize) => Status::Removed,
@@ -215,61 +227,73 @@ fn status(case: &Inspection, control: Option<Control>) -> Status {
     }
 }
 
-fn control(case: &Inspection, reader: Reader, flagged: bool) -> Option<Control> {
+fn main_circumstance(case: &Inspection, reader: HeadlineAudience, flagged: bool) -> Option<Circumstance> {
     let targeting = &case.targeting;
     let cleared = matches!(case.stage, Stage::Released | Stage::Departed);
     let pending = !cleared && !matches!(case.stage, Stage::Seized | Stage::Withdrawn | Stage::Closed);
     let is_stopped = matches!(case.stage, Stage::UnderReview | Stage::Held);
-    let (examination, check, found) = match reader {
-        Reader::Customs => (targeting.examination_due, targeting.review_due, targeting.found()),
-        Reader::Public => {
+    let (examination_due, document_check_due, found) = match reader {
+        HeadlineAudience::Customs => (
+            targeting.examination_due,
+            targeting.review_due,
+            targeting.examination_has_finds(),
+        ),
+        HeadlineAudience::Public => {
             let channel = targeting.channel();
-            let is = |wanted| channel == Some(wanted);
-            (is(Channel::Examination), is(Channel::DocumentCheck), None)
+            let is_channel = |wanted| channel == Some(wanted);
+            (
+                is_channel(Channel::Examination),
+                is_channel(Channel::DocumentCheck),
+                None,
+            )
         }
     };
-    let adverse = case.image_reviews.iter().filter(|one| one.is_adverse());
-    let adverse_verdict = adverse.filter_map(|one| one.outcome).max().filter(|_| pending);
-    let is_customs = reader == Reader::Customs;
+    let adverse = case.image_reviews.iter().filter(|item| item.is_adverse());
+    let adverse_verdict = adverse.filter_map(|item| item.outcome).max().filter(|_| pending);
+    let is_customs = reader == HeadlineAudience::Customs;
     Some(match found {
-        _ if (is_stopped || case.stage == Stage::Seized) && case.left_unreleased() => Control::LeftUnreleased,
-        _ if pending && (targeting.hold.is_some() || !case.visit.stops.is_empty()) => Control::Hold,
-        _ if pending && examination => Control::Examination,
-        _ if is_seizure_reversed(case) => Control::SeizureReversed,
-        Some(true) => Control::Found,
-        _ if pending && check => Control::DocumentCheck,
-        Some(false) => Control::NothingFound,
-        None if case.stage == Stage::Held && last_ruling(case) == Some(Ruling::Hold) => Control::Referred,
-        None if is_customs && adverse_verdict == Some(ImageVerdict::Suspicious) => Control::ReadSuspicious,
-        None if is_customs && adverse_verdict == Some(ImageVerdict::Unreadable) => Control::ReadUnreadable,
-        None if pending && case.is_unidentified() => Control::Unidentified,
-        None if pending && case.is_unannounced() => Control::Unannounced,
+        _ if (is_stopped || case.stage == Stage::Seized) && case.left_unreleased() => Circumstance::LeftUnreleased,
+        _ if pending && (targeting.hold.is_some() || !case.visit.stops.is_empty()) => Circumstance::Hold,
+        _ if pending && examination_due => Circumstance::Examination,
+        _ if is_seizure_reversed(case) => Circumstance::SeizureReversed,
+        Some(true) => Circumstance::Found,
+        _ if pending && document_check_due => Circumstance::DocumentCheck,
+        Some(false) => Circumstance::NothingFound,
+        None if case.stage == Stage::Held && last_ruling(case) == Some(Ruling::Hold) => Circumstance::Referred,
+        None if is_customs && adverse_verdict == Some(ImageVerdict::Suspicious) => Circumstance::ReadSuspicious,
+        None if is_customs && adverse_verdict == Some(ImageVerdict::Unreadable) => Circumstance::ReadUnreadable,
+        None if pending && case.is_unidentified() => Circumstance::Unidentified,
+        None if pending && case.is_unannounced() => Circumstance::Unannounced,
         None if is_stopped
             && case
                 .scans
                 .iter()
-                .any(|one| one.detached && one.suspicion > Tier::Release) =>
+                .any(|item| item.detached && item.suspicion > Tier::Release) =>
         {
-            Control::ScanDetached
+            Circumstance::ScanDetached
         }
-        None if is_stopped && case.findings.iter().any(is_contradiction) => Control::GoodsChanged,
-        None if is_stopped && reader == Reader::Customs && case.has_related_find() => Control::RelatedFind,
-        None if is_stopped && is_customs && !flagged && case.has_only_clean_uploads_open() => Control::ScanUploaded,
-        None if is_stopped && reader == Reader::Customs && case.suspicion() > Tier::Release && !flagged => {
-            Control::ScanRevised
+        None if is_stopped && case.findings.iter().any(is_contradiction) => Circumstance::GoodsChanged,
+        None if is_stopped && reader == HeadlineAudience::Customs && case.has_related_find() => {
+            Circumstance::RelatedFind
+        }
+        None if is_stopped && is_customs && !flagged && case.has_only_clean_uploads_open() => {
+            Circumstance::ScanUploaded
+        }
+        None if is_stopped && reader == HeadlineAudience::Customs && case.suspicion() > Tier::Release && !flagged => {
+            Circumstance::ScanRevised
         }
         // Readers outside customs must not be able to distinguish an adverse image verdict from a pending review.
         None if is_stopped && (adverse_verdict.is_some() || case.awaits_analyst()) => {
-            return (is_customs && !flagged).then_some(Control::AwaitsReading);
+            return (is_customs && !flagged).then_some(Circumstance::AwaitsReading);
         }
-        None if is_stopped && case.needs_officer() && !flagged => Control::DocumentCheck,
-        None if is_stopped && !flagged => Control::Ended,
-        None if cleared && case.conclusion.is_none() && case.adjudications.is_empty() => Control::NotScanned,
+        None if is_stopped && case.needs_officer() && !flagged => Circumstance::DocumentCheck,
+        None if is_stopped && !flagged => Circumstance::Ended,
+        None if cleared && case.conclusion.is_none() && case.adjudications.is_empty() => Circumstance::NotScanned,
         None => return None,
     })
 }
 
-fn grounds(case: &Inspection) -> Vec<&'static str> {
+fn ground_kinds(case: &Inspection) -> Vec<&'static str> {
     let mut kinds = Vec::new();
     for ground in case.targeting.selection.iter().flat_map(|selection| &selection.grounds) {
         let kind = match ground {

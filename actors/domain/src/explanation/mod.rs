@@ -2,26 +2,38 @@
 //! that would lead to another tier.
 
 mod decisive;
+mod english;
 mod facts;
 mod headline;
 mod place;
 mod probability;
-mod words;
 
 use crate::drift::ChartKey;
 use crate::evidence::{Ability, Evidence, Modality, ThreatFamily, Weights};
 use crate::finding::{Finding, FindingCode};
-use crate::fusion::{Reason, Verdict, contributions, family_scores, required_of};
+use crate::fusion::{Reason, Verdict, applicable_requirements, contributions, family_scores};
 use crate::inspection::Inspection;
 use crate::manifest::Manifest;
 use crate::policy::{Policy, Tier};
-use crate::rescan::SecondLook;
+use crate::rescan::GrantedRescan;
 use crate::scans::RecordedScan;
 
-pub use decisive::{Cause, Decisive, Observed};
-pub use headline::{Control, Headline, Reader, Status, headline};
-pub use place::{Appearance, Place};
-pub use words::{chance, threat};
+#[doc(hidden)]
+pub use self::Circumstance as Control;
+#[doc(hidden)]
+pub use self::CitedEvidence as Decisive;
+#[doc(hidden)]
+pub use self::HeadlineAudience as Reader;
+#[doc(hidden)]
+pub use self::ImageRegion as Place;
+#[doc(hidden)]
+pub use self::SourceObservation as Observed;
+#[doc(hidden)]
+pub use self::format_probability as chance;
+pub use decisive::{Cause, CitedEvidence, SourceObservation};
+pub use english::{format_probability, threat};
+pub use headline::{Circumstance, Headline, HeadlineAudience, Status, headline};
+pub use place::{Appearance, ImageRegion};
 
 /// The explanation of a conclusion.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -31,9 +43,9 @@ pub struct Explanation {
     /// The deciding reason and its evidence.
     pub cause: Cause,
     /// Each source's observations, in the same order as the terms of each score breakdown.
-    pub views: Vec<View>,
+    pub views: Vec<SourceSummary>,
     /// Each family's score breakdown, starting with the highest score relative to its review threshold.
-    pub sums: Vec<Sum>,
+    pub sums: Vec<ScoreBreakdown>,
     /// One sentence for each source that was incomplete, inconclusive, or required but missing.
     pub unseen: Vec<String>,
     /// One sentence for each change that would affect the tier.
@@ -42,7 +54,7 @@ pub struct Explanation {
 
 /// The observations of one source.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct View {
+pub struct SourceSummary {
     /// The device id, or the modality's name if there is no device.
     pub source: String,
     /// The source's modality.
@@ -53,15 +65,18 @@ pub struct View {
     pub findings: Vec<Finding>,
 }
 
+#[doc(hidden)]
+pub use self::SourceSummary as View;
+
 /// The breakdown of one family's score. The prior and the terms add up to the score exactly.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Sum {
+pub struct ScoreBreakdown {
     /// The family.
     pub family: ThreatFamily,
     /// The prior log-odds, in milli-decibans.
     pub prior: i32,
     /// Each source's contribution.
-    pub terms: Vec<Term>,
+    pub terms: Vec<ScoreTerm>,
     /// The total, in milli-decibans.
     pub score: i32,
     /// The family's calibrated probability, in parts per million. The built-in families' values add up to the
@@ -77,9 +92,12 @@ pub struct Sum {
     pub exam_ppm: u32,
 }
 
+#[doc(hidden)]
+pub use self::ScoreBreakdown as Sum;
+
 /// One source's contribution to a score.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Term {
+pub struct ScoreTerm {
     /// The device id, or the modality's name if there is no device.
     pub source: String,
     /// The source's modality.
@@ -89,6 +107,9 @@ pub struct Term {
     /// The contribution, in milli-decibans.
     pub adds: i32,
 }
+
+#[doc(hidden)]
+pub use self::ScoreTerm as Term;
 
 /// Explains an inspection's leading scan, or else its conclusion, given the policy that produced it. Returns `None` if
 /// there is neither.
@@ -118,12 +139,12 @@ pub fn explain_scan(policy: &Policy, inspection: &Inspection, scan: &RecordedSca
 
 /// Explains the verdict that a policy gave on this evidence.
 pub fn explain_verdict(policy: &Policy, manifest: &Manifest, evidence: &[&Evidence], verdict: &Verdict) -> Explanation {
-    explain_with(policy, manifest, true, evidence, verdict)
+    build_explanation(policy, manifest, true, evidence, verdict)
 }
 
 fn explain_case(policy: &Policy, case: &Inspection, evidence: &[&Evidence], verdict: &Verdict) -> Explanation {
     let is_current = |item: &&Evidence| item.modality == Modality::Manifest && item.digest == case.manifest_digest();
-    explain_with(
+    build_explanation(
         policy,
         &case.manifest,
         evidence.iter().any(is_current),
@@ -133,7 +154,7 @@ fn explain_case(policy: &Policy, case: &Inspection, evidence: &[&Evidence], verd
 }
 
 /// Quotes prices from `manifest` only if `was_scored` is true, so that they never come from a later amendment.
-fn explain_with(
+fn build_explanation(
     policy: &Policy,
     manifest: &Manifest,
     was_scored: bool,
@@ -141,35 +162,37 @@ fn explain_with(
     verdict: &Verdict,
 ) -> Explanation {
     let terms = contributions(policy, evidence, verdict.at_sample);
-    let rescan_rule = policy.look_again.filter(|rescan| rescan.is_among(evidence));
+    let rescan_rule = policy.look_again.filter(|rescan| rescan.has_rescan_in(evidence));
     let threshold_reduction = rescan_rule.map_or(0, |rescan| rescan.lowers);
 
-    let views: Vec<View> = terms
+    let views: Vec<SourceSummary> = terms
         .iter()
         .filter_map(|term| {
             let source = evidence.get(term.index as usize)?;
-            Some(words::view(source, term.ability, verdict.at_sample))
+            Some(english::summarize_source(source, term.ability, verdict.at_sample))
         })
         .collect();
-    let mut sums: Vec<Sum> = family_scores(policy, &terms)
+    let mut sums: Vec<ScoreBreakdown> = family_scores(policy, &terms)
         .map(|(rule, fused)| {
             let family = rule.family;
             let terms = terms
                 .iter()
-                .map(|term| Term {
+                .map(|term| ScoreTerm {
                     source: evidence
                         .get(term.index as usize)
-                        .map_or_else(|| term.modality.to_string(), |one| words::source_of(one)),
+                        .map_or_else(|| term.modality.to_string(), |item| english::source_id(item)),
                     modality: term.modality,
                     ability: term.ability,
-                    adds: term.adds_to(family),
+                    adds: term.amount_for(family),
                 })
                 .collect();
             // A verdict records the scores of the built-in families only.
-            let score = family.custom().map_or(verdict.scores.of(family), |_| fused);
+            let score = family
+                .custom_name()
+                .map_or(verdict.scores.for_family(family), |_| fused);
             let probability_at =
                 |threshold| probability::probability_at_score(policy, &verdict.scores, family, threshold);
-            Sum {
+            ScoreBreakdown {
                 family,
                 prior: rule.prior,
                 terms,
@@ -186,9 +209,9 @@ fn explain_with(
 
     let unseen = views
         .iter()
-        .filter_map(View::describe_limitation)
+        .filter_map(SourceSummary::describe_limitation)
         .chain(
-            required_of(policy, manifest)
+            applicable_requirements(policy, manifest)
                 .filter(|requirement| !terms.iter().any(|term| term.modality == requirement.modality))
                 .map(|requirement| {
                     format!(
@@ -201,7 +224,7 @@ fn explain_with(
 
     let cause = Cause::from_verdict(verdict, &sums, &views, was_scored.then_some(manifest));
     Explanation {
-        sentence: Headline::of_verdict(verdict.tier, cause.clone()).sentence(),
+        sentence: Headline::from_verdict(verdict.tier, cause.clone()).sentence(),
         cause,
         would_change: counterfactuals(policy, verdict, &sums),
         views,
@@ -211,16 +234,16 @@ fn explain_with(
 }
 
 /// Returns a sentence that gives the modality of a rescan and the reason for it.
-pub fn describe_rescan(rescan: &SecondLook) -> String {
+pub fn describe_rescan(rescan: &GrantedRescan) -> String {
     let families = ThreatFamily::ALL.into_iter();
-    let likeliest = families.max_by_key(|family| rescan.verdict.scores.of(*family));
+    let likeliest = families.max_by_key(|family| rescan.verdict.scores.for_family(*family));
     let reason = match (rescan.verdict.reasons.first(), likeliest) {
         (Some(Reason::NotSeen { modality, .. }), _) => format!("{} was inconclusive", modality.describe()),
         (Some(Reason::Missing { modality, .. }), _) => format!("{} gave no evidence", modality.describe()),
         (Some(Reason::Score { family, .. }), _) => {
-            format!("the score for {} was borderline", words::family_name(*family))
+            format!("the score for {} was borderline", english::family_name(*family))
         }
-        (_, Some(family)) => format!("the score for {} was borderline", words::family_name(family)),
+        (_, Some(family)) => format!("the score for {} was borderline", english::family_name(family)),
         (_, None) => "the first scan was inconclusive".to_owned(),
     };
     format!("Rescan with {}, because {reason}.", rescan.with.describe())
@@ -230,7 +253,7 @@ pub fn describe_rescan(rescan: &SecondLook) -> String {
 pub use self::describe_rescan as why_again;
 
 /// Describes a reason in English.
-pub fn describe(reason: &Reason) -> String {
+pub fn describe_reason(reason: &Reason) -> String {
     match reason {
         Reason::Score {
             family,
@@ -239,8 +262,8 @@ pub fn describe(reason: &Reason) -> String {
             tier,
         } => format!(
             "{family} stands at {} points, at or above the {tier} threshold of {} points",
-            decibans(i64::from(*score)),
-            decibans(i64::from(*threshold))
+            format_decibans(i64::from(*score)),
+            format_decibans(i64::from(*threshold))
         ),
         Reason::Missing { modality, .. } => format!("{modality} evidence is required and missing"),
         Reason::NotSeen { modality, ability, .. } => {
@@ -261,7 +284,10 @@ pub fn describe(reason: &Reason) -> String {
     }
 }
 
-fn counterfactuals(policy: &Policy, verdict: &Verdict, sums: &[Sum]) -> Vec<String> {
+#[doc(hidden)]
+pub use self::describe_reason as describe;
+
+fn counterfactuals(policy: &Policy, verdict: &Verdict, sums: &[ScoreBreakdown]) -> Vec<String> {
     let tier = verdict.tier;
     if tier == Tier::Release {
         return sums
@@ -271,15 +297,15 @@ fn counterfactuals(policy: &Policy, verdict: &Verdict, sums: &[Sum]) -> Vec<Stri
                 let distance = i64::from(sum.review) - i64::from(sum.score);
                 format!(
                     "{} points more for {} would mean a review ({} instead of {})",
-                    decibans(distance),
-                    words::family_name(sum.family),
-                    words::chance(probability::probability_at_score(
+                    format_decibans(distance),
+                    english::family_name(sum.family),
+                    english::format_probability(probability::probability_at_score(
                         policy,
                         &verdict.scores,
                         sum.family,
                         sum.review
                     )),
-                    words::chance(sum.probability_ppm)
+                    english::format_probability(sum.probability_ppm)
                 )
             })
             .collect();
@@ -290,7 +316,7 @@ fn counterfactuals(policy: &Policy, verdict: &Verdict, sums: &[Sum]) -> Vec<Stri
         .collect()
 }
 
-fn counterfactual_for(policy: &Policy, verdict: &Verdict, reason: &Reason, sums: &[Sum]) -> String {
+fn counterfactual_for(policy: &Policy, verdict: &Verdict, reason: &Reason, sums: &[ScoreBreakdown]) -> String {
     match reason {
         Reason::Score {
             family,
@@ -300,7 +326,9 @@ fn counterfactual_for(policy: &Policy, verdict: &Verdict, reason: &Reason, sums:
         } => {
             let excess = i64::from(*score) - i64::from(*threshold) + 1;
             let terms = sums.iter().find(|sum| sum.family == *family);
-            let sources = terms.map_or_else(Vec::new, |sum| words::decisive_sources(&sum.terms, *score, *threshold));
+            let sources = terms.map_or_else(Vec::new, |sum| {
+                english::decisive_sources(&sum.terms, *score, *threshold)
+            });
             let evidence_clause = if sources.is_empty() {
                 String::new()
             } else {
@@ -308,9 +336,9 @@ fn counterfactual_for(policy: &Policy, verdict: &Verdict, reason: &Reason, sums:
             };
             format!(
                 "the score for {1} is {0} points past its threshold of {2}{evidence_clause}",
-                decibans(excess),
-                words::family_name(*family),
-                words::chance(probability::probability_at_score(
+                format_decibans(excess),
+                english::family_name(*family),
+                english::format_probability(probability::probability_at_score(
                     policy,
                     &verdict.scores,
                     *family,
@@ -342,14 +370,17 @@ fn counterfactual_for(policy: &Policy, verdict: &Verdict, reason: &Reason, sums:
 }
 
 /// Formats milli-decibans as decibans with three decimals, without rounding.
-pub fn decibans(milli: i64) -> String {
+pub fn format_decibans(milli: i64) -> String {
     let sign = if milli < 0 { "-" } else { "" };
     let magnitude = milli.unsigned_abs();
     format!("{sign}{}.{:03}", magnitude / 1000, magnitude % 1000)
 }
 
+#[doc(hidden)]
+pub use self::format_decibans as decibans;
+
 /// Returns whether the prior and the terms add up to the score.
-pub fn adds_up(sum: &Sum) -> bool {
+pub fn adds_up(sum: &ScoreBreakdown) -> bool {
     let total: i64 = i64::from(sum.prior) + sum.terms.iter().map(|term| i64::from(term.adds)).sum::<i64>();
     total == i64::from(sum.score)
 }
@@ -359,7 +390,7 @@ pub fn adds_up(sum: &Sum) -> bool {
 pub fn score_line(scores: &Weights) -> String {
     ThreatFamily::ALL
         .iter()
-        .map(|family| format!("{family} {}", decibans(i64::from(scores.of(*family)))))
+        .map(|family| format!("{family} {}", format_decibans(i64::from(scores.for_family(*family)))))
         .collect::<Vec<_>>()
         .join(", ")
 }

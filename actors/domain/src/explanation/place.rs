@@ -24,7 +24,7 @@ pub enum Appearance {
 
 /// A rectangle in an image of a container.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct Place {
+pub struct ImageRegion {
     /// The region's appearance.
     pub appearance: Appearance,
     /// Distance from the container's front to the region's left edge, in millimetres.
@@ -43,9 +43,12 @@ pub struct Place {
     pub pixels: Option<[u32; 4]>,
 }
 
-impl Place {
+#[doc(hidden)]
+pub use self::ImageRegion as Place;
+
+impl ImageRegion {
     /// Parses a detail such as `denser: +21 kg, ... 0.32 x 0.26 m at 4.96 m from the front, 1.66 m below the roof`.
-    pub fn of(detail: &str) -> Option<Self> {
+    pub fn parse(detail: &str) -> Option<Self> {
         let (before, after) = detail.rsplit_once(" m at ")?;
         let (left, after) = after.split_once(" m from the front, ")?;
         let side = after.split_once(" m below the roof");
@@ -72,6 +75,11 @@ impl Place {
             from_above: side.is_none(),
             pixels: parse_pixels(after),
         })
+    }
+
+    #[doc(hidden)]
+    pub fn of(detail: &str) -> Option<Self> {
+        Self::parse(detail)
     }
 }
 
@@ -107,7 +115,7 @@ mod tests {
 
     #[test]
     fn parses_appearance_position_and_pixels() {
-        let expected = Place {
+        let expected = ImageRegion {
             appearance: Appearance::Lighter,
             from_front_mm: 1_920,
             below_roof_mm: 2_180,
@@ -117,19 +125,31 @@ mod tests {
             from_above: false,
             pixels: None,
         };
-        assert_eq!(Place::of(DETAIL), Some(expected));
-        let pixels = |corners: &str| Place::of(&format!("{DETAIL} (pixels {corners})")).unwrap().pixels;
+        assert_eq!(ImageRegion::parse(DETAIL), Some(expected));
+        let pixels = |corners: &str| {
+            ImageRegion::parse(&format!("{DETAIL} (pixels {corners})"))
+                .unwrap()
+                .pixels
+        };
         assert_eq!(pixels("120,40 to 160,66"), Some([120, 40, 40, 26]));
         assert_eq!(pixels("120,40 to 100,66"), None);
-        assert_eq!(Place::of(&DETAIL.replace("1.92", "-0.02")).unwrap().from_front_mm, 0);
-        assert_eq!(Place::of("x m at y m from the front, z m below the roof"), None);
+        assert_eq!(
+            ImageRegion::parse(&DETAIL.replace("1.92", "-0.02"))
+                .unwrap()
+                .from_front_mm,
+            0
+        );
+        assert_eq!(
+            ImageRegion::parse("x m at y m from the front, z m below the roof"),
+            None
+        );
     }
 
     proptest! {
         #[test]
         fn malformed_numbers_never_panic(text in "[-+.0-9é ]{0,14}") {
             for number in ["-22", "0.54", "1.92", "2.18"] {
-                let place = Place::of(&DETAIL.replace(number, &text));
+                let place = ImageRegion::parse(&DETAIL.replace(number, &text));
                 prop_assert!(place.is_none_or(|place| place.height_mm == 260));
             }
         }

@@ -15,10 +15,10 @@ const DECIBEL_RATIOS_PPM: [u64; 11] = [
 /// Returns the probability of `family`, in parts per million, if its score were `score`. The calibration table covers
 /// only built-in families, so a custom family's score is converted directly from log-odds.
 pub(super) fn probability_at_score(policy: &Policy, scores: &Weights, family: ThreatFamily, score: i32) -> u32 {
-    if family.custom().is_none() {
-        return family_probability(policy, &scores.with(family, score), family);
+    if family.custom_name().is_none() {
+        return family_probability(policy, &scores.with_weight(family, score), family);
     }
-    let (whole, odds) = (DECIBEL_RATIOS_PPM[0], ratio(i64::from(score)));
+    let (whole, odds) = (DECIBEL_RATIOS_PPM[0], attenuation_ppm(i64::from(score)));
     let share = if score < 0 { odds } else { whole };
     u32::try_from(whole * share / (whole + odds)).unwrap_or(0)
 }
@@ -26,9 +26,11 @@ pub(super) fn probability_at_score(policy: &Policy, scores: &Weights, family: Th
 /// Returns the probability of `family` in parts per million, given all scores in milli-decibans.
 fn family_probability(policy: &Policy, scores: &Weights, family: ThreatFamily) -> u32 {
     let highest = scores.0.into_iter().max().unwrap_or(0);
-    let relative_odds = scores.0.map(|score| ratio(i64::from(highest) - i64::from(score)));
+    let relative_odds = scores
+        .0
+        .map(|score| attenuation_ppm(i64::from(highest) - i64::from(score)));
     let total_odds: u64 = relative_odds.iter().sum();
-    let family_odds = ratio(i64::from(highest) - i64::from(scores.of(family)));
+    let family_odds = attenuation_ppm(i64::from(highest) - i64::from(scores.for_family(family)));
     let any_threat_ppm = u64::from(policy.probability_ppm(highest));
     // The total includes the highest score's odds, so it is never 0.
     u32::try_from(any_threat_ppm * family_odds / total_odds.max(1)).unwrap_or(0)
@@ -36,7 +38,7 @@ fn family_probability(policy: &Policy, scores: &Weights, family: ThreatFamily) -
 
 /// Returns 10^(-|millidecibels| / 10,000) in parts per million. Interpolates linearly between whole decibels, with an
 /// error below 1 %.
-fn ratio(millidecibels: i64) -> u64 {
+fn attenuation_ppm(millidecibels: i64) -> u64 {
     let millidecibels = millidecibels.unsigned_abs();
     let tens = u32::try_from(millidecibels / 10_000).unwrap_or(u32::MAX);
     let rest = millidecibels % 10_000;
@@ -57,13 +59,13 @@ mod tests {
         let point = |score, ppm| CalibrationPoint { score, ppm };
         Policy {
             calibration: vec![point(-40_000, 100), point(-10_000, 200_000), point(10_000, 900_000)],
-            ..Policy::first()
+            ..Policy::initial()
         }
     }
 
     #[test]
     fn probability_is_split_in_proportion_to_odds() {
-        let mut scores = Weights([-30_000; 6]).with(ThreatFamily::People, -10_000);
+        let mut scores = Weights([-30_000; 6]).with_weight(ThreatFamily::People, -10_000);
         let probabilities =
             |scores: &Weights| ThreatFamily::ALL.map(|family| family_probability(&policy(), scores, family));
         // The other five families each have a hundredth of the odds, so the shares of 0.2 are 1 / 1.05 and 0.01 / 1.05.
@@ -73,7 +75,7 @@ mod tests {
         let sum: u32 = actual.iter().sum();
         assert!((199_990..=200_000).contains(&sum), "{sum}");
         // Two families with the same top score get about half each.
-        scores = scores.with(ThreatFamily::Weapons, -10_000);
+        scores = scores.with_weight(ThreatFamily::Weapons, -10_000);
         let actual = probabilities(&scores);
         assert_eq!(
             actual[ThreatFamily::People.index()],
@@ -86,7 +88,7 @@ mod tests {
     }
 
     #[test]
-    fn ratio_is_accurate_to_one_percent() {
+    fn attenuation_is_accurate_to_one_percent() {
         for (millidecibels, expected) in [
             (0_i64, 1_000_000_u64),
             (3_010, 500_000),
@@ -94,19 +96,19 @@ mod tests {
             (25_500, 2_818),
             (60_000, 1),
         ] {
-            let actual = ratio(millidecibels);
+            let actual = attenuation_ppm(millidecibels);
             assert!(actual.abs_diff(expected) <= expected / 100, "{millidecibels}: {actual}");
         }
-        assert_eq!((ratio(70_000), ratio(i64::MAX)), (0, 0));
+        assert_eq!((attenuation_ppm(70_000), attenuation_ppm(i64::MAX)), (0, 0));
     }
 
     #[test]
     fn handles_missing_calibration_and_extreme_scores() {
         let uncalibrated = Policy {
             calibration: Vec::new(),
-            ..Policy::first()
+            ..Policy::initial()
         };
-        let one_to_ten = Weights([-90_000; 6]).with(ThreatFamily::People, -10_000);
+        let one_to_ten = Weights([-90_000; 6]).with_weight(ThreatFamily::People, -10_000);
         assert_eq!(
             family_probability(&uncalibrated, &one_to_ten, ThreatFamily::People),
             90_909

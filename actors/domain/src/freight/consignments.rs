@@ -16,9 +16,9 @@ pub(crate) fn consignment_bills(document: &Manifest) -> BTreeSet<&BillNo> {
     if !item_bills.is_empty() {
         return item_bills;
     }
-    let house = has_house_bill(document);
-    let own = routing.bills.iter().filter(|bill| bill.house == house);
-    own.map(|bill| &bill.number).collect()
+    let has_house_bills = has_house_bill(document);
+    let own_bills = routing.bills.iter().filter(|bill| bill.house == has_house_bills);
+    own_bills.map(|bill| &bill.number).collect()
 }
 
 pub(crate) fn has_house_bill(document: &Manifest) -> bool {
@@ -27,30 +27,31 @@ pub(crate) fn has_house_bill(document: &Manifest) -> bool {
 
 /// Returns the bill of each goods item, if known.
 pub(super) fn goods_bills(document: &Manifest) -> Vec<Option<BillNo>> {
-    let (stated, own) = (&document.routing.details.goods_bills, consignment_bills(document));
+    let (stated, own_bills) = (&document.routing.details.goods_bills, consignment_bills(document));
     match stated.len() == document.goods.len() {
         true => stated.clone(),
-        false => vec![own.first().copied().filter(|_| own.len() == 1).cloned(); document.goods.len()],
+        false => vec![own_bills.first().copied().filter(|_| own_bills.len() == 1).cloned(); document.goods.len()],
     }
 }
 
 /// Returns `document` without the `excluded` consignments, or `None` if it has no others. All parties are retained, and
 /// so are goods whose consignment is unknown.
-pub(crate) fn without_consignments(document: &Manifest, named: &BTreeSet<&BillNo>) -> Option<Manifest> {
-    let spellings = BTreeSet::from_iter(named.iter().flat_map(|bill| bill.spellings()));
-    let is_named =
-        |bill: &BillNo| spellings.contains(bill) || bill.spellings().any(|spelling| named.contains(&spelling));
-    let own = consignment_bills(document);
-    if own.iter().all(|bill| is_named(bill)) || (named.is_empty() && own.len() == 1) {
+pub(crate) fn without_consignments(document: &Manifest, excluded: &BTreeSet<&BillNo>) -> Option<Manifest> {
+    let spellings = BTreeSet::from_iter(excluded.iter().flat_map(|bill| bill.spellings()));
+    let is_excluded =
+        |bill: &BillNo| spellings.contains(bill) || bill.spellings().any(|spelling| excluded.contains(&spelling));
+    let own_bills = consignment_bills(document);
+    if own_bills.iter().all(|bill| is_excluded(bill)) || (excluded.is_empty() && own_bills.len() == 1) {
         return None;
     }
     let mut rest = document.clone();
     let items = document.goods.iter().cloned().zip(goods_bills(document));
-    (rest.goods, rest.routing.details.goods_bills) =
-        items.filter(|(_, bill)| !bill.as_ref().is_some_and(is_named)).unzip();
+    (rest.goods, rest.routing.details.goods_bills) = items
+        .filter(|(_, bill)| !bill.as_ref().is_some_and(is_excluded))
+        .unzip();
     if rest.goods.len() < document.goods.len() {
         rest.gross_mass_g = None;
-        rest.routing.bills.retain(|bill| !is_named(&bill.number));
+        rest.routing.bills.retain(|bill| !is_excluded(&bill.number));
     }
     Some(rest)
 }

@@ -24,7 +24,7 @@ pub(crate) fn merge_declarations(declarations: &[PackedManifest]) -> PackedManif
             .iter()
             .filter(|document| DocumentKind::of(document) == kind);
         let same_kind: Vec<PackedManifest> = same_kind.cloned().collect();
-        (!same_kind.is_empty()).then(|| sum(&same_kind))
+        (!same_kind.is_empty()).then(|| sum_declarations(&same_kind))
     };
     let kinds = [
         DocumentKind::Declaration,
@@ -33,10 +33,10 @@ pub(crate) fn merge_declarations(declarations: &[PackedManifest]) -> PackedManif
     ];
     let manifests: Vec<PackedManifest> = kinds.into_iter().filter_map(of_kind).collect();
     let mut merged = match manifests.as_slice() {
-        [] => return sum(declarations),
+        [] => return sum_declarations(declarations),
         [only] => only.clone(),
         several => {
-            let mut merged = sum(several);
+            let mut merged = sum_declarations(several);
             // A cargo manifest and a customs declaration cover the same goods, so their masses are not added.
             merged.gross_mass_g = several.iter().filter_map(|document| document.declared_mass_g()).max();
             merged
@@ -75,7 +75,7 @@ pub(crate) fn plan_differences(plan: &Manifest, manifest: &Manifest) -> Option<S
         return None;
     }
     if plan.empty != manifest.empty {
-        let [plan, manifest] = [plan, manifest].map(|one| if one.empty { "empty" } else { "full" });
+        let [plan, manifest] = [plan, manifest].map(|document| if document.empty { "empty" } else { "full" });
         return Some(format!("the plan says {plan}, the manifest {manifest}"));
     }
     undeclared_dangerous_goods(plan, manifest).or_else(|| mass_difference(plan.declared_mass_g()?, manifest))
@@ -102,19 +102,25 @@ pub(crate) fn mass_difference(planned: u64, manifest: &Manifest) -> Option<Strin
 /// Carriers often classify only the main goods, and imprecisely, so one shared HS chapter counts as agreement. Goods
 /// without a code match anything.
 pub(crate) fn declarant_differences(documents: &[PackedManifest]) -> Option<String> {
-    let of_kind = |kind| documents.iter().filter(move |one| DocumentKind::of(one) == kind);
+    let of_kind = |kind| {
+        documents
+            .iter()
+            .filter(move |document| DocumentKind::of(document) == kind)
+    };
     of_kind(DocumentKind::Declaration).find_map(|declaration| {
         let routing = &declaration.routing;
         let covers = |other: &Routing| routing.bills.is_empty() || other.bills.is_empty() || routing.shares_bill(other);
-        let manifests = Vec::from_iter(of_kind(DocumentKind::CargoManifest).filter(|one| covers(&one.routing)));
-        let is_falsely_empty = |one: &Manifest, other: &Manifest| one.empty && !other.empty && declares_goods(other);
+        let manifests =
+            Vec::from_iter(of_kind(DocumentKind::CargoManifest).filter(|document| covers(&document.routing)));
+        let is_falsely_empty =
+            |document: &Manifest, other: &Manifest| document.empty && !other.empty && declares_goods(other);
         if manifests
             .iter()
-            .any(|one| is_falsely_empty(one, declaration) || is_falsely_empty(declaration, one))
+            .any(|document| is_falsely_empty(document, declaration) || is_falsely_empty(declaration, document))
         {
             return Some("the manifest and a declaration disagree on whether it is empty".to_owned());
         }
-        let (carried, declared) = (chapters(&manifests)?, chapters(&[declaration])?);
+        let (carried, declared) = (hs_chapters(&manifests)?, hs_chapters(&[declaration])?);
         carried.is_disjoint(&declared).then(|| {
             let [carried, declared] = [carried, declared].map(|each| Vec::from_iter(each).join(", "));
             format!("the manifest has goods of HS chapter {carried}, a declaration of {declared}")
@@ -123,8 +129,8 @@ pub(crate) fn declarant_differences(documents: &[PackedManifest]) -> Option<Stri
 }
 
 /// Returns the HS chapters of the goods, or `None` if there are no goods or an item has no code.
-fn chapters<'a>(manifests: &[&'a PackedManifest]) -> Option<BTreeSet<&'a str>> {
-    let goods = manifests.iter().copied().flat_map(|one| &one.goods);
+fn hs_chapters<'a>(manifests: &[&'a PackedManifest]) -> Option<BTreeSet<&'a str>> {
+    let goods = manifests.iter().copied().flat_map(|manifest| &manifest.goods);
     let chapters: Option<BTreeSet<&str>> = goods.map(|item| item.commodity_code.as_str().get(..2)).collect();
     chapters.filter(|chapters| !chapters.is_empty())
 }
@@ -141,7 +147,7 @@ pub(crate) fn corrects_plan(report: &Manifest, plan: &Manifest) -> bool {
 }
 
 /// Adds up the goods and masses of all declarations. The result uses the first source document.
-fn sum(declarations: &[PackedManifest]) -> PackedManifest {
+fn sum_declarations(declarations: &[PackedManifest]) -> PackedManifest {
     if let [only] = declarations {
         return only.clone();
     }
@@ -188,7 +194,7 @@ fn sum(declarations: &[PackedManifest]) -> PackedManifest {
 }
 
 /// Returns the declarations with one added, replaced or removed. An `index` without a `new` declaration is a removal.
-pub(crate) fn revised(
+pub(crate) fn revise_declarations(
     known: &[PackedManifest],
     new: Option<PackedManifest>,
     index: Option<u32>,
@@ -208,33 +214,38 @@ pub(crate) fn revised(
 
 /// Returns whether a new version of a message has the same content for this container, so that no reassessment is
 /// needed.
-pub(crate) fn is_relabelled(known: &[PackedManifest], new: Option<&PackedManifest>, at: Option<u32>) -> bool {
-    let known = at.and_then(|at| known.get(usize::try_from(at).ok()?));
+pub(crate) fn has_unchanged_content(
+    known: &[PackedManifest],
+    new: Option<&PackedManifest>,
+    index: Option<u32>,
+) -> bool {
+    let known = index.and_then(|index| known.get(usize::try_from(index).ok()?));
     known.zip(new).is_some_and(|(known, new)| {
         let kind = DocumentKind::of(new);
         let same = kind == DocumentKind::of(known) && known.same_cargo(new) && known.parties == new.parties;
-        let same_marks = known.routing.consolidated_bills().eq(new.routing.consolidated_bills());
-        kind != DocumentKind::Declaration && same && same_marks && known.routing.same_route(&new.routing)
+        let same_consolidated_bills = known.routing.consolidated_bills().eq(new.routing.consolidated_bills());
+        kind != DocumentKind::Declaration && same && same_consolidated_bills && known.routing.same_route(&new.routing)
     })
 }
 
 /// Returns whether two documents cover different consignments: their bills differ, or they are declarations with
 /// different parties.
-pub(crate) fn are_different_consignments(one: &Manifest, other: &Manifest) -> bool {
-    let has_own_bill = |one: &Manifest, other: &Manifest| {
-        let known = BTreeSet::from_iter(other.routing.bills.iter().map(|bill| &bill.number));
-        one.routing.bills.iter().any(|bill| !known.contains(&bill.number))
+pub(crate) fn are_different_consignments(first: &Manifest, second: &Manifest) -> bool {
+    let has_own_bill = |first: &Manifest, second: &Manifest| {
+        let known = BTreeSet::from_iter(second.routing.bills.iter().map(|bill| &bill.number));
+        first.routing.bills.iter().any(|bill| !known.contains(&bill.number))
     };
-    let has_own_party = |one: &Manifest, other: &Manifest| {
-        let known = Vec::from_iter(other.parties.iter().map(|party| party.identity.sealed()));
-        one.parties
+    let has_own_party = |first: &Manifest, second: &Manifest| {
+        let known = Vec::from_iter(second.parties.iter().map(|party| party.identity.sealed()));
+        first
+            .parties
             .iter()
             .any(|party| !known.contains(&party.identity.sealed()))
     };
-    let same_leg = one.routing.is_outbound() == other.routing.is_outbound();
-    let declarations = [one, other].map(DocumentKind::of) == [DocumentKind::Declaration; 2];
-    (same_leg && has_own_bill(one, other) && has_own_bill(other, one))
-        || (declarations && has_own_party(one, other) && has_own_party(other, one))
+    let same_leg = first.routing.is_outbound() == second.routing.is_outbound();
+    let declarations = [first, second].map(DocumentKind::of) == [DocumentKind::Declaration; 2];
+    (same_leg && has_own_bill(first, second) && has_own_bill(second, first))
+        || (declarations && has_own_party(first, second) && has_own_party(second, first))
 }
 
 /// Returns whether the manifest has no information about the cargo.
@@ -261,17 +272,20 @@ pub(crate) fn change_of_goods(new: &Manifest, old: &Manifest) -> Option<String> 
         return Some("no goods any more".to_owned());
     }
     // Compare by commodity code only if the old version has one, and by description otherwise.
-    let coded = old.goods.iter().any(|item| !item.commodity_code.is_empty());
-    let known: BTreeSet<String> = old.goods.iter().flat_map(words).collect();
-    let mut compared_by_description = new.goods.iter().filter(|item| !coded || item.commodity_code.is_empty());
+    let has_codes = old.goods.iter().any(|item| !item.commodity_code.is_empty());
+    let known: BTreeSet<String> = old.goods.iter().flat_map(description_words).collect();
+    let mut compared_by_description = new
+        .goods
+        .iter()
+        .filter(|item| !has_codes || item.commodity_code.is_empty());
     contradiction(new, old).or_else(|| {
-        let other =
-            compared_by_description.find(|item| !known.is_empty() && words(item).any(|word| !known.contains(&word)))?;
+        let other = compared_by_description
+            .find(|item| !known.is_empty() && description_words(item).any(|word| !known.contains(&word)))?;
         Some(format!("{:?}, which it did not before", other.description.as_str()))
     })
 }
 
-pub(crate) fn words(item: &GoodsItem) -> impl Iterator<Item = String> {
+pub(crate) fn description_words(item: &GoodsItem) -> impl Iterator<Item = String> {
     // Only ASCII is folded: Unicode tables differ between the compilers that build the replicas.
     let words = item
         .description
@@ -285,7 +299,7 @@ pub(crate) fn contradiction(later: &Manifest, known: &Manifest) -> Option<String
     let comparable = known.goods.iter().any(|item| !item.commodity_code.is_empty());
     match later.goods.is_empty() || lacks_cargo_info(known) {
         true => None,
-        false => difference(later, known, comparable),
+        false => goods_difference(later, known, comparable),
     }
 }
 
@@ -299,11 +313,11 @@ pub(crate) fn change_of_load(current: &Manifest, at_scan: &Manifest) -> Option<S
     if lacks_cargo_info(at_scan) && !lacks_cargo_info(current) {
         return Some("goods where none were declared".to_owned());
     }
-    difference(current, at_scan, true)
-        .or_else(|| difference(at_scan, current, true).map(|gone| format!("no more {gone}")))
+    goods_difference(current, at_scan, true)
+        .or_else(|| goods_difference(at_scan, current, true).map(|gone| format!("no more {gone}")))
 }
 
-fn difference(later: &Manifest, known: &Manifest, by_code: bool) -> Option<String> {
+fn goods_difference(later: &Manifest, known: &Manifest, by_code: bool) -> Option<String> {
     if known.empty && !later.empty {
         return Some("goods in a container that was declared empty".to_owned());
     }
@@ -323,11 +337,11 @@ fn difference(later: &Manifest, known: &Manifest, by_code: bool) -> Option<Strin
     if !new.is_empty() {
         return Some(format!("goods of code {}", Vec::from_iter(new).join(", ")));
     }
-    let numbers = |manifest: &Manifest| -> BTreeSet<u16> {
+    let un_numbers = |manifest: &Manifest| -> BTreeSet<u16> {
         manifest.goods.iter().filter_map(|item| item.dangerous_goods).collect()
     };
-    let dangerous: Vec<String> = numbers(later)
-        .difference(&numbers(known))
+    let dangerous: Vec<String> = un_numbers(later)
+        .difference(&un_numbers(known))
         .map(|number| format!("UN {number}"))
         .collect();
     if !dangerous.is_empty() {

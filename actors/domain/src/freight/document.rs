@@ -6,11 +6,14 @@ use crate::base::version::Rule;
 use crate::freight::manifest::Manifest;
 
 /// Prefix of a container list's `format`.
-pub const LIST_FORMAT: &str = "container-list/";
+pub const LIST_FORMAT_PREFIX: &str = "container-list/";
+
+#[doc(hidden)]
+pub use self::LIST_FORMAT_PREFIX as LIST_FORMAT;
 /// Prefix of the `format` of every cargo manifest other than CUSCAR. Requires cluster version 6.
 ///
 /// Clients can name their formats freely, so the prefix includes the product name to avoid collisions in existing logs.
-pub const MANIFEST_FORMAT: &str = "portcullis-manifest/";
+pub const MANIFEST_FORMAT_PREFIX: &str = "portcullis-manifest/";
 /// Length of a message's sender and voyage tags, in hexadecimal digits.
 const TAG_DIGITS: usize = 6;
 
@@ -34,7 +37,7 @@ impl DocumentKind {
     pub fn of(manifest: &Manifest) -> Self {
         match &manifest.document {
             None => Self::Declaration,
-            Some(document) => match Self::of_format(&document.format) {
+            Some(document) => match Self::from_format(&document.format) {
                 Self::List if manifest.goods.is_empty() && manifest.parties.is_empty() => Self::Plan,
                 kind => kind,
             },
@@ -42,7 +45,7 @@ impl DocumentKind {
     }
 
     /// Classifies a format, regardless of the manifest's content.
-    pub fn of_format(format: &str) -> Self {
+    pub fn from_format(format: &str) -> Self {
         let plans = [
             "edifact/baplie/",
             "edifact/coprar/",
@@ -51,13 +54,18 @@ impl DocumentKind {
         ];
         if plans.iter().any(|plan| format.starts_with(plan)) {
             Self::Plan
-        } else if format.starts_with("edifact/cuscar/") || format.starts_with(MANIFEST_FORMAT) {
+        } else if format.starts_with("edifact/cuscar/") || format.starts_with(MANIFEST_FORMAT_PREFIX) {
             Self::CargoManifest
-        } else if format.starts_with(LIST_FORMAT) {
+        } else if format.starts_with(LIST_FORMAT_PREFIX) {
             Self::List
         } else {
             Self::Declaration
         }
+    }
+
+    #[doc(hidden)]
+    pub fn of_format(format: &str) -> Self {
+        Self::from_format(format)
     }
 }
 
@@ -68,7 +76,7 @@ impl DocumentKind {
 pub fn check_format(format: &str, cluster_version: u32) -> Result<(), Refusal> {
     let needed = Rule::HouseBillsAreAwaited.since().number();
     let Some(name) = format
-        .strip_prefix(MANIFEST_FORMAT)
+        .strip_prefix(MANIFEST_FORMAT_PREFIX)
         .filter(|_| cluster_version < needed)
     else {
         return Ok(());
@@ -94,7 +102,7 @@ pub struct MessageReference<'a> {
 
 impl<'a> MessageReference<'a> {
     /// Formats a reference. `issuer` combines the sender and the message type.
-    pub fn write(numbers: &[&str], issuer: &str, voyage: Option<&str>) -> String {
+    pub fn format(numbers: &[&str], issuer: &str, voyage: Option<&str>) -> String {
         let tag = |text: &str| Digest::of(text.as_bytes()).to_string()[..TAG_DIGITS].to_owned();
         let clean = |number: &&str| number.chars().take(70).collect::<String>().replace('>', "_");
         let mut numbers: Vec<String> = numbers.iter().map(clean).collect();
@@ -103,8 +111,13 @@ impl<'a> MessageReference<'a> {
         format!("{}@{}{}", numbers.join(">"), tag(issuer), voyage.unwrap_or_default())
     }
 
-    /// Parses a reference produced by [`Self::write`].
-    pub fn read(reference: &'a str) -> Option<Self> {
+    #[doc(hidden)]
+    pub fn write(numbers: &[&str], issuer: &str, voyage: Option<&str>) -> String {
+        Self::format(numbers, issuer, voyage)
+    }
+
+    /// Parses a reference produced by [`Self::format`].
+    pub fn parse(reference: &'a str) -> Option<Self> {
         let (numbers, tags) = reference.rsplit_once('@')?;
         let (sender, voyage) = tags.split_once('.').map_or((tags, None), |(a, b)| (a, Some(b)));
         (sender.len() == TAG_DIGITS).then_some(Self {
@@ -112,6 +125,11 @@ impl<'a> MessageReference<'a> {
             sender,
             voyage,
         })
+    }
+
+    #[doc(hidden)]
+    pub fn read(reference: &'a str) -> Option<Self> {
+        Self::parse(reference)
     }
 
     /// Returns the document numbers.
@@ -143,15 +161,15 @@ mod tests {
 
     #[test]
     fn reference_matches_only_the_same_sender_and_voyage() {
-        let stored = MessageReference::write(&["A", "B"], "MAEU CUSCAR", Some("OXYZ/12"));
+        let stored = MessageReference::format(&["A", "B"], "MAEU CUSCAR", Some("OXYZ/12"));
         let matches_stored = |number, issuer, voyage| {
-            let wanted = MessageReference::write(&[number], issuer, voyage);
-            let [stored, wanted] = [&stored, &wanted].map(|one| MessageReference::read(one).unwrap());
+            let wanted = MessageReference::format(&[number], issuer, voyage);
+            let [stored, wanted] = [&stored, &wanted].map(|one| MessageReference::parse(one).unwrap());
             stored.matches(wanted)
         };
         assert!(matches_stored("A", "MAEU CUSCAR", Some("OXYZ/12")) && matches_stored("B", "MAEU CUSCAR", None));
         assert!(!matches_stored("C", "MAEU CUSCAR", None) && !matches_stored("A>B", "MAEU CUSCAR", None));
         assert!(!matches_stored("A", "MSCU CUSCAR", None) && !matches_stored("A", "MAEU CUSCAR", Some("OXYZ/13")));
-        assert_eq!(MessageReference::read("2026-0001@3f"), None);
+        assert_eq!(MessageReference::parse("2026-0001@3f"), None);
     }
 }

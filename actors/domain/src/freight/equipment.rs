@@ -89,7 +89,7 @@ impl EquipmentId {
     }
 
     fn deviations_from(&self, categories: &[char]) -> Vec<Finding> {
-        match Iso6346::of(self.as_str()) {
+        match Iso6346::parse(self.as_str()) {
             Iso6346::Other => vec![Finding::new(
                 FindingCode::EquipmentIdShape,
                 "equipment_id",
@@ -197,7 +197,7 @@ impl Canonical for EquipmentId {
         codec::put_text(self.as_str(), out);
     }
     fn take(from: &mut Reader<'_>) -> Result<Self, CodecError> {
-        let text = from.text()?;
+        let text = from.take_str()?;
         let id = Self::new(text).map_err(|error| CodecError::Invalid {
             what: "equipment id",
             why: error.why,
@@ -230,7 +230,7 @@ pub enum Iso6346 {
 
 impl Iso6346 {
     /// Parses a normalised id.
-    pub fn of(id: &str) -> Self {
+    pub fn parse(id: &str) -> Self {
         let bytes = id.as_bytes();
         let well_formed = matches!(bytes.len(), 10 | 11)
             && bytes[..4].iter().all(u8::is_ascii_uppercase)
@@ -243,6 +243,11 @@ impl Iso6346 {
             expected: check_digit(&bytes[..10]),
             found: bytes.get(10).map(|digit| digit - b'0'),
         }
+    }
+
+    #[doc(hidden)]
+    pub fn of(id: &str) -> Self {
+        Self::parse(id)
     }
 }
 
@@ -281,7 +286,7 @@ mod tests {
         }
     }
 
-    fn codes(id: &str) -> Vec<FindingCode> {
+    fn finding_codes(id: &str) -> Vec<FindingCode> {
         EquipmentId::new(id)
             .unwrap()
             .findings()
@@ -306,19 +311,19 @@ mod tests {
     #[test]
     fn valid_ids_have_no_findings_even_with_remainder_ten() {
         for id in ["CBHU6192031", "FSCU8710190", "TEMU3412100", "msku 123456-5"] {
-            assert_eq!(codes(id), [], "{id}");
+            assert_eq!(finding_codes(id), [], "{id}");
         }
     }
 
     #[test]
     fn deviations_are_findings_and_not_refusals() {
-        assert_eq!(codes("CONU1234567"), [FindingCode::CheckDigitWrong]);
+        assert_eq!(finding_codes("CONU1234567"), [FindingCode::CheckDigitWrong]);
         assert_eq!(
-            codes("MSTI6415664"),
+            finding_codes("MSTI6415664"),
             [FindingCode::EquipmentCategory, FindingCode::CheckDigitWrong]
         );
-        assert_eq!(codes("MSKU123456"), [FindingCode::CheckDigitMissing]);
-        assert_eq!(codes("DM1234"), [FindingCode::EquipmentIdShape]);
+        assert_eq!(finding_codes("MSKU123456"), [FindingCode::CheckDigitMissing]);
+        assert_eq!(finding_codes("DM1234"), [FindingCode::EquipmentIdShape]);
     }
 
     #[test]
@@ -332,13 +337,13 @@ mod tests {
         ] {
             let expected = check_digit(&id.as_bytes()[..10]);
             let id = format!("{}{expected}", &id[..10]);
-            assert_eq!(codes(&id), [], "{id}");
+            assert_eq!(finding_codes(&id), [], "{id}");
             let recorded = EquipmentId::new(&id).unwrap().findings_of_version_1();
             assert_eq!(recorded.len(), 1, "must match logs of cluster version 1");
             assert!(recorded[0].detail.ends_with("is not U, J or Z"), "{}", recorded[0]);
         }
-        assert_eq!(codes("HGKA1234566"), []);
-        assert_eq!(codes("HGKA1234567"), [FindingCode::CheckDigitWrong]);
+        assert_eq!(finding_codes("HGKA1234566"), []);
+        assert_eq!(finding_codes("HGKA1234567"), [FindingCode::CheckDigitWrong]);
         let finding = &EquipmentId::new("HGKC1234563").unwrap().findings()[0];
         assert!(finding.detail.ends_with("is not U, J, Z, A, B, D, E or K"), "{finding}");
     }

@@ -42,7 +42,7 @@ impl Quantity {
 
 type QuantityByBill = BTreeMap<BillNo, Quantity>;
 
-fn quantities(document: &Manifest) -> QuantityByBill {
+fn quantities_by_bill(document: &Manifest) -> QuantityByBill {
     let mut by_bill = QuantityByBill::new();
     for (item, bill) in document.goods.iter().zip(goods_bills(document)) {
         let Some(bill) = bill else { continue };
@@ -92,9 +92,9 @@ fn is_master_absent(masters: &QuantityByBill, declarations: &[PackedManifest]) -
 /// with house bills, and only the totals are compared.
 pub(crate) fn are_missing(declarations: &[PackedManifest]) -> bool {
     let mut masters = QuantityByBill::new();
-    for document in declarations.iter().filter(|one| one.is_consolidated()) {
+    for document in declarations.iter().filter(|item| item.is_consolidated()) {
         if !document.empty && document.routing.direction != Some(Direction::RemainingOnBoard) {
-            let stated = quantities(document);
+            let stated = quantities_by_bill(document);
             for bill in document.routing.consolidated_bills() {
                 record_max(&mut masters, &bill, stated.get(&bill).copied().unwrap_or_default());
             }
@@ -104,12 +104,12 @@ pub(crate) fn are_missing(declarations: &[PackedManifest]) -> bool {
         return false;
     }
     let (mut houses, mut referenced_masters) = (QuantityByBill::new(), BTreeSet::new());
-    for document in declarations.iter().filter(|one| declares_goods(one)) {
-        let (mut stated, document_houses) = (quantities(document), house_bills(document));
+    for document in declarations.iter().filter(|item| declares_goods(item)) {
+        let (mut stated, document_houses) = (quantities_by_bill(document), house_bills(document));
         stated.retain(|bill, _| document_houses.contains(bill));
         let bills = BTreeSet::from_iter(document.routing.bills.iter().flat_map(|bill| bill.number.spellings()));
         let document_masters = Vec::from_iter(masters.keys().filter(|master| {
-            master.spellings().any(|one| bills.contains(&one)) && stated.keys().any(|house| house != *master)
+            master.spellings().any(|item| bills.contains(&item)) && stated.keys().any(|house| house != *master)
         }));
         for (bill, quantity) in stated.iter().filter(|_| !document_masters.is_empty()) {
             record_max(&mut houses, bill, *quantity);
@@ -127,7 +127,7 @@ pub(crate) fn are_missing(declarations: &[PackedManifest]) -> bool {
 ///
 /// Returns `None` unless some document has a format of cluster version 6 and all goods have a bill and a mass.
 pub(super) fn mass_by_bill(documents: &[&PackedManifest]) -> Option<u64> {
-    if !documents.iter().any(|one| one.has_manifest_format()) {
+    if !documents.iter().any(|manifest| manifest.has_manifest_format()) {
         return None;
     }
     let (mut by_bill, mut masters, mut houses) = (QuantityByBill::new(), BTreeSet::new(), BTreeSet::new());
@@ -136,7 +136,7 @@ pub(super) fn mass_by_bill(documents: &[&PackedManifest]) -> Option<u64> {
         if !has_masses || goods_bills(document).contains(&None) {
             return None;
         }
-        let (stated, document_houses) = (quantities(document), house_bills(document));
+        let (stated, document_houses) = (quantities_by_bill(document), house_bills(document));
         for (bill, quantity) in &stated {
             record_max(&mut by_bill, bill, *quantity);
         }

@@ -147,13 +147,18 @@ impl<'a> PartyDetails<'a> {
     const SEPARATOR: char = '\u{1f}';
 
     /// Parses an encoded value. A value without a separator is just a name.
-    pub fn of(value: &'a str) -> Self {
+    pub fn parse(value: &'a str) -> Self {
         let mut parts = value.splitn(3, Self::SEPARATOR);
         let [name, address, country] = std::array::from_fn(|_| parts.next().unwrap_or_default());
         Self { name, address, country }
     }
 
-    /// Encodes the details for [`Self::of`]. Returns just the name if the other fields are empty.
+    #[doc(hidden)]
+    pub fn of(value: &'a str) -> Self {
+        Self::parse(value)
+    }
+
+    /// Encodes the details for [`Self::parse`]. Returns just the name if the other fields are empty.
     pub fn to_value(self) -> String {
         let parts = [self.name, self.address, self.country].map(|part| part.replace(Self::SEPARATOR, " "));
         let value = parts.join(&Self::SEPARATOR.to_string());

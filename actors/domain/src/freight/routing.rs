@@ -232,7 +232,7 @@ impl Canonical for BillNo {
     }
 
     fn take(from: &mut Reader<'_>) -> Result<Self, CodecError> {
-        let text = from.text()?;
+        let text = from.take_str()?;
         let number = Self::new(text).ok().filter(|number| number.as_str() == text);
         number.ok_or_else(|| CodecError::Invalid {
             what: "bill of lading",
@@ -341,9 +341,9 @@ impl Routing {
 
     /// Marks a bill as consolidated, so that its container waits for the house bills. Requires cluster version 6.
     pub fn await_house_bills(&mut self, master: &BillNo) {
-        let mark = Text::from(format!("{CONSOLIDATED_PREFIX}{master}"));
-        if let Err(at) = self.details.references.binary_search(&mark) {
-            self.details.references.insert(at, mark);
+        let marker = Text::from(format!("{CONSOLIDATED_PREFIX}{master}"));
+        if let Err(at) = self.details.references.binary_search(&marker) {
+            self.details.references.insert(at, marker);
         }
     }
 

@@ -1,7 +1,7 @@
 //! Role-based access control: role grants and the scopes that requests require.
 
 use super::validation::check_reason;
-use super::visits::Journey;
+use super::visits::VisitMatch;
 use super::{Activation, Decision, Ledger};
 use crate::auth::access::{Grant, Name, NameKind, Role};
 use crate::base::id::TerminalId;
@@ -36,8 +36,13 @@ impl Ledger {
     }
 
     /// Returns the number of port-wide administrators.
+    pub fn administrator_count(&self) -> usize {
+        self.grants.keys().filter(|grant| grant.is_port_wide_admin()).count()
+    }
+
+    #[doc(hidden)]
     pub fn administrators(&self) -> usize {
-        self.grants.keys().filter(|grant| grant.administers()).count()
+        self.administrator_count()
     }
 
     /// Returns a grant that gives `name` one of `roles` in `scope`. If `scope` is `None`, a grant at any terminal
@@ -71,7 +76,7 @@ impl Ledger {
                 });
                 let affected = affected.filter(|open| {
                     open.terminal == announcement.terminal
-                        || !(self.is_filed_late(announcement) || self.is_unrelated_arrival(open, announcement))
+                        || !(self.is_for_ended_visit(announcement) || self.is_unrelated_arrival(open, announcement))
                 });
                 [Some(&announcement.terminal), affected.map(|open| &open.terminal)]
             }
@@ -79,7 +84,7 @@ impl Ledger {
                 equipment, terminal, ..
             }) => {
                 let open = self.open_inspection(equipment);
-                let affected = open.filter(|open| !self.is_destination(open, terminal));
+                let affected = open.filter(|open| !self.is_permitted_destination(open, terminal));
                 [Some(terminal), affected.map(|open| &open.terminal)]
             }
             ExternalBody::Visit(VisitCommand::PlaceStop { key, .. } | VisitCommand::LiftStop { key, .. })
@@ -192,10 +197,12 @@ impl Ledger {
             self.is_first_discharge(open, manifest.routing.arrived)
                 && open.routing().same_call(&manifest.routing) == Some(true)
         };
-        match self.classify_journey(open, announcement) {
-            Journey::Later => true,
-            Journey::Rolled => !open.was_seen(),
-            Journey::Same => reports_arrival && (self.is_destination(open, &announcement.terminal) || is_discharged()),
+        match self.match_announcement_to_visit(open, announcement) {
+            VisitMatch::Later => true,
+            VisitMatch::Rolled => !open.was_physically_present(),
+            VisitMatch::Same => {
+                reports_arrival && (self.is_permitted_destination(open, &announcement.terminal) || is_discharged())
+            }
         }
     }
 
@@ -229,8 +236,8 @@ impl Ledger {
             }
             return Decision::no_change(Answer::Done);
         }
-        let mut admin_grants = self.grants.keys().filter(|known| known.administers());
-        if self.administrators() == 1 && admin_grants.any(|known| grant.covers(known)) {
+        let mut admin_grants = self.grants.keys().filter(|known| known.is_port_wide_admin());
+        if self.administrator_count() == 1 && admin_grants.any(|known| grant.covers(known)) {
             let detail = format!(
                 "{} is the last administrator; grant the role to somebody else first",
                 grant.name
@@ -253,7 +260,7 @@ mod tests {
     fn submit(ledger: &mut Ledger, body: ExternalBody) -> Result<(), RefusalReason> {
         let command = ExternalCommand {
             source: SourceId::new("ops").unwrap(),
-            request: RequestId::new(format!("r{}", ledger.number().0)).unwrap(),
+            request: RequestId::new(format!("r{}", ledger.last_command_no().0)).unwrap(),
             principal: Principal::new("person/ana").unwrap(),
             body,
         };
@@ -288,9 +295,9 @@ mod tests {
         .unwrap();
         let tos = "system/tos-1".parse().unwrap();
         let is_allowed = |roles: &[Role], scope: Option<Scope>| ledger.grant_for(&tos, roles, scope.as_ref()).is_some();
-        let at = |terminal: &str| Some(Scope::Terminal(terminal.parse().unwrap()));
-        assert!(is_allowed(&[Role::System], None) && is_allowed(&[Role::Viewer, Role::System], at("T1")));
-        assert!(!is_allowed(&[Role::System], at("T2")) && !is_allowed(&[Role::System], Some(Scope::Port)));
+        let terminal_scope = |terminal: &str| Some(Scope::Terminal(terminal.parse().unwrap()));
+        assert!(is_allowed(&[Role::System], None) && is_allowed(&[Role::Viewer, Role::System], terminal_scope("T1")));
+        assert!(!is_allowed(&[Role::System], terminal_scope("T2")) && !is_allowed(&[Role::System], Some(Scope::Port)));
         assert!(!is_allowed(&[Role::Officer], None));
     }
 
@@ -305,18 +312,18 @@ mod tests {
             usual_pass_s: 60,
             scheduled: false,
         };
-        let at = |terminal: &str| Scope::Terminal(terminal.parse().unwrap());
+        let terminal_scope = |terminal: &str| Scope::Terminal(terminal.parse().unwrap());
         let define = |terminal| ExternalBody::DefineLane(lane(terminal));
-        assert_eq!(ledger.scopes_of(&define("T1")), [at("T1")]);
+        assert_eq!(ledger.scopes_of(&define("T1")), [terminal_scope("T1")]);
         submit(&mut ledger, define("T1")).unwrap();
         assert_eq!(
             ledger.scopes_of(&define("T2")),
-            [at("T2"), at("T1")],
+            [terminal_scope("T2"), terminal_scope("T1")],
             "moving the lane also affects T1"
         );
         assert_eq!(
             ledger.scopes_of(&ExternalBody::CloseLane { lane: LaneId(1) }),
-            [at("T1")]
+            [terminal_scope("T1")]
         );
         assert_eq!(ledger.scopes_of(&ExternalBody::CloseLane { lane: LaneId(9) }), []);
         let exit = ExternalBody::RecordExit {

@@ -1,8 +1,8 @@
 //! Validates actor commands and turns them into events. Commands are fenced: only the holder of the current placement
 //! may propose one.
 
-use super::validation::invalid;
-use super::{Decision, Ledger, OUTCOMES_KEPT, SequenceWindow};
+use super::validation::invalid_field;
+use super::{CACHED_OUTCOMES_PER_ACTOR, Decision, Ledger, SequenceWindow};
 use crate::base::id::{CommandNo, Digest, Epoch, InspectionNo, LaneId, PassNo, SampleNo};
 use crate::base::version::Rule;
 use crate::cluster::placement::{ActorKey, shard_of};
@@ -33,7 +33,7 @@ impl Ledger {
             placement.is_some_and(|placement| placement.live && placement.epoch == command.epoch),
         );
         if !is_current {
-            self.fenced += 1;
+            self.fenced_command_count += 1;
             let cause = match placement {
                 Some(current) if current.live => format!("it was placed again under {}", current.epoch),
                 Some(_) => "its process was lost, and nobody runs it yet".to_owned(),
@@ -60,14 +60,17 @@ impl Ledger {
                 outcomes: imbl::OrdMap::new(),
             };
         }
-        if let Some(known) = window.outcomes.get(&command.sequence) {
-            return Some(known.clone());
+        if let Some(outcome) = window.outcomes.get(&command.sequence) {
+            return Some(outcome.clone());
         }
-        if command.sequence.0.saturating_add(OUTCOMES_KEPT) <= window.highest.0 || command.sequence.0 == 0 {
+        if command.sequence.0.saturating_add(CACHED_OUTCOMES_PER_ACTOR) <= window.highest.0 || command.sequence.0 == 0 {
             return refuse(
                 RefusalReason::SequenceTooOld,
                 "sequence",
-                format!("the last one was {}; {OUTCOMES_KEPT} are remembered", window.highest),
+                format!(
+                    "the last one was {}; {CACHED_OUTCOMES_PER_ACTOR} are remembered",
+                    window.highest
+                ),
             );
         }
         None
@@ -78,7 +81,7 @@ impl Ledger {
         match &command.body {
             ActorBody::Profile { inspection, evidence } => self.profile(key, *inspection, evidence),
             ActorBody::Enqueue { inspection } => {
-                let case = self.known_inspection(*inspection)?;
+                let case = self.require_inspection(*inspection)?;
                 require_actor(key, &ActorKey::Scheduler(case.terminal.clone()))?;
                 require_stage(case, case.stage == Stage::Profiled, "profiled")?;
                 require_stage(case, !self.awaits_selection(case), "selected")?;
@@ -100,9 +103,9 @@ impl Ledger {
                 lane_epoch,
             } => self.assign(key, *inspection, *expect, *lane, *lane_epoch),
             ActorBody::Advise { inspection, lane } => {
-                let case = self.known_inspection(*inspection)?;
+                let case = self.require_inspection(*inspection)?;
                 require_actor(key, &ActorKey::Scheduler(case.terminal.clone()))?;
-                self.advise(case, *lane)
+                self.advise_lane(case, *lane)
             }
             ActorBody::RecordPass {
                 inspection,
@@ -111,7 +114,7 @@ impl Ledger {
             } => self.record_pass(self.actor_lane(key)?.0, *inspection, scan, analysis),
             ActorBody::OpenVisit { equipment } => {
                 let (id, lane) = self.actor_lane(key)?;
-                self.open_visit(id, Ok(&lane.spec.terminal), equipment.clone())
+                self.open_unannounced_visit(id, Ok(&lane.spec.terminal), equipment.clone())
             }
             ActorBody::ReanalyseScan {
                 inspection,
@@ -128,7 +131,7 @@ impl Ledger {
             ActorBody::Claim { inspection } => self.claim(key, *inspection),
             ActorBody::StartPass { inspection } => {
                 let (id, lane) = self.actor_lane(key)?;
-                let case = self.known_inspection(*inspection)?;
+                let case = self.require_inspection(*inspection)?;
                 require_stage(
                     case,
                     case.stage == Stage::Assigned { lane: id },
@@ -159,15 +162,15 @@ impl Ledger {
                 policy,
                 verdict,
             } => {
-                let (case, active, rules) = self.unconcluded_inspection(key, *inspection)?;
+                let (case, active_digest, active_policy) = self.unconcluded_inspection(key, *inspection)?;
                 require_stage(
                     case,
                     case.pass_complete || self.may_rescan_after_scans(case),
                     "scanned completely",
                 )?;
-                require_active_policy(*policy, active)?;
-                let verdict = self.verify_verdict(case, rules, verdict)?;
-                self.grant_rescan(case, rules, verdict)
+                require_active_policy(*policy, active_digest)?;
+                let verdict = self.verify_verdict(case, active_policy, verdict)?;
+                self.grant_rescan(case, active_policy, verdict)
             }
             ActorBody::Conclude {
                 inspection,
@@ -179,10 +182,10 @@ impl Ledger {
     }
 
     fn profile(&self, key: &ActorKey, no: InspectionNo, evidence: &Evidence) -> Result<Decision, Refusal> {
-        let case = self.known_inspection(no)?;
+        let case = self.require_inspection(no)?;
         require_actor(key, &ActorKey::Fusion(shard_of(no)))?;
         require_stage(case, case.stage == Stage::Announced, "announced")?;
-        evidence.check().map_err(|error| invalid("evidence", &error))?;
+        evidence.check().map_err(|error| invalid_field("evidence", &error))?;
         if evidence.modality != Modality::Manifest || evidence.steps.iter().any(|step| step.sample != SampleNo(0)) {
             return Err(Refusal::new(
                 RefusalReason::InvalidArgument,
@@ -208,24 +211,24 @@ impl Ledger {
         &self,
         key: &ActorKey,
         no: InspectionNo,
-        expect: CommandNo,
+        expected_version: CommandNo,
         id: LaneId,
         lane_epoch: Epoch,
     ) -> Result<Decision, Refusal> {
         let stale = |field: &str, detail: String| Err(Refusal::new(RefusalReason::StalePlan, field, detail));
-        let case = self.known_inspection(no)?;
+        let case = self.require_inspection(no)?;
         require_actor(key, &ActorKey::Scheduler(case.terminal.clone()))?;
-        if case.version != expect {
+        if case.version != expected_version {
             return stale(
                 "expect",
-                format!("{no} changed at {}; it was planned at {expect}", case.version),
+                format!("{no} changed at {}; it was planned at {expected_version}", case.version),
             );
         }
         require_stage(case, case.stage == Stage::Queued, "queued")?;
         if case.scan_to_reanalyse().is_some() || self.is_satisfied_by_scans(case) {
             return stale("inspection", format!("{no} is about to be judged by its scans"));
         }
-        let lane = self.known_lane(id)?;
+        let lane = self.require_lane(id)?;
         self.check_lane_accepts(lane, case)?;
         if !lane.spec.scheduled {
             return Err(Refusal::new(
@@ -253,9 +256,9 @@ impl Ledger {
     fn check_lane_sensors(&self, lane: &Lane, case: &Inspection) -> Result<(), Refusal> {
         let (id, no) = (lane.spec.id, case.no);
         let available = self.sensors_of(lane);
-        let (_, policy) = self.policy_in_force()?;
+        let (_, policy) = self.require_policy()?;
         if let Some(missing) = self
-            .sensors_to_finish(case, policy)
+            .remaining_sensors(case, policy)
             .into_iter()
             .find(|sensor| !available.contains(sensor))
         {
@@ -278,18 +281,18 @@ impl Ledger {
         if self.is_observe_only(lane.spec.id) || self.lane_has_sensors(lane, &[Modality::Radiography]) {
             return false;
         }
-        let needs = self.sensors_to_finish(case, policy);
-        needs.contains(&Modality::Radiography)
+        let required_sensors = self.remaining_sensors(case, policy);
+        required_sensors.contains(&Modality::Radiography)
             && self.lanes.values().any(|other| {
                 !self.is_observe_only(other.spec.id)
-                    && self.lane_has_sensors(other, &needs)
+                    && self.lane_has_sensors(other, &required_sensors)
                     && self.check_lane_accepts(other, case).is_ok()
             })
     }
 
     fn claim(&self, key: &ActorKey, no: InspectionNo) -> Result<Decision, Refusal> {
         let (id, lane) = self.actor_lane(key)?;
-        let case = self.known_inspection(no)?;
+        let case = self.require_inspection(no)?;
         // A container that has arrived at this lane will not go to the lane that called it up.
         let assigned_elsewhere = matches!(case.stage, Stage::Assigned { lane } if lane != id);
         require_stage(
@@ -346,7 +349,7 @@ impl Ledger {
                 format!("{id} is observe-only, and cannot take the rescan of {}", case.no),
             ));
         }
-        let (_, policy) = self.policy_in_force()?;
+        let (_, policy) = self.require_policy()?;
         if case.passes.0 >= policy.passes_max {
             return Err(Refusal::new(
                 RefusalReason::WrongStage,
@@ -367,7 +370,7 @@ impl Ledger {
     ) -> Result<Decision, Refusal> {
         let (id, lane) = self.actor_lane(key)?;
         let is_repeat = pass >= FIRST_SCAN_PASS && self.is_rule_active(Rule::ScansAreRecorded);
-        let recorded = match self.known_inspection(no) {
+        let recorded = match self.require_inspection(no) {
             Err(_) if is_repeat => 0,
             case => case?.evidence.len(),
         };
@@ -384,7 +387,7 @@ impl Ledger {
         if is_repeat {
             return self.record_repeat_pass(id, no, evidence);
         }
-        let case = self.known_inspection(no)?;
+        let case = self.require_inspection(no)?;
         if case.conclusion.is_some() {
             if evidence.is_empty() {
                 return Decision::no_change(Answer::Done);
@@ -415,7 +418,7 @@ impl Ledger {
     }
 
     fn check_evidence(&self, lane: &Lane, evidence: &Evidence, earlier: &[Evidence]) -> Result<(), Refusal> {
-        evidence.check().map_err(|error| invalid("evidence", &error))?;
+        evidence.check().map_err(|error| invalid_field("evidence", &error))?;
         let Some(range) = &evidence.readings else {
             return Err(Refusal::new(
                 RefusalReason::InvalidArgument,
@@ -443,7 +446,7 @@ impl Ledger {
                 ),
             ));
         }
-        let last_used = self.devices.get(&range.device);
+        let last_used = self.device_marks.get(&range.device);
         let replayed = last_used.is_some_and(|mark| (range.boot, range.first) <= (mark.boot, mark.sequence));
         let duplicate = earlier
             .iter()
@@ -469,7 +472,7 @@ impl Ledger {
 
     fn abort(&self, key: &ActorKey, no: InspectionNo, cause: AbortCause) -> Result<Decision, Refusal> {
         let (id, _) = self.actor_lane(key)?;
-        let case = self.known_inspection(no)?;
+        let case = self.require_inspection(no)?;
         let running = case.stage.lane() == Some(id) && !case.pass_complete;
         require_stage(
             case,
@@ -491,10 +494,10 @@ impl Ledger {
         evidence: &[u32],
         verdict: &Verdict,
     ) -> Result<Decision, Refusal> {
-        let (case, active, policy) = self.unconcluded_inspection(key, no)?;
-        let (active, policy) = self.deciding_policy(case).unwrap_or((active, policy));
-        let case = &*case.as_judged_by(active);
-        let exhausted = case.stage == Stage::Queued && case.passes.0 >= policy.passes_max;
+        let (case, active_digest, policy) = self.unconcluded_inspection(key, no)?;
+        let (active_digest, policy) = self.deciding_policy(case).unwrap_or((active_digest, policy));
+        let case = &*case.with_evidence_for_policy(active_digest);
+        let passes_exhausted = case.stage == Stage::Queued && case.passes.0 >= policy.passes_max;
         let scanned = matches!(case.stage, Stage::InPass { .. }) && case.pass_complete;
         let scanned = (scanned && case.scan_to_reanalyse().is_none())
             || self.is_satisfied_by_scans(case)
@@ -503,14 +506,14 @@ impl Ledger {
         let rescan_abandoned = self.should_abandon_rescan(case, self.now);
         require_stage(
             case,
-            scanned || exhausted || again || rescan_abandoned,
+            scanned || passes_exhausted || again || rescan_abandoned,
             "scanned completely",
         )?;
         if self.has_record_in_inbox(no) {
             let detail = format!("a record of {no} is not interpreted yet");
             return Err(Refusal::new(RefusalReason::EvidenceChanged, "evidence", detail));
         }
-        require_active_policy(policy_digest, active)?;
+        require_active_policy(policy_digest, active_digest)?;
         let mut proposed = evidence.to_vec();
         proposed.sort_unstable();
         let recorded = case.evidence_set();
@@ -522,19 +525,19 @@ impl Ledger {
             ));
         }
         let recomputed = self.verify_verdict(case, policy, verdict)?;
-        if let Some(again) = self.second_look_due(case, policy, &recomputed) {
+        if let Some(again) = self.required_rescan(case, policy, &recomputed) {
             return Err(Refusal::new(
                 RefusalReason::StalePlan,
                 "inspection",
                 format!("{no} has to be looked at again first, by {}", again.with.instrument()),
             ));
         }
-        let is_suspicious = self.is_rule_active(Rule::AllPassesCount) && case.is_suspected_by(&recomputed);
+        let is_suspicious = self.is_rule_active(Rule::AllPassesCount) && case.is_flagged_by_sensors(&recomputed);
         if self.is_conclusion_advisory(case) && !is_suspicious {
             return Decision::event(Event::Observed {
                 inspection: no,
                 equipment: case.equipment.clone(),
-                policy: active,
+                policy: active_digest,
                 evidence: recorded,
                 verdict: recomputed,
             });
@@ -542,7 +545,7 @@ impl Ledger {
         Decision::event(Event::Concluded {
             inspection: no,
             equipment: case.equipment.clone(),
-            policy: active,
+            policy: active_digest,
             evidence: recorded,
             verdict: recomputed,
         })
@@ -555,7 +558,7 @@ impl Ledger {
         key: &ActorKey,
         no: InspectionNo,
     ) -> Result<(&Inspection, Digest, &Policy), Refusal> {
-        let case = self.known_inspection(no)?;
+        let case = self.require_inspection(no)?;
         require_actor(key, &ActorKey::Fusion(shard_of(no)))?;
         if mutant!(ConcludedTwice, false, case.conclusion.is_some()) {
             return Err(Refusal::new(
@@ -564,13 +567,13 @@ impl Ledger {
                 format!("{no} has a conclusion, and one is all it gets"),
             ));
         }
-        let (active, policy) = self.policy_in_force()?;
+        let (active, policy) = self.require_policy()?;
         Ok((case, active, policy))
     }
 
     /// Recomputes the verdict and returns it. Fails if it differs from the proposed `verdict`.
     fn verify_verdict(&self, case: &Inspection, policy: &Policy, verdict: &Verdict) -> Result<Verdict, Refusal> {
-        let recomputed = mutant!(VerdictBelieved, verdict.clone(), self.verdict_of(case, policy));
+        let recomputed = mutant!(VerdictBelieved, verdict.clone(), self.compute_verdict(case, policy));
         if !super::drift::same_drift(&recomputed, verdict) {
             return Err(Refusal::new(
                 RefusalReason::DriftChanged,
@@ -578,7 +581,7 @@ impl Ledger {
                 "an alarm was raised or a chart was reset since it was proposed; judge again",
             ));
         }
-        if !recomputed.agrees_with(verdict) {
+        if !recomputed.eq_ignoring_age(verdict) {
             return Err(Refusal::new(
                 RefusalReason::VerdictDiffers,
                 "verdict",
@@ -590,12 +593,17 @@ impl Ledger {
 
     /// Computes the verdict from the recorded evidence at log time. The engine proposes this verdict, and the ledger
     /// verifies it.
+    pub fn compute_verdict(&self, case: &Inspection, policy: &Policy) -> Verdict {
+        self.verdict_with_drift(case, policy, &self.drift_charts.drifting())
+    }
+
+    #[doc(hidden)]
     pub fn verdict_of(&self, case: &Inspection, policy: &Policy) -> Verdict {
-        self.verdict_with_drift(case, policy, &self.charts.drifting())
+        self.compute_verdict(case, policy)
     }
 
     pub(super) fn verdict_with_drift(&self, case: &Inspection, policy: &Policy, drifting: &[ChartKey]) -> Verdict {
-        let verdict = case.judged_by(self.fusion_rule(), policy, &case.evidence_set(), self.now, drifting);
+        let verdict = case.compute_verdict(self.fusion_rule(), policy, &case.evidence_set(), self.now, drifting);
         if self.is_rule_active(Rule::AllPassesCount) {
             case.with_mandatory_findings(verdict)
         } else {
@@ -603,7 +611,7 @@ impl Ledger {
         }
     }
 
-    pub(super) fn policy_in_force(&self) -> Result<(Digest, &Policy), Refusal> {
+    pub(super) fn require_policy(&self) -> Result<(Digest, &Policy), Refusal> {
         self.policy()
             .map(|(digest, policy)| (digest, policy.as_ref()))
             .ok_or_else(|| Refusal::new(RefusalReason::NotFounded, "policy", "no policy is active"))
@@ -611,7 +619,7 @@ impl Ledger {
 
     fn actor_lane(&self, key: &ActorKey) -> Result<(LaneId, &Lane), Refusal> {
         match key {
-            ActorKey::Lane(id) => Ok((*id, self.known_lane(*id)?)),
+            ActorKey::Lane(id) => Ok((*id, self.require_lane(*id)?)),
             other => Err(wrong_actor(other)),
         }
     }

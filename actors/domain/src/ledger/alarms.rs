@@ -19,7 +19,7 @@ impl Ledger {
         active.is_none_or(|alarm| renews && !alarm.detail.contains(cause))
     }
 
-    pub(super) fn raise(&mut self, key: AlarmKey, entry: EntryNo, at: Timestamp, detail: String) {
+    pub(super) fn raise_or_renew_alarm(&mut self, key: AlarmKey, entry: EntryNo, at: Timestamp, detail: String) {
         match self.is_rule_active(Rule::AlarmsAreRenewed) {
             true => self.alarms.renew(key, entry, at, detail),
             false => self.alarms.raise(key, entry, at, detail),
@@ -28,7 +28,7 @@ impl Ledger {
 
     /// Removes the alarm before cluster version 4, where raising an active alarm again would leave it shelved and with
     /// its old text.
-    pub(super) fn forget_unless_renewed(&mut self, key: &AlarmKey) {
+    pub(super) fn remove_alarm_before_v4(&mut self, key: &AlarmKey) {
         if !self.is_rule_active(Rule::AlarmsAreRenewed) {
             self.alarms.remove(key);
         }

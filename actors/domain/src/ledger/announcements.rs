@@ -5,7 +5,7 @@
 //! declaration, identified by its own reference, adds its goods, and goods that differ from those already assessed send
 //! the container back to an officer.
 
-use super::validation::{check_reason, invalid};
+use super::validation::{check_reason, invalid_field};
 use super::{Decision, Ledger};
 use crate::base::finding::{Finding, FindingCode, is_exercise};
 use crate::base::id::{InspectionNo, PassNo, SourceId, TerminalId};
@@ -13,8 +13,8 @@ use crate::base::version::Rule;
 use crate::freight::consignments::{has_house_bill, merge_as_one_load};
 use crate::freight::declarations::{
     are_different_consignments, change_of_goods, change_of_load, contradiction, declarant_differences, declares_goods,
-    is_relabelled, lacks_cargo_info, mass_difference, merge_declarations, plan_differences, revised,
-    undeclared_dangerous_goods,
+    has_unchanged_content, lacks_cargo_info, mass_difference, merge_declarations, plan_differences,
+    revise_declarations, undeclared_dangerous_goods,
 };
 use crate::freight::document::DocumentKind;
 use crate::freight::equipment::EquipmentId;
@@ -41,7 +41,7 @@ impl Ledger {
         announcement
             .manifest
             .check()
-            .map_err(|error| invalid("announcement.manifest", &error))?;
+            .map_err(|error| invalid_field("announcement.manifest", &error))?;
         if announcement.findings.len() > FINDINGS_MAX {
             return Err(Refusal::new(
                 RefusalReason::TooMany,
@@ -54,7 +54,7 @@ impl Ledger {
             if open.is_unannounced() {
                 return self.announce_scanned_visit(open, announcement);
             } else if self.reconciles_reports() {
-                return self.file_document(open, source, announcement, Revision::Original);
+                return self.decide_additional_document(open, source, announcement, Revision::Original);
             }
             if self.is_rule_active(Rule::DocumentsAreCombined)
                 && let Some(slot) = self.manifest_slot(open, &announcement.manifest)
@@ -69,7 +69,7 @@ impl Ledger {
         if self.needs_no_visit(&announcement) {
             return Decision::no_change(Answer::Done);
         }
-        let inspection = InspectionNo(self.number.0);
+        let inspection = InspectionNo(self.command_no.0);
         let mut ledger_findings = match self.is_rule_active(Rule::SwapBodiesHaveNumbers) {
             true => announcement.equipment.findings(),
             false => announcement.equipment.findings_of_version_1(),
@@ -77,9 +77,9 @@ impl Ledger {
         if self.is_rule_active(Rule::DeclarationsAreJudged) {
             ledger_findings.extend(self.unknown_terminal_finding(&announcement.terminal));
         }
-        ledger_findings.extend(self.contradicts_history(&announcement));
+        ledger_findings.extend(self.conflict_with_history(&announcement));
         if self.reconciles_reports() && announcement.manifest.is_empty_container() {
-            ledger_findings.extend(self.findings_for(
+            ledger_findings.extend(self.findings_for_differences(
                 VisitDocuments::default().compare_revision(Some(&announcement.manifest), None),
                 false,
             ));
@@ -142,10 +142,10 @@ impl Ledger {
         source: &SourceId,
         announcement: Announcement,
     ) -> Result<Decision, Refusal> {
-        let mut findings = Vec::from_iter(announced_by_another(open, source));
-        let placed = self.is_rule_active(Rule::DocumentsAreCombined)
+        let mut findings = Vec::from_iter(other_source_finding(open, source));
+        let is_stored_by_kind = self.is_rule_active(Rule::DocumentsAreCombined)
             && DocumentKind::of(&announcement.manifest) != DocumentKind::Declaration;
-        if !placed && self.is_additional_declaration(open, &announcement.manifest) {
+        if !is_stored_by_kind && self.is_additional_declaration(open, &announcement.manifest) {
             let change = AnnouncementChange {
                 unchanged: differing_fields(open, &announcement, false),
                 amendment: Amendment::default(),
@@ -175,7 +175,7 @@ impl Ledger {
             let detail = format!("{source} declares {difference}");
             Finding::new(FindingCode::GoodsDiffer, "announcement.manifest", detail)
         }));
-        findings.extend(unread_text(&announcement.findings));
+        findings.extend(filter_unread_text_findings(&announcement.findings));
         if self.is_rule_active(Rule::VisitsAreTracked) {
             findings.extend(unstored_declaration_finding(open, manifest));
         }
@@ -219,33 +219,35 @@ impl Ledger {
     /// Returns whether `manifest` is an additional declaration. It needs a new reference, and the existing declarations
     /// must either all have references or contain no cargo information.
     pub(super) fn is_additional_declaration(&self, open: &Inspection, manifest: &PackedManifest) -> bool {
-        let Some(reference) = reference(manifest).filter(|_| !lacks_cargo_info(manifest)) else {
+        let Some(reference) = document_reference(manifest).filter(|_| !lacks_cargo_info(manifest)) else {
             return false;
         };
         let allow_tags = self.is_rule_active(Rule::ReferencesHaveTags);
         let has_other_reference = |known: &PackedManifest| {
-            self::reference(known).is_some_and(|known| !references_match(known, reference, allow_tags))
+            self::document_reference(known).is_some_and(|known| !references_match(known, reference, allow_tags))
         };
-        let known = open.each_declaration();
-        let repeats = known.iter().any(|one| self.is_same_consignment(one, manifest));
+        let known = open.individual_declarations();
+        let repeats = known
+            .iter()
+            .any(|declaration| self.is_same_consignment(declaration, manifest));
         !repeats && (lacks_cargo_info(&open.manifest) || known.iter().all(has_other_reference))
     }
 
     /// Returns whether two documents with different references declare the same consignment, rather than two identical
     /// consignments.
-    pub(super) fn is_same_consignment(&self, one: &PackedManifest, other: &PackedManifest) -> bool {
+    pub(super) fn is_same_consignment(&self, first: &PackedManifest, second: &PackedManifest) -> bool {
         let is_other_leg = || {
-            one.routing.inbound.is_some() != other.routing.inbound.is_some()
-                && one.routing.is_outbound() != other.routing.is_outbound()
+            first.routing.inbound.is_some() != second.routing.inbound.is_some()
+                && first.routing.is_outbound() != second.routing.is_outbound()
         };
         let is_master_and_house =
-            || (one.is_consolidated() || other.is_consolidated()) && has_house_bill(one) != has_house_bill(other);
+            || (first.is_consolidated() || second.is_consolidated()) && has_house_bill(first) != has_house_bill(second);
         let are_separate = || {
             is_master_and_house()
                 || (self.reconciles_reports() && is_other_leg())
-                || (self.is_rule_active(Rule::VisitsAreTracked) && are_different_consignments(one, other))
+                || (self.is_rule_active(Rule::VisitsAreTracked) && are_different_consignments(first, second))
         };
-        one.same_cargo(other) && !are_separate()
+        first.same_cargo(second) && !are_separate()
     }
 
     pub(super) fn amend(
@@ -300,7 +302,9 @@ impl Ledger {
                     let combined = self.is_rule_active(Rule::DocumentsAreCombined) && replaces.is_none();
                     sole_manifest_index(case).filter(|_| combined).ok_or(refusal)
                 })?;
-                let known = usize::try_from(at).ok().and_then(|at| case.each_declaration().get(at));
+                let known = usize::try_from(at)
+                    .ok()
+                    .and_then(|at| case.individual_declarations().get(at));
                 // From cluster version 3, a node reuses the commitment for an unchanged name, so a different commitment
                 // means a different party.
                 let compare_parties = self.is_rule_active(Rule::PersonalDataIsErasable);
@@ -338,9 +342,9 @@ impl Ledger {
         } = change;
         let redeclared = declaration.is_some() || replaces.is_some();
         // These findings go before the document's other findings, which may be truncated.
-        let mut unread = self.unread_text_findings(case, declaration.as_ref(), &document_findings);
-        unread.retain(|one| !case.findings.contains(one));
-        if !redeclared && amendment == Amendment::default() && unread.is_empty() {
+        let mut unread_findings = self.unread_text_findings(case, declaration.as_ref(), &document_findings);
+        unread_findings.retain(|item| !case.findings.contains(item));
+        if !redeclared && amendment == Amendment::default() && unread_findings.is_empty() {
             return Decision::no_change(Answer::Announced {
                 inspection: case.no,
                 known: true,
@@ -350,7 +354,7 @@ impl Ledger {
             });
         }
         if redeclared {
-            let declarations = revised(case.each_declaration(), declaration.clone(), replaces);
+            let declarations = revise_declarations(case.individual_declarations(), declaration.clone(), replaces);
             let profile_count = case
                 .evidence
                 .iter()
@@ -368,24 +372,30 @@ impl Ledger {
                 ));
             }
             let merged = merge_declarations(&declarations);
-            merged.check().map_err(|error| invalid("manifest", &error))?;
+            merged.check().map_err(|error| invalid_field("manifest", &error))?;
             if self.reconciles_reports() {
-                let known = self.comparison_context(case);
-                findings
-                    .extend(self.findings_for(known.compare_revision(declaration.as_ref(), replaces), known.judged));
+                let context = self.comparison_context(case);
+                findings.extend(self.findings_for_differences(
+                    context.compare_revision(declaration.as_ref(), replaces),
+                    context.is_selection_final,
+                ));
                 let new = declaration
                     .as_ref()
-                    .filter(|_| !case.is_simulated() && !findings.iter().any(is_contradiction));
-                let superseded = replaces.filter(|_| self.is_rule_active(Rule::ReleasesCoverOneLoad) && !known.judged);
-                let in_force = revised(case.each_declaration(), None, superseded);
-                findings.extend(new.and_then(|new| self.contradicts_retracted(&case.equipment, new, &in_force)));
+                    .filter(|_| !case.is_exercise() && !findings.iter().any(is_contradiction));
+                let superseded =
+                    replaces.filter(|_| self.is_rule_active(Rule::ReleasesCoverOneLoad) && !context.is_selection_final);
+                let in_force = revise_declarations(case.individual_declarations(), None, superseded);
+                findings.extend(
+                    new.and_then(|new| self.conflict_with_retracted_documents(&case.equipment, new, &in_force)),
+                );
                 // These two changes leave a release condition unmet, regardless of the table of differences.
-                let undeclared =
-                    !merged.empty && !declarations.iter().any(|one| declares_goods(one)) && !case.lacks_goods();
+                let undeclared = !merged.empty
+                    && !declarations.iter().any(|item| declares_goods(item))
+                    && !case.lacks_goods_declaration();
                 let [remains_on_board, remained_on_board] =
-                    [merged.routing(), case.routing()].map(|one| one.direction == Some(Direction::RemainingOnBoard));
-                if known.judged
-                    && !case.is_simulated()
+                    [merged.routing(), case.routing()].map(|item| item.direction == Some(Direction::RemainingOnBoard));
+                if context.is_selection_final
+                    && !case.is_exercise()
                     && (undeclared || (remains_on_board && !remained_on_board))
                     && !findings.iter().any(is_contradiction)
                 {
@@ -395,10 +405,10 @@ impl Ledger {
                         "no goods are declared for this port any more",
                     ));
                 }
-                if known.judged
+                if context.is_selection_final
                     && house_bills::are_missing(&declarations)
                     && !case.lacks_house_bills()
-                    && !case.is_simulated()
+                    && !case.is_exercise()
                 {
                     let detail = "a later document leaves a master bill without all its house bills";
                     findings.push(Finding::new(FindingCode::GoodsLate, "manifest", detail));
@@ -416,18 +426,18 @@ impl Ledger {
                 );
             }
         }
-        findings.extend(unread);
+        findings.extend(unread_findings);
         let requires_review = findings
             .iter()
-            .any(|one| match self.is_rule_active(Rule::ReleasesAreGated) {
-                true => needs_review(one),
-                false => one.code == FindingCode::GoodsLate,
+            .any(|item| match self.is_rule_active(Rule::ReleasesAreGated) {
+                true => needs_review(item),
+                false => item.code == FindingCode::GoodsLate,
             });
-        let relabelled = is_relabelled(case.each_declaration(), declaration.as_ref(), replaces);
+        let content_unchanged = has_unchanged_content(case.individual_declarations(), declaration.as_ref(), replaces);
         // This is the first announcement of a container that was known only from a scan.
-        let adopted = declaration.is_some() && case.is_unannounced() && is_changeable(case);
-        let needs_reassessment = adopted || (redeclared && !relabelled && is_changeable(case));
-        let reopened = adopted || (self.is_revocable(case) && (requires_review || needs_reassessment));
+        let is_first_announcement = declaration.is_some() && case.is_unannounced() && is_changeable(case);
+        let needs_reassessment = is_first_announcement || (redeclared && !content_unchanged && is_changeable(case));
+        let reopened = is_first_announcement || (self.is_revocable(case) && (requires_review || needs_reassessment));
         let next_stage = match reopened {
             _ if needs_reassessment => Stage::Announced,
             true => Stage::UnderReview,
@@ -471,7 +481,7 @@ impl Ledger {
     ) {
         let gated = self.is_rule_active(Rule::ReleasesAreGated);
         let has_goods = |documents: &[PackedManifest]| documents.iter().any(|document| declares_goods(document));
-        let vanished = gated && has_goods(case.each_declaration()) && !has_goods(declarations);
+        let vanished = gated && has_goods(case.individual_declarations()) && !has_goods(declarations);
         let vanished = vanished.then(|| "the retraction of all declared goods".to_owned());
         let is_plan = |document: &PackedManifest| DocumentKind::of(document) == DocumentKind::Plan;
         if let Some((new, old)) = declaration.zip(declaration_at(case, replaces))
@@ -523,18 +533,22 @@ impl Ledger {
         } else if let Some(detail) = declarant_differences(declarations) {
             return Some(Finding::new(FindingCode::GoodsDiffer, "manifest", detail));
         }
-        let new = new.filter(|_| !case.is_simulated())?;
-        self.contradicts_departed(&case.equipment, new)
-            .or_else(|| self.contradicts_retracted(&case.equipment, new, case.each_declaration()))
+        let new = new.filter(|_| !case.is_exercise())?;
+        self.conflict_with_ended_visit(&case.equipment, new)
+            .or_else(|| self.conflict_with_retracted_documents(&case.equipment, new, case.individual_declarations()))
     }
 
     /// Truncates new findings to the inspection's remaining capacity. The first finding that needs a review is retained
     /// for the release gate.
     pub(super) fn limit_findings(&self, case: &Inspection, findings: &mut Vec<Finding>) {
-        let needed = self.is_rule_active(Rule::ReleasesAreGated) && !case.findings.iter().any(needs_review);
-        let first = findings.iter().position(needs_review).filter(|_| needed);
+        let must_keep_review_finding =
+            self.is_rule_active(Rule::ReleasesAreGated) && !case.findings.iter().any(needs_review);
+        let first_review_index = findings
+            .iter()
+            .position(needs_review)
+            .filter(|_| must_keep_review_finding);
         let capacity = ANNOUNCEMENT_FINDINGS_MAX.saturating_sub(case.findings.len());
-        findings.truncate(capacity.max(first.map_or(0, |at| at + 1)));
+        findings.truncate(capacity.max(first_review_index.map_or(0, |at| at + 1)));
     }
 
     /// Describes a change of goods under a selective policy. There the declared goods determine whether the container
@@ -549,16 +563,18 @@ impl Ledger {
         let case = self.announced_inspection(&equipment)?;
         // A container that has been on a lane is in the port and must leave through a gate. Exercises have no physical
         // container.
-        let inspected = !case.adjudications.is_empty() || case.targeting.found().is_some() || case.visit.nqr.is_some();
+        let inspected = !case.adjudications.is_empty()
+            || case.targeting.examination_has_finds().is_some()
+            || case.visit.nqr.is_some();
         let scanned = case.usable_scans().next().is_some() || case.suspicion() > Tier::Release;
-        if (scanned || case.visit.arrival.is_some() || case.visit.is_in_transit()) && !case.is_simulated() {
+        if (scanned || case.visit.arrival.is_some() || case.visit.is_in_transit()) && !case.is_exercise() {
             let detail = format!(
                 "{equipment} ({}) has arrived; report its exit, or ask customs to close its visit",
                 case.no
             );
             return Err(Refusal::new(RefusalReason::WrongStage, "equipment_id", detail));
         }
-        if !is_changeable(case) || inspected || (case.passes.0 > 0 && !case.is_simulated()) {
+        if !is_changeable(case) || inspected || (case.passes.0 > 0 && !case.is_exercise()) {
             return Err(Refusal::new(
                 RefusalReason::WrongStage,
                 "equipment_id",
@@ -592,18 +608,18 @@ impl Ledger {
         let Outcome::Applied(applied) = outcome else { return };
         match applied.answer.announced() {
             Some((no, false)) if !parties.is_empty() => {
-                self.personal.insert(no, parties);
+                self.legacy_parties.insert(no, parties);
             }
             Some((no, true)) if !parties.is_empty() && applied.entry.is_some() => {
                 let Some(declared) = self.cases.get(no).map(|case| case.manifest.parties()) else {
                     return;
                 };
-                let mut known = self.personal.get(&no).cloned().unwrap_or_default();
+                let mut known = self.legacy_parties.get(&no).cloned().unwrap_or_default();
                 known.extend(parties);
                 known.retain(|party| declared.contains(&party.sealed()));
                 match known.is_empty() {
-                    true => drop(self.personal.remove(&no)),
-                    false => drop(self.personal.insert(no, known)),
+                    true => drop(self.legacy_parties.remove(&no)),
+                    false => drop(self.legacy_parties.insert(no, known)),
                 }
             }
             _ => {}
@@ -627,18 +643,18 @@ pub(super) struct AnnouncementChange {
 /// Returns whether the announcement can still be changed or withdrawn, which is the case while only selection has
 /// processed it.
 pub(super) fn is_changeable(case: &Inspection) -> bool {
-    case.is_waiting() || case.is_on_documents()
+    case.is_waiting() || case.is_decided_without_lane_or_officer()
 }
 
 fn declaration_at(case: &Inspection, index: Option<u32>) -> Option<&PackedManifest> {
-    case.each_declaration().get(usize::try_from(index?).ok()?)
+    case.individual_declarations().get(usize::try_from(index?).ok()?)
 }
 
 /// Returns the findings that block a release even if the document's declaration is not stored.
-pub(super) fn unread_text(findings: &[Finding]) -> impl Iterator<Item = Finding> {
+pub(super) fn filter_unread_text_findings(findings: &[Finding]) -> impl Iterator<Item = Finding> {
     findings
         .iter()
-        .filter(|one| one.code == FindingCode::TextUnread)
+        .filter(|finding| finding.code == FindingCode::TextUnread)
         .cloned()
 }
 
@@ -649,8 +665,8 @@ pub(super) fn unstored_declaration_finding(open: &Inspection, manifest: &PackedM
         let detail = "a further document says that it remains on board";
         return Some(Finding::new(FindingCode::PlanDiffers, "manifest.routing", detail));
     }
-    let known = Vec::from_iter(open.each_declaration().iter().flat_map(PackedManifest::parties));
-    let is_known = |party: &Party| known.iter().any(|one| one.identity == party.identity.sealed());
+    let known = Vec::from_iter(open.individual_declarations().iter().flat_map(PackedManifest::parties));
+    let is_known = |party: &Party| known.iter().any(|stored| stored.identity == party.identity.sealed());
     let detail =
         "a further announcement names another party, which was not stored or screened; send it as an amendment";
     (!manifest.parties().iter().all(is_known))
@@ -659,7 +675,7 @@ pub(super) fn unstored_declaration_finding(open: &Inspection, manifest: &PackedM
 
 /// Refuses to merge an exercise with a real container.
 pub(super) fn check_exercise(open: &Inspection, announcement: &Announcement) -> Result<(), Refusal> {
-    let problem = match (open.is_simulated(), is_exercise(&announcement.findings)) {
+    let problem = match (open.is_exercise(), is_exercise(&announcement.findings)) {
         (false, true) => "is really announced; take another number for the exercise",
         (true, false) => "is the number of an exercise; withdraw that first",
         _ => return Ok(()),
@@ -672,30 +688,32 @@ pub(super) fn check_exercise(open: &Inspection, announcement: &Announcement) -> 
 }
 
 /// Returns whether two declarations are equal. Parties are compared only by count, because their salts may differ.
-fn has_same_content(one: &PackedManifest, other: &PackedManifest) -> bool {
+fn has_same_content(first: &PackedManifest, second: &PackedManifest) -> bool {
     let bytes = |manifest: &PackedManifest| {
         let mut bytes = Vec::new();
         manifest.put_without_parties(&mut bytes);
         bytes
     };
-    bytes(one) == bytes(other) && one.parties().len() == other.parties().len()
+    bytes(first) == bytes(second) && first.parties().len() == second.parties().len()
 }
 
-pub(super) fn reference(manifest: &PackedManifest) -> Option<&str> {
+pub(super) fn document_reference(manifest: &PackedManifest) -> Option<&str> {
     let reference = manifest.document.as_ref()?.reference.as_deref()?;
     Some(reference).filter(|reference| !reference.is_empty())
 }
 
 /// Returns whether two references could identify the same declaration. With `allow_tags`, `R-1@3f` (a declarant's
 /// `R-1`) also matches `R-1`, the form that release 0.2.0 stored.
-pub(super) fn references_match(one: &str, other: &str, allow_tags: bool) -> bool {
+pub(super) fn references_match(first: &str, second: &str, allow_tags: bool) -> bool {
     let is_tagged = |long: &str, short: &str| long.rsplit_once('@').is_some_and(|(stem, _)| stem == short);
-    one == other || (allow_tags && (is_tagged(one, other) || is_tagged(other, one)))
+    first == second || (allow_tags && (is_tagged(first, second) || is_tagged(second, first)))
 }
 
 /// Returns whether `manifest` has the same cargo as one of the inspection's declarations.
 fn is_declared(open: &Inspection, manifest: &PackedManifest) -> bool {
-    open.each_declaration().iter().any(|known| known.same_cargo(manifest))
+    open.individual_declarations()
+        .iter()
+        .any(|known| known.same_cargo(manifest))
 }
 
 /// Returns the index of the declaration that `declaration` replaces.
@@ -705,20 +723,25 @@ fn replaced_index(
     explicit_reference: Option<&str>,
     allow_tags: bool,
 ) -> Result<u32, Refusal> {
-    let known = case.each_declaration();
-    let index = explicit_reference.or(reference(declaration)).and_then(|wanted| {
-        let exact = known.iter().position(|one| reference(one) == Some(wanted));
-        let mut candidates = (0..known.len())
-            .filter(|index| reference(&known[*index]).is_some_and(|one| references_match(one, wanted, allow_tags)));
-        exact.or_else(|| candidates.next().filter(|_| candidates.next().is_none()))
-    });
+    let known = case.individual_declarations();
+    let index = explicit_reference
+        .or(document_reference(declaration))
+        .and_then(|wanted| {
+            let exact = known
+                .iter()
+                .position(|stored| document_reference(stored) == Some(wanted));
+            let mut candidates = (0..known.len()).filter(|index| {
+                document_reference(&known[*index]).is_some_and(|stored| references_match(stored, wanted, allow_tags))
+            });
+            exact.or_else(|| candidates.next().filter(|_| candidates.next().is_none()))
+        });
     match index {
         Some(index) => Ok(u32::try_from(index).unwrap_or(u32::MAX)),
         None if known.len() == 1 && explicit_reference.is_none() => Ok(0),
         None => {
             let references: Vec<&str> = known
                 .iter()
-                .map(|one| self::reference(one).unwrap_or("(none)"))
+                .map(|stored| self::document_reference(stored).unwrap_or("(none)"))
                 .collect();
             Err(Refusal::new(
                 RefusalReason::InvalidArgument,
@@ -735,13 +758,13 @@ fn replaced_index(
 
 /// Returns the index of the only declaration that is not a plan, if there is exactly one.
 fn sole_manifest_index(case: &Inspection) -> Option<u32> {
-    let mut manifests = (0..).zip(case.each_declaration());
-    let mut next = || manifests.find(|(_, one)| DocumentKind::of(one) != DocumentKind::Plan);
+    let mut manifests = (0..).zip(case.individual_declarations());
+    let mut next = || manifests.find(|(_, document)| DocumentKind::of(document) != DocumentKind::Plan);
     let (at, _) = next()?;
     next().is_none().then_some(at)
 }
 
-pub(super) fn announced_by_another(open: &Inspection, source: &SourceId) -> Option<Finding> {
+pub(super) fn other_source_finding(open: &Inspection, source: &SourceId) -> Option<Finding> {
     let new = *source != open.source && !open.other_sources.contains(source);
     new.then(|| {
         Finding::new(
@@ -787,7 +810,7 @@ fn announce_again_in_version_1(
         inspection: open.no,
         known: true,
     };
-    let mut findings = Vec::from_iter(announced_by_another(open, source));
+    let mut findings = Vec::from_iter(other_source_finding(open, source));
     if !announcement.manifest.same_cargo(&open.manifest) {
         findings.push(Finding::new(
             FindingCode::ManifestDiffers,

@@ -34,7 +34,7 @@ enum AnnouncingRequests {
     #[default]
     None,
     One(IdempotencyKey),
-    More(OrdSet<IdempotencyKey>),
+    Many(OrdSet<IdempotencyKey>),
 }
 
 impl AnnouncingRequests {
@@ -42,9 +42,9 @@ impl AnnouncingRequests {
         match self {
             Self::None => *self = Self::One(request),
             Self::One(first) if *first == request => {}
-            Self::One(first) => *self = Self::More([*first, request].into_iter().collect()),
+            Self::One(first) => *self = Self::Many([*first, request].into_iter().collect()),
             // A set keeps insertion cheap even if a client sends a request every second for a day.
-            Self::More(requests) => drop(requests.insert(request)),
+            Self::Many(requests) => drop(requests.insert(request)),
         }
     }
 
@@ -52,7 +52,7 @@ impl AnnouncingRequests {
         match self {
             Self::None => Vec::new(),
             Self::One(request) => vec![request],
-            Self::More(requests) => requests.into_iter().collect(),
+            Self::Many(requests) => requests.into_iter().collect(),
         }
     }
 }
@@ -81,18 +81,20 @@ impl Cases {
 
     /// Iterates over the inspections last changed after command `cursor`, in command order.
     pub(super) fn changed_since(&self, cursor: CommandNo) -> impl Iterator<Item = &Arc<Inspection>> {
-        let after = cursor.0.saturating_add(1);
+        let first_no = cursor.0.saturating_add(1);
         let mut changed = self
             .changed
-            .range((CommandNo(after), InspectionNo(0))..)
+            .range((CommandNo(first_no), InspectionNo(0))..)
             .filter_map(|(_, no)| self.get(*no))
             .peekable();
         let mut announced = self
-            .iter_from(InspectionNo(after))
+            .iter_from(InspectionNo(first_no))
             .filter(|inspection| !has_changed(inspection))
             .peekable();
         std::iter::from_fn(move || match (changed.peek(), announced.peek()) {
-            (Some(one), Some(other)) if one.version > other.version => announced.next(),
+            (Some(next_changed), Some(next_announced)) if next_changed.version > next_announced.version => {
+                announced.next()
+            }
             (None, _) => announced.next(),
             _ => changed.next(),
         })
@@ -112,7 +114,7 @@ impl Cases {
     }
 
     /// Applies `change` to an inspection. The closure must set the inspection's version to the current command number.
-    pub(super) fn change(&mut self, no: InspectionNo, change: impl FnOnce(&mut Inspection)) {
+    pub(super) fn update(&mut self, no: InspectionNo, change: impl FnOnce(&mut Inspection)) {
         let Some(case) = self.by_number.get_mut(&no) else {
             return;
         };
@@ -157,19 +159,19 @@ impl Cases {
         self.take_extra_field(from, |case| &mut case.declarations)
     }
 
-    pub(super) fn put_attention(&self, out: &mut Vec<u8>) {
+    pub(super) fn put_ruling_states(&self, out: &mut Vec<u8>) {
         self.put_extra_field(out, |case| &case.attention);
     }
 
-    pub(super) fn take_attention(&mut self, from: &mut Reader<'_>) -> Result<(), CodecError> {
+    pub(super) fn take_ruling_states(&mut self, from: &mut Reader<'_>) -> Result<(), CodecError> {
         self.take_extra_field(from, |case| &mut case.attention)
     }
 
-    pub(super) fn put_second_looks(&self, out: &mut Vec<u8>) {
+    pub(super) fn put_rescans(&self, out: &mut Vec<u8>) {
         self.put_extra_field(out, |case| &case.second_look);
     }
 
-    pub(super) fn take_second_looks(&mut self, from: &mut Reader<'_>) -> Result<(), CodecError> {
+    pub(super) fn take_rescans(&mut self, from: &mut Reader<'_>) -> Result<(), CodecError> {
         self.take_extra_field(from, |case| &mut case.second_look)
     }
 

@@ -13,7 +13,7 @@ use crate::log::transitions::LogPosition;
 use crate::screening::casework::{ImageMark, NOTE_BYTES_MAX, NOTES_MAX};
 use crate::screening::inspection::Stage;
 use crate::screening::policy::Tier;
-use crate::screening::ruling::RESERVED_MAX_MS;
+use crate::screening::ruling::MAX_RESERVATION_MS;
 
 const OFFICER_ROLES: &[Role] = &[Role::Officer, Role::SeniorOfficer];
 
@@ -29,7 +29,7 @@ impl Ledger {
         text: Option<Digest>,
         mark: Option<ImageMark>,
     ) -> Result<Decision, Refusal> {
-        let case = self.known_inspection(no)?;
+        let case = self.require_inspection(no)?;
         match mark {
             None if text.is_none() => return refuse(RefusalReason::InvalidArgument, "text", "give a text or a mark"),
             None => {}
@@ -58,7 +58,7 @@ impl Ledger {
     }
 
     pub(super) fn retract_note(&self, by: &Principal, no: InspectionNo, note: EntryNo) -> Result<Decision, Refusal> {
-        let case = self.known_inspection(no)?;
+        let case = self.require_inspection(no)?;
         match case.targeting.notes.iter().find(|existing| existing.entry == note) {
             None => {
                 let detail = format!("{no} has no note {}; `inspection notes` lists them", note.0);
@@ -86,15 +86,19 @@ impl Ledger {
         no: InspectionNo,
         to: Option<Principal>,
     ) -> Result<Decision, Refusal> {
-        let case = self.known_inspection(no)?;
+        let case = self.require_inspection(no)?;
         match &to {
-            None if case.reserved(self.now).is_none() => return Decision::no_change(Answer::Done),
+            None if case.active_reservation(self.now).is_none() => return Decision::no_change(Answer::Done),
             None => {}
             Some(_) if !matches!(case.stage, Stage::UnderReview | Stage::Held) => {
                 let detail = format!("{no} is {} and awaits no officer", case.stage);
                 return refuse(RefusalReason::WrongStage, "inspection", detail);
             }
-            Some(to) if case.awaited(self.now).is_some_and(|awaited| awaited.has_ruling_by(to)) => {
+            Some(to)
+                if case
+                    .pending_ruling(self.now)
+                    .is_some_and(|pending| pending.has_ruling_by(to)) =>
+            {
                 let detail = format!("{to} has already decided on {no}; choose another officer");
                 return refuse(RefusalReason::OwnRuling, "to", detail);
             }
@@ -119,7 +123,7 @@ impl Ledger {
             inspection: no,
             equipment: case.equipment.clone(),
             to,
-            ends: self.now.plus_millis(RESERVED_MAX_MS),
+            ends: self.now.plus_millis(MAX_RESERVATION_MS),
         })
     }
 
@@ -134,11 +138,11 @@ impl Ledger {
         }
     }
 
-    pub(super) fn evolve_casework(&mut self, spot: LogPosition, actor: &Actor, event: Event) {
+    pub(super) fn evolve_casework(&mut self, position: LogPosition, actor: &Actor, event: Event) {
         match event {
             Event::NoteAdded { inspection, .. }
             | Event::NoteRetracted { inspection, .. }
-            | Event::Reassigned { inspection, .. } => self.apply_to_inspection(spot, inspection, actor, event),
+            | Event::Reassigned { inspection, .. } => self.apply_to_inspection(position, inspection, actor, event),
             Event::RequestRejected {
                 inspection,
                 ref request,
@@ -146,7 +150,7 @@ impl Ledger {
             } => {
                 self.drop_request(request);
                 if let Some(no) = inspection {
-                    self.apply_to_inspection(spot, no, actor, event);
+                    self.apply_to_inspection(position, no, actor, event);
                 }
             }
             Event::SafetyInstructionSet { text } => self.safety_instruction = text,
@@ -156,31 +160,31 @@ impl Ledger {
 
     /// Raises the radiation alarm for a stopped container, if it has one. Skips exercises, which must not trigger a
     /// real emergency response.
-    pub(super) fn raise_radiation_alarm(&mut self, spot: LogPosition, no: InspectionNo) {
+    pub(super) fn raise_radiation_alarm(&mut self, position: LogPosition, no: InspectionNo) {
         let stopped = self.cases.get(no).filter(|case| {
             matches!(case.stage, Stage::UnderReview | Stage::Held | Stage::Observed) || case.suspicion() > Tier::Release
         });
         if let Some(case) =
-            stopped.filter(|case| self.is_rule_active(Rule::RadiationRaisesAlarm) && !case.is_simulated())
+            stopped.filter(|case| self.is_rule_active(Rule::RadiationRaisesAlarm) && !case.is_exercise())
             && let Some(alarm) = case.radiation_alarm()
         {
             let detail = match case
                 .scans
                 .iter()
-                .any(|recorded| recorded.scan.is_nearby_alarm() && !recorded.scan.is_candidate_notice())
+                .any(|recorded| recorded.scan.is_notice() && !recorded.scan.is_candidate_notice())
             {
                 true => format!("the radiation portal detected {alarm} as {} passed", case.equipment),
                 false => format!("the radiation portal detected {alarm} in {}", case.equipment),
             };
             let key = AlarmKey::Radiation(case.equipment.clone());
-            self.raise(key, spot.entry, spot.at, detail);
+            self.raise_or_renew_alarm(key, position.entry, position.at, detail);
         }
     }
 
     /// Requires another person to acknowledge the radiation alarm, so that an emergency ruling cannot clear it.
-    pub(super) fn guard_radiation_alarm(&mut self, no: InspectionNo, by: &Actor) {
+    pub(super) fn require_radiation_alarm_acknowledgement(&mut self, no: InspectionNo, by: &Actor) {
         if let (Some(case), Actor::External { principal, .. }) = (self.cases.get(no), by) {
-            self.mark_involved(AlarmKey::Radiation(case.equipment.clone()), &[principal]);
+            self.bar_from_acknowledging(AlarmKey::Radiation(case.equipment.clone()), &[principal]);
         }
     }
 
@@ -192,7 +196,7 @@ impl Ledger {
             .filter(|case| matches!(case.stage, Stage::Released | Stage::Seized))
         {
             let key = AlarmKey::Radiation(case.equipment.clone());
-            if !self.is_guarded(&key) {
+            if !self.needs_independent_acknowledgement(&key) {
                 self.alarms.remove(&key);
             }
         }

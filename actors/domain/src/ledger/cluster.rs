@@ -2,7 +2,7 @@
 
 use super::{Decision, Ledger};
 use crate::base::id::{BootId, Epoch, InspectionNo, NodeId};
-use crate::base::version::{Rule, Version, outdated};
+use crate::base::version::{Rule, Version, outdated_binary_refusal};
 use crate::cluster::placement::{ActorKey, FUSION_SHARDS};
 use crate::cluster::roster::{node_id_used_refusal, node_removed_refusal};
 use crate::log::command::ClusterCommand;
@@ -19,14 +19,14 @@ impl Ledger {
                     format!("this is cluster {known}"),
                 ));
             }
-            if let Some(former) = self.former {
+            if let Some(former) = self.former_cluster {
                 return Err(Refusal::new(
                     RefusalReason::AlreadyFounded,
                     "cluster",
                     format!("this goes on from a backup of cluster {former}"),
                 ));
             }
-            policy.check().map_err(super::policies::invalid)?;
+            policy.check().map_err(super::policies::invalid_policy_refusal)?;
             self.check_models(policy)?;
             return Decision::event(Event::Founded {
                 cluster: *cluster,
@@ -40,7 +40,7 @@ impl Ledger {
             root,
         } = command
         {
-            if self.cluster.is_some() || self.former != Some(*former) || cluster == former {
+            if self.cluster.is_some() || self.former_cluster != Some(*former) || cluster == former {
                 return Err(Refusal::new(
                     RefusalReason::AlreadyFounded,
                     "former",
@@ -77,7 +77,7 @@ impl Ledger {
                 inspection,
                 expect,
                 inputs,
-            } => self.select(*inspection, *expect, inputs),
+            } => self.decide_selection(*inspection, *expect, inputs),
             ClusterCommand::SetDrawKey {
                 public,
                 secret,
@@ -95,17 +95,17 @@ impl Ledger {
                 rotations,
                 identifiers,
             } => self.charge_share(share, (*secret, *rotations), *identifiers),
-            ClusterCommand::ExpirePersonalData { records } => self.erase(records.clone(), String::new()),
+            ClusterCommand::ExpirePersonalData { records } => self.erase_personal_data(records.clone(), String::new()),
             ClusterCommand::AdvanceWebhooks { progress } => self.advance_webhooks(progress),
             ClusterCommand::SuspendWebhook { name, run } => self.suspend_webhook(name, *run),
-            ClusterCommand::CompareShadow { run, comparisons } => self.compare_shadow(*run, comparisons),
+            ClusterCommand::CompareShadow { run, comparisons } => self.record_shadow_comparisons(*run, comparisons),
             ClusterCommand::RecordFairness { policy, check } => self.record_fairness(*policy, *check),
             ClusterCommand::AssessCanary {
                 run,
                 inspection,
                 pass,
                 evidence,
-            } => self.assess(*run, *inspection, *pass, evidence),
+            } => self.assess_for_canary(*run, *inspection, *pass, evidence),
             ClusterCommand::ReanalyseScan {
                 inspection,
                 scan,
@@ -113,17 +113,17 @@ impl Ledger {
             } => self.reanalyse_scan(*inspection, *scan, analysis.clone()),
             ClusterCommand::Allocation(command) => self.decide_allocation(command.clone()),
             ClusterCommand::ExpireHouseBills { inspection } => self.expire_house_bills(*inspection),
-            ClusterCommand::LapseVisit { inspection } => self.lapse(*inspection),
+            ClusterCommand::LapseVisit { inspection } => self.lapse_visit(*inspection),
             ClusterCommand::ScannerHeartbeat {
                 scanner,
                 folder_readable,
                 delivered_until,
                 ..
             } => {
-                self.known_scanner(scanner)?;
+                self.require_scanner(scanner)?;
                 Ok(Decision {
                     event: self.catch_up_event(scanner, delivered_until.filter(|_| *folder_readable)),
-                    answer: Answer::Done,
+                    response: Answer::Done,
                 })
             }
             ClusterCommand::NoteBill { inspection, bill } => self.add_held_bill(*inspection, bill),
@@ -163,7 +163,7 @@ impl Ledger {
                     return Err(node_removed_refusal(*node));
                 }
                 if self.is_rule_active(Rule::OutdatedStayDown) && *version < self.version {
-                    return Err(outdated(self.version));
+                    return Err(outdated_binary_refusal(self.version));
                 }
                 let known = self.nodes.get(node);
                 if known.is_some_and(|known| known.up && known.boot == *boot) {
@@ -171,7 +171,7 @@ impl Ledger {
                 }
                 let current_boot = known.map(|known| known.boot);
                 if current_boot != *expect || current_boot == Some(*boot) {
-                    return Err(stale_boot(*node, current_boot, *boot));
+                    return Err(stale_boot_refusal(*node, current_boot, *boot));
                 }
                 Decision::event(Event::NodeUp {
                     node: *node,
@@ -187,7 +187,7 @@ impl Ledger {
                     .get(node)
                     .ok_or_else(|| Refusal::new(RefusalReason::UnknownNode, "node", format!("there is no {node}")))?;
                 if known.boot != *boot {
-                    return Err(stale_boot(*node, Some(known.boot), *boot));
+                    return Err(stale_boot_refusal(*node, Some(known.boot), *boot));
                 }
                 if !known.up {
                     return Decision::no_change(Answer::Done);
@@ -203,13 +203,13 @@ impl Ledger {
                 expect,
                 node,
                 boot,
-            } => self.place(key, *expect, *node, *boot, false),
+            } => self.place_actor(key, *expect, *node, *boot, false),
             ClusterCommand::HandOver {
                 key,
                 expect,
                 node,
                 boot,
-            } => self.place(key, *expect, *node, *boot, true),
+            } => self.place_actor(key, *expect, *node, *boot, true),
             ClusterCommand::ActivateVersion { version } => {
                 if *version == self.version {
                     return Decision::no_change(Answer::Done);
@@ -232,10 +232,10 @@ impl Ledger {
         }
     }
 
-    fn place(
+    fn place_actor(
         &self,
         key: &ActorKey,
-        expect: Epoch,
+        expected_epoch: Epoch,
         node: NodeId,
         boot: BootId,
         at_safe_point: bool,
@@ -255,17 +255,17 @@ impl Ledger {
         }
         match self.nodes.get(&node) {
             Some(record) if record.up && record.boot == boot => {}
-            other => return Err(stale_boot(node, other.map(|record| record.boot), boot)),
+            other => return Err(stale_boot_refusal(node, other.map(|record| record.boot), boot)),
         }
         let current_epoch = self
             .placements
             .get(key)
             .map_or(Epoch::NONE, |placement| placement.epoch);
-        if current_epoch != expect {
+        if current_epoch != expected_epoch {
             return Err(Refusal::new(
                 RefusalReason::StaleEpoch,
                 "expect",
-                format!("{key} is placed under {current_epoch}, not {expect}"),
+                format!("{key} is placed under {current_epoch}, not {expected_epoch}"),
             ));
         }
         let aborted = self.inspections_in_progress(key);
@@ -315,7 +315,7 @@ impl Ledger {
     }
 }
 
-fn stale_boot(node: NodeId, known: Option<BootId>, requested: BootId) -> Refusal {
+fn stale_boot_refusal(node: NodeId, known: Option<BootId>, requested: BootId) -> Refusal {
     let known = known.map_or_else(|| "no process".to_owned(), |boot| boot.to_string());
     Refusal::new(
         RefusalReason::StaleBoot,

@@ -4,8 +4,8 @@
 //! (invariant P15).
 
 use super::announcements::{
-    AnnouncementChange, announced_by_another, check_exercise, differing_fields, is_changeable, reference,
-    references_match, unread_text, unstored_declaration_finding,
+    AnnouncementChange, check_exercise, differing_fields, document_reference, filter_unread_text_findings,
+    is_changeable, other_source_finding, references_match, unstored_declaration_finding,
 };
 use super::idempotency::Fingerprint;
 use super::{Decision, Ledger};
@@ -48,7 +48,7 @@ impl Ledger {
         match command {
             DocumentCommand::Begin { .. } | DocumentCommand::End => Decision::no_change(Answer::Done),
             DocumentCommand::Declare { announcement, revision } => {
-                self.declare(source, announcement, revision).map(marked_if_amended)
+                self.declare(source, announcement, revision).map(with_amended_response)
             }
             DocumentCommand::Cancel { equipment, reference } => self.cancel(equipment, &reference),
             DocumentCommand::Exit {
@@ -96,10 +96,11 @@ impl Ledger {
         };
         check_exercise(open, &announcement)?;
         if self.reconciles_reports() {
-            return self.file_document(open, source, announcement, revision);
+            return self.decide_additional_document(open, source, announcement, revision);
         }
         let kind = DocumentKind::of(&announcement.manifest);
-        let Some(index) = earlier_version(open, &announcement.manifest).filter(|_| kind != DocumentKind::Plan) else {
+        let Some(index) = earlier_version_index(open, &announcement.manifest).filter(|_| kind != DocumentKind::Plan)
+        else {
             return match self.manifest_slot(open, &announcement.manifest) {
                 Some(slot) => self.place_manifest(open, source, announcement, slot),
                 None => self.announce(source, announcement),
@@ -108,7 +109,7 @@ impl Ledger {
         if revision == Revision::Addition {
             let document = announcement.manifest.document.clone();
             announcement.manifest =
-                merge_declarations(&[open.each_declaration()[index].clone(), announcement.manifest]);
+                merge_declarations(&[open.individual_declarations()[index].clone(), announcement.manifest]);
             announcement.manifest.document = document;
         }
         self.place_manifest(open, source, announcement, ManifestSlot::At(Some(index)))
@@ -117,20 +118,20 @@ impl Ledger {
     /// Returns where to store a manifest when documents of several kinds are involved. `None` means that the rules for
     /// repeated announcements apply.
     pub(super) fn manifest_slot(&self, open: &Inspection, manifest: &PackedManifest) -> Option<ManifestSlot> {
-        let (kind, known) = (DocumentKind::of(manifest), open.each_declaration());
-        let is_declaration = |one: &PackedManifest| DocumentKind::of(one) == DocumentKind::Declaration;
-        if kind == DocumentKind::Declaration && known.iter().all(is_declaration) {
+        let (kind, stored) = (DocumentKind::of(manifest), open.individual_declarations());
+        let is_declaration = |document: &PackedManifest| DocumentKind::of(document) == DocumentKind::Declaration;
+        if kind == DocumentKind::Declaration && stored.iter().all(is_declaration) {
             return None;
         }
-        let same_kind = || (0..known.len()).filter(|index| DocumentKind::of(&known[*index]) == kind);
+        let same_kind = || (0..stored.len()).filter(|index| DocumentKind::of(&stored[*index]) == kind);
         if kind == DocumentKind::Plan {
             let earlier = same_kind().next();
             // A less detailed plan, such as a bare container number, must not overwrite an earlier plan's data.
             let less_detailed =
-                earlier.is_some_and(|index| lacks_cargo_info(manifest) && !lacks_cargo_info(&known[index]));
+                earlier.is_some_and(|index| lacks_cargo_info(manifest) && !lacks_cargo_info(&stored[index]));
             let less_detailed = less_detailed && !changes_empty_to_full(open, manifest);
             let same = earlier
-                .is_some_and(|index| known[index].same_cargo(manifest) && !is_revision_of(&known[index], manifest));
+                .is_some_and(|index| stored[index].same_cargo(manifest) && !is_revision_of(&stored[index], manifest));
             return Some(match has_manifest(open) || less_detailed || same {
                 true => ManifestSlot::Ignored,
                 false => ManifestSlot::At(earlier),
@@ -139,18 +140,18 @@ impl Ledger {
         if is_blank(manifest) {
             return Some(ManifestSlot::Ignored);
         }
-        if let Some(blank) = same_kind().find(|index| is_blank(&known[*index])) {
+        if let Some(blank) = same_kind().find(|index| is_blank(&stored[*index])) {
             return Some(ManifestSlot::At(Some(blank)));
         }
-        let lacks_reference =
-            reference(manifest).is_none() || same_kind().any(|index| reference(&known[index]).is_none());
-        if earlier_version(open, manifest).is_some() || (lacks_reference && same_kind().next().is_some()) {
+        let lacks_reference = document_reference(manifest).is_none()
+            || same_kind().any(|index| document_reference(&stored[index]).is_none());
+        if earlier_version_index(open, manifest).is_some() || (lacks_reference && same_kind().next().is_some()) {
             return None;
         }
         // The same cargo under a new reference is not a second consignment.
         Some(
-            match same_kind().find(|index| self.is_same_consignment(&known[*index], manifest)) {
-                Some(index) if known[index].parties == manifest.clone().sealed().parties => ManifestSlot::Ignored,
+            match same_kind().find(|index| self.is_same_consignment(&stored[*index], manifest)) {
+                Some(index) if stored[index].parties == manifest.clone().sealed().parties => ManifestSlot::Ignored,
                 same => ManifestSlot::At(same),
             },
         )
@@ -165,32 +166,32 @@ impl Ledger {
     ) -> Result<Decision, Refusal> {
         let unchanged = differing_fields(open, &announcement, false);
         let manifest = announcement.manifest.sealed();
-        let known = open.each_declaration();
+        let stored = open.individual_declarations();
         let findings = match DocumentKind::of(&manifest) {
             DocumentKind::Plan if has_manifest(open) => plan_differences(&manifest, &open.manifest),
             DocumentKind::Plan => None,
             _ if has_manifest(open) => None,
             _ => plan_differences(&open.manifest, &manifest),
         };
-        let filled = || {
+        let empty_to_full_detail = || {
             changes_empty_to_full(open, &manifest).then(|| "an earlier document says empty, this one full".to_owned())
         };
         let mut findings = Vec::from_iter(
             findings
-                .or_else(filled)
+                .or_else(empty_to_full_detail)
                 .map(|detail| Finding::new(FindingCode::PlanDiffers, "manifest", detail)),
         );
         if self.is_rule_active(Rule::VisitsAreTracked) {
-            findings.extend(unused_description(open, &manifest));
+            findings.extend(unused_description_finding(open, &manifest));
         }
         if self.is_rule_active(Rule::ReleasesAreGated) {
-            if let at @ Some(_) = rolled_manifest_index(open, &manifest) {
+            if let index @ Some(_) = rolled_manifest_index(open, &manifest) {
                 // Replace the old manifest, so that its later cancellation does not withdraw the container.
-                slot = ManifestSlot::At(at);
-            } else if let ManifestSlot::At(Some(at)) = slot
+                slot = ManifestSlot::At(index);
+            } else if let ManifestSlot::At(Some(index)) = slot
                 && DocumentKind::of(&manifest) == DocumentKind::Plan
             {
-                let earlier = &known[at];
+                let earlier = &stored[index];
                 if manifest.empty && !earlier.empty && (earlier.routing.full || !lacks_cargo_info(earlier)) {
                     // Flag the change, because an empty container could be released without a manifest.
                     let detail = "an earlier plan says full, this one empty";
@@ -204,9 +205,9 @@ impl Ledger {
                 } else if manifest.routing.arrived.is_some() && !corrects_plan(&manifest, earlier) {
                     slot = ManifestSlot::Ignored;
                 }
-            } else if is_of_another_voyage(open, &manifest) {
+            } else if is_for_another_voyage(open, &manifest) {
                 // The container may have left unreported and come back, and must not inherit a release.
-                let number = reference(&manifest).unwrap_or_default();
+                let number = document_reference(&manifest).unwrap_or_default();
                 let detail = format!(
                     "manifest {number} is of another voyage, and no loading or gate-out has ended the earlier visit"
                 );
@@ -214,11 +215,11 @@ impl Ledger {
             }
         }
         match slot {
-            ManifestSlot::At(at) if at.is_none_or(|at| !is_copy(&known[at], &manifest)) => {
+            ManifestSlot::At(index) if index.is_none_or(|index| !is_copy(&stored[index], &manifest)) => {
                 let change = AnnouncementChange {
                     amendment: Amendment::default(),
                     declaration: Some(manifest),
-                    replaces: at.and_then(|at| u32::try_from(at).ok()),
+                    replaces: index.and_then(|index| u32::try_from(index).ok()),
                     document_findings: announcement.findings,
                     unchanged,
                 };
@@ -226,8 +227,8 @@ impl Ledger {
             }
             _ => {
                 // Record a second sender, so that it is notified of holds and releases.
-                findings.extend(announced_by_another(open, source));
-                findings.extend(unread_text(&announcement.findings));
+                findings.extend(other_source_finding(open, source));
+                findings.extend(filter_unread_text_findings(&announcement.findings));
                 if self.is_rule_active(Rule::VisitsAreTracked) {
                     findings.extend(unstored_declaration_finding(open, &manifest));
                 }
@@ -275,29 +276,34 @@ impl Ledger {
             findings: Vec::new(),
             unchanged: Vec::new(),
         };
-        let known = case.each_declaration();
-        let index = known.iter().position(|one| is_from_message(one, message_reference));
+        let stored = case.individual_declarations();
+        let index = stored
+            .iter()
+            .position(|document| is_from_message(document, message_reference));
         // The container is still expected if another document announced it, or if a manifest superseded the cancelled
         // plan.
         let Some(index) =
-            index.filter(|index| DocumentKind::of(&known[*index]) != DocumentKind::Plan || !has_manifest(case))
+            index.filter(|index| DocumentKind::of(&stored[*index]) != DocumentKind::Plan || !has_manifest(case))
         else {
             let plan = index.filter(|_| self.reconciles_reports());
             let event =
-                plan.and_then(|index| self.new_findings_event(case, vec![cancelled_plan_finding(&known[index])]));
+                plan.and_then(|index| self.new_findings_event(case, vec![cancelled_plan_finding(&stored[index])]));
             return Ok(Decision {
                 event,
-                answer: answer(case.stage),
+                response: answer(case.stage),
             });
         };
         let is_cancelled =
-            |other: usize| self.reconciles_reports() && case.findings.contains(&cancelled_plan_finding(&known[other]));
-        if (0..known.len()).all(|other| other == index || is_cancelled(other)) {
+            |other: usize| self.reconciles_reports() && case.findings.contains(&cancelled_plan_finding(&stored[other]));
+        if (0..stored.len()).all(|other| other == index || is_cancelled(other)) {
             let event = self
                 .withdraw(equipment, format!("message {message_reference} was cancelled"))?
                 .event;
             let answer = answer(Stage::Withdrawn);
-            return Ok(Decision { event, answer });
+            return Ok(Decision {
+                event,
+                response: answer,
+            });
         }
         let change = AnnouncementChange {
             amendment: Amendment::default(),
@@ -307,7 +313,7 @@ impl Ledger {
             unchanged: Vec::new(),
         };
         self.change_announcement(case, change, Vec::new())
-            .map(marked_if_amended)
+            .map(with_amended_response)
     }
 
     fn gate_out(
@@ -320,8 +326,8 @@ impl Ledger {
     ) -> Result<Decision, Refusal> {
         let open = self.open_inspection(&equipment);
         // Reports come in batches, often hours after the gate has reported the departure, or after the next announcement.
-        let of_earlier_visit = open.is_none_or(|case| latest.is_some_and(|at| at < case.announced_at));
-        if let inspection @ Some(_) = self.recent_departure(&equipment).filter(|_| of_earlier_visit) {
+        let is_for_earlier_visit = open.is_none_or(|case| latest.is_some_and(|at| at < case.announced_at));
+        if let inspection @ Some(_) = self.recent_departure(&equipment).filter(|_| is_for_earlier_visit) {
             return Decision::no_change(Answer::Exit { inspection, free: true });
         }
         if open.is_none() && empty && !self.has_pending_controls(&equipment) {
@@ -340,7 +346,7 @@ impl Ledger {
 
     /// Returns whether controls are pending for a container that has no open inspection.
     pub(super) fn has_pending_controls(&self, equipment: &EquipmentId) -> bool {
-        self.hold_on(equipment).is_some() || self.was_withdrawn(equipment) || self.is_stopped(equipment)
+        self.hold_on(equipment).is_some() || self.was_withdrawn(equipment) || self.is_under_agency_hold(equipment)
     }
 
     /// Returns whether to skip opening a visit: for an empty container returning to a terminal, or a discharge reported
@@ -348,7 +354,7 @@ impl Ledger {
     pub(super) fn needs_no_visit(&self, announcement: &Announcement) -> bool {
         let (equipment, manifest) = (&announcement.equipment, &announcement.manifest);
         let routing = manifest.routing();
-        let is_of_last_visit = |departed: Routing| match (&departed.inbound, &routing.inbound) {
+        let matches_last_visit = |departed: Routing| match (&departed.inbound, &routing.inbound) {
             (Some(earlier), Some(call)) => earlier.is_compatible_with(call),
             _ => departed.outbound.is_none(),
         };
@@ -357,8 +363,8 @@ impl Ledger {
             Some(ArrivalMode::GateIn) if self.reconciles_reports() => self.is_empty_without_held_bill(manifest),
             Some(ArrivalMode::GateIn) => manifest.empty,
             Some(ArrivalMode::Discharge) => {
-                self.recent_departure_routing(equipment).is_some_and(is_of_last_visit)
-                    && self.contradicts_departed(equipment, manifest).is_none()
+                self.recent_departure_routing(equipment).is_some_and(matches_last_visit)
+                    && self.conflict_with_ended_visit(equipment, manifest).is_none()
             }
         };
         let can_skip = can_skip && !self.has_pending_controls(equipment);
@@ -369,60 +375,67 @@ impl Ledger {
 /// Returns the finding for a plan cancelled after the manifest arrived. A cancelled plan alone does not keep a visit
 /// open.
 fn cancelled_plan_finding(plan: &PackedManifest) -> Finding {
-    let detail = format!("plan {} was cancelled", reference(plan).unwrap_or_default());
+    let detail = format!("plan {} was cancelled", document_reference(plan).unwrap_or_default());
     Finding::new(FindingCode::ElementUnused, "plan", detail)
 }
 
 /// Returns the voyage tag of a cargo manifest.
 fn voyage_tag(manifest: &PackedManifest) -> Option<&str> {
-    let reference = reference(manifest).filter(|_| DocumentKind::of(manifest) == DocumentKind::CargoManifest);
-    MessageReference::read(reference?)?.voyage()
+    let reference = document_reference(manifest).filter(|_| DocumentKind::of(manifest) == DocumentKind::CargoManifest);
+    MessageReference::parse(reference?)?.voyage()
 }
 
 /// Returns whether a cargo manifest has a voyage that differs from those of all the container's other cargo manifests
 /// on the same leg.
-pub(super) fn is_of_another_voyage(open: &Inspection, manifest: &PackedManifest) -> bool {
-    let same_leg = open.each_declaration().iter().filter(|one| is_same_leg(one, manifest));
-    same_leg.filter_map(|one| same_voyage(one, manifest)).max() == Some(false)
+pub(super) fn is_for_another_voyage(open: &Inspection, manifest: &PackedManifest) -> bool {
+    let same_leg = open
+        .individual_declarations()
+        .iter()
+        .filter(|stored| is_same_leg(stored, manifest));
+    same_leg.filter_map(|stored| same_voyage(stored, manifest)).max() == Some(false)
 }
 
 /// Returns whether two cargo manifests have the same voyage, or `None` if either lacks one. Each format derives its
 /// tags differently, so across formats a matching vessel call also counts.
-fn same_voyage(one: &PackedManifest, other: &PackedManifest) -> Option<bool> {
-    let same_tag = voyage_tag(one)? == voyage_tag(other)?;
-    let formats = [one, other].map(|manifest| manifest.document.as_ref().map(|document| &document.format));
-    let mixed = formats[0] != formats[1] && (one.has_manifest_format() || other.has_manifest_format());
-    Some(same_tag || (mixed && one.routing.same_call(&other.routing) == Some(true)))
+fn same_voyage(left: &PackedManifest, right: &PackedManifest) -> Option<bool> {
+    let same_tag = voyage_tag(left)? == voyage_tag(right)?;
+    let formats = [left, right].map(|manifest| manifest.document.as_ref().map(|document| &document.format));
+    let mixed = formats[0] != formats[1] && (left.has_manifest_format() || right.has_manifest_format());
+    Some(same_tag || (mixed && left.routing.same_call(&right.routing) == Some(true)))
 }
 
 /// Detects a container rolled to another voyage, and returns the index of the old voyage's manifest with the same
 /// cargo. Applies only if the container is outbound or has not been seen in the port.
 pub(super) fn rolled_manifest_index(open: &Inspection, manifest: &PackedManifest) -> Option<usize> {
-    let unseen = is_changeable(open) && !open.was_seen() && open.adjudications.is_empty();
+    let unseen = is_changeable(open) && !open.was_physically_present() && open.adjudications.is_empty();
     voyage_tag(manifest).filter(|_| unseen || manifest.routing.is_outbound())?;
     let is_same = |known: &PackedManifest| {
         same_voyage(known, manifest) == Some(false) && is_same_leg(known, manifest) && known.same_cargo(manifest)
     };
-    open.each_declaration().iter().position(is_same)
+    open.individual_declarations().iter().position(is_same)
 }
 
 /// Distinguishes the inbound and outbound legs of a transhipment, which have different voyages.
-fn is_same_leg(one: &PackedManifest, other: &PackedManifest) -> bool {
-    one.routing.is_outbound() == other.routing.is_outbound()
+fn is_same_leg(left: &PackedManifest, right: &PackedManifest) -> bool {
+    left.routing.is_outbound() == right.routing.is_outbound()
 }
 
 /// Returns a finding if a plan describes the cargo differently from the manifest. The case and the rules use the
 /// manifest's description.
-fn unused_description(open: &Inspection, new: &PackedManifest) -> Option<Finding> {
-    let all = || open.each_declaration().iter().chain([new]);
-    let (plans, manifests): (Vec<_>, Vec<_>) = all().partition(|one| DocumentKind::of(one) == DocumentKind::Plan);
+fn unused_description_finding(open: &Inspection, new: &PackedManifest) -> Option<Finding> {
+    let all = || open.individual_declarations().iter().chain([new]);
+    let (plans, manifests): (Vec<_>, Vec<_>) =
+        all().partition(|document| DocumentKind::of(document) == DocumentKind::Plan);
     let declared = Vec::from_iter(
         manifests
             .iter()
-            .flat_map(|one| &one.goods)
+            .flat_map(|document| &document.goods)
             .map(|item| &item.description),
     );
-    let mut planned = plans.iter().flat_map(|one| &one.goods).map(|item| &item.description);
+    let mut planned = plans
+        .iter()
+        .flat_map(|document| &document.goods)
+        .map(|item| &item.description);
     let unused = !declared.is_empty() && planned.any(|text| !text.is_empty() && !declared.contains(&text));
     let detail = "a plan describes the cargo in other words than the manifest; rules and the case use the manifest's";
     unused.then(|| Finding::new(FindingCode::ElementUnused, "plan.description", detail))
@@ -439,8 +452,9 @@ pub(super) fn omits_dangerous_goods(plan: &PackedManifest, earlier: &PackedManif
 }
 
 fn has_manifest(case: &Inspection) -> bool {
-    let is_manifest = |one: &PackedManifest| DocumentKind::of(one) != DocumentKind::Plan && !lacks_cargo_info(one);
-    case.each_declaration().iter().any(is_manifest)
+    let is_manifest =
+        |document: &PackedManifest| DocumentKind::of(document) != DocumentKind::Plan && !lacks_cargo_info(document);
+    case.individual_declarations().iter().any(is_manifest)
 }
 
 fn is_blank(manifest: &PackedManifest) -> bool {
@@ -449,40 +463,40 @@ fn is_blank(manifest: &PackedManifest) -> bool {
 
 /// Returns whether a manifest came from the EDIFACT message with this reference.
 pub(super) fn is_from_message(manifest: &PackedManifest, wanted: &str) -> bool {
-    let known = reference(manifest).and_then(MessageReference::read);
+    let known = document_reference(manifest).and_then(MessageReference::parse);
     let from_message = DocumentKind::of(manifest) != DocumentKind::Declaration;
     from_message
         && known
-            .zip(MessageReference::read(wanted))
+            .zip(MessageReference::parse(wanted))
             .is_some_and(|(known, wanted)| known.matches(wanted))
 }
 
 pub(super) fn is_revision_of(known: &PackedManifest, manifest: &PackedManifest) -> bool {
-    reference(manifest).is_some_and(|wanted| is_from_message(known, wanted))
+    document_reference(manifest).is_some_and(|wanted| is_from_message(known, wanted))
 }
 
 /// Returns the index of the declaration with the same kind and reference.
-pub(super) fn earlier_version(open: &Inspection, manifest: &PackedManifest) -> Option<usize> {
+pub(super) fn earlier_version_index(open: &Inspection, manifest: &PackedManifest) -> Option<usize> {
     let kind = DocumentKind::of(manifest);
-    let same = |known: &PackedManifest| match (reference(known), reference(manifest)) {
+    let same = |known: &PackedManifest| match (document_reference(known), document_reference(manifest)) {
         _ if kind == DocumentKind::CargoManifest => is_revision_of(known, manifest),
         (Some(known), Some(wanted)) if kind == DocumentKind::Declaration => references_match(known, wanted, true),
         (known, wanted) => known == wanted,
     };
-    let mut known = open.each_declaration().iter();
+    let mut known = open.individual_declarations().iter();
     known.position(|known| DocumentKind::of(known) == kind && same(known))
 }
 
 /// Returns whether two documents have the same content and reference, even if their raw bytes differ.
 pub(super) fn is_copy(known: &PackedManifest, manifest: &PackedManifest) -> bool {
     let same = known.same_cargo(manifest) && known.parties == manifest.parties && known.routing == manifest.routing;
-    same && reference(known) == reference(manifest)
+    same && document_reference(known) == document_reference(manifest)
 }
 
 /// Changes the response to `Answer::Amended` if a declaration changed, to distinguish it from a repeat that only added
 /// a finding.
-pub(super) fn marked_if_amended(decision: Decision) -> Decision {
-    let answer = match (&decision.event, decision.answer) {
+pub(super) fn with_amended_response(decision: Decision) -> Decision {
+    let answer = match (&decision.event, decision.response) {
         (
             Some(Event::Amended { .. }),
             Answer::Announced {
@@ -501,5 +515,8 @@ pub(super) fn marked_if_amended(decision: Decision) -> Decision {
         (_, answer) => answer,
     };
     let event = decision.event;
-    Decision { event, answer }
+    Decision {
+        event,
+        response: answer,
+    }
 }

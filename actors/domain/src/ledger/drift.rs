@@ -9,58 +9,62 @@ use crate::freight::manifest::TEXT_MAX;
 use crate::log::event::Event;
 use crate::log::outcome::{Answer, Refusal, RefusalReason};
 use crate::log::transitions::LogPosition;
-use crate::screening::drift::{ChartKey, DriftAlarm, Observed};
+use crate::screening::drift::{ChartKey, DriftAlarm, DriftObservation};
 use crate::screening::fusion::{Reason, Verdict};
 use crate::screening::inspection::Inspection;
 
 impl Ledger {
     /// Adds a conclusion to the drift charts, before it is applied to the inspection. Returns the alarms raised.
-    pub(super) fn watch_for_drift(
+    pub(super) fn update_drift_charts(
         &mut self,
-        spot: LogPosition,
+        position: LogPosition,
         no: InspectionNo,
         evidence: &[u32],
         verdict: &Verdict,
     ) -> Vec<DriftAlarm> {
         // Skip exercises, which involve no real devices or containers. Also skip containers selected by risk, because
         // the charts' baselines describe all traffic.
-        let biased = |case: &Inspection| {
+        let is_selected_by_risk = |case: &Inspection| {
             let selection = case.targeting.selection.as_ref();
-            selection.is_some_and(|one| one.draw.is_some() && one.drawn().is_none())
+            selection.is_some_and(|record| record.draw.is_some() && record.drawn_channel().is_none())
         };
         if self
             .cases
             .get(no)
-            .is_some_and(|case| case.is_simulated() || biased(case))
+            .is_some_and(|case| case.is_exercise() || is_selected_by_risk(case))
         {
             return Vec::new();
         }
         let policy = self.policy.and_then(|digest| self.policies.get(&digest));
-        let watch = policy.and_then(|policy| policy.watch.as_ref());
-        let (Some(policy), Some(watch), Some(case)) = (policy, watch, self.cases.get(no)) else {
+        let baseline = policy.and_then(|policy| policy.watch.as_ref());
+        let (Some(policy), Some(baseline), Some(case)) = (policy, baseline, self.cases.get(no)) else {
             return Vec::new();
         };
         // The baselines describe the active policy, so use its verdict even if a canary decided the case.
         let assessed = case.rollout.assessment.is_some();
-        let active_result = assessed.then(|| (case.evidence_set(), self.verdict_of(case, policy)));
+        let active_result = assessed.then(|| (case.evidence_set(), self.compute_verdict(case, policy)));
         let (evidence, verdict) = active_result.as_ref().map_or((evidence, verdict), |active_result| {
             (&active_result.0[..], &active_result.1)
         });
         // The charted hold rate covers only holds caused by evidence, so ignore holds that are due only to the random
         // draw.
-        let by_evidence =
+        let evidence_only =
             case.targeting.selection.is_some() || case.targeting.hold.is_some() || !case.image_reviews.is_empty();
-        let by_evidence = by_evidence.then(|| verdict.without_outstanding());
-        let verdict = by_evidence.as_ref().unwrap_or(verdict);
-        let scan_lane = case.weighed_scans().last().and_then(|one| self.lane_of_scan(&one.scan));
-        let observed = Observed {
+        let evidence_only = evidence_only.then(|| verdict.without_outstanding_controls());
+        let verdict = evidence_only.as_ref().unwrap_or(verdict);
+        let scan_lane = case
+            .contributing_scans()
+            .last()
+            .and_then(|record| self.lane_of_scan(&record.scan));
+        let observed = DriftObservation {
             inspection: no,
             lane: scan_lane.or(case.stage.lane()),
-            at: spot.at,
+            at: position.at,
             evidence: &case.evidence_at(evidence),
             verdict,
         };
-        self.charts.observe_with(watch, &policy.sensor_kinds, &observed)
+        self.drift_charts
+            .observe_with_sensor_kinds(baseline, &policy.sensor_kinds, &observed)
     }
 
     /// Removes the charts of devices that no lane or scanner has any more, which bounds the number of charts.
@@ -70,7 +74,7 @@ impl Ledger {
             .scanners()
             .filter(|_| self.is_rule_active(Rule::ScannersBelongToLanes));
         let scanner_devices = BTreeSet::from_iter(scanners.flat_map(Scanner::devices));
-        self.charts.keep_devices(|device| {
+        self.drift_charts.retain_devices(|device| {
             scanner_devices.contains(device) || lanes.values().any(|lane| lane.spec.device(device).is_some())
         });
         self.prune_drift_alarms();
@@ -78,7 +82,7 @@ impl Ledger {
 
     /// Removes the drift alarms of charts that were restarted.
     pub(super) fn prune_drift_alarms(&mut self) {
-        let charts = &self.charts;
+        let charts = &self.drift_charts;
         self.alarms
             .retain_drift_alarms(|chart| charts.active_alarm(chart).is_some());
     }
@@ -91,7 +95,7 @@ impl Ledger {
                 format!("a reason of 1 to {TEXT_MAX} bytes is needed: what was checked, and what was found"),
             ));
         }
-        let Some(known) = self.charts.get(&chart) else {
+        let Some(state) = self.drift_charts.get(&chart) else {
             return Err(Refusal::new(
                 RefusalReason::UnknownChart,
                 "chart",
@@ -99,10 +103,10 @@ impl Ledger {
             ));
         };
         // Resetting a chart that is not in alarm would only discard the deviation accumulated so far.
-        if self.charts.active_alarm(&chart).is_none() {
+        if self.drift_charts.active_alarm(&chart).is_none() {
             return Decision::no_change(Answer::Done);
         }
-        let lane = known.lane;
+        let lane = state.lane;
         Decision::event(Event::ChartReset { chart, lane, reason })
     }
 }

@@ -83,11 +83,11 @@ impl Ledger {
     ///
     /// # Errors
     /// Fails if the port requires a second person's approval and there is none.
-    pub fn approver(&self, leader: &Principal, plan: &str, now: Timestamp) -> Result<Option<Principal>, String> {
+    pub fn drill_approver(&self, leader: &Principal, plan: &str, now: Timestamp) -> Result<Option<Principal>, String> {
         let plan = plan_digest(plan);
         let approval = self
             .drills
-            .approvals(now)
+            .unexpired_approvals(now)
             .find(|candidate| candidate.plan == plan && candidate.by != *leader);
         match approval {
             None if self.drills.second_person => Err(format!(
@@ -97,15 +97,20 @@ impl Ledger {
         }
     }
 
+    #[doc(hidden)]
+    pub fn approver(&self, leader: &Principal, plan: &str, now: Timestamp) -> Result<Option<Principal>, String> {
+        self.drill_approver(leader, plan, now)
+    }
+
     pub(super) fn begin_drill(
         &self,
         by: &Principal,
         name: String,
         plan: String,
-        lasts_ms: u64,
+        duration_ms: u64,
     ) -> Result<Decision, Refusal> {
         check_plan(&name, &plan)?;
-        if !(1..=DURATION_MAX_MS).contains(&lasts_ms) {
+        if !(1..=DURATION_MAX_MS).contains(&duration_ms) {
             let detail = format!("1 to {DURATION_MAX_MS} ms are allowed");
             return Err(Refusal::new(RefusalReason::InvalidArgument, "lasts_ms", detail));
         }
@@ -114,16 +119,16 @@ impl Ledger {
             return Err(refusal(detail));
         }
         Decision::event(Event::DrillBegan {
-            approved_by: self.approver(by, &plan, self.now).map_err(refusal)?,
+            approved_by: self.drill_approver(by, &plan, self.now).map_err(refusal)?,
             name,
             plan,
-            ends: self.now.plus_millis(lasts_ms),
+            ends: self.now.plus_millis(duration_ms),
         })
     }
 
     pub(super) fn approve_drill(&self, name: String, plan: &str) -> Result<Decision, Refusal> {
         check_plan(&name, plan)?;
-        if self.drills.approvals(self.now).count() >= APPROVALS_MAX {
+        if self.drills.unexpired_approvals(self.now).count() >= APPROVALS_MAX {
             let detail = format!("{APPROVALS_MAX} approvals wait already; run those drills, or wait until they lapse");
             return Err(Refusal::new(RefusalReason::TooMany, "plan", detail));
         }
@@ -173,12 +178,12 @@ impl Ledger {
 }
 
 fn check_plan(name: &str, plan: &str) -> Result<(), Refusal> {
-    let bad = |field: &str, detail: String| Err(Refusal::new(RefusalReason::InvalidArgument, field, detail));
+    let invalid = |field: &str, detail: String| Err(Refusal::new(RefusalReason::InvalidArgument, field, detail));
     if name.trim().is_empty() || name.len() > NAME_MAX || name.chars().any(char::is_control) {
-        return bad("name", format!("a name of 1 to {NAME_MAX} bytes is needed"));
+        return invalid("name", format!("a name of 1 to {NAME_MAX} bytes is needed"));
     }
     if plan.len() > PLAN_MAX {
-        return bad(
+        return invalid(
             "plan",
             format!("it has {} bytes; at most {PLAN_MAX} are allowed", plan.len()),
         );
@@ -205,7 +210,7 @@ mod tests {
     ) -> Result<(), (RefusalReason, String)> {
         let command = ExternalCommand {
             source: SourceId::new("ops").unwrap(),
-            request: RequestId::new(format!("r{}", ledger.number().0)).unwrap(),
+            request: RequestId::new(format!("r{}", ledger.last_command_no().0)).unwrap(),
             principal: Principal::new(principal).unwrap(),
             body,
         };

@@ -32,9 +32,9 @@ impl Ledger {
             actor,
             event,
         } = leaf;
-        let spot = LogPosition { entry, number, at };
+        let position = LogPosition { entry, number, at };
         let candidate_check = super::scans::CandidateCheck::for_event(&event);
-        let may_add_checks = matches!(
+        let may_add_recovery_checks = matches!(
             event,
             Event::RecoveryStarted { .. }
                 | Event::VersionActivated { .. }
@@ -42,40 +42,42 @@ impl Ledger {
                 | Event::ScannerInstalled { .. }
         );
         match event {
-            events_in!(Cluster) => self.evolve_cluster(spot, actor, event),
-            events_in!(Lane) => self.evolve_lane(spot, event),
-            events_in!(Policy) => self.evolve_policy(spot, actor, event),
-            events_in!(Visit) => self.evolve_visit(spot, actor, event),
-            events_in!(Movement) => self.evolve_movement(spot, &actor, event),
-            events_in!(Reconciliation) => self.evolve_reconciliation(spot, &actor, event),
-            events_in!(Stop) => self.evolve_agency_hold(spot, &actor, event),
-            events_in!(Scan) => return self.evolve_scan(spot, actor, event),
-            events_in!(Scanner) => self.evolve_scanner(spot, &actor, event),
+            events_in!(Cluster) => self.evolve_cluster(position, actor, event),
+            events_in!(Lane) => self.evolve_lane(position, event),
+            events_in!(Policy) => self.evolve_policy(position, actor, event),
+            events_in!(Visit) => self.evolve_visit(position, actor, event),
+            events_in!(Movement) => self.evolve_movement(position, &actor, event),
+            events_in!(Reconciliation) => self.evolve_reconciliation(position, &actor, event),
+            events_in!(Stop) => self.evolve_agency_hold(position, &actor, event),
+            events_in!(Scan) => return self.evolve_scan(position, actor, event),
+            events_in!(Scanner) => self.evolve_scanner(position, &actor, event),
             Event::LaneAdvised { inspection, .. }
             | Event::ReferenceResultRecorded { inspection, .. }
             | Event::ObservationEnded { inspection, .. }
             | Event::RescanOrdered { inspection, .. }
-            | Event::EvidenceCompleted { inspection, .. } => self.apply_to_inspection(spot, inspection, &actor, event),
-            events_in!(ImageReview) => self.evolve_image_review(spot, &actor, event),
-            events_in!(Recovery) => self.evolve_recovery(spot, &actor, event),
-            events_in!(Ruling) => self.evolve_ruling(spot, actor, event),
-            events_in!(Alarm) => self.evolve_alarm(spot, actor, event),
-            events_in!(Retention) => self.evolve_retention(spot, actor, event),
-            events_in!(Access) => self.evolve_access(spot, actor, event),
-            events_in!(Drill) => self.evolve_drill(spot, actor, event),
+            | Event::EvidenceCompleted { inspection, .. } => {
+                self.apply_to_inspection(position, inspection, &actor, event)
+            }
+            events_in!(ImageReview) => self.evolve_image_review(position, &actor, event),
+            events_in!(Recovery) => self.evolve_recovery(position, &actor, event),
+            events_in!(Ruling) => self.evolve_ruling(position, actor, event),
+            events_in!(Alarm) => self.evolve_alarm(position, actor, event),
+            events_in!(Retention) => self.evolve_retention(position, actor, event),
+            events_in!(Access) => self.evolve_access(position, actor, event),
+            events_in!(Drill) => self.evolve_drill(position, actor, event),
             events_in!(LogKey) => self.evolve_log_keys(entry, &event),
-            events_in!(Targeting) => self.evolve_targeting(spot, &actor, event),
-            events_in!(Examination) => self.evolve_examination(spot, &actor, event),
-            events_in!(Casework) => self.evolve_casework(spot, &actor, event),
+            events_in!(Targeting) => self.evolve_targeting(position, &actor, event),
+            events_in!(Examination) => self.evolve_examination(position, &actor, event),
+            events_in!(Casework) => self.evolve_casework(position, &actor, event),
             events_in!(Privacy) => self.evolve_privacy(entry, &event),
-            events_in!(Rollout) => self.evolve_rollout(spot, actor, event),
+            events_in!(Rollout) => self.evolve_rollout(position, actor, event),
             Event::SharingChanged { change } => self.evolve_sharing(change),
-            Event::ShareQueried { share, identifiers, .. } => self.count_query(&share, identifiers, spot.at),
-            Event::JobChanged { change } => self.evolve_job(spot, actor, change),
-            Event::WebhookChanged { name, change } => self.evolve_webhook(spot, name, change),
+            Event::ShareQueried { share, identifiers, .. } => self.record_share_query(&share, identifiers, position.at),
+            Event::JobChanged { change } => self.evolve_job(position, actor, change),
+            Event::WebhookChanged { name, change } => self.evolve_webhook(position, name, change),
             Event::WebhooksAdvanced { cursors } => self.evolve_webhook_cursors(cursors),
         }
-        if may_add_checks {
+        if may_add_recovery_checks {
             self.add_missing_recovery_checks();
         }
         self.check_candidates(candidate_check);
@@ -83,7 +85,7 @@ impl Ledger {
     }
 
     /// Applies an event to an open inspection.
-    pub(super) fn apply_to_inspection(&mut self, spot: LogPosition, no: InspectionNo, by: &Actor, event: Event) {
+    pub(super) fn apply_to_inspection(&mut self, position: LogPosition, no: InspectionNo, by: &Actor, event: Event) {
         let measured = matches!(
             event,
             Event::Concluded { .. } | Event::Observed { .. } | Event::EvidenceAfterConclusion { .. }
@@ -91,8 +93,8 @@ impl Ledger {
         let ruled = matches!(event, Event::Adjudicated { .. } | Event::Ruled { .. });
         let emergency =
             matches!(event, Event::Ruled { first: None, .. }) && self.is_rule_active(Rule::ReleasesAreGated);
-        self.record_clearance_change(spot, no, &event);
-        self.raise_if_late(spot, no, &event);
+        self.record_clearance_change(position, no, &event);
+        self.raise_if_late(position, no, &event);
         self.recheck_reviews(no);
         self.track_load(no, &event);
         self.track_exit(no, &event);
@@ -100,26 +102,26 @@ impl Ledger {
         let may_add_bills = matches!(event, Event::Amended { .. } | Event::Moved { .. });
         let (mut find, mut revoked, mut permit_superseded, reconciles) = (None, None, false, self.reconciles_reports());
         let is_hold = matches!(event, Event::HoldPlaced { .. } | Event::StopApplied { .. });
-        self.cases.change(no, |case| {
+        self.cases.update(no, |case| {
             let is_cleared = |case: &Inspection| matches!(case.stage, Stage::Released | Stage::Observed);
             let (had_find, was_cleared) = (case.has_find(), is_cleared(case));
-            let previous_causes =
+            let previous_blockers =
                 (reconciles && case.visit.permit.is_some()).then(|| Vec::from_iter(case.blocker_counts()));
-            case.apply_event_at(spot, by, event);
+            case.apply_event_at(position, by, event);
             find = ((!had_find || may_add_bills) && case.has_find()).then(|| (case.clone(), !had_find));
             let is_routine = |blocker: Blocker| {
                 blocker.is_workflow_step() || matches!(blocker, Blocker::ImageReview | Blocker::Rescan)
             };
-            permit_superseded = previous_causes.is_some_and(|previous_causes| {
+            permit_superseded = previous_blockers.is_some_and(|previous_blockers| {
                 case.blocker_counts()
-                    .any(|cause| !is_routine(cause.0) && !previous_causes.contains(&cause))
+                    .any(|blocker_count| !is_routine(blocker_count.0) && !previous_blockers.contains(&blocker_count))
             });
-            if (was_cleared || is_hold) && !is_cleared(case) && !case.is_simulated() {
+            if (was_cleared || is_hold) && !is_cleared(case) && !case.is_exercise() {
                 revoked = Some((case.terminal.clone(), case.equipment.clone()));
             }
         });
         if let Some((terminal, equipment)) = revoked {
-            self.expect_delivery(spot, &terminal, equipment);
+            self.expect_delivery(position, &terminal, equipment);
         }
         if permit_superseded {
             self.queue_permit_cancellation(no);
@@ -131,12 +133,12 @@ impl Ledger {
             self.record_accepted_blockers(no);
         }
         if let Some((case, is_new)) = find {
-            self.register_find(spot, &case, is_new);
+            self.register_find(position, &case, is_new);
         }
         if measured {
-            self.raise_radiation_alarm(spot, no);
+            self.raise_radiation_alarm(position, no);
         } else if emergency {
-            self.guard_radiation_alarm(no, by);
+            self.require_radiation_alarm_acknowledgement(no, by);
         } else if ruled {
             self.resolve_radiation_alarm(no);
         }

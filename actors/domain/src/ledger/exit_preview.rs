@@ -20,13 +20,13 @@ pub struct ExitPreview {
 
 impl Ledger {
     /// Previews a container's exit. `is_visible` selects the terminals whose containers the caller may see.
-    pub fn preview_exit(&self, equipment: &EquipmentId, covers: &dyn Fn(&TerminalId) -> bool) -> ExitPreview {
+    pub fn preview_exit(&self, equipment: &EquipmentId, is_visible: &dyn Fn(&TerminalId) -> bool) -> ExitPreview {
         let open = self
             .open_inspection(equipment)
-            .filter(|case| !case.is_simulated() && covers(&case.terminal));
+            .filter(|case| !case.is_exercise() && is_visible(&case.terminal));
         let has_ended_visit = self
             .ended_visits(equipment)
-            .any(|visit| visit.terminal.as_ref().is_none_or(covers));
+            .any(|visit| visit.terminal.as_ref().is_none_or(is_visible));
         // An alarm is the only record of an exit without a visit.
         let has_alarm = self.alarms.get(&AlarmKey::Exit(equipment.clone())).is_some();
         ExitPreview {

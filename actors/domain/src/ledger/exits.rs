@@ -66,7 +66,12 @@ impl Departures {
     }
 
     /// Returns the inspection of a container that left within the last `window_ms`.
-    pub(super) fn within(&self, equipment: &EquipmentId, window_ms: u64, now: Timestamp) -> Option<InspectionNo> {
+    pub(super) fn departed_within(
+        &self,
+        equipment: &EquipmentId,
+        window_ms: u64,
+        now: Timestamp,
+    ) -> Option<InspectionNo> {
         let (inspection, at) = self.by_equipment.get(equipment)?;
         (now.millis_since(*at) <= window_ms).then_some(*inspection)
     }
@@ -76,7 +81,7 @@ impl Departures {
 /// visit. A finished exercise may always end, because it has no physical container. An observed container is released
 /// by the port's other process.
 pub(super) fn is_exit_allowed(ledger: &Ledger, case: &Inspection) -> bool {
-    is_cleared(ledger, case) && (!ledger.is_frozen() || case.is_simulated() || ledger.left_before_restore(case))
+    is_cleared(ledger, case) && (!ledger.is_frozen() || case.is_exercise() || ledger.left_before_restore(case))
 }
 
 /// Like `is_exit_allowed`, but ignores the freeze.
@@ -86,12 +91,12 @@ pub(super) fn is_cleared(ledger: &Ledger, case: &Inspection) -> bool {
         true,
         match case.stage {
             Stage::Released => ledger.is_released(case),
-            Stage::Observed => ledger.case_blockers(case).is_empty() || case.is_simulated(),
-            Stage::Seized => other_agency(case).is_none(),
+            Stage::Observed => ledger.case_blockers(case).is_empty() || case.is_exercise(),
+            Stage::Seized => other_agency_with_hold(case).is_none(),
             Stage::UnderReview | Stage::Held => mutant!(
                 GateOverlooksDecision,
-                ledger.release_gate(case) == [crate::screening::gate::Blocker::Decision],
-                case.is_simulated()
+                ledger.release_blockers(case) == [crate::screening::gate::Blocker::Decision],
+                case.is_exercise()
             ),
             _ => false,
         }
@@ -99,7 +104,7 @@ pub(super) fn is_cleared(ledger: &Ledger, case: &Inspection) -> bool {
 }
 
 /// Returns an agency other than customs that has a hold on the container, if any.
-fn other_agency(case: &Inspection) -> Option<Agency> {
+fn other_agency_with_hold(case: &Inspection) -> Option<Agency> {
     let mut agencies = case.visit.stops.iter().map(|stop| stop.key.agency);
     agencies.find(|agency| *agency != Agency::Customs)
 }
@@ -107,8 +112,8 @@ fn other_agency(case: &Inspection) -> Option<Agency> {
 impl Ledger {
     /// Returns whether a case is seized without an authorized removal, so that its exit would raise an alarm.
     pub fn awaits_removal_order(&self, case: &Inspection) -> bool {
-        let seized = case.stage == Stage::Seized && !case.is_simulated();
-        seized && self.is_rule_active(Rule::RemovalsAreAuthorized) && !self.removals.contains_key(&case.no)
+        let seized = case.stage == Stage::Seized && !case.is_exercise();
+        seized && self.is_rule_active(Rule::RemovalsAreAuthorized) && !self.authorized_removals.contains_key(&case.no)
     }
 
     /// Returns the officer who seized the case, unless its removal has been authorized.
@@ -127,7 +132,7 @@ impl Ledger {
     ) -> Result<Decision, Refusal> {
         check_reason(&reason)?;
         self.check_not_frozen()?;
-        let case = self.known_inspection(no)?;
+        let case = self.require_inspection(no)?;
         if case.stage != Stage::Seized {
             let detail = format!(
                 "{no} is {}; only the removal of a seized container is authorized",
@@ -135,12 +140,12 @@ impl Ledger {
             );
             return Err(Refusal::new(RefusalReason::WrongStage, "inspection", detail));
         }
-        if let Some(agency) = other_agency(case) {
+        if let Some(agency) = other_agency_with_hold(case) {
             let detail =
                 format!("{no} has a {agency} hold; that agency has to lift it before the container is removed");
             return Err(Refusal::new(RefusalReason::ControlOutstanding, "inspection", detail));
         }
-        if self.removals.contains_key(&no) {
+        if self.authorized_removals.contains_key(&no) {
             return Decision::no_change(Answer::Done);
         }
         let seizing_officer = case.adjudications.last().map(|ruling| &ruling.by);
@@ -161,12 +166,16 @@ impl Ledger {
 
     /// Returns the inspection of a container that departed within the last day.
     pub(super) fn recent_departure(&self, equipment: &EquipmentId) -> Option<InspectionNo> {
-        self.departures.within(equipment, RESPONSE_RETENTION_MS, self.now)
+        self.departures
+            .departed_within(equipment, RESPONSE_RETENTION_MS, self.now)
     }
 
-    pub(super) fn depart(&self, equipment: EquipmentId) -> Result<Decision, Refusal> {
+    pub(super) fn decide_departure(&self, equipment: EquipmentId) -> Result<Decision, Refusal> {
         let Some(case) = self.open_inspection(&equipment) else {
-            return match self.departures.within(&equipment, RESPONSE_RETENTION_MS, self.now) {
+            return match self
+                .departures
+                .departed_within(&equipment, RESPONSE_RETENTION_MS, self.now)
+            {
                 Some(_) => Decision::no_change(Answer::Done),
                 None => Err(Refusal::new(
                     RefusalReason::UnknownContainer,
@@ -209,10 +218,15 @@ impl Ledger {
 
     /// Raises an alarm for an exit reported by another terminal. The inspection is unchanged, and the response is the
     /// same as for an unannounced container.
-    fn record_foreign_exit(&self, by: &Principal, case: &Inspection, gate: &str) -> Result<Decision, Refusal> {
+    fn record_exit_from_other_terminal(
+        &self,
+        by: &Principal,
+        case: &Inspection,
+        gate: &str,
+    ) -> Result<Decision, Refusal> {
         let (equipment, no, terminal) = (&case.equipment, case.no, &case.terminal);
         let alarm = AlarmKey::Exit(equipment.clone());
-        let answer = Answer::Exit {
+        let response = Answer::Exit {
             inspection: None,
             free: false,
         };
@@ -221,17 +235,19 @@ impl Ledger {
         let event = self
             .is_new_cause(&alarm, &detail)
             .then_some(Event::AlarmRaised { alarm, detail });
-        Ok(Decision { event, answer })
+        Ok(Decision { event, response })
     }
 
     /// Raises an alarm if a restowed container must not leave: a restow does not end the visit, but the container is on
     /// board and will sail. The response does not reveal the alarm.
     pub(super) fn record_restow(&self, by: &Principal, equipment: EquipmentId) -> Result<Decision, Refusal> {
-        let state = match self.open_inspection(&equipment).filter(|case| !case.is_simulated()) {
+        let state = match self.open_inspection(&equipment).filter(|case| !case.is_exercise()) {
             Some(case) if is_exit_allowed(self, case) && !self.awaits_removal_order(case) => None,
-            Some(case) if case.stage == Stage::UnderReview && self.release_gate(case) == [Blocker::OtherPort] => None,
+            Some(case) if case.stage == Stage::UnderReview && self.release_blockers(case) == [Blocker::OtherPort] => {
+                None
+            }
             Some(case) => Some(format!("{} is {}", case.no, self.stage_text(case))),
-            None => (self.hold_on(&equipment).is_some() || self.is_stopped(&equipment))
+            None => (self.hold_on(&equipment).is_some() || self.is_under_agency_hold(&equipment))
                 .then(|| "it must not leave".to_owned()),
         };
         let detail =
@@ -269,9 +285,9 @@ impl Ledger {
             ));
         }
         // A container seen at a gate is real, so ignore any exercise with the same number.
-        let case = self.open_inspection(&equipment).filter(|case| !case.is_simulated());
+        let case = self.open_inspection(&equipment).filter(|case| !case.is_exercise());
         if let Some(case) = case.filter(|case| self.is_limited_to_other_terminals(by, case)) {
-            return self.record_foreign_exit(by, case, &gate);
+            return self.record_exit_from_other_terminal(by, case, &gate);
         }
         if let Some(moving) = case.filter(|_| by_land).and_then(|case| self.start_move(case, &gate)) {
             return Ok(moving);
@@ -279,7 +295,8 @@ impl Ledger {
         let inspection = case.map(|case| case.no);
         match (
             case,
-            self.departures.within(&equipment, DUPLICATE_EXIT_WINDOW_MS, self.now),
+            self.departures
+                .departed_within(&equipment, DUPLICATE_EXIT_WINDOW_MS, self.now),
         ) {
             (Some(case), _) if is_exit_allowed(self, case) && !self.awaits_removal_order(case) => {
                 Decision::with_response(
@@ -303,7 +320,7 @@ impl Ledger {
                 };
                 // Several cameras and guards report the same exit. Record it only once until the alarm is handled.
                 let is_recorded = |case: &Arc<Inspection>| match self.is_rule_active(Rule::ExitsSpendReleases) {
-                    true => self.is_outside(case.no),
+                    true => self.is_outside_port(case.no),
                     false => case.left_unreleased(),
                 };
                 // An existing alarm is not enough: it may concern another visit or another terminal's report, and the

@@ -1,7 +1,7 @@
 //! Decides commands from users and external systems.
 
 use super::rulings::RulingRequest;
-use super::validation::{check_reason, invalid};
+use super::validation::{check_reason, invalid_field};
 use super::{Decision, Ledger};
 use crate::base::id::{CommandNo, Incarnation, InspectionNo, LaneId, NodeId, Principal, SourceId};
 use crate::base::version::Rule;
@@ -29,8 +29,8 @@ impl Ledger {
                 let request = RulingRequest {
                     ruling,
                     reason,
-                    seen_facts: CommandNo(0),
-                    alone: false,
+                    seen_facts_version: CommandNo(0),
+                    emergency: false,
                     salt: None,
                 };
                 self.adjudicate(principal, inspection, request)
@@ -40,20 +40,20 @@ impl Ledger {
                 ruling,
                 reason,
                 facts,
-                alone,
+                alone: emergency,
                 salt,
             } => {
                 let request = RulingRequest {
                     ruling,
                     reason,
-                    seen_facts: facts,
-                    alone,
+                    seen_facts_version: facts,
+                    emergency,
                     salt: Some(salt),
                 };
                 self.adjudicate(principal, inspection, request)
             }
-            ExternalBody::Reserve { inspection, lasts_ms } => self.reserve(principal, inspection, lasts_ms),
-            ExternalBody::ReportDeparture { equipment } => self.depart(equipment),
+            ExternalBody::Reserve { inspection, lasts_ms } => self.reserve_case(principal, inspection, lasts_ms),
+            ExternalBody::ReportDeparture { equipment } => self.decide_departure(equipment),
             ExternalBody::RecordExit { equipment, gate } => self.record_exit(principal, equipment, gate),
             ExternalBody::Amend {
                 equipment,
@@ -70,24 +70,24 @@ impl Ledger {
                 replaces,
                 reason,
             } => self.set_retention(rules, replaces, reason),
-            ExternalBody::OpenLane { lane } => match self.known_lane(lane)?.open {
+            ExternalBody::OpenLane { lane } => match self.require_lane(lane)?.open {
                 true => Decision::no_change(Answer::Done),
                 false => Decision::event(Event::LaneOpened { lane }),
             },
-            ExternalBody::CloseLane { lane } => match self.known_lane(lane)?.open {
+            ExternalBody::CloseLane { lane } => match self.require_lane(lane)?.open {
                 false => Decision::no_change(Answer::Done),
                 true => Decision::event(Event::LaneClosed { lane }),
             },
             ExternalBody::SwitchLane { lane, open, reason } => {
                 check_reason(&reason)?;
-                match self.known_lane(lane)?.open == open {
+                match self.require_lane(lane)?.open == open {
                     true => Decision::no_change(Answer::Done),
                     false => Decision::event(Event::LaneSwitched { lane, open, reason }),
                 }
             }
             ExternalBody::DefineLane(spec) => self.define_lane(spec),
-            ExternalBody::RemoveLane { lane } => match self.known_lane(lane)? {
-                known if known.is_busy() => Err(lane_busy(lane, "remove")),
+            ExternalBody::RemoveLane { lane } => match self.require_lane(lane)? {
+                known if known.is_busy() => Err(lane_busy_refusal(lane, "remove")),
                 known if known.open => Err(Refusal::new(
                     RefusalReason::LaneBusy,
                     "lane",
@@ -112,7 +112,7 @@ impl Ledger {
                 lasts_ms,
                 idle_ms,
             } => self.begin_session(session, login, lasts_ms, idle_ms),
-            ExternalBody::UseSession { session } => self.use_session(session),
+            ExternalBody::UseSession { session } => self.refresh_session(session),
             ExternalBody::EndSessions { name, session, reason } => self.end_sessions(name, session, reason),
             ExternalBody::AddModel(model) => self.add_model(&model),
             ExternalBody::AddPolicy(policy) => self.add_policy(policy),
@@ -161,7 +161,7 @@ impl Ledger {
             ExternalBody::AuthorizeRemoval { inspection, reason } => {
                 self.authorize_removal(principal, inspection, reason)
             }
-            ExternalBody::SetCopies { copies, reason } => self.set_copies(copies, reason),
+            ExternalBody::SetCopies { copies, reason } => self.set_replication_factor(copies, reason),
             ExternalBody::RetireLogKey { lost, reason } => self.retire_log_key(lost, reason),
             ExternalBody::MarkDrill { mark } => self.mark_drill(mark),
             ExternalBody::Job(change) => self.decide_job(principal, change),
@@ -185,7 +185,7 @@ impl Ledger {
         address: &str,
     ) -> Result<NodeId, Refusal> {
         self.check_address(address, Some(incarnation))?;
-        if let Some((node, enrolment)) = self.node_of(incarnation) {
+        if let Some((node, enrolment)) = self.node_by_incarnation(incarnation) {
             if enrolment.removed {
                 return Err(node_removed_refusal(node));
             }
@@ -229,10 +229,10 @@ impl Ledger {
 
     /// Checks that `address` is well-formed and not used by another node.
     pub(super) fn check_address(&self, address: &str, owner: Option<Incarnation>) -> Result<(), Refusal> {
-        let bad = |detail: String| Refusal::new(RefusalReason::InvalidArgument, "address", detail);
+        let invalid_address = |detail: String| Refusal::new(RefusalReason::InvalidArgument, "address", detail);
         let is_printable = address.len() <= ADDRESS_MAX && address.bytes().all(|byte| byte.is_ascii_graphic());
         if !is_printable || !address.contains(':') {
-            return Err(bad(format!(
+            return Err(invalid_address(format!(
                 "expected host:port in at most {ADDRESS_MAX} visible characters"
             )));
         }
@@ -240,7 +240,7 @@ impl Ledger {
             !enrolment.removed && enrolment.address == address && enrolment.incarnation != owner
         });
         match other {
-            Some((node, _)) => Err(bad(format!(
+            Some((node, _)) => Err(invalid_address(format!(
                 "{node} is reached at {address}; remove it first, or listen elsewhere"
             ))),
             None => Ok(()),
@@ -261,7 +261,7 @@ impl Ledger {
     }
 
     fn define_lane(&self, spec: LaneSpec) -> Result<Decision, Refusal> {
-        spec.check().map_err(|error| invalid("lane", &error))?;
+        spec.check().map_err(|error| invalid_field("lane", &error))?;
         if let Some(lane) = self.lanes.get(&spec.id) {
             if lane.spec == spec {
                 return Decision::no_change(Answer::Done);
@@ -271,7 +271,7 @@ impl Ledger {
             }
             let may_change = self.is_rule_active(Rule::LanesChange) && lane.spec.is_pass_compatible_with(&spec);
             if lane.is_busy() && !may_change {
-                return Err(lane_busy(spec.id, "define"));
+                return Err(lane_busy_refusal(spec.id, "define"));
             }
         }
         for (other, lane) in self.lanes() {
@@ -301,9 +301,9 @@ impl Ledger {
         }
     }
 
-    pub(super) fn known_inspection(&self, no: InspectionNo) -> Result<&Inspection, Refusal> {
+    pub(super) fn require_inspection(&self, no: InspectionNo) -> Result<&Inspection, Refusal> {
         self.cases.get(no).map(AsRef::as_ref).ok_or_else(|| {
-            let detail = match no.0 <= self.number.0 {
+            let detail = match no.0 <= self.command_no.0 {
                 true => format!("{no} is not open: its container has left, or the number was never an inspection's"),
                 false => format!("there is no {no}"),
             };
@@ -311,7 +311,7 @@ impl Ledger {
         })
     }
 
-    pub(super) fn known_lane(&self, id: LaneId) -> Result<&Lane, Refusal> {
+    pub(super) fn require_lane(&self, id: LaneId) -> Result<&Lane, Refusal> {
         self.lanes.get(&id).ok_or_else(|| {
             Refusal::new(
                 RefusalReason::UnknownLane,
@@ -323,7 +323,7 @@ impl Ledger {
 }
 
 /// The text must not change, because it is part of the outcomes of existing logs.
-fn lane_busy(lane: LaneId, action: &str) -> Refusal {
+fn lane_busy_refusal(lane: LaneId, action: &str) -> Refusal {
     let detail = format!("{lane} has a container; close it, wait, and {action} it then");
     Refusal::new(RefusalReason::LaneBusy, "lane.id", detail)
 }

@@ -32,14 +32,14 @@ const ROOT: &str = "system/root";
 #[derive(Debug, Clone, PartialEq, Default)]
 pub(super) struct Origins {
     /// The creator of each unused login link, and that creator's origins.
-    link_makers: OrdMap<Digest, Vec<String>>,
+    link_creators: OrdMap<Digest, Vec<String>>,
     /// Expiry time of each (name, origin) pair.
     logins: OrdMap<(String, String), Timestamp>,
     /// The origins that may not close each alarm.
     involved: OrdMap<AlarmKey, Vec<String>>,
 }
 
-canonical!(struct Origins { link_makers, logins, involved });
+canonical!(struct Origins { link_creators, logins, involved });
 
 impl Ledger {
     /// Returns `name` and every person or account that could have acted under it recently.
@@ -53,20 +53,20 @@ impl Ledger {
 
     fn login_origins(&self, name: &str) -> Vec<String> {
         let logins = self.origins.logins.range((name.to_owned(), String::new())..);
-        let of_name = logins.take_while(|((known, _), _)| known.as_str() == name);
-        let current = of_name.filter(|(_, until)| self.now < **until);
+        let matching = logins.take_while(|((login_name, _), _)| login_name.as_str() == name);
+        let current = matching.filter(|(_, until)| self.now < **until);
         current.map(|((_, origin), _)| origin.clone()).collect()
     }
 
     /// Returns whether another person could have logged in under this name recently.
-    pub(super) fn was_open_to_others(&self, name: &str) -> bool {
+    pub(super) fn was_accessible_to_others(&self, name: &str) -> bool {
         self.login_origins(name)
             .iter()
             .any(|origin| origin.as_str() != name && !origin.starts_with(PROVIDER_PREFIX))
     }
 
     /// Returns the other names that count as the same person in four-eyes rules.
-    pub fn same_person_as(&self, name: &Name) -> Vec<String> {
+    pub fn names_of_same_person(&self, name: &Name) -> Vec<String> {
         let name = name.to_string();
         let origins = self.origins_of_name(&name);
         let mut names = self.sponsored_by(&origins);
@@ -96,17 +96,19 @@ impl Ledger {
     }
 
     /// Returns a person or account that could have acted under both names, if any.
-    pub(super) fn shared_origin(&self, one: &Principal, other: &Principal) -> Option<String> {
-        let others = self.origins_of(other);
-        self.origins_of(one).into_iter().find(|origin| others.contains(origin))
+    pub(super) fn shared_origin(&self, first: &Principal, second: &Principal) -> Option<String> {
+        let second_origins = self.origins_of(second);
+        self.origins_of(first)
+            .into_iter()
+            .find(|origin| second_origins.contains(origin))
     }
 
     /// Returns the earlier officer that this ruling agrees with, if any. A third officer agrees with one of the first
     /// two.
-    pub(super) fn first_of_pair(&self, event: &Event, at: Timestamp) -> Option<Principal> {
+    pub(super) fn agreeing_officer(&self, event: &Event, at: Timestamp) -> Option<Principal> {
         match event {
             Event::Ruled { first, .. } => first.as_ref().map(|first| first.adjudication.by.clone()),
-            Event::Adjudicated { inspection, ruling, .. } => match self.cases.get(*inspection)?.awaited(at)? {
+            Event::Adjudicated { inspection, ruling, .. } => match self.cases.get(*inspection)?.pending_ruling(at)? {
                 Awaited::Third { first, second, .. } => {
                     let agreeing = [first, second]
                         .into_iter()
@@ -122,7 +124,7 @@ impl Ledger {
     /// Returns whether `leaf`, the next entry, is a four-eyes ruling in which one person could have acted as both
     /// officers.
     pub fn may_be_one_person(&self, leaf: &Leaf) -> bool {
-        match (self.first_of_pair(&leaf.event, leaf.at), &leaf.actor) {
+        match (self.agreeing_officer(&leaf.event, leaf.at), &leaf.actor) {
             (Some(first), Actor::External { principal, .. }) => self.shared_origin(&first, principal).is_some(),
             _ => false,
         }
@@ -162,33 +164,37 @@ impl Ledger {
 
     pub(super) fn record_link_creator(&mut self, link: Digest, creator: &Principal) {
         if self.is_rule_active(Rule::FourEyesAreIndependent) {
-            let makers = std::mem::take(&mut self.origins.link_makers).into_iter();
-            self.origins.link_makers = makers.filter(|(link, _)| self.sessions.link(link).is_some()).collect();
+            let creators = std::mem::take(&mut self.origins.link_creators).into_iter();
+            self.origins.link_creators = creators
+                .filter(|(link, _)| self.sessions.link(link).is_some())
+                .collect();
             let origins = self.origins_of(creator);
-            self.origins.link_makers.insert(link, origins);
+            self.origins.link_creators.insert(link, origins);
         }
     }
 
     pub(super) fn record_login_origins(&mut self, name: &Name, link: Option<Digest>, ends: Timestamp) {
         let origins = match link {
-            Some(link) => self.origins.link_makers.remove(&link),
+            Some(link) => self.origins.link_creators.remove(&link),
             None => self
                 .accounts
                 .get(name)
                 .map(|id| vec![format!("{PROVIDER_PREFIX}{:.16}", id.to_string())]),
         };
         if let Some(origins) = origins {
-            self.remember_origins(name, origins, ends);
+            self.add_login_origins(name, origins, ends);
         }
     }
 
-    pub(super) fn forget_origins(&mut self, name: &str) {
+    pub(super) fn remove_login_origins(&mut self, name: &str) {
         let logins = std::mem::take(&mut self.origins.logins).into_iter();
-        self.origins.logins = logins.filter(|((known, _), _)| known.as_str() != name).collect();
+        self.origins.logins = logins
+            .filter(|((login_name, _), _)| login_name.as_str() != name)
+            .collect();
     }
 
     /// Records the origins that can act under `name` until `ends`.
-    pub(super) fn remember_origins(&mut self, name: &Name, origins: Vec<String>, ends: Timestamp) {
+    pub(super) fn add_login_origins(&mut self, name: &Name, origins: Vec<String>, ends: Timestamp) {
         let logins = std::mem::take(&mut self.origins.logins).into_iter();
         self.origins.logins = logins.filter(|(_, until)| self.now < *until).collect();
         for origin in origins {
@@ -200,21 +206,26 @@ impl Ledger {
     /// Raises the alarm for a ruling without an independent second officer.
     pub(super) fn raise_single_officer_alarm(
         &mut self,
-        spot: LogPosition,
+        position: LogPosition,
         equipment: &EquipmentId,
         officers: &[&Principal],
         detail: String,
     ) {
         let key = AlarmKey::Alone(equipment.clone());
         if !self.is_rule_active(Rule::FourEyesAreIndependent) {
-            return self.raise(key, spot.entry, spot.at, detail);
+            return self.raise_or_renew_alarm(key, position.entry, position.at, detail);
         }
-        self.raise(key.clone(), spot.entry, spot.at, format!("{equipment}: {detail}"));
-        self.mark_involved(key, officers);
+        self.raise_or_renew_alarm(
+            key.clone(),
+            position.entry,
+            position.at,
+            format!("{equipment}: {detail}"),
+        );
+        self.bar_from_acknowledging(key, officers);
     }
 
     /// Bars these officers from acknowledging or shelving an existing alarm.
-    pub(super) fn mark_involved(&mut self, key: AlarmKey, officers: &[&Principal]) {
+    pub(super) fn bar_from_acknowledging(&mut self, key: AlarmKey, officers: &[&Principal]) {
         if self.alarms.get(&key).is_some() {
             let origins: Vec<String> = officers.iter().flat_map(|officer| self.origins_of(officer)).collect();
             let involved = self.origins.involved.entry(key).or_default();
@@ -227,23 +238,23 @@ impl Ledger {
     /// Raises the single-officer alarm if one person could have acted as both officers.
     pub(super) fn raise_if_same_person(
         &mut self,
-        spot: LogPosition,
+        position: LogPosition,
         equipment: &EquipmentId,
         first: &Principal,
         second: &Principal,
     ) {
         if let Some(origin) = self.shared_origin(first, second) {
             let detail = format!("{first} and {second} agreed, and {origin} can have acted as both");
-            self.raise_single_officer_alarm(spot, equipment, &[first, second], detail);
+            self.raise_single_officer_alarm(position, equipment, &[first, second], detail);
         }
     }
 
     /// Returns whether anyone is barred from responding to this alarm. Such an alarm ends only when it is acknowledged.
-    pub fn is_guarded(&self, alarm: &AlarmKey) -> bool {
+    pub fn needs_independent_acknowledgement(&self, alarm: &AlarmKey) -> bool {
         self.origins.involved.contains_key(alarm)
     }
 
-    pub(super) fn forget_involved(&mut self, alarm: &AlarmKey) {
+    pub(super) fn prune_involved_people(&mut self, alarm: &AlarmKey) {
         if self.alarms.get(alarm).is_none() {
             self.origins.involved.remove(alarm);
         }

@@ -29,7 +29,7 @@ impl Ledger {
     /// Returns whether releases are frozen. The freeze lasts from loading a restored state until two officers confirm
     /// the recovery.
     pub fn is_frozen(&self) -> bool {
-        self.former.is_some() || self.recovery().is_some_and(|recovery| recovery.ended.is_none())
+        self.former_cluster.is_some() || self.recovery().is_some_and(|recovery| recovery.ended.is_none())
     }
 
     /// Returns whether `entry` must not be acted on as a release, because releases are frozen or it was written during
@@ -42,20 +42,34 @@ impl Ledger {
     }
 
     /// Returns whether only the freeze prevents a container at this stage from leaving.
-    pub fn freezes(&self, stage: Stage) -> bool {
+    pub fn is_blocked_by_freeze(&self, stage: Stage) -> bool {
         matches!(stage, Stage::Released | Stage::Observed) && self.is_frozen()
     }
 
+    #[doc(hidden)]
+    pub fn freezes(&self, stage: Stage) -> bool {
+        self.is_blocked_by_freeze(stage)
+    }
+
     /// Returns the stage reported to clients.
+    pub fn stage_for_clients(&self, stage: Stage) -> Stage {
+        if self.is_blocked_by_freeze(stage) {
+            Stage::UnderReview
+        } else {
+            stage
+        }
+    }
+
+    #[doc(hidden)]
     pub fn shown_stage(&self, stage: Stage) -> Stage {
-        if self.freezes(stage) { Stage::UnderReview } else { stage }
+        self.stage_for_clients(stage)
     }
 
     /// Returns the inspection as reported to clients. A freeze hides its clearance and any unused permit.
-    pub fn shown<'a>(&self, case: &'a Inspection) -> Cow<'a, Inspection> {
+    pub fn inspection_for_clients<'a>(&self, case: &'a Inspection) -> Cow<'a, Inspection> {
         let mut shown = Cow::Borrowed(case);
-        if self.freezes(case.stage) {
-            shown.to_mut().stage = self.shown_stage(case.stage);
+        if self.is_blocked_by_freeze(case.stage) {
+            shown.to_mut().stage = self.stage_for_clients(case.stage);
         }
         if self.is_frozen() && has_unused_permit(case) {
             shown.to_mut().visit.permit = None;
@@ -63,19 +77,24 @@ impl Ledger {
         shown
     }
 
+    #[doc(hidden)]
+    pub fn shown<'a>(&self, case: &'a Inspection) -> Cow<'a, Inspection> {
+        self.inspection_for_clients(case)
+    }
+
     /// Applies `stage_for_clients` to a response, which may have been cached by the former cluster.
-    pub(super) fn shown_outcome(&self, mut outcome: Outcome) -> Outcome {
+    pub(super) fn outcome_for_clients(&self, mut outcome: Outcome) -> Outcome {
         if let Outcome::Applied(applied) = &mut outcome
             && let Answer::Announced { stage, .. } | Answer::Amended { stage, .. } = &mut applied.answer
         {
-            *stage = self.shown_stage(*stage);
+            *stage = self.stage_for_clients(*stage);
         }
         outcome
     }
 
     /// Formats a container's stage for refusals and alarms.
     pub(super) fn stage_text(&self, case: &Inspection) -> String {
-        match self.freezes(case.stage) {
+        match self.is_blocked_by_freeze(case.stage) {
             true => "frozen after a restore".to_owned(),
             false => case.stage.to_string(),
         }
@@ -109,10 +128,15 @@ impl Ledger {
     }
 
     /// Raises a single shared alarm for exits from before the restore, because there may be a day's worth of them.
-    pub(super) fn raise_frozen_exit_alarm(&mut self, spot: LogPosition, equipment: &EquipmentId) {
+    pub(super) fn raise_frozen_exit_alarm(&mut self, position: LogPosition, equipment: &EquipmentId) {
         if self.is_frozen() {
             let detail = format!("{equipment} left before the restore; check that it was not stopped after the backup");
-            self.raise(AlarmKey::Recovery(RecoveryAlarm::Exits), spot.entry, spot.at, detail);
+            self.raise_or_renew_alarm(
+                AlarmKey::Recovery(RecoveryAlarm::Exits),
+                position.entry,
+                position.at,
+                detail,
+            );
         }
     }
 
@@ -123,7 +147,7 @@ impl Ledger {
         Epoch(
             generation
                 .saturating_mul(EPOCHS_PER_GENERATION)
-                .saturating_add(self.number.0),
+                .saturating_add(self.command_no.0),
         )
     }
 
@@ -162,19 +186,22 @@ impl Ledger {
         outcome
     }
 
-    pub(super) fn freeze(&mut self, spot: LogPosition, former: ClusterId, since: EntryNo, restored_until: Timestamp) {
+    pub(super) fn freeze(
+        &mut self,
+        position: LogPosition,
+        former: ClusterId,
+        since: EntryNo,
+        restored_until: Timestamp,
+    ) {
         // Before cluster version 3, applying the restore event does not record the restore.
         if self.webhooks.restores.back().is_none_or(|last| last.entry != since) {
             self.webhooks.restores.push_back(Restore {
                 entry: since,
-                at: spot.at,
+                at: position.at,
                 former,
             });
         }
-        let real_cases = self
-            .cases
-            .iter_from(InspectionNo(0))
-            .filter(|case| !case.is_simulated());
+        let real_cases = self.cases.iter_from(InspectionNo(0)).filter(|case| !case.is_exercise());
         let terminals = BTreeSet::from_iter(
             real_cases
                 .map(|case| &case.terminal)
@@ -206,7 +233,7 @@ impl Ledger {
         entries.extend(detected_losses.into_iter().map(|lost| Entry { lost, by: None }));
         self.recovery = Some(Arc::new(Recovery {
             since,
-            at: spot.at,
+            at: position.at,
             restored_until,
             ended: None,
             reporters: Vector::new(),
@@ -214,20 +241,20 @@ impl Ledger {
             checks,
             reported: Vector::new(),
             confirmations: Vector::new(),
-            generation: (spot.at.0 / 60_000).max(earlier.map_or(0, |recovery| recovery.generation) + 1),
+            generation: (position.at.0 / 60_000).max(earlier.map_or(0, |recovery| recovery.generation) + 1),
         }));
         let detail = "the cluster was restored, and releases nothing until two officers confirm; see `recovery show`";
         let alarm = AlarmKey::Recovery(RecoveryAlarm::Frozen);
         self.alarms.remove(&alarm);
-        self.raise(alarm, spot.entry, spot.at, detail.to_owned());
+        self.raise_or_renew_alarm(alarm, position.entry, position.at, detail.to_owned());
         self.queue_freeze_events();
     }
 
-    pub(super) fn thaw(&mut self, spot: LogPosition) {
+    pub(super) fn unfreeze(&mut self, position: LogPosition) {
         self.alarms.remove(&AlarmKey::Recovery(RecoveryAlarm::Frozen));
         for (name, webhook) in self.webhooks.by_name.clone() {
             if webhook.suspended == Some(Suspension::Restored) {
-                self.evolve_webhook(spot, name, WebhookChange::Replayed { from: webhook.cursor });
+                self.evolve_webhook(position, name, WebhookChange::Replayed { from: webhook.cursor });
             }
         }
         self.queue_freeze_events();

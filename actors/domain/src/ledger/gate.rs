@@ -18,15 +18,20 @@ use crate::screening::ruling::Awaited;
 impl Ledger {
     /// Returns the blockers that prevent a container from leaving, most important first. Before cluster version 4,
     /// returns only those that the active version enforces.
-    pub fn release_gate(&self, case: &Inspection) -> Vec<Blocker> {
+    pub fn release_blockers(&self, case: &Inspection) -> Vec<Blocker> {
         let mut blockers = self.case_blockers(case);
-        blockers.extend(self.freezes(case.stage).then_some(Blocker::Frozen));
+        blockers.extend(self.is_blocked_by_freeze(case.stage).then_some(Blocker::Frozen));
         blockers
+    }
+
+    #[doc(hidden)]
+    pub fn release_gate(&self, case: &Inspection) -> Vec<Blocker> {
+        self.release_blockers(case)
     }
 
     /// Like `release_blockers`, but ignores the freeze.
     pub(super) fn case_blockers(&self, case: &Inspection) -> Vec<Blocker> {
-        if case.stage == Stage::Released && self.reconciles_reports() && !case.is_simulated() {
+        if case.stage == Stage::Released && self.reconciles_reports() && !case.is_exercise() {
             return self.blockers_since_release(case);
         }
         let pending = match self.awaits_selection(case) {
@@ -45,7 +50,7 @@ impl Ledger {
             blockers.push(Blocker::MissingEvidence);
         }
         if !self.is_rule_active(Rule::ReleasesAreGated) && !blockers.is_empty() {
-            blockers.retain(|blocker| !blocker.emergency_overrides());
+            blockers.retain(|blocker| !blocker.is_overridable_in_emergency());
             blockers.extend((blockers.is_empty() && case.stage != Stage::Observed).then_some(Blocker::Decision));
         }
         blockers
@@ -66,13 +71,13 @@ impl Ledger {
     fn blockers_since_release(&self, case: &Inspection) -> Vec<Blocker> {
         let accepted = self
             .reconciliation
-            .accepted
+            .accepted_blockers
             .get(&case.no)
             .map_or(&[][..], Vec::as_slice);
         let is_new = |(blocker, count): &(Blocker, u64)| {
             !accepted
                 .iter()
-                .any(|(name, known)| name == blocker.as_str() && known >= count)
+                .any(|(name, accepted_count)| name == blocker.as_str() && accepted_count >= count)
         };
         case.blocker_counts()
             .filter(is_new)
@@ -86,11 +91,11 @@ impl Ledger {
             .cases
             .get(no)
             .filter(|case| case.stage == Stage::Released && self.reconciles_reports());
-        let causes = released.into_iter().flat_map(|case| case.blocker_counts());
-        let causes = Vec::from_iter(causes.map(|(blocker, count)| (blocker.as_str().to_owned(), count)));
-        match causes.is_empty() {
-            true => self.reconciliation.accepted.remove(&no),
-            false => self.reconciliation.accepted.insert(no, causes),
+        let counts = released.into_iter().flat_map(|case| case.blocker_counts());
+        let counts = Vec::from_iter(counts.map(|(blocker, count)| (blocker.as_str().to_owned(), count)));
+        match counts.is_empty() {
+            true => self.reconciliation.accepted_blockers.remove(&no),
+            false => self.reconciliation.accepted_blockers.insert(no, counts),
         };
     }
 
@@ -98,13 +103,13 @@ impl Ledger {
     pub(super) fn missed_revocation(&self, since: CommandNo) -> Option<(InspectionNo, Vec<Blocker>)> {
         let mut released = self.changed_since(since).filter(|case| case.stage == Stage::Released);
         let case = released.find(|case| !self.is_released(case))?;
-        Some((case.no, self.release_gate(case)))
+        Some((case.no, self.release_blockers(case)))
     }
 
     /// Returns whether selection is deferred until the container's goods are declared, so that it can be ranked by
     /// them. A hold ends the wait.
     pub fn awaits_manifest(&self, case: &Inspection) -> bool {
-        (self.may_defer(case) && case.lacks_goods())
+        (self.may_defer_selection(case) && case.lacks_goods_declaration())
             || (self.awaits_selection(case) && self.awaits_announcement(case))
             || self.is_undeclared_export(case)
             || self.awaits_house_bills(case)
@@ -117,7 +122,7 @@ impl Ledger {
             && matches!(case.stage, Stage::Profiled | Stage::Queued)
             && case.passes.0 == 0
             && case.usable_scans().next().is_some()
-            && case.lacks_goods()
+            && case.lacks_goods_declaration()
             && case.routing().direction == Some(Direction::Export)
             && case.suspicion() < Tier::Exam
             && self.hold_on(&case.equipment).is_none()
@@ -132,7 +137,10 @@ impl Ledger {
     /// can still be changed.
     pub fn awaits_arrival(&self, case: &Inspection) -> bool {
         mutant!(GateOverlooksArrival, return false);
-        case.targeting.selection.is_none() && self.may_defer(case) && self.expects_gate_in(case) && !case.manifest.empty
+        case.targeting.selection.is_none()
+            && self.may_defer_selection(case)
+            && self.expects_gate_in(case)
+            && !case.manifest.empty
     }
 
     /// Returns whether selection is waiting for the container's manifest, its arrival, or the comparison of a scan with
@@ -144,7 +152,7 @@ impl Ledger {
             || (self.has_record_in_inbox(case.no) && self.awaits_selection(case))
     }
 
-    fn may_defer(&self, case: &Inspection) -> bool {
+    fn may_defer_selection(&self, case: &Inspection) -> bool {
         self.is_rule_active(Rule::ReleasesAreGated)
             && self.awaits_selection(case)
             && self.policy().is_some_and(|(_, policy)| policy.selection.is_some())
@@ -154,7 +162,7 @@ impl Ledger {
     /// Refuses an officer's release if a blocker must be resolved first.
     pub(super) fn check_release(&self, case: &Inspection, emergency: bool) -> Result<(), Refusal> {
         let blockers = self
-            .release_gate(case)
+            .release_blockers(case)
             .into_iter()
             .filter(|blocker| match blocker.on_release() {
                 OnRelease::Closes | OnRelease::TakesTwo => false,
@@ -187,16 +195,19 @@ impl Ledger {
 
     /// Returns the blockers that can be overridden only by two officers, or by one in an emergency.
     pub(super) fn overridable_blockers(&self, case: &Inspection) -> Vec<Blocker> {
-        let mut blockers = self.release_gate(case);
-        blockers.retain(|blocker| blocker.emergency_overrides());
+        let mut blockers = self.release_blockers(case);
+        blockers.retain(|blocker| blocker.is_overridable_in_emergency());
         blockers
     }
 
     /// Decides an emergency release that overrides blockers. Fails if it would discard another officer's pending
     /// ruling.
     pub(super) fn override_gate(&self, by: &Principal, case: &Inspection, reason: String) -> Result<Decision, Refusal> {
-        let is_own_ruling = |awaited: &Awaited| matches!(awaited, Awaited::Second { by: first, .. } if first == by);
-        if case.awaited(self.now).is_some_and(|awaited| !is_own_ruling(awaited)) {
+        let is_own_ruling = |pending: &Awaited| matches!(pending, Awaited::Second { by: first, .. } if first == by);
+        if case
+            .pending_ruling(self.now)
+            .is_some_and(|pending| !is_own_ruling(pending))
+        {
             let detail = format!(
                 "another officer has ruled on {} and awaits a colleague; decide without the emergency option",
                 case.no
@@ -223,7 +234,7 @@ impl Ledger {
     /// Raises an alarm if `event` adds a watch-list hit or a contradiction for a container that has left. Must be
     /// called before the event is applied. A document that arrives after a departure opens a new inspection, unless it
     /// is filed with the ended visit.
-    pub(super) fn raise_if_late(&mut self, spot: LogPosition, no: InspectionNo, event: &Event) {
+    pub(super) fn raise_if_late(&mut self, position: LogPosition, no: InspectionNo, event: &Event) {
         let Some(case) = self
             .cases
             .get(no)
@@ -255,23 +266,23 @@ impl Ledger {
         let has_left = || {
             case.left_unreleased()
                 || (case.passes.0 == 0 && self.recent_departure_routing(&case.equipment).is_some())
-                || self.is_about_departed(&case.equipment, case.each_declaration())
-                || self.is_about_departed(&case.equipment, added)
+                || self.refers_to_ended_visit(&case.equipment, case.individual_declarations())
+                || self.refers_to_ended_visit(&case.equipment, added)
         };
-        if let Some(cause) = cause.filter(|_| !case.is_simulated() && has_left()) {
-            self.raise_late_alarm(spot, no, &case.equipment.clone(), cause);
+        if let Some(cause) = cause.filter(|_| !case.is_exercise() && has_left()) {
+            self.raise_late_alarm(position, no, &case.equipment.clone(), cause);
         }
     }
 
     pub(super) fn raise_late_alarm(
         &mut self,
-        spot: LogPosition,
+        position: LogPosition,
         no: InspectionNo,
         equipment: &EquipmentId,
         cause: &str,
     ) {
         let detail = format!("{cause} arrived after {equipment} had left; see {no}");
         let key = AlarmKey::Late(equipment.clone());
-        self.raise(key, spot.entry, spot.at, detail);
+        self.raise_or_renew_alarm(key, position.entry, position.at, detail);
     }
 }

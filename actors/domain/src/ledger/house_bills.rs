@@ -29,7 +29,7 @@ impl Ledger {
     /// Stops waiting for house bills. The container goes through its controls, and the release gate then requires an
     /// officer's decision.
     pub(super) fn expire_house_bills(&self, no: InspectionNo) -> Result<Decision, Refusal> {
-        let case = self.known_inspection(no)?;
+        let case = self.require_inspection(no)?;
         if !self.awaits_house_bills(case) {
             return Decision::no_change(Answer::Done);
         }

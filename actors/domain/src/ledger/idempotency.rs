@@ -137,8 +137,8 @@ impl Fingerprint {
         }
         let starts = std::iter::once(0).chain(ends.iter().copied());
         let pieces: Vec<&[u8]> = starts.zip(&ends).map(|(start, end)| &bytes[start..*end]).collect();
-        let mut halves = hashing::sha256_batch(&[], &pieces).into_iter().map(truncate_digest);
-        let mut next = || halves.next().expect("a request has two hashes");
+        let mut digests = hashing::sha256_batch(&[], &pieces).into_iter().map(truncate_digest);
+        let mut next = || digests.next().expect("a request has two hashes");
         let mut next_fingerprint = |_| Self {
             key: next(),
             body: next(),
@@ -155,12 +155,12 @@ impl Ledger {
     pub(super) fn prefetch(&self, requests: &[Option<Fingerprint>]) {
         let keys = || requests.iter().flatten().map(|request| request.key);
         // The count is irrelevant; the lookups must not be optimised away.
-        std::hint::black_box(self.answers.count_present(keys()) + self.tombstones.count_present(keys()));
+        std::hint::black_box(self.response_cache.count_present(keys()) + self.tombstones.count_present(keys()));
     }
 
     /// Returns the cached response to an earlier request, or a refusal if its id was reused or has expired.
     pub(super) fn cached_response(&self, fingerprint: Fingerprint, request: &RequestId) -> Option<Outcome> {
-        if let Some(cached) = self.answers.get(&fingerprint.key) {
+        if let Some(cached) = self.response_cache.get(&fingerprint.key) {
             return Some(
                 match mutant!(BodiesNotCompared, true, cached.body == fingerprint.body) {
                     true => cached.outcome.outcome(),
@@ -190,18 +190,20 @@ impl Ledger {
             .is_some_and(|no| self.cases.record_announcing_request(no, key));
         if !pinned {
             let now = self.now;
-            if self.expiring.back().is_some_and(|(last, _)| *last > now) {
+            if self.response_expiry_queue.back().is_some_and(|(last, _)| *last > now) {
                 // Log time was corrected backwards. Clamp future timestamps, which would otherwise delay expiry.
-                self.expiring.iter_mut().for_each(|(since, _)| *since = now.min(*since));
+                self.response_expiry_queue
+                    .iter_mut()
+                    .for_each(|(since, _)| *since = now.min(*since));
             }
-            self.expiring.push_back((now, key));
+            self.response_expiry_queue.push_back((now, key));
         }
-        self.answers.insert(key, CachedResponse { body, outcome });
+        self.response_cache.insert(key, CachedResponse { body, outcome });
     }
 
     /// Rebuilds the links from open inspections to their pinned responses.
     pub(super) fn restore_pinned_responses(&mut self) {
-        for (key, cached) in self.answers.iter() {
+        for (key, cached) in self.response_cache.iter() {
             if let Some(no) = cached.outcome.inspection() {
                 self.cases.record_announcing_request(no, *key);
             }
@@ -209,13 +211,13 @@ impl Ledger {
     }
 
     pub(super) fn evict_expired_responses(&mut self) {
-        let horizon = Timestamp(self.now.0.saturating_sub(RESPONSE_RETENTION_MS));
+        let cutoff = Timestamp(self.now.0.saturating_sub(RESPONSE_RETENTION_MS));
         for _ in 0..EVICTIONS_MAX {
-            match self.expiring.front() {
-                Some((at, key)) if *at < horizon => {
+            match self.response_expiry_queue.front() {
+                Some((at, key)) if *at < cutoff => {
                     let key = *key;
-                    self.expiring.pop_front();
-                    self.answers.remove(&key);
+                    self.response_expiry_queue.pop_front();
+                    self.response_cache.remove(&key);
                     self.tombstones.insert(key, ());
                 }
                 _ => return,
@@ -289,15 +291,15 @@ fn put_comparable(body: &ExternalBody, out: &mut Vec<u8>) {
         ExternalBody::Targeting(command) => {
             // A tag that no other body has.
             out.push(41);
-            command.put_comparable(out);
+            command.encode_for_deduplication(out);
         }
         ExternalBody::Visit(command) => {
             out.push(50);
-            command.put_comparable(out);
+            command.encode_for_deduplication(out);
         }
         ExternalBody::ImageReview(command) => {
             out.push(60);
-            command.put_comparable(out);
+            command.encode_for_deduplication(out);
         }
         other => other.put(out),
     }

@@ -28,10 +28,10 @@ const DUTIES_MAX: usize = 1000;
 impl Ledger {
     /// Returns the active policy's image review settings, or the defaults if it has none.
     pub fn image_review_policy(&self) -> ImageReviewPolicy {
-        self.review_section().cloned().unwrap_or_default()
+        self.configured_review_policy().cloned().unwrap_or_default()
     }
 
-    fn review_section(&self) -> Option<&ImageReviewPolicy> {
+    fn configured_review_policy(&self) -> Option<&ImageReviewPolicy> {
         self.policy()?.1.image_review.as_ref()
     }
 
@@ -53,10 +53,10 @@ impl Ledger {
             ImageReviewCommand::StartDuty { terminals } => self.start_duty(by, terminals),
             ImageReviewCommand::EndDuty { analyst } => self.end_duty(analyst, DutyEnd::SignedOff),
             ImageReviewCommand::Read { review, report, lot } => {
-                let (open, round) = self.awaited_reading(review)?;
+                let (open, round) = self.pending_review_round(review)?;
                 let duty = self.duty(by).filter(|duty| duty.held.first() == Some(&review));
                 // Accept a verdict on a review that was reclaimed from this analyst, unless it has been reallocated.
-                let was_current = open.holder.is_none() && self.reading_room.returned_by(by).first() == Some(&review);
+                let was_current = open.holder.is_none() && self.image_reviews.returned_by(by).first() == Some(&review);
                 if round == Round::Arbitration || (duty.is_none() && !was_current) {
                     let detail = format!(
                         "review {review} is not the current image of {by}; if it was taken back and you saw something in it, tell an officer"
@@ -66,7 +66,7 @@ impl Ledger {
                 let held_ms = duty.map_or(0, |duty| self.now.millis_since(duty.current_since));
                 self.record_reading(by, (open, round), report, held_ms, lot)
             }
-            ImageReviewCommand::Arbitrate { review, report } => match self.awaited_reading(review)? {
+            ImageReviewCommand::Arbitrate { review, report } => match self.pending_review_round(review)? {
                 awaited @ (_, Round::Arbitration) => self.record_reading(by, awaited, report, 0, 0),
                 _ => {
                     let detail = format!("review {review} waits for an analyst, and has no disagreement to settle");
@@ -81,7 +81,7 @@ impl Ledger {
         terminals.dedup();
         match self.duty(by) {
             Some(duty) if duty.terminals == terminals => Decision::no_change(Answer::Done),
-            None if self.reading_room.duties.len() >= DUTIES_MAX => {
+            None if self.image_reviews.duties.len() >= DUTIES_MAX => {
                 let detail = format!("{DUTIES_MAX} analysts are on duty; end the duty of those who have left");
                 refuse(RefusalReason::TooMany, "", detail)
             }
@@ -103,10 +103,10 @@ impl Ledger {
         }
     }
 
-    fn awaited_reading(&self, id: EntryNo) -> Result<(&OpenReview, Round), Refusal> {
+    fn pending_review_round(&self, id: EntryNo) -> Result<(&OpenReview, Round), Refusal> {
         let awaited = self
             .open_review(id)
-            .and_then(|open| Some((open, open.review.awaits()?)));
+            .and_then(|open| Some((open, open.review.pending_round()?)));
         awaited.ok_or_else(|| {
             let detail = format!(
                 "there is no open review {id}; if it has ended and you saw something in its image, tell an officer"
@@ -121,7 +121,7 @@ impl Ledger {
         (open, round): (&OpenReview, Round),
         report: ImageReport,
         held_ms: u64,
-        lot: u32,
+        random_draw: u32,
     ) -> Result<Decision, Refusal> {
         check_report(&report, &open.review.task)?;
         let review = open.review.id;
@@ -142,7 +142,7 @@ impl Ledger {
                 format!("{by} counts as the uploader of the image of review {review}; somebody else has to clear it");
             return refuse(RefusalReason::OwnRuling, "context.principal", detail);
         }
-        let needs_second = lot % CERTAIN_PPM < self.image_review_policy().second_read_ppm
+        let needs_second_reading = random_draw % CERTAIN_PPM < self.image_review_policy().second_read_ppm
             || (report.verdict == ImageVerdict::Clear && self.may_have_lost_verdict(open));
         let reading = ImageReading {
             by: by.clone(),
@@ -150,15 +150,18 @@ impl Ledger {
             round,
             report,
             held_ms,
-            undeclared: self.cases.get(open.inspection).is_some_and(|case| case.lacks_goods()),
-            second_due: round == Round::First && needs_second,
+            undeclared: self
+                .cases
+                .get(open.inspection)
+                .is_some_and(|case| case.lacks_goods_declaration()),
+            second_due: round == Round::First && needs_second_reading,
         };
         Decision::event(Event::ImageRead {
             inspection: open.inspection,
             equipment: open.equipment.clone(),
             review,
             reading,
-            lot,
+            lot: random_draw,
         })
     }
 
@@ -168,14 +171,14 @@ impl Ledger {
             ImageSource::Scan(id) => case.scan(id).is_some_and(|scan| scan.detached),
             ImageSource::Pass(_) => false,
         };
-        let outcome = open.review.result().ok();
+        let outcome = open.review.combined_verdict().ok();
         let is_obsolete = open.cancellable && self.cases.get(open.inspection).is_none_or(|case| is_detached(case));
         (outcome.is_some() || is_obsolete).then(|| self.settlement_event(open, outcome))
     }
 
     pub(super) fn settlement_event(&self, open: &OpenReview, outcome: Option<ImageVerdict>) -> Event {
         let stage = self.cases.get(open.inspection).and_then(|case| {
-            let is_last = case.awaited_reviews().map(|review| review.id).eq([open.review.id]);
+            let is_last = case.blocking_reviews().map(|review| review.id).eq([open.review.id]);
             let is_replaced = outcome == Some(ImageVerdict::Unreadable) && case.is_reviewed_file_replaced(&open.review);
             let stage = match outcome > Some(ImageVerdict::Clear) && !is_replaced {
                 true => stage_after_scan(case, Tier::Review),

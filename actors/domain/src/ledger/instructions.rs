@@ -23,10 +23,10 @@ impl Ledger {
         let known_only_from_scan = case.is_waiting() && self.awaits_announcement(case) && case.visit.stops.is_empty();
         Some(match case.stage {
             _ if !case.is_open() || known_only_from_scan => return None,
-            Stage::Observed if self.release_gate(case).is_empty() => return None,
+            Stage::Observed if self.release_blockers(case).is_empty() => return None,
             _ if self.may_leave(case) => Instruction::Leave,
             Stage::Assigned { lane } => to_lane(Some(lane)),
-            _ if self.needs_lane(case, now) => match case.visit.lane_work.advice {
+            _ if self.needs_lane(case, now) => match case.visit.lane_work.advised_lane {
                 Some((lane, _))
                     if self
                         .lane(lane)
@@ -44,12 +44,12 @@ impl Ledger {
 
     /// Returns whether the container's terminal has a scheduled lane that can scan it.
     fn will_be_scheduled(&self, case: &Inspection) -> bool {
-        let needs = self
+        let required_sensors = self
             .policy()
-            .map(|(_, policy)| self.sensors_to_plan(case, policy))
+            .map(|(_, policy)| self.sensors_for_next_lane(case, policy))
             .unwrap_or_default();
         let mut scheduled = self.lanes.values().filter(|lane| lane.spec.scheduled);
-        scheduled.any(|lane| lane.spec.terminal == case.terminal && self.lane_has_sensors(lane, &needs))
+        scheduled.any(|lane| lane.spec.terminal == case.terminal && self.lane_has_sensors(lane, &required_sensors))
     }
 
     /// Returns the log entry that last released or stopped the container after its pass, provided that this is still
@@ -69,7 +69,7 @@ impl Ledger {
 
     /// Returns whether scanner records drive the lane's barrier. This is the case if the lane has a controller and all
     /// its sensors deliver files.
-    pub fn barrier_follows_records(&self, lane: &Lane) -> bool {
+    pub fn is_barrier_driven_by_scanners(&self, lane: &Lane) -> bool {
         !lane.spec.devices.is_empty()
             && lane.spec.modalities().is_empty()
             && self.scanners_of(lane.spec.id).next().is_some()
@@ -77,8 +77,10 @@ impl Ledger {
 
     /// Records `event` if it changes the clearance of a container at a barrier. Must be called before the event is
     /// applied.
-    pub(super) fn record_clearance_change(&mut self, spot: LogPosition, no: InspectionNo, event: &Event) {
-        let Some(may_leave) = event.clearance() else { return };
+    pub(super) fn record_clearance_change(&mut self, position: LogPosition, no: InspectionNo, event: &Event) {
+        let Some(may_leave) = event.clearance_change() else {
+            return;
+        };
         let was_measured = |case: &Inspection| case.conclusion.is_some() || !case.scans.is_empty();
         if self
             .cases
@@ -91,7 +93,7 @@ impl Ledger {
                 .filter(|(_, (last, _))| *last == no)
                 .map(|(lane, _)| *lane);
             for lane in Vec::from_iter(lanes) {
-                barriers.insert(lane, (no, Some(spot.entry)));
+                barriers.insert(lane, (no, Some(position.entry)));
             }
         }
     }

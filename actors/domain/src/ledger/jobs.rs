@@ -26,18 +26,18 @@ impl Ledger {
                 true
             }
             JobChange::Cancel { job, kind } => {
-                if self.open_job(*job)?.spec.kind() != *kind {
+                if self.require_open_job(*job)?.spec.kind() != *kind {
                     return refuse(InvalidArgument, "kind", format!("job {} is of another kind", job.0));
                 }
                 true
             }
             JobChange::Update { job, update } => {
-                let job = self.open_job(*job)?;
+                let job = self.require_open_job(*job)?;
                 self.check_job_update(job, by, update)?;
                 !matches!(update, JobUpdate::Progress { .. })
                     || self.now.millis_since(job.updated_at) >= PROGRESS_INTERVAL_MS
             }
-            JobChange::Schedule(nightly) => self.jobs.is_nightly() != *nightly,
+            JobChange::Schedule(nightly) => self.jobs.expects_nightly_backup() != *nightly,
         };
         match is_logged {
             true => Decision::event(Event::JobChanged { change }),
@@ -45,13 +45,13 @@ impl Ledger {
         }
     }
 
-    pub(super) fn evolve_job(&mut self, spot: LogPosition, actor: Actor, change: JobChange) {
+    pub(super) fn evolve_job(&mut self, position: LogPosition, actor: Actor, change: JobChange) {
         if let Actor::External { principal, .. } = actor {
-            self.jobs.apply(change, principal, spot.entry, spot.at);
+            self.jobs.apply(change, principal, position.entry, position.at);
         }
     }
 
-    fn open_job(&self, id: EntryNo) -> Result<&Job, Refusal> {
+    fn require_open_job(&self, id: EntryNo) -> Result<&Job, Refusal> {
         match self.jobs.get(id) {
             Some(job) if job.state.is_open() => Ok(job),
             Some(_) => refuse(JobConflict, "job", format!("job {} has already ended", id.0)),
@@ -117,15 +117,15 @@ mod tests {
     const HOUR_S: u64 = 3600;
     type SendResult = Result<Option<EntryNo>, RefusalReason>;
 
-    fn send(ledger: &mut Ledger, second: u64, by: &str, change: JobChange) -> SendResult {
+    fn send(ledger: &mut Ledger, at_s: u64, by: &str, change: JobChange) -> SendResult {
         let body = CommandBody::External(ExternalCommand {
             source: SourceId::new("test").unwrap(),
-            request: RequestId::new(format!("r-{second}")).unwrap(),
+            request: RequestId::new(format!("r-{at_s}")).unwrap(),
             principal: Principal::new(by).unwrap(),
             body: ExternalBody::Job(change),
         });
         let command = Command {
-            at: Timestamp(second * 1000),
+            at: Timestamp(at_s * 1000),
             traceparent: String::new(),
             body,
         };
@@ -135,13 +135,13 @@ mod tests {
         }
     }
 
-    fn report(ledger: &mut Ledger, second: u64, job: EntryNo, update: JobUpdate) -> SendResult {
-        send(ledger, second, "worker", JobChange::Update { job, update })
+    fn report(ledger: &mut Ledger, at_s: u64, job: EntryNo, update: JobUpdate) -> SendResult {
+        send(ledger, at_s, "worker", JobChange::Update { job, update })
     }
 
-    fn start(ledger: &mut Ledger, second: u64, spec: JobSpec) -> EntryNo {
-        let job = send(ledger, second, "ana", JobChange::Request(spec)).unwrap().unwrap();
-        report(ledger, second + 1, job, JobUpdate::Claim).unwrap();
+    fn start(ledger: &mut Ledger, at_s: u64, spec: JobSpec) -> EntryNo {
+        let job = send(ledger, at_s, "ana", JobChange::Request(spec)).unwrap().unwrap();
+        report(ledger, at_s + 1, job, JobUpdate::Claim).unwrap();
         job
     }
 
@@ -152,8 +152,8 @@ mod tests {
         }
     }
 
-    fn alarms(ledger: &Ledger, second: u64) -> Vec<String> {
-        let causes = ledger.jobs().alarm_causes(Timestamp(second * 1000));
+    fn alarms(ledger: &Ledger, at_s: u64) -> Vec<String> {
+        let causes = ledger.jobs().alarm_causes(Timestamp(at_s * 1000));
         causes.iter().map(|(key, _)| key.to_string()).collect()
     }
 
@@ -221,7 +221,7 @@ mod tests {
             .unwrap();
         }
         assert_eq!(ledger.jobs().newest_first().count(), 11);
-        assert_eq!(ledger.jobs().last_good(JobKind::Backup).unwrap().id, good);
+        assert_eq!(ledger.jobs().last_successful(JobKind::Backup).unwrap().id, good);
         assert_eq!(alarms(ledger, 29 * HOUR_S), ["backup:failed"]);
         assert_eq!(alarms(ledger, 31 * HOUR_S), ["backup:failed", "backup:overdue"]);
         send(ledger, 32 * HOUR_S, "worker", JobChange::Schedule(false)).unwrap();

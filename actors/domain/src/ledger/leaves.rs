@@ -61,7 +61,7 @@ impl Leaves {
     }
 
     /// Computes the [`leaf_hash`](crate::merkle::leaf_hash) of each leaf, in order. Call this after the last push.
-    pub(super) fn hash(&mut self) -> &[Digest] {
+    pub(super) fn compute_hashes(&mut self) -> &[Digest] {
         self.hashes = leaf_hashes(&self.iter().collect::<Vec<_>>());
         &self.hashes
     }

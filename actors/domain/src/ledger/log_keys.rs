@@ -122,7 +122,7 @@ mod tests {
             return Ok(false);
         };
         ledger.replay(Leaf {
-            number: ledger.number,
+            number: ledger.command_no,
             at: Timestamp(1),
             actor: Actor::Cluster,
             event,

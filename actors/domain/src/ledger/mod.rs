@@ -15,7 +15,6 @@ mod announcements;
 mod cases;
 mod casework;
 mod cluster;
-mod copies;
 mod digest_map;
 mod documents;
 mod drift;
@@ -38,6 +37,7 @@ mod policies;
 mod recovery;
 mod rejections;
 mod replay;
+mod replication;
 mod reports;
 mod rescans;
 mod retention;
@@ -70,9 +70,17 @@ use crate::log::outcome::{Answer, Applied, Outcome, Refusal, RefusalReason};
 use crate::screening::drift::DriftAlarm;
 
 #[doc(hidden)]
+pub use self::AgencyHoldRecord as StopRecord;
+#[doc(hidden)]
+pub use self::CaseReplay as Excerpt;
+#[doc(hidden)]
 pub use self::DrawVerifiedLeaf as Proved;
 #[doc(hidden)]
 pub use self::NO_SHOW_BACKOFF_MS as NO_SHOW_AGAIN_MS;
+#[doc(hidden)]
+pub use self::SELECTION_CARRY_OVER_MS as CARRIED_MS;
+#[doc(hidden)]
+pub use self::UnmetCriterion as Checkpoint;
 #[doc(hidden)]
 pub use self::UpgradeBlocker as Behind;
 pub use crate::log::transitions::NO_SHOW_BACKOFF_MS;
@@ -83,14 +91,14 @@ pub use image_review::{OpenReview, ReviewBacklog};
 pub use leaves::Leaves;
 pub use log_keys::LogKey;
 pub use policies::Activation;
-pub use replay::{DrawVerifiedLeaf, Excerpt, Replay};
+pub use replay::{CaseReplay, DrawVerifiedLeaf, Replay};
 pub use reports::StandingPermit;
-pub use rollout::{COMPARISONS_MAX, Candidate, Checkpoint, Ending, Rollout, Run};
+pub use rollout::{COMPARISONS_MAX, Candidate, Ending, Rollout, Run, UnmetCriterion};
 pub use scans::{Downtime, RecordTask, ScanTarget, Scanner, ScannerState};
 pub use state::Ledger;
-pub use targeting::{CARRIED_MS, HOLDS_MAX};
+pub use targeting::{HOLDS_MAX, SELECTION_CARRY_OVER_MS};
 pub use upgrade::UpgradeBlocker;
-pub use visits::{LiftRequest, StopRecord};
+pub use visits::{AgencyHoldRecord, LiftRequest};
 
 /// Minimum time for which responses to external requests are cached, in milliseconds of log time. It starts at the
 /// response or, for an announcement, at the container's departure.
@@ -102,10 +110,16 @@ pub use self::RESPONSE_RETENTION_MS as ANSWERS_KEPT_MS;
 /// If log time is more than this many milliseconds ahead of the leader's clock, it came from a faulty clock and is
 /// reset. Smaller differences are normal clock skew between leaders, even if the port's clock runs a few hundred times
 /// faster than real time.
-pub const TIME_AHEAD_MS: u64 = 30 * 60 * 1000;
+pub const LOG_TIME_RESET_THRESHOLD_MS: u64 = 30 * 60 * 1000;
+
+#[doc(hidden)]
+pub use self::LOG_TIME_RESET_THRESHOLD_MS as TIME_AHEAD_MS;
 
 /// Number of outcomes cached per actor, which also limits its in-flight commands.
-pub const OUTCOMES_KEPT: u64 = 64;
+pub const CACHED_OUTCOMES_PER_ACTOR: u64 = 64;
+
+#[doc(hidden)]
+pub use self::CACHED_OUTCOMES_PER_ACTOR as OUTCOMES_KEPT;
 
 /// The result of applying a command.
 #[derive(Debug, Clone, PartialEq)]
@@ -147,26 +161,26 @@ impl LogEntry {
 /// The result of deciding a command: an event if the state changes, and the response for the caller.
 struct Decision {
     event: Option<Event>,
-    answer: Answer,
+    response: Answer,
 }
 
 impl Decision {
     fn event(event: Event) -> Result<Self, Refusal> {
         Ok(Self {
             event: Some(event),
-            answer: Answer::Done,
+            response: Answer::Done,
         })
     }
 
-    fn with_response(event: Event, answer: Answer) -> Result<Self, Refusal> {
+    fn with_response(event: Event, response: Answer) -> Result<Self, Refusal> {
         Ok(Self {
             event: Some(event),
-            answer,
+            response,
         })
     }
 
-    fn no_change(answer: Answer) -> Result<Self, Refusal> {
-        Ok(Self { event: None, answer })
+    fn no_change(response: Answer) -> Result<Self, Refusal> {
+        Ok(Self { event: None, response })
     }
 }
 
@@ -200,7 +214,7 @@ impl Ledger {
         let mut leaves = Leaves::starting_at(EntryNo(self.log.size()), commands.len());
         let fingerprinted = commands.into_iter().zip(fingerprints);
         let outcomes = fingerprinted.map(|(command, fingerprint)| {
-            let before = self.number;
+            let before = self.command_no;
             let outcome = self.decide_and_evolve(command, fingerprint, &mut leaves);
             // Skip this assertion in mutation tests, where the simulation's own checks must detect the mutant.
             if cfg!(debug_assertions) && !crate::mutation::is_any_active() {
@@ -213,7 +227,7 @@ impl Ledger {
             outcome
         });
         let outcomes = outcomes.collect();
-        self.log.extend(leaves.hash().iter().copied());
+        self.log.extend(leaves.compute_hashes().iter().copied());
         (outcomes, leaves)
     }
 
@@ -225,10 +239,10 @@ impl Ledger {
         fingerprint: Option<Fingerprint>,
         leaves: &mut Leaves,
     ) -> Outcome {
-        self.number = CommandNo(self.number.0 + 1);
-        self.now = mutant!(ClockGoesBack, command.at, self.time_at(command.at));
+        self.command_no = CommandNo(self.command_no.0 + 1);
+        self.now = mutant!(ClockGoesBack, command.at, self.next_log_time(command.at));
         self.evict_expired_responses();
-        if let Err(refusal) = self.admits(&command.body) {
+        if let Err(refusal) = self.check_command_supported(&command.body) {
             // Not cached, because the same request becomes valid once the cluster is upgraded.
             return Outcome::Refused(refusal);
         }
@@ -236,7 +250,7 @@ impl Ledger {
             CommandBody::External(external) => {
                 let fingerprint = fingerprint.expect("external commands have a fingerprint");
                 let outcome = self.apply_external(external, fingerprint, leaves);
-                self.shown_outcome(outcome)
+                self.outcome_for_clients(outcome)
             }
             CommandBody::Actor(actor) => {
                 let key = actor.key.clone();
@@ -253,7 +267,7 @@ impl Ledger {
                 outcome
             }
             CommandBody::Cluster(body) => {
-                if let (ClusterCommand::RestoreFrozen { cluster, until }, Some(former)) = (&body, self.former) {
+                if let (ClusterCommand::RestoreFrozen { cluster, until }, Some(former)) = (&body, self.former_cluster) {
                     return self.restore_frozen(*cluster, former, *until, leaves);
                 }
                 let decision = self.decide_cluster(&body);
@@ -272,8 +286,9 @@ impl Ledger {
     }
 
     /// Returns the log time after a command with timestamp `at`.
-    fn time_at(&self, at: Timestamp) -> Timestamp {
-        let is_too_far_ahead = self.is_rule_active(Rule::TimeComesBack) && self.now.millis_since(at) > TIME_AHEAD_MS;
+    fn next_log_time(&self, at: Timestamp) -> Timestamp {
+        let is_too_far_ahead =
+            self.is_rule_active(Rule::TimeComesBack) && self.now.millis_since(at) > LOG_TIME_RESET_THRESHOLD_MS;
         if is_too_far_ahead { at } else { self.now.max(at) }
     }
 
@@ -346,13 +361,13 @@ impl Ledger {
         };
         let Some(event) = decision.event else {
             return Outcome::Applied(Applied {
-                number: self.number,
+                number: self.command_no,
                 entry: None,
-                answer: decision.answer,
+                answer: decision.response,
             });
         };
         let leaf = Leaf {
-            number: self.number,
+            number: self.command_no,
             at: self.now,
             actor: by,
             event,
@@ -368,27 +383,27 @@ impl Ledger {
             ));
         }
         for alarm in self.evolve(entry, leaf) {
-            self.append(Event::DriftAlarmed { alarm }, leaves);
+            self.append_follow_up(Event::DriftAlarmed { alarm }, leaves);
         }
         if let Some(rollback) = self.rollback_due() {
-            self.append(rollback, leaves);
+            self.append_follow_up(rollback, leaves);
         }
-        let number = self.number;
+        let number = self.command_no;
         while let Some(event) = self.next_follow_up_event() {
             self.advance_command_number();
-            self.append(event, leaves);
+            self.append_follow_up(event, leaves);
         }
         Outcome::Applied(Applied {
             number,
             entry: Some(entry),
-            answer: decision.answer,
+            answer: decision.response,
         })
     }
 
     /// Logs a consequence of the last event, under the current command number.
-    fn append(&mut self, event: Event, leaves: &mut Leaves) {
+    fn append_follow_up(&mut self, event: Event, leaves: &mut Leaves) {
         let leaf = Leaf {
-            number: self.number,
+            number: self.command_no,
             at: self.now,
             actor: Actor::Cluster,
             event,
@@ -403,7 +418,7 @@ impl Ledger {
     /// drift alarms that must directly follow this leaf in the log, in order.
     pub fn replay(&mut self, leaf: Leaf) -> Vec<DriftAlarm> {
         let no = EntryNo(self.log.size());
-        self.number = leaf.number;
+        self.command_no = leaf.number;
         self.now = leaf.at;
         self.log.append(leaf_hash(&leaf.bytes()));
         let alarms = self.evolve(no, leaf);
@@ -423,7 +438,7 @@ impl Ledger {
         };
         window.highest = window.highest.max(sequence);
         window.outcomes.insert(sequence, outcome.clone());
-        let oldest = Sequence(window.highest.0.saturating_sub(OUTCOMES_KEPT - 1));
+        let oldest = Sequence(window.highest.0.saturating_sub(CACHED_OUTCOMES_PER_ACTOR - 1));
         while let Some((first, _)) = window.outcomes.get_min() {
             if *first >= oldest {
                 break;
@@ -456,8 +471,8 @@ mod tests {
             };
             times.iter().map(&mut apply_at).collect::<Vec<_>>()
         };
-        let far = 3 * TIME_AHEAD_MS;
-        let times = [far, far - 5, far - TIME_AHEAD_MS, 7, 6, 9];
+        let far = 3 * LOG_TIME_RESET_THRESHOLD_MS;
+        let times = [far, far - 5, far - LOG_TIME_RESET_THRESHOLD_MS, 7, 6, 9];
         assert_eq!(log_times(2, &times), [far, far, far, 7, 7, 9]);
         assert_eq!(log_times(1, &times), [far; 6]);
     }

@@ -34,10 +34,10 @@ pub struct Activation {
 canonical!(struct Activation { entry, at, by, reason });
 
 impl Activation {
-    pub(super) fn at(spot: LogPosition, by: Actor, reason: String) -> Self {
+    pub(super) fn at(position: LogPosition, by: Actor, reason: String) -> Self {
         Self {
-            entry: spot.entry,
-            at: spot.at,
+            entry: position.entry,
+            at: position.at,
             by,
             reason,
         }
@@ -106,7 +106,7 @@ impl Ledger {
 
     pub(super) fn add_policy(&self, policy: Arc<Policy>) -> Result<Decision, Refusal> {
         self.check_two_step_activation_allowed()?;
-        policy.check().map_err(invalid)?;
+        policy.check().map_err(invalid_policy_refusal)?;
         if self.policies.contains_key(&policy.digest()) {
             return Decision::no_change(Answer::Done);
         }
@@ -136,7 +136,7 @@ impl Ledger {
         policy: Arc<Policy>,
         reason: String,
     ) -> Result<Decision, Refusal> {
-        policy.check().map_err(invalid)?;
+        policy.check().map_err(invalid_policy_refusal)?;
         if reason.len() > TEXT_MAX {
             return Err(Refusal::new(
                 RefusalReason::InvalidArgument,
@@ -159,37 +159,42 @@ impl Ledger {
         let always_required = policy
             .required
             .iter()
-            .filter(|one| !matches!(one.scope, Scope::Commodity(_)));
-        let always_required: BTreeSet<Modality> = always_required.map(|one| policy.sensor_for(one.modality)).collect();
-        if policy.selection.as_ref().is_some_and(|one| !one.passive.is_empty()) {
+            .filter(|entry| !matches!(entry.scope, Scope::Commodity(_)));
+        let always_required: BTreeSet<Modality> =
+            always_required.map(|entry| policy.sensor_for(entry.modality)).collect();
+        if policy.selection.as_ref().is_some_and(|entry| !entry.passive.is_empty()) {
             self.check_sensors(policy, &[], "policy.selection.passive")?;
         }
         for (terminal, lane_sensors) in self.sensor_sets_by_terminal() {
             let can_measure = |wanted: &BTreeSet<Modality>| self.can_measure_all(&lane_sensors, wanted);
-            let unable = |field: String, missing: String| {
+            let refuse_missing = |field: String, missing: String| {
                 let detail = format!(
                     "no scheduled lane of {terminal} has {missing}, so containers would wait for ever; define such a lane first"
                 );
                 Err(Refusal::new(RefusalReason::LaneUnable, field, detail))
             };
-            for (index, one) in policy.required.iter().enumerate() {
-                let sensor = policy.sensor_for(one.modality);
+            for (index, entry) in policy.required.iter().enumerate() {
+                let sensor = policy.sensor_for(entry.modality);
                 if !can_measure(&BTreeSet::from([sensor])) {
-                    return unable(format!("policy.required[{index}]"), sensor.to_string());
+                    return refuse_missing(format!("policy.required[{index}]"), sensor.to_string());
                 }
             }
             if !can_measure(&always_required) {
-                return unable(
+                return refuse_missing(
                     "policy.required".to_owned(),
                     format!("all of {}", format_modalities(&always_required)),
                 );
             }
-            for (index, one) in policy.required.iter().enumerate() {
+            for (index, entry) in policy.required.iter().enumerate() {
                 let mut combined = always_required.clone();
-                if combined.insert(policy.sensor_for(one.modality)) && !can_measure(&combined) {
-                    return unable(
+                if combined.insert(policy.sensor_for(entry.modality)) && !can_measure(&combined) {
+                    return refuse_missing(
                         format!("policy.required[{index}]"),
-                        format!("{} together with {}", one.modality, format_modalities(&always_required)),
+                        format!(
+                            "{} together with {}",
+                            entry.modality,
+                            format_modalities(&always_required)
+                        ),
                     );
                 }
             }
@@ -203,10 +208,10 @@ impl Ledger {
         let required = policy
             .required
             .iter()
-            .filter(|one| !matches!(one.scope, Scope::Commodity(_)));
-        let passive = policy.selection.iter().flat_map(|one| &one.passive);
+            .filter(|entry| !matches!(entry.scope, Scope::Commodity(_)));
+        let passive = policy.selection.iter().flat_map(|entry| &entry.passive);
         let wanted: BTreeSet<Modality> = required
-            .map(|one| &one.modality)
+            .map(|entry| &entry.modality)
             .chain(passive)
             .chain(additional)
             .map(|modality| policy.sensor_for(*modality))
@@ -268,14 +273,14 @@ impl Ledger {
     }
 
     /// Activates a stored policy.
-    pub(super) fn activate(&mut self, spot: LogPosition, policy: Digest, by: Actor, reason: String) {
-        self.alert_if_coverage_drops(spot, policy, &by);
-        self.apply_review_policy(spot, policy, &by);
+    pub(super) fn set_active_policy(&mut self, position: LogPosition, policy: Digest, by: Actor, reason: String) {
+        self.alert_if_coverage_drops(position, policy, &by);
+        self.apply_review_policy(position, policy, &by);
         self.policy = Some(policy);
         // The drift charts were relative to the previous policy's baselines.
-        self.charts.reset_all();
+        self.drift_charts.reset_all();
         self.prune_drift_alarms();
-        let activation = Activation::at(spot, by, reason);
+        let activation = Activation::at(position, by, reason);
         self.end_rollout(policy, &activation);
         self.activations.insert(policy, activation);
     }
@@ -287,7 +292,7 @@ fn format_modalities(modalities: &BTreeSet<Modality>) -> String {
 }
 
 /// Converts a policy validation error to a refusal, prefixing the field with `policy.`.
-pub(super) fn invalid(error: InvalidPolicy) -> Refusal {
+pub(super) fn invalid_policy_refusal(error: InvalidPolicy) -> Refusal {
     Refusal::new(
         RefusalReason::InvalidArgument,
         format!("policy.{}", error.field),

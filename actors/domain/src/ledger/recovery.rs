@@ -59,15 +59,16 @@ impl Ledger {
     /// Returns the valid confirmations. A first confirmation expires after a timeout, or when an entry that it did not
     /// accept becomes open.
     pub fn recovery_confirmations(&self) -> impl Iterator<Item = &Confirmation> {
-        let all = self.recovery().into_iter().flat_map(|one| &one.confirmations);
-        all.filter(|one| {
-            let accepts = |number| one.accepted.binary_search(&number).is_ok();
+        let all = self.recovery().into_iter().flat_map(|record| &record.confirmations);
+        all.filter(|record| {
+            let accepts = |number| record.accepted.binary_search(&number).is_ok();
             !self.is_frozen()
-                || (self.now < one.at.plus_millis(PENDING_RULING_TTL_MS) && self.open_entries().all(accepts))
+                || (self.now < record.at.plus_millis(PENDING_RULING_TTL_MS)
+                    && self.open_recovery_entries().all(accepts))
         })
     }
 
-    fn open_entries(&self) -> impl Iterator<Item = u16> {
+    fn open_recovery_entries(&self) -> impl Iterator<Item = u16> {
         self.recovery_entries()
             .filter_map(|(number, _, state)| (state == EntryState::Open).then_some(number))
     }
@@ -75,22 +76,24 @@ impl Ledger {
     fn is_loss_resolved(&self, lost: &Lost) -> bool {
         let stage = |equipment| {
             self.open_inspection(equipment)
-                .filter(|case| !case.is_simulated())
+                .filter(|case| !case.is_exercise())
                 .map(|case| case.stage)
         };
         let is_detained = |equipment| self.hold_on(equipment).is_some() || stage(equipment) == Some(Stage::Seized);
         match lost {
             Lost::Hold(key) => match &key.target {
-                StopTarget::Container(equipment) => is_detained(equipment) || self.has_stop(key),
-                StopTarget::Bill(_) => self.has_stop(key) || self.has_stop(&customs_stop_key(key.target.clone())),
+                StopTarget::Container(equipment) => is_detained(equipment) || self.has_agency_hold(key),
+                StopTarget::Bill(_) => {
+                    self.has_agency_hold(key) || self.has_agency_hold(&customs_stop_key(key.target.clone()))
+                }
             },
             // Being under review again is not enough, because the lost review may have had a more serious cause.
             Lost::Review(equipment) => is_detained(equipment),
             Lost::Webhook(name) => self
                 .webhooks
                 .get(name)
-                .is_none_or(|one| one.suspended != Some(Suspension::Restored)),
-            Lost::Gateway(terminal) => self.recovery().is_some_and(|one| one.reported.contains(terminal)),
+                .is_none_or(|state| state.suspended != Some(Suspension::Restored)),
+            Lost::Gateway(terminal) => self.recovery().is_some_and(|state| state.reported.contains(terminal)),
             Lost::Change(_) => false,
         }
     }
@@ -116,7 +119,7 @@ impl Ledger {
             ),
             RecoveryCommand::PlaceHolds(numbers) => {
                 for number in numbers {
-                    let entry = known_entry(recovery, "entries", number)?;
+                    let entry = require_entry(recovery, "entries", number)?;
                     if self.loss_to_hold(number, entry).target().is_none() {
                         let detail = format!("entry {number} is about no container or bill, so no hold resolves it");
                         return refuse(RefusalReason::InvalidArgument, "entries", detail);
@@ -126,7 +129,7 @@ impl Ledger {
             }
             RecoveryCommand::Confirm { reason, accepted } => {
                 for number in &accepted {
-                    known_entry(recovery, "accepted", *number)?;
+                    require_entry(recovery, "accepted", *number)?;
                 }
                 self.confirm_recovery(by, reason, &BTreeSet::from_iter(accepted))
             }
@@ -136,12 +139,14 @@ impl Ledger {
     /// Returns the loss that a hold for this entry would resolve.
     fn loss_to_hold(&self, number: u16, entry: &Entry) -> Lost {
         let equipment = self.recovery_check(number).and_then(Check::equipment);
-        equipment.map_or_else(|| entry.lost.clone(), |one| Lost::hold(one.clone()))
+        equipment.map_or_else(|| entry.lost.clone(), |container| Lost::hold(container.clone()))
     }
 
     fn confirm_recovery(&self, by: &Principal, reason: String, to_accept: &BTreeSet<u16>) -> Result<Decision, Refusal> {
         check_reason(&reason)?;
-        let (accepted, open): (Vec<u16>, Vec<u16>) = self.open_entries().partition(|number| to_accept.contains(number));
+        let (accepted, open): (Vec<u16>, Vec<u16>) = self
+            .open_recovery_entries()
+            .partition(|number| to_accept.contains(number));
         if !open.is_empty() {
             let detail = format!(
                 "entries of `recovery show` are still open ({}); place their holds with `recovery hold`, or accept each by its number",
@@ -192,7 +197,7 @@ impl Ledger {
             let selected = self
                 .recovery_entries()
                 .filter(|(number, entry, _)| match numbers.is_empty() {
-                    true => entry.lost.target().is_some() && !self.is_explained_by_reading(&entry.lost),
+                    true => entry.lost.target().is_some() && !self.is_explained_by_image_review(&entry.lost),
                     false => numbers.contains(number),
                 });
             to_hold.extend(selected.map(|(number, entry, _)| self.loss_to_hold(number, entry)));
@@ -232,16 +237,16 @@ impl Ledger {
         Outcome::Applied(applied)
     }
 
-    pub(super) fn evolve_recovery(&mut self, spot: LogPosition, actor: &Actor, event: Event) {
+    pub(super) fn evolve_recovery(&mut self, position: LogPosition, actor: &Actor, event: Event) {
         let by = match actor {
             Actor::External { principal, .. } => Some(principal.clone()),
             Actor::Placed { .. } | Actor::Cluster => None,
         };
         match (event, self.recovery.as_mut().map(Arc::make_mut).zip(by)) {
-            (Event::RecoveryStarted { former, size, until }, _) => self.freeze(spot, former, EntryNo(size), until),
+            (Event::RecoveryStarted { former, size, until }, _) => self.freeze(position, former, EntryNo(size), until),
             (Event::ScannerCaughtUp { scanner }, _) => {
-                if let Some(checks) = self.checks_mut() {
-                    checks.caught_up.insert(scanner, spot.at);
+                if let Some(checks) = self.recovery_checks_mut() {
+                    checks.caught_up.insert(scanner, position.at);
                 }
             }
             (Event::RecoveryReported { lost, completes }, Some((recovery, by))) => {
@@ -263,10 +268,10 @@ impl Ledger {
                     let detail = format!(
                         "{by} reported losses after the confirmation: entries {missed} of `recovery show`. Their containers are on hold now; check that they have not left"
                     );
-                    self.raise(
+                    self.raise_or_renew_alarm(
                         AlarmKey::Recovery(RecoveryAlarm::LateReport),
-                        spot.entry,
-                        spot.at,
+                        position.entry,
+                        position.at,
                         detail,
                     );
                 }
@@ -284,19 +289,19 @@ impl Ledger {
                 }
                 recovery.confirmations.push_back(Confirmation {
                     by,
-                    at: spot.at,
+                    at: position.at,
                     reason,
                     accepted,
                 });
                 if first.is_some() {
-                    recovery.ended = Some(spot.entry);
-                    self.thaw(spot);
-                    self.settle_exits(spot);
+                    recovery.ended = Some(position.entry);
+                    self.unfreeze(position);
+                    self.settle_exits(position);
                 }
             }
             (event @ (Event::ReleaseSuspended { inspection, .. } | Event::ReleaseResumed { inspection, .. }), _) => {
                 self.unlogged_release_changes.remove(&inspection);
-                self.apply_to_inspection(spot, inspection, actor, event);
+                self.apply_to_inspection(position, inspection, actor, event);
             }
             // Only a request to a restored cluster produces these.
             (Event::RecoveryReported { .. } | Event::RecoveryConfirmed { .. }, None)
@@ -313,14 +318,14 @@ fn decide_loss_report(
     mut lost: Vec<Lost>,
 ) -> Result<Decision, Refusal> {
     let mut known = BTreeSet::from_iter(recovery.entries.iter().map(|entry| entry.lost.clone()));
-    lost.retain(|one| known.insert(one.clone()));
+    lost.retain(|item| known.insert(item.clone()));
     if !lost.is_empty() && known.len() > ENTRIES_MAX {
         let detail =
             format!("a recovery lists at most {ENTRIES_MAX} entries; stop further containers with `hold place`");
         return refuse(RefusalReason::TooMany, "containers", detail);
     }
     let completes =
-        terminal.filter(|one| known.contains(&Lost::Gateway(one.clone())) && !recovery.reported.contains(one));
+        terminal.filter(|item| known.contains(&Lost::Gateway(item.clone())) && !recovery.reported.contains(item));
     match lost.is_empty() && completes.is_none() && !is_new_reporter(recovery, by) {
         true => Decision::no_change(Answer::Done),
         false => Decision::event(Event::RecoveryReported { lost, completes }),
@@ -331,7 +336,7 @@ fn is_new_reporter(recovery: &Recovery, by: &Principal) -> bool {
     recovery.reporters.len() < REPORTERS_MAX && !recovery.reporters.contains(by)
 }
 
-fn known_entry<'a>(recovery: &'a Recovery, field: &str, number: u16) -> Result<&'a Entry, Refusal> {
+fn require_entry<'a>(recovery: &'a Recovery, field: &str, number: u16) -> Result<&'a Entry, Refusal> {
     match usize::from(number)
         .checked_sub(1)
         .and_then(|at| recovery.entries.get(at))
@@ -356,6 +361,6 @@ fn join_truncated(mut items: impl Iterator<Item = String>) -> String {
     let listed = Vec::from_iter(items.by_ref().take(LISTED_ENTRIES_MAX)).join(", ");
     match items.count() {
         0 => listed,
-        more => format!("{listed} and {more} more"),
+        omitted => format!("{listed} and {omitted} more"),
     }
 }

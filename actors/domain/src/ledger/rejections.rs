@@ -13,31 +13,39 @@ use crate::screening::targeting::Action;
 use crate::screening::visit::{Agency, StopTarget};
 
 impl Ledger {
-    pub(super) fn reject(&self, by: &Principal, request: RequestKey, reason: String) -> Result<Decision, Refusal> {
+    pub(super) fn reject_request(
+        &self,
+        by: &Principal,
+        request: RequestKey,
+        reason: String,
+    ) -> Result<Decision, Refusal> {
         check_reason(&reason)?;
         let (agency, pending) = match &request {
             RequestKey::Action(action) => {
-                let found = self.approval_requests().find(|(one, _)| *one == action);
-                (Agency::Customs, found.map(|(_, one)| (&one.by, Some(&one.equipment))))
+                let found = self.approval_requests().find(|(item, _)| *item == action);
+                (
+                    Agency::Customs,
+                    found.map(|(_, item)| (&item.by, Some(&item.equipment))),
+                )
             }
             RequestKey::LiftStop(key) => {
                 let equipment = match &key.target {
                     StopTarget::Container(equipment) => Some(equipment),
                     StopTarget::Bill(_) => None,
                 };
-                (key.agency, self.lift_request(key).map(|one| (&one.by, equipment)))
+                (key.agency, self.lift_request(key).map(|item| (&item.by, equipment)))
             }
             RequestKey::Withdrawal(cause) => {
-                let found = self.withdrawal_requests().find(|(one, _)| *one == cause);
-                (Agency::Customs, found.map(|(_, one)| (&one.by, None)))
+                let found = self.withdrawal_requests().find(|(item, _)| *item == cause);
+                (Agency::Customs, found.map(|(_, item)| (&item.by, None)))
             }
             RequestKey::Recovery => {
                 let found = self.recovery_confirmations().next().filter(|_| self.is_frozen());
-                (Agency::Customs, found.map(|one| (&one.by, None)))
+                (Agency::Customs, found.map(|item| (&item.by, None)))
             }
         };
         self.check_agency(by, agency)?;
-        let Some((first, equipment)) = pending else {
+        let Some((requester, equipment)) = pending else {
             let detail = format!("no request to {request} is pending; it was approved or rejected, or it has lapsed");
             return refuse(RefusalReason::WrongStage, "request", detail);
         };
@@ -47,12 +55,14 @@ impl Ledger {
                 | Action::ReverseSeizure { inspection }
                 | Action::DismissHit { inspection, .. },
             ) => Some(*inspection),
-            _ => equipment.and_then(|one| self.open_inspection(one)).map(|case| case.no),
+            _ => equipment
+                .and_then(|item| self.open_inspection(item))
+                .map(|case| case.no),
         };
         Decision::event(Event::RequestRejected {
             inspection,
             equipment: equipment.cloned(),
-            first: first.clone(),
+            first: requester.clone(),
             request,
             reason,
         })

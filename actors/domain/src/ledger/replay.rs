@@ -22,7 +22,9 @@ use crate::screening::selection::{Draw, Selection};
 use crate::screening::visit::Closure;
 use crate::sensing::model::Model;
 
-pub use excerpt::Excerpt;
+#[doc(hidden)]
+pub use self::CaseReplay as Excerpt;
+pub use excerpt::CaseReplay;
 
 /// A leaf whose random draw, if any, has been verified against its proof. This is the slowest check and is stateless,
 /// so callers can run it in parallel.
@@ -42,7 +44,7 @@ impl DrawVerifiedLeaf {
             equipment, selection, ..
         } = &leaf.event
             && let Some(draw) = &selection.draw
-            && Draw::verified(draw.key, equipment, draw.visit, draw.proof).as_ref() != Some(draw)
+            && Draw::from_proof(draw.key, equipment, draw.visit, draw.proof).as_ref() != Some(draw)
         {
             return Err(format!("the random draw of {equipment} does not follow from its proof"));
         }
@@ -73,11 +75,11 @@ impl Replay {
     ///
     /// # Errors
     /// Fails if the ledger would not have written this entry. The replay cannot continue after an error.
-    pub fn follow(&mut self, DrawVerifiedLeaf(leaf): DrawVerifiedLeaf, hash: Digest) -> Result<(), String> {
+    pub fn verify_and_apply(&mut self, DrawVerifiedLeaf(leaf): DrawVerifiedLeaf, hash: Digest) -> Result<(), String> {
         let ledger = &mut self.ledger;
         let entry = EntryNo(ledger.log.size());
         if let Some(expected) = self.expected_events.pop_front() {
-            if (&leaf.event, &leaf.actor, leaf.number) != (&expected, &Actor::Cluster, ledger.number) {
+            if (&leaf.event, &leaf.actor, leaf.number) != (&expected, &Actor::Cluster, ledger.command_no) {
                 return Err(format!("the previous entry requires a {} entry here", expected.kind()));
             }
             ledger.log.append(hash);
@@ -86,20 +88,20 @@ impl Replay {
         }
         if let Some(expected) = ledger.next_follow_up_event() {
             ledger.advance_command_number();
-            if (&leaf.event, &leaf.actor, leaf.number) != (&expected, &Actor::Cluster, ledger.number) {
+            if (&leaf.event, &leaf.actor, leaf.number) != (&expected, &Actor::Cluster, ledger.command_no) {
                 return Err(format!("an earlier entry requires the entry {} here", expected.kind()));
             }
             ledger.log.append(hash);
             ledger.evolve(entry, leaf);
             return Ok(());
         }
-        if leaf.number <= ledger.number {
+        if leaf.number <= ledger.command_no {
             return Err(format!(
                 "it is out of order: command {} follows command {}",
-                leaf.number.0, ledger.number.0
+                leaf.number.0, ledger.command_no.0
             ));
         }
-        (ledger.number, ledger.now) = (leaf.number, leaf.at);
+        (ledger.command_no, ledger.now) = (leaf.number, leaf.at);
         ledger.rederive(&leaf)?;
         ledger.log.append(hash);
         let alarms = ledger.evolve(entry, leaf).into_iter();
@@ -107,6 +109,11 @@ impl Replay {
             .extend(alarms.map(|alarm| Event::DriftAlarmed { alarm }));
         self.expected_events.extend(ledger.rollback_due());
         Ok(())
+    }
+
+    #[doc(hidden)]
+    pub fn follow(&mut self, DrawVerifiedLeaf(leaf): DrawVerifiedLeaf, hash: Digest) -> Result<(), String> {
+        self.verify_and_apply((leaf), hash)
     }
 }
 
@@ -158,7 +165,7 @@ impl Ledger {
         }
     }
 
-    /// Runs the checks shared with [`Excerpt`].
+    /// Runs the checks shared with [`CaseReplay`].
     fn rederive_case_event(&mut self, leaf: &Leaf) -> Result<(), String> {
         match &leaf.event {
             Event::Announced {
@@ -174,8 +181,8 @@ impl Ledger {
                 {
                     // An excerpt need not have the lane's definition.
                     let terminal = self.lane(id).map_or(&announcement.terminal, |lane| &lane.spec.terminal);
-                    return compare(
-                        self.open_visit(id, Ok(terminal), announcement.equipment.clone()),
+                    return compare_with_logged(
+                        self.open_unannounced_visit(id, Ok(terminal), announcement.equipment.clone()),
                         &leaf.event,
                     );
                 }
@@ -189,8 +196,10 @@ impl Ledger {
                 };
             }
             Event::RulingSealed { inspection, ends, .. } => {
-                let case = self.known_inspection(*inspection).map_err(describe_refusal)?;
-                return match case.awaited(self.now).is_none() && *ends == self.now.plus_millis(PENDING_RULING_TTL_MS) {
+                let case = self.require_inspection(*inspection).map_err(describe_refusal)?;
+                return match case.pending_ruling(self.now).is_none()
+                    && *ends == self.now.plus_millis(PENDING_RULING_TTL_MS)
+                {
                     true => Ok(()),
                     false => Err("it replaces a pending ruling, or its deadline does not match the rules".to_owned()),
                 };
@@ -208,7 +217,7 @@ impl Ledger {
                 closure: Closure::LaterVisit,
                 ..
             } => {
-                let case = self.known_inspection(*inspection).map_err(describe_refusal)?;
+                let case = self.require_inspection(*inspection).map_err(describe_refusal)?;
                 return match self.may_be_superseded(case) && self.superseded_event(case) == leaf.event {
                     true => Ok(()),
                     false => Err(format!("it ends the visit of a container that is {}", case.stage)),
@@ -219,9 +228,10 @@ impl Ledger {
                 closure: closure @ (Closure::Unannounced | Closure::Identified),
                 ..
             } => {
-                let case = self.known_inspection(*inspection).map_err(describe_refusal)?;
-                let may_close = self.may_lapse(case) || (*closure == Closure::Identified && self.is_only_scanned(case));
-                return match may_close && self.end_unannounced(case, closure.clone()) == leaf.event {
+                let case = self.require_inspection(*inspection).map_err(describe_refusal)?;
+                let may_close =
+                    self.may_lapse(case) || (*closure == Closure::Identified && self.is_scan_only_visit(case));
+                return match may_close && self.close_unannounced_event(case, closure.clone()) == leaf.event {
                     true => Ok(()),
                     false => Err("it ends a visit that has more than clean scans".to_owned()),
                 };
@@ -232,14 +242,14 @@ impl Ledger {
                 closure: Closure::LeftEarly,
                 cleared: false,
                 ..
-            } if self.is_outside(*inspection) => return Ok(()),
+            } if self.is_outside_port(*inspection) => return Ok(()),
             Event::VisitClosed {
                 inspection,
                 closure: Closure::LeftEarly,
                 ..
             } => {
-                let case = self.known_inspection(*inspection).map_err(describe_refusal)?;
-                return match self.close_if_left_early(case).as_ref() == Some(&leaf.event) {
+                let case = self.require_inspection(*inspection).map_err(describe_refusal)?;
+                return match self.early_exit_closure_event(case).as_ref() == Some(&leaf.event) {
                     true => Ok(()),
                     false => Err("it ends the visit of a container that is not released, or has not left".to_owned()),
                 };
@@ -247,7 +257,7 @@ impl Ledger {
             Event::Moved {
                 inspection, released, ..
             } => {
-                let case = self.known_inspection(*inspection).map_err(describe_refusal)?;
+                let case = self.require_inspection(*inspection).map_err(describe_refusal)?;
                 return match *released == (case.stage == Stage::Released) {
                     true => Ok(()),
                     false => Err(format!(
@@ -259,8 +269,8 @@ impl Ledger {
             Event::StopRemoved {
                 inspection, released, ..
             } => {
-                let case = self.known_inspection(*inspection).map_err(describe_refusal)?;
-                return match *released == self.is_held_by_one_stop(case) {
+                let case = self.require_inspection(*inspection).map_err(describe_refusal)?;
+                return match *released == self.is_blocked_only_by_one_agency_hold(case) {
                     true => Ok(()),
                     false => Err("the rules give another stage after the hold".to_owned()),
                 };
@@ -270,31 +280,31 @@ impl Ledger {
                 selects_again: true,
                 ..
             } => {
-                let case = self.known_inspection(*no).map_err(describe_refusal)?;
-                return match self.may_select_again(case) {
+                let case = self.require_inspection(*no).map_err(describe_refusal)?;
+                return match self.may_reselect(case) {
                     true => Ok(()),
                     false => Err(format!("it selects a container again that is {}", case.stage)),
                 };
             }
             Event::ObservationEnded { inspection, .. } => {
-                return match self.known_inspection(*inspection).map_err(describe_refusal)?.stage {
+                return match self.require_inspection(*inspection).map_err(describe_refusal)?.stage {
                     Stage::Observed => Ok(()),
                     stage => Err(format!("it ends the observation of a container that is {stage}")),
                 };
             }
-            Event::Adjudicated { inspection, .. } => self.open_seal(*inspection, None)?,
-            Event::Ruled { inspection, first, .. } => self.open_seal(*inspection, first.as_ref())?,
-            Event::RulingsDiffer { inspection, first, .. } => self.open_seal(*inspection, Some(first))?,
+            Event::Adjudicated { inspection, .. } => self.verify_sealed_ruling(*inspection, None)?,
+            Event::Ruled { inspection, first, .. } => self.verify_sealed_ruling(*inspection, first.as_ref())?,
+            Event::RulingsDiffer { inspection, first, .. } => self.verify_sealed_ruling(*inspection, Some(first))?,
             _ => {}
         }
         match self.decide_again(leaf)? {
-            Some(decision) => compare(decision, &leaf.event),
+            Some(decision) => compare_with_logged(decision, &leaf.event),
             None => Ok(()),
         }
     }
 
     fn check_reopened(&self, no: InspectionNo) -> Result<(), String> {
-        let case = self.known_inspection(no).map_err(describe_refusal)?;
+        let case = self.require_inspection(no).map_err(describe_refusal)?;
         match self.is_revocable(case) || (case.is_unannounced() && is_changeable(case)) {
             true => Ok(()),
             false => Err(format!("it revokes a release, but the container is {}", case.stage)),
@@ -303,9 +313,9 @@ impl Ledger {
 
     /// Verifies a revealed first ruling against its seal and stores it. The log has only the hash of that ruling until
     /// the second officer's entry reveals it.
-    fn open_seal(&mut self, no: InspectionNo, revealed: Option<&FirstRuling>) -> Result<(), String> {
-        let awaited = self.cases.get(no).and_then(|case| case.awaited(self.now));
-        let first = match (awaited, revealed) {
+    fn verify_sealed_ruling(&mut self, no: InspectionNo, revealed: Option<&FirstRuling>) -> Result<(), String> {
+        let pending = self.cases.get(no).and_then(|case| case.pending_ruling(self.now));
+        let first = match (pending, revealed) {
             (Some(Awaited::Second { by, seal, .. }), Some(first))
                 if first.seal(no) == *seal && first.adjudication.by == *by =>
             {
@@ -323,7 +333,7 @@ impl Ledger {
             }
             _ => return Ok(()),
         };
-        self.sealed.insert(no, first);
+        self.sealed_rulings.insert(no, first);
         Ok(())
     }
 }
@@ -348,7 +358,7 @@ fn describe_refusal(refusal: Refusal) -> String {
     }
 }
 
-fn compare(decision: Result<Decision, Refusal>, logged: &Event) -> Result<(), String> {
+fn compare_with_logged(decision: Result<Decision, Refusal>, logged: &Event) -> Result<(), String> {
     let Some(derived) = decision.map_err(describe_refusal)?.event else {
         return Err("the rules write no entry here".to_owned());
     };

@@ -17,7 +17,7 @@ use std::sync::Arc;
 
 use imbl::OrdMap;
 
-use super::announcements::{is_changeable, unread_text};
+use super::announcements::{filter_unread_text_findings, is_changeable};
 use super::leaves::Leaves;
 use super::{Decision, Ledger};
 use crate::base::codec::canonical;
@@ -47,8 +47,8 @@ const REPORTS_MAX: usize = 256;
 pub(super) struct Reconciliation {
     /// For each container released by an officer, the blockers that the release resolved and the number of causes of
     /// each.
-    pub(super) accepted: OrdMap<InspectionNo, Vec<(String, u64)>>,
-    discharged: calls::DischargedCalls,
+    pub(super) accepted_blockers: OrdMap<InspectionNo, Vec<(String, u64)>>,
+    discharged_calls: calls::DischargedCalls,
     permits: permits::Permits,
     withdrawals: withdrawals::Withdrawals,
     deliveries: deliveries::Deliveries,
@@ -56,7 +56,7 @@ pub(super) struct Reconciliation {
     pub(super) releases: releases::Releases,
 }
 
-canonical!(struct Reconciliation { accepted, discharged, permits, withdrawals, deliveries } besides { releases });
+canonical!(struct Reconciliation { accepted_blockers, discharged_calls, permits, withdrawals, deliveries } besides { releases });
 
 /// The caller and output buffer of the request being applied.
 pub(super) struct RequestContext<'a> {
@@ -77,9 +77,9 @@ impl Ledger {
             return self.apply_without_reconciling(request, body);
         }
         let first = self
-            .use_standing_permit(request.principal, &body)
+            .standing_permit_event_for_request(request.principal, &body)
             .or_else(|| self.reopen_for_hold(&body));
-        let preceding = Vec::from_iter(first.into_iter().chain(self.observations_ended_by(&body)));
+        let preceding = Vec::from_iter(first.into_iter().chain(self.observation_end_events(&body)));
         let undo = (!preceding.is_empty()).then(|| (self.clone(), request.leaves.next_entry()));
         for event in preceding {
             self.log_before(request, event);
@@ -151,18 +151,18 @@ impl Ledger {
     pub(super) fn comparison_context<'a>(&'a self, case: &'a Inspection) -> VisitDocuments<'a> {
         let examinations = case.targeting.examinations.iter();
         VisitDocuments {
-            declarations: case.each_declaration(),
+            declarations: case.individual_declarations(),
             reports: &case.reports,
             customs_seals: examinations
                 .map(|recorded| recorded.examination.new_seal.as_str())
                 .collect(),
-            judged: !is_changeable(case),
-            selective: self.policy().is_some_and(|(_, policy)| policy.selection.is_some()),
-            baseline: self.baseline(case.no),
+            is_selection_final: !is_changeable(case),
+            selection_depends_on_goods: self.policy().is_some_and(|(_, policy)| policy.selection.is_some()),
+            baseline: self.declared_load_baseline(case.no),
         }
     }
 
-    pub(super) fn response_to(&self, difference: Difference) -> Response {
+    pub(super) fn response_to_difference(&self, difference: Difference) -> Response {
         self.policy().map_or(difference.default_response(), |(_, policy)| {
             policy.response_to(difference)
         })
@@ -170,14 +170,14 @@ impl Ledger {
 
     /// Converts differences to findings according to the policy's table of differences, with blocking findings first.
     /// `late` means that the goods were already assessed.
-    pub(super) fn findings_for(&self, differences: Vec<Discrepancy>, late: bool) -> Vec<Finding> {
-        let (mut stops, mut notes) = (Vec::new(), Vec::new());
+    pub(super) fn findings_for_differences(&self, differences: Vec<Discrepancy>, late: bool) -> Vec<Finding> {
+        let (mut blocking, mut notes) = (Vec::new(), Vec::new());
         for Discrepancy {
             kind, observed, detail, ..
         } in differences
         {
-            let stopping = self.response_to(kind) == Response::Stop;
-            if !stopping || kind.default_response() != Response::Stop {
+            let is_blocking = self.response_to_difference(kind) == Response::Stop;
+            if !is_blocking || kind.default_response() != Response::Stop {
                 notes.push(Finding::new(kind.code(), kind.as_str(), &detail));
             }
             let code = match (observed, late) {
@@ -185,26 +185,26 @@ impl Ledger {
                 (false, true) => FindingCode::GoodsLate,
                 (false, false) => FindingCode::GoodsDiffer,
             };
-            stops.extend(stopping.then(|| Finding::new(code, "manifest", detail)));
+            blocking.extend(is_blocking.then(|| Finding::new(code, "manifest", detail)));
         }
-        [stops, notes].concat()
+        [blocking, notes].concat()
     }
 
     /// Returns whether the table of differences allows `new` to replace `old` without an officer's review.
     pub(super) fn is_harmless_correction(&self, new: &PackedManifest, old: &PackedManifest) -> bool {
-        let known = VisitDocuments {
+        let context = VisitDocuments {
             declarations: std::slice::from_ref(old),
-            selective: true,
+            selection_depends_on_goods: true,
             baseline: self
                 .is_rule_active(Rule::ReleasesCoverOneLoad)
                 .then_some(Baseline::UNCHANGED),
             ..VisitDocuments::default()
         };
         self.reconciles_reports()
-            && known
+            && context
                 .compare_revision(Some(new), Some(0))
                 .iter()
-                .all(|difference| self.response_to(difference.kind) != Response::Stop)
+                .all(|difference| self.response_to_difference(difference.kind) != Response::Stop)
     }
 
     /// Returns the findings for a document's unread text. A finding that an officer already reviewed for another
@@ -226,7 +226,9 @@ impl Ledger {
                 _ => finding,
             }
         };
-        unread_text(document_findings).map(make_distinct).collect()
+        filter_unread_text_findings(document_findings)
+            .map(make_distinct)
+            .collect()
     }
 
     /// Returns the event that adds findings to an open inspection, or `None` if none is new. The event revokes the
@@ -257,10 +259,11 @@ impl Ledger {
         if case.reports.len() >= REPORTS_MAX && !report.kind.is_exit() {
             let detail = format!(
                 "it has more than {REPORTS_MAX} reports, and that of {} was not screened",
-                self.number
+                self.command_no
             );
-            let stop = self.new_findings_event(case, vec![Finding::new(FindingCode::TextUnread, "reports", detail)]);
-            return stop
+            let blocking_event =
+                self.new_findings_event(case, vec![Finding::new(FindingCode::TextUnread, "reports", detail)]);
+            return blocking_event
                 .into_iter()
                 .chain([reported_event(None, &case.equipment, report)])
                 .collect();
@@ -269,23 +272,23 @@ impl Ledger {
             finding
                 .field
                 .parse()
-                .is_ok_and(|kind| self.response_to(kind) == Response::SelectAgain)
+                .is_ok_and(|kind| self.response_to_difference(kind) == Response::SelectAgain)
         };
         vec![Event::Reported {
             inspection: Some(case.no).filter(|_| case.reports.len() < 2 * REPORTS_MAX),
             equipment: case.equipment.clone(),
             selects_again: !report.kind.is_exit()
-                && self.may_select_again(case)
+                && self.may_reselect(case)
                 && new_findings.iter().any(needs_reselection),
             report: Arc::new(report),
         }]
     }
 
-    pub(super) fn may_select_again(&self, case: &Inspection) -> bool {
+    pub(super) fn may_reselect(&self, case: &Inspection) -> bool {
         is_changeable(case) && case.targeting.selection.is_some() && self.reconciles_reports()
     }
 
-    pub(super) fn evolve_reconciliation(&mut self, spot: LogPosition, actor: &Actor, event: Event) {
+    pub(super) fn evolve_reconciliation(&mut self, position: LogPosition, actor: &Actor, event: Event) {
         match event {
             Event::Reported {
                 inspection: Some(no),
@@ -294,7 +297,7 @@ impl Ledger {
                 ..
             } => {
                 if self.cases.get(no).is_some() {
-                    self.apply_to_inspection(spot, no, actor, event);
+                    self.apply_to_inspection(position, no, actor, event);
                     self.recheck_agency_holds(no);
                 } else if let Actor::External { source, .. } = actor {
                     let (report, source) = (Arc::clone(report), source.clone());
@@ -304,7 +307,7 @@ impl Ledger {
                         RecordedReport {
                             report,
                             source,
-                            at: spot.at,
+                            at: position.at,
                         },
                         REPORTS_MAX,
                     );
@@ -316,10 +319,10 @@ impl Ledger {
                 to,
                 within_ms,
                 reason,
-            } => self.evolve_standing_permit(spot, actor, (from, to), within_ms, reason),
+            } => self.evolve_standing_permit(position, actor, (from, to), within_ms, reason),
             Event::WithdrawalRequested { cause, reason, ends } => self.request_withdrawal(actor, cause, reason, ends),
             Event::CauseWithdrawn { cause, .. } => self.evolve_withdrawal(cause),
-            Event::CauseRemoved { inspection, .. } => self.apply_to_inspection(spot, inspection, actor, event),
+            Event::CauseRemoved { inspection, .. } => self.apply_to_inspection(position, inspection, actor, event),
             Event::DeliveryConfirmed { terminal, log_size } => self.evolve_delivery(terminal, log_size),
             events_outside!(Reconciliation) => {}
         }

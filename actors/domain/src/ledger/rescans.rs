@@ -16,7 +16,7 @@ impl Ledger {
     ///
     /// Returns `None` if the container was already rescanned, the policy requires no rescan, or no open lane at its
     /// terminal has the required sensor.
-    pub fn second_look_due(&self, case: &Inspection, policy: &Policy, verdict: &Verdict) -> Option<RescanPolicy> {
+    pub fn required_rescan(&self, case: &Inspection, policy: &Policy, verdict: &Verdict) -> Option<RescanPolicy> {
         // No rescan follows a canary assessment, which comes after the last pass, or a pass on an observe-only lane,
         // which cannot redirect containers.
         let last_pass = case.rollout.assessment.is_some() || self.is_conclusion_advisory(case);
@@ -25,13 +25,18 @@ impl Ledger {
             return None;
         }
         let evidence = case.evidence_at(&case.evidence_set());
-        let drifting = self.charts.drifting();
+        let drifting = self.drift_charts.drifting();
         // A pending image review must not suppress the rescan.
-        let only_awaits_analyst = verdict.is_only_blocked() && !case.needs_more_than_analyst();
-        let unblocked = only_awaits_analyst.then(|| verdict.without_outstanding());
+        let only_awaits_analyst = verdict.is_held_only_by_gate() && !case.needs_officer_ignoring_image_review();
+        let unblocked = only_awaits_analyst.then(|| verdict.without_outstanding_controls());
         let verdict = unblocked.as_ref().unwrap_or(verdict);
-        let rescan = recommend_rescan(policy, &case.as_case(&evidence, self.now, &drifting), verdict)?;
+        let rescan = recommend_rescan(policy, &case.as_fusion_case(&evidence, self.now, &drifting), verdict)?;
         self.has_lane_for_rescan(case, rescan.with).then_some(rescan)
+    }
+
+    #[doc(hidden)]
+    pub fn second_look_due(&self, case: &Inspection, policy: &Policy, verdict: &Verdict) -> Option<RescanPolicy> {
+        self.required_rescan(case, policy, verdict)
     }
 
     /// Whether a container is eligible for a rescan because its scans replaced its first pass. Suspicious scans are
@@ -41,7 +46,9 @@ impl Ledger {
             && case.suspicion() == Tier::Release
             && self.is_satisfied_by_scans(case)
             && case.passes.0 == 0
-            && case.weighed_scans().all(|one| one.scan.origin.lane().is_some())
+            && case
+                .contributing_scans()
+                .all(|attached| attached.scan.origin.lane().is_some())
     }
 
     /// Whether a container's pending rescan should be abandoned, because it has timed out by `now` or no lane can
@@ -66,7 +73,7 @@ impl Ledger {
                 && lane.spec.terminal == case.terminal
                 && self.lane_has_sensors(lane, &[sensor])
  // An exercise has no truck that an installed scanner could measure.
- && (!case.is_simulated() || lane.spec.modalities().contains(&sensor))
+ && (!case.is_exercise() || lane.spec.modalities().contains(&sensor))
         })
     }
 
@@ -76,7 +83,7 @@ impl Ledger {
         policy: &Policy,
         verdict: Verdict,
     ) -> Result<Decision, Refusal> {
-        let Some(rescan) = self.second_look_due(case, policy, &verdict) else {
+        let Some(rescan) = self.required_rescan(case, policy, &verdict) else {
             return Err(Refusal::new(
                 RefusalReason::StalePlan,
                 "inspection",

@@ -5,7 +5,7 @@ use super::{Activation, Decision, Ledger};
 use crate::base::id::{EntryNo, InspectionNo};
 use crate::log::event::Event;
 use crate::log::outcome::{Answer, Refusal, RefusalReason};
-use crate::screening::retention::{DELETED_MAX, DeletionRule, Fate, Retention};
+use crate::screening::retention::{DELETION_BATCH_MAX, DeletionRule, Fate, Retention};
 
 impl Ledger {
     /// Returns the retention rules and the record of who set them. By default, readings are never deleted.
@@ -64,7 +64,7 @@ impl Ledger {
         inspections: &[InspectionNo],
         archived: bool,
     ) -> Result<Decision, Refusal> {
-        let refused = |field: &str, detail: String| Err(Refusal::new(RefusalReason::InvalidArgument, field, detail));
+        let invalid = |field: &str, detail: String| Err(Refusal::new(RefusalReason::InvalidArgument, field, detail));
         let stale = |field: &str, detail: String| Err(Refusal::new(RefusalReason::StalePlan, field, detail));
         let rules = self.retention().0;
         let rule_is_current = match rule {
@@ -90,11 +90,11 @@ impl Ledger {
                 format!("they were looked through up to {} already", self.deletion_cursor(fate)),
             );
         }
-        if inspections.is_empty() || inspections.len() > DELETED_MAX {
-            return refused("inspections", format!("expected 1 to {DELETED_MAX}"));
+        if inspections.is_empty() || inspections.len() > DELETION_BATCH_MAX {
+            return invalid("inspections", format!("expected 1 to {DELETION_BATCH_MAX}"));
         }
         if let Some(open) = inspections.iter().find(|no| self.cases.get(**no).is_some()) {
-            return refused("inspections", format!("{open} is open"));
+            return invalid("inspections", format!("{open} is open"));
         }
         Decision::event(Event::ReadingsDeleted {
             fate,
@@ -115,7 +115,7 @@ mod tests {
     use crate::log::outcome::Outcome;
 
     fn set_rules(ledger: &mut Ledger, rules: Retention) -> Outcome {
-        let request = RequestId::new(ledger.number().0.to_string()).unwrap();
+        let request = RequestId::new(ledger.last_command_no().0.to_string()).unwrap();
         let command = ExternalCommand {
             source: SourceId::new("ops").unwrap(),
             request,
@@ -185,7 +185,7 @@ mod tests {
         assert_eq!(set_rules(&mut ledger, days(30)).refusal(), None);
         let stale = ledger.set_retention(days(10), Some(Retention::default()), "space".to_owned());
         assert_eq!(stale.err().unwrap().reason, RefusalReason::StalePlan);
-        let mut restored = ledger.detached();
+        let mut restored = ledger.clone_for_restore();
         let restore = ClusterCommand::Restore {
             cluster: ClusterId([2; 16]),
             former: ClusterId([1; 16]),

@@ -17,7 +17,9 @@ use crate::log::command::RolloutCommand;
 use crate::log::event::Event;
 use crate::screening::rollout::{BandTest, Canary, Evaluation, FairnessCheck, Requirements, Side, Tally};
 
-pub use promotion_criteria::Checkpoint;
+#[doc(hidden)]
+pub use self::UnmetCriterion as Checkpoint;
+pub use promotion_criteria::UnmetCriterion;
 pub use runs::COMPARISONS_MAX;
 
 /// Rollout state: observe-only lanes, candidate policies, promotion criteria and the latest run. Empty before cluster
@@ -85,12 +87,12 @@ pub struct Run {
     pub cursor: EntryNo,
     /// Aggregated comparison results.
     pub tally: Tally,
-    test: BandTest,
+    hold_rate_test: BandTest,
     /// The number of consecutive canary containers, up to the latest, that were concluded without an assessment.
-    unassessed: u32,
+    consecutive_unassessed: u32,
 }
 
-canonical!(struct Run { policy, canary, started, ended, cursor, tally, test, unassessed });
+canonical!(struct Run { policy, canary, started, ended, cursor, tally, hold_rate_test, consecutive_unassessed });
 
 impl Rollout {
     /// Returns the active run, if any.
@@ -126,14 +128,14 @@ impl Ledger {
                 observe_only,
                 reason,
             } => self.set_lane_mode(lane, observe_only, reason),
-            RolloutCommand::RecordResults(results) => self.record_results(&results),
+            RolloutCommand::RecordResults(results) => self.record_reference_results(&results),
         }
     }
 
     /// Returns the per-inspection events to log before the command's own event. Empty if the command will be refused.
     pub(super) fn events_before_rollout(&self, command: &RolloutCommand) -> Vec<Event> {
         match command {
-            RolloutCommand::RecordResults(results) if self.record_results(results).is_ok() => results
+            RolloutCommand::RecordResults(results) if self.record_reference_results(results).is_ok() => results
                 [..results.len() - 1]
                 .iter()
                 .map(reference::result_event)

@@ -41,9 +41,14 @@ impl Ledger {
     }
 
     /// Returns the id and roster entry of the node whose data directory has this incarnation.
-    pub fn node_of(&self, incarnation: Incarnation) -> Option<(NodeId, &Enrolment)> {
+    pub fn node_by_incarnation(&self, incarnation: Incarnation) -> Option<(NodeId, &Enrolment)> {
         self.roster()
             .find(|(_, enrolment)| enrolment.incarnation == Some(incarnation))
+    }
+
+    #[doc(hidden)]
+    pub fn node_of(&self, incarnation: Incarnation) -> Option<(NodeId, &Enrolment)> {
+        self.node_by_incarnation(incarnation)
     }
 
     /// Returns the next node id that is greater than `above` and than every id ever used.

@@ -8,16 +8,16 @@ use crate::log::event::Event;
 use crate::log::outcome::{Answer, Outcome, Refusal, RefusalReason};
 use crate::screening::inspection::{Adjudication, Inspection, Ruling, Stage};
 use crate::screening::policy::Tier;
-use crate::screening::ruling::{Awaited, FirstRuling, PENDING_RULING_TTL_MS, RESERVED_MAX_MS, TwoOfficers};
+use crate::screening::ruling::{Awaited, FirstRuling, FourEyesRule, MAX_RESERVATION_MS, PENDING_RULING_TTL_MS};
 use crate::screening::selection::Channel;
 
 pub(super) struct RulingRequest {
     pub(super) ruling: Ruling,
     pub(super) reason: String,
     /// The version of the case's facts that the officer reviewed, or 0 if unspecified.
-    pub(super) seen_facts: CommandNo,
+    pub(super) seen_facts_version: CommandNo,
     /// Emergency override: skips the second officer that the policy requires.
-    pub(super) alone: bool,
+    pub(super) emergency: bool,
     /// Salt for sealing a first ruling. `None` from binaries that predate four-eyes approval.
     pub(super) salt: Option<[u8; 16]>,
 }
@@ -29,42 +29,45 @@ impl Ledger {
         no: InspectionNo,
         request: RulingRequest,
     ) -> Result<Decision, Refusal> {
-        let inspection = self.known_inspection(no)?;
+        let inspection = self.require_inspection(no)?;
         check_reason(&request.reason)?;
         self.check_stage_allows_ruling(inspection, request.ruling)?;
         if request.ruling == Ruling::Release {
             self.check_not_uploader(by, inspection)?;
-            self.check_release(inspection, request.alone)?;
+            self.check_release(inspection, request.emergency)?;
         }
-        if request.seen_facts.0 != 0 && request.seen_facts != inspection.facts_version() {
+        if request.seen_facts_version.0 != 0 && request.seen_facts_version != inspection.facts_version() {
             let detail = format!("{no} has changed since you looked at it; look again, and decide then");
             return Err(Refusal::new(RefusalReason::CaseChanged, "facts", detail));
         }
-        if let Some(reserved) = inspection.reserved(self.now).filter(|reserved| reserved.by != *by) {
+        if let Some(reserved) = inspection
+            .active_reservation(self.now)
+            .filter(|reserved| reserved.by != *by)
+        {
             return Err(reserved_refusal(no, &reserved.by));
         }
         let RulingRequest { ruling, reason, .. } = request;
         let overrides_blockers = ruling == Ruling::Release && !self.overridable_blockers(inspection).is_empty();
-        if overrides_blockers && request.alone {
+        if overrides_blockers && request.emergency {
             return self.override_gate(by, inspection, reason);
         }
         let equipment = inspection.equipment.clone();
-        let awaited = inspection.awaited(self.now);
-        let needs_two = overrides_blockers || self.policy_requires_two_officers(inspection, ruling);
+        let pending = inspection.pending_ruling(self.now);
+        let needs_two_officers = overrides_blockers || self.policy_requires_two_officers(inspection, ruling);
         // The first officer may still replace their ruling with one that needs no second officer, or decide alone in an
         // emergency.
-        let replaces =
-            matches!(awaited, Some(Awaited::Second { by: first, .. }) if first == by) && (request.alone || !needs_two);
+        let replaces_own_ruling = matches!(pending, Some(Awaited::Second { by: first, .. }) if first == by)
+            && (request.emergency || !needs_two_officers);
         let concedes = self.is_rule_active(Rule::OfficersConcede)
-            && awaited.is_some_and(|awaited| awaited.concession(by) == Some(ruling));
-        if !replaces && !concedes && awaited.is_some_and(|awaited| awaited.has_ruling_by(by)) {
+            && pending.is_some_and(|pending| pending.concession(by) == Some(ruling));
+        if !replaces_own_ruling && !concedes && pending.is_some_and(|pending| pending.has_ruling_by(by)) {
             return Err(own_ruling_refusal(by, no));
         }
-        let first = match awaited {
-            Some(Awaited::Second { .. }) if !replaces => self.sealed.get(&no),
+        let first = match pending {
+            Some(Awaited::Second { .. }) if !replaces_own_ruling => self.sealed_rulings.get(&no),
             _ => None,
         };
-        let breaks_tie = matches!(awaited, Some(Awaited::Third { .. }));
+        let breaks_tie = matches!(pending, Some(Awaited::Third { .. }));
         match first {
             Some(first) if first.adjudication.ruling == ruling => Decision::event(Event::Ruled {
                 inspection: no,
@@ -84,7 +87,7 @@ impl Ledger {
                 },
                 Answer::AwaitsOfficer,
             ),
-            None if !breaks_tie && needs_two => match (request.alone, request.salt) {
+            None if !breaks_tie && needs_two_officers => match (request.emergency, request.salt) {
                 (true, _) => Decision::event(Event::Ruled {
                     inspection: no,
                     equipment,
@@ -140,23 +143,23 @@ impl Ledger {
         if allowed {
             return Ok(());
         }
-        let and_released = if may_be_held_again {
+        let released_clause = if may_be_held_again {
             ", once released it can be held"
         } else {
             ""
         };
         let (no, stage) = (inspection.no, inspection.stage);
         let detail = format!(
-            "{no} is {stage}; from review it can be released or held, when held it can be released or seized{and_released}"
+            "{no} is {stage}; from review it can be released or held, when held it can be released or seized{released_clause}"
         );
         Err(Refusal::new(RefusalReason::WrongStage, "inspection", detail))
     }
 
     /// Whether a release needs two officers, so that one officer acting alone would raise an alarm.
-    pub(super) fn release_needs_two(&self, inspection: &Inspection) -> bool {
+    pub(super) fn release_needs_two_officers(&self, inspection: &Inspection) -> bool {
         self.policy_requires_two_officers(inspection, Ruling::Release)
             || !self.overridable_blockers(inspection).is_empty()
-            || inspection.awaited(self.now).is_some()
+            || inspection.pending_ruling(self.now).is_some()
             || inspection.targeting.examination_due
     }
 
@@ -175,7 +178,7 @@ impl Ledger {
         let suspected = Some(inspection.suspicion()).filter(|tier| *tier > Tier::Release);
         let mut tiers = concluded.into_iter().chain(selected).chain(suspected);
         self.is_rule_active(Rule::OfficersConfirm)
-            && tiers.any(|concluded| four_eyes_rules.contains(&TwoOfficers { concluded, ruling }))
+            && tiers.any(|concluded| four_eyes_rules.contains(&FourEyesRule { concluded, ruling }))
     }
 
     pub(super) fn first_ruling(&self, by: &Principal, ruling: Ruling, reason: String, salt: [u8; 16]) -> FirstRuling {
@@ -188,34 +191,34 @@ impl Ledger {
         FirstRuling { adjudication, salt }
     }
 
-    pub(super) fn reserve(&self, by: &Principal, no: InspectionNo, lasts_ms: u64) -> Result<Decision, Refusal> {
-        let inspection = self.known_inspection(no)?;
+    pub(super) fn reserve_case(&self, by: &Principal, no: InspectionNo, duration_ms: u64) -> Result<Decision, Refusal> {
+        let inspection = self.require_inspection(no)?;
         let equipment = inspection.equipment.clone();
-        let reserved = inspection.reserved(self.now);
+        let reserved = inspection.active_reservation(self.now);
         match reserved {
             Some(other) if other.by != *by => return Err(reserved_refusal(no, &other.by)),
-            None if lasts_ms == 0 => return Decision::no_change(Answer::Done),
+            None if duration_ms == 0 => return Decision::no_change(Answer::Done),
             _ => {}
         }
-        if lasts_ms > RESERVED_MAX_MS {
-            let detail = format!("at most {} minutes", RESERVED_MAX_MS / 60_000);
+        if duration_ms > MAX_RESERVATION_MS {
+            let detail = format!("at most {} minutes", MAX_RESERVATION_MS / 60_000);
             return Err(Refusal::new(RefusalReason::InvalidArgument, "lasts_ms", detail));
         }
-        if lasts_ms > 0
+        if duration_ms > 0
             && inspection
-                .awaited(self.now)
-                .is_some_and(|awaited| awaited.has_ruling_by(by))
+                .pending_ruling(self.now)
+                .is_some_and(|pending| pending.has_ruling_by(by))
         {
             return Err(own_ruling_refusal(by, no));
         }
-        if lasts_ms > 0 && !matches!(inspection.stage, Stage::UnderReview | Stage::Held) {
+        if duration_ms > 0 && !matches!(inspection.stage, Stage::UnderReview | Stage::Held) {
             let detail = format!("{no} is {} and waits for no officer", inspection.stage);
             return Err(Refusal::new(RefusalReason::WrongStage, "inspection", detail));
         }
         Decision::event(Event::Reserved {
             inspection: no,
             equipment,
-            ends: self.now.plus_millis(lasts_ms),
+            ends: self.now.plus_millis(duration_ms),
         })
     }
 
@@ -226,9 +229,11 @@ impl Ledger {
             return;
         };
         match self.cases.get(no).and_then(|case| case.attention.awaited.as_ref()) {
-            Some(Awaited::Second { seal, .. }) if *seal == first.seal(no) => drop(self.sealed.insert(no, first)),
+            Some(Awaited::Second { seal, .. }) if *seal == first.seal(no) => {
+                drop(self.sealed_rulings.insert(no, first))
+            }
             Some(Awaited::Second { .. }) => {}
-            _ => drop(self.sealed.remove(&no)),
+            _ => drop(self.sealed_rulings.remove(&no)),
         }
     }
 }
@@ -285,11 +290,11 @@ mod tests {
                 no: InspectionNo(0),
             };
             let policy = Policy {
-                two_officers: vec![TwoOfficers {
+                two_officers: vec![FourEyesRule {
                     concluded: Tier::Exam,
                     ruling: Ruling::Release,
                 }],
-                ..Policy::first()
+                ..Policy::initial()
             };
             let reason = String::new();
             let policy = policy.into();
@@ -307,7 +312,7 @@ mod tests {
                 stopped: false,
                 reasons: vec![Reason::NothingAgainst],
             };
-            port.ledger.cases.change(inspection, |case| {
+            port.ledger.cases.update(inspection, |case| {
                 case.stage = Stage::Held;
                 case.conclusion = Some(
                     Conclusion {
@@ -326,7 +331,7 @@ mod tests {
         fn submit(&mut self, principal: &str, hour: u64, body: ExternalBody) -> Result<Answer, RefusalReason> {
             let command = ExternalCommand {
                 source: SourceId::new("console").unwrap(),
-                request: RequestId::new(format!("r{}", self.ledger.number().0)).unwrap(),
+                request: RequestId::new(format!("r{}", self.ledger.last_command_no().0)).unwrap(),
                 principal: Principal::new(principal).unwrap(),
                 body,
             };
@@ -345,20 +350,27 @@ mod tests {
             self.submit(officer, hour, self.ruling(ruling, 0, false))
         }
 
-        fn ruling(&self, ruling: Ruling, facts: u64, alone: bool) -> ExternalBody {
+        fn ruling(&self, ruling: Ruling, facts_version: u64, emergency: bool) -> ExternalBody {
             ExternalBody::Decide {
                 inspection: self.no,
                 ruling,
                 reason: "papers seen".to_owned(),
-                facts: CommandNo(facts),
-                alone,
+                facts: CommandNo(facts_version),
+                alone: emergency,
                 salt: [7; 16],
             }
         }
 
-        fn reserve(&mut self, officer: &str, hour: u64, lasts_ms: u64) -> Result<Answer, RefusalReason> {
+        fn reserve(&mut self, officer: &str, hour: u64, duration_ms: u64) -> Result<Answer, RefusalReason> {
             let inspection = self.no;
-            self.submit(officer, hour, ExternalBody::Reserve { inspection, lasts_ms })
+            self.submit(
+                officer,
+                hour,
+                ExternalBody::Reserve {
+                    inspection,
+                    lasts_ms: duration_ms,
+                },
+            )
         }
 
         fn case(&self) -> &Inspection {
@@ -374,12 +386,16 @@ mod tests {
         assert_eq!(port.decide("ana", 1, Ruling::Release), Err(RefusalReason::OwnRuling));
         assert_eq!(port.decide("ben", 2, Ruling::Release), Ok(Answer::Done));
         let case = port.case();
-        let officers: Vec<_> = case.adjudications.iter().map(|one| one.by.to_string()).collect();
+        let officers: Vec<_> = case
+            .adjudications
+            .iter()
+            .map(|adjudication| adjudication.by.to_string())
+            .collect();
         assert_eq!(
             (case.stage, officers),
             (Stage::Released, vec!["ana".to_owned(), "ben".to_owned()])
         );
-        assert!(port.ledger.sealed.is_empty() && port.case().awaited(Timestamp(0)).is_none());
+        assert!(port.ledger.sealed_rulings.is_empty() && port.case().pending_ruling(Timestamp(0)).is_none());
         // Holding and seizing need only one officer.
         assert_eq!(port.decide("ben", 3, Ruling::Hold), Ok(Answer::Done));
         assert_eq!(port.decide("ben", 3, Ruling::Seize), Ok(Answer::Done));
@@ -399,7 +415,7 @@ mod tests {
             .case()
             .adjudications
             .iter()
-            .map(|one| (one.by.to_string(), one.ruling))
+            .map(|adjudication| (adjudication.by.to_string(), adjudication.ruling))
             .collect();
         let expected = [
             ("ana", Ruling::Release),
@@ -507,7 +523,7 @@ mod tests {
         /// Logs `officer` in with a login link created by `issuer`, then logs them out.
         fn log_in_via_link(&mut self, issuer: &str, officer: &str) {
             let (name, reason): (Name, String) = (officer.parse().unwrap(), "shift".to_owned());
-            let link = Digest::of(&self.ledger.number().0.to_le_bytes());
+            let link = Digest::of(&self.ledger.last_command_no().0.to_le_bytes());
             let create_link = ExternalBody::MakeLoginLink {
                 link,
                 name: name.clone(),
@@ -665,30 +681,30 @@ mod tests {
     #[test]
     fn ruling_on_stale_facts_is_refused() {
         let mut port = TestPort::new();
-        let facts = port.case().facts_version();
+        let version = port.case().facts_version();
         port.reserve("ana", 1, HOUR_MS).unwrap();
         assert_eq!(
             port.case().facts_version(),
-            facts,
+            version,
             "a reservation changes nothing about the container"
         );
-        let stale = port.ruling(Ruling::Release, facts.0 + 1, false);
+        let stale = port.ruling(Ruling::Release, version.0 + 1, false);
         assert_eq!(port.submit("ana", 1, stale), Err(RefusalReason::CaseChanged));
-        let current = port.ruling(Ruling::Release, facts.0, false);
+        let current = port.ruling(Ruling::Release, version.0, false);
         assert_eq!(port.submit("ana", 1, current), Ok(Answer::AwaitsOfficer));
     }
 
     #[test]
     fn decision_is_due_one_hour_after_scan_or_two_hours_before_departure() {
         let mut port = TestPort::new();
-        assert_eq!(port.case().decide_by(), Some(Timestamp(HOUR_MS)));
+        assert_eq!(port.case().ruling_deadline(), Some(Timestamp(HOUR_MS)));
         port.ledger
             .cases
-            .change(port.no, |case| case.due_at = Some(Timestamp(2 * HOUR_MS + 5)));
-        assert_eq!(port.case().decide_by(), Some(Timestamp(5)));
+            .update(port.no, |case| case.due_at = Some(Timestamp(2 * HOUR_MS + 5)));
+        assert_eq!(port.case().ruling_deadline(), Some(Timestamp(5)));
         port.submit("ana", 1, port.ruling(Ruling::Release, 0, true)).unwrap();
         port.decide("ben", 1, Ruling::Hold).unwrap();
-        assert_eq!(port.case().decide_by(), None, "an examination has no deadline");
+        assert_eq!(port.case().ruling_deadline(), None, "an examination has no deadline");
     }
 
     #[test]

@@ -26,7 +26,7 @@ pub use self::inbox::RecordTask;
 pub(super) use self::registry::Registry;
 pub use self::registry::{Downtime, Scanner};
 pub use self::visits::ScanTarget;
-use super::validation::{invalid, refuse};
+use super::validation::{invalid_field, refuse};
 use super::{Decision, Ledger};
 use crate::base::codec::to_bytes;
 use crate::base::finding::{Finding, FindingCode};
@@ -39,13 +39,13 @@ use crate::freight::manifest::Manifest;
 use crate::log::command::ScanCommand;
 use crate::log::event::Event;
 use crate::log::outcome::Answer;
-use crate::screening::fusion::Case;
+use crate::screening::fusion::FusionCase;
 use crate::screening::inspection::{Inspection, Stage};
 use crate::screening::policy::Tier;
-use crate::screening::scans::{FIRST_SCAN_PASS, ScanResult, judge};
+use crate::screening::scans::{FIRST_SCAN_PASS, ScanResult, judge_scan};
 use crate::screening::visit::Closure;
 use crate::sensing::evidence::Evidence;
-use crate::sensing::scan::{Analysis, FILES_MAX, FINDINGS_MAX, NAMES_MAX, Origin, PassTiming, Scan, Setup};
+use crate::sensing::scan::{Analysis, FILES_MAX, FINDINGS_MAX, ImageSetup, NAMES_MAX, Origin, PassTiming, Scan};
 
 /// The maximum number of scans per visit.
 const SCANS_MAX: usize = 32;
@@ -72,7 +72,7 @@ impl Ledger {
                 self.install_scanner(spec, lane, sensors, timing)
             }
             ScanCommand::Remove(scanner) => {
-                self.known_scanner(&scanner)?;
+                self.require_scanner(&scanner)?;
                 if self.oldest_in_inbox(&scanner).is_some() {
                     let detail =
                         format!("records of {scanner} are still being interpreted; stop its gateway, and try again");
@@ -81,8 +81,10 @@ impl Ledger {
                 Decision::event(Event::ScannerRemoved { scanner })
             }
             ScanCommand::OpenVisit { scanner, equipment } => {
-                let terminal = self.known_scanner(&scanner).map(|registered| &registered.spec.terminal);
-                self.open_visit(&scanner, terminal, equipment)
+                let terminal = self
+                    .require_scanner(&scanner)
+                    .map(|registered| &registered.spec.terminal);
+                self.open_unannounced_visit(&scanner, terminal, equipment)
             }
             ScanCommand::Receive {
                 inspection,
@@ -122,7 +124,7 @@ impl Ledger {
             return Decision::no_change(Answer::Done);
         }
         let case = self.open_or_recent_visit(no, &equipment)?;
-        if case.is_some_and(|case| !has_room(case, scan.id, &analysis)) {
+        if case.is_some_and(|case| !has_room_for_scan(case, scan.id, &analysis)) {
             return Decision::event(overflow_alarm(scanner, no, &equipment));
         }
         self.submitted_scan_event(no, equipment, self.with_lane(scan), analysis)
@@ -140,12 +142,12 @@ impl Ledger {
         // An image submitted ahead of its record is the same scan, not a duplicate.
         let is_same_scan = |other: &Inspection| {
             let is_image_only = |first: &Scan| first.files.len() == 1 && scan.files.len() > 1;
-            let mut scans = other.scans.iter().map(|one| &*one.scan);
+            let mut scans = other.scans.iter().map(|recorded| &*recorded.scan);
             let precedes = |first: &Scan| is_image_only(first) || first.is_damaged();
             other.is_unidentified()
                 && scans.all(|first| first.origin.scanner() == scan.origin.scanner() && precedes(first))
         };
-        let copy_of = self.scans.copy_of(&scan, no);
+        let copy_of = self.scans.find_original(&scan, no);
         let copy_of = copy_of.filter(|other| self.cases.get(*other).is_none_or(|other| !is_same_scan(other)));
         let scan = self.merge_revisions(scan);
         self.scan_event(no, equipment, scan, analysis, copy_of)
@@ -178,7 +180,7 @@ impl Ledger {
     /// recent visit of `equipment`.
     fn open_or_recent_visit(&self, no: InspectionNo, equipment: &EquipmentId) -> Result<Option<&Inspection>, Refusal> {
         match self.cases.get(no) {
-            Some(case) if case.equipment == *equipment && !case.is_simulated() => Ok(Some(case)),
+            Some(case) if case.equipment == *equipment && !case.is_exercise() => Ok(Some(case)),
             None if self.departures_of(equipment).any(|(ended, ..)| ended == no) => Ok(None),
             _ => refuse(
                 RefusalReason::StalePlan,
@@ -190,7 +192,7 @@ impl Ledger {
 
     /// Re-evaluates a scan against documents that arrived after it.
     pub(super) fn reanalyse_scan(&self, no: InspectionNo, id: Digest, analysis: Analysis) -> Result<Decision, Refusal> {
-        let case = self.known_inspection(no)?;
+        let case = self.require_inspection(no)?;
         let Some(existing) = case.scan_to_reanalyse().filter(|existing| existing.scan.id == id) else {
             return refuse(
                 RefusalReason::StalePlan,
@@ -212,7 +214,7 @@ impl Ledger {
                 "it names other readings than those of the pass",
             );
         }
-        let analysis = match has_room(case, id, &analysis) {
+        let analysis = match has_room_for_scan(case, id, &analysis) {
             true => analysis,
             false => Analysis {
                 evidence: Vec::new(),
@@ -229,7 +231,7 @@ impl Ledger {
     }
 
     /// Whether a lane should scan an arriving container that is already decided or has no documents yet.
-    pub fn takes_repeat_pass(&self, case: &Inspection) -> bool {
+    pub fn accepts_repeat_pass(&self, case: &Inspection) -> bool {
         let is_decided = matches!(
             case.stage,
             Stage::Released | Stage::Observed | Stage::UnderReview | Stage::Held
@@ -237,7 +239,12 @@ impl Ledger {
         let has_room = case.scans.len() < SCANS_MAX && case.evidence.len() < EVIDENCE_MAX;
         let is_undeclared =
             self.is_rule_active(Rule::AllPassesCount) && case.is_waiting() && self.awaits_announcement(case);
-        self.is_rule_active(Rule::ScansAreRecorded) && (is_decided || is_undeclared) && has_room && !case.is_simulated()
+        self.is_rule_active(Rule::ScansAreRecorded) && (is_decided || is_undeclared) && has_room && !case.is_exercise()
+    }
+
+    #[doc(hidden)]
+    pub fn takes_repeat_pass(&self, case: &Inspection) -> bool {
+        self.accepts_repeat_pass(case)
     }
 
     /// Records a lane's repeat pass as a scan, even if the container's exit has since been reported. `evidence` is
@@ -248,11 +255,11 @@ impl Ledger {
         no: InspectionNo,
         evidence: &[Evidence],
     ) -> Result<Decision, Refusal> {
-        let (equipment, manifest) = match self.known_inspection(no) {
+        let (equipment, manifest) = match self.require_inspection(no) {
             Ok(case) => (&case.equipment, case.manifest_digest()),
-            Err(unknown) => (self.container_of_ended(no).ok_or(unknown)?, Digest([0; 32])),
+            Err(unknown) => (self.container_of_ended_visit(no).ok_or(unknown)?, Digest([0; 32])),
         };
-        let id = Digest::of(&to_bytes(&(no, self.number)));
+        let id = Digest::of(&to_bytes(&(no, self.command_no)));
         let aborted = Finding::new(
             FindingCode::DeviceLost,
             "lane",
@@ -266,11 +273,11 @@ impl Ledger {
                 .lane(lane)
                 .filter(|_| self.is_rule_active(Rule::AllPassesCount))
                 .map(|lane| lane.spec.terminal.clone()),
-            captured_at: evidence.iter().map(|one| one.captured_at).max().unwrap_or(self.now),
+            captured_at: evidence.iter().map(|item| item.captured_at).max().unwrap_or(self.now),
             named: equipment.clone(),
             position: 0,
             containers: 1,
-            setup: Setup::default(),
+            setup: ImageSetup::default(),
             fingerprint: None,
             files: Vec::new(),
             record: None,
@@ -299,7 +306,7 @@ impl Ledger {
         copy_of: Option<InspectionNo>,
     ) -> Result<Decision, Refusal> {
         for item in &analysis.evidence {
-            item.check().map_err(|error| invalid("evidence", &error))?;
+            item.check().map_err(|error| invalid_field("evidence", &error))?;
             if !item.modality.is_measured() {
                 return refuse(
                     RefusalReason::InvalidArgument,
@@ -313,7 +320,7 @@ impl Ledger {
             let detail = format!("what is declared about {inspection} has changed since the scan was analysed");
             return refuse(RefusalReason::StalePlan, "manifest", detail);
         }
-        let (digest, policy) = self.policy_in_force()?;
+        let (digest, policy) = self.require_policy()?;
         let documents = case.and_then(|case| case.current_manifest_evidence());
         // A live pass is compared with the documents that were current when it started. If newer ones have arrived, the
         // container is waiting again, and the fusion shard must repeat the comparison.
@@ -325,7 +332,7 @@ impl Ledger {
             Vec::from_iter(documents.into_iter().chain(&analysis.evidence)),
             Manifest::default(),
         );
-        let judged = Case {
+        let fusion_input = FusionCase {
             manifest: case.map_or(&undeclared, |case| &*case.manifest),
             evidence: &evidence,
             passes: 0,
@@ -333,9 +340,9 @@ impl Ledger {
             adrift: &[],
             findings: &[],
         };
-        let verdict = judge(policy, &scan, &judged, copy_of.is_some());
+        let verdict = judge_scan(policy, &scan, &fusion_input, copy_of.is_some());
         let suspicion = match case.and_then(|case| Some((case, case.scan(scan.id)?))) {
-            Some((case, existing)) if self.reweighs_trailer(case, existing, &scan, &analysis) => verdict.tier,
+            Some((case, existing)) if self.is_trailer_reanalysis(case, existing, &scan, &analysis) => verdict.tier,
             Some((case, existing)) => existing.suspicion_after(&scan, &verdict, case.adjudications.is_empty()),
             None => case
                 .filter(|case| self.is_rule_active(Rule::ExaminationsStand) && case.is_released_after_examination())
@@ -345,8 +352,9 @@ impl Ledger {
         };
         // A damaged record may have lost an alarm, so a decided container goes under review. An undecided one keeps
         // waiting for a scan.
-        let is_decided =
-            |case: &Inspection| case.conclusion.is_some() || (case.is_on_documents() && !case.is_unannounced());
+        let is_decided = |case: &Inspection| {
+            case.conclusion.is_some() || (case.is_decided_without_lane_or_officer() && !case.is_unannounced())
+        };
         let may_hide_alarm =
             scan.is_damaged() && case.is_some_and(|case| is_decided(case) && case.scan(scan.id).is_none());
         let suspicion = if may_hide_alarm || case.is_some_and(|case| self.is_undecided_upload(case, &scan)) {
@@ -396,11 +404,11 @@ impl Ledger {
                 stage: None,
                 revokes: false,
             });
-            let answer = Answer::Done;
-            return Ok(Decision { event, answer });
+            let response = Answer::Done;
+            return Ok(Decision { event, response });
         };
         // Only a release by officers removes a nearby alarm from a container.
-        let Some(scan) = case.scan(id).filter(|one| !one.detached && !one.scan.is_nearby_alarm()) else {
+        let Some(scan) = case.scan(id).filter(|item| !item.detached && !item.scan.is_notice()) else {
             return Decision::no_change(Answer::Done);
         };
         // If the record was rewritten with a different image, the suspicious original still needs an officer's review
@@ -417,20 +425,21 @@ impl Ledger {
             others.any(|other| {
                 self.cases
                     .get(other)
-                    .is_some_and(|other| other.image_reviews.iter().any(|one| one.task.image == image))
+                    .is_some_and(|other| other.image_reviews.iter().any(|item| item.task.image == image))
             })
         };
         let has_moved = has_moved
             && case
                 .image_reviews
                 .iter()
-                .all(|one| !one.is_adverse() || is_taken_over(one.task.image));
-        if has_moved && case.scans.len() == 1 && self.is_only_scanned(case) && !self.has_record_in_inbox(inspection) {
-            return Decision::event(self.end_unannounced(case, Closure::Identified));
+                .all(|item| !item.is_adverse() || is_taken_over(item.task.image));
+        if has_moved && case.scans.len() == 1 && self.is_scan_only_visit(case) && !self.has_record_in_inbox(inspection)
+        {
+            return Decision::event(self.close_unannounced_event(case, Closure::Identified));
         }
         let stage = stage_after_scan(
             case,
-            if case.rests_on(scan) {
+            if case.conclusion_uses_scan(scan) {
                 Tier::Review
             } else {
                 Tier::Release
@@ -454,14 +463,14 @@ impl Ledger {
         if let Some(rescan) = &case.second_look {
             let scans = case
                 .usable_scans()
-                .filter(|one| one.scan.is_lane_record() && self.is_from_enforcing_lane(one));
-            let mut evidence = scans.flat_map(|one| case.scan_evidence(one));
+                .filter(|item| item.scan.is_lane_record() && self.is_from_enforcing_lane(item));
+            let mut evidence = scans.flat_map(|item| case.scan_evidence(item));
             return is_before_pass
-                && evidence.any(|one| one.modality == rescan.with && one.total().is_some())
+                && evidence.any(|item| item.modality == rescan.with && item.final_step().is_some())
                 && !self.awaits_documents(case);
         }
-        let mut alarming = case.scans.iter().filter(|one| one.suspicion == Tier::Exam);
-        let needs_examination = alarming.any(|one| !one.detached && one.copy_of.is_none() && !one.before_referral);
+        let mut alarming = case.scans.iter().filter(|item| item.suspicion == Tier::Exam);
+        let needs_examination = alarming.any(|item| !item.detached && item.copy_of.is_none() && !item.before_referral);
         if !is_before_pass || (!needs_examination && case.usable_scans().next().is_none()) || case.conclusion.is_some()
         {
             return false;
@@ -470,21 +479,26 @@ impl Ledger {
         if self.awaits_documents(case) {
             return false;
         }
-        let (mut needs, lacking) = (case.needs(policy), case.sensors_lacking(policy));
-        needs.retain(|need| need.is_measured());
-        let is_near = |scanner: &&Scanner| {
+        let (mut required, lacking) = (case.required_modalities(policy), case.missing_sensors(policy));
+        required.retain(|sensor| sensor.is_measured());
+        let is_at_relevant_terminal = |scanner: &&Scanner| {
             let mut used = case
                 .usable_scans()
-                .filter_map(|one| self.scanner(one.scan.origin.scanner()?));
-            scanner.spec.terminal == case.terminal || used.any(|one| one.spec.terminal == scanner.spec.terminal)
+                .filter_map(|item| self.scanner(item.scan.origin.scanner()?));
+            scanner.spec.terminal == case.terminal || used.any(|item| item.spec.terminal == scanner.spec.terminal)
         };
-        let is_available = |need: &_| {
-            self.scanners().filter(is_near).any(|one| one.provides(need))
-                || (self.is_rule_active(Rule::AllPassesCount) && self.has_lane_with(case, std::slice::from_ref(need)))
+        let is_available = |sensor: &_| {
+            self.scanners()
+                .filter(is_at_relevant_terminal)
+                .any(|item| item.provides(sensor))
+                || (self.is_rule_active(Rule::AllPassesCount)
+                    && self.has_lane_with_sensors(case, std::slice::from_ref(sensor)))
         };
         lacking.is_empty()
             || needs_examination
-            || (lacking.len() < needs.len() && !self.has_lane_with(case, &needs) && !lacking.iter().all(is_available))
+            || (lacking.len() < required.len()
+                && !self.has_lane_with_sensors(case, &required)
+                && !lacking.iter().all(is_available))
     }
 }
 
@@ -513,7 +527,7 @@ fn overflow_alarm(scanner: &DeviceId, no: InspectionNo, equipment: &EquipmentId)
     }
 }
 
-fn has_room(case: &Inspection, id: Digest, analysis: &Analysis) -> bool {
+fn has_room_for_scan(case: &Inspection, id: Digest, analysis: &Analysis) -> bool {
     match case.scan(id) {
         Some(existing) if case.scan_evidence(existing).into_iter().eq(&analysis.evidence) => true,
         None if case.scans.len() >= SCANS_MAX => false,

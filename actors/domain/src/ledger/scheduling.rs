@@ -13,7 +13,7 @@ use crate::log::event::Event;
 use crate::log::outcome::Answer;
 use crate::screening::inspection::{Inspection, Stage};
 use crate::screening::policy::Policy;
-use crate::screening::schedule::{Candidate, PlanRules, Waiting, plan};
+use crate::screening::schedule::{CandidateLane, PlannerConfig, WaitingContainer, plan};
 use crate::sensing::evidence::Modality;
 use crate::sensing::lane::Lane;
 
@@ -36,7 +36,7 @@ enum ScanKind {
 
 impl Ledger {
     /// Whether the scheduler uses advice instead of call-ups for this lane.
-    pub fn takes_advice(&self, lane: &Lane) -> bool {
+    pub fn uses_lane_advice(&self, lane: &Lane) -> bool {
         lane.spec.scheduled && self.scanners_of(lane.spec.id).next().is_some() && lane.spec.modalities().is_empty()
     }
 
@@ -63,21 +63,21 @@ impl Ledger {
         &self,
         terminal: &TerminalId,
         cases: &[&Inspection],
-        live: Vec<Candidate>,
+        live_lanes: Vec<CandidateLane>,
         now: Timestamp,
     ) -> Vec<ActorBody> {
         let Some((_, policy)) = self.policy() else {
             return Vec::new();
         };
-        let is_advisory = |id: LaneId| self.lane(id).is_some_and(|lane| self.takes_advice(lane));
-        let mut lanes = Vec::from_iter(live.into_iter().filter(|lane| !is_advisory(lane.lane)));
+        let is_advisory = |id: LaneId| self.lane(id).is_some_and(|lane| self.uses_lane_advice(lane));
+        let mut lanes = Vec::from_iter(live_lanes.into_iter().filter(|lane| !is_advisory(lane.lane)));
         let open_lanes = self
             .lanes
             .values()
             .filter(|lane| lane.spec.terminal == *terminal && lane.open);
         lanes.extend(
             open_lanes
-                .filter(|lane| self.takes_advice(lane))
+                .filter(|lane| self.uses_lane_advice(lane))
                 .map(|lane| self.advisory_candidate(lane, cases, now)),
         );
         for lane in &mut lanes {
@@ -89,10 +89,11 @@ impl Ledger {
         let (mut commands, mut unplanned) = (Vec::new(), Vec::new());
         let has_free_slot = lanes.iter().any(|lane| lane.slot_free);
         for &case in cases {
-            if let Some((advised, _)) = case.visit.lane_work.advice {
-                let needs = self.sensors_to_plan(case, policy);
-                let is_capable =
-                    |lane: &Candidate| lane.lane == advised && needs.iter().all(|need| lane.can.contains(need));
+            if let Some((advised, _)) = case.visit.lane_work.advised_lane {
+                let required = self.sensors_for_next_lane(case, policy);
+                let is_capable = |lane: &CandidateLane| {
+                    lane.lane == advised && required.iter().all(|sensor| lane.can.contains(sensor))
+                };
                 let would_not_count = case.second_look.is_some() && self.is_observe_only(advised);
                 if !is_advisory(advised) || would_not_count || !lanes.iter().any(is_capable) {
                     commands.push(ActorBody::Advise {
@@ -113,9 +114,9 @@ impl Ledger {
         let all_enforcing = lanes.iter().all(|lane| !self.is_observe_only(lane.lane));
         let kind_of = |case: &Inspection| match case.awaits_rescan() {
             true => ScanKind::OrderedRescan,
-            false if case.second_look.is_some() && case.is_simulated() && has_advisory => ScanKind::ExerciseRescan,
+            false if case.second_look.is_some() && case.is_exercise() && has_advisory => ScanKind::ExerciseRescan,
             false if case.second_look.is_some() && !all_enforcing => ScanKind::PolicyRescan,
-            false if case.is_simulated() && has_advisory => ScanKind::Exercise,
+            false if case.is_exercise() && has_advisory => ScanKind::Exercise,
             false => ScanKind::Regular,
         };
         for kind in [
@@ -125,7 +126,7 @@ impl Ledger {
             ScanKind::Exercise,
             ScanKind::Regular,
         ] {
-            let accepts_kind = |lane: &&Candidate| match kind {
+            let accepts_kind = |lane: &&CandidateLane| match kind {
                 ScanKind::PolicyRescan => !self.is_observe_only(lane.lane),
                 ScanKind::ExerciseRescan => !is_advisory(lane.lane) && !self.is_observe_only(lane.lane),
                 ScanKind::OrderedRescan => is_advisory(lane.lane) && !self.is_observe_only(lane.lane),
@@ -135,16 +136,21 @@ impl Ledger {
             let waiting = unplanned
                 .iter()
                 .filter(|case| kind_of(case) == kind)
-                .map(|case| Waiting {
+                .map(|case| WaitingContainer {
                     inspection: case.no,
                     version: case.version,
                     priority: case.priority,
                     ready_at: case.ready_at,
                     due_at: case.due_at,
-                    needs: self.sensors_to_plan(case, policy),
+                    needs: self.sensors_for_next_lane(case, policy),
                 });
             let eligible_lanes = Vec::from_iter(lanes.iter().filter(accepts_kind).cloned());
-            for step in plan(now, &Vec::from_iter(waiting), &eligible_lanes, &PlanRules::default()) {
+            for step in plan(
+                now,
+                &Vec::from_iter(waiting),
+                &eligible_lanes,
+                &PlannerConfig::default(),
+            ) {
                 lanes
                     .iter_mut()
                     .for_each(|lane| lane.slot_free &= lane.lane != step.lane);
@@ -166,28 +172,30 @@ impl Ledger {
     }
 
     /// Returns the sensors that a container's next lane must have.
-    pub(super) fn sensors_to_plan(&self, case: &Inspection, policy: &Policy) -> Vec<Modality> {
+    pub(super) fn sensors_for_next_lane(&self, case: &Inspection, policy: &Policy) -> Vec<Modality> {
         match case.awaits_rescan() {
             true => case.rescan_sensors(policy),
             // Prefer one complete pass, because an earlier scan may expire in the meantime.
-            false if case.scans.is_empty() || self.has_lane_with(case, &case.needs(policy)) => case.needs(policy),
-            false => self.sensors_to_finish(case, policy),
+            false if case.scans.is_empty() || self.has_lane_with_sensors(case, &case.required_modalities(policy)) => {
+                case.required_modalities(policy)
+            }
+            false => self.remaining_sensors(case, policy),
         }
     }
 
-    fn advisory_candidate(&self, lane: &Lane, cases: &[&Inspection], now: Timestamp) -> Candidate {
+    fn advisory_candidate(&self, lane: &Lane, cases: &[&Inspection], now: Timestamp) -> CandidateLane {
         let (id, pass_ms) = (lane.spec.id, u64::from(lane.spec.usual_pass_s) * 1000);
-        let advice = cases.iter().filter_map(|case| case.visit.lane_work.advice);
+        let advice = cases.iter().filter_map(|case| case.visit.lane_work.advised_lane);
         let queued = advice
             .filter(|(advised, at)| *advised == id && now.millis_since(*at) < QUEUE_HORIZON_MS)
             .count() as u64;
         // A scanner without recent scans may be broken or merely idle. Send one truck to find out.
-        let is_quiet = self.scanners_of(id).all(|scanner| scanner.is_quiet(now));
-        Candidate {
+        let all_inactive = self.scanners_of(id).all(|scanner| scanner.is_inactive(now));
+        CandidateLane {
             lane: id,
             epoch: Epoch::NONE,
             can: Vec::new(),
-            free_at: now.plus_millis(if is_quiet {
+            free_at: now.plus_millis(if all_inactive {
                 queued * QUEUE_HORIZON_MS
             } else {
                 queued * pass_ms
@@ -203,15 +211,15 @@ impl Ledger {
             .flat_map(super::Scanner::sensors)
     }
 
-    pub(super) fn advise(&self, case: &Inspection, lane: Option<LaneId>) -> Result<Decision, Refusal> {
-        if case.visit.lane_work.advice.map(|(advised, _)| advised) == lane {
+    pub(super) fn advise_lane(&self, case: &Inspection, lane: Option<LaneId>) -> Result<Decision, Refusal> {
+        if case.visit.lane_work.advised_lane.map(|(advised, _)| advised) == lane {
             return Decision::no_change(Answer::Done);
         }
         if let Some(id) = lane {
-            let (no, lane, (_, policy)) = (case.no, self.known_lane(id)?, self.policy_in_force()?);
+            let (no, lane, (_, policy)) = (case.no, self.require_lane(id)?, self.require_policy()?);
             let is_queued = case.stage == Stage::Queued;
-            let is_capable =
-                lane.spec.terminal == case.terminal && self.lane_has_sensors(lane, &self.sensors_to_plan(case, policy));
+            let is_capable = lane.spec.terminal == case.terminal
+                && self.lane_has_sensors(lane, &self.sensors_for_next_lane(case, policy));
             if !is_queued && !case.awaits_rescan() {
                 return refuse(
                     RefusalReason::WrongStage,
@@ -220,7 +228,7 @@ impl Ledger {
                 );
             } else if !lane.open {
                 return refuse(RefusalReason::LaneClosed, "lane", format!("{id} is closed"));
-            } else if !is_capable || !self.takes_advice(lane) {
+            } else if !is_capable || !self.uses_lane_advice(lane) {
                 return refuse(
                     RefusalReason::LaneUnable,
                     "lane",

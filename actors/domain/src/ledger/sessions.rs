@@ -28,13 +28,13 @@ impl Ledger {
         &self,
         link: Digest,
         name: Name,
-        lasts_ms: u64,
+        lifetime_ms: u64,
         reason: String,
     ) -> Result<Decision, Refusal> {
         check_reason(&reason)?;
         check_is_person(&name)?;
         self.check_session_limit()?;
-        let ends = self.now.plus_millis(lasts_ms);
+        let ends = self.now.plus_millis(lifetime_ms);
         Decision::event(Event::LoginLinkMade {
             link,
             name,
@@ -47,7 +47,7 @@ impl Ledger {
         &self,
         session: Digest,
         login: Login,
-        lasts_ms: u64,
+        lifetime_ms: u64,
         idle_ms: u64,
     ) -> Result<Decision, Refusal> {
         let (name, link) = match login {
@@ -72,7 +72,7 @@ impl Ledger {
                 }
             },
         };
-        self.open_session(session, name, link, lasts_ms, idle_ms)
+        self.open_session(session, name, link, lifetime_ms, idle_ms)
     }
 
     pub(super) fn open_session(
@@ -80,7 +80,7 @@ impl Ledger {
         session: Digest,
         name: Name,
         link: Option<Digest>,
-        lasts_ms: u64,
+        lifetime_ms: u64,
         idle_ms: u64,
     ) -> Result<Decision, Refusal> {
         check_is_person(&name)?;
@@ -89,7 +89,7 @@ impl Ledger {
             let detail = "there is a session with this secret; draw another one";
             return Err(Refusal::new(RefusalReason::InvalidArgument, "session", detail));
         }
-        let ends = self.now.plus_millis(lasts_ms);
+        let ends = self.now.plus_millis(lifetime_ms);
         Decision::event(Event::SessionBegan {
             session,
             name,
@@ -99,7 +99,7 @@ impl Ledger {
         })
     }
 
-    pub(super) fn use_session(&self, session: Digest) -> Result<Decision, Refusal> {
+    pub(super) fn refresh_session(&self, session: Digest) -> Result<Decision, Refusal> {
         match self.session(&session, self.now) {
             Some(_) => Decision::event(Event::SessionUsed { session }),
             // The session has already ended.
@@ -204,7 +204,7 @@ mod tests {
     fn submit(ledger: &mut Ledger, minute: u64, body: ExternalBody) -> Result<(), RefusalReason> {
         let command = ExternalCommand {
             source: SourceId::new("ops").unwrap(),
-            request: RequestId::new(format!("r{}", ledger.number().0)).unwrap(),
+            request: RequestId::new(format!("r{}", ledger.last_command_no().0)).unwrap(),
             principal: Principal::new("person/root").unwrap(),
             body,
         };

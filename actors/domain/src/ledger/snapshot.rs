@@ -32,7 +32,7 @@ const FORMAT_VERSIONED: u8 = 7;
 
 impl Canonical for Ledger {
     fn put(&self, out: &mut Vec<u8>) {
-        let version = Version::of(self.version).filter(|version| *version > Version::V1);
+        let version = Version::from_number(self.version).filter(|version| *version > Version::V1);
         match version {
             None => out.push(FORMAT_V1),
             Some(version) => {
@@ -44,28 +44,28 @@ impl Canonical for Ledger {
         if version.is_none() {
             self.version.put(out);
         }
-        self.number.put(out);
+        self.command_no.put(out);
         self.now.put(out);
         self.log.put(out);
-        self.fenced.put(out);
+        self.fenced_command_count.put(out);
         self.policies.put(out);
         self.policy.put(out);
         self.models.put(out);
         self.activations.put(out);
         self.cases.put(out);
-        self.closed.put(out);
-        self.personal.put(out);
+        self.closed_count.put(out);
+        self.legacy_parties.put(out);
         self.lanes.put(out);
         self.nodes.put(out);
         self.placements.put(out);
         self.sequences.put(out);
-        self.devices.put(out);
-        self.answers.put(out);
-        self.expiring.put(out);
+        self.device_marks.put(out);
+        self.response_cache.put(out);
+        self.response_expiry_queue.put(out);
         self.tombstones.put(out);
         self.roster.put(out);
-        self.former.put(out);
-        self.charts.put(out);
+        self.former_cluster.put(out);
+        self.drift_charts.put(out);
         if self.is_rule_active(Rule::DeclarationsAreJudged) {
             self.cases.put_declarations(out);
         }
@@ -84,20 +84,20 @@ impl Canonical for Ledger {
             self.sessions.put(out);
         }
         if self.is_rule_active(Rule::OfficersConfirm) {
-            self.cases.put_attention(out);
-            self.sealed.put(out);
+            self.cases.put_ruling_states(out);
+            self.sealed_rulings.put(out);
         }
         if self.is_rule_active(Rule::LanesChange) {
             self.lane_switch_entries.put(out);
         }
         if self.is_rule_active(Rule::LooksAgain) {
-            self.cases.put_second_looks(out);
+            self.cases.put_rescans(out);
         }
         if self.is_rule_active(Rule::PortsPractise) {
             self.drills.put(out);
         }
         if self.is_rule_active(Rule::VersionOnRecord) {
-            self.version_active.put(out);
+            self.version_activation.put(out);
         }
         if self.is_rule_active(Rule::AccountsAreBound) {
             self.accounts.put(out);
@@ -106,15 +106,15 @@ impl Canonical for Ledger {
             self.origins.put(out);
         }
         if self.is_rule_active(Rule::RemovalsAreAuthorized) {
-            self.removals.put(out);
+            self.authorized_removals.put(out);
         }
         if self.is_rule_active(Rule::CopiesSpanZones) {
             self.zones.put(out);
-            self.copies.put(out);
+            self.replication_factor.put(out);
         }
         if self.is_rule_active(Rule::ContainersAreSelected) {
             self.cases.put_targeting(out);
-            self.targets.put(out);
+            self.targeting.put(out);
             self.safety_instruction.put(out);
             self.sharing.put(out);
         }
@@ -130,7 +130,7 @@ impl Canonical for Ledger {
         }
         if self.is_rule_active(Rule::VisitsAreTracked) {
             self.cases.put_visits(out);
-            self.stops.put(out);
+            self.agency_holds.put(out);
             self.history.put(out);
         }
         if self.is_rule_active(Rule::StandbysNeverVote) {
@@ -143,7 +143,7 @@ impl Canonical for Ledger {
         if self.reconciles_reports() {
             self.cases.put_reports(out);
             self.reconciliation.put(out);
-            self.stops.earlier_finds.put(out);
+            self.agency_holds.earlier_finds.put(out);
         }
         if self.is_rule_active(Rule::RestoresFreeze) {
             self.recovery.put(out);
@@ -156,7 +156,7 @@ impl Canonical for Ledger {
         }
         if self.is_rule_active(Rule::ImagesAreReviewed) {
             self.cases.put_image_reviews(out);
-            self.reading_room.put(out);
+            self.image_reviews.put(out);
         }
         if self.is_rule_active(Rule::AccountsAreLocal) {
             self.users.put(out);
@@ -190,62 +190,62 @@ impl Canonical for Ledger {
                 None => Canonical::take(reader)?,
                 Some(version) => version.number(),
             },
-            number: Canonical::take(reader)?,
+            command_no: Canonical::take(reader)?,
             now: Canonical::take(reader)?,
             log: Canonical::take(reader)?,
-            fenced: Canonical::take(reader)?,
+            fenced_command_count: Canonical::take(reader)?,
             policies: Canonical::take(reader)?,
             policy: Canonical::take(reader)?,
             models: Canonical::take(reader)?,
             activations: Canonical::take(reader)?,
             cases: Canonical::take(reader)?,
-            closed: Canonical::take(reader)?,
-            personal: Canonical::take(reader)?,
+            closed_count: Canonical::take(reader)?,
+            legacy_parties: Canonical::take(reader)?,
             lanes: Canonical::take(reader)?,
             nodes: Canonical::take(reader)?,
             placements: Canonical::take(reader)?,
             sequences: Canonical::take(reader)?,
-            devices: Canonical::take(reader)?,
-            answers: mutant!(
+            device_marks: Canonical::take(reader)?,
+            response_cache: mutant!(
                 AnswersNotInSnapshot,
                 super::idempotency::ResponseCache::take(reader).map(|_| Default::default())?,
                 Canonical::take(reader)?,
             ),
-            expiring: Canonical::take(reader)?,
+            response_expiry_queue: Canonical::take(reader)?,
             tombstones: Canonical::take(reader)?,
             roster: Canonical::take(reader)?,
-            former: Canonical::take(reader)?,
-            charts: Canonical::take(reader)?,
-            version_active: None,
+            former_cluster: Canonical::take(reader)?,
+            drift_charts: Canonical::take(reader)?,
+            version_activation: None,
             alarms: Alarms::default(),
             departures: Departures::default(),
             retention: None,
             deletion_cursors: SweepCursors::default(),
             grants: OrdMap::new(),
             sessions: Sessions::default(),
-            sealed: OrdMap::new(),
+            sealed_rulings: OrdMap::new(),
             lane_switch_entries: OrdMap::new(),
             drills: Drills::default(),
             accounts: OrdMap::new(),
             origins: Origins::default(),
             users: Users::default(),
-            removals: OrdMap::new(),
+            authorized_removals: OrdMap::new(),
             zones: OrdMap::new(),
             standbys: OrdMap::new(),
-            copies: None,
-            targets: TargetingState::default(),
+            replication_factor: None,
+            targeting: TargetingState::default(),
             safety_instruction: String::new(),
             sharing: Sharing::default(),
             rollout: Rollout::default(),
             log_keys: imbl::Vector::new(),
             jobs: Jobs::default(),
             webhooks: Webhooks::default(),
-            stops: AgencyHolds::default(),
+            agency_holds: AgencyHolds::default(),
             history: History::default(),
             scans: Registry::default(),
             reconciliation: Reconciliation::default(),
             recovery: None,
-            reading_room: ImageReviewState::default(),
+            image_reviews: ImageReviewState::default(),
             unlogged_release_changes: imbl::OrdSet::new(),
         };
         if version.is_some() != (ledger.version > Version::V1.number()) {
@@ -270,20 +270,20 @@ impl Canonical for Ledger {
             ledger.sessions = Canonical::take(reader)?;
         }
         if ledger.is_rule_active(Rule::OfficersConfirm) {
-            ledger.cases.take_attention(reader)?;
-            ledger.sealed = Canonical::take(reader)?;
+            ledger.cases.take_ruling_states(reader)?;
+            ledger.sealed_rulings = Canonical::take(reader)?;
         }
         if ledger.is_rule_active(Rule::LanesChange) {
             ledger.lane_switch_entries = Canonical::take(reader)?;
         }
         if ledger.is_rule_active(Rule::LooksAgain) {
-            ledger.cases.take_second_looks(reader)?;
+            ledger.cases.take_rescans(reader)?;
         }
         if ledger.is_rule_active(Rule::PortsPractise) {
             ledger.drills = Canonical::take(reader)?;
         }
         if ledger.is_rule_active(Rule::VersionOnRecord) {
-            ledger.version_active = Canonical::take(reader)?;
+            ledger.version_activation = Canonical::take(reader)?;
         }
         if ledger.is_rule_active(Rule::AccountsAreBound) {
             ledger.accounts = Canonical::take(reader)?;
@@ -292,15 +292,15 @@ impl Canonical for Ledger {
             ledger.origins = Canonical::take(reader)?;
         }
         if ledger.is_rule_active(Rule::RemovalsAreAuthorized) {
-            ledger.removals = Canonical::take(reader)?;
+            ledger.authorized_removals = Canonical::take(reader)?;
         }
         if ledger.is_rule_active(Rule::CopiesSpanZones) {
             ledger.zones = Canonical::take(reader)?;
-            ledger.copies = Canonical::take(reader)?;
+            ledger.replication_factor = Canonical::take(reader)?;
         }
         if ledger.is_rule_active(Rule::ContainersAreSelected) {
             ledger.cases.take_targeting(reader)?;
-            ledger.targets = Canonical::take(reader)?;
+            ledger.targeting = Canonical::take(reader)?;
             ledger.safety_instruction = Canonical::take(reader)?;
             ledger.sharing = Canonical::take(reader)?;
         }
@@ -316,7 +316,7 @@ impl Canonical for Ledger {
         }
         if ledger.is_rule_active(Rule::VisitsAreTracked) {
             ledger.cases.take_visits(reader)?;
-            ledger.stops = Canonical::take(reader)?;
+            ledger.agency_holds = Canonical::take(reader)?;
             ledger.history = Canonical::take(reader)?;
         }
         if ledger.is_rule_active(Rule::StandbysNeverVote) {
@@ -329,7 +329,7 @@ impl Canonical for Ledger {
         if ledger.reconciles_reports() {
             ledger.cases.take_reports(reader)?;
             ledger.reconciliation = Canonical::take(reader)?;
-            ledger.stops.earlier_finds = Canonical::take(reader)?;
+            ledger.agency_holds.earlier_finds = Canonical::take(reader)?;
         }
         if ledger.is_rule_active(Rule::RestoresFreeze) {
             ledger.recovery = Canonical::take(reader)?;
@@ -341,8 +341,8 @@ impl Canonical for Ledger {
         }
         if ledger.is_rule_active(Rule::ImagesAreReviewed) {
             ledger.cases.take_image_reviews(reader)?;
-            ledger.reading_room = Canonical::take(reader)?;
-            ledger.reading_room.reindex();
+            ledger.image_reviews = Canonical::take(reader)?;
+            ledger.image_reviews.reindex();
         }
         if ledger.is_rule_active(Rule::AccountsAreLocal) {
             ledger.users = Canonical::take(reader)?;
@@ -357,7 +357,7 @@ impl Canonical for Ledger {
             ledger.scans.take_installations(reader)?;
             ledger.cases.take_lane_work(reader)?;
         }
-        ledger.stops.index_stems();
+        ledger.agency_holds.rebuild_bill_index();
         ledger.restore_pinned_responses();
         Ok(ledger)
     }

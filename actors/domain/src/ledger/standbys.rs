@@ -50,12 +50,12 @@ mod tests {
     use crate::ledger::testing::{apply, bootstrapped_ledger};
     use crate::log::command::{CommandBody, ExternalBody, ExternalCommand};
 
-    fn add(ledger: &mut Ledger, node: u8, standby: bool) -> Option<RefusalReason> {
+    fn add_node(ledger: &mut Ledger, node: u8, standby: bool) -> Option<RefusalReason> {
         let (wanted, above, incarnation) = (Some(NodeId(node.into())), NodeId::NONE, Incarnation([node; 16]));
-        let address = format!("127.0.0.{node}:{}", ledger.number().0);
+        let address = format!("127.0.0.{node}:{}", ledger.last_command_no().0);
         let command = ExternalCommand {
             source: SourceId::new("join").unwrap(),
-            request: RequestId::new(ledger.number().0.to_string()).unwrap(),
+            request: RequestId::new(ledger.last_command_no().0.to_string()).unwrap(),
             principal: Principal::new("ana").unwrap(),
             body: match standby {
                 true => ExternalBody::AddStandby {
@@ -81,26 +81,26 @@ mod tests {
     fn standby_status_survives_address_change_and_snapshot_but_not_restore() {
         let mut ledger = bootstrapped_ledger();
         for (node, standby) in [(1, false), (2, true), (2, false)] {
-            assert_eq!(add(&mut ledger, node, standby), None);
+            assert_eq!(add_node(&mut ledger, node, standby), None);
         }
         let decoded: Ledger = from_bytes(&to_bytes(&ledger)).unwrap();
         assert!(decoded.is_standby(NodeId(2)) && decoded.is_excluded_from_placement(NodeId(2)));
-        assert!(!decoded.is_standby(NodeId(1)) && !decoded.detached().is_standby(NodeId(2)));
+        assert!(!decoded.is_standby(NodeId(1)) && !decoded.clone_for_restore().is_standby(NodeId(2)));
     }
 
     #[test]
     fn the_last_voter_cannot_become_a_standby() {
         let mut ledger = bootstrapped_ledger();
         for (node, standby) in [(1, false), (2, false), (2, true)] {
-            assert_eq!(add(&mut ledger, node, standby), None);
+            assert_eq!(add_node(&mut ledger, node, standby), None);
         }
-        assert_eq!(add(&mut ledger, 1, true), Some(RefusalReason::QuorumAtRisk));
+        assert_eq!(add_node(&mut ledger, 1, true), Some(RefusalReason::QuorumAtRisk));
     }
 
     #[test]
     fn a_standby_needs_cluster_version_5() {
         let mut ledger = bootstrapped_ledger();
         ledger.version = 4;
-        assert_eq!(add(&mut ledger, 2, true), Some(RefusalReason::VersionNotActive));
+        assert_eq!(add_node(&mut ledger, 2, true), Some(RefusalReason::VersionNotActive));
     }
 }

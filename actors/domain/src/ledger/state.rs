@@ -42,10 +42,10 @@ use crate::sensing::model::Model;
 pub struct Ledger {
     pub(super) cluster: Option<ClusterId>,
     pub(super) version: u32,
-    pub(super) number: CommandNo,
+    pub(super) command_no: CommandNo,
     pub(super) now: Timestamp,
     pub(super) log: Frontier,
-    pub(super) fenced: u64,
+    pub(super) fenced_command_count: u64,
     pub(super) policies: OrdMap<Digest, Arc<Policy>>,
     pub(super) policy: Option<Digest>,
     pub(super) models: OrdMap<Digest, Model>,
@@ -53,23 +53,23 @@ pub struct Ledger {
     pub(super) activations: OrdMap<Digest, Activation>,
     // Open inspections only. Closed ones are counted in `closed_count` and stored in the decision log.
     pub(super) cases: Cases,
-    pub(super) closed: u64,
-    pub(super) personal: OrdMap<InspectionNo, Vec<Party>>,
+    pub(super) closed_count: u64,
+    pub(super) legacy_parties: OrdMap<InspectionNo, Vec<Party>>,
     pub(super) lanes: OrdMap<LaneId, Lane>,
     pub(super) nodes: OrdMap<NodeId, NodeRecord>,
     pub(super) placements: OrdMap<ActorKey, Placement>,
     pub(super) sequences: OrdMap<ActorKey, SequenceWindow>,
-    pub(super) devices: OrdMap<DeviceId, DeviceMark>,
-    pub(super) answers: ResponseCache,
+    pub(super) device_marks: OrdMap<DeviceId, DeviceMark>,
+    pub(super) response_cache: ResponseCache,
     // Idempotency keys in expiry order, each with the start of its retention period.
-    pub(super) expiring: Vector<(Timestamp, IdempotencyKey)>,
+    pub(super) response_expiry_queue: Vector<(Timestamp, IdempotencyKey)>,
     pub(super) tombstones: Tombstones,
     pub(super) roster: OrdMap<NodeId, Enrolment>,
     /// The cluster that this ledger is being restored from. Cleared once the restore is logged.
-    pub(super) former: Option<ClusterId>,
-    pub(super) charts: Charts,
+    pub(super) former_cluster: Option<ClusterId>,
+    pub(super) drift_charts: Charts,
     /// When `version` was activated, if recorded; see [`Rule::VersionOnRecord`](crate::version::Rule).
-    pub(super) version_active: Option<Activation>,
+    pub(super) version_activation: Option<Activation>,
     /// Empty until [`Rule::AlarmsStand`](crate::version::Rule) is active.
     pub(super) alarms: Alarms,
     pub(super) departures: Departures,
@@ -82,7 +82,7 @@ pub struct Ledger {
     pub(super) sessions: Sessions,
     /// First rulings that await a second officer. Empty until [`Rule::OfficersConfirm`](crate::version::Rule) is
     /// active.
-    pub(super) sealed: OrdMap<InspectionNo, FirstRuling>,
+    pub(super) sealed_rulings: OrdMap<InspectionNo, FirstRuling>,
     /// The log entry with the reason each lane was last opened or closed. Empty until
     /// [`Rule::LanesChange`](crate::version::Rule) is active.
     pub(super) lane_switch_entries: OrdMap<LaneId, EntryNo>,
@@ -95,13 +95,13 @@ pub struct Ledger {
     /// Empty before cluster version 6.
     pub(super) users: super::users::Users,
     /// Seized containers that are authorized to leave, each with the authorizing entry.
-    pub(super) removals: OrdMap<InspectionNo, EntryNo>,
+    pub(super) authorized_removals: OrdMap<InspectionNo, EntryNo>,
     pub(super) zones: OrdMap<NodeId, String>,
     /// Standby nodes, including removed ones, each with the entry that enrolled it as a standby.
     pub(super) standbys: OrdMap<NodeId, EntryNo>,
     /// The replication factor for readings. `None` until configured.
-    pub(super) copies: Option<u8>,
-    pub(super) targets: TargetingState,
+    pub(super) replication_factor: Option<u8>,
+    pub(super) targeting: TargetingState,
     /// Shown to officers with a radiation alarm. Empty until configured.
     pub(super) safety_instruction: String,
     pub(super) sharing: Sharing,
@@ -110,11 +110,11 @@ pub struct Ledger {
     pub(super) jobs: Jobs,
     pub(super) webhooks: Webhooks,
     /// Empty before cluster version 4.
-    pub(super) stops: AgencyHolds,
+    pub(super) agency_holds: AgencyHolds,
     pub(super) history: History,
     /// Empty before cluster version 5.
     pub(super) scans: super::scans::Registry,
-    pub(super) reading_room: super::image_review::ImageReviewState,
+    pub(super) image_reviews: super::image_review::ImageReviewState,
     pub(super) reconciliation: super::reports::Reconciliation,
     pub(super) recovery: Option<Arc<crate::cluster::recovery::Recovery>>,
     /// The inspections whose release has yet to be logged as suspended or resumed. Empty between commands.
@@ -133,8 +133,13 @@ impl Ledger {
     }
 
     /// Returns the cluster that this ledger was backed up from, until the restore completes.
+    pub fn former_cluster(&self) -> Option<ClusterId> {
+        self.former_cluster
+    }
+
+    #[doc(hidden)]
     pub fn former(&self) -> Option<ClusterId> {
-        self.former
+        self.former_cluster()
     }
 
     /// Returns a copy of the ledger for restoring into a new cluster.
@@ -142,14 +147,19 @@ impl Ledger {
     /// The copy has no cluster id, and accepts no other command, until
     /// [`Event::Restored`](crate::event::Event::Restored) assigns one. Node ids are no longer bound to data
     /// directories.
-    pub fn detached(&self) -> Self {
+    pub fn clone_for_restore(&self) -> Self {
         Self {
-            former: self.cluster.or(self.former),
+            former_cluster: self.cluster.or(self.former_cluster),
             cluster: None,
             roster: OrdMap::new(),
             standbys: OrdMap::new(),
             ..self.clone()
         }
+    }
+
+    #[doc(hidden)]
+    pub fn detached(&self) -> Self {
+        self.clone_for_restore()
     }
 
     /// Returns the active cluster version, or 0 before bootstrap. Use [`is_rule_active`](Self::is_rule_active) to gate
@@ -159,8 +169,13 @@ impl Ledger {
     }
 
     /// Returns the number of the last applied command.
+    pub fn last_command_no(&self) -> CommandNo {
+        self.command_no
+    }
+
+    #[doc(hidden)]
     pub fn number(&self) -> CommandNo {
-        self.number
+        self.last_command_no()
     }
 
     /// Returns the log time: the latest timestamp of any applied command.
@@ -174,8 +189,13 @@ impl Ledger {
     }
 
     /// Returns the number of commands refused because their actor had lost its placement.
+    pub fn fenced_command_count(&self) -> u64 {
+        self.fenced_command_count
+    }
+
+    #[doc(hidden)]
     pub fn fenced(&self) -> u64 {
-        self.fenced
+        self.fenced_command_count()
     }
 
     /// Returns every policy ever added, sorted by digest.
@@ -184,8 +204,13 @@ impl Ledger {
     }
 
     /// Returns the policy with this digest.
-    pub fn policy_of(&self, digest: &Digest) -> Option<&Arc<Policy>> {
+    pub fn policy_by_digest(&self, digest: &Digest) -> Option<&Arc<Policy>> {
         self.policies.get(digest)
+    }
+
+    #[doc(hidden)]
+    pub fn policy_of(&self, digest: &Digest) -> Option<&Arc<Policy>> {
+        self.policy_by_digest(digest)
     }
 
     /// Returns the active policy and its digest, or `None` before bootstrap.
@@ -205,8 +230,13 @@ impl Ledger {
     }
 
     /// Returns the drift charts.
+    pub fn drift_charts(&self) -> &Charts {
+        &self.drift_charts
+    }
+
+    #[doc(hidden)]
     pub fn charts(&self) -> &Charts {
-        &self.charts
+        self.drift_charts()
     }
 
     /// Returns the alarms.
@@ -231,13 +261,18 @@ impl Ledger {
 
     /// Returns the number of closed inspections.
     pub fn closed_count(&self) -> u64 {
-        self.closed
+        self.closed_count
     }
 
     /// Returns the size of the idempotency state: the number of cached responses, and of tombstones for requests whose
     /// response has expired.
+    pub fn response_and_tombstone_counts(&self) -> (usize, usize) {
+        (self.response_cache.len(), self.tombstones.len())
+    }
+
+    #[doc(hidden)]
     pub fn answered_count(&self) -> (usize, usize) {
-        (self.answers.len(), self.tombstones.len())
+        self.response_and_tombstone_counts()
     }
 
     /// Returns the open inspection of a container.
@@ -255,8 +290,13 @@ impl Ledger {
 
     /// Returns the parties of an open inspection announced before cluster version 3. Later inspections use the personal
     /// data store.
+    pub fn legacy_parties(&self, no: InspectionNo) -> &[Party] {
+        self.legacy_parties.get(&no).map_or(&[], Vec::as_slice)
+    }
+
+    #[doc(hidden)]
     pub fn personal(&self, no: InspectionNo) -> &[Party] {
-        self.personal.get(&no).map_or(&[], Vec::as_slice)
+        self.legacy_parties(no)
     }
 
     /// Returns all lanes, sorted by id.
@@ -270,8 +310,13 @@ impl Ledger {
     }
 
     /// Returns the log entry with the reason a lane was opened or closed, if one was given.
-    pub fn lane_switched(&self, id: LaneId) -> Option<EntryNo> {
+    pub fn lane_switch_entry(&self, id: LaneId) -> Option<EntryNo> {
         self.lane_switch_entries.get(&id).copied()
+    }
+
+    #[doc(hidden)]
+    pub fn lane_switched(&self, id: LaneId) -> Option<EntryNo> {
+        self.lane_switch_entry(id)
     }
 
     /// Returns the terminals that have lanes, sorted and deduplicated.
@@ -304,6 +349,6 @@ impl Ledger {
 
     /// Returns the position up to which a device's readings have been consumed.
     pub fn device_mark(&self, device: &DeviceId) -> Option<DeviceMark> {
-        self.devices.get(device).copied()
+        self.device_marks.get(device).copied()
     }
 }

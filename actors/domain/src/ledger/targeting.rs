@@ -18,17 +18,20 @@ use crate::base::codec::canonical;
 use crate::base::id::{EntryNo, InspectionNo, ListName, Principal, RuleNo, Timestamp};
 use crate::base::refusal::Refusal;
 use crate::freight::equipment::EquipmentId;
-use crate::log::command::{Summary, TargetingCommand};
+use crate::log::command::{InspectionSummary, TargetingCommand};
 use crate::screening::privacy::PrivacyRetention;
-use crate::screening::selection::{Budget, Day, Hold, Selection, SelectionPolicy};
-use crate::screening::targeting::{Action, DrawKey, Request, RuleRecord, WatchList};
+use crate::screening::selection::{Budget, DailyCounts, Hold, Selection, SelectionPolicy};
+use crate::screening::targeting::{Action, ApprovalRequest, DrawKey, RuleRecord, WatchList};
 use crate::screening::visit::Agency;
 
 pub(super) use sharing::Sharing;
 
 /// How long a withdrawn container's random draw and controls carry over to its next announcement, in milliseconds: 90
 /// days.
-pub const CARRIED_MS: u64 = 90 * 24 * 3600 * 1000;
+pub const SELECTION_CARRY_OVER_MS: u64 = 90 * 24 * 3600 * 1000;
+
+#[doc(hidden)]
+pub use self::SELECTION_CARRY_OVER_MS as CARRIED_MS;
 /// The maximum number of holds. Applies separately to legal holds.
 pub const HOLDS_MAX: usize = 100_000;
 
@@ -36,16 +39,16 @@ pub const HOLDS_MAX: usize = 100_000;
 #[derive(Debug, Clone, PartialEq, Default)]
 pub(super) struct TargetingState {
     rules: OrdMap<RuleNo, RuleRecord>,
-    lists: OrdMap<ListName, WatchList>,
+    watch_lists: OrdMap<ListName, WatchList>,
     holds: OrdMap<EquipmentId, Arc<Hold>>,
-    requests: OrdMap<Action, Request>,
-    key: Option<DrawKey>,
+    approval_requests: OrdMap<Action, ApprovalRequest>,
+    draw_key: Option<DrawKey>,
     /// The selection section of the last policy that had one.
-    section: Option<SelectionPolicy>,
+    last_selection_policy: Option<SelectionPolicy>,
     budget: Budget,
-    today: Day,
-    earlier_day: Day,
-    carried: OrdMap<EquipmentId, CarriedSelection>,
+    today: DailyCounts,
+    earlier_day: DailyCounts,
+    carried_selections: OrdMap<EquipmentId, CarriedSelection>,
     /// The keys of `carried_selections`, in the order in which they expire.
     withdrawals: Vector<(Timestamp, EquipmentId)>,
     legal_holds: OrdMap<InspectionNo, EntryNo>,
@@ -53,7 +56,7 @@ pub(super) struct TargetingState {
 }
 
 canonical!(struct TargetingState {
-    rules, lists, holds, requests, key, section, budget, today, earlier_day, carried, withdrawals, legal_holds, retention
+    rules, watch_lists, holds, approval_requests, draw_key, last_selection_policy, budget, today, earlier_day, carried_selections, withdrawals, legal_holds, retention
 });
 
 /// The selection of a withdrawn announcement, which the next announcement of the container inherits.
@@ -69,58 +72,63 @@ canonical!(struct CarriedSelection { inspection, selection, at });
 impl Ledger {
     /// Returns the targeting rules, oldest first. Of the ended rules, only the most recent are retained.
     pub fn rules(&self) -> impl Iterator<Item = (RuleNo, &RuleRecord)> {
-        self.targets.rules.iter().map(|(no, rule)| (*no, rule))
+        self.targeting.rules.iter().map(|(no, rule)| (*no, rule))
     }
 
     /// Returns the targeting rule with this number.
     pub fn rule(&self, no: RuleNo) -> Option<&RuleRecord> {
-        self.targets.rules.get(&no)
+        self.targeting.rules.get(&no)
     }
 
     /// Returns the watch lists, sorted by name.
     pub fn watch_lists(&self) -> impl Iterator<Item = &WatchList> {
-        self.targets.lists.values()
+        self.targeting.watch_lists.values()
     }
 
     /// Returns the holds, sorted by container number.
     pub fn container_holds(&self) -> impl Iterator<Item = (&EquipmentId, &Arc<Hold>)> {
-        self.targets.holds.iter()
+        self.targeting.holds.iter()
     }
 
     /// Returns the hold on a container, if any.
     pub fn hold_on(&self, equipment: &EquipmentId) -> Option<&Arc<Hold>> {
-        self.targets.holds.get(equipment)
+        self.targeting.holds.get(equipment)
     }
 
     /// Whether a container was withdrawn after its selection, and has not been selected since.
     pub(super) fn was_withdrawn(&self, equipment: &EquipmentId) -> bool {
-        self.targets.carried.contains_key(equipment)
+        self.targeting.carried_selections.contains_key(equipment)
     }
 
     /// Returns the key used for random sampling.
     pub fn draw_key(&self) -> Option<&DrawKey> {
-        self.targets.key.as_ref()
+        self.targeting.draw_key.as_ref()
     }
 
     /// Returns the statistics of the last two days that had selections under a selective policy, newest first. An
     /// unused slot has a start time of 0.
-    pub fn selection_days(&self) -> [Day; 2] {
-        [self.targets.today, self.targets.earlier_day]
+    pub fn daily_selection_stats(&self) -> [DailyCounts; 2] {
+        [self.targeting.today, self.targeting.earlier_day]
+    }
+
+    #[doc(hidden)]
+    pub fn selection_days(&self) -> [DailyCounts; 2] {
+        self.daily_selection_stats()
     }
 
     /// Returns the inspections under a legal hold, each with the entry that placed the hold.
     pub fn legal_holds(&self) -> impl Iterator<Item = (InspectionNo, EntryNo)> {
-        self.targets.legal_holds.iter().map(|(no, entry)| (*no, *entry))
+        self.targeting.legal_holds.iter().map(|(no, entry)| (*no, *entry))
     }
 
     /// Whether a legal hold protects the personal data of an inspection.
     pub fn is_under_legal_hold(&self, no: InspectionNo) -> bool {
-        self.targets.legal_holds.contains_key(&no)
+        self.targeting.legal_holds.contains_key(&no)
     }
 
     /// Returns the retention periods for personal data.
     pub fn privacy_retention(&self) -> PrivacyRetention {
-        self.targets.retention
+        self.targeting.retention
     }
 
     pub(super) fn decide_targeting(&self, by: &Principal, command: TargetingCommand) -> Result<Decision, Refusal> {
@@ -138,8 +146,8 @@ impl Ledger {
                 inspection,
                 channel,
                 reason,
-            } => self.refer(inspection, channel, reason),
-            T::Approve { action, reason, closed } => self.approve(by, action, reason, closed),
+            } => self.decide_referral(inspection, channel, reason),
+            T::Approve { action, reason, closed } => self.approve_action(by, action, reason, closed),
             T::RecordExamination {
                 inspection,
                 examination,
@@ -153,7 +161,7 @@ impl Ledger {
             } => self.add_photo(inspection, photo, closed),
             T::Erase { records, reason } => {
                 super::validation::check_reason(&reason)?;
-                self.erase(records, reason)
+                self.erase_personal_data(records, reason)
             }
             T::SetLegalHold {
                 inspection,
@@ -165,16 +173,20 @@ impl Ledger {
             T::RetractNote { inspection, note } => self.retract_note(by, inspection, note),
             T::Reassign { inspection, to } => self.reassign(by, inspection, to),
             T::SetSafetyInstruction(text) => self.set_safety_instruction(text),
-            T::Reject { request, reason } => self.reject(by, request, reason),
+            T::Reject { request, reason } => self.reject_request(by, request, reason),
             T::Sharing(change) => self.change_sharing(change),
         }
     }
 
     /// Returns an inspection's summary. For a closed inspection, uses the `closed_summary` supplied with the command.
-    fn summary(&self, no: InspectionNo, closed: Option<Summary>) -> Result<Summary, Refusal> {
-        match closed.filter(|_| no.0 < self.number.0 && self.cases.get(no).is_none()) {
+    fn inspection_summary(
+        &self,
+        no: InspectionNo,
+        closed_summary: Option<InspectionSummary>,
+    ) -> Result<InspectionSummary, Refusal> {
+        match closed_summary.filter(|_| no.0 < self.command_no.0 && self.cases.get(no).is_none()) {
             Some(summary) => Ok(summary),
-            None => self.known_inspection(no).map(Summary::of),
+            None => self.require_inspection(no).map(InspectionSummary::of),
         }
     }
 }

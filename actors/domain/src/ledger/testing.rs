@@ -12,7 +12,7 @@ pub(super) fn bootstrapped_ledger() -> Ledger {
     let mut ledger = Ledger::new();
     let bootstrap = ClusterCommand::Found {
         cluster: ClusterId([1; 16]),
-        policy: Policy::first().into(),
+        policy: Policy::initial().into(),
     };
     apply(&mut ledger, CommandBody::Cluster(bootstrap));
     ledger.version = Version::NEWEST.number();

@@ -36,12 +36,16 @@ impl UpgradeBlocker {
 
 impl fmt::Display for UpgradeBlocker {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let Self { node, knows, version } = self;
-        let (number, program) = (version.number(), version.program());
-        match knows {
-            Some(knows) => write!(
+        let Self {
+            node,
+            knows: max_supported,
+            version,
+        } = self;
+        let (number, min_release) = (version.number(), version.program());
+        match max_supported {
+            Some(max_supported) => write!(
                 f,
-                "{node} runs a program that knows versions up to {knows} only; start portcullis {program} or newer there"
+                "{node} runs a program that knows versions up to {max_supported} only; start portcullis {min_release} or newer there"
             ),
             None => write!(
                 f,
@@ -73,7 +77,7 @@ impl Ledger {
 
     /// Returns when and by whom the active cluster version was activated, or `None` for version 1.
     pub fn version_activation(&self) -> Option<&Activation> {
-        self.version_active.as_ref()
+        self.version_activation.as_ref()
     }
 
     /// Returns the members not known to support `version`, sorted by id.
@@ -106,7 +110,7 @@ impl Ledger {
     ///
     /// # Errors
     /// Fails if binaries must be upgraded, or the upgrade must be finished, first.
-    pub fn admits(&self, command: &CommandBody) -> Result<(), Refusal> {
+    pub fn check_command_supported(&self, command: &CommandBody) -> Result<(), Refusal> {
         let finishes_upgrade = matches!(
             command,
             CommandBody::External(ExternalCommand {
@@ -117,12 +121,22 @@ impl Ledger {
         self.check_required_version(command.required_version(), finishes_upgrade)
     }
 
+    #[doc(hidden)]
+    pub fn admits(&self, command: &CommandBody) -> Result<(), Refusal> {
+        self.check_command_supported(command)
+    }
+
     /// Like `check_command_supported`, for content that is opaque to the ledger, such as a model.
     ///
     /// # Errors
     /// Fails if the upgrade to `version` has not been finished.
-    pub fn admits_version(&self, version: Version) -> Result<(), Refusal> {
+    pub fn check_version_active(&self, version: Version) -> Result<(), Refusal> {
         self.check_required_version(version, false)
+    }
+
+    #[doc(hidden)]
+    pub fn admits_version(&self, version: Version) -> Result<(), Refusal> {
+        self.check_version_active(version)
     }
 
     fn check_required_version(&self, version: Version, finishes_upgrade: bool) -> Result<(), Refusal> {

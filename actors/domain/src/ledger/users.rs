@@ -12,7 +12,7 @@ use super::validation::{check_reason, refuse};
 use super::{Decision, Ledger};
 use crate::auth::access::{Grant, Name};
 use crate::auth::session::Sessions;
-use crate::auth::user::{CredentialState, RECOVERY_CODES, User, UserChange};
+use crate::auth::user::{CredentialState, RECOVERY_CODE_COUNT, User, UserChange};
 use crate::base::codec::canonical;
 use crate::base::id::{Digest, Principal, Timestamp};
 use crate::base::version::Rule;
@@ -39,12 +39,12 @@ pub(super) struct Users {
     first_officers: Vec<Name>,
     /// Whether the port has ever had an officer without a local account. If so, no further officer is exempt from
     /// confirmation.
-    had_other_officers: bool,
+    had_non_local_officers: bool,
     /// Whether anybody was ever invited.
     in_use: bool,
 }
 
-canonical!(struct Users { by_name, first_officers, had_other_officers, in_use });
+canonical!(struct Users { by_name, first_officers, had_non_local_officers, in_use });
 
 impl Ledger {
     /// Returns all accounts except removed ones.
@@ -75,7 +75,7 @@ impl Ledger {
     /// Returns the number of unused recovery codes, or `None` if the person has no local credentials.
     pub fn recovery_codes_left(&self, name: &Name) -> Option<u32> {
         let spent = self.credential_of(name)?.spent_recovery_codes.len();
-        u32::try_from(RECOVERY_CODES.saturating_sub(spent)).ok()
+        u32::try_from(RECOVERY_CODE_COUNT.saturating_sub(spent)).ok()
     }
 
     /// Returns the digests of all current credential records.
@@ -91,7 +91,7 @@ impl Ledger {
     /// # Errors
     /// Fails if the invitation is unknown, used or expired.
     pub fn invitee_of(&self, invitation: Digest, now: Timestamp) -> Result<&Name, Refusal> {
-        let is_valid = |(id, ends): (Digest, Timestamp)| id == invitation && self.now.max(now) < ends;
+        let is_valid = |(id, expires_at): (Digest, Timestamp)| id == invitation && self.now.max(now) < expires_at;
         match self
             .users
             .by_name
@@ -111,7 +111,7 @@ impl Ledger {
         self.users.by_name.get(name)?.credential.as_ref()
     }
 
-    fn known_user(&self, name: &Name) -> Result<&User, Refusal> {
+    fn require_user(&self, name: &Name) -> Result<&User, Refusal> {
         let user = self
             .users
             .by_name
@@ -144,7 +144,7 @@ impl Ledger {
                     );
                 }
                 if *reset {
-                    self.known_user(&name)?;
+                    self.require_user(&name)?;
                 } else {
                     self.check_new_user(&name)?;
                 }
@@ -197,7 +197,7 @@ impl Ledger {
             }
             UserChange::Removed { reason } => {
                 check_reason(reason)?;
-                self.known_user(&name)?;
+                self.require_user(&name)?;
             }
         }
         Decision::event(Event::UserChanged { name, change })
@@ -220,12 +220,12 @@ impl Ledger {
 
     /// Atomically applies a command together with its role grants, revocations and session.
     pub(super) fn apply_user(&mut self, request: &mut RequestContext<'_>, command: UserCommand) -> Outcome {
-        let (before, next) = (self.clone(), request.leaves.next_entry());
+        let (before, next_entry) = (self.clone(), request.leaves.next_entry());
         match self.apply_user_steps(request, command) {
             Ok(applied) => Outcome::Applied(applied),
             Err(refusal) => {
                 *self = before;
-                request.leaves.truncate(next);
+                request.leaves.truncate(next_entry);
                 Outcome::Refused(refusal)
             }
         }
@@ -254,8 +254,13 @@ impl Ledger {
                 }
             }
             (UserChange::Removed { reason }, _) => {
-                let held = Vec::from_iter(self.grants.keys().filter(|one| one.name == name).map(|one| one.role));
-                for role in held {
+                let held_roles = Vec::from_iter(
+                    self.grants
+                        .keys()
+                        .filter(|existing| existing.name == name)
+                        .map(|existing| existing.role),
+                );
+                for role in held_roles {
                     self.advance_command_number();
                     let decision = self.revoke_role(grant(role), reason.clone());
                     self.apply_user_step(request, decision)?;
@@ -286,7 +291,7 @@ impl Ledger {
         self.users.by_name.entry(name.clone()).or_default()
     }
 
-    pub(super) fn evolve_user(&mut self, spot: LogPosition, actor: &Actor, name: &Name, change: UserChange) {
+    pub(super) fn evolve_user(&mut self, position: LogPosition, actor: &Actor, name: &Name, change: UserChange) {
         match change {
             UserChange::Invited {
                 invitation,
@@ -299,7 +304,7 @@ impl Ledger {
                     self.disable_user(name);
                 }
                 self.users.in_use = true;
-                self.user_mut(name).invitation = Some((invitation, spot.at.plus_millis(lasts_ms)));
+                self.user_mut(name).invitation = Some((invitation, position.at.plus_millis(lasts_ms)));
                 self.add_sponsors(name, actor);
             }
             UserChange::Enrolled { record, step, .. } => {
@@ -307,7 +312,7 @@ impl Ledger {
                 let user = self.user_mut(name);
                 user.invitation = None;
                 user.credential = Some(CredentialState::new(record, step));
-                self.exempt_if_first(name);
+                self.exempt_if_first_officer(name);
             }
             UserChange::CodeAttempted { step } => {
                 if let Some(state) = &mut self.user_mut(name).credential {
@@ -335,7 +340,7 @@ impl Ledger {
             UserChange::Confirmed { by_root, reason, .. } => {
                 self.user_mut(name).sponsors.clear();
                 if by_root {
-                    self.on_root_confirmation(spot, name, &reason);
+                    self.on_root_confirmation(position, name, &reason);
                 }
             }
             UserChange::Removed { .. } => {
@@ -354,7 +359,7 @@ impl Ledger {
     }
 
     /// Ends all sessions, login links and invitations: they may have been ended or used after the backup.
-    pub(super) fn restore_users(&mut self) {
+    pub(super) fn invalidate_logins_after_restore(&mut self) {
         if self.is_rule_active(Rule::AccountsAreLocal) {
             self.sessions = Sessions::default();
             for (name, _) in self.users.by_name.clone() {
@@ -388,6 +393,7 @@ fn allows_attempt(state: &CredentialState, step: u64) -> bool {
 fn is_unspent(state: &CredentialState, step: Option<u64>, recovery_code: Option<u8>) -> bool {
     (step.is_some() || recovery_code.is_some())
         && step.is_none_or(|step| step > state.spent_step)
-        && recovery_code
-            .is_none_or(|index| usize::from(index) < RECOVERY_CODES && !state.spent_recovery_codes.contains(&index))
+        && recovery_code.is_none_or(|index| {
+            usize::from(index) < RECOVERY_CODE_COUNT && !state.spent_recovery_codes.contains(&index)
+        })
 }

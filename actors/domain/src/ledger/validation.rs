@@ -17,7 +17,7 @@ pub(super) fn check_reason(reason: &str) -> Result<(), Refusal> {
 }
 
 /// Builds the refusal for a field with an invalid value.
-pub(super) fn invalid(field: &str, error: &InvalidId) -> Refusal {
+pub(super) fn invalid_field(field: &str, error: &InvalidId) -> Refusal {
     Refusal::new(
         RefusalReason::InvalidArgument,
         field,

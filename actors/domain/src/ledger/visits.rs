@@ -30,10 +30,12 @@ use crate::log::event::{Actor, Event, events_outside};
 use crate::log::outcome::{AnnouncedField, Answer, Applied, Outcome};
 use crate::log::transitions::LogPosition;
 
+#[doc(hidden)]
+pub use self::AgencyHoldRecord as StopRecord;
 pub(super) use agency_holds::AgencyHolds;
-pub use agency_holds::{LiftRequest, StopRecord};
+pub use agency_holds::{AgencyHoldRecord, LiftRequest};
 pub(super) use history::{EndReason, EndedVisit, History};
-pub(super) use journey::Journey;
+pub(super) use journey::VisitMatch;
 use moves::RoutingReport;
 
 impl Ledger {
@@ -56,7 +58,7 @@ impl Ledger {
             VisitCommand::PlaceStop { key, note } => self.place_agency_hold(by, key, note),
             VisitCommand::LiftStop { key, reason } => self.lift_agency_hold(by, key, reason),
             VisitCommand::Close { inspection, reason } => self.close_visit(inspection, reason),
-            VisitCommand::RecordAir { inspection, check } => self.record_air(inspection, check),
+            VisitCommand::RecordAir { inspection, check } => self.record_air_check(inspection, check),
             VisitCommand::ReportNqr { inspection, status } => self.report_nqr(inspection, status),
             VisitCommand::SetStandingPermit {
                 from,
@@ -85,11 +87,11 @@ impl Ledger {
             self.apply_decision(by.clone(), Decision::event(event), leaves);
             self.advance_command_number();
         }
-        let (first, report) = match self.is_rule_active(Rule::VisitsAreTracked) {
+        let (preceding, report) = match self.is_rule_active(Rule::VisitsAreTracked) {
             true => (self.preceding_event(principal, &mut body), self.routing_report(&body)),
             false => (None, None),
         };
-        if let Some(event) = first {
+        if let Some(event) = preceding {
             undo.get_or_insert_with(|| (self.clone(), leaves.next_entry()));
             if let Some(alarm) = self.cross_terminal_closure_alarm(&event, report.as_ref(), principal) {
                 self.apply_decision(by.clone(), Decision::event(alarm), leaves);
@@ -103,9 +105,9 @@ impl Ledger {
         let decision = self.decide_external(source, principal, body);
         let reporter = report.map(|report| (report, by.clone()));
         match (self.apply_decision(by, decision, leaves), reporter, undo) {
-            (refused @ Outcome::Refused(_), _, Some((before, next))) => {
+            (refused @ Outcome::Refused(_), _, Some((before, next_entry))) => {
                 *self = before;
-                leaves.truncate(next);
+                leaves.truncate(next_entry);
                 refused
             }
             (Outcome::Applied(applied), Some((report, by)), _) => {
@@ -116,7 +118,7 @@ impl Ledger {
     }
 
     pub(super) fn advance_command_number(&mut self) {
-        self.number = CommandNo(self.number.0 + 1);
+        self.command_no = CommandNo(self.command_no.0 + 1);
     }
 
     /// Returns the event to log before the request's own event, if any.
@@ -153,7 +155,7 @@ impl Ledger {
 
     fn end_earlier_visit(&self, announcement: &mut Announcement) -> Option<Event> {
         let open = self.open_inspection(&announcement.equipment)?;
-        if self.classify_journey(open, announcement) != Journey::Later {
+        if self.match_announcement_to_visit(open, announcement) != VisitMatch::Later {
             let routing = announcement.manifest.routing();
             let exit = self.unreported_exit(open, &announcement.terminal, routing.arrived);
             return exit
@@ -175,11 +177,11 @@ impl Ledger {
     /// the original terminal.
     fn cross_terminal_closure_alarm(
         &self,
-        first: &Event,
+        preceding: &Event,
         report: Option<&RoutingReport>,
         by: &Principal,
     ) -> Option<Event> {
-        let case = self.cases.get(first.closes()?)?;
+        let case = self.cases.get(preceding.closed_inspection()?)?;
         let (equipment, no, from) = (&case.equipment, case.no, &case.terminal);
         let to = report?.terminal.as_ref().filter(|to| *to != from)?;
         Some(Event::AlarmRaised {
@@ -210,7 +212,8 @@ impl Ledger {
             terminal: announcement.map(|one| one.terminal.clone()),
             ready_at: announcement.and_then(|one| one.ready_at),
             may_be_late: true,
-            rolled: open.is_some_and(|(open, one)| self.classify_journey(open, one) == Journey::Rolled),
+            is_rollover: open
+                .is_some_and(|(open, one)| self.match_announcement_to_visit(open, one) == VisitMatch::Rolled),
         })
     }
 
@@ -265,12 +268,12 @@ impl Ledger {
         Outcome::Applied(applied)
     }
 
-    pub(super) fn evolve_movement(&mut self, spot: LogPosition, actor: &Actor, event: Event) {
+    pub(super) fn evolve_movement(&mut self, position: LogPosition, actor: &Actor, event: Event) {
         match event {
             Event::Moved {
                 inspection, arrived, ..
             } => {
-                self.apply_to_inspection(spot, inspection, actor, event);
+                self.apply_to_inspection(position, inspection, actor, event);
                 match arrived {
                     Some(ArrivalMode::GateIn) => self.track_export_gate_in(inspection),
                     Some(ArrivalMode::Discharge) => self.record_call_discharge(inspection),
@@ -282,7 +285,7 @@ impl Ledger {
             | Event::PermitCancelled { inspection, .. }
             | Event::NqrReported { inspection, .. }
             | Event::AirMeasured { inspection, .. }
-            | Event::MoveStarted { inspection, .. } => self.apply_to_inspection(spot, inspection, actor, event),
+            | Event::MoveStarted { inspection, .. } => self.apply_to_inspection(position, inspection, actor, event),
             Event::Collected {
                 inspection,
                 ref equipment,
@@ -290,10 +293,10 @@ impl Ledger {
             } => {
                 if let Some(detail) = moves::collector_alarm_detail(equipment, collector) {
                     let key = AlarmKey::Collector(equipment.clone());
-                    self.raise(key, spot.entry, spot.at, detail);
+                    self.raise_or_renew_alarm(key, position.entry, position.at, detail);
                 }
                 if let Some(no) = inspection {
-                    self.apply_to_inspection(spot, no, actor, event);
+                    self.apply_to_inspection(position, no, actor, event);
                 }
             }
             Event::VisitClosed {
@@ -301,7 +304,7 @@ impl Ledger {
                 ref closure,
                 cleared,
                 ..
-            } => self.evolve_closure(spot, actor, inspection, closure, cleared),
+            } => self.evolve_closure(position, actor, inspection, closure, cleared),
             events_outside!(Movement) => {}
         }
     }

@@ -27,18 +27,23 @@ impl Ledger {
     ///
     /// # Errors
     /// Fails if there is no such webhook.
-    pub fn known_webhook(&self, name: &WebhookName) -> Result<&Webhook, Refusal> {
+    pub fn require_webhook(&self, name: &WebhookName) -> Result<&Webhook, Refusal> {
         self.webhooks.get(name).ok_or_else(|| {
             let detail = format!("there is no webhook {name}; see `webhook ls`");
             Refusal::new(RefusalReason::UnknownWebhook, "name", detail)
         })
     }
 
+    #[doc(hidden)]
+    pub fn known_webhook(&self, name: &WebhookName) -> Result<&Webhook, Refusal> {
+        self.require_webhook(name)
+    }
+
     /// Whether a logged event is a release that no longer applies, because the container was blocked again or its visit
     /// has ended.
     pub fn is_superseded_release(&self, event: &Event) -> bool {
         let released = |no| self.inspection(no).is_some_and(|case| self.may_leave(case));
-        event.clearance() == Some(true) && !event.subjects().inspections.into_iter().any(released)
+        event.clearance_change() == Some(true) && !event.subjects().inspections.into_iter().any(released)
     }
 
     pub(super) fn decide_webhook(&self, name: WebhookName, command: WebhookCommand) -> Result<Decision, Refusal> {
@@ -48,11 +53,11 @@ impl Ledger {
                 WebhookChange::Added { target, secret, from }
             }
             WebhookCommand::Remove => {
-                self.known_webhook(&name)?;
+                self.require_webhook(&name)?;
                 WebhookChange::Removed
             }
             WebhookCommand::Replay { from } => {
-                let webhook = self.known_webhook(&name)?;
+                let webhook = self.require_webhook(&name)?;
                 let from = from.map_or(webhook.cursor, |from| from.min(webhook.cursor));
                 // The receiver could not deduplicate events from before the subscription, and would act on them out of
                 // order.
@@ -66,7 +71,7 @@ impl Ledger {
                 WebhookChange::Replayed { from }
             }
             WebhookCommand::RotateSecret { secret, overlap_ms } => {
-                self.known_webhook(&name)?;
+                self.require_webhook(&name)?;
                 if overlap_ms > OVERLAP_MAX_MS {
                     return invalid("overlap_ms", "the overlap can be 30 days at most");
                 }
@@ -92,7 +97,11 @@ impl Ledger {
             return invalid("target.url", format!("it has more than {URL_MAX} bytes"));
         }
         // Two webhooks with the same URL would interleave their deliveries.
-        if let Some((other, _)) = self.webhooks.iter().find(|(_, one)| one.target.url == target.url) {
+        if let Some((other, _)) = self
+            .webhooks
+            .iter()
+            .find(|(_, webhook)| webhook.target.url == target.url)
+        {
             return invalid("target.url", format!("webhook {other} already delivers there"));
         }
         let kind = target.subscriber.as_ref().map(|name| name.kind);
@@ -134,18 +143,18 @@ impl Ledger {
         }
     }
 
-    pub(super) fn evolve_webhook(&mut self, spot: LogPosition, name: WebhookName, change: WebhookChange) {
+    pub(super) fn evolve_webhook(&mut self, position: LogPosition, name: WebhookName, change: WebhookChange) {
         let webhooks = &mut self.webhooks.by_name;
         match change {
             WebhookChange::Added { target, secret, from } => {
-                let first = from.unwrap_or(EntryNo(spot.entry.0 + 1));
+                let first = from.unwrap_or(EntryNo(position.entry.0 + 1));
                 let webhook = Webhook {
                     target,
                     secret,
                     previous: None,
                     first,
                     cursor: first,
-                    run: spot.entry,
+                    run: position.entry,
                     suspended: None,
                 };
                 webhooks.insert(name, webhook);
@@ -156,7 +165,7 @@ impl Ledger {
             }
             WebhookChange::Replayed { from } => {
                 if let Some(webhook) = webhooks.get_mut(&name) {
-                    (webhook.cursor, webhook.run) = (from, spot.entry);
+                    (webhook.cursor, webhook.run) = (from, position.entry);
                     // A replay resolves the suspension alarm.
                     if webhook.suspended.take().is_some() {
                         self.alarms.remove(&AlarmKey::Webhook(name));
@@ -166,10 +175,10 @@ impl Ledger {
             WebhookChange::SecretRotated { secret, until } => {
                 if let Some(webhook) = webhooks.get_mut(&name) {
                     let replaced = std::mem::replace(&mut webhook.secret, secret);
-                    webhook.previous = (spot.at < until).then_some((replaced, until));
+                    webhook.previous = (position.at < until).then_some((replaced, until));
                 }
             }
-            WebhookChange::Suspended => self.apply_webhook_suspension(spot, name, Suspension::Gone),
+            WebhookChange::Suspended => self.apply_webhook_suspension(position, name, Suspension::Gone),
         }
     }
 
@@ -182,24 +191,24 @@ impl Ledger {
     }
 
     /// Records a restore from a backup of cluster `former`, and suspends all webhooks.
-    pub(super) fn restore_webhooks(&mut self, spot: LogPosition, former: ClusterId) {
+    pub(super) fn suspend_webhooks_after_restore(&mut self, position: LogPosition, former: ClusterId) {
         if !self.is_rule_active(Rule::WebhooksAreDelivered) {
             return;
         }
-        let (entry, at) = (spot.entry, spot.at);
+        let (entry, at) = (position.entry, position.at);
         self.webhooks.restores.push_back(Restore { entry, at, former });
         for name in Vec::from_iter(self.webhooks.by_name.keys().cloned()) {
-            self.apply_webhook_suspension(spot, name, Suspension::Restored);
+            self.apply_webhook_suspension(position, name, Suspension::Restored);
         }
     }
 
-    fn apply_webhook_suspension(&mut self, spot: LogPosition, name: WebhookName, cause: Suspension) {
+    fn apply_webhook_suspension(&mut self, position: LogPosition, name: WebhookName, cause: Suspension) {
         if let Some(webhook) = self.webhooks.by_name.get_mut(&name) {
             webhook.suspended = Some(cause);
             let (detail, alarm) = (cause.explain(&name), AlarmKey::Webhook(name));
             // An acknowledged alarm about a stall must not hide that the retries have ended.
             self.alarms.remove(&alarm);
-            self.raise(alarm, spot.entry, spot.at, detail);
+            self.raise_or_renew_alarm(alarm, position.entry, position.at, detail);
         }
     }
 }

@@ -18,6 +18,8 @@ mod webhook;
 use crate::base::codec::canonical;
 use crate::base::id::Timestamp;
 
+#[doc(hidden)]
+pub use self::InspectionSummary as Summary;
 pub use actor::{AbortCause, ActorBody, ActorCommand};
 pub use cluster::ClusterCommand;
 pub use document::{DocumentCommand, ReportCommand, Revision, StoredDocument};
@@ -26,7 +28,7 @@ pub use image_review::{AllocationCommand, ImageReviewCommand};
 pub use recovery::RecoveryCommand;
 pub use rollout::RolloutCommand;
 pub use scan::ScanCommand;
-pub use targeting::{Summary, TargetingCommand};
+pub use targeting::{InspectionSummary, TargetingCommand};
 pub use user::{NewSession, UserCommand};
 pub use visit::{CallChange, VisitCommand};
 pub use webhook::WebhookCommand;
@@ -49,9 +51,14 @@ impl Command {
     ///
     /// # Panics
     /// Panics if `bytes` is too short to contain the timestamp.
-    pub fn stamp(bytes: &mut [u8], at: Timestamp) {
+    pub fn set_encoded_timestamp(bytes: &mut [u8], at: Timestamp) {
         let at = at.0.to_be_bytes();
         bytes[..at.len()].copy_from_slice(&at);
+    }
+
+    #[doc(hidden)]
+    pub fn stamp(bytes: &mut [u8], at: Timestamp) {
+        Self::set_encoded_timestamp(bytes, at)
     }
 }
 

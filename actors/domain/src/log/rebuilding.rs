@@ -48,7 +48,7 @@ pub fn rebuild(leaves: impl IntoIterator<Item = (EntryNo, Leaf)>) -> Result<Insp
     let mut leaves = leaves.into_iter();
     let (first, leaf) = leaves.next().ok_or(RebuildError::Nothing)?;
     let kind = leaf.event.kind();
-    let mut case = open(first, leaf).ok_or(RebuildError::NotAnnounced { entry: first, kind })?;
+    let mut case = open_inspection(first, leaf).ok_or(RebuildError::NotAnnounced { entry: first, kind })?;
     let mut last = first;
     for (entry, leaf) in leaves {
         if entry <= last || leaf.number <= case.version {
@@ -63,13 +63,13 @@ pub fn rebuild(leaves: impl IntoIterator<Item = (EntryNo, Leaf)>) -> Result<Insp
                 no: case.no,
             });
         }
-        advance(&mut case, entry, leaf);
+        apply_entry(&mut case, entry, leaf);
     }
     Ok(case)
 }
 
 /// Creates an inspection from an announcement entry. Returns `None` for any other entry.
-pub fn open(entry: EntryNo, leaf: Leaf) -> Option<Inspection> {
+pub fn open_inspection(entry: EntryNo, leaf: Leaf) -> Option<Inspection> {
     let position = log_position(entry, &leaf);
     let Event::Announced {
         inspection,
@@ -82,20 +82,26 @@ pub fn open(entry: EntryNo, leaf: Leaf) -> Option<Inspection> {
     Some(Inspection::from_announcement(
         position,
         inspection,
-        leaf.actor.into_announcer()?,
+        leaf.actor.into_source_id()?,
         announcement,
         findings,
     ))
 }
 
+#[doc(hidden)]
+pub use self::open_inspection as open;
+
 /// Applies the next log entry that has `case` among its subjects.
-pub fn advance(case: &mut Inspection, entry: EntryNo, leaf: Leaf) {
+pub fn apply_entry(case: &mut Inspection, entry: EntryNo, leaf: Leaf) {
     let position = log_position(entry, &leaf);
     match leaf.event {
         Event::NodeUp { .. } | Event::NodeDown { .. } | Event::Placed { .. } => case.requeue_aborted(position),
         event => case.apply_event_at(position, &leaf.actor, event),
     }
 }
+
+#[doc(hidden)]
+pub use self::apply_entry as advance;
 
 fn log_position(entry: EntryNo, leaf: &Leaf) -> LogPosition {
     LogPosition {

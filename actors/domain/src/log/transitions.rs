@@ -13,7 +13,7 @@ use std::sync::Arc;
 use crate::base::finding::{Finding, FindingCode};
 use crate::base::id::{CommandNo, Digest, EntryNo, Epoch, InspectionNo, PassNo, SourceId, Timestamp};
 use crate::freight::consignments::merge_as_one_load;
-use crate::freight::declarations::{is_relabelled, merge_declarations, revised};
+use crate::freight::declarations::{has_unchanged_content, merge_declarations, revise_declarations};
 use crate::freight::manifest::Announcement;
 use crate::freight::manifest::packed::PackedManifest;
 use crate::log::command::AbortCause;
@@ -22,8 +22,8 @@ use crate::screening::casework::Note;
 use crate::screening::fusion::Verdict;
 use crate::screening::inspection::{Adjudication, Conclusion, Inspection, RecordedEvidence, Ruling, Stage};
 use crate::screening::policy::Tier;
-use crate::screening::rescan::SecondLook;
-use crate::screening::rollout::{Assessment, CaseRollout};
+use crate::screening::rescan::GrantedRescan;
+use crate::screening::rollout::{CanaryAssessment, CaseRollout};
 use crate::screening::ruling::{Awaited, Reservation, RulingState};
 use crate::screening::selection::Targeting;
 use crate::screening::visit::Visit;
@@ -98,12 +98,12 @@ impl Inspection {
     pub(crate) fn apply_event_at(&mut self, position: LogPosition, actor: &Actor, event: Event) {
         // Unlike a complete pass, the set of usable scans can change between a canary's assessment and the conclusion.
         let may_change = !self.pass_complete || matches!(event, events_in!(Scanner));
-        let assessed = (self.rollout.assessment.is_some() && may_change).then(|| self.evidence_set());
+        let assessed_evidence = (self.rollout.assessment.is_some() && may_change).then(|| self.evidence_set());
         self.dispatch_event(position, actor, event);
         if !self.is_waiting() && !self.awaits_rescan() {
-            self.visit.lane_work.advice = None;
+            self.visit.lane_work.advised_lane = None;
         }
-        if assessed.is_some_and(|assessed| assessed != self.evidence_set()) {
+        if assessed_evidence.is_some_and(|assessed_evidence| assessed_evidence != self.evidence_set()) {
             self.rollout.assessment = None;
         }
     }
@@ -116,11 +116,11 @@ impl Inspection {
             self.attention.facts = Some(facts_version);
             return;
         }
-        if visit::is_routine(&event) {
+        if visit::preserves_pending_ruling(&event) {
             self.attention.facts = Some(facts_version);
             return self.apply_visit_event(position, actor, event);
         }
-        if image_review::is_routine(&event) {
+        if image_review::preserves_pending_ruling(&event) {
             self.attention.facts = Some(facts_version);
             return self.apply_image_review_event(position, event);
         }
@@ -128,7 +128,7 @@ impl Inspection {
             self.attention.facts = Some(facts_version);
             return self.apply_lane_work_event(position, event);
         }
-        if matches!(event, Event::RecordReceived { .. }) || self.is_routine_revision(&event) {
+        if matches!(event, Event::RecordReceived { .. }) || self.is_immaterial_scan_revision(&event) {
             self.attention.facts = Some(facts_version);
             return self.apply_scan_event(position, event);
         }
@@ -141,13 +141,13 @@ impl Inspection {
             return self.apply_report_event(position, actor, event);
         }
         self.attention.facts = None;
-        let awaited = self
+        let pending_ruling = self
             .attention
             .awaited
             .take()
-            .filter(|pending| position.at < pending.ends());
-        if awaited.is_some() {
-            self.note_discarded_ruling(&event);
+            .filter(|pending| position.at < pending.expires_at());
+        if pending_ruling.is_some() {
+            self.on_pending_ruling_discarded(&event);
         }
         match event {
             Event::AnnouncedAgain { findings, .. } => self.merge_announcement(actor, findings),
@@ -164,13 +164,16 @@ impl Inspection {
                 ..
             } => {
                 let first = declaration.as_ref().filter(|_| self.is_unannounced());
-                let adopted = first.is_some_and(|first| self.apply_first_declaration(actor, first));
+                let needs_profiling = first.is_some_and(|first| self.apply_first_declaration(actor, first));
                 self.merge_announcement(actor, findings);
                 self.amend(position, amendment);
                 if declaration.is_some() || replaces.is_some() {
-                    let relabelled = is_relabelled(self.each_declaration(), declaration.as_ref(), replaces);
+                    let relabelled =
+                        has_unchanged_content(self.individual_declarations(), declaration.as_ref(), replaces);
                     self.update_declarations(declaration, replaces);
-                    if adopted || (!relabelled && (self.is_waiting() || self.is_on_documents())) {
+                    if needs_profiling
+                        || (!relabelled && (self.is_waiting() || self.is_decided_without_lane_or_officer()))
+                    {
                         // The manifest must be scored again.
                         self.stage = Stage::Announced;
                     }
@@ -179,7 +182,7 @@ impl Inspection {
                     self.stage = Stage::UnderReview;
                 }
             }
-            Event::LeftUnreleased { gate, .. } => self.note_unreleased_exit(position, &gate),
+            Event::LeftUnreleased { gate, .. } => self.record_unreleased_exit(position, &gate),
             Event::Profiled { evidence, queued, .. } => {
                 self.append_evidence(position, PassNo(0), [evidence]);
                 self.targeting.stale = self.targeting.selection.is_some();
@@ -218,7 +221,7 @@ impl Inspection {
             Event::SecondLookGranted {
                 with, verdict, ends, ..
             } => {
-                self.second_look = Some(SecondLook {
+                self.second_look = Some(GrantedRescan {
                     with,
                     after: self.passes,
                     verdict,
@@ -256,7 +259,7 @@ impl Inspection {
             Event::CanaryAssessed {
                 run, policy, evidence, ..
             } => {
-                self.rollout.assessment = Some(Arc::new(Assessment {
+                self.rollout.assessment = Some(Arc::new(CanaryAssessment {
                     run,
                     policy,
                     entry: position.entry,
@@ -276,7 +279,7 @@ impl Inspection {
                 }
             }
             Event::Adjudicated { ruling, reason, .. } => {
-                if let Some(Awaited::Third { first, second, .. }) = awaited {
+                if let Some(Awaited::Third { first, second, .. }) = pending_ruling {
                     self.adjudications.extend([first, second]);
                 }
                 self.apply_ruling(position, actor, ruling, reason);
@@ -301,7 +304,7 @@ impl Inspection {
         }
     }
 
-    fn note_unreleased_exit(&mut self, position: LogPosition, gate: &str) {
+    fn record_unreleased_exit(&mut self, position: LogPosition, gate: &str) {
         // A released container can only be reported here during a release freeze.
         if self.stage == Stage::Released {
             self.stage = Stage::UnderReview;
@@ -406,7 +409,7 @@ impl Inspection {
         };
         self.attention.reservation = None;
         self.targeting.review_due &= ruling != Ruling::Release;
-        self.visit.lane_work.rescan.take_if(|_| ruling != Ruling::Hold);
+        self.visit.lane_work.rescan_order.take_if(|_| ruling != Ruling::Hold);
         self.visit.lane_work.needs_ruling = false;
         for scan in self.scans.iter_mut().filter(|_| ruling == Ruling::Release) {
             scan.suspicion = Tier::Release;
@@ -462,7 +465,7 @@ impl Inspection {
 
     /// Adds, replaces or removes a declaration.
     fn update_declarations(&mut self, declaration: Option<PackedManifest>, replaces: Option<u32>) {
-        let declarations = revised(self.each_declaration(), declaration, replaces);
+        let declarations = revise_declarations(self.individual_declarations(), declaration, replaces);
         self.manifest = match self
             .findings
             .iter()

@@ -9,7 +9,7 @@ use crate::screening::inspection::{Inspection, Stage};
 
 /// The clearance progress of a container. The states are mutually exclusive.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Progress {
+pub enum ClearanceProgress {
     /// Waiting for the goods to be declared.
     WithoutManifest,
     /// The documents are being screened.
@@ -22,10 +22,13 @@ pub enum Progress {
     Released,
 }
 
-impl Progress {
+#[doc(hidden)]
+pub use self::ClearanceProgress as Progress;
+
+impl ClearanceProgress {
     /// Returns the progress of an open inspection.
     pub fn of(ledger: &Ledger, case: &Inspection) -> Self {
-        match ledger.shown_stage(case.stage) {
+        match ledger.stage_for_clients(case.stage) {
             Stage::Released | Stage::Observed => Self::Released,
             _ if case.awaits_only_analyst() => Self::Selected,
             Stage::UnderReview | Stage::Held | Stage::Seized => Self::Held,
@@ -50,7 +53,7 @@ pub struct CallContainer {
     /// Whether the container was discharged either unannounced by any manifest or plan, or without declared goods.
     pub overlanded: bool,
     /// The clearance progress.
-    pub progress: Progress,
+    pub progress: ClearanceProgress,
 }
 
 /// A vessel call at one terminal, with its open inspections.
@@ -78,16 +81,16 @@ impl Call {
 
 fn is_overlanded(case: &Inspection) -> bool {
     let discharged = case.visit.arrival.is_some_and(|one| one.mode == ArrivalMode::Discharge);
-    discharged && (case.lacks_goods() || case.documents().all(|one| one.routing().arrived.is_some()))
+    discharged && (case.lacks_goods_declaration() || case.documents().all(|one| one.routing().arrived.is_some()))
 }
 
 /// Returns the vessel calls of the open inspections that `visible` accepts, earliest first. A transhipment appears in
 /// two calls.
-pub fn calls(ledger: &Ledger, visible: impl Fn(&Inspection) -> bool) -> Vec<Call> {
+pub fn vessel_calls(ledger: &Ledger, visible: impl Fn(&Inspection) -> bool) -> Vec<Call> {
     let mut by_voyage: BTreeMap<(String, TerminalId), Vec<Call>> = BTreeMap::new();
     for case in ledger
         .inspections_from(InspectionNo(0))
-        .filter(|case| !case.is_simulated() && visible(case))
+        .filter(|case| !case.is_exercise() && visible(case))
     {
         let routing = case.routing();
         let inbound = routing.inbound.as_ref();
@@ -96,7 +99,7 @@ pub fn calls(ledger: &Ledger, visible: impl Fn(&Inspection) -> bool) -> Vec<Call
         for (call, outbound) in [(inbound, false), (outbound, true)] {
             let Some(call) = call else { continue };
             let voyage_calls = by_voyage.entry((call.voyage_key(), case.terminal.clone())).or_default();
-            let at = voyage_calls
+            let index = voyage_calls
                 .iter()
                 .position(|entry| entry.call.is_compatible_with(call))
                 .unwrap_or_else(|| {
@@ -107,21 +110,24 @@ pub fn calls(ledger: &Ledger, visible: impl Fn(&Inspection) -> bool) -> Vec<Call
                     });
                     voyage_calls.len() - 1
                 });
-            voyage_calls[at].call.fill_gaps(call);
-            voyage_calls[at].containers.push(CallContainer {
+            voyage_calls[index].call.fill_gaps(call);
+            voyage_calls[index].containers.push(CallContainer {
                 inspection: case.no,
                 outbound,
-                expected: !case.was_seen(),
+                expected: !case.was_physically_present(),
                 shortlanded: !outbound && ledger.is_shortlanded(case),
                 overlanded: !outbound && is_overlanded(case),
-                progress: Progress::of(ledger, case),
+                progress: ClearanceProgress::of(ledger, case),
             });
         }
     }
     let mut calls = Vec::from_iter(by_voyage.into_values().flatten());
     calls.sort_by_key(|entry| {
-        let at = entry.call.arrives_at.or(entry.call.departs_at);
-        (at.is_none(), at, entry.containers[0].inspection)
+        let index = entry.call.arrives_at.or(entry.call.departs_at);
+        (index.is_none(), index, entry.containers[0].inspection)
     });
     calls
 }
+
+#[doc(hidden)]
+pub use self::vessel_calls as calls;

@@ -26,18 +26,24 @@ pub use self::is_disk_nearly_full as is_running_full;
 
 /// The health of a node's host.
 #[derive(Debug, Clone, Copy, Default)]
-pub struct Condition {
+pub struct HostHealth {
     /// Clock skew against the other nodes: positive if ahead, negative if behind.
     pub clock_error_ms: Option<i64>,
     /// Free and total disk space, in bytes.
     pub disk: Option<(u64, u64)>,
 }
 
+#[doc(hidden)]
+pub use self::HostHealth as Condition;
+
 /// The current clock, disk and lane alarm conditions, each with a description.
-pub fn causes(ledger: &Ledger, condition: impl Fn(NodeId) -> Condition) -> BTreeMap<AlarmKey, String> {
+pub fn host_and_lane_alarm_causes(
+    ledger: &Ledger,
+    host_health: impl Fn(NodeId) -> HostHealth,
+) -> BTreeMap<AlarmKey, String> {
     let mut causes = BTreeMap::new();
     for (node, _) in ledger.nodes().filter(|(_, record)| record.up) {
-        let Condition { clock_error_ms, disk } = condition(node);
+        let HostHealth { clock_error_ms, disk } = host_health(node);
         if let Some(error) = clock_error_ms.filter(|error| error.unsigned_abs() > MAX_CLOCK_SKEW_MS) {
             let direction = if error > 0 { "ahead" } else { "behind" };
             let detail = format!("the clock of {node} is {} s {direction}", error.unsigned_abs() / 1000);
@@ -59,17 +65,26 @@ pub fn causes(ledger: &Ledger, condition: impl Fn(NodeId) -> Condition) -> BTree
     causes
 }
 
+#[doc(hidden)]
+pub use self::host_and_lane_alarm_causes as causes;
+
 /// The health of a node's storage of raw readings.
 #[derive(Debug, Clone, Copy, Default)]
-pub struct Storage {
+pub struct ReadingStorageHealth {
     /// The number of readings that this node reports as lost. Only one node counts each reading.
     pub lost: u64,
     /// Whether the node's last archive write failed.
     pub archive_fails: bool,
 }
 
+#[doc(hidden)]
+pub use self::ReadingStorageHealth as Storage;
+
 /// The current alarm conditions of raw readings, each with a description.
-pub fn storage_causes(ledger: &Ledger, storage: impl Fn(NodeId) -> Storage) -> BTreeMap<AlarmKey, String> {
+pub fn reading_alarm_causes(
+    ledger: &Ledger,
+    storage: impl Fn(NodeId) -> ReadingStorageHealth,
+) -> BTreeMap<AlarmKey, String> {
     let mut causes = BTreeMap::new();
     let mut lost = 0_u64;
     for (node, _) in ledger.roster().filter(|(_, enrolment)| !enrolment.removed) {
@@ -86,12 +101,18 @@ pub fn storage_causes(ledger: &Ledger, storage: impl Fn(NodeId) -> Storage) -> B
             format!("{lost} raw readings are on no node any more"),
         );
     }
-    causes.retain(|key, _| key.since().number() <= ledger.version());
+    causes.retain(|key, _| key.min_version().number() <= ledger.version());
     causes
 }
 
+#[doc(hidden)]
+pub use self::reading_alarm_causes as storage_causes;
+
 /// The current alarm conditions of the nodes' stores, each with a description. A node reports at most one fault for each store.
-pub fn store_causes(ledger: &Ledger, faults: impl Fn(NodeId) -> Vec<StoreFault>) -> BTreeMap<AlarmKey, String> {
+pub fn store_fault_alarm_causes(
+    ledger: &Ledger,
+    faults: impl Fn(NodeId) -> Vec<StoreFault>,
+) -> BTreeMap<AlarmKey, String> {
     let mut causes = BTreeMap::new();
     for (node, _) in ledger.roster().filter(|(_, enrolment)| !enrolment.removed) {
         for fault in faults(node) {
@@ -99,12 +120,15 @@ pub fn store_causes(ledger: &Ledger, faults: impl Fn(NodeId) -> Vec<StoreFault>)
             causes.insert(AlarmKey::Store { node, store }, fault.describe(node));
         }
     }
-    causes.retain(|key, _| key.since().number() <= ledger.version());
+    causes.retain(|key, _| key.min_version().number() <= ledger.version());
     causes
 }
 
+#[doc(hidden)]
+pub use self::store_fault_alarm_causes as store_causes;
+
 /// Returns the commands that raise and clear health alarms. Debounced: two consecutive checks must agree.
-pub fn changes(
+pub fn alarm_commands(
     ledger: &Ledger,
     previous: &BTreeMap<AlarmKey, String>,
     current: &BTreeMap<AlarmKey, String>,
@@ -130,3 +154,6 @@ pub fn changes(
     let cleared = resolved.map(|(alarm, _)| ClusterCommand::ClearAlarm { alarm: alarm.clone() });
     raised.chain(cleared).collect()
 }
+
+#[doc(hidden)]
+pub use self::alarm_commands as changes;

@@ -64,7 +64,7 @@ pub fn alarm_changes(ledger: &Ledger, deadlines: Deadlines, now: Timestamp) -> V
     );
     let incomplete = ledger
         .inspections_from(InspectionNo(0))
-        .filter(|case| is_manifest_due(case, deadlines, now) && ledger.awaits_house_bills(case));
+        .filter(|case| is_manifest_deadline_past(case, deadlines, now) && ledger.awaits_house_bills(case));
     commands.extend(
         incomplete
             .map(|case| ClusterCommand::ExpireHouseBills { inspection: case.no })
@@ -73,7 +73,7 @@ pub fn alarm_changes(ledger: &Ledger, deadlines: Deadlines, now: Timestamp) -> V
     commands
 }
 
-fn is_manifest_due(case: &Inspection, deadlines: Deadlines, now: Timestamp) -> bool {
+fn is_manifest_deadline_past(case: &Inspection, deadlines: Deadlines, now: Timestamp) -> bool {
     now.millis_since(case.ready_at.max(case.announced_at)) > deadlines.manifest_ms
 }
 
@@ -85,7 +85,7 @@ fn alarm_causes(ledger: &Ledger, deadlines: Deadlines, now: Timestamp) -> BTreeM
     causes.extend(ledger.jobs().alarm_causes(now));
     let (mut undeclared, mut overstayed) = (Vec::new(), Vec::new());
     for case in ledger.inspections_from(InspectionNo(0)) {
-        if is_manifest_due(case, deadlines, now)
+        if is_manifest_deadline_past(case, deadlines, now)
             && ledger.awaits_manifest(case)
             && !ledger.awaits_house_bills(case)
             && !case.is_unannounced()
@@ -124,7 +124,7 @@ fn alarm_causes(ledger: &Ledger, deadlines: Deadlines, now: Timestamp) -> BTreeM
             let detail = format!("{equipment} ({no}) left {from} under a permit and has not arrived at {to}");
             causes.insert(AlarmKey::Transit(equipment.clone()), detail);
         }
-        let has_storage_deadline = || case.stage != Stage::Seized && !case.is_simulated();
+        let has_storage_deadline = || case.stage != Stage::Seized && !case.is_exercise();
         if now.millis_since(case.announced_at) > deadlines.storage_ms && has_storage_deadline() {
             overstayed.push(&**case);
         }

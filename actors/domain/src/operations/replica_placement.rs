@@ -14,7 +14,11 @@ use crate::cluster::placement::rendezvous_score;
 use crate::ledger::Ledger;
 use crate::log::event::{Actor, Event};
 
-pub use crate::cluster::replicas::{COPIES, COPIES_MAX, check_zone};
+#[doc(hidden)]
+pub use self::DEFAULT_REPLICAS as COPIES;
+#[doc(hidden)]
+pub use self::MAX_REPLICAS as COPIES_MAX;
+pub use crate::cluster::replicas::{DEFAULT_REPLICAS, MAX_REPLICAS, check_zone};
 
 /// A node that is down for longer than this, in milliseconds of the port's clock, loses its replicas to other nodes. Shorter than
 /// the time to a second disk failure, longer than a reboot.
@@ -24,7 +28,7 @@ pub const MAX_DOWNTIME_MS: u64 = 10 * 60 * 1000;
 pub use self::MAX_DOWNTIME_MS as AWAY_MAX_MS;
 
 /// The version of the first binary that accepts replicas of readings.
-const REPLICATION_SINCE: Version = Version::V2;
+const REPLICATION_MIN_VERSION: Version = Version::V2;
 
 /// Returns the nodes eligible for replicas, sorted by id: members that accept replicas and have not been down for long.
 /// Standbys are excluded because they copy every reading asynchronously.
@@ -33,7 +37,7 @@ pub fn eligible_nodes(ledger: &Ledger, now: Timestamp) -> Vec<NodeId> {
         ledger.node(node).is_some_and(|record| {
             // Clock skew may have put the timestamp in the future.
             let available = record.up || now.0.abs_diff(record.since.0) <= MAX_DOWNTIME_MS;
-            available && record.version >= REPLICATION_SINCE.number()
+            available && record.version >= REPLICATION_MIN_VERSION.number()
         })
     };
     let members = ledger.voting_members();
@@ -48,11 +52,14 @@ pub use self::eligible_nodes as keepers;
 
 /// Sorts nodes by their rendezvous hash for an inspection, highest first. [`Layout::preference_list`] also considers
 /// zones.
-pub fn ranked(inspection: InspectionNo, nodes: &[NodeId]) -> Vec<NodeId> {
+pub fn rank_nodes(inspection: InspectionNo, nodes: &[NodeId]) -> Vec<NodeId> {
     let mut ranked = nodes.to_vec();
     ranked.sort_by_cached_key(|node| Reverse((rendezvous_score(&inspection, *node), *node)));
     ranked
 }
+
+#[doc(hidden)]
+pub use self::rank_nodes as ranked;
 
 /// The inputs of replica placement.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -76,7 +83,7 @@ impl Layout {
         let zoned = |node| (node, ledger.zone(node).to_owned());
         Self {
             nodes: eligible_nodes(ledger, now).into_iter().map(zoned).collect(),
-            copies: ledger.copies() as u64,
+            copies: ledger.replication_factor() as u64,
         }
     }
 
@@ -84,15 +91,20 @@ impl Layout {
     pub fn without_zones(nodes: Vec<NodeId>) -> Self {
         Self {
             nodes: nodes.into_iter().map(|node| (node, String::new())).collect(),
-            copies: COPIES as u64,
+            copies: DEFAULT_REPLICAS as u64,
         }
     }
 
     /// Restricts the layout to a subset of its nodes.
     #[must_use]
-    pub fn only(mut self, keep: impl Fn(NodeId) -> bool) -> Self {
+    pub fn filter_nodes(mut self, keep: impl Fn(NodeId) -> bool) -> Self {
         self.nodes.retain(|(node, _)| keep(*node));
         self
+    }
+
+    #[doc(hidden)]
+    pub fn only(self, keep: impl Fn(NodeId) -> bool) -> Self {
+        self.filter_nodes(keep)
     }
 
     /// Returns the nodes, sorted by id.
@@ -102,7 +114,9 @@ impl Layout {
 
     /// The effective replication factor.
     pub fn copies(&self) -> usize {
-        self.nodes.len().min(usize::try_from(self.copies).unwrap_or(COPIES_MAX))
+        self.nodes
+            .len()
+            .min(usize::try_from(self.copies).unwrap_or(MAX_REPLICAS))
     }
 
     /// The node's zone, or the node itself if it has none.
@@ -122,7 +136,7 @@ impl Layout {
 
     /// The preference list for an inspection's readings: the best node of each zone, then the second best of each, and so on. The
     /// first [`copies`](Self::copies) hold the replicas; the others are fallbacks.
-    pub fn ranked(&self, inspection: InspectionNo) -> Vec<NodeId> {
+    pub fn preference_list(&self, inspection: InspectionNo) -> Vec<NodeId> {
         let mut seen = BTreeMap::new();
         let round = |node: NodeId| {
             (
@@ -133,9 +147,14 @@ impl Layout {
                 node,
             )
         };
-        let mut rounds: Vec<(u32, NodeId)> = ranked(inspection, &self.nodes()).into_iter().map(round).collect();
+        let mut rounds: Vec<(u32, NodeId)> = rank_nodes(inspection, &self.nodes()).into_iter().map(round).collect();
         rounds.sort_by_key(|(round, _)| *round);
         rounds.into_iter().map(|(_, node)| node).collect()
+    }
+
+    #[doc(hidden)]
+    pub fn ranked(&self, inspection: InspectionNo) -> Vec<NodeId> {
+        self.preference_list(inspection)
     }
 
     /// Returns whether `nodes` could hold all replicas of a reading, given their number and zones. If so, a reading may
@@ -147,7 +166,7 @@ impl Layout {
 
 /// The effect of a log entry on raw readings.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Mention {
+pub enum ReadingEvent {
     /// The entry references these readings of an inspection.
     Recorded(InspectionNo, Vec<Digest>),
     /// Readings were deleted from the nodes' disks.
@@ -161,11 +180,14 @@ pub enum Mention {
     Closed(InspectionNo, Timestamp),
 }
 
+#[doc(hidden)]
+pub use self::ReadingEvent as Mention;
+
 /// Returns a log entry's effect on raw readings, if any. Skips unrelated events without decoding them.
 ///
 /// # Errors
 /// Fails if the bytes are not a valid leaf.
-pub fn mentioned(leaf: &[u8]) -> Result<Option<Mention>, CodecError> {
+pub fn decode_reading_event(leaf: &[u8]) -> Result<Option<ReadingEvent>, CodecError> {
     let reader = &mut Reader::new(leaf);
     u8::skip(reader)?;
     CommandNo::skip(reader)?;
@@ -182,24 +204,27 @@ pub fn mentioned(leaf: &[u8]) -> Result<Option<Mention>, CodecError> {
         ref event @ (Event::EvidenceRecorded { inspection, .. }
         | Event::EvidenceAfterConclusion { inspection, .. }
         | Event::RecordReceived { inspection, .. }
-        | Event::ScanRecorded { inspection, .. }) => Mention::Recorded(inspection, event.readings()),
+        | Event::ScanRecorded { inspection, .. }) => ReadingEvent::Recorded(inspection, event.readings()),
         Event::ReadingsDeleted {
             inspections, archived, ..
-        } => Mention::Deleted { inspections, archived },
+        } => ReadingEvent::Deleted { inspections, archived },
         Event::Departed { inspection, .. }
         | Event::Withdrawn { inspection, .. }
-        | Event::VisitClosed { inspection, .. } => Mention::Closed(inspection, at),
+        | Event::VisitClosed { inspection, .. } => ReadingEvent::Closed(inspection, at),
         _ => return Ok(None),
     }))
 }
+
+#[doc(hidden)]
+pub use self::decode_reading_event as mentioned;
 
 /// The readings that a log entry references, with their inspection; `None` if it references none.
 ///
 /// # Errors
 /// Fails if the bytes are not a valid leaf.
 pub fn readings_of(leaf: &[u8]) -> Result<Option<(InspectionNo, Vec<Digest>)>, CodecError> {
-    Ok(match mentioned(leaf)? {
-        Some(Mention::Recorded(inspection, digests)) => Some((inspection, digests)),
+    Ok(match decode_reading_event(leaf)? {
+        Some(ReadingEvent::Recorded(inspection, digests)) => Some((inspection, digests)),
         _ => None,
     })
 }
@@ -221,7 +246,7 @@ mod tests {
     }
 
     fn replicas(inspection: u64, node_ids: &[u64]) -> Vec<NodeId> {
-        ranked(InspectionNo(inspection), &nodes(node_ids))[..COPIES].to_vec()
+        rank_nodes(InspectionNo(inspection), &nodes(node_ids))[..DEFAULT_REPLICAS].to_vec()
     }
 
     #[test]
@@ -243,7 +268,7 @@ mod tests {
         );
     }
 
-    fn zoned(zones: &[&str], copies: u64) -> Layout {
+    fn zoned_layout(zones: &[&str], copies: u64) -> Layout {
         let nodes = (1..)
             .map(NodeId)
             .zip(zones.iter().map(|zone| (*zone).to_owned()))
@@ -253,23 +278,26 @@ mod tests {
 
     #[test]
     fn ranking_spreads_across_zones_and_is_unchanged_without_them() {
-        let layout = zoned(&["a", "a", "a", "b", "b", "c"], 4);
+        let layout = zoned_layout(&["a", "a", "a", "b", "b", "c"], 4);
         let plain = Layout::without_zones(nodes(&[1, 2, 3, 4]));
         for inspection in (0..500).map(InspectionNo) {
-            let order = layout.ranked(inspection);
+            let order = layout.preference_list(inspection);
             assert_eq!([2, 3].map(|copies| layout.count_zones(&order[..copies])), [2, 3]);
             assert!(layout.can_hold_all_copies(&order[..4]));
-            assert_eq!(plain.ranked(inspection), ranked(inspection, &plain.nodes()));
+            assert_eq!(
+                plain.preference_list(inspection),
+                rank_nodes(inspection, &plain.nodes())
+            );
         }
     }
 
     #[test]
     fn holding_all_copies_requires_enough_nodes_and_zones() {
-        let layout = zoned(&["a", "a", "a", "b", "c"], 2);
+        let layout = zoned_layout(&["a", "a", "a", "b", "c"], 2);
         assert!(!layout.can_hold_all_copies(&nodes(&[1, 2, 3])));
         assert!(layout.can_hold_all_copies(&nodes(&[1, 4])));
-        assert!(!zoned(&["a", "b", "c", "d", "e"], 3).can_hold_all_copies(&nodes(&[1, 4])));
-        assert!(zoned(&["a", "a", "a"], 2).can_hold_all_copies(&nodes(&[1, 2])));
+        assert!(!zoned_layout(&["a", "b", "c", "d", "e"], 3).can_hold_all_copies(&nodes(&[1, 4])));
+        assert!(zoned_layout(&["a", "a", "a"], 2).can_hold_all_copies(&nodes(&[1, 2])));
     }
 
     fn apply(ledger: &mut Ledger, at: u64, body: CommandBody) {
@@ -286,7 +314,7 @@ mod tests {
         let mut ledger = Ledger::new();
         let bootstrap = ClusterCommand::Found {
             cluster: ClusterId([1; 16]),
-            policy: Policy::first().into(),
+            policy: Policy::initial().into(),
         };
         apply(&mut ledger, 1, CommandBody::Cluster(bootstrap));
         for node in 1..=3_u8 {
@@ -335,7 +363,7 @@ mod tests {
     }
 
     #[test]
-    fn decodes_recorded_closed_and_deleted_mentions() {
+    fn decodes_recorded_closed_and_deleted_reading_events() {
         let evidence = |digest: u8, measured: bool| Evidence {
             modality: if measured {
                 Modality::Radiation
@@ -371,7 +399,7 @@ mod tests {
                 },
                 event,
             };
-            mentioned(&leaf.bytes())
+            decode_reading_event(&leaf.bytes())
         };
         let inspection = InspectionNo(4);
         let recorded = Event::EvidenceRecorded {
@@ -381,7 +409,7 @@ mod tests {
             completes_pass: true,
         };
         let digests = vec![Digest([1; 32]), Digest([3; 32])];
-        assert_eq!(leaf(recorded), Ok(Some(Mention::Recorded(inspection, digests))));
+        assert_eq!(leaf(recorded), Ok(Some(ReadingEvent::Recorded(inspection, digests))));
         let late = Event::EvidenceAfterConclusion {
             inspection,
             evidence: vec![evidence(6, true)],
@@ -389,13 +417,13 @@ mod tests {
         };
         assert_eq!(
             leaf(late),
-            Ok(Some(Mention::Recorded(inspection, vec![Digest([6; 32])])))
+            Ok(Some(ReadingEvent::Recorded(inspection, vec![Digest([6; 32])])))
         );
         let departed = Event::Departed {
             inspection,
             equipment: "MSKU1234565".parse().unwrap(),
         };
-        assert_eq!(leaf(departed), Ok(Some(Mention::Closed(inspection, Timestamp(9)))));
+        assert_eq!(leaf(departed), Ok(Some(ReadingEvent::Closed(inspection, Timestamp(9)))));
         let deleted = Event::ReadingsDeleted {
             fate: Fate::Released,
             rule: DeletionRule::Age { days: 30 },
@@ -403,12 +431,12 @@ mod tests {
             inspections: vec![inspection],
             archived: false,
         };
-        let mention = Mention::Deleted {
+        let expected = ReadingEvent::Deleted {
             inspections: vec![inspection],
             archived: false,
         };
-        assert_eq!(leaf(deleted), Ok(Some(mention)));
+        assert_eq!(leaf(deleted), Ok(Some(expected)));
         assert_eq!(leaf(Event::Enqueued { inspection }), Ok(None));
-        assert!(mentioned(&[1, 2, 3]).is_err());
+        assert!(decode_reading_event(&[1, 2, 3]).is_err());
     }
 }

@@ -12,15 +12,17 @@ use crate::screening::policy::Policy;
 use crate::sensing::evidence::{Ability, Score, ThreatFamily};
 use crate::sensing::gas::{Gas, GasReading};
 
-pub use cargo::CarbonDioxide;
-pub use declared::{gas_hazards_in, keep_gas_remarks};
+#[doc(hidden)]
+pub use self::CarbonDioxideResult as CarbonDioxide;
+pub use cargo::CarbonDioxideResult;
+pub use declared::{add_gas_hazard_references, gas_hazards_in};
 
 /// The maximum number of measurements that officers can record per inspection.
 pub const AIR_CHECKS_MAX: usize = 64;
 /// How long a safe reading remains valid, given that cargo keeps emitting gas. Shorter after venting, as the gas builds
 /// up again.
-const VALID_MS: u64 = 24 * 3600 * 1000;
-const VALID_AFTER_VENTING_MS: u64 = 2 * 3600 * 1000;
+const READING_TTL_MS: u64 = 24 * 3600 * 1000;
+const READING_TTL_AFTER_VENTING_MS: u64 = 2 * 3600 * 1000;
 
 /// A measurement with an officer's meter.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -36,17 +38,17 @@ pub struct AirCheck {
 canonical!(struct AirCheck { gases, vented, measured_at });
 
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) struct RecordedCheck {
+pub(crate) struct RecordedAirCheck {
     pub(crate) check: Arc<AirCheck>,
     pub(crate) by: Principal,
     pub(crate) at: Timestamp,
 }
 
-canonical!(struct RecordedCheck { check, by, at });
+canonical!(struct RecordedAirCheck { check, by, at });
 
 /// A visit's air checks. An empty list encodes to zero bytes, for compatibility with existing snapshots.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
-pub(crate) struct AirChecks(pub(crate) Vec<RecordedCheck>);
+pub(crate) struct AirChecks(pub(crate) Vec<RecordedAirCheck>);
 
 /// Unambiguous because the visit's next field is an `Option`, whose encoding starts with 0 or 1.
 const AIR_CHECKS_TAG: u8 = 2;
@@ -125,13 +127,13 @@ pub struct AirAssessment<'a> {
     /// A document has UN 3359, or a goods description or remark mentions fumigation.
     pub fumigation_declared: bool,
     /// The most significant carbon dioxide result. Unaffected by later venting.
-    pub carbon_dioxide: CarbonDioxide,
+    pub carbon_dioxide: CarbonDioxideResult,
 }
 
 impl Exposure {
-    fn of(reading: &GasReading, limit: Option<Score>, unreliable: bool) -> Self {
+    fn classify(reading: &GasReading, limit: Option<Score>, unreliable: bool) -> Self {
         let Some(limit) = limit else { return Self::NoLimit };
-        let (hazardous, inconclusive) = match reading.gas.has_minimum() {
+        let (hazardous, inconclusive) = match reading.gas.limit_is_minimum() {
             true => (
                 reading.detected() < Some(limit) || reading.exceeds_maximum(),
                 reading.over_range,
@@ -155,8 +157,8 @@ impl<'a> GasResult<'a> {
     /// - A hazard persists until a reading after venting is within the limit.
     /// - A non-detection by an insufficiently sensitive instrument does not override a more sensitive reading.
     /// - A detected gas without a limit persists like a hazard, until it is no longer detected after venting.
-    fn of(gas: Gas, measurements: &[Measurement<'a>], policy: &Policy, now: Timestamp) -> Self {
-        let (limit, marker_of) = (policy.exposure_limit(gas), policy.marker_of(gas));
+    fn assess(gas: Gas, measurements: &[Measurement<'a>], policy: &Policy, now: Timestamp) -> Self {
+        let (limit, marker_of) = (policy.exposure_limit(gas), policy.family_indicated_by(gas));
         let (mut exposure, mut effective) = (Exposure::NotMeasured, None::<(GasReading, Measurement<'a>)>);
         let (mut ever_vented, mut vented_since, mut expires) = (false, false, now);
         for measurement in measurements {
@@ -165,7 +167,7 @@ impl<'a> GasResult<'a> {
             let Some(reading) = measurement.gases.iter().find(|one| one.gas == gas) else {
                 continue;
             };
-            let next = Exposure::of(reading, limit, measurement.unreliable);
+            let next = Exposure::classify(reading, limit, measurement.unreliable);
             // Compare recording times, so that a mistyped measurement time cannot let an earlier clean reading clear a
             // hazard.
             let may_clear =
@@ -182,9 +184,11 @@ impl<'a> GasResult<'a> {
             };
             if replaces {
                 (exposure, effective, vented_since) = (next, Some((*reading, *measurement)), false);
-                expires = measurement
-                    .at
-                    .plus_millis(if ever_vented { VALID_AFTER_VENTING_MS } else { VALID_MS });
+                expires = measurement.at.plus_millis(if ever_vented {
+                    READING_TTL_AFTER_VENTING_MS
+                } else {
+                    READING_TTL_MS
+                });
             }
         }
         if exposure == Exposure::WithinLimit && now > expires {
@@ -234,7 +238,7 @@ impl Inspection {
             vented: false,
             unreliable: recorded
                 .evidence
-                .total()
+                .final_step()
                 .is_none_or(|step| step.ability != Ability::Clear),
         });
         let by_officers = self.visit.air.0.iter().map(|recorded| Measurement {
@@ -251,24 +255,29 @@ impl Inspection {
     }
 
     /// Assesses the container's air at `now` against the active policy's limits.
-    pub fn air(&self, policy: &Policy, now: Timestamp) -> AirAssessment<'_> {
+    pub fn assess_air(&self, policy: &Policy, now: Timestamp) -> AirAssessment<'_> {
         let measurements = self.air_measurements();
         let measured = measurements.iter().flat_map(|one| one.gases).map(|one| one.gas);
         let mut seen = std::collections::BTreeSet::new();
         let gases = policy.required_gases().chain(measured).filter(|gas| seen.insert(*gas));
-        let mut gases = Vec::from_iter(gases.map(|gas| GasResult::of(gas, &measurements, policy, now)));
+        let mut gases = Vec::from_iter(gases.map(|gas| GasResult::assess(gas, &measurements, policy, now)));
         gases.sort_by_key(|one| std::cmp::Reverse((one.is_safety_relevant(), one.exposure)));
         let worst = gases.first().filter(|one| one.is_safety_relevant());
         let carbon_dioxide = measurements
             .iter()
-            .map(|one| CarbonDioxide::of(one.gases, &self.manifest));
-        let carbon_dioxide = carbon_dioxide.max_by_key(|one| (*one == CarbonDioxide::Explained, one.excess()));
+            .map(|one| CarbonDioxideResult::assess(one.gases, &self.manifest));
+        let carbon_dioxide = carbon_dioxide.max_by_key(|one| (*one == CarbonDioxideResult::Explained, one.excess()));
         AirAssessment {
             exposure: worst.map_or(Exposure::NotMeasured, |one| one.exposure),
             fumigation_declared: self.declares_fumigation(),
-            carbon_dioxide: carbon_dioxide.unwrap_or(CarbonDioxide::Unknown),
+            carbon_dioxide: carbon_dioxide.unwrap_or(CarbonDioxideResult::Unknown),
             gases,
             measurements,
         }
+    }
+
+    #[doc(hidden)]
+    pub fn air(&self, policy: &Policy, now: Timestamp) -> AirAssessment<'_> {
+        self.assess_air(policy, now)
     }
 }

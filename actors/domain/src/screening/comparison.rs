@@ -13,8 +13,8 @@ use std::collections::BTreeSet;
 pub(crate) use self::baseline::Baseline;
 use self::goods::Strictness;
 use crate::freight::consignments::merge_as_one_load;
-use crate::freight::declarations::{TARE_ALLOWANCE_G, declares_goods, lacks_cargo_info, revised};
-use crate::freight::document::{DocumentKind, MANIFEST_FORMAT};
+use crate::freight::declarations::{TARE_ALLOWANCE_G, declares_goods, lacks_cargo_info, revise_declarations};
+use crate::freight::document::{DocumentKind, MANIFEST_FORMAT_PREFIX};
 use crate::freight::house_bills::split_added;
 use crate::freight::manifest::Manifest;
 use crate::freight::manifest::packed::PackedManifest;
@@ -82,9 +82,9 @@ pub(crate) struct VisitDocuments<'a> {
     /// Seals applied by officers after an examination.
     pub(crate) customs_seals: Vec<&'a str>,
     /// Whether selection is final, because a lane or an officer has handled the container or it has left.
-    pub(crate) judged: bool,
+    pub(crate) is_selection_final: bool,
     /// Whether the declared goods determine if the container is checked at all.
-    pub(crate) selective: bool,
+    pub(crate) selection_depends_on_goods: bool,
     /// `None` before cluster version 6: older versions compare with the current declarations.
     pub(crate) baseline: Option<&'a Baseline>,
 }
@@ -93,21 +93,21 @@ impl VisitDocuments<'_> {
     /// Returns the differences caused by adding `new`, replacing the declaration at `index` with `new`, or removing the
     /// declaration at `index`.
     pub(crate) fn compare_revision(&self, new: Option<&PackedManifest>, index: Option<u32>) -> Vec<Discrepancy> {
-        let after = revised(self.declarations, new.cloned(), index);
+        let after = revise_declarations(self.declarations, new.cloned(), index);
         let old = index.and_then(|index| self.declarations.get(index as usize));
         // A replaced plan still takes part in the comparison.
         let displaced =
             old.filter(|old| is_plan(old) && new.is_some_and(|new| !is_plan(new) || old.empty != new.empty));
-        let mut found = self.new_conflicts(&after, displaced);
+        let mut discrepancies = self.new_conflicts(&after, displaced);
         let has_goods = |documents: &[PackedManifest]| documents.iter().any(|one| declares_goods(one));
-        if self.judged {
+        if self.is_selection_final {
             let (new_load, old_load) = (merge_as_one_load(&after), merge_as_one_load(self.declarations));
             let strictness = if old.is_some_and(|old| declares_goods(old)) {
                 Strictness::Strict
             } else {
                 Strictness::Loose
             };
-            found.extend(changes_since(
+            discrepancies.extend(changes_since(
                 &new_load,
                 &self.released_load(),
                 &old_load,
@@ -120,29 +120,29 @@ impl VisitDocuments<'_> {
                 } else {
                     "no goods any more"
                 };
-                found.push(Discrepancy::declared(
+                discrepancies.push(Discrepancy::declared(
                     Difference::Goods,
                     format!("a later document declares {description}"),
                 ));
             } else if let Some((Difference::Goods, removed)) =
                 goods::worst_difference(&old_load, &new_load, Strictness::CodesOnly)
             {
-                found.push(Discrepancy::declared(
+                discrepancies.push(Discrepancy::declared(
                     Difference::Goods,
                     format!("a later document declares no more {removed}"),
                 ));
             }
         } else if let Some(old) =
-            old.filter(|old| self.selective && !is_plan(old) && (declares_goods(old) || old.empty))
+            old.filter(|old| self.selection_depends_on_goods && !is_plan(old) && (declares_goods(old) || old.empty))
         {
             match new {
                 Some(new) if !declares_goods(new) && !new.empty && !old.empty => {
-                    found.push(Discrepancy::declared(
+                    discrepancies.push(Discrepancy::declared(
                         Difference::Goods,
                         "an amendment declares no goods any more",
                     ));
                 }
-                Some(new) => found.extend(changes_since(
+                Some(new) => discrepancies.extend(changes_since(
                     split_added(new, old).as_ref().map_or(&**new, |(kept, _)| kept),
                     self.first_version(old),
                     old,
@@ -152,37 +152,39 @@ impl VisitDocuments<'_> {
                 // Declaring other goods and then cancelling the first document counts as a replacement.
                 None if has_goods(&after) && !has_goods(&self.declarations[..index.unwrap_or(0) as usize]) => {
                     let changed = goods::worst_difference(&merge_as_one_load(&after), old, Strictness::Loose);
-                    found.extend(changed.map(|(kind, description)| {
+                    discrepancies.extend(changed.map(|(kind, description)| {
                         Discrepancy::declared(kind, format!("a cancellation leaves {description}"))
                     }));
                 }
                 None => {}
             }
         }
-        found.extend(new.into_iter().flat_map(|new| self.new_identifiers(new)));
-        let has_new_seal = found.iter().any(|one| one.kind == Difference::Seal);
-        found.extend(self.detect_reload_after_revision(new, index, has_new_seal));
-        dedup_by_kind(found)
+        discrepancies.extend(new.into_iter().flat_map(|new| self.seal_and_route_discrepancies(new)));
+        let has_new_seal = discrepancies.iter().any(|one| one.kind == Difference::Seal);
+        discrepancies.extend(self.detect_reload_after_revision(new, index, has_new_seal));
+        dedup_by_kind(discrepancies)
     }
 
-    /// Returns the differences in a document that changes no declaration. `earlier_version` is the existing declaration
+    /// Returns the differences in a document that changes no declaration. `earlier_version_index` is the existing declaration
     /// with the same reference, if any.
     pub(crate) fn compare_report(
         &self,
         new: &PackedManifest,
-        version: Option<&PackedManifest>,
+        earlier_version: Option<&PackedManifest>,
         sender: &str,
     ) -> Vec<Discrepancy> {
-        let mut found = match is_plan(new) {
+        let mut discrepancies = match is_plan(new) {
             true => self.new_conflicts(self.declarations, Some(new)),
             false if lacks_cargo_info(new) || self.declarations.iter().any(|document| document.same_cargo(new)) => {
                 Vec::new()
             }
             false => {
-                let known = version.cloned().unwrap_or_else(|| merge_as_one_load(self.declarations));
-                let released =
-                    version.map_or_else(|| self.released_load(), |document| self.first_version(document).clone());
-                let strictness = if self.selective {
+                let known = earlier_version
+                    .cloned()
+                    .unwrap_or_else(|| merge_as_one_load(self.declarations));
+                let released = earlier_version
+                    .map_or_else(|| self.released_load(), |document| self.first_version(document).clone());
+                let strictness = if self.selection_depends_on_goods {
                     Strictness::Strict
                 } else {
                     Strictness::CodesOnly
@@ -193,10 +195,10 @@ impl VisitDocuments<'_> {
                 }
             }
         };
-        found.extend(self.new_identifiers(new));
-        found.extend(self.detect_load_change(new));
-        found.extend(self.detect_reload(Some(new)));
-        dedup_by_kind(found)
+        discrepancies.extend(self.seal_and_route_discrepancies(new));
+        discrepancies.extend(self.detect_load_change(new));
+        discrepancies.extend(self.detect_reload(Some(new)));
+        dedup_by_kind(discrepancies)
     }
 
     fn reported_documents(&self, filter: fn(ReportKind) -> bool) -> impl Iterator<Item = &PackedManifest> {
@@ -205,12 +207,12 @@ impl VisitDocuments<'_> {
     }
 
     fn new_conflicts(&self, declarations: &[PackedManifest], extra: Option<&PackedManifest>) -> Vec<Discrepancy> {
-        let mut found = self.conflicts(declarations, extra);
-        if !found.is_empty() && !self.declarations.is_empty() {
+        let mut discrepancies = self.conflicts(declarations, extra);
+        if !discrepancies.is_empty() && !self.declarations.is_empty() {
             let known = self.conflicts(self.declarations, None);
-            found.retain(|discrepancy| !known.iter().any(|old| discrepancy.repeats(old)));
+            discrepancies.retain(|discrepancy| !known.iter().any(|old| discrepancy.repeats(old)));
         }
-        found
+        discrepancies
     }
 
     fn conflicts(&self, declarations: &[PackedManifest], extra: Option<&PackedManifest>) -> Vec<Discrepancy> {
@@ -222,7 +224,7 @@ impl VisitDocuments<'_> {
                 .iter()
                 .filter(|document| !is_plan(document) && !lacks_cargo_info(document)),
         );
-        let mut found = Vec::new();
+        let mut discrepancies = Vec::new();
         let [planned, declared] = [&plans, &manifests].map(|documents| {
             (
                 documents.iter().any(|document| document.empty),
@@ -230,19 +232,19 @@ impl VisitDocuments<'_> {
             )
         });
         match (planned, declared) {
-            (_, (true, true)) => found.push(Discrepancy::declared(
+            (_, (true, true)) => discrepancies.push(Discrepancy::declared(
                 Difference::Empty,
                 "its declarations disagree on whether it is empty",
             )),
-            ((_, true), (true, _)) => found.push(Discrepancy::observed(
+            ((_, true), (true, _)) => discrepancies.push(Discrepancy::observed(
                 Difference::Empty,
                 "the plan says full, the manifest empty",
             )),
-            ((true, true), _) => found.push(Discrepancy::observed(
+            ((true, true), _) => discrepancies.push(Discrepancy::observed(
                 Difference::Empty,
                 "one plan or report says empty, another full",
             )),
-            ((true, _), (_, true)) => found.push(Discrepancy::observed(
+            ((true, _), (_, true)) => discrepancies.push(Discrepancy::observed(
                 Difference::Empty,
                 "the plan says empty, the manifest full",
             )),
@@ -251,16 +253,16 @@ impl VisitDocuments<'_> {
         for heavy in plans
             .iter()
             .chain(&manifests)
-            .filter(|document| document.empty && is_heavy(document))
+            .filter(|document| document.empty && exceeds_empty_mass(document))
         {
             let mass = heavy.declared_mass_g().unwrap_or(0);
             let detail = format!("it is called empty, and weighs {} kg", mass / 1000);
-            found.push(Discrepancy {
+            discrepancies.push(Discrepancy {
                 excess_g: Some(mass.into()),
                 ..Discrepancy::observed(Difference::Empty, detail)
             });
         }
-        if !plans.is_empty() && (self.judged || !manifests.is_empty()) {
+        if !plans.is_empty() && (self.is_selection_final || !manifests.is_empty()) {
             let load = merge_as_one_load(declarations);
             let masses = || {
                 plans
@@ -273,11 +275,11 @@ impl VisitDocuments<'_> {
             } else {
                 load.declared_mass_g().or_else(|| masses().next())
             };
-            found.extend(masses().filter_map(|mass| Discrepancy::from_masses(mass, stated?)));
+            discrepancies.extend(masses().filter_map(|mass| Discrepancy::from_masses(mass, stated?)));
             // An empty tank may hold a residue.
             let laden = plans.iter().filter(|document| !document.empty);
             let planned = BTreeSet::from_iter(laden.flat_map(|document| un_numbers(document)));
-            found.extend(planned.difference(&un_numbers(&load)).map(|number| {
+            discrepancies.extend(planned.difference(&un_numbers(&load)).map(|number| {
                 let detail = format!("the plan has dangerous goods UN {number:04}, the manifest does not");
                 Discrepancy::observed(Difference::DangerousGoods, detail)
             }));
@@ -287,11 +289,11 @@ impl VisitDocuments<'_> {
         let is_weight_list =
             |document: &&PackedManifest| DocumentKind::of(document) == DocumentKind::List && document.goods.is_empty();
         if manifests.iter().any(is_weight_list) {
-            let mass_of = |tally: bool| {
+            let mass_of = |from_weight_lists: bool| {
                 merge_as_one_load(&Vec::from_iter(
                     manifests
                         .iter()
-                        .filter(|document| is_weight_list(document) == tally)
+                        .filter(|document| is_weight_list(document) == from_weight_lists)
                         .map(|document| (*document).clone()),
                 ))
                 .declared_mass_g()
@@ -299,18 +301,19 @@ impl VisitDocuments<'_> {
             let both = mass_of(true)
                 .zip(mass_of(false))
                 .filter(|(mass, stated)| (1..*mass).contains(stated));
-            found.extend(both.and_then(|(mass, stated)| Discrepancy::from_masses(mass, stated)));
+            discrepancies.extend(both.and_then(|(mass, stated)| Discrepancy::from_masses(mass, stated)));
         }
-        found.extend(goods::disagreements(declarations).map(|detail| Discrepancy::declared(Difference::Goods, detail)));
-        found
+        discrepancies
+            .extend(goods::disagreements(declarations).map(|detail| Discrepancy::declared(Difference::Goods, detail)));
+        discrepancies
     }
 
     /// Returns differences for seals, destinations and vessels that match no earlier document, and for a new "remains
     /// on board" status.
-    fn new_identifiers(&self, new: &PackedManifest) -> Vec<Discrepancy> {
+    fn seal_and_route_discrepancies(&self, new: &PackedManifest) -> Vec<Discrepancy> {
         let reported = self.reported_documents(|kind| kind != ReportKind::Elsewhere);
         let earlier = Vec::from_iter(self.declarations.iter().chain(reported));
-        let mut found = Vec::new();
+        let mut discrepancies = Vec::new();
         let mut seals = BTreeSet::from_iter(
             earlier
                 .iter()
@@ -320,7 +323,7 @@ impl VisitDocuments<'_> {
         if !seals.is_empty() {
             seals.extend(self.customs_seals.iter().map(|seal| search_key(seal)));
             let unknown = new.seals.iter().find(|seal| !seals.contains(&search_key(seal)));
-            found.extend(unknown.map(|seal| {
+            discrepancies.extend(unknown.map(|seal| {
                 Discrepancy::observed(Difference::Seal, format!("no earlier document has the seal {seal}"))
             }));
         }
@@ -340,12 +343,12 @@ impl VisitDocuments<'_> {
             let port = search_key(&new.routing.discharge_port);
             let mut calls = outbound_routings.iter().flat_map(|entry| &entry.outbound);
             if let Some(before) = ports.first().filter(|_| !port.is_empty() && !ports.contains(&port)) {
-                found.push(Discrepancy::observed(
+                discrepancies.push(Discrepancy::observed(
                     Difference::Route,
                     format!("it is bound for {port} instead of {before}"),
                 ));
             } else if !outbound_routings.is_empty() && calls.all(|entry| entry.same_vessel(call) == Some(false)) {
-                found.push(Discrepancy::observed(
+                discrepancies.push(Discrepancy::observed(
                     Difference::Route,
                     format!("it leaves on another vessel, {call}"),
                 ));
@@ -353,12 +356,12 @@ impl VisitDocuments<'_> {
         }
         let remains_on_board = |entry: &PackedManifest| entry.routing.direction == Some(Direction::RemainingOnBoard);
         if remains_on_board(new) && !earlier.is_empty() && !earlier.iter().any(|entry| remains_on_board(entry)) {
-            found.push(Discrepancy::observed(
+            discrepancies.push(Discrepancy::observed(
                 Difference::Visit,
                 "a further document says that it remains on board",
             ));
         }
-        found
+        discrepancies
     }
 }
 
@@ -371,33 +374,34 @@ fn changes_since(
     strictness: Strictness,
     detail_prefix: &str,
 ) -> Vec<Discrepancy> {
-    let mut found = changes(new, released, strictness, detail_prefix);
+    let mut discrepancies = load_changes(new, released, strictness, detail_prefix);
     if released != previous {
-        let recent = changes(new, previous, strictness, detail_prefix).into_iter();
-        found.extend(recent.filter(|discrepancy| matches!(discrepancy.kind, Difference::Goods | Difference::Empty)));
+        let recent = load_changes(new, previous, strictness, detail_prefix).into_iter();
+        discrepancies
+            .extend(recent.filter(|discrepancy| matches!(discrepancy.kind, Difference::Goods | Difference::Empty)));
     }
-    found
+    discrepancies
 }
 
 /// Returns the differences between two versions of a declared load.
-fn changes(new: &Manifest, old: &Manifest, strictness: Strictness, detail_prefix: &str) -> Vec<Discrepancy> {
-    let mut found = Vec::new();
+fn load_changes(new: &Manifest, old: &Manifest, strictness: Strictness, detail_prefix: &str) -> Vec<Discrepancy> {
+    let mut differences = Vec::new();
     if new.empty && !old.empty {
-        found.push((Difference::Empty, "an empty container instead of goods".to_owned()));
+        differences.push((Difference::Empty, "an empty container instead of goods".to_owned()));
     } else if old.empty && !new.empty {
-        found.push((
+        differences.push((
             Difference::Empty,
             "goods in a container that was declared empty".to_owned(),
         ));
     } else {
-        found.extend(goods::worst_difference(new, old, strictness));
+        differences.extend(goods::worst_difference(new, old, strictness));
         let numbers = Vec::from_iter(
             un_numbers(new)
                 .difference(&un_numbers(old))
                 .map(|number| format!("UN {number}")),
         );
         if !numbers.is_empty() {
-            found.push((
+            differences.push((
                 Difference::DangerousGoods,
                 format!("dangerous goods, {}", numbers.join(", ")),
             ));
@@ -407,7 +411,7 @@ fn changes(new: &Manifest, old: &Manifest, strictness: Strictness, detail_prefix
             .zip(old.declared_mass_g())
             .filter(|(new_mass, _)| *new_mass > 0)
         {
-            found.extend(mass_difference(new_mass, old_mass).map(|kind| {
+            differences.extend(mass_difference(new_mass, old_mass).map(|kind| {
                 (
                     kind,
                     format!("{} kg instead of {} kg", new_mass / 1000, old_mass / 1000),
@@ -416,7 +420,7 @@ fn changes(new: &Manifest, old: &Manifest, strictness: Strictness, detail_prefix
         }
     }
     Vec::from_iter(
-        found
+        differences
             .into_iter()
             .map(|(kind, description)| Discrepancy::declared(kind, format!("{detail_prefix} {description}"))),
     )
@@ -431,13 +435,16 @@ fn mass_difference(mass: u64, stated: u64) -> Option<Difference> {
 }
 
 /// Retains the first difference of each kind. An empty/full mismatch suppresses the mass differences that it explains.
-fn dedup_by_kind(mut found: Vec<Discrepancy>) -> Vec<Discrepancy> {
+fn dedup_by_kind(mut discrepancies: Vec<Discrepancy>) -> Vec<Discrepancy> {
     let mut seen = BTreeSet::new();
-    if found.iter().any(|discrepancy| discrepancy.kind == Difference::Empty) {
+    if discrepancies
+        .iter()
+        .any(|discrepancy| discrepancy.kind == Difference::Empty)
+    {
         seen.extend([Difference::Mass, Difference::Load, Difference::Reloaded]);
     }
-    found.retain(|discrepancy| seen.insert(discrepancy.kind));
-    found
+    discrepancies.retain(|discrepancy| seen.insert(discrepancy.kind));
+    discrepancies
 }
 
 fn un_numbers(manifest: &Manifest) -> BTreeSet<u16> {
@@ -449,16 +456,16 @@ pub(crate) fn is_plan(document: &Manifest) -> bool {
 }
 
 fn is_laden(document: &Manifest) -> bool {
-    !document.empty && (document.routing.full || !document.goods.is_empty() || is_heavy(document))
+    !document.empty && (document.routing.full || !document.goods.is_empty() || exceeds_empty_mass(document))
 }
 
 /// Returns whether the declared mass is too high for an empty container. EDIFACT masses already have the tare
 /// subtracted.
-fn is_heavy(document: &Manifest) -> bool {
+fn exceeds_empty_mass(document: &Manifest) -> bool {
     let is_net = document
         .document
         .iter()
-        .any(|one| one.format.starts_with("edifact/") || one.format.starts_with(MANIFEST_FORMAT));
+        .any(|one| one.format.starts_with("edifact/") || one.format.starts_with(MANIFEST_FORMAT_PREFIX));
     document.declared_mass_g()
         > Some(if is_net && document.empty {
             MASS_TOLERANCE_G
@@ -468,6 +475,6 @@ fn is_heavy(document: &Manifest) -> bool {
 }
 
 /// Returns whether a document declares the container empty and states no mass that contradicts this.
-pub(crate) fn is_really_empty(document: &Manifest) -> bool {
-    document.empty && !is_heavy(document)
+pub(crate) fn is_plausibly_empty(document: &Manifest) -> bool {
+    document.empty && !exceeds_empty_mass(document)
 }

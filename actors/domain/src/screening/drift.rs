@@ -19,7 +19,7 @@ use imbl::OrdMap;
 use crate::base::codec::canonical;
 use crate::base::id::{DeviceId, EntryNo, InspectionNo, LaneId, Timestamp};
 use crate::screening::fusion::{Reason, Verdict};
-use crate::screening::policy::{SensorKind, Share, Tier, Watch, WeightReference};
+use crate::screening::policy::{DriftBaseline, SensorKind, Share, Tier, WeightBaseline};
 use crate::sensing::evidence::{Ability, Evidence, Modality, ThreatFamily, Weights};
 
 pub use crate::screening::chart_key::ChartKey;
@@ -53,7 +53,7 @@ impl fmt::Display for Trend {
 
 /// A one-sided CUSUM statistic.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
-pub struct Sum {
+pub struct Cusum {
     /// The accumulated evidence for a shift, in micro-nats. Ranges from 0 to slightly above the limit.
     pub nats: u64,
     /// The number of containers since the sum was last 0, which estimates when the shift began.
@@ -62,9 +62,12 @@ pub struct Sum {
     pub since: Timestamp,
 }
 
-canonical!(struct Sum { nats, run, since });
+#[doc(hidden)]
+pub use self::Cusum as Sum;
 
-impl Sum {
+canonical!(struct Cusum { nats, run, since });
+
+impl Cusum {
     fn add(&mut self, step: i64, at: Timestamp) {
         if self.run == 0 {
             self.since = at;
@@ -84,9 +87,9 @@ pub struct Chart {
     /// The number of containers observed since the last reset.
     pub seen: u64,
     /// The statistic for an upward shift.
-    pub rises: Sum,
+    pub rises: Cusum,
     /// The statistic for a downward shift. Always 0 for shares.
-    pub falls: Sum,
+    pub falls: Cusum,
 }
 
 canonical!(struct Chart { lane, modality, seen, rises, falls });
@@ -132,7 +135,7 @@ canonical!(struct ActiveDriftAlarm { alarm, entry, at });
 
 /// A conclusion, as input to the charts.
 #[derive(Debug, Clone, Copy)]
-pub struct Observed<'a> {
+pub struct DriftObservation<'a> {
     /// The inspection.
     pub inspection: InspectionNo,
     /// The lane that scanned the container, if any.
@@ -144,6 +147,9 @@ pub struct Observed<'a> {
     /// The verdict on that evidence.
     pub verdict: &'a Verdict,
 }
+
+#[doc(hidden)]
+pub use self::DriftObservation as Observed;
 
 /// All drift charts and their active alarms. Cloning is O(1).
 #[derive(Debug, Clone, PartialEq, Default)]
@@ -159,60 +165,75 @@ impl Charts {
     ///
     /// An alarm is returned again for later conclusions until it is passed to [`Self::activate_alarm`]. Charts with an
     /// active alarm are not updated. Share charts ignore conclusions that depend on a drifting device.
-    pub fn observe(&mut self, watch: &Watch, observed: &Observed<'_>) -> Vec<DriftAlarm> {
-        self.observe_with(watch, &[], observed)
+    pub fn observe(&mut self, baseline: &DriftBaseline, observation: &DriftObservation<'_>) -> Vec<DriftAlarm> {
+        self.observe_with_sensor_kinds(baseline, &[], observation)
     }
 
     /// Like [`Self::observe`], for a policy with custom sensor kinds. Their charts count the calibrated weight once,
     /// however many families receive it.
-    pub fn observe_with(&mut self, watch: &Watch, kinds: &[SensorKind], observed: &Observed<'_>) -> Vec<DriftAlarm> {
+    pub fn observe_with_sensor_kinds(
+        &mut self,
+        baseline: &DriftBaseline,
+        kinds: &[SensorKind],
+        observation: &DriftObservation<'_>,
+    ) -> Vec<DriftAlarm> {
         let mut alarms = Vec::new();
-        for evidence in observed.evidence {
+        for evidence in observation.evidence {
             let kind = kinds.iter().find(|kind| kind.accepts(evidence));
-            let sum = weight(evidence, observed.verdict).and_then(|sum| match evidence.modality {
+            let sum = charted_weight(evidence, observation.verdict).and_then(|sum| match evidence.modality {
                 Modality::Custom(_) => kind.map(|kind| kind.weight_of(evidence)),
                 _ => Some(sum),
             });
-            let (Some(reference), Some(sum)) = (watch.weight(evidence.modality), sum) else {
+            let (Some(reference), Some(sum)) = (baseline.weight_baseline(evidence.modality), sum) else {
                 continue;
             };
             // An image algorithm gets its own chart, because the device's chart already tracks the imager.
             let image_algorithm = kind.filter(|kind| kind.sensor() != kind.modality());
-            let [rise, fall] = increments(watch, reference, sum);
+            let [rise, fall] = increments(baseline, reference, sum);
             let (key, lane, modality) = match (image_algorithm, &evidence.readings) {
                 (Some(kind), _) => (ChartKey::Algorithm(kind.name), None, Some(evidence.modality)),
                 (None, Some(range)) => (
                     ChartKey::Device(range.device.clone()),
-                    observed.lane,
+                    observation.lane,
                     Some(evidence.modality),
                 ),
                 (None, None) => (ChartKey::Declarations, None, None),
             };
-            alarms.extend(self.update_chart(watch, observed, key, (lane, modality), (rise, Some(fall))));
+            alarms.extend(self.update_chart(baseline, observation, key, (lane, modality), (rise, Some(fall))));
         }
         // A verdict based on a drifting device reflects that device's fault, not the port's traffic.
-        let uses_drifting_source = observed.verdict.reasons.iter().any(|reason| {
+        let uses_drifting_source = observation.verdict.reasons.iter().any(|reason| {
             let Reason::Drifting { chart, .. } = reason else {
                 return false;
             };
             matches!(chart, ChartKey::Device(_) | ChartKey::Algorithm(_))
         });
-        for reference in watch.shares.iter().filter(|_| !uses_drifting_source) {
-            let step = match reference.share.counts(observed.evidence, observed.verdict) {
+        for reference in baseline.shares.iter().filter(|_| !uses_drifting_source) {
+            let step = match reference.share.includes(observation.evidence, observation.verdict) {
                 true => i64::from(reference.hit),
                 false => -i64::from(reference.toll),
             };
             let key = ChartKey::Share(reference.share);
-            alarms.extend(self.update_chart(watch, observed, key, (None, None), (step, None)));
+            alarms.extend(self.update_chart(baseline, observation, key, (None, None), (step, None)));
         }
         alarms.sort_by(|a, b| a.chart.cmp(&b.chart));
         alarms
     }
 
+    #[doc(hidden)]
+    pub fn observe_with(
+        &mut self,
+        baseline: &DriftBaseline,
+        kinds: &[SensorKind],
+        observation: &DriftObservation<'_>,
+    ) -> Vec<DriftAlarm> {
+        self.observe_with_sensor_kinds(baseline, kinds, observation)
+    }
+
     fn update_chart(
         &mut self,
-        watch: &Watch,
-        observed: &Observed<'_>,
+        baseline: &DriftBaseline,
+        observation: &DriftObservation<'_>,
         key: ChartKey,
         (lane, modality): (Option<LaneId>, Option<Modality>),
         (rise, fall): (i64, Option<i64>),
@@ -224,19 +245,19 @@ impl Charts {
             lane,
             modality,
             seen: 0,
-            rises: Sum::default(),
-            falls: Sum::default(),
+            rises: Cusum::default(),
+            falls: Cusum::default(),
         });
         // A device may have moved to another lane.
         chart.lane = lane;
         chart.seen += 1;
-        chart.rises.add(rise, observed.at);
+        chart.rises.add(rise, observation.at);
         if let Some(fall) = fall {
-            chart.falls.add(fall, observed.at);
+            chart.falls.add(fall, observation.at);
         }
         let (trend, sum) = [(Trend::Rises, chart.rises), (Trend::Falls, chart.falls)]
             .into_iter()
-            .find(|(_, sum)| sum.nats >= u64::from(watch.limit))?;
+            .find(|(_, sum)| sum.nats >= u64::from(baseline.limit))?;
         Some(DriftAlarm {
             chart: key,
             trend,
@@ -245,7 +266,7 @@ impl Charts {
             after: chart.seen,
             run: sum.run,
             since: sum.since,
-            inspection: observed.inspection,
+            inspection: observation.inspection,
         })
     }
 
@@ -272,7 +293,7 @@ impl Charts {
     }
 
     /// Removes the charts of devices for which `keep` returns false.
-    pub fn keep_devices(&mut self, mut keep: impl FnMut(&DeviceId) -> bool) {
+    pub fn retain_devices(&mut self, mut keep: impl FnMut(&DeviceId) -> bool) {
         let removed: Vec<ChartKey> = self
             .charts
             .keys()
@@ -282,6 +303,11 @@ impl Charts {
         for key in removed {
             self.reset(&key);
         }
+    }
+
+    #[doc(hidden)]
+    pub fn keep_devices(&mut self, keep: impl FnMut(&DeviceId) -> bool) {
+        self.retain_devices(keep)
     }
 
     /// Returns the sorted keys of all charts with an active alarm.
@@ -315,20 +341,25 @@ impl Charts {
     }
 }
 
-impl Watch {
+impl DriftBaseline {
     /// Returns the minimum tier for conclusions affected by this chart's alarm.
-    pub fn tier(&self, chart: &ChartKey) -> Tier {
+    pub fn min_tier_for(&self, chart: &ChartKey) -> Tier {
         match chart {
             ChartKey::Device(_) | ChartKey::Algorithm(_) => self.device_tier,
             ChartKey::Declarations | ChartKey::Share(_) => self.port_tier,
         }
+    }
+
+    #[doc(hidden)]
+    pub fn tier(&self, chart: &ChartKey) -> Tier {
+        self.min_tier_for(chart)
     }
 }
 
 impl Share {
     /// Returns whether a container with this evidence and verdict counts towards the share. Reasons added by drift
     /// alarms are ignored, so that one alarm cannot trigger another.
-    pub fn counts(self, evidence: &[&Evidence], verdict: &Verdict) -> bool {
+    pub fn includes(self, evidence: &[&Evidence], verdict: &Verdict) -> bool {
         let tier = verdict
             .reasons
             .iter()
@@ -343,34 +374,42 @@ impl Share {
             Self::Hiding => verdict.lacks_required_evidence() && suggests_threat(evidence, verdict),
         }
     }
+
+    #[doc(hidden)]
+    pub fn counts(self, evidence: &[&Evidence], verdict: &Verdict) -> bool {
+        self.includes(evidence, verdict)
+    }
 }
 
 /// Returns whether the usable evidence at the verdict's sample has a positive total weight for any family.
 fn suggests_threat(evidence: &[&Evidence], verdict: &Verdict) -> bool {
     ThreatFamily::ALL.into_iter().any(|family| {
         let usable = evidence.iter().filter_map(|evidence| usable_weights(evidence, verdict));
-        usable.map(|weights| i64::from(weights.of(family))).sum::<i64>() > 0
+        usable.map(|weights| i64::from(weights.for_family(family))).sum::<i64>() > 0
     })
 }
 
 /// Returns the value charted for `evidence`, in milli-decibans: its weights at the verdict's sample, summed over all
 /// families. Returns `None` if the source had not reported by then or was shielded. A separate share chart tracks those
 /// cases.
-pub fn weight(evidence: &Evidence, verdict: &Verdict) -> Option<i32> {
+pub fn charted_weight(evidence: &Evidence, verdict: &Verdict) -> Option<i32> {
     let weights = usable_weights(evidence, verdict)?;
     Some(weights.0.iter().fold(0_i32, |sum, weight| sum.saturating_add(*weight)))
 }
 
+#[doc(hidden)]
+pub use self::charted_weight as weight;
+
 /// Returns the weights at the verdict's sample, or `None` if the source had not reported by then or was shielded.
 fn usable_weights(evidence: &Evidence, verdict: &Verdict) -> Option<Weights> {
-    let step = evidence.at(verdict.at_sample)?;
+    let step = evidence.step_at(verdict.at_sample)?;
     (step.ability != Ability::Shielded).then_some(step.weights)
 }
 
 /// Returns one container's increments to the upward and downward sums, in micro-nats.
-fn increments(watch: &Watch, reference: &WeightReference, sum: i32) -> [i64; 2] {
+fn increments(baseline: &DriftBaseline, reference: &WeightBaseline, sum: i32) -> [i64; 2] {
     let clamped = i64::from(sum.clamp(reference.low, reference.high));
-    let scaled_offset = (clamped - i64::from(reference.mean)) * i64::from(watch.shift_permille) * 1000;
+    let scaled_offset = (clamped - i64::from(reference.mean)) * i64::from(baseline.shift_permille) * 1000;
     let deviation = i64::from(reference.deviation.max(1));
     [
         scaled_offset.div_euclid(deviation) - i64::from(reference.rise_toll),

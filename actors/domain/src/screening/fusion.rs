@@ -61,9 +61,14 @@ pub struct Contribution {
 
 impl Contribution {
     /// Returns the amount added to a built-in or custom family's score, in milli-decibans.
-    pub fn adds_to(&self, family: ThreatFamily) -> i32 {
+    pub fn amount_for(&self, family: ThreatFamily) -> i32 {
         let custom = self.adds_custom.iter().find(|(candidate, _)| *candidate == family);
-        custom.map_or(self.adds.of(family), |(_, adds)| *adds)
+        custom.map_or(self.adds.for_family(family), |(_, amount)| *amount)
+    }
+
+    #[doc(hidden)]
+    pub fn adds_to(&self, family: ThreatFamily) -> i32 {
+        self.amount_for(family)
     }
 }
 
@@ -193,7 +198,7 @@ impl Verdict {
 
     /// Compares two verdicts, ignoring the age of stale evidence. That age grows between proposing and applying a
     /// verdict, which must not cause a refusal.
-    pub fn agrees_with(&self, other: &Self) -> bool {
+    pub fn eq_ignoring_age(&self, other: &Self) -> bool {
         let without_ages = |verdict: &Self| {
             let mut verdict = verdict.clone();
             for reason in &mut verdict.reasons {
@@ -205,11 +210,16 @@ impl Verdict {
         };
         without_ages(self) == without_ages(other)
     }
+
+    #[doc(hidden)]
+    pub fn agrees_with(&self, other: &Self) -> bool {
+        self.eq_ignoring_age(other)
+    }
 }
 
 /// The inputs to fusion for one container.
 #[derive(Debug, Clone, Copy)]
-pub struct Case<'a> {
+pub struct FusionCase<'a> {
     /// The declared goods, which determine the required evidence.
     pub manifest: &'a Manifest,
     /// The evidence set, in any order.
@@ -225,9 +235,12 @@ pub struct Case<'a> {
     pub findings: &'a [Finding],
 }
 
+#[doc(hidden)]
+pub use self::FusionCase as Case;
+
 /// Returns the policy's rescan settings if the evidence includes a rescan.
-fn rescan_settings(policy: &Policy, case: &Case<'_>) -> Option<RescanPolicy> {
-    policy.look_again.filter(|rescan| rescan.is_among(case.evidence))
+fn rescan_settings(policy: &Policy, case: &FusionCase<'_>) -> Option<RescanPolicy> {
+    policy.look_again.filter(|rescan| rescan.has_rescan_in(case.evidence))
 }
 
 fn meets_requirement(requirement: &Requirement, ability: Ability) -> bool {
@@ -239,7 +252,10 @@ fn meets_requirement(requirement: &Requirement, ability: Ability) -> bool {
 }
 
 /// Returns the policy's evidence requirements that apply to this manifest.
-pub fn required_of<'a>(policy: &'a Policy, manifest: &'a Manifest) -> impl Iterator<Item = &'a Requirement> {
+pub fn applicable_requirements<'a>(
+    policy: &'a Policy,
+    manifest: &'a Manifest,
+) -> impl Iterator<Item = &'a Requirement> {
     policy.required.iter().filter(|requirement| match &requirement.scope {
         Scope::Every => true,
         Scope::Laden => !manifest.empty,
@@ -250,30 +266,35 @@ pub fn required_of<'a>(policy: &'a Policy, manifest: &'a Manifest) -> impl Itera
     })
 }
 
+#[doc(hidden)]
+pub use self::applicable_requirements as required_of;
+
 /// Returns each source's contribution as of `sample`. Omits sources that had not reported by then.
 pub fn contributions(policy: &Policy, evidence: &[&Evidence], sample: SampleNo) -> Vec<Contribution> {
     evidence
         .iter()
         .enumerate()
         .filter_map(|(index, source)| {
-            let step = source.at(sample).filter(|_| policy.accepts(source))?;
+            let step = source.step_at(sample).filter(|_| policy.accepts_evidence(source))?;
             let source_count = evidence
                 .iter()
                 .filter(|other| {
-                    other.modality == source.modality && other.at(sample).is_some() && policy.accepts(other)
+                    other.modality == source.modality
+                        && other.step_at(sample).is_some()
+                        && policy.accepts_evidence(other)
                 })
                 .count();
-            let permille = policy.permille(source.modality);
+            let permille = policy.coefficient_permille(source.modality);
             let adds_custom = policy.sensor_kind(source.modality).map_or_else(Vec::new, |kind| {
-                let adds = summand(permille, kind.weight_of(source), source_count);
-                let families = kind.families.iter().filter(|family| family.custom().is_some());
-                families.map(|family| (*family, adds)).collect()
+                let amount = score_term(permille, kind.weight_of(source), source_count);
+                let families = kind.families.iter().filter(|family| family.custom_name().is_some());
+                families.map(|family| (*family, amount)).collect()
             });
             Some(Contribution {
                 modality: source.modality,
                 index: u32::try_from(index).unwrap_or(u32::MAX),
                 ability: step.ability,
-                adds: summands(permille, weights(policy, source, step), source_count),
+                adds: score_terms(permille, step_weights(policy, source, step), source_count),
                 adds_custom,
             })
         })
@@ -281,12 +302,15 @@ pub fn contributions(policy: &Policy, evidence: &[&Evidence], sample: SampleNo) 
 }
 
 /// The weights of a step for the built-in families, before the coefficient.
-pub fn weights(policy: &Policy, evidence: &Evidence, step: &Step) -> Weights {
-    calibrated(policy, evidence).unwrap_or(step.weights)
+pub fn step_weights(policy: &Policy, evidence: &Evidence, step: &Step) -> Weights {
+    calibrated_weights(policy, evidence).unwrap_or(step.weights)
 }
 
+#[doc(hidden)]
+pub use self::step_weights as weights;
+
 /// The weights of a custom sensor kind for the built-in families.
-fn calibrated(policy: &Policy, evidence: &Evidence) -> Option<Weights> {
+fn calibrated_weights(policy: &Policy, evidence: &Evidence) -> Option<Weights> {
     let kind = policy.sensor_kind(evidence.modality)?;
     if !kind.accepts(evidence) {
         return Some(Weights::ZERO);
@@ -298,7 +322,7 @@ fn calibrated(policy: &Policy, evidence: &Evidence) -> Option<Weights> {
     })))
 }
 
-fn summand(permille: i32, weight: i32, source_count: usize) -> i32 {
+fn score_term(permille: i32, weight: i32, source_count: usize) -> i32 {
     let divisor = 1000 * i64::try_from(source_count.max(1)).unwrap_or(1);
     let scaled = (i64::from(permille) * i64::from(weight)).div_euclid(divisor);
     i32::try_from(scaled).unwrap_or(if scaled < 0 { i32::MIN / 64 } else { i32::MAX / 64 })
@@ -306,7 +330,7 @@ fn summand(permille: i32, weight: i32, source_count: usize) -> i32 {
 
 /// Returns a source's contribution to each score, given `source_count` sources of its modality: floor(permille x weight
 /// / (1000 x `source_count`)).
-fn summands(permille: i32, weights: Weights, source_count: usize) -> Weights {
+fn score_terms(permille: i32, weights: Weights, source_count: usize) -> Weights {
     /// Within these bounds, a product is at most [`SHIFT`] in magnitude and fits in 32 bits.
     const FAST_PERMILLE_MAX: u32 = 2000;
     const FAST_WEIGHT_MAX: u32 = 500_000;
@@ -326,7 +350,7 @@ fn summands(permille: i32, weights: Weights, source_count: usize) -> Weights {
             (shifted / 1000).cast_signed() - SHIFT / 1000
         }));
     }
-    Weights(weights.0.map(|weight| summand(permille, weight, source_count)))
+    Weights(weights.0.map(|weight| score_term(permille, weight, source_count)))
 }
 
 /// Returns each family's prior, the first term of its score.
@@ -334,23 +358,23 @@ pub fn priors(policy: &Policy) -> Weights {
     policy
         .families
         .iter()
-        .fold(Weights::ZERO, |sum, rule| sum.with(rule.family, rule.prior))
+        .fold(Weights::ZERO, |sum, rule| sum.with_weight(rule.family, rule.prior))
 }
 
 /// The score of each family of the policy, built-in and custom, from the [`contributions`] of the sources.
 pub fn family_scores<'a>(policy: &'a Policy, terms: &'a [Contribution]) -> impl Iterator<Item = (&'a FamilyRule, i32)> {
     policy.family_rules().map(|rule| {
-        let adds = terms.iter().map(|term| term.adds_to(rule.family));
-        (rule, adds.fold(rule.prior, i32::saturating_add))
+        let amounts = terms.iter().map(|term| term.amount_for(rule.family));
+        (rule, amounts.fold(rule.prior, i32::saturating_add))
     })
 }
 
-fn verdict_at(policy: &Policy, case: &Case<'_>, sample: SampleNo, stopped: bool) -> Verdict {
+fn verdict_at(policy: &Policy, case: &FusionCase<'_>, sample: SampleNo, stopped: bool) -> Verdict {
     let terms = contributions(policy, case.evidence, sample);
     let mut scores = priors(policy);
     for term in &terms {
-        for (score, adds) in scores.0.iter_mut().zip(term.adds.0) {
-            *score = score.saturating_add(adds);
+        for (score, amount) in scores.0.iter_mut().zip(term.adds.0) {
+            *score = score.saturating_add(amount);
         }
     }
     let threshold_reduction = rescan_settings(policy, case).map_or(0, |rescan| rescan.lowers);
@@ -372,14 +396,14 @@ fn verdict_at(policy: &Policy, case: &Case<'_>, sample: SampleNo, stopped: bool)
         })
         .collect();
     reasons.extend(
-        required_of(policy, case.manifest)
+        applicable_requirements(policy, case.manifest)
             .filter_map(|requirement| unmet_requirement(policy, case, requirement, sample)),
     );
     let is_calibrated = |source: &&Evidence| {
         let detects_people = policy
             .sensor_kind(source.modality)
             .is_some_and(|kind| kind.families.contains(&ThreatFamily::People));
-        source.gases.is_empty() || (detects_people && policy.accepts(source))
+        source.gases.is_empty() || (detects_people && policy.accepts_evidence(source))
     };
     let defaults = [
         Some(&DEFAULT_GAMMA_RULE),
@@ -388,14 +412,14 @@ fn verdict_at(policy: &Policy, case: &Case<'_>, sample: SampleNo, stopped: bool)
     let defaults = defaults
         .into_iter()
         .flatten()
-        .filter(|rule| policy.tier_of(rule.code).is_none());
+        .filter(|rule| policy.tier_for_finding(rule.code).is_none());
     for rule in policy.findings.iter().chain(defaults) {
         let found = case
             .evidence
             .iter()
-            .filter(|evidence| evidence.at(sample).is_some())
+            .filter(|evidence| evidence.step_at(sample).is_some())
             .flat_map(|evidence| &evidence.findings)
-            .any(|noted| noted.sample <= sample && noted.finding.code == rule.code);
+            .any(|item| item.sample <= sample && item.finding.code == rule.code);
         if found {
             reasons.push(Reason::Found {
                 code: rule.code,
@@ -405,7 +429,7 @@ fn verdict_at(policy: &Policy, case: &Case<'_>, sample: SampleNo, stopped: bool)
     }
     for code in [FindingCode::GoodsDiffer, FindingCode::GoodsLate] {
         if case.findings.iter().any(|finding| finding.code == code) {
-            let tier = policy.tier_of(code).unwrap_or(Tier::Review);
+            let tier = policy.tier_for_finding(code).unwrap_or(Tier::Review);
             reasons.push(Reason::Found { code, tier });
         }
     }
@@ -438,14 +462,17 @@ fn verdict_at(policy: &Policy, case: &Case<'_>, sample: SampleNo, stopped: bool)
 
 /// Returns the reason that a drift alarm adds, if any. Device and algorithm alarms apply only if that source has
 /// reported. Port-wide alarms always apply.
-fn drift_reason(policy: &Policy, case: &Case<'_>, chart: &ChartKey, sample: SampleNo) -> Option<Reason> {
-    let tier = policy.watch.as_ref()?.tier(chart);
+fn drift_reason(policy: &Policy, case: &FusionCase<'_>, chart: &ChartKey, sample: SampleNo) -> Option<Reason> {
+    let tier = policy.watch.as_ref()?.min_tier_for(chart);
     let is_affected = match chart {
         ChartKey::Device(device) => case.evidence.iter().any(|evidence| {
-            evidence.at(sample).is_some() && evidence.readings.as_ref().is_some_and(|range| range.device == *device)
+            evidence.step_at(sample).is_some()
+                && evidence.readings.as_ref().is_some_and(|range| range.device == *device)
         }),
         ChartKey::Algorithm(name) => case.evidence.iter().any(|evidence| {
-            evidence.modality == Modality::Custom(*name) && evidence.at(sample).is_some() && policy.accepts(evidence)
+            evidence.modality == Modality::Custom(*name)
+                && evidence.step_at(sample).is_some()
+                && policy.accepts_evidence(evidence)
         }),
         ChartKey::Declarations | ChartKey::Share(_) => true,
     };
@@ -455,7 +482,12 @@ fn drift_reason(policy: &Policy, case: &Case<'_>, chart: &ChartKey, sample: Samp
     })
 }
 
-fn unmet_requirement(policy: &Policy, case: &Case<'_>, requirement: &Requirement, sample: SampleNo) -> Option<Reason> {
+fn unmet_requirement(
+    policy: &Policy,
+    case: &FusionCase<'_>,
+    requirement: &Requirement,
+    sample: SampleNo,
+) -> Option<Reason> {
     let modality = requirement.modality;
     let tier = requirement.otherwise;
     let limit_s = policy.maximum_age_s(modality).unwrap_or(u32::MAX);
@@ -475,8 +507,8 @@ fn unmet_requirement(policy: &Policy, case: &Case<'_>, requirement: &Requirement
         .evidence
         .iter()
         .filter(|evidence| evidence.modality == modality || is_substitute(evidence.modality))
-        .filter(|evidence| policy.accepts(evidence))
-        .filter_map(|evidence| Some((*evidence, evidence.at(sample)?.ability)))
+        .filter(|evidence| policy.accepts_evidence(evidence))
+        .filter_map(|evidence| Some((*evidence, evidence.step_at(sample)?.ability)))
         .collect();
     let best = reported.iter().map(|(_, ability)| *ability).min();
     match best {

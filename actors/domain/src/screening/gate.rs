@@ -202,8 +202,13 @@ blockers! {
 impl Blocker {
     /// Returns whether a single officer can override the blocker in an emergency. An override raises an alarm that
     /// names the blocker.
-    pub fn emergency_overrides(self) -> bool {
+    pub fn is_overridable_in_emergency(self) -> bool {
         matches!(self.on_release(), OnRelease::TakesTwo | OnRelease::EmergencyOnly)
+    }
+
+    #[doc(hidden)]
+    pub fn emergency_overrides(self) -> bool {
+        self.is_overridable_in_emergency()
     }
 
     /// Returns whether this is a workflow step that selections and conclusions route a container through. All other
@@ -247,8 +252,8 @@ pub(crate) fn needs_review(finding: &Finding) -> bool {
 /// in the code that evaluates those conditions.
 #[cfg(feature = "mutants")]
 fn is_overlooked(blocker: Blocker) -> bool {
-    use crate::mutant::{Mutant, planted};
-    planted(match blocker {
+    use crate::mutant::{Mutant, is_active};
+    is_active(match blocker {
         Blocker::Find => Mutant::GateOverlooksFind,
         Blocker::Radiation => Mutant::GateOverlooksRadiation,
         Blocker::NqrAlarm => Mutant::GateOverlooksNqrAlarm,
@@ -269,7 +274,7 @@ fn is_overlooked(blocker: Blocker) -> bool {
 
 impl Verdict {
     /// Returns whether the verdict would be a release if there were no blocker.
-    pub(crate) fn is_only_blocked(&self) -> bool {
+    pub(crate) fn is_held_only_by_gate(&self) -> bool {
         matches!(
             self.reasons[..],
             [Reason::Found {
@@ -307,7 +312,7 @@ impl Inspection {
 
     /// Returns whether the container is seized or its latest examination made a find.
     pub(crate) fn has_find(&self) -> bool {
-        self.stage == Stage::Seized || self.targeting.found() == Some(true)
+        self.stage == Stage::Seized || self.targeting.examination_has_finds() == Some(true)
     }
 
     /// Returns the open blockers of an unreleased container. The ledger tracks which blockers a release has resolved.
@@ -338,7 +343,7 @@ impl Inspection {
     }
 
     /// Like `needs_officer`, but ignores pending image reviews.
-    pub(crate) fn needs_more_than_analyst(&self) -> bool {
+    pub(crate) fn needs_officer_ignoring_image_review(&self) -> bool {
         self.persistent_blockers()
             .any(|blocker| blocker != Blocker::ImageReview)
     }
@@ -375,8 +380,8 @@ impl Inspection {
             return false;
         }
         match blocker {
-            Blocker::Find => targeting.found() == Some(true),
-            Blocker::Radiation => !self.is_simulated() && self.radiation_alarm().is_some(),
+            Blocker::Find => targeting.examination_has_finds() == Some(true),
+            Blocker::Radiation => !self.is_exercise() && self.radiation_alarm().is_some(),
             Blocker::NqrAlarm => self.visit.nqr == Some(NqrStatus::Alarm),
             Blocker::NqrCheck => self.visit.nqr == Some(NqrStatus::Ordered),
             Blocker::Stop => !self.visit.stops.is_empty(),
@@ -402,7 +407,8 @@ impl Inspection {
             Blocker::UnreleasedExit => self.left_unreleased(),
             Blocker::Contradiction => self.findings.iter().any(is_contradiction),
             Blocker::Manifest => {
-                (drawn || pending == PendingSelection::Manifest || self.is_unannounced()) && self.lacks_goods()
+                (drawn || pending == PendingSelection::Manifest || self.is_unannounced())
+                    && self.lacks_goods_declaration()
             }
             Blocker::HouseBills => self.lacks_house_bills(),
             Blocker::Arrival => pending == PendingSelection::Arrival,
@@ -430,12 +436,16 @@ impl Inspection {
 
     /// Returns whether the last ruling (or, without one, the evidence) supports a release, and no evidence arrived
     /// after the conclusion.
-    pub(crate) fn is_approved(&self) -> bool {
+    pub(crate) fn is_approved_for_release(&self) -> bool {
         let approved = match (self.adjudications.last(), &self.conclusion) {
             (Some(last), _) => last.ruling == Ruling::Release,
-            (None, Some(_)) if self.completed_tier().is_some() && self.lacked_only_evidence() => true,
-            (None, Some(conclusion)) => conclusion.verdict.without_outstanding().tier == Tier::Release,
-            (None, None) => self.is_on_documents(),
+            (None, Some(_))
+                if self.completed_evidence_tier().is_some() && self.was_held_only_for_missing_evidence() =>
+            {
+                true
+            }
+            (None, Some(conclusion)) => conclusion.verdict.without_outstanding_controls().tier == Tier::Release,
+            (None, None) => self.is_decided_without_lane_or_officer(),
         };
         let late_evidence = self
             .findings
@@ -444,7 +454,7 @@ impl Inspection {
         approved
             && !late_evidence
             && !self.rollout.observed
-            && self.completed_tier() <= Some(Tier::Release)
+            && self.completed_evidence_tier() <= Some(Tier::Release)
             && !self.visit.lane_work.needs_ruling
     }
 
@@ -452,32 +462,42 @@ impl Inspection {
     pub(crate) fn has_adverse_conclusion_since_ruling(&self) -> bool {
         let both = self.adjudications.last().zip(self.conclusion.as_ref());
         both.is_some_and(|(ruled, concluded)| {
-            concluded.at >= ruled.at && concluded.verdict.without_outstanding().tier > Tier::Release
+            concluded.at >= ruled.at && concluded.verdict.without_outstanding_controls().tier > Tier::Release
         })
     }
 
     /// The watch-list hits that are not dismissed.
     pub(crate) fn open_hits(&self) -> impl Iterator<Item = &ListHit> {
-        let hits = self.targeting.selection.iter().flat_map(|one| one.hits());
+        let hits = self.targeting.selection.iter().flat_map(|selection| selection.hits());
         hits.filter(|hit| !self.targeting.dismissed.contains(&hit.record))
     }
 
     /// Returns whether the container may be laden but no manifest or declaration lists its goods. Always false for
     /// exercises, which have no carrier.
-    pub fn lacks_goods(&self) -> bool {
+    pub fn lacks_goods_declaration(&self) -> bool {
         mutant!(GateOverlooksManifest, return false);
-        !self.manifest.empty && !self.is_simulated() && !self.each_declaration().iter().any(|one| declares_goods(one))
+        !self.manifest.empty
+            && !self.is_exercise()
+            && !self
+                .individual_declarations()
+                .iter()
+                .any(|declaration| declares_goods(declaration))
+    }
+
+    #[doc(hidden)]
+    pub fn lacks_goods(&self) -> bool {
+        self.lacks_goods_declaration()
     }
 
     pub(crate) fn lacks_house_bills(&self) -> bool {
-        house_bills::are_missing(self.each_declaration()) && !self.is_simulated()
+        house_bills::are_missing(self.individual_declarations()) && !self.is_exercise()
     }
 
     pub(crate) fn has_related_find(&self) -> bool {
         self.visit
             .related_find
             .as_ref()
-            .is_some_and(|one| one.reviewed.is_none())
+            .is_some_and(|find| find.reviewed.is_none())
     }
 
     pub(crate) fn left_unreleased(&self) -> bool {

@@ -13,7 +13,10 @@ use crate::sensing::evidence::Modality;
 pub use crate::screening::policy::image_review::ImageReviewPolicy;
 
 /// The maximum number of reviews assigned to an analyst: the current review and the next.
-pub const HELD_MAX: usize = 2;
+pub const ASSIGNED_REVIEWS_MAX: usize = 2;
+
+#[doc(hidden)]
+pub use self::ASSIGNED_REVIEWS_MAX as HELD_MAX;
 /// The maximum number of marks per reading.
 pub const MARKS_MAX: usize = 32;
 
@@ -200,7 +203,7 @@ pub struct ImageReview {
 canonical!(struct ImageReview { id, opened_at, task, readings, settled, outcome, overruled });
 
 impl ImageReview {
-    pub(crate) fn opened(id: EntryNo, opened_at: Timestamp, task: Arc<ReviewTask>) -> Self {
+    pub(crate) fn new(id: EntryNo, opened_at: Timestamp, task: Arc<ReviewTask>) -> Self {
         Self {
             id,
             opened_at,
@@ -218,8 +221,13 @@ impl ImageReview {
     }
 
     /// Returns the round that still needs a reading, or `None` if the review is settled.
+    pub fn pending_round(&self) -> Option<Round> {
+        self.combined_verdict().err().filter(|_| self.settled.is_none())
+    }
+
+    #[doc(hidden)]
     pub fn awaits(&self) -> Option<Round> {
-        self.result().err().filter(|_| self.settled.is_none())
+        self.pending_round()
     }
 
     /// Returns whether the verdict is suspicious or unreadable and has not been overruled.
@@ -229,7 +237,7 @@ impl ImageReview {
 
     /// Returns the combined verdict, or the round that still needs a reading. Two adverse readings skip arbitration, so
     /// that one person cannot overrule both.
-    pub(crate) fn result(&self) -> Result<ImageVerdict, Round> {
+    pub(crate) fn combined_verdict(&self) -> Result<ImageVerdict, Round> {
         let is_clear = |reading: &ImageReading| reading.report.verdict == ImageVerdict::Clear;
         match Vec::from_iter(self.all_readings())[..] {
             [] => Err(Round::First),

@@ -35,20 +35,22 @@ pub(crate) fn is_from_defective_file(evidence: &Evidence) -> bool {
     evidence
         .findings
         .iter()
-        .any(|noted| noted.finding.code == FindingCode::ImageUnusable && noted.finding.field == "file")
+        .any(|item| item.finding.code == FindingCode::ImageUnusable && item.finding.field == "file")
 }
 
 /// Returns whether an image is unusable because of a faulty file or faulty strips, rather than because of the load.
 pub(crate) fn is_defective(evidence: &Evidence) -> bool {
-    let has = |code: FindingCode| evidence.findings.iter().any(|noted| noted.finding.code == code);
-    let is_shielded = evidence.total().is_some_and(|step| step.ability == Ability::Shielded);
+    let has_finding = |code: FindingCode| evidence.findings.iter().any(|item| item.finding.code == code);
+    let is_shielded = evidence
+        .final_step()
+        .is_some_and(|step| step.ability == Ability::Shielded);
     is_from_defective_file(evidence)
-        || (is_shielded && has(FindingCode::ImageUnusable) && !has(FindingCode::NotPenetrated))
+        || (is_shielded && has_finding(FindingCode::ImageUnusable) && !has_finding(FindingCode::NotPenetrated))
 }
 
-pub(crate) fn views_of<'a>(evidence: impl IntoIterator<Item = &'a Evidence>) -> Vec<(Modality, Digest)> {
-    let views = evidence.into_iter().filter(|one| is_xray_view(one));
-    views.map(|one| (one.modality, one.digest)).collect()
+pub(crate) fn xray_views<'a>(evidence: impl IntoIterator<Item = &'a Evidence>) -> Vec<(Modality, Digest)> {
+    let views = evidence.into_iter().filter(|item| is_xray_view(item));
+    views.map(|item| (item.modality, item.digest)).collect()
 }
 
 /// Returns an image id that, unlike the digests of the stored files, is the same in every inspection that records the
@@ -67,7 +69,7 @@ pub(crate) fn image_key(scan: &Scan) -> Digest {
 
 impl Inspection {
     /// Returns whether at least one review is clear and all others are clear or cancelled.
-    pub fn is_read_as_clear(&self) -> bool {
+    pub fn are_image_reviews_clear(&self) -> bool {
         let worst = self.image_reviews.iter().filter_map(|review| review.outcome).max();
         worst == Some(ImageVerdict::Clear) && self.image_reviews.iter().all(|review| review.settled.is_some())
     }
@@ -122,7 +124,7 @@ impl Inspection {
                 return false;
             };
             later.id > review.id
-                && self.scan(id).is_some_and(|scan| self.rests_on(scan))
+                && self.scan(id).is_some_and(|scan| self.conclusion_uses_scan(scan))
                 && !self.shows_defective_image(later)
         };
         self.shows_defective_image(review) && self.image_reviews.iter().any(is_replacement)
@@ -130,10 +132,10 @@ impl Inspection {
 
     /// Returns whether the release is waiting for an image verdict.
     pub fn awaits_analyst(&self) -> bool {
-        self.awaited_reviews().next().is_some()
+        self.blocking_reviews().next().is_some()
     }
 
-    pub(crate) fn awaited_reviews(&self) -> impl Iterator<Item = &ImageReview> {
+    pub(crate) fn blocking_reviews(&self) -> impl Iterator<Item = &ImageReview> {
         self.image_reviews
             .iter()
             .filter(|review| review.settled.is_none() && self.release_depends_on(review))
@@ -142,7 +144,12 @@ impl Inspection {
     /// Returns whether the release depends on this review. A drive-on review matters only if the container is selected
     /// afterwards, because its image then serves as the required scan.
     pub(crate) fn release_depends_on(&self, review: &ImageReview) -> bool {
-        let is_selected = || self.targeting.selection.as_ref().is_some_and(|one| one.needs_lane());
+        let is_selected = || {
+            self.targeting
+                .selection
+                .as_ref()
+                .is_some_and(|selection| selection.needs_lane())
+        };
         review.task.ground != ReviewGround::DriveOn
             || match &self.conclusion {
                 Some(conclusion) => conclusion.entry > review.id,
@@ -156,7 +163,7 @@ impl Inspection {
         self.awaits_analyst()
             && self.stage == Stage::UnderReview
             && self.attention.awaited.is_none()
-            && self.is_approved()
+            && self.is_approved_for_release()
             && !self.has_adverse_conclusion_since_ruling()
             && self
                 .blocker_counts()
@@ -205,7 +212,7 @@ impl Inspection {
         };
         let (last, views) = (
             recorded().next_back()?,
-            views_of(recorded().map(|record| &*record.evidence)),
+            xray_views(recorded().map(|record| &*record.evidence)),
         );
         Some(Image {
             source: ImageSource::Pass(pass),
@@ -220,10 +227,10 @@ impl Inspection {
     pub(crate) fn image_of_scan(&self, scan: &RecordedScan) -> Option<Image> {
         let mut recorded = scan.evidence.iter().filter_map(|at| self.evidence.get(*at as usize));
         Some(Image {
-            entry: recorded.find(|one| is_xray_view(&one.evidence))?.entry,
+            entry: recorded.find(|record| is_xray_view(&record.evidence))?.entry,
             source: ImageSource::Scan(scan.scan.id),
             key: image_key(&scan.scan),
-            views: views_of(self.scan_evidence(scan)),
+            views: xray_views(self.scan_evidence(scan)),
             scores: Some(scan.verdict.scores),
             at: scan.at,
         })

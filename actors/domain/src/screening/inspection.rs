@@ -11,11 +11,11 @@ use crate::base::id::{
 use crate::freight::equipment::EquipmentId;
 use crate::freight::manifest::packed::PackedManifest;
 use crate::screening::drift::ChartKey;
-use crate::screening::fusion::{Case, FusionRule, Reason, Verdict, required_of};
+use crate::screening::fusion::{FusionCase, FusionRule, Reason, Verdict, applicable_requirements};
 use crate::screening::image_review::ImageReview;
 use crate::screening::policy::{Policy, Tier};
 use crate::screening::report::RecordedReport;
-use crate::screening::rescan::SecondLook;
+use crate::screening::rescan::GrantedRescan;
 use crate::screening::rollout::CaseRollout;
 use crate::screening::ruling::{Awaited, Reservation, RulingState};
 use crate::screening::scans::{ALWAYS_SUSPICIOUS, FIRST_SCAN_PASS, RecordedScan, rank_reasons, supersedes};
@@ -192,7 +192,7 @@ pub struct Inspection {
     /// The officers' reservation and any pending four-eyes ruling.
     pub attention: RulingState,
     /// The rescan granted before the conclusion, if any.
-    pub second_look: Option<SecondLook>,
+    pub second_look: Option<GrantedRescan>,
     /// Its selection, hold and examinations.
     pub targeting: Targeting,
     /// The observe-only status and any canary assessment.
@@ -246,7 +246,7 @@ impl Inspection {
                     set.retain(|at| self.evidence[*at as usize].evidence.modality != candidate.modality);
                 }
             }
-            return self.supplemented(set, scans());
+            return self.supplement_evidence_set(set, scans());
         };
         set.retain(|at| !self.is_superseded(*at, &conclusion.evidence));
         set.extend(
@@ -296,13 +296,24 @@ impl Inspection {
     }
 
     /// Calls [`Self::compute_verdict`] with the rule of cluster versions 1 and 2.
+    pub fn compute_legacy_verdict(
+        &self,
+        policy: &Policy,
+        evidence: &[u32],
+        now: Timestamp,
+        drifting: &[ChartKey],
+    ) -> Verdict {
+        self.compute_verdict(FusionRule::UpToFirstStop, policy, evidence, now, drifting)
+    }
+
+    #[doc(hidden)]
     pub fn judged(&self, policy: &Policy, evidence: &[u32], now: Timestamp, drifting: &[ChartKey]) -> Verdict {
-        self.judged_by(FusionRule::UpToFirstStop, policy, evidence, now, drifting)
+        self.compute_legacy_verdict(policy, evidence, now, drifting)
     }
 
     /// Computes a policy's verdict on the evidence at the given indices. `drifting` lists the charts with an active
     /// alarm.
-    pub fn judged_by(
+    pub fn compute_verdict(
         &self,
         rule: FusionRule,
         policy: &Policy,
@@ -311,24 +322,36 @@ impl Inspection {
         drifting: &[ChartKey],
     ) -> Verdict {
         let included = self.evidence_at(evidence);
-        let mut verdict = rule.judge(&self.policy_for(policy), &self.as_case(&included, now, drifting));
+        let mut verdict = rule.judge(&self.policy_for(policy), &self.as_fusion_case(&included, now, drifting));
         // Findings from a superseded pass still apply, just as a scan's findings apply through its own verdict.
         let superseded = (0..)
             .zip(&self.evidence)
             .filter(|(at, _)| self.is_superseded(*at, evidence));
-        for noted in superseded.flat_map(|(_, item)| &item.evidence.findings) {
-            let code = noted.finding.code;
-            if let Some(tier) = policy.tier_of(code) {
+        for sample_finding in superseded.flat_map(|(_, item)| &item.evidence.findings) {
+            let code = sample_finding.finding.code;
+            if let Some(tier) = policy.tier_for_finding(code) {
                 verdict.reasons.push(Reason::Found { code, tier });
                 rank_reasons(&mut verdict);
             }
         }
-        let verdict = self.apply_release_gate(rule, self.with_outstanding(verdict));
+        let verdict = self.apply_release_gate(rule, self.with_outstanding_controls(verdict));
         match &self.conclusion {
             // Recomputing a release from before cluster version 6 must not add these findings.
             Some(conclusion) if conclusion.verdict.tier > Tier::Release => self.with_mandatory_findings(verdict),
             _ => verdict,
         }
+    }
+
+    #[doc(hidden)]
+    pub fn judged_by(
+        &self,
+        rule: FusionRule,
+        policy: &Policy,
+        evidence: &[u32],
+        now: Timestamp,
+        drifting: &[ChartKey],
+    ) -> Verdict {
+        self.compute_verdict(rule, policy, evidence, now, drifting)
     }
 
     /// Turns a release into a review if a called-up pass has a finding that needs an officer under every policy.
@@ -337,7 +360,7 @@ impl Inspection {
         let pass_evidence = self.evidence.iter().filter(|item| item.pass < FIRST_SCAN_PASS);
         let mut codes = pass_evidence
             .flat_map(|item| &item.evidence.findings)
-            .map(|noted| noted.finding.code);
+            .map(|sample_finding| sample_finding.finding.code);
         if verdict.tier == Tier::Release
             && let Some(code) = codes.find(|code| ALWAYS_SUSPICIOUS.contains(code))
         {
@@ -350,28 +373,38 @@ impl Inspection {
     /// The verdict of a policy on the evidence of a conclusion alone. Holds, selections and the wait for an analyst are left out,
     /// because they would hide the difference between two policies.
     pub fn dry_run(&self, rule: FusionRule, policy: &Policy, conclusion: &Conclusion) -> Verdict {
-        self.judged_by(rule, policy, &conclusion.evidence, conclusion.at, &[])
-            .without_outstanding()
+        self.compute_verdict(rule, policy, &conclusion.evidence, conclusion.at, &[])
+            .without_outstanding_controls()
     }
 
     /// Returns the modalities that the next pass must measure, sorted and deduplicated: the rescan's modality if one
     /// was granted, otherwise those that the policy requires.
-    pub fn needs(&self, policy: &Policy) -> Vec<Modality> {
+    pub fn required_modalities(&self, policy: &Policy) -> Vec<Modality> {
         if let Some(rescan) = &self.second_look {
             return vec![rescan.with];
         }
         let policy = self.policy_for(policy);
-        let mut needs: Vec<Modality> = required_of(&policy, &self.manifest)
+        let mut modalities: Vec<Modality> = applicable_requirements(&policy, &self.manifest)
             .map(|requirement| policy.sensor_for(requirement.modality))
             .collect();
-        needs.sort_unstable();
-        needs.dedup();
-        needs
+        modalities.sort_unstable();
+        modalities.dedup();
+        modalities
+    }
+
+    #[doc(hidden)]
+    pub fn needs(&self, policy: &Policy) -> Vec<Modality> {
+        self.required_modalities(policy)
     }
 
     /// Builds the fusion input for this evidence.
-    pub fn as_case<'a>(&'a self, evidence: &'a [&'a Evidence], now: Timestamp, drifting: &'a [ChartKey]) -> Case<'a> {
-        Case {
+    pub fn as_fusion_case<'a>(
+        &'a self,
+        evidence: &'a [&'a Evidence],
+        now: Timestamp,
+        drifting: &'a [ChartKey],
+    ) -> FusionCase<'a> {
+        FusionCase {
             manifest: &self.manifest,
             evidence,
             passes: self.passes.0,
@@ -379,6 +412,16 @@ impl Inspection {
             adrift: drifting,
             findings: &self.findings,
         }
+    }
+
+    #[doc(hidden)]
+    pub fn as_case<'a>(
+        &'a self,
+        evidence: &'a [&'a Evidence],
+        now: Timestamp,
+        drifting: &'a [ChartKey],
+    ) -> FusionCase<'a> {
+        self.as_fusion_case(evidence, now, drifting)
     }
 
     /// Returns whether the visit has not ended yet.
@@ -393,8 +436,13 @@ impl Inspection {
 
     /// Returns whether this is an exercise. Exercises have no real container, never move a barrier and are excluded
     /// from statistics.
-    pub fn is_simulated(&self) -> bool {
+    pub fn is_exercise(&self) -> bool {
         is_exercise(&self.findings)
+    }
+
+    #[doc(hidden)]
+    pub fn is_simulated(&self) -> bool {
+        self.is_exercise()
     }
 
     /// Returns whether the case may still need a ruling and has none yet.
@@ -408,9 +456,14 @@ impl Inspection {
 
     /// Returns whether this is an exercise that may be shown as such. An unmarked exercise looks like a real case until
     /// it is decided, unless it would trigger a real radiation response.
-    pub fn is_known_exercise(&self) -> bool {
-        Exercise::of(&self.findings)
+    pub fn is_disclosed_exercise(&self) -> bool {
+        Exercise::from_findings(&self.findings)
             .is_some_and(|exercise| !(exercise.unmarked && self.is_undecided()) || self.radiation_alarm().is_some())
+    }
+
+    #[doc(hidden)]
+    pub fn is_known_exercise(&self) -> bool {
+        self.is_disclosed_exercise()
     }
 
     /// Returns the index of the latest manifest evidence.
@@ -433,11 +486,16 @@ impl Inspection {
     }
 
     /// Returns the individual declarations.
-    pub fn each_declaration(&self) -> &[PackedManifest] {
+    pub fn individual_declarations(&self) -> &[PackedManifest] {
         match self.declarations.as_slice() {
             [] => std::slice::from_ref(&self.manifest),
             several => several,
         }
+    }
+
+    #[doc(hidden)]
+    pub fn each_declaration(&self) -> &[PackedManifest] {
+        self.individual_declarations()
     }
 }
 
@@ -453,27 +511,32 @@ impl Inspection {
     }
 
     /// Returns the officer's reservation, unless it has expired by `now`.
-    pub fn reserved(&self, now: Timestamp) -> Option<&Reservation> {
+    pub fn active_reservation(&self, now: Timestamp) -> Option<&Reservation> {
         self.attention
             .reservation
             .as_ref()
             .filter(|reservation| now < reservation.ends)
     }
 
+    #[doc(hidden)]
+    pub fn reserved(&self, now: Timestamp) -> Option<&Reservation> {
+        self.active_reservation(now)
+    }
+
     /// Returns the deadline for an officer's ruling. There is no deadline between an officer's hold or referral and the
     /// examination record.
-    pub fn decide_by(&self) -> Option<Timestamp> {
+    pub fn ruling_deadline(&self) -> Option<Timestamp> {
         let targeting = &self.targeting;
         let referral = Ground::Referral(Channel::Examination);
         let referred = targeting
             .selection
             .as_ref()
             .is_some_and(|item| item.grounds.contains(&referral));
-        let ruled = self.adjudications.last().map(|item| item.at);
-        let examined = targeting.examinations.last().map(|item| item.at);
+        let ruled_at = self.adjudications.last().map(|item| item.at);
+        let examined_at = targeting.examinations.last().map(|item| item.at);
         let awaits_examination = match targeting.examination_due {
-            true => referred || ruled.is_some(),
-            false => ruled.is_some() && examined.is_none() && !targeting.waived,
+            true => referred || ruled_at.is_some(),
+            false => ruled_at.is_some() && examined_at.is_none() && !targeting.waived,
         };
         if (self.stage == Stage::Held && awaits_examination) || self.awaits_only_analyst() {
             return None;
@@ -481,19 +544,19 @@ impl Inspection {
         // New evidence or image verdicts restart the decision window.
         let review_times = self.image_reviews.iter().filter_map(|item| Some(item.settled?.1));
         let updated_at = self.evidence.iter().map(|item| item.at).chain(review_times);
-        let selected = self.targeting.selected.map(|(_, at)| at);
-        let selected = selected.filter(|_| matches!(self.stage, Stage::UnderReview | Stage::Held));
-        let scanned = self.scans.last().map(|item| item.at);
-        let scanned = scanned.filter(|_| matches!(self.stage, Stage::UnderReview | Stage::Held));
+        let selected_at = self.targeting.selected.map(|(_, at)| at);
+        let selected_at = selected_at.filter(|_| matches!(self.stage, Stage::UnderReview | Stage::Held));
+        let scanned_at = self.scans.last().map(|item| item.at);
+        let scanned_at = scanned_at.filter(|_| matches!(self.stage, Stage::UnderReview | Stage::Held));
         let requested_at = self
             .conclusion
             .as_ref()
             .map(|conclusion| conclusion.at)
-            .max(selected)
-            .max(scanned)?;
+            .max(selected_at)
+            .max(scanned_at)?;
         let updated_at = updated_at
             .chain([requested_at])
-            .chain(examined.map(|at| at.max(ruled.unwrap_or(at))))
+            .chain(examined_at.map(|at| at.max(ruled_at.unwrap_or(at))))
             .max()?;
         let window_end = updated_at.plus_millis(DECISION_WINDOW_MS);
         let departure_cutoff = self
@@ -502,8 +565,21 @@ impl Inspection {
         Some(departure_cutoff.map_or(window_end, |departure_cutoff| departure_cutoff.min(window_end)))
     }
 
+    #[doc(hidden)]
+    pub fn decide_by(&self) -> Option<Timestamp> {
+        self.ruling_deadline()
+    }
+
     /// Returns the four-eyes ruling that awaits another officer, unless it has expired by `now`.
+    pub fn pending_ruling(&self, now: Timestamp) -> Option<&Awaited> {
+        self.attention
+            .awaited
+            .as_ref()
+            .filter(|pending| now < pending.expires_at())
+    }
+
+    #[doc(hidden)]
     pub fn awaited(&self, now: Timestamp) -> Option<&Awaited> {
-        self.attention.awaited.as_ref().filter(|pending| now < pending.ends())
+        self.pending_ruling(now)
     }
 }

@@ -20,7 +20,7 @@ pub(crate) struct Vehicle<'a>(pub(crate) Vec<Sighting<'a>>);
 
 /// The vehicle that a record belongs to, as an index into the vehicle list.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Owner {
+pub(crate) enum VehicleMatch {
     /// There is no candidate, or more than one.
     Unknown,
     /// All possible assignments match the record to this vehicle.
@@ -35,7 +35,7 @@ pub(crate) struct Tolerance {
     /// The maximum time between a record and a sighting of its vehicle.
     pub(crate) window_ms: u64,
     /// Records less than this far apart may be duplicates for the same vehicle.
-    pub(crate) repeat_ms: u64,
+    pub(crate) duplicate_window_ms: u64,
 }
 
 /// A record with the indices of its first and last candidate vehicles.
@@ -59,7 +59,7 @@ impl Vehicle<'_> {
 
 /// Groups sightings into vehicles, in order of passing. The containers of one record share a trailer, and several devices may see one
 /// container.
-pub(crate) fn vehicles(mut sightings: Vec<Sighting<'_>>, window_ms: u64) -> Vec<Vehicle<'_>> {
+pub(crate) fn group_into_vehicles(mut sightings: Vec<Sighting<'_>>, window_ms: u64) -> Vec<Vehicle<'_>> {
     sightings.sort_by_key(|sighting| (sighting.at, sighting.visit));
     let mut vehicles: Vec<Vehicle<'_>> = Vec::new();
     for new in sightings {
@@ -81,22 +81,26 @@ pub(crate) fn vehicles(mut sightings: Vec<Sighting<'_>>, window_ms: u64) -> Vec<
 /// A matching plate doubles the time window. Outside that window the truck may have returned with another container, so
 /// the match is `Unknown`. A mismatch proves nothing: cameras misread plates, and tractor and trailer have different
 /// ones.
-pub(crate) fn owner_by_plate(
+pub(crate) fn match_by_plate(
     at: Timestamp,
     vehicles: &[Vehicle<'_>],
     has_plate: impl Fn(&Sighting<'_>) -> bool,
     window_ms: u64,
-) -> Option<Owner> {
+) -> Option<VehicleMatch> {
     let matching = Vec::from_iter((0..vehicles.len()).filter(|index| vehicles[*index].0.iter().any(&has_plate)));
     match matching[..] {
-        [only] if vehicles[only].is_near(at, 2 * window_ms) => Some(Owner::Certain(only)),
-        [_] => Some(Owner::Unknown),
+        [only] if vehicles[only].is_near(at, 2 * window_ms) => Some(VehicleMatch::Certain(only)),
+        [_] => Some(VehicleMatch::Unknown),
         _ => None,
     }
 }
 
 /// Matches each record to a vehicle. `records` has the capture times of one device, in ascending order.
-pub(crate) fn owners(records: &[Timestamp], vehicles: &[Vehicle<'_>], tolerance: Tolerance) -> Vec<Owner> {
+pub(crate) fn match_by_time(
+    records: &[Timestamp],
+    vehicles: &[Vehicle<'_>],
+    tolerance: Tolerance,
+) -> Vec<VehicleMatch> {
     let candidates = Vec::from_iter(records.iter().enumerate().filter_map(|(record, &at)| {
         let is_near = |vehicle: &Vehicle<'_>| vehicle.is_near(at, tolerance.window_ms);
         let first = vehicles.iter().position(is_near)?;
@@ -108,26 +112,27 @@ pub(crate) fn owners(records: &[Timestamp], vehicles: &[Vehicle<'_>], tolerance:
             last,
         })
     }));
-    let mut owners = vec![Owner::Unknown; records.len()];
+    let mut results = vec![VehicleMatch::Unknown; records.len()];
     for group in candidates.chunk_by(|earlier, later| later.first <= earlier.last) {
-        let narrowed = narrow_by_order(group, tolerance.repeat_ms);
-        let owner = if narrowed.is_some() {
-            Owner::Certain
+        let narrowed = narrow_by_order(group, tolerance.duplicate_window_ms);
+        let make_match = if narrowed.is_some() {
+            VehicleMatch::Certain
         } else {
-            Owner::Contested
+            VehicleMatch::Contested
         };
         for range in narrowed.as_deref().unwrap_or(group) {
             if range.first == range.last {
-                owners[range.record] = owner(range.first);
+                results[range.record] = make_match(range.first);
             }
         }
     }
-    owners
+    results
 }
 
 /// Removes the candidates that would require vehicles to overtake. None if the records need more vehicles than there are.
-fn narrow_by_order(group: &[Candidates], repeat_ms: u64) -> Option<Vec<Candidates>> {
-    let vehicles_apart = |later: usize| usize::from(group[later].at.millis_since(group[later - 1].at) >= repeat_ms);
+fn narrow_by_order(group: &[Candidates], duplicate_window_ms: u64) -> Option<Vec<Candidates>> {
+    let vehicles_apart =
+        |later: usize| usize::from(group[later].at.millis_since(group[later - 1].at) >= duplicate_window_ms);
     let mut narrowed = group.to_vec();
     for later in 1..group.len() {
         let earliest = narrowed[later - 1].first + vehicles_apart(later);
@@ -145,7 +150,7 @@ fn narrow_by_order(group: &[Candidates], repeat_ms: u64) -> Option<Vec<Candidate
 
 #[cfg(test)]
 mod tests {
-    use super::Owner::{Certain, Contested, Unknown};
+    use super::VehicleMatch::{Certain, Contested, Unknown};
     use super::*;
 
     fn sighting(second: u64, visit: u64) -> Sighting<'static> {
@@ -156,11 +161,18 @@ mod tests {
         }
     }
 
-    fn match_records(trucks_s: &[u64], records_s: &[u64]) -> Vec<Owner> {
-        let (window_ms, repeat_ms) = (30_000, 20_000);
-        let trucks = vehicles(trucks_s.iter().map(|at| sighting(*at, *at)).collect(), window_ms);
+    fn match_records(trucks_s: &[u64], records_s: &[u64]) -> Vec<VehicleMatch> {
+        let (window_ms, duplicate_window_ms) = (30_000, 20_000);
+        let trucks = group_into_vehicles(trucks_s.iter().map(|at| sighting(*at, *at)).collect(), window_ms);
         let records = Vec::from_iter(records_s.iter().map(|at| Timestamp(at * 1000)));
-        owners(&records, &trucks, Tolerance { window_ms, repeat_ms })
+        match_by_time(
+            &records,
+            &trucks,
+            Tolerance {
+                window_ms,
+                duplicate_window_ms,
+            },
+        )
     }
 
     #[test]
@@ -201,7 +213,7 @@ mod tests {
             in_image(1),
         ];
         assert_eq!(
-            Vec::from_iter(vehicles(all, 30_000).iter().map(|vehicle| vehicle.0.len())),
+            Vec::from_iter(group_into_vehicles(all, 30_000).iter().map(|vehicle| vehicle.0.len())),
             [4, 1]
         );
     }

@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use crate::base::codec::canonical;
 use crate::base::id::{EntryNo, LaneId, Timestamp};
-use crate::screening::fusion::{Reason, required_of};
+use crate::screening::fusion::{Reason, applicable_requirements};
 use crate::screening::inspection::Inspection;
 use crate::screening::policy::{Policy, Tier};
 use crate::sensing::evidence::Modality;
@@ -14,41 +14,42 @@ use crate::sensing::evidence::Modality;
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct LaneWork {
     /// The lane that the scheduler advised, and when. Cleared by a record from that lane or by a call-up.
-    pub(crate) advice: Option<(LaneId, Timestamp)>,
+    pub(crate) advised_lane: Option<(LaneId, Timestamp)>,
     /// The log entry and time of an officer's rescan order. Cleared when the rescan completes or officers release or
     /// seize the container.
-    pub(crate) rescan: Option<(EntryNo, Timestamp)>,
-    pub(crate) completion: Option<Arc<Completion>>,
+    pub(crate) rescan_order: Option<(EntryNo, Timestamp)>,
+    pub(crate) completion: Option<Arc<EvidenceCompletion>>,
     /// Set when a new scan record invalidates a pending ruling. Only another ruling can then release the container
     /// (invariant P15).
     pub(crate) needs_ruling: bool,
 }
 
-canonical!(struct LaneWork { advice, rescan, completion, needs_ruling });
+canonical!(struct LaneWork { advised_lane, rescan_order, completion, needs_ruling });
 
 /// The result of scoring late evidence or a rescan. The original conclusion is unchanged (invariant P2).
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) struct Completion {
+pub(crate) struct EvidenceCompletion {
     /// Positions in [`Inspection::evidence`].
     pub(crate) evidence: Vec<u32>,
     /// The worst tier of the completions since the last ruling, so that further rescans cannot lower it.
     pub(crate) tier: Tier,
     /// The number of rulings made before this completion.
-    pub(crate) rulings: u32,
+    pub(crate) prior_ruling_count: u32,
 }
 
-canonical!(struct Completion { evidence, tier, rulings });
+canonical!(struct EvidenceCompletion { evidence, tier, prior_ruling_count });
 
 impl Inspection {
     /// Whether an officer has ordered a rescan that is not complete yet.
     pub fn awaits_rescan(&self) -> bool {
-        self.visit.lane_work.rescan.is_some()
+        self.visit.lane_work.rescan_order.is_some()
     }
 
     /// Returns the sensors for an ordered rescan. Always a full scan, even if the selection required fewer sensors.
     pub(crate) fn rescan_sensors(&self, policy: &Policy) -> Vec<Modality> {
         let case_policy = self.policy_for(policy);
-        let required = required_of(policy, &self.manifest).chain(required_of(&case_policy, &self.manifest));
+        let required = applicable_requirements(policy, &self.manifest)
+            .chain(applicable_requirements(&case_policy, &self.manifest));
         let mut sensors = Vec::from_iter(required.map(|requirement| policy.sensor_for(requirement.modality)));
         sensors.retain(|sensor| sensor.is_measured());
         sensors.sort_unstable();
@@ -57,15 +58,15 @@ impl Inspection {
     }
 
     /// Returns the tier from late evidence or rescans completed since the last ruling.
-    pub(crate) fn completed_tier(&self) -> Option<Tier> {
+    pub(crate) fn completed_evidence_tier(&self) -> Option<Tier> {
         let completion = self.visit.lane_work.completion.as_ref()?;
-        (completion.rulings as usize == self.adjudications.len()).then_some(completion.tier)
+        (completion.prior_ruling_count as usize == self.adjudications.len()).then_some(completion.tier)
     }
 
     /// Returns whether the conclusion's only reasons are missing evidence or defective image files.
-    pub(crate) fn lacked_only_evidence(&self) -> bool {
+    pub(crate) fn was_held_only_for_missing_evidence(&self) -> bool {
         self.conclusion.as_ref().is_some_and(|conclusion| {
-            let reasons = conclusion.verdict.without_outstanding().reasons;
+            let reasons = conclusion.verdict.without_outstanding_controls().reasons;
             reasons.iter().all(|reason| match reason {
                 Reason::NotSeen { modality, .. } => {
                     let mut used = self.evidence_at(&conclusion.evidence).into_iter();
@@ -78,6 +79,6 @@ impl Inspection {
 
     /// Returns whether a late record could still resolve the case without an officer.
     pub(crate) fn awaits_late_evidence(&self) -> bool {
-        self.is_undecided() && self.visit.lane_work.completion.is_none() && self.lacked_only_evidence()
+        self.is_undecided() && self.visit.lane_work.completion.is_none() && self.was_held_only_for_missing_evidence()
     }
 }

@@ -14,7 +14,7 @@ mod sensor_kind;
 
 use std::fmt;
 
-use self::four_eyes::TwoOfficers;
+use self::four_eyes::FourEyesRule;
 use self::image_review::ImageReviewPolicy;
 use self::rescan::RescanPolicy;
 use crate::base::codec::{canonical, to_bytes};
@@ -24,11 +24,23 @@ use crate::base::version::Version;
 use crate::freight::exchange::ExchangeRates;
 use crate::sensing::evidence::{Modality, ThreatFamily};
 
-pub use check::{InvalidPolicy, NAME_MAX, POINTS_MAX, RULES_MAX};
+#[doc(hidden)]
+pub use self::CALIBRATION_POINTS_MAX as POINTS_MAX;
+#[doc(hidden)]
+pub use self::DriftBaseline as Watch;
+#[doc(hidden)]
+pub use self::ShareBaseline as ShareReference;
+#[doc(hidden)]
+pub use self::TraderHistory as History;
+#[doc(hidden)]
+pub use self::WEIGHT_SUM_LIMIT as SUM_LIMIT;
+#[doc(hidden)]
+pub use self::WeightBaseline as WeightReference;
+pub use check::{CALIBRATION_POINTS_MAX, InvalidPolicy, NAME_MAX, RULES_MAX};
 pub use differences::{Difference, Response};
-pub use drift_baseline::{SUM_LIMIT, Share, ShareReference, Watch, WeightReference};
+pub use drift_baseline::{DriftBaseline, Share, ShareBaseline, WEIGHT_SUM_LIMIT, WeightBaseline};
 pub use gases::GasRule;
-pub use selection::{CERTAIN_PPM, History, SelectionPolicy};
+pub use selection::{CERTAIN_PPM, SelectionPolicy, TraderHistory};
 pub use sensor_kind::{Algorithm, CUSTOM_FAMILIES_MAX, SCORE_POINTS_MAX, SENSOR_KINDS_MAX, ScorePoint, SensorKind};
 
 /// The engine's recommendation, ordered by increasing severity.
@@ -140,7 +152,7 @@ canonical!(struct MaximumAge { modality, seconds });
 /// Early stopping settings. A pass may stop once every family is settled, meaning that its score is clearly low or
 /// clearly high.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct Stopping {
+pub struct EarlyStopping {
     /// The earliest sample at which a pass may stop.
     pub least_samples: u32,
     /// A family is settled when its score is at least this far below the review threshold, in milli-decibans.
@@ -149,7 +161,10 @@ pub struct Stopping {
     pub exam_margin: i32,
 }
 
-canonical!(struct Stopping { least_samples, release_margin, exam_margin });
+#[doc(hidden)]
+pub use self::EarlyStopping as Stopping;
+
+canonical!(struct EarlyStopping { least_samples, release_margin, exam_margin });
 
 /// One point of the table that maps scores to probabilities.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -212,17 +227,17 @@ pub struct Policy {
     /// The age limits for evidence. Unlisted modalities have no limit.
     pub maximum_ages: Vec<MaximumAge>,
     /// The early stopping settings.
-    pub stopping: Stopping,
+    pub stopping: EarlyStopping,
     /// The number of aborted passes after which the container goes straight to examination.
     pub passes_max: u32,
     /// Maps scores to probabilities, ascending in both. For display only.
     pub calibration: Vec<CalibrationPoint>,
     /// The drift monitoring settings. `None` disables monitoring.
-    pub watch: Option<Watch>,
+    pub watch: Option<DriftBaseline>,
     /// The manifest models, at most one per family. Other families are scored by rules.
     pub manifest_models: Vec<ManifestModel>,
     /// The rulings that need four-eyes approval.
-    pub two_officers: Vec<TwoOfficers>,
+    pub two_officers: Vec<FourEyesRule>,
     /// The digest of the trained model that scores X-ray images. With `None`, rules score them.
     pub image_model: Option<Digest>,
     /// The settings for automatic rescans before a case goes to an officer. With `None`, the first scan decides.
@@ -244,7 +259,10 @@ pub struct Policy {
 }
 
 /// The fusion algorithm version that this binary implements: see [`crate::fusion`].
-pub const ALGORITHM: u16 = 1;
+pub const FUSION_ALGORITHM_VERSION: u16 = 1;
+
+#[doc(hidden)]
+pub use self::FUSION_ALGORITHM_VERSION as ALGORITHM;
 
 /// The maximum magnitude of a prior or threshold, in milli-decibans. Far above any sensible value, but low enough that
 /// sums of weights cannot overflow.
@@ -257,12 +275,12 @@ impl Policy {
     }
 
     /// Returns the minimum cluster version that supports this policy.
-    pub fn since(&self) -> Version {
+    pub fn min_version(&self) -> Version {
         if self.differences.iter().any(|(kind, _)| *kind == Difference::Reloaded) {
             return Version::V6;
         }
-        let modalities = self.named_modalities().map(|(_, modality)| modality);
-        let newest = modalities.map(Modality::since).max().unwrap_or(Version::V1);
+        let modalities = self.referenced_modalities().map(|(_, modality)| modality);
+        let newest = modalities.map(Modality::min_version).max().unwrap_or(Version::V1);
         if self.image_review.as_ref().is_some_and(|section| section.drive_on)
             || self.gases.iter().any(GasRule::needs_version_6)
         {
@@ -278,20 +296,35 @@ impl Policy {
         }
     }
 
+    #[doc(hidden)]
+    pub fn since(&self) -> Version {
+        self.min_version()
+    }
+
     /// Returns a modality's coefficient in thousandths, or 0 if it is unlisted.
-    pub fn permille(&self, modality: Modality) -> i32 {
+    pub fn coefficient_permille(&self, modality: Modality) -> i32 {
         self.coefficients
             .iter()
             .find(|c| c.modality == modality)
             .map_or(0, |c| c.permille)
     }
 
+    #[doc(hidden)]
+    pub fn permille(&self, modality: Modality) -> i32 {
+        self.coefficient_permille(modality)
+    }
+
     /// Returns the minimum tier for a finding, if the policy has a rule for it.
-    pub fn tier_of(&self, code: FindingCode) -> Option<Tier> {
+    pub fn tier_for_finding(&self, code: FindingCode) -> Option<Tier> {
         self.findings
             .iter()
             .find(|rule| rule.code == code)
             .map(|rule| rule.tier)
+    }
+
+    #[doc(hidden)]
+    pub fn tier_of(&self, code: FindingCode) -> Option<Tier> {
+        self.tier_for_finding(code)
     }
 
     /// Seconds after which evidence of a modality is stale.
@@ -329,7 +362,7 @@ impl Policy {
     /// Sorts the lists keyed by modality, family and the like, so that the digest does not depend on the order in which
     /// they were written.
     #[must_use]
-    pub fn in_order(mut self) -> Self {
+    pub fn normalized(mut self) -> Self {
         self.coefficients.sort_by_key(|entry| entry.modality);
         self.families.sort_by_key(|entry| entry.family);
         self.custom_families.sort_by_key(|entry| entry.family);
@@ -353,12 +386,17 @@ impl Policy {
         self
     }
 
+    #[doc(hidden)]
+    pub fn in_order(self) -> Self {
+        self.normalized()
+    }
+
     /// Returns a new cluster's initial policy.
     ///
     /// The priors are of the order of magnitude published for sea ports, and one strong source is enough for Review.
     /// Radiation and OCR are required for every container, and weighing for laden ones. Drift monitoring is off,
     /// because the policy is untrained and has no baseline.
-    pub fn first() -> Self {
+    pub fn initial() -> Self {
         let family = |family, prior, review, exam| FamilyRule {
             family,
             prior,
@@ -373,7 +411,7 @@ impl Policy {
         };
         Self {
             name: "first".to_owned(),
-            algorithm: ALGORITHM,
+            algorithm: FUSION_ALGORITHM_VERSION,
             coefficients: [
                 (Modality::Manifest, 1000),
                 (Modality::Radiography, 1000),
@@ -429,7 +467,7 @@ impl Policy {
                     seconds: 24 * 3600,
                 })
                 .to_vec(),
-            stopping: Stopping {
+            stopping: EarlyStopping {
                 least_samples: 5,
                 // Exceeds the gap between prior and review threshold for the nuclear and undeclared families, so an
                 // early release needs favourable evidence from the radiation portal, weighbridge and camera.
@@ -452,6 +490,11 @@ impl Policy {
             gases: Vec::new(),
         }
     }
+
+    #[doc(hidden)]
+    pub fn first() -> Self {
+        Self::initial()
+    }
 }
 
 #[cfg(test)]
@@ -460,7 +503,7 @@ mod tests {
 
     #[test]
     fn probability_is_interpolated_and_clamped() {
-        let policy = Policy::first();
+        let policy = Policy::initial();
         assert_eq!(policy.probability_ppm(i32::MIN), 10);
         assert_eq!(policy.probability_ppm(0), 500_000);
         assert_eq!(policy.probability_ppm(2_500), 629_873);
@@ -469,13 +512,13 @@ mod tests {
 
     #[test]
     fn sorting_makes_digest_independent_of_list_order() {
-        let first = Policy::first();
-        assert_eq!(first.clone().in_order(), first);
+        let first = Policy::initial();
+        assert_eq!(first.clone().normalized(), first);
         let mut other = first.clone();
         other.coefficients.reverse();
         other.families.reverse();
         other.maximum_ages.reverse();
         assert_ne!(other.digest(), first.digest());
-        assert_eq!(other.in_order().digest(), first.digest());
+        assert_eq!(other.normalized().digest(), first.digest());
     }
 }

@@ -4,7 +4,10 @@ use crate::base::codec::canonical;
 use crate::base::id::{Digest, InspectionNo};
 
 /// The maximum number of records that one command may erase.
-pub const ERASED_MAX: usize = 1000;
+pub const ERASE_BATCH_MAX: usize = 1000;
+
+#[doc(hidden)]
+pub use self::ERASE_BATCH_MAX as ERASED_MAX;
 /// The longest retention period, in days.
 pub const RETENTION_DAYS_MAX: u32 = 36_500;
 

@@ -39,10 +39,10 @@ impl Inspection {
             .filter(|item| !is_detached(item.pass))
             .map(|recorded| &recorded.evidence);
         let portal = evidence.filter(|item| item.modality == Modality::Radiation);
-        let findings = portal.flat_map(|item| &item.findings).map(|noted| &noted.finding);
-        let nearby = self.scans.iter().filter(|item| item.scan.is_nearby_alarm());
+        let findings = portal.flat_map(|item| &item.findings).map(|entry| &entry.finding);
+        let nearby = self.scans.iter().filter(|item| item.scan.is_notice());
         let findings = findings.chain(nearby.flat_map(|item| &item.scan.findings));
-        let has = |code| findings.clone().any(|finding| finding.code == code);
+        let has_finding = |code| findings.clone().any(|finding| finding.code == code);
         let is_nuclear = |reason: &Reason| {
             matches!(
                 reason,
@@ -52,10 +52,11 @@ impl Inspection {
                 }
             )
         };
-        let neutrons = has(FindingCode::NeutronAlarm);
-        let gamma = has(FindingCode::GammaUnexplained) || has(FindingCode::GammaAlarm) && reasons.any(is_nuclear);
+        let neutrons = has_finding(FindingCode::NeutronAlarm);
+        let gamma = has_finding(FindingCode::GammaUnexplained)
+            || has_finding(FindingCode::GammaAlarm) && reasons.any(is_nuclear);
         (neutrons || gamma).then(|| RadiationAlarm {
-            nuclides: nuclides(findings),
+            nuclides: parse_nuclides(findings),
             neutrons,
         })
     }
@@ -63,7 +64,7 @@ impl Inspection {
 
 /// Parses nuclide names from finding details such as `Cs137 5120 counts, K40 310 counts`. Returns them deduplicated and
 /// hyphenated.
-pub(crate) fn nuclides<'a>(findings: impl Iterator<Item = &'a Finding>) -> Vec<String> {
+pub(crate) fn parse_nuclides<'a>(findings: impl Iterator<Item = &'a Finding>) -> Vec<String> {
     let found = findings.filter(|finding| finding.code == FindingCode::NuclideFound);
     let parts = found.flat_map(|finding| finding.detail.split(", "));
     let mut names = Vec::new();

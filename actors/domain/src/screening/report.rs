@@ -90,7 +90,7 @@ pub struct Report {
 canonical!(struct Report { kind, terminal, content, remark });
 
 impl Report {
-    pub(crate) fn of(announcement: &Announcement) -> Self {
+    pub(crate) fn from_announcement(announcement: &Announcement) -> Self {
         Self {
             kind: ReportKind::of(&announcement.manifest),
             terminal: announcement.terminal.clone(),
@@ -119,7 +119,7 @@ pub struct RecordedReport {
 canonical!(struct RecordedReport { report, source, at });
 
 /// The contents of the reports that are about this port, and were not refused.
-pub(crate) fn accepted(reports: &[RecordedReport]) -> impl Iterator<Item = &PackedManifest> {
+pub(crate) fn accepted_report_contents(reports: &[RecordedReport]) -> impl Iterator<Item = &PackedManifest> {
     reports
         .iter()
         .filter(|entry| entry.report.kind.is_accepted())
@@ -142,10 +142,10 @@ impl Inspection {
     /// Returns the declarations, followed by the contents of the reports. Holds, watch lists and rules are checked
     /// against all of them.
     pub fn documents(&self) -> impl Iterator<Item = &PackedManifest> {
-        self.each_declaration().iter().chain(self.reported())
+        self.individual_declarations().iter().chain(self.report_contents())
     }
 
-    fn reported(&self) -> impl Iterator<Item = &PackedManifest> {
+    fn report_contents(&self) -> impl Iterator<Item = &PackedManifest> {
         let local_reports = self
             .reports
             .iter()
@@ -155,7 +155,9 @@ impl Inspection {
 
     /// Returns all documents that were not refused.
     pub(crate) fn accepted_documents(&self) -> impl Iterator<Item = &PackedManifest> {
-        self.each_declaration().iter().chain(accepted(&self.reports))
+        self.individual_declarations()
+            .iter()
+            .chain(accepted_report_contents(&self.reports))
     }
 
     /// Returns whether a known move is at least as recent as the move that `document` reports.
@@ -171,8 +173,8 @@ impl Inspection {
     /// Returns the documents that can exist only from cluster version 5. Recomputing an older selection therefore never
     /// includes them.
     pub(crate) fn detailed_documents(&self) -> impl Iterator<Item = &PackedManifest> {
-        let declarations = self.each_declaration().iter().filter(|one| one.has_details());
-        declarations.chain(self.reported())
+        let declarations = self.individual_declarations().iter().filter(|one| one.has_details());
+        declarations.chain(self.report_contents())
     }
 
     /// Returns every value in the inspection's documents that could be a bill of lading number, in any field.
@@ -182,7 +184,7 @@ impl Inspection {
     }
 
     /// Returns the latest refusal that has not been followed by an accepted document of the same format.
-    pub(crate) fn open_refusal(&self) -> Option<&Report> {
+    pub(crate) fn unresolved_refusal(&self) -> Option<&Report> {
         let format = |report: &Report| report.content.document.as_ref().map(|entry| entry.format.clone());
         let mut accepted = BTreeSet::new();
         let mut latest_first = self.reports.iter().rev().map(|entry| &*entry.report);

@@ -6,7 +6,7 @@
 
 use crate::base::codec::canonical;
 use crate::base::id::{EntryNo, PassNo, Timestamp};
-use crate::screening::fusion::{Case, Reason, Verdict};
+use crate::screening::fusion::{FusionCase, Reason, Verdict};
 use crate::screening::policy::{Policy, Tier};
 use crate::sensing::evidence::Modality;
 
@@ -16,7 +16,7 @@ pub use crate::screening::policy::rescan::RescanPolicy;
 
 /// A granted rescan.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct SecondLook {
+pub struct GrantedRescan {
     /// The modality of the rescan.
     pub with: Modality,
     /// The preceding pass, whose evidence also counts.
@@ -31,11 +31,14 @@ pub struct SecondLook {
     pub entry: EntryNo,
 }
 
-canonical!(struct SecondLook { with, after, verdict, at, ends, entry });
+#[doc(hidden)]
+pub use self::GrantedRescan as SecondLook;
+
+canonical!(struct GrantedRescan { with, after, verdict, at, ends, entry });
 
 /// Returns the rescan to run before concluding, or `None` if it would be uninformative or not worth the time. Another
 /// view cannot resolve mismatched documents, a wrong number or a drifting detector.
-pub fn recommend_rescan(policy: &Policy, case: &Case<'_>, verdict: &Verdict) -> Option<RescanPolicy> {
+pub fn recommend_rescan(policy: &Policy, case: &FusionCase<'_>, verdict: &Verdict) -> Option<RescanPolicy> {
     let rescan = policy.look_again?;
     let scanned = case
         .evidence
@@ -43,13 +46,13 @@ pub fn recommend_rescan(policy: &Policy, case: &Case<'_>, verdict: &Verdict) -> 
         .any(|evidence| evidence.modality != Modality::Manifest);
     let rescan_helps = |reason: &Reason| match reason {
         // A rescan uses a built-in sensor, which provides no evidence for a custom family.
-        Reason::Score { family, tier, .. } => *tier == Tier::Review && family.custom().is_none(),
+        Reason::Score { family, tier, .. } => *tier == Tier::Review && family.custom_name().is_none(),
         Reason::Missing { modality, .. } | Reason::NotSeen { modality, .. } => *modality == rescan.makes_up_for,
         Reason::NothingAgainst => true,
         Reason::Stale { .. } | Reason::Found { .. } | Reason::PassesExhausted { .. } | Reason::Drifting { .. } => false,
     };
     let doubtful = verdict.tier > Tier::Release || verdict.scores.0.iter().any(|score| *score >= rescan.from);
-    (scanned && doubtful && !rescan.is_among(case.evidence) && verdict.reasons.iter().all(rescan_helps))
+    (scanned && doubtful && !rescan.has_rescan_in(case.evidence) && verdict.reasons.iter().all(rescan_helps))
         .then_some(rescan)
 }
 

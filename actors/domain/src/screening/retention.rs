@@ -18,9 +18,15 @@ use crate::screening::policy::Tier;
 /// The maximum retention period, in days. For longer retention, leave the period unset.
 pub const DAYS_MAX: u32 = 36_500;
 /// The maximum free-space target, as a percentage of a disk.
-pub const FREE_MAX: u8 = 50;
+pub const FREE_PERCENT_MAX: u8 = 50;
+
+#[doc(hidden)]
+pub use self::FREE_PERCENT_MAX as FREE_MAX;
 /// The maximum number of inspections whose readings one log entry deletes.
-pub const DELETED_MAX: usize = 1000;
+pub const DELETION_BATCH_MAX: usize = 1000;
+
+#[doc(hidden)]
+pub use self::DELETION_BATCH_MAX as DELETED_MAX;
 /// Grace period after departure, in milliseconds of log time. Enquiries are likely during this period, so readings are
 /// not deleted to free space.
 pub const DELETION_GRACE_MS: u64 = 3600 * 1000;
@@ -50,7 +56,7 @@ impl Fate {
     /// Classifies a closed inspection. A container that left without permission counts as held, and an exercise as
     /// released.
     pub fn of(closed: &Inspection) -> Self {
-        if closed.is_simulated() {
+        if closed.is_exercise() {
             return Self::Released;
         }
         let left_unreleased = closed
@@ -86,7 +92,7 @@ impl Fate {
                 || flagged_by_engine
                 || left_unreleased
                 || closed.stage == crate::screening::inspection::Stage::Closed
-                || closed.targeting.found().is_some() =>
+                || closed.targeting.examination_has_finds().is_some() =>
             {
                 Self::Held
             }
@@ -141,18 +147,28 @@ impl Retention {
 
     /// Returns the age rule for `fate` and its cutoff: the rule applies to containers that left earlier. The cutoff is
     /// rounded down to midnight, so a whole day's readings expire together.
-    pub fn by_age(&self, fate: Fate, now: Timestamp) -> Option<(DeletionRule, Timestamp)> {
+    pub fn age_rule(&self, fate: Fate, now: Timestamp) -> Option<(DeletionRule, Timestamp)> {
         let days = self.days(fate)?;
         let today = now.0 - now.0 % DAY_MS;
         let cutoff = today.saturating_sub(u64::from(days) * DAY_MS);
         Some((DeletionRule::Age { days }, Timestamp(cutoff)))
     }
 
+    #[doc(hidden)]
+    pub fn by_age(&self, fate: Fate, now: Timestamp) -> Option<(DeletionRule, Timestamp)> {
+        self.age_rule(fate, now)
+    }
+
     /// Returns the low-space rule for `fate` and its cutoff. Seized containers are exempt.
-    pub fn by_space(&self, fate: Fate, now: Timestamp) -> Option<(DeletionRule, Timestamp)> {
+    pub fn low_space_rule(&self, fate: Fate, now: Timestamp) -> Option<(DeletionRule, Timestamp)> {
         let percent = self.free_percent.filter(|_| fate != Fate::Seized)?;
         let cutoff = now.0.saturating_sub(DELETION_GRACE_MS);
         Some((DeletionRule::Space { percent }, Timestamp(cutoff)))
+    }
+
+    #[doc(hidden)]
+    pub fn by_space(&self, fate: Fate, now: Timestamp) -> Option<(DeletionRule, Timestamp)> {
+        self.low_space_rule(fate, now)
     }
 
     /// Returns whether a disk's free space is below the target.
@@ -182,8 +198,8 @@ impl Retention {
         }
         let out_of_range = self
             .free_percent
-            .is_some_and(|percent| !(1..=FREE_MAX).contains(&percent));
-        out_of_range.then(|| ("free_percent", format!("expected 1 to {FREE_MAX}")))
+            .is_some_and(|percent| !(1..=FREE_PERCENT_MAX).contains(&percent));
+        out_of_range.then(|| ("free_percent", format!("expected 1 to {FREE_PERCENT_MAX}")))
     }
 
     #[doc(hidden)]
@@ -237,16 +253,16 @@ mod tests {
             released: Some(30),
             ..Retention::default()
         };
-        let (rule, cutoff) = rules.by_age(Fate::Released, NOW).unwrap();
+        let (rule, cutoff) = rules.age_rule(Fate::Released, NOW).unwrap();
         assert_eq!(
             (rule.to_string(), cutoff),
             ("kept for 30 days".to_owned(), Timestamp(70 * DAY_MS))
         );
         assert_eq!(
-            rules.by_age(Fate::Released, Timestamp(NOW.0 + DAY_MS / 2)).unwrap().1,
+            rules.age_rule(Fate::Released, Timestamp(NOW.0 + DAY_MS / 2)).unwrap().1,
             cutoff
         );
-        assert_eq!(rules.by_age(Fate::Held, NOW), None);
+        assert_eq!(rules.age_rule(Fate::Held, NOW), None);
     }
 
     #[test]
@@ -259,11 +275,11 @@ mod tests {
         assert!(!Retention::default().is_low_on_space(0, 100));
         for fate in [Fate::Released, Fate::Held] {
             assert_eq!(
-                rules.by_space(fate, NOW).unwrap().1,
+                rules.low_space_rule(fate, NOW).unwrap().1,
                 Timestamp(NOW.0 - DELETION_GRACE_MS)
             );
         }
-        assert_eq!(rules.by_space(Fate::Seized, NOW), None);
+        assert_eq!(rules.low_space_rule(Fate::Seized, NOW), None);
     }
 
     #[test]
@@ -287,7 +303,10 @@ mod tests {
             ..Retention::default()
         };
         assert_eq!(
-            (invalid_field(free(FREE_MAX)), invalid_field(free(FREE_MAX + 1))),
+            (
+                invalid_field(free(FREE_PERCENT_MAX)),
+                invalid_field(free(FREE_PERCENT_MAX + 1))
+            ),
             (None, Some("free_percent"))
         );
     }

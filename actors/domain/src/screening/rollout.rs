@@ -16,8 +16,10 @@ use crate::screening::policy::CERTAIN_PPM;
 use crate::screening::scans::FIRST_SCAN_PASS;
 use crate::sensing::evidence::{Evidence, Modality};
 
+#[doc(hidden)]
+pub use self::MAX_RETAINED_DISAGREEMENTS as DISAGREEMENTS_KEPT;
 pub use band::{Band, BandTest, Side};
-pub use comparison::{Comparison, DISAGREEMENTS_KEPT, Tally};
+pub use comparison::{Comparison, MAX_RETAINED_DISAGREEMENTS, Tally};
 pub use reference::{REFERENCE_RESULTS_MAX, ReferenceOutcome, ReferenceResult, RowProblem};
 
 /// A canary's scope and acceptable hold rates.
@@ -38,15 +40,20 @@ impl Canary {
     ///
     /// Sampling hashes the digests of the signed readings. These do not exist before the scan, so an announcement's
     /// number, time or text cannot be chosen to steer the result. An auditor can recompute it from the log.
+    pub fn selects(&self, run: EntryNo, case: &Inspection) -> bool {
+        case.pass_complete && self.selects_on_lanes(run, case, case.stage.lane().as_slice())
+    }
+
+    #[doc(hidden)]
     pub fn takes(&self, run: EntryNo, case: &Inspection) -> bool {
-        case.pass_complete && self.takes_on_lanes(run, case, case.stage.lane().as_slice())
+        self.selects(run, case)
     }
 
     /// Like [`Self::selects`], for a container that is ready for its conclusion and was measured on `lanes`. The canary
     /// must cover them all.
-    pub(crate) fn takes_on_lanes(&self, run: EntryNo, case: &Inspection, lanes: &[LaneId]) -> bool {
+    pub(crate) fn selects_on_lanes(&self, run: EntryNo, case: &Inspection, lanes: &[LaneId]) -> bool {
         let is_covered = |lane| self.lanes.is_empty() || self.lanes.contains(lane);
-        if lanes.is_empty() || case.is_simulated() || !lanes.iter().all(is_covered) {
+        if lanes.is_empty() || case.is_exercise() || !lanes.iter().all(is_covered) {
             return false;
         }
         let mut input = [b"portcullis.canary.v1".to_vec(), to_bytes(&(run, case.no))].concat();
@@ -90,12 +97,17 @@ canonical!(struct FairnessCheck { containers, disparities });
 
 impl Requirements {
     /// Returns whether any requirement is weaker than in `before`.
-    pub fn lowers(&self, before: &Self) -> bool {
+    pub fn is_weaker_than(&self, before: &Self) -> bool {
         (before.evaluation && !self.evaluation)
             || (before.second_approver && !self.second_approver)
             || self.shadow_ms < before.shadow_ms
             || self.shadow_containers < before.shadow_containers
             || self.fairness_containers < before.fairness_containers
+    }
+
+    #[doc(hidden)]
+    pub fn lowers(&self, before: &Self) -> bool {
+        self.is_weaker_than(before)
     }
 }
 
@@ -131,7 +143,7 @@ impl fmt::Display for Percent {
 
 /// The interpretation of a container's readings by a canary's models.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Assessment {
+pub struct CanaryAssessment {
     /// The entry that started the canary.
     pub run: EntryNo,
     /// The candidate policy.
@@ -144,7 +156,10 @@ pub struct Assessment {
     pub evidence: Vec<Evidence>,
 }
 
-canonical!(struct Assessment { run, policy, entry, at, evidence });
+#[doc(hidden)]
+pub use self::CanaryAssessment as Assessment;
+
+canonical!(struct CanaryAssessment { run, policy, entry, at, evidence });
 
 /// An inspection's rollout state. Empty before cluster version 3.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
@@ -152,7 +167,7 @@ pub struct CaseRollout {
     /// The conclusion is only a recommendation from an observe-only lane.
     pub observed: bool,
     /// The canary's assessment. Cleared at the conclusion.
-    pub assessment: Option<Arc<Assessment>>,
+    pub assessment: Option<Arc<CanaryAssessment>>,
 }
 
 canonical!(struct CaseRollout { observed, assessment });
@@ -160,7 +175,7 @@ canonical!(struct CaseRollout { observed, assessment });
 impl Inspection {
     /// Returns the inspection with the evidence that `policy` uses: the assessment's evidence for the canary policy,
     /// otherwise the recorded evidence.
-    pub fn as_judged_by(&self, policy: Digest) -> Cow<'_, Self> {
+    pub fn with_evidence_for_policy(&self, policy: Digest) -> Cow<'_, Self> {
         match self
             .rollout
             .assessment
@@ -172,6 +187,11 @@ impl Inspection {
             }
             _ => Cow::Borrowed(self),
         }
+    }
+
+    #[doc(hidden)]
+    pub fn as_judged_by(&self, policy: Digest) -> Cow<'_, Self> {
+        self.with_evidence_for_policy(policy)
     }
 
     /// Returns a copy with reinterpreted evidence. Each item replaces the member of the evidence set with the same
@@ -186,7 +206,7 @@ impl Inspection {
                 at,
                 evidence: Arc::new(item.clone()),
             };
-            match self.position_of(item) {
+            match self.matching_evidence_index(item) {
                 Some(position) => case.evidence[position] = recorded(self.evidence[position].pass),
                 None => {
                     let pass = self.scan_pass_with_readings_of(item).unwrap_or(self.passes);
@@ -199,8 +219,8 @@ impl Inspection {
 
     /// Returns the pass number of the scan in the evidence set whose readings `evidence` interprets.
     fn scan_pass_with_readings_of(&self, evidence: &Evidence) -> Option<PassNo> {
-        let weighed = self.evidence_set().into_iter().map(|at| &self.evidence[at as usize]);
-        let mut same_readings = weighed.filter(|recorded| recorded.evidence.readings == evidence.readings);
+        let included = self.evidence_set().into_iter().map(|at| &self.evidence[at as usize]);
+        let mut same_readings = included.filter(|recorded| recorded.evidence.readings == evidence.readings);
         same_readings
             .find(|recorded| recorded.pass >= FIRST_SCAN_PASS)
             .map(|recorded| recorded.pass)
@@ -220,7 +240,7 @@ impl Inspection {
     }
 
     /// Returns the index in `self.evidence` of the evidence set's item with the same modality and readings.
-    pub(crate) fn position_of(&self, evidence: &Evidence) -> Option<usize> {
+    pub(crate) fn matching_evidence_index(&self, evidence: &Evidence) -> Option<usize> {
         let mut positions = self.evidence_set().into_iter().map(|position| position as usize);
         positions.find(|position| {
             let recorded = &self.evidence[*position].evidence;

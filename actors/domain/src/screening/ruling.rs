@@ -8,7 +8,9 @@ use crate::base::codec::{canonical, to_bytes};
 use crate::base::id::{CommandNo, Digest, InspectionNo, Principal, Timestamp};
 use crate::screening::adjudication::{Adjudication, Ruling};
 
-pub use crate::screening::policy::four_eyes::TwoOfficers;
+#[doc(hidden)]
+pub use self::FourEyesRule as TwoOfficers;
+pub use crate::screening::policy::four_eyes::FourEyesRule;
 
 /// A ruling that awaits another officer expires after one shift, in milliseconds.
 pub const PENDING_RULING_TTL_MS: u64 = 8 * 3600 * 1000;
@@ -16,7 +18,10 @@ pub const PENDING_RULING_TTL_MS: u64 = 8 * 3600 * 1000;
 #[doc(hidden)]
 pub use self::PENDING_RULING_TTL_MS as WAITS_MS;
 /// The maximum duration of a reservation, in milliseconds.
-pub const RESERVED_MAX_MS: u64 = 3600 * 1000;
+pub const MAX_RESERVATION_MS: u64 = 3600 * 1000;
+
+#[doc(hidden)]
+pub use self::MAX_RESERVATION_MS as RESERVED_MAX_MS;
 
 /// An officer's temporary lock on a case, which stops others from starting work on it.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -76,10 +81,15 @@ canonical!(enum Awaited { 1 => Second { by, seal, at, ends }, 2 => Third { first
 
 impl Awaited {
     /// Returns the expiry time.
-    pub fn ends(&self) -> Timestamp {
+    pub fn expires_at(&self) -> Timestamp {
         match self {
             Self::Second { ends, .. } | Self::Third { ends, .. } => *ends,
         }
+    }
+
+    #[doc(hidden)]
+    pub fn ends(&self) -> Timestamp {
+        self.expires_at()
     }
 
     /// Returns the other officer's ruling, which `officer` must adopt to concede a disagreement.

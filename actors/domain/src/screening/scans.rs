@@ -6,7 +6,7 @@ use crate::base::codec::canonical;
 use crate::base::finding::FindingCode;
 use crate::base::id::{Digest, EntryNo, InspectionNo, PassNo, Timestamp};
 use crate::freight::routing::Direction;
-use crate::screening::fusion::{Case, FusionRule, MAX_DEVICE_CLOCK_SKEW_MS, Reason, Verdict};
+use crate::screening::fusion::{FusionCase, FusionRule, MAX_DEVICE_CLOCK_SKEW_MS, Reason, Verdict};
 use crate::screening::gate::Blocker;
 use crate::screening::image_review::ImageVerdict;
 use crate::screening::inspection::{Inspection, Ruling, Stage};
@@ -91,7 +91,7 @@ canonical!(struct RecordedScan {
 
 /// Why a scan cannot satisfy a selection.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Flaw {
+pub enum ScanFlaw {
     /// The scan shows another container.
     Detached,
     /// The image is a copy of an earlier image.
@@ -114,7 +114,10 @@ pub enum Flaw {
     Damaged,
 }
 
-impl Flaw {
+#[doc(hidden)]
+pub use self::ScanFlaw as Flaw;
+
+impl ScanFlaw {
     /// Returns the name used in the API.
     pub fn as_str(self) -> &'static str {
         match self {
@@ -149,7 +152,7 @@ impl Flaw {
 }
 
 /// Computes the verdict on one scan. `case` contains the scan's evidence and optionally the manifest's.
-pub(crate) fn judge(policy: &Policy, scan: &Scan, case: &Case<'_>, is_copy: bool) -> Verdict {
+pub(crate) fn judge_scan(policy: &Policy, scan: &Scan, case: &FusionCase<'_>, is_copy: bool) -> Verdict {
     let without_requirements = Policy {
         required: Vec::new(),
         ..policy.clone()
@@ -171,7 +174,7 @@ pub(crate) fn judge(policy: &Policy, scan: &Scan, case: &Case<'_>, is_copy: bool
     });
     for code in codes {
         let min_tier = ALWAYS_SUSPICIOUS.contains(&code).then_some(Tier::Review);
-        let tier = policy.tier_of(code).max(min_tier);
+        let tier = policy.tier_for_finding(code).max(min_tier);
         verdict.reasons.extend(tier.map(|tier| Reason::Found { code, tier }));
     }
     rank_reasons(&mut verdict);
@@ -194,7 +197,7 @@ pub(super) fn rank_reasons(verdict: &mut Verdict) {
 /// Returns whether scan evidence replaces the same sensor's evidence from a called-up pass. The scan must be clearer,
 /// and nothing that the pass detected may be lost.
 pub(super) fn supersedes(scan: &Evidence, pass: &Evidence) -> bool {
-    let (Some(new), Some(old)) = (scan.total(), pass.total()) else {
+    let (Some(new), Some(old)) = (scan.final_step(), pass.final_step()) else {
         return false;
     };
     let is_preserved = |code: FindingCode| {
@@ -227,7 +230,7 @@ impl RecordedScan {
     /// Returns the suspicion after a reanalysis. Only the first declaration of goods can lower it, and only a new
     /// reason can raise it.
     pub(crate) fn suspicion_after(&self, scan: &Scan, verdict: &Verdict, is_undecided: bool) -> Tier {
-        let same_input = self.scan.readings().eq(scan.readings()) && self.scan.findings == scan.findings;
+        let same_input = self.scan.reading_digests().eq(scan.reading_digests()) && self.scan.findings == scan.findings;
         if self.provisional && is_undecided && same_input && self.suspicion <= self.verdict.tier {
             return verdict.tier;
         }
@@ -280,7 +283,7 @@ impl Inspection {
     pub(crate) fn is_released_after_examination(&self) -> bool {
         let last = self.adjudications.last().zip(self.targeting.examinations.last());
         self.stage == Stage::Released
-            && self.targeting.found() == Some(false)
+            && self.targeting.examination_has_finds() == Some(false)
             && last.is_some_and(|(ruling, examination)| ruling.at >= examination.at)
     }
 
@@ -334,9 +337,9 @@ impl Inspection {
     /// Returns the highest uncleared suspicion from scans and image reviews, or [`Tier::Release`] if there is none.
     pub fn suspicion(&self) -> Tier {
         let suspicions = self.scans.iter().map(|one| one.suspicion);
-        let adverse = self.image_reviews.iter().any(|one| one.is_adverse());
+        let has_adverse_review = self.image_reviews.iter().any(|one| one.is_adverse());
         suspicions
-            .chain(adverse.then_some(Tier::Review))
+            .chain(has_adverse_review.then_some(Tier::Review))
             .max()
             .unwrap_or(Tier::Release)
     }
@@ -352,13 +355,13 @@ impl Inspection {
     /// Returns a scan's sensor evidence, excluding the manifest's.
     pub fn scan_evidence<'a>(&'a self, scan: &RecordedScan) -> Vec<&'a Evidence> {
         let mut evidence = self.evidence_at(&scan.evidence);
-        evidence.retain(|one| one.modality.is_measured());
+        evidence.retain(|item| item.modality.is_measured());
         evidence
     }
 
     /// Returns whether a scan raises no suspicion but has a shielded sensor, which could not see the whole load.
     pub fn is_inconclusive(&self, scan: &RecordedScan) -> bool {
-        let mut totals = self.scan_evidence(scan).into_iter().filter_map(Evidence::total);
+        let mut totals = self.scan_evidence(scan).into_iter().filter_map(Evidence::final_step);
         scan.verdict.tier == Tier::Release && totals.any(|step| step.ability == Ability::Shielded)
     }
 
@@ -386,7 +389,7 @@ impl Inspection {
     }
 
     /// Returns the reason why a scan cannot satisfy this visit's selection, if any.
-    pub fn flaw_of(&self, recorded: &RecordedScan) -> Option<Flaw> {
+    pub fn flaw_of(&self, recorded: &RecordedScan) -> Option<ScanFlaw> {
         let visit_start = self.visit.arrival.map_or(self.ready_at, |arrival| arrival.at);
         let first = self.first_submission(recorded);
         let lead_ms = visit_start.millis_since(first.scan.captured_at);
@@ -408,21 +411,21 @@ impl Inspection {
             .as_ref()
             .is_some_and(|allowed| terminals.all(|terminal| terminal != allowed));
         let flaws = [
-            (recorded.detached, Flaw::Detached),
-            (recorded.scan.is_candidate_notice(), Flaw::Candidate),
-            (recorded.scan.is_nearby_alarm(), Flaw::Nearby),
-            (recorded.copy_of.is_some(), Flaw::Copy),
+            (recorded.detached, ScanFlaw::Detached),
+            (recorded.scan.is_candidate_notice(), ScanFlaw::Candidate),
+            (recorded.scan.is_notice(), ScanFlaw::Nearby),
+            (recorded.copy_of.is_some(), ScanFlaw::Copy),
             (
                 self.scan_evidence(recorded).is_empty() || recorded.scan.lacks_view(),
-                Flaw::Unreadable,
+                ScanFlaw::Unreadable,
             ),
-            (is_other_terminal, Flaw::OtherTerminal),
-            (recorded.scan.is_damaged(), Flaw::Damaged),
-            (is_early, Flaw::TooOld),
-            (first.before_referral, Flaw::BeforeReferral),
+            (is_other_terminal, ScanFlaw::OtherTerminal),
+            (recorded.scan.is_damaged(), ScanFlaw::Damaged),
+            (is_early, ScanFlaw::TooOld),
+            (first.before_referral, ScanFlaw::BeforeReferral),
             (
                 recorded.scan.captured_at.millis_since(recorded.at) > MAX_DEVICE_CLOCK_SKEW_MS,
-                Flaw::Future,
+                ScanFlaw::Future,
             ),
         ];
         flaws.into_iter().find_map(|(applies, flaw)| applies.then_some(flaw))
@@ -441,7 +444,7 @@ impl Inspection {
     }
 
     /// Adds the best evidence from `scans` for each sensor that `set` lacks.
-    pub(crate) fn supplemented<'a>(
+    pub(crate) fn supplement_evidence_set<'a>(
         &'a self,
         mut set: Vec<u32>,
         scans: impl Iterator<Item = &'a RecordedScan>,
@@ -463,7 +466,11 @@ impl Inspection {
         }
         candidates.sort_by_key(|(scan, _, evidence)| {
             let latest = std::cmp::Reverse((scan.scan.captured_at, scan.scan.id));
-            (evidence.modality, evidence.total().map(|step| step.ability), latest)
+            (
+                evidence.modality,
+                evidence.final_step().map(|step| step.ability),
+                latest,
+            )
         });
         candidates.dedup_by_key(|(_, _, evidence)| evidence.modality);
         let mut positions = Vec::from_iter(candidates.into_iter().map(|(_, index, _)| index));
@@ -472,28 +479,40 @@ impl Inspection {
     }
 
     /// Returns the scans that contribute to the [evidence set](Self::evidence_set), in recording order.
-    pub fn weighed_scans(&self) -> impl Iterator<Item = &RecordedScan> {
+    pub fn contributing_scans(&self) -> impl Iterator<Item = &RecordedScan> {
         let positions = if self.scans.is_empty() {
             Vec::new()
         } else {
             self.evidence_set()
         };
-        let contributes =
-            move |scan: &&RecordedScan| positions.iter().any(|at| self.evidence[*at as usize].pass == scan.pass);
+        let contributes = move |scan: &&RecordedScan| {
+            positions
+                .iter()
+                .any(|index| self.evidence[*index as usize].pass == scan.pass)
+        };
         self.scans.iter().filter(contributes)
     }
 
     /// Returns whether the conclusion, or the evidence that later completed it, uses `scan`.
-    pub fn rests_on(&self, scan: &RecordedScan) -> bool {
+    pub fn conclusion_uses_scan(&self, scan: &RecordedScan) -> bool {
         let completed = self.visit.lane_work.completion.iter().flat_map(|one| &one.evidence);
         let mut used = self.conclusion.iter().flat_map(|one| &one.evidence).chain(completed);
-        used.any(|at| self.evidence.get(*at as usize).is_some_and(|one| one.pass == scan.pass))
+        used.any(|index| {
+            self.evidence
+                .get(*index as usize)
+                .is_some_and(|one| one.pass == scan.pass)
+        })
+    }
+
+    #[doc(hidden)]
+    pub fn rests_on(&self, scan: &RecordedScan) -> bool {
+        self.conclusion_uses_scan(scan)
     }
 
     /// Returns whether an automatic release used a scan that is too old for the arrival time reported later.
     pub(crate) fn is_released_on_outdated_scan(&self) -> bool {
         let is_automatic = self.stage == Stage::Released && self.adjudications.is_empty();
-        let is_old = |scan| self.rests_on(scan) && self.flaw_of(scan) == Some(Flaw::TooOld);
+        let is_old = |scan| self.conclusion_uses_scan(scan) && self.flaw_of(scan) == Some(ScanFlaw::TooOld);
         is_automatic
             && self.visit.arrival.is_some()
             && self.visit.transferred.is_none()
@@ -559,8 +578,8 @@ impl Inspection {
             let awaits_lane = (self.is_waiting() || self.stage.lane().is_some()) && !self.is_unannounced();
             return (scan.verdict.tier > Tier::Release || !(awaits_lane || scan.evidence.is_empty())).then_some(scan);
         };
-        let concluded = conclusion.verdict.without_outstanding().tier;
-        let is_open = scan.suspicion > Tier::Release && !self.rests_on(scan);
+        let concluded = conclusion.verdict.without_outstanding_controls().tier;
+        let is_open = scan.suspicion > Tier::Release && !self.conclusion_uses_scan(scan);
         (scan.verdict.tier > concluded || (is_open && scan.verdict.tier == concluded)).then_some(scan)
     }
 
@@ -592,8 +611,8 @@ impl Inspection {
         let concluded = self
             .conclusion
             .as_ref()
-            .filter(|_| completed.is_none() || !self.lacked_only_evidence())
-            .map(|one| match only_awaited_analyst && one.verdict.is_only_blocked() {
+            .filter(|_| completed.is_none() || !self.was_held_only_for_missing_evidence())
+            .map(|one| match only_awaited_analyst && one.verdict.is_held_only_by_gate() {
                 true => Tier::Release,
                 false => one.verdict.tier,
             });
@@ -604,10 +623,15 @@ impl Inspection {
     }
 
     /// Returns the sensors that the next scan requires and that no usable scan covers.
-    pub fn sensors_lacking(&self, policy: &Policy) -> Vec<Modality> {
+    pub fn missing_sensors(&self, policy: &Policy) -> Vec<Modality> {
         let available = self.evidence_at(&self.usable_evidence());
-        let mut needs = self.needs(policy);
-        needs.retain(|need| need.is_measured() && available.iter().all(|one| one.modality != *need));
+        let mut needs = self.required_modalities(policy);
+        needs.retain(|need| need.is_measured() && available.iter().all(|evidence| evidence.modality != *need));
         needs
+    }
+
+    #[doc(hidden)]
+    pub fn sensors_lacking(&self, policy: &Policy) -> Vec<Modality> {
+        self.missing_sensors(policy)
     }
 }

@@ -11,7 +11,7 @@ use crate::sensing::evidence::Modality;
 
 /// A container that waits for a lane.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Waiting {
+pub struct WaitingContainer {
     /// The container's inspection.
     pub inspection: InspectionNo,
     /// The inspection's version. The assignment is valid only while it is unchanged.
@@ -26,9 +26,12 @@ pub struct Waiting {
     pub needs: Vec<Modality>,
 }
 
+#[doc(hidden)]
+pub use self::WaitingContainer as Waiting;
+
 /// A lane eligible for assignments: open, placed on a node and controlled by the scheduler.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Candidate {
+pub struct CandidateLane {
     /// The lane.
     pub lane: LaneId,
     /// The lane actor's epoch. The assignment is valid only while it is unchanged.
@@ -43,9 +46,12 @@ pub struct Candidate {
     pub slot_free: bool,
 }
 
+#[doc(hidden)]
+pub use self::CandidateLane as Candidate;
+
 /// Tuning parameters of the planner.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct PlanRules {
+pub struct PlannerConfig {
     /// The wait after which a container is treated as due, in milliseconds.
     pub longest_wait_ms: u64,
     /// The penalty for each modality of a lane that the container does not need, in milliseconds.
@@ -54,7 +60,10 @@ pub struct PlanRules {
     pub horizon: usize,
 }
 
-impl Default for PlanRules {
+#[doc(hidden)]
+pub use self::PlannerConfig as PlanRules;
+
+impl Default for PlannerConfig {
     /// In simulation (8 lanes, three seeds), these ageing and penalty values keep both lateness and the longest wait
     /// low.
     fn default() -> Self {
@@ -80,9 +89,14 @@ pub struct Assignment {
 }
 
 /// Returns the assignments to commit now, at most one per lane.
-pub fn plan(now: Timestamp, waiting: &[Waiting], lanes: &[Candidate], rules: &PlanRules) -> Vec<Assignment> {
+pub fn plan(
+    now: Timestamp,
+    waiting: &[WaitingContainer],
+    lanes: &[CandidateLane],
+    rules: &PlannerConfig,
+) -> Vec<Assignment> {
     let shortest_pass_ms = lanes.iter().map(pass_ms).min().unwrap_or(0);
-    let mut order: Vec<&Waiting> = waiting.iter().collect();
+    let mut order: Vec<&WaitingContainer> = waiting.iter().collect();
     order.sort_by_key(|container| {
         let wait_deadline = container.ready_at.plus_millis(rules.longest_wait_ms);
         let due = container.due_at.map_or(wait_deadline, |due| {
@@ -101,8 +115,13 @@ pub fn plan(now: Timestamp, waiting: &[Waiting], lanes: &[Candidate], rules: &Pl
             .filter(|(_, lane)| container.needs.iter().all(|need| lane.can.contains(need)))
             .map(|(index, lane)| {
                 let done = free_at[index].plus_millis(pass_ms(lane));
-                let spare = u64::try_from(lane.can.len().saturating_sub(container.needs.len())).unwrap_or(0);
-                (done.plus_millis(spare * rules.spare_ability_ms), lane.lane, index)
+                let unneeded_modalities =
+                    u64::try_from(lane.can.len().saturating_sub(container.needs.len())).unwrap_or(0);
+                (
+                    done.plus_millis(unneeded_modalities * rules.spare_ability_ms),
+                    lane.lane,
+                    index,
+                )
             })
             .min();
         let Some((_, _, index)) = best else { continue };
@@ -124,7 +143,7 @@ pub fn plan(now: Timestamp, waiting: &[Waiting], lanes: &[Candidate], rules: &Pl
     plan
 }
 
-fn pass_ms(lane: &Candidate) -> u64 {
+fn pass_ms(lane: &CandidateLane) -> u64 {
     u64::from(lane.pass_s) * 1000
 }
 
@@ -132,8 +151,8 @@ fn pass_ms(lane: &Candidate) -> u64 {
 mod tests {
     use super::*;
 
-    fn container(no: u64) -> Waiting {
-        Waiting {
+    fn container(no: u64) -> WaitingContainer {
+        WaitingContainer {
             inspection: InspectionNo(no),
             version: CommandNo(no),
             priority: 0,
@@ -143,8 +162,8 @@ mod tests {
         }
     }
 
-    fn lane(id: u32, free_at: u64, pass_s: u32) -> Candidate {
-        Candidate {
+    fn lane(id: u32, free_at: u64, pass_s: u32) -> CandidateLane {
+        CandidateLane {
             lane: LaneId(id),
             epoch: Epoch(1),
             can: vec![Modality::Radiation],
@@ -162,7 +181,7 @@ mod tests {
     fn prefers_earliest_finish_over_earliest_start() {
         let lanes = [lane(1, 0, 300), lane(2, 60_000, 120)];
         assert_eq!(
-            pairs(&plan(Timestamp(0), &[container(1)], &lanes, &PlanRules::default())),
+            pairs(&plan(Timestamp(0), &[container(1)], &lanes, &PlannerConfig::default())),
             [(1, 2)]
         );
     }
@@ -176,11 +195,11 @@ mod tests {
         let waiting = [container(1), due, urgent];
         let lanes = [lane(1, 0, 120)];
         assert_eq!(
-            pairs(&plan(Timestamp(10), &waiting, &lanes, &PlanRules::default())),
+            pairs(&plan(Timestamp(10), &waiting, &lanes, &PlannerConfig::default())),
             [(3, 1)]
         );
         assert_eq!(
-            pairs(&plan(Timestamp(10), &waiting[..2], &lanes, &PlanRules::default())),
+            pairs(&plan(Timestamp(10), &waiting[..2], &lanes, &PlannerConfig::default())),
             [(2, 1)]
         );
     }
@@ -195,7 +214,7 @@ mod tests {
             Timestamp(4_000_000),
             &[container(1), due],
             &lanes,
-            &PlanRules::default(),
+            &PlannerConfig::default(),
         );
         assert_eq!(pairs(&plan), [(1, 1)]);
     }
@@ -205,7 +224,7 @@ mod tests {
         let mut ocr_only = lane(1, 0, 1);
         ocr_only.can = vec![Modality::Ocr];
         assert_eq!(
-            plan(Timestamp(0), &[container(1)], &[ocr_only], &PlanRules::default()),
+            plan(Timestamp(0), &[container(1)], &[ocr_only], &PlannerConfig::default()),
             []
         );
     }
@@ -219,7 +238,7 @@ mod tests {
             Timestamp(0),
             &[container(1)],
             &[with_xray, plain],
-            &PlanRules::default(),
+            &PlannerConfig::default(),
         );
         assert_eq!(pairs(&plan), [(1, 2)]);
     }
@@ -230,7 +249,7 @@ mod tests {
         occupied.slot_free = false;
         let lanes = [occupied, lane(2, 0, 120)];
         let waiting: Vec<_> = (1..=9).map(container).collect();
-        let plan = plan(Timestamp(0), &waiting, &lanes, &PlanRules::default());
+        let plan = plan(Timestamp(0), &waiting, &lanes, &PlannerConfig::default());
         assert_eq!(plan.len(), 1);
         assert_eq!(plan[0].lane, LaneId(2));
     }

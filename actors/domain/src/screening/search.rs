@@ -9,7 +9,7 @@ use crate::id::{InspectionNo, Principal, Timestamp};
 use crate::inspection::{Inspection, Ruling, Stage};
 use crate::policy::Tier;
 use crate::routing::{BillNo, Direction};
-use crate::screening::radiation_alarm::nuclides;
+use crate::screening::radiation_alarm::parse_nuclides;
 
 /// A container's outcome so far. Unlike the stage, it does not change on departure.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -113,7 +113,10 @@ pub struct Query {
 
 impl Query {
     /// The shortest part of a container number that can be searched for.
-    pub const CONTAINER_MIN: usize = 3;
+    pub const MIN_CONTAINER_FRAGMENT_LEN: usize = 3;
+
+    #[doc(hidden)]
+    pub const CONTAINER_MIN: usize = Self::MIN_CONTAINER_FRAGMENT_LEN;
 }
 
 /// Returns the threat families suspected or found, and the nuclides and substances that detectors identified.
@@ -141,7 +144,7 @@ pub fn threats(case: &Inspection) -> BTreeSet<String> {
         .filter(|one| matches!(one.code, FindingCode::SubstanceFound | FindingCode::NqrLineFound));
     families
         .chain(substances.map(|one| one.field.clone()))
-        .chain(nuclides(findings))
+        .chain(parse_nuclides(findings))
         .collect()
 }
 
@@ -158,7 +161,7 @@ pub fn officers(case: &Inspection) -> impl Iterator<Item = &Principal> {
 /// Returns the reasons why a case is in the backlog: its release blockers, plus `threat:FAMILY`, `evidence` (missing or
 /// inconclusive) and `finding` from its verdicts. The generic `decision` blocker is included only if there is no other
 /// reason.
-pub fn backlog_reasons(case: &Inspection, gate: &[Blocker]) -> BTreeSet<String> {
+pub fn backlog_reasons(case: &Inspection, blockers: &[Blocker]) -> BTreeSet<String> {
     let verdict_reasons = reasons(case).filter_map(|reason| match reason {
         Reason::Score { family, .. } => Some(format!("threat:{}", family.name())),
         Reason::Found { .. } => Some("finding".to_owned()),
@@ -166,7 +169,8 @@ pub fn backlog_reasons(case: &Inspection, gate: &[Blocker]) -> BTreeSet<String> 
         _ => Some("evidence".to_owned()),
     });
     let mut all = BTreeSet::from_iter(
-        gate.iter()
+        blockers
+            .iter()
             .map(|entry| entry.as_str().to_owned())
             .chain(verdict_reasons),
     );
@@ -181,7 +185,7 @@ fn reasons(case: &Inspection) -> impl Iterator<Item = Reason> {
     let verdicts = case.conclusion.iter().map(|one| &one.verdict).chain(scans);
     verdicts.flat_map(|one| {
         // Missing evidence is expected after an early stop.
-        let reasons = one.without_outstanding().reasons.into_iter();
+        let reasons = one.without_outstanding_controls().reasons.into_iter();
         reasons.filter(move |reason| !(one.stopped && matches!(reason, Reason::Missing { .. })))
     })
 }

@@ -4,10 +4,16 @@ mod budget;
 pub mod draw;
 mod state;
 
-pub use self::budget::{Budget, Day, WINDOW};
+#[doc(hidden)]
+pub use self::DailyCounts as Day;
+#[doc(hidden)]
+pub use self::RISK_WINDOW_LEN as WINDOW;
+#[doc(hidden)]
+pub use self::TraderHistory as History;
+pub use self::budget::{Budget, DailyCounts, RISK_WINDOW_LEN};
 pub use self::draw::Draw;
 pub use self::state::Targeting;
-pub use crate::screening::policy::{CERTAIN_PPM, History, SelectionPolicy};
+pub use crate::screening::policy::{CERTAIN_PPM, SelectionPolicy, TraderHistory};
 
 use crate::base::codec::canonical;
 use crate::base::id::{Digest, EntryNo, InspectionNo, ListName, Principal, RuleNo, Timestamp};
@@ -65,13 +71,18 @@ canonical!(struct Controls { review, scan, examine, sensors });
 
 impl Controls {
     /// Returns only the control that corresponds to `channel`.
-    pub fn of(channel: Channel) -> Self {
+    pub fn for_channel(channel: Channel) -> Self {
         Self {
             review: channel == Channel::DocumentCheck,
             scan: channel == Channel::Scan,
             examine: channel == Channel::Examination,
             sensors: Vec::new(),
         }
+    }
+
+    #[doc(hidden)]
+    pub fn of(channel: Channel) -> Self {
+        Self::for_channel(channel)
     }
 
     /// Returns the channel of the strictest control.
@@ -154,7 +165,7 @@ canonical!(enum Ground {
 
 /// How a scan or an examination counts against the budget.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Basis {
+pub enum BudgetCategory {
     /// Drawn at random: part of the budget.
     Random,
     /// Among the highest risks: the rest of the budget.
@@ -162,6 +173,9 @@ pub enum Basis {
     /// On top of the budget.
     Mandatory,
 }
+
+#[doc(hidden)]
+pub use self::BudgetCategory as Basis;
 
 /// A container's selection, accumulated since its announcement.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -175,7 +189,7 @@ pub struct Selection {
     /// The risk, in milli-decibans above the base rate: see [`manifest_risk`] and [`SelectionPolicy::history_weight`].
     pub risk: i32,
     /// The trader's history that is part of the risk.
-    pub history: History,
+    pub history: TraderHistory,
     /// The random draw; `None` if the policy scans every container.
     pub draw: Option<Draw>,
     /// The probability of a scan before the draw, in millionths.
@@ -200,7 +214,7 @@ impl Selection {
     }
 
     /// Returns the channel selected by the random draw, if any.
-    pub fn drawn(&self) -> Option<Channel> {
+    pub fn drawn_channel(&self) -> Option<Channel> {
         let channels = self.grounds.iter().filter_map(|ground| match ground {
             Ground::Random(channel) => Some(*channel),
             _ => None,
@@ -208,15 +222,25 @@ impl Selection {
         channels.max()
     }
 
+    #[doc(hidden)]
+    pub fn drawn(&self) -> Option<Channel> {
+        self.drawn_channel()
+    }
+
     /// Returns how the selection counts against the budget, or `None` without a scan or examination.
-    pub fn basis(&self) -> Option<Basis> {
-        if self.drawn().is_some() {
-            Some(Basis::Random)
+    pub fn budget_category(&self) -> Option<BudgetCategory> {
+        if self.drawn_channel().is_some() {
+            Some(BudgetCategory::Random)
         } else if self.grounds.contains(&Ground::Budget) {
-            Some(Basis::Risk)
+            Some(BudgetCategory::Risk)
         } else {
-            (self.channel() >= Channel::Scan).then_some(Basis::Mandatory)
+            (self.channel() >= Channel::Scan).then_some(BudgetCategory::Mandatory)
         }
+    }
+
+    #[doc(hidden)]
+    pub fn basis(&self) -> Option<BudgetCategory> {
+        self.budget_category()
     }
 
     /// The rules that match.
@@ -236,32 +260,37 @@ impl Selection {
     }
 
     /// Returns the partners whose check is outstanding.
-    pub fn unchecked(&self) -> impl Iterator<Item = &ListName> {
+    pub fn unchecked_partners(&self) -> impl Iterator<Item = &ListName> {
         self.grounds.iter().filter_map(|ground| match ground {
             Ground::NotChecked(partner) => Some(partner),
             _ => None,
         })
     }
 
+    #[doc(hidden)]
+    pub fn unchecked(&self) -> impl Iterator<Item = &ListName> {
+        self.unchecked_partners()
+    }
+
     /// Returns the inputs that an auditor needs to reproduce the selection.
-    pub fn inputs(&self) -> Inputs {
-        Inputs {
+    pub fn inputs(&self) -> SelectionInputs {
+        SelectionInputs {
             proof: self.draw.as_ref().map(|draw| draw.proof),
             history: self.history,
             hits: self.hits().cloned().collect(),
             unscreened: self.grounds.contains(&Ground::Unscreened),
-            unchecked: self.unchecked().cloned().collect(),
+            unchecked: self.unchecked_partners().cloned().collect(),
         }
     }
 }
 
 /// The inputs of a selection that are computed outside the ledger, because they need names or the secret key.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
-pub struct Inputs {
+pub struct SelectionInputs {
     /// The proof of the draw, if the container needs one.
     pub proof: Option<draw::Proof>,
     /// The trader's history.
-    pub history: History,
+    pub history: TraderHistory,
     /// Watch-list hits that are not dismissed.
     pub hits: Vec<ListHit>,
     /// A name or a list could not be read.
@@ -270,7 +299,10 @@ pub struct Inputs {
     pub unchecked: Vec<ListName>,
 }
 
-canonical!(struct Inputs { proof, history, hits, unscreened, unchecked });
+#[doc(hidden)]
+pub use self::SelectionInputs as Inputs;
+
+canonical!(struct SelectionInputs { proof, history, hits, unscreened, unchecked });
 
 /// An officer's order that a container must not leave. It belongs to the container number, so it outlasts a withdrawal.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -294,5 +326,5 @@ pub fn manifest_risk(policy: &Policy, weights: Weights) -> i32 {
         true => strongest.into(),
         false => weights.0.into_iter().map(i64::from).sum(),
     };
-    i32::try_from(risk * i64::from(policy.permille(Modality::Manifest)) / 1000).unwrap_or(0)
+    i32::try_from(risk * i64::from(policy.coefficient_permille(Modality::Manifest)) / 1000).unwrap_or(0)
 }

@@ -2,7 +2,7 @@
 
 use crate::base::codec::canonical;
 use crate::base::id::{Digest, ListName, Principal, Timestamp};
-use crate::screening::selection::Day;
+use crate::screening::selection::DailyCounts;
 
 /// The maximum number of shares (shared watch lists). The same limit applies to partners.
 pub const SHARES_MAX: usize = 32;
@@ -16,7 +16,7 @@ pub type ShareKey = [u8; 32];
 
 /// The terms on which one partner may query one watch list.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Terms {
+pub struct ShareTerms {
     /// The watch list.
     pub list: ListName,
     /// The authenticated name of the partner, such as `system/north-port`.
@@ -29,13 +29,16 @@ pub struct Terms {
     pub secret: Digest,
 }
 
-canonical!(struct Terms { list, grantee, quota, key, secret });
+#[doc(hidden)]
+pub use self::ShareTerms as Terms;
+
+canonical!(struct ShareTerms { list, grantee, quota, key, secret });
 
 /// A shared watch list and its usage counters.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Share {
+pub struct SharedList {
     /// The terms of access.
-    pub terms: Terms,
+    pub terms: ShareTerms,
     /// The number of manual key rotations.
     pub rotations: u32,
     /// The start of the last UTC day with a query.
@@ -46,17 +49,29 @@ pub struct Share {
     pub total: u64,
 }
 
-canonical!(struct Share { terms, rotations, day, used, total });
+#[doc(hidden)]
+pub use self::SharedList as Share;
 
-impl Share {
+canonical!(struct SharedList { terms, rotations, day, used, total });
+
+impl SharedList {
     /// Identifiers charged on the day of `now`.
     pub fn used_at(&self, now: Timestamp) -> u32 {
-        if Day::of(now).start > self.day { 0 } else { self.used }
+        if DailyCounts::for_day(now).start > self.day {
+            0
+        } else {
+            self.used
+        }
     }
 
     /// Identifiers that may still be queried on the day of `now`.
-    pub fn remaining(&self, now: Timestamp) -> u32 {
+    pub fn remaining_quota(&self, now: Timestamp) -> u32 {
         self.terms.quota.saturating_sub(self.used_at(now))
+    }
+
+    #[doc(hidden)]
+    pub fn remaining(&self, now: Timestamp) -> u32 {
+        self.remaining_quota(now)
     }
 }
 
@@ -88,7 +103,7 @@ canonical!(struct Change { name, kind, reason });
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum ChangeKind {
     /// Creates a share or changes its quota. An existing share retains its keys and usage.
-    Grant(Terms),
+    Grant(ShareTerms),
     /// Replaces the OPRF key of a share. The pinned key is unchanged.
     Rotate,
     /// Ends a share.

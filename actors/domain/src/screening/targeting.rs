@@ -11,18 +11,23 @@ mod registry;
 
 use thiserror::Error;
 
+#[doc(hidden)]
+pub use self::ApprovalRequest as Request;
 pub use self::evaluate::{Evaluation, STEPS_MAX, Unknown};
 pub use self::expr::{BinaryOp, Expr, Quantifier, Type, UnaryOp};
 pub use self::field::{Field, VISIBLE_FINDINGS};
 pub use self::registry::{
-    ACTIVE_RULES_MAX, Action, DrawKey, LISTS_MAX, ListVersion, Request, RuleRecord, RuleSpec, WatchList,
+    ACTIVE_RULES_MAX, Action, ApprovalRequest, DrawKey, LISTS_MAX, ListVersion, RuleRecord, RuleSpec, WatchList,
 };
 use crate::screening::inspection::Inspection;
 
 /// The maximum depth of a condition's expression tree.
 pub const DEPTH_MAX: usize = 32;
 /// The maximum size of an encoded tree, in bytes.
-pub const ENCODED_MAX: usize = 16 * 1024;
+pub const MAX_ENCODED_BYTES: usize = 16 * 1024;
+
+#[doc(hidden)]
+pub use self::MAX_ENCODED_BYTES as ENCODED_MAX;
 
 /// A boolean expression that is well typed and within the limits. Constructing and decoding both check this.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -37,7 +42,7 @@ impl Condition {
         if expr.check(1, false)? != Type::Bool {
             return Err(InvalidCondition::Type);
         }
-        if encoding::tree_bytes(&expr).len() > ENCODED_MAX {
+        if encoding::tree_bytes(&expr).len() > MAX_ENCODED_BYTES {
             return Err(InvalidCondition::TooLarge);
         }
         Ok(Self(expr))
@@ -64,8 +69,8 @@ pub enum InvalidCondition {
     /// The tree has more than [`DEPTH_MAX`] levels.
     #[error("the condition is nested more than {DEPTH_MAX} levels deep")]
     TooDeep,
-    /// The encoded tree is larger than [`ENCODED_MAX`].
-    #[error("the compiled condition is larger than {ENCODED_MAX} bytes")]
+    /// The encoded tree is larger than [`MAX_ENCODED_BYTES`].
+    #[error("the compiled condition is larger than {MAX_ENCODED_BYTES} bytes")]
     TooLarge,
     /// An operand has the wrong type, or the result is not boolean.
     #[error("an operand or the result has the wrong type")]

@@ -327,21 +327,23 @@ impl Inspection {
     /// Returns the mass in the latest plan or report, in grams.
     pub(crate) fn planned_mass_g(&self) -> Option<u64> {
         let mut plans = self
-            .each_declaration()
+            .individual_declarations()
             .iter()
             .filter(|document| DocumentKind::of(document) == DocumentKind::Plan);
         self.visit.planned_mass_g.or_else(|| plans.next()?.declared_mass_g())
     }
 
     /// Returns whether the container was physically present at a terminal, gate, lane or examination.
-    pub(crate) fn was_seen(&self) -> bool {
+    pub(crate) fn was_physically_present(&self) -> bool {
         self.was_handled() || self.usable_scans().next().is_some()
     }
 
     /// Like `was_physically_present`, but ignores scans, because a scanner may be outside the gate.
     pub(crate) fn was_handled(&self) -> bool {
         let moved = self.visit.arrival.is_some() || self.visit.is_in_transit();
-        let examined = self.targeting.found().is_some() || self.visit.nqr.is_some() || !self.visit.air.0.is_empty();
+        let examined = self.targeting.examination_has_finds().is_some()
+            || self.visit.nqr.is_some()
+            || !self.visit.air.0.is_empty();
         moved || self.passes.0 > 0 || examined || self.left_unreleased()
     }
 }

@@ -34,7 +34,7 @@ impl BarrierGuard {
     /// # Errors
     /// Fails if the order is stale or for another container; the barrier must not move. An order for another container
     /// is still recorded as the newest.
-    pub fn judge(&mut self, epoch: Epoch, entry: EntryNo, is_at_barrier: bool) -> Result<(), OrderRefusal> {
+    pub fn validate_order(&mut self, epoch: Epoch, entry: EntryNo, is_at_barrier: bool) -> Result<(), OrderRefusal> {
         match self.newest {
             Some(newest) if (epoch, entry) < newest => {
                 let (epoch, entry) = newest;
@@ -47,6 +47,11 @@ impl BarrierGuard {
         } else {
             Err(OrderRefusal::NotThere)
         }
+    }
+
+    #[doc(hidden)]
+    pub fn judge(&mut self, epoch: Epoch, entry: EntryNo, is_at_barrier: bool) -> Result<(), OrderRefusal> {
+        self.validate_order(epoch, entry, is_at_barrier)
     }
 }
 
@@ -61,10 +66,21 @@ mod tests {
             epoch: Epoch(5),
             entry: EntryNo(70),
         });
-        assert_eq!(guard.judge(Epoch(5), EntryNo(70), false), Err(OrderRefusal::NotThere));
-        assert_eq!(guard.judge(Epoch(5), EntryNo(69), true), stale);
-        assert_eq!(guard.judge(Epoch(4), EntryNo(80), true), stale, "older lane epoch");
-        assert_eq!(guard.judge(Epoch(5), EntryNo(70), true), Ok(()), "the same order again");
-        assert_eq!(guard.judge(Epoch(6), EntryNo(60), true), Ok(()));
+        assert_eq!(
+            guard.validate_order(Epoch(5), EntryNo(70), false),
+            Err(OrderRefusal::NotThere)
+        );
+        assert_eq!(guard.validate_order(Epoch(5), EntryNo(69), true), stale);
+        assert_eq!(
+            guard.validate_order(Epoch(4), EntryNo(80), true),
+            stale,
+            "older lane epoch"
+        );
+        assert_eq!(
+            guard.validate_order(Epoch(5), EntryNo(70), true),
+            Ok(()),
+            "the same order again"
+        );
+        assert_eq!(guard.validate_order(Epoch(6), EntryNo(60), true), Ok(()));
     }
 }

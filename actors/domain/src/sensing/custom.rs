@@ -57,10 +57,12 @@ impl Canonical for CustomName {
     }
 
     fn take(from: &mut Reader<'_>) -> Result<Self, CodecError> {
-        from.text()?.parse().map_err(|error: InvalidId| CodecError::Invalid {
-            what: "name",
-            why: error.why,
-        })
+        from.take_str()?
+            .parse()
+            .map_err(|error: InvalidId| CodecError::Invalid {
+                what: "name",
+                why: error.why,
+            })
     }
 }
 

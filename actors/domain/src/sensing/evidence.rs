@@ -65,17 +65,27 @@ impl ThreatFamily {
     }
 
     /// The name of a custom family.
-    pub fn custom(self) -> Option<CustomName> {
+    pub fn custom_name(self) -> Option<CustomName> {
         match self {
             Self::Custom(name) => Some(name),
             _ => None,
         }
     }
 
+    #[doc(hidden)]
+    pub fn custom(self) -> Option<CustomName> {
+        self.custom_name()
+    }
+
     /// The built-in family of this name, or else a custom one.
-    pub fn named(name: CustomName) -> Self {
+    pub fn from_name(name: CustomName) -> Self {
         let built_in = Self::ALL.into_iter().find(|family| family.as_str() == name.as_str());
         built_in.unwrap_or(Self::Custom(name))
+    }
+
+    #[doc(hidden)]
+    pub fn named(name: CustomName) -> Self {
+        Self::from_name(name)
     }
 
     /// Returns the keyword of a built-in family, or `custom`. Use [`Self::name`] to distinguish custom families.
@@ -144,16 +154,26 @@ impl Weights {
     pub const ZERO: Self = Self([0; 6]);
 
     /// Returns the weight for `family`, or 0 for a custom family.
-    pub fn of(self, family: ThreatFamily) -> i32 {
+    pub fn for_family(self, family: ThreatFamily) -> i32 {
         self.0.get(family.index()).copied().unwrap_or(0)
     }
 
+    #[doc(hidden)]
+    pub fn of(self, family: ThreatFamily) -> i32 {
+        self.for_family(family)
+    }
+
     /// Returns a copy with the weight of one built-in family replaced.
-    pub fn with(mut self, family: ThreatFamily, milli_decibans: i32) -> Self {
+    pub fn with_weight(mut self, family: ThreatFamily, milli_decibans: i32) -> Self {
         if let Some(weight) = self.0.get_mut(family.index()) {
             *weight = milli_decibans;
         }
         self
+    }
+
+    #[doc(hidden)]
+    pub fn with(self, family: ThreatFamily, milli_decibans: i32) -> Self {
+        self.with_weight(family, milli_decibans)
     }
 }
 
@@ -238,7 +258,7 @@ impl Canonical for Evidence {
         self.captured_at.put(out);
         self.findings.put(out);
         self.steps.put(out);
-        if self.modality.custom().is_some() {
+        if self.modality.custom_name().is_some() {
             self.score.put(out);
             if self.interpreter == GAS_INTERPRETER {
                 self.gases.put(out);
@@ -262,7 +282,7 @@ impl Canonical for Evidence {
             },
             gases: Vec::new(),
         };
-        if modality.custom().is_some() && evidence.interpreter == GAS_INTERPRETER {
+        if modality.custom_name().is_some() && evidence.interpreter == GAS_INTERPRETER {
             evidence.gases = Canonical::take(from)?;
         }
         Ok(evidence)
@@ -272,11 +292,11 @@ impl Canonical for Evidence {
         let modality = Modality::take(from)?;
         skip_field(from, |this: &Self| &this.readings)?;
         skip_field(from, |this: &Self| &this.digest)?;
-        let has_gases = from.text()? == GAS_INTERPRETER;
+        let has_gases = from.take_str()? == GAS_INTERPRETER;
         skip_field(from, |this: &Self| &this.captured_at)?;
         skip_field(from, |this: &Self| &this.findings)?;
         skip_field(from, |this: &Self| &this.steps)?;
-        if modality.custom().is_some() {
+        if modality.custom_name().is_some() {
             skip_field(from, |this: &Self| &this.score)?;
             if has_gases {
                 skip_field(from, |this: &Self| &this.gases)?;
@@ -288,14 +308,24 @@ impl Canonical for Evidence {
 
 impl Evidence {
     /// Returns the final step, which covers all samples.
-    pub fn total(&self) -> Option<&Step> {
+    pub fn final_step(&self) -> Option<&Step> {
         self.steps.last()
     }
 
+    #[doc(hidden)]
+    pub fn total(&self) -> Option<&Step> {
+        self.final_step()
+    }
+
     /// Returns the last step at or before `sample`, if any.
-    pub fn at(&self, sample: SampleNo) -> Option<&Step> {
+    pub fn step_at(&self, sample: SampleNo) -> Option<&Step> {
         let count = self.steps.partition_point(|step| step.sample <= sample);
         count.checked_sub(1).and_then(|index| self.steps.get(index))
+    }
+
+    #[doc(hidden)]
+    pub fn at(&self, sample: SampleNo) -> Option<&Step> {
+        self.step_at(sample)
     }
 
     /// Validates the evidence. Fails on missing or unordered steps, out-of-range weights, exceeded size limits or
@@ -326,7 +356,7 @@ impl Evidence {
         {
             return invalid(format!("a weight is beyond {WEIGHT_LIMIT} milli-decibans"));
         }
-        let is_custom = self.modality.custom().is_some();
+        let is_custom = self.modality.custom_name().is_some();
         if self.score.is_some_and(|score| !is_custom || !score.is_in_range()) {
             return invalid("only a custom sensor kind has a score, from -1e9 to 1e9".to_owned());
         }

@@ -14,7 +14,7 @@ pub const GAS_INTERPRETER: &str = "gas-concentrations";
 /// One ppm by volume. Concentrations are stored as scores in ppm, so policies calibrate them like any other score.
 pub(crate) const PPM: i64 = 1_000_000;
 /// The concentration of a pure gas.
-pub(crate) const PURE: Score = Score(1_000_000 * PPM);
+pub(crate) const PURE_GAS: Score = Score(1_000_000 * PPM);
 /// Air with more than 23.5 % oxygen is a fire hazard (29 CFR 1910.146).
 const OXYGEN_MAX: Score = Score(235_000 * PPM);
 /// The name for all flammable gases together. Its readings and limit are in percent of the lower explosive limit (%LEL), not ppm.
@@ -100,13 +100,18 @@ impl Gas {
     }
 
     /// Returns whether the gas's limit is a minimum, because a deficiency is hazardous.
-    pub fn has_minimum(self) -> bool {
+    pub fn limit_is_minimum(self) -> bool {
         self.as_str() == "oxygen"
     }
 
+    #[doc(hidden)]
+    pub fn has_minimum(self) -> bool {
+        self.limit_is_minimum()
+    }
+
     /// The highest safe concentration of a gas whose limit is a minimum.
-    pub fn maximum(self) -> Option<Score> {
-        self.has_minimum().then_some(OXYGEN_MAX)
+    pub fn max_safe_concentration(self) -> Option<Score> {
+        self.limit_is_minimum().then_some(OXYGEN_MAX)
     }
 
     /// Whether it is [`FLAMMABILITY`].
@@ -151,14 +156,14 @@ impl GasReading {
     }
 
     pub(crate) fn exceeds_maximum(&self) -> bool {
-        let both = self.detected().zip(self.gas.maximum());
+        let both = self.detected().zip(self.gas.max_safe_concentration());
         both.is_some_and(|(value, maximum)| value > maximum || (self.over_range && value == maximum))
     }
 
     /// Returns the more hazardous of two readings of the same gas, or the more sensitive if neither detected it.
     #[must_use]
     pub fn worse(self, other: Self) -> Self {
-        let sign = if self.gas.has_minimum() { -1 } else { 1 };
+        let sign = if self.gas.limit_is_minimum() { -1 } else { 1 };
         let mut worse = std::cmp::max_by_key(self, other, |reading| {
             let value = reading.detected().map_or(0, |value| value.0);
             // Excess oxygen ranks highest, because it is the only hazard independent of the policy.
@@ -183,11 +188,11 @@ impl GasReading {
         for (index, reading) in readings.iter().enumerate() {
             let reason = if readings[..index].iter().any(|other| other.gas == reading.gas) {
                 "it is listed twice; give the worse reading"
-            } else if !(Score(1)..=PURE).contains(&reading.detection_limit) {
+            } else if !(Score(1)..=PURE_GAS).contains(&reading.detection_limit) {
                 "give a detection limit from 0.001 ppb to 100 %"
             } else if reading
                 .concentration
-                .is_some_and(|value| !(Score(0)..=PURE).contains(&value))
+                .is_some_and(|value| !(Score(0)..=PURE_GAS).contains(&value))
             {
                 "the concentration is not between 0 and 100 %; check the value and its unit"
             } else if reading.over_range && reading.detected().is_none() {

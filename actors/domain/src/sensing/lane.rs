@@ -27,7 +27,7 @@ canonical!(enum DeviceKind { 1 => Sensor(modality), 2 => Controller });
 
 impl DeviceKind {
     /// The keywords of all built-in kinds: the controller, then the sensors in modality order.
-    pub const WORDS: [&'static str; Modality::ALL.len()] = {
+    pub const KEYWORDS: [&'static str; Modality::ALL.len()] = {
         let mut words = [CONTROLLER; Modality::ALL.len()];
         // Index 0 is the manifest modality, which has no sensor.
         let mut at = 1;
@@ -37,6 +37,9 @@ impl DeviceKind {
         }
         words
     };
+
+    #[doc(hidden)]
+    pub const WORDS: [&'static str; Modality::ALL.len()] = Self::KEYWORDS;
 
     /// Returns the keyword of a built-in kind, or `custom`. `Display` includes the custom name.
     pub const fn as_str(self) -> &'static str {
@@ -56,7 +59,7 @@ impl fmt::Display for DeviceKind {
     }
 }
 
-/// Parses one of [`DeviceKind::WORDS`], or `custom:NAME`.
+/// Parses one of [`DeviceKind::KEYWORDS`], or `custom:NAME`.
 impl FromStr for DeviceKind {
     type Err = InvalidId;
 
@@ -68,7 +71,7 @@ impl FromStr for DeviceKind {
             Ok(modality) if modality.is_measured() => Ok(Self::Sensor(modality)),
             _ if text == CONTROLLER => Ok(Self::Controller),
             _ => {
-                let reason = format!("expected one of {}, or {CUSTOM_PREFIX}NAME", Self::WORDS.join(", "));
+                let reason = format!("expected one of {}, or {CUSTOM_PREFIX}NAME", Self::KEYWORDS.join(", "));
                 Err(InvalidId::new("device kind", text, reason))
             }
         }

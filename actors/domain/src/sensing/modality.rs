@@ -64,11 +64,16 @@ impl Modality {
     }
 
     /// The name of a custom sensor kind.
-    pub fn custom(self) -> Option<CustomName> {
+    pub fn custom_name(self) -> Option<CustomName> {
         match self {
             Self::Custom(name) => Some(name),
             _ => None,
         }
+    }
+
+    #[doc(hidden)]
+    pub fn custom(self) -> Option<CustomName> {
+        self.custom_name()
     }
 
     /// Returns the instrument's name as a noun phrase, for use in sentences.
@@ -82,7 +87,7 @@ impl Modality {
     /// Returns whether this is a custom kind with a built-in or reserved name, which would be ambiguous in output.
     pub(crate) fn shadows_built_in(self) -> bool {
         let reserved = |name: &str| name.parse::<Self>().is_ok() || ["custom", "controller"].contains(&name);
-        self.custom().is_some_and(|name| reserved(name.as_str()))
+        self.custom_name().is_some_and(|name| reserved(name.as_str()))
     }
 
     /// Returns whether a device measures this modality, which is true for all but the manifest.
@@ -92,20 +97,30 @@ impl Modality {
 
     /// Returns whether each sample covers a different part of the container, so that stopping early would leave the
     /// rest unscanned. Always true for custom sensors, whose sampling is unknown.
-    pub fn scans_the_length(self) -> bool {
+    pub fn needs_full_pass(self) -> bool {
         matches!(
             self,
             Self::Radiation | Self::Radiography | Self::RadiographyAbove | Self::Magnetometer | Self::Custom(_)
         )
     }
 
+    #[doc(hidden)]
+    pub fn scans_the_length(self) -> bool {
+        self.needs_full_pass()
+    }
+
     /// Returns the first cluster version that supports this modality.
-    pub fn since(self) -> Version {
+    pub fn min_version(self) -> Version {
         match self {
             Self::RadiographyAbove => Version::V2,
             Self::Custom(_) => Version::V3,
             _ => Version::V1,
         }
+    }
+
+    #[doc(hidden)]
+    pub fn since(self) -> Version {
+        self.min_version()
     }
 }
 

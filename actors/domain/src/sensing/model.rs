@@ -19,7 +19,7 @@ const SIMULATED_NAME_MARKERS: [&str; 3] = [
     " simulated exports",
 ];
 /// Marks the detail of `DECLARATION_WEIGHED` if the model was trained on simulated data. It is part of the log format.
-pub const SIMULATED_TRADE: &str = " by simulated trade";
+pub const SIMULATED_MODEL_MARKER: &str = " by simulated trade";
 
 /// Whether a model of this name was trained on simulated data.
 pub fn is_simulated_name(name: &str) -> bool {

@@ -18,18 +18,26 @@ use crate::sensing::gas::GasReading;
 #[doc(hidden)]
 pub use self::CAPTURE_SKEW_MAX_MS as CAPTURE_OFF_MAX_MS;
 #[doc(hidden)]
+pub use self::CaptureTimeBounds as CaptureTimes;
+#[doc(hidden)]
+pub use self::CurrentPass as InLane;
+#[doc(hidden)]
+pub use self::FlatFieldCalibration as References;
+#[doc(hidden)]
 pub use self::ReadingRejection as Untaken;
+#[doc(hidden)]
+pub use self::SendingDevice as Sender;
 pub use detector::{DETECTORS_MAX, DetectorDescription, DetectorMaterial, EnergyWindow, WINDOWS_MAX};
 pub use image::{
-    AbilityAssessment, AlarmDecision, BoundingBox, EnergyImage, ImageStrip, References, RowRange, STRIP_ENERGIES_MAX,
-    STRIP_ROWS_MAX, STRIP_SAMPLES_MAX, THREAT_OBJECTS_MAX, TRANSMISSION_FULL, ThreatCategory, ThreatFlag, ThreatObject,
-    ThreatReport,
+    AbilityAssessment, AlarmDecision, BoundingBox, EnergyImage, FlatFieldCalibration, ImageStrip, RowRange,
+    STRIP_ENERGIES_MAX, STRIP_ROWS_MAX, STRIP_SAMPLES_MAX, THREAT_OBJECTS_MAX, TRANSMISSION_FULL, ThreatCategory,
+    ThreatFlag, ThreatObject, ThreatReport,
 };
 pub use trace::{
     CALIBRATED_IONS_MAX, Calibrant, CalibratedIon, DRIFT_POINTS_MAX, DriftSpectrum, IonMobility, Polarity, SwabPurpose,
     TRACE_ALARMS_MAX, TraceAlarm,
 };
-pub use validation::{CAPTURE_SKEW_MAX_MS, CaptureTimes, InLane, ReadingRejection, Sender};
+pub use validation::{CAPTURE_SKEW_MAX_MS, CaptureTimeBounds, CurrentPass, ReadingRejection, SendingDevice};
 
 /// The domain separation prefix that is hashed before a reading's body for signing.
 pub const SIGNING_CONTEXT: &[u8] = b"portcullis.reading.v1\0";
@@ -135,7 +143,7 @@ impl ReadingContent {
     /// for both side and top views.
     pub fn is_valid_for(&self, modality: Modality) -> bool {
         if matches!(self, Self::Score(_) | Self::Opaque(_) | Self::Gases(_)) {
-            return modality.custom().is_some();
+            return modality.custom_name().is_some();
         }
         let kind = match modality {
             Modality::RadiographyAbove => Modality::Radiography,
@@ -269,19 +277,22 @@ pub struct Weighing {
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct Recognition {
     /// Mutually exclusive candidates for the number, best first; empty if it was unreadable.
-    pub candidates: Vec<Candidate>,
+    pub candidates: Vec<OcrCandidate>,
     /// The seal result; `None` if the doors were not in view.
     pub seal: Option<SealReading>,
 }
 
 /// One OCR candidate for a number.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Candidate {
+pub struct OcrCandidate {
     /// The recognised text, with `?` for each unreadable character.
     pub text: String,
     /// The confidence, in thousandths.
     pub confidence_permille: u32,
 }
+
+#[doc(hidden)]
+pub use self::OcrCandidate as Candidate;
 
 /// A camera's result for the door seal.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -289,7 +300,7 @@ pub struct SealReading {
     /// The seal's condition.
     pub state: SealState,
     /// Candidates for the seal number, best first; empty if it was unreadable.
-    pub candidates: Vec<Candidate>,
+    pub candidates: Vec<OcrCandidate>,
 }
 
 /// The observed condition of a seal.

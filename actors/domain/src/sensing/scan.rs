@@ -204,7 +204,7 @@ canonical!(enum Order { 1 => Unknown, 2 => LeftToRight, 3 => RightToLeft });
 
 /// Acquisition parameters that are not stored in the image file.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
-pub struct Setup {
+pub struct ImageSetup {
     /// The order of the containers.
     pub order: Order,
     /// The column pitch, in micrometres.
@@ -217,7 +217,10 @@ pub struct Setup {
     pub low_endpoint_kev: Option<u32>,
 }
 
-canonical!(struct Setup { order, column_um, row_um, endpoint_kev, low_endpoint_kev });
+#[doc(hidden)]
+pub use self::ImageSetup as Setup;
+
+canonical!(struct ImageSetup { order, column_um, row_um, endpoint_kev, low_endpoint_kev });
 
 /// A perceptual hash of an image, which survives a change of format, compression or contrast.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -262,14 +265,14 @@ pub struct Scan {
     pub limited_to: Option<TerminalId>,
     /// The capture time, on the scanner's clock.
     pub captured_at: Timestamp,
-    /// The number as the scanner read it, or a [`placeholder`].
+    /// The number as the scanner read it, or a [`placeholder_number`].
     pub named: EquipmentId,
     /// The container's position in the record, from 0.
     pub position: u8,
     /// How many containers share the scan.
     pub containers: u8,
     /// The image's acquisition parameters.
-    pub setup: Setup,
+    pub setup: ImageSetup,
     /// The fingerprint of the whole image, if there is an image.
     pub fingerprint: Option<Fingerprint>,
     /// The original files.
@@ -289,16 +292,26 @@ canonical!(struct Scan {
 
 impl Scan {
     /// Returns the digests of the files stored as raw readings.
-    pub fn readings(&self) -> impl Iterator<Item = Digest> {
+    pub fn reading_digests(&self) -> impl Iterator<Item = Digest> {
         let files = self.files.iter().filter(|file| !file.kind.is_personal());
         files.filter_map(|file| file.stored)
     }
 
+    #[doc(hidden)]
+    pub fn readings(&self) -> impl Iterator<Item = Digest> {
+        self.reading_digests()
+    }
+
     /// Returns the digests of the scan's records in the personal data store.
-    pub fn personal(&self) -> impl Iterator<Item = Digest> {
+    pub fn personal_data_digests(&self) -> impl Iterator<Item = Digest> {
         let files = self.files.iter().filter(|file| file.kind.is_personal());
         let files = files.filter_map(|file| file.stored);
         self.record.into_iter().chain(self.names.iter().copied()).chain(files)
+    }
+
+    #[doc(hidden)]
+    pub fn personal(&self) -> impl Iterator<Item = Digest> {
+        self.personal_data_digests()
     }
 
     /// Returns whether binaries older than 0.6.0 would fail to decode this scan.
@@ -339,7 +352,7 @@ impl Scan {
 
     /// Returns whether this is a notice: a reference to a portal alarm or scan without a valid container number. The
     /// original record and its files belong to another inspection, and `revision` holds its id.
-    pub fn is_nearby_alarm(&self) -> bool {
+    pub fn is_notice(&self) -> bool {
         self.has_finding(FindingCode::AlarmNearby) || self.is_candidate_notice()
     }
 
@@ -395,7 +408,7 @@ impl Scan {
 
     /// Returns the smallest edit distance from `other` to the scanned number or any mentioned number. A mention with a
     /// valid check digit counts only as an exact match.
-    pub(crate) fn distance_to(&self, other: &EquipmentId) -> usize {
+    pub(crate) fn edit_distance_to(&self, other: &EquipmentId) -> usize {
         self.mentioned_numbers()
             .filter(|number| number == other || !number.findings().is_empty())
             .map(|number| edit_distance(&number, other))
@@ -404,7 +417,7 @@ impl Scan {
 
     /// Returns whether the record had no container number and was matched to a container by time and order on its lane.
     pub fn is_joined(&self) -> bool {
-        self.origin.lane().is_some() && self.named == joined_name(self.id, self.position)
+        self.origin.lane().is_some() && self.named == joined_placeholder_number(self.id, self.position)
     }
 
     pub(crate) fn has_file(&self, kind: FileKind) -> bool {
@@ -412,10 +425,15 @@ impl Scan {
     }
 
     /// Returns the finding that explains why the record or a file was unreadable, if any.
-    pub fn unreadable(&self) -> Option<&Finding> {
+    pub fn unreadable_finding(&self) -> Option<&Finding> {
         self.findings
             .iter()
             .find(|finding| finding.code == FindingCode::ScanUnreadable)
+    }
+
+    #[doc(hidden)]
+    pub fn unreadable(&self) -> Option<&Finding> {
+        self.unreadable_finding()
     }
 }
 
@@ -431,15 +449,18 @@ pub struct Analysis {
 canonical!(struct Analysis { evidence, manifest });
 
 /// Returns a placeholder number for a container that the scanner did not identify.
-pub fn placeholder(scan: Digest, position: u8) -> EquipmentId {
+pub fn placeholder_number(scan: Digest, position: u8) -> EquipmentId {
     let text = format!("NOID{:.12}{:X}", scan.to_string(), position & 0xf);
     EquipmentId::new(&text).expect("17 letters and digits")
 }
 
+#[doc(hidden)]
+pub use self::placeholder_number as placeholder;
+
 /// Returns the [`Scan::named`] value of a joined record: a placeholder whose position is out of range for submitted
 /// records.
-pub(crate) fn joined_name(scan: Digest, position: u8) -> EquipmentId {
-    placeholder(scan, position.wrapping_add(CONTAINERS_MAX as u8))
+pub(crate) fn joined_placeholder_number(scan: Digest, position: u8) -> EquipmentId {
+    placeholder_number(scan, position.wrapping_add(CONTAINERS_MAX as u8))
 }
 
 /// Returns whether `text` has the shape of a container number. Ignores the check digit, because a number with a wrong
@@ -484,7 +505,7 @@ mod tests {
 
     #[test]
     fn placeholders_are_distinct_and_not_valid_numbers() {
-        let [first, second] = [0, 1].map(|position| placeholder(Digest::of(b"scan"), position));
+        let [first, second] = [0, 1].map(|position| placeholder_number(Digest::of(b"scan"), position));
         assert_ne!(first, second);
         assert_eq!(first.findings()[0].code, FindingCode::EquipmentIdShape);
     }

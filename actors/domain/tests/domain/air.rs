@@ -1,12 +1,12 @@
 //! Container air: exposure limits, venting, fumigation, carbon dioxide and marker vapours.
 
 use macro_rules_attribute::apply;
-use portcullis_domain::air::{AirCheck, CarbonDioxide, Exposure, keep_gas_remarks};
+use portcullis_domain::air::{AirCheck, CarbonDioxideResult, Exposure, add_gas_hazard_references};
 use portcullis_domain::codec::{from_bytes, to_bytes};
 use portcullis_domain::command::{ExternalBody, Revision, VisitCommand};
 use portcullis_domain::evidence::{Evidence, Modality, SampleFinding, Score, ThreatFamily};
 use portcullis_domain::finding::{Finding, FindingCode};
-use portcullis_domain::fusion::{Case, FusionRule};
+use portcullis_domain::fusion::{FusionCase, FusionRule};
 use portcullis_domain::gas::{GAS_INTERPRETER, GasReading};
 use portcullis_domain::id::{SampleNo, Timestamp};
 use portcullis_domain::inspection::Stage;
@@ -18,7 +18,7 @@ use portcullis_domain::selection::SelectionPolicy;
 use portcullis_domain::version::Version;
 use portcullis_driver::{build, from_v5};
 
-use crate::documents::{cuscar, declare, plan};
+use crate::documents::{cuscar, declare, stowage_plan};
 use crate::selection::port::{CommandResult, Port};
 
 const CONTAINER: &str = "MSKU1234565";
@@ -51,7 +51,7 @@ fn goods(code: &str, text: &str) -> Manifest {
 }
 
 fn port_with(version: Version, manifest: Manifest) -> Port {
-    let mut port = Port::at(version, Some(SelectionPolicy::with_budget(0)));
+    let mut port = Port::at_version(version, Some(SelectionPolicy::with_budget(0)));
     declare(&mut port, manifest, Revision::Replacement).unwrap();
     port.profile_and_select(CONTAINER);
     port
@@ -76,13 +76,13 @@ fn measure(port: &mut Port, gases: &[GasReading], vented: bool) -> CommandResult
 }
 
 fn clean_air() -> Vec<GasReading> {
-    let policy = Policy::first();
+    let policy = Policy::initial();
     policy
         .required_gases()
         .map(|required| {
             gas(
                 required.as_str(),
-                if required.has_minimum() { 209_000.0 } else { 0.0 },
+                if required.limit_is_minimum() { 209_000.0 } else { 0.0 },
                 0.01,
             )
         })
@@ -91,7 +91,7 @@ fn clean_air() -> Vec<GasReading> {
 
 fn exposure(port: &Port, hours_later: u64) -> Exposure {
     let case = port.case(CONTAINER);
-    case.air(&Policy::first(), case.announced_at.plus_millis(hours_later * HOUR_MS))
+    case.assess_air(&Policy::initial(), case.announced_at.plus_millis(hours_later * HOUR_MS))
         .exposure
 }
 
@@ -183,12 +183,12 @@ fn gas_without_limit_is_reported_until_absent_after_venting(version: Version) {
 
 #[test]
 fn a_rule_that_relies_on_a_new_default_needs_version_6() {
-    for (name, since) in [
+    for (name, min_version) in [
         ("benzene", Version::V5),
         ("flammability", Version::V6),
         ("EDB", Version::V6),
     ] {
-        let mut policy = Policy::first();
+        let mut policy = Policy::initial();
         policy.gases.push(GasRule {
             gas: name.parse().unwrap(),
             limit: None,
@@ -197,7 +197,7 @@ fn a_rule_that_relies_on_a_new_default_needs_version_6() {
             calibration: Vec::new(),
         });
         policy.check().unwrap();
-        assert_eq!(policy.since(), since);
+        assert_eq!(policy.min_version(), min_version);
     }
 }
 
@@ -205,8 +205,8 @@ fn a_rule_that_relies_on_a_new_default_needs_version_6() {
 fn later_fumigation_remark_warns_without_blocking_release(version: Version) {
     for (mut document, role, warns) in [
         (goods("841370", "pumps"), PartyRole::Other, true),
-        (plan("P1", 12), PartyRole::Other, true),
-        (plan("P1", 12), PartyRole::Consignee, false),
+        (stowage_plan("P1", 12), PartyRole::Other, true),
+        (stowage_plan("P1", 12), PartyRole::Consignee, false),
     ] {
         let (salt, value) = ([1; 16], "Gassed by J. Doe; also UN 2211".to_owned());
         document.parties.push(Party {
@@ -214,12 +214,16 @@ fn later_fumigation_remark_warns_without_blocking_release(version: Version) {
             identity: Personal::Open { salt, value },
         });
         let mut document = PackedManifest::from(document);
-        keep_gas_remarks(&mut document, []);
+        add_gas_hazard_references(&mut document, []);
         let mut port = port_with_pumps(version);
         declare(&mut port, Manifest::clone(&document.sealed()), Revision::Replacement).unwrap();
         port.profile_and_select(CONTAINER);
         let case = port.case(CONTAINER);
-        assert_eq!(case.air(&Policy::first(), case.announced_at).fumigation_declared, warns);
+        assert_eq!(
+            case.assess_air(&Policy::initial(), case.announced_at)
+                .fumigation_declared,
+            warns
+        );
         assert_eq!(
             (case.gas_emitting_goods().contains(&2211), case.stage),
             (warns, Stage::Released)
@@ -299,7 +303,8 @@ fn previously_recorded_reading_does_not_clear_backdated_hazard(version: Version)
 fn fumigation_is_read_from_the_un_number_or_the_description(version: Version) {
     let declared = |manifest| {
         let case = port_with(version, manifest).case(CONTAINER);
-        case.air(&Policy::first(), case.announced_at).fumigation_declared
+        case.assess_air(&Policy::initial(), case.announced_at)
+            .fumigation_declared
     };
     let mut numbered = goods("100630", "rice");
     numbered.goods[0].dangerous_goods = Some(3359);
@@ -361,8 +366,8 @@ fn carbon_dioxide_stops_a_container_unless_its_goods_emit_it(version: Version) {
     }
     let mut carton = goods("080390", "bananas");
     carton.goods[0].gross_mass_g = Some(18_000);
-    assert!(CarbonDioxide::of(&[gas("CO2", 3_000.0, 50.0)], &carton).suggests_people());
-    let (mut unselected, breath) = (port_with(version, plan("P1", 12)), [gas("CO2", 3_000.0, 50.0)]);
+    assert!(CarbonDioxideResult::assess(&[gas("CO2", 3_000.0, 50.0)], &carton).suggests_people());
+    let (mut unselected, breath) = (port_with(version, stowage_plan("P1", 12)), [gas("CO2", 3_000.0, 50.0)]);
     assert_eq!(measure(&mut unselected, &breath, false), Err(RefusalReason::WrongStage));
     unselected.hold(CONTAINER).unwrap();
     measure(&mut unselected, &breath, false).unwrap();
@@ -374,18 +379,18 @@ fn lane_co2_always_counts_but_marker_gas_needs_calibration() {
     let gases = vec![gas("CO2", 2_450.0, 10.0), gas("methyl benzoate", 0.5, 0.1)];
     let evidence = Evidence {
         interpreter: GAS_INTERPRETER.to_owned(),
-        score: CarbonDioxide::of(&gases, &manifest).excess(),
+        score: CarbonDioxideResult::assess(&gases, &manifest).excess(),
         findings: vec![SampleFinding {
             sample: SampleNo(1),
             finding: Finding::new(FindingCode::CarbonDioxideHigh, "people", ""),
         }],
         gases,
-        ..build::evidence(Modality::Custom(name), Timestamp(1), build::narcotics(0))
+        ..build::evidence(Modality::Custom(name), Timestamp(1), build::narcotics_weights(0))
     };
     assert_eq!(from_bytes::<Evidence>(&to_bytes(&evidence)).unwrap(), evidence);
     let judge = |policy: &Policy| {
         policy.check().unwrap();
-        let case = Case {
+        let case = FusionCase {
             manifest: &manifest,
             evidence: &[&evidence],
             passes: 1,
@@ -394,11 +399,11 @@ fn lane_co2_always_counts_but_marker_gas_needs_calibration() {
             findings: &[],
         };
         let verdict = FusionRule::AllEvidence.judge(policy, &case);
-        let added = |family| verdict.scores.of(family) - policy.family_rule(family).unwrap().prior;
+        let added_weight = |family| verdict.scores.for_family(family) - policy.family_rule(family).unwrap().prior;
         (
             verdict.tier,
-            added(ThreatFamily::People),
-            added(ThreatFamily::Narcotics),
+            added_weight(ThreatFamily::People),
+            added_weight(ThreatFamily::Narcotics),
         )
     };
     let linear_calibration = |end| {
@@ -409,7 +414,7 @@ fn lane_co2_always_counts_but_marker_gas_needs_calibration() {
     };
     let mut policy = Policy {
         required: Vec::new(),
-        ..Policy::first()
+        ..Policy::initial()
     };
     assert_eq!(judge(&policy), (Tier::Review, 0, 0));
     policy.sensor_kinds.push(SensorKind {
@@ -431,6 +436,6 @@ fn lane_co2_always_counts_but_marker_gas_needs_calibration() {
         calibration: linear_calibration(0.5),
     });
     assert_eq!(judge(&policy), (Tier::Review, 10_000, 20_000));
-    assert_eq!(policy.since(), Version::V5);
+    assert_eq!(policy.min_version(), Version::V5);
     assert_eq!(from_bytes(&to_bytes(&policy)), Ok(policy));
 }

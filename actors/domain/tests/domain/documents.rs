@@ -25,7 +25,7 @@ use crate::selection::port::{CommandResult, Port, SCANNING_LANE, id};
 const CONTAINER: &str = "MSKU1234565";
 
 fn reference(number: &str) -> String {
-    MessageReference::write(&[number], "LINE", Some("V1"))
+    MessageReference::format(&[number], "LINE", Some("V1"))
 }
 
 fn with_document(format: &str, number: &str, manifest: Manifest) -> Manifest {
@@ -40,7 +40,7 @@ fn with_document(format: &str, number: &str, manifest: Manifest) -> Manifest {
     }
 }
 
-pub(crate) fn plan(number: &str, tonnes: u64) -> Manifest {
+pub(crate) fn stowage_plan(number: &str, tonnes: u64) -> Manifest {
     let manifest = Manifest {
         gross_mass_g: Some(tonnes * 1_000_000),
         size_type: "45G1".into(),
@@ -49,7 +49,7 @@ pub(crate) fn plan(number: &str, tonnes: u64) -> Manifest {
     with_document("edifact/baplie/d95b", number, manifest)
 }
 
-pub(crate) fn goods(format: &str, number: &str, code: &str, tonnes: u64, country: &str) -> Manifest {
+pub(crate) fn goods_document(format: &str, number: &str, code: &str, tonnes: u64, country: &str) -> Manifest {
     let item = GoodsItem {
         commodity_code: code.into(),
         gross_mass_g: Some(tonnes * 1_000_000),
@@ -64,7 +64,7 @@ pub(crate) fn goods(format: &str, number: &str, code: &str, tonnes: u64, country
 }
 
 pub(crate) fn cuscar(number: &str, code: &str, tonnes: u64) -> Manifest {
-    goods("edifact/cuscar/d95b", number, code, tonnes, "BR")
+    goods_document("edifact/cuscar/d95b", number, code, tonnes, "BR")
 }
 
 pub(crate) fn announcement(manifest: Manifest) -> Announcement {
@@ -125,7 +125,7 @@ fn declared_load(port: &Port) -> (Vec<String>, u64) {
 #[apply(from_v3!)]
 fn manifest_takes_precedence_over_plans(version: Version) {
     let mut port = Port::without_budget(version);
-    declare(&mut port, plan("P1", 20), Revision::Original).unwrap();
+    declare(&mut port, stowage_plan("P1", 20), Revision::Original).unwrap();
     let gated = port.ledger.is_rule_active(Rule::ReleasesAreGated);
     assert_eq!(
         port.profile_and_select(CONTAINER),
@@ -154,7 +154,7 @@ fn manifest_takes_precedence_over_plans(version: Version) {
     );
 
     let entries = port.leaves.len();
-    declare(&mut port, plan("P1", 21), Revision::Replacement).unwrap();
+    declare(&mut port, stowage_plan("P1", 21), Revision::Replacement).unwrap();
     cancel(&mut port, "P1").unwrap();
     let logged = Vec::from_iter(port.leaves[entries..].iter().map(|leaf| leaf.event.kind()));
     match port.ledger.is_rule_active(Rule::ReportsAreReconciled) {
@@ -163,7 +163,7 @@ fn manifest_takes_precedence_over_plans(version: Version) {
         false => assert_eq!(logged, [""; 0]),
     }
     assert_eq!((declared_load(&port).1, port.stage(CONTAINER)), (18, Stage::Released));
-    declare(&mut port, plan("P2", 30), Revision::Original).unwrap();
+    declare(&mut port, stowage_plan("P2", 30), Revision::Original).unwrap();
     assert!(
         port.case(CONTAINER)
             .findings
@@ -178,7 +178,7 @@ fn manifest_takes_precedence_over_plans(version: Version) {
 #[apply(from_v3!)]
 fn manual_announcement_completes_plan_idempotently(version: Version) {
     let mut port = Port::without_budget(version);
-    declare(&mut port, plan("P1", 20), Revision::Original).unwrap();
+    declare(&mut port, stowage_plan("P1", 20), Revision::Original).unwrap();
     let manual = Manifest {
         document: None,
         ..cuscar("", "0901", 18)
@@ -206,7 +206,7 @@ fn sums_consignment_masses_without_double_counting_declarations(version: Version
     assert_eq!(declared_load(&port).1, 15);
     declare(
         &mut port,
-        goods("wco-dm/3.6", "D1", "090111", 10, "BR"),
+        goods_document("wco-dm/3.6", "D1", "090111", 10, "BR"),
         Revision::Original,
     )
     .unwrap();
@@ -223,14 +223,15 @@ fn only_replacements_change_goods_and_renumbering_preserves_release(version: Ver
     declare(&mut port, cuscar("M1", "0901", 10), Revision::Replacement).unwrap();
     port.profile_and_select(CONTAINER);
     let mut renumbered = cuscar("M1", "0901", 10);
-    renumbered.document.as_mut().unwrap().reference = Some(MessageReference::write(&["M1", "M2"], "LINE", None).into());
+    renumbered.document.as_mut().unwrap().reference =
+        Some(MessageReference::format(&["M1", "M2"], "LINE", None).into());
     declare(&mut port, renumbered, Revision::Replacement).unwrap();
     assert_eq!(port.stage(CONTAINER), Stage::Released);
     declare(&mut port, cuscar("M2", "1806", 12), Revision::Replacement).unwrap();
     assert_eq!(declared_load(&port), (vec!["1806".into()], 12));
     port.profile_and_select(CONTAINER);
     if port.ledger.is_rule_active(Rule::ReleasesAreGated) {
-        let gate = port.ledger.release_gate(&port.case(CONTAINER));
+        let gate = port.ledger.release_blockers(&port.case(CONTAINER));
         assert_eq!(gate, [Blocker::Contradiction, Blocker::Scan]);
         port.pass(CONTAINER, SCANNING_LANE).unwrap();
         port.adjudicate(CONTAINER, Ruling::Release).unwrap();
@@ -249,7 +250,7 @@ fn rule_on_plan_goods_is_unknown_unless_it_matches(version: Version) {
     let mut port = Port::without_budget(version);
     declare(
         &mut port,
-        goods("edifact/baplie/d95b", "P1", "3604", 10, ""),
+        goods_document("edifact/baplie/d95b", "P1", "3604", 10, ""),
         Revision::Original,
     )
     .unwrap();
@@ -271,11 +272,11 @@ fn rule_on_plan_goods_is_unknown_unless_it_matches(version: Version) {
 
 #[apply(from_v3!)]
 fn reannouncement_preserves_draw_controls_and_hold(version: Version) {
-    let mut port = Port::at(version, Some(SelectionPolicy::with_budget(0)));
+    let mut port = Port::at_version(version, Some(SelectionPolicy::with_budget(0)));
     port.add_rule("CO", Channel::Examination).unwrap();
     declare(
         &mut port,
-        goods("edifact/cuscar/d95b", "M1", "0803", 10, "CO"),
+        goods_document("edifact/cuscar/d95b", "M1", "0803", 10, "CO"),
         Revision::Original,
     )
     .unwrap();
@@ -294,7 +295,7 @@ fn reannouncement_preserves_draw_controls_and_hold(version: Version) {
         Ok(Answer::Exit { free: false, .. })
     ));
 
-    declare(&mut port, plan("P1", 10), Revision::Original).unwrap();
+    declare(&mut port, stowage_plan("P1", 10), Revision::Original).unwrap();
     assert_ne!(port.profile_and_select(CONTAINER), Stage::Released);
     let after = port.case(CONTAINER).targeting.clone();
     assert!(after.hold.is_some() && after.examination_due);
@@ -304,22 +305,22 @@ fn reannouncement_preserves_draw_controls_and_hold(version: Version) {
 
 #[apply(from_v3!)]
 fn after_scan_cancellation_is_refused_and_late_goods_trigger_review(version: Version) {
-    let mut port = Port::at(version, None);
-    declare(&mut port, plan("P1", 10), Revision::Original).unwrap();
+    let mut port = Port::at_version(version, None);
+    declare(&mut port, stowage_plan("P1", 10), Revision::Original).unwrap();
     port.profile_and_select(CONTAINER);
     assert_eq!(port.pass(CONTAINER, SCANNING_LANE), Ok(Stage::Released));
     assert_eq!(cancel(&mut port, "P1"), Err(RefusalReason::WrongStage));
     port.assert_consistent();
     declare(&mut port, cuscar("M1", "9302", 10), Revision::Original).unwrap();
     assert_eq!(port.stage(CONTAINER), Stage::UnderReview);
-    assert_eq!(crate::replay::rederive(&port.leaves), Ok(()));
+    assert_eq!(crate::replay::verify_by_replay(&port.leaves), Ok(()));
 }
 
 #[apply(from_v3!)]
 fn gate_report_is_idempotent_and_ignores_unannounced_empties(version: Version) {
     let mut port = Port::without_budget(version);
     assert_eq!(gate_out(&mut port, true), Ok(Answer::Done));
-    declare(&mut port, plan("P1", 10), Revision::Original).unwrap();
+    declare(&mut port, stowage_plan("P1", 10), Revision::Original).unwrap();
     release_planned(&mut port);
     for _ in 0..2 {
         assert!(matches!(
@@ -333,10 +334,10 @@ fn gate_report_is_idempotent_and_ignores_unannounced_empties(version: Version) {
 #[apply(from_v3!)]
 fn a_late_gate_report_leaves_the_next_visit_open(version: Version) {
     let mut port = Port::without_budget(version);
-    declare(&mut port, plan("P1", 10), Revision::Original).unwrap();
+    declare(&mut port, stowage_plan("P1", 10), Revision::Original).unwrap();
     release_planned(&mut port);
     port.depart(CONTAINER).unwrap();
-    declare(&mut port, plan("P2", 10), Revision::Original).unwrap();
+    declare(&mut port, stowage_plan("P2", 10), Revision::Original).unwrap();
     assert!(matches!(
         gate_out(&mut port, false),
         Ok(Answer::Exit { free: true, .. })
@@ -347,7 +348,7 @@ fn a_late_gate_report_leaves_the_next_visit_open(version: Version) {
 #[apply(from_v3!)]
 fn a_second_sender_of_the_same_plan_is_recorded(version: Version) {
     let mut port = Port::without_budget(version);
-    declare(&mut port, plan("P1", 10), Revision::Original).unwrap();
+    declare(&mut port, stowage_plan("P1", 10), Revision::Original).unwrap();
     let mut command = port.commands.last().unwrap().clone();
     if let CommandBody::External(external) = &mut command.body {
         (external.source, external.request) = ("another".parse().unwrap(), "its-own".parse().unwrap());
@@ -359,7 +360,7 @@ fn a_second_sender_of_the_same_plan_is_recorded(version: Version) {
 #[apply(from_v3!)]
 fn document_command_is_applied_once_regardless_of_sender_or_delay(version: Version) {
     let mut port = Port::without_budget(version);
-    declare(&mut port, plan("P1", 10), Revision::Original).unwrap();
+    declare(&mut port, stowage_plan("P1", 10), Revision::Original).unwrap();
     let Command {
         at,
         body: CommandBody::External(first),
@@ -396,7 +397,7 @@ fn document_commands_and_events_need_v3_and_match_golden_files(version: Version)
         },
     )
     .unwrap();
-    declare(&mut port, plan("P1", 10), Revision::Original).unwrap();
+    declare(&mut port, stowage_plan("P1", 10), Revision::Original).unwrap();
     let inspections = vec![(port.case(CONTAINER).no, id(CONTAINER))];
     cancel(&mut port, "P1").unwrap();
     gate_out(&mut port, true).unwrap();
@@ -430,13 +431,13 @@ fn no_sequence_of_documents_changes_the_draw_or_lifts_a_control(version: Version
     proptest!(|(steps in prop::collection::vec((0..7_u8, 0..2_usize, 5..8_u64), 1..25))| {
         let mut port = Port::without_budget(version);
         port.add_rule("CO", Channel::Examination).unwrap();
-        declare(&mut port, goods("edifact/cuscar/d95b", "M0", "0803", 10, "CO"), Revision::Original).unwrap();
+        declare(&mut port, goods_document("edifact/cuscar/d95b", "M0", "0803", 10, "CO"), Revision::Original).unwrap();
         port.profile_and_select(CONTAINER);
         let draw = port.case(CONTAINER).targeting.selection.clone().unwrap().draw.clone();
         for (step, which, tonnes) in steps {
             let (manifest, stowage) = (["M0", "M1"][which], ["P0", "P1"][which]);
             let _ = match step {
-                0 => declare(&mut port, plan(stowage, tonnes), Revision::Replacement),
+                0 => declare(&mut port, stowage_plan(stowage, tonnes), Revision::Replacement),
                 1 => declare(&mut port, cuscar(manifest, "0901", tonnes), Revision::Original),
                 2 => declare(&mut port, cuscar(manifest, "1806", tonnes), Revision::Replacement),
                 3 => declare(&mut port, cuscar(manifest, "0902", tonnes), Revision::Addition),
@@ -448,7 +449,7 @@ fn no_sequence_of_documents_changes_the_draw_or_lifts_a_control(version: Version
                 let case = port.case(CONTAINER);
                 match &case.targeting.selection {
                     Some(selection) => prop_assert_eq!(&selection.draw, &draw),
-                    None => prop_assert!(port.ledger.is_rule_active(Rule::ReleasesAreGated) && case.lacks_goods()),
+                    None => prop_assert!(port.ledger.is_rule_active(Rule::ReleasesAreGated) && case.lacks_goods_declaration()),
                 }
             }
         }

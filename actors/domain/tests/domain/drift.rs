@@ -14,7 +14,7 @@ use portcullis_domain::ledger::Ledger;
 use portcullis_domain::manifest::Manifest;
 use portcullis_domain::outcome::{Answer, Refusal, RefusalReason};
 use portcullis_domain::placement::{ActorKey, shard_of};
-use portcullis_domain::policy::{Policy, Share, ShareReference, Tier, Watch, WeightReference};
+use portcullis_domain::policy::{DriftBaseline, Policy, Share, ShareBaseline, Tier, WeightBaseline};
 use portcullis_domain::version::Version;
 use portcullis_driver::{LedgerDriver, build, from_v1};
 
@@ -27,7 +27,7 @@ fn chart(lane: LaneId) -> ChartKey {
 }
 
 fn policy(port_tier: Tier) -> Policy {
-    let weight = |modality, mean| WeightReference {
+    let weight = |modality, mean| WeightBaseline {
         modality,
         low: -9_000,
         high: 9_000,
@@ -39,14 +39,14 @@ fn policy(port_tier: Tier) -> Policy {
     Policy {
         name: "watching".to_owned(),
         required: Vec::new(),
-        watch: Some(Watch {
+        watch: Some(DriftBaseline {
             shift_permille: 250,
             limit: 14_000_000,
             weights: vec![
                 weight(Modality::Manifest, 0),
                 weight(Modality::Radiation, BASELINE_WEIGHT),
             ],
-            shares: vec![ShareReference {
+            shares: vec![ShareBaseline {
                 share: Share::Held,
                 ppm: 100_000,
                 hit: 405_465,
@@ -55,7 +55,7 @@ fn policy(port_tier: Tier) -> Policy {
             device_tier: Tier::Review,
             port_tier,
         }),
-        ..Policy::first()
+        ..Policy::initial()
     }
 }
 
@@ -81,20 +81,20 @@ impl Port {
     }
 
     fn external(&mut self, body: ExternalBody) -> Result<Answer, Refusal> {
-        self.driver.external("metrology", body)
+        self.driver.send_external("metrology", body)
     }
 
     /// Takes a new container through a lane whose portal reports this weight, and leaves the conclusion to the caller.
     fn scan(&mut self, lane: LaneId, weight: i32) -> InspectionNo {
         let driver = &mut self.driver;
-        let equipment = format!("ABCU{:07}", driver.sent()).parse().unwrap();
+        let equipment = format!("ABCU{:07}", driver.commands_sent()).parse().unwrap();
         let announcement = build::announcement(equipment, "T1", Manifest::default());
         let inspection = driver.announce(announcement).unwrap();
         driver
-            .profile(inspection, build::narcotics(self.manifest_weight))
+            .record_manifest_weights(inspection, build::narcotics_weights(self.manifest_weight))
             .unwrap();
         driver.start_pass(inspection, lane).unwrap();
-        let evidence = driver.measure(lane, Weights::ZERO.with(ThreatFamily::Nuclear, weight));
+        let evidence = driver.sensor_evidence(lane, Weights::ZERO.with_weight(ThreatFamily::Nuclear, weight));
         driver.finish_pass(inspection, lane, evidence).unwrap();
         inspection
     }
@@ -103,7 +103,7 @@ impl Port {
         let case = self.driver.ledger.inspection(inspection).unwrap();
         self.driver
             .ledger
-            .verdict_of(case, self.driver.ledger.policy().unwrap().1)
+            .compute_verdict(case, self.driver.ledger.policy().unwrap().1)
     }
 
     fn conclude(&mut self, inspection: InspectionNo, verdict: Verdict) -> Result<Answer, Refusal> {
@@ -113,7 +113,7 @@ impl Port {
             evidence: self.driver.ledger.inspection(inspection).unwrap().evidence_set(),
             verdict,
         };
-        self.driver.actor(ActorKey::Fusion(shard_of(inspection)), body)
+        self.driver.send_as_actor(ActorKey::Fusion(shard_of(inspection)), body)
     }
 
     /// Runs a full visit, from announcement to departure, and returns the verdict.
@@ -138,11 +138,11 @@ impl Port {
 
     /// Runs visits with weights that vary around `mean` until a chart alarms, and returns the number of visits.
     fn visits_until_alarm(&mut self, lane: LaneId, mean: i32, max_visits: u64) -> Option<u64> {
-        let before = self.driver.ledger.charts().drifting().len();
+        let before = self.driver.ledger.drift_charts().drifting().len();
         (1..=max_visits).find(|number| {
             let jitter = [-1_000, 0, 1_000][(*number % 3) as usize];
             self.visit(lane, mean + jitter);
-            self.driver.ledger.charts().drifting().len() > before
+            self.driver.ledger.drift_charts().drifting().len() > before
         })
     }
 
@@ -172,7 +172,7 @@ fn only_a_drifting_device_alarms_and_triggers_reviews(version: Version) {
     let drift = port
         .driver
         .ledger
-        .charts()
+        .drift_charts()
         .active_alarm(&chart(LANES[0]))
         .unwrap()
         .clone();
@@ -247,7 +247,7 @@ fn chart_reset_requires_reason_and_logs_principal(version: Version) {
     assert_eq!(leaf.event.kind(), "chart_reset");
     assert!(leaf.actor.to_string().starts_with("metrology"));
     assert_eq!(port.visit(LANES[0], BASELINE_WEIGHT).tier, Tier::Release);
-    assert_eq!(port.driver.ledger.charts().get(&chart(LANES[0])).unwrap().seen, 1);
+    assert_eq!(port.driver.ledger.drift_charts().get(&chart(LANES[0])).unwrap().seen, 1);
 }
 
 #[apply(from_v1!)]
@@ -263,7 +263,7 @@ fn a_new_policy_resets_every_chart(version: Version) {
         reason: "recalibrated".to_owned(),
     };
     port.external(adopt).unwrap();
-    assert_eq!(port.driver.ledger.charts().iter().count(), 0);
+    assert_eq!(port.driver.ledger.drift_charts().iter().count(), 0);
     assert_eq!(port.visit(LANES[0], BASELINE_WEIGHT).tier, Tier::Release);
 }
 
@@ -276,7 +276,7 @@ fn verdict_is_refused_if_drift_state_has_changed(version: Version) {
     // Meanwhile, traffic on the other lane triggers a port-wide alarm.
     port.manifest_weight = 2_000;
     port.visits_until_alarm(LANES[1], BASELINE_WEIGHT, 60).unwrap();
-    assert_eq!(port.driver.ledger.charts().drifting(), [ChartKey::Declarations]);
+    assert_eq!(port.driver.ledger.drift_charts().drifting(), [ChartKey::Declarations]);
     let refused = port.conclude(waiting, verdict).unwrap_err();
     assert_eq!(refused.reason, RefusalReason::DriftChanged);
     let verdict = port.verdict(waiting);
@@ -293,7 +293,7 @@ fn policy_can_allow_releases_during_port_wide_drift(version: Version) {
     let mut port = Port::new(version, Tier::Release);
     port.manifest_weight = 2_000;
     port.visits_until_alarm(LANES[0], BASELINE_WEIGHT, 60).unwrap();
-    assert_eq!(port.driver.ledger.charts().drifting(), [ChartKey::Declarations]);
+    assert_eq!(port.driver.ledger.drift_charts().drifting(), [ChartKey::Declarations]);
     assert_eq!(port.visit(LANES[0], BASELINE_WEIGHT).reasons, [Reason::NothingAgainst]);
 }
 
@@ -304,7 +304,7 @@ fn replicas_snapshots_and_auditors_have_the_same_charts(version: Version) {
     for _ in 0..5 {
         port.visit(LANES[1], BASELINE_WEIGHT + 500);
     }
-    let charts = port.driver.ledger.charts().clone();
+    let charts = port.driver.ledger.drift_charts().clone();
     assert_eq!((charts.iter().count(), charts.drifting().len()), (4, 1));
     let bytes = to_bytes(&port.driver.ledger);
     let mut restored: Ledger = from_bytes(&bytes).unwrap();
@@ -324,11 +324,14 @@ fn replicas_snapshots_and_auditors_have_the_same_charts(version: Version) {
         }
         expected_alarms.extend(auditor.replay(leaf));
     }
-    assert_eq!((auditor.charts(), auditor.log()), (&charts, port.driver.ledger.log()));
+    assert_eq!(
+        (auditor.drift_charts(), auditor.log()),
+        (&charts, port.driver.ledger.log())
+    );
     // The restored ledger continues to detect drift.
     std::mem::swap(&mut restored, &mut port.driver.ledger);
     port.visits_until_alarm(LANES[1], BASELINE_WEIGHT + 2_000, 60).unwrap();
-    assert_eq!(port.driver.ledger.charts().drifting().len(), 2);
+    assert_eq!(port.driver.ledger.drift_charts().drifting().len(), 2);
 }
 
 #[apply(from_v1!)]
@@ -338,6 +341,6 @@ fn removing_a_device_drops_its_chart(version: Version) {
     let mut replaced = lane_spec(LANES[0]);
     replaced.devices[0].id = "new-portal".parse().unwrap();
     port.external(ExternalBody::DefineLane(replaced)).unwrap();
-    assert_eq!(port.driver.ledger.charts().get(&chart(LANES[0])), None);
-    assert_eq!(port.driver.ledger.charts().drifting(), []);
+    assert_eq!(port.driver.ledger.drift_charts().get(&chart(LANES[0])), None);
+    assert_eq!(port.driver.ledger.drift_charts().drifting(), []);
 }

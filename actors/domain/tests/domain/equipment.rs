@@ -34,7 +34,7 @@ fn validation_matches_test_vectors() {
         let digit: u8 = digit.parse().unwrap();
         assert_eq!(remainder.parse::<u8>().unwrap() % 10, digit, "{id}");
         let equipment = EquipmentId::new(id).unwrap();
-        let Iso6346::Number { expected, found, .. } = Iso6346::of(equipment.as_str()) else {
+        let Iso6346::Number { expected, found, .. } = Iso6346::parse(equipment.as_str()) else {
             panic!("{id} should parse as a container number");
         };
         assert_eq!(expected, digit, "{id}");

@@ -66,5 +66,5 @@ fn first_release_log_passes_replay_verification() {
         .into_iter()
         .flat_map(|command| ledger.apply(command).into_entries());
     let leaves: Vec<_> = entries.map(|entry| entry.leaf()).collect();
-    assert_eq!(crate::replay::rederive(&leaves), Ok(()));
+    assert_eq!(crate::replay::verify_by_replay(&leaves), Ok(()));
 }

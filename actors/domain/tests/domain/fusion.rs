@@ -8,7 +8,7 @@ use portcullis_domain::evidence::{
 use portcullis_domain::explanation::{adds_up, explain};
 use portcullis_domain::finding::{Finding, FindingCode};
 use portcullis_domain::fusion::{
-    Case, FusionRule, Reason, Verdict, contributions, first_stop, judge, priors, required_of,
+    FusionCase, FusionRule, Reason, Verdict, applicable_requirements, contributions, first_stop, judge, priors,
 };
 use portcullis_domain::id::{
     CommandNo, DeviceId, Digest, EntryNo, Epoch, InspectionNo, PassNo, SampleNo, SourceId, TerminalId, Timestamp,
@@ -16,7 +16,7 @@ use portcullis_domain::id::{
 use portcullis_domain::inspection::{Conclusion, Inspection, RecordedEvidence, Stage};
 use portcullis_domain::manifest::{GoodsItem, Manifest};
 use portcullis_domain::policy::{
-    Coefficient, FamilyRule, FindingRule, MaximumAge, Policy, Requirement, Scope, Stopping, Tier,
+    Coefficient, EarlyStopping, FamilyRule, FindingRule, MaximumAge, Policy, Requirement, Scope, Tier,
 };
 use proptest::prelude::*;
 use proptest::sample::{select, subsequence};
@@ -83,13 +83,13 @@ fn policies() -> impl Strategy<Value = Policy> {
                 required,
                 findings,
                 maximum_ages,
-                stopping: Stopping {
+                stopping: EarlyStopping {
                     least_samples: stop.0,
                     release_margin: stop.1,
                     exam_margin: stop.2,
                 },
                 passes_max: stop.3,
-                ..Policy::first()
+                ..Policy::initial()
             }
         })
 }
@@ -110,15 +110,15 @@ fn abilities() -> impl Strategy<Value = Ability> {
 fn evidence(modality: Modality) -> impl Strategy<Value = Evidence> {
     let step = (abilities(), weights());
     let later = subsequence((3..=12_u32).collect::<Vec<_>>(), 0..4);
-    let noted = (select(CODES.to_vec()), 0..=12_u32);
+    let findings = (select(CODES.to_vec()), 0..=12_u32);
     (
         (1..=2_u32, later),
         prop::collection::vec(step, 4),
-        prop::collection::vec(noted, 0..2),
+        prop::collection::vec(findings, 0..2),
         0..7_200_000_u64,
         any::<u8>(),
     )
-        .prop_map(move |((first, later), steps, noted, age, device)| {
+        .prop_map(move |((first, later), steps, findings, age, device)| {
             let is_manifest = modality == Modality::Manifest;
             let samples: Vec<u32> = match is_manifest {
                 true => vec![0],
@@ -137,7 +137,7 @@ fn evidence(modality: Modality) -> impl Strategy<Value = Evidence> {
                 score: None,
                 gases: Vec::new(),
                 captured_at: Timestamp(NOW.0 - age),
-                findings: noted
+                findings: findings
                     .into_iter()
                     .map(|(code, sample)| SampleFinding {
                         sample: SampleNo(if is_manifest { 0 } else { sample }),
@@ -184,7 +184,7 @@ fn verdict_at(policy: &Policy, manifest: &Manifest, evidence: &[Evidence], passe
     let evidence: Vec<&Evidence> = evidence.iter().collect();
     judge(
         policy,
-        &Case {
+        &FusionCase {
             manifest,
             evidence: &evidence,
             passes,
@@ -200,7 +200,7 @@ fn truncate_after(evidence: &[Evidence], sample: u32) -> Vec<Evidence> {
     let mut evidence = evidence.to_vec();
     for item in &mut evidence {
         item.steps.retain(|step| step.sample.0 <= sample);
-        item.findings.retain(|noted| noted.sample.0 <= sample);
+        item.findings.retain(|finding| finding.sample.0 <= sample);
     }
     evidence.retain(|item| !item.steps.is_empty());
     evidence
@@ -289,15 +289,15 @@ fn naive_first_stop(policy: &Policy, manifest: &Manifest, evidence: &[&Evidence]
         let rules = || policy.families.iter();
         let is_met = |requirement: &Requirement| {
             let matching = evidence.iter().filter(|item| item.modality == requirement.modality);
-            let mut steps = matching.filter_map(|item| item.at(at));
+            let mut steps = matching.filter_map(|item| item.step_at(at));
             steps.any(|step| {
                 step.ability == Ability::Clear || (step.ability == Ability::Degraded && requirement.degraded_is_enough)
             })
         };
-        let score = |rule: &FamilyRule| i64::from(scores.of(rule.family));
+        let score = |rule: &FamilyRule| i64::from(scores.for_family(rule.family));
         rules().any(|rule| score(rule) >= i64::from(rule.exam) + i64::from(stopping.exam_margin))
             || (rules().all(|rule| score(rule) <= i64::from(rule.review) - i64::from(stopping.release_margin))
-                && required_of(policy, manifest).all(is_met))
+                && applicable_requirements(policy, manifest).all(is_met))
     };
     (stopping.least_samples.max(1)..=through)
         .filter(|sample| *sample == stopping.least_samples || has_step_at(*sample))
@@ -322,7 +322,7 @@ proptest! {
         policy in policies(), manifest in manifests(), evidence in evidence_sets(), through in 0..20_u32,
     ) {
         let evidence: Vec<&Evidence> = evidence.iter().collect();
-        let case = Case { manifest: &manifest, evidence: &evidence, passes: 1, now: NOW, adrift: &[], findings: &[] };
+        let case = FusionCase { manifest: &manifest, evidence: &evidence, passes: 1, now: NOW, adrift: &[], findings: &[] };
         let stop = first_stop(&policy, &case, SampleNo(through));
         prop_assert_eq!(stop, naive_first_stop(&policy, &manifest, &evidence, through));
     }
@@ -330,7 +330,7 @@ proptest! {
     #[test]
     fn overflowing_sums_saturate_in_evidence_order(
         mut policy in policies(), manifest in manifests(), mut evidence in evidence_sets(), through in 0..20_u32,
-        beyond in prop::collection::vec(prop::array::uniform6(weights_with_extremes()), 24), permille in weights_with_extremes(),
+        extreme_weights in prop::collection::vec(prop::array::uniform6(weights_with_extremes()), 24), permille in weights_with_extremes(),
         exams in prop::collection::vec(weights_with_extremes(), 6), reviews in prop::collection::vec(weights_with_extremes(), 6),
     ) {
         for (rule, (exam, review)) in policy.families.iter_mut().zip(exams.into_iter().zip(reviews)) {
@@ -339,11 +339,11 @@ proptest! {
         if let Some(coefficient) = policy.coefficients.first_mut() {
             coefficient.permille = permille;
         }
-        for (step, weights) in evidence.iter_mut().flat_map(|one| &mut one.steps).zip(beyond) {
+        for (step, weights) in evidence.iter_mut().flat_map(|one| &mut one.steps).zip(extreme_weights) {
             step.weights = Weights(weights);
         }
         let evidence: Vec<&Evidence> = evidence.iter().collect();
-        let case = Case { manifest: &manifest, evidence: &evidence, passes: 1, now: NOW, adrift: &[], findings: &[] };
+        let case = FusionCase { manifest: &manifest, evidence: &evidence, passes: 1, now: NOW, adrift: &[], findings: &[] };
         let stop = first_stop(&policy, &case, SampleNo(through));
         prop_assert_eq!(stop, naive_first_stop(&policy, &manifest, &evidence, through));
     }
@@ -369,15 +369,15 @@ proptest! {
         prop_assert_eq!(explanation.sums.len(), ThreatFamily::ALL.len());
         for sum in &explanation.sums {
             prop_assert!(adds_up(sum), "{:?}", sum);
-            prop_assert_eq!(sum.score, verdict.scores.of(sum.family));
+            prop_assert_eq!(sum.score, verdict.scores.for_family(sum.family));
         }
         let borrowed: Vec<&Evidence> = evidence.iter().collect();
         for family in ThreatFamily::ALL {
             let sum: i64 = contributions(&policy, &borrowed, verdict.at_sample)
                 .iter()
-                .map(|one| i64::from(one.adds.of(family)))
+                .map(|one| i64::from(one.adds.for_family(family)))
                 .sum();
-            prop_assert_eq!(i64::from(priors(&policy).of(family)) + sum, i64::from(verdict.scores.of(family)));
+            prop_assert_eq!(i64::from(priors(&policy).for_family(family)) + sum, i64::from(verdict.scores.for_family(family)));
         }
     }
 
@@ -386,15 +386,15 @@ proptest! {
         policy in policies(), manifest in manifests(), evidence in evidence_sets(),
     ) {
         let evidence: Vec<&Evidence> = evidence.iter().collect();
-        let case = Case { manifest: &manifest, evidence: &evidence, passes: 1, now: NOW, adrift: &[], findings: &[] };
+        let case = FusionCase { manifest: &manifest, evidence: &evidence, passes: 1, now: NOW, adrift: &[], findings: &[] };
         let verdict = FusionRule::AllEvidence.judge(&policy, &case);
         let all = contributions(&policy, &evidence, SampleNo(u32::MAX));
         for family in ThreatFamily::ALL {
-            let sum: i32 = all.iter().map(|one| one.adds.of(family)).sum();
-            prop_assert_eq!(verdict.scores.of(family), priors(&policy).of(family) + sum);
+            let sum: i32 = all.iter().map(|one| one.adds.for_family(family)).sum();
+            prop_assert_eq!(verdict.scores.for_family(family), priors(&policy).for_family(family) + sum);
         }
         for noted in evidence.iter().flat_map(|one| &one.findings) {
-            prop_assert!(Some(verdict.tier) >= policy.tier_of(noted.finding.code));
+            prop_assert!(Some(verdict.tier) >= policy.tier_for_finding(noted.finding.code));
         }
     }
 
@@ -403,16 +403,16 @@ proptest! {
         policy in policies(), manifest in manifests(), evidence in evidence_sets(),
     ) {
         let evidence: Vec<&Evidence> = evidence.iter().collect();
-        let case = Case { manifest: &manifest, evidence: &evidence, passes: 1, now: NOW, adrift: &[], findings: &[] };
+        let case = FusionCase { manifest: &manifest, evidence: &evidence, passes: 1, now: NOW, adrift: &[], findings: &[] };
         if let Some(stop) = FusionRule::AllEvidence.first_stop(&policy, &case, SampleNo(20)) {
             prop_assert!(first_stop(&policy, &case, stop).is_some(), "the older rule stops no later");
-            for scan in evidence.iter().filter(|one| one.modality.scans_the_length()) {
-                prop_assert_eq!(scan.at(stop), scan.total());
+            for scan in evidence.iter().filter(|one| one.modality.needs_full_pass()) {
+                prop_assert_eq!(scan.step_at(stop), scan.final_step());
             }
-            let known = contributions(&policy, &evidence, stop);
+            let contributions_at_stop = contributions(&policy, &evidence, stop);
             for rule in &policy.families {
-                let score = rule.prior + known.iter().map(|one| one.adds.of(rule.family)).sum::<i32>();
-                let Stopping { release_margin, exam_margin, .. } = policy.stopping;
+                let score = rule.prior + contributions_at_stop.iter().map(|one| one.adds.for_family(rule.family)).sum::<i32>();
+                let EarlyStopping { release_margin, exam_margin, .. } = policy.stopping;
                 prop_assert!(score <= rule.review - release_margin || score >= rule.exam + exam_margin);
             }
         }
@@ -426,7 +426,7 @@ proptest! {
         let finding = Finding::new(FindingCode::GammaUnexplained, "gamma", "");
         evidence[0].findings.push(SampleFinding { sample: SampleNo(99), finding });
         let evidence: Vec<&Evidence> = evidence.iter().collect();
-        let case = Case { manifest: &manifest, evidence: &evidence, passes: 1, now: NOW, adrift: &[], findings: &[] };
+        let case = FusionCase { manifest: &manifest, evidence: &evidence, passes: 1, now: NOW, adrift: &[], findings: &[] };
         prop_assert!(FusionRule::AllEvidence.judge(&policy, &case).tier > Tier::Release);
     }
 
@@ -434,12 +434,12 @@ proptest! {
     fn before_version_3_samples_after_the_stopping_point_change_nothing(
         policy in policies(), manifest in manifests(), evidence in evidence_sets(), passes in 0..4_u32,
     ) {
-        let whole = verdict(&policy, &manifest, &evidence, passes);
+        let full_verdict = verdict(&policy, &manifest, &evidence, passes);
         // Early stopping applies only if there is sensor evidence.
         let scanned = evidence.iter().any(|one| one.readings.is_some());
-        if whole.stopped && scanned {
-            for sample in whole.at_sample.0.max(2)..=13 {
-                prop_assert_eq!(&verdict(&policy, &manifest, &truncate_after(&evidence, sample), passes), &whole);
+        if full_verdict.stopped && scanned {
+            for sample in full_verdict.at_sample.0.max(2)..=13 {
+                prop_assert_eq!(&verdict(&policy, &manifest, &truncate_after(&evidence, sample), passes), &full_verdict);
             }
         }
     }
@@ -448,14 +448,14 @@ proptest! {
     fn incremental_stop_matches_final_verdict(
         policy in policies(), manifest in manifests(), evidence in evidence_sets(),
     ) {
-        let whole = verdict(&policy, &manifest, &evidence, 1);
+        let full_verdict = verdict(&policy, &manifest, &evidence, 1);
         let borrowed: Vec<&Evidence> = evidence.iter().collect();
-        let case = Case { manifest: &manifest, evidence: &borrowed, passes: 1, now: NOW, adrift: &[], findings: &[] };
-        let end = evidence.iter().filter_map(|one| one.total()).map(|step| step.sample).max().unwrap_or(SampleNo(0));
+        let case = FusionCase { manifest: &manifest, evidence: &borrowed, passes: 1, now: NOW, adrift: &[], findings: &[] };
+        let end = evidence.iter().filter_map(|one| one.final_step()).map(|step| step.sample).max().unwrap_or(SampleNo(0));
         let incremental_stop = (1..=end.0).find_map(|through| first_stop(&policy, &case, SampleNo(through)));
         match incremental_stop {
-            Some(sample) => prop_assert_eq!((whole.stopped, whole.at_sample), (true, sample)),
-            None => prop_assert!(!whole.stopped || whole.at_sample > end),
+            Some(sample) => prop_assert_eq!((full_verdict.stopped, full_verdict.at_sample), (true, sample)),
+            None => prop_assert!(!full_verdict.stopped || full_verdict.at_sample > end),
         }
     }
 
@@ -464,12 +464,12 @@ proptest! {
         policy in policies(), manifest in manifests(), evidence in evidence_sets(), passes in 0..4_u32,
     ) {
         let verdict = verdict(&policy, &manifest, &evidence, passes);
-        for requirement in required_of(&policy, &manifest) {
+        for requirement in applicable_requirements(&policy, &manifest) {
             let limit = policy.maximum_age_s(requirement.modality).map_or(u64::MAX, u64::from);
             let met = evidence.iter().any(|one| {
                 one.modality == requirement.modality
                     && NOW.millis_since(one.captured_at) / 1000 <= limit
-                    && one.at(verdict.at_sample).is_some_and(|step| match step.ability {
+                    && one.step_at(verdict.at_sample).is_some_and(|step| match step.ability {
                         Ability::Clear => true,
                         Ability::Degraded => requirement.degraded_is_enough,
                         Ability::Shielded => false,
@@ -480,7 +480,7 @@ proptest! {
             }
         }
         for rule in &policy.families {
-            let score = verdict.scores.of(rule.family);
+            let score = verdict.scores.for_family(rule.family);
             prop_assert!(score < rule.exam || verdict.tier == Tier::Exam);
             prop_assert!(score < rule.review || verdict.tier >= Tier::Review);
         }
@@ -488,12 +488,12 @@ proptest! {
 
     #[test]
     fn taking_required_evidence_away_never_leads_to_release(
-        policy in policies(), manifest in manifests(), evidence in evidence_sets(), without in modalities(),
+        policy in policies(), manifest in manifests(), evidence in evidence_sets(), removed_modality in modalities(),
     ) {
-        let left: Vec<Evidence> = evidence.into_iter().filter(|one| one.modality != without).collect();
-        let required = required_of(&policy, &manifest).any(|requirement| requirement.modality == without);
+        let remaining: Vec<Evidence> = evidence.into_iter().filter(|one| one.modality != removed_modality).collect();
+        let required = applicable_requirements(&policy, &manifest).any(|requirement| requirement.modality == removed_modality);
         if required {
-            prop_assert_ne!(verdict(&policy, &manifest, &left, 1).tier, Tier::Release);
+            prop_assert_ne!(verdict(&policy, &manifest, &remaining, 1).tier, Tier::Release);
         }
     }
 
@@ -516,7 +516,7 @@ proptest! {
         let tiers: Vec<Tier> = verdict.reasons.iter().map(Reason::tier).collect();
         prop_assert_eq!(tiers.first(), Some(&verdict.tier));
         prop_assert!(tiers.is_sorted_by(|a, b| a >= b));
-        prop_assert!(verdict.agrees_with(&verdict));
+        prop_assert!(verdict.eq_ignoring_age(&verdict));
     }
 
     #[test]
@@ -526,17 +526,17 @@ proptest! {
         let now = verdict(&policy, &manifest, &evidence, 1);
         let later = verdict_at(&policy, &manifest, &evidence, 1, NOW.plus_millis(wait));
         let same = now.reasons.len() == later.reasons.len() && now.tier == later.tier;
-        prop_assert_eq!(now.agrees_with(&later), same);
+        prop_assert_eq!(now.eq_ignoring_age(&later), same);
         let mut other = now.clone();
         other.scores.0[0] += 1;
-        prop_assert!(!now.agrees_with(&other));
+        prop_assert!(!now.eq_ignoring_age(&other));
     }
 }
 
 #[test]
 fn a_policy_whose_sums_could_overflow_is_refused() {
     for extreme_prior in [i32::MIN, i32::MAX, -1_000_001] {
-        let mut policy = Policy::first();
+        let mut policy = Policy::initial();
         policy.families[0].prior = extreme_prior;
         assert!(policy.check().is_err(), "{extreme_prior}");
     }

@@ -23,7 +23,7 @@ use portcullis_domain::visit::NqrStatus;
 use portcullis_driver::{build, from_v3, from_v4};
 use proptest::prelude::*;
 
-use crate::documents::{cancel, cuscar, declare, gate_out, goods, plan};
+use crate::documents::{cancel, cuscar, declare, gate_out, goods_document, stowage_plan};
 use crate::selection::port::{CommandResult, PASSIVE_LANE, Port, SCANNING_LANE, id};
 use crate::selection::watchlist_hit_inputs;
 
@@ -33,19 +33,19 @@ const RIFLES: &str = "930330";
 
 /// Returns a port with a zero scan budget, which selects nothing by risk or at random.
 fn selective_port(version: Version) -> Port {
-    Port::at(version, Some(SelectionPolicy::with_budget(0)))
+    Port::at_version(version, Some(SelectionPolicy::with_budget(0)))
 }
 
 /// Like `selective_port`, with a radiation portal that every container must pass.
-fn with_portal(version: Version) -> Port {
+fn port_with_portal(version: Version) -> Port {
     let section = SelectionPolicy {
         passive: vec![Modality::Radiation],
         ..SelectionPolicy::with_budget(0)
     };
-    Port::at(version, Some(section))
+    Port::at_version(version, Some(section))
 }
 
-fn send(port: &mut Port, manifest: Manifest) -> Stage {
+fn declare_and_select(port: &mut Port, manifest: Manifest) -> Stage {
     declare(port, manifest, Revision::Replacement).unwrap();
     port.profile_and_select(CONTAINER)
 }
@@ -67,12 +67,12 @@ fn described_as(text: &str) -> Manifest {
 }
 
 fn blockers(port: &Port) -> Vec<Blocker> {
-    port.ledger.release_gate(&port.case(CONTAINER))
+    port.ledger.release_blockers(&port.case(CONTAINER))
 }
 
 fn waive(port: &mut Port) {
     let inspection = port.case(CONTAINER).no;
-    port.approve_twice(&Action::Waive { inspection }).unwrap();
+    port.approve_by_two_officers(&Action::Waive { inspection }).unwrap();
 }
 
 fn acknowledge(port: &mut Port, by: &str, alarm: AlarmKey) -> CommandResult {
@@ -92,14 +92,18 @@ fn exit(port: &mut Port, by: &str) -> CommandResult {
 #[apply(from_v4!)]
 fn selection_of_laden_container_waits_for_declared_goods(version: Version) {
     let mut port = selective_port(version);
-    assert_eq!(send(&mut port, plan("P1", 12)), Stage::Profiled);
+    assert_eq!(declare_and_select(&mut port, stowage_plan("P1", 12)), Stage::Profiled);
     assert_eq!(blockers(&port), [Blocker::Manifest]);
-    assert_eq!(port.ledger.selection_days()[0].containers, 0, "the budget is untouched");
+    assert_eq!(
+        port.ledger.daily_selection_stats()[0].containers,
+        0,
+        "the budget is untouched"
+    );
     assert_eq!(port.depart(CONTAINER), Err(RefusalReason::NotReleased));
     assert_eq!(port.pass(CONTAINER, SCANNING_LANE), Err(RefusalReason::WrongStage));
-    assert_eq!(send(&mut port, coffee()), Stage::Released);
+    assert_eq!(declare_and_select(&mut port, coffee()), Stage::Released);
     assert_eq!(
-        (blockers(&port), port.ledger.selection_days()[0].containers),
+        (blockers(&port), port.ledger.daily_selection_stats()[0].containers),
         (vec![], 1)
     );
     // Cancelling the manifest leaves only the stowage plan.
@@ -127,12 +131,12 @@ fn manifest_is_optional_if_empty_or_port_scans_everything(version: Version) {
     let mut port = selective_port(version);
     let empty = Manifest {
         empty: true,
-        ..plan("P1", 0)
+        ..stowage_plan("P1", 0)
     };
-    assert_eq!(send(&mut port, empty), Stage::Released);
+    assert_eq!(declare_and_select(&mut port, empty), Stage::Released);
 
-    let mut port = Port::at(version, None);
-    assert_eq!(send(&mut port, plan("P1", 12)), Stage::Queued);
+    let mut port = Port::at_version(version, None);
+    assert_eq!(declare_and_select(&mut port, stowage_plan("P1", 12)), Stage::Queued);
     assert_eq!(blockers(&port), [Blocker::Scan]);
     assert_eq!(port.pass(CONTAINER, SCANNING_LANE), Ok(Stage::Released));
     port.assert_consistent();
@@ -141,11 +145,11 @@ fn manifest_is_optional_if_empty_or_port_scans_everything(version: Version) {
 #[apply(from_v4!)]
 fn hold_triggers_scan_but_release_still_needs_manifest(version: Version) {
     let mut port = selective_port(version);
-    send(&mut port, plan("P1", 12));
+    declare_and_select(&mut port, stowage_plan("P1", 12));
     assert_eq!(port.refer(CONTAINER, Channel::Scan), Err(RefusalReason::WrongStage));
     port.hold(CONTAINER).unwrap();
     assert_eq!(port.profile_and_select(CONTAINER), Stage::Queued);
-    port.approve_twice(&Action::LiftHold {
+    port.approve_by_two_officers(&Action::LiftHold {
         equipment: id(CONTAINER),
     })
     .unwrap();
@@ -156,15 +160,15 @@ fn hold_triggers_scan_but_release_still_needs_manifest(version: Version) {
         Err(RefusalReason::ControlOutstanding)
     );
     port.assert_consistent();
-    send(&mut port, coffee());
+    declare_and_select(&mut port, coffee());
     assert_eq!(port.release("ana", CONTAINER, false), Ok(Answer::Done));
-    assert_eq!(crate::replay::rederive(&port.leaves), Ok(()));
+    assert_eq!(crate::replay::verify_by_replay(&port.leaves), Ok(()));
 }
 
 #[apply(from_v4!)]
 fn watchlist_hit_blocks_release_until_dismissed(version: Version) {
-    for mut port in [selective_port(version), with_portal(version)] {
-        send(&mut port, coffee());
+    for mut port in [selective_port(version), port_with_portal(version)] {
+        declare_and_select(&mut port, coffee());
         port.select(CONTAINER, watchlist_hit_inputs());
         waive(&mut port);
         if port.stage(CONTAINER) == Stage::Queued {
@@ -179,7 +183,8 @@ fn watchlist_hit_blocks_release_until_dismissed(version: Version) {
             Err(RefusalReason::ControlOutstanding)
         );
         let (inspection, hit) = (port.case(CONTAINER).no, watchlist_hit_inputs().hits[0].record);
-        port.approve_twice(&Action::DismissHit { inspection, hit }).unwrap();
+        port.approve_by_two_officers(&Action::DismissHit { inspection, hit })
+            .unwrap();
         assert_eq!(blockers(&port), [Blocker::Decision]);
         port.release("ana", CONTAINER, false).unwrap();
         assert_eq!(port.stage(CONTAINER), Stage::Released);
@@ -191,21 +196,22 @@ fn watchlist_hit_blocks_release_until_dismissed(version: Version) {
 fn watchlist_hit_survives_withdrawal_unless_dismissed(version: Version) {
     for dismissed in [false, true] {
         let mut port = selective_port(version);
-        send(&mut port, coffee());
+        declare_and_select(&mut port, coffee());
         port.select(CONTAINER, watchlist_hit_inputs());
         if dismissed {
             let (inspection, hit) = (port.case(CONTAINER).no, watchlist_hit_inputs().hits[0].record);
-            port.approve_twice(&Action::DismissHit { inspection, hit }).unwrap();
+            port.approve_by_two_officers(&Action::DismissHit { inspection, hit })
+                .unwrap();
         }
         port.withdraw(CONTAINER).unwrap();
-        assert_eq!(send(&mut port, coffee()), Stage::UnderReview);
+        assert_eq!(declare_and_select(&mut port, coffee()), Stage::UnderReview);
         assert_eq!(port.release("ana", CONTAINER, false).is_ok(), dismissed);
         port.assert_consistent();
     }
 }
 
 fn observe_only_port(version: Version) -> Port {
-    let mut port = with_portal(version);
+    let mut port = port_with_portal(version);
     let observe = RolloutCommand::SetLaneMode {
         lane: PASSIVE_LANE,
         observe_only: true,
@@ -218,7 +224,7 @@ fn observe_only_port(version: Version) -> Port {
 #[apply(from_v4!)]
 fn observe_only_lane_does_not_bypass_blockers(version: Version) {
     let mut port = observe_only_port(version);
-    send(&mut port, coffee());
+    declare_and_select(&mut port, coffee());
     assert_eq!(
         (port.pass(CONTAINER, PASSIVE_LANE), blockers(&port)),
         (Ok(Stage::Observed), vec![])
@@ -231,8 +237,8 @@ fn observe_only_lane_does_not_bypass_blockers(version: Version) {
     port.assert_consistent();
 
     let mut port = observe_only_port(version);
-    send(&mut port, plan("P1", 30));
-    send(&mut port, coffee());
+    declare_and_select(&mut port, stowage_plan("P1", 30));
+    declare_and_select(&mut port, coffee());
     assert_eq!(port.pass(CONTAINER, PASSIVE_LANE), Ok(Stage::UnderReview));
     assert_eq!(blockers(&port), [Blocker::Contradiction]);
     port.assert_consistent();
@@ -249,8 +255,8 @@ fn unexplained_gamma(evidence: &mut Evidence) {
 
 #[apply(from_v4!)]
 fn emergency_release_lists_overrides_and_keeps_radiation_alarm(version: Version) {
-    let mut port = with_portal(version);
-    send(&mut port, coffee());
+    let mut port = port_with_portal(version);
+    declare_and_select(&mut port, coffee());
     port.select(CONTAINER, watchlist_hit_inputs());
     assert_eq!(
         port.pass_with(CONTAINER, PASSIVE_LANE, unexplained_gamma),
@@ -261,7 +267,7 @@ fn emergency_release_lists_overrides_and_keeps_radiation_alarm(version: Version)
         port.release("ana", CONTAINER, true),
         Err(RefusalReason::ControlOutstanding)
     );
-    port.approve_twice(&Action::LiftHold {
+    port.approve_by_two_officers(&Action::LiftHold {
         equipment: id(CONTAINER),
     })
     .unwrap();
@@ -288,14 +294,16 @@ fn emergency_release_lists_overrides_and_keeps_radiation_alarm(version: Version)
 
 #[apply(from_v4!)]
 fn release_after_find_or_radiation_alarm_always_needs_two_officers(version: Version) {
-    let mut found = selective_port(version);
-    send(&mut found, coffee());
-    found.refer(CONTAINER, Channel::Examination).unwrap();
-    found.examine(CONTAINER, true).unwrap();
-    let mut radiating = with_portal(version);
-    send(&mut radiating, coffee());
-    radiating.pass_with(CONTAINER, PASSIVE_LANE, unexplained_gamma).unwrap();
-    for (mut port, blocker) in [(found, Blocker::Find), (radiating, Blocker::Radiation)] {
+    let mut with_find = selective_port(version);
+    declare_and_select(&mut with_find, coffee());
+    with_find.refer(CONTAINER, Channel::Examination).unwrap();
+    with_find.examine(CONTAINER, true).unwrap();
+    let mut with_radiation_alarm = port_with_portal(version);
+    declare_and_select(&mut with_radiation_alarm, coffee());
+    with_radiation_alarm
+        .pass_with(CONTAINER, PASSIVE_LANE, unexplained_gamma)
+        .unwrap();
+    for (mut port, blocker) in [(with_find, Blocker::Find), (with_radiation_alarm, Blocker::Radiation)] {
         assert_eq!(blockers(&port), [blocker]);
         assert_eq!(port.release("ana", CONTAINER, false), Ok(Answer::AwaitsOfficer));
         assert_eq!(
@@ -314,7 +322,7 @@ fn release_after_find_or_radiation_alarm_always_needs_two_officers(version: Vers
 
 #[apply(from_v4!)]
 fn only_material_amendments_trigger_review(version: Version) {
-    let list = |code, tonnes| goods("container-list/csv", "L", code, tonnes, "BR");
+    let list = |code, tonnes| goods_document("container-list/csv", "L", code, tonnes, "BR");
     for (first, second, reviewed) in [
         (coffee(), cuscar("M1", RIFLES, 12), true),
         (coffee(), cuscar("M1", COFFEE, 21), true),
@@ -325,8 +333,8 @@ fn only_material_amendments_trigger_review(version: Version) {
         (coffee(), cuscar("M1", "09011100", 13), false),
     ] {
         let mut port = selective_port(version);
-        assert_eq!(send(&mut port, first), Stage::Released);
-        if send(&mut port, second.clone()) == Stage::Queued {
+        assert_eq!(declare_and_select(&mut port, first), Stage::Released);
+        if declare_and_select(&mut port, second.clone()) == Stage::Queued {
             port.pass(CONTAINER, SCANNING_LANE).unwrap();
         }
         let expected = Vec::from_iter(reviewed.then_some(Blocker::Contradiction));
@@ -359,47 +367,47 @@ fn indirect_changes_of_goods_are_contradictions(version: Version) {
         port.profile_and_select(CONTAINER);
     };
     let mut amended_plan = selective_port(version);
-    send(&mut amended_plan, plan("P1", 30));
+    declare_and_select(&mut amended_plan, stowage_plan("P1", 30));
     amend(&mut amended_plan, coffee());
 
     let mut via_blank_manifest = selective_port(version);
-    send(&mut via_blank_manifest, coffee());
+    declare_and_select(&mut via_blank_manifest, coffee());
     amend(&mut via_blank_manifest, Manifest::default());
     amend(&mut via_blank_manifest, cuscar("M1", RIFLES, 12));
 
-    let mut cancelled = with_portal(version);
-    send(&mut cancelled, plan("P1", 12));
-    send(&mut cancelled, described_as("Green coffee"));
+    let mut cancelled = port_with_portal(version);
+    declare_and_select(&mut cancelled, stowage_plan("P1", 12));
+    declare_and_select(&mut cancelled, described_as("Green coffee"));
     assert_eq!(cancelled.pass(CONTAINER, PASSIVE_LANE), Ok(Stage::Released));
     cancel(&mut cancelled, "M1").unwrap();
 
     let mut emptied = selective_port(version);
-    send(&mut emptied, plan("P1", 12));
-    send(
+    declare_and_select(&mut emptied, stowage_plan("P1", 12));
+    declare_and_select(
         &mut emptied,
         Manifest {
             empty: true,
-            ..plan("P2", 0)
+            ..stowage_plan("P2", 0)
         },
     );
 
-    let (mut explosives_removed, mut explosives) = (selective_port(version), plan("P1", 12));
+    let (mut explosives_removed, mut explosives) = (selective_port(version), stowage_plan("P1", 12));
     explosives.goods.push(GoodsItem {
         dangerous_goods: Some(81),
         ..GoodsItem::default()
     });
-    for document in [explosives, plan("P2", 12), coffee()] {
-        send(&mut explosives_removed, document);
+    for document in [explosives, stowage_plan("P2", 12), coffee()] {
+        declare_and_select(&mut explosives_removed, document);
     }
 
     for port in [amended_plan, via_blank_manifest, cancelled, emptied, explosives_removed] {
         assert_eq!(blockers(&port)[0], Blocker::Contradiction);
-        assert_eq!(crate::replay::rederive(&port.leaves), Ok(()));
+        assert_eq!(crate::replay::verify_by_replay(&port.leaves), Ok(()));
     }
 }
 
 fn for_next_voyage(number: &str, mut manifest: Manifest) -> Manifest {
-    let reference = MessageReference::write(&[number], "LINE", Some("V2"));
+    let reference = MessageReference::format(&[number], "LINE", Some("V2"));
     manifest.document.as_mut().unwrap().reference = Some(reference.into());
     manifest
 }
@@ -408,11 +416,11 @@ fn for_next_voyage(number: &str, mut manifest: Manifest) -> Manifest {
 fn rebooked_container_keeps_inspection_when_old_manifest_is_cancelled(version: Version) {
     let mut port = selective_port(version);
     let cocoa = || cuscar("M3", "180100", 3);
-    send(&mut port, coffee());
-    send(&mut port, cocoa());
+    declare_and_select(&mut port, coffee());
+    declare_and_select(&mut port, cocoa());
     let no = port.case(CONTAINER).no;
-    send(&mut port, for_next_voyage("M2", coffee()));
-    send(&mut port, for_next_voyage("M4", cocoa()));
+    declare_and_select(&mut port, for_next_voyage("M2", coffee()));
+    declare_and_select(&mut port, for_next_voyage("M4", cocoa()));
     cancel(&mut port, "M1").unwrap();
     cancel(&mut port, "M3").unwrap();
     assert_eq!(port.case(CONTAINER).manifest.goods.len(), 2);
@@ -423,17 +431,17 @@ fn rebooked_container_keeps_inspection_when_old_manifest_is_cancelled(version: V
 #[apply(from_v4!)]
 fn return_after_unreported_departure_does_not_inherit_release(version: Version) {
     for (mut port, returned) in [
-        (with_portal(version), coffee()),
+        (port_with_portal(version), coffee()),
         (selective_port(version), cuscar("M2", "080390", 20)),
     ] {
-        if send(&mut port, coffee()) == Stage::Queued {
+        if declare_and_select(&mut port, coffee()) == Stage::Queued {
             port.pass(CONTAINER, PASSIVE_LANE).unwrap();
         }
         assert_eq!(port.stage(CONTAINER), Stage::Released);
-        send(&mut port, for_next_voyage("M2", returned));
+        declare_and_select(&mut port, for_next_voyage("M2", returned));
         assert_eq!(blockers(&port)[0], Blocker::Contradiction);
         assert_eq!(port.depart(CONTAINER), Err(RefusalReason::NotReleased));
-        assert_eq!(crate::replay::rederive(&port.leaves), Ok(()));
+        assert_eq!(crate::replay::verify_by_replay(&port.leaves), Ok(()));
     }
 }
 
@@ -441,10 +449,10 @@ fn return_after_unreported_departure_does_not_inherit_release(version: Version) 
 fn hit_after_exit_raises_alarm_and_unreleased_exit_needs_review(version: Version) {
     let late = AlarmKey::Late(id(CONTAINER));
     let mut port = selective_port(version);
-    send(&mut port, plan("P1", 12));
+    declare_and_select(&mut port, stowage_plan("P1", 12));
     exit(&mut port, "gate").unwrap();
     acknowledge(&mut port, "ana", AlarmKey::Exit(id(CONTAINER))).unwrap();
-    assert_eq!(send(&mut port, coffee()), Stage::UnderReview);
+    assert_eq!(declare_and_select(&mut port, coffee()), Stage::UnderReview);
     assert_eq!(
         (blockers(&port), alarm(&port, &late)),
         (vec![Blocker::UnreleasedExit], None)
@@ -454,9 +462,9 @@ fn hit_after_exit_raises_alarm_and_unreleased_exit_needs_review(version: Version
     port.assert_consistent();
 
     let mut port = selective_port(version);
-    send(&mut port, coffee());
+    declare_and_select(&mut port, coffee());
     gate_out(&mut port, false).unwrap();
-    send(&mut port, cuscar("M2", COFFEE, 12));
+    declare_and_select(&mut port, cuscar("M2", COFFEE, 12));
     assert_eq!(alarm(&port, &late), None);
     port.select(CONTAINER, watchlist_hit_inputs());
     assert!(alarm(&port, &late).is_some());
@@ -476,7 +484,7 @@ fn exit_reported_by_wrong_terminal_only_raises_alarm(version: Version) {
         port.external("admin", ExternalBody::GrantRole { grant, reason })
             .unwrap();
     }
-    send(&mut port, coffee());
+    declare_and_select(&mut port, coffee());
     let (before, inspection, free) = (port.case(CONTAINER), None, false);
     assert_eq!(exit(&mut port, "system/south"), Ok(Answer::Exit { inspection, free }));
     assert_eq!(port.case(CONTAINER), before);
@@ -553,7 +561,7 @@ fn pending_nqr_check_or_alarm_needs_two_officers_to_release(version: Version) {
         (&[Ordered, Alarm, Ordered, NoAlarm], Some(Blocker::NqrAlarm)),
     ] {
         let mut port = selective_port(version);
-        assert_eq!(send(&mut port, coffee()), Stage::Released);
+        assert_eq!(declare_and_select(&mut port, coffee()), Stage::Released);
         for status in steps {
             report_nqr(&mut port, *status).unwrap();
         }
@@ -583,7 +591,7 @@ fn pending_nqr_check_or_alarm_needs_two_officers_to_release(version: Version) {
 #[apply(from_v4!)]
 fn nqr_alarm_survives_waiver_and_is_listed_in_emergency_release(version: Version) {
     let mut port = selective_port(version);
-    send(&mut port, coffee());
+    declare_and_select(&mut port, coffee());
     report_nqr(&mut port, NqrStatus::Alarm).unwrap();
     waive(&mut port);
     assert_eq!(blockers(&port), [Blocker::NqrAlarm]);
@@ -602,14 +610,14 @@ fn nqr_alarm_survives_waiver_and_is_listed_in_emergency_release(version: Version
 #[apply(from_v4!)]
 fn nqr_order_needs_selection_and_inconclusive_result_keeps_release(version: Version) {
     let mut port = selective_port(version);
-    send(&mut port, plan("P1", 12));
+    declare_and_select(&mut port, stowage_plan("P1", 12));
     let entries = port.leaves.len();
     assert_eq!(
         report_nqr(&mut port, NqrStatus::Ordered),
         Err(RefusalReason::WrongStage)
     );
     assert_eq!(port.leaves.len(), entries);
-    send(&mut port, coffee());
+    declare_and_select(&mut port, coffee());
     report_nqr(&mut port, NqrStatus::Inconclusive).unwrap();
     assert_eq!(port.depart(CONTAINER), Ok(Answer::Done));
     port.assert_consistent();
@@ -619,7 +627,7 @@ fn nqr_order_needs_selection_and_inconclusive_result_keeps_release(version: Vers
 fn upgrade_preserves_v3_releases_and_gates_pending_cases(version: Version) {
     let mut port = Port::without_budget(Version::V3);
     assert_eq!(port.announce("TCLU7654320", "DE"), Stage::Released);
-    send(&mut port, coffee());
+    declare_and_select(&mut port, coffee());
     port.select(CONTAINER, watchlist_hit_inputs());
     port.external("admin", ExternalBody::FinishUpgrade { version }).unwrap();
     assert_eq!(
@@ -637,19 +645,19 @@ fn audit_detects_releases_that_bypass_the_gate(claimed: Version) {
     type Scenario = fn(&mut Port);
     let scenarios: [(&str, Scenario); 4] = [
         ("before its goods", |port| {
-            send(port, plan("P1", 12));
+            declare_and_select(port, stowage_plan("P1", 12));
         }),
         ("contradicting", |port| {
-            declare(port, plan("P1", 30), Revision::Original).unwrap();
-            send(port, coffee());
+            declare(port, stowage_plan("P1", 30), Revision::Original).unwrap();
+            declare_and_select(port, coffee());
         }),
         ("watch-list hit", |port| {
-            send(port, coffee());
+            declare_and_select(port, coffee());
             port.select(CONTAINER, watchlist_hit_inputs());
             port.release("ana", CONTAINER, false).unwrap();
         }),
         ("after a find", |port| {
-            send(port, coffee());
+            declare_and_select(port, coffee());
             port.refer(CONTAINER, Channel::Examination).unwrap();
             port.examine(CONTAINER, true).unwrap();
             port.release("ana", CONTAINER, false).unwrap();
@@ -664,10 +672,10 @@ fn audit_detects_releases_that_bypass_the_gate(claimed: Version) {
             if let Event::VersionActivated { version } = &mut leaf.event {
                 *version = claimed.number();
             }
-            audit.follow(entry, &leaf);
+            audit.check_entry(entry, &leaf);
         }
-        let [breach] = audit.breaches() else {
-            panic!("{expected}: {:?}", audit.breaches());
+        let [breach] = audit.violations() else {
+            panic!("{expected}: {:?}", audit.violations());
         };
         assert!(
             breach.promise == AuditInvariant::ReleaseGate && breach.what.contains(expected),
@@ -678,15 +686,15 @@ fn audit_detects_releases_that_bypass_the_gate(claimed: Version) {
 
 /// Returns how many of the 100 high-risk containers out of 2,000 are scanned under a 5 % budget.
 fn riskiest_scanned(version: Version, plans_first: bool) -> usize {
-    let mut port = Port::at(version, Some(SelectionPolicy::with_budget(50_000)));
+    let mut port = Port::at_version(version, Some(SelectionPolicy::with_budget(50_000)));
     let numbers: Vec<String> = (0..2000).map(|n| format!("MSKU{n:07}")).collect();
     let is_risky = |n: usize| n % 20 == 7;
     for plans in [plans_first, !plans_first] {
         for (n, number) in numbers.iter().enumerate() {
             let country = if is_risky(n) { "CO" } else { "BR" };
             let manifest = match plans {
-                true => plan("P1", 12),
-                false => goods("edifact/cuscar/d95b", "M1", COFFEE, 12, country),
+                true => stowage_plan("P1", 12),
+                false => goods_document("edifact/cuscar/d95b", "M1", COFFEE, 12, country),
             };
             let announcement = portcullis_domain::manifest::Announcement {
                 equipment: id(number),
@@ -712,42 +720,42 @@ fn budget_selects_riskiest_containers_in_either_document_order(version: Version)
 fn the_same_documents_give_the_same_controls_in_any_order(version: Version) {
     let config = ProptestConfig::with_cases(96);
     proptest!(config, |(
-        (planned_t, ruled, listed, portal) in (prop_oneof![Just(12_u64), Just(30)], any::<bool>(), any::<bool>(), any::<bool>()),
+        (planned_tonnes, matches_rule, on_watchlist, portal) in (prop_oneof![Just(12_u64), Just(30)], any::<bool>(), any::<bool>(), any::<bool>()),
         steps in prop::collection::vec((0..3_usize, any::<bool>()), 0..6)
             .prop_map(|repeats| [vec![(0, true), (1, false), (2, true)], repeats].concat())
             .prop_shuffle()
     )| {
-        let mut discharge = plan("D1", planned_t);
+        let mut discharge = stowage_plan("D1", planned_tonnes);
         let document = discharge.document.as_mut().unwrap();
         (document.format, document.digest) = ("edifact/coprar/d95b".into(), Digest([9; 32]));
-        let documents = [plan("P1", planned_t), discharge, coffee()];
-        let mut port = if portal { with_portal(version) } else { selective_port(version) };
-        if ruled {
+        let documents = [stowage_plan("P1", planned_tonnes), discharge, coffee()];
+        let mut port = if portal { port_with_portal(version) } else { selective_port(version) };
+        if matches_rule {
             port.add_rule("BR", Channel::Scan).unwrap();
         }
         let mut declared = false;
-        for (document, acts) in steps.into_iter().chain([(0, true)]) {
+        for (document, run_selection) in steps.into_iter().chain([(0, true)]) {
             declare(&mut port, documents[document].clone(), Revision::Original).unwrap();
             declared |= document == 2;
-            if acts {
+            if run_selection {
                 port.profile(CONTAINER);
-                let inputs = if listed && declared { watchlist_hit_inputs() } else { Default::default() };
+                let inputs = if on_watchlist && declared { watchlist_hit_inputs() } else { Default::default() };
                 port.select(CONTAINER, inputs);
             }
             prop_assert!(declared || blockers(&port).iter().any(|one| matches!(one, Blocker::Manifest | Blocker::Screening)));
         }
-        let contradicted = planned_t == 30;
+        let contradicted = planned_tonnes == 30;
         let expected = [
-            (listed, Blocker::WatchlistHit),
+            (on_watchlist, Blocker::WatchlistHit),
             (contradicted, Blocker::Contradiction),
-            (ruled || portal, Blocker::Scan),
-            (listed, Blocker::DocumentCheck),
+            (matches_rule || portal, Blocker::Scan),
+            (on_watchlist, Blocker::DocumentCheck),
         ];
         prop_assert_eq!(blockers(&port), Vec::from_iter(expected.into_iter().filter_map(|(open, one)| open.then_some(one))));
-        if ruled || portal {
+        if matches_rule || portal {
             port.pass(CONTAINER, SCANNING_LANE).unwrap();
         }
-        prop_assert_eq!(port.depart(CONTAINER).is_ok(), !listed && !contradicted);
+        prop_assert_eq!(port.depart(CONTAINER).is_ok(), !on_watchlist && !contradicted);
         port.assert_consistent();
     });
 }

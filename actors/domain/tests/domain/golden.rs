@@ -35,8 +35,8 @@ use portcullis_domain::manifest::{Amount, Announcement, Document, GoodsItem, Man
 use portcullis_domain::model::Model;
 use portcullis_domain::placement::{ActorKey, shard_of};
 use portcullis_domain::policy::{
-    CalibrationPoint, Coefficient, FamilyRule, FindingRule, ManifestModel, MaximumAge, Policy, Requirement, Scope,
-    Share, ShareReference, Stopping, Tier, Watch, WeightReference,
+    CalibrationPoint, Coefficient, DriftBaseline, EarlyStopping, FamilyRule, FindingRule, ManifestModel, MaximumAge,
+    Policy, Requirement, Scope, Share, ShareBaseline, Tier, WeightBaseline,
 };
 use portcullis_domain::retention::{DeletionRule, Fate, Retention};
 use portcullis_domain::ruling::FirstRuling;
@@ -66,7 +66,7 @@ fn finding(code: FindingCode) -> Finding {
     Finding::new(code, "field", "what was found")
 }
 
-/// Written out instead of taken from `Policy::first`, which may be tuned without changing the format.
+/// Written out instead of taken from `Policy::initial`, which may be tuned without changing the format.
 fn policy() -> Policy {
     let scopes = [Scope::Every, Scope::Laden, Scope::Commodity("8703".to_owned())];
     Policy {
@@ -102,14 +102,14 @@ fn policy() -> Policy {
             modality: Modality::Radiation,
             seconds: 86_400,
         }],
-        stopping: Stopping {
+        stopping: EarlyStopping {
             least_samples: 5,
             release_margin: 12_000,
             exam_margin: 6000,
         },
         passes_max: 8,
         calibration: vec![CalibrationPoint { score: 0, ppm: 500_000 }],
-        watch: Some(watch()),
+        watch: Some(drift_baseline()),
         manifest_models: vec![ManifestModel {
             family: ThreatFamily::Narcotics,
             model: model().digest(),
@@ -131,11 +131,11 @@ fn model() -> Model {
     Model::new([1, 2, 3].as_slice()).expect("a model")
 }
 
-fn watch() -> Watch {
-    Watch {
+fn drift_baseline() -> DriftBaseline {
+    DriftBaseline {
         shift_permille: 250,
         limit: 14_150_000,
-        weights: vec![WeightReference {
+        weights: vec![WeightBaseline {
             modality: Modality::Radiation,
             low: -9_000,
             high: 3_000,
@@ -144,7 +144,7 @@ fn watch() -> Watch {
             rise_toll: 31_250,
             fall_toll: 31_300,
         }],
-        shares: vec![ShareReference {
+        shares: vec![ShareBaseline {
             share: Share::Unseen,
             ppm: 10_000,
             hit: 405_465,
@@ -511,7 +511,7 @@ fn events() -> Vec<Event> {
             reason: "customs looks into it".to_owned(),
         },
         Event::RetentionSet {
-            rules: RULES,
+            rules: RETENTION_RULES,
             reason: "the customs code".to_owned(),
         },
         Event::ReadingsDeleted {
@@ -671,7 +671,7 @@ fn grant() -> Grant {
     }
 }
 
-const RULES: Retention = Retention {
+const RETENTION_RULES: Retention = Retention {
     released: Some(90),
     held: Some(1825),
     seized: None,
@@ -774,7 +774,7 @@ fn external_body(index: usize) -> Option<(&'static str, ExternalBody)> {
             reason: "the part comes tomorrow".to_owned(),
         },
         21 => ExternalBody::SetRetention {
-            rules: RULES,
+            rules: RETENTION_RULES,
             replaces: Some(Retention::default()),
             reason: "the customs code".to_owned(),
         },
@@ -1138,7 +1138,7 @@ fn sample_ledger() -> Ledger {
     let cluster = CommandBody::Cluster;
     let place = |ledger: &Ledger, key: ActorKey| {
         CommandBody::Cluster(ClusterCommand::Place {
-            expect: ledger.placement(&key).map_or(Epoch::NONE, |home| home.epoch),
+            expect: ledger.placement(&key).map_or(Epoch::NONE, |placement| placement.epoch),
             key,
             node: NodeId(1),
             boot: BootId(101),
@@ -1186,7 +1186,8 @@ fn sample_ledger() -> Ledger {
         let body = place(&ledger, key);
         run(&mut ledger, body);
     }
-    let epoch = |ledger: &Ledger, key: &ActorKey| ledger.placement(key).map_or(Epoch::NONE, |home| home.epoch);
+    let epoch =
+        |ledger: &Ledger, key: &ActorKey| ledger.placement(key).map_or(Epoch::NONE, |placement| placement.epoch);
     let actor_command = |ledger: &Ledger, key: &ActorKey, sequence, body| {
         CommandBody::Actor(ActorCommand {
             key: key.clone(),
@@ -1220,12 +1221,12 @@ fn sample_ledger() -> Ledger {
         run(&mut ledger, command);
     }
     let case = ledger.inspection(no).expect("it was announced").clone();
-    let (digest, rules) = ledger.policy().expect("a policy is active");
+    let (digest, active_policy) = ledger.policy().expect("a policy is active");
     let body = ActorBody::Conclude {
         inspection: no,
         policy: digest,
         evidence: case.evidence_set(),
-        verdict: ledger.verdict_of(&case, rules),
+        verdict: ledger.compute_verdict(&case, active_policy),
     };
     let command = actor_command(&ledger, &fusion, 2, body);
     run(&mut ledger, command);
@@ -1360,15 +1361,15 @@ fn command_encodings_are_stable() {
 fn snapshot_encoding_is_stable() {
     let ledger = sample_ledger();
     assert_eq!(ledger.inspection_count(), 2);
-    assert_eq!(ledger.fenced(), 1);
+    assert_eq!(ledger.fenced_command_count(), 1);
     assert!(ledger.device_mark(&device("l3-radiation")).is_some());
     let first = ledger
         .inspections_from(InspectionNo(0))
         .next()
         .expect("an open inspection");
     assert!(first.conclusion.is_some());
-    assert!(ledger.charts().get(&ChartKey::Share(Share::Unseen)).is_some());
-    assert!(!ledger.personal(first.no).is_empty());
+    assert!(ledger.drift_charts().get(&ChartKey::Share(Share::Unseen)).is_some());
+    assert!(!ledger.legacy_parties(first.no).is_empty());
     assert_matches_golden("snapshot.hex", &[("ledger".to_owned(), ledger)]);
 }
 

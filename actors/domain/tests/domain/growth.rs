@@ -20,7 +20,7 @@ fn start(version: Version) -> LedgerDriver {
     // One aborted pass is enough to send a container to an officer.
     let policy = Policy {
         passes_max: 1,
-        ..Policy::first()
+        ..Policy::initial()
     };
     let mut port = LedgerDriver::streaming(LedgerDriver::default().now, 0);
     port.bootstrap(build::CLUSTER, policy, version).unwrap();
@@ -38,7 +38,7 @@ fn send_noop(port: &mut LedgerDriver) {
         capacity: 100,
         version: Version::NEWEST.number(),
     };
-    port.cluster(node_up).unwrap();
+    port.send_as_leader(node_up).unwrap();
 }
 
 /// Runs one visit: announcement, aborted pass, release by an officer and departure.
@@ -58,10 +58,10 @@ fn visit(port: &mut LedgerDriver, number: u64) {
     let inspection = port
         .announce(build::announcement(equipment.clone(), "T1", manifest))
         .unwrap();
-    port.profile(inspection, Weights::ZERO).unwrap();
+    port.record_manifest_weights(inspection, Weights::ZERO).unwrap();
     port.start_pass(inspection, LANE).unwrap();
     let cause = AbortCause::DeviceLost;
-    port.actor(ActorKey::Lane(LANE), ActorBody::Abort { inspection, cause })
+    port.send_as_actor(ActorKey::Lane(LANE), ActorBody::Abort { inspection, cause })
         .unwrap();
     port.conclude(inspection).unwrap();
     let release = ExternalBody::Adjudicate {
@@ -69,8 +69,8 @@ fn visit(port: &mut LedgerDriver, number: u64) {
         ruling: Ruling::Release,
         reason: "looked at".to_owned(),
     };
-    port.external("ana", release).unwrap();
-    port.external("tos", ExternalBody::ReportDeparture { equipment })
+    port.send_external("ana", release).unwrap();
+    port.send_external("tos", ExternalBody::ReportDeparture { equipment })
         .unwrap();
     port.take_leaves();
 }
@@ -78,7 +78,7 @@ fn visit(port: &mut LedgerDriver, number: u64) {
 #[apply(from_v1!)]
 fn closed_inspection_retains_only_deduplication_keys(version: Version) {
     let mut port = start(version);
-    let (setup_requests, _) = port.ledger.answered_count();
+    let (setup_requests, _) = port.ledger.response_and_tombstone_counts();
     // Responses are cached for a day. From version 4, an ended visit's documents are retained for 30 days.
     let days = if port.ledger.is_rule_active(Rule::VisitsAreTracked) {
         30
@@ -103,7 +103,7 @@ fn closed_inspection_retains_only_deduplication_keys(version: Version) {
         }
         // After the pause, each command evicts some expired responses.
         port.now = port.now.plus_millis(pause_ms);
-        while port.ledger.answered_count().0 > 0 {
+        while port.ledger.response_and_tombstone_counts().0 > 0 {
             send_noop(&mut port);
         }
         sizes.push(to_bytes(&port.ledger).len());
@@ -113,7 +113,7 @@ fn closed_inspection_retains_only_deduplication_keys(version: Version) {
         (0, WARMUP_VISITS + 400)
     );
     assert_eq!(
-        port.ledger.answered_count(),
+        port.ledger.response_and_tombstone_counts(),
         (0, 3 * (WARMUP_VISITS as usize + 400) + setup_requests)
     );
     // Each visit adds 16 bytes for each of its three requests. Otherwise only the log head varies in size, by a few
@@ -133,9 +133,9 @@ fn a_million_closed_inspections() {
     for number in 0..1_000_000 {
         visit(&mut port, number);
     }
-    let (answers, spent) = port.ledger.answered_count();
+    let (cached_responses, expired_requests) = port.ledger.response_and_tombstone_counts();
     eprintln!(
-        "within a day: {answers} cached responses, {spent} expired requests, {} MB more resident, snapshot {} bytes",
+        "within a day: {cached_responses} cached responses, {expired_requests} expired requests, {} MB more resident, snapshot {} bytes",
         (resident_bytes() - before) >> 20,
         to_bytes(&port.ledger).len()
     );
@@ -143,10 +143,10 @@ fn a_million_closed_inspections() {
     for number in 0..50_000 {
         visit(&mut port, number);
     }
-    let (answers, spent) = port.ledger.answered_count();
+    let (cached_responses, expired_requests) = port.ledger.response_and_tombstone_counts();
     let bytes = to_bytes(&port.ledger);
     eprintln!(
-        "a day later: {answers} cached responses, {spent} expired requests, snapshot {} bytes",
+        "a day later: {cached_responses} cached responses, {expired_requests} expired requests, snapshot {} bytes",
         bytes.len()
     );
     drop(port);

@@ -23,9 +23,9 @@ use portcullis_domain::ledger::{ApplyResult, Ledger};
 use portcullis_domain::manifest::{Announcement, Document, GoodsItem, Manifest, Party, PartyRole, Personal};
 use portcullis_domain::model::Model;
 use portcullis_domain::placement::{ActorKey, shard_of};
-use portcullis_domain::policy::{ManifestModel, Policy, Share, ShareReference, Tier, Watch, WeightReference};
+use portcullis_domain::policy::{DriftBaseline, ManifestModel, Policy, Share, ShareBaseline, Tier, WeightBaseline};
 use portcullis_domain::rescan::RescanPolicy;
-use portcullis_domain::ruling::TwoOfficers;
+use portcullis_domain::ruling::FourEyesRule;
 use portcullis_domain::version::Version;
 use proptest::prelude::*;
 
@@ -37,7 +37,7 @@ pub(crate) type StepSeed = (u8, u8, u8, u8);
 pub(crate) struct Transition {
     pub(crate) command: Command,
     /// The command's outcome and log entries.
-    pub(crate) application: ApplyResult,
+    pub(crate) result: ApplyResult,
     pub(crate) before: Ledger,
     pub(crate) after: Ledger,
 }
@@ -58,7 +58,7 @@ impl History {
     pub(crate) fn leaves(&self) -> Vec<Vec<u8>> {
         self.transitions
             .iter()
-            .flat_map(|transition| transition.application.clone().into_entries())
+            .flat_map(|transition| transition.result.clone().into_entries())
             .map(|entry| entry.bytes)
             .collect()
     }
@@ -153,11 +153,11 @@ impl Driver {
             150..=164 => self.resend_earlier_command(a, b),
             165..=172 => self.send_with_old_epoch(a, b, c),
             173..=180 => self.delay_or_deliver(a),
-            181..=188 => self.lose_node(a, b),
+            181..=188 => self.stop_or_restart_node(a, b),
             189..=196 => self.move_lane_actor(a, b),
             197..=204 => self.abort(a, b),
-            205..=212 => self.more_evidence(a, b, c),
-            213..=220 => self.wrong_conclusion(a, b, c),
+            205..=212 => self.send_extra_evidence(a, b, c),
+            213..=220 => self.send_wrong_conclusion(a, b, c),
             221..=226 => self.announce(a, b, c),
             227..=232 => self.change_lane(a, b),
             233..=237 => self.change_policy(a),
@@ -179,10 +179,10 @@ impl Driver {
             body,
         };
         let before = self.ledger.clone();
-        let application = self.ledger.apply(command.clone());
+        let result = self.ledger.apply(command.clone());
         if let CommandBody::Cluster(ClusterCommand::Place { key, .. } | ClusterCommand::HandOver { key, .. }) =
             &command.body
-            && application.entry.is_some()
+            && result.entry.is_some()
             && let Some(placement) = self.ledger.placement(key)
         {
             let epochs = self.epochs.entry(key.clone()).or_default();
@@ -190,7 +190,7 @@ impl Driver {
         }
         self.transitions.push(Transition {
             command,
-            application,
+            result,
             before,
             after: self.ledger.clone(),
         });
@@ -321,7 +321,7 @@ impl Driver {
                 self.actor(ActorKey::Lane(lane), ActorBody::StartPass { inspection });
             }
             Stage::InPass { lane } if !case.pass_complete => {
-                let evidence = self.evidence_of(lane, b, c);
+                let evidence = self.lane_evidence(lane, b, c);
                 let body = ActorBody::RecordEvidence {
                     inspection,
                     pass: case.passes,
@@ -341,18 +341,18 @@ impl Driver {
     }
 
     fn conclude(&mut self, case: &Inspection) {
-        let Some((policy, rules)) = self.ledger.policy() else {
+        let Some((policy, active_policy)) = self.ledger.policy() else {
             return;
         };
-        let mut ahead = self.ledger.clone();
-        ahead.apply(Command {
+        let mut ledger_at_now = self.ledger.clone();
+        ledger_at_now.apply(Command {
             at: Timestamp(self.now),
             traceparent: String::new(),
             body: CommandBody::Cluster(ClusterCommand::ActivateVersion { version: 0 }),
         });
-        let verdict = ahead.verdict_of(case, rules);
+        let verdict = ledger_at_now.compute_verdict(case, active_policy);
         let inspection = case.no;
-        let body = match ahead.second_look_due(case, rules, &verdict) {
+        let body = match ledger_at_now.required_rescan(case, active_policy, &verdict) {
             Some(_) => ActorBody::LookAgain {
                 inspection,
                 policy,
@@ -468,7 +468,7 @@ impl Driver {
         self.external(1, body);
     }
 
-    fn evidence_of(&mut self, lane: LaneId, b: u8, c: u8) -> Vec<Evidence> {
+    fn lane_evidence(&mut self, lane: LaneId, b: u8, c: u8) -> Vec<Evidence> {
         let modalities = lane_spec(lane.0).modalities();
         let mut all = Vec::new();
         for (index, modality) in modalities.into_iter().enumerate() {
@@ -532,7 +532,7 @@ impl Driver {
                 _ => ActorBody::RecordEvidence {
                     inspection,
                     pass: case.passes,
-                    evidence: self.evidence_of(*lane, b, c),
+                    evidence: self.lane_evidence(*lane, b, c),
                     completes_pass: true,
                 },
             },
@@ -571,7 +571,7 @@ impl Driver {
         self.delayed.push(CommandBody::Actor(command));
     }
 
-    fn lose_node(&mut self, a: u8, b: u8) {
+    fn stop_or_restart_node(&mut self, a: u8, b: u8) {
         let node = NodeId(1 + u64::from(a % 3));
         let boot = self.ledger.node(node).map_or(BootId(0), |node| node.boot);
         match b % 3 {
@@ -618,24 +618,24 @@ impl Driver {
         self.actor(ActorKey::Lane(lane), body);
     }
 
-    fn more_evidence(&mut self, a: u8, b: u8, c: u8) {
+    fn send_extra_evidence(&mut self, a: u8, b: u8, c: u8) {
         let Some(case) = self.case(a) else { return };
         let lane = LaneId(1 + u32::from(b % 3));
         let body = ActorBody::RecordEvidence {
             inspection: case.no,
             pass: PassNo(u32::from(c % 3)),
-            evidence: self.evidence_of(lane, b, c),
+            evidence: self.lane_evidence(lane, b, c),
             completes_pass: b.is_multiple_of(2),
         };
         self.actor(ActorKey::Lane(lane), body);
     }
 
-    fn wrong_conclusion(&mut self, a: u8, b: u8, c: u8) {
+    fn send_wrong_conclusion(&mut self, a: u8, b: u8, c: u8) {
         let Some(case) = self.case(a) else { return };
         let Some((digest, policy)) = self.ledger.policy() else {
             return;
         };
-        let mut verdict = self.ledger.verdict_of(&case, policy);
+        let mut verdict = self.ledger.compute_verdict(&case, policy);
         let mut evidence = case.evidence_set();
         let mut policy = digest;
         match b % 4 {
@@ -669,7 +669,7 @@ impl Driver {
 
     fn change_policy(&mut self, a: u8) {
         if a % 5 == 4 {
-            let drifting = self.ledger.charts().drifting();
+            let drifting = self.ledger.drift_charts().drifting();
             let chart = drifting.into_iter().next().unwrap_or(ChartKey::Declarations);
             let reason = "checked with a test source".to_owned();
             self.external(1, ExternalBody::ResetChart { chart, reason });
@@ -794,7 +794,7 @@ fn lane_spec(id: u32) -> LaneSpec {
 }
 
 fn policy(variant: u8) -> Policy {
-    let mut policy = Policy::first();
+    let mut policy = Policy::initial();
     policy.passes_max = 2 + u32::from(variant);
     policy.name = format!("policy-{variant}");
     if variant == 2 {
@@ -802,9 +802,9 @@ fn policy(variant: u8) -> Policy {
         policy.stopping.least_samples = 2;
     }
     if variant != 1 {
-        let four_eyes = |concluded, ruling| TwoOfficers { concluded, ruling };
+        let four_eyes = |concluded, ruling| FourEyesRule { concluded, ruling };
         policy.two_officers = vec![
-            TwoOfficers::RELEASE_DESPITE_EXAM,
+            FourEyesRule::RELEASE_DESPITE_EXAM,
             four_eyes(Tier::Review, Ruling::Release),
             four_eyes(Tier::Review, Ruling::Hold),
             four_eyes(Tier::Exam, Ruling::Seize),
@@ -822,8 +822,8 @@ fn policy(variant: u8) -> Policy {
 }
 
 /// Returns drift settings that alarm after a few containers, so that short histories include alarms.
-fn sensitive_drift_settings() -> Watch {
-    let weight = |modality| WeightReference {
+fn sensitive_drift_settings() -> DriftBaseline {
+    let weight = |modality| WeightBaseline {
         modality,
         low: -2_000,
         high: 2_000,
@@ -832,11 +832,11 @@ fn sensitive_drift_settings() -> Watch {
         rise_toll: 500_000,
         fall_toll: 500_000,
     };
-    Watch {
+    DriftBaseline {
         shift_permille: 1_000,
         limit: 3_000_000,
         weights: Modality::ALL.map(weight).to_vec(),
-        shares: vec![ShareReference {
+        shares: vec![ShareBaseline {
             share: Share::Held,
             ppm: 500_000,
             hit: 400_000,
@@ -868,7 +868,7 @@ fn evidence(modality: Modality, readings: Option<ReadingRange>, captured: u64, b
             Step {
                 sample: SampleNo(sample),
                 ability,
-                weights: Weights([-150 * scale; 6]).with(family, family_weight * scale),
+                weights: Weights([-150 * scale; 6]).with_weight(family, family_weight * scale),
             }
         })
         .collect();

@@ -7,7 +7,7 @@ use portcullis_domain::codec::{from_bytes, to_bytes};
 use portcullis_domain::command::{Command, CommandBody};
 use portcullis_domain::drift::ChartKey;
 use portcullis_domain::event::{Event, Leaf};
-use portcullis_domain::fusion::Case;
+use portcullis_domain::fusion::FusionCase;
 use portcullis_domain::id::{EntryNo, InspectionNo};
 use portcullis_domain::inspection::Stage;
 use portcullis_domain::ledger::{Ledger, RESPONSE_RETENTION_MS};
@@ -18,9 +18,9 @@ use portcullis_domain::rebuilding::rebuild;
 use proptest::prelude::*;
 
 use crate::history::{History, histories};
-use crate::parts::Parts;
+use crate::snapshot_fields::SnapshotFields;
 
-fn cases(count: u32) -> ProptestConfig {
+fn config_with_cases(count: u32) -> ProptestConfig {
     ProptestConfig {
         cases: count,
         failure_persistence: None,
@@ -41,7 +41,7 @@ fn replayed(leaves: &[Vec<u8>]) -> Ledger {
 }
 
 proptest! {
-    #![proptest_config(cases(128))]
+    #![proptest_config(config_with_cases(128))]
 
     #[test]
     fn resuming_from_snapshot_matches_uninterrupted_run(
@@ -52,8 +52,8 @@ proptest! {
         let mut ledger: Ledger = from_bytes(&bytes).unwrap();
         prop_assert_eq!(&ledger, &history.transitions[cut].after);
         prop_assert_eq!(&to_bytes(&ledger), &bytes);
-        for turn in &history.transitions[cut + 1..] {
-            prop_assert_eq!(&ledger.apply(turn.command.clone()), &turn.application);
+        for transition in &history.transitions[cut + 1..] {
+            prop_assert_eq!(&ledger.apply(transition.command.clone()), &transition.result);
         }
         let end = history.final_ledger();
         prop_assert_eq!(ledger.log().root(), end.log().root());
@@ -77,16 +77,16 @@ proptest! {
         history in histories(160), batch_sizes in prop::collection::vec(1usize..20, 1..8),
     ) {
         let mut ledger = Ledger::new();
-        let mut turns = history.transitions.iter();
+        let mut transitions = history.transitions.iter();
         for count in batch_sizes.into_iter().cycle() {
-            let batch: Vec<_> = turns.by_ref().take(count).collect();
+            let batch: Vec<_> = transitions.by_ref().take(count).collect();
             if batch.is_empty() {
                 break;
             }
-            let commands = batch.iter().map(|turn| turn.command.clone()).collect();
+            let commands = batch.iter().map(|transition| transition.command.clone()).collect();
             let (outcomes, leaves) = ledger.apply_all(commands);
-            prop_assert!(outcomes.iter().eq(batch.iter().map(|turn| &turn.application.outcome)));
-            let sequential = batch.iter().flat_map(|turn| turn.application.clone().into_entries());
+            prop_assert!(outcomes.iter().eq(batch.iter().map(|transition| &transition.result.outcome)));
+            let sequential = batch.iter().flat_map(|transition| transition.result.clone().into_entries());
             prop_assert!(leaves.iter().eq(sequential.map(|entry| entry.bytes)));
         }
         prop_assert_eq!(ledger, history.final_ledger());
@@ -101,8 +101,8 @@ proptest! {
         for bytes in &leaves {
             prop_assert_eq!(&leaf(bytes).bytes(), bytes);
         }
-        let rebuilt = Parts::of(&replayed(&leaves));
-        prop_assert_eq!(rebuilt.replayable, Parts::of(&end).replayable);
+        let rebuilt = SnapshotFields::from_ledger(&replayed(&leaves));
+        prop_assert_eq!(rebuilt.replayable, SnapshotFields::from_ledger(&end).replayable);
     }
 
     #[test]
@@ -113,12 +113,12 @@ proptest! {
         for from in [0, from.index(leaves.len())] {
             let mut audit = Audit::default();
             for (entry, leaf) in (0..).zip(&leaves).skip(from) {
-                audit.follow(entry, leaf);
+                audit.check_entry(entry, leaf);
             }
-            prop_assert_eq!(audit.breaches(), []);
+            prop_assert_eq!(audit.violations(), []);
             if let Some(duplicate) = leaves[from..].iter().find(|leaf| leaf.event.kind() == "concluded") {
-                audit.follow(leaves.len() as u64, duplicate);
-                prop_assert_eq!(audit.breaches()[0].promise, AuditInvariant::OneConclusion);
+                audit.check_entry(leaves.len() as u64, duplicate);
+                prop_assert_eq!(audit.violations()[0].promise, AuditInvariant::OneConclusion);
             }
         }
     }
@@ -131,10 +131,10 @@ proptest! {
                 prop_assert!(concluded.insert(inspection), "{inspection} was concluded twice");
             }
         }
-        for turn in &history.transitions {
-            for case in turn.before.inspections_from(InspectionNo(0)) {
-                if let (Some(conclusion), Some(now)) = (&case.conclusion, turn.after.inspection(case.no)) {
-                    prop_assert_eq!(now.conclusion.as_ref(), Some(conclusion));
+        for transition in &history.transitions {
+            for case in transition.before.inspections_from(InspectionNo(0)) {
+                if let (Some(conclusion), Some(updated)) = (&case.conclusion, transition.after.inspection(case.no)) {
+                    prop_assert_eq!(updated.conclusion.as_ref(), Some(conclusion));
                 }
             }
         }
@@ -145,14 +145,14 @@ proptest! {
         let mut first: BTreeMap<_, (Vec<u8>, Outcome, u64)> = BTreeMap::new();
         // The closing time of each inspection.
         let mut closed: BTreeMap<InspectionNo, u64> = BTreeMap::new();
-        for turn in &history.transitions {
-            let now = turn.after.now().0;
-            let entries = turn.application.clone().into_entries();
-            closed.extend(entries.filter_map(|entry| Some((entry.leaf().event.closes()?, now))));
-            let CommandBody::External(command) = &turn.command.body else { continue };
+        for transition in &history.transitions {
+            let now = transition.after.now().0;
+            let entries = transition.result.clone().into_entries();
+            closed.extend(entries.filter_map(|entry| Some((entry.leaf().event.closed_inspection()?, now))));
+            let CommandBody::External(command) = &transition.command.body else { continue };
             let key = (command.source.clone(), command.request.clone());
             let body = to_bytes(&command.body);
-            let answer = &turn.application.outcome;
+            let answer = &transition.result.outcome;
             if answer.refusal().map(|refusal| refusal.reason) == Some(RefusalReason::VersionNotActive) {
                 // `VersionNotActive` refusals are not cached as the request's response.
                 prop_assert!(!first.contains_key(&key));
@@ -163,7 +163,7 @@ proptest! {
                 continue;
             };
             prop_assert_eq!(first_body, &body);
-            prop_assert!(turn.application.entry.is_none(), "a repeated request had an effect");
+            prop_assert!(transition.result.entry.is_none(), "a repeated request had an effect");
             let ttl_start = match first_outcome {
                 Outcome::Applied(Applied { answer, .. }) if let Some((inspection, _)) = answer.announced() => {
                     closed.get(&inspection).copied()
@@ -181,8 +181,8 @@ proptest! {
 
     #[test]
     fn lane_state_and_container_stages_are_consistent(history in histories(200)) {
-        for turn in &history.transitions {
-            let ledger = &turn.after;
+        for transition in &history.transitions {
+            let ledger = &transition.after;
             let mut open = BTreeSet::new();
             for case in ledger.inspections_from(InspectionNo(0)) {
                 prop_assert!(case.is_open(), "{} is closed and still in memory", case.no);
@@ -204,45 +204,45 @@ proptest! {
 
     #[test]
     fn fenced_actor_commands_have_no_effect(history in histories(200)) {
-        for turn in &history.transitions {
-            let CommandBody::Actor(command) = &turn.command.body else { continue };
-            let placement = turn.before.placement(&command.key);
+        for transition in &history.transitions {
+            let CommandBody::Actor(command) = &transition.command.body else { continue };
+            let placement = transition.before.placement(&command.key);
             if placement.is_some_and(|placement| placement.live && placement.epoch == command.epoch) {
                 continue;
             }
-            let reason = turn.application.outcome.refusal().map(|refusal| refusal.reason);
+            let reason = transition.result.outcome.refusal().map(|refusal| refusal.reason);
             // The version check runs before fencing.
-            let needs_upgrade = turn.command.body.required_version().number() > turn.before.version().max(1);
+            let needs_upgrade = transition.command.body.required_version().number() > transition.before.version().max(1);
             let refusal = if needs_upgrade { RefusalReason::VersionNotActive } else { RefusalReason::Fenced };
             prop_assert_eq!(reason, Some(refusal));
-            let (before, after) = (Parts::of(&turn.before), Parts::of(&turn.after));
+            let (before, after) = (SnapshotFields::from_ledger(&transition.before), SnapshotFields::from_ledger(&transition.after));
             prop_assert_eq!(after.fenced, before.fenced + u64::from(!needs_upgrade));
             prop_assert_eq!(after.replayable, before.replayable);
             prop_assert_eq!(after.sequences, before.sequences);
             prop_assert_eq!(after.personal, before.personal);
-            prop_assert_eq!(after.sealed, before.sealed);
+            prop_assert_eq!(after.sealed_rulings, before.sealed_rulings);
             prop_assert_eq!(after.models, before.models);
         }
     }
 
     #[test]
     fn unlogged_commands_change_only_counters_time_and_response_caches(history in histories(160)) {
-        for turn in &history.transitions {
-            if turn.application.entry.is_some() {
+        for transition in &history.transitions {
+            if transition.result.entry.is_some() {
                 continue;
             }
-            let (before, after) = (Parts::of(&turn.before), Parts::of(&turn.after));
+            let (before, after) = (SnapshotFields::from_ledger(&transition.before), SnapshotFields::from_ledger(&transition.after));
             prop_assert_eq!(after.replayable, before.replayable);
             prop_assert_eq!(after.personal, before.personal);
-            prop_assert_eq!(after.sealed, before.sealed);
+            prop_assert_eq!(after.sealed_rulings, before.sealed_rulings);
             prop_assert_eq!(after.models, before.models);
-            let fenced = turn
-                .application
+            let fenced = transition
+                .result
                 .outcome
                 .refusal()
                 .is_some_and(|refusal| refusal.reason == RefusalReason::Fenced);
             prop_assert_eq!(after.fenced, before.fenced + u64::from(fenced));
-            match &turn.command.body {
+            match &transition.command.body {
                 CommandBody::Actor(command) => {
                     for (key, window) in &before.sequences {
                         prop_assert!(*key == command.key || after.sequences.get(key) == Some(window));
@@ -255,18 +255,18 @@ proptest! {
 
     #[test]
     fn cached_responses_are_evicted_only_after_their_ttl(history in histories(160)) {
-        for turn in &history.transitions {
-            let (before, after) = (Parts::of(&turn.before), Parts::of(&turn.after));
+        for transition in &history.transitions {
+            let (before, after) = (SnapshotFields::from_ledger(&transition.before), SnapshotFields::from_ledger(&transition.after));
             let horizon = after.now.0.saturating_sub(RESPONSE_RETENTION_MS);
             // Each command evicts at most the 64 oldest responses.
-            let old = before.expiring.iter().filter(|(at, _)| at.0 < horizon).take(64);
+            let old = before.response_expiry_queue.iter().filter(|(at, _)| at.0 < horizon).take(64);
             let evicted: BTreeSet<_> = old.map(|(_, key)| *key).collect();
             for (key, answer) in &before.responses {
                 prop_assert_eq!(after.responses.get(key), (!evicted.contains(key)).then_some(answer));
             }
             let expired: BTreeSet<_> = before.expired_requests.keys().copied().chain(evicted).collect();
             prop_assert_eq!(after.expired_requests.keys().copied().collect::<BTreeSet<_>>(), expired);
-            prop_assert!(after.expiring.is_sorted_by_key(|(at, _)| *at));
+            prop_assert!(after.response_expiry_queue.is_sorted_by_key(|(at, _)| *at));
         }
     }
 
@@ -274,12 +274,12 @@ proptest! {
     fn a_closed_inspection_is_rebuilt_from_its_log_entries_byte_for_byte(history in histories(200)) {
         let mut entries_by_case: BTreeMap<InspectionNo, Vec<(EntryNo, Leaf)>> = BTreeMap::new();
         let mut closed = 0;
-        for turn in &history.transitions {
-            let Some(entry) = &turn.application.entry else { continue };
+        for transition in &history.transitions {
+            let Some(entry) = &transition.result.entry else { continue };
             let leaf = entry.leaf();
             if let Event::Departed { inspection, .. } | Event::Withdrawn { inspection, .. } = &leaf.event {
                 let withdrawn = matches!(leaf.event, Event::Withdrawn { .. });
-                let last = turn.before.inspection(*inspection).expect("it was open");
+                let last = transition.before.inspection(*inspection).expect("it was open");
                 let rebuilt = rebuild(entries_by_case[inspection].clone()).unwrap();
                 prop_assert_eq!(to_bytes(&rebuilt), to_bytes(last));
                 entries_by_case.get_mut(inspection).unwrap().push((entry.no, leaf.clone()));
@@ -291,18 +291,18 @@ proptest! {
                 // A pending four-eyes ruling is discarded when the case closes.
                 (departed.attention.awaited, departed.attention.facts) = (None, None);
                 prop_assert_eq!(rebuilt, departed);
-                prop_assert!(turn.after.inspection(*inspection).is_none());
-                prop_assert!(turn.after.personal(*inspection).is_empty());
+                prop_assert!(transition.after.inspection(*inspection).is_none());
+                prop_assert!(transition.after.legacy_parties(*inspection).is_empty());
                 closed += u64::from(!withdrawn);
                 continue;
             }
-            for entry in turn.application.clone().into_entries() {
+            for entry in transition.result.clone().into_entries() {
                 for no in entry.leaf().event.subjects().inspections {
                     entries_by_case.entry(no).or_default().push((entry.no, entry.leaf()));
                 }
                 if let Event::VisitClosed { inspection, .. } = entry.leaf().event {
                     prop_assert_eq!(rebuild(entries_by_case[&inspection].clone()).unwrap().stage, Stage::Departed);
-                    prop_assert!(turn.after.inspection(inspection).is_none());
+                    prop_assert!(transition.after.inspection(inspection).is_none());
                     closed += 1;
                 }
             }
@@ -331,29 +331,29 @@ proptest! {
     #[test]
     fn command_numbers_are_consecutive_and_time_is_monotonic(history in histories(160)) {
         let mut last: Option<Leaf> = None;
-        for turn in &history.transitions {
+        for transition in &history.transitions {
             // `reported` and `visit_closed` entries follow their command, each with its own command number.
-            let mut entries = Vec::from_iter(turn.application.clone().into_entries());
+            let mut entries = Vec::from_iter(transition.result.clone().into_entries());
             let mut follow_ups = 0;
             while let Some(follow_up) = entries.pop_if(|last| matches!(last.leaf().event.kind(), "reported" | "visit_closed")) {
-                prop_assert_eq!(follow_up.leaf().number.0 + follow_ups, turn.after.number().0);
+                prop_assert_eq!(follow_up.leaf().number.0 + follow_ups, transition.after.last_command_no().0);
                 follow_ups += 1;
             }
-            prop_assert_eq!(turn.after.number().0, turn.before.number().0 + 1 + follow_ups);
-            prop_assert_eq!(turn.after.now(), turn.before.now().max(turn.command.at));
+            prop_assert_eq!(transition.after.last_command_no().0, transition.before.last_command_no().0 + 1 + follow_ups);
+            prop_assert_eq!(transition.after.now(), transition.before.now().max(transition.command.at));
             let Some((entry, alarms)) = entries.split_first() else {
-                prop_assert_eq!(turn.after.log() == turn.before.log(), follow_ups == 0);
+                prop_assert_eq!(transition.after.log() == transition.before.log(), follow_ups == 0);
                 continue;
             };
-            prop_assert_eq!(entry.no.0, turn.before.log().size());
-            prop_assert_eq!(turn.after.log().size(), entry.no.0 + 1 + turn.application.alarms.len() as u64);
+            prop_assert_eq!(entry.no.0, transition.before.log().size());
+            prop_assert_eq!(transition.after.log().size(), entry.no.0 + 1 + transition.result.alarms.len() as u64);
             let leaf = entry.leaf();
-            prop_assert_eq!(leaf.number.0 + follow_ups, turn.after.number().0);
-            prop_assert_eq!(leaf.at, turn.after.now());
+            prop_assert_eq!(leaf.number.0 + follow_ups, transition.after.last_command_no().0);
+            prop_assert_eq!(leaf.at, transition.after.now());
             if let Some(last) = &last {
                 prop_assert!(last.number < leaf.number && last.at <= leaf.at);
             }
-            let Outcome::Applied(applied) = &turn.application.outcome else {
+            let Outcome::Applied(applied) = &transition.result.outcome else {
                 return Err(TestCaseError::fail("a refused command appended a leaf"));
             };
             prop_assert_eq!(applied.entry, Some(entry.no));
@@ -371,7 +371,7 @@ proptest! {
     #[test]
     fn conclusions_are_reproducible_from_the_log(history in histories(200)) {
         let leaves: Vec<_> = history.leaves().iter().map(|bytes| leaf(bytes)).collect();
-        prop_assert_eq!(crate::replay::rederive(&leaves), Ok(()));
+        prop_assert_eq!(crate::replay::verify_by_replay(&leaves), Ok(()));
         let mut auditor = Ledger::new();
         for bytes in history.leaves() {
             let leaf = leaf(&bytes);
@@ -380,27 +380,27 @@ proptest! {
                 let (active, _) = auditor.policy().expect("a policy is in the log");
                 prop_assert_eq!(*policy, active);
                 prop_assert_eq!(evidence, &case.evidence_set());
-                let rules = auditor.policy_of(policy).expect("the policy is in the log");
-                let derived = auditor.fusion_rule().judge(rules, &Case {
+                let active_policy = auditor.policy_by_digest(policy).expect("the policy is in the log");
+                let derived = auditor.fusion_rule().judge(active_policy, &FusionCase {
                     manifest: &case.manifest,
                     evidence: &case.evidence_at(evidence),
                     passes: case.passes.0,
                     now: leaf.at,
-                    adrift: &auditor.charts().drifting(),
+                    adrift: &auditor.drift_charts().drifting(),
                     findings: &case.findings,
                 });
-                prop_assert_eq!(&derived, &verdict.without_outstanding());
+                prop_assert_eq!(&derived, &verdict.without_outstanding_controls());
                 let is_blocked = case.findings.iter().any(|one| matches!(one.code.as_str(), "LEFT_UNRELEASED" | "TEXT_UNREAD" | "PLAN_DIFFERS"));
                 prop_assert_eq!(derived != *verdict, is_blocked && derived.tier == Tier::Release, "the release gate");
                 if verdict.tier == Tier::Release {
-                    for chart in auditor.charts().drifting() {
+                    for chart in auditor.drift_charts().drifting() {
                         let uses_device = case.evidence_at(evidence).iter().any(|one| {
-                            one.at(verdict.at_sample).is_some()
+                            one.step_at(verdict.at_sample).is_some()
                                 && one.readings.as_ref().is_some_and(|range| ChartKey::Device(range.device.clone()) == chart)
                         });
                         prop_assert!(!uses_device && matches!(chart, ChartKey::Device(_)), "released despite drift in {chart}");
                     }
-                    for required in portcullis_domain::fusion::required_of(rules, &case.manifest) {
+                    for required in portcullis_domain::fusion::applicable_requirements(active_policy, &case.manifest) {
                         let seen = case.evidence_at(evidence).iter().any(|one| one.modality == required.modality);
                         prop_assert!(seen, "released without {}", required.modality);
                     }
@@ -428,17 +428,17 @@ proptest! {
 
     #[test]
     fn polling_changed_since_misses_no_update(
-        history in histories(160), every in 1_usize..20,
+        history in histories(160), poll_interval in 1_usize..20,
     ) {
         let mut seen: BTreeMap<InspectionNo, _> = BTreeMap::new();
-        let mut cursor = Ledger::new().number();
-        let polls = history.transitions.iter().skip(every).step_by(every).chain(history.transitions.last());
-        for turn in polls {
-            for case in turn.after.changed_since(cursor) {
+        let mut cursor = Ledger::new().last_command_no();
+        let polls = history.transitions.iter().skip(poll_interval).step_by(poll_interval).chain(history.transitions.last());
+        for transition in polls {
+            for case in transition.after.changed_since(cursor) {
                 seen.insert(case.no, case.clone());
             }
-            seen.retain(|no, _| turn.after.inspection(*no).is_some());
-            cursor = turn.after.number();
+            seen.retain(|no, _| transition.after.inspection(*no).is_some());
+            cursor = transition.after.last_command_no();
         }
         let all: Vec<_> = history.final_ledger().inspections_from(InspectionNo(0)).cloned().collect();
         prop_assert_eq!(seen.into_values().collect::<Vec<_>>(), all);
@@ -456,11 +456,11 @@ fn histories_reach_every_stage_and_most_refusals() {
     let mut refusals = BTreeMap::new();
     for _ in 0..60 {
         let history: History = histories(200).new_tree(&mut runner).unwrap().current();
-        for turn in &history.transitions {
-            for entry in turn.application.clone().into_entries() {
+        for transition in &history.transitions {
+            for entry in transition.result.clone().into_entries() {
                 *events.entry(entry.leaf().event.kind()).or_insert(0) += 1;
             }
-            if let Some(refusal) = turn.application.outcome.refusal() {
+            if let Some(refusal) = transition.result.outcome.refusal() {
                 *refusals.entry(refusal.reason).or_insert(0) += 1;
             }
         }

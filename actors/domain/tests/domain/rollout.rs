@@ -11,7 +11,7 @@ use portcullis_domain::finding::{Finding, FindingCode};
 use portcullis_domain::fusion::{Reason, Verdict};
 use portcullis_domain::id::{Digest, EntryNo, LaneId, SampleNo};
 use portcullis_domain::inspection::{Ruling, Stage};
-use portcullis_domain::ledger::{Checkpoint, Ending, Ledger, Run};
+use portcullis_domain::ledger::{Ending, Ledger, Run, UnmetCriterion};
 use portcullis_domain::outcome::RefusalReason::{self, CheckpointUnmet, InvalidArgument, OwnRuling, StalePlan};
 use portcullis_domain::policy::{Policy, SensorKind, Tier};
 use portcullis_domain::rollout::{Band, Canary, Comparison, Evaluation, FairnessCheck, Requirements, Side};
@@ -20,9 +20,9 @@ use portcullis_domain::version::Version;
 use portcullis_driver::{build, from_v3};
 
 use crate::golden::assert_strict_decoding;
-use crate::selection::port::{CommandResult, PASSIVE_LANE, Port, SCANNING_LANE, policy, reason};
+use crate::selection::port::{CommandResult, PASSIVE_LANE, Port, SCANNING_LANE, policy, refusal_reason};
 
-type Change = dyn Fn(&mut Evidence);
+type EvidenceEdit = dyn Fn(&mut Evidence);
 
 const CONTAINER: &str = "MSKU1234565";
 const BAND: Band = Band {
@@ -72,7 +72,7 @@ fn canary(share_ppm: u32, lanes: &[LaneId]) -> Option<Canary> {
 fn set_weight(modality: Modality, family: ThreatFamily, weight: i32) -> impl Fn(&mut Evidence) {
     move |evidence| {
         if evidence.modality == modality {
-            evidence.steps[0].weights = evidence.steps[0].weights.with(family, weight);
+            evidence.steps[0].weights = evidence.steps[0].weights.with_weight(family, weight);
         }
     }
 }
@@ -102,7 +102,7 @@ impl Port {
         self.send_rollout("ana", RolloutCommand::Propose { policy, evaluation })
     }
 
-    fn start(&mut self, policy: &Policy, canary: Option<Canary>) -> CommandResult {
+    fn start_run(&mut self, policy: &Policy, canary: Option<Canary>) -> CommandResult {
         self.propose(policy, None)?;
         let (policy, reason) = (policy.digest(), String::new());
         self.send_rollout("ana", RolloutCommand::Start { policy, canary, reason })
@@ -118,7 +118,7 @@ impl Port {
         self.external("ana", ExternalBody::AdoptPolicy { policy, reason })
     }
 
-    fn require(&mut self, requirements: Requirements) {
+    fn set_requirements(&mut self, requirements: Requirements) {
         let reason = "rules".to_owned();
         self.send_rollout("ana", RolloutCommand::Require { requirements, reason })
             .unwrap();
@@ -135,7 +135,7 @@ impl Port {
         self.cluster(ClusterCommand::RecordFairness { policy, check })
     }
 
-    fn observe(&mut self, observe_only: bool) {
+    fn set_observe_only(&mut self, observe_only: bool) {
         let command = RolloutCommand::SetLaneMode {
             lane: SCANNING_LANE,
             observe_only,
@@ -149,12 +149,12 @@ impl Port {
         self.external(by, ExternalBody::AcknowledgeAlarm { alarm, reason })
     }
 
-    fn run(&self) -> &Run {
+    fn current_run(&self) -> &Run {
         self.ledger.rollout().run.as_ref().unwrap()
     }
 
-    fn ending(&self) -> Option<Ending> {
-        self.run().ended.as_ref().map(|(ending, _)| *ending)
+    fn run_ending(&self) -> Option<Ending> {
+        self.current_run().ended.as_ref().map(|(ending, _)| *ending)
     }
 
     /// Announces a container and completes its pass, without a conclusion.
@@ -162,11 +162,11 @@ impl Port {
         self.announce(container, "DE");
         let inspection = self.case(container).no;
         self.start_pass(inspection, SCANNING_LANE).unwrap();
-        let mut evidence = self.measure(SCANNING_LANE, build::narcotics(-1000));
+        let mut evidence = self.sensor_evidence(SCANNING_LANE, build::narcotics_weights(-1000));
         // The golden leaves have the image first.
         evidence.sort_by_key(|item| item.modality != Modality::Radiography);
         for item in &mut evidence {
-            item.digest = Digest::of(&to_bytes(&self.sent()));
+            item.digest = Digest::of(&to_bytes(&self.commands_sent()));
             change(item);
         }
         self.finish_pass(inspection, SCANNING_LANE, evidence).unwrap();
@@ -181,50 +181,50 @@ impl Port {
             (item != *recorded.evidence).then_some(item)
         });
         self.cluster(ClusterCommand::AssessCanary {
-            run: self.run().started.entry,
+            run: self.current_run().started.entry,
             inspection: case.no,
             pass: case.passes,
             evidence: changed.collect(),
         })
     }
 
-    fn conclude_by(&mut self, container: &str, digest: Digest) -> Result<Stage, RefusalReason> {
+    fn conclude_with_policy(&mut self, container: &str, digest: Digest) -> Result<Stage, RefusalReason> {
         let inspection = self.case(container).no;
-        self.conclude_under(inspection, digest).map_err(reason)?;
+        self.conclude_under(inspection, digest).map_err(refusal_reason)?;
         Ok(self.stage(container))
     }
 
     /// Concludes as the fusion shard would. Returns the stage and whether the active policy decided.
-    fn finish(&mut self, container: &str) -> (Stage, bool) {
+    fn conclude_as_fusion(&mut self, container: &str) -> (Stage, bool) {
         let (digest, _) = self.ledger.deciding_policy(&self.case(container)).unwrap();
-        let stage = self.conclude_by(container, digest).unwrap();
+        let stage = self.conclude_with_policy(container, digest).unwrap();
         (stage, digest == self.ledger.policy().unwrap().0)
     }
 
     fn screen(&mut self, container: &str, change: impl Fn(&mut Evidence)) -> (Stage, bool) {
         self.record_pass(container, change);
-        if self.ledger.awaits_assessment(&self.case(container)) {
+        if self.ledger.awaits_canary_assessment(&self.case(container)) {
             self.assess(container, clean).unwrap();
         }
-        self.finish(container)
+        self.conclude_as_fusion(container)
     }
 
     /// Records the shadow policy's verdict on a concluded container.
-    fn shadow(&mut self, container: &str) -> CommandResult {
+    fn compare_shadow(&mut self, container: &str) -> CommandResult {
         let case = self.case(container);
         let conclusion = case.conclusion.as_ref().unwrap();
-        let candidate = self.ledger.policy_of(&self.run().policy).unwrap();
-        let verdict = self.ledger.verdict_of(&case, candidate);
-        let comparison = Comparison::of(
+        let candidate = self.ledger.policy_by_digest(&self.current_run().policy).unwrap();
+        let verdict = self.ledger.compute_verdict(&case, candidate);
+        let comparison = Comparison::from_verdicts(
             &case,
             conclusion.entry,
             conclusion.at,
-            self.ledger.policy_of(&conclusion.policy).unwrap(),
+            self.ledger.policy_by_digest(&conclusion.policy).unwrap(),
             &conclusion.verdict,
             Some(&verdict),
         );
         self.cluster(ClusterCommand::CompareShadow {
-            run: self.run().started.entry,
+            run: self.current_run().started.entry,
             comparisons: vec![comparison],
         })
     }
@@ -235,19 +235,19 @@ impl Port {
         self.assert_consistent();
         let (mut replayed, mut audit) = (Ledger::new(), Audit::default());
         for (entry, leaf) in (0..).zip(&self.leaves) {
-            audit.follow(entry, leaf);
+            audit.check_entry(entry, leaf);
             replayed.replay(leaf.clone());
         }
         assert_eq!(replayed.rollout(), self.ledger.rollout());
         assert_eq!(replayed.alarms(), self.ledger.alarms());
-        assert_eq!(audit.breaches(), []);
+        assert_eq!(audit.violations(), []);
     }
 }
 
 #[apply(from_v3!)]
 fn observed_containers_depart_without_release_or_alarm(version: Version) {
-    let mut port = Port::at(version, None);
-    port.observe(true);
+    let mut port = Port::at_version(version, None);
+    port.set_observe_only(true);
     let suspicious = set_weight(Modality::Radiography, ThreatFamily::Narcotics, 60_000);
     assert_eq!(port.screen(CONTAINER, clean).0, Stage::Observed);
     let stage = if version < Version::V6 {
@@ -265,20 +265,24 @@ fn observed_containers_depart_without_release_or_alarm(version: Version) {
     port.examine(&observed, false).unwrap();
     port.depart(&observed).unwrap();
     assert_eq!(Disposition::of(&port.rebuild_from_log(no)), Disposition::Observed);
-    assert!(port.leaves.iter().all(|leaf| leaf.event.clearance() != Some(true)));
+    assert!(
+        port.leaves
+            .iter()
+            .all(|leaf| leaf.event.clearance_change() != Some(true))
+    );
     assert_eq!(port.ledger.alarms().iter().count(), 0);
 
     port.adjudicate(CONTAINER, Ruling::Hold).unwrap();
     assert_eq!(port.depart(CONTAINER), Err(RefusalReason::NotReleased));
-    port.observe(false);
+    port.set_observe_only(false);
     assert_eq!(port.screen(&container(2), clean).0, Stage::Released);
     port.check_rollout();
 }
 
 #[apply(from_v3!)]
 fn holds_and_radiation_alarms_apply_on_an_observe_only_lane(version: Version) {
-    let mut port = Port::at(version, None);
-    port.observe(true);
+    let mut port = Port::at_version(version, None);
+    port.set_observe_only(true);
     port.hold(CONTAINER).unwrap();
     assert_eq!(port.screen(CONTAINER, clean).0, Stage::Held);
     port.screen(&container(1), add_portal_finding(FindingCode::NeutronAlarm));
@@ -291,16 +295,16 @@ fn holds_and_radiation_alarms_apply_on_an_observe_only_lane(version: Version) {
 
 #[apply(from_v3!)]
 fn weakening_enforcement_raises_alarm_for_a_second_person(version: Version) {
-    let mut port = Port::at(version, None);
+    let mut port = Port::at_version(version, None);
     port.screen(CONTAINER, clean);
-    port.require(Requirements {
+    port.set_requirements(Requirements {
         second_approver: true,
         ..Requirements::default()
     });
     assert_eq!(port.ledger.alarms().iter().count(), 0);
-    port.require(Requirements::default());
-    port.observe(true);
-    port.observe(false);
+    port.set_requirements(Requirements::default());
+    port.set_observe_only(true);
+    port.set_observe_only(false);
     for alarm in ["rollout:checkpoints", "observe:2"] {
         assert_eq!(port.acknowledge("ana", alarm), Err(OwnRuling));
         port.acknowledge("ben", alarm).unwrap();
@@ -310,46 +314,54 @@ fn weakening_enforcement_raises_alarm_for_a_second_person(version: Version) {
 
 #[apply(from_v3!)]
 fn audit_detects_observe_only_conclusion_on_enforcing_lane(version: Version) {
-    let mut port = Port::at(version, None);
-    port.observe(true);
+    let mut port = Port::at_version(version, None);
+    port.set_observe_only(true);
     port.screen(CONTAINER, clean);
     let mut audit = Audit::default();
     let is_not_mode_change = |leaf: &&Leaf| !matches!(leaf.event, Event::LaneModeSet { .. });
     for (entry, leaf) in (0..).zip(port.leaves.iter().filter(is_not_mode_change)) {
-        audit.follow(entry, leaf);
+        audit.check_entry(entry, leaf);
     }
-    assert!(audit.breaches()[0].what.ends_with("which enforces"));
+    assert!(audit.violations()[0].what.ends_with("which enforces"));
 }
 
 #[apply(from_v3!)]
 fn a_shadow_run_changes_no_inspection_and_counts_each_conclusion_once(version: Version) {
-    let mut port = Port::at(version, None);
+    let mut port = Port::at_version(version, None);
     port.screen(&container(1), clean);
-    port.start(&strict(), None).unwrap();
+    port.start_run(&strict(), None).unwrap();
     assert_eq!(port.screen(CONTAINER, clean), (Stage::Released, true));
     let before = port.case(CONTAINER);
-    assert_eq!(port.shadow(&container(1)), Err(StalePlan), "from before the run");
-    port.shadow(CONTAINER).unwrap();
-    assert_eq!(port.shadow(CONTAINER), Err(StalePlan), "duplicate from a former leader");
+    assert_eq!(
+        port.compare_shadow(&container(1)),
+        Err(StalePlan),
+        "from before the run"
+    );
+    port.compare_shadow(CONTAINER).unwrap();
+    assert_eq!(
+        port.compare_shadow(CONTAINER),
+        Err(StalePlan),
+        "duplicate from a former leader"
+    );
     assert_eq!(port.case(CONTAINER), before);
-    let tally = &port.run().tally;
+    let tally = &port.current_run().tally;
     assert_eq!(
         (tally.containers(), tally.active_held(), tally.candidate_held()),
         (1, 0, 1)
     );
     assert_eq!(tally.disagreements[0].candidate, Some(Tier::Review));
-    assert_eq!(port.start(&lenient(), None), Err(RefusalReason::RolloutRunning));
+    assert_eq!(port.start_run(&lenient(), None), Err(RefusalReason::RolloutRunning));
     port.check_rollout();
 }
 
 #[apply(from_v3!)]
 fn canary_rolls_back_when_hold_rate_is_too_high_or_low(version: Version) {
     for (candidate, side, expected) in [(strict(), Side::Above, 8), (lenient(), Side::Below, 35)] {
-        let mut port = Port::at(version, None);
-        port.start(&candidate, canary(1_000_000, &[])).unwrap();
-        let by_active = |number: &usize| port.screen(&container(*number), clean).1;
-        assert_eq!((1..100).find(by_active), Some(expected));
-        assert_eq!(port.ending(), Some(Ending::RolledBack(side)));
+        let mut port = Port::at_version(version, None);
+        port.start_run(&candidate, canary(1_000_000, &[])).unwrap();
+        let decided_by_active = |number: &usize| port.screen(&container(*number), clean).1;
+        assert_eq!((1..100).find(decided_by_active), Some(expected));
+        assert_eq!(port.run_ending(), Some(Ending::RolledBack(side)));
         assert!(port.ledger.alarms().is_raised(&"rollout:canary".parse().unwrap()));
         assert_eq!(port.screen(CONTAINER, clean), (Stage::Released, true));
         port.check_rollout();
@@ -358,8 +370,8 @@ fn canary_rolls_back_when_hold_rate_is_too_high_or_low(version: Version) {
 
 #[apply(from_v3!)]
 fn canary_within_band_runs_until_activated(version: Version) {
-    let (mut port, candidate) = (Port::at(version, None), shifted_policy(1));
-    port.start(&candidate, canary(1_000_000, &[])).unwrap();
+    let (mut port, candidate) = (Port::at_version(version, None), shifted_policy(1));
+    port.start_run(&candidate, canary(1_000_000, &[])).unwrap();
     for number in 0..200 {
         let weight = if number % 4 == 0 { 20_000 } else { 0 };
         let change = set_weight(Modality::Radiography, ThreatFamily::Narcotics, weight);
@@ -374,7 +386,7 @@ fn canary_within_band_runs_until_activated(version: Version) {
     .unwrap();
     port.activate(&candidate).unwrap();
     assert_eq!(
-        (port.finish(CONTAINER), port.ending()),
+        (port.conclude_as_fusion(CONTAINER), port.run_ending()),
         ((Stage::Held, true), Some(Ending::Activated))
     );
     port.check_rollout();
@@ -382,8 +394,8 @@ fn canary_within_band_runs_until_activated(version: Version) {
 
 #[apply(from_v3!)]
 fn canary_uses_its_own_models_but_cannot_override_nuclear_holds(version: Version) {
-    let mut port = Port::at(version, None);
-    port.start(&lenient(), canary(1_000_000, &[])).unwrap();
+    let mut port = Port::at_version(version, None);
+    port.start_run(&lenient(), canary(1_000_000, &[])).unwrap();
     let detect_nothing = |evidence: &mut Evidence| {
         evidence.steps[0].weights = Default::default();
         evidence.findings.clear();
@@ -391,7 +403,7 @@ fn canary_uses_its_own_models_but_cannot_override_nuclear_holds(version: Version
     let dense = set_weight(Modality::Radiography, ThreatFamily::Nuclear, 20_000);
     let drugs = set_weight(Modality::Radiography, ThreatFamily::Narcotics, 60_000);
     let shielded = |evidence: &mut Evidence| evidence.steps[0].ability = portcullis_domain::evidence::Ability::Shielded;
-    let cases: [(&Change, _); 4] = [
+    let cases: [(&EvidenceEdit, _); 4] = [
         (&dense, (Stage::UnderReview, true)),
         (&add_portal_finding(FindingCode::NeutronAlarm), (Stage::Held, true)),
         (&shielded, (Stage::UnderReview, true)),
@@ -402,10 +414,10 @@ fn canary_uses_its_own_models_but_cannot_override_nuclear_holds(version: Version
         port.record_pass(&container, change);
         port.assess(&container, detect_nothing).unwrap();
         if expected.1 {
-            let refused = port.conclude_by(&container, lenient().digest());
+            let refused = port.conclude_with_policy(&container, lenient().digest());
             assert_eq!(refused, Err(RefusalReason::PolicyChanged));
         }
-        assert_eq!(port.finish(&container), expected);
+        assert_eq!(port.conclude_as_fusion(&container), expected);
     }
     // The candidate also holds this container, but its verdict would omit the dense object.
     port.record_pass(CONTAINER, &dense);
@@ -414,9 +426,9 @@ fn canary_uses_its_own_models_but_cannot_override_nuclear_holds(version: Version
         set_weight(Modality::Radiography, ThreatFamily::People, 70_000)(evidence);
     };
     port.assess(CONTAINER, harsher).unwrap();
-    assert_eq!(port.run().tally.candidate_held(), 1);
+    assert_eq!(port.current_run().tally.candidate_held(), 1);
     assert_eq!(
-        (port.finish(CONTAINER), port.run().tally.nuclear),
+        (port.conclude_as_fusion(CONTAINER), port.current_run().tally.nuclear),
         ((Stage::UnderReview, true), 4)
     );
     port.check_rollout();
@@ -424,35 +436,47 @@ fn canary_uses_its_own_models_but_cannot_override_nuclear_holds(version: Version
 
 #[apply(from_v3!)]
 fn canary_cannot_release_without_evidence_required_by_active_policy(version: Version) {
-    let mut port = Port::at(version, None);
-    port.start(&lenient(), canary(1_000_000, &[])).unwrap();
+    let mut port = Port::at_version(version, None);
+    port.start_run(&lenient(), canary(1_000_000, &[])).unwrap();
     let opaque = |evidence: &mut Evidence| {
         if evidence.modality == Modality::Radiography {
             evidence.steps[0].ability = portcullis_domain::evidence::Ability::Shielded;
         }
     };
     assert_eq!(port.screen(CONTAINER, opaque), (Stage::UnderReview, true));
-    assert_eq!((port.run().tally.disagreed(), port.run().tally.nuclear), (1, 0));
+    assert_eq!(
+        (
+            port.current_run().tally.disagreement_count(),
+            port.current_run().tally.nuclear
+        ),
+        (1, 0)
+    );
     port.check_rollout();
 }
 
 #[apply(from_v3!)]
 fn canary_hold_for_degraded_portal_does_not_mask_nuclear_detection(version: Version) {
-    let mut port = Port::at(version, None);
+    let mut port = Port::at_version(version, None);
     let mut candidate = shifted_policy(50_000);
     candidate.required[0].degraded_is_enough = false;
-    port.start(&candidate, canary(1_000_000, &[])).unwrap();
+    port.start_run(&candidate, canary(1_000_000, &[])).unwrap();
     let source = |evidence: &mut Evidence| {
         evidence.steps[0].ability = portcullis_domain::evidence::Ability::Degraded;
         set_weight(Modality::Radiation, ThreatFamily::Nuclear, 20_000)(evidence);
     };
     assert_eq!(port.screen(CONTAINER, source), (Stage::UnderReview, true));
-    assert_eq!((port.run().tally.candidate_held(), port.run().tally.nuclear), (1, 1));
+    assert_eq!(
+        (
+            port.current_run().tally.candidate_held(),
+            port.current_run().tally.nuclear
+        ),
+        (1, 1)
+    );
 }
 
 #[apply(from_v3!)]
 fn dropping_a_custom_sensor_counts_as_nuclear_if_it_feeds_that_family(version: Version) {
-    let mut port = Port::at(version, None);
+    let mut port = Port::at_version(version, None);
     port.screen(CONTAINER, clean);
     let (case, name) = (port.case(CONTAINER), "muon".parse().unwrap());
     let conclusion = case.conclusion.as_ref().unwrap();
@@ -471,32 +495,32 @@ fn dropping_a_custom_sensor_counts_as_nuclear_if_it_feeds_that_family(version: V
             calibration: Vec::new(),
         });
         let released = Some(&conclusion.verdict);
-        let comparison = Comparison::of(&case, conclusion.entry, conclusion.at, &active, &held, released);
+        let comparison = Comparison::from_verdicts(&case, conclusion.entry, conclusion.at, &active, &held, released);
         assert_eq!(comparison.nuclear, family == ThreatFamily::Nuclear);
     }
 }
 
 #[apply(from_v3!)]
 fn five_consecutive_skipped_assessments_stop_canary_with_alarm(version: Version) {
-    let mut port = Port::at(version, None);
-    port.start(&shifted_policy(1), canary(1_000_000, &[])).unwrap();
+    let mut port = Port::at_version(version, None);
+    port.start_run(&shifted_policy(1), canary(1_000_000, &[])).unwrap();
     for number in 1..=10 {
-        assert_eq!(port.ending(), None);
+        assert_eq!(port.run_ending(), None);
         port.record_pass(&container(number), clean);
         if number == 5 {
             port.assess(&container(number), clean).unwrap();
         }
-        port.finish(&container(number));
+        port.conclude_as_fusion(&container(number));
     }
-    assert_eq!(port.ending(), Some(Ending::Stopped));
+    assert_eq!(port.run_ending(), Some(Ending::Stopped));
     assert!(port.ledger.alarms().is_raised(&"rollout:canary".parse().unwrap()));
     port.check_rollout();
 }
 
 #[apply(from_v3!)]
 fn assessment_cannot_drop_delivery_findings_or_change_readings(version: Version) {
-    let mut port = Port::at(version, None);
-    port.start(&shifted_policy(1), canary(1_000_000, &[])).unwrap();
+    let mut port = Port::at_version(version, None);
+    port.start_run(&shifted_policy(1), canary(1_000_000, &[])).unwrap();
     port.record_pass(CONTAINER, add_portal_finding(FindingCode::ReadingRefused));
     assert_eq!(
         port.assess(CONTAINER, |evidence| evidence.findings.clear()),
@@ -506,44 +530,47 @@ fn assessment_cannot_drop_delivery_findings_or_change_readings(version: Version)
         port.assess(CONTAINER, |evidence| evidence.captured_at.0 += 1),
         Err(InvalidArgument)
     );
-    let other = |evidence: &mut Evidence| evidence.readings.iter_mut().for_each(|range| range.boot += 1);
-    assert_eq!(port.assess(CONTAINER, other), Err(InvalidArgument));
+    let change_boot = |evidence: &mut Evidence| evidence.readings.iter_mut().for_each(|range| range.boot += 1);
+    assert_eq!(port.assess(CONTAINER, change_boot), Err(InvalidArgument));
     assert_eq!(
-        port.finish(CONTAINER),
+        port.conclude_as_fusion(CONTAINER),
         (Stage::UnderReview, true),
         "without an assessment"
     );
-    assert_eq!((port.run().tally.skipped, port.run().tally.containers()), (1, 0));
+    assert_eq!(
+        (port.current_run().tally.skipped, port.current_run().tally.containers()),
+        (1, 0)
+    );
 }
 
 #[apply(from_v3!)]
 fn canary_samples_by_reading_digest_on_its_lanes_only(version: Version) {
-    let mut port = Port::at(version, None);
+    let mut port = Port::at_version(version, None);
     port.record_pass(CONTAINER, clean);
     let mut case = portcullis_domain::inspection::Inspection::clone(&port.case(CONTAINER));
     let mut count_sampled = |canary: Option<Canary>| {
         let canary = canary.unwrap();
-        let takes = |reading: &u32| {
+        let is_sampled = |reading: &u32| {
             let evidence = std::sync::Arc::make_mut(&mut case.evidence[1].evidence);
             evidence.digest = Digest::of(&to_bytes(reading));
-            canary.takes(EntryNo(7), &case)
+            canary.selects(EntryNo(7), &case)
         };
-        (0..2_000).filter(takes).count()
+        (0..2_000).filter(is_sampled).count()
     };
     assert!((160..240).contains(&count_sampled(canary(100_000, &[]))));
     assert_eq!(count_sampled(canary(1_000_000, &[SCANNING_LANE])), 2_000);
     assert_eq!(count_sampled(canary(1_000_000, &[PASSIVE_LANE])), 0);
-    assert_eq!(port.start(&strict(), canary(0, &[])), Err(InvalidArgument));
-    let unknown = port.start(&strict(), canary(1, &[LaneId(9)]));
+    assert_eq!(port.start_run(&strict(), canary(0, &[])), Err(InvalidArgument));
+    let unknown = port.start_run(&strict(), canary(1, &[LaneId(9)]));
     assert_eq!(unknown, Err(RefusalReason::UnknownLane));
 }
 
 #[apply(from_v3!)]
 fn checkpoints_gate_canary_and_activation_but_not_a_rollback(version: Version) {
-    let (mut port, candidate) = (Port::at(version, None), strict());
+    let (mut port, candidate) = (Port::at_version(version, None), strict());
     port.adopt(shifted_policy(1));
     port.adopt(policy(None));
-    port.require(Requirements {
+    port.set_requirements(Requirements {
         evaluation: true,
         shadow_ms: 3,
         shadow_containers: 1,
@@ -552,29 +579,29 @@ fn checkpoints_gate_canary_and_activation_but_not_a_rollback(version: Version) {
     });
     let unmet = |port: &Port| {
         let (by, now) = ("ana".parse().unwrap(), port.ledger.now());
-        port.ledger.unmet_checkpoints(&strict().digest(), Some(&by), now)
+        port.ledger.unmet_promotion_criteria(&strict().digest(), Some(&by), now)
     };
     assert_eq!(port.activate(&candidate), Err(CheckpointUnmet));
-    port.start(&candidate, None).unwrap();
+    port.start_run(&candidate, None).unwrap();
     assert_eq!(unmet(&port).len(), 4);
     port.screen(CONTAINER, clean);
-    port.shadow(CONTAINER).unwrap();
+    port.compare_shadow(CONTAINER).unwrap();
     port.sign_off("ben", &candidate).unwrap();
-    assert_eq!(unmet(&port), [Checkpoint::Evaluation]);
+    assert_eq!(unmet(&port), [UnmetCriterion::Evaluation]);
     port.propose(&candidate, Some(EVALUATION)).unwrap();
     port.sign_off("ana", &candidate).unwrap();
     assert_eq!(
         unmet(&port),
-        [Checkpoint::SecondApprover],
+        [UnmetCriterion::SecondApprover],
         "ben approved before the evaluation"
     );
-    assert_eq!(port.start(&candidate, canary(1, &[])), Err(CheckpointUnmet));
+    assert_eq!(port.start_run(&candidate, canary(1, &[])), Err(CheckpointUnmet));
     port.sign_off("ben", &candidate).unwrap();
-    port.start(&candidate, canary(1_000_000, &[])).unwrap();
+    port.start_run(&candidate, canary(1_000_000, &[])).unwrap();
     (1..100)
         .find(|number| port.screen(&container(*number), clean).1)
         .unwrap();
-    assert_eq!(unmet(&port), [Checkpoint::SecondApprover], "after the rollback");
+    assert_eq!(unmet(&port), [UnmetCriterion::SecondApprover], "after the rollback");
     port.sign_off("ben", &candidate).unwrap();
     port.activate(&candidate).unwrap();
     assert_eq!(
@@ -588,33 +615,33 @@ fn checkpoints_gate_canary_and_activation_but_not_a_rollback(version: Version) {
 
 #[apply(from_v3!)]
 fn fairness_checkpoint_uses_latest_check_with_enough_containers(version: Version) {
-    let mut port = Port::at(version, None);
-    port.require(Requirements {
+    let mut port = Port::at_version(version, None);
+    port.set_requirements(Requirements {
         fairness_containers: 2,
         ..Requirements::default()
     });
-    port.start(&strict(), None).unwrap();
+    port.start_run(&strict(), None).unwrap();
     let unmet = |port: &Port| {
         port.ledger
-            .unmet_checkpoints(&strict().digest(), None, port.ledger.now())
+            .unmet_promotion_criteria(&strict().digest(), None, port.ledger.now())
     };
-    let judge_one = |port: &mut Port, number| {
+    let shadow_and_list_due_checks = |port: &mut Port, number| {
         port.screen(&container(number), clean);
-        port.shadow(&container(number)).unwrap();
+        port.compare_shadow(&container(number)).unwrap();
         Vec::from_iter(port.ledger.due_fairness_checks().map(|(_, containers)| containers))
     };
-    assert!(judge_one(&mut port, 1).is_empty());
+    assert!(shadow_and_list_due_checks(&mut port, 1).is_empty());
     port.record_fairness(1, 0).unwrap();
-    assert_eq!(unmet(&port), [Checkpoint::FairnessCheck(2)]);
+    assert_eq!(unmet(&port), [UnmetCriterion::FairnessCheck(2)]);
     assert!(port.record_fairness(2, 0).is_err(), "exceeds the shadow count");
-    assert_eq!(judge_one(&mut port, 2), [2]);
+    assert_eq!(shadow_and_list_due_checks(&mut port, 2), [2]);
     port.record_fairness(2, 1).unwrap();
     assert_eq!(port.ledger.due_fairness_checks().count(), 0);
     port.record_fairness(1, 0).unwrap();
     port.propose(&strict(), Some(EVALUATION)).unwrap();
-    assert_eq!(unmet(&port), [Checkpoint::Disparities(1)]);
+    assert_eq!(unmet(&port), [UnmetCriterion::Disparities(1)]);
     assert_eq!(port.activate(&strict()), Err(CheckpointUnmet));
-    assert_eq!(judge_one(&mut port, 3), [3]);
+    assert_eq!(shadow_and_list_due_checks(&mut port, 3), [3]);
     port.record_fairness(3, 0).unwrap();
     port.activate(&strict()).unwrap();
     port.check_rollout();
@@ -622,22 +649,22 @@ fn fairness_checkpoint_uses_latest_check_with_enough_containers(version: Version
 
 #[apply(from_v3!)]
 fn rollout_commands_and_events_need_v3_and_match_golden_files(version: Version) {
-    let mut port = Port::at(version, None);
+    let mut port = Port::at_version(version, None);
     let start = (port.commands.len(), port.leaves.len());
-    port.require(Requirements {
+    port.set_requirements(Requirements {
         evaluation: true,
         ..Requirements::default()
     });
-    port.observe(true);
+    port.set_observe_only(true);
     port.propose(&strict(), Some(EVALUATION)).unwrap();
-    port.start(&strict(), None).unwrap();
+    port.start_run(&strict(), None).unwrap();
     port.screen(CONTAINER, clean);
-    port.shadow(CONTAINER).unwrap();
+    port.compare_shadow(CONTAINER).unwrap();
     port.record_fairness(1, 0).unwrap();
     port.sign_off("ben", &strict()).unwrap();
     let reason = "enough".to_owned();
     port.send_rollout("ana", RolloutCommand::Stop { reason }).unwrap();
-    port.start(&strict(), canary(1_000_000, &[SCANNING_LANE])).unwrap();
+    port.start_run(&strict(), canary(1_000_000, &[SCANNING_LANE])).unwrap();
     (1..100)
         .find(|number| port.screen(&container(*number), clean).1)
         .unwrap();

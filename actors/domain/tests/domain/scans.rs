@@ -15,7 +15,7 @@ use portcullis_domain::codec::to_bytes;
 use portcullis_domain::command::{ActorBody, ClusterCommand, CommandBody, ExternalBody, ScanCommand};
 use portcullis_domain::event::Leaf;
 use portcullis_domain::evidence::{Ability, Evidence, Modality, ReadingRange};
-use portcullis_domain::explanation::{Reader, headline};
+use portcullis_domain::explanation::{HeadlineAudience, headline};
 use portcullis_domain::finding::{Finding, FindingCode};
 use portcullis_domain::gate::Blocker;
 use portcullis_domain::id::{Digest, InspectionNo, Timestamp};
@@ -25,8 +25,8 @@ use portcullis_domain::manifest::Announcement;
 use portcullis_domain::overdue::{Deadlines, alarm_changes};
 use portcullis_domain::placement::ActorKey;
 use portcullis_domain::policy::{Coefficient, Tier};
-use portcullis_domain::scan::{Analysis, Fingerprint, Origin, Scan, ScannerSpec, Setup};
-use portcullis_domain::scans::Flaw;
+use portcullis_domain::scan::{Analysis, Fingerprint, ImageSetup, Origin, Scan, ScannerSpec};
+use portcullis_domain::scans::ScanFlaw;
 use portcullis_domain::selection::{Channel, SelectionPolicy};
 use portcullis_domain::version::Version;
 use portcullis_driver::{build, from_v5};
@@ -43,11 +43,11 @@ const HOUR_MS: u64 = 3600 * 1000;
 const CLEAN: i32 = -1000;
 const CONTRABAND: i32 = 60_000;
 /// The weight of an image that the beam did not penetrate.
-const UNSEEN: i32 = 0;
+const SHIELDED: i32 = 0;
 
 /// Returns a port that requires only an X-ray image. If `selection` is `None`, every container is scanned.
 fn port(version: Version, selection: Option<SelectionPolicy>) -> Port {
-    let mut port = Port::at(version, selection.clone());
+    let mut port = Port::at_version(version, selection.clone());
     let mut xray_only = policy(selection);
     xray_only.required.retain(|one| one.modality == Modality::Radiography);
     xray_only
@@ -74,7 +74,7 @@ fn command(port: &mut Port, command: ScanCommand) {
 }
 
 /// A record whose image depends on `number`.
-fn record(port: &Port, number: u8, container: &str) -> Scan {
+fn scan_record(port: &Port, number: u8, container: &str) -> Scan {
     let digest = Digest::of(&[number]);
     Scan {
         id: digest,
@@ -88,7 +88,7 @@ fn record(port: &Port, number: u8, container: &str) -> Scan {
         named: id(container),
         position: 0,
         containers: 1,
-        setup: Setup::default(),
+        setup: ImageSetup::default(),
         fingerprint: Some(Fingerprint(std::array::from_fn(|at| digest.0[at % 32]))),
         files: Vec::new(),
         record: None,
@@ -100,9 +100,13 @@ fn record(port: &Port, number: u8, container: &str) -> Scan {
 fn image(port: &Port, device: &str, weight: i32) -> Evidence {
     let (number, mut evidence) = (
         port.commands.len() as u64,
-        build::evidence(Modality::Radiography, port.ledger.now(), build::narcotics(weight)),
+        build::evidence(
+            Modality::Radiography,
+            port.ledger.now(),
+            build::narcotics_weights(weight),
+        ),
     );
-    if weight == UNSEEN {
+    if weight == SHIELDED {
         evidence.steps[0].ability = Ability::Shielded;
     }
     Evidence {
@@ -116,7 +120,7 @@ fn image(port: &Port, device: &str, weight: i32) -> Evidence {
     }
 }
 
-fn record_with(port: &mut Port, no: InspectionNo, container: &str, scan: &Scan, weight: i32) {
+fn record_scan_on(port: &mut Port, no: InspectionNo, container: &str, scan: &Scan, weight: i32) {
     let analysis = Analysis {
         evidence: vec![image(port, "north-1", weight)],
         manifest: port
@@ -143,7 +147,7 @@ fn submit(port: &mut Port, scan: &Scan, weight: i32) {
         .scan_target((scan.id, scan.revision), 0, &scan.named, scan.captured_at)
     {
         ScanTarget::Recorded(..) => {}
-        ScanTarget::Visit(no, equipment) => record_with(port, no, equipment.as_str(), scan, weight),
+        ScanTarget::Visit(no, equipment) => record_scan_on(port, no, equipment.as_str(), scan, weight),
         ScanTarget::Unannounced(equipment) => {
             let scanner = "north-1".parse().unwrap();
             command(
@@ -153,13 +157,13 @@ fn submit(port: &mut Port, scan: &Scan, weight: i32) {
                     equipment: equipment.clone(),
                 },
             );
-            record_with(port, port.case(equipment.as_str()).no, equipment.as_str(), scan, weight);
+            record_scan_on(port, port.case(equipment.as_str()).no, equipment.as_str(), scan, weight);
         }
     }
 }
 
 fn scan(port: &mut Port, number: u8, container: &str, weight: i32) {
-    submit(port, &record(port, number, container), weight);
+    submit(port, &scan_record(port, number, container), weight);
 }
 
 fn declare(port: &mut Port, container: &str, document: &str) {
@@ -172,7 +176,7 @@ fn declare(port: &mut Port, container: &str, document: &str) {
 }
 
 /// Runs profiling, reanalysis, selection and conclusion, and returns the resulting stage.
-fn settle(port: &mut Port, container: &str) -> Stage {
+fn run_pipeline(port: &mut Port, container: &str) -> Stage {
     port.profile(container);
     while let case = port.case(container)
         && let Some(known) = case.scan_to_reanalyse()
@@ -201,12 +205,12 @@ fn port_with_released(version: Version, container: &str) -> Port {
     let mut port = port(version, None);
     declare(&mut port, container, "M");
     scan(&mut port, 1, container, CLEAN);
-    assert_eq!(settle(&mut port, container), Stage::Released);
+    assert_eq!(run_pipeline(&mut port, container), Stage::Released);
     port
 }
 
 fn release_blockers(port: &Port, container: &str) -> Vec<Blocker> {
-    port.ledger.release_gate(&port.case(container))
+    port.ledger.release_blockers(&port.case(container))
 }
 
 /// Runs the leader's periodic alarm check and returns the active alarms.
@@ -231,17 +235,20 @@ fn suspicious_scan_revokes_release_despite_later_clean_scans(version: Version) {
     let mut port = port_with_released(version, CONTAINER);
     scan(&mut port, 2, CONTAINER, CONTRABAND);
     assert_eq!(
-        (port.stage(CONTAINER), port.leaves.last().unwrap().event.clearance()),
+        (
+            port.stage(CONTAINER),
+            port.leaves.last().unwrap().event.clearance_change()
+        ),
         (Stage::Held, Some(false))
     );
     scan(&mut port, 3, CONTAINER, CLEAN);
     let rewritten = Scan {
         revision: Digest([9; 32]),
-        ..record(&port, 2, CONTAINER)
+        ..scan_record(&port, 2, CONTAINER)
     };
     submit(&mut port, &rewritten, CLEAN);
     assert_eq!(
-        (settle(&mut port, CONTAINER), port.case(CONTAINER).scans.len()),
+        (run_pipeline(&mut port, CONTAINER), port.case(CONTAINER).scans.len()),
         (Stage::Held, 3)
     );
     assert!(release_blockers(&port, CONTAINER).contains(&Blocker::SuspiciousScan) && port.depart(CONTAINER).is_err());
@@ -255,7 +262,7 @@ fn vendor_alarm_needs_one_review_and_vendor_failure_needs_none(version: Version)
         (FindingCode::RecognitionAlarm, Stage::UnderReview),
     ] {
         let mut port = port_with_released(version, CONTAINER);
-        let mut flagged = record(&port, 2, CONTAINER);
+        let mut flagged = scan_record(&port, 2, CONTAINER);
         flagged.findings.push(Finding::new(code, "record", "ARD"));
         submit(&mut port, &flagged, CLEAN);
         assert_eq!(port.stage(CONTAINER), stage);
@@ -275,7 +282,7 @@ fn vendor_alarm_needs_one_review_and_vendor_failure_needs_none(version: Version)
 fn a_suspicious_scan_after_the_departure_raises_an_alarm(version: Version) {
     for (weight, expected) in [(CLEAN, vec![]), (CONTRABAND, vec![format!("late:{CONTAINER}")])] {
         let mut port = port_with_released(version, CONTAINER);
-        let late = record(&port, 2, CONTAINER);
+        let late = scan_record(&port, 2, CONTAINER);
         port.depart(CONTAINER).unwrap();
         submit(&mut port, &late, weight);
         assert_eq!(
@@ -289,36 +296,36 @@ fn a_suspicious_scan_after_the_departure_raises_an_alarm(version: Version) {
 #[apply(from_v5!)]
 fn flawed_scans_do_not_satisfy_selection(version: Version) {
     let changes: [(fn(&mut Scan), _); 4] = [
-        (|scan| scan.limited_to = "south".parse().ok(), Flaw::OtherTerminal),
-        (|scan| scan.captured_at.0 -= 48 * HOUR_MS, Flaw::TooOld),
-        (|scan| scan.captured_at.0 += 3 * HOUR_MS, Flaw::Future),
+        (|scan| scan.limited_to = "south".parse().ok(), ScanFlaw::OtherTerminal),
+        (|scan| scan.captured_at.0 -= 48 * HOUR_MS, ScanFlaw::TooOld),
+        (|scan| scan.captured_at.0 += 3 * HOUR_MS, ScanFlaw::Future),
         (
             |scan| scan.fingerprint = Some(Fingerprint(std::array::from_fn(|at| Digest::of(&[1]).0[at % 32] ^ 1))),
-            Flaw::Copy,
+            ScanFlaw::Copy,
         ),
     ];
     for (change, flaw) in changes {
         let mut port = port_with_released(version, OTHER_CONTAINER);
         declare(&mut port, CONTAINER, "M");
-        let mut flawed = record(&port, 2, CONTAINER);
+        let mut flawed = scan_record(&port, 2, CONTAINER);
         change(&mut flawed);
         submit(&mut port, &flawed, CLEAN);
-        let stage = settle(&mut port, CONTAINER);
+        let stage = run_pipeline(&mut port, CONTAINER);
         let case = port.case(CONTAINER);
         assert_eq!((stage, case.flaw_of(&case.scans[0])), (Stage::Queued, Some(flaw)));
-        let alarm = if flaw == Flaw::Copy {
+        let alarm = if flaw == ScanFlaw::Copy {
             format!("scan:{CONTAINER}")
         } else {
             "record:north-1".to_owned()
         };
         assert_eq!(alarms(&mut port), [alarm]);
         scan(&mut port, 3, CONTAINER, CLEAN);
-        let expected = if flaw == Flaw::Copy {
+        let expected = if flaw == ScanFlaw::Copy {
             Stage::UnderReview
         } else {
             Stage::Released
         };
-        assert_eq!(settle(&mut port, CONTAINER), expected);
+        assert_eq!(run_pipeline(&mut port, CONTAINER), expected);
         port.assert_consistent();
     }
 }
@@ -330,12 +337,12 @@ fn unannounced_visit_waits_up_to_a_week_for_documents(version: Version) {
     scan(&mut port, 2, OTHER_CONTAINER, CLEAN);
     let no = port.case(CONTAINER).no;
     assert!(
-        settle(&mut port, CONTAINER) != Stage::Released
+        run_pipeline(&mut port, CONTAINER) != Stage::Released
             && release_blockers(&port, CONTAINER).contains(&Blocker::Manifest)
     );
     declare(&mut port, CONTAINER, "M");
     assert_eq!(
-        (settle(&mut port, CONTAINER), port.case(CONTAINER).no),
+        (run_pipeline(&mut port, CONTAINER), port.case(CONTAINER).no),
         (Stage::Released, no)
     );
     port.wait(8 * 24 * HOUR_MS);
@@ -362,8 +369,8 @@ fn misread_number_is_reviewed_with_suggested_match(version: Version) {
     let mut port = port(version, None);
     let (first_leaf, first_command) = (port.leaves.len() - 1, port.commands.len() - 1);
     declare(&mut port, CONTAINER, "M");
-    settle(&mut port, CONTAINER);
-    let misread = record(&port, 1, MISREAD);
+    run_pipeline(&mut port, CONTAINER);
+    let misread = scan_record(&port, 1, MISREAD);
     submit(&mut port, &misread, CLEAN);
     let (wrong, right) = (port.case(MISREAD), port.case(CONTAINER).no);
     assert!(wrong.stage == Stage::UnderReview && port.adjudicate(MISREAD, Ruling::Release).is_err());
@@ -373,10 +380,13 @@ fn misread_number_is_reviewed_with_suggested_match(version: Version) {
         equipment: id(container),
         scan: misread.id,
     };
-    record_with(&mut port, right, CONTAINER, &misread, CLEAN);
+    record_scan_on(&mut port, right, CONTAINER, &misread, CLEAN);
     command(&mut port, detach(wrong.no, MISREAD));
     assert_eq!(
-        (settle(&mut port, CONTAINER), port.ledger.open_inspection(&id(MISREAD))),
+        (
+            run_pipeline(&mut port, CONTAINER),
+            port.ledger.open_inspection(&id(MISREAD))
+        ),
         (Stage::Released, None)
     );
     let count = port.leaves.len();
@@ -440,7 +450,7 @@ fn volume_and_downtime_use_capture_time(version: Version) {
         let (scanner, now) = (port.ledger.scanners().next().unwrap(), port.ledger.now());
         let gaps = scanner.downtime(Timestamp(0), now, now);
         (
-            scanner.volume(Timestamp(0), now),
+            scanner.scan_count(Timestamp(0), now),
             Vec::from_iter(gaps.iter().map(|gap| gap.until.millis_since(gap.from) / HOUR_MS)),
         )
     };
@@ -448,7 +458,7 @@ fn volume_and_downtime_use_capture_time(version: Version) {
         (metrics(&port), alarms(&mut port)),
         ((1, vec![9]), vec!["scanner:north-1".to_owned()])
     );
-    let mut buffered = record(&port, 2, CONTAINER);
+    let mut buffered = scan_record(&port, 2, CONTAINER);
     buffered.captured_at.0 -= 8 * HOUR_MS;
     submit(&mut port, &buffered, CLEAN);
     assert_eq!((metrics(&port), alarms(&mut port)), ((2, vec![7]), vec![]));
@@ -477,7 +487,7 @@ fn scans_and_documents_give_the_same_controls_in_every_order(version: Version) {
         weights in prop::array::uniform2(prop_oneof![Just(CLEAN), 12_000..18_000, 0..CONTRABAND]),
         rule in prop::option::of(prop::sample::select(vec![Channel::DocumentCheck, Channel::Scan, Channel::Examination])),
         selective in any::<bool>(),
-        acts in any::<[bool; 5]>()
+        run_pipeline_after in any::<[bool; 5]>()
     )| {
         let mut results = std::collections::BTreeMap::new();
         for order in permutations(5) {
@@ -487,16 +497,16 @@ fn scans_and_documents_give_the_same_controls_in_every_order(version: Version) {
                 match step {
                     0 | 1 => scan(&mut port, step as u8, CONTAINER, weights[step]),
                     2 => {
-                        let update = Scan { revision: Digest([9; 32]), ..record(&port, 0, CONTAINER) };
+                        let update = Scan { revision: Digest([9; 32]), ..scan_record(&port, 0, CONTAINER) };
                         submit(&mut port, &update, weights[0]);
                     }
                     _ => declare(&mut port, CONTAINER, "M"),
                 }
-                if acts[step] {
-                    settle(&mut port, CONTAINER);
+                if run_pipeline_after[step] {
+                    run_pipeline(&mut port, CONTAINER);
                 }
             }
-            let (stage, case) = (settle(&mut port, CONTAINER), port.case(CONTAINER));
+            let (stage, case) = (run_pipeline(&mut port, CONTAINER), port.case(CONTAINER));
             let controls = case.targeting.selection.as_ref().map(|one| one.channel());
             prop_assert_eq!(stage == Stage::Released, release_blockers(&port, CONTAINER).is_empty());
             prop_assert!(case.suspicion() == Tier::Release || stage != Stage::Released);
@@ -509,7 +519,7 @@ fn scans_and_documents_give_the_same_controls_in_every_order(version: Version) {
 #[apply(from_v5!)]
 fn terminal_is_notified_once_unannounced_container_is_stopped_or_declared(version: Version) {
     let mut port = port(version, None);
-    let last_clearance = |port: &Port| port.leaves.last().unwrap().event.clearance();
+    let last_clearance = |port: &Port| port.leaves.last().unwrap().event.clearance_change();
     scan(&mut port, 1, CONTAINER, CLEAN);
     assert_eq!(last_clearance(&port), None);
     declare(&mut port, CONTAINER, "M");
@@ -522,10 +532,10 @@ fn terminal_is_notified_once_unannounced_container_is_stopped_or_declared(versio
 #[apply(from_v5!)]
 fn moving_a_suspicious_scan_away_from_a_valid_number_raises_an_alarm(version: Version) {
     let mut port = port_with_released(version, OTHER_CONTAINER);
-    let suspicious = record(&port, 2, CONTAINER);
+    let suspicious = scan_record(&port, 2, CONTAINER);
     submit(&mut port, &suspicious, CONTRABAND);
     let to = port.case(OTHER_CONTAINER).no;
-    record_with(&mut port, to, OTHER_CONTAINER, &suspicious, CONTRABAND);
+    record_scan_on(&mut port, to, OTHER_CONTAINER, &suspicious, CONTRABAND);
     assert!(alarms(&mut port).contains(&format!("alone:{CONTAINER}")));
     port.assert_consistent();
 }
@@ -548,7 +558,7 @@ fn suspicious_repeat_pass_recorded_after_exit_raises_alarm(version: Version) {
 
 /// Returns a port in which a lane has called up the container. If `needs_portal`, the policy also requires radiation
 /// evidence.
-fn called_up(version: Version, needs_portal: bool) -> Port {
+fn port_with_call_up(version: Version, needs_portal: bool) -> Port {
     let mut port = port(version, None);
     let mut active = (**port.ledger.policy().unwrap().1).clone();
     let mut portal = active.required[0].clone();
@@ -559,7 +569,7 @@ fn called_up(version: Version, needs_portal: bool) -> Port {
         port.adopt(active);
     }
     declare(&mut port, CONTAINER, "M");
-    settle(&mut port, CONTAINER);
+    run_pipeline(&mut port, CONTAINER);
     let inspection = port.case(CONTAINER).no;
     port.actor(ActorKey::Lane(SCANNING_LANE), ActorBody::Claim { inspection })
         .unwrap();
@@ -575,9 +585,9 @@ fn scan_concludes_called_up_container_unless_more_evidence_is_needed(version: Ve
         (true, CLEAN, waiting),
         (true, CONTRABAND, Stage::Held),
     ] {
-        let mut port = called_up(version, needs_portal);
+        let mut port = port_with_call_up(version, needs_portal);
         scan(&mut port, 1, CONTAINER, weight);
-        assert_eq!(settle(&mut port, CONTAINER), stage);
+        assert_eq!(run_pipeline(&mut port, CONTAINER), stage);
         assert_eq!(port.ledger.lane(SCANNING_LANE).unwrap().is_busy(), stage == waiting);
         port.assert_consistent();
     }
@@ -585,8 +595,8 @@ fn scan_concludes_called_up_container_unless_more_evidence_is_needed(version: Ve
 
 #[apply(from_v5!)]
 fn suspicious_scan_of_called_up_container_raises_alarm(version: Version) {
-    let mut port = called_up(version, true);
-    let mut flagged = record(&port, 1, CONTAINER);
+    let mut port = port_with_call_up(version, true);
+    let mut flagged = scan_record(&port, 1, CONTAINER);
     flagged
         .findings
         .push(Finding::new(FindingCode::RecognitionAlarm, "record", "ARD"));
@@ -596,12 +606,12 @@ fn suspicious_scan_of_called_up_container_raises_alarm(version: Version) {
 
 #[apply(from_v5!)]
 fn shielded_load_is_neither_reported_clean_nor_released(version: Version) {
-    for (weight, is_clean) in [(CLEAN, true), (UNSEEN, false)] {
+    for (weight, is_clean) in [(CLEAN, true), (SHIELDED, false)] {
         let mut port = port(version, None);
         scan(&mut port, 1, CONTAINER, weight);
-        let cause = headline(&port.case(CONTAINER), None, Reader::Customs).cause;
+        let cause = headline(&port.case(CONTAINER), None, HeadlineAudience::Customs).cause;
         assert_eq!(cause.is_some(), is_clean);
         declare(&mut port, CONTAINER, "M");
-        assert_eq!(settle(&mut port, CONTAINER) == Stage::Released, is_clean);
+        assert_eq!(run_pipeline(&mut port, CONTAINER) == Stage::Released, is_clean);
     }
 }

@@ -45,7 +45,7 @@ use portcullis_domain::version::Version;
 
 use self::script::{Script, Step};
 use crate::story::ScenarioRunner;
-use crate::story::versions::{Translation, mask_positions};
+use crate::story::versions::{VersionTranslation, mask_positions};
 
 mod script;
 
@@ -86,9 +86,9 @@ fn every_scenario_matches_its_script_at_every_version() {
 /// is set.
 fn check(text: &str, bless: bool) -> Result<String, String> {
     let mut script = Script::parse(text)?;
-    let pinned = run_script(&mut script, Version::V1, Translation::identity(), bless)?;
+    let pinned = run_script(&mut script, Version::V1, VersionTranslation::identity(), bless)?;
     let mut variants = script.steps.iter().flat_map(|step| &step.variants);
-    if let Some(early) = variants.find(|variant| variant.rule.is_some() && variant.since() <= pinned) {
+    if let Some(early) = variants.find(|variant| variant.rule.is_some() && variant.min_version() <= pinned) {
         return Err(format!(
             "line {}: the rule already holds at the pinned version",
             early.line
@@ -96,7 +96,7 @@ fn check(text: &str, bless: bool) -> Result<String, String> {
     }
     for &version in Version::ALL.iter().filter(|version| **version > pinned) {
         let commands = script.steps.iter().filter_map(Step::pinned_command);
-        let translation = Translation::new(commands, pinned, version);
+        let translation = VersionTranslation::new(commands, pinned, version);
         let context = |failure| format!("at version {}: {failure}", version.number());
         if run_script(&mut script, version, translation, bless).map_err(context)? != version {
             return Err(context("the cluster did not reach this version".to_owned()));
@@ -107,7 +107,12 @@ fn check(text: &str, bless: bool) -> Result<String, String> {
 
 /// Runs the variants that apply at `version`; version 1 selects the pinned transcript. Returns the final cluster
 /// version.
-fn run_script(script: &mut Script, version: Version, translation: Translation, bless: bool) -> Result<Version, String> {
+fn run_script(
+    script: &mut Script,
+    version: Version,
+    translation: VersionTranslation,
+    bless: bool,
+) -> Result<Version, String> {
     let comparable = |lines: &[String]| match version {
         Version::V1 => lines.to_vec(),
         _ => lines.iter().map(|line| mask_positions(line)).collect(),
@@ -128,7 +133,7 @@ fn run_script(script: &mut Script, version: Version, translation: Translation, b
             }
         };
         let expected = comparable(&variant.result);
-        let begins_here = variant.since() == version;
+        let begins_here = variant.min_version() == version;
         let previous = step.variants[..index].last().filter(|_| variant.command.is_none());
         if begins_here && previous.is_some_and(|previous| comparable(&previous.result) == actual) {
             failures.push(format!("{heading}: the rule does not change the result"));

@@ -10,7 +10,7 @@ use macro_rules_attribute::apply;
 use portcullis_domain::alarm::AlarmKey;
 use portcullis_domain::codec::to_bytes;
 use portcullis_domain::command::{
-    ClusterCommand, Command, CommandBody, ExternalBody, RolloutCommand, Summary, TargetingCommand,
+    ClusterCommand, Command, CommandBody, ExternalBody, InspectionSummary, RolloutCommand, TargetingCommand,
 };
 use portcullis_domain::event::Leaf;
 use portcullis_domain::evidence::Modality;
@@ -20,9 +20,9 @@ use portcullis_domain::inspection::{Ruling, Stage};
 use portcullis_domain::outcome::{Answer, RefusalReason};
 use portcullis_domain::policy::Policy;
 use portcullis_domain::privacy::PrivacyRetention;
-use portcullis_domain::ruling::TwoOfficers;
+use portcullis_domain::ruling::FourEyesRule;
 use portcullis_domain::selection::draw::SecretKey;
-use portcullis_domain::selection::{CERTAIN_PPM, Channel, Ground, Inputs, ListHit, SelectionPolicy};
+use portcullis_domain::selection::{CERTAIN_PPM, Channel, Ground, ListHit, SelectionInputs, SelectionPolicy};
 use portcullis_domain::targeting::{Action, ListVersion};
 use portcullis_domain::version::{Rule, Version};
 use portcullis_driver::{from_v3, from_v6};
@@ -31,9 +31,9 @@ use proptest::prelude::*;
 use self::port::{NOTE, PASSIVE_LANE, Port, SCANNING_LANE, examination, id, policy};
 use crate::golden::assert_strict_decoding;
 
-const BOX: &str = "MSKU1234565";
+const CONTAINER: &str = "MSKU1234565";
 
-pub(crate) fn watchlist_hit_inputs() -> Inputs {
+pub(crate) fn watchlist_hit_inputs() -> SelectionInputs {
     let hit = ListHit {
         list: "un".parse().unwrap(),
         version: Digest([3; 32]),
@@ -42,9 +42,9 @@ pub(crate) fn watchlist_hit_inputs() -> Inputs {
         matcher: 1,
         exact: false,
     };
-    Inputs {
+    SelectionInputs {
         hits: vec![hit],
-        ..Inputs::default()
+        ..SelectionInputs::default()
     }
 }
 
@@ -53,46 +53,47 @@ fn dismiss_gated_hit(port: &mut Port) {
     if port.ledger.is_rule_active(Rule::ReleasesAreGated) {
         assert!(
             port.ledger
-                .release_gate(&port.case(BOX))
+                .release_blockers(&port.case(CONTAINER))
                 .contains(&Blocker::WatchlistHit)
         );
-        let (inspection, hit) = (port.case(BOX).no, watchlist_hit_inputs().hits[0].record);
-        port.approve_twice(&Action::DismissHit { inspection, hit }).unwrap();
+        let (inspection, hit) = (port.case(CONTAINER).no, watchlist_hit_inputs().hits[0].record);
+        port.approve_by_two_officers(&Action::DismissHit { inspection, hit })
+            .unwrap();
     }
 }
 
 fn waiver(port: &Port) -> Action {
     Action::Waive {
-        inspection: port.case(BOX).no,
+        inspection: port.case(CONTAINER).no,
     }
 }
 
 #[apply(from_v3!)]
 fn a_policy_without_selection_queues_every_container_and_logs_no_selection(version: Version) {
-    let mut port = Port::at(version, None);
-    assert_eq!(port.announce(BOX, "DE"), Stage::Queued);
-    assert_eq!(port.pass(BOX, SCANNING_LANE), Ok(Stage::Released));
-    assert_eq!(port.case(BOX).targeting.selection, None);
+    let mut port = Port::at_version(version, None);
+    assert_eq!(port.announce(CONTAINER, "DE"), Stage::Queued);
+    assert_eq!(port.pass(CONTAINER, SCANNING_LANE), Ok(Stage::Released));
+    assert_eq!(port.case(CONTAINER).targeting.selection, None);
 }
 
 #[apply(from_v3!)]
 fn an_unselected_container_is_released_on_documents_without_a_lane(version: Version) {
     let mut port = Port::without_budget(version);
-    port.announce_only(BOX, "DE");
-    port.profile(BOX);
+    port.announce_only(CONTAINER, "DE");
+    port.profile(CONTAINER);
     assert_eq!(
-        port.pass(BOX, SCANNING_LANE),
+        port.pass(CONTAINER, SCANNING_LANE),
         Err(RefusalReason::WrongStage),
         "a pass must not start before selection"
     );
-    assert_eq!(port.profile_and_select(BOX), Stage::Released);
-    assert_eq!(port.leaves.last().unwrap().event.clearance(), Some(true));
-    assert_eq!(port.depart(BOX), Ok(Answer::Done));
+    assert_eq!(port.profile_and_select(CONTAINER), Stage::Released);
+    assert_eq!(port.leaves.last().unwrap().event.clearance_change(), Some(true));
+    assert_eq!(port.depart(CONTAINER), Ok(Answer::Done));
 }
 
 #[apply(from_v3!)]
 fn a_passive_check_needs_only_its_sensor_and_a_selected_scan_needs_all(version: Version) {
-    let mut port = Port::at(
+    let mut port = Port::at_version(
         version,
         Some(SelectionPolicy {
             passive: vec![Modality::Radiation],
@@ -102,9 +103,9 @@ fn a_passive_check_needs_only_its_sensor_and_a_selected_scan_needs_all(version: 
     );
     assert_eq!(port.announce("A1", "DE"), Stage::Queued);
     assert_eq!(port.pass("A1", PASSIVE_LANE), Ok(Stage::Released));
-    port.announce(BOX, "CO");
-    assert_eq!(port.pass(BOX, PASSIVE_LANE), Err(RefusalReason::LaneUnable));
-    assert_eq!(port.pass(BOX, SCANNING_LANE), Ok(Stage::Released));
+    port.announce(CONTAINER, "CO");
+    assert_eq!(port.pass(CONTAINER, PASSIVE_LANE), Err(RefusalReason::LaneUnable));
+    assert_eq!(port.pass(CONTAINER, SCANNING_LANE), Ok(Stage::Released));
 
     // A1 can no longer be scanned, so it is held for examination.
     port.add_rule("DE", Channel::Scan).unwrap();
@@ -118,7 +119,7 @@ fn a_passive_check_needs_only_its_sensor_and_a_selected_scan_needs_all(version: 
 
 #[apply(from_v3!)]
 fn scan_budget_favours_high_risk_and_excludes_mandatory_scans(version: Version) {
-    let mut port = Port::at(version, Some(SelectionPolicy::with_budget(100_000)));
+    let mut port = Port::at_version(version, Some(SelectionPolicy::with_budget(100_000)));
     port.add_rule("EC", Channel::Scan).unwrap();
     let mut by_budget = BTreeMap::<&str, u32>::new();
     for number in 0..500 {
@@ -130,27 +131,27 @@ fn scan_budget_favours_high_risk_and_excludes_mandatory_scans(version: Version) 
         *by_budget.entry(country).or_default() += u32::from(selection.grounds.contains(&Ground::Budget));
     }
     assert!(by_budget["CO"] > 10 * by_budget["DE"], "{by_budget:?}");
-    let [today, _] = port.ledger.selection_days();
+    let [today, _] = port.ledger.daily_selection_stats();
     assert!((45..=55).contains(&(today.random + today.risk)), "{today:?}");
-    assert!(today.containers == 500 && today.is_exceeded(), "{today:?}");
+    assert!(today.containers == 500 && today.is_over_budget(), "{today:?}");
     assert_eq!(port.ledger.rules().next().unwrap().1.hits, 100);
 }
 
 #[apply(from_v3!)]
 fn a_draw_needs_a_proof_under_the_logged_key(version: Version) {
     let mut port = Port::without_budget(version);
-    port.announce_only(BOX, "DE");
-    port.profile(BOX);
-    let case = port.case(BOX);
+    port.announce_only(CONTAINER, "DE");
+    port.profile(CONTAINER);
+    let case = port.case(CONTAINER);
     let input = port.ledger.draw_input(&case).unwrap();
     for proof in [
         None,
         Some(SecretKey([8; 32]).prove(&input)),
         Some(port::DRAW_SECRET.prove(b"other")),
     ] {
-        let inputs = Inputs {
+        let inputs = SelectionInputs {
             proof,
-            ..Inputs::default()
+            ..SelectionInputs::default()
         };
         let select = ClusterCommand::Select {
             inspection: case.no,
@@ -165,18 +166,18 @@ fn a_draw_needs_a_proof_under_the_logged_key(version: Version) {
 fn amending_or_reannouncing_preserves_draw_and_controls(version: Version) {
     let mut port = Port::without_budget(version);
     port.add_rule("CO", Channel::Examination).unwrap();
-    assert_eq!(port.announce(BOX, "DE"), Stage::Released);
-    let draw = port.case(BOX).targeting.selection.clone().unwrap().draw.clone();
-    port.amend(BOX, "CO").unwrap();
-    assert_eq!(port.leaves.last().unwrap().event.clearance(), Some(false));
-    assert_eq!(port.profile_and_select(BOX), Stage::Held);
-    port.amend(BOX, "DE").unwrap();
-    assert_eq!(port.profile_and_select(BOX), Stage::Held);
-    port.withdraw(BOX).unwrap();
+    assert_eq!(port.announce(CONTAINER, "DE"), Stage::Released);
+    let draw = port.case(CONTAINER).targeting.selection.clone().unwrap().draw.clone();
+    port.amend(CONTAINER, "CO").unwrap();
+    assert_eq!(port.leaves.last().unwrap().event.clearance_change(), Some(false));
+    assert_eq!(port.profile_and_select(CONTAINER), Stage::Held);
+    port.amend(CONTAINER, "DE").unwrap();
+    assert_eq!(port.profile_and_select(CONTAINER), Stage::Held);
+    port.withdraw(CONTAINER).unwrap();
     port.adopt(policy(None));
-    assert_eq!(port.announce(BOX, "DE"), Stage::Queued);
-    assert_eq!(port.pass(BOX, SCANNING_LANE), Ok(Stage::Held));
-    assert_eq!(port.case(BOX).targeting.selection.clone().unwrap().draw, draw);
+    assert_eq!(port.announce(CONTAINER, "DE"), Stage::Queued);
+    assert_eq!(port.pass(CONTAINER, SCANNING_LANE), Ok(Stage::Held));
+    assert_eq!(port.case(CONTAINER).targeting.selection.clone().unwrap().draw, draw);
     port.assert_consistent();
 }
 
@@ -184,16 +185,16 @@ fn amending_or_reannouncing_preserves_draw_and_controls(version: Version) {
 fn rule_that_cannot_be_evaluated_causes_document_check(version: Version) {
     let mut port = Port::without_budget(version);
     port.add_rule("CO", Channel::Scan).unwrap();
-    assert_eq!(port.announce(BOX, ""), Stage::UnderReview);
-    assert!(port.case(BOX).decide_by().is_some());
-    port.adjudicate(BOX, Ruling::Release).unwrap();
+    assert_eq!(port.announce(CONTAINER, ""), Stage::UnderReview);
+    assert!(port.case(CONTAINER).ruling_deadline().is_some());
+    port.adjudicate(CONTAINER, Ruling::Release).unwrap();
     assert_eq!(
-        port.profile_and_select(BOX),
+        port.profile_and_select(CONTAINER),
         Stage::Released,
         "the same reason must not reselect the container"
     );
     assert_eq!(
-        port.select(BOX, watchlist_hit_inputs()),
+        port.select(CONTAINER, watchlist_hit_inputs()),
         Stage::UnderReview,
         "a new reason must reselect it"
     );
@@ -202,12 +203,12 @@ fn rule_that_cannot_be_evaluated_causes_document_check(version: Version) {
 #[apply(from_v3!)]
 fn a_clean_scan_does_not_replace_a_document_check(version: Version) {
     let mut port = Port::without_budget(version);
-    port.announce(BOX, "DE");
-    assert_eq!(port.select(BOX, watchlist_hit_inputs()), Stage::UnderReview);
-    port.refer(BOX, Channel::Scan).unwrap();
-    assert_eq!(port.pass(BOX, SCANNING_LANE), Ok(Stage::UnderReview));
+    port.announce(CONTAINER, "DE");
+    assert_eq!(port.select(CONTAINER, watchlist_hit_inputs()), Stage::UnderReview);
+    port.refer(CONTAINER, Channel::Scan).unwrap();
+    assert_eq!(port.pass(CONTAINER, SCANNING_LANE), Ok(Stage::UnderReview));
     dismiss_gated_hit(&mut port);
-    port.adjudicate(BOX, Ruling::Release).unwrap();
+    port.adjudicate(CONTAINER, Ruling::Release).unwrap();
     port.assert_consistent();
 }
 
@@ -215,19 +216,19 @@ fn a_clean_scan_does_not_replace_a_document_check(version: Version) {
 fn waiver_needs_two_officers_and_is_voided_when_selection_changes(version: Version) {
     let mut port = Port::without_budget(version);
     port.add_rule("CO", Channel::Scan).unwrap();
-    assert_eq!(port.announce(BOX, "CO"), Stage::Queued);
+    assert_eq!(port.announce(CONTAINER, "CO"), Stage::Queued);
     let waive = waiver(&port);
     assert_eq!(port.approve("ana", &waive), Ok(Answer::AwaitsOfficer));
     assert_eq!(port.approve("ana", &waive), Err(RefusalReason::OwnRuling));
-    port.select(BOX, watchlist_hit_inputs());
+    port.select(CONTAINER, watchlist_hit_inputs());
     dismiss_gated_hit(&mut port);
     assert_eq!(port.approve("ben", &waive), Ok(Answer::AwaitsOfficer));
-    assert_eq!(port.stage(BOX), Stage::Queued);
+    assert_eq!(port.stage(CONTAINER), Stage::Queued);
     assert_eq!(port.approve("ana", &waive), Ok(Answer::Done));
-    assert_eq!(port.profile_and_select(BOX), Stage::Released);
-    port.amend(BOX, "EC").unwrap();
+    assert_eq!(port.profile_and_select(CONTAINER), Stage::Released);
+    port.amend(CONTAINER, "EC").unwrap();
     assert_eq!(
-        port.profile_and_select(BOX),
+        port.profile_and_select(CONTAINER),
         Stage::Queued,
         "the waiver was for another declaration"
     );
@@ -238,46 +239,52 @@ fn waiver_needs_two_officers_and_is_voided_when_selection_changes(version: Versi
 fn scan_referral_after_find_allows_neither_withdrawal_nor_single_officer_release(version: Version) {
     let mut port = Port::without_budget(version);
     port.adopt(Policy {
-        two_officers: vec![TwoOfficers::RELEASE_DESPITE_EXAM],
+        two_officers: vec![FourEyesRule::RELEASE_DESPITE_EXAM],
         ..policy(Some(SelectionPolicy::with_budget(0)))
     });
-    port.announce(BOX, "DE");
-    port.refer(BOX, Channel::Examination).unwrap();
-    port.examine(BOX, true).unwrap();
-    port.refer(BOX, Channel::Scan).unwrap();
-    assert_eq!(port.withdraw(BOX), Err(RefusalReason::WrongStage));
-    assert_eq!(port.pass(BOX, SCANNING_LANE), Ok(Stage::UnderReview));
-    assert!(port.adjudicate(BOX, Ruling::Release).is_err());
+    port.announce(CONTAINER, "DE");
+    port.refer(CONTAINER, Channel::Examination).unwrap();
+    port.examine(CONTAINER, true).unwrap();
+    port.refer(CONTAINER, Channel::Scan).unwrap();
+    assert_eq!(port.withdraw(CONTAINER), Err(RefusalReason::WrongStage));
+    assert_eq!(port.pass(CONTAINER, SCANNING_LANE), Ok(Stage::UnderReview));
+    assert!(port.adjudicate(CONTAINER, Ruling::Release).is_err());
 }
 
 #[apply(from_v3!)]
 fn a_referred_case_has_no_deadline_until_its_examination_is_recorded(version: Version) {
     let mut port = Port::without_budget(version);
-    port.announce(BOX, "DE");
-    port.refer(BOX, Channel::Examination).unwrap();
-    assert_eq!((port.stage(BOX), port.case(BOX).decide_by()), (Stage::Held, None));
-    port.examine(BOX, false).unwrap();
-    let case = port.case(BOX);
+    port.announce(CONTAINER, "DE");
+    port.refer(CONTAINER, Channel::Examination).unwrap();
+    assert_eq!(
+        (port.stage(CONTAINER), port.case(CONTAINER).ruling_deadline()),
+        (Stage::Held, None)
+    );
+    port.examine(CONTAINER, false).unwrap();
+    let case = port.case(CONTAINER);
     let recorded = case.targeting.examinations[0].at;
-    assert_eq!(case.decide_by(), Some(recorded.plus_millis(3_600_000)));
+    assert_eq!(case.ruling_deadline(), Some(recorded.plus_millis(3_600_000)));
 }
 
 #[apply(from_v3!)]
 fn correcting_examination_to_positive_holds_released_container(version: Version) {
     let mut port = Port::without_budget(version);
-    port.announce(BOX, "DE");
-    port.refer(BOX, Channel::Examination).unwrap();
-    port.examine(BOX, false).unwrap();
-    port.adjudicate(BOX, Ruling::Release).unwrap();
+    port.announce(CONTAINER, "DE");
+    port.refer(CONTAINER, Channel::Examination).unwrap();
+    port.examine(CONTAINER, false).unwrap();
+    port.adjudicate(CONTAINER, Ruling::Release).unwrap();
     let correct = TargetingCommand::RecordExamination {
-        inspection: port.case(BOX).no,
+        inspection: port.case(CONTAINER).no,
         examination: examination(true),
         correction: Some("laboratory result".to_owned()),
         closed: None,
     };
     port.targeting("ben", correct).unwrap();
     assert_eq!(
-        (port.stage(BOX), port.leaves.last().unwrap().event.clearance()),
+        (
+            port.stage(CONTAINER),
+            port.leaves.last().unwrap().event.clearance_change()
+        ),
         (Stage::Held, Some(false))
     );
     port.assert_consistent();
@@ -285,8 +292,8 @@ fn correcting_examination_to_positive_holds_released_container(version: Version)
 
 #[apply(from_v3!)]
 fn switching_live_port_from_full_to_selective_scanning_raises_alarm(version: Version) {
-    let mut port = Port::at(version, None);
-    port.announce(BOX, "DE");
+    let mut port = Port::at_version(version, None);
+    port.announce(CONTAINER, "DE");
     port.adopt(policy(Some(SelectionPolicy::with_budget(50_000))));
     assert!(port.ledger.alarms().is_raised(&AlarmKey::Draw));
 }
@@ -294,25 +301,28 @@ fn switching_live_port_from_full_to_selective_scanning_raises_alarm(version: Ver
 #[apply(from_v3!)]
 fn a_hold_before_the_announcement_leads_to_a_scan_and_takes_two_officers_to_lift(version: Version) {
     for selection in [None, Some(SelectionPolicy::with_budget(0))] {
-        let mut port = Port::at(version, selection);
-        port.hold(BOX).unwrap();
-        assert_eq!(port.announce(BOX, "DE"), Stage::Queued);
-        assert_eq!(port.pass(BOX, SCANNING_LANE), Ok(Stage::Held));
-        port.examine(BOX, false).unwrap();
+        let mut port = Port::at_version(version, selection);
+        port.hold(CONTAINER).unwrap();
+        assert_eq!(port.announce(CONTAINER, "DE"), Stage::Queued);
+        assert_eq!(port.pass(CONTAINER, SCANNING_LANE), Ok(Stage::Held));
+        port.examine(CONTAINER, false).unwrap();
         assert_eq!(
-            port.adjudicate(BOX, Ruling::Release),
+            port.adjudicate(CONTAINER, Ruling::Release),
             Err(RefusalReason::ControlOutstanding)
         );
-        port.approve_twice(&Action::LiftHold { equipment: id(BOX) }).unwrap();
-        assert_eq!(port.depart(BOX), Err(RefusalReason::NotReleased));
-        port.adjudicate(BOX, Ruling::Release).unwrap();
+        port.approve_by_two_officers(&Action::LiftHold {
+            equipment: id(CONTAINER),
+        })
+        .unwrap();
+        assert_eq!(port.depart(CONTAINER), Err(RefusalReason::NotReleased));
+        port.adjudicate(CONTAINER, Ruling::Release).unwrap();
         port.assert_consistent();
     }
 }
 
 #[apply(from_v3!)]
 fn lowering_sampling_rate_raises_alarm_that_author_cannot_acknowledge(version: Version) {
-    let mut port = Port::at(version, Some(SelectionPolicy::with_budget(50_000)));
+    let mut port = Port::at_version(version, Some(SelectionPolicy::with_budget(50_000)));
     port.adopt(policy(None));
     assert!(!port.ledger.alarms().is_raised(&AlarmKey::Draw));
     port.adopt(policy(Some(SelectionPolicy::with_budget(0))));
@@ -339,18 +349,18 @@ fn examination_can_be_corrected_after_departure_and_encodings_are_stable(version
         max_age_days: 7,
     };
     port.targeting("analyst", T::ImportList(list.clone())).unwrap();
-    port.announce_only(BOX, "CO");
-    port.profile(BOX);
-    assert_eq!(port.select(BOX, watchlist_hit_inputs()), Stage::Held);
-    let inspection = port.case(BOX).no;
-    port.approve_twice(&Action::DismissHit {
+    port.announce_only(CONTAINER, "CO");
+    port.profile(CONTAINER);
+    assert_eq!(port.select(CONTAINER, watchlist_hit_inputs()), Stage::Held);
+    let inspection = port.case(CONTAINER).no;
+    port.approve_by_two_officers(&Action::DismissHit {
         inspection,
         hit: Digest([4; 32]),
     })
     .unwrap();
-    port.examine(BOX, true).unwrap();
+    port.examine(CONTAINER, true).unwrap();
     assert_eq!(
-        port.examine(BOX, false),
+        port.examine(CONTAINER, false),
         Err(RefusalReason::WrongStage),
         "a correction requires a reason"
     );
@@ -363,35 +373,39 @@ fn examination_can_be_corrected_after_departure_and_encodings_are_stable(version
         },
     )
     .unwrap();
-    port.adjudicate(BOX, Ruling::Seize).unwrap();
-    port.approve_twice(&Action::ReverseSeizure { inspection }).unwrap();
+    port.adjudicate(CONTAINER, Ruling::Seize).unwrap();
+    port.approve_by_two_officers(&Action::ReverseSeizure { inspection })
+        .unwrap();
     if port.ledger.is_rule_active(Rule::ReleasesAreGated) {
         // The find is still on record, so a release needs two officers.
-        assert_eq!(port.release("ana", BOX, false), Ok(Answer::AwaitsOfficer));
-        port.release("ben", BOX, false).unwrap();
+        assert_eq!(port.release("ana", CONTAINER, false), Ok(Answer::AwaitsOfficer));
+        port.release("ben", CONTAINER, false).unwrap();
     } else {
-        port.adjudicate(BOX, Ruling::Release).unwrap();
+        port.adjudicate(CONTAINER, Ruling::Release).unwrap();
     }
-    port.depart(BOX).unwrap();
+    port.depart(CONTAINER).unwrap();
 
-    let results = |port: &Port| {
+    let rule_counts = |port: &Port| {
         port.ledger
             .rules()
             .map(|(_, inner)| (inner.hits, inner.examined, inner.finds))
             .next()
     };
-    assert_eq!(results(&port), Some((1, 1, 1)));
+    assert_eq!(rule_counts(&port), Some((1, 1, 1)));
     let correct = T::RecordExamination {
         inspection,
         examination: examination(false),
         correction: Some("the laboratory found flour".to_owned()),
-        closed: Some(Summary::of(&port.rebuild_from_log(inspection))),
+        closed: Some(InspectionSummary::of(&port.rebuild_from_log(inspection))),
     };
     port.targeting("ben", correct).unwrap();
     let closed = port.rebuild_from_log(inspection);
-    assert_eq!((closed.stage, closed.targeting.found()), (Stage::Departed, Some(false)));
     assert_eq!(
-        (results(&port), closed.examination_ppm()),
+        (closed.stage, closed.targeting.examination_has_finds()),
+        (Stage::Departed, Some(false))
+    );
+    assert_eq!(
+        (rule_counts(&port), closed.examination_ppm()),
         (Some((1, 1, 0)), CERTAIN_PPM)
     );
 
@@ -468,25 +482,25 @@ fn examination_can_be_corrected_after_departure_and_encodings_are_stable(version
 #[apply(from_v6!)]
 fn rule_ordered_scan_needs_its_sensors_under_scan_all_policy(version: Version) {
     let mut port = Port::without_budget(version);
-    port.announce_only(BOX, "DE");
+    port.announce_only(CONTAINER, "DE");
     port.add_rule("DE", Channel::Scan).unwrap();
     port.adopt(policy(None));
-    port.profile_and_select(BOX);
-    assert_eq!(port.pass(BOX, PASSIVE_LANE), Err(RefusalReason::LaneUnable));
-    assert_eq!(port.pass(BOX, SCANNING_LANE), Ok(Stage::Released));
+    port.profile_and_select(CONTAINER);
+    assert_eq!(port.pass(CONTAINER, PASSIVE_LANE), Err(RefusalReason::LaneUnable));
+    assert_eq!(port.pass(CONTAINER, SCANNING_LANE), Ok(Stage::Released));
     port.assert_consistent();
 }
 
 #[apply(from_v3!)]
 fn ordinary_cargo_cannot_bypass_a_required_x_ray_from_version_6(version: Version) {
     for has_selection in [false, true] {
-        let mut port = Port::at(version, None);
+        let mut port = Port::at_version(version, None);
         if has_selection {
             // While any rule exists, every container gets a selection.
             port.add_rule("EC", Channel::Scan).unwrap();
         }
-        port.announce(BOX, "DE");
-        let case = port.case(BOX);
+        port.announce(CONTAINER, "DE");
+        let case = port.case(CONTAINER);
         let grounds = case
             .targeting
             .selection
@@ -494,10 +508,10 @@ fn ordinary_cargo_cannot_bypass_a_required_x_ray_from_version_6(version: Version
             .map(|selection| selection.grounds.clone());
         assert_eq!(grounds, has_selection.then(|| vec![Ground::Everything]));
         if port.ledger.is_rule_active(Rule::AllPassesCount) {
-            assert_eq!(port.pass(BOX, PASSIVE_LANE), Err(RefusalReason::LaneUnable));
-            assert_eq!(port.pass(BOX, SCANNING_LANE), Ok(Stage::Released));
+            assert_eq!(port.pass(CONTAINER, PASSIVE_LANE), Err(RefusalReason::LaneUnable));
+            assert_eq!(port.pass(CONTAINER, SCANNING_LANE), Ok(Stage::Released));
         } else {
-            assert_eq!(port.pass(BOX, PASSIVE_LANE), Ok(Stage::UnderReview));
+            assert_eq!(port.pass(CONTAINER, PASSIVE_LANE), Ok(Stage::UnderReview));
         }
         port.assert_consistent();
     }
@@ -517,24 +531,24 @@ fn ordinary_cargo_may_skip_the_x_ray_unless_both_lanes_are_open_and_enforcing(ve
         (observe(SCANNING_LANE), Stage::UnderReview),
         (observe(PASSIVE_LANE), Stage::Observed),
     ] {
-        let mut port = Port::at(version, None);
+        let mut port = Port::at_version(version, None);
         port.external("admin", change).unwrap();
-        port.announce(BOX, "DE");
-        assert_eq!(port.pass(BOX, PASSIVE_LANE), Ok(stage));
+        port.announce(CONTAINER, "DE");
+        assert_eq!(port.pass(CONTAINER, PASSIVE_LANE), Ok(stage));
         port.assert_consistent();
     }
 }
 
 #[apply(from_v6!)]
 fn ordinary_cargo_may_skip_an_x_ray_that_the_policy_does_not_require(version: Version) {
-    let mut port = Port::at(version, None);
+    let mut port = Port::at_version(version, None);
     let mut portal_only = policy(None);
     portal_only
         .required
         .retain(|requirement| requirement.modality == Modality::Radiation);
     port.adopt(portal_only);
-    port.announce(BOX, "DE");
-    assert_eq!(port.pass(BOX, PASSIVE_LANE), Ok(Stage::Released));
+    port.announce(CONTAINER, "DE");
+    assert_eq!(port.pass(CONTAINER, PASSIVE_LANE), Ok(Stage::Released));
     port.assert_consistent();
 }
 
@@ -553,41 +567,41 @@ fn one_officer_cannot_release_a_container_without_its_controls(version: Version)
             passive: Vec::from_iter(passive.then_some(Modality::Radiation)),
             ..SelectionPolicy::with_budget(300_000)
         };
-        let mut port = Port::at(version, Some(selection_policy));
-        port.announce_only(BOX, "DE");
+        let mut port = Port::at_version(version, Some(selection_policy));
+        port.announce_only(CONTAINER, "DE");
         let (mut scan, mut examine, mut held) = (false, false, false);
         let mut exempt_visit = None;
         for (step, country) in steps {
             match step {
-                0..=2 => drop(port.profile_and_select(BOX)),
-                3 => drop(port.amend(BOX, country)),
-                4 => if port.withdraw(BOX).is_ok() { port.announce_only(BOX, country) },
+                0..=2 => drop(port.profile_and_select(CONTAINER)),
+                3 => drop(port.amend(CONTAINER, country)),
+                4 => if port.withdraw(CONTAINER).is_ok() { port.announce_only(CONTAINER, country) },
                 5 => drop(port.add_rule(country, if country == "CO" { Channel::Examination } else { Channel::Scan })),
                 6 => {
-                    let case = port.case(BOX);
+                    let case = port.case(CONTAINER);
                     let selection = case.targeting.selection.as_ref();
                     let may_use_any_lane = !port.ledger.is_rule_active(Rule::AllPassesCount)
                         && selection.is_none_or(|item| item.draw.is_none() && item.controls.sensors.is_empty());
-                    if port.pass(BOX, PASSIVE_LANE).is_ok() && may_use_any_lane {
+                    if port.pass(CONTAINER, PASSIVE_LANE).is_ok() && may_use_any_lane {
                         exempt_visit = Some(case.no);
                     }
                 }
-                7 => drop(port.pass(BOX, SCANNING_LANE)),
-                8 | 9 => drop(port.adjudicate(BOX, Ruling::Release)),
-                10 if country == "CO" => held |= port.hold(BOX).is_ok(),
-                10 => drop(port.approve("ana", &Action::LiftHold { equipment: id(BOX) })),
+                7 => drop(port.pass(CONTAINER, SCANNING_LANE)),
+                8 | 9 => drop(port.adjudicate(CONTAINER, Ruling::Release)),
+                10 if country == "CO" => held |= port.hold(CONTAINER).is_ok(),
+                10 => drop(port.approve("ana", &Action::LiftHold { equipment: id(CONTAINER) })),
                 11 => drop(port.approve("ana", &waiver(&port))),
-                12 => drop(port.examine(BOX, false)),
-                13 => drop(port.refer(BOX, if country == "CO" { Channel::Examination } else { Channel::Scan })),
+                12 => drop(port.examine(CONTAINER, false)),
+                13 => drop(port.refer(CONTAINER, if country == "CO" { Channel::Examination } else { Channel::Scan })),
                 _ => port.adopt(policy((country != "DE").then(|| SelectionPolicy::with_budget(0)))),
             }
-            let case = port.case(BOX);
+            let case = port.case(CONTAINER);
             if let Some(selection) = &case.targeting.selection {
                 scan |= selection.controls.scan;
                 examine |= selection.controls.examine;
             }
             if case.stage == Stage::Released {
-                let examined = case.targeting.found().is_some();
+                let examined = case.targeting.examination_has_finds().is_some();
                 let scanned = case.evidence.iter().any(|item| item.evidence.modality == Modality::Radiography);
                 let exempt = exempt_visit == Some(case.no)
                     && case.adjudications.iter().any(|item| item.ruling == Ruling::Release);

@@ -1,18 +1,18 @@
 //! Tests for custom sensor kinds and threat families: calibration, fusion, failing closed, drift and encoding.
 
 use portcullis_domain::codec::{from_bytes, to_bytes};
-use portcullis_domain::drift::{ChartKey, Charts, Observed};
+use portcullis_domain::drift::{ChartKey, Charts, DriftObservation};
 use portcullis_domain::evidence::{
     Ability, CustomName, Evidence, Modality, ReadingRange, Score, Step, ThreatFamily, WEIGHT_LIMIT, Weights,
 };
 use portcullis_domain::explanation::{adds_up, explain_verdict};
-use portcullis_domain::fusion::{Case, FusionRule, Reason, Verdict};
+use portcullis_domain::fusion::{FusionCase, FusionRule, Reason, Verdict};
 use portcullis_domain::id::{Digest, InspectionNo, SampleNo, Timestamp};
 use portcullis_domain::lane::DeviceKind;
 use portcullis_domain::manifest::Manifest;
 use portcullis_domain::policy::{
-    Algorithm, Coefficient, FamilyRule, MaximumAge, Policy, Requirement, Scope, ScorePoint, SensorKind, Tier, Watch,
-    WeightReference,
+    Algorithm, Coefficient, DriftBaseline, FamilyRule, MaximumAge, Policy, Requirement, Scope, ScorePoint, SensorKind,
+    Tier, WeightBaseline,
 };
 use portcullis_domain::reading::SCORE_INTERPRETER;
 use portcullis_domain::version::Version;
@@ -24,18 +24,18 @@ fn name(text: &str) -> CustomName {
     text.parse().unwrap()
 }
 
-fn bio() -> Modality {
+fn bio_sensor() -> Modality {
     Modality::Custom(name("bio"))
 }
 
-fn biological() -> ThreatFamily {
+fn biological_threat() -> ThreatFamily {
     ThreatFamily::Custom(name("biological"))
 }
 
 /// Returns a policy that requires one custom sensor kind. The sensor contributes to narcotics and to a custom family
 /// with the same prior and thresholds.
 fn policy() -> Policy {
-    let mut policy = Policy::first();
+    let mut policy = Policy::initial();
     let point = |(score, weight)| ScorePoint {
         score: Score(score),
         weight,
@@ -43,25 +43,25 @@ fn policy() -> Policy {
     policy.sensor_kinds = vec![SensorKind {
         name: name("bio"),
         algorithm: None,
-        families: vec![ThreatFamily::Narcotics, biological()],
+        families: vec![ThreatFamily::Narcotics, biological_threat()],
         calibration: [(100, -5_000), (400, 5_000), (900, 40_000)].map(point).into(),
     }];
     policy.custom_families = vec![FamilyRule {
-        family: biological(),
+        family: biological_threat(),
         ..policy.families[0]
     }];
     policy.coefficients.push(Coefficient {
-        modality: bio(),
+        modality: bio_sensor(),
         permille: 900,
     });
     policy.required = vec![Requirement {
-        modality: bio(),
+        modality: bio_sensor(),
         scope: Scope::Every,
         degraded_is_enough: false,
         otherwise: Tier::Review,
     }];
     policy.maximum_ages.push(MaximumAge {
-        modality: bio(),
+        modality: bio_sensor(),
         seconds: 60,
     });
     policy
@@ -79,7 +79,7 @@ fn with_algorithm(input: Modality) -> Policy {
 
 fn device_evidence(score: Option<i64>, ability: Ability) -> Evidence {
     Evidence {
-        modality: bio(),
+        modality: bio_sensor(),
         readings: Some(ReadingRange {
             device: "bio-1".parse().unwrap(),
             boot: 1,
@@ -108,7 +108,7 @@ fn model_evidence(interpreter: &str, score: i64) -> Evidence {
 }
 
 fn judge(policy: &Policy, evidence: &[&Evidence], drifting: &[ChartKey]) -> Verdict {
-    let case = Case {
+    let case = FusionCase {
         manifest: &Manifest::default(),
         evidence,
         passes: 1,
@@ -139,11 +139,11 @@ proptest! {
             Reason::Score { family, score, threshold, tier } if *family == wanted => Some((score, threshold, tier)),
             _ => None,
         });
-        prop_assert_eq!(score_reason(biological()), score_reason(ThreatFamily::Narcotics));
+        prop_assert_eq!(score_reason(biological_threat()), score_reason(ThreatFamily::Narcotics));
         let explanation = explain_verdict(&policy, &Manifest::default(), &evidence, &verdict);
         prop_assert!(explanation.sums.iter().all(adds_up));
-        let sum = explanation.sums.iter().find(|sum| sum.family == biological()).unwrap();
-        prop_assert_eq!(sum.score, verdict.scores.of(ThreatFamily::Narcotics));
+        let sum = explanation.sums.iter().find(|sum| sum.family == biological_threat()).unwrap();
+        prop_assert_eq!(sum.score, verdict.scores.for_family(ThreatFamily::Narcotics));
         prop_assert_eq!(verdict.tier > Tier::Release, sum.score >= sum.review);
         prop_assert_eq!(from_bytes(&to_bytes(&verdict)), Ok(verdict));
     }
@@ -152,38 +152,42 @@ proptest! {
 #[test]
 fn only_a_fresh_clear_score_from_the_calibrated_source_releases() {
     let reasons = |policy: &Policy, evidence: &[&Evidence]| judge(policy, evidence, &[]).reasons;
-    let (modality, tier) = (bio(), Tier::Review);
-    let (devices, model) = (policy(), with_algorithm(Modality::Radiography));
+    let (modality, tier) = (bio_sensor(), Tier::Review);
+    let (device_policy, model_policy) = (policy(), with_algorithm(Modality::Radiography));
     let low = device_evidence(Some(0), Ability::Clear);
-    assert_eq!(reasons(&devices, &[&low]), [Reason::NothingAgainst]);
+    assert_eq!(reasons(&device_policy, &[&low]), [Reason::NothingAgainst]);
     assert_eq!(
-        reasons(&model, &[&model_evidence("net/2", 0)]),
+        reasons(&model_policy, &[&model_evidence("net/2", 0)]),
         [Reason::NothingAgainst]
     );
 
     let missing = [Reason::Missing { modality, tier }];
-    assert_eq!(reasons(&devices, &[]), missing);
-    assert_eq!(reasons(&devices, &[&device_evidence(None, Ability::Clear)]), missing);
-    assert_eq!(reasons(&model, &[&low]), missing, "a model's score is required");
-    assert_eq!(reasons(&model, &[&model_evidence("net/1", 0)]), missing);
+    assert_eq!(reasons(&device_policy, &[]), missing);
+    assert_eq!(
+        reasons(&device_policy, &[&device_evidence(None, Ability::Clear)]),
+        missing
+    );
+    assert_eq!(reasons(&model_policy, &[&low]), missing, "a model's score is required");
+    assert_eq!(reasons(&model_policy, &[&model_evidence("net/1", 0)]), missing);
     for (score, ability) in [(Some(0), Ability::Degraded), (None, Ability::Shielded)] {
         let expected = Reason::NotSeen {
             modality,
             ability,
             tier,
         };
-        assert_eq!(reasons(&devices, &[&device_evidence(score, ability)]), [expected]);
+        assert_eq!(reasons(&device_policy, &[&device_evidence(score, ability)]), [expected]);
     }
     let old = Evidence {
         captured_at: Timestamp(NOW.0 - 61_000),
         ..low
     };
-    assert!(matches!(reasons(&devices, &[&old])[..], [Reason::Stale { .. }]));
+    assert!(matches!(reasons(&device_policy, &[&old])[..], [Reason::Stale { .. }]));
 }
 
 #[test]
 fn a_faulty_sensor_never_lowers_a_score_and_an_undefined_source_changes_none() {
-    let narcotics = |policy: &Policy, all: &[&Evidence]| judge(policy, all, &[]).scores.of(ThreatFamily::Narcotics);
+    let narcotics =
+        |policy: &Policy, all: &[&Evidence]| judge(policy, all, &[]).scores.for_family(ThreatFamily::Narcotics);
     assert_eq!(
         narcotics(&policy(), &[&device_evidence(Some(0), Ability::Shielded)]),
         -24_000
@@ -193,20 +197,20 @@ fn a_faulty_sensor_never_lowers_a_score_and_an_undefined_source_changes_none() {
         12_000
     );
     assert_eq!(
-        narcotics(&Policy::first(), &[&device_evidence(Some(900), Ability::Clear)]),
+        narcotics(&Policy::initial(), &[&device_evidence(Some(900), Ability::Clear)]),
         -24_000
     );
     let versions = [&model_evidence("net/1", 0), &model_evidence("net/2", 900)];
-    assert_eq!(narcotics(&with_algorithm(bio()), &versions), 12_000);
+    assert_eq!(narcotics(&with_algorithm(bio_sensor()), &versions), 12_000);
 }
 
 #[test]
 fn device_and_image_algorithm_have_separate_drift_charts() {
-    let watch = Watch {
+    let drift_baseline = DriftBaseline {
         shift_permille: 250,
         limit: 14_000_000,
-        weights: vec![WeightReference {
-            modality: bio(),
+        weights: vec![WeightBaseline {
+            modality: bio_sensor(),
             low: -5_000,
             high: 3_000,
             mean: -2_000,
@@ -222,18 +226,22 @@ fn device_and_image_algorithm_have_separate_drift_charts() {
         (policy(), SCORE_INTERPRETER, "device:bio-1"),
         (with_algorithm(Modality::Radiography), "net/2", "algorithm:bio"),
     ] {
-        policy.watch = Some(watch.clone());
+        policy.watch = Some(drift_baseline.clone());
         policy.check().unwrap();
         let alarm_at = |score| {
             let (mut charts, evidence) = (Charts::default(), model_evidence(interpreter, score));
-            let observed = Observed {
+            let observed = DriftObservation {
                 inspection: InspectionNo(1),
                 lane: None,
                 at: NOW,
                 evidence: &[&evidence],
                 verdict: &judge(&policy, &[&evidence], &[]),
             };
-            (0..200).find_map(|_| charts.observe_with(&watch, &policy.sensor_kinds, &observed).pop())
+            (0..200).find_map(|_| {
+                charts
+                    .observe_with_sensor_kinds(&drift_baseline, &policy.sensor_kinds, &observed)
+                    .pop()
+            })
         };
         assert_eq!(alarm_at(190), None, "the usual score");
         let stuck_at_zero = alarm_at(0).unwrap().chart;
@@ -245,12 +253,12 @@ fn device_and_image_algorithm_have_separate_drift_charts() {
 
 #[test]
 fn algorithm_requires_its_input_sensor_on_the_lane() {
-    assert_eq!(policy().sensor_for(bio()), bio());
-    for input in [Modality::Radiography, bio()] {
-        assert_eq!(with_algorithm(input).sensor_for(bio()), input);
+    assert_eq!(policy().sensor_for(bio_sensor()), bio_sensor());
+    for input in [Modality::Radiography, bio_sensor()] {
+        assert_eq!(with_algorithm(input).sensor_for(bio_sensor()), input);
     }
-    assert_eq!("custom:bio".parse(), Ok(DeviceKind::Sensor(bio())));
-    assert_eq!(DeviceKind::Sensor(bio()).to_string(), "custom:bio");
+    assert_eq!("custom:bio".parse(), Ok(DeviceKind::Sensor(bio_sensor())));
+    assert_eq!(DeviceKind::Sensor(bio_sensor()).to_string(), "custom:bio");
     for text in ["bio", "radiaton", "custom:", "custom:Bio", "manifest"] {
         assert!(text.parse::<DeviceKind>().is_err(), "{text}");
     }
@@ -258,20 +266,20 @@ fn algorithm_requires_its_input_sensor_on_the_lane() {
 
 #[test]
 fn custom_kinds_can_be_stripped_and_restored_for_training() {
-    let plain = policy().with_custom_of(&Policy::first());
-    assert_eq!((plain.check(), plain.since()), (Ok(()), Version::V1));
-    assert_eq!(plain.with_custom_of(&policy()), policy());
+    let plain = policy().with_custom_settings_from(&Policy::initial());
+    assert_eq!((plain.check(), plain.min_version()), (Ok(()), Version::V1));
+    assert_eq!(plain.with_custom_settings_from(&policy()), policy());
 }
 
 #[test]
 fn custom_policies_and_evidence_have_pinned_bytes_and_need_version_3() {
-    assert_eq!(to_bytes(&bio()), b"\x64\0\0\0\x03bio");
-    assert_eq!(to_bytes(&biological()), b"\x64\0\0\0\x0abiological");
+    assert_eq!(to_bytes(&bio_sensor()), b"\x64\0\0\0\x03bio");
+    assert_eq!(to_bytes(&biological_threat()), b"\x64\0\0\0\x0abiological");
     let evidence = device_evidence(Some(258), Ability::Clear);
     assert!(to_bytes(&evidence).ends_with(b"\x01\0\0\0\0\0\0\x01\x02"));
     assert_eq!(from_bytes(&to_bytes(&evidence)), Ok(evidence));
     let mut policy = with_algorithm(Modality::Radiography);
-    assert_eq!(policy.since(), Version::V3);
+    assert_eq!(policy.min_version(), Version::V3);
     assert_eq!(from_bytes(&to_bytes(&policy)), Ok(policy.clone()));
     let mut kind = policy.sensor_kinds.remove(0);
     kind.families.truncate(1);

@@ -12,7 +12,7 @@ use portcullis_domain::event::{Amendment, Event, Leaf};
 use portcullis_domain::evidence::{
     Ability, Evidence, Modality, ReadingRange, SampleFinding, Step, ThreatFamily, Weights,
 };
-use portcullis_domain::explanation::{adds_up, describe, explain};
+use portcullis_domain::explanation::{adds_up, describe_reason, explain};
 use portcullis_domain::finding::{Finding, FindingCode};
 use portcullis_domain::fusion::Verdict;
 use portcullis_domain::id::{
@@ -27,14 +27,14 @@ use portcullis_domain::model::Model;
 use portcullis_domain::outcome::{Answer, Outcome};
 use portcullis_domain::placement::{ActorKey, FUSION_SHARDS, shard_of};
 use portcullis_domain::policy::{
-    ALGORITHM, Coefficient, FamilyRule, FindingRule, ManifestModel, MaximumAge, Policy, Requirement, Scope, Stopping,
-    Tier,
+    Coefficient, EarlyStopping, FUSION_ALGORITHM_VERSION, FamilyRule, FindingRule, ManifestModel, MaximumAge, Policy,
+    Requirement, Scope, Tier,
 };
 use portcullis_domain::rebuilding::rebuild;
 use portcullis_domain::rescan::RescanPolicy;
 use portcullis_domain::version::Version;
 
-use self::versions::Translation;
+use self::versions::VersionTranslation;
 
 mod transcript;
 pub(crate) mod versions;
@@ -54,7 +54,7 @@ struct Proposal {
 
 /// The state of one run of a script.
 pub(crate) struct ScenarioRunner {
-    translation: Translation,
+    translation: VersionTranslation,
     ledger: Ledger,
     leaves: Vec<Leaf>,
     now: Timestamp,
@@ -153,7 +153,7 @@ fn base_policy() -> Policy {
     };
     Policy {
         name: String::new(),
-        algorithm: ALGORITHM,
+        algorithm: FUSION_ALGORITHM_VERSION,
         coefficients: [
             (Modality::Manifest, 1000),
             (Modality::Radiography, 1000),
@@ -190,7 +190,7 @@ fn base_policy() -> Policy {
             modality: Modality::Radiation,
             seconds: 24 * 3600,
         }],
-        stopping: Stopping {
+        stopping: EarlyStopping {
             least_samples: 5,
             release_margin: 12_000,
             exam_margin: 6_000,
@@ -252,7 +252,7 @@ fn parse_actor_key(text: &str) -> Result<ActorKey, Failure> {
 }
 
 impl ScenarioRunner {
-    pub(crate) fn new(translation: Translation) -> Self {
+    pub(crate) fn new(translation: VersionTranslation) -> Self {
         Self {
             translation,
             ledger: Ledger::new(),
@@ -273,20 +273,23 @@ impl ScenarioRunner {
     /// Runs one command and returns its result in the script's numbering. An `extra` command is one that the pinned
     /// transcript does not have.
     pub(crate) fn run_line(&mut self, command: &str, extra: bool) -> Result<Vec<String>, Failure> {
-        let before = self.ledger.number();
+        let before = self.ledger.last_command_no();
         let lines = self.dispatch(command)?;
-        let latest = self.ledger.number();
+        let latest = self.ledger.last_command_no();
         if extra {
             for number in before.0 + 1..=latest.0 {
-                self.translation.add_extra(CommandNo(number));
+                self.translation.add_extra_command(CommandNo(number));
             }
         }
-        Ok(lines.iter().map(|line| self.translation.result(line, latest)).collect())
+        Ok(lines
+            .iter()
+            .map(|line| self.translation.translate_result(line, latest))
+            .collect())
     }
 
     /// The active cluster version.
     pub(crate) fn version(&self) -> Result<Version, Failure> {
-        Version::of(self.ledger.version()).ok_or_else(|| "the cluster is not bootstrapped".to_owned())
+        Version::from_number(self.ledger.version()).ok_or_else(|| "the cluster is not bootstrapped".to_owned())
     }
 
     fn dispatch(&mut self, line: &str) -> Result<Vec<String>, Failure> {
@@ -312,13 +315,14 @@ impl ScenarioRunner {
             "place" | "hand" => self.place(&verb, words),
             "activate" if words.positional.front().is_some_and(|word| word == "version") => {
                 words.expect("version")?;
-                let version = self.translation.version(words.parse("version")?);
+                let version = self.translation.translate_version(words.parse("version")?);
                 self.cluster(ClusterCommand::ActivateVersion { version })
             }
             "finish" => {
                 words.expect("upgrade")?;
                 let number = words.option("to").map_or(Ok(2), |to| parse(&to, "to"))?;
-                let version = Version::of(self.translation.version(number)).ok_or("no such version")?;
+                let version =
+                    Version::from_number(self.translation.translate_version(number)).ok_or("no such version")?;
                 self.external(words, "operations", ExternalBody::FinishUpgrade { version })
             }
             "add" if words.positional.front().is_some_and(|word| word == "model") => {
@@ -468,7 +472,7 @@ impl ScenarioRunner {
         }
         Ok(vec![format!(
             "ready at {}: lane-1 on node-1; lane-2, scheduler and fusion on node-2",
-            self.ledger.number()
+            self.ledger.last_command_no()
         )])
     }
 
@@ -496,7 +500,7 @@ impl ScenarioRunner {
     }
 
     /// Resolves a variable name or a numeric literal.
-    fn number(&self, text: &str) -> Result<u64, Failure> {
+    fn resolve_number(&self, text: &str) -> Result<u64, Failure> {
         match self.variables.get(text) {
             Some(value) => Ok(*value),
             None => parse(text, "number or name"),
@@ -542,12 +546,12 @@ impl ScenarioRunner {
         words.finish()?;
         let cluster = ClusterId([7; 16]);
         let lines = self.cluster(ClusterCommand::Found { cluster, policy })?;
-        let version = self.translation.initial();
+        let version = self.translation.initial_version();
         if self.ledger.version() < version.number() {
             let bootstrap_command = self.last_command.take();
             let words = Words::from_line("request initial-version");
             self.external(words, "operations", ExternalBody::FinishUpgrade { version })?;
-            self.translation.add_extra(self.ledger.number());
+            self.translation.add_extra_command(self.ledger.last_command_no());
             self.last_command = bootstrap_command;
         }
         Ok(lines)
@@ -558,17 +562,20 @@ impl ScenarioRunner {
         let state = words.next("up or down")?;
         let last_boot = self.boots.get(&node).copied();
         let explicit_boot = words.option("boot");
-        let explicit_boot = explicit_boot.map(|text| self.number(&text)).transpose()?.map(BootId);
+        let explicit_boot = explicit_boot
+            .map(|text| self.resolve_number(&text))
+            .transpose()?
+            .map(BootId);
         let body = match state.as_str() {
             "up" => {
                 let boot = explicit_boot.unwrap_or(BootId(last_boot.map_or(node.0 * 100 + 1, |boot| boot.0 + 1)));
                 let expect = match words.option("expect") {
-                    Some(text) => Some(BootId(self.number(&text)?)),
+                    Some(text) => Some(BootId(self.resolve_number(&text)?)),
                     None => last_boot,
                 };
                 let version = match words.option("version") {
-                    Some(text) => self.translation.version(parse(&text, "version")?),
-                    None => self.translation.initial().number(),
+                    Some(text) => self.translation.translate_version(parse(&text, "version")?),
+                    None => self.translation.initial_version().number(),
                 };
                 ClusterCommand::NodeUp {
                     node,
@@ -597,11 +604,11 @@ impl ScenarioRunner {
         };
         match verb {
             "detach" => {
-                self.ledger = self.ledger.detached();
+                self.ledger = self.ledger.clone_for_restore();
                 words.finish()?;
                 let former = self
                     .ledger
-                    .former()
+                    .former_cluster()
                     .map_or_else(|| "nobody".to_owned(), |id| id.to_string());
                 Ok(vec![format!("a ledger of no cluster, formerly of {}", &former[..4])])
             }
@@ -610,7 +617,7 @@ impl ScenarioRunner {
                 let cluster = ClusterId([words.parse("a number")?; 16]);
                 let frozen = words.flag("frozen");
                 words.finish()?;
-                let former = self.ledger.former().ok_or("this ledger is not detached")?;
+                let former = self.ledger.former_cluster().ok_or("this ledger is not detached")?;
                 if frozen {
                     let until = self.now;
                     return self.cluster(ClusterCommand::RestoreFrozen { cluster, until });
@@ -667,7 +674,7 @@ impl ScenarioRunner {
         words.expect(if verb == "hand" { "to" } else { "on" })?;
         let node: NodeId = words.parse("node")?;
         let boot = match words.option("boot") {
-            Some(text) => BootId(self.number(&text)?),
+            Some(text) => BootId(self.resolve_number(&text)?),
             None => self.boots.get(&node).copied().unwrap_or(BootId(0)),
         };
         if actor == "fusion" {
@@ -681,14 +688,14 @@ impl ScenarioRunner {
                     node,
                     boot,
                 };
-                let application = self.apply(CommandBody::Cluster(body));
-                applied += u32::from(application.outcome.refusal().is_none());
+                let result = self.apply(CommandBody::Cluster(body));
+                applied += u32::from(result.outcome.refusal().is_none());
             }
             return Ok(vec![format!("applied {applied} of {FUSION_SHARDS}: placed on {node}")]);
         }
         let key = parse_actor_key(&actor)?;
         let expect = match words.option("expect") {
-            Some(text) => Epoch(self.number(&text)?),
+            Some(text) => Epoch(self.resolve_number(&text)?),
             None => self.epoch_of(&key),
         };
         words.finish()?;
@@ -951,9 +958,10 @@ impl ScenarioRunner {
             });
         }
         if let Some(rescan) = words.option("look_again") {
-            let (with, makes_up_for) = rescan.split_once(':').ok_or("expected look_again=WITH:MAKES_UP_FOR")?;
+            let (rescan_modality, makes_up_for) =
+                rescan.split_once(':').ok_or("expected look_again=WITH:MAKES_UP_FOR")?;
             policy.look_again = Some(RescanPolicy {
-                with: parse(with, "modality")?,
+                with: parse(rescan_modality, "modality")?,
                 from: -8_000,
                 lowers: 3_000,
                 makes_up_for: parse(makes_up_for, "modality")?,
@@ -992,7 +1000,7 @@ impl ScenarioRunner {
 
     fn actor(&mut self, key: ActorKey, mut words: Words, body: ActorBody) -> Result<Vec<String>, Failure> {
         let epoch = match words.option("epoch") {
-            Some(text) => Epoch(self.number(&text)?),
+            Some(text) => Epoch(self.resolve_number(&text)?),
             None => self.epoch_of(&key),
         };
         let next = self.sequences.entry((key.clone(), epoch)).or_insert(0);
@@ -1016,7 +1024,7 @@ impl ScenarioRunner {
         let mut weights = Weights::ZERO;
         for family in ThreatFamily::ALL {
             if let Some(weight) = words.option(family.as_str()) {
-                weights = weights.with(family, parse(&weight, "weight")?);
+                weights = weights.with_weight(family, parse(&weight, "weight")?);
             }
         }
         let evidence = Evidence {
@@ -1046,11 +1054,11 @@ impl ScenarioRunner {
         words.expect("to")?;
         let lane: LaneId = words.parse("lane")?;
         let expect = match words.option("expect") {
-            Some(text) => CommandNo(self.number(&text)?),
+            Some(text) => CommandNo(self.resolve_number(&text)?),
             None => case.version,
         };
         let lane_epoch = match words.option("lane_epoch") {
-            Some(text) => Epoch(self.number(&text)?),
+            Some(text) => Epoch(self.resolve_number(&text)?),
             None => self.epoch_of(&ActorKey::Lane(lane)),
         };
         let body = ActorBody::Assign {
@@ -1144,7 +1152,7 @@ impl ScenarioRunner {
                     .into_iter()
                     .find(|family| family.as_str() == name)
                     .ok_or_else(|| format!("{name:?} is not a threat family"))?;
-                current.weights = current.weights.with(family, parse(weight, "weight")?);
+                current.weights = current.weights.with_weight(family, parse(weight, "weight")?);
             } else {
                 return Err(format!("unexpected argument: {word:?}"));
             }
@@ -1190,7 +1198,7 @@ impl ScenarioRunner {
         Ok(Proposal {
             policy,
             evidence: case.evidence_set(),
-            verdict: ledger.verdict_of(case, active_policy),
+            verdict: ledger.compute_verdict(case, active_policy),
         })
     }
 
@@ -1236,18 +1244,18 @@ impl ScenarioRunner {
     // Applying commands and formatting their results.
 
     fn apply(&mut self, body: CommandBody) -> ApplyResult {
-        let first = self.ledger.number().0 + 1;
-        let application = self.ledger.apply(Command {
+        let first = self.ledger.last_command_no().0 + 1;
+        let result = self.ledger.apply(Command {
             at: self.now,
             traceparent: String::new(),
             body: body.clone(),
         });
         // Each additional log entry consumes a command number.
-        let main_number = application.entry.as_ref().map_or(first, |entry| entry.leaf().number.0);
-        for number in (first..=self.ledger.number().0).filter(|number| *number != main_number) {
-            self.translation.add_extra(CommandNo(number));
+        let main_number = result.entry.as_ref().map_or(first, |entry| entry.leaf().number.0);
+        for number in (first..=self.ledger.last_command_no().0).filter(|number| *number != main_number) {
+            self.translation.add_extra_command(CommandNo(number));
         }
-        let mut entries = Vec::from_iter(application.entry.iter().chain(&application.alarms));
+        let mut entries = Vec::from_iter(result.entry.iter().chain(&result.alarms));
         entries.sort_by_key(|entry| entry.no);
         for leaf in entries.into_iter().map(LogEntry::leaf) {
             if let Event::Announced {
@@ -1263,22 +1271,22 @@ impl ScenarioRunner {
             }
             self.leaves.push(leaf);
         }
-        self.last_command = Some((body, application.outcome.clone()));
-        application
+        self.last_command = Some((body, result.outcome.clone()));
+        result
     }
 
     fn apply_and_describe(&mut self, body: CommandBody) -> Vec<String> {
         let before = self.ledger.clone();
-        let application = self.apply(body);
-        let mut lines = vec![self.format_outcome(&application)];
-        for leaf in application.alarms.iter().map(LogEntry::leaf) {
+        let result = self.apply(body);
+        let mut lines = vec![self.format_outcome(&result)];
+        for leaf in result.alarms.iter().map(LogEntry::leaf) {
             lines.push(format!(
                 "also {}{}",
                 leaf.event.kind(),
                 self.format_event_details(&leaf.event)
             ));
         }
-        for case in self.ledger.changed_since(before.number()) {
+        for case in self.ledger.changed_since(before.last_command_no()) {
             let previous = before.inspection(case.no).map(|previous| previous.stage);
             if previous == Some(case.stage) {
                 continue;
@@ -1316,7 +1324,7 @@ impl ScenarioRunner {
     /// Checks that the decision log can be re-derived, and that replaying it produces the same root hash, inspections
     /// and lanes.
     pub(crate) fn check_replay(&self) -> Result<(), Failure> {
-        crate::replay::rederive(&self.leaves)?;
+        crate::replay::verify_by_replay(&self.leaves)?;
         let mut replayed = Ledger::new();
         for leaf in &self.leaves {
             replayed.replay(leaf.clone());

@@ -15,7 +15,7 @@ use std::collections::BTreeSet;
 use macro_rules_attribute::apply;
 use portcullis_domain::access::{Grant, Role};
 use portcullis_domain::alarm::AlarmKey;
-use portcullis_domain::calls::{Progress, calls};
+use portcullis_domain::calls::{ClearanceProgress, vessel_calls};
 use portcullis_domain::codec::to_bytes;
 use portcullis_domain::command::{
     ClusterCommand, DocumentCommand, ExternalBody, Revision, TargetingCommand, VisitCommand,
@@ -39,20 +39,20 @@ use portcullis_domain::visit::{Agency, Closure, Collector, IdentityCheck, NqrSta
 use portcullis_driver::from_v4;
 use proptest::prelude::*;
 
-use crate::documents::{announcement, cuscar, goods, plan};
+use crate::documents::{announcement, cuscar, goods_document, stowage_plan};
 use crate::golden::assert_strict_decoding;
 use crate::selection::port::{CommandResult, NOTE, Port, SCANNING_LANE, id};
 use crate::selection::watchlist_hit_inputs;
 
-const BOX: &str = "MSKU1234565";
-const SECOND: &str = "TCLU7654320";
-const THIRD: &str = "TEMU3412100";
+const CONTAINER: &str = "MSKU1234565";
+const CONTAINER_2: &str = "TCLU7654320";
+const CONTAINER_3: &str = "TEMU3412100";
 const COFFEE: &str = "090111";
 const HOUR_MS: u64 = 3600 * 1000;
 const DAY_MS: u64 = 24 * HOUR_MS;
 
 fn port_without_scan_budget(version: Version) -> Port {
-    Port::at(version, Some(SelectionPolicy::with_budget(0)))
+    Port::at_version(version, Some(SelectionPolicy::with_budget(0)))
 }
 
 fn vessel_call(voyage: &str) -> Option<VesselCall> {
@@ -75,7 +75,7 @@ fn inbound(voyage: &str, manifest: Manifest) -> Manifest {
 /// The cargo manifest of a voyage, with the bill `B-VOYAGE`.
 fn manifest(voyage: &str) -> Manifest {
     let mut manifest = inbound(voyage, cuscar("M", COFFEE, 12));
-    let reference = MessageReference::write(&[&format!("M{voyage}")], "LINE", Some(voyage));
+    let reference = MessageReference::format(&[&format!("M{voyage}")], "LINE", Some(voyage));
     manifest.document.as_mut().unwrap().reference = Some(reference.into());
     manifest.routing.bills = vec![Bill {
         number: format!("B-{voyage}").parse().unwrap(),
@@ -85,7 +85,7 @@ fn manifest(voyage: &str) -> Manifest {
 }
 
 fn report(format: &str, routing: Routing) -> Manifest {
-    let mut document = plan("R", 0).document.unwrap();
+    let mut document = stowage_plan("R", 0).document.unwrap();
     document.format = format.into();
     Manifest {
         document: Some(document),
@@ -123,22 +123,22 @@ fn declaration(container: &str, terminal: &str, manifest: Manifest) -> ExternalB
     })
 }
 
-fn send_at(port: &mut Port, container: &str, terminal: &str, manifest: Manifest) -> Stage {
+fn send_at_terminal(port: &mut Port, container: &str, terminal: &str, manifest: Manifest) -> Stage {
     port.external("tos", declaration(container, terminal, manifest))
         .unwrap();
     port.profile_and_select(container)
 }
 
 fn send(port: &mut Port, container: &str, manifest: Manifest) -> Stage {
-    send_at(port, container, "north", manifest)
+    send_at_terminal(port, container, "north", manifest)
 }
 
 /// Sends a document after departure. Since version 5, a document about the ended visit opens no inspection, so
 /// selection is skipped.
 fn send_late(port: &mut Port, manifest: Manifest) {
-    port.external("tos", declaration(BOX, "north", manifest)).unwrap();
-    if port.ledger.open_inspection(&id(BOX)).is_some() {
-        port.profile_and_select(BOX);
+    port.external("tos", declaration(CONTAINER, "north", manifest)).unwrap();
+    if port.ledger.open_inspection(&id(CONTAINER)).is_some() {
+        port.profile_and_select(CONTAINER);
     }
 }
 
@@ -147,19 +147,19 @@ fn visit_command(port: &mut Port, principal: &str, command: VisitCommand) -> Com
 }
 
 fn blockers(port: &Port, container: &str) -> Vec<Blocker> {
-    port.ledger.release_gate(&port.case(container))
+    port.ledger.release_blockers(&port.case(container))
 }
 
 fn has_finding(port: &Port, code: FindingCode) -> bool {
-    port.case(BOX).findings.iter().any(|finding| finding.code == code)
+    port.case(CONTAINER).findings.iter().any(|finding| finding.code == code)
 }
 
 fn alarms(port: &Port) -> Vec<String> {
     port.ledger.alarms().iter().map(|(key, _)| key.to_string()).collect()
 }
 
-fn exit(port: &mut Port, collector: Collector) -> CommandResult {
-    let (equipment, gate) = (id(BOX), "road".to_owned());
+fn record_exit(port: &mut Port, collector: Collector) -> CommandResult {
+    let (equipment, gate) = (id(CONTAINER), "road".to_owned());
     let exit = VisitCommand::RecordExit {
         equipment,
         gate,
@@ -200,19 +200,19 @@ fn lift_with_two_officers(port: &mut Port, key: &StopKey) {
     lift_stop(port, "finn", key).unwrap();
 }
 
-fn permit(port: &mut Port, returns: bool) -> CommandResult {
+fn permit_move(port: &mut Port, round_trip: bool) -> CommandResult {
     let permit = VisitCommand::PermitMove {
-        inspection: port.case(BOX).no,
+        inspection: port.case(CONTAINER).no,
         destination: "scanner".parse().unwrap(),
         within_ms: HOUR_MS,
-        returns,
+        returns: round_trip,
         reason: "external scan".to_owned(),
     };
     visit_command(port, "ana", permit)
 }
 
-fn close(port: &mut Port) -> CommandResult {
-    let (inspection, reason) = (port.case(BOX).no, "never collected".to_owned());
+fn close_visit(port: &mut Port) -> CommandResult {
+    let (inspection, reason) = (port.case(CONTAINER).no, "never collected".to_owned());
     visit_command(port, "ana", VisitCommand::Close { inspection, reason })
 }
 
@@ -232,14 +232,14 @@ fn add_rule(port: &mut Port, condition: Expr) -> CommandResult {
     port.targeting("analyst", TargetingCommand::AddRule(spec.into()))
 }
 
-fn equals(field: Field, text: &str) -> Expr {
+fn field_equals(field: Field, text: &str) -> Expr {
     let (field, text) = (Expr::Field(field), Expr::String(text.to_owned()));
     Expr::Binary(BinaryOp::Equal, field.into(), text.into())
 }
 
 #[apply(from_v4!)]
 fn a_later_voyage_opens_a_new_visit_with_a_new_draw_if_the_departure_was_never_reported(version: Version) {
-    let mut other_vessel = inbound("2", plan("P2", 12));
+    let mut other_vessel = inbound("2", stowage_plan("P2", 12));
     other_vessel.routing.inbound.as_mut().unwrap().vessel_name = "Baltic Dawn".into();
     // The first visit was either discharged or merely overdue. The container returns with a manifest or a stowage plan,
     // at the same or another terminal.
@@ -251,23 +251,23 @@ fn a_later_voyage_opens_a_new_visit_with_a_new_draw_if_the_departure_was_never_r
         (true, "north", gate_in()),
     ] {
         let mut port = port_without_scan_budget(version);
-        assert_eq!(send(&mut port, BOX, manifest("1")), Stage::Released);
+        assert_eq!(send(&mut port, CONTAINER, manifest("1")), Stage::Released);
         match discharged {
-            true => assert_eq!(send(&mut port, BOX, discharge("1")), Stage::Released),
+            true => assert_eq!(send(&mut port, CONTAINER, discharge("1")), Stage::Released),
             false => port.wait(35 * DAY_MS),
         }
-        let first = port.case(BOX);
-        let body = declaration(BOX, terminal, next.clone());
+        let first = port.case(CONTAINER);
+        let body = declaration(CONTAINER, terminal, next.clone());
         assert_eq!(
             port.ledger.scopes_of(&body),
             [Scope::Terminal(terminal.parse().unwrap())]
         );
-        let stage = send_at(&mut port, BOX, terminal, next.clone());
-        let second = port.case(BOX);
+        let stage = send_at_terminal(&mut port, CONTAINER, terminal, next.clone());
+        let second = port.case(CONTAINER);
         assert!(second.no > first.no && has_finding(&port, FindingCode::DepartureUnreported));
         match next.goods.is_empty() {
             true => assert_eq!(
-                (stage, blockers(&port, BOX)),
+                (stage, blockers(&port, CONTAINER)),
                 (Stage::Profiled, vec![Blocker::Manifest])
             ),
             false => assert_eq!(
@@ -300,80 +300,91 @@ fn a_later_voyage_opens_a_new_visit_with_a_new_draw_if_the_departure_was_never_r
 #[apply(from_v4!)]
 fn manifest_for_another_voyage_does_not_clear_outstanding_controls(version: Version) {
     let mut port = port_without_scan_budget(version);
-    send(&mut port, BOX, manifest("1"));
-    send(&mut port, BOX, discharge("1"));
-    port.refer(BOX, Channel::Examination).unwrap();
-    let held = port.case(BOX).no;
+    send(&mut port, CONTAINER, manifest("1"));
+    send(&mut port, CONTAINER, discharge("1"));
+    port.refer(CONTAINER, Channel::Examination).unwrap();
+    let held = port.case(CONTAINER).no;
     assert_eq!(
-        port.ledger.scopes_of(&declaration(BOX, "south", manifest("2"))).len(),
+        port.ledger
+            .scopes_of(&declaration(CONTAINER, "south", manifest("2")))
+            .len(),
         2
     );
     assert_eq!(
-        (send(&mut port, BOX, manifest("2")), port.case(BOX).no),
+        (send(&mut port, CONTAINER, manifest("2")), port.case(CONTAINER).no),
         (Stage::Queued, held)
     );
     assert_eq!(
-        blockers(&port, BOX),
+        blockers(&port, CONTAINER),
         [Blocker::Contradiction, Blocker::Scan, Blocker::Examination]
     );
     // A gate-in proves that the container had left the terminal.
-    send(&mut port, BOX, gate_in());
-    assert_eq!((port.case(BOX).no, alarms(&port)), (held, vec![format!("exit:{BOX}")]));
+    send(&mut port, CONTAINER, gate_in());
+    assert_eq!(
+        (port.case(CONTAINER).no, alarms(&port)),
+        (held, vec![format!("exit:{CONTAINER}")])
+    );
     port.assert_consistent();
 }
 
 #[apply(from_v4!)]
 fn neither_a_partners_manifest_nor_another_terminals_gate_ends_a_visit(version: Version) {
     let mut port = port_without_scan_budget(version);
-    send(&mut port, BOX, manifest("1"));
-    send(&mut port, BOX, discharge("1"));
-    let no = port.case(BOX).no;
-    assert_eq!(port.ledger.scopes_of(&declaration(BOX, "south", gate_in())).len(), 2);
+    send(&mut port, CONTAINER, manifest("1"));
+    send(&mut port, CONTAINER, discharge("1"));
+    let no = port.case(CONTAINER).no;
+    assert_eq!(
+        port.ledger.scopes_of(&declaration(CONTAINER, "south", gate_in())).len(),
+        2
+    );
     let mut partner_manifest = manifest("X7");
-    let reference = MessageReference::write(&["M"], "PARTNER", Some("X7"));
+    let reference = MessageReference::format(&["M"], "PARTNER", Some("X7"));
     partner_manifest.document.as_mut().unwrap().reference = Some(reference.into());
-    send(&mut port, BOX, partner_manifest);
-    assert_eq!(port.case(BOX).no, no);
+    send(&mut port, CONTAINER, partner_manifest);
+    assert_eq!(port.case(CONTAINER).no, no);
     port.assert_consistent();
 }
 
 #[apply(from_v4!)]
 fn a_discharge_from_another_vessel_right_after_a_departure_opens_a_visit(version: Version) {
     let mut port = port_without_scan_budget(version);
-    send(&mut port, BOX, manifest("1"));
-    port.depart(BOX).unwrap();
-    assert_eq!(send_at(&mut port, BOX, "south", discharge("2")), Stage::Profiled);
+    send(&mut port, CONTAINER, manifest("1"));
+    port.depart(CONTAINER).unwrap();
+    assert_eq!(
+        send_at_terminal(&mut port, CONTAINER, "south", discharge("2")),
+        Stage::Profiled
+    );
 }
 
 #[apply(from_v4!)]
 fn late_discharge_report_does_not_end_transit_and_closing_visit_raises_alarm(version: Version) {
     let mut port = port_without_scan_budget(version);
-    send(&mut port, BOX, manifest("1"));
-    port.refer(BOX, Channel::Scan).unwrap();
-    permit(&mut port, false).unwrap();
-    exit(&mut port, Collector::default()).unwrap();
-    send(&mut port, BOX, discharge("1"));
-    assert!(port.case(BOX).visit.is_in_transit());
-    close(&mut port).unwrap();
-    assert_eq!(alarms(&port), [format!("alone:{BOX}")]);
+    send(&mut port, CONTAINER, manifest("1"));
+    port.refer(CONTAINER, Channel::Scan).unwrap();
+    permit_move(&mut port, false).unwrap();
+    record_exit(&mut port, Collector::default()).unwrap();
+    send(&mut port, CONTAINER, discharge("1"));
+    assert!(port.case(CONTAINER).visit.is_in_transit());
+    close_visit(&mut port).unwrap();
+    assert_eq!(alarms(&port), [format!("alone:{CONTAINER}")]);
     port.assert_consistent();
 }
 
 #[apply(from_v4!)]
 fn bill_linked_after_find_stops_its_containers_and_agency_hold_survives_seizure(version: Version) {
     let mut port = port_without_scan_budget(version);
-    send(&mut port, SECOND, manifest("1"));
-    send(&mut port, BOX, cuscar("no bill", COFFEE, 12));
-    port.refer(BOX, Channel::Examination).unwrap();
-    port.examine(BOX, true).unwrap();
-    port.adjudicate(BOX, Ruling::Seize).unwrap();
-    send(&mut port, BOX, manifest("1"));
-    assert_eq!(blockers(&port, SECOND), [Blocker::RelatedFind]);
-    place_stop(&mut port, "eva", &stop_key(Agency::Police, BOX)).unwrap();
-    let (inspection, reason) = (port.case(BOX).no, "to the depot".to_owned());
+    send(&mut port, CONTAINER_2, manifest("1"));
+    send(&mut port, CONTAINER, cuscar("no bill", COFFEE, 12));
+    port.refer(CONTAINER, Channel::Examination).unwrap();
+    port.examine(CONTAINER, true).unwrap();
+    port.adjudicate(CONTAINER, Ruling::Seize).unwrap();
+    send(&mut port, CONTAINER, manifest("1"));
+    assert_eq!(blockers(&port, CONTAINER_2), [Blocker::RelatedFind]);
+    place_stop(&mut port, "eva", &stop_key(Agency::Police, CONTAINER)).unwrap();
+    let (inspection, reason) = (port.case(CONTAINER).no, "to the depot".to_owned());
     let removal = port.external("ben", ExternalBody::AuthorizeRemoval { inspection, reason });
     assert_eq!(
-        (removal, port.depart(BOX)),
+        (removal, port.depart(CONTAINER)),
         (Err(RefusalReason::ControlOutstanding), Err(RefusalReason::NotReleased))
     );
     port.assert_consistent();
@@ -382,9 +393,9 @@ fn bill_linked_after_find_stops_its_containers_and_agency_hold_survives_seizure(
 #[apply(from_v4!)]
 fn unread_text_in_noop_amendment_blocks_release_and_pending_ruling_survives_discharge(version: Version) {
     let mut port = port_without_scan_budget(version);
-    send(&mut port, BOX, manifest("1"));
+    send(&mut port, CONTAINER, manifest("1"));
     let amend = ExternalBody::Amend {
-        equipment: id(BOX),
+        equipment: id(CONTAINER),
         amendment: Default::default(),
         declaration: Some(manifest("1").into()),
         replaces: None,
@@ -395,48 +406,51 @@ fn unread_text_in_noop_amendment_blocks_release_and_pending_ruling_survives_disc
         )],
     };
     port.external("tos", amend).unwrap();
-    assert_eq!(blockers(&port, BOX), [Blocker::UnreadText]);
-    port.refer(BOX, Channel::Examination).unwrap();
-    port.examine(BOX, true).unwrap();
+    assert_eq!(blockers(&port, CONTAINER), [Blocker::UnreadText]);
+    port.refer(CONTAINER, Channel::Examination).unwrap();
+    port.examine(CONTAINER, true).unwrap();
     let release = ExternalBody::Decide {
-        inspection: port.case(BOX).no,
+        inspection: port.case(CONTAINER).no,
         ruling: Ruling::Release,
         reason: "a permitted quantity".to_owned(),
-        facts: port.case(BOX).facts_version(),
+        facts: port.case(CONTAINER).facts_version(),
         alone: false,
         salt: [7; 16],
     };
     assert_eq!(port.external("ana", release.clone()), Ok(Answer::AwaitsOfficer));
-    send(&mut port, BOX, discharge("1"));
+    send(&mut port, CONTAINER, discharge("1"));
     port.external("ben", release).unwrap();
-    assert_eq!(port.stage(BOX), Stage::Released);
+    assert_eq!(port.stage(CONTAINER), Stage::Released);
     port.assert_consistent();
 }
 
 #[apply(from_v4!)]
 fn a_refused_announcement_leaves_the_earlier_visit_open(version: Version) {
     let mut port = port_without_scan_budget(version);
-    send(&mut port, BOX, manifest("1"));
-    send(&mut port, BOX, discharge("1"));
-    let (before, entries) = (port.case(BOX), port.leaves.len());
+    send(&mut port, CONTAINER, manifest("1"));
+    send(&mut port, CONTAINER, discharge("1"));
+    let (before, entries) = (port.case(CONTAINER), port.leaves.len());
     let too_large = Manifest {
         goods: vec![GoodsItem::default(); 1000],
         ..manifest("2")
     };
-    let refused = port.external("tos", declaration(BOX, "north", too_large));
+    let refused = port.external("tos", declaration(CONTAINER, "north", too_large));
     assert_eq!(refused, Err(RefusalReason::InvalidArgument));
-    assert_eq!((port.case(BOX), port.leaves.len()), (before, entries));
+    assert_eq!((port.case(CONTAINER), port.leaves.len()), (before, entries));
     port.assert_consistent();
 }
 
 #[apply(from_v4!)]
 fn rollover_to_another_terminal_keeps_inspection_and_reevaluates_rules(version: Version) {
     let mut port = port_without_scan_budget(version);
-    add_rule(&mut port, equals(Field::Voyage, "2")).unwrap();
-    assert_eq!(send(&mut port, BOX, manifest("1")), Stage::Released);
-    let no = port.case(BOX).no;
-    assert_eq!(send_at(&mut port, BOX, "south", manifest("2")), Stage::Queued);
-    let case = port.case(BOX);
+    add_rule(&mut port, field_equals(Field::Voyage, "2")).unwrap();
+    assert_eq!(send(&mut port, CONTAINER, manifest("1")), Stage::Released);
+    let no = port.case(CONTAINER).no;
+    assert_eq!(
+        send_at_terminal(&mut port, CONTAINER, "south", manifest("2")),
+        Stage::Queued
+    );
+    let case = port.case(CONTAINER);
     assert_eq!(
         (case.no, case.terminal.as_str(), case.routing().inbound),
         (no, "south", vessel_call("2"))
@@ -447,23 +461,26 @@ fn rollover_to_another_terminal_keeps_inspection_and_reevaluates_rules(version: 
 #[apply(from_v4!)]
 fn a_partners_voyage_number_and_a_loading_order_belong_to_the_same_visit(version: Version) {
     let mut port = port_without_scan_budget(version);
-    add_rule(&mut port, equals(Field::Direction, "transhipment")).unwrap();
-    send(&mut port, BOX, manifest("1"));
-    let no = port.case(BOX).no;
+    add_rule(&mut port, field_equals(Field::Direction, "transhipment")).unwrap();
+    send(&mut port, CONTAINER, manifest("1"));
+    let no = port.case(CONTAINER).no;
     port.wait(20 * DAY_MS);
-    assert_eq!(send(&mut port, BOX, inbound("X7", plan("P", 12))), Stage::Released);
-    assert_eq!(send(&mut port, BOX, discharge("X7")), Stage::Released);
+    assert_eq!(
+        send(&mut port, CONTAINER, inbound("X7", stowage_plan("P", 12))),
+        Stage::Released
+    );
+    assert_eq!(send(&mut port, CONTAINER, discharge("X7")), Stage::Released);
     let loading = Routing {
         direction: Some(Direction::Export),
         outbound: vessel_call("9"),
         ..Routing::default()
     };
     assert_eq!(
-        send(&mut port, BOX, report("edifact/coprar/d95b", loading)),
+        send(&mut port, CONTAINER, report("edifact/coprar/d95b", loading)),
         Stage::Queued
     );
-    assert_eq!(port.case(BOX).no, no);
-    let calls = calls(&port.ledger, |_| true);
+    assert_eq!(port.case(CONTAINER).no, no);
+    let calls = vessel_calls(&port.ledger, |_| true);
     let summaries = calls.iter().map(|vessel| {
         (
             vessel.call.voyage.as_str(),
@@ -473,7 +490,10 @@ fn a_partners_voyage_number_and_a_loading_order_belong_to_the_same_visit(version
     });
     assert_eq!(
         Vec::from_iter(summaries),
-        [("9", true, Progress::Selected), ("X7", false, Progress::Selected)]
+        [
+            ("9", true, ClearanceProgress::Selected),
+            ("X7", false, ClearanceProgress::Selected)
+        ]
     );
     port.assert_consistent();
 }
@@ -486,10 +506,10 @@ fn arrival_makes_container_ready_and_empty_return_or_late_report_opens_no_visit(
         ..announcement(manifest("1"))
     };
     port.external("tos", ExternalBody::Announce(at_sea)).unwrap();
-    send(&mut port, BOX, discharge("1"));
-    assert!(port.case(BOX).ready_at <= port.ledger.now());
-    assert_eq!(port.withdraw(BOX), Err(RefusalReason::WrongStage));
-    port.depart(BOX).unwrap();
+    send(&mut port, CONTAINER, discharge("1"));
+    assert!(port.case(CONTAINER).ready_at <= port.ledger.now());
+    assert_eq!(port.withdraw(CONTAINER), Err(RefusalReason::WrongStage));
+    port.depart(CONTAINER).unwrap();
     for report in [
         discharge("1"),
         Manifest {
@@ -498,17 +518,17 @@ fn arrival_makes_container_ready_and_empty_return_or_late_report_opens_no_visit(
         },
     ] {
         let joins_ended_visit = !report.empty && port.ledger.is_rule_active(Rule::ReportsAreReconciled);
-        match port.external("tos", declaration(BOX, "north", report)).unwrap() {
+        match port.external("tos", declaration(CONTAINER, "north", report)).unwrap() {
             Answer::Announced { stage, .. } if joins_ended_visit => assert_eq!(stage, Stage::Departed),
             answer => assert_eq!((answer, joins_ended_visit), (Answer::Done, false)),
         }
-        assert_eq!(port.ledger.open_inspection(&id(BOX)), None);
+        assert_eq!(port.ledger.open_inspection(&id(CONTAINER)), None);
     }
     assert_eq!(
-        (send(&mut port, BOX, gate_in()), blockers(&port, BOX)),
+        (send(&mut port, CONTAINER, gate_in()), blockers(&port, CONTAINER)),
         (Stage::Profiled, vec![Blocker::Manifest])
     );
-    assert_eq!(port.case(BOX).routing().direction, Some(Direction::Export));
+    assert_eq!(port.case(CONTAINER).routing().direction, Some(Direction::Export));
     port.assert_consistent();
 }
 
@@ -518,30 +538,30 @@ fn container_planned_empty_but_reported_full_needs_manifest_and_review(version: 
         let mut port = port_without_scan_budget(version);
         let empty = Manifest {
             empty: true,
-            ..inbound("1", plan("P", 0))
+            ..inbound("1", stowage_plan("P", 0))
         };
-        assert_eq!(send(&mut port, BOX, empty), Stage::Released);
+        assert_eq!(send(&mut port, CONTAINER, empty), Stage::Released);
         let mut full = discharge("1");
         (full.routing.full, full.gross_mass_g) = (true, mass);
-        send(&mut port, BOX, full);
-        assert_eq!(blockers(&port, BOX), [Blocker::Contradiction, Blocker::Manifest]);
-        assert!(port.adjudicate(BOX, Ruling::Release).is_err());
-        assert_eq!(send(&mut port, BOX, manifest("1")), Stage::UnderReview);
+        send(&mut port, CONTAINER, full);
+        assert_eq!(blockers(&port, CONTAINER), [Blocker::Contradiction, Blocker::Manifest]);
+        assert!(port.adjudicate(CONTAINER, Ruling::Release).is_err());
+        assert_eq!(send(&mut port, CONTAINER, manifest("1")), Stage::UnderReview);
         port.assert_consistent();
     }
 }
 
 #[apply(from_v4!)]
 fn different_goods_after_departure_raise_alarm_only_for_same_voyage(version: Version) {
-    for (voyage, expected) in [("1", vec![format!("late:{BOX}")]), ("2", vec![])] {
+    for (voyage, expected) in [("1", vec![format!("late:{CONTAINER}")]), ("2", vec![])] {
         let mut port = port_without_scan_budget(version);
-        send(&mut port, BOX, manifest("1"));
-        port.depart(BOX).unwrap();
+        send(&mut port, CONTAINER, manifest("1"));
+        port.depart(CONTAINER).unwrap();
         let mut rifles = manifest(voyage);
         rifles.goods[0].commodity_code = "930330".into();
         send_late(&mut port, rifles);
         let joins_ended_visit = voyage == "1" && port.ledger.is_rule_active(Rule::ReportsAreReconciled);
-        assert_eq!(port.ledger.open_inspection(&id(BOX)).is_none(), joins_ended_visit);
+        assert_eq!(port.ledger.open_inspection(&id(CONTAINER)).is_none(), joins_ended_visit);
         assert_eq!(alarms(&port), expected);
         port.assert_consistent();
     }
@@ -552,8 +572,8 @@ fn release_is_blocked_by_other_destination_port_or_unread_text(version: Version)
     let mut port = port_without_scan_budget(version);
     let mut on_board = manifest("1");
     on_board.routing.direction = Some(Direction::RemainingOnBoard);
-    assert_eq!(send(&mut port, SECOND, on_board), Stage::UnderReview);
-    assert_eq!(blockers(&port, SECOND), [Blocker::OtherPort]);
+    assert_eq!(send(&mut port, CONTAINER_2, on_board), Stage::UnderReview);
+    assert_eq!(blockers(&port, CONTAINER_2), [Blocker::OtherPort]);
 
     let unread = |manifest| Announcement {
         findings: vec![Finding::new(
@@ -568,35 +588,43 @@ fn release_is_blocked_by_other_destination_port_or_unread_text(version: Version)
         ..manifest("1")
     };
     // None of these documents becomes a declaration, but the ledger must still account for their content.
-    for later in [unread(manifest("1")), unread(plan("P", 12)), announcement(other_party)] {
+    for later in [
+        unread(manifest("1")),
+        unread(stowage_plan("P", 12)),
+        announcement(other_party),
+    ] {
         let mut port = port_without_scan_budget(version);
-        assert_eq!(send(&mut port, BOX, manifest("1")), Stage::Released);
+        assert_eq!(send(&mut port, CONTAINER, manifest("1")), Stage::Released);
         let is_screened = later.findings.is_empty() && port.ledger.is_rule_active(Rule::ReportsAreReconciled);
         port.external("tos", ExternalBody::Announce(later)).unwrap();
         if is_screened {
             // The additional party is stored in a report. As with a watch list imported later, the release remains
             // valid until the selector finds a hit.
-            assert!(port.case(BOX).documents().any(|document| !document.parties.is_empty()));
+            assert!(
+                port.case(CONTAINER)
+                    .documents()
+                    .any(|document| !document.parties.is_empty())
+            );
             assert_eq!(
-                (port.profile_and_select(BOX), blockers(&port, BOX)),
+                (port.profile_and_select(CONTAINER), blockers(&port, CONTAINER)),
                 (Stage::Released, vec![])
             );
-            assert_eq!(port.select(BOX, watchlist_hit_inputs()), Stage::UnderReview);
+            assert_eq!(port.select(CONTAINER, watchlist_hit_inputs()), Stage::UnderReview);
             port.assert_consistent();
             continue;
         }
         assert_eq!(
-            (port.profile_and_select(BOX), blockers(&port, BOX)),
+            (port.profile_and_select(CONTAINER), blockers(&port, CONTAINER)),
             (Stage::UnderReview, vec![Blocker::UnreadText])
         );
-        port.adjudicate(BOX, Ruling::Release).unwrap();
+        port.adjudicate(CONTAINER, Ruling::Release).unwrap();
         port.assert_consistent();
     }
 }
 
 #[apply(from_v4!)]
 fn plan_description_superseded_by_manifest_is_not_silently_dropped(version: Version) {
-    let mut cars = plan("P", 12);
+    let mut cars = stowage_plan("P", 12);
     cars.goods = vec![GoodsItem {
         description: "USED CARS".into(),
         ..GoodsItem::default()
@@ -604,13 +632,13 @@ fn plan_description_superseded_by_manifest_is_not_silently_dropped(version: Vers
     for documents in [[cars.clone(), manifest("1")], [manifest("1"), cars]] {
         let mut port = port_without_scan_budget(version);
         for document in documents {
-            send(&mut port, BOX, document);
+            send(&mut port, CONTAINER, document);
         }
         // Since version 5 the stowage plan is stored and screened, so no element is unused.
-        let kept = port.ledger.is_rule_active(Rule::ReportsAreReconciled);
+        let is_plan_stored = port.ledger.is_rule_active(Rule::ReportsAreReconciled);
         let mentions_cars = |packed: &PackedManifest| packed.goods.iter().any(|item| item.description == "USED CARS");
-        assert!(!kept || port.case(BOX).documents().any(mentions_cars));
-        assert_eq!(has_finding(&port, FindingCode::ElementUnused), !kept);
+        assert!(!is_plan_stored || port.case(CONTAINER).documents().any(mentions_cars));
+        assert_eq!(has_finding(&port, FindingCode::ElementUnused), !is_plan_stored);
     }
 }
 
@@ -618,10 +646,10 @@ fn plan_description_superseded_by_manifest_is_not_silently_dropped(version: Vers
 fn identical_consignments_are_summed_if_declarant_or_bill_differs(version: Version) {
     let consignment = |number: &str, declarant: &str| Manifest {
         parties: vec![party(PartyRole::Declarant, declarant)],
-        ..goods("wco-dm/3.6", number, COFFEE, 9, "BR")
+        ..goods_document("wco-dm/3.6", number, COFFEE, 9, "BR")
     };
     let mut other_bill = inbound("1", cuscar("M2", COFFEE, 12));
-    other_bill.document.as_mut().unwrap().reference = Some(MessageReference::write(&["M2"], "LINE", Some("1")).into());
+    other_bill.document.as_mut().unwrap().reference = Some(MessageReference::format(&["M2"], "LINE", Some("1")).into());
     other_bill.routing.bills = manifest("7").routing.bills;
     for (documents, tonnes) in [
         (
@@ -634,17 +662,20 @@ fn identical_consignments_are_summed_if_declarant_or_bill_differs(version: Versi
         ),
         (vec![consignment("K-3", "A"), consignment("MRN-1", "A")], 9),
         (
-            vec![plan("P", 14), consignment("K-3", "A"), consignment("R-88", "B")],
+            vec![stowage_plan("P", 14), consignment("K-3", "A"), consignment("R-88", "B")],
             18,
         ),
         (vec![manifest("1"), other_bill], 24),
     ] {
         let mut port = port_without_scan_budget(version);
         for document in documents {
-            send(&mut port, BOX, document);
+            send(&mut port, CONTAINER, document);
         }
-        assert_eq!(port.case(BOX).manifest.declared_mass_g(), Some(tonnes * 1_000_000));
-        assert_eq!(port.stage(BOX), Stage::Released);
+        assert_eq!(
+            port.case(CONTAINER).manifest.declared_mass_g(),
+            Some(tonnes * 1_000_000)
+        );
+        assert_eq!(port.stage(CONTAINER), Stage::Released);
     }
 }
 
@@ -661,54 +692,58 @@ fn each_agency_lifts_its_own_hold_and_the_last_one_restores_the_release(version:
         port.external("admin", ExternalBody::GrantRole { grant, reason })
             .unwrap();
     }
-    let (food, police) = (stop_key(Agency::FoodSafety, BOX), stop_key(Agency::Police, BOX));
+    let (food, police) = (
+        stop_key(Agency::FoodSafety, CONTAINER),
+        stop_key(Agency::Police, CONTAINER),
+    );
     place_stop(&mut port, "eva", &food).unwrap();
     assert_eq!(
-        (send(&mut port, BOX, manifest("1")), blockers(&port, BOX)),
+        (send(&mut port, CONTAINER, manifest("1")), blockers(&port, CONTAINER)),
         (Stage::UnderReview, vec![Blocker::Stop])
     );
     place_stop(&mut port, "person/cop", &police).unwrap();
     assert_eq!(
-        port.adjudicate(BOX, Ruling::Release),
+        port.adjudicate(CONTAINER, Ruling::Release),
         Err(RefusalReason::ControlOutstanding)
     );
     for other in ["person/cop", "person/officer"] {
         assert_eq!(lift_stop(&mut port, other, &food), Err(RefusalReason::OtherAgency));
     }
-    let customs = stop_key(Agency::Customs, BOX);
+    let customs = stop_key(Agency::Customs, CONTAINER);
     assert_eq!(
         place_stop(&mut port, "person/cop", &customs),
         Err(RefusalReason::OtherAgency)
     );
     lift_with_two_officers(&mut port, &food);
-    assert_eq!(port.depart(BOX), Err(RefusalReason::NotReleased));
+    assert_eq!(port.depart(CONTAINER), Err(RefusalReason::NotReleased));
     lift_with_two_officers(&mut port, &police);
-    assert_eq!(port.stage(BOX), Stage::Released);
-    assert_eq!(port.leaves.last().unwrap().event.clearance(), Some(true));
+    assert_eq!(port.stage(CONTAINER), Stage::Released);
+    assert_eq!(port.leaves.last().unwrap().event.clearance_change(), Some(true));
     // A customs watch-list hit still blocks release after the other agency lifts its hold.
     place_stop(&mut port, "eva", &food).unwrap();
-    port.select(BOX, watchlist_hit_inputs());
+    port.select(CONTAINER, watchlist_hit_inputs());
     lift_with_two_officers(&mut port, &food);
-    assert_eq!(port.stage(BOX), Stage::UnderReview);
+    assert_eq!(port.stage(CONTAINER), Stage::UnderReview);
     port.assert_consistent();
 }
 
 #[apply(from_v4!)]
 fn a_hold_on_a_bill_stops_its_containers_whenever_and_however_they_are_announced(version: Version) {
     let mut port = port_without_scan_budget(version);
-    send(&mut port, BOX, manifest("1"));
-    send(&mut port, THIRD, manifest("2"));
+    send(&mut port, CONTAINER, manifest("1"));
+    send(&mut port, CONTAINER_3, manifest("2"));
     let key = stop_key(Agency::Customs, "B-1");
     place_stop(&mut port, "ana", &key).unwrap();
-    send(&mut port, SECOND, manifest("1"));
-    port.withdraw(BOX).unwrap();
-    send(&mut port, BOX, cuscar("without its bill", COFFEE, 12));
-    let stopped =
-        |port: &Port| [BOX, SECOND, THIRD].map(|container| blockers(port, container).contains(&Blocker::Stop));
+    send(&mut port, CONTAINER_2, manifest("1"));
+    port.withdraw(CONTAINER).unwrap();
+    send(&mut port, CONTAINER, cuscar("without its bill", COFFEE, 12));
+    let stopped = |port: &Port| {
+        [CONTAINER, CONTAINER_2, CONTAINER_3].map(|container| blockers(port, container).contains(&Blocker::Stop))
+    };
     assert_eq!(stopped(&port), [true, true, false]);
     port.assert_consistent();
     lift_with_two_officers(&mut port, &key);
-    assert_eq!((stopped(&port), port.stage(SECOND)), ([false; 3], Stage::Released));
+    assert_eq!((stopped(&port), port.stage(CONTAINER_2)), ([false; 3], Stage::Released));
     port.assert_consistent();
     // Re-derivation fails if the log omits the hold on one of the containers.
     let mut forged = port.leaves.clone();
@@ -717,7 +752,7 @@ fn a_hold_on_a_bill_stops_its_containers_whenever_and_however_they_are_announced
         .position(|leaf| matches!(leaf.event, Event::StopApplied { .. }));
     forged.remove(applied.unwrap());
     assert!(
-        crate::replay::rederive(&forged)
+        crate::replay::verify_by_replay(&forged)
             .unwrap_err()
             .contains("requires the entry agency_hold_applied")
     );
@@ -726,40 +761,43 @@ fn a_hold_on_a_bill_stops_its_containers_whenever_and_however_they_are_announced
 #[apply(from_v4!)]
 fn find_stops_other_containers_on_bill_until_officer_rules_on_each(version: Version) {
     let mut port = port_without_scan_budget(version);
-    for container in [BOX, SECOND] {
+    for container in [CONTAINER, CONTAINER_2] {
         send(&mut port, container, manifest("1"));
     }
-    port.refer(BOX, Channel::Examination).unwrap();
-    port.examine(BOX, true).unwrap();
+    port.refer(CONTAINER, Channel::Examination).unwrap();
+    port.examine(CONTAINER, true).unwrap();
     assert_eq!(
-        (port.stage(SECOND), blockers(&port, SECOND)),
+        (port.stage(CONTAINER_2), blockers(&port, CONTAINER_2)),
         (Stage::Held, vec![Blocker::RelatedFind])
     );
-    port.adjudicate(SECOND, Ruling::Release).unwrap();
-    port.adjudicate(BOX, Ruling::Seize).unwrap();
+    port.adjudicate(CONTAINER_2, Ruling::Release).unwrap();
+    port.adjudicate(CONTAINER, Ruling::Seize).unwrap();
     assert_eq!(
-        send(&mut port, SECOND, discharge("1")),
+        send(&mut port, CONTAINER_2, discharge("1")),
         Stage::Released,
         "a seizure must not count as a new find"
     );
-    assert_eq!(send(&mut port, THIRD, manifest("1")), Stage::UnderReview);
-    port.adjudicate(THIRD, Ruling::Hold).unwrap();
-    port.examine(THIRD, true).unwrap();
-    assert_eq!(port.stage(SECOND), Stage::Held, "a second find stops it again");
+    assert_eq!(send(&mut port, CONTAINER_3, manifest("1")), Stage::UnderReview);
+    port.adjudicate(CONTAINER_3, Ruling::Hold).unwrap();
+    port.examine(CONTAINER_3, true).unwrap();
+    assert_eq!(port.stage(CONTAINER_2), Stage::Held, "a second find stops it again");
     port.assert_consistent();
 }
 
 #[apply(from_v4!)]
 fn permit_allows_round_trip_and_raises_alarm_only_if_arrival_is_overdue(version: Version) {
     let mut port = port_without_scan_budget(version);
-    send(&mut port, BOX, manifest("1"));
-    send(&mut port, BOX, discharge("1"));
-    port.refer(BOX, Channel::Scan).unwrap();
-    let inspection = port.case(BOX).no;
-    permit(&mut port, true).unwrap();
+    send(&mut port, CONTAINER, manifest("1"));
+    send(&mut port, CONTAINER, discharge("1"));
+    port.refer(CONTAINER, Channel::Scan).unwrap();
+    let inspection = port.case(CONTAINER).no;
+    permit_move(&mut port, true).unwrap();
     for destination in ["scanner", "north"] {
         for _ in 0..2 {
-            assert_eq!(exit(&mut port, Collector::default()), Ok(Answer::Moving { inspection }));
+            assert_eq!(
+                record_exit(&mut port, Collector::default()),
+                Ok(Answer::Moving { inspection })
+            );
         }
         let deadlines = Deadlines {
             manifest_ms: DAY_MS,
@@ -776,27 +814,29 @@ fn permit_allows_round_trip_and_raises_alarm_only_if_arrival_is_overdue(version:
             }]
         ));
         assert_eq!(
-            port.ledger.scopes_of(&declaration(BOX, destination, gate_in())).len(),
+            port.ledger
+                .scopes_of(&declaration(CONTAINER, destination, gate_in()))
+                .len(),
             1
         );
-        send_at(&mut port, BOX, destination, gate_in());
-        let case = port.case(BOX);
+        send_at_terminal(&mut port, CONTAINER, destination, gate_in());
+        let case = port.case(CONTAINER);
         assert_eq!((case.no, case.terminal.as_str()), (inspection, destination));
         assert_eq!(
-            (blockers(&port, BOX), alarms_after(&port, 2 * HOUR_MS)),
+            (blockers(&port, CONTAINER), alarms_after(&port, 2 * HOUR_MS)),
             (vec![Blocker::Scan], vec![])
         );
     }
     assert_eq!(
-        (alarms(&port), port.case(BOX).routing().direction),
+        (alarms(&port), port.case(CONTAINER).routing().direction),
         (vec![], Some(Direction::Import))
     );
     // The permit has been consumed. A new permit is cancelled by a hold.
-    assert_eq!(port.case(BOX).visit.permit, None);
-    permit(&mut port, false).unwrap();
-    port.hold(BOX).unwrap();
+    assert_eq!(port.case(CONTAINER).visit.permit, None);
+    permit_move(&mut port, false).unwrap();
+    port.hold(CONTAINER).unwrap();
     assert!(matches!(
-        exit(&mut port, Collector::default()),
+        record_exit(&mut port, Collector::default()),
         Ok(Answer::Exit { free: false, .. })
     ));
     port.assert_consistent();
@@ -825,15 +865,15 @@ fn suspect_collector_raises_alarm_after_exit_and_name_is_not_logged_in_plaintext
     ];
     for suspect in suspects {
         let mut port = port_without_scan_budget(version);
-        send(&mut port, BOX, manifest("1"));
-        let no = port.case(BOX).no;
+        send(&mut port, CONTAINER, manifest("1"));
+        let no = port.case(CONTAINER).no;
         assert!(matches!(
-            exit(&mut port, driver.clone()),
+            record_exit(&mut port, driver.clone()),
             Ok(Answer::Exit { free: true, .. })
         ));
         assert_eq!(alarms(&port), [""; 0]);
-        exit(&mut port, suspect).unwrap();
-        assert_eq!(alarms(&port), [format!("collector:{BOX}")]);
+        record_exit(&mut port, suspect).unwrap();
+        assert_eq!(alarms(&port), [format!("collector:{CONTAINER}")]);
         assert_eq!(port.rebuild_from_log(no).visit.collectors.len(), 2);
         let contains_name = |leaf: &Leaf| leaf.bytes().windows(7).any(|part| part == b"Brellik");
         assert!(!port.leaves.iter().any(contains_name));
@@ -844,20 +884,20 @@ fn suspect_collector_raises_alarm_after_exit_and_name_is_not_logged_in_plaintext
 #[apply(from_v4!)]
 fn closing_a_visit_releases_nothing_and_the_next_one_inherits_its_controls(version: Version) {
     let mut port = port_without_scan_budget(version);
-    send(&mut port, BOX, manifest("1"));
-    send(&mut port, BOX, discharge("1"));
-    port.select(BOX, watchlist_hit_inputs());
-    let no = port.case(BOX).no;
-    close(&mut port).unwrap();
+    send(&mut port, CONTAINER, manifest("1"));
+    send(&mut port, CONTAINER, discharge("1"));
+    port.select(CONTAINER, watchlist_hit_inputs());
+    let no = port.case(CONTAINER).no;
+    close_visit(&mut port).unwrap();
     assert_eq!(
         (port.rebuild_from_log(no).stage, alarms(&port)),
-        (Stage::Closed, vec![format!("alone:{BOX}")])
+        (Stage::Closed, vec![format!("alone:{CONTAINER}")])
     );
-    send(&mut port, BOX, manifest("2"));
-    assert!(blockers(&port, BOX).contains(&Blocker::WatchlistHit));
-    port.refer(BOX, Channel::Examination).unwrap();
-    port.examine(BOX, true).unwrap();
-    assert_eq!(close(&mut port), Err(RefusalReason::WrongStage));
+    send(&mut port, CONTAINER, manifest("2"));
+    assert!(blockers(&port, CONTAINER).contains(&Blocker::WatchlistHit));
+    port.refer(CONTAINER, Channel::Examination).unwrap();
+    port.examine(CONTAINER, true).unwrap();
+    assert_eq!(close_visit(&mut port), Err(RefusalReason::WrongStage));
     port.assert_consistent();
 }
 
@@ -873,7 +913,7 @@ fn version_3_needs_routing_stripped_from_manifests_and_rejects_routing_rules(ver
         parties: vec![party(PartyRole::Consignee, "Nordlicht")],
         ..manifest("1")
     };
-    let refused = port.external("tos", declaration(BOX, "north", routed.clone()));
+    let refused = port.external("tos", declaration(CONTAINER, "north", routed.clone()));
     assert_eq!(refused, Err(RefusalReason::VersionNotActive));
     let mut body = port.commands.last().unwrap().body.clone();
     body.downgrade_to(Version::V3);
@@ -881,19 +921,19 @@ fn version_3_needs_routing_stripped_from_manifests_and_rejects_routing_rules(ver
 
     let mut port = port_without_scan_budget(version);
     add_rule(&mut port, in_bills).unwrap();
-    assert_eq!(send(&mut port, BOX, routed), Stage::Queued);
-    assert_eq!(send(&mut port, SECOND, manifest("2")), Stage::Released);
+    assert_eq!(send(&mut port, CONTAINER, routed), Stage::Queued);
+    assert_eq!(send(&mut port, CONTAINER_2, manifest("2")), Stage::Released);
 }
 
 #[apply(from_v4!)]
 fn visit_command_leaf_and_state_encodings_are_stable(version: Version) {
     let mut port = port_without_scan_budget(version);
     let (first_command, first_leaf) = (port.commands.len(), port.leaves.len());
-    for container in [BOX, SECOND] {
+    for container in [CONTAINER, CONTAINER_2] {
         send(&mut port, container, manifest("1"));
     }
     let arrival = VisitCommand::RecordArrival {
-        equipment: id(BOX),
+        equipment: id(CONTAINER),
         terminal: "north".parse().unwrap(),
         mode: ArrivalMode::Discharge,
     };
@@ -901,27 +941,27 @@ fn visit_command_leaf_and_state_encodings_are_stable(version: Version) {
     let key = stop_key(Agency::Police, "B-1");
     place_stop(&mut port, "eva", &key).unwrap();
     lift_with_two_officers(&mut port, &key);
-    port.refer(SECOND, Channel::Examination).unwrap();
-    port.examine(SECOND, true).unwrap();
-    permit(&mut port, true).unwrap();
-    let (inspection, reason) = (port.case(BOX).no, "no truck".to_owned());
+    port.refer(CONTAINER_2, Channel::Examination).unwrap();
+    port.examine(CONTAINER_2, true).unwrap();
+    permit_move(&mut port, true).unwrap();
+    let (inspection, reason) = (port.case(CONTAINER).no, "no truck".to_owned());
     visit_command(&mut port, "ana", VisitCommand::CancelPermit { inspection, reason }).unwrap();
-    permit(&mut port, false).unwrap();
+    permit_move(&mut port, false).unwrap();
     let collector = Collector {
         parties: vec![party(PartyRole::Haulier, "Vantrel Transport")],
         identity_check: IdentityCheck::Passed,
         ..Collector::default()
     };
-    exit(&mut port, collector).unwrap();
-    close(&mut port).unwrap();
-    place_stop(&mut port, "eva", &stop_key(Agency::FoodSafety, SECOND)).unwrap();
-    let (inspection, status) = (port.case(SECOND).no, NqrStatus::Alarm);
+    record_exit(&mut port, collector).unwrap();
+    close_visit(&mut port).unwrap();
+    place_stop(&mut port, "eva", &stop_key(Agency::FoodSafety, CONTAINER_2)).unwrap();
+    let (inspection, status) = (port.case(CONTAINER_2).no, NqrStatus::Alarm);
     visit_command(&mut port, "ana", VisitCommand::ReportNqr { inspection, status }).unwrap();
     port.assert_consistent();
 
     let mut tags = BTreeSet::new();
-    let is_new = |leaf: &&Leaf| to_bytes(&leaf.event)[0] >= 140 && tags.insert(to_bytes(&leaf.event)[0]);
-    let leaves = port.leaves[first_leaf..].iter().filter(is_new);
+    let is_first_of_kind = |leaf: &&Leaf| to_bytes(&leaf.event)[0] >= 140 && tags.insert(to_bytes(&leaf.event)[0]);
+    let leaves = port.leaves[first_leaf..].iter().filter(is_first_of_kind);
     let leaves = Vec::from_iter(leaves.map(|leaf| (leaf.event.kind().to_owned(), leaf.clone())));
     port.compare_golden(Version::V4, "visit-leaves.hex", &leaves);
     for (name, leaf) in &leaves {
@@ -939,7 +979,7 @@ fn visit_command_leaf_and_state_encodings_are_stable(version: Version) {
     port.compare_golden(
         Version::V4,
         "visit.hex",
-        &[("visit".to_owned(), port.case(SECOND).visit.clone())],
+        &[("visit".to_owned(), port.case(CONTAINER_2).visit.clone())],
     );
 }
 
@@ -953,13 +993,13 @@ fn controls_do_not_depend_on_order_of_vessel_call_documents(version: Version) {
             .prop_map(|repeats| [Vec::from_iter((0..4).map(|item| (item, 7, 1, item % 2 == 0))), repeats].concat())
             .prop_shuffle()
     )| {
-        let containers = [BOX, SECOND, THIRD];
+        let containers = [CONTAINER, CONTAINER_2, CONTAINER_3];
         let mut port = port_without_scan_budget(version);
         // Only the plan names the port of loading. The second container's plan contradicts its manifest.
-        add_rule(&mut port, equals(Field::LoadingPort, "ECGYE")).unwrap();
+        add_rule(&mut port, field_equals(Field::LoadingPort, "ECGYE")).unwrap();
         let planned = |container| {
-            let mut plan = inbound("1", plan("P", if container == SECOND { 30 } else { 12 }));
-            plan.routing.loading_port = if container == THIRD { "ECGYE" } else { "BRSSZ" }.into();
+            let mut plan = inbound("1", stowage_plan("P", if container == CONTAINER_2 { 30 } else { 12 }));
+            plan.routing.loading_port = if container == CONTAINER_3 { "ECGYE" } else { "BRSSZ" }.into();
             plan
         };
         let (mut declared, mut opened) = ([false; 3], BTreeSet::<InspectionNo>::new());
@@ -983,8 +1023,8 @@ fn controls_do_not_depend_on_order_of_vessel_call_documents(version: Version) {
         }
         let stages = containers.map(|container| port.profile_and_select(container));
         prop_assert_eq!((stages, opened.len()), ([Stage::Released, Stage::UnderReview, Stage::Queued], 3));
-        prop_assert_eq!(port.pass(THIRD, SCANNING_LANE), Ok(Stage::Released));
-        let calls = calls(&port.ledger, |_| true);
+        prop_assert_eq!(port.pass(CONTAINER_3, SCANNING_LANE), Ok(Stage::Released));
+        let calls = vessel_calls(&port.ledger, |_| true);
         prop_assert!(calls.len() == 1 && calls[0].containers.iter().all(|item| !item.expected));
         port.assert_consistent();
     });

@@ -75,7 +75,7 @@ impl Port {
     }
 
     /// Asserts that a snapshot and a log replay both reproduce the ledger's webhooks.
-    fn check_webhooks(&self) {
+    fn assert_webhooks_consistent(&self) {
         assert_eq!(from_bytes::<Ledger>(&to_bytes(&self.ledger)).as_ref(), Ok(&self.ledger));
         let mut replayed = Ledger::new();
         for leaf in &self.leaves {
@@ -107,7 +107,7 @@ fn a_webhook_starts_after_its_own_entry_and_names_and_urls_are_unique(version: V
         port.add_webhook(&name, &name, None).unwrap();
     }
     assert_eq!(port.add_webhook("other", "b", None), Err(TooMany));
-    port.check_webhooks();
+    port.assert_webhooks_consistent();
 }
 
 #[apply(from_v3!)]
@@ -130,7 +130,7 @@ fn replay_never_advances_cursor_and_ignores_stale_progress(version: Version) {
     port.advance_webhook(first_run, 50);
     port.suspend_webhook(first_run);
     assert_eq!((port.webhook().cursor.0, port.webhook().suspended), (10, None));
-    port.check_webhooks();
+    port.assert_webhooks_consistent();
 }
 
 #[apply(from_v3!)]
@@ -143,7 +143,7 @@ fn a_suspension_raises_the_alarm_until_a_replay_or_the_removal(version: Version)
     port.suspend_webhook(port.webhook().run);
     port.webhook_command("tos", WebhookCommand::Remove).unwrap();
     assert!(!port.has_webhook_alarm());
-    port.check_webhooks();
+    port.assert_webhooks_consistent();
 }
 
 #[apply(from_v3!)]
@@ -157,10 +157,12 @@ fn a_replaced_secret_signs_during_the_overlap_and_secrets_in_use_cannot_be_erase
     port.rotate_webhook(2, 1000).unwrap();
     let (now, webhook) = (port.ledger.now().0, port.webhook());
     assert_eq!(
-        webhook.overlap(Timestamp(now + 999)).map(|(secret, _)| secret),
+        webhook
+            .unexpired_previous_secret(Timestamp(now + 999))
+            .map(|(secret, _)| secret),
         Some(SECRET)
     );
-    assert_eq!(webhook.overlap(Timestamp(now + 1000)), None);
+    assert_eq!(webhook.unexpired_previous_secret(Timestamp(now + 1000)), None);
     assert_eq!(erase(&mut port), Err(InvalidArgument));
     port.rotate_webhook(3, 0).unwrap();
     assert_eq!(Vec::from_iter(port.ledger.webhooks().secrets()), [Digest([3; 32])]);
@@ -172,7 +174,7 @@ fn a_restore_suspends_webhooks_and_earlier_entries_keep_their_origin(version: Ve
     let mut port = port_with_webhook(version);
     let mut first_entries = vec![EntryNo(0)];
     for number in [2, 3] {
-        port.ledger = port.ledger.detached();
+        port.ledger = port.ledger.clone_for_restore();
         let (size, root) = (port.ledger.log().size(), port.ledger.log().root());
         let restore = ClusterCommand::Restore {
             cluster: ClusterId([number; 16]),
@@ -190,7 +192,7 @@ fn a_restore_suspends_webhooks_and_earlier_entries_keep_their_origin(version: Ve
     assert_eq!(Vec::from_iter(origins.iter().map(|item| item.cluster.0[0])), [1, 2, 3]);
     assert!(origins.is_sorted_by(|a, b| a.since < b.since), "{origins:?}");
     assert_eq!(origin(EntryNo(first_entries[1].0 - 1)), origins[0]);
-    port.check_webhooks();
+    port.assert_webhooks_consistent();
 }
 
 #[apply(from_v3!)]
@@ -200,7 +202,10 @@ fn a_release_is_superseded_by_a_hold_and_by_the_end_of_the_visit(version: Versio
         if port.announce(container, "NL") != Stage::Released {
             assert_eq!(port.pass(container, PASSIVE_LANE), Ok(Stage::Released));
         }
-        let release = port.leaves.iter().rfind(|leaf| leaf.event.clearance() == Some(true));
+        let release = port
+            .leaves
+            .iter()
+            .rfind(|leaf| leaf.event.clearance_change() == Some(true));
         let release = release.unwrap().event.clone();
         assert!(!port.ledger.is_superseded_release(&release));
         if hold {

@@ -17,18 +17,18 @@ use super::equipment::Equipment;
 use super::goods::{Goods, Placement};
 use super::header::Header;
 use super::notes::Notes;
-use super::parties::{self, PartyCollector, Salt, role_of};
+use super::parties::{self, PartyCollector, SaltSource, role_of};
 use super::ports::Itinerary;
 use super::references::References;
-use super::routing::{BILL_LEN_MIN, Bills, Route, collect_bills, country_of, routing};
+use super::routing::{BILL_LEN_MIN, Bills, Route, build_routing, collect_bills, country_of};
 use super::segment::{Segment, truncate_chars};
 use crate::error::ReadError;
-use crate::interchange::{Action, Function, Item, MessageType, SkipReason};
+use crate::interchange::{Action, Item, MessageFunction, MessageType, SkipReason};
 use crate::limits::{Budget, ENTRY_OVERHEAD_BYTES};
 
 /// The group that the next segment belongs to.
 #[derive(Debug, Default, Clone, Copy, PartialEq, Eq)]
-enum Group {
+enum SegmentGroup {
     #[default]
     Header,
     Equipment(usize),
@@ -52,14 +52,14 @@ struct Consignment {
     equipment: BTreeSet<usize>,
     goods: Vec<Goods>,
     /// The number of goods items that list a container.
-    placed_items: usize,
+    assigned_item_count: usize,
     /// The stated total masses of the consignment.
     total: Goods,
     /// More bills follow under the same CNI, so `total` may include their goods.
     has_next_bill: bool,
     bills: Bills,
     /// The document number of CNI.
-    document: Option<Bill>,
+    cni_document: Option<Bill>,
     /// The consignment follows another bill under the same CNI.
     has_previous_bill: bool,
     /// Segment position of the first bill with each qualifier. References before that position also apply to later
@@ -97,26 +97,26 @@ impl Consignment {
             .is_some_and(|total| total.abs_diff(sum) > total / 100)
         {
             let detail = "the gross mass of a consignment is not the sum of its goods items, and was not used";
-            self.notes.add(FindingCode::ElementUnused, "MEA", detail);
+            self.notes.add_finding(FindingCode::ElementUnused, "MEA", detail);
         }
     }
 
     fn is_trailing_bill(&self) -> bool {
-        self.has_previous_bill && self.goods.is_empty() && !self.is_placed()
+        self.has_previous_bill && self.goods.is_empty() && !self.has_container()
     }
 
-    fn places_all_goods(&self) -> bool {
-        !self.goods.is_empty() && self.placed_items == self.goods.len()
+    fn all_goods_have_containers(&self) -> bool {
+        !self.goods.is_empty() && self.assigned_item_count == self.goods.len()
     }
 
-    fn is_placed(&self) -> bool {
+    fn has_container(&self) -> bool {
         !self.equipment.is_empty() || self.goods.iter().any(|goods| !goods.placements.is_empty())
     }
 }
 
 /// The contents of one container.
 #[derive(Debug, Default)]
-struct Load {
+struct ContainerLoad {
     goods: Vec<GoodsItem>,
     /// The bill of lading for each entry in `goods`.
     bills: Vec<Option<BillNo>>,
@@ -127,9 +127,9 @@ struct Load {
 
 #[derive(Debug, Default)]
 pub(super) struct Cuscar {
-    group: Group,
+    group: SegmentGroup,
     equipment: Vec<Equipment>,
-    by_number: HashMap<String, usize>,
+    equipment_by_number: HashMap<String, usize>,
     /// Equipment with no EQD so far. Maps its index to the number of consignments at its first mention.
     awaiting_eqd: BTreeMap<usize, usize>,
     /// Parties of the whole message, such as the carrier.
@@ -151,11 +151,12 @@ impl Cuscar {
         segment: &Segment<'_>,
         header: &mut Header<'_>,
         budget: &mut Budget,
-        salt: Salt<'_>,
+        salt: SaltSource<'_>,
     ) -> Result<(), ReadError> {
         self.process_values(segment, header, budget)?;
         let (group, is_nad) = (self.group, segment.tag() == "NAD");
-        if let (true, Group::Equipment(index), Some(consignment)) = (is_nad, group, self.consignments.last_mut()) {
+        if let (true, SegmentGroup::Equipment(index), Some(consignment)) = (is_nad, group, self.consignments.last_mut())
+        {
             // The party has to be screened with the container that it follows.
             consignment.equipment.insert(index);
         }
@@ -163,11 +164,11 @@ impl Cuscar {
             // A party after the last EQD may apply to all containers.
             (_, None) if is_nad => (&mut self.parties, &mut header.notes),
             (_, Some(consignment)) if is_nad => (&mut consignment.parties, &mut consignment.notes),
-            (Group::Equipment(index), _) => {
+            (SegmentGroup::Equipment(index), _) => {
                 let equipment = &mut self.equipment[index];
                 (&mut equipment.parties, &mut equipment.notes)
             }
-            (Group::Header, _) | (_, None) => (&mut self.parties, &mut header.notes),
+            (SegmentGroup::Header, _) | (_, None) => (&mut self.parties, &mut header.notes),
             (_, Some(consignment)) => match consignment.goods.last_mut() {
                 Some(goods) => (&mut goods.remarks, &mut goods.notes),
                 None => (&mut consignment.remarks, &mut consignment.notes),
@@ -177,7 +178,7 @@ impl Cuscar {
         match segment.tag() {
             "NAD" => parties.add_nad(segment, role_of(segment.qualifier())),
             "TDT" => parties.add_component(segment, (4, 3), PartyRole::Carrier),
-            "FTX" if is_container_number_text(segment) && group == Group::Goods => {}
+            "FTX" if is_container_number_text(segment) && group == SegmentGroup::Goods => {}
             _ => _ = parties.add_remark(segment),
         }
         notes.record_unused(segment);
@@ -194,11 +195,11 @@ impl Cuscar {
         let in_consignment = !self.consignments.is_empty();
         if segment.tag() == "LOC" {
             match self.group {
-                Group::Header => {}
-                Group::Equipment(index) => self.equipment[index].itinerary.process_loc(segment, header.ports),
+                SegmentGroup::Header => {}
+                SegmentGroup::Equipment(index) => self.equipment[index].itinerary.process_loc(segment, header.ports),
                 // One goods item's foreign port of discharge does not apply to the other items.
-                Group::Goods if !header.ports.is_here(&segment.place()) => {}
-                Group::Consignment | Group::Goods => {
+                SegmentGroup::Goods if !header.ports.is_local(&segment.place()) => {}
+                SegmentGroup::Consignment | SegmentGroup::Goods => {
                     self.current_consignment().itinerary.process_loc(segment, header.ports)
                 }
             }
@@ -213,11 +214,11 @@ impl Cuscar {
                 }
                 // An EQD at the end of the message may describe the container of an earlier consignment.
                 let belongs_to_earlier = first_mention.is_some_and(|count| count < self.consignments.len())
-                    && self.current_consignment().places_all_goods();
+                    && self.current_consignment().all_goods_have_containers();
                 if in_consignment && !belongs_to_earlier {
                     self.current_consignment().equipment.insert(index);
                 }
-                self.group = Group::Equipment(index);
+                self.group = SegmentGroup::Equipment(index);
             }
             ("CNT", kind @ ("16" | "10")) if !in_consignment => {
                 segment.set_once(
@@ -230,10 +231,11 @@ impl Cuscar {
                 self.begin_consignment(None, header, budget)?;
                 let number = segment.code(1, 0);
                 let is_sequence_number = number.len() < BILL_LEN_MIN || number.parse() == Ok(self.cni_count);
-                self.current_consignment().document = unread::bill(number, false).filter(|_| !is_sequence_number);
+                self.current_consignment().cni_document =
+                    unread::parse_bill(number, false).filter(|_| !is_sequence_number);
             }
             // Under one CNI, each further bill of lading begins with its reference.
-            ("RFF", kind @ ("BM" | "BH" | "MB")) if self.group == Group::Goods => {
+            ("RFF", kind @ ("BM" | "BH" | "MB")) if self.group == SegmentGroup::Goods => {
                 let last = self.consignments.len() - 1;
                 self.current_consignment().has_next_bill = true;
                 let master = match self.current_consignment() {
@@ -243,7 +245,7 @@ impl Cuscar {
                 let mut bills = if kind == "MB" {
                     Bills::default()
                 } else {
-                    self.current_consignment().bills.masters(kind == "BH")
+                    self.current_consignment().bills.inherited_masters(kind == "BH")
                 };
                 budget.manifest_bytes.add(bills.len() * ENTRY_OVERHEAD_BYTES)?;
                 collect_bills(segment, &mut bills);
@@ -255,25 +257,25 @@ impl Cuscar {
                 for party in common.iter().flat_map(|(_, parties)| parties) {
                     budget
                         .manifest_bytes
-                        .add(ENTRY_OVERHEAD_BYTES + parties::value_of(party).len())?;
+                        .add(ENTRY_OVERHEAD_BYTES + parties::identity_text(party).len())?;
                 }
                 let earlier = self.current_consignment();
                 // If the CNI number just repeats the first bill, it is not a master bill for the next consignment.
                 let document = earlier
-                    .document
+                    .cni_document
                     .clone()
                     .filter(|bill| kind != "MB" && !earlier.bills.contains(&bill.number));
                 let mut first_bills = earlier.first_bill_positions.clone();
                 let first = *first_bills.entry(kind.into()).or_insert(segment.position);
                 first_bills.retain(|_, position| *position <= first);
-                let references = earlier.notes.references.before(first);
+                let references = earlier.notes.references.seen_before(first);
                 self.begin_consignment(master, header, budget)?;
                 let next = self.current_consignment();
-                (next.common_parties, next.bills, next.document) = (common, bills, document);
+                (next.common_parties, next.bills, next.cni_document) = (common, bills, document);
                 (next.has_previous_bill, next.first_bill_positions) = (true, first_bills);
                 next.notes.merge_references(&references, budget)?;
             }
-            ("RFF", kind @ ("BM" | "BH" | "MB")) if self.group == Group::Consignment => {
+            ("RFF", kind @ ("BM" | "BH" | "MB")) if self.group == SegmentGroup::Consignment => {
                 let consignment = self.current_consignment();
                 collect_bills(segment, &mut consignment.bills);
                 consignment
@@ -285,7 +287,7 @@ impl Cuscar {
                 }
             }
             ("RFF", "AAQ" | "EQ") if in_consignment && !segment.get(0, 1).is_empty() => {
-                self.place(segment.text(0, 1, 35), None, segment, budget)?;
+                self.assign_to_container(segment.text(0, 1, 35), None, segment, budget)?;
             }
             ("GID", _) => {
                 if !in_consignment {
@@ -294,39 +296,39 @@ impl Cuscar {
                 budget.goods.add(1)?;
                 let consignment = self.current_consignment();
                 consignment.goods.push(Goods::new(segment, consignment.origin.clone()));
-                self.group = Group::Goods;
+                self.group = SegmentGroup::Goods;
             }
             ("SGP", number) if in_consignment && !number.is_empty() => {
-                self.place(segment.text(0, 0, 35), segment.get(1, 0).parse().ok(), segment, budget)?;
+                self.assign_to_container(segment.text(0, 0, 35), segment.get(1, 0).parse().ok(), segment, budget)?;
             }
             // One national profile puts the container number in FTX instead of EQD.
-            ("FTX", _) if self.group == Group::Goods && is_container_number_text(segment) => {
-                header.notes.add(
+            ("FTX", _) if self.group == SegmentGroup::Goods && is_container_number_text(segment) => {
+                header.notes.add_finding(
                     FindingCode::ElementMisplaced,
                     "FTX",
                     "a container number stands in free text",
                 );
-                self.place(segment.text(3, 0, 35), None, segment, budget)?;
+                self.assign_to_container(segment.text(3, 0, 35), None, segment, budget)?;
             }
             ("SGP", _) => segment.flag_unused(),
             ("TDT", "20") if header.message.type_name() == "IFCSUM" && header.vessel_call(false).is_none() => {
                 header.process_segment(segment)
             }
-            ("TDT", "20") if self.group != Group::Header => segment.flag_unused(),
+            ("TDT", "20") if self.group != SegmentGroup::Header => segment.flag_unused(),
             (tag, qualifier) => match self.group {
-                Group::Header => header.process_segment(segment),
-                Group::Equipment(index) => {
+                SegmentGroup::Header => header.process_segment(segment),
+                SegmentGroup::Equipment(index) => {
                     self.equipment[index].process_segment(segment, MessageType::Cuscar, header.ports)
                 }
-                Group::Consignment if (tag, qualifier) == ("LOC", "27") => {
+                SegmentGroup::Consignment if (tag, qualifier) == ("LOC", "27") => {
                     self.current_consignment().origin = country_of(&segment.place()).unwrap_or_default();
                 }
-                Group::Consignment if tag == "LOC" => {
+                SegmentGroup::Consignment if tag == "LOC" => {
                     self.current_consignment().route.process_loc(segment, header.ports)
                 }
-                Group::Consignment if tag == "MEA" => self.current_consignment().total.process_segment(segment),
-                Group::Consignment => collect_bills(segment, &mut self.current_consignment().bills),
-                Group::Goods => {
+                SegmentGroup::Consignment if tag == "MEA" => self.current_consignment().total.process_segment(segment),
+                SegmentGroup::Consignment => collect_bills(segment, &mut self.current_consignment().bills),
+                SegmentGroup::Goods => {
                     if let Some(goods) = self.current_consignment().goods.last_mut() {
                         goods.process_segment(segment);
                     }
@@ -357,7 +359,7 @@ impl Cuscar {
             route,
             ..Consignment::default()
         });
-        self.group = Group::Consignment;
+        self.group = SegmentGroup::Consignment;
         Ok(())
     }
 
@@ -370,13 +372,13 @@ impl Cuscar {
     ) -> Result<usize, ReadError> {
         let raw_number = truncate_chars(raw_number, 35);
         let number = EquipmentId::new(raw_number).map_or_else(|_| raw_number.to_owned(), |id| id.to_string());
-        if let Some(index) = self.by_number.get(&number).filter(|_| !number.is_empty()) {
+        if let Some(index) = self.equipment_by_number.get(&number).filter(|_| !number.is_empty()) {
             return Ok(*index);
         }
         budget.containers.add(1)?;
         let mut equipment = Equipment::default();
         (equipment.segment, equipment.raw_number) = (segment.position, raw_number.to_owned());
-        self.by_number.insert(number, self.equipment.len());
+        self.equipment_by_number.insert(number, self.equipment.len());
         self.equipment.push(equipment);
         Ok(self.equipment.len() - 1)
     }
@@ -390,7 +392,7 @@ impl Cuscar {
     }
 
     /// Assigns the current goods item to a container, or the whole consignment if outside a goods group.
-    fn place(
+    fn assign_to_container(
         &mut self,
         raw_number: &str,
         packages: Option<u32>,
@@ -402,14 +404,14 @@ impl Cuscar {
             self.awaiting_eqd.insert(index, self.consignments.len());
         }
         self.mark_laden(index);
-        let in_goods = self.group == Group::Goods;
+        let in_goods = self.group == SegmentGroup::Goods;
         let consignment = self.current_consignment();
         match consignment.goods.last_mut().filter(|_| in_goods) {
             Some(goods)
                 if goods.placements.last().is_some_and(|last| last.equipment == index) && packages.is_none() => {}
             Some(goods) => {
-                consignment.placed_items += usize::from(goods.placements.is_empty());
-                goods.place(Placement {
+                consignment.assigned_item_count += usize::from(goods.placements.is_empty());
+                goods.add_placement(Placement {
                     equipment: index,
                     packages,
                     ..Placement::default()
@@ -439,17 +441,17 @@ impl Cuscar {
 
     /// Rejects an amendment that does not identify its containers. Treats a change without goods as an addition, so
     /// that it cannot erase existing goods.
-    fn check_amendment(&self, loads: &[Load], header: &mut Header<'_>) {
+    fn check_amendment(&self, loads: &[ContainerLoad], header: &mut Header<'_>) {
         if !matches!(
             header.message.function,
-            Function::Change | Function::Add | Function::Delete
+            MessageFunction::Change | MessageFunction::Add | MessageFunction::Delete
         ) {
             return;
         }
         let lacks_container = |(index, consignment): (usize, &Consignment)| {
             let may_be_master =
                 consignment.goods.is_empty() && index + 1 < self.consignments.len() && !header.retracts();
-            !(consignment.is_placed() || consignment.is_trailing_bill() || may_be_master)
+            !(consignment.has_container() || consignment.is_trailing_bill() || may_be_master)
         };
         if (loads.is_empty() && self.consignments.is_empty())
             || self.consignments.iter().enumerate().any(lacks_container)
@@ -457,20 +459,20 @@ impl Cuscar {
             let reason = "a change, addition or deletion must name the containers of each consignment in EQD or SGP";
             header.refuse(header.ambiguity_error(reason.to_owned()));
         }
-        let lacks_goods = |(equipment, load): (&Equipment, &Load)| {
+        let lacks_goods = |(equipment, load): (&Equipment, &ContainerLoad)| {
             load.goods.is_empty() && !equipment.empty && equipment.id().is_ok()
         };
         let would_erase =
             loads.iter().all(|load| load.goods.is_empty()) || self.equipment.iter().zip(loads).any(lacks_goods);
-        if header.message.function == Function::Change && would_erase {
-            header.message.function = Function::Add;
+        if header.message.function == MessageFunction::Change && would_erase {
+            header.message.function = MessageFunction::Add;
         }
     }
 
     /// Distributes the goods to the containers. Goods that list no container are assigned only if the choice is
     /// unambiguous.
-    fn distribute_goods(&mut self, notes: &mut Notes, budget: &mut Budget) -> Result<Vec<Load>, ReadError> {
-        if !self.consignments.iter().any(Consignment::is_placed) {
+    fn distribute_goods(&mut self, notes: &mut Notes, budget: &mut Budget) -> Result<Vec<ContainerLoad>, ReadError> {
+        if !self.consignments.iter().any(Consignment::has_container) {
             let is_full = |index: &usize| !self.equipment[*index].empty && self.equipment[*index].id().is_ok();
             let full: BTreeSet<usize> = (0..self.equipment.len()).filter(is_full).collect();
             if self.equipment.len() == 1 || self.consignments.len() == 1 {
@@ -479,14 +481,14 @@ impl Cuscar {
                     .for_each(|entry| entry.equipment.clone_from(&full));
             }
         }
-        let mut loads: Vec<Load> = self.equipment.iter().map(|_| Load::default()).collect();
+        let mut loads: Vec<ContainerLoad> = self.equipment.iter().map(|_| ContainerLoad::default()).collect();
         let mut has_unplaced = false;
-        let last_placed = self.consignments.iter().rposition(Consignment::is_placed);
+        let last_placed = self.consignments.iter().rposition(Consignment::has_container);
         let (mut master_references, mut follows_master) = (References::default(), false);
         for (consignment_index, consignment) in self.consignments.iter_mut().enumerate() {
             consignment.reconcile_total();
-            let is_placed = consignment.is_placed();
-            if !is_placed && consignment.goods.is_empty() {
+            let has_container = consignment.has_container();
+            if !has_container && consignment.goods.is_empty() {
                 // This may be the master bill of the following consignments.
                 self.parties.append(&mut consignment.parties);
                 self.parties.append(&mut consignment.remarks);
@@ -499,16 +501,16 @@ impl Cuscar {
                     true => master_references.extend(&shared.references),
                     false => notes.merge_references(&shared.references, budget)?,
                 }
-            } else if is_placed {
+            } else if has_container {
                 follows_master = false;
                 consignment.notes.merge_references(&master_references, budget)?;
             }
             if let Some(bill) = consignment
-                .document
+                .cni_document
                 .take()
                 .filter(|bill| !consignment.bills.contains(&bill.number))
             {
-                consignment.bills.add_document(bill);
+                consignment.bills.add_cni_bill(bill);
             }
             let mut default_placements = Vec::new();
             for index in &consignment.equipment {
@@ -527,13 +529,13 @@ impl Cuscar {
                     &goods.placements
                 };
                 if placements.is_empty() && !loads.is_empty() {
-                    notes.add(
+                    notes.add_finding(
                         FindingCode::ElementUnused,
                         "GID",
                         "a goods item is in no container (SGP) and was ignored",
                     );
                     has_unplaced = true;
-                    consignment.notes.extend(is_placed.then(unplaced_goods_finding));
+                    consignment.notes.extend(has_container.then(unplaced_goods_finding));
                 }
                 for placement in placements {
                     self.equipment[placement.equipment].notes.merge(&shared, budget)?;
@@ -548,9 +550,11 @@ impl Cuscar {
                             "{} containers share a goods item; its mass was ignored",
                             placements.len()
                         );
-                        self.equipment[placement.equipment]
-                            .notes
-                            .add(FindingCode::SharedManifest, "SGP", detail);
+                        self.equipment[placement.equipment].notes.add_finding(
+                            FindingCode::SharedManifest,
+                            "SGP",
+                            detail,
+                        );
                     }
                     let load = &mut loads[placement.equipment];
                     load.consignments.insert(consignment_index);
@@ -583,7 +587,12 @@ impl Cuscar {
         Ok(loads)
     }
 
-    fn parties_of(&self, equipment: &mut Equipment, load: &Load, budget: &mut Budget) -> Result<Vec<Party>, ReadError> {
+    fn parties_of(
+        &self,
+        equipment: &mut Equipment,
+        load: &ContainerLoad,
+        budget: &mut Budget,
+    ) -> Result<Vec<Party>, ReadError> {
         let consignment_parties = load.consignments.iter().flat_map(|index| {
             let consignment = &self.consignments[*index];
             let master = consignment.master.filter(|_| !consignment.has_traders());
@@ -602,19 +611,19 @@ impl Cuscar {
             .chain(&self.parties)
             .chain(&equipment.parties)
             .chain(goods_remarks);
-        parties::combined(all, &mut equipment.notes, budget)
+        parties::merge_unique(all, &mut equipment.notes, budget)
     }
 
     /// Returns the itinerary of each consignment in a container. Adds the container's own if it has no consignments or
     /// mentions this port.
-    fn itineraries(&self, equipment: &Equipment, load: &Load, header: &Header<'_>) -> Vec<Itinerary> {
+    fn itineraries(&self, equipment: &Equipment, load: &ContainerLoad, header: &Header<'_>) -> Vec<Itinerary> {
         let outer = equipment.itinerary.with_defaults(&header.itinerary);
         let mut itineraries = Vec::new();
         for consignment in load.consignments.iter().map(|number| &self.consignments[*number]) {
             let master = consignment.master.map(|master| &self.consignments[master].itinerary);
             // Inherit from an earlier bill under the same CNI only if that bill is not bound for another port.
             let master = master.map(|master| master.with_defaults(&outer));
-            let master = master.filter(|master| master.other_port().is_none());
+            let master = master.filter(|master| master.foreign_discharge_port().is_none());
             itineraries.push(consignment.itinerary.with_defaults(master.as_ref().unwrap_or(&outer)));
         }
         if itineraries.is_empty() || equipment.itinerary.includes_local_port() {
@@ -635,15 +644,15 @@ impl Cuscar {
             let detail = "goods name the container, but no EQD describes it";
             self.equipment[*index]
                 .notes
-                .add(FindingCode::ElementMissing, "EQD", detail);
+                .add_finding(FindingCode::ElementMissing, "EQD", detail);
         }
         // An IFTMCS is the bill itself, and need not repeat its number in RFF.
         if header.message.type_name() == "IFTMCS"
             && header.bills.most_specific().next().is_none()
-            && let Some(bill) = unread::bill(header.message.subject(), false)
+            && let Some(bill) = unread::parse_bill(header.message.target_document_number(), false)
             && bill.number.as_str().len() >= BILL_LEN_MIN
         {
-            header.bills.add_document(bill);
+            header.bills.add_cni_bill(bill);
         }
         self.join_trailing_bills(budget)?;
         let loads = self.distribute_goods(&mut header.notes, budget)?;
@@ -651,7 +660,7 @@ impl Cuscar {
         let document = header.document(digest);
         for (mut equipment, mut load) in std::mem::take(&mut self.equipment).into_iter().zip(loads) {
             let itineraries = self.itineraries(&equipment, &load, header);
-            let other_ports: Option<Vec<&str>> = itineraries.iter().map(Itinerary::other_port).collect();
+            let other_ports: Option<Vec<&str>> = itineraries.iter().map(Itinerary::foreign_discharge_port).collect();
             if let Some([port, ..]) = other_ports.as_deref() {
                 let reason = SkipReason::OtherPort((*port).to_owned());
                 header.message.skipped.push(equipment.skipped(reason));
@@ -664,7 +673,7 @@ impl Cuscar {
             budget.manifest_bytes.add(bills * ENTRY_OVERHEAD_BYTES)?;
             equipment.notes.merge_references(&header.notes.references, budget)?;
             let mut deleted = BTreeSet::new();
-            if header.message.function == Function::Delete {
+            if header.message.function == MessageFunction::Delete {
                 deleted.extend(groups.iter().flat_map(|(_, bills)| bills.most_specific()));
                 for outer in [&equipment.bills, &header.bills] {
                     if deleted.is_empty() {
@@ -672,7 +681,7 @@ impl Cuscar {
                     }
                 }
             }
-            let routing = routing(&mut equipment, &groups, header, None);
+            let routing = build_routing(&mut equipment, &groups, header, None);
             let is_outbound = routing.direction == Some(Direction::Export) || equipment.itinerary.is_export();
             let arrival = header.arrival().filter(|_| !is_outbound);
             let parties = self.parties_of(&mut equipment, &load, budget)?;
@@ -710,6 +719,6 @@ impl Cuscar {
 
 /// Returns whether an FTX segment holds only a container number.
 pub(super) fn is_container_number_text(ftx: &Segment<'_>) -> bool {
-    let is_number = |id: EquipmentId| id.as_str().len() == 11 && Iso6346::of(id.as_str()) != Iso6346::Other;
+    let is_number = |id: EquipmentId| id.as_str().len() == 11 && Iso6346::parse(id.as_str()) != Iso6346::Other;
     ftx.qualifier() == "TRA" && ftx.lines(3).count() == 1 && EquipmentId::new(ftx.peek(3, 0)).is_ok_and(is_number)
 }

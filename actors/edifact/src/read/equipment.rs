@@ -13,12 +13,12 @@ use portcullis_domain::visit::IdentityCheck;
 use super::goods::append_description;
 use super::notes::Notes;
 use super::parties::describes_goods;
-use super::ports::{Itinerary, Ports};
-use super::reports::Sites;
+use super::ports::{Itinerary, LocalPorts};
+use super::reports::MoveLocations;
 use super::routing::{Bills, Route, collect_bills};
 use super::segment::{Segment, truncate_chars};
 use crate::error::ReadError;
-use crate::interchange::{Action, DateTime, Item, MessageType, SkipReason, Skipped};
+use crate::interchange::{Action, DateTime, Item, MessageType, SkipReason, SkippedEquipment};
 use crate::limits::Budget;
 
 /// Words in an empty container's description that do not indicate cargo.
@@ -65,12 +65,12 @@ pub(super) struct Equipment {
     seals: Vec<Text>,
     pub(super) route: Route,
     pub(super) itinerary: Itinerary,
-    pub(super) sites: Sites,
+    pub(super) move_locations: MoveLocations,
     /// The number of other containers bundled with this container. The stated mass includes them.
-    attached: u64,
+    attached_count: u64,
     /// Whether the message lists this container more than once.
     repeated: bool,
-    dangerous: Vec<GoodsItem>,
+    dangerous_goods: Vec<GoodsItem>,
     /// Whether subsequent masses and texts belong to the most recent DGS segment.
     in_dgs_group: bool,
     pub(super) moved_at: Option<DateTime>,
@@ -81,7 +81,7 @@ pub(super) struct Equipment {
 
 impl Equipment {
     /// Processes one segment of the equipment group.
-    pub(super) fn process_segment(&mut self, segment: &Segment<'_>, message_type: MessageType, ports: Ports<'_>) {
+    pub(super) fn process_segment(&mut self, segment: &Segment<'_>, message_type: MessageType, ports: LocalPorts<'_>) {
         collect_bills(segment, &mut self.bills);
         match (segment.tag(), segment.qualifier()) {
             ("EQD", qualifier) => {
@@ -117,33 +117,36 @@ impl Equipment {
             ("DTM", "203" | "ACT") if self.moved_at.is_none() => self.executed_at = segment.date_time(&mut self.notes),
             ("TDT", "20") => segment.flag_unused(),
             // Stop one item past the manifest limit, which is enough to reject the container later.
-            ("DGS", _) if self.dangerous.len() <= GOODS_ITEMS_MAX => {
+            ("DGS", _) if self.dangerous_goods.len() <= GOODS_ITEMS_MAX => {
                 self.in_dgs_group = true;
                 let numbers = segment.un_numbers(&mut self.notes);
-                self.dangerous.extend(numbers.is_empty().then(GoodsItem::default));
-                self.dangerous.extend(numbers.into_iter().map(|number| GoodsItem {
+                self.dangerous_goods.extend(numbers.is_empty().then(GoodsItem::default));
+                self.dangerous_goods.extend(numbers.into_iter().map(|number| GoodsItem {
                     dangerous_goods: Some(number),
                     ..GoodsItem::default()
                 }));
             }
             // BAPLIE 3 has the proper shipping name and the technical name as attributes.
             ("ATT", _) if matches!(segment.peek(1, 0), "PSN" | "TNM") => {
-                if let Some(item) = self.dangerous.last_mut() {
+                if let Some(item) = self.dangerous_goods.last_mut() {
                     append_description(&mut item.description, segment.text(2, 3, usize::MAX), &mut self.notes);
                 }
             }
             ("FTX", subject) if describes_goods(segment) => {
-                let dangerous = self.dangerous.last_mut().filter(|_| matches!(subject, "AAD" | "AAC"));
+                let dangerous = self
+                    .dangerous_goods
+                    .last_mut()
+                    .filter(|_| matches!(subject, "AAD" | "AAC"));
                 let description = dangerous.map_or(&mut self.description, |item| &mut item.description);
                 append_description(description, &segment.free_text(), &mut self.notes);
             }
             ("EQA", "CN") if segment.get(1, 0) != self.raw_number => {
-                self.attached += 1;
+                self.attached_count += 1;
                 let detail = format!(
                     "attached container {} was not announced",
                     truncate_chars(segment.get(1, 0), 17)
                 );
-                self.notes.add(FindingCode::ElementUnused, "EQA", detail);
+                self.notes.add_finding(FindingCode::ElementUnused, "EQA", detail);
             }
             _ => {}
         }
@@ -151,7 +154,7 @@ impl Equipment {
 
     pub(super) fn add_seal(&mut self, seal: Text) {
         if self.seals.len() == SEALS_MAX {
-            self.notes.add(
+            self.notes.add_finding(
                 FindingCode::ElementUnused,
                 "SEL",
                 format!("only {SEALS_MAX} seals are kept"),
@@ -172,7 +175,7 @@ impl Equipment {
         duplicate.seals.into_iter().for_each(|seal| self.add_seal(seal));
         self.bills.append(duplicate.bills);
         self.parties.append(&mut duplicate.parties);
-        self.dangerous.append(&mut duplicate.dangerous);
+        self.dangerous_goods.append(&mut duplicate.dangerous_goods);
         self.verified_g = self.verified_g.max(duplicate.verified_g);
         self.with_tare_g = self.with_tare_g.max(duplicate.with_tare_g);
         self.tare_g = self.tare_g.or(duplicate.tare_g);
@@ -183,7 +186,7 @@ impl Equipment {
                 "segment {} lists it again with other ports, which were not screened; read the original",
                 duplicate.segment
             );
-            self.notes.add(FindingCode::TextUnread, "LOC", detail);
+            self.notes.add_finding(FindingCode::TextUnread, "LOC", detail);
         }
         self.notes.merge(&duplicate.notes.take_group_notes(), budget)
     }
@@ -218,7 +221,7 @@ impl Equipment {
         let id = EquipmentId::new(&self.raw_number);
         let numbered_as_container = id
             .as_ref()
-            .is_ok_and(|id| matches!(Iso6346::of(id.as_str()), Iso6346::Number { category: 'U', .. }));
+            .is_ok_and(|id| matches!(Iso6346::parse(id.as_str()), Iso6346::Number { category: 'U', .. }));
         // Container, trailer, swap body.
         if !(matches!(self.qualifier.as_str(), "" | "CN" | "TE" | "SW") || numbered_as_container) {
             return Err(SkipReason::NotAContainer(self.qualifier.clone()));
@@ -226,8 +229,8 @@ impl Equipment {
         id.map_err(|error| SkipReason::Invalid(format!("the container number is invalid: {}; correct it", error.why)))
     }
 
-    pub(super) fn skipped(&self, reason: SkipReason) -> Skipped {
-        Skipped {
+    pub(super) fn skipped(&self, reason: SkipReason) -> SkippedEquipment {
+        SkippedEquipment {
             segment: self.segment,
             written: self.raw_number.clone(),
             reason,
@@ -268,23 +271,23 @@ impl Equipment {
             ..GoodsItem::default()
         });
         // An empty container may hold the residue of dangerous goods.
-        let empty = self.empty && goods.is_empty() && (described.is_none() || !self.dangerous.is_empty());
+        let empty = self.empty && goods.is_empty() && (described.is_none() || !self.dangerous_goods.is_empty());
         // The mass is counted with the goods of the consignments.
         let gross_mass_g = (!goods.is_empty()).then_some(0);
-        let declared = goods.len();
+        let declared_count = goods.len();
         if self.repeated {
             let mut seen = BTreeSet::new();
-            self.dangerous
+            self.dangerous_goods
                 .retain(|item| seen.insert((item.dangerous_goods, item.description.clone())));
         }
-        for candidate in std::mem::take(&mut self.dangerous).into_iter().chain(described) {
-            let repeats = |item: &GoodsItem| {
+        for candidate in std::mem::take(&mut self.dangerous_goods).into_iter().chain(described) {
+            let is_duplicate = |item: &GoodsItem| {
                 candidate
                     .dangerous_goods
                     .is_none_or(|number| item.dangerous_goods == Some(number))
                     && (candidate.description.is_empty() || candidate.description == item.description)
             };
-            if declared > GOODS_ITEMS_MAX || !goods[..declared].iter().any(repeats) {
+            if declared_count > GOODS_ITEMS_MAX || !goods[..declared_count].iter().any(is_duplicate) {
                 let sequence = u32::try_from(goods.len() + 1).unwrap_or(u32::MAX);
                 goods.push(GoodsItem {
                     sequence,
@@ -306,7 +309,7 @@ impl Equipment {
             routing,
         };
         if self.empty && !manifest.empty {
-            self.notes.add(
+            self.notes.add_finding(
                 FindingCode::ValueUnreadable,
                 "EQD",
                 "the container is marked empty, but goods are in it",
@@ -318,7 +321,7 @@ impl Equipment {
                 .or_else(|| self.mass_without_tare(&manifest));
         }
         if manifest.empty {
-            let tare = tare::estimate(&manifest).mass_g.saturating_mul(1 + self.attached);
+            let tare = tare::estimate(&manifest).mass_g.saturating_mul(1 + self.attached_count);
             // A manifest often states the tare as the gross weight of an empty container.
             let total = self.verified_g.max(self.with_tare_g).max(self.cargo_g);
             manifest.gross_mass_g = total
@@ -337,10 +340,13 @@ impl Equipment {
         let gross = self.cargo_g?;
         let net_masses = manifest.goods.iter().filter_map(|item| item.net_mass_g);
         let net = self.net_g.unwrap_or_else(|| net_masses.fold(0, u64::saturating_add));
-        if !self.tare_g.is_some_and(|tare| tare::is_included(gross, tare, net)) {
+        if !self
+            .tare_g
+            .is_some_and(|tare| tare::is_included_in_gross(gross, tare, net))
+        {
             return Some(gross);
         }
-        self.notes.add(
+        self.notes.add_finding(
             FindingCode::ValueSpelling,
             "MEA",
             "the gross weight includes the tare, which was subtracted",
@@ -358,7 +364,7 @@ impl Equipment {
                 total / 1_000,
                 tare / 1_000
             );
-            self.notes.add(FindingCode::MassInconsistent, "MEA", detail);
+            self.notes.add_finding(FindingCode::MassInconsistent, "MEA", detail);
             return None;
         }
         Some(total - tare)

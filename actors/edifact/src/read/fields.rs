@@ -21,12 +21,12 @@ const SMDG: &str = "306";
 
 /// Tracks party groups within a message, to determine which segments may contain personal data.
 #[derive(Debug, Default)]
-pub(super) struct PersonalSegments {
+pub(super) struct PersonalDataTracker {
     in_party: bool,
 }
 
-impl PersonalSegments {
-    pub(super) fn check_next(&mut self, segment: &Segment<'_>, message_type: MessageType) -> bool {
+impl PersonalDataTracker {
+    pub(super) fn next_is_personal(&mut self, segment: &Segment<'_>, message_type: MessageType) -> bool {
         let (tag, qualifier) = (segment.tag(), segment.peek(0, 0));
         self.in_party = match tag {
             "RFF" if matches!(qualifier, "BM" | "BH" | "MB") => false,
@@ -65,7 +65,7 @@ fn is_by_water(tdt: &Segment<'_>, message_type: MessageType) -> bool {
 pub(super) fn vessels<'a>(segment: &'a Segment<'_>) -> impl Iterator<Item = &'a str> {
     // (element, component, minimum length); shorter values are codes. BAPLIE 1.5 has the vessel in the fourth element.
     let positions: &[(usize, usize, usize)] = match (segment.tag(), segment.peek(0, 0)) {
-        _ if segment.personal => &[],
+        _ if segment.is_personal => &[],
         ("TDT", _) if segment.peek(7, 3).is_empty() => &[(7, 0, 1), (7, 2, 4), (7, 4, 4), (3, 0, 4), (3, 3, 1)],
         ("TDT", _) => &[(7, 0, 1), (7, 3, 1)],
         ("RFF", "VM" | "IMO") => &[(0, 1, 1)],

@@ -69,7 +69,7 @@ impl Goods {
     }
 
     /// Records a placement. A DGS group has its own SGP and MEA segments, so a container repeated there adds no goods.
-    pub(super) fn place(&mut self, placement: Placement) {
+    pub(super) fn add_placement(&mut self, placement: Placement) {
         if *self
             .dgs_count_at_placement
             .entry(placement.equipment)
@@ -92,7 +92,7 @@ impl Goods {
             && self.item.gross_mass_g.is_some_and(exceeds)
         {
             let detail = "a goods item names a container twice, and these masses add up to more than its own";
-            self.notes.add(FindingCode::CountDiffers, "SGP", detail);
+            self.notes.add_finding(FindingCode::CountDiffers, "SGP", detail);
         }
     }
 
@@ -114,7 +114,7 @@ impl Goods {
                         let currency = currency.to_ascii_uppercase().into();
                         segment.set_once(&mut self.item.amount, Some(Amount { hundredths, currency }));
                     }
-                    None => self.notes.add(
+                    None => self.notes.add_finding(
                         FindingCode::ValueUnreadable,
                         "MOA",
                         "a value lacks its amount or currency",
@@ -170,7 +170,7 @@ impl Goods {
     fn add_code(&mut self, raw: &str) {
         let code = raw.replace(['.', ' '], "");
         if !(2..=22).contains(&code.len()) || !code.bytes().all(|digit| digit.is_ascii_digit()) {
-            self.notes.add(
+            self.notes.add_finding(
                 FindingCode::CommodityCodeOdd,
                 "CST",
                 "a commodity code is not 2 to 22 digits and was ignored",

@@ -1,18 +1,20 @@
 //! Parses a message header: the message type, its function and the document that it acts on.
 
-use portcullis_domain::document::MANIFEST_FORMAT;
+use portcullis_domain::document::MANIFEST_FORMAT_PREFIX;
 use portcullis_domain::finding::FindingCode;
 use portcullis_domain::id::{Digest, Timestamp};
 use portcullis_domain::manifest::Document;
 use portcullis_domain::routing::{NAME_MAX, VesselCall};
 
 use super::notes::Notes;
-use super::ports::{Itinerary, Ports, VesselTimes};
-use super::reports::Sites;
+use super::ports::{Itinerary, LocalPorts, VesselTimes};
+use super::reports::MoveLocations;
 use super::routing::{Bills, Route, collect_bills};
 use super::segment::{Segment, truncate_chars};
 use crate::error::ReadError;
-use crate::interchange::{DateTime, Envelope, FORWARDING_TYPES, Function, Message, MessageType, SkipReason, Skipped};
+use crate::interchange::{
+    DateTime, Envelope, FORWARDING_TYPES, Message, MessageFunction, MessageType, SkipReason, SkippedEquipment,
+};
 
 /// The message being built, and the state parsed from its header.
 pub(super) struct Header<'a> {
@@ -22,26 +24,26 @@ pub(super) struct Header<'a> {
     /// The ports of the whole message.
     pub(super) route: Route,
     pub(super) itinerary: Itinerary,
-    pub(super) ports: Ports<'a>,
+    pub(super) ports: LocalPorts<'a>,
     pub(super) bills: Bills,
     /// The vessel and voyage of the main transport.
     vessel: Option<VesselCall>,
-    arrival: VesselTimes,
+    vessel_times: VesselTimes,
     /// The vessel and voyage of another transport stage, used if there is no main transport.
     fallback_vessel: Option<VesselCall>,
-    pub(super) sites: Sites,
+    pub(super) move_locations: MoveLocations,
     /// The default time for all moves in the message.
     pub(super) moved_at: Option<DateTime>,
     is_test: bool,
     /// The first error that makes the message unusable.
     pub(super) refusal: Option<ReadError>,
     /// The FTX+OSI code, which distinguishes discharge (`D`) from loading (`L`) in early COARRI guides.
-    pub(super) service: String,
+    pub(super) service_code: String,
     pub(super) notes: Notes,
 }
 
 impl<'a> Header<'a> {
-    pub(super) fn new(unh: &Segment<'_>, envelope: Option<&Envelope>, ports: Ports<'a>) -> Self {
+    pub(super) fn new(unh: &Segment<'_>, envelope: Option<&Envelope>, ports: LocalPorts<'a>) -> Self {
         let name = truncate_chars(unh.get(1, 0), 6).to_ascii_uppercase();
         let types = [
             MessageType::Cuscar,
@@ -50,8 +52,8 @@ impl<'a> Header<'a> {
             MessageType::Codeco,
             MessageType::Coarri,
         ];
-        let (family, known) = match FORWARDING_TYPES.contains(&name.as_str()) {
-            true => (MANIFEST_FORMAT, Some(MessageType::Cuscar)),
+        let (format_prefix, known) = match FORWARDING_TYPES.contains(&name.as_str()) {
+            true => (MANIFEST_FORMAT_PREFIX, Some(MessageType::Cuscar)),
             false => ("edifact/", types.into_iter().find(|known| known.as_str() == name)),
         };
         let message_type = known.unwrap_or(MessageType::Other);
@@ -73,12 +75,12 @@ impl<'a> Header<'a> {
             segment: unh.position,
             reference: unh.code(0, 0).to_owned(),
             message_type,
-            format: format!("{family}{name}/{directory}").to_ascii_lowercase(),
+            format: format!("{format_prefix}{name}/{directory}").to_ascii_lowercase(),
             sender: envelope.map(|unb| unb.sender.id.clone()).unwrap_or_default(),
             recipient: envelope.map(|unb| unb.recipient.id.clone()).unwrap_or_default(),
             document_number: unh.code(0, 0).to_owned(),
             previous_number: None,
-            function: Function::Original,
+            function: MessageFunction::Original,
             issued: None,
             voyage: None,
             items: Vec::new(),
@@ -95,24 +97,24 @@ impl<'a> Header<'a> {
             ports,
             bills: Bills::default(),
             vessel: None,
-            arrival: VesselTimes::default(),
+            vessel_times: VesselTimes::default(),
             fallback_vessel: None,
-            sites: Sites::default(),
+            move_locations: MoveLocations::default(),
             moved_at: None,
             is_test: envelope.is_some_and(|unb| unb.test),
             refusal,
-            service: String::new(),
+            service_code: String::new(),
             notes: Notes::default(),
         }
     }
 
     /// Builds the error for a message whose intent is unclear, located at its BGM segment.
-    pub(super) fn ambiguity_error(&self, why: String) -> ReadError {
+    pub(super) fn ambiguity_error(&self, reason: String) -> ReadError {
         let segment = self
             .document_name
             .as_ref()
             .map_or(self.message.segment, |(position, _)| *position);
-        ReadError::Ambiguous { segment, why }
+        ReadError::Ambiguous { segment, why: reason }
     }
 
     pub(super) fn refuse(&mut self, error: ReadError) {
@@ -122,7 +124,7 @@ impl<'a> Header<'a> {
     /// Processes a segment that precedes the first container or consignment.
     pub(super) fn process_segment(&mut self, segment: &Segment<'_>) {
         let message_type = self.message.message_type;
-        self.arrival
+        self.vessel_times
             .process_segment(segment, message_type, self.ports, &mut self.notes);
         collect_bills(segment, &mut self.bills);
         match (segment.tag(), segment.qualifier()) {
@@ -135,12 +137,12 @@ impl<'a> Header<'a> {
                 self.is_test |= marks_test(segment);
                 self.message.function = match self.parse_function(segment.get(2, 0)) {
                     // A partial stowage plan must not cancel the containers that it omits.
-                    Function::Replace if name == "659" => Function::Change,
+                    MessageFunction::Replace if name == "659" => MessageFunction::Change,
                     function => function,
                 };
             }
             ("DTM", "137") => segment.set_once(&mut self.message.issued, segment.date_time(&mut self.notes)),
-            ("RFF", "ACW") if self.message.function != Function::Original && !segment.get(0, 1).is_empty() => {
+            ("RFF", "ACW") if self.message.function != MessageFunction::Original && !segment.get(0, 1).is_empty() => {
                 segment.set_once(
                     &mut self.message.previous_number,
                     Some(segment.text(0, 1, 70).to_owned()),
@@ -151,7 +153,7 @@ impl<'a> Header<'a> {
             }
             // At the border, at departure, at destination, and the legs of the main carriage (code list 8051).
             ("TDT", "11" | "12" | "13" | "21" | "22" | "23" | "24")
-                if !segment.personal && !segment.peek(1, 0).is_empty() =>
+                if !segment.is_personal && !segment.peek(1, 0).is_empty() =>
             {
                 self.fallback_vessel
                     .get_or_insert_with(|| parse_vessel_call(segment, 7));
@@ -177,9 +179,9 @@ impl<'a> Header<'a> {
             ("LOC", _) => {
                 self.route.process_loc(segment, self.ports);
                 self.itinerary.process_loc(segment, self.ports);
-                self.sites.process_loc(segment, self.ports);
+                self.move_locations.process_loc(segment, self.ports);
             }
-            ("FTX", "OSI") => truncate_chars(segment.get(2, 0), 3).clone_into(&mut self.service),
+            ("FTX", "OSI") => truncate_chars(segment.get(2, 0), 3).clone_into(&mut self.service_code),
             _ => {}
         }
     }
@@ -196,7 +198,7 @@ impl<'a> Header<'a> {
 
     /// Returns the vessel's arrival time at this port, if the containers arrive on that vessel.
     pub(super) fn arrival(&self) -> Option<DateTime> {
-        self.arrival.arrival_time().filter(|_| self.announces_arrival())
+        self.vessel_times.arrival_time().filter(|_| self.announces_arrival())
     }
 
     /// Returns whether the document name code (list 1001) indicates outbound cargo, or `None` if it implies no
@@ -211,7 +213,7 @@ impl<'a> Header<'a> {
 
     /// Returns the main transport's call at this port. Times without an offset are treated as UTC.
     pub(super) fn vessel_call(&self, is_outbound: bool) -> Option<VesselCall> {
-        let (arrival, departure) = self.arrival.port_stay(self.message.message_type, is_outbound);
+        let (arrival, departure) = self.vessel_times.port_stay(self.message.message_type, is_outbound);
         let utc = |at: DateTime| Timestamp(at.utc_ms().unwrap_or(at.local_ms));
         Some(VesselCall {
             arrives_at: arrival.map(utc),
@@ -221,18 +223,18 @@ impl<'a> Header<'a> {
     }
 
     /// Parses a message function (code list 1225). An unknown code rejects the message.
-    fn parse_function(&mut self, code: &str) -> Function {
+    fn parse_function(&mut self, code: &str) -> MessageFunction {
         match code.trim_start_matches('0') {
             // Original, duplicate, final transmission, copy, retransmission.
-            "" | "9" | "7" | "22" | "31" | "35" => Function::Original,
+            "" | "9" | "7" | "22" | "31" | "35" => MessageFunction::Original,
             // Confirmations, additional transmission, provisional, definitive, test; and a national code for an advance manifest.
-            "6" | "42" | "43" | "46" | "47" | "53" | "VSA" => Function::Original,
-            "5" | "18" => Function::Replace,
+            "6" | "42" | "43" | "46" | "47" | "53" | "VSA" => MessageFunction::Original,
+            "5" | "18" => MessageFunction::Replace,
             // Also the change or replacement of one section.
-            "4" | "20" | "21" | "33" | "36" => Function::Change,
-            "2" => Function::Add,
-            "3" | "40" => Function::Delete,
-            "1" | "17" => Function::Cancel,
+            "4" | "20" | "21" | "33" | "36" => MessageFunction::Change,
+            "2" => MessageFunction::Add,
+            "3" | "40" => MessageFunction::Delete,
+            "1" | "17" => MessageFunction::Cancel,
             _ => {
                 let reason = format!(
                     "message function {:?} is none of 9 (original), 5 (replacement), 4 (change), 2 (addition), 3 (deletion) \
@@ -240,7 +242,7 @@ impl<'a> Header<'a> {
                     truncate_chars(code, 3)
                 );
                 self.refuse(self.ambiguity_error(reason));
-                Function::Original
+                MessageFunction::Original
             }
         }
     }
@@ -249,17 +251,17 @@ impl<'a> Header<'a> {
     pub(super) fn check_count(&mut self, label: &str, stated: Option<usize>, count: usize) {
         if let Some(stated) = stated.filter(|stated| *stated != count) {
             let detail = format!("CNT states {stated} {label}, the message has {count}");
-            self.notes.add(FindingCode::CountDiffers, "CNT", detail);
+            self.notes.add_finding(FindingCode::CountDiffers, "CNT", detail);
         }
     }
 
     /// Returns whether the message deletes or cancels its containers.
     pub(super) fn retracts(&self) -> bool {
-        matches!(self.message.function, Function::Delete | Function::Cancel)
+        matches!(self.message.function, MessageFunction::Delete | MessageFunction::Cancel)
     }
 
     pub(super) fn document(&self, digest: Digest) -> Document {
-        let subject = self.message.subject();
+        let subject = self.message.target_document_number();
         Document {
             digest,
             format: self.message.format.as_str().into(),
@@ -274,13 +276,15 @@ impl<'a> Header<'a> {
             .skipped
             .iter_mut()
             .for_each(|entry| entry.reason = reason.clone());
-        message.skipped.extend(message.items.drain(..).map(|item| Skipped {
-            segment: item.segment,
-            written: item.equipment.to_string(),
-            reason: reason.clone(),
-        }));
+        message
+            .skipped
+            .extend(message.items.drain(..).map(|item| SkippedEquipment {
+                segment: item.segment,
+                written: item.equipment.to_string(),
+                reason: reason.clone(),
+            }));
         message.skipped.sort_by_key(|entry| entry.segment);
-        (message.function, message.previous_number) = (Function::Original, None);
+        (message.function, message.previous_number) = (MessageFunction::Original, None);
         message.findings = self.notes.finish();
         self.message
     }
@@ -288,13 +292,13 @@ impl<'a> Header<'a> {
     pub(super) fn finish(mut self) -> Message {
         let refusal = self.refusal.as_ref().map(ToString::to_string);
         if self.is_test {
-            self.notes.add(
+            self.notes.add_finding(
                 FindingCode::ElementUnused,
                 "BGM",
                 "the message is a test, and was not applied",
             );
             if let Some(reason) = refusal {
-                self.notes.add(FindingCode::ValueUnreadable, "BGM", reason);
+                self.notes.add_finding(FindingCode::ValueUnreadable, "BGM", reason);
             }
             return self.skip_all(&SkipReason::Test);
         }
@@ -303,16 +307,16 @@ impl<'a> Header<'a> {
             return self.skip_all(&SkipReason::Invalid(reason));
         }
         if self.document_name.is_none() {
-            self.notes.add(
+            self.notes.add_finding(
                 FindingCode::ElementMissing,
                 "BGM",
                 "the message was read as an original",
             );
         }
         let message = &self.message;
-        if message.items.is_empty() && message.skipped.is_empty() && message.function != Function::Cancel {
+        if message.items.is_empty() && message.skipped.is_empty() && message.function != MessageFunction::Cancel {
             self.notes
-                .add(FindingCode::EquipmentMissing, "EQD", "the message names no container");
+                .add_finding(FindingCode::EquipmentMissing, "EQD", "the message names no container");
         }
         self.message.asides = self.notes.take_screening_texts();
         self.message.findings = self.notes.finish();

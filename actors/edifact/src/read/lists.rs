@@ -14,11 +14,11 @@ use super::fields::is_smdg_code;
 use super::goods::append_description;
 use super::header::Header;
 use super::notes::Notes;
-use super::parties::{self, PartyCollector, Salt, describes_goods, role_of};
-use super::ports::Ports;
+use super::parties::{self, PartyCollector, SaltSource, describes_goods, role_of};
+use super::ports::LocalPorts;
 use super::references::References;
-use super::reports::Report;
-use super::routing::{Route, routing};
+use super::reports::MoveReportKind;
+use super::routing::{Route, build_routing};
 use super::segment::Segment;
 use crate::error::ReadError;
 use crate::interchange::{Action, GateMove, Item, MessageType, SkipReason};
@@ -41,12 +41,12 @@ pub(super) struct EquipmentList {
     parties: Vec<Party>,
     identity_check: IdentityCheck,
     /// The goods items that precede the first container.
-    goods: Vec<Goods>,
+    goods: Vec<HeaderGoods>,
 }
 
 /// A goods description and the containers listed in its SGP segments. If there are none, it applies to all containers.
 #[derive(Default)]
-struct Goods {
+struct HeaderGoods {
     description: Text,
     containers: Vec<EquipmentId>,
     references: References,
@@ -57,10 +57,10 @@ struct Goods {
 fn extract_parties(
     segment: &Segment<'_>,
     mut parties: PartyCollector<'_>,
-    gate_out: Option<&mut IdentityCheck>,
+    gate_out_check: Option<&mut IdentityCheck>,
     in_header: bool,
 ) -> bool {
-    match (segment.tag(), segment.qualifier(), gate_out) {
+    match (segment.tag(), segment.qualifier(), gate_out_check) {
         ("NAD", "GA", Some(_)) => parties.add_nad(segment, PartyRole::Haulier),
         ("NAD", "DR", Some(_)) => parties.add_nad(segment, PartyRole::Driver),
         ("NAD", role, _) if matches!(role, "GA" | "DR") || ROUTINE_ROLES.contains(&role) => {
@@ -90,7 +90,7 @@ fn extract_parties(
             }
             if !known {
                 let detail = "the identity check is neither PASSED nor FAILED, and counts as failed";
-                parties.notes.add(FindingCode::ValueUnreadable, "FTX", detail);
+                parties.notes.add_finding(FindingCode::ValueUnreadable, "FTX", detail);
             }
         }
         _ => return parties.add_remark(segment) && segment.qualifier() != "OSI",
@@ -104,7 +104,7 @@ impl EquipmentList {
         segment: &Segment<'_>,
         header: &mut Header<'_>,
         budget: &mut Budget,
-        salt: Salt<'_>,
+        salt: SaltSource<'_>,
     ) -> Result<(), ReadError> {
         let message_type = header.message.message_type;
         match (segment.tag(), segment.qualifier()) {
@@ -129,8 +129,8 @@ impl EquipmentList {
             ("CNT", "16") => self.stated_count = segment.get(0, 1).parse().ok(),
             _ => {}
         }
-        let report = Report::from_document_name(header);
-        let gate_out = report == Some(Report::GateOut);
+        let report = MoveReportKind::from_document_name(header);
+        let is_gate_out = report == Some(MoveReportKind::GateOut);
         if let Some(equipment) = &mut self.current {
             let parties = PartyCollector {
                 list: &mut equipment.parties,
@@ -140,7 +140,7 @@ impl EquipmentList {
             if !extract_parties(
                 segment,
                 parties,
-                gate_out.then_some(&mut equipment.identity_check),
+                is_gate_out.then_some(&mut equipment.identity_check),
                 false,
             ) {
                 equipment.process_segment(segment, message_type, header.ports);
@@ -148,7 +148,7 @@ impl EquipmentList {
             if segment.tag() == "LOC" {
                 equipment.itinerary.process_loc(segment, header.ports);
                 if report.is_some() {
-                    equipment.sites.process_loc(segment, header.ports);
+                    equipment.move_locations.process_loc(segment, header.ports);
                 }
             }
             equipment.notes.record_unused(segment);
@@ -158,7 +158,7 @@ impl EquipmentList {
                 notes: &mut header.notes,
                 salt,
             };
-            if !extract_parties(segment, parties, gate_out.then_some(&mut self.identity_check), true) {
+            if !extract_parties(segment, parties, is_gate_out.then_some(&mut self.identity_check), true) {
                 self.process_goods(segment, &mut header.notes);
                 header.process_segment(segment);
             }
@@ -178,7 +178,7 @@ impl EquipmentList {
 
     fn process_goods(&mut self, segment: &Segment<'_>, notes: &mut Notes) {
         if segment.tag() == "GID" || (self.goods.is_empty() && describes_goods(segment)) {
-            self.goods.push(Goods::default());
+            self.goods.push(HeaderGoods::default());
         }
         let Some(goods) = self.goods.last_mut() else { return };
         if describes_goods(segment) {
@@ -187,7 +187,7 @@ impl EquipmentList {
             let id = EquipmentId::new(segment.get(0, 0));
             if id
                 .as_ref()
-                .is_ok_and(|id| matches!(Iso6346::of(id.as_str()), Iso6346::Number { .. }))
+                .is_ok_and(|id| matches!(Iso6346::parse(id.as_str()), Iso6346::Number { .. }))
             {
                 segment.text(0, 0, 35);
             }
@@ -202,7 +202,7 @@ impl EquipmentList {
             Some(last) if last.segment != 0 => self.completed.push(last),
             // A cell without EQD is blocked, or holds break bulk.
             Some(cell) if cell.describes_cargo() || !cell.parties.is_empty() => {
-                notes.add(
+                notes.add_finding(
                     FindingCode::ElementUnused,
                     "LOC+147",
                     "a cell has cargo but no container, and was ignored",
@@ -250,17 +250,17 @@ impl EquipmentList {
         &self,
         equipment: &mut Equipment,
         parties: Vec<Party>,
-        report: Option<Report>,
+        report: Option<MoveReportKind>,
         header: &Header<'_>,
         document: &Document,
     ) -> Result<Action, SkipReason> {
         if header.retracts() {
             return Ok(Action::Cancel);
         }
-        let routing = routing(equipment, &[], header, report);
+        let routing = build_routing(equipment, &[], header, report);
         let mut plan = equipment.manifest(document, Vec::new(), routing)?;
         let mut collector = Collector::default();
-        if report == Some(Report::GateOut) {
+        if report == Some(MoveReportKind::GateOut) {
             let checks = [equipment.identity_check, self.identity_check];
             let worst = [IdentityCheck::Failed, IdentityCheck::Passed]
                 .into_iter()
@@ -276,20 +276,20 @@ impl EquipmentList {
             collector,
         };
         Ok(match report {
-            Some(Report::GateIn) => Action::GateIn(gate_move(plan)),
-            Some(Report::GateOut) => Action::GateOut(gate_move(plan)),
-            Some(Report::Loading) => Action::Loaded(gate_move(plan)),
-            Some(Report::Discharge) => Action::Discharged(plan),
-            Some(Report::StatusChange) => Action::StatusChanged(plan),
+            Some(MoveReportKind::GateIn) => Action::GateIn(gate_move(plan)),
+            Some(MoveReportKind::GateOut) => Action::GateOut(gate_move(plan)),
+            Some(MoveReportKind::Loading) => Action::Loaded(gate_move(plan)),
+            Some(MoveReportKind::Discharge) => Action::Discharged(plan),
+            Some(MoveReportKind::StatusChange) => Action::StatusChanged(plan),
             None => Action::Plan(plan),
         })
     }
 
     /// Returns the containers for this port and records the rest as skipped. Duplicates are merged, except in gate
     /// reports, where each is a separate move.
-    fn containers(
+    fn take_local_containers(
         &mut self,
-        report: Option<Report>,
+        report: Option<MoveReportKind>,
         header: &mut Header<'_>,
         budget: &mut Budget,
     ) -> Result<Vec<(EquipmentId, Equipment)>, ReadError> {
@@ -311,14 +311,14 @@ impl EquipmentList {
             let index = *first_index.entry(id.clone()).or_insert(containers.len());
             match containers
                 .get_mut(index)
-                .filter(|_| !matches!(report, Some(Report::GateIn | Report::GateOut)))
+                .filter(|_| !matches!(report, Some(MoveReportKind::GateIn | MoveReportKind::GateOut)))
             {
                 Some((_, first)) => {
                     let detail = format!(
                         "{id} is listed again in segment {}, which was combined with segment {}",
                         equipment.segment, first.segment
                     );
-                    header.notes.add(FindingCode::CountedOnce, "EQD", detail);
+                    header.notes.add_finding(FindingCode::CountedOnce, "EQD", detail);
                     first.merge(equipment, budget)?;
                 }
                 None => containers.push((id, equipment)),
@@ -336,15 +336,15 @@ impl EquipmentList {
         self.begin_equipment(Route::default(), &mut header.notes);
         self.place_goods(budget)?;
         header.check_count("containers", self.stated_count, self.completed.len());
-        let report = Report::from_header(header).unwrap_or_else(|error| {
+        let report = MoveReportKind::from_header(header).unwrap_or_else(|error| {
             header.refuse(error);
             None
         });
         let document = header.document(digest);
-        for (id, mut equipment) in self.containers(report, header, budget)? {
+        for (id, mut equipment) in self.take_local_containers(report, header, budget)? {
             budget.manifest_bytes.add(header.bills.len() * ENTRY_OVERHEAD_BYTES)?;
             equipment.notes.merge_references(&header.notes.references, budget)?;
-            let parties = parties::combined(
+            let parties = parties::merge_unique(
                 equipment.parties.iter().chain(&self.parties),
                 &mut equipment.notes,
                 budget,
@@ -366,14 +366,14 @@ impl EquipmentList {
     }
 }
 
-fn check_discharge_port(ports: Ports<'_>, equipment: &mut Equipment) -> Result<(), SkipReason> {
-    let port = equipment.route.discharge();
+fn check_discharge_port(ports: LocalPorts<'_>, equipment: &mut Equipment) -> Result<(), SkipReason> {
+    let port = equipment.route.discharge_port();
     if ports.is_elsewhere(port) {
         return Err(SkipReason::OtherPort(port.to_owned()));
     }
-    if !ports.0.is_empty() && !ports.is_here(port) {
+    if !ports.0.is_empty() && !ports.is_local(port) {
         let detail = "the port of discharge is missing or no UN/LOCODE; this port was assumed";
-        equipment.notes.add(FindingCode::ElementMissing, "LOC", detail);
+        equipment.notes.add_finding(FindingCode::ElementMissing, "LOC", detail);
     }
     Ok(())
 }

@@ -38,7 +38,7 @@ pub(super) struct GroupNotes {
 }
 
 impl Notes {
-    pub(super) fn add(&mut self, code: FindingCode, field: &'static str, detail: impl Into<String>) {
+    pub(super) fn add_finding(&mut self, code: FindingCode, field: &'static str, detail: impl Into<String>) {
         self.push(Finding::new(code, field, detail));
     }
 
@@ -68,7 +68,7 @@ impl Notes {
 
     /// Records a text for watch-list screening without adding it to the manifest.
     pub(super) fn add_for_screening(&mut self, role: Option<PartyRole>, party: PartyDetails<'_>, field: &str) {
-        let (value, is_complete) = unread::party_value(party);
+        let (value, is_complete) = unread::encode_party(party);
         self.extend((!is_complete).then(|| unread::truncation_finding(field)));
         self.mark_screened(&value);
         self.push_screening_text(ScreeningText { role, value });
@@ -97,7 +97,7 @@ impl Notes {
             }
             if fields::may_be_identifier(segment, position, name, usage) {
                 // A carrier's name is party data, so it must not become a reference.
-                if !segment.personal && (tag, position) != ("TDT", (4, 3)) {
+                if !segment.is_personal && (tag, position) != ("TDT", (4, 3)) {
                     self.references.add(name, segment.position);
                 } else if !self.screened.covers(name) {
                     self.add_for_screening(Some(PartyRole::Other), party, tag);
@@ -113,7 +113,7 @@ impl Notes {
             }
         }
         // A number may continue on the next line.
-        if tag == "FTX" && !segment.personal && segment.lines(3).nth(1).is_some() {
+        if tag == "FTX" && !segment.is_personal && segment.lines(3).nth(1).is_some() {
             self.references.add(&segment.peek_free_text(), segment.position);
         }
         self.screened = References::default();
@@ -147,7 +147,7 @@ impl Notes {
         } else {
             let detail =
                 format!("only {PARTIES_MAX} labels, instructions and routine parties were screened; read the original");
-            self.add(FindingCode::TextUnread, "labels", detail);
+            self.add_finding(FindingCode::TextUnread, "labels", detail);
         }
     }
 
@@ -192,17 +192,21 @@ impl Notes {
     }
 
     pub(super) fn finish(self) -> Vec<Finding> {
-        let counted = |(finding, more): (Finding, usize)| match more {
+        let with_repeat_count = |(finding, repeats): (Finding, usize)| match repeats {
             0 => finding,
             _ => Finding::new(
                 finding.code,
                 finding.field,
-                format!("{} (and {more} more)", finding.detail),
+                format!("{} (and {repeats} more)", finding.detail),
             ),
         };
         let unread = self
             .unread
             .findings(|(position, field)| (field.clone(), format!("content of segment {position}")));
-        self.counted_findings.into_iter().map(counted).chain(unread).collect()
+        self.counted_findings
+            .into_iter()
+            .map(with_repeat_count)
+            .chain(unread)
+            .collect()
     }
 }

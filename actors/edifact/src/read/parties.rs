@@ -20,13 +20,13 @@ const GOODS_SUBJECTS: [&str; 4] = ["AAA", "AAC", "AAD", "PRD"];
 /// Subjects of FTX with instructions for handling, stowage and loading.
 const INSTRUCTION_SUBJECTS: [&str; 3] = ["HAN", "CLR", "LOI"];
 
-pub(super) type Salt<'a> = &'a mut dyn FnMut() -> [u8; 16];
+pub(super) type SaltSource<'a> = &'a mut dyn FnMut() -> [u8; 16];
 
 /// Collects the parties of one segment into `list`.
 pub(super) struct PartyCollector<'a> {
     pub(super) list: &'a mut Vec<Party>,
     pub(super) notes: &'a mut Notes,
-    pub(super) salt: Salt<'a>,
+    pub(super) salt: SaltSource<'a>,
 }
 
 /// Maps a party qualifier (code list 3035) to a role.
@@ -47,7 +47,7 @@ pub(super) fn role_of(qualifier: &str) -> PartyRole {
     }
 }
 
-pub(super) fn value_of(party: &Party) -> &str {
+pub(super) fn identity_text(party: &Party) -> &str {
     match &party.identity {
         Personal::Open { value, .. } => value,
         Personal::Sealed(_) => "",
@@ -85,7 +85,7 @@ fn name_variants(nad: &Segment<'_>, element: usize) -> Vec<String> {
 }
 
 /// Deduplicates parties, sorts them by role and truncates them to the manifest limit.
-pub(super) fn combined<'a>(
+pub(super) fn merge_unique<'a>(
     all: impl Iterator<Item = &'a Party>,
     notes: &mut Notes,
     budget: &mut Budget,
@@ -94,8 +94,8 @@ pub(super) fn combined<'a>(
     for party in all {
         budget
             .manifest_bytes
-            .add(ENTRY_OVERHEAD_BYTES + value_of(party).len())?;
-        if seen.insert((party.role, value_of(party))) {
+            .add(ENTRY_OVERHEAD_BYTES + identity_text(party).len())?;
+        if seen.insert((party.role, identity_text(party))) {
             parties.push(party.clone());
         }
     }
@@ -109,7 +109,7 @@ impl PartyCollector<'_> {
         if party.name.is_empty() {
             return;
         }
-        let (value, is_complete) = unread::party_value(party);
+        let (value, is_complete) = unread::encode_party(party);
         self.notes
             .extend((!is_complete).then(|| unread::truncation_finding(field)));
         self.notes.mark_screened(&value);
@@ -209,7 +209,7 @@ impl PartyCollector<'_> {
             self.add_nad(segment, role);
             let added = self.list.split_off(previous_len);
             let is_code = |value: &str| value == segment.peek(1, 0) && references_in(value).is_empty();
-            for value in added.iter().map(value_of).filter(|value| !is_code(value)) {
+            for value in added.iter().map(identity_text).filter(|value| !is_code(value)) {
                 self.notes.push_screening_text(ScreeningText {
                     role: Some(role),
                     value: value.to_owned(),

@@ -11,24 +11,24 @@ use crate::interchange::{DateTime, Locode, MessageType};
 
 /// The local port's codes. Empty if not configured.
 #[derive(Debug, Clone, Copy)]
-pub(super) struct Ports<'a>(pub(super) &'a [Locode]);
+pub(super) struct LocalPorts<'a>(pub(super) &'a [Locode]);
 
-impl Ports<'_> {
+impl LocalPorts<'_> {
     /// Returns whether `place` is the local port. Matches by prefix, because a terminal code may follow the port code.
-    pub(super) fn is_here(self, place: &str) -> bool {
+    pub(super) fn is_local(self, place: &str) -> bool {
         self.0.iter().any(|code| place.starts_with(code.as_str()))
     }
 
     /// Returns the UN/LOCODE in `place`, or an empty text if there is none.
     pub(super) fn locode(self, place: &str) -> Text {
-        let is_code = self.is_here(place) || place.parse::<Locode>().is_ok();
+        let is_code = self.is_local(place) || place.parse::<Locode>().is_ok();
         place.get(..5).filter(|_| is_code).unwrap_or_default().into()
     }
 
     /// Returns whether `place` is definitely another port. Text longer than a code may be the name of the local port or
     /// one of its terminals.
     pub(super) fn is_elsewhere(self, place: &str) -> bool {
-        !self.0.is_empty() && !self.is_here(place) && place.len() == 5 && place.parse::<Locode>().is_ok()
+        !self.0.is_empty() && !self.is_local(place) && place.len() == 5 && place.parse::<Locode>().is_ok()
     }
 }
 
@@ -36,7 +36,7 @@ impl Ports<'_> {
 #[derive(Debug, Default, Clone)]
 pub(super) struct Itinerary {
     /// The local port appears in a role other than loading, or the port of discharge may be local.
-    comes_here: bool,
+    arrives_here: bool,
     /// Whether the port of loading is local, or `None` if not stated.
     loaded_here: Option<bool>,
     discharged_elsewhere: Option<String>,
@@ -46,20 +46,20 @@ pub(super) struct Itinerary {
 
 impl Itinerary {
     /// Processes a LOC segment (qualifiers from code list 3227).
-    pub(super) fn process_loc(&mut self, loc: &Segment<'_>, ports: Ports<'_>) {
+    pub(super) fn process_loc(&mut self, loc: &Segment<'_>, ports: LocalPorts<'_>) {
         let place = loc.place();
         match loc.qualifier() {
-            "5" | "6" | "9" => self.loaded_here = self.loaded_here.max(Some(ports.is_here(&place))),
+            "5" | "6" | "9" => self.loaded_here = self.loaded_here.max(Some(ports.is_local(&place))),
             "11" | "12" if ports.is_elsewhere(&place) => self.discharged_elsewhere = Some(place),
-            "11" | "12" => self.comes_here = true,
-            "13" if ports.is_here(&place) => (self.comes_here, self.transhipped) = (true, true),
-            _ => self.comes_here |= ports.is_here(&place),
+            "11" | "12" => self.arrives_here = true,
+            "13" if ports.is_local(&place) => (self.arrives_here, self.transhipped) = (true, true),
+            _ => self.arrives_here |= ports.is_local(&place),
         }
     }
 
     /// Returns a copy with unspecified values inherited from the enclosing group.
     pub(super) fn with_defaults(&self, outer: &Self) -> Self {
-        let states_discharge = self.comes_here || self.discharged_elsewhere.is_some();
+        let states_discharge = self.arrives_here || self.discharged_elsewhere.is_some();
         Self {
             loaded_here: self.loaded_here.or(outer.loaded_here),
             ..if states_discharge { self } else { outer }.clone()
@@ -67,7 +67,7 @@ impl Itinerary {
     }
 
     pub(super) fn includes_local_port(&self) -> bool {
-        self.comes_here || self.is_export()
+        self.arrives_here || self.is_export()
     }
 
     /// Combines the itineraries of a container's consignments.
@@ -88,7 +88,7 @@ impl Itinerary {
     }
 
     /// Returns the port of discharge if the cargo is neither loaded nor discharged locally.
-    pub(super) fn other_port(&self) -> Option<&str> {
+    pub(super) fn foreign_discharge_port(&self) -> Option<&str> {
         let elsewhere = self.discharged_elsewhere.as_deref();
         elsewhere.filter(|_| !self.includes_local_port())
     }
@@ -99,11 +99,11 @@ impl Itinerary {
 pub(super) struct VesselTimes {
     in_main_transport: bool,
     /// Whether the last port of arrival is another port.
-    elsewhere: Option<bool>,
+    arrival_port_is_elsewhere: Option<bool>,
     /// The last LOC is a port that the vessel leaves.
     after_departure_port: bool,
-    estimated: Option<DateTime>,
-    actual: Option<DateTime>,
+    estimated_arrival: Option<DateTime>,
+    actual_arrival: Option<DateTime>,
     /// The first arrival and departure times in the message, at any port.
     first_arrival: EventTime,
     first_departure: EventTime,
@@ -139,36 +139,36 @@ impl VesselTimes {
         &mut self,
         segment: &Segment<'_>,
         kind: MessageType,
-        ports: Ports<'_>,
+        ports: LocalPorts<'_>,
         notes: &mut Notes,
     ) {
-        let may_be_here = self.elsewhere != Some(true);
+        let may_be_here = self.arrival_port_is_elsewhere != Some(true);
         match (segment.tag(), segment.qualifier()) {
             ("TDT", stage) => self.in_main_transport = stage == "20",
             _ if !self.in_main_transport => {}
             ("LOC", "5" | "6" | "9") => self.after_departure_port = true,
             ("LOC", "11" | "12" | "60" | "61" | "153") => {
                 let elsewhere = ports.is_elsewhere(&segment.place());
-                if elsewhere && self.elsewhere.is_none() {
-                    (self.estimated, self.actual) = (None, None);
+                if elsewhere && self.arrival_port_is_elsewhere.is_none() {
+                    (self.estimated_arrival, self.actual_arrival) = (None, None);
                 }
-                (self.elsewhere, self.after_departure_port) = (Some(elsewhere), false);
+                (self.arrival_port_is_elsewhere, self.after_departure_port) = (Some(elsewhere), false);
             }
             ("DTM", qualifier @ ("132" | "178")) => {
                 let at = segment.date_time(notes);
                 self.first_arrival.set_once(qualifier == "178", at);
                 if may_be_here && qualifier == "132" {
-                    segment.set_once(&mut self.estimated, at);
+                    segment.set_once(&mut self.estimated_arrival, at);
                 } else if may_be_here && !self.after_departure_port && kind != MessageType::Baplie {
                     // Stowage plans are excluded because their actual arrival refers to the issuing port.
-                    segment.set_once(&mut self.actual, at);
+                    segment.set_once(&mut self.actual_arrival, at);
                 }
             }
             // A stowage plan's departure time refers to the issuing port.
             ("DTM", qualifier @ ("133" | "136" | "186")) if kind != MessageType::Baplie => {
                 let at = segment.date_time(notes);
                 self.first_departure.set_once(qualifier != "133", at);
-                if self.elsewhere == Some(false) && !self.after_departure_port {
+                if self.arrival_port_is_elsewhere == Some(false) && !self.after_departure_port {
                     self.onward_departure.set_once(qualifier != "133", at);
                 }
             }
@@ -177,7 +177,7 @@ impl VesselTimes {
     }
 
     pub(super) fn arrival_time(&self) -> Option<DateTime> {
-        self.actual.or(self.estimated)
+        self.actual_arrival.or(self.estimated_arrival)
     }
 
     /// Returns the arrival and departure times at the local port. Orders and reports cover one port, whereas a manifest

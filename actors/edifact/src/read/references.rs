@@ -55,7 +55,7 @@ impl References {
     }
 
     /// Returns a copy without the references first seen at or after `position`.
-    pub(super) fn before(&self, position: usize) -> Self {
+    pub(super) fn seen_before(&self, position: usize) -> Self {
         let mut earlier = self.clone();
         earlier.keys.retain(|_, first| *first < position);
         earlier

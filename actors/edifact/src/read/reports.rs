@@ -2,14 +2,14 @@
 
 use super::equipment::Equipment;
 use super::header::Header;
-use super::ports::Ports;
+use super::ports::LocalPorts;
 use super::segment::Segment;
 use crate::error::ReadError;
 use crate::interchange::{MessageType, SkipReason};
 
 /// The kind of event in a CODECO or COARRI.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub(super) enum Report {
+pub(super) enum MoveReportKind {
     GateIn,
     GateOut,
     Discharge,
@@ -20,7 +20,7 @@ pub(super) enum Report {
 /// A move's location according to one kind of LOC segment. Later variants take precedence, so conflicts resolve to
 /// `Here`.
 #[derive(Debug, Default, Clone, PartialEq, Eq, PartialOrd, Ord)]
-enum Site {
+enum MoveLocation {
     #[default]
     Unstated,
     Elsewhere(String),
@@ -29,15 +29,15 @@ enum Site {
 
 /// The candidate locations of a move, for a message or a container.
 #[derive(Debug, Default)]
-pub(super) struct Sites {
-    activity: Site,
-    loading: Site,
-    discharge: Site,
+pub(super) struct MoveLocations {
+    activity: MoveLocation,
+    loading: MoveLocation,
+    discharge: MoveLocation,
 }
 
-impl Sites {
+impl MoveLocations {
     /// Processes a LOC segment (qualifiers from code list 3227).
-    pub(super) fn process_loc(&mut self, loc: &Segment<'_>, ports: Ports<'_>) {
+    pub(super) fn process_loc(&mut self, loc: &Segment<'_>, ports: LocalPorts<'_>) {
         let current = match loc.qualifier() {
             "165" | "175" => &mut self.activity,
             "9" => &mut self.loading,
@@ -49,16 +49,16 @@ impl Sites {
             (loc.peek(1, 1), loc.peek(1, 2)),
             ("TER" | "TERMINALS" | "72", _) | ("", "ZZZ")
         );
-        let site = match loc.place() {
-            place if ports.is_here(&place) => Site::Here,
-            place if ports.is_elsewhere(&place) && !is_terminal => Site::Elsewhere(place),
-            _ => Site::Unstated,
+        let location = match loc.place() {
+            place if ports.is_local(&place) => MoveLocation::Here,
+            place if ports.is_elsewhere(&place) && !is_terminal => MoveLocation::Elsewhere(place),
+            _ => MoveLocation::Unstated,
         };
-        *current = std::mem::take(current).max(site);
+        *current = std::mem::take(current).max(location);
     }
 }
 
-impl Report {
+impl MoveReportKind {
     /// Looks up the document name code (list 1001), including the alternative codes in SMDG's guides.
     pub(super) fn from_document_name(header: &Header<'_>) -> Option<Self> {
         match (header.message.message_type, header.document_name.as_ref()?.1.as_str()) {
@@ -77,7 +77,7 @@ impl Report {
         let reason = match (
             header.message.message_type,
             Self::from_document_name(header),
-            header.service.as_str(),
+            header.service_code.as_str(),
         ) {
             (_, report, _) if header.retracts() => return Ok(report.filter(|kind| *kind == Self::StatusChange)),
             (MessageType::Codeco, None, _) => format!(
@@ -96,19 +96,19 @@ impl Report {
 
     /// Checks that the container made this move at this port. The most specific location takes precedence.
     pub(super) fn check_moved_here(self, equipment: &Equipment, header: &Header<'_>) -> Result<(), SkipReason> {
-        let is_bound_here = self == Self::Loading && header.ports.is_here(equipment.route.discharge());
-        let vessel_site = match self {
+        let is_bound_here = self == Self::Loading && header.ports.is_local(equipment.route.discharge_port());
+        let vessel_location = match self {
             Self::GateIn | Self::GateOut | Self::StatusChange => None,
-            Self::Discharge => Some(&header.sites.discharge),
-            Self::Loading => Some(&header.sites.loading),
+            Self::Discharge => Some(&header.move_locations.discharge),
+            Self::Loading => Some(&header.move_locations.loading),
         };
         // A transhipment may state its original port of loading, so use this only for cargo bound for this port.
-        let container_site = is_bound_here.then_some(&equipment.sites.loading);
-        let mut sites = [&equipment.sites.activity, &header.sites.activity]
+        let container_location = is_bound_here.then_some(&equipment.move_locations.loading);
+        let mut locations = [&equipment.move_locations.activity, &header.move_locations.activity]
             .into_iter()
-            .chain(vessel_site)
-            .chain(container_site);
-        if let Some(Site::Elsewhere(port)) = sites.find(|site| **site != Site::Unstated) {
+            .chain(vessel_location)
+            .chain(container_location);
+        if let Some(MoveLocation::Elsewhere(port)) = locations.find(|location| **location != MoveLocation::Unstated) {
             return Err(SkipReason::Elsewhere(port.clone()));
         }
         // Equipment status (code list 8249): 4 remain on board, 5 shifter, 14 reloader, 7 shortlanded.
@@ -118,8 +118,8 @@ impl Report {
                     "it is loaded for discharge at this port; correct LOC+11, or name the port of loading in LOC+9";
                 Err(SkipReason::Invalid(reason.to_owned()))
             }
-            "4" | "5" | "14" if vessel_site.is_some() => Err(SkipReason::Restow),
-            "7" if vessel_site.is_some() => Err(SkipReason::Shortlanded),
+            "4" | "5" | "14" if vessel_location.is_some() => Err(SkipReason::Restow),
+            "7" if vessel_location.is_some() => Err(SkipReason::Shortlanded),
             _ => Ok(()),
         }
     }

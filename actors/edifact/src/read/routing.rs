@@ -7,8 +7,8 @@ use portcullis_domain::text::Text;
 
 use super::equipment::Equipment;
 use super::header::Header;
-use super::ports::Ports;
-use super::reports::Report;
+use super::ports::LocalPorts;
+use super::reports::MoveReportKind;
 use super::segment::{Segment, truncate_chars};
 use crate::interchange::{Locode, MessageType};
 
@@ -33,12 +33,12 @@ struct Port {
 
 impl Port {
     /// Sets the port from a LOC segment. If a group states two ports, the local port takes precedence.
-    fn process_loc(&mut self, loc: &Segment<'_>, ports: Ports<'_>) {
+    fn process_loc(&mut self, loc: &Segment<'_>, ports: LocalPorts<'_>) {
         let place = loc.place();
         if self.is_explicit && self.place != place {
             loc.flag_unused();
         }
-        if !(self.is_explicit && ports.is_here(&self.place)) {
+        if !(self.is_explicit && ports.is_local(&self.place)) {
             *self = Self {
                 place,
                 is_explicit: true,
@@ -49,7 +49,7 @@ impl Port {
 
 impl Route {
     /// Processes a LOC segment (qualifiers from code list 3227). BAPLIE 1.5 uses qualifiers 6 and 12 for the ports.
-    pub(super) fn process_loc(&mut self, loc: &Segment<'_>, ports: Ports<'_>) {
+    pub(super) fn process_loc(&mut self, loc: &Segment<'_>, ports: LocalPorts<'_>) {
         let priority = match loc.qualifier() {
             "11" | "12" => return self.discharge.process_loc(loc, ports),
             "6" | "9" => {
@@ -92,7 +92,7 @@ impl Route {
         agree
     }
 
-    pub(super) fn discharge(&self) -> &str {
+    pub(super) fn discharge_port(&self) -> &str {
         &self.discharge.place
     }
 
@@ -120,10 +120,10 @@ pub(super) fn collect_bills(rff: &Segment<'_>, bills: &mut Bills) {
     // Split only if every part is a complete bill number. Never split at a slash, which may be part of a number.
     let parts = raw
         .split([',', ';', '*'])
-        .map(|part| unread::bill(part, false).filter(|bill| bill.number.as_str().len() >= BILL_LEN_MIN));
+        .map(|part| unread::parse_bill(part, false).filter(|bill| bill.number.as_str().len() >= BILL_LEN_MIN));
     let found = parts
         .collect::<Option<Vec<Bill>>>()
-        .unwrap_or_else(|| Vec::from_iter(unread::bill(raw, false)));
+        .unwrap_or_else(|| Vec::from_iter(unread::parse_bill(raw, false)));
     if !found.is_empty() {
         rff.text(0, 1, usize::MAX);
         list.extend(found);
@@ -155,7 +155,7 @@ impl Bills {
 
     /// Adds the CNI document number as a master bill, or as a plain bill if the RFF bills imply that, such as when they
     /// list only a different master bill.
-    pub(super) fn add_document(&mut self, bill: Bill) {
+    pub(super) fn add_cni_bill(&mut self, bill: Bill) {
         // The same bill may appear with and without the carrier's code.
         let is_same_bill = |other: &Bill| {
             let (number, other) = (bill.number.as_str(), other.number.as_str());
@@ -181,7 +181,7 @@ impl Bills {
     }
 
     /// Returns the bills that the next bill under the same CNI inherits as its masters.
-    pub(super) fn masters(&self, next_is_house: bool) -> Self {
+    pub(super) fn inherited_masters(&self, next_is_house: bool) -> Self {
         let plain = if next_is_house && self.master.is_empty() {
             self.plain.clone()
         } else {
@@ -207,11 +207,11 @@ impl Bills {
 }
 
 /// Builds a container's routing. `groups` holds the route and bills of each of its consignments.
-pub(super) fn routing(
+pub(super) fn build_routing(
     equipment: &mut Equipment,
     groups: &[(&Route, &Bills)],
     header: &Header<'_>,
-    report: Option<Report>,
+    report: Option<MoveReportKind>,
 ) -> Routing {
     let ports = header.ports;
     let port = |select: fn(&Route) -> &Port| {
@@ -220,12 +220,12 @@ pub(super) fn routing(
         // A stowage plan's header has the vessel's ports, not the cargo's.
         let outer = Some(select(&header.route)).filter(|_| header.message.message_type == MessageType::Cuscar);
         let best = stated
-            .min_by_key(|port| (!port.is_explicit, !ports.is_here(&port.place)))
+            .min_by_key(|port| (!port.is_explicit, !ports.is_local(&port.place)))
             .or(outer);
         best.map(|port| ports.locode(&port.place)).unwrap_or_default()
     };
     let (loading_port, discharge_port) = (port(|route| &route.loading), port(|route| &route.discharge));
-    let (loaded_here, discharged_here) = (ports.is_here(&loading_port), ports.is_here(&discharge_port));
+    let (loaded_here, discharged_here) = (ports.is_local(&loading_port), ports.is_local(&discharge_port));
     // Code list 8249.
     let status = match equipment.status.as_str() {
         "2" => Some(Direction::Export),
@@ -235,9 +235,9 @@ pub(super) fn routing(
         _ => None,
     };
     let is_outbound = match (report, header.message.message_type) {
-        (Some(Report::GateIn), _) => Some(status != Some(Direction::Import)),
-        (Some(Report::Discharge), _) => Some(false),
-        (Some(Report::Loading), _) => Some(true),
+        (Some(MoveReportKind::GateIn), _) => Some(status != Some(Direction::Import)),
+        (Some(MoveReportKind::Discharge), _) => Some(false),
+        (Some(MoveReportKind::Loading), _) => Some(true),
         _ if discharged_here => Some(false),
         (_, MessageType::Baplie) => None,
         _ if loaded_here || equipment.itinerary.is_export() => Some(true),
@@ -264,7 +264,7 @@ pub(super) fn routing(
     if bills.len() > BILLS_MAX {
         bills.truncate(BILLS_MAX);
         let detail = format!("only {BILLS_MAX} bills of lading are kept; read the original");
-        equipment.notes.add(FindingCode::TextUnread, "RFF", detail);
+        equipment.notes.add_finding(FindingCode::TextUnread, "RFF", detail);
     }
     let is_outbound = is_outbound == Some(true);
     let call = header.vessel_call(is_outbound);
@@ -277,8 +277,8 @@ pub(super) fn routing(
         discharge_port,
         bills,
         arrived: match report {
-            Some(Report::GateIn) => Some(ArrivalMode::GateIn),
-            Some(Report::Discharge) => Some(ArrivalMode::Discharge),
+            Some(MoveReportKind::GateIn) => Some(ArrivalMode::GateIn),
+            Some(MoveReportKind::Discharge) => Some(ArrivalMode::Discharge),
             _ => None,
         },
         full: equipment.full,

@@ -21,7 +21,7 @@ pub(super) struct Segment<'a> {
     /// One-based position in the file, not counting UNA.
     pub(super) position: usize,
     /// The segment may contain personal data, so none of its content may enter the decision log.
-    pub(super) personal: bool,
+    pub(super) is_personal: bool,
     parsed: edifact_rs::Segment<'a>,
     usage: [Cell<[ComponentUsage; TRACKED_POSITIONS]>; TRACKED_POSITIONS],
     has_unused_value: Cell<bool>,
@@ -44,7 +44,7 @@ pub(super) fn segments(text: &str) -> impl Iterator<Item = Result<Segment<'_>, R
     Parser::new(tokenizer).zip(1..).map(|(parsed, position): (_, usize)| {
         let invalid = |reason: String| ReadError::Syntax { segment: position, why: reason };
         match parsed {
-            Ok(parsed) => Ok(Segment { position, personal: false, parsed, usage: Default::default(), has_unused_value: Cell::new(false) }),
+            Ok(parsed) => Ok(Segment { position, is_personal: false, parsed, usage: Default::default(), has_unused_value: Cell::new(false) }),
             Err(EdifactError::SegmentTooLong { .. }) => {
                 Err(invalid(format!("it is longer than {SEGMENT_BYTES_MAX} bytes")))
             }
@@ -189,7 +189,7 @@ impl Segment<'_> {
                 self.position,
                 truncate_chars(format, 3)
             );
-            notes.add(FindingCode::ValueUnreadable, "DTM", detail);
+            notes.add_finding(FindingCode::ValueUnreadable, "DTM", detail);
         }
         parsed
     }
@@ -207,7 +207,7 @@ impl Segment<'_> {
                 u64::try_from((unit * u128::from(amount) + 500_000_000_000) / 1_000_000_000_000).ok()
             });
         match grams {
-            Some(0) => notes.add(FindingCode::MassZero, "MEA", "a mass of zero was ignored"),
+            Some(0) => notes.add_finding(FindingCode::MassZero, "MEA", "a mass of zero was ignored"),
             Some(_) => {}
             None => {
                 let detail = format!(
@@ -215,7 +215,7 @@ impl Segment<'_> {
                     truncate_chars(value, 18),
                     truncate_chars(unit, 3)
                 );
-                notes.add(FindingCode::ValueUnreadable, "MEA", detail);
+                notes.add_finding(FindingCode::ValueUnreadable, "MEA", detail);
             }
         }
         grams.filter(|grams| *grams > 0)
@@ -256,7 +256,7 @@ impl Segment<'_> {
             .filter_map(|run| run.parse().ok());
         let numbers = Vec::from_iter(numbers.filter(|number| (1..=9_999).contains(number)));
         if numbers.is_empty() {
-            notes.add(
+            notes.add_finding(
                 FindingCode::ValueUnreadable,
                 "DGS",
                 "dangerous goods are declared without a valid UN number",

@@ -1,4 +1,3 @@
-mod accounting;
 mod forwarding;
 mod fuzz;
 mod injected_identifiers;
@@ -8,6 +7,7 @@ mod published;
 mod references;
 mod routing;
 mod structured;
+mod unread_content;
 mod vessels;
 
 use portcullis_domain::finding::Finding;
@@ -37,7 +37,7 @@ fn manifest(item: &Item) -> &Manifest {
     item.action.manifest().unwrap()
 }
 
-fn codes(findings: &[Finding]) -> Vec<String> {
+fn finding_codes(findings: &[Finding]) -> Vec<String> {
     findings
         .iter()
         .map(|finding| format!("{} {}", finding.code, finding.field))
@@ -45,7 +45,7 @@ fn codes(findings: &[Finding]) -> Vec<String> {
 }
 
 /// Returns each container number with its manifest, without the document digest.
-fn content(bytes: impl AsRef<[u8]>) -> Vec<(String, Manifest)> {
+fn manifests_by_container(bytes: impl AsRef<[u8]>) -> Vec<(String, Manifest)> {
     let items = try_read(bytes)
         .unwrap()
         .messages
@@ -115,13 +115,13 @@ fn encodings_separators_and_line_breaks_do_not_change_the_result() {
             .collect(),
         SAMPLE.encode_utf16().flat_map(u16::to_be_bytes).collect(),
     ];
-    let clean = content(SAMPLE);
+    let clean = manifests_by_container(SAMPLE);
     assert_eq!(clean.len(), 2);
     for (number, variant) in texts.into_iter().map(String::into_bytes).chain(encoded).enumerate() {
         assert!(is_interchange(&variant), "variant {number}");
         assert_eq!(try_read(&variant).err(), None, "variant {number}");
-        assert_eq!(content(&variant), clean, "variant {number}");
-        assert_eq!(envelope(&variant).unwrap().reference, "1001", "variant {number}");
+        assert_eq!(manifests_by_container(&variant), clean, "variant {number}");
+        assert_eq!(read_envelope(&variant).unwrap().reference, "1001", "variant {number}");
     }
 }
 
@@ -146,7 +146,7 @@ fn unescaped_punctuation_loses_no_text_or_segments() {
         ("O?'NEIL ?? A?+B", "O'NEIL ? A+B"),
         ("WHAT? BEANS?", "WHAT? BEANS?"),
     ] {
-        let read = content(SAMPLE.replace("Ethanol", input));
+        let read = manifests_by_container(SAMPLE.replace("Ethanol", input));
         let goods = &read[1].1.goods[0];
         assert_eq!(
             (goods.description.as_str(), goods.gross_mass_g),
@@ -171,22 +171,25 @@ fn file_truncated_at_any_byte_is_rejected() {
     }
     let error = try_read(SAMPLE.replace("UNT+29+1'", "")).unwrap_err().to_string();
     assert!(error.contains("truncated after segment 29: UNT is missing"), "{error}");
-    assert_eq!(envelope(&whole[..200]).unwrap().sender.id, "NORTHQUAY");
+    assert_eq!(read_envelope(&whole[..200]).unwrap().sender.id, "NORTHQUAY");
 }
 
 #[test]
 fn wrong_counts_and_references_are_findings() {
     let clean = try_read(SAMPLE).unwrap();
     assert_eq!(
-        (codes(&clean.findings), codes(&clean.messages[0].findings)),
+        (
+            finding_codes(&clean.findings),
+            finding_codes(&clean.messages[0].findings)
+        ),
         (vec![], vec![])
     );
     let mismatched = try_read(SAMPLE.replace("UNT+29", "UNT+3").replace("UNZ+1+1001", "UNZ+2+7")).unwrap();
     assert_eq!(
-        codes(&mismatched.findings),
+        finding_codes(&mismatched.findings),
         ["COUNT_DIFFERS UNZ", "VALUE_UNREADABLE UNZ"]
     );
-    assert_eq!(codes(&mismatched.messages[0].findings), ["COUNT_DIFFERS UNT"]);
+    assert_eq!(finding_codes(&mismatched.messages[0].findings), ["COUNT_DIFFERS UNT"]);
 }
 
 #[test]

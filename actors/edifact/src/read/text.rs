@@ -54,7 +54,7 @@ impl ServiceChars {
         if !unterminated {
             return Self::LEVEL_A;
         }
-        notes.add(
+        notes.add_finding(
             FindingCode::ValueSpelling,
             "terminator",
             "segments end in a line break instead of an apostrophe",
@@ -76,7 +76,7 @@ impl ServiceChars {
         };
         let (component, element, _decimal, release, fifth) = (next()?, next()?, next()?, next()?, next()?);
         let (repetition, terminator) = if fifth == '\'' && rest.as_str().trim_start().starts_with("UN") {
-            notes.add(
+            notes.add_finding(
                 FindingCode::ValueSpelling,
                 "UNA",
                 "the space before the terminator is missing",
@@ -162,9 +162,9 @@ fn syntax_identifiers(bytes: &[u8]) -> impl Iterator<Item = &str> {
 /// Decodes a file to text. Valid UTF-8 overrides the character set in UNB, because other encodings are rarely valid
 /// UTF-8.
 pub(super) fn decode<'a>(bytes: &'a [u8], notes: &mut Notes) -> Result<Cow<'a, str>, ReadError> {
-    let detected = DetectedEncoding::of(bytes);
+    let detected = DetectedEncoding::detect(bytes);
     if detected.mark > 0 {
-        notes.add(
+        notes.add_finding(
             FindingCode::ByteOrderMark,
             "UNB",
             "the file starts with a byte-order mark",
@@ -206,12 +206,12 @@ pub(super) fn decode<'a>(bytes: &'a [u8], notes: &mut Notes) -> Result<Cow<'a, s
             let detail = format!(
                 "character set {identifier} is unknown; the file was read as Windows-1252, which may garble names"
             );
-            notes.add(FindingCode::TextUnread, "character set", detail);
+            notes.add_finding(FindingCode::TextUnread, "character set", detail);
             Ok(western())
         }
         _ => {
             let detail = "the file has characters outside its character set; they were read as Windows-1252";
-            notes.add(FindingCode::ValueSpelling, "character set", detail);
+            notes.add_finding(FindingCode::ValueSpelling, "character set", detail);
             Ok(western())
         }
     }
@@ -261,7 +261,7 @@ fn copy_segment<'a>(text: &'a str, service: ServiceChars, out: &mut String, note
                 out.push('\'');
                 return rest;
             }
-            notes.add(
+            notes.add_finding(
                 FindingCode::ValueSpelling,
                 "apostrophe",
                 "an apostrophe in a text has no release character",

@@ -39,7 +39,7 @@ pub(super) fn relevance(segment: &Segment<'_>) -> Relevance {
 }
 
 fn component_relevance(tag: &str, position: (usize, usize), text: &str, usage: ComponentUsage) -> Relevance {
-    let when = |relevant: bool, relevance| if relevant { relevance } else { Relevance::Irrelevant };
+    let relevance_if = |relevant: bool, relevance| if relevant { relevance } else { Relevance::Irrelevant };
     match (tag, position) {
         // A UN number in a position where the message reader does not expect one.
         ("DGS", (2, 0)) if usage == ComponentUsage::Unread => Relevance::Text,
@@ -51,19 +51,19 @@ fn component_relevance(tag: &str, position: (usize, usize), text: &str, usage: C
         | ("EQD" | "PAC", (2, _))
         | ("TDT", (2 | 3, _))
         | ("SEL" | "MEA", (1, _))
-        | ("DAM" | "COD", _) => when(is_phrase(text), Relevance::Value),
+        | ("DAM" | "COD", _) => relevance_if(is_phrase(text), Relevance::Value),
         // Identifiers, which may look like a word.
         ("RFF", (0, 1..=4)) | ("BGM" | "CNI" | "DOC" | "EQA" | "NAD" | "CTA" | "TDT", (1, 0)) | ("TDT", (4 | 5, 0)) => {
-            when(is_phrase(text), Relevance::Text)
+            relevance_if(is_phrase(text), Relevance::Text)
         }
         // A single word in place of a date is collected separately for screening.
-        ("DTM", _) => when(is_phrase(text), Relevance::Text),
-        ("FTX", (3, _)) => when(words(text).next().is_some(), Relevance::Text),
+        ("DTM", _) => relevance_if(is_phrase(text), Relevance::Text),
+        ("FTX", (3, _)) => relevance_if(words(text).next().is_some(), Relevance::Text),
         _ if is_prose(text) => Relevance::Text,
         _ if usage == ComponentUsage::Code || ADMINISTRATIVE_TAGS.contains(&tag) => Relevance::Irrelevant,
         ("MEA", (2, 1)) | ("MOA", (0, 1)) => Relevance::Value,
         // Short values in these segments are qualifiers, code lists or agency codes.
-        ("MEA" | "MOA" | "CST" | "PIA", _) => when(text.len() > 3, Relevance::Value),
+        ("MEA" | "MOA" | "CST" | "PIA", _) => relevance_if(text.len() > 3, Relevance::Value),
         _ => Relevance::Value,
     }
 }

@@ -1,7 +1,7 @@
 //! Writes acknowledgements. CONTRL reports whether a file could be parsed, and APERAK reports the result of each
 //! message. Neither releases a container.
 
-use super::{InterchangeWriter, Outgoing, Syntax, format_timestamp, truncate};
+use super::{InterchangeWriter, OutgoingEnvelope, Syntax, format_timestamp, truncate};
 use crate::error::ReadError;
 use crate::interchange::Envelope;
 
@@ -82,7 +82,7 @@ impl From<&ReadError> for SyntaxFault {
 
 /// Writes a CONTRL that accepts or rejects an interchange. `received` is that interchange's header and must have a
 /// reference.
-pub fn contrl(envelope: &Outgoing, received: &Envelope, fault: Option<SyntaxFault>) -> Vec<u8> {
+pub fn contrl(envelope: &OutgoingEnvelope, received: &Envelope, fault: Option<SyntaxFault>) -> Vec<u8> {
     let (action, code) = match fault {
         None => ("7", ""),
         Some(SyntaxFault::OtherRecipient) => ("4", "7"),
@@ -124,7 +124,7 @@ pub fn contrl(envelope: &Outgoing, received: &Envelope, fault: Option<SyntaxFaul
 }
 
 /// Writes an interchange with one APERAK D.00B message per acknowledgement.
-pub fn aperak(envelope: &Outgoing, acknowledgements: &[Acknowledgement]) -> Vec<u8> {
+pub fn aperak(envelope: &OutgoingEnvelope, acknowledgements: &[Acknowledgement]) -> Vec<u8> {
     let mut segments = InterchangeWriter::begin(envelope);
     for ack in acknowledgements {
         // Code list 1001: acknowledgement, acknowledgement with errors, application error.

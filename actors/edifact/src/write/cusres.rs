@@ -6,7 +6,7 @@ use std::str::FromStr;
 
 use portcullis_domain::equipment::EquipmentId;
 
-use super::{InterchangeWriter, Outgoing, format_timestamp, truncate};
+use super::{InterchangeWriter, OutgoingEnvelope, format_timestamp, truncate};
 
 /// A container's status as reported to a terminal.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -159,13 +159,13 @@ impl Default for CusresProfile {
 
 /// Writes an interchange with one message per report. GIS and EQD repeat independently, so a combined message could not
 /// link each status to its container.
-pub fn cusres(envelope: &Outgoing, profile: &CusresProfile, reports: &[StatusReport]) -> Vec<u8> {
+pub fn cusres(envelope: &OutgoingEnvelope, profile: &CusresProfile, reports: &[StatusReport]) -> Vec<u8> {
     cusres_with_instructions(envelope, profile, reports.iter().map(|report| (report, "")))
 }
 
 /// Like [`cusres`], but adds each container's handling instruction as an `FTX` segment. Empty instructions are omitted.
 pub fn cusres_with_instructions<'a>(
-    envelope: &Outgoing,
+    envelope: &OutgoingEnvelope,
     profile: &CusresProfile,
     reports: impl IntoIterator<Item = (&'a StatusReport, &'a str)>,
 ) -> Vec<u8> {

@@ -5,7 +5,7 @@ use proptest::test_runner::RngSeed;
 
 use super::*;
 use crate::interchange::Envelope;
-use crate::read::{Receipt, receipt};
+use crate::read::{Receipt, read_receipt};
 
 fn address(id: &str) -> Address {
     Address {
@@ -14,8 +14,8 @@ fn address(id: &str) -> Address {
     }
 }
 
-fn outgoing(syntax: Syntax) -> Outgoing {
-    Outgoing {
+fn outgoing(syntax: Syntax) -> OutgoingEnvelope {
+    OutgoingEnvelope {
         syntax,
         sender: address("CUSTOMS"),
         recipient: address("NORTH"),
@@ -67,7 +67,7 @@ fn contrl_quotes_the_interchange_and_accepts_or_rejects_it() {
         reference: "A+1".to_owned(),
         ..Envelope::default()
     };
-    let test = Outgoing {
+    let test = OutgoingEnvelope {
         test: true,
         ..outgoing(Syntax::Unoc)
     };
@@ -77,9 +77,9 @@ fn contrl_quotes_the_interchange_and_accepts_or_rejects_it() {
         "UNA:+.? 'UNB+UNOC:3+CUSTOMS+NORTH+260301:1200+42++++++1'\
          UNH+1+CONTRL:D:3:UN'UCI+A?+1+NORTH+CUSTOMS+4+13'UNT+3+1'UNZ+1+42'"
     );
-    assert_eq!(receipt(&rejected), Some(Receipt { rejected: true }));
+    assert_eq!(read_receipt(&rejected), Some(Receipt { rejected: true }));
     assert_eq!(
-        receipt(&contrl(&test, &received, None)),
+        read_receipt(&contrl(&test, &received, None)),
         Some(Receipt { rejected: false })
     );
 }
@@ -99,8 +99,8 @@ fn aperak_document_code_matches_the_verdict() {
 
 #[test]
 fn contrl_echoes_routing_addresses_and_reports_wrong_recipient() {
-    let received = crate::envelope(b"UNB+UNOA:2+NORTH:ZZZ:DESK1+OTHER::DESK2+260301:1200+7'").unwrap();
-    let reply = Outgoing {
+    let received = crate::read_envelope(b"UNB+UNOA:2+NORTH:ZZZ:DESK1+OTHER::DESK2+260301:1200+7'").unwrap();
+    let reply = OutgoingEnvelope {
         recipient: received.sender.clone(),
         ..outgoing(Syntax::Unoa)
     };

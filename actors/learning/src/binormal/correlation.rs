@@ -50,8 +50,13 @@ impl Correlation {
     }
 
     /// Returns the correlation of sensors `i` and `j`, or 0 if an index is out of range.
-    pub fn of(&self, i: usize, j: usize) -> f64 {
+    pub fn between(&self, i: usize, j: usize) -> f64 {
         self.rows.get(i).and_then(|row| row.get(j)).copied().unwrap_or(0.0)
+    }
+
+    #[doc(hidden)]
+    pub fn of(&self, i: usize, j: usize) -> f64 {
+        self.between(i, j)
     }
 
     /// Returns the submatrix for `sensors`, in the given order. A principal submatrix is always positive definite.
@@ -59,7 +64,7 @@ impl Correlation {
         Self::new(
             sensors
                 .iter()
-                .map(|i| sensors.iter().map(|j| self.of(*i, *j)).collect())
+                .map(|i| sensors.iter().map(|j| self.between(*i, *j)).collect())
                 .collect(),
         )
     }
@@ -70,8 +75,13 @@ impl Correlation {
     }
 
     /// Transforms independent standard normal values z into correlated values L z.
-    pub fn mix(&self, independent: &[f64]) -> Vec<f64> {
+    pub fn correlate(&self, independent: &[f64]) -> Vec<f64> {
         self.factor.rows().iter().map(|line| dot(line, independent)).collect()
+    }
+
+    #[doc(hidden)]
+    pub fn mix(&self, independent: &[f64]) -> Vec<f64> {
+        self.correlate(independent)
     }
 
     /// Computes R^-1 v by forward and backward substitution.
@@ -173,7 +183,7 @@ mod tests {
         let r = Correlation::new(vec![vec![1.0, 0.5, -0.2], vec![0.5, 1.0, 0.3], vec![-0.2, 0.3, 1.0]]).unwrap();
         let x = r.solve(&[1.0, 2.0, 3.0]);
         for (i, expected) in [1.0, 2.0, 3.0].into_iter().enumerate() {
-            let product: f64 = x.iter().enumerate().map(|(j, x)| r.of(i, j) * x).sum();
+            let product: f64 = x.iter().enumerate().map(|(j, x)| r.between(i, j) * x).sum();
             assert!((product - expected).abs() < 1e-12);
         }
     }

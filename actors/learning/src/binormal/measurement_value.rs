@@ -38,7 +38,7 @@ impl MeasurementValue {
     ///
     /// The threshold is the score at which holding and releasing have equal expected cost: x = (ln((1 - p) c_needless /
     /// (p c_miss)) + d'^2 / 2) / d'.
-    pub fn at(prior: f64, d_prime: f64, costs: Costs) -> Self {
+    pub fn evaluate(prior: f64, d_prime: f64, costs: Costs) -> Self {
         let cost_now = (prior * costs.miss).min((1.0 - prior) * costs.needless);
         let ratio = (1.0 - prior) * costs.needless / (prior * costs.miss);
         let threshold = (libm::log(ratio) + d_prime * d_prime / 2.0) / d_prime;
@@ -52,6 +52,11 @@ impl MeasurementValue {
             cost_after,
             value: cost_now - cost_after - costs.look,
         }
+    }
+
+    #[doc(hidden)]
+    pub fn at(prior: f64, d_prime: f64, costs: Costs) -> Self {
+        Self::evaluate(prior, d_prime, costs)
     }
 }
 
@@ -67,17 +72,20 @@ mod tests {
 
     #[test]
     fn measurement_value_matches_published_values() {
-        let common = MeasurementValue::at(0.01, 2.84, COSTS);
+        let common = MeasurementValue::evaluate(0.01, 2.84, COSTS);
         assert_eq!(format!("{:.1} {:.4}", common.cost_now, common.threshold), "10.0 1.6605");
         assert_eq!(
             format!("{:.4} {:.4}", common.false_positive, common.pd),
             "0.0484 0.8809"
         );
         assert_eq!(format!("{:.4} {:+.2}", common.cost_after, common.value), "2.1495 +6.55");
-        let rare = MeasurementValue::at(0.001, 2.84, COSTS);
+        let rare = MeasurementValue::evaluate(0.001, 2.84, COSTS);
         assert_eq!(format!("{:.1} {:.4}", rare.cost_now, rare.threshold), "1.0 2.4745");
         assert_eq!(format!("{:.4} {:.4}", rare.false_positive, rare.pd), "0.0067 0.6426");
         assert_eq!(format!("{:.4} {:+.2}", rare.cost_after, rare.value), "0.4907 -0.79");
-        assert_eq!(format!("{:+.2}", MeasurementValue::at(0.01, 1.0, COSTS).value), "+0.63");
+        assert_eq!(
+            format!("{:+.2}", MeasurementValue::evaluate(0.01, 1.0, COSTS).value),
+            "+0.63"
+        );
     }
 }

@@ -2,11 +2,11 @@
 //! bound.
 
 use super::normal::quantile;
-use crate::noise::Noise;
+use crate::noise::SeededRng;
 
 /// A sequential test that classifies a container as clear or as a threat from independent measurements.
 #[derive(Debug, Clone, Copy, PartialEq)]
-pub struct Sequential {
+pub struct SequentialTest {
     /// Target false positive rate.
     pub alpha: f64,
     /// Target false negative rate.
@@ -15,16 +15,22 @@ pub struct Sequential {
     pub d_prime: f64,
 }
 
+#[doc(hidden)]
+pub use self::SequentialTest as Sequential;
+
 /// The mean number of measurements that a test takes.
 #[derive(Debug, Clone, Copy, PartialEq)]
-pub struct MeanLooks {
+pub struct MeanMeasurements {
     /// Mean for clear containers.
     pub clear: f64,
     /// Mean for containers with a threat.
     pub threat: f64,
 }
 
-impl Sequential {
+#[doc(hidden)]
+pub use self::MeanMeasurements as MeanLooks;
+
+impl SequentialTest {
     /// Returns Wald's bounds on the summed log-likelihood ratio, in nats: ln(beta / (1 - alpha)) and ln((1 - beta) /
     /// alpha). A sum below the first means clear, and a sum above the second means a threat.
     pub fn bounds(&self) -> (f64, f64) {
@@ -35,36 +41,46 @@ impl Sequential {
     }
 
     /// Returns the mean number of measurements by Wald's identity, ignoring the final overshoot of the bound.
-    pub fn mean_looks(&self) -> MeanLooks {
+    pub fn mean_measurements(&self) -> MeanMeasurements {
         let (lower, upper) = self.bounds();
         let step = self.d_prime * self.d_prime / 2.0;
-        MeanLooks {
+        MeanMeasurements {
             clear: -(self.alpha * upper + (1.0 - self.alpha) * lower) / step,
             threat: ((1.0 - self.beta) * upper + self.beta * lower) / step,
         }
     }
 
+    #[doc(hidden)]
+    pub fn mean_looks(&self) -> MeanMeasurements {
+        self.mean_measurements()
+    }
+
     /// Returns the number of measurements that a fixed-size test needs for the same error rates: ((z(1 - alpha) + z(1 -
     /// beta)) / d')^2.
-    pub fn fixed_looks(&self) -> f64 {
+    pub fn fixed_size_measurements(&self) -> f64 {
         let root = (quantile(self.alpha) + quantile(self.beta)) / self.d_prime;
         root * root
     }
 
+    #[doc(hidden)]
+    pub fn fixed_looks(&self) -> f64 {
+        self.fixed_size_measurements()
+    }
+
     /// Simulates the test on `containers` clear containers and as many threats. Measurements of one container have
     /// pairwise correlation `rho` (0 to 1). After `max_measurements`, the sign of the sum determines the result.
-    pub fn simulate(&self, rho: f64, containers: u32, max_measurements: u32, seed: u64) -> Simulated {
+    pub fn simulate(&self, rho: f64, containers: u32, max_measurements: u32, seed: u64) -> SequentialTestResults {
         let (lower, upper) = self.bounds();
         let run = |mean: f64, stream: u64| {
-            let mut noise = Noise::new(seed, stream);
-            let (mut looks, mut alarms) = (0_u64, 0_u64);
+            let mut rng = SeededRng::new(seed, stream);
+            let (mut measurements, mut alarms) = (0_u64, 0_u64);
             for _ in 0..containers {
-                let shared = noise.normal() * libm::sqrt(rho);
+                let shared = rng.normal() * libm::sqrt(rho);
                 let mut sum = 0.0;
                 for _ in 0..max_measurements {
-                    let score = mean + shared + noise.normal() * libm::sqrt(1.0 - rho);
+                    let score = mean + shared + rng.normal() * libm::sqrt(1.0 - rho);
                     sum += self.d_prime * score - self.d_prime * self.d_prime / 2.0;
-                    looks += 1;
+                    measurements += 1;
                     if sum <= lower || sum >= upper {
                         break;
                     }
@@ -72,12 +88,12 @@ impl Sequential {
                 alarms += u64::from(sum > 0.0);
             }
             let containers = f64::from(containers.max(1));
-            (looks as f64 / containers, alarms as f64 / containers)
+            (measurements as f64 / containers, alarms as f64 / containers)
         };
         let (clear, false_positive) = run(0.0, 0);
         let (threat, pd) = run(self.d_prime, 1);
-        Simulated {
-            looks: MeanLooks { clear, threat },
+        SequentialTestResults {
+            looks: MeanMeasurements { clear, threat },
             false_positive,
             missed: 1.0 - pd,
         }
@@ -86,21 +102,24 @@ impl Sequential {
 
 /// The results of simulating a sequential test.
 #[derive(Debug, Clone, Copy, PartialEq)]
-pub struct Simulated {
+pub struct SequentialTestResults {
     /// Mean number of measurements, including the effect of the final overshoot.
-    pub looks: MeanLooks,
+    pub looks: MeanMeasurements,
     /// Fraction of clear containers classified as threats.
     pub false_positive: f64,
     /// Fraction of threats classified as clear.
     pub missed: f64,
 }
 
+#[doc(hidden)]
+pub use self::SequentialTestResults as Simulated;
+
 #[cfg(test)]
 mod tests {
     use super::*;
 
-    fn sprt(d_prime: f64) -> Sequential {
-        Sequential {
+    fn sprt(d_prime: f64) -> SequentialTest {
+        SequentialTest {
             alpha: 0.001,
             beta: 0.05,
             d_prime,
@@ -108,7 +127,7 @@ mod tests {
     }
 
     #[test]
-    fn bounds_and_mean_looks_match_published_values() {
+    fn bounds_and_mean_measurements_match_published_values() {
         let (lower, upper) = sprt(1.0).bounds();
         assert_eq!(
             format!("{upper:+.2} {:.1}", upper * 10.0 / std::f64::consts::LN_10),
@@ -125,18 +144,18 @@ mod tests {
             (1.5, "2.7", "5.7", "10.0"),
             (2.0, "1.5", "3.2", "5.6"),
         ] {
-            let looks = sprt(d_prime).mean_looks();
+            let measurements = sprt(d_prime).mean_measurements();
             assert_eq!(
-                format!("{:.1} {:.1}", looks.clear, looks.threat),
+                format!("{:.1} {:.1}", measurements.clear, measurements.threat),
                 format!("{clear} {threat}")
             );
-            assert_eq!(format!("{:.1}", sprt(d_prime).fixed_looks()), fixed);
+            assert_eq!(format!("{:.1}", sprt(d_prime).fixed_size_measurements()), fixed);
         }
     }
 
     #[test]
     fn simulation_meets_error_targets_and_slightly_exceeds_wald_mean() {
-        let wald = sprt(0.5).mean_looks();
+        let wald = sprt(0.5).mean_measurements();
         let simulated = sprt(0.5).simulate(0.0, 4_000, 10_000, 1);
         assert_eq!(simulated, sprt(0.5).simulate(0.0, 4_000, 10_000, 1));
         assert!(

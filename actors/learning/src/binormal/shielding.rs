@@ -20,7 +20,7 @@ pub use self::ShieldedScoring as Hidden;
 ///
 /// A fraction `shielded_share` of containers, with or without a threat, is shielded from the sensor with `d_prime`. The
 /// other sensors are independent of it and have a combined d' of `other_d_prime`. The threshold is found by bisection.
-pub fn hidden_pd(
+pub fn pd_with_shielding(
     d_prime: f64,
     other_d_prime: f64,
     shielded_share: f64,
@@ -52,14 +52,19 @@ pub fn hidden_pd(
     (1.0 - shielded_share) * unshielded_pd + shielded_share * shielded_pd
 }
 
+#[doc(hidden)]
+pub use self::pd_with_shielding as hidden_pd;
+
 #[cfg(test)]
 mod tests {
     use super::*;
 
     #[test]
     fn detection_with_shielding_matches_reference_table() {
-        let row =
-            |reading| [0.0, 0.05, 0.10, 0.20, 0.30].map(|hidden| 1000.0 * hidden_pd(2.836, 1.1, hidden, reading, 0.10));
+        let row = |scoring| {
+            [0.0, 0.05, 0.10, 0.20, 0.30]
+                .map(|shielded_share| 1000.0 * pd_with_shielding(2.836, 1.1, shielded_share, scoring, 0.10))
+        };
         // Values are in thousandths. The reference table is rounded to 0.01, or in places to 0.005.
         for (value, expected) in row(ShieldedScoring::SaysNothing)
             .into_iter()

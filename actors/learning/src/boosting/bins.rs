@@ -12,7 +12,7 @@ impl BinEdges {
     pub(super) fn from_values(values: &[i32]) -> Self {
         let mut sorted = values.to_vec();
         sorted.sort_unstable();
-        let mut cuts = Vec::new();
+        let mut edges = Vec::new();
         let value_changes = sorted.windows(2).filter(|pair| pair.first() != pair.last()).count();
         // Give each distinct value its own bin if there are enough bins. Otherwise use equal-frequency bins.
         let per_bin = if value_changes < MAX_BINS {
@@ -27,12 +27,12 @@ impl BinEdges {
             if low != high && filled >= per_bin {
                 // Cut at the midpoint, so that an unseen value is binned with its nearer neighbour.
                 let middle = i64::from(low) + (i64::from(high) - i64::from(low)) / 2;
-                cuts.push(if low == i32::MIN { low } else { middle as i32 });
+                edges.push(if low == i32::MIN { low } else { middle as i32 });
                 filled = 0;
             }
         }
-        cuts.truncate(MAX_BINS - 1);
-        Self(cuts)
+        edges.truncate(MAX_BINS - 1);
+        Self(edges)
     }
 
     /// Returns the index of the bin that contains `value`.
@@ -58,13 +58,13 @@ mod tests {
     fn bin_comparison_agrees_with_threshold_comparison() {
         let mut values: Vec<i32> = (0..3_000).map(|i| (i * 7_919) % 1_009 - 300).collect();
         values.extend([i32::MIN, i32::MIN, i32::MAX, i32::MAX - 1]);
-        let cuts = BinEdges::from_values(&values);
-        assert!(cuts.bin_count() <= MAX_BINS);
+        let edges = BinEdges::from_values(&values);
+        assert!(edges.bin_count() <= MAX_BINS);
         for value in values {
-            for bin in 0..cuts.bin_count() - 1 {
+            for bin in 0..edges.bin_count() - 1 {
                 assert_eq!(
-                    usize::from(cuts.bin(value)) <= bin,
-                    value <= cuts.threshold(bin),
+                    usize::from(edges.bin(value)) <= bin,
+                    value <= edges.threshold(bin),
                     "{value}, {bin}"
                 );
             }
@@ -74,9 +74,9 @@ mod tests {
     #[test]
     fn low_cardinality_feature_gets_one_bin_per_value() {
         let values: Vec<i32> = [vec![5; 10_000], vec![7], vec![i32::MIN; 3]].concat();
-        let cuts = BinEdges::from_values(&values);
-        assert_eq!(cuts.bin_count(), 3);
-        assert_eq!([i32::MIN, 5, 7].map(|value| cuts.bin(value)), [0, 1, 2]);
+        let edges = BinEdges::from_values(&values);
+        assert_eq!(edges.bin_count(), 3);
+        assert_eq!([i32::MIN, 5, 7].map(|value| edges.bin(value)), [0, 1, 2]);
     }
 
     #[test]

@@ -17,7 +17,7 @@ pub(super) struct Limits {
 
 /// Training data as bin indices, one column per feature.
 pub(super) struct BinnedData<'a> {
-    pub(super) cuts: &'a [BinEdges],
+    pub(super) edges: &'a [BinEdges],
     pub(super) bins: &'a [Vec<u8>],
 }
 
@@ -78,7 +78,7 @@ pub(super) fn grow(
         let leaf = leaves.swap_remove(index);
         let Some(cut) = &leaf.best_split else { break };
         let (left, right) = (nodes.len(), nodes.len() + 1);
-        nodes[leaf.node].split = Some((cut.feature, data.cuts[cut.feature].threshold(cut.bin), left, right));
+        nodes[leaf.node].split = Some((cut.feature, data.edges[cut.feature].threshold(cut.bin), left, right));
         let column = &data.bins[cut.feature];
         let (left_rows, right_rows): (Vec<u32>, Vec<u32>) = leaf
             .rows
@@ -156,13 +156,13 @@ fn histograms(data: &BinnedData<'_>, gradients: &[GradientPair], rows: &[u32], f
 fn find_best_split(data: &BinnedData<'_>, leaf: &Leaf, features: &[usize], limits: Limits) -> Option<SplitCandidate> {
     let score = |sums: GradientPair| sums[0] * sums[0] / (sums[1] + limits.l2);
     let parent_score = score(leaf.sums);
-    let mut found: Option<SplitCandidate> = None;
+    let mut best: Option<SplitCandidate> = None;
     if leaf.sums[1] < 2.0 * limits.min_child_hessian {
         return None;
     }
     for (feature, histogram) in features.iter().zip(&leaf.histograms) {
         let mut left = [0.0; 2];
-        let last = data.cuts[*feature].bin_count().saturating_sub(1);
+        let last = data.edges[*feature].bin_count().saturating_sub(1);
         for (bin, sums) in histogram.iter().enumerate().take(last) {
             left[0] += sums[0];
             left[1] += sums[1];
@@ -174,8 +174,8 @@ fn find_best_split(data: &BinnedData<'_>, leaf: &Leaf, features: &[usize], limit
                 break;
             }
             let gain = score(left) + score(right) - parent_score;
-            if gain > 1e-9 && found.as_ref().is_none_or(|found| gain > found.gain) {
-                found = Some(SplitCandidate {
+            if gain > 1e-9 && best.as_ref().is_none_or(|best| gain > best.gain) {
+                best = Some(SplitCandidate {
                     gain,
                     feature: *feature,
                     bin,
@@ -184,5 +184,5 @@ fn find_best_split(data: &BinnedData<'_>, leaf: &Leaf, features: &[usize], limit
             }
         }
     }
-    found
+    best
 }

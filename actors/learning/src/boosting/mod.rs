@@ -7,7 +7,7 @@ mod grow;
 
 pub(crate) use self::calibrate::Calibration;
 
-use portcullis_detectors::risk::{NODE_LIMIT, Node, Split, Tree};
+use portcullis_detectors::risk::{MAX_NODE_VALUE, Node, Split, Tree};
 use rand_chacha::ChaCha8Rng;
 use rand_chacha::rand_core::{Rng as _, SeedableRng as _};
 
@@ -35,9 +35,9 @@ pub(crate) struct BoostingParams {
     /// L2 regularisation of leaf values.
     pub(crate) l2: f64,
     /// Fraction of rows sampled for each tree.
-    pub(crate) row_share: f64,
+    pub(crate) row_subsample: f64,
     /// Fraction of features sampled for each tree.
-    pub(crate) feature_share: f64,
+    pub(crate) feature_subsample: f64,
 }
 
 /// A labelled data set.
@@ -175,7 +175,7 @@ impl BoostedTrees {
 pub(crate) fn fit(
     rows: LabelledRows<'_>,
     trees: usize,
-    options: &BoostingParams,
+    params: &BoostingParams,
     mut on_tree: impl FnMut(f64, &[ScaledNode]) -> bool,
 ) -> BoostedTrees {
     let LabelledRows {
@@ -184,17 +184,17 @@ pub(crate) fn fit(
         weights,
         margins,
     } = rows;
-    let cuts: Vec<BinEdges> = matrix.iter().map(|column| BinEdges::from_values(column)).collect();
+    let edges: Vec<BinEdges> = matrix.iter().map(|column| BinEdges::from_values(column)).collect();
     let bins: Vec<Vec<u8>> = matrix
         .iter()
-        .zip(&cuts)
-        .map(|(column, cuts)| column.iter().map(|value| cuts.bin(*value)).collect())
+        .zip(&edges)
+        .map(|(column, edges)| column.iter().map(|value| edges.bin(*value)).collect())
         .collect();
     let data = BinnedData {
-        cuts: &cuts,
+        edges: &edges,
         bins: &bins,
     };
-    let mut rng = ChaCha8Rng::seed_from_u64(options.seed);
+    let mut rng = ChaCha8Rng::seed_from_u64(params.seed);
     let base = fit_intercept(rows);
     let mut scores: Vec<f64> = margins.iter().map(|margin| base + margin).collect();
     let mut boosted = BoostedTrees {
@@ -202,9 +202,9 @@ pub(crate) fn fit(
         trees: Vec::new(),
     };
     let limits = Limits {
-        max_leaves: options.leaves,
-        min_child_hessian: options.min_child_hessian,
-        l2: options.l2,
+        max_leaves: params.leaves,
+        min_child_hessian: params.min_child_hessian,
+        l2: params.l2,
     };
     for _ in 0..trees {
         let gradients: Vec<GradientPair> = scores
@@ -220,15 +220,15 @@ pub(crate) fn fit(
                 ]
             })
             .collect();
-        let rows = sample(outcomes.len(), options.row_share, &mut rng);
-        let features: Vec<usize> = sample(matrix.len(), options.feature_share, &mut rng)
+        let rows = sample(outcomes.len(), params.row_subsample, &mut rng);
+        let features: Vec<usize> = sample(matrix.len(), params.feature_subsample, &mut rng)
             .into_iter()
             .map(|feature| feature as usize)
             .collect();
         let tree: Vec<ScaledNode> = grow(&data, &gradients, rows, &features, limits)
             .into_iter()
             .map(|UnscaledNode { value, split }| ScaledNode {
-                value: value * options.learning_rate,
+                value: value * params.learning_rate,
                 split,
             })
             .collect();
@@ -271,7 +271,7 @@ fn fit_intercept(rows: LabelledRows<'_>) -> f64 {
 }
 
 fn to_node(node: &ScaledNode, root: f64, scale: f64) -> Node {
-    let limit = f64::from(NODE_LIMIT);
+    let limit = f64::from(MAX_NODE_VALUE);
     Node {
         value: libm::round((node.value - root) * scale).clamp(-limit, limit) as i32,
         // The casts cannot truncate: options and encodings stay within a model's limits of 4096 nodes per tree and 1024
@@ -310,8 +310,8 @@ mod tests {
             leaves: 4,
             min_child_hessian: 0.1,
             l2: 5.0,
-            row_share: 1.0,
-            feature_share: 1.0,
+            row_subsample: 1.0,
+            feature_subsample: 1.0,
         }
     }
 

@@ -8,7 +8,7 @@ use super::report::Baseline;
 use super::scoring::{Trial, manifest_and_recorded_evidence, scan_evidence};
 use super::source::strips_of;
 use super::trials::{Projection, ScanTrials, as_readings};
-use super::{CommissionError, RunContext, hold_parts};
+use super::{CommissionError, RunContext, hold_breakdown};
 use crate::parallel;
 use crate::projection::project;
 
@@ -16,26 +16,26 @@ use crate::projection::project;
 /// are no compliant scans.
 pub(super) fn measure(
     run: &RunContext<'_>,
-    new: &TrialMetrics<'_>,
+    candidate: &TrialMetrics<'_>,
     progress: &dyn Fn(u64, u64),
 ) -> Result<Option<Baseline>, CommissionError> {
-    let compliant: Vec<&ScanTrials<'_>> = new.compliant().collect();
+    let compliant: Vec<&ScanTrials<'_>> = candidate.compliant().collect();
     let results = parallel::map(&compliant, &|result| repeat_trials(run, result), progress);
     let results = results.into_iter().collect::<Result<Vec<_>, _>>()?;
     let metrics = TrialMetrics {
         policy: run.draft,
         untuned: run.draft,
         scans: &results,
-        hold_rate: new.hold_rate,
-        now: new.now,
+        target_hold_rate: candidate.target_hold_rate,
+        now: candidate.now,
     };
-    let hold_rate = metrics.held_share(results.iter().map(|result| &result.unmodified));
+    let hold_rate = metrics.measured_hold_rate(results.iter().map(|result| &result.unmodified));
     Ok(hold_rate.map(|hold_rate| Baseline {
         policy: run.draft.name.clone(),
         policy_digest: run.draft.digest().to_string(),
         hold_rate,
         by_load: metrics.by_load(),
-        hold_parts: hold_parts::split(&metrics),
+        hold_parts: hold_breakdown::by_scan_kind(&metrics),
     }))
 }
 
@@ -51,7 +51,7 @@ fn repeat_trials<'a>(run: &RunContext<'_>, original: &ScanTrials<'a>) -> Result<
         let scores = new
             .evidence
             .iter()
-            .filter(|item| item.modality != Modality::Radiography && run.draft.accepts(item));
+            .filter(|item| item.modality != Modality::Radiography && run.draft.accepts_evidence(item));
         evidence.extend(scores.chain(&declaration).cloned());
         Trial {
             member,
@@ -72,7 +72,7 @@ fn repeat_trials<'a>(run: &RunContext<'_>, original: &ScanTrials<'a>) -> Result<
         unmodified: rescore(&original.unmodified, readings),
         half_data: None,
         projections,
-        swapped: None,
+        swapped_heading: None,
         calibration: Vec::new(),
     })
 }

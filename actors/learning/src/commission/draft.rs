@@ -7,19 +7,19 @@ use portcullis_domain::evidence::Modality;
 use portcullis_domain::policy::{Coefficient, Policy, Requirement, Scope, Tier};
 
 use super::source::Container;
-use super::{Base, Options, external};
+use super::{BasePolicy, Options, external};
 
 /// Returns the draft and a description of each change. The draft still has the base policy's thresholds and image
 /// model.
 pub(super) fn draft(containers: &[Container], options: &Options) -> (Policy, Vec<String>) {
-    let (Base::BuiltIn(base) | Base::Own(base)) = &options.base;
+    let (BasePolicy::BuiltIn(base) | BasePolicy::Own(base)) = &options.base;
     let (mut policy, mut changes) = (base.clone(), Vec::new());
     policy.name.clone_from(&options.name);
-    if matches!(options.base, Base::BuiltIn(_)) {
+    if matches!(options.base, BasePolicy::BuiltIn(_)) {
         adapt_to_sources(&sources(containers), &mut policy, &mut changes);
     }
     if let Some(model) = &options.algorithm {
-        external::add(&mut policy, model);
+        external::add_to_policy(&mut policy, model);
     }
     if options.release_unseen {
         policy
@@ -42,8 +42,10 @@ pub(super) fn drop_simulated_manifest_models(
     let families = models.manifests.remove_simulated();
     policy.manifest_models.retain(|entry| !families.contains(&entry.family));
     if policy.manifest_models.len() < count {
-        if let Some(watch) = &mut policy.watch {
-            watch.weights.retain(|entry| entry.modality != Modality::Manifest);
+        if let Some(drift_baseline) = &mut policy.watch {
+            drift_baseline
+                .weights
+                .retain(|entry| entry.modality != Modality::Manifest);
         }
         changes.push("Built-in rules replace the declaration models that were trained on simulated trade.".to_owned());
     }
@@ -100,15 +102,15 @@ pub(super) fn prepare_for_new_model(policy: &mut Policy, options: &Options, chan
     if !options.release_unseen && require(policy, modality) {
         changes.push("An X-ray image is now required of every container.".to_owned());
     }
-    if let Some(watch) = &mut policy.watch {
-        watch.weights.retain(|chart| chart.modality != modality);
-        watch.shares.clear();
+    if let Some(drift_baseline) = &mut policy.watch {
+        drift_baseline.weights.retain(|chart| chart.modality != modality);
+        drift_baseline.shares.clear();
         changes.push(
             "The drift charts of the X-ray scanner and of the shares are removed: their baselines no longer hold."
                 .to_owned(),
         );
     }
-    policy.watch.take_if(|watch| watch.weights.is_empty());
+    policy.watch.take_if(|drift_baseline| drift_baseline.weights.is_empty());
 }
 
 pub(super) fn set_coefficient(policy: &mut Policy, modality: Modality, permille: i32) {

@@ -1,6 +1,6 @@
 //! Selects example scans for the report: false positives, detected and missed projected threats, and real finds.
 
-use portcullis_domain::explanation::Place;
+use portcullis_domain::explanation::ImageRegion;
 use portcullis_domain::finding::FindingCode;
 use portcullis_domain::policy::Tier;
 
@@ -15,7 +15,7 @@ use crate::projection::{Shape, project};
 
 /// Applies separately to false positives and to real finds.
 const EXAMPLES_PER_KIND_MAX: usize = 4;
-const MARKS_MAX: usize = 3;
+const ANOMALY_BOXES_MAX: usize = 3;
 
 /// Selects the examples. For each threat shape, picks the median detection and the median miss, to avoid
 /// cherry-picking.
@@ -39,7 +39,7 @@ pub(super) fn choose(run: &RunContext<'_>, metrics: &TrialMetrics<'_>) -> Vec<Ex
         .map(|item| &item.unmodified)
         .filter(|trial| is_held(trial));
     let finds = metrics.scans.iter().map(|item| &item.unmodified);
-    let finds = finds.filter(|trial| trial.member.container.is_find());
+    let finds = finds.filter(|trial| trial.member.container.has_confirmed_find());
     let recorded = false_positives
         .take(EXAMPLES_PER_KIND_MAX)
         .chain(finds.take(EXAMPLES_PER_KIND_MAX));
@@ -65,7 +65,7 @@ fn example(
     let picture = Picture::from_strips(&strips)?;
     let content = match projection {
         Some(item) => format!("Projected {}", item.shape.name()),
-        None if container.is_honest() => "Presumed compliant".to_owned(),
+        None if container.is_compliant() => "Presumed compliant".to_owned(),
         None => format!("Real find ({})", container.class),
     };
     let verdict = trial.verdict(metrics.policy, metrics.now);
@@ -87,7 +87,7 @@ fn example(
         threat,
         marks: marks
             .filter_map(|finding| parse_bounds(&finding.detail))
-            .take(MARKS_MAX)
+            .take(ANOMALY_BOXES_MAX)
             .collect(),
         jpeg: picture.report_jpeg(),
     })
@@ -95,6 +95,6 @@ fn example(
 
 /// Parses the bounding box from a finding's detail text.
 fn parse_bounds(detail: &str) -> Option<[u32; 4]> {
-    let [left, top, width, height] = Place::of(detail)?.pixels?;
+    let [left, top, width, height] = ImageRegion::parse(detail)?.pixels?;
     Some([left, top, left + width, top + height])
 }

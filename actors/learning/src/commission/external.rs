@@ -76,7 +76,7 @@ pub(super) fn kind_name(policy: &Policy, model: &Model) -> CustomName {
 }
 
 /// Adds the model to the policy, with zero weights until it is calibrated.
-pub(super) fn add(policy: &mut Policy, model: &Model) {
+pub(super) fn add_to_policy(policy: &mut Policy, model: &Model) {
     let name = kind_name(policy, model);
     let mut families = OBJECT_FAMILIES.to_vec();
     families.sort();
@@ -93,8 +93,10 @@ pub(super) fn add(policy: &mut Policy, model: &Model) {
     });
     draft::set_coefficient(policy, Modality::Custom(name), COEFFICIENT_PERMILLE);
     draft::require(policy, Modality::Custom(name));
-    if let Some(watch) = &mut policy.watch {
-        watch.weights.retain(|chart| chart.modality != Modality::Custom(name));
+    if let Some(drift_baseline) = &mut policy.watch {
+        drift_baseline
+            .weights
+            .retain(|chart| chart.modality != Modality::Custom(name));
     }
 }
 
@@ -124,7 +126,7 @@ pub(super) fn calibration_scores(
 /// Returns the policy's calibration, with negative weights clamped to zero. It is measured on objects in the load only,
 /// so a low score must not cancel evidence from another sensor, or from the built-in model about a floor, wall or
 /// reefer unit.
-pub(super) fn weights(compliant: &[Score], threats: &[Score]) -> Vec<ScorePoint> {
+pub(super) fn non_negative_calibration(compliant: &[Score], threats: &[Score]) -> Vec<ScorePoint> {
     let mut points = calibration(compliant, threats);
     points.iter_mut().for_each(|point| point.weight = point.weight.max(0));
     points
@@ -200,7 +202,7 @@ mod tests {
 
     #[test]
     fn low_scores_get_zero_weight() {
-        let points = weights(&scores(0..60), &scores(40..160));
+        let points = non_negative_calibration(&scores(0..60), &scores(40..160));
         assert!(
             points[0].weight == 0 && points.last().unwrap().weight > 8_000,
             "{points:?}"
@@ -210,9 +212,9 @@ mod tests {
     #[test]
     fn any_model_name_gives_a_valid_policy_and_a_new_version_replaces_the_old() {
         for name in ["Cargo-Net.v2", "3d", "radiation", &"x".repeat(40)] {
-            let mut policy = Policy::first();
+            let mut policy = Policy::initial();
             for version in ["1", "2"] {
-                add(&mut policy, &format!("{name}:{version}").parse().unwrap());
+                add_to_policy(&mut policy, &format!("{name}:{version}").parse().unwrap());
             }
             policy.check().unwrap();
             assert_eq!(policy.sensor_kinds.len(), 1);

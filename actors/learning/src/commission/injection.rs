@@ -9,7 +9,7 @@ use portcullis_detectors::radiation::spectral::templates::{Shielding, Template};
 use portcullis_detectors::radiation::spectral::templates_of;
 use portcullis_domain::reading::{DetectorCounts, DetectorMaterial, RadiationKind, ReadingContent, Spectrum};
 
-use crate::noise::Noise;
+use crate::noise::SeededRng;
 
 /// The nuclides to inject, by their names in the nuclide library.
 pub(super) const NUCLIDES: [&str; 4] = ["U235", "Pu239", "Cs137", "Co60"];
@@ -23,7 +23,12 @@ const WINDOW_CHANNELS_MAX: usize = 16;
 const ELECTRON_REST_ENERGY_KEV: f64 = 511.0;
 
 /// Returns a copy of `pass` with a source injected at a random position in its middle third.
-pub(super) fn inject(pass: &[ReadingContent], nuclide: &str, strength: f64, noise: &mut Noise) -> Vec<ReadingContent> {
+pub(super) fn inject(
+    pass: &[ReadingContent],
+    nuclide: &str,
+    strength: f64,
+    rng: &mut SeededRng,
+) -> Vec<ReadingContent> {
     let mut injected = pass.to_vec();
     let mut samples: Vec<_> = injected
         .iter_mut()
@@ -46,7 +51,7 @@ pub(super) fn inject(pass: &[ReadingContent], nuclide: &str, strength: f64, nois
         }
     }
     let peak_cps = strength * counts / f64::max(gamma_s, 1e-6);
-    let closest_approach_s = length_s * (1.0 + noise.unit()) / 3.0;
+    let closest_approach_s = length_s * (1.0 + rng.unit()) / 3.0;
     // The rate falls with the square of the distance: a Lorentzian in time, whose integral is an arc tangent.
     let cumulative_counts =
         |at_s: f64| peak_cps * HALF_WIDTH_S * libm::atan((at_s - closest_approach_s) / HALF_WIDTH_S);
@@ -62,7 +67,7 @@ pub(super) fn inject(pass: &[ReadingContent], nuclide: &str, strength: f64, nois
                 detector,
                 nuclide,
                 cumulative_counts(end_s) - cumulative_counts(start_s),
-                noise,
+                rng,
             );
         }
         start_s = end_s;
@@ -70,9 +75,9 @@ pub(super) fn inject(pass: &[ReadingContent], nuclide: &str, strength: f64, nois
     injected
 }
 
-fn add_counts(detector: &mut DetectorCounts, nuclide: &str, expected: f64, noise: &mut Noise) {
+fn add_counts(detector: &mut DetectorCounts, nuclide: &str, expected: f64, rng: &mut SeededRng) {
     let energy_cdf = response_cdf(detector, nuclide);
-    let mut draw = |share: f64| noise.poisson(expected * share.max(0.0)) as u64;
+    let mut draw = |share: f64| rng.poisson(expected * share.max(0.0)) as u64;
     let mut added = None;
     if let Some(spectrum) = &mut detector.spectrum {
         let edges: Vec<f64> = (0..=spectrum.counts.len())
@@ -133,7 +138,7 @@ fn response_cdf(detector: &DetectorCounts, nuclide: &str) -> Box<dyn Fn(f64) -> 
         .map(|spectrum| {
             let width =
                 (edge_kev(spectrum, spectrum.counts.len()) - edge_kev(spectrum, 0)) / spectrum.counts.len() as f64;
-            Detector::declared(&detector.description).unwrap_or(Detector::of_channel_width(width))
+            Detector::from_description(&detector.description).unwrap_or(Detector::from_channel_width(width))
         });
     let templates = templates_of(&spectrometer.unwrap_or(Detector::NAI));
     let is_match = |candidate: &&Template| candidate.nuclide.name == nuclide && candidate.shielding == Shielding::Plate;
@@ -181,16 +186,16 @@ mod tests {
 
     #[test]
     fn strong_source_is_identified_and_zero_strength_changes_nothing() {
-        let quiet = Recording::read(include_bytes!("../../../../docs/samples/quiet.n42")).unwrap();
-        let quiet = quiet.into_readings();
-        let noise = &mut Noise::new(1, 1);
-        assert_eq!(inject(&quiet, "Cs137", 0.0, noise), quiet);
+        let clean_pass = Recording::read(include_bytes!("../../../../docs/samples/quiet.n42")).unwrap();
+        let clean_pass = clean_pass.into_readings();
+        let rng = &mut SeededRng::new(1, 1);
+        assert_eq!(inject(&clean_pass, "Cs137", 0.0, rng), clean_pass);
         for nuclide in NUCLIDES {
             let input = ScreeningInput {
-                sensors: vec![(Modality::Radiation, inject(&quiet, nuclide, 2.0, noise))],
+                sensors: vec![(Modality::Radiation, inject(&clean_pass, nuclide, 2.0, rng))],
                 ..ScreeningInput::default()
             };
-            let screened = screen(&Policy::first(), &LearnedModels::none(), &input, Timestamp::ZERO);
+            let screened = screen(&Policy::initial(), &LearnedModels::none(), &input, Timestamp::ZERO);
             let findings = &screened.evidence[0].findings;
             assert!(
                 findings.iter().any(|entry| entry.finding.detail.contains(nuclide)),

@@ -10,10 +10,12 @@ use portcullis_domain::fusion::Reason;
 use portcullis_domain::id::Timestamp;
 use portcullis_domain::policy::{FamilyRule, Policy, Tier};
 
-use super::rates::{curve, rate};
-use super::report::{ByLoad, Cause, Curve, External, GoodsMatch, GroupRate, Holds, Thresholds};
+use super::rates::{hit_rate, roc_curve};
+use super::report::{
+    AlgorithmReport, Curve, GoodsMatch, GroupRate, HoldRates, HoldReasonCount, LoadRates, ThresholdChange,
+};
 use super::scoring::Trial;
-use super::thresholds::{ALWAYS_HELD, LevelScorer, descending, hold_budget, threshold_for_count};
+use super::thresholds::{ALWAYS_HELD, LevelScorer, hold_budget, sorted_descending, threshold_for_count};
 use super::training::TrainedModels;
 use super::trials::{Projection, ScanTrials};
 use super::{draft, external};
@@ -26,7 +28,7 @@ pub(super) struct TrialMetrics<'a> {
     /// The same policy before the thresholds for object families were tuned.
     pub(super) untuned: &'a Policy,
     pub(super) scans: &'a [ScanTrials<'a>],
-    pub(super) hold_rate: f64,
+    pub(super) target_hold_rate: f64,
     pub(super) now: Timestamp,
 }
 
@@ -34,15 +36,15 @@ impl<'a> TrialMetrics<'a> {
     pub(super) fn compliant(&self) -> impl Iterator<Item = &'a ScanTrials<'a>> + use<'a> {
         self.scans
             .iter()
-            .filter(|scan| scan.unmodified.member.container.is_honest())
+            .filter(|scan| scan.unmodified.member.container.is_compliant())
     }
 
     pub(super) fn projections(&self) -> impl Iterator<Item = &'a Projection<'a>> + use<'a> {
         self.scans.iter().flat_map(|scan| &scan.projections)
     }
 
-    pub(super) fn held_share<'t>(&self, trials: impl IntoIterator<Item = &'t Trial<'t>>) -> Option<Rate> {
-        rate(
+    pub(super) fn measured_hold_rate<'t>(&self, trials: impl IntoIterator<Item = &'t Trial<'t>>) -> Option<Rate> {
+        hit_rate(
             trials
                 .into_iter()
                 .map(|trial| (trial.member, trial.is_held(self.policy, self.now))),
@@ -51,13 +53,13 @@ impl<'a> TrialMetrics<'a> {
 
     /// Returns separate rates for laden and empty containers. Objects are far easier to find in empty ones, so a pooled
     /// rate is misleading.
-    pub(super) fn by_load(&self) -> Vec<ByLoad> {
+    pub(super) fn by_load(&self) -> Vec<LoadRates> {
         let rates_for = |(load, empty): (&'static str, bool)| {
             let matches_load = |trial: &&Trial<'_>| trial.member.container.manifest.empty == empty;
-            Some(ByLoad {
+            Some(LoadRates {
                 load,
-                honest: self.holds(self.compliant().map(|item| &item.unmodified).filter(matches_load))?,
-                threats: self.holds(self.projections().map(|item| &item.trial).filter(matches_load)),
+                honest: self.hold_rates_by_cause(self.compliant().map(|item| &item.unmodified).filter(matches_load))?,
+                threats: self.hold_rates_by_cause(self.projections().map(|item| &item.trial).filter(matches_load)),
             })
         };
         [("laden", false), ("empty", true)]
@@ -66,22 +68,22 @@ impl<'a> TrialMetrics<'a> {
             .collect()
     }
 
-    fn holds(&self, trials: impl Iterator<Item = &'a Trial<'a>>) -> Option<Holds> {
+    fn hold_rates_by_cause(&self, trials: impl Iterator<Item = &'a Trial<'a>>) -> Option<HoldRates> {
         let outcome = |trial: &'a Trial<'a>| {
             let verdict = trial.verdict(self.policy, self.now);
             let held = verdict.tier != Tier::Release;
-            let is_find = |reason: &Reason| matches!(reason, Reason::Score { .. } | Reason::Found { .. });
-            (trial.member, held, held && verdict.reasons.iter().any(is_find))
+            let is_detection = |reason: &Reason| matches!(reason, Reason::Score { .. } | Reason::Found { .. });
+            (trial.member, held, held && verdict.reasons.iter().any(is_detection))
         };
         let outcomes: Vec<_> = trials.map(outcome).collect();
         let share = |predicate: fn(bool, bool) -> bool| {
-            rate(
+            hit_rate(
                 outcomes
                     .iter()
                     .map(|&(member, held, found)| (member, predicate(held, found))),
             )
         };
-        Some(Holds {
+        Some(HoldRates {
             held: share(|held, _| held)?,
             found: share(|_, found| found)?,
             not_seen: share(|held, found| held && !found)?,
@@ -89,8 +91,8 @@ impl<'a> TrialMetrics<'a> {
     }
 
     /// Counts the hold reasons of these trials, most frequent first.
-    pub(super) fn hold_reasons(&self, trials: &[&Trial<'_>]) -> Vec<Cause> {
-        let mut causes: BTreeMap<String, Cause> = BTreeMap::new();
+    pub(super) fn hold_reasons(&self, trials: &[&Trial<'_>]) -> Vec<HoldReasonCount> {
+        let mut causes: BTreeMap<String, HoldReasonCount> = BTreeMap::new();
         for trial in trials {
             for reason in trial
                 .verdict(self.policy, self.now)
@@ -98,7 +100,7 @@ impl<'a> TrialMetrics<'a> {
                 .iter()
                 .filter_map(describe_reason)
             {
-                let cause = causes.entry(reason.clone()).or_insert_with(|| Cause {
+                let cause = causes.entry(reason.clone()).or_insert_with(|| HoldReasonCount {
                     reason,
                     count: 0,
                     example: trial.member.container.name.clone(),
@@ -106,7 +108,7 @@ impl<'a> TrialMetrics<'a> {
                 cause.count += 1;
             }
         }
-        let mut causes: Vec<Cause> = causes.into_values().collect();
+        let mut causes: Vec<HoldReasonCount> = causes.into_values().collect();
         causes.sort_by_key(|cause| std::cmp::Reverse(cause.count));
         causes
     }
@@ -119,8 +121,8 @@ impl<'a> TrialMetrics<'a> {
             let trials = || self.projections().filter(matches_shape).map(|item| &item.trial);
             Some(Curve {
                 name: shape.map_or("all shapes", |shape| shape.name()).to_owned(),
-                held: self.held_share(trials())?,
-                points: curve(&compliant, &Vec::from_iter(trials().map(|trial| levels.level(trial)))),
+                held: self.measured_hold_rate(trials())?,
+                points: roc_curve(&compliant, &Vec::from_iter(trials().map(|trial| levels.level(trial)))),
             })
         };
         [None]
@@ -134,18 +136,18 @@ impl<'a> TrialMetrics<'a> {
     pub(super) fn real_finds(&self, unscanned: &[Trial<'_>]) -> Vec<GroupRate> {
         let mut classes: BTreeMap<String, Vec<&Trial<'_>>> = BTreeMap::new();
         let trials = self.scans.iter().map(|scan| &scan.unmodified).chain(unscanned);
-        for trial in trials.filter(|trial| trial.member.container.is_find()) {
-            let seen_by = if trial.member.has_scan {
+        for trial in trials.filter(|trial| trial.member.container.has_confirmed_find()) {
+            let sensor_label = if trial.member.has_scan {
                 "scans"
             } else {
                 "portal passes"
             };
-            let name = format!("{}, {seen_by}", trial.member.container.class);
+            let name = format!("{}, {sensor_label}", trial.member.container.class);
             classes.entry(name).or_default().push(trial);
         }
         let classes = classes.into_iter();
         classes
-            .filter_map(|(name, trials)| GroupRate::of(&name, self.held_share(trials)))
+            .filter_map(|(name, trials)| GroupRate::from_rate(&name, self.measured_hold_rate(trials)))
             .collect()
     }
 
@@ -161,7 +163,7 @@ impl<'a> TrialMetrics<'a> {
                 && !findings.any(|item| item.code == FindingCode::InputNotWeighed && item.field == "commodity_code")
         };
         let mismatches = |trials: Vec<&'a Trial<'a>>| {
-            rate(
+            hit_rate(
                 trials
                     .into_iter()
                     .map(|trial| (trial.member, trial.has_finding(FindingCode::GoodsMismatch))),
@@ -171,14 +173,14 @@ impl<'a> TrialMetrics<'a> {
             let trials = self.compliant().map(|item| &item.unmodified);
             trials.filter(|trial| declared_heading(&trial.member.container.manifest).is_some())
         };
-        let swapped = || self.compliant().filter_map(|item| item.swapped.as_ref());
-        let headings = trained.model.headings();
+        let swapped = || self.compliant().filter_map(|item| item.swapped_heading.as_ref());
+        let headings = trained.model.hs_headings();
         (!headings.is_empty()).then(|| GoodsMatch {
             headings: headings.iter().map(|heading| format!("{heading:04}")).collect(),
-            checked: rate(declared().map(|trial| (trial.member, is_checked(&trial)))),
+            checked: hit_rate(declared().map(|trial| (trial.member, is_checked(&trial)))),
             false_positives: mismatches(declared().filter(is_checked).collect()),
             swaps_noticed: mismatches(swapped().collect()),
-            swaps_held: self.held_share(swapped()),
+            swaps_held: self.measured_hold_rate(swapped()),
         })
     }
 
@@ -198,7 +200,7 @@ impl<'a> TrialMetrics<'a> {
             let [compliant, threats] =
                 [&compliant, &threats].map(|pairs| Vec::from_iter(pairs.iter().map(|pair| pair[side])));
             let curve = self.detection_curve("", &compliant, &threats, &|trial| levels.level(trial))?;
-            GroupRate::of(&format!("{scans} scans"), Some(curve.held))
+            GroupRate::from_rate(&format!("{scans} scans"), Some(curve.held))
         };
         [scans.div_ceil(2), scans]
             .into_iter()
@@ -207,7 +209,7 @@ impl<'a> TrialMetrics<'a> {
             .collect()
     }
 
-    pub(super) fn algorithm(&self, model: &Model) -> External {
+    pub(super) fn compare_algorithm(&self, model: &Model) -> AlgorithmReport {
         let name = external::kind_name(self.policy, model);
         let compliant: Vec<&Trial<'_>> = self.compliant().map(|item| &item.unmodified).collect();
         let threats: Vec<&Trial<'_>> = self.projections().map(|item| &item.trial).collect();
@@ -234,7 +236,7 @@ impl<'a> TrialMetrics<'a> {
         ];
         let kind = self.policy.sensor_kind(Modality::Custom(name));
         let points = kind.into_iter().flat_map(|kind| &kind.calibration);
-        External {
+        AlgorithmReport {
             model: model.to_string(),
             kind: name.to_string(),
             calibration: points
@@ -267,26 +269,26 @@ impl<'a> TrialMetrics<'a> {
         threats: &[&Trial<'_>],
         level: &dyn Fn(&Trial<'_>) -> i32,
     ) -> Option<Curve> {
-        let compliant = descending(compliant.iter().map(|trial| level(trial)).collect());
+        let compliant = sorted_descending(compliant.iter().map(|trial| level(trial)).collect());
         let levels: Vec<i32> = threats.iter().map(|trial| level(trial)).collect();
-        let threshold = threshold_for_count(&compliant, hold_budget(compliant.len(), self.hold_rate));
+        let threshold = threshold_for_count(&compliant, hold_budget(compliant.len(), self.target_hold_rate));
         Some(Curve {
             name: name.to_owned(),
-            held: rate(
+            held: hit_rate(
                 threats
                     .iter()
                     .zip(&levels)
                     .map(|(trial, level)| (trial.member, *level >= threshold)),
             )?,
-            points: curve(&compliant, &levels),
+            points: roc_curve(&compliant, &levels),
         })
     }
 }
 
-pub(super) fn thresholds(base: &Policy, policy: &Policy) -> Vec<Thresholds> {
+pub(super) fn threshold_changes(base: &Policy, policy: &Policy) -> Vec<ThresholdChange> {
     let above_prior = |rule: &FamilyRule| [rule.review, rule.exam].map(|threshold| decibans(threshold - rule.prior));
     let compare = |rule: &FamilyRule| {
-        Some(Thresholds {
+        Some(ThresholdChange {
             family: rule.family.to_string(),
             before: above_prior(base.family_rule(rule.family)?),
             after: above_prior(rule),
@@ -304,13 +306,13 @@ pub(super) fn describe_reason(reason: &Reason) -> Option<String> {
     match reason {
         Reason::Score { family, .. } => Some(format!("score for {family}")),
         Reason::Missing { modality, .. } | Reason::NotSeen { modality, .. } | Reason::Stale { modality, .. } => {
-            Some(no_view_reason(*modality))
+            Some(inconclusive_reason(*modality))
         }
         Reason::Found { code, .. } => Some(format!("finding {}", code.as_str())),
         _ => None,
     }
 }
 
-pub(super) fn no_view_reason(modality: Modality) -> String {
+pub(super) fn inconclusive_reason(modality: Modality) -> String {
     format!("no clear view from {}", modality.describe())
 }

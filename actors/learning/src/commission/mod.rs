@@ -10,7 +10,7 @@ mod baseline;
 mod draft;
 mod examples;
 mod external;
-mod hold_parts;
+mod hold_breakdown;
 mod injection;
 mod metrics;
 mod picture;
@@ -38,13 +38,15 @@ use portcullis_domain::policy::{InvalidPolicy, Policy};
 use portcullis_domain::reading::ReadingContent;
 use thiserror::Error;
 
+#[doc(hidden)]
+pub use self::assign_shipment_ids as shipments;
 use crate::Estimate;
-use crate::recorded::{Rate, Unreadable};
+use crate::recorded::{Rate, UnreadableFile};
 use external::RetryingScorer;
 use metrics::TrialMetrics;
-use report::{Cause, DataSummary, MoreData, Report, Training};
+use report::{DataCollectionAdvice, DataSummary, HoldReasonCount, Report, TrainingSummary};
 use scoring::Trial;
-pub use shipments::shipments;
+pub use shipments::assign_shipment_ids;
 pub use source::{Container, FolderSource, Source};
 use survey::DatasetMember;
 use thresholds::LevelScorer;
@@ -68,12 +70,15 @@ pub type Progress<'a> = &'a dyn Fn(&'static str, u64, u64);
 
 /// The base policy, which supplies all settings that are not trained.
 #[derive(Debug, Clone)]
-pub enum Base {
+pub enum BasePolicy {
     /// The shipped policy, which is restricted to the sources in the data.
     BuiltIn(Policy),
     /// The site's own policy, whose requirements are preserved.
     Own(Policy),
 }
+
+#[doc(hidden)]
+pub use self::BasePolicy as Base;
 
 /// Commissioning settings.
 #[derive(Debug, Clone)]
@@ -83,7 +88,7 @@ pub struct Options {
     /// Target fraction of compliant containers to hold, strictly between 0 and 1.
     pub hold_rate: f64,
     /// The policy to start from.
-    pub base: Base,
+    pub base: BasePolicy,
     /// An external algorithm for X-ray images, to calibrate and add.
     pub algorithm: Option<Model>,
     /// Do not require an X-ray image. External algorithms stay required.
@@ -98,7 +103,7 @@ pub struct Options {
 
 /// The output of commissioning.
 #[derive(Debug, Clone)]
-pub struct Commissioned {
+pub struct CommissionOutput {
     /// The new policy.
     pub policy: Policy,
     /// The image model referenced by the policy, if one was trained.
@@ -106,6 +111,9 @@ pub struct Commissioned {
     /// The evaluation results.
     pub report: Report,
 }
+
+#[doc(hidden)]
+pub use self::CommissionOutput as Commissioned;
 
 /// An error that prevents commissioning from producing a policy.
 #[derive(Debug, Error)]
@@ -136,7 +144,7 @@ pub enum CommissionError {
         /// The closest achievable hold rate.
         reached: Rate,
         /// The reasons why compliant containers are held.
-        causes: Vec<Cause>,
+        causes: Vec<HoldReasonCount>,
     },
     /// The model cannot be trained.
     #[error("the image model cannot be trained: {0}")]
@@ -146,7 +154,7 @@ pub enum CommissionError {
     Algorithm(String),
     /// A file changed during the run.
     #[error("{} could be read at first, but not again: {}", .0.file, .0.error)]
-    Changed(Unreadable),
+    Changed(UnreadableFile),
     /// The options result in an invalid policy.
     #[error("the policy would be invalid: {0}")]
     Policy(#[from] InvalidPolicy),
@@ -173,7 +181,7 @@ impl RunContext<'_> {
     fn reread(&self, member: &DatasetMember<'_>, modality: Modality) -> Result<Vec<ReadingContent>, CommissionError> {
         self.source.readings(member.source_index, modality).map_err(|error| {
             let file = member.container.name.clone();
-            CommissionError::Changed(Unreadable { file, error })
+            CommissionError::Changed(UnreadableFile { file, error })
         })
     }
 }
@@ -189,7 +197,7 @@ pub fn commission(
     models: &LearnedModels,
     scorer: Option<&dyn Scorer>,
     progress: Progress<'_>,
-) -> Result<Commissioned, CommissionError> {
+) -> Result<CommissionOutput, CommissionError> {
     let (mut draft, mut changes) = draft::draft(source.containers(), options);
     let kept_models = draft::drop_simulated_manifest_models(&mut draft, models, &mut changes);
     draft.check()?;
@@ -216,20 +224,20 @@ pub fn commission(
         Some(trained) => calibrate_policy(&run, trained, &results, &mut changes),
         None => (draft.clone(), draft.clone()),
     };
-    let policy = policy.in_order();
+    let policy = policy.normalized();
     policy.check()?;
     let evaluation = TrialMetrics {
         policy: &policy,
         untuned: &untuned,
         scans: &results,
-        hold_rate: options.hold_rate,
+        target_hold_rate: options.hold_rate,
         now: options.now,
     };
     let mut report = build_report(&run, &evaluation, &members, trained.as_ref(), data, progress)?;
     report.changes = changes;
-    advice::add(&mut report, &policy, &members, options);
+    advice::add_to_report(&mut report, &policy, &members, options);
     if trained.is_some() {
-        let (Base::BuiltIn(base) | Base::Own(base)) = &options.base;
+        let (BasePolicy::BuiltIn(base) | BasePolicy::Own(base)) = &options.base;
         let base_run = RunContext {
             draft: base,
             models,
@@ -241,7 +249,7 @@ pub fn commission(
         report.limits.extend(advice::baseline_caveats(base, models, options));
     }
     report.warnings = warnings::for_report(&report);
-    Ok(Commissioned {
+    Ok(CommissionOutput {
         image_model: trained.map(|trained| trained.model),
         policy,
         report,
@@ -273,7 +281,9 @@ fn calibrate_policy(
 ) -> (Policy, Policy) {
     let (options, mut untuned) = (run.options, run.draft.clone());
     let compliant = results.iter().map(|scan| &scan.unmodified);
-    let compliant: Vec<&Trial<'_>> = compliant.filter(|trial| trial.member.container.is_honest()).collect();
+    let compliant: Vec<&Trial<'_>> = compliant
+        .filter(|trial| trial.member.container.is_compliant())
+        .collect();
     untuned.image_model = Some(trained.model.digest());
     draft::prepare_for_new_model(&mut untuned, options, changes);
     if let Some(name) = options
@@ -284,7 +294,7 @@ fn calibrate_policy(
         let scores = Vec::from_iter(compliant.iter().filter_map(|trial| external::score_of(trial, name)));
         let threats = Vec::from_iter(results.iter().flat_map(|scan| &scan.calibration).copied());
         for kind in untuned.sensor_kinds.iter_mut().filter(|kind| kind.name == name) {
-            kind.calibration = external::weights(&scores, &threats);
+            kind.calibration = external::non_negative_calibration(&scores, &threats);
         }
     }
     thresholds::limit_undeclared(&mut untuned, &compliant, options.hold_rate, options.now);
@@ -311,16 +321,16 @@ fn build_report(
         .collect();
     let passes: Vec<&Trial<'_>> = unscanned
         .iter()
-        .filter(|trial| trial.member.container.is_honest())
+        .filter(|trial| trial.member.container.is_compliant())
         .collect();
     let mut compliant: Vec<&Trial<'_>> = evaluation.compliant().map(|item| &item.unmodified).collect();
     match trained {
-        Some(_) => _ = checked_rate(evaluation, &passes, false)?,
+        Some(_) => _ = checked_hold_rate(evaluation, &passes, false)?,
         None => compliant.extend(&passes),
     }
-    let hold_rate = checked_rate(evaluation, &compliant, trained.is_some())?;
+    let hold_rate = checked_hold_rate(evaluation, &compliant, trained.is_some())?;
     let hold_rate = hold_rate.ok_or_else(|| CommissionError::TooLittle(Box::new(data.clone())))?;
-    let (Base::BuiltIn(base) | Base::Own(base)) = &options.base;
+    let (BasePolicy::BuiltIn(base) | BasePolicy::Own(base)) = &options.base;
     Ok(Report {
         format: report::FORMAT,
         policy: policy.name.clone(),
@@ -329,20 +339,22 @@ fn build_report(
         hold_rate_requested: options.hold_rate,
         hold_rate,
         hold_reasons: evaluation.hold_reasons(&compliant),
-        detection: evaluation.held_share(evaluation.projections().map(|item| &item.trial)),
+        detection: evaluation.measured_hold_rate(evaluation.projections().map(|item| &item.trial)),
         by_load: evaluation.by_load(),
-        hold_parts: trained.map(|_| hold_parts::split(evaluation)).unwrap_or_default(),
+        hold_parts: trained
+            .map(|_| hold_breakdown::by_scan_kind(evaluation))
+            .unwrap_or_default(),
         baseline: None,
         warnings: Vec::new(),
         data,
-        image_model: trained.map(|trained| Training {
+        image_model: trained.map(|trained| TrainingSummary {
             digest: trained.model.digest().to_string(),
             scans: trained.scans,
             finds: trained.finds,
             suspicious: trained.suspicious,
-            reefer_units: trained.model.references(Structure::ReeferUnit),
-            floors: trained.model.references(Structure::Floor),
-            end_walls: trained.model.references(Structure::EndWall),
+            reefer_units: trained.model.reference_count(Structure::ReeferUnit),
+            floors: trained.model.reference_count(Structure::Floor),
+            end_walls: trained.model.reference_count(Structure::EndWall),
         }),
         shapes: evaluation.curves_by_shape(),
         real_finds: evaluation.real_finds(&unscanned),
@@ -350,15 +362,18 @@ fn build_report(
         portal: portal::measure(run, policy, members, &|done, total| {
             progress("Injecting sources", done, total)
         })?,
-        algorithm: options.algorithm.as_ref().map(|model| evaluation.algorithm(model)),
-        thresholds: metrics::thresholds(base, policy),
+        algorithm: options
+            .algorithm
+            .as_ref()
+            .map(|model| evaluation.compare_algorithm(model)),
+        thresholds: metrics::threshold_changes(base, policy),
         changes: Vec::new(),
         limits: Vec::new(),
-        more_data: MoreData {
+        more_data: DataCollectionAdvice {
             learning_curve: trained
                 .map(|trained| evaluation.learning_curve(trained))
                 .unwrap_or_default(),
-            ..MoreData::default()
+            ..DataCollectionAdvice::default()
         },
         examples: examples::choose(run, evaluation),
     })
@@ -366,21 +381,21 @@ fn build_report(
 
 /// Returns the hold rate of compliant containers. Fails if it is far above the target, or far below it after the
 /// thresholds were tuned.
-fn checked_rate(
+fn checked_hold_rate(
     evaluation: &TrialMetrics<'_>,
     compliant: &[&Trial<'_>],
     was_tuned: bool,
 ) -> Result<Option<Rate>, CommissionError> {
-    let requested = evaluation.hold_rate;
+    let requested = evaluation.target_hold_rate;
     // Use the unclustered interval. The reported one widens when there are few shipments, and could hide a missed
     // target.
-    let is_far = |rate: &Rate| {
+    let misses_target = |rate: &Rate| {
         let share = Estimate::exact(rate.count, rate.of);
         (share.value > requested * HOLD_RATE_TOLERANCE_FACTOR && share.low > requested)
             || (was_tuned && share.value < requested / HOLD_RATE_TOLERANCE_FACTOR && share.high < requested)
     };
-    match evaluation.held_share(compliant.iter().copied()) {
-        Some(reached) if is_far(&reached) => Err(CommissionError::RateMissed {
+    match evaluation.measured_hold_rate(compliant.iter().copied()) {
+        Some(reached) if misses_target(&reached) => Err(CommissionError::RateMissed {
             requested,
             reached,
             causes: evaluation.hold_reasons(compliant),

@@ -7,13 +7,13 @@ use portcullis_domain::evidence::Modality;
 use portcullis_domain::policy::Policy;
 
 use super::injection::{NUCLIDES, STRENGTHS, inject};
-use super::rates::rate;
-use super::report::{GroupRate, Injected, Portal};
+use super::rates::hit_rate;
+use super::report::{GroupRate, InjectionResult, PortalReport};
 use super::scoring::{Trial, portal_evidence};
 use super::shipments::shuffled;
 use super::survey::DatasetMember;
 use super::{CommissionError, RunContext};
-use crate::noise::Noise;
+use crate::noise::SeededRng;
 use crate::parallel;
 
 /// Maximum number of passes used for injection. Each is tested with every nuclide at every strength.
@@ -43,17 +43,17 @@ pub(super) fn measure(
     policy: &Policy,
     members: &[DatasetMember<'_>],
     progress: &dyn Fn(u64, u64),
-) -> Result<Option<Portal>, CommissionError> {
+) -> Result<Option<PortalReport>, CommissionError> {
     let now = run.options.now;
     let compliant = members
         .iter()
-        .filter(|item| item.has_pass && item.container.is_honest());
+        .filter(|item| item.has_pass && item.container.is_compliant());
     let compliant: Vec<DatasetMember<'_>> = compliant.map(with_radiation_evidence_only).collect();
     let outcomes: Vec<(&DatasetMember<'_>, bool)> = compliant
         .iter()
         .map(|item| (item, unmodified_trial(item).is_held(policy, now)))
         .collect();
-    let Some(held) = rate(outcomes.iter().copied()) else {
+    let Some(held) = hit_rate(outcomes.iter().copied()) else {
         return Ok(None);
     };
     let mut portals: BTreeMap<&str, Vec<(&DatasetMember<'_>, bool)>> = BTreeMap::new();
@@ -75,9 +75,9 @@ pub(super) fn measure(
         .collect();
     let try_sources = |member: &&DatasetMember<'_>| {
         let pass = run.reread(member, Modality::Radiation)?;
-        let mut noise = Noise::new(run.options.seed, 1 + member.source_index as u64);
+        let mut rng = SeededRng::new(run.options.seed, 1 + member.source_index as u64);
         let held = sources.iter().map(|(nuclide, strength)| {
-            let evidence = portal_evidence(run, member.container, inject(&pass, nuclide, *strength, &mut noise));
+            let evidence = portal_evidence(run, member.container, inject(&pass, nuclide, *strength, &mut rng));
             Trial {
                 evidence,
                 ..unmodified_trial(member)
@@ -90,17 +90,17 @@ pub(super) fn measure(
         parallel::map(&released, &try_sources, progress).into_iter().collect();
     let results = results?;
     let injected = sources.iter().enumerate().filter_map(|(nth, (nuclide, strength))| {
-        Some(Injected {
+        Some(InjectionResult {
             nuclide: (*nuclide).to_owned(),
             strength: *strength,
-            held: rate(released.iter().zip(&results).map(|(member, held)| (*member, held[nth])))?,
+            held: hit_rate(released.iter().zip(&results).map(|(member, held)| (*member, held[nth])))?,
         })
     });
     let by_portal = portals.into_iter().filter(|_| has_multiple_portals);
-    Ok(Some(Portal {
+    Ok(Some(PortalReport {
         held,
         by_portal: by_portal
-            .filter_map(|(name, outcomes)| GroupRate::of(name, rate(outcomes)))
+            .filter_map(|(name, outcomes)| GroupRate::from_rate(name, hit_rate(outcomes)))
             .collect(),
         injected: injected.collect(),
     }))

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use super::report::Point;
 use super::survey::DatasetMember;
-use super::thresholds::{ALWAYS_HELD, descending};
+use super::thresholds::{ALWAYS_HELD, sorted_descending};
 use crate::Estimate;
 use crate::recorded::Rate;
 
@@ -12,7 +12,7 @@ const CURVE_POINTS_MAX: usize = 100;
 
 /// Returns the hit rate with its exact 95 % confidence interval, or `None` for empty input. Outcomes within a shipment
 /// are correlated, so the interval uses the number of shipments as its sample size.
-pub(super) fn rate<'a>(outcomes: impl IntoIterator<Item = (&'a DatasetMember<'a>, bool)>) -> Option<Rate> {
+pub(super) fn hit_rate<'a>(outcomes: impl IntoIterator<Item = (&'a DatasetMember<'a>, bool)>) -> Option<Rate> {
     let (mut count, mut total, mut shipments) = (0, 0, BTreeSet::new());
     for (member, hit) in outcomes {
         count += u64::from(hit);
@@ -36,8 +36,11 @@ fn clustered_rate(count: u64, total: u64, shipments: u64) -> Rate {
 }
 
 /// Returns the detection rate at each achievable hold rate (a ROC curve).
-pub(super) fn curve(compliant: &[i32], threats: &[i32]) -> Vec<Point> {
-    let (compliant, threats) = (descending(compliant.to_vec()), descending(threats.to_vec()));
+pub(super) fn roc_curve(compliant: &[i32], threats: &[i32]) -> Vec<Point> {
+    let (compliant, threats) = (
+        sorted_descending(compliant.to_vec()),
+        sorted_descending(threats.to_vec()),
+    );
     let share_above = |levels: &[i32], level: i32| {
         let held = levels.partition_point(|other| *other > level || *other == ALWAYS_HELD);
         held as f64 / levels.len().max(1) as f64
@@ -76,7 +79,7 @@ mod tests {
 
     #[test]
     fn curve_starts_at_the_unconditional_hold_rate() {
-        let points = curve(&[ALWAYS_HELD, 5, 3, 1], &[ALWAYS_HELD, 6, 4, 0]);
+        let points = roc_curve(&[ALWAYS_HELD, 5, 3, 1], &[ALWAYS_HELD, 6, 4, 0]);
         let points: Vec<_> = points.iter().map(|point| (point.hold_rate, point.detection)).collect();
         assert_eq!(points, [(0.25, 0.5), (0.5, 0.75), (0.75, 0.75), (1.0, 1.0)]);
     }

@@ -6,7 +6,7 @@ use std::collections::BTreeSet;
 use serde::Serialize;
 
 use super::survey::DatasetMember;
-use crate::recorded::{Rate, Unreadable};
+use crate::recorded::{Rate, UnreadableFile};
 
 /// The value of [`Report::format`].
 pub const FORMAT: &str = "portcullis-commission/1";
@@ -27,13 +27,13 @@ pub struct Report {
     /// The measured hold rate of compliant containers. If a model was trained, only containers with a scan count.
     pub hold_rate: Rate,
     /// Hold counts by reason. A container may appear under several reasons.
-    pub hold_reasons: Vec<Cause>,
+    pub hold_reasons: Vec<HoldReasonCount>,
     /// The fraction of projected threats that are held.
     pub detection: Option<Rate>,
     /// Separate hold and detection rates for laden and empty containers, where the data includes them.
-    pub by_load: Vec<ByLoad>,
+    pub by_load: Vec<LoadRates>,
     /// The hold rate by kind of scan. The counts sum to that of `hold_rate`. Empty unless a model was trained.
-    pub hold_parts: Vec<HoldPart>,
+    pub hold_parts: Vec<ScanKindHolds>,
     /// The base policy's results on the same scans and projections, if a model was trained.
     pub baseline: Option<Baseline>,
     /// Results to check before the policy is used, such as large changes of thresholds.
@@ -41,7 +41,7 @@ pub struct Report {
     /// A summary of the input data.
     pub data: DataSummary,
     /// The image model that was trained, if any.
-    pub image_model: Option<Training>,
+    pub image_model: Option<TrainingSummary>,
     /// Detection curves for projected threats: first for all shapes combined, then for each shape.
     pub shapes: Vec<Curve>,
     /// Hold rates of containers with a confirmed find, by class.
@@ -49,17 +49,17 @@ pub struct Report {
     /// How well the model detects images that do not match the declared goods.
     pub goods_match: Option<GoodsMatch>,
     /// Results for the radiation portal on its own.
-    pub portal: Option<Portal>,
+    pub portal: Option<PortalReport>,
     /// A comparison of the external algorithm with the built-in model.
-    pub algorithm: Option<External>,
+    pub algorithm: Option<AlgorithmReport>,
     /// The thresholds before and after commissioning.
-    pub thresholds: Vec<Thresholds>,
+    pub thresholds: Vec<ThresholdChange>,
     /// Other changes to the base policy.
     pub changes: Vec<String>,
     /// Caveats that apply to these results.
     pub limits: Vec<String>,
     /// The expected benefit of collecting more data.
-    pub more_data: MoreData,
+    pub more_data: DataCollectionAdvice,
     /// Example scans.
     pub examples: Vec<Example>,
 }
@@ -75,15 +75,15 @@ pub struct Baseline {
     /// See [`Report::hold_rate`].
     pub hold_rate: Rate,
     /// See [`Report::by_load`].
-    pub by_load: Vec<ByLoad>,
+    pub by_load: Vec<LoadRates>,
     /// See [`Report::hold_parts`].
-    pub hold_parts: Vec<HoldPart>,
+    pub hold_parts: Vec<ScanKindHolds>,
 }
 
 /// One scan kind's contribution to the hold rate.
 #[derive(Debug, Clone, Serialize)]
 #[non_exhaustive]
-pub struct HoldPart {
+pub struct ScanKindHolds {
     /// The first matching kind among `cut-off`, `opaque`, `unusable`, `paired`, `other laden` and `other empty`.
     pub kind: &'static str,
     /// Number of compliant scans of this kind.
@@ -95,19 +95,22 @@ pub struct HoldPart {
 /// Results for either laden or declared-empty containers.
 #[derive(Debug, Clone, Serialize)]
 #[non_exhaustive]
-pub struct ByLoad {
+pub struct LoadRates {
     /// `laden` or `empty`.
     pub load: &'static str,
     /// Holds among the unmodified compliant scans.
-    pub honest: Holds,
+    pub honest: HoldRates,
     /// Holds among the scans with projected threats, or `None` if no threats were projected.
-    pub threats: Option<Holds>,
+    pub threats: Option<HoldRates>,
 }
+
+#[doc(hidden)]
+pub use self::LoadRates as ByLoad;
 
 /// Hold rates by cause. The counts of `found` and `not_seen` sum to that of `held`.
 #[derive(Debug, Clone, Copy, Serialize)]
 #[non_exhaustive]
-pub struct Holds {
+pub struct HoldRates {
     /// Held for any reason.
     pub held: Rate,
     /// Held because of a score or a finding.
@@ -115,6 +118,9 @@ pub struct Holds {
     /// Held only because a sensor had no clear view.
     pub not_seen: Rate,
 }
+
+#[doc(hidden)]
+pub use self::HoldRates as Holds;
 
 /// A summary of the input data.
 #[derive(Debug, Clone, Default, Serialize)]
@@ -136,13 +142,13 @@ pub struct DataSummary {
     /// Number of containers whose declaration is used as evidence.
     pub declared: usize,
     /// Files that could not be read. Excluded from all rates.
-    pub unreadable: Vec<Unreadable>,
+    pub unreadable: Vec<UnreadableFile>,
     /// Exact duplicates. Excluded from all rates.
     pub duplicates: Vec<DuplicateFile>,
     /// Near-duplicate scans. Each is assigned to the same shipment as the scan that it resembles.
     pub look_alike: Vec<DuplicateFile>,
     /// Scans that were evaluated but could not be used for training.
-    pub untrained: Vec<Unreadable>,
+    pub untrained: Vec<UnreadableFile>,
     /// Files that are not listed in the labels, and declarations without readings.
     pub unused: Vec<String>,
 }
@@ -164,7 +170,7 @@ pub use self::DuplicateFile as Copied;
 
 /// A reason why compliant containers are held.
 #[derive(Debug, Clone, Serialize)]
-pub struct Cause {
+pub struct HoldReasonCount {
     /// A human-readable description.
     pub reason: String,
     /// Number of containers held for this reason.
@@ -173,9 +179,12 @@ pub struct Cause {
     pub example: String,
 }
 
+#[doc(hidden)]
+pub use self::HoldReasonCount as Cause;
+
 /// A summary of a trained image model.
 #[derive(Debug, Clone, Serialize)]
-pub struct Training {
+pub struct TrainingSummary {
     /// The digest by which the policy references the model.
     pub digest: String,
     /// Number of compliant scans used for training.
@@ -191,6 +200,9 @@ pub struct Training {
     /// Number of reference end walls, taken from empty containers.
     pub end_walls: usize,
 }
+
+#[doc(hidden)]
+pub use self::TrainingSummary as Training;
 
 /// The hold rate of a named group of containers.
 #[derive(Debug, Clone, Serialize)]
@@ -241,18 +253,21 @@ pub struct GoodsMatch {
 
 /// Results for the radiation portal.
 #[derive(Debug, Clone, Serialize)]
-pub struct Portal {
+pub struct PortalReport {
     /// The hold rate of compliant passes.
     pub held: Rate,
     /// The hold rate per portal, if there are several.
     pub by_portal: Vec<GroupRate>,
     /// Detection rates for sources injected into passes that were not held.
-    pub injected: Vec<Injected>,
+    pub injected: Vec<InjectionResult>,
 }
+
+#[doc(hidden)]
+pub use self::PortalReport as Portal;
 
 /// The detection rate for one injected nuclide at one strength.
 #[derive(Debug, Clone, Serialize)]
-pub struct Injected {
+pub struct InjectionResult {
     /// The nuclide, modelled behind one centimetre of steel.
     pub nuclide: String,
     /// The source's peak count rate divided by the mean count rate of the pass.
@@ -261,9 +276,12 @@ pub struct Injected {
     pub held: Rate,
 }
 
+#[doc(hidden)]
+pub use self::InjectionResult as Injected;
+
 /// Results for an external algorithm.
 #[derive(Debug, Clone, Serialize)]
-pub struct External {
+pub struct AlgorithmReport {
     /// The model, as `NAME:VERSION`.
     pub model: String,
     /// The algorithm's sensor kind in the policy.
@@ -275,9 +293,12 @@ pub struct External {
     pub curves: Vec<Curve>,
 }
 
+#[doc(hidden)]
+pub use self::AlgorithmReport as External;
+
 /// A family's thresholds above its prior, in decibans.
 #[derive(Debug, Clone, Serialize)]
-pub struct Thresholds {
+pub struct ThresholdChange {
     /// The threat family.
     pub family: String,
     /// The review and examination thresholds of the base policy.
@@ -286,9 +307,12 @@ pub struct Thresholds {
     pub after: [f64; 2],
 }
 
+#[doc(hidden)]
+pub use self::ThresholdChange as Thresholds;
+
 /// The expected benefit of collecting more data.
 #[derive(Debug, Clone, Default, Serialize)]
-pub struct MoreData {
+pub struct DataCollectionAdvice {
     /// Confidence intervals for the requested hold rate at larger sample sizes.
     pub intervals: Vec<IntervalForecast>,
     /// Detection at the requested hold rate, by the number of training scans.
@@ -296,6 +320,9 @@ pub struct MoreData {
     /// Suggestions for which data to collect.
     pub advice: Vec<String>,
 }
+
+#[doc(hidden)]
+pub use self::DataCollectionAdvice as MoreData;
 
 /// The exact confidence interval of the hold rate at a hypothetical sample size.
 #[derive(Debug, Clone, Serialize)]
@@ -329,7 +356,7 @@ pub struct Example {
     pub jpeg: Vec<u8>,
 }
 
-impl ByLoad {
+impl LoadRates {
     /// Returns the detection rate of projected threats in laden containers. Holds for lack of a clear view do not
     /// count.
     pub fn laden_detection(loads: &[Self]) -> Option<Rate> {
@@ -339,7 +366,7 @@ impl ByLoad {
 
 impl DataSummary {
     pub(super) fn count_members(&mut self, members: &[DatasetMember<'_>]) {
-        let compliant = || members.iter().filter(|member| member.container.is_honest());
+        let compliant = || members.iter().filter(|member| member.container.is_compliant());
         let scans = || compliant().filter(|member| member.has_scan);
         let is_declared =
             |member: &&DatasetMember<'_>| member.evidence.iter().any(|evidence| !evidence.modality.is_measured());
@@ -347,7 +374,10 @@ impl DataSummary {
         self.honest_scans = scans().count();
         self.shipments = BTreeSet::from_iter(scans().map(|member| member.shipment)).len();
         self.honest_passes = compliant().filter(|member| member.has_pass).count();
-        self.finds = members.iter().filter(|member| member.container.is_find()).count();
+        self.finds = members
+            .iter()
+            .filter(|member| member.container.has_confirmed_find())
+            .count();
         self.read_as_suspicious = members.iter().filter(|member| member.container.is_suspicious()).count();
         self.read_as_unreadable = members.len() - compliant().count() - self.finds - self.read_as_suspicious;
         self.declared = members.iter().filter(is_declared).count();
@@ -355,7 +385,7 @@ impl DataSummary {
 }
 
 impl GroupRate {
-    pub(super) fn of(name: &str, held: Option<Rate>) -> Option<Self> {
+    pub(super) fn from_rate(name: &str, held: Option<Rate>) -> Option<Self> {
         held.map(|held| Self {
             name: name.to_owned(),
             held,

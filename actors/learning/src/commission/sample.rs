@@ -11,7 +11,7 @@ use portcullis_detectors::radiography::declared_heading;
 use portcullis_domain::evidence::Modality;
 use portcullis_domain::manifest::{GoodsItem, Manifest};
 use portcullis_domain::reading::{RadiationKind, RadiationSample, ReadingContent};
-use portcullis_simulator::{Condition, Outfit, PortOptions, PortPlan, ReadingSource, Visit};
+use portcullis_simulator::{PortOptions, PortPlan, ReadingSource, ScanCondition, SensorSet, Visit};
 
 use super::picture::Picture;
 use super::source::strips_of;
@@ -26,7 +26,7 @@ const PIXEL_UM: (u32, u32) = (18_000, 15_000);
 /// Grey values are transmission raised to this power, as in images exported for display.
 const GAMMA: f32 = 0.5;
 /// Number of containers generated per port plan.
-const BATCH: u32 = 500;
+const CONTAINERS_PER_PLAN: u32 = 500;
 
 /// Writes `NUMBER.jpg`, `NUMBER.n42` and `NUMBER.xml` for each container into an existing directory. Different seeds
 /// produce different containers for the same site.
@@ -34,7 +34,7 @@ const BATCH: u32 = 500;
 /// # Errors
 /// Fails if a file cannot be written.
 pub fn write(directory: &Path, containers: u32, seed: u64, progress: &dyn Fn(u64, u64)) -> io::Result<()> {
-    let source = ReadingSource::new(seed, Outfit::Basic).with_condition(Condition::Plain);
+    let source = ReadingSource::new(seed, SensorSet::Basic).with_condition(ScanCondition::Plain);
     let write = |visit: &Visit| {
         let readings = |modality| Vec::from_iter(source.readings(modality, visit).map(|(_, content)| content));
         let file = |extension: &str| directory.join(format!("{}.{extension}", visit.equipment));
@@ -74,21 +74,22 @@ fn visits(count: usize, seed: u64) -> Vec<Visit> {
     let single_heading = |visit: &Visit| {
         declared_heading(&visit.announcement.manifest).filter(|_| visit.announcement.manifest.goods.len() == 1)
     };
-    let mut traded = BTreeSet::new();
-    for heading in PortPlan::new(0, BATCH, options.clone())
+    let mut site_headings = BTreeSet::new();
+    for heading in PortPlan::new(0, CONTAINERS_PER_PLAN, options.clone())
         .visits()
         .iter()
         .filter_map(single_heading)
     {
-        if traded.len() < HEADINGS {
-            traded.insert(heading);
+        if site_headings.len() < HEADINGS {
+            site_headings.insert(heading);
         }
     }
     let mut numbers = BTreeSet::new();
-    let plans = (0..).map(|batch: u64| PortPlan::new(seed.rotate_left(20) ^ batch, BATCH, options.clone()));
+    let plans =
+        (0..).map(|batch: u64| PortPlan::new(seed.rotate_left(20) ^ batch, CONTAINERS_PER_PLAN, options.clone()));
     plans
         .flat_map(|plan| plan.visits().to_vec())
-        .filter(|visit| single_heading(visit).is_some_and(|heading| traded.contains(&heading)))
+        .filter(|visit| single_heading(visit).is_some_and(|heading| site_headings.contains(&heading)))
         .filter(|visit| visit.equipment.findings().is_empty() && numbers.insert(visit.equipment.clone()))
         .take(count)
         .collect()

@@ -1,8 +1,8 @@
 //! Computes evidence and verdicts the same way as a lane. Evidence is trimmed so that thousands of containers fit in
 //! memory.
 
-use portcullis_detectors::radiography::ImageWeighing;
-use portcullis_detectors::{Declared, LearnedModels};
+use portcullis_detectors::radiography::ImageScoring;
+use portcullis_detectors::{DeclaredContainer, LearnedModels};
 use portcullis_domain::evidence::{Evidence, Modality};
 use portcullis_domain::finding::FindingCode;
 use portcullis_domain::fusion::Verdict;
@@ -33,7 +33,7 @@ impl Trial<'_> {
         let others = self.member.evidence.iter().filter(|other| !replaced(other));
         let evidence: Vec<&Evidence> = others.chain(&self.evidence).collect();
         let is_available = |modality| modality == self.sensor || evidence.iter().any(|item| item.modality == modality);
-        screening::judge(policy, &self.member.container.manifest, &evidence, &is_available, now).1
+        screening::fuse_evidence(policy, &self.member.container.manifest, &evidence, &is_available, now).1
     }
 
     pub(super) fn is_held(&self, policy: &Policy, now: Timestamp) -> bool {
@@ -50,7 +50,7 @@ impl Trial<'_> {
 pub(super) fn manifest_and_recorded_evidence(run: &RunContext<'_>, container: &Container) -> Vec<Evidence> {
     let from_manifest = container.declared.as_ref().and_then(|equipment| {
         let manifest = &container.manifest;
-        screening::manifest_evidence(Declared { manifest, equipment }, run.models, run.options.now)
+        screening::manifest_evidence(DeclaredContainer { manifest, equipment }, run.models, run.options.now)
     });
     let recorded = container.recorded.iter().map(|evidence| Evidence {
         captured_at: run.options.now,
@@ -72,7 +72,7 @@ pub(super) fn portal_evidence(
 /// Interprets a scan with the `images` model. Also runs the policy's external algorithms if `run_algorithms` is set.
 pub(super) fn scan_evidence(
     run: &RunContext<'_>,
-    images: &ImageWeighing,
+    images: &ImageScoring,
     run_algorithms: bool,
     manifest: &Manifest,
     readings: Vec<ReadingContent>,

@@ -6,7 +6,7 @@ use portcullis_domain::reading::ImageStrip;
 
 use super::picture::{Picture, Thumbnail};
 use super::source::Source;
-use crate::noise::Noise;
+use crate::noise::SeededRng;
 
 /// Maximum number of similarly bright thumbnails to compare each thumbnail with.
 const NEIGHBOURS_MAX: usize = 2_000;
@@ -69,7 +69,7 @@ impl Shipments {
 ///
 /// # Errors
 /// Returns the first error from `visit`.
-pub fn shipments<E>(
+pub fn assign_shipment_ids<E>(
     source: &dyn Source,
     mut visit: impl FnMut(usize, Result<Vec<ImageStrip>, String>) -> Result<(), E>,
 ) -> Result<Vec<usize>, E> {
@@ -84,6 +84,9 @@ pub fn shipments<E>(
     shipments.join_near_duplicates(&Vec::from_iter(thumbnails.iter().map(|(index, item)| (*index, item))));
     Ok((0..containers.len()).map(|index| shipments.root(index)).collect())
 }
+
+#[doc(hidden)]
+pub use self::assign_shipment_ids as shipments;
 
 /// The training set and the assignment of its shipments to cross-validation folds.
 #[derive(Debug, Clone)]
@@ -141,9 +144,9 @@ impl Split {
 
 /// Shuffles `items` deterministically from `seed`.
 pub(super) fn shuffled<T>(mut items: Vec<T>, seed: u64) -> Vec<T> {
-    let mut noise = Noise::new(seed, 0);
+    let mut rng = SeededRng::new(seed, 0);
     for last in (1..items.len()).rev() {
-        items.swap(last, (noise.unit() * (last + 1) as f64) as usize);
+        items.swap(last, (rng.unit() * (last + 1) as f64) as usize);
     }
     items
 }

@@ -8,9 +8,9 @@ use portcullis_domain::evidence::{Evidence, Modality};
 use portcullis_domain::manifest::Manifest;
 use portcullis_domain::reading::{ImageStrip, ReadingContent};
 
-use crate::recorded::folder::{Folder, FolderError, Visit};
-use crate::recorded::labels::{HONEST, Label, SUSPICIOUS, UNREADABLE};
-use crate::recorded::{self, Unreadable};
+use crate::recorded::folder::{FolderError, RecordingSet, Visit};
+use crate::recorded::labels::{COMPLIANT, Label, SUSPICIOUS, UNREADABLE};
+use crate::recorded::{self, UnreadableFile};
 use crate::scan_file::Scan;
 
 /// Label classes with no visible hidden object: misdeclared goods, and radioactive sources too small to see.
@@ -28,7 +28,7 @@ const CLASSES_WITHOUT_OBJECT: [&str; 6] = [
 pub struct Container {
     /// The display name.
     pub name: String,
-    /// The ground-truth label: [`HONEST`], or any other word for a find. [`SUSPICIOUS`] and [`UNREADABLE`] mean that
+    /// The ground-truth label: [`COMPLIANT`], or any other word for a find. [`SUSPICIOUS`] and [`UNREADABLE`] mean that
     /// the content is unknown.
     pub class: String,
     /// Whether the scan shows a hidden object.
@@ -65,7 +65,7 @@ pub trait Source: Sync {
     fn readings(&self, index: usize, modality: Modality) -> Result<Vec<ReadingContent>, String>;
 
     /// Returns the files already known to be unreadable before any readings are loaded.
-    fn unreadable(&self) -> &[Unreadable];
+    fn unreadable(&self) -> &[UnreadableFile];
 
     /// Returns the files that do not belong to any container.
     fn unused(&self) -> &[String] {
@@ -93,19 +93,29 @@ pub trait Source: Sync {
 #[derive(Debug, Clone)]
 pub struct FolderSource {
     directory: PathBuf,
-    folder: Folder,
+    folder: RecordingSet,
     containers: Vec<Container>,
 }
 
 impl Container {
     /// Returns whether the container is presumed compliant.
+    pub fn is_compliant(&self) -> bool {
+        self.class == COMPLIANT
+    }
+
+    #[doc(hidden)]
     pub fn is_honest(&self) -> bool {
-        self.class == HONEST
+        self.is_compliant()
     }
 
     /// Returns whether the container has a confirmed find. An analyst's verdict alone does not count.
-    pub fn is_find(&self) -> bool {
+    pub fn has_confirmed_find(&self) -> bool {
         is_find(&self.class)
+    }
+
+    #[doc(hidden)]
+    pub fn is_find(&self) -> bool {
+        self.has_confirmed_find()
     }
 
     /// Returns whether an analyst marked the container suspicious and there is no examination result.
@@ -115,12 +125,12 @@ impl Container {
 }
 
 impl FolderSource {
-    /// Lists a directory, as [`Folder::read`] does.
+    /// Lists a directory, as [`RecordingSet::read`] does.
     ///
     /// # Errors
     /// Fails if the directory or its labels cannot be read.
     pub fn open(directory: &Path) -> Result<Self, FolderError> {
-        let folder = Folder::read(directory)?;
+        let folder = RecordingSet::read(directory)?;
         Ok(Self {
             directory: directory.to_owned(),
             containers: folder.visits.iter().map(container).collect(),
@@ -145,7 +155,7 @@ impl Source for FolderSource {
         result.map(|(_, readings)| readings).map_err(|failed| failed.error)
     }
 
-    fn unreadable(&self) -> &[Unreadable] {
+    fn unreadable(&self) -> &[UnreadableFile] {
         &self.folder.unreadable
     }
 
@@ -162,14 +172,14 @@ impl Source for FolderSource {
         let scan = Scan::read(&bytes).map_err(|error| error.to_string())?;
         let to_strip_bounds = |mark: &Bounds| {
             let outside = || format!("the mark {mark:?} lies outside the image; correct it in the labels");
-            scan.in_strips(*mark, strip.column_um).ok_or_else(outside)
+            scan.to_strip_coordinates(*mark, strip.column_um).ok_or_else(outside)
         };
         label.marks.iter().map(to_strip_bounds).collect()
     }
 }
 
 fn is_find(class: &str) -> bool {
-    ![HONEST, SUSPICIOUS, UNREADABLE].contains(&class)
+    ![COMPLIANT, SUSPICIOUS, UNREADABLE].contains(&class)
 }
 
 fn shows_object(scan: &Label) -> bool {

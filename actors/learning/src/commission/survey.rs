@@ -13,7 +13,7 @@ use super::shipments::Shipments;
 use super::source::Container;
 use super::{RunContext, scoring};
 use crate::parallel;
-use crate::recorded::Unreadable;
+use crate::recorded::UnreadableFile;
 
 /// A container with a usable scan or portal pass.
 #[derive(Debug, Clone)]
@@ -34,7 +34,7 @@ pub(super) struct DatasetMember<'a> {
 struct FileSummary {
     scan: Option<(u64, Thumbnail)>,
     pass: Option<(u64, Vec<Evidence>)>,
-    unreadable: Vec<Unreadable>,
+    unreadable: Vec<UnreadableFile>,
 }
 
 pub(super) fn survey<'a>(run: &RunContext<'a>, progress: &dyn Fn(u64, u64)) -> (Vec<DatasetMember<'a>>, DataSummary) {
@@ -87,7 +87,7 @@ fn summarise_files(run: &RunContext<'_>, index: usize) -> FileSummary {
     let mut summary = FileSummary::default();
     let mut record_error = |file: &String, error: String| {
         let file = file.clone();
-        summary.unreadable.push(Unreadable { file, error });
+        summary.unreadable.push(UnreadableFile { file, error });
     };
     let scan = container.scan.as_ref().and_then(|file| {
         let strips = run.source.strips(index);
@@ -132,14 +132,19 @@ fn drop_duplicates(
     shipments: &mut Shipments,
 ) -> Vec<DuplicateFile> {
     let mut order: Vec<usize> = (0..containers.len()).collect();
-    order.sort_by_key(|index| (!containers[*index].is_find(), containers[*index].is_honest()));
+    order.sort_by_key(|index| {
+        (
+            !containers[*index].has_confirmed_find(),
+            containers[*index].is_compliant(),
+        )
+    });
     let (mut first, mut duplicates) = (BTreeMap::new(), Vec::new());
     let mut is_copy = |hash: u64, index: usize, file: &Option<String>| {
         let file = file.clone().unwrap_or_default();
         let (original, original_file) = first.entry(hash).or_insert_with(|| (index, file.clone())).clone();
         let is_pair = [index, original]
             .iter()
-            .all(|item| containers[*item].paired && containers[*item].is_honest());
+            .all(|item| containers[*item].paired && containers[*item].is_compliant());
         if original == index || (is_pair && shipments.root(index) == shipments.root(original)) {
             return false;
         }
@@ -173,12 +178,12 @@ fn drop_duplicates(
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::recorded::labels::HONEST;
+    use crate::recorded::labels::COMPLIANT;
 
     #[test]
     fn paired_containers_are_both_kept_unless_one_has_a_find() {
-        for (paired, class, dropped) in [(true, HONEST, 0), (true, "narcotics", 1), (false, HONEST, 1)] {
-            let containers = [HONEST, class].map(|class| Container {
+        for (paired, class, dropped) in [(true, COMPLIANT, 0), (true, "narcotics", 1), (false, COMPLIANT, 1)] {
+            let containers = [COMPLIANT, class].map(|class| Container {
                 class: class.to_owned(),
                 paired,
                 shipment_keys: vec!["scan 1".to_owned()],

@@ -24,7 +24,7 @@ const SUB_BUDGET_SHARE: f64 = 0.2;
 /// Minimum distance of a threshold above the prior, in milli-decibans. Prevents holding containers without evidence.
 const WEIGHT_MIN: i32 = 500;
 /// Distance above the highest compliant score for a threshold that should hold nothing, in milli-decibans.
-const MARGIN: i32 = 500;
+const THRESHOLD_MARGIN: i32 = 500;
 
 /// Computes a trial's level: a single score to compare with the object thresholds.
 #[derive(Debug, Clone)]
@@ -61,10 +61,11 @@ impl LevelScorer {
         if verdict.tier != Tier::Release {
             return ALWAYS_HELD;
         }
-        let can_trigger =
-            |rule: &&FamilyRule| rule.family == OBJECT_FAMILIES[0] || verdict.scores.of(rule.family) >= rule.review;
+        let can_trigger = |rule: &&FamilyRule| {
+            rule.family == OBJECT_FAMILIES[0] || verdict.scores.for_family(rule.family) >= rule.review
+        };
         let weights = self.base.iter().filter(can_trigger);
-        let weights = weights.map(|rule| verdict.scores.of(rule.family).saturating_sub(rule.prior));
+        let weights = weights.map(|rule| verdict.scores.for_family(rule.family).saturating_sub(rule.prior));
         weights.max().unwrap_or(i32::MIN)
     }
 }
@@ -74,9 +75,9 @@ pub(super) fn limit_undeclared(policy: &mut Policy, compliant: &[&Trial<'_>], ra
     let family = ThreatFamily::Undeclared;
     let scores = compliant
         .iter()
-        .map(|trial| trial.verdict(policy, now).scores.of(family));
+        .map(|trial| trial.verdict(policy, now).scores.for_family(family));
     let minimum = threshold_for_count(
-        &descending(scores.collect()),
+        &sorted_descending(scores.collect()),
         hold_budget(compliant.len(), rate * SUB_BUDGET_SHARE),
     );
     for rule in policy.families.iter_mut().filter(|rule| rule.family == family) {
@@ -87,7 +88,7 @@ pub(super) fn limit_undeclared(policy: &mut Policy, compliant: &[&Trial<'_>], ra
 /// Sets the object thresholds to hold as many containers as `rate` allows. `levels` are the levels of the compliant
 /// containers.
 pub(super) fn set_object_thresholds(policy: &mut Policy, levels: &[i32], rate: f64) {
-    let levels = descending(levels.to_vec());
+    let levels = sorted_descending(levels.to_vec());
     let counts = [
         target_hold_count(&levels, rate),
         hold_budget(levels.len(), rate * SUB_BUDGET_SHARE),
@@ -129,7 +130,7 @@ pub(super) fn hold_budget(containers: usize, rate: f64) -> usize {
     (containers as f64 * rate + 1e-9) as usize
 }
 
-pub(super) fn descending(mut scores: Vec<i32>) -> Vec<i32> {
+pub(super) fn sorted_descending(mut scores: Vec<i32>) -> Vec<i32> {
     scores.sort_unstable_by(|a, b| b.cmp(a));
     scores
 }
@@ -147,7 +148,7 @@ pub(super) fn threshold_for_count(scores: &[i32], count: usize) -> i32 {
         .last()
     {
         Some(held) => released.midpoint(*held).max(released + 1),
-        None => released + MARGIN,
+        None => released + THRESHOLD_MARGIN,
     }
 }
 
@@ -174,7 +175,7 @@ mod tests {
     #[test]
     fn half_the_budget_is_reserved_for_scores_until_the_total_doubles() {
         let held = |always_held: usize| {
-            let levels = descending(
+            let levels = sorted_descending(
                 (0..100)
                     .map(|index| if index < always_held { ALWAYS_HELD } else { index as i32 })
                     .collect(),
@@ -186,7 +187,7 @@ mod tests {
 
     #[test]
     fn thresholds_stay_above_the_prior_and_nuclear_is_unchanged() {
-        let base = Policy::first();
+        let base = Policy::initial();
         for level in [-40_000, 0, 40_000, ALWAYS_HELD] {
             let mut policy = base.clone();
             set_object_thresholds(&mut policy, &[level; 30], 0.1);

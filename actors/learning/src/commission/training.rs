@@ -4,13 +4,13 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use portcullis_detectors::radiography::{ImageModel, ImageWeighing};
+use portcullis_detectors::radiography::{ImageModel, ImageScoring};
 
 use super::shipments::Split;
 use super::survey::DatasetMember;
 use super::{CommissionError, Progress, RunContext, SCANS_MIN, SHIPMENTS_MIN, TRAINING_MAX};
 use crate::parallel;
-use crate::recorded::Unreadable;
+use crate::recorded::UnreadableFile;
 use crate::site_images::{self, Examples};
 
 const FOLDS: usize = 5;
@@ -58,9 +58,9 @@ impl TrainedModels {
     }
 
     /// Returns the half-data model that holds out this shipment, if there is one and the shipment is in a fold.
-    pub(super) fn half_data_model(&self, shipment: usize) -> Option<ImageWeighing> {
+    pub(super) fn half_data_model(&self, shipment: usize) -> Option<ImageScoring> {
         let model = self.half_data_folds.get(self.split.fold_of(shipment)?)?;
-        Some(ImageWeighing::Learned(Arc::clone(model)))
+        Some(ImageScoring::Learned(Arc::clone(model)))
     }
 }
 
@@ -68,12 +68,12 @@ impl TrainedModels {
 pub(super) fn train(
     run: &RunContext<'_>,
     members: &[DatasetMember<'_>],
-    untrained: &mut Vec<Unreadable>,
+    untrained: &mut Vec<UnreadableFile>,
     progress: Progress<'_>,
 ) -> Result<TrainedModels, CommissionError> {
     let folds = if run.options.quick { FOLDS_QUICK } else { FOLDS };
     let scans = || members.iter().enumerate().filter(|(_, member)| member.has_scan);
-    let compliant = scans().filter(|(_, member)| member.container.is_honest());
+    let compliant = scans().filter(|(_, member)| member.container.is_compliant());
     let compliant: Vec<(usize, usize)> = compliant.map(|(index, member)| (index, member.shipment)).collect();
     let mut split = Split::assign(&compliant, folds, TRAINING_MAX, run.options.seed);
     let nominal_scans = split
@@ -99,10 +99,10 @@ pub(super) fn train(
             Ok(examples) => training_scans.push(TrainingScan {
                 examples,
                 fold: *fold,
-                is_compliant: container.is_honest(),
-                is_find: container.is_find(),
+                is_compliant: container.is_compliant(),
+                is_find: container.has_confirmed_find(),
             }),
-            Err(error) => untrained.push(Unreadable {
+            Err(error) => untrained.push(UnreadableFile {
                 file: container.name.clone(),
                 error,
             }),
@@ -119,16 +119,20 @@ pub(super) fn train(
 
     // The base policy's site model may have been trained on these scans, so reuse only a model trained on simulated
     // data.
-    let general = match &run.models.images {
-        ImageWeighing::Learned(base) if training_scans.iter().all(|scan| scan.examples.conditions().is_coarse()) => {
-            base.exports()
+    let pretrained = match &run.models.images {
+        ImageScoring::Learned(base)
+            if training_scans
+                .iter()
+                .all(|scan| scan.examples.conditions().is_8_bit_export()) =>
+        {
+            base.export_model()
         }
         _ => None,
     };
     // Decide this once, so that the fold models have the same structure as the final model that they calibrate.
     let shipments = BTreeSet::from_iter(split.training.iter().map(|(index, _)| members[*index].shipment));
-    let general = general.filter(|_| shipments.len() <= site_images::GENERAL_BLEND.1);
-    let general = general.and_then(ImageModel::site).map(|site| &site.classifier);
+    let pretrained = pretrained.filter(|_| shipments.len() <= site_images::GENERAL_BLEND.1);
+    let pretrained = pretrained.and_then(ImageModel::site_parts).map(|site| &site.classifier);
 
     // Each job is a held-out fold and a divisor: 1 trains on all remaining scans, 2 on half of them.
     let mut jobs = vec![(None, 1)];
@@ -148,7 +152,7 @@ pub(super) fn train(
             others
         };
         let examples = [select(true), select(false)].concat();
-        site_images::train_blended(general, &examples, &run.options.name, run.options.seed, &|_, _| ()).map(Arc::new)
+        site_images::train_blended(pretrained, &examples, &run.options.name, run.options.seed, &|_, _| ()).map(Arc::new)
     };
     let mut models = parallel::map(&jobs, &fit, &|done, total| progress("Training", done, total));
     let halves: Result<Vec<_>, _> = models.split_off(1 + folds).into_iter().collect();
@@ -169,11 +173,17 @@ pub(super) fn train(
 fn examples(run: &RunContext<'_>, member: &DatasetMember<'_>, scans: usize) -> Result<Examples, String> {
     let strips = run.source.strips(member.source_index)?;
     let (manifest, shipment) = (&member.container.manifest, member.shipment as u64);
-    let examples = match member.container.is_honest() {
-        true => Examples::of(&strips, manifest, shipment, scans, run.seed_of(member, 0)),
+    let examples = match member.container.is_compliant() {
+        true => Examples::from_compliant_scan(&strips, manifest, shipment, scans, run.seed_of(member, 0)),
         false => {
             let marks = run.source.marks(member.source_index, &strips)?;
-            Examples::from_marks(&strips, manifest, shipment, &marks, member.container.is_find())
+            Examples::from_marks(
+                &strips,
+                manifest,
+                shipment,
+                &marks,
+                member.container.has_confirmed_find(),
+            )
         }
     };
     examples.map_err(|error| error.to_string())

@@ -3,7 +3,7 @@
 
 use std::sync::Arc;
 
-use portcullis_detectors::radiography::{ImageWeighing, declared_heading};
+use portcullis_detectors::radiography::{ImageScoring, declared_heading};
 use portcullis_domain::evidence::{Modality, Score};
 use portcullis_domain::manifest::Manifest;
 use portcullis_domain::reading::{ImageStrip, ReadingContent};
@@ -43,7 +43,7 @@ pub(super) struct ScanTrials<'a> {
     pub(super) half_data: Option<Trial<'a>>,
     pub(super) projections: Vec<Projection<'a>>,
     /// The scan with its declared HS heading replaced by another one that the model was trained on.
-    pub(super) swapped: Option<Trial<'a>>,
+    pub(super) swapped_heading: Option<Trial<'a>>,
     /// The external algorithm's scores on projections of the training shapes, used for its calibration.
     pub(super) calibration: Vec<Score>,
 }
@@ -58,7 +58,10 @@ pub(super) fn run_all<'a>(
         members.iter().filter(|candidate| candidate.has_scan).collect(),
         !run.options.seed,
     );
-    let compliant_count = scans.iter().filter(|candidate| candidate.container.is_honest()).count();
+    let compliant_count = scans
+        .iter()
+        .filter(|candidate| candidate.container.is_compliant())
+        .count();
     let (mut remaining, rounds) = match run.options.quick {
         true => (PROJECTED_MAX_QUICK, 1),
         false => (
@@ -69,7 +72,7 @@ pub(super) fn run_all<'a>(
     let plan: Vec<(&DatasetMember<'_>, usize)> = scans
         .into_iter()
         .map(|member| {
-            let projected = member.container.is_honest() && remaining > 0;
+            let projected = member.container.is_compliant() && remaining > 0;
             remaining -= usize::from(projected);
             (member, if projected { rounds } else { 0 })
         })
@@ -91,20 +94,20 @@ fn run_scan<'a>(
     let readings = run.reread(member, Modality::Radiography)?;
     let (manifest, strips) = (&member.container.manifest, strips_of(&readings));
     let model = trained.map(|trained| trained.out_of_fold_model(member.shipment));
-    let weighing = model.map_or_else(
+    let scorer = model.map_or_else(
         || run.models.images.clone(),
-        |model| ImageWeighing::Learned(Arc::clone(model)),
+        |model| ImageScoring::Learned(Arc::clone(model)),
     );
-    let half_data_weighing = trained.and_then(|trained| trained.half_data_model(member.shipment));
-    let half_data_weighing = half_data_weighing.filter(|_| rounds > 0);
+    let half_data_scorer = trained.and_then(|trained| trained.half_data_model(member.shipment));
+    let half_data_scorer = half_data_scorer.filter(|_| rounds > 0);
     let trial =
-        |weighing: &ImageWeighing, run_algorithms: bool, manifest: &Manifest, readings: Vec<ReadingContent>| Trial {
+        |scorer: &ImageScoring, run_algorithms: bool, manifest: &Manifest, readings: Vec<ReadingContent>| Trial {
             member,
-            evidence: scan_evidence(run, weighing, run_algorithms, manifest, readings),
+            evidence: scan_evidence(run, scorer, run_algorithms, manifest, readings),
             sensor: Modality::Radiography,
         };
     let half_data_trial =
-        |readings: &[ReadingContent]| Some(trial(half_data_weighing.as_ref()?, false, manifest, readings.to_vec()));
+        |readings: &[ReadingContent]| Some(trial(half_data_scorer.as_ref()?, false, manifest, readings.to_vec()));
 
     let mut projections = Vec::new();
     let shapes = Shape::TESTING.into_iter().cycle().take(rounds * Shape::TESTING.len());
@@ -118,21 +121,21 @@ fn run_scan<'a>(
             half_data: (nth < Shape::TESTING.len())
                 .then(|| half_data_trial(&readings))
                 .flatten(),
-            trial: trial(&weighing, true, manifest, readings),
+            trial: trial(&scorer, true, manifest, readings),
             shape,
             seed,
         });
     }
-    let headings = model.filter(|_| rounds > 0).map(|model| model.headings());
+    let headings = model.filter(|_| rounds > 0).map(|model| model.hs_headings());
     let swapped = headings.and_then(|headings| with_other_heading(manifest, &headings, run.seed_of(member, 0)));
     Ok(ScanTrials {
         half_data: half_data_trial(&readings),
-        swapped: swapped.map(|manifest| trial(&weighing, false, &manifest, readings.clone())),
+        swapped_heading: swapped.map(|manifest| trial(&scorer, false, &manifest, readings.clone())),
         calibration: match rounds {
             0 => Vec::new(),
             _ => external::calibration_scores(run, member, &strips),
         },
-        unmodified: trial(&weighing, true, manifest, readings),
+        unmodified: trial(&scorer, true, manifest, readings),
         projections,
     })
 }

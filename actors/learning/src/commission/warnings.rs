@@ -1,7 +1,7 @@
 //! Builds the warnings at the top of the report: results that may be a reason not to use the policy.
 
 use super::percent;
-use super::report::{ByLoad, Report, Thresholds};
+use super::report::{LoadRates, Report, ThresholdChange};
 
 /// Smallest threshold change that causes a warning: a factor of four in odds.
 const LARGE_CHANGE_DECIBANS: f64 = 6.0;
@@ -20,7 +20,7 @@ pub(super) fn for_report(report: &Report) -> Vec<String> {
             percent(report.hold_rate_requested)
         ));
     }
-    match ByLoad::laden_detection(&report.by_load).zip(ByLoad::laden_detection(&baseline.by_load)) {
+    match LoadRates::laden_detection(&report.by_load).zip(LoadRates::laden_detection(&baseline.by_load)) {
         None => warnings.push(
             "Detection in laden containers was not measured. Add scans of laden containers, and make a full run.".to_owned(),
         ),
@@ -34,8 +34,8 @@ pub(super) fn for_report(report: &Report) -> Vec<String> {
 }
 
 /// Describes a large change to the review threshold or, failing that, to the examination threshold.
-fn large_change(thresholds: &Thresholds) -> Option<String> {
-    let Thresholds { family, before, after } = thresholds;
+fn large_change(thresholds: &ThresholdChange) -> Option<String> {
+    let ThresholdChange { family, before, after } = thresholds;
     let changes = [("review", after[0] - before[0]), ("examination", after[1] - before[1])];
     let (tier, change) = changes
         .into_iter()
@@ -57,7 +57,7 @@ mod tests {
     #[test]
     fn only_large_threshold_changes_cause_warnings() {
         let warning = |after| {
-            large_change(&Thresholds {
+            large_change(&ThresholdChange {
                 family: "undeclared".to_owned(),
                 before: [12.0, 16.0],
                 after,

@@ -3,11 +3,11 @@
 
 use portcullis_domain::drift::{ChartKey, Charts, DriftAlarm};
 use portcullis_domain::evidence::Evidence;
-use portcullis_domain::policy::{Policy, Watch};
+use portcullis_domain::policy::{DriftBaseline, Policy};
 use serde::Serialize;
 
-use super::fusion::labelled;
-use crate::policy::{false_alarm_every, judge, observed};
+use super::fusion::label_container;
+use crate::policy::{drift_observation, false_alarm_interval, final_verdict};
 use crate::world::World;
 
 /// Whether and when drift was detected.
@@ -58,12 +58,12 @@ pub(super) fn monitor(world: &World, baseline: &World, policy: &Policy, containe
         containers,
     )
     .next();
-    let first = first.and_then(|(after, alarms)| Some((after, alarms.into_iter().next()?)));
+    let first = first.and_then(|(containers_seen, alarms)| Some((containers_seen, alarms.into_iter().next()?)));
     Drift {
-        alarm_after: first.as_ref().map(|(after, _)| *after),
+        alarm_after: first.as_ref().map(|(containers_seen, _)| *containers_seen),
         alarm_by: first.map(|(_, alarm)| describe_alarm(&alarm)),
         watched: containers,
-        false_alarm_every: false_alarm_every(expected) as u64,
+        false_alarm_every: false_alarm_interval(expected) as u64,
         false_alarms,
     }
 }
@@ -72,7 +72,7 @@ pub(super) fn monitor(world: &World, baseline: &World, policy: &Policy, containe
 fn alarms<'a>(
     world: &'a World,
     policy: &'a Policy,
-    expected: &'a Watch,
+    expected: &'a DriftBaseline,
     charts: &'a mut Charts,
     seed: u64,
     containers: u64,
@@ -80,10 +80,10 @@ fn alarms<'a>(
     (1..=containers)
         .zip(world.arrivals(seed))
         .filter_map(move |(count, container)| {
-            let (_, sample) = labelled(world, container, 1.0);
-            let verdict = judge(policy, &sample);
+            let (_, sample) = label_container(world, container, 1.0);
+            let verdict = final_verdict(policy, &sample);
             let evidence: Vec<&Evidence> = sample.evidence.iter().collect();
-            let alarms = charts.observe(expected, &observed(&sample, &evidence, &verdict));
+            let alarms = charts.observe(expected, &drift_observation(&sample, &evidence, &verdict));
             for alarm in &alarms {
                 charts.reset(&alarm.chart);
             }

@@ -7,13 +7,13 @@ use portcullis_domain::manifest::Manifest;
 use portcullis_domain::policy::{Policy, Tier};
 use serde::Serialize;
 
+use super::bayes_limit::{self, BayesLimit};
 use super::drift::{self, Drift};
-use super::limit::{self, BayesLimit};
-use super::measure::{Measure, ScoredContainer, measure};
-use super::practice::{self, Practice};
+use super::metrics::{PolicyMetrics, ScoredContainer, compute_metrics};
+use super::published_rates::{self, PublishedComparison};
 use crate::estimate::{Estimate, Proportion};
-use crate::policy::{Claims, Labelled, LearnOptions, judge, naive};
-use crate::world::{Container, Stratified, World};
+use crate::policy::{ClaimedRates, LabelledSample, LearnOptions, final_verdict, naive};
+use crate::world::{Container, StratifiedSample, World};
 
 /// Sample size limit for calibrating the naive policy and estimating its claimed rates. Enough for a precision of 0.1
 /// percentage points.
@@ -36,7 +36,7 @@ pub struct FusionInput<'a> {
     /// The policy to evaluate.
     pub policy: &'a Policy,
     /// The policy's claimed error rates. Defaults to the rates that its calibration table predicts for the sample.
-    pub claims: Option<&'a Claims>,
+    pub claims: Option<&'a ClaimedRates>,
     /// The false positive budget for reviews, used to calibrate the naive policy.
     pub needless_review: f64,
     /// The false positive budget for examinations, used to calibrate the naive policy.
@@ -76,23 +76,23 @@ pub struct FusionReport {
     pub seed: u64,
     /// The policy's performance.
     #[serde(flatten)]
-    pub measure: Measure,
+    pub measure: PolicyMetrics,
     /// Performance of a naive sum that assumes independent sensors, with thresholds set for the same budgets.
-    pub naive: Measure,
+    pub naive: PolicyMetrics,
     /// The lowest possible miss rate on the same containers at the policy's false positive rate.
     pub bayes_limit_missed: Estimate,
     /// Results for each threat family in the sample.
-    pub by_family: BTreeMap<&'static str, FamilyMeasure>,
+    pub by_family: BTreeMap<&'static str, FamilyMetrics>,
     /// A comparison with published customs detection rates.
     #[serde(rename = "founding")]
-    pub practice: Vec<Practice>,
+    pub practice: Vec<PublishedComparison>,
     /// Drift detection results.
     pub drift: Drift,
 }
 
 /// A policy's results for one threat family.
 #[derive(Debug, Clone, Copy, PartialEq, Serialize)]
-pub struct FamilyMeasure {
+pub struct FamilyMetrics {
     /// Number of sampled containers with this threat.
     pub containers: u64,
     /// The fraction of those containers that were released.
@@ -100,6 +100,9 @@ pub struct FamilyMeasure {
     /// The fraction of those containers that were sent to examination.
     pub examined: Estimate,
 }
+
+#[doc(hidden)]
+pub use self::FamilyMetrics as FamilyMeasure;
 
 /// Evaluates a policy. `progress` receives the number of completed containers and the total.
 pub fn fusion(input: &FusionInput<'_>, progress: &dyn Fn(u64, u64)) -> FusionReport {
@@ -117,13 +120,13 @@ pub fn fusion(input: &FusionInput<'_>, progress: &dyn Fn(u64, u64)) -> FusionRep
         &options,
         input.containers.min(NAIVE_CONTAINERS_MAX),
     );
-    let sample = Stratified::new(world, input.containers, input.hours, input.seed);
+    let sample = StratifiedSample::new(world, input.containers, input.hours, input.seed);
     let mut limit = BayesLimit::new(world);
     let (mut results, mut naive_results, mut ratios) = (Vec::new(), Vec::new(), Vec::new());
     for (done, drawn) in (1..).zip(sample.iter()) {
-        let container = labelled(world, drawn.container, drawn.weight);
-        results.push(verdict(world, input.policy, &container.1));
-        naive_results.push(verdict(world, &naive_policy, &container.1));
+        let container = label_container(world, drawn.container, drawn.weight);
+        results.push(score_container(world, input.policy, &container.1));
+        naive_results.push(score_container(world, &naive_policy, &container.1));
         ratios.push((
             limit.log_ratio(&container.0),
             container.0.content.is_some(),
@@ -133,20 +136,20 @@ pub fn fusion(input: &FusionInput<'_>, progress: &dyn Fn(u64, u64)) -> FusionRep
             progress(done, input.containers);
         }
     }
-    let measured = measure(&results, input.claims);
+    let measured = compute_metrics(&results, input.claims);
     let false_positive_rate = measured.needless_review.value + measured.needless_exam.value;
     FusionReport {
         world: world.name.clone(),
         policy: input.policy.name.clone(),
         containers: input.containers,
         seed: input.seed,
-        naive: measure(&naive_results, Some(&naive_claims)),
-        bayes_limit_missed: limit::missed(&ratios, false_positive_rate),
+        naive: compute_metrics(&naive_results, Some(&naive_claims)),
+        bayes_limit_missed: bayes_limit::miss_rate_at(&ratios, false_positive_rate),
         by_family: by_family(&results),
-        practice: practice::compare(&results),
+        practice: published_rates::compare(&results),
         drift: drift::monitor(
             world,
-            &input.calibrated_in.unwrap_or(world).unchanged(),
+            &input.calibrated_in.unwrap_or(world).baseline(),
             input.policy,
             input.containers.min(DRIFT_CONTAINERS_MAX),
             input.seed,
@@ -156,8 +159,8 @@ pub fn fusion(input: &FusionInput<'_>, progress: &dyn Fn(u64, u64)) -> FusionRep
 }
 
 /// Converts a simulated container to a labelled sample, and returns both.
-pub(super) fn labelled(world: &World, container: Container, weight: f64) -> (Container, Labelled) {
-    let labelled = Labelled {
+pub(super) fn label_container(world: &World, container: Container, weight: f64) -> (Container, LabelledSample) {
+    let labelled = LabelledSample {
         manifest: Manifest::default(),
         evidence: container.evidence(world),
         content: container.content,
@@ -169,8 +172,8 @@ pub(super) fn labelled(world: &World, container: Container, weight: f64) -> (Con
     (container, labelled)
 }
 
-fn verdict(world: &World, policy: &Policy, container: &Labelled) -> ScoredContainer {
-    let verdict = judge(policy, container);
+fn score_container(world: &World, policy: &Policy, container: &LabelledSample) -> ScoredContainer {
+    let verdict = final_verdict(policy, container);
     let last_sample = if verdict.stopped {
         verdict.at_sample
     } else {
@@ -181,13 +184,13 @@ fn verdict(world: &World, policy: &Policy, container: &Labelled) -> ScoredContai
         container.weight,
         &verdict,
         policy,
-        world.minutes(last_sample),
+        world.lane_minutes(last_sample),
     )
 }
 
-impl FamilyMeasure {
+impl FamilyMetrics {
     /// Computes the miss and examination rates of these containers.
-    pub(super) fn of<'a>(results: impl Iterator<Item = &'a ScoredContainer>) -> Self {
+    pub(super) fn from_results<'a>(results: impl Iterator<Item = &'a ScoredContainer>) -> Self {
         let (mut missed, mut examined, mut containers) = (Proportion::default(), Proportion::default(), 0);
         for result in results {
             missed.add(result.tier == Tier::Release, result.weight);
@@ -202,12 +205,12 @@ impl FamilyMeasure {
     }
 }
 
-pub(super) fn by_family(results: &[ScoredContainer]) -> BTreeMap<&'static str, FamilyMeasure> {
+pub(super) fn by_family(results: &[ScoredContainer]) -> BTreeMap<&'static str, FamilyMetrics> {
     ThreatFamily::ALL
         .into_iter()
         .filter_map(|family| {
-            let measure = FamilyMeasure::of(results.iter().filter(|result| result.content == Some(family)));
-            (measure.containers > 0).then_some((family.as_str(), measure))
+            let metrics = FamilyMetrics::from_results(results.iter().filter(|result| result.threat == Some(family)));
+            (metrics.containers > 0).then_some((family.as_str(), metrics))
         })
         .collect()
 }

@@ -5,12 +5,12 @@ use std::collections::{BTreeMap, BTreeSet};
 use portcullis_domain::policy::Policy;
 use serde::Serialize;
 
-use super::fusion::{FamilyMeasure, by_family};
-use super::measure::{Measure, ScoredContainer, measure};
-use super::practice::{self, Practice};
-use crate::concealment::Hiding;
+use super::fusion::{FamilyMetrics, by_family};
+use super::metrics::{PolicyMetrics, ScoredContainer, compute_metrics};
+use super::published_rates::{self, PublishedComparison};
+use crate::concealment::ConcealmentKind;
 use crate::estimate::{ErrorRates, Estimate, Proportion};
-use crate::policy::{Claims, Labelled, rescans, screen_sample};
+use crate::policy::{ClaimedRates, LabelledSample, rescans, screen_sample};
 
 /// Assumed duration of a rescan, including the drive to the other lane, queueing and the pass.
 const RESCAN_MINUTES: f64 = 3.0;
@@ -26,16 +26,16 @@ pub struct LanesReport {
     pub containers: u64,
     /// The policy's performance.
     #[serde(flatten)]
-    pub measure: Measure,
+    pub measure: PolicyMetrics,
     /// Results for each threat family in the sample.
-    pub by_family: BTreeMap<&'static str, FamilyMeasure>,
+    pub by_family: BTreeMap<&'static str, FamilyMetrics>,
     /// Results for each concealment method in the sample.
-    pub by_hiding: BTreeMap<&'static str, FamilyMeasure>,
+    pub by_hiding: BTreeMap<&'static str, FamilyMetrics>,
     /// The effect of rescans, or `None` if the policy or the lanes do not rescan.
     pub second_looks: Option<RescanReport>,
     /// A comparison with published customs detection rates.
     #[serde(rename = "founding")]
-    pub practice: Vec<Practice>,
+    pub practice: Vec<PublishedComparison>,
 }
 
 /// The effect of rescans, at the policy's rescan rate and at other rates.
@@ -71,40 +71,40 @@ pub use self::RescanTradeoff as AtShare;
 
 /// Evaluates a policy on labelled containers. If `claims` is `None`, the claimed rates are predicted from the policy's
 /// calibration table.
-pub fn lanes(policy: &Policy, containers: &[Labelled], claims: Option<&Claims>) -> LanesReport {
+pub fn lanes(policy: &Policy, containers: &[LabelledSample], claims: Option<&ClaimedRates>) -> LanesReport {
     let scored: Vec<ScoredContainer> = containers
         .iter()
         .map(|container| score_container(policy, container))
         .collect();
-    let methods: BTreeSet<Hiding> = containers.iter().filter_map(|container| container.hiding).collect();
-    let measure_method = |hiding: Hiding| {
+    let methods: BTreeSet<ConcealmentKind> = containers.iter().filter_map(|container| container.hiding).collect();
+    let measure_method = |method: ConcealmentKind| {
         let pairs = scored.iter().zip(containers);
-        FamilyMeasure::of(
+        FamilyMetrics::from_results(
             pairs
-                .filter(|(_, sample)| sample.hiding == Some(hiding))
+                .filter(|(_, sample)| sample.hiding == Some(method))
                 .map(|(scored, _)| scored),
         )
     };
     LanesReport {
         policy: policy.name.clone(),
         containers: containers.len() as u64,
-        measure: measure(&scored, claims),
+        measure: compute_metrics(&scored, claims),
         by_family: by_family(&scored),
         by_hiding: methods
             .into_iter()
-            .map(|hiding| (hiding.description(), measure_method(hiding)))
+            .map(|method| (method.description(), measure_method(method)))
             .collect(),
         second_looks: evaluate_rescans(policy, containers),
-        practice: practice::compare(&scored),
+        practice: published_rates::compare(&scored),
     }
 }
 
-fn score_container(policy: &Policy, container: &Labelled) -> ScoredContainer {
+fn score_container(policy: &Policy, container: &LabelledSample) -> ScoredContainer {
     let outcome = screen_sample(policy, container);
     let last = container
         .evidence
         .iter()
-        .filter_map(|evidence| evidence.total())
+        .filter_map(|evidence| evidence.final_step())
         .map(|step| step.sample.0);
     let end_sample = if outcome.verdict.stopped {
         outcome.verdict.at_sample.0
@@ -116,17 +116,17 @@ fn score_container(policy: &Policy, container: &Labelled) -> ScoredContainer {
     ScoredContainer::new(container.content, container.weight, &outcome.verdict, policy, minutes)
 }
 
-fn evaluate_rescans(policy: &Policy, containers: &[Labelled]) -> Option<RescanReport> {
+fn evaluate_rescans(policy: &Policy, containers: &[LabelledSample]) -> Option<RescanReport> {
     policy.look_again?;
     if containers.iter().all(|container| container.again.is_empty()) {
         return None;
     }
-    let samples: Vec<&Labelled> = containers.iter().collect();
+    let samples: Vec<&LabelledSample> = containers.iter().collect();
     let mut share = Proportion::default();
     for sample in containers {
         share.add(screen_sample(policy, sample).rescanned, sample.weight);
     }
-    let measured = |policy: &Policy| {
+    let evaluate_policy = |policy: &Policy| {
         let mut tally = ErrorRates::default();
         let (mut minutes, mut total_weight) = (0.0, 0.0);
         for sample in containers {
@@ -138,16 +138,16 @@ fn evaluate_rescans(policy: &Policy, containers: &[Labelled]) -> Option<RescanRe
         (tally, minutes / total_weight)
     };
     let false_positive_rate = |tally: &ErrorRates| tally.false_review.value() + tally.false_exam.value();
-    let budget = false_positive_rate(&measured(policy).0);
+    let budget = false_positive_rate(&evaluate_policy(policy).0);
     let no_rescans = Policy {
         look_again: None,
         ..policy.clone()
     };
-    let (without, _) = measured(&no_rescans);
+    let (rates_without_rescans, _) = evaluate_policy(&no_rescans);
     let by_share = RESCAN_RATES.map(|share| {
         let mut candidate = no_rescans.clone();
         rescans::configure(&mut candidate, &samples, share, budget);
-        let (tally, minutes) = measured(&candidate);
+        let (tally, minutes) = evaluate_policy(&candidate);
         RescanTradeoff {
             share: rescans::rescan_rate(&candidate, &samples),
             minutes,
@@ -156,8 +156,11 @@ fn evaluate_rescans(policy: &Policy, containers: &[Labelled]) -> Option<RescanRe
     });
     Some(RescanReport {
         share: share.estimate(),
-        missed_without: without.missed.estimate(),
-        needless_without: super::measure::sum(without.false_review.estimate(), without.false_exam.estimate()),
+        missed_without: rates_without_rescans.missed.estimate(),
+        needless_without: super::metrics::sum_rates(
+            rates_without_rescans.false_review.estimate(),
+            rates_without_rescans.false_exam.estimate(),
+        ),
         by_share: by_share.to_vec(),
     })
 }

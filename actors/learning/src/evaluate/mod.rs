@@ -4,20 +4,28 @@
 //! and compares the verdicts with the truth. It reports three baselines: the naive sum, the scenario's Bayes limit on
 //! the same containers, and published customs detection rates.
 
+mod bayes_limit;
 mod drift;
 mod fusion;
 mod lanes;
-mod limit;
-mod measure;
+mod metrics;
 mod nqr;
-mod practice;
+mod published_rates;
 mod ranking;
 mod sensors;
 
+#[doc(hidden)]
+pub use self::AblationResult as WithoutSensor;
+#[doc(hidden)]
+pub use self::FamilyMetrics as FamilyMeasure;
+#[doc(hidden)]
+pub use self::PolicyMetrics as Measure;
+#[doc(hidden)]
+pub use self::PublishedComparison as Practice;
 pub use drift::Drift;
-pub use fusion::{FamilyMeasure, FusionInput, FusionReport, fusion};
+pub use fusion::{FamilyMetrics, FusionInput, FusionReport, fusion};
 pub use lanes::{LanesReport, lanes};
-pub use measure::{LaneMinutes, Measure};
+pub use metrics::{LaneMinutes, PolicyMetrics};
 pub use nqr::{NqrReport, NqrTrials, nqr};
-pub use practice::Practice;
-pub use sensors::{SensorsReport, WithoutSensor, sensors};
+pub use published_rates::PublishedComparison;
+pub use sensors::{AblationResult, SensorsReport, sensors};

@@ -1,7 +1,7 @@
 //! Evaluates the NQR check on simulated packages: the smallest detectable mass of each threat, and the false alarm
 //! rate.
 
-use portcullis_detectors::nqr::{Check, Detection, LineTable};
+use portcullis_detectors::nqr::{Detection, LineTable, PackageCheck};
 use portcullis_domain::manifest::Manifest;
 use portcullis_simulator::sensors::{Package, Substance};
 use serde::Serialize;
@@ -87,7 +87,7 @@ fn trials(content: Option<(Substance, f64)>, packages: u32, seed: u64, misses_ma
     };
     while tally.packages < packages && tally.packages - tally.found <= misses_max {
         let readings = package.readings(seed, &format!("{substance} {kg} {}", tally.packages));
-        let check = Check::of(&readings, LineTable::built_in(), &Manifest::default());
+        let check = PackageCheck::from_readings(&readings, LineTable::built_in(), &Manifest::default());
         let mut results = check.substances.iter();
         let mut threats = check.substances.iter().filter(|result| result.family.is_some());
         tally.packages += 1;
@@ -119,7 +119,7 @@ mod tests {
         // These labels generate empty packages with a strong radio transmitter that is synchronous with the pulses.
         for label in ["180", "395", "574", "824"] {
             let readings = Package::default().readings(5, label);
-            let check = Check::of(&readings, LineTable::built_in(), &Manifest::default());
+            let check = PackageCheck::from_readings(&readings, LineTable::built_in(), &Manifest::default());
             assert_eq!(check.alarms().next(), None, "{label}");
             let codes = Vec::from_iter(check.findings.iter().map(|finding| finding.code));
             assert!(codes.contains(&FindingCode::NqrInterference), "{label}: {codes:?}");

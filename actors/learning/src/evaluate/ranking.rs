@@ -1,6 +1,6 @@
 //! Ranking and calibration metrics for weighted samples.
 
-use super::measure::ScoredContainer;
+use super::metrics::ScoredContainer;
 use crate::estimate::{Estimate, Z_95};
 
 /// Number of equal-sized bins for the expected calibration error.
@@ -25,7 +25,7 @@ pub(super) fn auc(results: &[ScoredContainer]) -> Estimate {
     let steps = roc_steps(
         results
             .iter()
-            .map(|result| (f64::from(result.score), result.content.is_some(), result.weight)),
+            .map(|result| (f64::from(result.score), result.threat.is_some(), result.weight)),
     );
     let compliant: f64 = steps.iter().map(|step| step.2).sum();
     let threats: f64 = steps.iter().map(|step| step.1).sum();
@@ -47,7 +47,7 @@ pub(super) fn auc(results: &[ScoredContainer]) -> Estimate {
         let class_weights = || {
             results
                 .iter()
-                .filter(move |result| result.content.is_some() == threat)
+                .filter(move |result| result.threat.is_some() == threat)
                 .map(|result| result.weight)
         };
         let sum: f64 = class_weights().sum();
@@ -68,18 +68,18 @@ pub(super) fn auc(results: &[ScoredContainer]) -> Estimate {
 /// over bins of similar probability. Bins are weighted by their total sample weight.
 pub(super) fn ece(results: &[ScoredContainer]) -> f64 {
     let mut sorted: Vec<&ScoredContainer> = results.iter().collect();
-    sorted.sort_by_key(|result| (result.ppm, result.score));
+    sorted.sort_by_key(|result| (result.probability_ppm, result.score));
     let total_weight: f64 = sorted.iter().map(|result| result.weight).sum();
     let total_error: f64 = sorted
         .chunks(sorted.len().div_ceil(CALIBRATION_BINS).max(1))
         .map(|group| {
             let predicted: f64 = group
                 .iter()
-                .map(|result| result.weight * f64::from(result.ppm) / 1_000_000.0)
+                .map(|result| result.weight * f64::from(result.probability_ppm) / 1_000_000.0)
                 .sum();
             let observed: f64 = group
                 .iter()
-                .filter(|result| result.content.is_some())
+                .filter(|result| result.threat.is_some())
                 .map(|result| result.weight)
                 .sum();
             (predicted - observed).abs()
@@ -93,7 +93,7 @@ pub(super) fn ece(results: &[ScoredContainer]) -> f64 {
 }
 
 /// Returns the miss rate at `false_positive_rate`, holding by score alone.
-pub(super) fn missed_at(steps: &[(f64, f64, f64)], false_positive_rate: f64) -> f64 {
+pub(super) fn miss_rate_at(steps: &[(f64, f64, f64)], false_positive_rate: f64) -> f64 {
     let compliant: f64 = steps.iter().map(|step| step.2).sum();
     let threats: f64 = steps.iter().map(|step| step.1).sum();
     let mut remaining = false_positive_rate * compliant;
@@ -118,11 +118,11 @@ mod tests {
     fn miss_rate_follows_the_roc_curve() {
         let scores = (0..10).map(|i| (f64::from(i), i >= 5, 1.0));
         let perfect = roc_steps(scores.clone());
-        assert_eq!(missed_at(&perfect, 0.0), 0.0);
+        assert_eq!(miss_rate_at(&perfect, 0.0), 0.0);
         let inverted = roc_steps(scores.map(|(score, threat, weight)| (-score, threat, weight)));
-        assert_eq!(missed_at(&inverted, 0.9), 1.0);
+        assert_eq!(miss_rate_at(&inverted, 0.9), 1.0);
         // With all scores tied, holding half of the compliant containers catches half of the threats.
         let tied = roc_steps((0..10).map(|i| (0.0, i % 2 == 0, 1.0)));
-        assert!((missed_at(&tied, 0.5) - 0.5).abs() < 1e-12);
+        assert!((miss_rate_at(&tied, 0.5) - 0.5).abs() < 1e-12);
     }
 }

@@ -2,7 +2,7 @@
 //! without it.
 
 use portcullis_detectors::LearnedModels;
-use portcullis_detectors::nqr::{Check, LineTable};
+use portcullis_detectors::nqr::{LineTable, PackageCheck};
 use portcullis_domain::evidence::{Modality, ThreatFamily};
 use portcullis_domain::id::InvalidId;
 use portcullis_domain::policy::{Policy, Tier};
@@ -12,7 +12,7 @@ use serde::Serialize;
 use crate::estimate::{Estimate, Proportion};
 use crate::lanes::{self, SampleSpec};
 use crate::parallel;
-use crate::policy::{Labelled, judge};
+use crate::policy::{LabelledSample, final_verdict};
 
 /// The false positive rate at which narcotics scores are compared.
 const FALSE_POSITIVE_RATE: f64 = 0.05;
@@ -46,7 +46,7 @@ pub struct SensorsReport {
     /// Number of containers with narcotics.
     pub with_narcotics: usize,
     /// Results with all sensors, followed by one row per ablation.
-    pub without: Vec<WithoutSensor>,
+    pub without: Vec<AblationResult>,
     /// Among held containers with narcotics, the fraction for which an NQR check of an unloaded package raises an
     /// alarm.
     pub nqr_check_confirms: Estimate,
@@ -56,7 +56,7 @@ pub struct SensorsReport {
 
 /// The policy's performance without some sensors. Their requirements are dropped, but the policy is not retrained.
 #[derive(Debug, Clone, PartialEq, Serialize)]
-pub struct WithoutSensor {
+pub struct AblationResult {
     /// A description of the omitted sensors.
     pub left_out: &'static str,
     /// The fraction of containers with narcotics that are held, for any reason.
@@ -69,9 +69,12 @@ pub struct WithoutSensor {
     pub found_at_5_percent: Estimate,
 }
 
+#[doc(hidden)]
+pub use self::AblationResult as WithoutSensor;
+
 struct SampledContainer {
     seed: u64,
-    container: Labelled,
+    container: LabelledSample,
     package: Package,
 }
 
@@ -90,18 +93,18 @@ pub fn sensors(
     let mut samples = Vec::new();
     for (&seed, seeds_done) in seeds.iter().zip(0_u64..) {
         let progress = |done: u64, total: u64| progress(seeds_done * total + done, seeds.len() as u64 * total);
-        let batch = lanes::narcotics(SampleSpec::new(containers, seed), models, &progress)?;
+        let batch = lanes::narcotics_samples(SampleSpec::new(containers, seed), models, &progress)?;
         samples.extend(batch.into_iter().map(|(container, package)| SampledContainer {
             seed,
             container,
             package,
         }));
     }
-    let held = |(_, sample): &(usize, &SampledContainer)| judge(policy, &sample.container).tier > Tier::Release;
+    let held = |(_, sample): &(usize, &SampledContainer)| final_verdict(policy, &sample.container).tier > Tier::Release;
     let held: Vec<(usize, &SampledContainer)> = samples.iter().enumerate().filter(held).collect();
     let raises_alarm = |(number, sample): &(usize, &SampledContainer)| {
         let readings = sample.package.readings(sample.seed, &number.to_string());
-        let check = Check::of(&readings, LineTable::built_in(), &sample.container.manifest);
+        let check = PackageCheck::from_readings(&readings, LineTable::built_in(), &sample.container.manifest);
         check.alarms().count() > 0
     };
     let (mut confirms, mut false_alarms) = (Proportion::default(), Proportion::default());
@@ -132,7 +135,7 @@ fn evaluate_without(
     samples: &[SampledContainer],
     seeds: &[u64],
     left_out: (&'static str, &[Modality]),
-) -> WithoutSensor {
+) -> AblationResult {
     let (left_out, sensors) = left_out;
     let mut policy = policy.clone();
     policy.required.retain(|item| !sensors.contains(&item.modality));
@@ -143,9 +146,9 @@ fn evaluate_without(
         let mut container = item.container.clone();
         container.evidence.retain(|item| !sensors.contains(&item.modality));
         container.again.retain(|item| !sensors.contains(&item.modality));
-        let verdict = judge(&policy, &container);
+        let verdict = final_verdict(&policy, &container);
         let (held, weight) = (verdict.tier > Tier::Release, container.weight);
-        let score = (verdict.scores.of(ThreatFamily::Narcotics), weight);
+        let score = (verdict.scores.for_family(ThreatFamily::Narcotics), weight);
         if container.content.is_none() {
             compliant.add(held, weight);
             compliant_scores.push(score);
@@ -157,16 +160,16 @@ fn evaluate_without(
             share.add(held, weight);
         }
     }
-    let (threshold, mut found) = (threshold(compliant_scores), Proportion::default());
+    let (threshold, mut detected) = (threshold(compliant_scores), Proportion::default());
     for (score, weight) in narcotics_scores {
-        found.add(score > threshold, weight);
+        detected.add(score > threshold, weight);
     }
-    WithoutSensor {
+    AblationResult {
         left_out,
         narcotics_held: narcotics.estimate(),
         by_seed: by_seed.iter().map(Proportion::value).collect(),
         innocent_held: compliant.estimate(),
-        found_at_5_percent: found.estimate(),
+        found_at_5_percent: detected.estimate(),
     }
 }
 
@@ -193,7 +196,7 @@ mod tests {
 
     #[test]
     fn omitted_sensor_adds_no_evidence_and_is_not_required() {
-        let policy = Policy::first();
+        let policy = Policy::initial();
         let report = sensors(&policy, &LearnedModels::none(), 8, &[1, 2], &|_, _| ()).unwrap();
         assert_eq!(report.containers, 16);
         assert!((1..16).contains(&report.with_narcotics), "{report:?}");
@@ -202,15 +205,15 @@ mod tests {
             "{report:?}"
         );
 
-        let samples = lanes::narcotics(SampleSpec::new(8, 1), &LearnedModels::none(), &|_, _| ()).unwrap();
-        let seen_by_trace = |(mut container, package): (Labelled, Package)| {
+        let samples = lanes::narcotics_samples(SampleSpec::new(8, 1), &LearnedModels::none(), &|_, _| ()).unwrap();
+        let with_trace_hit_only = |(mut container, package): (LabelledSample, Package)| {
             container.content = Some(ThreatFamily::Narcotics);
             container
                 .evidence
                 .retain(|evidence| evidence.modality == Modality::Trace);
             for step in container.evidence.iter_mut().flat_map(|evidence| &mut evidence.steps) {
                 step.ability = portcullis_domain::evidence::Ability::Clear;
-                step.weights = step.weights.with(ThreatFamily::Narcotics, 40_000);
+                step.weights = step.weights.with_weight(ThreatFamily::Narcotics, 40_000);
             }
             SampledContainer {
                 seed: 1,
@@ -218,7 +221,7 @@ mod tests {
                 package,
             }
         };
-        let samples: Vec<SampledContainer> = samples.into_iter().map(seen_by_trace).collect();
+        let samples: Vec<SampledContainer> = samples.into_iter().map(with_trace_hit_only).collect();
         let policy = Policy {
             required: Vec::new(),
             ..policy

@@ -55,7 +55,7 @@ mod tests {
             first.hs6.len() == 6 && first.origin.len() == 2 && first.importer.is_empty(),
             "{first:?}"
         );
-        assert_eq!(*first, first.as_in_manifest());
+        assert_eq!(*first, first.manifest_fields_only());
     }
 
     #[test]

@@ -15,13 +15,15 @@ use portcullis_domain::evidence::ThreatFamily;
 use portcullis_domain::id::InvalidId;
 use portcullis_domain::manifest::Manifest;
 use portcullis_simulator::sensors::Package;
-use portcullis_simulator::{Cargo, Condition, Outfit, PortOptions, PortPlan, ReadingSource, Visit};
+use portcullis_simulator::{CargoModel, PortOptions, PortPlan, ReadingSource, ScanCondition, SensorSet, Visit};
 
 use crate::images::Image;
 use crate::parallel;
-use crate::policy::Labelled;
+use crate::policy::LabelledSample;
 
-pub use crate::concealment::Hiding;
+#[doc(hidden)]
+pub use self::ConcealmentKind as Hiding;
+pub use crate::concealment::ConcealmentKind;
 pub use declarations::declarations;
 pub use scenario::Scenario;
 
@@ -58,12 +60,12 @@ impl SampleSpec {
     }
 
     /// Returns a scenario that renders X-ray images with the given cargo model.
-    pub fn with_cargo(self, cargo: Cargo) -> Scenario {
+    pub fn with_cargo(self, cargo: CargoModel) -> Scenario {
         Scenario::from(self).with_cargo(cargo)
     }
 
     /// Returns a scenario that scans every container under `condition`.
-    pub fn with_condition(self, condition: Condition) -> Scenario {
+    pub fn with_condition(self, condition: ScanCondition) -> Scenario {
         Scenario::from(self).with_condition(condition)
     }
 }
@@ -76,26 +78,26 @@ impl SampleSpec {
 /// # Errors
 /// Fails only if the simulated port's built-in names are invalid, which does not happen.
 pub fn containers(
-    outfit: Outfit,
+    sensors: SensorSet,
     scenario: impl Into<Scenario>,
     models: &LearnedModels,
     progress: &dyn Fn(u64, u64),
-) -> Result<Vec<Labelled>, InvalidId> {
+) -> Result<Vec<LabelledSample>, InvalidId> {
     let scenario = scenario.into();
-    let source = scenario.source(outfit);
-    let label = |visit: &Visit, weight| labelled(&source, outfit, visit, models, weight);
+    let source = scenario.source(sensors);
+    let label = |visit: &Visit, weight| label_visit(&source, sensors, visit, models, weight);
     map_visits(scenario, &label, progress)
 }
 
 /// Simulates containers with narcotics or no threat on a lane with every detector. Returns each with the package that
 /// an examiner would unload.
-pub(crate) fn narcotics(
+pub(crate) fn narcotics_samples(
     spec: SampleSpec,
     models: &LearnedModels,
     progress: &dyn Fn(u64, u64),
-) -> Result<Vec<(Labelled, Package)>, InvalidId> {
+) -> Result<Vec<(LabelledSample, Package)>, InvalidId> {
     let scenario = Scenario::from(spec);
-    let source = scenario.source(Outfit::Full);
+    let source = scenario.source(SensorSet::Full);
     let port = PortOptions::for_terminal(TERMINAL)?;
     let narcotics_only = |permille: u32| PortOptions {
         threat_permille: ThreatFamily::ALL.map(|family| permille * u32::from(family == ThreatFamily::Narcotics)),
@@ -109,23 +111,29 @@ pub(crate) fn narcotics(
     );
     let plan = PortPlan::new(spec.seed, spec.containers, oversampled.clone());
     let label = |visit: &Visit| {
-        let weight = visit.importance(&oversampled, &natural);
-        let container = labelled(&source, Outfit::Full, visit, models, weight);
-        (container, Package::unloaded(spec.seed, visit))
+        let weight = visit.importance_weight(&oversampled, &natural);
+        let container = label_visit(&source, SensorSet::Full, visit, models, weight);
+        (container, Package::unloaded_from(spec.seed, visit))
     };
     Ok(parallel::map(plan.visits(), &label, progress))
 }
 
-fn labelled(source: &ReadingSource, outfit: Outfit, visit: &Visit, models: &LearnedModels, weight: f64) -> Labelled {
-    Labelled {
+fn label_visit(
+    source: &ReadingSource,
+    sensors: SensorSet,
+    visit: &Visit,
+    models: &LearnedModels,
+    weight: f64,
+) -> LabelledSample {
+    LabelledSample {
         manifest: Manifest::clone(&visit.announcement.manifest),
-        evidence: pass::evidence(source, outfit, visit, models),
-        again: match outfit {
-            Outfit::Full => pass::rescan_evidence(source, visit, models),
-            Outfit::Basic | Outfit::Above => Vec::new(),
+        evidence: pass::evidence(source, sensors, visit, models),
+        again: match sensors {
+            SensorSet::Full => pass::rescan_evidence(source, visit, models),
+            SensorSet::Basic | SensorSet::Above => Vec::new(),
         },
-        content: Hiding::of(visit).map(Hiding::family),
-        hiding: Hiding::of(visit),
+        content: ConcealmentKind::from_visit(visit).map(ConcealmentKind::family),
+        hiding: ConcealmentKind::from_visit(visit),
         weight,
         at: pass::ends_at(visit),
     }
@@ -137,12 +145,12 @@ fn labelled(source: &ReadingSource, outfit: Outfit, visit: &Visit, models: &Lear
 /// Fails only if the simulated port's built-in names are invalid, which does not happen.
 pub fn images(scenario: impl Into<Scenario>, progress: &dyn Fn(u64, u64)) -> Result<Vec<Image>, InvalidId> {
     let scenario = scenario.into();
-    let source = scenario.source(Outfit::Full);
+    let source = scenario.source(SensorSet::Full);
     let extract = |visit: &Visit, weight| {
         Some(Image {
             side: pass::image_features(&source, visit, View::Side)?,
             above: pass::image_features(&source, visit, View::Above),
-            hiding: Hiding::of(visit),
+            hiding: ConcealmentKind::from_visit(visit),
             weight,
         })
     };
@@ -172,7 +180,7 @@ fn map_visits<T: Send>(
     let label = |visit: &Visit| {
         transform(
             &scenario.align_declaration(visit),
-            visit.importance(&oversampled, &natural),
+            visit.importance_weight(&oversampled, &natural),
         )
     };
     Ok(parallel::map(plan.visits(), &label, progress))
@@ -187,8 +195,8 @@ mod tests {
     #[test]
     #[ignore = "slow: statistics"]
     fn all_detectors_produce_evidence_and_weights_correct_for_oversampling() {
-        let blocks = SampleSpec::new(6, 3).with_cargo(Cargo::Blocks);
-        let samples = containers(Outfit::Full, blocks, &LearnedModels::none(), &|_, _| ()).unwrap();
+        let blocks = SampleSpec::new(6, 3).with_cargo(CargoModel::Blocks);
+        let samples = containers(SensorSet::Full, blocks, &LearnedModels::none(), &|_, _| ()).unwrap();
         for item in &samples {
             let modalities: Vec<Modality> = item.evidence.iter().map(|evidence| evidence.modality).collect();
             let first_pass = Modality::ALL
@@ -201,12 +209,12 @@ mod tests {
             }
         }
         // Results must not depend on thread scheduling.
-        let rerun = containers(Outfit::Full, blocks, &LearnedModels::none(), &|_, _| ()).unwrap();
+        let rerun = containers(SensorSet::Full, blocks, &LearnedModels::none(), &|_, _| ()).unwrap();
         for (item, other) in samples.iter().zip(&rerun) {
             assert_eq!(item.evidence, other.evidence);
         }
         let large_sample = containers(
-            Outfit::Basic,
+            SensorSet::Basic,
             SampleSpec::new(3_000, 5),
             &LearnedModels::none(),
             &|_, _| (),

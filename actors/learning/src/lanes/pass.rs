@@ -1,11 +1,11 @@
 //! Simulates one container's pass through a lane and interprets each detector's readings.
 
-use portcullis_detectors::radiography::{ImageFeatures, ImageWeighing, RadiographyInterpreter, View};
-use portcullis_detectors::{Declared, LearnedModels};
+use portcullis_detectors::radiography::{ImageFeatures, ImageScoring, RadiographyInterpreter, View};
+use portcullis_detectors::{DeclaredContainer, LearnedModels};
 use portcullis_domain::evidence::{Evidence, Modality};
 use portcullis_domain::id::Timestamp;
 use portcullis_domain::reading::ReadingContent;
-use portcullis_simulator::{Outfit, ReadingSource, Visit};
+use portcullis_simulator::{ReadingSource, SensorSet, Visit};
 
 use crate::screening::manifest_evidence;
 use portcullis_scans::sensor_evidence;
@@ -17,20 +17,25 @@ pub(super) fn ends_at(visit: &Visit) -> Timestamp {
 }
 
 /// Returns the evidence from the manifest and from every device on the lane.
-pub(super) fn evidence(source: &ReadingSource, outfit: Outfit, visit: &Visit, models: &LearnedModels) -> Vec<Evidence> {
-    let declared = Declared {
+pub(super) fn evidence(
+    source: &ReadingSource,
+    sensors: SensorSet,
+    visit: &Visit,
+    models: &LearnedModels,
+) -> Vec<Evidence> {
+    let declared = DeclaredContainer {
         manifest: &visit.announcement.manifest,
         equipment: &visit.equipment,
     };
     let from_manifest = manifest_evidence(declared, models, ends_at(visit));
-    let devices = outfit.modalities().iter();
+    let devices = sensors.modalities().iter();
     let devices = devices.filter_map(|modality| device_evidence(source, *modality, visit, declared, &models.images));
     from_manifest.into_iter().chain(devices).collect()
 }
 
 /// Returns the evidence from a rescan, which is a top-view X-ray image.
 pub(super) fn rescan_evidence(source: &ReadingSource, visit: &Visit, models: &LearnedModels) -> Vec<Evidence> {
-    let declared = Declared {
+    let declared = DeclaredContainer {
         manifest: &visit.announcement.manifest,
         equipment: &visit.equipment,
     };
@@ -42,8 +47,8 @@ fn device_evidence(
     source: &ReadingSource,
     modality: Modality,
     visit: &Visit,
-    declared: Declared<'_>,
-    images: &ImageWeighing,
+    declared: DeclaredContainer<'_>,
+    images: &ImageScoring,
 ) -> Option<Evidence> {
     sensor_evidence(
         modality,
@@ -57,7 +62,7 @@ fn device_evidence(
 /// Extracts the features of a container's X-ray image from `view`. Returns `None` if the image does not show the whole
 /// load.
 pub(super) fn image_features(source: &ReadingSource, visit: &Visit, view: View) -> Option<ImageFeatures> {
-    let mut interpreter = RadiographyInterpreter::seen_from(view);
+    let mut interpreter = RadiographyInterpreter::for_view(view);
     let modality = match view {
         View::Side => Modality::Radiography,
         View::Above => Modality::RadiographyAbove,

@@ -2,7 +2,7 @@
 
 use std::borrow::Cow;
 
-use portcullis_simulator::{Cargo, Condition, Outfit, ReadingSource, Visit};
+use portcullis_simulator::{CargoModel, ReadingSource, ScanCondition, SensorSet, Visit};
 
 use super::SampleSpec;
 
@@ -10,15 +10,15 @@ use super::SampleSpec;
 #[derive(Debug, Clone, Copy)]
 pub struct Scenario {
     spec: SampleSpec,
-    cargo: Cargo,
-    condition: Option<Condition>,
+    cargo: CargoModel,
+    condition: Option<ScanCondition>,
 }
 
 impl From<SampleSpec> for Scenario {
     fn from(spec: SampleSpec) -> Self {
         Self {
             spec,
-            cargo: Cargo::default(),
+            cargo: CargoModel::default(),
             condition: None,
         }
     }
@@ -27,14 +27,14 @@ impl From<SampleSpec> for Scenario {
 impl Scenario {
     /// Sets the cargo model used to render X-ray images.
     #[must_use]
-    pub fn with_cargo(self, cargo: Cargo) -> Self {
+    pub fn with_cargo(self, cargo: CargoModel) -> Self {
         Self { cargo, ..self }
     }
 
-    /// Scans every container under `condition`. With [`Condition::Reefer`], every container is also declared as a
+    /// Scans every container under `condition`. With [`ScanCondition::Reefer`], every container is also declared as a
     /// reefer.
     #[must_use]
-    pub fn with_condition(self, condition: Condition) -> Self {
+    pub fn with_condition(self, condition: ScanCondition) -> Self {
         Self {
             condition: Some(condition),
             ..self
@@ -52,8 +52,8 @@ impl Scenario {
     }
 
     /// Returns the simulated devices that produce this scenario's readings.
-    pub fn source(self, outfit: Outfit) -> ReadingSource {
-        let source = ReadingSource::new(self.spec.seed, outfit).with_cargo(self.cargo);
+    pub fn source(self, sensors: SensorSet) -> ReadingSource {
+        let source = ReadingSource::new(self.spec.seed, sensors).with_cargo(self.cargo);
         self.condition
             .map_or(source, |condition| source.with_condition(condition))
     }
@@ -61,7 +61,7 @@ impl Scenario {
     /// Returns the visit with its declared size and type code adjusted to match its image.
     pub(super) fn align_declaration(self, visit: &Visit) -> Cow<'_, Visit> {
         let mut visit = Cow::Borrowed(visit);
-        if (self.cargo, self.condition) == (Cargo::Realistic, Some(Condition::Reefer)) {
+        if (self.cargo, self.condition) == (CargoModel::Realistic, Some(ScanCondition::Reefer)) {
             let manifest = &mut visit.to_mut().announcement.manifest;
             let size: String = manifest.size_type.chars().take(2).collect();
             manifest.size_type = format!("{size}R1").into();
@@ -79,9 +79,9 @@ mod tests {
     #[test]
     fn a_forced_reefer_unit_is_in_the_image_and_in_the_declaration() {
         let spec = SampleSpec::new(10, 3);
-        let reefers = spec.with_condition(Condition::Reefer);
+        let reefers = spec.with_condition(ScanCondition::Reefer);
         for visit in PortPlan::new(3, 10, PortOptions::for_terminal("T1").unwrap()).visits() {
-            let truth = reefers.source(Outfit::Full).sensors().scan_truth(visit).unwrap();
+            let truth = reefers.source(SensorSet::Full).sensors().scan_truth(visit).unwrap();
             assert!(truth.reefer_unit.is_some());
             assert!(
                 reefers
@@ -91,7 +91,10 @@ mod tests {
                     .size_type
                     .ends_with("R1")
             );
-            assert_eq!(*spec.with_condition(Condition::Cab).align_declaration(visit), *visit);
+            assert_eq!(
+                *spec.with_condition(ScanCondition::Cab).align_declaration(visit),
+                *visit
+            );
         }
     }
 }

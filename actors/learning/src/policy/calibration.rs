@@ -2,7 +2,7 @@
 
 use portcullis_domain::policy::{CalibrationPoint, Tier};
 
-use super::scoring::{Scored, highest_score};
+use super::scoring::{ScoredSample, highest_score};
 
 /// Samples are split into this many equal-sized bins before pooling, so that each point is based on many samples.
 const INITIAL_BINS: usize = 100;
@@ -10,28 +10,28 @@ const INITIAL_BINS: usize = 100;
 #[derive(Debug, Clone, Copy, Default)]
 struct Block {
     weight: f64,
-    threats: f64,
-    scores: f64,
+    threat_weight: f64,
+    weighted_score_sum: f64,
 }
 
 impl Block {
     fn join(self, other: Self) -> Self {
         Self {
             weight: self.weight + other.weight,
-            threats: self.threats + other.threats,
-            scores: self.scores + other.scores,
+            threat_weight: self.threat_weight + other.threat_weight,
+            weighted_score_sum: self.weighted_score_sum + other.weighted_score_sum,
         }
     }
 
     fn probability(&self) -> f64 {
-        self.threats / self.weight
+        self.threat_weight / self.weight
     }
 }
 
 /// Builds the calibration table from containers whose verdict depends only on scores. Containers held for other reasons
 /// have incomplete evidence, so their scores are not comparable.
-pub(super) fn table(scored: &[Scored]) -> Vec<CalibrationPoint> {
-    let mut eligible: Vec<(i32, &Scored)> = scored
+pub(super) fn table(scored: &[ScoredSample]) -> Vec<CalibrationPoint> {
+    let mut eligible: Vec<(i32, &ScoredSample)> = scored
         .iter()
         .filter(|sample| sample.min_tier == Tier::Release)
         .map(|sample| (highest_score(&sample.scores), sample))
@@ -42,8 +42,8 @@ pub(super) fn table(scored: &[Scored]) -> Vec<CalibrationPoint> {
         let mut block = group.iter().fold(Block::default(), |block, (score, sample)| {
             block.join(Block {
                 weight: sample.weight,
-                threats: if sample.content.is_some() { sample.weight } else { 0.0 },
-                scores: sample.weight * f64::from(*score),
+                threat_weight: if sample.threat.is_some() { sample.weight } else { 0.0 },
+                weighted_score_sum: sample.weight * f64::from(*score),
             })
         });
         while let Some(last) = blocks.pop_if(|last| last.probability() >= block.probability()) {
@@ -54,7 +54,7 @@ pub(super) fn table(scored: &[Scored]) -> Vec<CalibrationPoint> {
     let mut points: Vec<CalibrationPoint> = Vec::new();
     for block in blocks {
         let point = CalibrationPoint {
-            score: (block.scores / block.weight).round() as i32,
+            score: (block.weighted_score_sum / block.weight).round() as i32,
             ppm: (1_000_000.0 * block.probability()).round() as u32,
         };
         if points
@@ -74,9 +74,9 @@ mod tests {
 
     #[test]
     fn table_is_monotonic_and_matches_threat_frequency() {
-        let scored: Vec<Scored> = (0..10_000)
-            .map(|i: i32| Scored {
-                content: (i % 10 < i / 1_000).then_some(ThreatFamily::Weapons),
+        let scored: Vec<ScoredSample> = (0..10_000)
+            .map(|i: i32| ScoredSample {
+                threat: (i % 10 < i / 1_000).then_some(ThreatFamily::Weapons),
                 weight: 1.0,
                 scores: Weights([i; 6]),
                 min_tier: Tier::Release,

@@ -10,7 +10,7 @@
 use portcullis_domain::evidence::{Evidence, Modality, ThreatFamily};
 use portcullis_domain::policy::Coefficient;
 
-use super::Labelled;
+use super::LabelledSample;
 
 /// Features are converted to nats, so that a coefficient of 1 leaves a sensor's weight unchanged.
 const MILLI_DECIBANS_PER_NAT: f64 = 10_000.0 / std::f64::consts::LN_10;
@@ -32,7 +32,7 @@ fn max_coefficient(modality: Modality) -> f64 {
 }
 
 /// Returns all of a container's evidence, including that from a rescan.
-fn all_evidence(sample: &Labelled) -> impl Iterator<Item = &Evidence> {
+fn all_evidence(sample: &LabelledSample) -> impl Iterator<Item = &Evidence> {
     sample.evidence.iter().chain(&sample.again)
 }
 
@@ -44,7 +44,7 @@ struct Row {
 }
 
 /// Fits a coefficient for each modality that occurs in the samples.
-pub(super) fn fit(samples: &[&Labelled]) -> Vec<Coefficient> {
+pub(super) fn fit(samples: &[&LabelledSample]) -> Vec<Coefficient> {
     let modalities: Vec<Modality> = Modality::ALL
         .into_iter()
         .filter(|modality| {
@@ -88,7 +88,7 @@ fn worst_violation(modalities: &[Modality], fitted: &[f64], fixed: &[Option<f64>
 
 /// Builds one row per sample. Threats are positives for their own family. Compliant containers are negatives, assigned
 /// to the families round-robin.
-fn rows(samples: &[&Labelled], modalities: &[Modality]) -> Vec<Row> {
+fn rows(samples: &[&LabelledSample], modalities: &[Modality]) -> Vec<Row> {
     let present: Vec<ThreatFamily> = ThreatFamily::ALL
         .into_iter()
         .filter(|family| samples.iter().any(|sample| sample.content == Some(*family)))
@@ -107,7 +107,7 @@ fn rows(samples: &[&Labelled], modalities: &[Modality]) -> Vec<Row> {
                     let source_weights: Vec<f64> = all_evidence(sample)
                         .filter(|evidence| evidence.modality == *modality)
                         .filter_map(|evidence| {
-                            Some(f64::from(evidence.total()?.weights.of(family)) / MILLI_DECIBANS_PER_NAT)
+                            Some(f64::from(evidence.final_step()?.weights.for_family(family)) / MILLI_DECIBANS_PER_NAT)
                         })
                         .collect();
                     // Average sources of the same modality, as fusion does at run time.

@@ -9,13 +9,13 @@
 //! the allowance, so that sampling error is not mistaken for drift. For the same reason, rate charts use the upper
 //! bound of the 95 % confidence interval as their baseline.
 
-use portcullis_domain::drift::{Observed, weight};
+use portcullis_domain::drift::{DriftObservation, charted_weight};
 use portcullis_domain::evidence::{Evidence, Modality};
 use portcullis_domain::fusion::Verdict;
-use portcullis_domain::policy::{Policy, SUM_LIMIT, Share, ShareReference, Tier, Watch, WeightReference};
+use portcullis_domain::policy::{DriftBaseline, Policy, Share, ShareBaseline, Tier, WEIGHT_SUM_LIMIT, WeightBaseline};
 
 use super::scoring::{ScreeningResult, screen_sample};
-use super::{Labelled, LearnOptions};
+use super::{LabelledSample, LearnOptions};
 use crate::estimate;
 
 /// The mean shift to detect, in standard deviations. A shift of 0.25 raises a 5 % tail to 8 % (provisional value).
@@ -24,7 +24,7 @@ const TARGET_SHIFT: f64 = 0.25;
 const TARGET_RATE_FACTOR: f64 = 1.5;
 /// The increase to detect in the rate of suspected shielding. The rate is so low that a smaller increase would be
 /// detected too late (provisional value).
-const CONCEALMENT_RATE_FACTOR: f64 = 2.0;
+const SHIELDING_RATE_FACTOR: f64 = 2.0;
 /// Sums are clipped to this many robust standard deviations from the median, so that a few threats do not look like
 /// drift.
 const CLIP_DEVIATIONS: f64 = 3.0;
@@ -42,7 +42,7 @@ struct ChartInput<'a> {
 
 /// Fits the drift charts of an otherwise final policy. Omits a modality or rate that has too few samples or never
 /// varies.
-pub(super) fn fit(policy: &Policy, samples: &[&Labelled], options: &LearnOptions) -> Watch {
+pub(super) fn fit(policy: &Policy, samples: &[&LabelledSample], options: &LearnOptions) -> DriftBaseline {
     let inputs: Vec<ChartInput<'_>> = samples
         .iter()
         .map(|sample| ChartInput {
@@ -50,33 +50,35 @@ pub(super) fn fit(policy: &Policy, samples: &[&Labelled], options: &LearnOptions
             result: screen_sample(policy, sample),
         })
         .collect();
-    let weights: Vec<WeightReference> = Modality::ALL
+    let weights: Vec<WeightBaseline> = Modality::ALL
         .into_iter()
         .filter_map(|modality| weight_baseline(modality, &inputs))
         .collect();
-    let shares: Vec<ShareReference> = Share::ALL
+    let rates: Vec<ShareBaseline> = Share::ALL
         .into_iter()
-        .filter_map(|share| rate_baseline(share, &inputs))
+        .filter_map(|category| rate_baseline(category, &inputs))
         .collect();
     // Each conclusion updates two charts per device that measured the container, and one chart per rate. Scaling the
     // limit by this count gives the target false alarm rate across all charts, regardless of the number of lanes.
-    let charts = 2 * weights.len() + shares.len();
-    Watch {
+    let charts = 2 * weights.len() + rates.len();
+    DriftBaseline {
         shift_permille: (TARGET_SHIFT * 1000.0) as u32,
         limit: (libm::log(charts.max(1) as f64 * options.false_alarm_every) * MICRO).ceil() as u32,
         weights,
-        shares,
+        shares: rates,
         device_tier: Tier::Review,
         port_tier: Tier::Review,
     }
 }
 
-fn weight_baseline(modality: Modality, inputs: &[ChartInput<'_>]) -> Option<WeightReference> {
+fn weight_baseline(modality: Modality, inputs: &[ChartInput<'_>]) -> Option<WeightBaseline> {
     let mut sums: Vec<(f64, f64)> = Vec::new();
     for input in inputs {
         let ScreeningResult { verdict, evidence, .. } = &input.result;
         let evidence = evidence.iter().filter(|evidence| evidence.modality == modality);
-        sums.extend(evidence.filter_map(|evidence| Some((f64::from(weight(evidence, verdict)?), input.weight))));
+        sums.extend(
+            evidence.filter_map(|evidence| Some((f64::from(charted_weight(evidence, verdict)?), input.weight))),
+        );
     }
     let total_weight: f64 = sums.iter().map(|(_, weight)| weight).sum();
     let squares: f64 = sums.iter().map(|(_, weight)| weight * weight).sum();
@@ -96,7 +98,7 @@ fn weight_baseline(modality: Modality, inputs: &[ChartInput<'_>]) -> Option<Weig
             .map_or(0.0, |(sum, _)| *sum)
     };
     let (median, width) = (quantile(0.5), ((quantile(0.84) - quantile(0.16)) / 2.0).max(1.0));
-    let limit = f64::from(SUM_LIMIT);
+    let limit = f64::from(WEIGHT_SUM_LIMIT);
     let (low, high) = (
         (median - CLIP_DEVIATIONS * width).floor().max(-limit),
         (median + CLIP_DEVIATIONS * width).ceil().min(limit),
@@ -119,7 +121,7 @@ fn weight_baseline(modality: Modality, inputs: &[ChartInput<'_>]) -> Option<Weig
             .ceil()
             .max(1.0) as u32
     };
-    Some(WeightReference {
+    Some(WeightBaseline {
         modality,
         low: low as i32,
         high: high as i32,
@@ -130,11 +132,11 @@ fn weight_baseline(modality: Modality, inputs: &[ChartInput<'_>]) -> Option<Weig
     })
 }
 
-fn rate_baseline(share: Share, inputs: &[ChartInput<'_>]) -> Option<ShareReference> {
+fn rate_baseline(category: Share, inputs: &[ChartInput<'_>]) -> Option<ShareBaseline> {
     let mut tally = estimate::Proportion::default();
     for input in inputs {
         let ScreeningResult { verdict, evidence, .. } = &input.result;
-        tally.add(share.counts(evidence, verdict), input.weight);
+        tally.add(category.includes(evidence, verdict), input.weight);
     }
     let ppm = (tally.estimate().high * MICRO).ceil();
     if !(1.0..MICRO).contains(&ppm) {
@@ -142,24 +144,28 @@ fn rate_baseline(share: Share, inputs: &[ChartInput<'_>]) -> Option<ShareReferen
     }
     let p = ppm / MICRO;
     // The drifted rate is capped halfway between the baseline and 100 %.
-    let factor = match share {
+    let factor = match category {
         Share::Held | Share::Examined | Share::Unseen => TARGET_RATE_FACTOR,
-        Share::Hiding => CONCEALMENT_RATE_FACTOR,
+        Share::Hiding => SHIELDING_RATE_FACTOR,
     };
     let drifted = (p * factor).min((1.0 + p) / 2.0);
-    let hit = libm::log(drifted / p);
+    let increment = libm::log(drifted / p);
     let allowance = libm::log((1.0 - p) / (1.0 - drifted));
-    Some(ShareReference {
-        share,
+    Some(ShareBaseline {
+        share: category,
         ppm: ppm as u32,
-        hit: (hit * MICRO).floor() as u32,
+        hit: (increment * MICRO).floor() as u32,
         toll: (allowance * MICRO).ceil() as u32,
     })
 }
 
 /// Converts a screened sample to the input of a cluster's drift charts.
-pub(crate) fn observed<'a>(sample: &Labelled, evidence: &'a [&'a Evidence], verdict: &'a Verdict) -> Observed<'a> {
-    Observed {
+pub(crate) fn drift_observation<'a>(
+    sample: &LabelledSample,
+    evidence: &'a [&'a Evidence],
+    verdict: &'a Verdict,
+) -> DriftObservation<'a> {
+    DriftObservation {
         inspection: portcullis_domain::id::InspectionNo(0),
         lane: None,
         at: sample.at,
@@ -169,7 +175,7 @@ pub(crate) fn observed<'a>(sample: &Labelled, evidence: &'a [&'a Evidence], verd
 }
 
 /// Returns the mean number of containers between false alarms, across all charts, that `baseline` is configured for.
-pub(crate) fn false_alarm_every(watch: &Watch) -> f64 {
-    let charts = 2 * watch.weights.len() + watch.shares.len();
-    libm::exp(f64::from(watch.limit) / MICRO) / charts.max(1) as f64
+pub(crate) fn false_alarm_interval(baseline: &DriftBaseline) -> f64 {
+    let charts = 2 * baseline.weights.len() + baseline.shares.len();
+    libm::exp(f64::from(baseline.limit) / MICRO) / charts.max(1) as f64
 }

@@ -3,17 +3,18 @@
 use std::collections::BTreeSet;
 
 use portcullis_domain::evidence::{Ability, Modality, ThreatFamily};
-use portcullis_domain::policy::{ALGORITHM, FamilyRule, Policy, Requirement, Scope, Tier};
+use portcullis_domain::policy::{FUSION_ALGORITHM_VERSION, FamilyRule, Policy, Requirement, Scope, Tier};
 
 use super::guarantee::{Guarantee, MissCounts};
 use super::report::LearnReport;
-use super::scoring::{Scored, judge, no_early_stopping, score};
+use super::scoring::{ScoredSample, final_verdict, no_early_stopping, score_samples};
 use super::thresholds::{Thresholds, fit_to_budget};
 use super::{
-    Claims, Labelled, LearnError, LearnOptions, Learned, calibration, coefficients, drift_charts, rescans, stopping,
+    ClaimedRates, LabelledSample, LearnError, LearnOptions, Learned, calibration, coefficients, drift_charts, rescans,
+    stopping,
 };
 use crate::estimate::{ErrorRates, Proportion};
-use crate::noise::Noise;
+use crate::noise::SeededRng;
 
 const PROGRESS_STEPS: u64 = 5;
 /// Rounds of alternately tuning the thresholds and the stopping rule. After two, the unused budget is below 0.1 % of
@@ -31,23 +32,27 @@ const UNSEEN_FAMILY_PRIOR: f64 = -60_000.0;
 ///
 /// The claimed rates are valid only for containers that are exchangeable with the samples. Threats may be oversampled
 /// if the sample weights correct for it.
-pub fn learn(samples: &[Labelled], options: &LearnOptions, progress: &dyn Fn(u64, u64)) -> Result<Learned, LearnError> {
+pub fn learn(
+    samples: &[LabelledSample],
+    options: &LearnOptions,
+    progress: &dyn Fn(u64, u64),
+) -> Result<Learned, LearnError> {
     check(samples, options)?;
     let [training, tuning, held_out] = split_samples(samples, options.seed)?;
     progress(0, PROGRESS_STEPS);
     // The samples have no evidence from custom sensor kinds. Remove those kinds during training and restore them
     // afterwards; the claimed rates do not cover them.
-    let mut policy = options.base.clone().with_custom_of(&Policy::first());
+    let mut policy = options.base.clone().with_custom_settings_from(&Policy::initial());
     policy.name.clone_from(&options.name);
-    policy.algorithm = ALGORITHM;
+    policy.algorithm = FUSION_ALGORITHM_VERSION;
     policy.coefficients = coefficients::fit(&training);
     policy.families = priors(samples, options);
     policy.calibration = Vec::new();
     progress(1, PROGRESS_STEPS);
-    let left_out = select_requirements(&mut policy, samples, &training, options);
-    let rules_left_out = prune_finding_rules(&mut policy, &training, options);
+    let dropped_requirements = select_requirements(&mut policy, samples, &training, options);
+    let dropped_rules = prune_finding_rules(&mut policy, &training, options);
     progress(2, PROGRESS_STEPS);
-    let scored = score(&policy, tuning.iter().copied(), &options.kept);
+    let scored = score_samples(&policy, tuning.iter().copied(), &options.kept);
     policy.calibration = calibration::table(&scored);
     progress(3, PROGRESS_STEPS);
     let review = set_thresholds_and_stopping(&mut policy, &scored, &tuning, options);
@@ -65,15 +70,21 @@ pub fn learn(samples: &[Labelled], options: &LearnOptions, progress: &dyn Fn(u64
     } else {
         (&held_out[..], &held_out[..])
     };
-    let guarantees = guarantee(&mut policy, &scored, guarantee_set, review, options);
+    let guarantees = establish_guarantees(&mut policy, &scored, guarantee_set, review, options);
     policy.watch = Some(drift_charts::fit(&policy, held_out, options));
     let (claims, _) = measure_claims(&policy, held_out, options.alpha);
-    let policy = policy.with_custom_of(&options.base);
+    let policy = policy.with_custom_settings_from(&options.base);
     policy.check()?;
     let counts = [training.len(), tuning.len(), held_out.len()].map(|count| count as u64);
     progress(5, PROGRESS_STEPS);
     Ok(Learned {
-        report: LearnReport::new(&policy, counts, [left_out, rules_left_out], claims, &guarantees),
+        report: LearnReport::new(
+            &policy,
+            counts,
+            [dropped_requirements, dropped_rules],
+            claims,
+            &guarantees,
+        ),
         policy,
         claims,
     })
@@ -83,8 +94,8 @@ pub fn learn(samples: &[Labelled], options: &LearnOptions, progress: &dyn Fn(u64
 /// a full pass would hold, so a second round spends the freed budget. Returns the review budget used in the last round.
 fn set_thresholds_and_stopping(
     policy: &mut Policy,
-    scored: &[Scored],
-    tuning: &[&Labelled],
+    scored: &[ScoredSample],
+    tuning: &[&LabelledSample],
     options: &LearnOptions,
 ) -> f64 {
     let total_budget = options.needless_review + options.needless_exam;
@@ -106,15 +117,15 @@ fn set_thresholds_and_stopping(
     review
 }
 
-fn set_stopping(policy: &mut Policy, tuning: &[&Labelled], options: &LearnOptions) {
+fn set_stopping(policy: &mut Policy, tuning: &[&LabelledSample], options: &LearnOptions) {
     stopping::tune(policy, tuning, options.missed_by_stopping, options.examined_by_stopping);
 }
 
 /// Returns the weighted fraction of compliant containers that the policy holds.
-pub(super) fn false_positive_rate(policy: &Policy, samples: &[&Labelled]) -> f64 {
+pub(super) fn false_positive_rate(policy: &Policy, samples: &[&LabelledSample]) -> f64 {
     let mut held = Proportion::default();
     for sample in samples.iter().filter(|sample| sample.content.is_none()) {
-        held.add(judge(policy, sample).tier > Tier::Release, sample.weight);
+        held.add(final_verdict(policy, sample).tier > Tier::Release, sample.weight);
     }
     held.value()
 }
@@ -129,10 +140,10 @@ fn exam_budget(options: &LearnOptions) -> f64 {
 /// With `guarantee_first`, lowers the thresholds until the guarantee holds for every family with enough positives. This
 /// is conformal risk control with the review rate as its only parameter. Stopping margins are relative to the
 /// thresholds and stay fixed, so detection increases monotonically with the review rate.
-fn guarantee(
+fn establish_guarantees(
     policy: &mut Policy,
-    scored: &[Scored],
-    samples: &[&Labelled],
+    scored: &[ScoredSample],
+    samples: &[&LabelledSample],
     review: f64,
     options: &LearnOptions,
 ) -> Vec<Guarantee> {
@@ -163,26 +174,34 @@ fn guarantee(
 }
 
 /// Sets the thresholds of every family that is not in `kept_families`.
-pub(super) fn apply_thresholds(policy: &mut Policy, kept: &BTreeSet<ThreatFamily>, thresholds: &Thresholds) {
-    for rule in policy.families.iter_mut().filter(|rule| !kept.contains(&rule.family)) {
+pub(super) fn apply_thresholds(policy: &mut Policy, kept_families: &BTreeSet<ThreatFamily>, thresholds: &Thresholds) {
+    for rule in policy
+        .families
+        .iter_mut()
+        .filter(|rule| !kept_families.contains(&rule.family))
+    {
         let for_family = |values: &[i32; 6]| values.get(rule.family.index()).copied().unwrap_or(0);
         (rule.review, rule.exam) = (for_family(&thresholds.review), for_family(&thresholds.exam));
     }
 }
 
 /// Measures the policy's error rates and each family's guarantee on `samples`.
-pub(super) fn measure_claims(policy: &Policy, samples: &[&Labelled], alpha: f64) -> (Claims, Vec<Guarantee>) {
+pub(super) fn measure_claims(
+    policy: &Policy,
+    samples: &[&LabelledSample],
+    alpha: f64,
+) -> (ClaimedRates, Vec<Guarantee>) {
     let mut tally = ErrorRates::default();
     let mut counts: [MissCounts; 6] = Default::default();
     for sample in samples {
-        let tier = judge(policy, sample).tier;
+        let tier = final_verdict(policy, sample).tier;
         tally.add(sample.content, sample.weight, tier);
         let slot = sample.content.and_then(|family| counts.get_mut(family.index()));
         if let Some(family_counts) = slot {
             family_counts.add(tier == Tier::Release, sample.weight);
         }
     }
-    let claims = Claims {
+    let claims = ClaimedRates {
         missed: tally.missed.estimate(),
         needless_review: tally.false_review.estimate(),
         needless_exam: tally.false_exam.estimate(),
@@ -191,7 +210,7 @@ pub(super) fn measure_claims(policy: &Policy, samples: &[&Labelled], alpha: f64)
     (claims, guarantees.to_vec())
 }
 
-fn check(samples: &[Labelled], options: &LearnOptions) -> Result<(), LearnError> {
+fn check(samples: &[LabelledSample], options: &LearnOptions) -> Result<(), LearnError> {
     let invalid_option = |name, reason: &str| {
         Err(LearnError::Option {
             name,
@@ -220,7 +239,11 @@ fn check(samples: &[Labelled], options: &LearnOptions) -> Result<(), LearnError>
     if !(1_000.0..=1e12).contains(&options.false_alarm_every) {
         return invalid_option("false_alarm_every", "must be from 1,000 to 10^12 containers");
     }
-    if !options.harm.iter().all(|harm| harm.is_finite() && *harm >= 0.0) {
+    if !options
+        .harm
+        .iter()
+        .all(|miss_cost| miss_cost.is_finite() && *miss_cost >= 0.0)
+    {
         return invalid_option("harm", "every value must be at least 0");
     }
     for (index, sample) in samples.iter().enumerate() {
@@ -236,34 +259,38 @@ fn check(samples: &[Labelled], options: &LearnOptions) -> Result<(), LearnError>
 }
 
 /// Randomly splits the samples into three parts.
-fn split_samples(samples: &[Labelled], seed: u64) -> Result<[Vec<&Labelled>; 3], LearnError> {
-    let mut parts: [Vec<&Labelled>; 3] = Default::default();
-    let mut noise = Noise::new(seed, u64::MAX);
+fn split_samples(samples: &[LabelledSample], seed: u64) -> Result<[Vec<&LabelledSample>; 3], LearnError> {
+    let mut parts: [Vec<&LabelledSample>; 3] = Default::default();
+    let mut rng = SeededRng::new(seed, u64::MAX);
     for sample in samples {
-        let part_index = (noise.unit() * 3.0) as usize;
+        let part_index = (rng.unit() * 3.0) as usize;
         if let Some(part) = parts.get_mut(part_index) {
             part.push(sample);
         }
     }
-    for (what, needed, threat) in [
+    for (class, needed, threat) in [
         ("compliant containers", COMPLIANT_MIN, false),
         ("containers with threats", THREATS_MIN, true),
     ] {
-        let count = |part: &Vec<&Labelled>| {
+        let count = |part: &Vec<&LabelledSample>| {
             part.iter()
                 .filter(|labelled| labelled.content.is_some() == threat)
                 .count()
         };
         let found = parts.iter().map(count).min().unwrap_or(0);
         if found < needed {
-            return Err(LearnError::TooFew { what, found, needed });
+            return Err(LearnError::TooFew {
+                what: class,
+                found,
+                needed,
+            });
         }
     }
     Ok(parts)
 }
 
 /// Estimates each family's prior odds from the samples. Families in `options.kept` retain the base policy's whole rule.
-fn priors(samples: &[Labelled], options: &LearnOptions) -> Vec<FamilyRule> {
+fn priors(samples: &[LabelledSample], options: &LearnOptions) -> Vec<FamilyRule> {
     ThreatFamily::ALL
         .into_iter()
         .map(|family| {
@@ -303,8 +330,8 @@ const NEGLIGIBLE_HOLD_RATE: f64 = 0.005;
 /// that were dropped.
 fn select_requirements(
     policy: &mut Policy,
-    samples: &[Labelled],
-    training: &[&Labelled],
+    samples: &[LabelledSample],
+    training: &[&LabelledSample],
     options: &LearnOptions,
 ) -> Vec<&'static str> {
     let present: Vec<Modality> = policy.coefficients.iter().map(|entry| entry.modality).collect();
@@ -343,7 +370,7 @@ fn select_requirements(
 /// Finding rules hold containers regardless of score, so their false positives use up the budget. Without its rule, a
 /// finding still counts through its weight of evidence. Rules that rarely trigger are kept, because there are too few
 /// samples to evaluate them.
-fn prune_finding_rules(policy: &mut Policy, training: &[&Labelled], options: &LearnOptions) -> Vec<&'static str> {
+fn prune_finding_rules(policy: &mut Policy, training: &[&LabelledSample], options: &LearnOptions) -> Vec<&'static str> {
     let mut left_out = Vec::new();
     for rule in policy.findings.clone() {
         let mut holds = Proportion::default();
@@ -357,11 +384,11 @@ fn prune_finding_rules(policy: &mut Policy, training: &[&Labelled], options: &Le
         if rule.tier != Tier::Review || holds.value() < NEGLIGIBLE_HOLD_RATE {
             continue;
         }
-        let mut without = policy.clone();
-        without.findings.retain(|other| *other != rule);
-        if miss_rate(without.clone(), training, options) < miss_rate(policy.clone(), training, options) {
+        let mut without_rule = policy.clone();
+        without_rule.findings.retain(|other| *other != rule);
+        if miss_rate(without_rule.clone(), training, options) < miss_rate(policy.clone(), training, options) {
             left_out.push(rule.code.as_str());
-            *policy = without;
+            *policy = without_rule;
         }
     }
     left_out
@@ -383,11 +410,13 @@ fn require_always(policy: &mut Policy, modality: Modality) {
 }
 
 /// Returns the weighted fraction of a sensor's measurements in which the load was shielded.
-fn shielded_share(samples: &[Labelled], modality: Modality) -> f64 {
+fn shielded_share(samples: &[LabelledSample], modality: Modality) -> f64 {
     let mut share = Proportion::default();
     for sample in samples {
         for evidence in sample.evidence.iter().filter(|evidence| evidence.modality == modality) {
-            let shielded = evidence.total().is_some_and(|step| step.ability == Ability::Shielded);
+            let shielded = evidence
+                .final_step()
+                .is_some_and(|step| step.ability == Ability::Shielded);
             share.add(shielded, sample.weight);
         }
     }
@@ -395,8 +424,8 @@ fn shielded_share(samples: &[Labelled], modality: Modality) -> f64 {
 }
 
 /// Returns the policy's miss rate without early stopping, after tuning its thresholds to the budgets.
-fn miss_rate(mut policy: Policy, training: &[&Labelled], options: &LearnOptions) -> f64 {
-    let scored = score(&policy, training.iter().copied(), &options.kept);
+fn miss_rate(mut policy: Policy, training: &[&LabelledSample], options: &LearnOptions) -> f64 {
+    let scored = score_samples(&policy, training.iter().copied(), &options.kept);
     apply_thresholds(
         &mut policy,
         &options.kept,

@@ -1,7 +1,7 @@
 //! Trains fusion policies from labelled outcomes.
 //!
 //! Fusion sums weighted evidence, using a policy's coefficients, thresholds, requirements and stopping rule. [`learn`]
-//! fits these to labelled containers, and [`learn_in`] to samples from a [`World`].
+//! fits these to labelled containers, and [`learn_from_scenario`] to samples from a [`World`].
 //!
 //! The samples are split into three disjoint parts. The first fits the coefficients. The second tunes the thresholds,
 //! stopping rule and calibration table. The third estimates the claimed rates and the drift baselines. All scores and
@@ -26,23 +26,23 @@ use portcullis_domain::evidence::{Evidence, ThreatFamily};
 use portcullis_domain::id::Timestamp;
 use portcullis_domain::manifest::Manifest;
 use portcullis_domain::policy::Policy;
-use portcullis_domain::ruling::TwoOfficers;
+use portcullis_domain::ruling::FourEyesRule;
 use serde::Serialize;
 
-use crate::concealment::Hiding;
+use crate::concealment::ConcealmentKind;
 use crate::estimate::Estimate;
-use crate::world::{Stratified, World};
+use crate::world::{StratifiedSample, World};
 
-pub(crate) use drift_charts::{false_alarm_every, observed};
+pub(crate) use drift_charts::{drift_observation, false_alarm_interval};
 pub use guarantee::Guarantee;
 pub use learning::learn;
 pub(crate) use naive::naive;
 pub use report::{FamilyReport, LearnReport};
-pub(crate) use scoring::{highest_score, judge, screen_sample};
+pub(crate) use scoring::{final_verdict, highest_score, screen_sample};
 
 /// A container's evidence and ground-truth label.
 #[derive(Debug, Clone)]
-pub struct Labelled {
+pub struct LabelledSample {
     /// The declared contents, which determine the applicable requirements.
     pub manifest: Manifest,
     /// Evidence from the first pass.
@@ -52,12 +52,15 @@ pub struct Labelled {
     /// The threat in the container, if any.
     pub content: Option<ThreatFamily>,
     /// The concealment method, if known.
-    pub hiding: Option<Hiding>,
+    pub hiding: Option<ConcealmentKind>,
     /// The relative sample weight, proportional to the number of containers that this sample represents.
     pub weight: f64,
     /// The time of screening, on the port's clock.
     pub at: Timestamp,
 }
+
+#[doc(hidden)]
+pub use self::LabelledSample as Labelled;
 
 /// Targets and settings for training a policy.
 #[derive(Debug, Clone)]
@@ -106,8 +109,8 @@ impl Default for LearnOptions {
             examined_by_stopping: 0.0005,
             second_looks: 0.2,
             base: Policy {
-                two_officers: vec![TwoOfficers::RELEASE_DESPITE_EXAM],
-                ..Policy::first()
+                two_officers: vec![FourEyesRule::RELEASE_DESPITE_EXAM],
+                ..Policy::initial()
             },
             kept: BTreeSet::new(),
             // About one day's traffic at the world's busiest port.
@@ -119,7 +122,7 @@ impl Default for LearnOptions {
 
 /// A policy's expected error rates, estimated on held-out samples.
 #[derive(Debug, Clone, Copy, PartialEq, Serialize)]
-pub struct Claims {
+pub struct ClaimedRates {
     /// The fraction of threats that are released.
     pub missed: Estimate,
     /// The fraction of compliant containers sent to review.
@@ -128,13 +131,16 @@ pub struct Claims {
     pub needless_exam: Estimate,
 }
 
+#[doc(hidden)]
+pub use self::ClaimedRates as Claims;
+
 /// A trained policy and its evaluation.
 #[derive(Debug, Clone)]
 pub struct Learned {
     /// The validated policy.
     pub policy: Policy,
     /// The policy's expected error rates.
-    pub claims: Claims,
+    pub claims: ClaimedRates,
     /// A detailed report for display, including the claimed rates.
     pub report: LearnReport,
 }
@@ -174,22 +180,25 @@ pub enum LearnError {
 }
 
 /// Trains a policy on `containers` samples from `world`, with drift and deliberate shielding disabled.
-pub fn learn_in(
+pub fn learn_from_scenario(
     world: &World,
     containers: u64,
     options: &LearnOptions,
     progress: &dyn Fn(u64, u64),
 ) -> Result<Learned, LearnError> {
-    let baseline = world.unchanged();
-    let samples = labelled(&baseline, containers, options.seed);
+    let baseline = world.baseline();
+    let samples = draw_samples(&baseline, containers, options.seed);
     learn(&samples, options, progress)
 }
 
+#[doc(hidden)]
+pub use self::learn_from_scenario as learn_in;
+
 /// Draws a stratified sample of labelled containers from `world`.
-pub(crate) fn labelled(world: &World, containers: u64, seed: u64) -> Vec<Labelled> {
-    Stratified::new(world, containers, 24.0, seed)
+pub(crate) fn draw_samples(world: &World, containers: u64, seed: u64) -> Vec<LabelledSample> {
+    StratifiedSample::new(world, containers, 24.0, seed)
         .iter()
-        .map(|sample| Labelled {
+        .map(|sample| LabelledSample {
             manifest: Manifest::default(),
             evidence: sample.container.evidence(world),
             again: Vec::new(),

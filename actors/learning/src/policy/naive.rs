@@ -3,24 +3,24 @@
 use portcullis_domain::policy::Policy;
 
 use super::learning::{apply_thresholds, measure_claims};
-use super::scoring::{no_early_stopping, score};
+use super::scoring::{no_early_stopping, score_samples};
 use super::thresholds::fit_to_budget;
-use super::{Claims, Labelled, LearnOptions, calibration, labelled};
+use super::{ClaimedRates, LabelledSample, LearnOptions, calibration, draw_samples};
 use crate::world::World;
 
 /// Returns the naive counterpart of `policy` and its claimed rates. The thresholds, calibration table and claims all
 /// come from a copy of `world` with independent sensors, which is what an unweighted sum assumes.
-pub(crate) fn naive(world: &World, policy: &Policy, options: &LearnOptions, containers: u64) -> (Policy, Claims) {
-    let assumed_world = world.unchanged().independent();
-    let tuning = labelled(&assumed_world, containers, options.seed);
-    let held_out = labelled(&assumed_world, containers, options.seed.wrapping_add(1));
+pub(crate) fn naive(world: &World, policy: &Policy, options: &LearnOptions, containers: u64) -> (Policy, ClaimedRates) {
+    let assumed_world = world.baseline().with_independent_sensors();
+    let tuning = draw_samples(&assumed_world, containers, options.seed);
+    let held_out = draw_samples(&assumed_world, containers, options.seed.wrapping_add(1));
     let mut naive = policy.clone();
     "naive".clone_into(&mut naive.name);
     naive.stopping = no_early_stopping();
     for coefficient in &mut naive.coefficients {
         coefficient.permille = 1000;
     }
-    let scored = score(&naive, &tuning, &options.kept);
+    let scored = score_samples(&naive, &tuning, &options.kept);
     apply_thresholds(
         &mut naive,
         &options.kept,
@@ -33,7 +33,7 @@ pub(crate) fn naive(world: &World, policy: &Policy, options: &LearnOptions, cont
         ),
     );
     naive.calibration = calibration::table(&scored);
-    let held_out: Vec<&Labelled> = held_out.iter().collect();
+    let held_out: Vec<&LabelledSample> = held_out.iter().collect();
     let (claims, _) = measure_claims(&naive, &held_out, options.alpha);
     (naive, claims)
 }

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use portcullis_domain::policy::Policy;
 use serde::Serialize;
 
-use super::Claims;
+use super::ClaimedRates;
 use super::guarantee::Guarantee;
 
 /// A summary of a trained policy's parameters and expected performance.
@@ -27,7 +27,7 @@ pub struct LearnReport {
     /// Base policy finding rules that were dropped because their false positives outweighed their benefit.
     pub rules_left_out: Vec<&'static str>,
     /// The policy's expected error rates.
-    pub claims: Claims,
+    pub claims: ClaimedRates,
     /// Thresholds and guarantee for each family.
     pub families: BTreeMap<&'static str, FamilyReport>,
     /// Margin for stopping a pass early with a release, in milli-decibans. `None` if disabled.
@@ -54,14 +54,14 @@ impl LearnReport {
         policy: &Policy,
         samples: [u64; 3],
         [requirements_left_out, rules_left_out]: [Vec<&'static str>; 2],
-        claims: Claims,
+        claims: ClaimedRates,
         guarantees: &[Guarantee],
     ) -> Self {
         let margin = |margin: i32| (margin < i32::MAX).then_some(margin);
         let mut required: Vec<&'static str> = policy
             .required
             .iter()
-            .filter(|entry| entry.modality.custom().is_none())
+            .filter(|entry| entry.modality.custom_name().is_none())
             .map(|entry| entry.modality.as_str())
             .collect();
         required.sort_unstable();
@@ -73,7 +73,7 @@ impl LearnReport {
             permille: policy
                 .coefficients
                 .iter()
-                .filter(|entry| entry.modality.custom().is_none())
+                .filter(|entry| entry.modality.custom_name().is_none())
                 .map(|entry| (entry.modality.as_str(), entry.permille))
                 .collect(),
             required,

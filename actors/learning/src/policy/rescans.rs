@@ -10,7 +10,7 @@ use portcullis_domain::evidence::Modality;
 use portcullis_domain::policy::{ODDS_LIMIT, Policy};
 use portcullis_domain::rescan::RescanPolicy;
 
-use super::Labelled;
+use super::LabelledSample;
 use super::learning::false_positive_rate;
 use super::scoring::screen_sample;
 use crate::estimate::Proportion;
@@ -22,7 +22,7 @@ const BISECTION_STEPS: u32 = 21;
 
 /// Configures `policy` to rescan up to `share` of all containers, with a false positive rate of at most `budget`. Does
 /// nothing if the samples have no rescan evidence.
-pub(crate) fn configure(policy: &mut Policy, samples: &[&Labelled], share: f64, budget: f64) {
+pub(crate) fn configure(policy: &mut Policy, samples: &[&LabelledSample], share: f64, budget: f64) {
     let rescan_evidence = samples.iter().flat_map(|sample| &sample.again);
     let has_top_view = rescan_evidence
         .into_iter()
@@ -31,29 +31,29 @@ pub(crate) fn configure(policy: &mut Policy, samples: &[&Labelled], share: f64, 
         return;
     }
     let limit = i32::try_from(ODDS_LIMIT).unwrap_or(i32::MAX);
-    let rule = |from, reduction| {
+    let rule = |min_score, reduction| {
         Some(RescanPolicy {
             with: Modality::RadiographyAbove,
-            from,
+            from: min_score,
             lowers: reduction,
             makes_up_for: Modality::Radiography,
             wait_s: RESCAN_WAIT_MAX_S,
         })
     };
-    let from = bisect(-limit, limit, |from| {
-        policy.look_again = rule(from, 0);
+    let min_score = bisect(-limit, limit, |min_score| {
+        policy.look_again = rule(min_score, 0);
         rescan_rate(policy, samples) <= share
     });
     // Find the smallest threshold reduction that exceeds the budget, then step back by one.
     let first_over_budget = bisect(0, limit, |reduction| {
-        policy.look_again = rule(from, reduction);
+        policy.look_again = rule(min_score, reduction);
         false_positive_rate(policy, samples) > budget
     });
-    policy.look_again = rule(from, (first_over_budget - 1).max(0));
+    policy.look_again = rule(min_score, (first_over_budget - 1).max(0));
 }
 
 /// Returns the weighted fraction of containers that the policy rescans.
-pub(crate) fn rescan_rate(policy: &Policy, samples: &[&Labelled]) -> f64 {
+pub(crate) fn rescan_rate(policy: &Policy, samples: &[&LabelledSample]) -> f64 {
     let mut share = Proportion::default();
     for sample in samples {
         share.add(screen_sample(policy, sample).rescanned, sample.weight);

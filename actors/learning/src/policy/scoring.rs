@@ -3,16 +3,16 @@
 use std::collections::BTreeSet;
 
 use portcullis_domain::evidence::{Evidence, ThreatFamily, Weights};
-use portcullis_domain::fusion::{Case, FusionRule, Verdict};
-use portcullis_domain::policy::{ODDS_LIMIT, Policy, Stopping, Tier};
+use portcullis_domain::fusion::{FusionCase, FusionRule, Verdict};
+use portcullis_domain::policy::{EarlyStopping, ODDS_LIMIT, Policy, Tier};
 use portcullis_domain::rescan::recommend_rescan;
 
-use super::Labelled;
+use super::LabelledSample;
 
 /// A scored sample, the input to threshold tuning.
 #[derive(Debug, Clone, Copy)]
-pub(super) struct Scored {
-    pub(super) content: Option<ThreatFamily>,
+pub(super) struct ScoredSample {
+    pub(super) threat: Option<ThreatFamily>,
     pub(super) weight: f64,
     /// Scores at the end of the full pass.
     pub(super) scores: Weights,
@@ -29,7 +29,7 @@ pub(crate) struct ScreeningResult<'a> {
 }
 
 /// Screens a sample as a lane would, including a rescan if the policy calls for one and the sample has rescan evidence.
-pub(crate) fn screen_sample<'a>(policy: &Policy, sample: &'a Labelled) -> ScreeningResult<'a> {
+pub(crate) fn screen_sample<'a>(policy: &Policy, sample: &'a LabelledSample) -> ScreeningResult<'a> {
     let mut evidence: Vec<&Evidence> = sample.evidence.iter().collect();
     let verdict = FusionRule::AllEvidence.simulate(policy, &case(sample, &evidence));
     if sample.again.is_empty() || recommend_rescan(policy, &case(sample, &evidence), &verdict).is_none() {
@@ -47,8 +47,8 @@ pub(crate) fn screen_sample<'a>(policy: &Policy, sample: &'a Labelled) -> Screen
     }
 }
 
-fn case<'a>(sample: &'a Labelled, evidence: &'a [&'a Evidence]) -> Case<'a> {
-    Case {
+fn case<'a>(sample: &'a LabelledSample, evidence: &'a [&'a Evidence]) -> FusionCase<'a> {
+    FusionCase {
         manifest: &sample.manifest,
         evidence,
         passes: 1,
@@ -59,20 +59,20 @@ fn case<'a>(sample: &'a Labelled, evidence: &'a [&'a Evidence]) -> Case<'a> {
 }
 
 /// Returns the final verdict for a labelled container.
-pub(crate) fn judge(policy: &Policy, sample: &Labelled) -> Verdict {
+pub(crate) fn final_verdict(policy: &Policy, sample: &LabelledSample) -> Verdict {
     screen_sample(policy, sample).verdict
 }
 
 /// Returns a copy of `policy` with early stopping and rescans disabled, and with unreachable thresholds for every
 /// family not in `kept_families`. Its verdicts give the full-pass scores and the tier that applies regardless of the
 /// thresholds being tuned.
-pub(super) fn with_thresholds_disabled(policy: &Policy, kept: &BTreeSet<ThreatFamily>) -> Policy {
+pub(super) fn with_thresholds_disabled(policy: &Policy, kept_families: &BTreeSet<ThreatFamily>) -> Policy {
     let mut permissive = policy.clone();
     let limit = i32::try_from(ODDS_LIMIT).unwrap_or(i32::MAX);
     for rule in permissive
         .families
         .iter_mut()
-        .filter(|rule| !kept.contains(&rule.family))
+        .filter(|rule| !kept_families.contains(&rule.family))
     {
         rule.review = limit;
         rule.exam = limit;
@@ -83,8 +83,8 @@ pub(super) fn with_thresholds_disabled(policy: &Policy, kept: &BTreeSet<ThreatFa
 }
 
 /// Returns a stopping rule whose margins are too large to ever trigger.
-pub(super) fn no_early_stopping() -> Stopping {
-    Stopping {
+pub(super) fn no_early_stopping() -> EarlyStopping {
+    EarlyStopping {
         least_samples: 1,
         release_margin: i32::MAX,
         exam_margin: i32::MAX,
@@ -92,18 +92,18 @@ pub(super) fn no_early_stopping() -> Stopping {
 }
 
 /// Scores all samples with the coefficients, priors and requirements of a policy.
-pub(super) fn score<'a>(
+pub(super) fn score_samples<'a>(
     policy: &Policy,
-    samples: impl IntoIterator<Item = &'a Labelled>,
-    kept: &BTreeSet<ThreatFamily>,
-) -> Vec<Scored> {
-    let permissive = with_thresholds_disabled(policy, kept);
+    samples: impl IntoIterator<Item = &'a LabelledSample>,
+    kept_families: &BTreeSet<ThreatFamily>,
+) -> Vec<ScoredSample> {
+    let permissive = with_thresholds_disabled(policy, kept_families);
     samples
         .into_iter()
         .map(|sample| {
-            let verdict = judge(&permissive, sample);
-            Scored {
-                content: sample.content,
+            let verdict = final_verdict(&permissive, sample);
+            ScoredSample {
+                threat: sample.content,
                 weight: sample.weight,
                 scores: verdict.scores,
                 min_tier: verdict.tier,

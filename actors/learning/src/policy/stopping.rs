@@ -2,8 +2,8 @@
 
 use portcullis_domain::policy::{Policy, Tier};
 
-use super::Labelled;
-use super::scoring::{judge, no_early_stopping};
+use super::LabelledSample;
+use super::scoring::{final_verdict, no_early_stopping};
 use crate::estimate::Proportion;
 
 /// Margins are searched in steps of half a deciban, up to 50 decibans. If that is not enough, early stopping is
@@ -14,7 +14,7 @@ const MARGIN_STEPS_MAX: i32 = 100;
 /// Sets the smallest stopping margins within two limits, both relative to full passes. The release margin may miss an
 /// additional fraction `extra_missed` of threats. The examination margin may examine an additional fraction
 /// `extra_examined` of compliant containers.
-pub(super) fn tune(policy: &mut Policy, samples: &[&Labelled], extra_missed: f64, extra_examined: f64) {
+pub(super) fn tune(policy: &mut Policy, samples: &[&LabelledSample], extra_missed: f64, extra_examined: f64) {
     policy.stopping = no_early_stopping();
     let missed = |policy: &Policy| {
         rate(
@@ -51,13 +51,13 @@ pub(super) fn tune(policy: &mut Policy, samples: &[&Labelled], extra_missed: f64
 
 fn rate(
     policy: &Policy,
-    samples: &[&Labelled],
-    include: impl Fn(&Labelled) -> bool,
+    samples: &[&LabelledSample],
+    include: impl Fn(&LabelledSample) -> bool,
     is_hit: impl Fn(Tier) -> bool,
 ) -> f64 {
     let mut share = Proportion::default();
     for sample in samples.iter().filter(|sample| include(sample)) {
-        share.add(is_hit(judge(policy, sample).tier), sample.weight);
+        share.add(is_hit(final_verdict(policy, sample).tier), sample.weight);
     }
     share.value()
 }

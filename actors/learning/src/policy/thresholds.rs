@@ -15,7 +15,7 @@ use std::collections::BTreeSet;
 use portcullis_domain::evidence::ThreatFamily;
 use portcullis_domain::policy::{ODDS_LIMIT, Tier};
 
-use super::scoring::Scored;
+use super::scoring::ScoredSample;
 
 /// Maximum miss rate per family. Enforced only while lowering the threshold helps, and for families with at least
 /// `THREATS_MIN` samples.
@@ -38,16 +38,16 @@ pub(super) struct Thresholds {
 /// Families in `kept_families` are not tuned. Their holds are already included in each sample's `min_tier`, and their
 /// entries in the result must be ignored.
 pub(super) fn fit_to_budget(
-    scored: &[Scored],
+    scored: &[ScoredSample],
     review: f64,
     exam: f64,
     miss_costs: &[f64; 6],
-    kept: &BTreeSet<ThreatFamily>,
+    kept_families: &BTreeSet<ThreatFamily>,
 ) -> Thresholds {
     // Each family's score offset, derived from its miss cost. `None` excludes the family from score-based holds.
     let mut offsets = ThreatFamily::ALL.map(|family| {
         let miss_costs = miss_costs.get(family.index()).copied().unwrap_or(1.0);
-        let is_tuned = miss_costs > 0.0 && !kept.contains(&family);
+        let is_tuned = miss_costs > 0.0 && !kept_families.contains(&family);
         is_tuned.then(|| (10_000.0 * libm::log10(miss_costs)).round() as i64)
     });
     let thresholds_for = |offsets: &[Option<i64>; 6], share, tier| {
@@ -87,14 +87,14 @@ pub(super) fn fit_to_budget(
 }
 
 /// Returns the index and miss rate of the family with the highest miss rate.
-fn worst_family(scored: &[Scored], review: &[i32; 6], offsets: &[Option<i64>; 6]) -> Option<(usize, f64)> {
+fn worst_family(scored: &[ScoredSample], review: &[i32; 6], offsets: &[Option<i64>; 6]) -> Option<(usize, f64)> {
     let miss_rate = |family: ThreatFamily| {
-        let threats = || scored.iter().filter(|sample| sample.content == Some(family));
+        let threats = || scored.iter().filter(|sample| sample.threat == Some(family));
         let is_eligible = offsets.get(family.index()).is_some_and(Option::is_some) && threats().count() >= THREATS_MIN;
-        let missed = |sample: &&Scored| {
+        let missed = |sample: &&ScoredSample| {
             sample.min_tier == Tier::Release && sample.scores.0.iter().zip(review).all(|(score, review)| score < review)
         };
-        let sum = |weights: &mut dyn Iterator<Item = &Scored>| weights.map(|sample| sample.weight).sum::<f64>();
+        let sum = |weights: &mut dyn Iterator<Item = &ScoredSample>| weights.map(|sample| sample.weight).sum::<f64>();
         is_eligible.then(|| (family.index(), sum(&mut threats().filter(missed)) / sum(&mut threats())))
     };
     let shares = ThreatFamily::ALL.into_iter().filter_map(miss_rate);
@@ -102,14 +102,14 @@ fn worst_family(scored: &[Scored], review: &[i32; 6], offsets: &[Option<i64>; 6]
 }
 
 /// Returns the lowest threshold on offset scores at which at most `share` of compliant containers reach `tier`.
-fn shared_threshold(scored: &[Scored], offsets: &[Option<i64>; 6], share: f64, tier: Tier) -> i64 {
-    let highest = |sample: &Scored| {
+fn shared_threshold(scored: &[ScoredSample], offsets: &[Option<i64>; 6], share: f64, tier: Tier) -> i64 {
+    let highest = |sample: &ScoredSample| {
         let scores = sample.scores.0.iter().zip(offsets);
         scores
             .filter_map(|(score, offsets)| Some(i64::from(*score) + (*offsets)?))
             .max()
     };
-    let compliant = || scored.iter().filter(|sample| sample.content.is_none());
+    let compliant = || scored.iter().filter(|sample| sample.threat.is_none());
     let mut remaining = share * compliant().map(|sample| sample.weight).sum::<f64>();
     let mut candidates: Vec<(i64, f64)> = Vec::new();
     for sample in compliant() {
@@ -139,27 +139,27 @@ mod tests {
     use super::*;
     use portcullis_domain::evidence::Weights;
 
-    fn scored_sample(content: Option<ThreatFamily>, narcotics: i32, nuclear: i32) -> Scored {
+    fn scored_sample(threat: Option<ThreatFamily>, narcotics: i32, nuclear: i32) -> ScoredSample {
         let scores = Weights([-900_000; 6])
-            .with(ThreatFamily::Narcotics, narcotics)
-            .with(ThreatFamily::Nuclear, nuclear);
-        Scored {
-            content,
+            .with_weight(ThreatFamily::Narcotics, narcotics)
+            .with_weight(ThreatFamily::Nuclear, nuclear);
+        ScoredSample {
+            threat,
             weight: 1.0,
             scores,
             min_tier: Tier::Release,
         }
     }
 
-    fn held(scored: &[Scored], threshold: [i32; 6]) -> usize {
-        let compliant = scored.iter().filter(|sample| sample.content.is_none());
+    fn held(scored: &[ScoredSample], threshold: [i32; 6]) -> usize {
+        let compliant = scored.iter().filter(|sample| sample.threat.is_none());
         let held = compliant.filter(|sample| sample.scores.0.iter().zip(threshold).any(|(score, t)| *score >= t));
         held.count()
     }
 
     #[test]
     fn families_share_one_threshold_that_uses_the_whole_budget() {
-        let scored: Vec<Scored> = (0..1000).map(|i| scored_sample(None, i, i - 500)).collect();
+        let scored: Vec<ScoredSample> = (0..1000).map(|i| scored_sample(None, i, i - 500)).collect();
         let thresholds = fit_to_budget(&scored, 0.08, 0.02, &[1.0; 6], &BTreeSet::new());
         assert_eq!(held(&scored, thresholds.review), 100);
         assert_eq!(held(&scored, thresholds.exam), 20);
@@ -169,7 +169,7 @@ mod tests {
 
     #[test]
     fn tenfold_miss_cost_lowers_the_threshold_by_ten_decibans() {
-        let scored: Vec<Scored> = (0..1000).map(|i| scored_sample(None, 20 * i, 20 * i - 9_000)).collect();
+        let scored: Vec<ScoredSample> = (0..1000).map(|i| scored_sample(None, 20 * i, 20 * i - 9_000)).collect();
         let mut miss_costs = [1.0; 6];
         miss_costs[ThreatFamily::Nuclear.index()] = 10.0;
         let thresholds = fit_to_budget(&scored, 0.10, 0.0, &miss_costs, &BTreeSet::new());
@@ -187,15 +187,15 @@ mod tests {
     fn common_family_does_not_crowd_out_a_rare_one() {
         // Both families separate well from compliant containers, but nuclear scores are 30 dB lower because the threat
         // is rare.
-        let mut scored: Vec<Scored> = (0..2000)
+        let mut scored: Vec<ScoredSample> = (0..2000)
             .map(|i| scored_sample(None, 10 * i, 10 * (i * 7 % 2000) - 30_000))
             .collect();
         scored.extend((0..100).map(|i| scored_sample(Some(ThreatFamily::Narcotics), 19_000 + 10 * i, -30_000)));
         scored.extend((0..30).map(|i| scored_sample(Some(ThreatFamily::Nuclear), 0, -11_200 + 40 * i)));
         let thresholds = fit_to_budget(&scored, 0.10, 0.0, &[1.0; 6], &BTreeSet::new());
         let missed = |family: ThreatFamily| {
-            let threats = || scored.iter().filter(|sample| sample.content == Some(family));
-            let held = |sample: &&Scored| {
+            let threats = || scored.iter().filter(|sample| sample.threat == Some(family));
+            let held = |sample: &&ScoredSample| {
                 sample
                     .scores
                     .0
@@ -215,7 +215,7 @@ mod tests {
 
     #[test]
     fn unconditional_holds_count_against_the_budget() {
-        let mut scored: Vec<Scored> = (0..1000).map(|i| scored_sample(None, i, 0)).collect();
+        let mut scored: Vec<ScoredSample> = (0..1000).map(|i| scored_sample(None, i, 0)).collect();
         let baseline = fit_to_budget(&scored, 0.10, 0.0, &[1.0; 6], &BTreeSet::new());
         for held in scored.iter_mut().take(60) {
             held.min_tier = Tier::Review;

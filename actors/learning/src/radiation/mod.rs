@@ -10,7 +10,7 @@ pub mod spectra;
 
 use std::collections::BTreeMap;
 
-use portcullis_detectors::radiation::Origin;
+use portcullis_detectors::radiation::BackgroundOrigin;
 use portcullis_detectors::radiation::spectral::explain::{Explanation, explain};
 use portcullis_detectors::radiation::spectral::fit::Observation;
 use portcullis_detectors::radiation::spectral::grid::channel_edges;
@@ -23,7 +23,7 @@ use serde::Serialize;
 use thiserror::Error;
 
 use crate::Estimate;
-use crate::noise::Noise;
+use crate::noise::SeededRng;
 use spectra::{BACKGROUND, ReferenceSpectrum, SpectraError};
 
 /// Settings for a radiation evaluation.
@@ -151,11 +151,11 @@ impl Tally {
         let predicted = self
             .predicted
             .iter()
-            .map(|(class, hits)| (*class, Estimate::of(*hits, self.passes)));
+            .map(|(class, hits)| (*class, Estimate::from_counts(*hits, self.passes)));
         ConfusionRow {
             spectra: self.spectra,
             passes: self.passes,
-            detected: Estimate::of(self.detected, self.passes),
+            detected: Estimate::from_counts(self.detected, self.passes),
             called: predicted.collect(),
         }
     }
@@ -180,24 +180,25 @@ pub fn evaluate(
 ) -> Result<RadiationReport, RadiationError> {
     check(settings)?;
     let spectra = spectra::read(csv)?;
-    let detector = Detector::of_channel_width(settings.kev_per_channel);
+    let detector = Detector::from_channel_width(settings.kev_per_channel);
     let background_spectrum = spectra
         .iter()
         .find(|spectrum| spectrum.name == BACKGROUND)
         .ok_or(SpectraError::Missing { what: BACKGROUND })?;
     let templates = templates_of(&detector);
-    let mut noise = Noise::new(settings.seed, 0);
+    let mut rng = SeededRng::new(settings.seed, 0);
     let slice = sample_counts(
         templates,
         settings,
         background_spectrum,
         settings.background_seconds,
-        &mut noise,
+        &mut rng,
     )?;
-    let background = SpectralBackground::of(slice, None, Origin::Measured).ok_or_else(|| RadiationError::Row {
-        name: BACKGROUND.to_owned(),
-        why: "it has no counts".to_owned(),
-    })?;
+    let background =
+        SpectralBackground::from_slice(slice, None, BackgroundOrigin::Measured).ok_or_else(|| RadiationError::Row {
+            name: BACKGROUND.to_owned(),
+            why: "it has no counts".to_owned(),
+        })?;
     let evaluator = Evaluator {
         settings,
         templates,
@@ -208,16 +209,16 @@ pub fn evaluate(
     progress(1, total_steps);
 
     let mut tallies: BTreeMap<&'static str, Tally> = BTreeMap::new();
-    let mut outside = Tally::default();
+    let mut outside_library = Tally::default();
     let mut reports = Vec::new();
     for (index, spectrum) in spectra.iter().enumerate() {
         let class = spectrum.class();
         let tally = match class {
             Some(class) => tallies.entry(class.as_str()).or_default(),
-            None => &mut outside,
+            None => &mut outside_library,
         };
-        let mut noise = Noise::new(settings.seed, 2 + index as u64);
-        reports.push(evaluator.evaluate_spectrum(spectrum, background_spectrum, threshold, tally, &mut noise)?);
+        let mut rng = SeededRng::new(settings.seed, 2 + index as u64);
+        reports.push(evaluator.evaluate_spectrum(spectrum, background_spectrum, threshold, tally, &mut rng)?);
         progress(index as u64 + 2, total_steps);
     }
     let (mut hits, mut passes) = (0, 0);
@@ -230,7 +231,7 @@ pub fn evaluate(
     let confusion: BTreeMap<_, _> = tallies.iter().map(|(class, tally)| (*class, tally.row())).collect();
     let false_alarms = confusion
         .get(NuclideClass::Background.as_str())
-        .map_or_else(|| Estimate::of(0, 0), |row| row.detected);
+        .map_or_else(|| Estimate::from_counts(0, 0), |row| row.detected);
     Ok(RadiationReport {
         seconds: settings.seconds,
         trials: settings.trials,
@@ -238,9 +239,9 @@ pub fn evaluate(
         false_alarm_rate: settings.false_alarm_rate,
         false_alarms,
         threshold,
-        detection: Estimate::of(hits, passes),
+        detection: Estimate::from_counts(hits, passes),
         confusion,
-        outside_library: outside.row(),
+        outside_library: outside_library.row(),
         spectra: reports,
     })
 }
@@ -276,10 +277,10 @@ impl Evaluator<'_> {
 
     /// Returns the log-likelihood ratio that background passes exceed at the target false alarm rate.
     fn threshold(&self, background_spectrum: &ReferenceSpectrum) -> Result<f64, RadiationError> {
-        let mut noise = Noise::new(self.settings.seed, 1);
+        let mut rng = SeededRng::new(self.settings.seed, 1);
         let mut evidence = Vec::new();
         for _ in 0..self.background_passes() {
-            evidence.push(self.simulate_pass(background_spectrum, &mut noise)?.evidence);
+            evidence.push(self.simulate_pass(background_spectrum, &mut rng)?.evidence);
         }
         evidence.sort_by(f64::total_cmp);
         let above = (self.settings.false_alarm_rate * evidence.len() as f64) as usize;
@@ -287,10 +288,10 @@ impl Evaluator<'_> {
         Ok(evidence.get(index).copied().unwrap_or(0.0))
     }
 
-    fn simulate_pass(&self, spectrum: &ReferenceSpectrum, noise: &mut Noise) -> Result<Explanation, RadiationError> {
-        let slice = sample_counts(self.templates, self.settings, spectrum, self.settings.seconds, noise)?;
+    fn simulate_pass(&self, spectrum: &ReferenceSpectrum, rng: &mut SeededRng) -> Result<Explanation, RadiationError> {
+        let slice = sample_counts(self.templates, self.settings, spectrum, self.settings.seconds, rng)?;
         let (expected, variance) = self.background.expected(&slice);
-        let bins = self.background.common(&slice);
+        let bins = self.background.common_bins(&slice);
         let observation = Observation::new(self.templates, bins, &slice.counts, &expected, &variance);
         Ok(explain(&observation, false, 1))
     }
@@ -301,7 +302,7 @@ impl Evaluator<'_> {
         background_spectrum: &ReferenceSpectrum,
         threshold: f64,
         tally: &mut Tally,
-        noise: &mut Noise,
+        rng: &mut SeededRng,
     ) -> Result<SpectrumReport, RadiationError> {
         let class = spectrum.class();
         let passes = if class == Some(NuclideClass::Background) {
@@ -311,7 +312,7 @@ impl Evaluator<'_> {
         };
         let (mut detected, mut correct_class, mut identified, mut weights) = (0, 0, 0, 0.0);
         for _ in 0..passes {
-            let explanation = self.simulate_pass(spectrum, noise)?;
+            let explanation = self.simulate_pass(spectrum, rng)?;
             detected += u64::from(explanation.evidence > threshold);
             *tally.predicted.entry(explanation.class.as_str()).or_default() += 1;
             correct_class += u64::from(Some(explanation.class) == class);
@@ -330,9 +331,9 @@ impl Evaluator<'_> {
             name: spectrum.name.clone(),
             class: class.map(NuclideClass::as_str),
             excess_cps: cps(spectrum) - cps(background_spectrum),
-            detected: Estimate::of(detected, passes),
-            right_class: class.map(|_| Estimate::of(correct_class, passes)),
-            named: spectrum.nuclide().map(|_| Estimate::of(identified, passes)),
+            detected: Estimate::from_counts(detected, passes),
+            right_class: class.map(|_| Estimate::from_counts(correct_class, passes)),
+            named: spectrum.nuclide().map(|_| Estimate::from_counts(identified, passes)),
             weight_mean: weights / passes as f64,
         })
     }
@@ -344,7 +345,7 @@ fn sample_counts(
     settings: &Settings,
     spectrum: &ReferenceSpectrum,
     seconds: f64,
-    noise: &mut Noise,
+    rng: &mut SeededRng,
 ) -> Result<Slice, RadiationError> {
     let row_error = |finding: portcullis_domain::finding::Finding| RadiationError::Row {
         name: spectrum.name.clone(),
@@ -355,7 +356,7 @@ fn sample_counts(
     let counts: Vec<f64> = spectrum
         .counts
         .iter()
-        .map(|counts| noise.poisson(counts * share))
+        .map(|counts| rng.poisson(counts * share))
         .collect();
     let binned = templates.grid.rebin(&edges, &counts).map_err(row_error)?;
     Ok(Slice {

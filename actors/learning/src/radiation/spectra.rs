@@ -4,7 +4,7 @@ use portcullis_detectors::decimal::DecimalError;
 use portcullis_detectors::radiation::spectral::nuclides::{self, Nuclide, NuclideClass};
 use thiserror::Error;
 
-use portcullis_detectors::table::{Table, TableError, shortened};
+use portcullis_detectors::table::{Table, TableError, excerpt};
 
 /// Name of the row that holds the background spectrum.
 pub const BACKGROUND: &str = "background";
@@ -35,7 +35,7 @@ impl ReferenceSpectrum {
 
     /// Looks up the nuclide in the library. Returns `None` for the background and for nuclides without templates.
     pub fn nuclide(&self) -> Option<&'static Nuclide> {
-        nuclides::named(self.nuclide_name())
+        nuclides::find_by_name(self.nuclide_name())
     }
 
     /// Returns the class implied by the name, or `None` for nuclides without templates.
@@ -88,8 +88,8 @@ pub fn read(csv: &(impl AsRef<[u8]> + ?Sized)) -> Result<Vec<ReferenceSpectrum>,
     {
         return Err(SpectraError::Value {
             line: row.line,
-            column: row.place(index).column,
-            value: shortened(row.text(index)),
+            column: row.cell_location(index).column,
+            value: excerpt(row.text(index)),
             why: "is beyond the limit of 65,536 channels",
         });
     }
@@ -100,13 +100,13 @@ pub fn read(csv: &(impl AsRef<[u8]> + ?Sized)) -> Result<Vec<ReferenceSpectrum>,
     let mut spectra = Vec::new();
     for row in table.rows() {
         let number = |index: usize| {
-            let invalid = |why| SpectraError::Value {
+            let invalid = |reason| SpectraError::Value {
                 line: row.line,
-                column: row.place(index).column,
-                value: shortened(row.text(index)),
-                why,
+                column: row.cell_location(index).column,
+                value: excerpt(row.text(index)),
+                why: reason,
             };
-            let number = row.number(index).map_err(|why| match why {
+            let number = row.number(index).map_err(|reason| match reason {
                 DecimalError::Number => invalid("is not a number"),
                 DecimalError::Ambiguous => invalid("has a separator that could mark thousands or decimals"),
             })?;

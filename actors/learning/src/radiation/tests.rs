@@ -86,13 +86,19 @@ fn error_names_out_of_range_setting() {
 
 #[test]
 fn wilson_interval_matches_published_values() {
-    let rate = Estimate::of(10, 100);
+    let rate = Estimate::from_counts(10, 100);
     assert!(
         (rate.low - 0.0552).abs() < 2e-4 && (rate.high - 0.1744).abs() < 2e-4,
         "{rate:?}"
     );
-    assert_eq!((Estimate::of(0, 0).low, Estimate::of(0, 0).high), (0.0, 1.0));
-    assert_eq!((Estimate::of(0, 10).low, Estimate::of(10, 10).high), (0.0, 1.0));
+    assert_eq!(
+        (Estimate::from_counts(0, 0).low, Estimate::from_counts(0, 0).high),
+        (0.0, 1.0)
+    );
+    assert_eq!(
+        (Estimate::from_counts(0, 10).low, Estimate::from_counts(10, 10).high),
+        (0.0, 1.0)
+    );
 }
 
 #[test]

@@ -10,8 +10,8 @@ use portcullis_domain::equipment::EquipmentId;
 use portcullis_domain::manifest::Manifest;
 use thiserror::Error;
 
-use super::labels::{self, HONEST, Kind, Label, LabelsError};
-use super::{Unreadable, parse};
+use super::labels::{self, COMPLIANT, Label, LabelsError, RecordingKind};
+use super::{UnreadableFile, parse_file};
 pub use listing::FILES_MAX;
 use listing::{FileRole, Listing};
 
@@ -59,14 +59,17 @@ pub struct Visit {
 
 /// The contents of a directory of recordings.
 #[derive(Debug, Clone, Default)]
-pub struct Folder {
+pub struct RecordingSet {
     /// Visits, sorted by container number or file name.
     pub visits: Vec<Visit>,
     /// Relevant files that could not be read. Scans and portal records have not been parsed at this stage.
-    pub unreadable: Vec<Unreadable>,
+    pub unreadable: Vec<UnreadableFile>,
     /// Scans and portal records missing from the labels, and declarations or backgrounds that match no recording.
     pub unused: Vec<String>,
 }
+
+#[doc(hidden)]
+pub use self::RecordingSet as Folder;
 
 /// A container listed in a declaration file.
 struct DeclaredContainer {
@@ -81,19 +84,19 @@ impl Visit {
         self.scan.iter().chain(&self.pass)
     }
 
-    /// Returns the ground-truth class, which defaults to [`HONEST`]. An examination find takes precedence over an
+    /// Returns the ground-truth class, which defaults to [`COMPLIANT`]. An examination find takes precedence over an
     /// analyst's verdict.
     pub fn class(&self) -> &str {
         let classes = self.labels().map(|label| label.class.as_str());
         let is_verdict = |class: &&str| [labels::SUSPICIOUS, labels::UNREADABLE].contains(class);
         classes
-            .filter(|class| *class != HONEST)
+            .filter(|class| *class != COMPLIANT)
             .min_by_key(is_verdict)
-            .unwrap_or(HONEST)
+            .unwrap_or(COMPLIANT)
     }
 }
 
-impl Folder {
+impl RecordingSet {
     /// Lists a directory recursively. Files belong to the same container if the labels or a scanner record link them,
     /// if their names contain the same container number, or if their paths differ only in the extension.
     ///
@@ -105,7 +108,7 @@ impl Folder {
             unreadable: listing.unreadable.clone(),
             ..Self::default()
         };
-        let mut labels = match listing.labels()? {
+        let mut labels = match listing.labels_file()? {
             Some(file) => folder.read_labels(directory, file, &listing)?,
             None => default_labels(&listing, &mut folder.unused),
         };
@@ -119,10 +122,10 @@ impl Folder {
 
     fn read_labels(&mut self, directory: &Path, file: &str, listing: &Listing) -> Result<Vec<Label>, FolderError> {
         let path = directory.join(file);
-        let bytes = crate::input_file::read(&path).map_err(|why| FolderError::Io { path, why })?;
-        let labels = labels::read(&bytes).map_err(|why| FolderError::Labels {
+        let bytes = crate::input_file::read(&path).map_err(|error| FolderError::Io { path, why: error })?;
+        let labels = labels::read(&bytes).map_err(|error| FolderError::Labels {
             file: file.to_owned(),
-            why,
+            why: error,
         })?;
         let labelled_files = labels
             .iter()
@@ -144,7 +147,7 @@ impl Folder {
     fn index_declarations(&mut self, directory: &Path, listing: &Listing) -> BTreeMap<String, Vec<DeclaredContainer>> {
         let mut declared: BTreeMap<String, Vec<DeclaredContainer>> = BTreeMap::new();
         for file in listing.files_with_role(FileRole::Declaration) {
-            let mut containers = match parse(directory, file, declaration::read_amendment) {
+            let mut containers = match parse_file(directory, file, declaration::read_amendment) {
                 Ok(declaration) => declaration.containers(|| [0; 16]),
                 Err(unreadable) => {
                     self.unreadable.push(unreadable);
@@ -152,7 +155,7 @@ impl Folder {
                 }
             };
             if containers.is_empty() {
-                self.unreadable.push(Unreadable {
+                self.unreadable.push(UnreadableFile {
                     file: file.to_owned(),
                     error: "the declaration names no valid container".to_owned(),
                 });
@@ -179,7 +182,7 @@ impl Folder {
         for label in labels {
             let key = label.container.clone().or_else(|| container_number(&label.file));
             let key = key.unwrap_or_else(|| stem(&label.file).to_owned());
-            containers.entry(key).or_default()[usize::from(label.kind != Kind::Image)].push(label);
+            containers.entry(key).or_default()[usize::from(label.kind != RecordingKind::Image)].push(label);
         }
         let mut unused: BTreeSet<&String> = declared.values().flatten().map(|container| &container.file).collect();
         for (key, [scans, passes]) in containers {
@@ -227,7 +230,7 @@ fn default_labels(listing: &Listing, unused: &mut Vec<String>) -> Vec<Label> {
         }
     }
     let scans = listing.files_with_role(FileRole::Scan);
-    let mut labels = Vec::from_iter(scans.map(|file| Label::of_file(file.to_owned(), Kind::Image)));
+    let mut labels = Vec::from_iter(scans.map(|file| Label::for_file(file.to_owned(), RecordingKind::Image)));
     let mut unassigned = BTreeSet::from_iter(backgrounds);
     for file in passes {
         let candidates = per_pass.get(&key(file)).or_else(|| per_directory.get(split(file).0));
@@ -235,7 +238,7 @@ fn default_labels(listing: &Listing, unused: &mut Vec<String>) -> Vec<Label> {
         background.inspect(|background| _ = unassigned.remove(background));
         labels.push(Label {
             background: background.map(str::to_owned),
-            ..Label::of_file(file.to_owned(), Kind::Counts)
+            ..Label::for_file(file.to_owned(), RecordingKind::Counts)
         });
     }
     unused.extend(unassigned.into_iter().map(str::to_owned));
@@ -249,7 +252,7 @@ fn build_visit(key: &str, scan: Option<Label>, pass: Option<Label>, declaration:
     let mut shipment_keys = vec![format!("container {key}")];
     shipment_keys.extend(portcullis_domain::shipment::shipment_keys(&manifest));
     for label in pass.iter().chain(&scan) {
-        overlay(&mut manifest, &label.manifest);
+        apply_label_overrides(&mut manifest, &label.manifest);
         shipment_keys.extend(label.shipment.iter().map(|name| format!("shipment {name}")));
     }
     let scan = scan.map(|mut label| {
@@ -266,14 +269,14 @@ fn build_visit(key: &str, scan: Option<Label>, pass: Option<Label>, declaration:
 }
 
 /// Overrides declared values with those set in the label.
-fn overlay(manifest: &mut Manifest, label: &Manifest) {
+fn apply_label_overrides(manifest: &mut Manifest, label: &Manifest) {
     if !label.size_type.is_empty() {
         manifest.size_type = label.size_type.clone();
     }
     manifest.gross_mass_g = label.gross_mass_g.or(manifest.gross_mass_g);
     manifest.empty |= label.empty;
-    let declared = |code: &str| manifest.goods.iter().any(|item| item.commodity_code.starts_with(code));
-    if label.empty || label.goods.iter().any(|item| !declared(&item.commodity_code)) {
+    let is_declared = |code: &str| manifest.goods.iter().any(|item| item.commodity_code.starts_with(code));
+    if label.empty || label.goods.iter().any(|item| !is_declared(&item.commodity_code)) {
         manifest.goods = label.goods.clone();
     }
 }
@@ -303,17 +306,17 @@ fn container_number(file: &str) -> Option<String> {
 mod tests {
     use super::*;
 
-    fn folder(files: &[(&str, &[u8])]) -> Folder {
+    fn read_directory(files: &[(&str, &[u8])]) -> RecordingSet {
         let directory = tempfile::tempdir().unwrap();
         for (name, bytes) in files {
             let path = directory.path().join(name);
             std::fs::create_dir_all(path.parent().unwrap()).unwrap();
             std::fs::write(path, bytes).unwrap();
         }
-        Folder::read(directory.path()).unwrap()
+        RecordingSet::read(directory.path()).unwrap()
     }
 
-    fn files(folder: &Folder) -> Vec<Vec<&str>> {
+    fn files_by_visit(folder: &RecordingSet) -> Vec<Vec<&str>> {
         let visit_files = |visit| Visit::labels(visit).map(|label| label.file.as_str()).collect();
         folder.visits.iter().map(visit_files).collect()
     }
@@ -322,7 +325,7 @@ mod tests {
 
     #[test]
     fn examination_find_overrides_analyst_verdict() {
-        let mut visit = folder(&[("a.jpg", b""), ("a.n42", b"")]).visits.remove(0);
+        let mut visit = read_directory(&[("a.jpg", b""), ("a.n42", b"")]).visits.remove(0);
         visit.scan.as_mut().unwrap().class = labels::SUSPICIOUS.to_owned();
         assert_eq!(visit.class(), labels::SUSPICIOUS);
         visit.pass.as_mut().unwrap().class = "nuclear".to_owned();
@@ -333,7 +336,7 @@ mod tests {
     fn scanner_record_identifies_scan_and_container() {
         let mapping = "containers = ['no']\nimages = ['side']\nfiles = ['photo', 'portal']";
         let record = r#"{"no": "MSKU1234565", "side": "a.jpg", "photo": "b.jpg", "portal": "c.n42"}"#;
-        let read = folder(&[
+        let recordings = read_directory(&[
             ("mapping.toml", mapping.as_bytes()),
             ("1.json", record.as_bytes()),
             ("2.json", &record.as_bytes()[..20]),
@@ -341,16 +344,16 @@ mod tests {
             ("b.jpg", b""),
             ("c.n42", b""),
         ]);
-        assert_eq!(files(&read), [["a.jpg", "c.n42"]]);
+        assert_eq!(files_by_visit(&recordings), [["a.jpg", "c.n42"]]);
         assert_eq!(
-            Vec::from_iter(read.unreadable.iter().map(|entry| &*entry.file)),
+            Vec::from_iter(recordings.unreadable.iter().map(|entry| &*entry.file)),
             ["2.json"]
         );
     }
 
     #[test]
     fn groups_files_by_container_number_or_path() {
-        let read = folder(&[
+        let recordings = read_directory(&[
             ("xray/0301_msku1234565.JPG", b""),
             ("portal/MSKU1234565.n42", b""),
             ("portal/Background.n42", b""),
@@ -364,13 +367,15 @@ mod tests {
             ["xray/0301_msku1234565.JPG", "portal/MSKU1234565.n42"],
             ["a.pgm.gz", "a.n42"],
         ];
-        assert_eq!(files(&read), expected);
-        let declared = &read.visits[0];
+        assert_eq!(files_by_visit(&recordings), expected);
+        let declared = &recordings.visits[0];
         assert_eq!(declared.manifest.declared_mass_g(), Some(12_000_000));
         let (scan, pass) = (declared.scan.as_ref().unwrap(), declared.pass.as_ref().unwrap());
         assert_eq!(scan.geometry.size_type.as_deref(), Some("45G1"));
         assert_eq!(pass.background.as_deref(), Some("portal/Background.n42"));
-        assert!(read.visits[1].declared.is_none() && read.unreadable.is_empty() && read.unused.is_empty());
+        assert!(
+            recordings.visits[1].declared.is_none() && recordings.unreadable.is_empty() && recordings.unused.is_empty()
+        );
     }
 
     #[test]
@@ -382,27 +387,27 @@ mod tests {
             "background-1.n42",
             "background-2.n42",
         ];
-        let read = folder(&names.map(|name| (name, &b""[..])));
-        let passes = read.visits.iter().flat_map(|visit| &visit.pass);
+        let recordings = read_directory(&names.map(|name| (name, &b""[..])));
+        let passes = recordings.visits.iter().flat_map(|visit| &visit.pass);
         let backgrounds = Vec::from_iter(passes.map(|pass| pass.background.as_deref()));
         assert_eq!(backgrounds, [Some("a_background.n42"), None]);
-        assert_eq!(read.unused, names[3..]);
+        assert_eq!(recordings.unused, names[3..]);
     }
 
     #[test]
     fn labels_choose_the_files_and_override_the_declaration() {
         let labels = b"file,kind,class,container,shipment,mass_kg\n1.png,image,Cocaine,msku 1234565,bl 7,900\n";
-        let read = folder(&[
+        let recordings = read_directory(&[
             ("Labels.CSV", labels),
             ("1.png", b""),
             ("2.png", b""),
             ("d.xml", DECLARATION),
         ]);
         assert_eq!(
-            (files(&read), &read.unused[..]),
+            (files_by_visit(&recordings), &recordings.unused[..]),
             (vec![vec!["1.png"]], &["2.png".to_owned()][..])
         );
-        let visit = &read.visits[0];
+        let visit = &recordings.visits[0];
         assert_eq!((visit.class(), visit.manifest.gross_mass_g), ("cocaine", Some(900_000)));
         assert_eq!(visit.manifest.goods[0].description, "Green coffee in sacks");
         assert!(visit.shipment_keys.contains(&"shipment BL7".to_owned()));
@@ -410,8 +415,8 @@ mod tests {
 
     #[test]
     fn reports_unsupported_images_and_malformed_declarations() {
-        let read = folder(&[("a.gif", b"GIF89a\0\0\0\0"), ("b.xml", b"<Declaration><")]);
-        let listed: Vec<&str> = read.unreadable.iter().map(|entry| entry.file.as_str()).collect();
+        let recordings = read_directory(&[("a.gif", b"GIF89a\0\0\0\0"), ("b.xml", b"<Declaration><")]);
+        let listed: Vec<&str> = recordings.unreadable.iter().map(|entry| entry.file.as_str()).collect();
         assert_eq!(listed, ["a.gif", "b.xml"]);
     }
 }

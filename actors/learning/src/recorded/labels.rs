@@ -8,7 +8,10 @@ use crate::scan_file::Geometry;
 use portcullis_detectors::table::{Row, Table, TableError};
 
 /// Class of a compliant recording, with no threat and no radiation source.
-pub const HONEST: &str = "none";
+pub const COMPLIANT: &str = "none";
+
+#[doc(hidden)]
+pub use self::COMPLIANT as HONEST;
 /// Class of a scan that an analyst flagged but that has no examination result. Counts as neither compliant nor a find.
 pub const SUSPICIOUS: &str = "suspicious";
 /// Class of a scan that an analyst could not read. Counts as neither compliant nor a find.
@@ -42,7 +45,7 @@ pub enum LabelsError {
 /// The type of a recorded file.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, serde::Serialize)]
 #[serde(rename_all = "snake_case")]
-pub enum Kind {
+pub enum RecordingKind {
     /// An N42 record with spectra.
     Spectrum,
     /// An N42 record with gross counts or energy windows.
@@ -51,20 +54,23 @@ pub enum Kind {
     Image,
 }
 
+#[doc(hidden)]
+pub use self::RecordingKind as Kind;
+
 /// A row of the labels table, describing one file.
 #[derive(Debug, Clone)]
 pub struct Label {
     /// Path of the file, relative to the recordings directory.
     pub file: String,
     /// The type of recording.
-    pub kind: Kind,
+    pub kind: RecordingKind,
     /// Name of the detector that recorded the file. May be empty.
     pub set: String,
     /// Path of the background record, relative to the recordings directory.
     pub background: Option<String>,
     /// Measurement duration, rounded to seconds.
     pub seconds: Option<u32>,
-    /// The ground-truth class in lowercase: [`HONEST`] or any other word.
+    /// The ground-truth class in lowercase: [`COMPLIANT`] or any other word.
     pub class: String,
     /// The names that count as a correct identification; empty if none is expected.
     pub nuclides: Vec<String>,
@@ -84,14 +90,14 @@ pub struct Label {
 
 impl Label {
     /// Creates a default label, which presumes that the file is compliant.
-    pub fn of_file(file: String, kind: Kind) -> Self {
+    pub fn for_file(file: String, kind: RecordingKind) -> Self {
         Self {
             file,
             kind,
             set: String::new(),
             background: None,
             seconds: None,
-            class: HONEST.to_owned(),
+            class: COMPLIANT.to_owned(),
             nuclides: Vec::new(),
             in_library: true,
             manifest: Manifest::default(),
@@ -100,6 +106,11 @@ impl Label {
             shipment: None,
             marks: Vec::new(),
         }
+    }
+
+    #[doc(hidden)]
+    pub fn of_file(file: String, kind: RecordingKind) -> Self {
+        Self::for_file(file, kind)
     }
 }
 
@@ -130,9 +141,9 @@ struct Cells<'t> {
 impl<'t> Cells<'t> {
     fn label(self) -> Result<Label, LabelsError> {
         let kind = match self.text("kind").unwrap_or_default().to_lowercase().as_str() {
-            "spectrum" => Kind::Spectrum,
-            "counts" => Kind::Counts,
-            "image" => Kind::Image,
+            "spectrum" => RecordingKind::Spectrum,
+            "counts" => RecordingKind::Counts,
+            "image" => RecordingKind::Image,
             _ => return Err(self.invalid_value("kind", "spectrum, counts or image")),
         };
         let container_rows = match (self.integer("row_first")?, self.integer("row_end")?) {
@@ -146,7 +157,7 @@ impl<'t> Cells<'t> {
         let names = self.text("nuclide").into_iter().flat_map(|names| names.split('|'));
         let class = match self.text("class").map(str::to_lowercase) {
             None => return Err(self.invalid_value("class", "none, or a word for the contents")),
-            Some(verdict) if verdict == "clear" => HONEST.to_owned(),
+            Some(verdict) if verdict == "clear" => COMPLIANT.to_owned(),
             Some(class) => class,
         };
         Ok(Label {
@@ -155,7 +166,7 @@ impl<'t> Cells<'t> {
             set: self.text("set").unwrap_or_default().replace(char::is_whitespace, " "),
             background: path("background"),
             seconds: self.integer("seconds")?,
-            marks: self.marks(kind == Kind::Image && ![HONEST, UNREADABLE].contains(&class.as_str()))?,
+            marks: self.marks(kind == RecordingKind::Image && ![COMPLIANT, UNREADABLE].contains(&class.as_str()))?,
             class,
             nuclides: names.map(|name| name.trim().to_owned()).collect(),
             in_library: self.flag("in_library")?.unwrap_or(true),
@@ -251,7 +262,7 @@ impl<'t> Cells<'t> {
     }
 
     fn invalid_value(self, column: &'static str, expected: &'static str) -> LabelsError {
-        let value = portcullis_detectors::table::shortened(self.text(column).unwrap_or_default());
+        let value = portcullis_detectors::table::excerpt(self.text(column).unwrap_or_default());
         LabelsError::Value {
             line: self.row.line,
             column,
@@ -282,7 +293,7 @@ mod tests {
             row("Suspicious,1 2 3 4 | 5 6 7 8").unwrap()[0].marks,
             [[1, 2, 3, 4], [5, 6, 7, 8]]
         );
-        assert_eq!(row("Clear,").unwrap()[0].class, HONEST);
+        assert_eq!(row("Clear,").unwrap()[0].class, COMPLIANT);
         for invalid in [
             "none,1 2 3 4",
             "cocaine,3 2 1 4",

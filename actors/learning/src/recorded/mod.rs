@@ -16,12 +16,14 @@ use portcullis_domain::policy::{Policy, Tier};
 use portcullis_domain::reading::ReadingContent;
 use serde::Serialize;
 
+#[doc(hidden)]
+pub use self::GroupRates as Group;
 use crate::recording::{Background, Recording};
 use crate::scan_file::Scan;
-use crate::screening::{Screening, ScreeningInput, screen_with};
+use crate::screening::{Screening, ScreeningInput, screen_with_scorer};
 use crate::{input_file, parallel};
-use labels::{Kind, Label};
-pub use rates::{Group, Rate};
+use labels::{Label, RecordingKind};
+pub use rates::{GroupRates, Rate};
 
 /// A policy's results on a directory of recordings.
 #[derive(Debug, Clone, Serialize)]
@@ -29,18 +31,18 @@ pub struct Report {
     /// Name of the policy.
     pub policy: String,
     /// Rates per kind of recording, across all detectors.
-    pub totals: Vec<Group>,
+    pub totals: Vec<GroupRates>,
     /// Rates per detector.
-    pub by_detector: Vec<Group>,
+    pub by_detector: Vec<GroupRates>,
     /// Results for the readable files, in label order.
-    pub files: Vec<Scored>,
+    pub files: Vec<ScoredFile>,
     /// Files that could not be read. They are excluded from all rates.
-    pub unreadable: Vec<Unreadable>,
+    pub unreadable: Vec<UnreadableFile>,
 }
 
 /// The result for one file.
 #[derive(Debug, Clone, Serialize)]
-pub struct Scored {
+pub struct ScoredFile {
     /// Path relative to the recordings directory.
     pub file: String,
     /// The ground-truth class.
@@ -60,14 +62,20 @@ pub struct Scored {
     pub findings: Vec<&'static str>,
 }
 
+#[doc(hidden)]
+pub use self::ScoredFile as Scored;
+
 /// A file that could not be read.
 #[derive(Debug, Clone, Serialize)]
-pub struct Unreadable {
+pub struct UnreadableFile {
     /// Path relative to the recordings directory.
     pub file: String,
     /// The error message.
     pub error: String,
 }
+
+#[doc(hidden)]
+pub use self::UnreadableFile as Unreadable;
 
 /// Scores the labelled files. Calls `progress` with the completed and total counts.
 pub fn evaluate(
@@ -77,11 +85,11 @@ pub fn evaluate(
     models: &LearnedModels,
     progress: &dyn Fn(u64, u64),
 ) -> Report {
-    evaluate_with(folder, labels, policy, models, None, progress)
+    evaluate_with_scorer(folder, labels, policy, models, None, progress)
 }
 
 /// Like `evaluate`, with a scorer for the policy's external algorithms.
-pub fn evaluate_with(
+pub fn evaluate_with_scorer(
     folder: &Path,
     labels: &[Label],
     policy: &Policy,
@@ -97,7 +105,7 @@ pub fn evaluate_with(
         };
         Ok(score(
             label,
-            &screen_with(policy, models, scorer, &input, Timestamp::ZERO),
+            &screen_with_scorer(policy, models, scorer, &input, Timestamp::ZERO),
         ))
     };
     let (mut scored, mut unreadable) = (Vec::new(), Vec::new());
@@ -109,28 +117,31 @@ pub fn evaluate_with(
     }
     Report {
         policy: policy.name.clone(),
-        totals: rates::groups(&scored, |_| ""),
-        by_detector: rates::groups(&scored, |label| &label.set),
+        totals: rates::group_rates(&scored, |_| ""),
+        by_detector: rates::group_rates(&scored, |label| &label.set),
         files: scored.into_iter().map(|(_, file_result)| file_result).collect(),
         unreadable,
     }
 }
 
-pub(crate) fn load_readings(folder: &Path, label: &Label) -> Result<(Modality, Vec<ReadingContent>), Unreadable> {
-    if label.kind == Kind::Image {
-        let (strips, mut readings) = parse(folder, &label.file, |bytes| {
+#[doc(hidden)]
+pub use self::evaluate_with_scorer as evaluate_with;
+
+pub(crate) fn load_readings(folder: &Path, label: &Label) -> Result<(Modality, Vec<ReadingContent>), UnreadableFile> {
+    if label.kind == RecordingKind::Image {
+        let (strips, mut readings) = parse_file(folder, &label.file, |bytes| {
             let scan = Scan::read(bytes)?;
             scan.strips(&label.geometry).map(|strips| (strips, scan.prelude()))
         })?;
         readings.extend(strips.into_iter().map(ReadingContent::ImageStrip));
         return Ok((Modality::Radiography, readings));
     }
-    let mut recording = parse(folder, &label.file, Recording::read)?;
+    let mut recording = parse_file(folder, &label.file, Recording::read)?;
     if let Some(background) = &label.background {
-        recording = parse(folder, background, |bytes| {
+        recording = parse_file(folder, background, |bytes| {
             recording.with_background(Background::read(bytes)?)
         })
-        .map_err(|failed| Unreadable {
+        .map_err(|failed| UnreadableFile {
             file: label.file.clone(),
             error: format!("its background {}: {}", failed.file, failed.error),
         })?;
@@ -138,10 +149,14 @@ pub(crate) fn load_readings(folder: &Path, label: &Label) -> Result<(Modality, V
     Ok((Modality::Radiation, recording.into_readings()))
 }
 
-fn parse<T, E: Error>(folder: &Path, file: &str, parse: impl FnOnce(&[u8]) -> Result<T, E>) -> Result<T, Unreadable> {
+fn parse_file<T, E: Error>(
+    folder: &Path,
+    file: &str,
+    parse: impl FnOnce(&[u8]) -> Result<T, E>,
+) -> Result<T, UnreadableFile> {
     let unreadable = |error: &dyn Error| {
         let causes = std::iter::successors(Some(error), |error| (*error).source());
-        Unreadable {
+        UnreadableFile {
             file: file.to_owned(),
             error: causes.map(ToString::to_string).collect::<Vec<_>>().join(": "),
         }
@@ -150,13 +165,13 @@ fn parse<T, E: Error>(folder: &Path, file: &str, parse: impl FnOnce(&[u8]) -> Re
     parse(&bytes).map_err(|error| unreadable(&error))
 }
 
-fn score(label: &Label, screening: &Screening) -> Scored {
+fn score(label: &Label, screening: &Screening) -> ScoredFile {
     let recorded = screening.evidence.iter().flat_map(|evidence| &evidence.findings);
     let findings: Vec<&Finding> = recorded.map(|recorded| &recorded.finding).collect();
     let identified = findings
         .iter()
         .filter(|finding| finding.code == FindingCode::NuclideFound);
-    Scored {
+    ScoredFile {
         file: label.file.clone(),
         class: label.class.clone(),
         tier: screening.verdict.tier.as_str(),

@@ -4,8 +4,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde::Serialize;
 
-use super::Scored;
-use super::labels::{Kind, Label};
+use super::ScoredFile;
+use super::labels::{Label, RecordingKind};
 use crate::Estimate;
 
 /// Spectra are grouped by measurement duration only if there are at most this many distinct durations.
@@ -32,16 +32,16 @@ impl Rate {
         (total > 0).then(|| Self {
             count,
             of: total,
-            share: Estimate::of(count, total),
+            share: Estimate::from_counts(count, total),
         })
     }
 }
 
 /// Rates for files with the same kind, detector and measurement duration.
 #[derive(Debug, Clone, Serialize)]
-pub struct Group {
+pub struct GroupRates {
     /// The type of recording.
-    pub kind: Kind,
+    pub kind: RecordingKind,
     /// The detector name. Empty for the total across detectors.
     pub set: String,
     /// Measurement duration, if spectra are grouped by duration.
@@ -58,38 +58,45 @@ pub struct Group {
     pub identified_others: Option<Rate>,
 }
 
-type Row<'a> = (&'a Label, Scored);
+#[doc(hidden)]
+pub use self::GroupRates as Group;
 
-pub(super) fn groups(rows: &[Row<'_>], set: impl Fn(&Label) -> &str) -> Vec<Group> {
-    let seconds = |label: &Label| label.seconds.filter(|_| label.kind == Kind::Spectrum);
+type Row<'a> = (&'a Label, ScoredFile);
+
+pub(super) fn group_rates(rows: &[Row<'_>], detector_of: impl Fn(&Label) -> &str) -> Vec<GroupRates> {
+    let seconds = |label: &Label| label.seconds.filter(|_| label.kind == RecordingKind::Spectrum);
     let durations: BTreeSet<u32> = rows.iter().filter_map(|(label, _)| seconds(label)).collect();
     let mut groups: BTreeMap<_, Vec<&Row<'_>>> = BTreeMap::new();
     for row @ (label, _) in rows {
         let duration = seconds(label).filter(|_| durations.len() <= DURATION_GROUPS_MAX);
-        groups.entry((label.kind, set(label), duration)).or_default().push(row);
+        groups
+            .entry((label.kind, detector_of(label), duration))
+            .or_default()
+            .push(row);
     }
-    let group = |((kind, set, seconds), rows): ((Kind, &str, Option<u32>), Vec<&Row<'_>>)| Group {
-        kind,
-        set: set.to_owned(),
-        seconds,
-        files: rows.len(),
-        held: by_class(&rows, |scored| scored.held),
-        alarms: if kind == Kind::Image {
-            BTreeMap::new()
-        } else {
-            by_class(&rows, |scored| scored.alarm)
-        },
-        identified: identification_rate(&rows, true),
-        identified_others: identification_rate(&rows, false),
-    };
+    let group =
+        |((kind, detector_of, seconds), rows): ((RecordingKind, &str, Option<u32>), Vec<&Row<'_>>)| GroupRates {
+            kind,
+            set: detector_of.to_owned(),
+            seconds,
+            files: rows.len(),
+            held: rates_by_class(&rows, |scored| scored.held),
+            alarms: if kind == RecordingKind::Image {
+                BTreeMap::new()
+            } else {
+                rates_by_class(&rows, |scored| scored.alarm)
+            },
+            identified: identification_rate(&rows, true),
+            identified_others: identification_rate(&rows, false),
+        };
     groups.into_iter().map(group).collect()
 }
 
-fn by_class(rows: &[&Row<'_>], hit: fn(&Scored) -> bool) -> BTreeMap<String, Rate> {
+fn rates_by_class(rows: &[&Row<'_>], hit: fn(&ScoredFile) -> bool) -> BTreeMap<String, Rate> {
     let mut outcomes: BTreeMap<&str, Vec<bool>> = BTreeMap::new();
     for (label, scored) in rows {
-        let harmless = matches!(label.class.as_str(), "natural" | "medical").then_some(BENIGN_CLASS);
-        for class in harmless.into_iter().chain([label.class.as_str()]) {
+        let benign_class = matches!(label.class.as_str(), "natural" | "medical").then_some(BENIGN_CLASS);
+        for class in benign_class.into_iter().chain([label.class.as_str()]) {
             outcomes.entry(class).or_default().push(hit(scored));
         }
     }
@@ -102,7 +109,7 @@ fn by_class(rows: &[&Row<'_>], hit: fn(&Scored) -> bool) -> BTreeMap<String, Rat
 fn identification_rate(rows: &[&Row<'_>], in_library: bool) -> Option<Rate> {
     let normalize = |name: &String| name.replace(['-', ' '], "").to_lowercase();
     let sources = rows.iter().filter(|(label, _)| {
-        label.kind == Kind::Spectrum && !label.nuclides.is_empty() && label.in_library == in_library
+        label.kind == RecordingKind::Spectrum && !label.nuclides.is_empty() && label.in_library == in_library
     });
     Rate::from_outcomes(sources.map(|(label, scored)| {
         label

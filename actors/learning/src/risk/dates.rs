@@ -106,9 +106,9 @@ fn split_date(text: &str) -> Option<([&str; 3], char)> {
         .find(|c| !c.is_ascii_digit())
         .filter(|c| matches!(c, '-' | '/' | '.'))?;
     let mut parts = date.split(separator);
-    let found = [parts.next()?, parts.next()?, parts.next()?];
-    let digits = |part: &&str| (1..=4).contains(&part.len()) && part.bytes().all(|byte| byte.is_ascii_digit());
-    (parts.next().is_none() && found.iter().all(digits)).then_some((found, separator))
+    let numbers = [parts.next()?, parts.next()?, parts.next()?];
+    let is_number = |part: &&str| (1..=4).contains(&part.len()) && part.bytes().all(|byte| byte.is_ascii_digit());
+    (parts.next().is_none() && numbers.iter().all(is_number)).then_some((numbers, separator))
 }
 
 #[cfg(test)]

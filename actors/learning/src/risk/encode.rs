@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use portcullis_detectors::risk::{
-    Category, CategoryLookup, CategoryTable, Feature, Field, MISSING, PriceTable, UsualPrice, log_quantity,
+    Category, CategoryLookup, CategoryTable, Feature, Field, MISSING, MedianPrice, PriceTable, log_quantity,
     log_unit_price,
 };
 use rand_chacha::ChaCha8Rng;
@@ -48,9 +48,9 @@ impl KeyCounts {
 
     /// Returns the log odds of fraud and of critical fraud, in milli-decibans. Both are smoothed towards the global
     /// `base_rates`, which count as `smoothing` extra rows.
-    fn odds(self, base_rates: (f64, f64), weight: f64) -> (i32, i32) {
+    fn odds(self, base_rates: (f64, f64), smoothing: f64) -> (i32, i32) {
         let smooth = |count: u32, share: f64| {
-            let share = (f64::from(count) + weight * share) / (f64::from(self.rows) + weight);
+            let share = (f64::from(count) + smoothing * share) / (f64::from(self.rows) + smoothing);
             log_odds(share)
         };
         (smooth(self.frauds, base_rates.0), smooth(self.criticals, base_rates.1))
@@ -100,14 +100,14 @@ fn key_fields() -> Vec<Vec<Field>> {
 impl Encoding {
     /// Fits the tables to `records` and returns them with the training feature matrix. Each row's odds and counts come
     /// from the other folds, to prevent target leakage.
-    pub(super) fn fit(records: &[Record], folds: u32, weight: f64, seed: u64) -> (Self, Matrix) {
+    pub(super) fn fit(records: &[Record], folds: u32, smoothing: f64, seed: u64) -> (Self, Matrix) {
         let folds = folds.max(2);
         let mut rng = ChaCha8Rng::seed_from_u64(seed);
         let fold_of: Vec<u32> = records.iter().map(|_| rng.next_u32() % folds).collect();
         let mut totals = KeyCounts::default();
         records.iter().for_each(|record| totals.add(record));
         let base_rates = totals.rates();
-        let (prior, critical_prior) = totals.odds(base_rates, weight);
+        let (prior, critical_prior) = totals.odds(base_rates, smoothing);
 
         let mut encoding = Self {
             categories: Vec::new(),
@@ -144,12 +144,12 @@ impl Encoding {
                 continue;
             }
             let table_index = encoding.categories.len() as u16;
-            let column = Column::new(records, &fields, &fold_of, folds);
+            let counts = CategoryCounts::new(records, &fields, &fold_of, folds);
             let table = CategoryTable {
                 fields,
                 prior,
                 critical_prior,
-                categories: column.categories(base_rates, weight),
+                categories: counts.categories(base_rates, smoothing),
             };
             let features = [
                 Feature::Odds(table_index),
@@ -159,7 +159,7 @@ impl Encoding {
             ];
             for feature in features {
                 encoding.features.push(feature);
-                matrix.push(column.out_of_fold_values(feature, &table, &fold_of, base_rates, weight));
+                matrix.push(counts.out_of_fold_values(feature, &table, &fold_of, base_rates, smoothing));
             }
             encoding.categories.push(table);
         }
@@ -170,13 +170,13 @@ impl Encoding {
     pub(super) fn transform(&self, records: &[Record]) -> Matrix {
         let mut matrix: Matrix = vec![Vec::with_capacity(records.len()); self.features.len()];
         for record in records {
-            let known: Vec<CategoryLookup<'_>> = self
+            let lookups: Vec<CategoryLookup<'_>> = self
                 .categories
                 .iter()
                 .map(|table| CategoryLookup::new(table, &record.item))
                 .collect();
             for (feature, column) in self.features.iter().zip(&mut matrix) {
-                column.push(feature.value(&record.item, &known, &self.prices));
+                column.push(feature.value(&record.item, &lookups, &self.prices));
             }
         }
         matrix
@@ -185,13 +185,13 @@ impl Encoding {
 
 /// Returns whether `field` has more than one distinct value.
 fn varies(records: &[Record], field: Field) -> bool {
-    let mut values = records.iter().map(|record| record.item.text(field));
+    let mut values = records.iter().map(|record| record.item.field_value(field));
     let first = values.next();
     values.any(|value| Some(value) != first)
 }
 
 /// Per-key and per-fold counts for one category table.
-struct Column {
+struct CategoryCounts {
     /// Maps each key to its index in sorted order and its counts over all rows.
     by_key: BTreeMap<String, (usize, KeyCounts)>,
     /// Key index of each row.
@@ -202,30 +202,31 @@ struct Column {
     folds: u32,
 }
 
-impl Column {
+impl CategoryCounts {
     fn new(records: &[Record], fields: &[Field], fold_of: &[u32], folds: u32) -> Self {
-        let mut seen: BTreeMap<String, (usize, KeyCounts)> = BTreeMap::new();
+        let mut counts: BTreeMap<String, (usize, KeyCounts)> = BTreeMap::new();
         for record in records {
-            seen.entry(record.item.key(fields).into_owned())
+            counts
+                .entry(record.item.key(fields).into_owned())
                 .or_default()
                 .1
                 .add(record);
         }
-        for (index, (slot, _)) in seen.values_mut().enumerate() {
+        for (index, (slot, _)) in counts.values_mut().enumerate() {
             *slot = index;
         }
-        let totals: Vec<KeyCounts> = seen.values().map(|(_, seen)| *seen).collect();
+        let totals: Vec<KeyCounts> = counts.values().map(|(_, counts)| *counts).collect();
         let mut by_fold = vec![KeyCounts::default(); totals.len() * folds as usize];
         let mut key_of = Vec::with_capacity(records.len());
         for (record, fold) in records.iter().zip(fold_of) {
-            let key = seen
+            let key = counts
                 .get(record.item.key(fields).as_ref())
                 .map_or(0, |(index, _)| *index);
             key_of.push(key);
             by_fold[key * folds as usize + *fold as usize].add(record);
         }
         Self {
-            by_key: seen,
+            by_key: counts,
             key_of,
             by_fold,
             totals,
@@ -233,11 +234,11 @@ impl Column {
         }
     }
 
-    fn categories(&self, base_rates: (f64, f64), weight: f64) -> Vec<Category> {
+    fn categories(&self, base_rates: (f64, f64), smoothing: f64) -> Vec<Category> {
         self.by_key
             .iter()
             .map(|(key, (_, counts))| {
-                let (odds, critical_odds) = counts.odds(base_rates, weight);
+                let (odds, critical_odds) = counts.odds(base_rates, smoothing);
                 Category {
                     key: key.clone(),
                     odds,
@@ -255,7 +256,7 @@ impl Column {
         table: &CategoryTable,
         fold_of: &[u32],
         base_rates: (f64, f64),
-        weight: f64,
+        smoothing: f64,
     ) -> Vec<i32> {
         self.key_of
             .iter()
@@ -272,8 +273,8 @@ impl Column {
                     };
                 }
                 match feature {
-                    Feature::Odds(_) => out_of_fold.odds(base_rates, weight).0,
-                    Feature::CriticalOdds(_) => out_of_fold.odds(base_rates, weight).1,
+                    Feature::Odds(_) => out_of_fold.odds(base_rates, smoothing).0,
+                    Feature::CriticalOdds(_) => out_of_fold.odds(base_rates, smoothing).1,
                     // Scale up to match the counts in a table built from all folds.
                     Feature::Count(_) => {
                         log_quantity(u64::from(out_of_fold.rows) * u64::from(self.folds) / u64::from(self.folds - 1))
@@ -301,7 +302,7 @@ fn fit_prices(records: &[Record], fields: Vec<Field>) -> PriceTable {
     let prices = by_key
         .into_iter()
         .filter(|(_, prices)| prices.len() >= PRICE_SAMPLES_MIN)
-        .map(|(key, mut prices)| UsualPrice {
+        .map(|(key, mut prices)| MedianPrice {
             key,
             median: median(&mut prices),
         })
@@ -367,11 +368,11 @@ mod tests {
         };
         let gap = mean(&matrix, true) - mean(&matrix, false);
         assert!(gap.abs() < 30.0, "target leakage: {gap}");
-        let looked_up = encoding.transform(&records);
-        let naive = mean(&looked_up, true) - mean(&looked_up, false);
+        let in_sample = encoding.transform(&records);
+        let in_sample_gap = mean(&in_sample, true) - mean(&in_sample, false);
         assert!(
-            naive > 150.0,
-            "in-sample encoding must leak, or this test is vacuous: {naive}"
+            in_sample_gap > 150.0,
+            "in-sample encoding must leak, or this test is vacuous: {in_sample_gap}"
         );
     }
 

@@ -8,7 +8,7 @@ use serde::Serialize;
 
 use super::metrics::{Interval, area_under_curve, bootstrap, brier, calibration_error};
 use super::records::Record;
-use super::train::{TrainError, TrainOptions, train, train_with};
+use super::train::{TrainError, TrainOptions, train, train_with_validation};
 use crate::Estimate;
 
 /// Percentages of top-ranked declarations at which precision and recall are reported.
@@ -51,24 +51,24 @@ pub struct CriticalReport {
 pub fn evaluate(
     records: &[Record],
     test: &[Record],
-    valid: Option<&[Record]>,
+    validation: Option<&[Record]>,
     options: &TrainOptions,
     progress: &dyn Fn(u64, u64),
 ) -> Result<RiskReport, TrainError> {
     let begin = Instant::now();
-    let model = match valid {
-        Some(valid) => train_with(records, valid, options, progress)?,
+    let model = match validation {
+        Some(validation) => train_with_validation(records, validation, options, progress)?,
         None => train(records, options, progress)?,
     };
     let fit_s = begin.elapsed().as_secs_f64();
-    Ok(measure(&model, test, fit_s, options.seed))
+    Ok(evaluate_model(&model, test, fit_s, options.seed))
 }
 
 /// A declaration with its score.
 type Ranked<'a> = (i32, &'a Record);
 
 /// Evaluates a model on held-out declarations. `fit_s` is copied into the report, and `seed` seeds the bootstrap.
-pub fn measure(model: &RiskModel, test: &[Record], fit_s: f64, seed: u64) -> RiskReport {
+pub fn evaluate_model(model: &RiskModel, test: &[Record], fit_s: f64, seed: u64) -> RiskReport {
     let begin = Instant::now();
     let scored: Vec<Score> = test.iter().map(|record| model.score(&record.item)).collect();
     let score_us_per_row = begin.elapsed().as_secs_f64() * 1e6 / test.len().max(1) as f64;
@@ -79,21 +79,21 @@ pub fn measure(model: &RiskModel, test: &[Record], fit_s: f64, seed: u64) -> Ris
         .collect();
     let frauds: Vec<bool> = test.iter().map(|record| record.fraud).collect();
     let area = area_under_curve(&scores, &frauds);
-    let mut order: Vec<Ranked<'_>> = scores.iter().copied().zip(test).collect();
+    let mut ranked: Vec<Ranked<'_>> = scores.iter().copied().zip(test).collect();
     // Highest risk first. The stable sort keeps ties in chronological order.
-    order.sort_by_key(|(score, _)| std::cmp::Reverse(*score));
+    ranked.sort_by_key(|(score, _)| std::cmp::Reverse(*score));
     let at_review_rates = |metric: &dyn Fn(&[Ranked<'_>]) -> Estimate| {
         REVIEW_PERCENTAGES
             .iter()
             .map(|percent| {
-                let reviewed = (order.len() * percent).div_ceil(100);
-                (percent.to_string(), metric(order.get(..reviewed).unwrap_or_default()))
+                let reviewed = (ranked.len() * percent).div_ceil(100);
+                (percent.to_string(), metric(ranked.get(..reviewed).unwrap_or_default()))
             })
             .collect::<BTreeMap<_, _>>()
     };
     let fraud_count = frauds.iter().filter(|fraud| **fraud).count();
     let critical_count = test.iter().filter(|record| record.critical).count();
-    let share = |hits: usize, all: usize| Estimate::of(hits as u64, all as u64);
+    let share = |hits: usize, all: usize| Estimate::from_counts(hits as u64, all as u64);
     let hits = |top: &[Ranked<'_>]| top.iter().filter(|(_, record)| record.fraud).count();
     let criticals = |top: &[Ranked<'_>]| top.iter().filter(|(_, record)| record.critical).count();
     RiskReport {
@@ -115,3 +115,6 @@ pub fn measure(model: &RiskModel, test: &[Record], fit_s: f64, seed: u64) -> Ris
         score_us_per_row,
     }
 }
+
+#[doc(hidden)]
+pub use self::evaluate_model as measure;

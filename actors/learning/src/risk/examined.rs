@@ -12,7 +12,7 @@ use super::records::Record;
 
 /// A container with an examination record.
 #[derive(Debug, Clone)]
-pub struct Examined {
+pub struct ExaminedContainer {
     /// Identifies the inspection.
     pub id: String,
     /// Announcement time. Prices are converted at that day's exchange rates.
@@ -26,6 +26,9 @@ pub struct Examined {
     /// The probability that the container was selected for examination, in (0, 1].
     pub probability: f64,
 }
+
+#[doc(hidden)]
+pub use self::ExaminedContainer as Examined;
 
 /// The input of [`train_weighted`](super::train_weighted).
 #[derive(Debug, Clone, Default)]
@@ -44,8 +47,8 @@ impl TrainingSet {
     /// Builds a training set in which a find of `family` (or of any family, if `None`) counts as fraud. Prices are
     /// converted to `currency`, which defaults to the base currency of `rates`, then to the most common declared
     /// currency.
-    pub fn of(
-        examined: &[Examined],
+    pub fn from_examined(
+        examined: &[ExaminedContainer],
         family: Option<ThreatFamily>,
         currency: Option<&str>,
         rates: Option<&ExchangeRates>,
@@ -57,7 +60,7 @@ impl TrainingSet {
             currency: currency.map(str::to_owned),
             ..Self::default()
         };
-        let mut ordered: Vec<&Examined> = examined.iter().collect();
+        let mut ordered: Vec<&ExaminedContainer> = examined.iter().collect();
         ordered.sort_by_key(|container| container.at);
         for container in ordered {
             let fraud = container
@@ -83,13 +86,24 @@ impl TrainingSet {
         }
         set
     }
+
+    #[doc(hidden)]
+    pub fn of(
+        examined: &[ExaminedContainer],
+        family: Option<ThreatFamily>,
+        currency: Option<&str>,
+        rates: Option<&ExchangeRates>,
+    ) -> Self {
+        Self::from_examined(examined, family, currency, rates)
+    }
 }
 
-fn most_common_currency(examined: &[Examined]) -> Option<&str> {
+fn most_common_currency(examined: &[ExaminedContainer]) -> Option<&str> {
     let mut counts: BTreeMap<&str, usize> = BTreeMap::new();
     let goods = examined.iter().flat_map(|container| &container.manifest.goods);
-    let stated = goods.filter_map(|item| Some(item.amount.as_ref()?.currency.as_str()));
-    for code in stated.filter(|code| code.len() == 3 && code.bytes().all(|byte| byte.is_ascii_uppercase())) {
+    let declared_currencies = goods.filter_map(|item| Some(item.amount.as_ref()?.currency.as_str()));
+    for code in declared_currencies.filter(|code| code.len() == 3 && code.bytes().all(|byte| byte.is_ascii_uppercase()))
+    {
         *counts.entry(code).or_default() += 1;
     }
     counts.into_iter().max_by_key(|(_, count)| *count).map(|(code, _)| code)
@@ -112,7 +126,7 @@ mod tests {
     use super::*;
     use crate::risk::{TrainError, TrainOptions, train_weighted};
 
-    fn examined(at: u64, origin: &str, currency: &str, found: bool, probability: f64) -> Examined {
+    fn examined(at: u64, origin: &str, currency: &str, found: bool, probability: f64) -> ExaminedContainer {
         let item = GoodsItem {
             commodity_code: "080390".into(),
             origin: origin.into(),
@@ -122,7 +136,7 @@ mod tests {
             }),
             ..GoodsItem::default()
         };
-        Examined {
+        ExaminedContainer {
             id: at.to_string(),
             at: Timestamp(at),
             date: "1970-01-01".to_owned(),
@@ -135,7 +149,7 @@ mod tests {
         }
     }
 
-    fn trained(set: &TrainingSet) -> Result<portcullis_detectors::risk::RiskModel, TrainError> {
+    fn train_model(set: &TrainingSet) -> Result<portcullis_detectors::risk::RiskModel, TrainError> {
         train_weighted(&set.records, &set.probabilities, &TrainOptions::default(), &|_, _| ())
     }
 
@@ -143,7 +157,7 @@ mod tests {
     fn weighted_training_recovers_population_rates() {
         // Tip-offs catch every find, and 10 % of clean containers are sampled. The true odds are 1 : 10 for EC and 1 :
         // 90 for DE.
-        let outcomes: Vec<Examined> = (0..4_000)
+        let outcomes: Vec<ExaminedContainer> = (0..4_000)
             .map(|index| {
                 let (origin, found) = match index % 2 {
                     0 => ("EC", index % 4 == 0),
@@ -152,8 +166,8 @@ mod tests {
                 examined(index, origin, "EUR", found, if found { 1.0 } else { 0.1 })
             })
             .collect();
-        let set = TrainingSet::of(&outcomes, Some(ThreatFamily::Narcotics), None, None);
-        let model = trained(&set).unwrap();
+        let set = TrainingSet::from_examined(&outcomes, Some(ThreatFamily::Narcotics), None, None);
+        let model = train_model(&set).unwrap();
         for (index, odds) in [(0, -10_000), (1, -19_542)] {
             let score = model.score(&set.records[index].item).total;
             assert!((score - odds).abs() < 1_500, "{score} instead of {odds}");
@@ -161,11 +175,14 @@ mod tests {
         // 1,200 finds among 28,000 clean containers.
         assert!((model.parts().prior + 13_680).abs() < 100, "{}", model.parts().prior);
 
-        let weapons = TrainingSet::of(&outcomes, Some(ThreatFamily::Weapons), None, None);
-        assert!(matches!(trained(&weapons), Err(TrainError::TooFew { frauds: 0, .. })));
+        let weapons = TrainingSet::from_examined(&outcomes, Some(ThreatFamily::Weapons), None, None);
+        assert!(matches!(
+            train_model(&weapons),
+            Err(TrainError::TooFew { frauds: 0, .. })
+        ));
         let mut impossible = set;
         impossible.probabilities[7] = 0.0;
-        assert!(matches!(trained(&impossible), Err(TrainError::Option { .. })));
+        assert!(matches!(train_model(&impossible), Err(TrainError::Option { .. })));
     }
 
     #[test]
@@ -173,7 +190,7 @@ mod tests {
         let outcomes =
             [(3, "JPY"), (2, "USD"), (1, "EUR"), (0, "USD")].map(|(at, code)| examined(at, "DE", code, false, 1.0));
         let prices = |set: &TrainingSet| Vec::from_iter(set.records.iter().map(|record| record.item.price));
-        let without_rates = TrainingSet::of(&outcomes, None, None, None);
+        let without_rates = TrainingSet::from_examined(&outcomes, None, None, None);
         assert_eq!(without_rates.currency.as_deref(), Some("USD"));
         assert_eq!(
             (prices(&without_rates), without_rates.prices_left_out),
@@ -188,7 +205,7 @@ mod tests {
                 per_base: 2 * RATE_ONE,
             }],
         };
-        let with_rates = TrainingSet::of(&outcomes, None, None, Some(&rates));
+        let with_rates = TrainingSet::from_examined(&outcomes, None, None, Some(&rates));
         assert_eq!(
             (prices(&with_rates), with_rates.prices_left_out),
             (vec![5_000, 10_000, 5_000, 0], 1)

@@ -22,7 +22,7 @@ pub struct Interval {
 
 /// Returns the area under the ROC curve with its DeLong (1988) confidence interval. Ties count as half.
 pub(super) fn area_under_curve(scores: &[i32], outcomes: &[bool]) -> Estimate {
-    let pick = |wanted: bool| {
+    let sorted_scores = |wanted: bool| {
         let mut picked: Vec<i32> = scores
             .iter()
             .zip(outcomes)
@@ -32,7 +32,7 @@ pub(super) fn area_under_curve(scores: &[i32], outcomes: &[bool]) -> Estimate {
         picked.sort_unstable();
         picked
     };
-    let (positive, negative) = (pick(true), pick(false));
+    let (positive, negative) = (sorted_scores(true), sorted_scores(false));
     if positive.is_empty() || negative.is_empty() {
         return Estimate {
             value: 0.5,
@@ -41,13 +41,16 @@ pub(super) fn area_under_curve(scores: &[i32], outcomes: &[bool]) -> Estimate {
         };
     }
     // Fraction of `others` below `score`. Ties count as half.
-    let below = |score: i32, others: &[i32]| {
+    let fraction_below = |score: i32, others: &[i32]| {
         let less = others.partition_point(|other| *other < score);
         let up_to = others.partition_point(|other| *other <= score);
         (less + up_to) as f64 / (2.0 * others.len() as f64)
     };
-    let positive_placements: Vec<f64> = positive.iter().map(|score| below(*score, &negative)).collect();
-    let negative_placements: Vec<f64> = negative.iter().map(|score| 1.0 - below(*score, &positive)).collect();
+    let positive_placements: Vec<f64> = positive.iter().map(|score| fraction_below(*score, &negative)).collect();
+    let negative_placements: Vec<f64> = negative
+        .iter()
+        .map(|score| 1.0 - fraction_below(*score, &positive))
+        .collect();
     let value = positive_placements.iter().sum::<f64>() / positive_placements.len() as f64;
     let variance_of_mean = |parts: &[f64]| {
         let count = parts.len() as f64;
@@ -128,14 +131,14 @@ mod tests {
 
     #[test]
     fn proportions_use_wilson_intervals() {
-        let estimate = Estimate::of(8, 10);
+        let estimate = Estimate::from_counts(8, 10);
         assert_near(estimate.value, 0.8);
         assert_near(estimate.low, 0.4902);
         assert_near(estimate.high, 0.9433);
-        let none = Estimate::of(0, 100);
+        let none = Estimate::from_counts(0, 100);
         assert_near(none.low, 0.0);
         assert_near(none.high, 0.0370);
-        assert_eq!(Estimate::of(0, 0).high, 1.0);
+        assert_eq!(Estimate::from_counts(0, 0).high, 1.0);
     }
 
     #[test]

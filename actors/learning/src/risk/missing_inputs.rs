@@ -12,10 +12,10 @@ use super::records::Record;
 use crate::boosting::Matrix;
 
 /// Percentage of rows subject to input dropout in a manifest model. Manifests are often incomplete.
-const MANIFEST_ROWS_PERCENT: u32 = 15;
+const MANIFEST_DROPOUT_ROWS_PERCENT: u32 = 15;
 /// Percentage of rows subject to input dropout in a model that uses customs-only fields. Customs records are nearly
 /// always complete.
-const CUSTOMS_ROWS_PERCENT: u32 = 5;
+const CUSTOMS_DROPOUT_ROWS_PERCENT: u32 = 5;
 /// Keeps dropout independent of fold assignment, which uses the same seed.
 const DROPOUT_RNG_STREAM: u64 = 1;
 
@@ -32,16 +32,17 @@ fn dropout_percent(input: Input) -> u32 {
 /// Sets a feature to `MISSING` wherever one of its inputs is absent from the record or is dropped at random.
 pub(super) fn mask_inputs(matrix: &mut Matrix, records: &[Record], encoding: &Encoding, seed: u64) {
     let mut fields = encoding.categories.iter().flat_map(|table| &table.fields);
-    let rows_percent = match fields.all(|field| Input::of(*field).is_some()) {
-        true => MANIFEST_ROWS_PERCENT,
-        false => CUSTOMS_ROWS_PERCENT,
+    let rows_percent = match fields.all(|field| Input::for_field(*field).is_some()) {
+        true => MANIFEST_DROPOUT_ROWS_PERCENT,
+        false => CUSTOMS_DROPOUT_ROWS_PERCENT,
     };
     let mut rng = ChaCha8Rng::seed_from_u64(seed);
     rng.set_stream(DROPOUT_RNG_STREAM);
     let mut chance = |percent: u32| rng.next_u32() % 100 < percent;
     let missing_inputs = |record: &Record| {
-        let has_gaps = chance(rows_percent);
-        let missing = |input: &Input| (has_gaps && chance(dropout_percent(*input))) || input.is_missing(&record.item);
+        let apply_dropout = chance(rows_percent);
+        let missing =
+            |input: &Input| (apply_dropout && chance(dropout_percent(*input))) || input.is_missing(&record.item);
         Input::ALL.into_iter().filter(missing).collect()
     };
     let gaps: Vec<Inputs> = records.iter().map(missing_inputs).collect();
@@ -74,7 +75,7 @@ pub(super) fn neutral_weights(records: &[Record], sample_weights: &[f64]) -> Vec
 }
 
 /// Returns each feature's minimum and maximum, or `(MISSING, MISSING)` if it is missing from every row.
-pub(super) fn ranges(matrix: &Matrix) -> Vec<(i32, i32)> {
+pub(super) fn feature_ranges(matrix: &Matrix) -> Vec<(i32, i32)> {
     let range = |column: &Vec<i32>| {
         let present = || column.iter().copied().filter(|value| *value != MISSING);
         present().min().zip(present().max()).unwrap_or((MISSING, MISSING))

@@ -20,8 +20,16 @@ mod records;
 mod train;
 mod weighting;
 
-pub use evaluate::{CriticalReport, RiskReport, evaluate, measure};
-pub use examined::{Examined, TrainingSet};
+#[doc(hidden)]
+pub use self::ExaminedContainer as Examined;
+#[doc(hidden)]
+pub use self::evaluate_model as measure;
+#[doc(hidden)]
+pub use self::parse_records as records_from;
+#[doc(hidden)]
+pub use self::train_with_validation as train_with;
+pub use evaluate::{CriticalReport, RiskReport, evaluate, evaluate_model};
+pub use examined::{ExaminedContainer, TrainingSet};
 pub use metrics::Interval;
-pub use records::{COLUMNS, Record, RecordsError, read_records, records_from};
-pub use train::{TrainError, TrainOptions, train, train_weighted, train_with};
+pub use records::{COLUMNS, Record, RecordsError, parse_records, read_records};
+pub use train::{TrainError, TrainOptions, train, train_weighted, train_with_validation};

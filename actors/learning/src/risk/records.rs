@@ -10,7 +10,7 @@ use portcullis_detectors::risk::DeclaredItem;
 use thiserror::Error;
 
 use super::dates::{self, DateOrderError};
-use portcullis_detectors::table::{Row, Table, TableError, shortened};
+use portcullis_detectors::table::{Row, Table, TableError, excerpt};
 
 /// The required columns. They may appear in any order, and extra columns are allowed.
 pub const COLUMNS: [&str; 22] = [
@@ -126,11 +126,11 @@ pub fn read_records(path: &Path) -> Result<Vec<Record>, RecordsError> {
         file: name.clone(),
         source,
     })?;
-    records_from(file, &name)
+    parse_records(file, &name)
 }
 
 /// Like [`read_records`], for any reader. `name` identifies the input in errors.
-pub fn records_from(input: impl Read, name: &str) -> Result<Vec<Record>, RecordsError> {
+pub fn parse_records(input: impl Read, name: &str) -> Result<Vec<Record>, RecordsError> {
     let mut bytes = Vec::new();
     input
         .take(BYTES_MAX + 1)
@@ -172,20 +172,23 @@ pub fn records_from(input: impl Read, name: &str) -> Result<Vec<Record>, Records
     Ok(records)
 }
 
+#[doc(hidden)]
+pub use self::parse_records as records_from;
+
 /// Rejects mixed currencies, because the model compares prices without conversion.
 fn check_currency(table: &Table, file: &str) -> Result<(), RecordsError> {
     let Some(column) = table.column(CURRENCY_COLUMN) else {
         return Ok(());
     };
-    let mut stated = table.rows().filter(|row| !row.text(column).is_empty());
-    let first = stated.next().map_or("", |row| row.text(column));
-    match stated.find(|row| !row.text(column).eq_ignore_ascii_case(first)) {
+    let mut rows_with_currency = table.rows().filter(|row| !row.text(column).is_empty());
+    let first = rows_with_currency.next().map_or("", |row| row.text(column));
+    match rows_with_currency.find(|row| !row.text(column).eq_ignore_ascii_case(first)) {
         None => Ok(()),
         Some(row) => Err(RecordsError::Value {
             file: file.to_owned(),
             line: row.line,
             column: CURRENCY_COLUMN,
-            found: shortened(row.text(column)),
+            found: excerpt(row.text(column)),
             expected: "the currency of the previous rows; convert all prices to one currency",
         }),
     }
@@ -198,7 +201,7 @@ fn date_order_error(error: &DateOrderError, file: &str) -> RecordsError {
             file,
             line: *line,
             column,
-            found: shortened(found),
+            found: excerpt(found),
             meanings: "day-first or month-first".to_owned(),
             instead: "write dates as 2020-01-31",
         },
@@ -206,7 +209,7 @@ fn date_order_error(error: &DateOrderError, file: &str) -> RecordsError {
             file,
             line: *line,
             column,
-            found: shortened(found),
+            found: excerpt(found),
             expected: "in the format of the previous dates; write dates as 2020-01-31",
         },
     }
@@ -260,7 +263,7 @@ impl Cells<'_> {
             file: self.file.to_owned(),
             line: self.row.line,
             column: COLUMNS.get(index).copied().unwrap_or_default(),
-            found: shortened(self.text(index)),
+            found: excerpt(self.text(index)),
             expected,
         }
     }
@@ -269,7 +272,7 @@ impl Cells<'_> {
         self.row.number(self.columns[index]).map_err(|error| match error {
             DecimalError::Number => self.invalid_value(index, expected),
             DecimalError::Ambiguous => {
-                let found = shortened(self.text(index));
+                let found = excerpt(self.text(index));
                 RecordsError::Ambiguous {
                     file: self.file.to_owned(),
                     line: self.row.line,
@@ -393,17 +396,17 @@ mod tests {
     const ROW: &str =
         "00012345,2020-01-01,30,B,11,21,11,10,ZZR1LT6,QLRUBN9,,,010129,BE,BE,0.5,FEU1,G,0.0,0.08000000000000003,1,2";
 
-    fn file(rows: &[&str]) -> String {
+    fn csv(rows: &[&str]) -> String {
         format!("{}\n{}\n", COLUMNS.join(","), rows.join("\n"))
     }
 
     fn error_message(text: &str) -> String {
-        records_from(text.as_bytes(), "x.csv").unwrap_err().to_string()
+        parse_records(text.as_bytes(), "x.csv").unwrap_err().to_string()
     }
 
     #[test]
     fn preserves_leading_zeros_and_empty_cells() {
-        let records = records_from(file(&[ROW]).as_bytes(), "x.csv").unwrap();
+        let records = parse_records(csv(&[ROW]).as_bytes(), "x.csv").unwrap();
         let record = records.first().unwrap();
         assert_eq!((record.id.as_str(), record.item.hs6.as_str()), ("00012345", "010129"));
         assert_eq!((record.item.seller.as_str(), record.item.net_mass_g), ("", 0));
@@ -413,38 +416,38 @@ mod tests {
 
     #[test]
     fn accepts_bom_and_crlf() {
-        let plain = file(&[ROW]);
-        let marked = format!("\u{feff}{}", plain.replace('\n', "\r\n"));
+        let plain = csv(&[ROW]);
+        let with_bom = format!("\u{feff}{}", plain.replace('\n', "\r\n"));
         assert_eq!(
-            records_from(plain.as_bytes(), "x").unwrap(),
-            records_from(marked.as_bytes(), "x").unwrap()
+            parse_records(plain.as_bytes(), "x").unwrap(),
+            parse_records(with_bom.as_bytes(), "x").unwrap()
         );
     }
 
     #[test]
     fn sorts_rows_by_date() {
         let later = ROW.replace("2020-01-01", "2020-03-01");
-        let records = records_from(file(&[&later, ROW]).as_bytes(), "x").unwrap();
+        let records = parse_records(csv(&[&later, ROW]).as_bytes(), "x").unwrap();
         let days: Vec<&str> = records.iter().map(|record| record.date.as_str()).collect();
         assert_eq!(days, ["2020-01-01", "2020-03-01"]);
     }
 
     #[test]
     fn error_reports_file_line_and_column() {
-        let text = file(&[ROW, &ROW.replace("0.08000000000000003", "cheap")]);
+        let text = csv(&[ROW, &ROW.replace("0.08000000000000003", "cheap")]);
         assert_eq!(
             error_message(&text),
             "x.csv, line 3, column \"Item Price\": \"cheap\" is not a number from 0 to 1,000,000,000,000"
         );
-        assert!(error_message(&file(&[&ROW.replace(",1,2", ",1,3")])).contains("line 2, column \"Critical Fraud\""));
-        assert!(error_message(&file(&[&ROW.replace("2020-01-01", "1 Jan 2020")])).contains("column \"Date\""));
-        assert!(error_message(&file(&[&ROW.replace("0.5,", "-1,")])).contains("column \"Tax Rate\""));
-        assert!(error_message(&file(&[&ROW.replace("0.0,", "NaN,")])).contains("column \"Net Mass\""));
+        assert!(error_message(&csv(&[&ROW.replace(",1,2", ",1,3")])).contains("line 2, column \"Critical Fraud\""));
+        assert!(error_message(&csv(&[&ROW.replace("2020-01-01", "1 Jan 2020")])).contains("column \"Date\""));
+        assert!(error_message(&csv(&[&ROW.replace("0.5,", "-1,")])).contains("column \"Tax Rate\""));
+        assert!(error_message(&csv(&[&ROW.replace("0.0,", "NaN,")])).contains("column \"Net Mass\""));
     }
 
     #[test]
     fn missing_column_error_lists_available_columns() {
-        let text = file(&[ROW]).replace("Office ID", "Port");
+        let text = csv(&[ROW]).replace("Office ID", "Port");
         let missing = error_message(&text);
         assert!(
             missing.starts_with(
@@ -457,14 +460,20 @@ mod tests {
 
     #[test]
     fn rejects_mixed_currencies() {
-        let with = |second: &str| format!("{},Currency\n{ROW},KRW\n{ROW},{second}\n", COLUMNS.join(","));
-        assert_eq!(records_from(with("krw").as_bytes(), "x").unwrap().len(), 2);
-        assert!(error_message(&with("USD")).contains("line 3, column \"Currency\": \"USD\" is not the currency"));
+        let csv_with_currency = |second: &str| format!("{},Currency\n{ROW},KRW\n{ROW},{second}\n", COLUMNS.join(","));
+        assert_eq!(
+            parse_records(csv_with_currency("krw").as_bytes(), "x").unwrap().len(),
+            2
+        );
+        assert!(
+            error_message(&csv_with_currency("USD"))
+                .contains("line 3, column \"Currency\": \"USD\" is not the currency")
+        );
     }
 
     #[test]
     fn short_row_error_reports_line() {
-        assert!(error_message(&file(&[ROW, "1,2,3"])).contains("line 3 has 3 values"));
+        assert!(error_message(&csv(&[ROW, "1,2,3"])).contains("line 3 has 3 values"));
     }
 
     /// Converts CSV to the format that spreadsheets export in decimal-comma locales.
@@ -476,15 +485,15 @@ mod tests {
     fn spreadsheet_reformatting_yields_same_records() {
         let second = "7,2020-02-03,40,B,11,21,11,40,SWF9S4X,7jd1s2x,8WDKMC6,,690722,CN,CN,8.0,A,Y,11352.5,375751.2,0,0";
         let third = "8,2020-02-14,40,B,11,21,11,40,SWF9S4X,7JD1S2X,8WDKMC6,,690722,CN,CN,8.0,A,Y,11352.5,375751.2,0,0";
-        let clean = file(&[ROW, &second.replace("7jd1s2x", "7JD1S2X"), third]);
-        let read = |text: &str| records_from(text.as_bytes(), "x").unwrap_or_else(|error| panic!("{text}\n{error}"));
+        let clean = csv(&[ROW, &second.replace("7jd1s2x", "7JD1S2X"), third]);
+        let read = |text: &str| parse_records(text.as_bytes(), "x").unwrap_or_else(|error| panic!("{text}\n{error}"));
         let expected = read(&clean);
         let reversed: Vec<String> = clean
             .lines()
             .map(|line| line.split(',').rev().chain(["more"]).collect::<Vec<_>>().join(","))
             .collect();
         for changed in [
-            file(&[ROW, second, third]),
+            csv(&[ROW, second, third]),
             with_decimal_commas(&clean),
             format!("\u{feff}sep=;\r\n{}", with_decimal_commas(&clean).replace('\n', "\r\n")),
             reversed.join("\n"),
@@ -513,22 +522,22 @@ mod tests {
 
     #[test]
     fn rejects_ambiguous_values_with_hint() {
-        let day = error_message(&file(&[&ROW.replace("2020-01-01", "02/01/2020")]));
+        let day = error_message(&csv(&[&ROW.replace("2020-01-01", "02/01/2020")]));
         assert!(
             day.contains("\"02/01/2020\" could be day-first or month-first"),
             "{day}"
         );
         assert!(day.ends_with("write dates as 2020-01-31"), "{day}");
-        let mass = with_decimal_commas(&file(&[&ROW
+        let mass = with_decimal_commas(&csv(&[&ROW
             .replace("0.5,", "5,")
             .replace("0.0,0.08000000000000003", "1.234,10")]));
         let mass = error_message(&mass);
         assert!(mass.contains("\"1,234\" could be 1234 or 1.234"), "{mass}");
-        let both = file(&[
+        let both = csv(&[
             &ROW.replace("2020-01-01", "13/01/2020"),
             &ROW.replace("2020-01-01", "01/13/2020"),
         ]);
         assert!(error_message(&both).contains("line 3, column \"Date\": \"01/13/2020\" is not in the format"));
-        assert!(error_message(&file(&[&ROW.replace(",BE,BE,", ",BE.,BE,")])).contains("a two-letter country code"));
+        assert!(error_message(&csv(&[&ROW.replace(",BE,BE,", ",BE.,BE,")])).contains("a two-letter country code"));
     }
 }

@@ -7,7 +7,7 @@ use thiserror::Error;
 use super::encode::{self, Encoding};
 use super::missing_inputs;
 use super::records::Record;
-use super::weighting::weights_help;
+use super::weighting::is_weighted_model_better;
 use crate::boosting::{self, BoostedTrees, BoostingParams, Calibration, LabelledRows, Matrix, Tuning, fit};
 
 /// Training hyperparameters. The defaults were tuned on the last quarter of a year of training data.
@@ -105,8 +105,8 @@ impl TrainOptions {
             leaves: self.leaves,
             min_child_hessian: self.child_curvature,
             l2: self.l2,
-            row_share: self.row_share,
-            feature_share: self.feature_share,
+            row_subsample: self.row_share,
+            feature_subsample: self.feature_share,
         }
     }
 
@@ -167,7 +167,7 @@ impl TrainOptions {
 ///
 /// A preliminary model is trained on the earlier records, and the tree count and calibration are tuned on the later
 /// ones. The returned model is then trained on all records with those settings. `progress` receives the completed and
-/// total tree counts. Records carry no currency, so set it with [`RiskModel::priced_in`].
+/// total tree counts. Records carry no currency, so set it with [`RiskModel::with_currency`].
 pub fn train(records: &[Record], options: &TrainOptions, progress: &dyn Fn(u64, u64)) -> Result<RiskModel, TrainError> {
     train_weighted(records, &vec![1.0; records.len()], options, progress)
 }
@@ -195,33 +195,41 @@ pub fn train_weighted(
     }
     let later = (records.len() as f64 * options.later_share.clamp(0.0, 1.0)) as usize;
     let split_index = records.len() - later;
-    let early = Sample::new(&records[..split_index], &probabilities[..split_index]);
-    let later = Sample::new(&records[split_index..], &probabilities[split_index..]);
-    let plan = tune(&early, &later, options, progress)?;
-    fit_final_model(&Sample::new(records, probabilities), plan, options, progress)
+    let early = WeightedSample::new(&records[..split_index], &probabilities[..split_index]);
+    let later = WeightedSample::new(&records[split_index..], &probabilities[split_index..]);
+    let settings = tune(&early, &later, options, progress)?;
+    fit_final_model(
+        &WeightedSample::new(records, probabilities),
+        settings,
+        options,
+        progress,
+    )
 }
 
 /// Like [`train`], with an explicit validation set. Trains on all of `records`, and uses `validation` only to tune the
 /// tree count and calibration.
-pub fn train_with(
+pub fn train_with_validation(
     records: &[Record],
     validation: &[Record],
     options: &TrainOptions,
     progress: &dyn Fn(u64, u64),
 ) -> Result<RiskModel, TrainError> {
-    let [training, validation] = [records, validation].map(|part| Sample::new(part, &vec![1.0; part.len()]));
-    let plan = tune(&training, &validation, options, progress)?;
-    fit_final_model(&training, plan, options, progress)
+    let [training, validation] = [records, validation].map(|part| WeightedSample::new(part, &vec![1.0; part.len()]));
+    let settings = tune(&training, &validation, options, progress)?;
+    fit_final_model(&training, settings, options, progress)
 }
+
+#[doc(hidden)]
+pub use self::train_with_validation as train_with;
 
 /// Records with inverse-probability weights. The weights are normalised to a mean of 1, so that limits expressed in
 /// rows still apply.
-struct Sample<'a> {
+struct WeightedSample<'a> {
     records: &'a [Record],
     sample_weights: Vec<f64>,
 }
 
-impl<'a> Sample<'a> {
+impl<'a> WeightedSample<'a> {
     fn new(records: &'a [Record], probabilities: &[f64]) -> Self {
         let inverses = || probabilities.iter().map(|probability| 1.0 / probability);
         let mean = inverses().sum::<f64>() / probabilities.len() as f64;
@@ -237,7 +245,7 @@ impl<'a> Sample<'a> {
     }
 
     /// Returns each record's boosting weight, which includes its sample weight if `weighted` is set.
-    fn weights(&self, options: &TrainOptions, weighted: bool) -> Vec<f64> {
+    fn boosting_weights(&self, options: &TrainOptions, weighted: bool) -> Vec<f64> {
         let equal = vec![1.0; self.records.len()];
         let sample_weights = if weighted { &self.sample_weights } else { &equal };
         let neutral = missing_inputs::neutral_weights(self.records, sample_weights);
@@ -264,18 +272,18 @@ fn outcomes(records: &[Record]) -> Vec<bool> {
 
 /// Settings tuned on the validation set.
 #[derive(Debug, Clone, Copy)]
-struct Plan {
-    choice: Tuning,
+struct TunedSettings {
+    tuning: Tuning,
     /// Whether the trees are trained with the sample weights. The prior always uses them.
     weighted: bool,
 }
 
 fn tune(
-    early_sample: &Sample<'_>,
-    later_sample: &Sample<'_>,
+    early_sample: &WeightedSample<'_>,
+    later_sample: &WeightedSample<'_>,
     options: &TrainOptions,
     progress: &dyn Fn(u64, u64),
-) -> Result<Plan, TrainError> {
+) -> Result<TunedSettings, TrainError> {
     options.check()?;
     let (early, later) = (early_sample.records, later_sample.records);
     check_split_size("the earlier part", early)?;
@@ -292,16 +300,16 @@ fn tune(
         let training = LabelledRows {
             matrix: &matrix,
             outcomes: &early_outcomes,
-            weights: &early_sample.weights(options, weighted),
+            weights: &early_sample.boosting_weights(options, weighted),
             margins: &zero_margins[..early.len()],
         };
         let validation = LabelledRows {
             matrix: &validation_matrix,
             outcomes: &later_outcomes,
-            weights: &later_sample.weights(options, weighted),
+            weights: &later_sample.boosting_weights(options, weighted),
             margins: &zero_margins[..later.len()],
         };
-        let choice = boosting::tune_weighted(
+        let tuning = boosting::tune_weighted(
             training,
             validation,
             &later_sample.sample_weights,
@@ -309,18 +317,19 @@ fn tune(
             progress,
         );
         let scores =
-            compare_weighting.then(|| raw_scores(training, choice.trees, options, &validation_matrix, later.len()));
-        (Plan { choice, weighted }, scores.unwrap_or_default())
+            compare_weighting.then(|| raw_scores(training, tuning.trees, options, &validation_matrix, later.len()));
+        (TunedSettings { tuning, weighted }, scores.unwrap_or_default())
     };
     let (weighted, weighted_scores) = candidate(true, &|done| progress(done, total_steps));
     if !compare_weighting {
         return Ok(weighted);
     }
-    let (mut plan, scores) = candidate(false, &|_| {});
-    let weighting_helps =
-        |with: &[f64], without: &[f64]| weights_help(with, without, &later_outcomes, &later_sample.sample_weights);
-    let odds = log_odds(&scores, plan.choice.calibration);
-    if weighting_helps(&log_odds(&weighted_scores, weighted.choice.calibration), &odds) {
+    let (mut settings, scores) = candidate(false, &|_| {});
+    let weighting_helps = |with: &[f64], without: &[f64]| {
+        is_weighted_model_better(with, without, &later_outcomes, &later_sample.sample_weights)
+    };
+    let odds = log_odds(&scores, settings.tuning.calibration);
+    if weighting_helps(&log_odds(&weighted_scores, weighted.tuning.calibration), &odds) {
         return Ok(weighted);
     }
     let unweighted = Calibration::fit(
@@ -330,9 +339,9 @@ fn tune(
         &vec![1.0; later.len()],
     );
     if !weighting_helps(&odds, &log_odds(&scores, unweighted)) {
-        plan.choice.calibration = unweighted;
+        settings.tuning.calibration = unweighted;
     }
-    Ok(plan)
+    Ok(settings)
 }
 
 fn log_odds(scores: &[f64], Calibration { slope, offset }: Calibration) -> Vec<f64> {
@@ -359,8 +368,8 @@ fn raw_scores(
 }
 
 fn fit_final_model(
-    sample: &Sample<'_>,
-    Plan { choice, weighted }: Plan,
+    sample: &WeightedSample<'_>,
+    TunedSettings { tuning, weighted }: TunedSettings,
     options: &TrainOptions,
     progress: &dyn Fn(u64, u64),
 ) -> Result<RiskModel, TrainError> {
@@ -368,18 +377,18 @@ fn fit_final_model(
     let (encoding, mut matrix) = Encoding::fit(records, options.folds, options.smoothing, options.seed);
     let data = TrainingData {
         currency: None,
-        ranges: missing_inputs::ranges(&matrix),
+        ranges: missing_inputs::feature_ranges(&matrix),
     };
     missing_inputs::mask_inputs(&mut matrix, records, &encoding, options.seed);
-    let total_steps = (options.trees + choice.trees) as u64;
+    let total_steps = (options.trees + tuning.trees) as u64;
     let mut done = options.trees as u64;
     let rows = LabelledRows {
         matrix: &matrix,
         outcomes: &outcomes(records),
-        weights: &sample.weights(options, weighted),
+        weights: &sample.boosting_weights(options, weighted),
         margins: &vec![0.0; records.len()],
     };
-    let boosted = fit(rows, choice.trees, &options.boosting_params(), |_, _| {
+    let boosted = fit(rows, tuning.trees, &options.boosting_params(), |_, _| {
         done += 1;
         progress(done, total_steps);
         true
@@ -390,9 +399,9 @@ fn fit_final_model(
         prior,
         encoding,
         &boosted,
-        choice.calibration,
+        tuning.calibration,
     )?;
-    Ok(model.trained_on(data)?)
+    Ok(model.with_training_data(data)?)
 }
 
 /// Builds a human-readable name that describes the training data. Dates are truncated to ten characters, because only

@@ -11,7 +11,12 @@ const MARGIN_STANDARD_ERRORS: f64 = 1.0;
 
 /// Returns whether the `weighted` model has a significantly lower log loss than the `unweighted` model. Both slices
 /// hold natural-log odds per row.
-pub(super) fn weights_help(weighted: &[f64], unweighted: &[f64], outcomes: &[bool], sample_weights: &[f64]) -> bool {
+pub(super) fn is_weighted_model_better(
+    weighted: &[f64],
+    unweighted: &[f64],
+    outcomes: &[bool],
+    sample_weights: &[f64],
+) -> bool {
     let loss = |odds: f64, fraud: bool| libm::log1p(libm::exp(if fraud { -odds } else { odds }));
     let rows = weighted.iter().zip(unweighted).zip(outcomes).zip(sample_weights);
     let gains = rows.map(|(((weighted, unweighted), fraud), weight)| {
@@ -26,14 +31,14 @@ mod tests {
     use portcullis_detectors::risk::DeclaredItem;
 
     use super::*;
-    use crate::noise::Noise;
+    use crate::noise::SeededRng;
     use crate::risk::{Record, TrainOptions, train_weighted};
 
     #[test]
     fn gain_from_single_heavy_row_is_not_significant() {
         let helps = |sample_weights: &[f64]| {
             let outcomes = [true, true, true, true, true, true, true, false];
-            weights_help(&[1.0; 8], &[0.0; 8], &outcomes, sample_weights)
+            is_weighted_model_better(&[1.0; 8], &[0.0; 8], &outcomes, sample_weights)
         };
         assert!(helps(&[1.0, 1.0, 1.0, 1.0, 1.0, 1.0, 1.0, 0.1]));
         assert!(!helps(&[100.0, 0.1, 0.1, 0.1, 0.1, 0.1, 0.1, 1.0]));
@@ -43,13 +48,13 @@ mod tests {
     fn weighted_training_corrects_selection_bias() {
         // All goods from EC are scanned, so all their fraud is found. Of the other goods, 5 % are examined. DE has
         // twice the fraud rate.
-        let mut noise = Noise::new(1, 0);
+        let mut rng = SeededRng::new(1, 0);
         let (mut records, mut probabilities) = (Vec::new(), Vec::new());
         for row in 0..40_000 {
             let (origin, rate) = if row % 2 == 0 { ("EC", 0.05) } else { ("DE", 0.1) };
-            let fraud = noise.chance(rate);
+            let fraud = rng.chance(rate);
             let probability = if fraud && origin == "EC" { 1.0 } else { 0.05 };
-            if noise.chance(probability) {
+            if rng.chance(probability) {
                 probabilities.push(probability);
                 records.push(Record {
                     id: row.to_string(),

@@ -3,8 +3,8 @@
 use portcullis_domain::evidence::Modality;
 use thiserror::Error;
 
-use crate::noise::Noise;
-use portcullis_detectors::table::{Place, Table, TableError};
+use crate::noise::SeededRng;
+use portcullis_detectors::table::{CellLocation, Table, TableError};
 
 const COLUMNS: [&str; 4] = ["ready_s", "due_s", "needs", "priority"];
 const DAY_MS: f64 = 86_400_000.0;
@@ -46,7 +46,7 @@ pub struct LaneModel {
 impl LaneModel {
     /// Creates `count` lanes: half with X-ray only, a quarter with X-ray and radiation, and a quarter with X-ray,
     /// radiation and NQR. Lanes with more modalities are slower.
-    pub fn mixed(count: usize) -> Vec<Self> {
+    pub fn mixed_lanes(count: usize) -> Vec<Self> {
         const ALL: [Modality; 3] = [Modality::Radiography, Modality::Radiation, Modality::Nqr];
         (0..count)
             .map(|lane| {
@@ -62,6 +62,11 @@ impl LaneModel {
             })
             .collect()
     }
+
+    #[doc(hidden)]
+    pub fn mixed(count: usize) -> Vec<Self> {
+        Self::mixed_lanes(count)
+    }
 }
 
 /// Generates bursty traffic in which 25 % of containers have a deadline and 30 % need more than an X-ray image.
@@ -76,8 +81,8 @@ pub struct Traffic {
 impl Traffic {
     /// Generates the arrivals for one run.
     pub fn arrivals(&self, seed: u64) -> Vec<Arrival> {
-        let mut noise = Noise::new(seed, 1);
-        let exponential = |noise: &mut Noise, mean: f64| -mean * libm::log(1.0 - noise.unit());
+        let mut rng = SeededRng::new(seed, 1);
+        let exponential = |rng: &mut SeededRng, mean: f64| -mean * libm::log(1.0 - rng.unit());
         let (mut now, mut busy, mut next_rate_change) = (0.0, true, 0.0);
         let mut arrivals = Vec::new();
         loop {
@@ -86,11 +91,11 @@ impl Traffic {
             } else {
                 BURST_RATE_FACTORS.1
             };
-            let next = now + exponential(&mut noise, 60_000.0 / (self.per_minute * factor));
+            let next = now + exponential(&mut rng, 60_000.0 / (self.per_minute * factor));
             if next > next_rate_change {
                 // Exponential gaps are memoryless, so resample from the time of the rate change.
                 now = next_rate_change;
-                next_rate_change += exponential(&mut noise, BURST_MINUTES * 60_000.0);
+                next_rate_change += exponential(&mut rng, BURST_MINUTES * 60_000.0);
                 busy = !busy;
                 continue;
             }
@@ -99,8 +104,8 @@ impl Traffic {
                 return arrivals;
             }
             let (from, to) = DEADLINE_RANGE_MINUTES;
-            let due_in_minutes = noise.chance(URGENT_SHARE).then(|| from + (to - from) * noise.unit());
-            let needs: &[Modality] = match noise.unit() {
+            let due_in_minutes = rng.chance(URGENT_SHARE).then(|| from + (to - from) * rng.unit());
+            let needs: &[Modality] = match rng.unit() {
                 0.0..0.7 => &[Modality::Radiography],
                 0.7..0.9 => &[Modality::Radiography, Modality::Radiation],
                 _ => &[Modality::Radiography, Modality::Nqr],
@@ -110,15 +115,15 @@ impl Traffic {
                 due_ms: due_in_minutes.map(|minutes| (now + minutes * 60_000.0) as u64),
                 needs: needs.to_vec(),
                 priority: 0,
-                effort: sample_duration_factor(&mut noise),
+                effort: sample_duration_factor(&mut rng),
             });
         }
     }
 }
 
 /// Samples a log-normal pass duration factor with mean 1.
-fn sample_duration_factor(noise: &mut Noise) -> f64 {
-    libm::exp(PASS_DURATION_SIGMA * noise.normal() - PASS_DURATION_SIGMA * PASS_DURATION_SIGMA / 2.0)
+fn sample_duration_factor(rng: &mut SeededRng) -> f64 {
+    libm::exp(PASS_DURATION_SIGMA * rng.normal() - PASS_DURATION_SIGMA * PASS_DURATION_SIGMA / 2.0)
 }
 
 /// An error reading recorded arrivals.
@@ -134,7 +139,7 @@ pub enum ArrivalsError {
     #[error("line {}, column {}: {:?} {why}", .place.line, .place.column, .place.value)]
     Cell {
         /// The cell's location and text.
-        place: Place,
+        place: CellLocation,
         /// The reason the value is invalid.
         why: String,
     },
@@ -150,14 +155,14 @@ pub fn read(bytes: &[u8]) -> Result<Vec<Arrival>, ArrivalsError> {
     let column_indices = COLUMNS.map(|name| table.column(name).unwrap_or(0));
     let [ready, due, needs, priority] = column_indices;
     table.infer_decimal_mark([ready, due, priority].into_iter())?;
-    let mut noise = Noise::new(0, 2);
+    let mut rng = SeededRng::new(0, 2);
     let mut arrivals = Vec::new();
     for row in table.rows() {
         if arrivals.len() >= ARRIVALS_MAX {
             return Err(ArrivalsError::Count("more"));
         }
         let invalid_cell = |column, reason: &str| ArrivalsError::Cell {
-            place: row.place(column),
+            place: row.cell_location(column),
             why: reason.to_owned(),
         };
         let seconds = |column: usize| -> Result<Option<u64>, ArrivalsError> {
@@ -171,7 +176,7 @@ pub fn read(bytes: &[u8]) -> Result<Vec<Arrival>, ArrivalsError> {
         };
         let words = row.text(needs).split_whitespace();
         let modalities = words.map(str::parse::<Modality>).collect::<Result<Vec<_>, _>>();
-        let rank = match row.text(priority).trim() {
+        let parsed_priority = match row.text(priority).trim() {
             "" => Some(0),
             text => text.parse().ok(),
         };
@@ -180,8 +185,8 @@ pub fn read(bytes: &[u8]) -> Result<Vec<Arrival>, ArrivalsError> {
             due_ms: seconds(due)?,
             needs: modalities
                 .map_err(|error| invalid_cell(needs, &format!("is not a list of detectors: {}", error.why)))?,
-            priority: rank.ok_or_else(|| invalid_cell(priority, "is not a priority from 0 to 255"))?,
-            effort: sample_duration_factor(&mut noise),
+            priority: parsed_priority.ok_or_else(|| invalid_cell(priority, "is not a priority from 0 to 255"))?,
+            effort: sample_duration_factor(&mut rng),
         });
     }
     if arrivals.is_empty() {

@@ -1,9 +1,9 @@
 //! Strategies for dispatching containers to lanes.
 
 use portcullis_domain::id::{CommandNo, Epoch, InspectionNo, LaneId, Timestamp};
-use portcullis_domain::schedule::{Candidate, PlanRules, Waiting, plan};
+use portcullis_domain::schedule::{CandidateLane, PlannerConfig, WaitingContainer, plan};
 
-use super::port::Port;
+use super::port::Simulation;
 
 /// A rule for assigning waiting containers to lanes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -38,32 +38,35 @@ impl DispatchStrategy {
 
     /// Assigns as many waiting containers as possible. With per-lane queues, each free lane then calls up the head of
     /// its queue.
-    pub(super) fn dispatch(self, port: &mut Port<'_>) {
+    pub(super) fn dispatch(self, simulation: &mut Simulation<'_>) {
         match self {
-            Self::Planner => dispatch_with_planner(port),
-            Self::FirstCome => dispatch_first_come(port),
+            Self::Planner => dispatch_with_planner(simulation),
+            Self::FirstCome => dispatch_first_come(simulation),
             Self::ShortestQueue | Self::TwoChoices => {
-                for container in port.take_waiting() {
-                    let candidates = port.compatible_lanes(container);
+                for container in simulation.take_waiting() {
+                    let candidates = simulation.compatible_lanes(container);
                     let candidates = match (self, candidates.len()) {
-                        (Self::TwoChoices, 3..) => port.sample_two(&candidates),
+                        (Self::TwoChoices, 3..) => simulation.sample_two(&candidates),
                         _ => candidates,
                     };
-                    match candidates.into_iter().min_by_key(|lane| (port.lane_load(*lane), *lane)) {
-                        Some(lane) => port.queue_at(lane, container),
-                        None => port.add_waiting(container),
+                    match candidates
+                        .into_iter()
+                        .min_by_key(|lane| (simulation.lane_load(*lane), *lane))
+                    {
+                        Some(lane) => simulation.queue_at(lane, container),
+                        None => simulation.add_waiting(container),
                     }
                 }
-                port.take_from_queues();
+                simulation.take_from_queues();
             }
         }
     }
 }
 
-fn dispatch_with_planner(port: &mut Port<'_>) {
-    let waiting: Vec<Waiting> = port
+fn dispatch_with_planner(simulation: &mut Simulation<'_>) {
+    let waiting: Vec<WaitingContainer> = simulation
         .waiting()
-        .map(|(number, arrival)| Waiting {
+        .map(|(number, arrival)| WaitingContainer {
             inspection: InspectionNo(number as u64),
             version: CommandNo(0),
             priority: arrival.priority,
@@ -72,9 +75,9 @@ fn dispatch_with_planner(port: &mut Port<'_>) {
             needs: arrival.needs.clone(),
         })
         .collect();
-    let lanes: Vec<Candidate> = port
-        .lanes_up()
-        .map(|(lane, model, free_ms, slot_free)| Candidate {
+    let lanes: Vec<CandidateLane> = simulation
+        .working_lanes()
+        .map(|(lane, model, free_ms, slot_free)| CandidateLane {
             lane: LaneId(lane as u32),
             epoch: Epoch(1),
             can: model.can.clone(),
@@ -86,25 +89,30 @@ fn dispatch_with_planner(port: &mut Port<'_>) {
     if waiting.is_empty() || !lanes.iter().any(|lane| lane.slot_free) {
         return;
     }
-    for step in plan(Timestamp(port.now_ms()), &waiting, &lanes, &PlanRules::default()) {
-        port.call_up(step.lane.0 as usize, step.inspection.0 as usize);
+    for step in plan(
+        Timestamp(simulation.now_ms()),
+        &waiting,
+        &lanes,
+        &PlannerConfig::default(),
+    ) {
+        simulation.call_up(step.lane.0 as usize, step.inspection.0 as usize);
     }
 }
 
-fn dispatch_first_come(port: &mut Port<'_>) {
-    let mut free: Vec<(u64, usize)> = port
-        .lanes_up()
+fn dispatch_first_come(simulation: &mut Simulation<'_>) {
+    let mut free: Vec<(u64, usize)> = simulation
+        .working_lanes()
         .filter(|(_, _, _, slot_free)| *slot_free)
         .map(|(lane, _, free_ms, _)| (free_ms, lane))
         .collect();
     free.sort_unstable();
     for (_, lane) in free {
-        let first = port
+        let first = simulation
             .waiting()
             .map(|(container, _)| container)
-            .find(|container| port.can_scan(lane, *container));
+            .find(|container| simulation.can_scan(lane, *container));
         if let Some(container) = first {
-            port.call_up(lane, container);
+            simulation.call_up(lane, container);
         }
     }
 }

@@ -21,7 +21,7 @@ pub struct DispatchReport {
     /// Name of the dispatch strategy.
     pub sending: &'static str,
     /// Time from when a container is ready until its pass starts, in minutes.
-    pub wait_minutes: Waits,
+    pub wait_minutes: WaitStats,
     /// Share of containers with a deadline that missed it. `None` if no container has a deadline.
     pub late: Option<f64>,
     /// Minutes per day that lanes were idle while a compatible container was waiting, summed over all lanes.
@@ -35,7 +35,7 @@ pub use self::DispatchReport as SendingReport;
 
 /// Waiting time statistics, in minutes.
 #[derive(Debug, Clone, Copy, PartialEq, Serialize)]
-pub struct Waits {
+pub struct WaitStats {
     /// The mean.
     pub mean: f64,
     /// The 95th percentile.
@@ -43,6 +43,9 @@ pub struct Waits {
     /// The 99th percentile.
     pub p99: f64,
 }
+
+#[doc(hidden)]
+pub use self::WaitStats as Waits;
 
 /// Simulation results for all dispatch strategies.
 #[derive(Debug, Clone, PartialEq, Serialize)]
@@ -59,8 +62,8 @@ pub struct ScheduleReport {
 
 /// Simulates every `(seed, arrivals)` run under every dispatch strategy. Runs differ in their seeds, and in their
 /// arrivals if those are generated.
-pub fn schedule(runs: &[(u64, Vec<Arrival>)], lanes: &[LaneModel]) -> ScheduleReport {
-    let by_sending = DispatchStrategy::ALL.map(|strategy| {
+pub fn compare_strategies(runs: &[(u64, Vec<Arrival>)], lanes: &[LaneModel]) -> ScheduleReport {
+    let by_strategy = DispatchStrategy::ALL.map(|strategy| {
         let mut stats = port::RunStats::default();
         for (seed, arrivals) in runs {
             stats.add(port::run(strategy, arrivals, lanes, *seed));
@@ -75,9 +78,12 @@ pub fn schedule(runs: &[(u64, Vec<Arrival>)], lanes: &[LaneModel]) -> ScheduleRe
             .unwrap_or(0),
         runs: runs.len() as u64,
         lanes: lanes.len() as u64,
-        by_sending: by_sending.to_vec(),
+        by_sending: by_strategy.to_vec(),
     }
 }
+
+#[doc(hidden)]
+pub use self::compare_strategies as schedule;
 
 #[cfg(test)]
 mod tests {
@@ -86,7 +92,7 @@ mod tests {
     fn simulate(per_minute: f64) -> ScheduleReport {
         let traffic = Traffic { per_minute, days: 2.0 };
         let runs: Vec<_> = (1..=2).map(|seed| (seed, traffic.arrivals(seed))).collect();
-        schedule(&runs, &LaneModel::mixed(8))
+        compare_strategies(&runs, &LaneModel::mixed_lanes(8))
     }
 
     #[test]
@@ -143,7 +149,7 @@ mod tests {
             priority: 0,
             effort: 1.0,
         };
-        let report = schedule(&[(1, vec![unscannable])], &LaneModel::mixed(2));
+        let report = compare_strategies(&[(1, vec![unscannable])], &LaneModel::mixed_lanes(2));
         for result in &report.by_sending {
             assert_eq!(result.late, Some(1.0), "{report:?}");
         }

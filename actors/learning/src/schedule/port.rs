@@ -5,8 +5,8 @@ use std::collections::{BTreeSet, BinaryHeap, VecDeque};
 
 use super::arrivals::{Arrival, LaneModel};
 use super::dispatch::DispatchStrategy;
-use super::{DispatchReport, Waits};
-use crate::noise::Noise;
+use super::{DispatchReport, WaitStats};
+use crate::noise::SeededRng;
 
 /// Time from call-up until the truck reaches the lane.
 const DRIVE_MS: u64 = 30_000;
@@ -32,10 +32,10 @@ enum Event {
 struct Lane {
     down: bool,
     /// The called-up container and the time it reaches the lane.
-    next: Option<(usize, u64)>,
+    called_up: Option<(usize, u64)>,
     /// The container being scanned and the start time of its pass.
     current: Option<(usize, u64)>,
-    pass: u64,
+    pass_number: u64,
     queue: VecDeque<usize>,
 }
 
@@ -70,7 +70,7 @@ impl RunStats {
         let sum: u64 = self.waits_ms.iter().sum();
         DispatchReport {
             sending: strategy.as_str(),
-            wait_minutes: Waits {
+            wait_minutes: WaitStats {
                 mean: sum as f64 / count.max(1) as f64 / MINUTE_MS,
                 p95: quantile(0.95),
                 p99: quantile(0.99),
@@ -83,7 +83,7 @@ impl RunStats {
 }
 
 /// The simulation state.
-pub(super) struct Port<'a> {
+pub(super) struct Simulation<'a> {
     now: u64,
     arrivals: &'a [Arrival],
     models: &'a [LaneModel],
@@ -91,7 +91,7 @@ pub(super) struct Port<'a> {
     /// Unassigned containers in arrival order.
     waiting: BTreeSet<usize>,
     events: BinaryHeap<Reverse<(u64, Event)>>,
-    noise: Noise,
+    rng: SeededRng,
     stats: RunStats,
     /// Start time of each container's first pass.
     first_pass_at: Vec<Option<u64>>,
@@ -100,56 +100,60 @@ pub(super) struct Port<'a> {
 /// Simulates all arrivals under one dispatch strategy.
 pub(super) fn run(strategy: DispatchStrategy, arrivals: &[Arrival], models: &[LaneModel], seed: u64) -> RunStats {
     let end_ms = arrivals.last().map_or(0, |arrival| arrival.ready_ms) + DRAIN_TIMEOUT_MS;
-    let mut port = Port {
+    let mut simulation = Simulation {
         now: 0,
         arrivals,
         models,
         lanes: vec![Lane::default(); models.len()],
         waiting: BTreeSet::new(),
         events: BinaryHeap::new(),
-        noise: Noise::new(seed, 4),
+        rng: SeededRng::new(seed, 4),
         stats: RunStats::default(),
         first_pass_at: vec![None; arrivals.len()],
     };
     // Schedule failures up front, so that they are identical for every strategy.
     for lane in 0..models.len() {
-        let mut failures = Noise::new(seed, 100 + lane as u64);
-        let mut exponential = |mean: f64| (-mean * libm::log(1.0 - failures.unit())) as u64 + 1;
+        let mut failure_rng = SeededRng::new(seed, 100 + lane as u64);
+        let mut exponential = |mean: f64| (-mean * libm::log(1.0 - failure_rng.unit())) as u64 + 1;
         let mut at = exponential(MEAN_TIME_TO_FAILURE_MS);
         while at < end_ms {
-            port.events.push(Reverse((at, Event::LaneFailed(lane))));
+            simulation.events.push(Reverse((at, Event::LaneFailed(lane))));
             at += exponential(MEAN_TIME_TO_REPAIR_MS);
-            port.events.push(Reverse((at, Event::LaneRepaired(lane))));
+            simulation.events.push(Reverse((at, Event::LaneRepaired(lane))));
             at += exponential(MEAN_TIME_TO_FAILURE_MS);
         }
     }
     for (number, arrival) in arrivals.iter().enumerate() {
-        port.events
+        simulation
+            .events
             .push(Reverse((arrival.ready_ms, Event::ContainerArrived(number))));
     }
     let mut completed = 0;
-    while let Some(Reverse((at, event))) = port.events.pop() {
+    while let Some(Reverse((at, event))) = simulation.events.pop() {
         if at > end_ms || completed == arrivals.len() {
             break;
         }
-        port.advance_to(at);
-        completed += usize::from(port.handle_event(event));
-        strategy.dispatch(&mut port);
-        port.start_passes();
+        simulation.advance_to(at);
+        completed += usize::from(simulation.handle_event(event));
+        strategy.dispatch(&mut simulation);
+        simulation.start_passes();
     }
-    port.finish()
+    simulation.finish()
 }
 
-impl<'a> Port<'a> {
+impl<'a> Simulation<'a> {
     fn advance_to(&mut self, to: u64) {
         let elapsed = (to - self.now) as f64;
         let idle = |lane: usize| {
             let Lane {
-                down, next, current, ..
+                down,
+                called_up,
+                current,
+                ..
             } = &self.lanes[lane];
             let is_compatible = |container: &usize| self.can_scan(lane, *container);
             let queued = || self.lanes.iter().flat_map(|lane| &lane.queue).any(is_compatible);
-            !down && next.is_none() && current.is_none() && (self.waiting.iter().any(is_compatible) || queued())
+            !down && called_up.is_none() && current.is_none() && (self.waiting.iter().any(is_compatible) || queued())
         };
         let idle = if elapsed > 0.0 {
             (0..self.lanes.len()).filter(|lane| idle(*lane)).count()
@@ -167,7 +171,7 @@ impl<'a> Port<'a> {
             Event::ContainerArrived(container) => self.add_waiting(container),
             Event::TruckAtLane(_) => {}
             Event::PassEnded(lane, pass) => {
-                if self.lanes[lane].pass != pass {
+                if self.lanes[lane].pass_number != pass {
                     return false;
                 }
                 if let Some((container, _)) = self.lanes[lane].current.take() {
@@ -179,13 +183,16 @@ impl<'a> Port<'a> {
                 let failed = Lane {
                     down: true,
                     // Invalidates the pending `PassEnded` event of any pass in progress.
-                    pass: self.lanes[lane].pass + 1,
+                    pass_number: self.lanes[lane].pass_number + 1,
                     ..Lane::default()
                 };
                 let Lane {
-                    next, current, queue, ..
+                    called_up,
+                    current,
+                    queue,
+                    ..
                 } = std::mem::replace(&mut self.lanes[lane], failed);
-                let requeued = current.into_iter().chain(next).map(|(container, _)| container);
+                let requeued = current.into_iter().chain(called_up).map(|(container, _)| container);
                 self.waiting.extend(requeued.chain(queue));
             }
             Event::LaneRepaired(lane) => self.lanes[lane].down = false,
@@ -195,16 +202,16 @@ impl<'a> Port<'a> {
 
     fn start_passes(&mut self) {
         for (number, lane) in self.lanes.iter_mut().enumerate() {
-            let arrival = lane.next.filter(|(_, arrival)| *arrival <= self.now);
+            let arrival = lane.called_up.filter(|(_, arrival)| *arrival <= self.now);
             let Some((container, _)) = arrival.filter(|_| lane.current.is_none()) else {
                 continue;
             };
-            lane.next = None;
+            lane.called_up = None;
             lane.current = Some((container, self.now));
-            lane.pass += 1;
+            lane.pass_number += 1;
             self.first_pass_at[container].get_or_insert(self.now);
             let duration_ms = self.models[number].pass_ms as f64 * self.arrivals[container].effort;
-            let end_event = Event::PassEnded(number, lane.pass);
+            let end_event = Event::PassEnded(number, lane.pass_number);
             self.events
                 .push(Reverse((self.now + duration_ms as u64 + 1, end_event)));
         }
@@ -224,12 +231,12 @@ impl<'a> Port<'a> {
     fn finish(mut self) -> RunStats {
         let lanes = std::mem::take(&mut self.lanes);
         let on_lanes = lanes.into_iter().flat_map(|lane| {
-            let here = lane
-                .next
+            let active = lane
+                .called_up
                 .into_iter()
                 .chain(lane.current)
                 .map(|(container, _)| container);
-            here.chain(lane.queue).collect::<Vec<_>>()
+            active.chain(lane.queue).collect::<Vec<_>>()
         });
         let remaining: Vec<usize> = self.waiting.iter().copied().chain(on_lanes).collect();
         for container in remaining {
@@ -265,7 +272,7 @@ impl<'a> Port<'a> {
     }
 
     /// Yields each working lane's index, model and expected free time, and whether its call-up slot is empty.
-    pub(super) fn lanes_up(&self) -> impl Iterator<Item = (usize, &'a LaneModel, u64, bool)> + '_ {
+    pub(super) fn working_lanes(&self) -> impl Iterator<Item = (usize, &'a LaneModel, u64, bool)> + '_ {
         let up = self
             .lanes
             .iter()
@@ -273,22 +280,22 @@ impl<'a> Port<'a> {
             .enumerate()
             .filter(|(_, (lane, _))| !lane.down);
         up.map(|(number, (lane, model))| {
-            let current = lane
+            let pass_ends_at = lane
                 .current
                 .map_or(self.now, |(_, since)| (since + model.pass_ms).max(self.now));
-            let free = current + lane.next.map_or(0, |_| model.pass_ms);
-            (number, model, free, lane.next.is_none())
+            let free_at = pass_ends_at + lane.called_up.map_or(0, |_| model.pass_ms);
+            (number, model, free_at, lane.called_up.is_none())
         })
     }
 
     pub(super) fn compatible_lanes(&self, container: usize) -> Vec<usize> {
-        let up = self.lanes_up().map(|(lane, ..)| lane);
+        let up = self.working_lanes().map(|(lane, ..)| lane);
         up.filter(|lane| self.can_scan(*lane, container)).collect()
     }
 
     pub(super) fn sample_two(&mut self, lanes: &[usize]) -> Vec<usize> {
-        let first = (self.noise.unit() * lanes.len() as f64) as usize;
-        let other = (first + 1 + (self.noise.unit() * (lanes.len() - 1) as f64) as usize) % lanes.len();
+        let first = (self.rng.unit() * lanes.len() as f64) as usize;
+        let other = (first + 1 + (self.rng.unit() * (lanes.len() - 1) as f64) as usize) % lanes.len();
         [first, other]
             .into_iter()
             .filter_map(|index| lanes.get(index).copied())
@@ -298,9 +305,12 @@ impl<'a> Port<'a> {
     /// Returns the number of containers queued, called up or being scanned at `lane`.
     pub(super) fn lane_load(&self, lane: usize) -> usize {
         let Lane {
-            next, current, queue, ..
+            called_up,
+            current,
+            queue,
+            ..
         } = &self.lanes[lane];
-        queue.len() + usize::from(next.is_some()) + usize::from(current.is_some())
+        queue.len() + usize::from(called_up.is_some()) + usize::from(current.is_some())
     }
 
     pub(super) fn queue_at(&mut self, lane: usize, container: usize) {
@@ -309,7 +319,7 @@ impl<'a> Port<'a> {
 
     pub(super) fn take_from_queues(&mut self) {
         for lane in 0..self.lanes.len() {
-            if self.lanes[lane].next.is_none()
+            if self.lanes[lane].called_up.is_none()
                 && let Some(container) = self.lanes[lane].queue.pop_front()
             {
                 self.call_up(lane, container);
@@ -321,7 +331,7 @@ impl<'a> Port<'a> {
         self.waiting.remove(&container);
         self.stats.call_ups += 1;
         let arrives_at = self.now + DRIVE_MS;
-        self.lanes[lane].next = Some((container, arrives_at));
+        self.lanes[lane].called_up = Some((container, arrives_at));
         self.events.push(Reverse((arrives_at, Event::TruckAtLane(lane))));
     }
 }

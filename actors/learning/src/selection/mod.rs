@@ -13,9 +13,18 @@ mod report;
 use portcullis_domain::selection::{CERTAIN_PPM, SelectionPolicy};
 use thiserror::Error;
 
+#[doc(hidden)]
+pub use self::DailyScans as Day;
+#[doc(hidden)]
+pub use self::ScanShareVariation as Spread;
+#[doc(hidden)]
+pub use self::StrategyResult as Run;
 pub use self::pattern::Pattern;
-use self::replay::{InitialState, Strategy, Traffic, replay};
-pub use self::report::{BudgetReport, BudgetUse, Coverage, Day, Period, Run, Scenario, SelectionReport, Spread};
+use self::replay::{InitialState, ScoredTraffic, Strategy, replay};
+pub use self::report::{
+    BudgetReport, BudgetUse, Coverage, DailyScans, Period, ScanShareVariation, Scenario, SelectionReport,
+    StrategyResult,
+};
 use crate::parallel;
 use crate::risk::{Record, TrainError};
 
@@ -76,7 +85,7 @@ pub fn evaluate(
     settings.check()?;
     let mut records = records.to_vec();
     records.sort_by(|a, b| a.date.cmp(&b.date));
-    let lengths: Vec<usize> = days(&records).map(<[Record]>::len).collect();
+    let lengths: Vec<usize> = split_by_day(&records).map(<[Record]>::len).collect();
     if lengths.len() < settings.initial_days.saturating_add(2) {
         return Err(SelectionError::TooShort {
             days: lengths.len(),
@@ -84,19 +93,19 @@ pub fn evaluate(
         });
     }
     let (initial, later) = records.split_at(lengths[..settings.initial_days].iter().sum());
-    let start = InitialState::new(initial, settings)?;
+    let initial_state = InitialState::new(initial, settings)?;
     let injection = settings.pattern.inject(initial, later, settings.seed);
-    let recorded = Traffic::new(later, &start);
-    let changed = Traffic::new(&injection.records, &start);
+    let recorded = ScoredTraffic::new(later, &initial_state);
+    let injected_traffic = ScoredTraffic::new(&injection.records, &initial_state);
 
     let policy = |budget_ppm| SelectionPolicy {
-        find_rate_ppm: start.find_rate_ppm(),
+        find_rate_ppm: initial_state.find_rate_ppm(),
         history_permille: settings.history_permille,
         ..SelectionPolicy::with_budget(budget_ppm)
     };
     let mut jobs = Vec::new();
     for budget_ppm in &settings.budgets_ppm {
-        for traffic in [&recorded, &changed] {
+        for traffic in [&recorded, &injected_traffic] {
             let strategies = [Strategy::Random, Strategy::Fixed, Strategy::Adaptive];
             jobs.extend(strategies.map(|strategy| (*budget_ppm, traffic, strategy, settings.seed)));
         }
@@ -105,7 +114,9 @@ pub fn evaluate(
     }
     let replays = parallel::map(
         &jobs,
-        &|(budget_ppm, traffic, strategy, seed)| replay(&start, traffic, &policy(*budget_ppm), *strategy, *seed),
+        &|(budget_ppm, traffic, strategy, seed)| {
+            replay(&initial_state, traffic, &policy(*budget_ppm), *strategy, *seed)
+        },
         progress,
     );
     let by_budget = replays.chunks(replays.len() / settings.budgets_ppm.len());
@@ -149,6 +160,6 @@ impl Settings {
 }
 
 /// Splits date-sorted records into one slice per day.
-fn days(records: &[Record]) -> impl Iterator<Item = &[Record]> {
+fn split_by_day(records: &[Record]) -> impl Iterator<Item = &[Record]> {
     records.chunk_by(|a, b| a.date == b.date)
 }

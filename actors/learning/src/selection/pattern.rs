@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use crate::noise::Noise;
+use crate::noise::SeededRng;
 use crate::risk::Record;
 
 /// Selects the declarations to modify.
@@ -10,7 +10,7 @@ const INJECTION_RNG_STREAM: u64 = 2;
 /// Share of declarations made by the fraud ring, and the minimum share for an HS chapter to count as common.
 const PATTERN_SHARE: f64 = 0.02;
 /// Number of front companies in the fraud ring.
-const IMPORTERS: usize = 5;
+const RING_IMPORTERS: usize = 5;
 
 /// A synthetic fraud pattern.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -36,26 +36,29 @@ impl Pattern {
         let second_half = records.iter_mut().enumerate().skip(later.len() / 2);
         let summary = match self {
             Self::Ring => {
-                let mut noise = Noise::new(seed, INJECTION_RNG_STREAM);
-                let cover = rare_goods(initial, noise.unit()).map(|record| record.item.clone());
-                let cover = cover.unwrap_or_default();
-                for (index, record) in second_half.filter(|_| noise.chance(PATTERN_SHARE)) {
-                    record.item.hs6.clone_from(&cover.hs6);
-                    record.item.origin.clone_from(&cover.origin);
-                    record.item.departure.clone_from(&cover.departure);
-                    record.item.importer = format!("injected importer {}", injected.len() % IMPORTERS);
+                let mut rng = SeededRng::new(seed, INJECTION_RNG_STREAM);
+                let cover_goods = pick_rare_goods(initial, rng.unit()).map(|record| record.item.clone());
+                let cover_goods = cover_goods.unwrap_or_default();
+                for (index, record) in second_half.filter(|_| rng.chance(PATTERN_SHARE)) {
+                    record.item.hs6.clone_from(&cover_goods.hs6);
+                    record.item.origin.clone_from(&cover_goods.origin);
+                    record.item.departure.clone_from(&cover_goods.departure);
+                    record.item.importer = format!("injected importer {}", injected.len() % RING_IMPORTERS);
                     injected.push(index);
                 }
-                format!("{IMPORTERS} new importers of HS {} from {}", cover.hs6, cover.origin)
+                format!(
+                    "{RING_IMPORTERS} new importers of HS {} from {}",
+                    cover_goods.hs6, cover_goods.origin
+                )
             }
             Self::Chapter => {
-                let cover = cleanest_chapter(initial);
+                let cover_goods = lowest_fraud_chapter(initial);
                 injected.extend(
                     second_half
-                        .filter(|(_, row)| chapter(row) == cover)
+                        .filter(|(_, row)| chapter(row) == cover_goods)
                         .map(|(index, _)| index),
                 );
-                format!("all goods of HS chapter {cover}")
+                format!("all goods of HS chapter {cover_goods}")
             }
         };
         injected.iter().for_each(|index| records[*index].fraud = true);
@@ -69,7 +72,7 @@ impl Pattern {
 }
 
 /// Picks a compliant declaration with one of the rarest HS codes, using the random number `uniform` in [0, 1).
-fn rare_goods(initial: &[Record], uniform: f64) -> Option<&Record> {
+fn pick_rare_goods(initial: &[Record], uniform: f64) -> Option<&Record> {
     let mut counts: BTreeMap<&str, usize> = BTreeMap::new();
     for record in initial {
         *counts.entry(&record.item.hs6).or_default() += 1;
@@ -86,7 +89,7 @@ fn chapter(record: &Record) -> &str {
 }
 
 /// Returns the HS chapter with the lowest fraud rate, preferring common chapters.
-fn cleanest_chapter(initial: &[Record]) -> &str {
+fn lowest_fraud_chapter(initial: &[Record]) -> &str {
     let mut chapters: BTreeMap<&str, (usize, usize)> = BTreeMap::new();
     for record in initial {
         let (total, frauds) = chapters.entry(chapter(record)).or_default();

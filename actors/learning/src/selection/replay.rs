@@ -4,10 +4,10 @@
 use std::collections::BTreeMap;
 
 use portcullis_detectors::risk::RiskModel;
-use portcullis_domain::selection::{Basis, Budget, CERTAIN_PPM, History, SelectionPolicy, draw};
+use portcullis_domain::selection::{Budget, BudgetCategory, CERTAIN_PPM, SelectionPolicy, TraderHistory, draw};
 
-use super::{Settings, days};
-use crate::noise::Noise;
+use super::{Settings, split_by_day};
+use crate::noise::SeededRng;
 use crate::risk::{Record, TrainError, TrainOptions, train_weighted};
 
 /// Simulates the ledger's verifiable random function (VRF).
@@ -46,7 +46,7 @@ impl Strategy {
 struct RevealedOutcomes {
     records: Vec<Record>,
     probabilities: Vec<f64>,
-    importers: BTreeMap<String, History>,
+    importers: BTreeMap<String, TraderHistory>,
 }
 
 impl RevealedOutcomes {
@@ -58,7 +58,7 @@ impl RevealedOutcomes {
             history.found += u32::from(record.fraud);
         }
         self.records.push(Record {
-            item: record.item.as_in_manifest(),
+            item: record.item.manifest_fields_only(),
             ..record.clone()
         });
         self.probabilities.push(probability);
@@ -106,21 +106,24 @@ impl<'a> InitialState<'a> {
 }
 
 /// The declarations of the evaluation period, scored by the initial model.
-pub(super) struct Traffic<'a> {
+pub(super) struct ScoredTraffic<'a> {
     records: &'a [Record],
     risks: Vec<i32>,
 }
 
-impl<'a> Traffic<'a> {
-    pub(super) fn new(records: &'a [Record], start: &InitialState<'_>) -> Self {
-        let risks = records.iter().map(|record| risk_score(&start.model, record)).collect();
+impl<'a> ScoredTraffic<'a> {
+    pub(super) fn new(records: &'a [Record], initial: &InitialState<'_>) -> Self {
+        let risks = records
+            .iter()
+            .map(|record| risk_score(&initial.model, record))
+            .collect();
         Self { records, risks }
     }
 }
 
 /// Returns the record's risk in milli-decibans above the base rate.
 fn risk_score(model: &RiskModel, record: &Record) -> i32 {
-    let score = model.score(&record.item.as_in_manifest());
+    let score = model.score(&record.item.manifest_fields_only());
     score.total.saturating_sub(model.parts().prior)
 }
 
@@ -141,29 +144,29 @@ pub(super) struct Replay {
     pub(super) picks: Vec<Pick>,
     pub(super) retrained: u32,
     /// Number of retraining attempts that had too few outcomes of either class and kept the previous model.
-    pub(super) not_retrained: u32,
+    pub(super) retrain_failures: u32,
 }
 
 /// Applies the ledger's selection logic to each declaration, assuming no mandatory controls.
 pub(super) fn replay(
-    start: &InitialState<'_>,
-    traffic: &Traffic<'_>,
+    initial: &InitialState<'_>,
+    traffic: &ScoredTraffic<'_>,
     policy: &SelectionPolicy,
     strategy: Strategy,
     seed: u64,
 ) -> Replay {
     let policy = strategy.policy(policy);
-    let mut noise = Noise::new(seed, DRAW_RNG_STREAM);
-    let mut uniform = || (noise.unit() * f64::from(CERTAIN_PPM)) as u32;
+    let mut rng = SeededRng::new(seed, DRAW_RNG_STREAM);
+    let mut uniform = || (rng.unit() * f64::from(CERTAIN_PPM)) as u32;
     let share = |ppm: u32| f64::from(ppm) / f64::from(CERTAIN_PPM);
-    let (mut outcomes, mut budget, mut result) = (start.outcomes.clone(), Budget::default(), Replay::default());
+    let (mut outcomes, mut budget, mut result) = (initial.outcomes.clone(), Budget::default(), Replay::default());
     let mut model = None;
     let mut index = 0;
-    for (day_index, day) in days(traffic.records).enumerate() {
-        if strategy == Strategy::Adaptive && day_index > 0 && day_index % start.settings.retrain_days == 0 {
-            match outcomes.train(start.settings) {
+    for (day_index, day) in split_by_day(traffic.records).enumerate() {
+        if strategy == Strategy::Adaptive && day_index > 0 && day_index % initial.settings.retrain_days == 0 {
+            match outcomes.train(initial.settings) {
                 Ok(new) => (model, result.retrained) = (Some(new), result.retrained + 1),
-                Err(_) => result.not_retrained += 1,
+                Err(_) => result.retrain_failures += 1,
             }
         }
         let picked_before = result.picks.len();
@@ -179,14 +182,14 @@ pub(super) fn replay(
             let risk = model_risk.saturating_add(policy.history_weight(history));
             let risk_selection_ppm = budget.probability_ppm(&policy, risk);
             let (sample_draw, risk_draw) = (uniform(), uniform());
-            let basis = match draw::sample(&policy, sample_draw) {
-                Some(_) => Some(Basis::Random),
-                None => (risk_draw < risk_selection_ppm).then_some(Basis::Risk),
+            let basis = match draw::sampled_channel(&policy, sample_draw) {
+                Some(_) => Some(BudgetCategory::Random),
+                None => (risk_draw < risk_selection_ppm).then_some(BudgetCategory::Risk),
             };
-            budget.count(&policy, risk, basis);
+            budget.record_container(&policy, risk, basis);
             result.picks.extend(basis.map(|basis| Pick {
                 index,
-                random: basis == Basis::Random,
+                random: basis == BudgetCategory::Random,
                 probability: 1.0 - (1.0 - share(policy.random_ppm())) * (1.0 - share(risk_selection_ppm)),
             }));
             index += 1;
@@ -207,9 +210,9 @@ mod tests {
 
     /// Generates 100 declarations per day across 40 commodities. Commodities 0 to 3 are mostly fraudulent.
     fn declarations() -> Vec<Record> {
-        let mut noise = Noise::new(3, 0);
+        let mut rng = SeededRng::new(3, 0);
         let record = |row: usize| {
-            let goods = (noise.unit() * 40.0) as u32;
+            let goods = (rng.unit() * 40.0) as u32;
             Record {
                 id: row.to_string(),
                 date: format!("2020-01-{:02}", 1 + row / 100),
@@ -218,7 +221,7 @@ mod tests {
                     importer: format!("I{}", row % 50),
                     ..DeclaredItem::default()
                 },
-                fraud: noise.chance(if goods < 4 { 0.8 } else { 0.1 }),
+                fraud: rng.chance(if goods < 4 { 0.8 } else { 0.1 }),
                 critical: false,
             }
         };
@@ -239,11 +242,19 @@ mod tests {
         };
         let records = declarations();
         let (initial, later) = records.split_at(1_000);
-        let start = InitialState::new(initial, &settings).unwrap();
+        let initial_state = InitialState::new(initial, &settings).unwrap();
         let policy = SelectionPolicy::with_budget(100_000);
-        let run = |later: &[Record]| replay(&start, &Traffic::new(later, &start), &policy, Strategy::Adaptive, 1);
+        let run = |later: &[Record]| {
+            replay(
+                &initial_state,
+                &ScoredTraffic::new(later, &initial_state),
+                &policy,
+                Strategy::Adaptive,
+                1,
+            )
+        };
         let baseline = run(later);
-        assert_eq!((baseline.retrained, baseline.not_retrained), (2, 0));
+        assert_eq!((baseline.retrained, baseline.retrain_failures), (2, 0));
         let flipped = |selected: bool| {
             let mut later = later.to_vec();
             for (index, record) in later.iter_mut().enumerate() {

@@ -2,8 +2,8 @@
 
 use serde::Serialize;
 
-use super::days;
 use super::replay::{Pick, Replay};
+use super::split_by_day;
 use crate::estimate::{Estimate, Proportion};
 use crate::risk::Record;
 
@@ -71,11 +71,11 @@ pub struct BudgetReport {
 #[derive(Debug, Clone, PartialEq, Serialize)]
 pub struct Scenario {
     /// Random selection.
-    pub random: Run,
+    pub random: StrategyResult,
     /// Selection by the initial model's risk score alone.
-    pub fixed: Run,
+    pub fixed: StrategyResult,
     /// Selection with a random share, retraining and trader history.
-    pub adaptive: Run,
+    pub adaptive: StrategyResult,
     /// The true fraud rate.
     pub fraud_rate: f64,
     /// Inverse-probability (Hájek) estimate of the fraud rate from the adaptive strategy's selections.
@@ -89,7 +89,7 @@ pub struct Scenario {
 impl Scenario {
     /// `replays` must hold the random, fixed and adaptive replays, in that order.
     pub(super) fn new(records: &[Record], injected: &[usize], replays: &[Replay]) -> Self {
-        let [random, fixed, adaptive] = [0, 1, 2].map(|index| Run::new(records, injected, &replays[index]));
+        let [random, fixed, adaptive] = [0, 1, 2].map(|index| StrategyResult::new(records, injected, &replays[index]));
         let picks = &replays[2].picks;
         Self {
             random,
@@ -105,7 +105,7 @@ impl Scenario {
 
 /// Results of one strategy.
 #[derive(Debug, Clone, PartialEq, Serialize)]
-pub struct Run {
+pub struct StrategyResult {
     /// Number of selected declarations.
     pub scanned: usize,
     /// Share of all declarations that were selected.
@@ -128,7 +128,10 @@ pub struct Run {
     pub not_retrained: u32,
 }
 
-impl Run {
+#[doc(hidden)]
+pub use self::StrategyResult as Run;
+
+impl StrategyResult {
     fn new(records: &[Record], injected: &[usize], replay: &Replay) -> Self {
         let picks = &replay.picks;
         let count =
@@ -146,12 +149,12 @@ impl Run {
             scanned_share: picks.len() as f64 / records.len() as f64,
             finds,
             critical_finds: count(|record| record.critical),
-            hit_rate: Estimate::of(finds as u64, picks.len() as u64),
+            hit_rate: Estimate::from_counts(finds as u64, picks.len() as u64),
             pattern_finds: (!injected.is_empty()).then(|| count_picked(injected)),
             late_pattern_recall: (!injected.is_empty())
-                .then(|| Estimate::of(count_picked(late) as u64, late.len() as u64)),
+                .then(|| Estimate::from_counts(count_picked(late) as u64, late.len() as u64)),
             retrained: replay.retrained,
-            not_retrained: replay.not_retrained,
+            not_retrained: replay.retrain_failures,
         }
     }
 }
@@ -160,14 +163,14 @@ impl Run {
 #[derive(Debug, Clone, PartialEq, Serialize)]
 pub struct BudgetUse {
     /// Variation across calendar days and across fixed-size windows of declarations.
-    pub spreads: Vec<Spread>,
+    pub spreads: Vec<ScanShareVariation>,
     /// Counts per calendar day.
-    pub days: Vec<Day>,
+    pub days: Vec<DailyScans>,
 }
 
 /// The scans of one day.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
-pub struct Day {
+pub struct DailyScans {
     /// The day.
     pub date: String,
     /// Number of declarations.
@@ -176,9 +179,12 @@ pub struct Day {
     pub scanned: usize,
 }
 
+#[doc(hidden)]
+pub use self::DailyScans as Day;
+
 /// How the scanned share varies between periods.
 #[derive(Debug, Clone, PartialEq, Serialize)]
-pub struct Spread {
+pub struct ScanShareVariation {
     /// Declarations per period, or `None` if the periods are calendar days.
     pub declarations: Option<usize>,
     /// The number of periods.
@@ -191,32 +197,35 @@ pub struct Spread {
     pub highest: f64,
 }
 
+#[doc(hidden)]
+pub use self::ScanShareVariation as Spread;
+
 impl BudgetUse {
     pub(super) fn new(records: &[Record], replay: &Replay, budget: f64) -> Self {
         let picks_before = |end: usize| replay.picks.partition_point(|pick| pick.index < end);
         let scanned = |from: usize, count: usize| picks_before(from + count) - picks_before(from);
         let mut from = 0;
-        let by_day = days(records).map(|day| {
+        let by_day = split_by_day(records).map(|day| {
             from += day.len();
-            Day {
+            DailyScans {
                 date: day[0].date.clone(),
                 declarations: day.len(),
                 scanned: scanned(from - day.len(), day.len()),
             }
         });
-        let days: Vec<Day> = by_day.collect();
+        let days: Vec<DailyScans> = by_day.collect();
         let shares = days.iter().map(|day| day.scanned as f64 / day.declarations as f64);
-        let mut spreads = vec![Spread::new(None, &Vec::from_iter(shares), budget)];
+        let mut spreads = vec![ScanShareVariation::new(None, &Vec::from_iter(shares), budget)];
         for volume in WINDOW_SIZES.into_iter().filter(|volume| *volume <= records.len()) {
             let shares =
                 (0..records.len() / volume).map(|index| scanned(index * volume, volume) as f64 / volume as f64);
-            spreads.push(Spread::new(Some(volume), &Vec::from_iter(shares), budget));
+            spreads.push(ScanShareVariation::new(Some(volume), &Vec::from_iter(shares), budget));
         }
         Self { spreads, days }
     }
 }
 
-impl Spread {
+impl ScanShareVariation {
     fn new(declarations: Option<usize>, shares: &[f64], budget: f64) -> Self {
         // The epsilon keeps a deviation of exactly 10 % in range despite rounding.
         let is_within = |share: &&f64| (**share / budget - 1.0).abs() <= 0.1 + 1e-9;

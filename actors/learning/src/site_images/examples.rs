@@ -1,17 +1,17 @@
 //! Extracts the features of a scan's candidate regions, so that training does not need to retain the image.
 
 use portcullis_detectors::radiography::{
-    Bounds, Candidate, ImageFeatures, RadiographyInterpreter, Signature, StructurePicture, declared_heading,
+    Bounds, Candidate, ImageFeatures, LoadSignature, RadiographyInterpreter, StructurePicture, declared_heading,
 };
 use portcullis_domain::manifest::Manifest;
 use portcullis_domain::reading::ImageStrip;
 
 use super::SiteError;
-use crate::noise::Noise;
+use crate::noise::SeededRng;
 use crate::projection::{self, Canvas, Imprint, Shape};
 
 /// Number of scan copies to project objects into: `(target total, minimum per scan, maximum per scan)`.
-const COPIES: (usize, usize, usize) = (900, 2, 24);
+const SCAN_COPIES: (usize, usize, usize) = (900, 2, 24);
 /// Metres of cargo space per projected object.
 const SPACING_M: f64 = 3.0;
 /// `(interval, maximum factor)`: every `interval` copies, the cargo is artificially thickened. The thickened image also
@@ -33,7 +33,7 @@ pub struct Examples {
     pub(super) shipment: u64,
     pub(super) conditions: ImageFeatures,
     /// The declared HS heading and cargo signature, for a compliant scan.
-    pub(super) goods: Option<(u16, Signature)>,
+    pub(super) goods: Option<(u16, LoadSignature)>,
     /// The reefer unit, floor and end walls of a compliant container.
     pub(super) structures: Vec<StructurePicture>,
     /// Candidate regions of the compliant scan, followed by those of its thickened copies.
@@ -41,7 +41,7 @@ pub struct Examples {
     /// Candidate regions for each projected object, best overlap first. Empty for an invisible object.
     pub(super) objects: Vec<Vec<Candidate>>,
     /// Candidate regions that may contain a real find or that overlap an analyst's mark.
-    pub(super) find: Vec<Candidate>,
+    pub(super) find_candidates: Vec<Candidate>,
     /// Whether an examination confirmed the find.
     pub(super) confirmed: bool,
 }
@@ -55,6 +55,34 @@ impl Examples {
     ///
     /// # Errors
     /// Fails if no container is found in the scan.
+    pub fn from_compliant_scan(
+        strips: &[ImageStrip],
+        manifest: &Manifest,
+        shipment: u64,
+        scans: usize,
+        seed: u64,
+    ) -> Result<Self, SiteError> {
+        let interpreter = projection::interpret_strips(strips);
+        let mut examples = Self::without_candidates(&interpreter, manifest, shipment)?;
+        let canvas = Canvas::from_scan(strips, &interpreter, manifest).ok_or(SiteError::NoContainer)?;
+        examples.negatives.extend(interpreter.candidates(manifest, &|_| true));
+        let mut rng = SeededRng::new(seed, TRAINING_RNG_STREAM);
+        let mut base = strips.to_vec();
+        for copy in 0..(SCAN_COPIES.0 / scans.max(1)).clamp(SCAN_COPIES.1, SCAN_COPIES.2) {
+            if copy % THICKENING.0 == THICKENING.0 - 1 {
+                base = canvas.thickened(1.0 + rng.unit() * (THICKENING.1 - 1.0), &mut rng);
+                examples
+                    .negatives
+                    .extend(projection::interpret_strips(&base).candidates(manifest, &|_| true));
+            }
+            examples
+                .objects
+                .extend(project_objects(&canvas, base.clone(), manifest, &mut rng));
+        }
+        Ok(examples)
+    }
+
+    #[doc(hidden)]
     pub fn of(
         strips: &[ImageStrip],
         manifest: &Manifest,
@@ -62,24 +90,7 @@ impl Examples {
         scans: usize,
         seed: u64,
     ) -> Result<Self, SiteError> {
-        let interpreter = projection::read(strips);
-        let mut examples = Self::overview(&interpreter, manifest, shipment)?;
-        let canvas = Canvas::of(strips, &interpreter, manifest).ok_or(SiteError::NoContainer)?;
-        examples.negatives.extend(interpreter.candidates(manifest, &|_| true));
-        let mut noise = Noise::new(seed, TRAINING_RNG_STREAM);
-        let mut base = strips.to_vec();
-        for copy in 0..(COPIES.0 / scans.max(1)).clamp(COPIES.1, COPIES.2) {
-            if copy % THICKENING.0 == THICKENING.0 - 1 {
-                base = canvas.thickened(1.0 + noise.unit() * (THICKENING.1 - 1.0), &mut noise);
-                examples
-                    .negatives
-                    .extend(projection::read(&base).candidates(manifest, &|_| true));
-            }
-            examples
-                .objects
-                .extend(project_objects(&canvas, base.clone(), manifest, &mut noise));
-        }
-        Ok(examples)
+        Self::from_compliant_scan(strips, manifest, shipment, scans, seed)
     }
 
     /// Extracts examples from a scan with a real find inside `bounds`. Without `bounds`, training assumes that the
@@ -87,13 +98,23 @@ impl Examples {
     ///
     /// # Errors
     /// Fails if no container is found in the scan.
-    pub fn of_find(
+    pub fn from_find(
         strips: &[ImageStrip],
         manifest: &Manifest,
         shipment: u64,
         bounds: Option<Bounds>,
     ) -> Result<Self, SiteError> {
         Self::from_marks(strips, manifest, shipment, bounds.as_slice(), true)
+    }
+
+    #[doc(hidden)]
+    pub fn of_find(
+        strips: &[ImageStrip],
+        manifest: &Manifest,
+        shipment: u64,
+        bounds: Option<Bounds>,
+    ) -> Result<Self, SiteError> {
+        Self::from_find(strips, manifest, shipment, bounds)
     }
 
     /// Like `from_find`, with any number of marks. Marks not `confirmed` by an examination are used for training but
@@ -105,17 +126,17 @@ impl Examples {
         marks: &[Bounds],
         confirmed: bool,
     ) -> Result<Self, SiteError> {
-        let interpreter = projection::read(strips);
+        let interpreter = projection::interpret_strips(strips);
         let covers = |mark: Bounds, region: Bounds| {
             intersection_area(mark, region) >= COVERAGE_MIN * area(region).min(area(mark))
         };
-        let wanted = |region: Bounds| marks.is_empty() || marks.iter().any(|mark| covers(*mark, region));
+        let is_marked = |region: Bounds| marks.is_empty() || marks.iter().any(|mark| covers(*mark, region));
         Ok(Self {
             confirmed,
             goods: None,
             structures: Vec::new(),
-            find: interpreter.candidates(manifest, &wanted).unwrap_or_default(),
-            ..Self::overview(&interpreter, manifest, shipment)?
+            find_candidates: interpreter.candidates(manifest, &is_marked).unwrap_or_default(),
+            ..Self::without_candidates(&interpreter, manifest, shipment)?
         })
     }
 
@@ -124,8 +145,13 @@ impl Examples {
     ///
     /// # Errors
     /// Fails if no container is found in the scan.
+    pub fn references_only(strips: &[ImageStrip], manifest: &Manifest, shipment: u64) -> Result<Self, SiteError> {
+        Self::without_candidates(&projection::interpret_strips(strips), manifest, shipment)
+    }
+
+    #[doc(hidden)]
     pub fn of_goods(strips: &[ImageStrip], manifest: &Manifest, shipment: u64) -> Result<Self, SiteError> {
-        Self::overview(&projection::read(strips), manifest, shipment)
+        Self::references_only(strips, manifest, shipment)
     }
 
     /// Returns the scan's imaging conditions.
@@ -133,16 +159,20 @@ impl Examples {
         &self.conditions
     }
 
-    fn overview(interpreter: &RadiographyInterpreter, manifest: &Manifest, shipment: u64) -> Result<Self, SiteError> {
+    fn without_candidates(
+        interpreter: &RadiographyInterpreter,
+        manifest: &Manifest,
+        shipment: u64,
+    ) -> Result<Self, SiteError> {
         let (conditions, signature) = interpreter.site_features(manifest).ok_or(SiteError::NoContainer)?;
         Ok(Self {
             shipment,
             conditions,
             goods: declared_heading(manifest).zip(signature),
-            structures: interpreter.structures(manifest),
+            structures: interpreter.structure_pictures(manifest),
             negatives: Vec::new(),
             objects: Vec::new(),
-            find: Vec::new(),
+            find_candidates: Vec::new(),
             confirmed: false,
         })
     }
@@ -154,25 +184,25 @@ fn project_objects(
     canvas: &Canvas<'_>,
     mut strips: Vec<ImageStrip>,
     manifest: &Manifest,
-    noise: &mut Noise,
+    rng: &mut SeededRng,
 ) -> Vec<Vec<Candidate>> {
     let mut imprints: Vec<Imprint> = Vec::new();
     for _ in 0..(canvas.length_m() / SPACING_M).ceil() as usize {
-        let shape = Shape::TRAINING[(noise.unit() * Shape::TRAINING.len() as f64) as usize];
-        let place = if noise.chance(IN_CARGO_SHARE) {
-            canvas.place_in_load(noise)
+        let shape = Shape::TRAINING[(rng.unit() * Shape::TRAINING.len() as f64) as usize];
+        let place = if rng.chance(IN_CARGO_SHARE) {
+            canvas.random_position_in_load(rng)
         } else {
-            canvas.place(noise)
+            canvas.random_position(rng)
         };
-        imprints.extend(canvas.add(&mut strips, shape, place, noise));
+        imprints.extend(canvas.add_object(&mut strips, shape, place, rng));
     }
-    let wanted = |bounds| {
+    let overlaps_object = |bounds| {
         imprints
             .iter()
             .any(|imprint| intersection_area(imprint.bounds, bounds) > 0.0)
     };
-    let candidates = projection::read(&strips)
-        .candidates(manifest, &wanted)
+    let candidates = projection::interpret_strips(&strips)
+        .candidates(manifest, &overlaps_object)
         .unwrap_or_default();
     imprints
         .iter()
@@ -182,7 +212,7 @@ fn project_objects(
 
 /// Returns the candidate regions in which the object is visible, by descending intersection over union.
 fn matching_candidates(imprint: &Imprint, candidates: &[Candidate]) -> Vec<Candidate> {
-    let fit = |candidate: &Candidate| {
+    let visible_overlap = |candidate: &Candidate| {
         let [left, top, right, bottom] = candidate.bounds;
         let within =
             |((column, row), _): &&((u32, u32), f32)| (left..right).contains(column) && (top..bottom).contains(row);
@@ -195,9 +225,11 @@ fn matching_candidates(imprint: &Imprint, candidates: &[Candidate]) -> Vec<Candi
     let near = candidates
         .iter()
         .filter(|region| intersection_area(imprint.bounds, region.bounds) >= COVERAGE_MIN * area(region.bounds));
-    let mut fitting: Vec<(f32, &Candidate)> = near.filter_map(|region| Some((fit(region)?, region))).collect();
-    fitting.sort_by(|a, b| b.0.total_cmp(&a.0));
-    fitting
+    let mut matching: Vec<(f32, &Candidate)> = near
+        .filter_map(|region| Some((visible_overlap(region)?, region)))
+        .collect();
+    matching.sort_by(|a, b| b.0.total_cmp(&a.0));
+    matching
         .into_iter()
         .take(CANDIDATES_PER_OBJECT_MAX)
         .map(|(_, region)| region.clone())

@@ -3,9 +3,9 @@
 
 use std::collections::BTreeMap;
 
-use portcullis_detectors::radiography::{GoodsMatch, Line, REFERENCES_MAX, Signature};
+use portcullis_detectors::radiography::{GoodsMatcher, LinearMap, LoadSignature, MAX_REFERENCE_SCANS};
 
-use super::{Examples, likelihood_line};
+use super::{Examples, fit_likelihood_ratio};
 
 const REFERENCES_PER_HEADING_MAX: usize = 200;
 /// The `(minimum, maximum)` number of calibration scans. Each is also scored under up to `SWAPS_PER_SCAN` wrong
@@ -20,9 +20,9 @@ const PRIOR_SLOPE: f64 = 3.0;
 const MISMATCH_LIMITS: (f64, f64) = (0.05, 2.0);
 
 /// Returns `None` if too few scans belong to headings with enough shipments.
-pub(super) fn train(examples: &[&Examples]) -> Option<GoodsMatch> {
+pub(super) fn train(examples: &[&Examples]) -> Option<GoodsMatcher> {
     // Use one scan per shipment.
-    let mut headings: BTreeMap<u16, BTreeMap<u64, Signature>> = BTreeMap::new();
+    let mut headings: BTreeMap<u16, BTreeMap<u64, LoadSignature>> = BTreeMap::new();
     for (shipment, (heading, signature)) in examples.iter().filter_map(|scan| Some((scan.shipment, scan.goods?))) {
         let entry = headings.entry(heading).or_default();
         if entry.len() < REFERENCES_PER_HEADING_MAX {
@@ -30,14 +30,14 @@ pub(super) fn train(examples: &[&Examples]) -> Option<GoodsMatch> {
         }
     }
     let all = headings.iter().flat_map(|(heading, entry)| {
-        let each = entry.iter();
-        each.map(|(shipment, signature)| (*shipment, (*heading, *signature)))
+        let signatures = entry.iter();
+        signatures.map(|(shipment, signature)| (*shipment, (*heading, *signature)))
     });
-    let (shipments, references): (Vec<u64>, Vec<(u16, Signature)>) = all.take(REFERENCES_MAX).unzip();
-    let unfitted = GoodsMatch {
+    let (shipments, references): (Vec<u64>, Vec<(u16, LoadSignature)>) = all.take(MAX_REFERENCE_SCANS).unzip();
+    let unfitted = GoodsMatcher {
         references,
-        deviations: std::array::from_fn(|component| deviation(&headings, component)),
-        calibration: Line::new(0.0, 0.0),
+        deviations: std::array::from_fn(|component| pooled_deviation(&headings, component)),
+        calibration: LinearMap::new(0.0, 0.0),
         mismatch: i32::MAX,
     };
     let supported = unfitted.headings();
@@ -67,13 +67,13 @@ pub(super) fn train(examples: &[&Examples]) -> Option<GoodsMatch> {
     if compliant.len().min(swapped.len()) < CALIBRATION_SCANS.0 {
         return None;
     }
-    let calibration = likelihood_line(&compliant, &swapped, PRIOR_SLOPE);
+    let calibration = fit_likelihood_ratio(&compliant, &swapped, PRIOR_SLOPE);
     compliant.sort_unstable_by(f64::total_cmp);
     let quantile_threshold = compliant
         [(((1.0 - MISMATCH_LIMITS.0) * (compliant.len() + 1) as f64).ceil() as usize).min(compliant.len()) - 1];
     let ratio_threshold =
         (1_000.0 * MISMATCH_LIMITS.1.ln() - f64::from(calibration.offset)) / f64::from(calibration.slope.max(1));
-    Some(GoodsMatch {
+    Some(GoodsMatcher {
         calibration,
         mismatch: (1_000.0 * quantile_threshold.max(ratio_threshold)).ceil() as i32,
         ..unfitted
@@ -81,7 +81,7 @@ pub(super) fn train(examples: &[&Examples]) -> Option<GoodsMatch> {
 }
 
 /// Returns a component's pooled within-heading standard deviation, in thousandths.
-fn deviation(headings: &BTreeMap<u16, BTreeMap<u64, Signature>>, component: usize) -> i32 {
+fn pooled_deviation(headings: &BTreeMap<u16, BTreeMap<u64, LoadSignature>>, component: usize) -> i32 {
     let (mut squares, mut count) = (
         DEVIATION_PRIOR.0 * DEVIATION_PRIOR.0 * DEVIATION_PRIOR.1,
         DEVIATION_PRIOR.1,

@@ -1,10 +1,10 @@
 //! Selects the classifier's training rows: hard negatives, and the top-scoring regions on each object.
 
-use portcullis_detectors::radiography::{Candidate, Classifier, FEATURES};
+use portcullis_detectors::radiography::{CANDIDATE_FEATURE_COUNT, Candidate, Classifier};
 
 use super::{Examples, SiteError};
 use crate::boosting::{BoostedTrees, BoostingParams, Calibration, LabelledRows, Matrix, fit};
-use crate::noise::Noise;
+use crate::noise::SeededRng;
 
 /// Target number of compliant candidate regions sampled at random.
 const RANDOM_NEGATIVES: usize = 6_000;
@@ -28,18 +28,18 @@ pub(super) struct Row<'a> {
 
 /// The candidate regions of one compliant image or one object.
 #[derive(Clone, Copy)]
-struct Bag<'a> {
+struct CandidateGroup<'a> {
     shipment: u64,
     candidates: &'a [Candidate],
 }
 
-impl<'a> Bag<'a> {
-    fn all(examples: &[&'a Examples], select: impl Fn(&'a Examples) -> &'a [Vec<Candidate>]) -> Vec<Self> {
-        let bags = examples.iter().flat_map(|scan| {
+impl<'a> CandidateGroup<'a> {
+    fn from_examples(examples: &[&'a Examples], select: impl Fn(&'a Examples) -> &'a [Vec<Candidate>]) -> Vec<Self> {
+        let groups = examples.iter().flat_map(|scan| {
             let shipment = scan.shipment;
             select(scan).iter().map(move |candidates| Self { shipment, candidates })
         });
-        bags.filter(|bag| !bag.candidates.is_empty()).collect()
+        groups.filter(|group| !group.candidates.is_empty()).collect()
     }
 
     fn rows(self, is_positive: bool, weight: f64) -> impl Iterator<Item = Row<'a>> {
@@ -69,19 +69,19 @@ impl<'a> Bag<'a> {
 
 /// Selects a bounded number of training rows from all examples.
 pub(super) fn select_rows<'a>(examples: &[&'a Examples], seed: u64) -> Result<Vec<Row<'a>>, SiteError> {
-    let mut noise = Noise::new(seed, 0);
-    let negatives = Bag::all(examples, |scan| &scan.negatives);
-    let mut objects = Bag::all(examples, |scan| &scan.objects);
+    let mut rng = SeededRng::new(seed, 0);
+    let negatives = CandidateGroup::from_examples(examples, |scan| &scan.negatives);
+    let mut objects = CandidateGroup::from_examples(examples, |scan| &scan.objects);
     if objects.len() < VISIBLE_MIN {
         return Err(SiteError::Invisible);
     }
     let share = OBJECT_LIMITS.0 as f64 / objects.len() as f64;
-    objects.retain(|_| noise.chance(share));
-    let share = RANDOM_NEGATIVES as f64 / negatives.iter().map(|bag| bag.candidates.len()).sum::<usize>() as f64;
-    let all = negatives.iter().flat_map(|bag| bag.rows(false, 1.0));
-    let mut rows: Vec<Row<'a>> = all.filter(|_| noise.chance(share)).collect();
-    let best_overlaps = objects.iter().flat_map(|bag| bag.rows(true, 1.0).take(2));
-    let growth = BoostingParams {
+    objects.retain(|_| rng.chance(share));
+    let share = RANDOM_NEGATIVES as f64 / negatives.iter().map(|group| group.candidates.len()).sum::<usize>() as f64;
+    let all = negatives.iter().flat_map(|group| group.rows(false, 1.0));
+    let mut rows: Vec<Row<'a>> = all.filter(|_| rng.chance(share)).collect();
+    let best_overlaps = objects.iter().flat_map(|group| group.rows(true, 1.0).take(2));
+    let params = BoostingParams {
         seed,
         trees: 30,
         early_stopping_rounds: 0,
@@ -89,27 +89,27 @@ pub(super) fn select_rows<'a>(examples: &[&'a Examples], seed: u64) -> Result<Ve
         leaves: 12,
         min_child_hessian: 3.0,
         l2: 10.0,
-        row_share: 0.7,
-        feature_share: 0.3,
+        row_subsample: 0.7,
+        feature_subsample: 0.3,
     };
     let initial_rows: Vec<Row<'a>> = rows.iter().copied().chain(best_overlaps).collect();
-    let (bias, trees) = boost(&initial_rows, &growth).quantise(Calibration::IDENTITY);
+    let (bias, trees) = boost(&initial_rows, &params).quantise(Calibration::IDENTITY);
     let scorer = Classifier { bias, trees };
     let hard_per_image = (HARD_NEGATIVES.0 / negatives.len().max(1)).clamp(1, HARD_NEGATIVES.1);
     rows.extend(
         negatives
             .iter()
-            .flat_map(|bag| bag.top_scoring(&scorer, hard_per_image, false, 1.0)),
+            .flat_map(|group| group.top_scoring(&scorer, hard_per_image, false, 1.0)),
     );
     rows.extend(
         objects
             .iter()
-            .flat_map(|bag| bag.top_scoring(&scorer, OBJECT_LIMITS.1, true, 1.0)),
+            .flat_map(|group| group.top_scoring(&scorer, OBJECT_LIMITS.1, true, 1.0)),
     );
     for scan in examples {
-        let marked = Bag {
+        let marked = CandidateGroup {
             shipment: scan.shipment,
-            candidates: &scan.find,
+            candidates: &scan.find_candidates,
         };
         let weight = if scan.confirmed { FIND_WEIGHT } else { 1.0 };
         rows.extend(marked.top_scoring(&scorer, 2, true, 2.0 * weight));
@@ -117,18 +117,18 @@ pub(super) fn select_rows<'a>(examples: &[&'a Examples], seed: u64) -> Result<Ve
     Ok(rows)
 }
 
-pub(super) fn boost(rows: &[Row<'_>], growth: &BoostingParams) -> BoostedTrees {
+pub(super) fn boost(rows: &[Row<'_>], params: &BoostingParams) -> BoostedTrees {
     let column = |index: usize| {
         rows.iter()
             .map(|row| i32::from(row.candidate.features[index]))
             .collect()
     };
-    let matrix: Matrix = (0..FEATURES).map(column).collect();
+    let matrix: Matrix = (0..CANDIDATE_FEATURE_COUNT).map(column).collect();
     let table = LabelledRows {
         matrix: &matrix,
         outcomes: &rows.iter().map(|row| row.is_positive).collect::<Vec<_>>(),
         weights: &rows.iter().map(|row| row.weight).collect::<Vec<_>>(),
         margins: &vec![0.0; rows.len()],
     };
-    fit(table, growth.trees, growth, |_, _| true)
+    fit(table, params.trees, params, |_, _| true)
 }

@@ -4,7 +4,7 @@ use portcullis_domain::evidence::{Ability, Evidence, ReadingRange, Step, ThreatF
 use portcullis_domain::id::{DeviceId, Digest, Timestamp};
 
 use super::{World, family_value};
-use crate::noise::Noise;
+use crate::noise::SeededRng;
 
 /// The result of one sensor's measurement.
 #[derive(Debug, Clone, Copy, PartialEq)]
@@ -37,18 +37,18 @@ const MILLI_DECIBANS_PER_NAT: f64 = 10_000.0 / std::f64::consts::LN_10;
 
 impl World {
     /// Samples each sensor's observation of a container with the given content.
-    pub(super) fn observe(&self, content: Option<ThreatFamily>, hours: f64, noise: &mut Noise) -> Container {
-        let independent: Vec<f64> = self.sensors.iter().map(|_| noise.normal()).collect();
+    pub(super) fn observe(&self, content: Option<ThreatFamily>, hours: f64, rng: &mut SeededRng) -> Container {
+        let independent: Vec<f64> = self.sensors.iter().map(|_| rng.normal()).collect();
         let observations = self
             .sensors
             .iter()
-            .zip(self.dependence.mix(&independent))
+            .zip(self.dependence.correlate(&independent))
             .zip(&self.shields)
             .map(|((sensor, error), shielding_probability)| {
                 // Always draw all three, so that changing one probability does not shift the random sequence.
-                let failed = noise.chance(sensor.failed_share);
-                let shielded = noise.chance(sensor.shielded_share);
-                let adversary_shielded = noise.chance(*shielding_probability) && content.is_some();
+                let failed = rng.chance(sensor.failed_share);
+                let shielded = rng.chance(sensor.shielded_share);
+                let adversary_shielded = rng.chance(*shielding_probability) && content.is_some();
                 if failed {
                     Observation::Failed
                 } else if shielded || adversary_shielded {
@@ -81,7 +81,7 @@ impl Container {
             .sensors
             .iter()
             .zip(&self.looks)
-            .zip(world.samples())
+            .zip(world.sensor_sample_numbers())
             .filter_map(|((sensor, observation), sample)| {
                 let (ability, weights) = match observation {
                     Observation::Failed => return None,

@@ -16,16 +16,18 @@ use std::path::Path;
 
 use portcullis_domain::evidence::{Modality, ThreatFamily};
 use portcullis_domain::id::SampleNo;
-use portcullis_domain::text_file::{self, NotText};
+use portcullis_domain::text_file::{self, TextDecodeError};
 
 use crate::binormal::Correlation;
 
 #[doc(hidden)]
 pub use self::Observation as Look;
 #[doc(hidden)]
+pub use self::StratifiedSample as Stratified;
+#[doc(hidden)]
 pub use self::WeightedContainer as Drawn;
 pub use container::{Container, Observation};
-pub use sampling::{Stratified, WeightedContainer};
+pub use sampling::{StratifiedSample, WeightedContainer};
 
 /// Maximum size of a scenario file. The shipped scenarios are about 2 kB.
 const WORLD_BYTES_MAX: u64 = 1 << 20;
@@ -90,7 +92,7 @@ pub enum WorldError {
         /// The file.
         file: String,
         /// The decoding error.
-        source: NotText,
+        source: TextDecodeError,
     },
     /// The file is not valid TOML or does not match the schema, for example because of an unknown key.
     #[error("{file}: {message}")]
@@ -146,12 +148,17 @@ impl World {
     }
 
     /// Share of all containers that hold any threat.
-    pub fn threats(&self) -> f64 {
+    pub fn total_threat_share(&self) -> f64 {
         self.threat_share.iter().sum()
     }
 
+    #[doc(hidden)]
+    pub fn threats(&self) -> f64 {
+        self.total_threat_share()
+    }
+
     /// Returns a copy with uncorrelated sensors, which is the assumption behind naively summing evidence.
-    pub fn independent(&self) -> Self {
+    pub fn with_independent_sensors(&self) -> Self {
         let size = self.sensors.len();
         Self {
             // The identity matrix is positive definite, so the fallback should be unreachable.
@@ -160,8 +167,13 @@ impl World {
         }
     }
 
+    #[doc(hidden)]
+    pub fn independent(&self) -> Self {
+        self.with_independent_sensors()
+    }
+
     /// Returns a copy without sensor drift or adversarial shielding. Policies are trained on this baseline.
-    pub fn unchanged(&self) -> Self {
+    pub fn baseline(&self) -> Self {
         let mut baseline = self.clone();
         baseline.shields.fill(0.0);
         for sensor in &mut baseline.sensors {
@@ -170,9 +182,14 @@ impl World {
         baseline
     }
 
+    #[doc(hidden)]
+    pub fn unchanged(&self) -> Self {
+        self.baseline()
+    }
+
     /// Returns the sample number at which each sensor's result becomes available. Sensors take one sample each, in
     /// order. Sources that take no lane time, such as the manifest, get sample 0.
-    pub fn samples(&self) -> Vec<SampleNo> {
+    pub fn sensor_sample_numbers(&self) -> Vec<SampleNo> {
         let mut next = 0;
         self.sensors
             .iter()
@@ -187,21 +204,31 @@ impl World {
             .collect()
     }
 
+    #[doc(hidden)]
+    pub fn samples(&self) -> Vec<SampleNo> {
+        self.sensor_sample_numbers()
+    }
+
     /// Returns the lane time up to and including sample `through`, in minutes.
-    pub fn minutes(&self, through: SampleNo) -> f64 {
+    pub fn lane_minutes(&self, through: SampleNo) -> f64 {
         let seconds: f64 = self
             .sensors
             .iter()
-            .zip(self.samples())
+            .zip(self.sensor_sample_numbers())
             .filter(|(_, sample)| *sample <= through)
             .map(|(sensor, _)| sensor.seconds)
             .sum();
         seconds / 60.0
     }
 
+    #[doc(hidden)]
+    pub fn minutes(&self, through: SampleNo) -> f64 {
+        self.lane_minutes(through)
+    }
+
     /// Returns the last sample number of a complete pass.
     pub fn last_sample(&self) -> SampleNo {
-        self.samples().into_iter().max().unwrap_or(SampleNo(0))
+        self.sensor_sample_numbers().into_iter().max().unwrap_or(SampleNo(0))
     }
 }
 

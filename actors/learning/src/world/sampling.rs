@@ -3,7 +3,7 @@
 use portcullis_domain::evidence::ThreatFamily;
 
 use super::{ByFamily, Container, World, family_value};
-use crate::noise::Noise;
+use crate::noise::SeededRng;
 
 /// First RNG stream used by `World::arrivals`. Stratified samples use the lower streams.
 const ARRIVAL_STREAM_OFFSET: u64 = 1 << 40;
@@ -24,7 +24,7 @@ pub use self::WeightedContainer as Drawn;
 /// prevalence, and a quarter are threats split evenly across families so that rare families can be evaluated. Weights
 /// restore the true proportions.
 #[derive(Debug, Clone)]
-pub struct Stratified<'a> {
+pub struct StratifiedSample<'a> {
     world: &'a World,
     seed: u64,
     hours: f64,
@@ -33,15 +33,18 @@ pub struct Stratified<'a> {
     containers: u64,
 }
 
-impl<'a> Stratified<'a> {
+#[doc(hidden)]
+pub use self::StratifiedSample as Stratified;
+
+impl<'a> StratifiedSample<'a> {
     /// Creates a sample of size `containers`, spread over the first `hours` hours after calibration.
     pub fn new(world: &'a World, containers: u64, hours: f64, seed: u64) -> Self {
-        let total_share = world.threats();
-        let present = world.threat_share.iter().filter(|share| **share > 0.0).count().max(1) as f64;
+        let total_share = world.total_threat_share();
+        let family_count = world.threat_share.iter().filter(|share| **share > 0.0).count().max(1) as f64;
         let quarter = containers as f64 / 4.0;
         let threats = world.threat_share.map(|share| {
             if share > 0.0 {
-                (quarter * (share / total_share + 1.0 / present)).floor() as u64
+                (quarter * (share / total_share + 1.0 / family_count)).floor() as u64
             } else {
                 0
             }
@@ -69,10 +72,10 @@ impl<'a> Stratified<'a> {
     /// Returns the container at `index`. The result is deterministic for a given seed, regardless of access order.
     pub fn get(&self, index: u64) -> WeightedContainer {
         let (content, weight) = self.stratum(index);
-        let mut noise = Noise::new(self.seed, index);
-        let hours = noise.unit() * self.hours;
+        let mut rng = SeededRng::new(self.seed, index);
+        let hours = rng.unit() * self.hours;
         WeightedContainer {
-            container: self.world.observe(content, hours, &mut noise),
+            container: self.world.observe(content, hours, &mut rng),
             weight,
         }
     }
@@ -97,7 +100,7 @@ impl<'a> Stratified<'a> {
         }
         (
             None,
-            (1.0 - self.world.threats()) * total / self.compliant.max(1) as f64,
+            (1.0 - self.world.total_threat_share()) * total / self.compliant.max(1) as f64,
         )
     }
 }
@@ -106,9 +109,9 @@ impl World {
     /// Returns an endless stream of containers at the scenario's arrival rate and threat prevalence.
     pub fn arrivals(&self, seed: u64) -> impl Iterator<Item = Container> + '_ {
         (0..).map(move |index: u64| {
-            let mut noise = Noise::new(seed, ARRIVAL_STREAM_OFFSET + index);
-            let content = sample_content(&self.threat_share, noise.unit());
-            self.observe(content, index as f64 / self.per_hour, &mut noise)
+            let mut rng = SeededRng::new(seed, ARRIVAL_STREAM_OFFSET + index);
+            let content = sample_content(&self.threat_share, rng.unit());
+            self.observe(content, index as f64 / self.per_hour, &mut rng)
         })
     }
 }

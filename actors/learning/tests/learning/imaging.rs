@@ -4,7 +4,7 @@
 use std::path::PathBuf;
 use std::sync::Arc;
 
-use portcullis_detectors::radiography::{ImageModel, ImageWeighing, RadiographyInterpreter};
+use portcullis_detectors::radiography::{ImageModel, ImageScoring, RadiographyInterpreter};
 use portcullis_detectors::{Interpretation, LearnedModel, LearnedModels};
 use portcullis_domain::codec::from_bytes;
 use portcullis_domain::evidence::{Ability, Modality, ThreatFamily};
@@ -17,19 +17,19 @@ use portcullis_domain::version::Version;
 use portcullis_learning::projection::{Shape, project};
 use portcullis_learning::scan_file::{Geometry, Scan};
 use portcullis_learning::screening::{ScreeningInput, screen};
-use portcullis_simulator::{Condition, Outfit, PixelBox, PortOptions, PortPlan, ReadingSource, Sensors, Visit};
+use portcullis_simulator::{PixelBox, PortOptions, PortPlan, ReadingSource, ScanCondition, SensorSet, Sensors, Visit};
 use rand_chacha::ChaCha8Rng;
 use rand_chacha::rand_core::{Rng as _, SeedableRng as _};
 
 const SEED: u64 = 23;
 
-pub(crate) fn shipped_model() -> ImageWeighing {
+pub(crate) fn shipped_model() -> ImageScoring {
     let bytes = include_bytes!("../../../../cluster-config/models/images.model");
-    ImageWeighing::Learned(from_bytes::<ImageModel>(bytes).unwrap().into())
+    ImageScoring::Learned(from_bytes::<ImageModel>(bytes).unwrap().into())
 }
 
-pub(crate) fn interpret(strips: &[ImageStrip], manifest: &Manifest, weighing: &ImageWeighing) -> Interpretation {
-    let mut interpreter = RadiographyInterpreter::new().weighed_by(weighing.clone());
+pub(crate) fn interpret(strips: &[ImageStrip], manifest: &Manifest, weighing: &ImageScoring) -> Interpretation {
+    let mut interpreter = RadiographyInterpreter::new().with_scoring(weighing.clone());
     for strip in strips {
         interpreter.push_strip(strip);
     }
@@ -58,14 +58,15 @@ pub(crate) fn is_held(result: &Interpretation) -> bool {
     let coefficient = policy_value("coefficients", "radiography");
     let suspected = |family: &ThreatFamily| {
         let family_setting = |key| policy_value(&format!("families.{family}"), key);
-        family_setting("prior") + i64::from(result.weights.of(*family)) * coefficient / 1000 >= family_setting("review")
+        family_setting("prior") + i64::from(result.weights.for_family(*family)) * coefficient / 1000
+            >= family_setting("review")
     };
     result.ability == Ability::Shielded
         || has_finding(result, FindingCode::LoadInEmpty)
         || ThreatFamily::ALL.iter().any(suspected)
 }
 
-pub(crate) fn marks(result: &Interpretation) -> Vec<PixelBox> {
+pub(crate) fn marked_regions(result: &Interpretation) -> Vec<PixelBox> {
     let mark = |detail: &str| {
         let (_, pixels) = detail.split_once("(pixels ")?;
         let numbers = pixels.split(|c: char| !c.is_ascii_digit());
@@ -93,8 +94,8 @@ fn visits(count: u32, hidden: Option<ThreatFamily>) -> Vec<Visit> {
     PortPlan::new(SEED, count, options).visits().to_vec()
 }
 
-fn simulate_scan(visit: &Visit, condition: Condition) -> Vec<ImageStrip> {
-    let source = ReadingSource::new(SEED, Outfit::Full).with_condition(condition);
+fn simulate_scan(visit: &Visit, condition: ScanCondition) -> Vec<ImageStrip> {
+    let source = ReadingSource::new(SEED, SensorSet::Full).with_condition(condition);
     let readings = source.readings(Modality::Radiography, visit);
     let strips = readings.filter_map(|(_, content)| match content {
         ReadingContent::ImageStrip(strip) => Some(strip),
@@ -106,11 +107,11 @@ fn simulate_scan(visit: &Visit, condition: Condition) -> Vec<ImageStrip> {
 #[test]
 fn false_positive_rate_is_low_across_conditions() {
     let (visits, model) = (visits(60, None), shipped_model());
-    let conditions = Condition::ALL
+    let conditions = ScanCondition::ALL
         .into_iter()
-        .filter(|one| *one != Condition::Reefer)
+        .filter(|candidate| *candidate != ScanCondition::Reefer)
         .cycle();
-    let is_held = |(visit, condition): &(&Visit, Condition)| {
+    let is_held = |(visit, condition): &(&Visit, ScanCondition)| {
         is_held(&interpret(
             &simulate_scan(visit, *condition),
             &visit.announcement.manifest,
@@ -125,13 +126,13 @@ fn false_positive_rate_is_low_across_conditions() {
 fn empty_containers_and_reefers_are_verified() {
     let visits = visits(120, None);
     let empties = visits.iter().filter(|visit| visit.announcement.manifest.empty);
-    let conditions = [Condition::Reefer, Condition::EightBit, Condition::Cab]
+    let conditions = [ScanCondition::Reefer, ScanCondition::EightBit, ScanCondition::Cab]
         .into_iter()
         .cycle();
     let (mut count, model) = (0, shipped_model());
     for (visit, condition) in empties.zip(conditions).take(9) {
         let mut visit = visit.clone();
-        if condition == Condition::Reefer {
+        if condition == ScanCondition::Reefer {
             let size_type = &mut visit.announcement.manifest.size_type;
             *size_type = format!("{}R1", &size_type[..2]).into();
         }
@@ -148,18 +149,18 @@ fn empty_containers_and_reefers_are_verified() {
 #[test]
 fn image_alone_detects_and_marks_a_quarter_of_narcotics() {
     let (visits, model) = (visits(30, Some(ThreatFamily::Narcotics)), shipped_model());
-    let sensors = Sensors::new(SEED).with_condition(Condition::Plain);
+    let sensors = Sensors::new(SEED).with_condition(ScanCondition::Plain);
     let (mut threats, mut found) = (0, 0);
-    for visit in visits.iter().filter(|visit| !visit.truth.is_honest()) {
+    for visit in visits.iter().filter(|visit| !visit.truth.is_compliant()) {
         let result = interpret(
-            &simulate_scan(visit, Condition::Plain),
+            &simulate_scan(visit, ScanCondition::Plain),
             &visit.announcement.manifest,
             &model,
         );
         let hidden = sensors.scan_truth(visit).unwrap().hidden;
         let on_object = |mark: &PixelBox| hidden.iter().any(|object| object.bounds.overlaps(mark));
         threats += 1;
-        found += usize::from(is_held(&result) && marks(&result).iter().any(on_object));
+        found += usize::from(is_held(&result) && marked_regions(&result).iter().any(on_object));
     }
     // Many of the missed threats replace goods of nearly the same density.
     assert!(threats >= 15 && found * 4 >= threats, "{found} of {threats}");
@@ -167,7 +168,7 @@ fn image_alone_detects_and_marks_a_quarter_of_narcotics() {
 
 #[test]
 fn detects_and_marks_slabs_in_reefer_air_ducts() {
-    let (sensors, model) = (Sensors::new(SEED).with_condition(Condition::Plain), shipped_model());
+    let (sensors, model) = (Sensors::new(SEED).with_condition(ScanCondition::Plain), shipped_model());
     let visits = visits(900, Some(ThreatFamily::Narcotics));
     let reefers = visits
         .iter()
@@ -185,11 +186,14 @@ fn detects_and_marks_slabs_in_reefer_air_ducts() {
     });
     let found = Vec::from_iter(slabs.take(10).map(|(visit, slab)| {
         let result = interpret(
-            &simulate_scan(visit, Condition::Plain),
+            &simulate_scan(visit, ScanCondition::Plain),
             &visit.announcement.manifest,
             &model,
         );
-        is_held(&result) && marks(&result).first().is_some_and(|mark| mark.overlaps(&slab.bounds))
+        is_held(&result)
+            && marked_regions(&result)
+                .first()
+                .is_some_and(|mark| mark.overlaps(&slab.bounds))
     }));
     assert!(found.iter().filter(|found| **found).count() >= 8, "{found:?}");
 }
@@ -204,11 +208,11 @@ fn a_file_with_two_containers_gets_a_tier_for_each() {
     let (code, tier) = (FindingCode::LoadInEmpty, Tier::Review);
     let policy = Policy {
         findings: vec![FindingRule { code, tier }],
-        ..Policy::first()
+        ..Policy::initial()
     };
     let mut laden_twins = 0;
     for visit in short_empties.take(3) {
-        let readings = simulate_scan(visit, Condition::TwoBoxes)
+        let readings = simulate_scan(visit, ScanCondition::TwoBoxes)
             .into_iter()
             .map(ReadingContent::ImageStrip);
         let input = ScreeningInput {
@@ -228,14 +232,18 @@ fn missing_mass_or_code_is_neutral_for_undeclared_goods() {
     let (visits, model) = (visits(16, None), shipped_model());
     let mut weights = Vec::new();
     for visit in visits.iter().filter(|visit| !visit.announcement.manifest.empty) {
-        let vague = Manifest {
+        let incomplete_manifest = Manifest {
             size_type: visit.announcement.manifest.size_type.clone(),
             goods: vec![GoodsItem::default()],
             ..Manifest::default()
         };
-        let result = interpret(&simulate_scan(visit, Condition::Plain), &vague, &model);
+        let result = interpret(
+            &simulate_scan(visit, ScanCondition::Plain),
+            &incomplete_manifest,
+            &model,
+        );
         assert!(has_finding(&result, FindingCode::MassUnknown), "{result:?}");
-        weights.push(result.weights.of(ThreatFamily::Undeclared));
+        weights.push(result.weights.for_family(ThreatFamily::Undeclared));
     }
     assert!(
         weights.len() >= 10 && weights.iter().all(|weight| weight.abs() < 2_000),
@@ -250,7 +258,7 @@ fn detects_and_marks_object_in_8_bit_scan_of_empty_container() {
     let mut count = 0;
     for (visit, shape) in empties.zip(Shape::TESTING) {
         let manifest = &visit.announcement.manifest;
-        let projected = project(&simulate_scan(visit, Condition::EightBit), manifest, shape, SEED).unwrap();
+        let projected = project(&simulate_scan(visit, ScanCondition::EightBit), manifest, shape, SEED).unwrap();
         let [left, top, right, bottom] = projected.bounds;
         let object = PixelBox {
             columns: left..right,
@@ -262,7 +270,7 @@ fn detects_and_marks_object_in_8_bit_scan_of_empty_container() {
             "{shape:?}: {result:?}"
         );
         assert!(
-            marks(&result)[0].overlaps(&object) && !has_finding(&result, FindingCode::EmptyVerified),
+            marked_regions(&result)[0].overlaps(&object) && !has_finding(&result, FindingCode::EmptyVerified),
             "{shape:?}: {result:?}"
         );
         count += 1;
@@ -272,24 +280,31 @@ fn detects_and_marks_object_in_8_bit_scan_of_empty_container() {
 
 #[test]
 fn eight_bit_support_requires_version_4_and_does_not_affect_raw_images() {
-    let ImageWeighing::Learned(model) = shipped_model() else {
+    let ImageScoring::Learned(model) = shipped_model() else {
         unreachable!()
     };
-    let v3_model = Arc::new(ImageModel::clone(&model).without_exports());
-    let since = [&v3_model, &model].map(|model| LearnedModel::Image(Arc::clone(model)).since());
-    assert_eq!(since, [Version::V3, Version::V4]);
+    let v3_model = Arc::new(ImageModel::clone(&model).without_export_model());
+    let min_versions = [&v3_model, &model].map(|model| LearnedModel::Image(Arc::clone(model)).min_version());
+    assert_eq!(min_versions, [Version::V3, Version::V4]);
     let visit = &visits(1, None)[0];
-    let weigh = |model: &Arc<ImageModel>, condition| {
-        let weighing = ImageWeighing::Learned(Arc::clone(model));
+    let interpret_with = |model: &Arc<ImageModel>, condition| {
+        let weighing = ImageScoring::Learned(Arc::clone(model));
         interpret(
             &simulate_scan(visit, condition),
             &visit.announcement.manifest,
             &weighing,
         )
     };
-    assert_eq!(weigh(&v3_model, Condition::Plain), weigh(&model, Condition::Plain));
-    let abstained =
-        [&v3_model, &model].map(|model| has_finding(&weigh(model, Condition::EightBit), FindingCode::ModelAbstained));
+    assert_eq!(
+        interpret_with(&v3_model, ScanCondition::Plain),
+        interpret_with(&model, ScanCondition::Plain)
+    );
+    let abstained = [&v3_model, &model].map(|model| {
+        has_finding(
+            &interpret_with(model, ScanCondition::EightBit),
+            FindingCode::ModelAbstained,
+        )
+    });
     assert_eq!(abstained, [true, false]);
 }
 
@@ -336,7 +351,7 @@ fn real_scans() -> Vec<RealScan> {
 }
 
 impl RealScan {
-    fn interpret(&self, scan: &Scan, weighing: &ImageWeighing) -> Interpretation {
+    fn interpret(&self, scan: &Scan, weighing: &ImageScoring) -> Interpretation {
         interpret(&scan.strips(&self.geometry).unwrap(), &self.manifest, weighing)
     }
 
@@ -346,11 +361,11 @@ impl RealScan {
     fn project_threats(
         &self,
         pieces: usize,
-        [width, height, areal]: [f64; 3],
-        random: &mut ChaCha8Rng,
+        [width, height, areal_mass]: [f64; 3],
+        rng: &mut ChaCha8Rng,
     ) -> (Scan, Vec<PixelBox>) {
         const ATTENUATION: f64 = 0.035;
-        let mut between = |low: f64, high: f64| low + (high - low) * f64::from(random.next_u32()) / f64::from(u32::MAX);
+        let mut between = |low: f64, high: f64| low + (high - low) * f64::from(rng.next_u32()) / f64::from(u32::MAX);
         let pitch = [self.geometry.column_um, self.geometry.row_um].map(|um| f64::from(um.unwrap()) / 1e6);
         let rows = self.geometry.container_rows.unwrap();
         let mut scan = self.scan.clone();
@@ -381,7 +396,7 @@ impl RealScan {
                 .flat_map(|x| bounds.rows.clone().map(move |y| (x, y)))
             {
                 let (u, v) = ((f64::from(column) - x) / radii[0], (f64::from(row) - y) / radii[1]);
-                let added = areal * (1.0 - u.abs().powi(3) - v.abs().powi(3)).max(0.0).cbrt();
+                let added = areal_mass * (1.0 - u.abs().powi(3) - v.abs().powi(3)).max(0.0).cbrt();
                 let pixel = &mut scan.pixels[pixel_index(column, row)];
                 *pixel = ((f64::from(*pixel) * (-ATTENUATION * added).exp() / level).round() * level) as u16;
             }
@@ -398,7 +413,7 @@ fn real_compliant_scans_are_released_without_suspicion_of_undeclared_goods() {
     let held = results.iter().filter(|result| is_held(result)).count();
     assert!(held * 4 <= results.len(), "{results:?}");
     for result in &results {
-        assert!(result.weights.of(ThreatFamily::Undeclared) < 0, "{result:?}");
+        assert!(result.weights.for_family(ThreatFamily::Undeclared) < 0, "{result:?}");
         assert!(!has_finding(result, FindingCode::ModelAbstained), "{result:?}");
     }
 }
@@ -406,26 +421,26 @@ fn real_compliant_scans_are_released_without_suspicion_of_undeclared_goods() {
 #[test]
 #[ignore = "slow: statistics"]
 fn detects_and_marks_half_of_objects_projected_into_real_scans() {
-    let (mut random, model) = (ChaCha8Rng::seed_from_u64(SEED), shipped_model());
+    let (mut rng, model) = (ChaCha8Rng::seed_from_u64(SEED), shipped_model());
     let (mut projected, mut found, mut corroborated) = (0, 0, 0);
     for real in real_scans() {
         for (pieces, size) in [(3, [0.6, 0.35, 25.0]), (1, [0.14, 0.14, 120.0])].repeat(12) {
-            let (scan, objects) = real.project_threats(pieces, size, &mut random);
+            let (scan, objects) = real.project_threats(pieces, size, &mut rng);
             let result = real.interpret(&scan, &model);
             let on_object = |mark: &PixelBox| objects.iter().any(|object| object.overlaps(mark));
             projected += 1;
-            found += usize::from(is_held(&result) && marks(&result).iter().any(on_object));
+            found += usize::from(is_held(&result) && marked_regions(&result).iter().any(on_object));
             // A case stores only the first finding per code and field.
-            let mut weighed = result
+            let mut model_findings = result
                 .findings
                 .iter()
-                .filter(|one| one.code == FindingCode::ImageWeighed);
-            if let Some(finding) = weighed.next().filter(|one| one.detail.contains("both find")) {
-                let decibans = f64::from(result.weights.of(ThreatFamily::Explosives)) / 1_000.0;
+                .filter(|item| item.code == FindingCode::ImageWeighed);
+            if let Some(finding) = model_findings.next().filter(|item| item.detail.contains("both find")) {
+                let decibans = f64::from(result.weights.for_family(ThreatFamily::Explosives)) / 1_000.0;
                 assert!(finding.detail.ends_with(&format!("{decibans:+.1} dB")), "{result:?}");
                 corroborated += 1;
             }
-            assert_eq!(weighed.next(), None);
+            assert_eq!(model_findings.next(), None);
         }
     }
     assert!(found * 2 >= projected, "{found} of {projected}");

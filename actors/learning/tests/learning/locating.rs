@@ -16,12 +16,12 @@ use portcullis_domain::reading::{
     ImageStrip, ReadingContent, RowRange, STRIP_ROWS_MAX, STRIP_SAMPLES_MAX, TRANSMISSION_FULL,
 };
 use portcullis_learning::scan_file::{Geometry, Scan, ScanError};
-use portcullis_simulator::{Condition, Outfit, PortOptions, PortPlan, ReadingSource, ScanTruth, Visit};
+use portcullis_simulator::{PortOptions, PortPlan, ReadingSource, ScanCondition, ScanTruth, SensorSet, Visit};
 
 const SEED: u64 = 31;
 
 fn run_interpreter(view: View, strips: &[ImageStrip]) -> RadiographyInterpreter {
-    let mut interpreter = RadiographyInterpreter::seen_from(view);
+    let mut interpreter = RadiographyInterpreter::for_view(view);
     strips.iter().for_each(|strip| _ = interpreter.push_strip(strip));
     interpreter.finish();
     interpreter
@@ -111,8 +111,8 @@ fn simulated_containers_are_located_under_every_condition_and_in_both_views() {
     );
     for view in [View::Side, View::Above] {
         let mut failures = Vec::new();
-        for (visits, condition) in plan.visits().chunks(VISITS_PER_CONDITION).zip(Condition::ALL) {
-            let source = ReadingSource::new(SEED, Outfit::Full).with_condition(condition);
+        for (visits, condition) in plan.visits().chunks(VISITS_PER_CONDITION).zip(ScanCondition::ALL) {
+            let source = ReadingSource::new(SEED, SensorSet::Full).with_condition(condition);
             let all = visits
                 .iter()
                 .map(|visit| (condition, visit.index, localisation_errors(source, view, visit)));
@@ -207,31 +207,31 @@ fn every_format_and_depth_gives_the_same_transmission_and_pixel_size() {
 #[test]
 fn tall_image_is_binned_and_split_into_bounded_strips() {
     let tall = imageops::resize(&synthetic_8_bit_scan(), 500, 5_200, FilterType::Nearest);
-    let stated = Geometry {
+    let geometry = Geometry {
         column_um: Some(20_000),
         row_um: Some(800),
         container_rows: Some(RowRange { first: 600, end: 3_600 }),
         ..Geometry::default()
     };
     let scan = Scan::read(&encoded(tall, ImageFormat::Tiff)).unwrap();
-    let strips = scan.strips(&stated).unwrap();
+    let strips = scan.strips(&geometry).unwrap();
     assert_eq!((scan.width, scan.height), (250, 2_600));
     assert!(strips.len() <= 30);
-    let mut next = 0;
+    let mut next_column = 0;
     for strip in &strips {
         assert_eq!(
             (strip.first_column, strip.column_um, strip.row_um),
-            (next, 40_000, 1_600)
+            (next_column, 40_000, 1_600)
         );
         assert_eq!(strip.container_rows, Some(RowRange { first: 300, end: 1_800 }));
         let pixels = &strip.energies[0].pixels;
         assert!(strip.height <= STRIP_ROWS_MAX && pixels.len() <= STRIP_SAMPLES_MAX);
         let scan_pixel =
-            |index: u32| scan.pixels[(index % scan.height * scan.width + next + index / scan.height) as usize];
+            |index: u32| scan.pixels[(index % scan.height * scan.width + next_column + index / scan.height) as usize];
         assert!((0..).zip(pixels).all(|(index, pixel)| *pixel == scan_pixel(index)));
-        next += strip.width;
+        next_column += strip.width;
     }
-    assert_eq!(next, scan.width);
+    assert_eq!(next_column, scan.width);
 }
 
 #[test]
@@ -334,7 +334,8 @@ fn real_files(name: &str) -> Vec<(&'static ExpectedBounds, Vec<u8>)> {
 }
 
 fn real_images() -> Vec<(&'static ExpectedBounds, GrayImage)> {
-    let decode = |(real, file): (_, Vec<u8>)| (real, image::load_from_memory(&file).expect("a JPEG").into_luma8());
+    let decode =
+        |(expected, file): (_, Vec<u8>)| (expected, image::load_from_memory(&file).expect("a JPEG").into_luma8());
     real_files("xray-original/0#.jpg").into_iter().map(decode).collect()
 }
 
@@ -375,34 +376,39 @@ impl ExpectedBounds {
         let [a, b, c, d] = corners.map(|(x, y)| to_original(f64::from(x), f64::from(y)));
         let (first_end, second_end) = (a.0.midpoint(d.0), b.0.midpoint(c.0));
         let near = |found: f64, expected: u32| (found - f64::from(expected)).abs() <= 5.0;
-        let ends = near(first_end.min(second_end), self.ends.0) && near(first_end.max(second_end), self.ends.1);
-        let floor = self.floor.contains(&(c.1.midpoint(d.1).round() as u32));
-        let roof = near(a.1.midpoint(b.1), self.roof);
-        assert!(ends && roof && floor, "{:?}: {:.0?}", self.ends, [a, b, c, d]);
+        let ends_match = near(first_end.min(second_end), self.ends.0) && near(first_end.max(second_end), self.ends.1);
+        let floor_matches = self.floor.contains(&(c.1.midpoint(d.1).round() as u32));
+        let roof_matches = near(a.1.midpoint(b.1), self.roof);
+        assert!(
+            ends_match && roof_matches && floor_matches,
+            "{:?}: {:.0?}",
+            self.ends,
+            [a, b, c, d]
+        );
     }
 }
 
 #[test]
 fn locates_container_in_original_and_cropped_real_scans() {
-    for (real, file) in real_files("xray-original/0#.jpg") {
-        let outline = outline_of(&file, real.size_type);
+    for (expected, file) in real_files("xray-original/0#.jpg") {
+        let outline = outline_of(&file, expected.size_type);
         assert_eq!(outline.boxes.len(), 1);
-        real.assert_box(outline.boxes[0], |x, y| (x, y));
+        expected.assert_box(outline.boxes[0], |x, y| (x, y));
     }
-    for (real, file) in real_files("xray/0#.pgm.gz") {
-        let [left, _, right, bottom] = bounds(outline_of(&file, real.size_type).boxes[0]);
-        let ((front, doors), floor) = &real.cropped;
-        let ends = left.abs_diff(*front) <= 5 && right.abs_diff(*doors) <= 5;
-        assert!(ends && floor.contains(&bottom), "{left} {right} {bottom}");
+    for (expected, file) in real_files("xray/0#.pgm.gz") {
+        let [left, _, right, bottom] = bounds(outline_of(&file, expected.size_type).boxes[0]);
+        let ((front, doors), floor) = &expected.cropped;
+        let ends_match = left.abs_diff(*front) <= 5 && right.abs_diff(*doors) <= 5;
+        assert!(ends_match && floor.contains(&bottom), "{left} {right} {bottom}");
     }
 }
 
 #[test]
 fn locates_container_in_mirrored_rescaled_and_rotated_real_scans() {
-    for (real, image) in real_images() {
+    for (expected, image) in real_images() {
         let (width, height) = (f64::from(image.width()), f64::from(image.height()));
-        let locate = |image: GrayImage| outline_of(&encoded(image, ImageFormat::Tiff), real.size_type).boxes[0];
-        real.assert_box(locate(imageops::flip_horizontal(&image)), |x, y| (width - x, y));
+        let locate = |image: GrayImage| outline_of(&encoded(image, ImageFormat::Tiff), expected.size_type).boxes[0];
+        expected.assert_box(locate(imageops::flip_horizontal(&image)), |x, y| (width - x, y));
         for (across, down) in [(2.3, 1.6), (0.85, 1.0)] {
             let scaled = imageops::resize(
                 &image,
@@ -410,7 +416,7 @@ fn locates_container_in_mirrored_rescaled_and_rotated_real_scans() {
                 (height * down) as u32,
                 FilterType::Triangle,
             );
-            real.assert_box(locate(scaled), |x, y| (x / across, y / down));
+            expected.assert_box(locate(scaled), |x, y| (x / across, y / down));
         }
         for degrees in [-2.0_f64, 2.0] {
             const MARGIN: u32 = 15;
@@ -426,45 +432,45 @@ fn locates_container_in_mirrored_rescaled_and_rotated_real_scans() {
                 let (x, y) = to_original(f64::from(x), f64::from(y));
                 imageops::interpolate_bilinear(&image, x as f32, y as f32).unwrap_or(Luma([254]))
             });
-            real.assert_box(locate(rotated), to_original);
+            expected.assert_box(locate(rotated), to_original);
         }
     }
 }
 
 #[test]
 fn real_scans_are_located_with_a_cab_or_a_second_box_pasted_in() {
-    for (real, image) in real_images() {
+    for (expected, image) in real_images() {
         const CAB: u32 = 90;
-        let (front, doors) = real.ends;
-        let cut = front - 3;
-        let with_cab = GrayImage::from_fn(image.width() - cut + CAB, image.height(), |x, y| match (x, y) {
-            (CAB.., _) => image[(x - CAB + cut, y)],
+        let (front, doors) = expected.ends;
+        let crop_start = front - 3;
+        let with_cab = GrayImage::from_fn(image.width() - crop_start + CAB, image.height(), |x, y| match (x, y) {
+            (CAB.., _) => image[(x - CAB + crop_start, y)],
             (5..30, 60..) | (30..84, 20..) => Luma([90]),
             _ => Luma([254]),
         });
-        let boxes = outline_of(&encoded(with_cab, ImageFormat::Tiff), real.size_type).boxes;
+        let boxes = outline_of(&encoded(with_cab, ImageFormat::Tiff), expected.size_type).boxes;
         assert_eq!(boxes.len(), 1);
-        real.assert_box(boxes[0], |x, y| (x + f64::from(cut) - f64::from(CAB), y));
+        expected.assert_box(boxes[0], |x, y| (x + f64::from(crop_start) - f64::from(CAB), y));
 
         let shift = doors - front + 1;
         let source = |x: u32| if x <= doors { x } else { x - shift };
         let twins = GrayImage::from_fn(image.width() + shift, image.height(), |x, y| image[(source(x), y)]);
         let boxes = outline_of(&encoded(twins, ImageFormat::Tiff), "22G1").boxes;
         assert_eq!(boxes.len(), 2);
-        real.assert_box(boxes[0], |x, y| (x, y));
-        real.assert_box(boxes[1], |x, y| (x - f64::from(shift), y));
+        expected.assert_box(boxes[0], |x, y| (x, y));
+        expected.assert_box(boxes[1], |x, y| (x - f64::from(shift), y));
     }
 }
 
 #[test]
 fn partial_container_is_not_stretched_to_full_length() {
     let whole = image::load_from_memory(include_bytes!("../../../../docs/samples/hidden.png")).unwrap();
-    let cut = Scan::read(&encoded(whole.crop_imm(0, 0, 690, whole.height()), ImageFormat::Png)).unwrap();
+    let cropped = Scan::read(&encoded(whole.crop_imm(0, 0, 690, whole.height()), ImageFormat::Png)).unwrap();
     let manifest = Manifest {
         size_type: "45G1".into(),
         ..Manifest::default()
     };
-    let result = run_interpreter(View::Side, &cut.strips(&geometry_for("45G1")).unwrap()).interpret(&manifest);
+    let result = run_interpreter(View::Side, &cropped.strips(&geometry_for("45G1")).unwrap()).interpret(&manifest);
     let missing = result
         .findings
         .iter()

@@ -7,8 +7,8 @@ use portcullis_domain::evidence::{Modality, ThreatFamily};
 use portcullis_domain::policy::Policy;
 use portcullis_learning::evaluate::{FusionInput, FusionReport, fusion};
 use portcullis_learning::policy::outcomes::{LearnedFromOutcomes, Outcomes, OutcomesError};
-use portcullis_learning::policy::{LearnOptions, Learned, learn_in};
-use portcullis_learning::world::{Stratified, WeightedContainer, World};
+use portcullis_learning::policy::{LearnOptions, Learned, learn_from_scenario};
+use portcullis_learning::world::{StratifiedSample, WeightedContainer, World};
 use serde_json::{Value, json};
 
 const CONTAINERS: u64 = 45_000;
@@ -21,16 +21,16 @@ fn calm_scenario() -> World {
 fn no_progress(_: u64, _: u64) {}
 
 /// Builds the JSON outcome record of a sampled container.
-fn outcome_record(world: &World, index: u64, drawn: &WeightedContainer, selection: &str, probability: f64) -> Value {
-    let evidence: Vec<Value> = drawn
+fn outcome_record(world: &World, index: u64, sampled: &WeightedContainer, selection: &str, probability: f64) -> Value {
+    let evidence: Vec<Value> = sampled
         .container
         .evidence(world)
         .iter()
         .map(|source| {
-            let step = source.total().unwrap();
+            let step = source.final_step().unwrap();
             let weights: Value = ThreatFamily::ALL
                 .into_iter()
-                .map(|family| (family.as_str().to_owned(), json!(step.weights.of(family))))
+                .map(|family| (family.as_str().to_owned(), json!(step.weights.for_family(family))))
                 .collect::<serde_json::Map<_, _>>()
                 .into();
             json!({
@@ -39,7 +39,7 @@ fn outcome_record(world: &World, index: u64, drawn: &WeightedContainer, selectio
             })
         })
         .collect();
-    let content: Vec<&str> = drawn.container.content.iter().map(|family| family.as_str()).collect();
+    let content: Vec<&str> = sampled.container.content.iter().map(|family| family.as_str()).collect();
     json!({
         "container": format!("QPTU{index:07}"), "selection": selection, "sampling_probability": probability,
         "content": content, "evidence": evidence,
@@ -49,28 +49,36 @@ fn outcome_record(world: &World, index: u64, drawn: &WeightedContainer, selectio
 /// Generates a JSON Lines outcome file from a scenario. `select` returns each container's selection method (random or
 /// targeted) and the probability of including it.
 fn outcome_file(world: &World, seed: u64, select: impl Fn(&WeightedContainer) -> (&'static str, f64)) -> String {
-    let sample = Stratified::new(world, CONTAINERS, 24.0, seed);
+    let sample = StratifiedSample::new(world, CONTAINERS, 24.0, seed);
     // The stratified sample oversamples threats. Model that as a higher examination probability.
-    let min_weight = sample.iter().map(|drawn| drawn.weight).fold(f64::INFINITY, f64::min);
+    let min_weight = sample
+        .iter()
+        .map(|sampled| sampled.weight)
+        .fold(f64::INFINITY, f64::min);
     let mut text = String::new();
-    for (index, drawn) in (0..).zip(sample.iter()) {
-        let (selection, chance) = select(&drawn);
+    for (index, sampled) in (0..).zip(sample.iter()) {
+        let (selection, chance) = select(&sampled);
         // Golden-ratio steps fill the unit interval evenly.
         let draw = (index as f64 * 0.618_033_988_749_894_9).fract();
         if draw < chance {
-            let probability = chance * min_weight / drawn.weight;
-            writeln!(text, "{}", outcome_record(world, index, &drawn, selection, probability)).unwrap();
+            let probability = chance * min_weight / sampled.weight;
+            writeln!(
+                text,
+                "{}",
+                outcome_record(world, index, &sampled, selection, probability)
+            )
+            .unwrap();
         }
     }
     text
 }
 
-fn outcomes(text: &str) -> Result<Outcomes, OutcomesError> {
+fn parse_outcomes(text: &str) -> Result<Outcomes, OutcomesError> {
     Outcomes::read(text.as_bytes(), "outcomes.jsonl")
 }
 
 fn train_policy(text: &str) -> LearnedFromOutcomes {
-    outcomes(text)
+    parse_outcomes(text)
         .unwrap()
         .learn(None, &LearnOptions::default(), &no_progress)
         .unwrap()
@@ -85,13 +93,19 @@ fn evaluate_policy(world: &World, learned: &Learned) -> FusionReport {
 }
 
 /// Returns the X-ray evidence weight for undeclared goods, which these tests use to target examinations.
-fn suspicion(world: &World, drawn: &WeightedContainer) -> i32 {
-    drawn
+fn targeting_score(world: &World, sampled: &WeightedContainer) -> i32 {
+    sampled
         .container
         .evidence(world)
         .iter()
         .filter(|evidence| evidence.modality == Modality::Radiography)
-        .map(|evidence| evidence.total().unwrap().weights.of(ThreatFamily::Undeclared))
+        .map(|evidence| {
+            evidence
+                .final_step()
+                .unwrap()
+                .weights
+                .for_family(ThreatFamily::Undeclared)
+        })
         .sum()
 }
 
@@ -100,7 +114,7 @@ fn suspicion(world: &World, drawn: &WeightedContainer) -> i32 {
 fn training_on_sampled_file_matches_training_on_scenario() {
     let world = calm_scenario();
     let from_file = train_policy(&outcome_file(&world, 21, |_| ("random", 1.0)));
-    let from_world = learn_in(&world, CONTAINERS, &LearnOptions::default(), &no_progress).unwrap();
+    let from_world = learn_from_scenario(&world, CONTAINERS, &LearnOptions::default(), &no_progress).unwrap();
     assert!(from_file.kept.is_empty());
     let (a, b) = (from_file.learned.claims, from_world.claims);
     for (a, b) in [
@@ -128,8 +142,8 @@ fn training_on_sampled_file_matches_training_on_scenario() {
 fn selection_probabilities_correct_targeting_bias() {
     let world = calm_scenario();
     // Examine every suspicious container and a random 25 % of the rest.
-    let text = outcome_file(&world, 22, |drawn| {
-        if suspicion(&world, drawn) > 0 {
+    let text = outcome_file(&world, 22, |sampled| {
+        if targeting_score(&world, sampled) > 0 {
             ("targeted", 1.0)
         } else {
             ("random", 0.25)
@@ -159,7 +173,7 @@ fn selection_probabilities_correct_targeting_bias() {
     };
     assert!((prior(&weighted) + 16_900).abs() < 600, "{}", prior(&weighted));
     // The same file with every sampling probability set to 1.
-    let flat: String = text
+    let unweighted: String = text
         .lines()
         .map(|line| {
             let mut line: Value = serde_json::from_str(line).unwrap();
@@ -167,17 +181,17 @@ fn selection_probabilities_correct_targeting_bias() {
             format!("{line}\n")
         })
         .collect();
-    assert!(prior(&train_policy(&flat)) > -10_000);
+    assert!(prior(&train_policy(&unweighted)) > -10_000);
 }
 
 #[test]
 fn rejects_outcomes_without_random_sample() {
     let world = calm_scenario();
-    let text = outcome_file(&world, 23, |drawn| {
-        let suspect = suspicion(&world, drawn) > 0;
+    let text = outcome_file(&world, 23, |sampled| {
+        let suspect = targeting_score(&world, sampled) > 0;
         ("targeted", if suspect { 1.0 } else { 0.0 })
     });
-    let error = outcomes(&text).unwrap_err().to_string();
+    let error = parse_outcomes(&text).unwrap_err().to_string();
     assert!(
         error.contains("random sample") && error.contains("at least 300"),
         "{error}"
@@ -193,7 +207,7 @@ fn families_without_examples_inherit_base_policy_rules() {
         .filter(|line| !line.contains("\"people\"]") && !line.contains("\"nuclear\"]"))
         .map(|line| format!("{line}\n"))
         .collect();
-    let outcomes = outcomes(&text).unwrap();
+    let outcomes = parse_outcomes(&text).unwrap();
     let error = outcomes
         .learn(None, &LearnOptions::default(), &no_progress)
         .unwrap_err()
@@ -201,7 +215,7 @@ fn families_without_examples_inherit_base_policy_rules() {
     for word in ["nuclear (0)", "people (0)", "needs 30", "a guarantee 57", "--base"] {
         assert!(error.contains(word), "{error}");
     }
-    let mut base = Policy::first();
+    let mut base = Policy::initial();
     base.name = "base".to_owned();
     let learned = outcomes
         .learn(Some(base.clone()), &LearnOptions::default(), &no_progress)
@@ -213,8 +227,8 @@ fn families_without_examples_inherit_base_policy_rules() {
             .iter()
             .find(|base_rule| base_rule.family == rule.family)
             .unwrap();
-        let kept = learned.kept.contains(&rule.family.as_str());
-        assert_eq!(rule == before, kept, "{rule:?}");
+        let is_inherited = learned.kept.contains(&rule.family.as_str());
+        assert_eq!(rule == before, is_inherited, "{rule:?}");
     }
     let claims = learned.learned.claims;
     assert!(
@@ -234,7 +248,7 @@ fn malformed_file_error_reports_line_and_field() {
         (format!("{{\"container\":\"{}", "A".repeat(2 << 20)), 1, ""),
         ("\u{0}\u{1}".to_owned(), 1, ""),
     ] {
-        match outcomes(&text).unwrap_err() {
+        match parse_outcomes(&text).unwrap_err() {
             OutcomesError::Line {
                 line: actual_line,
                 field: actual_field,
@@ -247,7 +261,7 @@ fn malformed_file_error_reports_line_and_field() {
         }
     }
     assert!(matches!(
-        outcomes("").unwrap_err(),
+        parse_outcomes("").unwrap_err(),
         OutcomesError::NotRandom { found: 0, .. }
     ));
 }
@@ -264,7 +278,7 @@ fn rejects_small_effective_sample_size() {
         .unwrap();
     }
     assert!(matches!(
-        outcomes(&text).unwrap_err(),
+        parse_outcomes(&text).unwrap_err(),
         OutcomesError::Uneven { effective: 5, .. }
     ));
 }

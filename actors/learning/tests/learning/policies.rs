@@ -6,8 +6,8 @@ use std::sync::OnceLock;
 use portcullis_domain::evidence::{Modality, ThreatFamily};
 use portcullis_domain::policy::{Policy, Share, Tier};
 use portcullis_learning::evaluate::{FusionInput, FusionReport, fusion};
-use portcullis_learning::policy::{Labelled, LearnError, LearnOptions, Learned, learn, learn_in};
-use portcullis_learning::world::{Stratified, World};
+use portcullis_learning::policy::{LabelledSample, LearnError, LearnOptions, Learned, learn, learn_from_scenario};
+use portcullis_learning::world::{StratifiedSample, World};
 
 fn load_scenario(name: &str) -> World {
     let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../cluster-config/worlds");
@@ -25,7 +25,7 @@ fn evaluate_policy(world: &World, learned: &Learned, containers: u64) -> FusionR
 }
 
 fn train_policy(world: &World, containers: u64) -> Learned {
-    learn_in(world, containers, &LearnOptions::default(), &no_progress).unwrap()
+    learn_from_scenario(world, containers, &LearnOptions::default(), &no_progress).unwrap()
 }
 
 /// Returns the policy and report for the `calm` scenario, trained once and shared between tests.
@@ -41,33 +41,33 @@ fn calm_fixture() -> &'static (Learned, FusionReport) {
 #[test]
 fn calm_scenario_has_low_miss_rate_within_budgets() {
     let (learned, report) = calm_fixture();
-    let measure = &report.measure;
-    assert!(measure.missed.value <= 0.035, "{report:#?}");
+    let metrics = &report.measure;
+    assert!(metrics.missed.value <= 0.035, "{report:#?}");
     // Thresholds are fitted on a third of the samples. Those 16,000 compliant containers estimate a 10 % rate to within
     // 0.25 percentage points.
-    assert!(measure.needless_review.value <= 0.105, "{report:#?}");
-    assert!(measure.needless_exam.value <= 0.023, "{report:#?}");
-    assert!(measure.missed.value >= report.bayes_limit_missed.low, "{report:#?}");
+    assert!(metrics.needless_review.value <= 0.105, "{report:#?}");
+    assert!(metrics.needless_exam.value <= 0.023, "{report:#?}");
+    assert!(metrics.missed.value >= report.bayes_limit_missed.low, "{report:#?}");
     assert!((0.025..0.033).contains(&report.bayes_limit_missed.value), "{report:#?}");
     assert!(
-        measure.lane_minutes.mean < 5.0 && measure.stopped_early.value > 0.3,
+        metrics.lane_minutes.mean < 5.0 && metrics.stopped_early.value > 0.3,
         "{report:#?}"
     );
-    assert!(measure.ece < 0.01, "{report:#?}");
+    assert!(metrics.ece < 0.01, "{report:#?}");
     assert!(learned.report.families.values().all(|family| family.guarantee.enough));
 }
 
 #[test]
 fn claimed_error_rates_match_measured_rates() {
     let (_, report) = calm_fixture();
-    let measure = &report.measure;
-    let false_positive_rate = measure.needless_review.value + measure.needless_exam.value;
+    let metrics = &report.measure;
+    let false_positive_rate = metrics.needless_review.value + metrics.needless_exam.value;
     assert!(
-        (measure.claimed_missed.value - measure.missed.value).abs() <= 0.005,
+        (metrics.claimed_missed.value - metrics.missed.value).abs() <= 0.005,
         "{report:#?}"
     );
     assert!(
-        (measure.claimed_needless.value - false_positive_rate).abs() <= 0.005,
+        (metrics.claimed_needless.value - false_positive_rate).abs() <= 0.005,
         "{report:#?}"
     );
 }
@@ -107,7 +107,7 @@ fn naive_sum_underestimates_false_positives_with_correlated_sensors() {
         needless_exam: 0.01,
         ..LearnOptions::default()
     };
-    let learned = learn_in(&correlated, 60_000, &options, &no_progress).unwrap();
+    let learned = learn_from_scenario(&correlated, 60_000, &options, &no_progress).unwrap();
     let input = FusionInput {
         claims: Some(&learned.claims),
         needless_review: 0.04,
@@ -120,10 +120,10 @@ fn naive_sum_underestimates_false_positives_with_correlated_sensors() {
     assert!((naive.claimed_needless.value - 0.05).abs() < 0.005, "{report:#?}");
     assert!((false_positive_rate - 0.099).abs() < 0.006, "{report:#?}");
     // The trained policy accounts for the correlation.
-    let measure = &report.measure;
-    let false_positive_rate = measure.needless_review.value + measure.needless_exam.value;
+    let metrics = &report.measure;
+    let false_positive_rate = metrics.needless_review.value + metrics.needless_exam.value;
     assert!(
-        (measure.claimed_needless.value - false_positive_rate).abs() <= 0.006,
+        (metrics.claimed_needless.value - false_positive_rate).abs() <= 0.006,
         "{report:#?}"
     );
     assert!((false_positive_rate - 0.05).abs() < 0.006, "{report:#?}");
@@ -142,7 +142,7 @@ fn policy_and_report_are_determined_by_seed() {
         seed: 5,
         ..LearnOptions::default()
     };
-    let other = learn_in(&rush, 9_000, &options, &no_progress).unwrap();
+    let other = learn_from_scenario(&rush, 9_000, &options, &no_progress).unwrap();
     assert_ne!(first.policy.digest(), other.policy.digest());
 }
 
@@ -173,7 +173,7 @@ fn detects_drift_with_few_false_alarms() {
 
 #[test]
 fn drift_baselines_match_scenario_statistics() {
-    let watch = calm_fixture().0.policy.watch.as_ref().unwrap();
+    let drift_baseline = calm_fixture().0.policy.watch.as_ref().unwrap();
     // Scores are normal and weights are linear in the score. Without a threat, the sum over six families therefore has
     // mean -6 d'^2 / 2 and standard deviation 6 d' nats, at 4,343 milli-decibans per nat. The 2.6 % of containers with
     // threats shift both slightly.
@@ -182,7 +182,7 @@ fn drift_baselines_match_scenario_statistics() {
         (Modality::Radiography, 2.84),
         (Modality::Weighbridge, 1.0),
     ] {
-        let baseline = watch.weight(modality).unwrap();
+        let baseline = drift_baseline.weight_baseline(modality).unwrap();
         let (mean, deviation) = (-13_029.0 * d_prime * d_prime, 26_058.0 * d_prime);
         assert!(
             (f64::from(baseline.mean) - mean).abs() < 0.1 * deviation,
@@ -197,15 +197,29 @@ fn drift_baselines_match_scenario_statistics() {
             assert!((31_250..42_000).contains(&allowance), "{baseline:?}");
         }
     }
-    let unseen = watch.shares.iter().find(|chart| chart.share == Share::Unseen).unwrap();
-    assert!((9_000..13_000).contains(&unseen.ppm), "{unseen:?}");
+    let inconclusive = drift_baseline
+        .shares
+        .iter()
+        .find(|chart| chart.share == Share::Unseen)
+        .unwrap();
+    assert!((9_000..13_000).contains(&inconclusive.ppm), "{inconclusive:?}");
     // 1 % of scans are inconclusive. In a fifth of those, the other sensors (joint d' 1.75) indicate a threat:
     // Phi(-1.75 / 2).
-    let hiding = watch.shares.iter().find(|chart| chart.share == Share::Hiding).unwrap();
-    assert!((1_700..3_200).contains(&hiding.ppm), "{hiding:?}");
+    let suspected_shielding = drift_baseline
+        .shares
+        .iter()
+        .find(|chart| chart.share == Share::Hiding)
+        .unwrap();
+    assert!(
+        (1_700..3_200).contains(&suspected_shielding.ppm),
+        "{suspected_shielding:?}"
+    );
     // There are 12 CUSUM charts: two for each of four sensors, and one for each of four monitored rates.
-    assert_eq!(watch.limit, 13_997_833, "ln (12 x 100,000)");
-    assert_eq!((watch.device_tier, watch.port_tier), (Tier::Review, Tier::Review));
+    assert_eq!(drift_baseline.limit, 13_997_833, "ln (12 x 100,000)");
+    assert_eq!(
+        (drift_baseline.device_tier, drift_baseline.port_tier),
+        (Tier::Review, Tier::Review)
+    );
 }
 
 #[test]
@@ -236,15 +250,15 @@ fn drift_alarm_identifies_shift_from_training_scenario() {
         fusion(&input, &no_progress).drift
     };
     // First ten times as many inconclusive scans, then twice as many threats.
-    let unseen = alarm(&load_scenario("hidden"));
-    assert_eq!(unseen.alarm_by.as_deref(), Some("unseen rises"));
+    let inconclusive = alarm(&load_scenario("hidden"));
+    assert_eq!(inconclusive.alarm_by.as_deref(), Some("unseen rises"));
     let mut dangerous = load_scenario("calm");
     for share in &mut dangerous.threat_share {
         *share *= 2.0;
     }
     let base_rate = alarm(&dangerous);
     assert_eq!(base_rate.alarm_by.as_deref(), Some("examined rises"));
-    for drift in [unseen, base_rate] {
+    for drift in [inconclusive, base_rate] {
         assert!(
             drift.alarm_after.unwrap() < 6_000 && drift.false_alarms == 0,
             "{drift:?}"
@@ -284,24 +298,24 @@ fn report_json_has_expected_keys() {
 fn missing_claims_are_derived_from_calibration_table() {
     let (learned, _) = calm_fixture();
     let calm = load_scenario("calm");
-    let measure = fusion(&FusionInput::new(&calm, &learned.policy, 30_000, 3), &no_progress).measure;
+    let metrics = fusion(&FusionInput::new(&calm, &learned.policy, 30_000, 3), &no_progress).measure;
     assert!(
-        (measure.claimed_missed.value - measure.missed.value).abs() < 0.01,
-        "{measure:#?}"
+        (metrics.claimed_missed.value - metrics.missed.value).abs() < 0.01,
+        "{metrics:#?}"
     );
 }
 
-fn labelled(world: &World, containers: u64) -> Vec<Labelled> {
-    Stratified::new(world, containers, 24.0, 1)
+fn labelled_samples(world: &World, containers: u64) -> Vec<LabelledSample> {
+    StratifiedSample::new(world, containers, 24.0, 1)
         .iter()
-        .map(|drawn| Labelled {
+        .map(|sampled| LabelledSample {
             manifest: portcullis_domain::manifest::Manifest::default(),
-            evidence: drawn.container.evidence(world),
-            content: drawn.container.content,
+            evidence: sampled.container.evidence(world),
+            content: sampled.container.content,
             again: Vec::new(),
             hiding: None,
-            weight: drawn.weight,
-            at: drawn.container.at(),
+            weight: sampled.weight,
+            at: sampled.container.at(),
         })
         .collect()
 }
@@ -310,10 +324,10 @@ fn labelled(world: &World, containers: u64) -> Vec<Labelled> {
 fn rejects_small_sample_and_gives_no_guarantee_without_positives() {
     let calm = load_scenario("calm");
     let options = LearnOptions::default();
-    let error = learn(&labelled(&calm, 200), &options, &no_progress).unwrap_err();
+    let error = learn(&labelled_samples(&calm, 200), &options, &no_progress).unwrap_err();
     assert!(matches!(error, LearnError::TooFew { .. }), "{error}");
     // Keep only narcotics, so the other families have no positives.
-    let mut samples = labelled(&calm, 6_000);
+    let mut samples = labelled_samples(&calm, 6_000);
     samples.retain(|sample| sample.content.is_none_or(|family| family == ThreatFamily::Narcotics));
     let learned = learn(&samples, &options, &no_progress).unwrap();
     let nuclear = &learned.report.families["nuclear"].guarantee;
@@ -336,19 +350,20 @@ fn prioritised_guarantee_holds_at_cost_of_more_reviews() {
         guarantee_first: true,
         ..LearnOptions::default()
     };
-    let learned = learn_in(&hidden, 30_000, &options, &no_progress).unwrap();
+    let learned = learn_from_scenario(&hidden, 30_000, &options, &no_progress).unwrap();
     assert!(learned.report.families.values().all(|family| family.guarantee.holds));
-    let measure = evaluate_policy(&hidden, &learned, 20_000).measure;
-    assert!(measure.missed.low <= 0.05, "{measure:#?}");
-    assert!((0.12..0.30).contains(&measure.needless_review.value), "{measure:#?}");
-    assert!(measure.claimed_missed.agrees_with(&measure.missed), "{measure:#?}");
+    let metrics = evaluate_policy(&hidden, &learned, 20_000).measure;
+    assert!(metrics.missed.low <= 0.05, "{metrics:#?}");
+    assert!((0.12..0.30).contains(&metrics.needless_review.value), "{metrics:#?}");
+    assert!(metrics.claimed_missed.agrees_with(&metrics.missed), "{metrics:#?}");
 }
 
 #[test]
 fn error_names_invalid_option_or_sample() {
-    let samples = labelled(&load_scenario("calm"), 3_000);
-    let error_for =
-        |options: &LearnOptions, samples: &[Labelled]| learn(samples, options, &no_progress).unwrap_err().to_string();
+    let samples = labelled_samples(&load_scenario("calm"), 3_000);
+    let error_for = |options: &LearnOptions, samples: &[LabelledSample]| {
+        learn(samples, options, &no_progress).unwrap_err().to_string()
+    };
     let default = LearnOptions::default;
     assert!(
         error_for(
@@ -370,18 +385,18 @@ fn error_names_invalid_option_or_sample() {
         )
         .contains("needless")
     );
-    let never = LearnOptions {
+    let infinite_interval = LearnOptions {
         false_alarm_every: f64::INFINITY,
         ..default()
     };
-    assert!(error_for(&never, &samples).contains("false_alarm_every"));
+    assert!(error_for(&infinite_interval, &samples).contains("false_alarm_every"));
     let mut invalid = samples.clone();
     invalid[7].weight = f64::NAN;
     assert!(error_for(&default(), &invalid).contains("sample 7"));
     invalid.clone_from(&samples);
     invalid[9].evidence[0].steps.clear();
     assert!(error_for(&default(), &invalid).contains("sample 9"));
-    let mut base = Policy::first();
+    let mut base = Policy::initial();
     base.passes_max = 0;
     assert!(error_for(&LearnOptions { base, ..default() }, &samples).contains("passes_max"));
 }
@@ -389,7 +404,7 @@ fn error_names_invalid_option_or_sample() {
 /// `cargo test -p portcullis-learning policies -- --ignored --nocapture`
 #[test]
 #[ignore = "manual: takes a minute; counts false alarms in a million containers without drift"]
-fn false_alarms_of_a_million_containers() {
+fn false_alarm_rate_holds_over_a_million_containers() {
     let (learned, _) = calm_fixture();
     let world = load_scenario("calm");
     eprintln!("{:#?}", learned.policy.watch);

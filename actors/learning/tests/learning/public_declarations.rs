@@ -4,7 +4,7 @@
 use std::path::PathBuf;
 
 use portcullis_detectors::risk::DeclaredItem;
-use portcullis_learning::risk::{Record, TrainOptions, measure, read_records, train};
+use portcullis_learning::risk::{Record, TrainOptions, evaluate_model, read_records, train};
 use portcullis_learning::selection::{self, Pattern, Settings};
 
 fn load(name: &str) -> Option<Vec<Record>> {
@@ -33,7 +33,7 @@ fn model_ranks_well_and_is_calibrated_on_next_quarter() {
         ..Default::default()
     };
     let model = train(&year, &options, &|_, _| {}).unwrap();
-    let report = measure(&model, &quarter, 0.0, 1);
+    let report = evaluate_model(&model, &quarter, 0.0, 1);
     assert!(report.auc >= 0.80, "{report:?}");
     assert!(report.precision_at["5"].value >= 0.75, "{report:?}");
     assert!(report.ece.value <= 0.03, "{report:?}");
@@ -58,7 +58,7 @@ fn model_ranks_well_and_is_calibrated_on_next_quarter() {
             ..record.clone()
         })
         .collect();
-    let report = measure(&model, &unseen, 0.0, 1);
+    let report = evaluate_model(&model, &unseen, 0.0, 1);
     assert!(report.auc >= 0.65, "{report:?}");
 }
 
@@ -98,8 +98,8 @@ fn selection_meets_budget_beats_random_and_estimates_fraud_rate() {
     let coverage = &budget.coverage;
     assert!(coverage.weighted >= 3 && coverage.sample >= 3, "{coverage:?}");
 
-    let changed = &budget.new_pattern;
+    let with_pattern = &budget.new_pattern;
     let [random, fixed, adaptive] =
-        [&changed.random, &changed.fixed, &changed.adaptive].map(|run| run.late_pattern_recall.unwrap());
-    assert!(adaptive.low > random.high.max(fixed.high), "{changed:?}");
+        [&with_pattern.random, &with_pattern.fixed, &with_pattern.adaptive].map(|run| run.late_pattern_recall.unwrap());
+    assert!(adaptive.low > random.high.max(fixed.high), "{with_pattern:?}");
 }

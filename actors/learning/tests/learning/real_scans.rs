@@ -8,7 +8,7 @@ use std::ops::Range;
 use std::path::PathBuf;
 
 use portcullis_detectors::Interpretation;
-use portcullis_detectors::radiography::{ImageWeighing, RadiographyInterpreter};
+use portcullis_detectors::radiography::{ImageScoring, RadiographyInterpreter};
 use portcullis_domain::evidence::{Ability, ThreatFamily};
 use portcullis_domain::finding::FindingCode;
 use portcullis_domain::manifest::Manifest;
@@ -20,10 +20,10 @@ use portcullis_simulator::PixelBox;
 use rand_chacha::ChaCha8Rng;
 use rand_chacha::rand_core::{Rng as _, SeedableRng as _};
 
-use crate::imaging::{has_finding, interpret, is_held, marks, shipped_model};
+use crate::imaging::{has_finding, interpret, is_held, marked_regions, shipped_model};
 
 /// File names end in a counter. A gap larger than this starts a new shipment.
-const SHIPMENT_STEP: u32 = 16;
+const SHIPMENT_COUNTER_GAP: u32 = 16;
 /// Mass attenuation coefficient at 6 MV, in cm²/g.
 const ATTENUATION: f64 = 0.035;
 
@@ -33,7 +33,7 @@ struct RealScan {
 }
 
 /// Loads the held-out scans from the named sets.
-fn held_out(sets: &[&str]) -> Option<Vec<RealScan>> {
+fn load_held_out(sets: &[&str]) -> Option<Vec<RealScan>> {
     let folder = std::env::var_os("PORTCULLIS_TEST_DATA").map(|root| PathBuf::from(root).join("scans"));
     let Some(folder) = folder.filter(|folder| folder.join("labels.csv").exists()) else {
         portcullis_test_support::Missing::OutsideData.skip("scans/labels.csv");
@@ -46,7 +46,7 @@ fn held_out(sets: &[&str]) -> Option<Vec<RealScan>> {
     rows.retain(|row| {
         let name = row["file"].trim_end_matches(".jpg");
         let counter = u32::from_str_radix(&name[name.len() - 6..], 16).unwrap();
-        shipment += u32::from(std::mem::replace(&mut last, counter).abs_diff(counter) > SHIPMENT_STEP);
+        shipment += u32::from(std::mem::replace(&mut last, counter).abs_diff(counter) > SHIPMENT_COUNTER_GAP);
         shipment.is_multiple_of(3) && sets.contains(&row["set"].as_str())
     });
     let read = |row: &BTreeMap<String, String>| {
@@ -68,8 +68,8 @@ fn held_out(sets: &[&str]) -> Option<Vec<RealScan>> {
 }
 
 impl RealScan {
-    fn run_interpreter(&self, model: &ImageWeighing) -> RadiographyInterpreter {
-        let mut interpreter = RadiographyInterpreter::new().weighed_by(model.clone());
+    fn run_interpreter(&self, model: &ImageScoring) -> RadiographyInterpreter {
+        let mut interpreter = RadiographyInterpreter::new().with_scoring(model.clone());
         self.strips.iter().for_each(|strip| _ = interpreter.push_strip(strip));
         interpreter.finish();
         interpreter
@@ -81,19 +81,19 @@ struct Trial(Interpretation, bool);
 
 impl Trial {
     fn new(result: Interpretation, object: &PixelBox) -> Self {
-        let marked = marks(&result).iter().any(|mark| mark.overlaps(object));
+        let marked = marked_regions(&result).iter().any(|mark| mark.overlaps(object));
         Self(result, marked)
     }
 
-    fn is_found(&self) -> bool {
+    fn is_detected(&self) -> bool {
         self.1 && is_held(&self.0)
     }
 }
 
 /// Prints the share of true outcomes with its confidence interval, and returns the share.
-fn rate(name: &str, outcomes: impl Iterator<Item = bool>) -> f64 {
+fn report_rate(name: &str, outcomes: impl Iterator<Item = bool>) -> f64 {
     let (count, total) = outcomes.fold((0, 0), |(count, total), hit| (count + u64::from(hit), total + 1));
-    let Estimate { value, low, high } = Estimate::of(count, total);
+    let Estimate { value, low, high } = Estimate::from_counts(count, total);
     eprintln!(
         "{name}: {count} of {total} ({:.0} to {:.0} %)",
         100.0 * low,
@@ -105,9 +105,9 @@ fn rate(name: &str, outcomes: impl Iterator<Item = bool>) -> f64 {
 /// Prints the false positive and detection rates at several thresholds on the narcotics weight.
 fn print_roc_curve(compliant: &[Interpretation], trials: &[Trial]) {
     for decibans in [1, 6, 12, 18] {
-        let above = |result: &Interpretation| result.weights.of(ThreatFamily::Narcotics) >= 1_000 * decibans;
-        rate(&format!("  from {decibans} dB, compliant"), compliant.iter().map(above));
-        rate(
+        let above = |result: &Interpretation| result.weights.for_family(ThreatFamily::Narcotics) >= 1_000 * decibans;
+        report_rate(&format!("  from {decibans} dB, compliant"), compliant.iter().map(above));
+        report_rate(
             &format!("  from {decibans} dB, found"),
             trials.iter().map(|trial| trial.1 && above(&trial.0)),
         );
@@ -115,13 +115,13 @@ fn print_roc_curve(compliant: &[Interpretation], trials: &[Trial]) {
 }
 
 /// Adds a row-dependent areal mass, in g/cm², and requantises the pixels to 8 bits.
-fn darken(strips: &mut [ImageStrip], part: &PixelBox, areal: impl Fn(u32) -> f64) {
+fn darken(strips: &mut [ImageStrip], region: &PixelBox, areal_mass: impl Fn(u32) -> f64) {
     let level = f64::from(TRANSMISSION_FULL) / 255.0;
-    let transmission = Vec::from_iter(part.rows.clone().map(|row| (-ATTENUATION * areal(row)).exp()));
+    let transmission = Vec::from_iter(region.rows.clone().map(|row| (-ATTENUATION * areal_mass(row)).exp()));
     for strip in strips {
         let columns = (strip.first_column..).zip(strip.energies[0].pixels.chunks_exact_mut(strip.height as usize));
-        for (_, pixels) in columns.filter(|(column, _)| part.columns.contains(column)) {
-            for (pixel, transmission) in pixels[part.rows.start as usize..].iter_mut().zip(&transmission) {
+        for (_, pixels) in columns.filter(|(column, _)| region.columns.contains(column)) {
+            for (pixel, transmission) in pixels[region.rows.start as usize..].iter_mut().zip(&transmission) {
                 *pixel = ((f64::from(*pixel) * transmission / level).round() * level) as u16;
             }
         }
@@ -132,11 +132,11 @@ fn darken(strips: &mut [ImageStrip], part: &PixelBox, areal: impl Fn(u32) -> f64
 #[ignore = "slow: statistics"]
 fn slabs_in_the_air_ducts_of_real_reefers_are_found_with_and_without_a_load() {
     const AREAL_MASSES: [f64; 4] = [20.0, 30.0, 50.0, 90.0];
-    let Some(reefers) = held_out(&["empty_reefer"]) else {
+    let Some(reefers) = load_held_out(&["empty_reefer"]) else {
         return;
     };
-    let (model, mut random) = (shipped_model(), ChaCha8Rng::seed_from_u64(1));
-    let mut between = |low: f64, high: f64| low + (high - low) * f64::from(random.next_u32()) / f64::from(u32::MAX);
+    let (model, mut rng) = (shipped_model(), ChaCha8Rng::seed_from_u64(1));
+    let mut between = |low: f64, high: f64| low + (high - low) * f64::from(rng.next_u32()) / f64::from(u32::MAX);
     let (mut compliant, mut trials) = (Vec::new(), Vec::new());
     for mut real in reefers {
         let outline = real.run_interpreter(&model).outline(&real.manifest).unwrap();
@@ -144,7 +144,7 @@ fn slabs_in_the_air_ducts_of_real_reefers_are_found_with_and_without_a_load() {
         let (end, floor) = outline.boxes[0][corner];
         let [column_mm, row_mm] = [real.strips[0].column_um, real.strips[0].row_um].map(|um| f64::from(um) / 1e3);
         // Converts millimetres from the front wall and above the floor to a pixel box.
-        let part = |depths: Range<f64>, heights: Range<f64>| {
+        let region = |depths: Range<f64>, heights: Range<f64>| {
             let [a, b] = [depths.start, depths.end].map(|mm| (f64::from(end) + inwards * mm / column_mm) as u32);
             PixelBox {
                 columns: a.min(b)..a.max(b),
@@ -154,7 +154,7 @@ fn slabs_in_the_air_ducts_of_real_reefers_are_found_with_and_without_a_load() {
         let behind_unit = f64::from(outline.reefer_unit.unwrap()[5 - corner].0.abs_diff(end)) * column_mm;
         for laden in [false, true] {
             if laden {
-                let load = part(behind_unit - 40.0..11_900.0, 0.0..between(1_400.0, 2_200.0));
+                let load = region(behind_unit - 40.0..11_900.0, 0.0..between(1_400.0, 2_200.0));
                 // A fan beam gives a load a soft upper edge.
                 darken(&mut real.strips, &load, |row| {
                     (f64::from(row - load.rows.start) * row_mm / 6.0).min(100.0)
@@ -162,12 +162,12 @@ fn slabs_in_the_air_ducts_of_real_reefers_are_found_with_and_without_a_load() {
                 real.manifest.empty = false;
             }
             compliant.push(interpret(&real.strips, &real.manifest, &model));
-            for areal in AREAL_MASSES {
+            for areal_mass in AREAL_MASSES {
                 // Place the slab at the reefer unit's nominal depth, or less if the truck's speed compressed the unit
                 // in the image.
                 let (back, bottom) = (between(420.0, 460.0).min(behind_unit - 60.0), between(0.0, 150.0));
-                let slab = part(back - between(50.0, 150.0)..back, bottom..between(600.0, 1_200.0));
-                let bricks: [f64; 8] = std::array::from_fn(|_| areal * between(0.7, 1.3));
+                let slab = region(back - between(50.0, 150.0)..back, bottom..between(600.0, 1_200.0));
+                let bricks: [f64; 8] = std::array::from_fn(|_| areal_mass * between(0.7, 1.3));
                 let mut strips = real.strips.clone();
                 darken(&mut strips, &slab, |row| {
                     bricks[(f64::from(row) * row_mm / 150.0) as usize % bricks.len()]
@@ -177,22 +177,22 @@ fn slabs_in_the_air_ducts_of_real_reefers_are_found_with_and_without_a_load() {
         }
     }
     for (laden, name) in ["empty", "with a projected load"].into_iter().enumerate() {
-        let held = rate(
+        let held = report_rate(
             &format!("compliant reefers held, {name}"),
             compliant.iter().skip(laden).step_by(2).map(is_held),
         );
         let subset = trials.chunks(AREAL_MASSES.len()).skip(laden).step_by(2).flatten();
-        let found = rate(&format!("slabs found, {name}"), subset.map(Trial::is_found));
+        let found = report_rate(&format!("slabs found, {name}"), subset.map(Trial::is_detected));
         assert!(held <= 0.1 && found >= 0.8);
     }
-    for (index, areal) in AREAL_MASSES.into_iter().enumerate() {
-        rate(
-            &format!("  of {areal} g/cm2"),
+    for (index, areal_mass) in AREAL_MASSES.into_iter().enumerate() {
+        report_rate(
+            &format!("  of {areal_mass} g/cm2"),
             trials
                 .iter()
                 .skip(index)
                 .step_by(AREAL_MASSES.len())
-                .map(Trial::is_found),
+                .map(Trial::is_detected),
         );
     }
     print_roc_curve(&compliant, &trials);
@@ -201,7 +201,7 @@ fn slabs_in_the_air_ducts_of_real_reefers_are_found_with_and_without_a_load() {
 #[test]
 #[ignore = "slow: statistics"]
 fn detects_objects_in_penetrable_loads_with_few_false_positives() {
-    let Some(loads) = held_out(&["laden"]) else { return };
+    let Some(loads) = load_held_out(&["laden"]) else { return };
     let model = shipped_model();
     let [mut penetrated, mut opaque] = [(); 2].map(|()| (Vec::new(), Vec::new()));
     for (seed, real) in (0..).zip(&loads) {
@@ -226,11 +226,14 @@ fn detects_objects_in_penetrable_loads_with_few_false_positives() {
         }
     }
     eprintln!("opaque loads, all held: {} of {}", opaque.0.len(), loads.len());
-    rate("objects marked in opaque loads", opaque.1.iter().map(Trial::is_found));
-    let held = rate("compliant penetrated loads held", penetrated.0.iter().map(is_held));
-    let found = rate(
+    report_rate(
+        "objects marked in opaque loads",
+        opaque.1.iter().map(Trial::is_detected),
+    );
+    let held = report_rate("compliant penetrated loads held", penetrated.0.iter().map(is_held));
+    let found = report_rate(
         "objects found in penetrated loads",
-        penetrated.1.iter().map(Trial::is_found),
+        penetrated.1.iter().map(Trial::is_detected),
     );
     print_roc_curve(&penetrated.0, &penetrated.1);
     assert!(held <= 0.1 && found >= 0.45);
@@ -239,22 +242,22 @@ fn detects_objects_in_penetrable_loads_with_few_false_positives() {
 #[test]
 #[ignore = "slow: statistics"]
 fn real_empty_containers_are_released_alone_and_in_pairs() {
-    let (Some(singles), Some(pairs)) = (held_out(&["empty", "empty_reefer"]), held_out(&["two"])) else {
+    let (Some(singles), Some(pairs)) = (load_held_out(&["empty", "empty_reefer"]), load_held_out(&["two"])) else {
         return;
     };
     let model = shipped_model();
     let alone = singles
         .iter()
         .map(|real| is_held(&interpret(&real.strips, &real.manifest, &model)));
-    let alone = rate("compliant empty containers held", alone);
+    let alone = report_rate("compliant empty containers held", alone);
     let twins = Vec::from_iter(
         pairs
             .iter()
             .flat_map(|real| real.run_interpreter(&model).interpret_twins(&real.manifest).unwrap()),
     );
-    rate("containers of pairs held", twins.iter().map(is_held));
+    report_rate("containers of pairs held", twins.iter().map(is_held));
     let is_whole = |result: &&Interpretation| !has_finding(result, FindingCode::ColumnsMissing);
-    let paired = rate(
+    let paired = report_rate(
         "  of those with both ends in the image",
         twins.iter().filter(is_whole).map(is_held),
     );

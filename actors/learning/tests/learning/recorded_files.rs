@@ -56,7 +56,7 @@ fn screen_image(bytes: &[u8]) -> (Tier, String) {
         ..ScreeningInput::default()
     };
     input.manifest.size_type = "45G1".into();
-    let result = screen(&Policy::first(), &LearnedModels::none(), &input, Timestamp(1));
+    let result = screen(&Policy::initial(), &LearnedModels::none(), &input, Timestamp(1));
     (result.verdict.tier, format!("{:?}", result.evidence[0].findings))
 }
 
@@ -114,14 +114,14 @@ fn a_coloured_area_cannot_cover_a_threat() {
 fn caption_bar_at_any_edge_is_cropped_and_reported() {
     let (plain, original) = (decoded(THREAT_SCAN).into_luma8(), Scan::read(THREAT_SCAN).unwrap());
     assert_eq!(original.prelude(), []);
-    for (left, top, wider, higher, level, edge) in [
+    for (left, top, extra_width, extra_height, level, edge) in [
         (0, 30, 0, 30, 0, "top"),
         (0, 0, 0, 24, 90, "bottom"),
         (50, 0, 50, 0, 0, "left"),
         (0, 0, 50, 0, 128, "right"),
     ] {
         let is_text = |x: u32, y: u32| (8..16).contains(&(x % 50)) && (8..16).contains(&(y % 28));
-        let mut image = GrayImage::from_fn(plain.width() + wider, plain.height() + higher, |x, y| {
+        let mut image = GrayImage::from_fn(plain.width() + extra_width, plain.height() + extra_height, |x, y| {
             Luma([if is_text(x, y) { 255 } else { level }])
         });
         image::imageops::replace(&mut image, &plain, left, top);
@@ -158,12 +158,12 @@ proptest! {
         let image = GrayImage::from_fn(width, height, |x, y| Luma([255 - ((x * 7 + y * 13) % 8) as u8]));
         let file = encoded(image, format);
         prop_assert_eq!(Scan::read(&file).unwrap().prelude(), []);
-        let is_refused = |bytes: &[u8]| Scan::read(bytes) == Err(ScanError::SeveralImages);
+        let is_rejected = |bytes: &[u8]| Scan::read(bytes) == Err(ScanError::SeveralImages);
         let is_reported = |bytes: &[u8]| Scan::read(bytes).is_ok_and(|scan| !scan.prelude().is_empty());
         let appended = [&file[..], &vec![0; padding], &file].concat();
-        prop_assert!(is_refused(&appended) || (padding > 0 && is_reported(&appended)));
+        prop_assert!(is_rejected(&appended) || (padding > 0 && is_reported(&appended)));
         if format == ImageFormat::Tiff {
-            prop_assert!(is_refused(&with_second_page(&file, 0)) && is_refused(&with_second_page(&file, 2)));
+            prop_assert!(is_rejected(&with_second_page(&file, 0)) && is_rejected(&with_second_page(&file, 2)));
             prop_assert!(is_reported(&with_second_page(&file, 1)));
         } else {
             prop_assert!(is_reported(&[&file[..], b"vendor data"].concat()));

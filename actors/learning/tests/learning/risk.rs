@@ -4,7 +4,7 @@ use std::cell::Cell;
 
 use portcullis_detectors::risk::{DeclaredItem, RiskModel};
 use portcullis_domain::codec::{from_bytes, to_bytes};
-use portcullis_learning::risk::{Record, TrainError, TrainOptions, evaluate, train, train_with};
+use portcullis_learning::risk::{Record, TrainError, TrainOptions, evaluate, train, train_with_validation};
 use proptest::prelude::*;
 use rand_chacha::ChaCha8Rng;
 use rand_chacha::rand_core::SeedableRng as _;
@@ -13,14 +13,14 @@ use rand_chacha::rand_core::SeedableRng as _;
 /// accounts for all critical fraud.
 fn synthetic_records(rows: usize, seed: u64) -> Vec<Record> {
     let mut rng = ChaCha8Rng::seed_from_u64(seed);
-    let mut below = |limit: u32| rng.next_u32() % limit;
+    let mut random_below = |limit: u32| rng.next_u32() % limit;
     (0..rows)
         .map(|row| {
-            let origin = ["CN", "US", "DE", "VN"][below(4) as usize];
-            let hs6 = format!("{:02}0{:03}", 1 + below(6), below(40));
-            let declarant = format!("D{}", below(30));
-            let (price, net_mass_g) = (u64::from(1 + below(1_000_000)), u64::from(below(50_000)));
-            let critical = declarant == "D7" && below(10) < 3;
+            let origin = ["CN", "US", "DE", "VN"][random_below(4) as usize];
+            let hs6 = format!("{:02}0{:03}", 1 + random_below(6), random_below(40));
+            let declarant = format!("D{}", random_below(30));
+            let (price, net_mass_g) = (u64::from(1 + random_below(1_000_000)), u64::from(random_below(50_000)));
+            let critical = declarant == "D7" && random_below(10) < 3;
             let chance = match (origin, hs6.starts_with("03"), price < 500_000) {
                 ("CN", true, true) => 90,
                 ("CN", true, false) => 40,
@@ -29,13 +29,13 @@ fn synthetic_records(rows: usize, seed: u64) -> Vec<Record> {
             Record {
                 id: row.to_string(),
                 date: "2020-01-01".to_owned(),
-                fraud: critical || below(100) < chance,
+                fraud: critical || random_below(100) < chance,
                 critical,
                 item: DeclaredItem {
                     origin: origin.to_owned(),
                     hs6,
                     declarant,
-                    importer: format!("I{}", below(2_000)),
+                    importer: format!("I{}", random_below(2_000)),
                     price,
                     net_mass_g,
                     ..Default::default()
@@ -73,9 +73,9 @@ fn model_is_determined_by_seed() {
 #[test]
 fn serialization_round_trip_preserves_scores() {
     let model = model();
-    let read: RiskModel = from_bytes(&to_bytes(&model)).unwrap();
+    let decoded: RiskModel = from_bytes(&to_bytes(&model)).unwrap();
     for record in synthetic_records(200, 9) {
-        assert_eq!(read.score(&record.item), model.score(&record.item));
+        assert_eq!(decoded.score(&record.item), model.score(&record.item));
     }
 }
 
@@ -153,11 +153,11 @@ fn model_ranks_well_and_is_calibrated_on_held_out_data() {
 
 #[test]
 fn report_is_deterministic_except_for_timings() {
-    let report = |valid: Option<&[Record]>| {
+    let report = |validation: Option<&[Record]>| {
         let mut report = evaluate(
             &synthetic_records(2_000, 1),
             &synthetic_records(500, 2),
-            valid,
+            validation,
             &fast_options(),
             &|_, _| {},
         )
@@ -244,7 +244,7 @@ fn rejects_small_or_single_class_data() {
     compliant.iter_mut().for_each(|record| record.fraud = false);
     let error = error_for(&compliant);
     assert!(error.to_string().contains("0 of them fraud"), "{error}");
-    let validation_error = train_with(
+    let validation_error = train_with_validation(
         &synthetic_records(2_000, 1),
         &synthetic_records(50, 2),
         &fast_options(),

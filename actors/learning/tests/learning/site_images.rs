@@ -4,7 +4,7 @@ use std::path::PathBuf;
 use std::sync::{Arc, OnceLock};
 
 use portcullis_detectors::radiography::{
-    Bounds, ImageModel, ImageWeighing, RadiographyInterpreter, Signature, View, declared_heading,
+    Bounds, ImageModel, ImageScoring, LoadSignature, RadiographyInterpreter, View, declared_heading,
 };
 use portcullis_detectors::{Interpretation, LearnedModel};
 use portcullis_domain::codec::to_bytes;
@@ -17,7 +17,7 @@ use portcullis_domain::version::Version;
 use portcullis_learning::projection::{Shape, project};
 use portcullis_learning::scan_file::{Geometry, Scan};
 use portcullis_learning::site_images::{Examples, SiteError, train};
-use portcullis_simulator::{Condition, Outfit, PortOptions, PortPlan, ReadingSource, Visit};
+use portcullis_simulator::{PortOptions, PortPlan, ReadingSource, ScanCondition, SensorSet, Visit};
 use rand_chacha::ChaCha8Rng;
 use rand_chacha::rand_core::{Rng as _, SeedableRng as _};
 
@@ -41,8 +41,8 @@ struct Site {
 }
 
 impl CompliantScan {
-    fn simulate(visit: &Visit, condition: Condition) -> Self {
-        let source = ReadingSource::new(SEED, Outfit::Full).with_condition(condition);
+    fn simulate(visit: &Visit, condition: ScanCondition) -> Self {
+        let source = ReadingSource::new(SEED, SensorSet::Full).with_condition(condition);
         let readings = source.readings(Modality::Radiography, visit);
         let strips = readings.filter_map(|(_, content)| match content {
             ReadingContent::ImageStrip(strip) => Some(strip),
@@ -68,7 +68,7 @@ impl CompliantScan {
     }
 }
 
-fn site() -> &'static Site {
+fn trained_site() -> &'static Site {
     static SITE: OnceLock<Site> = OnceLock::new();
     SITE.get_or_init(|| {
         let mut options = PortOptions::for_terminal("T1").unwrap();
@@ -87,10 +87,20 @@ fn site() -> &'static Site {
                 .take(SCANS_PER_HEADING.1)
                 .enumerate()
             {
-                let (scan, shipment) = (CompliantScan::simulate(visit, Condition::Plain), u64::from(visit.index));
+                let (scan, shipment) = (
+                    CompliantScan::simulate(visit, ScanCondition::Plain),
+                    u64::from(visit.index),
+                );
                 if index < SCANS_PER_HEADING.0 {
                     examples.push(
-                        Examples::of(&scan.strips, scan.manifest(), shipment, NOMINAL_SCAN_COUNT, shipment).unwrap(),
+                        Examples::from_compliant_scan(
+                            &scan.strips,
+                            scan.manifest(),
+                            shipment,
+                            NOMINAL_SCAN_COUNT,
+                            shipment,
+                        )
+                        .unwrap(),
                     );
                 } else {
                     held_out.push(scan);
@@ -116,7 +126,7 @@ fn train_model(examples: &[&Examples]) -> Arc<ImageModel> {
 }
 
 fn interpret_view(view: View, model: &Arc<ImageModel>, strips: &[ImageStrip], manifest: &Manifest) -> Interpretation {
-    let mut interpreter = RadiographyInterpreter::seen_from(view).weighed_by(ImageWeighing::Learned(model.clone()));
+    let mut interpreter = RadiographyInterpreter::for_view(view).with_scoring(ImageScoring::Learned(model.clone()));
     for strip in strips {
         interpreter.push_strip(strip);
     }
@@ -128,13 +138,13 @@ fn interpret(model: &Arc<ImageModel>, strips: &[ImageStrip], manifest: &Manifest
     interpret_view(View::Side, model, strips, manifest)
 }
 
-fn detail(result: &Interpretation, code: FindingCode) -> Option<&str> {
+fn finding_detail(result: &Interpretation, code: FindingCode) -> Option<&str> {
     let found = result.findings.iter().find(|finding| finding.code == code);
     found.map(|finding| finding.detail.as_str())
 }
 
-fn first_mark_is_on(result: &Interpretation, object: Bounds) -> bool {
-    detail(result, FindingCode::DensityAnomaly).is_some_and(|mark| {
+fn first_mark_overlaps(result: &Interpretation, object: Bounds) -> bool {
+    finding_detail(result, FindingCode::DensityAnomaly).is_some_and(|mark| {
         let numbers = mark
             .split_once("(pixels ")
             .unwrap()
@@ -157,17 +167,17 @@ fn count_detected(
     let is_found = |shape: &Shape| {
         let projected = project(strips, manifest, *shape, seed).unwrap();
         let result = interpret(model, &projected.strips, manifest);
-        result.weights.of(ThreatFamily::Narcotics) > threshold && first_mark_is_on(&result, projected.bounds)
+        result.weights.for_family(ThreatFamily::Narcotics) > threshold && first_mark_overlaps(&result, projected.bounds)
     };
     Shape::TESTING.into_iter().filter(is_found).count()
 }
 
 /// Builds a featureless load of 6 by 2.4 m. `pixel` maps a standard normal sample to a pixel value.
 fn uniform_load(pixel: impl Fn(f64) -> u16) -> ImageStrip {
-    let mut random = ChaCha8Rng::seed_from_u64(SEED);
+    let mut rng = ChaCha8Rng::seed_from_u64(SEED);
     let mut normal = || {
         (0..12)
-            .map(|_| f64::from(random.next_u32()) / f64::from(u32::MAX))
+            .map(|_| f64::from(rng.next_u32()) / f64::from(u32::MAX))
             .sum::<f64>()
             - 6.0
     };
@@ -249,7 +259,7 @@ fn rejects_invalid_strips() {
     ] {
         assert_eq!(project(&strips, &manifest, Shape::Bags, 1), None);
         assert_eq!(
-            Examples::of(&strips, &manifest, 1, 30, 1).unwrap_err(),
+            Examples::from_compliant_scan(&strips, &manifest, 1, 30, 1).unwrap_err(),
             SiteError::NoContainer
         );
     }
@@ -257,8 +267,8 @@ fn rejects_invalid_strips() {
 
 #[test]
 fn training_fails_on_too_few_shipments_or_opaque_loads() {
-    let black = |shipment| {
-        Examples::of(
+    let opaque_scan = |shipment| {
+        Examples::from_compliant_scan(
             &[uniform_load(|_| 0)],
             &Manifest::default(),
             shipment,
@@ -268,14 +278,14 @@ fn training_fails_on_too_few_shipments_or_opaque_loads() {
         .unwrap()
     };
     let error = |examples: [Examples; 3]| train(&examples.each_ref(), "", 1, &|_, _| ()).unwrap_err();
-    assert_eq!(error([1, 1, 2].map(black)), SiteError::TooFew(2));
-    assert_eq!(error([1, 2, 3].map(black)), SiteError::Invisible);
+    assert_eq!(error([1, 1, 2].map(opaque_scan)), SiteError::TooFew(2));
+    assert_eq!(error([1, 2, 3].map(opaque_scan)), SiteError::Invisible);
 }
 
 #[test]
 #[ignore = "slow: statistics"]
 fn detects_and_marks_unseen_shapes_in_held_out_shipments() {
-    let Site { model, held_out, .. } = site();
+    let Site { model, held_out, .. } = trained_site();
     let results = held_out
         .iter()
         .map(|scan| interpret(model, &scan.strips, scan.manifest()));
@@ -283,18 +293,18 @@ fn detects_and_marks_unseen_shapes_in_held_out_shipments() {
     assert!(
         results
             .iter()
-            .all(|result| detail(result, FindingCode::ModelAbstained).is_none()),
+            .all(|result| finding_detail(result, FindingCode::ModelAbstained).is_none()),
         "{results:?}"
     );
     assert!(
         results
             .iter()
-            .all(|result| result.weights.of(ThreatFamily::Nuclear) < 3_000),
+            .all(|result| result.weights.for_family(ThreatFamily::Nuclear) < 3_000),
         "{results:?}"
     );
     let max_compliant_weight = results
         .iter()
-        .map(|result| result.weights.of(ThreatFamily::Narcotics))
+        .map(|result| result.weights.for_family(ThreatFamily::Narcotics))
         .max()
         .unwrap();
     let counts = (0..)
@@ -307,16 +317,16 @@ fn detects_and_marks_unseen_shapes_in_held_out_shipments() {
 #[test]
 #[ignore = "slow: statistics"]
 fn site_model_is_small_requires_version_3_and_handles_corruption() {
-    let bytes = to_bytes(&*site().model);
+    let bytes = to_bytes(&*trained_site().model);
     assert!(bytes.len() < MODEL_BYTES_MAX / 4);
-    assert_eq!(LearnedModel::read(&bytes).unwrap().since(), Version::V3);
-    let mut random = ChaCha8Rng::seed_from_u64(SEED);
+    assert_eq!(LearnedModel::read(&bytes).unwrap().min_version(), Version::V3);
+    let mut rng = ChaCha8Rng::seed_from_u64(SEED);
     for _ in 0..100 {
-        let length = random.next_u32() as usize % bytes.len();
+        let length = rng.next_u32() as usize % bytes.len();
         assert!(LearnedModel::read(&bytes[..length]).is_err());
     }
     // The calibration, the references and the training range are at the end.
-    let scan = &site().held_out[2];
+    let scan = &trained_site().held_out[2];
     for offset_from_end in (1..700).step_by(47) {
         let mut damaged = bytes.clone();
         damaged[bytes.len() - offset_from_end..][..offset_from_end.min(4)].fill(0x80);
@@ -325,7 +335,7 @@ fn site_model_is_small_requires_version_3_and_handles_corruption() {
             assert!(
                 ThreatFamily::ALL
                     .iter()
-                    .all(|family| result.weights.of(*family).abs() <= 40_000)
+                    .all(|family| result.weights.for_family(*family).abs() <= 40_000)
             );
         }
     }
@@ -334,36 +344,36 @@ fn site_model_is_small_requires_version_3_and_handles_corruption() {
 #[test]
 #[ignore = "slow: models"]
 fn the_model_abstains_on_another_scanner_and_leaves_top_views_to_the_rules() {
-    let Site { model, held_out, .. } = site();
-    let scan = CompliantScan::simulate(&held_out[0].visit, Condition::EightBit);
+    let Site { model, held_out, .. } = trained_site();
+    let scan = CompliantScan::simulate(&held_out[0].visit, ScanCondition::EightBit);
     let result = interpret(model, &scan.strips, scan.manifest());
-    let reason = detail(&result, FindingCode::ModelAbstained).unwrap();
+    let reason = finding_detail(&result, FindingCode::ModelAbstained).unwrap();
     assert_eq!(reason, "grey depth 8 bits; the model was trained on 16 bits");
     let projected = project(&held_out[4].strips, held_out[4].manifest(), Shape::Bags, 1).unwrap();
-    let above = interpret_view(View::Above, model, &projected.strips, held_out[4].manifest());
-    assert_eq!(detail(&above, FindingCode::ImageWeighed), None);
+    let top_view = interpret_view(View::Above, model, &projected.strips, held_out[4].manifest());
+    assert_eq!(finding_detail(&top_view, FindingCode::ImageWeighed), None);
 }
 
 #[test]
 #[ignore = "slow: models"]
 fn wrong_heading_indicates_undeclared_goods_and_unknown_heading_is_neutral() {
-    let Site { model, held_out, .. } = site();
-    assert_eq!(model.headings(), HEADINGS);
+    let Site { model, held_out, .. } = trained_site();
+    assert_eq!(model.hs_headings(), HEADINGS);
     let (tyres, undeclared) = (&held_out[0], ThreatFamily::Undeclared);
     // Chapters 40, 94 and 95 map to materials that get nearly the same weight.
     let [correct, swapped, unknown] =
         ["401110", "940161", "950300"].map(|code| interpret(model, &tyres.strips, &tyres.declared_as(code)));
-    assert_eq!(detail(&correct, FindingCode::GoodsMismatch), None);
-    let message = detail(&swapped, FindingCode::GoodsMismatch).unwrap();
+    assert_eq!(finding_detail(&correct, FindingCode::GoodsMismatch), None);
+    let message = finding_detail(&swapped, FindingCode::GoodsMismatch).unwrap();
     assert!(
         message.contains("heading 9401") && message.ends_with("most like heading 4011"),
         "{message}"
     );
-    assert!(swapped.weights.of(undeclared) > unknown.weights.of(undeclared) + 2_000);
-    assert!(correct.weights.of(undeclared) < unknown.weights.of(undeclared));
-    assert_eq!(detail(&unknown, FindingCode::GoodsMismatch), None);
+    assert!(swapped.weights.for_family(undeclared) > unknown.weights.for_family(undeclared) + 2_000);
+    assert!(correct.weights.for_family(undeclared) < unknown.weights.for_family(undeclared));
+    assert_eq!(finding_detail(&unknown, FindingCode::GoodsMismatch), None);
     assert!(
-        detail(&unknown, FindingCode::InputNotWeighed)
+        finding_detail(&unknown, FindingCode::InputNotWeighed)
             .unwrap()
             .contains("0 scans of HS heading 9503")
     );
@@ -371,17 +381,22 @@ fn wrong_heading_indicates_undeclared_goods_and_unknown_heading_is_neutral() {
 
 #[test]
 fn signatures_of_same_heading_are_most_similar() {
-    let Site { model, held_out, .. } = site();
+    let Site { model, held_out, .. } = trained_site();
     let signature = |scan: &CompliantScan| {
-        Signature::in_findings(&interpret(model, &scan.strips, scan.manifest()).findings).unwrap()
+        LoadSignature::from_findings(&interpret(model, &scan.strips, scan.manifest()).findings).unwrap()
     };
-    let signatures: Vec<Signature> = held_out.iter().map(signature).collect();
-    let to_tyres: Vec<u32> = signatures
+    let signatures: Vec<LoadSignature> = held_out.iter().map(signature).collect();
+    let similarity_to_tyres: Vec<u32> = signatures
         .iter()
         .map(|other| signatures[0].similarity_permille(other))
         .collect();
-    assert_eq!(to_tyres[0], 1_000);
-    assert!(to_tyres[2..].iter().all(|other| *other < to_tyres[1]), "{to_tyres:?}");
+    assert_eq!(similarity_to_tyres[0], 1_000);
+    assert!(
+        similarity_to_tyres[2..]
+            .iter()
+            .all(|other| *other < similarity_to_tyres[1]),
+        "{similarity_to_tyres:?}"
+    );
 }
 
 #[test]
@@ -391,16 +406,16 @@ fn training_on_finds_raises_score_of_similar_regions() {
         model,
         examples,
         held_out,
-    } = site();
+    } = trained_site();
     // Use the most suspicious region of a compliant scan as a find that resembles no projected shape.
     let scan = &held_out[1];
-    let find = |shipment| Examples::of_find(&scan.strips, scan.manifest(), shipment, None).unwrap();
+    let find = |shipment| Examples::from_find(&scan.strips, scan.manifest(), shipment, None).unwrap();
     let finds = [10_000, 10_001, 10_002].map(find);
     let retrained = train_model(&examples.iter().chain(&finds).collect::<Vec<_>>());
     let weight = |model| {
         interpret(model, &scan.strips, scan.manifest())
             .weights
-            .of(ThreatFamily::Narcotics)
+            .for_family(ThreatFamily::Narcotics)
     };
     assert!(
         weight(&retrained) > weight(model) + 500,
@@ -431,12 +446,13 @@ fn model_trained_on_three_real_scans_detects_objects_in_fourth() {
         (number, scan.strips(&geometry).unwrap(), manifest)
     };
     let [others @ .., (_, strips, manifest)] = [(0, "22G1"), (1, "22G1"), (3, "22G1"), (2, "45G1")].map(read);
-    let examples =
-        others.map(|(number, strips, manifest)| Examples::of(&strips, &manifest, number, 60, number).unwrap());
+    let examples = others.map(|(number, strips, manifest)| {
+        Examples::from_compliant_scan(&strips, &manifest, number, 60, number).unwrap()
+    });
     let model = train_model(&examples.each_ref());
     let result = interpret(&model, &strips, &manifest);
-    assert_eq!(detail(&result, FindingCode::ModelAbstained), None);
-    let compliant_weight = result.weights.of(ThreatFamily::Narcotics);
+    assert_eq!(finding_detail(&result, FindingCode::ModelAbstained), None);
+    let compliant_weight = result.weights.for_family(ThreatFamily::Narcotics);
     let count: usize = (0..4)
         .map(|seed| count_detected(&model, &strips, &manifest, compliant_weight, seed))
         .sum();

@@ -6,7 +6,7 @@ use std::path::PathBuf;
 
 use portcullis_detectors::LearnedModel;
 use portcullis_detectors::radiography::{
-    Classifier, ImageFeatures, ImageModel, ImageWeighing, Line, Outline, RadiographyInterpreter, SiteParts,
+    Classifier, ImageFeatures, ImageModel, ImageScoring, LinearMap, Outline, RadiographyInterpreter, SiteModelParts,
     StructurePicture,
 };
 use portcullis_domain::codec::to_bytes;
@@ -58,7 +58,7 @@ fn load_empty_scans(set: &str) -> Vec<EmptyScan> {
             number,
             outline: interpreter.outline(&manifest).unwrap(),
             conditions: interpreter.site_features(&manifest).unwrap().0,
-            structures: interpreter.structures(&manifest),
+            structures: interpreter.structure_pictures(&manifest),
             manifest,
             strips,
         }
@@ -90,9 +90,9 @@ impl EmptyScan {
                 let u = ((f64::from(column) - middle.0) / half.0).abs();
                 for (row, pixel) in (0_u32..).zip(pixels).take_while(|_| u < 1.0) {
                     let v = ((f64::from(row) - middle.1) / half.1).abs();
-                    let areal = 25.0 * (1.0 - u.powi(3) - v.powi(3)).max(0.0).cbrt();
-                    if areal > 0.0 {
-                        *pixel = ((f64::from(*pixel) * (-0.035 * areal).exp() / level).round() * level) as u16;
+                    let areal_mass = 25.0 * (1.0 - u.powi(3) - v.powi(3)).max(0.0).cbrt();
+                    if areal_mass > 0.0 {
+                        *pixel = ((f64::from(*pixel) * (-0.035 * areal_mass).exp() / level).round() * level) as u16;
                     }
                 }
             }
@@ -100,39 +100,39 @@ impl EmptyScan {
         strips
     }
 
-    fn is_held(&self, strips: &[ImageStrip], model: &ImageWeighing) -> usize {
+    fn hold_count(&self, strips: &[ImageStrip], model: &ImageScoring) -> usize {
         let result = run_interpreter(strips)
-            .weighed_by(model.clone())
+            .with_scoring(model.clone())
             .interpret(&self.manifest);
-        usize::from(result.weights.of(ThreatFamily::Narcotics) >= HOLD_THRESHOLD)
+        usize::from(result.weights.for_family(ThreatFamily::Narcotics) >= HOLD_THRESHOLD)
     }
 }
 
 /// Interpolates linearly between two pixels.
-fn between(from: (u32, u32), to: (u32, u32), share: f64) -> (f64, f64) {
+fn interpolate(from: (u32, u32), to: (u32, u32), share: f64) -> (f64, f64) {
     let mix = |from: u32, to: u32| f64::from(from) + share * (f64::from(to) - f64::from(from));
     (mix(from.0, to.0), mix(from.1, to.1))
 }
 
 /// Builds a model that uses `scans` as structure references and detects nothing in the cargo space, then round-trips it
 /// through serialisation.
-fn structures_only_model<'a>(scans: impl Iterator<Item = &'a EmptyScan> + Clone) -> ImageWeighing {
-    let parts = SiteParts {
+fn structures_only_model<'a>(scans: impl Iterator<Item = &'a EmptyScan> + Clone) -> ImageScoring {
+    let parts = SiteModelParts {
         classifier: Classifier::default(),
-        calibration: Line::new(0.0, -5.0),
+        calibration: LinearMap::new(0.0, -5.0),
         ratio_max: 10,
         shown: 500,
-        ranking: Line::new(0.0, -1.0),
+        ranking: LinearMap::new(0.0, -1.0),
         goods: None,
     };
-    let model = ImageModel::of_site("structures", parts, scans.clone().map(|scan| &scan.conditions)).unwrap();
+    let model = ImageModel::new_site_model("structures", parts, scans.clone().map(|scan| &scan.conditions)).unwrap();
     let pictures = scans.flat_map(|scan| scan.structures.iter().map(|picture| (scan.number as u64, picture)));
-    let read = LearnedModel::read(&to_bytes(&model.with_structures(&Vec::from_iter(pictures)))).unwrap();
-    assert_eq!(read.since(), Version::V4);
-    let LearnedModel::Image(model) = read else {
+    let decoded = LearnedModel::read(&to_bytes(&model.with_structures(&Vec::from_iter(pictures)))).unwrap();
+    assert_eq!(decoded.min_version(), Version::V4);
+    let LearnedModel::Image(model) = decoded else {
         panic!("read as a manifest model")
     };
-    ImageWeighing::Learned(model)
+    ImageScoring::Learned(model)
 }
 
 #[test]
@@ -144,11 +144,11 @@ fn detects_packages_in_real_reefer_units() {
         let others = scans.iter().enumerate().filter(|(index, _)| index / FOLD_SIZE != fold);
         let model = structures_only_model(others.map(|(_, scan)| scan));
         for scan in held_out {
-            false_positives += scan.is_held(&scan.strips, &model);
+            false_positives += scan.hold_count(&scan.strips, &model);
             let [a, b, c, _] = scan.outline.reefer_unit.unwrap();
-            for down in [0.15, 0.35, 0.55, 0.75] {
-                let middle = (between(a, b, 0.5).0, between(b, c, down).1);
-                found += scan.is_held(&scan.with_package(middle, (300.0, 350.0)), &model);
+            for height_fraction in [0.15, 0.35, 0.55, 0.75] {
+                let middle = (interpolate(a, b, 0.5).0, interpolate(b, c, height_fraction).1);
+                found += scan.hold_count(&scan.with_package(middle, (300.0, 350.0)), &model);
             }
         }
     }
@@ -173,17 +173,17 @@ fn detects_packages_in_real_floors_and_end_walls() {
     let model = structures_only_model(references.iter().copied());
     let (mut false_positives, mut in_floors, mut in_walls) = (0, 0, 0);
     for scan in &tested {
-        false_positives += scan.is_held(&scan.strips, &model);
+        false_positives += scan.hold_count(&scan.strips, &model);
         let ([a, b, c, d], first) = (scan.outline.boxes[0], &scan.strips[0]);
-        for along in [0.3, 0.75] {
-            let (column, floor) = between(d, c, along);
+        for length_fraction in [0.3, 0.75] {
+            let (column, floor) = interpolate(d, c, length_fraction);
             let middle = (column, floor + 130e3 / f64::from(first.row_um));
-            in_floors += scan.is_held(&scan.with_package(middle, (900.0, 200.0)), &model);
+            in_floors += scan.hold_count(&scan.with_package(middle, (900.0, 200.0)), &model);
         }
         for (top, bottom, inwards) in [(a, d, 1.0), (b, c, -1.0)] {
-            let (end, row) = between(top, bottom, 0.6);
+            let (end, row) = interpolate(top, bottom, 0.6);
             let middle = (end + inwards * 200e3 / f64::from(first.column_um), row);
-            in_walls += scan.is_held(&scan.with_package(middle, (200.0, 800.0)), &model);
+            in_walls += scan.hold_count(&scan.with_package(middle, (200.0, 800.0)), &model);
         }
     }
     let count = tested.len();

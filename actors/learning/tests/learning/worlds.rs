@@ -3,20 +3,20 @@
 use std::path::{Path, PathBuf};
 
 use portcullis_domain::evidence::{Modality, ThreatFamily};
-use portcullis_learning::world::{Stratified, World};
+use portcullis_learning::world::{StratifiedSample, World};
 
-fn folder() -> PathBuf {
+fn scenario_dir() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("../../cluster-config/worlds")
 }
 
 fn calm_toml() -> String {
-    std::fs::read_to_string(folder().join("calm.toml")).unwrap()
+    std::fs::read_to_string(scenario_dir().join("calm.toml")).unwrap()
 }
 
 #[test]
 fn shipped_scenarios_load_and_match_their_file_names() {
     let mut names = Vec::new();
-    for entry in std::fs::read_dir(folder()).unwrap() {
+    for entry in std::fs::read_dir(scenario_dir()).unwrap() {
         let path = entry.unwrap().path();
         let world = World::load(&path).unwrap_or_else(|error| panic!("{error}"));
         assert_eq!(path.file_stem().unwrap().to_str(), Some(world.name.as_str()));
@@ -136,24 +136,30 @@ fn validation_error_names_invalid_key() {
 #[test]
 fn stratified_sample_covers_all_families_with_correct_weights() {
     let world = World::parse("calm", &calm_toml()).unwrap();
-    let sample = Stratified::new(&world, 10_000, 24.0, 7);
-    let total_weight: f64 = sample.iter().map(|drawn| drawn.weight).sum();
+    let sample = StratifiedSample::new(&world, 10_000, 24.0, 7);
+    let total_weight: f64 = sample.iter().map(|sampled| sampled.weight).sum();
     assert!((total_weight - 10_000.0).abs() < 1e-6);
     for family in ThreatFamily::ALL {
         let has_family =
-            |drawn: &portcullis_learning::world::WeightedContainer| drawn.container.content == Some(family);
+            |sampled: &portcullis_learning::world::WeightedContainer| sampled.container.content == Some(family);
         let count = sample.iter().filter(has_family).count();
-        let weight: f64 = sample.iter().filter(has_family).map(|drawn| drawn.weight).sum();
+        let weight: f64 = sample.iter().filter(has_family).map(|sampled| sampled.weight).sum();
         assert!(count >= 400, "{family}: {count}");
         assert!((weight / total_weight - world.threat_share[family.index()]).abs() < 1e-9);
     }
-    assert_eq!(sample.get(4_321), Stratified::new(&world, 10_000, 24.0, 7).get(4_321));
-    assert_ne!(sample.get(4_321), Stratified::new(&world, 10_000, 24.0, 8).get(4_321));
+    assert_eq!(
+        sample.get(4_321),
+        StratifiedSample::new(&world, 10_000, 24.0, 7).get(4_321)
+    );
+    assert_ne!(
+        sample.get(4_321),
+        StratifiedSample::new(&world, 10_000, 24.0, 8).get(4_321)
+    );
 }
 
 #[test]
 fn simulated_evidence_passes_ledger_validation() {
-    let world = World::load(&folder().join("rush.toml")).unwrap();
+    let world = World::load(&scenario_dir().join("rush.toml")).unwrap();
     let mut without_image = 0;
     for container in world.arrivals(3).take(2_000) {
         let evidence = container.evidence(&world);

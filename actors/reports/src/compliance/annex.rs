@@ -3,36 +3,36 @@
 use portcullis_domain::ledger::Ledger;
 use portcullis_domain::policy::Policy;
 
-use super::history::{History, LISTED_MAX, Listing};
-use super::table::{facts, list, short_digest, table, text};
+use super::history::{EventList, History, LISTED_MAX};
+use super::table::{join_or, key_value_table, short_digest, table, text};
 use super::{Deployment, policies};
 use crate::document::{Cell, Row, Section};
 use crate::period::{HOUR_MS, format_time};
 
 pub(super) fn sections(history: &History, ledger: &Ledger, deployment: &Deployment) -> Vec<Section> {
-    let missing = |id, title, item| facts(id, title, "", vec![(item, String::new())]);
-    let mut sections = vec![system(ledger, deployment), lanes(ledger)];
+    let not_recorded_section = |id, title, item| key_value_table(id, title, "", vec![(item, String::new())]);
+    let mut sections = vec![system_section(ledger, deployment), lanes_section(ledger)];
     sections.extend(policies::sections(history, deployment));
     sections.extend([
-        targeting(ledger),
-        oversight(history, ledger),
-        policy_usage(history),
-        metrics(),
-        risk(history, ledger),
-        changes(&history.changes),
-        missing("standards", "Annex IV 7: standards", "Harmonised standards applied"),
-        missing(
+        targeting_section(ledger),
+        oversight_section(history, ledger),
+        policy_usage_section(history),
+        metrics_section(),
+        risk_section(history, ledger),
+        changes_section(&history.changes),
+        not_recorded_section("standards", "Annex IV 7: standards", "Harmonised standards applied"),
+        not_recorded_section(
             "declaration",
             "Annex IV 8: declaration of conformity",
             "EU declaration of conformity",
         ),
-        monitoring(history, ledger),
-        incidents(&history.incidents),
+        monitoring_section(history, ledger),
+        incidents_section(&history.incidents),
     ]);
     sections
 }
 
-fn system(ledger: &Ledger, deployment: &Deployment) -> Section {
+fn system_section(ledger: &Ledger, deployment: &Deployment) -> Section {
     let cluster = ledger.cluster().map(|id| format!("{} ({id})", deployment.name));
     let nodes = ledger.roster().filter(|(_, node)| !node.removed).count();
     let purpose = "Selects containers for customs controls and proposes release, review or examination from declarations and \
@@ -54,10 +54,10 @@ fn system(ledger: &Ledger, deployment: &Deployment) -> Section {
         ("Interfaces", "web console, command line, gRPC and HTTP".to_owned()),
         ("Local instructions for use", String::new()),
     ];
-    facts("system", "Annex IV 1: general description (current)", "", rows)
+    key_value_table("system", "Annex IV 1: general description (current)", "", rows)
 }
 
-fn lanes(ledger: &Ledger) -> Section {
+fn lanes_section(ledger: &Ledger) -> Section {
     let rows = ledger.lanes().map(|(id, lane)| {
         let mode = if ledger.is_observe_only(id) {
             "observe-only"
@@ -71,17 +71,17 @@ fn lanes(ledger: &Ledger) -> Section {
             .map(|device| format!("{} ({})", device.id, device.kind));
         let scanners = ledger.scanners_of(id).map(|device| {
             let sensors = device.sensors().into_iter().map(|sensor| sensor.to_string());
-            format!("{} ({})", device.spec.id, list(sensors, "no scan yet"))
+            format!("{} ({})", device.spec.id, join_or(sensors, "no scan yet"))
         });
         let devices = devices.chain(scanners);
-        let cells = vec![text(&lane.spec.terminal), text(mode), text(list(devices, "none"))];
+        let cells = vec![text(&lane.spec.terminal), text(mode), text(join_or(devices, "none"))];
         Row::new(id.0.to_string(), id.to_string(), cells)
     });
     let headings = ["Lane", "Terminal", "Mode", "Devices"];
     table("lanes", "Annex IV 1: lanes (current)", "", &headings, rows.collect())
 }
 
-fn targeting(ledger: &Ledger) -> Section {
+fn targeting_section(ledger: &Ledger) -> Section {
     let rules = ledger.rules().filter(|(_, rule)| !rule.has_ended(ledger.now()));
     let rules = rules.map(|(no, rule)| {
         let details = format!(
@@ -117,18 +117,18 @@ fn targeting(ledger: &Ledger) -> Section {
     table("targeting", title, "", &headings, rules.chain(lists).collect())
 }
 
-fn oversight(history: &History, ledger: &Ledger) -> Section {
+fn oversight_section(history: &History, ledger: &Ledger) -> Section {
     let describe_policy = |describe: fn(&Policy) -> String| ledger.policy().map(|(_, policy)| describe(policy));
     let two_officers = describe_policy(|policy| {
         let pairs = policy.two_officers.iter();
-        list(
+        join_or(
             pairs.map(|rule| format!("{} after {}", rule.ruling.as_str(), rule.concluded)),
             "none",
         )
     });
     let required = describe_policy(|policy| {
         let required = policy.required.iter();
-        list(
+        join_or(
             required.map(|rule| format!("{}, otherwise {}", rule.modality, rule.otherwise)),
             "none",
         )
@@ -142,13 +142,17 @@ fn oversight(history: &History, ledger: &Ledger) -> Section {
         ("Required evidence", required.unwrap_or_default()),
         ("Training of officers", String::new()),
     ];
-    facts("oversight", "Annex IV 3: human oversight (current)", "", rows)
+    key_value_table("oversight", "Annex IV 3: human oversight (current)", "", rows)
 }
 
-fn policy_usage(history: &History) -> Section {
+fn policy_usage_section(history: &History) -> Section {
     let used = history.policies.iter().filter(|policy| policy.announced > 0);
     let rows = used.map(|policy| {
-        let cells = vec![Cell::Count(policy.announced), policy.held.cell(), policy.found.cell()];
+        let cells = vec![
+            Cell::Count(policy.announced),
+            policy.hold_rate.cell(),
+            policy.hit_rate.cell(),
+        ];
         Row::new(short_digest(&policy.digest), policy.label(), cells)
     });
     let note = "A container counts for the policy that was active when it was notified. Intervals are 95 %.";
@@ -165,14 +169,14 @@ fn policy_usage(history: &History) -> Section {
     section
 }
 
-fn metrics() -> Section {
+fn metrics_section() -> Section {
     let note = "Only examined containers have a known outcome, so a hit rate says nothing about misses. The kpi report estimates \
                 misses from the random sample, and the fairness report compares groups.";
     let rows = vec![("The port's justification of its metrics and thresholds", String::new())];
-    facts("metrics", "Annex IV 4: suitability of the metrics", note, rows)
+    key_value_table("metrics", "Annex IV 4: suitability of the metrics", note, rows)
 }
 
-fn risk(history: &History, ledger: &Ledger) -> Section {
+fn risk_section(history: &History, ledger: &Ledger) -> Section {
     let requirements = ledger.rollout().requirements;
     let required = [
         requirements.evaluation.then(|| "an evaluation".to_owned()),
@@ -194,14 +198,14 @@ fn risk(history: &History, ledger: &Ledger) -> Section {
         ("Risk assessment", String::new()),
         (
             "Required before a policy is activated",
-            list(required.into_iter().flatten(), "nothing"),
+            join_or(required.into_iter().flatten(), "nothing"),
         ),
-        ("Failure drills in the period", list(drills, "none")),
+        ("Failure drills in the period", join_or(drills, "none")),
     ];
-    facts("risk", "Annex IV 5: risk management (current)", "", rows)
+    key_value_table("risk", "Annex IV 5: risk management (current)", "", rows)
 }
 
-fn monitoring(history: &History, ledger: &Ledger) -> Section {
+fn monitoring_section(history: &History, ledger: &Ledger) -> Section {
     let drift = ledger
         .policy()
         .map(|(_, policy)| if policy.watch.is_some() { "on" } else { "off" });
@@ -214,25 +218,25 @@ fn monitoring(history: &History, ledger: &Ledger) -> Section {
     let rows = vec![
         ("Monitoring plan", String::new()),
         ("Drift monitoring", drift.unwrap_or_default().to_owned()),
-        ("Incidents in the period", list(incidents, "none")),
+        ("Incidents in the period", join_or(incidents, "none")),
         ("Unacknowledged alarms", open.count().to_string()),
         ("Reports of incidents to authorities", String::new()),
     ];
-    facts("monitoring", "Annex IV 9: post-market monitoring (current)", "", rows)
+    key_value_table("monitoring", "Annex IV 9: post-market monitoring (current)", "", rows)
 }
 
-fn changes(changes: &Listing) -> Section {
-    let rows = changes.latest.iter().map(|line| {
+fn changes_section(changes: &EventList) -> Section {
+    let rows = changes.latest.iter().map(|event| {
         let cells = [
-            format_time(line.at),
-            line.kind.replace('_', " "),
-            line.description.clone(),
-            line.by.clone(),
-            line.remark.clone(),
+            format_time(event.at),
+            event.kind.replace('_', " "),
+            event.description.clone(),
+            event.by.clone(),
+            event.remark.clone(),
         ];
         Row::new(
-            line.entry.0.to_string(),
-            line.entry.0.to_string(),
+            event.entry.0.to_string(),
+            event.entry.0.to_string(),
             cells.map(text).into(),
         )
     });
@@ -241,17 +245,17 @@ fn changes(changes: &Listing) -> Section {
     with_truncation_note(section, changes)
 }
 
-fn incidents(incidents: &Listing) -> Section {
-    let rows = incidents.latest.iter().map(|line| {
+fn incidents_section(incidents: &EventList) -> Section {
+    let rows = incidents.latest.iter().map(|event| {
         let cells = [
-            format_time(line.at),
-            line.kind.to_owned(),
-            line.description.clone(),
-            line.remark.clone(),
+            format_time(event.at),
+            event.kind.to_owned(),
+            event.description.clone(),
+            event.remark.clone(),
         ];
         Row::new(
-            line.entry.0.to_string(),
-            line.entry.0.to_string(),
+            event.entry.0.to_string(),
+            event.entry.0.to_string(),
             cells.map(text).into(),
         )
     });
@@ -263,7 +267,7 @@ fn incidents(incidents: &Listing) -> Section {
     with_truncation_note(section, incidents)
 }
 
-fn with_truncation_note(mut section: Section, listing: &Listing) -> Section {
+fn with_truncation_note(mut section: Section, listing: &EventList) -> Section {
     if listing.total() > LISTED_MAX as u64 {
         let total = listing.total();
         let note = format!("These are the latest {LISTED_MAX} of {total}. Choose a shorter period for the others.");

@@ -7,29 +7,29 @@ use portcullis_domain::ledger::Ledger;
 
 use super::Deployment;
 use super::history::History;
-use super::table::{attribution, facts, list, table, text};
+use super::table::{attribution, join_or, key_value_table, table, text};
 use crate::document::{Cell, Row, Section};
 
 pub(super) fn sections(history: &History, ledger: &Ledger, deployment: &Deployment) -> Vec<Section> {
     vec![
-        owners(ledger),
-        collect(history),
-        store(ledger, deployment),
-        access(ledger),
-        lineage(),
-        distribute(ledger, deployment),
-        dispose(history, ledger),
+        owners_section(ledger),
+        collection_section(history),
+        storage_section(ledger, deployment),
+        access_section(ledger),
+        lineage_section(),
+        distribution_section(ledger, deployment),
+        disposal_section(history, ledger),
     ]
 }
 
-fn owners(ledger: &Ledger) -> Section {
+fn owners_section(ledger: &Ledger) -> Section {
     let row = |id: &str, data: &str, roles: &[Role], owner: String| {
         let grants = ledger.grants().filter(|(grant, _)| roles.contains(&grant.role));
         let holders: BTreeSet<String> = grants.map(|(grant, _)| grant.name.to_string()).collect();
         Row::new(
             id,
             data,
-            vec![text(owner), text(list(roles, "")), text(list(holders, "nobody"))],
+            vec![text(owner), text(join_or(roles, "")), text(join_or(holders, "nobody"))],
         )
     };
     let rules = ledger.rules().filter(|(_, rule)| !rule.has_ended(ledger.now()));
@@ -50,7 +50,7 @@ fn owners(ledger: &Ledger) -> Section {
         ),
         row("readings", "Raw readings", &[Role::SeniorOfficer], String::new()),
         row("policies", "Policies and models", &[Role::Analyst], String::new()),
-        row("rules", "Targeting rules", &targeters, list(rule_owners, "")),
+        row("rules", "Targeting rules", &targeters, join_or(rule_owners, "")),
         row("lists", "Watch lists", &targeters, String::new()),
         row("log", "Decision log and roles", &[Role::Administrator], String::new()),
     ];
@@ -66,7 +66,7 @@ fn owners(ledger: &Ledger) -> Section {
     )
 }
 
-fn collect(history: &History) -> Section {
+fn collection_section(history: &History) -> Section {
     let sources = history.sources.iter().map(|(source, count)| {
         let cells = vec![
             text("pre-arrival notices and declarations"),
@@ -89,7 +89,7 @@ fn collect(history: &History) -> Section {
     )
 }
 
-fn store(ledger: &Ledger, deployment: &Deployment) -> Section {
+fn storage_section(ledger: &Ledger, deployment: &Deployment) -> Section {
     let members = ledger.roster().filter(|(_, node)| !node.removed);
     let zones: BTreeSet<&str> = members
         .map(|(id, _)| ledger.zone(id))
@@ -109,9 +109,9 @@ fn store(ledger: &Ledger, deployment: &Deployment) -> Section {
         ("Names, notes and photos", personal.to_owned()),
         (
             "Raw readings",
-            format!("{} copies, if there are as many nodes", ledger.copies()),
+            format!("{} copies, if there are as many nodes", ledger.replication_factor()),
         ),
-        ("Zones", list(zones, "")),
+        ("Zones", join_or(zones, "")),
         ("Disk encryption", String::new()),
         ("Backups", String::new()),
     ];
@@ -123,10 +123,10 @@ fn store(ledger: &Ledger, deployment: &Deployment) -> Section {
     );
     let note =
         "Portcullis does not encrypt data at rest. Configured settings are those of the node that made this report.";
-    facts("data_store", "ISO/IEC 38505-1: store (current)", note, rows)
+    key_value_table("data_store", "ISO/IEC 38505-1: store (current)", note, rows)
 }
 
-fn access(ledger: &Ledger) -> Section {
+fn access_section(ledger: &Ledger) -> Section {
     let rows = ledger.grants().map(|(grant, record)| {
         let scope = grant
             .terminal
@@ -148,7 +148,7 @@ fn access(ledger: &Ledger) -> Section {
     )
 }
 
-fn lineage() -> Section {
+fn lineage_section() -> Section {
     let row = |id: &str, data: &str, from: &str, event: &str| Row::new(id, data, vec![text(from), text(event)]);
     let rows = vec![
         row(
@@ -199,7 +199,7 @@ fn lineage() -> Section {
     )
 }
 
-fn distribute(ledger: &Ledger, deployment: &Deployment) -> Section {
+fn distribution_section(ledger: &Ledger, deployment: &Deployment) -> Section {
     let webhooks = ledger.webhooks().iter();
     let webhooks = webhooks.map(|(name, _)| (format!("Webhook {name}"), "events of the log".to_owned()));
     let shares = ledger.shares().map(|(name, share)| {
@@ -233,10 +233,10 @@ fn distribute(ledger: &Ledger, deployment: &Deployment) -> Section {
     )
 }
 
-fn dispose(history: &History, ledger: &Ledger) -> Section {
+fn disposal_section(history: &History, ledger: &Ledger) -> Section {
     let ((readings, set_by), personal) = (ledger.retention(), ledger.privacy_retention());
     let days = |days: Option<u32>| days.map_or_else(|| "indefinitely".to_owned(), |days| format!("{days} days"));
-    let space = readings
+    let low_space_rule = readings
         .free_percent
         .map(|percent| format!("when less than {percent} % of a disk is free"));
     let set_by = set_by.map(|set_by| attribution(&set_by.by, set_by.at, set_by.entry, &set_by.reason));
@@ -250,7 +250,7 @@ fn dispose(history: &History, ledger: &Ledger) -> Section {
         ("Readings of seized containers", days(readings.seized)),
         (
             "Earlier deletion of readings",
-            space.unwrap_or_else(|| "never".to_owned()),
+            low_space_rule.unwrap_or_else(|| "never".to_owned()),
         ),
         (
             "Retention of readings set by",
@@ -267,7 +267,7 @@ fn dispose(history: &History, ledger: &Ledger) -> Section {
             history.readings_archived.to_string(),
         ),
     ];
-    facts(
+    key_value_table(
         "data_dispose",
         "ISO/IEC 38505-1: dispose, and retention (current)",
         "",

@@ -28,8 +28,8 @@ pub(super) struct History {
     pub(super) models: Vec<(Digest, u64, String)>,
     /// `(activation time, index into policies)`, in chronological order.
     pub(super) activations: Vec<(Timestamp, usize)>,
-    pub(super) changes: Listing,
-    pub(super) incidents: Listing,
+    pub(super) changes: EventList,
+    pub(super) incidents: EventList,
     /// Number of announcements per sending system.
     pub(super) sources: BTreeMap<SourceId, u64>,
     /// Number of conclusions that used each modality.
@@ -44,29 +44,29 @@ pub(super) struct History {
 pub(super) struct PolicyRecord {
     pub(super) digest: Digest,
     pub(super) policy: Arc<Policy>,
-    pub(super) submitted: String,
+    pub(super) submitted_by: String,
     /// The latest evaluation and who submitted it.
     pub(super) evaluation: Option<(Evaluation, String)>,
     pub(super) fairness: Option<String>,
     pub(super) approvals: Vec<String>,
-    pub(super) trials: Vec<String>,
+    pub(super) rollout_events: Vec<String>,
     pub(super) activations: Vec<String>,
     /// Incident counts by kind while this policy was active or running as a canary.
     pub(super) incidents: BTreeMap<&'static str, u64>,
     /// Number of containers announced in the period while this policy was active. `hold_rate` and `hit_rate` cover the
     /// same containers.
     pub(super) announced: u64,
-    pub(super) held: Rate,
-    pub(super) found: Rate,
+    pub(super) hold_rate: Rate,
+    pub(super) hit_rate: Rate,
 }
 
 #[derive(Default)]
-pub(super) struct Listing {
-    pub(super) latest: VecDeque<Line>,
+pub(super) struct EventList {
+    pub(super) latest: VecDeque<ListedEvent>,
     pub(super) counts: BTreeMap<&'static str, u64>,
 }
 
-pub(super) struct Line {
+pub(super) struct ListedEvent {
     pub(super) entry: EntryNo,
     pub(super) at: Timestamp,
     pub(super) kind: &'static str,
@@ -77,13 +77,13 @@ pub(super) struct Line {
     alarm: Option<AlarmKey>,
 }
 
-impl Listing {
-    fn push(&mut self, line: Line) {
-        *self.counts.entry(line.kind).or_default() += 1;
+impl EventList {
+    fn push(&mut self, event: ListedEvent) {
+        *self.counts.entry(event.kind).or_default() += 1;
         if self.latest.len() == LISTED_MAX {
             self.latest.pop_front();
         }
-        self.latest.push_back(line);
+        self.latest.push_back(event);
     }
 
     pub(super) fn total(&self) -> u64 {
@@ -111,17 +111,17 @@ impl History {
     }
 
     /// Returns the policy that was active at the end of the period.
-    pub(super) fn active(&self) -> Option<&PolicyRecord> {
+    pub(super) fn active_policy(&self) -> Option<&PolicyRecord> {
         self.activations.last().map(|(_, index)| &self.policies[*index])
     }
 
-    fn position(&self, digest: &Digest) -> Option<usize> {
+    fn policy_index(&self, digest: &Digest) -> Option<usize> {
         self.policies.iter().position(|record| record.digest == *digest)
     }
 
     /// Returns the policy's name, if known, and its abbreviated digest.
     fn policy_label(&self, digest: &Digest) -> String {
-        self.position(digest)
+        self.policy_index(digest)
             .map_or_else(|| short_digest(digest), |index| self.policies[index].label())
     }
 
@@ -134,7 +134,7 @@ impl History {
             | Event::PolicyAdopted { policy, .. }
             | Event::PolicyProposed { policy, .. } => {
                 let digest = policy.digest();
-                if self.position(&digest).is_none() {
+                if self.policy_index(&digest).is_none() {
                     self.policies.push(PolicyRecord::new(digest, policy, attribute("")));
                 }
                 digest
@@ -147,7 +147,9 @@ impl History {
             | Event::FairnessChecked { policy, .. } => *policy,
             _ => return,
         };
-        let Some(index) = self.position(&digest) else { return };
+        let Some(index) = self.policy_index(&digest) else {
+            return;
+        };
         let record = &mut self.policies[index];
         let mut activate = |reason: &str| {
             record.activations.push(attribute(reason));
@@ -164,10 +166,14 @@ impl History {
             Event::RolloutStarted { canary, reason, .. } => {
                 let share = canary.as_ref().map(|canary| Percent(canary.share_ppm));
                 let run = share.map_or_else(|| "shadow run".to_owned(), |share| format!("canary on {share}"));
-                record.trials.push(format!("{run} started by {}", attribute(reason)));
+                record
+                    .rollout_events
+                    .push(format!("{run} started by {}", attribute(reason)));
             }
-            Event::RolloutStopped { reason, .. } => record.trials.push(format!("stopped by {}", attribute(reason))),
-            Event::CanaryRolledBack { .. } => record.trials.push(format!("rolled back by {}", attribute(""))),
+            Event::RolloutStopped { reason, .. } => {
+                record.rollout_events.push(format!("stopped by {}", attribute(reason)))
+            }
+            Event::CanaryRolledBack { .. } => record.rollout_events.push(format!("rolled back by {}", attribute(""))),
             Event::FairnessChecked { check, .. } => {
                 let (groups, containers) = (check.disparities, check.containers);
                 let result = format!("{groups} disparities in {containers} containers");
@@ -206,7 +212,7 @@ impl History {
                 containers,
                 ..
             } => {
-                policy = self.position(canary);
+                policy = self.policy_index(canary);
                 raised(
                     AlarmKey::Rollout(portcullis_domain::alarm::RolloutAlarm::Canary),
                     format!(
@@ -229,18 +235,18 @@ impl History {
             *self.policies[index].incidents.entry(kind).or_default() += 1;
         }
         if period.contains(leaf.at) {
-            self.incidents.push(Line {
+            self.incidents.push(ListedEvent {
                 alarm,
-                ..Line::new(entry, leaf, kind, description, "")
+                ..ListedEvent::new(entry, leaf, kind, description, "")
             });
         }
     }
 
     /// Marks every unacknowledged occurrence of `alarm` as acknowledged.
     fn acknowledge(&mut self, alarm: &AlarmKey, entry: EntryNo, leaf: &Leaf, reason: &str) {
-        for line in &mut self.incidents.latest {
-            if line.alarm.take_if(|key| key == alarm).is_some() {
-                line.remark = attribution(&leaf.actor, leaf.at, entry, reason);
+        for incident in &mut self.incidents.latest {
+            if incident.alarm.take_if(|key| key == alarm).is_some() {
+                incident.remark = attribution(&leaf.actor, leaf.at, entry, reason);
             }
         }
     }
@@ -284,13 +290,13 @@ impl History {
             Event::CopiesSet { copies, reason } => (format!("{copies} copies of raw readings"), reason),
             Event::DrawKeySet { .. } => ("key of the random draw".to_owned(), ""),
             Event::LogKeyRetired { reason, .. } => ("signing key of the log".to_owned(), reason),
-            other => return self.count_routine(other),
+            other => return self.count_routine_event(other),
         };
         self.changes
-            .push(Line::new(entry, leaf, leaf.event.kind(), description, reason));
+            .push(ListedEvent::new(entry, leaf, leaf.event.kind(), description, reason));
     }
 
-    fn count_routine(&mut self, event: &Event) {
+    fn count_routine_event(&mut self, event: &Event) {
         match event {
             Event::DrillEnded { verdict, .. } => *self.drills.entry(verdict.as_str()).or_default() += 1,
             Event::PersonalDataErased { records, .. } => {
@@ -322,29 +328,29 @@ impl History {
         let record = &mut self.policies[*index];
         record.announced += 1;
         if let Some(tier) = facts.tier {
-            record.held.add(tier != Tier::Release);
+            record.hold_rate.add(tier != Tier::Release);
         }
         if let Some(examination) = &facts.examination {
-            record.found.add(!examination.families.is_empty());
+            record.hit_rate.add(!examination.families.is_empty());
         }
     }
 }
 
 impl PolicyRecord {
-    fn new(digest: Digest, policy: &Arc<Policy>, submitted: String) -> Self {
+    fn new(digest: Digest, policy: &Arc<Policy>, submitted_by: String) -> Self {
         Self {
             digest,
             policy: Arc::clone(policy),
-            submitted,
+            submitted_by,
             evaluation: None,
             fairness: None,
             approvals: Vec::new(),
-            trials: Vec::new(),
+            rollout_events: Vec::new(),
             activations: Vec::new(),
             incidents: BTreeMap::new(),
             announced: 0,
-            held: Rate::default(),
-            found: Rate::default(),
+            hold_rate: Rate::default(),
+            hit_rate: Rate::default(),
         }
     }
 
@@ -359,7 +365,7 @@ impl PolicyRecord {
     }
 }
 
-impl Line {
+impl ListedEvent {
     fn new(entry: EntryNo, leaf: &Leaf, kind: &'static str, description: String, remark: &str) -> Self {
         Self {
             entry,

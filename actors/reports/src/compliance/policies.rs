@@ -6,19 +6,19 @@ use portcullis_domain::rollout::Percent;
 
 use super::Deployment;
 use super::history::{History, PolicyRecord};
-use super::table::{NOT_RECORDED, facts, list, short_digest};
+use super::table::{NOT_RECORDED, join_or, key_value_table, short_digest};
 use crate::document::Section;
 
 pub(super) fn sections(history: &History, deployment: &Deployment) -> Vec<Section> {
     let policies = history.policies.iter().map(|record| policy_section(record, history));
     let models = history.models.iter();
-    let models = models.map(|(digest, size, added)| model_section(digest, *size, added, history, deployment));
+    let models = models.map(|(digest, size, added_by)| model_section(digest, *size, added_by, history, deployment));
     policies.chain(models).collect()
 }
 
 fn policy_section(record: &PolicyRecord, history: &History) -> Section {
     let policy = &*record.policy;
-    let status = match history.active() {
+    let status = match history.active_policy() {
         Some(active) if active.digest == record.digest => "active at the end of the period",
         _ if record.activations.is_empty() => "never active",
         _ => "replaced",
@@ -40,43 +40,43 @@ fn policy_section(record: &PolicyRecord, history: &History) -> Section {
     let rows = vec![
         ("SHA-256", record.digest.to_string()),
         ("Status", status.to_owned()),
-        ("Submitted by", record.submitted.clone()),
+        ("Submitted by", record.submitted_by.clone()),
         // A policy stores its coefficients, but not the data they were fitted to.
         ("Training data", String::new()),
-        ("Selection", selection(policy)),
-        ("Inputs and their weights", list(inputs, "none")),
-        ("Thresholds", list(thresholds, "none")),
+        ("Selection", describe_selection(policy)),
+        ("Inputs and their weights", join_or(inputs, "none")),
+        ("Thresholds", join_or(thresholds, "none")),
         (
             "Models",
-            list(record.models().map(|model| short_digest(&model)), "none"),
+            join_or(record.models().map(|model| short_digest(&model)), "none"),
         ),
-        ("External algorithms", list(algorithms, "none")),
-        ("Evaluation", evaluation(record).unwrap_or_default()),
+        ("External algorithms", join_or(algorithms, "none")),
+        ("Evaluation", describe_evaluation(record).unwrap_or_default()),
         ("Fairness check", record.fairness.clone().unwrap_or_default()),
-        ("Shadow and canary runs", list(&record.trials, "none")),
-        ("Approvals", list(&record.approvals, "")),
-        ("Activated by", list(&record.activations, "nobody")),
+        ("Shadow and canary runs", join_or(&record.rollout_events, "none")),
+        ("Approvals", join_or(&record.approvals, "")),
+        ("Activated by", join_or(&record.activations, "nobody")),
         (
             "Incidents while in use",
-            incidents(record).unwrap_or_else(|| "none".to_owned()),
+            describe_incidents(record).unwrap_or_else(|| "none".to_owned()),
         ),
     ];
     let id = format!("policy_{}", short_digest(&record.digest));
-    facts(&id, &format!("Annex IV 2: policy {}", record.label()), "", rows)
+    key_value_table(&id, &format!("Annex IV 2: policy {}", record.label()), "", rows)
 }
 
-fn model_section(digest: &Digest, size: u64, added: &str, history: &History, deployment: &Deployment) -> Section {
-    let users = history.policies.iter();
-    let users: Vec<&PolicyRecord> = users
+fn model_section(digest: &Digest, size: u64, added_by: &str, history: &History, deployment: &Deployment) -> Section {
+    let policies = history.policies.iter();
+    let policies: Vec<&PolicyRecord> = policies
         .filter(|record| record.models().any(|model_digest| model_digest == *digest))
         .collect();
     let per_policy = |describe: fn(&PolicyRecord) -> Option<String>, fallback| {
-        let records = users
+        let records = policies
             .iter()
             .filter_map(|record| Some(format!("in {}: {}", record.label(), describe(record)?)));
-        list(records, fallback)
+        join_or(records, fallback)
     };
-    let approvals = |record: &PolicyRecord| (!record.approvals.is_empty()).then(|| list(&record.approvals, ""));
+    let approvals = |record: &PolicyRecord| (!record.approvals.is_empty()).then(|| join_or(&record.approvals, ""));
     let card = deployment.models.get(digest).cloned().unwrap_or_default();
     let range = if card.records_range {
         "recorded in the model"
@@ -86,19 +86,22 @@ fn model_section(digest: &Digest, size: u64, added: &str, history: &History, dep
     let rows = vec![
         ("SHA-256", format!("{digest}, {size} bytes")),
         ("Kind", card.kind),
-        ("Added by", added.to_owned()),
+        ("Added by", added_by.to_owned()),
         ("Training data", card.training_data),
         ("Range of the training data", range.to_owned()),
         ("Labelling and cleaning of the training data", String::new()),
         ("Inputs", card.inputs),
-        ("Used by", list(users.iter().map(|record| record.label()), "no policy")),
-        ("Evaluation", per_policy(evaluation, "")),
+        (
+            "Used by",
+            join_or(policies.iter().map(|record| record.label()), "no policy"),
+        ),
+        ("Evaluation", per_policy(describe_evaluation, "")),
         ("Approvals", per_policy(approvals, "")),
-        ("Incidents while in use", per_policy(incidents, "none")),
+        ("Incidents while in use", per_policy(describe_incidents, "none")),
     ];
     let note = "A model is evaluated and approved only as part of a policy.";
     let short_id = short_digest(digest);
-    facts(
+    key_value_table(
         &format!("model_{short_id}"),
         &format!("Annex IV 2: model {short_id}"),
         note,
@@ -106,7 +109,7 @@ fn model_section(digest: &Digest, size: u64, added: &str, history: &History, dep
     )
 }
 
-fn selection(policy: &Policy) -> String {
+fn describe_selection(policy: &Policy) -> String {
     policy.selection.as_ref().map_or_else(
         || "every container is scanned".to_owned(),
         |settings| {
@@ -120,7 +123,7 @@ fn selection(policy: &Policy) -> String {
     )
 }
 
-fn evaluation(record: &PolicyRecord) -> Option<String> {
+fn describe_evaluation(record: &PolicyRecord) -> Option<String> {
     let (result, by) = record.evaluation.as_ref()?;
     Some(format!(
         "held {} of {} compliant containers and {} of {} threats, report SHA-256 {}, as stated by {by}",
@@ -128,7 +131,7 @@ fn evaluation(record: &PolicyRecord) -> Option<String> {
     ))
 }
 
-fn incidents(record: &PolicyRecord) -> Option<String> {
+fn describe_incidents(record: &PolicyRecord) -> Option<String> {
     let counts = record.incidents.iter().map(|(kind, count)| format!("{kind}: {count}"));
-    (!record.incidents.is_empty()).then(|| list(counts, ""))
+    (!record.incidents.is_empty()).then(|| join_or(counts, ""))
 }

@@ -19,7 +19,7 @@ pub(super) fn text(value: impl ToString) -> Cell {
 }
 
 /// Joins the items with semicolons, or returns `fallback` if there are none.
-pub(super) fn list(items: impl IntoIterator<Item = impl ToString>, fallback: &str) -> String {
+pub(super) fn join_or(items: impl IntoIterator<Item = impl ToString>, fallback: &str) -> String {
     let items: Vec<String> = items.into_iter().map(|item| item.to_string()).collect();
     if items.is_empty() {
         fallback.to_owned()
@@ -55,7 +55,7 @@ pub(super) fn attribution(actor: &Actor, at: Timestamp, entry: EntryNo, reason: 
 }
 
 /// Derives a snake_case ID from a title. Titles that were reworded after a release keep their original IDs.
-pub(super) fn id_of(title: &str) -> String {
+pub(super) fn id_from_title(title: &str) -> String {
     let title = match title {
         "Notified" => "announced",
         "Decisions by officers in the period" => "rulings_by_officers_in_the_period",
@@ -81,7 +81,7 @@ pub(super) fn table(id: &str, title: &str, note: &str, headings: &[&str], rows: 
             section.label = (*label).to_owned();
             section.columns = columns
                 .iter()
-                .map(|heading| Column::new(id_of(heading), *heading, ""))
+                .map(|heading| Column::new(id_from_title(heading), *heading, ""))
                 .collect();
         }
         _ => notes.push("None.".to_owned()),
@@ -90,8 +90,8 @@ pub(super) fn table(id: &str, title: &str, note: &str, headings: &[&str], rows: 
 }
 
 /// Builds a table of labelled values. Blank values are shown as "not recorded".
-pub(super) fn facts(id: &str, title: &str, note: &str, facts: Vec<(&str, String)>) -> Section {
-    let row = |(label, value): (&str, String)| Row::new(id_of(label), label, vec![text(value)]);
+pub(super) fn key_value_table(id: &str, title: &str, note: &str, facts: Vec<(&str, String)>) -> Section {
+    let row = |(label, value): (&str, String)| Row::new(id_from_title(label), label, vec![text(value)]);
     table(
         id,
         title,

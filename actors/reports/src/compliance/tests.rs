@@ -19,7 +19,7 @@ fn policy(name: &str) -> Arc<Policy> {
     Arc::new(Policy {
         name: name.to_owned(),
         image_model: (name == "second").then_some(MODEL),
-        ..Policy::first()
+        ..Policy::initial()
     })
 }
 
@@ -131,12 +131,16 @@ fn document(events: Vec<(&str, Event)>, days: std::ops::Range<u64>) -> Document 
 }
 
 fn section<'a>(document: &'a Document, id: &str) -> &'a crate::document::Section {
-    document.sections.iter().find(|one| one.id == id).expect(id)
+    document.sections.iter().find(|section| section.id == id).expect(id)
 }
 
 /// Returns the text of a row's last cell.
-fn cell(document: &Document, id: &str, row: &str) -> String {
-    let row = section(document, id).rows.iter().find(|one| one.id == row).expect(row);
+fn last_cell_text(document: &Document, id: &str, row: &str) -> String {
+    let row = section(document, id)
+        .rows
+        .iter()
+        .find(|candidate| candidate.id == row)
+        .expect(row);
     match row.cells.last() {
         Some(Cell::Text(text)) => text.clone(),
         other => panic!("{other:?}"),
@@ -151,16 +155,16 @@ fn policy_id(name: &str) -> String {
 fn a_policy_and_its_model_show_their_evaluation_approvals_and_incidents() {
     let document = document(sample_events(), 0..10);
     for id in [&*policy_id("second"), "model_abababababab"] {
-        let cell = |row| cell(&document, id, row);
+        let cell = |row| last_cell_text(&document, id, row);
         assert!(cell("evaluation").contains("held 9 of 200 compliant containers and 41 of 50 threats"));
         assert!(cell("approvals").ends_with("ben on 1970-01-04 00:00 (entry 3): tested"));
         assert!(cell("incidents_while_in_use").ends_with("disk: 1; rollout: 1"));
     }
     assert_eq!(
-        cell(&document, "model_abababababab", "training_data"),
+        last_cell_text(&document, "model_abababababab", "training_data"),
         "300 scans of lane 1"
     );
-    assert!(cell(&document, "incidents", "6").ends_with("(entry 7): disk added"));
+    assert!(last_cell_text(&document, "incidents", "6").ends_with("(entry 7): disk added"));
     let announced = section(&document, "use").rows.iter().map(|row| row.cells[0].clone());
     assert_eq!(Vec::from_iter(announced), [Cell::Count(5), Cell::Count(3)]);
 }
@@ -186,18 +190,24 @@ fn missing_values_show_as_not_recorded() {
         ("incidents", "4"),
         ("declaration", "eu_declaration_of_conformity"),
     ] {
-        assert_eq!(cell(&document, id, row), NOT_RECORDED, "{id} {row}");
+        assert_eq!(last_cell_text(&document, id, row), NOT_RECORDED, "{id} {row}");
     }
-    assert_eq!(cell(&document, &first, "incidents_while_in_use"), "none");
+    assert_eq!(last_cell_text(&document, &first, "incidents_while_in_use"), "none");
     assert!(document.notes[0].contains("not a declaration of conformity"));
 }
 
 #[test]
 fn excludes_events_after_period() {
     let document = document(sample_events(), 1..3);
-    assert!(cell(&document, &policy_id("first"), "status").starts_with("active"));
-    assert_eq!(cell(&document, &policy_id("second"), "status"), "never active");
-    assert_eq!(cell(&document, &policy_id("second"), "approvals"), NOT_RECORDED);
+    assert!(last_cell_text(&document, &policy_id("first"), "status").starts_with("active"));
+    assert_eq!(
+        last_cell_text(&document, &policy_id("second"), "status"),
+        "never active"
+    );
+    assert_eq!(
+        last_cell_text(&document, &policy_id("second"), "approvals"),
+        NOT_RECORDED
+    );
     assert_eq!(section(&document, "changes").rows.len(), 1);
     assert!(section(&document, "incidents").rows.is_empty());
 }
@@ -208,7 +218,7 @@ fn long_incident_list_is_truncated_but_fully_counted() {
     events.extend(std::iter::repeat_n(("ana", disk_alarm()), 600));
     let document = document(events, 0..1000);
     assert_eq!(
-        cell(&document, "monitoring", "incidents_in_the_period"),
+        last_cell_text(&document, "monitoring", "incidents_in_the_period"),
         "disk: 601; rollout: 1"
     );
     let listed = section(&document, "incidents");
@@ -223,7 +233,7 @@ fn all_annex_sections_are_present_and_well_formed() {
             assert!(
                 sections
                     .iter()
-                    .any(|one| one.title.starts_with(&format!("Annex IV {point}:")))
+                    .any(|candidate| candidate.title.starts_with(&format!("Annex IV {point}:")))
             );
         }
         for section in sections {

@@ -3,7 +3,7 @@
 
 use portcullis_domain::codec::{Canonical, CodecError, Reader};
 
-use super::{AnalystReading, Country, Defects, Examined, Facts, OfficerRuling, Selected, Timeline};
+use super::{AnalystReading, Country, Defects, ExaminationSummary, Facts, OfficerRuling, SelectionSummary, Timeline};
 
 macro_rules! fields {
     ($($name:ident { $($field:ident),* })*) => {$(
@@ -28,10 +28,10 @@ fields! {
         ready_at, rescheduled, queued_at, pass_at, lane, lane_ms, passes, stopped_at, released_at, seized, observed, changed_at
     }
     Defects { number, code, origin, mass, contradicted }
-    Selected { channel, scan, drawn, targeted, stop_required, risk, visits, scan_ppm, examine_ppm, outcome_ppm, policy }
+    SelectionSummary { channel, scan, drawn, targeted, stop_required, risk, visits, scan_ppm, examine_ppm, outcome_ppm, policy }
     OfficerRuling { by, ruling, proposed }
     AnalystReading { by, opened_at, at, verdict, viewing_ms, agreed, overturned }
-    Examined { at, minutes, families }
+    ExaminationSummary { at, minutes, families }
 }
 
 impl Canonical for Country {

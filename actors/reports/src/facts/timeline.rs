@@ -40,14 +40,17 @@ pub struct Timeline {
 
 /// An inspection and its timeline, rebuilt by replaying the decision log.
 #[derive(Debug, Clone)]
-pub struct Tracked {
+pub struct TrackedInspection {
     /// The inspection.
     pub case: Inspection,
     /// The inspection's timeline.
     pub timeline: Timeline,
     /// The system's recommendation at the time of each ruling.
-    pub(super) proposals: Vec<Option<Tier>>,
+    pub(super) recommendations: Vec<Option<Tier>>,
 }
+
+#[doc(hidden)]
+pub use self::TrackedInspection as Tracked;
 
 impl Timeline {
     /// Creates an empty timeline for a container that is ready at `ready_at`.
@@ -70,7 +73,7 @@ impl Timeline {
 
     /// Sets the lane and pass time from the scans used in the conclusion.
     fn record_scans(&mut self, case: &Inspection) {
-        for record in case.weighed_scans() {
+        for record in case.contributing_scans() {
             if let Some(lane) = record.scan.origin.lane() {
                 let captured_at = record.scan.captured_at.min(record.at);
                 self.pass_at = Some(self.pass_at.map_or(captured_at, |first| first.min(captured_at)));
@@ -102,15 +105,15 @@ impl Timeline {
     }
 }
 
-impl Tracked {
+impl TrackedInspection {
     /// Starts tracking the inspection opened by `leaf`. Returns `None` unless `leaf` is an announcement.
     pub fn open(entry: EntryNo, leaf: Leaf) -> Option<Self> {
-        let case = rebuilding::open(entry, leaf)?;
+        let case = rebuilding::open_inspection(entry, leaf)?;
         let timeline = Timeline::new(case.ready_at.max(case.announced_at));
         Some(Self {
             case,
             timeline,
-            proposals: Vec::new(),
+            recommendations: Vec::new(),
         })
     }
 
@@ -118,7 +121,7 @@ impl Tracked {
     pub fn resume(case: Inspection, facts: Option<Facts>) -> Self {
         Self {
             timeline: (facts.as_ref()).map_or(Timeline::new(case.announced_at), |facts| facts.timeline),
-            proposals: (facts.iter().flat_map(|facts| &facts.rulings))
+            recommendations: (facts.iter().flat_map(|facts| &facts.rulings))
                 .map(|ruling| ruling.proposed)
                 .collect(),
             case,
@@ -143,9 +146,9 @@ impl Tracked {
         }
         let is_conclusion = matches!(leaf.event, Event::Concluded { .. } | Event::Observed { .. });
         let is_ruling = matches!(leaf.event, Event::Adjudicated { .. } | Event::Ruled { .. });
-        let proposed = is_ruling.then(|| recommended_tier(&self.case)).flatten();
-        rebuilding::advance(&mut self.case, entry, leaf);
-        self.proposals.resize(self.case.adjudications.len(), proposed);
+        let recommended = is_ruling.then(|| recommended_tier(&self.case)).flatten();
+        rebuilding::apply_entry(&mut self.case, entry, leaf);
+        self.recommendations.resize(self.case.adjudications.len(), recommended);
         if is_conclusion {
             self.timeline.record_scans(&self.case);
         }
@@ -159,7 +162,7 @@ impl Tracked {
 
     /// Returns the fact row, or `None` for an exercise.
     pub fn facts(&self) -> Option<Facts> {
-        (!self.case.is_simulated()).then(|| Facts::from_tracked(self))
+        (!self.case.is_exercise()).then(|| Facts::from_tracked(self))
     }
 }
 

@@ -28,7 +28,7 @@ pub fn alarm_commands(alarm: Option<&Alarm>, lasting: &[Disparity]) -> Vec<Clust
         bytes_left = remaining;
         names.push(name);
     }
-    let more = if names.len() < lasting.len() {
+    let truncation_marker = if names.len() < lasting.len() {
         TRUNCATION_MARKER
     } else {
         ""
@@ -36,12 +36,14 @@ pub fn alarm_commands(alarm: Option<&Alarm>, lasting: &[Disparity]) -> Vec<Clust
     if names.is_empty() {
         return Vec::from_iter(clear);
     }
-    if active.is_some_and(|alarm| names.iter().all(|name| alarm.detail.contains(name)) && alarm.detail.contains(more)) {
+    if active.is_some_and(|alarm| {
+        names.iter().all(|name| alarm.detail.contains(name)) && alarm.detail.contains(truncation_marker)
+    }) {
         return Vec::new();
     }
     let raise = ClusterCommand::RaiseAlarm {
         alarm: AlarmKey::Fairness,
-        detail: format!("{DETAIL_PREFIX}{}{more}{DETAIL_SUFFIX}", names.join(", ")),
+        detail: format!("{DETAIL_PREFIX}{}{truncation_marker}{DETAIL_SUFFIX}", names.join(", ")),
     };
     clear.into_iter().chain([raise]).collect()
 }

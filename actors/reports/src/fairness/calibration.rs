@@ -27,9 +27,9 @@ impl Calibration {
             return;
         };
         if selection.channel == Channel::Examination {
-            self.0.add(facts, [None, facts.outcome()]);
+            self.0.add(facts, [None, facts.had_threat()]);
         } else if facts.is_scanned() {
-            let found = facts.outcome().or(facts.is_decided().then_some(false));
+            let found = facts.had_threat().or(facts.is_decided().then_some(false));
             self.0.add(facts, [found, None]);
         }
     }

@@ -13,7 +13,7 @@ use super::groups::{Contrast, Group, Strata};
 use crate::facts::Facts;
 use crate::period::{HOUR_MS, Period};
 use crate::source::{Error, Source};
-use crate::stats::{MIN_OBSERVATIONS, PooledRatio, normal_upper};
+use crate::stats::{MIN_OBSERVATIONS, PooledRatio, normal_upper_quantile};
 
 /// Ratios above this value or below its inverse are material under the four-fifths rule.
 const TOLERATED_RATIO: f64 = 1.25;
@@ -60,13 +60,13 @@ pub(super) struct Analysis(pub(super) BTreeMap<Group, GroupStats>);
 pub(super) struct GroupStats {
     /// In the order of [`Treatment::ALL`].
     pub(super) contrasts: [Contrast; 4],
-    adverse_parts: [u64; 4],
+    adverse_subperiods: [u64; 4],
     /// Find rate among the group's scanned or examined containers. `overrated_subperiods` counts the subperiods in
     /// which it was too low.
     pub(super) calibration: Contrast,
-    overrated_parts: u64,
+    overrated_subperiods: u64,
     /// The count, sum and sum of squares of release times in seconds.
-    pub(super) release: (u64, f64, f64),
+    pub(super) release_time_moments: (u64, f64, f64),
 }
 
 /// A group that a candidate policy holds disproportionately.
@@ -94,21 +94,20 @@ impl Treatment {
     }
 
     /// Returns whether the container had this outcome, or `None` if it is excluded from the rate.
-    fn applies(self, facts: &Facts, now: Timestamp) -> Option<bool> {
+    fn occurred(self, facts: &Facts, now: Timestamp) -> Option<bool> {
         let times = &facts.timeline;
-        let has_find = facts.outcome() == Some(true);
+        let has_find = facts.had_threat() == Some(true);
         match self {
             Self::Selected => Some(facts.selection.is_some_and(|selection| selection.targeted)),
             Self::FalseHolds => (times.released_at.is_some() && !has_find).then(|| facts.is_held_for_cause()),
             // Exclude recent containers. Only the fast ones would have a known outcome, which would bias the rate.
             Self::Delayed if has_find || times.observed || now.millis_since(times.ready_at) < DELAY_MS => None,
-            Self::Delayed => {
-                facts
-                    .release_ms()
-                    .map(|ms| ms > DELAY_MS)
-                    .or((!matches!(facts.stage, Stage::Departed | Stage::Closed)).then_some(true))
-            }
-            Self::Finds => facts.found(),
+            Self::Delayed => facts.time_to_release_ms().map(|ms| ms > DELAY_MS).or((!matches!(
+                facts.stage,
+                Stage::Departed | Stage::Closed
+            ))
+            .then_some(true)),
+            Self::Finds => facts.examination_had_find(),
         }
     }
 
@@ -135,7 +134,7 @@ fn is_testable(ratio: &PooledRatio) -> bool {
 
 /// Returns the Bonferroni-corrected critical z value for each one-sided test.
 fn corrected_z<'a>(ratios: impl Iterator<Item = &'a PooledRatio>) -> f64 {
-    normal_upper(FAMILYWISE_ERROR_RATE / ratios.filter(|ratio| is_testable(ratio)).count().max(1) as f64)
+    normal_upper_quantile(FAMILYWISE_ERROR_RATE / ratios.filter(|ratio| is_testable(ratio)).count().max(1) as f64)
 }
 
 impl Disparity {
@@ -170,18 +169,18 @@ impl Analysis {
         on_inspection: &mut dyn FnMut(&Facts),
     ) -> Result<Self, Error> {
         let mut groups = BTreeMap::<Group, GroupStats>::new();
-        for part in period.parts(SUBPERIODS) {
+        for subperiod in period.split_evenly(SUBPERIODS) {
             let (mut strata, mut calibration) = (Strata::new(), Calibration::new());
-            source.inspections(part, &mut |facts| {
+            source.inspections(subperiod, &mut |facts| {
                 if facts.is_withdrawn() {
                     return;
                 }
                 on_inspection(facts);
-                strata.add(facts, Treatment::ALL.map(|kind| kind.applies(facts, now)));
+                strata.add(facts, Treatment::ALL.map(|kind| kind.occurred(facts, now)));
                 calibration.add(facts);
-                if let Some(seconds) = facts.release_ms().map(|ms| ms as f64 / 1000.0) {
-                    for group in Group::all_of(facts) {
-                        let (count, sum, squares) = &mut groups.entry(group).or_default().release;
+                if let Some(seconds) = facts.time_to_release_ms().map(|ms| ms as f64 / 1000.0) {
+                    for group in Group::for_container(facts) {
+                        let (count, sum, squares) = &mut groups.entry(group).or_default().release_time_moments;
                         (*count, *sum, *squares) = (*count + 1, *sum + seconds, *squares + seconds * seconds);
                     }
                 }
@@ -190,13 +189,13 @@ impl Analysis {
                 let stats = groups.entry(group).or_default();
                 for (index, (treatment, contrast)) in Treatment::ALL.into_iter().zip(contrasts).enumerate() {
                     stats.contrasts[index].merge(&contrast);
-                    stats.adverse_parts[index] += u64::from(treatment.is_adverse(contrast.ratio.value()));
+                    stats.adverse_subperiods[index] += u64::from(treatment.is_adverse(contrast.ratio.value()));
                 }
             }
             for (group, contrast) in calibration.contrasts() {
                 let stats = groups.entry(group).or_default();
                 stats.calibration.merge(&contrast);
-                stats.overrated_parts += u64::from(Treatment::Finds.is_adverse(contrast.ratio.value()));
+                stats.overrated_subperiods += u64::from(Treatment::Finds.is_adverse(contrast.ratio.value()));
             }
         }
         Ok(Self(groups))
@@ -209,7 +208,7 @@ impl Analysis {
             .map(|contrast| &contrast.ratio)
     }
 
-    pub(super) fn has_tests(&self) -> bool {
+    pub(super) fn has_testable_groups(&self) -> bool {
         self.ratios().any(is_testable)
     }
 
@@ -220,9 +219,9 @@ impl Analysis {
                 .into_iter()
                 .enumerate()
                 .filter_map(move |(index, treatment)| {
-                    let primary = (stats.contrasts[index].ratio, stats.adverse_parts[index]);
+                    let primary = (stats.contrasts[index].ratio, stats.adverse_subperiods[index]);
                     // A low find rate can be detected by two tests. Report the one supported by more subperiods.
-                    let calibration = (stats.calibration.ratio, stats.overrated_parts);
+                    let calibration = (stats.calibration.ratio, stats.overrated_subperiods);
                     let tests = std::iter::once(primary).chain((treatment == Treatment::Finds).then_some(calibration));
                     let significant = tests.filter(|(ratio, _)| treatment.is_significant(ratio, z));
                     significant
@@ -244,9 +243,9 @@ impl Analysis {
 /// # Errors
 /// Fails if `source` cannot be read.
 pub fn lasting_disparities(source: &dyn Source, period: Period, now: Timestamp) -> Result<Vec<Disparity>, Error> {
-    let mut found = Analysis::compute(source, period, now, &mut |_| {})?.disparities();
-    found.retain(Disparity::is_lasting);
-    Ok(found)
+    let mut disparities = Analysis::compute(source, period, now, &mut |_| {})?.disparities();
+    disparities.retain(Disparity::is_lasting);
+    Ok(disparities)
 }
 
 /// Returns the groups that a shadow policy holds more often than others of equal risk, by a wider margin than the
@@ -258,7 +257,7 @@ pub fn lasting_disparities(source: &dyn Source, period: Period, now: Timestamp) 
 pub fn shadow_disparities(source: &dyn Source, policy: Digest) -> Result<Vec<ShadowDisparity>, Error> {
     let mut strata = Strata::new();
     source.shadowed(policy, &mut |facts, tier| {
-        if facts.outcome() != Some(true) {
+        if facts.had_threat() != Some(true) {
             strata.add(
                 facts,
                 [Some(tier), facts.tier].map(|tier| tier.map(|tier| tier > Tier::Release)),

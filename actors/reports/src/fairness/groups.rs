@@ -29,7 +29,7 @@ pub enum Group {
 }
 
 impl Group {
-    pub(super) fn all_of(facts: &Facts) -> [Self; 3] {
+    pub(super) fn for_container(facts: &Facts) -> [Self; 3] {
         let visits = facts
             .selection
             .filter(|selection| selection.risk.is_some())
@@ -94,14 +94,14 @@ struct Stratum<const N: usize> {
 /// A group's rate, and its ratio to that of all other containers at equal risk.
 #[derive(Debug, Clone, Copy, Default)]
 pub(super) struct Contrast {
-    pub(super) raw: Rate,
+    pub(super) raw_rate: Rate,
     pub(super) ratio: PooledRatio,
 }
 
 impl Contrast {
     /// Merges in the counts from other strata.
     pub(super) fn merge(&mut self, other: &Self) {
-        self.raw.merge(other.raw);
+        self.raw_rate.merge(other.raw_rate);
         self.ratio.merge(&other.ratio);
     }
 }
@@ -131,7 +131,7 @@ impl<const N: usize> Strata<N> {
             }
         };
         count(&mut stratum.all);
-        for group in Group::all_of(facts) {
+        for group in Group::for_container(facts) {
             count(stratum.groups.entry(group).or_insert([Rate::default(); N]));
         }
     }
@@ -142,7 +142,7 @@ impl<const N: usize> Strata<N> {
             for (group, rates) in &stratum.groups {
                 let group_contrasts = contrasts.entry(*group).or_insert([Contrast::default(); N]);
                 for ((contrast, group_rate), all) in group_contrasts.iter_mut().zip(rates).zip(stratum.all) {
-                    contrast.raw.merge(*group_rate);
+                    contrast.raw_rate.merge(*group_rate);
                     contrast.ratio.add(*group_rate, all.without(*group_rate));
                 }
             }

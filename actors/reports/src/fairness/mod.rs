@@ -12,11 +12,11 @@ use std::cmp::Reverse;
 use portcullis_domain::id::{Digest, Timestamp};
 
 use self::disparity::{Analysis, GroupStats, SUBPERIODS};
-use self::officers::Officers;
+use self::officers::OfficerStats;
 use crate::document::{Cell, Chart, ChartKind, Column, Document, Measure, Row, Section, Unit};
 use crate::period::Period;
 use crate::source::{Error, Source};
-use crate::stats::{MIN_OBSERVATIONS, PooledRatio, Z, mean_cell, measure_if_enough};
+use crate::stats::{MIN_OBSERVATIONS, PooledRatio, Z_95, mean_cell, measure_if_enough};
 
 pub use alarm::alarm_commands;
 pub use disparity::{Disparity, ShadowDisparity, Treatment, lasting_disparities, shadow_disparities};
@@ -51,7 +51,7 @@ pub struct Request {
 /// # Errors
 /// Fails if `source` cannot be read.
 pub fn report(source: &dyn Source, request: &Request, now: Timestamp) -> Result<Document, Error> {
-    let mut officers = Officers::default();
+    let mut officers = OfficerStats::default();
     let analysis = Analysis::compute(source, request.period, now, &mut |facts| officers.add(facts))?;
     let mut sections = vec![disparities_section(&analysis)];
     for (policy, name) in &request.candidates {
@@ -109,7 +109,7 @@ pub fn report(source: &dyn Source, request: &Request, now: Timestamp) -> Result<
 
 /// Returns the group's size, which equals the denominator of its selection rate.
 fn container_count(stats: &GroupStats) -> u64 {
-    stats.contrasts[0].raw.total
+    stats.contrasts[0].raw_rate.total
 }
 
 fn column(treatment: Treatment) -> Column {
@@ -145,8 +145,8 @@ fn raw_rates_table(groups: &[(&Group, &GroupStats)]) -> (Vec<Column>, Vec<Row>) 
         "From the ready time to the release.",
     ));
     let rows = groups.iter().map(|(group, stats)| {
-        let (count, sum, squares) = stats.release;
-        let rates = stats.contrasts.map(|contrast| contrast.raw.cell());
+        let (count, sum, squares) = stats.release_time_moments;
+        let rates = stats.contrasts.map(|contrast| contrast.raw_rate.cell());
         let cells = [Cell::Count(container_count(stats))].into_iter().chain(rates);
         row(**group, cells.chain([mean_cell(count, sum, squares, Unit::Seconds)]))
     });
@@ -184,7 +184,7 @@ fn ratio_cell(ratio: &PooledRatio) -> Cell {
         Measure {
             value: ratio.value(),
             unit: Unit::Number,
-            interval: Some(ratio.interval(Z)),
+            interval: Some(ratio.interval(Z_95)),
             events: Some(compared.events),
             total: Some(compared.total),
         }
@@ -192,16 +192,18 @@ fn ratio_cell(ratio: &PooledRatio) -> Cell {
 }
 
 fn disparities_section(analysis: &Analysis) -> Section {
-    let found = analysis.disparities();
+    let disparities = analysis.disparities();
     let rule = "A disparity is a ratio above 1.25, or below 0.8 for finds, by more than chance explains: the probability of any \
                 false finding among all groups is at most 1 % (Bonferroni). It is lasting if at least three quarters of the \
                 period show it. A lasting disparity over the last 28 days raises the alarm fairness:disparity.";
-    let result = match found.len() {
-        0 if !analysis.has_tests() => "There are too few containers to compare any group with the others.".to_owned(),
+    let result = match disparities.len() {
+        0 if !analysis.has_testable_groups() => {
+            "There are too few containers to compare any group with the others.".to_owned()
+        }
         0 => "No disparity was found. Groups with few containers can have one that does not show.".to_owned(),
         count => format!("Disparities found: {count}."),
     };
-    let rows = found.iter().map(|disparity| {
+    let rows = disparities.iter().map(|disparity| {
         let cells = vec![
             ratio_cell(&disparity.ratio),
             Cell::Count(disparity.ratio.compared.events),
@@ -244,22 +246,22 @@ fn disparities_section(analysis: &Analysis) -> Section {
         title: "Disparities".to_owned(),
         notes: vec![result, rule.to_owned()],
         label: "Group".to_owned(),
-        columns: if found.is_empty() { Vec::new() } else { columns },
+        columns: if disparities.is_empty() { Vec::new() } else { columns },
         rows: rows.collect(),
         chart: None,
     }
 }
 
-fn candidate_section(policy: Digest, name: &str, found: &[ShadowDisparity]) -> Section {
+fn candidate_section(policy: Digest, name: &str, disparities: &[ShadowDisparity]) -> Section {
     let note = format!(
         "Groups that the candidate holds disproportionately in shadow, and more so than the active policy: {}. This covers all \
          its shadow runs, whatever the period. Containers with a find do not count.",
-        found.len()
+        disparities.len()
     );
     let definition = "The hold rate of the group over that of all other containers with the same risk score.";
     let columns =
         [("candidate", "Candidate"), ("active", "Active policy")].map(|(id, title)| Column::new(id, title, definition));
-    let rows = found.iter().map(|disparity| {
+    let rows = disparities.iter().map(|disparity| {
         let id = format!("{}:{}", disparity.group.kind(), disparity.group.id_and_label().0);
         Row::new(
             id,
@@ -272,7 +274,11 @@ fn candidate_section(policy: Digest, name: &str, found: &[ShadowDisparity]) -> S
         title: format!("Candidate policy {name}"),
         notes: vec![note],
         label: "Group".to_owned(),
-        columns: if found.is_empty() { Vec::new() } else { columns.to_vec() },
+        columns: if disparities.is_empty() {
+            Vec::new()
+        } else {
+            columns.to_vec()
+        },
         rows: rows.collect(),
         chart: None,
     }

@@ -11,20 +11,20 @@ use crate::facts::{Facts, OfficerRuling};
 use crate::stats::Rate;
 
 #[derive(Debug, Default)]
-pub(super) struct Officers {
-    by_officer: BTreeMap<Principal, Rulings>,
-    total: Rulings,
+pub(super) struct OfficerStats {
+    by_officer: BTreeMap<Principal, RulingCounts>,
+    total: RulingCounts,
 }
 
 #[derive(Debug, Default)]
-struct Rulings {
+struct RulingCounts {
     count: u64,
     overrides: Rate,
     holds_released: u64,
     reviews_released: Rate,
 }
 
-impl Rulings {
+impl RulingCounts {
     fn add(&mut self, ruling: &OfficerRuling) {
         let released = ruling.ruling == Ruling::Release;
         self.count += 1;
@@ -48,7 +48,7 @@ impl Rulings {
     }
 }
 
-impl Officers {
+impl OfficerStats {
     pub(super) fn add(&mut self, facts: &Facts) {
         for ruling in &facts.rulings {
             self.by_officer.entry(ruling.by.clone()).or_default().add(ruling);

@@ -31,7 +31,7 @@ fn document(source: &MemorySource, by_officer: bool) -> Document {
     .unwrap()
 }
 
-fn lasting(source: &MemorySource) -> Vec<Disparity> {
+fn find_lasting_disparities(source: &MemorySource) -> Vec<Disparity> {
     lasting_disparities(source, Scenario::month(3).period, Scenario::month(3).end()).unwrap()
 }
 
@@ -66,7 +66,11 @@ fn detects_each_injected_bias_and_its_origin() {
         (Bias::Delay, "origin XD (delayed)"),
         (Bias::Score, "origin XD (finds)"),
     ] {
-        let found = Vec::from_iter(lasting(&simulate_month(Some(bias))).iter().map(ToString::to_string));
+        let found = Vec::from_iter(
+            find_lasting_disparities(&simulate_month(Some(bias)))
+                .iter()
+                .map(ToString::to_string),
+        );
         assert!(
             found.contains(&name.to_owned()) && found.iter().all(|label| label.starts_with("origin XD")),
             "{found:?}"
@@ -94,12 +98,12 @@ fn finds_per_control_distinguishes_inflated_score_from_high_risk() {
 #[test]
 fn pending_controls_do_not_lower_find_rate() {
     let mut source = simulate_month(Some(Bias::Score));
-    let open = |facts: &&mut Facts| has_biased_origin(facts) && facts.outcome().is_none();
-    for facts in source.rows.values_mut().filter(open) {
+    let is_pending = |facts: &&mut Facts| has_biased_origin(facts) && facts.had_threat().is_none();
+    for facts in source.rows.values_mut().filter(is_pending) {
         facts.timeline.released_at = None;
     }
     assert!(
-        lasting(&source)
+        find_lasting_disparities(&source)
             .iter()
             .all(|disparity| disparity.treatment != Treatment::Finds)
     );
@@ -120,7 +124,7 @@ fn a_burst_is_reported_and_is_not_lasting() {
         document(&source, false).cell("disparities", "origin:XD:selected", "lasting"),
         Some(&Cell::Text("no".to_owned()))
     );
-    assert_eq!(lasting(&source), []);
+    assert_eq!(find_lasting_disparities(&source), []);
 }
 
 #[test]
@@ -175,13 +179,13 @@ fn candidate_is_flagged_only_for_new_disparities() {
 #[test]
 fn alarm_is_raised_for_new_disparities_and_cleared_when_none_remain() {
     let disparities = |chapters: u16| {
-        let each = (0..chapters).map(|chapter| Disparity {
+        let per_chapter = (0..chapters).map(|chapter| Disparity {
             group: Group::Goods(Some(chapter)),
             treatment: Treatment::Delayed,
             ratio: PooledRatio::default(),
             parts: 4,
         });
-        Vec::from_iter(each)
+        Vec::from_iter(per_chapter)
     };
     let raised = |chapters| match alarm_commands(None, &disparities(chapters)).as_slice() {
         [ClusterCommand::RaiseAlarm { detail, .. }] if detail.len() <= TEXT_MAX => Alarm {
@@ -199,9 +203,9 @@ fn alarm_is_raised_for_new_disparities_and_cleared_when_none_remain() {
     for (before, now) in [(2, 2), (2, 1), (99, 99)] {
         assert_eq!(alarm_commands(Some(&raised(before)), &disparities(now)), []);
     }
-    let again = alarm_commands(Some(&raised(2)), &disparities(3));
+    let commands = alarm_commands(Some(&raised(2)), &disparities(3));
     assert!(matches!(
-        again[..],
+        commands[..],
         [ClusterCommand::ClearAlarm { .. }, ClusterCommand::RaiseAlarm { .. }]
     ));
     assert!(matches!(

@@ -2,13 +2,13 @@
 
 use portcullis_domain::id::Timestamp;
 
-use super::smoothing::{Prediction, predict, rolling, spread};
+use super::smoothing::{Prediction, error_scale, rolling_forecasts, with_conformal_interval};
 use crate::facts::Facts;
 use crate::period::{DAY_MS, Period};
 
 /// Maps timestamps to consecutively numbered work shifts of equal length.
 #[derive(Debug, Clone, Copy)]
-pub(super) struct Shifts {
+pub(super) struct ShiftSchedule {
     /// Must divide a day evenly.
     length_ms: u64,
     /// Shift 0 starts this long before the Unix epoch (1970).
@@ -25,8 +25,8 @@ pub(super) struct Arrival {
 }
 
 /// Arrival counts per shift, from the first complete shift of the history to the last shift to forecast.
-pub(super) struct Tally {
-    shifts: Shifts,
+pub(super) struct ArrivalCounts {
+    shifts: ShiftSchedule,
     now: Timestamp,
     first_shift: u64,
     /// The index of the shift in progress.
@@ -39,7 +39,7 @@ pub(super) struct Tally {
 
 #[derive(Clone)]
 struct LeadTimeCounts {
-    known: Vec<f64>,
+    already_announced: Vec<f64>,
     announced_later: Vec<f64>,
     /// Number of `already_announced` containers that were later rescheduled to another shift.
     moved: Vec<f64>,
@@ -53,7 +53,7 @@ pub(super) struct ShiftForecast {
     pub(super) arrivals: Result<Prediction, usize>,
 }
 
-impl Shifts {
+impl ShiftSchedule {
     pub(super) fn new(length_ms: u64, any_shift_start_ms: u64) -> Self {
         Self {
             length_ms,
@@ -84,14 +84,14 @@ impl Arrival {
     }
 }
 
-impl Tally {
+impl ArrivalCounts {
     /// Creates empty counts for forecasting the current shift and the next `ahead` shifts, as of the end of `history`.
-    pub(super) fn new(shifts: Shifts, history: Period, ahead: usize) -> Self {
+    pub(super) fn new(shifts: ShiftSchedule, history: Period, ahead: usize) -> Self {
         let first_shift = shifts.number_at(history.until).min(shifts.number_at(history.from) + 1);
         let current = (shifts.number_at(history.until) - first_shift) as usize;
         let zeros = vec![0.0; current + ahead + 1];
         let lead = LeadTimeCounts {
-            known: zeros.clone(),
+            already_announced: zeros.clone(),
             announced_later: zeros.clone(),
             moved: zeros.clone(),
         };
@@ -123,24 +123,24 @@ impl Tally {
         for (ahead, lead) in self.leads.iter_mut().enumerate() {
             // The time at which shift `index` would have been forecast with the same lead time.
             let cutoff = |index: usize| {
-                let back = (current + ahead).saturating_sub(index) as u64;
-                Timestamp(now.saturating_sub(back * length))
+                let shifts_back = (current + ahead).saturating_sub(index) as u64;
+                Timestamp(now.saturating_sub(shifts_back * length))
             };
             match final_shift {
                 Some(index) if arrival.announced_at >= cutoff(index) => lead.announced_later[index] += 1.0,
-                Some(index) if amended_at < cutoff(index) => lead.known[index] += 1.0,
+                Some(index) if amended_at < cutoff(index) => lead.already_announced[index] += 1.0,
                 _ => {}
             }
             let pending = |index: &usize| arrival.announced_at < cutoff(*index) && amended_at >= cutoff(*index);
             if let Some(index) = planned.filter(pending) {
-                lead.known[index] += 1.0;
+                lead.already_announced[index] += 1.0;
                 lead.moved[index] += f64::from(u8::from(final_shift != Some(index)));
             }
         }
     }
 
     /// Returns the start time and arrival count of the last `count` complete shifts, oldest first.
-    pub(super) fn latest(&self, count: usize) -> impl Iterator<Item = (Timestamp, u64)> {
+    pub(super) fn recent_shifts(&self, count: usize) -> impl Iterator<Item = (Timestamp, u64)> {
         let indices = self.first_observed_shift().max(self.current.saturating_sub(count))..self.current;
         indices.map(|index| {
             (
@@ -162,32 +162,33 @@ impl Tally {
     pub(super) fn forecast(&self, ahead: usize) -> ShiftForecast {
         let (start, target) = (self.first_observed_shift(), self.current + ahead);
         let LeadTimeCounts {
-            known,
+            already_announced,
             announced_later,
             moved,
         } = &self.leads[ahead];
         let past = start..self.current;
-        let unannounced = rolling(&announced_later[past.clone()], self.shifts.per_week(), ahead + 1);
+        let unannounced = rolling_forecasts(&announced_later[past.clone()], self.shifts.per_week(), ahead + 1);
         let sum = |counts: &[f64]| counts[past.clone()].iter().sum::<f64>();
-        let reschedule_rate = sum(moved) / sum(known).max(1.0);
+        let reschedule_rate = sum(moved) / sum(already_announced).max(1.0);
         let forecast = |index: usize| {
             let unannounced = unannounced[index - start]?;
             // A delayed vessel moves containers from one shift to the next.
-            let movable = known[index] + index.checked_sub(1).map_or(0.0, |before| known[before]);
+            let movable =
+                already_announced[index] + index.checked_sub(1).map_or(0.0, |before| already_announced[before]);
             Some((
-                known[index] + unannounced,
-                spread(unannounced) + reschedule_rate * movable,
+                already_announced[index] + unannounced,
+                error_scale(unannounced) + reschedule_rate * movable,
             ))
         };
         let errors = past.clone().filter_map(|index| {
-            let (value, spread) = forecast(index)?;
-            Some((value - self.actual[index]).abs() / spread)
+            let (value, scale) = forecast(index)?;
+            Some((value - self.actual[index]).abs() / scale)
         });
         let errors: Vec<f64> = errors.collect();
-        let prediction = forecast(target).and_then(|(value, spread)| predict(value, spread, &errors));
+        let prediction = forecast(target).and_then(|(value, scale)| with_conformal_interval(value, scale, &errors));
         ShiftForecast {
             start: self.shifts.start(self.first_shift + target as u64),
-            announced: known[target] as u64,
+            announced: already_announced[target] as u64,
             arrivals: prediction.ok_or(errors.len()),
         }
     }

@@ -2,15 +2,15 @@
 
 use portcullis_domain::id::Timestamp;
 
-use super::arrivals::Tally;
-use super::simulation::{self, MONTH, ROUTE, START};
-use super::smoothing::{Prediction, next_value};
+use super::arrivals::ArrivalCounts;
+use super::simulation::{self, INJECTED_ROUTE, MONTH, START};
+use super::smoothing::{Prediction, forecast_next};
 use super::trends::Trends;
 use super::{HISTORY_DAYS, Settings};
 use crate::facts::Facts;
 use crate::period::{HOUR_MS, Period};
 
-/// Forecast horizons evaluated by [`by_shift`], in shifts. Each forecast is made an hour before the next shift starts.
+/// Forecast horizons evaluated by [`shift_accuracy`], in shifts. Each forecast is made an hour before the next shift starts.
 pub const SHIFTS_AHEAD: [usize; 3] = [1, 3, 9];
 /// Length of the test period in each simulated port. It follows eight weeks of history.
 const TEST_WEEKS: u32 = 4;
@@ -49,24 +49,24 @@ impl Accuracy {
         self.width += high - low;
     }
 
-    fn share(&self, sum: f64) -> f64 {
+    fn relative_to_actual(&self, sum: f64) -> f64 {
         sum / self.actual.max(1.0)
     }
 
     /// Returns the weighted absolute percentage error (WAPE): the sum of absolute errors divided by the sum of actual
     /// values.
     pub fn wape(&self) -> f64 {
-        self.share(self.error)
+        self.relative_to_actual(self.error)
     }
 
     /// Returns the WAPE of a baseline that repeats the value from one season earlier.
     pub fn naive_wape(&self) -> f64 {
-        self.share(self.naive_error)
+        self.relative_to_actual(self.naive_error)
     }
 
     /// Returns the WAPE of a baseline that counts only announced containers.
     pub fn announced_wape(&self) -> f64 {
-        self.share(self.announced_error)
+        self.relative_to_actual(self.announced_error)
     }
 
     /// Returns the share of actual values inside their 95 % prediction interval.
@@ -75,8 +75,13 @@ impl Accuracy {
     }
 
     /// Returns the sum of interval widths divided by the sum of actual values.
+    pub fn relative_interval_width(&self) -> f64 {
+        self.relative_to_actual(self.width)
+    }
+
+    #[doc(hidden)]
     pub fn width(&self) -> f64 {
-        self.share(self.width)
+        self.relative_interval_width()
     }
 }
 
@@ -84,20 +89,23 @@ impl Accuracy {
 ///
 /// # Errors
 /// Fails with the index of the first series whose history is too short.
-pub fn by_month(series: &[Vec<f64>], months: usize) -> Result<Accuracy, usize> {
+pub fn monthly_accuracy(series: &[Vec<f64>], months: usize) -> Result<Accuracy, usize> {
     let mut accuracy = Accuracy::default();
     for (index, values) in series.iter().enumerate() {
         for month in values.len().saturating_sub(months)..values.len() {
-            let prediction = next_value(&values[..month], 12).ok_or(index)?;
+            let prediction = forecast_next(&values[..month], 12).ok_or(index)?;
             accuracy.add(values[month], prediction, values[month - 12], 0.0);
         }
     }
     Ok(accuracy)
 }
 
+#[doc(hidden)]
+pub use self::monthly_accuracy as by_month;
+
 /// Simulates one port per seed, and evaluates four weeks of shift forecasts at each horizon in [`SHIFTS_AHEAD`].
-pub fn by_shift(seeds: impl Iterator<Item = u64>) -> [Accuracy; 3] {
-    let (shifts, mut accuracy) = (Settings::default().shifts(), [Accuracy::default(); 3]);
+pub fn shift_accuracy(seeds: impl Iterator<Item = u64>) -> [Accuracy; 3] {
+    let (shifts, mut accuracy) = (Settings::default().shift_schedule(), [Accuracy::default(); 3]);
     let (week, history_weeks) = (shifts.per_week() as u64, HISTORY_DAYS / 7);
     for seed in seeds {
         let arrivals = simulation::vessel_calls(seed, history_weeks as u32 + TEST_WEEKS + 1);
@@ -108,7 +116,7 @@ pub fn by_shift(seeds: impl Iterator<Item = u64>) -> [Accuracy; 3] {
         let first = shifts.number_at(START) + history_weeks * week;
         for current in first..first + u64::from(TEST_WEEKS) * week {
             let now = Timestamp(shifts.start(current + 1).0 - HOUR_MS);
-            let mut tally = Tally::new(shifts, Period::last_days(HISTORY_DAYS, now), SHIFTS_AHEAD[2]);
+            let mut tally = ArrivalCounts::new(shifts, Period::last_days(HISTORY_DAYS, now), SHIFTS_AHEAD[2]);
             let announced = arrivals.iter().take_while(|item| item.announced_at < now);
             announced.for_each(|item| tally.add(item.as_of(now)));
             for (accuracy, ahead) in accuracy.iter_mut().zip(SHIFTS_AHEAD) {
@@ -127,16 +135,19 @@ pub fn by_shift(seeds: impl Iterator<Item = u64>) -> [Accuracy; 3] {
     accuracy
 }
 
+#[doc(hidden)]
+pub use self::shift_accuracy as by_shift;
+
 /// Runs trend detection on one simulated month per seed. In the last ten days, smuggling is added to `injected_share`
 /// of one route's containers.
-pub fn routes(seeds: impl Iterator<Item = u64>, injected: f64) -> Detection {
+pub fn trend_detection(seeds: impl Iterator<Item = u64>, injected_share: f64) -> Detection {
     let mut detection = Detection::default();
     for seed in seeds {
-        let (rows, mut trends) = (simulation::inspections(seed, injected), Trends::new(MONTH.until));
+        let (rows, mut trends) = (simulation::inspections(seed, injected_share), Trends::new(MONTH.until));
         rows.iter().for_each(|row| trends.add(row));
-        let is_route = |row: &&Facts| injected > 0.0 && row.heading == Some(ROUTE.0);
+        let is_route = |row: &&Facts| injected_share > 0.0 && row.heading == Some(INJECTED_ROUTE.0);
         let route: Vec<&Facts> = rows.iter().filter(is_route).collect();
-        let (rises, _) = trends.rises();
+        let (rises, _) = trends.significant_rises();
         let covered = rises
             .iter()
             .map(|rise| route.iter().filter(|row| rise.pattern.matches(row)).count());
@@ -146,3 +157,6 @@ pub fn routes(seeds: impl Iterator<Item = u64>, injected: f64) -> Detection {
     }
     detection
 }
+
+#[doc(hidden)]
+pub use self::trend_detection as routes;

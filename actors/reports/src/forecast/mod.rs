@@ -12,8 +12,10 @@ mod trends;
 
 use portcullis_domain::id::Timestamp;
 
-use self::arrivals::{Arrival, Shifts, Tally};
-pub use self::smoothing::{Prediction, next_value};
+use self::arrivals::{Arrival, ArrivalCounts, ShiftSchedule};
+#[doc(hidden)]
+pub use self::forecast_next as next_value;
+pub use self::smoothing::{Prediction, forecast_next};
 use self::trends::{Rise, Trends};
 use crate::document::Document;
 use crate::facts::Facts;
@@ -74,19 +76,22 @@ impl Default for Settings {
 impl Settings {
     fn check(&self, history: Period) -> Result<(), Error> {
         if self.shifts > SHIFTS_MAX {
-            Err(Error::request("shifts", format!("give at most {SHIFTS_MAX} shifts")))
+            Err(Error::invalid_request(
+                "shifts",
+                format!("give at most {SHIFTS_MAX} shifts"),
+            ))
         } else if !24_u32.is_multiple_of(self.shift_hours) {
-            Err(Error::request("shift_hours", "it must divide 24"))
+            Err(Error::invalid_request("shift_hours", "it must divide 24"))
         } else if !(1..=HISTORY_DAYS_MAX * DAY_MS).contains(&history.millis()) {
             let message = format!("the history must be non-empty and at most {HISTORY_DAYS_MAX} days");
-            Err(Error::request("since_ms", message))
+            Err(Error::invalid_request("since_ms", message))
         } else {
             Ok(())
         }
     }
 
-    fn shifts(&self) -> Shifts {
-        Shifts::new(u64::from(self.shift_hours) * HOUR_MS, self.first_shift_ms)
+    fn shift_schedule(&self) -> ShiftSchedule {
+        ShiftSchedule::new(u64::from(self.shift_hours) * HOUR_MS, self.first_shift_ms)
     }
 }
 
@@ -122,7 +127,7 @@ pub fn report(source: &dyn Source, history: Period, settings: &Settings) -> Resu
         0 => SHIFTS_DEFAULT,
         shifts => shifts,
     } as usize;
-    let mut tally = Tally::new(settings.shifts(), history, ahead);
+    let mut tally = ArrivalCounts::new(settings.shift_schedule(), history, ahead);
     let (mut workload, mut trends) = (Workload::default(), Trends::new(history.until));
     let query_period = Period {
         from: Timestamp(history.from.0.saturating_sub(ANNOUNCEMENT_LOOKBACK_MS)),
@@ -142,8 +147,8 @@ pub fn report(source: &dyn Source, history: Period, settings: &Settings) -> Resu
     })?;
     let forecasts: Vec<_> = (0..=ahead).map(|ahead| tally.forecast(ahead)).collect();
     let overall = trends.overall;
-    let (rises, tests) = trends.rises();
-    let rises = with_matches(source, history.until, rises)?;
+    let (rises, tests) = trends.significant_rises();
+    let rises = with_match_counts(source, history.until, rises)?;
     Ok(Document {
         title: "Forecast".to_owned(),
         from: history.from,
@@ -156,15 +161,15 @@ pub fn report(source: &dyn Source, history: Period, settings: &Settings) -> Resu
         sections: vec![
             sections::arrivals(&forecasts),
             sections::resources(&forecasts, &workload, settings),
-            sections::rising(&rises, overall, tests),
-            sections::proposals(&rises),
-            sections::past(tally.latest(settings.shifts().per_week())),
+            sections::rising_find_rates(&rises, overall, tests),
+            sections::proposed_rules(&rises),
+            sections::past_arrivals(tally.recent_shifts(settings.shift_schedule().per_week())),
         ],
     })
 }
 
 /// Pairs each rise with the number of containers that matched its pattern in the last seven days.
-fn with_matches(source: &dyn Source, now: Timestamp, rises: Vec<Rise>) -> Result<Vec<(Rise, u64)>, Error> {
+fn with_match_counts(source: &dyn Source, now: Timestamp, rises: Vec<Rise>) -> Result<Vec<(Rise, u64)>, Error> {
     let mut counted: Vec<_> = rises.into_iter().map(|rise| (rise, 0)).collect();
     if !counted.is_empty() {
         source.inspections(Period::last_days(7, now), &mut |row| {

@@ -34,7 +34,7 @@ fn shift_row(start: Timestamp, cells: Vec<Cell>) -> Row {
 }
 
 /// Multiplies the forecast by `factor`. The three functions round the lower bound, point value and upper bound.
-fn scaled(forecast: &ShiftForecast, factor: f64, [low, value, high]: [fn(f64) -> f64; 3]) -> Cell {
+fn scaled_forecast_cell(forecast: &ShiftForecast, factor: f64, [low, value, high]: [fn(f64) -> f64; 3]) -> Cell {
     match forecast.arrivals {
         Ok(prediction) => Cell::Measure(Measure {
             interval: Some((
@@ -76,7 +76,7 @@ pub(super) fn arrivals(forecasts: &[ShiftForecast]) -> Section {
     let rows = forecasts.iter().map(|forecast| {
         let cells = vec![
             Cell::Count(forecast.announced),
-            scaled(forecast, 1.0, [floor, round, ceil]),
+            scaled_forecast_cell(forecast, 1.0, [floor, round, ceil]),
         ];
         shift_row(forecast.start, cells)
     });
@@ -90,9 +90,9 @@ pub(super) fn arrivals(forecasts: &[ShiftForecast]) -> Section {
 
 pub(super) fn resources(forecasts: &[ShiftForecast], workload: &Workload, settings: &Settings) -> Section {
     let percent = 100.0 * settings.utilisation;
-    let definition = |what: &str| {
+    let definition = |resource_time: &str| {
         format!(
-            "Expected arrivals times the {what} per arrival, over {percent:.0} % of the shift, rounded up. The interval is that \
+            "Expected arrivals times the {resource_time} per arrival, over {percent:.0} % of the shift, rounded up. The interval is that \
              of the arrivals; plan for its upper bound to cover nearly every shift."
         )
     };
@@ -108,7 +108,7 @@ pub(super) fn resources(forecasts: &[ShiftForecast], workload: &Workload, settin
             have,
             need: MIN_OBSERVATIONS,
         },
-        _ => scaled(forecast, minutes / available, [ceil; 3]),
+        _ => scaled_forecast_cell(forecast, minutes / available, [ceil; 3]),
     };
     let mut notes = vec![format!(
         "Officers' time is {} minutes for each container under review or held, plus each examination's recorded duration, or \
@@ -149,7 +149,7 @@ fn rate_cell(rate: Rate) -> Cell {
     })
 }
 
-pub(super) fn rising(rises: &[(Rise, u64)], overall: Rate, tests: usize) -> Section {
+pub(super) fn rising_find_rates(rises: &[(Rise, u64)], overall: Rate, tests: usize) -> Section {
     let [short, middle, long] = WINDOW_DAYS;
     let mut notes = vec![format!(
         "The find rate is finds among the containers that were examined, or scanned and released: {} of {} in this period. \
@@ -178,14 +178,14 @@ pub(super) fn rising(rises: &[(Rise, u64)], overall: Rate, tests: usize) -> Sect
         Column::new("p_value", "Corrected p-value", "One-sided, with Tarone's correction."),
     ];
     let rows = rises.iter().map(|(rise, _)| {
-        let p = Cell::Text(format!("{:.1e}", rise.p));
+        let p = Cell::Text(format!("{:.1e}", rise.p_value));
         let cells = vec![
             Cell::Count(rise.days),
             rate_cell(rise.recent),
             rate_cell(rise.before),
             p,
         ];
-        Row::new(rise.pattern.name(), rise.pattern.title(), cells)
+        Row::new(rise.pattern.rule_name(), rise.pattern.title(), cells)
     });
     Section {
         notes,
@@ -194,7 +194,7 @@ pub(super) fn rising(rises: &[(Rise, u64)], overall: Rate, tests: usize) -> Sect
     }
 }
 
-pub(super) fn proposals(rises: &[(Rise, u64)]) -> Section {
+pub(super) fn proposed_rules(rises: &[(Rise, u64)]) -> Section {
     let columns = vec![
         Column::new(
             "matches",
@@ -205,7 +205,7 @@ pub(super) fn proposals(rises: &[(Rise, u64)]) -> Section {
         Column::new("command", "Command", ""),
     ];
     let rows = rises.iter().map(|(rise, matches)| {
-        let (name, condition) = (rise.pattern.name(), rise.pattern.condition());
+        let (name, condition) = (rise.pattern.rule_name(), rise.pattern.rule_condition());
         let command = format!(
             "portcullis rule add {name} \"{condition}\" --action scan --on-unknown ignore --reason \"forecast report: {} finds \
              in {} inspections in {} days\"",
@@ -225,7 +225,7 @@ pub(super) fn proposals(rises: &[(Rise, u64)]) -> Section {
     }
 }
 
-pub(super) fn past(shifts: impl Iterator<Item = (Timestamp, u64)>) -> Section {
+pub(super) fn past_arrivals(shifts: impl Iterator<Item = (Timestamp, u64)>) -> Section {
     let definition = "Containers whose ready time was in this shift.";
     let columns = vec![Column::new("arrivals", "Arrivals", definition)];
     let rows = shifts.map(|(start, count)| shift_row(start, vec![Cell::Count(count)]));

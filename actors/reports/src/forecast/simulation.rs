@@ -8,7 +8,7 @@ use rand::{RngExt as _, SeedableRng as _};
 use rand_chacha::ChaCha8Rng;
 
 use super::arrivals::Arrival;
-use crate::facts::{Country, Examined, Facts};
+use crate::facts::{Country, ExaminationSummary, Facts};
 use crate::period::{DAY_MS, HOUR_MS, Period};
 
 /// Monday, 5 January 2026.
@@ -19,7 +19,7 @@ pub(super) const MONTH: Period = Period {
     until: Timestamp(START.0 + 30 * DAY_MS),
 };
 /// The injected route: HS heading and country of origin.
-pub(super) const ROUTE: (u16, &str) = (803, "EC");
+pub(super) const INJECTED_ROUTE: (u16, &str) = (803, "EC");
 
 const COUNTRIES: [&str; 20] = [
     "CN", "US", "IN", "BR", "EC", "VN", "TR", "CO", "KR", "TH", "MA", "PE", "ZA", "MX", "ID", "EG", "CL", "NG", "AE",
@@ -51,7 +51,7 @@ impl Sampler {
     }
 
     /// Samples a rank below `count` from an approximate Zipf distribution.
-    fn rank(&mut self, count: usize) -> usize {
+    fn zipf_rank(&mut self, count: usize) -> usize {
         (exp(self.uniform() * log(count as f64 + 1.0)) as usize - 1).min(count - 1)
     }
 }
@@ -70,7 +70,7 @@ impl Arrival {
     }
 }
 
-fn after_hours(hours: f64) -> Timestamp {
+fn hours_after_start(hours: f64) -> Timestamp {
     Timestamp((START.0 as f64 + hours * HOUR_MS as f64) as u64)
 }
 
@@ -93,12 +93,16 @@ pub(super) fn vessel_calls(seed: u64, weeks: u32) -> Vec<Arrival> {
             let filed = expected - rng.between(24.0, 96.0);
             for position in 0..(size * demand * rng.log_normal(0.25)) as u32 {
                 let discharged = f64::from(position) / 40.0;
-                let late = rng.chance(0.1);
+                let announced_late = rng.chance(0.1);
                 arrivals.push(Arrival {
-                    announced_at: after_hours(if late { berth - rng.between(0.0, 6.0) } else { filed }),
-                    ready_at: after_hours(berth + discharged),
-                    rescheduled: (!late && berth > expected)
-                        .then(|| (after_hours(expected + discharged), after_hours(berth - 6.0))),
+                    announced_at: hours_after_start(if announced_late {
+                        berth - rng.between(0.0, 6.0)
+                    } else {
+                        filed
+                    }),
+                    ready_at: hours_after_start(berth + discharged),
+                    rescheduled: (!announced_late && berth > expected)
+                        .then(|| (hours_after_start(expected + discharged), hours_after_start(berth - 6.0))),
                 });
             }
         }
@@ -107,8 +111,8 @@ pub(super) fn vessel_calls(seed: u64, weeks: u32) -> Vec<Arrival> {
             let (gap, mut hour) = (0.1 / (demand * rng.log_normal(0.1)), 6.0);
             while hour < 22.0 {
                 arrivals.push(Arrival {
-                    announced_at: after_hours(day + hour),
-                    ready_at: after_hours(day + hour),
+                    announced_at: hours_after_start(day + hour),
+                    ready_at: hours_after_start(day + hour),
                     rescheduled: None,
                 });
                 hour += rng.exponential(gap);
@@ -123,7 +127,7 @@ pub(super) fn vessel_calls(seed: u64, weeks: u32) -> Vec<Arrival> {
 /// time.
 ///
 /// Two things change on day 20. The volume of one high-risk combination triples while its find rate stays constant, and
-/// an additional share `injected` of the containers on [`ROUTE`] starts to carry narcotics.
+/// an additional share `injected` of the containers on [`INJECTED_ROUTE`] starts to carry narcotics.
 pub(super) fn inspections(seed: u64, injected: f64) -> Vec<Facts> {
     const COUNT: u64 = 12_000;
     let mut rng = Sampler(ChaCha8Rng::seed_from_u64(seed));
@@ -134,18 +138,22 @@ pub(super) fn inspections(seed: u64, injected: f64) -> Vec<Facts> {
     let (Ok(terminal), Ok(source)) = ("north".parse(), "simulation".parse()) else {
         unreachable!("both IDs are valid")
     };
-    let blank = Facts::new(InspectionNo(0), START, terminal, source);
+    let template = Facts::new(InspectionNo(0), START, terminal, source);
     let rows = (0..COUNT).map(|no| {
         let announced_at = START.plus_millis(MONTH.millis() / COUNT * no);
-        let changed = announced_at.millis_since(START) >= 20 * DAY_MS;
-        let ((heading, risk), country) = (goods[rng.rank(goods.len())], rng.rank(COUNTRIES.len()));
+        let is_after_change = announced_at.millis_since(START) >= 20 * DAY_MS;
+        let ((heading, risk), country) = (goods[rng.zipf_rank(goods.len())], rng.zipf_rank(COUNTRIES.len()));
         let (heading, origin, threat) = match rng.uniform() {
-            share if share < 0.01 => (ROUTE.0, ROUTE.1, 0.01 + if changed { injected } else { 0.0 }),
-            share if share < if changed { 0.04 } else { 0.02 } => (2402, "AE", 0.15),
+            share if share < 0.01 => (
+                INJECTED_ROUTE.0,
+                INJECTED_ROUTE.1,
+                0.01 + if is_after_change { injected } else { 0.0 },
+            ),
+            share if share < if is_after_change { 0.04 } else { 0.02 } => (2402, "AE", 0.15),
             _ => (heading, COUNTRIES[country], (0.01 * risk * risks[country]).min(0.5)),
         };
         let dispatch = if rng.chance(0.2) {
-            COUNTRIES[rng.rank(COUNTRIES.len())]
+            COUNTRIES[rng.zipf_rank(COUNTRIES.len())]
         } else {
             origin
         };
@@ -158,12 +166,12 @@ pub(super) fn inspections(seed: u64, injected: f64) -> Vec<Facts> {
             origin: Country::new(origin),
             dispatch: Country::new(dispatch),
             tier: Some(if held { Tier::Exam } else { Tier::Release }),
-            examination: held.then(|| Examined {
+            examination: held.then(|| ExaminationSummary {
                 at: announced_at,
                 minutes: None,
                 families: Vec::from_iter(threat.then_some(ThreatFamily::Narcotics)),
             }),
-            ..blank.clone()
+            ..template.clone()
         };
         let timeline = &mut row.timeline;
         (timeline.ready_at, timeline.lane_ms, timeline.seized) = (announced_at, 180_000, held && threat);

@@ -8,7 +8,7 @@ const LEVEL_WEIGHTS: [f64; 5] = [0.01, 0.05, 0.2, 0.4, 0.7];
 const SEASON_WEIGHTS: [f64; 2] = [0.1, 0.3];
 /// A model's ensemble weight is proportional to `(discounted absolute error + 1)^-SHARPNESS`.
 const SHARPNESS: i32 = 20;
-const DISCOUNT: f64 = 0.98;
+const ERROR_DISCOUNT: f64 = 0.98;
 /// Keeps the level positive through a run of zeros.
 const LEVEL_MIN: f64 = 1e-3;
 /// Minimum number of past errors needed for a 95 % interval.
@@ -57,7 +57,7 @@ impl Model {
 
 /// Returns `values.len() + ahead` rolling forecasts, where entry `i` uses only `values[..=i - ahead]`. Early entries
 /// are `None`, because the first season is needed to initialise the models.
-pub(super) fn rolling(values: &[f64], season: usize, ahead: usize) -> Vec<Option<f64>> {
+pub(super) fn rolling_forecasts(values: &[f64], season: usize, ahead: usize) -> Vec<Option<f64>> {
     let mut forecasts = vec![None; values.len() + ahead];
     let Some(first) = values.get(..season) else {
         return forecasts;
@@ -75,7 +75,7 @@ pub(super) fn rolling(values: &[f64], season: usize, ahead: usize) -> Vec<Option
     let mut model_forecasts: Vec<Vec<f64>> = vec![Vec::new(); forecasts.len()];
     for (step, value) in values.iter().enumerate().skip(season - 1) {
         for (model, predicted) in models.iter_mut().zip(&model_forecasts[step]) {
-            model.error = DISCOUNT * model.error + (predicted - value).abs();
+            model.error = ERROR_DISCOUNT * model.error + (predicted - value).abs();
         }
         if step >= season {
             models.iter_mut().for_each(|model| model.observe(step, *value));
@@ -95,31 +95,34 @@ pub(super) fn rolling(values: &[f64], season: usize, ahead: usize) -> Vec<Option
 }
 
 /// Returns the expected error scale of a forecast: Poisson noise plus uncertainty in the level.
-pub(super) fn spread(forecast: f64) -> f64 {
+pub(super) fn error_scale(forecast: f64) -> f64 {
     sqrt(forecast + 1.0) + 0.05 * forecast
 }
 
 /// Adds a conformal prediction interval (Lei et al., 2018) to `value`. `errors` are past absolute errors, each divided
 /// by its own error scale, oldest first.
-pub(super) fn predict(value: f64, spread: f64, errors: &[f64]) -> Option<Prediction> {
+pub(super) fn with_conformal_interval(value: f64, scale: f64, errors: &[f64]) -> Option<Prediction> {
     if errors.len() < ERRORS_MIN {
         return None;
     }
     let mut latest = errors[errors.len().saturating_sub(ERRORS_MAX)..].to_vec();
     latest.sort_unstable_by(f64::total_cmp);
     let rank = ceil(0.95 * (latest.len() + 1) as f64) as usize;
-    let width = spread * latest[rank.min(latest.len()) - 1];
+    let width = scale * latest[rank.min(latest.len()) - 1];
     let interval = ((value - width).max(0.0), value + width);
     Some(Prediction { value, interval })
 }
 
 /// Forecasts the next value of a series with period `season`, ignoring leading zeros. Returns `None` if the history is
 /// too short.
-pub fn next_value(values: &[f64], season: usize) -> Option<Prediction> {
+pub fn forecast_next(values: &[f64], season: usize) -> Option<Prediction> {
     let values = &values[values.iter().position(|value| *value > 0.0)?..];
-    let forecasts = rolling(values, season.max(1), 1);
+    let forecasts = rolling_forecasts(values, season.max(1), 1);
     let errors = forecasts.iter().zip(values);
-    let errors = errors.filter_map(|(past, value)| past.map(|past| (past - value).abs() / spread(past)));
+    let errors = errors.filter_map(|(past, value)| past.map(|past| (past - value).abs() / error_scale(past)));
     let value = forecasts[values.len()]?;
-    predict(value, spread(value), &errors.collect::<Vec<_>>())
+    with_conformal_interval(value, error_scale(value), &errors.collect::<Vec<_>>())
 }
+
+#[doc(hidden)]
+pub use self::forecast_next as next_value;

@@ -1,10 +1,10 @@
 use portcullis_domain::id::{InspectionNo, LaneId, Timestamp};
 use portcullis_domain::inspection::Stage;
 
-use super::evaluation::{by_shift, routes};
+use super::evaluation::{shift_accuracy, trend_detection};
 use super::simulation::{MONTH, START, inspections};
-use super::trends::fisher;
-use super::{Settings, next_value, report};
+use super::trends::fisher_p_value;
+use super::{Settings, forecast_next, report};
 use crate::document::{Cell, Document, Row};
 use crate::facts::Facts;
 use crate::period::{DAY_MS, HOUR_MS, Period};
@@ -18,7 +18,12 @@ fn forecast(rows: Vec<Facts>, history: Period) -> Document {
 }
 
 fn rows<'a>(document: &'a Document, section: &str) -> &'a [Row] {
-    &document.sections.iter().find(|one| one.id == section).unwrap().rows
+    &document
+        .sections
+        .iter()
+        .find(|candidate| candidate.id == section)
+        .unwrap()
+        .rows
 }
 
 fn value(cell: &Cell) -> f64 {
@@ -36,12 +41,12 @@ fn announced(no: u64, at: Timestamp, ready_at: Timestamp) -> Facts {
 
 #[test]
 fn announced_vessel_increases_arrivals_and_resources() {
-    let mut all = inspections(1, 0.0);
+    let mut facts = inspections(1, 0.0);
     let berth = MONTH.until.plus_millis(15 * HOUR_MS);
     let vessel = (100_000..100_900).map(|no| announced(no, Timestamp(MONTH.until.0 - HOUR_MS), berth));
-    all.extend(vessel);
-    all.last_mut().unwrap().stage = Stage::Withdrawn;
-    let document = forecast(all, MONTH);
+    facts.extend(vessel);
+    facts.last_mut().unwrap().stage = Stage::Withdrawn;
+    let document = forecast(facts, MONTH);
     let (arrivals, resources) = (rows(&document, "arrivals"), rows(&document, "resources"));
     assert_eq!((arrivals.len(), arrivals[2].title.as_str()), (7, "2026-02-04 14:00"));
     assert_eq!(arrivals[2].cells[0], Cell::Count(899));
@@ -55,18 +60,18 @@ fn announced_vessel_increases_arrivals_and_resources() {
 
 #[test]
 fn untimed_passes_count_towards_lane_demand() {
-    let mut all = inspections(1, 0.0);
-    for row in &mut all {
+    let mut facts = inspections(1, 0.0);
+    for row in &mut facts {
         (row.timeline.lane, row.timeline.lane_ms, row.timeline.passes) = (Some(LaneId(3)), 0, 0);
     }
-    assert_eq!(value(&rows(&forecast(all, MONTH), "resources")[1].cells[0]), 1.0);
+    assert_eq!(value(&rows(&forecast(facts, MONTH), "resources")[1].cells[0]), 1.0);
 }
 
 #[test]
 fn short_history_reports_announcements_without_forecast() {
     let (now, tomorrow) = (START.plus_millis(HOUR_MS), START.plus_millis(DAY_MS));
-    for (all, count) in [(vec![announced(1, START, tomorrow)], 1), (Vec::new(), 0)] {
-        let document = forecast(all, Period::last_days(56, now));
+    for (facts, count) in [(vec![announced(1, START, tomorrow)], 1), (Vec::new(), 0)] {
+        let document = forecast(facts, Period::last_days(56, now));
         let too_few = Cell::TooFew { have: 0, need: 20 };
         assert_eq!(
             rows(&document, "arrivals")[3].cells,
@@ -95,15 +100,18 @@ fn forecasts_periodic_series_containing_zeros() {
     let week = [40.0, 55.0, 0.0];
     let values: Vec<f64> = week.iter().copied().cycle().take(60).collect();
     for (length, next) in [(57, 40.0), (58, 55.0), (59, 0.0)] {
-        let prediction = next_value(&values[..length], 3).unwrap();
+        let prediction = forecast_next(&values[..length], 3).unwrap();
         assert!((prediction.value - next).abs() < 1e-6, "{prediction:?}");
     }
-    assert_eq!((next_value(&values[..22], 3), next_value(&[0.0; 60], 3)), (None, None));
+    assert_eq!(
+        (forecast_next(&values[..22], 3), forecast_next(&[0.0; 60], 3)),
+        (None, None)
+    );
 }
 
 #[test]
 fn shift_forecasts_beat_seasonal_naive_with_adequate_coverage() {
-    for accuracy in by_shift(1..3) {
+    for accuracy in shift_accuracy(1..3) {
         assert_eq!(accuracy.forecasts, 168);
         assert!(accuracy.wape() < 0.9 * accuracy.naive_wape(), "{accuracy:?}");
         assert!(accuracy.coverage() > 0.88, "{accuracy:?}");
@@ -113,32 +121,32 @@ fn shift_forecasts_beat_seasonal_naive_with_adequate_coverage() {
 #[test]
 fn fisher_test_matches_tea_tasting_example() {
     let rate = |events| Rate { events, total: 4 };
-    assert!((fisher(rate(4), rate(0)) - 1.0 / 70.0).abs() < 1e-12);
-    assert!((fisher(rate(3), rate(1)) - 17.0 / 70.0).abs() < 1e-12);
+    assert!((fisher_p_value(rate(4), rate(0)) - 1.0 / 70.0).abs() < 1e-12);
+    assert!((fisher_p_value(rate(3), rate(1)) - 17.0 / 70.0).abs() < 1e-12);
 }
 
 #[test]
 #[ignore = "slow: statistics"]
 fn detects_injected_route_with_few_false_alarms() {
-    let injected = routes(0..20, 0.5);
+    let injected = trend_detection(0..20, 0.5);
     assert!(injected.found >= 19 && injected.false_alarms <= 1, "{injected:?}");
     // At most 1 % of months should have a false alarm.
-    let baseline = routes(0..200, 0.0);
+    let baseline = trend_detection(0..200, 0.0);
     assert!(baseline.false_alarms <= 2, "{baseline:?}");
 }
 
 #[test]
 fn single_consignment_is_not_a_trend() {
-    let mut all = inspections(1, 0.0);
-    let mut seized = all.iter().find(|row| row.heading == Some(803)).unwrap().clone();
+    let mut facts = inspections(1, 0.0);
+    let mut seized = facts.iter().find(|row| row.heading == Some(803)).unwrap().clone();
     (seized.announced_at, seized.examination) = (Timestamp(MONTH.until.0 - DAY_MS / 2), None);
     seized.timeline.seized = true;
-    all.retain(|row| row.heading != Some(803) || row.outcome() != Some(true));
-    all.extend((100_000..100_030).map(|no| Facts {
+    facts.retain(|row| row.heading != Some(803) || row.had_threat() != Some(true));
+    facts.extend((100_000..100_030).map(|no| Facts {
         no: InspectionNo(no),
         ..seized.clone()
     }));
-    assert_eq!(rows(&forecast(all, MONTH), "rising"), []);
+    assert_eq!(rows(&forecast(facts, MONTH), "rising"), []);
 }
 
 #[test]
@@ -161,11 +169,11 @@ fn a_route_is_reported_once_with_a_rule_that_compiles() {
 
 #[test]
 fn transshipment_trend_proposes_dispatch_country_rule() {
-    let mut all = inspections(1, 0.8);
-    for row in all.iter_mut().filter(|row| row.heading == Some(803)) {
+    let mut facts = inspections(1, 0.8);
+    for row in facts.iter_mut().filter(|row| row.heading == Some(803)) {
         (row.dispatch, row.origin) = (row.origin, None);
     }
-    let document = forecast(all, MONTH);
+    let document = forecast(facts, MONTH);
     let condition = "goods.exists(g, g.hs_code.startsWith('0803')) && container.dispatch_country == 'EC'";
     assert_eq!(
         rows(&document, "proposed_rules")[0].cells[1],

@@ -51,7 +51,7 @@ struct Counts {
 /// Find counts for scanned or examined containers, grouped by declared goods and route.
 pub(super) struct Trends {
     now: Timestamp,
-    cells: BTreeMap<DeclarationKey, Counts>,
+    by_declaration: BTreeMap<DeclarationKey, Counts>,
     pub(super) overall: Rate,
 }
 
@@ -63,7 +63,7 @@ pub(super) struct Rise {
     pub(super) recent: Rate,
     pub(super) before: Rate,
     /// The p-value, corrected for multiple testing.
-    pub(super) p: f64,
+    pub(super) p_value: f64,
 }
 
 impl Pattern {
@@ -91,7 +91,7 @@ impl Pattern {
             .is_some_and(|heading| self.covers((heading, row.origin, row.dispatch)))
     }
 
-    fn code(self) -> String {
+    fn hs_prefix(self) -> String {
         match self.goods {
             Goods::Heading(heading) => format!("{heading:04}"),
             Goods::Chapter(chapter) => format!("{chapter:02}"),
@@ -99,30 +99,30 @@ impl Pattern {
     }
 
     /// Returns a name for the proposed targeting rule, such as `hs0803-from-ec-via-co`.
-    pub(super) fn name(self) -> String {
+    pub(super) fn rule_name(self) -> String {
         let (origin, dispatch) = (
             format_country("-from-", self.origin, ""),
             format_country("-via-", self.dispatch, ""),
         );
-        format!("hs{}{origin}{dispatch}", self.code()).to_ascii_lowercase()
+        format!("hs{}{origin}{dispatch}", self.hs_prefix()).to_ascii_lowercase()
     }
 
     pub(super) fn title(self) -> String {
         let origin = format_country(", origin ", self.origin, "");
         format!(
             "HS {}{origin}{}",
-            self.code(),
+            self.hs_prefix(),
             format_country(", dispatched from ", self.dispatch, "")
         )
     }
 
     /// Returns the targeting rule's condition. Only digits and uppercase letters are interpolated from declarations.
-    pub(super) fn condition(self) -> String {
+    pub(super) fn rule_condition(self) -> String {
         let origin = format_country(" && g.origin == '", self.origin, "'");
         let dispatch = format_country(" && container.dispatch_country == '", self.dispatch, "'");
         format!(
             "goods.exists(g, g.hs_code.startsWith('{}'){origin}){dispatch}",
-            self.code()
+            self.hs_prefix()
         )
     }
 }
@@ -135,7 +135,7 @@ impl Trends {
     pub(super) fn new(now: Timestamp) -> Self {
         Self {
             now,
-            cells: BTreeMap::new(),
+            by_declaration: BTreeMap::new(),
             overall: Rate::default(),
         }
     }
@@ -143,11 +143,14 @@ impl Trends {
     /// Counts a container if it was examined, or scanned and released.
     pub(super) fn add(&mut self, row: &Facts) {
         let cleared = (row.is_scanned() && row.is_decided()).then_some(false);
-        let (Some(found), Some(heading)) = (row.outcome().or(cleared), row.heading) else {
+        let (Some(found), Some(heading)) = (row.had_threat().or(cleared), row.heading) else {
             return;
         };
         let age = self.now.millis_since(row.announced_at) / DAY_MS;
-        let counts = self.cells.entry((heading, row.origin, row.dispatch)).or_default();
+        let counts = self
+            .by_declaration
+            .entry((heading, row.origin, row.dispatch))
+            .or_default();
         self.overall.add(found);
         counts.all.add(found);
         for (recent, _) in counts
@@ -164,7 +167,7 @@ impl Trends {
     /// Returns the rises, most significant first, and the number of tests used in the correction. Each rise's
     /// containers are removed before searching for the next, so that a route is not reported again under a broader or
     /// narrower pattern.
-    pub(super) fn rises(mut self) -> (Vec<Rise>, usize) {
+    pub(super) fn significant_rises(mut self) -> (Vec<Rise>, usize) {
         let mut min_p_values: Vec<f64> = self
             .candidates()
             .map(|(rise, _)| min_p_value(rise.recent, rise.before))
@@ -176,14 +179,15 @@ impl Trends {
         while rises.len() < RISES_MAX {
             let eligible = self.candidates().filter(|(_, days)| *days >= FIND_DAYS_MIN);
             let tested = eligible.map(|(rise, _)| Rise {
-                p: fisher(rise.recent, rise.before) * tests as f64,
+                p_value: fisher_p_value(rise.recent, rise.before) * tests as f64,
                 ..rise
             });
-            let strongest = tested.min_by(|a, b| a.p.total_cmp(&b.p));
-            let Some(rise) = strongest.filter(|rise| rise.p <= FAMILYWISE_ERROR_RATE) else {
+            let strongest = tested.min_by(|a, b| a.p_value.total_cmp(&b.p_value));
+            let Some(rise) = strongest.filter(|rise| rise.p_value <= FAMILYWISE_ERROR_RATE) else {
                 break;
             };
-            self.cells.retain(|declared, _| !rise.pattern.covers(*declared));
+            self.by_declaration
+                .retain(|declared, _| !rise.pattern.covers(*declared));
             rises.push(rise);
         }
         (rises, tests)
@@ -193,7 +197,7 @@ impl Trends {
     /// are not yet computed.
     fn candidates(&self) -> impl Iterator<Item = (Rise, u32)> + use<> {
         let mut patterns = BTreeMap::<Pattern, Counts>::new();
-        for (declared, counts) in &self.cells {
+        for (declared, counts) in &self.by_declaration {
             for pattern in Pattern::covering(*declared) {
                 let sum = patterns.entry(pattern).or_default();
                 sum.all.merge(counts.all);
@@ -210,7 +214,7 @@ impl Trends {
                     days,
                     recent,
                     before: counts.all.without(recent),
-                    p: 1.0,
+                    p_value: 1.0,
                 };
                 (rise, (counts.find_days & ((1 << days) - 1)).count_ones())
             })
@@ -232,7 +236,7 @@ fn max_events(recent: Rate, before: Rate) -> u64 {
 }
 
 /// Returns the one-sided p-value of Fisher's exact test.
-pub(super) fn fisher(recent: Rate, before: Rate) -> f64 {
+pub(super) fn fisher_p_value(recent: Rate, before: Rate) -> f64 {
     let tail = (recent.events..=max_events(recent, before)).map(|events| hypergeometric(recent, before, events));
     tail.sum::<f64>().min(1.0)
 }

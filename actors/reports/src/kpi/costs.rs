@@ -30,37 +30,37 @@ pub struct CostRates {
 }
 
 impl CostRates {
-    pub(super) fn lanes(&self, tally: &Tally) -> f64 {
+    pub(super) fn lane_cost(&self, tally: &Tally) -> f64 {
         let spans = tally.scope.lanes.values().flat_map(|lane| &lane.open_ms);
         spans.fold(0.0, |cost, (sensors, ms)| {
-            let fitted = self.sensor_hours.iter().filter(|(kind, _)| sensors.contains(kind));
-            cost + fitted.fold(self.lane_hour, |sum, (_, rate)| sum + rate) * *ms as f64 / HOUR_MS as f64
+            let installed = self.sensor_hours.iter().filter(|(kind, _)| sensors.contains(kind));
+            cost + installed.fold(self.lane_hour, |sum, (_, rate)| sum + rate) * *ms as f64 / HOUR_MS as f64
         })
     }
 
-    pub(super) fn scans(&self, tally: &Tally) -> f64 {
+    pub(super) fn scan_cost(&self, tally: &Tally) -> f64 {
         self.scan * tally.volume.scanned as f64
     }
 
-    pub(super) fn rulings(&self, tally: &Tally) -> f64 {
+    pub(super) fn ruling_cost(&self, tally: &Tally) -> f64 {
         self.ruling * tally.rulings as f64
     }
 
-    pub(super) fn examinations(&self, tally: &Tally) -> f64 {
+    pub(super) fn examination_cost(&self, tally: &Tally) -> f64 {
         self.examination * tally.volume.examined as f64
             + self.examination_hour * tally.examination_minutes as f64 / 60.0
     }
 
-    pub(super) fn total(&self, tally: &Tally) -> f64 {
-        self.lanes(tally) + self.scans(tally) + self.rulings(tally) + self.examinations(tally)
+    pub(super) fn total_cost(&self, tally: &Tally) -> f64 {
+        self.lane_cost(tally) + self.scan_cost(tally) + self.ruling_cost(tally) + self.examination_cost(tally)
     }
 
     pub(super) fn per_inspection(&self, tally: &Tally) -> Cell {
-        unit_cost(self.total(tally), tally.volume.containers, 1)
+        unit_cost(self.total_cost(tally), tally.volume.containers, 1)
     }
 
     pub(super) fn per_find(&self, tally: &Tally) -> Cell {
-        unit_cost(self.total(tally), tally.volume.found, MIN_FINDS)
+        unit_cost(self.total_cost(tally), tally.volume.found, MIN_FINDS)
     }
 }
 

@@ -11,7 +11,7 @@ use portcullis_domain::scan::ScannerSpec;
 use crate::document::{Cell, Measure, Unit};
 use crate::period::{DAY_MS, Period};
 use crate::source::{Error, Source};
-use crate::stats::{Rate, TAIL, student_upper};
+use crate::stats::{Rate, TAIL_PROBABILITY, student_upper_quantile};
 
 pub(super) type Lanes = BTreeMap<LaneId, LaneHistory>;
 
@@ -21,26 +21,26 @@ pub(super) struct LaneHistory {
     /// Open time in milliseconds for each sensor configuration.
     pub(super) open_ms: BTreeMap<Vec<Modality>, u64>,
     /// Per day, the milliseconds that the lane was available, out of the milliseconds that it existed.
-    days: BTreeMap<u64, Rate>,
+    availability_by_day: BTreeMap<u64, Rate>,
     /// Whether any installed scanner had no declared kind, in which case the sensor sets may be incomplete.
     has_undeclared_sensors: bool,
 }
 
 #[derive(Debug, Default)]
-struct State {
+struct LaneState {
     /// `None` while the lane is not defined.
     sensors: Option<Vec<Modality>>,
     /// The declared sensors of each installed scanner.
     scanners: BTreeMap<DeviceId, Vec<Modality>>,
     open: bool,
     node: Option<NodeId>,
-    since: Timestamp,
+    updated_at: Timestamp,
     history: LaneHistory,
 }
 
 impl LaneHistory {
     /// Returns whether the lane had any of `sensors`, or `None` if that is unknown or changed during the period.
-    pub(super) fn has_any(&self, sensors: &[Modality]) -> Option<bool> {
+    pub(super) fn has_any_sensor(&self, sensors: &[Modality]) -> Option<bool> {
         let mut matches = self
             .open_ms
             .keys()
@@ -50,11 +50,11 @@ impl LaneHistory {
     }
 }
 
-impl State {
+impl LaneState {
     /// Adds the time between the last update and `at` to the history.
     fn advance(&mut self, at: Timestamp, period: Period) {
-        let (mut from, until) = (self.since.max(period.from).0, at.min(period.until).0);
-        self.since = self.since.max(at);
+        let (mut from, until) = (self.updated_at.max(period.from).0, at.min(period.until).0);
+        self.updated_at = self.updated_at.max(at);
         let Some(sensors) = self.sensors.as_ref().filter(|_| from < until) else {
             return;
         };
@@ -65,7 +65,7 @@ impl State {
             let total = (DAY_MS - from % DAY_MS).min(until - from);
             let events = u64::from(self.open && self.node.is_some()) * total;
             self.history
-                .days
+                .availability_by_day
                 .entry(from / DAY_MS)
                 .or_default()
                 .merge(Rate { events, total });
@@ -76,7 +76,7 @@ impl State {
 
 /// Returns the lanes that existed during `period`, and the time of the first log entry.
 pub(super) fn history(source: &dyn Source, period: Period, now: Timestamp) -> Result<(Lanes, Timestamp), Error> {
-    let (mut lanes, mut first_entry_at) = (BTreeMap::<LaneId, State>::new(), None);
+    let (mut lanes, mut first_entry_at) = (BTreeMap::<LaneId, LaneState>::new(), None);
     source.events(period.until, &mut |_, leaf| {
         first_entry_at.get_or_insert(leaf.at);
         if let Event::ScannerInstalled {
@@ -90,7 +90,7 @@ pub(super) fn history(source: &dyn Source, period: Period, now: Timestamp) -> Re
                 lane.scanners.remove(id);
             }
         }
-        let mut change = |id: &LaneId, change: &dyn Fn(&mut State)| {
+        let mut change = |id: &LaneId, change: &dyn Fn(&mut LaneState)| {
             let lane = lanes.entry(*id).or_default();
             lane.advance(leaf.at, period);
             change(lane);
@@ -130,18 +130,18 @@ pub(super) fn history(source: &dyn Source, period: Period, now: Timestamp) -> Re
             lane.node = None;
         }
     })?;
-    let ended = lanes.into_iter().filter_map(|(id, mut lane)| {
+    let histories = lanes.into_iter().filter_map(|(id, mut lane)| {
         lane.advance(now, period);
-        (!lane.history.days.is_empty()).then_some((id, lane.history))
+        (!lane.history.availability_by_day.is_empty()).then_some((id, lane.history))
     });
-    Ok((ended.collect(), first_entry_at.unwrap_or(period.from)))
+    Ok((histories.collect(), first_entry_at.unwrap_or(period.from)))
 }
 
 /// Returns the share of time that the lanes were available, with counts in seconds. The confidence interval uses a
 /// ratio estimator with one observation per day, so it needs at least two days.
 pub(super) fn availability<'a>(lanes: impl IntoIterator<Item = &'a LaneHistory>) -> Cell {
     let (mut days, mut all) = (BTreeMap::<u64, Rate>::new(), Rate::default());
-    for (day, time) in lanes.into_iter().flat_map(|lane| &lane.days) {
+    for (day, time) in lanes.into_iter().flat_map(|lane| &lane.availability_by_day) {
         days.entry(*day).or_default().merge(*time);
         all.merge(*time);
     }
@@ -154,8 +154,9 @@ pub(super) fn availability<'a>(lanes: impl IntoIterator<Item = &'a LaneHistory>)
         .map(|day| (day.events as f64 - share * day.total as f64).powi(2))
         .sum();
     let interval = (days.len() > 1).then(|| {
-        let half_width =
-            student_upper(count - 1.0, TAIL) * libm::sqrt(squares * count / (count - 1.0)) / all.total as f64;
+        let half_width = student_upper_quantile(count - 1.0, TAIL_PROBABILITY)
+            * libm::sqrt(squares * count / (count - 1.0))
+            / all.total as f64;
         ((share - half_width).max(0.0), (share + half_width).min(1.0))
     });
     Cell::Measure(Measure {

@@ -8,7 +8,7 @@
 use portcullis_domain::selection::CERTAIN_PPM;
 
 use crate::document::{Cell, Measure, Unit};
-use crate::facts::{Due, Facts};
+use crate::facts::{ExaminationReason, Facts};
 use crate::stats::{MIN_OBSERVATIONS, Rate, measure_if_enough, weighted_count_interval};
 
 /// With fewer finds in the random sample, the detection rate (finds / estimated threats) is biased upwards.
@@ -77,11 +77,11 @@ impl MissEstimator {
         let population_ppm = if scanned_only { selection.scan_ppm } else { CERTAIN_PPM };
         let weight = |ppm: u32| (f64::from(population_ppm) / f64::from(ppm.max(1))).max(1.0);
         self.covered += 1;
-        self.found += u64::from(facts.outcome() == Some(true));
+        self.found += u64::from(facts.had_threat() == Some(true));
         self.max_weight = self.max_weight.max(weight(selection.examine_ppm));
-        match facts.due_for_examination() {
-            Some(Due::Demanded(ppm)) => self.required.add(weight(ppm), facts.outcome()),
-            Some(Due::Random(ppm)) => self.random.add(weight(ppm), facts.outcome()),
+        match facts.examination_reason() {
+            Some(ExaminationReason::Demanded(ppm)) => self.required.add(weight(ppm), facts.had_threat()),
+            Some(ExaminationReason::Random(ppm)) => self.random.add(weight(ppm), facts.had_threat()),
             None => {}
         }
     }
@@ -101,16 +101,21 @@ impl MissEstimator {
 
     /// Returns the number of missed threats as `[estimate, lower bound, upper bound]`.
     fn estimate(&self) -> [f64; 3] {
-        let (mut unseen, mut variance, mut seen) = (0.0, 0.0, 0);
+        let (mut unexamined_threats, mut variance, mut sampled_finds) = (0.0, 0.0, 0);
         for stratum in [&self.required, &self.random] {
             let scale = stratum.nonresponse_factor();
-            unseen += scale * stratum.find_weight - stratum.outcomes.events as f64;
+            unexamined_threats += scale * stratum.find_weight - stratum.outcomes.events as f64;
             variance += scale * (scale * stratum.find_weight_squares - stratum.find_weight);
-            seen += stratum.outcomes.events;
+            sampled_finds += stratum.outcomes.events;
         }
-        let (low, high) = weighted_count_interval(unseen, variance, self.max_weight * self.random.nonresponse_factor());
-        let found_by_officers = (self.found - seen) as f64;
-        [unseen, low, high].map(|threats| (threats - found_by_officers).clamp(0.0, (self.covered - self.found) as f64))
+        let (low, high) = weighted_count_interval(
+            unexamined_threats,
+            variance,
+            self.max_weight * self.random.nonresponse_factor(),
+        );
+        let discretionary_finds = (self.found - sampled_finds) as f64;
+        [unexamined_threats, low, high]
+            .map(|threats| (threats - discretionary_finds).clamp(0.0, (self.covered - self.found) as f64))
     }
 
     /// Builds a cell by applying `transform`, which must be monotonic, to the estimate and its bounds.

@@ -15,8 +15,10 @@ use self::tally::Tally;
 use crate::document::Document;
 use crate::source::{Error, Source};
 
+#[doc(hidden)]
+pub use self::scanner_section as scanners;
 pub use costs::CostRates;
-pub use scanners::scanners;
+pub use scanners::scanner_section;
 pub use scope::{Comparison, Request};
 
 /// The length of the default period, which ends now, in days.

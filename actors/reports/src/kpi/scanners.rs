@@ -7,13 +7,13 @@ use crate::document::{Cell, Column, Measure, Row, Section, Unit};
 use crate::period::Period;
 
 /// Builds the section on installed scanners. Returns `None` if the port has no scanners.
-pub fn scanners(ledger: &Ledger, period: Period, now: Timestamp) -> Option<Section> {
+pub fn scanner_section(ledger: &Ledger, period: Period, now: Timestamp) -> Option<Section> {
     let row = |scanner: &Scanner| {
         let gaps = scanner.downtime(period.from, period.until, now);
         let down_ms: u64 = gaps.iter().map(|gap| gap.until.millis_since(gap.from)).sum();
         let if_monitored = |cell| if scanner.spec.quiet_ms > 0 { cell } else { Cell::Empty };
         let cells = vec![
-            Cell::Count(scanner.volume(period.from, period.until)),
+            Cell::Count(scanner.scan_count(period.from, period.until)),
             if_monitored(Cell::Count(gaps.len() as u64)),
             if_monitored(Cell::Measure(Measure::new(down_ms as f64 / 1000.0, Unit::Seconds))),
         ];
@@ -42,3 +42,6 @@ pub fn scanners(ledger: &Ledger, period: Period, now: Timestamp) -> Option<Secti
         chart: None,
     })
 }
+
+#[doc(hidden)]
+pub use self::scanner_section as scanners;

@@ -58,7 +58,7 @@ pub(super) fn resolve(
         lanes,
         whole_port,
     };
-    let group = |prefix: &str, lanes: Lanes| {
+    let lane_group_scope = |prefix: &str, lanes: Lanes| {
         scope(
             format!("{prefix}{}", format_lanes(&lanes)),
             request.period,
@@ -71,14 +71,14 @@ pub(super) fn resolve(
     let mut notes = Vec::new();
     let scopes = match &request.comparison {
         None if whole_port => vec![scope("Value".to_owned(), request.period, selected, true)],
-        None => vec![group("", selected)],
+        None => vec![lane_group_scope("", selected)],
         Some(Comparison::Period(period)) => {
             if period.from < request.period.until && request.period.from < period.until {
                 let reason = format!(
                     "{period} overlaps the period of the report, {}; choose one before or after it",
                     request.period
                 );
-                return Err(Error::request("compare_since_ms", reason));
+                return Err(Error::invalid_request("compare_since_ms", reason));
             }
             let mut other = lanes::history(source, *period, now)?.0;
             other.retain(|id, _| whole_port || request.lanes.contains(id));
@@ -97,7 +97,7 @@ pub(super) fn resolve(
         }
         Some(Comparison::Lanes(ids)) => {
             if let Some(shared_lane) = ids.intersection(&request.lanes).next() {
-                return Err(Error::request(
+                return Err(Error::invalid_request(
                     "compare_lanes",
                     format!("{shared_lane} is in both groups; put it into one"),
                 ));
@@ -105,26 +105,27 @@ pub(super) fn resolve(
             let other = select_lanes("compare_lanes", &all_lanes, ids)?;
             selected.retain(|id, _| !other.contains_key(id));
             if selected.is_empty() {
-                return Err(Error::request(
+                return Err(Error::invalid_request(
                     "compare_lanes",
                     "no other lane is left to compare with; name fewer",
                 ));
             }
-            vec![group("", selected), group("", other)]
+            vec![lane_group_scope("", selected), lane_group_scope("", other)]
         }
         Some(Comparison::Sensors(sensors)) => {
             let sensor_names = Vec::from_iter(sensors.iter().map(Modality::name)).join(" or ");
             let lanes_where = |has: Option<bool>| -> Lanes {
-                let lanes = selected.iter().filter(|(_, lane)| lane.has_any(sensors) == has);
+                let lanes = selected.iter().filter(|(_, lane)| lane.has_any_sensor(sensors) == has);
                 lanes.map(|(id, lane)| (*id, lane.clone())).collect()
             };
-            let (with, without, refitted) = (lanes_where(Some(true)), lanes_where(Some(false)), lanes_where(None));
-            if with.is_empty() || without.is_empty() {
-                let state = if with.is_empty() { "had" } else { "was without" };
+            let (with_sensors, without_sensors, refitted) =
+                (lanes_where(Some(true)), lanes_where(Some(false)), lanes_where(None));
+            if with_sensors.is_empty() || without_sensors.is_empty() {
+                let state = if with_sensors.is_empty() { "had" } else { "was without" };
                 let reason = format!(
                     "no lane {state} {sensor_names} throughout the period; see `lane ls`, or compare two periods"
                 );
-                return Err(Error::request("compare_sensors", reason));
+                return Err(Error::invalid_request("compare_sensors", reason));
             }
             notes.extend((!refitted.is_empty()).then(|| {
                 format!(
@@ -133,8 +134,8 @@ pub(super) fn resolve(
                 )
             }));
             vec![
-                group(&format!("With {sensor_names}: "), with),
-                group("Without: ", without),
+                lane_group_scope(&format!("With {sensor_names}: "), with_sensors),
+                lane_group_scope("Without: ", without_sensors),
             ]
         }
     };
@@ -155,7 +156,7 @@ fn select_lanes(field: &'static str, all: &Lanes, ids: &BTreeSet<LaneId>) -> Res
             "{unknown} did not exist in the period; the port had {}",
             format_lanes(all)
         );
-        return Err(Error::request(field, reason));
+        return Err(Error::invalid_request(field, reason));
     }
     let mut lanes = all.clone();
     lanes.retain(|id, _| ids.is_empty() || ids.contains(id));

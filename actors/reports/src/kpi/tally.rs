@@ -28,19 +28,19 @@ pub(super) struct Tally {
     pub(super) holds_without_find: Rate,
     pub(super) false_alarms: Rate,
     pub(super) misses: MissEstimator,
-    pub(super) waiting: Durations,
-    pub(super) in_lane: Durations,
-    pub(super) holding: Durations,
-    pub(super) release: Durations,
-    pub(super) controlled_release: Durations,
+    pub(super) wait_times: Durations,
+    pub(super) lane_times: Durations,
+    pub(super) hold_times: Durations,
+    pub(super) release_times: Durations,
+    pub(super) controlled_release_times: Durations,
     /// Volume per day of announcement.
-    pub(super) days: BTreeMap<u64, Volume>,
+    pub(super) volume_by_day: BTreeMap<u64, Volume>,
     /// The number of first passes in each hour.
-    pub(super) hours: BTreeMap<u64, u64>,
+    pub(super) passes_by_hour: BTreeMap<u64, u64>,
     pub(super) lanes: BTreeMap<LaneId, LaneTally>,
     pub(super) directions: BTreeMap<Option<Direction>, Traffic>,
     /// Traffic per vessel call ([`Facts::call`]), with the number of the call's latest inspection.
-    pub(super) calls: BTreeMap<String, (InspectionNo, Traffic)>,
+    pub(super) vessel_calls: BTreeMap<String, (InspectionNo, Traffic)>,
     pub(super) sources: BTreeMap<SourceId, SourceQuality>,
     /// Evidence counts per sensor, as `[clear, degraded, shielded]`.
     pub(super) sensors: BTreeMap<Modality, [u64; 3]>,
@@ -100,7 +100,7 @@ impl Volume {
         self.containers += 1;
         self.scanned += u64::from(facts.is_scanned());
         self.examined += u64::from(facts.examination.is_some());
-        self.found += u64::from(facts.found() == Some(true));
+        self.found += u64::from(facts.examination_had_find() == Some(true));
     }
 
     pub(super) fn hit_rate(&self) -> Rate {
@@ -155,16 +155,16 @@ impl Tally {
             holds_without_find: Rate::default(),
             false_alarms: Rate::default(),
             misses: MissEstimator::default(),
-            waiting: Durations::default(),
-            in_lane: Durations::default(),
-            holding: Durations::default(),
-            release: Durations::default(),
-            controlled_release: Durations::default(),
-            days: BTreeMap::new(),
-            hours: BTreeMap::new(),
+            wait_times: Durations::default(),
+            lane_times: Durations::default(),
+            hold_times: Durations::default(),
+            release_times: Durations::default(),
+            controlled_release_times: Durations::default(),
+            volume_by_day: BTreeMap::new(),
+            passes_by_hour: BTreeMap::new(),
             lanes: BTreeMap::new(),
             directions: BTreeMap::new(),
-            calls: BTreeMap::new(),
+            vessel_calls: BTreeMap::new(),
             sources: BTreeMap::new(),
             sensors: BTreeMap::new(),
         }
@@ -187,10 +187,13 @@ impl Tally {
             return;
         }
         self.volume.add(facts);
-        self.days.entry(facts.announced_at.0 / DAY_MS).or_default().add(facts);
+        self.volume_by_day
+            .entry(facts.announced_at.0 / DAY_MS)
+            .or_default()
+            .add(facts);
         self.directions.entry(facts.direction).or_default().add(facts);
         if !facts.call.is_empty() {
-            let call = self.calls.entry(facts.call.clone());
+            let call = self.vessel_calls.entry(facts.call.clone());
             let (latest, traffic) = call.or_insert((facts.no, Traffic::default()));
             *latest = facts.no.max(*latest);
             traffic.add(facts);
@@ -210,7 +213,7 @@ impl Tally {
                 self.random_hits.add(!examined.families.is_empty());
             }
         }
-        let compliant = facts.timeline.released_at.is_some() && facts.found() != Some(true);
+        let compliant = facts.timeline.released_at.is_some() && facts.examination_had_find() != Some(true);
         if compliant {
             self.false_hold_rate.add(facts.is_held_for_cause());
         }
@@ -218,12 +221,12 @@ impl Tally {
             self.holds_without_find.add(compliant);
         }
         if let Some(lane) = facts.timeline.lane {
-            let work = self.lanes.entry(lane).or_default();
-            work.volume.add(facts);
-            work.busy_ms += facts.timeline.lane_ms;
+            let lane_tally = self.lanes.entry(lane).or_default();
+            lane_tally.volume.add(facts);
+            lane_tally.busy_ms += facts.timeline.lane_ms;
             if compliant && facts.is_scanned() {
                 let alarm = facts.tier > Some(Tier::Release);
-                work.false_alarms.add(alarm);
+                lane_tally.false_alarms.add(alarm);
                 self.false_alarms.add(alarm);
             }
         }
@@ -232,15 +235,15 @@ impl Tally {
     fn add_times(&mut self, facts: &Facts) {
         let times = &facts.timeline;
         let between = |from: Option<Timestamp>, to: Option<Timestamp>| Some(to?.millis_since(from?));
-        self.waiting.add(between(times.queued_at, times.pass_at));
+        self.wait_times.add(between(times.queued_at, times.pass_at));
         // Installed scanners report when a container passed, but not how long that took.
-        self.in_lane
+        self.lane_times
             .add(facts.tier.filter(|_| times.passes > 0).map(|_| times.lane_ms));
-        self.holding.add(between(times.stopped_at, times.released_at));
-        self.release.add(facts.release_ms());
-        self.controlled_release.add(facts.controlled_release_ms());
+        self.hold_times.add(between(times.stopped_at, times.released_at));
+        self.release_times.add(facts.time_to_release_ms());
+        self.controlled_release_times.add(facts.controlled_time_to_release_ms());
         if let Some(at) = times.pass_at {
-            *self.hours.entry(at.0 / HOUR_MS).or_default() += 1;
+            *self.passes_by_hour.entry(at.0 / HOUR_MS).or_default() += 1;
         }
     }
 
@@ -270,14 +273,20 @@ impl Tally {
 
     pub(super) fn finish(&mut self) {
         let Self {
-            waiting,
-            in_lane,
-            holding,
-            release,
-            controlled_release,
+            wait_times,
+            lane_times,
+            hold_times,
+            release_times,
+            controlled_release_times,
             ..
         } = self;
-        for times in [waiting, in_lane, holding, release, controlled_release] {
+        for times in [
+            wait_times,
+            lane_times,
+            hold_times,
+            release_times,
+            controlled_release_times,
+        ] {
             times.sort();
         }
     }

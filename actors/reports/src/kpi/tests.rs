@@ -75,7 +75,7 @@ fn log_event(source: &mut MemorySource, day: u64, event: Event) {
 }
 
 /// Returns a simulated month with eight lanes, where lane `n` is placed on node `n`.
-fn port() -> MemorySource {
+fn simulated_port() -> MemorySource {
     let mut source = simulate(month()).0;
     for lane in 1..=8 {
         log_event(
@@ -112,7 +112,7 @@ fn measure(document: &Document, section: &str, row: &str, column: &str) -> Measu
 
 #[test]
 fn counts_match_simulation_and_every_rate_has_definition_and_interval() {
-    let (mut source, truth) = (port(), simulate(month()).1);
+    let (mut source, truth) = (simulated_port(), simulate(month()).1);
     let document = run_report(&source, &[], None, None).unwrap();
     for (row, rate) in [
         ("scan_rate", truth.scanned),
@@ -153,19 +153,28 @@ fn counts_match_simulation_and_every_rate_has_definition_and_interval() {
         .values_mut()
         .take(7)
         .for_each(|facts| facts.stage = Stage::Withdrawn);
-    let fewer = run_report(&source, &[], None, None).unwrap();
-    assert_eq!(fewer.cell("counts", "containers", "value"), Some(&Cell::Count(29_993)));
-    assert_eq!(fewer.cell("daily", "2026-03-01", "containers"), Some(&Cell::Count(993)));
+    let after_withdrawal = run_report(&source, &[], None, None).unwrap();
+    assert_eq!(
+        after_withdrawal.cell("counts", "containers", "value"),
+        Some(&Cell::Count(29_993))
+    );
+    assert_eq!(
+        after_withdrawal.cell("daily", "2026-03-01", "containers"),
+        Some(&Cell::Count(993))
+    );
 }
 
 #[test]
 fn reports_directions_latest_vessel_calls_and_finds_of_closed_visits() {
-    let mut source = port();
+    let mut source = simulated_port();
     let before = run_report(&source, &[], None, None).unwrap();
     for (index, facts) in source.rows.values_mut().take(303).enumerate() {
         (facts.direction, facts.call) = (Some(Direction::Export), format!("STAR {}", index / 3));
     }
-    let found = source.rows.values_mut().find(|facts| facts.found() == Some(true));
+    let found = source
+        .rows
+        .values_mut()
+        .find(|facts| facts.examination_had_find() == Some(true));
     found.unwrap().stage = Stage::Closed;
     let document = run_report(&source, &[], None, None).unwrap();
     for (section, row, column, count) in [
@@ -214,7 +223,7 @@ fn empty_port_has_no_rates_and_only_finite_values() {
 
 #[test]
 fn misses_are_not_estimated_when_examination_probability_is_zero() {
-    let mut source = port();
+    let mut source = simulated_port();
     source
         .rows
         .values_mut()
@@ -264,7 +273,7 @@ fn upper_bound_on_misses_exists_without_finds_and_grows_with_missing_outcomes() 
 
 #[test]
 fn open_lane_incurs_cost_but_is_available_only_while_placed() {
-    let mut source = port();
+    let mut source = simulated_port();
     log_event(&mut source, 3, Event::LaneClosed { lane: LaneId(5) });
     log_event(&mut source, 9, Event::LaneOpened { lane: LaneId(5) });
     log_event(
@@ -299,7 +308,7 @@ fn open_lane_incurs_cost_but_is_available_only_while_placed() {
 
 #[test]
 fn scanner_sensors_count_for_a_lane_only_while_installed_there() {
-    let (mut source, scanner) = (port(), "portal".parse().unwrap());
+    let (mut source, scanner) = (simulated_port(), "portal".parse().unwrap());
     log_event(&mut source, 2, install_scanner(1, &[Modality::Radiation]));
     log_event(&mut source, 5, install_scanner(2, &[Modality::Radiation]));
     log_event(&mut source, 15, Event::ScannerRemoved { scanner });
@@ -321,7 +330,7 @@ fn scanner_sensors_count_for_a_lane_only_while_installed_there() {
 
 #[test]
 fn sensor_comparison_excludes_lanes_with_undeclared_sensors() {
-    let mut source = port();
+    let mut source = simulated_port();
     log_event(&mut source, 0, install_scanner(1, &[]));
     let document = run_report(&source, &[], Some(Comparison::Sensors(vec![Modality::Nqr])), None).unwrap();
     assert!(
@@ -334,7 +343,7 @@ fn sensor_comparison_excludes_lanes_with_undeclared_sensors() {
 
 #[test]
 fn sensor_comparison_splits_lanes_and_excludes_refitted_lanes() {
-    let mut source = port();
+    let mut source = simulated_port();
     log_event(&mut source, 10, define_lane(1, Modality::Nqr));
     let document = run_report(&source, &[], Some(Comparison::Sensors(vec![Modality::Nqr])), None).unwrap();
     let titles = Vec::from_iter(document.sections[0].columns.iter().map(|column| column.title.as_str()));
@@ -357,8 +366,8 @@ fn sensor_comparison_splits_lanes_and_excludes_refitted_lanes() {
 
 #[test]
 fn compares_periods_and_rejects_invalid_scopes() {
-    let source = port();
-    let halves = Vec::from_iter(month().period.parts(2));
+    let source = simulated_port();
+    let halves = Vec::from_iter(month().period.split_evenly(2));
     let request = Request {
         period: halves[1],
         lanes: BTreeSet::new(),
@@ -399,7 +408,7 @@ fn compares_periods_and_rejects_invalid_scopes() {
 
 #[test]
 fn trend_rows_sum_to_report_totals() {
-    let document = run_report(&port(), &[1, 2], None, None).unwrap();
+    let document = run_report(&simulated_port(), &[1, 2], None, None).unwrap();
     let trend = document.sections.iter().find(|section| section.id == "trend").unwrap();
     assert_eq!(trend.rows.len(), 5);
     for id in ["containers", "held", "found"] {

@@ -20,7 +20,7 @@ impl Trend {
         let until = scope.period.until.min(now.plus_millis(1));
         let from = Timestamp(until.min(now).0.saturating_sub(scope.elapsed_ms));
         let parts = Period { from, until }
-            .parts(SUB_PERIOD_COUNT)
+            .split_evenly(SUB_PERIOD_COUNT)
             .filter(|part| part.millis() > 0);
         Self(
             parts
@@ -31,9 +31,9 @@ impl Trend {
 
     pub(super) fn add(&mut self, facts: &Facts) {
         let part = self.0.iter_mut().find(|(part, ..)| part.contains(facts.announced_at));
-        if let Some((_, traffic, release)) = part.filter(|_| !facts.is_withdrawn()) {
+        if let Some((_, traffic, release_times)) = part.filter(|_| !facts.is_withdrawn()) {
             traffic.add(facts);
-            release.add(facts.controlled_release_ms());
+            release_times.add(facts.controlled_time_to_release_ms());
         }
     }
 
@@ -42,10 +42,10 @@ impl Trend {
         let rows = self
             .0
             .into_iter()
-            .map(|(part, Traffic { volume, held, .. }, mut release)| {
-                release.sort();
+            .map(|(part, Traffic { volume, held, .. }, mut release_times)| {
+                release_times.sort();
                 let mut cells = [volume.containers, held, volume.found].map(Cell::Count).to_vec();
-                cells.extend([volume.hit_rate().cell(), release.quantile(0.5)]);
+                cells.extend([volume.hit_rate().cell(), release_times.quantile(0.5)]);
                 Row::new(part.from.0.to_string(), format_time(part.from), cells)
             });
         let columns = [

@@ -8,7 +8,7 @@ use portcullis_domain::image_review::{ImageReport, ImageVerdict, Round};
 use rand::{RngExt as _, SeedableRng as _};
 use rand_chacha::ChaCha8Rng;
 
-use super::port::{Port, SimulationError};
+use super::port::{SimulatedPort, SimulationError};
 
 /// `(name, typical seconds per image, probability of disagreeing as the second reader)`.
 const ANALYSTS: [(&str, u64, f64); 3] = [
@@ -25,7 +25,7 @@ const DEFAULT_MARK: ImageMark = ImageMark {
     bottom: 5_500,
 };
 
-impl Port<'_> {
+impl SimulatedPort<'_> {
     /// Completes the image review opened by the latest scan, if any, and advances the clock by the viewing time.
     pub(super) fn complete_image_review(
         &mut self,
@@ -41,7 +41,7 @@ impl Port<'_> {
             .driver
             .ledger
             .open_review(review)
-            .and_then(|open| open.review.awaits())
+            .and_then(|open| open.review.pending_round())
         {
             let (analyst, seconds, disagreement_rate) = ANALYSTS[turn % ANALYSTS.len()];
             let flagged = suspicious != (round == Round::Second && rng.random_bool(disagreement_rate));
@@ -92,7 +92,12 @@ impl Port<'_> {
 
     /// Takes all analysts off duty.
     pub(super) fn end_analyst_shifts(&mut self) -> Result<(), SimulationError> {
-        for analyst in Vec::from_iter(self.driver.ledger.duties().map(|(analyst, _)| analyst.clone())) {
+        for analyst in Vec::from_iter(
+            self.driver
+                .ledger
+                .analysts_on_duty()
+                .map(|(analyst, _)| analyst.clone()),
+        ) {
             self.send_review_command("supervisor", ImageReviewCommand::EndDuty { analyst })?;
         }
         Ok(())

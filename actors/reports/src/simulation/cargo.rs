@@ -20,5 +20,5 @@ pub trait Cargo {
 
     /// Generates and stores an X-ray image for the case's pass, and writes its digest, readings and findings to
     /// `evidence`. If `has_find` is set, the image contains the find, and its location is returned.
-    fn scan(&self, container: u64, hides: bool, case: &Inspection, evidence: &mut Evidence) -> Option<ImageMark>;
+    fn scan(&self, container: u64, has_find: bool, case: &Inspection, evidence: &mut Evidence) -> Option<ImageMark>;
 }

@@ -6,12 +6,12 @@ use portcullis_domain::id::{ClusterId, Digest, EntryNo, LaneId, Timestamp};
 use portcullis_domain::image_review::ImageReviewPolicy;
 use portcullis_domain::ledger::Ledger;
 use portcullis_domain::policy::Policy;
-use portcullis_domain::retention::{DELETED_MAX, DeletionRule, Fate, Retention};
+use portcullis_domain::retention::{DELETION_BATCH_MAX, DeletionRule, Fate, Retention};
 use portcullis_domain::selection::CERTAIN_PPM;
 use portcullis_domain::selection::draw::SecretKey;
 use portcullis_domain::version::Version;
 
-use super::port::{Port, SimulationError, Sink, selective_policy};
+use super::port::{LeafSink, SimulatedPort, SimulationError, selective_policy};
 use super::traffic::{self, Container, HISTORY_LANE_OFFSET, LANE_COUNT};
 use super::{Cargo, Scenario};
 use crate::period::{DAY_MS, HOUR_MS, Period};
@@ -54,7 +54,7 @@ impl std::fmt::Debug for DemoHistory {
 pub fn write_demo_history(
     history: DemoHistory,
     cluster: ClusterId,
-    write: &mut Sink<'_>,
+    write: &mut LeafSink<'_>,
 ) -> Result<Ledger, SimulationError> {
     write_demo_history_with(history, cluster, None, write)
 }
@@ -71,7 +71,7 @@ pub fn write_demo_history_with(
     history: DemoHistory,
     cluster: ClusterId,
     cargo: Option<&dyn Cargo>,
-    write: &mut Sink<'_>,
+    write: &mut LeafSink<'_>,
 ) -> Result<Ledger, SimulationError> {
     let DemoHistory { seed, period, .. } = history;
     let scenario = Scenario {
@@ -82,13 +82,13 @@ pub fn write_demo_history_with(
         bias: None,
     };
     let lanes = (1..=LANE_COUNT).map(|lane| LaneId(HISTORY_LANE_OFFSET + lane));
-    let mut port = Port::new(period.from, history.key, write);
+    let mut port = SimulatedPort::new(period.from, history.key, write);
     if let Some(cargo) = cargo {
         port.cargo = Some((cargo, Timestamp(period.until.0.saturating_sub(IMAGE_WINDOW_MS))));
     }
     port.bootstrap(cluster, lanes.clone(), history.key_record)?;
     enable_image_review(&mut port)?;
-    let finished = traffic::containers(scenario).filter(|container| latest_end(container) < period.until);
+    let finished = traffic::containers(scenario).filter(|container| latest_departure(container) < period.until);
     port.run(finished.map(|mut container| {
         container.lane.0 += HISTORY_LANE_OFFSET;
         container
@@ -104,7 +104,7 @@ pub fn write_demo_history_with(
             ExternalBody::RemoveLane { lane },
         ]);
     }
-    let policy = Policy::first().into();
+    let policy = Policy::initial().into();
     teardown.push(ExternalBody::AdoptPolicy { policy, reason });
     teardown
         .into_iter()
@@ -122,7 +122,7 @@ pub fn write_demo_history_with(
 pub use self::write_demo_history_with as write_past_with;
 
 /// Adopts a policy under which analysts read every scan, and a third of the scans twice.
-fn enable_image_review(port: &mut Port<'_>) -> Result<(), SimulationError> {
+fn enable_image_review(port: &mut SimulatedPort<'_>) -> Result<(), SimulationError> {
     port.send_external(
         PRINCIPAL,
         ExternalBody::FinishUpgrade {
@@ -144,7 +144,7 @@ fn enable_image_review(port: &mut Port<'_>) -> Result<(), SimulationError> {
 
 /// Returns an upper bound on the container's departure time. Adds a day for threats, because a seized container's
 /// readings cannot be deleted sooner.
-fn latest_end(container: &Container) -> Timestamp {
+fn latest_departure(container: &Container) -> Timestamp {
     let total_ms = container.wait_ms + container.pass_ms + container.review_ms + container.examine_ms;
     let margin = HOUR_MS / 4 + if container.threat { DAY_MS } else { 0 };
     container.announced_at.plus_millis(total_ms + margin)
@@ -152,7 +152,7 @@ fn latest_end(container: &Container) -> Timestamp {
 
 /// Logs the deletion of raw readings that were never generated (those of most scans). Otherwise the nodes would report
 /// them as lost.
-fn delete_readings(port: &mut Port<'_>) -> Result<(), SimulationError> {
+fn delete_readings(port: &mut SimulatedPort<'_>) -> Result<(), SimulationError> {
     let original = port.driver.ledger.retention().0;
     let shortest = Retention {
         seized: Some(1),
@@ -173,7 +173,7 @@ fn delete_readings(port: &mut Port<'_>) -> Result<(), SimulationError> {
             },
         };
         let scanned = port.without_readings.iter().filter(|(scan_fate, _)| *scan_fate == fate);
-        for inspections in Vec::from_iter(scanned.map(|(_, no)| *no)).chunks(DELETED_MAX) {
+        for inspections in Vec::from_iter(scanned.map(|(_, no)| *no)).chunks(DELETION_BATCH_MAX) {
             port.send_cluster_command(ClusterCommand::DeleteReadings {
                 fate,
                 rule,
@@ -193,7 +193,7 @@ mod tests {
 
     use portcullis_domain::event::Leaf;
     use portcullis_domain::id::InspectionNo;
-    use portcullis_domain::replica_placement::{Mention, mentioned};
+    use portcullis_domain::replica_placement::{ReadingEvent, decode_reading_event};
 
     use super::*;
 
@@ -210,9 +210,9 @@ mod tests {
         let mut leaves: Vec<Leaf> = Vec::new();
         let ledger = write_demo_history(history, ClusterId([2; 16]), &mut |leaf| {
             leaves.push(portcullis_domain::codec::from_bytes(&leaf)?);
-            match mentioned(&leaf)? {
-                Some(Mention::Recorded(no, digests)) if !digests.is_empty() => recorded.extend([no]),
-                Some(Mention::Deleted { inspections, .. }) => deleted.extend(inspections),
+            match decode_reading_event(&leaf)? {
+                Some(ReadingEvent::Recorded(no, digests)) if !digests.is_empty() => recorded.extend([no]),
+                Some(ReadingEvent::Deleted { inspections, .. }) => deleted.extend(inspections),
                 _ => {}
             }
             Ok(())
@@ -220,8 +220,11 @@ mod tests {
         .unwrap();
         assert!(recorded.len() > 30 && recorded == deleted);
         let settled = leaves.iter().filter(|leaf| leaf.event.kind() == "image_review_settled");
-        assert_eq!((settled.count(), ledger.duties().count()), (recorded.len(), 0));
-        for row in crate::source::MemorySource::of_log(leaves).rows.values() {
+        assert_eq!(
+            (settled.count(), ledger.analysts_on_duty().count()),
+            (recorded.len(), 0)
+        );
+        for row in crate::source::MemorySource::from_log(leaves).rows.values() {
             // Waiting for an analyst does not set `stopped_at`.
             assert_eq!(row.timeline.stopped_at.is_some(), !row.rulings.is_empty(), "{row:?}");
         }

@@ -8,7 +8,7 @@ use portcullis_domain::event::Leaf;
 use portcullis_domain::evidence::Modality;
 use portcullis_domain::id::ClusterId;
 
-use super::{BIASED_ORIGIN, Bias, Scenario, Truth, simulate, write_log};
+use super::{BIASED_ORIGIN, Bias, GroundTruth, Scenario, simulate, write_log};
 use crate::document::{Cell, Column, Document, Measure, Row, Section, Unit};
 use crate::facts::Country;
 use crate::fairness::{Group, lasting_disparities};
@@ -29,7 +29,7 @@ pub struct Settings {
 
 /// A KPI to check: `(section id, row id, true value)`. The function takes the month's ground truth and the ground truth
 /// pooled over all months.
-type Metric = (&'static str, &'static str, fn(&Truth, &Truth) -> f64);
+type Metric = (&'static str, &'static str, fn(&GroundTruth, &GroundTruth) -> f64);
 
 const METRICS: [Metric; 8] = [
     ("rates", "scan_rate", |_, all| all.scanned.value()),
@@ -82,7 +82,7 @@ impl Settings {
 
 /// Evaluates the fast simulation, which bypasses the ledger. Also returns the pooled ground truth of the unbiased
 /// months.
-pub(super) fn evaluate_without_ledger(settings: Settings, tick: &dyn Fn()) -> Result<(Document, Truth), Error> {
+pub(super) fn evaluate_without_ledger(settings: Settings, tick: &dyn Fn()) -> Result<(Document, GroundTruth), Error> {
     let first = settings.first_month();
     let months = |scenario: Scenario| {
         let scenarios = (0..settings.months).map(move |month| Scenario {
@@ -91,12 +91,12 @@ pub(super) fn evaluate_without_ledger(settings: Settings, tick: &dyn Fn()) -> Re
         });
         scenarios.inspect(|_| tick())
     };
-    let (baseline, pooled) = coverage("coverage", "Coverage with 2 % threats", &mut months(first))?;
+    let (baseline, pooled) = evaluate_coverage("coverage", "Coverage with 2 % threats", &mut months(first))?;
     let rare = Scenario {
         threat_odds: first.threat_odds / 10.0,
         ..first
     };
-    let (rare, _) = coverage("coverage_rare", "Coverage with 0.2 % threats", &mut months(rare))?;
+    let (rare, _) = evaluate_coverage("coverage_rare", "Coverage with 0.2 % threats", &mut months(rare))?;
     let mut rows = Vec::new();
     for (bias, id, title) in BIASES {
         let mut alarms = [Rate::default(); 2];
@@ -165,7 +165,7 @@ fn share_cell(rate: Rate) -> Cell {
     }
 }
 
-fn kpi(source: &MemorySource, month: Scenario, comparison: Option<Comparison>) -> Result<Document, Error> {
+fn kpi_report(source: &MemorySource, month: Scenario, comparison: Option<Comparison>) -> Result<Document, Error> {
     let request = kpi::Request {
         period: month.period,
         lanes: BTreeSet::new(),
@@ -183,21 +183,25 @@ fn detected_disparities(source: &MemorySource, month: Scenario) -> Result<[bool;
     Ok([true, false].map(|same| found.iter().any(|disparity| (disparity.group == biased_group) == same)))
 }
 
-fn covers(measure: &Measure, truth: f64) -> bool {
+fn interval_contains(measure: &Measure, truth: f64) -> bool {
     measure
         .interval
         .is_some_and(|(low, high)| (low..=high).contains(&truth))
 }
 
-fn coverage(id: &str, title: &str, months: &mut dyn Iterator<Item = Scenario>) -> Result<(Section, Truth), Error> {
-    let (mut reports, mut pooled) = (Vec::new(), Truth::default());
+fn evaluate_coverage(
+    id: &str,
+    title: &str,
+    months: &mut dyn Iterator<Item = Scenario>,
+) -> Result<(Section, GroundTruth), Error> {
+    let (mut reports, mut pooled) = (Vec::new(), GroundTruth::default());
     for month in months {
         let (source, mut truth) = simulate(month);
         pooled.scanned.merge(truth.scanned);
         pooled.hits.merge(truth.hits);
         pooled.false_holds.merge(truth.false_holds);
         pooled.holding.extend(std::mem::take(&mut truth.holding));
-        reports.push((kpi(&source, month, None)?, truth));
+        reports.push((kpi_report(&source, month, None)?, truth));
     }
     pooled.holding.sort_unstable_by(f32::total_cmp);
     let rows = METRICS.map(|(section, row, true_value)| {
@@ -205,7 +209,7 @@ fn coverage(id: &str, title: &str, months: &mut dyn Iterator<Item = Scenario>) -
         for (report, truth) in &reports {
             if let Some(Cell::Measure(measure)) = report.cell(section, row, "value") {
                 let truth = true_value(truth, &pooled);
-                covered.add(covers(measure, truth));
+                covered.add(interval_contains(measure, truth));
                 (sums, unit) = ([sums[0] + truth, sums[1] + measure.value], measure.unit);
             }
         }
@@ -236,7 +240,7 @@ fn coverage(id: &str, title: &str, months: &mut dyn Iterator<Item = Scenario>) -
     Ok((table(id, title, "Figure", columns, rows.to_vec()), pooled))
 }
 
-fn evaluate_with_ledger(month: Scenario, pooled: &Truth, tick: &dyn Fn()) -> Result<Section, Error> {
+fn evaluate_with_ledger(month: Scenario, pooled: &GroundTruth, tick: &dyn Fn()) -> Result<Section, Error> {
     let run = |bias| {
         tick();
         let mut leaves: Vec<Leaf> = Vec::new();
@@ -245,20 +249,20 @@ fn evaluate_with_ledger(month: Scenario, pooled: &Truth, tick: &dyn Fn()) -> Res
             Ok(())
         });
         let truth = history.map_err(|error| Error::Source(error.into()))?.truth;
-        Ok::<_, Error>((MemorySource::of_log(leaves), truth))
+        Ok::<_, Error>((MemorySource::from_log(leaves), truth))
     };
     let (source, truth) = run(None)?;
-    let (report, lanes) = (
-        kpi(&source, month, None)?,
-        kpi(&source, month, Some(Comparison::Sensors(vec![Modality::Nqr])))?,
+    let (report, lane_comparison) = (
+        kpi_report(&source, month, None)?,
+        kpi_report(&source, month, Some(Comparison::Sensors(vec![Modality::Nqr])))?,
     );
-    let yes_no = |right: bool| Cell::Text(if right { "yes" } else { "no" }.to_owned());
+    let yes_no = |correct: bool| Cell::Text(if correct { "yes" } else { "no" }.to_owned());
     let row = |id: &str, cell: Option<&Cell>, truth: f64| {
         let cells = match cell {
             Some(Cell::Measure(measure)) => vec![
                 Cell::Measure(Measure::new(truth, measure.unit)),
                 Cell::Measure(*measure),
-                yes_no(covers(measure, truth)),
+                yes_no(interval_contains(measure, truth)),
             ],
             other => vec![Cell::Empty, other.cloned().unwrap_or(Cell::Empty), Cell::Empty],
         };
@@ -274,17 +278,21 @@ fn evaluate_with_ledger(month: Scenario, pooled: &Truth, tick: &dyn Fn()) -> Res
         .into_iter()
         .zip(truth.missed_by_scan)
     {
-        rows.push(row(id, lanes.cell("misses", "missed", column), missed.events as f64));
+        rows.push(row(
+            id,
+            lane_comparison.cell("misses", "missed", column),
+            missed.events as f64,
+        ));
     }
     let (fair, biased) = (
         detected_disparities(&source, month)?,
         detected_disparities(&run(Some(Bias::Selection))?.0, month)?,
     );
-    for (id, truth, found, right) in [
+    for (id, truth, found, correct) in [
         ("alarm_without_bias", false, fair != [false; 2], fair == [false; 2]),
         ("alarm_with_bias", true, biased[0], biased == [true, false]),
     ] {
-        rows.push(Row::new(id, id, vec![yes_no(truth), yes_no(found), yes_no(right)]));
+        rows.push(Row::new(id, id, vec![yes_no(truth), yes_no(found), yes_no(correct)]));
     }
     let columns = [("truth", "Truth"), ("estimate", "Report"), ("covered", "Right")]
         .map(|(id, title)| Column::new(id, title, ""));

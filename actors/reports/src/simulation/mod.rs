@@ -18,7 +18,13 @@ use crate::period::{DAY_MS, Period};
 #[doc(hidden)]
 pub use self::DemoHistory as Past;
 #[doc(hidden)]
+pub use self::GroundTruth as Truth;
+#[doc(hidden)]
+pub use self::LeafSink as Sink;
+#[doc(hidden)]
 pub use self::SimulationError as Refused;
+#[doc(hidden)]
+pub use self::SimulationOutcome as History;
 #[doc(hidden)]
 pub use self::write_demo_history as write_past;
 #[doc(hidden)]
@@ -26,8 +32,8 @@ pub use self::write_demo_history_with as write_past_with;
 pub use cargo::Cargo;
 pub use demo_history::{DemoHistory, write_demo_history, write_demo_history_with};
 pub use evaluation::{Settings, evaluate};
-pub use port::{History, SimulationError, Sink, write_log};
-pub use traffic::{BIASED_ORIGIN, Truth, simulate};
+pub use port::{LeafSink, SimulationError, SimulationOutcome, write_log};
+pub use traffic::{BIASED_ORIGIN, GroundTruth, simulate};
 
 /// Parameters for simulating a port with eight lanes, of which 5 to 8 have NQR. 10 % of containers are scanned, and 2 %
 /// are examined at random. Risk varies by origin, goods and trader size. Unless `bias` is set, these groups differ in

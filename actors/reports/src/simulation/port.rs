@@ -15,12 +15,12 @@ use portcullis_domain::outcome::Refusal;
 use portcullis_domain::policy::{self, Policy, Requirement, Scope, Tier};
 use portcullis_domain::retention::Fate;
 use portcullis_domain::selection::draw::SecretKey;
-use portcullis_domain::selection::{Channel, Inputs, SelectionPolicy};
+use portcullis_domain::selection::{Channel, SelectionInputs, SelectionPolicy};
 use portcullis_domain::version::Version;
 use portcullis_driver::{LedgerDriver, build};
 
 use super::traffic::{
-    self, Container, EXAMINATION_MINUTES, LANE_COUNT, RANDOM_EXAMINATION_PPM, RANDOM_SCAN_PPM, RISK_LIMIT, Truth,
+    self, Container, EXAMINATION_MINUTES, GroundTruth, LANE_COUNT, RANDOM_EXAMINATION_PPM, RANDOM_SCAN_PPM, RISK_LIMIT,
     has_nqr,
 };
 use super::{Cargo, Scenario};
@@ -40,14 +40,17 @@ pub use self::SimulationError as Refused;
 
 /// The final state of a simulation.
 #[derive(Debug)]
-pub struct History {
+pub struct SimulationOutcome {
     /// The ledger of a single-node cluster with node id 1.
     pub ledger: Ledger,
     /// The ground truth.
-    pub truth: Truth,
+    pub truth: GroundTruth,
 }
 
-pub(super) struct Port<'a> {
+#[doc(hidden)]
+pub use self::SimulationOutcome as History;
+
+pub(super) struct SimulatedPort<'a> {
     pub(super) driver: LedgerDriver,
     key: SecretKey,
     /// Scanned inspections for which no raw readings were generated, with their outcome.
@@ -56,13 +59,16 @@ pub(super) struct Port<'a> {
     pub(super) cargo: Option<(&'a dyn Cargo, Timestamp)>,
     with_image: BTreeSet<InspectionNo>,
     /// The time at which each lane becomes free.
-    free_at: BTreeMap<LaneId, Timestamp>,
-    truth: Truth,
-    write: &'a mut Sink<'a>,
+    lane_free_at: BTreeMap<LaneId, Timestamp>,
+    truth: GroundTruth,
+    write: &'a mut LeafSink<'a>,
 }
 
 /// A callback that receives each encoded leaf of the log. Returning an error stops the simulation.
-pub type Sink<'a> = dyn FnMut(Vec<u8>) -> Result<(), Box<dyn std::error::Error + Send + Sync>> + 'a;
+pub type LeafSink<'a> = dyn FnMut(Vec<u8>) -> Result<(), Box<dyn std::error::Error + Send + Sync>> + 'a;
+
+#[doc(hidden)]
+pub use self::LeafSink as Sink;
 
 impl From<InvalidId> for SimulationError {
     fn from(error: InvalidId) -> Self {
@@ -74,20 +80,24 @@ impl From<InvalidId> for SimulationError {
 ///
 /// # Errors
 /// Fails if the ledger refuses a step or `write` fails.
-pub fn write_log(scenario: Scenario, cluster: ClusterId, write: &mut Sink<'_>) -> Result<History, SimulationError> {
+pub fn write_log(
+    scenario: Scenario,
+    cluster: ClusterId,
+    write: &mut LeafSink<'_>,
+) -> Result<SimulationOutcome, SimulationError> {
     let key = SecretKey(Digest::of(&scenario.seed.to_be_bytes()).0);
     let commitment = Digest::of(&key.0);
-    let mut port = Port::new(scenario.period.from, key, write);
+    let mut port = SimulatedPort::new(scenario.period.from, key, write);
     port.bootstrap(cluster, (1..=LANE_COUNT).map(LaneId), commitment)?;
     port.run(traffic::containers(scenario))?;
-    Ok(History {
+    Ok(SimulationOutcome {
         ledger: port.driver.ledger,
         truth: port.truth,
     })
 }
 
 pub(super) fn selective_policy() -> Policy {
-    let mut policy = Policy::first();
+    let mut policy = Policy::initial();
     "simulated".clone_into(&mut policy.name);
     for rule in policy
         .families
@@ -125,16 +135,16 @@ fn equipment_id(number: u64) -> Result<EquipmentId, InvalidId> {
     EquipmentId::new(&format!("SIMU{serial}{}", sum % 11 % 10))
 }
 
-impl<'a> Port<'a> {
-    pub(super) fn new(now: Timestamp, key: SecretKey, write: &'a mut Sink<'a>) -> Self {
+impl<'a> SimulatedPort<'a> {
+    pub(super) fn new(now: Timestamp, key: SecretKey, write: &'a mut LeafSink<'a>) -> Self {
         Self {
             driver: LedgerDriver::streaming(now, 0),
             key,
             without_readings: Vec::new(),
             cargo: None,
             with_image: BTreeSet::new(),
-            free_at: BTreeMap::new(),
-            truth: Truth::default(),
+            lane_free_at: BTreeMap::new(),
+            truth: GroundTruth::default(),
             write,
         }
     }
@@ -175,11 +185,11 @@ impl<'a> Port<'a> {
             spec
         });
         let key = self.key.clone();
-        self.drive(|driver| driver.bootstrap(cluster, Policy::first(), Version::V3))?;
-        self.drive(|driver| driver.install_lanes(lanes))?;
+        self.run_and_write(|driver| driver.bootstrap(cluster, Policy::initial(), Version::V3))?;
+        self.run_and_write(|driver| driver.install_lanes(lanes))?;
         let (policy, reason) = (selective_policy().into(), "simulation".to_owned());
         self.send_external("analyst", ExternalBody::AdoptPolicy { policy, reason })?;
-        self.drive(|driver| driver.set_draw_key(&key, key_commitment))
+        self.run_and_write(|driver| driver.set_draw_key(&key, key_commitment))
     }
 
     /// Advances a container by one step. Returns the delay until its next step in milliseconds, or `None` once it has
@@ -209,12 +219,12 @@ impl<'a> Port<'a> {
             }
             Some(case) => match case.stage {
                 Stage::Queued => {
-                    let free_at = self.free_at.entry(container.lane).or_default();
+                    let free_at = self.lane_free_at.entry(container.lane).or_default();
                     if *free_at > self.driver.now {
                         return Ok(Some(free_at.millis_since(self.driver.now)));
                     }
                     *free_at = self.driver.now.plus_millis(container.pass_ms + 1);
-                    self.drive(|driver| driver.start_pass(case.no, container.lane))?;
+                    self.run_and_write(|driver| driver.start_pass(case.no, container.lane))?;
                 }
                 Stage::InPass { .. } => self.scan(container, &case)?,
                 _ => self.adjudicate(container, &case)?,
@@ -224,14 +234,14 @@ impl<'a> Port<'a> {
         Ok(Some(match case.stage {
             Stage::Queued => container.wait_ms,
             Stage::InPass { .. } => container.pass_ms,
-            Stage::Held if is_opened(container, &case) => container.examine_ms,
+            Stage::Held if will_be_examined(container, &case) => container.examine_ms,
             Stage::Held | Stage::UnderReview => container.review_ms,
             _ => {
                 let drawn = case
                     .targeting
                     .selection
                     .as_ref()
-                    .and_then(|selection| selection.drawn());
+                    .and_then(|selection| selection.drawn_channel());
                 self.truth.add(
                     container,
                     case.conclusion.is_some(),
@@ -269,16 +279,16 @@ impl<'a> Port<'a> {
 
     /// Submits the manifest's risk evidence and runs selection.
     fn select(&mut self, container: &Container, inspection: InspectionNo) -> Result<(), SimulationError> {
-        let inputs = Inputs {
-            history: policy::History {
-                visits: container.visits,
+        let inputs = SelectionInputs {
+            history: policy::TraderHistory {
+                visits: container.trader_visits,
                 ..Default::default()
             },
-            ..Inputs::default()
+            ..SelectionInputs::default()
         };
         let (key, evidence) = (self.key.clone(), self.evidence(Modality::Manifest, container.risk));
-        self.drive(|driver| driver.profile_with(inspection, evidence))?;
-        self.drive(|driver| driver.select(inspection, &key, inputs))
+        self.run_and_write(|driver| driver.record_manifest_evidence(inspection, evidence))?;
+        self.run_and_write(|driver| driver.select(inspection, &key, inputs))
     }
 
     fn scan(&mut self, container: &Container, case: &Inspection) -> Result<(), SimulationError> {
@@ -288,15 +298,15 @@ impl<'a> Port<'a> {
             Tier::Review => IMAGE_WEIGHT[1],
             Tier::Exam => IMAGE_WEIGHT[2],
         };
-        let read = |sensor: &Modality| Evidence {
+        let sensor_evidence = |sensor: &Modality| Evidence {
             readings: Some(ReadingRange {
-                boot: self.driver.sent(),
+                boot: self.driver.commands_sent(),
                 ..build::reading(lane, *sensor, 1)
             }),
             ..self.evidence(*sensor, if *sensor == Modality::Nqr { 0 } else { weight })
         };
-        let mut evidence: Vec<_> = sensors(lane).iter().map(read).collect();
-        let (is_found, mut mark) = (container.threat && is_opened(container, case), None);
+        let mut evidence: Vec<_> = sensors(lane).iter().map(sensor_evidence).collect();
+        let (is_found, mut mark) = (container.threat && will_be_examined(container, case), None);
         // Cleared scans are reused as practice images, so do not generate an image for a missed threat.
         if let Some((cargo, _)) = self
             .cargo
@@ -307,13 +317,13 @@ impl<'a> Port<'a> {
             mark = cargo.scan(container.number, is_found, case, &mut evidence[0]);
             self.with_image.insert(inspection);
         }
-        self.drive(|driver| driver.finish_pass(inspection, lane, evidence))?;
-        self.drive(|driver| driver.conclude(inspection))?;
+        self.run_and_write(|driver| driver.finish_pass(inspection, lane, evidence))?;
+        self.run_and_write(|driver| driver.conclude(inspection))?;
         self.complete_image_review(is_found || (container.opened && container.tier > Tier::Release), mark)
     }
 
     fn adjudicate(&mut self, container: &Container, case: &Inspection) -> Result<(), SimulationError> {
-        let (inspection, opened) = (case.no, is_opened(container, case));
+        let (inspection, opened) = (case.no, will_be_examined(container, case));
         let ruling = match case.stage {
             Stage::UnderReview if opened => Ruling::Hold,
             Stage::Held if opened => {
@@ -386,28 +396,31 @@ impl<'a> Port<'a> {
 
     fn evidence(&self, modality: Modality, weight: i32) -> Evidence {
         Evidence {
-            digest: Digest::of(&self.driver.sent().to_be_bytes()),
+            digest: Digest::of(&self.driver.commands_sent().to_be_bytes()),
             interpreter: "simulated/1".to_owned(),
-            ..build::evidence(modality, self.driver.now, build::narcotics(weight))
+            ..build::evidence(modality, self.driver.now, build::narcotics_weights(weight))
         }
     }
 
     pub(super) fn send_cluster_command(&mut self, command: ClusterCommand) -> Result<(), SimulationError> {
-        self.drive(|driver| driver.cluster(command))
+        self.run_and_write(|driver| driver.send_as_leader(command))
     }
 
     pub(super) fn send_external(&mut self, principal: &str, body: ExternalBody) -> Result<(), SimulationError> {
-        self.drive(|driver| driver.external_from(principal, principal, body))
+        self.run_and_write(|driver| driver.send_external_from(principal, principal, body))
     }
 
     /// Runs one step, and writes its leaves.
-    fn drive<T>(&mut self, step: impl FnOnce(&mut LedgerDriver) -> Result<T, Refusal>) -> Result<(), SimulationError> {
+    fn run_and_write<T>(
+        &mut self,
+        step: impl FnOnce(&mut LedgerDriver) -> Result<T, Refusal>,
+    ) -> Result<(), SimulationError> {
         step(&mut self.driver).map_err(|refusal| SimulationError(format!("{refusal:?}")))?;
         let mut leaves = self.driver.take_leaves().into_iter();
         leaves.try_for_each(|leaf| (self.write)(leaf).map_err(|error| SimulationError(error.to_string())))
     }
 }
 
-fn is_opened(container: &Container, case: &Inspection) -> bool {
+fn will_be_examined(container: &Container, case: &Inspection) -> bool {
     container.opened || case.targeting.examination_due
 }

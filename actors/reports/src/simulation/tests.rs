@@ -14,7 +14,7 @@ use portcullis_test_support::Missing;
 
 use super::*;
 use crate::document::{Cell, Document, Measure};
-use crate::facts::{Country, Examined, Facts, Selected};
+use crate::facts::{Country, ExaminationSummary, Facts, SelectionSummary};
 use crate::source::MemorySource;
 use crate::stats::Rate;
 use crate::{fairness, kpi};
@@ -83,9 +83,11 @@ fn report_from_ledger_log_matches_ground_truth() {
     .unwrap()
     .truth;
     let mut audit = Audit::default();
-    (0..).zip(&leaves).for_each(|(entry, leaf)| audit.follow(entry, leaf));
-    assert!(audit.breaches().is_empty(), "{:?}", audit.breaches());
-    let document = kpis(&MemorySource::of_log(leaves), month);
+    (0..)
+        .zip(&leaves)
+        .for_each(|(entry, leaf)| audit.check_entry(entry, leaf));
+    assert!(audit.violations().is_empty(), "{:?}", audit.violations());
+    let document = kpis(&MemorySource::from_log(leaves), month);
     for (row, rate) in [
         ("scan_rate", truth.scanned),
         ("hit_rate", truth.hits),
@@ -135,7 +137,7 @@ fn estimates_on_public_data_match_fairlearn_and_cover_true_rate() {
     year.iter()
         .for_each(|(heading, _, fraud)| headings.entry(*heading).or_default().add(*fraud));
     let month = Scenario::month(0);
-    let port = |offset: u64, also_targeted: &dyn Fn(u64, Option<Country>) -> bool| {
+    let build_source = |offset: u64, also_targeted: &dyn Fn(u64, Option<Country>) -> bool| {
         let mut source = MemorySource::default();
         source.extend((0..).zip(&quarter).map(|(number, &(heading, origin, fraud))| {
             let Rate { events, total } = headings.get(&heading).copied().unwrap_or_default();
@@ -146,7 +148,7 @@ fn estimates_on_public_data_match_fairlearn_and_cover_true_rate() {
                 .from
                 .plus_millis(month.period.millis() * number / quarter.len() as u64);
             let examine_ppm = if targeted { CERTAIN_PPM } else { 20_000 };
-            let selection = Selected {
+            let selection = SelectionSummary {
                 channel: if targeted || drawn {
                     Channel::Examination
                 } else {
@@ -163,7 +165,7 @@ fn estimates_on_public_data_match_fairlearn_and_cover_true_rate() {
                 outcome_ppm: examine_ppm,
                 policy: 0,
             };
-            let examination = Examined {
+            let examination = ExaminationSummary {
                 at,
                 minutes: None,
                 families: Vec::from_iter(fraud.then_some(ThreatFamily::Undeclared)),
@@ -184,7 +186,7 @@ fn estimates_on_public_data_match_fairlearn_and_cover_true_rate() {
         }));
         source
     };
-    let fair = port(0, &|_, _| false);
+    let fair = build_source(0, &|_, _| false);
     let threats = measure(&kpis(&fair, month), "misses", "threat_rate", "value").value * quarter.len() as f64;
     assert_eq!(threats.round(), 1604.0, "the weighted sum");
     let request = fairness::Request {
@@ -203,7 +205,7 @@ fn estimates_on_public_data_match_fairlearn_and_cover_true_rate() {
 
     let covers = |offset: &u64| {
         let (low, high) = measure(
-            &kpis(&port(*offset, &|_, _| false), month),
+            &kpis(&build_source(*offset, &|_, _| false), month),
             "misses",
             "threat_rate",
             "value",
@@ -221,7 +223,7 @@ fn estimates_on_public_data_match_fairlearn_and_cover_true_rate() {
                 .map(ToString::to_string),
         )
     };
-    let biased = port(0, &|number, origin| origin == Country::new("JP") && number % 5 == 0);
+    let biased = build_source(0, &|number, origin| origin == Country::new("JP") && number % 5 == 0);
     assert_eq!(lasting(&fair), [""; 0]);
     // 44 % of the goods in HS chapter 33 come from JP, so the bias affects that chapter too.
     assert_eq!(lasting(&biased), ["origin JP (selected)", "goods 33 (selected)"]);
@@ -239,7 +241,7 @@ fn later_referral_does_not_make_earlier_release_an_override() {
         Ok(())
     })
     .unwrap();
-    let rows = MemorySource::of_log(leaves.clone()).rows;
+    let rows = MemorySource::from_log(leaves.clone()).rows;
     let reviewed = |row: &&Facts| matches!(&row.rulings[..], [ruling] if ruling.proposed == Some(Tier::Review));
     let row = rows
         .values()
@@ -257,6 +259,6 @@ fn later_referral_does_not_make_earlier_release_an_override() {
         (Arc::make_mut(selection).controls.examine, *stage) = (true, Stage::Held);
     }
     leaves.push(referral);
-    let referred = &MemorySource::of_log(leaves).rows[&row.no];
+    let referred = &MemorySource::from_log(leaves).rows[&row.no];
     assert_eq!((referred.stage, &referred.rulings), (Stage::Held, &row.rulings));
 }

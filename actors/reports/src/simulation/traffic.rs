@@ -9,7 +9,7 @@ use rand::{RngExt as _, SeedableRng as _};
 use rand_chacha::ChaCha8Rng;
 
 use super::{Bias, Scenario};
-use crate::facts::{Country, Examined, Facts, OfficerRuling, Selected};
+use crate::facts::{Country, ExaminationSummary, Facts, OfficerRuling, SelectionSummary};
 use crate::period::HOUR_MS;
 use crate::source::MemorySource;
 use crate::stats::Rate;
@@ -51,7 +51,7 @@ pub(super) struct Container {
     pub(super) announced_at: Timestamp,
     pub(super) origin: &'static str,
     pub(super) heading: u16,
-    pub(super) visits: u32,
+    pub(super) trader_visits: u32,
     pub(super) risk: i32,
     pub(super) threat: bool,
     /// Whether an officer refers the container for a scan after a release on documents.
@@ -71,7 +71,7 @@ pub(super) struct Container {
 
 /// The ground truth of a simulation, counted independently of the report code.
 #[derive(Debug, Clone, Default)]
-pub struct Truth {
+pub struct GroundTruth {
     /// The share of containers that were scanned.
     pub scanned: Rate,
     /// The share of examined containers that were threats.
@@ -86,10 +86,13 @@ pub struct Truth {
     pub holding: Vec<f32>,
 }
 
+#[doc(hidden)]
+pub use self::GroundTruth as Truth;
+
 impl Container {
     /// Returns `(reviewed, examined)`, given whether the container was scanned and whether it was drawn for
     /// examination.
-    fn handling(&self, scanned: bool, drawn: bool) -> (bool, bool) {
+    fn controls(&self, scanned: bool, drawn: bool) -> (bool, bool) {
         let stopped = scanned && self.tier > Tier::Release;
         (
             stopped && !drawn && (self.tier == Tier::Review || !self.opened),
@@ -102,9 +105,9 @@ impl Container {
     }
 }
 
-impl Truth {
+impl GroundTruth {
     pub(super) fn add(&mut self, container: &Container, scanned: bool, drawn: bool) {
-        let controls @ (reviewed, examined) = container.handling(scanned, drawn);
+        let controls @ (reviewed, examined) = container.controls(scanned, drawn);
         self.scanned.add(scanned);
         if examined {
             self.hits.add(container.threat);
@@ -140,10 +143,10 @@ pub(super) fn containers(scenario: Scenario) -> impl Iterator<Item = Container> 
         });
         let (origin, _, origin_risk) = picked.unwrap_or(ORIGINS[0]);
         let has_bias = |bias| origin == BIASED_ORIGIN && scenario.bias == Some(bias);
-        let (goods, size) = (rng.random_range(0..13_u8), rng.random_range(0..4_u8));
+        let (goods, trader_size) = (rng.random_range(0..13_u8), rng.random_range(0..4_u8));
         // A sum of three uniform variables, with a standard deviation of 3 dB.
         let noise: i32 = (0..3).map(|_| rng.random_range(-3000..=3000)).sum();
-        let risk = (origin_risk + 500 * (i32::from(goods) - 6) + 1200 - 800 * i32::from(size) + noise)
+        let risk = (origin_risk + 500 * (i32::from(goods) - 6) + 1200 - 800 * i32::from(trader_size) + noise)
             .clamp(-RISK_LIMIT, RISK_LIMIT);
         let odds = scenario.threat_odds * libm::pow(10.0, f64::from(risk) / 10_000.0);
         let threat = rng.random_bool(odds / (1.0 + odds));
@@ -174,7 +177,7 @@ pub(super) fn containers(scenario: Scenario) -> impl Iterator<Item = Container> 
             announced_at: scenario.period.from.plus_millis(number * step),
             origin,
             heading: HEADINGS[usize::from(goods)],
-            visits: [0, 4, 40, 400][usize::from(size)],
+            trader_visits: [0, 4, 40, 400][usize::from(trader_size)],
             risk: (risk + if has_bias(Bias::Score) { 8000 } else { 0 }).min(RISK_LIMIT),
             threat,
             referred: rng.random_bool(0.1) && has_bias(Bias::Selection),
@@ -193,8 +196,8 @@ pub(super) fn containers(scenario: Scenario) -> impl Iterator<Item = Container> 
 
 /// Generates a scenario's fact rows directly, which is a thousand times faster than running the ledger. A fixed
 /// threshold replaces the scan budget, and lanes have no queues or events.
-pub fn simulate(scenario: Scenario) -> (MemorySource, Truth) {
-    let (mut source, mut truth) = (MemorySource::default(), Truth::default());
+pub fn simulate(scenario: Scenario) -> (MemorySource, GroundTruth) {
+    let (mut source, mut truth) = (MemorySource::default(), GroundTruth::default());
     source.extend(containers(scenario).filter_map(|container| {
         let selection = select(&container);
         truth.add(
@@ -202,12 +205,12 @@ pub fn simulate(scenario: Scenario) -> (MemorySource, Truth) {
             selection.scan,
             selection.drawn == Some(Channel::Examination),
         );
-        facts(&container, selection)
+        fact_row(&container, selection)
     }));
     (source, truth)
 }
 
-fn select(container: &Container) -> Selected {
+fn select(container: &Container) -> SelectionSummary {
     let random_ppm = RANDOM_EXAMINATION_PPM + RANDOM_SCAN_PPM;
     let drawn = match container.draw_ppm {
         ..RANDOM_EXAMINATION_PPM => Some(Channel::Examination),
@@ -217,14 +220,14 @@ fn select(container: &Container) -> Selected {
     let targeted = drawn.is_none() && (risky || container.referred);
     let scan_ppm = if risky || targeted { CERTAIN_PPM } else { random_ppm };
     let held = container.tier == Tier::Exam;
-    Selected {
+    SelectionSummary {
         channel: drawn.unwrap_or(if targeted { Channel::Scan } else { Channel::Release }),
         scan: targeted || drawn.is_some(),
         drawn,
         targeted,
         stop_required: false,
         risk: Some(container.risk),
-        visits: container.visits,
+        visits: container.trader_visits,
         scan_ppm,
         examine_ppm: RANDOM_EXAMINATION_PPM,
         outcome_ppm: if held { scan_ppm } else { RANDOM_EXAMINATION_PPM },
@@ -232,7 +235,7 @@ fn select(container: &Container) -> Selected {
     }
 }
 
-fn facts(container: &Container, selection: Selected) -> Option<Facts> {
+fn fact_row(container: &Container, selection: SelectionSummary) -> Option<Facts> {
     let at = container.announced_at;
     let mut facts = Facts::new(
         InspectionNo(container.number),
@@ -248,7 +251,7 @@ fn facts(container: &Container, selection: Selected) -> Option<Facts> {
     if !selection.scan {
         return Some(facts);
     }
-    let controls @ (reviewed, examined) = container.handling(true, selection.drawn == Some(Channel::Examination));
+    let controls @ (reviewed, examined) = container.controls(true, selection.drawn == Some(Channel::Examination));
     let concluded = at.plus_millis(container.wait_ms + container.pass_ms);
     let decided = concluded.plus_millis(container.held_ms(controls));
     (times.queued_at, times.pass_at) = (Some(at), Some(at.plus_millis(container.wait_ms)));
@@ -257,17 +260,17 @@ fn facts(container: &Container, selection: Selected) -> Option<Facts> {
     times.seized = examined && container.threat;
     times.released_at = (!times.seized).then_some(decided);
     facts.tier = Some(container.tier);
-    facts.examination = examined.then(|| Examined {
+    facts.examination = examined.then(|| ExaminationSummary {
         at: decided,
         minutes: Some(EXAMINATION_MINUTES),
         families: Vec::from_iter(container.threat.then_some(ThreatFamily::Narcotics)),
     });
     let by: Principal = container.officer.parse().ok()?;
-    let first = reviewed.then_some((
+    let review_ruling = reviewed.then_some((
         if examined { Ruling::Hold } else { Ruling::Release },
         Some(container.tier),
     ));
-    let last = examined.then_some((
+    let examination_ruling = examined.then_some((
         if container.threat {
             Ruling::Seize
         } else {
@@ -275,7 +278,7 @@ fn facts(container: &Container, selection: Selected) -> Option<Facts> {
         },
         None,
     ));
-    let rulings = first.into_iter().chain(last);
+    let rulings = review_ruling.into_iter().chain(examination_ruling);
     facts.rulings = rulings
         .map(|(ruling, proposed)| OfficerRuling {
             by: by.clone(),

@@ -3,7 +3,7 @@
 use libm::{erfc, exp, lgamma, log, log1p, sqrt};
 
 /// Finds by bisection the `x` between `low` and `high` at which an increasing function equals `target`.
-fn solve(target: f64, (mut low, mut high): (f64, f64), function: impl Fn(f64) -> f64) -> f64 {
+fn bisect(target: f64, (mut low, mut high): (f64, f64), function: impl Fn(f64) -> f64) -> f64 {
     for _ in 0..44 {
         let middle = f64::midpoint(low, high);
         *(if function(middle) < target { &mut low } else { &mut high }) = middle;
@@ -12,16 +12,19 @@ fn solve(target: f64, (mut low, mut high): (f64, f64), function: impl Fn(f64) ->
 }
 
 /// Returns the value that a standard normal variable exceeds with probability `tail`.
-pub fn normal_upper(tail: f64) -> f64 {
-    -solve(tail, (-40.0, 40.0), |x| erfc(-x / std::f64::consts::SQRT_2) / 2.0)
+pub fn normal_upper_quantile(tail: f64) -> f64 {
+    -bisect(tail, (-40.0, 40.0), |x| erfc(-x / std::f64::consts::SQRT_2) / 2.0)
 }
+
+#[doc(hidden)]
+pub use self::normal_upper_quantile as normal_upper;
 
 /// Computes the CDF of Beta(a, b) from its continued fraction (DLMF 8.17.22), using Lentz's method.
 pub fn beta_cdf(a: f64, b: f64, x: f64) -> f64 {
     if x <= 0.0 || x >= 1.0 {
         return x.clamp(0.0, 1.0);
     }
-    let (mirrored, front) = (
+    let (mirrored, prefactor) = (
         x > (a + 1.0) / (a + b + 2.0),
         exp(lgamma(a + b) - lgamma(a) - lgamma(b) + a * log(x) + b * log1p(-x)),
     );
@@ -40,19 +43,19 @@ pub fn beta_cdf(a: f64, b: f64, x: f64) -> f64 {
             break;
         }
     }
-    let part = front / (a * fraction);
+    let part = prefactor / (a * fraction);
     if mirrored { 1.0 - part } else { part }
 }
 
 /// Returns a quantile of Beta(a, b).
 pub fn beta_quantile(a: f64, b: f64, probability: f64) -> f64 {
-    solve(probability, (0.0, 1.0), |x| beta_cdf(a, b, x))
+    bisect(probability, (0.0, 1.0), |x| beta_cdf(a, b, x))
 }
 
 /// Returns a quantile of the gamma distribution with scale 1, using the series expansion of its CDF (DLMF 8.7.1).
 pub fn gamma_quantile(shape: f64, probability: f64) -> f64 {
     let search_radius = 10.0 * sqrt(shape) + 40.0;
-    solve(
+    bisect(
         probability,
         ((shape - search_radius).max(0.0), shape + search_radius),
         |x| {
@@ -68,9 +71,12 @@ pub fn gamma_quantile(shape: f64, probability: f64) -> f64 {
 }
 
 /// Returns the value that Student's t exceeds with probability `tail`, which must be below 0.5.
-pub fn student_upper(degrees: f64, tail: f64) -> f64 {
+pub fn student_upper_quantile(degrees: f64, tail: f64) -> f64 {
     sqrt(degrees * (1.0 / beta_quantile(degrees / 2.0, 0.5, 2.0 * tail) - 1.0))
 }
+
+#[doc(hidden)]
+pub use self::student_upper_quantile as student_upper;
 
 /// Returns the probability of at least `events` successes in `trials` trials with success probability `rate`. This is
 /// the p-value of an exact one-sided test.

@@ -37,14 +37,23 @@ fn exact_intervals_match_reference_values() {
 #[test]
 fn tails_and_quantiles_match_reference_values() {
     assert_close(
-        (normal_upper(1e-5), binomial_tail(12, 200, 0.02)),
+        (normal_upper_quantile(1e-5), binomial_tail(12, 200, 0.02)),
         (4.264_890_794, 0.000_786_163_81),
     );
     assert_close(
-        (student_upper(1.0, TAIL), student_upper(29.0, TAIL)),
+        (
+            student_upper_quantile(1.0, TAIL_PROBABILITY),
+            student_upper_quantile(29.0, TAIL_PROBABILITY),
+        ),
         (12.706_204_74, 2.045_229_642),
     );
-    assert_close((student_upper(999_999.0, TAIL), normal_upper(TAIL)), (1.959_966_357, Z));
+    assert_close(
+        (
+            student_upper_quantile(999_999.0, TAIL_PROBABILITY),
+            normal_upper_quantile(TAIL_PROBABILITY),
+        ),
+        (1.959_966_357, Z_95),
+    );
     let values = Vec::from_iter((1..=1000_u16).map(f32::from));
     for (share, value, exact) in [(0.5, 500.0, (469.0, 532.0)), (0.9, 900.0, (881.0, 919.0))] {
         let Cell::Measure(measure) = quantile_cell(&values, share, Unit::Seconds) else {
@@ -79,7 +88,7 @@ fn pooled_ratio_matches_mantel_haenszel_and_is_bounded_with_zero_events() {
     assert!((ratio.value() - 1.498_484_848).abs() < 1e-8);
     let mut no_events = PooledRatio::default();
     no_events.add(rate(0, 100), rate(200, 1000));
-    let (low, high) = no_events.interval(Z);
+    let (low, high) = no_events.interval(Z_95);
     assert!(low == 0.0 && (0.1..0.3).contains(&high), "{high}");
 }
 
@@ -91,7 +100,7 @@ proptest! {
         prop_assert!(0.0 <= low && low <= group.value() && group.value() <= high && high <= 1.0);
         let mut ratio = PooledRatio::default();
         ratio.add(group, others);
-        let (low, high) = ratio.interval(Z);
+        let (low, high) = ratio.interval(Z_95);
         prop_assert!(ratio.value().is_nan() || (low <= ratio.value() * (1.0 + 1e-9) && ratio.value() <= high * (1.0 + 1e-9)));
     }
 }

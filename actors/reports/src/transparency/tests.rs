@@ -14,7 +14,7 @@ fn year() -> Period {
 }
 
 /// Simulates traffic from January to mid-May.
-fn port() -> MemorySource {
+fn simulated_port() -> MemorySource {
     let period = Period {
         from: day(1, 1),
         until: day(5, 15),
@@ -27,14 +27,14 @@ fn port() -> MemorySource {
     .0
 }
 
-fn published(source: &MemorySource, period: Period) -> Document {
+fn public_report(source: &MemorySource, period: Period) -> Document {
     report(source, period, day(5, 15)).unwrap()
 }
 
 #[test]
 fn only_whole_months_are_shown_and_cells_do_not_depend_on_period() {
-    let source = port();
-    let whole = published(&source, year());
+    let source = simulated_port();
+    let whole = public_report(&source, year());
     assert_eq!((whole.from, whole.until), (day(1, 1), day(5, 1)));
     for (from, until, months) in [
         (day(1, 2), day(4, 30), 2),
@@ -42,7 +42,7 @@ fn only_whole_months_are_shown_and_cells_do_not_depend_on_period() {
         (day(2, 1), day(2, 28), 0),
         (day(5, 1), day(9, 1), 0),
     ] {
-        let part = published(&source, Period { from, until });
+        let part = public_report(&source, Period { from, until });
         assert_eq!(part.sections.get(1).map_or(0, |rates| rates.rows.len()), months);
         for (part, whole) in part.sections.iter().zip(&whole.sections) {
             assert!(
@@ -57,13 +57,13 @@ fn only_whole_months_are_shown_and_cells_do_not_depend_on_period() {
 #[test]
 fn report_does_not_leak_small_counts() {
     let with_weapons = |count: usize| {
-        let mut source = port();
+        let mut source = simulated_port();
         let examined = source.rows.values_mut().filter_map(|facts| facts.examination.as_mut());
         let found = examined.filter(|examination| !examination.families.is_empty());
         found
             .take(count)
             .for_each(|examination| examination.families.push(ThreatFamily::Weapons));
-        published(&source, year())
+        public_report(&source, year())
     };
     assert_eq!(with_weapons(0), with_weapons(9));
     assert_eq!(
@@ -78,7 +78,7 @@ fn report_does_not_leak_small_counts() {
 
 #[test]
 fn counts_are_rounded_and_totals_sum_rounded_cells() {
-    let document = published(&port(), year());
+    let document = public_report(&simulated_port(), year());
     let count = |cell: &Cell| match cell {
         Cell::Count(count) => *count,
         Cell::Measure(rate) => rate.events.unwrap() + rate.total.unwrap(),
@@ -104,8 +104,8 @@ fn counts_are_rounded_and_totals_sum_rounded_cells() {
 
 #[test]
 fn report_does_not_leak_targeting_data() {
-    let mut other = port();
-    for facts in other.rows.values_mut() {
+    let mut without_targeting = simulated_port();
+    for facts in without_targeting.rows.values_mut() {
         (facts.origin, facts.heading, facts.timeline.lane) = (None, None, None);
         let selection = facts.selection.as_mut().unwrap();
         (
@@ -115,5 +115,8 @@ fn report_does_not_leak_targeting_data() {
             selection.examine_ppm,
         ) = (None, false, None, 0);
     }
-    assert_eq!(published(&other, year()), published(&port(), year()));
+    assert_eq!(
+        public_report(&without_targeting, year()),
+        public_report(&simulated_port(), year())
+    );
 }

@@ -1,10 +1,10 @@
 //! Tests the canonical binary encoding of conditions.
 
 use portcullis_domain::codec::{from_bytes, to_bytes};
-use portcullis_domain::targeting::{Condition, ENCODED_MAX, Expr, InvalidCondition};
+use portcullis_domain::targeting::{Condition, Expr, InvalidCondition, MAX_ENCODED_BYTES};
 use portcullis_rules::compile;
 
-pub(crate) const EVERY_NODE: &str = "goods.all(g, !has(g.origin) || g.origin in ['B', 'A']) && size(goods) in [2] \
+pub(crate) const RULE_WITH_EVERY_NODE: &str = "goods.all(g, !has(g.origin) || g.origin in ['B', 'A']) && size(goods) in [2] \
                                      && size(seals) < 3 && 'S' in seals && 'MASS_ZERO' in findings && true";
 
 #[test]
@@ -18,7 +18,7 @@ fn the_encoding_is_stable() {
         &[9, 5, 3, 0, 0, 0, 1, b'S'],
         &[6, 42, 1, 1],
     ];
-    let (condition, bytes) = (compile(EVERY_NODE).unwrap(), to_bytes(&tree.concat()));
+    let (condition, bytes) = (compile(RULE_WITH_EVERY_NODE).unwrap(), to_bytes(&tree.concat()));
     assert_eq!(to_bytes(&condition), bytes);
     assert_eq!(from_bytes(&bytes), Ok(condition));
 }
@@ -30,7 +30,7 @@ fn decoding_rejects_invalid_trees() {
     for (tree, expected) in [
         (negations(32), "levels deep"),
         (negations(8000), "levels deep"),
-        (vec![1; ENCODED_MAX + 1], "larger than"),
+        (vec![1; MAX_ENCODED_BYTES + 1], "larger than"),
         (vec![7], "wrong type"),
         (vec![10, 1, 7, 1, 1], "wrong type"),
         (vec![10, 3, 1, 1, 1, 1], "wrong type"),
@@ -50,6 +50,6 @@ fn decoding_rejects_invalid_trees() {
 
 #[test]
 fn constructor_rejects_condition_too_large_to_decode() {
-    let large = Expr::And(vec![Expr::Bool(true); ENCODED_MAX]);
+    let large = Expr::And(vec![Expr::Bool(true); MAX_ENCODED_BYTES]);
     assert_eq!(Condition::new(large), Err(InvalidCondition::TooLarge));
 }

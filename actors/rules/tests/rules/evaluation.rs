@@ -52,12 +52,12 @@ fn missing_optional_field_is_unknown_and_fails_presence_test() {
     bare.equipment = EquipmentId::new("12345").unwrap();
     for field in Field::ALL {
         let name = field.name();
-        let (same, has) = match field.is_optional() {
+        let (expected_equality, expected_presence) = match field.is_optional() {
             true => (missing(*field), NoMatch),
             false => (Match, Match),
         };
-        check(&bare, &format!("goods.all(item, {name} == {name})"), same);
-        check(&bare, &format!("goods.all(item, has({name}))"), has);
+        check(&bare, &format!("goods.all(item, {name} == {name})"), expected_equality);
+        check(&bare, &format!("goods.all(item, has({name}))"), expected_presence);
         check(&battery_shipment(), &format!("goods.exists(item, has({name}))"), Match);
     }
 }

@@ -4,7 +4,7 @@ use portcullis_domain::codec::{from_bytes, to_bytes};
 use portcullis_domain::targeting::Condition;
 use portcullis_rules::{BRACKETS_MAX, SOURCE_MAX, compile};
 
-use crate::encoding::EVERY_NODE;
+use crate::encoding::RULE_WITH_EVERY_NODE;
 use crate::manual::examples;
 use crate::support::battery_shipment;
 
@@ -44,7 +44,7 @@ fn compile_and_check(source: &str) -> bool {
 fn mutated_rules_never_panic() {
     let pieces: Vec<&str> = FRAGMENTS.split(' ').collect();
     let mut seeds = examples();
-    seeds.extend([EVERY_NODE, "", "1", "(1)"]);
+    seeds.extend([RULE_WITH_EVERY_NODE, "", "1", "(1)"]);
     let mut random = Random(1);
     let mut compiled = 0;
     for _ in 0..10_000 {
@@ -78,7 +78,7 @@ fn the_longest_and_deepest_rules_fit_into_half_the_default_stack() {
 
 #[test]
 fn mutated_bytes_are_rejected_or_round_trip() {
-    let seeds = examples().into_iter().chain([EVERY_NODE]);
+    let seeds = examples().into_iter().chain([RULE_WITH_EVERY_NODE]);
     let seeds: Vec<_> = seeds.map(|rule| to_bytes(&compile(rule).unwrap())).collect();
     let (mut random, case) = (Random(2), battery_shipment());
     let mut decoded = 0;

@@ -1,6 +1,6 @@
 //! Checks that `docs/reference/rule-language.md` matches the code.
 
-use portcullis_domain::targeting::{DEPTH_MAX, ENCODED_MAX, STEPS_MAX};
+use portcullis_domain::targeting::{DEPTH_MAX, MAX_ENCODED_BYTES, STEPS_MAX};
 use portcullis_rules::{BRACKETS_MAX, SOURCE_MAX, compile};
 
 const MANUAL: &str = include_str!("../../../../docs/reference/rule-language.md");
@@ -22,7 +22,7 @@ fn every_example_compiles() {
 #[test]
 fn every_limit_is_listed() {
     let manual = MANUAL.replace(',', "");
-    for limit in [SOURCE_MAX, BRACKETS_MAX, DEPTH_MAX, ENCODED_MAX, STEPS_MAX] {
+    for limit in [SOURCE_MAX, BRACKETS_MAX, DEPTH_MAX, MAX_ENCODED_BYTES, STEPS_MAX] {
         assert!(manual.contains(&format!("| {limit} ")), "the manual lacks {limit}");
     }
 }

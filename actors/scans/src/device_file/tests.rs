@@ -1,8 +1,8 @@
-use portcullis_detectors::radiography::ImageWeighing;
+use portcullis_detectors::radiography::ImageScoring;
 use portcullis_domain::evidence::ThreatFamily;
 use portcullis_domain::id::{Digest, Timestamp};
 use portcullis_domain::policy::Policy;
-use portcullis_domain::scan::placeholder;
+use portcullis_domain::scan::placeholder_number;
 
 use super::*;
 
@@ -21,24 +21,31 @@ fn assess(kind: FileKind, json: &str, number: &str, tonnes: &[Option<u64>]) -> (
     }));
     let [subject_id, neighbour_id] = [number, "CSQU3054383"].map(|text| EquipmentId::new(text).unwrap());
     let neighbour = manifests.get(1).and_then(Option::as_ref);
-    let subject = Subject {
-        declared: Declared {
+    let subject = ScanSubject {
+        declared: DeclaredContainer {
             manifest: &manifests[0].clone().unwrap_or_default(),
             equipment: &subject_id,
         },
-        neighbour: neighbour.map(|manifest| Declared {
+        neighbour: neighbour.map(|manifest| DeclaredContainer {
             manifest,
             equipment: &neighbour_id,
         }),
         position: 0,
         containers: tonnes.len() as u8,
-        policy: &Policy::first(),
-        images: &ImageWeighing::default(),
+        policy: &Policy::initial(),
+        images: &ImageScoring::default(),
         at: Timestamp(1),
     };
     let evidence = read(kind, json.as_bytes()).unwrap().measure(&subject).unwrap().evidence;
     let codes = evidence.findings.iter().map(|item| item.finding.code).collect();
-    (codes, evidence.total().unwrap().weights.of(ThreatFamily::Undeclared))
+    (
+        codes,
+        evidence
+            .final_step()
+            .unwrap()
+            .weights
+            .for_family(ThreatFamily::Undeclared),
+    )
 }
 
 fn weigh(gross_kg: u32, number: &str, tonnes: &[Option<u64>]) -> (Vec<FindingCode>, i32) {
@@ -77,7 +84,7 @@ fn shared_weighing_is_checked_only_against_known_total_of_two_containers() {
 
 #[test]
 fn an_unidentified_truck_raises_no_suspicion() {
-    let number = placeholder(Digest::of(b"scan"), 0);
+    let number = placeholder_number(Digest::of(b"scan"), 0);
     assert_eq!(
         weigh(55_000, number.as_str(), &[None]),
         (vec![FindingCode::MassUnknown], 0)
@@ -123,26 +130,26 @@ fn second_container_explains_excess_mass_only_if_declared_total_matches() {
         ..Manifest::default()
     };
     let equipment = &EquipmentId::new(SUBJECT_NUMBER).unwrap();
-    let subject = Subject {
-        declared: Declared {
+    let subject = ScanSubject {
+        declared: DeclaredContainer {
             manifest: &manifest(Some(12)),
             equipment,
         },
         neighbour: None,
         position: 0,
         containers: 1,
-        policy: &Policy::first(),
-        images: &ImageWeighing::default(),
+        policy: &Policy::initial(),
+        images: &ImageScoring::default(),
         at: Timestamp(1),
     };
     let (alone, _) = originals.measure_with_derivations(&subject).remove(0);
     for (tonnes, fits) in [(Some(20), true), (Some(8), false), (None, false)] {
-        let neighbour = Declared {
+        let neighbour = DeclaredContainer {
             manifest: &manifest(tonnes),
             equipment,
         };
         assert_eq!(
-            originals.explain_excess(&alone, &subject, neighbour).is_some(),
+            originals.explain_excess_mass(&alone, &subject, neighbour).is_some(),
             fits,
             "{tonnes:?}"
         );

@@ -9,7 +9,7 @@ use std::ops::Range;
 
 use portcullis_domain::codec::{Canonical, CodecError, Reader};
 use portcullis_domain::reading::{ImageStrip, ReadingContent, SourceDocument};
-use portcullis_domain::scan::Setup;
+use portcullis_domain::scan::ImageSetup;
 
 use super::{Image, read_energies};
 use crate::scan_file::{Geometry, OutlineCache, Pitch, Scan, ScanError};
@@ -38,7 +38,7 @@ pub struct ImageRecipe {
 }
 
 impl ImageRecipe {
-    pub(super) fn for_whole_image(image: &Image, setup: Setup) -> Self {
+    pub(super) fn for_whole_image(image: &Image, setup: ImageSetup) -> Self {
         Self {
             endpoint_kev: setup.endpoint_kev,
             low_endpoint_kev: setup.low_endpoint_kev,

@@ -2,7 +2,7 @@ use std::io::Cursor;
 use std::path::{Path, PathBuf};
 
 use image::{DynamicImage, GenericImage as _, GrayImage, ImageFormat, Luma, imageops};
-use portcullis_detectors::radiography::ImageWeighing;
+use portcullis_detectors::radiography::ImageScoring;
 use portcullis_domain::codec::{from_bytes, to_bytes};
 use portcullis_domain::equipment::EquipmentId;
 use portcullis_domain::id::Digest;
@@ -12,7 +12,7 @@ use portcullis_test_support::Missing;
 
 use super::*;
 
-fn sample(name: &str) -> Vec<u8> {
+fn sample_file(name: &str) -> Vec<u8> {
     std::fs::read(
         Path::new(env!("CARGO_MANIFEST_DIR"))
             .join("../../docs/samples")
@@ -33,7 +33,7 @@ fn real_scans(set: &str) -> Option<Vec<Vec<u8>>> {
     Some(rows.map(|row| std::fs::read(dir.join(row[0])).unwrap()).collect())
 }
 
-fn grey(bytes: &[u8]) -> GrayImage {
+fn decode_grey(bytes: &[u8]) -> GrayImage {
     image::load_from_memory(bytes).unwrap().into_luma8()
 }
 
@@ -43,7 +43,7 @@ fn encoded(image: GrayImage, format: ImageFormat) -> Vec<u8> {
     bytes.into_inner()
 }
 
-fn read_images(images: &[&[u8]], setup: Setup) -> Originals {
+fn read_images(images: &[&[u8]], setup: ImageSetup) -> Originals {
     Originals::read(
         &Vec::from_iter((0..).zip(images).map(|(index, bytes)| (index, FileKind::Image, *bytes))),
         setup,
@@ -51,64 +51,70 @@ fn read_images(images: &[&[u8]], setup: Setup) -> Originals {
 }
 
 /// Returns the evidence for the container at `position`. `empty[i]` is whether container `i` is declared empty.
-fn measure(originals: &Originals, empty: &[bool], position: usize) -> Vec<Measured> {
+fn measure(originals: &Originals, empty: &[bool], position: usize) -> Vec<SensorResult> {
     with_subject(empty, position, "", |subject| originals.measure(subject))
 }
 
-fn with_subject<T>(empty: &[bool], position: usize, size_type: &str, run: impl FnOnce(&Subject<'_>) -> T) -> T {
+fn with_subject<T>(empty: &[bool], position: usize, size_type: &str, run: impl FnOnce(&ScanSubject<'_>) -> T) -> T {
     let manifests = Vec::from_iter(empty.iter().map(|empty| Manifest {
         empty: *empty,
         size_type: size_type.into(),
         ..Manifest::default()
     }));
     let equipment = &EquipmentId::new("MSKU1234565").unwrap();
-    let declared = |manifest| Declared { manifest, equipment };
+    let declared = |manifest| DeclaredContainer { manifest, equipment };
     let (code, tier) = (FindingCode::LoadInEmpty, Tier::Review);
-    run(&Subject {
+    run(&ScanSubject {
         declared: declared(&manifests[position]),
         neighbour: manifests.get(1 - position).map(declared),
         position: position as u8,
         containers: empty.len() as u8,
         policy: &Policy {
             findings: vec![FindingRule { code, tier }],
-            ..Policy::first()
+            ..Policy::initial()
         },
-        images: &ImageWeighing::default(),
+        images: &ImageScoring::default(),
         at: Timestamp(1),
     })
 }
 
-fn has_finding(measured: &Measured, code: FindingCode) -> bool {
+fn has_finding(measured: &SensorResult, code: FindingCode) -> bool {
     measured.evidence.findings.iter().any(|item| item.finding.code == code)
 }
 
 #[test]
 fn load_is_attributed_to_its_container_or_to_both_if_order_is_unknown() {
     let Some(scans) = real_scans("two") else { return };
-    let finds = |bytes: &[u8], order, empty: [bool; 2]| {
+    let load_detected = |bytes: &[u8], order, empty: [bool; 2]| {
         let originals = read_images(
             &[bytes],
-            Setup {
+            ImageSetup {
                 order,
-                ..Setup::default()
+                ..ImageSetup::default()
             },
         );
         [0, 1].map(|position| has_finding(&measure(&originals, &empty, position)[0], FindingCode::LoadInEmpty))
     };
-    assert_eq!(finds(&scans[0], Order::LeftToRight, [true; 2]), [false; 2]);
-    let mut image = grey(&scans[0]);
+    assert_eq!(load_detected(&scans[0], Order::LeftToRight, [true; 2]), [false; 2]);
+    let mut image = decode_grey(&scans[0]);
     let (width, height) = image.dimensions();
     let load = GrayImage::from_fn(width / 8, height / 4, |x, y| {
         Luma([60 + ((x / 9 + y / 9) % 3) as u8 * 9])
     });
     image.copy_from(&load, width * 47 / 100, height * 2 / 5).unwrap();
     let loaded_right = encoded(image, ImageFormat::Png);
-    assert_eq!(finds(&loaded_right, Order::LeftToRight, [true; 2]), [false, true]);
-    assert_eq!(finds(&loaded_right, Order::RightToLeft, [true; 2]), [true, false]);
-    assert_eq!(finds(&loaded_right, Order::Unknown, [true; 2]), [true; 2]);
+    assert_eq!(
+        load_detected(&loaded_right, Order::LeftToRight, [true; 2]),
+        [false, true]
+    );
+    assert_eq!(
+        load_detected(&loaded_right, Order::RightToLeft, [true; 2]),
+        [true, false]
+    );
+    assert_eq!(load_detected(&loaded_right, Order::Unknown, [true; 2]), [true; 2]);
     for declared in [[true, false], [false, true]] {
         assert_eq!(
-            finds(&loaded_right, Order::Unknown, declared),
+            load_detected(&loaded_right, Order::Unknown, declared),
             [false; 2],
             "one load is declared"
         );
@@ -117,16 +123,16 @@ fn load_is_attributed_to_its_container_or_to_both_if_order_is_unknown() {
 
 #[test]
 fn inseparable_containers_are_marked_shielded() {
-    let originals = read_images(&[&sample("honest.png")], Setup::default());
-    let ability = |empty: &[bool]| measure(&originals, empty, 0)[0].evidence.total().unwrap().ability;
+    let originals = read_images(&[&sample_file("honest.png")], ImageSetup::default());
+    let ability = |empty: &[bool]| measure(&originals, empty, 0)[0].evidence.final_step().unwrap().ability;
     assert!(ability(&[false]) < Ability::Shielded && ability(&[false; 2]) == Ability::Shielded);
 }
 
 #[test]
 fn most_suspicious_image_of_a_record_wins() {
-    let (clean, hidden) = (sample("honest.png"), sample("hidden.png"));
+    let (clean, hidden) = (sample_file("honest.png"), sample_file("hidden.png"));
     let evidence = |images: &[&[u8]]| {
-        measure(&read_images(images, Setup::default()), &[false], 0)
+        measure(&read_images(images, ImageSetup::default()), &[false], 0)
             .remove(0)
             .evidence
     };
@@ -141,15 +147,15 @@ fn most_suspicious_image_of_a_record_wins() {
 #[test]
 fn truncated_image_is_reported_and_portal_file_is_still_used() {
     let (jpeg, n42) = (
-        encoded(grey(&sample("honest.png")), ImageFormat::Jpeg),
-        sample("caesium.n42"),
+        encoded(decode_grey(&sample_file("honest.png")), ImageFormat::Jpeg),
+        sample_file("caesium.n42"),
     );
     let files = [
         (0, FileKind::Image, &jpeg[..jpeg.len() * 9 / 10]),
         (1, FileKind::Portal, &n42[..]),
     ];
     assert_eq!(files.map(|(_, kind, bytes)| is_incomplete(kind, bytes)), [true, false]);
-    let originals = Originals::read(&files, Setup::default());
+    let originals = Originals::read(&files, ImageSetup::default());
     assert!(
         matches!(&originals.findings[..], [finding] if finding.field == "file 1" && finding.detail.contains("truncated"))
     );
@@ -157,7 +163,7 @@ fn truncated_image_is_reported_and_portal_file_is_still_used() {
         panic!()
     };
     assert!(has_finding(image, FindingCode::ImageUnusable) && has_finding(portal, FindingCode::GammaAlarm));
-    assert_eq!(image.evidence.total().unwrap().ability, Ability::Shielded);
+    assert_eq!(image.evidence.final_step().unwrap().ability, Ability::Shielded);
 }
 
 /// Builds an uncompressed 8-bit TIFF file from `pages`.
@@ -190,14 +196,14 @@ fn tiff(pages: &[&GrayImage]) -> Vec<u8> {
 
 #[test]
 fn reads_dual_energy_from_two_files_or_pages_only_if_configured() {
-    let high = grey(&sample("honest.png"));
+    let high = decode_grey(&sample_file("honest.png"));
     let mut low = high.clone();
     low.pixels_mut()
         .for_each(|Luma([value])| *value = (255.0 * (f64::from(*value) / 255.0).powf(1.2)) as u8);
-    let setup = Setup {
+    let setup = ImageSetup {
         endpoint_kev: Some(9_000),
         low_endpoint_kev: Some(6_000),
-        ..Setup::default()
+        ..ImageSetup::default()
     };
     let readings = |originals: Originals| measure(&originals, &[false], 0).remove(0).readings;
     let (high_file, low_file) = (tiff(&[&high]), tiff(&[&low]));
@@ -227,13 +233,13 @@ fn reads_dual_energy_from_two_files_or_pages_only_if_configured() {
     for pages in [[&high, &low], [&low, &high]] {
         assert!(readings(read_images(&[&tiff(&pages)], setup)) == expected);
         assert!(
-            read_images(&[&tiff(&pages)], Setup::default()).findings[0]
+            read_images(&[&tiff(&pages)], ImageSetup::default()).findings[0]
                 .detail
                 .contains("more than one page")
         );
     }
     assert!(
-        Originals::read(&files, Setup::default()).findings[0]
+        Originals::read(&files, ImageSetup::default()).findings[0]
             .detail
             .contains("energies_mev")
     );
@@ -249,7 +255,7 @@ fn fingerprints_of_sampled_real_scans_are_distinct_and_match_copies() {
         assert!(!hashes[..index].iter().any(|other| other.matches(hash)), "scan {index}");
     }
     for bytes in scans.iter().step_by(60) {
-        let image = grey(bytes);
+        let image = decode_grey(bytes);
         let half = imageops::thumbnail(&image, image.width() / 2, image.height() / 2);
         let mirrored = encoded(imageops::flip_horizontal(&image), ImageFormat::Pnm);
         for copy in [
@@ -282,11 +288,11 @@ fn fingerprints_of_all_real_scans_are_distinct_and_match_copies() {
         if index % 4 > 0 {
             continue;
         }
-        let image = grey(bytes);
+        let image = decode_grey(bytes);
         let (width, height) = image.dimensions();
         let cropped =
             |permille: u32| imageops::crop_imm(&image, 0, 0, width - width * permille / 1000, height).to_image();
-        let recompressed = grey(&encoded(image.clone(), ImageFormat::Jpeg));
+        let recompressed = decode_grey(&encoded(image.clone(), ImageFormat::Jpeg));
         let half = imageops::thumbnail(&image, width / 2, height / 2);
         let copies = [
             imageops::flip_horizontal(&image),
@@ -307,7 +313,7 @@ fn fingerprints_of_all_real_scans_are_distinct_and_match_copies() {
 #[test]
 fn fingerprints_of_samples_and_blank_images_match_only_themselves() {
     let file = |kind, name| {
-        Originals::read(&[(0, kind, &sample(name))], Setup::default())
+        Originals::read(&[(0, kind, &sample_file(name))], ImageSetup::default())
             .fingerprint()
             .unwrap()
     };
@@ -338,7 +344,7 @@ fn fingerprints_of_samples_and_blank_images_match_only_themselves() {
 /// of the last container.
 fn assert_derivable(
     files: &[(FileKind, &[u8])],
-    setup: Setup,
+    setup: ImageSetup,
     containers: usize,
     size_type: &str,
 ) -> (Vec<usize>, Vec<ReadingContent>) {
@@ -361,42 +367,46 @@ fn assert_derivable(
 #[test]
 fn recipe_reproduces_analysed_readings() {
     use FileKind::{Image, LowEnergyImage};
-    let (clean, hidden, plain) = (sample("honest.png"), sample("hidden.png"), Setup::default());
+    let (clean, hidden, plain) = (
+        sample_file("honest.png"),
+        sample_file("hidden.png"),
+        ImageSetup::default(),
+    );
     for (containers, size_type) in [(1, ""), (1, "22G1"), (1, "????"), (2, "")] {
         assert_derivable(&[(Image, &clean)], plain, containers, size_type);
     }
     let several = [(Image, &b"damaged"[..]), (Image, &hidden), (Image, &clean)];
     assert_eq!(assert_derivable(&several, plain, 1, "").0, [1]);
 
-    let mut marked = DynamicImage::from(grey(&clean)).into_rgb8();
+    let mut marked = DynamicImage::from(decode_grey(&clean)).into_rgb8();
     (100..140).for_each(|x| marked.put_pixel(x, 60, image::Rgb([255, 0, 0])));
     let mut file = Cursor::new(Vec::new());
     marked.write_to(&mut file, ImageFormat::Png).unwrap();
     let (_, readings) = assert_derivable(&[(Image, file.get_ref())], plain, 1, "");
     assert!(matches!(readings[0], ReadingContent::SourceDocument(_)));
 
-    let dual = Setup {
+    let dual = ImageSetup {
         endpoint_kev: Some(9_000),
         low_endpoint_kev: Some(6_000),
         ..plain
     };
-    let mut darker = grey(&clean);
+    let mut darker = decode_grey(&clean);
     darker.iter_mut().for_each(|pixel| *pixel -= *pixel / 8);
     let low = encoded(darker.clone(), ImageFormat::Png);
     assert_eq!(
         assert_derivable(&[(LowEnergyImage, &low), (Image, &clean)], dual, 1, "").0,
         [1, 0]
     );
-    assert_derivable(&[(Image, &tiff(&[&darker, &grey(&clean)]))], dual, 1, "");
+    assert_derivable(&[(Image, &tiff(&[&darker, &decode_grey(&clean)]))], dual, 1, "");
 }
 
 #[test]
 fn recipe_reproduces_readings_for_both_containers_on_real_trailer() {
     let Some(scans) = real_scans("two") else { return };
     for order in [Order::LeftToRight, Order::Unknown] {
-        let setup = Setup {
+        let setup = ImageSetup {
             order,
-            ..Setup::default()
+            ..ImageSetup::default()
         };
         assert_derivable(&[(FileKind::Image, &scans[0])], setup, 2, "22G1");
     }
@@ -411,7 +421,7 @@ fn pixel_digest(file: &[u8]) -> Digest {
 /// see the `recipe` module.
 #[test]
 fn the_jpeg_decoder_gives_the_pinned_pixels() {
-    let file = encoded(grey(&sample("honest.png")), ImageFormat::Jpeg);
+    let file = encoded(decode_grey(&sample_file("honest.png")), ImageFormat::Jpeg);
     assert_eq!(
         [Digest::of(&file), pixel_digest(&file)].map(|digest| digest.to_string()),
         [

@@ -5,7 +5,7 @@ use std::f64::consts::{PI, TAU};
 
 use portcullis_domain::evidence::ThreatFamily;
 
-use crate::noise::Noise;
+use crate::noise::SeededRng;
 
 /// A family of objects.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -99,59 +99,59 @@ pub(super) struct Object {
     pub(super) half_extent: (f64, f64),
 }
 
-fn uniform(noise: &mut Noise, low: f64, high: f64) -> f64 {
-    low + noise.unit() * (high - low)
+fn uniform(rng: &mut SeededRng, low: f64, high: f64) -> f64 {
+    low + rng.unit() * (high - low)
 }
 
-fn log_uniform(noise: &mut Noise, low: f64, high: f64) -> f64 {
-    low * libm::pow(high / low, noise.unit())
+fn log_uniform(rng: &mut SeededRng, low: f64, high: f64) -> f64 {
+    low * libm::pow(high / low, rng.unit())
 }
 
 impl Object {
-    pub(super) fn random(shape: Shape, noise: &mut Noise) -> Self {
-        let count_up_to = |noise: &mut Noise, max: f64| 1 + (noise.unit() * max) as usize;
+    pub(super) fn random(shape: Shape, rng: &mut SeededRng) -> Self {
+        let count_up_to = |rng: &mut SeededRng, max: f64| 1 + (rng.unit() * max) as usize;
         let (width, height, areal_mass, count) = match shape {
             Shape::Bags => (0.6, 0.35, 25.0, 3),
             Shape::Body => (0.5, 0.9, 22.0, 1),
             Shape::DenseBlock => (0.14, 0.14, 120.0, 1),
             Shape::Rods => (0.8, 0.06, 20.0, 4),
             Shape::Boxes | Shape::Lumps => {
-                let (side, aspect) = (log_uniform(noise, 0.22, 0.85), log_uniform(noise, 0.65, 1.55));
-                let count = if noise.chance(0.5) { 1 } else { count_up_to(noise, 4.0) };
-                (side * aspect, side / aspect, log_uniform(noise, 12.0, 50.0), count)
+                let (side, aspect) = (log_uniform(rng, 0.22, 0.85), log_uniform(rng, 0.65, 1.55));
+                let count = if rng.chance(0.5) { 1 } else { count_up_to(rng, 4.0) };
+                (side * aspect, side / aspect, log_uniform(rng, 12.0, 50.0), count)
             }
             Shape::Bars => {
-                let size = (log_uniform(noise, 0.4, 1.3), log_uniform(noise, 0.04, 0.12));
-                (size.0, size.1, log_uniform(noise, 12.0, 45.0), count_up_to(noise, 6.0))
+                let size = (log_uniform(rng, 0.4, 1.3), log_uniform(rng, 0.04, 0.12));
+                (size.0, size.1, log_uniform(rng, 12.0, 45.0), count_up_to(rng, 6.0))
             }
             Shape::Ingots => {
-                let side = log_uniform(noise, 0.09, 0.26);
+                let side = log_uniform(rng, 0.09, 0.26);
                 (
                     side,
-                    side * log_uniform(noise, 0.7, 1.4),
-                    log_uniform(noise, 45.0, 200.0),
+                    side * log_uniform(rng, 0.7, 1.4),
+                    log_uniform(rng, 45.0, 200.0),
                     1,
                 )
             }
         };
         let base_angle = match shape {
-            Shape::Bars if noise.chance(0.2) => noise.unit() * PI,
+            Shape::Bars if rng.chance(0.2) => rng.unit() * PI,
             _ => 0.0,
         };
         let angle_sigma = if shape == Shape::Boxes { 0.12 } else { 0.25 };
         let pieces: Vec<Piece> = (0..count)
             .map(|piece| {
                 let offset_factor = f64::from(piece > 0);
-                let size = uniform(noise, 0.75, 1.3) / 2.0;
+                let size = uniform(rng, 0.75, 1.3) / 2.0;
                 Piece {
                     centre: (
-                        offset_factor * noise.normal() * width * 0.5,
-                        offset_factor * noise.normal() * height * 0.7,
+                        offset_factor * rng.normal() * width * 0.5,
+                        offset_factor * rng.normal() * height * 0.7,
                     ),
                     half_size: (width * size, height * size),
-                    rotation: libm::sincos(base_angle + angle_sigma * noise.normal()),
-                    peak_areal_mass: areal_mass * uniform(noise, 0.7, 1.3),
-                    profile: Profile::random(shape, noise),
+                    rotation: libm::sincos(base_angle + angle_sigma * rng.normal()),
+                    peak_areal_mass: areal_mass * uniform(rng, 0.7, 1.3),
+                    profile: Profile::random(shape, rng),
                 }
             })
             .collect();
@@ -179,19 +179,17 @@ impl Object {
 }
 
 impl Profile {
-    fn random(shape: Shape, noise: &mut Noise) -> Self {
-        let lump = |noise: &mut Noise| {
-            let harmonics = [0.12, 0.12, 0.1].map(|max_amplitude| (max_amplitude * noise.unit(), TAU * noise.unit()));
-            Self::Lump(log_uniform(noise, 0.15, 0.8), harmonics)
+    fn random(shape: Shape, rng: &mut SeededRng) -> Self {
+        let lump = |rng: &mut SeededRng| {
+            let harmonics = [0.12, 0.12, 0.1].map(|max_amplitude| (max_amplitude * rng.unit(), TAU * rng.unit()));
+            Self::Lump(log_uniform(rng, 0.15, 0.8), harmonics)
         };
         match shape {
-            Shape::Bags | Shape::Body | Shape::DenseBlock | Shape::Rods => {
-                Self::Superellipsoid(uniform(noise, 2.0, 5.0))
-            }
-            Shape::Lumps => lump(noise),
-            Shape::Ingots if noise.chance(0.5) => lump(noise),
-            Shape::Boxes | Shape::Ingots => Self::Box(uniform(noise, 0.05, 0.5)),
-            Shape::Bars => Self::Tube(uniform(noise, -1.0, 0.6).max(0.0)),
+            Shape::Bags | Shape::Body | Shape::DenseBlock | Shape::Rods => Self::Superellipsoid(uniform(rng, 2.0, 5.0)),
+            Shape::Lumps => lump(rng),
+            Shape::Ingots if rng.chance(0.5) => lump(rng),
+            Shape::Boxes | Shape::Ingots => Self::Box(uniform(rng, 0.05, 0.5)),
+            Shape::Bars => Self::Tube(uniform(rng, -1.0, 0.6).max(0.0)),
         }
     }
 

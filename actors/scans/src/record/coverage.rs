@@ -34,7 +34,7 @@ impl Mapping {
     pub(super) fn unmatched_paths(&self, root: &Node) -> Vec<String> {
         let is_matched = |key: &str, path: &Path| {
             // Ignore the value condition of alarm and failure paths, which a normal record does not meet.
-            path.exists(root) || (matches!(key, "alarms" | "failures") && path.for_any_value().exists(root))
+            path.exists(root) || (matches!(key, "alarms" | "failures") && path.without_value_predicates().exists(root))
         };
         self.keyed_paths()
             .filter(|(key, path)| !self.accepts_root(root) || !is_matched(key, path))

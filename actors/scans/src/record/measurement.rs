@@ -25,7 +25,7 @@ pub(super) enum MassUnit {
 }
 
 #[derive(Debug, Clone, Copy, Deserialize)]
-pub(super) enum WrittenMark {
+pub(super) enum DecimalMarkSetting {
     #[serde(rename = ".")]
     Point,
     #[serde(rename = ",")]
@@ -60,11 +60,11 @@ impl Mapping {
         {
             record.containers.clear();
         }
-        let is_repeated = |path: &Path| path.select(root).windows(2).any(|pair| pair[0].text != pair[1].text);
+        let has_differing_values = |path: &Path| path.select(root).windows(2).any(|pair| pair[0].text != pair[1].text);
         if [&self.time, &self.gross_mass, &self.vehicle_mass]
             .into_iter()
             .flatten()
-            .any(is_repeated)
+            .any(has_differing_values)
         {
             let problem = "the record has several times or masses; export one truck in each record, or narrow the mapping's paths";
             return record.problems.push(problem.to_owned());
@@ -124,8 +124,8 @@ impl Mapping {
             _ => return Err(NOT_A_NUMBER),
         };
         let mark = self.decimal_mark.map(|mark| match mark {
-            WrittenMark::Point => DecimalMark::Point,
-            WrittenMark::Comma => DecimalMark::Comma,
+            DecimalMarkSetting::Point => DecimalMark::Point,
+            DecimalMarkSetting::Comma => DecimalMark::Comma,
         });
         let plain = decimal::normalize_decimal(number, mark).map_err(|error| match error {
             DecimalError::Ambiguous => {

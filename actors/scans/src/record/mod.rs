@@ -18,9 +18,17 @@ use portcullis_documents::tree::{Node, Path};
 use portcullis_domain::scan::{CONTAINERS_MAX, FileKind};
 use serde::Deserialize;
 
+#[doc(hidden)]
+pub use self::container_numbers_in as numbers_in;
+#[doc(hidden)]
+pub use self::glob_matches as matches;
+#[doc(hidden)]
+pub use self::kind_from_extension as kind_of;
 pub use self::log::{LOG_HEAD_BYTES, LogReader, LogRecord};
-use self::measurement::{MassUnit, WrittenMark};
-pub use self::names::{end_of_date_in, kind_of, matches, numbers_in, numbers_in_path};
+use self::measurement::{DecimalMarkSetting, MassUnit};
+pub use self::names::{
+    container_numbers_in, container_numbers_in_path, end_of_date_in, glob_matches, kind_from_extension,
+};
 use self::names::{is_valid_number, parse_container_field};
 
 /// The maximum size of a record, in bytes.
@@ -79,7 +87,7 @@ pub struct Mapping {
     gross_mass: Option<Path>,
     vehicle_mass: Option<Path>,
     mass_unit: Option<MassUnit>,
-    decimal_mark: Option<WrittenMark>,
+    decimal_mark: Option<DecimalMarkSetting>,
     camera: bool,
     encoding: Option<String>,
 }
@@ -174,7 +182,7 @@ impl Mapping {
     }
 
     fn accepts_root(&self, root: &Node) -> bool {
-        self.root.as_ref().is_none_or(|name| matches(name, &root.name))
+        self.root.as_ref().is_none_or(|name| glob_matches(name, &root.name))
     }
 
     /// Merges this mapping into a built-in layout. Path lists are concatenated, and this mapping's id and time take
@@ -257,7 +265,7 @@ impl Mapping {
         let mut seen = BTreeSet::new();
         for (paths, role) in roles {
             for name in texts(paths).into_iter().filter(|name| seen.insert(name.clone())) {
-                let kind = match (role, kind_of(&name)) {
+                let kind = match (role, kind_from_extension(&name)) {
                     (Some(FileKind::Background), _) => FileKind::Background,
                     (Some(role), FileKind::Image) => role,
                     (None, FileKind::Image) => FileKind::Photo,
@@ -280,8 +288,8 @@ impl Mapping {
         if self.has_measurements() {
             self.add_measurements(root, &mut record);
         }
-        if record.lacks_number() {
-            record.mention(tree::container_numbers(root));
+        if record.has_missing_or_invalid_number() {
+            record.add_mentioned_numbers(tree::container_numbers(root));
         }
         Some(record)
     }
@@ -323,7 +331,7 @@ impl Record {
     /// # Errors
     /// Fails if the record is too large, is malformed or has an unknown layout.
     pub fn read(bytes: &[u8], mapping: Option<&Mapping>) -> Result<Self, RecordError> {
-        if file_type::name_of(bytes) == Some(file_type::N42_RECORD) {
+        if file_type::detect(bytes) == Some(file_type::N42_RECORD) {
             return Err(RecordError::N42);
         }
         let root = tree::read(bytes).or_else(|error| match error {
@@ -346,12 +354,12 @@ impl Record {
     }
 
     /// Returns whether the record has no container number or any invalid container number.
-    pub fn lacks_number(&self) -> bool {
+    pub fn has_missing_or_invalid_number(&self) -> bool {
         self.containers.is_empty() || !self.containers.iter().all(|text| is_valid_number(text))
     }
 
     /// Adds `numbers` to `mentioned`. If the limit is exceeded, valid numbers take priority, then those added first.
-    pub fn mention(&mut self, numbers: Vec<String>) {
+    pub fn add_mentioned_numbers(&mut self, numbers: Vec<String>) {
         let mut seen = BTreeSet::from_iter(self.containers.iter().cloned());
         self.mentioned.extend(numbers);
         self.mentioned.retain(|number| seen.insert(number.clone()));

@@ -1,8 +1,10 @@
 //! Extracts file kinds, container numbers and dates from file names, paths and record fields.
 
+#[doc(hidden)]
+pub use self::glob_matches as matches;
 use jiff::civil::Date;
 use jiff::tz::TimeZone;
-pub use portcullis_documents::tree::matches;
+pub use portcullis_documents::tree::glob_matches;
 use portcullis_domain::equipment::EquipmentId;
 use portcullis_domain::scan::FileKind;
 
@@ -12,7 +14,7 @@ const LATEST_DAY_END_MS: u64 = 36 * 3600 * 1000;
 const MISREAD_LENGTH_MIN: usize = 9;
 
 /// Infers a file's kind from its extension. All picture formats map to [`FileKind::Image`].
-pub fn kind_of(name: &str) -> FileKind {
+pub fn kind_from_extension(name: &str) -> FileKind {
     let name = name.to_ascii_lowercase();
     match name.trim_end_matches(".gz").rsplit('.').next() {
         Some("jpg" | "jpeg" | "png" | "pgm" | "tif" | "tiff" | "bmp" | "webp") => FileKind::Image,
@@ -22,10 +24,13 @@ pub fn kind_of(name: &str) -> FileKind {
     }
 }
 
+#[doc(hidden)]
+pub use self::kind_from_extension as kind_of;
+
 /// Finds the container numbers in a text: three letters, `U` and seven digits, with optional separators. Check digits
 /// need not be valid.
-pub fn numbers_in(name: &str) -> Vec<String> {
-    let bytes = name.to_ascii_uppercase().into_bytes();
+pub fn container_numbers_in(text: &str) -> Vec<String> {
+    let bytes = text.to_ascii_uppercase().into_bytes();
     let number_at = |start: usize| {
         let (owner, rest) = bytes[start..].split_first_chunk::<4>()?;
         let serial = rest
@@ -52,10 +57,13 @@ pub fn numbers_in(name: &str) -> Vec<String> {
     numbers
 }
 
+#[doc(hidden)]
+pub use self::container_numbers_in as numbers_in;
+
 /// Finds the container numbers in a file's name, falling back to the nearest parent directory whose name has any.
-pub fn numbers_in_path(path: &str) -> Vec<String> {
+pub fn container_numbers_in_path(path: &str) -> Vec<String> {
     path.rsplit('/')
-        .map(numbers_in)
+        .map(container_numbers_in)
         .find(|numbers| !numbers.is_empty())
         .unwrap_or_default()
 }
@@ -67,7 +75,7 @@ pub(super) fn is_valid_number(text: &str) -> bool {
 /// Splits a record's container field into numbers. Operators may type both numbers of a trailer into one field, or add
 /// a size code or remark.
 pub(super) fn parse_container_field(text: String) -> Vec<String> {
-    let mut numbers = numbers_in(&text);
+    let mut numbers = container_numbers_in(&text);
     if numbers.is_empty() || is_valid_number(&text) {
         return vec![text];
     }

@@ -5,7 +5,7 @@ use portcullis_documents::tree::Node;
 use portcullis_domain::text_file::{DetectedEncoding, UnicodeForm};
 
 use super::tree::LIMITS;
-use super::{Mapping, RECORD_BYTES_MAX, Record, RecordError, numbers_in};
+use super::{Mapping, RECORD_BYTES_MAX, Record, RecordError, container_numbers_in};
 
 /// Every item of a JSON array gets a copy of the array's key, so a long key would multiply memory use.
 const NAME_BYTES_MAX: usize = 128;
@@ -21,7 +21,7 @@ impl Record {
             .and_then(|root| Self::from_tree(&root, mapping))
             .unwrap_or_default();
         let container_fields = std::mem::take(&mut record.containers).join("\n");
-        record.mention([numbers_in(&container_fields), numbers_in(&text)].concat());
+        record.add_mentioned_numbers([container_numbers_in(&container_fields), container_numbers_in(&text)].concat());
         Self {
             problems: vec![error.to_string()],
             is_damaged: true,
@@ -36,12 +36,12 @@ pub(super) fn transcode(bytes: &[u8], mapping: Option<&Mapping>) -> Option<Vec<u
 }
 
 fn has_legacy_encoding(bytes: &[u8]) -> bool {
-    DetectedEncoding::of(bytes).form == UnicodeForm::Utf8
+    DetectedEncoding::detect(bytes).form == UnicodeForm::Utf8
         && std::str::from_utf8(bytes).is_err_and(|error| error.error_len().is_some())
 }
 
 fn decode_lossy(bytes: &[u8], mapping: Option<&Mapping>) -> String {
-    let encoding = match DetectedEncoding::of(bytes).form {
+    let encoding = match DetectedEncoding::detect(bytes).form {
         UnicodeForm::Utf16Little => UTF_16LE,
         UnicodeForm::Utf16Big => UTF_16BE,
         UnicodeForm::Utf8 if has_legacy_encoding(bytes) => {

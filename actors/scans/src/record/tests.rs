@@ -122,7 +122,7 @@ fn invalid_mapping_error_explains_the_problem() {
 
 #[test]
 fn finds_numbers_in_file_names_with_any_separator() {
-    let found = |name| numbers_in(name).join(" ");
+    let found = |name| container_numbers_in(name).join(" ");
     assert_eq!(found("20260301msku1234565.jpg"), "MSKU1234565");
     assert_eq!(found("MSKU 123456-5_TSTU1000019_01.tif"), "MSKU1234565 TSTU1000019");
     assert_eq!(
@@ -133,8 +133,8 @@ fn finds_numbers_in_file_names_with_any_separator() {
 
 #[test]
 fn wildcard_matches_any_characters() {
-    let hits = ["a*", "*B", "*", "a*b", "*a*b*"].map(|pattern| matches(pattern, "Ab"));
-    let misses = ["a", "ab*b", "*b*a*", ""].map(|pattern| matches(pattern, "Ab"));
+    let hits = ["a*", "*B", "*", "a*b", "*a*b*"].map(|pattern| glob_matches(pattern, "Ab"));
+    let misses = ["a", "ab*b", "*b*a*", ""].map(|pattern| glob_matches(pattern, "Ab"));
     assert_eq!((hits, misses), ([true; 5], [false; 4]));
 }
 
@@ -312,7 +312,7 @@ fn csv_rows_yield_plates_and_malformed_row_yields_mentioned_number() {
         let mapping = Mapping::parse(&format!("{keys}\n{device}")).unwrap();
         let mut reader = LogReader::recognise(table, "a.csv", Some(&mapping)).unwrap();
         reader.push(table);
-        let rows = reader.take(NOON_MS);
+        let rows = reader.take_records(NOON_MS);
         assert_eq!(rows[0].record.plates, ["HH-A 1"]);
         assert_eq!(rows[0].record.alarms, ["Result ALERT"]);
         assert_eq!(rows[1].record.mentioned, ["MSKU1234565"]);

@@ -4,7 +4,7 @@ use portcullis_documents::tree::Node;
 use portcullis_documents::xml::Limits;
 use portcullis_domain::text_file;
 
-use super::{RECORD_BYTES_MAX, RecordError, numbers_in};
+use super::{RECORD_BYTES_MAX, RecordError, container_numbers_in};
 
 /// For comparison, a real record has 9 kB and 250 elements.
 pub(super) const LIMITS: Limits = Limits {
@@ -20,15 +20,15 @@ pub(super) fn read(bytes: &[u8]) -> Result<Node, RecordError> {
     }
     let text = text_file::decode(bytes).ok();
     let root = match text.filter(|text| text.trim_start().starts_with('{')) {
-        Some(json) => Node::of_json(&json, RECORD_BYTES_MAX).map_err(|error| error.to_string()),
-        None => Node::of_xml(bytes, &LIMITS).map_err(|error| error.to_string()),
+        Some(json) => Node::from_json(&json, RECORD_BYTES_MAX).map_err(|error| error.to_string()),
+        None => Node::from_xml(bytes, &LIMITS).map_err(|error| error.to_string()),
     };
     root.map_err(RecordError::Malformed)
 }
 
 /// Collects the container numbers in the text of `node` and all its descendants.
 pub(super) fn container_numbers(node: &Node) -> Vec<String> {
-    let mut found = numbers_in(&node.text);
+    let mut found = container_numbers_in(&node.text);
     found.extend(node.children.iter().flat_map(container_numbers));
     found
 }

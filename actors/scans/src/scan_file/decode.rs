@@ -9,7 +9,7 @@ use image::{ColorType, DynamicImage, ImageBuffer, ImageDecoder, ImageError, Imag
 use portcullis_detectors::file_type;
 use portcullis_domain::finding::Finding;
 
-use super::{BYTES_MAX, PIXELS_MAX, SIDE, ScanError, jpeg, pages};
+use super::{BYTES_MAX, PIXELS_MAX, SIDE_PIXELS_RANGE, ScanError, jpeg, pages};
 
 pub(super) const GZIP_MAGIC: [u8; 2] = [0x1f, 0x8b];
 /// The shortest run of zeros in compressed data that may be an unwritten block.
@@ -55,7 +55,7 @@ pub(super) fn decompress(bytes: &[u8]) -> Result<(Cow<'_, [u8]>, Option<ScanErro
         if let Err(error) = inflate(bytes, &mut inflated) {
             damage = Some(ScanError::Damaged(format!("gzip: {error}")));
             inflated.clear();
-            _ = inflate(before_zeros(bytes), &mut inflated);
+            _ = inflate(truncate_at_zero_run(bytes), &mut inflated);
         }
         plain = Cow::Owned(inflated);
     }
@@ -70,7 +70,7 @@ fn format_of(bytes: &[u8]) -> Result<ImageFormat, ScanError> {
         // `guess_format` lacks the signature of BigTIFF.
         _ if pages::is_tiff(bytes) => Ok(ImageFormat::Tiff),
         Ok(format @ (ImageFormat::Png | ImageFormat::Jpeg | ImageFormat::Pnm)) => Ok(format),
-        _ => Err(ScanError::OtherType(file_type::name_of(bytes))),
+        _ => Err(ScanError::OtherType(file_type::detect(bytes))),
     }
 }
 
@@ -92,7 +92,7 @@ fn open(cursor: &mut Cursor<&[u8]>, format: ImageFormat) -> Result<impl ImageDec
     if u64::from(width) * u64::from(height) > PIXELS_MAX || decoder.total_bytes() > BYTES_MAX {
         return Err(ScanError::TooLarge);
     }
-    if !SIDE.contains(&width) || !SIDE.contains(&height) {
+    if !SIDE_PIXELS_RANGE.contains(&width) || !SIDE_PIXELS_RANGE.contains(&height) {
         return Err(ScanError::Size(width, height));
     }
     Ok(decoder)
@@ -149,8 +149,8 @@ fn recover(bytes: &[u8]) -> Option<DynamicImage> {
     let format = format_of(bytes).ok()?;
     let sample_bytes = open(&mut Cursor::new(bytes), format).ok()?.total_bytes() as usize;
     let repaired = match format {
-        ImageFormat::Jpeg => jpeg::before_damage(bytes),
-        ImageFormat::Png => before_zeros(bytes).to_vec(),
+        ImageFormat::Jpeg => jpeg::truncate_at_damage(bytes),
+        ImageFormat::Png => truncate_at_zero_run(bytes).to_vec(),
         _ if has_zeroed_tiff_chunk(bytes) => return None,
         // Uncompressed data can only be truncated, so pad it with zeros.
         _ => [bytes, &vec![0; sample_bytes]].concat(),
@@ -177,20 +177,23 @@ fn recover(bytes: &[u8]) -> Option<DynamicImage> {
 }
 
 fn from_samples((width, height): (u32, u32), colour: ColorType, samples: Vec<u8>) -> Option<DynamicImage> {
-    let wide = |samples: &[u8]| Vec::from_iter(samples.as_chunks().0.iter().map(|pair| u16::from_ne_bytes(*pair)));
+    let to_u16_samples =
+        |samples: &[u8]| Vec::from_iter(samples.as_chunks().0.iter().map(|pair| u16::from_ne_bytes(*pair)));
     match colour {
         ColorType::L8 => ImageBuffer::from_raw(width, height, samples).map(DynamicImage::ImageLuma8),
         ColorType::La8 => ImageBuffer::from_raw(width, height, samples).map(DynamicImage::ImageLumaA8),
         ColorType::Rgb8 => ImageBuffer::from_raw(width, height, samples).map(DynamicImage::ImageRgb8),
         ColorType::Rgba8 => ImageBuffer::from_raw(width, height, samples).map(DynamicImage::ImageRgba8),
-        ColorType::L16 => ImageBuffer::from_raw(width, height, wide(&samples)).map(DynamicImage::ImageLuma16),
-        ColorType::Rgb16 => ImageBuffer::from_raw(width, height, wide(&samples)).map(DynamicImage::ImageRgb16),
+        ColorType::L16 => ImageBuffer::from_raw(width, height, to_u16_samples(&samples)).map(DynamicImage::ImageLuma16),
+        ColorType::Rgb16 => {
+            ImageBuffer::from_raw(width, height, to_u16_samples(&samples)).map(DynamicImage::ImageRgb16)
+        }
         _ => None,
     }
 }
 
 /// Truncates compressed data at an unwritten block, because the rest would decode to noise.
-fn before_zeros(bytes: &[u8]) -> &[u8] {
+fn truncate_at_zero_run(bytes: &[u8]) -> &[u8] {
     &bytes[..longest_zero_run(bytes).map_or(bytes.len(), |run| run.start)]
 }
 

@@ -40,7 +40,7 @@ struct Layout {
     passes: Vec<Pass>,
     is_progressive: bool,
     /// For a progressive file, a bitmask of the luminance coefficients that have not reached full precision.
-    unfinished: u64,
+    unfinished_coefficients: u64,
     /// The offset just past the image, or `None` if the end marker is missing.
     end: Option<usize>,
 }
@@ -63,7 +63,7 @@ impl Layout {
                     offset = end;
                     match (marker, header) {
                         (PROGRESSIVE_FRAME, _) => {
-                            (layout.is_progressive, layout.unfinished) = (true, u64::MAX);
+                            (layout.is_progressive, layout.unfinished_coefficients) = (true, u64::MAX);
                             luminance = header.get(6);
                         }
                         (START_OF_SCAN, [_, component, .., first, last, bits]) if layout.passes.len() <= PASSES_MAX => {
@@ -73,7 +73,8 @@ impl Layout {
                                 is_refinement: bits >> 4 != 0,
                             });
                             if Some(component) == luminance && bits & 0x0f == 0 {
-                                (*first..=(*last).min(63)).for_each(|index| layout.unfinished &= !(1 << index));
+                                (*first..=(*last).min(63))
+                                    .for_each(|index| layout.unfinished_coefficients &= !(1 << index));
                             }
                         }
                         _ => {}
@@ -93,7 +94,7 @@ fn next_marker(bytes: &[u8], from: usize) -> usize {
 }
 
 /// Returns the offset after the first image.
-pub(super) fn end(bytes: &[u8]) -> Option<usize> {
+pub(super) fn image_end(bytes: &[u8]) -> Option<usize> {
     Layout::parse(bytes).end
 }
 
@@ -103,12 +104,12 @@ pub(super) fn is_fully_written(bytes: &[u8]) -> bool {
     bytes.starts_with(&[0xff, 0xd8]) && {
         let Layout {
             passes,
-            unfinished,
+            unfinished_coefficients,
             end,
             ..
         } = Layout::parse(bytes);
         let has_zeros = |pass: &Pass| longest_zero_run(&bytes[pass.data.clone()]).is_some();
-        end.is_some() && unfinished == 0 && !passes.is_empty() && !passes.iter().any(has_zeros)
+        end.is_some() && unfinished_coefficients == 0 && !passes.is_empty() && !passes.iter().any(has_zeros)
     }
 }
 
@@ -116,7 +117,7 @@ pub(super) fn is_fully_written(bytes: &[u8]) -> bool {
 pub(super) fn decode(bytes: &[u8], colour: ColorType) -> Result<Vec<u8>, ScanError> {
     let damaged = |state: &str| ScanError::Damaged(format!("the JPEG file is {state}"));
     let layout = Layout::parse(bytes);
-    if layout.end.is_none() || layout.unfinished != 0 {
+    if layout.end.is_none() || layout.unfinished_coefficients != 0 {
         return Err(damaged("truncated"));
     }
     let samples = decode_samples(bytes, colour).map_err(|_| damaged("truncated or corrupt"))?;
@@ -175,7 +176,7 @@ fn decode_samples(bytes: &[u8], colour: ColorType) -> Result<Vec<u8>, DecodeErro
 }
 
 /// Returns a copy of a damaged file that ends before its unwritten block, if it has one.
-pub(super) fn before_damage(bytes: &[u8]) -> Vec<u8> {
+pub(super) fn truncate_at_damage(bytes: &[u8]) -> Vec<u8> {
     let layout = Layout::parse(bytes);
     let image = &bytes[..layout.end.unwrap_or(bytes.len())];
     let zeros = |first: &Pass| Some(first.data.start + longest_zero_run(&image[first.data.start..])?.start);

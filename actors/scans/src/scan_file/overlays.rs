@@ -4,7 +4,7 @@
 use image::DynamicImage;
 use portcullis_domain::finding::{Finding, FindingCode};
 
-use super::{AIR_BRIGHTNESS_RATIO_MIN, Scan, ScanError, open_beam};
+use super::{AIR_BRIGHTNESS_RATIO_MIN, Scan, ScanError, estimate_air_level};
 
 /// A pixel is coloured if its channels differ by more than this, on a scale to 65,535. JPEG chroma noise stays below
 /// this value.
@@ -47,20 +47,20 @@ pub(super) fn to_greyscale(image: DynamicImage, findings: &mut Vec<Finding>) -> 
     if count as f64 > COLOURED_SHARE_MAX * pixels.len() as f64 {
         return Err(ScanError::FalseColour);
     }
-    let (mut left, mut right, mut solid) = (width, 0, 0);
+    let (mut left, mut right, mut solid_pixels) = (width, 0, 0);
     for index in marked() {
         (left, right) = (left.min(index % width), right.max(index % width));
         match interpolate_across_line(&pixels, &coloured, width, index) {
             Some(value) => pixels[index] = value,
-            None => solid += 1,
+            None => solid_pixels += 1,
         }
     }
     if let Some((first, last)) = marked().next().zip(marked().next_back()) {
         let (top, bottom) = (first / width, last / width);
         let detail = format!(
             "coloured marks cover {count} pixels in columns {left} to {right}, rows {top} to {bottom}: {} in lines were \
-             interpolated, {solid} in areas count as dense; export the scan without marks",
-            count - solid
+             interpolated, {solid_pixels} in areas count as dense; export the scan without marks",
+            count - solid_pixels
         );
         findings.push(Finding::new(FindingCode::ValueUnreadable, "colour", detail));
     }
@@ -161,8 +161,8 @@ impl Scan {
         }
         // Estimate the air level from lines in the middle of the image, which no bar reaches.
         let middle = (lines / 4..lines * 3 / 4).step_by(lines.div_ceil(64));
-        let air = open_beam(&Vec::from_iter(middle.flat_map(line)));
-        let share = |depth: usize, level: u16, tolerance: u16| {
+        let air = estimate_air_level(&Vec::from_iter(middle.flat_map(line)));
+        let share_near_level = |depth: usize, level: u16, tolerance: u16| {
             line(depth).filter(|pixel| pixel.abs_diff(level) <= tolerance).count() as f64 / length as f64
         };
         let mut outermost = Vec::from_iter(line(0));
@@ -172,18 +172,18 @@ impl Scan {
             return None;
         }
         // Text covers less than two thirds of a line, and leaves some lines free.
-        let thickness = (0..=lines / 4).find(|depth| share(*depth, level, bar_tolerance) < 1.0 / 3.0)?;
-        let has_margin = (0..thickness).any(|depth| share(depth, level, bar_tolerance) > 0.98);
+        let thickness = (0..=lines / 4).find(|depth| share_near_level(*depth, level, bar_tolerance) < 1.0 / 3.0)?;
+        let has_margin = (0..thickness).any(|depth| share_near_level(depth, level, bar_tolerance) > 0.98);
         // A side band without text is harmless padding added by the scanner.
-        let has_text =
-            (0..thickness.saturating_sub(BAR_THICKNESS_MIN)).any(|depth| share(depth, level, air / 4) < 0.98);
+        let has_text = (0..thickness.saturating_sub(BAR_THICKNESS_MIN))
+            .any(|depth| share_near_level(depth, level, air / 4) < 0.98);
         if matches!(edge, Edge::Left | Edge::Right) && !has_text {
             return None;
         }
         // Require less air at the bottom edge, where the wheels are.
         let air_min = if edge == Edge::Bottom { 0.5 } else { 0.85 };
         let borders_air =
-            (1..=BAR_THICKNESS_MIN).all(|beyond| share(thickness + beyond, air, air_tolerance) >= air_min);
+            (1..=BAR_THICKNESS_MIN).all(|beyond| share_near_level(thickness + beyond, air, air_tolerance) >= air_min);
         (thickness >= BAR_THICKNESS_MIN && has_margin && borders_air).then_some(thickness)
     }
 }

@@ -21,7 +21,7 @@ pub(super) fn check_extra_content(
     let end = match format {
         ImageFormat::Tiff => return check_tiff_pages(bytes),
         ImageFormat::Png => png_end(bytes)?,
-        ImageFormat::Jpeg => jpeg::end(bytes).unwrap_or(decoded_len),
+        ImageFormat::Jpeg => jpeg::image_end(bytes).unwrap_or(decoded_len),
         _ => decoded_len,
     };
     let rest = bytes.get(end..).unwrap_or_default();
@@ -29,7 +29,7 @@ pub(super) fn check_extra_content(
         return Ok(None);
     }
     let is_pnm = matches!(rest.trim_ascii_start(), [b'P', b'1'..=b'7', ..]);
-    if is_pnm || has_image(rest) || rest.windows(JPEG_MAGIC.len()).any(|window| window == JPEG_MAGIC) {
+    if is_pnm || contains_image_header(rest) || rest.windows(JPEG_MAGIC.len()).any(|window| window == JPEG_MAGIC) {
         return Err(ScanError::SeveralImages);
     }
     let detail = format!("{} bytes after the image were not read", rest.len());
@@ -38,7 +38,7 @@ pub(super) fn check_extra_content(
 
 /// Returns whether `bytes` contains a PNG or TIFF header at any offset. These headers are too long to occur in pixel
 /// data by chance.
-fn has_image(bytes: &[u8]) -> bool {
+fn contains_image_header(bytes: &[u8]) -> bool {
     (0..bytes.len()).map(|at| &bytes[at..]).any(|rest| {
         let first_tag =
             |tiff: Tiff<'_>| tiff.read_uint(tiff.first_directory_offset()?.checked_add(tiff.entry_count_size())?, 2);
@@ -70,12 +70,12 @@ pub(super) fn tiff_chunks(bytes: &[u8]) -> Option<(usize, impl Iterator<Item = &
     let tiff = Tiff::parse(bytes)?;
     let (starts, sizes) = Tiff::CHUNK_TAGS
         .into_iter()
-        .find_map(|(starts, sizes)| tiff.values(starts).zip(tiff.values(sizes)))?;
+        .find_map(|(starts, sizes)| tiff.tag_values(starts).zip(tiff.tag_values(sizes)))?;
     let chunks = starts
         .into_iter()
         .zip(sizes)
         .filter_map(move |(start, size)| bytes.get(start..)?.get(..size));
-    Some((*tiff.values(Tiff::COMPRESSION)?.first()?, chunks))
+    Some((*tiff.tag_values(Tiff::COMPRESSION)?.first()?, chunks))
 }
 
 /// Splits a two-page TIFF file into two single-page files. Returns `None` for any other file.
@@ -115,7 +115,7 @@ fn check_tiff_pages(bytes: &[u8]) -> Result<Option<Finding>, ScanError> {
         }
         visited += 1;
     }
-    if has_image(&bytes[1..]) {
+    if contains_image_header(&bytes[1..]) {
         return Err(ScanError::SeveralImages);
     }
     Ok((visited > 1).then(|| {
@@ -172,7 +172,7 @@ impl<'a> Tiff<'a> {
     }
 
     /// Returns the integers of a tag in the first directory.
-    fn values(self, tag: usize) -> Option<Vec<usize>> {
+    fn tag_values(self, tag: usize) -> Option<Vec<usize>> {
         let first = self.first_directory_offset()?;
         let entries = self.read_uint(first, self.entry_count_size())?;
         let offsets = (first + self.entry_count_size()..self.bytes.len()).step_by(4 + 2 * self.offset_size);

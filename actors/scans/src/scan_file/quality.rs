@@ -17,7 +17,7 @@ const CONTRAST_MIN: f64 = 1.8;
 /// Real scans use all 256 levels. With 16, the analysis misses a block of lead.
 const LEVELS_MIN: usize = 48;
 /// The largest step between two grey levels that occur in the darker half of the range.
-const STEP_MAX: f64 = 0.12;
+const GREY_STEP_MAX: f64 = 0.12;
 /// Container walls absorb a tenth of the beam, so most pixels under the roof are not saturated.
 const SATURATED_SHARE_MAX: f64 = 0.75;
 /// The grey range is estimated from at least this many pixels.
@@ -89,7 +89,7 @@ impl Scan {
             let percent = (100.0 * relative(dark)).round() as u32;
             return Some(Defect::Pale { black, percent });
         }
-        let is_jump = |pair: &[u16]| pair[0] < air_level / 2 && relative(pair[1] - pair[0]) > STEP_MAX;
+        let is_jump = |pair: &[u16]| pair[0] < air_level / 2 && relative(pair[1] - pair[0]) > GREY_STEP_MAX;
         if levels.len() < LEVELS_MIN || levels.windows(2).any(is_jump) {
             return Some(Defect::Coarse);
         }

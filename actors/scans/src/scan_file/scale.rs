@@ -21,7 +21,7 @@ const END_SEARCH_DEPTH: f64 = 0.06;
 const END_SEARCH_ROWS: (f64, f64) = (0.05, 0.25);
 /// A 40-foot container fills at least this share of the image width. Otherwise the image would be longer than any
 /// vehicle.
-const LONG_SHARE_MIN: f64 = 0.45;
+const WIDTH_SHARE_40FT_MIN: f64 = 0.45;
 /// Assumptions for a container with one end outside the image:
 /// `(maximum visible fraction of its length, maximum pixel width-to-height ratio)`.
 const PARTIAL_VIEW_LIMITS: (f64, f64) = (0.85, 2.0);
@@ -83,8 +83,8 @@ impl Scan {
             field: "size_type",
             why: format!("{code:.8} does not specify a length and height; use an ISO 6346 code such as 22G1 or 45G1"),
         })?;
-        let (_, rows) = size(outline.boxes.first().ok_or(ScanError::NoContainer)?);
-        let lengths = outline.boxes.iter().map(|corners| size(corners).0);
+        let (_, rows) = container_size(outline.boxes.first().ok_or(ScanError::NoContainer)?);
+        let lengths = outline.boxes.iter().map(|corners| container_size(corners).0);
         let columns = lengths.sum::<f64>() / outline.boxes.len() as f64;
         let (column_mm, row_mm) = (length_mm / columns, height_mm / rows);
         let column_mm = match outline.whole {
@@ -121,14 +121,14 @@ impl Scan {
     /// Infers the size and type code from an outline. Assumes the most common heights: standard for 20-foot containers
     /// and high cube for 40-foot containers.
     fn size_type_of(&self, geometry: &Geometry, outline: &Outline, outlines: &OutlineCache) -> &'static str {
-        let long = match outline.boxes.as_slice() {
+        let is_40ft = match outline.boxes.as_slice() {
             [corners] => {
-                size(corners).0 >= LONG_SHARE_MIN * f64::from(self.width)
-                    && self.door_share(corners) < DOOR_SHARE_20FT_MIN
+                container_size(corners).0 >= WIDTH_SHARE_40FT_MIN * f64::from(self.width)
+                    && self.door_frame_share(corners) < DOOR_SHARE_20FT_MIN
             }
             _ => false,
         };
-        let (dry, reefer) = if long { ("45G1", "45R1") } else { ("22G1", "22R1") };
+        let (dry, reefer) = if is_40ft { ("45G1", "45R1") } else { ("22G1", "22R1") };
         let scaled = self
             .nominal_pitch(outline, dry)
             .and_then(|[column_um, row_um]| outlines.locate(self, geometry, Pitch { column_um, row_um }));
@@ -141,8 +141,8 @@ impl Scan {
 
     /// Returns the depth of the door frame as a fraction of the container's length. The door is taken to be the heavier
     /// end: the one whose attenuation peak has the larger product of height and width.
-    fn door_share(&self, corners: &Corners) -> f64 {
-        let (columns, rows) = size(corners);
+    fn door_frame_share(&self, corners: &Corners) -> f64 {
+        let (columns, rows) = container_size(corners);
         let search_columns = (END_SEARCH_DEPTH * columns).ceil() as i64;
         let measure_end = |top: (u32, u32), bottom: (u32, u32), inwards: i64| {
             let slope = (f64::from(bottom.0) - f64::from(top.0)) / rows;
@@ -180,7 +180,7 @@ impl Scan {
 }
 
 /// Returns a container's `(length, height)` in pixels, measured along the roof and from the roof to the floor.
-fn size([top_left, top_right, _, bottom_left]: &Corners) -> (f64, f64) {
+fn container_size([top_left, top_right, _, bottom_left]: &Corners) -> (f64, f64) {
     (
         f64::from(top_right.0.abs_diff(top_left.0).max(1)),
         f64::from(bottom_left.1.abs_diff(top_left.1).max(1)),

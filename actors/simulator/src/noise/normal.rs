@@ -3,7 +3,7 @@
 
 use std::sync::OnceLock;
 
-use super::Noise;
+use super::SeededRng;
 
 const LAYERS: usize = 256;
 /// The x at which the base layer's tail begins, chosen so that all layers have equal area.
@@ -52,10 +52,10 @@ impl Normal {
 
     /// Draws one sample.
     #[inline]
-    pub(crate) fn draw(self, noise: &mut Noise) -> f64 {
+    pub(crate) fn draw(self, rng: &mut SeededRng) -> f64 {
         let Layers { widths, heights } = self.0;
         loop {
-            let bits = noise.bits();
+            let bits = rng.bits();
             let layer = bits as usize % LAYERS;
             // The upper 53 bits give a uniform value between -1 and 1.
             let x = ((bits >> 11) as f64 / (1_u64 << 52) as f64 - 1.0) * widths[layer];
@@ -63,9 +63,9 @@ impl Normal {
                 return x;
             }
             if layer == 0 {
-                return libm::copysign(sample_tail(noise), x);
+                return libm::copysign(sample_tail(rng), x);
             }
-            let height = heights[layer] + (heights[layer + 1] - heights[layer]) * noise.unit();
+            let height = heights[layer] + (heights[layer + 1] - heights[layer]) * rng.unit();
             if height < density(x) {
                 return x;
             }
@@ -75,10 +75,10 @@ impl Normal {
 
 /// Samples from the tail (Marsaglia, Technometrics 6 (1964) 101).
 #[cold]
-fn sample_tail(noise: &mut Noise) -> f64 {
+fn sample_tail(rng: &mut SeededRng) -> f64 {
     loop {
-        let excess = noise.exponential() / TAIL_START;
-        if 2.0 * noise.exponential() > excess * excess {
+        let excess = rng.exponential() / TAIL_START;
+        if 2.0 * rng.exponential() > excess * excess {
             return TAIL_START + excess;
         }
     }
@@ -100,9 +100,9 @@ mod tests {
 
     #[test]
     fn samples_match_normal_cdf() {
-        let (normal, mut noise) = (Normal::new(), Noise::for_visit(7, "test", 0));
+        let (normal, mut rng) = (Normal::new(), SeededRng::for_visit(7, "test", 0));
         let n = 1_000_000;
-        let mut values: Vec<f64> = (0..n).map(|_| normal.draw(&mut noise)).collect();
+        let mut values: Vec<f64> = (0..n).map(|_| normal.draw(&mut rng)).collect();
         values.sort_by(f64::total_cmp);
         for limit in [-4.0_f64, -3.7, -3.0, -1.0, -0.1, 0.0, 0.5, 2.0, 3.5, 3.7, 4.2] {
             let share = 0.5 * libm::erfc(-limit / std::f64::consts::SQRT_2);

@@ -1,7 +1,7 @@
 //! Poisson sampling, by multiplying uniform variates for small means and by transformed rejection otherwise (Hörmann
 //! 1993, PTRS).
 
-use super::Noise;
+use super::SeededRng;
 
 /// A Poisson distribution with precomputed constants, for drawing many samples with the same mean.
 #[derive(Debug, Clone, Copy)]
@@ -38,23 +38,23 @@ impl Poisson {
     }
 
     /// Draws one sample.
-    pub(super) fn draw(&self, noise: &mut Noise) -> u64 {
+    pub(super) fn draw(&self, rng: &mut SeededRng) -> u64 {
         if self.mean <= 0.0 {
             return 0;
         }
         if self.mean < Self::PTRS_MIN_MEAN {
             let mut count = 0;
-            let mut product = noise.unit();
+            let mut product = rng.unit();
             while product > self.exp_neg_mean {
                 count += 1;
-                product *= noise.unit();
+                product *= rng.unit();
             }
             return count;
         }
         let Self { mean, a, b, .. } = *self;
         loop {
-            let u = noise.unit() - 0.5;
-            let v = 1.0 - noise.unit();
+            let u = rng.unit() - 0.5;
+            let v = 1.0 - rng.unit();
             let us = 0.5 - libm::fabs(u);
             let k = (2.0 * a / us + b) * u + mean + 0.43;
             if us >= 0.07 && v <= self.v_r {

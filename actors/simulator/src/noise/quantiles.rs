@@ -4,18 +4,18 @@
 use std::f64::consts::SQRT_2;
 use std::sync::OnceLock;
 
-use super::Noise;
+use super::SeededRng;
 
 const BITS_PER_SAMPLE: usize = 12;
 const QUANTILES: usize = 1 << BITS_PER_SAMPLE;
 
 /// Fills `values` from a normal distribution with mean 0 and standard deviation 1.
-pub(crate) fn fill_normal(noise: &mut Noise, values: &mut [f32]) {
+pub(crate) fn fill_normal(rng: &mut SeededRng, values: &mut [f32]) {
     static TABLE: OnceLock<[f32; QUANTILES]> = OnceLock::new();
     let table =
         TABLE.get_or_init(|| std::array::from_fn(|index| quantile((index as f64 + 0.5) / QUANTILES as f64) as f32));
     for chunk in values.chunks_mut(u64::BITS as usize / BITS_PER_SAMPLE) {
-        let mut bits = noise.bits();
+        let mut bits = rng.bits();
         for value in chunk {
             *value = table[bits as usize % QUANTILES];
             bits >>= BITS_PER_SAMPLE;
@@ -44,7 +44,7 @@ mod tests {
     #[test]
     fn samples_have_standard_moments_and_no_serial_correlation() {
         let mut values = vec![0.0; 100_001];
-        fill_normal(&mut Noise::for_visit(7, "test", 0), &mut values);
+        fill_normal(&mut SeededRng::for_visit(7, "test", 0), &mut values);
         let mean =
             |statistic: fn(&[f32]) -> f32| values.windows(2).map(statistic).map(f64::from).sum::<f64>() / 100_000.0;
         assert!(mean(|pair| pair[0]).abs() < 0.015);

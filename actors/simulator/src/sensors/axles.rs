@@ -3,7 +3,7 @@
 //! A two-axle tractor pulls a three-axle chassis. The load rests on the kingpin and the trailer axles, and the kingpin
 //! rests on the tractor's axles. Lengths are in metres, masses in kilograms.
 
-use crate::noise::Noise;
+use crate::noise::SeededRng;
 use crate::plan::Visit;
 
 const TRACTOR_WHEELBASE_M: f64 = 3.75;
@@ -29,17 +29,17 @@ struct Chassis {
 }
 
 /// Returns the loads on the five axles, from front to rear.
-pub(super) fn axle_loads_kg(visit: &Visit, noise: &mut Noise) -> [f64; 5] {
+pub(super) fn axle_loads_kg(visit: &Visit, rng: &mut SeededRng) -> [f64; 5] {
     let length_m = f64::from(visit.truck.box_to_mm.saturating_sub(visit.truck.box_from_mm)) / 1_000.0;
     let chassis = if length_m < 9.0 {
         Chassis {
-            wheelbase_m: noise.range(4.3, 5.2),
-            front_overhang_m: noise.range(-0.4, 0.1),
+            wheelbase_m: rng.range(4.3, 5.2),
+            front_overhang_m: rng.range(-0.4, 0.1),
         }
     } else {
         Chassis {
-            wheelbase_m: noise.range(7.7, 8.4),
-            front_overhang_m: noise.range(0.8, 1.2),
+            wheelbase_m: rng.range(7.7, 8.4),
+            front_overhang_m: rng.range(0.8, 1.2),
         }
     };
     let vehicle = visit.truck.mass_g as f64 / 1_000.0;
@@ -51,34 +51,30 @@ pub(super) fn axle_loads_kg(visit: &Visit, noise: &mut Noise) -> [f64; 5] {
     ];
     let concealed: f64 = visit.truth.concealed.iter().map(|c| c.mass_g as f64 / 1_000.0).sum();
     let goods = (visit.truth.true_mass_g as f64 / 1_000.0 - concealed).max(0.0);
-    let spread = if noise.chance(UNEVEN_LOAD_PERMILLE) {
-        0.12
-    } else {
-        0.035
-    };
-    let middle = length_m * (0.5 + (spread * noise.normal()).clamp(-0.3, 0.3));
+    let spread = if rng.chance(UNEVEN_LOAD_PERMILLE) { 0.12 } else { 0.035 };
+    let middle = length_m * (0.5 + (spread * rng.normal()).clamp(-0.3, 0.3));
     loads.push((goods, behind_pin(middle)));
     // Hastily hidden contraband lies just inside the doors.
-    let concealed_position_m = if noise.chance(500) {
+    let concealed_position_m = if rng.chance(500) {
         length_m - 0.8
     } else {
-        noise.range(0.8, length_m - 0.8)
+        rng.range(0.8, length_m - 0.8)
     };
     loads.push((concealed, behind_pin(concealed_position_m)));
     let on_trailer: f64 = loads.iter().map(|(kg, behind)| kg * behind / chassis.wheelbase_m).sum();
     let total_kg: f64 = loads.iter().map(|(kg, _)| kg).sum();
     // Braking presses the front down and lifts the rear.
-    let braking = BRAKING_SD_M_S2 * noise.normal() / GRAVITY_M_S2;
-    let shifted = total_kg * braking * CENTRE_OF_MASS_HEIGHT_M / chassis.wheelbase_m;
-    let (rear, pin) = (on_trailer - shifted, total_kg - on_trailer + shifted);
-    let front = tractor * TRACTOR_FRONT_SHARE + pin * KING_PIN_LEAD_M / TRACTOR_WHEELBASE_M;
-    let driven = tractor + pin - front;
+    let braking = BRAKING_SD_M_S2 * rng.normal() / GRAVITY_M_S2;
+    let load_transfer_kg = total_kg * braking * CENTRE_OF_MASS_HEIGHT_M / chassis.wheelbase_m;
+    let (rear, king_pin_kg) = (on_trailer - load_transfer_kg, total_kg - on_trailer + load_transfer_kg);
+    let front = tractor * TRACTOR_FRONT_SHARE + king_pin_kg * KING_PIN_LEAD_M / TRACTOR_WHEELBASE_M;
+    let drive_axle_kg = tractor + king_pin_kg - front;
     // The suspension distributes the load slightly unevenly over the three trailer axles.
-    let tilt = 0.02 * noise.normal();
+    let tilt = 0.02 * rng.normal();
     let trailer_axle_load = |share: f64| rear * (1.0 + share) / 3.0;
     [
         front,
-        driven,
+        drive_axle_kg,
         trailer_axle_load(tilt),
         trailer_axle_load(0.0),
         trailer_axle_load(-tilt),
@@ -94,9 +90,9 @@ mod tests {
     #[test]
     fn axle_loads_sum_to_gross_mass_and_every_axle_is_loaded() {
         let plan = PortPlan::new(3, 400, PortOptions::for_terminal("T").unwrap());
-        let mut noise = Noise::for_visit(3, "test", 0);
+        let mut rng = SeededRng::for_visit(3, "test", 0);
         for visit in plan.visits() {
-            let loads = axle_loads_kg(visit, &mut noise);
+            let loads = axle_loads_kg(visit, &mut rng);
             let truth = &visit.truth;
             let gross = (truth.true_mass_g + truth.tare_mass_g + visit.truck.mass_g) as f64 / 1_000.0;
             assert!((loads.iter().sum::<f64>() - gross).abs() < 1.0, "{loads:?} of {gross}");

@@ -8,7 +8,7 @@ use portcullis_domain::evidence::{Modality, ThreatFamily};
 use portcullis_domain::id::SampleNo;
 use portcullis_domain::reading::{MagneticProfile, MagneticSensor};
 
-use crate::noise::Noise;
+use crate::noise::SeededRng;
 use crate::plan::Visit;
 
 /// The Earth's magnetic field at the port along each lane axis, in picotesla.
@@ -38,9 +38,9 @@ struct Dipole {
 }
 
 /// Returns a moment along the Earth's field plus a remanent component in a random direction.
-fn random_moment(noise: &mut Noise, magnitude: f64, remanent: f64) -> [f64; 3] {
+fn random_moment(rng: &mut SeededRng, magnitude: f64, remanent: f64) -> [f64; 3] {
     let strength = libm::sqrt(EARTH_FIELD_PT.iter().map(|part| part * part).sum::<f64>());
-    EARTH_FIELD_PT.map(|part| magnitude * (part / strength + remanent * noise.normal()))
+    EARTH_FIELD_PT.map(|part| magnitude * (part / strength + remanent * rng.normal()))
 }
 
 /// Returns the magnetic moment of goods with this commodity code, in A·m²/kg.
@@ -55,19 +55,19 @@ fn goods_moment_per_kg(code: &str) -> f64 {
 }
 
 fn vehicle_dipoles(seed: u64, visit: &Visit) -> Vec<Dipole> {
-    let mut noise = Noise::of_pass(seed, &visit.equipment, Modality::Magnetometer);
+    let mut rng = SeededRng::for_pass(seed, &visit.equipment, Modality::Magnetometer);
     let length = container_length_m(visit);
     let mut dipoles = Vec::new();
     // The tractor's engine, axles and fifth wheel, ahead of the container.
     for (behind, height, size) in [(-3.6, 1.1, 160.0), (-2.6, 0.9, 120.0), (-1.4, 0.9, 80.0)] {
-        let position = [behind + noise.range(-0.2, 0.2), 0.0, height];
-        let moment = random_moment(&mut noise, size, 0.3);
+        let position = [behind + rng.range(-0.2, 0.2), 0.0, height];
+        let moment = random_moment(&mut rng, size, 0.3);
         dipoles.push(Dipole { position, moment });
     }
-    let frame = random_moment(&mut noise, 120.0, 0.2);
+    let frame = random_moment(&mut rng, 120.0, 0.2);
     // Floor, roof and wall panels have a common magnetisation, with a small variation from bending.
     let panels = 30_u32;
-    let walls = random_moment(&mut noise, 110.0, 0.2);
+    let walls = random_moment(&mut rng, 110.0, 0.2);
     for number in 0..panels {
         let behind = length * (f64::from(number) + 0.5) / f64::from(panels);
         let share = 1.0 / f64::from(panels);
@@ -80,18 +80,18 @@ fn vehicle_dipoles(seed: u64, visit: &Visit) -> Vec<Dipole> {
             (HALF_WIDTH_M + 0.1, FLOOR_M + 1.2),
             (0.0, FLOOR_M + HEIGHT_M + 0.1),
         ] {
-            let variation = 0.03 * noise.normal();
+            let variation = 0.03 * rng.normal();
             dipoles.push(Dipole {
                 position: [behind, across, height],
                 moment: walls.map(|part| part * share / 3.0 * (1.0 + variation)),
             });
         }
     }
-    let random_position = |noise: &mut Noise, min_height: f64| {
+    let random_position = |rng: &mut SeededRng, min_height: f64| {
         [
-            noise.range(0.8, (length - 0.8).max(0.9)),
-            noise.range(-0.8, 0.8),
-            FLOOR_M + noise.range(min_height, 1.8),
+            rng.range(0.8, (length - 0.8).max(0.9)),
+            rng.range(-0.8, 0.8),
+            FLOOR_M + rng.range(min_height, 1.8),
         ]
     };
     for item in &visit.announcement.manifest.goods {
@@ -99,8 +99,8 @@ fn vehicle_dipoles(seed: u64, visit: &Visit) -> Vec<Dipole> {
         let size = kg * goods_moment_per_kg(&item.commodity_code);
         if size > 0.0 {
             for _ in 0..20 {
-                let position = random_position(&mut noise, 0.2);
-                let moment = random_moment(&mut noise, size / 20.0, 0.5);
+                let position = random_position(&mut rng, 0.2);
+                let moment = random_moment(&mut rng, size / 20.0, 0.5);
                 dipoles.push(Dipole { position, moment });
             }
         }
@@ -110,12 +110,12 @@ fn vehicle_dipoles(seed: u64, visit: &Visit) -> Vec<Dipole> {
         let share = match hidden.family {
             ThreatFamily::Weapons => 0.7,
             ThreatFamily::Nuclear => 0.1,
-            ThreatFamily::Undeclared if noise.chance(300) => 0.5,
+            ThreatFamily::Undeclared if rng.chance(300) => 0.5,
             _ => 0.0,
         };
         if share > 0.0 {
-            let position = random_position(&mut noise, 0.1);
-            let moment = random_moment(&mut noise, kg * share * WEAPON_MOMENT_PER_KG, 0.8);
+            let position = random_position(&mut rng, 0.1);
+            let moment = random_moment(&mut rng, kg * share * WEAPON_MOMENT_PER_KG, 0.8);
             dipoles.push(Dipole { position, moment });
         }
     }
@@ -129,30 +129,30 @@ fn container_length_m(visit: &Visit) -> f64 {
 /// Simulates the magnetic profile of one pass.
 pub(super) fn simulate_profile(seed: u64, visit: &Visit) -> MagneticProfile {
     let poles: Vec<Pole> = vehicle_dipoles(seed, visit).iter().flat_map(Dipole::poles).collect();
-    let mut noise = Noise::of_reading(seed, &visit.equipment, Modality::Magnetometer, SampleNo(1));
+    let mut rng = SeededRng::for_reading(seed, &visit.equipment, Modality::Magnetometer, SampleNo(1));
     let box_length_mm = visit.truck.box_to_mm.saturating_sub(visit.truck.box_from_mm);
     let steps = (box_length_mm as i32 + 2 * MARGIN_MM) / STEP_MM;
     let positions_mm: Vec<i32> = (0..=steps).map(|step| step * STEP_MM - MARGIN_MM).collect();
-    let fronts: Vec<f64> = positions_mm.iter().map(|mm| f64::from(*mm) / 1_000.0).collect();
+    let front_positions_m: Vec<f64> = positions_mm.iter().map(|mm| f64::from(*mm) / 1_000.0).collect();
     // Trains and cranes cause drift that is common to all sensors.
     let mut wander = 0.0;
     let drift: Vec<f64> = positions_mm
         .iter()
         .map(|_| {
-            wander = 0.97 * wander + 1_500.0 * noise.normal();
+            wander = 0.97 * wander + 1_500.0 * rng.normal();
             wander
         })
         .collect();
     let mut sensors = Vec::new();
     for y_mm in POST_OFFSETS_MM {
         for z_mm in SENSOR_HEIGHTS_MM {
-            let offset = 30_000.0 * noise.normal();
+            let offset = 30_000.0 * rng.normal();
             let sensor = [f64::from(y_mm) / 1_000.0, f64::from(z_mm) / 1_000.0];
-            let field_pt = field_magnitudes(sensor, &fronts, &poles)
+            let field_pt = field_magnitudes(sensor, &front_positions_m, &poles)
                 .iter()
                 .zip(&drift)
                 .map(|(magnitude, drift)| {
-                    let value = magnitude + offset + drift + NOISE_PT * noise.normal();
+                    let value = magnitude + offset + drift + NOISE_PT * rng.normal();
                     libm::round(value) as i64
                 })
                 .collect();

@@ -12,9 +12,9 @@ use portcullis_domain::evidence::{Modality, ThreatFamily};
 use portcullis_domain::id::SampleNo;
 use portcullis_domain::reading::{Iq, NqrWaveform};
 
-use crate::noise::{Noise, Normal};
+use crate::noise::{Normal, SeededRng};
 use crate::plan::Visit;
-use crate::truth::Truth;
+use crate::truth::GroundTruth;
 use substances::ResonanceLine;
 
 pub use package::Package;
@@ -22,7 +22,7 @@ pub use substances::Substance;
 
 /// The coil's access to the goods.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Access {
+pub enum CoilAccess {
     /// The container is closed, and its steel walls block the signal.
     Shut,
     /// The doors are open, and the coil reaches the first rows of packages.
@@ -31,9 +31,12 @@ pub enum Access {
     TakenOut,
 }
 
+#[doc(hidden)]
+pub use self::CoilAccess as Access;
+
 /// Spectrometer parameters for one carrier frequency.
 #[derive(Debug, Clone, Copy)]
-struct Setting {
+struct CarrierSettings {
     carrier_hz: u32,
     spacing_us: u32,
     echoes: u32,
@@ -41,20 +44,20 @@ struct Setting {
     window_samples: usize,
 }
 
-const SETTINGS: [Setting; 3] = [
-    Setting {
+const SETTINGS: [CarrierSettings; 3] = [
+    CarrierSettings {
         carrier_hz: 3_410_000,
         spacing_us: 600,
         echoes: 64,
         window_samples: 48,
     },
-    Setting {
+    CarrierSettings {
         carrier_hz: 862_000,
         spacing_us: 1_500,
         echoes: 192,
         window_samples: 96,
     },
-    Setting {
+    CarrierSettings {
         carrier_hz: 424_000,
         spacing_us: 5_000,
         echoes: 240,
@@ -63,7 +66,10 @@ const SETTINGS: [Setting; 3] = [
 ];
 
 /// Number of carrier frequencies that the station measures.
-pub const CARRIERS: u32 = SETTINGS.len() as u32;
+pub const CARRIER_COUNT: u32 = SETTINGS.len() as u32;
+
+#[doc(hidden)]
+pub use self::CARRIER_COUNT as CARRIERS;
 
 const SAMPLE_RATE_HZ: f64 = 100_000.0;
 /// Number of samples recorded before the first pulse.
@@ -97,30 +103,30 @@ struct CoilLoad {
 #[derive(Debug, Clone, Copy)]
 struct Sensitivity {
     /// First-echo amplitude per mole of one resonant site in the empty coil, in picovolts.
-    per_mole: f64,
+    picovolts_per_mole: f64,
     /// Number of echo trains averaged into one reading.
-    trains: f64,
+    averaged_trains: f64,
 }
 
-fn coil_load(seed: u64, visit: &Visit, access: Access) -> CoilLoad {
-    let mut noise = Noise::of_pass(seed, &visit.equipment, Modality::Nqr);
-    let kelvin = noise.range(278.0, 308.0);
-    let kind = noise.below(EXPLOSIVES.len() as u64) as usize;
-    let reach = noise.unit();
-    let shielded = noise.chance(200);
-    let loss = noise.unit();
+fn coil_load(seed: u64, visit: &Visit, access: CoilAccess) -> CoilLoad {
+    let mut rng = SeededRng::for_pass(seed, &visit.equipment, Modality::Nqr);
+    let kelvin = rng.range(278.0, 308.0);
+    let kind = rng.below(EXPLOSIVES.len() as u64) as usize;
+    let reach = rng.unit();
+    let shielded = rng.chance(200);
+    let loss = rng.unit();
     let hidden_kg = hidden_explosives_kg(&visit.truth);
     let (share, quality) = match access {
-        Access::Shut => (0.0, 0.05 + 0.10 * loss),
-        Access::DoorsOpen => (0.1 * reach, 0.45 + 0.30 * loss),
-        Access::TakenOut => (0.2 + 0.6 * reach, 0.85 + 0.12 * loss),
+        CoilAccess::Shut => (0.0, 0.05 + 0.10 * loss),
+        CoilAccess::DoorsOpen => (0.1 * reach, 0.45 + 0.30 * loss),
+        CoilAccess::TakenOut => (0.2 + 0.6 * reach, 0.85 + 0.12 * loss),
     };
     // One time in five, a tin box shields the explosives.
     let kg = if shielded { 0.0 } else { (hidden_kg * share).min(10.0) };
     CoilLoad {
-        lines: EXPLOSIVES[kind].random_batch_lines(kg, &mut noise),
+        lines: EXPLOSIVES[kind].random_batch_lines(kg, &mut rng),
         kelvin,
-        relative_q_factor: if shielded && access == Access::TakenOut {
+        relative_q_factor: if shielded && access == CoilAccess::TakenOut {
             quality * 0.4
         } else {
             quality
@@ -128,7 +134,7 @@ fn coil_load(seed: u64, visit: &Visit, access: Access) -> CoilLoad {
     }
 }
 
-fn hidden_explosives_kg(truth: &Truth) -> f64 {
+fn hidden_explosives_kg(truth: &GroundTruth) -> f64 {
     let explosives = truth
         .concealed
         .iter()
@@ -137,30 +143,35 @@ fn hidden_explosives_kg(truth: &Truth) -> f64 {
 }
 
 /// Simulates one excitation. `sample` selects the carrier, counting from 1.
-pub(super) fn excite(seed: u64, visit: &Visit, access: Access, sample: SampleNo) -> Option<NqrWaveform> {
+pub(super) fn excite(seed: u64, visit: &Visit, access: CoilAccess, sample: SampleNo) -> Option<NqrWaveform> {
     let setting = SETTINGS.get(sample.0.checked_sub(1)? as usize)?;
     let load = coil_load(seed, visit, access);
-    let mut noise = Noise::of_reading(seed, &visit.equipment, Modality::Nqr, sample);
+    let mut rng = SeededRng::for_reading(seed, &visit.equipment, Modality::Nqr, sample);
     let sensitivity = Sensitivity {
-        per_mole: PICOVOLTS_PER_MOLE * libm::sqrt(f64::from(setting.carrier_hz) / 3.41e6),
-        trains: 1.0,
+        picovolts_per_mole: PICOVOLTS_PER_MOLE * libm::sqrt(f64::from(setting.carrier_hz) / 3.41e6),
+        averaged_trains: 1.0,
     };
-    Some(record_waveform(setting, sensitivity, &load, &mut noise))
+    Some(record_waveform(setting, sensitivity, &load, &mut rng))
 }
 
-fn record_waveform(setting: &Setting, sensitivity: Sensitivity, load: &CoilLoad, noise: &mut Noise) -> NqrWaveform {
+fn record_waveform(
+    setting: &CarrierSettings,
+    sensitivity: Sensitivity,
+    load: &CoilLoad,
+    rng: &mut SeededRng,
+) -> NqrWaveform {
     let carrier = f64::from(setting.carrier_hz);
     let quality = EMPTY_COIL_Q_FACTOR * load.relative_q_factor;
-    let per_mole = sensitivity.per_mole;
+    let per_mole = sensitivity.picovolts_per_mole;
     // Averaging suppresses signals that are not coherent with the pulses.
-    let noise_scale = 1.0 / libm::sqrt(sensitivity.trains);
+    let noise_scale = 1.0 / libm::sqrt(sensitivity.averaged_trains);
     let spacing_s = f64::from(setting.spacing_us) * 1e-6;
     let start_us =
         (setting.spacing_us / 2).saturating_sub((setting.window_samples as f64 / SAMPLE_RATE_HZ * 5e5) as u32);
     let start_s = f64::from(start_us) * 1e-6;
-    let interference = Interference::random(noise, noise_scale);
-    let phase = noise.range(0.0, std::f64::consts::TAU);
-    let ringing_pv = noise.log_uniform(1e4, 1e7);
+    let interference = Interference::random(rng, noise_scale);
+    let phase = rng.range(0.0, std::f64::consts::TAU);
+    let ringing_pv = rng.log_uniform(1e4, 1e7);
     let ringing_s = quality / (std::f64::consts::PI * carrier);
     // Coil ringing and echo shapes are the same in every window, so compute them once.
     let time_after_pulse = |index: usize| start_s + index as f64 / SAMPLE_RATE_HZ;
@@ -192,7 +203,7 @@ fn record_waveform(setting: &Setting, sensitivity: Sensitivity, load: &CoilLoad,
         previous: [0.0; 2],
     };
     let mut window = interference.window(-0.05, REFERENCE_SAMPLES);
-    let reference = window.iter().map(|signal| receiver.digitise(noise, *signal)).collect();
+    let reference = window.iter().map(|signal| receiver.digitise(rng, *signal)).collect();
     let mut echo_train = Vec::with_capacity(setting.echoes as usize * setting.window_samples);
     for echo in 0..setting.echoes {
         let pulse_time_s = f64::from(echo) * spacing_s;
@@ -207,9 +218,9 @@ fn record_waveform(setting: &Setting, sensitivity: Sensitivity, load: &CoilLoad,
                 signal[1] += decay * echo[1];
             }
         }
-        echo_train.extend(window.iter().map(|signal| receiver.digitise(noise, *signal)));
+        echo_train.extend(window.iter().map(|signal| receiver.digitise(rng, *signal)));
     }
-    let measured_mk = (load.kelvin + 1.5 * noise.normal()) * 1_000.0;
+    let measured_mk = (load.kelvin + 1.5 * rng.normal()) * 1_000.0;
     NqrWaveform {
         carrier_hz: setting.carrier_hz,
         sample_rate_hz: SAMPLE_RATE_HZ as u32,
@@ -217,7 +228,7 @@ fn record_waveform(setting: &Setting, sensitivity: Sensitivity, load: &CoilLoad,
         echoes: setting.echoes,
         echo_spacing_us: setting.spacing_us,
         window_start_us: start_us,
-        goods_temperature_mk: noise.chance(700).then_some(measured_mk as u32),
+        goods_temperature_mk: rng.chance(700).then_some(measured_mk as u32),
         quality_factor: libm::round(quality).max(1.0) as u32,
         quality_factor_empty: EMPTY_COIL_Q_FACTOR as u32,
         picovolts_per_mole: per_mole as u32,
@@ -252,9 +263,9 @@ struct Receiver {
 }
 
 impl Receiver {
-    fn digitise(&mut self, noise: &mut Noise, picovolts: [f64; 2]) -> Iq {
+    fn digitise(&mut self, rng: &mut SeededRng, picovolts: [f64; 2]) -> Iq {
         for part in &mut self.previous {
-            *part = 0.25 * *part + self.noise_pv * self.normal.draw(noise);
+            *part = 0.25 * *part + self.noise_pv * self.normal.draw(rng);
         }
         let to_counts = |value: f64| {
             let counts = value * (1_000.0 / f64::from(FEMTOVOLTS_PER_COUNT));
@@ -280,13 +291,13 @@ struct Tone {
 }
 
 impl Interference {
-    fn random(noise: &mut Noise, strength: f64) -> Self {
-        let tones = noise.below(4);
+    fn random(rng: &mut SeededRng, strength: f64) -> Self {
+        let tones = rng.below(4);
         let tone = |_| Tone {
-            offset_hz: noise.range(-40_000.0, 40_000.0),
-            picovolts: strength * noise.log_uniform(100.0, 20_000.0),
-            phase: noise.range(0.0, std::f64::consts::TAU),
-            modulation_hz: noise.range(20.0, 400.0),
+            offset_hz: rng.range(-40_000.0, 40_000.0),
+            picovolts: strength * rng.log_uniform(100.0, 20_000.0),
+            phase: rng.range(0.0, std::f64::consts::TAU),
+            modulation_hz: rng.range(20.0, 400.0),
         };
         Self((0..tones).map(tone).collect())
     }

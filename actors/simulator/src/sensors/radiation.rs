@@ -6,14 +6,14 @@ use portcullis_domain::id::SampleNo;
 use portcullis_domain::reading::{DetectorCounts, DetectorMaterial, EnergyWindow, RadiationKind, RadiationSample};
 
 use super::scintillator::{Emitter, EnergyScale, SpectralShape, poisson_spectrum, sample_spectrum};
-use crate::noise::Noise;
+use crate::noise::SeededRng;
 use crate::plan::Visit;
 use crate::truck::Truck;
 use crate::truth::{RadiationSource, Shielding, SourceGeometry, SourceKind};
 
 /// The type of a portal's gamma detectors.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
-pub enum Portal {
+pub enum PortalType {
     /// Gross counts only, as from plastic scintillators.
     #[default]
     Counting,
@@ -22,6 +22,9 @@ pub enum Portal {
     /// Large plastic (PVT) panels with four energy windows. A vehicle suppresses their background by 20 to 50 %.
     Plastic,
 }
+
+#[doc(hidden)]
+pub use self::PortalType as Portal;
 
 /// The energy windows of a plastic panel.
 const WINDOWS_KEV: [(f64, f64); 4] = [(20.0, 180.0), (180.0, 560.0), (560.0, 1_120.0), (1_120.0, 3_000.0)];
@@ -109,35 +112,35 @@ enum PortalFault {
 }
 
 fn random_fault(seed: u64, visit: &Visit) -> Option<PortalFault> {
-    let mut noise = Noise::of_pass(seed, &visit.equipment, Modality::Radiation);
-    noise.chance(FAULT_PERMILLE).then(|| match noise.below(4) {
-        0 | 1 => PortalFault::Silent(noise.below(DETECTORS.len() as u64) as usize),
+    let mut rng = SeededRng::for_pass(seed, &visit.equipment, Modality::Radiation);
+    rng.chance(FAULT_PERMILLE).then(|| match rng.below(4) {
+        0 | 1 => PortalFault::Silent(rng.below(DETECTORS.len() as u64) as usize),
         2 => PortalFault::NoLiveTime,
         _ => PortalFault::Burst(
-            noise.below(GAMMA_DETECTORS.len() as u64) as usize,
-            noise.between(1, u64::from(visit.truck.pass_samples)) as u32,
+            rng.below(GAMMA_DETECTORS.len() as u64) as usize,
+            rng.between(1, u64::from(visit.truck.pass_samples)) as u32,
         ),
     })
 }
 
-pub(super) fn background(seed: u64, portal: Portal) -> RadiationSample {
-    let mut noise = Noise::for_port(seed, "radiation background");
-    let mut energy_noise = Noise::for_port(seed, "background spectra");
-    let background_shape = SpectralShape::cached(Emitter::Surroundings, Shielding::None);
+pub(super) fn background(seed: u64, portal: PortalType) -> RadiationSample {
+    let mut rng = SeededRng::for_port(seed, "radiation background");
+    let mut energy_rng = SeededRng::for_port(seed, "background spectra");
+    let background_shape = SpectralShape::cached(Emitter::NaturalBackground, Shielding::None);
     let detectors = DETECTORS
         .iter()
         .zip(base_rates(seed))
         .zip(energy_scales(seed))
         .map(|((detector, rate), scale)| {
-            let mut reading = simulate_counts(&mut noise, detector, rate, BACKGROUND_DURATION_US);
-            if portal == Portal::Spectroscopic && detector.kind == RadiationKind::Gamma {
-                let spectrum = poisson_spectrum(&mut energy_noise, background_shape, reading.counts as f64, scale);
+            let mut reading = simulate_counts(&mut rng, detector, rate, BACKGROUND_DURATION_US);
+            if portal == PortalType::Spectroscopic && detector.kind == RadiationKind::Gamma {
+                let spectrum = poisson_spectrum(&mut energy_rng, background_shape, reading.counts as f64, scale);
                 reading.counts = spectrum.counts.iter().copied().map(u64::from).sum();
                 reading.spectrum = Some(spectrum);
                 reading.description.material = Some(DetectorMaterial::NaI);
             }
-            if portal == Portal::Plastic && detector.kind == RadiationKind::Gamma {
-                count_in_windows(&mut energy_noise, &mut reading, &[(rate, BACKGROUND_WINDOW_SHARES)]);
+            if portal == PortalType::Plastic && detector.kind == RadiationKind::Gamma {
+                count_in_windows(&mut energy_rng, &mut reading, &[(rate, BACKGROUND_WINDOW_SHARES)]);
             }
             reading
         })
@@ -148,18 +151,18 @@ pub(super) fn background(seed: u64, portal: Portal) -> RadiationSample {
     }
 }
 
-pub(super) fn sample(seed: u64, visit: &Visit, sample: SampleNo, portal: Portal) -> RadiationSample {
-    let mut noise = Noise::of_reading(seed, &visit.equipment, Modality::Radiation, sample);
-    let mut energy_noise = Noise::for_spectra(seed, &visit.equipment, sample);
-    let front_mm = visit.truck.front_mm(sample.0);
+pub(super) fn sample(seed: u64, visit: &Visit, sample: SampleNo, portal: PortalType) -> RadiationSample {
+    let mut rng = SeededRng::for_reading(seed, &visit.equipment, Modality::Radiation, sample);
+    let mut energy_rng = SeededRng::for_spectra(seed, &visit.equipment, sample);
+    let front_mm = visit.truck.bumper_position_mm(sample.0);
     let fault = random_fault(seed, visit);
     let shapes = match portal {
-        Portal::Counting | Portal::Plastic => Vec::new(),
-        Portal::Spectroscopic => source_shapes(seed, visit),
+        PortalType::Counting | PortalType::Plastic => Vec::new(),
+        PortalType::Spectroscopic => source_shapes(seed, visit),
     };
     let mut detectors = Vec::with_capacity(DETECTORS.len());
-    let scaled = base_rates(seed).into_iter().zip(energy_scales(seed));
-    for (index, (detector, (base, scale))) in DETECTORS.iter().zip(scaled).enumerate() {
+    let rates_and_scales = base_rates(seed).into_iter().zip(energy_scales(seed));
+    for (index, (detector, (base, scale))) in DETECTORS.iter().zip(rates_and_scales).enumerate() {
         let background_rate = base * background_fraction(detector, visit, front_mm, portal);
         let rates: Vec<f64> = visit
             .truth
@@ -169,12 +172,12 @@ pub(super) fn sample(seed: u64, visit: &Visit, sample: SampleNo, portal: Portal)
             .collect();
         let rate = background_rate + rates.iter().sum::<f64>();
         // Draw the counts even for a silent detector, so that a fault does not shift the random sequence.
-        let mut reading = simulate_counts(&mut noise, detector, rate, SAMPLE_DURATION_US);
-        if portal == Portal::Plastic && detector.kind == RadiationKind::Gamma {
+        let mut reading = simulate_counts(&mut rng, detector, rate, SAMPLE_DURATION_US);
+        if portal == PortalType::Plastic && detector.kind == RadiationKind::Gamma {
             let sources = rates.iter().zip(&visit.truth.sources);
             let mut mixture = vec![(background_rate, BACKGROUND_WINDOW_SHARES)];
             mixture.extend(sources.map(|(rate, source)| (*rate, window_shares(source.kind))));
-            count_in_windows(&mut energy_noise, &mut reading, &mixture);
+            count_in_windows(&mut energy_rng, &mut reading, &mixture);
         }
         match fault {
             Some(PortalFault::Silent(silent)) if silent == index => continue,
@@ -184,15 +187,15 @@ pub(super) fn sample(seed: u64, visit: &Visit, sample: SampleNo, portal: Portal)
             }
             _ => {}
         }
-        if portal == Portal::Spectroscopic && detector.kind == RadiationKind::Gamma {
+        if portal == PortalType::Spectroscopic && detector.kind == RadiationKind::Gamma {
             let mut mixture = vec![(
                 background_rate,
-                SpectralShape::cached(Emitter::Surroundings, Shielding::None),
+                SpectralShape::cached(Emitter::NaturalBackground, Shielding::None),
             )];
             for (rate, emitters) in rates.iter().zip(&shapes) {
                 mixture.extend(emitters.iter().map(|(share, shape)| (rate * share, *shape)));
             }
-            reading.spectrum = Some(sample_spectrum(&mut energy_noise, &mixture, reading.counts, scale));
+            reading.spectrum = Some(sample_spectrum(&mut energy_rng, &mixture, reading.counts, scale));
             reading.description.material = Some(DetectorMaterial::NaI);
         }
         detectors.push(reading);
@@ -205,28 +208,28 @@ pub(super) fn sample(seed: u64, visit: &Visit, sample: SampleNo, portal: Portal)
 
 /// Returns each detector's count rate in the empty portal. Efficiencies vary slightly.
 fn base_rates(seed: u64) -> [f64; 6] {
-    let mut noise = Noise::for_port(seed, "detector efficiencies");
+    let mut rng = SeededRng::for_port(seed, "detector efficiencies");
     DETECTORS.map(|detector| {
         let rate = match detector.kind {
             RadiationKind::Gamma => BACKGROUND_GAMMA_CPS,
             RadiationKind::Neutron => BACKGROUND_NEUTRON_CPS,
         };
-        rate * noise.range(0.95, 1.05)
+        rate * rng.range(0.95, 1.05)
     })
 }
 
 /// Returns each detector's energy calibration. Calibrations vary slightly.
 fn energy_scales(seed: u64) -> [EnergyScale; 6] {
-    let mut noise = Noise::for_port(seed, "energy scales");
+    let mut rng = SeededRng::for_port(seed, "energy scales");
     DETECTORS.map(|_| EnergyScale {
-        offset_kev: noise.range(-3.0, 3.0),
-        gain_kev: 6.0 * noise.range(0.985, 1.015),
+        offset_kev: rng.range(-3.0, 3.0),
+        gain_kev: 6.0 * rng.range(0.985, 1.015),
     })
 }
 
 /// Returns, for each source in the container, the share and spectral shape of each of its emitters.
 fn source_shapes(seed: u64, visit: &Visit) -> Vec<Vec<(f64, &'static SpectralShape)>> {
-    let mut noise = Noise::for_spectra(seed, &visit.equipment, SampleNo(0));
+    let mut rng = SeededRng::for_spectra(seed, &visit.equipment, SampleNo(0));
     let manifest = &visit.announcement.manifest;
     let shape = |(emitter, share): (Emitter, f64), source: &RadiationSource| {
         (share, SpectralShape::cached(emitter, source.shielding))
@@ -234,7 +237,7 @@ fn source_shapes(seed: u64, visit: &Visit) -> Vec<Vec<(f64, &'static SpectralSha
     let sources = visit.truth.sources.iter();
     sources
         .map(|source| {
-            let emitters = Emitter::mixture_for_source(source, manifest, &mut noise);
+            let emitters = Emitter::mixture_for_source(source, manifest, &mut rng);
             emitters.into_iter().map(|component| shape(component, source)).collect()
         })
         .collect()
@@ -242,16 +245,16 @@ fn source_shapes(seed: u64, visit: &Visit) -> Vec<Vec<(f64, &'static SpectralSha
 
 /// Returns the fraction of the background that remains with the vehicle in the portal. The container suppresses more
 /// than the rest of the vehicle.
-fn background_fraction(detector: &Detector, visit: &Visit, front_mm: f64, portal: Portal) -> f64 {
+fn background_fraction(detector: &Detector, visit: &Visit, front_mm: f64, portal: PortalType) -> f64 {
     let truck = &visit.truck;
     let vehicle = aperture_coverage(front_mm, 0, truck.length_mm);
     let load = aperture_coverage(front_mm, truck.box_from_mm, truck.box_to_mm);
     let suppression = f64::from(visit.truth.shadow_permille) / 1_000.0;
-    if portal == Portal::Plastic && detector.kind == RadiationKind::Gamma {
+    if portal == PortalType::Plastic && detector.kind == RadiationKind::Gamma {
         // Model the cab, the gap behind it, the chassis and the container. The wheels also shadow the lower panels.
         let cab = aperture_coverage(front_mm, 0, CAB_LENGTH_MM);
-        let height = if detector.low == Some(true) { 1.05 } else { 0.95 };
-        return 1.0 - (0.125 + 1.5 * suppression) * height * (0.25 * vehicle + 0.55 * cab + 0.75 * load);
+        let height_factor = if detector.low == Some(true) { 1.05 } else { 0.95 };
+        return 1.0 - (0.125 + 1.5 * suppression) * height_factor * (0.25 * vehicle + 0.55 * cab + 0.75 * load);
     }
     let suppression = match detector.kind {
         RadiationKind::Gamma => suppression,
@@ -272,11 +275,11 @@ fn window_shares(kind: SourceKind) -> [f64; 4] {
 
 /// Redraws a plastic panel's counts per energy window over its live time. `mixture` holds each component's rate and
 /// window shares.
-fn count_in_windows(noise: &mut Noise, panel: &mut DetectorCounts, mixture: &[(f64, [f64; 4])]) {
+fn count_in_windows(rng: &mut SeededRng, panel: &mut DetectorCounts, mixture: &[(f64, [f64; 4])]) {
     let live_s = panel.live_time_us as f64 / 1e6;
     let window = |(index, range_kev): (usize, (f64, f64))| EnergyWindow {
         range_kev: Some(range_kev),
-        counts: noise.poisson(mixture.iter().map(|(rate, shares)| rate * shares[index] * live_s).sum()),
+        counts: rng.poisson(mixture.iter().map(|(rate, shares)| rate * shares[index] * live_s).sum()),
     };
     panel.windows = WINDOWS_KEV.into_iter().enumerate().map(window).collect();
     panel.counts = panel.windows.iter().map(|window| window.counts).sum();
@@ -299,7 +302,7 @@ fn source_rate_cps(detector: &Detector, source: &RadiationSource, truck: &Truck,
             f64::from(source.neutron_milli_cps) / 1_000.0 * f64::from(source.shielding.neutron_permille()) / 1_000.0
         }
     };
-    let side = |permille: u32, first: bool| {
+    let side_share = |permille: u32, first: bool| {
         let share = f64::from(permille) / 1_000.0;
         if first { share } else { 1.0 - share }
     };
@@ -314,14 +317,15 @@ fn source_rate_cps(detector: &Detector, source: &RadiationSource, truck: &Truck,
             low_permille,
         } => {
             let offset = (front_mm - f64::from(behind_front_mm)) / STAND_OFF_MM;
-            let share = side(left_permille, detector.left) * detector.low.map_or(1.0, |low| side(low_permille, low));
+            let share = side_share(left_permille, detector.left)
+                * detector.low.map_or(1.0, |low| side_share(low_permille, low));
             emitted * share / (1.0 + offset * offset)
         }
     }
 }
 
 /// Draws counts with dead time: at rate n, the live fraction is 1 / (1 + n × dead time).
-fn simulate_counts(noise: &mut Noise, detector: &Detector, rate_cps: f64, real_time_us: u64) -> DetectorCounts {
+fn simulate_counts(rng: &mut SeededRng, detector: &Detector, rate_cps: f64, real_time_us: u64) -> DetectorCounts {
     let dead_s = match detector.kind {
         RadiationKind::Gamma => GAMMA_DEAD_TIME_S,
         RadiationKind::Neutron => NEUTRON_DEAD_TIME_S,
@@ -331,7 +335,7 @@ fn simulate_counts(noise: &mut Noise, detector: &Detector, rate_cps: f64, real_t
         name: detector.name.to_owned(),
         kind: detector.kind,
         live_time_us: libm::round(live_us) as u64,
-        counts: noise.poisson(rate_cps * live_us / 1e6),
+        counts: rng.poisson(rate_cps * live_us / 1e6),
         spectrum: None,
         windows: Vec::new(),
         description: Default::default(),
@@ -354,10 +358,10 @@ mod tests {
 
     #[test]
     fn strong_source_reduces_live_time() {
-        let mut noise = Noise::for_port(1, "test");
-        let quiet = simulate_counts(&mut noise, &DETECTORS[0], BACKGROUND_GAMMA_CPS, SAMPLE_DURATION_US);
+        let mut rng = SeededRng::for_port(1, "test");
+        let quiet = simulate_counts(&mut rng, &DETECTORS[0], BACKGROUND_GAMMA_CPS, SAMPLE_DURATION_US);
         assert!(quiet.live_time_us > 998_000 && quiet.live_time_us < SAMPLE_DURATION_US);
-        let strong = simulate_counts(&mut noise, &DETECTORS[0], 50_000.0, SAMPLE_DURATION_US);
+        let strong = simulate_counts(&mut rng, &DETECTORS[0], 50_000.0, SAMPLE_DURATION_US);
         assert_eq!(strong.live_time_us, 833_333);
         let rate = strong.counts as f64 / strong.live_time_us as f64 * 1e6;
         assert!((rate - 50_000.0).abs() < 1_500.0, "{rate}");

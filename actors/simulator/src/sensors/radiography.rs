@@ -8,12 +8,16 @@ mod realistic;
 
 use portcullis_domain::evidence::Modality;
 use portcullis_domain::id::SampleNo;
-use portcullis_domain::reading::{ImageStrip, References};
+use portcullis_domain::reading::{FlatFieldCalibration, ImageStrip};
 
+#[doc(hidden)]
+pub use self::ExportedImage as Export;
+#[doc(hidden)]
+pub use self::ScanCondition as Condition;
 use self::blocks::BlockScan;
-pub(crate) use self::realistic::Scan;
-pub use self::realistic::{Condition, Export, HiddenObject, PixelBox, ScanTruth};
-use crate::noise::Noise;
+pub(crate) use self::realistic::RealisticScan;
+pub use self::realistic::{ExportedImage, HiddenObject, PixelBox, ScanCondition, ScanTruth};
+use crate::noise::SeededRng;
 use crate::plan::Visit;
 
 /// Detector signal of the unattenuated beam, in raw units above the dark level.
@@ -22,13 +26,16 @@ const DARK_UNITS: f64 = 900.0;
 
 /// How cargo is rendered in X-ray images.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
-pub enum Cargo {
+pub enum CargoModel {
     /// Realistically stowed loads in a container on a truck, with a fan beam and variation between scanners.
     #[default]
     Realistic,
     /// Flat rectangles in a parallel beam, without a vehicle: for comparison and quick tests.
     Blocks,
 }
+
+#[doc(hidden)]
+pub use self::CargoModel as Cargo;
 
 /// The viewing direction of an X-ray portal.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -63,15 +70,21 @@ impl View {
 
 /// One container's X-ray image, rendered in strips.
 pub(crate) enum Radiograph<'a> {
-    Realistic(Box<Scan<'a>>),
+    Realistic(Box<RealisticScan<'a>>),
     Blocks(Box<BlockScan<'a>>),
 }
 
 impl<'a> Radiograph<'a> {
-    pub(crate) fn new(seed: u64, visit: &'a Visit, view: View, cargo: Cargo, condition: Option<Condition>) -> Self {
+    pub(crate) fn new(
+        seed: u64,
+        visit: &'a Visit,
+        view: View,
+        cargo: CargoModel,
+        condition: Option<ScanCondition>,
+    ) -> Self {
         match cargo {
-            Cargo::Realistic => Self::Realistic(Box::new(Scan::new(seed, visit, view, condition))),
-            Cargo::Blocks => Self::Blocks(Box::new(BlockScan::new(seed, visit, view))),
+            CargoModel::Realistic => Self::Realistic(Box::new(RealisticScan::new(seed, visit, view, condition))),
+            CargoModel::Blocks => Self::Blocks(Box::new(BlockScan::new(seed, visit, view))),
         }
     }
 
@@ -86,13 +99,13 @@ impl<'a> Radiograph<'a> {
 
 /// Returns the dark and air references, which vary slightly between detectors. They represent a long measurement, so
 /// they have no counting noise.
-fn references(seed: u64, view: View, rows: u32) -> References {
-    let mut noise = Noise::for_port(seed, view.reference_rng_label());
-    let mut references = References::default();
+fn references(seed: u64, view: View, rows: u32) -> FlatFieldCalibration {
+    let mut rng = SeededRng::for_port(seed, view.reference_rng_label());
+    let mut references = FlatFieldCalibration::default();
     for _ in 0..rows {
-        let dark = DARK_UNITS + 30.0 * noise.normal();
+        let dark = DARK_UNITS + 30.0 * rng.normal();
         references.dark.push(libm::round(dark) as u16);
-        let open = OPEN_BEAM_UNITS * (1.0 + 0.04 * noise.normal().clamp(-3.0, 3.0));
+        let open = OPEN_BEAM_UNITS * (1.0 + 0.04 * rng.normal().clamp(-3.0, 3.0));
         references.air.push(libm::round(dark + open) as u16);
     }
     references

@@ -2,10 +2,10 @@
 
 use portcullis_domain::evidence::Modality;
 use portcullis_domain::id::SampleNo;
-use portcullis_domain::reading::{Candidate, Recognition};
+use portcullis_domain::reading::{OcrCandidate, Recognition};
 
 use super::seal;
-use crate::noise::Noise;
+use crate::noise::SeededRng;
 use crate::plan::Visit;
 
 /// Share of images with no readable number.
@@ -14,9 +14,9 @@ const UNREADABLE_PERMILLE: u32 = 10;
 const WRONG_PERMILLE: u32 = 20;
 
 pub(super) fn recognise(seed: u64, visit: &Visit) -> Recognition {
-    let mut noise = Noise::of_reading(seed, &visit.equipment, Modality::Ocr, SampleNo(1));
+    let mut rng = SeededRng::for_reading(seed, &visit.equipment, Modality::Ocr, SampleNo(1));
     let painted = visit.truth.painted.as_str();
-    if noise.chance(UNREADABLE_PERMILLE) {
+    if rng.chance(UNREADABLE_PERMILLE) {
         return Recognition {
             candidates: Vec::new(),
             seal: seal::read_seal(seed, visit),
@@ -24,23 +24,23 @@ pub(super) fn recognise(seed: u64, visit: &Visit) -> Recognition {
     }
     let mut candidates = Vec::new();
     let mut add = |text: String, confidence_permille: u64| {
-        candidates.push(Candidate {
+        candidates.push(OcrCandidate {
             text,
             confidence_permille: confidence_permille as u32,
         });
     };
-    if noise.chance(WRONG_PERMILLE) {
-        let top_confidence = noise.between(450, 850);
-        add(misread(&mut noise, painted), top_confidence);
+    if rng.chance(WRONG_PERMILLE) {
+        let top_confidence = rng.between(450, 850);
+        add(misread(&mut rng, painted), top_confidence);
         // The correct number is often the second candidate.
-        if noise.chance(700) {
-            add(painted.to_owned(), noise.between(200, 440));
+        if rng.chance(700) {
+            add(painted.to_owned(), rng.between(200, 440));
         }
     } else {
-        let top_confidence = noise.between(860, 998);
+        let top_confidence = rng.between(860, 998);
         add(painted.to_owned(), top_confidence);
-        if noise.chance(200) {
-            add(misread(&mut noise, painted), noise.between(20, 1_000 - top_confidence));
+        if rng.chance(200) {
+            add(misread(&mut rng, painted), rng.between(20, 1_000 - top_confidence));
         }
     }
     Recognition {
@@ -50,29 +50,29 @@ pub(super) fn recognise(seed: u64, visit: &Visit) -> Recognition {
 }
 
 /// Replaces one or two characters with wrong ones, or with `?` for unreadable. The result always differs from `text`.
-pub(super) fn misread(noise: &mut Noise, text: &str) -> String {
+pub(super) fn misread(rng: &mut SeededRng, text: &str) -> String {
     let mut characters: Vec<char> = text.chars().collect();
     let confusable: Vec<usize> = (0..characters.len())
         .filter(|index| look_alike(characters[*index]).is_some())
         .collect();
-    let errors = if noise.chance(800) { 1 } else { 2 };
+    let errors = if rng.chance(800) { 1 } else { 2 };
     let mut changed = Vec::new();
     for _ in 0..errors {
         // 90 % of errors affect characters that have a look-alike.
-        let index = if !confusable.is_empty() && noise.chance(900) {
-            confusable[noise.below(confusable.len() as u64) as usize]
+        let index = if !confusable.is_empty() && rng.chance(900) {
+            confusable[rng.below(confusable.len() as u64) as usize]
         } else {
-            noise.below(characters.len() as u64) as usize
+            rng.below(characters.len() as u64) as usize
         };
         if changed.contains(&index) {
             continue;
         }
         changed.push(index);
         let original = characters[index];
-        characters[index] = if noise.chance(150) {
+        characters[index] = if rng.chance(150) {
             '?'
         } else {
-            look_alike(original).unwrap_or_else(|| random_other_char(noise, original))
+            look_alike(original).unwrap_or_else(|| random_other_char(rng, original))
         };
     }
     characters.into_iter().collect()
@@ -102,10 +102,10 @@ fn look_alike(c: char) -> Option<char> {
 }
 
 /// Returns a random different character of the same class (digit or letter).
-fn random_other_char(noise: &mut Noise, c: char) -> char {
+fn random_other_char(rng: &mut SeededRng, c: char) -> char {
     let (first, count) = if c.is_ascii_digit() { (b'0', 10) } else { (b'A', 26) };
     let position = u64::from((c as u8).saturating_sub(first));
-    let step = noise.between(1, count - 1);
+    let step = rng.between(1, count - 1);
     char::from(first + ((position + step) % count) as u8)
 }
 
@@ -116,9 +116,9 @@ mod tests {
     #[test]
     fn misread_changes_text_but_not_length() {
         for number in 0..2_000 {
-            let mut noise = Noise::for_visit(1, "test", number);
+            let mut rng = SeededRng::for_visit(1, "test", number);
             for text in ["QPTU1234567", "WKKU3334449", "DM1234"] {
-                let wrong = misread(&mut noise, text);
+                let wrong = misread(&mut rng, text);
                 assert_ne!(wrong, text);
                 assert_eq!(wrong.len(), text.len());
             }

@@ -10,7 +10,7 @@ use std::sync::OnceLock;
 use portcullis_domain::manifest::Manifest;
 use portcullis_domain::reading::Spectrum;
 
-use crate::noise::Noise;
+use crate::noise::SeededRng;
 use crate::truth::{RadiationSource, Shielding, SourceKind};
 
 /// Bin width of the internal energy grid.
@@ -26,7 +26,7 @@ const ELECTRON_KEV: f64 = 511.0;
 /// A gamma emitter: a nuclide, a decay series or the natural background.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Emitter {
-    Surroundings,
+    NaturalBackground,
     Potassium40,
     ThoriumSeries,
     RadiumSeries,
@@ -80,7 +80,7 @@ const RADIUM: &[Line] = &[
 impl Emitter {
     fn lines(self) -> &'static [Line] {
         match self {
-            Self::Surroundings => &[],
+            Self::NaturalBackground => &[],
             Self::Potassium40 => POTASSIUM,
             Self::ThoriumSeries => THORIUM,
             Self::RadiumSeries => RADIUM,
@@ -128,19 +128,19 @@ impl Emitter {
     pub(super) fn mixture_for_source(
         source: &RadiationSource,
         manifest: &Manifest,
-        noise: &mut Noise,
+        rng: &mut SeededRng,
     ) -> Vec<(Self, f64)> {
         let pure = |emitter| vec![(emitter, 1.0)];
         match source.kind {
             SourceKind::NaturalGoods => natural_mixture(manifest),
-            SourceKind::Medical => pure(match noise.below(20) {
+            SourceKind::Medical => pure(match rng.below(20) {
                 0..=9 => Self::Technetium99m,
                 10..=13 => Self::Fluorine18,
                 14..=16 => Self::Iodine131,
                 _ => Self::Thallium201,
             }),
             SourceKind::Industrial if source.neutron_milli_cps > 0 => pure(Self::Americium241),
-            SourceKind::Industrial => pure(match noise.below(10) {
+            SourceKind::Industrial => pure(match rng.below(10) {
                 0..=4 => Self::Caesium137,
                 5..=7 => Self::Cobalt60,
                 _ => Self::Iridium192,
@@ -213,7 +213,7 @@ impl SpectralShape {
         let (emitter_index, shielding_index) = (emitter as usize, shielding as usize);
         SHAPES[emitter_index][shielding_index].get_or_init(|| {
             Self::from_bins(&match emitter {
-                Emitter::Surroundings => background_bins(),
+                Emitter::NaturalBackground => background_bins(),
                 _ => broadened(&response(emitter.lines(), shielding)),
             })
         })
@@ -241,13 +241,13 @@ impl SpectralShape {
         Self { cumulative }
     }
 
-    fn draw_kev(&self, noise: &mut Noise) -> f64 {
-        let quantile = noise.unit();
+    fn draw_kev(&self, rng: &mut SeededRng) -> f64 {
+        let quantile = rng.unit();
         let bin = self
             .cumulative
             .partition_point(|share| *share <= quantile)
             .min(ENERGY_BINS - 1);
-        (bin as f64 + noise.unit()) * BIN_KEV
+        (bin as f64 + rng.unit()) * BIN_KEV
     }
 
     /// Returns the share of counts between two energies.
@@ -270,7 +270,7 @@ impl SpectralShape {
 
 /// Draws a spectrum of exactly `counts` counts from `mixture`, sampling the energy of each count.
 pub(super) fn sample_spectrum(
-    noise: &mut Noise,
+    rng: &mut SeededRng,
     mixture: &[(f64, &SpectralShape)],
     counts: u64,
     scale: EnergyScale,
@@ -278,7 +278,7 @@ pub(super) fn sample_spectrum(
     let total: f64 = mixture.iter().map(|(rate, _)| rate).sum();
     let mut channels = vec![0_u32; CHANNELS];
     for _ in 0..counts {
-        let mut remaining = noise.unit() * total;
+        let mut remaining = rng.unit() * total;
         let shape = mixture.iter().find(|(rate, _)| {
             remaining -= rate;
             remaining < 0.0
@@ -286,7 +286,7 @@ pub(super) fn sample_spectrum(
         let Some((_, shape)) = shape.or(mixture.last()) else {
             break;
         };
-        let channel = scale.channel(shape.draw_kev(noise));
+        let channel = scale.channel(shape.draw_kev(rng));
         if let Some(count) = channels.get_mut(channel) {
             *count += 1;
         }
@@ -295,11 +295,11 @@ pub(super) fn sample_spectrum(
 }
 
 /// Draws the spectrum of a long measurement with one Poisson draw per channel. `mean` is the expected total count.
-pub(super) fn poisson_spectrum(noise: &mut Noise, shape: &SpectralShape, mean: f64, scale: EnergyScale) -> Spectrum {
+pub(super) fn poisson_spectrum(rng: &mut SeededRng, shape: &SpectralShape, mean: f64, scale: EnergyScale) -> Spectrum {
     let channels = (0..CHANNELS)
         .map(|channel| {
             let from = scale.offset_kev + channel as f64 * scale.gain_kev;
-            noise.poisson(mean * shape.share_between(from.max(0.0), from + scale.gain_kev)) as u32
+            rng.poisson(mean * shape.share_between(from.max(0.0), from + scale.gain_kev)) as u32
         })
         .collect();
     scale.spectrum(channels)
@@ -334,14 +334,19 @@ fn response(lines: &[Line], shielding: Shielding) -> Vec<f64> {
     for (energy, intensity) in lines.iter().copied() {
         let (transmitted, scattering) = transmission(energy, shielding);
         // The crystal stops fewer photons at higher energies.
-        let stopped = 1.0 / (1.0 + energy / 2_500.0);
-        let peak = 1.0 / (1.0 + libm::pow(energy / 760.0, 1.3));
-        let counts = intensity * transmitted * stopped;
-        add_uniform(&mut bins, energy - BIN_KEV / 2.0, energy + BIN_KEV / 2.0, counts * peak);
+        let efficiency = 1.0 / (1.0 + energy / 2_500.0);
+        let peak_fraction = 1.0 / (1.0 + libm::pow(energy / 760.0, 1.3));
+        let counts = intensity * transmitted * efficiency;
+        add_uniform(
+            &mut bins,
+            energy - BIN_KEV / 2.0,
+            energy + BIN_KEV / 2.0,
+            counts * peak_fraction,
+        );
         let alpha = 2.0 * energy / ELECTRON_KEV;
         let edge = energy * alpha / (1.0 + alpha);
-        add_uniform(&mut bins, 0.0, edge, 0.85 * counts * (1.0 - peak));
-        add_uniform(&mut bins, edge, energy, 0.15 * counts * (1.0 - peak));
+        add_uniform(&mut bins, 0.0, edge, 0.85 * counts * (1.0 - peak_fraction));
+        add_uniform(&mut bins, edge, energy, 0.15 * counts * (1.0 - peak_fraction));
         let backscatter = energy / (1.0 + alpha);
         add_uniform(&mut bins, backscatter, energy, counts * (0.25 + scattering));
     }
@@ -368,8 +373,8 @@ fn broadened(bins: &[f64]) -> Vec<f64> {
     for (index, counts) in bins.iter().enumerate().filter(|(_, counts)| **counts > 0.0) {
         let energy = (index as f64 + 0.5) * BIN_KEV;
         let sigma = 0.075 * 661.7 * libm::sqrt(energy / 661.7) / 2.355;
-        let reach = (4.0 * sigma / BIN_KEV) as usize + 1;
-        let range = index.saturating_sub(reach)..=(index + reach).min(ENERGY_BINS - 1);
+        let radius_bins = (4.0 * sigma / BIN_KEV) as usize + 1;
+        let range = index.saturating_sub(radius_bins)..=(index + radius_bins).min(ENERGY_BINS - 1);
         let weight = |neighbour: usize| {
             let offset = (neighbour as f64 - index as f64) * BIN_KEV / sigma;
             libm::exp(-0.5 * offset * offset)
@@ -471,22 +476,23 @@ mod tests {
         assert!(caesium.share_between(600.0, 720.0) > 0.3);
         assert!(caesium.share_between(720.0, 3_000.0) < 0.02);
         assert!((caesium.share_below(3_072.0) - 1.0).abs() < 1e-9);
-        let high = |shielding| SpectralShape::cached(Emitter::RadiumSeries, shielding).share_between(1_000.0, 3_000.0);
-        assert!(high(Shielding::Lead) > 1.5 * high(Shielding::None));
+        let high_energy_share =
+            |shielding| SpectralShape::cached(Emitter::RadiumSeries, shielding).share_between(1_000.0, 3_000.0);
+        assert!(high_energy_share(Shielding::Lead) > 1.5 * high_energy_share(Shielding::None));
     }
 
     #[test]
     fn every_count_is_in_the_spectrum() {
-        let mut noise = Noise::for_port(1, "test");
+        let mut rng = SeededRng::for_port(1, "test");
         let scale = EnergyScale {
             offset_kev: 0.0,
             gain_kev: 6.0,
         };
-        let background = SpectralShape::cached(Emitter::Surroundings, Shielding::None);
+        let background = SpectralShape::cached(Emitter::NaturalBackground, Shielding::None);
         let cobalt = SpectralShape::cached(Emitter::Cobalt60, Shielding::None);
-        let drawn = sample_spectrum(&mut noise, &[(400.0, background), (100.0, cobalt)], 5_000, scale);
+        let drawn = sample_spectrum(&mut rng, &[(400.0, background), (100.0, cobalt)], 5_000, scale);
         assert_eq!(drawn.counts.iter().sum::<u32>(), 5_000);
-        let long = poisson_spectrum(&mut noise, background, 1e6, scale);
+        let long = poisson_spectrum(&mut rng, background, 1e6, scale);
         let sum = f64::from(long.counts.iter().sum::<u32>());
         assert!((sum - 1e6).abs() < 5_000.0, "{sum}");
     }

@@ -6,10 +6,10 @@
 
 use portcullis_domain::evidence::{Modality, ThreatFamily};
 use portcullis_domain::id::SampleNo;
-use portcullis_domain::reading::{Candidate, SealReading, SealState};
+use portcullis_domain::reading::{OcrCandidate, SealReading, SealState};
 
 use super::recognition::misread;
-use crate::noise::Noise;
+use crate::noise::SeededRng;
 use crate::plan::Visit;
 
 /// Share of passes in which the doors are visible to the camera.
@@ -45,17 +45,17 @@ const SWAPPED: AnomalyRates = AnomalyRates {
 /// Returns the camera's seal reading, or `None` if the doors are not visible or no seal is declared.
 pub(super) fn read_seal(seed: u64, visit: &Visit) -> Option<SealReading> {
     let declared = visit.announcement.manifest.seals.first()?;
-    let mut noise = Noise::of_reading(seed, &visit.equipment, Modality::Ocr, SampleNo(2));
-    let visible = noise.chance(DOORS_VISIBLE_PERMILLE);
-    let (state, number) = actual_seal(&mut noise, visit, declared);
+    let mut rng = SeededRng::for_reading(seed, &visit.equipment, Modality::Ocr, SampleNo(2));
+    let visible = rng.chance(DOORS_VISIBLE_PERMILLE);
+    let (state, number) = actual_seal(&mut rng, visit, declared);
     visible.then(|| {
-        let readable = state == SealState::Intact && !noise.chance(UNREADABLE_PERMILLE);
-        let (wrong, confidence) = (noise.chance(WRONG_PERMILLE), noise.between(700, 980));
-        let text = if wrong { misread(&mut noise, &number) } else { number };
+        let readable = state == SealState::Intact && !rng.chance(UNREADABLE_PERMILLE);
+        let (wrong, confidence) = (rng.chance(WRONG_PERMILLE), rng.between(700, 980));
+        let text = if wrong { misread(&mut rng, &number) } else { number };
         SealReading {
             state,
             candidates: readable
-                .then_some(Candidate {
+                .then_some(OcrCandidate {
                     text,
                     confidence_permille: confidence as u32,
                 })
@@ -65,7 +65,7 @@ pub(super) fn read_seal(seed: u64, visit: &Visit) -> Option<SealReading> {
     })
 }
 
-fn actual_seal(noise: &mut Noise, visit: &Visit, declared: &str) -> (SealState, String) {
+fn actual_seal(rng: &mut SeededRng, visit: &Visit, declared: &str) -> (SealState, String) {
     let families = &visit.truth.families;
     let rates = if visit.truth.painted != visit.equipment {
         SWAPPED
@@ -76,13 +76,13 @@ fn actual_seal(noise: &mut Noise, visit: &Visit, declared: &str) -> (SealState, 
     } else {
         COMPLIANT
     };
-    let roll = noise.below(1_000);
+    let roll = rng.below(1_000);
     let other_number = format!(
         "{}{:07}",
-        ["SL", "EU", "HQ"][noise.below(3) as usize],
-        noise.below(10_000_000)
+        ["SL", "EU", "HQ"][rng.below(3) as usize],
+        rng.below(10_000_000)
     );
-    let absent = noise.chance(300);
+    let absent = rng.chance(300);
     if roll < u64::from(rates.broken_or_absent) {
         let state = if absent { SealState::Absent } else { SealState::Broken };
         (state, declared.to_owned())
@@ -106,7 +106,7 @@ mod tests {
         let plan = PortPlan::new(5, 4_000, options);
         let anomaly_rate = |drugs: bool| {
             let mut counts = (0, 0);
-            for visit in plan.visits().iter().filter(|visit| visit.truth.is_honest() != drugs) {
+            for visit in plan.visits().iter().filter(|visit| visit.truth.is_compliant() != drugs) {
                 let Some(seal) = read_seal(5, visit) else { continue };
                 let declared = &visit.announcement.manifest.seals[0];
                 let matches_declared = seal

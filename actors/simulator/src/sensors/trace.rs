@@ -7,7 +7,7 @@ use portcullis_domain::evidence::{Modality, ThreatFamily};
 use portcullis_domain::id::SampleNo;
 use portcullis_domain::reading::{Calibrant, CalibratedIon, DriftSpectrum, IonMobility, Polarity, SwabPurpose};
 
-use crate::noise::Noise;
+use crate::noise::SeededRng;
 use crate::plan::Visit;
 
 const DRIFT_LENGTH_CM: f64 = 7.0;
@@ -20,10 +20,10 @@ const GATE_NS: f64 = 180_000.0;
 /// Time constant of a peak's tail, relative to its drift time.
 const TAIL_RATIO: f64 = 0.003;
 const STEP_NS: u32 = 20_000;
-const POINTS: u32 = 1_400;
+const SPECTRUM_POINTS: u32 = 1_400;
 const FULL_SCALE: u32 = 65_535;
 /// Share of containers with a threat that have a detectable trace on the outside.
-const LEAVES_TRACE_PERMILLE: u32 = 600;
+const DETECTABLE_TRACE_PERMILLE: u32 = 600;
 /// Share of compliant containers that are nevertheless contaminated with a target substance.
 const CONTAMINATED_PER_10_000: u64 = 60;
 /// Share of swabs with a harmless substance that produces a peak.
@@ -83,14 +83,14 @@ pub(super) fn analyse(seed: u64, visit: &Visit, sample: SampleNo, purpose: SwabP
     let polarity = polarity(sample)?;
     let mode = mode(polarity);
     // Swab contents and instrument residue are drawn per pass, so that the blank and the swab show the same residue.
-    let mut pass_noise = Noise::of_pass(seed, &visit.equipment, Modality::Trace);
-    let ambient = (pass_noise.range(0.97, 1.03), pass_noise.range(0.995, 1.005));
+    let mut pass_rng = SeededRng::for_pass(seed, &visit.equipment, Modality::Trace);
+    let ambient = (pass_rng.range(0.97, 1.03), pass_rng.range(0.995, 1.005));
     let mut peaks = Vec::new();
     for drawn_polarity in [Polarity::Positive, Polarity::Negative] {
-        let carry_over = pass_noise
+        let carry_over = pass_rng
             .chance(CARRY_OVER_PERMILLE)
-            .then(|| random_target_peak(&mut pass_noise, &self::mode(drawn_polarity)));
-        let on_swab = swab_peaks(&mut pass_noise, visit, &self::mode(drawn_polarity));
+            .then(|| random_target_peak(&mut pass_rng, &self::mode(drawn_polarity)));
+        let on_swab = swab_peaks(&mut pass_rng, visit, &self::mode(drawn_polarity));
         if drawn_polarity == polarity {
             peaks.extend(carry_over);
             peaks.extend(on_swab.into_iter().filter(|_| purpose == SwabPurpose::Sample));
@@ -98,11 +98,11 @@ pub(super) fn analyse(seed: u64, visit: &Visit, sample: SampleNo, purpose: SwabP
     }
     // Each analysis in a pass gets a unique number.
     let number = SampleNo(sample.0 * 2 + u32::from(purpose == SwabPurpose::Blank));
-    let mut noise = Noise::of_reading(seed, &visit.equipment, Modality::Trace, number);
+    let mut rng = SeededRng::for_reading(seed, &visit.equipment, Modality::Trace, number);
     let total_height: f64 = peaks.iter().map(|(_, height)| height).sum();
     // Substances take their charge from the reactant ions, which lowers the reactant peak.
     peaks.push((mode.reactant, 9_000.0 / (1.0 + total_height / 9_000.0)));
-    peaks.push((mode.calibrant.1, noise.range(1_500.0, 3_000.0)));
+    peaks.push((mode.calibrant.1, rng.range(1_500.0, 3_000.0)));
     let tube = DriftTube {
         kelvins: NOMINAL_KELVIN * ambient.1,
         millibars: NOMINAL_MBAR * ambient.0,
@@ -118,7 +118,7 @@ pub(super) fn analyse(seed: u64, visit: &Visit, sample: SampleNo, purpose: SwabP
         spectrum: Some(DriftSpectrum {
             start_ns: 0,
             step_ns: STEP_NS,
-            intensities: tube.spectrum(&mut noise, &peaks),
+            intensities: tube.spectrum(&mut rng, &peaks),
             full_scale: Some(FULL_SCALE),
             calibration: Vec::from_iter(mode.substances.iter().map(|(mobility, _, name)| CalibratedIon {
                 substance: (*name).to_owned(),
@@ -135,25 +135,25 @@ pub(super) fn analyse(seed: u64, visit: &Visit, sample: SampleNo, purpose: SwabP
 }
 
 /// Returns the mobility and peak height of a random target substance.
-fn random_target_peak(noise: &mut Noise, mode: &Mode) -> (f64, f64) {
-    let chosen = noise.pick(mode.substances, |substance| substance.1);
+fn random_target_peak(rng: &mut SeededRng, mode: &Mode) -> (f64, f64) {
+    let chosen = rng.pick(mode.substances, |substance| substance.1);
     (
         chosen.map_or(1.2, |substance| substance.0),
-        noise.log_uniform(80.0, 3_000.0),
+        rng.log_uniform(80.0, 3_000.0),
     )
 }
 
 /// Returns the peaks of the substances that a swab collects from the container's exterior. Always consumes the same
 /// number of random values.
-fn swab_peaks(noise: &mut Noise, visit: &Visit, mode: &Mode) -> Vec<(f64, f64)> {
+fn swab_peaks(rng: &mut SeededRng, visit: &Visit, mode: &Mode) -> Vec<(f64, f64)> {
     let threat = visit.truth.families.contains(&mode.family);
-    let leaves_trace = noise.chance(LEAVES_TRACE_PERMILLE);
-    let contaminated = noise.below(10_000) < CONTAMINATED_PER_10_000;
-    let target_peak = random_target_peak(noise, mode);
-    let harmless = noise.chance(HARMLESS_PERMILLE);
-    let harmless_peak = (noise.range(1.0, 1.55), noise.log_uniform(80.0, 3_000.0));
+    let has_trace = rng.chance(DETECTABLE_TRACE_PERMILLE);
+    let contaminated = rng.below(10_000) < CONTAMINATED_PER_10_000;
+    let target_peak = random_target_peak(rng, mode);
+    let harmless = rng.chance(HARMLESS_PERMILLE);
+    let harmless_peak = (rng.range(1.0, 1.55), rng.log_uniform(80.0, 3_000.0));
     let mut peaks = Vec::new();
-    if (threat && leaves_trace) || contaminated {
+    if (threat && has_trace) || contaminated {
         peaks.push(target_peak);
     }
     if harmless {
@@ -175,7 +175,7 @@ impl DriftTube {
         DRIFT_LENGTH_CM * DRIFT_LENGTH_CM / (mobility * DRIFT_VOLTS) * 1e9
     }
 
-    fn spectrum(&self, noise: &mut Noise, peaks: &[(f64, f64)]) -> Vec<u32> {
+    fn spectrum(&self, rng: &mut SeededRng, peaks: &[(f64, f64)]) -> Vec<u32> {
         /// Full width at half maximum of a Gaussian, in standard deviations.
         const FWHM: f64 = 2.354_82;
         /// Boltzmann's constant divided by the elementary charge.
@@ -184,13 +184,13 @@ impl DriftTube {
         let peak_shapes: Vec<[f64; 4]> = peaks
             .iter()
             .map(|(mobility, height)| {
-                let drift = self.drift_ns(*mobility) * (1.0 + 3e-4 * noise.normal());
+                let drift = self.drift_ns(*mobility) * (1.0 + 3e-4 * rng.normal());
                 let sigma = libm::sqrt(GATE_NS * GATE_NS + spread * drift * drift) / FWHM;
                 [drift, sigma, TAIL_RATIO * drift, *height]
             })
             .collect();
-        let baseline = noise.range(60.0, 200.0);
-        (0..POINTS)
+        let baseline = rng.range(60.0, 200.0);
+        (0..SPECTRUM_POINTS)
             .map(|point| {
                 let time = f64::from(point) * f64::from(STEP_NS);
                 let ions: f64 = peak_shapes
@@ -198,7 +198,7 @@ impl DriftTube {
                     .map(|[drift, sigma, tail, height]| height * tailed_peak(time - drift, *sigma, *tail))
                     .sum();
                 let current = baseline + 400.0 * libm::exp(-time / 3e6) + ions;
-                u32::try_from(noise.poisson(current))
+                u32::try_from(rng.poisson(current))
                     .unwrap_or(FULL_SCALE)
                     .min(FULL_SCALE)
             })

@@ -5,7 +5,7 @@ use portcullis_domain::id::SampleNo;
 use portcullis_domain::reading::Weighing;
 
 use super::axles;
-use crate::noise::Noise;
+use crate::noise::SeededRng;
 use crate::plan::Visit;
 
 const RESOLUTION_KG: f64 = 20.0;
@@ -14,39 +14,39 @@ const VEHICLE_KNOWN_PERMILLE: u32 = 930;
 /// Share of weighings that report an uncertainty.
 const SIGMA_STATED_PERMILLE: u32 = 900;
 /// Standard deviation of the vehicle's mass from its registered value, due to fuel, driver and belongings.
-const VEHICLE_DRIFT_KG: f64 = 90.0;
+const VEHICLE_MASS_SD_KG: f64 = 90.0;
 /// Share of weighings in which one axle reads zero because of a sensor failure.
 const AXLE_DEAD_PERMILLE: u32 = 2;
 
 pub(super) fn weigh(seed: u64, visit: &Visit) -> Weighing {
-    let mut noise = Noise::of_reading(seed, &visit.equipment, Modality::Weighbridge, SampleNo(1));
+    let mut rng = SeededRng::for_reading(seed, &visit.equipment, Modality::Weighbridge, SampleNo(1));
     let truth = &visit.truth;
     let gross_kg = (truth.true_mass_g + truth.tare_mass_g + visit.truck.mass_g) as f64 / 1_000.0;
     // One driver in a hundred does not slow down for the scale.
-    let speed_mm_s = if noise.chance(10) {
-        noise.between(5_000, 12_000)
+    let speed_mm_s = if rng.chance(10) {
+        rng.between(5_000, 12_000)
     } else {
         u64::from(visit.truck.speed_mm_s)
     } as u32;
     let sigma = relative_sigma(speed_mm_s);
     let measured =
-        |noise: &mut Noise, kg: f64| libm::round(kg * (1.0 + sigma * noise.normal()) / RESOLUTION_KG) * RESOLUTION_KG;
-    let gross_mass_kg = measured(&mut noise, gross_kg);
-    let vehicle_kg = visit.truck.mass_g as f64 / 1_000.0 + VEHICLE_DRIFT_KG * noise.normal();
-    let vehicle_known = noise.chance(VEHICLE_KNOWN_PERMILLE);
-    let sigma_stated = noise.chance(SIGMA_STATED_PERMILLE);
+        |rng: &mut SeededRng, kg: f64| libm::round(kg * (1.0 + sigma * rng.normal()) / RESOLUTION_KG) * RESOLUTION_KG;
+    let gross_mass_kg = measured(&mut rng, gross_kg);
+    let vehicle_kg = visit.truck.mass_g as f64 / 1_000.0 + VEHICLE_MASS_SD_KG * rng.normal();
+    let vehicle_known = rng.chance(VEHICLE_KNOWN_PERMILLE);
+    let sigma_stated = rng.chance(SIGMA_STATED_PERMILLE);
     // Every axle shares the relative error of the gross mass and also has an independent error.
     let error_factor = gross_mass_kg / gross_kg;
-    let mut load_noise = Noise::of_pass(seed, &visit.equipment, Modality::Weighbridge);
-    let mut axles_kg: Vec<u32> = axles::axle_loads_kg(visit, &mut load_noise)
+    let mut load_rng = SeededRng::for_pass(seed, &visit.equipment, Modality::Weighbridge);
+    let mut axles_kg: Vec<u32> = axles::axle_loads_kg(visit, &mut load_rng)
         .into_iter()
         .map(|kg| {
-            let axle_kg = kg * error_factor * (1.0 + 0.9 * sigma * load_noise.normal());
+            let axle_kg = kg * error_factor * (1.0 + 0.9 * sigma * load_rng.normal());
             (libm::round(axle_kg / RESOLUTION_KG) * RESOLUTION_KG).max(0.0) as u32
         })
         .collect();
-    if load_noise.chance(AXLE_DEAD_PERMILLE) {
-        let dead = load_noise.below(axles_kg.len() as u64) as usize;
+    if load_rng.chance(AXLE_DEAD_PERMILLE) {
+        let dead = load_rng.below(axles_kg.len() as u64) as usize;
         if let Some(axle) = axles_kg.get_mut(dead) {
             *axle = 0;
         }

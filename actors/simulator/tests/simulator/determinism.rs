@@ -6,7 +6,7 @@ use std::sync::LazyLock;
 use portcullis_domain::evidence::Modality;
 use portcullis_domain::id::SampleNo;
 use portcullis_domain::reading::ReadingContent;
-use portcullis_simulator::{Outfit, PortPlan, ReadingSource};
+use portcullis_simulator::{PortPlan, ReadingSource, SensorSet};
 use proptest::prelude::*;
 
 use crate::common::plan;
@@ -18,7 +18,7 @@ static PLAN: LazyLock<PortPlan> = LazyLock::new(|| plan(SEED, CONTAINERS));
 
 /// Returns all modalities except radiography, which is slow to render and tested separately.
 fn modalities() -> impl Iterator<Item = Modality> {
-    let all = Outfit::Full.modalities().iter().copied();
+    let all = SensorSet::Full.modalities().iter().copied();
     all.filter(|modality| *modality != Modality::Radiography)
 }
 
@@ -27,7 +27,7 @@ type Key = (u32, usize, usize);
 
 /// All readings of all containers, generated sequentially.
 static READINGS: LazyLock<BTreeMap<Key, ReadingContent>> = LazyLock::new(|| {
-    let source = ReadingSource::new(SEED, Outfit::Full);
+    let source = ReadingSource::new(SEED, SensorSet::Full);
     let mut readings = BTreeMap::new();
     for visit in PLAN.visits() {
         for (device, modality) in modalities().enumerate() {
@@ -57,7 +57,7 @@ proptest! {
     fn readings_are_independent_of_order_repetition_and_lane(
         calls in proptest::collection::vec((0_usize..4, any::<proptest::sample::Index>(), 0_usize..3), 1..60),
     ) {
-        let lanes: Vec<ReadingSource> = (0..4).map(|_| ReadingSource::new(SEED, Outfit::Full)).collect();
+        let lanes: Vec<ReadingSource> = (0..4).map(|_| ReadingSource::new(SEED, SensorSet::Full)).collect();
         let keys: Vec<&Key> = READINGS.keys().collect();
         for (lane, which, repetitions) in calls {
             let key = *keys[which.index(keys.len())];
@@ -75,7 +75,7 @@ proptest! {
         let mut options = PLAN.options().clone();
         options.arrivals = portcullis_simulator::Arrivals::Constant { every_ms };
         let other = PortPlan::new(SEED, containers, options);
-        let source = ReadingSource::new(SEED, Outfit::Full);
+        let source = ReadingSource::new(SEED, SensorSet::Full);
         for visit in other.visits() {
             for (device, modality) in modalities().enumerate() {
                 for (position, (_, content)) in source.readings(modality, visit).enumerate() {
@@ -88,8 +88,8 @@ proptest! {
 
 #[test]
 fn noise_differs_by_seed_container_and_sample() {
-    let source = ReadingSource::new(SEED, Outfit::Full);
-    let other = ReadingSource::new(SEED + 1, Outfit::Full);
+    let source = ReadingSource::new(SEED, SensorSet::Full);
+    let other = ReadingSource::new(SEED + 1, SensorSet::Full);
     let visit = &PLAN.visits()[0];
     let radiation_at = |source: &ReadingSource, sample| source.sensors().radiation(visit, SampleNo(sample)).unwrap();
     assert_ne!(radiation_at(&source, 1), radiation_at(&other, 1));
@@ -107,7 +107,7 @@ fn noise_differs_by_seed_container_and_sample() {
 #[test]
 fn devices_send_expected_sample_numbers_in_order() {
     for visit in PLAN.visits() {
-        let source = ReadingSource::new(SEED, Outfit::Full);
+        let source = ReadingSource::new(SEED, SensorSet::Full);
         for modality in modalities() {
             let samples: Vec<u32> = source.readings(modality, visit).map(|(sample, _)| sample.0).collect();
             let expected: Vec<u32> = match modality {

@@ -3,7 +3,7 @@
 use portcullis_domain::codec::to_bytes;
 use portcullis_domain::id::Digest;
 use portcullis_domain::reading::{RadiationSample, ReadingContent};
-use portcullis_simulator::{Outfit, PortPlan, ReadingSource};
+use portcullis_simulator::{PortPlan, ReadingSource, SensorSet};
 
 use crate::common::plan;
 
@@ -77,7 +77,7 @@ fn announcements_digest(plan: &PortPlan) -> Digest {
 }
 
 fn truth_and_readings_digest(plan: &PortPlan) -> Digest {
-    let source = ReadingSource::new(plan.seed(), Outfit::Basic);
+    let source = ReadingSource::new(plan.seed(), SensorSet::Basic);
     let mut out = Vec::new();
     for visit in plan.visits() {
         put_text(&mut out, visit.equipment.as_str());
@@ -87,7 +87,7 @@ fn truth_and_readings_digest(plan: &PortPlan) -> Digest {
         put_u64(&mut out, visit.truth.tare_mass_g);
         put_u64(&mut out, u64::from(visit.truth.shadow_permille));
         put_u64(&mut out, visit.travel_ms());
-        for modality in Outfit::Basic.modalities().iter().copied() {
+        for modality in SensorSet::Basic.modalities().iter().copied() {
             for (sample, content) in source.readings(modality, visit) {
                 put_u64(&mut out, u64::from(sample.0));
                 put_content(&mut out, &content);

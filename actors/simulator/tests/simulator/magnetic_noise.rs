@@ -7,7 +7,7 @@ use portcullis_domain::evidence::{Ability, ThreatFamily};
 use portcullis_domain::finding::FindingCode;
 use portcullis_domain::reading::MagneticProfile;
 use portcullis_simulator::{PortOptions, PortPlan, Sensors, Visit};
-use portcullis_test_support::outside_xz;
+use portcullis_test_support::read_external_xz;
 
 /// The recording's noise per sample, as a device would report it.
 const REPORTED_NOISE_PT: u32 = 7_000;
@@ -31,7 +31,7 @@ struct Recording(Vec<[f64; 3]>);
 
 impl Recording {
     fn load(name: &str) -> Option<Self> {
-        let text = outside_xz(&format!("magnetometer-nv/{name}.csv.xz"))?;
+        let text = read_external_xz(&format!("magnetometer-nv/{name}.csv.xz"))?;
         let field = |line: &str| {
             let mut parts = line.split(',').skip(1);
             [0; 3].map(|_| 1_000.0 * parts.next().unwrap().parse::<f64>().unwrap())
@@ -88,10 +88,10 @@ fn has_iron_free_goods(visit: &&Visit) -> bool {
 
 /// Interprets `passes` containers of iron-free goods. If `has_weapons`, all of them conceal weapons; otherwise none
 /// does.
-fn count_outcomes(recording: &Recording, added: AddedNoise, armed: bool, passes: usize, seed: u64) -> Tally {
+fn count_outcomes(recording: &Recording, added: AddedNoise, has_weapons: bool, passes: usize, seed: u64) -> Tally {
     let mut options = PortOptions::for_terminal("T1").unwrap();
     (options.threat_permille, options.swapped_permille) = ([0; 6], 0);
-    options.threat_permille[ThreatFamily::Weapons.index()] = if armed { 1_000 } else { 0 };
+    options.threat_permille[ThreatFamily::Weapons.index()] = if has_weapons { 1_000 } else { 0 };
     let plan = PortPlan::new(seed, 10 * passes as u32, options);
     let visits: Vec<&Visit> = plan.visits().iter().filter(has_iron_free_goods).take(passes).collect();
     assert_eq!(visits.len(), passes);
@@ -100,7 +100,7 @@ fn count_outcomes(recording: &Recording, added: AddedNoise, armed: bool, passes:
         let mut profile = Sensors::new(seed).magnetic_profile(visit);
         recording.add_to(&mut profile, added, pass);
         let result = magnetometer::interpret(&profile, &visit.announcement.manifest);
-        let weight = result.weights.of(ThreatFamily::Weapons);
+        let weight = result.weights.for_family(ThreatFamily::Weapons);
         tally.alarms += usize::from(weight > ALARM_THRESHOLD);
         tally.cleared += usize::from(weight <= -2_000);
         tally.dipoles += usize::from(
@@ -125,8 +125,8 @@ fn recorded_sensor_drift_causes_few_false_alarms_and_weapons_stay_detectable() {
         compliant.alarms <= 1 && compliant.dipoles <= 1 && compliant.blind <= 2,
         "{compliant:?}"
     );
-    let armed = count_outcomes(&recording, AddedNoise::Own, true, 20, 1);
-    assert!(armed.alarms >= 10, "{armed:?}");
+    let with_weapons = count_outcomes(&recording, AddedNoise::Own, true, 20, 1);
+    assert!(with_weapons.alarms >= 10, "{with_weapons:?}");
 }
 
 #[test]
@@ -143,9 +143,9 @@ fn measure_recorded_magnetic_noise() {
         AddedNoise::Own,
         AddedNoise::Understated,
     ] {
-        for armed in [false, true] {
-            let tally = count_outcomes(&recording, added, armed, PASSES, 2);
-            println!("{added:?}, weapons: {armed}, of {PASSES}: {tally:?}");
+        for has_weapons in [false, true] {
+            let tally = count_outcomes(&recording, added, has_weapons, PASSES, 2);
+            println!("{added:?}, weapons: {has_weapons}, of {PASSES}: {tally:?}");
         }
     }
 }

@@ -4,8 +4,8 @@
 
 mod common;
 mod determinism;
-mod first_policy;
 mod golden;
+mod initial_policy;
 mod magnetic_noise;
 mod plan;
 mod quantum;

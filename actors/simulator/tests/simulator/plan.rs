@@ -80,7 +80,7 @@ fn cargo_mix_matches_a_real_port() {
         0.01,
         0.022,
     );
-    assert_within("no threat", share(&plan, |v| v.truth.is_honest()), 0.92, 0.95);
+    assert_within("no threat", share(&plan, |v| v.truth.is_compliant()), 0.92, 0.95);
     let natural = |v: &Visit| {
         v.truth
             .sources
@@ -111,7 +111,7 @@ fn masses_are_consistent() {
         }
         let truth = &visit.truth;
         assert!(truth.true_mass_g < 45_000_000, "{truth:?}");
-        if truth.is_honest() && !truth.careless_mass {
+        if truth.is_compliant() && !truth.careless_mass {
             assert!(truth.true_mass_g.abs_diff(declared) <= declared / 20, "{visit:?}");
         }
         assert!((50..=250).contains(&truth.shadow_permille));
@@ -133,8 +133,8 @@ fn visits_are_sorted_and_announcements_shift_with_start_time() {
     assert_within("hours until the last of 500", hours, 2.0, 4.5);
     for visit in plan.visits() {
         let start = plan.options().starts_at;
-        assert_eq!(visit.announcement_from(start), visit.announcement);
-        let moved = visit.announcement_from(Timestamp(1_000));
+        assert_eq!(visit.announcement_for_start(start), visit.announcement);
+        let moved = visit.announcement_for_start(Timestamp(1_000));
         assert_eq!(moved.ready_at, Some(Timestamp(1_000 + visit.ready_after_ms)));
         assert!(
             moved
@@ -155,15 +155,15 @@ fn zero_threat_rates_yield_only_compliant_containers() {
     assert!(
         plan.visits()
             .iter()
-            .all(|visit| visit.truth.is_honest() && visit.ready_after_ms == 0)
+            .all(|visit| visit.truth.is_compliant() && visit.ready_after_ms == 0)
     );
 }
 
 #[test]
 fn assessment_counts_outcomes_against_ground_truth() {
     let plan = plan(7, 1_000);
-    let threats = plan.visits().iter().filter(|visit| !visit.truth.is_honest()).count() as u32;
-    let all_released = Assessment::of(&plan, |_| Some(Tier::Release));
+    let threats = plan.visits().iter().filter(|visit| !visit.truth.is_compliant()).count() as u32;
+    let all_released = Assessment::from_decisions(&plan, |_| Some(Tier::Release));
     assert_eq!(all_released.threats, [threats, 0, 0]);
     assert_eq!(all_released.honest, [1_000 - threats, 0, 0]);
     assert_eq!(all_released.missed.len() as u32, threats);
@@ -173,8 +173,8 @@ fn assessment_counts_outcomes_against_ground_truth() {
             .values()
             .all(|count| count.missed == count.present)
     );
-    let all_examined = Assessment::of(&plan, |_| Some(Tier::Exam));
+    let all_examined = Assessment::from_decisions(&plan, |_| Some(Tier::Exam));
     assert_eq!(all_examined.threats, [0, 0, threats]);
     assert!(all_examined.missed.is_empty());
-    assert_eq!(Assessment::of(&plan, |_| None).undecided, 1_000);
+    assert_eq!(Assessment::from_decisions(&plan, |_| None).undecided, 1_000);
 }

@@ -4,7 +4,7 @@ use portcullis_detectors::{Interpretation, magnetometer, nqr::NqrInterpreter};
 use portcullis_domain::evidence::{Ability, ThreatFamily, Weights};
 use portcullis_domain::finding::FindingCode;
 use portcullis_domain::id::SampleNo;
-use portcullis_simulator::sensors::{Access, CARRIERS};
+use portcullis_simulator::sensors::{CARRIER_COUNT, CoilAccess};
 use portcullis_simulator::{PortOptions, PortPlan, Sensors, Visit};
 
 const SEED: u64 = 11;
@@ -18,12 +18,12 @@ fn plan(family: ThreatFamily, permille: u32, containers: u32) -> PortPlan {
     PortPlan::new(SEED, containers, options)
 }
 
-fn interpret_nqr(visit: &Visit, access: Access) -> Interpretation {
+fn interpret_nqr(visit: &Visit, access: CoilAccess) -> Interpretation {
     let mut interpreter = NqrInterpreter::new();
     let manifest = &visit.announcement.manifest;
     let mut findings = Vec::new();
     let mut last = None;
-    for carrier in 1..=CARRIERS {
+    for carrier in 1..=CARRIER_COUNT {
         let reading = Sensors::new(SEED).nqr(visit, access, SampleNo(carrier)).unwrap();
         let result = interpreter.push(&reading, manifest);
         findings.extend(result.findings.clone());
@@ -41,13 +41,19 @@ fn has_finding(result: &Interpretation, code: FindingCode) -> bool {
 fn readings_depend_on_seed_container_and_sample_alone() {
     let plan = plan(ThreatFamily::Explosives, 1_000, 3);
     let (sensors, visit) = (Sensors::new(SEED), &plan.visits()[1]);
-    let first = sensors.nqr(visit, Access::TakenOut, SampleNo(1));
+    let first = sensors.nqr(visit, CoilAccess::TakenOut, SampleNo(1));
     assert!(first.is_some());
-    assert_eq!(first, sensors.nqr(visit, Access::TakenOut, SampleNo(1)));
-    assert_ne!(first, Sensors::new(SEED + 1).nqr(visit, Access::TakenOut, SampleNo(1)));
-    assert_ne!(first, sensors.nqr(&plan.visits()[2], Access::TakenOut, SampleNo(1)));
-    assert_eq!(sensors.nqr(visit, Access::TakenOut, SampleNo(0)), None);
-    assert_eq!(sensors.nqr(visit, Access::TakenOut, SampleNo(CARRIERS + 1)), None);
+    assert_eq!(first, sensors.nqr(visit, CoilAccess::TakenOut, SampleNo(1)));
+    assert_ne!(
+        first,
+        Sensors::new(SEED + 1).nqr(visit, CoilAccess::TakenOut, SampleNo(1))
+    );
+    assert_ne!(first, sensors.nqr(&plan.visits()[2], CoilAccess::TakenOut, SampleNo(1)));
+    assert_eq!(sensors.nqr(visit, CoilAccess::TakenOut, SampleNo(0)), None);
+    assert_eq!(
+        sensors.nqr(visit, CoilAccess::TakenOut, SampleNo(CARRIER_COUNT + 1)),
+        None
+    );
     assert_eq!(sensors.magnetic_profile(visit), sensors.magnetic_profile(visit));
     assert_ne!(
         sensors.magnetic_profile(visit),
@@ -58,7 +64,7 @@ fn readings_depend_on_seed_container_and_sample_alone() {
 #[test]
 fn closed_container_always_shields_nqr() {
     for visit in plan(ThreatFamily::Explosives, 1_000, 20).visits() {
-        let result = interpret_nqr(visit, Access::Shut);
+        let result = interpret_nqr(visit, CoilAccess::Shut);
         assert_eq!(
             (result.ability, result.weights),
             (Ability::Shielded, Weights::ZERO),
@@ -73,7 +79,7 @@ fn nqr_detects_explosives_in_unloaded_packages_with_few_false_alarms() {
     let check_unloaded = |permille: u32, containers: u32| {
         let plan = plan(ThreatFamily::Explosives, permille, containers);
         let visits = plan.visits().iter();
-        let results: Vec<_> = visits.map(|visit| interpret_nqr(visit, Access::TakenOut)).collect();
+        let results: Vec<_> = visits.map(|visit| interpret_nqr(visit, CoilAccess::TakenOut)).collect();
         let has_line = |result: &&Interpretation| has_finding(result, FindingCode::NqrLineFound);
         let found = results.iter().filter(has_line).count();
         (results, found)
@@ -86,7 +92,7 @@ fn nqr_detects_explosives_in_unloaded_packages_with_few_false_alarms() {
     assert!(found <= 2, "{found} of 100");
     let cleared = results
         .iter()
-        .filter(|result| result.weights.of(ThreatFamily::Explosives) < 0)
+        .filter(|result| result.weights.for_family(ThreatFamily::Explosives) < 0)
         .count();
     assert!(cleared >= 70, "{cleared} of 100");
 }
@@ -111,24 +117,24 @@ fn magnetometer_detects_weapons_in_iron_free_goods_with_few_false_alarms() {
         let profile = Sensors::new(SEED).magnetic_profile(visit);
         magnetometer::interpret(&profile, &visit.announcement.manifest)
     };
-    let weight = |result: &Interpretation| result.weights.of(ThreatFamily::Weapons);
+    let weight = |result: &Interpretation| result.weights.for_family(ThreatFamily::Weapons);
     // A few containers are too short to separate the middle from the ends, and are reported as shielded.
     let is_conclusive = |result: &Interpretation| result.ability != Ability::Shielded;
-    let armed = plan(ThreatFamily::Weapons, 1_000, 120);
-    let heavily_armed = armed
+    let weapons_plan = plan(ThreatFamily::Weapons, 1_000, 120);
+    let large_weapon_loads = weapons_plan
         .visits()
         .iter()
         .filter(has_iron_free_goods)
         .filter(|visit| visit.truth.concealed[0].mass_g >= 200_000);
-    let results: Vec<_> = heavily_armed.map(interpret).filter(is_conclusive).collect();
+    let results: Vec<_> = large_weapon_loads.map(interpret).filter(is_conclusive).collect();
     let detected = results.iter().filter(|result| weight(result) > 1_000).count();
     assert!(
         results.len() >= 12 && detected * 10 >= results.len() * 9,
         "{detected} of {}",
         results.len()
     );
-    let harmless = plan(ThreatFamily::Weapons, 0, 120);
-    let results: Vec<_> = harmless
+    let compliant_plan = plan(ThreatFamily::Weapons, 0, 120);
+    let results: Vec<_> = compliant_plan
         .visits()
         .iter()
         .filter(has_iron_free_goods)

@@ -5,7 +5,7 @@ use portcullis_detectors::radiography::RadiographyInterpreter;
 use portcullis_domain::evidence::{Ability, ThreatFamily};
 use portcullis_domain::finding::FindingCode;
 use portcullis_domain::id::SampleNo;
-use portcullis_simulator::{Cargo, Concealed, Sensors, Visit};
+use portcullis_simulator::{CargoModel, ConcealedItem, Sensors, Visit};
 
 use crate::common::plan;
 
@@ -13,7 +13,7 @@ const SEED: u64 = 11;
 
 /// Feeds the first `share` of a visit's image columns to a new interpreter.
 fn scan(seed: u64, visit: &Visit, share: f64) -> RadiographyInterpreter {
-    let sensors = Sensors::new(seed).with_cargo(Cargo::Blocks);
+    let sensors = Sensors::new(seed).with_cargo(CargoModel::Blocks);
     let mut interpreter = RadiographyInterpreter::new();
     for strip in (1..=visit.pass_samples()).filter_map(|sample| sensors.radiography(visit, SampleNo(sample))) {
         if f64::from(strip.first_column) < share * f64::from(strip.columns_planned.unwrap()) {
@@ -55,7 +55,7 @@ fn laden_dry_visits(count: usize) -> Vec<Visit> {
 fn with_concealed(visit: &Visit, family: ThreatFamily, kg: u64) -> Visit {
     let mut visit = visit.clone();
     visit.truth.families.insert(family);
-    visit.truth.concealed.push(Concealed {
+    visit.truth.concealed.push(ConcealedItem {
         family,
         mass_g: kg * 1_000,
     });
@@ -101,7 +101,10 @@ fn mass_of_penetrable_goods_is_estimated_within_five_percent() {
             (kg - 12_000.0).abs() < 3.0 * sigma_kg,
             "{code}: {kg:.0} kg, sigma {sigma_kg:.0} kg"
         );
-        assert!(result.weights.of(ThreatFamily::Undeclared) < 0, "{code}: {result:?}");
+        assert!(
+            result.weights.for_family(ThreatFamily::Undeclared) < 0,
+            "{code}: {result:?}"
+        );
         errors.push(error);
     }
     assert!(errors.len() >= 6, "{errors:?}");
@@ -114,7 +117,10 @@ fn mass_a_third_over_declared_is_evidence_of_undeclared_goods() {
         visit.truth.true_mass_g = 12_000_000;
         let result = interpret(SEED, &visit);
         assert!(codes(&result).contains(&FindingCode::MassOverDeclared), "{result:?}");
-        assert!(result.weights.of(ThreatFamily::Undeclared) > 3_000, "{result:?}");
+        assert!(
+            result.weights.for_family(ThreatFamily::Undeclared) > 3_000,
+            "{result:?}"
+        );
     }
 }
 
@@ -128,9 +134,9 @@ fn detects_50_kg_of_powder_in_uniform_goods() {
         let code = ["100630", "090111", "180100"][number % 3];
         let compliant = loaded_with(visit, code, 11_000 + 300 * (number as u64 % 10));
         let result = interpret(seed, &compliant);
-        false_alarms += usize::from(result.weights.of(ThreatFamily::Narcotics) > 0);
+        false_alarms += usize::from(result.weights.for_family(ThreatFamily::Narcotics) > 0);
         let result = interpret(seed, &with_concealed(&compliant, ThreatFamily::Narcotics, 50));
-        found += usize::from(result.weights.of(ThreatFamily::Narcotics) > 3_000);
+        found += usize::from(result.weights.for_family(ThreatFamily::Narcotics) > 3_000);
         anomalies += usize::from(codes(&result).contains(&FindingCode::DensityAnomaly));
     }
     eprintln!("of {LOADS}: {found} found, {false_alarms} false alarms");
@@ -149,7 +155,7 @@ fn declared_mixed_load_is_not_mistaken_for_narcotics() {
         other.gross_mass_g = Some(4_000_000);
         visit.announcement.manifest.goods.push(other);
         let result = interpret(SEED, &visit);
-        assert!(result.weights.of(ThreatFamily::Narcotics) < 5_000, "{result:?}");
+        assert!(result.weights.for_family(ThreatFamily::Narcotics) < 5_000, "{result:?}");
     }
 }
 
@@ -164,12 +170,15 @@ fn declared_empty_container_is_verified_or_flagged_as_loaded() {
             (Ability::Clear, verified),
             "{result:?}"
         );
-        assert!(result.weights.of(ThreatFamily::Undeclared) < 0, "{result:?}");
+        assert!(result.weights.for_family(ThreatFamily::Undeclared) < 0, "{result:?}");
 
         let loaded = with_concealed(&empty, ThreatFamily::Undeclared, 1_500);
         let result = interpret(SEED, &loaded);
         assert!(codes(&result).contains(&FindingCode::LoadInEmpty), "{result:?}");
-        assert!(result.weights.of(ThreatFamily::Undeclared) > 6_000, "{result:?}");
+        assert!(
+            result.weights.for_family(ThreatFamily::Undeclared) > 6_000,
+            "{result:?}"
+        );
     }
 }
 
@@ -181,7 +190,7 @@ fn bags_in_empty_container_indicate_narcotics_and_undeclared_goods() {
             &with_concealed(&declared_empty(visit), ThreatFamily::Narcotics, 60),
         );
         for family in [ThreatFamily::Narcotics, ThreatFamily::Undeclared] {
-            assert!(result.weights.of(family) > 6_000, "{result:?}");
+            assert!(result.weights.for_family(family) > 6_000, "{result:?}");
         }
     }
 }
@@ -190,12 +199,16 @@ fn bags_in_empty_container_indicate_narcotics_and_undeclared_goods() {
 fn compliant_containers_have_low_mean_likelihood_ratio() {
     // With calibrated weights, the mean likelihood ratio of threat-free containers is 1.
     let plan = plan(78, 60);
-    let compliant: Vec<_> = plan.visits().iter().filter(|visit| visit.truth.is_honest()).collect();
+    let compliant: Vec<_> = plan
+        .visits()
+        .iter()
+        .filter(|visit| visit.truth.is_compliant())
+        .collect();
     let results: Vec<_> = compliant.iter().map(|visit| interpret(78, visit)).collect();
     for family in ThreatFamily::ALL {
         let ratios = results
             .iter()
-            .map(|result| 10_f64.powf(f64::from(result.weights.of(family)) / 10_000.0));
+            .map(|result| 10_f64.powf(f64::from(result.weights.for_family(family)) / 10_000.0));
         let mean = ratios.sum::<f64>() / results.len() as f64;
         eprintln!("{family}: {mean:.2}");
         assert!(mean < 1.5, "{family}: {mean}");
@@ -206,7 +219,7 @@ fn compliant_containers_have_low_mean_likelihood_ratio() {
 fn detects_person_in_empty_container() {
     for visit in &laden_dry_visits(4) {
         let result = interpret(SEED, &with_concealed(&declared_empty(visit), ThreatFamily::People, 75));
-        assert!(result.weights.of(ThreatFamily::People) > 6_000, "{result:?}");
+        assert!(result.weights.for_family(ThreatFamily::People) > 6_000, "{result:?}");
     }
 }
 
@@ -215,7 +228,7 @@ fn detects_weapons_in_light_goods() {
     for visit in &laden_dry_visits(4) {
         let visit = with_concealed(&loaded_with(visit, "950300", 5_000), ThreatFamily::Weapons, 200);
         let result = interpret(SEED, &visit);
-        assert!(result.weights.of(ThreatFamily::Weapons) > 3_000, "{result:?}");
+        assert!(result.weights.for_family(ThreatFamily::Weapons) > 3_000, "{result:?}");
     }
 }
 
@@ -229,12 +242,15 @@ fn partial_image_yields_degraded_evidence_from_received_columns() {
         let result = part.interpret(&visit.announcement.manifest);
         assert_eq!(result.ability, Ability::Degraded, "{result:?}");
         assert!(codes(&result).contains(&FindingCode::ColumnsMissing), "{result:?}");
-        let weight = |result: &Interpretation| result.weights.of(ThreatFamily::Narcotics);
+        let weight = |result: &Interpretation| result.weights.for_family(ThreatFamily::Narcotics);
         assert!(
             weight(&whole) < weight(&result) && weight(&result) < 0,
             "{whole:?} {result:?}"
         );
-        assert!(result.weights.of(ThreatFamily::Undeclared).abs() < 5_000, "{result:?}");
+        assert!(
+            result.weights.for_family(ThreatFamily::Undeclared).abs() < 5_000,
+            "{result:?}"
+        );
         let (kg, _) = part.goods_kg(&visit.announcement.manifest).unwrap();
         assert!((2_000.0..8_500.0).contains(&kg), "{kg}");
     }
@@ -243,19 +259,19 @@ fn partial_image_yields_degraded_evidence_from_received_columns() {
 #[test]
 fn impenetrable_load_is_shielded_and_lowers_no_risk_score() {
     for visit in &laden_dry_visits(4) {
-        let wall = loaded_with(visit, "260800", 120_000);
-        let result = interpret(SEED, &wall);
+        let impenetrable = loaded_with(visit, "260800", 120_000);
+        let result = interpret(SEED, &impenetrable);
         assert_eq!(result.ability, Ability::Shielded, "{result:?}");
         assert!(codes(&result).contains(&FindingCode::NotPenetrated), "{result:?}");
         assert!(result.weights.0.iter().all(|weight| *weight >= 0), "{result:?}");
-        assert!(result.weights.of(ThreatFamily::Undeclared) <= 0, "{result:?}");
+        assert!(result.weights.for_family(ThreatFamily::Undeclared) <= 0, "{result:?}");
     }
 }
 
 #[test]
 fn strips_are_deterministic_contiguous_and_differ_between_containers() {
     let visits = laden_dry_visits(2);
-    let sensors = Sensors::new(SEED).with_cargo(Cargo::Blocks);
+    let sensors = Sensors::new(SEED).with_cargo(CargoModel::Blocks);
     let middle = |visit: &Visit| SampleNo(visit.pass_samples() / 2);
     let strip = |visit: &Visit| sensors.radiography(visit, middle(visit)).unwrap();
     assert_eq!(strip(&visits[0]), strip(&visits[0]));

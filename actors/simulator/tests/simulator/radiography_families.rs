@@ -8,7 +8,7 @@ use std::sync::OnceLock;
 use portcullis_detectors::radiography::RadiographyInterpreter;
 use portcullis_domain::evidence::{ThreatFamily, Weights};
 use portcullis_domain::id::SampleNo;
-use portcullis_simulator::{Cargo, PortOptions, PortPlan, Sensors};
+use portcullis_simulator::{CargoModel, PortOptions, PortPlan, Sensors};
 
 /// Number of compliant containers per false alarm.
 const FALSE_ALARMS_ONE_IN: usize = 20;
@@ -17,14 +17,14 @@ const THREAT_CONTAINERS: u32 = 30;
 
 /// Returns the X-ray weights of evidence for containers that all conceal `threat`, or for compliant containers if it is
 /// `None`.
-fn weights(seed: u64, containers: u32, hidden: Option<ThreatFamily>) -> Vec<Weights> {
+fn weights(seed: u64, containers: u32, threat: Option<ThreatFamily>) -> Vec<Weights> {
     let mut options = PortOptions::for_terminal("T1").unwrap();
     options.threat_permille = [0; 6];
     options.swapped_permille = 0;
-    if let Some(family) = hidden {
+    if let Some(family) = threat {
         options.threat_permille[family.index()] = 1_000;
     }
-    let sensors = Sensors::new(seed).with_cargo(Cargo::Blocks);
+    let sensors = Sensors::new(seed).with_cargo(CargoModel::Blocks);
     let plan = PortPlan::new(seed, containers, options);
     let weigh = |visit| {
         let mut interpreter = RadiographyInterpreter::new();
@@ -47,11 +47,17 @@ fn compliant_weights() -> &'static [Weights] {
 
 /// Returns the share of threats whose weight is both positive and above the alarm threshold.
 fn detection_rate(family: ThreatFamily, seed: u64) -> f64 {
-    let mut compliant: Vec<i32> = compliant_weights().iter().map(|weights| weights.of(family)).collect();
+    let mut compliant: Vec<i32> = compliant_weights()
+        .iter()
+        .map(|weights| weights.for_family(family))
+        .collect();
     compliant.sort_unstable_by(|a, b| b.cmp(a));
     let threshold = compliant[compliant.len() / FALSE_ALARMS_ONE_IN].max(0);
     let threats = weights(seed, THREAT_CONTAINERS, Some(family));
-    let detected = threats.iter().filter(|weights| weights.of(family) > threshold).count();
+    let detected = threats
+        .iter()
+        .filter(|weights| weights.for_family(family) > threshold)
+        .count();
     let mean_ratio = compliant
         .iter()
         .map(|weight| 10_f64.powf(f64::from(*weight) / 10_000.0))

@@ -6,15 +6,15 @@ use portcullis_domain::evidence::{Modality, ThreatFamily};
 use portcullis_domain::id::Digest;
 use portcullis_domain::reading::{ImageStrip, ReadingContent, TRANSMISSION_FULL};
 use portcullis_simulator::goods::CATALOGUE;
-use portcullis_simulator::{Cargo, Concealed, Condition, Outfit, PixelBox, ReadingSource, Visit};
+use portcullis_simulator::{CargoModel, ConcealedItem, PixelBox, ReadingSource, ScanCondition, SensorSet, Visit};
 
 use crate::common::plan;
 
 const SEED: u64 = 11;
 const VIEWS: [Modality; 2] = [Modality::Radiography, Modality::RadiographyAbove];
 
-fn source(condition: Condition) -> ReadingSource {
-    ReadingSource::new(SEED, Outfit::Full).with_condition(condition)
+fn source(condition: ScanCondition) -> ReadingSource {
+    ReadingSource::new(SEED, SensorSet::Full).with_condition(condition)
 }
 
 fn strips(source: ReadingSource, view: Modality, visit: &Visit) -> Vec<ImageStrip> {
@@ -61,14 +61,14 @@ fn empty_visits(size_type: &str, count: usize) -> Vec<Visit> {
 
 fn with_concealed(visit: &Visit, family: ThreatFamily, kg: u64) -> Visit {
     let (mut visit, mass_g) = (visit.clone(), kg * 1_000);
-    visit.truth.concealed.push(Concealed { family, mass_g });
+    visit.truth.concealed.push(ConcealedItem { family, mass_g });
     visit.truth.true_mass_g += mass_g;
     visit
 }
 
 #[test]
 fn block_cargo_images_are_unchanged_since_version_0_2() {
-    let source = ReadingSource::new(SEED, Outfit::Full).with_cargo(Cargo::Blocks);
+    let source = ReadingSource::new(SEED, SensorSet::Full).with_cargo(CargoModel::Blocks);
     let mut bytes = Vec::new();
     for (visit, family) in plan(SEED, 6).visits().iter().zip(ThreatFamily::ALL) {
         for strip in VIEWS
@@ -87,7 +87,11 @@ fn block_cargo_images_are_unchanged_since_version_0_2() {
 
 #[test]
 fn strips_are_contiguous_complete_and_deterministic() {
-    for (visit, condition) in plan(SEED, 12).visits().iter().zip(Condition::ALL.into_iter().cycle()) {
+    for (visit, condition) in plan(SEED, 12)
+        .visits()
+        .iter()
+        .zip(ScanCondition::ALL.into_iter().cycle())
+    {
         for view in VIEWS {
             let rendered = strips(source(condition), view, visit);
             let mut next = 0;
@@ -104,7 +108,7 @@ fn strips_are_contiguous_complete_and_deterministic() {
 
 #[test]
 fn scanner_parameters_vary_between_visits() {
-    let source = ReadingSource::new(SEED, Outfit::Full);
+    let source = ReadingSource::new(SEED, SensorSet::Full);
     let first = |visit| strips(source, Modality::Radiography, visit).swap_remove(0);
     let plan = plan(SEED, 12);
     let first_strips: Vec<ImageStrip> = plan.visits().iter().map(first).collect();
@@ -135,11 +139,11 @@ fn image_attenuation_matches_goods_mass() {
         visit.announcement.manifest.goods.push(item.clone());
         visit.announcement.manifest.goods[0].commodity_code = goods.code.into();
         for (view, attenuation) in VIEWS.into_iter().zip(ATTENUATION) {
-            let source = source(Condition::Plain);
-            let (with, without) = (image(source, view, &visit), image(source, view, &empty));
-            let pairs = with.iter().flatten().zip(without.iter().flatten());
+            let source = source(ScanCondition::Plain);
+            let (with_goods, without_goods) = (image(source, view, &visit), image(source, view, &empty));
+            let pairs = with_goods.iter().flatten().zip(without_goods.iter().flatten());
             let absorbed: f64 = pairs
-                .map(|(with, without)| (without.max(1e-3) / with.max(1e-3)).ln())
+                .map(|(with_goods, without_goods)| (without_goods.max(1e-3) / with_goods.max(1e-3)).ln())
                 .sum();
             let strip = &strips(source, view, &visit)[0];
             let kg = absorbed / attenuation * f64::from(strip.column_um) * f64::from(strip.row_um) / 1e11;
@@ -158,7 +162,7 @@ fn hidden_objects_darken_only_their_bounding_boxes() {
     let families = ThreatFamily::ALL
         .into_iter()
         .filter(|family| *family != ThreatFamily::Undeclared);
-    let source = source(Condition::Plain);
+    let source = source(ScanCondition::Plain);
     for (empty, family) in empty_visits("2", 5).iter().zip(families) {
         let visit = with_concealed(empty, family, 150);
         let truths = [
@@ -166,7 +170,7 @@ fn hidden_objects_darken_only_their_bounding_boxes() {
             source.sensors().scan_truth_above(&visit),
         ];
         for (view, truth) in VIEWS.into_iter().zip(truths.map(Option::unwrap)) {
-            let (with, without) = (image(source, view, &visit), image(source, view, empty));
+            let (with_threat, without_threat) = (image(source, view, &visit), image(source, view, empty));
             assert!(
                 truth
                     .hidden
@@ -179,12 +183,14 @@ fn hidden_objects_darken_only_their_bounding_boxes() {
             for object in &truth.hidden {
                 assert_eq!(object.family, family);
                 assert!(
-                    mean(&with, &object.bounds) < 0.9 * mean(&without, &object.bounds),
+                    mean(&with_threat, &object.bounds) < 0.9 * mean(&without_threat, &object.bounds),
                     "{view}: {object:?}"
                 );
             }
-            for (column, (with, without)) in (0..).zip(with.iter().zip(&without)) {
-                for row in (0..with.len() as u32).filter(|row| without[*row as usize] - with[*row as usize] > 0.2) {
+            for (column, (with_threat, without_threat)) in (0..).zip(with_threat.iter().zip(&without_threat)) {
+                for row in (0..with_threat.len() as u32)
+                    .filter(|row| without_threat[*row as usize] - with_threat[*row as usize] > 0.2)
+                {
                     let near = PixelBox {
                         columns: column - 1..column + 2,
                         rows: row - 2..row + 3,
@@ -201,7 +207,7 @@ fn hidden_objects_darken_only_their_bounding_boxes() {
 
 #[test]
 fn narcotics_are_sometimes_in_the_reefer_unit() {
-    let sensors = source(Condition::Reefer).sensors();
+    let sensors = source(ScanCondition::Reefer).sensors();
     let mut in_unit = 0;
     for visit in empty_visits("", 20) {
         let truth = sensors
@@ -220,7 +226,7 @@ fn narcotics_are_sometimes_in_the_reefer_unit() {
 
 #[test]
 fn outline_has_air_above_and_far_roof_rail_at_expected_height() {
-    let source = source(Condition::Plain);
+    let source = source(ScanCondition::Plain);
     for visit in empty_visits("22G", 6) {
         let (image, outline) = (
             image(source, VIEWS[0], &visit),
@@ -249,7 +255,7 @@ fn outline_has_air_above_and_far_roof_rail_at_expected_height() {
 #[test]
 fn only_the_forced_condition_appears_in_the_image() {
     let visit = &empty_visits("22G", 1)[0];
-    for condition in Condition::ALL {
+    for condition in ScanCondition::ALL {
         let truth = source(condition).sensors().scan_truth(visit).unwrap();
         let image = image(source(condition), VIEWS[0], visit);
         let PixelBox { columns, rows } = truth.outline.clone();
@@ -277,19 +283,19 @@ fn only_the_forced_condition_appears_in_the_image() {
             rows: middle_row..rows.end - 50,
         };
         for (checked, in_truth, in_image) in [
-            (Condition::Cab, truth.cab_in_view, shaded(0..columns.start - 1)),
+            (ScanCondition::Cab, truth.cab_in_view, shaded(0..columns.start - 1)),
             (
-                Condition::Reefer,
+                ScanCondition::Reefer,
                 truth.reefer_unit.is_some(),
                 mean(&image, &front) < 0.5,
             ),
             (
-                Condition::TwoBoxes,
+                ScanCondition::TwoBoxes,
                 truth.second_container.is_some(),
                 shaded(columns.end + 1..end),
             ),
-            (Condition::DeadRows, !truth.dead_rows.is_empty(), !dead.is_empty()),
-            (Condition::EightBit, truth.eight_bit, levels.len() <= 256),
+            (ScanCondition::DeadRows, !truth.dead_rows.is_empty(), !dead.is_empty()),
+            (ScanCondition::EightBit, truth.eight_bit, levels.len() <= 256),
         ] {
             assert_eq!(
                 [in_truth, in_image],

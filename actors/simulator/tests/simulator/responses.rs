@@ -4,7 +4,7 @@ use portcullis_detectors::radiation::PortalInterpreter;
 use portcullis_domain::finding::FindingCode;
 use portcullis_domain::id::SampleNo;
 use portcullis_domain::reading::{RadiationKind, RadiationSample};
-use portcullis_simulator::sensors::Portal;
+use portcullis_simulator::sensors::PortalType;
 use portcullis_simulator::truth::SourceGeometry;
 use portcullis_simulator::{PortPlan, Sensors, Shielding, SourceKind, Visit};
 
@@ -80,7 +80,7 @@ fn heavier_vehicles_suppress_more_background() {
 #[test]
 fn plastic_panels_count_in_windows_and_are_shadowed_by_20_to_50_percent() {
     let plan = plan(SEED, 300);
-    let sensors = Sensors::new(SEED).with_portal(Portal::Plastic);
+    let sensors = Sensors::new(SEED).with_portal(PortalType::Plastic);
     let background = sensors.background();
     for panel in &background.detectors[..4] {
         assert_eq!(panel.windows.len(), 4);
@@ -112,7 +112,7 @@ fn plastic_panels_count_in_windows_and_are_shadowed_by_20_to_50_percent() {
 
 /// Interprets the first `limit` matching visits. Returns the numbers of gamma alarms, unexplained gamma alarms and
 /// visits.
-fn count_alarms(plan: &PortPlan, portal: Portal, limit: usize, predicate: impl Fn(&Visit) -> bool) -> [usize; 3] {
+fn count_alarms(plan: &PortPlan, portal: PortalType, limit: usize, predicate: impl Fn(&Visit) -> bool) -> [usize; 3] {
     let sensors = Sensors::new(SEED).with_portal(portal);
     let background = [sensors.background()];
     let mut counts = [0; 3];
@@ -133,11 +133,11 @@ fn count_alarms(plan: &PortPlan, portal: Portal, limit: usize, predicate: impl F
 fn portals_without_spectra_rarely_hold_inert_or_naturally_radioactive_loads() {
     let plan = plan(SEED, 6_000);
     let natural = |visit: &Visit| matches!(visit.truth.sources[..], [source] if source.kind == SourceKind::NaturalGoods && source.gamma_cps > 100);
-    for portal in [Portal::Counting, Portal::Plastic] {
-        let quiet = count_alarms(&plan, portal, 500, |visit| visit.truth.sources.is_empty());
+    for portal in [PortalType::Counting, PortalType::Plastic] {
+        let source_free = count_alarms(&plan, portal, 500, |visit| visit.truth.sources.is_empty());
         let [alarmed, held, total] = count_alarms(&plan, portal, 200, natural);
-        eprintln!("{portal:?}: quiet {quiet:?}; natural {total}, of which {alarmed} alarm and {held} are held");
-        assert!(quiet[0] <= 1, "{portal:?}: {quiet:?}");
+        eprintln!("{portal:?}: quiet {source_free:?}; natural {total}, of which {alarmed} alarm and {held} are held");
+        assert!(source_free[0] <= 1, "{portal:?}: {source_free:?}");
         assert!(
             held < alarmed && held * 8 < total,
             "{portal:?}: {alarmed} alarms, {held} held, of {total}"
@@ -261,13 +261,13 @@ fn about_one_percent_of_passes_have_a_portal_fault() {
 fn weighbridge_error_is_within_reported_uncertainty() {
     let plan = plan(SEED, 4_000);
     let sensors = Sensors::new(SEED);
-    let (mut within_two_sigma, mut n, mut fast, mut unknown, mut dead_axles) = (0, 0, 0, 0, 0);
+    let (mut within_two_sigma, mut n, mut fast, mut unknown_vehicles, mut dead_axles) = (0, 0, 0, 0, 0);
     for visit in plan.visits() {
         let weighing = sensors.weighing(visit);
         let truth = &visit.truth;
         let gross_kg = ((truth.true_mass_g + truth.tare_mass_g + visit.truck.mass_g) / 1_000) as i64;
         fast += u32::from(weighing.speed_mm_s >= 5_000);
-        unknown += u32::from(weighing.vehicle_mass_kg.is_none());
+        unknown_vehicles += u32::from(weighing.vehicle_mass_kg.is_none());
         if let Some(sigma) = weighing.sigma_kg {
             n += 1;
             within_two_sigma += u32::from((weighing.gross_mass_kg - gross_kg).abs() <= 2 * i64::from(sigma) + 10);
@@ -287,7 +287,7 @@ fn weighbridge_error_is_within_reported_uncertainty() {
     assert!((0.93..0.985).contains(&share), "{share}");
     assert!((15..70).contains(&fast), "{fast}");
     assert!((1..25).contains(&dead_axles), "{dead_axles}");
-    assert!((200..360).contains(&unknown), "{unknown}");
+    assert!((200..360).contains(&unknown_vehicles), "{unknown_vehicles}");
 }
 
 #[test]

@@ -5,7 +5,7 @@ use portcullis_detectors::trace::TraceInterpreter;
 use portcullis_domain::evidence::{Ability, Modality, ThreatFamily};
 use portcullis_domain::finding::FindingCode;
 use portcullis_domain::id::SampleNo;
-use portcullis_simulator::{Outfit, ReadingSource, Sensors, Visit};
+use portcullis_simulator::{ReadingSource, SensorSet, Sensors, Visit};
 
 use crate::common::plan;
 
@@ -53,8 +53,8 @@ fn detects_at_least_half_of_threats_with_few_false_alarms() {
         let threat = interpret(&with_threats(visit, &FAMILIES));
         visits += 1;
         for (index, family) in FAMILIES.into_iter().enumerate() {
-            found[index] += usize::from(threat.weights.of(family) > 8_000);
-            false_alarms[index] += usize::from(compliant.weights.of(family) > 8_000);
+            found[index] += usize::from(threat.weights.for_family(family) > 8_000);
+            false_alarms[index] += usize::from(compliant.weights.for_family(family) > 8_000);
         }
     }
     eprintln!("of {visits}: {found:?} found, {false_alarms:?} false alarms");
@@ -102,13 +102,13 @@ fn swab_analysis_is_deterministic() {
 fn blanks_are_sent_before_the_pass_and_swabs_during_it() {
     let plan = plan(SEED, 1);
     let visit = &plan.visits()[0];
-    let samples: Vec<_> = ReadingSource::new(SEED, Outfit::Full)
+    let samples: Vec<_> = ReadingSource::new(SEED, SensorSet::Full)
         .readings(Modality::Trace, visit)
         .map(|(sample, content)| (sample.0, content.precedes_pass()))
         .collect();
     assert_eq!(samples, [(0, true), (0, true), (1, false), (2, false)]);
-    let strips = ReadingSource::new(SEED, Outfit::Full).readings(Modality::Radiography, visit);
+    let strips = ReadingSource::new(SEED, SensorSet::Full).readings(Modality::Radiography, visit);
     let samples: Vec<_> = strips.map(|(sample, _)| sample).collect();
     assert!(samples.len() > 3 && samples.is_sorted_by(|a, b| a < b), "{samples:?}");
-    assert!(!Outfit::Basic.modalities().contains(&Modality::Radiography));
+    assert!(!SensorSet::Basic.modalities().contains(&Modality::Radiography));
 }

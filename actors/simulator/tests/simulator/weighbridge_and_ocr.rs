@@ -9,7 +9,7 @@ use portcullis_simulator::{PortOptions, PortPlan, Sensors, Visit};
 
 const SEED: u64 = 11;
 
-fn port(swapped_permille: u32, threat_permille: [u32; 6]) -> PortPlan {
+fn plan_with_rates(swapped_permille: u32, threat_permille: [u32; 6]) -> PortPlan {
     let mut options = PortOptions::new(TerminalId::new("T").unwrap());
     options.swapped_permille = swapped_permille;
     options.threat_permille = threat_permille;
@@ -26,7 +26,7 @@ fn is_swapped(visit: &Visit) -> bool {
 
 #[test]
 fn ocr_detects_swapped_containers_with_few_false_alarms() {
-    let plan = port(50, [0; 6]);
+    let plan = plan_with_rates(50, [0; 6]);
     let sensors = Sensors::new(SEED);
     let (mut swaps, mut found, mut compliant, mut flagged, mut degraded) = (0, 0, 0, 0, 0);
     for visit in plan.visits() {
@@ -34,7 +34,7 @@ fn ocr_detects_swapped_containers_with_few_false_alarms() {
         // Seals are tested separately.
         recognition.seal = None;
         let result = ocr::interpret(&[recognition], &visit.equipment, &visit.announcement.manifest);
-        let weight = result.weights.of(ThreatFamily::Undeclared);
+        let weight = result.weights.for_family(ThreatFamily::Undeclared);
         let mismatch = has_finding(&result.findings, FindingCode::OcrMismatch);
         if is_swapped(visit) {
             swaps += 1;
@@ -60,20 +60,20 @@ fn ocr_detects_swapped_containers_with_few_false_alarms() {
 
 #[test]
 fn seal_mismatches_are_evidence_of_narcotics() {
-    let plan = port(0, [200, 0, 0, 0, 0, 0]);
+    let plan = plan_with_rates(0, [200, 0, 0, 0, 0, 0]);
     let sensors = Sensors::new(SEED);
     let mean = |drugs: bool| {
         let weights: Vec<f64> = plan
             .visits()
             .iter()
-            .filter(|visit| visit.truth.is_honest() != drugs)
+            .filter(|visit| visit.truth.is_compliant() != drugs)
             .map(|visit| {
                 let result = ocr::interpret(
                     &[sensors.recognition(visit)],
                     &visit.equipment,
                     &visit.announcement.manifest,
                 );
-                f64::from(result.weights.of(ThreatFamily::Narcotics))
+                f64::from(result.weights.for_family(ThreatFamily::Narcotics))
             })
             .collect();
         weights.iter().sum::<f64>() / weights.len() as f64
@@ -85,40 +85,42 @@ fn seal_mismatches_are_evidence_of_narcotics() {
 
 #[test]
 fn compliant_loads_rarely_raise_axle_findings() {
-    let plan = port(0, [0; 6]);
+    let plan = plan_with_rates(0, [0; 6]);
     let sensors = Sensors::new(SEED);
-    let (mut n, mut differ, mut silent, mut uneven, mut over_rating) = (0, 0, 0, 0, 0);
+    let (mut n, mut axle_mismatches, mut dead_axles, mut uneven, mut over_rating) = (0, 0, 0, 0, 0);
     for visit in plan.visits() {
         let result = weighbridge::interpret(&sensors.weighing(visit), &visit.announcement.manifest);
         n += 1;
-        differ += u32::from(has_finding(&result.findings, FindingCode::AxlesDiffer));
-        silent += u32::from(has_finding(&result.findings, FindingCode::AxleSilent));
+        axle_mismatches += u32::from(has_finding(&result.findings, FindingCode::AxlesDiffer));
+        dead_axles += u32::from(has_finding(&result.findings, FindingCode::AxleSilent));
         uneven += u32::from(has_finding(&result.findings, FindingCode::LoadUneven));
         over_rating += u32::from(has_finding(&result.findings, FindingCode::MassOverRating));
     }
-    eprintln!("of {n} compliant: {differ} axles differ, {silent} silent, {uneven} uneven, {over_rating} over rating");
-    assert!(differ <= n / 500, "{differ}");
-    assert!((1..n / 200).contains(&silent), "{silent}");
+    eprintln!(
+        "of {n} compliant: {axle_mismatches} axles differ, {dead_axles} silent, {uneven} uneven, {over_rating} over rating"
+    );
+    assert!(axle_mismatches <= n / 500, "{axle_mismatches}");
+    assert!((1..n / 200).contains(&dead_axles), "{dead_axles}");
     assert!(uneven < n / 25, "{uneven}");
     assert!(over_rating < n / 100, "{over_rating}");
 }
 
 #[test]
 fn heavy_goods_hidden_behind_the_doors_move_the_centre_of_mass() {
-    let mut plan = port(0, [0, 0, 0, 0, 0, 500]);
+    let mut plan = plan_with_rates(0, [0, 0, 0, 0, 0, 500]);
     let sensors = Sensors::new(SEED);
     // Mean evidence that axle loads contribute: the difference between interpreting a weighing with and without them.
     let axle_evidence = |plan: &PortPlan, compliant: bool| {
         let axle_evidence: Vec<f64> = plan
             .visits()
             .iter()
-            .filter(|visit| visit.truth.is_honest() == compliant && !visit.announcement.manifest.empty)
+            .filter(|visit| visit.truth.is_compliant() == compliant && !visit.announcement.manifest.empty)
             .map(|visit| {
                 let mut weighing = sensors.weighing(visit);
                 weighing.vehicle_mass_kg.get_or_insert(14_500);
                 let weight = |weighing: &_| {
                     let result = weighbridge::interpret(weighing, &visit.announcement.manifest);
-                    f64::from(result.weights.of(ThreatFamily::Undeclared))
+                    f64::from(result.weights.for_family(ThreatFamily::Undeclared))
                 };
                 let with_axles = weight(&weighing);
                 weighing.axles_kg.clear();
@@ -130,7 +132,7 @@ fn heavy_goods_hidden_behind_the_doors_move_the_centre_of_mass() {
     let (hidden, compliant) = (axle_evidence(&plan, false), axle_evidence(&plan, true));
     eprintln!("axles add {hidden:.0} with hidden goods, {compliant:.0} without");
     assert!(hidden > compliant + 200.0, "{hidden} {compliant}");
-    plan = port(0, [0; 6]);
+    plan = plan_with_rates(0, [0; 6]);
     // Expect a bias of about 0.1 deciban, because the simulated chassis differ from the interpreter's model.
     assert!(axle_evidence(&plan, true).abs() < 300.0);
 }

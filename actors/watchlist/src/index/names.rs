@@ -12,7 +12,7 @@ use crate::matching::bound::{NameSummary, ScoreBound};
 use crate::matching::max_edits;
 use crate::matching::name::{Name, Span, Word, range_mask};
 use crate::matching::query::Passage;
-use crate::matching::spelling::{self, MIN_ABBREVIATION_LETTERS, Signature, hash};
+use crate::matching::spelling::{self, MIN_ABBREVIATION_LETTERS, WordSignature, hash};
 
 /// The bit width of a name id.
 const NAME_BITS: u32 = 27;
@@ -37,12 +37,12 @@ struct PackedMultimap<const VALUE_BITS: u32> {
 }
 
 impl<const VALUE_BITS: u32> PackedMultimap<VALUE_BITS> {
-    fn slot(key: u64) -> u64 {
+    fn truncated_key(key: u64) -> u64 {
         key.wrapping_mul(OPTIONAL_KEY_SALT) >> VALUE_BITS
     }
 
     fn push(&mut self, key: u64, value: u64) {
-        self.pairs.push(Self::slot(key) << VALUE_BITS | value);
+        self.pairs.push(Self::truncated_key(key) << VALUE_BITS | value);
     }
 
     fn finish(&mut self) {
@@ -58,20 +58,20 @@ impl<const VALUE_BITS: u32> PackedMultimap<VALUE_BITS> {
     }
 
     /// Returns the bucket index, which is monotonic in `truncated_key`. A bucket has 16 pairs on average.
-    fn bucket(&self, slot: u64) -> usize {
-        (((slot << VALUE_BITS >> 32) * (self.pairs.len() as u64 / 16)) >> 32) as usize
+    fn bucket(&self, truncated_key: u64) -> usize {
+        (((truncated_key << VALUE_BITS >> 32) * (self.pairs.len() as u64 / 16)) >> 32) as usize
     }
 
     fn get(&self, key: u64) -> impl Iterator<Item = u64> {
-        let slot = Self::slot(key);
-        let bucket = match self.bucket_offsets.get(self.bucket(slot)..) {
+        let truncated_key = Self::truncated_key(key);
+        let bucket = match self.bucket_offsets.get(self.bucket(truncated_key)..) {
             Some(&[start, end, ..]) => &self.pairs[start as usize..end as usize],
             _ => &[],
         };
-        let start = bucket.partition_point(|pair| pair >> VALUE_BITS < slot);
+        let start = bucket.partition_point(|pair| pair >> VALUE_BITS < truncated_key);
         let pairs = bucket[start..]
             .iter()
-            .take_while(move |pair| *pair >> VALUE_BITS == slot);
+            .take_while(move |pair| *pair >> VALUE_BITS == truncated_key);
         pairs.map(|pair| pair & ((1 << VALUE_BITS) - 1))
     }
 }
@@ -97,7 +97,7 @@ struct Term {
 #[derive(Debug)]
 struct TermGroup {
     /// The signature of the group's first term.
-    signature: Signature,
+    signature: WordSignature,
     flags: TermFlags,
     terms: Range<usize>,
 }
@@ -112,7 +112,7 @@ pub(super) struct NameIndex {
     /// Sorted by first letter.
     groups: Vec<TermGroup>,
     /// The letters of each term, as a bit mask.
-    letters: Vec<u32>,
+    letter_sets: Vec<u32>,
     texts: String,
     /// The packed name id and word position of every occurrence, grouped by term.
     postings: Vec<u32>,
@@ -135,18 +135,18 @@ impl NameIndex {
             let summary = NameSummary::new(&name, kind, weak);
             let personal = summary.may_be_personal();
             index.summaries.push(summary);
-            for span in name.spans.iter().filter(|span| !span.words.is_power_of_two()) {
-                let key = match (span.acronym, span.words & name.required) {
+            for span in name.spans.iter().filter(|span| !span.word_mask.is_power_of_two()) {
+                let key = match (span.acronym, span.word_mask & name.required_mask) {
                     (true, _) => !span.text_hash,
                     (false, 0) => span.text_hash ^ OPTIONAL_KEY_SALT,
                     (false, _) => span.joined_key(personal),
                 };
-                let start = u64::from(name_id << POSITION_BITS | span.words.trailing_zeros());
-                (index.spans).push(key, start << LENGTH_BITS | u64::from(span.words.count_ones()));
+                let start = u64::from(name_id << POSITION_BITS | span.word_mask.trailing_zeros());
+                (index.spans).push(key, start << LENGTH_BITS | u64::from(span.word_mask.count_ones()));
             }
             for (word, position) in name.words.into_iter().zip(0..) {
                 let flags = TermFlags {
-                    required: name.required >> position & 1 == 1,
+                    required: name.required_mask >> position & 1 == 1,
                     shortened: word.shortened,
                     unvowelled: word.unvowelled,
                     personal,
@@ -163,7 +163,7 @@ impl NameIndex {
         occurrences.sort_unstable();
         index.postings.reserve_exact(occurrences.len());
         index.terms.reserve_exact(terms.len());
-        index.letters.reserve_exact(terms.len());
+        index.letter_sets.reserve_exact(terms.len());
         for ((text, flags), term) in terms {
             index.add_term(&text, flags);
             let start = occurrences.partition_point(|(other, _)| *other < term);
@@ -188,9 +188,10 @@ impl NameIndex {
             text_start: self.texts.len() as u32,
             postings_start: self.postings.len() as u32,
         });
-        let (signature, end) = (Signature::of(text), self.terms.len());
+        let (signature, end) = (WordSignature::of(text), self.terms.len());
         let is_same_group = |group: &TermGroup| {
-            (group.signature.first, group.signature.length, group.flags) == (signature.first, signature.length, flags)
+            (group.signature.first_letter, group.signature.length, group.flags)
+                == (signature.first_letter, signature.length, flags)
         };
         match self.groups.last_mut() {
             Some(group) if is_same_group(group) => group.terms.end = end,
@@ -200,7 +201,7 @@ impl NameIndex {
                 terms: end - 1..end,
             }),
         }
-        self.letters.push(signature.letters);
+        self.letter_sets.push(signature.letter_set);
         self.texts.push_str(text);
     }
 
@@ -228,34 +229,35 @@ impl NameIndex {
         let reused = lock_pool().pop();
         let mut covered = reused.unwrap_or_else(|| vec![(0, 0); self.summaries.len()]);
         let bound = ScoreBound::new(passage, threshold);
-        let minor = bound.minor_words();
+        let minor_words = bound.minor_words();
         // Collect terms and span keys, each with the mask of the query words that it may pair with.
         let (mut terms, mut short_forms, mut span_keys) = (Vec::new(), Vec::new(), Vec::new());
         for span in &query.spans {
-            let optional = (span.words & query.required != 0).then_some(span.text_hash ^ OPTIONAL_KEY_SALT);
+            let optional_key =
+                (span.word_mask & query.required_mask != 0).then_some(span.text_hash ^ OPTIONAL_KEY_SALT);
             let found = span
                 .query_keys()
-                .chain(optional)
+                .chain(optional_key)
                 .flat_map(|key| self.terms_by_key.get(key));
-            terms.extend(found.map(|term| (term as usize, span.words)));
-            let acronym = span.words.is_power_of_two().then_some(!span.text_hash);
+            terms.extend(found.map(|term| (term as usize, span.word_mask)));
+            let acronym = span.word_mask.is_power_of_two().then_some(!span.text_hash);
             let [fine, coarse] = [span.sound_hash, span.coarse_key()].map(|key| (!span.acronym).then_some(key));
             span_keys.extend(
-                [fine, coarse, optional, acronym]
+                [fine, coarse, optional_key, acronym]
                     .into_iter()
                     .flatten()
-                    .map(|key| (key, span.words)),
+                    .map(|key| (key, span.word_mask)),
             );
         }
         for (word, position) in query
             .words
             .iter()
             .zip(0..)
-            .filter(|(_, position)| query.required >> position & 1 == 1)
+            .filter(|(_, position)| query.required_mask >> position & 1 == 1)
         {
             // Short forms cannot produce a match on their own, but can in combination with minor words.
             self.for_each_similar_term(word, |term, is_short_form| {
-                match is_short_form && minor & query.required == 0 {
+                match is_short_form && minor_words & query.required_mask == 0 {
                     true => short_forms.push((term, 1_u32 << position)),
                     false => terms.push((term, 1 << position)),
                 }
@@ -263,7 +265,9 @@ impl NameIndex {
         }
         terms.sort_unstable();
         let terms = terms.chunk_by(|a, b| a.0 == b.0);
-        let terms = Vec::from_iter(terms.map(|same| (same[0].0, same.iter().fold(0, |set, (_, words)| set | words))));
+        let terms = Vec::from_iter(
+            terms.map(|same_term| (same_term[0].0, same_term.iter().fold(0, |set, (_, words)| set | words))),
+        );
         let mut touched = Vec::new();
         // The first pass collects candidates. The second only adds minor words and short forms to the masks of those
         // candidates.
@@ -278,7 +282,7 @@ impl NameIndex {
                 }
                 *masks = (masks.0 | words, masks.1 | listed);
             };
-            let belongs_to_pass = |words: u32| is_first_pass == (words & !minor != 0);
+            let belongs_to_pass = |words: u32| is_first_pass == (words & !minor_words != 0);
             for &(key, words) in span_keys.iter().filter(|(_, words)| belongs_to_pass(*words)) {
                 for value in self.spans.get(key) {
                     let (posting, length) = ((value >> LENGTH_BITS) as usize, value as usize % (1 << LENGTH_BITS));
@@ -292,41 +296,43 @@ impl NameIndex {
             }
         }
         touched.retain(|&name| {
-            let (in_query, in_list) = std::mem::take(&mut covered[name]);
-            bound.admits(self.summaries[name], in_query, in_list)
+            let (paired_query, paired_listed) = std::mem::take(&mut covered[name]);
+            bound.is_candidate(self.summaries[name], paired_query, paired_listed)
         });
         lock_pool().push(covered);
         touched
     }
 
     /// Calls `visit(term, is_short_form)` for each required term that is within a few edits of `word`, abbreviates it,
-    /// or is abbreviated by it. A single-letter `word` would match too many terms, so [`ScoreBound::admits`] handles
+    /// or is abbreviated by it. A single-letter `word` would match too many terms, so [`ScoreBound::is_candidate`] handles
     /// that case instead.
     fn for_each_similar_term(&self, word: &Word, mut visit: impl FnMut(usize, bool)) {
         let (text, signature) = (word.text.as_str(), word.signature);
         let [first, rest @ ..] = text.as_bytes() else { return };
-        let edits = |listed: &str| spelling::edits((text, signature), (listed, Signature::of(listed)));
+        let edits = |listed: &str| spelling::edit_distance((text, signature), (listed, WordSignature::of(listed)));
         let mut short_forms = word.short_forms().to_vec();
         short_forms.dedup();
         short_forms.retain(|form| form.len() >= MIN_ABBREVIATION_LETTERS);
         // Compute the letters common to all short forms, and their minimum length.
-        let shortest = short_forms.iter().map(|form| Signature::of(form));
-        let shortest = shortest.fold(signature, |all, form| Signature {
-            letters: all.letters & form.letters,
+        let shortest = short_forms.iter().map(|form| WordSignature::of(form));
+        let shortest = shortest.fold(signature, |all, form| WordSignature {
+            letter_set: all.letter_set & form.letter_set,
             length: all.length.min(form.length),
             ..all
         });
-        let start = self.groups.partition_point(|group| group.signature.first < *first);
+        let start = self
+            .groups
+            .partition_point(|group| group.signature.first_letter < *first);
         let groups = self.groups[start..]
             .iter()
-            .take_while(|group| group.signature.first == *first);
+            .take_while(|group| group.signature.first_letter == *first);
         for group in groups.filter(|group| group.flags.required) {
             let (length, shortened) = (group.signature.length, group.flags.shortened);
-            let terms = self.letters[group.terms.clone()].iter().zip(group.terms.clone());
-            let terms = terms.map(|(&letters, term)| {
+            let terms = self.letter_sets[group.terms.clone()].iter().zip(group.terms.clone());
+            let terms = terms.map(|(&letter_set, term)| {
                 (
-                    Signature {
-                        letters,
+                    WordSignature {
+                        letter_set,
                         ..group.signature
                     },
                     term,

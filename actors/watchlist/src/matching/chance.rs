@@ -18,8 +18,8 @@ const MIN_CHANCE_COST: u8 = 10;
 /// Returns the points to deduct from a chance match. Scores from 70 to 100 become 60 to 67, so they all remain hits at
 /// a threshold of 60.
 pub(super) fn cost(score: u8) -> u8 {
-    let above = score.saturating_sub(DEFAULT_THRESHOLD);
-    (MIN_CHANCE_COST + above - above / 4).min(score)
+    let points_above_threshold = score.saturating_sub(DEFAULT_THRESHOLD);
+    (MIN_CHANCE_COST + points_above_threshold - points_above_threshold / 4).min(score)
 }
 
 /// Returns an explanation if the match is probably due to chance. `embedded` means that the matched words are not
@@ -34,19 +34,23 @@ pub(super) fn reason(
     let has_difference = |kind| comparison.differences.iter().any(|difference| difference.kind == kind);
     let sounds_different = |pair: &Difference| pair.cost > MAX_HOMOPHONE_COST;
     let is_rare_pair = |pair: &&Difference| {
-        query.select(pair.query).any(Word::is_rare) && listed.select(pair.listed).any(Word::is_rare)
+        query.words_in(pair.query_mask).any(Word::is_rare) && listed.words_in(pair.listed_mask).any(Word::is_rare)
     };
     let rare_pairs = || comparison.required_pairs.iter().filter(is_rare_pair);
     let has_extra_word = comparison.differences.iter().any(|difference| {
         matches!(
             difference.kind,
             DifferenceKind::OnlyInQuery | DifferenceKind::OnlyInList
-        ) && (difference.query & query.required | difference.listed & listed.required) != 0
+        ) && (difference.query_mask & query.required_mask | difference.listed_mask & listed.required_mask) != 0
     });
     if rare_pairs().count() > 1 {
         return None;
     }
-    let letters = |pair: &Difference| query.letters(pair.query).min(listed.letters(pair.listed));
+    let letters = |pair: &Difference| {
+        query
+            .letter_count(pair.query_mask)
+            .min(listed.letter_count(pair.listed_mask))
+    };
     let only_common_words = rare_pairs().count() == 0;
     let is_acronym = matches!(&comparison.required_pairs[..], [pair] if letters(pair) <= ACRONYM_MAX_LETTERS);
     let is_weak_evidence = only_common_words || is_acronym;
@@ -54,7 +58,7 @@ pub(super) fn reason(
     if is_weak_evidence
         && (has_extra_word
             || has_difference(DifferenceKind::WeakAlias)
-            || embedded && (has_difference(DifferenceKind::LegalForms) || has_difference(DifferenceKind::Order)))
+            || embedded && (has_difference(DifferenceKind::LegalForms) || has_difference(DifferenceKind::WordOrder)))
     {
         return Some("only common words or a few letters match");
     }
@@ -73,8 +77,8 @@ pub(super) fn reason(
     let is_non_company = matches!(kind, EntryKind::Person | EntryKind::Vessel | EntryKind::Aircraft);
     let adds_legal_form = legal_forms(query).count() > 0 && legal_forms(listed).count() == 0;
     // Matching remaining words support the match, such as the legal forms in "Zarvo LLC" and "OOO Zarko".
-    let other_roles = remaining_roles(query, pair.query);
-    let other_roles_match = !other_roles.is_empty() && other_roles == remaining_roles(listed, pair.listed);
+    let other_roles = remaining_roles(query, pair.query_mask);
+    let other_roles_match = !other_roles.is_empty() && other_roles == remaining_roles(listed, pair.listed_mask);
     let is_different_word = sounds_different(&pair) || is_weak_evidence && pair.kind == DifferenceKind::Transliteration;
     let differs = pair.cost > SINGLE_TYPO_COST
         || is_different_word && !other_roles_match
@@ -88,7 +92,7 @@ pub(super) fn reason(
 
 /// Returns the roles of the words outside the `matched` mask.
 fn remaining_roles(name: &Name, matched: u32) -> Vec<Role> {
-    name.select(!matched).map(|word| word.role).collect()
+    name.words_in(!matched).map(|word| word.role).collect()
 }
 
 fn legal_forms(name: &Name) -> impl Iterator<Item = &str> {

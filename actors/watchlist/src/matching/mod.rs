@@ -21,7 +21,7 @@ use serde::Serialize;
 
 use self::name::{MIN_PATTERN_LETTERS, Name, Role, Span, Word};
 use self::query::{Corroboration, Query};
-use self::spelling::Signature;
+use self::spelling::WordSignature;
 use crate::list::{EntryKind, MAX_NAME_CHARS};
 
 /// The version of the scoring rules, incremented by any change that can alter a score. Record it with every hit.
@@ -74,8 +74,8 @@ enum DifferenceKind {
     OtherWords,
     Numbers,
     LegalForms,
-    Order,
-    LittleEvidence,
+    WordOrder,
+    WeakEvidence,
     WeakAlias,
 }
 
@@ -83,8 +83,8 @@ enum DifferenceKind {
 #[derive(Debug, Clone, Copy)]
 struct Difference {
     kind: DifferenceKind,
-    query: u32,
-    listed: u32,
+    query_mask: u32,
+    listed_mask: u32,
     cost: u32,
 }
 
@@ -103,20 +103,24 @@ fn is_personal(kind: EntryKind, query_is_business: bool, listed_is_business: boo
     }
 }
 
-fn compare(query: &Name, listed: &Name, kind: EntryKind, weak: bool) -> Option<Comparison> {
-    let personal = is_personal(kind, query.business_words() != 0, listed.business_words() != 0);
+fn compare(query: &Name, listed: &Name, kind: EntryKind, is_weak_alias: bool) -> Option<Comparison> {
+    let personal = is_personal(kind, query.business_mask() != 0, listed.business_mask() != 0);
     let pairs = pair_words(query, listed, personal);
-    let (in_query, in_list) = pairs
+    let (paired_query, paired_listed) = pairs
         .iter()
-        .fold((0, 0), |(a, b), pair| (a | pair.query, b | pair.listed));
-    let is_required = |pair: &&Difference| pair.query & query.required != 0 && pair.listed & listed.required != 0;
+        .fold((0, 0), |(a, b), pair| (a | pair.query_mask, b | pair.listed_mask));
+    let is_required =
+        |pair: &&Difference| pair.query_mask & query.required_mask != 0 && pair.listed_mask & listed.required_mask != 0;
     let required_pairs = Vec::from_iter(pairs.iter().filter(is_required).copied());
-    let truncated_tail = truncated_words(query, listed, in_query, in_list);
-    let (in_query, in_list) = truncated_tail.map_or((in_query, in_list), |end| {
-        (in_query | query.last_word_mask(), in_list | end)
+    let truncated_tail = truncated_words(query, listed, paired_query, paired_listed);
+    let (paired_query, paired_listed) = truncated_tail.map_or((paired_query, paired_listed), |tail_mask| {
+        (paired_query | query.last_word_mask(), paired_listed | tail_mask)
     });
-    let (only_declared, only_listed) = (query.required & !in_query, listed.required & !in_list);
-    let conflict = only_declared != 0 && only_listed != 0;
+    let (unpaired_query, unpaired_listed) = (
+        query.required_mask & !paired_query,
+        listed.required_mask & !paired_listed,
+    );
+    let conflict = unpaired_query != 0 && unpaired_listed != 0;
     let has_rare_words = || may_be_company(kind) && share_two_rare_words(query, listed, &required_pairs);
     let only_short_forms = (required_pairs.iter())
         .all(|pair| matches!(pair.kind, DifferenceKind::Shortened | DifferenceKind::Abbreviated));
@@ -127,35 +131,41 @@ fn compare(query: &Name, listed: &Name, kind: EntryKind, weak: bool) -> Option<C
     let mut differences = pairs;
     differences.retain(|pair| pair.kind != DifferenceKind::Same);
     if truncated_tail.is_some() {
-        differences
-            .retain(|pair| pair.query != query.last_word_mask() || !last_word_is_prefix(query, listed, pair.listed));
+        differences.retain(|pair| {
+            pair.query_mask != query.last_word_mask() || !last_word_is_prefix(query, listed, pair.listed_mask)
+        });
     }
     let mut add = |kind, query, listed, cost| {
         differences.push(Difference {
             kind,
-            query,
-            listed,
+            query_mask: query,
+            listed_mask: listed,
             cost,
         })
     };
-    if let Some(end) = truncated_tail {
-        add(DifferenceKind::Truncated, 0, end, TRUNCATION_COST);
+    if let Some(tail_mask) = truncated_tail {
+        add(DifferenceKind::Truncated, 0, tail_mask, TRUNCATION_COST);
     }
-    let extra = query.select(only_declared).chain(listed.select(only_listed));
+    let extra = query.words_in(unpaired_query).chain(listed.words_in(unpaired_listed));
     let extra_cost: u32 = extra
         .map(|word| extra_word_cost(word.role, personal, required_pairs.len()))
         .sum();
     let other_words_cost =
-        OTHER_WORDS_MIN_COST + 2 * (only_declared.count_ones() + only_listed.count_ones()).saturating_sub(2);
+        OTHER_WORDS_MIN_COST + 2 * (unpaired_query.count_ones() + unpaired_listed.count_ones()).saturating_sub(2);
     if conflict || other_words_cost < extra_cost && has_rare_words() {
-        add(DifferenceKind::OtherWords, only_declared, only_listed, other_words_cost);
-    } else if only_declared != 0 {
-        add(DifferenceKind::OnlyInQuery, only_declared, 0, extra_cost);
-    } else if only_listed != 0 {
-        add(DifferenceKind::OnlyInList, 0, only_listed, extra_cost);
+        add(
+            DifferenceKind::OtherWords,
+            unpaired_query,
+            unpaired_listed,
+            other_words_cost,
+        );
+    } else if unpaired_query != 0 {
+        add(DifferenceKind::OnlyInQuery, unpaired_query, 0, extra_cost);
+    } else if unpaired_listed != 0 {
+        add(DifferenceKind::OnlyInList, 0, unpaired_listed, extra_cost);
     }
     let unpaired = |predicate: fn(Role) -> bool| {
-        [(query, in_query), (listed, in_list)].map(|(name, paired)| name.role_mask(predicate) & !paired)
+        [(query, paired_query), (listed, paired_listed)].map(|(name, paired)| name.role_mask(predicate) & !paired)
     };
     let numbers = unpaired(|role| role == Role::Number);
     match numbers {
@@ -181,8 +191,8 @@ fn compare(query: &Name, listed: &Name, kind: EntryKind, weak: bool) -> Option<C
         [0, b] => add(DifferenceKind::OnlyInList, 0, b, 1),
         [a, b] => add(DifferenceKind::Spelling, a, b, 2),
     }
-    if !required_pairs.is_sorted_by_key(|pair| pair.listed) {
-        add(DifferenceKind::Order, 0, 0, if personal { 1 } else { 5 });
+    if !required_pairs.is_sorted_by_key(|pair| pair.listed_mask) {
+        add(DifferenceKind::WordOrder, 0, 0, if personal { 1 } else { 5 });
     }
     let inexact = extra_cost > 0
         || truncated_tail.is_some()
@@ -190,14 +200,14 @@ fn compare(query: &Name, listed: &Name, kind: EntryKind, weak: bool) -> Option<C
         || required_pairs
             .iter()
             .any(|pair| !matches!(pair.kind, DifferenceKind::Same | DifferenceKind::Spacing));
-    let cost = evidence_cost(
+    let cost = weak_evidence_cost(
         shared_letters(query, listed, &required_pairs),
         extra_cost > 0 || truncated_tail.is_some(),
     );
     if inexact && cost > 0 {
-        add(DifferenceKind::LittleEvidence, 0, 0, cost);
+        add(DifferenceKind::WeakEvidence, 0, 0, cost);
     }
-    if weak {
+    if is_weak_alias {
         add(DifferenceKind::WeakAlias, 0, 0, WEAK_ALIAS_COST);
     }
     let total_cost: u32 = differences.iter().map(|difference| difference.cost).sum();
@@ -224,34 +234,35 @@ fn share_two_rare_words(query: &Name, listed: &Name, pairs: &[Difference]) -> bo
         !matches!(
             pair.kind,
             DifferenceKind::Shortened | DifferenceKind::Abbreviated | DifferenceKind::Acronym
-        ) && query.select(pair.query).any(|word| is_rare(&word))
+        ) && query.words_in(pair.query_mask).any(|word| is_rare(&word))
     });
-    let (in_query, in_list) = rare_pairs.fold((0_u32, 0), |(a, b), pair| (a | pair.query, b | pair.listed));
-    let mut leading = query.words.iter().skip(1).take(in_query.trailing_zeros() as usize);
-    listed.select(in_list).filter(is_rare).count() >= 2 && !leading.any(|word| word.after_break)
+    let (paired_query, paired_listed) =
+        rare_pairs.fold((0_u32, 0), |(a, b), pair| (a | pair.query_mask, b | pair.listed_mask));
+    let mut leading = query.words.iter().skip(1).take(paired_query.trailing_zeros() as usize);
+    listed.words_in(paired_listed).filter(is_rare).count() >= 2 && !leading.any(|word| word.after_break)
 }
 
 /// If the query looks like the listed name truncated to a field width, returns the mask of the listed words that were
 /// cut off.
-fn truncated_words(query: &Name, listed: &Name, in_query: u32, in_list: u32) -> Option<u32> {
-    if !query.may_be_truncated || query.required & !in_query & !query.last_word_mask() != 0 {
+fn truncated_words(query: &Name, listed: &Name, paired_query: u32, paired_listed: u32) -> Option<u32> {
+    if !query.may_be_truncated || query.required_mask & !paired_query & !query.last_word_mask() != 0 {
         return None;
     }
-    let tail = name::range_mask((u32::BITS - in_list.leading_zeros()) as usize, listed.words.len());
-    let continues = match in_query & query.last_word_mask() {
+    let tail = name::range_mask((u32::BITS - paired_listed.leading_zeros()) as usize, listed.words.len());
+    let continues = match paired_query & query.last_word_mask() {
         0 => last_word_is_prefix(query, listed, tail),
-        paired => paired & query.required != 0,
+        paired => paired & query.required_mask != 0,
     };
-    let has_unpaired_required = tail & listed.required != 0 || query.required & !in_query != 0;
+    let has_unpaired_required = tail & listed.required_mask != 0 || query.required_mask & !paired_query != 0;
     (continues && has_unpaired_required).then_some(tail)
 }
 
 /// Returns whether the last word of the query is a prefix of any listed word in `mask`.
 fn last_word_is_prefix(query: &Name, listed: &Name, mask: u32) -> bool {
-    let mut last = query.select(query.last_word_mask());
+    let mut last = query.words_in(query.last_word_mask());
     last.any(|last| {
         listed
-            .select(mask)
+            .words_in(mask)
             .any(|word| word.original().starts_with(last.original()))
     })
 }
@@ -282,7 +293,7 @@ fn extra_word_cost(role: Role, personal: bool, pairs: usize) -> u32 {
 /// most two.
 fn shared_letters(query: &Name, listed: &Name, pairs: &[Difference]) -> usize {
     let shared = pairs.iter().map(|pair| {
-        let letters = query.weight(pair.query).min(listed.weight(pair.listed));
+        let letters = query.weight(pair.query_mask).min(listed.weight(pair.listed_mask));
         match (pair.kind, letters) {
             (DifferenceKind::Abbreviated, 5..) => 2,
             (DifferenceKind::Abbreviated, _) => 1,
@@ -293,7 +304,7 @@ fn shared_letters(query: &Name, listed: &Name, pairs: &[Difference]) -> usize {
 }
 
 /// Returns the additional cost of an inexact match that is based on few distinctive letters.
-fn evidence_cost(letters: usize, has_extra_words: bool) -> u32 {
+fn weak_evidence_cost(letters: usize, has_extra_words: bool) -> u32 {
     match (letters, has_extra_words) {
         (0..=3, _) => 28,
         (4, _) | (5..=6, true) => 22,
@@ -309,14 +320,14 @@ fn pair_words(query: &Name, listed: &Name, personal: bool) -> Vec<Difference> {
     let mut add = |query, listed, relation: Option<(DifferenceKind, u32)>| {
         candidates.extend(relation.map(|(kind, cost)| Difference {
             kind,
-            query,
-            listed,
+            query_mask: query,
+            listed_mask: listed,
             cost,
         }));
     };
     for a in &query.spans {
         for b in &listed.spans {
-            add(a.words, b.words, match_spans(a, b, personal));
+            add(a.word_mask, b.word_mask, match_spans(a, b, personal));
         }
     }
     for (i, a) in query.words.iter().enumerate() {
@@ -326,20 +337,30 @@ fn pair_words(query: &Name, listed: &Name, personal: bool) -> Vec<Difference> {
     }
     // Particles and legal forms pair only if equal; `compare` assigns a cost to the unpaired ones.
     candidates.retain(|pair| {
-        let required = [pair.query & query.required != 0, pair.listed & listed.required != 0];
+        let required = [
+            pair.query_mask & query.required_mask != 0,
+            pair.listed_mask & listed.required_mask != 0,
+        ];
         pair.cost <= 2 || required == [true, true]
     });
-    candidates.sort_by_key(|pair| (pair.cost, pair.query.count_ones(), pair.query, pair.listed));
-    let (mut in_query, mut in_list) = (0, 0);
+    candidates.sort_by_key(|pair| {
+        (
+            pair.cost,
+            pair.query_mask.count_ones(),
+            pair.query_mask,
+            pair.listed_mask,
+        )
+    });
+    let (mut paired_query, mut paired_listed) = (0, 0);
     candidates.retain(|pair| {
-        let free = pair.query & in_query == 0 && pair.listed & in_list == 0;
+        let free = pair.query_mask & paired_query == 0 && pair.listed_mask & paired_listed == 0;
         if free {
-            in_query |= pair.query;
-            in_list |= pair.listed;
+            paired_query |= pair.query_mask;
+            paired_listed |= pair.listed_mask;
         }
         free
     });
-    candidates.sort_by_key(|pair| pair.query);
+    candidates.sort_by_key(|pair| pair.query_mask);
     candidates
 }
 
@@ -347,28 +368,28 @@ fn pair_words(query: &Name, listed: &Name, personal: bool) -> Vec<Difference> {
 fn match_spans(a: &Span, b: &Span, personal: bool) -> Option<(DifferenceKind, u32)> {
     let same_consonants =
         a.unvowelled != b.unvowelled && a.consonant_hash.is_some() && a.consonant_hash == b.consonant_hash;
-    if a.pattern_hash != b.pattern_hash && !same_consonants {
+    if a.vowel_pattern_hash != b.vowel_pattern_hash && !same_consonants {
         return None;
     }
-    let single = [a, b].map(|span| span.words.is_power_of_two());
-    let letters = a.letters.min(b.letters);
+    let is_single_word = [a, b].map(|span| span.word_mask.is_power_of_two());
+    let letters = a.letter_count.min(b.letter_count);
     if a.acronym || b.acronym {
-        return (a.text_hash == b.text_hash && single.contains(&true))
+        return (a.text_hash == b.text_hash && is_single_word.contains(&true))
             .then_some((DifferenceKind::Acronym, if personal { 14 } else { 20 }));
     }
-    let joined = u32::from(single != [true, true]);
+    let joined = u32::from(is_single_word != [true, true]);
     if a.text_hash == b.text_hash {
         Some(if joined == 0 {
             (DifferenceKind::Same, 0)
         } else {
             (DifferenceKind::Spacing, 2)
         })
-    } else if !single.contains(&true) || letters < 2 {
+    } else if !is_single_word.contains(&true) || letters < 2 {
         None
     } else if a.sound_hash == b.sound_hash {
         Some((DifferenceKind::Transliteration, 5 + 2 * joined))
     } else if same_consonants {
-        let plausible = joined == 0 || personal && a.letters.max(b.letters) >= 9;
+        let plausible = joined == 0 || personal && a.letter_count.max(b.letter_count) >= 9;
         plausible.then_some((DifferenceKind::Transliteration, 10 + 3 * joined))
     } else {
         // Only the vowels differ. Short joined words would match by chance.
@@ -378,10 +399,10 @@ fn match_spans(a: &Span, b: &Span, personal: bool) -> Option<(DifferenceKind, u3
 }
 
 /// Returns the maximum edit distance at which words with these lengths and first letters can match.
-pub(crate) fn max_edits(a: Signature, b: Signature, personal: bool) -> Option<u32> {
+pub(crate) fn max_edits(a: WordSignature, b: WordSignature, personal: bool) -> Option<u32> {
     let gap = u32::from(a.length.abs_diff(b.length));
     let letters = usize::from(a.length.min(b.length));
-    (gap..=a.tolerance(b)).rfind(|edits| misspelling_cost(*edits, letters, personal).is_some())
+    (gap..=a.edit_tolerance(b)).rfind(|edits| misspelling_cost(*edits, letters, personal).is_some())
 }
 
 fn misspelling_cost(edits: u32, letters: usize, personal: bool) -> Option<u32> {
@@ -400,7 +421,7 @@ fn match_words(a: &Word, b: &Word, personal: bool) -> Option<(DifferenceKind, u3
         return None;
     }
     let letters = a.text.len().min(b.text.len());
-    let edits = spelling::edits((&a.text, a.signature), (&b.text, b.signature));
+    let edits = spelling::edit_distance((&a.text, a.signature), (&b.text, b.signature));
     let misspelt = edits.and_then(|edits| misspelling_cost(edits, letters, personal));
     let shortened = (a.is_shortened_form_of(b) || b.is_shortened_form_of(a)).then_some(match (letters, personal) {
         (3.., _) => 10,
@@ -411,9 +432,9 @@ fn match_words(a: &Word, b: &Word, personal: bool) -> Option<(DifferenceKind, u3
     let is_abbreviated = a.abbreviates(b) && !(personal && b.is_rare());
     let abbreviated = is_abbreviated.then(|| if b.is_rare() { 12 } else { 8 });
     // An abbreviation that omits vowels can also match as a typo. Charge the lower abbreviation cost in that case.
-    let cheaper = abbreviated.filter(|_| edits == Some(2) || b.role == Role::Generic);
+    let abbreviation_cost = abbreviated.filter(|_| edits == Some(2) || b.role == Role::Generic);
     misspelt
-        .map(|cost| (DifferenceKind::Spelling, cheaper.unwrap_or(cost)))
+        .map(|cost| (DifferenceKind::Spelling, abbreviation_cost.unwrap_or(cost)))
         .or(shortened.map(|cost| (DifferenceKind::Shortened, cost)))
         .or(abbreviated.map(|cost| (DifferenceKind::Abbreviated, cost)))
 }
@@ -428,11 +449,14 @@ impl Comparison {
             0 => "none".to_owned(),
             _ => format!(
                 "\"{}\"",
-                Vec::from_iter(name.select(set).map(|word| word.text.as_str())).join(" ")
+                Vec::from_iter(name.words_in(set).map(|word| word.text.as_str())).join(" ")
             ),
         };
         let parts = self.differences.iter().map(|difference| {
-            let (a, b) = (words(query, difference.query), words(listed, difference.listed));
+            let (a, b) = (
+                words(query, difference.query_mask),
+                words(listed, difference.listed_mask),
+            );
             let text = match difference.kind {
                 DifferenceKind::Same | DifferenceKind::Spacing => format!("{a} is {b} with different spacing"),
                 DifferenceKind::Transliteration => format!("{a} sounds like {b}"),
@@ -447,8 +471,8 @@ impl Comparison {
                 DifferenceKind::OtherWords => format!("two rare words agree; other words {a}, listed {b}"),
                 DifferenceKind::Numbers => format!("number {a}, listed {b}"),
                 DifferenceKind::LegalForms => format!("legal form {a}, listed {b}"),
-                DifferenceKind::Order => "different word order".to_owned(),
-                DifferenceKind::LittleEvidence => "the shared part is short or generic".to_owned(),
+                DifferenceKind::WordOrder => "different word order".to_owned(),
+                DifferenceKind::WeakEvidence => "the shared part is short or generic".to_owned(),
                 DifferenceKind::WeakAlias => "the list marks this alias as weak".to_owned(),
             };
             format!("{text} (-{})", difference.cost)

@@ -2,8 +2,8 @@
 
 use std::ops::Bound::{Included, Unbounded};
 
-use super::scripts::with_latin_forms;
-use super::spelling::{PhoneticHashes, Signature, abbreviates, hash, is_vowel};
+use super::scripts::latinize_legal_forms;
+use super::spelling::{PhoneticHashes, WordSignature, abbreviates, hash, is_vowel};
 use super::vocabulary::{CONTACT_MARKERS, VOCABULARY};
 
 /// Words beyond this limit are ignored, because a set of words is a `u32` bit mask.
@@ -34,7 +34,7 @@ pub(crate) struct Word {
     pub(crate) text: String,
     /// The original spelling, if `text` is a normalised synonym or number.
     original: Option<String>,
-    pub(crate) signature: Signature,
+    pub(crate) signature: WordSignature,
     pub(super) role: Role,
     /// The word is an initial, is followed by a full stop, or may be truncated to a field width.
     pub(crate) shortened: bool,
@@ -43,7 +43,7 @@ pub(crate) struct Word {
     /// The word follows a comma, a line break or similar punctuation.
     pub(super) after_break: bool,
     /// The word is part of a marker: a phrase that introduces another party, such as "c/o".
-    pub(super) marker: bool,
+    pub(super) is_party_marker: bool,
 }
 
 impl Word {
@@ -56,7 +56,7 @@ impl Word {
     }
 
     pub(super) fn introduces_contact(&self) -> bool {
-        self.marker && CONTACT_MARKERS.contains(&self.text.as_str())
+        self.is_party_marker && CONTACT_MARKERS.contains(&self.text.as_str())
     }
 
     /// Returns the number of letters that count as evidence. A non-distinctive word counts as one letter.
@@ -86,7 +86,7 @@ impl Word {
 
     /// Returns whether this word may abbreviate `listed`, even without a full stop.
     pub(super) fn abbreviates(&self, listed: &Self) -> bool {
-        if self.signature.first != listed.signature.first || self.text == listed.text {
+        if self.signature.first_letter != listed.signature.first_letter || self.text == listed.text {
             return false;
         }
         let [text, original, singular] = self.short_forms();
@@ -104,11 +104,11 @@ impl Word {
 /// A word, or consecutive words joined into one, with the hashes used for matching.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct Span {
-    pub(crate) words: u32,
-    pub(super) letters: usize,
+    pub(crate) word_mask: u32,
+    pub(super) letter_count: usize,
     pub(crate) text_hash: u64,
     pub(crate) sound_hash: u64,
-    pub(super) pattern_hash: u64,
+    pub(super) vowel_pattern_hash: u64,
     pub(super) consonant_hash: Option<u64>,
     pub(super) unvowelled: bool,
     /// The span consists of the first letters of its words.
@@ -116,14 +116,14 @@ pub(crate) struct Span {
 }
 
 impl Span {
-    pub(crate) fn new(words: u32, text: &str, unvowelled: bool, acronym: bool) -> Self {
+    pub(crate) fn new(word_mask: u32, text: &str, unvowelled: bool, acronym: bool) -> Self {
         let sounds = PhoneticHashes::of(text);
         Self {
-            words,
-            letters: text.len(),
+            word_mask,
+            letter_count: text.len(),
             text_hash: hash(text.bytes()),
-            sound_hash: sounds.all,
-            pattern_hash: sounds.pattern,
+            sound_hash: sounds.all_sounds,
+            vowel_pattern_hash: sounds.vowel_pattern,
             consonant_hash: sounds.consonants.filter(|_| !acronym),
             unvowelled,
             acronym,
@@ -133,17 +133,17 @@ impl Span {
     /// Returns the vowel pattern hash, or `None` for acronyms and short words, because thousands of those share a
     /// pattern.
     fn pattern_key(&self) -> Option<u64> {
-        (!self.acronym && self.letters >= MIN_PATTERN_LETTERS).then_some(self.pattern_hash)
+        (!self.acronym && self.letter_count >= MIN_PATTERN_LETTERS).then_some(self.vowel_pattern_hash)
     }
 
     /// Returns a key shared by all spans that match this span without edits, acronyms excepted.
     pub(crate) fn coarse_key(&self) -> u64 {
-        self.consonant_hash.unwrap_or(self.pattern_hash)
+        self.consonant_hash.unwrap_or(self.vowel_pattern_hash)
     }
 
     /// Returns the single index key of a listed multi-word span. Only personal names can match with different vowels.
     pub(crate) fn joined_key(&self, personal: bool) -> u64 {
-        match personal && (self.consonant_hash.is_some() || self.letters >= 2 * MIN_PATTERN_LETTERS) {
+        match personal && (self.consonant_hash.is_some() || self.letter_count >= 2 * MIN_PATTERN_LETTERS) {
             true => self.coarse_key(),
             false => self.sound_hash,
         }
@@ -166,7 +166,7 @@ impl Span {
     /// Returns the keys to look up for a query span. Short multi-word spans do not match by vowel pattern.
     pub(crate) fn query_keys(&self) -> impl Iterator<Item = u64> + use<> {
         let consonants = self.consonant_hash.map(|key| if self.unvowelled { key } else { !key });
-        let is_long = self.words.is_power_of_two() || self.letters >= 2 * MIN_PATTERN_LETTERS;
+        let is_long = self.word_mask.is_power_of_two() || self.letter_count >= 2 * MIN_PATTERN_LETTERS;
         [
             Some(self.sound_hash),
             self.pattern_key().filter(|_| is_long),
@@ -183,7 +183,7 @@ pub(crate) struct Name {
     pub(crate) words: Vec<Word>,
     pub(crate) spans: Vec<Span>,
     /// The mask of the distinctive and generic words. A match normally pairs all required words of at least one name.
-    pub(crate) required: u32,
+    pub(crate) required_mask: u32,
     /// The text fills a fixed-width field, so it may have been truncated in or after its last word.
     pub(super) may_be_truncated: bool,
 }
@@ -202,7 +202,7 @@ impl Name {
             words.iter_mut().for_each(|word| word.role = Role::Distinctive);
         }
         Self {
-            required: mask_where(&words, is_required),
+            required_mask: mask_where(&words, is_required),
             spans: build_spans(&words),
             words,
             may_be_truncated,
@@ -212,30 +212,30 @@ impl Name {
     /// Returns the consecutive words in `mask` as a separate name.
     pub(super) fn part(&self, mask: u32) -> Self {
         let start = mask.trailing_zeros();
-        let spans = self.spans.iter().filter(|span| span.words & !mask == 0);
+        let spans = self.spans.iter().filter(|span| span.word_mask & !mask == 0);
         let shifted = |span: &Span| Span {
-            words: span.words >> start,
+            word_mask: span.word_mask >> start,
             ..*span
         };
         Self {
-            words: self.select(mask).cloned().collect(),
+            words: self.words_in(mask).cloned().collect(),
             spans: spans.map(shifted).collect(),
-            required: (self.required & mask) >> start,
+            required_mask: (self.required_mask & mask) >> start,
             may_be_truncated: self.may_be_truncated && mask & self.last_word_mask() != 0,
         }
     }
 
-    pub(super) fn letters(&self, mask: u32) -> usize {
-        self.select(mask).map(|word| word.text.len()).sum()
+    pub(super) fn letter_count(&self, mask: u32) -> usize {
+        self.words_in(mask).map(|word| word.text.len()).sum()
     }
 
     /// Returns the total evidence weight of the words in `mask`, in letters.
     pub(super) fn weight(&self, mask: u32) -> usize {
-        self.select(mask).map(Word::weight).sum()
+        self.words_in(mask).map(Word::weight).sum()
     }
 
     /// Returns the mask of the words that suggest a company.
-    pub(super) fn business_words(&self) -> u32 {
+    pub(super) fn business_mask(&self) -> u32 {
         self.role_mask(|role| matches!(role, Role::Generic | Role::LegalForm(_)))
     }
 
@@ -248,7 +248,7 @@ impl Name {
     }
 
     /// Iterates over the words in `mask`, in order.
-    pub(super) fn select(&self, mask: u32) -> impl Iterator<Item = &Word> + Clone {
+    pub(super) fn words_in(&self, mask: u32) -> impl Iterator<Item = &Word> + Clone {
         self.words
             .iter()
             .enumerate()
@@ -271,7 +271,7 @@ pub(crate) fn range_mask(start: usize, end: usize) -> u32 {
 pub(super) fn parse_words(text: &str) -> (Vec<Word>, bool) {
     let length = text.chars().count();
     let may_be_truncated = FIELD_WIDTHS.iter().any(|width| (width - 1..=*width).contains(&length));
-    let mut words = classify(&tokenize(&with_latin_forms(text)), may_be_truncated);
+    let mut words = classify(&tokenize(&latinize_legal_forms(text)), may_be_truncated);
     if let Some(last) = words.last_mut() {
         last.shortened |= may_be_truncated;
     }
@@ -298,13 +298,13 @@ pub(crate) fn is_only_legal_form(text: &str) -> bool {
 }
 
 /// Returns whether `text` has no rare word and no legal form.
-pub(crate) fn is_commonplace(text: &str) -> bool {
+pub(crate) fn has_only_common_words(text: &str) -> bool {
     let (words, _) = parse_words(text);
     !words.iter().any(|word| word.is_rare() || word.is_legal_form())
 }
 
-pub(crate) fn is_business(text: &str) -> bool {
-    Name::parse(text).business_words() != 0
+pub(crate) fn has_business_words(text: &str) -> bool {
+    Name::parse(text).business_mask() != 0
 }
 
 fn build_spans(words: &[Word]) -> Vec<Span> {
@@ -342,10 +342,10 @@ fn build_spans(words: &[Word]) -> Vec<Span> {
 
 struct Token {
     text: String,
-    dotted: bool,
+    ends_with_dot: bool,
     unvowelled: bool,
     after_break: bool,
-    marker: bool,
+    is_party_marker: bool,
 }
 
 /// Transliterates to ASCII and splits at spaces and punctuation.
@@ -355,53 +355,53 @@ fn tokenize(name: &str) -> Vec<Token> {
     for chunk in name.split_inclusive(char::is_whitespace) {
         let unvowelled = chunk.contains(|c| matches!(c, '\u{590}'..='\u{6ff}'));
         let ascii = transliterate(chunk);
-        let (mut after_letter, mut slashed) = (false, false);
+        let (mut after_letter, mut after_slash) = (false, false);
         for piece in ascii.split_inclusive(|c: char| !c.is_ascii_alphanumeric()) {
-            let dotted = piece.ends_with('.');
-            let text = restore_letters(piece.trim_end_matches(|c: char| !c.is_ascii_alphanumeric()));
+            let ends_with_dot = piece.ends_with('.');
+            let text = replace_lookalike_digits(piece.trim_end_matches(|c: char| !c.is_ascii_alphanumeric()));
             let is_letter = matches!(text.as_slice(), [b'a'..=b'z']);
             match tokens.last_mut() {
                 // "S.A.R.L." and "M/V" are single words.
                 Some(last) if after_letter && is_letter => {
                     last.text.extend(text.iter().copied().map(char::from));
-                    last.dotted = false;
-                    last.marker = slashed && VOCABULARY.is_slashed_marker(&last.text);
+                    last.ends_with_dot = false;
+                    last.is_party_marker = after_slash && VOCABULARY.is_slashed_marker(&last.text);
                     after_break = false;
                 }
                 _ => tokens.extend(
                     text.chunk_by(|a, b| a.is_ascii_digit() == b.is_ascii_digit())
                         .map(|part| Token {
                             text: part.iter().copied().map(char::from).collect(),
-                            dotted,
+                            ends_with_dot,
                             unvowelled,
                             after_break: std::mem::take(&mut after_break),
-                            marker: false,
+                            is_party_marker: false,
                         }),
                 ),
             }
-            slashed = piece.ends_with('/');
-            after_letter = is_letter && (dotted || slashed);
+            after_slash = piece.ends_with('/');
+            after_letter = is_letter && (ends_with_dot || after_slash);
             after_break |= piece == "-" || piece.ends_with([',', ';', ':', '/', '(', ')', '|', '\n', '\r', '\t']);
         }
     }
-    mark_phrases(&mut tokens);
+    flag_party_markers(&mut tokens);
     tokens
 }
 
-fn mark_phrases(tokens: &mut [Token]) {
+fn flag_party_markers(tokens: &mut [Token]) {
     let mut joined = String::new();
     for start in 0..tokens.len() {
         joined.clear();
         for end in start..tokens.len().min(start + MAX_PHRASE_WORDS) {
             joined.push_str(&tokens[end].text);
             match VOCABULARY
-                .markers
+                .party_markers
                 .range::<str, _>((Included(&*joined), Unbounded))
                 .next()
             {
-                Some(marker) if *marker == joined => {
-                    tokens[start..=end].iter_mut().for_each(|token| token.marker = true)
-                }
+                Some(marker) if *marker == joined => tokens[start..=end]
+                    .iter_mut()
+                    .for_each(|token| token.is_party_marker = true),
                 Some(marker) if marker.starts_with(&joined) => {}
                 _ => break,
             }
@@ -437,7 +437,7 @@ fn transliterate(chunk: &str) -> String {
 }
 
 /// Replaces a digit between two letters with the letter that it resembles.
-fn restore_letters(word: &str) -> Vec<u8> {
+fn replace_lookalike_digits(word: &str) -> Vec<u8> {
     let mut letters = word.as_bytes().to_vec();
     for (position, window) in word.as_bytes().windows(3).enumerate() {
         if let [b'a'..=b'z', digit @ (b'0' | b'1' | b'3' | b'4' | b'5'), b'a'..=b'z'] = window
@@ -463,11 +463,11 @@ fn classify(tokens: &[Token], may_be_truncated: bool) -> Vec<Word> {
         (taken, rest) = rest.split_at(count);
         let original = String::from_iter(taken.iter().map(|token| token.text.as_str()));
         words.push(Word {
-            signature: Signature::of(&text),
-            shortened: text.len() == 1 || token.dotted,
+            signature: WordSignature::of(&text),
+            shortened: text.len() == 1 || token.ends_with_dot,
             unvowelled: token.unvowelled,
             after_break: token.after_break,
-            marker: token.marker,
+            is_party_marker: token.is_party_marker,
             original: (original != text).then_some(original),
             text,
             role,
@@ -480,7 +480,7 @@ fn classify_plain_word(count: usize, text: &str) -> (usize, String, Role) {
     let text = VOCABULARY.synonyms.get(text).copied().unwrap_or(text);
     let role = if VOCABULARY.particles.contains(text) {
         Role::Particle
-    } else if VOCABULARY.generic.contains(text) {
+    } else if VOCABULARY.generic_words.contains(text) {
         Role::Generic
     } else {
         Role::Distinctive
@@ -513,11 +513,11 @@ fn parse_legal_form(tokens: &[Token]) -> Option<(usize, String, Role)> {
     let mut joined = String::new();
     let (mut exact, mut misspelt) = (None, None);
     for (token, count) in tokens.iter().take(MAX_PHRASE_WORDS).zip(1..) {
-        if token.marker && count > 1 {
+        if token.is_party_marker && count > 1 {
             break;
         }
         joined.push_str(&token.text);
-        if let Some(group) = VOCABULARY.legal_form(&joined) {
+        if let Some(group) = VOCABULARY.legal_form_group(&joined) {
             // Two initials at the start of a name, as in "A. S. Petrov", are not a legal form.
             if count == 1 || joined.len() > 2 || tokens.len() == count {
                 (exact, misspelt) = (Some((count, joined.clone(), Role::LegalForm(group))), None);
@@ -547,7 +547,8 @@ fn parse_number(tokens: &[Token], position: usize) -> Option<(usize, String, Rol
         return Some((1, digits.unwrap_or("0").to_owned(), Role::Number));
     }
     // "I", "V" and "X" are initials unless they end the name.
-    let ends_name = position > 0 && !first.dotted && (tokens.len() == 1 || parse_legal_form(&tokens[1..]).is_some());
+    let ends_name =
+        position > 0 && !first.ends_with_dot && (tokens.len() == 1 || parse_legal_form(&tokens[1..]).is_some());
     let number: u32 = value(first).filter(|_| first.text.len() > 1 || ends_name)?;
     let is_tens = first.text.ends_with("ty");
     Some(

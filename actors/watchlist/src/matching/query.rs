@@ -69,7 +69,7 @@ impl Query {
         &self,
         listed: &Name,
         kind: EntryKind,
-        weak: bool,
+        is_weak_alias: bool,
         threshold: u8,
         corroboration: &dyn Fn() -> Corroboration,
     ) -> Option<NameMatch> {
@@ -83,8 +83,9 @@ impl Query {
             let delimited = parts
                 .iter()
                 .copied()
-                .filter(|(mask, cost)| *cost == 0 || mask & pairable & name.required != 0);
-            let embedded = pairable_runs(name, pairable).filter(|mask| name.letters(*mask) >= MIN_EMBEDDED_LETTERS[2]);
+                .filter(|(mask, cost)| *cost == 0 || mask & pairable & name.required_mask != 0);
+            let embedded =
+                pairable_runs(name, pairable).filter(|mask| name.letter_count(*mask) >= MIN_EMBEDDED_LETTERS[2]);
             for (mask, cost) in delimited.chain(embedded.map(|mask| (mask, EMBEDDED_COST))) {
                 let min_score = best.as_ref().map_or(threshold.max(1), |best| best.score + 1);
                 if 100 - cost < min_score {
@@ -94,7 +95,7 @@ impl Query {
                     0 => Cow::Borrowed(name),
                     _ => Cow::Owned(name.part(mask)),
                 };
-                let Some(comparison) = compare(&part, listed, kind, weak) else {
+                let Some(comparison) = compare(&part, listed, kind, is_weak_alias) else {
                     continue;
                 };
                 let mut score = comparison.score.saturating_sub(cost);
@@ -109,8 +110,8 @@ impl Query {
                 }
                 let lacks_end_delimiter = mask & 1 == 1
                     && name
-                        .select(mask << 1 & !mask)
-                        .any(|next| !next.after_break && !next.marker);
+                        .words_in(mask << 1 & !mask)
+                        .any(|next| !next.after_break && !next.is_party_marker);
                 if let Some(chance_reason) = chance::reason(
                     &part,
                     listed,
@@ -145,18 +146,19 @@ fn delimited_parts(name: &Name, is_first_passage: bool) -> Vec<(u32, u8)> {
     let mut parts = Vec::from_iter((is_first_passage && whole != 0).then_some((whole, 0)));
     let may_start_name = |position: &usize| match position {
         0 => is_first_passage,
-        _ => words[position - 1].marker,
+        _ => words[position - 1].is_party_marker,
     };
     for start in (0..words.len()).filter(may_start_name) {
         for end in start + 1..=words.len() {
             let may_end_name = words.get(end).is_none_or(|next| {
-                let rest = name.required & !range_mask(0, end);
+                let rest = name.required_mask & !range_mask(0, end);
                 let is_separate = next.after_break || next.role == Role::Number && words[end - 1].text.len() > 1;
-                let address = is_separate && rest.count_ones() >= 2;
-                next.marker || !next.is_legal_form() && (address || words[end - 1].is_legal_form() && rest != 0)
+                let may_start_address = is_separate && rest.count_ones() >= 2;
+                next.is_party_marker
+                    || !next.is_legal_form() && (may_start_address || words[end - 1].is_legal_form() && rest != 0)
             });
             let mask = range_mask(start, end);
-            if may_end_name && mask != whole && !words[end - 1].marker && mask & name.required != 0 {
+            if may_end_name && mask != whole && !words[end - 1].is_party_marker && mask & name.required_mask != 0 {
                 parts.push((mask, DELIMITED_COST));
             }
         }
@@ -166,9 +168,9 @@ fn delimited_parts(name: &Name, is_first_passage: bool) -> Vec<(u32, u8)> {
 
 /// Returns whether `mask` selects a single required word, without a legal form, after a phrase such as "attn".
 fn is_single_word_contact(name: &Name, mask: u32) -> bool {
-    (mask & name.required).is_power_of_two()
-        && name.select(mask >> 1 & !mask).any(Word::introduces_contact)
-        && !name.select(mask).any(Word::is_legal_form)
+    (mask & name.required_mask).is_power_of_two()
+        && name.words_in(mask >> 1 & !mask).any(Word::introduces_contact)
+        && !name.words_in(mask).any(Word::is_legal_form)
 }
 
 /// Returns the mask of the words in `name` that may pair with a listed word.
@@ -176,12 +178,13 @@ fn pairable_words(name: &Name, listed: &Name) -> u32 {
     let mut pairable = 0;
     for a in &name.spans {
         if !a.acronym && listed.spans.iter().any(|b| match_spans(a, b, true).is_some()) {
-            pairable |= a.words;
+            pairable |= a.word_mask;
         }
     }
     for (a, position) in name.words.iter().zip(0..) {
         let may_pair = |b: &Word| match_words(a, b, true).is_some() || a.abbreviates(b);
-        if (name.required & !pairable) >> position & 1 == 1 && listed.select(listed.required).any(may_pair) {
+        if (name.required_mask & !pairable) >> position & 1 == 1 && listed.words_in(listed.required_mask).any(may_pair)
+        {
             pairable |= 1 << position;
         }
     }
@@ -193,20 +196,23 @@ fn pairable_words(name: &Name, listed: &Name) -> u32 {
 fn pairable_runs(name: &Name, pairable: u32) -> impl Iterator<Item = u32> {
     let count = name.words.len();
     let gaps =
-        (0..=count).filter(move |position| *position == count || (name.required & !pairable) >> position & 1 == 1);
+        (0..=count).filter(move |position| *position == count || (name.required_mask & !pairable) >> position & 1 == 1);
     let mut start = 0;
     gaps.filter_map(move |gap| {
         let run = range_mask(std::mem::replace(&mut start, gap + 1), gap) & pairable;
         let ends = (run.trailing_zeros(), u32::BITS - run.leading_zeros());
-        (run & name.required != 0).then(|| range_mask(ends.0 as usize, ends.1 as usize))
+        (run & name.required_mask != 0).then(|| range_mask(ends.0 as usize, ends.1 as usize))
     })
 }
 
 /// Returns whether `part` covers the whole listed name and is too distinctive to appear by chance.
 fn is_distinctive_match(part: &Name, listed: &Name, comparison: &Comparison) -> bool {
-    let paired = comparison.required_pairs.iter().fold(0, |set, pair| set | pair.listed);
+    let paired = comparison
+        .required_pairs
+        .iter()
+        .fold(0, |set, pair| set | pair.listed_mask);
     let has_legal_form = |name: &Name| name.words.iter().any(|word| word.is_legal_form());
     let words = comparison.required_pairs.len() + usize::from(has_legal_form(part) && has_legal_form(listed));
     let min_letters = MIN_EMBEDDED_LETTERS[words.clamp(1, 3) - 1];
-    listed.required & !paired == 0 && shared_letters(part, listed, &comparison.required_pairs) >= min_letters
+    listed.required_mask & !paired == 0 && shared_letters(part, listed, &comparison.required_pairs) >= min_letters
 }

@@ -44,7 +44,7 @@ static FORMS_BY_FIRST_CHAR: LazyLock<HashMap<char, Vec<(&str, &str)>>> = LazyLoc
 });
 
 /// Replaces each known non-Latin legal form in `text` with its Latin equivalent.
-pub(super) fn with_latin_forms(text: &str) -> Cow<'_, str> {
+pub(super) fn latinize_legal_forms(text: &str) -> Cow<'_, str> {
     if text.is_ascii() {
         return Cow::Borrowed(text);
     }

@@ -29,16 +29,17 @@ fn next_sound(letters: &[u8]) -> (usize, &[u8]) {
 
 /// The phonetic hashes of a word. They are equal for its common romanisations, such as "Youssef" and "Jusef".
 pub(super) struct PhoneticHashes {
-    pub(super) all: u64,
+    pub(super) all_sounds: u64,
     /// The hash with every run of vowels replaced by one placeholder.
-    pub(super) pattern: u64,
+    pub(super) vowel_pattern: u64,
     /// The hash of the consonants alone, if there are at least three.
     pub(super) consonants: Option<u64>,
 }
 
 impl PhoneticHashes {
     pub(super) fn of(word: &str) -> Self {
-        let (mut all, mut pattern, mut consonants) = (FNV_OFFSET_BASIS, FNV_OFFSET_BASIS, FNV_OFFSET_BASIS);
+        let (mut all_sounds, mut vowel_pattern, mut consonants) =
+            (FNV_OFFSET_BASIS, FNV_OFFSET_BASIS, FNV_OFFSET_BASIS);
         let (mut rest, mut last, mut count) = (word.as_bytes(), 0, 0);
         while !rest.is_empty() {
             let (length, letters) = next_sound(rest);
@@ -46,11 +47,11 @@ impl PhoneticHashes {
                 if letter == last && !letter.is_ascii_digit() {
                     continue;
                 }
-                all = mix(all, letter);
+                all_sounds = mix(all_sounds, letter);
                 if !is_vowel(letter) {
-                    pattern = mix(pattern, letter);
+                    vowel_pattern = mix(vowel_pattern, letter);
                 } else if !is_vowel(last) {
-                    pattern = mix(pattern, b'*');
+                    vowel_pattern = mix(vowel_pattern, b'*');
                 }
                 if !is_vowel(letter) && letter != b'v' {
                     (consonants, count) = (mix(consonants, letter), count + 1);
@@ -60,8 +61,8 @@ impl PhoneticHashes {
             rest = &rest[length..];
         }
         Self {
-            all,
-            pattern,
+            all_sounds,
+            vowel_pattern,
             consonants: (count >= 3).then_some(consonants),
         }
     }
@@ -86,26 +87,26 @@ pub(crate) fn hash(bytes: impl IntoIterator<Item = u8>) -> u64 {
 
 /// The letter set, length and first letter of a word, used to rule out most word pairs cheaply.
 #[derive(Debug, Clone, Copy)]
-pub(crate) struct Signature {
-    pub(crate) letters: u32,
+pub(crate) struct WordSignature {
+    pub(crate) letter_set: u32,
     pub(crate) length: u16,
-    pub(crate) first: u8,
+    pub(crate) first_letter: u8,
 }
 
-impl Signature {
+impl WordSignature {
     pub(crate) fn of(word: &str) -> Self {
         Self {
-            letters: word.bytes().fold(0, |set, letter| set | 1 << (letter % 32)),
+            letter_set: word.bytes().fold(0, |set, letter| set | 1 << (letter % 32)),
             length: u16::try_from(word.len()).unwrap_or(u16::MAX),
-            first: word.bytes().next().unwrap_or_default(),
+            first_letter: word.bytes().next().unwrap_or_default(),
         }
     }
 
     /// Returns the maximum edit distance allowed between the two words.
-    pub(super) fn tolerance(self, other: Self) -> u32 {
+    pub(super) fn edit_tolerance(self, other: Self) -> u32 {
         match self.length.min(other.length) {
             0..=2 | 65.. => 0,
-            6.. if self.first == other.first => 2,
+            6.. if self.first_letter == other.first_letter => 2,
             _ => 1,
         }
     }
@@ -116,7 +117,7 @@ impl Signature {
         // Each letter unique to `a` costs one edit, in addition to the insertions that make `a` as long as `b`.
         let excess = |a: Self, b: Self| {
             let remaining_edits = max_edits.saturating_sub(b.length.saturating_sub(a.length).into());
-            let unique_letters = a.letters & !b.letters;
+            let unique_letters = a.letter_set & !b.letter_set;
             let unique_letters = unique_letters & unique_letters.wrapping_sub(u32::from(remaining_edits > 0));
             unique_letters & unique_letters.wrapping_sub(u32::from(remaining_edits > 1))
         };
@@ -126,22 +127,22 @@ impl Signature {
     /// Returns `false` if this word cannot be an abbreviation of `other`.
     #[inline]
     pub(crate) fn may_abbreviate(self, other: Self) -> bool {
-        (self.letters & !other.letters == 0) & (self.length <= other.length)
+        (self.letter_set & !other.letter_set == 0) & (self.length <= other.length)
     }
 }
 
 /// Returns the number of insertions, deletions, substitutions and transpositions between two words, or `None` if it
 /// exceeds their tolerance.
-pub(crate) fn edits(a: (&str, Signature), b: (&str, Signature)) -> Option<u32> {
-    let tolerance = a.1.tolerance(b.1);
+pub(crate) fn edit_distance(a: (&str, WordSignature), b: (&str, WordSignature)) -> Option<u32> {
+    let tolerance = a.1.edit_tolerance(b.1);
     if tolerance == 0 || !a.1.may_be_close(b.1, tolerance) {
         return None;
     }
-    distance(a.0.as_bytes(), b.0.as_bytes(), tolerance)
+    osa_distance(a.0.as_bytes(), b.0.as_bytes(), tolerance)
 }
 
 /// Returns the optimal string alignment distance, if it is at most `max_edits`.
-fn distance(mut a: &[u8], mut b: &[u8], max_edits: u32) -> Option<u32> {
+fn osa_distance(mut a: &[u8], mut b: &[u8], max_edits: u32) -> Option<u32> {
     while let ([x, rest_a @ ..], [y, rest_b @ ..]) = (a, b)
         && x == y
     {
@@ -156,7 +157,7 @@ fn distance(mut a: &[u8], mut b: &[u8], max_edits: u32) -> Option<u32> {
     let swapped = a.len() > 1 && b.len() > 1 && a[0] == b[1] && a[1] == b[0];
     for (i, j) in [(1, 1), (1, 0), (0, 1), (2, 2)] {
         if (i < 2 || swapped)
-            && let Some(rest) = distance(&a[i..], &b[j..], max_edits)
+            && let Some(rest) = osa_distance(&a[i..], &b[j..], max_edits)
         {
             best = Some(best.unwrap_or(u32::MAX).min(rest + 1));
         }

@@ -38,7 +38,7 @@ const SHORTENED_FORMS: [&str; 5] = [
 ];
 
 /// Phrases that introduce another party, without spaces.
-const MARKERS: &str = "totheorderof toorderof toorder orderof byorderof untoorderof careof incareof onbehalfof \
+const PARTY_MARKERS: &str = "totheorderof toorderof toorder orderof byorderof untoorderof careof incareof onbehalfof \
     forandonbehalfof foraccountof fortheaccountof asagentfor asagentsfor asagentof asagentsof agentfor agentsfor \
     infavourof infavorof tradingas doingbusinessas dba aka fka formerly attn attention notify alsonotify consignee \
     consignedto shipper obo";
@@ -52,7 +52,7 @@ const PARTICLES: &str = "the of and for und et de del della di da do dos du des 
     ad ud bin ben ibn bint mr mrs ms dr prof sir haji hajji jr sr mv mt messrs";
 
 /// Business and geographic words that do not identify a company on their own.
-const GENERIC: &str = "group holding international trading trade industry industrial enterprise service technology system \
+const GENERIC_WORDS: &str = "group holding international trading trade industry industrial enterprise service technology system \
     solution global general national import export shipping logistics marine maritime transport manufacturing \
     engineering electronic electric electrical investment development management commercial business product equipment \
     communication network bank capital finance financial energy oil gas petroleum chemical construction consulting partner \
@@ -62,7 +62,7 @@ const GENERIC: &str = "group holding international trading trade industry indust
     germany deutschland france italia russia iran schweiz canada australia singapore taiwan hk dubai";
 
 /// Everyday words and places that many unrelated companies have in their names, in the singular.
-const COMMON: &str = "\
+const COMMON_WORDS: &str = "\
     access active advance aero aerospace agency agro air alliance alpha analytical apex apollo application applied arctic \
     art atlantic atlas audio aurora auto automotive aviation best beta bio black blue bridge bright broadcast building \
     cable carbon care cargo central century challenge champion city classic cloud code coast compass component computing \
@@ -128,10 +128,10 @@ const LONG_FORM_MIN_LETTERS: usize = 12;
 pub(super) struct Vocabulary {
     legal_forms: HashMap<&'static str, u8>,
     long_forms: Vec<(&'static str, u8)>,
-    pub(super) markers: BTreeSet<&'static str>,
+    pub(super) party_markers: BTreeSet<&'static str>,
     pub(super) particles: HashSet<&'static str>,
-    pub(super) generic: HashSet<&'static str>,
-    common: HashSet<&'static str>,
+    pub(super) generic_words: HashSet<&'static str>,
+    common_words: HashSet<&'static str>,
     pub(super) synonyms: HashMap<&'static str, &'static str>,
     pub(super) numbers: HashMap<&'static str, u32>,
 }
@@ -146,10 +146,10 @@ pub(super) static VOCABULARY: LazyLock<Vocabulary> = LazyLock::new(|| {
             .filter(|(form, _)| form.len() >= LONG_FORM_MIN_LETTERS)
             .collect(),
         legal_forms: forms.collect(),
-        markers: MARKERS.split_whitespace().collect(),
+        party_markers: PARTY_MARKERS.split_whitespace().collect(),
         particles: PARTICLES.split_whitespace().collect(),
-        generic: GENERIC.split_whitespace().collect(),
-        common: COMMON.split_whitespace().collect(),
+        generic_words: GENERIC_WORDS.split_whitespace().collect(),
+        common_words: COMMON_WORDS.split_whitespace().collect(),
         synonyms: synonyms
             .flat_map(|(word, others)| others.split(' ').map(move |other| (other, word)))
             .collect(),
@@ -162,10 +162,10 @@ pub(super) static VOCABULARY: LazyLock<Vocabulary> = LazyLock::new(|| {
 
 impl Vocabulary {
     pub(super) fn is_common(&self, word: &str) -> bool {
-        self.common.contains(word)
+        self.common_words.contains(word)
             || word
                 .strip_suffix('s')
-                .is_some_and(|singular| self.common.contains(singular))
+                .is_some_and(|singular| self.common_words.contains(singular))
     }
 
     /// Returns the index in `NATIONAL_FORMS` of a country-specific legal form.
@@ -176,7 +176,7 @@ impl Vocabulary {
     }
 
     /// Returns the legal form's group, as an index into `LEGAL_FORMS`.
-    pub(super) fn legal_form(&self, text: &str) -> Option<u8> {
+    pub(super) fn legal_form_group(&self, text: &str) -> Option<u8> {
         self.legal_forms.get(text).copied()
     }
 
@@ -184,7 +184,7 @@ impl Vocabulary {
     pub(super) fn shortened_legal_form(&self, word: &str) -> Option<u8> {
         let mut forms = SHORTENED_FORMS.iter();
         let lacks_vowels = |form: &str| word.len() >= 5 && omits_vowels(word.as_bytes(), form.as_bytes());
-        self.legal_form(forms.find(|form| word.len() >= 4 && form.starts_with(word) || lacks_vowels(form))?)
+        self.legal_form_group(forms.find(|form| word.len() >= 4 && form.starts_with(word) || lacks_vowels(form))?)
     }
 
     /// Returns the group of the first long legal form that starts with `text`.

@@ -2,7 +2,7 @@
 
 use crate::list::{Entry, EntryKind};
 use crate::matching::name::{
-    ends_with_legal_form, has_legal_form, is_business, is_commonplace, is_distinctive, is_only_legal_form,
+    ends_with_legal_form, has_business_words, has_legal_form, has_only_common_words, is_distinctive, is_only_legal_form,
 };
 
 /// Phrases that separate two names, in lower case. A phrase must precede any shorter phrase that would also match.
@@ -78,7 +78,7 @@ pub(super) fn add_split_names(entry: &mut Entry, cell: &str, weak: bool, commas:
             let is_name_part = words == 1 && (entry.kind == EntryKind::Person || name.ends_with('.'));
             entry.add_name(
                 name,
-                weak || *is_doubtful || is_name_part || words <= 2 && is_commonplace(name),
+                weak || *is_doubtful || is_name_part || words <= 2 && has_only_common_words(name),
             );
         }
     }
@@ -88,7 +88,8 @@ pub(super) fn add_split_names(entry: &mut Entry, cell: &str, weak: bool, commas:
 /// Returns whether `text` is a personal name with the surname first, such as "Tolvane, Mirko".
 pub(super) fn is_surname_first(text: &str) -> bool {
     let is_surname = |name: &str| !name.trim().contains(' ');
-    (text.split_once(',')).is_some_and(|(first, rest)| is_surname(first) && !rest.contains(',') && !is_business(rest))
+    (text.split_once(','))
+        .is_some_and(|(first, rest)| is_surname(first) && !rest.contains(',') && !has_business_words(rest))
 }
 
 fn collect_names(text: &str, commas: CommaMode, depth: usize, names: &mut Vec<(String, bool)>) {
@@ -98,7 +99,7 @@ fn collect_names(text: &str, commas: CommaMode, depth: usize, names: &mut Vec<(S
         let is_list = items.len() > 1;
         for item in items.into_iter().map(trim_separators) {
             let may_be_place =
-                is_list && (commas == CommaMode::Unknown && !has_legal_form(item) || is_commonplace(item));
+                is_list && (commas == CommaMode::Unknown && !has_legal_form(item) || has_only_common_words(item));
             names.push((item.to_owned(), may_be_place));
             if depth < MAX_DEPTH && item.contains(OPENING_BRACKETS) {
                 collect_brackets(item, depth, names);
@@ -259,12 +260,14 @@ fn strip_prefix_ignore_case<'t>(text: &'t str, prefix: &str) -> Option<&'t str> 
 }
 
 fn strip_connector(bracket: &str) -> Option<&str> {
-    let other = || {
+    let after_bracket_connector = || {
         BRACKET_CONNECTORS
             .iter()
             .find_map(|word| strip_prefix_ignore_case(bracket, word))
     };
-    connector_len(bracket).map(|length| &bracket[length..]).or_else(other)
+    connector_len(bracket)
+        .map(|length| &bracket[length..])
+        .or_else(after_bracket_connector)
 }
 
 fn split_at_connectors(text: &str) -> Vec<&str> {

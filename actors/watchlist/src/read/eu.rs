@@ -44,13 +44,15 @@ fn xml_entry(element: &Element<'_>) -> Entry {
                 let whole = Some(value("wholeName")).filter(|name| !name.is_empty());
                 entry.add_name(whole.unwrap_or(&parts), value("strong") == "false");
             }
-            "identification" => identifiers::add(&mut entry, value("identificationTypeCode"), value("number")),
+            "identification" => {
+                identifiers::add_from_field(&mut entry, value("identificationTypeCode"), value("number"))
+            }
             "address" => {
                 entry.add_address(["street", "poBox", "zipCode", "city", "region"].map(value));
                 entry.add_country(value("countryDescription"));
             }
             "citizenship" => entry.add_country(value("countryDescription")),
-            "remark" => identifiers::add_imo_numbers(&mut entry, child.trimmed()),
+            "remark" => identifiers::add_imo_numbers(&mut entry, child.trimmed_text()),
             _ => {}
         }
     }
@@ -95,7 +97,7 @@ pub(super) fn read_csv(table: &Table<'_>) -> Result<ParsedList, ListError> {
     .map(column);
     let countries = ["addresscountrydescription", "citizenshipcountrydescription"].map(column);
     let (mut entries, mut positions, mut published) = (Vec::new(), BTreeMap::new(), None);
-    for row in table.full_rows() {
+    for row in table.full_width_rows() {
         let row = row?;
         let id = [reference, logical_id]
             .into_iter()
@@ -122,7 +124,7 @@ pub(super) fn read_csv(table: &Table<'_>) -> Result<ParsedList, ListError> {
             row.get(strong).eq_ignore_ascii_case("false"),
         );
         entry.add_programme(row.get(programme));
-        identifiers::add(entry, row.get(number_type), row.get(number));
+        identifiers::add_from_field(entry, row.get(number_type), row.get(number));
         identifiers::add_imo_numbers(entry, row.get(remark));
     }
     Ok(ParsedList::new(Format::EuCsv, published, entries))

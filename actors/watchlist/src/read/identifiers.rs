@@ -48,7 +48,7 @@ pub(super) fn is_non_identifier_label(label: &str) -> bool {
 }
 
 /// Adds every identifier in the field `value` to `entry`.
-pub(super) fn add(entry: &mut Entry, label: &str, value: &str) {
+pub(super) fn add_from_field(entry: &mut Entry, label: &str, value: &str) {
     let kind = match value.trim_start().starts_with("IMO") {
         true => IdentifierKind::Imo,
         false => kind_of(label).unwrap_or(IdentifierKind::Other),

@@ -26,7 +26,8 @@ use self::table::Table;
 use self::unread::UnreadContent;
 use crate::error::{FileError, ListError};
 use crate::list::{
-    Entry, Format, ListedName, MAX_ENTRIES, MAX_FILE_BYTES, MAX_NAME_CHARS, MAY_BE_TRUNCATED, Watchlist, single_line,
+    Entry, Format, ListedName, MAX_ENTRIES, MAX_FILE_BYTES, MAX_NAME_CHARS, TRUNCATION_WARNING_SUFFIX, Watchlist,
+    single_line,
 };
 
 /// OFAC's `sdn.xml` of May 2024 has 21 MB and 579,000 elements.
@@ -182,7 +183,7 @@ fn read_files(files: &[(&str, &[u8])], origin: FileOrigin) -> Result<Vec<(String
 
 fn parse(bytes: &[u8], origin: FileOrigin, warnings: &mut Vec<String>) -> Result<FileContent, ListError> {
     check_limit(bytes.len(), MAX_FILE_BYTES, "bytes")?;
-    let file_type = file_type::name_of(bytes);
+    let file_type = file_type::detect(bytes);
     if bytes.starts_with(b"PK\x03\x04") {
         return plain::read_workbook(&workbook::read_sheets(bytes, warnings)?, warnings).map(FileContent::list);
     }
@@ -199,7 +200,7 @@ fn parse(bytes: &[u8], origin: FileOrigin, warnings: &mut Vec<String>) -> Result
 }
 
 pub(crate) fn is_xml(bytes: &[u8]) -> bool {
-    let content = bytes.iter().skip(DetectedEncoding::of(bytes).mark);
+    let content = bytes.iter().skip(DetectedEncoding::detect(bytes).mark);
     content.copied().find(|byte| *byte != 0 && !byte.is_ascii_whitespace()) == Some(b'<')
 }
 
@@ -267,7 +268,7 @@ fn parse_csv(bytes: &[u8], origin: FileOrigin, warnings: &mut Vec<String>) -> Re
     record_unknown_columns(&mut parsed.unread, &table, columns);
     if !text.ends_with(['\n', '\r']) {
         warnings.push(format!(
-            "the last line has no line break, so the file {MAY_BE_TRUNCATED}"
+            "the last line has no line break, so the file {TRUNCATION_WARNING_SUFFIX}"
         ));
     }
     Ok(FileContent::list(parsed))
@@ -296,7 +297,7 @@ fn record_unknown_columns(unread: &mut UnreadContent, table: &Table<'_>, columns
 /// Other legacy encodings are rejected: a wrong guess would garble names and silently lose hits.
 pub(crate) fn decode<'b>(bytes: &'b [u8], warnings: &mut Vec<String>) -> Result<std::borrow::Cow<'b, str>, ListError> {
     text_file::decode(bytes).or_else(|error| {
-        let looks_like_windows_1252 = DetectedEncoding::of(bytes)
+        let looks_like_windows_1252 = DetectedEncoding::detect(bytes)
             == (DetectedEncoding {
                 form: UnicodeForm::Utf8,
                 mark: 0,
@@ -412,7 +413,7 @@ fn validate(entry: &mut Entry) -> Result<(), ListError> {
         .retain(|identifier| seen.insert(identifier.value.clone()));
     let mut seen = BTreeSet::new();
     entry.programmes.retain(|programme| seen.insert(programme.clone()));
-    entry.shrink();
+    entry.shrink_to_fit();
     Ok(())
 }
 

@@ -7,7 +7,7 @@ use portcullis_documents::xml::Element;
 use super::table::{self, Row};
 use super::{DateOrder, FileContent, ParsedList, check_limit, identifiers, iso_date, quoted};
 use crate::error::ListError;
-use crate::list::{Entry, EntryKind, Format, MAX_ENTRIES, MAY_BE_TRUNCATED, Watchlist};
+use crate::list::{Entry, EntryKind, Format, MAX_ENTRIES, TRUNCATION_WARNING_SUFFIX, Watchlist};
 
 const MAIN_COLUMNS: usize = 12;
 const ALIAS_COLUMNS: usize = 5;
@@ -48,7 +48,7 @@ pub(super) fn read_csv(text: &str, warnings: &mut Vec<String>) -> Result<Option<
     };
     let content = if is_number(first.get(1)) && matches!(first.get(2), "aka" | "fka" | "nka") {
         let mut aliases = Vec::new();
-        for row in table::with_width(rows(), ALIAS_COLUMNS) {
+        for row in table::require_width(rows(), ALIAS_COLUMNS) {
             let row = row?;
             aliases.push(Alias {
                 entry_id: row.get(0).to_owned(),
@@ -64,7 +64,7 @@ pub(super) fn read_csv(text: &str, warnings: &mut Vec<String>) -> Result<Option<
         });
     } else if first.cells.len() == MAIN_COLUMNS || first.cells.iter().any(|cell| cell.trim() == NULL) {
         let mut entries = Vec::new();
-        for row in table::with_width(rows(), MAIN_COLUMNS) {
+        for row in table::require_width(rows(), MAIN_COLUMNS) {
             entries.push(csv_entry(&row?)?);
             check_limit(entries.len(), MAX_ENTRIES, "entries")?;
         }
@@ -80,7 +80,7 @@ pub(super) fn read_csv(text: &str, warnings: &mut Vec<String>) -> Result<Option<
             ));
         }
         warnings.push(format!(
-            "OFAC's end-of-file marker (byte 0x1A) is missing, so the file {MAY_BE_TRUNCATED}"
+            "OFAC's end-of-file marker (byte 0x1A) is missing, so the file {TRUNCATION_WARNING_SUFFIX}"
         ));
     }
     Ok(Some(content))
@@ -101,7 +101,7 @@ fn csv_entry(row: &Row) -> Result<Entry, ListError> {
     for programme in cell(row, 3).split(['[', ']']) {
         entry.add_programme(programme);
     }
-    identifiers::add(&mut entry, "call sign", cell(row, 5));
+    identifiers::add_from_field(&mut entry, "call sign", cell(row, 5));
     entry.add_country(cell(row, 9));
     let remarks = cell(row, 11);
     for remark in remarks.strip_suffix('.').unwrap_or(remarks).split("; ") {
@@ -136,7 +136,7 @@ fn add_remark(entry: &mut Entry, remark: &str) {
     let label = label.join(" ");
     if identifiers::kind_of(&label).is_some() {
         let value = rest.iter().copied().take_while(|word| has_digit(word) || is_code(word));
-        identifiers::add(entry, &label, &Vec::from_iter(value).join(" "));
+        identifiers::add_from_field(entry, &label, &Vec::from_iter(value).join(" "));
     }
 }
 
@@ -163,7 +163,7 @@ pub(super) fn merge_aliases(list: &mut Watchlist, aliases: &[Alias]) {
     list.warnings.retain(|warning| warning != MISSING_ALIASES_WARNING);
     if orphans > 0 {
         list.warnings.push(format!(
-            "aliases without an entry: {orphans}; the main file is of another date than the alias file, or {MAY_BE_TRUNCATED}"
+            "aliases without an entry: {orphans}; the main file is of another date than the alias file, or {TRUNCATION_WARNING_SUFFIX}"
         ));
     }
 }
@@ -171,8 +171,8 @@ pub(super) fn merge_aliases(list: &mut Watchlist, aliases: &[Alias]) {
 pub(super) fn read_xml(root: &Element<'_>) -> Result<ParsedList, ListError> {
     let entries: Vec<Entry> = root.children("sdnEntry").map(xml_entry).collect();
     // The misspelling is OFAC's.
-    let information = |name| root.text_at(&["publshInformation", name]);
-    let declared = information("Record_Count").and_then(|count| count.parse::<usize>().ok());
+    let publish_info = |name| root.text_at(&["publshInformation", name]);
+    let declared = publish_info("Record_Count").and_then(|count| count.parse::<usize>().ok());
     if let Some(declared) = declared.filter(|declared| *declared > entries.len()) {
         return Err(ListError::Truncated(format!(
             "it declares {declared} entries and contains {}",
@@ -181,7 +181,7 @@ pub(super) fn read_xml(root: &Element<'_>) -> Result<ParsedList, ListError> {
     }
     Ok(ParsedList::new(
         Format::OfacXml,
-        information("Publish_Date").and_then(|date| iso_date(date, DateOrder::MonthFirst)),
+        publish_info("Publish_Date").and_then(|date| iso_date(date, DateOrder::MonthFirst)),
         entries,
     ))
 }
@@ -201,10 +201,10 @@ fn xml_entry(element: &Element<'_>) -> Entry {
     let kind = EntryKind::from_label(child_text(element, "sdnType")).unwrap_or(EntryKind::Party);
     let mut entry = Entry::new(child_text(element, "uid"), kind);
     entry.add_name(&name(element), false);
-    for item in element.all() {
+    for item in element.self_and_descendants() {
         match item.name {
             "aka" => entry.add_name(&name(item), child_text(item, "category") == "weak"),
-            "program" => entry.add_programme(item.trimmed()),
+            "program" => entry.add_programme(item.trimmed_text()),
             "address" => {
                 let parts = [
                     "address1",
@@ -216,10 +216,10 @@ fn xml_entry(element: &Element<'_>) -> Entry {
                 ];
                 entry.add_address(parts.map(|part| child_text(item, part)));
             }
-            "country" | "vesselFlag" => entry.add_country(item.trimmed()),
-            "callSign" => identifiers::add(&mut entry, "call sign", item.trimmed()),
+            "country" | "vesselFlag" => entry.add_country(item.trimmed_text()),
+            "callSign" => identifiers::add_from_field(&mut entry, "call sign", item.trimmed_text()),
             "id" if !identifiers::is_non_identifier_label(child_text(item, "idType")) => {
-                identifiers::add(&mut entry, child_text(item, "idType"), child_text(item, "idNumber"));
+                identifiers::add_from_field(&mut entry, child_text(item, "idType"), child_text(item, "idNumber"));
             }
             _ => {}
         }

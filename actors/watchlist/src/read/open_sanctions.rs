@@ -31,7 +31,7 @@ pub(super) fn read(table: &Table<'_>) -> Result<ParsedList, ListError> {
     .map(|name| table.header.position(&[name]));
     let [addresses, countries] = ["addresses", "countries"].map(|name| table.header.position(&[name]));
     let (mut entries, mut published) = (Vec::new(), None);
-    for row in table.full_rows() {
+    for row in table.full_width_rows() {
         let row = row?;
         let mut entry = Entry::new(
             row.get(id),
@@ -42,7 +42,7 @@ pub(super) fn read(table: &Table<'_>) -> Result<ParsedList, ListError> {
             entry.add_name(&alias, false);
         }
         for number in split_values(row.get(numbers)) {
-            identifiers::add(&mut entry, "", &number);
+            identifiers::add_from_field(&mut entry, "", &number);
         }
         split_values(row.get(addresses))
             .iter()
@@ -55,7 +55,7 @@ pub(super) fn read(table: &Table<'_>) -> Result<ParsedList, ListError> {
             entry.add_programme(&programme);
         }
         published = published.max(iso_date(row.get(last_seen), DateOrder::DayFirst));
-        entry.shrink();
+        entry.shrink_to_fit();
         entries.push(entry);
         check_limit(entries.len(), MAX_ENTRIES, "entries")?;
     }

@@ -145,7 +145,7 @@ pub(super) fn read_csv(table: &Table<'_>, warnings: &mut Vec<String>) -> Result<
     let known = Vec::from_iter(columns.iter().map(Option::is_some));
     let (mut entries, mut unread) = (Vec::new(), UnreadContent::default());
     table
-        .rows_above()
+        .rows_above_header()
         .for_each(|row| record_title_row(&mut unread, "", &row));
     let (mut rows, mut has_names) = (table.rows().peekable(), false);
     while let Some(row) = rows.next() {
@@ -162,7 +162,7 @@ pub(super) fn read_csv(table: &Table<'_>, warnings: &mut Vec<String>) -> Result<
         entries.extend(parse_entry(&row, &columns, &format!("line {}", row.line), warnings));
         check_limit(entries.len(), MAX_ENTRIES, "entries")?;
     }
-    finish_table(&mut unread, has_names, &entries);
+    record_suspected_name_column(&mut unread, has_names, &entries);
     Ok(ParsedList {
         unread,
         ..ParsedList::new(Format::PlainCsv, None, entries)
@@ -178,7 +178,7 @@ fn has_name(row: &Row, columns: &[Option<Column>]) -> bool {
 
 /// If the table has no primary names, records its first unread text column as their likely location. Tables that list
 /// only containers are exempt.
-fn finish_table(unread: &mut UnreadContent, has_names: bool, entries: &[Entry]) {
+fn record_suspected_name_column(unread: &mut UnreadContent, has_names: bool, entries: &[Entry]) {
     let is_container = |entry: &Entry| {
         entry.names.is_empty()
             && entry
@@ -235,9 +235,9 @@ pub(super) fn read_workbook(sheets: &[Sheet], warnings: &mut Vec<String>) -> Res
     for sheet in sheets.iter().filter(|sheet| !sheet.rows.is_empty()) {
         let prefix = format!("sheet {}, ", quoted(&sheet.name));
         let header = Header::find(sheet.rows.iter().cloned(), is_header_cell);
-        let found = header.and_then(|header| Some((classify_columns(&header, &prefix, warnings).ok()?, header)));
-        *only_unknown_sheets.get_or_insert(true) &= found.is_none();
-        let Some((columns, header)) = found else {
+        let layout = header.and_then(|header| Some((classify_columns(&header, &prefix, warnings).ok()?, header)));
+        *only_unknown_sheets.get_or_insert(true) &= layout.is_none();
+        let Some((columns, header)) = layout else {
             warnings.push(format!(
                 "sheet {} was skipped: it has no name or identifier column",
                 quoted(&sheet.name)
@@ -247,7 +247,7 @@ pub(super) fn read_workbook(sheets: &[Sheet], warnings: &mut Vec<String>) -> Res
         let known = Vec::from_iter(columns.iter().map(Option::is_some));
         let above = sheet.rows.iter().take_while(|row| row.line < header.row.line);
         above.for_each(|row| record_title_row(&mut unread, &prefix, row));
-        let (first, mut has_names) = (entries.len(), false);
+        let (first_entry, mut has_names) = (entries.len(), false);
         for row in sheet.rows.iter().filter(|row| row.line > header.row.line) {
             unread.record_row(&prefix, &header, &known, row);
             has_names |= has_name(row, &columns);
@@ -260,7 +260,7 @@ pub(super) fn read_workbook(sheets: &[Sheet], warnings: &mut Vec<String>) -> Res
             ));
             check_limit(entries.len(), MAX_ENTRIES, "entries")?;
         }
-        finish_table(&mut unread, has_names, &entries[first..]);
+        record_suspected_name_column(&mut unread, has_names, &entries[first_entry..]);
     }
     if only_unknown_sheets == Some(true) {
         return Err(ListError::Unsupported(
@@ -375,7 +375,7 @@ fn parse_entry(row: &Row, columns: &[Option<Column>], location: &str, warnings: 
         warnings.push(format!("{location} was skipped: it has no name and no identifier"));
         return None;
     }
-    entry.shrink();
+    entry.shrink_to_fit();
     Some(entry)
 }
 

@@ -109,14 +109,14 @@ impl<'t> Table<'t> {
     }
 
     /// Returns the non-blank rows above the header.
-    pub(crate) fn rows_above(&self) -> impl Iterator<Item = Row> {
+    pub(crate) fn rows_above_header(&self) -> impl Iterator<Item = Row> {
         let rows = rows(self.text, self.separator).map_while(Result::ok);
         rows.take_while(|row| row.line < self.header.row.line)
     }
 
     /// Like [`Self::rows`], but every row must have a cell for each column.
-    pub(crate) fn full_rows(&self) -> impl Iterator<Item = Result<Row, ListError>> {
-        with_width(self.rows(), self.header.names.len())
+    pub(crate) fn full_width_rows(&self) -> impl Iterator<Item = Result<Row, ListError>> {
+        require_width(self.rows(), self.header.names.len())
     }
 }
 
@@ -171,7 +171,7 @@ pub(crate) fn rows(text: &str, separator: u8) -> impl Iterator<Item = Result<Row
 }
 
 /// Rejects rows with too few cells or with surplus values. A short last row means that the file is truncated.
-pub(crate) fn with_width(
+pub(crate) fn require_width(
     rows: impl Iterator<Item = Result<Row, ListError>>,
     width: usize,
 ) -> impl Iterator<Item = Result<Row, ListError>> {

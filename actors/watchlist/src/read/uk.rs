@@ -69,7 +69,7 @@ pub(super) fn read_csv(table: &Table<'_>) -> Result<ParsedList, ListError> {
     let address = (0..table.header.names.len()).filter(|index| table.header.names[*index].starts_with("address"));
     let address = Vec::from_iter(address);
     let (mut entries, mut positions) = (Vec::new(), BTreeMap::new());
-    for row in table.full_rows() {
+    for row in table.full_width_rows() {
         let row = row?;
         if row.get(id).is_empty()
             && names
@@ -118,7 +118,9 @@ fn report_date(text: &str) -> Option<String> {
 
 pub(super) fn read_xml(root: &Element<'_>) -> ParsedList {
     let published = root.text_at(&["DateGenerated"]);
-    let entries = root.all().filter(|element| element.name == "Designation");
+    let entries = root
+        .self_and_descendants()
+        .filter(|element| element.name == "Designation");
     let published = published.and_then(|date| iso_date(date, DateOrder::DayFirst));
     ParsedList::new(Format::UkXml, published, entries.map(xml_entry).collect())
 }
@@ -129,7 +131,7 @@ fn xml_entry(element: &Element<'_>) -> Entry {
         .and_then(EntryKind::from_label);
     let id = element.text_at(&["UniqueID"]).unwrap_or_default();
     let mut entry = Entry::new(id, kind.unwrap_or(EntryKind::Party));
-    for item in element.all() {
+    for item in element.self_and_descendants() {
         let text = |name| item.text_at(&[name]).unwrap_or_default();
         match item.name {
             "Name" => add_name(
@@ -138,13 +140,13 @@ fn xml_entry(element: &Element<'_>) -> Entry {
                 text("NameType"),
                 text("AliasStrength"),
             ),
-            "NameNonLatinScript" => entry.add_name(item.trimmed(), false),
-            "RegimeName" => entry.add_programme(item.trimmed()),
-            "Address" => entry.add_address(item.children.iter().map(Element::trimmed)),
-            "AddressCountry" | "Nationality" | "CurrentBelievedFlagOfShip" => entry.add_country(item.trimmed()),
+            "NameNonLatinScript" => entry.add_name(item.trimmed_text(), false),
+            "RegimeName" => entry.add_programme(item.trimmed_text()),
+            "Address" => entry.add_address(item.children.iter().map(Element::trimmed_text)),
+            "AddressCountry" | "Nationality" | "CurrentBelievedFlagOfShip" => entry.add_country(item.trimmed_text()),
             other => {
                 let numbers = IDENTIFIER_FIELDS.iter().filter(|(.., name)| *name == other);
-                numbers.for_each(|(label, ..)| add_identifiers(&mut entry, label, item.trimmed()));
+                numbers.for_each(|(label, ..)| add_identifiers(&mut entry, label, item.trimmed_text()));
             }
         }
     }
@@ -163,6 +165,6 @@ fn add_name(entry: &mut Entry, parts: [&str; 6], name_type: &str, strength: &str
 /// skipped.
 fn add_identifiers(entry: &mut Entry, label: &str, field: &str) {
     if field.contains(char::is_numeric) || field.contains("SWIFT") || field.contains("BIC") {
-        identifiers::add(entry, label, field);
+        identifiers::add_from_field(entry, label, field);
     }
 }

@@ -42,7 +42,7 @@ fn parse_entry(element: &Element<'_>, kind: EntryKind) -> Entry {
     for child in &element.children {
         let text = |name| child.text_at(&[name]).unwrap_or_default();
         match child.name {
-            "NAME_ORIGINAL_SCRIPT" => entry.add_name(child.trimmed(), false),
+            "NAME_ORIGINAL_SCRIPT" => entry.add_name(child.trimmed_text(), false),
             "INDIVIDUAL_ALIAS" | "ENTITY_ALIAS" => {
                 add_alias(
                     &mut entry,
@@ -50,7 +50,7 @@ fn parse_entry(element: &Element<'_>, kind: EntryKind) -> Entry {
                     text("QUALITY").eq_ignore_ascii_case("low"),
                 );
             }
-            "INDIVIDUAL_DOCUMENT" => identifiers::add(&mut entry, text("TYPE_OF_DOCUMENT"), text("NUMBER")),
+            "INDIVIDUAL_DOCUMENT" => identifiers::add_from_field(&mut entry, text("TYPE_OF_DOCUMENT"), text("NUMBER")),
             "INDIVIDUAL_ADDRESS" | "ENTITY_ADDRESS" => {
                 entry.add_address(["STREET", "ZIP_CODE", "CITY", "STATE_PROVINCE"].map(text));
                 entry.add_country(text("COUNTRY"));
@@ -58,9 +58,9 @@ fn parse_entry(element: &Element<'_>, kind: EntryKind) -> Entry {
             "NATIONALITY" => child
                 .children
                 .iter()
-                .for_each(|country| entry.add_country(country.trimmed())),
-            "UN_LIST_TYPE" => entry.add_programme(child.trimmed()),
-            "COMMENTS1" => identifiers::add_imo_numbers(&mut entry, child.trimmed()),
+                .for_each(|country| entry.add_country(country.trimmed_text())),
+            "UN_LIST_TYPE" => entry.add_programme(child.trimmed_text()),
+            "COMMENTS1" => identifiers::add_imo_numbers(&mut entry, child.trimmed_text()),
             _ => {}
         }
     }

@@ -41,7 +41,7 @@ impl UnreadContent {
             self.locations.push(location.clone());
         }
         if self.locations.contains(&location) {
-            self.tracker.register(location, Relevance::of_unknown(content));
+            self.tracker.register(location, Relevance::of_unknown_field(content));
         }
     }
 
@@ -57,7 +57,7 @@ impl UnreadContent {
                 "" => format!("{prefix}column {} without a header", index + 1),
                 _ => format!("{prefix}column {}", quoted(title)),
             };
-            if Relevance::of_unknown(cell) == Relevance::Text {
+            if Relevance::of_unknown_field(cell) == Relevance::Text {
                 if self.name_column.is_none() && is_name_header(title) {
                     self.name_column = Some(location.clone());
                 }
@@ -71,15 +71,18 @@ impl UnreadContent {
     /// `known` and `singletons` are space-separated element names.
     pub(super) fn record_elements(&mut self, root: &Element<'_>, known: &str, singletons: &str) {
         let [known, singletons] = [known, singletons].map(|names| Vec::from_iter(names.split_whitespace()));
-        for parent in root.all() {
+        for parent in root.self_and_descendants() {
             let mut seen = Vec::new();
-            for child in parent.children.iter().filter(|child| !child.trimmed().is_empty()) {
+            for child in parent.children.iter().filter(|child| !child.trimmed_text().is_empty()) {
                 if seen.contains(&child.name) {
-                    self.record(format!("a repeated element {}", quoted(child.name)), child.trimmed());
+                    self.record(
+                        format!("a repeated element {}", quoted(child.name)),
+                        child.trimmed_text(),
+                    );
                 } else if singletons.contains(&child.name) {
                     seen.push(child.name);
                 } else if !known.contains(&child.name) {
-                    self.record(format!("element {}", quoted(child.name)), child.trimmed());
+                    self.record(format!("element {}", quoted(child.name)), child.trimmed_text());
                 }
             }
         }

@@ -24,7 +24,7 @@ pub(super) fn read(table: &Table<'_>) -> Result<ParsedList, ListError> {
     let references = ["id", "entitynumber", "name"].map(column);
     let countries = ["citizenships", "nationalities", "vesselflag"].map(column);
     let mut entries = Vec::new();
-    for row in table.full_rows() {
+    for row in table.full_width_rows() {
         let row = row?;
         let values = |column| row.get(column).split(';').map(str::trim);
         let id = references.iter().map(|index| row.get(*index)).find(|id| !id.is_empty());
@@ -45,7 +45,7 @@ pub(super) fn read(table: &Table<'_>) -> Result<ParsedList, ListError> {
             .chain([row.get(source)])
             .for_each(|value| entry.add_programme(value));
         values(numbers).for_each(|number| add_identifier(&mut entry, number));
-        identifiers::add(&mut entry, "call sign", row.get(call_sign));
+        identifiers::add_from_field(&mut entry, "call sign", row.get(call_sign));
         for address in values(addresses) {
             entry.add_address([address]);
             let country = address.rsplit(',').next().map(str::trim);
@@ -55,7 +55,7 @@ pub(super) fn read(table: &Table<'_>) -> Result<ParsedList, ListError> {
             .into_iter()
             .flat_map(values)
             .for_each(|value| entry.add_country(value));
-        entry.shrink();
+        entry.shrink_to_fit();
         entries.push(entry);
         check_limit(entries.len(), MAX_ENTRIES, "entries")?;
     }
@@ -88,6 +88,8 @@ fn add_identifier(entry: &mut Entry, text: &str) {
     let label = Some(labels.join(" ")).filter(|label| !label.is_empty());
     let label = label.as_deref().unwrap_or(text);
     if !identifiers::is_non_identifier_label(text) {
-        values.iter().for_each(|value| identifiers::add(entry, label, value));
+        values
+            .iter()
+            .for_each(|value| identifiers::add_from_field(entry, label, value));
     }
 }

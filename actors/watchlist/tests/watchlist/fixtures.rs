@@ -58,7 +58,7 @@ pub(crate) const US_CSV: &str = "_id,source,type,programs,name,addresses,alt_nam
 \"Tax ID No., 7700123, BR; Organization Established Date, 1999\"\n\
 8,Example List,,,\"Vantrel Company; and any successor, sub-unit, or subsidiary thereof\",,,\n";
 
-pub(crate) const PLAIN: &str = "Company Name,Vessel,IMO No.,Container number,EORI,AKA,Reason\n\
+pub(crate) const PLAIN_CSV: &str = "Company Name,Vessel,IMO No.,Container number,EORI,AKA,Reason\n\
 \"Zärvenko, Sons\",,,,DE 123,Zarvo; Brellik,fraud\n,Quillon Star,IMO 9000003\n,,,fldu 000050-4,,,tip-off\n";
 
 /// Builds an xlsx workbook with one sheet per string. Rows are lines of comma-separated cells.

@@ -46,8 +46,8 @@ fn parse_and_query(bytes: &[u8]) {
         let index = Index::new(vec![list]);
         for entry in &index.lists()[0].entries {
             let _ = (
-                index.check_name(entry.caption(), 1),
-                index.check_identifier(entry.caption()),
+                index.check_name(entry.display_name(), 1),
+                index.check_identifier(entry.display_name()),
             );
         }
     }
@@ -68,7 +68,7 @@ fn mutated_files_never_cause_a_panic() {
         UK_CSV,
         UK_XML,
         US_CSV,
-        PLAIN,
+        PLAIN_CSV,
         pairs,
     ];
     let workbook = workbook(&["Name,IMO\nQuillon,9000003"]);

@@ -3,7 +3,7 @@
 use portcullis_watchlist::EntryKind::{Organisation, Party, Person, Vessel};
 use portcullis_watchlist::{DEFAULT_THRESHOLD, Index, MatchedOn, QueryError, compare_names, evaluate_pairs, read_list};
 
-use crate::fixtures::{OFAC_CSV, PLAIN, Random};
+use crate::fixtures::{OFAC_CSV, PLAIN_CSV, Random};
 
 #[test]
 fn variants_of_a_name_are_hits() {
@@ -242,7 +242,7 @@ fn local_list_splits_multi_name_cells() {
 fn vessel_name_variants_match_but_sister_ships_do_not() {
     let list = "Name,Type\nQuillon Star,vessel\nZarvo,vessel\nM/T Brellik 7,vessel\nKorvath,company\n";
     let index = Index::new(vec![read_list(list.as_bytes()).unwrap()]);
-    let found = |text: &str| Vec::from_iter(index.check_vessel(text).unwrap().iter().map(|hit| hit.matched));
+    let matched_names = |text: &str| Vec::from_iter(index.check_vessel(text).unwrap().iter().map(|hit| hit.matched));
     let templates = "#|M/V #|M.V.#|mv. \"#\"|MOTOR VESSEL #|S/S #|т/х «#»|# MV|# (20417)|# 20417|# 042W|#/12|#-0FL4KE1MA|# V.12|\
         # VOY NO. 7|# 12 W|042W #|V.42 #|# (EX DAWN)|# EX-DAWN|DAWN (EX #)|M/V DAWN EX M/V # V042|DAWN f/k/a #|# IMO 9000015";
     for (name, listed) in [
@@ -251,13 +251,13 @@ fn vessel_name_variants_match_but_sister_ships_do_not() {
         ("BRELLIK VII", "M/T Brellik 7"),
     ] {
         for text in templates.split('|').map(|template| template.replace('#', name)) {
-            assert_eq!(found(&text), [listed], "{text}");
+            assert_eq!(matched_names(&text), [listed], "{text}");
         }
     }
     let non_matching = "QUILLON STAR II|QUILLON STAR 2 042W|QUILLON STAR V|NEW QUILLON STAR|QUILLON STARS|STAR QUILLON|AS ZARVO|\
         AL ZARVO|ZARVO EXPRESS 042W|BRELLIK|BRELLIK 8|M/V KORVATH|M/V|EX";
     for text in non_matching.split('|') {
-        assert!(found(text).is_empty(), "{text}");
+        assert!(matched_names(text).is_empty(), "{text}");
     }
 }
 
@@ -318,12 +318,12 @@ fn reason_explains_every_deduction() {
 fn identifiers_match_exactly_and_weak_aliases_score_less() {
     let index = Index::new(vec![
         read_list(OFAC_CSV.as_bytes()).unwrap(),
-        read_list(PLAIN.as_bytes()).unwrap(),
+        read_list(PLAIN_CSV.as_bytes()).unwrap(),
     ]);
-    let lists = |id| Vec::from_iter(index.check_identifier(id).unwrap().iter().map(|hit| hit.list));
-    assert_eq!(lists("imo 9000003"), [0, 1]);
-    assert_eq!(lists("FLDU0000504"), [1]);
-    assert!(lists("FLDU0000505").is_empty() && lists("900000").is_empty());
+    let matching_lists = |id| Vec::from_iter(index.check_identifier(id).unwrap().iter().map(|hit| hit.list));
+    assert_eq!(matching_lists("imo 9000003"), [0, 1]);
+    assert_eq!(matching_lists("FLDU0000504"), [1]);
+    assert!(matching_lists("FLDU0000505").is_empty() && matching_lists("900000").is_empty());
     let hits = index.check_name("zarvo", DEFAULT_THRESHOLD).unwrap();
     let hits = Vec::from_iter(hits.iter().map(|hit| (hit.list, hit.matched_on, hit.score)));
     assert_eq!(hits, [(1, MatchedOn::Alias, 100), (0, MatchedOn::WeakAlias, 80)]);

@@ -22,7 +22,7 @@ fn read(text: &str) -> Watchlist {
     read_list(text.as_bytes()).unwrap()
 }
 
-fn error(bytes: impl AsRef<[u8]>) -> String {
+fn read_error(bytes: impl AsRef<[u8]>) -> String {
     read_list(bytes.as_ref()).unwrap_err().to_string()
 }
 
@@ -145,10 +145,10 @@ fn addresses_and_countries_are_deduplicated() {
 #[test]
 fn errors_identify_unsupported_ofac_files() {
     assert!(
-        error("9001,11,\"1 Dock Road\",\"Santos\",\"Brazil\",-0- \n")
+        read_error("9001,11,\"1 Dock Road\",\"Santos\",\"Brazil\",-0- \n")
             .contains("address file (add.csv), which is not needed")
     );
-    let advanced = error("<Sanctions><DistinctParties/></Sanctions>");
+    let advanced = read_error("<Sanctions><DistinctParties/></Sanctions>");
     assert!(advanced.contains("advanced") && advanced.contains("download sdn.xml"));
 }
 
@@ -177,17 +177,17 @@ fn plain_list_parses_identically_across_encodings_and_separators() {
         "line 4 container: Container FLDU0000504|tip-off",
     ];
     let separated = |separator: &str| {
-        PLAIN
+        PLAIN_CSV
             .replace(';', "|")
             .replace(',', separator)
             .replacen(&format!("{separator} S"), ", S", 1)
     };
     for text in [
-        PLAIN.to_owned(),
+        PLAIN_CSV.to_owned(),
         separated(";"),
         separated("\t"),
-        PLAIN.replace('\n', "\r\n"),
-        PLAIN.replace('\n', "\r"),
+        PLAIN_CSV.replace('\n', "\r\n"),
+        PLAIN_CSV.replace('\n', "\r"),
     ] {
         let utf16: Vec<u8> = format!("\u{feff}{text}")
             .encode_utf16()
@@ -199,7 +199,7 @@ fn plain_list_parses_identically_across_encodings_and_separators() {
         }
         assert!(read_list(&windows_1252).unwrap().warnings[0].contains("Windows-1252"));
     }
-    assert!(error(b"Name\n\xc7\xe0\xf0\xe2\xe5\xed\xea\xee\n").contains("save it as UTF-8"));
+    assert!(read_error(b"Name\n\xc7\xe0\xf0\xe2\xe5\xed\xea\xee\n").contains("save it as UTF-8"));
 }
 
 #[test]
@@ -248,8 +248,8 @@ fn every_sheet_of_a_workbook_is_read() {
         ]
     );
     assert!(list.warnings[0].contains("\"S2\" was skipped"));
-    assert!(error(&bytes[..bytes.len() - 30]).contains("truncated or damaged"));
-    assert!(error(workbook(&["Notes"])).contains("no sheet has"));
+    assert!(read_error(&bytes[..bytes.len() - 30]).contains("truncated or damaged"));
+    assert!(read_error(workbook(&["Notes"])).contains("no sheet has"));
 }
 
 #[test]
@@ -287,9 +287,9 @@ fn empty_unsupported_and_oversized_files_fail_with_a_cause() {
         (&OFAC_XML.replace(">1<", ">2<"), "declares 2 entries and contains 1"),
         (&format!("Name\n{}\n", "x".repeat(1_001)), "longer than 1000"),
     ] {
-        assert!(error(text).contains(cause), "{}", error(text));
+        assert!(read_error(text).contains(cause), "{}", read_error(text));
     }
-    assert!(error(vec![0; MAX_FILE_BYTES + 1]).contains("more than 134217728 bytes"));
+    assert!(read_error(vec![0; MAX_FILE_BYTES + 1]).contains("more than 134217728 bytes"));
 }
 
 #[test]
@@ -306,7 +306,7 @@ fn truncated_official_files_are_always_detected() {
             }
         }
     }
-    assert!(error(&UN_XML[..200]).contains("the file is truncated"));
+    assert!(read_error(&UN_XML[..200]).contains("the file is truncated"));
 }
 
 #[test]

@@ -12,7 +12,7 @@ const HOUR_MS: i64 = 3_600_000;
 
 pub(super) fn begin(world: &mut World, kind: Kind, rng: &mut ChaCha8Rng, _: Duration) -> Option<Box<dyn ActiveFault>> {
     // Only a minority may be skewed, or the cluster could not determine the correct time.
-    let skewed_count = world.slots.values().filter(|slot| slot.machine.skew() != 0).count();
+    let skewed_count = world.slots.values().filter(|slot| slot.machine.skew_ms() != 0).count();
     if (skewed_count + 1) * 2 >= world.members().len() {
         return None;
     }
@@ -55,9 +55,9 @@ impl ActiveFault for Skew {
         let elapsed = elapsed.as_millis() as i64;
         let skew = match self.pattern {
             SkewPattern::Fixed(skew) => skew,
-            SkewPattern::Oscillating(size) => match elapsed / 700 % 3 {
-                0 => size,
-                1 => -size,
+            SkewPattern::Oscillating(amplitude_ms) => match elapsed / 700 % 3 {
+                0 => amplitude_ms,
+                1 => -amplitude_ms,
                 _ => 0,
             },
             SkewPattern::Drifting => elapsed / 10,
@@ -65,11 +65,11 @@ impl ActiveFault for Skew {
         if world.slot(self.victim).machine.consensus().is_some() {
             self.max_skew_ms = self.max_skew_ms.max(skew.abs());
         }
-        world.slot(self.victim).machine.set_skew(skew);
+        world.slot(self.victim).machine.set_skew_ms(skew);
     }
 
     fn end(&mut self, world: &mut World) {
-        world.slot(self.victim).machine.set_skew(0);
+        world.slot(self.victim).machine.set_skew_ms(0);
     }
 
     fn observed_effect(&mut self, _: &mut World) -> Option<String> {

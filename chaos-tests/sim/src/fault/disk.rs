@@ -4,7 +4,7 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use portcullis_consensus::Disk as _;
-use portcullis_consensus::simulated_storage::{Call, Latency};
+use portcullis_consensus::simulated_storage::{DiskCall, Latency};
 use rand::RngExt as _;
 use rand::seq::IndexedRandom as _;
 use rand_chacha::ChaCha8Rng;
@@ -23,20 +23,20 @@ pub(super) fn begin(world: &mut World, kind: Kind, rng: &mut ChaCha8Rng, _: Dura
     let calls_before_failure = rng.random_range(0..30);
     let disk = world.slot(victim).machine.disk.clone();
     match kind {
-        Kind::WriteFails => disk.fail_in(None, Call::Write, calls_before_failure, 1, EIO),
-        Kind::SyncFails => disk.fail(Call::Sync, calls_before_failure, EIO),
-        Kind::SyncFailsOnce => disk.fail_in(Some("raft"), Call::Sync, calls_before_failure, 1, EIO),
+        Kind::WriteFails => disk.fail_in(None, DiskCall::Write, calls_before_failure, 1, EIO),
+        Kind::SyncFails => disk.fail(DiskCall::Sync, calls_before_failure, EIO),
+        Kind::SyncFailsOnce => disk.fail_in(Some("raft"), DiskCall::Sync, calls_before_failure, 1, EIO),
         // Restart the node, because startup does many reads and syncs directories.
         Kind::FolderSyncFails | Kind::ReadFails => {
             let call = match kind {
-                Kind::ReadFails => Call::Read,
-                _ => Call::SyncDir,
+                Kind::ReadFails => DiskCall::Read,
+                _ => DiskCall::SyncDir,
             };
             disk.fail_in(None, call, calls_before_failure / 6, 1, EIO);
             world.kill(victim);
             world.start(victim);
         }
-        Kind::DiskFull => disk.limit(Some(disk.used() + rng.random_range(0..4_000))),
+        Kind::DiskFull => disk.set_capacity(Some(disk.used_bytes() + rng.random_range(0..4_000))),
         Kind::SlowDisk => return Some(SlowSyncs::begin(world, victim, 20, 330)),
         Kind::StalledDisk => return Some(SlowSyncs::begin(world, victim, 1_000, 4_000)),
         Kind::IndexLost | Kind::Leftovers => return begin_offline_change(world, kind, victim),
@@ -47,7 +47,7 @@ pub(super) fn begin(world: &mut World, kind: Kind, rng: &mut ChaCha8Rng, _: Dura
     }
     Some(Box::new(IoErrors {
         victim,
-        failures_at_start: disk.failed(),
+        failures_at_start: disk.failure_count(),
     }))
 }
 
@@ -63,7 +63,7 @@ impl ActiveFault for IoErrors {
     }
 
     fn observed_effect(&mut self, world: &mut World) -> Option<String> {
-        let failed = world.slot(self.victim).machine.disk.failed() - self.failures_at_start;
+        let failed = world.slot(self.victim).machine.disk.failure_count() - self.failures_at_start;
         (failed > 0).then(|| format!("{failed} calls failed on node {}", self.victim))
     }
 }
@@ -82,7 +82,7 @@ impl SlowSyncs {
             least: Duration::from_millis(min_ms),
             most: Duration::from_millis(max_ms),
         });
-        let syncs_at_start = disk.calls(Call::Sync);
+        let syncs_at_start = disk.call_count(DiskCall::Sync);
         Box::new(Self {
             victim,
             syncs_at_start,
@@ -95,11 +95,11 @@ impl ActiveFault for SlowSyncs {
     fn end(&mut self, world: &mut World) {
         let disk = &world.slot(self.victim).machine.disk;
         disk.set_latency(healthy_disk_latency());
-        self.syncs_at_end = Some(disk.calls(Call::Sync));
+        self.syncs_at_end = Some(disk.call_count(DiskCall::Sync));
     }
 
     fn observed_effect(&mut self, world: &mut World) -> Option<String> {
-        let syncs_now = world.slot(self.victim).machine.disk.calls(Call::Sync);
+        let syncs_now = world.slot(self.victim).machine.disk.call_count(DiskCall::Sync);
         let slow_syncs = self.syncs_at_end.unwrap_or(syncs_now) - self.syncs_at_start;
         (slow_syncs > 0).then(|| format!("{slow_syncs} slow syncs on node {}", self.victim))
     }
@@ -115,7 +115,7 @@ struct OfflineChange {
 fn begin_offline_change(world: &mut World, kind: Kind, victim: u64) -> Option<Box<dyn ActiveFault>> {
     world.kill(victim);
     let slot = world.slot(victim);
-    let starts_before = slot.machine.starts();
+    let starts_before = slot.machine.start_count();
     let data_dir = slot.machine.config().node.data_dir;
     let mut leftovers = Vec::new();
     if kind == Kind::Leftovers {
@@ -145,7 +145,7 @@ impl ActiveFault for OfflineChange {
     fn observed_effect(&mut self, world: &mut World) -> Option<String> {
         let machine = &world.slot(self.victim).machine;
         let cleaned_up = self.leftovers.iter().all(|file| !machine.disk.exists(file));
-        let started = machine.starts() > self.starts_before && machine.consensus().is_some();
+        let started = machine.start_count() > self.starts_before && machine.consensus().is_some();
         (cleaned_up && started).then(|| format!("node {} started over it", self.victim))
     }
 }
@@ -183,7 +183,7 @@ impl BitFlip {
         Some(Box::new(Self {
             victim,
             file,
-            starts_before: world.slots[&victim].machine.starts(),
+            starts_before: world.slots[&victim].machine.start_count(),
             startup_error: None,
             replacement: None,
             deadline: None,
@@ -228,7 +228,7 @@ impl ActiveFault for BitFlip {
         match &self.startup_error {
             Some(error) => Some(format!("{file}: {error}")),
             // The corrupted data was unused or redundant.
-            None => (world.slots[&self.victim].machine.starts() > self.starts_before)
+            None => (world.slots[&self.victim].machine.start_count() > self.starts_before)
                 .then(|| format!("{file}: started all the same")),
         }
     }

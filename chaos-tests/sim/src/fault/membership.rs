@@ -65,7 +65,7 @@ pub(super) fn begin(world: &mut World, kind: Kind, rng: &mut ChaCha8Rng, _: Dura
 }
 
 /// Builds the context of an operator request.
-fn context(id: u64) -> Option<pb::RequestContext> {
+fn operator_context(id: u64) -> Option<pb::RequestContext> {
     Some(pb::RequestContext {
         source: "desk".to_owned(),
         request_id: format!("{id:016x}"),
@@ -74,49 +74,49 @@ fn context(id: u64) -> Option<pb::RequestContext> {
 }
 
 /// Returns the addresses of all members, which the operator tries in turn.
-fn addresses(world: &World) -> Vec<SocketAddr> {
+fn member_addresses(world: &World) -> Vec<SocketAddr> {
     world.members().into_iter().map(|id| world.address(id)).collect()
 }
 
 /// Retries an RPC on each node in turn. Returns the last error if it is permanent or the attempts run out.
 async fn call_with_retries<T>(
     endpoints: Vec<SocketAddr>,
-    meters: network::Meters,
+    meters: network::TrafficMeters,
     mut call: impl AsyncFnMut(ClusterServiceClient<tonic::transport::Channel>) -> Result<T, tonic::Status>,
 ) -> Result<T, String> {
     let connect = network::connector(OPERATOR_HOST, &meters);
-    let mut last = String::new();
+    let mut last_error = String::new();
     for attempt in 0..60 {
         let client = ClusterServiceClient::new(connect(&endpoints[attempt % endpoints.len()].to_string(), None));
         match tokio::time::timeout(RPC_TIMEOUT, call(client)).await {
             Ok(Ok(response)) => return Ok(response),
             Ok(Err(status)) => {
-                last = format!("{:?}: {}", status.code(), status.message());
+                last_error = format!("{:?}: {}", status.code(), status.message());
                 let retryable = WriteFailure::from_status(&status).retry_delay().is_some();
                 // A change that the cluster rejects as unsafe now may be accepted later.
                 if !retryable && status.code() != Code::FailedPrecondition {
-                    return Err(last);
+                    return Err(last_error);
                 }
             }
-            Err(_) => "no answer".clone_into(&mut last),
+            Err(_) => "no answer".clone_into(&mut last_error),
         }
-        tracing::info!(last, "retrying operator request");
+        tracing::info!(last = last_error, "retrying operator request");
         tokio::time::sleep(RETRY_DELAY).await;
     }
-    Err(last)
+    Err(last_error)
 }
 
 /// Adds a new node and then removes an old one.
 pub(super) struct Replacement {
-    removed: Option<u64>,
+    node_to_remove: Option<u64>,
     removal_task: Option<TaskHandle<Result<pb::RemoveNodeResponse, String>>>,
-    state: State,
+    state: ReplacementState,
     /// The steps completed so far, for the report.
     summary: Option<String>,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum State {
+enum ReplacementState {
     Joining(Option<u64>),
     Removing,
     Leaving(u64),
@@ -127,9 +127,9 @@ impl Replacement {
     /// Replaces node `removed`. The new node joins first, so the number of voters never drops below the original.
     pub(super) fn new(removed: u64) -> Self {
         Self {
-            removed: Some(removed),
+            node_to_remove: Some(removed),
             removal_task: None,
-            state: State::Joining(None),
+            state: ReplacementState::Joining(None),
             summary: None,
         }
     }
@@ -137,7 +137,7 @@ impl Replacement {
     /// Adds a node without removing any.
     fn join_only() -> Self {
         Self {
-            removed: None,
+            node_to_remove: None,
             ..Self::new(0)
         }
     }
@@ -146,42 +146,42 @@ impl Replacement {
     pub(super) fn tick(&mut self, world: &mut World) -> bool {
         match self.state {
             // Nodes join one at a time, so that a machine's number matches the node id it is granted.
-            State::Joining(None) if world.joining.is_some() => {}
-            State::Joining(None) => {
-                world.joining = Some(world.join());
-                self.state = State::Joining(world.joining);
+            ReplacementState::Joining(None) if world.joining_node.is_some() => {}
+            ReplacementState::Joining(None) => {
+                world.joining_node = Some(world.add_joining_node());
+                self.state = ReplacementState::Joining(world.joining_node);
             }
-            State::Joining(Some(new)) => {
+            ReplacementState::Joining(Some(new)) => {
                 let is_voter = world
                     .statuses()
                     .values()
                     .any(|status| status.leader == Some(status.node) && status.voters.contains_key(&new));
                 if is_voter {
-                    world.joining = None;
-                    self.state = match self.removed {
-                        Some(_) => State::Removing,
-                        None => State::Done,
+                    world.joining_node = None;
+                    self.state = match self.node_to_remove {
+                        Some(_) => ReplacementState::Removing,
+                        None => ReplacementState::Done,
                     };
                     self.summary = Some(format!("node {new} joined"));
                 }
             }
-            State::Removing => self.remove(world),
-            State::Leaving(node) => self.shut_down_once_removed(world, node),
-            State::Done => {}
+            ReplacementState::Removing => self.remove(world),
+            ReplacementState::Leaving(node) => self.shut_down_once_removed(world, node),
+            ReplacementState::Done => {}
         }
-        self.state == State::Done
+        self.state == ReplacementState::Done
     }
 
     fn remove(&mut self, world: &mut World) {
-        let Some(node) = self.removed else {
-            self.state = State::Done;
+        let Some(node) = self.node_to_remove else {
+            self.state = ReplacementState::Done;
             return;
         };
         match &self.removal_task {
             None => {
-                let (endpoints, meters) = (addresses(world), world.meters.clone());
+                let (endpoints, meters) = (member_addresses(world), world.meters.clone());
                 let request = pb::RemoveNodeRequest {
-                    context: context(world.rng.random()),
+                    context: operator_context(world.rng.random()),
                     node,
                     force: false,
                 };
@@ -198,7 +198,7 @@ impl Replacement {
             Some(task) => match task.take() {
                 None => {}
                 // The removal is accepted, but the node's vote still counts, so it must not be killed yet.
-                Some(Ok(_)) => self.state = State::Leaving(node),
+                Some(Ok(_)) => self.state = ReplacementState::Leaving(node),
                 // Retry, because the failure may be temporary.
                 Some(Err(_)) => self.removal_task = None,
             },
@@ -222,7 +222,7 @@ impl Replacement {
         slot.restart_blockers += 1;
         world.kill(node);
         world.nodes.remove(node);
-        self.state = State::Done;
+        self.state = ReplacementState::Done;
         let before = self.summary.take().unwrap_or_default();
         self.summary = Some(format!("{before} node {node} was removed").trim().to_owned());
     }
@@ -324,7 +324,7 @@ impl SecondBootstrap {
         let address = world.address(target).to_string();
         let meters = world.meters.clone();
         let request = pb::InitClusterRequest {
-            context: context(rng.random()),
+            context: operator_context(rng.random()),
             members: Vec::new(),
         };
         let task = world.operator.spawn(async move {
@@ -395,7 +395,7 @@ impl ActiveFault for LeaderTransfers {
         let (address, meters) = (world.address(leader).to_string(), world.meters.clone());
         let others: Vec<u64> = serving_nodes(world).into_iter().filter(|id| *id != leader).collect();
         let request = pb::TransferLeaderRequest {
-            context: context(world.rng.random()),
+            context: operator_context(world.rng.random()),
             node: others.choose(&mut world.rng).copied(),
         };
         self.pending.push(world.operator.spawn(async move {
@@ -429,10 +429,10 @@ impl Drain {
     fn begin(world: &mut World, rng: &mut ChaCha8Rng) -> Option<Box<dyn ActiveFault>> {
         let node = random_node(world, rng)?;
         let request = pb::DrainNodeRequest {
-            context: context(rng.random()),
+            context: operator_context(rng.random()),
             node,
         };
-        let (endpoints, meters) = (addresses(world), world.meters.clone());
+        let (endpoints, meters) = (member_addresses(world), world.meters.clone());
         let drain_task = world
             .operator
             .spawn(call_with_retries(endpoints, meters, async move |mut client| {
@@ -453,10 +453,10 @@ impl ActiveFault for Drain {
     fn end(&mut self, world: &mut World) {
         self.was_drained |= matches!(self.drain_task.take(), Some(Ok(())));
         let request = pb::UndrainNodeRequest {
-            context: context(world.rng.random()),
+            context: operator_context(world.rng.random()),
             node: self.node,
         };
-        let (endpoints, meters) = (addresses(world), world.meters.clone());
+        let (endpoints, meters) = (member_addresses(world), world.meters.clone());
         self.undrain_task = Some(world.operator.spawn(call_with_retries(
             endpoints,
             meters,
@@ -481,7 +481,7 @@ impl ActiveFault for Drain {
 /// Triggers an unscheduled snapshot on every node.
 struct ForcedSnapshot {
     tasks: Vec<TaskHandle<bool>>,
-    taken: u32,
+    snapshots_taken: u32,
 }
 
 impl ForcedSnapshot {
@@ -491,12 +491,14 @@ impl ForcedSnapshot {
             .values()
             .filter_map(|slot| slot.machine.consensus())
             .collect();
-        let tasks = consensus
-            .into_iter()
-            .map(|consensus| world.operator.spawn(async move { consensus.snapshot().await.is_ok() }));
+        let tasks = consensus.into_iter().map(|consensus| {
+            world
+                .operator
+                .spawn(async move { consensus.take_snapshot().await.is_ok() })
+        });
         Some(Box::new(Self {
             tasks: tasks.collect(),
-            taken: 0,
+            snapshots_taken: 0,
         }))
     }
 }
@@ -505,7 +507,7 @@ impl ActiveFault for ForcedSnapshot {
     fn end(&mut self, _: &mut World) {}
 
     fn observed_effect(&mut self, _: &mut World) -> Option<String> {
-        self.taken += self.tasks.iter().filter(|task| task.take() == Some(true)).count() as u32;
-        (self.taken > 0).then(|| format!("on {} nodes", self.taken))
+        self.snapshots_taken += self.tasks.iter().filter(|task| task.take() == Some(true)).count() as u32;
+        (self.snapshots_taken > 0).then(|| format!("on {} nodes", self.snapshots_taken))
     }
 }

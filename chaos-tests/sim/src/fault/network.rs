@@ -58,11 +58,12 @@ pub(super) fn begin(world: &mut World, kind: Kind, rng: &mut ChaCha8Rng, _: Dura
         Kind::Ring => {
             // A ring of three is fully connected, so three nodes form a line whose ends cannot reach each other.
             let last = nodes.len().checked_sub(1)?;
-            let apart = |a: usize, b: usize| a.abs_diff(b) > 1 && (nodes.len() == 3 || a.abs_diff(b) != last);
+            let are_disconnected =
+                |a: usize, b: usize| a.abs_diff(b) > 1 && (nodes.len() == 3 || a.abs_diff(b) != last);
             let indices = 0..nodes.len();
             let links = indices.clone().flat_map(|a| indices.clone().map(move |b| (a, b)));
             let links = links
-                .filter(|(a, b)| apart(*a, *b))
+                .filter(|(a, b)| are_disconnected(*a, *b))
                 .map(|(a, b)| (host_name(nodes[a]), host_name(nodes[b])));
             partition(links.collect(), world)
         }
@@ -121,13 +122,17 @@ pub(super) fn begin(world: &mut World, kind: Kind, rng: &mut ChaCha8Rng, _: Dura
         }
         Kind::LowBandwidth => {
             let links = peer_links(random_node(world, rng)?);
-            let kbit: u64 = rng.random_range(250..=2000);
+            let kbit_per_s: u64 = rng.random_range(250..=2000);
             for link in &links {
-                world.meters.bandwidth.set_limit(link.clone(), kbit * 1000 / 8);
+                world.meters.bandwidth.set_limit(link.clone(), kbit_per_s * 1000 / 8);
             }
-            Some(Box::new(Throttled { links, kbit, bytes: 0 }))
+            Some(Box::new(ThrottledLinks {
+                links,
+                kbit_per_s,
+                throttled_bytes: 0,
+            }))
         }
-        Kind::Loss => Loss::begin(world, rng),
+        Kind::Loss => LossyLinks::begin(world, rng),
         _ => None,
     }
 }
@@ -140,9 +145,9 @@ fn both_directions(a: &str, b: &str) -> [Link; 2] {
 struct Partition {
     links: Vec<Link>,
     /// For a flapping partition, the toggle interval and the time of the next toggle.
-    flaps: Option<(Duration, Duration)>,
+    flap_schedule: Option<(Duration, Duration)>,
     broken: bool,
-    breaks: u32,
+    break_count: u32,
     baseline: Vec<Meter>,
     lost_bytes: u64,
     refused_connections: u64,
@@ -156,9 +161,9 @@ impl Partition {
         let mut partition = Self {
             baseline: Vec::new(),
             links,
-            flaps: flap_interval.map(|flap_interval| (flap_interval, flap_interval)),
+            flap_schedule: flap_interval.map(|flap_interval| (flap_interval, flap_interval)),
             broken: false,
-            breaks: 0,
+            break_count: 0,
             lost_bytes: 0,
             refused_connections: 0,
         };
@@ -167,7 +172,7 @@ impl Partition {
     }
 
     fn set_broken(&mut self, world: &mut World, broken: bool) {
-        self.measure(world);
+        self.accumulate_losses(world);
         self.broken = broken;
         for (from, to) in &self.links {
             match broken {
@@ -175,12 +180,12 @@ impl Partition {
                 false => world.sim.repair_oneway(from.as_str(), to.as_str()),
             }
         }
-        self.breaks += u32::from(broken);
+        self.break_count += u32::from(broken);
         self.baseline = self.links.iter().map(|(from, to)| world.meters.get(from, to)).collect();
     }
 
     /// Accumulates the bytes lost and connections refused while the links are broken.
-    fn measure(&mut self, world: &World) {
+    fn accumulate_losses(&mut self, world: &World) {
         if !self.broken {
             return;
         }
@@ -196,22 +201,22 @@ impl Partition {
 
 impl ActiveFault for Partition {
     fn tick(&mut self, world: &mut World, elapsed: Duration) {
-        if let Some((interval, next)) = self.flaps
+        if let Some((interval, next)) = self.flap_schedule
             && elapsed >= next
         {
-            self.flaps = Some((interval, elapsed + interval));
+            self.flap_schedule = Some((interval, elapsed + interval));
             self.set_broken(world, !self.broken);
         }
     }
 
     fn end(&mut self, world: &mut World) {
-        self.flaps = None;
+        self.flap_schedule = None;
         self.set_broken(world, false);
     }
 
     fn observed_effect(&mut self, world: &mut World) -> Option<String> {
-        self.measure(world);
-        let (lost, refused, breaks) = (self.lost_bytes, self.refused_connections, self.breaks);
+        self.accumulate_losses(world);
+        let (lost, refused, breaks) = (self.lost_bytes, self.refused_connections, self.break_count);
         (lost + refused > 0).then(|| format!("{breaks} breaks, {lost} bytes lost, {refused} connections refused"))
     }
 }
@@ -307,15 +312,15 @@ impl ActiveFault for SlowLinks {
 }
 
 /// Links with a bandwidth limit.
-struct Throttled {
+struct ThrottledLinks {
     links: Vec<Link>,
-    kbit: u64,
-    bytes: u64,
+    kbit_per_s: u64,
+    throttled_bytes: u64,
 }
 
-impl ActiveFault for Throttled {
+impl ActiveFault for ThrottledLinks {
     fn end(&mut self, world: &mut World) {
-        self.bytes = self
+        self.throttled_bytes = self
             .links
             .iter()
             .map(|link| world.meters.bandwidth.remove_limit(link))
@@ -323,18 +328,23 @@ impl ActiveFault for Throttled {
     }
 
     fn observed_effect(&mut self, _: &mut World) -> Option<String> {
-        (self.bytes > 0).then(|| format!("{} bytes were limited to {} kbit/s", self.bytes, self.kbit))
+        (self.throttled_bytes > 0).then(|| {
+            format!(
+                "{} bytes were limited to {} kbit/s",
+                self.throttled_bytes, self.kbit_per_s
+            )
+        })
     }
 }
 
 /// Links that lose messages.
-struct Loss {
+struct LossyLinks {
     links: Vec<Link>,
     undelivered_at_start: u64,
     lost_bytes: u64,
 }
 
-impl Loss {
+impl LossyLinks {
     fn begin(world: &mut World, rng: &mut ChaCha8Rng) -> Option<Box<dyn ActiveFault>> {
         let nodes = serving_nodes(world);
         let rate = rng.random_range(0.002..0.05);
@@ -366,7 +376,7 @@ fn undelivered_bytes(world: &World, links: &[Link]) -> u64 {
     links.iter().map(undelivered_on_link).sum()
 }
 
-impl ActiveFault for Loss {
+impl ActiveFault for LossyLinks {
     fn end(&mut self, world: &mut World) {
         self.lost_bytes = undelivered_bytes(world, &self.links).saturating_sub(self.undelivered_at_start);
         for (from, to) in &self.links {

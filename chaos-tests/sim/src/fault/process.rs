@@ -167,7 +167,7 @@ impl ActiveFault for GracefulRestart {
                 let Some(id) = self.remaining.pop() else { return };
                 if world.slot(id).machine.consensus().is_some() {
                     world.slot(id).machine.request_shutdown();
-                    self.restarting = Some((id, world.slot(id).machine.starts()));
+                    self.restarting = Some((id, world.slot(id).machine.start_count()));
                 }
             }
             Some((id, starts)) => {
@@ -177,7 +177,7 @@ impl ActiveFault for GracefulRestart {
                 let slot = world.slot(id);
                 if slot.removed || slot.restart_blockers > 0 {
                     self.restarting = None;
-                } else if slot.machine.starts() > starts && slot.machine.consensus().is_some() {
+                } else if slot.machine.start_count() > starts && slot.machine.consensus().is_some() {
                     self.restarted.push(id);
                     self.restarting = None;
                 }
@@ -202,17 +202,17 @@ impl ActiveFault for GracefulRestart {
 /// Cuts a machine's power between two disk calls.
 struct CrashAtWrite {
     victim: u64,
-    calls: u64,
+    calls_before_crash: u64,
     died: bool,
 }
 
 fn begin_crash_at_write(world: &mut World, rng: &mut ChaCha8Rng) -> Option<Box<dyn ActiveFault>> {
     let victim = random_node(world, rng)?;
-    let calls = rng.random_range(0..60);
-    world.slot(victim).machine.disk.die_after(calls);
+    let calls_before_crash = rng.random_range(0..60);
+    world.slot(victim).machine.disk.die_after(calls_before_crash);
     Some(Box::new(CrashAtWrite {
         victim,
-        calls,
+        calls_before_crash,
         died: false,
     }))
 }
@@ -235,26 +235,26 @@ impl ActiveFault for CrashAtWrite {
 
     fn observed_effect(&mut self, _: &mut World) -> Option<String> {
         self.died
-            .then(|| format!("node {} died after {} calls", self.victim, self.calls))
+            .then(|| format!("node {} died after {} calls", self.victim, self.calls_before_crash))
     }
 }
 
 /// Cuts a machine's power again while its node is starting.
 struct CrashDuringStartup {
     victim: u64,
-    calls: u64,
+    calls_before_crash: u64,
     crashes: u32,
 }
 
 fn begin_crash_during_startup(world: &mut World, rng: &mut ChaCha8Rng) -> Option<Box<dyn ActiveFault>> {
     let victim = random_node(world, rng)?;
-    let calls = rng.random_range(1..30);
+    let calls_before_crash = rng.random_range(1..30);
     world.lose_power(victim);
-    world.slot(victim).machine.disk.die_after(calls);
+    world.slot(victim).machine.disk.die_after(calls_before_crash);
     world.start(victim);
     Some(Box::new(CrashDuringStartup {
         victim,
-        calls,
+        calls_before_crash,
         crashes: 0,
     }))
 }
@@ -264,7 +264,7 @@ impl ActiveFault for CrashDuringStartup {
         if self.crashes < 3 && world.slot(self.victim).machine.disk.is_dead() {
             self.crashes += 1;
             world.lose_power(self.victim);
-            let calls_until_crash = self.calls + u64::from(self.crashes) * 3;
+            let calls_until_crash = self.calls_before_crash + u64::from(self.crashes) * 3;
             if self.crashes < 3 {
                 world.slot(self.victim).machine.disk.die_after(calls_until_crash);
             }

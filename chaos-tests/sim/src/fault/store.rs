@@ -17,9 +17,9 @@ const POLL_INTERVAL: Duration = Duration::from_millis(50);
 
 struct StoreLost {
     victim: u64,
-    records: usize,
+    deleted_records: usize,
     /// The pending status request. If the store is complete, it yields the log size that the report covers.
-    report: Option<TaskHandle<Option<u64>>>,
+    status_request: Option<TaskHandle<Option<u64>>>,
     complete: bool,
 }
 
@@ -30,37 +30,37 @@ pub(super) fn begin(world: &mut World, victim: u64) -> Option<Box<dyn ActiveFaul
     }
     world.kill(victim);
     let machine = &world.slot(victim).machine;
-    let records = stored_records(machine).len();
+    let deleted_records = stored_records(machine).len();
     for file in store_files(machine) {
         // Another fault may make the removal fail, which only means that less data is lost.
         let _ = machine.disk.remove(&file);
     }
-    world.refilling = true;
+    world.is_repairing_store = true;
     world.start(victim);
     Some(Box::new(StoreLost {
         victim,
-        records,
-        report: None,
+        deleted_records,
+        status_request: None,
         complete: false,
     }))
 }
 
 impl StoreLost {
-    fn poll_refill(&mut self, world: &mut World) {
+    fn poll_repair(&mut self, world: &mut World) {
         let victim = self.victim;
-        match self.report.as_ref().map(TaskHandle::take) {
+        match self.status_request.as_ref().map(TaskHandle::take) {
             _ if self.complete => {}
             // The node was removed, and removal waits until the other nodes have the data.
-            _ if world.slot(victim).removed => (self.complete, world.refilling) = (true, false),
+            _ if world.slot(victim).removed => (self.complete, world.is_repairing_store) = (true, false),
             Some(None) => {}
             Some(Some(Some(log_size))) => {
                 let stored = stored_records(&world.slot(victim).machine);
-                world.claims.push(CompletenessClaim {
+                world.completeness_claims.push(CompletenessClaim {
                     node: victim,
                     log_size,
                     stored,
                 });
-                (self.complete, world.refilling) = (true, false);
+                (self.complete, world.is_repairing_store) = (true, false);
             }
             None | Some(Some(None)) => {
                 let max_log_size = world
@@ -70,7 +70,7 @@ impl StoreLost {
                     .max()
                     .unwrap_or(u64::MAX);
                 let (address, meters) = (world.address(victim).to_string(), world.meters.clone());
-                self.report = Some(world.operator.spawn(async move {
+                self.status_request = Some(world.operator.spawn(async move {
                     tokio::time::sleep(POLL_INTERVAL).await;
                     let mut client =
                         PrivacyServiceClient::new(network::connector(OPERATOR_HOST, &meters)(&address, None));
@@ -92,18 +92,18 @@ impl StoreLost {
 
 impl ActiveFault for StoreLost {
     fn tick(&mut self, world: &mut World, _: Duration) {
-        self.poll_refill(world);
+        self.poll_repair(world);
     }
 
     fn end(&mut self, _: &mut World) {}
 
     fn poll_healed(&mut self, world: &mut World) -> bool {
-        self.poll_refill(world);
+        self.poll_repair(world);
         self.complete
     }
 
     fn observed_effect(&mut self, _: &mut World) -> Option<String> {
-        (self.complete && self.records > 0)
-            .then(|| format!("node {} fetched {} records again", self.victim, self.records))
+        (self.complete && self.deleted_records > 0)
+            .then(|| format!("node {} fetched {} records again", self.victim, self.deleted_records))
     }
 }

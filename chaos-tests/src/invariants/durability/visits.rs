@@ -11,8 +11,8 @@ use crate::history::Request;
 
 /// Returns whether these entries result from applying a request exactly once. They must be its main event and at most
 /// one of each accompanying visit event, separated only by the cluster's follow-up entries.
-pub(super) fn is_applied_once(record: &DecodedLog, entries: &[u64]) -> bool {
-    let events = Vec::from_iter(entries.iter().filter_map(|entry| Some(&record.leaf(*entry)?.event)));
+pub(super) fn is_applied_once(log: &DecodedLog, entries: &[u64]) -> bool {
+    let events = Vec::from_iter(entries.iter().filter_map(|entry| Some(&log.leaf(*entry)?.event)));
     let is_allowed_pair = |pair: &[&Event]| match pair {
         [Event::Collected { .. }, second] => !matches!(second, Event::Collected { .. }),
         [Event::Selected { .. }, Event::NqrReported { .. }] => true,
@@ -51,7 +51,7 @@ pub(super) fn is_applied_once(record: &DecodedLog, entries: &[u64]) -> bool {
         .count();
     entries.len() <= 4 + reports.min(2)
         && events.windows(2).all(is_allowed_pair)
-        && between.all(|entry| record.leaf(entry).is_some_and(|leaf| leaf.actor == Actor::Cluster))
+        && between.all(|entry| log.leaf(entry).is_some_and(|leaf| leaf.actor == Actor::Cluster))
 }
 
 /// Whether an event matches the request and its response.

@@ -14,19 +14,21 @@ use portcullis_domain::manifest::{GoodsItem, Manifest as Declared};
 use portcullis_domain::merkle::{leaf_hash, root_of};
 use portcullis_domain::policy::{Policy, SelectionPolicy, Tier};
 use portcullis_domain::reading::{Reading, ReadingContent, ReadingHeader, SignedReading, Weighing};
-use portcullis_domain::ruling::TwoOfficers;
-use portcullis_domain::selection::Inputs;
+use portcullis_domain::ruling::FourEyesRule;
+use portcullis_domain::selection::SelectionInputs;
 use portcullis_domain::selection::draw::SecretKey;
 use portcullis_domain::targeting::Action;
 use portcullis_domain::version::Version;
 use portcullis_driver::LedgerDriver;
 use portcullis_driver::build::{self, CLUSTER};
 use portcullis_tlog::proof::{prove_consistency, prove_inclusion};
-use portcullis_tlog::{Checkpoint, ConsistencyProof, KeyChain, Receipt, Signer, Trust, origin};
+use portcullis_tlog::{Checkpoint, ConsistencyProof, KeyChain, Receipt, Signer, TrustedKeys, origin};
 use portcullis_wire::reading::encode_reading;
 use tempfile::TempDir;
 
-use crate::{Attachment, ConfigurationSelector, FORMAT, Manifest, Omission, Pack, Report, Scope, Writer, verify};
+use crate::{
+    Attachment, ConfigurationSelector, FORMAT, OmissionReason, Pack, PackManifest, Report, Scope, Writer, verify,
+};
 
 pub(super) const SUSPECT: &str = "MSKU1234565";
 pub(super) const COMPLIANT: &str = "CSQU3054383";
@@ -56,15 +58,15 @@ pub(super) fn signer() -> Signer {
     Signer::new(origin(CLUSTER), [7; 32])
 }
 
-pub(super) fn trust() -> Trust {
-    Trust {
+pub(super) fn trust() -> TrustedKeys {
+    TrustedKeys {
         keys: vec![signer().verifier()],
-        ..Trust::default()
+        ..TrustedKeys::default()
     }
 }
 
 /// Returns one signed weighbridge reading in its stored encoding.
-pub(super) fn weighing(key: [u8; 32], inspection: InspectionNo, sequence: u64) -> Vec<u8> {
+pub(super) fn signed_weighing(key: [u8; 32], inspection: InspectionNo, sequence: u64) -> Vec<u8> {
     let reading = Reading {
         header: ReadingHeader {
             device: "scale".parse().unwrap(),
@@ -94,7 +96,7 @@ pub(super) fn weighing(key: [u8; 32], inspection: InspectionNo, sequence: u64) -
 
 /// Builds the standard test log: a compliant container departs, then a suspect container is held until two officers
 /// lift the hold and release it.
-pub(super) fn log(version: Version) -> Log {
+pub(super) fn standard_log(version: Version) -> Log {
     let mut builder = LogBuilder::new(version);
     builder.scan(COMPLIANT, -1000);
     builder.depart(COMPLIANT);
@@ -124,7 +126,7 @@ pub(super) fn log(version: Version) -> Log {
 
 /// Builds a log in which the suspect container is scanned and concluded with the given weight of evidence. Then applies
 /// the `(principal, command)` pairs returned by `follow_up`.
-pub(super) fn log_with(
+pub(super) fn log_with_commands(
     version: Version,
     narcotics_weight: i32,
     follow_up: impl FnOnce(InspectionNo) -> Vec<(&'static str, ExternalBody)>,
@@ -149,7 +151,7 @@ pub(super) fn decide(inspection: InspectionNo, ruling: Ruling) -> ExternalBody {
 
 impl LogBuilder {
     fn new(version: Version) -> Self {
-        let (mut driver, mut policy) = (LedgerDriver::at(version), Policy::first());
+        let (mut driver, mut policy) = (LedgerDriver::at_version(version), Policy::initial());
         driver.tick_ms = 1000;
         let mut lane = build::lane(LANE, "T1", &[Modality::Weighbridge]);
         lane.devices[0].id = "scale".parse().unwrap();
@@ -158,7 +160,7 @@ impl LogBuilder {
         policy
             .required
             .retain(|requirement| requirement.modality == Modality::Weighbridge);
-        policy.two_officers = vec![TwoOfficers {
+        policy.two_officers = vec![FourEyesRule {
             concluded: Tier::Exam,
             ruling: Ruling::Release,
         }];
@@ -168,7 +170,7 @@ impl LogBuilder {
             random_examination_ppm: 0,
             ..SelectionPolicy::with_budget(1_000_000)
         });
-        driver.adopt(policy).unwrap();
+        driver.activate_policy(policy).unwrap();
         driver.set_draw_key(&DRAW_KEY, Digest([6; 32])).unwrap();
         let log = Log::default();
         Self { driver, log }
@@ -186,11 +188,17 @@ impl LogBuilder {
         };
         let announcement = build::announcement(container.parse().unwrap(), "T1", declared);
         let inspection = driver.announce(announcement).unwrap();
-        driver.profile(inspection, Weights::ZERO).unwrap();
-        driver.select(inspection, &DRAW_KEY, Inputs::default()).unwrap();
+        driver.record_manifest_weights(inspection, Weights::ZERO).unwrap();
+        driver
+            .select(inspection, &DRAW_KEY, SelectionInputs::default())
+            .unwrap();
         driver.start_pass(inspection, LANE).unwrap();
-        let readings = weighing(WEIGHBRIDGE_KEY, inspection, inspection.0);
-        let mut evidence = build::evidence(Modality::Weighbridge, driver.now, build::narcotics(narcotics_weight));
+        let readings = signed_weighing(WEIGHBRIDGE_KEY, inspection, inspection.0);
+        let mut evidence = build::evidence(
+            Modality::Weighbridge,
+            driver.now,
+            build::narcotics_weights(narcotics_weight),
+        );
         evidence.digest = Digest::of(&readings);
         evidence.readings = Some(ReadingRange {
             device: "scale".parse().unwrap(),
@@ -209,7 +217,7 @@ impl LogBuilder {
 
     fn apply_external(&mut self, principal: &str, body: ExternalBody) {
         let entries = self.driver.leaves.len();
-        let outcome = self.driver.external(principal, body);
+        let outcome = self.driver.send_external(principal, body);
         assert!(self.driver.leaves.len() > entries, "{outcome:?}");
     }
 
@@ -224,7 +232,7 @@ impl LogBuilder {
 impl Log {
     /// Returns the index of the last entry of `kind`. For selection and later stages, that entry concerns the suspect
     /// container.
-    pub(super) fn last(&self, kind: &str) -> usize {
+    pub(super) fn last_index_of(&self, kind: &str) -> usize {
         self.leaves.iter().rposition(|leaf| leaf.event.kind() == kind).unwrap()
     }
 
@@ -255,17 +263,17 @@ impl Log {
 
     /// Writes a case pack for the suspect container.
     pub(super) fn case_pack(&self, saved_sizes: &[usize]) -> TempPack {
-        let announced = self.last("announced");
+        let announced = self.last_index_of("announced");
         let inspection = self.leaves[announced].event.subjects().inspections[0];
         let in_case = |leaf: &Leaf| crate::belongs_to_case(&leaf.event, inspection);
         let history = self.leaves.iter().filter(|leaf| in_case(leaf));
         let mut configuration = ConfigurationSelector::new(SUSPECT.parse().unwrap(), announced as u64, history);
         for (entry, leaf) in (0..).zip(&self.leaves) {
             if Event::is_configuration(&leaf.bytes()).unwrap() {
-                configuration.offer(entry, leaf);
+                configuration.consider_entry(entry, leaf);
             }
         }
-        let mut entries = configuration.entries();
+        let mut entries = configuration.into_selected_entries();
         entries.extend(
             (0..)
                 .zip(&self.leaves)
@@ -297,12 +305,12 @@ impl Log {
             };
             match scope {
                 Scope::Period { .. } => writer.append(&[&leaf.bytes()]).unwrap(),
-                Scope::Case { .. } => writer.entry(&leaf.bytes(), &receipt()).unwrap(),
+                Scope::Case { .. } => writer.add_case_entry(&leaf.bytes(), &receipt()).unwrap(),
             }
-            for attachment in Attachment::of(&leaf.event) {
+            for attachment in Attachment::referenced_by(&leaf.event) {
                 match self.files.get(&attachment.digest) {
                     Some((salt, content)) => writer.attach(attachment, salt, content).unwrap(),
-                    None => writer.omit(attachment, Omission::Erased).unwrap(),
+                    None => writer.omit(attachment, OmissionReason::Erased).unwrap(),
                 }
             }
         }
@@ -313,10 +321,10 @@ impl Log {
         {
             let (proof, checkpoint) = (prove_consistency(&hashes, old), signed.clone());
             writer
-                .consistency(&ConsistencyProof { old, proof, checkpoint })
+                .add_consistency_proof(&ConsistencyProof { old, proof, checkpoint })
                 .unwrap();
         }
-        let manifest = Manifest {
+        let manifest = PackManifest {
             format: FORMAT.to_owned(),
             scope,
             readings: true,
@@ -346,7 +354,7 @@ impl TempPack {
         files
     }
 
-    pub(super) fn verify_with(&self, trust: Option<&Trust>, saved: &[Checkpoint]) -> Report {
+    pub(super) fn verify_with(&self, trust: Option<&TrustedKeys>, saved: &[Checkpoint]) -> Report {
         verify(&Pack::open(&self.path("")).unwrap(), trust, saved).0
     }
 

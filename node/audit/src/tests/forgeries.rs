@@ -13,14 +13,14 @@ use portcullis_domain::version::Version;
 use portcullis_driver::from_v3;
 
 use super::assert_fails;
-use super::fixtures::{Log, SUSPECT, log, trust, weighing};
+use super::fixtures::{Log, SUSPECT, signed_weighing, standard_log, trust};
 
 /// Forges the last entry of `kind` and signs the resulting log. Asserts that both the period pack and the case pack
 /// fail at that entry.
 #[track_caller]
 fn assert_caught(version: Version, kind: &str, expected_errors: [&str; 2], forge: impl FnOnce(&mut Leaf)) {
-    let mut log = log(version);
-    let entry = log.last(kind);
+    let mut log = standard_log(version);
+    let entry = log.last_index_of(kind);
     forge(&mut log.leaves[entry]);
     assert_both_fail(&log, entry, expected_errors);
 }
@@ -47,8 +47,9 @@ fn act_as(leaf: &mut Leaf, officer: &str) {
 /// Returns an entry index and three logs tampered with at that index: by a harmless edit to a reason, by removing the
 /// entry, and by swapping it with the next.
 fn tampered_logs(version: Version) -> (usize, [Log; 3]) {
-    let [mut changed, mut removed, mut reordered] = [log(version), log(version), log(version)];
-    let entry = changed.last("approval_requested");
+    let [mut changed, mut removed, mut reordered] =
+        [standard_log(version), standard_log(version), standard_log(version)];
+    let entry = changed.last_index_of("approval_requested");
     if let Event::ApprovalRequested { reason, .. } = &mut changed.leaves[entry].event {
         reason.push('!');
     }
@@ -61,7 +62,7 @@ fn tampered_logs(version: Version) -> (usize, [Log; 3]) {
 fn detects_tampering_without_the_signing_key(version: Version) {
     let (entry, forged) = tampered_logs(version);
     for forged in forged {
-        let (pack, forged) = (log(version).period_pack(), forged.period_pack());
+        let (pack, forged) = (standard_log(version).period_pack(), forged.period_pack());
         fs::copy(forged.path("log/entries"), pack.path("log/entries")).unwrap();
         assert_fails(&pack.verify(), Some(entry), "changed, removed or moved");
         for file in ["log/hashes", "pack.json"] {
@@ -77,7 +78,7 @@ fn detects_tampering_without_the_signing_key(version: Version) {
 fn changed_or_moved_case_entry_fails_inclusion_proof(version: Version) {
     let (entry, [changed, _, reordered]) = tampered_logs(version);
     for forged in [changed, reordered] {
-        let (pack, name) = (log(version).case_pack(&[]), format!("entries/{entry}.leaf"));
+        let (pack, name) = (standard_log(version).case_pack(&[]), format!("entries/{entry}.leaf"));
         fs::copy(forged.case_pack(&[]).path(&name), pack.path(&name)).unwrap();
         assert_fails(&pack.verify(), Some(entry), "changed or moved");
     }
@@ -93,15 +94,15 @@ fn detects_removed_or_reordered_entry_in_validly_signed_log(version: Version) {
             "no other officer has a current request",
         );
     }
-    let mut log = log(version);
-    let entry = log.last("evidence_recorded");
+    let mut log = standard_log(version);
+    let entry = log.last_index_of("evidence_recorded");
     log.leaves.remove(entry);
     assert_both_fail(&log, entry, ["scanned completely", "other evidence"]);
 }
 
 #[apply(from_v3!)]
 fn saved_checkpoints_detect_and_locate_validly_signed_fork(version: Version) {
-    let (original, (entry, [forked, ..])) = (log(version), tampered_logs(version));
+    let (original, (entry, [forked, ..])) = (standard_log(version), tampered_logs(version));
     assert!(forked.period_pack().verify().verified, "this change violates no rule");
     let (before, after) = (entry - 2, entry + 2);
     let saved = [original.checkpoint(after), original.checkpoint(before)];
@@ -123,7 +124,7 @@ fn saved_checkpoints_detect_and_locate_validly_signed_fork(version: Version) {
 
 #[apply(from_v3!)]
 fn saved_checkpoint_detects_truncated_log(version: Version) {
-    let mut log = log(version);
+    let mut log = standard_log(version);
     let saved = [log.checkpoint(log.leaves.len())];
     log.leaves.pop();
     assert_fails(&log.period_pack().verify_with(Some(&trust()), &saved), None, "cut back");
@@ -143,15 +144,15 @@ fn detects_skipped_forged_or_repeated_draw(version: Version) {
             let (selection, equipment) = (selection(leaf), SUSPECT.parse().unwrap());
             let visit = InspectionNo(selection.draw.as_ref().unwrap().visit.0 + visit_offset);
             let proof = key.prove(&draw::input(&equipment, visit));
-            selection.draw = Draw::verified(key.public(), &equipment, visit, proof);
+            selection.draw = Draw::from_proof(key.public(), &equipment, visit, proof);
         });
     }
 }
 
 #[apply(from_v3!)]
 fn detects_container_queued_without_selection(version: Version) {
-    let mut log = log(version);
-    let entry = log.last("profiled");
+    let mut log = standard_log(version);
+    let entry = log.last_index_of("profiled");
     log.leaves.remove(entry + 1);
     assert_fails(&log.period_pack().verify(), Some(entry + 1), "have to be selected");
     if let Event::Profiled { queued, .. } = &mut log.leaves[entry].event {
@@ -162,8 +163,8 @@ fn detects_container_queued_without_selection(version: Version) {
 
 #[apply(from_v3!)]
 fn detects_dispute_or_amendment_that_bypasses_selection(version: Version) {
-    let mut log = log(version);
-    let entry = log.last("profiled");
+    let mut log = standard_log(version);
+    let entry = log.last_index_of("profiled");
     let inspection = log.leaves[entry].event.subjects().inspections[0];
     let disputed = Event::Disputed {
         inspection,
@@ -188,7 +189,7 @@ fn detects_dispute_or_amendment_that_bypasses_selection(version: Version) {
 
 #[apply(from_v3!)]
 fn detects_selection_not_made_by_the_cluster(version: Version) {
-    let officer = log(version).leaves.last().unwrap().actor.clone();
+    let officer = standard_log(version).leaves.last().unwrap().actor.clone();
     assert_caught(
         version,
         "selected",
@@ -204,8 +205,8 @@ fn detects_selection_not_made_by_the_cluster(version: Version) {
 
 #[apply(from_v3!)]
 fn detects_unrequested_waiver(version: Version) {
-    let log = log(version);
-    let inspection = log.leaves[log.last("concluded")].event.subjects().inspections[0];
+    let log = standard_log(version);
+    let inspection = log.leaves[log.last_index_of("concluded")].event.subjects().inspections[0];
     assert_caught(version, "approved", ["waive", "no current request"], |leaf| {
         if let Event::Approved { action, .. } = &mut leaf.event {
             *action = Action::Waive { inspection };
@@ -215,10 +216,10 @@ fn detects_unrequested_waiver(version: Version) {
 
 #[apply(from_v3!)]
 fn draw_for_earlier_visit_fails_period_pack_and_is_unchecked_in_case_pack(version: Version) {
-    let (mut log, key, equipment) = (log(version), SecretKey([2; 32]), SUSPECT.parse().unwrap());
-    let (entry, visit) = (log.last("selected"), InspectionNo(1));
+    let (mut log, key, equipment) = (standard_log(version), SecretKey([2; 32]), SUSPECT.parse().unwrap());
+    let (entry, visit) = (log.last_index_of("selected"), InspectionNo(1));
     let proof = key.prove(&draw::input(&equipment, visit));
-    selection(&mut log.leaves[entry]).draw = Draw::verified(key.public(), &equipment, visit, proof);
+    selection(&mut log.leaves[entry]).draw = Draw::from_proof(key.public(), &equipment, visit, proof);
     assert_fails(&log.period_pack().verify(), Some(entry), "not this visit's draw");
     let unchecked = log.case_pack(&[]).verify().not_checked;
     assert!(
@@ -276,8 +277,8 @@ fn detects_self_approval(version: Version) {
 
 #[apply(from_v3!)]
 fn detects_release_without_required_four_eyes_approval(version: Version) {
-    let mut log = log(version);
-    let entry = log.last("ruling_sealed");
+    let mut log = standard_log(version);
+    let entry = log.last_index_of("ruling_sealed");
     log.leaves.remove(entry);
     let Event::Ruled {
         inspection,
@@ -300,9 +301,9 @@ fn detects_release_without_required_four_eyes_approval(version: Version) {
 
 #[apply(from_v3!)]
 fn detects_swapped_reading(version: Version) {
-    let original = log(version);
+    let original = standard_log(version);
     let digest_at = |entry: usize| original.leaves[entry].event.evidence()[0].digest;
-    let entry = original.last("evidence_recorded");
+    let entry = original.last_index_of("evidence_recorded");
     let first = original
         .leaves
         .iter()
@@ -318,10 +319,10 @@ fn detects_swapped_reading(version: Version) {
     for (readings, expected_error) in [
         (other_readings, "is not about this pass"),
         (
-            weighing([8; 32], inspection, inspection.0),
+            signed_weighing([8; 32], inspection, inspection.0),
             "is not signed with the key of that device",
         ),
-        (weighing([3; 32], inspection, 1), "are not numbers"),
+        (signed_weighing([3; 32], inspection, 1), "are not numbers"),
     ] {
         let mut log = original.clone();
         if let Event::EvidenceRecorded { evidence, .. } = &mut log.leaves[entry].event {
@@ -335,11 +336,11 @@ fn detects_swapped_reading(version: Version) {
 #[apply(from_v3!)]
 fn detects_shifted_boundary_between_salt_and_note(version: Version) {
     for split in [15, 17] {
-        let mut log = log(version);
+        let mut log = standard_log(version);
         for (salt, content) in log.files.values_mut().filter(|(salt, _)| !salt.is_empty()) {
             let all = [&salt[..], content].concat();
             (*salt, *content) = (all[..split].to_vec(), all[split..].to_vec());
         }
-        assert_both_fail(&log, log.last("hold_placed"), ["personal/"; 2]);
+        assert_both_fail(&log, log.last_index_of("hold_placed"), ["personal/"; 2]);
     }
 }

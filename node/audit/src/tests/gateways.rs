@@ -6,7 +6,7 @@ use portcullis_domain::event::{Event, Leaf};
 use portcullis_domain::finding::{Finding, FindingCode};
 use portcullis_domain::id::Digest;
 use portcullis_domain::manifest::Manifest;
-use portcullis_domain::scan::{FileKind, Origin, Scan, ScanFile, ScannerSpec, Setup};
+use portcullis_domain::scan::{FileKind, ImageSetup, Origin, Scan, ScanFile, ScannerSpec};
 use portcullis_domain::version::Version;
 use portcullis_driver::{LedgerDriver, build};
 use portcullis_wire::scan::{SignedRecord, Submission, SubmittedFile};
@@ -24,7 +24,7 @@ fn commitment(content: &[u8]) -> Digest {
 /// Builds a log in which the scanner's key is rotated from seed 1 to seed 2. Hours later, a record is signed with
 /// `key_seed`, modified by `change` and logged.
 fn log_with_record(key_seed: u8, change: fn(&mut Scan)) -> Log {
-    let mut driver = LedgerDriver::at(Version::NEWEST);
+    let mut driver = LedgerDriver::at_version(Version::NEWEST);
     driver.tick_ms = 3_600_000;
     for seed in [1, 2] {
         let spec = ScannerSpec {
@@ -34,7 +34,7 @@ fn log_with_record(key_seed: u8, change: fn(&mut Scan)) -> Log {
             quiet_ms: 0,
         };
         driver
-            .external("admin", ExternalBody::Scan(ScanCommand::Define(spec)))
+            .send_external("admin", ExternalBody::Scan(ScanCommand::Define(spec)))
             .unwrap();
     }
     let announcement = build::announcement(SUSPECT.parse().unwrap(), "T1", Manifest::default());
@@ -52,7 +52,7 @@ fn log_with_record(key_seed: u8, change: fn(&mut Scan)) -> Log {
             size,
             content: Some((PHOTO.into(), Digest::of(PHOTO))),
         }],
-        setup: Setup::default(),
+        setup: ImageSetup::default(),
         findings: vec![Finding::new(FindingCode::RecognitionAlarm, "record", "gun")],
     };
     let signature = SigningKey::from_bytes(&[key_seed; 32]).sign(&submission.signed_bytes());
@@ -88,7 +88,7 @@ fn log_with_record(key_seed: u8, change: fn(&mut Scan)) -> Log {
         scan: scan.into(),
         same_plate: Vec::new(),
     };
-    driver.external("gateway", ExternalBody::Scan(receive)).unwrap();
+    driver.send_external("gateway", ExternalBody::Scan(receive)).unwrap();
     let files = [&record[..], PHOTO, NOTE].map(|content| (commitment(content), (SALT.to_vec(), content.to_vec())));
     Log {
         leaves: driver.leaves,
@@ -99,7 +99,11 @@ fn log_with_record(key_seed: u8, change: fn(&mut Scan)) -> Log {
 #[track_caller]
 fn assert_caught(log: &Log, expected_error: &str) {
     for pack in [log.period_pack(), log.case_pack(&[])] {
-        assert_fails(&pack.verify(), Some(log.last("record_received")), expected_error);
+        assert_fails(
+            &pack.verify(),
+            Some(log.last_index_of("record_received")),
+            expected_error,
+        );
     }
 }
 
@@ -149,7 +153,7 @@ fn erased_and_unsigned_records_pass_and_are_counted_as_unchecked() {
 #[test]
 fn case_configuration_extends_to_record_received_after_the_visit() {
     let log = log_with_record(2, |_| {});
-    let received = log.leaves[log.last("record_received")].clone();
+    let received = log.leaves[log.last_index_of("record_received")].clone();
     let ended = Leaf {
         event: Event::Withdrawn {
             inspection: received.event.subjects().inspections[0],
@@ -160,7 +164,7 @@ fn case_configuration_extends_to_record_received_after_the_visit() {
     };
     let history = [(5, received.clone()), (7, ended), (9, received)];
     assert_eq!(
-        [1, 2, 3].map(|count| ConfigurationSelector::end_of(&history[..count])),
+        [1, 2, 3].map(|count| ConfigurationSelector::last_relevant_entry(&history[..count])),
         [5, 7, 9].map(Some)
     );
 }

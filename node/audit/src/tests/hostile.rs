@@ -9,8 +9,8 @@ use portcullis_domain::version::Version;
 use portcullis_driver::from_v3;
 
 use super::assert_fails;
-use super::fixtures::{log, trust};
-use crate::{Pack, SUMMARY, verify};
+use super::fixtures::{standard_log, trust};
+use crate::{Pack, SUMMARY_FILE, verify};
 
 /// Yields the seed, index and 16 random numbers of each fuzz case.
 fn fuzz_cases(default_count: u64) -> impl Iterator<Item = ((u64, u64), [usize; 16])> {
@@ -37,13 +37,13 @@ fn corrupt(bytes: &mut Vec<u8>, random: &[usize]) {
 
 #[apply(from_v3!)]
 fn corrupted_file_is_rejected_without_panic(version: Version) {
-    let log = log(version);
+    let log = standard_log(version);
     let saved = [log.checkpoint(9)];
     let packs = [log.period_pack_until(log.leaves.len() - 1, &[]), log.case_pack(&[9])];
     for (case, random) in fuzz_cases(600) {
         let pack = &packs[random[0] % 2];
         let mut files = pack.files();
-        files.retain(|file| !file.ends_with(SUMMARY));
+        files.retain(|file| !file.ends_with(SUMMARY_FILE));
         let file = &files[random[1] % files.len()];
         let original = fs::read(file).unwrap();
         let mut bytes = original.clone();
@@ -66,7 +66,7 @@ fn corrupted_file_is_rejected_without_panic(version: Version) {
 
 #[apply(from_v3!)]
 fn validly_signed_corrupt_entry_never_panics_or_blames_an_earlier_entry(version: Version) {
-    let original = log(version);
+    let original = standard_log(version);
     let is_candidate = |entry: &usize| original.leaves[*entry].event.kind() != "placed" || entry.is_multiple_of(16);
     let entries: Vec<usize> = (0..original.leaves.len()).filter(is_candidate).collect();
     let mut rejected = 0;
@@ -90,8 +90,11 @@ fn validly_signed_corrupt_entry_never_panics_or_blames_an_earlier_entry(version:
 #[cfg(unix)]
 #[apply(from_v3!)]
 fn rejects_symlink_even_to_valid_contents(version: Version) {
-    let log = log(version);
-    for (name, entry) in [("readings", Some(log.last("evidence_recorded"))), ("checkpoint", None)] {
+    let log = standard_log(version);
+    for (name, entry) in [
+        ("readings", Some(log.last_index_of("evidence_recorded"))),
+        ("checkpoint", None),
+    ] {
         let pack = log.case_pack(&[]);
         fs::rename(pack.path(name), pack.path("../outside")).unwrap();
         std::os::unix::fs::symlink("../outside", pack.path(name)).unwrap();
@@ -101,7 +104,7 @@ fn rejects_symlink_even_to_valid_contents(version: Version) {
 
 #[apply(from_v3!)]
 fn rejects_oversized_entry_count_and_file_before_reading(version: Version) {
-    let log = log(version);
+    let log = standard_log(version);
     let pack = log.period_pack();
     let manifest = fs::read_to_string(pack.path("pack.json")).unwrap();
     let huge = manifest.replace(
@@ -119,14 +122,14 @@ fn rejects_oversized_entry_count_and_file_before_reading(version: Version) {
     fs::File::create(readings.unwrap()).unwrap().set_len(600 << 20).unwrap();
     assert_fails(
         &pack.verify(),
-        Some(log.last("evidence_recorded")),
+        Some(log.last_index_of("evidence_recorded")),
         "larger than the limit",
     );
 }
 
 #[apply(from_v3!)]
 fn reports_unreferenced_file(version: Version) {
-    let pack = log(version).case_pack(&[]);
+    let pack = standard_log(version).case_pack(&[]);
     fs::write(pack.path("personal/confession.txt"), "planted").unwrap();
     let report = pack.verify();
     assert!(

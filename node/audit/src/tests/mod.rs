@@ -17,10 +17,10 @@ use portcullis_domain::inspection::{Ruling, Stage};
 use portcullis_domain::selection::Channel;
 use portcullis_domain::version::Version;
 use portcullis_driver::from_v3;
-use portcullis_tlog::{Endorsement, KeyChain, Signer, Trust};
+use portcullis_tlog::{Endorsement, KeyChain, Signer, TrustedKeys};
 
-use self::fixtures::{COMPLIANT, NOTE, SUSPECT, decide, log, log_with, signer};
-use crate::{FileCount, Kind, Omission, Pack, Report, Writer, verify};
+use self::fixtures::{COMPLIANT, NOTE, SUSPECT, decide, log_with_commands, signer, standard_log};
+use crate::{AttachmentKind, FileCount, OmissionReason, Pack, Report, Writer, verify};
 
 #[track_caller]
 fn assert_fails(report: &Report, entry: Option<usize>, expected_error: &str) {
@@ -38,7 +38,7 @@ fn assert_fails(report: &Report, entry: Option<usize>, expected_error: &str) {
 
 #[apply(from_v3!)]
 fn valid_period_passes_with_correct_counts(version: Version) {
-    let log = log(version);
+    let log = standard_log(version);
     let report = log
         .period_pack()
         .verify_with(Some(&fixtures::trust()), &[log.checkpoint(3), log.checkpoint(80)]);
@@ -52,7 +52,7 @@ fn valid_period_passes_with_correct_counts(version: Version) {
 
 #[apply(from_v3!)]
 fn period_ending_before_checkpoint_passes_and_reports_unchecked_entries(version: Version) {
-    let log = log(version);
+    let log = standard_log(version);
     let report = log
         .period_pack_until(75, &[80])
         .verify_with(Some(&fixtures::trust()), &[log.checkpoint(80)]);
@@ -62,7 +62,7 @@ fn period_ending_before_checkpoint_passes_and_reports_unchecked_entries(version:
 
 #[apply(from_v3!)]
 fn valid_case_passes_and_discloses_no_other_container(version: Version) {
-    let log = log(version);
+    let log = standard_log(version);
     let pack = log.case_pack(&[10]);
     let report = pack.verify_with(Some(&fixtures::trust()), &[log.checkpoint(10)]);
     assert!(report.verified && report.trusted, "{report:#?}");
@@ -78,14 +78,14 @@ fn valid_case_passes_and_discloses_no_other_container(version: Version) {
 
 #[apply(from_v3!)]
 fn pack_is_untrusted_without_a_key_and_fails_with_the_wrong_key(version: Version) {
-    let pack = log(version).period_pack();
+    let pack = standard_log(version).period_pack();
     let report = pack.verify_with(None, &[]);
     assert!(report.verified && !report.trusted);
     assert!(report.not_checked[0].contains("no trusted key"));
     let older = Signer::new(signer().verifier().name(), [8; 32]);
-    let trust = Trust {
+    let trust = TrustedKeys {
         keys: vec![older.verifier()],
-        ..Trust::default()
+        ..TrustedKeys::default()
     };
     assert_fails(
         &pack.verify_with(Some(&trust), &[]),
@@ -99,19 +99,23 @@ fn pack_is_untrusted_without_a_key_and_fails_with_the_wrong_key(version: Version
 
 #[apply(from_v3!)]
 fn an_absent_file_passes_only_with_a_stated_reason(version: Version) {
-    let mut log = log(version);
+    let mut log = standard_log(version);
     log.files.retain(|_, (salt, _)| salt.is_empty());
     let pack = log.case_pack(&[]);
     let report = pack.verify();
     let erased = FileCount {
-        kind: Kind::Personal,
-        omitted: Some(Omission::Erased),
+        kind: AttachmentKind::Personal,
+        omitted: Some(OmissionReason::Erased),
         count: 1,
     };
     assert!(report.verified && report.files.contains(&erased), "{report:#?}");
     assert!(report.not_checked.iter().any(|line| line.contains("erased")));
     fs::remove_dir_all(pack.path("personal")).unwrap();
-    assert_fails(&pack.verify(), Some(log.last("hold_placed")), "gives no reason");
+    assert_fails(
+        &pack.verify(),
+        Some(log.last_index_of("hold_placed")),
+        "gives no reason",
+    );
 }
 
 #[apply(from_v3!)]
@@ -121,14 +125,14 @@ fn writer_removes_unfinished_pack_and_never_overwrites(version: Version) {
     writer.append(&[b"entry"]).unwrap();
     drop(writer);
     assert_eq!(directory.path().read_dir().unwrap().count(), 0);
-    let error = Writer::create(&log(version).period_pack().path("")).unwrap_err();
+    let error = Writer::create(&standard_log(version).period_pack().path("")).unwrap_err();
     assert!(error.why.contains("already exists"));
 }
 
 #[apply(from_v3!)]
 fn a_node_failure_that_aborts_several_passes_is_part_of_the_case(version: Version) {
-    let mut log = log(version);
-    let started = log.last("pass_started");
+    let mut log = standard_log(version);
+    let started = log.last_index_of("pass_started");
     log.leaves.truncate(started + 2);
     let inspection = log.leaves[started].event.subjects().inspections[0];
     log.leaves[started + 1].actor = Actor::Cluster;
@@ -148,7 +152,7 @@ fn a_node_failure_that_aborts_several_passes_is_part_of_the_case(version: Versio
 
 #[apply(from_v3!)]
 fn a_referral_after_a_release_passes(version: Version) {
-    let log = log_with(version, -1000, |inspection| {
+    let log = log_with_commands(version, -1000, |inspection| {
         let refer = TargetingCommand::Refer {
             inspection,
             channel: Channel::Examination,
@@ -163,7 +167,7 @@ fn a_referral_after_a_release_passes(version: Version) {
 
 #[apply(from_v3!)]
 fn a_seized_container_that_leaves_without_an_authorized_removal_is_noted(version: Version) {
-    let log = log_with(version, 60_000, |inspection| {
+    let log = log_with_commands(version, 60_000, |inspection| {
         let equipment = SUSPECT.parse().unwrap();
         vec![
             ("ana", decide(inspection, Ruling::Seize)),

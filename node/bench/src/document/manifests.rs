@@ -1,6 +1,6 @@
 //! Generates the same vessel manifest as CUSCAR and as ASYCUDA XML, with one bill per container.
 
-use super::company;
+use super::company_name;
 
 /// Descriptions and commodity codes.
 pub(super) const GOODS: [(&str, &str); 4] = [
@@ -13,7 +13,7 @@ pub(super) const GOODS: [(&str, &str); 4] = [
 /// Returns the importer and exporter of a container. Every fourth container has the same importer.
 pub(super) fn traders(number: usize) -> [String; 2] {
     let importer = if number.is_multiple_of(4) { 0 } else { number % 1_999 };
-    [importer, 2_000 + number % 499].map(|party| company(u32::MAX - party as u32))
+    [importer, 2_000 + number % 499].map(|party| company_name(u32::MAX - party as u32))
 }
 
 pub(super) fn cuscar(containers: usize) -> String {

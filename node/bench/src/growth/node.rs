@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use anyhow::{Context, ensure};
-use portcullis_client::loopback::addresses;
+use portcullis_client::loopback::allocate_addresses;
 use portcullis_local::process::Server;
 use tokio::process::Command;
 use tokio::time::{sleep, timeout};
@@ -15,33 +15,33 @@ use crate::restart::wait_for_status;
 use crate::system::{System, SystemKind};
 
 /// The data directory, within a node's directory.
-pub(super) const DATA: &str = "data";
-pub(super) const TIMEOUT: Duration = Duration::from_secs(1800);
+pub(super) const DATA_DIR: &str = "data";
+pub(super) const STEP_TIMEOUT: Duration = Duration::from_secs(1800);
 /// Lets the system calls of a paused process finish.
 const PAUSE_DELAY: Duration = Duration::from_millis(200);
 
-pub(crate) struct Node {
-    pub(crate) program: PathBuf,
+pub(crate) struct NodeRunner {
+    pub(crate) binary: PathBuf,
     pub(crate) address: String,
 }
 
-impl Node {
-    pub(crate) fn new(program: Option<&Path>) -> anyhow::Result<Self> {
-        let program = match program {
+impl NodeRunner {
+    pub(crate) fn new(binary: Option<&Path>) -> anyhow::Result<Self> {
+        let binary = match binary {
             Some(path) => path
                 .canonicalize()
                 .with_context(|| format!("--program: finding {}", path.display()))?,
             None => std::env::current_exe().context("locating the portcullis binary")?,
         };
-        let address = addresses(1, 0)?[&1].to_string();
-        Ok(Self { program, address })
+        let address = allocate_addresses(1, 0)?[&1].to_string();
+        Ok(Self { binary, address })
     }
 
     /// Starts a node in `dir`, waits until it becomes leader, and returns its process ID.
     pub(crate) async fn start(&self, harness: &mut Harness, dir: &Path, bootstrap: bool) -> anyhow::Result<u32> {
         // Write a minimal configuration, because an older binary would reject newer keys.
         let (config, address) = (dir.join("node.toml"), &self.address);
-        let data = serde_json::to_string(&dir.join(DATA)).context("--dir: expected a UTF-8 path")?;
+        let data = serde_json::to_string(&dir.join(DATA_DIR)).context("--dir: expected a UTF-8 path")?;
         let text =
             format!("[cluster]\nbootstrap = {bootstrap}\n[node]\nid = 1\ndata_dir = {data}\nlisten = '{address}'\n");
         std::fs::create_dir_all(dir)
@@ -49,11 +49,11 @@ impl Node {
             .with_context(|| format!("writing {}", config.display()))?;
         let mut arguments = Vec::from(["node", "run", "--stop-with-stdin", "--config"].map(OsString::from));
         arguments.push(config.into());
-        let mut server = Server::new(1, address.clone(), dir.join("log.txt"), self.program.clone(), arguments);
+        let mut server = Server::new(1, address.clone(), dir.join("log.txt"), self.binary.clone(), arguments);
         server.start()?;
         let pid = server.pid().context("the node has exited")?;
         harness.systems = vec![System::from_servers(SystemKind::Portcullis, [(1, server)].into())];
-        wait_for_status(&mut harness.systems[0], address, TIMEOUT, |status| {
+        wait_for_status(&mut harness.systems[0], address, STEP_TIMEOUT, |status| {
             status.has_quorum && status.leader.is_some()
         })
         .await?;
@@ -71,17 +71,17 @@ impl Node {
 
     /// Runs a `portcullis` command in `dir`, and returns its JSON output.
     pub(crate) async fn run_command(&self, dir: &Path, arguments: &[&str]) -> anyhow::Result<serde_json::Value> {
-        let mut command = Command::new(&self.program);
+        let mut command = Command::new(&self.binary);
         command
             .args(arguments)
             .args(["-o", "json"])
             .current_dir(dir)
             .kill_on_drop(true)
             .env("PORTCULLIS_ENDPOINT", &self.address)
-            .env("PORTCULLIS_TIMEOUT", format!("{}s", TIMEOUT.as_secs()))
+            .env("PORTCULLIS_TIMEOUT", format!("{}s", STEP_TIMEOUT.as_secs()))
             .env_remove("PORTCULLIS_IDENTITY");
         let name = format!("`portcullis {}`", arguments.join(" "));
-        let output = timeout(TIMEOUT, command.output())
+        let output = timeout(STEP_TIMEOUT, command.output())
             .await
             .with_context(|| format!("{name} timed out"))??;
         ensure!(
@@ -98,7 +98,7 @@ pub(super) async fn copy_data(harness: &mut Harness, from: &Path, to: &Path) -> 
     let server = harness.systems[0].server(1)?;
     server.pause();
     sleep(PAUSE_DELAY).await;
-    let copied = copy_tree(&from.join(DATA), &to.join(DATA));
+    let copied = copy_tree(&from.join(DATA_DIR), &to.join(DATA_DIR));
     server.resume();
     copied.with_context(|| format!("copying the node's data to {}", to.display()))
 }

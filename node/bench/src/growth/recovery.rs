@@ -6,7 +6,7 @@ use anyhow::Context;
 use serde::Serialize;
 use tokio::time::Instant;
 
-use super::node::{DATA, Node};
+use super::node::{DATA_DIR, NodeRunner};
 use super::traffic::Traffic;
 use crate::cpu::written_bytes;
 use crate::harness::Harness;
@@ -35,7 +35,7 @@ pub(super) struct Recovery {
 /// Measures recovery from the copy of the data in `dir`, which contains `visits` visits.
 pub(super) async fn measure(
     harness: &mut Harness,
-    node: &Node,
+    node: &NodeRunner,
     traffic: &mut Traffic,
     dir: &Path,
     visits: u32,
@@ -55,7 +55,7 @@ pub(super) async fn measure(
     let back_up = async || {
         let started = Instant::now();
         let backup = node
-            .run_cluster_command(dir, &["backup", "--data-dir", DATA, "--to", &store])
+            .run_cluster_command(dir, &["backup", "--data-dir", DATA_DIR, "--to", &store])
             .await?;
         let bytes = backup["uploaded_bytes"]
             .as_f64()
@@ -82,7 +82,7 @@ pub(super) async fn measure(
         "--from",
         &store,
         "--data-dir",
-        DATA,
+        DATA_DIR,
         "--node-id",
         "1",
         "--address",

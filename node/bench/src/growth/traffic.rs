@@ -14,9 +14,9 @@ use portcullis_local::simulated_port::{Nodes, demo_context};
 use portcullis_proto::v1 as pb;
 use tokio::time::{Instant, sleep};
 
-use super::node::TIMEOUT;
-use crate::body::Series;
-use crate::document::{company, import_list};
+use super::node::STEP_TIMEOUT;
+use crate::body::IdNamespace;
+use crate::document::{company_name, import_watchlist};
 use crate::search::search;
 
 const WATCH_LIST_ENTRIES: u32 = 2_000;
@@ -31,7 +31,7 @@ const POLL_INTERVAL: Duration = Duration::from_millis(50);
 pub(super) struct Traffic {
     address: String,
     client: Cluster,
-    series: Series,
+    namespace: IdNamespace,
     visits: u32,
 }
 
@@ -46,18 +46,18 @@ impl Traffic {
         let policy = Policy {
             manifest_models: selective_policy()?.manifest_models,
             selection: Some(SelectionPolicy::with_budget(0)),
-            ..Policy::first()
+            ..Policy::initial()
         };
         nodes
             .activate(&policy, "benchmark")
             .await
             .context("activating the policy")?;
         let client = Cluster::new(&addresses, CALL_TIMEOUT).map_err(|failure| anyhow!("{failure}"))?;
-        import_list(&client, &addresses, WATCH_LIST_ENTRIES).await?;
+        import_watchlist(&client, &addresses, WATCH_LIST_ENTRIES).await?;
         Ok(Self {
             address: address.to_owned(),
             client,
-            series: Series::random(),
+            namespace: IdNamespace::random(),
             visits: 0,
         })
     }
@@ -82,7 +82,7 @@ impl Traffic {
                 (3, truck % HAULIERS),
                 (4, truck),
             ]
-            .map(|(role, number)| company(role * TRADERS + number));
+            .map(|(role, number)| company_name(role * TRADERS + number));
             manifest += &format!("{equipment}SEL+S{visit}+CA'");
             consignments += &format!(
                 "CNI+{}+BL{visit}'RFF+BM:BL{visit}'LOC+9+BRSSZ:139:6'LOC+11+NLRTM:139:6'NAD+CN+++{consignee}'\
@@ -107,7 +107,7 @@ impl Traffic {
 
     /// Returns the container number of a visit. Numbers are unique for a million visits and unordered, like real ones.
     fn container(&self, visit: u32) -> String {
-        String::from_utf8_lossy(&self.series.container(u64::from(visit) * 618_041 % 1_000_000)).into_owned()
+        String::from_utf8_lossy(&self.namespace.container(u64::from(visit) * 618_041 % 1_000_000)).into_owned()
     }
 
     async fn send(&self, sender: &str, kind: &str, code: u8, body: &str) -> anyhow::Result<pb::DocumentCounts> {
@@ -168,7 +168,7 @@ impl Traffic {
             container: self.container(visit),
             ..Default::default()
         };
-        let found = search(&channel(&self.address), &request, TIMEOUT).await?;
+        let found = search(&channel(&self.address), &request, STEP_TIMEOUT).await?;
         ensure!(
             !found.is_empty(),
             "the node has lost the visit of {}",

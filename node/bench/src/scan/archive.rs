@@ -17,10 +17,10 @@ use serde_json::json;
 use tokio::process::{Child, Command};
 use tokio::time::{Instant, sleep, timeout};
 
-use super::{OWNER_CODE, deliver};
+use super::{OWNER_CODE, write_scan_files};
 use crate::args::{ArchiveLayout, ScanBenchArgs};
 use crate::cpu;
-use crate::growth::node::Node;
+use crate::growth::node::NodeRunner;
 use crate::harness::{Harness, Interrupt};
 
 const SCANS_PER_DAY: u32 = 500;
@@ -74,7 +74,7 @@ pub(super) async fn run(global: &GlobalOptions, args: &ScanBenchArgs, images: &[
     print_document(
         global,
         || json!({ "results": [&row], "program": &program, "machine": &machine }),
-        |layout| layout.facts(&facts),
+        |layout| layout.key_values(&facts),
     )?;
     Ok(Exit::Ok.into())
 }
@@ -104,7 +104,7 @@ fn write_archive(folder: &Path, files: u32, is_flat: bool, interrupt: &Interrupt
 }
 
 /// Registers scanner `name`, and starts a gateway that watches the directory of the same name.
-async fn start_gateway(node: &Node, dir: &Path, name: &str) -> anyhow::Result<Child> {
+async fn start_gateway(node: &NodeRunner, dir: &Path, name: &str) -> anyhow::Result<Child> {
     let (marker, config) = (dir.join(name).join(MARKER_DIR), format!("{name}.toml"));
     fs::create_dir_all(&marker)?;
     fs::write(marker.join("README.md"), "")?;
@@ -116,7 +116,7 @@ async fn start_gateway(node: &Node, dir: &Path, name: &str) -> anyhow::Result<Ch
         .await?;
     Command::new(std::env::current_exe()?)
         .args(["bench", "tied", "--to", &std::process::id().to_string()])
-        .arg(&node.program)
+        .arg(&node.binary)
         .args(["scanner", "run", "--config", &config, "--endpoint", &node.address])
         .env_remove("PORTCULLIS_IDENTITY")
         .current_dir(dir)
@@ -156,14 +156,14 @@ async fn seconds_until(interval: Duration, condition: impl AsyncFn() -> bool) ->
     timeout(RESULT_TIMEOUT, Box::pin(wait)).await.ok()
 }
 
-async fn has_alarm(node: &Node, dir: &Path, name: &str) -> bool {
+async fn has_alarm(node: &NodeRunner, dir: &Path, name: &str) -> bool {
     let output = node.run_command(dir, &["alarm", "ls"]).await.unwrap_or_default();
     let mut alarms = output["alarms"].as_array().into_iter().flatten();
     alarms.any(|alarm| alarm["name"] == name && alarm["returned_at_ms"].is_null())
 }
 
 async fn measure(harness: &mut Harness, args: &ScanBenchArgs, images: &[PathBuf]) -> anyhow::Result<Measurement> {
-    let (node, dir) = (Node::new(args.program.as_deref())?, harness.dir().to_owned());
+    let (node, dir) = (NodeRunner::new(args.program.as_deref())?, harness.dir().to_owned());
     let (folder, old_files, is_flat) = (
         dir.join("large"),
         args.old_files,
@@ -171,7 +171,7 @@ async fn measure(harness: &mut Harness, args: &ScanBenchArgs, images: &[PathBuf]
     );
     let target = folder.clone();
     harness
-        .blocking(move |interrupt| write_archive(&target, old_files, is_flat, interrupt))
+        .run_blocking(move |interrupt| write_archive(&target, old_files, is_flat, interrupt))
         .await
         .context("writing the archive")?;
     Box::pin(node.start(harness, &dir.join("node"), true)).await?;
@@ -196,7 +196,7 @@ async fn measure(harness: &mut Harness, args: &ScanBenchArgs, images: &[PathBuf]
 
     let today = folder.join(if is_flat { "" } else { "today" });
     fs::create_dir_all(&today)?;
-    deliver(&today, images, 0)?;
+    write_scan_files(&today, images, 0)?;
     let container = format!("{OWNER_CODE}0000000");
     let has_case = async || {
         // CLI commands compete with the gateway for CPU, so wait until the gateway has printed the submission.

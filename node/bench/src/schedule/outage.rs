@@ -8,12 +8,12 @@ use std::collections::VecDeque;
 use std::ops::Range;
 
 use portcullis_domain::outcome::Refusal;
-use portcullis_scans::noise::Noise;
+use portcullis_scans::noise::SeededRng;
 
 use super::terminal::{LANES, Terminal};
 
 /// Arrivals as a share of the capacity of all lanes.
-const LOAD: f64 = 0.95;
+const UTILIZATION: f64 = 0.95;
 const ARRIVAL_MINUTES: u64 = 240;
 /// The time from a truck's arrival to its deadline.
 const DUE_MINUTES: Range<u64> = 10..90;
@@ -76,15 +76,15 @@ fn is_working(lane: usize, minute: u64) -> bool {
 pub(super) fn simulate(seed: u64, runs: u32) -> Result<Totals, Refusal> {
     let mut totals = Totals::default();
     for run in 0..runs {
-        run_strategies(&traffic(Noise::new(seed, run.into())), &mut totals)?;
+        run_strategies(&generate_trucks(SeededRng::new(seed, run.into())), &mut totals)?;
     }
     Ok(totals)
 }
 
-fn traffic(mut random: Noise) -> Vec<Truck> {
+fn generate_trucks(mut random: SeededRng) -> Vec<Truck> {
     let mut trucks = Vec::new();
     for arrival_minute in 0..ARRIVAL_MINUTES {
-        for _ in 0..random.poisson(LOAD * LANES.len() as f64) as usize {
+        for _ in 0..random.poisson(UTILIZATION * LANES.len() as f64) as usize {
             let slack = (random.unit() * (DUE_MINUTES.end - DUE_MINUTES.start) as f64) as u64;
             trucks.push(Truck {
                 arrival_minute,

@@ -13,8 +13,8 @@ use portcullis_domain::manifest::{Announcement, GoodsItem, Manifest};
 use portcullis_domain::outcome::Refusal;
 use portcullis_domain::placement::ActorKey;
 use portcullis_domain::policy::{Policy, Requirement, Scope, Tier};
-use portcullis_domain::scan::{Analysis, Origin, Scan, ScannerSpec, Setup};
-use portcullis_domain::selection::Inputs;
+use portcullis_domain::scan::{Analysis, ImageSetup, Origin, Scan, ScannerSpec};
+use portcullis_domain::selection::SelectionInputs;
 use portcullis_domain::selection::draw::SecretKey;
 use portcullis_driver::{LedgerDriver, Version, build};
 
@@ -39,16 +39,16 @@ impl Terminal {
     /// Creates a terminal whose policy requires a radiation portal record and an X-ray image of every container.
     pub(super) fn new() -> Result<Self, Refusal> {
         let id: TerminalId = "bench".parse().expect("the name is valid");
-        let mut driver = LedgerDriver::at(Version::NEWEST);
+        let mut driver = LedgerDriver::at_version(Version::NEWEST);
         let required = [Modality::Radiation, Modality::Radiography].map(|modality| Requirement {
             modality,
             scope: Scope::Every,
             degraded_is_enough: true,
             otherwise: Tier::Review,
         });
-        driver.adopt(Policy {
+        driver.activate_policy(Policy {
             required: required.into(),
-            ..Policy::first()
+            ..Policy::initial()
         })?;
         for lane in LANES {
             for sensor in SENSORS {
@@ -64,11 +64,11 @@ impl Terminal {
                     offset_ms: None,
                     window_ms: None,
                 };
-                driver.external("admin", ExternalBody::Scan(install))?;
+                driver.send_external("admin", ExternalBody::Scan(install))?;
             }
         }
         for place in build::placements([ActorKey::Scheduler(id.clone())]) {
-            driver.cluster(place)?;
+            driver.send_as_leader(place)?;
         }
         Ok(Self {
             id,
@@ -91,7 +91,7 @@ impl Terminal {
             folder_readable: true,
             delivered_until: Some(self.driver.now),
         };
-        self.driver.cluster(heartbeat).map(drop)
+        self.driver.send_as_leader(heartbeat).map(drop)
     }
 
     pub(super) fn is_known_down(&self, lane: usize) -> bool {
@@ -120,8 +120,8 @@ impl Terminal {
         })?;
         self.trucks.insert(inspection, truck);
         self.inspections.insert(truck, inspection);
-        self.driver.profile(inspection, Weights::ZERO)?;
-        self.driver.select(inspection, &DRAW_KEY, Inputs::default())
+        self.driver.record_manifest_weights(inspection, Weights::ZERO)?;
+        self.driver.select(inspection, &DRAW_KEY, SelectionInputs::default())
     }
 
     /// Runs the scheduler until it proposes nothing more. Returns each truck whose advice changed, with its new lane.
@@ -138,7 +138,8 @@ impl Terminal {
                 if let ActorBody::Advise { inspection, lane } = &command {
                     advice.push((self.trucks[inspection], LANES.iter().position(|id| Some(*id) == *lane)));
                 }
-                self.driver.actor(ActorKey::Scheduler(self.id.clone()), command)?;
+                self.driver
+                    .send_as_actor(ActorKey::Scheduler(self.id.clone()), command)?;
             }
         }
     }
@@ -147,7 +148,7 @@ impl Terminal {
     pub(super) fn scan_and_depart(&mut self, truck: usize, lane: usize) -> Result<(), Refusal> {
         let case = self.driver.inspection(self.inspections[&truck]);
         for sensor in SENSORS {
-            let (id, captured_at) = (Digest::of(&to_bytes(&self.driver.sent())), self.driver.now);
+            let (id, captured_at) = (Digest::of(&to_bytes(&self.driver.commands_sent())), self.driver.now);
             let scan = Scan {
                 id,
                 revision: id,
@@ -160,7 +161,7 @@ impl Terminal {
                 named: case.equipment.clone(),
                 position: 0,
                 containers: 1,
-                setup: Setup::default(),
+                setup: ImageSetup::default(),
                 fingerprint: None,
                 files: Vec::new(),
                 record: None,
@@ -180,12 +181,12 @@ impl Terminal {
                     manifest: case.manifest_digest(),
                 },
             };
-            self.driver.external("gateway", ExternalBody::Scan(record))?;
+            self.driver.send_external("gateway", ExternalBody::Scan(record))?;
         }
         self.driver.conclude(case.no)?;
         let equipment = case.equipment.clone();
         self.driver
-            .external("tos", ExternalBody::ReportDeparture { equipment })
+            .send_external("tos", ExternalBody::ReportDeparture { equipment })
             .map(drop)
     }
 }

@@ -22,7 +22,7 @@ use portcullis_proto::v1::reading_body::Content;
 use prost::Message as _;
 
 use super::derived::blob_key;
-use super::pack::BLOB_BYTES;
+use super::pack::MAX_BLOB_BYTES;
 
 const MAGIC: &[u8; 4] = b"PBLS";
 /// Raw DEFLATE without match search: noise has no repetitions.
@@ -88,7 +88,7 @@ pub(super) fn decode_verified(stored: Vec<u8>, digest: Digest) -> Option<Bytes> 
 fn decompress(stored: &[u8]) -> Option<Vec<u8>> {
     let mut input = stored.get(MAGIC.len()..)?;
     let length = input.try_get_u32().ok()? as usize;
-    if length > BLOB_BYTES {
+    if length > MAX_BLOB_BYTES {
         return None;
     }
     let mut pictures = Vec::new();
@@ -124,8 +124,8 @@ fn decompress(stored: &[u8]) -> Option<Vec<u8>> {
     content[end..].copy_from_slice(bytes.get(consumed..consumed + gap)?);
     let mut deltas = bytes.get(consumed + gap..)?;
     for picture in &pictures {
-        let (high, rest) = deltas.split_at_checked(picture.pixels())?;
-        let (low, rest) = rest.split_at_checked(picture.pixels())?;
+        let (high, rest) = deltas.split_at_checked(picture.pixel_count())?;
+        let (low, rest) = rest.split_at_checked(picture.pixel_count())?;
         decode_deltas(picture, high, low, &mut content)?;
         deltas = rest;
     }
@@ -140,7 +140,7 @@ fn sorted_strips(pictures: &[Picture]) -> Vec<Range<usize>> {
 }
 
 impl Picture {
-    fn pixels(&self) -> usize {
+    fn pixel_count(&self) -> usize {
         self.strips.iter().map(ExactSizeIterator::len).sum::<usize>() / 2
     }
 }
@@ -188,8 +188,8 @@ fn find_pictures(readings: &Bytes) -> Result<Vec<Picture>, CodecError> {
     for _ in 0..u32::take(reader)? {
         let length = u32::take(reader)? as usize;
         let body = readings.slice_ref(reader.take(length, "reading")?);
-        let signature = u32::take(reader)? as usize;
-        reader.take(signature, "signature")?;
+        let signature_length = u32::take(reader)? as usize;
+        reader.take(signature_length, "signature")?;
         let Some(Content::ImageStrip(strip)) = ReadingBody::decode(body).ok().and_then(|body| body.content) else {
             return Ok(Vec::new());
         };
@@ -268,7 +268,7 @@ pub(super) mod tests {
     }
 
     /// A scanner's readings of one pass.
-    pub(in crate::blobs) fn scan(seed: u64) -> Bytes {
+    pub(in crate::blobs) fn scanner_readings(seed: u64) -> Bytes {
         strips(200, &[6, 6, 3], 2, 60, seed)
     }
 
@@ -287,14 +287,14 @@ pub(super) mod tests {
 
     #[test]
     fn corrupt_header_never_yields_wrong_content() {
-        let content = scan(5);
+        let content = scanner_readings(5);
         let (compressed, digest) = (compress(&content).unwrap(), Digest::of(&content));
         for at in 0..60 {
             for damage in 1..=u8::MAX {
                 let mut damaged = compressed.clone();
                 damaged[at] ^= damage;
                 assert!(
-                    decode_verified(damaged, digest).is_none_or(|opened| opened == content),
+                    decode_verified(damaged, digest).is_none_or(|decoded| decoded == content),
                     "{at}: {damage}"
                 );
             }

@@ -88,7 +88,7 @@ impl Inner {
         let table = self.path(&table::file_name(number));
         match table::extents(&*self.disk, &table, number) {
             Ok(extents) => Ok(extents),
-            Err(_) => Ok(self.scan(number)?.extents),
+            Err(_) => Ok(self.scan_pack(number)?.extents),
         }
     }
 }

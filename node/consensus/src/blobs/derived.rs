@@ -37,11 +37,11 @@ impl<'a> DerivedReadings<'a> {
     pub fn decode(blob: &'a [u8]) -> Option<Self> {
         let mut reader = Reader::new(blob);
         let count = u32::take(&mut reader).ok()?;
-        let mut part = || {
+        let mut next_field = || {
             let length = u32::take(&mut reader).ok()?;
             reader.take(length as usize, "derived readings").ok()
         };
-        let (body, checksum) = (part()?, part()?);
+        let (body, checksum) = (next_field()?, next_field()?);
         let (digest, recipe) = body.strip_prefix(MAGIC)?.split_first_chunk()?;
         let digest = Digest(*digest);
         (count == 1 && reader.remaining() == 0 && Digest::of(body).0 == checksum).then_some(Self { digest, recipe })

@@ -174,7 +174,7 @@ impl Blobs {
     }
 
     /// Stores blobs durably without queueing, for use when there are no other writers. Blocks.
-    pub(crate) fn add(&self, blobs: Vec<(Digest, Bytes)>) -> io::Result<()> {
+    pub(crate) fn put_blocking(&self, blobs: Vec<(Digest, Bytes)>) -> io::Result<()> {
         self.0.write(blobs.into_iter())
     }
 
@@ -266,7 +266,7 @@ impl Inner {
         for number in numbers {
             let contents = match names.contains(&table::file_name(number)) {
                 true => None,
-                false => Some(self.scan(number)?),
+                false => Some(self.scan_pack(number)?),
             };
             locked(&self.packs).push(Pack { number, contents });
         }
@@ -274,7 +274,7 @@ impl Inner {
     }
 
     /// Builds a pack's in-memory index by reading the whole file.
-    fn scan(&self, number: u64) -> io::Result<PackContents> {
+    fn scan_pack(&self, number: u64) -> io::Result<PackContents> {
         let path = self.path(&pack::file_name(number));
         let read_error = |error: io::Error| Self::io_error("read", &path, &error);
         let scanned = pack::scan(&*self.disk, &path, number).map_err(read_error)?;
@@ -374,7 +374,7 @@ impl Inner {
 
     /// Starts a new pack, after sealing the earlier ones, which are full or abandoned.
     fn start_pack(&self) -> io::Result<CurrentPack> {
-        self.seal();
+        self.seal_packs();
         let number = self.next_pack_number.fetch_add(1, Ordering::Relaxed);
         let path = self.path(&pack::file_name(number));
         let format = self.format();
@@ -430,7 +430,7 @@ impl Inner {
     }
 
     /// Writes a table for each unsealed pack. If a write fails, that pack's index stays in memory.
-    fn seal(&self) {
+    fn seal_packs(&self) {
         let tables: Vec<(u64, Vec<u8>)> = locked(&self.packs)
             .iter()
             .filter_map(|pack| {
@@ -480,7 +480,7 @@ impl Inner {
             }
         }
         for number in sealed {
-            let found = self.look_up(number, digest).and_then(|extent| {
+            let found = self.find_in_sealed_pack(number, digest).and_then(|extent| {
                 let Some(extent) = extent else { return Ok(None) };
                 let path = self.path(&pack::file_name(number));
                 let read = self.disk.read_at(&path, extent.offset.into(), extent.length as usize);
@@ -505,7 +505,7 @@ impl Inner {
             sealed_pack_numbers(&packs)
         };
         for number in sealed {
-            if self.look_up(number, digest)?.is_some() && !self.is_damaged(number, digest) {
+            if self.find_in_sealed_pack(number, digest)?.is_some() && !self.is_damaged(number, digest) {
                 return Ok(true);
             }
         }
@@ -575,13 +575,13 @@ impl Inner {
     }
 
     /// Locates a blob in a sealed pack. Rebuilds the pack's table if it is missing or damaged.
-    fn look_up(&self, number: u64, digest: Digest) -> io::Result<Option<Extent>> {
+    fn find_in_sealed_pack(&self, number: u64, digest: Digest) -> io::Result<Option<Extent>> {
         use io::ErrorKind::{InvalidData, NotFound};
         let path = self.path(&table::file_name(number));
         match table::find(&*self.disk, &path, number, digest) {
             Err(error) if matches!(error.kind(), InvalidData | NotFound) => {
                 tracing::warn!(path = %path.display(), %error, "rebuilding the table of a blob pack");
-                let contents = self.scan(number)?;
+                let contents = self.scan_pack(number)?;
                 if let Err(error) = self.disk.publish(&path, &table::encode(number, &contents.extents)) {
                     let error = Self::io_error("write", &path, &error);
                     tracing::warn!(%error, "cannot write the table of a blob pack; will retry");

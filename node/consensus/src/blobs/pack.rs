@@ -19,7 +19,10 @@ use crate::storage::disk::{Disk, RandomAccess};
 use crate::storage::encoding::invalid;
 
 /// Maximum size of a blob, in bytes.
-pub const BLOB_BYTES: usize = 32 << 20;
+pub const MAX_BLOB_BYTES: usize = 32 << 20;
+
+#[doc(hidden)]
+pub use self::MAX_BLOB_BYTES as BLOB_BYTES;
 pub(super) const HEADER_BYTES: usize = MAGIC.len() + 1 + 8;
 const MAGIC: &[u8; 4] = b"PBLP";
 
@@ -160,7 +163,7 @@ fn next_blob(file: &dyn RandomAccess, from: u64, file_length: u64) -> Option<u64
         if let Ok(window) = file.read_at(begin, RECOVERY_SCAN_BYTES + RECORD_HEADER_BYTES) {
             for (offset, bytes) in (0_u64..).zip(window.windows(RECORD_HEADER_BYTES)) {
                 // A cheap length check rules out most offsets before the checksum is computed.
-                let plausible = bytes[0] <= (BLOB_BYTES >> 24) as u8;
+                let plausible = bytes[0] <= (MAX_BLOB_BYTES >> 24) as u8;
                 if plausible
                     && parse_record_header(bytes).is_some()
                     && matches!(blob_at(file, begin + offset, file_length), Ok(Some(_)))

@@ -1,14 +1,14 @@
 use proptest::prelude::*;
 
 use super::*;
-use crate::simulated_storage::{Call, ModelDisk};
+use crate::simulated_storage::{DiskCall, SimulatedDisk};
 use crate::storage::disk::StdDisk;
 
 const FOLDER: &str = "/blobs";
 const ENOSPC: i32 = 28;
 
-fn open_store(disk: &ModelDisk) -> Blobs {
-    Blobs::open_with_pack_size(4000, Arc::new(disk.process()), FOLDER.into()).unwrap()
+fn open_store(disk: &SimulatedDisk) -> Blobs {
+    Blobs::open_with_pack_size(4000, Arc::new(disk.process_handle()), FOLDER.into()).unwrap()
 }
 
 /// Returns a distinct blob for each `number`.
@@ -34,7 +34,7 @@ fn missing(blobs: &Blobs, numbers: std::ops::Range<u64>) -> Vec<u64> {
 
 #[tokio::test]
 async fn reads_sealed_and_current_packs_across_restarts() {
-    let disk = ModelDisk::default();
+    let disk = SimulatedDisk::default();
     let mut blobs = open_store(&disk);
     for round in 0..20 {
         assert!(missing(&blobs, round * 7..(round + 1) * 7).len() == 7);
@@ -57,18 +57,18 @@ async fn reads_sealed_and_current_packs_across_restarts() {
 
 #[tokio::test]
 async fn concurrent_puts_share_a_sync_and_duplicates_are_skipped() {
-    let disk = ModelDisk::default();
-    let blobs = Blobs::open(Arc::new(disk.process()), FOLDER.into()).unwrap();
+    let disk = SimulatedDisk::default();
+    let blobs = Blobs::open(Arc::new(disk.process_handle()), FOLDER.into()).unwrap();
     put(&blobs, 0..1).await.unwrap();
-    let before = disk.calls(Call::Sync);
+    let before = disk.call_count(DiskCall::Sync);
     let puts = (1..100).map(|number| put(&blobs, number..number + 1));
     for result in futures::future::join_all(puts).await {
         result.unwrap();
     }
     assert!(
-        disk.calls(Call::Sync) - before <= 2,
+        disk.call_count(DiskCall::Sync) - before <= 2,
         "{} syncs",
-        disk.calls(Call::Sync) - before
+        disk.call_count(DiskCall::Sync) - before
     );
     let pack_size = || disk.len(&Path::new(FOLDER).join(pack::file_name(0))).unwrap();
     let size_before = pack_size();
@@ -78,9 +78,12 @@ async fn concurrent_puts_share_a_sync_and_duplicates_are_skipped() {
 
 #[tokio::test]
 async fn compression_shrinks_new_images_and_old_blobs_stay_readable() {
-    let disk = ModelDisk::default();
+    let disk = SimulatedDisk::default();
     let blobs = open_store(&disk);
-    let (first, second) = (compression::tests::scan(1), compression::tests::scan(2));
+    let (first, second) = (
+        compression::tests::scanner_readings(1),
+        compression::tests::scanner_readings(2),
+    );
     let store = async |scan: &Bytes| {
         let content = vec![(Digest::of(scan), scan.clone())];
         blobs.put(Blocking::Inline, &TaskTracker::new(), content).await.unwrap();
@@ -107,7 +110,7 @@ async fn compression_shrinks_new_images_and_old_blobs_stay_readable() {
 
 #[tokio::test]
 async fn stores_blob_larger_than_the_pack_limit() {
-    let disk = ModelDisk::default();
+    let disk = SimulatedDisk::default();
     let blobs = open_store(&disk);
     let content = Bytes::from(vec![3; 50_000]);
     let large = (Digest::of(&content), content.clone());
@@ -124,7 +127,7 @@ async fn stores_blob_larger_than_the_pack_limit() {
 
 #[tokio::test]
 async fn damaged_blob_reads_as_missing_and_can_be_stored_again() {
-    let disk = ModelDisk::default();
+    let disk = SimulatedDisk::default();
     let blobs = open_store(&disk);
     put(&blobs, 0..60).await.unwrap();
     drop(blobs);
@@ -147,7 +150,7 @@ async fn damaged_blob_reads_as_missing_and_can_be_stored_again() {
 
 #[tokio::test]
 async fn corruption_loses_only_the_affected_blobs() {
-    let disk = ModelDisk::default();
+    let disk = SimulatedDisk::default();
     put(&open_store(&disk), 0..12).await.unwrap();
     let path = Path::new(FOLDER).join(pack::file_name(0));
     let intact = disk.read(&path).unwrap();
@@ -172,7 +175,7 @@ async fn corruption_loses_only_the_affected_blobs() {
 
 #[tokio::test]
 async fn missing_or_damaged_table_is_rebuilt() {
-    let disk = ModelDisk::default();
+    let disk = SimulatedDisk::default();
     put(&open_store(&disk), 0..60).await.unwrap();
     let path = Path::new(FOLDER).join(table::file_name(1));
     let intact = disk.read(&path).unwrap();
@@ -191,8 +194,8 @@ async fn missing_or_damaged_table_is_rebuilt() {
 
 #[tokio::test]
 async fn full_disk_is_reported_and_later_writes_use_a_new_pack() {
-    for call in [Call::Write, Call::Sync] {
-        let disk = ModelDisk::default();
+    for call in [DiskCall::Write, DiskCall::Sync] {
+        let disk = SimulatedDisk::default();
         let blobs = open_store(&disk);
         put(&blobs, 0..5).await.unwrap();
         disk.fail(call, 0, ENOSPC);
@@ -248,14 +251,14 @@ proptest! {
         deletes in any::<u64>(), call in 0..3_usize, after in 0..6_u64, crash in prop::option::of(any::<u64>())
     ) {
         let runtime = tokio::runtime::Builder::new_current_thread().build().unwrap();
-        let disk = ModelDisk::default();
+        let disk = SimulatedDisk::default();
         let blobs = open_store(&disk);
         runtime.block_on(put(&blobs, 0..60)).unwrap();
         let should_delete = |number: &u64| deletes >> number & 1 == 1;
         let to_delete = digests((0..60).filter(should_delete));
-        disk.fail([Call::Write, Call::Sync, Call::SyncDir][call], after, ENOSPC);
+        disk.fail([DiskCall::Write, DiskCall::Sync, DiskCall::SyncDir][call], after, ENOSPC);
         let first = blobs.remove(&to_delete);
-        disk.fail([Call::Write, Call::Sync, Call::SyncDir][call], u64::MAX, ENOSPC);
+        disk.fail([DiskCall::Write, DiskCall::Sync, DiskCall::SyncDir][call], u64::MAX, ENOSPC);
         let blobs = match crash {
             Some(seed) => {
                 disk.crash(seed);
@@ -271,7 +274,7 @@ proptest! {
     #[test]
     fn acknowledged_blobs_survive_crashes(rounds in prop::collection::vec((1_u64..12, any::<u64>(), any::<bool>()), 1..12)) {
         let runtime = tokio::runtime::Builder::new_current_thread().build().unwrap();
-        let disk = ModelDisk::default();
+        let disk = SimulatedDisk::default();
         let mut blobs = open_store(&disk);
         let mut next = 0;
         let mut acknowledged = Vec::new();
@@ -280,7 +283,7 @@ proptest! {
             let from = if seed % 4 == 0 { 0 } else { next };
             let fails = crash && seed % 2 == 0;
             if fails {
-                disk.fail([Call::Write, Call::Sync, Call::SyncDir][(seed / 4 % 3) as usize], seed % 3, ENOSPC);
+                disk.fail([DiskCall::Write, DiskCall::Sync, DiskCall::SyncDir][(seed / 4 % 3) as usize], seed % 3, ENOSPC);
             }
             let outcome = runtime.block_on(put(&blobs, from..next + count));
             if outcome.is_ok() {
@@ -305,10 +308,10 @@ fn digests(numbers: impl IntoIterator<Item = u64>) -> HashSet<Digest> {
 
 #[tokio::test]
 async fn deletion_frees_space_and_preserves_other_blobs() {
-    let disk = ModelDisk::default();
+    let disk = SimulatedDisk::default();
     let blobs = open_store(&disk);
     put(&blobs, 0..60).await.unwrap();
-    let bytes = || {
+    let total_pack_bytes = || {
         let names = disk.list(Path::new(FOLDER)).unwrap();
         let file_size = |name: &String| disk.len(&Path::new(FOLDER).join(name)).unwrap();
         names
@@ -317,23 +320,23 @@ async fn deletion_frees_space_and_preserves_other_blobs() {
             .map(file_size)
             .sum::<u64>()
     };
-    let before = bytes();
+    let before = total_pack_bytes();
     assert_eq!(blobs.remove(&digests(100..200)).unwrap(), 0);
     assert_eq!(
         blobs.remove(&digests((0..60).filter(|number| number % 3 > 0))).unwrap(),
         40
     );
-    assert!(bytes() < before / 2, "{} of {before}", bytes());
+    assert!(total_pack_bytes() < before / 2, "{} of {before}", total_pack_bytes());
     assert_eq!(missing(&blobs, 0..60).len(), 40);
     assert_eq!(blobs.remove(&digests(0..60)).unwrap(), 20);
-    assert_eq!(bytes(), 0);
+    assert_eq!(total_pack_bytes(), 0);
     put(&blobs, 0..3).await.unwrap();
     assert_eq!(missing(&open_store(&disk), 0..4), [3]);
 }
 
 #[tokio::test]
 async fn a_scrub_makes_damaged_blobs_absent_until_they_are_copied_again() {
-    let disk = ModelDisk::default();
+    let disk = SimulatedDisk::default();
     let blobs = open_store(&disk);
     put(&blobs, 0..60).await.unwrap();
     let packs = blobs.pack_numbers();

@@ -36,7 +36,7 @@ const MAX_BUNDLES_PER_CALL: u64 = 1024;
 /// A batch is written and synced once it has this many bundles, or reaches `BATCH_BYTES`.
 const BATCH_BUNDLES: usize = 8;
 const BATCH_BYTES: usize = 16 << 20;
-const MAX_BLOB_BYTES: usize = 64 << 20;
+const MAX_BLOB_DOWNLOAD_BYTES: usize = 64 << 20;
 
 /// Received bundles waiting to be written, as pairs of bundle number and file content.
 type Batch = Vec<(u64, Bytes)>;
@@ -48,7 +48,7 @@ pub(crate) struct Fetcher {
     pub(crate) raft: Raft,
     pub(crate) replica: Arc<Replica>,
     /// Held during a download of bundles, so that several readers do not fetch the same one.
-    pub(crate) bundle_download: Arc<Mutex<()>>,
+    pub(crate) bundle_download_lock: Arc<Mutex<()>>,
     pub(crate) bundle_activity: Activity,
 }
 
@@ -73,7 +73,7 @@ impl Fetcher {
         let (start, mut count, mut bytes) = (Instant::now(), 0, 0);
         let (mut backoff, mut request_size) = (RETRY_BACKOFF, 1);
         loop {
-            let missing = self.replica.decision_log.bundles.missing(request_size);
+            let missing = self.replica.decision_log.bundles.first_missing_range(request_size);
             if missing.is_empty() {
                 break;
             }
@@ -104,7 +104,7 @@ impl Fetcher {
         // Proceed without the lock if its holder has stalled, such as a stream whose client has stopped reading.
         let _download = self
             .bundle_activity
-            .timeout(IDLE_TIMEOUT, self.bundle_download.lock())
+            .timeout(IDLE_TIMEOUT, self.bundle_download_lock.lock())
             .await;
         let present = wanted
             .clone()
@@ -210,8 +210,10 @@ impl Fetcher {
                 let mut chunks = client.get_blob(request).await?.into_inner();
                 let mut data = BytesMut::new();
                 while let Some(chunk) = chunks.message().await? {
-                    if data.len() + chunk.data.len() > MAX_BLOB_BYTES {
-                        return Err(Status::out_of_range(format!("more than {MAX_BLOB_BYTES} bytes")));
+                    if data.len() + chunk.data.len() > MAX_BLOB_DOWNLOAD_BYTES {
+                        return Err(Status::out_of_range(format!(
+                            "more than {MAX_BLOB_DOWNLOAD_BYTES} bytes"
+                        )));
                     }
                     data.extend_from_slice(&chunk.data);
                 }
@@ -269,8 +271,9 @@ pub(crate) struct FetchStats {
 impl FetchStats {
     /// How many bundles to request next.
     fn next_request_size(&self) -> u64 {
-        let fitting = u128::from(self.bundles) * TARGET_CALL_DURATION.as_millis() / self.elapsed.as_millis().max(1);
-        u64::try_from(fitting + 1)
+        let bundles_per_call =
+            u128::from(self.bundles) * TARGET_CALL_DURATION.as_millis() / self.elapsed.as_millis().max(1);
+        u64::try_from(bundles_per_call + 1)
             .unwrap_or(MAX_BUNDLES_PER_CALL)
             .min(MAX_BUNDLES_PER_CALL)
     }
@@ -286,30 +289,30 @@ async fn receive(
     let mut batch = Batch::new();
     let mut bytes = 0;
     let mut next = wanted.start;
-    let mut part = BytesMut::new();
+    let mut partial_file = BytesMut::new();
     let result = loop {
         let piece = match activity.timeout(IDLE_TIMEOUT, pieces.message()).await {
             Ok(Ok(Some(piece))) => piece,
-            Ok(Ok(None)) if part.is_empty() => break Ok(()),
+            Ok(Ok(None)) if partial_file.is_empty() => break Ok(()),
             Ok(Ok(None)) => break Err(format!("the transfer of bundle {next} was interrupted")),
             Ok(Err(status)) => break Err(status.message().to_owned()),
             Err(_) => break Err(timeout_message()),
         };
-        let length = part.len() as u64 + piece.data.len() as u64;
+        let length = partial_file.len() as u64 + piece.data.len() as u64;
         if piece.bundle != next || !wanted.contains(&next) || piece.length > MAX_BUNDLE_BYTES || length > piece.length {
             break Err(format!(
                 "sent {length} of {} bytes of bundle {}, but bundle {next} was expected",
                 piece.length, piece.bundle
             ));
         }
-        let file = if part.is_empty() && length == piece.length {
+        let file = if partial_file.is_empty() && length == piece.length {
             piece.data
         } else {
-            part.extend_from_slice(&piece.data);
+            partial_file.extend_from_slice(&piece.data);
             if length < piece.length {
                 continue;
             }
-            part.split().freeze()
+            partial_file.split().freeze()
         };
         bytes += file.len();
         batch.push((next, file));
@@ -354,16 +357,16 @@ mod tests {
         let settings = Settings::new(folder.path(), ClusterId([9; 16]), 1, Arc::new(|| None));
         let node = Consensus::open(settings, tcp_connector()).await.unwrap();
         let fetcher = node.fetcher();
-        let other = fetcher.bundle_download.lock().await;
+        let other_download = fetcher.bundle_download_lock.lock().await;
         let mut waiting = Box::pin(fetcher.fetch_bundles(0..1));
         assert!(waiting.as_mut().now_or_never().is_none());
         let bundle = Bundle::from_leaves(0, &vec![Bytes::from_static(b"leaf"); BUNDLE_LEAVES as usize]);
         fetcher.replica.decision_log.bundles.write(&[bundle]).unwrap();
-        drop(other);
+        drop(other_download);
         // There is no other node, so a request would fail.
         assert_eq!(waiting.await.unwrap().bundles, 0);
 
-        let _stalled = fetcher.bundle_download.lock().await;
+        let _stalled = fetcher.bundle_download_lock.lock().await;
         let mut waiting = Box::pin(fetcher.fetch_bundles(1..2));
         assert!(waiting.as_mut().now_or_never().is_none());
         tokio::time::pause();

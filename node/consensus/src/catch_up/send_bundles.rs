@@ -25,7 +25,10 @@ pub(crate) async fn send_bundles(
     let pb::GetBundlesRequest { first, count } = request;
     for bundle in (first..).take(count as usize) {
         let decision_log = Arc::clone(&replica.decision_log);
-        let file = replica.blocking.run(move || decision_log.bundles.file(bundle)).await;
+        let file = replica
+            .blocking
+            .run(move || decision_log.bundles.read_file(bundle))
+            .await;
         let status = match file {
             Ok(Some(mut file)) => {
                 let length = file.len() as u64;

@@ -6,10 +6,10 @@ use portcullis_proto::internal::v1 as pb;
 use portcullis_proto::internal::v1::reading_copies_server::ReadingCopies;
 use tonic::{Request, Response, Status, Streaming};
 
-use super::readings::copies_to_proto;
+use super::readings::replication_status_to_proto;
 use super::server::PeerService;
 use crate::blobs::derived::blob_key;
-use crate::blobs::pack::BLOB_BYTES;
+use crate::blobs::pack::MAX_BLOB_BYTES;
 
 /// Further uploads wait, with back-pressure on their connections.
 pub(super) const MAX_CONCURRENT_UPLOADS: usize = 16;
@@ -32,12 +32,12 @@ impl ReadingCopies for PeerService {
         request: Request<pb::GetCopiesRequest>,
     ) -> Result<Response<pb::GetCopiesResponse>, Status> {
         self.check_request(&request)?;
-        let mut response = copies_to_proto(self.consensus.copies());
+        let mut response = replication_status_to_proto(self.consensus.reading_replication_status());
         if let Some(after) = &request.get_ref().lost_after {
             let page = self
                 .consensus
                 .readings()
-                .lost_page(after[..].try_into().ok().map(Digest));
+                .lost_readings_page(after[..].try_into().ok().map(Digest));
             let blob = |(digest, inspection): (Digest, InspectionNo)| pb::LostBlob {
                 digest: Bytes::copy_from_slice(&digest.0),
                 inspection: inspection.0,
@@ -57,7 +57,7 @@ async fn receive(mut pieces: Streaming<pb::ReadingPiece>) -> Result<Vec<(Digest,
         let digest = <[u8; 32]>::try_from(&first.digest[..]).map_err(|_| invalid("digest: not 32 bytes".to_owned()))?;
         let length = first.length as usize;
         total += length;
-        if length > BLOB_BYTES || total > MAX_UPLOAD_BYTES {
+        if length > MAX_BLOB_BYTES || total > MAX_UPLOAD_BYTES {
             return Err(invalid(format!("{length} bytes ({total} in total) exceed the limit")));
         }
         let mut content = BytesMut::from(first.data);

@@ -9,7 +9,7 @@ use crate::consensus::Consensus;
 use crate::errors::ReadError;
 
 /// Entries per read in `stream_entries`.
-const FOLLOW_BATCH_SIZE: usize = 256;
+const STREAM_BATCH_SIZE: usize = 256;
 
 impl Consensus {
     /// Returns the numbers and canonical bytes of up to `max` decision log entries, starting at `from`.
@@ -31,16 +31,16 @@ impl Consensus {
 
     /// Streams all existing and future entries starting at `from`, in order and without gaps. The stream ends after an
     /// error or when the node stops.
-    pub fn follow(&self, from: u64) -> impl Stream<Item = Result<(u64, Bytes), ReadError>> + Send + use<> {
-        struct FollowState {
+    pub fn stream_entries(&self, from: u64) -> impl Stream<Item = Result<(u64, Bytes), ReadError>> + Send + use<> {
+        struct StreamState {
             consensus: Consensus,
-            changes: tokio::sync::watch::Receiver<u64>,
+            log_size: tokio::sync::watch::Receiver<u64>,
             next: u64,
             buffered: std::vec::IntoIter<(u64, Bytes)>,
             finished: bool,
         }
-        let state = FollowState {
-            changes: self.changes(),
+        let state = StreamState {
+            log_size: self.watch_log_size(),
             consensus: self.clone(),
             next: from,
             buffered: Vec::new().into_iter(),
@@ -58,14 +58,14 @@ impl Consensus {
                 let next = state.next;
                 let stopped = state.consensus.stop_token();
                 tokio::select! {
-                    grown = state.changes.wait_for(|size| *size > next) => {
+                    grown = state.log_size.wait_for(|size| *size > next) => {
                         if grown.is_err() {
                             return None;
                         }
                     }
                     () = stopped.cancelled() => return None,
                 }
-                match state.consensus.entries(next, FOLLOW_BATCH_SIZE).await {
+                match state.consensus.entries(next, STREAM_BATCH_SIZE).await {
                     Ok(entries) => state.buffered = entries.into_iter(),
                     Err(error) => {
                         state.finished = true;
@@ -74,5 +74,10 @@ impl Consensus {
                 }
             }
         })
+    }
+
+    #[doc(hidden)]
+    pub fn follow(&self, from: u64) -> impl Stream<Item = Result<(u64, Bytes), ReadError>> + Send + use<> {
+        self.stream_entries(from)
     }
 }

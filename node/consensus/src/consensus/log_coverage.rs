@@ -61,7 +61,7 @@ impl Consensus {
     ///
     /// # Errors
     /// Fails with a message that lists the incomplete or unreachable nodes and the remedy.
-    pub async fn log_survives_with(&self, voters: &BTreeSet<u64>, max_wait: Duration) -> Result<(), String> {
+    pub async fn check_log_coverage(&self, voters: &BTreeSet<u64>, max_wait: Duration) -> Result<(), String> {
         let bundles = self.log_coverage().bundles;
         let checks = voters.iter().map(|voter| async {
             let node = *voter;
@@ -86,6 +86,11 @@ impl Consensus {
             voters.len(),
             problems.join("; ")
         ))
+    }
+
+    #[doc(hidden)]
+    pub async fn log_survives_with(&self, voters: &BTreeSet<u64>, max_wait: Duration) -> Result<(), String> {
+        self.check_log_coverage(voters, max_wait).await
     }
 
     /// Queries how much of the decision log a member has on disk.

@@ -45,13 +45,18 @@ impl Consensus {
     pub fn members(&self) -> BTreeMap<u64, Member> {
         let members = leadership::members(self.raft()).into_iter();
         let resolve_address =
-            |(node, member): (u64, Member)| (node, Member::new(self.address_now(node, member.address)));
+            |(node, member): (u64, Member)| (node, Member::new(self.resolve_address(node, member.address)));
         members.map(resolve_address).collect()
     }
 
     /// Returns a member's current address: the override for its `registered` address, or else `registered` itself.
-    pub fn address_now(&self, node: u64, registered: String) -> String {
+    pub fn resolve_address(&self, node: u64, registered: String) -> String {
         self.peers().resolve_address(node, registered)
+    }
+
+    #[doc(hidden)]
+    pub fn address_now(&self, node: u64, registered: String) -> String {
+        self.resolve_address(node, registered)
     }
 
     /// Records that a member was discovered at `address` instead of its `registered` address. The override applies
@@ -152,11 +157,16 @@ impl Consensus {
     ///
     /// # Errors
     /// Fails if this node is not the leader or the change times out.
-    pub fn expel(&self, node: u64, max_wait: Duration) -> BoxFuture<'_, Result<(), ChangeError>> {
+    pub fn remove_learner(&self, node: u64, max_wait: Duration) -> BoxFuture<'_, Result<(), ChangeError>> {
         Box::pin(async move {
             self.change_members(ChangeMembers::RemoveNodes(BTreeSet::from([node])), true, max_wait)
                 .await
         })
+    }
+
+    #[doc(hidden)]
+    pub fn expel(&self, node: u64, max_wait: Duration) -> BoxFuture<'_, Result<(), ChangeError>> {
+        self.remove_learner(node, max_wait)
     }
 
     /// Changes a member's registered address. The caller must have verified that it belongs to the same node. Leader
@@ -164,7 +174,12 @@ impl Consensus {
     ///
     /// # Errors
     /// Fails if this node is not the leader or the change times out.
-    pub fn readdress(&self, node: u64, member: Member, max_wait: Duration) -> BoxFuture<'_, Result<(), ChangeError>> {
+    pub fn set_member_address(
+        &self,
+        node: u64,
+        member: Member,
+        max_wait: Duration,
+    ) -> BoxFuture<'_, Result<(), ChangeError>> {
         Box::pin(async move {
             self.change_members(
                 ChangeMembers::SetNodes(BTreeMap::from([(node, member)])),
@@ -173,6 +188,11 @@ impl Consensus {
             )
             .await
         })
+    }
+
+    #[doc(hidden)]
+    pub fn readdress(&self, node: u64, member: Member, max_wait: Duration) -> BoxFuture<'_, Result<(), ChangeError>> {
+        self.set_member_address(node, member, max_wait)
     }
 
     /// Replaces the voter set. All of `voters` must already be members, and former voters leave the cluster. Leader
@@ -197,11 +217,11 @@ impl Consensus {
     /// Fails unless a majority of the `remaining` voters have the whole decision log.
     async fn ensure_log_survives(&self, remaining: &BTreeSet<u64>, max_wait: Duration) -> Result<(), ChangeError> {
         // Only the leader has the authoritative log length.
-        if !self.leads() {
+        if !self.is_leader() {
             let leader = self.leadership().borrow().leader;
             return Err(ChangeError::NotLeader { leader });
         }
-        self.log_survives_with(remaining, max_wait)
+        self.check_log_coverage(remaining, max_wait)
             .await
             .map_err(ChangeError::Refused)
     }

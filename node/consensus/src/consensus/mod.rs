@@ -50,10 +50,10 @@ use crate::proposals::proposer::Proposer;
 use crate::proposals::queue::QueuePermit;
 use crate::raft_log::LogStore;
 use crate::raft_log::proposal::EncodedCommand;
-use crate::readings::Readings;
+use crate::readings::ReadingStore;
 use crate::settings::Settings;
 use crate::state::replica::Replica;
-use crate::state::roots::Agreement;
+use crate::state::roots::RootComparison;
 use crate::state::snapshotting;
 use crate::state::state_machine::Raft;
 use crate::storage::data_folder::DataFolder;
@@ -82,7 +82,7 @@ struct Inner {
     fetcher: Fetcher,
     index: Arc<Index>,
     leaf_cache: crate::LeafCache,
-    readings: Readings,
+    readings: ReadingStore,
     leadership: watch::Receiver<Leadership>,
     stop: CancellationToken,
     tasks: TaskTracker,
@@ -161,7 +161,7 @@ impl Consensus {
         timeout: Duration,
     ) -> BoxFuture<'_, Vec<Result<Outcome, ProposeError>>> {
         Box::pin(async move {
-            let admission = Admission::filter_commands(&mut commands, |read| self.peek(read));
+            let admission = Admission::filter_commands(&mut commands, |read| self.with_ledger(read));
             let encoded = EncodedCommand::encode_all(&commands);
             drop(commands);
             admission.merge_results(self.inner.proposer.queue.submit(encoded, timeout, false).await)
@@ -170,19 +170,34 @@ impl Consensus {
 
     /// Runs `read` on the latest ledger state, without creating an immutable view as [`Consensus::view`] does. Use this
     /// for frequent, short lookups: it blocks the state machine while it runs.
-    pub fn peek<T>(&self, read: impl FnOnce(&Ledger) -> T) -> T {
+    pub fn with_ledger<T>(&self, read: impl FnOnce(&Ledger) -> T) -> T {
         self.inner.replica.ledger.read(read)
     }
 
+    #[doc(hidden)]
+    pub fn peek<T>(&self, read: impl FnOnce(&Ledger) -> T) -> T {
+        self.with_ledger(read)
+    }
+
     /// Subscribes to the number of entries in the decision log.
-    pub fn changes(&self) -> watch::Receiver<u64> {
+    pub fn watch_log_size(&self) -> watch::Receiver<u64> {
         self.inner.replica.log_size.subscribe()
+    }
+
+    #[doc(hidden)]
+    pub fn changes(&self) -> watch::Receiver<u64> {
+        self.watch_log_size()
     }
 
     /// Subscribes to the last applied Raft index plus one. This also advances for Raft entries that add nothing to the
     /// decision log.
-    pub fn applied(&self) -> watch::Receiver<u64> {
+    pub fn watch_applied(&self) -> watch::Receiver<u64> {
         self.inner.replica.applied.subscribe()
+    }
+
+    #[doc(hidden)]
+    pub fn applied(&self) -> watch::Receiver<u64> {
+        self.watch_applied()
     }
 
     /// Subscribes to leadership changes.
@@ -191,8 +206,13 @@ impl Consensus {
     }
 
     /// Returns whether this node considers itself the leader.
-    pub fn leads(&self) -> bool {
+    pub fn is_leader(&self) -> bool {
         self.inner.leadership.borrow().leader == Some(self.inner.node)
+    }
+
+    #[doc(hidden)]
+    pub fn leads(&self) -> bool {
+        self.is_leader()
     }
 
     /// This node's id.
@@ -206,7 +226,7 @@ impl Consensus {
     }
 
     /// Compares another replica's log with this one.
-    pub fn check_root(&self, size: u64, root: &Digest) -> Agreement {
+    pub fn check_root(&self, size: u64, root: &Digest) -> RootComparison {
         self.inner.replica.check_root(size, root)
     }
 
@@ -215,13 +235,18 @@ impl Consensus {
     ///
     /// # Errors
     /// Fails if the node has stopped.
-    pub fn snapshot(&self) -> BoxFuture<'_, Result<(), ChangeError>> {
+    pub fn take_snapshot(&self) -> BoxFuture<'_, Result<(), ChangeError>> {
         Box::pin(async move { snapshotting::take(&self.inner.raft, &self.inner.replica).await })
+    }
+
+    #[doc(hidden)]
+    pub fn snapshot(&self) -> BoxFuture<'_, Result<(), ChangeError>> {
+        self.take_snapshot()
     }
 
     /// Resolves with the reason for a fatal error, such as a disk failure, a damaged file or a diverged replica. The
     /// process must then exit.
-    pub fn fatal(&self) -> impl Future<Output = String> + Send + use<> {
+    pub fn wait_for_fatal_error(&self) -> impl Future<Output = String> + Send + use<> {
         let mut fatal = self.inner.replica.fatal.subscribe();
         async move {
             loop {
@@ -236,9 +261,19 @@ impl Consensus {
         }
     }
 
+    #[doc(hidden)]
+    pub fn fatal(&self) -> impl Future<Output = String> + Send + use<> {
+        self.wait_for_fatal_error()
+    }
+
     /// Reports a fatal error detected outside this crate, such as a log root that differs from the majority's.
-    pub fn stop_for(&self, reason: impl Into<String>) {
+    pub fn report_fatal_error(&self, reason: impl Into<String>) {
         self.inner.replica.set_fatal(reason);
+    }
+
+    #[doc(hidden)]
+    pub fn stop_for(&self, reason: impl Into<String>) {
+        self.report_fatal_error(reason)
     }
 
     /// Stops all tasks and unlocks the data directory. Pending proposals fail with [`ProposeError::Unknown`] or
@@ -307,7 +342,7 @@ impl Consensus {
         &self.inner.index
     }
 
-    pub(crate) fn readings(&self) -> &Readings {
+    pub(crate) fn readings(&self) -> &ReadingStore {
         &self.inner.readings
     }
 

@@ -26,14 +26,14 @@ use crate::network::raft_client::Network;
 use crate::proposals::batches::Batcher;
 use crate::proposals::proposer::Proposer;
 use crate::raft_log::LogStore;
-use crate::readings::Readings;
+use crate::readings::ReadingStore;
 use crate::settings::Settings;
 use crate::snapshots::Snapshots;
 use crate::snapshots::content::SnapshotContent;
 use crate::state::replica::Replica;
 use crate::state::state_machine::{Raft, StateMachine};
 use crate::state::{purge, snapshotting};
-use crate::storage::data_folder::{DataFolder, DataFolderError, owner_of};
+use crate::storage::data_folder::{DataFolder, DataFolderError, data_folder_owner};
 
 /// See [`Consensus::open`].
 pub(super) async fn open(settings: Settings, connector: Connector) -> Result<Consensus, OpenError> {
@@ -55,7 +55,7 @@ pub(super) async fn open(settings: Settings, connector: Connector) -> Result<Con
         blobs,
     } = opened;
     let incarnation = data_folder.incarnation();
-    let roster = {
+    let node_lookup = {
         let replica = Arc::clone(&replica);
         move |node| look_up_node(&replica, node)
     };
@@ -64,7 +64,7 @@ pub(super) async fn open(settings: Settings, connector: Connector) -> Result<Con
         settings.cluster,
         settings.node,
         incarnation,
-        Arc::new(roster),
+        Arc::new(node_lookup),
     );
 
     let network = Network {
@@ -79,7 +79,7 @@ pub(super) async fn open(settings: Settings, connector: Connector) -> Result<Con
     {
         let decision_log = Arc::clone(&replica.decision_log);
         let writer = decision_log.write_bundles(settings.blocking, stop.clone());
-        spawn(&tasks, &replica, "writing the decision log", writer);
+        spawn_critical(&tasks, &replica, "writing the decision log", writer);
     }
     let raft = match Box::pin(Raft::new(settings.node, config, network, log.clone(), machine)).await {
         Ok(raft) => raft,
@@ -94,7 +94,7 @@ pub(super) async fn open(settings: Settings, connector: Connector) -> Result<Con
     let initialized = initialized.map_err(|fatal| OpenError::Restore(fatal.to_string()))?;
 
     let (leadership_tx, leadership) = watch::channel(Leadership::default());
-    let (proposer, batches) = Proposer::new(
+    let (proposer, batcher) = Proposer::new(
         raft.clone(),
         peers.clone(),
         leadership.clone(),
@@ -104,20 +104,20 @@ pub(super) async fn open(settings: Settings, connector: Connector) -> Result<Con
         settings.timing.election_max,
     );
     let fetcher = Fetcher {
-        bundle_download: Arc::default(),
+        bundle_download_lock: Arc::default(),
         bundle_activity: portcullis_transfer::Activity::default(),
         peers: peers.clone(),
         raft: raft.clone(),
         replica: Arc::clone(&replica),
     };
-    let index = Arc::new(Index::new(data_folder.sled(), Arc::clone(&settings.open_store)));
-    let readings = Readings::new(
+    let index = Arc::new(Index::new(data_folder.sled_dir(), Arc::clone(&settings.open_store)));
+    let readings = ReadingStore::new(
         blobs,
         fetcher.clone(),
         Arc::clone(&index),
         Arc::clone(&settings.clock),
         Arc::clone(&settings.disk),
-        data_folder.copy_progress(),
+        data_folder.copy_progress_path(),
         tasks.clone(),
     );
     let consensus = Consensus {
@@ -144,12 +144,12 @@ pub(super) async fn open(settings: Settings, connector: Connector) -> Result<Con
             })),
         }),
     };
-    start_tasks(&consensus, &settings, batches, leadership_tx);
+    start_tasks(&consensus, &settings, batcher, leadership_tx);
     Ok(consensus)
 }
 
 /// Spawns the background tasks, which run until shutdown.
-fn start_tasks(consensus: &Consensus, settings: &Settings, batches: Batcher, leadership_tx: watch::Sender<Leadership>) {
+fn start_tasks(consensus: &Consensus, settings: &Settings, batcher: Batcher, leadership_tx: watch::Sender<Leadership>) {
     let Inner {
         raft,
         replica,
@@ -163,22 +163,22 @@ fn start_tasks(consensus: &Consensus, settings: &Settings, batches: Batcher, lea
     } = &*consensus.inner;
     {
         let (proposer, stop) = (Arc::clone(proposer), stop.clone());
-        spawn(tasks, replica, "proposing", async move {
-            proposer.run(batches, stop).await;
+        spawn_critical(tasks, replica, "proposing", async move {
+            proposer.run(batcher, stop).await;
             Ok(())
         });
     }
     let purging = purge::run(raft.clone(), Arc::clone(replica), settings.keep_entries, stop.clone());
-    spawn(tasks, replica, "purging the Raft log", purging);
+    spawn_critical(tasks, replica, "purging the Raft log", purging);
     let snapshotting = snapshotting::run(raft.clone(), Arc::clone(replica), settings.snapshot_every, stop.clone());
-    spawn(tasks, replica, "taking snapshots", snapshotting);
-    spawn(tasks, replica, "fetching bundles", fetcher.clone().run(stop.clone()));
-    spawn(tasks, replica, "copying readings", readings.clone().run(stop.clone()));
+    spawn_critical(tasks, replica, "taking snapshots", snapshotting);
+    spawn_critical(tasks, replica, "fetching bundles", fetcher.clone().run(stop.clone()));
+    spawn_critical(tasks, replica, "copying readings", readings.clone().run(stop.clone()));
     {
         let indexing = Arc::clone(index).run(fetcher.clone(), stop.clone());
         // This clone keeps the data directory locked until shutdown, even if all other handles are dropped.
         let keep_alive = consensus.clone();
-        spawn(tasks, replica, "indexing the decision log", async move {
+        spawn_critical(tasks, replica, "indexing the decision log", async move {
             let result = indexing.await;
             drop(keep_alive);
             result
@@ -186,9 +186,9 @@ fn start_tasks(consensus: &Consensus, settings: &Settings, batches: Batcher, lea
     }
     {
         let (raft, task_replica, stop) = (raft.clone(), Arc::clone(replica), stop.clone());
-        spawn(tasks, replica, "following Raft", async move {
+        spawn_critical(tasks, replica, "following Raft", async move {
             // Ignore errors during shutdown, when Raft's dependencies may stop before it does.
-            if let Some(reason) = leadership::follow(raft, leadership_tx).await
+            if let Some(reason) = leadership::publish_changes(raft, leadership_tx).await
                 && !stop.is_cancelled()
             {
                 task_replica.set_fatal(format!("consensus: {reason}"));
@@ -198,7 +198,7 @@ fn start_tasks(consensus: &Consensus, settings: &Settings, batches: Batcher, lea
     }
     {
         let consensus = consensus.clone();
-        spawn(tasks, replica, "waiting for prior leases to expire", async move {
+        spawn_critical(tasks, replica, "waiting for prior leases to expire", async move {
             tokio::select! {
                 () = consensus.wait_for_prior_leases() => consensus.raft().runtime_config().elect(true),
                 () = consensus.stop_token().cancelled() => {}
@@ -227,7 +227,7 @@ fn look_up_node(replica: &Replica, node: u64) -> KnownNode {
 }
 
 /// Spawns a task whose error or panic stops the node.
-fn spawn(
+fn spawn_critical(
     tasks: &TaskTracker,
     replica: &Arc<Replica>,
     what: &'static str,
@@ -271,21 +271,21 @@ fn open_folder(settings: &Settings) -> Result<DataFolder, OpenError> {
         Err(mismatch @ (DataFolderError::ForeignCluster { .. } | DataFolderError::ForeignNode { .. })) => mismatch,
         opened => return Ok(opened?),
     };
-    let Some((cluster, node)) = owner_of(&**disk, &settings.folder) else {
+    let Some((cluster, node)) = data_folder_owner(&**disk, &settings.folder) else {
         return Err(mismatch.into());
     };
     let folder = open(cluster, node.0)?;
     let log = LogStore::open(
         disk,
-        &folder.raft(),
+        &folder.raft_dir(),
         &settings.log,
         folder.log_created(),
         settings.blocking,
     );
-    let log = log.map_err(|error| OpenError::from_log_error(folder.raft(), error))?;
+    let log = log.map_err(|error| OpenError::from_log_error(folder.raft_dir(), error))?;
     let blank = log.is_blank();
     log.close_blocking();
-    let snapshots = disk.list(&folder.snapshots());
+    let snapshots = disk.list(&folder.snapshot_dir());
     if !blank.is_ok_and(|blank| blank) || snapshots.is_ok_and(|snapshots| !snapshots.is_empty()) {
         return Err(mismatch.into());
     }
@@ -298,22 +298,22 @@ fn open_files(settings: &Settings) -> Result<OpenedStorage, OpenError> {
     let disk = &settings.disk;
     let data_folder = open_folder(settings)?;
 
-    let snapshots = Snapshots::new(Arc::clone(disk), data_folder.snapshots(), settings.cluster);
+    let snapshots = Snapshots::new(Arc::clone(disk), data_folder.snapshot_dir(), settings.cluster);
     let mut newest = snapshots.newest()?;
 
     let decision_log =
-        DecisionLog::open(Arc::clone(disk), data_folder.bundles()).map_err(|source| OpenError::DecisionLog {
-            folder: data_folder.bundles(),
+        DecisionLog::open(Arc::clone(disk), data_folder.bundle_dir()).map_err(|source| OpenError::DecisionLog {
+            folder: data_folder.bundle_dir(),
             source,
         })?;
     let log = LogStore::open(
         disk,
-        &data_folder.raft(),
+        &data_folder.raft_dir(),
         &settings.log,
         data_folder.log_created(),
         settings.blocking,
     );
-    let log = log.map_err(|error| OpenError::from_log_error(data_folder.raft(), error))?;
+    let log = log.map_err(|error| OpenError::from_log_error(data_folder.raft_dir(), error))?;
     data_folder.mark_log_created(disk)?;
     let committed = if settings.commit_whole_log {
         log.commit_all()
@@ -323,10 +323,10 @@ fn open_files(settings: &Settings) -> Result<OpenedStorage, OpenError> {
     let (purged, last) = committed
         .and_then(|()| log.index_bounds())
         .map_err(|source| OpenError::LogIo {
-            folder: data_folder.raft(),
+            folder: data_folder.raft_dir(),
             source,
         })?;
-    let snapshot = newest.snapshot.as_ref().and_then(|(content, _)| content.last);
+    let snapshot = newest.snapshot.as_ref().and_then(|(content, _)| content.last_log_id);
     let snapshot = snapshot.map(|id| id.index);
     if let Some(purged) = purged
         && snapshot.is_none_or(|last| last < purged)
@@ -335,7 +335,7 @@ fn open_files(settings: &Settings) -> Result<OpenedStorage, OpenError> {
         return Err(match newest.damaged.into_iter().next() {
             Some(damaged) => OpenError::NeededSnapshot(damaged),
             None => OpenError::Gap {
-                folder: data_folder.snapshots(),
+                folder: data_folder.snapshot_dir(),
                 purged,
                 snapshot,
             },
@@ -352,7 +352,7 @@ fn open_files(settings: &Settings) -> Result<OpenedStorage, OpenError> {
     snapshots.quarantine(&newest.damaged).map_err(|source| {
         OpenError::DataFolder(DataFolderError::Io {
             doing: "set aside a damaged snapshot in",
-            path: data_folder.snapshots(),
+            path: data_folder.snapshot_dir(),
             source,
         })
     })?;
@@ -361,8 +361,8 @@ fn open_files(settings: &Settings) -> Result<OpenedStorage, OpenError> {
         Some((content, file)) => (content, Some(file)),
         None => (SnapshotContent::empty(), None),
     };
-    let blobs = Blobs::open(Arc::clone(disk), data_folder.blobs()).map_err(OpenError::Blobs)?;
-    let (ledger, last) = (content.ledger.clone(), content.last);
+    let blobs = Blobs::open(Arc::clone(disk), data_folder.blob_dir()).map_err(OpenError::Blobs)?;
+    let (ledger, last) = (content.ledger.clone(), content.last_log_id);
     let replica = Arc::new(Replica::new(ledger, last, decision_log, snapshots, settings.blocking));
     if let Some(file) = file {
         replica.set_current_snapshot(content.meta(), file);

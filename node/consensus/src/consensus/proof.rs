@@ -11,7 +11,7 @@ use portcullis_domain::merkle::leaf_hash;
 
 use crate::consensus::Consensus;
 use crate::decision_log::bundle::BUNDLE_LEAVES;
-use crate::decision_log::merkle::{path, root};
+use crate::decision_log::merkle::{inclusion_path, root};
 use crate::errors::ReadError;
 
 /// A Merkle inclusion proof for one decision log entry.
@@ -49,8 +49,8 @@ impl Consensus {
             let number = entry / BUNDLE_LEAVES;
             let leaves = self.bundle_leaves(number, size).await?;
             let position = (entry % BUNDLE_LEAVES) as usize;
-            let mut steps = path(&hashes(&leaves), position);
-            steps.extend(path(&bundles, number as usize));
+            let mut steps = inclusion_path(&hashes(&leaves), position);
+            steps.extend(inclusion_path(&bundles, number as usize));
             Ok(leaves.get(position).map(|leaf| Proof {
                 leaf: leaf.clone(),
                 path: steps,
@@ -132,7 +132,7 @@ mod tests {
         for size in 1..leaves.len() {
             let hashes = hashes(&leaves[..size]);
             for (number, leaf) in leaves[..size].iter().enumerate() {
-                let path = path(&hashes, number);
+                let path = inclusion_path(&hashes, number);
                 assert_eq!(root_from_proof(leaf, &path), root(&hashes), "{number} of {size}");
                 assert_ne!(root_from_proof(b"another", &path), root(&hashes));
             }

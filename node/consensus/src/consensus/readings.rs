@@ -11,28 +11,28 @@ use portcullis_proto::internal::v1::reading_copies_client::ReadingCopiesClient;
 use tokio::time::timeout;
 use tonic::Code;
 
-use crate::blobs::pack::BLOB_BYTES;
+use crate::blobs::pack::MAX_BLOB_BYTES;
 use crate::catch_up::fetch::BlobFetchError;
 use crate::consensus::Consensus;
 use crate::errors::ReadError;
 use crate::network::peers::TrafficClass;
-use crate::readings::{Copies, LOST_PAGE};
+use crate::readings::{LOST_PAGE, ReadingReplicationStatus};
 
 impl Consensus {
     /// Stores an inspection's readings durably on the configured number of nodes, or on all nodes in service if there
     /// are fewer. Each reading must be paired with its [`blob_key`](crate::blob_key). Idempotent.
     ///
     /// # Errors
-    /// Fails if a reading exceeds [`BLOB_BYTES`] or too few copies were stored.
+    /// Fails if a reading exceeds [`MAX_BLOB_BYTES`] or too few copies were stored.
     pub fn store_readings(
         &self,
         inspection: InspectionNo,
         readings: Vec<(Digest, Bytes)>,
     ) -> BoxFuture<'_, Result<(), ReadError>> {
         Box::pin(async move {
-            if let Some((_, large)) = readings.iter().find(|(_, content)| content.len() > BLOB_BYTES) {
+            if let Some((_, large)) = readings.iter().find(|(_, content)| content.len() > MAX_BLOB_BYTES) {
                 return Err(ReadError::Storage(format!(
-                    "readings of {} bytes; the limit is {BLOB_BYTES}",
+                    "readings of {} bytes; the limit is {MAX_BLOB_BYTES}",
                     large.len()
                 )));
             }
@@ -70,11 +70,16 @@ impl Consensus {
     ///
     /// # Errors
     /// Fails on a disk error.
-    pub fn reading_here(&self, digest: Digest) -> BoxFuture<'_, Result<Option<Bytes>, ReadError>> {
+    pub fn local_reading(&self, digest: Digest) -> BoxFuture<'_, Result<Option<Bytes>, ReadError>> {
         Box::pin(async move {
             let local = self.readings().get_local(digest).await;
             local.map_err(|error| ReadError::Storage(error.to_string()))
         })
+    }
+
+    #[doc(hidden)]
+    pub fn reading_here(&self, digest: Digest) -> BoxFuture<'_, Result<Option<Bytes>, ReadError>> {
+        self.local_reading(digest)
     }
 
     /// Returns the nodes that currently store readings, sorted by id.
@@ -88,8 +93,13 @@ impl Consensus {
     }
 
     /// Returns the nodes that store readings, their zones, and the number of copies.
-    pub fn layout(&self) -> Layout {
+    pub fn replica_layout(&self) -> Layout {
         self.readings().layout()
+    }
+
+    #[doc(hidden)]
+    pub fn layout(&self) -> Layout {
+        self.replica_layout()
     }
 
     /// Returns a page of the readings that no node has, sorted by digest and starting after `after`.
@@ -102,8 +112,8 @@ impl Consensus {
         max_wait: Duration,
     ) -> BoxFuture<'_, Result<Vec<(Digest, InspectionNo)>, String>> {
         Box::pin(async move {
-            let mut lost = self.readings().lost_page(after);
-            let is_up = |node: &NodeId| self.peek(|ledger| ledger.node(*node).is_some_and(|record| record.up));
+            let mut lost = self.readings().lost_readings_page(after);
+            let is_up = |node: &NodeId| self.with_ledger(|ledger| ledger.node(*node).is_some_and(|record| record.up));
             let others = self
                 .reading_replicas()
                 .into_iter()
@@ -115,7 +125,7 @@ impl Consensus {
                     lost_after: lost_after.clone(),
                 };
                 let page = self
-                    .request_copies(node, request, max_wait)
+                    .request_replication_status(node, request, max_wait)
                     .await?
                     .unwrap_or_default()
                     .lost_page;
@@ -131,27 +141,45 @@ impl Consensus {
     }
 
     /// Returns the replication status of the readings assigned to this node.
-    pub fn copies(&self) -> Copies {
-        self.readings().copies()
+    pub fn reading_replication_status(&self) -> ReadingReplicationStatus {
+        self.readings().replication_status()
+    }
+
+    #[doc(hidden)]
+    pub fn copies(&self) -> ReadingReplicationStatus {
+        self.reading_replication_status()
     }
 
     /// Queries a member's replication status. Returns `None` if its binary does not replicate readings.
     ///
     /// # Errors
     /// Fails if `node` is not a member or does not respond.
-    pub fn copies_of(&self, node: NodeId, max_wait: Duration) -> BoxFuture<'_, Result<Option<Copies>, String>> {
+    pub fn reading_replication_status_of(
+        &self,
+        node: NodeId,
+        max_wait: Duration,
+    ) -> BoxFuture<'_, Result<Option<ReadingReplicationStatus>, String>> {
         Box::pin(async move {
             if node.0 == self.node() {
-                return Ok(Some(self.copies()));
+                return Ok(Some(self.reading_replication_status()));
             }
             Ok(self
-                .request_copies(node, pb::GetCopiesRequest::default(), max_wait)
+                .request_replication_status(node, pb::GetCopiesRequest::default(), max_wait)
                 .await?
-                .map(copies_from_proto))
+                .map(replication_status_from_proto))
         })
     }
 
-    async fn request_copies(
+    #[doc(hidden)]
+    pub fn copies_of(
+        &self,
+        node: NodeId,
+        max_wait: Duration,
+    ) -> BoxFuture<'_, Result<Option<ReadingReplicationStatus>, String>> {
+        self.reading_replication_status_of(node, max_wait)
+    }
+
+    async fn request_replication_status(
         &self,
         node: NodeId,
         request: pb::GetCopiesRequest,
@@ -173,7 +201,7 @@ impl Consensus {
     ///
     /// # Errors
     /// Fails with a list of the nodes that are not ready, and the reason for each.
-    pub fn readings_moved_from(
+    pub fn check_readings_moved_from(
         &self,
         leaving: NodeId,
         entries: u64,
@@ -181,10 +209,10 @@ impl Consensus {
     ) -> BoxFuture<'_, Result<(), String>> {
         Box::pin(async move {
             let replicas = self.readings().replica_nodes();
-            let is_up = |node: &&NodeId| self.peek(|ledger| ledger.node(**node).is_some_and(|record| record.up));
+            let is_up = |node: &&NodeId| self.with_ledger(|ledger| ledger.node(**node).is_some_and(|record| record.up));
             let checks = replicas.iter().filter(is_up).map(|node| async {
                 let node = *node;
-                match self.copies_of(node, max_wait).await {
+                match self.reading_replication_status_of(node, max_wait).await {
                     Ok(None) => Ok(()),
                     Ok(Some(copies)) if copies.keepers.contains(&leaving) || copies.checked < entries => {
                         Err(format!("{node} is still checking for missing readings"))
@@ -203,27 +231,37 @@ impl Consensus {
             }
         })
     }
+
+    #[doc(hidden)]
+    pub fn readings_moved_from(
+        &self,
+        leaving: NodeId,
+        entries: u64,
+        max_wait: Duration,
+    ) -> BoxFuture<'_, Result<(), String>> {
+        self.check_readings_moved_from(leaving, entries, max_wait)
+    }
 }
 
-pub(super) fn copies_to_proto(copies: Copies) -> pb::GetCopiesResponse {
+pub(super) fn replication_status_to_proto(status: ReadingReplicationStatus) -> pb::GetCopiesResponse {
     pb::GetCopiesResponse {
-        keepers: copies.keepers.into_iter().map(|node| node.0).collect(),
-        checked: copies.checked,
-        deleted: copies.deleted,
-        missing: copies.missing,
-        alone: copies.alone,
-        lost: copies.lost,
+        keepers: status.keepers.into_iter().map(|node| node.0).collect(),
+        checked: status.checked,
+        deleted: status.deleted,
+        missing: status.missing,
+        alone: status.alone,
+        lost: status.lost,
         lost_page: Vec::new(),
     }
 }
 
-fn copies_from_proto(copies: pb::GetCopiesResponse) -> Copies {
-    Copies {
-        keepers: copies.keepers.into_iter().map(NodeId).collect(),
-        checked: copies.checked,
-        deleted: copies.deleted,
-        missing: copies.missing,
-        alone: copies.alone,
-        lost: copies.lost,
+fn replication_status_from_proto(status: pb::GetCopiesResponse) -> ReadingReplicationStatus {
+    ReadingReplicationStatus {
+        keepers: status.keepers.into_iter().map(NodeId).collect(),
+        checked: status.checked,
+        deleted: status.deleted,
+        missing: status.missing,
+        alone: status.alone,
+        lost: status.lost,
     }
 }

@@ -76,8 +76,13 @@ impl Consensus {
 
     /// Returns the number of damaged readings that this process has detected. Call [`Self::repair_readings`] when it
     /// changes.
-    pub fn damaged_readings(&self) -> usize {
+    pub fn damaged_reading_count(&self) -> usize {
         self.readings().blobs().damaged_count()
+    }
+
+    #[doc(hidden)]
+    pub fn damaged_readings(&self) -> usize {
+        self.damaged_reading_count()
     }
 
     /// Queues damaged readings, and those whose pack is missing, to be copied again or counted as lost.

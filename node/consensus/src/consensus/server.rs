@@ -23,9 +23,9 @@ use crate::consensus::Consensus;
 use crate::consensus::copies_server::MAX_CONCURRENT_UPLOADS;
 use crate::consensus::log_coverage::LogCoverage;
 use crate::consensus::read::Consistency;
-use crate::errors::{ProposeError, Reason};
+use crate::errors::{NotAppliedReason, ProposeError};
 use crate::network::messages::{self, WireError};
-use crate::network::peers::{MESSAGE_BYTES, PIECE_BYTES};
+use crate::network::peers::{MAX_MESSAGE_BYTES, PIECE_BYTES};
 use crate::proposals::command_result::{CommandResult, encode_result};
 use crate::raft_log::proposal::EncodedCommand;
 
@@ -56,8 +56,8 @@ impl Consensus {
         };
         let copies = ReadingCopiesServer::new(service.clone());
         let server = RaftServer::new(service)
-            .max_decoding_message_size(MESSAGE_BYTES)
-            .max_encoding_message_size(MESSAGE_BYTES);
+            .max_decoding_message_size(MAX_MESSAGE_BYTES)
+            .max_encoding_message_size(MAX_MESSAGE_BYTES);
         Routes::new(server).add_service(copies)
     }
 }
@@ -76,7 +76,7 @@ impl PeerService {
             .check_identity(request.metadata())
             .map_err(|refused| {
                 if refused.fatal {
-                    self.consensus.stop_for(refused.status.message());
+                    self.consensus.report_fatal_error(refused.status.message());
                 }
                 refused.status
             })
@@ -188,7 +188,7 @@ impl RaftService for PeerService {
                 let consensus = consensus.clone();
                 tokio::spawn(async move {
                     let id = batch.id;
-                    let answers = run_batch(&consensus, batch).await;
+                    let answers = propose_forwarded_batch(&consensus, batch).await;
                     let answers = answers.into_iter().map(encode_result).collect();
                     permit.send(Ok(pb::ProposeResult { id, answers }));
                 });
@@ -243,19 +243,19 @@ impl RaftService for PeerService {
             .await
             .map_err(|error| Status::data_loss(error.to_string()))?
             .ok_or_else(|| Status::not_found("the blob is not on this node"))?;
-        let pieces = pieces(content).map(|data| Ok(pb::BlobChunk { data }));
+        let pieces = split_into_pieces(content).map(|data| Ok(pb::BlobChunk { data }));
         Ok(Response::new(Box::pin(stream::iter(pieces))))
     }
 }
 
-fn pieces(mut content: Bytes) -> impl Iterator<Item = Bytes> {
+fn split_into_pieces(mut content: Bytes) -> impl Iterator<Item = Bytes> {
     std::iter::from_fn(move || {
         let size = content.len().min(PIECE_BYTES);
         (size > 0).then(|| content.split_to(size))
     })
 }
 
-async fn run_batch(consensus: &Consensus, batch: pb::ProposeBatch) -> Vec<CommandResult> {
+async fn propose_forwarded_batch(consensus: &Consensus, batch: pb::ProposeBatch) -> Vec<CommandResult> {
     let timeout = Duration::from_millis(batch.patience_ms.into()).min(MAX_PROPOSE_TIMEOUT);
     let mut commands = Vec::with_capacity(batch.commands.len());
     let mut results: Vec<Option<CommandResult>> = Vec::with_capacity(batch.commands.len());
@@ -266,7 +266,7 @@ async fn run_batch(consensus: &Consensus, batch: pb::ProposeBatch) -> Vec<Comman
                 results.push(None);
             }
             Err(error) => results.push(Some(Err(ProposeError::not_applied(
-                Reason::Unreadable,
+                NotAppliedReason::Unreadable,
                 format!("the leader cannot read the command: {error}"),
             )))),
         }

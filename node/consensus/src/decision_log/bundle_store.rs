@@ -92,7 +92,7 @@ impl BundleStore {
     }
 
     /// Returns the first contiguous range of missing bundles, limited to `max` bundles.
-    pub(crate) fn missing(&self, max: u64) -> std::ops::Range<u64> {
+    pub(crate) fn first_missing_range(&self, max: u64) -> std::ops::Range<u64> {
         let mut inventory = self.inventory();
         let count = inventory.roots.len() as u64;
         while inventory.present_below < count && inventory.present.contains(&inventory.present_below) {
@@ -207,7 +207,7 @@ impl BundleStore {
     }
 
     /// Reads a bundle file, or returns `None` if it is not present. The caller must verify the content.
-    pub(crate) fn file(&self, number: u64) -> io::Result<Option<Bytes>> {
+    pub(crate) fn read_file(&self, number: u64) -> io::Result<Option<Bytes>> {
         if !self.contains(number) {
             return Ok(None);
         }
@@ -221,7 +221,7 @@ impl BundleStore {
 
     /// Reads a whole bundle and verifies it against the `expected` root.
     pub(crate) fn verify(&self, number: u64, expected: Digest) -> io::Result<Bundle> {
-        let file = self.file(number)?.ok_or_else(|| {
+        let file = self.read_file(number)?.ok_or_else(|| {
             invalid(format!(
                 "the decision-log bundle {} is missing; copy the file from another node (all nodes have the same one)",
                 self.path(number).display()
@@ -309,7 +309,7 @@ mod tests {
         assert_eq!(std::fs::read(bundles.path(1)).unwrap(), b"not touched");
         assert_eq!(bundles.missing_count(), 0);
         let reopened = open(folder.path(), StdDisk);
-        assert!(reopened.missing(9).is_empty());
+        assert!(reopened.first_missing_range(9).is_empty());
         assert_eq!(reopened.verify(2, bundle(2).root).unwrap(), bundle(2));
         assert_eq!(std::fs::read_dir(folder.path()).unwrap().count(), 3);
     }

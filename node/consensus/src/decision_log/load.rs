@@ -24,10 +24,15 @@ impl LogLoad {
     }
 
     /// Records the current log size and returns whether the log was busy since the previous sample.
-    pub fn busy(&mut self, size: u64) -> bool {
+    pub fn check_busy(&mut self, size: u64) -> bool {
         let last = std::mem::replace(self, Self::new(size));
         let grown = size.saturating_sub(last.size) as f64;
         grown > BUSY_ENTRIES_PER_SEC * (self.since - last.since).max(MIN_SAMPLE_INTERVAL).as_secs_f64()
+    }
+
+    #[doc(hidden)]
+    pub fn busy(&mut self, size: u64) -> bool {
+        self.check_busy(size)
     }
 }
 
@@ -39,12 +44,12 @@ mod tests {
     async fn busy_depends_on_rate_since_previous_sample() {
         let mut load = LogLoad::new(1000);
         tokio::time::advance(Duration::from_secs(2)).await;
-        assert!(!load.busy(1000 + 2 * BUSY_ENTRIES_PER_SEC as u64));
+        assert!(!load.check_busy(1000 + 2 * BUSY_ENTRIES_PER_SEC as u64));
         tokio::time::advance(Duration::from_secs(2)).await;
-        assert!(load.busy(1000 + 4 * BUSY_ENTRIES_PER_SEC as u64 + 1));
+        assert!(load.check_busy(1000 + 4 * BUSY_ENTRIES_PER_SEC as u64 + 1));
         // A few entries between back-to-back samples must not count as a high rate.
-        assert!(!load.busy(1000 + 4 * BUSY_ENTRIES_PER_SEC as u64 + 20));
+        assert!(!load.check_busy(1000 + 4 * BUSY_ENTRIES_PER_SEC as u64 + 20));
         tokio::time::advance(Duration::from_secs(2)).await;
-        assert!(!load.busy(500), "a snapshot of another ledger was installed");
+        assert!(!load.check_busy(500), "a snapshot of another ledger was installed");
     }
 }

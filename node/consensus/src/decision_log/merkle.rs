@@ -14,7 +14,7 @@ pub(crate) fn root(hashes: &[Digest]) -> Digest {
         [] => Digest::of(&[]),
         [one] => *one,
         many => {
-            let (left, right) = many.split_at(split(many.len()));
+            let (left, right) = many.split_at(split_point(many.len()));
             node_hash(&root(left), &root(right))
         }
     }
@@ -31,21 +31,21 @@ pub(crate) fn log_root(bundles: &[Digest], unbundled: &[Bytes]) -> Digest {
 }
 
 /// Returns the inclusion path of `hashes[index]`: the sibling hashes from leaf to root, with `true` for a left sibling.
-pub(crate) fn path(hashes: &[Digest], index: usize) -> Vec<(bool, Digest)> {
+pub(crate) fn inclusion_path(hashes: &[Digest], index: usize) -> Vec<(bool, Digest)> {
     if hashes.len() < 2 {
         return Vec::new();
     }
-    let (left, right) = hashes.split_at(split(hashes.len()));
+    let (left, right) = hashes.split_at(split_point(hashes.len()));
     let (mut path, sibling) = match index.checked_sub(left.len()) {
-        None => (self::path(left, index), (false, root(right))),
-        Some(index) => (self::path(right, index), (true, root(left))),
+        None => (self::inclusion_path(left, index), (false, root(right))),
+        Some(index) => (self::inclusion_path(right, index), (true, root(left))),
     };
     path.push(sibling);
     path
 }
 
 /// Returns the largest power of two below `count`. Requires `count >= 2`.
-fn split(count: usize) -> usize {
+fn split_point(count: usize) -> usize {
     count.next_power_of_two() / 2
 }
 

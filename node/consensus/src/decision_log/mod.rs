@@ -69,7 +69,7 @@ pub(crate) struct DecisionLog {
 #[derive(Debug, Default)]
 struct WriterProgress {
     /// Number of the next bundle to write. Earlier bundles are either durable or waiting to be fetched.
-    next: u64,
+    next_bundle: u64,
     /// Set once the writer has exited.
     stop_reason: Option<String>,
 }
@@ -102,7 +102,7 @@ impl Tail {
 }
 
 /// Returns the size and Merkle root of a ledger's log.
-pub(crate) fn head_of(ledger: &Ledger) -> (u64, Digest) {
+pub(crate) fn log_size_and_root(ledger: &Ledger) -> (u64, Digest) {
     (ledger.log().size(), ledger.log().root())
 }
 
@@ -151,7 +151,7 @@ impl DecisionLog {
             tail.leaves = unbundled.into_iter().map(HashedLeaf::from).collect();
             self.bundles.reset(roots);
         }
-        self.writer_progress.send_modify(|progress| progress.next = next);
+        self.writer_progress.send_modify(|progress| progress.next_bundle = next);
         Ok(())
     }
 
@@ -181,11 +181,11 @@ impl DecisionLog {
         let mut progress = self.writer_progress.subscribe();
         // The sender lives as long as self.
         let current = progress
-            .wait_for(|progress| is_done(progress.next) || progress.stop_reason.is_some())
+            .wait_for(|progress| is_done(progress.next_bundle) || progress.stop_reason.is_some())
             .await
             .map_err(io::Error::other)?;
         match &current.stop_reason {
-            Some(reason) if !is_done(current.next) => Err(io::Error::other(format!(
+            Some(reason) if !is_done(current.next_bundle) => Err(io::Error::other(format!(
                 "the decision log cannot be written: {reason}"
             ))),
             _ => Ok(()),
@@ -268,7 +268,7 @@ impl DecisionLog {
             next
         };
         self.writer_progress
-            .send_modify(|written| written.next = written.next.max(next));
+            .send_modify(|written| written.next_bundle = written.next_bundle.max(next));
         Ok(buffer)
     }
 
@@ -281,7 +281,7 @@ impl DecisionLog {
             }
             if from >= tail.first {
                 let leaves = tail.leaves(from, max).map(|leaf| leaf.bytes.clone());
-                return Ok(FoundLeaves::Present(numbered(from, leaves)));
+                return Ok(FoundLeaves::Present(number_and_limit_leaves(from, leaves)));
             }
         }
         let number = from / BUNDLE_LEAVES;
@@ -290,7 +290,10 @@ impl DecisionLog {
         }
         let page = self.bundles.page_of(from)?;
         let leaves = page.iter().skip((from % PAGE_LEAVES) as usize);
-        Ok(FoundLeaves::Present(numbered(from, leaves.take(max).cloned())))
+        Ok(FoundLeaves::Present(number_and_limit_leaves(
+            from,
+            leaves.take(max).cloned(),
+        )))
     }
 
     /// Returns whether a read starting at `from` needs no disk access.
@@ -299,7 +302,7 @@ impl DecisionLog {
     }
 }
 
-fn numbered(from: u64, leaves: impl Iterator<Item = Bytes>) -> Leaves {
+fn number_and_limit_leaves(from: u64, leaves: impl Iterator<Item = Bytes>) -> Leaves {
     let mut bytes = 0;
     leaves
         .enumerate()
@@ -397,8 +400,8 @@ mod tests {
             merkle::root(&hashes)
         );
         target.install(roots, source.unbundled_leaves()).unwrap();
-        assert_eq!(target.bundles.missing(u64::MAX), 0..3);
-        assert_eq!(target.bundles.missing(2), 0..2);
+        assert_eq!(target.bundles.first_missing_range(u64::MAX), 0..3);
+        assert_eq!(target.bundles.first_missing_range(2), 0..2);
         assert_eq!(target.bundles.missing_count(), 3);
         assert!(matches!(
             target.read(BUNDLE_LEAVES + 1, 1).unwrap(),
@@ -406,19 +409,19 @@ mod tests {
         ));
 
         for number in [1, 0, 2] {
-            let file = source.bundles.file(number).unwrap().unwrap();
+            let file = source.bundles.read_file(number).unwrap().unwrap();
             let expected_root = target.bundles.root(number).unwrap();
             let bundle = Bundle::verify(number, expected_root, file).unwrap();
             target.bundles.write(&[bundle]).unwrap();
             if number == 1 {
-                assert_eq!(target.bundles.missing(u64::MAX), 0..1);
+                assert_eq!(target.bundles.first_missing_range(u64::MAX), 0..1);
                 assert!(matches!(
                     target.read(BUNDLE_LEAVES + 1, 1).unwrap(),
                     FoundLeaves::Present(_)
                 ));
             }
         }
-        assert!(target.bundles.missing(u64::MAX).is_empty());
+        assert!(target.bundles.first_missing_range(u64::MAX).is_empty());
         assert_eq!(target.bundles.missing_count(), 0);
         assert_eq!(read_everything(&target), size);
         let too_many = vec![leaf(0); BUNDLE_LEAVES as usize];

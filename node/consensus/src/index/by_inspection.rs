@@ -17,7 +17,7 @@ use crate::index::state_store::{
 use crate::storage::encoding::invalid;
 
 /// Appends `entry` to a posting list that ends with `last`.
-fn push(postings: &mut Vec<u8>, last: Option<u64>, entry: u64) {
+fn push_posting(postings: &mut Vec<u8>, last: Option<u64>, entry: u64) {
     let mut rest = last.map_or(entry, |last| entry - last);
     while rest >= 0x80 {
         postings.push(rest as u8 | 0x80);
@@ -68,7 +68,7 @@ pub(crate) struct PostingLists {
 
 impl PostingLists {
     /// Builds the batch for the entries that follow those in the store. Loads uncached posting lists from the store.
-    pub(crate) fn index(&mut self, store: &dyn StateStore, entries: &[(u64, Bytes)]) -> io::Result<StateBatch> {
+    pub(crate) fn build_batch(&mut self, store: &dyn StateStore, entries: &[(u64, Bytes)]) -> io::Result<StateBatch> {
         let mut batch = StateBatch::default();
         let (mut touched, mut closed) = (BTreeSet::new(), Vec::new());
         for (entry, leaf) in entries {
@@ -80,7 +80,8 @@ impl PostingLists {
                     .push((numbered_key(time_prefix(leaf.at), *entry), Vec::new()));
             }
             let opens = matches!(leaf.event, Event::Announced { .. });
-            let closes = leaf.event.closes().is_some() || matches!(leaf.event, Event::ReadingsDeleted { .. });
+            let closes =
+                leaf.event.closed_inspection().is_some() || matches!(leaf.event, Event::ReadingsDeleted { .. });
             let subjects = leaf.event.subjects();
             for inspection in subjects.inspections {
                 let inspection_no = inspection.0;
@@ -93,7 +94,7 @@ impl PostingLists {
                     }
                 };
                 if list.last.is_none_or(|last| last < *entry) {
-                    push(&mut list.postings, list.last, *entry);
+                    push_posting(&mut list.postings, list.last, *entry);
                     list.last = Some(*entry);
                 }
                 touched.insert(inspection_no);
@@ -126,8 +127,8 @@ impl PostingLists {
 
 impl OpenPostingList {
     /// Loads an inspection's posting list; it is empty if the inspection is just opening.
-    fn load(store: &dyn StateStore, inspection_no: u64, opens: bool) -> io::Result<Self> {
-        let postings = match opens {
+    fn load(store: &dyn StateStore, inspection_no: u64, is_new: bool) -> io::Result<Self> {
+        let postings = match is_new {
             true => Vec::new(),
             false => store.get(&inspection_key(inspection_no))?.unwrap_or_default(),
         };
@@ -142,11 +143,11 @@ mod tests {
 
     use super::*;
 
-    fn postings(numbers: &[u64]) -> Vec<u8> {
+    fn encode_postings(numbers: &[u64]) -> Vec<u8> {
         let mut postings = Vec::new();
         let mut last = None;
         for number in numbers {
-            push(&mut postings, last, *number);
+            push_posting(&mut postings, last, *number);
             last = Some(*number);
         }
         postings
@@ -155,7 +156,7 @@ mod tests {
     #[test]
     fn typical_posting_list_takes_about_twenty_bytes() {
         let numbers: Vec<u64> = (0..10).map(|number| 9_000_000 + number * 3_000).collect();
-        assert_eq!(postings(&numbers).len(), 4 + 9 * 2);
+        assert_eq!(encode_postings(&numbers).len(), 4 + 9 * 2);
     }
 
     /// `cargo test -p portcullis-consensus --lib a_million_inspections -- --ignored --nocapture`
@@ -186,7 +187,7 @@ mod tests {
                 })
                 .collect();
             let since = std::time::Instant::now();
-            let batch = posting_lists.index(&store, &entries).unwrap();
+            let batch = posting_lists.build_batch(&store, &entries).unwrap();
             store.apply(batch).unwrap();
             store.flush().unwrap();
             indexing_time += since.elapsed();
@@ -205,8 +206,8 @@ mod tests {
         let since = std::time::Instant::now();
         let store = SledStore::open(&path).unwrap();
         let opened = since.elapsed();
-        for no in (0..COUNT).step_by(997) {
-            let postings = store.get(&inspection_key(no)).unwrap().unwrap();
+        for inspection_no in (0..COUNT).step_by(997) {
+            let postings = store.get(&inspection_key(inspection_no)).unwrap().unwrap();
             assert_eq!(decode_postings(&postings).unwrap().len() as u64, STEPS);
         }
         eprintln!(
@@ -223,9 +224,9 @@ mod tests {
         use portcullis_domain::id::{CommandNo, InspectionNo, Principal, RequestId, SourceId, TerminalId, Timestamp};
         use portcullis_domain::manifest::{Announcement, Manifest};
 
-        pub(super) fn leaf(entry: u64, no: u64, step: u64, steps: u64) -> Bytes {
-            let inspection = InspectionNo(no);
-            let equipment = format!("ABCU{no:07}").parse().unwrap();
+        pub(super) fn leaf(entry: u64, inspection_no: u64, step: u64, steps: u64) -> Bytes {
+            let inspection = InspectionNo(inspection_no);
+            let equipment = format!("ABCU{inspection_no:07}").parse().unwrap();
             let event = match step {
                 0 => Event::Announced {
                     inspection,
@@ -266,7 +267,7 @@ mod tests {
         #[test]
         fn posting_list_round_trips(numbers in prop::collection::btree_set(any::<u64>(), 0..40)) {
             let numbers: Vec<u64> = numbers.into_iter().collect();
-            prop_assert_eq!(decode_postings(&postings(&numbers)).unwrap(), numbers);
+            prop_assert_eq!(decode_postings(&encode_postings(&numbers)).unwrap(), numbers);
         }
 
         #[test]

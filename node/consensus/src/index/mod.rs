@@ -60,10 +60,13 @@ const RETRY_DELAY: Duration = Duration::from_millis(500);
 const CATCH_UP_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// A blocking function that opens an index store in a directory.
-pub type OpenStore = Arc<dyn Fn(&Path) -> io::Result<Arc<dyn StateStore>> + Send + Sync>;
+pub type StoreOpener = Arc<dyn Fn(&Path) -> io::Result<Arc<dyn StateStore>> + Send + Sync>;
+
+#[doc(hidden)]
+pub use self::StoreOpener as OpenStore;
 
 /// Returns the opener for the sled store used in production.
-pub fn sled_opener() -> OpenStore {
+pub fn sled_opener() -> StoreOpener {
     Arc::new(|folder| {
         let store = SledStore::open(folder)?;
         if let Err(error) = store.checkpoint().and_then(|_| state_store::indexed_count(&store)) {
@@ -79,7 +82,7 @@ pub fn sled_opener() -> OpenStore {
 /// The index of one replica.
 pub(crate) struct Index {
     folder: PathBuf,
-    open_store: OpenStore,
+    open_store: StoreOpener,
     store: Mutex<Option<Arc<dyn StateStore>>>,
     /// Number of indexed entries, or `None` while the store is being opened.
     indexed: watch::Sender<Option<u64>>,
@@ -94,7 +97,7 @@ struct Unflushed {
 }
 
 impl Index {
-    pub(crate) fn new(folder: PathBuf, open_store: OpenStore) -> Self {
+    pub(crate) fn new(folder: PathBuf, open_store: StoreOpener) -> Self {
         Index {
             folder,
             open_store,
@@ -127,13 +130,13 @@ impl Index {
     pub(crate) async fn run(self: Arc<Self>, fetcher: Fetcher, stop: CancellationToken) -> io::Result<()> {
         let replica = Arc::clone(&fetcher.replica);
         let checkpoint = self.open(&replica).await?;
-        let compare = async {
+        let replay_check = async {
             match checkpoint {
                 Some(checkpoint) => check_replay(Arc::clone(&replica), checkpoint, stop.clone()).await,
                 None => Ok(()),
             }
         };
-        tokio::try_join!(compare, self.follow(&fetcher, &stop))?;
+        tokio::try_join!(replay_check, self.follow_log(&fetcher, &stop))?;
         Ok(())
     }
 
@@ -166,7 +169,7 @@ impl Index {
         Ok(checkpoint)
     }
 
-    async fn follow(&self, fetcher: &Fetcher, stop: &CancellationToken) -> io::Result<()> {
+    async fn follow_log(&self, fetcher: &Fetcher, stop: &CancellationToken) -> io::Result<()> {
         let replica = &*fetcher.replica;
         let mut applied = replica.applied.subscribe();
         // Index the entries that were already replayed, even if nothing new is applied.
@@ -176,7 +179,7 @@ impl Index {
         let mut load = LogLoad::new(replica.ledger.checkpoint().log_size);
         let mut query_waiting = false;
         loop {
-            let behind = self.indexed() < replica.ledger.checkpoint().log_size;
+            let behind = self.indexed_count() < replica.ledger.checkpoint().log_size;
             let retry_at = behind.then(|| Instant::now() + RETRY_DELAY);
             let flush_at = unflushed.as_ref().map(|unflushed| unflushed.since + FLUSH_AFTER);
             tokio::select! {
@@ -189,12 +192,12 @@ impl Index {
             let started = Instant::now();
             let head = replica.ledger.checkpoint();
             // Also yield to bundle downloads: the replica cannot serve its whole log until they finish.
-            let fetching = !replica.decision_log.bundles.missing(1).is_empty();
-            let busy = (load.busy(head.log_size) || fetching) && !query_waiting;
+            let fetching = !replica.decision_log.bundles.first_missing_range(1).is_empty();
+            let busy = (load.check_busy(head.log_size) || fetching) && !query_waiting;
             let max_entries = if busy { BUSY_BATCH_ENTRIES } else { BATCH_ENTRIES };
             // Skipped while the store is ahead of the log replay.
-            while self.indexed() <= head.log_size {
-                let from = self.indexed();
+            while self.indexed_count() <= head.log_size {
+                let from = self.indexed_count();
                 let (updated_lists, written) = self
                     .index_batch(fetcher, stop, posting_lists, head, max_entries)
                     .await?;
@@ -204,7 +207,7 @@ impl Index {
                     since: Instant::now(),
                     entries: 0,
                 });
-                pending.entries += self.indexed() - from;
+                pending.entries += self.indexed_count() - from;
                 // Flush during a rebuild too, so that it can resume after a restart.
                 if unflushed.take_if(|pending| pending.entries >= FLUSH_ENTRIES).is_some() {
                     self.flush(replica).await?;
@@ -238,7 +241,7 @@ impl Index {
     }
 
     /// Returns the number of indexed entries.
-    pub(crate) fn indexed(&self) -> u64 {
+    pub(crate) fn indexed_count(&self) -> u64 {
         self.indexed.borrow().unwrap_or(0)
     }
 
@@ -277,7 +280,7 @@ impl Index {
         head: Checkpoint,
         max_entries: usize,
     ) -> io::Result<(PostingLists, Option<Option<Checkpoint>>)> {
-        let from = self.indexed();
+        let from = self.indexed_count();
         let mut entries: Vec<(u64, Bytes)> = Vec::new();
         let mut next = from;
         while next < head.log_size && entries.len() < max_entries {
@@ -306,7 +309,7 @@ impl Index {
             return Ok((posting_lists, None));
         };
         let writing = move || {
-            let mut batch = posting_lists.index(&*store, &entries)?;
+            let mut batch = posting_lists.build_batch(&*store, &entries)?;
             batch.checkpoint = checkpoint;
             store.apply(batch)?;
             Ok(posting_lists)

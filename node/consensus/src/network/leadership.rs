@@ -18,7 +18,7 @@ pub struct Leadership {
 }
 
 /// Publishes leadership changes until openraft stops. Returns its fatal error, or `None` after a requested shutdown.
-pub(crate) async fn follow(raft: Raft, leadership: watch::Sender<Leadership>) -> Option<String> {
+pub(crate) async fn publish_changes(raft: Raft, leadership: watch::Sender<Leadership>) -> Option<String> {
     let mut metrics = raft.server_metrics();
     loop {
         let latest = {

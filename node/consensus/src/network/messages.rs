@@ -9,7 +9,7 @@ use openraft::raft::{
 use portcullis_proto::internal::v1 as pb;
 
 use crate::raft_log::record::Record;
-use crate::raft_log::types::{Entry, GROUP, LeaderOf, LogId, TypeConfig, Vote, log_id};
+use crate::raft_log::types::{Entry, GROUP, LogId, RaftLeaderId, TypeConfig, Vote, log_id};
 
 /// A message has a missing or invalid field.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
@@ -61,7 +61,7 @@ pub(crate) fn encode_vote(vote: &Vote) -> pb::RaftVote {
 pub(crate) fn decode_vote(message: &'static str, vote: Option<&pb::RaftVote>) -> Result<Vote, WireError> {
     let vote = vote.ok_or(WireError::missing(message, "vote"))?;
     Ok(Vote {
-        leader_id: LeaderOf {
+        leader_id: RaftLeaderId {
             term: vote.term,
             node_id: vote.node,
         },

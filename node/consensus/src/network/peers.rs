@@ -21,7 +21,10 @@ use crate::raft_log::types::GROUP;
 pub type Connector = Arc<dyn Fn(&str, Option<u64>) -> Channel + Send + Sync>;
 
 /// Maximum size of a message between nodes, in bytes.
-pub const MESSAGE_BYTES: usize = 16 << 20;
+pub const MAX_MESSAGE_BYTES: usize = 16 << 20;
+
+#[doc(hidden)]
+pub use self::MAX_MESSAGE_BYTES as MESSAGE_BYTES;
 /// Maximum chunk size for snapshots, bundles and blobs. Small, because some timeouts apply per chunk.
 pub(crate) const PIECE_BYTES: usize = 128 << 10;
 
@@ -131,8 +134,8 @@ impl Peers {
     /// Returns a Raft gRPC client for a node.
     pub(crate) fn client(&self, node: u64, address: &str, class: TrafficClass) -> RaftClient<PacedChannel> {
         RaftClient::new(self.channel(node, address, class))
-            .max_decoding_message_size(MESSAGE_BYTES)
-            .max_encoding_message_size(MESSAGE_BYTES)
+            .max_decoding_message_size(MAX_MESSAGE_BYTES)
+            .max_encoding_message_size(MAX_MESSAGE_BYTES)
     }
 
     pub(crate) fn is_standby(&self, node: u64) -> bool {
@@ -316,19 +319,19 @@ mod tests {
 
     #[test]
     fn requests_to_and_from_a_wiped_node_are_rejected() {
-        let (bound, wiped) = (1, 2);
+        let (original, wiped) = (1, 2);
         // Node 2's data directory was wiped, but its peers still expect the original incarnation.
-        let call = with_incarnation(1, 1, bound, Some(bound)).request(2, ());
+        let call = with_incarnation(1, 1, original, Some(original)).request(2, ());
         let refused = with_incarnation(1, 2, wiped, None)
             .check_identity(call.metadata())
             .unwrap_err();
         assert!(refused.fatal, "the wiped node must stop: {}", refused.status);
-        with_incarnation(1, 2, bound, Some(bound))
+        with_incarnation(1, 2, original, Some(original))
             .check_identity(call.metadata())
             .unwrap();
 
         let call = with_incarnation(1, 2, wiped, None).request(1, ());
-        let refused = with_incarnation(1, 1, bound, Some(bound))
+        let refused = with_incarnation(1, 1, original, Some(original))
             .check_identity(call.metadata())
             .unwrap_err();
         assert!(!refused.fatal, "the recipient must keep running");

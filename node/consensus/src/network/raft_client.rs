@@ -117,7 +117,7 @@ impl Peer {
     }
 
     /// Runs a call on the control connection with a deadline.
-    async fn control<T>(
+    async fn control_call<T>(
         &self,
         action: RPCTypes,
         option: &RPCOption,
@@ -170,7 +170,7 @@ impl NetStreamAppend<TypeConfig> for Peer {
     {
         let peer = self.clone();
         let standby = self.network.peers.is_standby(self.target);
-        let limit = match self.append_class {
+        let idle_timeout = match self.append_class {
             TrafficClass::Control if standby => self.network.append_idle_timeout,
             // openraft sends no further heartbeat while one is unanswered, so a long wait would let the follower start an election.
             TrafficClass::Control => option.hard_ttl(),
@@ -192,16 +192,16 @@ impl NetStreamAppend<TypeConfig> for Peer {
             let (requests, stream_guard) = until_dropped(requests);
             let mut client = peer.client(peer.append_class);
             let request = in_flight.activity.track(peer.request(requests));
-            let responses = match in_flight.activity.timeout(limit, client.append(request)).await {
+            let responses = match in_flight.activity.timeout(idle_timeout, client.append(request)).await {
                 Ok(Ok(response)) => response.into_inner(),
                 Ok(Err(status)) => return Err(rpc_error(&status)),
-                Err(_) => return Err(peer.timeout_error(RPCTypes::AppendEntries, limit)),
+                Err(_) => return Err(peer.timeout_error(RPCTypes::AppendEntries, idle_timeout)),
             };
             let results = stream::unfold(
                 Some((responses, in_flight, peer, stream_guard)),
-                move |open| async move {
-                    let (mut responses, in_flight, peer, stream_guard) = open?;
-                    match in_flight.next_response(&mut responses, limit).await {
+                move |state| async move {
+                    let (mut responses, in_flight, peer, stream_guard) = state?;
+                    match in_flight.next_response(&mut responses, idle_timeout).await {
                         Some(Ok(response)) => match messages::decode_append_response(&response) {
                             Ok(Ok(matched)) => {
                                 Some((Ok(Ok(matched)), Some((responses, in_flight, peer, stream_guard))))
@@ -210,7 +210,7 @@ impl NetStreamAppend<TypeConfig> for Peer {
                             Err(error) => Some((Err(decode_error(&error)), None)),
                         },
                         Some(Err(Some(status))) => Some((Err(rpc_error(&status)), None)),
-                        Some(Err(None)) => Some((Err(peer.timeout_error(RPCTypes::AppendEntries, limit)), None)),
+                        Some(Err(None)) => Some((Err(peer.timeout_error(RPCTypes::AppendEntries, idle_timeout)), None)),
                         None => None,
                     }
                 },
@@ -325,10 +325,10 @@ impl InFlightRequests {
     async fn next_response(
         &self,
         responses: &mut (impl Stream<Item = Result<pb::AppendResponse, Status>> + Unpin),
-        limit: Duration,
+        idle_timeout: Duration,
     ) -> Option<Result<pb::AppendResponse, Option<Status>>> {
         loop {
-            let until = self.waiting_since().unwrap_or_else(Instant::now) + limit;
+            let until = self.waiting_since().unwrap_or_else(Instant::now) + idle_timeout;
             match timeout_at(until, responses.next()).await {
                 Ok(None) => return None,
                 Ok(Some(Ok(response))) => {
@@ -337,7 +337,7 @@ impl InFlightRequests {
                 }
                 Ok(Some(Err(status))) => return Some(Err(Some(status))),
                 Err(_) => match self.waiting_since() {
-                    Some(since) if since.elapsed() >= limit => return Some(Err(None)),
+                    Some(since) if since.elapsed() >= idle_timeout => return Some(Err(None)),
                     _ => {}
                 },
             }
@@ -353,7 +353,7 @@ impl NetVote<TypeConfig> for Peer {
     ) -> Result<VoteResponse<TypeConfig>, RPCError<TypeConfig>> {
         let mut client = self.client(TrafficClass::Control);
         let call = client.vote(self.request(messages::encode_vote_request(&rpc)));
-        let response = self.control(RPCTypes::Vote, &option, call).await?;
+        let response = self.control_call(RPCTypes::Vote, &option, call).await?;
         messages::decode_vote_response(&response).map_err(|error| decode_error(&error))
     }
 
@@ -364,7 +364,7 @@ impl NetVote<TypeConfig> for Peer {
     ) -> Result<VoteResponse<TypeConfig>, RPCError<TypeConfig>> {
         let mut client = self.client(TrafficClass::Control);
         let call = client.pre_vote(self.request(messages::encode_vote_request(&rpc)));
-        let response = self.control(RPCTypes::Vote, &option, call).await?;
+        let response = self.control_call(RPCTypes::Vote, &option, call).await?;
         messages::decode_vote_response(&response).map_err(|error| decode_error(&error))
     }
 }
@@ -377,7 +377,7 @@ impl NetTransferLeader<TypeConfig> for Peer {
     ) -> Result<TransferLeaderResponse<TypeConfig>, RPCError<TypeConfig>> {
         let mut client = self.client(TrafficClass::Control);
         let call = client.transfer_leader(self.request(messages::encode_transfer_request(&request)));
-        let response = self.control(RPCTypes::TransferLeader, &option, call).await?;
+        let response = self.control_call(RPCTypes::TransferLeader, &option, call).await?;
         messages::decode_transfer_response(&response).map_err(|error| decode_error(&error))
     }
 }
@@ -417,7 +417,7 @@ impl Peer {
         vote: &Vote,
         path: PathBuf,
         length: u64,
-        limit: Duration,
+        idle_timeout: Duration,
     ) -> BoxFuture<'static, Result<Vote, RPCError<TypeConfig>>> {
         let disk = Arc::clone(&self.network.disk);
         let blocking = self.network.blocking;
@@ -443,7 +443,7 @@ impl Peer {
                     Ok(data) if data.is_empty() => break,
                     Ok(data) => {
                         offset += data.len() as u64;
-                        part = Some(piece(data));
+                        part = Some(data_chunk(data));
                     }
                     Err(error) => {
                         tracing::warn!(%error, "a snapshot cannot be read while it is being sent");
@@ -455,14 +455,16 @@ impl Peer {
         let request = self.request(ReceiverStream::new(outgoing));
         let peer = self.clone();
         Box::pin(async move {
-            let timed_out = || peer.timeout_error(RPCTypes::InstallSnapshot, limit);
-            let call = timeout(limit, client.install_snapshot(request)).await;
+            let timed_out = || peer.timeout_error(RPCTypes::InstallSnapshot, idle_timeout);
+            let call = timeout(idle_timeout, client.install_snapshot(request)).await;
             let mut progress = call
                 .map_err(|_| timed_out())?
                 .map_err(|status| rpc_error(&status))?
                 .into_inner();
             loop {
-                let message = timeout(limit, progress.message()).await.map_err(|_| timed_out())?;
+                let message = timeout(idle_timeout, progress.message())
+                    .await
+                    .map_err(|_| timed_out())?;
                 match message
                     .map_err(|status| rpc_error(&status))?
                     .map(|message| message.progress)
@@ -483,7 +485,7 @@ impl Peer {
     }
 }
 
-fn piece(data: Vec<u8>) -> pb::SnapshotChunk {
+fn data_chunk(data: Vec<u8>) -> pb::SnapshotChunk {
     let piece = pb::snapshot_chunk::Piece {
         crc: crc32fast::hash(&data),
         data: data.into(),

@@ -25,13 +25,13 @@ impl Admission {
             .any(|command| command.body.required_version() > Version::V1)
         {
             ledger(&mut |ledger| {
-                let version = Version::of(ledger.version()).unwrap_or(Version::V1);
+                let version = Version::from_number(ledger.version()).unwrap_or(Version::V1);
                 commands
                     .iter_mut()
                     .for_each(|command| command.body.downgrade_to(version));
                 refused = commands
                     .iter()
-                    .map(|command| ledger.admits(&command.body).err())
+                    .map(|command| ledger.check_command_supported(&command.body).err())
                     .collect();
             });
             let mut refusals = refused.iter();

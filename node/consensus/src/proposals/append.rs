@@ -13,7 +13,7 @@ use portcullis_domain::id::Timestamp;
 use tokio::sync::OwnedSemaphorePermit;
 use tokio::time::{Instant, timeout_at};
 
-use crate::errors::{ProposeError, Reason};
+use crate::errors::{NotAppliedReason, ProposeError};
 use crate::proposals::command_result::too_large;
 use crate::proposals::retry::{Retry, fail_as_unknown};
 use crate::proposals::stages::Meters;
@@ -123,12 +123,12 @@ impl Appender {
     fn handle_write_result(&self, dequeued_at: Instant, group: Vec<PendingCommand>, result: WriteResult<TypeConfig>) {
         match result {
             Ok(response) => {
-                let EntryOutcomes { outcomes, applied } = response.response;
-                if let Some(applied) = applied {
+                let EntryOutcomes { outcomes, timing } = response.response;
+                if let Some(timing) = timing {
                     let took = |from: Instant, to: Instant| to.saturating_duration_since(from);
-                    self.meters.replicate.add(took(dequeued_at, applied.started_at));
-                    self.meters.apply.add(took(applied.started_at, applied.published_at));
-                    self.meters.respond.add(applied.published_at.elapsed());
+                    self.meters.replicate.add(took(dequeued_at, timing.started_at));
+                    self.meters.apply.add(took(timing.started_at, timing.published_at));
+                    self.meters.respond.add(timing.published_at.elapsed());
                 }
                 debug_assert_eq!(outcomes.len(), group.len());
                 let ordered_outcomes = portcullis_domain::mutant!(
@@ -144,7 +144,7 @@ impl Appender {
             Err(ClientWriteError::ForwardToLeader(_)) if self.has_lost_quorum() => {
                 for command in group {
                     command.finish(Err(ProposeError::not_applied(
-                        Reason::NoQuorum,
+                        NotAppliedReason::NoQuorum,
                         "the leader cannot reach a quorum",
                     )));
                 }

@@ -6,7 +6,7 @@ use std::time::Duration;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore, mpsc};
 use tokio::time::{Instant, timeout};
 
-use crate::errors::{ProposeError, Reason};
+use crate::errors::{NotAppliedReason, ProposeError};
 use crate::proposals::submission::PendingCommand;
 use crate::raft_log::proposal::MAX_ENTRY_COMMANDS;
 
@@ -40,20 +40,20 @@ impl Batcher {
         // The semaphore is never closed.
         let permit = Arc::clone(&self.permits).acquire_owned().await.ok()?;
         self.queue.recv_many(&mut self.next_batch, MAX_BATCH_COMMANDS).await;
-        let can_wait = |command: &PendingCommand| command.encoded.by_client;
-        let filling = fill(&mut self.next_batch, &mut self.queue, &self.permits, can_wait);
+        let can_wait = |command: &PendingCommand| command.encoded.from_client;
+        let filling = fill_batch(&mut self.next_batch, &mut self.queue, &self.permits, can_wait);
         let _ = timeout(MAX_LINGER, filling).await;
         Some(permit)
     }
 
     /// Takes the gathered batch, excluding abandoned and expired commands.
-    pub(crate) fn take(&mut self) -> Vec<PendingCommand> {
+    pub(crate) fn take_batch(&mut self) -> Vec<PendingCommand> {
         let now = Instant::now();
-        let claimed = self.next_batch.drain(..).filter(PendingCommand::claim);
-        let (live, expired): (Vec<_>, Vec<_>) = claimed.partition(|command| command.deadline() > now);
+        let sendable = self.next_batch.drain(..).filter(PendingCommand::try_mark_sent);
+        let (live, expired): (Vec<_>, Vec<_>) = sendable.partition(|command| command.deadline() > now);
         for command in expired {
             let detail = "the deadline passed while the command was queued";
-            command.finish(Err(ProposeError::not_applied(Reason::Deadline, detail)));
+            command.finish(Err(ProposeError::not_applied(NotAppliedReason::Deadline, detail)));
         }
         live
     }
@@ -74,7 +74,7 @@ impl Batcher {
 /// This pays off because replicating an entry costs far more than an extra command in it.
 ///
 /// The caller must hold one of the `permits`, and no other task may acquire any.
-async fn fill<T>(
+async fn fill_batch<T>(
     batch: &mut Vec<T>,
     queue: &mut mpsc::UnboundedReceiver<T>,
     permits: &Semaphore,
@@ -107,7 +107,7 @@ mod tests {
         let _own = permits.acquire().await.unwrap();
         let (_sender, mut queue) = mpsc::unbounded_channel();
         let mut batch = vec![1];
-        let filled = fill(&mut batch, &mut queue, &permits, |_| true).now_or_never();
+        let filled = fill_batch(&mut batch, &mut queue, &permits, |_| true).now_or_never();
         assert!(filled.is_some());
         assert_eq!(batch, [1]);
     }
@@ -121,7 +121,7 @@ mod tests {
 
         let mut batch = vec![1];
         {
-            let mut filling = Box::pin(fill(&mut batch, &mut queue, &permits, |_| true));
+            let mut filling = Box::pin(fill_batch(&mut batch, &mut queue, &permits, |_| true));
             assert!((&mut filling).now_or_never().is_none());
             sender.send(2).unwrap();
             assert!(
@@ -140,7 +140,7 @@ mod tests {
 
         let _other = permits.acquire().await.unwrap();
         (0..MAX_ENTRY_COMMANDS).for_each(|number| sender.send(number).unwrap());
-        let filled = fill(&mut batch, &mut queue, &permits, |_| true).now_or_never();
+        let filled = fill_batch(&mut batch, &mut queue, &permits, |_| true).now_or_never();
         assert!(filled.is_some());
         assert!(batch.len() >= MAX_ENTRY_COMMANDS);
     }
@@ -152,7 +152,9 @@ mod tests {
         let _own = permits.acquire().await.unwrap();
         let (sender, mut queue) = mpsc::unbounded_channel();
         let mut batch = vec!["client's"];
-        let mut filling = Box::pin(fill(&mut batch, &mut queue, &permits, |command| *command == "client's"));
+        let mut filling = Box::pin(fill_batch(&mut batch, &mut queue, &permits, |command| {
+            *command == "client's"
+        }));
         assert!((&mut filling).now_or_never().is_none());
         sender.send("actor's").unwrap();
         assert!(filling.now_or_never().is_some());

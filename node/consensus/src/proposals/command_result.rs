@@ -6,19 +6,19 @@ use portcullis_domain::codec;
 use portcullis_domain::outcome::Outcome;
 use portcullis_proto::internal::v1 as pb;
 
-use crate::errors::{ProposeError, Reason};
+use crate::errors::{NotAppliedReason, ProposeError};
 use crate::raft_log::proposal::MAX_COMMAND_BYTES;
 
 /// The outcome of applying a command, or the proposal error.
 pub(crate) type CommandResult = Result<Outcome, ProposeError>;
 
 pub(crate) fn no_leader(detail: &str) -> ProposeError {
-    ProposeError::not_applied(Reason::NoLeader, detail)
+    ProposeError::not_applied(NotAppliedReason::NoLeader, detail)
 }
 
 pub(crate) fn too_large(size: usize) -> ProposeError {
     ProposeError::not_applied(
-        Reason::TooLarge,
+        NotAppliedReason::TooLarge,
         format!("the command has {size} bytes; the limit is {MAX_COMMAND_BYTES}"),
     )
 }
@@ -52,7 +52,7 @@ pub(crate) fn decode_result(response: pb::ProposeAnswer) -> CommandResult {
                 "it was applied, but this version cannot read the outcome: {error}"
             ))
         }),
-        Some(Pb::NotApplied(rejection)) => match Reason::parse(&rejection.reason) {
+        Some(Pb::NotApplied(rejection)) => match NotAppliedReason::parse(&rejection.reason) {
             Some(reason) => Err(ProposeError::NotApplied {
                 reason,
                 detail: rejection.detail,

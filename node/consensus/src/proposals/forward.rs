@@ -11,7 +11,7 @@ use tokio::time::{Instant, timeout};
 use tokio_stream::wrappers::ReceiverStream;
 use tokio_util::sync::CancellationToken;
 
-use crate::errors::{ProposeError, Reason};
+use crate::errors::{NotAppliedReason, ProposeError};
 use crate::network::leadership::{Leadership, address_of};
 use crate::network::peers::{Peers, TrafficClass};
 use crate::proposals::command_result::{CommandResult, decode_result, too_large};
@@ -74,7 +74,7 @@ impl Forwarder {
                     for (command, response) in commands.into_iter().zip(responses) {
                         match response {
                             Err(ProposeError::NotApplied {
-                                reason: Reason::NoLeader,
+                                reason: NotAppliedReason::NoLeader,
                                 ..
                             })
                             | Err(ProposeError::Stopped { .. }) => refused.push(command),
@@ -101,7 +101,7 @@ impl Forwarder {
         };
         let mut results = Vec::new();
         let mut waiting = Vec::new();
-        for (commands, batch) in split(commands, &mut results) {
+        for (commands, batch) in split_into_messages(commands, &mut results) {
             match self.send_batch(&stream, &commands, batch).await {
                 Ok(response_rx) => waiting.push((commands, response_rx)),
                 Err(reason) => results.push((commands, ForwardResult::NotSent(reason.to_owned()))),
@@ -247,7 +247,7 @@ fn latest_deadline(commands: &[PendingCommand]) -> Instant {
 }
 
 /// Splits commands into messages of bounded size. Oversized commands are moved to `rejected`.
-fn split(
+fn split_into_messages(
     commands: Vec<PendingCommand>,
     rejected: &mut Vec<(Vec<PendingCommand>, ForwardResult)>,
 ) -> Vec<(Vec<PendingCommand>, pb::ProposeBatch)> {

@@ -70,7 +70,7 @@ impl Proposer {
             let Some(_guard) = stop.run_until_cancelled(self.dispatch_lock.lock()).await else {
                 break;
             };
-            let batch = batcher.take();
+            let batch = batcher.take_batch();
             if !batch.is_empty() {
                 self.dispatch(batch, permit).await;
             }
@@ -87,7 +87,7 @@ impl Proposer {
         match leader {
             Some(leader) if leader == self.node => self.appender.append(batch, permit).await,
             Some(leader) => {
-                let (from_peers, local): (Vec<_>, Vec<_>) = batch.into_iter().partition(PendingCommand::forwarded);
+                let (from_peers, local): (Vec<_>, Vec<_>) = batch.into_iter().partition(PendingCommand::is_forwarded);
                 for command in from_peers {
                     command.finish(Err(no_leader("the contacted node is not the leader")));
                 }

@@ -8,7 +8,7 @@ use tokio::sync::mpsc;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 use tokio::time::Instant;
 
-use crate::errors::{ProposeError, Reason};
+use crate::errors::{NotAppliedReason, ProposeError};
 use crate::proposals::command_result::CommandResult;
 use crate::proposals::submission::{self, PendingCommand};
 use crate::raft_log::proposal::EncodedCommand;
@@ -59,17 +59,17 @@ impl Queue {
         let needed = self.total_slots.slots_needed(count, bytes);
         let Ok(permit) = Arc::clone(&self.total_slots.free).try_acquire_many_owned(needed) else {
             let detail = "too many commands are waiting on this node";
-            return vec![Err(ProposeError::not_applied(Reason::Overloaded, detail)); count];
+            return vec![Err(ProposeError::not_applied(NotAppliedReason::Overloaded, detail)); count];
         };
         let (commands, results) = submission::submit(commands, Instant::now() + timeout, forwarded, permit);
         for command in commands {
-            self.put(command);
+            self.enqueue(command);
         }
         results.wait_all().await
     }
 
     /// Enqueues or requeues a command whose slot is already reserved.
-    pub(crate) fn put(&self, command: PendingCommand) {
+    pub(crate) fn enqueue(&self, command: PendingCommand) {
         if let Err(refused) = self.commands.send(command) {
             refused.0.finish(Err(ProposeError::stopped("consensus was shut down")));
         }

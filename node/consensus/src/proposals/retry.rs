@@ -57,13 +57,13 @@ impl Retry {
         let mut to_retry = Vec::with_capacity(commands.len());
         for mut command in commands {
             // A forwarded command is retried by its origin, which may learn of the new leader before this node does.
-            if command.forwarded() || command.deadline() <= now + BACKOFF.initial() {
+            if command.is_forwarded() || command.deadline() <= now + BACKOFF.initial() {
                 command.finish(Err(no_leader(reason)));
                 continue;
             }
             pause = pause.min(BACKOFF.delay(command.attempts));
             command.attempts += 1;
-            command.unclaim();
+            command.mark_requeued();
             to_retry.push(command);
         }
         if to_retry.is_empty() {
@@ -75,7 +75,7 @@ impl Retry {
         tokio::spawn(async move {
             let _ = timeout(pause, leadership.changed()).await;
             for command in to_retry {
-                queue.put(command);
+                queue.enqueue(command);
             }
         });
     }
@@ -87,7 +87,7 @@ impl Retry {
         let (mut to_retry, mut to_fail) = (Vec::new(), Vec::new());
         for mut command in commands {
             let idempotent = portcullis_domain::mutant!(LostIsRefused, true, command.mark_in_doubt());
-            match idempotent && !command.forwarded() && command.deadline() > earliest_retry {
+            match idempotent && !command.is_forwarded() && command.deadline() > earliest_retry {
                 true => to_retry.push(command),
                 false => to_fail.push(command),
             }

@@ -7,7 +7,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use tokio::sync::{OwnedSemaphorePermit, oneshot};
 use tokio::time::{Instant, timeout_at};
 
-use crate::errors::{ProposeError, Reason};
+use crate::errors::{NotAppliedReason, ProposeError};
 use crate::proposals::command_result::CommandResult;
 use crate::raft_log::proposal::EncodedCommand;
 
@@ -42,11 +42,11 @@ impl Submission {
         self.states.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    fn complete(&self, index: usize, answer: CommandResult) {
+    fn complete(&self, index: usize, result: CommandResult) {
         {
             let mut states = self.states();
             if let state @ (CommandState::Queued | CommandState::Sent) = &mut states[index] {
-                *state = CommandState::Completed(answer);
+                *state = CommandState::Completed(result);
             }
         }
         if self.remaining.fetch_sub(1, Ordering::AcqRel) == 1 {
@@ -86,7 +86,7 @@ impl PendingCommand {
             .map_or_else(Instant::now, |submission| submission.submitted_at)
     }
 
-    pub(crate) fn forwarded(&self) -> bool {
+    pub(crate) fn is_forwarded(&self) -> bool {
         self.submission().is_some_and(|submission| submission.forwarded)
     }
 
@@ -111,7 +111,7 @@ impl PendingCommand {
     }
 
     /// Marks the command as sent. Returns `false` if its caller has already given up.
-    pub(crate) fn claim(&self) -> bool {
+    pub(crate) fn try_mark_sent(&self) -> bool {
         let Some(submission) = self.submission() else {
             return false;
         };
@@ -127,7 +127,7 @@ impl PendingCommand {
     }
 
     /// Marks the command as queued again after an attempt that had no effect. An in-doubt command stays marked as sent.
-    pub(crate) fn unclaim(&self) {
+    pub(crate) fn mark_requeued(&self) {
         if self.in_doubt {
             return;
         }
@@ -200,7 +200,7 @@ impl PendingResults {
             .map(|state| match std::mem::replace(state, CommandState::Abandoned) {
                 CommandState::Completed(result) => result,
                 CommandState::Queued | CommandState::Abandoned => Err(ProposeError::not_applied(
-                    Reason::NoLeader,
+                    NotAppliedReason::NoLeader,
                     "no leader with a quorum accepted the command before its deadline",
                 )),
                 CommandState::Sent => Err(ProposeError::unknown("no response before the deadline")),
@@ -247,13 +247,13 @@ mod tests {
     async fn in_doubt_command_is_never_reported_as_not_applied() {
         let (commands, waiting) = submit_three(Duration::from_secs(5));
         for (number, mut command) in commands.into_iter().enumerate() {
-            assert!(command.claim());
+            assert!(command.try_mark_sent());
             assert!(!command.mark_in_doubt(), "compare-and-set commands are not idempotent");
-            command.unclaim();
-            assert!(command.claim(), "an in-doubt command can be sent again");
+            command.mark_requeued();
+            assert!(command.try_mark_sent(), "an in-doubt command can be sent again");
             match number {
                 0 => command.finish(applied(7)),
-                1 => command.finish(Err(ProposeError::not_applied(Reason::NoLeader, "gone"))),
+                1 => command.finish(Err(ProposeError::not_applied(NotAppliedReason::NoLeader, "gone"))),
                 _ => command.finish(Err(ProposeError::stopped("gone"))),
             }
         }
@@ -267,7 +267,7 @@ mod tests {
     #[tokio::test]
     async fn results_are_in_submission_order() {
         let (mut commands, waiting) = submit_three(Duration::from_secs(5));
-        assert!(commands.iter().all(PendingCommand::claim));
+        assert!(commands.iter().all(PendingCommand::try_mark_sent));
         commands.reverse();
         for (number, command) in commands.into_iter().enumerate() {
             command.finish(applied(number as u64));
@@ -278,15 +278,15 @@ mod tests {
     #[tokio::test]
     async fn timeout_reports_sent_as_unknown_and_queued_as_not_applied() {
         let (commands, waiting) = submit_three(Duration::from_millis(10));
-        assert!(commands[1].claim());
-        assert!(commands[2].claim());
-        commands[2].unclaim();
+        assert!(commands[1].try_mark_sent());
+        assert!(commands[2].try_mark_sent());
+        commands[2].mark_requeued();
         let results = waiting.wait_all().await;
         assert!(matches!(results[0], Err(ProposeError::NotApplied { .. })));
         assert!(matches!(results[1], Err(ProposeError::Unknown { .. })));
         assert!(matches!(results[2], Err(ProposeError::NotApplied { .. })));
         assert!(
-            !commands[0].claim(),
+            !commands[0].try_mark_sent(),
             "a command reported as not applied must not be sent"
         );
     }
@@ -294,7 +294,7 @@ mod tests {
     #[tokio::test]
     async fn dropped_command_has_unknown_outcome() {
         let (commands, waiting) = submit_three(Duration::from_secs(5));
-        assert!(commands.iter().all(PendingCommand::claim));
+        assert!(commands.iter().all(PendingCommand::try_mark_sent));
         drop(commands);
         let results = waiting.wait_all().await;
         assert!(

@@ -24,29 +24,29 @@ const CRC_TABLE: [u32; 256] = {
 
 /// The offset of the byte with the flipped bit, within the content or within the checksum.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Flipped {
+pub(super) enum BitFlipLocation {
     Content(usize),
     Checksum(usize),
 }
 
 /// Finds the single bit flip that explains a checksum mismatch. The checksum covers `prefix` and `content`; `prefix` is
 /// known to be intact.
-pub(super) fn flipped_bit(prefix: &[u8], content: &[u8], checksum: u32) -> Option<Flipped> {
+pub(super) fn find_bit_flip(prefix: &[u8], content: &[u8], checksum: u32) -> Option<BitFlipLocation> {
     let mut crc = crc32fast::Hasher::new();
     crc.update(prefix);
     crc.update(content);
     let syndrome = crc.finalize() ^ checksum;
     if syndrome.is_power_of_two() {
-        return Some(Flipped::Checksum(syndrome.leading_zeros() as usize / 8));
+        return Some(BitFlipLocation::Checksum(syndrome.leading_zeros() as usize / 8));
     }
     // The syndromes of a bit flip in the last byte, then in the one before, and so on.
-    let mut changes: [u32; 8] = array::from_fn(|bit| CRC_TABLE[1 << bit]);
+    let mut candidate_syndromes: [u32; 8] = array::from_fn(|bit| CRC_TABLE[1 << bit]);
     (0..content.len()).rev().find_map(|at| {
-        let found = changes.contains(&syndrome);
-        for change in &mut changes {
-            *change = CRC_TABLE[(*change & 0xff) as usize] ^ *change >> 8;
+        let found = candidate_syndromes.contains(&syndrome);
+        for candidate in &mut candidate_syndromes {
+            *candidate = CRC_TABLE[(*candidate & 0xff) as usize] ^ *candidate >> 8;
         }
-        found.then_some(Flipped::Content(at))
+        found.then_some(BitFlipLocation::Content(at))
     })
 }
 
@@ -59,27 +59,35 @@ mod tests {
         let content: Vec<u8> = (0..90_u8).map(|byte| byte.wrapping_mul(37)).collect();
         let whole = [&b"place"[..], &content].concat();
         let checksum = crc32fast::hash(&whole);
-        assert_eq!(flipped_bit(b"place", &content, checksum), None);
+        assert_eq!(find_bit_flip(b"place", &content, checksum), None);
         for bit in 0..content.len() * 8 {
             let mut flipped = content.clone();
             flipped[bit / 8] ^= 1 << (bit % 8);
             assert_eq!(
-                flipped_bit(b"place", &flipped, checksum),
-                Some(Flipped::Content(bit / 8)),
+                find_bit_flip(b"place", &flipped, checksum),
+                Some(BitFlipLocation::Content(bit / 8)),
                 "bit {bit}"
             );
             flipped[(bit / 8 + 31) % 90] ^= 0x10;
-            assert_eq!(flipped_bit(b"place", &flipped, checksum), None, "bit {bit} and another");
+            assert_eq!(
+                find_bit_flip(b"place", &flipped, checksum),
+                None,
+                "bit {bit} and another"
+            );
         }
         for bit in 0..32 {
-            let found = flipped_bit(b"place", &content, checksum ^ 1 << bit);
-            assert_eq!(found, Some(Flipped::Checksum(3 - bit / 8)), "bit {bit} of the checksum");
+            let found = find_bit_flip(b"place", &content, checksum ^ 1 << bit);
+            assert_eq!(
+                found,
+                Some(BitFlipLocation::Checksum(3 - bit / 8)),
+                "bit {bit} of the checksum"
+            );
         }
         assert_eq!(
-            flipped_bit(b"plact", &content, checksum),
+            find_bit_flip(b"plact", &content, checksum),
             None,
             "the prefix is assumed to be intact"
         );
-        assert_eq!(flipped_bit(b"place", &[0; 90], checksum), None);
+        assert_eq!(find_bit_flip(b"place", &[0; 90], checksum), None);
     }
 }

@@ -62,16 +62,16 @@ impl LogContents {
         SegmentHeader {
             number,
             capacity,
-            previous: (0, 0),
+            previous_end: (0, 0),
             vote: self.vote,
             purged: self.purged,
-            last: self.last(),
+            last: self.last_log_id(),
             committed: self.committed,
         }
     }
 
     /// Returns the id of the last entry, even if it was purged.
-    pub(super) fn last(&self) -> Option<LogId> {
+    pub(super) fn last_log_id(&self) -> Option<LogId> {
         self.slots.back().map_or(self.prev_log_id, |slot| Some(slot.id))
     }
 
@@ -117,7 +117,7 @@ impl LogContents {
             (None, None) => true,
         };
         if !in_sequence {
-            let last = self.last().map_or(0, |id| id.index);
+            let last = self.last_log_id().map_or(0, |id| id.index);
             return Err(invalid(format!("entry {} cannot follow entry {last}", id.index)));
         }
         self.cached_bytes += record.len();
@@ -188,7 +188,7 @@ mod tests {
     use super::*;
     use crate::raft_log::types::{Proposal, log_id};
 
-    fn filled(entries: u64) -> LogContents {
+    fn log_with_entries(entries: u64) -> LogContents {
         let mut contents = LogContents::default();
         for number in 0..entries {
             add(&mut contents, number).unwrap();
@@ -214,7 +214,7 @@ mod tests {
 
     #[test]
     fn out_of_sequence_append_is_rejected() {
-        let mut contents = filled(3);
+        let mut contents = log_with_entries(3);
         assert!(add(&mut contents, 4).is_err());
         assert!(add(&mut contents, 2).is_err());
         add(&mut contents, 3).unwrap();
@@ -222,7 +222,7 @@ mod tests {
 
     #[test]
     fn eviction_respects_size_limit_and_end_position() {
-        let mut contents = filled(20);
+        let mut contents = log_with_entries(20);
         let end = Position { segment: 1, offset: 5 };
         contents.evict(150, end);
         assert_eq!(contents.range(0, 20).filter(|slot| slot.record.is_none()).count(), 5);
@@ -237,9 +237,9 @@ mod tests {
 
     #[test]
     fn purging_past_the_end_empties_and_advances_the_log() {
-        let mut contents = filled(3);
+        let mut contents = log_with_entries(3);
         contents.purge(log_id(2, 1, 50));
-        assert_eq!(contents.last(), Some(log_id(2, 1, 50)));
+        assert_eq!(contents.last_log_id(), Some(log_id(2, 1, 50)));
         assert!(indexes(&contents, 0, 100).is_empty());
         add(&mut contents, 51).unwrap();
         // The purge point never moves backwards.
@@ -249,7 +249,7 @@ mod tests {
 
     #[test]
     fn entries_of_deleted_segments_are_missing_until_purged() {
-        let mut contents = LogContents::from_header(&filled(10).header(2, 4096));
+        let mut contents = LogContents::from_header(&log_with_entries(10).header(2, 4096));
         assert_eq!(contents.last_missing(), Some(log_id(1, 1, 9)));
         contents.truncate(Some(log_id(1, 1, 7)));
         assert_eq!(contents.last_missing(), Some(log_id(1, 1, 7)));

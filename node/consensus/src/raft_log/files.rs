@@ -60,7 +60,7 @@ impl LogFileName {
 }
 
 /// Returns the capacity of segment `number` in bytes, enlarged if necessary to fit a record of `record_bytes`.
-pub(super) fn capacity(settings: &LogSettings, number: u64, record_bytes: u32) -> u64 {
+pub(super) fn segment_capacity(settings: &LogSettings, number: u64, record_bytes: u32) -> u64 {
     let grown = FIRST_SEGMENT_BYTES << (2 * number.saturating_sub(1).min(16));
     let usual = grown.min(settings.segment_bytes).max(BLOCK_BYTES);
     let needed = u64::from(FIRST_RECORD_OFFSET) + u64::from(record_bytes);
@@ -198,7 +198,7 @@ impl SegmentAllocator {
                 #[allow(clippy::disallowed_methods, reason = "the allocator's own thread")]
                 let thread = std::thread::Builder::new()
                     .name("raft-log-files".to_owned())
-                    .spawn(move || queue.into_iter().for_each(|job| run(&folder, job)))?;
+                    .spawn(move || queue.into_iter().for_each(|job| run_job(&folder, job)))?;
                 Some((jobs, thread))
             }
         };
@@ -245,7 +245,7 @@ impl SegmentAllocator {
         match &self.thread {
             // The thread runs until this sender is dropped.
             Some((jobs, _)) => drop(jobs.send(job)),
-            None => run(&self.folder, job),
+            None => run_job(&self.folder, job),
         }
     }
 }
@@ -272,7 +272,7 @@ impl Drop for SegmentAllocator {
     }
 }
 
-fn run(folder: &LogDir, job: Job) {
+fn run_job(folder: &LogDir, job: Job) {
     match job {
         Job::Prepare { number, capacity, done } => {
             // The receiver is gone if the log is closing.

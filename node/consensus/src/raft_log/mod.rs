@@ -142,7 +142,7 @@ impl LogStore {
 
     /// Returns the last purged index and the last log index.
     pub(crate) fn index_bounds(&self) -> io::Result<(Option<u64>, Option<u64>)> {
-        let bounds = |state: &mut QueueState| (state.contents.purged, state.contents.last());
+        let bounds = |state: &mut QueueState| (state.contents.purged, state.contents.last_log_id());
         let (purged, last) = self.inner.queue.with_state(bounds)?;
         Ok((purged.map(|id| id.index), last.map(|id| id.index)))
     }
@@ -152,14 +152,14 @@ impl LogStore {
     pub(crate) fn commit_all(&self) -> io::Result<()> {
         self.inner
             .queue
-            .with_state(|state| state.commit_hint = state.contents.last())
+            .with_state(|state| state.commit_hint = state.contents.last_log_id())
     }
 
     /// Returns whether no entry or vote was ever written.
     pub(crate) fn is_blank(&self) -> io::Result<bool> {
         let blank = |state: &mut QueueState| {
             let contents = &state.contents;
-            contents.vote.is_none() && contents.purged.is_none() && contents.last().is_none()
+            contents.vote.is_none() && contents.purged.is_none() && contents.last_log_id().is_none()
         };
         self.inner.queue.with_state(blank)
     }
@@ -179,7 +179,7 @@ impl LogStore {
     }
 
     /// Loads entries from the cache or, if they were evicted, from disk.
-    async fn fetch(&self, found: Vec<StoredEntry>) -> io::Result<Vec<Entry>> {
+    async fn load_entries(&self, found: Vec<StoredEntry>) -> io::Result<Vec<Entry>> {
         if found
             .iter()
             .all(|found| matches!(found.content, EntrySource::Cached(_)))
@@ -235,13 +235,13 @@ impl StoredEntry {
     fn load(self) -> io::Result<Entry> {
         let record = match self.content {
             EntrySource::Cached(record) => record,
-            EntrySource::OnDisk(segment, position, length) => read(&segment, position, length, self.id)?,
+            EntrySource::OnDisk(segment, position, length) => read_record(&segment, position, length, self.id)?,
         };
         Ok(Entry::new(self.id, record.payload()?))
     }
 }
 
-fn read(segment: &Segment, position: Position, length: u32, id: LogId) -> io::Result<Record> {
+fn read_record(segment: &Segment, position: Position, length: u32, id: LogId) -> io::Result<Record> {
     let Segment { number, path, file, .. } = segment;
     let bytes = file
         .read_at(u64::from(position.offset), length as usize)
@@ -271,7 +271,7 @@ impl RaftLogReader<TypeConfig> for LogStore {
                 .map(|slot| StoredEntry::locate(state, slot))
                 .collect::<io::Result<Vec<_>>>()
         });
-        self.fetch(found??).await
+        self.load_entries(found??).await
     }
 
     async fn limited_get_log_entries(&mut self, start: u64, end: u64) -> io::Result<Vec<Entry>> {
@@ -287,7 +287,7 @@ impl RaftLogReader<TypeConfig> for LogStore {
                 .map(|(_, slot)| StoredEntry::locate(state, slot))
                 .collect::<io::Result<Vec<_>>>()
         });
-        self.fetch(found??).await
+        self.load_entries(found??).await
     }
 
     async fn read_vote(&mut self) -> io::Result<Option<Vote>> {
@@ -301,7 +301,7 @@ impl RaftLogStorage<TypeConfig> for LogStore {
     async fn get_log_state(&mut self) -> io::Result<LogState<TypeConfig>> {
         self.inner.queue.with_state(|state| LogState {
             last_purged_log_id: state.contents.purged,
-            last_log_id: state.contents.last(),
+            last_log_id: state.contents.last_log_id(),
         })
     }
 
@@ -311,13 +311,13 @@ impl RaftLogStorage<TypeConfig> for LogStore {
 
     async fn save_vote(&mut self, vote: &Vote) -> io::Result<()> {
         let (done, durable) = oneshot::channel();
-        self.inner.queue.change(|state| {
+        self.inner.queue.modify(|state| {
             portcullis_domain::mutant!(
                 VoteForgotten,
                 state.contents.vote = Some(*vote),
                 state.push(Change::Vote(*vote))?
             );
-            state.request_sync(Waiter::Change(done));
+            state.request_sync(Waiter::Vote(done));
             Ok(())
         })?;
         // Waiters always receive a result, even if the writer fails.
@@ -330,7 +330,7 @@ impl RaftLogStorage<TypeConfig> for LogStore {
         self.inner.queue.with_state(|state| {
             // This is only a hint for the next startup. After a snapshot install it can be past the end of the log, and
             // is then not needed.
-            if committed > state.commit_hint && committed <= state.contents.last() {
+            if committed > state.commit_hint && committed <= state.contents.last_log_id() {
                 state.commit_hint = committed;
             }
         })
@@ -345,7 +345,7 @@ impl RaftLogStorage<TypeConfig> for LogStore {
         I: IntoIterator<Item = Entry> + OptionalSend,
         I::IntoIter: OptionalSend,
     {
-        self.inner.queue.change(|state| {
+        self.inner.queue.modify(|state| {
             for entry in entries {
                 state.push(Change::Entry(entry.log_id(), Record::from_payload(&entry.payload)))?;
             }
@@ -355,8 +355,8 @@ impl RaftLogStorage<TypeConfig> for LogStore {
     }
 
     async fn truncate_after(&mut self, last: Option<LogId>) -> io::Result<()> {
-        self.inner.queue.change(|state| {
-            if state.contents.last().map(|id| id.index) <= last.map(|id| id.index) {
+        self.inner.queue.modify(|state| {
+            if state.contents.last_log_id().map(|id| id.index) <= last.map(|id| id.index) {
                 return Ok(());
             }
             state.push(Change::Truncate(last))
@@ -364,7 +364,7 @@ impl RaftLogStorage<TypeConfig> for LogStore {
     }
 
     async fn purge(&mut self, upto: LogId) -> io::Result<()> {
-        self.inner.queue.change(|state| {
+        self.inner.queue.modify(|state| {
             if Some(upto.index) <= state.contents.purged.map(|id| id.index) {
                 return Ok(());
             }

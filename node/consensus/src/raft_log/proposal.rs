@@ -26,7 +26,7 @@ pub(crate) struct EncodedCommand {
     pub(crate) idempotent: bool,
     /// Whether a client sent this command. Actors' commands are latency-sensitive, because each is only issued after
     /// the previous one is applied.
-    pub(crate) by_client: bool,
+    pub(crate) from_client: bool,
 }
 
 impl EncodedCommand {
@@ -45,8 +45,8 @@ impl EncodedCommand {
         let mut start = 0;
         let encode = |(command, end): (&Command, usize)| Self {
             bytes: bytes.slice(std::mem::replace(&mut start, end)..end),
-            idempotent: idempotent(command),
-            by_client: by_client(command),
+            idempotent: is_idempotent(command),
+            from_client: is_from_client(command),
         };
         commands.iter().zip(ends).map(encode).collect()
     }
@@ -55,21 +55,21 @@ impl EncodedCommand {
     pub(crate) fn validate(bytes: Bytes) -> Result<Self, CodecError> {
         let command = codec::from_bytes(&bytes)?;
         Ok(Self {
-            idempotent: idempotent(&command),
-            by_client: by_client(&command),
+            idempotent: is_idempotent(&command),
+            from_client: is_from_client(&command),
             bytes,
         })
     }
 }
 
-fn idempotent(command: &Command) -> bool {
+fn is_idempotent(command: &Command) -> bool {
     match command.body {
         CommandBody::External(_) | CommandBody::Actor(_) => true,
         CommandBody::Cluster(_) => false,
     }
 }
 
-fn by_client(command: &Command) -> bool {
+fn is_from_client(command: &Command) -> bool {
     matches!(command.body, CommandBody::External(_))
 }
 
@@ -106,7 +106,7 @@ impl EntryBuilder {
             out.put_u32(command.len() as u32);
             let start = out.len();
             out.put_slice(&command);
-            Command::stamp(&mut out[start..], at);
+            Command::set_encoded_timestamp(&mut out[start..], at);
         }
         Proposal(out.into())
     }

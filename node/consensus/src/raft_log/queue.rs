@@ -12,7 +12,7 @@ use openraft::storage::IOFlushed;
 use tokio::sync::{Notify, oneshot};
 
 use crate::raft_log::contents::{LogContents, Position};
-use crate::raft_log::files::{LogDir, Segment, capacity};
+use crate::raft_log::files::{LogDir, Segment, segment_capacity};
 use crate::raft_log::recovery::OpenedLog;
 use crate::raft_log::segment::{Change, FIRST_RECORD_OFFSET, SegmentHeader};
 use crate::raft_log::settings::LogSettings;
@@ -35,7 +35,7 @@ pub(super) enum Op {
 /// A caller that is waiting for a sync.
 pub(super) enum Waiter {
     Append(IOFlushed<TypeConfig>),
-    Change(oneshot::Sender<io::Result<()>>),
+    Vote(oneshot::Sender<io::Result<()>>),
 }
 
 impl Waiter {
@@ -43,7 +43,7 @@ impl Waiter {
         match self {
             Waiter::Append(callback) => callback.io_completed(result),
             // The receiver is gone if the node is stopping.
-            Waiter::Change(sender) => drop(sender.send(result)),
+            Waiter::Vote(sender) => drop(sender.send(result)),
         }
     }
 }
@@ -56,7 +56,7 @@ pub(super) struct Batch {
     /// Whether the batch must be synced.
     pub(super) sync: bool,
     /// Whether the writer must exit after this batch.
-    pub(super) last: bool,
+    pub(super) is_final: bool,
 }
 
 impl Batch {
@@ -156,7 +156,7 @@ impl QueueState {
         let length = change.len()?;
         if u64::from(self.tail.offset) + u64::from(length) > self.capacity {
             let number = self.tail.segment + 1;
-            self.capacity = capacity(&self.settings, number, length);
+            self.capacity = segment_capacity(&self.settings, number, length);
             self.tail = Position {
                 segment: number,
                 offset: FIRST_RECORD_OFFSET,
@@ -172,13 +172,13 @@ impl QueueState {
 
     /// Queues the retirement of fully purged segments, and requests a sync if there are any.
     pub(super) fn retire_purged_segments(&mut self) {
-        let needed = self.contents.first_segment().unwrap_or(self.tail.segment);
+        let first_needed = self.contents.first_segment().unwrap_or(self.tail.segment);
         if self
             .segments
             .first_key_value()
-            .is_some_and(|(first, _)| *first < needed)
+            .is_some_and(|(first, _)| *first < first_needed)
         {
-            self.batch.ops.push(Op::Retire(needed));
+            self.batch.ops.push(Op::Retire(first_needed));
             self.batch.sync = true;
         }
     }
@@ -197,13 +197,13 @@ impl QueueState {
             // This small record cannot exceed the format's limits, and an error would only lose a hint.
             let _ = self.enqueue_at_tail(Change::Committed(committed));
         }
-        let last = self.batch.last;
+        let is_final = self.batch.is_final;
         std::mem::swap(&mut self.batch, into);
-        self.batch.last = last;
+        self.batch.is_final = is_final;
     }
 
-    fn ready(&self) -> bool {
-        self.batch.sync || self.batch.last
+    fn is_batch_ready(&self) -> bool {
+        self.batch.sync || self.batch.is_final
     }
 }
 
@@ -236,17 +236,17 @@ impl WriteQueue {
     }
 
     /// Runs a closure under the lock, without waking the writer. Fails if the log has failed or is closed.
-    pub(super) fn with_state<T>(&self, look: impl FnOnce(&mut QueueState) -> T) -> io::Result<T> {
+    pub(super) fn with_state<T>(&self, action: impl FnOnce(&mut QueueState) -> T) -> io::Result<T> {
         let mut state = self.state();
         match &state.failure {
             Some(failure) => Err(failure.error()),
-            None => Ok(look(&mut state)),
+            None => Ok(action(&mut state)),
         }
     }
 
     /// Runs `change` under the lock and wakes the writer if needed. An error fails the log permanently, because the
     /// change may be partly queued.
-    pub(super) fn change<T>(&self, change: impl FnOnce(&mut QueueState) -> io::Result<T>) -> io::Result<T> {
+    pub(super) fn modify<T>(&self, change: impl FnOnce(&mut QueueState) -> io::Result<T>) -> io::Result<T> {
         let mut state = self.state();
         if let Some(failure) = &state.failure {
             return Err(failure.error());
@@ -255,7 +255,7 @@ impl WriteQueue {
         if let Err(error) = &result {
             state.failure = Some(Failure::write_failed(error));
         }
-        let wake = state.writer_idle && state.ready();
+        let wake = state.writer_idle && state.is_batch_ready();
         if wake {
             state.writer_idle = false;
         }
@@ -276,7 +276,7 @@ impl WriteQueue {
     /// Signals the writer to drain the queue and exit. Later calls fail.
     pub(super) fn close(&self) {
         let mut state = self.state();
-        state.batch.last = true;
+        state.batch.is_final = true;
         state.failure.get_or_insert_with(Failure::closed);
         state.writer_idle = false;
         drop(state);
@@ -307,8 +307,8 @@ impl WriteQueue {
         state.contents.evict(self.cache_bytes, written);
         match retire_below {
             None => Vec::new(),
-            Some(needed) => {
-                let kept = state.segments.split_off(&needed);
+            Some(first_needed) => {
+                let kept = state.segments.split_off(&first_needed);
                 std::mem::replace(&mut state.segments, kept).into_values().collect()
             }
         }
@@ -316,9 +316,9 @@ impl WriteQueue {
 
     /// Blocks until a batch is ready and moves it into `batch`. With `flush_when_idle`, returns after at most
     /// `IDLE_FLUSH_DELAY` with any changes that need no sync.
-    pub(super) fn next_on_thread(&self, batch: &mut Batch, flush_when_idle: bool) {
+    pub(super) fn next_batch_blocking(&self, batch: &mut Batch, flush_when_idle: bool) {
         let mut state = self.state();
-        while !state.ready() {
+        while !state.is_batch_ready() {
             state.writer_idle = true;
             if flush_when_idle {
                 let waited = self
@@ -338,11 +338,11 @@ impl WriteQueue {
     }
 
     /// The async equivalent of `next_batch_blocking`.
-    pub(super) async fn next_on_task(&self, batch: &mut Batch, flush_when_idle: bool) {
+    pub(super) async fn next_batch(&self, batch: &mut Batch, flush_when_idle: bool) {
         loop {
             {
                 let mut state = self.state();
-                if state.ready() {
+                if state.is_batch_ready() {
                     state.writer_idle = false;
                     return state.take_batch(batch);
                 }

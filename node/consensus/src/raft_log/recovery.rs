@@ -27,9 +27,9 @@ use std::io;
 use std::path::Path;
 use std::sync::Arc;
 
-use crate::raft_log::bit_flip::{Flipped, flipped_bit};
+use crate::raft_log::bit_flip::{BitFlipLocation, find_bit_flip};
 use crate::raft_log::contents::{LogContents, Position};
-use crate::raft_log::files::{LogDir, LogFileName, Segment, capacity, file_error};
+use crate::raft_log::files::{LogDir, LogFileName, Segment, file_error, segment_capacity};
 use crate::raft_log::segment::{
     BODY_CHECKSUM_OFFSET, FIRST_RECORD_OFFSET, HAS_SUCCESSOR, RECORD_ALIGN, RECORD_HEADER_BYTES, RecordHeader,
     SegmentHeader, header_parts, unsupported,
@@ -202,7 +202,7 @@ fn create(
         disk.remove(&path)?;
     }
     let number = 1;
-    let segment = folder.prepare(number, capacity(settings, number, 0))?;
+    let segment = folder.prepare(number, segment_capacity(settings, number, 0))?;
     let contents = LogContents::default();
     let mut header = Vec::new();
     contents.header(number, segment.capacity).encode(&mut header);
@@ -251,17 +251,17 @@ fn replay(path: &Path, number: u64, bytes: &[u8], contents: &mut LogContents) ->
 
 /// Checks that a segment ends with the offset and checksum recorded in its successor's header.
 fn check_complete(path: &Path, end: (u32, u32), next: &SegmentHeader) -> io::Result<()> {
-    if end == next.previous {
+    if end == next.previous_end {
         return Ok(());
     }
-    let reason = match end.0.cmp(&next.previous.0) {
+    let reason = match end.0.cmp(&next.previous_end.0) {
         std::cmp::Ordering::Less => format!(
             "this record is invalid, but valid records continue up to {}",
-            next.previous.0
+            next.previous_end.0
         ),
         _ => format!(
             "the next segment follows a different segment, which ended at {}",
-            next.previous.0
+            next.previous_end.0
         ),
     };
     Err(corruption_at(path, end.0, &reason))
@@ -269,7 +269,7 @@ fn check_complete(path: &Path, end: (u32, u32), next: &SegmentHeader) -> io::Res
 
 fn check_state(path: &Path, header: &SegmentHeader, contents: &LogContents) -> io::Result<()> {
     let found = (header.vote, header.purged, header.last);
-    if found == (contents.vote, contents.purged, contents.last()) {
+    if found == (contents.vote, contents.purged, contents.last_log_id()) {
         return Ok(());
     }
     Err(corruption_at(
@@ -322,18 +322,18 @@ fn has_bit_flip(bytes: &[u8], number: u64, offset: u32) -> bool {
     let (content_start, checksum, flipped) = match RecordHeader::parse(bytes, number, offset) {
         Some(header) => {
             let body = header.body(bytes);
-            let flipped = body.and_then(|(body, checksum)| flipped_bit(&[], body, checksum));
+            let flipped = body.and_then(|(body, checksum)| find_bit_flip(&[], body, checksum));
             (RECORD_HEADER_BYTES as usize, BODY_CHECKSUM_OFFSET, flipped)
         }
         None => {
             let header = header_parts(bytes, number, offset);
-            let flipped = header.and_then(|(position, header, checksum)| flipped_bit(&position, header, checksum));
+            let flipped = header.and_then(|(position, header, checksum)| find_bit_flip(&position, header, checksum));
             (size_of::<u32>(), 0, flipped)
         }
     };
     let at = flipped.map(|flipped| match flipped {
-        Flipped::Content(at) => content_start + at,
-        Flipped::Checksum(at) => checksum + at,
+        BitFlipLocation::Content(at) => content_start + at,
+        BitFlipLocation::Checksum(at) => checksum + at,
     });
     at.is_some_and(|at| is_sector_written(bytes, offset as usize, at))
 }

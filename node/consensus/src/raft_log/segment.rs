@@ -31,7 +31,7 @@ use std::ops::Range;
 use bytes::{Buf, BufMut};
 
 use crate::raft_log::record::{Record, get_log_id, put_log_id};
-use crate::raft_log::types::{GROUP, GroupId, LeaderOf, LogId, Vote};
+use crate::raft_log::types::{GROUP, GroupId, LogId, RaftLeaderId, Vote};
 use crate::storage::encoding::invalid;
 
 /// Version of the layout of segments.
@@ -61,7 +61,7 @@ pub(super) struct SegmentHeader {
     /// File length in bytes.
     pub(super) capacity: u64,
     /// The previous segment's end offset and last record checksum. Both are zero in the first segment.
-    pub(super) previous: (u32, u32),
+    pub(super) previous_end: (u32, u32),
     pub(super) vote: Option<Vote>,
     pub(super) purged: Option<LogId>,
     /// Id of the last entry before this segment.
@@ -80,11 +80,11 @@ impl SegmentHeader {
         out.put_u16(0);
         out.put_u64(self.number);
         out.put_u64(self.capacity);
-        out.put_u32(self.previous.0);
-        out.put_u32(self.previous.1);
-        padded(out, |out| put_vote(out, self.vote.as_ref()));
+        out.put_u32(self.previous_end.0);
+        out.put_u32(self.previous_end.1);
+        put_padded(out, |out| put_vote(out, self.vote.as_ref()));
         for id in [self.purged, self.last, self.committed] {
-            padded(out, |out| put_log_id(out, id.as_ref()));
+            put_padded(out, |out| put_log_id(out, id.as_ref()));
         }
         out.resize(start + HEADER_RANGE.len() - 4, 0);
         let checksum = crc32fast::hash(&out[start..]);
@@ -113,20 +113,20 @@ impl SegmentHeader {
         input.advance(2);
         let number = input.get_u64();
         let capacity = input.get_u64();
-        let previous = (input.get_u32(), input.get_u32());
-        let mut optional = || {
+        let previous_end = (input.get_u32(), input.get_u32());
+        let mut next_optional_field = || {
             let (field, rest) = input.split_at(OPTIONAL_FIELD_BYTES);
             input = rest;
             field
         };
-        let vote = get_vote(&mut optional())?;
-        let purged = get_log_id(&mut optional())?;
-        let last = get_log_id(&mut optional())?;
-        let committed = get_log_id(&mut optional())?;
+        let vote = get_vote(&mut next_optional_field())?;
+        let purged = get_log_id(&mut next_optional_field())?;
+        let last = get_log_id(&mut next_optional_field())?;
+        let committed = get_log_id(&mut next_optional_field())?;
         Ok(Some(SegmentHeader {
             number,
             capacity,
-            previous,
+            previous_end,
             vote,
             purged,
             last,
@@ -231,7 +231,7 @@ impl Change {
         };
         match rest.len() {
             0 => Ok(change),
-            more => Err(invalid(format!("a record has {more} bytes too many"))),
+            trailing => Err(invalid(format!("a record has {trailing} bytes too many"))),
         }
     }
 }
@@ -340,7 +340,7 @@ pub(super) fn unsupported(message: String) -> io::Error {
     io::Error::new(io::ErrorKind::Unsupported, message)
 }
 
-fn padded(out: &mut Vec<u8>, put: impl FnOnce(&mut Vec<u8>)) {
+fn put_padded(out: &mut Vec<u8>, put: impl FnOnce(&mut Vec<u8>)) {
     let start = out.len();
     put(out);
     out.resize(start + OPTIONAL_FIELD_BYTES, 0);
@@ -368,7 +368,7 @@ fn get_vote(input: &mut &[u8]) -> io::Result<Option<Vote>> {
     if field.get_u8() == 0 {
         return Ok(None);
     }
-    let leader_id = LeaderOf {
+    let leader_id = RaftLeaderId {
         term: field.get_u64(),
         node_id: field.get_u64(),
     };
@@ -413,7 +413,7 @@ mod tests {
         let header = SegmentHeader {
             number: 7,
             capacity: 1 << 20,
-            previous: (512, 0xabcd),
+            previous_end: (512, 0xabcd),
             vote: Some(Vote::new(3, 2)),
             purged: None,
             last: Some(log_id(3, 2, 8)),
@@ -464,7 +464,7 @@ mod tests {
         let header = SegmentHeader {
             number: 1,
             capacity: 4096,
-            previous: (0, 0),
+            previous_end: (0, 0),
             vote: None,
             purged: None,
             last: None,

@@ -30,11 +30,11 @@ pub(crate) type Payload = openraft::alias::PayloadOf<TypeConfig>;
 pub(crate) type Membership = openraft::Membership<u64, Member>;
 pub(crate) type StoredMembership = openraft::alias::StoredMembershipOf<TypeConfig>;
 pub(crate) type SnapshotMeta = openraft::alias::SnapshotMetaOf<TypeConfig>;
-pub(crate) type LeaderOf = LeaderId<u64, u64>;
+pub(crate) type RaftLeaderId = LeaderId<u64, u64>;
 
 pub(crate) fn log_id(term: u64, node: u64, index: u64) -> LogId {
     LogId {
-        leader_id: LeaderOf { term, node_id: node },
+        leader_id: RaftLeaderId { term, node_id: node },
         index,
     }
 }
@@ -61,7 +61,7 @@ pub(crate) struct EntryOutcomes {
     /// One outcome per command, in order. Empty for entries without commands.
     pub(crate) outcomes: Vec<Outcome>,
     /// Timing for the latency metrics of the node that proposed the entry.
-    pub(crate) applied: Option<ApplyTiming>,
+    pub(crate) timing: Option<ApplyTiming>,
 }
 
 /// When applying an entry started, and when its result became visible to readers.

@@ -8,7 +8,7 @@ use std::io;
 use std::sync::Arc;
 
 use crate::raft_log::contents::Position;
-use crate::raft_log::files::{BLOCK_BYTES, Segment, SegmentAllocator, capacity, file_error};
+use crate::raft_log::files::{BLOCK_BYTES, Segment, SegmentAllocator, file_error, segment_capacity};
 use crate::raft_log::queue::{Batch, Failure, Op, WriteQueue};
 use crate::raft_log::recovery::OpenedLog;
 use crate::raft_log::segment::{Change, FIRST_RECORD_OFFSET, HAS_SUCCESSOR, SegmentHeader};
@@ -61,7 +61,7 @@ impl Writer {
         let mut batch = Batch::default();
         let mut flush_when_idle = true;
         loop {
-            self.queue.next_on_thread(&mut batch, flush_when_idle);
+            self.queue.next_batch_blocking(&mut batch, flush_when_idle);
             flush_when_idle = batch.sync;
             let result = self.write_batch(&mut batch);
             if !self.complete_batch(&mut batch, result) {
@@ -75,7 +75,7 @@ impl Writer {
         let mut batch = Batch::default();
         let mut flush_when_idle = true;
         loop {
-            self.queue.next_on_task(&mut batch, flush_when_idle).await;
+            self.queue.next_batch(&mut batch, flush_when_idle).await;
             flush_when_idle = batch.sync;
             let result = run_inline(|| self.write_batch(&mut batch)).await;
             if !self.complete_batch(&mut batch, result) {
@@ -86,8 +86,8 @@ impl Writer {
 
     /// Sends the result to the batch's waiters and resets the batch. Returns `false` if the writer must exit.
     fn complete_batch(&mut self, batch: &mut Batch, result: io::Result<Option<u64>>) -> bool {
-        let retire = match result {
-            Ok(retire) => retire,
+        let retire_below = match result {
+            Ok(retire_below) => retire_below,
             Err(error) => {
                 let failure = Failure::write_failed(&error);
                 tracing::error!(%error, "the Raft log has failed");
@@ -105,22 +105,23 @@ impl Writer {
         };
         let retired = self
             .queue
-            .finish_batch(position, std::mem::take(&mut self.new_segments), retire);
+            .finish_batch(position, std::mem::take(&mut self.new_segments), retire_below);
         if !retired.is_empty() {
             self.allocator.retire(retired);
         }
         // Preallocate only once this segment is half full, so that a lightly used log stays small.
         if u64::from(self.write_offset) > self.segment.capacity / 2 {
             let number = self.segment.number + 1;
-            self.allocator.prepare(number, capacity(&self.settings, number, 0));
+            self.allocator
+                .prepare(number, segment_capacity(&self.settings, number, 0));
         }
         batch.sync = false;
-        !batch.last
+        !batch.is_final
     }
 
     /// Writes a batch. If it retires segments, returns the number of the first segment that is still needed.
     fn write_batch(&mut self, batch: &mut Batch) -> io::Result<Option<u64>> {
-        let mut retire = None;
+        let mut retire_below = None;
         for op in batch.ops.drain(..) {
             match op {
                 Op::Write(change, position) => {
@@ -137,25 +138,25 @@ impl Writer {
                     }
                 }
                 Op::StartSegment(header) => self.start_segment(*header)?,
-                Op::Retire(needed) => retire = Some(needed),
+                Op::Retire(first_needed) => retire_below = Some(first_needed),
             }
         }
         self.flush()?;
-        if batch.sync || batch.last {
+        if batch.sync || batch.is_final {
             self.sync()?;
         }
         // The log is idle or closing, so no later record will carry the durable offset.
-        if !batch.sync || batch.last {
+        if !batch.sync || batch.is_final {
             write_sync_mark(&self.segment, self.durable_offset)?;
         }
-        if batch.last {
+        if batch.is_final {
             let path = &self.segment.path;
             self.segment
                 .file
                 .sync_data()
                 .map_err(|error| file_error("cannot sync", path, error))?;
         }
-        Ok(retire)
+        Ok(retire_below)
     }
 
     fn start_segment(&mut self, mut header: SegmentHeader) -> io::Result<()> {
@@ -163,7 +164,7 @@ impl Writer {
         self.flush()?;
         self.sync()?;
         let next = Arc::new(self.allocator.take_segment(header.number, header.capacity)?);
-        header.previous = (self.write_offset, self.last_checksum);
+        header.previous_end = (self.write_offset, self.last_checksum);
         let previous = std::mem::replace(&mut self.segment, Arc::clone(&next));
         self.previous_segment = Some(previous);
         self.new_segments.push(next);

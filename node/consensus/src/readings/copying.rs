@@ -13,13 +13,13 @@ use bytes::Bytes;
 use futures::future::join_all;
 use portcullis_domain::health_alarms::is_disk_nearly_full;
 use portcullis_domain::id::{Digest, InspectionNo};
-use portcullis_domain::replica_placement::{COPIES, Layout, readings_of};
+use portcullis_domain::replica_placement::{DEFAULT_REPLICAS, Layout, readings_of};
 use portcullis_transfer::Activity;
 use tokio::time::{Instant, sleep};
 use tokio_util::sync::CancellationToken;
 
-use super::Readings;
-use super::progress::Progress;
+use super::ReadingStore;
+use super::progress::CopyProgress;
 use crate::blobs::Inventory;
 use crate::catch_up::entries::read_entries;
 use crate::catch_up::fetch::BlobFetchError;
@@ -42,28 +42,31 @@ const DELETE_RETRY_DELAY: Duration = Duration::from_secs(10);
 /// Minimum time between writes of the progress file.
 const SAVE_INTERVAL: Duration = Duration::from_secs(30);
 /// A standby polls this often, and fetches up to this many readings at once to hide the latency of its link.
-const STANDBY_POLL: Duration = Duration::from_millis(100);
-const STANDBY_FETCHES: usize = 8;
+const STANDBY_POLL_INTERVAL: Duration = Duration::from_millis(100);
+const STANDBY_MAX_CONCURRENCY: usize = 8;
 /// If a round of fetches takes longer, the batch ends and concurrency drops back to 1. This leaves bandwidth for log
 /// replication.
-const SLOW_ROUND: Duration = Duration::from_secs(1);
+const SLOW_ROUND_THRESHOLD: Duration = Duration::from_secs(1);
 /// Imported readings are not sent to standbys, so a standby retries a batch of lost readings at this interval.
-const STANDBY_RETRY_LOST: Duration = Duration::from_secs(5);
+const STANDBY_LOST_RETRY_INTERVAL: Duration = Duration::from_secs(5);
 
-impl Readings {
+impl ReadingStore {
     /// Copies missing readings until `stop` is cancelled.
     pub(crate) async fn run(self, stop: CancellationToken) -> io::Result<()> {
         tokio::select! {
-            () = self.copy_all() => {}
+            () = self.copy_loop() => {}
             () = stop.cancelled() => {}
         }
         Ok(())
     }
 
-    async fn copy_all(&self) {
+    async fn copy_loop(&self) {
         let replica = &self.0.fetcher.replica;
         let (disk, path) = (self.0.disk.clone(), self.0.progress_path.clone());
-        let read = replica.blocking.run(move || Ok(Progress::read(&*disk, &path))).await;
+        let read = replica
+            .blocking
+            .run(move || Ok(CopyProgress::read(&*disk, &path)))
+            .await;
         let mut progress = read.unwrap_or_default();
         // A replica that has just started may not know the newest members yet.
         while replica.members.borrow().is_empty() || self.replica_nodes().is_empty() {
@@ -72,25 +75,25 @@ impl Readings {
         sleep(RETRY_DELAY).await;
         let mut inventory = None;
         let mut load = LogLoad::new(replica.ledger.checkpoint().log_size);
-        let mut saved = (Instant::now(), progress.status());
+        let mut last_save = (Instant::now(), progress.status());
         let mut delete_failed_at = None;
-        let mut lost_checked = None;
+        let mut lost_recheck_cursor = None;
         let mut rescan_until = 0;
-        let mut lost_retried = (Instant::now(), None);
+        let mut last_lost_retry = (Instant::now(), None);
         loop {
             let since = Instant::now();
             let (layout, standby) = (self.own_layout(), self.is_standby());
             // After a restart, only the number of lost readings is known, so scan the log again to recover their
             // digests.
-            let lost_digests_unknown = progress.lost > 0 && self.lost().is_empty();
+            let lost_digests_unknown = progress.lost > 0 && self.lost_readings().is_empty();
             if layout != progress.layout || lost_digests_unknown {
                 tracing::info!(keepers = ?layout.nodes(), "looking for the readings that belong on this node");
                 progress = progress.restart_with(layout);
-                self.lost().clear();
+                self.lost_readings().clear();
                 rescan_until = replica.ledger.checkpoint().log_size;
                 inventory = self.inventory().await;
             }
-            let busy = load.busy(replica.ledger.checkpoint().log_size);
+            let busy = load.check_busy(replica.ledger.checkpoint().log_size);
             // Delete first, to avoid copying expired readings.
             if delete_failed_at.is_none_or(|at: Instant| at.elapsed() > DELETE_RETRY_DELAY) {
                 delete_failed_at = match self.apply_next_deletion(&mut progress).await {
@@ -103,32 +106,36 @@ impl Readings {
             }
             self.queue_repairs(&mut progress).await;
             let scanned = self.scan_next_entries(&mut progress, &mut inventory).await;
-            if standby && progress.missing.is_empty() && lost_retried.0.elapsed() >= STANDBY_RETRY_LOST {
-                let page = self.lost_page(lost_retried.1).into_iter().take(BATCH_READINGS);
+            if standby && progress.missing.is_empty() && last_lost_retry.0.elapsed() >= STANDBY_LOST_RETRY_INTERVAL {
+                let page = self
+                    .lost_readings_page(last_lost_retry.1)
+                    .into_iter()
+                    .take(BATCH_READINGS);
                 progress
                     .missing
                     .extend(page.map(|(digest, inspection)| (inspection, digest)));
-                lost_retried = (Instant::now(), progress.missing.back().map(|(_, digest)| *digest));
+                last_lost_retry = (Instant::now(), progress.missing.back().map(|(_, digest)| *digest));
             }
             let copied = self.copy_batch(&mut progress, standby).await;
-            lost_checked = self.recheck_lost(&mut progress, lost_checked).await;
-            if progress.checked >= rescan_until && progress.missing.is_empty() {
-                progress.lost_before = 0;
+            lost_recheck_cursor = self.recheck_lost(&mut progress, lost_recheck_cursor).await;
+            if progress.scanned_entries >= rescan_until && progress.missing.is_empty() {
+                progress.lost_before_restart = 0;
             }
             let mut status = progress.status();
             if standby {
                 // Only voters report single-copy and lost readings.
                 (status.alone, status.lost) = (0, 0);
             }
-            if saved.0.elapsed() >= SAVE_INTERVAL && saved.1 != status {
-                self.save(&progress).await;
-                saved = (Instant::now(), status.clone());
+            if last_save.0.elapsed() >= SAVE_INTERVAL && last_save.1 != status {
+                self.save_progress(&progress).await;
+                last_save = (Instant::now(), status.clone());
             }
-            self.0.copies.send_replace(status);
-            let behind = scanned && replica.ledger.checkpoint().log_size > progress.checked + SCAN_BATCH_ENTRIES as u64;
+            self.0.status_tx.send_replace(status);
+            let behind =
+                scanned && replica.ledger.checkpoint().log_size > progress.scanned_entries + SCAN_BATCH_ENTRIES as u64;
             let pause = match copied || behind {
                 true if standby => Duration::ZERO,
-                false if standby && progress.missing.is_empty() => STANDBY_POLL,
+                false if standby && progress.missing.is_empty() => STANDBY_POLL_INTERVAL,
                 _ if busy => RETRY_DELAY,
                 // Limit copying to a 50% duty cycle.
                 true => since.elapsed().min(MAX_PAUSE),
@@ -166,11 +173,15 @@ impl Readings {
 
     /// Scans the next log entries and queues this node's missing readings. Returns `false` at the end of the log, on an
     /// error, or if the queue is full.
-    pub(super) async fn scan_next_entries(&self, progress: &mut Progress, inventory: &mut Option<Inventory>) -> bool {
+    pub(super) async fn scan_next_entries(
+        &self,
+        progress: &mut CopyProgress,
+        inventory: &mut Option<Inventory>,
+    ) -> bool {
         if progress.missing.len() >= MAX_QUEUED_READINGS {
             return false;
         }
-        let entries = match read_entries(&self.0.fetcher, progress.checked, SCAN_BATCH_ENTRIES).await {
+        let entries = match read_entries(&self.0.fetcher, progress.scanned_entries, SCAN_BATCH_ENTRIES).await {
             Ok(entries) if entries.is_empty() => {
                 // The scan has caught up. Later readings are in the newest packs, where direct lookups are cheap.
                 *inventory = None;
@@ -183,12 +194,12 @@ impl Readings {
             }
         };
         let mut assigned = Vec::new();
-        let mut next = progress.checked;
+        let mut next = progress.scanned_entries;
         for (entry, leaf) in entries {
             next = entry + 1;
             match readings_of(&leaf) {
                 Ok(Some((inspection, digests))) => {
-                    let order = progress.layout.ranked(inspection);
+                    let order = progress.layout.preference_list(inspection);
                     if order
                         .iter()
                         .take(progress.layout.copies())
@@ -225,11 +236,11 @@ impl Readings {
         let present = count - missing.len() as u64;
         match self.exclude_deleted(missing).await {
             Ok(missing) => {
-                if progress.layout.copies() < COPIES {
+                if progress.layout.copies() < DEFAULT_REPLICAS {
                     progress.unreplicated += present;
                 }
                 progress.missing.extend(missing);
-                progress.checked = next;
+                progress.scanned_entries = next;
                 true
             }
             Err(error) => {
@@ -261,7 +272,7 @@ impl Readings {
     }
 
     /// Copies one batch of missing readings. Returns whether it made progress.
-    pub(super) async fn copy_batch(&self, progress: &mut Progress, standby: bool) -> bool {
+    pub(super) async fn copy_batch(&self, progress: &mut CopyProgress, standby: bool) -> bool {
         if progress.missing.is_empty() || !self.has_disk_space().await {
             return false;
         }
@@ -277,11 +288,11 @@ impl Readings {
             if count == 0 || unavailable.len() >= MAX_FAILED_FETCHES {
                 break;
             }
-            let next = match self
+            let to_fetch = match self
                 .exclude_deleted(progress.missing.range(..count).copied().collect())
                 .await
             {
-                Ok(next) => next,
+                Ok(to_fetch) => to_fetch,
                 Err(error) => {
                     tracing::debug!(%error, "cannot determine which readings are retained; will retry");
                     break;
@@ -289,21 +300,22 @@ impl Readings {
             };
             progress.missing.drain(..count);
             // Several entries can reference the same reading, such as a scan of two containers.
-            let mut next = self.still_absent(next).await;
+            let mut to_fetch = self.still_absent(to_fetch).await;
             let mut requested = BTreeSet::from_iter(copied.iter().map(|(digest, _)| *digest));
-            next.retain(|(_, digest)| requested.insert(*digest));
+            to_fetch.retain(|(_, digest)| requested.insert(*digest));
             let (activity, start) = (Activity::default(), Instant::now());
             let fetches = Vec::from_iter(
-                next.iter()
+                to_fetch
+                    .iter()
                     .map(|(_, digest)| self.0.fetcher.fetch_blob(*digest, &activity)),
             );
-            for (fetched, (inspection, digest)) in join_all(fetches).await.into_iter().zip(next) {
+            for (fetched, (inspection, digest)) in join_all(fetches).await.into_iter().zip(to_fetch) {
                 match fetched {
                     Ok(content) => {
                         copied.push((digest, content));
                         copied_inspections.push(inspection);
                     }
-                    Err(BlobFetchError::NotFound) if self.lost().contains_key(&digest) => {}
+                    Err(BlobFetchError::NotFound) if self.lost_readings().contains_key(&digest) => {}
                     Err(BlobFetchError::NotFound) => lost.push((inspection, digest)),
                     Err(BlobFetchError::Unavailable(detail)) => {
                         tracing::debug!(%inspection, %digest, detail, "a reading cannot be copied now");
@@ -311,11 +323,11 @@ impl Readings {
                     }
                 }
             }
-            if start.elapsed() > SLOW_ROUND && !copied.is_empty() {
+            if start.elapsed() > SLOW_ROUND_THRESHOLD && !copied.is_empty() {
                 break;
             }
             if standby {
-                concurrency = (2 * concurrency).min(STANDBY_FETCHES);
+                concurrency = (2 * concurrency).min(STANDBY_MAX_CONCURRENCY);
             }
         }
         // Retry these last, because the node that has them may be down for a long time.
@@ -324,8 +336,8 @@ impl Readings {
             tracing::error!(inspection = %first, readings = lost.len(), "readings are on no node any more");
             // Only the top-ranked node counts a lost reading, to avoid double counting.
             for (inspection, digest) in &lost {
-                if progress.layout.ranked(*inspection).first() == Some(&self.0.node_id) {
-                    self.count_lost(progress, *inspection, *digest);
+                if progress.layout.preference_list(*inspection).first() == Some(&self.0.node_id) {
+                    self.mark_lost(progress, *inspection, *digest);
                 }
             }
         }
@@ -338,7 +350,7 @@ impl Readings {
         );
         match self.store_locally(copied).await {
             Ok(()) => {
-                if progress.layout.copies() < COPIES {
+                if progress.layout.copies() < DEFAULT_REPLICAS {
                     progress.unreplicated += count as u64;
                 }
                 tracing::info!(count, left = progress.missing.len(), "copied readings to this node");
@@ -352,7 +364,7 @@ impl Readings {
         }
     }
 
-    async fn save(&self, progress: &Progress) {
+    async fn save_progress(&self, progress: &CopyProgress) {
         let (disk, path, content) = (self.0.disk.clone(), self.0.progress_path.clone(), progress.encode());
         let saved = self
             .0

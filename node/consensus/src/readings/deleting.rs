@@ -5,28 +5,28 @@ use std::collections::HashSet;
 
 use portcullis_domain::id::{Digest, InspectionNo};
 use portcullis_domain::ledger::Ledger;
-use portcullis_domain::replica_placement::{COPIES, Mention, mentioned};
+use portcullis_domain::replica_placement::{DEFAULT_REPLICAS, ReadingEvent, decode_reading_event};
 
-use super::Readings;
-use super::progress::Progress;
+use super::ReadingStore;
+use super::progress::CopyProgress;
 use crate::catch_up::entries::read_entries;
 use crate::errors::ReadError;
 
 /// Log entries scanned in one step.
 const SCAN_BATCH_ENTRIES: usize = 4096;
 
-impl Readings {
+impl ReadingStore {
     /// Scans one batch of log entries, stopping after it has applied the first deletion.
-    pub(super) async fn apply_next_deletion(&self, progress: &mut Progress) -> Result<(), ReadError> {
+    pub(super) async fn apply_next_deletion(&self, progress: &mut CopyProgress) -> Result<(), ReadError> {
         let size = self.0.fetcher.replica.ledger.checkpoint().log_size;
         if !self.has_deletions() {
             // `size` was read first, so a concurrent deletion is logged after it and is not skipped.
-            progress.deleted = size;
+            progress.deletion_cursor = size;
             return Ok(());
         }
-        for (entry, leaf) in read_entries(&self.0.fetcher, progress.deleted, SCAN_BATCH_ENTRIES).await? {
+        for (entry, leaf) in read_entries(&self.0.fetcher, progress.deletion_cursor, SCAN_BATCH_ENTRIES).await? {
             // Undecodable entries are reported by the scan for missing readings.
-            if let Ok(Some(Mention::Deleted { inspections, .. })) = mentioned(&leaf) {
+            if let Ok(Some(ReadingEvent::Deleted { inspections, .. })) = decode_reading_event(&leaf) {
                 let removed = self.delete(&inspections).await?;
                 if removed > 0 {
                     let containers = inspections.len();
@@ -36,13 +36,13 @@ impl Readings {
                         "deleted readings under the retention rules"
                     );
                 }
-                if progress.layout.nodes().len() < COPIES {
+                if progress.layout.nodes().len() < DEFAULT_REPLICAS {
                     progress.unreplicated = progress.unreplicated.saturating_sub(removed);
                 }
-                progress.deleted = entry + 1;
+                progress.deletion_cursor = entry + 1;
                 return Ok(());
             }
-            progress.deleted = entry + 1;
+            progress.deletion_cursor = entry + 1;
         }
         Ok(())
     }
@@ -53,7 +53,7 @@ impl Readings {
             return Ok(false);
         }
         let entries = self.inspection_entries(inspection).await?;
-        deleted_since_last_recording(entries, |entry| self.mention_at(entry)).await
+        deleted_since_last_recording(entries, |entry| self.reading_ref_at(entry)).await
     }
 
     /// Filters out the readings that were deleted.
@@ -85,7 +85,7 @@ impl Readings {
         let mut expired: HashSet<Digest> = HashSet::new();
         for inspection in inspections {
             for entry in self.inspection_entries(*inspection).await? {
-                if let Some(Mention::Recorded(_, digests)) = self.mention_at(entry).await? {
+                if let Some(ReadingEvent::Recorded(_, digests)) = self.reading_ref_at(entry).await? {
                     expired.extend(digests);
                 }
             }
@@ -108,25 +108,28 @@ impl Readings {
             .await
     }
 
-    async fn mention_at(&self, entry: u64) -> Result<Option<Mention>, ReadError> {
+    async fn reading_ref_at(&self, entry: u64) -> Result<Option<ReadingEvent>, ReadError> {
         let leaves = read_entries(&self.0.fetcher, entry, 1).await?;
         let Some((_, leaf)) = leaves.first() else {
             return Ok(None);
         };
-        mentioned(leaf).map_err(|error| ReadError::Storage(format!("entry {entry}: {error}")))
+        decode_reading_event(leaf).map_err(|error| ReadError::Storage(format!("entry {entry}: {error}")))
     }
 }
 
 /// Searches an inspection's `entries` backwards, because corrections and late reports can follow a deletion.
-async fn deleted_since_last_recording<F>(entries: Vec<u64>, mention_at: impl Fn(u64) -> F) -> Result<bool, ReadError>
+async fn deleted_since_last_recording<F>(
+    entries: Vec<u64>,
+    reading_ref_at: impl Fn(u64) -> F,
+) -> Result<bool, ReadError>
 where
-    F: Future<Output = Result<Option<Mention>, ReadError>>,
+    F: Future<Output = Result<Option<ReadingEvent>, ReadError>>,
 {
     for entry in entries.into_iter().rev() {
-        match mention_at(entry).await? {
-            Some(Mention::Deleted { .. }) => return Ok(true),
-            Some(Mention::Recorded(..)) => return Ok(false),
-            Some(Mention::Closed(..)) | None => {}
+        match reading_ref_at(entry).await? {
+            Some(ReadingEvent::Deleted { .. }) => return Ok(true),
+            Some(ReadingEvent::Recorded(..)) => return Ok(false),
+            Some(ReadingEvent::Closed(..)) | None => {}
         }
     }
     Ok(false)
@@ -144,11 +147,11 @@ mod tests {
         const CLOSED: u64 = 1;
         const DELETED: u64 = 2;
         const CORRECTED: u64 = 3;
-        let mention_at = |entry: u64| {
+        let reading_ref_at = |entry: u64| {
             std::future::ready(Ok(match entry {
-                RECORDED => Some(Mention::Recorded(InspectionNo(1), Vec::new())),
-                CLOSED => Some(Mention::Closed(InspectionNo(1), Timestamp::ZERO)),
-                DELETED => Some(Mention::Deleted {
+                RECORDED => Some(ReadingEvent::Recorded(InspectionNo(1), Vec::new())),
+                CLOSED => Some(ReadingEvent::Closed(InspectionNo(1), Timestamp::ZERO)),
+                DELETED => Some(ReadingEvent::Deleted {
                     inspections: vec![InspectionNo(1)],
                     archived: false,
                 }),
@@ -161,7 +164,9 @@ mod tests {
             (vec![RECORDED, CLOSED, CORRECTED], false),
             (vec![], false),
         ] {
-            let deleted = deleted_since_last_recording(entries.clone(), mention_at).await.unwrap();
+            let deleted = deleted_since_last_recording(entries.clone(), reading_ref_at)
+                .await
+                .unwrap();
             assert_eq!(deleted, expected, "{entries:?}");
         }
     }

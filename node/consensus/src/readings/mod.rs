@@ -44,7 +44,7 @@ pub(crate) use self::lost::PAGE_SIZE as LOST_PAGE;
 
 /// Replication status of the readings assigned to a node.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub struct Copies {
+pub struct ReadingReplicationStatus {
     /// The nodes that store readings, in this node's view.
     pub keepers: Vec<NodeId>,
     /// Number of decision log entries scanned for readings assigned to this node.
@@ -59,9 +59,12 @@ pub struct Copies {
     pub lost: u64,
 }
 
+#[doc(hidden)]
+pub use self::ReadingReplicationStatus as Copies;
+
 /// A node's reading store. Clones share its state.
 #[derive(Clone)]
-pub(crate) struct Readings(Arc<Inner>);
+pub(crate) struct ReadingStore(Arc<Inner>);
 
 struct Inner {
     node_id: NodeId,
@@ -72,13 +75,13 @@ struct Inner {
     disk: Arc<dyn Disk>,
     progress_path: PathBuf,
     tasks: TaskTracker,
-    copies: watch::Sender<Copies>,
+    status_tx: watch::Sender<ReadingReplicationStatus>,
     /// The lost readings that this node counts, up to a size limit.
     lost: Mutex<BTreeMap<Digest, InspectionNo>>,
     repairs: Mutex<repair::Repairs>,
 }
 
-impl Readings {
+impl ReadingStore {
     pub(crate) fn new(
         blobs: Blobs,
         fetcher: Fetcher,
@@ -97,15 +100,15 @@ impl Readings {
             disk,
             progress_path,
             tasks,
-            copies: watch::channel(Copies::default()).0,
+            status_tx: watch::channel(ReadingReplicationStatus::default()).0,
             lost: Mutex::default(),
             repairs: Mutex::default(),
         }))
     }
 
     /// Returns this node's replication status.
-    pub(crate) fn copies(&self) -> Copies {
-        self.0.copies.borrow().clone()
+    pub(crate) fn replication_status(&self) -> ReadingReplicationStatus {
+        self.0.status_tx.borrow().clone()
     }
 
     /// Reads a reading from the local disk. Returns `None` if it is absent or corrupt.

@@ -9,24 +9,24 @@ use portcullis_domain::codec::{Canonical, CodecError, from_bytes, to_bytes};
 use portcullis_domain::id::{Digest, InspectionNo, NodeId};
 use portcullis_domain::replica_placement::Layout;
 
-use super::Copies;
+use super::ReadingReplicationStatus;
 use crate::storage::disk::Disk;
 
 /// Progress of copying and deleting readings on this node.
 #[derive(Debug, Default, PartialEq, Eq)]
-pub(super) struct Progress {
+pub(super) struct CopyProgress {
     /// The placement that the scan used. A change assigns different readings to this node and restarts the scan.
     pub(super) layout: Layout,
     /// Number of decision log entries scanned.
-    pub(super) checked: u64,
+    pub(super) scanned_entries: u64,
     /// Number of log entries up to which deletions have been applied.
-    pub(super) deleted: u64,
+    pub(super) deletion_cursor: u64,
     /// Readings whose only copy is on this node, because no other node stores readings.
     pub(super) unreplicated: u64,
     /// Readings that are on no node any more.
     pub(super) lost: u64,
     /// The lost count from before the scan restarted. It is reported until the rescan completes.
-    pub(super) lost_before: u64,
+    pub(super) lost_before_restart: u64,
     /// Readings assigned to this node that have not been copied yet.
     pub(super) missing: VecDeque<(InspectionNo, Digest)>,
 }
@@ -34,26 +34,26 @@ pub(super) struct Progress {
 /// The on-disk format. Uses tuples because they have a canonical encoding.
 type StoredProgress = ((Vec<NodeId>, (u64, u64)), ((u64, u64), Vec<(InspectionNo, Digest)>));
 
-impl Progress {
+impl CopyProgress {
     /// Restarts the scan for a new layout. Deletion progress is preserved.
     pub(super) fn restart_with(self, layout: Layout) -> Self {
         Self {
             layout,
-            deleted: self.deleted,
-            lost_before: self.lost.max(self.lost_before),
+            deletion_cursor: self.deletion_cursor,
+            lost_before_restart: self.lost.max(self.lost_before_restart),
             ..Self::default()
         }
     }
 
     /// Returns the externally reported status.
-    pub(super) fn status(&self) -> Copies {
-        Copies {
+    pub(super) fn status(&self) -> ReadingReplicationStatus {
+        ReadingReplicationStatus {
             keepers: self.layout.nodes(),
-            checked: self.checked,
-            deleted: self.deleted,
+            checked: self.scanned_entries,
+            deleted: self.deletion_cursor,
             missing: self.missing.len() as u64,
             alone: self.unreplicated,
-            lost: self.lost.max(self.lost_before),
+            lost: self.lost.max(self.lost_before_restart),
         }
     }
 
@@ -72,7 +72,7 @@ impl Progress {
     pub(super) fn encode(&self) -> Vec<u8> {
         let missing = self.missing.iter().copied().collect();
         let stored: StoredProgress = (
-            (self.layout.nodes(), (self.checked, self.deleted)),
+            (self.layout.nodes(), (self.scanned_entries, self.deletion_cursor)),
             ((self.unreplicated, self.status().lost), missing),
         );
         let mut content = to_bytes(&stored);
@@ -96,14 +96,14 @@ impl Progress {
         let (stored, layout) = from_bytes::<StoredProgress>(content)
             .map(|stored| (stored, None))
             .or_else(|_| with_layout())?;
-        let ((nodes, (checked, deleted)), ((unreplicated, lost), missing)) = stored;
+        let ((nodes, (scanned_entries, deletion_cursor)), ((unreplicated, lost), missing)) = stored;
         Ok(Self {
             layout: layout.unwrap_or_else(|| Layout::without_zones(nodes)),
-            checked,
-            deleted,
+            scanned_entries,
+            deletion_cursor,
             unreplicated,
             lost,
-            lost_before: 0,
+            lost_before_restart: 0,
             missing: missing.into(),
         })
     }
@@ -112,44 +112,44 @@ impl Progress {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::simulated_storage::ModelDisk;
+    use crate::simulated_storage::SimulatedDisk;
 
     #[test]
     fn lost_count_is_reported_and_saved_during_a_rescan() {
-        let before = Progress {
+        let before = CopyProgress {
             lost: 8,
-            checked: 900,
-            ..Progress::default()
+            scanned_entries: 900,
+            ..CopyProgress::default()
         };
         let restarted = before.restart_with(Layout::without_zones(vec![NodeId(1)]));
         assert_eq!((restarted.status().checked, restarted.status().lost), (0, 8));
-        assert_eq!(Progress::decode(&restarted.encode()).unwrap().lost, 8);
+        assert_eq!(CopyProgress::decode(&restarted.encode()).unwrap().lost, 8);
     }
 
     #[test]
     fn progress_round_trips_and_resets_if_the_file_is_corrupt() {
-        let progress = Progress {
+        let progress = CopyProgress {
             layout: Layout::without_zones(vec![NodeId(1), NodeId(4)]),
-            checked: 900,
-            deleted: 800,
+            scanned_entries: 900,
+            deletion_cursor: 800,
             unreplicated: 3,
             lost: 1,
-            lost_before: 0,
+            lost_before_restart: 0,
             missing: [(InspectionNo(7), Digest([8; 32]))].into(),
         };
-        let disk = ModelDisk::default();
+        let disk = SimulatedDisk::default();
         let path = Path::new("/meta/copies");
-        assert_eq!(Progress::read(&disk, path), Progress::default());
+        assert_eq!(CopyProgress::read(&disk, path), CopyProgress::default());
         let encoded = progress.encode();
         disk.put(path, encoded.clone());
-        assert_eq!(Progress::read(&disk, path), progress);
+        assert_eq!(CopyProgress::read(&disk, path), progress);
         for at in [0, 40, encoded.len() - 1] {
             let mut damaged = encoded.clone();
             damaged[at] ^= 4;
             disk.put(path, damaged);
-            assert_eq!(Progress::read(&disk, path), Progress::default(), "byte {at}");
+            assert_eq!(CopyProgress::read(&disk, path), CopyProgress::default(), "byte {at}");
         }
         disk.put(path, encoded[..20].to_vec());
-        assert_eq!(Progress::read(&disk, path), Progress::default());
+        assert_eq!(CopyProgress::read(&disk, path), CopyProgress::default());
     }
 }

@@ -13,7 +13,7 @@ use portcullis_proto::internal::v1::reading_copies_client::ReadingCopiesClient;
 use portcullis_transfer::Activity;
 use tokio::time::sleep;
 
-use super::Readings;
+use super::ReadingStore;
 use crate::network::peers::{PIECE_BYTES, TrafficClass};
 
 /// If no replica responds within this time, the readings are also sent to one more node. Long enough that a merely busy
@@ -22,7 +22,7 @@ const HEDGE_DELAY: Duration = Duration::from_secs(2);
 /// Maximum time without progress on a transfer to one node.
 const IDLE_TIMEOUT: Duration = Duration::from_secs(10);
 
-impl Readings {
+impl ReadingStore {
     /// Stores an inspection's readings on the required number of nodes and zones, using the preferred nodes or else
     /// fallbacks. Nodes that are down do not count towards the requirement.
     pub(crate) async fn replicate(&self, inspection: InspectionNo, blobs: Vec<(Digest, Bytes)>) -> Result<(), String> {
@@ -31,13 +31,13 @@ impl Readings {
         }
         let (layout, ledger) = (self.layout(), &self.0.fetcher.replica.ledger);
         let mut live_layout =
-            ledger.read(|ledger| layout.only(|node| ledger.node(node).is_some_and(|record| record.up)));
+            ledger.read(|ledger| layout.filter_nodes(|node| ledger.node(node).is_some_and(|record| record.up)));
         if live_layout.copies() == 0 {
             // The cluster has no eligible node registered yet, or is being upgraded.
             live_layout = Layout::without_zones(vec![self.0.node_id]);
         }
         let required = live_layout.copies();
-        let mut candidates = live_layout.ranked(inspection).into_iter();
+        let mut candidates = live_layout.preference_list(inspection).into_iter();
         let mut in_flight: FuturesUnordered<_> = candidates
             .by_ref()
             .take(required)

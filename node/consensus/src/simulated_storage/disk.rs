@@ -21,7 +21,7 @@ const ENOSPC: i32 = 28;
 
 /// Calls that can be made to fail.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Call {
+pub enum DiskCall {
     /// A file write.
     Write,
     /// A file sync.
@@ -31,6 +31,9 @@ pub enum Call {
     /// A file read.
     Read,
 }
+
+#[doc(hidden)]
+pub use self::DiskCall as Call;
 
 /// Sync latency, drawn uniformly from a range.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
@@ -49,30 +52,30 @@ struct JournalEntry {
     at: Duration,
     /// When a requested directory sync makes it durable.
     durable_at: Option<Duration>,
-    before: Vec<(PathBuf, Option<SharedFile>)>,
+    previous_entries: Vec<(PathBuf, Option<SharedFile>)>,
 }
 
 /// An injected fault: which calls fail, and from when.
 #[derive(Debug, Clone)]
 struct Fault {
-    call: Call,
+    call: DiskCall,
     /// Only files with this directory in their path.
     folder: Option<String>,
-    after: u64,
+    successes_left: u64,
     /// Number of failures before the disk recovers.
-    times: u64,
+    failures_left: u64,
     code: i32,
 }
 
 #[derive(Debug, Default)]
-struct Contents {
-    names: BTreeMap<PathBuf, SharedFile>,
+struct DiskState {
+    files: BTreeMap<PathBuf, SharedFile>,
     journal: Vec<JournalEntry>,
     /// Number of crashes. Processes of an earlier generation are dead.
     generation: u64,
     fault: Option<Fault>,
     /// Failed calls so far.
-    failed: u64,
+    failure_count: u64,
     /// Counts of writes, syncs, directory syncs and reads.
     calls: [u64; 4],
     latency: Latency,
@@ -81,13 +84,13 @@ struct Contents {
     /// Maximum total size of all files, in bytes.
     capacity: Option<u64>,
     /// Mutating calls that remain before the disk dies.
-    calls_left: Option<u64>,
+    mutations_left: Option<u64>,
     locked: Weak<()>,
 }
 
-impl Contents {
+impl DiskState {
     /// Changes directory entries atomically.
-    fn rename<const N: usize>(&mut self, changes: [(&Path, Option<SharedFile>); N]) {
+    fn update_entries<const N: usize>(&mut self, changes: [(&Path, Option<SharedFile>); N]) {
         let clock = self.clock();
         self.journal
             .retain(|entry| entry.durable_at.is_none_or(|at| at > clock));
@@ -95,14 +98,14 @@ impl Contents {
         self.journal.push(JournalEntry {
             at: self.now(),
             durable_at: None,
-            before: before.into(),
+            previous_entries: before.into(),
         });
     }
 
     fn set_entry(&mut self, path: &Path, file: Option<SharedFile>) -> Option<SharedFile> {
         match file {
-            Some(file) => self.names.insert(path.to_owned(), file),
-            None => self.names.remove(path),
+            Some(file) => self.files.insert(path.to_owned(), file),
+            None => self.files.remove(path),
         }
     }
 
@@ -116,12 +119,12 @@ impl Contents {
     }
 
     /// Counts a call, and fails it if an injected fault applies.
-    fn record_call(&mut self, call: Call, path: &Path) -> io::Result<()> {
+    fn record_call(&mut self, call: DiskCall, path: &Path) -> io::Result<()> {
         self.calls[call as usize] += 1;
-        if call != Call::Read {
+        if call != DiskCall::Read {
             self.record_mutation()?;
         }
-        if call == Call::Read && self.calls_left == Some(0) {
+        if call == DiskCall::Read && self.mutations_left == Some(0) {
             return Err(io::Error::from_raw_os_error(EIO));
         }
         let Some(fault) = &mut self.fault else {
@@ -135,25 +138,25 @@ impl Contents {
         if !applies {
             return Ok(());
         }
-        if let Some(remaining) = fault.after.checked_sub(1) {
-            fault.after = remaining;
+        if let Some(remaining) = fault.successes_left.checked_sub(1) {
+            fault.successes_left = remaining;
             return Ok(());
         }
         let code = fault.code;
-        fault.times -= 1;
-        if fault.times == 0 {
+        fault.failures_left -= 1;
+        if fault.failures_left == 0 {
             self.fault = None;
         }
-        self.failed += 1;
+        self.failure_count += 1;
         Err(io::Error::from_raw_os_error(code))
     }
 
     /// Counts a mutating call against `mutations_left`; fails if the disk is dead.
     fn record_mutation(&mut self) -> io::Result<()> {
-        match &mut self.calls_left {
+        match &mut self.mutations_left {
             Some(0) => Err(io::Error::from_raw_os_error(EIO)),
-            Some(calls_left) => {
-                *calls_left -= 1;
+            Some(mutations_left) => {
+                *mutations_left -= 1;
                 Ok(())
             }
             None => Ok(()),
@@ -164,9 +167,9 @@ impl Contents {
         let Some(capacity) = self.capacity else {
             return Ok(());
         };
-        let used: usize = self.names.values().map(|file| lock(file).len()).sum();
+        let used: usize = self.files.values().map(|file| lock(file).len()).sum();
         if (used + additional_bytes) as u64 > capacity {
-            self.failed += 1;
+            self.failure_count += 1;
             return Err(io::Error::from_raw_os_error(ENOSPC));
         }
         Ok(())
@@ -179,27 +182,40 @@ fn lock(file: &SharedFile) -> MutexGuard<'_, File> {
 
 /// The simulated disk. Clones share its state.
 #[derive(Debug, Clone, Default)]
-pub struct ModelDisk {
-    contents: Arc<Mutex<Contents>>,
+pub struct SimulatedDisk {
+    contents: Arc<Mutex<DiskState>>,
     /// The generation of this handle; `None` for the test's own handle, which survives crashes.
     generation: Option<u64>,
 }
 
-impl ModelDisk {
+#[doc(hidden)]
+pub use self::SimulatedDisk as ModelDisk;
+
+impl SimulatedDisk {
     /// A handle for a process that starts now. A crash invalidates it.
-    pub fn process(&self) -> Self {
-        ModelDisk {
+    pub fn process_handle(&self) -> Self {
+        SimulatedDisk {
             contents: Arc::clone(&self.contents),
             generation: Some(self.lock().generation),
         }
     }
 
+    #[doc(hidden)]
+    pub fn process(&self) -> Self {
+        self.process_handle()
+    }
+
     /// Adds latency to syncs, measured by `clock`.
-    pub fn slow(&self, latency: Latency, clock: fn() -> Duration, seed: u64) {
+    pub fn enable_latency(&self, latency: Latency, clock: fn() -> Duration, seed: u64) {
         let mut contents = self.lock();
         contents.latency = latency;
         contents.clock = Some(clock);
         contents.random = Random(seed);
+    }
+
+    #[doc(hidden)]
+    pub fn slow(&self, latency: Latency, clock: fn() -> Duration, seed: u64) {
+        self.enable_latency(latency, clock, seed)
     }
 
     /// Changes the sync latency and keeps the clock.
@@ -208,10 +224,15 @@ impl ModelDisk {
     }
 
     /// Kills the process, as `kill -9` does: its writes survive.
-    pub fn kill(&self) {
+    pub fn kill_process(&self) {
         let mut contents = self.lock();
         contents.generation += 1;
         contents.locked = Weak::new();
+    }
+
+    #[doc(hidden)]
+    pub fn kill(&self) {
+        self.kill_process()
     }
 
     /// Simulates power loss. Processes and their open files are dead; the seed decides which unsynced data survives.
@@ -227,7 +248,7 @@ impl ModelDisk {
         contents.generation += 1;
         contents.locked = Weak::new();
         contents.fault = None;
-        contents.calls_left = None;
+        contents.mutations_left = None;
         let happened = |entry: &JournalEntry| entry.at <= now;
         let unsynced = |entry: &JournalEntry| happened(entry) && entry.durable_at.is_none_or(|at| at > now);
         let mut kept = random.below(contents.journal.iter().filter(|change| unsynced(change)).count() as u64 + 1);
@@ -236,46 +257,51 @@ impl ModelDisk {
             if unsynced(&entry) && kept > 0 {
                 kept -= 1;
             } else if unsynced(&entry) || !happened(&entry) {
-                lost.extend(entry.before);
+                lost.extend(entry.previous_entries);
             }
         }
         for (path, before) in lost.into_iter().rev() {
             contents.set_entry(&path, before);
         }
-        for file in contents.names.values() {
+        for file in contents.files.values() {
             lock(file).crash(&mut random, now);
         }
     }
 
     /// After `after` more calls of this kind, all further ones fail with the OS error `code`.
-    pub fn fail(&self, call: Call, after: u64, code: i32) {
+    pub fn fail(&self, call: DiskCall, after: u64, code: i32) {
         self.fail_in(None, call, after, u64::MAX, code);
     }
 
     /// Like `fail`, but only for files in a directory of this name, and only `times` times.
-    pub fn fail_in(&self, folder: Option<&str>, call: Call, after: u64, times: u64, code: i32) {
+    pub fn fail_in(&self, folder: Option<&str>, call: DiskCall, successes_left: u64, times: u64, code: i32) {
         self.lock().fault = Some(Fault {
             call,
             folder: folder.map(str::to_owned),
-            after,
-            times: times.max(1),
+            successes_left,
+            failures_left: times.max(1),
             code,
         });
     }
 
     /// The disk dies after `calls` more mutating calls: all later ones fail, until a crash.
     pub fn die_after(&self, calls: u64) {
-        self.lock().calls_left = Some(calls);
+        self.lock().mutations_left = Some(calls);
     }
 
     /// Whether the disk has died.
     pub fn is_dead(&self) -> bool {
-        self.lock().calls_left == Some(0)
+        self.lock().mutations_left == Some(0)
     }
 
     /// Sets the capacity, in bytes.
-    pub fn limit(&self, capacity: Option<u64>) {
+    pub fn set_capacity(&self, capacity: Option<u64>) {
         self.lock().capacity = capacity;
+    }
+
+    #[doc(hidden)]
+    pub fn limit(&self, capacity: Option<u64>) {
+        self.set_capacity(capacity)
     }
 
     /// Clears the injected failures and the capacity limit.
@@ -283,34 +309,49 @@ impl ModelDisk {
         let mut contents = self.lock();
         contents.fault = None;
         contents.capacity = None;
-        contents.calls_left = None;
+        contents.mutations_left = None;
     }
 
     /// Number of injected failures so far.
+    pub fn failure_count(&self) -> u64 {
+        self.lock().failure_count
+    }
+
+    #[doc(hidden)]
     pub fn failed(&self) -> u64 {
-        self.lock().failed
+        self.failure_count()
     }
 
     /// Number of calls of this kind so far.
-    pub fn calls(&self, call: Call) -> u64 {
+    pub fn call_count(&self, call: DiskCall) -> u64 {
         self.lock().calls[call as usize]
     }
 
+    #[doc(hidden)]
+    pub fn calls(&self, call: DiskCall) -> u64 {
+        self.call_count(call)
+    }
+
     /// Bytes in all files.
-    pub fn used(&self) -> u64 {
+    pub fn used_bytes(&self) -> u64 {
         let contents = self.lock();
-        contents.names.values().map(|file| lock(file).len() as u64).sum()
+        contents.files.values().map(|file| lock(file).len() as u64).sum()
+    }
+
+    #[doc(hidden)]
+    pub fn used(&self) -> u64 {
+        self.used_bytes()
     }
 
     /// All files.
     pub fn files(&self) -> Vec<PathBuf> {
-        self.lock().names.keys().cloned().collect()
+        self.lock().files.keys().cloned().collect()
     }
 
     /// A copy of the disk in which all files are durable.
     pub fn copy(&self) -> Self {
-        let copy = ModelDisk::default();
-        for (path, file) in &self.lock().names {
+        let copy = SimulatedDisk::default();
+        for (path, file) in &self.lock().files {
             copy.put(path, lock(file).content().to_vec());
         }
         copy
@@ -319,22 +360,22 @@ impl ModelDisk {
     /// Creates or replaces a file, durably.
     pub fn put(&self, path: &Path, content: Vec<u8>) {
         let file = File::durable(content);
-        self.lock().names.insert(path.to_owned(), Arc::new(Mutex::new(file)));
+        self.lock().files.insert(path.to_owned(), Arc::new(Mutex::new(file)));
     }
 
     /// Removes all files, durably.
     pub fn wipe(&self) {
         let mut contents = self.lock();
-        contents.names.clear();
+        contents.files.clear();
         contents.journal.clear();
     }
 
-    fn lock(&self) -> MutexGuard<'_, Contents> {
+    fn lock(&self) -> MutexGuard<'_, DiskState> {
         self.contents.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     /// Locks the contents; fails if this handle's process is dead.
-    fn lock_if_alive(&self) -> io::Result<MutexGuard<'_, Contents>> {
+    fn lock_if_alive(&self) -> io::Result<MutexGuard<'_, DiskState>> {
         let contents = self.lock();
         match self.generation {
             Some(generation) if generation != contents.generation => Err(io::Error::other("the power was cut")),
@@ -344,7 +385,7 @@ impl ModelDisk {
 
     fn find(&self, path: &Path) -> io::Result<SharedFile> {
         self.lock_if_alive()?
-            .names
+            .files
             .get(path)
             .cloned()
             .ok_or_else(|| io::ErrorKind::NotFound.into())
@@ -359,18 +400,18 @@ impl ModelDisk {
     }
 }
 
-impl Disk for ModelDisk {
+impl Disk for SimulatedDisk {
     fn create_dir_all(&self, _: &Path) -> io::Result<()> {
         Ok(())
     }
     fn list(&self, path: &Path) -> io::Result<Vec<String>> {
         let contents = self.lock_if_alive()?;
-        let names = contents.names.keys().filter(|name| name.parent() == Some(path));
+        let names = contents.files.keys().filter(|name| name.parent() == Some(path));
         let names = names.filter_map(|name| name.file_name()?.to_str());
         Ok(names.map(str::to_owned).collect())
     }
     fn read(&self, path: &Path) -> io::Result<Vec<u8>> {
-        self.lock_if_alive()?.record_call(Call::Read, path)?;
+        self.lock_if_alive()?.record_call(DiskCall::Read, path)?;
         Ok(lock(&self.find(path)?).content().to_vec())
     }
     fn read_at(&self, path: &Path, offset: u64, length: usize) -> io::Result<Vec<u8>> {
@@ -382,7 +423,7 @@ impl Disk for ModelDisk {
     fn exists(&self, path: &Path) -> bool {
         // A directory exists as long as it contains a file.
         self.lock_if_alive().is_ok_and(|contents| {
-            let mut from = contents.names.range(path.to_owned()..);
+            let mut from = contents.files.range(path.to_owned()..);
             from.next().is_some_and(|(name, _)| name.starts_with(path))
         })
     }
@@ -391,7 +432,7 @@ impl Disk for ModelDisk {
         let mut contents = self.lock_if_alive()?;
         contents.record_mutation()?;
         contents.check_capacity(1)?;
-        contents.rename([(path, Some(Arc::clone(&file)))]);
+        contents.update_entries([(path, Some(Arc::clone(&file)))]);
         drop(contents);
         Ok(Box::new(self.handle(path, file)))
     }
@@ -407,23 +448,23 @@ impl Disk for ModelDisk {
     }
     fn rename(&self, from: &Path, to: &Path) -> io::Result<()> {
         let mut contents = self.lock_if_alive()?;
-        let file = contents.names.get(from).cloned().ok_or(io::ErrorKind::NotFound)?;
+        let file = contents.files.get(from).cloned().ok_or(io::ErrorKind::NotFound)?;
         contents.record_mutation()?;
-        contents.rename([(from, None), (to, Some(file))]);
+        contents.update_entries([(from, None), (to, Some(file))]);
         Ok(())
     }
     fn remove(&self, path: &Path) -> io::Result<()> {
         let mut contents = self.lock_if_alive()?;
-        if !contents.names.contains_key(path) {
+        if !contents.files.contains_key(path) {
             return Err(io::ErrorKind::NotFound.into());
         }
         contents.record_mutation()?;
-        contents.rename([(path, None)]);
+        contents.update_entries([(path, None)]);
         Ok(())
     }
     fn sync_dir(&self, path: &Path) -> io::Result<()> {
         let mut contents = self.lock_if_alive()?;
-        contents.record_call(Call::SyncDir, path)?;
+        contents.record_call(DiskCall::SyncDir, path)?;
         let now = contents.now();
         for entry in &mut contents.journal {
             entry.durable_at = Some(entry.durable_at.map_or(now, |at| at.min(now)));
@@ -442,7 +483,7 @@ impl Disk for ModelDisk {
 }
 
 struct Handle {
-    disk: ModelDisk,
+    disk: SimulatedDisk,
     path: PathBuf,
     file: SharedFile,
 }
@@ -450,7 +491,7 @@ struct Handle {
 impl Handle {
     fn write_to(&self, offset: Option<u64>, bytes: &[u8]) -> io::Result<()> {
         let mut contents = self.disk.lock_if_alive()?;
-        contents.record_call(Call::Write, &self.path)?;
+        contents.record_call(DiskCall::Write, &self.path)?;
         let length = lock(&self.file).len();
         let offset = offset.map_or(length, |offset| offset as usize);
         contents.check_capacity((offset + bytes.len()).saturating_sub(length))?;
@@ -461,7 +502,7 @@ impl Handle {
 
 impl RandomAccess for Handle {
     fn read_at(&self, offset: u64, length: usize) -> io::Result<Vec<u8>> {
-        self.disk.lock_if_alive()?.record_call(Call::Read, &self.path)?;
+        self.disk.lock_if_alive()?.record_call(DiskCall::Read, &self.path)?;
         let file = lock(&self.file);
         let start = (offset as usize).min(file.len());
         let end = (start + length).min(file.len());
@@ -472,7 +513,7 @@ impl RandomAccess for Handle {
     }
     fn sync_data(&self) -> io::Result<()> {
         let mut contents = self.disk.lock_if_alive()?;
-        contents.record_call(Call::Sync, &self.path)?;
+        contents.record_call(DiskCall::Sync, &self.path)?;
         let Latency { least, most } = contents.latency;
         let range = most.saturating_sub(least).as_micros() as u64;
         let duration = match most.is_zero() {

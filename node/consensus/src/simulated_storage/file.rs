@@ -6,7 +6,7 @@ use std::time::Duration;
 use super::Random;
 
 /// The unit of atomic writes, in bytes.
-const SECTOR: usize = 512;
+const SECTOR_BYTES: usize = 512;
 
 /// Undo record: a sector as it was before a sync that is still in progress.
 #[derive(Debug)]
@@ -60,13 +60,13 @@ impl File {
         self.content[offset..end].copy_from_slice(bytes);
         if !bytes.is_empty() {
             self.dirty
-                .extend((offset / SECTOR..=(end - 1) / SECTOR).map(|sector| (sector, now)));
+                .extend((offset / SECTOR_BYTES..=(end - 1) / SECTOR_BYTES).map(|sector| (sector, now)));
         }
     }
 
     fn persist(&mut self, sector: usize) {
-        let start = sector * SECTOR;
-        let end = (start + SECTOR).min(self.content.len());
+        let start = sector * SECTOR_BYTES;
+        let end = (start + SECTOR_BYTES).min(self.content.len());
         if self.durable.len() < end {
             self.durable.resize(end, 0);
         }
@@ -79,8 +79,8 @@ impl File {
         self.undo.retain(|undo| undo.completes_at > clock);
         for sector in std::mem::take(&mut self.dirty).into_keys() {
             if completes_at > clock {
-                let start = (sector * SECTOR).min(self.durable.len());
-                let end = (start + SECTOR).min(self.durable.len());
+                let start = (sector * SECTOR_BYTES).min(self.durable.len());
+                let end = (start + SECTOR_BYTES).min(self.durable.len());
                 self.undo.push(SectorUndo {
                     started_at: now,
                     completes_at,
@@ -97,19 +97,19 @@ impl File {
     pub(super) fn crash(&mut self, random: &mut Random, now: Duration) {
         // Newest first, so that an older incomplete sync restores the content from before all of them.
         for undo in std::mem::take(&mut self.undo).into_iter().rev() {
-            if undo.completes_at > now && (undo.started_at > now || random.coin()) {
-                let start = undo.sector * SECTOR;
-                let end = (start + SECTOR).min(self.durable.len());
+            if undo.completes_at > now && (undo.started_at > now || random.coin_flip()) {
+                let start = undo.sector * SECTOR_BYTES;
+                let end = (start + SECTOR_BYTES).min(self.durable.len());
                 self.durable[start.min(end)..end].fill(0);
                 let kept = undo.bytes.len();
                 self.durable[start..start + kept].copy_from_slice(&undo.bytes);
-                if self.durable.len() <= start + SECTOR {
+                if self.durable.len() <= start + SECTOR_BYTES {
                     self.durable.truncate(undo.length.max(start + kept));
                 }
             }
         }
         for (sector, written) in std::mem::take(&mut self.dirty) {
-            if written <= now && random.coin() {
+            if written <= now && random.coin_flip() {
                 self.persist(sector);
             }
         }

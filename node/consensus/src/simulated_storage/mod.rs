@@ -7,8 +7,14 @@ mod store;
 #[cfg(test)]
 mod tests;
 
-pub use disk::{Call, Latency, ModelDisk};
-pub use store::ModelStore;
+#[doc(hidden)]
+pub use self::DiskCall as Call;
+#[doc(hidden)]
+pub use self::SimulatedDisk as ModelDisk;
+#[doc(hidden)]
+pub use self::SimulatedStore as ModelStore;
+pub use disk::{DiskCall, Latency, SimulatedDisk};
+pub use store::SimulatedStore;
 
 /// A small seeded PRNG, so that failures are reproducible. Source: Vigna, `SplitMix64`.
 #[derive(Debug, Clone, Default)]
@@ -23,7 +29,7 @@ impl Random {
         z ^ (z >> 31)
     }
 
-    fn coin(&mut self) -> bool {
+    fn coin_flip(&mut self) -> bool {
         self.next().is_multiple_of(2)
     }
 

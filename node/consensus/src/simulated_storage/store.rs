@@ -8,17 +8,17 @@ use super::Random;
 use crate::index::state_store::{CHECKPOINT_KEY, StateBatch, StateStore};
 use crate::state::checkpoint::Checkpoint;
 
-type Keys = BTreeMap<Vec<u8>, Vec<u8>>;
+type KeyValueMap = BTreeMap<Vec<u8>, Vec<u8>>;
 /// The values that a batch replaced.
-type Replaced = Vec<(Vec<u8>, Option<Vec<u8>>)>;
+type UndoRecord = Vec<(Vec<u8>, Option<Vec<u8>>)>;
 
 #[derive(Debug, Default)]
 struct Contents {
-    keys: Keys,
+    keys: KeyValueMap,
     /// Total size of all keys and values.
     bytes: u64,
     /// Undo records, one for each unflushed batch.
-    replaced: Vec<Replaced>,
+    undo_log: Vec<UndoRecord>,
 }
 
 impl Contents {
@@ -37,21 +37,24 @@ impl Contents {
 
 /// The simulated index store. Clones share its state.
 #[derive(Debug, Clone, Default)]
-pub struct ModelStore {
+pub struct SimulatedStore {
     contents: Arc<Mutex<Contents>>,
 }
 
-impl ModelStore {
+#[doc(hidden)]
+pub use self::SimulatedStore as ModelStore;
+
+impl SimulatedStore {
     /// Simulates power loss: some of the newest unflushed batches are lost.
     pub fn crash(&self, seed: u64) {
         let mut contents = self.lock();
-        let kept = Random(seed).below(contents.replaced.len() as u64 + 1) as usize;
-        for batch in contents.replaced.split_off(kept).into_iter().rev() {
+        let kept = Random(seed).below(contents.undo_log.len() as u64 + 1) as usize;
+        for batch in contents.undo_log.split_off(kept).into_iter().rev() {
             for (key, before) in batch.into_iter().rev() {
                 contents.put(key, before);
             }
         }
-        contents.replaced.clear();
+        contents.undo_log.clear();
     }
 
     /// Removes all data, as if the store's directory had been moved aside.
@@ -64,7 +67,7 @@ impl ModelStore {
     }
 }
 
-impl StateStore for ModelStore {
+impl StateStore for SimulatedStore {
     fn checkpoint(&self) -> io::Result<Option<Checkpoint>> {
         self.lock()
             .keys
@@ -83,12 +86,12 @@ impl StateStore for ModelStore {
             let before = contents.put(key.clone(), Some(value));
             replaced.push((key, before));
         }
-        contents.replaced.push(replaced);
+        contents.undo_log.push(replaced);
         Ok(())
     }
 
     fn flush(&self) -> io::Result<()> {
-        self.lock().replaced.clear();
+        self.lock().undo_log.clear();
         Ok(())
     }
 
@@ -145,19 +148,19 @@ mod tests {
         #![proptest_config(ProptestConfig { cases: 24, ..ProptestConfig::default() })]
         #[test]
         fn queries_match_sled(batches in proptest::collection::vec(puts(), 1..5), prefix in proptest::collection::vec(100..104_u8, 1..3),
-            more in proptest::collection::vec(100..104_u8, 0..3), max in 1..5_usize)
+            suffix in proptest::collection::vec(100..104_u8, 0..3), max in 1..5_usize)
         {
             let folder = tempfile::tempdir().unwrap();
-            let (model, sled) = (ModelStore::default(), SledStore::open(&folder.path().join("sled")).unwrap());
+            let (model, sled) = (SimulatedStore::default(), SledStore::open(&folder.path().join("sled")).unwrap());
             for (number, puts) in batches.iter().enumerate() {
                 model.apply(batch(number as u64, puts)).unwrap();
                 sled.apply(batch(number as u64, puts)).unwrap();
             }
-            let place = [prefix.clone(), more].concat();
+            let key = [prefix.clone(), suffix].concat();
             prop_assert_eq!(model.checkpoint().unwrap(), sled.checkpoint().unwrap());
-            prop_assert_eq!(model.get(&place).unwrap(), sled.get(&place).unwrap());
-            prop_assert_eq!(model.keys(&prefix, &place, max).unwrap(), sled.keys(&prefix, &place, max).unwrap());
-            prop_assert_eq!(model.last(&prefix, &place).unwrap(), sled.last(&prefix, &place).unwrap());
+            prop_assert_eq!(model.get(&key).unwrap(), sled.get(&key).unwrap());
+            prop_assert_eq!(model.keys(&prefix, &key, max).unwrap(), sled.keys(&prefix, &key, max).unwrap());
+            prop_assert_eq!(model.last(&prefix, &key).unwrap(), sled.last(&prefix, &key).unwrap());
         }
     }
 
@@ -165,7 +168,7 @@ mod tests {
     fn crash_loses_only_a_suffix_of_unflushed_batches() {
         let mut kept = std::collections::BTreeSet::new();
         for seed in 0..40 {
-            let store = ModelStore::default();
+            let store = SimulatedStore::default();
             for number in 1..=5_u64 {
                 store.apply(batch(number, &[(vec![9], vec![number as u8])])).unwrap();
                 if number == 2 {

@@ -6,7 +6,7 @@ use std::io;
 use std::path::Path;
 use std::time::Duration;
 
-use super::{Call, Latency, ModelDisk};
+use super::{DiskCall, Latency, SimulatedDisk};
 use crate::storage::blocking::run_inline;
 use crate::storage::disk::Disk;
 
@@ -21,7 +21,7 @@ thread_local! {
     static NOW: Cell<Duration> = const { Cell::new(Duration::ZERO) };
 }
 
-fn content(disk: &ModelDisk) -> Vec<u8> {
+fn content(disk: &SimulatedDisk) -> Vec<u8> {
     Disk::read(disk, Path::new("d/file")).unwrap_or_default()
 }
 
@@ -34,9 +34,9 @@ fn crash_preserves_completed_syncs_but_may_lose_one_in_progress() {
     let mut outcomes = BTreeSet::new();
     for seed in 0..40 {
         NOW.set(Duration::ZERO);
-        let disk = ModelDisk::default();
-        disk.slow(slow, clock, 1);
-        let file = disk.process().open(Path::new("d/file")).unwrap();
+        let disk = SimulatedDisk::default();
+        disk.enable_latency(slow, clock, 1);
+        let file = disk.process_handle().open(Path::new("d/file")).unwrap();
         disk.sync_dir(Path::new("d")).unwrap();
         file.write_at(0, &[1; 700]).unwrap();
         file.sync_data().unwrap();
@@ -65,9 +65,9 @@ async fn crash_during_a_sync_discards_later_operations_of_the_same_task() {
     for seed in 0..40 {
         for (crash_ms, synced) in [(5, false), (11, true)] {
             NOW.set(Duration::ZERO);
-            let disk = ModelDisk::default();
-            disk.slow(slow, clock, 1);
-            let process = disk.process();
+            let disk = SimulatedDisk::default();
+            disk.enable_latency(slow, clock, 1);
+            let process = disk.process_handle();
             run_inline(|| {
                 let mut file = process.create(Path::new("d/file.new")).unwrap();
                 file.write(&[1; 700]).unwrap();
@@ -90,8 +90,8 @@ async fn crash_during_a_sync_discards_later_operations_of_the_same_task() {
 fn crash_loses_a_suffix_of_unsynced_directory_changes() {
     let mut found = BTreeSet::new();
     for seed in 0..60 {
-        let disk = ModelDisk::default();
-        let process = disk.process();
+        let disk = SimulatedDisk::default();
+        let process = disk.process_handle();
         for name in ["d/a", "d/b", "d/c"] {
             process.create(Path::new(name)).unwrap();
         }
@@ -107,8 +107,8 @@ fn crash_loses_a_suffix_of_unsynced_directory_changes() {
 
 #[test]
 fn dead_disk_fails_all_calls_until_a_power_cycle() {
-    let disk = ModelDisk::default();
-    let process = disk.process();
+    let disk = SimulatedDisk::default();
+    let process = disk.process_handle();
     let mut file = process.create(Path::new("d/file")).unwrap();
     process.sync_dir(Path::new("d")).unwrap();
     disk.die_after(2);
@@ -122,16 +122,16 @@ fn dead_disk_fails_all_calls_until_a_power_cycle() {
 
 #[test]
 fn faults_are_limited_by_call_directory_and_count() {
-    let disk = ModelDisk::default();
+    let disk = SimulatedDisk::default();
     let mut raft_file = disk.create(Path::new("d/raft/1")).unwrap();
     let mut snapshot_file = disk.create(Path::new("d/snap/1")).unwrap();
-    disk.fail_in(Some("raft"), Call::Sync, 1, 1, EIO);
+    disk.fail_in(Some("raft"), DiskCall::Sync, 1, 1, EIO);
     raft_file.sync().unwrap();
     snapshot_file.sync().unwrap();
     assert_eq!(raft_file.sync().unwrap_err().raw_os_error(), Some(EIO));
     raft_file.sync().unwrap();
-    assert_eq!(disk.failed(), 1);
-    disk.limit(Some(10));
+    assert_eq!(disk.failure_count(), 1);
+    disk.set_capacity(Some(10));
     snapshot_file.write(&[0; 10]).unwrap();
     assert_eq!(
         snapshot_file.write(&[0]).unwrap_err().kind(),
@@ -143,12 +143,12 @@ fn faults_are_limited_by_call_directory_and_count() {
 
 #[test]
 fn lock_is_exclusive_until_dropped_or_the_process_dies() {
-    let disk = ModelDisk::default();
+    let disk = SimulatedDisk::default();
     let lock_path = Path::new("d/LOCK");
-    let held = Disk::lock(&disk.process(), lock_path).unwrap();
-    assert!(Disk::lock(&disk.process(), lock_path).is_err());
+    let held = Disk::lock(&disk.process_handle(), lock_path).unwrap();
+    assert!(Disk::lock(&disk.process_handle(), lock_path).is_err());
     drop(held);
-    let _held = Disk::lock(&disk.process(), lock_path).unwrap();
-    disk.kill();
-    Disk::lock(&disk.process(), lock_path).unwrap();
+    let _held = Disk::lock(&disk.process_handle(), lock_path).unwrap();
+    disk.kill_process();
+    Disk::lock(&disk.process_handle(), lock_path).unwrap();
 }

@@ -101,7 +101,7 @@ impl ChunkReader {
     ///
     /// # Errors
     /// Fails on an I/O error, or with `InvalidData` if the file is corrupt.
-    pub(crate) fn next(&mut self) -> io::Result<Option<Bytes>> {
+    pub(crate) fn next_chunk(&mut self) -> io::Result<Option<Bytes>> {
         let at = self.offset;
         let bytes: Bytes = self
             .disk
@@ -147,7 +147,7 @@ mod tests {
 
     fn read(path: &Path) -> io::Result<Vec<Bytes>> {
         let mut reader = ChunkReader::new(Arc::new(StdDisk), path);
-        std::iter::from_fn(|| reader.next().transpose()).collect()
+        std::iter::from_fn(|| reader.next_chunk().transpose()).collect()
     }
 
     #[test]

@@ -24,7 +24,7 @@ use portcullis_domain::id::{ClusterId, Digest};
 use portcullis_domain::ledger::Ledger;
 
 use crate::decision_log::bundle::BUNDLE_LEAVES;
-use crate::decision_log::head_of;
+use crate::decision_log::log_size_and_root;
 use crate::decision_log::merkle;
 use crate::raft_log::record::{get_log_id, get_membership, put_log_id, put_membership};
 use crate::raft_log::types::{GROUP, LogId, SnapshotMeta, StoredMembership};
@@ -38,13 +38,13 @@ const FORMAT: u8 = 2;
 /// The content of a snapshot.
 #[derive(Debug, Clone)]
 pub(crate) struct SnapshotContent {
-    pub(crate) last: Option<LogId>,
+    pub(crate) last_log_id: Option<LogId>,
     pub(crate) membership: StoredMembership,
     pub(crate) ledger: Ledger,
     /// Merkle roots of all full bundles of the decision log.
-    pub(crate) roots: Vec<Digest>,
+    pub(crate) bundle_roots: Vec<Digest>,
     /// The leaves after the last full bundle.
-    pub(crate) open_leaves: Vec<Bytes>,
+    pub(crate) unbundled_leaves: Vec<Bytes>,
 }
 
 /// The reason why this node cannot load a snapshot file.
@@ -55,7 +55,7 @@ pub(crate) enum LoadError {
     /// The file is intact, but this binary cannot decode it.
     Version(String),
     /// The file is intact, but belongs to another cluster.
-    Foreign(ClusterId),
+    ForeignCluster(ClusterId),
     /// Reading the file failed.
     Disk(io::Error),
 }
@@ -73,41 +73,41 @@ impl SnapshotContent {
     /// The state before the first entry.
     pub(crate) fn empty() -> Self {
         SnapshotContent {
-            last: None,
+            last_log_id: None,
             membership: StoredMembership::default(),
             ledger: Ledger::new(),
-            roots: Vec::new(),
-            open_leaves: Vec::new(),
+            bundle_roots: Vec::new(),
+            unbundled_leaves: Vec::new(),
         }
     }
 
     pub(crate) fn meta(&self) -> SnapshotMeta {
         SnapshotMeta {
-            last_log_id: self.last,
+            last_log_id: self.last_log_id,
             last_membership: self.membership.clone(),
         }
     }
 
     /// Writes and syncs the snapshot. Buffers one copy of the encoded ledger in memory.
     pub(crate) fn write(&self, mut out: ChunkWriter, cluster: ClusterId) -> io::Result<()> {
-        let (size, root) = head_of(&self.ledger);
+        let (size, root) = log_size_and_root(&self.ledger);
         self.verify_log_root(size, &root)?;
         let mut header = Vec::with_capacity(1024);
         header.put_slice(MAGIC);
         header.put_u8(FORMAT);
         header.put_u16(GROUP);
         header.put_slice(&cluster.0);
-        put_log_id(&mut header, self.last.as_ref());
+        put_log_id(&mut header, self.last_log_id.as_ref());
         put_log_id(&mut header, self.membership.log_id().as_ref());
         put_membership(&mut header, self.membership.membership());
         header.put_u64(size);
         header.put_slice(&root.0);
         out.write(&header)?;
         out.end_chunk()?;
-        for root in &self.roots {
+        for root in &self.bundle_roots {
             out.write(&root.0)?;
         }
-        for leaf in &self.open_leaves {
+        for leaf in &self.unbundled_leaves {
             out.write(&(leaf.len() as u32).to_be_bytes())?;
             out.write(leaf)?;
         }
@@ -119,11 +119,11 @@ impl SnapshotContent {
     pub(crate) fn read(disk: &Arc<dyn Disk>, path: &Path, cluster: ClusterId) -> Result<Self, LoadError> {
         let length = usize::try_from(disk.len(path)?).unwrap_or(usize::MAX);
         let mut reader = ChunkReader::new(Arc::clone(disk), path);
-        let Some(header) = reader.next()? else {
+        let Some(header) = reader.next_chunk()? else {
             return Err(LoadError::Damaged(invalid("it is empty")));
         };
         let mut body = Vec::with_capacity(length);
-        while let Some(chunk) = reader.next()? {
+        while let Some(chunk) = reader.next_chunk()? {
             body.extend_from_slice(&chunk);
         }
         // The checksums are valid, so any decoding error from here on indicates a version mismatch.
@@ -145,38 +145,38 @@ impl SnapshotContent {
         }
         let found = ClusterId(get_array(&mut rest).map_err(incompatible)?);
         if found != cluster {
-            return Err(LoadError::Foreign(found));
+            return Err(LoadError::ForeignCluster(found));
         }
         Self::decode(rest, body.into()).map_err(incompatible)
     }
 
     fn decode(mut header: Bytes, mut body: Bytes) -> io::Result<Self> {
-        let last = get_log_id(&mut header)?;
+        let last_log_id = get_log_id(&mut header)?;
         let membership_at = get_log_id(&mut header)?;
         let membership = get_membership(&mut header)?;
         let size = header.try_get_u64().map_err(truncated_field)?;
         let root = Digest(get_array(&mut header)?);
         ensure_consumed(&header, "the snapshot header")?;
 
-        let mut roots = Vec::new();
+        let mut bundle_roots = Vec::new();
         for _ in 0..size / BUNDLE_LEAVES {
-            roots.push(Digest(get_array(&mut body)?));
+            bundle_roots.push(Digest(get_array(&mut body)?));
         }
-        let mut open_leaves = Vec::new();
+        let mut unbundled_leaves = Vec::new();
         for _ in 0..size % BUNDLE_LEAVES {
             // Copied, so that a few leaves do not hold the whole file in memory.
-            open_leaves.push(Bytes::copy_from_slice(&get_bytes(&mut body)?));
+            unbundled_leaves.push(Bytes::copy_from_slice(&get_bytes(&mut body)?));
         }
         let ledger: Ledger = codec::from_bytes(&body).map_err(|error| invalid(format!("invalid ledger: {error}")))?;
-        if head_of(&ledger) != (size, root) {
+        if log_size_and_root(&ledger) != (size, root) {
             return Err(invalid("its ledger does not match the recorded log size and root"));
         }
         let content = SnapshotContent {
-            last,
+            last_log_id,
             membership: StoredMembership::new(membership_at, membership),
             ledger,
-            roots,
-            open_leaves,
+            bundle_roots,
+            unbundled_leaves,
         };
         content.verify_log_root(size, &root)?;
         Ok(content)
@@ -184,12 +184,12 @@ impl SnapshotContent {
 
     /// Verifies that the bundle roots and leaves match the ledger's log size and root.
     fn verify_log_root(&self, size: u64, root: &Digest) -> io::Result<()> {
-        let count = self.roots.len() as u64 * BUNDLE_LEAVES + self.open_leaves.len() as u64;
-        if count != size || merkle::log_root(&self.roots, &self.open_leaves) != *root {
+        let count = self.bundle_roots.len() as u64 * BUNDLE_LEAVES + self.unbundled_leaves.len() as u64;
+        if count != size || merkle::log_root(&self.bundle_roots, &self.unbundled_leaves) != *root {
             return Err(invalid(format!(
                 "its {} bundles and {} leaves are not the decision log of {size} entries that its ledger has written",
-                self.roots.len(),
-                self.open_leaves.len()
+                self.bundle_roots.len(),
+                self.unbundled_leaves.len()
             )));
         }
         Ok(())

@@ -36,7 +36,7 @@ pub(crate) struct SnapshotFile {
 }
 
 impl SnapshotFile {
-    pub(crate) fn at(path: PathBuf) -> Self {
+    pub(crate) fn from_path(path: PathBuf) -> Self {
         SnapshotFile { path, content: None }
     }
 }
@@ -130,7 +130,7 @@ impl Snapshots {
             let path = self.folder.join(name);
             match self.read(&path) {
                 Ok(content) => {
-                    newest.snapshot = Some((content, SnapshotFile::at(path)));
+                    newest.snapshot = Some((content, SnapshotFile::from_path(path)));
                     break;
                 }
                 Err(damaged @ SnapshotError::Damaged { .. }) => newest.damaged.push(damaged),
@@ -172,7 +172,7 @@ impl Snapshots {
     /// Checks the checksums of a snapshot file, without building its ledger in memory.
     pub(crate) fn verify(&self, path: &Path) -> io::Result<()> {
         let mut chunks = ChunkReader::new(Arc::clone(&self.disk), path);
-        while chunks.next()?.is_some() {}
+        while chunks.next_chunk()?.is_some() {}
         Ok(())
     }
 
@@ -183,7 +183,7 @@ impl Snapshots {
             match error {
                 LoadError::Damaged(source) => SnapshotError::Damaged { path, source },
                 LoadError::Version(why) => SnapshotError::Version { path, why },
-                LoadError::Foreign(found) => SnapshotError::Foreign {
+                LoadError::ForeignCluster(found) => SnapshotError::Foreign {
                     path,
                     found,
                     wanted: self.cluster,
@@ -195,7 +195,7 @@ impl Snapshots {
 
     /// Writes a snapshot durably and prunes old ones.
     pub(crate) fn write(&self, content: &SnapshotContent) -> io::Result<SnapshotFile> {
-        let path = self.path(content.last);
+        let path = self.path(content.last_log_id);
         let temp_path = temporary_name(&path);
         let written = self
             .disk
@@ -216,7 +216,7 @@ impl Snapshots {
             ));
         }
         self.prune()?;
-        Ok(SnapshotFile::at(path))
+        Ok(SnapshotFile::from_path(path))
     }
 
     /// Renames a received snapshot to its final path. Its content must already be synced.
@@ -227,12 +227,12 @@ impl Snapshots {
             self.disk.sync_dir(&self.folder)?;
         }
         self.prune()?;
-        Ok(SnapshotFile::at(path))
+        Ok(SnapshotFile::from_path(path))
     }
 
     /// Returns a temporary path for a snapshot that is being received.
-    pub(crate) fn incoming_path(&self, unique: u64) -> PathBuf {
-        self.folder.join(format!("incoming-{unique}{TEMP_SUFFIX}"))
+    pub(crate) fn incoming_path(&self, transfer_id: u64) -> PathBuf {
+        self.folder.join(format!("incoming-{transfer_id}{TEMP_SUFFIX}"))
     }
 
     pub(crate) fn disk(&self) -> &Arc<dyn Disk> {
@@ -293,7 +293,7 @@ mod tests {
             let body = match number {
                 0 => ClusterCommand::Found {
                     cluster: CLUSTER,
-                    policy: Policy::first().into(),
+                    policy: Policy::initial().into(),
                 },
                 _ => ClusterCommand::NodeUp {
                     node: NodeId(number),
@@ -311,17 +311,17 @@ mod tests {
             bytes.push(ledger.apply(command).entry.unwrap().bytes.into());
         }
         let full = bytes.chunks_exact(BUNDLE_LEAVES as usize);
-        let open_leaves = full.remainder().to_vec();
-        let roots: Vec<Digest> = (0..)
+        let unbundled_leaves = full.remainder().to_vec();
+        let bundle_roots: Vec<Digest> = (0..)
             .zip(full)
             .map(|(number, leaves)| Bundle::from_leaves(number, leaves).root)
             .collect();
         SnapshotContent {
-            last: Some(log_id(1, 1, leaves)),
+            last_log_id: Some(log_id(1, 1, leaves)),
             membership: StoredMembership::default(),
             ledger,
-            roots,
-            open_leaves,
+            bundle_roots,
+            unbundled_leaves,
         }
     }
 
@@ -335,7 +335,10 @@ mod tests {
             let loaded = snapshots.read(&file.path).unwrap();
             assert_eq!(loaded.meta(), content.meta());
             assert_eq!(loaded.ledger, content.ledger);
-            assert_eq!((loaded.roots, loaded.open_leaves), (content.roots, content.open_leaves));
+            assert_eq!(
+                (loaded.bundle_roots, loaded.unbundled_leaves),
+                (content.bundle_roots, content.unbundled_leaves)
+            );
         }
         let files = std::fs::read_dir(folder.path()).unwrap().count();
         assert_eq!(files, RETAINED_SNAPSHOTS);
@@ -347,9 +350,9 @@ mod tests {
         let snapshots = snapshots(folder.path(), StdDisk, CLUSTER);
         let valid = content(BUNDLE_LEAVES + 2);
         let mut other_root = valid.clone();
-        other_root.roots[0] = Digest::of(b"other");
+        other_root.bundle_roots[0] = Digest::of(b"other");
         let mut missing_leaf = valid.clone();
-        missing_leaf.open_leaves.pop();
+        missing_leaf.unbundled_leaves.pop();
         for bad in [other_root, missing_leaf] {
             let error = snapshots.write(&bad).unwrap_err();
             assert!(error.to_string().contains("are not the decision log"), "{error}");

@@ -8,7 +8,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use portcullis_domain::id::Digest;
 use portcullis_domain::ledger::Ledger;
 
-use crate::decision_log::head_of;
+use crate::decision_log::log_size_and_root;
 use crate::raft_log::types::LogId;
 use crate::state::checkpoint::Checkpoint;
 
@@ -82,7 +82,7 @@ impl CurrentLedger {
     }
 
     /// Returns a point-in-time copy of the ledger.
-    pub(crate) fn freeze(&self) -> Ledger {
+    pub(crate) fn clone_ledger(&self) -> Ledger {
         self.lock().ledger.clone()
     }
 
@@ -110,7 +110,7 @@ impl CurrentLedger {
 
 impl LedgerState {
     fn checkpoint(&self) -> Checkpoint {
-        let (log_size, root) = head_of(&self.ledger);
+        let (log_size, root) = log_size_and_root(&self.ledger);
         Checkpoint {
             raft_index: self.raft_index,
             log_size,

@@ -15,7 +15,7 @@ use crate::decision_log::FoundLeaves;
 use crate::decision_log::bundle::BUNDLE_LEAVES;
 use crate::state::checkpoint::Checkpoint;
 use crate::state::replica::Replica;
-use crate::state::roots::Agreement;
+use crate::state::roots::RootComparison;
 use crate::storage::encoding::invalid;
 
 /// Waits until replay reaches the recorded checkpoint, and fails if the log does not match it.
@@ -32,8 +32,8 @@ pub(crate) async fn check_replay(
         () = stop.cancelled() => return Ok(()),
     }
     let found = match replica.check_root(recorded.log_size, &recorded.root) {
-        Agreement::Same => return Ok(()),
-        Agreement::Different | Agreement::Unknown => {
+        RootComparison::Same => return Ok(()),
+        RootComparison::Different | RootComparison::Unknown => {
             let shared = Arc::clone(&replica);
             replica
                 .blocking
@@ -66,21 +66,21 @@ enum RootAtSize {
 
 /// Computes the root at `size` entries from the replica's starting frontier and the leaves appended since.
 fn root_at(replica: &Replica, size: u64) -> io::Result<RootAtSize> {
-    let mut head = replica.origin();
-    while head.size() < size {
-        let batch_size = (size - head.size()).min(BUNDLE_LEAVES) as usize;
-        match replica.decision_log.read(head.size(), batch_size)? {
-            FoundLeaves::Present(leaves) if leaves.is_empty() => return Ok(RootAtSize::TooNew(head.size())),
+    let mut frontier = replica.base_frontier();
+    while frontier.size() < size {
+        let batch_size = (size - frontier.size()).min(BUNDLE_LEAVES) as usize;
+        match replica.decision_log.read(frontier.size(), batch_size)? {
+            FoundLeaves::Present(leaves) if leaves.is_empty() => return Ok(RootAtSize::TooNew(frontier.size())),
             FoundLeaves::Present(leaves) => {
                 let leaves: Vec<&[u8]> = leaves.iter().map(|(_, leaf)| leaf.as_ref()).collect();
-                head.extend(leaf_hashes(&leaves));
+                frontier.extend(leaf_hashes(&leaves));
             }
             // A snapshot was installed meanwhile.
             FoundLeaves::InMissingBundle(_) => return Ok(RootAtSize::TooOld),
         }
     }
-    Ok(match head.size() == size {
-        true => RootAtSize::Known(head.root()),
+    Ok(match frontier.size() == size {
+        true => RootAtSize::Known(frontier.root()),
         false => RootAtSize::TooOld,
     })
 }
@@ -99,7 +99,7 @@ mod tests {
     use crate::storage::disk::StdDisk;
 
     /// Builds a replica that has replayed `leaves` leaves, up to Raft entry 9.
-    fn replayed(folder: &std::path::Path, leaves: u64) -> Arc<Replica> {
+    fn replayed_replica(folder: &std::path::Path, leaves: u64) -> Arc<Replica> {
         let disk = Arc::new(StdDisk);
         let decision_log = DecisionLog::open(disk.clone(), folder.to_owned()).unwrap();
         let snapshots = Snapshots::new(disk, folder.to_owned(), ClusterId([1; 16]));
@@ -121,7 +121,7 @@ mod tests {
     #[tokio::test]
     async fn fails_on_a_different_root_or_too_few_entries() {
         let folder = tempfile::tempdir().unwrap();
-        let replica = replayed(folder.path(), 700);
+        let replica = replayed_replica(folder.path(), 700);
         let check = async |recorded| check_replay(Arc::clone(&replica), recorded, CancellationToken::new()).await;
         check(checkpoint(700, 700)).await.unwrap();
         check(checkpoint(300, 300)).await.unwrap();
@@ -134,7 +134,7 @@ mod tests {
     #[tokio::test]
     async fn waits_until_replay_reaches_the_checkpoint() {
         let folder = tempfile::tempdir().unwrap();
-        let replica = replayed(folder.path(), 5);
+        let replica = replayed_replica(folder.path(), 5);
         let mut later = checkpoint(7, 7);
         later.raft_index = 10;
         let stop = CancellationToken::new();
@@ -148,10 +148,10 @@ mod tests {
     #[tokio::test]
     async fn skips_a_checkpoint_older_than_the_snapshot() {
         let folder = tempfile::tempdir().unwrap();
-        let replica = replayed(folder.path(), 600);
-        let mut head = replica.origin();
-        (0..512_u64).for_each(|leaf| head.append(leaf_hash(&leaf.to_be_bytes())));
-        replica.set_origin(head);
+        let replica = replayed_replica(folder.path(), 600);
+        let mut frontier = replica.base_frontier();
+        (0..512_u64).for_each(|leaf| frontier.append(leaf_hash(&leaf.to_be_bytes())));
+        replica.set_base_frontier(frontier);
         let check = async |recorded| check_replay(Arc::clone(&replica), recorded, CancellationToken::new()).await;
         check(checkpoint(511, 3)).await.unwrap();
         check(checkpoint(512, 512)).await.unwrap();

@@ -8,12 +8,12 @@ use portcullis_domain::merkle::Frontier;
 use tokio::sync::watch;
 
 use crate::decision_log::DecisionLog;
-use crate::decision_log::head_of;
+use crate::decision_log::log_size_and_root;
 use crate::raft_log::types::{LogId, SnapshotMeta};
 use crate::snapshots::{SnapshotFile, Snapshots};
 use crate::state::current_ledger::CurrentLedger;
 use crate::state::members::Members;
-use crate::state::roots::{Agreement, RecentRoots};
+use crate::state::roots::{RecentRoots, RootComparison};
 use crate::storage::blocking::Blocking;
 
 /// State that the apply task writes and the rest of the node reads.
@@ -32,7 +32,7 @@ pub(crate) struct Replica {
     /// Set to the reason when the node must stop.
     pub(crate) fatal: watch::Sender<Option<String>>,
     /// The decision log's frontier at the snapshot that this process started from or last installed.
-    origin: Mutex<Frontier>,
+    base_frontier: Mutex<Frontier>,
     /// Raft index of the newest snapshot built by this process; 0 before the first.
     pub(crate) last_built_snapshot: watch::Sender<u64>,
     roots: Mutex<RecentRoots>,
@@ -47,7 +47,7 @@ impl Replica {
         snapshots: Snapshots,
         blocking: Blocking,
     ) -> Self {
-        let (size, root) = head_of(&ledger);
+        let (size, root) = log_size_and_root(&ledger);
         let replica = Replica {
             applied: watch::channel(0).0,
             members: watch::channel(Members::default()).0,
@@ -57,7 +57,7 @@ impl Replica {
             snapshots,
             blocking,
             fatal: watch::channel(None).0,
-            origin: Mutex::default(),
+            base_frontier: Mutex::default(),
             last_built_snapshot: watch::channel(0).0,
             roots: Mutex::default(),
             current_snapshot: Mutex::default(),
@@ -79,27 +79,27 @@ impl Replica {
 
     /// Installs a snapshot's ledger and returns the previous ledger.
     pub(crate) fn install(&self, ledger: Ledger, last: Option<LogId>) -> Ledger {
-        let (size, root) = head_of(&ledger);
-        self.set_origin(ledger.log().clone());
+        let (size, root) = log_size_and_root(&ledger);
+        self.set_base_frontier(ledger.log().clone());
         self.record_root(size, root);
         let previous = self.ledger.replace(ledger, last);
         self.notify_applied(last);
         previous
     }
 
-    pub(crate) fn origin(&self) -> Frontier {
-        lock(&self.origin).clone()
+    pub(crate) fn base_frontier(&self) -> Frontier {
+        lock(&self.base_frontier).clone()
     }
 
-    pub(crate) fn set_origin(&self, head: Frontier) {
-        *lock(&self.origin) = head;
+    pub(crate) fn set_base_frontier(&self, frontier: Frontier) {
+        *lock(&self.base_frontier) = frontier;
     }
 
     pub(crate) fn record_root(&self, size: u64, root: Digest) {
         lock(&self.roots).push(size, root);
     }
 
-    pub(crate) fn check_root(&self, size: u64, root: &Digest) -> Agreement {
+    pub(crate) fn check_root(&self, size: u64, root: &Digest) -> RootComparison {
         lock(&self.roots).check(size, root)
     }
 

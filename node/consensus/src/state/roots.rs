@@ -9,7 +9,7 @@ const MAX_PAIRS: usize = 8192;
 
 /// The result of comparing a log root with this replica's root at the same size.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Agreement {
+pub enum RootComparison {
     /// The roots match.
     Same,
     /// The roots differ, so one of the two replicas is wrong.
@@ -17,6 +17,9 @@ pub enum Agreement {
     /// No root is recorded for that size: it is too new, too old, or not at a Raft entry boundary.
     Unknown,
 }
+
+#[doc(hidden)]
+pub use self::RootComparison as Agreement;
 
 /// Recent (size, root) pairs in ascending size. A pair is recorded after each Raft entry, so all replicas record the
 /// same sizes.
@@ -37,11 +40,11 @@ impl RecentRoots {
         self.pairs.push_back((size, root));
     }
 
-    pub(crate) fn check(&self, size: u64, root: &Digest) -> Agreement {
+    pub(crate) fn check(&self, size: u64, root: &Digest) -> RootComparison {
         match self.pairs.binary_search_by_key(&size, |(size, _)| *size) {
-            Ok(at) if self.pairs[at].1 == *root => Agreement::Same,
-            Ok(_) => Agreement::Different,
-            Err(_) => Agreement::Unknown,
+            Ok(at) if self.pairs[at].1 == *root => RootComparison::Same,
+            Ok(_) => RootComparison::Different,
+            Err(_) => RootComparison::Unknown,
         }
     }
 }
@@ -56,10 +59,10 @@ mod tests {
         for size in [0, 2, 2, 5] {
             roots.push(size, Digest([size as u8; 32]));
         }
-        assert_eq!(roots.check(2, &Digest([2; 32])), Agreement::Same);
-        assert_eq!(roots.check(5, &Digest([2; 32])), Agreement::Different);
-        assert_eq!(roots.check(3, &Digest([3; 32])), Agreement::Unknown);
-        assert_eq!(roots.check(9, &Digest([9; 32])), Agreement::Unknown);
+        assert_eq!(roots.check(2, &Digest([2; 32])), RootComparison::Same);
+        assert_eq!(roots.check(5, &Digest([2; 32])), RootComparison::Different);
+        assert_eq!(roots.check(3, &Digest([3; 32])), RootComparison::Unknown);
+        assert_eq!(roots.check(9, &Digest([9; 32])), RootComparison::Unknown);
     }
 
     #[test]
@@ -68,8 +71,8 @@ mod tests {
         for size in 0..=MAX_PAIRS as u64 {
             roots.push(size, Digest([0; 32]));
         }
-        assert_eq!(roots.check(0, &Digest([0; 32])), Agreement::Unknown);
-        assert_eq!(roots.check(1, &Digest([0; 32])), Agreement::Same);
+        assert_eq!(roots.check(0, &Digest([0; 32])), RootComparison::Unknown);
+        assert_eq!(roots.check(1, &Digest([0; 32])), RootComparison::Same);
         assert_eq!(roots.pairs.len(), MAX_PAIRS);
     }
 }

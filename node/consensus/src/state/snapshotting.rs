@@ -66,20 +66,20 @@ pub(crate) async fn run(
         meta.last_log_id.map(|id| id.index)
     };
     // The newest snapshot's Raft index and decision log size. Later updates slightly overestimate the size.
-    let (mut snapshot, mut size_at_snapshot) = (newest(), replica.origin().size());
+    let (mut snapshot, mut size_at_snapshot) = (newest(), replica.base_frontier().size());
     let mut triggered_at: Option<Instant> = None;
-    let mut bytes = newest_bytes(&replica).await;
+    let mut snapshot_bytes = newest_snapshot_bytes(&replica).await;
     loop {
         tokio::select! {
             () = tokio::time::sleep(POLL_INTERVAL) => {}
             () = stop.cancelled() => return Ok(()),
         }
         let head = replica.ledger.checkpoint();
-        let busy = load.busy(head.log_size);
+        let busy = load.check_busy(head.log_size);
         let newest = newest();
         if newest != snapshot {
             (snapshot, size_at_snapshot, triggered_at) = (newest, head.log_size, None);
-            bytes = newest_bytes(&replica).await;
+            snapshot_bytes = newest_snapshot_bytes(&replica).await;
         }
         let raft_entries = head.raft_index.saturating_sub(snapshot.unwrap_or(0));
         let pending = triggered_at.is_some_and(|triggered_at| triggered_at.elapsed() < TRIGGER_RETRY_DELAY);
@@ -89,7 +89,7 @@ pub(crate) async fn run(
                 head.log_size.saturating_sub(size_at_snapshot),
                 interval_entries,
                 busy,
-                bytes,
+                snapshot_bytes,
             )
         {
             continue;
@@ -103,7 +103,7 @@ pub(crate) async fn run(
 }
 
 /// The size of the newest snapshot; 0 if it is missing or unreadable, so that the next one does not wait.
-async fn newest_bytes(replica: &Replica) -> u64 {
+async fn newest_snapshot_bytes(replica: &Replica) -> u64 {
     let Some((_, file)) = replica.current_snapshot() else {
         return 0;
     };

@@ -15,7 +15,7 @@ use portcullis_domain::ledger::Ledger;
 use tokio::time::Instant;
 
 use crate::decision_log::bundle::{BUNDLE_LEAVES, HashedLeaf};
-use crate::decision_log::head_of;
+use crate::decision_log::log_size_and_root;
 use crate::raft_log::types::{ApplyTiming, EntryOutcomes, LogId, Payload, SnapshotMeta, StoredMembership, TypeConfig};
 use crate::snapshots::SnapshotFile;
 use crate::snapshots::content::SnapshotContent;
@@ -45,13 +45,13 @@ impl StateMachine {
     /// Creates a state machine from a loaded snapshot, or from empty content on the first start.
     pub(crate) fn new(replica: Arc<Replica>, content: SnapshotContent) -> io::Result<Self> {
         let SnapshotContent {
-            last: last_applied,
+            last_log_id: last_applied,
             membership,
             ledger,
-            roots,
-            open_leaves,
+            bundle_roots,
+            unbundled_leaves,
         } = content;
-        replica.decision_log.install(roots, open_leaves)?;
+        replica.decision_log.install(bundle_roots, unbundled_leaves)?;
         replica.install(ledger, last_applied);
         replica.members.send_replace(Members::from_stored(&membership));
         Ok(StateMachine {
@@ -77,7 +77,7 @@ impl StateMachine {
         let decision_log = DecisionLog::open(disk.clone(), folder.to_owned()).unwrap();
         let snapshots = Snapshots::new(disk, folder.to_owned(), ClusterId([1; 16]));
         let content = SnapshotContent::empty();
-        let (ledger, last) = (content.ledger.clone(), content.last);
+        let (ledger, last) = (content.ledger.clone(), content.last_log_id);
         let replica = Replica::new(ledger, last, decision_log, snapshots, Blocking::Threads);
         StateMachine::new(Arc::new(replica), content).unwrap()
     }
@@ -118,14 +118,11 @@ impl StateMachine {
                 let apply = |ledger: &mut Ledger| {
                     let (outcomes, leaves) = ledger.apply_all(commands);
                     self.replica.decision_log.append(HashedLeaf::split_batch(leaves));
-                    (outcomes, head_of(ledger))
+                    (outcomes, log_size_and_root(ledger))
                 };
                 let (outcomes, (size, root)) = self.replica.ledger.update(self.last_applied, apply);
                 self.replica.record_root(size, root);
-                Ok(EntryOutcomes {
-                    outcomes,
-                    applied: None,
-                })
+                Ok(EntryOutcomes { outcomes, timing: None })
             }
         }
     }
@@ -135,7 +132,7 @@ impl StateMachine {
         self.replica.notify_applied(self.last_applied);
         let published_at = Instant::now();
         for (responder, mut outcomes) in waiting.drain(..) {
-            outcomes.applied = Some(ApplyTiming {
+            outcomes.timing = Some(ApplyTiming {
                 started_at,
                 published_at,
             });
@@ -144,7 +141,7 @@ impl StateMachine {
     }
 
     /// Rejects a gap in the log, because a skipped entry would silently corrupt all later state.
-    fn check_next(&self, index: u64) -> io::Result<()> {
+    fn check_consecutive(&self, index: u64) -> io::Result<()> {
         #[cfg(test)]
         if self.allow_gaps {
             return Ok(());
@@ -173,12 +170,12 @@ impl RaftStateMachine<TypeConfig> for StateMachine {
         Strm: Stream<Item = io::Result<EntryResponder<TypeConfig>>> + Unpin + OptionalSend,
     {
         self.replica.decision_log.wait_for_writer().await?;
-        let mut begun = Instant::now();
+        let mut started_at = Instant::now();
         let mut waiting = Vec::new();
         let mut count = 0;
         while let Some(item) = entries.next().await {
             let (entry, responder) = item?;
-            self.check_next(entry.index())?;
+            self.check_consecutive(entry.index())?;
             self.last_applied = Some(entry.log_id());
             let response = self.apply_payload(entry.payload)?;
             count += response.outcomes.len().max(1);
@@ -187,13 +184,13 @@ impl RaftStateMachine<TypeConfig> for StateMachine {
             }
             if count >= COMMANDS_PER_YIELD {
                 count = 0;
-                self.publish_and_respond(begun, &mut waiting);
+                self.publish_and_respond(started_at, &mut waiting);
                 tokio::task::yield_now().await;
-                begun = Instant::now();
+                started_at = Instant::now();
             }
         }
         if count > 0 {
-            self.publish_and_respond(begun, &mut waiting);
+            self.publish_and_respond(started_at, &mut waiting);
         }
         Ok(())
     }
@@ -206,12 +203,12 @@ impl RaftStateMachine<TypeConfig> for StateMachine {
         SnapshotBuilder {
             replica: Arc::clone(&self.replica),
             content: SnapshotContent {
-                last: self.last_applied,
+                last_log_id: self.last_applied,
                 membership: self.membership.clone(),
-                ledger: self.replica.ledger.freeze(),
+                ledger: self.replica.ledger.clone_ledger(),
                 // Known once the last full bundle is durable.
-                roots: Vec::new(),
-                open_leaves: self.replica.decision_log.unbundled_leaves(),
+                bundle_roots: Vec::new(),
+                unbundled_leaves: self.replica.decision_log.unbundled_leaves(),
             },
         }
     }
@@ -239,14 +236,16 @@ impl RaftStateMachine<TypeConfig> for StateMachine {
                 Ok((content, file))
             })
             .await?;
-        self.replica.decision_log.install(content.roots, content.open_leaves)?;
-        self.last_applied = content.last;
+        self.replica
+            .decision_log
+            .install(content.bundle_roots, content.unbundled_leaves)?;
+        self.last_applied = content.last_log_id;
         self.membership = content.membership;
         self.replica
             .members
             .send_replace(Members::from_stored(&self.membership));
         self.replica.set_current_snapshot(meta.clone(), file);
-        let old_ledger = self.replica.install(content.ledger, content.last);
+        let old_ledger = self.replica.install(content.ledger, content.last_log_id);
         let drop_old_ledger = move || {
             drop(old_ledger);
             Ok(())
@@ -276,14 +275,14 @@ impl RaftSnapshotBuilder<TypeConfig> for SnapshotBuilder {
 
     async fn build_snapshot(&mut self) -> io::Result<RaftSnapshot> {
         // Taking a snapshot lets the Raft log be purged, so the leaves that it omits must first be durable in bundles.
-        let (size, _) = head_of(&self.content.ledger);
+        let (size, _) = log_size_and_root(&self.content.ledger);
         self.replica
             .decision_log
             .wait_until_durable(size / BUNDLE_LEAVES)
             .await?;
 
         let mut content = self.content.clone();
-        content.roots = self.replica.decision_log.bundles.roots(size / BUNDLE_LEAVES);
+        content.bundle_roots = self.replica.decision_log.bundles.roots(size / BUNDLE_LEAVES);
         let replica = Arc::clone(&self.replica);
         let meta = content.meta();
         let snapshot = self
@@ -294,7 +293,7 @@ impl RaftSnapshotBuilder<TypeConfig> for SnapshotBuilder {
         self.replica.set_current_snapshot(meta.clone(), snapshot.clone());
         self.replica
             .last_built_snapshot
-            .send_replace(self.content.last.map_or(0, |id| id.index));
+            .send_replace(self.content.last_log_id.map_or(0, |id| id.index));
         Ok(Snapshot { meta, snapshot })
     }
 }
@@ -324,7 +323,7 @@ mod tests {
             last_log_id: Some(log_id(1, 1, 7)),
             ..SnapshotContent::empty().meta()
         };
-        let file = SnapshotFile::at(received.clone());
+        let file = SnapshotFile::from_path(received.clone());
         let error = machine.install_snapshot(&announced, file).await.unwrap_err();
         assert!(error.to_string().contains("was announced"), "{error}");
         assert_eq!(machine.last_applied, Some(log_id(1, 1, 0)));

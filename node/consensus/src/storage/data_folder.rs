@@ -142,13 +142,13 @@ impl DataFolder {
         cluster: ClusterId,
         node: u64,
     ) -> Result<Self, DataFolderError> {
-        let io = |doing, path: &Path| {
+        let io_error = |doing, path: &Path| {
             let path = path.to_owned();
             move |source| DataFolderError::Io { doing, path, source }
         };
         let existed = disk.exists(folder);
         disk.create_dir_all(folder)
-            .map_err(io("create the data directory", folder))?;
+            .map_err(io_error("create the data directory", folder))?;
         // Sync the parent to make the directory entry durable. An unreadable parent is tolerated if the directory
         // already existed, because another user then created it.
         let parent = match folder.parent() {
@@ -158,34 +158,34 @@ impl DataFolder {
         };
         match disk.sync_dir(parent) {
             Err(error) if existed && error.kind() == io::ErrorKind::PermissionDenied => {}
-            synced => synced.map_err(io("sync", parent))?,
+            synced => synced.map_err(io_error("sync", parent))?,
         }
         let lock = lock(disk, folder)?;
 
         let meta = folder.join("meta");
         let file = meta.join("node");
         if disk.exists(&file) {
-            let bytes = disk.read(&file).map_err(io("read", &file))?;
+            let bytes = disk.read(&file).map_err(io_error("read", &file))?;
             check_node_meta(folder, &file, &bytes, cluster, node)?;
         } else {
             let raft = folder.join("raft");
-            if disk.exists(&raft) && !disk.list(&raft).map_err(io("list", &raft))?.is_empty() {
+            if disk.exists(&raft) && !disk.list(&raft).map_err(io_error("list", &raft))?.is_empty() {
                 return Err(DataFolderError::NoMeta {
                     folder: folder.to_owned(),
                 });
             }
-            disk.create_dir_all(&meta).map_err(io("create", &meta))?;
+            disk.create_dir_all(&meta).map_err(io_error("create", &meta))?;
             disk.publish(&file, format_node_meta(cluster, node).as_bytes())
-                .map_err(io("write", &file))?;
+                .map_err(io_error("write", &file))?;
         }
         let incarnation = incarnation::path(&meta);
-        let incarnation = incarnation::read_or_create(disk, &meta).map_err(io("read", &incarnation))?;
+        let incarnation = incarnation::read_or_create(disk, &meta).map_err(io_error("read", &incarnation))?;
         for name in ["meta", "raft", "snap", "tlog", "blobs"] {
             let path = folder.join(name);
-            disk.create_dir_all(&path).map_err(io("create", &path))?;
+            disk.create_dir_all(&path).map_err(io_error("create", &path))?;
             remove_temp_files(disk, &path)?;
         }
-        disk.sync_dir(folder).map_err(io("sync", folder))?;
+        disk.sync_dir(folder).map_err(io_error("sync", folder))?;
         Ok(DataFolder {
             log_created: disk.exists(&meta.join(LOG_CREATED_MARKER)),
             folder: folder.to_owned(),
@@ -227,28 +227,28 @@ impl DataFolder {
         self.incarnation
     }
 
-    pub(crate) fn raft(&self) -> PathBuf {
+    pub(crate) fn raft_dir(&self) -> PathBuf {
         self.folder.join("raft")
     }
 
-    pub(crate) fn snapshots(&self) -> PathBuf {
+    pub(crate) fn snapshot_dir(&self) -> PathBuf {
         self.folder.join("snap")
     }
 
-    pub(crate) fn bundles(&self) -> PathBuf {
+    pub(crate) fn bundle_dir(&self) -> PathBuf {
         self.folder.join("tlog")
     }
 
-    pub(crate) fn blobs(&self) -> PathBuf {
+    pub(crate) fn blob_dir(&self) -> PathBuf {
         self.folder.join("blobs")
     }
 
     /// Returns the path of the file that records the progress of copying readings.
-    pub(crate) fn copy_progress(&self) -> PathBuf {
+    pub(crate) fn copy_progress_path(&self) -> PathBuf {
         self.folder.join("meta").join("copies")
     }
 
-    pub(crate) fn sled(&self) -> PathBuf {
+    pub(crate) fn sled_dir(&self) -> PathBuf {
         self.folder.join("sled")
     }
 }
@@ -259,23 +259,26 @@ fn format_node_meta(cluster: ClusterId, node: u64) -> String {
 }
 
 /// Returns the cluster and node that own a data directory, if any. Does not take the lock.
-pub fn owner_of(disk: &dyn Disk, folder: &Path) -> Option<(ClusterId, NodeId)> {
+pub fn data_folder_owner(disk: &dyn Disk, folder: &Path) -> Option<(ClusterId, NodeId)> {
     let text = disk.read(&folder.join("meta").join("node")).ok()?;
     let text = std::str::from_utf8(&text).ok()?;
     let value = |name: &str| text.lines().find_map(|line| line.strip_prefix(name));
     Some((value("cluster ")?.parse().ok()?, NodeId(value("node ")?.parse().ok()?)))
 }
 
+#[doc(hidden)]
+pub use self::data_folder_owner as owner_of;
+
 /// Removes temporary files left by a crash.
 fn remove_temp_files(disk: &Arc<dyn Disk>, folder: &Path) -> Result<(), DataFolderError> {
-    let failed = |doing, path: &Path| {
+    let io_error = |doing, path: &Path| {
         let path = path.to_owned();
         move |source| DataFolderError::Io { doing, path, source }
     };
-    for name in disk.list(folder).map_err(failed("list", folder))? {
+    for name in disk.list(folder).map_err(io_error("list", folder))? {
         if name.ends_with(TEMP_SUFFIX) {
             let path = folder.join(name);
-            disk.remove(&path).map_err(failed("remove", &path))?;
+            disk.remove(&path).map_err(io_error("remove", &path))?;
         }
     }
     Ok(())
@@ -420,9 +423,9 @@ mod tests {
     #[test]
     fn owner_is_readable_while_the_directory_is_locked() {
         let folder = tempfile::tempdir().unwrap();
-        assert_eq!(owner_of(&StdDisk, folder.path()), None);
+        assert_eq!(data_folder_owner(&StdDisk, folder.path()), None);
         let _open = open(folder.path(), CLUSTER, 1).unwrap();
-        assert_eq!(owner_of(&StdDisk, folder.path()), Some((CLUSTER, NodeId(1))));
+        assert_eq!(data_folder_owner(&StdDisk, folder.path()), Some((CLUSTER, NodeId(1))));
     }
 
     #[test]

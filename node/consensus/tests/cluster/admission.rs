@@ -10,10 +10,10 @@ use super::*;
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn unsupported_command_is_refused_without_affecting_its_batch() {
     let cluster = Cluster::bootstrap(1).await;
-    let node = cluster.at(0);
+    let node = cluster.node(0);
     // Register a node that supports only cluster version 1.
     propose(node, node_up(1)).await.unwrap();
-    let before = node.view().ledger.number();
+    let before = node.view().ledger.last_command_no();
     let finish = ExternalCommand {
         source: SourceId::new("cli").unwrap(),
         request: RequestId::new("r-1").unwrap(),
@@ -33,7 +33,7 @@ async fn unsupported_command_is_refused_without_affecting_its_batch() {
         .collect();
     assert_eq!(refusals, [None, Some(RefusalReason::VersionNotActive), None]);
     assert_eq!(
-        node.view().ledger.number().0,
+        node.view().ledger.last_command_no().0,
         before.0 + 2,
         "only two commands reach the ledger"
     );

@@ -9,19 +9,19 @@ use super::*;
 async fn stopped_node() -> Cluster {
     let mut cluster = Cluster::bootstrap(1).await;
     for number in 0..130 {
-        propose_node_ups(cluster.at(0), number * 3..(number + 1) * 3).await;
+        propose_node_ups(cluster.node(0), number * 3..(number + 1) * 3).await;
         if [45, 85, 120].contains(&number) {
-            take_snapshot(cluster.at(0)).await;
+            take_snapshot(cluster.node(0)).await;
         }
     }
-    let node = cluster.at(0);
+    let node = cluster.node(0);
     eventually("the index is complete", || (node.status().indexed == 391).then_some(())).await;
     eventually("two snapshots exist", || {
         let files = std::fs::read_dir(cluster.folder(0).join("snap")).unwrap();
         (files.count() >= 2).then_some(())
     })
     .await;
-    cluster.at(0).shutdown().await;
+    cluster.node(0).shutdown().await;
     cluster.kill(0).await;
     cluster
 }
@@ -39,11 +39,11 @@ async fn corrupt_snapshot_is_quarantined_if_a_fallback_exists() {
     let file = newest_file(&folder);
     flip_a_bit(&file, 500);
     cluster.start(0).await;
-    assert_eq!(cluster.at(0).read(Consistency::Quorum).await.unwrap().log_size, 391);
+    assert_eq!(cluster.node(0).read(Consistency::Quorum).await.unwrap().log_size, 391);
     assert!(!file.exists());
     let quarantined = file.with_extension("snap.damaged");
     assert!(quarantined.exists());
-    cluster.at(0).shutdown().await;
+    cluster.node(0).shutdown().await;
     cluster.kill(0).await;
 
     // Without an intact snapshot the node cannot start, because the beginning of the log was purged.
@@ -81,7 +81,7 @@ async fn corrupt_or_missing_index_store_is_rebuilt() {
             _ => std::fs::remove_dir_all(&sled).unwrap(),
         }
         cluster.start(0).await;
-        let node = cluster.at(0);
+        let node = cluster.node(0);
         eventually("the index is rebuilt", || (node.status().indexed == 391).then_some(())).await;
         assert_eq!(node.status().fatal, None);
         node.shutdown().await;
@@ -93,19 +93,19 @@ async fn corrupt_or_missing_index_store_is_rebuilt() {
 async fn index_is_rebuilt_without_new_commits() {
     let mut cluster = Cluster::bootstrap(3).await;
     for number in 0..60 {
-        propose_node_ups(cluster.at(0), number..number + 1).await;
+        propose_node_ups(cluster.node(0), number..number + 1).await;
     }
     cluster.assert_converged(0).await;
-    let node = cluster.at(2);
+    let node = cluster.node(2);
     eventually("a snapshot is taken", || node.status().snapshot).await;
-    for at in 0..3 {
-        cluster.at(at).shutdown().await;
-        cluster.kill(at).await;
+    for index in 0..3 {
+        cluster.node(index).shutdown().await;
+        cluster.kill(index).await;
     }
     std::fs::remove_dir_all(cluster.folder(2).join("sled")).unwrap();
     // A single node cannot elect a leader, so nothing new is committed.
     cluster.start(2).await;
-    let node = cluster.at(2);
+    let node = cluster.node(2);
     let size = node.view().log_size;
     assert!(size > 0);
     eventually("the index is complete", || {
@@ -126,8 +126,8 @@ async fn torn_log_tail_is_truncated_but_other_corruption_prevents_startup() {
     torn.copy_within(300..307, torn_offset);
     std::fs::write(&file, &torn).unwrap();
     cluster.start(0).await;
-    assert_eq!(cluster.at(0).read(Consistency::Quorum).await.unwrap().log_size, 391);
-    cluster.at(0).shutdown().await;
+    assert_eq!(cluster.node(0).read(Consistency::Quorum).await.unwrap().log_size, 391);
+    cluster.node(0).shutdown().await;
     cluster.kill(0).await;
 
     let file = newest_file(&cluster.folder(0).join("raft"));
@@ -141,18 +141,18 @@ async fn torn_log_tail_is_truncated_but_other_corruption_prevents_startup() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_folder_in_use_or_of_another_cluster_is_refused() {
+async fn locked_or_foreign_data_directory_is_rejected() {
     let cluster = Cluster::bootstrap(1).await;
     let folder = cluster.folder(0);
-    let other: SocketAddr = "127.0.0.1:0".parse().unwrap();
-    let try_open = |settings| tokio::task::spawn_blocking(move || start(settings, other));
+    let other_addr: SocketAddr = "127.0.0.1:0".parse().unwrap();
+    let try_open = |settings| tokio::task::spawn_blocking(move || start(settings, other_addr));
 
     let Err(error) = try_open(settings(&folder, 1)).await.unwrap() else {
         panic!("a second process opened the directory");
     };
     assert!(error.to_string().contains("in use by another process"), "{error}");
 
-    cluster.at(0).shutdown().await;
+    cluster.node(0).shutdown().await;
     let mut foreign = settings(&folder, 1);
     foreign.cluster = ClusterId([8; 16]);
     let Err(error) = try_open(foreign).await.unwrap() else {
@@ -234,7 +234,7 @@ async fn disk_failure_stops_the_node_with_the_cause() {
     let members = BTreeMap::from([(1, Member::new(address.to_string()))]);
     node.consensus.initialize(members).await.unwrap();
     disk.failing.store(true, Ordering::Relaxed);
-    let fatal = node.consensus.fatal();
+    let fatal = node.consensus.wait_for_fatal_error();
     for number in 0..60 {
         // The ledger refuses these commands because the cluster is not bootstrapped, but they still grow the Raft log.
         let _ = propose(&node.consensus, node_up(number)).await;

@@ -10,7 +10,7 @@ use super::*;
 const BUNDLE_LEAVES: u64 = 4096;
 
 /// Returns a command that restarts one of fifty nodes. Repeated restarts give a long log and a small ledger.
-fn restart(number: u64) -> Command {
+fn restart_command(number: u64) -> Command {
     command(ClusterCommand::NodeUp {
         node: NodeId(number % 50),
         boot: BootId(number + 1),
@@ -26,13 +26,13 @@ fn history(size: u64) -> (Ledger, Vec<Bytes>) {
     let mut leaves = Vec::new();
     let bootstrap = ClusterCommand::Found {
         cluster: CLUSTER,
-        policy: Policy::first().into(),
+        policy: Policy::initial().into(),
     };
     let mut next = command(bootstrap);
     for number in 0..size {
         let applied = ledger.apply(next);
         leaves.push(applied.entry.unwrap().bytes.into());
-        next = restart(number);
+        next = restart_command(number);
     }
     (ledger, leaves)
 }
@@ -43,12 +43,12 @@ fn timed_history(size: u64) -> (Ledger, Vec<Bytes>) {
     let mut leaves = Vec::new();
     let mut next = command(ClusterCommand::Found {
         cluster: CLUSTER,
-        policy: Policy::first().into(),
+        policy: Policy::initial().into(),
     });
     for number in 0..size {
         next.at = Timestamp(1000 * (1 + number / 2));
         leaves.push(ledger.apply(next).entry.unwrap().bytes.into());
-        next = restart(number);
+        next = restart_command(number);
     }
     (ledger, leaves)
 }
@@ -180,7 +180,7 @@ async fn new_node_fetches_the_full_history_despite_crashes() {
     node.consensus.initialize(members).await.unwrap();
     let written = node
         .consensus
-        .propose_within(vec![restart(50 * BUNDLE_LEAVES)], DEADLINE)
+        .propose_within(vec![restart_command(50 * BUNDLE_LEAVES)], DEADLINE)
         .await;
     assert!(written[0].is_ok(), "{written:?}");
     check_entries(&node.consensus, &history.1).await;
@@ -190,18 +190,18 @@ async fn new_node_fetches_the_full_history_despite_crashes() {
     node.consensus.add_learner(2, member, DEADLINE).await.unwrap();
     let (start_time, mut kills) = (Instant::now(), 0);
     loop {
-        let holding = joined.consensus.log_coverage();
-        if holding.bundles == 40 && holding.is_complete() {
+        let coverage = joined.consensus.log_coverage();
+        if coverage.bundles == 40 && coverage.is_complete() {
             break;
         }
         // Kill the node in mid-transfer, and leave a partial bundle on its disk.
-        if kills < 3 && (1..40).contains(&(holding.bundles - holding.missing)) {
+        if kills < 3 && (1..40).contains(&(coverage.bundles - coverage.missing)) {
             kills += 1;
             joined.kill().await;
             std::fs::write(second.path().join("tlog/00000000000000000039.bundle.9.tmp"), b"half").unwrap();
             joined = start_node(settings(second.path(), 2), second_addr).await;
         }
-        assert!(start_time.elapsed() < 3 * DEADLINE, "{holding:?}");
+        assert!(start_time.elapsed() < 3 * DEADLINE, "{coverage:?}");
         tokio::time::sleep(Duration::from_millis(1)).await;
     }
     assert!(node.consensus.log_coverage_of(2, DEADLINE).await.unwrap().is_complete());
@@ -299,18 +299,18 @@ async fn only_node_with_the_full_log_cannot_be_demoted() {
     damaged[1000] ^= 1;
     std::fs::write(bundle(&folders[0]), damaged).unwrap();
 
-    let holder = start_node(settings(folders[0].path(), 1), addresses[0]).await;
-    let lacking = start_node(settings(folders[1].path(), 2), addresses[1]).await;
+    let complete = start_node(settings(folders[0].path(), 1), addresses[0]).await;
+    let incomplete = start_node(settings(folders[1].path(), 2), addresses[1]).await;
     let is_leader = async |node: &Consensus| {
         eventually("there is a leader", || node.leadership().borrow().leader).await == node.node()
     };
-    if !is_leader(&lacking.consensus).await {
-        holder.consensus.transfer_leader(2, DEADLINE).await.unwrap();
+    if !is_leader(&incomplete.consensus).await {
+        complete.consensus.transfer_leader(2, DEADLINE).await.unwrap();
     }
     let sole_voter = BTreeSet::from([2]);
     for refused in [
-        lacking.consensus.demote(1, DEADLINE).await,
-        lacking.consensus.set_voters(sole_voter, DEADLINE).await,
+        incomplete.consensus.demote(1, DEADLINE).await,
+        incomplete.consensus.set_voters(sole_voter, DEADLINE).await,
     ] {
         let refused = refused.unwrap_err().to_string();
         assert!(
@@ -318,22 +318,22 @@ async fn only_node_with_the_full_log_cannot_be_demoted() {
             "{refused}"
         );
     }
-    assert_eq!(lacking.consensus.membership().borrow().voters.len(), 2);
+    assert_eq!(incomplete.consensus.membership().borrow().voters.len(), 2);
 
     // A node that cannot be queried is assumed to hold no bundles.
-    let unknown_node = lacking
+    let unknown_node = incomplete
         .consensus
-        .log_survives_with(&BTreeSet::from([9]), DEADLINE)
+        .check_log_coverage(&BTreeSet::from([9]), DEADLINE)
         .await;
     assert!(unknown_node.unwrap_err().contains("node 9 is not a member"));
 
     std::fs::write(bundle(&folders[0]), intact).unwrap();
     eventually("the bundle is fetched", || {
-        lacking.consensus.log_coverage().is_complete().then_some(())
+        incomplete.consensus.log_coverage().is_complete().then_some(())
     })
     .await;
-    lacking.consensus.demote(1, DEADLINE).await.unwrap();
-    assert!(lacking.consensus.membership().borrow().learners.contains_key(&1));
+    incomplete.consensus.demote(1, DEADLINE).await.unwrap();
+    assert!(incomplete.consensus.membership().borrow().learners.contains_key(&1));
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -341,15 +341,15 @@ async fn recovers_from_a_crash_right_after_renaming_a_received_snapshot() {
     let mut cluster = Cluster::bootstrap(3).await;
     let leader = cluster.leader().await;
     let lagging = (leader + 1) % 3;
-    propose_node_ups(cluster.at(leader), 0..100).await;
+    propose_node_ups(cluster.node(leader), 0..100).await;
     cluster.kill(lagging).await;
     for round in 1..90 {
-        propose_node_ups(cluster.at(leader), round * 100..(round + 1) * 100).await;
+        propose_node_ups(cluster.node(leader), round * 100..(round + 1) * 100).await;
     }
-    let view = cluster.at(leader).view();
+    let view = cluster.node(leader).view();
     eventually("a newer snapshot is taken", || {
         cluster
-            .at(leader)
+            .node(leader)
             .status()
             .snapshot
             .filter(|index| index + 45 > view.raft_index)
@@ -361,41 +361,41 @@ async fn recovers_from_a_crash_right_after_renaming_a_received_snapshot() {
     let destination = cluster.folder(lagging).join("snap").join(snapshot.file_name().unwrap());
     std::fs::copy(&snapshot, destination).unwrap();
     // Start the node alone, so that it receives nothing from its peers.
-    let others: Vec<usize> = (0..3).filter(|at| *at != lagging).collect();
-    for at in &others {
-        cluster.kill(*at).await;
+    let others: Vec<usize> = (0..3).filter(|peer| *peer != lagging).collect();
+    for peer in &others {
+        cluster.kill(*peer).await;
     }
     cluster.start(lagging).await;
-    assert!(cluster.at(lagging).view().log_size > 4096);
+    assert!(cluster.node(lagging).view().log_size > 4096);
     assert_eq!(
-        cluster.at(lagging).log_coverage().missing,
-        cluster.at(lagging).log_coverage().bundles
+        cluster.node(lagging).log_coverage().missing,
+        cluster.node(lagging).log_coverage().bundles
     );
-    for at in others {
-        cluster.start(at).await;
+    for peer in others {
+        cluster.start(peer).await;
     }
     cluster.leader().await;
     eventually("the node has caught up", || {
-        (cluster.at(lagging).view().log_size >= view.log_size).then_some(())
+        (cluster.node(lagging).view().log_size >= view.log_size).then_some(())
     })
     .await;
     eventually("the node has all bundles", || {
-        cluster.at(lagging).log_coverage().is_complete().then_some(())
+        cluster.node(lagging).log_coverage().is_complete().then_some(())
     })
     .await;
     cluster.assert_converged(lagging).await;
-    assert_eq!(all_entries(cluster.at(lagging)).await.len() as u64, view.log_size);
+    assert_eq!(all_entries(cluster.node(lagging)).await.len() as u64, view.log_size);
 }
 
 /// Builds a request from node 2 to node 1.
-fn call<T>(message: T) -> tonic::Request<T> {
-    let mut call = tonic::Request::new(message);
+fn peer_request<T>(message: T) -> tonic::Request<T> {
+    let mut request = tonic::Request::new(message);
     let cluster = CLUSTER.to_string();
     for (key, value) in [("cluster", &cluster[..]), ("group", "0"), ("to", "1"), ("from", "2")] {
         let key = tonic::metadata::MetadataKey::from_bytes(format!("portcullis-{key}").as_bytes()).unwrap();
-        call.metadata_mut().insert(key, value.parse().unwrap());
+        request.metadata_mut().insert(key, value.parse().unwrap());
     }
-    call
+    request
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -434,7 +434,9 @@ async fn interrupted_or_corrupt_snapshot_transfer_has_no_effect() {
         };
         let parts = [Part::Start(SnapshotStart { vote, length }), Part::Piece(piece)];
         let chunks = parts.map(|part| pb::SnapshotChunk { part: Some(part) });
-        let sent = client.install_snapshot(call(futures::stream::iter(chunks))).await;
+        let sent = client
+            .install_snapshot(peer_request(futures::stream::iter(chunks)))
+            .await;
         let mut progress = sent.unwrap().into_inner();
         let refused = loop {
             match progress.message().await {
@@ -477,8 +479,8 @@ async fn measure_start_and_catch_up() {
     let mut nodes = Vec::new();
     for id in 1..3 {
         let start_time = Instant::now();
-        let at = id as usize - 1;
-        nodes.push(start_node(settings(folders[at].path(), id), addresses[at]).await);
+        let index = id as usize - 1;
+        nodes.push(start_node(settings(folders[index].path(), id), addresses[index]).await);
         eprintln!("node {id} opened in {} ms", start_time.elapsed().as_millis());
     }
     let first = &nodes[0].consensus;
@@ -490,8 +492,8 @@ async fn measure_start_and_catch_up() {
     leader.add_learner(3, member, 4 * DEADLINE).await.unwrap();
     eprintln!("snapshot installed after {} ms", start_time.elapsed().as_millis());
     eventually("the node has all bundles", || {
-        let holding = joined.consensus.log_coverage();
-        (holding.bundles > 0 && holding.is_complete()).then_some(())
+        let coverage = joined.consensus.log_coverage();
+        (coverage.bundles > 0 && coverage.is_complete()).then_some(())
     })
     .await;
     let seconds = start_time.elapsed().as_secs_f64();

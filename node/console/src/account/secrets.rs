@@ -3,7 +3,7 @@
 use maud::{Markup, html};
 use qrcodegen::{QrCode, QrCodeEcc};
 
-use crate::controls::push_encoded;
+use crate::controls::push_percent_encoded;
 use crate::language::say;
 
 const BASE32: &[u8; 32] = b"ABCDEFGHIJKLMNOPQRSTUVWXYZ234567";
@@ -21,7 +21,7 @@ fn grouped(text: &str, separator: &str) -> String {
     Vec::from_iter(text.as_bytes().chunks(4).map(String::from_utf8_lossy)).join(separator)
 }
 
-pub(super) fn recovery_codes() -> Vec<String> {
+pub(super) fn generate_recovery_codes() -> Vec<String> {
     (0..10).map(|_| grouped(&random_base32(16), "-")).collect()
 }
 
@@ -44,7 +44,7 @@ fn key_uri(user: &str, key: &str) -> String {
     let mut uri = "otpauth://totp/Portcullis".to_owned();
     if !user.is_empty() {
         uri.push(':');
-        push_encoded(&mut uri, user);
+        push_percent_encoded(&mut uri, user);
     }
     format!("{uri}?secret={key}&issuer=Portcullis")
 }

@@ -3,12 +3,12 @@
 use portcullis_proto::v1 as pb;
 use portcullis_proto::v1::inspection::ExaminationResult;
 
+use crate::formatting::{capitalize, ruling_label};
 use crate::frame::Frame;
 use crate::gate;
 use crate::handover::{has_ruled, pending_four_eyes};
 use crate::inspection::awaits_ruling;
 use crate::language::say;
-use crate::words::{capitalize, ruling};
 
 /// A choice on the decision form.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -43,7 +43,7 @@ impl Action {
     const ALL: [Self; 12] = [Release, EmergencyRelease, Hold, Seize, PlaceHold, Refer, HoldAndRefer, Scan, LiftHold, Waive, ReverseSeizure, AuthorizeRemoval];
 
     /// Returns the form value. Rulings use their enum number, and approvals use their name in `PendingApproval.action`.
-    pub(super) fn value(self) -> &'static str {
+    pub(super) fn form_value(self) -> &'static str {
         match self {
             Release => "1",
             EmergencyRelease => "emergency_release",
@@ -61,7 +61,7 @@ impl Action {
     }
 
     pub(super) fn parse(value: &str) -> Option<Self> {
-        Self::ALL.into_iter().find(|one| one.value() == value)
+        Self::ALL.into_iter().find(|action| action.form_value() == value)
     }
 
     /// Returns the ruling that this action records, if any.
@@ -81,11 +81,11 @@ impl Action {
 
     pub(super) fn label(self) -> String {
         match self {
-            Release => capitalize(&ruling(pb::Ruling::Release)),
+            Release => capitalize(&ruling_label(pb::Ruling::Release)),
             EmergencyRelease => say!("action-emergency-release"),
-            Hold => capitalize(&ruling(pb::Ruling::Hold)),
+            Hold => capitalize(&ruling_label(pb::Ruling::Hold)),
             PlaceHold => say!("action-place-hold"),
-            Seize => capitalize(&ruling(pb::Ruling::Seize)),
+            Seize => capitalize(&ruling_label(pb::Ruling::Seize)),
             Refer | HoldAndRefer => say!("action-refer"),
             Scan => say!("action-scan"),
             LiftHold => say!("action-lift-hold"),
@@ -156,7 +156,7 @@ const NOTHING_FOUND: &str = "Examination found nothing";
 /// Offered only while a watch-list hit is open.
 const TRUE_MATCH: &str = "Watch-list match confirmed";
 /// The reason that needs a remark.
-pub(super) const OTHER: &str = "Other, see remarks";
+pub(super) const OTHER_REASON: &str = "Other, see remarks";
 
 /// Looks up a standard reason by its text. Also accepts the wordings that 0.4.0 logged.
 pub(super) fn standard_reason(text: &str) -> Option<Reason> {
@@ -164,15 +164,15 @@ pub(super) fn standard_reason(text: &str) -> Option<Reason> {
         "explained by papers or seal" => "Explained by documents or seal",
         "detector gave a false alarm" => "False alarm",
         "suspicion not cleared" => "Suspicion not resolved",
-        "other, see text" => OTHER,
+        "other, see text" => OTHER_REASON,
         _ => text,
     };
-    reasons()
+    standard_reasons()
         .into_iter()
-        .find(|one| one.code.eq_ignore_ascii_case(text) || one.label.eq_ignore_ascii_case(text))
+        .find(|reason| reason.code.eq_ignore_ascii_case(text) || reason.label.eq_ignore_ascii_case(text))
 }
 
-fn reasons() -> Vec<Reason> {
+fn standard_reasons() -> Vec<Reason> {
     use Claim::{Harmless, Neutral, Suspect};
     const CLEARING_ACTIONS: &[Action] = &[Release, EmergencyRelease, Waive];
     const STOPPING_ACTIONS: &[Action] = &[Hold, Refer, HoldAndRefer, Scan, PlaceHold];
@@ -190,7 +190,7 @@ fn reasons() -> Vec<Reason> {
         ("Intelligence not confirmed", say!("reason-unconfirmed"), &[LiftHold, Waive], Neutral),
         ("Seized in error", say!("reason-in-error"), &[ReverseSeizure], Neutral),
         ("Court or customs order", say!("reason-order"), &[Seize, ReverseSeizure, AuthorizeRemoval], Neutral),
-        (OTHER, say!("reason-other"), &Action::ALL, Neutral),
+        (OTHER_REASON, say!("reason-other"), &Action::ALL, Neutral),
     ];
     reasons
         .into_iter()
@@ -206,7 +206,7 @@ fn reasons() -> Vec<Reason> {
 /// Whether an examination has to be recorded or waived before a release.
 pub(super) fn examination_due(selection: &pb::GetSelectionResponse) -> bool {
     let mut outstanding = selection.selection.iter().flat_map(pb::SelectionRecord::outstanding);
-    outstanding.any(|one| one == pb::Channel::Examination)
+    outstanding.any(|channel| channel == pb::Channel::Examination)
 }
 
 /// Whether the last examination record has a find.
@@ -234,15 +234,15 @@ pub(super) fn available_actions(
     let can_hold = matches!(stage, UnderReview | Released | Observed);
     let unscanned =
         case.conclusion.is_none() && matches!(case.channel(), pb::Channel::Release | pb::Channel::DocumentCheck);
-    let scan_waivable = selection.selection.as_ref().is_some_and(|one| {
-        one.outstanding().any(|one| one == pb::Channel::Scan)
-            && one.grounds.iter().all(|ground| ground.kind != "everything")
+    let scan_waivable = selection.selection.as_ref().is_some_and(|item| {
+        item.outstanding().any(|item| item == pb::Channel::Scan)
+            && item.grounds.iter().all(|ground| ground.kind != "everything")
     });
     let seized_by_user = case
         .adjudications
         .last()
-        .is_some_and(|one| frame.is_me(&one.by) || frame.is_same_person(&one.by));
-    let is_open = |kind: &str| gate::has(case, kind);
+        .is_some_and(|item| frame.is_current_user(&item.by) || frame.is_same_person(&item.by));
+    let is_open = |kind: &str| gate::has_condition(case, kind);
     let can_rescan = frame.status.cluster_version >= 6
         && case.conclusion.is_some()
         && !is_open("rescan")
@@ -256,7 +256,7 @@ pub(super) fn available_actions(
     let emergency_only = is_open("watchlist_hit") || is_open("manifest") || is_open("image_review");
     // An emergency release must not discard another officer's ruling.
     let undecided =
-        pending_four_eyes(case, frame.now()).is_none_or(|one| one.adjudications.is_empty() && has_ruled(frame, case));
+        pending_four_eyes(case, frame.now()).is_none_or(|item| item.adjudications.is_empty() && has_ruled(frame, case));
     let actions = [
         (Release, releasable && !emergency_only),
         (Hold, can_hold && !supports_controls),
@@ -275,7 +275,7 @@ pub(super) fn available_actions(
                 && is_open("watchlist_hit")
                 && stage != Seized
                 && !is_open("hold")
-                && frame.may("TargetingService/PlaceHold"),
+                && frame.may_call("TargetingService/PlaceHold"),
         ),
         (
             Seize,
@@ -298,8 +298,9 @@ pub(super) fn available_actions(
     ];
     let requested = |action: Action| {
         let mut approvals = selection.approvals.iter();
-        approvals.any(|one| {
-            one.action == action.value() && (frame.is_me(&one.requested_by) || frame.is_same_person(&one.requested_by))
+        approvals.any(|item| {
+            item.action == action.form_value()
+                && (frame.is_current_user(&item.requested_by) || frame.is_same_person(&item.requested_by))
         })
     };
     let actions = actions
@@ -310,11 +311,11 @@ pub(super) fn available_actions(
 
 /// Returns the standard reasons that apply to this case and to any of `actions`.
 pub(super) fn reasons_for(case: &pb::Inspection, actions: &[Action]) -> Vec<Reason> {
-    let mut reasons = reasons();
-    reasons.retain(|one| one.code != TRUE_MATCH || gate::has(case, "watchlist_hit"));
-    reasons.retain(|one| one.code != NOTHING_FOUND || case.examination() == ExaminationResult::NothingFound);
-    reasons.retain(|one| one.claim != Claim::Harmless || !has_find(case));
-    reasons.retain(|one| one.applies_to.iter().any(|action| actions.contains(action)));
+    let mut reasons = standard_reasons();
+    reasons.retain(|reason| reason.code != TRUE_MATCH || gate::has_condition(case, "watchlist_hit"));
+    reasons.retain(|reason| reason.code != NOTHING_FOUND || case.examination() == ExaminationResult::NothingFound);
+    reasons.retain(|reason| reason.claim != Claim::Harmless || !has_find(case));
+    reasons.retain(|reason| reason.applies_to.iter().any(|action| actions.contains(action)));
     reasons
 }
 
@@ -398,14 +399,17 @@ mod tests {
         assert_eq!(held(&["find"]), [Release, Refer, Seize]);
         let mut found = case_at_stage(pb::Stage::Held);
         found.set_examination(ExaminationResult::Found);
-        let codes: Vec<_> = reasons_for(&found, &[Release]).iter().map(|one| one.code).collect();
+        let codes: Vec<_> = reasons_for(&found, &[Release])
+            .iter()
+            .map(|reason| reason.code)
+            .collect();
         assert_eq!(codes, ["Explained by documents or seal", "Other, see remarks"]);
     }
 
     #[test]
     fn ruling_form_values_match_enum_numbers() {
         for action in [Release, Hold, Seize] {
-            assert_eq!(action.value(), (action.ruling().unwrap() as i32).to_string());
+            assert_eq!(action.form_value(), (action.ruling().unwrap() as i32).to_string());
         }
     }
 
@@ -423,7 +427,7 @@ mod tests {
 
     #[test]
     fn logged_reasons_match_their_english_labels() {
-        for reason in reasons() {
+        for reason in standard_reasons() {
             assert_eq!(reason.code, reason.label);
         }
     }

@@ -9,14 +9,14 @@ use crate::language::say;
 ///
 /// Only standard reasons are checked. The text up to the first colon, if any, is matched case-insensitively. `has_find`
 /// is true if the container has a recorded find.
-pub fn reason_contradiction(ruling: pb::Ruling, reason: &str, found: bool) -> Option<String> {
-    let given = reason.split(':').next().unwrap_or_default();
-    let given = given.trim().trim_end_matches('.');
-    let standard = standard_reason(given)?;
+pub fn reason_contradiction(ruling: pb::Ruling, reason: &str, has_find: bool) -> Option<String> {
+    let prefix = reason.split(':').next().unwrap_or_default();
+    let prefix = prefix.trim().trim_end_matches('.');
+    let standard = standard_reason(prefix)?;
     match (standard.claim, ruling == pb::Ruling::Release) {
         (Claim::Suspect, true) => Some(say!("reason-contradicts-release", reason = standard.label)),
         (Claim::Harmless, false) => Some(say!("reason-contradicts-stop", reason = standard.label)),
-        (Claim::Harmless, true) if found => Some(say!("reason-contradicts-find", reason = standard.label)),
+        (Claim::Harmless, true) if has_find => Some(say!("reason-contradicts-find", reason = standard.label)),
         _ => None,
     }
 }

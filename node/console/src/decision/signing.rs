@@ -5,7 +5,7 @@ use maud::{Markup, html};
 use portcullis_proto::v1 as pb;
 use tonic::Status;
 
-use super::actions::{Action, OTHER, has_find, standard_reason};
+use super::actions::{Action, OTHER_REASON, has_find, standard_reason};
 use super::{reason_contradiction, translate_reason};
 use crate::api_client::ApiClient;
 use crate::controls::outcome_with_warning;
@@ -22,7 +22,7 @@ const MAX_REASON_BYTES: usize = 512;
 struct Decision {
     action: Action,
     reason: String,
-    facts: u64,
+    facts_version: u64,
     emergency: bool,
 }
 
@@ -34,7 +34,7 @@ impl Decision {
         let emergency = action == Action::EmergencyRelease || !fields.get("alone").is_empty();
         let reason = match standard_reason(code).filter(|preset| preset.applies_to.contains(&action)) {
             None if !code.is_empty() => return Err(say!("reason-does-not-fit", decision = action.label())),
-            Some(preset) if remark.is_empty() && preset.code != OTHER && !emergency => preset.code.to_owned(),
+            Some(preset) if remark.is_empty() && preset.code != OTHER_REASON && !emergency => preset.code.to_owned(),
             _ if remark.is_empty() => return Err(say!("reason-is-missing")),
             Some(preset) => format!("{}: {remark}", preset.code),
             None => remark.to_owned(),
@@ -48,7 +48,7 @@ impl Decision {
         Ok(Self {
             action,
             reason,
-            facts: fields.get("facts").parse().unwrap_or(0),
+            facts_version: fields.get("facts").parse().unwrap_or(0),
             emergency,
         })
     }
@@ -63,13 +63,14 @@ pub(crate) async fn decide(
 ) -> Result<Response, Status> {
     let back = format!("/case/{inspection}");
     let decision = Decision::from_form(fields).map_err(Status::invalid_argument)?;
-    let overridden = check(api, inspection, &decision).await?;
+    let overridden = check_against_case(api, inspection, &decision).await?;
     if fields.get("signed").is_empty() {
         let summary = confirmation_page(&back, &decision, overridden.as_deref(), fields);
         return Ok(frame.page(View::Queue, &say!("sign"), "", &summary));
     }
     // Each call needs its own request id, which must stay the same if the form is resubmitted.
-    let context = |step: &str| frame.context(&format!("{}{step}", fields.get("request")), fields.get("officer"));
+    let context =
+        |step: &str| frame.request_context(&format!("{}{step}", fields.get("request")), fields.get("officer"));
     let response = record_ruling(api, context(""), inspection, &decision).await?;
     let mut applied = response.applied;
     let outcome = match response.awaits_officer {
@@ -94,7 +95,7 @@ pub(crate) async fn decide(
 
 /// Rejects a reason that contradicts the ruling or the case. For an emergency release, returns a description of the
 /// overridden conditions.
-async fn check(api: &ApiClient, inspection: u64, decision: &Decision) -> Result<Option<String>, Status> {
+async fn check_against_case(api: &ApiClient, inspection: u64, decision: &Decision) -> Result<Option<String>, Status> {
     let Some(ruling) = decision.action.ruling() else {
         return Ok(None);
     };
@@ -105,7 +106,7 @@ async fn check(api: &ApiClient, inspection: u64, decision: &Decision) -> Result<
     let case = case.unwrap_or_default();
     match reason_contradiction(ruling, &decision.reason, has_find(&case)) {
         Some(message) => Err(Status::invalid_argument(message)),
-        None => Ok(gate::overridden(&case).filter(|_| decision.emergency)),
+        None => Ok(gate::emergency_override_summary(&case).filter(|_| decision.emergency)),
     }
 }
 
@@ -124,7 +125,7 @@ async fn record_ruling(
         inspection,
         ruling: ruling.into(),
         reason: decision.reason.clone(),
-        facts: decision.facts,
+        facts: decision.facts_version,
         alone: decision.emergency,
     };
     Ok(api.inspections().adjudicate(request).await?.into_inner())
@@ -157,10 +158,10 @@ async fn update_controls(
             Ok(false)
         }
         Action::PlaceHold => {
-            let found = load(api, inspection, pb::InspectionView::Basic).await?;
+            let response = load(api, inspection, pb::InspectionView::Basic).await?;
             let request = pb::PlaceHoldRequest {
                 context,
-                equipment_id: found.inspection.unwrap_or_default().equipment_id,
+                equipment_id: response.inspection.unwrap_or_default().equipment_id,
                 reason,
                 ..pb::PlaceHoldRequest::default()
             };
@@ -168,10 +169,10 @@ async fn update_controls(
             Ok(false)
         }
         Action::LiftHold => {
-            let found = load(api, inspection, pb::InspectionView::Basic).await?;
+            let response = load(api, inspection, pb::InspectionView::Basic).await?;
             let request = pb::LiftHoldRequest {
                 context,
-                equipment_id: found.inspection.unwrap_or_default().equipment_id,
+                equipment_id: response.inspection.unwrap_or_default().equipment_id,
                 reason,
                 ..pb::LiftHoldRequest::default()
             };
@@ -284,9 +285,13 @@ mod tests {
 
     #[test]
     fn a_standard_reason_needs_no_remark_except_in_an_emergency() {
-        let logged = |ruling, code| Decision::from_form(&form(ruling, code, "")).ok().map(|one| one.reason);
+        let logged = |ruling, code| {
+            Decision::from_form(&form(ruling, code, ""))
+                .ok()
+                .map(|decision| decision.reason)
+        };
         assert_eq!(logged("1", "False alarm").unwrap(), "False alarm");
-        for (ruling, code) in [("1", OTHER), ("1", ""), ("emergency_release", "False alarm")] {
+        for (ruling, code) in [("1", OTHER_REASON), ("1", ""), ("emergency_release", "False alarm")] {
             assert_eq!(logged(ruling, code), None, "{ruling} {code}");
         }
     }

@@ -7,10 +7,10 @@ use portcullis_proto::v1 as pb;
 
 use crate::air::{PERCENT_LEL, gas_name};
 use crate::api_client::ApiClient;
-use crate::controls::{Draft, FormError, forbidden, form_page, redirect_with_outcome};
+use crate::controls::{FormDraft, FormError, forbidden, form_page, redirect_with_outcome};
 use crate::frame::{Frame, View};
+use crate::input_format;
 use crate::language::say;
-use crate::typed;
 
 const RECORD_METHOD: &str = "ExaminationService/RecordAir";
 const UNITS: [&str; 5] = ["ppm", "ppb", "%", "mg/m³", PERCENT_LEL];
@@ -24,7 +24,7 @@ pub(super) fn section(frame: &Frame, case: &pb::Inspection) -> Markup {
         case.stage(),
         pb::Stage::Departed | pb::Stage::Withdrawn | pb::Stage::Closed
     );
-    let Some(air) = case.air.as_ref().filter(|_| !closed && frame.may(RECORD_METHOD)) else {
+    let Some(air) = case.air.as_ref().filter(|_| !closed && frame.may_call(RECORD_METHOD)) else {
         return Markup::default();
     };
     let mut gases = Vec::from_iter(air.gases.iter().take(MAX_ROWS));
@@ -40,11 +40,11 @@ pub(super) fn section(frame: &Frame, case: &pb::Inspection) -> Markup {
             (format!("unit-{row}"), unit.to_owned()),
         ]
     });
-    let draft = Draft::new(fields.collect());
+    let draft = FormDraft::new(fields.collect());
     html! { section.rule { details.more #measure { summary { (say!("air-record")) } (form(frame, case.number, &draft)) } } }
 }
 
-fn rows(draft: &Draft) -> std::ops::Range<usize> {
+fn row_indices(draft: &FormDraft) -> std::ops::Range<usize> {
     let listed = (0..MAX_ROWS).take_while(|row| !draft.get(&format!("gas-{row}")).is_empty());
     0..listed.count() + CUSTOM_ROWS
 }
@@ -53,7 +53,7 @@ fn field_names(row: usize) -> [String; 5] {
     ["gas", "other", "value", "lod", "unit"].map(|name| format!("{name}-{row}"))
 }
 
-fn row(draft: &Draft, row: usize) -> Markup {
+fn row(draft: &FormDraft, row: usize) -> Markup {
     let [gas, other, value, lod, unit] = field_names(row);
     let is_custom = draft.get(&gas).is_empty();
     let name = if is_custom {
@@ -68,19 +68,19 @@ fn row(draft: &Draft, row: usize) -> Markup {
         (input(&value, say!("air-value")))
         (input(&lod, say!("air-detection-limit")))
         select name=(unit) aria-label=(format!("{name}: {}", say!("air-unit"))) {
-            @for one in UNITS { option selected[one == draft.get(&unit)] { (one) } }
+            @for choice in UNITS { option selected[choice == draft.get(&unit)] { (choice) } }
         }
     }
 }
 
-fn form(frame: &Frame, inspection: u64, draft: &Draft) -> Markup {
+fn form(frame: &Frame, inspection: u64, draft: &FormDraft) -> Markup {
     html! {
         form.stacked #air-form method="post" action=(format!("/examinations/{inspection}/air")) {
-            (draft.preamble())
+            (draft.error_and_request_id())
             p.m { (say!("air-hint")) }
             div.gas-rows {
                 @for title in [say!("air-gas"), say!("air-value"), say!("air-detection-limit"), say!("air-unit")] { small.m { (title) } }
-                @for number in rows(draft) { (row(draft, number)) }
+                @for number in row_indices(draft) { (row(draft, number)) }
             }
             (draft.select("vented", &say!("air-taken"), &[("", say!("air-before-venting")), ("yes", say!("air-after-venting"))]))
             label { span { (say!("air-time")) } input type="datetime-local" name="measured" value=(draft.get("measured")); }
@@ -97,14 +97,14 @@ fn parse_number(text: &str) -> Option<f64> {
     let grouped = text
         .split_once('.')
         .is_some_and(|(whole, rest)| rest.len() == 3 && !matches!(whole, "" | "0"));
-    typed::decimal(&text, 6)
+    input_format::parse_decimal(&text, 6)
         .filter(|_| !grouped)
         .map(|millionths| millionths as f64 / 1e6)
 }
 
-fn parse_readings(draft: &Draft) -> Result<Vec<pb::GasReading>, FormError> {
+fn parse_readings(draft: &FormDraft) -> Result<Vec<pb::GasReading>, FormError> {
     let mut gases = Vec::new();
-    for row in rows(draft) {
+    for row in row_indices(draft) {
         let [listed, other, value, lod, unit] = field_names(row).map(|name| draft.get(&name));
         if [other, value, lod] == [""; 3] {
             continue;
@@ -135,14 +135,19 @@ fn parse_readings(draft: &Draft) -> Result<Vec<pb::GasReading>, FormError> {
     Ok(gases)
 }
 
-async fn submit_measurement(api: &ApiClient, frame: &Frame, inspection: u64, draft: &Draft) -> Result<(), FormError> {
+async fn submit_measurement(
+    api: &ApiClient,
+    frame: &Frame,
+    inspection: u64,
+    draft: &FormDraft,
+) -> Result<(), FormError> {
     let invalid_time = || say!("input-no-date", text = draft.get("measured"));
     let request = pb::RecordAirRequest {
-        context: draft.context(frame),
+        context: draft.request_context(frame),
         inspection,
         gases: parse_readings(draft)?,
         vented: draft.get("vented") == "yes",
-        measured_at_ms: draft.parse_optional("measured", typed::date_and_time, invalid_time)?,
+        measured_at_ms: draft.parse_optional("measured", input_format::parse_datetime_ms, invalid_time)?,
     };
     api.examinations().record_air(request).await?;
     Ok(())
@@ -154,15 +159,15 @@ pub(super) async fn record(
     Path(inspection): Path<u64>,
     Form(fields): Form<Vec<(String, String)>>,
 ) -> Response {
-    if !frame.may(RECORD_METHOD) {
+    if !frame.may_call(RECORD_METHOD) {
         return forbidden(&frame, View::Examinations, &say!("air-record"));
     }
-    let mut draft = Draft::new(fields);
+    let mut draft = FormDraft::new(fields);
     match submit_measurement(&api, &frame, inspection, &draft).await {
         Ok(()) => return redirect_with_outcome(&format!("/examinations/{inspection}"), "air"),
-        Err(problem) => draft.problem = Some(problem),
+        Err(error) => draft.error = Some(error),
     }
-    draft.respond(form_page(
+    draft.with_error_status(form_page(
         &frame,
         View::Examinations,
         &say!("air-record"),

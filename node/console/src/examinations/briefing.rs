@@ -6,9 +6,9 @@ use maud::{Markup, html};
 use portcullis_proto::v1 as pb;
 
 use crate::api_client::ApiClient;
+use crate::formatting::{format_number, person_name};
 use crate::frame::Frame;
 use crate::language::say;
-use crate::words::{number, person};
 use crate::{air, history, notes, targeting, verdict, viewer};
 
 /// Returns the distinct declared UN numbers, comma-separated.
@@ -38,7 +38,9 @@ pub(super) fn search_hint(case: &pb::Inspection) -> Option<String> {
     match is_about_whole_load(case) {
         true => Some(say!("exams-whole-load")),
         false if is_marked => Some(say!("exams-analyst-marks")),
-        false => viewer::places(case).first().map(viewer::position),
+        false => viewer::contributing_mark_positions(case)
+            .first()
+            .map(viewer::describe_position),
     }
 }
 
@@ -57,9 +59,9 @@ pub(super) async fn render(
         .filter(|note| !note.retracted && note.mark.is_none());
     let text_notes: Vec<_> = text_notes.collect();
     html! {
-        (crate::changes::notice(&format!("/examinations/{}", case.number), case, timeline, frame.parameter("since")))
-        div data-live="head" { p.gist { (verdict::sentence(case)) } (verdict::key_facts(case)) }
-        div data-live="radiation" { (notes::radiation(&casework)) }
+        (crate::changes::notice(&format!("/examinations/{}", case.number), case, timeline, frame.query_param("since")))
+        div data-live="head" { p.gist { (verdict::headline_sentence(case)) } (verdict::key_facts(case)) }
+        div data-live="radiation" { (notes::radiation_section(&casework)) }
         div data-live="dangerous" { @if let Some(numbers) = dangerous_goods(case) { p.caution { (say!("exams-dangerous", numbers = numbers)) } } }
         div data-live="air-warning" { (air::warning(case)) }
         div data-live="air" { (air::section(case)) }
@@ -69,7 +71,7 @@ pub(super) async fn render(
             header { h2 { (say!("exams-where")) } }
             div data-live="grounds" { (history::referrals(case, timeline)) (targeting::grounds(api, frame, case.number).await) }
             @if !text_notes.is_empty() {
-                ul.grounds { @for note in text_notes { li { b { (person(&note.by)) ": " } span.typed { (note.text) } } } }
+                ul.grounds { @for note in text_notes { li { b { (person_name(&note.by)) ": " } span.typed { (note.text) } } } }
             }
             @if is_about_whole_load(case) { p { b { (say!("exams-whole-load")) } } }
             @else if !viewer::is_marked(case, &casework.notes) { p.m { (say!("exams-no-place")) } }
@@ -94,7 +96,7 @@ fn declaration_section(case: &pb::Inspection, manifest: &pb::Manifest) -> Markup
                 @for item in &manifest.goods {
                     @let facts = [
                         item.packages.map(|count| say!("exams-packages", count = count)),
-                        item.gross_mass_g.map(|grams| format!("{} kg", number(grams / 1000))),
+                        item.gross_mass_g.map(|grams| format!("{} kg", format_number(grams / 1000))),
                         Some(item.origin.clone()).filter(|origin| !origin.is_empty()),
                     ];
                     li { (item.description) br; span.m { (facts.into_iter().flatten().collect::<Vec<_>>().join(", ")) } }

@@ -4,9 +4,9 @@ use maud::{Markup, html};
 use portcullis_proto::v1 as pb;
 
 use super::result::method_label;
+use crate::formatting::{family_display_name, full_timestamp, person_name, summarize_finds};
+use crate::input_format::localize_decimal;
 use crate::language::say;
-use crate::typed::decimal_text;
-use crate::words::{family_named, first_finds, full_timestamp, person};
 
 /// Renders all records, newest first.
 pub(super) fn render(examination: &pb::GetExaminationResponse) -> Markup {
@@ -19,7 +19,7 @@ pub(super) fn render(examination: &pb::GetExaminationResponse) -> Markup {
 pub(super) fn finds_summary(examination: &pb::GetExaminationResponse) -> String {
     let result = examination.records.last().and_then(|record| record.result.as_ref());
     let finds = result.map_or(&[][..], |result| &result.finds);
-    first_finds(
+    summarize_finds(
         finds
             .iter()
             .map(|find| (&*find.goods, find.quantity_thousandths, &*find.unit)),
@@ -34,7 +34,7 @@ fn render_record(record: &pb::ExaminationVersion, replaced: bool) -> Markup {
                 @if result.nothing_found { (say!("exams-nothing-found")) } @else { (say!("exams-found")) }
                 @if replaced { " " span.sim { (say!("exams-replaced")) } }
             }
-            @if !result.finds.is_empty() { ul { @for one in &result.finds { li { (render_find(one)) } } } }
+            @if !result.finds.is_empty() { ul { @for find in &result.finds { li { (render_find(find)) } } } }
             dl.kv {
                 dt { (say!("exams-method")) }
                 dd { (method_label(result.method())) @if let Some(minutes) = result.minutes { ", " (minutes) " min" } }
@@ -42,7 +42,7 @@ fn render_record(record: &pb::ExaminationVersion, replaced: bool) -> Markup {
                 @if let Some(seal) = &result.new_seal { dt { (say!("exams-new-seal")) } dd { (seal) } }
                 @if !result.notes.is_empty() { dt { (say!("exams-notes")) } dd.typed { (result.notes) } }
                 @if let Some(reason) = &record.correction { dt { (say!("exams-correction")) } dd { (reason) } }
-                dt { (say!("exams-recorded")) } dd { (full_timestamp(record.recorded_at_ms)) ", " (person(&record.by)) }
+                dt { (say!("exams-recorded")) } dd { (full_timestamp(record.recorded_at_ms)) ", " (person_name(&record.by)) }
             }
         }
     }
@@ -50,9 +50,9 @@ fn render_record(record: &pb::ExaminationVersion, replaced: bool) -> Markup {
 
 fn render_find(find: &pb::ExaminationFind) -> Markup {
     html! {
-        b { (family_named(find.family(), &find.custom_family)) ": " } (find.goods)
-        @if let Some(quantity) = find.quantity_thousandths { ", " (decimal_text(quantity, 3)) " " (find.unit) }
-        @if let Some(value) = &find.value { ", " (decimal_text(value.hundredths.unsigned_abs(), 2)) " " (value.currency) }
+        b { (family_display_name(find.family(), &find.custom_family)) ": " } (find.goods)
+        @if let Some(quantity) = find.quantity_thousandths { ", " (localize_decimal(quantity, 3)) " " (find.unit) }
+        @if let Some(value) = &find.value { ", " (localize_decimal(value.hundredths.unsigned_abs(), 2)) " " (value.currency) }
         @if !find.hiding_place.is_empty() { br; (say!("find-place")) ": " (find.hiding_place) }
     }
 }
@@ -82,7 +82,7 @@ mod tests {
         let rendered = render(&examination).into_string();
         let replaced: Vec<_> = rendered
             .split("<article")
-            .filter(|one| one.contains("Replaced"))
+            .filter(|article| article.contains("Replaced"))
             .collect();
         assert!(
             replaced.len() == 1 && replaced[0].contains("&lt;b&gt;second"),

@@ -12,10 +12,10 @@ use tonic::Code;
 
 use crate::api_client::ApiClient;
 use crate::controls::{FormError, READ_AFTER_WRITE, forbidden, redirect_with_outcome};
-use crate::frame::{Frame, View, load_error_page, refusal_page, request_field};
+use crate::formatting::hex;
+use crate::frame::{Frame, View, load_error_page, refusal_page, request_id_field};
 use crate::language::say;
 use crate::multipart::{self, MultipartError, Part};
-use crate::words::hex;
 
 /// The API's limits on photo size and on photos per inspection.
 const MAX_PHOTO_BYTES: usize = 16 << 20;
@@ -37,7 +37,7 @@ pub(super) fn gallery(examination: &pb::GetExaminationResponse) -> Markup {
 
 /// Renders the gallery, and the upload form if `accepts_uploads` is set.
 pub(super) fn section(frame: &Frame, examination: &pb::GetExaminationResponse, accepts_uploads: bool) -> Markup {
-    let may_add = accepts_uploads && frame.may("ExaminationService/AddPhoto");
+    let may_add = accepts_uploads && frame.may_call("ExaminationService/AddPhoto");
     html! {
         @if may_add || !examination.photos.is_empty() {
             section.rule {
@@ -53,7 +53,7 @@ fn form(frame: &Frame, inspection: u64) -> Markup {
     html! {
         form.stacked #photo method="post" action=(format!("/examinations/{inspection}/photos")) enctype="multipart/form-data"
             data-sending=(say!("photo-sending")) data-sent=(say!("photo-stored")) data-failed=(say!("photo-connection-lost")) {
-            (request_field())
+            (request_id_field())
             (frame.name_field())
             label { span { (say!("photo-choose")) } input type="file" name="photo" accept="image/jpeg,image/png,image/webp" multiple required; }
             div.row { button { (say!("photo-upload")) } span.s.m { (say!("photo-limits")) } }
@@ -64,7 +64,7 @@ fn form(frame: &Frame, inspection: u64) -> Markup {
 }
 
 pub(super) async fn get(api: ApiClient, frame: Frame, Path((inspection, photo)): Path<(u64, String)>) -> Response {
-    if !frame.may("ExaminationService/GetPhoto") {
+    if !frame.may_call("ExaminationService/GetPhoto") {
         return forbidden(&frame, View::Examinations, &say!("photo-title"));
     }
     let byte = |offset: usize| u8::from_str_radix(photo.get(offset..offset + 2)?, 16).ok();
@@ -76,8 +76,8 @@ pub(super) async fn get(api: ApiClient, frame: Frame, Path((inspection, photo)):
     };
     let mut client = ExaminationServiceClient::new(api).max_decoding_message_size(MAX_PHOTO_BYTES + (1 << 20));
     match client.get_photo(request).await.map(tonic::Response::into_inner) {
-        Ok(found) if found.erased => (StatusCode::GONE, say!("photo-erased")).into_response(),
-        Ok(found) => ([(CONTENT_TYPE, found.media_type)], found.content).into_response(),
+        Ok(response) if response.erased => (StatusCode::GONE, say!("photo-erased")).into_response(),
+        Ok(response) => ([(CONTENT_TYPE, response.media_type)], response.content).into_response(),
         Err(status) if matches!(status.code(), Code::NotFound | Code::InvalidArgument) => {
             refusal_page(&status, "/examinations")
         }
@@ -92,7 +92,7 @@ pub(super) async fn upload(
     headers: HeaderMap,
     body: Body,
 ) -> Response {
-    if !frame.may("ExaminationService/AddPhoto") {
+    if !frame.may_call("ExaminationService/AddPhoto") {
         return forbidden(&frame, View::Examinations, &say!("photo-title"));
     }
     let back = format!("/examinations/{inspection}");
@@ -100,7 +100,7 @@ pub(super) async fn upload(
         let content = html! {
             div.sheet {
                 h1 { (say!("photo-not-stored")) }
-                (problem.show())
+                (problem.render())
                 @if stored > 0 { p.gap { (say!("photo-some-stored", count = stored)) } }
                 p.gap { a.btn href=(back) { (say!("exams-back")) } }
             }
@@ -127,7 +127,7 @@ pub(super) async fn upload(
 }
 
 async fn receive(headers: &HeaderMap, body: Body) -> Result<Bytes, (StatusCode, String)> {
-    multipart::receive(headers, body, MAX_UPLOAD_BYTES)
+    multipart::read_body(headers, body, MAX_UPLOAD_BYTES)
         .await
         .map_err(|code| match code {
             StatusCode::REQUEST_TIMEOUT => (code, say!("photo-too-slow")),
@@ -144,7 +144,7 @@ struct Upload {
 
 impl Upload {
     fn parse(content_type: &str, body: &Bytes) -> Result<Self, FormError> {
-        let parts = multipart::parts(content_type, body).map_err(|error| match error {
+        let parts = multipart::split_parts(content_type, body).map_err(|error| match error {
             MultipartError::Malformed => FormError::Input(say!("photo-incomplete")),
             MultipartError::TooManyParts => FormError::Input(say!("photo-too-many")),
         })?;
@@ -197,7 +197,7 @@ async fn store(api: &ApiClient, frame: &Frame, inspection: u64, upload: Upload) 
     }
     for (index, photo) in upload.photos.into_iter().enumerate() {
         let request = pb::AddPhotoRequest {
-            context: frame.context(&format!("{}-{index}", upload.request), &upload.officer),
+            context: frame.request_context(&format!("{}-{index}", upload.request), &upload.officer),
             inspection,
             photo,
         };
@@ -228,7 +228,7 @@ mod tests {
         let upload = Upload::parse("multipart/form-data; boundary=b", &body.into());
         upload
             .map(|upload| upload.photos.len())
-            .map_err(|problem| problem.show().into_string())
+            .map_err(|problem| problem.render().into_string())
     }
 
     #[test]

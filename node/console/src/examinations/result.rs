@@ -5,11 +5,11 @@ use std::collections::BTreeSet;
 use maud::{Markup, html};
 use portcullis_proto::v1 as pb;
 
-use crate::controls::{Draft, FormError, REASON_MAX};
+use crate::controls::{FormDraft, FormError, MAX_REASON_BYTES};
+use crate::formatting::threat_family_label;
 use crate::frame::Frame;
+use crate::input_format::{format_decimal_field, parse_datetime_ms, parse_decimal};
 use crate::language::say;
-use crate::typed::{date_and_time, decimal, decimal_field};
-use crate::words::family;
 
 /// The API's limits on finds per record, logged text and notes. `MAX_NOTES_CHARS` characters always fit into 64 KiB.
 const MAX_FINDS: usize = 20;
@@ -51,16 +51,19 @@ pub(super) fn method_label(method: pb::ExaminationMethod) -> String {
 }
 
 fn keyword_for<T: PartialEq>(table: &[(&str, T)], value: &T) -> String {
-    let found = table.iter().find(|(_, one)| one == value);
+    let found = table.iter().find(|(_, candidate)| candidate == value);
     found.map(|(keyword, _)| (*keyword).to_owned()).unwrap_or_default()
 }
 
 fn parse_keyword<T: Copy>(table: &[(&str, T)], keyword: &str) -> Option<T> {
-    table.iter().find(|(one, _)| *one == keyword).map(|(_, value)| *value)
+    table
+        .iter()
+        .find(|(candidate, _)| *candidate == keyword)
+        .map(|(_, value)| *value)
 }
 
 /// Returns a correction draft, prefilled from the record that it replaces.
-pub(super) fn prefilled(result: &pb::ExaminationResult) -> Draft {
+pub(super) fn correction_draft(result: &pb::ExaminationResult) -> FormDraft {
     let found = if result.nothing_found { "no" } else { "yes" };
     let fields = [
         ("method", keyword_for(&METHODS, &result.method())),
@@ -83,32 +86,38 @@ pub(super) fn prefilled(result: &pb::ExaminationResult) -> Draft {
             },
             find.goods.clone(),
             find.quantity_thousandths
-                .map(|quantity| decimal_field(quantity, 3))
+                .map(|quantity| format_decimal_field(quantity, 3))
                 .unwrap_or_default(),
             find.unit.clone(),
             value
-                .map(|value| decimal_field(value.hundredths.unsigned_abs(), 2))
+                .map(|value| format_decimal_field(value.hundredths.unsigned_abs(), 2))
                 .unwrap_or_default(),
             value.map(|value| value.currency.clone()).unwrap_or_default(),
             find.hiding_place.clone(),
         ];
         fields.extend(FIND_FIELDS.iter().map(|name| format!("{name}-{number}")).zip(values));
     }
-    Draft::new(fields)
+    FormDraft::new(fields)
 }
 
 /// Returns the number of find rows to show.
-fn row_count(draft: &Draft) -> usize {
+fn row_count(draft: &FormDraft) -> usize {
     let rows = draft.get("finds").parse().unwrap_or(1_usize).clamp(1, MAX_FINDS);
     (rows + usize::from(wants_another_find(draft))).min(MAX_FINDS)
 }
 
-pub(super) fn wants_another_find(draft: &Draft) -> bool {
+pub(super) fn wants_another_find(draft: &FormDraft) -> bool {
     !draft.get("another").is_empty()
 }
 
 /// Renders the form. `custom_families` lists the active policy's custom threat families.
-pub(super) fn form(frame: &Frame, inspection: u64, draft: &Draft, custom: &[String], is_correction: bool) -> Markup {
+pub(super) fn form(
+    frame: &Frame,
+    inspection: u64,
+    draft: &FormDraft,
+    custom_families: &[String],
+    is_correction: bool,
+) -> Markup {
     let (action, rows) = (format!("/examinations/{inspection}"), row_count(draft));
     let submit = if is_correction {
         say!("exams-record-correction")
@@ -122,11 +131,11 @@ pub(super) fn form(frame: &Frame, inspection: u64, draft: &Draft, custom: &[Stri
         form.stacked #result method="post" action=(format!("{action}#result")) {
             // Enter in a field triggers the first submit button, which would otherwise add a find.
             input.vh type="submit" tabindex="-1" aria-hidden="true";
-            (draft.preamble())
+            (draft.error_and_request_id())
             input type="hidden" name="finds" value=(rows);
             fieldset.choose {
                 legend { (say!("exams-method")) }
-                @for (value, one) in METHODS { (choice("method", value, &method_label(one))) }
+                @for (value, variant) in METHODS { (choice("method", value, &method_label(variant))) }
             }
             fieldset.choose {
                 legend { (say!("exams-result")) }
@@ -134,14 +143,14 @@ pub(super) fn form(frame: &Frame, inspection: u64, draft: &Draft, custom: &[Stri
                 (choice("found", "yes", &say!("exams-found")))
             }
             div.finds.stacked {
-                @for number in 1..=rows { (find_fieldset(draft, number, custom)) }
+                @for number in 1..=rows { (find_fieldset(draft, number, custom_families)) }
                 @if rows < MAX_FINDS {
                     div { button name="another" value="1" formnovalidate formaction=(format!("{action}#find-{}", rows + 1)) { (say!("find-add")) } }
                 }
             }
             div.halves {
-                (draft.text("seal", &say!("exams-new-seal"), MAX_TEXT_BYTES, false))
-                (draft.number("minutes", &say!("exams-minutes"), "1"))
+                (draft.text_input("seal", &say!("exams-new-seal"), MAX_TEXT_BYTES, false))
+                (draft.number_input("minutes", &say!("exams-minutes"), "1"))
             }
             label {
                 span { @if is_correction { (say!("exams-time-if-changed")) } @else { (say!("exams-time-if-earlier")) } }
@@ -150,7 +159,7 @@ pub(super) fn form(frame: &Frame, inspection: u64, draft: &Draft, custom: &[Stri
             (draft.text_area("notes", &say!("exams-notes-label"), MAX_NOTES_CHARS, false))
             @if is_correction {
                 input type="hidden" name="corrects" value="1";
-                (draft.text("correction", &say!("exams-correction-reason"), REASON_MAX, true))
+                (draft.text_input("correction", &say!("exams-correction-reason"), MAX_REASON_BYTES, true))
             }
             (frame.name_field())
             p.caution.upload-first { (say!("photo-upload-first")) }
@@ -160,38 +169,45 @@ pub(super) fn form(frame: &Frame, inspection: u64, draft: &Draft, custom: &[Stri
     }
 }
 
-fn find_fieldset(draft: &Draft, number: usize, custom: &[String]) -> Markup {
+fn find_fieldset(draft: &FormDraft, number: usize, custom_families: &[String]) -> Markup {
     let name = |field: &str| format!("{field}-{number}");
     // When correcting a find, still offer its family even if the policy has dropped it.
     let current_family = draft.get(&name("family")).strip_prefix(CUSTOM_PREFIX);
-    let custom: BTreeSet<&str> = custom.iter().map(String::as_str).chain(current_family).collect();
-    let keywords: Vec<_> = custom.iter().map(|one| format!("{CUSTOM_PREFIX}{one}")).collect();
+    let custom_families: BTreeSet<&str> = custom_families
+        .iter()
+        .map(String::as_str)
+        .chain(current_family)
+        .collect();
+    let keywords: Vec<_> = custom_families
+        .iter()
+        .map(|item| format!("{CUSTOM_PREFIX}{item}"))
+        .collect();
     let mut families = vec![("", say!("input-choose"))];
-    families.extend(FAMILIES.map(|(keyword, one)| (keyword, family(one))));
+    families.extend(FAMILIES.map(|(keyword, item)| (keyword, threat_family_label(item))));
     families.extend(
         keywords
             .iter()
             .map(String::as_str)
-            .zip(custom.into_iter().map(str::to_owned)),
+            .zip(custom_families.into_iter().map(str::to_owned)),
     );
     html! {
         fieldset.stacked.one-find id=(name("find")) {
             legend { (say!("find-number", number = number)) }
             (draft.select(&name("family"), &say!("find-category"), &families))
-            (draft.text(&name("goods"), &say!("find-goods"), MAX_TEXT_BYTES, false))
+            (draft.text_input(&name("goods"), &say!("find-goods"), MAX_TEXT_BYTES, false))
             div.halves {
-                (draft.number(&name("quantity"), &say!("find-quantity"), "0.001"))
-                (draft.text(&name("unit"), &say!("find-unit"), MAX_TEXT_BYTES, false))
-                (draft.number(&name("value"), &say!("find-value"), "0.01"))
-                (draft.text(&name("currency"), &say!("find-currency"), 3, false))
+                (draft.number_input(&name("quantity"), &say!("find-quantity"), "0.001"))
+                (draft.text_input(&name("unit"), &say!("find-unit"), MAX_TEXT_BYTES, false))
+                (draft.number_input(&name("value"), &say!("find-value"), "0.01"))
+                (draft.text_input(&name("currency"), &say!("find-currency"), 3, false))
             }
-            (draft.text(&name("place"), &say!("find-place"), MAX_TEXT_BYTES, false))
+            (draft.text_input(&name("place"), &say!("find-place"), MAX_TEXT_BYTES, false))
         }
     }
 }
 
 /// Parses the form into a result and, for a correction, its reason.
-pub(super) fn parse_form(draft: &Draft) -> Result<(pb::ExaminationResult, Option<String>), FormError> {
+pub(super) fn parse_form(draft: &FormDraft) -> Result<(pb::ExaminationResult, Option<String>), FormError> {
     let method =
         parse_keyword(&METHODS, draft.get("method")).ok_or_else(|| FormError::Input(say!("exams-no-method")))?;
     let mut finds = Vec::new();
@@ -211,7 +227,7 @@ pub(super) fn parse_form(draft: &Draft) -> Result<(pb::ExaminationResult, Option
     };
     let result = pb::ExaminationResult {
         method: method.into(),
-        examined_at_ms: draft.parse_optional("at", date_and_time, || say!("exams-no-time"))?,
+        examined_at_ms: draft.parse_optional("at", parse_datetime_ms, || say!("exams-no-time"))?,
         minutes: draft.parse_optional("minutes", |text| text.parse().ok(), || say!("exams-no-minutes"))?,
         finds,
         nothing_found,
@@ -224,7 +240,7 @@ pub(super) fn parse_form(draft: &Draft) -> Result<(pb::ExaminationResult, Option
 }
 
 /// Parses one find. Returns `None` if all its fields are empty.
-fn parse_find(draft: &Draft, number: usize) -> Result<Option<pb::ExaminationFind>, FormError> {
+fn parse_find(draft: &FormDraft, number: usize) -> Result<Option<pb::ExaminationFind>, FormError> {
     let name = |field: &str| format!("{field}-{number}");
     let texts = FIND_FIELDS.map(|field| draft.get(&name(field)));
     if texts.iter().all(|text| text.is_empty()) {
@@ -252,7 +268,7 @@ fn parse_find(draft: &Draft, number: usize) -> Result<Option<pb::ExaminationFind
                 places = places
             )
         };
-        let parse = |text: &str| i64::try_from(decimal(text, places)?).ok();
+        let parse = |text: &str| i64::try_from(parse_decimal(text, places)?).ok();
         draft.parse_optional(&name(field), parse, error_message)
     };
     Ok(Some(pb::ExaminationFind {
@@ -287,7 +303,7 @@ mod tests {
 
     fn error_with(changes: &[(&str, &str)]) -> String {
         let fields = [changes, &FORM_WITH_FIND[..]].concat();
-        parse_form(&draft(&fields)).err().unwrap().show().into_string()
+        parse_form(&draft(&fields)).err().unwrap().render().into_string()
     }
 
     #[test]
@@ -299,12 +315,12 @@ mod tests {
         assert_eq!((find.quantity_thousandths, correction), (Some(12_500), None));
         let value = find.value.as_ref().unwrap();
         assert_eq!((value.hundredths, &*value.currency), (400_000, "EUR"));
-        assert_eq!(parse_form(&prefilled(&result)).ok().unwrap().0, result);
+        assert_eq!(parse_form(&correction_draft(&result)).ok().unwrap().0, result);
         let (custom, _) = parse_form(&draft(&[&[("family-2", "custom:ivory")], &FORM_WITH_FIND[..]].concat()))
             .ok()
             .unwrap();
         assert_eq!(custom.finds[0].custom_family, "ivory");
-        assert_eq!(parse_form(&prefilled(&custom)).ok().unwrap().0, custom);
+        assert_eq!(parse_form(&correction_draft(&custom)).ok().unwrap().0, custom);
     }
 
     #[test]

@@ -8,18 +8,18 @@ use portcullis_proto::v1::examination_service_client::ExaminationServiceClient;
 
 use super::briefing::{dangerous_goods, search_hint};
 use crate::api_client::ApiClient;
-use crate::controls::{Draft, READ_AFTER_WRITE, forbidden, url_with_query};
+use crate::controls::{FormDraft, READ_AFTER_WRITE, forbidden, url_with_query};
+use crate::formatting::{container_number, format_duration, time};
 use crate::frame::{Frame, View, load_error_page};
 use crate::language::say;
 use crate::verdict;
-use crate::words::{container, format_duration, time};
 
 pub(super) async fn page(api: ApiClient, frame: Frame, Query(query): Query<Vec<(String, String)>>) -> Response {
     let title = say!("exams-title");
-    if !frame.may("ExaminationService/ListDueExaminations") {
+    if !frame.may_call("ExaminationService/ListDueExaminations") {
         return forbidden(&frame, View::Examinations, &title);
     }
-    let query = Draft::new(query);
+    let query = FormDraft::new(query);
     let (terminal, offset) = (query.get("terminal"), query.get("from").parse().unwrap_or(0_u32));
     let request = pb::ListDueExaminationsRequest {
         terminal: terminal.to_owned(),
@@ -37,7 +37,7 @@ pub(super) async fn page(api: ApiClient, frame: Frame, Query(query): Query<Vec<(
     if listed.due.iter().any(|due| due.radiation) {
         let request = pb::GetSafetyInstructionRequest::default();
         match api.casework().get_safety_instruction(request).await {
-            Ok(found) => instruction = Some(found.into_inner().text),
+            Ok(response) => instruction = Some(response.into_inner().text),
             Err(status) => return load_error_page(&status),
         }
     }
@@ -49,7 +49,7 @@ pub(super) async fn page(api: ApiClient, frame: Frame, Query(query): Query<Vec<(
                 p.m { (say!("exams-order")) }
             }
             form.filter method="get" action="/examinations" {
-                (query.text("terminal", &say!("exams-terminal"), 64, false))
+                (query.text_input("terminal", &say!("exams-terminal"), 64, false))
                 button { (say!("exams-filter")) }
             }
         }
@@ -76,7 +76,7 @@ fn card(now: u64, due: &pb::DueExamination) -> Markup {
     html! {
         li.urgent[due.radiation] {
             header {
-                h2 { a href=(format!("/examinations/{}", case.number)) { (container(&case.equipment_id)) } }
+                h2 { a href=(format!("/examinations/{}", case.number)) { (container_number(&case.equipment_id)) } }
                 span.nw { (say!("exams-waits-for", time = format_duration(now.saturating_sub(due.since_ms)))) }
             }
             p.tags {
@@ -86,7 +86,7 @@ fn card(now: u64, due: &pb::DueExamination) -> Markup {
                 @if due.required { span.tag { (say!("exams-required")) } }
                 @if case.exercise.is_some() { span.tag { (say!("exercise")) } }
             }
-            p { (verdict::sentence(case)) }
+            p { (verdict::headline_sentence(case)) }
             dl.kv {
                 @if let Some(place) = search_hint(case) { dt { (say!("exams-look")) } dd { (place) } }
                 @if !goods.is_empty() { dt { (say!("declared")) } dd { (goods.join("; ")) } }

@@ -3,9 +3,9 @@
 use maud::{Markup, html};
 use portcullis_proto::v1 as pb;
 
-use super::{Frame, RECOVERY_PATH, STATUS_METHOD, sentence};
+use super::{Frame, RECOVERY_PATH, STATUS_METHOD, format_sentence};
+use crate::formatting::{chart_name, format_duration, person_name};
 use crate::language::{say, translate_code};
-use crate::words::{chart_name, format_duration, person};
 
 /// Renders the cluster's status banners and the most urgent unacknowledged alarm. Showing more alarms would push a case
 /// off the first screen.
@@ -13,12 +13,12 @@ pub(super) fn status_banners(frame: &Frame) -> Markup {
     let status = &frame.status;
     let nodes_down = status.nodes.iter().filter(|node| !node.up).count();
     // The freeze has its own banner.
-    let is_shown = |one: &&pb::Alarm| one.acknowledged.is_none() && one.name != "recovery:frozen";
+    let is_shown = |candidate: &&pb::Alarm| candidate.acknowledged.is_none() && candidate.name != "recovery:frozen";
     let open: Vec<_> = frame.alarms.iter().filter(is_shown).collect();
     html! {
         div #trouble {
-            @if frame.may(STATUS_METHOD) && (!status.has_quorum || status.leader.is_none()) {
-                div.banner.stop role="alert" { b { (say!("nothing-is-released")) } (other_nodes(frame)) }
+            @if frame.may_call(STATUS_METHOD) && (!status.has_quorum || status.leader.is_none()) {
+                div.banner.stop role="alert" { b { (say!("nothing-is-released")) } (other_node_links(frame)) }
             } @else if nodes_down > 0 {
                 div.banner role="alert" {
                     b { (say!("nodes-are-silent", count = nodes_down)) }
@@ -30,7 +30,7 @@ pub(super) fn status_banners(frame: &Frame) -> Markup {
                 div.banner.stop #frozen role="alert" {
                     b { (say!("recovery-banner")) }
                     " " (say!("recovery-banner-means"))
-                    @if frame.is_customs() { a href=(RECOVERY_PATH) { (say!("recovery-link")) } }
+                    @if frame.has_customs_role() { a href=(RECOVERY_PATH) { (say!("recovery-link")) } }
                 }
             }
             @if !status.observe_only_lanes.is_empty() {
@@ -38,18 +38,18 @@ pub(super) fn status_banners(frame: &Frame) -> Markup {
                 div.banner.practice #observe-only role="status" {
                     b { (say!("pilot-banner", count = lanes.len(), lanes = lanes.join(", "))) }
                     " " (say!("pilot-banner-means"))
-                    @if frame.may("PilotService/GetPilotProgress") { a href="/pilot" { (say!("pilot-title")) } }
+                    @if frame.may_call("PilotService/GetPilotProgress") { a href="/pilot" { (say!("pilot-title")) } }
                 }
             }
             @if let Some(drill) = &status.drill {
                 div.banner.practice role="status" {
-                    b { (say!("drill-under-way", name = &drill.name, who = person(&drill.by))) }
+                    b { (say!("drill-under-way", name = &drill.name, who = person_name(&drill.by))) }
                     " " (say!("drill-means"))
                 }
             }
             @if let Some((alarm, more)) = open.split_first() {
                 section.alarms role="status" aria-label=(say!("alarms")) {
-                    (priority(alarm))
+                    (priority_badge(alarm))
                     a.first-alarm href=(format!("/alarms#{}", alarm.name)) { b { (alarm_description(alarm)) } " " (remedy(alarm)) }
                     @if alarm.returned_at_ms.is_none() {
                         span.m.nw.roomy { (say!("for-so-long", time = format_duration(frame.now().saturating_sub(alarm.raised_at_ms)))) }
@@ -63,7 +63,7 @@ pub(super) fn status_banners(frame: &Frame) -> Markup {
 
 /// Renders a warning if the preceding write did not store a note or text.
 pub(super) fn write_warning(frame: &Frame) -> Markup {
-    let text = match pb::WriteWarning::from_str_name(frame.parameter("warning")) {
+    let text = match pb::WriteWarning::from_str_name(frame.query_param("warning")) {
         Some(pb::WriteWarning::NoteNotStored) => say!("note-not-stored"),
         Some(pb::WriteWarning::TextWithheld) => say!("text-withheld"),
         Some(pb::WriteWarning::Unspecified) | None => return html! {},
@@ -77,8 +77,8 @@ pub(super) fn connection_banners(frame: &Frame) -> Markup {
     html! {
         div.lost role="alert" {
             div.banner.stop #offline hidden {
-                b { @if frame.may(STATUS_METHOD) { (say!("node-is-lost", node = frame.status.answering_node)) } @else { (say!("own-node-is-lost")) } }
-                (other_nodes(frame))
+                b { @if frame.may_call(STATUS_METHOD) { (say!("node-is-lost", node = frame.status.answering_node)) } @else { (say!("own-node-is-lost")) } }
+                (other_node_links(frame))
             }
             div.banner #logged-out hidden {
                 b { (say!("session-ended")) }
@@ -89,7 +89,7 @@ pub(super) fn connection_banners(frame: &Frame) -> Markup {
 }
 
 /// Links to the same page on the other nodes.
-fn other_nodes(frame: &Frame) -> Markup {
+fn other_node_links(frame: &Frame) -> Markup {
     let nodes = frame.status.nodes.iter();
     let others: Vec<_> = nodes
         .filter(|node| node.id != frame.status.answering_node && !node.address.is_empty())
@@ -109,7 +109,7 @@ pub(crate) fn kind_and_subject(alarm: &pb::Alarm) -> (&str, &str) {
     alarm.name.split_once(':').unwrap_or((&alarm.name, ""))
 }
 
-fn rank(alarm: &pb::Alarm) -> u8 {
+fn priority_level(alarm: &pb::Alarm) -> u8 {
     match kind_and_subject(alarm).0 {
         "exit" | "late" | "radiation" | "transit" | "collector" | "scan" | "undelivered" | "recovery" => 1,
         "drift" | "storage" => 3,
@@ -118,41 +118,41 @@ fn rank(alarm: &pb::Alarm) -> u8 {
 }
 
 /// Sorts alarms by urgency, with cleared alarms last.
-pub(super) fn sort(alarms: &mut [pb::Alarm]) {
+pub(super) fn sort_by_urgency(alarms: &mut [pb::Alarm]) {
     alarms.sort_by_key(|alarm| {
         (
             alarm.returned_at_ms.is_some(),
             alarm.acknowledged.is_some(),
-            rank(alarm),
+            priority_level(alarm),
             alarm.raised_at_ms,
         )
     });
 }
 
 /// Renders an alarm's priority as a shape, number and colour, or a tick once it has cleared.
-pub(crate) fn priority(alarm: &pb::Alarm) -> Markup {
+pub(crate) fn priority_badge(alarm: &pb::Alarm) -> Markup {
     html! {
         @if alarm.returned_at_ms.is_some() { span.pri.over aria-hidden="true" { "✓" } }
-        @else { span class=(format!("pri p{}", rank(alarm))) { (rank(alarm)) } }
+        @else { span class=(format!("pri p{}", priority_level(alarm))) { (priority_level(alarm)) } }
     }
 }
 
 /// Describes an alarm, using a translation if there is one and the alarm's own detail otherwise.
 pub(crate) fn alarm_description(alarm: &pb::Alarm) -> String {
-    let (kind, about) = kind_and_subject(alarm);
-    let about = match kind {
-        "drift" => &chart_name(about),
-        _ => about,
+    let (kind, subject) = kind_and_subject(alarm);
+    let subject = match kind {
+        "drift" => &chart_name(subject),
+        _ => subject,
     };
     // Show only the latest cause. The alarms page also lists earlier causes.
     let latest = alarm.detail.split(". Earlier: ").next().unwrap_or_default();
-    let translated = crate::catalogue::detail(latest).map(|text| sentence(&text));
+    let translated = crate::catalogue::translate_detail(latest).map(|text| format_sentence(&text));
     let cause = translated
-        .or_else(|| translate_code("alarm", kind, about))
-        .unwrap_or_else(|| sentence(&crate::catalogue::plain_alarm(latest)));
+        .or_else(|| translate_code("alarm", kind, subject))
+        .unwrap_or_else(|| format_sentence(&crate::catalogue::readable_alarm_detail(latest)));
     match (alarm.returned_at_ms, kind) {
         (None, _) => cause,
-        (Some(_), "node") => say!("node-recovered", node = about),
+        (Some(_), "node") => say!("node-recovered", node = subject),
         (Some(_), _) => say!("alarm-is-resolved", cause = cause),
     }
 }
@@ -237,8 +237,8 @@ mod tests {
             alarm("disk:2", None),
             alarm("radiation:A1", None),
         ];
-        sort(&mut frame.alarms);
-        let names: Vec<_> = frame.alarms.iter().map(|one| one.name.as_str()).collect();
+        sort_by_urgency(&mut frame.alarms);
+        let names: Vec<_> = frame.alarms.iter().map(|item| item.name.as_str()).collect();
         assert_eq!(names, ["radiation:A1", "disk:2", "node:1"]);
         assert!(status_banners(&frame).into_string().contains("2 more"));
         assert_eq!(alarm_description(&frame.alarms[2]), "Node 1 has recovered.");
@@ -252,7 +252,10 @@ mod tests {
             ("storage:A1", 3),
         ] {
             let alarm = alarm(name, None);
-            assert!(rank(&alarm) == priority && !remedy(&alarm).is_empty(), "{name}");
+            assert!(
+                priority_level(&alarm) == priority && !remedy(&alarm).is_empty(),
+                "{name}"
+            );
         }
     }
 }

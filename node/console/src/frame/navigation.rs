@@ -61,17 +61,17 @@ const VIEWS: [Entry; 17] = [
 
 /// Returns the views that the user may open, with those for their daily work first.
 fn permitted_views(methods: &[String]) -> Vec<Entry> {
-    let may = |method: &str| methods.iter().any(|one| one == method);
+    let may_call = |method: &str| methods.iter().any(|permitted| permitted == method);
     let mut views: Vec<_> = VIEWS
         .into_iter()
-        .filter(|(_, _, read_method, _)| may(read_method))
+        .filter(|(_, _, read_method, _)| may_call(read_method))
         .collect();
-    views.sort_by_key(|(.., work_method)| !may(work_method));
+    views.sort_by_key(|(.., work_method)| !may_call(work_method));
     views
 }
 
 /// Returns the path of the user's start page.
-pub(super) fn home(methods: &[String]) -> &'static str {
+pub(super) fn home_path(methods: &[String]) -> &'static str {
     permitted_views(methods)
         .first()
         .map_or("/lanes", |(_, address, ..)| address)
@@ -140,7 +140,7 @@ pub(super) fn bar(methods: &[String], current: View, badge: impl Fn(View) -> Mar
 }
 
 /// The search box, with the text that was searched for.
-pub(super) fn search(text: &str) -> Markup {
+pub(super) fn search_box(text: &str) -> Markup {
     html! {
         form.seek role="search" method="get" action="/search" aria-label=(say!("seek")) {
             input type="search" name="q" value=(text) maxlength="200" aria-label=(say!("seek")) placeholder=(say!("seek-what")) enterkeyhint="search";
@@ -168,11 +168,11 @@ mod tests {
             ];
             reads.iter().chain(more).map(ToString::to_string).collect()
         };
-        assert_eq!(home(&role(&["InspectionService/Adjudicate"])), "/queue");
+        assert_eq!(home_path(&role(&["InspectionService/Adjudicate"])), "/queue");
         let operator = permitted_views(&role(&["ClusterService/DrainNode"]));
         let views: Vec<_> = operator.iter().map(|(view, ..)| *view).collect();
         assert_eq!(views, [View::Lanes, View::Cluster, View::Queue]);
-        assert_eq!(home(&["ClusterService/GetStatus".to_owned()]), "/cluster");
-        assert_eq!(home(&["TargetingService/ListHolds".to_owned()]), "/targeting");
+        assert_eq!(home_path(&["ClusterService/GetStatus".to_owned()]), "/cluster");
+        assert_eq!(home_path(&["TargetingService/ListHolds".to_owned()]), "/targeting");
     }
 }

@@ -6,29 +6,29 @@ use maud::{Markup, html};
 use portcullis_proto::v1 as pb;
 use tonic::Status;
 
-use super::{cancel, cancel_form, client, list, table};
+use super::{cancel_form, cancel_job, job_client, job_table, list_jobs};
 use crate::api_client::ApiClient;
-use crate::controls::{Draft, FormError, forbidden};
+use crate::controls::{FormDraft, FormError, forbidden};
+use crate::formatting::{format_number, full_timestamp, time};
 use crate::frame::{Frame, View, load_error_page};
 use crate::language::say;
-use crate::words::{full_timestamp, number, time};
 
 pub(super) const PAGE_PATH: &str = "/equipment";
 pub(super) const LIVE_PATH: &str = "/live/equipment";
 
 pub(super) async fn page(api: ApiClient, frame: Frame, Query(query): Query<Vec<(String, String)>>) -> Response {
-    show(&api, &frame, &Draft::new(query))
+    show(&api, &frame, &FormDraft::new(query))
         .await
         .unwrap_or_else(|status| load_error_page(&status))
 }
 
 pub(super) async fn submit(api: ApiClient, frame: Frame, Form(fields): Form<Vec<(String, String)>>) -> Response {
-    let mut draft = Draft::new(fields);
+    let mut draft = FormDraft::new(fields);
     match apply_form(&api, &frame, &draft).await {
         Ok(()) => Redirect::to(PAGE_PATH).into_response(),
-        Err(problem) => {
-            draft.problem = Some(problem);
-            draft.respond(
+        Err(error) => {
+            draft.error = Some(error);
+            draft.with_error_status(
                 show(&api, &frame, &draft)
                     .await
                     .unwrap_or_else(|status| load_error_page(&status)),
@@ -38,43 +38,44 @@ pub(super) async fn submit(api: ApiClient, frame: Frame, Form(fields): Form<Vec<
 }
 
 pub(super) async fn live(api: ApiClient, frame: Frame) -> Response {
-    match (scanners(&api, &frame).await, list(&api).await) {
+    match (scanner_table(&api, &frame).await, list_jobs(&api).await) {
         (Ok(scanners), Ok(jobs)) => {
-            html! { (frame.live()) (scanners) (backup_summary(&jobs)) (table(&frame, &jobs, false)) }.into_response()
+            html! { (frame.live_fragments()) (scanners) (backup_summary(&jobs)) (job_table(&frame, &jobs, false)) }
+                .into_response()
         }
         (Err(status), _) | (_, Err(status)) => load_error_page(&status),
     }
 }
 
-async fn apply_form(api: &ApiClient, frame: &Frame, draft: &Draft) -> Result<(), FormError> {
+async fn apply_form(api: &ApiClient, frame: &Frame, draft: &FormDraft) -> Result<(), FormError> {
     let test_restore = match draft.get("do") {
         "backup" => false,
         "test-restore" => true,
-        "cancel" => return cancel(api, frame, draft).await,
+        "cancel" => return cancel_job(api, frame, draft).await,
         _ => return Err(FormError::Input(say!("job-page-outdated"))),
     };
-    let context = draft.context(frame);
-    client(api)
+    let context = draft.request_context(frame);
+    job_client(api)
         .request_backup(pb::RequestBackupRequest { context, test_restore })
         .await?;
     Ok(())
 }
 
-async fn show(api: &ApiClient, frame: &Frame, draft: &Draft) -> Result<Response, Status> {
+async fn show(api: &ApiClient, frame: &Frame, draft: &FormDraft) -> Result<Response, Status> {
     let title = say!("equipment-title");
-    if !frame.may("JobService/ListJobs") {
+    if !frame.may_call("JobService/ListJobs") {
         return Ok(forbidden(frame, View::Equipment, &title));
     }
-    let (scanners, jobs) = (scanners(api, frame).await?, list(api).await?);
+    let (scanners, jobs) = (scanner_table(api, frame).await?, list_jobs(api).await?);
     let content = html! {
         h1 { (title) }
         section.rule { header { h2 { (say!("equipment-scanners")) } } (scanners) }
         section.rule {
             header { h2 { (say!("equipment-backups")) } }
             (backup_summary(&jobs))
-            @if frame.may("JobService/RequestBackup") {
+            @if frame.may_call("JobService/RequestBackup") {
                 form.stacked.gap method="post" action=(PAGE_PATH) {
-                    (draft.preamble())
+                    (draft.error_and_request_id())
                     (frame.name_field())
                     div.row {
                         button name="do" value="backup" { (say!("equipment-back-up")) }
@@ -83,7 +84,7 @@ async fn show(api: &ApiClient, frame: &Frame, draft: &Draft) -> Result<Response,
                 }
                 (cancel_form(PAGE_PATH))
             }
-            div.gap { (table(frame, &jobs, false)) }
+            div.gap { (job_table(frame, &jobs, false)) }
         }
     };
     Ok(frame.page(View::Equipment, &title, LIVE_PATH, &content))
@@ -104,7 +105,7 @@ fn backup_summary(jobs: &pb::ListJobsResponse) -> Markup {
     }
 }
 
-async fn scanners(api: &ApiClient, frame: &Frame) -> Result<Markup, Status> {
+async fn scanner_table(api: &ApiClient, frame: &Frame) -> Result<Markup, Status> {
     let listed = api
         .scans()
         .list_scanners(pb::ListScannersRequest::default())
@@ -142,7 +143,7 @@ fn scanner_row(scanner: &pb::list_scanners_response::Scanner, now: u64) -> Marku
             td data-label=(say!("lane")) { @if let Some(lane) = definition.lane { (lane) } }
             td { b.tag.warn[is_fault] { (state) } }
             td data-label=(say!("equipment-last-scan")) { @if let Some(at) = scanner.last_scan_at_ms { (time(at, now)) } @else { (say!("job-none")) } }
-            td.r data-label=(say!("equipment-scans")) { (number(scanner.scans_last_day)) }
+            td.r data-label=(say!("equipment-scans")) { (format_number(scanner.scans_last_day)) }
         }
     }
 }

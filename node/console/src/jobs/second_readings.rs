@@ -9,27 +9,29 @@ use portcullis_proto::v1::rollout_service_client::RolloutServiceClient;
 use tonic::Status;
 
 use crate::api_client::ApiClient;
-use crate::controls::{Draft, FormError, READ_AFTER_WRITE, REASON_MAX, forbidden, notice, redirect_with_outcome};
+use crate::controls::{
+    FormDraft, FormError, MAX_REASON_BYTES, READ_AFTER_WRITE, forbidden, notice, redirect_with_outcome,
+};
+use crate::formatting::hex;
 use crate::frame::{Frame, View, load_error_page};
+use crate::input_format::{format_decimal_field, parse_decimal, ppm_as_percent};
 use crate::language::say;
-use crate::typed::{decimal, decimal_field, percent};
-use crate::words::hex;
 
 pub(super) const PAGE_PATH: &str = "/policies/second-readings";
 
 pub(super) async fn page(api: ApiClient, frame: Frame, Query(query): Query<Vec<(String, String)>>) -> Response {
-    show(&api, &frame, &Draft::new(query))
+    show(&api, &frame, &FormDraft::new(query))
         .await
         .unwrap_or_else(|status| load_error_page(&status))
 }
 
 pub(super) async fn submit(api: ApiClient, frame: Frame, Form(fields): Form<Vec<(String, String)>>) -> Response {
-    let mut draft = Draft::new(fields);
+    let mut draft = FormDraft::new(fields);
     match apply_form(&api, &frame, &draft).await {
         Ok(redirect) => redirect,
-        Err(problem) => {
-            draft.problem = Some(problem);
-            draft.respond(
+        Err(error) => {
+            draft.error = Some(error);
+            draft.with_error_status(
                 show(&api, &frame, &draft)
                     .await
                     .unwrap_or_else(|status| load_error_page(&status)),
@@ -44,14 +46,14 @@ async fn active_policy(api: &ApiClient) -> Result<(pb::Policy, String), Status> 
         consistency: READ_AFTER_WRITE,
         ..Default::default()
     };
-    let found = api.policies().get_policy(request).await?.into_inner();
+    let response = api.policies().get_policy(request).await?.into_inner();
     Ok((
-        found.policy.unwrap_or_default(),
-        hex(&found.record.unwrap_or_default().sha256),
+        response.policy.unwrap_or_default(),
+        hex(&response.record.unwrap_or_default().sha256),
     ))
 }
 
-async fn rollout(api: &ApiClient) -> Result<pb::GetRolloutResponse, Status> {
+async fn fetch_rollout(api: &ApiClient) -> Result<pb::GetRolloutResponse, Status> {
     let request = pb::GetRolloutRequest {
         consistency: READ_AFTER_WRITE,
     };
@@ -59,18 +61,21 @@ async fn rollout(api: &ApiClient) -> Result<pb::GetRolloutResponse, Status> {
     Ok(state.into_inner())
 }
 
-fn with_new_share(mut policy: pb::Policy, digest: &str, draft: &Draft) -> Result<pb::Policy, FormError> {
+fn with_new_share(mut policy: pb::Policy, digest: &str, draft: &FormDraft) -> Result<pb::Policy, FormError> {
     let review = policy.image_review.as_mut().filter(|_| draft.get("policy") == digest);
     let review = review.ok_or_else(|| FormError::Input(say!("job-page-outdated")))?;
-    let share = decimal(draft.get("share"), 4).and_then(|ppm| u32::try_from(ppm).ok());
+    let share = parse_decimal(draft.get("share"), 4).and_then(|ppm| u32::try_from(ppm).ok());
     let invalid = || FormError::Input(say!("rollout-no-percentage", field = say!("second-share-label")));
     review.second_read_ppm = share.filter(|ppm| *ppm <= 1_000_000).ok_or_else(invalid)?;
     Ok(policy)
 }
 
-async fn apply_form(api: &ApiClient, frame: &Frame, draft: &Draft) -> Result<Response, FormError> {
+async fn apply_form(api: &ApiClient, frame: &Frame, draft: &FormDraft) -> Result<Response, FormError> {
     let (policy, digest) = active_policy(api).await?;
-    let (context, policy) = (draft.context(frame), Some(with_new_share(policy, &digest, draft)?));
+    let (context, policy) = (
+        draft.request_context(frame),
+        Some(with_new_share(policy, &digest, draft)?),
+    );
     if draft.get("do") == "propose" {
         let request = pb::ProposePolicyRequest {
             context,
@@ -90,12 +95,12 @@ async fn apply_form(api: &ApiClient, frame: &Frame, draft: &Draft) -> Result<Res
     Ok(redirect_with_outcome(PAGE_PATH, "activated"))
 }
 
-async fn show(api: &ApiClient, frame: &Frame, draft: &Draft) -> Result<Response, Status> {
+async fn show(api: &ApiClient, frame: &Frame, draft: &FormDraft) -> Result<Response, Status> {
     let title = say!("second-share-title");
-    if !frame.may("PolicyService/ActivatePolicy") {
+    if !frame.may_call("PolicyService/ActivatePolicy") {
         return Ok(forbidden(frame, View::Policies, &title));
     }
-    let state = rollout(api).await?;
+    let state = fetch_rollout(api).await?;
     let needs_rollout = state.requirements.unwrap_or_default() != pb::RolloutRequirements::default();
     let running = state
         .rollout
@@ -104,18 +109,18 @@ async fn show(api: &ApiClient, frame: &Frame, draft: &Draft) -> Result<Response,
     let (policy, digest) = active_policy(api).await?;
     let current = policy.image_review.as_ref().map(|review| review.second_read_ppm);
     let share = match draft.get("share") {
-        "" => decimal_field(current.unwrap_or(0).into(), 4),
+        "" => format_decimal_field(current.unwrap_or(0).into(), 4),
         entered => entered.to_owned(),
     };
     let content = html! {
         (notice((draft.get("done") == "activated").then(|| say!("rollout-done-activated"))))
         h1 { (title) }
         @if let Some(current) = current {
-            p.m { (say!("second-share-current", share = percent(current), policy = &policy.name)) }
+            p.m { (say!("second-share-current", share = ppm_as_percent(current), policy = &policy.name)) }
             @if let Some(name) = &running { p.soon { (say!("second-share-ends-run", policy = name)) } }
             div.out.gap {
                 form.stacked method="post" action=(PAGE_PATH) {
-                    (draft.preamble())
+                    (draft.error_and_request_id())
                     input type="hidden" name="policy" value=(digest);
                     label { span { (say!("second-share-label")) } input type="number" name="share" value=(share) min="0" max="100" step="0.0001" required; }
                     (frame.name_field())
@@ -123,7 +128,7 @@ async fn show(api: &ApiClient, frame: &Frame, draft: &Draft) -> Result<Response,
                         p.s.m { (say!("second-share-checkpoints")) }
                         div { button name="do" value="propose" { (say!("rollout-how-propose")) } }
                     } @else {
-                        (draft.text("reason", &say!("input-reason-for-the-log"), REASON_MAX, true))
+                        (draft.text_input("reason", &say!("input-reason-for-the-log"), MAX_REASON_BYTES, true))
                         div { button name="do" value="activate" { (say!("second-share-save")) } }
                     }
                 }

@@ -7,13 +7,13 @@ use maud::{Markup, html};
 use portcullis_proto::v1 as pb;
 use tonic::Status;
 
-use super::{cancel, cancel_form, client, list, table};
+use super::{cancel_form, cancel_job, job_client, job_table, list_jobs};
 use crate::api_client::ApiClient;
-use crate::controls::{Draft, FormError, forbidden};
+use crate::controls::{FormDraft, FormError, forbidden};
+use crate::formatting::hex;
 use crate::frame::{Frame, View, load_error_page, refusal_page};
+use crate::input_format::{parse_decimal, ppm_as_percent};
 use crate::language::say;
-use crate::typed::{decimal, percent};
-use crate::words::hex;
 
 pub(super) const PAGE_PATH: &str = "/policies/training";
 pub(super) const LIVE_PATH: &str = "/live/training";
@@ -24,18 +24,18 @@ const REPORT_CSP: &str =
     "sandbox; default-src 'none'; img-src data:; style-src 'unsafe-inline'; frame-ancestors 'none'; base-uri 'none'";
 
 pub(super) async fn page(api: ApiClient, frame: Frame, Query(query): Query<Vec<(String, String)>>) -> Response {
-    show(&api, &frame, &Draft::new(query))
+    show(&api, &frame, &FormDraft::new(query))
         .await
         .unwrap_or_else(|status| load_error_page(&status))
 }
 
 pub(super) async fn submit(api: ApiClient, frame: Frame, Form(fields): Form<Vec<(String, String)>>) -> Response {
-    let mut draft = Draft::new(fields);
+    let mut draft = FormDraft::new(fields);
     match apply_form(&api, &frame, &draft).await {
         Ok(()) => Redirect::to(PAGE_PATH).into_response(),
-        Err(problem) => {
-            draft.problem = Some(problem);
-            draft.respond(
+        Err(error) => {
+            draft.error = Some(error);
+            draft.with_error_status(
                 show(&api, &frame, &draft)
                     .await
                     .unwrap_or_else(|status| load_error_page(&status)),
@@ -45,46 +45,46 @@ pub(super) async fn submit(api: ApiClient, frame: Frame, Form(fields): Form<Vec<
 }
 
 pub(super) async fn live(api: ApiClient, frame: Frame) -> Response {
-    match list(&api).await {
-        Ok(jobs) => html! { (frame.live()) (table(&frame, &jobs, true)) }.into_response(),
+    match list_jobs(&api).await {
+        Ok(jobs) => html! { (frame.live_fragments()) (job_table(&frame, &jobs, true)) }.into_response(),
         Err(status) => load_error_page(&status),
     }
 }
 
 pub(super) async fn report(api: ApiClient, frame: Frame, Path(job): Path<u64>) -> Response {
-    if !frame.may("JobService/GetJobReport") {
+    if !frame.may_call("JobService/GetJobReport") {
         return forbidden(&frame, View::Policies, &say!("training-title"));
     }
     let headers = [
         (CONTENT_TYPE, "text/html; charset=utf-8"),
         (CONTENT_SECURITY_POLICY, REPORT_CSP),
     ];
-    match client(&api).get_job_report(pb::GetJobReportRequest { job }).await {
+    match job_client(&api).get_job_report(pb::GetJobReportRequest { job }).await {
         Ok(report) => (headers, report.into_inner().html).into_response(),
         Err(status) => refusal_page(&status, PAGE_PATH),
     }
 }
 
-async fn apply_form(api: &ApiClient, frame: &Frame, draft: &Draft) -> Result<(), FormError> {
+async fn apply_form(api: &ApiClient, frame: &Frame, draft: &FormDraft) -> Result<(), FormError> {
     if draft.get("do") == "cancel" {
-        return cancel(api, frame, draft).await;
+        return cancel_job(api, frame, draft).await;
     }
-    let rate = decimal(draft.get("hold_rate"), 4).and_then(|ppm| u32::try_from(ppm).ok());
+    let rate = parse_decimal(draft.get("hold_rate"), 4).and_then(|ppm| u32::try_from(ppm).ok());
     let request = pb::RequestTrainingRequest {
-        context: draft.context(frame),
+        context: draft.request_context(frame),
         hold_rate_ppm: rate.ok_or_else(|| FormError::Input(say!("training-bad-rate")))?,
         quick: !draft.get("quick").is_empty(),
     };
-    client(api).request_training(request).await?;
+    job_client(api).request_training(request).await?;
     Ok(())
 }
 
-async fn show(api: &ApiClient, frame: &Frame, draft: &Draft) -> Result<Response, Status> {
+async fn show(api: &ApiClient, frame: &Frame, draft: &FormDraft) -> Result<Response, Status> {
     let title = say!("training-title");
-    if !frame.may("RolloutService/GetRollout") {
+    if !frame.may_call("RolloutService/GetRollout") {
         return Ok(forbidden(frame, View::Policies, &title));
     }
-    let jobs = list(api).await?;
+    let jobs = list_jobs(api).await?;
     let rate = match draft.get("hold_rate") {
         "" => DEFAULT_HOLD_RATE,
         entered => entered,
@@ -92,10 +92,10 @@ async fn show(api: &ApiClient, frame: &Frame, draft: &Draft) -> Result<Response,
     let content = html! {
         h1 { (title) }
         p.m { (say!("training-means")) }
-        @if frame.may("JobService/RequestTraining") {
+        @if frame.may_call("JobService/RequestTraining") {
             div.out.gap {
                 form.stacked method="post" action=(PAGE_PATH) {
-                    (draft.preamble())
+                    (draft.error_and_request_id())
                     label { span { (say!("training-rate")) } input type="number" name="hold_rate" value=(rate) min="0.01" max="50" step="0.01" required; }
                     (draft.select("quick", &say!("training-depth"), &[("", say!("training-full")), ("1", say!("training-quick"))]))
                     (frame.name_field())
@@ -104,18 +104,18 @@ async fn show(api: &ApiClient, frame: &Frame, draft: &Draft) -> Result<Response,
             }
             (cancel_form(PAGE_PATH))
         }
-        section.rule { header { h2 { (say!("training-runs")) } } (table(frame, &jobs, true)) }
+        section.rule { header { h2 { (say!("training-runs")) } } (job_table(frame, &jobs, true)) }
     };
     Ok(frame.page(View::Policies, &title, LIVE_PATH, &content))
 }
 
 /// Formats a share as a percentage, rounded to one decimal.
 fn rounded_percent(ppm: u32) -> String {
-    percent(ppm.saturating_add(500) / 1000 * 1000)
+    ppm_as_percent(ppm.saturating_add(500) / 1000 * 1000)
 }
 
 /// Renders a trained policy's measured hold rate, with links to its report and rollout.
-pub(super) fn result(frame: &Frame, job: &pb::Job) -> Markup {
+pub(super) fn render_result(frame: &Frame, job: &pb::Job) -> Markup {
     let Some(result) = &job.result else { return html! {} };
     let evaluation = result.evaluation.clone().unwrap_or_default();
     let interval = evaluation.interval.unwrap_or_default();
@@ -123,7 +123,7 @@ pub(super) fn result(frame: &Frame, job: &pb::Job) -> Markup {
     html! {
         p { (say!("training-result", held = evaluation.held, total = evaluation.honest, low = low, high = high)) }
         p {
-            @if frame.may("JobService/GetJobReport") {
+            @if frame.may_call("JobService/GetJobReport") {
                 a href=(format!("{PAGE_PATH}/{}/report", job.id)) { (say!("training-report")) }
             } @else { span.m { (say!("training-report-restricted")) } }
             " · " a href=(format!("/rollout#policy-{}", hex(&result.policy_sha256))) { (say!("training-roll-out")) }
@@ -148,7 +148,7 @@ mod tests {
             ..Default::default()
         };
         let is_offered = |method: &str| {
-            result(&Frame::for_test("ana", &[method]), &job)
+            render_result(&Frame::for_test("ana", &[method]), &job)
                 .into_string()
                 .contains("/policies/training/7/report")
         };

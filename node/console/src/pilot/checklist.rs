@@ -9,9 +9,9 @@ use tonic::Status;
 
 use crate::api_client::ApiClient;
 use crate::controls::READ_AFTER_WRITE;
+use crate::formatting::{format_duration, format_one_decimal};
 use crate::frame::{Frame, kind_and_subject};
 use crate::language::say;
-use crate::words::{format_duration, tenths};
 
 const HOUR_MS: u64 = 3_600_000;
 const SHIFT_MS: u64 = 8 * HOUR_MS;
@@ -29,25 +29,25 @@ pub(super) struct ChecklistData {
     progress: pb::GetPilotProgressResponse,
     scans_last_day: u64,
     rollout: pb::GetRolloutResponse,
-    room: Option<pb::GetReadingRoomResponse>,
+    reading_room: Option<pb::GetReadingRoomResponse>,
     jobs: Option<pb::ListJobsResponse>,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum State {
     Met,
-    Open,
+    Unmet,
     /// The data does not contradict the criterion, but a person must confirm it.
     Manual,
 }
 
 impl State {
     fn met_if(condition: bool) -> Self {
-        if condition { Self::Met } else { Self::Open }
+        if condition { Self::Met } else { Self::Unmet }
     }
 
     fn manual_if(condition: bool) -> Self {
-        if condition { Self::Manual } else { Self::Open }
+        if condition { Self::Manual } else { Self::Unmet }
     }
 }
 
@@ -67,16 +67,21 @@ pub(super) async fn load(api: &ApiClient, frame: &Frame) -> Result<ChecklistData
         .await?;
     let mut data = ChecklistData {
         progress: progress.into_inner(),
-        scans_last_day: scanners.get_ref().scanners.iter().map(|one| one.scans_last_day).sum(),
+        scans_last_day: scanners
+            .get_ref()
+            .scanners
+            .iter()
+            .map(|scanner| scanner.scans_last_day)
+            .sum(),
         rollout: rollout.into_inner(),
-        room: None,
+        reading_room: None,
         jobs: None,
     };
-    if frame.may("ReadingRoomService/GetReadingRoom") {
+    if frame.may_call("ReadingRoomService/GetReadingRoom") {
         let request = pb::GetReadingRoomRequest::default();
-        data.room = Some(api.reading_room().get_reading_room(request).await?.into_inner());
+        data.reading_room = Some(api.reading_room().get_reading_room(request).await?.into_inner());
     }
-    if frame.may("JobService/ListJobs") {
+    if frame.may_call("JobService/ListJobs") {
         let request = pb::ListJobsRequest::default();
         data.jobs = Some(
             JobServiceClient::new(api.clone())
@@ -106,7 +111,7 @@ pub(super) fn render(frame: &Frame, data: &ChecklistData) -> Markup {
                             tr id=(format!("criterion-{id}")) {
                                 @match state {
                                     State::Met => { td data-state="met" { b { "✓ " (say!("pilot-met")) } } }
-                                    State::Open => { td.soon data-state="open" { (say!("pilot-open")) } }
+                                    State::Unmet => { td.soon data-state="open" { (say!("pilot-open")) } }
                                     State::Manual => { td data-state="manual" { (say!("pilot-manual")) } }
                                 }
                                 td { (text) }
@@ -125,18 +130,18 @@ fn no_permission() -> Evaluation {
 }
 
 fn no_data_yet() -> Evaluation {
-    (State::Open, say!("pilot-none-yet"))
+    (State::Unmet, say!("pilot-none-yet"))
 }
 
 fn unacknowledged_alarms(frame: &Frame, kind: &str) -> usize {
     frame
         .alarms()
         .iter()
-        .filter(|one| kind_and_subject(one).0 == kind && one.acknowledged.is_none())
+        .filter(|alarm| kind_and_subject(alarm).0 == kind && alarm.acknowledged.is_none())
         .count()
 }
 
-fn recent_job(frame: &Frame, job: Option<&pb::Job>, age_max_ms: u64) -> Evaluation {
+fn evaluate_job_age(frame: &Frame, job: Option<&pb::Job>, age_max_ms: u64) -> Evaluation {
     job.map_or_else(no_data_yet, |job| {
         let age_ms = frame.now().saturating_sub(job.finished_at_ms);
         (
@@ -157,10 +162,10 @@ fn connection_criteria(frame: &Frame, data: &ChecklistData) -> Vec<Criterion> {
     let decided = (State::met_if(decided > 0), say!("pilot-decided-now", count = decided));
     let jobs = data.jobs.as_ref();
     let backup = jobs.map_or_else(no_permission, |jobs| {
-        recent_job(frame, jobs.last_good_backup.as_ref(), BACKUP_AGE_MAX_MS)
+        evaluate_job_age(frame, jobs.last_good_backup.as_ref(), BACKUP_AGE_MAX_MS)
     });
     let restore = jobs.map_or_else(no_permission, |jobs| {
-        recent_job(frame, jobs.last_good_test_restore.as_ref(), u64::MAX)
+        evaluate_job_age(frame, jobs.last_good_test_restore.as_ref(), u64::MAX)
     });
     vec![
         ("scans", say!("pilot-scans"), scans),
@@ -180,7 +185,7 @@ fn observation_criteria(frame: &Frame, data: &ChecklistData) -> Vec<Criterion> {
         ..
     } = data.progress;
     let backlog = data
-        .room
+        .reading_room
         .as_ref()
         .map_or_else(no_permission, |room| match room.oldest_at_ms {
             Some(oldest) => {
@@ -220,35 +225,35 @@ fn commissioning_criteria(frame: &Frame, data: &ChecklistData) -> Vec<Criterion>
         .rollout
         .candidates
         .iter()
-        .map(|one| (&one.policy_sha256, &one.evaluation));
+        .map(|item| (&item.policy_sha256, &item.evaluation));
     let trained = data
         .jobs
         .iter()
         .flat_map(|all| &all.jobs)
         .filter_map(|job| job.result.as_ref());
-    let all = proposed.chain(trained.map(|one| (&one.policy_sha256, &one.evaluation)));
+    let all = proposed.chain(trained.map(|item| (&item.policy_sha256, &item.evaluation)));
     let evaluated = Vec::from_iter(all.filter_map(|(policy, evaluation)| Some((policy, evaluation.as_ref()?))));
     let training = match evaluated.first() {
-        Some((_, one)) => (
+        Some((_, item)) => (
             State::Met,
-            say!("pilot-trained-now", held = one.held, count = one.honest),
+            say!("pilot-trained-now", held = item.held, count = item.honest),
         ),
-        None if frame.is_customs() => no_data_yet(),
+        None if frame.has_customs_role() => no_data_yet(),
         None => no_permission(),
     };
     let run = data.rollout.rollout.as_ref().filter(|run| run.containers > 0);
     let rate = run.map_or_else(no_data_yet, |run| {
         let run_evaluation = evaluated.iter().find(|(policy, _)| **policy == run.policy_sha256);
-        hold_rate(run, run_evaluation.and_then(|(_, one)| one.interval))
+        evaluate_hold_rate(run, run_evaluation.and_then(|(_, item)| item.interval))
     });
     let lenient = run.map_or_else(no_data_yet, |run| {
         let only_candidate_releases =
-            |one: &&pb::RolloutCount| one.candidate() == pb::Tier::Release && one.active() != pb::Tier::Release;
+            |item: &&pb::RolloutCount| item.candidate() == pb::Tier::Release && item.active() != pb::Tier::Release;
         let count: u64 = run
             .counts
             .iter()
             .filter(only_candidate_releases)
-            .map(|one| one.containers)
+            .map(|item| item.containers)
             .sum();
         let state = if count == 0 { State::Met } else { State::Manual };
         (state, say!("pilot-lenient-now", count = count))
@@ -260,17 +265,25 @@ fn commissioning_criteria(frame: &Frame, data: &ChecklistData) -> Vec<Criterion>
     ]
 }
 
-fn hold_rate(run: &pb::Rollout, interval: Option<pb::HoldRateBand>) -> Evaluation {
+fn evaluate_hold_rate(run: &pb::Rollout, interval: Option<pb::HoldRateBand>) -> Evaluation {
     let rate = 100.0 * run.candidate_held as f64 / run.containers as f64;
-    let details = say!("pilot-rate-now", rate = tenths(rate), count = run.containers);
-    let is_enough = run.containers >= MIN_SAMPLE_SIZE;
+    let details = say!(
+        "pilot-rate-now",
+        rate = format_one_decimal(rate),
+        count = run.containers
+    );
+    let has_enough_containers = run.containers >= MIN_SAMPLE_SIZE;
     let Some(interval) = interval else {
-        return (State::manual_if(is_enough), details);
+        return (State::manual_if(has_enough_containers), details);
     };
     let [low, high] = [interval.low_ppm, interval.high_ppm].map(|ppm| f64::from(ppm) / 10_000.0);
-    let expected = say!("pilot-rate-expected", low = tenths(low), high = tenths(high));
+    let expected = say!(
+        "pilot-rate-expected",
+        low = format_one_decimal(low),
+        high = format_one_decimal(high)
+    );
     (
-        State::met_if(is_enough && (low..=high).contains(&rate)),
+        State::met_if(has_enough_containers && (low..=high).contains(&rate)),
         format!("{details} {expected}"),
     )
 }
@@ -279,7 +292,7 @@ fn enforcement_criteria(frame: &Frame, data: &ChecklistData) -> Vec<Criterion> {
     let is_enforcing = frame.status.observe_only_lanes.is_empty();
     let alarms = unacknowledged_alarms(frame, "exit");
     let exits = match data.progress.enforced_at_ms {
-        _ if !is_enforcing => (State::Open, say!("pilot-still-observing")),
+        _ if !is_enforcing => (State::Unmet, say!("pilot-still-observing")),
         Some(at) => {
             let age_ms = frame.now().saturating_sub(at);
             (
@@ -312,7 +325,7 @@ fn enforcement_criteria(frame: &Frame, data: &ChecklistData) -> Vec<Criterion> {
 
 #[cfg(test)]
 mod tests {
-    use super::State::{Manual, Met, Open};
+    use super::State::{Manual, Met, Unmet};
     use super::*;
 
     fn states(criteria: Vec<Criterion>) -> Vec<State> {
@@ -324,7 +337,7 @@ mod tests {
         let (mut frame, mut data) = (Frame::for_test("person/ana", &[]), ChecklistData::default());
         assert_eq!(
             states(connection_criteria(&frame, &data)),
-            [Open, Met, Open, Manual, Manual]
+            [Unmet, Met, Unmet, Manual, Manual]
         );
         (data.scans_last_day, data.progress.decided, data.progress.enforced_at_ms) = (40, 1, Some(0));
         data.jobs = Some(pb::ListJobsResponse {
@@ -333,11 +346,11 @@ mod tests {
             ..Default::default()
         });
         assert_eq!(states(connection_criteria(&frame, &data)), [Manual, Met, Met, Met, Met]);
-        assert_eq!(states(enforcement_criteria(&frame, &data))[1], Open);
+        assert_eq!(states(enforcement_criteria(&frame, &data))[1], Unmet);
         frame.status.port_time_ms = WEEK_MS;
         assert_eq!(
             states(connection_criteria(&frame, &data)),
-            [Manual, Met, Met, Open, Met]
+            [Manual, Met, Met, Unmet, Met]
         );
         assert_eq!(states(enforcement_criteria(&frame, &data))[1], Met);
     }
@@ -345,7 +358,7 @@ mod tests {
     #[test]
     fn many_scans_of_few_shipments_are_not_enough() {
         let (frame, mut data) = (Frame::for_test("person/ana", &[]), ChecklistData::default());
-        for (scans, shipments, expected) in [(109, 2, Open), (19, 19, Open), (20, 8, Manual)] {
+        for (scans, shipments, expected) in [(109, 2, Unmet), (19, 19, Unmet), (20, 8, Manual)] {
             (data.progress.compliant_scans, data.progress.shipments) = (scans, shipments);
             assert_eq!(states(observation_criteria(&frame, &data))[2], expected);
         }
@@ -357,13 +370,13 @@ mod tests {
             low_ppm: 20_000,
             high_ppm: 120_000,
         });
-        for (candidate_held, containers, expected) in [(5, 100, Met), (15, 100, Open), (1, 10, Open)] {
+        for (candidate_held, containers, expected) in [(5, 100, Met), (15, 100, Unmet), (1, 10, Unmet)] {
             let run = pb::Rollout {
                 containers,
                 candidate_held,
                 ..Default::default()
             };
-            assert_eq!(hold_rate(&run, interval).0, expected);
+            assert_eq!(evaluate_hold_rate(&run, interval).0, expected);
         }
     }
 }

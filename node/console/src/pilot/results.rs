@@ -17,10 +17,10 @@ use tonic::Status;
 use crate::api_client::ApiClient;
 use crate::controls::{FormError, forbidden, redirect_with_outcome};
 use crate::form::Fields;
-use crate::frame::{Frame, View, refusal_page, request_field};
+use crate::formatting::{full_timestamp, person_name};
+use crate::frame::{Frame, View, refusal_page, request_id_field};
 use crate::language::say;
 use crate::multipart;
-use crate::words::{full_timestamp, person};
 
 const RECORD_METHOD: &str = "PilotService/RecordReferenceResults";
 /// The API's limit for a file, plus room for the multipart headers.
@@ -34,7 +34,7 @@ const OUTCOMES: [(Outcome, &str); 4] = [
 ];
 
 fn may_record(frame: &Frame) -> bool {
-    frame.may(RECORD_METHOD) && frame.status.cluster_version >= 6
+    frame.may_call(RECORD_METHOD) && frame.status.cluster_version >= 6
 }
 
 fn outcome_text(outcome: Outcome) -> String {
@@ -49,23 +49,23 @@ fn outcome_text(outcome: Outcome) -> String {
 /// Renders a case's latest result and the form that records or corrects it. Empty for cases outside a pilot.
 pub(crate) fn case_section(frame: &Frame, case: &pb::Inspection, timeline: &[pb::Event]) -> Markup {
     let latest = timeline.iter().rev().find_map(|event| match &event.details {
-        Some(Details::ReferenceResultRecorded(one)) => Some((event, one.outcome())),
+        Some(Details::ReferenceResultRecorded(recorded)) => Some((event, recorded.outcome())),
         _ => None,
     });
     let in_pilot = latest.is_some()
         || !frame.status.observe_only_lanes.is_empty()
         || timeline.iter().any(|event| event.kind == "observed");
-    let has_form = in_pilot && may_record(frame) && frame.decides_at(&case.terminal) && case.exercise.is_none();
+    let has_form = in_pilot && may_record(frame) && frame.is_officer_at(&case.terminal) && case.exercise.is_none();
     html! {
         @if has_form || latest.is_some() {
             section.rule #present-process {
                 header { h2 { (say!("pilot-result")) } }
                 @if let Some((event, outcome)) = latest {
-                    p { b { (outcome_text(outcome)) } " " span.m { (event.actor.as_ref().map_or("", |by| person(&by.text))) ", " (full_timestamp(event.at_ms)) } }
+                    p { b { (outcome_text(outcome)) } " " span.m { (event.actor.as_ref().map_or("", |by| person_name(&by.text))) ", " (full_timestamp(event.at_ms)) } }
                 }
                 @if has_form {
                     form.stacked.noprint method="post" action=(format!("/case/{}/reference-result", case.number)) {
-                        (request_field())
+                        (request_id_field())
                         (frame.name_field())
                         label {
                             span.vh { (say!("pilot-result")) }
@@ -101,7 +101,7 @@ pub(super) fn upload_section(frame: &Frame) -> Markup {
 
 pub(super) async fn preview(api: ApiClient, frame: Frame, headers: HeaderMap, body: Body) -> Response {
     let title = say!("pilot-preview");
-    if !frame.may(RECORD_METHOD) {
+    if !frame.may_call(RECORD_METHOD) {
         return forbidden(&frame, View::Pilot, &title);
     }
     let parsed = Box::pin(read_upload(api, &headers, body)).await;
@@ -115,19 +115,19 @@ pub(super) async fn preview(api: ApiClient, frame: Frame, headers: HeaderMap, bo
     };
     match parsed {
         Ok(rows) => page(preview_table(&frame, rows)),
-        Err(problem) => (problem.http_status(), page(problem.show())).into_response(),
+        Err(problem) => (problem.http_status(), page(problem.render())).into_response(),
     }
 }
 
 async fn read_upload(api: ApiClient, headers: &HeaderMap, body: Body) -> Result<Vec<pb::ReferenceRow>, FormError> {
-    let body = multipart::receive(headers, body, MAX_UPLOAD_BYTES)
+    let body = multipart::read_body(headers, body, MAX_UPLOAD_BYTES)
         .await
         .map_err(|code| match code {
             StatusCode::PAYLOAD_TOO_LARGE => FormError::Input(say!("pilot-file-too-large")),
             _ => FormError::Input(say!("pilot-file-too-slow")),
         })?;
     let content_type = headers.get(CONTENT_TYPE).and_then(|value| value.to_str().ok());
-    let parts = multipart::parts(content_type.unwrap_or_default(), &body).unwrap_or_default();
+    let parts = multipart::split_parts(content_type.unwrap_or_default(), &body).unwrap_or_default();
     let file = parts
         .into_iter()
         .find(|part| part.name == "file" && !part.content.is_empty());
@@ -146,12 +146,12 @@ async fn read_upload(api: ApiClient, headers: &HeaderMap, body: Body) -> Result<
 fn preview_table(frame: &Frame, mut rows: Vec<pb::ReferenceRow>) -> Markup {
     rows.sort_by_key(|row| row.result.is_some());
     let results = rows.iter().filter_map(|row| row.result);
-    let results = Vec::from_iter(results.map(|one| format!("{}:{}", one.inspection, one.outcome)));
+    let results = Vec::from_iter(results.map(|matched| format!("{}:{}", matched.inspection, matched.outcome)));
     html! {
         @if results.len() < rows.len() { p.problem role="alert" { (say!("pilot-rows-skipped", count = rows.len() - results.len())) } }
         @if !results.is_empty() {
             form.stacked.gap #record-results method="post" action="/pilot/results" {
-                (request_field())
+                (request_id_field())
                 (frame.name_field())
                 input type="hidden" name="results" value=(results.join(","));
                 div.row { button.go { (say!("pilot-record-list", count = results.len())) } span.s.m { (say!("pilot-result-means")) } }
@@ -212,7 +212,7 @@ pub(super) async fn record_list(api: ApiClient, frame: Frame, Form(fields): Form
     }
 }
 
-pub(super) async fn record_one(
+pub(super) async fn record_for_case(
     api: ApiClient,
     frame: Frame,
     Path(inspection): Path<u64>,
@@ -234,7 +234,7 @@ async fn record(
     fields: &Fields,
     results: Vec<pb::ReferenceResult>,
 ) -> Result<(), Status> {
-    let context = frame.context(fields.get("request"), fields.get("officer"));
+    let context = frame.request_context(fields.get("request"), fields.get("officer"));
     let request = pb::RecordReferenceResultsRequest { context, results };
     PilotServiceClient::new(api)
         .record_reference_results(request)

@@ -5,10 +5,10 @@ use portcullis_proto::v1 as pb;
 use tonic::Status;
 
 use crate::controls::url_with_query;
+use crate::formatting::format_number;
 use crate::frame::Frame;
 use crate::gate::reason_name;
 use crate::language::say;
-use crate::words::number;
 
 const MINE: &str = "mine";
 const APPROVALS: &str = "approvals";
@@ -23,11 +23,11 @@ pub(super) struct Filters {
 
 impl Filters {
     pub(super) fn from_frame(frame: &Frame) -> Result<Self, Status> {
-        let [show, vessel, reason] = ["show", "vessel", "reason"].map(|name| frame.parameter(name).to_owned());
+        let [show, vessel, reason] = ["show", "vessel", "reason"].map(|name| frame.query_param(name).to_owned());
         let error = match show.as_str() {
-            MINE | APPROVALS if !frame.is_customs() => say!("input-not-your-role"),
-            _ if !reason.is_empty() && !frame.is_customs() => say!("input-not-your-role"),
-            MINE if frame.officer().is_empty() => say!("queue-no-name"),
+            MINE | APPROVALS if !frame.has_customs_role() => say!("input-not-your-role"),
+            _ if !reason.is_empty() && !frame.has_customs_role() => say!("input-not-your-role"),
+            MINE if frame.user_name().is_empty() => say!("queue-no-name"),
             "" | MINE | APPROVALS | OVERDUE => return Ok(Self { show, vessel, reason }),
             other => say!("lookup-unknown-value", field = "show", text = other),
         };
@@ -39,7 +39,7 @@ impl Filters {
     }
 
     pub(super) fn request(&self, frame: &Frame) -> pb::ListCasesRequest {
-        let officer_if = |wanted: bool| if wanted { frame.officer() } else { "" }.to_owned();
+        let officer_if = |wanted: bool| if wanted { frame.user_name() } else { "" }.to_owned();
         pb::ListCasesRequest {
             reserved_by: officer_if(self.show == MINE),
             awaiting_approval: self.shows_approvals(),
@@ -51,7 +51,7 @@ impl Filters {
         }
     }
 
-    pub(super) fn address(&self, path: &str) -> String {
+    pub(super) fn url_for(&self, path: &str) -> String {
         self.url_for_view(path, &self.show)
     }
 
@@ -62,7 +62,7 @@ impl Filters {
         )
     }
 
-    pub(super) fn views(
+    pub(super) fn view_tabs(
         &self,
         frame: &Frame,
         listed: &pb::ListCasesResponse,
@@ -75,16 +75,16 @@ impl Filters {
                 MINE,
                 say!("queue-mine"),
                 0,
-                frame.is_customs() && !frame.officer().is_empty(),
+                frame.has_customs_role() && !frame.user_name().is_empty(),
             ),
-            (APPROVALS, say!("queue-approvals"), approvals, frame.is_customs()),
+            (APPROVALS, say!("queue-approvals"), approvals, frame.has_customs_role()),
             (OVERDUE, say!("queue-overdue"), listed.late.into(), true),
         ];
         html! {
             nav.subviews #queue-views aria-label=(say!("lookup-filters")) {
                 @for (show, name, count, _) in views.iter().filter(|(.., offered)| *offered) {
                     a href=(self.url_for_view("/queue", show)) aria-current=[(*show == self.show).then_some("page")] {
-                        (name) @if *count > 0 { " " b.tag.warn { (number(*count)) } }
+                        (name) @if *count > 0 { " " b.tag.warn { (format_number(*count)) } }
                     }
                 }
             }
@@ -92,14 +92,14 @@ impl Filters {
     }
 
     pub(super) fn form(&self, listed: &pb::ListCasesResponse) -> Markup {
-        let vessels = select(
+        let vessels = group_dropdown(
             "vessel",
             &say!("queue-any-vessel"),
             &self.vessel,
             &listed.calls,
             str::to_owned,
         );
-        let reasons = select(
+        let reasons = group_dropdown(
             "reason",
             &say!("queue-any-reason"),
             &self.reason,
@@ -119,15 +119,21 @@ impl Filters {
 }
 
 /// Renders a dropdown of groups. The selected group stays listed after its last case is decided.
-fn select(name: &str, any_label: &str, chosen: &str, groups: &[pb::CaseGroup], label: fn(&str) -> String) -> Markup {
-    let emptied = !chosen.is_empty() && groups.iter().all(|one| one.name != chosen);
-    let groups = groups.iter().map(|one| (one.name.as_str(), one.count));
-    let groups = Vec::from_iter(groups.chain(emptied.then_some((chosen, 0))));
+fn group_dropdown(
+    name: &str,
+    any_label: &str,
+    chosen: &str,
+    groups: &[pb::CaseGroup],
+    label: fn(&str) -> String,
+) -> Markup {
+    let chosen_is_unlisted = !chosen.is_empty() && groups.iter().all(|group| group.name != chosen);
+    let groups = groups.iter().map(|group| (group.name.as_str(), group.count));
+    let groups = Vec::from_iter(groups.chain(chosen_is_unlisted.then_some((chosen, 0))));
     html! {
         @if !groups.is_empty() {
             select name=(name) aria-label=(any_label) {
                 option value="" { (any_label) }
-                @for (value, count) in groups { option value=(value) selected[value == chosen] { (label(value)) " (" (number(count.into())) ")" } }
+                @for (value, count) in groups { option value=(value) selected[value == chosen] { (label(value)) " (" (format_number(count.into())) ")" } }
             }
         }
     }

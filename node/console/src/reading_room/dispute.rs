@@ -8,15 +8,15 @@ use tonic::Status;
 
 use super::{ARBITRATE_METHOD, OVERVIEW_PATH, fragment_response, room_page};
 use crate::api_client::ApiClient;
-use crate::controls::{Draft, forbidden, outcome_with_warning};
+use crate::controls::{FormDraft, forbidden, outcome_with_warning};
+use crate::formatting::person_name;
 use crate::frame::{Frame, View, refusal_page};
 use crate::language::say;
 use crate::viewer::tools::Viewer;
-use crate::words::person;
 use crate::{inspection, station, viewer};
 
 pub(super) async fn page(api: ApiClient, frame: Frame, Path((inspection, review)): Path<(u64, u64)>) -> Response {
-    if !frame.may(ARBITRATE_METHOD) {
+    if !frame.may_call(ARBITRATE_METHOD) {
         return forbidden(&frame, View::Reading, &say!("room-disputes"));
     }
     let link = html! { a href=(format!("/case/{inspection}")) { (say!("exams-open-case")) } };
@@ -29,13 +29,13 @@ pub(super) async fn page(api: ApiClient, frame: Frame, Path((inspection, review)
 async fn content(api: &ApiClient, frame: &Frame, number: u64, id: u64) -> Result<Markup, Status> {
     let found = inspection::load(api, number, pb::InspectionView::Full).await?;
     let mut case = Box::new(found.inspection.unwrap_or_default());
-    case.image_reviews = viewer::reviews(api, number).await?;
+    case.image_reviews = viewer::fetch_reviews(api, number).await?;
     let review = case
         .image_reviews
         .iter()
-        .find(|one| one.id == id && one.state() == pb::image_review::State::Disputed);
+        .find(|item| item.id == id && item.state() == pb::image_review::State::Disputed);
     let review = review.ok_or_else(|| Status::not_found(say!("room-not-disputed")))?;
-    let scans = viewer::scans_of(
+    let scans = viewer::scans_from_evidence(
         &case,
         review
             .evidence
@@ -45,7 +45,7 @@ async fn content(api: &ApiClient, frame: &Frame, number: u64, id: u64) -> Result
     );
     let viewer = Viewer {
         draft_key: format!("dispute {id} {}", case.equipment_id),
-        images: station::films(api, &case, &scans).await,
+        images: station::load_viewer_images(api, &case, &scans).await,
         can_mark: true,
         comparable_url: Some(format!("/case/{number}/comparable")),
         title: None,
@@ -54,22 +54,22 @@ async fn content(api: &ApiClient, frame: &Frame, number: u64, id: u64) -> Result
         (station::heading(&case, &scans))
         section #readings {
             header { h2 { (say!("room-disagree")) } }
-            @if review.readings.iter().any(|one| frame.is_me(&one.by)) { p.m { (say!("concede-reading")) } }
-            @for one in &review.readings {
-                p { (person(&one.by)) ": " b { (station::verdict_name(one.verdict())) } }
-                @if !one.remark.is_empty() { p.typed.m { (one.remark) } }
+            @if review.readings.iter().any(|item| frame.is_current_user(&item.by)) { p.m { (say!("concede-reading")) } }
+            @for item in &review.readings {
+                p { (person_name(&item.by)) ": " b { (station::verdict_name(item.verdict())) } }
+                @if !item.remark.is_empty() { p.typed.m { (item.remark) } }
             }
-            @for (scan, film) in scans.iter().zip(&viewer.images) { (viewer::manual_marks::list(&scan.review_marks, film.view.and(Some(&film.geometry)))) }
+            @for (scan, image) in scans.iter().zip(&viewer.images) { (viewer::manual_marks::list(&scan.review_marks, image.view.and(Some(&image.geometry)))) }
         }
-        (station::facts(&case, &scans))
+        (station::goods_and_findings(&case, &scans))
     };
     let fields = html! {
-        @if review.readings.iter().any(|one| !one.marks.is_empty()) { input type="hidden" name="adopt" value="1"; }
+        @if review.readings.iter().any(|item| !item.marks.is_empty()) { input type="hidden" name="adopt" value="1"; }
         (frame.name_field())
     };
     let panel = station::verdict_panel(&format!("/reading/disputes/{number}/{id}"), true, &fields);
     Ok(html! {
-        div.sheets { (station::sheet("", &viewer.figure(&Markup::default()), &details, &panel)) }
+        div.sheets { (station::layout("", &viewer.figure(&Markup::default()), &details, &panel)) }
         (crate::assets::script("/viewer/single.js"))
     })
 }
@@ -80,30 +80,36 @@ pub(super) async fn settle(
     Path((inspection, review)): Path<(u64, u64)>,
     Form(fields): Form<Vec<(String, String)>>,
 ) -> Response {
-    fragment_response(record(&api, &frame, inspection, review, &Draft::new(fields)).await)
+    fragment_response(record_arbitration(&api, &frame, inspection, review, &FormDraft::new(fields)).await)
 }
 
 /// Records the arbitration. A "suspicious" verdict without marks adopts the analysts' marks.
-async fn record(api: &ApiClient, frame: &Frame, inspection: u64, review: u64, draft: &Draft) -> Result<Markup, Status> {
+async fn record_arbitration(
+    api: &ApiClient,
+    frame: &Frame,
+    inspection: u64,
+    review: u64,
+    draft: &FormDraft,
+) -> Result<Markup, Status> {
     let mut report = station::parse_report(&draft.fields)?;
     if report.verdict() == pb::ImageVerdict::Suspicious && report.marks.is_empty() {
-        let reviews = viewer::reviews(api, inspection).await?;
+        let reviews = viewer::fetch_reviews(api, inspection).await?;
         let readings = reviews
             .iter()
-            .filter(|one| one.id == review)
-            .flat_map(|one| &one.readings);
+            .filter(|item| item.id == review)
+            .flat_map(|item| &item.readings);
         let marks = readings
-            .filter(|one| one.round() != pb::ReadingRound::Arbitration)
-            .flat_map(|one| &one.marks);
+            .filter(|item| item.round() != pb::ReadingRound::Arbitration)
+            .flat_map(|item| &item.marks);
         report.marks = marks
-            .map(|one| pb::ReadingMark {
-                mark: one.mark,
+            .map(|item| pb::ReadingMark {
+                mark: item.mark,
                 comment: String::new(),
             })
             .collect();
     }
     let request = pb::ArbitrateImageRequest {
-        context: draft.context(frame),
+        context: draft.request_context(frame),
         review,
         report: Some(report),
     };

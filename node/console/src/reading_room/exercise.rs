@@ -13,14 +13,14 @@ use crate::controls::forbidden;
 use crate::form::Fields;
 use crate::frame::{Frame, View, load_error_page, refusal_page};
 use crate::language::say;
-use crate::readings::Picture;
+use crate::readings::XrayPicture;
 use crate::station;
 use crate::viewer::image_pane::{ViewerImage, outline};
 use crate::viewer::images;
 use crate::viewer::tools::Viewer;
 
-pub(super) async fn draw(api: ApiClient, frame: Frame) -> Response {
-    if !frame.may(PRACTICE_METHOD) {
+pub(super) async fn redirect_to_random_exercise(api: ApiClient, frame: Frame) -> Response {
+    if !frame.may_call(PRACTICE_METHOD) {
         return forbidden(&frame, View::Reading, &say!("practice"));
     }
     match api.practice().draw_practice(pb::DrawPracticeRequest {}).await {
@@ -35,7 +35,7 @@ pub(super) async fn draw(api: ApiClient, frame: Frame) -> Response {
 }
 
 /// Loads the exercise's image and declared goods.
-async fn load(api: &ApiClient, exercise: &str, original: bool) -> Result<(Picture, String), Status> {
+async fn load(api: &ApiClient, exercise: &str, original: bool) -> Result<(XrayPicture, String), Status> {
     let request = pb::GetPracticeImageRequest {
         exercise: exercise.to_owned(),
         original,
@@ -49,7 +49,7 @@ async fn load(api: &ApiClient, exercise: &str, original: bool) -> Result<(Pictur
     Ok((images::from_strips(strips)?, goods))
 }
 
-fn film(picture: &Picture, exercise: &str, original: bool) -> ViewerImage {
+fn viewer_image(picture: &XrayPicture, exercise: &str, original: bool) -> ViewerImage {
     ViewerImage {
         view: Some(pb::Modality::Radiography),
         caption: html! { @if original { (say!("tip-original")) } },
@@ -68,11 +68,11 @@ pub(super) async fn image(
 ) -> Response {
     let params = Fields(query);
     let found = load(&api, &exercise, params.get("original") == "true").await;
-    images::png(found.map(|(picture, _)| picture), &params).await
+    images::png_response(found.map(|(picture, _)| picture), &params).await
 }
 
 pub(super) async fn page(api: ApiClient, frame: Frame, Path(exercise): Path<String>) -> Response {
-    if !frame.may(PRACTICE_METHOD) {
+    if !frame.may_call(PRACTICE_METHOD) {
         return forbidden(&frame, View::Reading, &say!("practice"));
     }
     // Only the size is needed here, so load the original and skip the projection.
@@ -82,7 +82,7 @@ pub(super) async fn page(api: ApiClient, frame: Frame, Path(exercise): Path<Stri
     };
     let viewer = Viewer {
         draft_key: format!("exercise {exercise}"),
-        images: vec![film(&picture, &exercise, false)],
+        images: vec![viewer_image(&picture, &exercise, false)],
         can_mark: true,
         ..Viewer::default()
     };
@@ -96,14 +96,14 @@ pub(super) async fn page(api: ApiClient, frame: Frame, Path(exercise): Path<Stri
     };
     let panel = station::verdict_panel(&format!("{PRACTICE_PATH}/{exercise}"), false, &Markup::default());
     let content = html! {
-        div.sheets { (station::sheet("", &viewer.figure(&Markup::default()), &details, &panel)) }
+        div.sheets { (station::layout("", &viewer.figure(&Markup::default()), &details, &panel)) }
         (crate::assets::script("/viewer/single.js"))
     };
     let score = html! { p #score data-text=(say!("tip-score", right = "#r", all = "#a")) {} };
     room_page(&frame, PRACTICE_PATH, "", &score, &content)
 }
 
-pub(super) async fn judge(
+pub(super) async fn submit_answer(
     api: ApiClient,
     Path(exercise): Path<String>,
     Form(fields): Form<Vec<(String, String)>>,
@@ -116,33 +116,33 @@ async fn feedback(api: &ApiClient, exercise: &str, fields: &Fields) -> Result<Ma
     let marks = station::parse_report(fields)?
         .marks
         .iter()
-        .filter_map(|one| one.mark)
+        .filter_map(|reported| reported.mark)
         .collect();
     let request = pb::JudgePracticeRequest {
         exercise: exercise.to_owned(),
         marks,
     };
-    let judged = api.practice().judge_practice(request).await?.into_inner();
-    let mut original = film(&load(api, exercise, true).await?.0, exercise, true);
-    original.marks = html! { @if let Some(object) = &judged.object { g.decisive #m1 { (outline(original.geometry.bounds(object), "")) } } };
-    let (is_correct, outcome) = match judged.outcome() {
+    let response = api.practice().judge_practice(request).await?.into_inner();
+    let mut original = viewer_image(&load(api, exercise, true).await?.0, exercise, true);
+    original.marks = html! { @if let Some(object) = &response.object { g.decisive #m1 { (outline(original.geometry.bounds(object), "")) } } };
+    let (is_correct, outcome) = match response.outcome() {
         Outcome::Hit => (true, say!("tip-hit")),
         Outcome::CorrectRejection => (true, say!("tip-correct")),
         Outcome::FalseAlarm => (false, say!("tip-false-alarm")),
         Outcome::Miss | Outcome::Unspecified => (false, say!("tip-miss")),
     };
-    let stray_marks = judged.on_object.iter().filter(|on| !**on).count();
+    let stray_marks = response.on_object.iter().filter(|is_on_object| !**is_on_object).count();
     Ok(html! {
         div.judge #feedback data-right[is_correct] {
             div role="status" {
                 h2 { (outcome) }
-                @if judged.object.is_none() { p { (say!("tip-no-object")) } } @else {
-                    p { (say!("tip-object", shape = judged.shape.replace(' ', "-"))) }
+                @if response.object.is_none() { p { (say!("tip-no-object")) } } @else {
+                    p { (say!("tip-object", shape = response.shape.replace(' ', "-"))) }
                     @if stray_marks > 0 { p.m { (say!("tip-stray", count = stray_marks)) } }
                 }
             }
             form action=(PRACTICE_PATH) { button.go #next { (say!("tip-next")) kbd aria-hidden="true" { "n" } } }
         }
-        @if judged.object.is_some() { (original.pane(true, false)) }
+        @if response.object.is_some() { (original.pane(true, false)) }
     })
 }

@@ -8,17 +8,17 @@ use tonic::Status;
 use super::{ARBITRATE_METHOD, OVERVIEW_METHOD, OVERVIEW_PATH, room_page};
 use crate::api_client::ApiClient;
 use crate::controls::{READ_AFTER_WRITE, case_link, forbidden, notice};
-use crate::frame::{Frame, View, load_error_page, request_field};
+use crate::formatting::{format_duration, format_number, person_name, time};
+use crate::frame::{Frame, View, load_error_page, request_id_field};
 use crate::language::say;
 use crate::station::verdict_name;
-use crate::words::{format_duration, number, person, time};
 
 pub(super) async fn page(api: ApiClient, frame: Frame) -> Response {
-    if !frame.may(OVERVIEW_METHOD) {
+    if !frame.may_call(OVERVIEW_METHOD) {
         return forbidden(&frame, View::Reading, &say!("room-title"));
     }
-    let settled = notice((frame.parameter("done") == "settled").then(|| say!("room-settled")));
-    match state(&api, &frame).await {
+    let settled = notice((frame.query_param("done") == "settled").then(|| say!("room-settled")));
+    match render_room_state(&api, &frame).await {
         Ok(state) => {
             let content = html! { div.room { (settled) h1 { (say!("room-title")) } (state) } };
             room_page(
@@ -34,13 +34,13 @@ pub(super) async fn page(api: ApiClient, frame: Frame) -> Response {
 }
 
 pub(super) async fn live(api: ApiClient, frame: Frame) -> Response {
-    match state(&api, &frame).await {
-        Ok(state) => html! { (frame.live()) (state) }.into_response(),
+    match render_room_state(&api, &frame).await {
+        Ok(state) => html! { (frame.live_fragments()) (state) }.into_response(),
         Err(status) => load_error_page(&status),
     }
 }
 
-async fn state(api: &ApiClient, frame: &Frame) -> Result<Markup, Status> {
+async fn render_room_state(api: &ApiClient, frame: &Frame) -> Result<Markup, Status> {
     let request = pb::GetReadingRoomRequest {
         consistency: READ_AFTER_WRITE,
     };
@@ -52,32 +52,33 @@ async fn state(api: &ApiClient, frame: &Frame) -> Result<Markup, Status> {
             @if room.waiting > 0 && room.analysts.is_empty() { p.caution { (say!("room-unstaffed")) } }
             div.tot.gap {
                 dl {
-                    div { dt { (say!("room-backlog")) } dd { (number(room.waiting.into())) } }
+                    div { dt { (say!("room-backlog")) } dd { (format_number(room.waiting.into())) } }
                     div { dt { (say!("room-oldest")) } dd { @match room.oldest_at_ms { Some(at) => (format_duration(now.saturating_sub(at))), None => "–" } } }
-                    div { dt { (say!("room-disputes")) } dd { (number(room.disputed.into())) } }
+                    div { dt { (say!("room-disputes")) } dd { (format_number(room.disputed.into())) } }
                     div { dt { (say!("room-on-duty")) } dd { (room.analysts.len()) } }
                 }
             }
         }
         section.rule #disputes hidden[room.disputes.is_empty()] {
             header { h2 { (say!("room-disputes")) } }
-            table.stack { tbody { @for one in &room.disputes { (dispute_row(frame, one)) } } }
+            table.stack { tbody { @for item in &room.disputes { (dispute_row(frame, item)) } } }
         }
         section.rule #analysts {
-            header { h2 { (say!("room-on-duty")) } @if frame.may("ReportService/GetReport") { a href="/reports/analysts" { (say!("room-report")) } } }
+            header { h2 { (say!("room-on-duty")) } @if frame.may_call("ReportService/GetReport") { a href="/reports/analysts" { (say!("room-report")) } } }
             @if room.analysts.is_empty() { p.m { (say!("room-nobody")) } }
-            table.stack { tbody { @for one in &room.analysts { (analyst_row(frame, one, now)) } } }
+            table.stack { tbody { @for item in &room.analysts { (analyst_row(frame, item, now)) } } }
         }
     })
 }
 
 fn dispute_row(frame: &Frame, item: &pb::get_reading_room_response::Dispute) -> Markup {
-    let may_settle = frame.may(ARBITRATE_METHOD)
-        && (frame.status.cluster_version >= 6 || item.readings.iter().all(|reading| !frame.is_me(&reading.by)));
+    let may_settle = frame.may_call(ARBITRATE_METHOD)
+        && (frame.status.cluster_version >= 6
+            || item.readings.iter().all(|reading| !frame.is_current_user(&reading.by)));
     html! {
         tr {
             td { (case_link(&item.equipment_id, Some(item.inspection))) }
-            @for reading in &item.readings { td { (person(&reading.by)) ": " b { (verdict_name(reading.verdict())) } } }
+            @for reading in &item.readings { td { (person_name(&reading.by)) ": " b { (verdict_name(reading.verdict())) } } }
             td.m { (time(item.opened_at_ms, frame.now())) }
             td.r { @if may_settle { a.btn href=(format!("/reading/disputes/{}/{}", item.inspection, item.review)) { (say!("decide")) } } }
         }
@@ -87,13 +88,13 @@ fn dispute_row(frame: &Frame, item: &pb::get_reading_room_response::Dispute) -> 
 fn analyst_row(frame: &Frame, on_duty: &pb::get_reading_room_response::Analyst, now: u64) -> Markup {
     html! {
         tr {
-            td { b { (person(&on_duty.name)) } }
+            td { b { (person_name(&on_duty.name)) } }
             td { @if on_duty.terminals.is_empty() { (say!("room-all-terminals")) } @else { (on_duty.terminals.join(", ")) } }
             td { (say!("room-allocated", count = on_duty.allocated)) }
             td.m { (say!("room-since", time = format_duration(now.saturating_sub(on_duty.since_ms)))) }
             td.r {
-                @if frame.may(ARBITRATE_METHOD) {
-                    form method="post" action="/reading/duty/end" { (request_field()) button name="analyst" value=(on_duty.name) { (say!("room-end-duty")) } }
+                @if frame.may_call(ARBITRATE_METHOD) {
+                    form method="post" action="/reading/duty/end" { (request_id_field()) button name="analyst" value=(on_duty.name) { (say!("room-end-duty")) } }
                 }
             }
         }

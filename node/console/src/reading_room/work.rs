@@ -9,13 +9,13 @@ use portcullis_proto::v1 as pb;
 use prost::Message as _;
 use tonic::Status;
 
-use super::{OVERVIEW_PATH, READ_METHOD, WORK_PATH, fragment_response, room_page};
+use super::{OVERVIEW_PATH, START_DUTY_METHOD, WORK_PATH, fragment_response, room_page};
 use crate::api_client::ApiClient;
-use crate::controls::{Draft, READ_AFTER_WRITE};
-use crate::frame::{Frame, load_error_page, refusal_page, request_field};
+use crate::controls::{FormDraft, READ_AFTER_WRITE};
+use crate::formatting::format_duration;
+use crate::frame::{Frame, load_error_page, refusal_page, request_id_field};
 use crate::language::say;
-use crate::viewer::tools::{Viewer, alert};
-use crate::words::format_duration;
+use crate::viewer::tools::{Viewer, error_placeholder};
 use crate::{station, viewer};
 
 /// The page shows a warning this long before an image's allocation expires.
@@ -23,7 +23,7 @@ const EXPIRY_WARNING_MS: u64 = 120_000;
 
 async fn load(api: &ApiClient, frame: &Frame) -> Result<pb::ImageWork, Status> {
     let request = pb::GetImageWorkRequest {
-        principal: frame.context("", "").unwrap_or_default().principal,
+        principal: frame.request_context("", "").unwrap_or_default().principal,
         consistency: READ_AFTER_WRITE,
     };
     let found = api.reading_room().get_image_work(request).await?;
@@ -44,7 +44,7 @@ fn task_key(task: &pb::ImageTask) -> String {
     format!("{}-{:x}", task.review, hasher.finish())
 }
 
-fn state(work: &pb::ImageWork) -> Markup {
+fn status_line(work: &pb::ImageWork) -> Markup {
     let remaining_ms = work.expires_at_ms.map(|at| at.saturating_sub(work.port_time_ms));
     html! {
         p #work data-tasks=(Vec::from_iter(work.tasks.iter().map(task_key)).join(" ")) data-on-duty[work.on_duty] {
@@ -55,7 +55,7 @@ fn state(work: &pb::ImageWork) -> Markup {
 }
 
 pub(super) async fn page(api: ApiClient, frame: Frame) -> Response {
-    if !frame.may(READ_METHOD) {
+    if !frame.may_call(START_DUTY_METHOD) {
         return Redirect::to(OVERVIEW_PATH).into_response();
     }
     let work = match load(&api, &frame).await {
@@ -64,9 +64,9 @@ pub(super) async fn page(api: ApiClient, frame: Frame) -> Response {
     };
     let bar = html! {
         p #last role="status" {}
-        (alert())
-        (state(&work))
-        form.on-duty method="post" action="/reading/duty/end" { (request_field()) button { (say!("room-end-duty")) } }
+        (error_placeholder())
+        (status_line(&work))
+        form.on-duty method="post" action="/reading/duty/end" { (request_id_field()) button { (say!("room-end-duty")) } }
     };
     let content = html! {
         div.banner #taken-back hidden role="alert" { b { (say!("room-taken-back")) } button type="button" { (say!("room-go-on")) } }
@@ -75,7 +75,7 @@ pub(super) async fn page(api: ApiClient, frame: Frame) -> Response {
                 h1 { (say!("room-off-duty")) }
                 p.m { (say!("room-off-duty-means")) }
                 noscript { p.caution { (say!("station-needs-scripts")) } }
-                form method="post" action="/reading/duty/start" { (request_field()) (frame.name_field()) button.go { (say!("room-start-duty")) } }
+                form method="post" action="/reading/duty/start" { (request_id_field()) (frame.name_field()) button.go { (say!("room-start-duty")) } }
             }
             div.idle.on-duty.no-tasks { h1 { (say!("room-empty")) } p.m { (say!("room-empty-means")) } }
             p.idle.tasks.m { (say!("film-loading")) }
@@ -93,29 +93,30 @@ pub(super) async fn live(api: ApiClient, frame: Frame) -> Response {
     };
     let missing = work.tasks.iter().find(|task| {
         frame
-            .parameter("have")
+            .query_param("have")
             .split(' ')
             .all(|loaded_key| loaded_key != task_key(task))
     });
     fragment_response(Ok(
-        html! { (state(&work)) @if let Some(task) = missing { (sheet(&api, task).await) } },
+        html! { (status_line(&work)) @if let Some(task) = missing { (render_task(&api, task).await) } },
     ))
 }
 
-async fn sheet(api: &ApiClient, task: &pb::ImageTask) -> Markup {
+async fn render_task(api: &ApiClient, task: &pb::ImageTask) -> Markup {
     let case = &task.inspection.clone().unwrap_or_default();
-    let scans = viewer::scans_of(case, case.evidence.iter().collect());
+    let scans = viewer::scans_from_evidence(case, case.evidence.iter().collect());
     let viewer = Viewer {
         draft_key: format!("review {} {}", task.review, case.equipment_id),
-        images: station::films(api, case, &scans).await,
+        images: station::load_viewer_images(api, case, &scans).await,
         can_mark: true,
         comparable_url: Some(format!("/case/{}/comparable", case.number)),
         title: None,
     };
-    let details = html! { (station::heading(case, &scans)) (station::facts(case, &scans)) };
-    let hidden_fields = html! { input type="hidden" name="shown" value=(task_key(task)); (station::both_field(case)) };
+    let details = html! { (station::heading(case, &scans)) (station::goods_and_findings(case, &scans)) };
+    let hidden_fields =
+        html! { input type="hidden" name="shown" value=(task_key(task)); (station::both_containers_checkbox(case)) };
     let panel = station::verdict_panel(&format!("/reading/reviews/{}", task.review), true, &hidden_fields);
-    station::sheet(&task_key(task), &viewer.figure(&Markup::default()), &details, &panel)
+    station::layout(&task_key(task), &viewer.figure(&Markup::default()), &details, &panel)
 }
 
 pub(super) async fn submit(
@@ -124,13 +125,13 @@ pub(super) async fn submit(
     Path(review): Path<u64>,
     Form(fields): Form<Vec<(String, String)>>,
 ) -> Response {
-    fragment_response(record(&api, &frame, review, &Draft::new(fields)).await)
+    fragment_response(record_verdict(&api, &frame, review, &FormDraft::new(fields)).await)
 }
 
-async fn record(api: &ApiClient, frame: &Frame, review: u64, draft: &Draft) -> Result<Markup, Status> {
+async fn record_verdict(api: &ApiClient, frame: &Frame, review: u64, draft: &FormDraft) -> Result<Markup, Status> {
     let report = station::parse_report(&draft.fields)?;
-    let before = load(api, frame).await?;
-    if before
+    let current_work = load(api, frame).await?;
+    if current_work
         .tasks
         .iter()
         .any(|task| task.review == review && task_key(task) != draft.get("shown"))
@@ -138,19 +139,19 @@ async fn record(api: &ApiClient, frame: &Frame, review: u64, draft: &Draft) -> R
         return Err(Status::failed_precondition(say!("room-goods-changed")));
     }
     let request = pb::SubmitImageVerdictRequest {
-        context: draft.context(frame),
+        context: draft.request_context(frame),
         review,
         report: Some(report),
     };
     let response = api.reading_room().submit_image_verdict(request).await?.into_inner();
     Ok(html! {
-        @if let Some(work) = &response.work { (state(work)) }
+        @if let Some(work) = &response.work { (status_line(work)) }
         @if response.applied.is_some_and(|applied| applied.warning.is_some()) { div.banner.omission role="alert" { (say!("room-text-lost")) } }
     })
 }
 
 pub(super) async fn start_duty(api: ApiClient, frame: Frame, Form(fields): Form<Vec<(String, String)>>) -> Response {
-    let context = Draft::new(fields).context(&frame);
+    let context = FormDraft::new(fields).request_context(&frame);
     match api.reading_room().start_duty(pb::StartDutyRequest { context }).await {
         Ok(_) => Redirect::to(WORK_PATH).into_response(),
         Err(status) => refusal_page(&status, WORK_PATH),
@@ -158,9 +159,9 @@ pub(super) async fn start_duty(api: ApiClient, frame: Frame, Form(fields): Form<
 }
 
 pub(super) async fn end_duty(api: ApiClient, frame: Frame, Form(form): Form<Vec<(String, String)>>) -> Response {
-    let form = Draft::new(form);
+    let form = FormDraft::new(form);
     let request = pb::EndDutyRequest {
-        context: form.context(&frame),
+        context: form.request_context(&frame),
         analyst: form.get("analyst").to_owned(),
     };
     let back = if request.analyst.is_empty() {

@@ -20,17 +20,23 @@ pub(super) fn value_and_detail(cell: &pb::ReportCell) -> (String, String) {
         Some(Content::Text(text)) => (text.clone(), String::new()),
         Some(Content::Count(count)) => (localize_number(&count.to_string()), String::new()),
         Some(Content::Suppressed(_)) => (say!("report-suppressed"), String::new()),
-        Some(Content::TooFew(few)) => (
+        Some(Content::TooFew(too_few)) => (
             say!("report-too-few"),
-            say!("report-needed", have = few.have, need = few.need),
+            say!("report-needed", have = too_few.have, need = too_few.need),
         ),
-        Some(Content::Measure(measure)) => (quantity(measure.value, measure.unit()), interval_and_counts(measure)),
+        Some(Content::Measure(measure)) => (
+            format_quantity(measure.value, measure.unit()),
+            interval_and_counts(measure),
+        ),
     }
 }
 
 fn interval_and_counts(measure: &pb::ReportMeasure) -> String {
     let interval = measure.low.zip(measure.high).map(|(low, high)| {
-        let (low, high) = (quantity(low, measure.unit()), quantity(high, measure.unit()));
+        let (low, high) = (
+            format_quantity(low, measure.unit()),
+            format_quantity(high, measure.unit()),
+        );
         // A unit that both bounds share is written once.
         match (low.split_once(' '), high.split_once(' ')) {
             (Some((low, low_unit)), Some((_, high_unit))) if low_unit == high_unit => {
@@ -50,7 +56,7 @@ fn interval_and_counts(measure: &pb::ReportMeasure) -> String {
 }
 
 /// Formats a value with its unit.
-pub(super) fn quantity(value: f64, unit: pb::ReportUnit) -> String {
+pub(super) fn format_quantity(value: f64, unit: pb::ReportUnit) -> String {
     match unit {
         pb::ReportUnit::Unspecified => rounded(value, if value.abs() < 10.0 { 2 } else { 1 }),
         pb::ReportUnit::Share => format!("{} %", rounded(100.0 * value, 1)),
@@ -109,7 +115,7 @@ mod tests {
 
     #[test]
     fn formats_every_kind_of_cell() {
-        let report = crate::reports::sample("A");
+        let report = crate::reports::sample_report("A");
         let cells = report.sections[0].rows.iter().flat_map(|row| &row.cells);
         let texts: Vec<_> = cells.map(report_cell_text).collect();
         let expected = [
@@ -125,7 +131,7 @@ mod tests {
 
     #[test]
     fn german_cells_have_decimal_commas() {
-        let report = crate::reports::sample("A");
+        let report = crate::reports::sample_report("A");
         let cells = report.sections[0].rows.iter().flat_map(|row| &row.cells);
         let texts: Vec<_> = crate::language::in_german(|| cells.take(4).map(report_cell_text).collect());
         let expected = [
@@ -136,7 +142,7 @@ mod tests {
         ];
         assert_eq!(texts, expected);
         assert_eq!(
-            crate::language::in_german(|| quantity(-1234.5, pb::ReportUnit::Money)),
+            crate::language::in_german(|| format_quantity(-1234.5, pb::ReportUnit::Money)),
             "-1.234,50"
         );
     }
@@ -156,7 +162,7 @@ mod tests {
             (-10_800.0, Seconds, "-3 h"),
         ];
         for (value, unit, text) in cases {
-            assert_eq!(quantity(value, unit), text);
+            assert_eq!(format_quantity(value, unit), text);
         }
     }
 }

@@ -4,7 +4,7 @@ use maud::{Markup, html};
 use portcullis_proto::v1 as pb;
 use portcullis_proto::v1::report_cell::Content;
 
-use super::cells::{quantity, time_unit, value_and_detail};
+use super::cells::{format_quantity, time_unit, value_and_detail};
 use super::translate::{localize, row_title};
 use crate::language::say;
 
@@ -35,7 +35,7 @@ struct Axis {
 
 impl Axis {
     fn fit(series: &[Series<'_>], unit: pb::ReportUnit) -> Option<Self> {
-        let points = series.iter().flat_map(|one| one.points.iter().flatten());
+        let points = series.iter().flat_map(|dataset| dataset.points.iter().flatten());
         let values = points.flat_map(|(value, interval)| {
             let (low, high) = interval.unwrap_or((*value, *value));
             [*value, low, high]
@@ -70,7 +70,7 @@ impl Axis {
         let first = (self.low / self.step).round();
         let values = (0..=count).map(|index| (first + f64::from(index)) * self.step);
         values
-            .map(|value| (self.position(value), quantity(value, self.unit)))
+            .map(|value| (self.position(value), format_quantity(value, self.unit)))
             .collect()
     }
 }
@@ -102,14 +102,14 @@ pub(super) fn chart(section: &pb::ReportSection) -> Option<Markup> {
     }
     let axis = Axis::fit(&series, unit)?;
     let drawing = match chart.time_series && rows.len() > 1 {
-        true => lines(rows, &series, &axis),
-        false => bars(section, rows, &series, &axis),
+        true => line_chart(rows, &series, &axis),
+        false => bar_chart(section, rows, &series, &axis),
     };
     Some(html! {
         figure.plot {
             figcaption {
                 @for (index, dataset) in series.iter().enumerate() {
-                    span.key { svg width="12" height="10" aria-hidden="true" { rect class=(style(index)) width="12" height="10" {} } (localize(dataset.title)) }
+                    span.key { svg width="12" height="10" aria-hidden="true" { rect class=(series_class(index)) width="12" height="10" {} } (localize(dataset.title)) }
                 }
                 @if rows.len() < section.rows.len() { span.m { (say!("report-chart-first-rows", shown = rows.len(), all = section.rows.len())) } }
             }
@@ -119,14 +119,14 @@ pub(super) fn chart(section: &pb::ReportSection) -> Option<Markup> {
 }
 
 /// Returns the text shown instead of a bar for a non-numeric cell.
-fn missing_bar(cell: &pb::ReportCell) -> String {
+fn missing_bar_label(cell: &pb::ReportCell) -> String {
     match &cell.content {
         Some(Content::Text(text)) => localize(text).plain,
         _ => value_and_detail(cell).0,
     }
 }
 
-fn style(series: usize) -> String {
+fn series_class(series: usize) -> String {
     format!("series{series}")
 }
 
@@ -134,7 +134,7 @@ fn percent(position: f64) -> String {
     format!("{position:.2}%")
 }
 
-fn anchor(position: f64) -> &'static str {
+fn text_anchor(position: f64) -> &'static str {
     match position {
         ..1.0 => "start",
         99.0.. => "end",
@@ -142,7 +142,7 @@ fn anchor(position: f64) -> &'static str {
     }
 }
 
-fn bars(section: &pb::ReportSection, rows: &[pb::ReportRow], series: &[Series<'_>], axis: &Axis) -> Markup {
+fn bar_chart(section: &pb::ReportSection, rows: &[pb::ReportRow], series: &[Series<'_>], axis: &Axis) -> Markup {
     let (ticks, zero, height) = (axis.ticks(), axis.position(0.0), BAR_HEIGHT_PX * series.len() + 8);
     html! {
         div.bars {
@@ -155,13 +155,13 @@ fn bars(section: &pb::ReportSection, rows: &[pb::ReportRow], series: &[Series<'_
                         @match dataset.points[row_index] {
                             Some((value, interval)) => {
                                 @let end = axis.position(value);
-                                rect class=(style(number)) x=(percent(zero.min(end))) y=(top) width=(percent((end - zero).abs())) height=(BAR_HEIGHT_PX - 2) {}
+                                rect class=(series_class(number)) x=(percent(zero.min(end))) y=(top) width=(percent((end - zero).abs())) height=(BAR_HEIGHT_PX - 2) {}
                                 @if let Some((low, high)) = interval {
                                     line.k1 x1=(percent(axis.position(low))) x2=(percent(axis.position(high))) y1=(top + 6) y2=(top + 6) {}
                                 }
                             }
                             None => @if let Some(cell) = row.cells.get(dataset.column).filter(|cell| cell.content.is_some()) {
-                                text x=(percent(zero)) dx="4" y=(top + 10) { (missing_bar(cell)) }
+                                text x=(percent(zero)) dx="4" y=(top + 10) { (missing_bar_label(cell)) }
                             },
                         }
                     }
@@ -169,13 +169,13 @@ fn bars(section: &pb::ReportSection, rows: &[pb::ReportRow], series: &[Series<'_
             }
             span {}
             svg width="100%" height="18" {
-                @for (position, label) in &ticks { text x=(percent(*position)) y="13" text-anchor=(anchor(*position)) { (label) } }
+                @for (position, label) in &ticks { text x=(percent(*position)) y="13" text-anchor=(text_anchor(*position)) { (label) } }
             }
         }
     }
 }
 
-fn lines(rows: &[pb::ReportRow], series: &[Series<'_>], axis: &Axis) -> Markup {
+fn line_chart(rows: &[pb::ReportRow], series: &[Series<'_>], axis: &Axis) -> Markup {
     let last = rows.len() - 1;
     let x = |index: usize| 100.0 * index as f64 / last as f64;
     let y = |value: f64| 100.0 - axis.position(value);
@@ -212,17 +212,17 @@ fn lines(rows: &[pb::ReportRow], series: &[Series<'_>], axis: &Axis) -> Markup {
                 }
                 svg viewBox="0 0 100 100" preserveAspectRatio="none" {
                     @for (number, dataset) in series.iter().enumerate() {
-                        path class=(format!("band {}", style(number))) d=(band(dataset)) {}
-                        path class=(format!("curve {}", style(number))) d=(line(dataset)) vector-effect="non-scaling-stroke" {}
+                        path class=(format!("band {}", series_class(number))) d=(band(dataset)) {}
+                        path class=(format!("curve {}", series_class(number))) d=(line(dataset)) vector-effect="non-scaling-stroke" {}
                     }
                 }
                 @for (number, dataset) in series.iter().enumerate() {
                     @for (index, point) in dataset.points.iter().enumerate() {
-                        @if let Some((value, _)) = point { circle class=(style(number)) cx=(percent(x(index))) cy=(percent(y(*value))) r="2" {} }
+                        @if let Some((value, _)) = point { circle class=(series_class(number)) cx=(percent(x(index))) cy=(percent(y(*value))) r="2" {} }
                     }
                 }
                 @for index in labelled {
-                    text.roomy[index != 0 && index != last] x=(percent(x(index))) y="100%" dy="18" text-anchor=(anchor(x(index))) { (rows[index].title) }
+                    text.roomy[index != 0 && index != last] x=(percent(x(index))) y="100%" dy="18" text-anchor=(text_anchor(x(index))) { (rows[index].title) }
                 }
             }
         }
@@ -234,7 +234,7 @@ mod tests {
     use proptest::prelude::*;
 
     use super::*;
-    use crate::reports::sample;
+    use crate::reports::sample_report;
 
     fn axis(values: &[f64], unit: pb::ReportUnit) -> Option<Axis> {
         let series = Series {
@@ -261,7 +261,7 @@ mod tests {
 
     #[test]
     fn missing_values_are_not_drawn_as_zero() {
-        let mut section = sample("A").sections.remove(0);
+        let mut section = sample_report("A").sections.remove(0);
         let bars = chart(&section).unwrap().into_string();
         // The legend and one bar.
         assert_eq!(bars.matches("<rect").count(), 2, "{bars}");

@@ -4,7 +4,7 @@ use portcullis_proto::v1 as pb;
 use serde_json::Value;
 
 use super::json;
-use crate::words::iso;
+use crate::formatting::iso;
 
 /// Starts with a byte order mark, which Excel needs to detect UTF-8.
 const HEADER: &str = "\u{feff}section,row,label,column,status,value,unit,low,high,events,total,text,definition\r\n";
@@ -17,9 +17,9 @@ pub fn report_csv(report: &pb::Report) -> String {
     csv += &note("report", "title", &report.title);
     csv += &note("report", "since", &iso(report.since_ms));
     csv += &note("report", "until", &iso(report.until_ms));
-    csv.extend(report.notes.iter().map(|one| note("report", "", one)));
+    csv.extend(report.notes.iter().map(|note_text| note("report", "", note_text)));
     for section in &report.sections {
-        csv.extend(section.notes.iter().map(|one| note(&section.id, "", one)));
+        csv.extend(section.notes.iter().map(|note_text| note(&section.id, "", note_text)));
         for row in &section.rows {
             for (column, cell) in section.columns.iter().zip(&row.cells) {
                 let cell = json::cell(cell);
@@ -54,7 +54,7 @@ pub fn report_csv(report: &pb::Report) -> String {
 /// and after a semicolon, where spreadsheets in many locales split a line regardless of quotes.
 pub fn text(value: &str) -> String {
     let (mut field, mut at_start) = (String::new(), true);
-    for character in value.chars().map(|one| if one.is_control() { ' ' } else { one }) {
+    for character in value.chars().map(|c| if c.is_control() { ' ' } else { c }) {
         if at_start && "=+-@\u{ff1d}\u{ff0b}\u{ff0d}\u{ff20}".contains(character) {
             field.push('\'');
         }
@@ -72,11 +72,11 @@ mod tests {
     use proptest::prelude::*;
 
     use super::*;
-    use crate::reports::sample;
+    use crate::reports::sample_report;
 
     #[test]
     fn every_cell_is_a_line_with_its_counts_interval_and_definition() {
-        let csv = report_csv(&sample("=1+1, \"x\""));
+        let csv = report_csv(&sample_report("=1+1, \"x\""));
         let lines: Vec<_> = csv.lines().skip(4).collect();
         let expected = [
             "report,,,,note,,,,,,,Exercises are left out.,",

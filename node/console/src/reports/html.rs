@@ -7,17 +7,17 @@ use portcullis_proto::v1::report_cell::Content;
 use super::cells::value_and_detail;
 use super::chart::chart;
 use super::summary::summary;
-use super::translate::{Text, cell_text, localize, row_title};
+use super::translate::{LocalizedText, cell_text, localize, row_title};
+use crate::formatting::zone_name;
+use crate::input_format::short_date;
 use crate::language::{language, say};
-use crate::typed::short_date;
-use crate::words::zone_name;
 
 /// A file with more sections than this gets a table of contents.
 const TOC_THRESHOLD: usize = 4;
 
 /// The output target. The console collapses sections and omits rows without a result, while a file shows everything.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub(super) enum Medium {
+pub(super) enum OutputTarget {
     Console,
     File,
 }
@@ -34,14 +34,14 @@ pub fn report_html(report: &pb::Report) -> String {
                 title { (localize(&report.title).plain) }
                 style { (PreEscaped(crate::frame::STYLE)) }
             }
-            body { main.alone-report { (body(report, Medium::File)) } }
+            body { main.alone-report { (body(report, OutputTarget::File)) } }
         }
     };
     page.into_string()
 }
 
-pub(super) fn body(report: &pb::Report, medium: Medium) -> Markup {
-    let level: u8 = if medium == Medium::File { 1 } else { 2 };
+pub(super) fn body(report: &pb::Report, target: OutputTarget) -> Markup {
+    let level: u8 = if target == OutputTarget::File { 1 } else { 2 };
     let period = say!(
         "report-range",
         low = short_date(report.since_ms),
@@ -53,40 +53,40 @@ pub(super) fn body(report: &pb::Report, medium: Medium) -> Markup {
             p.m { (period) " " (zone_name(report.until_ms)) }
             (summary(report))
             @for note in &report.notes { p.m { (localize(note)) } }
-            @if medium == Medium::File && report.sections.len() > TOC_THRESHOLD {
+            @if target == OutputTarget::File && report.sections.len() > TOC_THRESHOLD {
                 ul.contents.noprint { @for item in &report.sections { li { a href=(format!("#report-{}", item.id)) { (localize(&item.title)) } } } }
             }
             @for (index, item) in report.sections.iter().enumerate() {
                 @let id = format!("report-{}", item.id);
                 @let title = heading(level + 1, &localize(&item.title));
-                @if medium == Medium::Console && index > 0 {
+                @if target == OutputTarget::Console && index > 0 {
                     // A browser opens `details` for a link to its content, but not for one to the element itself.
-                    section.rule.folded { details { summary { (title) } div id=(id) { (content(item, medium)) } } }
+                    section.rule.folded { details { summary { (title) } div id=(id) { (content(item, target)) } } }
                 } @else {
-                    section.rule id=(id) { (title) (content(item, medium)) }
+                    section.rule id=(id) { (title) (content(item, target)) }
                 }
             }
         }
     }
 }
 
-fn heading(level: u8, text: &Text) -> Markup {
+fn heading(level: u8, text: &LocalizedText) -> Markup {
     html! { @match level { 1 => h1 { (text) }, 2 => h2 { (text) }, _ => h3 { (text) } } }
 }
 
-fn content(section: &pb::ReportSection, medium: Medium) -> Markup {
+fn content(section: &pb::ReportSection, target: OutputTarget) -> Markup {
     let mut visible = section.clone();
     // A supervisor needs each analyst's counts, however small.
-    let show_all_rows = medium == Medium::File || section.id.starts_with("analyst_");
+    let show_all_rows = target == OutputTarget::File || section.id.starts_with("analyst_");
     visible.rows.retain(|row| show_all_rows || !is_sparse(row));
     let sparse = section.rows.len() - visible.rows.len();
     // A time series is drawn from all rows, so that its gaps remain visible.
-    let is_time_series = section.chart.as_ref().is_some_and(|one| one.time_series);
+    let is_time_series = section.chart.as_ref().is_some_and(|spec| spec.time_series);
     let drawing = chart(if is_time_series { section } else { &visible });
     html! {
         @for note in &section.notes { p { (localize(note)) } }
         @if let Some(drawing) = drawing { (drawing) }
-        @if !visible.rows.is_empty() { (table(&visible, medium)) }
+        @if !visible.rows.is_empty() { (table(&visible, target)) }
         @if sparse > 0 { p.m { (say!("report-sparse-rows", count = sparse)) } }
         @if section.rows.is_empty() && section.notes.is_empty() { p.m { (say!("report-nothing")) } }
     }
@@ -95,20 +95,22 @@ fn content(section: &pb::ReportSection, medium: Medium) -> Markup {
 /// Returns whether every measure in a row has too few observations. Plain counts are ignored.
 fn is_sparse(row: &pb::ReportRow) -> bool {
     let contents = row.cells.iter().filter_map(|cell| cell.content.as_ref());
-    let mut measures = contents.filter(|one| !matches!(one, Content::Count(_))).peekable();
-    measures.peek().is_some() && measures.all(|one| matches!(one, Content::TooFew(_)))
+    let mut measures = contents
+        .filter(|content| !matches!(content, Content::Count(_)))
+        .peekable();
+    measures.peek().is_some() && measures.all(|content| matches!(content, Content::TooFew(_)))
 }
 
-fn table(section: &pb::ReportSection, medium: Medium) -> Markup {
-    let links_cases = medium == Medium::Console && section.id == "disagreements";
+fn table(section: &pb::ReportSection, target: OutputTarget) -> Markup {
+    let links_cases = target == OutputTarget::Console && section.id == "disagreements";
     let is_text = |cell: &pb::ReportCell| matches!(cell.content, Some(Content::Text(_)));
     let numeric: Vec<bool> = (0..section.columns.len())
         .map(|index| !section.rows.iter().any(|row| row.cells.get(index).is_some_and(is_text)))
         .collect();
-    let defined: Vec<_> = section
+    let columns_with_definition: Vec<_> = section
         .columns
         .iter()
-        .filter(|one| !one.definition.is_empty())
+        .filter(|item| !item.definition.is_empty())
         .collect();
     html! {
         div.wide tabindex="0" role="group" aria-label=(localize(&section.title).plain) {
@@ -127,20 +129,20 @@ fn table(section: &pb::ReportSection, medium: Medium) -> Markup {
                                 @if !row.definition.is_empty() { small { (localize(&row.definition)) } }
                             }
                             @for ((cell, column), numeric) in row.cells.iter().zip(&section.columns).zip(&numeric) {
-                                td.r[*numeric].lines[is_text(cell)] { (value(row, column, cell)) }
+                                td.r[*numeric].lines[is_text(cell)] { (render_cell(row, column, cell)) }
                             }
                         }
                     }
                 }
             }
         }
-        @if !defined.is_empty() {
-            dl.definitions { @for column in defined { div { dt { (localize(&column.title)) } dd { (localize(&column.definition)) } } } }
+        @if !columns_with_definition.is_empty() {
+            dl.definitions { @for column in columns_with_definition { div { dt { (localize(&column.title)) } dd { (localize(&column.definition)) } } } }
         }
     }
 }
 
-fn value(row: &pb::ReportRow, column: &pb::ReportColumn, cell: &pb::ReportCell) -> Markup {
+fn render_cell(row: &pb::ReportRow, column: &pb::ReportColumn, cell: &pb::ReportCell) -> Markup {
     if let Some(Content::Text(text)) = &cell.content {
         return html! { (cell_text(row, column, text)) };
     }
@@ -152,26 +154,26 @@ fn value(row: &pb::ReportRow, column: &pb::ReportColumn, cell: &pb::ReportCell) 
 mod tests {
     use super::*;
     use crate::language::in_german;
-    use crate::reports::sample;
+    use crate::reports::sample_report;
 
     #[test]
     fn console_collapses_sections_and_hides_sparse_rows() {
-        let mut report = sample("A");
+        let mut report = sample_report("A");
         report.sections[0].rows[1].cells[0].content = Some(Content::Count(3));
         let mut second = report.sections[0].clone();
         second.id = "second".to_owned();
         report.sections.push(second);
-        let page = body(&report, Medium::Console).into_string();
+        let page = body(&report, OutputTarget::Console).into_string();
         assert_eq!(page.matches("<details>").count(), 1, "{page}");
         assert!(page.contains(r#"</summary><div id="report-second">"#), "{page}");
         assert!(page.contains("One row has too few") && !page.contains(">B<"), "{page}");
-        let file = body(&report, Medium::File).into_string();
+        let file = body(&report, OutputTarget::File).into_string();
         assert!(file.contains(">B<") && !file.contains("<details"), "{file}");
     }
 
     #[test]
     fn summary_precedes_notes() {
-        let mut report = sample("A");
+        let mut report = sample_report("A");
         report.sections.clear();
         let page = report_html(&report);
         assert!(page.find("no figures").unwrap() < page.find("Exercises are left out.").unwrap());
@@ -179,7 +181,7 @@ mod tests {
 
     #[test]
     fn file_is_localized() {
-        let page = in_german(|| report_html(&sample("A")));
+        let page = in_german(|| report_html(&sample_report("A")));
         for part in [r#"<html lang="de">"#, "Diagramm: Nach Ursprung.", "12,5 %", "zu wenige"] {
             assert!(page.contains(part), "{part}");
         }
@@ -187,7 +189,7 @@ mod tests {
 
     #[test]
     fn file_shows_definitions_and_intervals_and_escapes_text() {
-        let page = report_html(&sample("<script>alert(1)</script>"));
+        let page = report_html(&sample_report("<script>alert(1)</script>"));
         for part in [
             "Finds per examination.",
             "4.2 to 26.8 %; 5 of 40",

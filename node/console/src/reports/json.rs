@@ -4,7 +4,7 @@ use portcullis_proto::v1 as pb;
 use portcullis_proto::v1::report_cell::Content;
 use serde_json::{Map, Value, json};
 
-use crate::words::iso;
+use crate::formatting::iso;
 
 /// Converts a report to JSON. Every cell has a `status`. Its `value` is set for `ok`, and null for `too_few`,
 /// `suppressed` and `not_applicable`.
@@ -19,7 +19,7 @@ pub fn report_json(report: &pb::Report) -> Value {
 }
 
 fn section(section: &pb::ReportSection) -> Value {
-    let column = |one: &pb::ReportColumn| json!({ "id": one.id, "title": one.title, "definition": one.definition });
+    let column = |spec: &pb::ReportColumn| json!({ "id": spec.id, "title": spec.title, "definition": spec.definition });
     let row = |row: &pb::ReportRow| {
         let ids = section.columns.iter().map(|column| column.id.clone());
         let cells: Map<String, Value> = ids.zip(row.cells.iter().map(cell)).collect();
@@ -38,8 +38,8 @@ pub(super) fn cell(cell: &pb::ReportCell) -> Value {
     match &cell.content {
         None => json!({ "status": "not_applicable", "value": null }),
         Some(Content::Suppressed(_)) => json!({ "status": "suppressed", "value": null }),
-        Some(Content::TooFew(few)) => {
-            json!({ "status": "too_few", "value": null, "total": few.have, "needed": few.need })
+        Some(Content::TooFew(too_few)) => {
+            json!({ "status": "too_few", "value": null, "total": too_few.have, "needed": too_few.need })
         }
         Some(Content::Text(text)) => json!({ "status": "ok", "value": text, "unit": "text" }),
         Some(Content::Count(count)) => json!({ "status": "ok", "value": count, "unit": "count" }),
@@ -66,7 +66,7 @@ mod tests {
 
     #[test]
     fn cells_are_keyed_by_column_and_missing_values_are_null() {
-        let report = report_json(&crate::reports::sample("A"));
+        let report = report_json(&crate::reports::sample_report("A"));
         let rows = &report["sections"][0]["rows"];
         assert_eq!(rows[0]["cells"]["examined"]["value"], 1240);
         assert_eq!(

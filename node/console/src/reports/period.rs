@@ -6,8 +6,8 @@ use maud::{Markup, html};
 use portcullis_proto::v1 as pb;
 
 use super::COMPARISON_FIELDS;
-use crate::controls::{Draft, FormError, url_with_query};
-use crate::language::{say, zone};
+use crate::controls::{FormDraft, FormError, url_with_query};
+use crate::language::{port_time_zone, say};
 
 /// Transparency reports need complete past months, and forecasts need weeks of history.
 fn supports_named_periods(kind: pb::ReportKind) -> bool {
@@ -15,8 +15,12 @@ fn supports_named_periods(kind: pb::ReportKind) -> bool {
 }
 
 /// Returns the first day of the period in the `period` field, or `None` if the field is empty.
-pub(super) fn first_day(kind: pb::ReportKind, draft: &Draft, now: u64) -> Result<Option<Date>, FormError> {
-    let day = draft.parse_optional("period", |name| start(name, now), || say!("report-period-unknown"))?;
+pub(super) fn first_day(kind: pb::ReportKind, draft: &FormDraft, now: u64) -> Result<Option<Date>, FormError> {
+    let day = draft.parse_optional(
+        "period",
+        |name| period_start(name, now),
+        || say!("report-period-unknown"),
+    )?;
     if day.is_some() && !supports_named_periods(kind) {
         return Err(FormError::Input(say!("report-period-not-offered")));
     }
@@ -26,9 +30,9 @@ pub(super) fn first_day(kind: pb::ReportKind, draft: &Draft, now: u64) -> Result
     Ok(day)
 }
 
-fn start(name: &str, now: u64) -> Option<Date> {
+fn period_start(name: &str, now: u64) -> Option<Date> {
     let now = Timestamp::from_millisecond(i64::try_from(now).ok()?).ok()?;
-    let today = zone().to_datetime(now).date();
+    let today = port_time_zone().to_datetime(now).date();
     match name {
         "today" => Some(today),
         "week" => {
@@ -41,7 +45,7 @@ fn start(name: &str, now: u64) -> Option<Date> {
 }
 
 /// Renders links to the named periods, preserving the lane and comparison filters.
-pub(super) fn links(kind: pb::ReportKind, name: &str, draft: &Draft) -> Markup {
+pub(super) fn links(kind: pb::ReportKind, name: &str, draft: &FormDraft) -> Markup {
     let link = |period: &str| {
         let mut query = vec![("period", period)];
         query.extend(COMPARISON_FIELDS.map(|field| (field, draft.get(field))));
@@ -76,7 +80,7 @@ mod tests {
 
     #[test]
     fn periods_use_port_time_and_weeks_start_on_monday() {
-        let starts = || ["today", "week", "month"].map(|name| start(name, NOW).unwrap());
+        let starts = || ["today", "week", "month"].map(|name| period_start(name, NOW).unwrap());
         assert_eq!(starts(), [date(2026, 1, 11), date(2026, 1, 5), date(2026, 1, 1)]);
         assert_eq!(
             in_german(starts),

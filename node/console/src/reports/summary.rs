@@ -6,23 +6,23 @@ use portcullis_proto::v1::report_cell::Content;
 
 use super::cells::value_and_detail;
 use super::translate::{NOT_RECORDED, localize};
-use crate::language::{number, say};
-use crate::words::format_duration;
+use crate::formatting::format_duration;
+use crate::language::{format_number, say};
 
 /// Renders the summary. A report does not carry its kind, so the kind is inferred from a section id unique to it.
 pub(super) fn summary(report: &pb::Report) -> Markup {
     if report.sections.is_empty() {
         return html! { p.verdict-line { (say!("report-no-figures")) } };
     }
-    let known = report.sections.iter().find_map(|one| match one.id.as_str() {
+    let rendered = report.sections.iter().find_map(|table| match table.id.as_str() {
         "throughput" => Some(kpi(report)),
-        "disparities" => Some(fairness(report, one)),
-        "arrivals" => Some(forecast(report, one)),
+        "disparities" => Some(fairness(report, table)),
+        "arrivals" => Some(forecast(report, table)),
         "finds" => Some(transparency(report)),
         "system" => Some(compliance(report)),
         _ => None,
     });
-    known.unwrap_or_default()
+    rendered.unwrap_or_default()
 }
 
 fn kpi(report: &pb::Report) -> Markup {
@@ -34,14 +34,14 @@ fn kpi(report: &pb::Report) -> Markup {
         (say!("report-release-median"), "times", "controlled_release_median"),
     ];
     // In a comparison, the columns name the two sides.
-    let sides = section(report, "counts").map(|one| &one.columns[..]);
+    let sides = find_section(report, "counts").map(|counts| &counts.columns[..]);
     let sides = sides.and_then(|columns| columns.first().zip(columns.get(1)));
     html! {
         @if let Some((primary, _)) = sides { p.m { (localize(&primary.title)) } }
         dl.key-figures {
             @for (label, table, row) in figures {
-                @if let Some(value) = cell(report, table, row, "value") {
-                    @let other = sides.zip(cell(report, table, row, "compared"));
+                @if let Some(value) = find_cell(report, table, row, "value") {
+                    @let other = sides.zip(find_cell(report, table, row, "compared"));
                     (key_figure(&label, Some(table), &html! {
                         (render_cell(value))
                         @if let Some(((_, side), compared)) = other { small { (localize(&side.title)) ": " (value_and_detail(compared).0) } }
@@ -57,7 +57,7 @@ fn kpi(report: &pb::Report) -> Markup {
 fn trend(report: &pb::Report, id: &'static str) -> Option<Markup> {
     const HEIGHT: f64 = 24.0;
     const STEP: usize = 14;
-    let table = section(report, "trend")?;
+    let table = find_section(report, "trend")?;
     let start = |index: usize| table.rows.get(index)?.id.parse::<u64>().ok();
     let length = format_duration(start(1)?.checked_sub(start(0)?)?);
     let value = |cell: &pb::ReportCell| match cell.content.as_ref()? {
@@ -65,15 +65,15 @@ fn trend(report: &pb::Report, id: &'static str) -> Option<Markup> {
         Content::Measure(measure) => Some(measure.value),
         _ => None,
     };
-    let max_value = column(table, id).filter_map(value).reduce(f64::max)?;
+    let max_value = column_cells(table, id).filter_map(value).reduce(f64::max)?;
     let texts = Vec::from_iter(
-        column(table, id).map(|cell| value(cell).map_or_else(|| "–".to_owned(), |_| value_and_detail(cell).0)),
+        column_cells(table, id).map(|cell| value(cell).map_or_else(|| "–".to_owned(), |_| value_and_detail(cell).0)),
     );
     let [.., before, last] = &texts[..] else { return None };
     Some(html! {
         div.kpi-trend {
             svg width=(texts.len() * STEP) height=(HEIGHT) role="img" aria-label=(texts.join("; ")) {
-                @for (index, cell) in column(table, id).enumerate() {
+                @for (index, cell) in column_cells(table, id).enumerate() {
                     @if let Some(bar_value) = value(cell) {
                         @let height = (bar_value / max_value * HEIGHT).round().max(1.0);
                         rect class=(if index + 1 == texts.len() { "f3" } else { "f2" }) x=(index * STEP) y=(HEIGHT - height) width=(STEP - 3) height=(height) {}
@@ -87,12 +87,12 @@ fn trend(report: &pb::Report, id: &'static str) -> Option<Markup> {
 
 fn fairness(report: &pb::Report, disparities: &pb::ReportSection) -> Markup {
     // Each container has exactly one origin.
-    let origins = section(report, "origin")
+    let origins = find_section(report, "origin")
         .into_iter()
-        .flat_map(|one| column(one, "containers"));
-    let containers: u64 = origins.map(count).sum();
-    let lasting = column(disparities, "lasting")
-        .filter(|one| has_text(one, "yes"))
+        .flat_map(|item| column_cells(item, "containers"));
+    let containers: u64 = origins.map(count_or_zero).sum();
+    let lasting = column_cells(disparities, "lasting")
+        .filter(|item| has_text(item, "yes"))
         .count();
     html! {
         p.verdict-line {
@@ -115,12 +115,12 @@ fn forecast(report: &pb::Report, arrivals: &pb::ReportSection) -> Markup {
         (say!("report-lanes-needed"), "resources", "lanes"),
         (say!("report-officers-needed"), "resources", "officers"),
     ];
-    let rising = section(report, "rising").map_or(0, |one| one.rows.len());
+    let rising = find_section(report, "rising").map_or(0, |rising_table| rising_table.rows.len());
     html! {
         p.m { (say!("report-next-shift", start = &next.title)) }
         dl.key-figures {
             @for (label, table, id) in figures {
-                @if let Some(value) = cell(report, table, &next.id, id) { (key_figure(&label, Some(table), &render_cell(value))) }
+                @if let Some(value) = find_cell(report, table, &next.id, id) { (key_figure(&label, Some(table), &render_cell(value))) }
             }
             @if rising > 0 { (key_figure(&say!("report-rising"), Some("rising"), &render_count(rising))) }
         }
@@ -138,16 +138,22 @@ fn transparency(report: &pb::Report) -> Markup {
     html! {
         dl.key-figures {
             @for (label, id) in figures {
-                @if let Some(value) = cell(report, "counts", "total", id) { (key_figure(&label, None, &render_cell(value))) }
+                @if let Some(value) = find_cell(report, "counts", "total", id) { (key_figure(&label, None, &render_cell(value))) }
             }
         }
     }
 }
 
 fn compliance(report: &pb::Report) -> Markup {
-    let sections = |prefix: &str| report.sections.iter().filter(|one| one.id.starts_with(prefix)).count();
-    let records = report.sections.iter().flat_map(|one| column(one, "record"));
-    let missing = records.filter(|one| has_text(one, NOT_RECORDED)).count();
+    let count_sections = |prefix: &str| {
+        report
+            .sections
+            .iter()
+            .filter(|item| item.id.starts_with(prefix))
+            .count()
+    };
+    let records = report.sections.iter().flat_map(|item| column_cells(item, "record"));
+    let missing = records.filter(|item| has_text(item, NOT_RECORDED)).count();
     let figures = [
         (say!("report-rulings"), "oversight", "rulings_by_officers_in_the_period"),
         (say!("report-open-alarms"), "monitoring", "unacknowledged_alarms"),
@@ -155,10 +161,10 @@ fn compliance(report: &pb::Report) -> Markup {
     html! {
         dl.key-figures {
             (key_figure(&say!("report-not-recorded"), None, &render_count(missing)))
-            (key_figure(&say!("report-policies"), None, &render_count(sections("policy_"))))
-            (key_figure(&say!("report-models"), None, &render_count(sections("model_"))))
+            (key_figure(&say!("report-policies"), None, &render_count(count_sections("policy_"))))
+            (key_figure(&say!("report-models"), None, &render_count(count_sections("model_"))))
             @for (label, table, row) in figures {
-                @if let Some(value) = cell(report, table, row, "record") { (key_figure(&label, Some(table), &render_cell(value))) }
+                @if let Some(value) = find_cell(report, table, row, "record") { (key_figure(&label, Some(table), &render_cell(value))) }
             }
         }
     }
@@ -180,25 +186,25 @@ fn render_cell(cell: &pb::ReportCell) -> Markup {
 }
 
 fn render_count(count: usize) -> Markup {
-    html! { b { (number(count as u64)) } }
+    html! { b { (format_number(count as u64)) } }
 }
 
-fn section<'a>(report: &'a pb::Report, id: &str) -> Option<&'a pb::ReportSection> {
-    report.sections.iter().find(|one| one.id == id)
+fn find_section<'a>(report: &'a pb::Report, id: &str) -> Option<&'a pb::ReportSection> {
+    report.sections.iter().find(|section| section.id == id)
 }
 
-fn cell<'a>(report: &'a pb::Report, table: &str, row: &str, column: &str) -> Option<&'a pb::ReportCell> {
-    let table = section(report, table)?;
-    let index = table.columns.iter().position(|one| one.id == column)?;
-    table.rows.iter().find(|one| one.id == row)?.cells.get(index)
+fn find_cell<'a>(report: &'a pb::Report, table: &str, row: &str, column: &str) -> Option<&'a pb::ReportCell> {
+    let table = find_section(report, table)?;
+    let index = table.columns.iter().position(|item| item.id == column)?;
+    table.rows.iter().find(|item| item.id == row)?.cells.get(index)
 }
 
-fn column<'a>(table: &'a pb::ReportSection, id: &'static str) -> impl Iterator<Item = &'a pb::ReportCell> {
-    let index = table.columns.iter().position(|one| one.id == id);
+fn column_cells<'a>(table: &'a pb::ReportSection, id: &'static str) -> impl Iterator<Item = &'a pb::ReportCell> {
+    let index = table.columns.iter().position(|column| column.id == id);
     table.rows.iter().filter_map(move |row| row.cells.get(index?))
 }
 
-fn count(cell: &pb::ReportCell) -> u64 {
+fn count_or_zero(cell: &pb::ReportCell) -> u64 {
     match cell.content {
         Some(Content::Count(count)) => count,
         _ => 0,
@@ -241,24 +247,27 @@ mod tests {
 
     #[test]
     fn summarizes_each_report_kind() {
-        let many = Content::Count(1200);
-        let text = summary_of(&[("throughput", "value", &[]), ("counts", "value", &["held"])], &many);
+        let large_count = Content::Count(1200);
+        let text = summary_of(
+            &[("throughput", "value", &[]), ("counts", "value", &["held"])],
+            &large_count,
+        );
         assert!(text.contains("Held for cause</a></dt><dd><b>1,200</b>"), "{text}");
         let text = summary_of(
             &[("disparities", "", &[]), ("origin", "containers", &["CN", "US"])],
-            &many,
+            &large_count,
         );
         assert!(text.contains("2,400 containers"), "{text}");
-        let text = summary_of(&[("arrivals", "arrivals", &["06:00", "14:00"])], &many);
+        let text = summary_of(&[("arrivals", "arrivals", &["06:00", "14:00"])], &large_count);
         assert!(text.contains("from 14:00 UTC") && text.contains("1,200"), "{text}");
-        let text = summary_of(&[("counts", "seized", &["total"]), ("finds", "", &[])], &many);
+        let text = summary_of(&[("counts", "seized", &["total"]), ("finds", "", &[])], &large_count);
         assert!(text.contains("Seized</dt><dd><b>1,200</b>"), "{text}");
         let text = summary_of(
             &[("system", "record", &["a", "b"])],
             &Content::Text(NOT_RECORDED.to_owned()),
         );
         assert!(text.contains("Items not recorded</dt><dd><b>2</b>"), "{text}");
-        assert!(summary_of(&[], &many).contains("no figures"));
+        assert!(summary_of(&[], &large_count).contains("no figures"));
     }
 
     #[test]

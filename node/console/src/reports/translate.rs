@@ -48,16 +48,16 @@ const LIST_CELL_IDS: [&str; 15] = [
     "thresholds",
 ];
 
-static CATALOGUE: LazyLock<Catalogue> = LazyLock::new(|| Catalogue::read(GERMAN));
+static CATALOGUE: LazyLock<Catalogue> = LazyLock::new(|| Catalogue::from_po(GERMAN));
 
 /// Report text that is ready for display.
-pub(super) struct Text {
+pub(super) struct LocalizedText {
     pub(super) plain: String,
     /// True if no translation was found, so the text is marked up as English.
     untranslated: bool,
 }
 
-impl Text {
+impl LocalizedText {
     fn verbatim(text: impl Into<String>) -> Self {
         Self {
             plain: text.into(),
@@ -73,28 +73,28 @@ impl Text {
     }
 }
 
-impl Render for Text {
+impl Render for LocalizedText {
     fn render(&self) -> Markup {
         html! { @if self.untranslated { span lang="en" { (self.plain) } } @else { (self.plain) } }
     }
 }
 
 /// Translates built-in text, such as a title, a definition or a note.
-pub(super) fn localize(text: &str) -> Text {
-    translated(text).map_or_else(|| Text::english(text), Text::verbatim)
+pub(super) fn localize(text: &str) -> LocalizedText {
+    try_translate(text).map_or_else(|| LocalizedText::english(text), LocalizedText::verbatim)
 }
 
 /// Translates a row's label, unless it is a proper name.
-pub(super) fn row_title(section: &pb::ReportSection, row: &pb::ReportRow) -> Text {
+pub(super) fn row_title(section: &pb::ReportSection, row: &pb::ReportRow) -> LocalizedText {
     let is_total = matches!(row.id.as_str(), "all officers" | "all analysts");
     match SECTIONS_WITH_NAMED_ROWS.contains(&section.id.trim_end_matches("_compared")) && !is_total {
-        true => Text::verbatim(&row.title),
+        true => LocalizedText::verbatim(&row.title),
         false => localize(&row.title),
     }
 }
 
 /// Translates a cell's text. Names, reasons and commands are left unchanged.
-pub(super) fn cell_text(row: &pb::ReportRow, column: &pb::ReportColumn, text: &str) -> Text {
+pub(super) fn cell_text(row: &pb::ReportRow, column: &pb::ReportColumn, text: &str) -> LocalizedText {
     // These cells hold user data, so only their placeholder is translated.
     let placeholder = match (column.id.as_str(), row.id.as_str()) {
         ("terminal" | "owner" | "reason" | "condition" | "command" | "log_event", _)
@@ -111,7 +111,7 @@ pub(super) fn cell_text(row: &pb::ReportRow, column: &pb::ReportColumn, text: &s
     };
     match text == placeholder || text == NOT_RECORDED {
         true => localize(text),
-        false => Text::verbatim(text),
+        false => LocalizedText::verbatim(text),
     }
 }
 
@@ -119,20 +119,23 @@ fn is_named_change(cell: &pb::ReportCell) -> bool {
     matches!(&cell.content, Some(Content::Text(kind)) if NAMED_CHANGE_PREFIXES.iter().any(|start| kind.starts_with(start)))
 }
 
-fn localize_list(text: &str) -> Text {
+fn localize_list(text: &str) -> LocalizedText {
     // In a list of log entries, an item without an entry number continues a user-entered reason that contains a
     // semicolon.
     let is_entry = |text: &str| text.contains(" (entry ");
     let is_entry_list = is_entry(text);
     let items = text.split("; ").map(|item| match is_entry_list && !is_entry(item) {
         true => Some(item.to_owned()),
-        false => translated(item),
+        false => try_translate(item),
     });
     let items: Option<Vec<String>> = items.collect();
-    items.map_or_else(|| Text::english(text), |items| Text::verbatim(items.join("; ")))
+    items.map_or_else(
+        || LocalizedText::english(text),
+        |items| LocalizedText::verbatim(items.join("; ")),
+    )
 }
 
-fn translated(text: &str) -> Option<String> {
+fn try_translate(text: &str) -> Option<String> {
     match language() {
         Language::German => CATALOGUE.get(text),
         Language::English => Some(text.to_owned()),
@@ -250,7 +253,7 @@ mod tests {
 
     #[test]
     fn names_and_reasons_are_not_translated() {
-        let mut section = crate::reports::sample("Total").sections.remove(0);
+        let mut section = crate::reports::sample_report("Total").sections.remove(0);
         let title = |section: &pb::ReportSection| in_german(|| row_title(section, &section.rows[0]).plain);
         assert_eq!(title(&section), "Summe");
         section.id = "calls_compared".to_owned();

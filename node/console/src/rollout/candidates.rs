@@ -7,11 +7,11 @@ use tonic::Status;
 
 use super::PAGE_PATH;
 use crate::api_client::ApiClient;
-use crate::controls::{Draft, FormError, READ_AFTER_WRITE, REASON_MAX, reason_form};
-use crate::frame::{Frame, request_field};
+use crate::controls::{FormDraft, FormError, MAX_REASON_BYTES, READ_AFTER_WRITE, reason_form};
+use crate::formatting::{format_duration, hex, person_name};
+use crate::frame::{Frame, request_id_field};
+use crate::input_format::{format_decimal_field, parse_decimal, ppm_as_percent};
 use crate::language::say;
-use crate::typed::{decimal, decimal_field, percent};
-use crate::words::{format_duration, hex, person};
 
 /// Returns a policy's share of second readings. An empty digest selects the active policy.
 async fn second_read_ppm(api: &ApiClient, digest: &[u8]) -> Result<u32, Status> {
@@ -27,21 +27,25 @@ async fn second_read_ppm(api: &ApiClient, digest: &[u8]) -> Result<u32, Status> 
 
 /// Returns, for each candidate, a warning if its share of second readings differs from the active policy's. A candidate
 /// keeps the share from its training, so activating it can undo a later change.
-pub(super) async fn share_warnings(
+pub(super) async fn second_read_share_warnings(
     api: &ApiClient,
     frame: &Frame,
     state: &pb::GetRolloutResponse,
 ) -> Result<Vec<Option<String>>, Status> {
-    if state.candidates.is_empty() || state.active_name.is_empty() || !frame.may("PolicyService/GetPolicy") {
+    if state.candidates.is_empty() || state.active_name.is_empty() || !frame.may_call("PolicyService/GetPolicy") {
         return Ok(vec![None; state.candidates.len()]);
     }
     let current = second_read_ppm(api, &[]).await?;
     let mut warnings = Vec::new();
     for candidate in &state.candidates {
         let new = second_read_ppm(api, &candidate.policy_sha256).await?;
-        warnings.push(
-            (new != current).then(|| say!("rollout-changes-share", current = percent(current), new = percent(new))),
-        );
+        warnings.push((new != current).then(|| {
+            say!(
+                "rollout-changes-share",
+                current = ppm_as_percent(current),
+                new = ppm_as_percent(new)
+            )
+        }));
     }
     Ok(warnings)
 }
@@ -50,7 +54,7 @@ pub(super) fn render(
     frame: &Frame,
     state: &pb::GetRolloutResponse,
     warnings: &[Option<String>],
-    draft: &Draft,
+    draft: &FormDraft,
 ) -> Markup {
     let required = state.requirements.unwrap_or_default();
     html! {
@@ -68,21 +72,21 @@ pub(super) fn render(
 
 /// A requirement for activating a policy.
 #[derive(Debug)]
-struct Checkpoint {
+struct Requirement {
     text: String,
     required: bool,
     met: bool,
 }
 
-fn checkpoints(required: &pb::RolloutRequirements, candidate: &pb::PolicyCandidate) -> [Checkpoint; 5] {
+fn evaluate_requirements(required: &pb::RolloutRequirements, candidate: &pb::PolicyCandidate) -> [Requirement; 5] {
     let (time, count) = (candidate.shadow_ms, candidate.shadow_containers);
     let approvers: Vec<_> = candidate
         .approvals
         .iter()
-        .map(|result| person(&result.principal))
+        .map(|result| person_name(&result.principal))
         .collect();
     [
-        Checkpoint {
+        Requirement {
             text: match &candidate.evaluation {
                 Some(result) => say!(
                     "rollout-evaluated",
@@ -96,27 +100,27 @@ fn checkpoints(required: &pb::RolloutRequirements, candidate: &pb::PolicyCandida
             required: required.evaluation,
             met: candidate.evaluation.is_some(),
         },
-        Checkpoint {
+        Requirement {
             text: match required.shadow_ms {
                 0 => say!("rollout-shadow-time", time = format_duration(time)),
-                wanted => say!(
+                minimum => say!(
                     "rollout-shadow-time-of",
                     time = format_duration(time),
-                    wanted = format_duration(wanted)
+                    wanted = format_duration(minimum)
                 ),
             },
             required: required.shadow_ms > 0,
             met: time >= required.shadow_ms.max(1),
         },
-        Checkpoint {
+        Requirement {
             text: match required.shadow_containers {
                 0 => say!("rollout-shadow-count", count = count),
-                wanted => say!("rollout-shadow-count-of", count = count, wanted = wanted),
+                minimum => say!("rollout-shadow-count-of", count = count, wanted = minimum),
             },
             required: required.shadow_containers > 0,
             met: count >= required.shadow_containers.max(1),
         },
-        Checkpoint {
+        Requirement {
             text: match approvers.is_empty() {
                 true => say!("rollout-not-approved"),
                 false => say!("rollout-approved-by", who = approvers.join(", ")),
@@ -124,7 +128,7 @@ fn checkpoints(required: &pb::RolloutRequirements, candidate: &pb::PolicyCandida
             required: required.second_approver,
             met: !approvers.is_empty(),
         },
-        Checkpoint {
+        Requirement {
             text: match candidate.fairness {
                 Some(result) => say!(
                     "rollout-fairness",
@@ -145,77 +149,77 @@ fn panel(
     state: &pb::GetRolloutResponse,
     candidate: &pb::PolicyCandidate,
     warning: Option<&str>,
-    draft: &Draft,
+    draft: &FormDraft,
 ) -> Markup {
     let digest = hex(&candidate.policy_sha256);
     let running = state
         .rollout
         .as_ref()
         .filter(|run| run.state() == pb::RolloutState::Running);
-    let may_start = frame.may("RolloutService/StartRollout")
+    let may_start = frame.may_call("RolloutService/StartRollout")
         && running.is_none_or(|run| run.policy_sha256 == candidate.policy_sha256);
-    let hidden = |action: &str| [("do", action.to_owned()), ("policy", digest.clone())];
+    let hidden_fields = |action: &str| [("do", action.to_owned()), ("policy", digest.clone())];
     let submitted = Some(draft).filter(|draft| draft.get("do") == "canary" && draft.get("policy") == digest);
     html! {
         section.panel.candidate id=(format!("policy-{digest}")) {
             h2.free { (say!("rollout-candidate", name = &candidate.policy_name)) " " code.m { (digest[..digest.len().min(12)]) } }
             @if let Some(warning) = warning { p.soon { (warning) } }
             ul.checkpoints aria-label=(say!("rollout-checkpoints")) {
-                @for checkpoint in checkpoints(&state.requirements.unwrap_or_default(), candidate) {
+                @for requirement in evaluate_requirements(&state.requirements.unwrap_or_default(), candidate) {
                     li {
-                        @match (checkpoint.required, checkpoint.met) {
+                        @match (requirement.required, requirement.met) {
                             (true, true) => b.tag { (say!("rollout-met")) },
                             (true, false) => b.tag.warn { (say!("rollout-unmet")) },
                             (false, _) => span.tag.m { (say!("rollout-optional")) },
                         }
-                        span { (checkpoint.text) }
+                        span { (requirement.text) }
                     }
                 }
             }
-            @if frame.may("RolloutService/ApprovePolicy") {
-                details.more { summary { (say!("rollout-approve")) } (reason_form(frame, PAGE_PATH, &hidden("approve"), &say!("rollout-approve-now"))) }
+            @if frame.may_call("RolloutService/ApprovePolicy") {
+                details.more { summary { (say!("rollout-approve")) } (reason_form(frame, PAGE_PATH, &hidden_fields("approve"), &say!("rollout-approve-now"))) }
             }
             @if may_start && running.is_none_or(|run| run.canary.is_some()) {
-                details.more { summary { (say!("rollout-run-shadow")) } (reason_form(frame, PAGE_PATH, &hidden("shadow"), &say!("rollout-start-shadow"))) }
+                details.more { summary { (say!("rollout-run-shadow")) } (reason_form(frame, PAGE_PATH, &hidden_fields("shadow"), &say!("rollout-start-shadow"))) }
             }
             @if may_start && candidate.unmet.is_empty() {
                 details.more open[submitted.is_some()] {
                     summary { (say!("rollout-run-canary")) }
-                    (canary_form(frame, &hidden("canary"), submitted.unwrap_or(&default_canary_draft(candidate))))
+                    (canary_form(frame, &hidden_fields("canary"), submitted.unwrap_or(&default_canary_draft(candidate))))
                 }
             }
-            @if frame.may("PolicyService/ActivatePolicy") && candidate.unmet.is_empty() {
-                details.more { summary { (say!("rollout-activate")) } (reason_form(frame, PAGE_PATH, &hidden("activate"), &say!("rollout-activate-now"))) }
+            @if frame.may_call("PolicyService/ActivatePolicy") && candidate.unmet.is_empty() {
+                details.more { summary { (say!("rollout-activate")) } (reason_form(frame, PAGE_PATH, &hidden_fields("activate"), &say!("rollout-activate-now"))) }
             }
         }
     }
 }
 
 /// Prefills the canary's hold rate band with the interval from the candidate's evaluation.
-fn default_canary_draft(candidate: &pb::PolicyCandidate) -> Draft {
+fn default_canary_draft(candidate: &pb::PolicyCandidate) -> FormDraft {
     let band = candidate.evaluation.as_ref().and_then(|evaluation| evaluation.interval);
     let fields = band
         .iter()
         .flat_map(|band| [("low", band.low_ppm), ("high", band.high_ppm)]);
-    Draft::new(
+    FormDraft::new(
         fields
-            .map(|(name, ppm)| (name.to_owned(), decimal_field(ppm.into(), 4)))
+            .map(|(name, ppm)| (name.to_owned(), format_decimal_field(ppm.into(), 4)))
             .collect(),
     )
 }
 
-fn canary_form(frame: &Frame, hidden: &[(&str, String)], draft: &Draft) -> Markup {
+fn canary_form(frame: &Frame, hidden: &[(&str, String)], draft: &FormDraft) -> Markup {
     html! {
         form.stacked method="post" action=(PAGE_PATH) {
-            (request_field())
+            (request_id_field())
             @for (name, value) in hidden { input type="hidden" name=(name) value=(value); }
             div.halves {
-                (draft.number("share", &say!("rollout-share"), "0.0001"))
-                (draft.text("lanes", &say!("rollout-lanes"), 200, false))
-                (draft.number("low", &say!("rollout-low"), "0.0001"))
-                (draft.number("high", &say!("rollout-high"), "0.0001"))
+                (draft.number_input("share", &say!("rollout-share"), "0.0001"))
+                (draft.text_input("lanes", &say!("rollout-lanes"), 200, false))
+                (draft.number_input("low", &say!("rollout-low"), "0.0001"))
+                (draft.number_input("high", &say!("rollout-high"), "0.0001"))
             }
-            (draft.text("reason", &say!("input-reason-for-the-log"), REASON_MAX, true))
+            (draft.text_input("reason", &say!("input-reason-for-the-log"), MAX_REASON_BYTES, true))
             (frame.name_field())
             p.s.m { (say!("rollout-canary-means")) }
             div { button { (say!("rollout-start-canary")) } }
@@ -223,9 +227,9 @@ fn canary_form(frame: &Frame, hidden: &[(&str, String)], draft: &Draft) -> Marku
     }
 }
 
-pub(super) fn parse_canary(draft: &Draft) -> Result<pb::Canary, FormError> {
+pub(super) fn parse_canary(draft: &FormDraft) -> Result<pb::Canary, FormError> {
     let ppm = |name: &str, label: String| {
-        let ppm = decimal(draft.get(name), 4).and_then(|ppm| u32::try_from(ppm).ok());
+        let ppm = parse_decimal(draft.get(name), 4).and_then(|ppm| u32::try_from(ppm).ok());
         ppm.filter(|ppm| *ppm <= 1_000_000)
             .ok_or_else(|| FormError::Input(say!("rollout-no-percentage", field = label)))
     };
@@ -263,7 +267,7 @@ mod tests {
     }
 
     #[test]
-    fn a_checkpoint_is_met_when_its_requirement_is_reached() {
+    fn requirement_is_met_at_its_minimum() {
         let required = pb::RolloutRequirements {
             shadow_ms: 1000,
             shadow_containers: 50,
@@ -274,7 +278,8 @@ mod tests {
             shadow_containers: 49,
             ..Default::default()
         };
-        let states = checkpoints(&required, &candidate).map(|one| (one.required, one.met));
+        let states =
+            evaluate_requirements(&required, &candidate).map(|requirement| (requirement.required, requirement.met));
         assert_eq!(
             states,
             [

@@ -5,10 +5,10 @@ use portcullis_proto::v1 as pb;
 
 use super::PAGE_PATH;
 use crate::controls::{case_link, reason_form};
-use crate::frame::{Frame, sentence};
+use crate::formatting::{format_number, format_one_decimal, hex, person_name, tier_badge, time};
+use crate::frame::{Frame, format_sentence};
+use crate::input_format::{ppm_as_percent, short_date};
 use crate::language::say;
-use crate::typed::{percent, short_date};
-use crate::words::{hex, number, person, tenths, tier, time};
 
 const TIERS: [pb::Tier; 3] = [pb::Tier::Release, pb::Tier::Review, pb::Tier::Exam];
 
@@ -22,7 +22,7 @@ pub(super) fn summary(state: &pb::GetRolloutResponse) -> String {
     match (run.state(), &run.canary) {
         (pb::RolloutState::Running, None) => say!("rollout-shadow-runs", name = name, active = active),
         (pb::RolloutState::Running, Some(canary)) => {
-            let share = percent(canary.share_ppm);
+            let share = ppm_as_percent(canary.share_ppm);
             let lanes: Vec<_> = canary.lanes.iter().map(u32::to_string).collect();
             match lanes.is_empty() {
                 true => say!("rollout-canary-runs", name = name, share = share, active = active),
@@ -42,10 +42,10 @@ pub(super) fn summary(state: &pb::GetRolloutResponse) -> String {
     }
 }
 
-fn rate(part: u64, all: u64) -> String {
-    match all {
+fn rate(part: u64, total: u64) -> String {
+    match total {
         0 => "–".to_owned(),
-        _ => format!("{} %", tenths(part as f64 * 100.0 / all as f64)),
+        _ => format!("{} %", format_one_decimal(part as f64 * 100.0 / total as f64)),
     }
 }
 
@@ -58,10 +58,10 @@ pub(super) fn show(frame: &Frame, active: &str, run: &pb::Rollout) -> Markup {
         say!("rollout-active-then")
     };
     let change = |change: &pb::PolicyActivation| {
-        html! { (short_date(change.at_ms)) ", " (person(&change.principal)) @if !change.reason.is_empty() { ": " (change.reason) } }
+        html! { (short_date(change.at_ms)) ", " (person_name(&change.principal)) @if !change.reason.is_empty() { ": " (change.reason) } }
     };
     let totals = [
-        (say!("rollout-compared"), number(run.containers)),
+        (say!("rollout-compared"), format_number(run.containers)),
         (
             say!("rollout-held-by", name = &baseline),
             rate(run.active_held, run.containers),
@@ -70,7 +70,7 @@ pub(super) fn show(frame: &Frame, active: &str, run: &pb::Rollout) -> Markup {
             say!("rollout-held-by", name = &run.policy_name),
             rate(run.candidate_held, run.containers),
         ),
-        (say!("rollout-disagreements"), number(run.disagreed)),
+        (say!("rollout-disagreements"), format_number(run.disagreed)),
     ];
     html! {
         section.rule #run {
@@ -82,12 +82,12 @@ pub(super) fn show(frame: &Frame, active: &str, run: &pb::Rollout) -> Markup {
                 @if let Some(ended) = &run.ended { dt { (say!("rollout-end")) } dd { (change(ended)) } }
                 @if let Some(band) = run.canary.as_ref().and_then(|canary| canary.band) {
                     dt { (say!("rollout-rollback")) }
-                    dd { (say!("rollout-band", low = percent(band.low_ppm), high = percent(band.high_ppm))) }
+                    dd { (say!("rollout-band", low = ppm_as_percent(band.low_ppm), high = ppm_as_percent(band.high_ppm))) }
                 }
-                @if run.skipped > 0 { dt { (say!("rollout-skipped")) } dd { (number(run.skipped)) } }
+                @if run.skipped > 0 { dt { (say!("rollout-skipped")) } dd { (format_number(run.skipped)) } }
             }
             (matrix(&baseline, run))
-            @if running && frame.may("RolloutService/StopRollout") {
+            @if running && frame.may_call("RolloutService/StopRollout") {
                 details.more {
                     summary { (say!("rollout-stop")) }
                     (reason_form(frame, PAGE_PATH, &[("do", "stop".to_owned()), ("policy", hex(&run.policy_sha256))], &say!("rollout-stop-now")))
@@ -104,20 +104,20 @@ fn matrix(baseline: &str, run: &pb::Rollout) -> Markup {
         let pair = run
             .counts
             .iter()
-            .find(|one| (one.active(), one.candidate()) == (active, candidate));
-        pair.map_or(0, |one| one.containers)
+            .find(|entry| (entry.active(), entry.candidate()) == (active, candidate));
+        pair.map_or(0, |entry| entry.containers)
     };
     html! {
         table.gap.figures.matrix {
             caption { (say!("rollout-matrix", active = baseline, name = &run.policy_name)) }
-            thead { tr { td {} @for candidate in TIERS { th.r scope="col" { (tier(candidate)) } } } }
+            thead { tr { td {} @for candidate in TIERS { th.r scope="col" { (tier_badge(candidate)) } } } }
             tbody {
                 @for active in TIERS {
                     tr {
-                        th scope="row" { (tier(active)) }
+                        th scope="row" { (tier_badge(active)) }
                         @for candidate in TIERS {
                             @let count = count(active, candidate);
-                            td.r.differs[active != candidate && count > 0] { (number(count)) }
+                            td.r.differs[active != candidate && count > 0] { (format_number(count)) }
                         }
                     }
                 }
@@ -137,9 +137,9 @@ fn disagreements(now: u64, baseline: &str, run: &pb::Rollout) -> Markup {
                         @for disagreement in &run.disagreements {
                             tr {
                                 td { (case_link(&disagreement.equipment_id, Some(disagreement.inspection))) " " span.m.s { (time(disagreement.at_ms, now)) } }
-                                td data-label=(baseline) { (tier(disagreement.active())) }
-                                td data-label=(run.policy_name) { (tier(disagreement.candidate())) }
-                                td { @if disagreement.nuclear { b.tag.alert { (say!("rollout-nuclear-tag")) } " " } span lang="en" { (sentence(&disagreement.because)) } }
+                                td data-label=(baseline) { (tier_badge(disagreement.active())) }
+                                td data-label=(run.policy_name) { (tier_badge(disagreement.candidate())) }
+                                td { @if disagreement.nuclear { b.tag.alert { (say!("rollout-nuclear-tag")) } " " } span lang="en" { (format_sentence(&disagreement.because)) } }
                             }
                         }
                     }

@@ -4,11 +4,11 @@
 use jiff::civil::Date;
 use portcullis_proto::v1 as pb;
 
-use crate::controls::{Draft, FormError, period};
+use crate::controls::{FormDraft, FormError, period_bounds};
 use crate::countries;
+use crate::formatting::{FAMILIES, threat_family_label};
+use crate::input_format::{self, is_digits};
 use crate::language::{code_for_text, say};
-use crate::typed::{self, is_digits};
-use crate::words::{FAMILIES, family};
 
 /// The fields that narrow a search.
 pub(super) const FILTERS: [&str; 11] = [
@@ -25,7 +25,7 @@ pub(super) const FILTERS: [&str; 11] = [
     "tier",
 ];
 /// The value of the `in` parameter that searches traders.
-pub(super) const TRADERS: &str = "trader";
+pub(super) const TRADER_SCOPE: &str = "trader";
 
 pub(super) const OUTCOMES: [(&str, pb::InspectionOutcome); 7] = [
     ("pending", pb::InspectionOutcome::Pending),
@@ -60,7 +60,7 @@ const GROUP_SIZE: u32 = 15;
 pub(super) enum Scope {
     Container,
     Goods,
-    Code,
+    CommodityCode,
     Seal,
     Reference,
     Find,
@@ -76,7 +76,7 @@ impl Scope {
         match self {
             Self::Container => "container",
             Self::Goods => "goods",
-            Self::Code => "code",
+            Self::CommodityCode => "code",
             Self::Seal => "seal",
             Self::Reference => "reference",
             Self::Find => "find",
@@ -87,7 +87,7 @@ impl Scope {
     }
 }
 
-pub(super) struct Plan {
+pub(super) struct SearchPlan {
     /// The text without its dates.
     pub(super) text: String,
     pub(super) inspection: Option<u64>,
@@ -97,8 +97,8 @@ pub(super) struct Plan {
     pub(super) filtered: bool,
 }
 
-impl Plan {
-    pub(super) fn from_form(draft: &Draft) -> Result<Self, FormError> {
+impl SearchPlan {
+    pub(super) fn from_form(draft: &FormDraft) -> Result<Self, FormError> {
         let (text, dates) = split_dates(draft.get("q"))?;
         let base = filters(draft, &dates)?;
         let filtered = base != pb::SearchInspectionsRequest::default();
@@ -106,9 +106,12 @@ impl Plan {
         let is_number =
             (3..=MAX_NAME_BYTES).contains(&text.len()) && text.contains(|character: char| character.is_ascii_digit());
         let is_name = text.len() <= MAX_NAME_BYTES && text.chars().any(char::is_alphabetic);
-        let possible = [
-            (Scope::Container, (3..=17).contains(&container_characters(&text))),
-            (Scope::Code, base.hs_codes.is_empty() && is_commodity_code(&text)),
+        let scope_candidates = [
+            (Scope::Container, (3..=17).contains(&container_number_len(&text))),
+            (
+                Scope::CommodityCode,
+                base.hs_codes.is_empty() && is_commodity_code(&text),
+            ),
             (Scope::Seal, is_number),
             (Scope::Reference, is_number),
             (Scope::Find, text.chars().any(char::is_alphabetic)),
@@ -117,16 +120,19 @@ impl Plan {
             (Scope::Goods, text.chars().any(char::is_alphabetic)),
         ];
         let scopes: Vec<Scope> = match requested_scope {
-            TRADERS if text.is_empty() => return Err(FormError::Input(say!("lookup-no-name"))),
+            TRADER_SCOPE if text.is_empty() => return Err(FormError::Input(say!("lookup-no-name"))),
             _ if text.is_empty() => vec![Scope::All],
-            "" => possible
+            "" => scope_candidates
                 .iter()
                 .filter(|(_, fits)| *fits)
                 .map(|(scope, _)| *scope)
                 .collect(),
-            TRADERS => Vec::new(),
-            _ => match possible.iter().find(|(scope, _)| scope.keyword() == requested_scope) {
-                Some((Scope::Code, _)) if !base.hs_codes.is_empty() => {
+            TRADER_SCOPE => Vec::new(),
+            _ => match scope_candidates
+                .iter()
+                .find(|(scope, _)| scope.keyword() == requested_scope)
+            {
+                Some((Scope::CommodityCode, _)) if !base.hs_codes.is_empty() => {
                     return Err(FormError::Input(say!("lookup-code-twice")));
                 }
                 Some((scope, _)) => vec![*scope],
@@ -149,11 +155,11 @@ impl Plan {
             match scope {
                 Scope::Container => request.container.clone_from(&text),
                 Scope::Goods => request.goods.clone_from(&text),
-                Scope::Code => request.hs_codes.push(text.clone()),
+                Scope::CommodityCode => request.hs_codes.push(text.clone()),
                 Scope::Seal => request.seal.clone_from(&text),
                 Scope::Reference => request.reference.clone_from(&text),
                 Scope::Find => request.find.clone_from(&text),
-                Scope::Threat => request.threat = threat(&text),
+                Scope::Threat => request.threat = threat_api_name(&text),
                 Scope::Officer => request.officer.clone_from(&text),
                 Scope::All => {}
             }
@@ -167,15 +173,15 @@ impl Plan {
                 .ok()
                 .filter(|_| is_multi_scope && !filtered && is_digits(number)),
             searches: scopes.into_iter().map(request).collect(),
-            include_traders: requested_scope == TRADERS
-                || (is_multi_scope && text.chars().filter(|one| one.is_alphanumeric()).count() >= 3),
+            include_traders: requested_scope == TRADER_SCOPE
+                || (is_multi_scope && text.chars().filter(|c| c.is_alphanumeric()).count() >= 3),
             filtered,
             text,
         })
     }
 
     /// Returns whether this is an unfiltered search whose text could be a bill of lading number or a vessel name.
-    pub(super) fn may_be_bill_or_vessel(&self, draft: &Draft) -> bool {
+    pub(super) fn may_be_bill_or_vessel(&self, draft: &FormDraft) -> bool {
         let length = self
             .text
             .chars()
@@ -187,14 +193,14 @@ impl Plan {
     /// Whether the text has the shape of a whole ISO 6346 number.
     pub(super) fn is_container_number(&self) -> bool {
         let characters: Vec<char> = self.text.chars().filter(char::is_ascii_alphanumeric).collect();
-        container_characters(&self.text) == 11
+        container_number_len(&self.text) == 11
             && characters[..4].iter().all(char::is_ascii_alphabetic)
             && characters[4..].iter().all(char::is_ascii_digit)
     }
 }
 
 /// Counts the letters and digits, ignoring spaces and hyphens. Returns 0 if there is any other character.
-fn container_characters(text: &str) -> usize {
+fn container_number_len(text: &str) -> usize {
     let mut characters = text.chars().filter(|character| !matches!(character, ' ' | '-'));
     let count = characters.try_fold(0, |count, character| {
         character.is_ascii_alphanumeric().then_some(count + 1)
@@ -203,12 +209,12 @@ fn container_characters(text: &str) -> usize {
 }
 
 /// Maps the localized name of a threat family or substance to its API name.
-fn threat(text: &str) -> String {
+fn threat_api_name(text: &str) -> String {
     let lowercase = text.to_lowercase();
-    let named = FAMILIES
+    let matched = FAMILIES
         .iter()
-        .find(|(_, one)| family(*one).to_lowercase() == lowercase);
-    let keyword = named
+        .find(|(_, candidate)| threat_family_label(*candidate).to_lowercase() == lowercase);
+    let keyword = matched
         .map(|(keyword, _)| *keyword)
         .or_else(|| code_for_text("substance", text));
     keyword.unwrap_or(text).to_owned()
@@ -224,7 +230,7 @@ fn split_dates(text: &str) -> Result<(String, Vec<Date>), FormError> {
     let (mut words, mut dates) = (Vec::new(), Vec::new());
     let text = text.replace("..", " ");
     for word in text.split_whitespace() {
-        match typed::date(word) {
+        match input_format::parse_date(word) {
             Some(date) => dates.push(date),
             None if looks_like_a_date(word) => return Err(FormError::Input(say!("input-no-date", text = word))),
             None => words.push(word),
@@ -249,10 +255,10 @@ fn looks_like_a_date(word: &str) -> bool {
         }
 }
 
-fn filters(draft: &Draft, dates: &[Date]) -> Result<pb::SearchInspectionsRequest, FormError> {
-    let (since_ms, until_ms) = match (draft.period("since", "until")?, dates) {
+fn filters(draft: &FormDraft, dates: &[Date]) -> Result<pb::SearchInspectionsRequest, FormError> {
+    let (since_ms, until_ms) = match (draft.parse_period("since", "until")?, dates) {
         (fields, []) => fields,
-        ((None, None), dates) => period(dates.first().copied(), dates.last().copied())?,
+        ((None, None), dates) => period_bounds(dates.first().copied(), dates.last().copied())?,
         _ => return Err(FormError::Input(say!("lookup-dates-twice"))),
     };
     let list = |name: &str, separators: &[char]| {
@@ -275,7 +281,11 @@ fn filters(draft: &Draft, dates: &[Date]) -> Result<pb::SearchInspectionsRequest
     })
 }
 
-fn parse_choice<T: Copy + Into<i32>>(draft: &Draft, name: &str, table: &[(&str, T)]) -> Result<Vec<i32>, FormError> {
+fn parse_choice<T: Copy + Into<i32>>(
+    draft: &FormDraft,
+    name: &str,
+    table: &[(&str, T)],
+) -> Result<Vec<i32>, FormError> {
     let parse = |text: &str| {
         table
             .iter()
@@ -293,29 +303,35 @@ mod tests {
     use super::*;
     use crate::controls::draft;
 
-    fn plan(text: &str) -> Plan {
-        Plan::from_form(&draft(&[("q", text)])).ok().unwrap()
+    fn plan(text: &str) -> SearchPlan {
+        SearchPlan::from_form(&draft(&[("q", text)])).ok().unwrap()
     }
 
     #[test]
     fn searches_all_scopes_that_fit_the_text() {
-        use Scope::{Code, Container, Find, Goods, Officer, Reference, Seal, Threat};
-        let read = |text: &str| {
+        use Scope::{CommodityCode, Container, Find, Goods, Officer, Reference, Seal, Threat};
+        let summarize = |text: &str| {
             let plan = plan(text);
             let scopes: Vec<_> = plan.searches.iter().map(|(scope, _)| *scope).collect();
             (plan.inspection, scopes, plan.include_traders)
         };
-        let number = vec![Container, Code, Seal, Reference];
-        assert_eq!(read("4565"), (Some(4565), number, true));
-        assert_eq!(read("7"), (Some(7), vec![], false));
-        assert_eq!(read("INSP-12").0, Some(12));
+        let number = vec![Container, CommodityCode, Seal, Reference];
+        assert_eq!(summarize("4565"), (Some(4565), number, true));
+        assert_eq!(summarize("7"), (Some(7), vec![], false));
+        assert_eq!(summarize("INSP-12").0, Some(12));
         assert_eq!(
-            read("cocoa"),
+            summarize("cocoa"),
             (None, vec![Container, Find, Threat, Officer, Goods], true)
         );
-        assert_eq!(read("Müller & Co."), (None, vec![Find, Threat, Officer, Goods], true));
-        assert_eq!(read("8507.60.00"), (None, vec![Code, Seal, Reference], true));
-        assert_eq!(read(""), (None, vec![Scope::All], false));
+        assert_eq!(
+            summarize("Müller & Co."),
+            (None, vec![Find, Threat, Officer, Goods], true)
+        );
+        assert_eq!(
+            summarize("8507.60.00"),
+            (None, vec![CommodityCode, Seal, Reference], true)
+        );
+        assert_eq!(summarize(""), (None, vec![Scope::All], false));
         assert!(plan("msku 123456-5").is_container_number() && !plan("cocoa butter").is_container_number());
     }
 
@@ -339,7 +355,12 @@ mod tests {
             ("voyage", "42"),
             ("direction", "export"),
         ];
-        let (_, request) = Plan::from_form(&draft(&fields)).ok().unwrap().searches.pop().unwrap();
+        let (_, request) = SearchPlan::from_form(&draft(&fields))
+            .ok()
+            .unwrap()
+            .searches
+            .pop()
+            .unwrap();
         assert_eq!(request.directions, [pb::Direction::Export as i32]);
         assert_eq!([request.bill, request.vessel, request.voyage], ["B1", "Star", "42"]);
         assert!(fields.iter().all(|(name, _)| FILTERS.contains(name)));
@@ -359,14 +380,14 @@ mod tests {
             &[("q", "08"), ("in", "code"), ("hs", "09")],
         ];
         for fields in cases {
-            assert!(Plan::from_form(&draft(fields)).is_err(), "{fields:?}");
+            assert!(SearchPlan::from_form(&draft(fields)).is_err(), "{fields:?}");
         }
     }
 
     proptest! {
         #[test]
         fn any_text_yields_an_error_or_a_bounded_plan(text in "[0-9A-Zäß./ -]{0,24}") {
-            if let Ok(plan) = Plan::from_form(&draft(&[("q", &text)])) {
+            if let Ok(plan) = SearchPlan::from_form(&draft(&[("q", &text)])) {
                 prop_assert!(plan.searches.len() <= 7);
                 prop_assert!(!plan.is_container_number() || plan.searches[0].0 == Scope::Container);
             }
@@ -375,9 +396,12 @@ mod tests {
 
     #[test]
     fn maps_localized_threat_names_to_api_names() {
-        assert_eq!(["Undeclared goods", "Co-60"].map(threat), ["undeclared", "Co-60"]);
         assert_eq!(
-            crate::language::in_german(|| ["waffen", "Kokain"].map(threat)),
+            ["Undeclared goods", "Co-60"].map(threat_api_name),
+            ["undeclared", "Co-60"]
+        );
+        assert_eq!(
+            crate::language::in_german(|| ["waffen", "Kokain"].map(threat_api_name)),
             ["weapons", "cocaine"]
         );
     }

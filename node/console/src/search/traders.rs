@@ -9,18 +9,18 @@ use tonic::{Code, Status};
 use crate::api_client::ApiClient;
 use crate::controls::{case_link, forbidden, url_with_query};
 use crate::form::Fields;
+use crate::formatting::{format_number, time_element};
 use crate::frame::{Frame, View, load_error_page, refusal_page};
+use crate::input_format::short_date;
 use crate::language::say;
-use crate::selection::role;
-use crate::typed::short_date;
-use crate::words::{number, time_element};
+use crate::selection::party_role_label;
 
 pub(super) const SEARCH_METHOD: &str = "PrivacyService/SearchParties";
 /// The API's limit on returned visits.
 const MAX_VISITS: u32 = 200;
 
 /// Returns the URL of a trader's history page.
-pub(crate) fn trader_address(name: &str) -> String {
+pub(crate) fn trader_url(name: &str) -> String {
     url_with_query("/search/trader", &[("name", name)])
 }
 
@@ -40,7 +40,7 @@ async fn search(
 }
 
 /// Renders the matching traders. Returns `None` if there are no matches and all records could be searched.
-pub(super) async fn group(api: &ApiClient, text: &str, filtered: bool) -> Result<Option<Markup>, Status> {
+pub(super) async fn result_group(api: &ApiClient, text: &str, filtered: bool) -> Result<Option<Markup>, Status> {
     let found = search(api, text, 20, 1).await?;
     let labels = [
         say!("trader-visits"),
@@ -60,8 +60,8 @@ pub(super) async fn group(api: &ApiClient, text: &str, filtered: bool) -> Result
                         @for trader in &found.traders {
                             @let counts = [trader.visit_count, trader.examined_count, trader.found_count];
                             tr {
-                                td { a href=(trader_address(&trader.name)) { (trader.name) } }
-                                @for (label, count) in labels.iter().zip(counts) { td data-label=(label) { (number(count.into())) } }
+                                td { a href=(trader_url(&trader.name)) { (trader.name) } }
+                                @for (label, count) in labels.iter().zip(counts) { td data-label=(label) { (format_number(count.into())) } }
                                 td.nw data-label=(labels[3]) { @if let Some(last) = trader.visits.first() { (short_date(last.declared_at_ms)) } }
                             }
                         }
@@ -75,7 +75,7 @@ pub(super) async fn group(api: &ApiClient, text: &str, filtered: bool) -> Result
 
 pub(super) async fn page(api: ApiClient, frame: Frame, Query(query): Query<Vec<(String, String)>>) -> Response {
     let title = say!("trader-history");
-    if !frame.may(SEARCH_METHOD) {
+    if !frame.may_call(SEARCH_METHOD) {
         return forbidden(&frame, View::Search, &title);
     }
     // A limit of 1 is enough, because an exact match is returned first.
@@ -99,7 +99,7 @@ fn history(trader: &pb::Trader) -> Markup {
     html! {
         p.m { (say!("trader-history")) }
         h1.typed { (trader.name) }
-        dl.totals { @for (label, count) in &counts { div { dt { (label) } dd { (number((*count).into())) } } } }
+        dl.totals { @for (label, count) in &counts { div { dt { (label) } dd { (format_number((*count).into())) } } } }
         section.rule #visits {
             header { h2 { (say!("trader-newest", count = trader.visits.len())) } }
             table.stack.hitlist {
@@ -108,7 +108,7 @@ fn history(trader: &pb::Trader) -> Markup {
                     @for visit in &trader.visits {
                         tr {
                             td { (case_link(&visit.equipment_id, Some(visit.inspection))) }
-                            td { (visit.roles().map(role).collect::<Vec<_>>().join(", ")) }
+                            td { (visit.roles().map(party_role_label).collect::<Vec<_>>().join(", ")) }
                             td { (visit.goods) }
                             td data-label=(examination) {
                                 @match visit.found {

@@ -14,11 +14,11 @@ use tonic::Status;
 use super::{HOLDS_PATH, WATCHLISTS_PATH, client};
 use crate::api_client::ApiClient;
 use crate::controls::{
-    Draft, bill_link, bill_page_url, case_link, reason_form, reason_form_with, redirect_with_outcome,
+    FormDraft, bill_link, bill_page_url, case_link, reason_form, reason_form_with_buttons, redirect_with_outcome,
 };
+use crate::formatting::{agency_label, format_duration, person_name};
 use crate::frame::{Frame, refusal_page};
 use crate::language::say;
-use crate::words::{agency, format_duration, person};
 
 /// The values of `PendingApproval.action`.
 pub(super) const LIFT: &str = "lift_hold";
@@ -26,11 +26,11 @@ pub(super) const DISMISS: &str = "dismiss_hit";
 const WAIVE: &str = "waive";
 const REVERSE: &str = "reverse_seizure";
 
-const GET_BILL: &str = "VisitService/GetBill";
+const GET_BILL_METHOD: &str = "VisitService/GetBill";
 
 /// Renders the form that requests `action`. `subject` is the inspection number, and `extra_fields` holds a dismissal's
 /// additional fields.
-pub(super) fn form(
+pub(super) fn request_form(
     frame: &Frame,
     action: &str,
     subject: &str,
@@ -77,7 +77,7 @@ pub(super) fn response_form(
         ("record", STANDARD.encode(&request.hit)),
     ];
     // Compare only authenticated names: without TLS, the second officer may use the same browser.
-    let is_own = frame.name == request.requested_by;
+    let is_own = frame.authenticated_name == request.requested_by;
     let buttons = html! {
         @if let Some(label) = approve_label.filter(|_| !is_own && !frame.is_same_person(&request.requested_by)) { button { (label) } }
         @if frame.status.cluster_version >= 5 {
@@ -90,16 +90,16 @@ pub(super) fn response_form(
     html! {
         @if is_own { p.m { (say!("approvals-own")) } }
         (frame.same_person_notice(&request.requested_by))
-        @if !buttons.0.is_empty() { (reason_form_with(frame, "/targeting/approvals", &[&hidden[..], extra_fields].concat(), &guarded)) }
+        @if !buttons.0.is_empty() { (reason_form_with_buttons(frame, "/targeting/approvals", &[&hidden[..], extra_fields].concat(), &guarded)) }
     }
 }
 
 /// Renders reject or retract forms for the requests that a case's decision form can approve.
-pub(crate) fn rejections(frame: &Frame, inspection: u64, pending: &[pb::PendingApproval]) -> Markup {
+pub(crate) fn rejection_forms(frame: &Frame, inspection: u64, pending: &[pb::PendingApproval]) -> Markup {
     let pending = Vec::from_iter(
         pending
             .iter()
-            .filter(|one| one.action != DISMISS && frame.acts_for(one.agency())),
+            .filter(|approval| approval.action != DISMISS && frame.has_agency_role(approval.agency())),
     );
     html! {
         @if !pending.is_empty() && frame.status.cluster_version >= 5 {
@@ -107,7 +107,7 @@ pub(crate) fn rejections(frame: &Frame, inspection: u64, pending: &[pb::PendingA
                 @for request in pending {
                     details {
                         summary {
-                            @if frame.name == request.requested_by { (say!("approvals-retract")) } @else { (say!("approvals-reject")) }
+                            @if frame.authenticated_name == request.requested_by { (say!("approvals-retract")) } @else { (say!("approvals-reject")) }
                             ": " (describe(request).0)
                         }
                         (response_form(frame, request, &[("on-case", inspection.to_string())], None))
@@ -119,7 +119,7 @@ pub(crate) fn rejections(frame: &Frame, inspection: u64, pending: &[pb::PendingA
 }
 
 /// Parses the form's `agency` field, which defaults to customs.
-pub(super) fn parse_agency(draft: &Draft) -> Result<i32, Status> {
+pub(super) fn parse_agency(draft: &FormDraft) -> Result<i32, Status> {
     match draft.get("agency") {
         "" => Ok(pb::Agency::Customs.into()),
         name => pb::Agency::from_str_name(name)
@@ -129,19 +129,19 @@ pub(super) fn parse_agency(draft: &Draft) -> Result<i32, Status> {
 }
 
 /// Renders the container or bill of a hold or request. Other agencies get no link, because they may not open either.
-pub(super) fn target(frame: &Frame, container: &str, inspection: Option<u64>, bill: &str) -> Markup {
+pub(super) fn target_link(frame: &Frame, container: &str, inspection: Option<u64>, bill: &str) -> Markup {
     html! {
         @if bill.is_empty() {
-            (case_link(container, inspection.filter(|_| frame.may("InspectionService/GetInspection"))))
+            (case_link(container, inspection.filter(|_| frame.may_call("InspectionService/GetInspection"))))
         } @else {
-            (say!("visit-bill")) " " @if frame.may(GET_BILL) { (bill_link(bill)) } @else { (bill) }
+            (say!("visit-bill")) " " @if frame.may_call(GET_BILL_METHOD) { (bill_link(bill)) } @else { (bill) }
         }
     }
 }
 
 /// Returns the URL of the page that lists the holds on `bill`, or on containers if `bill` is empty.
 pub(super) fn holds_page_url(frame: &Frame, bill: &str) -> String {
-    match !bill.is_empty() && frame.may(GET_BILL) {
+    match !bill.is_empty() && frame.may_call(GET_BILL_METHOD) {
         true => bill_page_url(bill),
         false => HOLDS_PATH.to_owned(),
     }
@@ -174,24 +174,24 @@ fn entry(frame: &Frame, request: &pb::PendingApproval) -> Markup {
     html! {
         li {
             header {
-                h3 { (target(frame, &request.equipment_id, request.inspection, &request.bill)) }
+                h3 { (target_link(frame, &request.equipment_id, request.inspection, &request.bill)) }
                 b.tag.warn { (label) }
-                @if request.action == LIFT { span.tag { (agency(request.agency())) } }
+                @if request.action == LIFT { span.tag { (agency_label(request.agency())) } }
                 span.m { (say!("approvals-expires", time = format_duration(request.expires_at_ms.saturating_sub(frame.now())))) }
             }
-            p { b { (person(&request.requested_by)) ": " } (request.reason) }
+            p { b { (person_name(&request.requested_by)) ": " } (request.reason) }
             @if request.action == DISMISS {
                 // The second officer has to see both names.
                 p { a.btn href=(format!("/case/{}#hits", request.inspection.unwrap_or(0))) { (say!("approvals-review-hit")) } }
-            } @else if frame.may(method) && frame.acts_for(request.agency()) {
+            } @else if frame.may_call(method) && frame.has_agency_role(request.agency()) {
                 (response_form(frame, request, &[], Some(say!("approvals-approve"))))
             }
         }
     }
 }
 
-pub(super) async fn approve(api: ApiClient, frame: Frame, Form(fields): Form<Vec<(String, String)>>) -> Response {
-    let draft = Draft::new(fields);
+pub(super) async fn submit(api: ApiClient, frame: Frame, Form(fields): Form<Vec<(String, String)>>) -> Response {
+    let draft = FormDraft::new(fields);
     let back = &match draft.get("what") {
         DISMISS if !draft.get("on-case").is_empty() => {
             format!("/case/{}", draft.get("subject").parse().unwrap_or(0_u64))
@@ -214,7 +214,7 @@ pub(super) async fn approve(api: ApiClient, frame: Frame, Form(fields): Form<Vec
     }
 }
 
-async fn reject(api: &ApiClient, frame: &Frame, draft: &Draft) -> Result<(), Status> {
+async fn reject(api: &ApiClient, frame: &Frame, draft: &FormDraft) -> Result<(), Status> {
     let mut approval = pb::PendingApproval {
         action: draft.get("what").to_owned(),
         hit: STANDARD.decode(draft.get("record")).unwrap_or_default().into(),
@@ -227,7 +227,7 @@ async fn reject(api: &ApiClient, frame: &Frame, draft: &Draft) -> Result<(), Sta
         _ => approval.inspection = draft.get("subject").parse().ok(),
     }
     let request = pb::RejectApprovalRequest {
-        context: draft.context(frame),
+        context: draft.request_context(frame),
         request: Some(pb::reject_approval_request::Request::Approval(approval)),
         reason: draft.get("reason").to_owned(),
     };
@@ -235,8 +235,8 @@ async fn reject(api: &ApiClient, frame: &Frame, draft: &Draft) -> Result<(), Sta
 }
 
 /// Requests or approves the action. Returns whether it still awaits a second officer.
-async fn request_or_approve(api: ApiClient, frame: &Frame, draft: &Draft) -> Result<bool, Status> {
-    let (context, reason) = (draft.context(frame), draft.get("reason").to_owned());
+async fn request_or_approve(api: ApiClient, frame: &Frame, draft: &FormDraft) -> Result<bool, Status> {
+    let (context, reason) = (draft.request_context(frame), draft.get("reason").to_owned());
     let inspection = draft.get("subject").parse().unwrap_or(0);
     Ok(match draft.get("what") {
         LIFT => {
@@ -295,7 +295,7 @@ mod tests {
         let render = |frame: &Frame| response_form(frame, &request, &[], Some("Approve".to_owned())).into_string();
         let mut frame = Frame::for_test("person/ben", &[]);
         assert!(render(&frame).contains("Approve"));
-        frame.same_person.push("person/ana".to_owned());
+        frame.aliases.push("person/ana".to_owned());
         assert!(!render(&frame).contains("Approve") && render(&frame).contains("count as one person"));
     }
 }

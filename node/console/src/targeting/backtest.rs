@@ -9,10 +9,10 @@ use tokio::time::Instant;
 
 use super::client;
 use crate::api_client::ApiClient;
-use crate::controls::{Draft, FormError};
+use crate::controls::{FormDraft, FormError};
+use crate::formatting::format_number;
 use crate::language::say;
-use crate::search::{outcome, results};
-use crate::words::number;
+use crate::search::{outcome_label, results_table};
 
 /// Pagination stops after this long, to stay well within a node's default call timeout.
 const TIME_LIMIT: Duration = Duration::from_secs(3);
@@ -29,8 +29,8 @@ pub(super) struct Backtest {
 }
 
 impl Backtest {
-    pub(super) async fn run(api: &ApiClient, draft: &Draft) -> Result<Self, FormError> {
-        let (since_ms, until_ms) = draft.period("since", "until")?;
+    pub(super) async fn run(api: &ApiClient, draft: &FormDraft) -> Result<Self, FormError> {
+        let (since_ms, until_ms) = draft.parse_period("since", "until")?;
         let mut request = pb::TestRuleRequest {
             expression: draft.get_multiline("expression"),
             since_ms,
@@ -82,13 +82,13 @@ impl Backtest {
                         }
                         tbody {
                             @for (kind, count) in &self.counts {
-                                tr { td { (outcome(*kind)) } @for value in [count.inspections, count.matched, count.unknown] { td.r { (number(value)) } } }
+                                tr { td { (outcome_label(*kind)) } @for value in [count.inspections, count.matched, count.unknown] { td.r { (format_number(value)) } } }
                             }
                         }
                     }
                     p.s.m { (say!("backtest-means")) }
                 }
-                @if !self.examples.is_empty() { h3.gap { (say!("backtest-examples")) } (results(&self.examples)) }
+                @if !self.examples.is_empty() { h3.gap { (say!("backtest-examples")) } (results_table(&self.examples)) }
             }
         }
     }

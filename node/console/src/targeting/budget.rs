@@ -3,9 +3,9 @@
 use maud::{Markup, html};
 use portcullis_proto::v1 as pb;
 
+use crate::formatting::{format_number, format_one_decimal};
+use crate::input_format::ppm_as_percent;
 use crate::language::say;
-use crate::typed::percent;
-use crate::words::{number, tenths};
 
 pub(super) fn panel(status: &pb::GetSelectionStatusResponse) -> Markup {
     html! {
@@ -25,20 +25,20 @@ fn usage(status: &pb::GetSelectionStatusResponse) -> Markup {
     let random = status.random_scan_ppm + status.random_examination_ppm;
     html! {
         label {
-            span { (say!("budget-used", used = used, budget = tenths(today.budget))) }
+            span { (say!("budget-used", used = used, budget = format_one_decimal(today.budget))) }
             meter value=(used) max=(format!("{:.1}", today.budget.max(1.0))) {}
         }
         @if today.exceeded { p.soon { (say!("budget-exceeded")) } }
         table {
             thead { tr { td {} th.r { (say!("budget-today")) } th.r { (say!("budget-yesterday")) } } }
             tbody {
-                (row(say!("budget-containers"), |day| number(day.containers)))
-                (row(say!("budget-allowed"), |day| tenths(day.budget)))
-                (row(say!("budget-risk"), |day| number(day.risk)))
-                (row(say!("budget-random"), |day| number(day.random)))
-                (row(say!("budget-mandatory"), |day| number(day.mandatory)))
+                (row(say!("budget-containers"), |day| format_number(day.containers)))
+                (row(say!("budget-allowed"), |day| format_one_decimal(day.budget)))
+                (row(say!("budget-risk"), |day| format_number(day.risk)))
+                (row(say!("budget-random"), |day| format_number(day.random)))
+                (row(say!("budget-mandatory"), |day| format_number(day.mandatory)))
             }
         }
-        p.s.m { (say!("budget-means", policy = &status.policy_name, share = percent(status.budget_ppm), random = percent(random))) }
+        p.s.m { (say!("budget-means", policy = &status.policy_name, share = ppm_as_percent(status.budget_ppm), random = ppm_as_percent(random))) }
     }
 }

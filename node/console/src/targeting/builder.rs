@@ -2,15 +2,15 @@
 
 use maud::{Markup, html};
 
-use crate::controls::{Draft, FormError};
+use crate::controls::{FormDraft, FormError};
+use crate::input_format::is_digits;
 use crate::language::say;
-use crate::typed::is_digits;
 
 /// Separators between the alternative values in a field.
 const SEPARATORS: [char; 2] = [',', ';'];
 const MAX_FIELD_LEN: usize = 400;
 
-pub(super) fn fields(draft: &Draft) -> Markup {
+pub(super) fn fields(draft: &FormDraft) -> Markup {
     let field = |name: &str, label: String, example: &str| {
         html! { label { span { (label) } input name=(name) value=(draft.get(name)) placeholder=(example) maxlength=(MAX_FIELD_LEN) autocomplete="off"; } }
     };
@@ -33,9 +33,9 @@ pub(super) fn fields(draft: &Draft) -> Markup {
 }
 
 /// Regenerates the draft's expression if the builder's fields have changed. Returns whether it was regenerated.
-pub(super) fn apply(draft: &mut Draft) -> Result<bool, FormError> {
+pub(super) fn apply(draft: &mut FormDraft) -> Result<bool, FormError> {
     let (new, old, current) = (
-        condition(draft)?,
+        build_condition(draft)?,
         draft.get_multiline("built"),
         draft.get_multiline("expression"),
     );
@@ -55,7 +55,7 @@ pub(super) fn apply(draft: &mut Draft) -> Result<bool, FormError> {
 }
 
 /// Builds the conjunction of all non-empty fields. Words, codes and origin must match the same goods item.
-fn condition(draft: &Draft) -> Result<String, FormError> {
+fn build_condition(draft: &FormDraft) -> Result<String, FormError> {
     let values = |name: &str| {
         let values = draft.get(name).split(SEPARATORS).map(str::trim);
         Vec::from_iter(values.filter(|value| !value.is_empty()))
@@ -91,27 +91,27 @@ fn condition(draft: &Draft) -> Result<String, FormError> {
     }
     let words = Vec::from_iter(values("goods-words").into_iter().flat_map(spellings));
     let item = [
-        any_call("g.description.lowerAscii().contains", &words),
-        any_call("g.hs_code.startsWith", &hs_codes),
+        or_of_calls("g.description.lowerAscii().contains", &words),
+        or_of_calls("g.hs_code.startsWith", &hs_codes),
         one_of("g.origin", &countries("origins")?),
     ];
     let item = Vec::from_iter(item.into_iter().flatten()).join(" && ");
     // `container.vessel` has only its ASCII letters in upper case.
     let vessels = values("vessels").into_iter().flat_map(spellings);
     let vessels = Vec::from_iter(vessels.map(|name| name.to_ascii_uppercase()));
-    let all = [
+    let clauses = [
         (!item.is_empty()).then(|| format!("goods.exists(g, {item})")),
         one_of("container.dispatch_country", &countries("dispatch")?),
-        any_call(
+        or_of_calls(
             "container.loading_port.startsWith",
             &codes("ports", &[2, 5], say!("builder-ports"))?,
         ),
-        any_call("container.vessel.contains", &vessels),
+        or_of_calls("container.vessel.contains", &vessels),
         one_of("container.owner", &codes("owners", &[4], say!("builder-owners"))?),
         min_kg.map(|kg| format!("container.gross_kg >= {kg}")),
         max_kg.map(|kg| format!("container.gross_kg <= {kg}")),
     ];
-    Ok(Vec::from_iter(all.into_iter().flatten()).join("\n&& "))
+    Ok(Vec::from_iter(clauses.into_iter().flatten()).join("\n&& "))
 }
 
 /// Returns whether `word` is shaped like a country code, UN/LOCODE or owner code: two letters, then letters or digits.
@@ -132,16 +132,16 @@ fn spellings(word: &str) -> Vec<String> {
         .chars()
         .map(|character| character.to_uppercase().to_string())
         .collect();
-    let mut all = Vec::new();
-    for spelling in [&lower, &crate::words::capitalize(&lower), &upper, word].map(str::to_ascii_lowercase) {
-        if !all.contains(&spelling) {
-            all.push(spelling);
+    let mut unique = Vec::new();
+    for spelling in [&lower, &crate::formatting::capitalize(&lower), &upper, word].map(str::to_ascii_lowercase) {
+        if !unique.contains(&spelling) {
+            unique.push(spelling);
         }
     }
-    all
+    unique
 }
 
-fn any_call(function: &str, values: &[String]) -> Option<String> {
+fn or_of_calls(function: &str, values: &[String]) -> Option<String> {
     let calls = Vec::from_iter(values.iter().map(|value| format!("{function}({})", quoted(value))));
     match calls.len() {
         0 => None,
@@ -154,7 +154,7 @@ fn one_of(field: &str, values: &[String]) -> Option<String> {
     let quoted = Vec::from_iter(values.iter().map(|value| quoted(value)));
     match quoted.as_slice() {
         [] => None,
-        [one] => Some(format!("{field} == {one}")),
+        [single] => Some(format!("{field} == {single}")),
         several => Some(format!("{field} in [{}]", several.join(", "))),
     }
 }

@@ -8,7 +8,7 @@ use crate::language::{say, translate_code};
 const MAX_DEPTH: usize = 12;
 
 /// Describes the condition. Returns `None` if any part of it is unsupported.
-pub(super) fn in_words(expression: &str) -> Option<String> {
+pub(super) fn describe_condition(expression: &str) -> Option<String> {
     // Private-use characters that temporarily replace the builder's two escape sequences.
     const BACKSLASH: &str = "\u{E001}";
     const QUOTE: &str = "\u{E002}";
@@ -28,9 +28,9 @@ fn describe(text: &str, item: &str, depth: usize) -> Option<String> {
     }
     let inner = |text: &str| describe(text, item, depth + 1);
     for (operator, word) in [("||", say!("condition-or")), ("&&", say!("condition-and"))] {
-        let parts = split(text, operator)?;
+        let parts = split_top_level(text, operator)?;
         if parts.len() > 1 {
-            let part = |part: &&str| match split(part, "&&")?.len() {
+            let part = |part: &&str| match split_top_level(part, "&&")?.len() {
                 1 => inner(part),
                 _ => Some(format!("({})", inner(part)?)),
             };
@@ -53,15 +53,15 @@ fn describe(text: &str, item: &str, depth: usize) -> Option<String> {
         (" in ", "is"),
     ];
     for (operator, relation) in comparisons {
-        if let [left, right] = split(text, operator)?[..] {
-            return comparison(left, relation, right, item);
+        if let [left, right] = split_top_level(text, operator)?[..] {
+            return describe_comparison(left, relation, right, item);
         }
     }
     if let Some(negated) = text.strip_prefix('!') {
         return Some(say!("condition-not", condition = inner(negated)?));
     }
     let Some(call) = text.strip_suffix(')') else {
-        return field(text, item);
+        return field_label(text, item);
     };
     match call.split_once('(')? {
         ("", enclosed) => Some(format!("({})", inner(enclosed)?)),
@@ -76,12 +76,12 @@ fn describe(text: &str, item: &str, depth: usize) -> Option<String> {
         }
         _ => ["contains", "startsWith", "endsWith"].iter().find_map(|relation| {
             let (subject, value) = call.split_once(&format!(".{relation}("))?;
-            comparison(subject, relation, value, item)
+            describe_comparison(subject, relation, value, item)
         }),
     }
 }
 
-fn comparison(left: &str, relation: &str, right: &str, item: &str) -> Option<String> {
+fn describe_comparison(left: &str, relation: &str, right: &str, item: &str) -> Option<String> {
     let (left, right) = (left.trim(), right.trim());
     let is_country = ["is", "not"].contains(&relation) && (left.ends_with(".origin") || left.ends_with("_country"));
     let value = |text: &str| {
@@ -101,20 +101,20 @@ fn comparison(left: &str, relation: &str, right: &str, item: &str) -> Option<Str
         .strip_prefix('[')
         .and_then(|list| list.strip_suffix(']'))
         .filter(|_| relation == "is");
-    let values: Vec<_> = split(list.unwrap_or(right), ",")?
+    let values: Vec<_> = split_top_level(list.unwrap_or(right), ",")?
         .into_iter()
         .map(value)
         .collect::<Option<_>>()?;
     let relation = if values.len() > 1 { "among" } else { relation };
     Some(say!(
         "condition-comparison",
-        field = field(left, item)?,
+        field = field_label(left, item)?,
         how = relation,
         value = values.join(", ")
     ))
 }
 
-fn field(path: &str, item: &str) -> Option<String> {
+fn field_label(path: &str, item: &str) -> Option<String> {
     let name = match path.trim_end_matches(".lowerAscii()").split_once('.') {
         Some((owner, name)) if owner == item => format!("item-{name}"),
         Some(("container", name)) => name.to_owned(),
@@ -125,7 +125,7 @@ fn field(path: &str, item: &str) -> Option<String> {
 }
 
 /// Splits at separators outside strings and brackets. Returns `None` if quotes or brackets are unbalanced.
-fn split<'a>(text: &'a str, separator: &str) -> Option<Vec<&'a str>> {
+fn split_top_level<'a>(text: &'a str, separator: &str) -> Option<Vec<&'a str>> {
     let (mut parts, mut start, mut depth, mut quote) = (Vec::new(), 0, 0_usize, None);
     for (offset, character) in text.char_indices() {
         match (quote, character) {
@@ -153,15 +153,15 @@ mod tests {
         let built = r#"goods.exists(g, g.description.lowerAscii().contains("a && b") && g.origin in ["EC", "CO"])
             && container.gross_kg >= 7000 || !container.empty"#;
         assert_eq!(
-            in_words(built).unwrap(),
+            describe_condition(built).unwrap(),
             "(for some goods item [description contains “a && b” and origin is one of Ecuador, Colombia] and cargo mass in kg \
              is at least 7000) or not [declared empty]"
         );
         assert_eq!(
-            in_words(r#"container.vessel == "6\" \\""#).unwrap(),
+            describe_condition(r#"container.vessel == "6\" \\""#).unwrap(),
             "vessel name is “6\" \\”"
         );
-        let german = crate::language::in_german(|| in_words("container.dispatch_country != 'CO'"));
+        let german = crate::language::in_german(|| describe_condition("container.dispatch_country != 'CO'"));
         assert_eq!(german.unwrap(), "Versandland ist nicht Kolumbien");
         for other in [
             "container.empty && container.gross_kg > 2 * 5",
@@ -170,7 +170,7 @@ mod tests {
             "(",
             "é'",
         ] {
-            assert_eq!(in_words(other), None, "{other}");
+            assert_eq!(describe_condition(other), None, "{other}");
         }
     }
 }

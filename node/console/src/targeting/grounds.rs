@@ -6,14 +6,14 @@ use portcullis_proto::v1 as pb;
 use super::client;
 use crate::api_client::ApiClient;
 use crate::controls::READ_AFTER_WRITE;
+use crate::formatting::person_name;
 use crate::frame::{Frame, status_message};
 use crate::language::say;
-use crate::words::person;
 
 /// Renders the grounds as a list for other pages. Empty if there is no ground specific to this container, or the user
 /// lacks permission.
 pub(crate) async fn grounds(api: &ApiClient, frame: &Frame, inspection: u64) -> Markup {
-    if !frame.may("TargetingService/GetSelection") {
+    if !frame.may_call("TargetingService/GetSelection") {
         return Markup::default();
     }
     let request = pb::GetSelectionRequest {
@@ -36,7 +36,7 @@ fn list(response: &pb::GetSelectionResponse) -> Markup {
         @if response.hold.is_some() || !grounds.is_empty() {
             ul.grounds #grounds {
                 @if let Some(hold) = &response.hold {
-                    li { b { (say!("ground-hold", who = person(&hold.placed_by))) } " " span.typed { (hold.reason) } }
+                    li { b { (say!("ground-hold", who = person_name(&hold.placed_by))) } " " span.typed { (hold.reason) } }
                 }
                 @for ground in grounds { li { (render_ground(ground)) } }
             }

@@ -6,15 +6,15 @@ use maud::{Markup, html};
 use portcullis_proto::v1 as pb;
 use tonic::Status;
 
-use super::{HOLDS_PATH, approvals, budget, client, tab};
+use super::{HOLDS_PATH, approvals, budget, client, tab_page};
 use crate::api_client::ApiClient;
 use crate::controls::{
-    Draft, FormError, READ_AFTER_WRITE, forbidden, form_page, outcome_with_warning, redirect_with_outcome,
+    FormDraft, FormError, READ_AFTER_WRITE, forbidden, form_page, outcome_with_warning, redirect_with_outcome,
     url_with_query,
 };
+use crate::formatting::{agency_label, person_name, stage_description, time};
 use crate::frame::{Frame, View, load_error_page};
 use crate::language::say;
-use crate::words::{agency, person, stage, time};
 
 /// The API's length limit for a hold's reason.
 const MAX_REASON_BYTES: usize = 4096;
@@ -22,16 +22,16 @@ const PLACE_METHOD: &str = "TargetingService/PlaceHold";
 
 /// Shows the holds page. Other pages can prefill its form with `?container=`.
 pub(super) async fn page(api: ApiClient, frame: Frame, Query(query): Query<Vec<(String, String)>>) -> Response {
-    show(&api, &frame, &Draft::new(query)).await
+    show(&api, &frame, &FormDraft::new(query)).await
 }
 
 pub(super) async fn place(api: ApiClient, frame: Frame, Form(fields): Form<Vec<(String, String)>>) -> Response {
-    if !frame.may(PLACE_METHOD) {
+    if !frame.may_call(PLACE_METHOD) {
         return forbidden(&frame, View::Targeting, &say!("targeting-title"));
     }
-    let mut draft = Draft::new(fields);
+    let mut draft = FormDraft::new(fields);
     let placed = async {
-        let request = request(&frame, &draft)?;
+        let request = build_request(&frame, &draft)?;
         Ok::<_, FormError>(client(&api).place_hold(request).await?.into_inner())
     };
     match placed.await {
@@ -44,13 +44,13 @@ pub(super) async fn place(api: ApiClient, frame: Frame, Form(fields): Form<Vec<(
         }
         Ok(placed) => redirect_with_outcome(HOLDS_PATH, &outcome_with_warning("tip-off", placed.applied)),
         Err(problem) => {
-            draft.problem = Some(problem);
-            draft.respond(show(&api, &frame, &draft).await)
+            draft.error = Some(problem);
+            draft.with_error_status(show(&api, &frame, &draft).await)
         }
     }
 }
 
-fn request(frame: &Frame, draft: &Draft) -> Result<pb::PlaceHoldRequest, FormError> {
+fn build_request(frame: &Frame, draft: &FormDraft) -> Result<pb::PlaceHoldRequest, FormError> {
     let (container, bill) = (draft.get("container"), draft.get("bill"));
     if container.is_empty() == bill.is_empty() {
         return Err(FormError::Input(say!("holds-one-target")));
@@ -59,7 +59,7 @@ fn request(frame: &Frame, draft: &Draft) -> Result<pb::PlaceHoldRequest, FormErr
         return Err(FormError::Input(warning));
     }
     Ok(pb::PlaceHoldRequest {
-        context: draft.context(frame),
+        context: draft.request_context(frame),
         equipment_id: container.to_owned(),
         reason: draft.get_multiline("reason"),
         agency: approvals::parse_agency(draft)?,
@@ -95,14 +95,14 @@ fn check_digit(number: &[u8]) -> u32 {
     sum % 11 % 10
 }
 
-async fn show(api: &ApiClient, frame: &Frame, draft: &Draft) -> Response {
-    if !frame.may("TargetingService/ListHolds") {
+async fn show(api: &ApiClient, frame: &Frame, draft: &FormDraft) -> Response {
+    if !frame.may_call("TargetingService/ListHolds") {
         return forbidden(frame, View::Targeting, &say!("targeting-title"));
     }
-    if draft.is_interrupted() {
+    if draft.is_cluster_unavailable() {
         return form_page(frame, View::Targeting, &say!("targeting-title"), &form(frame, draft));
     }
-    let found = async {
+    let loaded = async {
         let mut client = client(api);
         let after = draft.get("after").to_owned();
         let holds = client
@@ -113,20 +113,20 @@ async fn show(api: &ApiClient, frame: &Frame, draft: &Draft) -> Response {
             })
             .await?;
         let (mut pending, mut budget) = (Vec::new(), None);
-        if frame.may("TargetingService/ListApprovals") {
+        if frame.may_call("TargetingService/ListApprovals") {
             let request = pb::ListApprovalsRequest {
                 consistency: READ_AFTER_WRITE,
             };
             pending = client.list_approvals(request).await?.into_inner().approvals;
         }
-        if frame.may("TargetingService/GetSelectionStatus") {
+        if frame.may_call("TargetingService/GetSelectionStatus") {
             let request = pb::GetSelectionStatusRequest::default();
             budget = Some(client.get_selection_status(request).await?.into_inner());
         }
         Ok::<_, Status>((holds.into_inner(), pending, budget))
     };
-    let (listed, pending, budget) = match found.await {
-        Ok(found) => found,
+    let (listed, pending, budget) = match loaded.await {
+        Ok(loaded) => loaded,
         Err(status) => return load_error_page(&status),
     };
     let content = html! {
@@ -143,43 +143,43 @@ async fn show(api: &ApiClient, frame: &Frame, draft: &Draft) -> Response {
                 }
             }
             div {
-                @if frame.may(PLACE_METHOD) { (form(frame, draft)) }
+                @if frame.may_call(PLACE_METHOD) { (form(frame, draft)) }
                 @if let Some(budget) = &budget { (budget::panel(budget)) }
             }
         }
     };
-    tab(frame, HOLDS_PATH, draft.get("done"), &content)
+    tab_page(frame, HOLDS_PATH, draft.get("done"), &content)
 }
 
-fn form(frame: &Frame, draft: &Draft) -> Markup {
+fn form(frame: &Frame, draft: &FormDraft) -> Markup {
     let has_bills = frame.status.cluster_version >= 4;
     let target = html! {
-        (draft.text("container", &say!("holds-container"), 32, !has_bills))
-        @if draft.problem.is_some() && typo_warning(draft.get("container")).is_some() {
+        (draft.text_input("container", &say!("holds-container"), 32, !has_bills))
+        @if draft.error.is_some() && typo_warning(draft.get("container")).is_some() {
             div.ticks { label { input type="checkbox" name="confirmed" value=(draft.get("container")); (say!("holds-confirm")) } }
         }
-        @if has_bills { (draft.text("bill", &say!("holds-or-bill"), 128, false)) }
+        @if has_bills { (draft.text_input("bill", &say!("holds-or-bill"), 128, false)) }
     };
-    form_for(frame, draft, &say!("holds-new"), &target)
+    form_for_target(frame, draft, &say!("holds-new"), &target)
 }
 
 /// Renders the hold form for a bill's page. Empty if the user may not place holds.
 pub(crate) fn bill_form(frame: &Frame, bill: &str) -> Markup {
     let target = html! { input type="hidden" name="bill" value=(bill); };
-    html! { @if frame.may(PLACE_METHOD) && frame.status.cluster_version >= 4 { (form_for(frame, &Draft::new(Vec::new()), &say!("holds-new-bill"), &target)) } }
+    html! { @if frame.may_call(PLACE_METHOD) && frame.status.cluster_version >= 4 { (form_for_target(frame, &FormDraft::new(Vec::new()), &say!("holds-new-bill"), &target)) } }
 }
 
-fn form_for(frame: &Frame, draft: &Draft, title: &str, target: &Markup) -> Markup {
+fn form_for_target(frame: &Frame, draft: &FormDraft, title: &str, target: &Markup) -> Markup {
     let agencies = [pb::Agency::Customs, pb::Agency::FoodSafety, pb::Agency::Police].into_iter();
     let agencies = Vec::from_iter(
         agencies
-            .filter(|one| frame.acts_for(*one))
-            .map(|one| (one.as_str_name(), agency(one))),
+            .filter(|candidate| frame.has_agency_role(*candidate))
+            .map(|candidate| (candidate.as_str_name(), agency_label(candidate))),
     );
     html! {
         form.panel.stacked #hold method="post" action=(format!("{HOLDS_PATH}#hold")) {
             h2 { (title) }
-            (draft.preamble())
+            (draft.error_and_request_id())
             (target)
             @if frame.status.cluster_version >= 4 { (draft.select("agency", &say!("holds-agency"), &agencies)) }
             (draft.text_area("reason", &say!("holds-reason"), MAX_REASON_BYTES, true))
@@ -198,26 +198,26 @@ pub(crate) fn list(frame: &Frame, holds: &[pb::ContainerHold], pending: &[pb::Pe
 
 fn entry(frame: &Frame, hold: &pb::ContainerHold, pending: &[pb::PendingApproval]) -> Markup {
     let or_customs = |agency: pb::Agency| agency.max(pb::Agency::Customs);
-    let is_lifting = |approval: &&pb::PendingApproval| {
+    let is_lift_request = |approval: &&pb::PendingApproval| {
         let same_target = approval.equipment_id == hold.equipment_id && approval.bill == hold.bill;
         approval.action == approvals::LIFT && same_target && or_customs(approval.agency()) == or_customs(hold.agency())
     };
-    let listed = pending.iter().find(is_lifting);
-    let may_lift = frame.may("TargetingService/LiftHold") && frame.acts_for(hold.agency());
+    let listed = pending.iter().find(is_lift_request);
+    let may_lift = frame.may_call("TargetingService/LiftHold") && frame.has_agency_role(hold.agency());
     let lift = |button: String| approvals::lift_form(frame, &hold.equipment_id, &hold.bill, hold.agency(), &button);
     html! {
         li {
             header {
-                h3 { (approvals::target(frame, &hold.equipment_id, hold.inspection, &hold.bill)) }
-                span.tag { (agency(hold.agency())) }
-                @if hold.bill.is_empty() { span { @if hold.inspection.is_some() { (stage(hold.stage())) } @else { (say!("holds-not-announced")) } } }
-                span.m { (person(&hold.placed_by)) ", " (time(hold.placed_at_ms, frame.now())) }
+                h3 { (approvals::target_link(frame, &hold.equipment_id, hold.inspection, &hold.bill)) }
+                span.tag { (agency_label(hold.agency())) }
+                @if hold.bill.is_empty() { span { @if hold.inspection.is_some() { (stage_description(hold.stage())) } @else { (say!("holds-not-announced")) } } }
+                span.m { (person_name(&hold.placed_by)) ", " (time(hold.placed_at_ms, frame.now())) }
             }
             p.typed { (hold.reason) }
             @if let Some(request) = listed.or(hold.lift_request.as_ref()) {
-                p.m { (say!("holds-lifting-requested", who = person(&request.requested_by))) }
+                p.m { (say!("holds-lifting-requested", who = person_name(&request.requested_by))) }
                 @if listed.is_none() {
-                    p { b { (person(&request.requested_by)) ": " } (request.reason) }
+                    p { b { (person_name(&request.requested_by)) ": " } (request.reason) }
                     @if may_lift { (approvals::response_form(frame, request, &[], Some(say!("approvals-approve")))) }
                 }
             } @else if may_lift {
@@ -266,7 +266,7 @@ mod tests {
 
     #[test]
     fn hold_requires_one_valid_target_and_a_known_agency() {
-        let parse = |fields: &[(&str, &str)]| request(&Frame::for_test("person/ana", &[]), &draft(fields)).ok();
+        let parse = |fields: &[(&str, &str)]| build_request(&Frame::for_test("person/ana", &[]), &draft(fields)).ok();
         assert_eq!(
             parse(&[("container", "msku 123456-5")]).unwrap().agency(),
             pb::Agency::Customs
@@ -276,7 +276,7 @@ mod tests {
             assert!(parse(&[("container", mistyped), ("confirmed", mistyped)]).is_some());
         }
         assert_eq!(
-            [b"CSQU305438", b"ZLXU878210", b"SIMU000000"].map(|one| check_digit(one)),
+            [b"CSQU305438", b"ZLXU878210", b"SIMU000000"].map(|number| check_digit(number)),
             [3, 1, 2]
         );
         assert!(parse(&[]).is_none() && parse(&[("container", "A1"), ("bill", "B1")]).is_none());

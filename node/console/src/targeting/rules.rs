@@ -7,15 +7,16 @@ use portcullis_proto::v1 as pb;
 use tonic::Status;
 
 use super::backtest::Backtest;
-use super::{RULES_PATH, builder, client, tab, traders};
+use super::{RULES_PATH, builder, client, tab_page, traders};
 use crate::api_client::ApiClient;
 use crate::controls::{
-    Draft, FormError, READ_AFTER_WRITE, forbidden, form_page, outcome_with_warning, reason_form, redirect_with_outcome,
+    FormDraft, FormError, READ_AFTER_WRITE, forbidden, form_page, outcome_with_warning, reason_form,
+    redirect_with_outcome,
 };
+use crate::formatting::{capitalize, format_number, modality_label, person_name};
 use crate::frame::{Frame, View, load_error_page, refusal_page};
+use crate::input_format::short_date;
 use crate::language::say;
-use crate::typed::short_date;
-use crate::words::{capitalize, number, person, source};
 
 /// The API's length limit for each of condition, reason and instructions.
 const MAX_TEXT_BYTES: usize = 4096;
@@ -52,14 +53,14 @@ fn actions() -> [(&'static str, pb::Channel, String); 3] {
 }
 
 pub(super) async fn page(api: ApiClient, frame: Frame, Query(query): Query<Vec<(String, String)>>) -> Response {
-    show(&api, &frame, &Draft::new(query), None).await
+    show(&api, &frame, &FormDraft::new(query), None).await
 }
 
 /// Handles the form's "test" and "add" buttons. Only "add" modifies state.
 pub(super) async fn submit(api: ApiClient, frame: Frame, Form(fields): Form<Vec<(String, String)>>) -> Response {
-    let mut draft = Draft::new(fields);
+    let mut draft = FormDraft::new(fields);
     let is_add = draft.get("do") == "add";
-    if !frame.may(if is_add { ADD_METHOD } else { LIST_METHOD }) {
+    if !frame.may_call(if is_add { ADD_METHOD } else { LIST_METHOD }) {
         return forbidden(&frame, View::Targeting, &say!("targeting-title"));
     }
     // A newly generated condition is only back-tested, so that the analyst sees it before it is added.
@@ -72,27 +73,27 @@ pub(super) async fn submit(api: ApiClient, frame: Frame, Form(fields): Form<Vec<
         Err(problem) => Err(problem),
     };
     if is_add && matches!(outcome, Ok(Some(_))) {
-        draft.problem = Some(FormError::Input(say!("builder-check-first")));
+        draft.error = Some(FormError::Input(say!("builder-check-first")));
     }
     match outcome {
         Ok(backtest) => show(&api, &frame, &draft, backtest).await,
         Err(problem) => {
-            draft.problem = Some(problem);
-            draft.respond(show(&api, &frame, &draft, None).await)
+            draft.error = Some(problem);
+            draft.with_error_status(show(&api, &frame, &draft, None).await)
         }
     }
 }
 
-async fn add(api: &ApiClient, frame: &Frame, draft: &Draft) -> Result<Option<pb::Applied>, FormError> {
+async fn add(api: &ApiClient, frame: &Frame, draft: &FormDraft) -> Result<Option<pb::Applied>, FormError> {
     let request = pb::AddRuleRequest {
-        context: draft.context(frame),
-        definition: Some(definition(draft)?),
+        context: draft.request_context(frame),
+        definition: Some(parse_definition(draft)?),
     };
     Ok(client(api).add_rule(request).await?.into_inner().applied)
 }
 
-fn definition(draft: &Draft) -> Result<pb::RuleDefinition, FormError> {
-    let (from_ms, until_ms) = draft.period("first-day", "last-day")?;
+fn parse_definition(draft: &FormDraft) -> Result<pb::RuleDefinition, FormError> {
+    let (from_ms, until_ms) = draft.parse_period("first-day", "last-day")?;
     let action = actions()
         .into_iter()
         .find(|(keyword, ..)| *keyword == draft.get("action"));
@@ -112,9 +113,9 @@ fn definition(draft: &Draft) -> Result<pb::RuleDefinition, FormError> {
 }
 
 pub(super) async fn retire(api: ApiClient, frame: Frame, Form(fields): Form<Vec<(String, String)>>) -> Response {
-    let draft = Draft::new(fields);
+    let draft = FormDraft::new(fields);
     let request = pb::RetireRuleRequest {
-        context: draft.context(&frame),
+        context: draft.request_context(&frame),
         rule: draft.get("rule").to_owned(),
         reason: draft.get("reason").to_owned(),
     };
@@ -125,7 +126,7 @@ pub(super) async fn retire(api: ApiClient, frame: Frame, Form(fields): Form<Vec<
 }
 
 /// Fetches all pages of rules, newest first. The cluster stores at most 1,000 rules.
-async fn list(api: &ApiClient, include_ended: bool) -> Result<Vec<pb::TargetingRule>, Status> {
+async fn fetch_rules(api: &ApiClient, include_ended: bool) -> Result<Vec<pb::TargetingRule>, Status> {
     let mut rules: Vec<pb::TargetingRule> = Vec::new();
     loop {
         let request = pb::ListRulesRequest {
@@ -142,15 +143,15 @@ async fn list(api: &ApiClient, include_ended: bool) -> Result<Vec<pb::TargetingR
     }
 }
 
-async fn show(api: &ApiClient, frame: &Frame, draft: &Draft, backtest: Option<Backtest>) -> Response {
-    if !frame.may(LIST_METHOD) {
+async fn show(api: &ApiClient, frame: &Frame, draft: &FormDraft, backtest: Option<Backtest>) -> Response {
+    if !frame.may_call(LIST_METHOD) {
         return forbidden(frame, View::Targeting, &say!("targeting-title"));
     }
-    if draft.is_interrupted() {
+    if draft.is_cluster_unavailable() {
         return form_page(frame, View::Targeting, &say!("targeting-title"), &form(frame, draft));
     }
     let include_ended = !draft.get("all").is_empty();
-    let rules = match list(api, include_ended).await {
+    let rules = match fetch_rules(api, include_ended).await {
         Ok(rules) => rules,
         Err(status) => return load_error_page(&status),
     };
@@ -167,10 +168,10 @@ async fn show(api: &ApiClient, frame: &Frame, draft: &Draft, backtest: Option<Ba
                     ul.entries { @for rule in &rules { (entry(frame, rule)) } }
                 }
             }
-            div { (form(frame, draft)) (traders::form(frame, &Draft::new(Vec::new()))) }
+            div { (form(frame, draft)) (traders::form(frame, &FormDraft::new(Vec::new()))) }
         }
     };
-    tab(frame, RULES_PATH, draft.get("done"), &content)
+    tab_page(frame, RULES_PATH, draft.get("done"), &content)
 }
 
 fn entry(frame: &Frame, rule: &pb::TargetingRule) -> Markup {
@@ -181,9 +182,9 @@ fn entry(frame: &Frame, rule: &pb::TargetingRule) -> Markup {
     let controls: Vec<_> = action
         .map(|(.., text)| text)
         .into_iter()
-        .chain(definition.sensors().map(source))
+        .chain(definition.sensors().map(modality_label))
         .collect();
-    let (state, current) = match rule.state() {
+    let (state, is_current) = match rule.state() {
         pb::RuleState::Scheduled => (say!("rules-scheduled"), true),
         pb::RuleState::Expired => (say!("rules-expired"), false),
         pb::RuleState::Retired => (say!("rules-retired"), false),
@@ -194,9 +195,9 @@ fn entry(frame: &Frame, rule: &pb::TargetingRule) -> Markup {
             header {
                 h3 { (definition.name) }
                 span.tag { (state) }
-                span.m { (say!("rules-results", hits = number(rule.hits), examined = number(rule.examined), finds = number(rule.finds))) }
+                span.m { (say!("rules-results", hits = format_number(rule.hits), examined = format_number(rule.examined), finds = format_number(rule.finds))) }
             }
-            @match super::condition::in_words(&definition.expression) {
+            @match super::condition::describe_condition(&definition.expression) {
                 Some(words) => {
                     p { (capitalize(&words)) "." }
                     details.more { summary { (say!("condition-code")) } pre { (definition.expression) } }
@@ -207,11 +208,11 @@ fn entry(frame: &Frame, rule: &pb::TargetingRule) -> Markup {
                 dt { (say!("rules-action")) } dd { (controls.join(", ")) }
                 dt { (say!("rules-reason")) } dd.typed { (definition.reason) }
                 @if !definition.instructions.is_empty() { dt { (say!("rules-instructions")) } dd.typed { (definition.instructions) } }
-                dt { (say!("rules-owner")) } dd { (person(&definition.owner)) }
+                dt { (say!("rules-owner")) } dd { (person_name(&definition.owner)) }
                 dt { (say!("rules-from")) } dd { (short_date(definition.from_ms.unwrap_or(rule.added_at_ms))) }
                 @if let Some(end) = rule.retired_at_ms.or(definition.until_ms) { dt { (say!("rules-until")) } dd { (short_date(end)) } }
             }
-            @if current && frame.may("TargetingService/RetireRule") {
+            @if is_current && frame.may_call("TargetingService/RetireRule") {
                 details.more {
                     summary { (say!("rules-retire")) }
                     @let hidden = [("rule", format!("rule-{}", rule.number))];
@@ -222,11 +223,11 @@ fn entry(frame: &Frame, rule: &pb::TargetingRule) -> Markup {
     }
 }
 
-fn form(frame: &Frame, draft: &Draft) -> Markup {
+fn form(frame: &Frame, draft: &FormDraft) -> Markup {
     html! {
         form.panel.stacked #rule method="post" action=(RULES_PATH) {
-            h2 { @if frame.may(ADD_METHOD) { (say!("rules-new")) } @else { (say!("rules-try")) } }
-            (draft.preamble())
+            h2 { @if frame.may_call(ADD_METHOD) { (say!("rules-new")) } @else { (say!("rules-try")) } }
+            (draft.error_and_request_id())
             (builder::fields(draft))
             label {
                 span { (say!("rules-condition")) }
@@ -237,17 +238,17 @@ fn form(frame: &Frame, draft: &Draft) -> Markup {
                 @for example in EXAMPLES { pre { (example) } }
                 p.s.m { (say!("rules-fields")) " " code { "portcullis rule fields" } }
             }
-            div.halves { (draft.date("since", &say!("backtest-since"))) (draft.date("until", &say!("backtest-until"))) }
+            div.halves { (draft.date_input("since", &say!("backtest-since"))) (draft.date_input("until", &say!("backtest-until"))) }
             // Enter triggers the first submit button.
             div { button name="do" value="test" formnovalidate formaction=(format!("{RULES_PATH}#backtest")) { (say!("backtest-run")) } }
-            @if frame.may(ADD_METHOD) { (details(frame, draft)) } @else { p.s.m { (say!("rules-who-adds")) } }
+            @if frame.may_call(ADD_METHOD) { (detail_fields(frame, draft)) } @else { p.s.m { (say!("rules-who-adds")) } }
         }
     }
 }
 
 /// Renders the rule's fields other than its condition.
-fn details(frame: &Frame, draft: &Draft) -> Markup {
-    let unknown = [
+fn detail_fields(frame: &Frame, draft: &FormDraft) -> Markup {
+    let on_unknown_choices = [
         ("review", say!("rules-document-check")),
         ("ignore", say!("rules-unknown-ignore")),
     ];
@@ -262,16 +263,16 @@ fn details(frame: &Frame, draft: &Draft) -> Markup {
         }
         (draft.text_area("reason", &say!("rules-reason"), MAX_TEXT_BYTES, true))
         (draft.text_area("instructions", &say!("rules-instructions-label"), MAX_TEXT_BYTES, false))
-        (draft.select("unknown", &say!("rules-unknown"), &unknown))
+        (draft.select("unknown", &say!("rules-unknown"), &on_unknown_choices))
         details.more open[has_options] {
             summary { (say!("rules-options")) }
             div.stacked {
-                div.halves { (draft.date("first-day", &say!("rules-first-day"))) (draft.date("last-day", &say!("rules-last-day"))) }
-                (draft.text("owner", &say!("rules-owner"), 64, false))
+                div.halves { (draft.date_input("first-day", &say!("rules-first-day"))) (draft.date_input("last-day", &say!("rules-last-day"))) }
+                (draft.text_input("owner", &say!("rules-owner"), 64, false))
                 fieldset.ticks {
                     legend { (say!("rules-sensors")) }
                     @for (name, sensor) in SENSORS {
-                        label { input type="checkbox" name=(name) value="1" checked[!draft.get(name).is_empty()]; (source(sensor)) }
+                        label { input type="checkbox" name=(name) value="1" checked[!draft.get(name).is_empty()]; (modality_label(sensor)) }
                     }
                 }
             }
@@ -296,13 +297,13 @@ mod tests {
             ("since", "2020-01-01"),
             ("last-day", "2026-01-05"),
         ];
-        let rule = definition(&draft(&fields)).ok().unwrap();
+        let rule = parse_definition(&draft(&fields)).ok().unwrap();
         assert_eq!((rule.from_ms, rule.until_ms), (None, Some(1_767_657_600_000)));
         assert_eq!(
             (rule.action(), &*rule.expression),
             (pb::Channel::Examination, "true\n&& true")
         );
         assert_eq!(rule.sensors().collect::<Vec<_>>(), [pb::Modality::Trace]);
-        assert!(definition(&draft(&[("first-day", "2026-01-06"), ("last-day", "2026-01-05")])).is_err());
+        assert!(parse_definition(&draft(&[("first-day", "2026-01-06"), ("last-day", "2026-01-05")])).is_err());
     }
 }

@@ -8,7 +8,9 @@ use portcullis_proto::v1::watchlist_service_client::WatchlistServiceClient;
 
 use super::WATCHLISTS_PATH;
 use crate::api_client::ApiClient;
-use crate::controls::{Draft, FormError, READ_AFTER_WRITE, forbidden, form_page, reason_form, redirect_with_outcome};
+use crate::controls::{
+    FormDraft, FormError, READ_AFTER_WRITE, forbidden, form_page, reason_form, redirect_with_outcome,
+};
 use crate::frame::{Frame, View, refusal_page};
 use crate::language::say;
 
@@ -17,12 +19,12 @@ const MAX_NAMES_FIELD_LEN: usize = 20_000;
 /// An older list raises an alarm to prompt a review.
 const REVIEW_AFTER_DAYS: u32 = 365;
 
-pub(super) fn form(frame: &Frame, draft: &Draft) -> Markup {
+pub(super) fn form(frame: &Frame, draft: &FormDraft) -> Markup {
     html! {
-        @if frame.may(IMPORT_METHOD) {
+        @if frame.may_call(IMPORT_METHOD) {
             form.panel.stacked #traders method="post" action="/targeting/traders" {
                 h2 { (say!("traders-title")) }
-                (draft.preamble())
+                (draft.error_and_request_id())
                 (draft.text_area("traders", &say!("traders-names"), MAX_NAMES_FIELD_LEN, true))
                 label { span { (say!("traders-list")) } input name="list" value=(draft.get("list")) maxlength="64" pattern="[!-~]+" required autocomplete="off"; }
                 (frame.name_field())
@@ -34,15 +36,15 @@ pub(super) fn form(frame: &Frame, draft: &Draft) -> Markup {
 }
 
 pub(super) async fn add(api: ApiClient, frame: Frame, Form(fields): Form<Vec<(String, String)>>) -> Response {
-    if !frame.may(IMPORT_METHOD) {
+    if !frame.may_call(IMPORT_METHOD) {
         return forbidden(&frame, View::Targeting, &say!("targeting-title"));
     }
-    let mut draft = Draft::new(fields);
+    let mut draft = FormDraft::new(fields);
     match import(api, &frame, &draft).await {
         Ok(()) => redirect_with_outcome(WATCHLISTS_PATH, "listed"),
         Err(problem) => {
-            draft.problem = Some(problem);
-            draft.respond(form_page(
+            draft.error = Some(problem);
+            draft.with_error_status(form_page(
                 &frame,
                 View::Targeting,
                 &say!("targeting-title"),
@@ -52,7 +54,7 @@ pub(super) async fn add(api: ApiClient, frame: Frame, Form(fields): Form<Vec<(St
     }
 }
 
-async fn import(api: ApiClient, frame: &Frame, draft: &Draft) -> Result<(), FormError> {
+async fn import(api: ApiClient, frame: &Frame, draft: &FormDraft) -> Result<(), FormError> {
     let (mut client, name) = (WatchlistServiceClient::new(api), draft.get("list"));
     let lists = client.list_watchlists(pb::ListWatchlistsRequest {
         consistency: READ_AFTER_WRITE,
@@ -63,12 +65,12 @@ async fn import(api: ApiClient, frame: &Frame, draft: &Draft) -> Result<(), Form
         .get_ref()
         .lists
         .iter()
-        .any(|one| one.name.eq_ignore_ascii_case(name))
+        .any(|list| list.name.eq_ignore_ascii_case(name))
     {
         return Err(FormError::Input(say!("traders-list-exists", name = name)));
     }
     let request = pb::ImportWatchlistRequest {
-        context: draft.context(frame),
+        context: draft.request_context(frame),
         name: name.to_owned(),
         files: vec![pb::WatchlistFile {
             name: "traders.csv".to_owned(),
@@ -92,7 +94,7 @@ fn csv(names: &str) -> String {
 /// Renders the form that removes a watch list.
 pub(super) fn removal_form(frame: &Frame, list: &str) -> Markup {
     html! {
-        @if frame.may("WatchlistService/RemoveWatchlist") {
+        @if frame.may_call("WatchlistService/RemoveWatchlist") {
             details.more {
                 summary { (say!("traders-remove", name = list)) }
                 p.caution { (say!("traders-remove-means")) }
@@ -103,9 +105,9 @@ pub(super) fn removal_form(frame: &Frame, list: &str) -> Markup {
 }
 
 pub(super) async fn remove(api: ApiClient, frame: Frame, Form(fields): Form<Vec<(String, String)>>) -> Response {
-    let draft = Draft::new(fields);
+    let draft = FormDraft::new(fields);
     let request = pb::RemoveWatchlistRequest {
-        context: draft.context(&frame),
+        context: draft.request_context(&frame),
         name: draft.get("list").to_owned(),
         reason: draft.get("reason").to_owned(),
     };

@@ -9,28 +9,28 @@ use portcullis_proto::v1 as pb;
 use portcullis_proto::v1::watchlist_service_client::WatchlistServiceClient;
 use tonic::Status;
 
-use super::{WATCHLISTS_PATH, approvals, client, tab, traders};
+use super::{WATCHLISTS_PATH, approvals, client, tab_page, traders};
 use crate::api_client::ApiClient;
-use crate::controls::{Draft, READ_AFTER_WRITE, case_link, forbidden};
+use crate::controls::{FormDraft, READ_AFTER_WRITE, case_link, forbidden};
+use crate::formatting::{capitalize, person_name, ruling_label};
 use crate::frame::{Frame, View, load_error_page, status_message};
+use crate::input_format::short_date;
 use crate::language::say;
-use crate::selection::role;
-use crate::typed::short_date;
-use crate::words::{capitalize, person, ruling};
+use crate::selection::party_role_label;
 
 const LIST_METHOD: &str = "WatchlistService/ListOpenHits";
 
 pub(super) async fn page(api: ApiClient, frame: Frame, Query(query): Query<Vec<(String, String)>>) -> Response {
-    show(&api, &frame, &Draft::new(query), None).await
+    show(&api, &frame, &FormDraft::new(query), None).await
 }
 
 /// Checks the text against the watch lists, both as a name and as an identifier. Uses POST to keep the name out of
 /// URLs.
 pub(super) async fn check(api: ApiClient, frame: Frame, Form(fields): Form<Vec<(String, String)>>) -> Response {
-    if !frame.may("WatchlistService/CheckName") {
+    if !frame.may_call("WatchlistService/CheckName") {
         return forbidden(&frame, View::Targeting, &say!("targeting-title"));
     }
-    let mut draft = Draft::new(fields);
+    let mut draft = FormDraft::new(fields);
     let text = vec![draft.get("name").to_owned()];
     let request = pb::CheckNameRequest {
         names: text.clone(),
@@ -38,15 +38,15 @@ pub(super) async fn check(api: ApiClient, frame: Frame, Form(fields): Form<Vec<(
         ..Default::default()
     };
     let checked = WatchlistServiceClient::new(api.clone()).check_name(request).await;
-    let checked = checked.map_err(|status| draft.problem = Some(status.into())).ok();
-    draft.respond(show(&api, &frame, &draft, checked.map(tonic::Response::into_inner)).await)
+    let checked = checked.map_err(|status| draft.error = Some(status.into())).ok();
+    draft.with_error_status(show(&api, &frame, &draft, checked.map(tonic::Response::into_inner)).await)
 }
 
-async fn show(api: &ApiClient, frame: &Frame, draft: &Draft, checked: Option<pb::CheckNameResponse>) -> Response {
-    if !frame.may(LIST_METHOD) {
+async fn show(api: &ApiClient, frame: &Frame, draft: &FormDraft, checked: Option<pb::CheckNameResponse>) -> Response {
+    if !frame.may_call(LIST_METHOD) {
         return forbidden(frame, View::Targeting, &say!("targeting-title"));
     }
-    let found = async {
+    let loaded = async {
         let mut client = WatchlistServiceClient::new(api.clone());
         let after = draft.get("after").parse().unwrap_or(0);
         let hits = client
@@ -62,8 +62,8 @@ async fn show(api: &ApiClient, frame: &Frame, draft: &Draft, checked: Option<pb:
             pending_approvals(api).await?,
         ))
     };
-    let (open, lists, requests) = match found.await {
-        Ok(found) => found,
+    let (open, lists, requests) = match loaded.await {
+        Ok(loaded) => loaded,
         Err(status) => return load_error_page(&status),
     };
     let content = html! {
@@ -90,22 +90,22 @@ async fn show(api: &ApiClient, frame: &Frame, draft: &Draft, checked: Option<pb:
                 @if !lists.is_empty() {
                     form.panel.stacked #check method="post" action=(format!("{WATCHLISTS_PATH}#check")) {
                         h2 { (say!("hits-check-title")) }
-                        @if let Some(problem) = &draft.problem { (problem.show()) }
-                        (draft.text("name", &say!("hits-check-label"), 1000, true))
+                        @if let Some(problem) = &draft.error { (problem.render()) }
+                        (draft.text_input("name", &say!("hits-check-label"), 1000, true))
                         div { button { (say!("hits-check")) } }
-                        @if let Some(checked) = &checked { (matches(checked)) }
+                        @if let Some(checked) = &checked { (name_check_results(checked)) }
                     }
                 }
                 section.panel #lists {
                     h2 { (say!("hits-lists")) }
-                    @for one in &lists { (list(one)) (traders::removal_form(frame, &one.name)) }
-                    @if frame.may("WatchlistService/ImportWatchlist") { p { a.btn href="/uploads/watchlist" { (say!("upload-watchlist")) } } }
+                    @for watchlist in &lists { (watchlist_summary(watchlist)) (traders::removal_form(frame, &watchlist.name)) }
+                    @if frame.may_call("WatchlistService/ImportWatchlist") { p { a.btn href="/uploads/watchlist" { (say!("upload-watchlist")) } } }
                     @else { p.s.m { (say!("hits-import")) } }
                 }
             }
         }
     };
-    tab(frame, WATCHLISTS_PATH, draft.get("done"), &content)
+    tab_page(frame, WATCHLISTS_PATH, draft.get("done"), &content)
 }
 
 async fn pending_approvals(api: &ApiClient) -> Result<Vec<pb::PendingApproval>, Status> {
@@ -117,10 +117,10 @@ async fn pending_approvals(api: &ApiClient) -> Result<Vec<pb::PendingApproval>, 
 
 /// Renders a case's open hits for the case page.
 pub(crate) async fn case_hits(api: &ApiClient, frame: &Frame, inspection: u64) -> Markup {
-    if !frame.may("WatchlistService/ListHits") {
+    if !frame.may_call("WatchlistService/ListHits") {
         return Markup::default();
     }
-    let found = async {
+    let loaded = async {
         let request = pb::ListHitsRequest {
             inspection,
             consistency: READ_AFTER_WRITE,
@@ -128,11 +128,11 @@ pub(crate) async fn case_hits(api: &ApiClient, frame: &Frame, inspection: u64) -
         let hits = WatchlistServiceClient::new(api.clone()).list_hits(request).await?;
         Ok::<_, Status>((hits.into_inner(), pending_approvals(api).await?))
     };
-    let found = found.await;
+    let loaded = loaded.await;
     html! {
         section.rule #hits {
             header { h2 { (say!("hits-of-case")) } }
-            @match &found {
+            @match &loaded {
                 Ok((case, requests)) => ul.entries {
                     @for hit in case.hits.iter().filter(|hit| !hit.dismissed) { (entry(frame, case, hit, requests, true)) }
                 },
@@ -153,24 +153,24 @@ fn entry(
     let mut fields = vec![("hit", hit.number.to_string())];
     fields.extend(on_case.then(|| ("on-case", "1".to_owned())));
     let subject = case.inspection.to_string();
-    let form = |button: String| approvals::form(frame, approvals::DISMISS, &subject, &fields, &button);
+    let form = |button: String| approvals::request_form(frame, approvals::DISMISS, &subject, &fields, &button);
     let request = requests
         .iter()
         .find(|approval| approval.inspection == Some(case.inspection) && approval.hit == hit.record);
-    let can_dismiss = frame.may("WatchlistService/DismissHit");
+    let can_dismiss = frame.may_call("WatchlistService/DismissHit");
     html! {
         li {
             header { @if !on_case { h3 { (case_link(&case.equipment_id, Some(case.inspection))) } } (match_score_tag(&listed)) }
             dl.kv {
-                dt { (field(&hit.field)) }
+                dt { (field_label(&hit.field)) }
                 dd {
                     b { (hit.declared) }
                     (details(from_ref(&hit.declared_address), from_ref(&hit.declared_country), &hit.declared_identifiers))
                 }
-                (listing(&listed))
+                (listed_entry_rows(&listed))
             }
             @if !hit.dismissal_requested_by.is_empty() {
-                p { (say!("hits-dismissal-requested", who = person(&hit.dismissal_requested_by))) @if let Some(approval) = request { " " q.typed { (approval.reason) } } }
+                p { (say!("hits-dismissal-requested", who = person_name(&hit.dismissal_requested_by))) @if let Some(approval) = request { " " q.typed { (approval.reason) } } }
                 @if let Some(approval) = request.filter(|_| can_dismiss) { (approvals::response_form(frame, approval, &fields, Some(say!("hits-approve-dismissal")))) }
             } @else if can_dismiss {
                 details.more { summary { (say!("hits-dismiss")) } (form(say!("hits-request-dismissal"))) }
@@ -180,19 +180,19 @@ fn entry(
                 p.tags.noprint {
                     span { (say!("hits-true-match")) }
                     a.btn href=(decide) data-choose="place_hold" { (say!("action-place-hold")) }
-                    a.btn href=(decide) data-choose="3" { (capitalize(&ruling(pb::Ruling::Seize))) }
+                    a.btn href=(decide) data-choose="3" { (capitalize(&ruling_label(pb::Ruling::Seize))) }
                 }
             }
         }
     }
 }
 
-fn field(field: &str) -> String {
+fn field_label(field: &str) -> String {
     match (
         pb::PartyRole::from_str_name(&format!("PARTY_ROLE_{}", field.to_ascii_uppercase())),
         field,
     ) {
-        (Some(party), _) => role(party),
+        (Some(party), _) => party_role_label(party),
         (_, "container") => say!("holds-container"),
         (_, "goods") => say!("goods"),
         (_, "seal") => say!("hits-seal"),
@@ -211,7 +211,7 @@ fn details(addresses: &[String], countries: &[String], numbers: &[String]) -> Ma
 }
 
 /// Renders the matched watch list entry as description list rows.
-fn listing(listed: &pb::WatchlistMatch) -> Markup {
+fn listed_entry_rows(listed: &pb::WatchlistMatch) -> Markup {
     html! {
         dt { (say!("hits-listed")) }
         dd {
@@ -222,22 +222,22 @@ fn listing(listed: &pb::WatchlistMatch) -> Markup {
         dd { (listed.list) @if !listed.programmes.is_empty() { ": " (listed.programmes.join(", ")) } }
         @if !listed.reason.is_empty() {
             dt { (say!("hits-why")) }
-            @if let Some(reason) = crate::catalogue::match_reason(&listed.reason) { dd { (reason) } } @else { dd lang="en" { (listed.reason) } }
+            @if let Some(reason) = crate::catalogue::translate_match_reason(&listed.reason) { dd { (reason) } } @else { dd lang="en" { (listed.reason) } }
         }
     }
 }
 
-fn matches(checked: &pb::CheckNameResponse) -> Markup {
+fn name_check_results(checked: &pb::CheckNameResponse) -> Markup {
     let hits: Vec<_> = checked.checks.iter().flat_map(|check| &check.hits).collect();
     let omitted: u32 = checked.checks.iter().map(|check| check.omitted).sum();
     html! {
         p role="status" { b { (say!("hits-found", count = hits.len() + omitted as usize)) } }
-        ul.entries { @for hit in hits { li { p { (match_score_tag(hit)) } dl.kv { (listing(hit)) } } } }
+        ul.entries { @for hit in hits { li { p { (match_score_tag(hit)) } dl.kv { (listed_entry_rows(hit)) } } } }
         @if omitted > 0 { p.m { (say!("and-more", count = omitted)) } }
     }
 }
 
-fn list(list: &pb::Watchlist) -> Markup {
+fn watchlist_summary(list: &pb::Watchlist) -> Markup {
     html! {
         p {
             b { (list.name) } " "
@@ -248,7 +248,7 @@ fn list(list: &pb::Watchlist) -> Markup {
                 pb::WatchlistState::Ready | pb::WatchlistState::Unspecified => {}
             }
             br;
-            (say!("hits-list-facts", count = list.entries, date = short_date(list.imported_at_ms), who = person(&list.imported_by)))
+            (say!("hits-list-facts", count = list.entries, date = short_date(list.imported_at_ms), who = person_name(&list.imported_by)))
         }
     }
 }

@@ -8,25 +8,25 @@ use maud::{Markup, html};
 use portcullis_proto::v1 as pb;
 use portcullis_proto::v1::document_service_client::DocumentServiceClient;
 
-use super::received::UploadForm;
+use super::upload_form::UploadForm;
 use super::{UPLOAD_METHOD, client, results, step_page};
 use crate::api_client::ApiClient;
-use crate::controls::{Draft, FormError, form_page};
-use crate::frame::{Frame, View, sentence};
-use crate::language::{number, say};
-use crate::words::container;
+use crate::controls::{FormDraft, FormError, form_page};
+use crate::formatting::container_number;
+use crate::frame::{Frame, View, format_sentence};
+use crate::language::{format_number, say};
 
 /// The API's file size limit, before and after Base64 encoding.
 const MAX_FILE_MIB: usize = 32;
 const MAX_ENCODED_MIB: usize = 43;
 
-pub(super) fn form(draft: &Draft) -> Markup {
+pub(super) fn form(draft: &FormDraft) -> Markup {
     html! {
         form.stacked #upload-list method="post" action="/uploads/list" enctype="multipart/form-data" {
-            (draft.preamble())
+            (draft.error_and_request_id())
             p.s.m { (say!("upload-list-help", limit = MAX_FILE_MIB)) }
             label { span { (say!("upload-list-file")) } input type="file" name="file" required; }
-            (draft.text("terminal", &say!("terminal"), 64, true))
+            (draft.text_input("terminal", &say!("terminal"), 64, true))
             label { span { (say!("upload-mapping")) } input type="file" name="mapping"; }
             div { button { (say!("upload-list-preview")) } }
         }
@@ -34,29 +34,29 @@ pub(super) fn form(draft: &Draft) -> Markup {
 }
 
 pub(super) async fn preview(api: ApiClient, frame: Frame, request: Request) -> Result<Response, Response> {
-    let mut received = UploadForm::read(&frame, UPLOAD_METHOD, request, MAX_FILE_MIB).await?;
-    match render_preview(&api, &frame, &received).await {
+    let mut upload = UploadForm::read(&frame, UPLOAD_METHOD, request, MAX_FILE_MIB).await?;
+    match render_preview(&api, &frame, &upload).await {
         Ok(content) => return Ok(step_page(&frame, &say!("upload-list"), &content)),
-        Err(problem) => received.draft.problem = Some(problem),
+        Err(problem) => upload.draft.error = Some(problem),
     }
-    Err(received.draft.respond(form_page(
+    Err(upload.draft.with_error_status(form_page(
         &frame,
         View::Uploads,
         &say!("upload-list"),
-        &form(&received.draft),
+        &form(&upload.draft),
     )))
 }
 
-async fn render_preview(api: &ApiClient, frame: &Frame, received: &UploadForm) -> Result<Markup, FormError> {
-    let ((name, content), (_, column_mapping)) = (received.file("file")?, received.file("mapping")?);
-    let terminal = received.draft.get("terminal");
-    let confirmation_draft = Draft::new(vec![
+async fn render_preview(api: &ApiClient, frame: &Frame, upload: &UploadForm) -> Result<Markup, FormError> {
+    let ((name, content), (_, column_mapping)) = (upload.file("file")?, upload.file("mapping")?);
+    let terminal = upload.draft.get("terminal");
+    let confirmation_draft = FormDraft::new(vec![
         ("terminal".to_owned(), terminal.to_owned()),
         ("content".to_owned(), STANDARD.encode(&content)),
         ("mapping".to_owned(), STANDARD.encode(&column_mapping)),
     ]);
     let document = Some(pb::SubmitDocumentRequest {
-        context: received.draft.context(frame),
+        context: upload.draft.request_context(frame),
         content,
         column_mapping,
         terminal: terminal.to_owned(),
@@ -103,11 +103,11 @@ fn table(containers: &[pb::PreviewedContainer]) -> Markup {
                 @for row in containers {
                     @let result = row.result.clone().unwrap_or_default();
                     tr {
-                        td { (container(&result.equipment_id)) }
+                        td { (container_number(&result.equipment_id)) }
                         td { (kind(&row.kind)) }
                         td { @if row.empty { (say!("documents-empty")) } (lines(&row.goods)) }
                         td { (lines(&row.parties)) }
-                        td.nw { @if let Some(grams) = row.gross_mass_g { (number(grams / 1000)) " kg" } }
+                        td.nw { @if let Some(grams) = row.gross_mass_g { (format_number(grams / 1000)) " kg" } }
                         td { (lines(&row.seals)) }
                         td { (lines(&row.bills)) }
                         td { (results::remarks(&result)) }
@@ -118,10 +118,10 @@ fn table(containers: &[pb::PreviewedContainer]) -> Markup {
     }
 }
 
-fn confirmation(frame: &Frame, draft: &Draft) -> Markup {
+fn confirmation(frame: &Frame, draft: &FormDraft) -> Markup {
     html! {
         form.stacked #confirm-list method="post" action="/uploads/list/confirm" enctype="multipart/form-data" {
-            (draft.preamble())
+            (draft.error_and_request_id())
             @for name in ["terminal", "content", "mapping"] { input type="hidden" name=(name) value=(draft.get(name)); }
             (frame.name_field())
             div { button { (say!("upload-list-confirm")) } }
@@ -130,28 +130,28 @@ fn confirmation(frame: &Frame, draft: &Draft) -> Markup {
 }
 
 pub(super) async fn confirm(api: ApiClient, frame: Frame, request: Request) -> Result<Response, Response> {
-    let mut received = UploadForm::read(&frame, UPLOAD_METHOD, request, MAX_ENCODED_MIB).await?;
-    let content = apply(api, &frame, &received).await;
+    let mut upload = UploadForm::read(&frame, UPLOAD_METHOD, request, MAX_ENCODED_MIB).await?;
+    let content = apply(api, &frame, &upload).await;
     let content = content.unwrap_or_else(|problem| {
-        received.draft.problem = Some(problem);
-        confirmation(&frame, &received.draft)
+        upload.draft.error = Some(problem);
+        confirmation(&frame, &upload.draft)
     });
-    Ok(received
+    Ok(upload
         .draft
-        .respond(step_page(&frame, &say!("upload-list"), &content)))
+        .with_error_status(step_page(&frame, &say!("upload-list"), &content)))
 }
 
-async fn apply(api: ApiClient, frame: &Frame, received: &UploadForm) -> Result<Markup, FormError> {
+async fn apply(api: ApiClient, frame: &Frame, upload: &UploadForm) -> Result<Markup, FormError> {
     let decode = |name: &str| {
         STANDARD
-            .decode(received.draft.get(name))
+            .decode(upload.draft.get(name))
             .map_err(|_| FormError::Input(say!("photo-incomplete")))
     };
     let request = pb::SubmitDocumentRequest {
-        context: received.draft.context(frame),
+        context: upload.draft.request_context(frame),
         content: decode("content")?.into(),
         column_mapping: decode("mapping")?.into(),
-        terminal: received.draft.get("terminal").to_owned(),
+        terminal: upload.draft.get("terminal").to_owned(),
         ..Default::default()
     };
     let applied = DocumentServiceClient::new(api)
@@ -161,7 +161,7 @@ async fn apply(api: ApiClient, frame: &Frame, received: &UploadForm) -> Result<M
     let rows = Vec::from_iter(applied.messages.iter().flat_map(|message| message.containers.clone()));
     Ok(html! {
         @for refusal in applied.messages.iter().filter_map(|message| message.refusal.as_ref()) {
-            p.problem lang="en" { (sentence(&refusal.detail)) }
+            p.problem lang="en" { (format_sentence(&refusal.detail)) }
         }
         (results::findings(&applied.findings))
         (results::table(frame, rows))

@@ -5,21 +5,21 @@ use axum::response::Response;
 use maud::{Markup, html};
 use portcullis_proto::v1 as pb;
 
-use super::received::UploadForm;
+use super::upload_form::UploadForm;
 use super::{UPLOAD_METHOD, client, results, step_page};
 use crate::api_client::ApiClient;
-use crate::controls::{Draft, FormError, forbidden, form_page};
-use crate::frame::{Frame, View, request_field};
+use crate::controls::{FormDraft, FormError, forbidden, form_page};
+use crate::formatting::container_number;
+use crate::frame::{Frame, View, request_id_field};
 use crate::language::say;
-use crate::words::container;
 
 const MAX_LIST_MIB: usize = 2;
 const CONFIRM_PATH: &str = "/uploads/gate-outs/confirm";
 
-pub(super) fn form(draft: &Draft) -> Markup {
+pub(super) fn form(draft: &FormDraft) -> Markup {
     html! {
         form.stacked #upload-gate-outs method="post" action="/uploads/gate-outs" enctype="multipart/form-data" {
-            (draft.preamble())
+            (draft.error_and_request_id())
             p.s.m { (say!("upload-exits-help", limit = MAX_LIST_MIB)) }
             (draft.text_area("numbers", &say!("upload-exits-numbers"), MAX_LIST_MIB << 20, false))
             label { span { (say!("upload-exits-file")) } input type="file" name="file"; }
@@ -29,21 +29,21 @@ pub(super) fn form(draft: &Draft) -> Markup {
 }
 
 pub(super) async fn preview(api: ApiClient, frame: Frame, request: Request) -> Result<Response, Response> {
-    let mut received = UploadForm::read(&frame, UPLOAD_METHOD, request, MAX_LIST_MIB).await?;
-    match preview_rows(&api, &received).await {
+    let mut upload = UploadForm::read(&frame, UPLOAD_METHOD, request, MAX_LIST_MIB).await?;
+    match preview_rows(&api, &upload).await {
         Ok(rows) => return Ok(step_page(&frame, &say!("upload-exits"), &selection_form(&frame, rows))),
-        Err(problem) => received.draft.problem = Some(problem),
+        Err(problem) => upload.draft.error = Some(problem),
     }
-    Err(received.draft.respond(form_page(
+    Err(upload.draft.with_error_status(form_page(
         &frame,
         View::Uploads,
         &say!("upload-exits"),
-        &form(&received.draft),
+        &form(&upload.draft),
     )))
 }
 
-async fn preview_rows(api: &ApiClient, received: &UploadForm) -> Result<Vec<pb::GateOutRow>, FormError> {
-    let ((name, file), pasted) = (received.file("file")?, received.draft.get_multiline("numbers"));
+async fn preview_rows(api: &ApiClient, upload: &UploadForm) -> Result<Vec<pb::GateOutRow>, FormError> {
+    let ((name, file), pasted) = (upload.file("file")?, upload.draft.get_multiline("numbers"));
     let content = match (name.is_empty(), pasted.is_empty()) {
         (false, true) => file,
         (true, false) => pasted.into(),
@@ -59,7 +59,7 @@ async fn preview_rows(api: &ApiClient, received: &UploadForm) -> Result<Vec<pb::
 fn is_preselected(row: &pb::GateOutRow) -> bool {
     row.gate_out
         .as_ref()
-        .is_some_and(|one| !one.left_before && !row.mistyped)
+        .is_some_and(|gate_out| !gate_out.left_before && !row.mistyped)
 }
 
 fn selection_form(frame: &Frame, mut rows: Vec<pb::GateOutRow>) -> Markup {
@@ -70,7 +70,7 @@ fn selection_form(frame: &Frame, mut rows: Vec<pb::GateOutRow>) -> Markup {
         .count();
     html! {
         form.stacked #confirm-gate-outs method="post" action=(CONFIRM_PATH) {
-            (request_field())
+            (request_id_field())
             p.notice role="status" { (say!("upload-not-yet")) " " (say!("upload-exits-times")) }
             @if unticked > 0 { p.caution { (say!("upload-exits-unticked", count = unticked)) } }
             table.compact #upload-preview {
@@ -79,8 +79,8 @@ fn selection_form(frame: &Frame, mut rows: Vec<pb::GateOutRow>) -> Markup {
                     @for row in &rows {
                         tr {
                             td.nw {
-                                @if let Some(one) = &row.gate_out {
-                                    label { span { input type="checkbox" name="exit" value=(to_field(one)) checked[is_preselected(row)]; " " (container(&one.equipment_id)) } }
+                                @if let Some(gate_out) = &row.gate_out {
+                                    label { span { input type="checkbox" name="exit" value=(to_field(gate_out)) checked[is_preselected(row)]; " " (container_number(&gate_out.equipment_id)) } }
                                 }
                             }
                             td.soon[is_preselected(row) && !row.may_leave] { (row_remark(row)) }
@@ -104,7 +104,7 @@ fn row_remark(row: &pb::GateOutRow) -> String {
     match row
         .gate_out
         .as_ref()
-        .map(|one| (one.inspection.is_some(), one.left_before))
+        .map(|gate_out| (gate_out.inspection.is_some(), gate_out.left_before))
     {
         None => say!("upload-exit-no-number"),
         Some((true, false)) => clearance,
@@ -132,7 +132,7 @@ fn from_field(value: &str) -> Option<pb::GateOut> {
 
 pub(super) async fn confirm(api: ApiClient, frame: Frame, Form(fields): Form<Vec<(String, String)>>) -> Response {
     let title = say!("upload-exits");
-    if !frame.may(UPLOAD_METHOD) {
+    if !frame.may_call(UPLOAD_METHOD) {
         return forbidden(&frame, View::Uploads, &title);
     }
     let ticked = Vec::from_iter(
@@ -141,13 +141,13 @@ pub(super) async fn confirm(api: ApiClient, frame: Frame, Form(fields): Form<Vec
             .filter(|(name, _)| name == "exit")
             .map(|(_, value)| value.clone()),
     );
-    let mut draft = Draft::new(fields);
+    let mut draft = FormDraft::new(fields);
     let gate_outs: Option<Vec<_>> = ticked.iter().map(|value| from_field(value)).collect();
-    draft.problem = Some(match gate_outs.filter(|all| !all.is_empty()) {
+    draft.error = Some(match gate_outs.filter(|parsed| !parsed.is_empty()) {
         None => FormError::Input(say!("upload-exits-none")),
         Some(gate_outs) => {
             let request = pb::ReportGateOutsRequest {
-                context: draft.context(&frame),
+                context: draft.request_context(&frame),
                 gate_outs,
             };
             match client(&api).report_gate_outs(request).await {
@@ -160,12 +160,12 @@ pub(super) async fn confirm(api: ApiClient, frame: Frame, Form(fields): Form<Vec
     });
     let retry = html! {
         form.stacked method="post" action=(CONFIRM_PATH) {
-            (draft.preamble())
+            (draft.error_and_request_id())
             @for value in &ticked { input type="hidden" name="exit" value=(value); }
-            @if draft.is_interrupted() { div { button { (say!("upload-exits-confirm")) } } }
+            @if draft.is_cluster_unavailable() { div { button { (say!("upload-exits-confirm")) } } }
         }
     };
-    draft.respond(step_page(&frame, &title, &retry))
+    draft.with_error_status(step_page(&frame, &title, &retry))
 }
 
 #[cfg(test)]

@@ -7,8 +7,8 @@ use portcullis_proto::v1 as pb;
 use portcullis_proto::v1::ContainerOutcome as Outcome;
 
 use crate::controls::case_link;
-use crate::frame::{Frame, sentence};
-use crate::language::{number, say};
+use crate::frame::{Frame, format_sentence};
+use crate::language::{format_number, say};
 use crate::verdict::finding;
 
 const MAX_ROWS_SHOWN: usize = 1000;
@@ -26,7 +26,7 @@ pub(super) fn table(frame: &Frame, mut results: Vec<pb::ContainerResult>) -> Mar
         )
     });
     html! {
-        div.notice #upload-summary role="status" { @for (label, count) in &counts { p { (label) ": " b { (number(*count)) } } } }
+        div.notice #upload-summary role="status" { @for (label, count) in &counts { p { (label) ": " b { (format_number(*count)) } } } }
         @if results.len() > MAX_ROWS_SHOWN { p.m { (say!("upload-first-rows", count = MAX_ROWS_SHOWN)) } }
         table.compact #upload-results {
             thead { tr { th { (say!("container")) } th { (say!("upload-result")) } th { (say!("upload-remarks")) } } }
@@ -43,13 +43,13 @@ pub(super) fn table(frame: &Frame, mut results: Vec<pb::ContainerResult>) -> Mar
 pub(super) fn link(frame: &Frame, equipment: &str, inspection: Option<u64>) -> Markup {
     case_link(
         equipment,
-        inspection.filter(|number| *number > 0 && frame.may("InspectionService/GetInspection")),
+        inspection.filter(|number| *number > 0 && frame.may_call("InspectionService/GetInspection")),
     )
 }
 
 pub(super) fn remarks(result: &pb::ContainerResult) -> Markup {
     html! {
-        @if let Some(refusal) = &result.refusal { p lang="en" { b { (sentence(&refusal.detail)) } } }
+        @if let Some(refusal) = &result.refusal { p lang="en" { b { (format_sentence(&refusal.detail)) } } }
         @if !result.unchanged_fields.is_empty() { p { (say!("upload-not-changed", fields = result.unchanged_fields.join(", "))) } }
         (findings(&result.findings))
     }

@@ -5,13 +5,13 @@ use axum::response::Response;
 use maud::{Markup, html};
 use portcullis_proto::v1 as pb;
 
-use super::received::UploadForm;
+use super::upload_form::UploadForm;
 use super::{UPLOAD_METHOD, client, results, scanners, step_page};
 use crate::api_client::ApiClient;
-use crate::controls::{Draft, FormError, form_page};
+use crate::controls::{FormDraft, FormError, form_page};
 use crate::frame::{Frame, View};
-use crate::language::{say, zone};
-use crate::typed;
+use crate::input_format;
+use crate::language::{port_time_zone, say};
 
 /// Leaves headroom below the API's 64 MiB limit.
 const MAX_UPLOAD_MIB: usize = 63;
@@ -19,13 +19,13 @@ const MAX_UPLOAD_MIB: usize = 63;
 /// Returns the wall-clock time, which capture times use even in a simulated port. Includes seconds, because a truncated
 /// time could be earlier than the rescan order.
 pub(super) fn default_capture_time() -> String {
-    zone()
+    port_time_zone()
         .to_datetime(jiff::Timestamp::now())
         .strftime("%Y-%m-%dT%H:%M:%S")
         .to_string()
 }
 
-pub(super) fn form(frame: &Frame, draft: &Draft, scanners: &[pb::ScannerDefinition]) -> Markup {
+pub(super) fn form(frame: &Frame, draft: &FormDraft, scanners: &[pb::ScannerDefinition]) -> Markup {
     let options = Vec::from_iter(
         scanners
             .iter()
@@ -33,12 +33,12 @@ pub(super) fn form(frame: &Frame, draft: &Draft, scanners: &[pb::ScannerDefiniti
     );
     html! {
         form.stacked #upload-scan method="post" action="/uploads/scan" enctype="multipart/form-data" {
-            (draft.preamble())
+            (draft.error_and_request_id())
             @if options.is_empty() { p { (say!("upload-no-scanner")) } } @else {
                 p.s.m { (say!("upload-scan-help", limit = MAX_UPLOAD_MIB)) " " (say!("upload-scan-second-person")) }
                 label { span { (say!("upload-scan-files")) } input type="file" name="file" multiple required; }
                 (draft.select("scanner", &say!("upload-scanner"), &options))
-                (draft.text("containers", &say!("upload-scan-numbers"), 160, false))
+                (draft.text_input("containers", &say!("upload-scan-numbers"), 160, false))
                 label { span { (say!("upload-scan-time")) } input type="datetime-local" step="1" name="captured" value=(draft.get("captured")); }
                 (frame.name_field())
                 div { button { (say!("upload-scan-send")) } }
@@ -52,14 +52,14 @@ pub(super) async fn upload(api: ApiClient, frame: Frame, request: Request) -> Re
     let title = say!("upload-scan");
     match submit(&api, &frame, &submitted).await {
         Ok(content) => return Ok(step_page(&frame, &title, &content)),
-        Err(problem) => submitted.draft.problem = Some(problem),
+        Err(problem) => submitted.draft.error = Some(problem),
     }
     let selected_scanner = pb::ScannerDefinition {
         name: submitted.draft.get("scanner").to_owned(),
         ..Default::default()
     };
     let scanner_options = scanners(&api).await.unwrap_or_else(|_| vec![selected_scanner]);
-    Err(submitted.draft.respond(form_page(
+    Err(submitted.draft.with_error_status(form_page(
         &frame,
         View::Uploads,
         &title,
@@ -70,7 +70,7 @@ pub(super) async fn upload(api: ApiClient, frame: Frame, request: Request) -> Re
 async fn submit(api: &ApiClient, frame: &Frame, submitted: &UploadForm) -> Result<Markup, FormError> {
     let draft = &submitted.draft;
     let request = pb::UploadScanRequest {
-        context: draft.context(frame),
+        context: draft.request_context(frame),
         scanner: draft.get("scanner").to_owned(),
         files: submitted
             .files("file")
@@ -78,12 +78,13 @@ async fn submit(api: &ApiClient, frame: &Frame, submitted: &UploadForm) -> Resul
             .map(|(name, content)| pb::UploadedFile { name, content })
             .collect(),
         containers: draft.get("containers").to_owned(),
-        captured_at_ms: draft.parse_optional("captured", typed::date_and_time, || say!("upload-bad-time"))?,
+        captured_at_ms: draft
+            .parse_optional("captured", input_format::parse_datetime_ms, || say!("upload-bad-time"))?,
     };
     let stored = client(api).upload_scan(request).await?.into_inner();
     Ok(html! {
         div.notice #upload-summary role="status" {
-            p { (say!("upload-scan-stored", time = typed::short_date(stored.captured_at_ms))) }
+            p { (say!("upload-scan-stored", time = input_format::short_date(stored.captured_at_ms))) }
             @if stored.restored > 0 { p { (say!("upload-scan-restored")) } }
             @for part in &stored.parts {
                 p { (results::link(frame, &part.equipment_id, Some(part.inspection))) @if part.known && stored.restored == 0 { ": " (say!("upload-row-duplicate")) } }

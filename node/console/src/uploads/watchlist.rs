@@ -6,9 +6,9 @@ use maud::{Markup, html};
 use portcullis_proto::v1 as pb;
 use portcullis_proto::v1::watchlist_service_client::WatchlistServiceClient;
 
-use super::received::UploadForm;
+use super::upload_form::UploadForm;
 use crate::api_client::ApiClient;
-use crate::controls::{Draft, FormError, forbidden, form_page};
+use crate::controls::{FormDraft, FormError, forbidden, form_page};
 use crate::frame::{Frame, View};
 use crate::language::say;
 
@@ -17,8 +17,8 @@ pub(super) const IMPORT_METHOD: &str = "WatchlistService/ImportWatchlist";
 const MAX_UPLOAD_MIB: usize = 127;
 
 pub(super) async fn show(frame: Frame) -> Response {
-    match frame.may(IMPORT_METHOD) {
-        true => page(&frame, &form(&frame, &Draft::new(Vec::new()))),
+    match frame.may_call(IMPORT_METHOD) {
+        true => page(&frame, &form(&frame, &FormDraft::new(Vec::new()))),
         false => forbidden(&frame, View::Targeting, &say!("upload-watchlist")),
     }
 }
@@ -28,15 +28,15 @@ fn page(frame: &Frame, content: &Markup) -> Response {
     form_page(frame, View::Targeting, &say!("upload-watchlist"), &content)
 }
 
-fn form(frame: &Frame, draft: &Draft) -> Markup {
+fn form(frame: &Frame, draft: &FormDraft) -> Markup {
     html! {
         form.stacked #upload-watchlist method="post" action="/uploads/watchlist" enctype="multipart/form-data" {
-            (draft.preamble())
+            (draft.error_and_request_id())
             p.m { (say!("upload-watchlist-help", limit = MAX_UPLOAD_MIB)) }
-            (draft.text("name", &say!("upload-watchlist-name"), 64, true))
+            (draft.text_input("name", &say!("upload-watchlist-name"), 64, true))
             label { span { (say!("upload-watchlist-files")) } input type="file" name="file" multiple required; }
-            (draft.number("max_age_days", &say!("upload-watchlist-age"), "1"))
-            (draft.number("threshold", &say!("upload-watchlist-threshold"), "1"))
+            (draft.number_input("max_age_days", &say!("upload-watchlist-age"), "1"))
+            (draft.number_input("threshold", &say!("upload-watchlist-threshold"), "1"))
             div.ticks { label { input type="checkbox" name="allow_shrink" value="1"; (say!("upload-watchlist-shrink")) } }
             (frame.name_field())
             div { button { (say!("upload-watchlist-send")) } }
@@ -48,10 +48,10 @@ pub(super) async fn import(api: ApiClient, frame: Frame, request: Request) -> Re
     let mut submitted = UploadForm::read(&frame, IMPORT_METHOD, request, MAX_UPLOAD_MIB).await?;
     let content = submit(api, &frame, &submitted).await;
     let content = content.unwrap_or_else(|problem| {
-        submitted.draft.problem = Some(problem);
+        submitted.draft.error = Some(problem);
         form(&frame, &submitted.draft)
     });
-    Ok(submitted.draft.respond(page(&frame, &content)))
+    Ok(submitted.draft.with_error_status(page(&frame, &content)))
 }
 
 async fn submit(api: ApiClient, frame: &Frame, submitted: &UploadForm) -> Result<Markup, FormError> {
@@ -64,7 +64,7 @@ async fn submit(api: ApiClient, frame: &Frame, submitted: &UploadForm) -> Result
         )
     };
     let request = pb::ImportWatchlistRequest {
-        context: draft.context(frame),
+        context: draft.request_context(frame),
         name: draft.get("name").to_owned(),
         files: submitted
             .files("file")

@@ -3,9 +3,9 @@
 use maud::{Markup, html};
 use portcullis_proto::v1 as pb;
 
+use crate::formatting::format_one_decimal;
 use crate::language::say;
-use crate::readings::Picture;
-use crate::words::tenths;
+use crate::readings::XrayPicture;
 
 /// The size and scale of a PNG, and the container's position in it.
 #[derive(Default)]
@@ -23,7 +23,7 @@ pub(crate) struct Geometry {
 #[derive(Default)]
 pub(crate) struct ViewerImage {
     /// The image URL, including a query string. Empty if the image could not be read.
-    pub(crate) address: String,
+    pub(crate) url: String,
     pub(crate) geometry: Geometry,
     pub(crate) dual_energy: bool,
     /// The view recorded in new marks. `None` if the image cannot be marked.
@@ -48,8 +48,8 @@ fn parse_corners(location_detail: &str) -> Option<[f64; 4]> {
 
 impl Geometry {
     /// `location_detail` is the detail text of the `CONTAINER_LOCATED` finding.
-    fn new(picture: &Picture, location_detail: &str) -> Self {
-        let ((width, height), (scale_x, scale_y)) = (picture.drawn_size(), picture.stretch());
+    fn new(picture: &XrayPicture, location_detail: &str) -> Self {
+        let ((width, height), (scale_x, scale_y)) = (picture.rendered_size(), picture.scale_factors());
         let to_png_bounds = |[left, top, right, bottom]: [f64; 4]| {
             [
                 left * scale_x,
@@ -81,9 +81,9 @@ impl Geometry {
 
     /// Describes a mark's position and size for an examiner. As with automatic marks, distances are measured to the
     /// mark's nearest edges.
-    pub(super) fn position(&self, mark: &pb::ImageMark) -> String {
+    pub(super) fn describe_position(&self, mark: &pb::ImageMark) -> String {
         let [x, y, width, height] = self.bounds(mark);
-        let metres = |pixels: f64, axis: usize| tenths(pixels.max(0.0) * self.pitch[axis] / 1000.0);
+        let metres = |pixels: f64, axis: usize| format_one_decimal(pixels.max(0.0) * self.pitch[axis] / 1000.0);
         let overlaps = |[left, _, length, _]: &[f64; 4]| x < left + length && *left < x + width;
         let place = match self.container.filter(overlaps) {
             Some([left, top, length, _]) => {
@@ -107,11 +107,11 @@ impl Geometry {
 }
 
 impl ViewerImage {
-    pub(crate) fn new(picture: &Picture, location_detail: &str, address: String) -> Self {
+    pub(crate) fn new(picture: &XrayPicture, location_detail: &str, url: String) -> Self {
         Self {
-            address,
+            url,
             geometry: Geometry::new(picture, location_detail),
-            dual_energy: picture.two_energies().is_some(),
+            dual_energy: picture.dual_energy_endpoints_mev().is_some(),
             ..Self::default()
         }
     }
@@ -123,7 +123,7 @@ impl ViewerImage {
             Some(pb::Modality::RadiographyAbove) => say!("film-shows-above"),
             _ => say!("film-shows"),
         };
-        let image = html! { img src=(self.address) width=(width) height=(height) alt=(alt_text); };
+        let image = html! { img src=(self.url) width=(width) height=(height) alt=(alt_text); };
         html! {
             div.still {
                 @if fallback { noscript { (image) } } @else { (image) }
@@ -146,9 +146,9 @@ impl ViewerImage {
         let container = container
             .unwrap_or([0.0, 0.0, size[0], size[1]])
             .map(|edge| format!("{edge:.0}"));
-        let deep_url = (!self.address.is_empty()).then(|| format!("{}&deep=1", self.address));
+        let full_depth_url = (!self.url.is_empty()).then(|| format!("{}&deep=1", self.url));
         html! {
-            div.film hidden[hidden] tabindex="0" role="group" aria-label=(say!("film-keys")) data-deep=[deep_url] data-column=(pitch[0]) data-row-pitch=(pitch[1])
+            div.film hidden[hidden] tabindex="0" role="group" aria-label=(say!("film-keys")) data-deep=[full_depth_url] data-column=(pitch[0]) data-row-pitch=(pitch[1])
                 data-outline=(container.join(" ")) data-mirrored[mirrored] data-view=[self.view.map(i32::from)] data-probe=(probe) {
                 (self.static_image(fallback))
                 div.caption { (self.caption) }
@@ -189,16 +189,16 @@ mod tests {
             bottom: 4_000,
         };
         assert_eq!(
-            geometry.position(&mark(3_000, 3_500)),
+            geometry.describe_position(&mark(3_000, 3_500)),
             "2.0 m from the front, 1.0 m below the roof; 1.0 × 0.5 m"
         );
         geometry.mirrored = true;
         assert!(
             geometry
-                .position(&mark(3_000, 3_500))
+                .describe_position(&mark(3_000, 3_500))
                 .starts_with("9.0 m from the front")
         );
-        let in_the_cab = geometry.position(&mark(9_000, 9_500));
+        let in_the_cab = geometry.describe_position(&mark(9_000, 9_500));
         assert!(
             in_the_cab.starts_with("18.0 m from the left edge of the image"),
             "{in_the_cab}"

@@ -13,10 +13,10 @@ use super::image_pane::ViewerImage;
 use crate::Backend;
 use crate::api_client::ApiClient;
 use crate::form::Fields;
-use crate::frame::{refusal_page, sentence};
+use crate::formatting::hex;
+use crate::frame::{format_sentence, refusal_page};
 use crate::language::say;
-use crate::readings::{self, Picture};
-use crate::words::hex;
+use crate::readings::{self, XrayPicture};
 
 macro_rules! scripts {
     ($($name:literal),*) => {
@@ -40,21 +40,26 @@ pub(crate) fn routes() -> Router<Backend> {
 }
 
 /// Returns an image's digest-based URL, which image analysts may also access.
-pub(crate) fn address(evidence: &pb::Evidence) -> String {
+pub(crate) fn digest_url(evidence: &pb::Evidence) -> String {
     format!("/image?digest={}", hex(&evidence.digest))
 }
 
-pub(super) fn require_picture(picture: Option<Picture>) -> Result<Picture, Status> {
+pub(super) fn require_picture(picture: Option<XrayPicture>) -> Result<XrayPicture, Status> {
     picture.ok_or_else(|| Status::data_loss(say!("no-drawing")))
 }
 
-pub(crate) async fn by_digest(api: &ApiClient, digest: &[u8]) -> Result<Picture, Status> {
+pub(crate) async fn fetch_by_digest(api: &ApiClient, digest: &[u8]) -> Result<XrayPicture, Status> {
     let target = pb::get_reading_request::Target::Digest(digest.to_vec().into());
-    require_picture(Picture::from_readings(&readings::load(api, target).await?))
+    require_picture(XrayPicture::from_readings(&readings::load(api, target).await?))
 }
 
 /// Fetches one of the image files in a scanner record.
-pub(crate) async fn original(api: &ApiClient, inspection: u64, pass: u32, file: u32) -> Result<Picture, Status> {
+pub(crate) async fn fetch_original(
+    api: &ApiClient,
+    inspection: u64,
+    pass: u32,
+    file: u32,
+) -> Result<XrayPicture, Status> {
     let request = pb::GetScanFileRequest {
         inspection,
         pass,
@@ -64,38 +69,38 @@ pub(crate) async fn original(api: &ApiClient, inspection: u64, pass: u32, file: 
     from_strips(api.scans().get_scan_file(request).await?.into_inner().strips)
 }
 
-pub(crate) fn from_strips(strips: Vec<pb::ImageStrip>) -> Result<Picture, Status> {
+pub(crate) fn from_strips(strips: Vec<pb::ImageStrip>) -> Result<XrayPicture, Status> {
     let contents = strips.into_iter().map(pb::reading_body::Content::ImageStrip);
-    require_picture(Picture::from_readings(&Vec::from_iter(contents)))
+    require_picture(XrayPicture::from_readings(&Vec::from_iter(contents)))
 }
 
 /// Fetches the image identified by `digest`, or by `inspection`, `pass` and `file`.
-async fn by_query(api: &ApiClient, params: &Fields) -> Result<Picture, Status> {
+async fn fetch_by_query(api: &ApiClient, params: &Fields) -> Result<XrayPicture, Status> {
     if let (Ok(inspection), Ok(pass), Ok(file)) = (
         params.get("inspection").parse(),
         params.get("pass").parse(),
         params.get("file").parse(),
     ) {
-        return original(api, inspection, pass, file).await;
+        return fetch_original(api, inspection, pass, file).await;
     }
     let digest = params.get("digest");
     let byte = |offset: usize| u8::from_str_radix(digest.get(offset..offset + 2)?, 16).ok();
     let bytes: Option<Vec<u8>> = (0..digest.len()).step_by(2).map(byte).collect();
     let bytes = bytes.ok_or_else(|| Status::invalid_argument("the parameter `digest` must be hexadecimal"))?;
-    by_digest(api, &bytes).await
+    fetch_by_digest(api, &bytes).await
 }
 
 async fn stored_image(api: ApiClient, Query(query): Parameters) -> Response {
     let params = Fields(query);
-    png(by_query(&api, &params).await, &params).await
+    png_response(fetch_by_query(&api, &params).await, &params).await
 }
 
 /// Serves a comparison scan as an HTML fragment.
 async fn pane(api: ApiClient, Query(query): Parameters) -> Response {
     let params = Fields(query);
-    let address = crate::controls::url_with_query("/image", &[("digest", params.get("digest"))]);
-    match by_query(&api, &params).await {
-        Ok(picture) => ViewerImage::new(&picture, params.get("located"), address)
+    let url = crate::controls::url_with_query("/image", &[("digest", params.get("digest"))]);
+    match fetch_by_query(&api, &params).await {
+        Ok(picture) => ViewerImage::new(&picture, params.get("located"), url)
             .pane(true, false)
             .into_response(),
         Err(status) => refusal_page(&status, "/"),
@@ -112,22 +117,28 @@ pub(crate) async fn image(api: ApiClient, Path(inspection): Path<u64>, Query(que
         params.get("pass").parse().unwrap_or(0),
     )
     .await;
-    png(
-        contents.and_then(|contents| require_picture(Picture::from_readings(&contents))),
+    png_response(
+        contents.and_then(|contents| require_picture(XrayPicture::from_readings(&contents))),
         &params,
     )
     .await
 }
 
-/// Responds with a PNG, which is plain greyscale unless the query sets `deep` or `thumbnail`.
-pub(crate) async fn png(picture: Result<Picture, Status>, params: &Fields) -> Response {
+/// Responds with a PNG, which is plain greyscale unless the query sets `full_depth` or `thumbnail`.
+pub(crate) async fn png_response(picture: Result<XrayPicture, Status>, params: &Fields) -> Response {
     let picture = match picture {
         Ok(picture) => picture,
-        Err(status) => return (StatusCode::NOT_FOUND, sentence(status.message())).into_response(),
+        Err(status) => return (StatusCode::NOT_FOUND, format_sentence(status.message())).into_response(),
     };
-    let [deep, small] = ["deep", "thumbnail"].map(|name| !params.get(name).is_empty());
+    let [full_depth, is_thumbnail] = ["deep", "thumbnail"].map(|name| !params.get(name).is_empty());
     // Classifying the materials of a large image takes too long for an async worker.
-    let rendering = tokio::task::spawn_blocking(move || if small { picture.thumbnail() } else { picture.png(deep) });
+    let rendering = tokio::task::spawn_blocking(move || {
+        if is_thumbnail {
+            picture.thumbnail()
+        } else {
+            picture.png(full_depth)
+        }
+    });
     match rendering.await {
         Ok(Ok(png)) => ([(CONTENT_TYPE, "image/png")], png).into_response(),
         _ => (StatusCode::NOT_FOUND, say!("no-drawing")).into_response(),

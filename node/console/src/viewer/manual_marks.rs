@@ -3,10 +3,10 @@
 use maud::{Markup, html};
 use portcullis_proto::v1 as pb;
 
-use super::Scan;
+use super::MarkedScan;
 use super::image_pane::{Geometry, outline};
+use crate::formatting::person_name;
 use crate::language::say;
-use crate::words::person;
 
 /// A mark that a user drew on one image.
 pub(crate) struct ManualMark<'a> {
@@ -34,7 +34,7 @@ pub(crate) fn officer_marks(notes: &[pb::CaseNote]) -> impl Iterator<Item = (Str
     labelled.filter(|(_, note, _)| !note.retracted)
 }
 
-pub(super) fn in_notes<'a>(notes: &'a [pb::CaseNote], scan: &Scan<'_>) -> Vec<ManualMark<'a>> {
+pub(super) fn in_notes<'a>(notes: &'a [pb::CaseNote], scan: &MarkedScan<'_>) -> Vec<ManualMark<'a>> {
     let on_image = officer_marks(notes)
         .filter(|(_, note, mark)| mark.view == scan.evidence.modality && scan.note_period_ms.contains(&note.at_ms));
     on_image
@@ -93,8 +93,8 @@ pub(crate) fn list(marks: &[ManualMark<'_>], geometry: Option<&Geometry>) -> Mar
                 li {
                     a href=(format!("#{}", item.id)) { (say!("mark-number", number = &item.label)) }
                     @if !item.comment.is_empty() { b.typed { (item.comment) } }
-                    @if let Some(geometry) = geometry { span { (geometry.position(&item.mark)) } }
-                    span.m { (person(item.author)) }
+                    @if let Some(geometry) = geometry { span { (geometry.describe_position(&item.mark)) } }
+                    span.m { (person_name(item.author)) }
                 }
             }
         }
@@ -133,7 +133,7 @@ mod tests {
             }],
             ..Default::default()
         };
-        let scans = super::super::scans(&case);
+        let scans = super::super::displayed_scans(&case);
         let shown = Vec::from_iter(scans.iter().map(|scan| (scan.evidence.pass, scan.review_marks.len())));
         assert_eq!(shown, [(1, 1), (2, 0)]);
         assert!(

@@ -43,8 +43,8 @@ impl Viewer {
                 @if let Some(title) = &self.title { figcaption { (title) } }
                 (self.toolbar())
                 div.panes { @for (index, image) in self.images.iter().enumerate() { (image.pane(self.title.is_none(), index > 0)) } }
-                @if let Some(address) = &self.comparable_url {
-                    nav.comparable hidden aria-label=(say!("compare-choose")) data-from=(address) { (alert()) }
+                @if let Some(url) = &self.comparable_url {
+                    nav.comparable hidden aria-label=(say!("compare-choose")) data-from=(url) { (error_placeholder()) }
                 }
                 div.readout hidden {
                     output { (say!("tool-start")) }
@@ -108,6 +108,6 @@ impl Viewer {
 }
 
 /// Renders the placeholder in which scripts report a failed request.
-pub(crate) fn alert() -> Markup {
+pub(crate) fn error_placeholder() -> Markup {
     html! { p.failure role="alert" data-offline=(say!("request-failed")) {} }
 }

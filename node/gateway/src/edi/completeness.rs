@@ -19,7 +19,7 @@ pub(super) enum Completeness {
 }
 
 pub(super) fn is_text_table(bytes: &[u8]) -> bool {
-    !bytes.starts_with(ZIP_MAGIC) && Format::of(bytes, &[]) == Format::List
+    !bytes.starts_with(ZIP_MAGIC) && Format::detect(bytes, &[]) == Format::List
 }
 
 pub(super) fn check_completeness(bytes: &[u8]) -> Completeness {

@@ -9,7 +9,7 @@ use portcullis_command::failure::Failure;
 use portcullis_command::files;
 
 use super::partners::Partner;
-use crate::state::{create_private, io_context, read_if_present, replace};
+use crate::state::{create_private_dir, io_context, read_if_present, replace_file};
 
 /// The inbox subdirectory that holds receipts for a partner without an outbox.
 const RECEIPTS_DIR: &str = "answers";
@@ -47,7 +47,7 @@ pub(super) fn is_locked(inbox: &Path, name: &str) -> bool {
 }
 
 /// Creates the inbox on first use. Later calls fail if the inbox is missing or appears to be an empty mount point.
-pub(super) fn prepare(partner: &Partner, inbox: &Path, partner_dir: &Path) -> Result<(), Failure> {
+pub(super) fn prepare_inbox(partner: &Partner, inbox: &Path, partner_dir: &Path) -> Result<(), Failure> {
     let record = partner_dir.join(LAST_INBOX_FILE);
     let previous = read_if_present(&record)?.unwrap_or_default();
     let [plain, mounted] = ["directory", "mount"].map(|kind| format!("{kind} {}", inbox.display()).into_bytes());
@@ -57,7 +57,7 @@ pub(super) fn prepare(partner: &Partner, inbox: &Path, partner_dir: &Path) -> Re
         let mut entries = io_context(inbox, "list the directory; mount or create it", fs::read_dir(inbox))?;
         if entries.next().is_none() && (partner.text_receipts || (previous == mounted && !is_mount)) {
             return Err(files::failure(inbox, "the folder seems to be an empty mount point")
-                .next("mount it; if it is the right folder, put a document into it"));
+                .with_hint("mount it; if it is the right folder, put a document into it"));
         }
     } else {
         io_context(inbox, "create the directory", fs::create_dir_all(inbox))?;
@@ -70,8 +70,8 @@ pub(super) fn prepare(partner: &Partner, inbox: &Path, partner_dir: &Path) -> Re
     }
     let current = if is_mount { mounted } else { plain };
     if current != previous {
-        create_private(partner_dir)?;
-        replace(&record, &current)?;
+        create_private_dir(partner_dir)?;
+        replace_file(&record, &current)?;
     }
     Ok(())
 }
@@ -118,7 +118,7 @@ mod tests {
         let text = "state_dir = 'state'\n[partners.office]\nterminal = 'T1'\ninbox = 'in'";
         let partner = Settings::parse(text, base.path()).unwrap().partners.remove(0);
         let inbox = base.path().join("in");
-        let is_usable = || prepare(&partner, &inbox, &base.path().join("state/office")).is_ok();
+        let is_usable = || prepare_inbox(&partner, &inbox, &base.path().join("state/office")).is_ok();
         assert!(is_usable() && write_receipt(&partner, "a.txt", b"accepted").is_ok());
         assert!(is_usable() && inbox.join("answers/a.txt").exists());
         fs::remove_dir_all(&inbox).unwrap();

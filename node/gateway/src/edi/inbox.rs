@@ -12,7 +12,8 @@ use portcullis_command::json::to_json;
 use portcullis_command::time;
 use portcullis_domain::id::Digest;
 use portcullis_edifact::{
-    self as edifact, BYTES_MAX, Envelope, Format, GatewayFault, Outgoing, ReadError, ReadOptions, SyntaxFault, Verdict,
+    self as edifact, BYTES_MAX, Envelope, Format, GatewayFault, OutgoingEnvelope, ReadError, ReadOptions, SyntaxFault,
+    Verdict,
 };
 use portcullis_proto::v1;
 use rustix::fs::OFlags;
@@ -26,7 +27,7 @@ use super::partners::Partner;
 use super::submit::{SubmitOutcome, resubmit_lost, submit};
 use super::{Gateway, PROCESSED_DIR, REJECTED_DIR, consumed, folder};
 use crate::fence::Site;
-use crate::state::{create_private, io_context, sync_dir, write_durably};
+use crate::state::{create_private_dir, io_context, sync_dir, write_durably};
 
 /// Multiplies the settle time for a table that has no final line break.
 pub(super) const AMBIGUOUS_SETTLE_FACTOR: u32 = 5;
@@ -41,7 +42,7 @@ struct ListedFile {
 }
 
 /// The result of the checks that precede submission.
-enum Check {
+enum PrecheckOutcome {
     Submit,
     /// The file is truncated but may still be growing.
     Wait(String),
@@ -52,7 +53,7 @@ enum Check {
 #[derive(Debug, Default, Clone, Copy)]
 pub(super) struct PollOutcome {
     /// The poll stopped at a file that changed too recently.
-    pub(super) unsettled: bool,
+    pub(super) has_unsettled_file: bool,
 }
 
 impl ListedFile {
@@ -76,7 +77,7 @@ impl ListedFile {
 
     /// Returns the name of the archived copy. It is stable across crashes but differs for the next file of the same
     /// name.
-    fn copy_name(&self) -> String {
+    fn archive_name(&self) -> String {
         let file = &self.metadata;
         format!("{}.{:09}-{:.50}", file.ctime(), file.ctime_nsec(), self.name())
     }
@@ -99,7 +100,7 @@ impl ListedFile {
 
     fn is_unchanged(&self) -> bool {
         let fingerprint = |file: &Metadata| (file.ino(), file.len(), file.ctime(), file.ctime_nsec());
-        fs::symlink_metadata(&self.path).is_ok_and(|now| fingerprint(&now) == fingerprint(&self.metadata))
+        fs::symlink_metadata(&self.path).is_ok_and(|current| fingerprint(&current) == fingerprint(&self.metadata))
     }
 
     /// Reads up to one byte past the parser's size limit. Does not follow symlinks, which would let a partner submit
@@ -148,7 +149,7 @@ pub(super) fn prune(gateway: &Gateway<'_>, outbox: &Outbox) -> Result<(), Failur
         (REJECTED_DIR, gateway.settings.rejected_retention),
     ] {
         let directory = partner_dir.join(name);
-        create_private(&directory)?;
+        create_private_dir(&directory)?;
         for file in list(&directory)?.iter().filter(|file| age(&file.metadata) >= retention) {
             io_context(&file.path, "remove the file", fs::remove_file(&file.path))?;
         }
@@ -173,12 +174,12 @@ pub(super) async fn poll(gateway: &Gateway<'_>, outbox: &RefCell<Outbox>) -> Res
     let Some(inbox) = &partner.inbox else {
         return Ok(PollOutcome::default());
     };
-    let prepared = folder::prepare(&partner, inbox, &outbox.borrow().partner_dir);
+    let prepared = folder::prepare_inbox(&partner, inbox, &outbox.borrow().partner_dir);
     // If no cluster is available, the status loop reports the reason.
     let ready_site = || {
         gateway
             .fence
-            .site()
+            .current_site()
             .ok()
             .filter(|site| site.id == *gateway.stops_reported_to.borrow())
     };
@@ -196,26 +197,30 @@ pub(super) async fn poll(gateway: &Gateway<'_>, outbox: &RefCell<Outbox>) -> Res
         Err(failure) => return Err(Box::pin(report_blocked(&site, &partner, failure)).await),
     };
     for file in files {
-        if ready_site().is_none_or(|now| now.id != site.id) {
+        if ready_site().is_none_or(|current| current.id != site.id) {
             break;
         }
         if folder::is_ignored(&file.name()) {
             continue;
         }
         if age(&file.metadata) < gateway.settings.settle_time {
-            return Ok(PollOutcome { unsettled: true });
+            return Ok(PollOutcome {
+                has_unsettled_file: true,
+            });
         }
         let may_grow = age(&file.metadata) < gateway.settings.incomplete_timeout;
         // Locks are honoured only for a limited time, so that a stale lock file cannot block a document forever.
         if may_grow && folder::is_locked(inbox, &file.name()) {
             continue;
         }
-        if may_grow && gateway.incomplete.borrow().contains(&file.delivery_id()) {
+        if may_grow && gateway.truncated_deliveries.borrow().contains(&file.delivery_id()) {
             continue;
         }
         let bytes = file.read();
         if !file.is_unchanged() {
-            return Ok(PollOutcome { unsettled: true });
+            return Ok(PollOutcome {
+                has_unsettled_file: true,
+            });
         }
         let bytes = match io_context(&file.path, "read the file", bytes) {
             Ok(bytes) => bytes,
@@ -223,7 +228,9 @@ pub(super) async fn poll(gateway: &Gateway<'_>, outbox: &RefCell<Outbox>) -> Res
         };
         let is_recent = age(&file.metadata) < gateway.settings.settle_time * AMBIGUOUS_SETTLE_FACTOR;
         if is_recent && is_text_table(&bytes) && check_completeness(&bytes) == Completeness::Ambiguous {
-            return Ok(PollOutcome { unsettled: true });
+            return Ok(PollOutcome {
+                has_unsettled_file: true,
+            });
         }
         outbox.borrow_mut().recover()?;
         let acknowledged = outbox.borrow().has_acknowledged(&file.delivery_id());
@@ -237,14 +244,15 @@ pub(super) async fn poll(gateway: &Gateway<'_>, outbox: &RefCell<Outbox>) -> Res
             }
             sync_dir(inbox)?;
         }
-        gateway.incomplete.borrow_mut().remove(&file.delivery_id());
+        gateway.truncated_deliveries.borrow_mut().remove(&file.delivery_id());
     }
     Ok(PollOutcome::default())
 }
 
 /// Raises an alarm about the failure that blocks an inbox, and returns that failure.
 async fn report_blocked(site: &Site, partner: &Partner, mut failure: Failure) -> Failure {
-    let marked = GatewayFault::InboxBlocked.mark(time::now() / BLOCKED_ALARM_INTERVAL_MS, failure.what.as_bytes());
+    let marked =
+        GatewayFault::InboxBlocked.to_rejected_file(time::now() / BLOCKED_ALARM_INTERVAL_MS, failure.what.as_bytes());
     let request_id = format!("edi-{:.40}", Digest::of(&marked).to_string());
     if let Err(submit_error) = submit(site, partner, request_id, &marked).await {
         failure.what = format!("{}; customs was not notified: {}", failure.what, submit_error.what);
@@ -252,33 +260,33 @@ async fn report_blocked(site: &Site, partner: &Partner, mut failure: Failure) ->
     failure
 }
 
-fn check(partner: &Partner, bytes: &[u8], may_grow: bool) -> Check {
-    if Format::of(bytes, &[]) == Format::Edifact {
+fn precheck(partner: &Partner, bytes: &[u8], may_grow: bool) -> PrecheckOutcome {
+    if Format::detect(bytes, &[]) == Format::Edifact {
         return check_interchange(partner, bytes, may_grow);
     }
     let reason = match check_completeness(bytes) {
         _ if bytes.len() > BYTES_MAX => format!("the file has more than {} MiB; split it", BYTES_MAX >> 20),
-        Completeness::Truncated(fault) if may_grow => return Check::Wait(fault.to_owned()),
+        Completeness::Truncated(fault) if may_grow => return PrecheckOutcome::Wait(fault.to_owned()),
         Completeness::Truncated(fault) => format!("{fault}; save or copy the whole file again"),
-        _ if partner.test => {
+        _ if partner.is_test => {
             "a test partner's files must be EDIFACT, since other formats cannot be marked as tests".to_owned()
         }
-        Completeness::Complete | Completeness::Ambiguous => return Check::Submit,
+        Completeness::Complete | Completeness::Ambiguous => return PrecheckOutcome::Submit,
     };
-    Check::Reject(SyntaxFault::Unspecified, reason)
+    PrecheckOutcome::Reject(SyntaxFault::Unspecified, reason)
 }
 
-fn check_interchange(partner: &Partner, bytes: &[u8], may_grow: bool) -> Check {
+fn check_interchange(partner: &Partner, bytes: &[u8], may_grow: bool) -> PrecheckOutcome {
     let interchange = match edifact::read(bytes, &ReadOptions::default(), || [0; 16]) {
         Ok(interchange) => interchange,
         // A partial upload can end in the middle of a multi-byte character.
         Err(error @ (ReadError::Truncated { .. } | ReadError::Encoding(_))) if may_grow => {
-            return Check::Wait(error.to_string());
+            return PrecheckOutcome::Wait(error.to_string());
         }
-        Err(error) => return Check::Reject((&error).into(), error.to_string()),
+        Err(error) => return PrecheckOutcome::Reject((&error).into(), error.to_string()),
     };
     let any_sender = partner.address.id.is_empty() && partner.other_senders.is_empty();
-    let any_recipient = partner.port_address.id.is_empty() && partner.other_ids.is_empty();
+    let any_recipient = partner.port_address.id.is_empty() && partner.other_port_ids.is_empty();
     let is_known = |sender: &String| {
         any_sender || sender.is_empty() || *sender == partner.address.id || partner.other_senders.contains(sender)
     };
@@ -292,14 +300,14 @@ fn check_interchange(partner: &Partner, bytes: &[u8], may_grow: bool) -> Check {
             "the sender in UNB is {sender}, not {}; correct it, or have it added to other_senders",
             partner.address.id
         );
-        return Check::Reject(SyntaxFault::UnknownSender, reason);
+        return PrecheckOutcome::Reject(SyntaxFault::UnknownSender, reason);
     }
     let is_ours = |id: &&String| {
         any_recipient
             || id.is_empty()
             || [&partner.port_address.id]
                 .into_iter()
-                .chain(&partner.other_ids)
+                .chain(&partner.other_port_ids)
                 .any(|ours| ours.eq_ignore_ascii_case(id))
     };
     if let Some(recipient) = interchange
@@ -312,13 +320,13 @@ fn check_interchange(partner: &Partner, bytes: &[u8], may_grow: bool) -> Check {
             "the recipient in UNB is {recipient}, not {}; correct it, or have it added to other_ids",
             partner.port_address.id
         );
-        return Check::Reject(SyntaxFault::OtherRecipient, reason);
+        return PrecheckOutcome::Reject(SyntaxFault::OtherRecipient, reason);
     }
-    if !partner.test && edifact::is_test(bytes) {
+    if !partner.is_test && edifact::is_test(bytes) {
         let reason = "the file is a test; send it without the test indicator in UNB and function 53 in BGM".to_owned();
-        return Check::Reject(SyntaxFault::Test, reason);
+        return PrecheckOutcome::Reject(SyntaxFault::Test, reason);
     }
-    Check::Submit
+    PrecheckOutcome::Submit
 }
 
 /// Submits and acknowledges one file. Returns `false` if the file is incomplete and must stay in the inbox.
@@ -337,9 +345,9 @@ async fn process_file(
         failure
     };
     // Never acknowledge an acknowledgement, which would loop forever.
-    if let Some(receipt) = edifact::receipt(bytes) {
-        if receipt.rejected && !(partner.test && edifact::is_test(bytes)) {
-            let marked = GatewayFault::PartnerRejected.mark(file.metadata.ctime().cast_unsigned(), bytes);
+    if let Some(receipt) = edifact::read_receipt(bytes) {
+        if receipt.rejected && !(partner.is_test && edifact::is_test(bytes)) {
+            let marked = GatewayFault::PartnerRejected.to_rejected_file(file.metadata.ctime().cast_unsigned(), bytes);
             submit(site, partner, file.delivery_id(), &marked)
                 .await
                 .map_err(add_context)?;
@@ -353,10 +361,10 @@ async fn process_file(
         };
         let reasons = Vec::from_iter(receipt.rejected.then(|| detail.to_owned()));
         archive(gateway, &partner_dir, file, bytes, &reasons)?;
-        gateway.report(&partner.name, &name, result, detail, json!({}))?;
+        gateway.report_result(&partner.name, &name, result, detail, json!({}))?;
         return Ok(true);
     }
-    let envelope = edifact::envelope(bytes);
+    let envelope = edifact::read_envelope(bytes);
     let reference = envelope.as_ref().map_or("", |envelope| envelope.reference.as_str());
     let reject = async |fault: SyntaxFault, reason: String| {
         // Submit the file marked as rejected, so that the cluster also refuses it and customs is notified.
@@ -368,18 +376,18 @@ async fn process_file(
         }
         Ok::<FileOutcome, Failure>(FileOutcome::rejection(reference, fault, reason))
     };
-    let mut outcome = match check(partner, bytes, may_grow) {
-        Check::Wait(error) => {
-            gateway.incomplete.borrow_mut().insert(file.delivery_id());
+    let mut outcome = match precheck(partner, bytes, may_grow) {
+        PrecheckOutcome::Wait(error) => {
+            gateway.truncated_deliveries.borrow_mut().insert(file.delivery_id());
             let detail = format!(
                 "waiting up to {} s for the rest: {error}",
                 gateway.settings.incomplete_timeout.as_secs()
             );
-            gateway.report(&partner.name, &name, "incomplete", &detail, json!({}))?;
+            gateway.report_result(&partner.name, &name, "incomplete", &detail, json!({}))?;
             return Ok(false);
         }
-        Check::Reject(fault, reason) => reject(fault, reason).await?,
-        Check::Submit => match submit(site, partner, file.delivery_id(), bytes)
+        PrecheckOutcome::Reject(fault, reason) => reject(fault, reason).await?,
+        PrecheckOutcome::Submit => match submit(site, partner, file.delivery_id(), bytes)
             .await
             .map_err(add_context)?
         {
@@ -387,7 +395,7 @@ async fn process_file(
                 let outcome = FileOutcome::from_response(&response);
                 let submission = Submission {
                     file: name.clone(),
-                    copy: file.copy_name(),
+                    copy: file.archive_name(),
                     reference: reference.to_owned(),
                     summary: outcome.summary(),
                     departed: departed_containers(&response),
@@ -403,7 +411,7 @@ async fn process_file(
             SubmitOutcome::Refused(reason) => FileOutcome::rejection(reference, SyntaxFault::Unspecified, reason),
         },
     };
-    if Format::of(bytes, &[]) != Format::Edifact {
+    if Format::detect(bytes, &[]) != Format::Edifact {
         for message in outcome.messages.iter_mut().filter(|ack| ack.reference.is_empty()) {
             message.reference = format!("{name:.35}");
         }
@@ -433,7 +441,7 @@ async fn process_file(
     }
     acknowledge(&mut outbox.borrow_mut(), file, envelope.as_ref(), &outcome)?;
     let extra_fields = json!({ "counts": to_json("DocumentCounts", &outcome.counts) });
-    gateway.report(&partner.name, &name, result, &detail, extra_fields)?;
+    gateway.report_result(&partner.name, &name, result, &detail, extra_fields)?;
     Ok(true)
 }
 
@@ -459,8 +467,8 @@ fn archive(
     } else {
         REJECTED_DIR
     });
-    create_private(&directory)?;
-    let name = file.copy_name();
+    create_private_dir(&directory)?;
+    let name = file.archive_name();
     write_durably(&directory.join(&name), bytes, 0o600)?;
     if !reasons.is_empty() {
         let text: String = reasons.iter().map(|reason| sanitize_text(reason) + "\n").collect();
@@ -470,7 +478,7 @@ fn archive(
 }
 
 /// Builds a response envelope that echoes the routing addresses of the partner's interchange.
-fn reply_envelope(envelope: &Outgoing, received: Option<&Envelope>) -> Outgoing {
+fn reply_envelope(envelope: &OutgoingEnvelope, received: Option<&Envelope>) -> OutgoingEnvelope {
     let mut reply = envelope.clone();
     if let Some(received) = received.filter(|received| received.sender.id == envelope.recipient.id) {
         reply.recipient.routing.clone_from(&received.sender.routing);
@@ -488,7 +496,7 @@ fn acknowledge(
     outbox.recover()?;
     let mut outgoing = Vec::new();
     let received = received.filter(|_| !outbox.partner.text_receipts);
-    let always_send_contrl = outbox.partner.contrl;
+    let always_send_contrl = outbox.partner.always_send_contrl;
     if let Some(received) = received
         .filter(|header| (always_send_contrl || header.acknowledgement_requested) && !header.reference.is_empty())
     {
@@ -496,7 +504,7 @@ fn acknowledge(
             edifact::contrl(&reply_envelope(envelope, Some(received)), received, outcome.fault)
         }));
     }
-    if outbox.partner.aperak {
+    if outbox.partner.send_aperak {
         for messages in outcome.messages.chunks(outbox.partner.messages_per_file) {
             outgoing.push(outbox.build_file("APERAK", Vec::new(), |envelope, _| {
                 edifact::aperak(&reply_envelope(envelope, received), messages)
@@ -520,10 +528,19 @@ mod tests {
         let partner = open_outbox(base.path()).partner;
         for length in 0..FILE.len() - 1 {
             let bytes = &FILE.as_bytes()[..length];
-            assert!(matches!(check(&partner, bytes, true), Check::Wait(_)), "{length}");
-            assert!(matches!(check(&partner, bytes, false), Check::Reject(..)), "{length}");
+            assert!(
+                matches!(precheck(&partner, bytes, true), PrecheckOutcome::Wait(_)),
+                "{length}"
+            );
+            assert!(
+                matches!(precheck(&partner, bytes, false), PrecheckOutcome::Reject(..)),
+                "{length}"
+            );
         }
-        assert!(matches!(check(&partner, FILE.as_bytes(), true), Check::Submit));
+        assert!(matches!(
+            precheck(&partner, FILE.as_bytes(), true),
+            PrecheckOutcome::Submit
+        ));
     }
 
     #[test]
@@ -532,11 +549,14 @@ mod tests {
         let mut partner = open_outbox(base.path()).partner;
         let appended = format!("{FILE}{}", FILE.replace("CUSTOMS", "OTHERPORT"));
         assert!(matches!(
-            check(&partner, appended.as_bytes(), true),
-            Check::Reject(SyntaxFault::OtherRecipient, _)
+            precheck(&partner, appended.as_bytes(), true),
+            PrecheckOutcome::Reject(SyntaxFault::OtherRecipient, _)
         ));
-        partner.other_ids = vec!["OTHERPORT".to_owned()];
-        assert!(matches!(check(&partner, appended.as_bytes(), true), Check::Submit));
+        partner.other_port_ids = vec!["OTHERPORT".to_owned()];
+        assert!(matches!(
+            precheck(&partner, appended.as_bytes(), true),
+            PrecheckOutcome::Submit
+        ));
     }
 
     #[test]
@@ -546,26 +566,26 @@ mod tests {
         let appended = format!("{FILE}{}", FILE.replace("NORTH", "SOUTH"));
         let test = FILE.replace("1200+7'", "1200+7++++++1'");
         assert!(matches!(
-            check(&partner, appended.as_bytes(), true),
-            Check::Reject(SyntaxFault::UnknownSender, _)
+            precheck(&partner, appended.as_bytes(), true),
+            PrecheckOutcome::Reject(SyntaxFault::UnknownSender, _)
         ));
         assert!(matches!(
-            check(&partner, test.as_bytes(), true),
-            Check::Reject(SyntaxFault::Test, _)
+            precheck(&partner, test.as_bytes(), true),
+            PrecheckOutcome::Reject(SyntaxFault::Test, _)
         ));
         assert!(matches!(
-            check(&partner, FILE.replace("A+9", "A+53").as_bytes(), true),
-            Check::Reject(SyntaxFault::Test, _)
+            precheck(&partner, FILE.replace("A+9", "A+53").as_bytes(), true),
+            PrecheckOutcome::Reject(SyntaxFault::Test, _)
         ));
         assert!(matches!(
-            check(&partner, format!("{test}{FILE}").as_bytes(), true),
-            Check::Submit
+            precheck(&partner, format!("{test}{FILE}").as_bytes(), true),
+            PrecheckOutcome::Submit
         ));
-        (partner.other_senders, partner.test) = (vec!["SOUTH".to_owned()], true);
+        (partner.other_senders, partner.is_test) = (vec!["SOUTH".to_owned()], true);
         assert!(
             [appended, test]
                 .iter()
-                .all(|file| matches!(check(&partner, file.as_bytes(), true), Check::Submit))
+                .all(|file| matches!(precheck(&partner, file.as_bytes(), true), PrecheckOutcome::Submit))
         );
     }
 }

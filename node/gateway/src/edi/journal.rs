@@ -6,14 +6,14 @@ use std::os::unix::fs::OpenOptionsExt as _;
 use std::path::Path;
 
 use portcullis_command::failure::Failure;
-use portcullis_command::output::remark;
+use portcullis_command::output::print_stderr;
 use portcullis_proto::v1;
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 
 use super::HISTORY_RETENTION_MS;
-use crate::fence::restored_entries;
-use crate::state::{io_context, read_if_present, replace};
+use crate::fence::restored_log_size;
+use crate::state::{io_context, read_if_present, replace_file};
 
 const JOURNAL_FILE: &str = "submitted.jsonl";
 
@@ -40,12 +40,12 @@ impl Submission {
     pub(super) fn is_lost(&self, recovery: &v1::GetRecoveryResponse) -> bool {
         let former = &recovery.former_cluster_ids;
         let is_settled = self.settled_in == recovery.cluster_id || former.contains(&self.settled_in);
-        let is_restored = self.log_size <= restored_entries(recovery, &self.cluster);
+        let is_restored = self.log_size <= restored_log_size(recovery, &self.cluster);
         self.cluster != recovery.cluster_id && !is_settled && !is_restored
     }
 
     /// Encodes the entry with a leading newline, so that a torn write does not corrupt the next entry.
-    fn line(&self) -> String {
+    fn encode_line(&self) -> String {
         format!("\n{}", json!(self))
     }
 }
@@ -54,7 +54,7 @@ pub(super) fn append(partner_dir: &Path, submission: &Submission) -> Result<(), 
     let path = partner_dir.join(JOURNAL_FILE);
     let file = File::options().append(true).create(true).mode(0o600).open(&path);
     let append = |mut file: File| {
-        file.write_all(submission.line().as_bytes())
+        file.write_all(submission.encode_line().as_bytes())
             .and_then(|()| file.sync_data())
     };
     io_context(&path, "write the file", file.and_then(append))
@@ -68,14 +68,14 @@ pub(super) fn read(partner_dir: &Path) -> Result<Vec<Submission>, Failure> {
     let lines = bytes.split(|byte| *byte == b'\n').filter(|line| !line.is_empty());
     let submissions = Vec::from_iter(lines.clone().filter_map(|line| serde_json::from_slice(line).ok()));
     if let damaged @ 1.. = lines.count() - submissions.len() {
-        remark(format!("{}: {damaged} damaged lines are skipped.", path.display()));
+        print_stderr(format!("{}: {damaged} damaged lines are skipped.", path.display()));
     }
     Ok(submissions)
 }
 
 pub(super) fn write(partner_dir: &Path, submissions: &[Submission]) -> Result<(), Failure> {
-    let text: String = submissions.iter().map(Submission::line).collect();
-    replace(&partner_dir.join(JOURNAL_FILE), text.as_bytes())
+    let text: String = submissions.iter().map(Submission::encode_line).collect();
+    replace_file(&partner_dir.join(JOURNAL_FILE), text.as_bytes())
 }
 
 pub(super) fn prune(partner_dir: &Path, now_ms: u64) -> Result<(), Failure> {
@@ -125,7 +125,7 @@ mod tests {
             at_ms,
             ..Default::default()
         });
-        let line = entries[0].line().into_bytes();
+        let line = entries[0].encode_line().into_bytes();
         for length in 0..line.len() {
             std::fs::write(dir.path().join(JOURNAL_FILE), [&line[..], &line[..length]].concat()).unwrap();
             append(dir.path(), &entries[1]).unwrap();

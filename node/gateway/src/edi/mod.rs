@@ -24,7 +24,7 @@ use futures::future::try_join_all;
 use portcullis_client::signal::shutdown_signal;
 use portcullis_command::failure::{Exit, Failure, sanitize_text};
 use portcullis_command::global::GlobalOptions;
-use portcullis_command::output::{Output, enable_stderr_timestamps, remark};
+use portcullis_command::output::{Output, enable_stderr_timestamps, print_stderr};
 use portcullis_command::time;
 use portcullis_domain::id::ClusterId;
 use portcullis_proto::v1;
@@ -33,10 +33,10 @@ use tokio::time::{sleep, timeout};
 
 use self::metrics::Metrics;
 use self::outbox::Outbox;
-use self::partners::{Scope, Settings};
+use self::partners::{Settings, StatusScope};
 use self::statuses::StatusSyncer;
 use crate::fence::{self, Fence};
-use crate::state::{lock, poll_loop};
+use crate::state::{lock_state_dir, poll_loop};
 
 /// Interval between polls of each inbox and of the decision log.
 const POLL_INTERVAL: Duration = Duration::from_millis(500);
@@ -73,7 +73,7 @@ struct Gateway<'a> {
     settings: Settings,
     outboxes: Vec<RefCell<Outbox>>,
     /// Delivery IDs of inbox files known to be truncated.
-    incomplete: RefCell<BTreeSet<String>>,
+    truncated_deliveries: RefCell<BTreeSet<String>>,
     output: RefCell<&'a mut Output>,
 }
 
@@ -83,13 +83,13 @@ pub async fn run(global: &GlobalOptions, output: &mut Output, command: &EdiComma
     enable_stderr_timestamps();
     let stop = shutdown_signal();
     let settings = Settings::load(partners)?;
-    for partner in settings.partners.iter().filter(|partner| partner.test) {
-        remark(format!(
+    for partner in settings.partners.iter().filter(|partner| partner.is_test) {
+        print_stderr(format!(
             "Test messages of {} are checked and acknowledged, but not applied.",
             partner.name
         ));
     }
-    let _lock = lock(&settings.state_dir)?;
+    let _lock = lock_state_dir(&settings.state_dir)?;
     let listener = crate::metrics::listen(settings.metrics).await?;
     let outboxes = settings
         .partners
@@ -101,17 +101,17 @@ pub async fn run(global: &GlobalOptions, output: &mut Output, command: &EdiComma
         stops_reported_to: RefCell::default(),
         outboxes: outboxes.collect(),
         settings,
-        incomplete: RefCell::default(),
+        truncated_deliveries: RefCell::default(),
         output: RefCell::new(output),
     };
     if gateway
         .settings
         .partners
         .iter()
-        .any(|partner| !matches!(partner.statuses, Scope::None))
+        .any(|partner| !matches!(partner.status_scope, StatusScope::None))
     {
         // Best effort: the gateway must start even if the cluster is unreachable.
-        let _ = timeout(Duration::from_secs(1), global.cluster()?.warn_if_observing()).await;
+        let _ = timeout(Duration::from_secs(1), global.cluster()?.warn_if_observe_only()).await;
     }
     let work = async {
         if *once {
@@ -145,7 +145,7 @@ pub async fn follow(
 }
 
 /// Returns a request context for a write that the gateway makes on its own behalf.
-fn context(purpose: &str) -> Option<v1::RequestContext> {
+fn request_context(purpose: &str) -> Option<v1::RequestContext> {
     Some(v1::RequestContext {
         source: "edi".to_owned(),
         request_id: format!("{purpose}-{:032x}", rand::random::<u128>()),
@@ -165,7 +165,7 @@ impl Gateway<'_> {
             .iter()
             .map(|partner| partner.name.as_str())
             .collect();
-        remark(format!(
+        print_stderr(format!(
             "Exchanging files with {}. Press Ctrl-C to stop.",
             names.join(", ")
         ));
@@ -193,7 +193,7 @@ impl Gateway<'_> {
             let pass = async {
                 recovered?;
                 let mut waits = 0..inbox::AMBIGUOUS_SETTLE_FACTOR;
-                while inbox::poll(self, outbox).await?.unsettled && waits.next().is_some() {
+                while inbox::poll(self, outbox).await?.has_unsettled_file && waits.next().is_some() {
                     sleep(self.settings.settle_time + Duration::from_millis(10)).await;
                 }
                 Ok::<(), Failure>(())
@@ -212,7 +212,7 @@ impl Gateway<'_> {
     }
 
     /// Prints a result line for one file and counts it. `extra_fields` are added to the JSON output.
-    fn report(
+    fn report_result(
         &self,
         partner: &str,
         file: &str,
@@ -222,7 +222,7 @@ impl Gateway<'_> {
     ) -> Result<(), Failure> {
         self.metrics.count_file(partner, result);
         let at_ms = time::now();
-        self.output.borrow_mut().element(
+        self.output.borrow_mut().print_stream_item(
             || {
                 let mut line =
                     json!({ "at_ms": at_ms, "partner": partner, "file": file, "result": result, "detail": detail });

@@ -11,13 +11,13 @@ use std::path::{Path, PathBuf};
 use portcullis_command::failure::Failure;
 use portcullis_command::files;
 use portcullis_command::time;
-use portcullis_edifact::{Outgoing, Status};
+use portcullis_edifact::{OutgoingEnvelope, Status};
 use portcullis_proto::v1;
 use serde::{Deserialize, Serialize};
 
 use super::partners::Partner;
 use super::stops::{StopKind, Stops};
-use crate::state::{create_private, io_context, sync_dir, write_durably};
+use crate::state::{create_private_dir, io_context, sync_dir, write_durably};
 
 /// Located inside the outbox, because renames are atomic only within one file system.
 const STAGING_DIR: &str = ".staging";
@@ -34,13 +34,13 @@ pub(super) struct SentStatus {
 }
 
 /// Updates to the sent statuses, by container. `None` removes the entry.
-pub(super) type Changes = Vec<(String, Option<SentStatus>)>;
+pub(super) type StatusChanges = Vec<(String, Option<SentStatus>)>;
 
 pub(super) struct OutgoingFile {
     pub(super) name: String,
     pub(super) bytes: Vec<u8>,
     /// The status updates in this file. Empty for an acknowledgement.
-    pub(super) changes: Changes,
+    pub(super) changes: StatusChanges,
 }
 
 #[derive(Debug, Default, Serialize, Deserialize)]
@@ -51,7 +51,7 @@ struct Record {
     /// Delivery ID of the last acknowledged file, which a crash may have left in the inbox.
     answered: Option<String>,
     /// The file names of the last batch, in order, each with the changes that roll back its statuses.
-    staged: Vec<(String, Changes)>,
+    staged: Vec<(String, StatusChanges)>,
     #[serde(default)]
     stops: Stops,
 }
@@ -69,7 +69,7 @@ pub(super) struct Outbox {
 
 impl Record {
     /// Applies `changes` and returns the inverse changes.
-    fn apply(&mut self, changes: Changes) -> Changes {
+    fn apply(&mut self, changes: StatusChanges) -> StatusChanges {
         let apply = |(container, sent): (String, Option<SentStatus>)| {
             let before = match sent {
                 Some(sent) => self.sent.insert(container.clone(), sent),
@@ -98,19 +98,19 @@ impl Outbox {
         if self.recovered {
             return Ok(());
         }
-        let (staging, path) = (self.staging(), self.partner_dir.join(RECORD_FILE));
-        create_private(&self.partner_dir)?;
+        let (staging, path) = (self.staging_dir(), self.partner_dir.join(RECORD_FILE));
+        create_private_dir(&self.partner_dir)?;
         io_context(
             &self.partner.outbox,
             "create the directory",
             fs::create_dir_all(&self.partner.outbox),
         )?;
-        create_private(&staging)?;
+        create_private_dir(&staging)?;
         self.record = match fs::read(&path) {
             Err(error) if error.kind() == io::ErrorKind::NotFound => Record::default(),
             read => serde_json::from_slice(&io_context(&path, "read the file", read)?).map_err(|error| {
                 files::failure(&path, format!("the record of sent statuses is damaged: {error}"))
-                    .next("delete the file; the status of every open container is then sent again")
+                    .with_hint("delete the file; the status of every open container is then sent again")
             })?,
         };
         for (name, undo) in std::mem::take(&mut self.record.staged) {
@@ -133,7 +133,7 @@ impl Outbox {
         Ok(())
     }
 
-    pub(super) fn sent(&self) -> &BTreeMap<String, SentStatus> {
+    pub(super) fn sent_statuses(&self) -> &BTreeMap<String, SentStatus> {
         &self.record.sent
     }
 
@@ -175,7 +175,7 @@ impl Outbox {
         } else {
             stops.cluster.clone_from(&cluster.cluster_id);
         }
-        self.send(Vec::new(), Changes::new(), None)
+        self.send(Vec::new(), StatusChanges::new(), None)
     }
 
     pub(super) fn mark_reported(&mut self, containers: &[&str]) -> Result<(), Failure> {
@@ -183,7 +183,7 @@ impl Outbox {
         for container in containers {
             self.record.stops.mark_reported(container);
         }
-        self.send(Vec::new(), Changes::new(), None)
+        self.send(Vec::new(), StatusChanges::new(), None)
     }
 
     pub(super) fn has_acknowledged(&self, delivery_id: &str) -> bool {
@@ -195,18 +195,18 @@ impl Outbox {
     pub(super) fn build_file(
         &mut self,
         message_type: &str,
-        changes: Changes,
-        write: impl FnOnce(&Outgoing, &Partner) -> Vec<u8>,
+        changes: StatusChanges,
+        write: impl FnOnce(&OutgoingEnvelope, &Partner) -> Vec<u8>,
     ) -> OutgoingFile {
         let at_ms = time::now();
         self.record.reference = at_ms.max(self.record.reference + 1);
-        let envelope = Outgoing {
+        let envelope = OutgoingEnvelope {
             syntax: self.partner.syntax,
             sender: self.partner.port_address.clone(),
             recipient: self.partner.address.clone(),
             reference: self.record.reference,
             at_ms,
-            test: self.partner.test,
+            test: self.partner.is_test,
         };
         OutgoingFile {
             name: format!("{:014}-{message_type}.edi", envelope.reference),
@@ -220,7 +220,7 @@ impl Outbox {
     pub(super) fn send(
         &mut self,
         outgoing: Vec<OutgoingFile>,
-        silent_changes: Changes,
+        silent_changes: StatusChanges,
         acknowledged: Option<&str>,
     ) -> Result<(), Failure> {
         self.stage(outgoing, silent_changes, acknowledged)?;
@@ -234,17 +234,21 @@ impl Outbox {
     fn stage(
         &mut self,
         outgoing: Vec<OutgoingFile>,
-        silent_changes: Changes,
+        silent_changes: StatusChanges,
         acknowledged: Option<&str>,
     ) -> Result<(), Failure> {
         self.recovered = false;
         self.record.staged.clear();
         for outgoing_file in outgoing {
-            write_durably(&self.staging().join(&outgoing_file.name), &outgoing_file.bytes, 0o666)?;
+            write_durably(
+                &self.staging_dir().join(&outgoing_file.name),
+                &outgoing_file.bytes,
+                0o666,
+            )?;
             let undo = self.record.apply(outgoing_file.changes);
             self.record.staged.push((outgoing_file.name, undo));
         }
-        sync_dir(&self.staging())?;
+        sync_dir(&self.staging_dir())?;
         self.record.apply(silent_changes);
         if let Some(file) = acknowledged {
             self.record.answered = Some(file.to_owned());
@@ -252,7 +256,7 @@ impl Outbox {
         self.save()
     }
 
-    fn staging(&self) -> PathBuf {
+    fn staging_dir(&self) -> PathBuf {
         self.partner.outbox.join(STAGING_DIR)
     }
 
@@ -261,7 +265,7 @@ impl Outbox {
         io_context(
             &path,
             "move the file into the outbox",
-            fs::rename(self.staging().join(name), &path),
+            fs::rename(self.staging_dir().join(name), &path),
         )?;
         sync_dir(&self.partner.outbox)
     }
@@ -329,13 +333,13 @@ pub(super) mod tests {
         for _ in 0..2 {
             outbox = open_outbox(base.path());
             let codes: Vec<_> = outbox
-                .sent()
+                .sent_statuses()
                 .iter()
                 .map(|(container, sent)| format!("{container} {}", sent.code))
                 .collect();
             assert_eq!(codes, ["A 4", "B 5"]);
             assert_eq!(delivered(&outbox), ["A 5", "B 5", "A 4"]);
-            assert_eq!(fs::read_dir(outbox.staging()).unwrap().count(), 0);
+            assert_eq!(fs::read_dir(outbox.staging_dir()).unwrap().count(), 0);
         }
         assert!(
             status_file(&mut outbox, "B", "7").name > last,
@@ -360,7 +364,7 @@ pub(super) mod tests {
             let outbox = open_outbox(base.path());
             let unreported = outbox.stops().unreported().map(|(id, kind)| (id.as_str(), kind));
             assert_eq!(Vec::from_iter(unreported), expected);
-            assert_eq!(outbox.sent().len(), 3);
+            assert_eq!(outbox.sent_statuses().len(), 3);
         }
     }
 
@@ -370,7 +374,7 @@ pub(super) mod tests {
         let mut outbox = open_outbox(base.path());
         let file = outbox.build_file("APERAK", Vec::new(), |_, _| b"accepted".to_vec());
         outbox.stage(vec![file], Vec::new(), Some("file-1")).unwrap();
-        fs::write(outbox.staging().join("9-APERAK.edi"), "half").unwrap();
+        fs::write(outbox.staging_dir().join("9-APERAK.edi"), "half").unwrap();
         for _ in 0..2 {
             outbox = open_outbox(base.path());
             assert_eq!(delivered(&outbox), ["accepted"]);

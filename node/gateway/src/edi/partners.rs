@@ -40,7 +40,7 @@ pub(super) struct Partner {
     /// This port's address in interchanges with the partner.
     pub(super) port_address: Address,
     /// Additional recipient IDs that identify this port.
-    pub(super) other_ids: Vec<String>,
+    pub(super) other_port_ids: Vec<String>,
     pub(super) address: Address,
     pub(super) other_senders: Vec<String>,
     pub(super) terminal: String,
@@ -51,13 +51,13 @@ pub(super) struct Partner {
     column_mapping: Arc<[u8]>,
     /// Each parsed layout with its raw file content.
     layouts: Arc<[(Layout, Vec<u8>)]>,
-    pub(super) statuses: Scope,
+    pub(super) status_scope: StatusScope,
     /// Whether status messages include instructions on where each container must go.
-    pub(super) instructions: bool,
-    pub(super) contrl: bool,
-    pub(super) aperak: bool,
+    pub(super) send_instructions: bool,
+    pub(super) always_send_contrl: bool,
+    pub(super) send_aperak: bool,
     pub(super) syntax: Syntax,
-    pub(super) test: bool,
+    pub(super) is_test: bool,
     pub(super) messages_per_file: usize,
     pub(super) profile: CusresProfile,
     pub(super) codes: CodeTable,
@@ -66,7 +66,7 @@ pub(super) struct Partner {
 impl Partner {
     /// Returns the column mapping or layout to submit with a file, or an empty slice if none applies.
     pub(super) fn mapping_for(&self, content: &[u8]) -> &[u8] {
-        match Format::of(content, &[]) {
+        match Format::detect(content, &[]) {
             Format::Edifact => &[],
             Format::List => &self.column_mapping[..],
             _ => {
@@ -80,7 +80,7 @@ impl Partner {
 /// Selects the containers for which a partner receives holds and releases.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Deserialize)]
 #[serde(rename_all = "lowercase")]
-pub(super) enum Scope {
+pub(super) enum StatusScope {
     /// All containers at the partner's terminal.
     Terminal,
     /// Only containers announced in the partner's own files.
@@ -118,7 +118,7 @@ struct RawPartner {
     terminal: String,
     inbox: Option<PathBuf>,
     outbox: Option<PathBuf>,
-    statuses: Option<Scope>,
+    statuses: Option<StatusScope>,
     column_mapping: Option<PathBuf>,
     #[serde(default)]
     layouts: Vec<PathBuf>,
@@ -142,7 +142,7 @@ impl Settings {
         let text = files::read_text(file)?;
         let base = file.parent().unwrap_or(Path::new(""));
         Self::parse(&text, base).map_err(|reason| {
-            files::failure(file, reason).next("correct the partner file; see docs/reference/edifact.md")
+            files::failure(file, reason).with_hint("correct the partner file; see docs/reference/edifact.md")
         })
     }
 
@@ -206,14 +206,17 @@ fn read_mapping(key: &str, path: &Path) -> Result<Vec<u8>, String> {
 
 impl RawPartner {
     /// Returns the status scope. Rejects keys that would have no effect without an outbox.
-    fn check_outbound(&self) -> Result<Scope, String> {
+    fn check_outbound(&self) -> Result<StatusScope, String> {
         if self.outbox.is_some() {
             return self
                 .statuses
                 .ok_or_else(|| "statuses is required with an outbox".to_owned());
         }
         let outbound = [
-            ("statuses", self.statuses.is_some_and(|scope| scope != Scope::None)),
+            (
+                "statuses",
+                self.statuses.is_some_and(|scope| scope != StatusScope::None),
+            ),
             ("qualifier", !self.qualifier.is_empty()),
             ("contrl", self.contrl == Some(true)),
             ("aperak", self.aperak == Some(true)),
@@ -226,7 +229,7 @@ impl RawPartner {
         ];
         match outbound.into_iter().find(|(_, is_set)| *is_set) {
             Some((key, _)) => Err(format!("{key} needs an outbox; add one, or remove this key")),
-            None => Ok(Scope::None),
+            None => Ok(StatusScope::None),
         }
     }
 
@@ -246,7 +249,7 @@ impl RawPartner {
             return Err("the name must have 1 to 60 letters, digits, dashes and underscores".to_owned());
         }
         TerminalId::new(&self.terminal).map_err(|error| format!("terminal: {error}"))?;
-        let (statuses, has_outbox) = (self.check_outbound()?, self.outbox.is_some());
+        let (status_scope, has_outbox) = (self.check_outbound()?, self.outbox.is_some());
         if self.inbox.is_none() && (self.column_mapping.is_some() || !self.layouts.is_empty()) {
             return Err("column_mapping and layouts need an inbox".to_owned());
         }
@@ -303,17 +306,17 @@ impl RawPartner {
         if !(1..=9_999).contains(&messages_per_file) {
             return Err("messages_per_file must be from 1 to 9999".to_owned());
         }
-        if self.inbox.is_none() && statuses != Scope::Terminal {
+        if self.inbox.is_none() && status_scope != StatusScope::Terminal {
             return Err("without an inbox, statuses must be \"terminal\"; otherwise nothing is exchanged".to_owned());
         }
-        if self.instructions && statuses == Scope::None {
+        if self.instructions && status_scope == StatusScope::None {
             return Err("instructions: sent only with statuses; set statuses, or remove this key".to_owned());
         }
         Ok(Partner {
             name: name.to_owned(),
             source,
             port_address: port_address.clone(),
-            other_ids: other_ids.to_vec(),
+            other_port_ids: other_ids.to_vec(),
             address: Address {
                 id: self.id,
                 qualifier: self.qualifier,
@@ -329,12 +332,12 @@ impl RawPartner {
             text_receipts: !has_outbox,
             column_mapping: column_mapping.transpose()?.unwrap_or_default().into(),
             layouts: layouts.into(),
-            statuses,
-            instructions: self.instructions,
-            contrl: self.contrl.unwrap_or(false),
-            aperak: self.aperak.unwrap_or(has_outbox),
+            status_scope,
+            send_instructions: self.instructions,
+            always_send_contrl: self.contrl.unwrap_or(false),
+            send_aperak: self.aperak.unwrap_or(has_outbox),
             syntax,
-            test: self.test,
+            is_test: self.test,
             messages_per_file,
             profile,
             codes: CodeTable::new(codes).map_err(|reason| format!("codes: {reason}"))?,

@@ -4,14 +4,14 @@ use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};
 
 use portcullis_command::failure::{Exit, Failure};
-use portcullis_command::output::remark;
+use portcullis_command::output::print_stderr;
 use portcullis_proto::v1;
 use serde_json::json;
 
 use super::outbox::Outbox;
-use super::partners::Scope;
+use super::partners::StatusScope;
 use super::stops::StopKind;
-use super::{Gateway, context};
+use super::{Gateway, request_context};
 use crate::fence::Site;
 
 /// Matches the API's limit.
@@ -21,18 +21,21 @@ const MAX_LISTED_CONTAINERS: usize = 8;
 
 /// Tracks this process's reports to the current cluster.
 #[derive(Default)]
-pub(super) struct Reporter {
+pub(super) struct StopReporter {
     cluster: String,
     /// Terminals whose reporting is finished.
-    finished: BTreeSet<String>,
+    finished_terminals: BTreeSet<String>,
     /// `(partner, container)` pairs that the cluster rejected. They are not retried, since that could raise a security
     /// alarm.
     rejected: BTreeSet<(String, String)>,
 }
 
 /// Sends a report. Returns `Ok(Some(reason))` for a permanent rejection, and an error for a retryable failure.
-pub(super) async fn send(site: &Site, request: v1::ReportStoppedRequest) -> Result<Option<String>, Failure> {
-    let context = context("recovery");
+pub(super) async fn send_stop_report(
+    site: &Site,
+    request: v1::ReportStoppedRequest,
+) -> Result<Option<String>, Failure> {
+    let context = request_context("recovery");
     let request = v1::ReportStoppedRequest { context, ..request };
     match site.cluster.call_if_supported(&request).await {
         Ok(Some(_)) => Ok(None),
@@ -44,7 +47,7 @@ pub(super) async fn send(site: &Site, request: v1::ReportStoppedRequest) -> Resu
     }
 }
 
-impl Reporter {
+impl StopReporter {
     /// Reports all stops except scan selections, and then unblocks inbox processing.
     pub(super) async fn report_all(
         &mut self,
@@ -72,14 +75,14 @@ impl Reporter {
             let outbox = outbox.borrow();
             if outbox.stops().unreported().any(|(_, kind)| kind > StopKind::Scan) {
                 failed.insert(terminal);
-            } else if outbox.partner.statuses == Scope::Terminal {
+            } else if outbox.partner.status_scope == StatusScope::Terminal {
                 *terminals.entry(terminal).or_default() |= outbox.stops().knows_former;
             }
         }
         for (terminal, covers_former_cluster) in terminals {
-            if recovery.frozen && !failed.contains(&terminal) && !self.finished.contains(&terminal) {
-                finish(gateway, site, &terminal, covers_former_cluster).await?;
-                self.finished.insert(terminal);
+            if recovery.frozen && !failed.contains(&terminal) && !self.finished_terminals.contains(&terminal) {
+                finish_terminal_report(gateway, site, &terminal, covers_former_cluster).await?;
+                self.finished_terminals.insert(terminal);
             }
         }
         gateway.stops_reported_to.replace(site.id.clone());
@@ -99,7 +102,7 @@ impl Reporter {
         let stopped = |(container, kind): (&String, StopKind)| {
             (is_due(container, kind) && !self.rejected.contains(&key(container))).then(|| v1::StoppedContainer {
                 equipment_id: container.clone(),
-                review_only: kind < StopKind::Detained && !outbox.borrow().stops().is_examination(container),
+                review_only: kind < StopKind::Detained && !outbox.borrow().stops().is_examination_due(container),
             })
         };
         let due = Vec::from_iter(outbox.borrow().stops().unreported().filter_map(stopped));
@@ -113,7 +116,7 @@ impl Reporter {
             };
             let containers = Vec::from_iter(chunk.iter().map(|entry| entry.equipment_id.as_str()));
             let list = containers.join(", ");
-            let (result, detail) = match send(site, request).await? {
+            let (result, detail) = match send_stop_report(site, request).await? {
                 None => {
                     outbox.borrow_mut().mark_reported(&containers)?;
                     any_accepted = true;
@@ -128,7 +131,7 @@ impl Reporter {
                     ("stops_kept", detail)
                 }
             };
-            gateway.report(&partner.name, "", result, &detail, json!({ "containers": containers }))?;
+            gateway.report_result(&partner.name, "", result, &detail, json!({ "containers": containers }))?;
         }
         Ok(any_accepted)
     }
@@ -154,7 +157,7 @@ fn lost_scans_notice(gateway: &Gateway<'_>, terminal: &str) -> String {
 
 /// Marks a terminal's report as complete. Only warns if the state directory is new, because an empty report would
 /// mislead officers.
-async fn finish(
+async fn finish_terminal_report(
     gateway: &Gateway<'_>,
     site: &Site,
     terminal: &str,
@@ -166,10 +169,10 @@ async fn finish(
         ..Default::default()
     };
     let problem = match covers_former_cluster {
-        true => send(site, request).await?,
+        true => send_stop_report(site, request).await?,
         false => Some("the state directory has no record from before the restore".to_owned()),
     };
-    remark(match problem {
+    print_stderr(match problem {
         None => format!("The cluster is frozen: {terminal} gets no release until two officers confirm the recovery."),
         Some(reason) => format!(
             "The cluster is frozen, and the stops at {terminal} cannot be reported: {reason}. Correct that and restart \

@@ -12,7 +12,7 @@ use std::time::{Duration, Instant};
 use futures::{StreamExt as _, TryStreamExt as _, stream};
 use portcullis_command::client::Cluster;
 use portcullis_command::failure::{CallKind, Exit, Failure};
-use portcullis_command::output::remark;
+use portcullis_command::output::print_stderr;
 use portcullis_command::time;
 use portcullis_domain::equipment::EquipmentId;
 use portcullis_domain::finding::FindingCode;
@@ -26,11 +26,11 @@ use portcullis_wire::instruction::instruction_text;
 use serde_json::json;
 use tokio::time::timeout;
 
-use super::outbox::{Changes, Outbox, SentStatus};
-use super::partners::Scope;
-use super::recovery::Reporter;
+use super::outbox::{Outbox, SentStatus, StatusChanges};
+use super::partners::StatusScope;
+use super::recovery::StopReporter;
 use super::stops::{ContainerState, ReadPoint, StopKind, Stops, required_sensors};
-use super::{Gateway, context};
+use super::{Gateway, request_context};
 use crate::fence::Site;
 
 /// Above this number of new log entries, listing all open inspections is cheaper than replaying events.
@@ -70,13 +70,13 @@ pub(super) struct StatusSyncer {
     position: Option<(String, u64)>,
     /// Whether the cluster was frozen during the last sync.
     frozen: bool,
-    reporter: Reporter,
+    reporter: StopReporter,
     /// The time and log size at which detained containers were last re-read.
     last_recheck: Option<(Instant, u64)>,
     /// Index of the endpoint to stream events from.
     endpoint_index: usize,
     /// Terminals for which delivery confirmation was denied. Retrying would raise a security alarm.
-    denied: BTreeSet<String>,
+    denied_terminals: BTreeSet<String>,
     /// The containers with a radiation alarm.
     alarmed: BTreeSet<String>,
     /// Containers whose alarm was raised or cleared in the last sync. The next sync re-reads them.
@@ -89,8 +89,8 @@ impl StatusSyncer {
         &mut self,
         gateway: &Gateway<'_>,
     ) -> Result<(Rc<Site>, v1::GetRecoveryResponse), Failure> {
-        let site = gateway.fence.site()?;
-        let recovery = site.recovery().await?;
+        let site = gateway.fence.current_site()?;
+        let recovery = site.recovery_state().await?;
         self.reporter.report_all(gateway, &site, &recovery).await?;
         Ok((site, recovery))
     }
@@ -102,7 +102,7 @@ impl StatusSyncer {
         let (site, recovery) = Box::pin(self.connect(gateway)).await?;
         let (cluster, position) = (&site.cluster, position.filter(|_| self.frozen == recovery.frozen));
         self.frozen = recovery.frozen;
-        let receives_statuses = |outbox: &&RefCell<Outbox>| outbox.borrow().partner.statuses != Scope::None;
+        let receives_statuses = |outbox: &&RefCell<Outbox>| outbox.borrow().partner.status_scope != StatusScope::None;
         let outboxes: Vec<_> = gateway.outboxes.iter().filter(receives_statuses).collect();
         if outboxes.is_empty() {
             return Ok(());
@@ -139,7 +139,13 @@ impl StatusSyncer {
                 for outbox in &outboxes {
                     let mut outbox = outbox.borrow_mut();
                     failure = outbox.recover().err().or(failure);
-                    closed.extend(outbox.sent().keys().filter(|id| !latest.contains_key(*id)).cloned());
+                    closed.extend(
+                        outbox
+                            .sent_statuses()
+                            .keys()
+                            .filter(|id| !latest.contains_key(*id))
+                            .cloned(),
+                    );
                 }
                 closed
             }
@@ -169,7 +175,7 @@ impl StatusSyncer {
             site.log_size().await?
         };
         // A successor cluster may have appeared during the reads.
-        if gateway.fence.site()?.id != site.id {
+        if gateway.fence.current_site()?.id != site.id {
             return Ok(());
         }
         let read_point = ReadPoint {
@@ -183,10 +189,10 @@ impl StatusSyncer {
             let mut outbox = cell.borrow_mut();
             let sent = outbox.bind_to_cluster(&recovery).and_then(|()| {
                 let differences = differences(&outbox, &latest, &self.alarmed, read_point);
-                send(gateway, &mut outbox, differences).map(|containers| withheld.push((cell, containers)))
+                send_differences(gateway, &mut outbox, differences).map(|containers| withheld.push((cell, containers)))
             });
             // Only partners that receive all of a terminal's statuses count towards its delivery confirmation.
-            if outbox.partner.statuses == Scope::Terminal {
+            if outbox.partner.status_scope == StatusScope::Terminal {
                 *delivered.entry(outbox.partner.terminal.clone()).or_insert(true) &= sent.is_ok();
             }
             failure = sent.err().or(failure);
@@ -238,21 +244,21 @@ impl StatusSyncer {
 
     /// Confirms to the cluster that a terminal's outboxes reflect the log up to `log_size`.
     async fn confirm_delivery(&mut self, cluster: &Cluster, terminal: String, log_size: u64) -> Result<(), Failure> {
-        if self.denied.contains(&terminal) {
+        if self.denied_terminals.contains(&terminal) {
             return Ok(());
         }
         let request = v1::ConfirmDeliveryRequest {
-            context: context("delivery"),
+            context: request_context("delivery"),
             terminal: terminal.clone(),
             log_size,
         };
         match cluster.call_if_supported(&request).await {
             Err(failure) if failure.reason.as_deref() == Some(RefusalReason::VersionNotActive.as_str()) => Ok(()),
             Err(failure) if failure.exit == Exit::Denied => {
-                remark(format!(
+                print_stderr(format!(
                     "Deliveries to {terminal} are not confirmed. Grant the gateway the role system there, and restart it."
                 ));
-                self.denied.insert(terminal);
+                self.denied_terminals.insert(terminal);
                 Ok(())
             }
             other => other.map(drop),
@@ -312,7 +318,7 @@ async fn containers_in_events(cluster: &Cluster, node: usize, from: u64, to: u64
     if from == to {
         return Ok(containers);
     }
-    let to_failure = |status: tonic::Status| Failure::of_status(&status, CallKind::Read);
+    let to_failure = |status: tonic::Status| Failure::from_status(&status, CallKind::Read);
     let request = v1::WatchRequest {
         from_entry: Some(from),
         ..Default::default()
@@ -320,7 +326,7 @@ async fn containers_in_events(cluster: &Cluster, node: usize, from: u64, to: u64
     let (channel, _) = cluster.connect(node).await.map_err(to_failure)?;
     let mut client = InspectionServiceClient::new(channel);
     let mut events = client
-        .watch(cluster.request(request))
+        .watch(cluster.stream_request(request))
         .await
         .map_err(to_failure)?
         .into_inner();
@@ -388,7 +394,7 @@ struct Differences {
     /// The status reports to send, each with the new value to record.
     reports: Vec<(StatusReport, Option<SentStatus>)>,
     /// The records to drop without a message.
-    silent_changes: Changes,
+    silent_changes: StatusChanges,
     stops: Stops,
     /// The containers that the cluster has cleared despite a former cluster's stop.
     withheld: BTreeSet<String>,
@@ -401,17 +407,17 @@ fn differences(
     read_point: ReadPoint,
 ) -> Differences {
     let (partner, mut stops) = (&outbox.partner, outbox.stops().clone());
-    let (mut reports, mut silent_changes, mut withheld) = (Vec::new(), Changes::new(), BTreeSet::new());
+    let (mut reports, mut silent_changes, mut withheld) = (Vec::new(), StatusChanges::new(), BTreeSet::new());
     stops.expire(read_point.now_ms);
     for (container, inspection) in latest {
         let Ok(equipment) = EquipmentId::new(container) else {
             continue;
         };
-        let last_sent = outbox.sent().get(container);
-        let is_in_scope = |case: &v1::Inspection| match partner.statuses {
-            Scope::Terminal => case.terminal == partner.terminal,
-            Scope::Announced => case.source == partner.source || case.other_sources.contains(&partner.source),
-            Scope::None => false,
+        let last_sent = outbox.sent_statuses().get(container);
+        let is_in_scope = |case: &v1::Inspection| match partner.status_scope {
+            StatusScope::Terminal => case.terminal == partner.terminal,
+            StatusScope::Announced => case.source == partner.source || case.other_sources.contains(&partner.source),
+            StatusScope::None => false,
         };
         let is_open =
             |case: &v1::Inspection| !matches!(case.stage(), Stage::Departed | Stage::Withdrawn | Stage::Closed);
@@ -419,8 +425,9 @@ fn differences(
         // whose container has moved to another terminal.
         let is_relevant = |case: &&v1::Inspection| {
             let known = last_sent.is_some_and(|sent| sent.inspection == case.number);
-            let is_tracked = known && (partner.statuses != Scope::Terminal || is_in_scope(case));
-            case.exercise.is_none() && (is_tracked || (is_in_scope(case) && is_open(case) && !is_only_scanned(case)))
+            let is_tracked = known && (partner.status_scope != StatusScope::Terminal || is_in_scope(case));
+            case.exercise.is_none()
+                && (is_tracked || (is_in_scope(case) && is_open(case) && !is_known_only_from_scan(case)))
         };
         let (number, status, open) = match (inspection.as_ref().filter(is_relevant), last_sent) {
             (Some(case), _) => (case.number, status_of(case), is_open(case)),
@@ -446,7 +453,7 @@ fn differences(
             continue;
         }
         if status == Status::Examination {
-            stops.mark_examination(container);
+            stops.mark_examination_due(container);
         }
         let status = if is_alarmed { Status::Review } else { status };
         if read_point.frozen && status.lifts_hold() {
@@ -455,7 +462,7 @@ fn differences(
         let code = partner.codes.code(status);
         let instruction = inspection
             .as_ref()
-            .filter(|_| partner.instructions && open)
+            .filter(|_| partner.send_instructions && open)
             .and_then(|case| case.instruction);
         // The status can be stricter than the cluster's instruction. Drop a "leave" instruction that would contradict
         // it.
@@ -491,14 +498,18 @@ fn differences(
 
 /// Returns whether the container is known only from a scan and should not be reported. A terminal must not block a
 /// container merely because it was scanned, and cannot block a container that has no number.
-fn is_only_scanned(inspection: &v1::Inspection) -> bool {
-    let has = |code: FindingCode| inspection.findings.iter().any(|finding| finding.code == code.as_str());
+fn is_known_only_from_scan(inspection: &v1::Inspection) -> bool {
+    let has_finding = |code: FindingCode| inspection.findings.iter().any(|finding| finding.code == code.as_str());
     let is_waiting = matches!(inspection.stage(), Stage::Announced | Stage::Profiled);
-    has(FindingCode::Unannounced) && (is_waiting || has(FindingCode::EquipmentIdShape))
+    has_finding(FindingCode::Unannounced) && (is_waiting || has_finding(FindingCode::EquipmentIdShape))
 }
 
 /// Sends the status changes and returns the containers whose release is withheld.
-fn send(gateway: &Gateway<'_>, outbox: &mut Outbox, differences: Differences) -> Result<BTreeSet<String>, Failure> {
+fn send_differences(
+    gateway: &Gateway<'_>,
+    outbox: &mut Outbox,
+    differences: Differences,
+) -> Result<BTreeSet<String>, Failure> {
     let Differences {
         reports,
         silent_changes,
@@ -527,7 +538,7 @@ fn send(gateway: &Gateway<'_>, outbox: &mut Outbox, differences: Differences) ->
     outbox.send(outgoing, silent_changes, None)?;
     for (file, statuses) in sent {
         let detail = format!("{statuses} {}", if statuses == 1 { "status" } else { "statuses" });
-        gateway.report(
+        gateway.report_result(
             &outbox.partner.name,
             &file,
             "sent",
@@ -556,10 +567,10 @@ mod tests {
     }
 
     /// Steps the container through `states` and returns the code sent for each, or an empty string if nothing is sent.
-    fn sent_codes(scope: Scope, states: Vec<Option<v1::Inspection>>) -> Vec<String> {
+    fn sent_codes(scope: StatusScope, states: Vec<Option<v1::Inspection>>) -> Vec<String> {
         let base = tempfile::tempdir().unwrap();
         let mut outbox = open_outbox(base.path());
-        outbox.partner.statuses = scope;
+        outbox.partner.status_scope = scope;
         let step = |state| {
             let Differences {
                 reports,
@@ -587,13 +598,13 @@ mod tests {
     fn stop_records_whether_examination_is_due() {
         let base = tempfile::tempdir().unwrap();
         let mut outbox = open_outbox(base.path());
-        outbox.partner.statuses = Scope::Terminal;
+        outbox.partner.status_scope = StatusScope::Terminal;
         for (stage, is_due) in [(Stage::Held, true), (Stage::UnderReview, false)] {
             let mut case = inspection_at(1, stage);
             case.set_channel(v1::Channel::Examination);
             let latest = LatestInspections::from([(CONTAINER.to_owned(), Some(case))]);
             let stops = differences(&outbox, &latest, &BTreeSet::new(), ReadPoint::default()).stops;
-            assert_eq!(stops.is_examination(CONTAINER), is_due);
+            assert_eq!(stops.is_examination_due(CONTAINER), is_due);
             outbox.set_stops(stops);
         }
     }
@@ -615,7 +626,7 @@ mod tests {
             .chain(next)
             .map(|(number, stage)| Some(inspection_at(number, stage)));
         assert_eq!(
-            sent_codes(Scope::Terminal, states.collect()),
+            sent_codes(StatusScope::Terminal, states.collect()),
             ["5", "", "4", "7", "4", "", "5", "4", "5", ""]
         );
     }
@@ -624,7 +635,7 @@ mod tests {
     fn revokes_release_of_unknown_container() {
         assert_eq!(
             sent_codes(
-                Scope::Terminal,
+                StatusScope::Terminal,
                 vec![Some(inspection_at(1, Stage::Released)), None, None]
             ),
             ["4", "5", ""]
@@ -633,18 +644,21 @@ mod tests {
 
     #[test]
     fn skips_exercises_and_out_of_scope_containers() {
-        let changed = |change: fn(&mut v1::Inspection)| {
+        let released_with = |change: fn(&mut v1::Inspection)| {
             let mut inspection = inspection_at(1, Stage::Released);
             change(&mut inspection);
             Some(inspection)
         };
         let (elsewhere, exercise) = (
-            changed(|case| case.terminal = "T2".to_owned()),
-            changed(|case| case.exercise = Some(Default::default())),
+            released_with(|case| case.terminal = "T2".to_owned()),
+            released_with(|case| case.exercise = Some(Default::default())),
         );
-        assert_eq!(sent_codes(Scope::Terminal, vec![elsewhere, exercise]), ["", ""]);
-        let in_scope = changed(|case| case.other_sources = vec!["edi-north".to_owned()]);
-        assert_eq!(sent_codes(Scope::Announced, vec![changed(|_| ()), in_scope]), ["", "4"]);
+        assert_eq!(sent_codes(StatusScope::Terminal, vec![elsewhere, exercise]), ["", ""]);
+        let in_scope = released_with(|case| case.other_sources = vec!["edi-north".to_owned()]);
+        assert_eq!(
+            sent_codes(StatusScope::Announced, vec![released_with(|_| ()), in_scope]),
+            ["", "4"]
+        );
     }
 
     #[test]
@@ -661,7 +675,10 @@ mod tests {
             })
         };
         assert_eq!(
-            sent_codes(Scope::Terminal, [Stage::Profiled, Stage::Held].map(scanned).to_vec()),
+            sent_codes(
+                StatusScope::Terminal,
+                [Stage::Profiled, Stage::Held].map(scanned).to_vec()
+            ),
             ["", "7"]
         );
     }
@@ -698,7 +715,7 @@ mod tests {
     #[test]
     fn closing_visit_revokes_release_once() {
         let states = [Stage::Released, Stage::Closed, Stage::Closed].map(|stage| Some(inspection_at(1, stage)));
-        assert_eq!(sent_codes(Scope::Terminal, states.to_vec()), ["4", "5", ""]);
+        assert_eq!(sent_codes(StatusScope::Terminal, states.to_vec()), ["4", "5", ""]);
     }
 
     #[test]
@@ -715,7 +732,7 @@ mod tests {
             moved(Stage::Seized),
             Some(inspection_at(1, Stage::Released)),
         ];
-        assert_eq!(sent_codes(Scope::Terminal, states), ["4", "5", "", "4"]);
+        assert_eq!(sent_codes(StatusScope::Terminal, states), ["4", "5", "", "4"]);
     }
 
     #[test]
@@ -737,7 +754,7 @@ mod tests {
                 ..inspection_at(1, Stage::Released)
             })
         });
-        assert_eq!(sent_codes(Scope::Terminal, states.to_vec()), ["4", "5", "4"]);
+        assert_eq!(sent_codes(StatusScope::Terminal, states.to_vec()), ["4", "5", "4"]);
     }
 
     #[test]
@@ -751,7 +768,7 @@ mod tests {
             .left_early = true;
         assert_eq!(
             sent_codes(
-                Scope::Terminal,
+                StatusScope::Terminal,
                 vec![Some(inspection_at(1, Stage::UnderReview)), Some(ended)]
             ),
             ["5", ""]
@@ -769,7 +786,7 @@ mod tests {
             .later_visit = true;
         assert_eq!(
             sent_codes(
-                Scope::Terminal,
+                StatusScope::Terminal,
                 vec![Some(inspection_at(1, Stage::Released)), Some(ended)]
             ),
             ["4", "5"]

@@ -8,7 +8,7 @@ use portcullis_proto::v1;
 use serde::{Deserialize, Serialize};
 
 use super::HISTORY_RETENTION_MS;
-use crate::fence::restored_entries;
+use crate::fence::restored_log_size;
 
 /// The reason for a stop, ordered from least to most strict.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
@@ -94,7 +94,7 @@ impl Stops {
 
     /// Carries the stops over to a successor cluster. Stops that may be missing from its log are marked unreported.
     pub(super) fn carry_over(&mut self, successor: &v1::GetRecoveryResponse) {
-        let restored_size = restored_entries(successor, &self.cluster);
+        let restored_size = restored_log_size(successor, &self.cluster);
         for stop in self.containers.values_mut() {
             stop.log_size = stop.log_size.filter(|size| *size <= restored_size);
             stop.unreported = stop.log_size.is_none();
@@ -116,13 +116,13 @@ impl Stops {
     }
 
     /// Marks the container's stop as requiring an examination. Call this after `observe`.
-    pub(super) fn mark_examination(&mut self, container: &str) {
+    pub(super) fn mark_examination_due(&mut self, container: &str) {
         if let Some(stop) = self.containers.get_mut(container) {
             stop.examination = true;
         }
     }
 
-    pub(super) fn is_examination(&self, container: &str) -> bool {
+    pub(super) fn is_examination_due(&self, container: &str) -> bool {
         self.containers.get(container).is_some_and(|stop| stop.examination)
     }
 
@@ -230,7 +230,7 @@ mod tests {
     }
 
     /// Observes `states` at log sizes 10, 20, ..., and then simulates a restore of `restored_size` log entries.
-    fn restored(states: &[ContainerState], restored_size: u64) -> Stops {
+    fn stops_after_restore(states: &[ContainerState], restored_size: u64) -> Stops {
         let mut stops = Stops {
             cluster: "A".to_owned(),
             ..Stops::default()
@@ -249,7 +249,7 @@ mod tests {
 
     #[test]
     fn lost_stop_applies_until_reported_and_cluster_unfrozen() {
-        let mut stops = restored(&[ContainerState::Stopped(StopKind::Detained)], 5);
+        let mut stops = stops_after_restore(&[ContainerState::Stopped(StopKind::Detained)], 5);
         let ended = ContainerState::Ended { detained: false };
         for state in [
             ContainerState::Unknown,
@@ -269,7 +269,7 @@ mod tests {
     #[test]
     fn stop_present_in_new_cluster_needs_no_report() {
         for kind in [StopKind::Scan, StopKind::Review, StopKind::Detained] {
-            let mut stops = restored(&[ContainerState::Stopped(kind)], 5);
+            let mut stops = stops_after_restore(&[ContainerState::Stopped(kind)], 5);
             let scanned = stops.clone().observe(
                 "C",
                 ContainerState::Cleared { scanned: true },
@@ -285,7 +285,8 @@ mod tests {
 
     #[test]
     fn reports_only_stops_missing_from_restored_log() {
-        let count = |states: &[ContainerState], restored_size| restored(states, restored_size).unreported().count();
+        let count =
+            |states: &[ContainerState], restored_size| stops_after_restore(states, restored_size).unreported().count();
         let seized = [CLEARED, ContainerState::Ended { detained: true }];
         assert_eq!([count(&seized, 19), count(&seized, 20)], [1, 0]);
         let held_again = [ContainerState::Stopped(StopKind::Detained); 2];
@@ -314,7 +315,7 @@ mod tests {
     #[test]
     fn only_stops_without_an_open_visit_expire() {
         for (state, remaining) in [(ContainerState::Unknown, 0), (CLEARED, 1)] {
-            let mut stops = restored(&[ContainerState::Stopped(StopKind::Detained)], 5);
+            let mut stops = stops_after_restore(&[ContainerState::Stopped(StopKind::Detained)], 5);
             stops.observe("C", state, [].into(), read_point(6, false));
             stops.expire(HISTORY_RETENTION_MS - 1);
             assert_eq!(stops.unreported().count(), 1);

@@ -4,7 +4,7 @@ use std::path::Path;
 use std::time::Duration;
 
 use portcullis_command::failure::{Exit, Failure, sanitize_text};
-use portcullis_command::output::remark;
+use portcullis_command::output::print_stderr;
 use portcullis_command::time;
 use portcullis_domain::id::Digest;
 use portcullis_proto::v1::get_inspection_request::Target;
@@ -18,7 +18,7 @@ use super::partners::Partner;
 use super::statuses::fetch_inspection;
 use super::{Gateway, POLL_INTERVAL, PROCESSED_DIR, REJECTED_DIR, folder, recovery};
 use crate::fence::Site;
-use crate::state::{read_if_present, replace};
+use crate::state::{read_if_present, replace_file};
 
 /// Extends `--timeout` for large files: one extra second per this many bytes.
 const TIMEOUT_BYTES_PER_SECOND: u64 = 20_000;
@@ -80,13 +80,13 @@ pub(super) async fn resubmit_lost(
     if !entries.iter().any(is_unsettled) {
         return Ok(());
     }
-    let (recovery, mut missing, mut wait_budget) = (site.recovery().await?, Vec::new(), SELECTION_WAIT);
+    let (recovery, mut missing, mut wait_budget) = (site.recovery_state().await?, Vec::new(), SELECTION_WAIT);
     for entry in entries.iter_mut().filter(|entry| is_unsettled(entry)) {
         if entry.is_lost(&recovery) {
             if let Some(summary) = resubmit(site, partner, partner_dir, entry, &mut wait_budget).await? {
                 (entry.cluster, entry.log_size) = (site.id.clone(), site.log_size().await?);
                 entry.settled_in.clear();
-                gateway.report(&partner.name, &entry.file, "resubmitted", &summary, json!({}))?;
+                gateway.report_result(&partner.name, &entry.file, "resubmitted", &summary, json!({}))?;
                 continue;
             }
             missing.push(entry.clone());
@@ -149,12 +149,12 @@ async fn report_lost(
         };
         text += &(sanitize_text(&format!("{}: {detail}", entry.file)) + "\n");
         let extra_fields = json!({ "reference": entry.reference, "submitted_at_ms": entry.at_ms });
-        gateway.report(&partner.name, &entry.file, "lost", &detail, extra_fields)?;
+        gateway.report_result(&partner.name, &entry.file, "lost", &detail, extra_fields)?;
     }
-    replace(&partner_dir.join(&name), text.as_bytes())?;
+    replace_file(&partner_dir.join(&name), text.as_bytes())?;
     let notice = format!("A restore has lost these files. Put them into the folder again, in this order.\n{text}");
     if let Err(failure) = folder::write_receipt(partner, &name, notice.as_bytes()) {
-        remark(failure.what);
+        print_stderr(failure.what);
     }
     let lost = format!(
         "Ask {} to resend its files since {} ({} lost). The gateway lists them in {0}/{name}.",
@@ -162,15 +162,15 @@ async fn report_lost(
         time::format_date_time(first.at_ms),
         missing.len(),
     );
-    remark(lost.clone());
+    print_stderr(lost.clone());
     let request = v1::ReportStoppedRequest {
         terminal: partner.terminal.clone(),
         more: true,
         lost,
         ..Default::default()
     };
-    if let Some(reason) = recovery::send(site, request).await? {
-        remark(sanitize_text(&format!(
+    if let Some(reason) = recovery::send_stop_report(site, request).await? {
+        print_stderr(sanitize_text(&format!(
             "The cluster rejects the report of the lost files: {reason}"
         )));
     }

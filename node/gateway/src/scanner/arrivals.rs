@@ -18,7 +18,7 @@ pub(super) fn classify<'a>(
     journal: &mut Journal,
     scanner: &Scanner,
 ) -> Result<(Vec<&'a Entry>, usize), Failure> {
-    let skipped_at_start = if changes.is_first {
+    let skipped_at_start = if changes.is_first_listing {
         journal.skip_old_files(listing)?
     } else {
         0
@@ -30,7 +30,7 @@ pub(super) fn classify<'a>(
     let (unknown, known): (Vec<_>, Vec<_>) = found.partition(|(entry, _)| journal.is_new(entry));
     journal.add_aliases(known.into_iter().map(|(entry, _)| entry))?;
 
-    let (since_ms, is_fully_listed) = (journal.since_ms, journal.has_listed(scanner));
+    let (since_ms, is_fully_listed) = (journal.since_ms, journal.is_fully_listed(scanner));
     let (mut new, mut old, mut moved) = (Vec::new(), Vec::new(), Vec::new());
     for (entry, arrived_ms) in unknown {
         // Once the journal covers the whole archive, an old timestamp may just mean a slow clock. Trust it only if the
@@ -47,7 +47,7 @@ pub(super) fn classify<'a>(
     }
     new.extend(take_false_matches(&mut moved, listing, journal));
     moved.extend(&old);
-    journal.add_files(&moved)?;
+    journal.add_skipped_files(&moved)?;
     Ok((new, skipped_at_start + old.len()))
 }
 

@@ -37,7 +37,7 @@ impl CatchUp {
     }
 
     /// Returns the cluster's ID once catch-up is complete.
-    pub(super) fn cluster_id(&self) -> Option<String> {
+    pub(super) fn caught_up_cluster_id(&self) -> Option<String> {
         matches!(self.phase, Some(Phase::Done)).then(|| self.cluster_id.clone())
     }
 }
@@ -57,11 +57,11 @@ mod tests {
             // Three steps: a listing from before the switch, a new listing, and a scan from that listing still pending.
             for (until, now) in [(0, 2), (3, 5), (4, 20)] {
                 progress.record_delivered(at(until), at(now));
-                assert_eq!(progress.cluster_id(), None);
+                assert_eq!(progress.caught_up_cluster_id(), None);
             }
             progress.record_delivered(at(21), at(22));
             progress.set_cluster(cluster, at(23));
-            assert_eq!(progress.cluster_id().as_deref(), Some(cluster));
+            assert_eq!(progress.caught_up_cluster_id().as_deref(), Some(cluster));
         }
     }
 }

@@ -7,7 +7,8 @@ use std::time::Duration;
 
 use portcullis_domain::scan::FileKind;
 use portcullis_scans::record::{
-    LogRecord, RECORD_BYTES_MAX, Record, RecordError, end_of_date_in, kind_of, matches, numbers_in, numbers_in_path,
+    LogRecord, RECORD_BYTES_MAX, Record, RecordError, container_numbers_in, container_numbers_in_path, end_of_date_in,
+    glob_matches, kind_from_extension,
 };
 
 use super::listing::{ByName, Entry, Fingerprint, Listing};
@@ -26,7 +27,7 @@ const UNFINISHED_ALARM_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// The files of one scan.
 #[derive(Debug, Clone)]
-pub(super) struct Group {
+pub(super) struct ScanGroup {
     /// The record file, the log that contains the scan, or a standalone file.
     pub(super) primary: Entry,
     /// The scan's metadata. Its file list has been moved to `files`.
@@ -56,11 +57,11 @@ pub(super) struct LogPart {
 /// Builds the groups for a listing. Records must be added before other files.
 #[derive(Default)]
 struct GroupBuilder<'a> {
-    groups: Vec<Group>,
-    claimed: BTreeSet<Fingerprint>,
+    groups: Vec<ScanGroup>,
+    claimed_files: BTreeSet<Fingerprint>,
     /// Indexes into `groups`, by directory and record ID. An unreadable record also uses its file stem as an ID.
     by_id: BTreeMap<&'a str, BTreeMap<String, usize>>,
-    portals: BTreeSet<Fingerprint>,
+    portal_files: BTreeSet<Fingerprint>,
     /// Background files, keyed by directory and the container numbers in the file name, then by mtime.
     backgrounds: BTreeMap<(&'a str, Vec<String>), BTreeMap<u64, &'a Entry>>,
 }
@@ -76,7 +77,7 @@ pub(super) struct RecordCache {
 /// A record and its parse error, if any. After an error, the record holds only the salvaged fields.
 type ParsedRecord = (Record, Option<RecordError>);
 
-impl Group {
+impl ScanGroup {
     pub(super) fn entries(&self) -> impl Iterator<Item = &Entry> {
         self.files.iter().filter_map(|(_, _, entry)| entry.as_ref())
     }
@@ -117,8 +118,8 @@ impl Group {
     fn apply_path_hints(&mut self, path_prefix: &str) {
         let path = |entry: &Entry| format!("{path_prefix}{}", entry.name);
         self.path_date_ms = end_of_date_in(&path(&self.primary));
-        let in_paths = Vec::from_iter(self.entries().flat_map(|entry| numbers_in_path(&path(entry))));
-        let in_directory = numbers_in_path(&format!("{path_prefix}{}", self.primary.split().0));
+        let in_paths = Vec::from_iter(self.entries().flat_map(|entry| container_numbers_in_path(&path(entry))));
+        let in_directory = container_numbers_in_path(&format!("{path_prefix}{}", self.primary.split_path().0));
         let record = &mut self.record;
         if record.is_damaged
             && record
@@ -128,12 +129,12 @@ impl Group {
         {
             record.containers.clear();
         } else if !record.is_damaged && !self.has_record {
-            record.containers = numbers_in_path(&path(&self.primary));
+            record.containers = container_numbers_in_path(&path(&self.primary));
         }
         // Numbers in paths are more reliable than numbers in the text, so list them first.
         let in_text = std::mem::take(&mut record.mentioned);
-        if record.lacks_number() {
-            record.mention([in_paths, in_directory, in_text].concat());
+        if record.has_missing_or_invalid_number() {
+            record.add_mentioned_numbers([in_paths, in_directory, in_text].concat());
         }
         // A lone, well-formed file of unknown layout may just be a container list. Marking it as damaged would stop
         // those containers.
@@ -165,22 +166,22 @@ fn distinctive_id(record: &Record) -> Option<String> {
     record
         .id
         .clone()
-        .filter(|id| id.len() >= ID_LENGTH_MIN && numbers_in(id).is_empty())
+        .filter(|id| id.len() >= ID_LENGTH_MIN && container_numbers_in(id).is_empty())
 }
 
 fn may_be_scan_file(entry: &Entry) -> bool {
     !NON_SCAN_PATTERNS
         .iter()
-        .any(|pattern| matches(pattern, entry.split().1))
+        .any(|pattern| glob_matches(pattern, entry.split_path().1))
 }
 
 /// Returns whether a new file should trigger grouping.
 pub(super) fn may_start_scan(entry: &Entry) -> bool {
-    may_be_scan_file(entry) && !matches("*background*.n42", entry.split().1)
+    may_be_scan_file(entry) && !glob_matches("*background*.n42", entry.split_path().1)
 }
 
 fn is_record(entry: &Entry) -> bool {
-    matches("*.xml", &entry.name) || matches("*.json", &entry.name)
+    glob_matches("*.xml", &entry.name) || glob_matches("*.json", &entry.name)
 }
 
 fn stem(name: &str) -> &str {
@@ -230,7 +231,7 @@ impl RecordCache {
         listing: &Listing,
         scanner: &Scanner,
         is_new: &dyn Fn(&Entry) -> bool,
-    ) -> Vec<Group> {
+    ) -> Vec<ScanGroup> {
         self.groups_among(listing, listing, scanner, is_new)
     }
 
@@ -241,7 +242,7 @@ impl RecordCache {
         listing: &Listing,
         scanner: &Scanner,
         is_new: &dyn Fn(&Entry) -> bool,
-    ) -> Vec<Group> {
+    ) -> Vec<ScanGroup> {
         let new = Vec::from_iter(
             candidates
                 .values()
@@ -263,7 +264,7 @@ impl RecordCache {
                 }
                 Some(Some((_, Some(RecordError::N42)))) => others.push((entry, FileKind::Portal)),
                 Some(Some((record, Some(error)))) => unreadable.push((entry, record, error)),
-                None if may_be_scan_file(entry) => others.push((entry, kind_of(&entry.name))),
+                None if may_be_scan_file(entry) => others.push((entry, kind_from_extension(&entry.name))),
                 Some(None) | None => {}
             }
         }
@@ -272,10 +273,10 @@ impl RecordCache {
         }
         // Add low-energy images last, so that their main images can claim them first.
         let suffix = scanner.low_energy_suffix.as_deref();
-        let is_low = |entry: &Entry| suffix.is_some_and(|end| stem(&entry.name).to_lowercase().ends_with(end));
-        others.sort_by_cached_key(|(entry, _)| is_low(entry));
+        let is_low_energy = |entry: &Entry| suffix.is_some_and(|end| stem(&entry.name).to_lowercase().ends_with(end));
+        others.sort_by_cached_key(|(entry, _)| is_low_energy(entry));
         for (entry, kind) in others {
-            builder.add_other(entry, kind, suffix.filter(|_| !is_low(entry)), listing);
+            builder.add_non_record_file(entry, kind, suffix.filter(|_| !is_low_energy(entry)), listing);
         }
         builder.finish(is_new, &scanner.path_prefix)
     }
@@ -287,9 +288,10 @@ impl RecordCache {
 }
 
 impl<'a> GroupBuilder<'a> {
-    fn add(&mut self, primary: &'a Entry, own_ids: impl IntoIterator<Item = String>, group: Group) {
-        self.claimed.extend(group.entries().map(|entry| entry.fingerprint));
-        let ids = self.by_id.entry(primary.split().0).or_default();
+    fn add(&mut self, primary: &'a Entry, own_ids: impl IntoIterator<Item = String>, group: ScanGroup) {
+        self.claimed_files
+            .extend(group.entries().map(|entry| entry.fingerprint));
+        let ids = self.by_id.entry(primary.split_path().0).or_default();
         // Require digits, because a word such as "scan" may appear in every file name.
         let own_ids = own_ids
             .into_iter()
@@ -301,14 +303,14 @@ impl<'a> GroupBuilder<'a> {
     /// Attaches a file to the scan whose ID appears in its name, and returns whether it was attached. Scanners write
     /// more files than their records list.
     fn attach(&mut self, entry: &Entry, kind: FileKind) -> bool {
-        let (directory, file_name) = entry.split();
+        let (directory, file_name) = entry.split_path();
         let Some(&index) = id_candidates(file_name).find_map(|candidate| self.by_id.get(directory)?.get(candidate))
         else {
             return false;
         };
         // Images are attached as photos, and the `request` module later reclassifies X-ray views. An image with a
         // container number in its name may be a separate scan.
-        let (group, numbers) = (&self.groups[index], numbers_in(file_name));
+        let (group, numbers) = (&self.groups[index], container_numbers_in(file_name));
         let record = &group.record;
         // Trust mentioned numbers only in a recognised record, which has an ID. Any other file may list a whole day's
         // containers.
@@ -338,34 +340,37 @@ impl<'a> GroupBuilder<'a> {
     }
 
     fn add_unreadable(&mut self, entry: &'a Entry, mut record: Record, error: &RecordError, listing: &Listing) {
-        if self.claimed.contains(&entry.fingerprint)
+        if self.claimed_files.contains(&entry.fingerprint)
             || (*error == RecordError::UnknownLayout && self.attach(entry, FileKind::Record))
         {
             return;
         }
-        let file_name = entry.split().1;
-        record.containers = numbers_in(file_name);
+        let file_name = entry.split_path().1;
+        record.containers = container_numbers_in(file_name);
         let ids = distinctive_id(&record).into_iter().chain([stem(file_name).to_owned()]);
         let mut group = record_group(entry, record, listing);
         group.has_record = false;
         // Drop references to missing files, since a damaged record may have garbled their names.
         group.files.retain(|(_, _, file)| {
             file.as_ref()
-                .is_some_and(|file| !self.claimed.contains(&file.fingerprint))
+                .is_some_and(|file| !self.claimed_files.contains(&file.fingerprint))
         });
         self.add(entry, ids, group);
     }
 
-    fn add_other(&mut self, entry: &'a Entry, kind: FileKind, low_suffix: Option<&str>, listing: &Listing) {
-        let (directory, file_name) = entry.split();
-        if kind == FileKind::Portal && matches("*background*", file_name) {
-            let by_mtime = self.backgrounds.entry((directory, numbers_in(file_name))).or_default();
+    fn add_non_record_file(&mut self, entry: &'a Entry, kind: FileKind, low_suffix: Option<&str>, listing: &Listing) {
+        let (directory, file_name) = entry.split_path();
+        if kind == FileKind::Portal && glob_matches("*background*", file_name) {
+            let by_mtime = self
+                .backgrounds
+                .entry((directory, container_numbers_in(file_name)))
+                .or_default();
             by_mtime.insert(entry.modified_ms, entry);
             return;
         }
-        self.portals
+        self.portal_files
             .extend((kind == FileKind::Portal).then_some(entry.fingerprint));
-        if !self.claimed.contains(&entry.fingerprint) && !self.attach(entry, kind) {
+        if !self.claimed_files.contains(&entry.fingerprint) && !self.attach(entry, kind) {
             self.add(
                 entry,
                 None,
@@ -377,9 +382,9 @@ impl<'a> GroupBuilder<'a> {
     /// Returns the background written closest in time to `pass`. Prefers backgrounds with the same container numbers,
     /// and falls back to unnumbered ones.
     fn background_of(&self, pass: &Entry) -> Option<Entry> {
-        let ((directory, file_name), at) = (pass.split(), pass.modified_ms);
+        let ((directory, file_name), at) = (pass.split_path(), pass.modified_ms);
         let lookup = |numbers| self.backgrounds.get(&(directory, numbers));
-        let by_mtime = lookup(numbers_in(file_name)).or_else(|| lookup(Vec::new()))?;
+        let by_mtime = lookup(container_numbers_in(file_name)).or_else(|| lookup(Vec::new()))?;
         let adjacent = by_mtime
             .range(..at)
             .next_back()
@@ -391,7 +396,7 @@ impl<'a> GroupBuilder<'a> {
     }
 
     /// Returns the scans that contain a new file, oldest first.
-    fn finish(mut self, is_new: &dyn Fn(&Entry) -> bool, path_prefix: &str) -> Vec<Group> {
+    fn finish(mut self, is_new: &dyn Fn(&Entry) -> bool, path_prefix: &str) -> Vec<ScanGroup> {
         let mut groups = std::mem::take(&mut self.groups);
         groups.retain(|group| group.entries().any(is_new));
         for group in &mut groups {
@@ -401,19 +406,22 @@ impl<'a> GroupBuilder<'a> {
                 .iter_mut()
                 .filter(|(_, kind, _)| *kind != FileKind::Background)
             {
-                if let Some(pass) = entry.as_ref().filter(|entry| self.portals.contains(&entry.fingerprint)) {
+                if let Some(pass) = entry
+                    .as_ref()
+                    .filter(|entry| self.portal_files.contains(&entry.fingerprint))
+                {
                     (*kind, group.background) = (FileKind::Portal, self.background_of(pass));
                 }
             }
         }
-        groups.sort_by_key(Group::sort_key);
+        groups.sort_by_key(ScanGroup::sort_key);
         groups
     }
 }
 
-fn record_group(primary: &Entry, mut record: Record, listing: &Listing) -> Group {
+fn record_group(primary: &Entry, mut record: Record, listing: &Listing) -> ScanGroup {
     let by_name = listing.by_lowercase();
-    let (directory, file_name) = primary.split();
+    let (directory, file_name) = primary.split_path();
     let mut files = vec![(file_name.to_owned(), FileKind::Record, Some(primary.clone()))];
     let mut included = BTreeSet::from([primary.fingerprint]);
     for (raw_path, kind) in std::mem::take(&mut record.files) {
@@ -439,15 +447,15 @@ fn record_group(primary: &Entry, mut record: Record, listing: &Listing) -> Group
         .range(prefix.clone()..)
         .take_while(|(name, _)| name.starts_with(&prefix))
     {
-        let kind = match kind_of(name) {
+        let kind = match kind_from_extension(name) {
             FileKind::Image if lists_images || !record.measurements.is_empty() => FileKind::Photo,
             kind => kind,
         };
         if !name[prefix.len()..].trim_end_matches(".gz").contains('.') && included.insert(entry.fingerprint) {
-            files.push((entry.split().1.to_owned(), kind, Some(Entry::clone(entry))));
+            files.push((entry.split_path().1.to_owned(), kind, Some(Entry::clone(entry))));
         }
     }
-    Group {
+    ScanGroup {
         primary: primary.clone(),
         record,
         has_record: true,
@@ -459,13 +467,13 @@ fn record_group(primary: &Entry, mut record: Record, listing: &Listing) -> Group
 }
 
 /// Builds the group for a file without a record: an image, a portal file or an unrecognised file.
-fn standalone_group((primary, kind): (&Entry, FileKind), low_suffix: Option<&str>, by_name: &ByName) -> Group {
-    let file_name = primary.split().1;
+fn standalone_group((primary, kind): (&Entry, FileKind), low_suffix: Option<&str>, by_name: &ByName) -> ScanGroup {
+    let file_name = primary.split_path().1;
     let mut files = vec![(file_name.to_owned(), kind, Some(primary.clone()))];
     if let Some(suffix) = low_suffix.filter(|_| kind == FileKind::Image) {
         let (start, extension) = primary.name.split_at(stem(&primary.name).len());
         let low = by_name.get(&format!("{start}{suffix}{extension}").to_lowercase());
-        let name = low.map_or("", |low| low.split().1).to_owned();
+        let name = low.map_or("", |low| low.split_path().1).to_owned();
         files.push((name, FileKind::LowEnergyImage, low.map(Arc::as_ref).cloned()));
     }
     let unexplained = || "no record names this file, and it is no image or N42 record".to_owned();
@@ -473,7 +481,7 @@ fn standalone_group((primary, kind): (&Entry, FileKind), low_suffix: Option<&str
         problems: Vec::from_iter((!kind.is_interpreted()).then(unexplained)),
         ..Record::default()
     };
-    Group {
+    ScanGroup {
         primary: primary.clone(),
         record,
         has_record: false,

@@ -37,7 +37,7 @@ pub(super) struct FolderHealth {
 
 impl FolderHealth {
     /// Runs a folder access and records its start time, for hang detection.
-    pub(super) async fn track<T>(&self, access: impl Future<Output = T>) -> T {
+    pub(super) async fn track_access<T>(&self, access: impl Future<Output = T>) -> T {
         self.busy_since.set(Some(Instant::now()));
         let result = access.await;
         self.busy_since.set(None);
@@ -89,14 +89,14 @@ impl FolderHealth {
 pub(super) async fn send_forever<T>(sender: &Sender, scanner: &str, folder: &FolderHealth) -> T {
     loop {
         // A gateway whose records would be refused must not make the scanner look healthy.
-        if sender.check(scanner).await.is_ok() {
+        if sender.check_registration(scanner).await.is_ok() {
             let unread_files = folder.unread_files.take();
             let request = v1::SendHeartbeatRequest {
                 scanner: scanner.to_owned(),
                 folder_unreadable: folder.is_unreadable(Instant::now()),
                 unread_files: u32::try_from(unread_files).unwrap_or(u32::MAX),
                 backlog_ms: folder.backlog_ms(Instant::now()),
-                caught_up_cluster_id: folder.catch_up.borrow().cluster_id(),
+                caught_up_cluster_id: folder.catch_up.borrow().caught_up_cluster_id(),
             };
             if sender.send_heartbeat(&request).await.is_err() {
                 folder.record_unread_files(unread_files);
@@ -133,10 +133,13 @@ mod tests {
         let folder = FolderHealth::default();
         let unreadable_after =
             |seconds: [u64; 2]| seconds.map(|s| folder.is_unreadable(Instant::now() + Duration::from_secs(s)));
-        assert_eq!(folder.track(async { unreadable_after([30, 61]) }).await, [false, true]);
+        assert_eq!(
+            folder.track_access(async { unreadable_after([30, 61]) }).await,
+            [false, true]
+        );
         folder.record_listing(true, Duration::from_secs(100));
         assert_eq!(
-            folder.track(async { unreadable_after([200, 301]) }).await,
+            folder.track_access(async { unreadable_after([200, 301]) }).await,
             [false, true]
         );
         assert_eq!(unreadable_after([30, 301]), [false, false], "no access is under way");

@@ -15,11 +15,11 @@ use std::time::{Duration, Instant};
 
 use portcullis_command::failure::Failure;
 use portcullis_command::{files, time};
-use portcullis_scans::record::matches;
+use portcullis_scans::record::glob_matches;
 
 use super::clock::{ServerClock, may_be_fresh};
 use super::groups::may_start_scan;
-use super::listing::{Entry, Listing, ancestors, changed_ms, split};
+use super::listing::{Entry, Listing, ancestors, changed_ms, split_path};
 use super::skipped::is_skipped;
 use crate::state::io_context;
 
@@ -34,25 +34,25 @@ const DIRECTORY_STATS_PER_POLL: usize = 250;
 const RETRIES_PER_POLL: usize = 50;
 /// The average number of directory entries read per poll. This budget applies to the sweep, and separately to each
 /// recent directory with an unchanged timestamp.
-const NAMES_PER_POLL: usize = 2000;
+const DIRECTORY_ENTRIES_PER_POLL: usize = 2000;
 /// The cost of opening a directory, in directory entries.
 const OPEN_COST: usize = 40;
 /// A changed directory is re-read after this delay, because a second change may have the same timestamp. FAT rounds to
 /// 2 s.
 const TIME_RESOLUTION: Duration = Duration::from_secs(3);
 /// After an old file was overwritten, the scanner is assumed to reuse names for this long.
-const REUSE_PERIOD: Duration = Duration::from_secs(3600);
+const NAME_REUSE_PERIOD: Duration = Duration::from_secs(3600);
 
 #[derive(Debug, Default)]
 pub(super) struct Index {
     pub(super) listing: Listing,
     pub(super) clock: ServerClock,
     /// An error for a directory that exceeds the depth limit. The caller reports and clears it.
-    pub(super) too_deep: Option<Failure>,
+    pub(super) depth_limit_error: Option<Failure>,
     max_depth: usize,
     ignore: Vec<String>,
     /// The folder's device and inode.
-    root: Option<(u64, u64)>,
+    root_identity: Option<(u64, u64)>,
     /// Keyed by relative path with a trailing slash. The root has the empty key.
     directories: BTreeMap<String, Directory>,
     /// Symlinks and unreadable entries, by relative path. Only directory keys end with a slash.
@@ -69,7 +69,7 @@ pub(super) struct Index {
 #[derive(Debug, Default)]
 pub(super) struct Changes {
     /// The folder was listed from scratch: at the start, or after it was mounted or replaced.
-    pub(super) is_first: bool,
+    pub(super) is_first_listing: bool,
     /// New and changed files. A file that arrived inside a new directory is paired with that directory's change time.
     pub(super) files: Vec<(String, Option<u64>)>,
 }
@@ -79,7 +79,7 @@ struct Directory {
     path: PathBuf,
     /// Maps each entry name to its inode and the number of the last poll that found it.
     names: HashMap<OsString, (u64, usize)>,
-    times: [i64; 4],
+    timestamps: [i64; 4],
     device: u64,
     checked_at: Instant,
     read_at: Instant,
@@ -90,28 +90,28 @@ struct Directory {
 /// The last key that each sweep has visited.
 #[derive(Debug, Default)]
 struct Sweeps {
-    files: String,
-    times: String,
-    names: String,
-    failures: String,
+    file_cursor: String,
+    directory_stat_cursor: String,
+    directory_read_cursor: String,
+    retry_cursor: String,
     /// The directory entries charged to the sweep budget. Directories are read whole, so any excess carries over to
     /// later polls.
-    names_charged: usize,
+    entries_charged: usize,
 }
 
 /// Tracks the time up to which the listing is known to be complete.
 #[derive(Debug, Default)]
 struct Coverage {
     /// Devices on which directory timestamps have been observed to update.
-    timed_devices: BTreeSet<u64>,
+    devices_with_reliable_mtime: BTreeSet<u64>,
     /// Every directory entry that existed at this instant has been found.
     names_complete_at: Option<Instant>,
     /// Start times of the most recent polls, covering one full sweep of the files.
-    file_sweep: VecDeque<Instant>,
+    file_sweep_poll_starts: VecDeque<Instant>,
     overwritten_at: Option<Instant>,
 }
 
-fn times(directory: &Metadata) -> [i64; 4] {
+fn directory_timestamps(directory: &Metadata) -> [i64; 4] {
     [
         directory.mtime(),
         directory.mtime_nsec(),
@@ -144,7 +144,7 @@ fn promote<'a>(recent: &mut VecDeque<String>, newest: impl Iterator<Item = &'a s
 pub(super) fn list(folder: &Path, depth: usize, ignore: &[String]) -> Result<(Listing, Option<Failure>), Failure> {
     let mut index = Index::default();
     index.refresh(folder, depth, ignore, &Listing::default())?;
-    let failure = index.failure().or(index.too_deep);
+    let failure = index.first_failure().or(index.depth_limit_error);
     Ok((index.listing, failure))
 }
 
@@ -153,7 +153,7 @@ impl Directory {
         Self {
             path,
             names: HashMap::new(),
-            times: times(metadata),
+            timestamps: directory_timestamps(metadata),
             device: metadata.dev(),
             checked_at: Instant::now(),
             read_at: Instant::now(),
@@ -190,17 +190,17 @@ impl Index {
         watched: &Listing,
     ) -> Result<Changes, Failure> {
         let metadata = io_context(folder, "list the directory", fs::metadata(folder))?;
-        let root = Some((metadata.dev(), metadata.ino()));
-        if self.root != root {
+        let root_identity = Some((metadata.dev(), metadata.ino()));
+        if self.root_identity != root_identity {
             *self = Self {
-                root,
+                root_identity,
                 max_depth,
                 ignore: ignore.to_vec(),
                 ..Self::default()
             };
             self.directories
                 .insert(String::new(), Directory::new(folder.to_owned(), &metadata));
-            self.changes.is_first = true;
+            self.changes.is_first_listing = true;
         }
         self.poll_count += 1;
         let started_at = Instant::now();
@@ -215,9 +215,8 @@ impl Index {
         if self.is_full() {
             *self = Self::default();
             let reason = format!("the folder has more than {ENTRIES_MAX} files");
-            return Err(
-                files::failure(folder, reason).next("move old scans elsewhere, or add their directories to `ignore`")
-            );
+            return Err(files::failure(folder, reason)
+                .with_hint("move old scans elsewhere, or add their directories to `ignore`"));
         }
         self.update_recent();
         self.update_coverage(started_at);
@@ -226,24 +225,29 @@ impl Index {
 
     /// Returns the instant before which all new files have been found. If the scanner is known to reuse names, this
     /// also covers overwritten files.
-    pub(super) fn complete_at(&self) -> Option<Instant> {
+    pub(super) fn complete_until(&self) -> Option<Instant> {
         let coverage = &self.coverage;
-        if coverage.overwritten_at.is_some_and(|at| at.elapsed() < REUSE_PERIOD) {
-            return coverage.names_complete_at.min(coverage.file_sweep.front().copied());
+        if coverage
+            .overwritten_at
+            .is_some_and(|at| at.elapsed() < NAME_REUSE_PERIOD)
+        {
+            return coverage
+                .names_complete_at
+                .min(coverage.file_sweep_poll_starts.front().copied());
         }
         coverage.names_complete_at
     }
 
     fn update_coverage(&mut self, started_at: Instant) {
         let coverage = &mut self.coverage;
-        coverage.file_sweep.push_back(started_at);
-        while coverage.file_sweep.len() > 1 + self.listing.by_name().len() / FILES_PER_POLL {
-            coverage.file_sweep.pop_front();
+        coverage.file_sweep_poll_starts.push_back(started_at);
+        while coverage.file_sweep_poll_starts.len() > 1 + self.listing.by_name().len() / FILES_PER_POLL {
+            coverage.file_sweep_poll_starts.pop_front();
         }
-        if (self.poll_count - 1).is_multiple_of(1 + self.directories.len() / NAMES_PER_POLL) {
+        if (self.poll_count - 1).is_multiple_of(1 + self.directories.len() / DIRECTORY_ENTRIES_PER_POLL) {
             let known_at = self.directories.values().map(|directory| {
-                let may_be_rounded = directory.read_again_at.is_some() && directory.times[1] == 0;
-                if coverage.timed_devices.contains(&directory.device) && !may_be_rounded {
+                let may_be_rounded = directory.read_again_at.is_some() && directory.timestamps[1] == 0;
+                if coverage.devices_with_reliable_mtime.contains(&directory.device) && !may_be_rounded {
                     directory.read_at.max(directory.checked_at)
                 } else {
                     directory.read_at
@@ -253,7 +257,7 @@ impl Index {
         }
     }
 
-    pub(super) fn failure(&self) -> Option<Failure> {
+    pub(super) fn first_failure(&self) -> Option<Failure> {
         self.failures.values().next().map(|(_, failure)| failure.clone())
     }
 
@@ -275,7 +279,7 @@ impl Index {
         let mut due = recent.clone();
         due.extend(next_keys(
             &self.directories,
-            &mut self.sweeps.times,
+            &mut self.sweeps.directory_stat_cursor,
             DIRECTORY_STATS_PER_POLL,
         ));
         for prefix in due {
@@ -289,14 +293,14 @@ impl Index {
                 }
             }
         }
-        self.sweeps.names_charged = self.sweeps.names_charged.saturating_sub(NAMES_PER_POLL);
+        self.sweeps.entries_charged = self.sweeps.entries_charged.saturating_sub(DIRECTORY_ENTRIES_PER_POLL);
         for _ in 0..self.directories.len() {
-            if self.sweeps.names_charged >= NAMES_PER_POLL {
+            if self.sweeps.entries_charged >= DIRECTORY_ENTRIES_PER_POLL {
                 break;
             }
-            for prefix in next_keys(&self.directories, &mut self.sweeps.names, 1) {
+            for prefix in next_keys(&self.directories, &mut self.sweeps.directory_read_cursor, 1) {
                 let directory = &self.directories[&prefix];
-                self.sweeps.names_charged += OPEN_COST + directory.names.len();
+                self.sweeps.entries_charged += OPEN_COST + directory.names.len();
                 // Skip the root, which is always polled as recent, and any directory that has been replaced by a
                 // symlink.
                 if !prefix.is_empty() && !directory.path.is_symlink() {
@@ -307,7 +311,11 @@ impl Index {
     }
 
     fn poll_files(&mut self, watched: &Listing) {
-        let mut due = BTreeSet::from_iter(next_keys(&self.failures, &mut self.sweeps.failures, RETRIES_PER_POLL));
+        let mut due = BTreeSet::from_iter(next_keys(
+            &self.failures,
+            &mut self.sweeps.retry_cursor,
+            RETRIES_PER_POLL,
+        ));
         due.extend(
             self.recent_files
                 .iter()
@@ -315,7 +323,7 @@ impl Index {
                 .chain(watched.by_name().keys())
                 .cloned(),
         );
-        let mut swept = next_keys(self.listing.by_name(), &mut self.sweeps.files, FILES_PER_POLL);
+        let mut swept = next_keys(self.listing.by_name(), &mut self.sweeps.file_cursor, FILES_PER_POLL);
         swept.retain(|name| !due.contains(name));
         self.examine_known(due);
         let changes_before_sweep = self.changes.files.len();
@@ -343,13 +351,13 @@ impl Index {
         changed.sort_unstable_by_key(|entry| std::cmp::Reverse(entry.modified_ms));
         let names = || changed.iter().map(|entry| entry.name.as_str());
         for (recent, appendable) in self.recent_files.iter_mut().zip([false, true]) {
-            let matching =
-                names().filter(|name| APPENDABLE_PATTERNS.iter().any(|pattern| matches(pattern, name)) == appendable);
+            let matching = names()
+                .filter(|name| APPENDABLE_PATTERNS.iter().any(|pattern| glob_matches(pattern, name)) == appendable);
             promote(recent, matching, MAX_RECENT_FILES);
         }
         promote(
             &mut self.recent_directories,
-            names().map(|name| split(name).0),
+            names().map(|name| split_path(name).0),
             MAX_RECENT_DIRECTORIES,
         );
     }
@@ -362,17 +370,18 @@ impl Index {
         if directory.read_in_poll == self.poll_count {
             return;
         }
-        let (now, has_changed) = (Instant::now(), directory.times != times(metadata));
+        let (now, has_changed) = (Instant::now(), directory.timestamps != directory_timestamps(metadata));
         let is_same_device = std::mem::replace(&mut directory.device, metadata.dev()) == metadata.dev();
         if has_changed && is_same_device {
-            self.coverage.timed_devices.insert(directory.device);
+            self.coverage.devices_with_reliable_mtime.insert(directory.device);
             self.clock
                 .observe(changed_ms(metadata), now - directory.checked_at, time::now());
             directory.read_again_at = Some(now + TIME_RESOLUTION);
         }
-        (directory.times, directory.checked_at) = (times(metadata), now);
+        (directory.timestamps, directory.checked_at) = (directory_timestamps(metadata), now);
         let is_due = directory.read_again_at.is_some_and(|at| at <= now)
-            || (is_recent && self.poll_count - directory.read_in_poll > directory.names.len() / NAMES_PER_POLL);
+            || (is_recent
+                && self.poll_count - directory.read_in_poll > directory.names.len() / DIRECTORY_ENTRIES_PER_POLL);
         if has_changed || is_due || self.failures.contains_key(prefix) {
             self.read_directory(prefix, None);
         }
@@ -425,7 +434,7 @@ impl Index {
                 if self.listing.get(name).is_none_or(|entry| !entry.is_current(&file)) {
                     self.remove_tree(name);
                     let mut entry = Entry::new(path, name.to_owned(), &file);
-                    if !self.changes.is_first || may_be_fresh(file.ctime(), time::now()) {
+                    if !self.changes.is_first_listing || may_be_fresh(file.ctime(), time::now()) {
                         entry.written_ms = self.clock.correct(entry.modified_ms, time::now());
                     }
                     self.listing.insert(entry);
@@ -439,8 +448,8 @@ impl Index {
             Ok(other) => {
                 self.remove(name, &path);
                 if other.is_symlink() {
-                    let link =
-                        files::failure(&path, "links are not followed").next("copy the file, or add it to `ignore`");
+                    let link = files::failure(&path, "links are not followed")
+                        .with_hint("copy the file, or add it to `ignore`");
                     self.failures.insert(name.to_owned(), (path, link));
                 }
             }
@@ -456,11 +465,12 @@ impl Index {
                 "not screened, because it is more than {} directories deep",
                 self.max_depth
             );
-            self.too_deep = Some(files::failure(&path, reason).next("move its scans up, or add it to `ignore`"));
+            self.depth_limit_error =
+                Some(files::failure(&path, reason).with_hint("move its scans up, or add it to `ignore`"));
         } else {
             self.directories
                 .insert(prefix.to_owned(), Directory::new(path, metadata));
-            let has_arrived = !self.changes.is_first;
+            let has_arrived = !self.changes.is_first_listing;
             if has_arrived {
                 promote(
                     &mut self.recent_directories,
@@ -478,7 +488,7 @@ impl Index {
         self.listing.remove(name);
         self.failures.remove(name);
         self.remove_tree(name);
-        if let Some((directory, file_name)) = self.directories.get_mut(split(name).0).zip(path.file_name()) {
+        if let Some((directory, file_name)) = self.directories.get_mut(split_path(name).0).zip(path.file_name()) {
             directory.names.remove(file_name);
         }
     }

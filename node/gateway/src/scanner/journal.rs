@@ -14,7 +14,7 @@ use portcullis_domain::id::Digest;
 use super::listing::{Entry, Fingerprint, Listing, fingerprint_of};
 use super::sender::Registration;
 use super::settings::Scanner;
-use crate::state::{io_context, replace};
+use crate::state::{io_context, replace_file};
 
 /// The journal is compacted once it has this many entries beyond twice the number of live files and log records.
 const COMPACTION_SLACK: usize = 100_000;
@@ -36,7 +36,7 @@ pub(super) struct Journal {
     cluster: Fingerprint,
     /// Maps each handled file to the scanner's [`watermark`] just before submission, or to 0 if it was skipped as too
     /// old.
-    done: BTreeMap<Fingerprint, u64>,
+    handled: BTreeMap<Fingerprint, u64>,
     /// Like `handled`, but with keys that survive a move. Also holds [`NO_FILES_MARKER`] and the [`listed_marker`].
     aliases: BTreeMap<Fingerprint, u64>,
     /// Incremented whenever the cluster is restored or replaced, even if no entry is removed.
@@ -90,14 +90,16 @@ impl Journal {
         // A crash may have torn the last row.
         let mut rows = bytes.as_chunks().0.iter().map(decode);
         let Some((cluster, since_ms)) = rows.next() else {
-            return Err(files::failure(&path, "the journal is damaged").next("delete it; no scan is recorded twice"));
+            return Err(
+                files::failure(&path, "the journal is damaged").with_hint("delete it; no scan is recorded twice")
+            );
         };
-        let (done, aliases): (Vec<_>, Vec<_>) = rows.partition(|(_, value)| *value < ALIAS_FLAG);
+        let (handled, aliases): (Vec<_>, Vec<_>) = rows.partition(|(_, value)| *value < ALIAS_FLAG);
         let journal = Self {
             path,
             since_ms,
             cluster,
-            done: done.into_iter().collect(),
+            handled: handled.into_iter().collect(),
             aliases: aliases
                 .into_iter()
                 .map(|(key, value)| (key, value - ALIAS_FLAG))
@@ -108,8 +110,8 @@ impl Journal {
     }
 
     fn rewrite(&self) -> Result<(), Failure> {
-        let rows = encode([(&self.cluster, &self.since_ms)].into_iter().chain(&self.done), 0);
-        replace(&self.path, &[rows, encode(&self.aliases, ALIAS_FLAG)].concat())
+        let rows = encode([(&self.cluster, &self.since_ms)].into_iter().chain(&self.handled), 0);
+        replace_file(&self.path, &[rows, encode(&self.aliases, ALIAS_FLAG)].concat())
     }
 
     /// Returns the path of the file that records where the folder is mounted.
@@ -119,27 +121,27 @@ impl Journal {
 
     /// Returns whether all entries were written by 0.5.0 or earlier, and none of their files has been listed since.
     pub(super) fn has_only_legacy_rows(&self) -> bool {
-        self.aliases.is_empty() && !self.done.is_empty()
+        self.aliases.is_empty() && !self.handled.is_empty()
     }
 
     /// Binds the journal to the registration's cluster. After a restore, removes the entries that the cluster may have
     /// lost and returns their number.
     pub(super) fn bind_to_cluster(&mut self, registration: &Registration) -> Result<usize, Failure> {
-        let (digest, before) = (Digest::of(registration.cluster_id.as_bytes()).0, self.done.len());
+        let (digest, before) = (Digest::of(registration.cluster_id.as_bytes()).0, self.handled.len());
         if !digest.starts_with(&self.cluster) {
             if self.cluster == Fingerprint::default() {
                 self.rewind_to_backup(registration);
             }
             let has_changed = self.cluster != Fingerprint::default() || registration.restored_until_ms.is_some();
             self.cluster = from_fn(|at| digest[at]);
-            self.done
+            self.handled
                 .retain(|_, at| *at < watermark(registration.restored_until_ms));
             self.aliases
                 .retain(|_, at| *at < watermark(registration.restored_until_ms));
-            self.rollbacks += u64::from(has_changed || self.done.len() < before);
+            self.rollbacks += u64::from(has_changed || self.handled.len() < before);
             self.rewrite()?;
         }
-        Ok(before - self.done.len())
+        Ok(before - self.handled.len())
     }
 
     /// Moves a new journal's start back to the restored cluster's last scan, however old the backup is. This handles a
@@ -149,7 +151,7 @@ impl Journal {
         let since_ms = last_scan.map(|at| at.saturating_sub(RESTORE_MARGIN_MS));
         if let Some(since_ms) = since_ms.filter(|at| *at < self.since_ms) {
             self.since_ms = since_ms;
-            self.done.clear();
+            self.handled.clear();
             self.aliases = BTreeMap::from([(NO_FILES_MARKER, 0)]);
             self.rollbacks += 1;
         }
@@ -163,9 +165,9 @@ impl Journal {
             return Ok(0);
         }
         let old = listing.values().filter(|entry| entry.modified_ms < self.since_ms);
-        self.done.extend(old.map(|entry| (entry.fingerprint, 0)));
+        self.handled.extend(old.map(|entry| (entry.fingerprint, 0)));
         self.rewrite()?;
-        Ok(self.done.len())
+        Ok(self.handled.len())
     }
 
     /// Returns whether the folder has never been listed, even as an empty folder.
@@ -173,12 +175,12 @@ impl Journal {
         self.aliases.len() == 1 && self.aliases.contains_key(&NO_FILES_MARKER)
     }
 
-    pub(super) fn has_listed(&self, scanner: &Scanner) -> bool {
+    pub(super) fn is_fully_listed(&self, scanner: &Scanner) -> bool {
         self.aliases.contains_key(&listed_marker(scanner))
     }
 
     /// Records that every directory was readable and that all old files are in the journal.
-    pub(super) fn mark_listed(&mut self, scanner: &Scanner, has_files: bool) -> Result<(), Failure> {
+    pub(super) fn mark_fully_listed(&mut self, scanner: &Scanner, has_files: bool) -> Result<(), Failure> {
         let saw_first_files = has_files && self.aliases.remove(&NO_FILES_MARKER).is_some();
         if self.aliases.insert(listed_marker(scanner), 0).is_none() || saw_first_files {
             self.rewrite()?;
@@ -199,8 +201,13 @@ impl Journal {
     }
 
     /// Records files that need no submission, each with its [`watermark`].
-    pub(super) fn add_files(&mut self, files: &[(&Entry, u64)]) -> Result<(), Failure> {
-        self.append(files.iter().map(|(entry, mark)| (entry.fingerprint, *mark)).collect())?;
+    pub(super) fn add_skipped_files(&mut self, files: &[(&Entry, u64)]) -> Result<(), Failure> {
+        self.append(
+            files
+                .iter()
+                .map(|(entry, file_watermark)| (entry.fingerprint, *file_watermark))
+                .collect(),
+        )?;
         self.add_aliases(files.iter().map(|(entry, _)| *entry))
     }
 
@@ -208,28 +215,32 @@ impl Journal {
     pub(super) fn add_aliases<'a>(&mut self, files: impl IntoIterator<Item = &'a Entry>) -> Result<(), Failure> {
         let mut bytes = Vec::new();
         for entry in files {
-            let Some(&mark) = self.done.get(&entry.fingerprint) else {
+            let Some(&file_watermark) = self.handled.get(&entry.fingerprint) else {
                 continue;
             };
-            let alias = if mark == 0 {
+            let alias = if file_watermark == 0 {
                 entry.archive_alias()
             } else {
                 entry.alias()
             };
-            if self.aliases.get(&alias).is_none_or(|known| *known < mark) {
-                self.aliases.insert(alias, mark);
-                bytes.extend(encode([(&alias, &mark)], ALIAS_FLAG));
+            if self.aliases.get(&alias).is_none_or(|known| *known < file_watermark) {
+                self.aliases.insert(alias, file_watermark);
+                bytes.extend(encode([(&alias, &file_watermark)], ALIAS_FLAG));
             }
         }
         self.append_bytes(&bytes)
     }
 
     pub(super) fn contains(&self, fingerprint: &Fingerprint) -> bool {
-        self.done.contains_key(fingerprint)
+        self.handled.contains_key(fingerprint)
     }
 
     /// Records submitted files. `registration` must have been fetched before the submission.
-    pub(super) fn add(&mut self, fingerprints: Vec<Fingerprint>, registration: &Registration) -> Result<(), Failure> {
+    pub(super) fn add_submitted(
+        &mut self,
+        fingerprints: Vec<Fingerprint>,
+        registration: &Registration,
+    ) -> Result<(), Failure> {
         let rows = BTreeMap::from_iter(
             fingerprints
                 .into_iter()
@@ -248,13 +259,13 @@ impl Journal {
         if self.contains(&log) {
             return Ok(());
         }
-        let latest = records.try_fold(0_u64, |latest, key| Some(latest.max(*self.done.get(&key)?)));
+        let latest = records.try_fold(0_u64, |latest, key| Some(latest.max(*self.handled.get(&key)?)));
         latest.map_or(Ok(()), |at| self.append(BTreeMap::from([(log, at)])))
     }
 
     fn append(&mut self, rows: BTreeMap<Fingerprint, u64>) -> Result<(), Failure> {
         let appended = self.append_bytes(&encode(&rows, 0));
-        self.done.extend(rows);
+        self.handled.extend(rows);
         appended
     }
 
@@ -274,11 +285,13 @@ impl Journal {
     /// and the aliases of skipped files, which may reappear.
     pub(super) fn compact(&mut self, listing: &Listing, logs: &[&[Fingerprint]]) -> Result<(), Failure> {
         let live = listing.by_name().len() + logs.iter().map(|records| records.len()).sum::<usize>();
-        if listing.by_name().is_empty() || self.done.len() < 2 * live + COMPACTION_SLACK {
+        if listing.by_name().is_empty() || self.handled.len() < 2 * live + COMPACTION_SLACK {
             return Ok(());
         }
         let live_keys = listing.values().map(|entry| entry.fingerprint).chain(logs.concat());
-        self.done = live_keys.filter_map(|key| Some((key, *self.done.get(&key)?))).collect();
+        self.handled = live_keys
+            .filter_map(|key| Some((key, *self.handled.get(&key)?)))
+            .collect();
         self.aliases.retain(|_, at| *at == 0);
         self.rewrite()?;
         self.add_aliases(listing.values())

@@ -10,7 +10,7 @@ use std::path::PathBuf;
 use std::sync::Arc;
 
 use portcullis_domain::id::Digest;
-use portcullis_scans::record::{matches, numbers_in, numbers_in_path};
+use portcullis_scans::record::{container_numbers_in, container_numbers_in_path, glob_matches};
 use rustix::fs::OFlags;
 
 /// Search windows for the other files of a scan, in files on each side when sorted by mtime or by name.
@@ -64,7 +64,7 @@ pub(super) fn changed_ms(file: &Metadata) -> u64 {
 }
 
 /// Splits a path after its last slash.
-pub(super) fn split(name: &str) -> (&str, &str) {
+pub(super) fn split_path(name: &str) -> (&str, &str) {
     name.split_at(name.rfind('/').map_or(0, |at| at + 1))
 }
 
@@ -102,10 +102,10 @@ impl Entry {
 
     /// Returns a key that survives a move, unless the move changes the container numbers in the path.
     pub(super) fn alias(&self) -> Fingerprint {
-        let ((seconds, nanos), numbers) = (self.modified, numbers_in_path(&self.name).join(" "));
+        let ((seconds, nanos), numbers) = (self.modified, container_numbers_in_path(&self.name).join(" "));
         fingerprint_of(&format!(
             "/{numbers}/{} {} {seconds} {nanos}",
-            self.split().1,
+            self.split_path().1,
             self.size
         ))
     }
@@ -120,16 +120,16 @@ impl Entry {
     }
 
     fn time_index_key(&self) -> TimeIndexKey {
-        let (directory, file_name) = self.split();
+        let (directory, file_name) = self.split_path();
         (
             directory.to_owned(),
-            matches("*background*", file_name).then(|| numbers_in(file_name)),
+            glob_matches("*background*", file_name).then(|| container_numbers_in(file_name)),
         )
     }
 
     /// Returns the directory (with a trailing slash) and the file name.
-    pub(super) fn split(&self) -> (&str, &str) {
-        split(&self.name)
+    pub(super) fn split_path(&self) -> (&str, &str) {
+        split_path(&self.name)
     }
 
     /// Opens the file, or returns `None` if it no longer exists.
@@ -239,9 +239,9 @@ impl Listing {
         let mut nearby = BTreeMap::from_iter(new.iter().copied().map(keyed_by_name));
         for entry in new {
             for directory in ancestors(&entry.name) {
-                let name = format!("{directory}{}", entry.split().1);
+                let name = format!("{directory}{}", entry.split_path().1);
                 let mut found = neighbours(&self.by_name, &name, NEIGHBOURS_BY_NAME, &new_fingerprints);
-                found.retain(|other| other.split().0 == directory);
+                found.retain(|other| other.split_path().0 == directory);
                 for at in BTreeSet::from([entry.modified_ms, entry.first_modified_ms]) {
                     found.extend(by_time(
                         (directory.to_owned(), None),
@@ -253,8 +253,8 @@ impl Listing {
             }
         }
         for entry in Vec::from_iter(nearby.values().copied()) {
-            let (directory, file_name) = entry.split();
-            for numbers in [numbers_in(file_name), Vec::new()] {
+            let (directory, file_name) = entry.split_path();
+            for numbers in [container_numbers_in(file_name), Vec::new()] {
                 // Take several, because the nearest match may be an image or report with "background" in its name.
                 let found = by_time(
                     (directory.to_owned(), Some(numbers)),

@@ -11,12 +11,12 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use portcullis_command::failure::{Failure, sanitize_text};
-use portcullis_command::output::remark;
+use portcullis_command::output::print_stderr;
 use portcullis_command::time;
 use portcullis_domain::scan::FileKind;
-use portcullis_scans::record::{LOG_HEAD_BYTES, LogReader, LogRecord, kind_of, matches};
+use portcullis_scans::record::{LOG_HEAD_BYTES, LogReader, LogRecord, glob_matches, kind_from_extension};
 
-use super::groups::{Group, LogPart};
+use super::groups::{LogPart, ScanGroup};
 use super::journal::Journal;
 use super::listing::{Entry, Fingerprint, Listing};
 use super::settings::Scanner;
@@ -45,7 +45,7 @@ pub(super) struct Logs {
     /// File versions that were not recognised as logs.
     non_logs: BTreeMap<String, Fingerprint>,
     /// Finished records awaiting delivery. They outlive their file, which a device may truncate at midnight.
-    undelivered: BTreeMap<Fingerprint, Group>,
+    undelivered: BTreeMap<Fingerprint, ScanGroup>,
     /// [`Journal::rollbacks`] at the latest update.
     pub(super) rollbacks: u64,
 }
@@ -60,13 +60,14 @@ struct Tail {
     edges: [Vec<u8>; 2],
     changed_at: Instant,
     finished: Vec<Fingerprint>,
-    unfinished: Vec<Group>,
+    unfinished: Vec<ScanGroup>,
 }
 
 fn may_be_log(entry: &Entry) -> bool {
-    let name = entry.split().1;
+    let name = entry.split_path().1;
     is_data_file(entry)
-        || (kind_of(name) == FileKind::Raw && !NON_LOG_PATTERNS.iter().any(|pattern| matches(pattern, name)))
+        || (kind_from_extension(name) == FileKind::Raw
+            && !NON_LOG_PATTERNS.iter().any(|pattern| glob_matches(pattern, name)))
 }
 
 fn read_at(file: &File, offset: u64, length: u64) -> io::Result<Vec<u8>> {
@@ -79,14 +80,14 @@ fn edges(file: &File, end: u64) -> io::Result<[Vec<u8>; 2]> {
     Ok([read_at(file, 0, length)?, read_at(file, end - length, length)?])
 }
 
-fn to_group(log: &Entry, source: LogRecord, is_finished: bool) -> (Fingerprint, Group) {
+fn to_group(log: &Entry, source: LogRecord, is_finished: bool) -> (Fingerprint, ScanGroup) {
     let (digest, mut record) = (source.digest(), source.record.clone());
     let fingerprint = std::array::from_fn(|index| digest.0[index]);
     record.captured_at_ms.get_or_insert(log.written_ms);
     for problem in &mut record.problems {
         *problem = format!("line {}: {problem}", source.line);
     }
-    let group = Group {
+    let group = ScanGroup {
         primary: log.clone(),
         record,
         has_record: true,
@@ -106,7 +107,7 @@ impl Tail {
     /// Starts tailing a file, or returns `None` if it is not a log.
     fn start(file: &File, entry: &Entry, scanner: &Scanner) -> io::Result<Option<Self>> {
         let head = read_at(file, 0, entry.size.min(LOG_HEAD_BYTES as u64))?;
-        let reader = LogReader::recognise(&head, entry.split().1, scanner.mapping.as_ref());
+        let reader = LogReader::recognise(&head, entry.split_path().1, scanner.mapping.as_ref());
         Ok(reader.map(|reader| Self {
             reader,
             fingerprint: Fingerprint::default(),
@@ -139,8 +140,8 @@ impl Tail {
             self.offset += chunk.len() as u64;
         }
         (self.fingerprint, self.edges, self.changed_at) = (entry.fingerprint, new_edges, Instant::now());
-        let records = self.reader.take(entry.modified_ms);
-        let unfinished = self.reader.unfinished(entry.modified_ms).into_iter();
+        let records = self.reader.take_records(entry.modified_ms);
+        let unfinished = self.reader.unfinished_records(entry.modified_ms).into_iter();
         self.unfinished = unfinished.map(|record| to_group(entry, record, false).1).collect();
         Ok(records)
     }
@@ -148,7 +149,7 @@ impl Tail {
     fn fingerprints(&self) -> impl Iterator<Item = Fingerprint> {
         self.unfinished
             .iter()
-            .flat_map(Group::fingerprints)
+            .flat_map(ScanGroup::fingerprints)
             .chain(self.finished.iter().rev().copied())
     }
 }
@@ -162,7 +163,7 @@ fn skip_old_records(records: &mut Vec<LogRecord>, since_ms: u64, name: &str) {
         .position(|item| item.record.captured_at_ms >= Some(since_ms));
     if let Some(last_old) = records[..first_recent.unwrap_or(0)].iter().rposition(is_old) {
         let (count, since) = (records.drain(..=last_old).count(), time::format_date_time(since_ms));
-        remark(sanitize_text(&format!(
+        print_stderr(sanitize_text(&format!(
             "{name}: {count} records are from before {since} and are left out; `scanner submit` sends them."
         )));
     }
@@ -177,7 +178,7 @@ impl Logs {
         scanner: &Scanner,
         is_new: &dyn Fn(&Entry) -> bool,
         journal: Option<&Journal>,
-    ) -> (Vec<Group>, Option<Failure>) {
+    ) -> (Vec<ScanGroup>, Option<Failure>) {
         let rollbacks = journal.map_or(0, |journal| journal.rollbacks);
         let is_restored = std::mem::replace(&mut self.rollbacks, rollbacks) != rollbacks;
         let stale = self
@@ -247,7 +248,7 @@ impl Logs {
         }
         let assumes_utc = tail.reader.assumes_utc();
         if assumes_utc && is_first_read {
-            remark(sanitize_text(&format!(
+            print_stderr(sanitize_text(&format!(
                 "{name}: its times have no zone and are read as UTC; set time_zone in the mapping."
             )));
         }

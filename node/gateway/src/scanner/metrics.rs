@@ -6,7 +6,7 @@ use crate::metrics::{label, write_metric};
 
 /// Counters and gauges for one scanner.
 #[derive(Debug, Default)]
-pub(super) struct Counts {
+pub(super) struct ScannerMetrics {
     pub(super) submitted: Cell<u64>,
     pub(super) errors: Cell<u64>,
     pub(super) pending: Cell<u64>,
@@ -16,9 +16,9 @@ pub(super) struct Counts {
     pub(super) last_submitted_s: Cell<u64>,
 }
 
-pub(super) fn render(scanners: &[(String, Counts)]) -> String {
+pub(super) fn render(scanners: &[(String, ScannerMetrics)]) -> String {
     let mut text = String::new();
-    let mut metric = |name: &str, help: &str, value: fn(&Counts) -> u64| {
+    let mut metric = |name: &str, help: &str, value: fn(&ScannerMetrics) -> u64| {
         let series = scanners
             .iter()
             .map(|(scanner, counts)| (label("scanner", scanner), value(counts)));

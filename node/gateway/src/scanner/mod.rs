@@ -32,19 +32,19 @@ use portcullis_command::client::Cluster;
 use portcullis_command::failure::{Exit, Failure, sanitize_text};
 use portcullis_command::global::GlobalOptions;
 use portcullis_command::json::to_json;
-use portcullis_command::output::{Output, enable_stderr_timestamps, remark};
+use portcullis_command::output::{Output, enable_stderr_timestamps, print_stderr};
 use portcullis_command::time;
 use portcullis_domain::id::ClusterId;
 use portcullis_proto::v1;
 use serde_json::json;
 
 use self::journal::Journal;
-use self::metrics::Counts;
+use self::metrics::ScannerMetrics;
 use self::sender::Sender;
 use self::settings::{Scanner, Settings, read_mapping};
 use self::watcher::Watcher;
 use crate::fence::{Fence, follow};
-use crate::state::{create_private, lock};
+use crate::state::{create_private_dir, lock_state_dir};
 
 const FOLLOW_COMMAND: &str = "portcullis scanner follow --config FILE";
 
@@ -91,7 +91,9 @@ pub async fn run(global: &GlobalOptions, output: &mut Output, command: &GatewayC
         }
         GatewayCommand::Key { config } => {
             let key = hex::encode(sender::load_or_create_key(&Settings::load(config)?.state_dir)?.verifying_key());
-            output.file(|| json!({ "public_key": key }), &key).map(|()| Exit::Ok)
+            output
+                .print_file(|| json!({ "public_key": key }), &key)
+                .map(|()| Exit::Ok)
         }
         GatewayCommand::Run { config } => {
             enable_stderr_timestamps();
@@ -105,22 +107,22 @@ pub async fn run(global: &GlobalOptions, output: &mut Output, command: &GatewayC
 }
 
 async fn serve(cluster: Cluster, output: &mut Output, settings: Settings) -> Result<(), Failure> {
-    let _lock = lock(&settings.state_dir)?;
+    let _lock = lock_state_dir(&settings.state_dir)?;
     let fence = Fence::open(&cluster, Some(&settings.state_dir), FOLLOW_COMMAND).await?;
     let sender = Sender::new(fence, Some(sender::load_or_create_key(&settings.state_dir)?));
     let counts = Vec::from_iter(
         settings
             .scanners
             .iter()
-            .map(|configured| (configured.name.clone(), Counts::default())),
+            .map(|configured| (configured.name.clone(), ScannerMetrics::default())),
     );
     let listener = crate::metrics::listen(settings.metrics).await?;
     let output = RefCell::new(output);
-    let print = |name: &str, record: &_, response: &_| report(&mut output.borrow_mut(), name, record, response);
+    let print = |name: &str, record: &_, response: &_| print_result(&mut output.borrow_mut(), name, record, response);
     let since_ms = time::now().saturating_sub(settings.backfill.as_millis() as u64);
     let mut watchers = Vec::new();
     for (scanner, (name, counts)) in settings.scanners.into_iter().zip(&counts) {
-        remark(format!("Watching {} for {name}.", scanner.folder.display()));
+        print_stderr(format!("Watching {} for {name}.", scanner.folder.display()));
         let journal = Journal::open(&settings.state_dir, name, since_ms)?;
         watchers.push(Watcher::new(scanner, journal, &sender, counts, &print).run());
     }
@@ -141,8 +143,8 @@ pub async fn watch(
     state_dir: &Path,
     on_submitted: &dyn Fn(&str, &v1::SubmitScanResponse),
 ) -> Result<(), Failure> {
-    create_private(folder)?;
-    create_private(state_dir)?;
+    create_private_dir(folder)?;
+    create_private_dir(state_dir)?;
     let mapping = state_dir.join("mapping.toml");
     let scanner = Scanner {
         mapping: mapping.exists().then(|| read_mapping(&mapping)).transpose()?,
@@ -151,7 +153,7 @@ pub async fn watch(
         ..Scanner::new(name, folder.to_owned())
     };
     let fence = Fence::open(&cluster, None, FOLLOW_COMMAND).await?;
-    let (sender, counts) = (Sender::new(fence, None), Counts::default());
+    let (sender, counts) = (Sender::new(fence, None), ScannerMetrics::default());
     let callback = |name: &str, _: &_, response: &_| {
         on_submitted(name, response);
         Ok(())
@@ -161,7 +163,7 @@ pub async fn watch(
 }
 
 /// Prints a result line for one scan.
-fn report(
+fn print_result(
     output: &mut Output,
     file: &str,
     record: &v1::ScanRecord,
@@ -182,7 +184,7 @@ fn report(
         number => format!("{} (insp-{number})", part.equipment_id),
     });
     let details = [&[Vec::from_iter(parts).join(", ")], &problems[..]].concat().join("; ");
-    output.element(json, |_| {
+    output.print_stream_item(json, |_| {
         sanitize_text(&format!(
             "{}  {scanner}  {file}  {result}: {details}",
             time::format_date_time(at_ms)

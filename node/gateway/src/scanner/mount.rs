@@ -10,7 +10,7 @@ use portcullis_command::files;
 use serde::{Deserialize, Serialize};
 
 use super::skipped::is_skipped;
-use crate::state::{io_context, read_if_present, replace};
+use crate::state::{io_context, read_if_present, replace_file};
 
 /// A folder's mount state. Device numbers are omitted, because they change with each mount.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -108,27 +108,28 @@ pub(super) fn check(
         Some(before) if before == current => return Ok(()),
         Some(before) => {
             if let Some(reason) = current.fault_since(&before) {
-                let next = format!(
+                let hint = format!(
                     "mount the share; if the folder was replaced on purpose, delete {}",
                     state_file.display()
                 );
-                return Err(files::failure(folder, reason).next(next));
+                return Err(files::failure(folder, reason).with_hint(hint));
             }
         }
         None if has_files => {}
         None => {
             if let Some(point) = missing_mount(folder) {
                 let reason = format!("{} is not mounted", point.display());
-                return Err(files::failure(folder, reason).next("mount it, or remove it from /etc/fstab"));
+                return Err(files::failure(folder, reason).with_hint("mount it, or remove it from /etc/fstab"));
             }
             if had_files && Path::new(&current.mount_point) != folder {
-                return Err(files::failure(folder, "all its files have vanished")
-                    .next("mount the share; if the folder was emptied on purpose, create a file README.md in it"));
+                return Err(files::failure(folder, "all its files have vanished").with_hint(
+                    "mount the share; if the folder was emptied on purpose, create a file README.md in it",
+                ));
             }
         }
     }
     let bytes = serde_json::to_vec(&current).map_err(io::Error::other);
-    replace(state_file, &io_context(state_file, "write the file", bytes)?)
+    replace_file(state_file, &io_context(state_file, "write the file", bytes)?)
 }
 
 /// Checks that the folder responds. Includes `statvfs`, which reaches the server even if the directory is cached.

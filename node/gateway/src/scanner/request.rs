@@ -10,10 +10,11 @@ use portcullis_proto::v1;
 use portcullis_scans::originals::{DecodeBudget, is_incomplete, portal_start_ms, shrink_image};
 use portcullis_scans::recording::Recording;
 use portcullis_wire::scan::{
-    FILE_BYTES_MAX, INTERPRETED_MAX, NAME_BYTES_MAX, REMARKS_MAX, REQUEST_BYTES_MAX, encode_file_kind, encode_setup,
+    FILE_BYTES_MAX, INTERPRETED_FILES_MAX, NAME_BYTES_MAX, REMARKS_MAX, REQUEST_BYTES_MAX, encode_file_kind,
+    encode_setup,
 };
 
-use super::groups::Group;
+use super::groups::ScanGroup;
 use super::settings::Scanner;
 
 /// Selects which files to upload. A scan that keeps failing is retried with fewer files, so that it does not block
@@ -53,11 +54,11 @@ fn truncate_name(text: &str) -> String {
 
 /// Returns the scan's ID. Scanners may reuse names and IDs, so it includes the capture time or, failing that, the image
 /// digest.
-fn scan_id(group: &Group) -> Option<String> {
+fn scan_id(group: &ScanGroup) -> Option<String> {
     if group.log_part.is_some() {
         return group.record.id.clone();
     }
-    let name = truncate_name(group.record.id.as_deref().unwrap_or(group.primary.split().1));
+    let name = truncate_name(group.record.id.as_deref().unwrap_or(group.primary.split_path().1));
     if let Some(at) = group.record.captured_at_ms {
         return Some(format!("{name}@{at}"));
     }
@@ -72,7 +73,7 @@ fn scan_id(group: &Group) -> Option<String> {
 }
 
 /// Reads the scan's first portal record, if possible.
-fn portal_record(group: &Group) -> Option<Vec<u8>> {
+fn portal_record(group: &ScanGroup) -> Option<Vec<u8>> {
     let (_, _, entry) = group.files.iter().find(|(_, kind, _)| *kind == FileKind::Portal)?;
     entry
         .as_ref()
@@ -82,7 +83,7 @@ fn portal_record(group: &Group) -> Option<Vec<u8>> {
 }
 
 /// Returns the capture time. The mtime is the last resort, because copying a file can reset it.
-pub(super) fn captured_at_ms(group: &Group) -> u64 {
+pub(super) fn captured_at_ms(group: &ScanGroup) -> u64 {
     let stated = group
         .record
         .captured_at_ms
@@ -94,14 +95,14 @@ pub(super) fn captured_at_ms(group: &Group) -> u64 {
     at.unwrap_or(0).max(100_000_000_000)
 }
 
-fn lacks_background(group: &Group) -> bool {
+fn lacks_background(group: &ScanGroup) -> bool {
     let pass = || Recording::read(&portal_record(group)?).ok();
     group.files.iter().all(|(_, kind, _)| *kind != FileKind::Background)
         && pass().is_some_and(|pass| pass.background.is_none())
 }
 
 /// Returns the files generated from the record itself. They fit in the headroom reserved in each request.
-fn generated_files(group: &Group, level: UploadLevel) -> Vec<v1::ScanFile> {
+fn generated_files(group: &ScanGroup, level: UploadLevel) -> Vec<v1::ScanFile> {
     let log_files = group.log_part.iter().flat_map(|part| part.source.files());
     let files = group.record.measurements.iter().cloned().chain(log_files);
     Vec::from_iter(files.map(|file| v1::ScanFile {
@@ -118,11 +119,11 @@ fn generated_files(group: &Group, level: UploadLevel) -> Vec<v1::ScanFile> {
 }
 
 /// Reads a scan for submission. Returns `None` if a file has changed since it was listed.
-pub(super) fn prepare(group: &Group, scanner: &Scanner, level: UploadLevel) -> Option<Prepared> {
+pub(super) fn prepare(group: &ScanGroup, scanner: &Scanner, level: UploadLevel) -> Option<Prepared> {
     let record = &group.record;
     let (mut problems, mut is_truncated) = (record.problems.clone(), false);
     let background = group.background.clone().filter(|_| lacks_background(group));
-    let background = background.map(|entry| (entry.split().1.to_owned(), FileKind::Background, Some(entry)));
+    let background = background.map(|entry| (entry.split_path().1.to_owned(), FileKind::Background, Some(entry)));
     let mut files = Vec::from_iter(group.files.iter().cloned().chain(background));
     if level.includes(FileKind::Image) {
         images::find_views(&mut files, record.measurements.is_empty());
@@ -148,10 +149,10 @@ pub(super) fn prepare(group: &Group, scanner: &Scanner, level: UploadLevel) -> O
                 .iter()
                 .filter(|added| added.kind() == encode_file_kind(kind))
                 .count()
-                == INTERPRETED_MAX
+                == INTERPRETED_FILES_MAX
         {
             problems.push(format!(
-                "only the first {INTERPRETED_MAX} images or portal records were interpreted"
+                "only the first {INTERPRETED_FILES_MAX} images or portal records were interpreted"
             ));
             has_unread_view |= kind == FileKind::Image;
             kind = FileKind::Raw;

@@ -12,7 +12,7 @@ use portcullis_proto::v1;
 use portcullis_wire::scan::decode_record;
 
 use crate::fence::Fence;
-use crate::state::{create_private, io_context, replace};
+use crate::state::{create_private_dir, io_context, replace_file};
 
 /// Timeout for uploading and interpreting a scan, unless `--timeout` is longer. The node's `limits.call_ms` also
 /// applies.
@@ -39,18 +39,19 @@ pub(super) struct Registration {
 
 /// Loads the signing key from the state directory, generating it on first use.
 pub(super) fn load_or_create_key(state_dir: &Path) -> Result<SigningKey, Failure> {
-    create_private(state_dir)?;
+    create_private_dir(state_dir)?;
     let path = state_dir.join("gateway.key");
     let text = match fs::read_to_string(&path) {
         Err(error) if error.kind() == io::ErrorKind::NotFound => {
             let text = hex::encode(rand::random::<[u8; 32]>());
-            replace(&path, text.as_bytes()).map(|()| text)?
+            replace_file(&path, text.as_bytes()).map(|()| text)?
         }
         read => io_context(&path, "read the file", read)?,
     };
     let mut secret = [0; 32];
-    let damaged =
-        |_| files::failure(&path, "the key is damaged").next("delete it, and register the new one with `scanner add`");
+    let damaged = |_| {
+        files::failure(&path, "the key is damaged").with_hint("delete it, and register the new one with `scanner add`")
+    };
     hex::decode_to_slice(text.trim(), &mut secret).map_err(damaged)?;
     Ok(SigningKey::from_bytes(&secret))
 }
@@ -73,7 +74,7 @@ impl Sender {
     async fn list(&self) -> Result<v1::ListScannersResponse, Failure> {
         let consistency = v1::Consistency::Quorum.into();
         self.fence
-            .site()?
+            .current_site()?
             .cluster
             .call(&v1::ListScannersRequest { consistency })
             .await
@@ -90,7 +91,7 @@ impl Sender {
     }
 
     /// Checks that a scanner's records will be accepted.
-    pub(super) async fn check(&self, name: &str) -> Result<Registration, Failure> {
+    pub(super) async fn check_registration(&self, name: &str) -> Result<Registration, Failure> {
         let own_key = self.key.as_ref().map(|key| key.verifying_key().to_bytes());
         let key_flag = own_key
             .map(|key| format!(" --key {}", hex::encode(key)))
@@ -123,23 +124,23 @@ impl Sender {
             (None, _) => {
                 let message =
                     format!("The scanner {name} is not registered at a terminal that this identity may serve.");
-                Err(Failure::new(Exit::NotFound, message).next(register_hint("TERMINAL")))
+                Err(Failure::new(Exit::NotFound, message).with_hint(register_hint("TERMINAL")))
             }
             (Some(registered), _) if registered.public_key.is_empty() => Ok(registration(false)),
             (Some(registered), Some(own_key)) if *registered.public_key == own_key => Ok(registration(true)),
             (Some(registered), Some(_)) => {
                 let message = format!("The scanner {name} is registered with the key of another gateway.");
-                Err(Failure::new(Exit::Denied, message).next(register_hint(&registered.terminal)))
+                Err(Failure::new(Exit::Denied, message).with_hint(register_hint(&registered.terminal)))
             }
             (Some(_), None) => {
                 let message = format!("The records of {name} have to be signed by its gateway.");
-                Err(Failure::new(Exit::Denied, message).next("pass that gateway's configuration: --config FILE"))
+                Err(Failure::new(Exit::Denied, message).with_hint("pass that gateway's configuration: --config FILE"))
             }
         }
     }
 
     pub(super) async fn send_heartbeat(&self, request: &v1::SendHeartbeatRequest) -> Result<(), Failure> {
-        self.fence.site()?.cluster.call(request).await.map(drop)
+        self.fence.current_site()?.cluster.call(request).await.map(drop)
     }
 
     pub(super) async fn submit(
@@ -165,10 +166,10 @@ impl Sender {
             record: Some(record),
             signature: signature.unwrap_or_default().into(),
         };
-        let site = self.fence.site()?;
+        let site = self.fence.current_site()?;
         let uploads = site.cluster.with_timeout(site.cluster.timeout().max(SUBMIT_TIMEOUT));
         uploads.call(&request).await.map_err(|mut failure| {
-            failure.next.retain(|next| !next.contains("--request-id"));
+            failure.next.retain(|hint| !hint.contains("--request-id"));
             failure
         })
     }

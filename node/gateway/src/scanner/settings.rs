@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use portcullis_command::failure::Failure;
 use portcullis_command::files;
-use portcullis_domain::scan::{Order, Setup};
+use portcullis_domain::scan::{ImageSetup, Order};
 use portcullis_scans::record::Mapping;
 use portcullis_wire::scan::decode_scanner_name;
 use serde::Deserialize;
@@ -35,7 +35,7 @@ pub(super) struct Scanner {
     pub(super) mapping: Option<Mapping>,
     /// Set if `mapping` only carries the gateway's time zone, and so does not imply that images come with records.
     pub(super) has_default_mapping: bool,
-    pub(super) setup: Setup,
+    pub(super) setup: ImageSetup,
     /// The lowercase file stem suffix that identifies a low-energy image without a record.
     pub(super) low_energy_suffix: Option<String>,
     pub(super) ignore: Vec<String>,
@@ -92,7 +92,7 @@ impl Scanner {
             path_prefix: String::new(),
             mapping: None,
             has_default_mapping: false,
-            setup: Setup::default(),
+            setup: ImageSetup::default(),
             low_energy_suffix: None,
             ignore: Vec::new(),
             settle_time: Duration::from_secs(1),
@@ -103,14 +103,14 @@ impl Scanner {
 
 pub(super) fn read_mapping(file: &Path) -> Result<Mapping, Failure> {
     let invalid =
-        |reason| files::failure(file, reason).next("correct the mapping; see docs/reference/scanner-records.md");
+        |reason| files::failure(file, reason).with_hint("correct the mapping; see docs/reference/scanner-records.md");
     Mapping::parse(&files::read_text(file)?).map_err(invalid)
 }
 
 impl Settings {
     pub(super) fn load(file: &Path) -> Result<Self, Failure> {
         let invalid = |reason: String| {
-            files::failure(file, reason).next("correct the file; see docs/reference/scanner-records.md")
+            files::failure(file, reason).with_hint("correct the file; see docs/reference/scanner-records.md")
         };
         let raw = toml::from_str::<RawSettings>(&files::read_text(file)?);
         let raw = raw.map_err(|error| invalid(error.to_string().trim_end().to_owned()))?;
@@ -166,7 +166,7 @@ impl Settings {
     }
 }
 
-fn parse_setup(raw: &RawScanner) -> Result<Setup, &'static str> {
+fn parse_setup(raw: &RawScanner) -> Result<ImageSetup, &'static str> {
     let thousandths = |value: f64| (value * 1000.0).round() as u32;
     let energies = raw.energies_mev.as_deref();
     let is_usable = energies.is_none_or(|all| all.iter().all(|mev| (2.0..=10.0).contains(mev)));
@@ -191,7 +191,7 @@ fn parse_setup(raw: &RawScanner) -> Result<Setup, &'static str> {
     {
         return Err("pixel_mm: give the width and the height of a pixel, each from 1 to 50");
     }
-    Ok(Setup {
+    Ok(ImageSetup {
         order: match raw.order {
             None | Some(RawOrder::Unknown) => Order::Unknown,
             Some(RawOrder::LeftToRight) => Order::LeftToRight,

@@ -1,6 +1,6 @@
 //! File and directory names to skip when listing a scanner's folder.
 
-use portcullis_scans::record::matches;
+use portcullis_scans::record::glob_matches;
 
 /// Hidden files, lock files and partial transfers.
 const TEMPORARY_FILES: [&str; 7] = [".*", "~$*", "*.tmp", "*.temp", "*.part", "*.partial", "*.filepart"];
@@ -41,8 +41,8 @@ const SERVER_FILES: [&str; 30] = [
 
 /// Returns whether to skip a file or directory. `name` is the last path component only.
 pub(super) fn is_skipped(name: &str, ignore: &[String]) -> bool {
-    let is_match = |pattern: &&str| matches(pattern, name);
+    let is_match = |pattern: &&str| glob_matches(pattern, name);
     TEMPORARY_FILES.iter().any(is_match)
         || SERVER_FILES.iter().any(is_match)
-        || ignore.iter().any(|pattern| matches(pattern, name))
+        || ignore.iter().any(|pattern| glob_matches(pattern, name))
 }

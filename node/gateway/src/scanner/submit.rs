@@ -8,7 +8,7 @@ use portcullis_command::files;
 use portcullis_command::global::GlobalOptions;
 use portcullis_command::json::to_json;
 use portcullis_command::layout::{Column, Layout};
-use portcullis_command::output::{Output, remark};
+use portcullis_command::output::{Output, print_stderr};
 use portcullis_command::time;
 use portcullis_domain::finding::FindingCode;
 use portcullis_proto::v1;
@@ -17,7 +17,7 @@ use portcullis_scans::record::Mapping;
 use portcullis_wire::scan::decode_record;
 use serde_json::{Value, json};
 
-use super::groups::{Group, RecordCache};
+use super::groups::{RecordCache, ScanGroup};
 use super::index::list;
 use super::listing::Entry;
 use super::logs::Logs;
@@ -25,7 +25,7 @@ use super::request::{UploadLevel, prepare};
 use super::sender::{Sender, load_or_create_key};
 use super::settings::{Scanner, Settings, read_mapping};
 use super::watcher::DEPTH_MAX;
-use super::{FOLLOW_COMMAND, report, unread};
+use super::{FOLLOW_COMMAND, print_result, unread};
 use crate::fence::Fence;
 use crate::state::io_context;
 
@@ -73,7 +73,7 @@ fn select_scanner<T>(
         .filter(|_| chosen.is_empty())
         .ok_or_else(|| match names.as_str() {
             "" => Failure::new(Exit::NotFound, "No scanner is registered.")
-                .next("portcullis scanner add NAME --terminal TERMINAL"),
+                .with_hint("portcullis scanner add NAME --terminal TERMINAL"),
             _ => Failure::usage("--scanner", format!("specify one of the scanners of {source}: {names}")),
         })
 }
@@ -97,7 +97,7 @@ fn enclosing_directories(folder: &Path, scanner: &Scanner) -> String {
 }
 
 /// Returns the mapping's paths that match nothing in any record.
-pub(super) fn unmatched_paths(scanner: &Scanner, groups: &[Group]) -> Vec<String> {
+pub(super) fn unmatched_paths(scanner: &Scanner, groups: &[ScanGroup]) -> Vec<String> {
     let mut paths = scanner.mapping.as_ref().map(Mapping::paths).unwrap_or_default();
     for unmatched in groups.iter().filter_map(|group| group.record.unmatched_paths.as_ref()) {
         paths.retain(|path| unmatched.contains(path));
@@ -106,7 +106,7 @@ pub(super) fn unmatched_paths(scanner: &Scanner, groups: &[Group]) -> Vec<String
 }
 
 /// Returns all scans in a folder or, if `path` is a file, the scans that it belongs to.
-pub(super) fn find(path: &Path, scanner: &mut Scanner) -> Result<Vec<Group>, Failure> {
+pub(super) fn find_scans(path: &Path, scanner: &mut Scanner) -> Result<Vec<ScanGroup>, Failure> {
     let canonical = io_context(path, "open it", path.canonicalize())?;
     let (folder, depth) = match (canonical.is_dir(), canonical.parent()) {
         // A record may reference files in a subdirectory.
@@ -124,14 +124,14 @@ pub(super) fn find(path: &Path, scanner: &mut Scanner) -> Result<Vec<Group>, Fai
     failure.map_or(Ok(()), Err)?;
     let is_wanted = |entry: &Entry| is_wanted(entry) && !logs.contains(entry);
     groups.extend(RecordCache::default().groups(&listing, scanner, &is_wanted));
-    groups.sort_by_key(Group::sort_key);
+    groups.sort_by_key(ScanGroup::sort_key);
     let unread = unread::find(&listing, &groups, &is_wanted);
     if !unread.is_empty() {
-        remark(sanitize_text(&unread::message(&unread)));
+        print_stderr(sanitize_text(&unread::message(&unread)));
     }
     match groups.is_empty() {
         true => Err(files::failure(path, "no scan found")
-            .next("give an XML or JSON record, an image, an N42 or daily portal file, or a table with --mapping")),
+            .with_hint("give an XML or JSON record, an image, an N42 or daily portal file, or a table with --mapping")),
         false => Ok(groups),
     }
 }
@@ -167,9 +167,9 @@ fn load_scanner(args: &SubmitArgs) -> Result<(Scanner, Option<PathBuf>), Failure
 
 pub(super) async fn run(global: &GlobalOptions, output: &mut Output, args: &SubmitArgs) -> Result<Exit, Failure> {
     let (mut scanner, state_dir) = load_scanner(args)?;
-    let groups = find(&args.path, &mut scanner)?;
+    let groups = find_scans(&args.path, &mut scanner)?;
     for path in unmatched_paths(&scanner, &groups) {
-        remark(sanitize_text(&format!(
+        print_stderr(sanitize_text(&format!(
             "This path of the mapping matches nothing in these records; correct it, or try a record that has the value. {path}"
         )));
     }
@@ -189,21 +189,22 @@ pub(super) async fn run(global: &GlobalOptions, output: &mut Output, args: &Subm
             )?
             .name;
         }
-        sender = Some((connected.check(&scanner.name).await?, connected));
+        sender = Some((connected.check_registration(&scanner.name).await?, connected));
     }
     let mut unreadable = 0;
     for group in &groups {
-        let changed =
-            || files::failure(&group.primary.path, "a file changed while it was read").next("run the command again");
+        let changed = || {
+            files::failure(&group.primary.path, "a file changed while it was read").with_hint("run the command again")
+        };
         let record = prepare(group, &scanner, UploadLevel::Everything)
             .ok_or_else(changed)?
             .record;
-        let (problems, containers_in_image) = check(&record)?;
+        let (problems, containers_in_image) = check_readability(&record)?;
         unreadable += usize::from(!problems.is_empty());
         let record = match &sender {
             Some((registration, sender)) => {
                 let response = sender.submit(record.clone(), registration).await?;
-                report(output, &group.name(), &v1::ScanRecord { problems, ..record }, &response)?;
+                print_result(output, &group.name(), &v1::ScanRecord { problems, ..record }, &response)?;
                 continue;
             }
             None => v1::ScanRecord { problems, ..record },
@@ -216,7 +217,7 @@ pub(super) async fn run(global: &GlobalOptions, output: &mut Output, args: &Subm
         } else {
             "is recorded and raises"
         };
-        remark(format!(
+        print_stderr(format!(
             "{unreadable} of {} scans cannot be read in full. Each {effect} an alarm.",
             groups.len()
         ));
@@ -226,7 +227,7 @@ pub(super) async fn run(global: &GlobalOptions, output: &mut Output, args: &Subm
 }
 
 /// Decodes the record as the cluster would. Returns the read problems and the number of containers in the image.
-fn check(record: &v1::ScanRecord) -> Result<(Vec<String>, usize), Failure> {
+fn check_readability(record: &v1::ScanRecord) -> Result<(Vec<String>, usize), Failure> {
     let submission = decode_record(record.clone()).map_err(|error| Failure::new(Exit::Error, error.to_string()))?;
     let files = submission.files.iter().enumerate();
     let files =
@@ -259,7 +260,7 @@ fn print_dry_run(
         file.stored = !std::mem::take(&mut file.content).is_empty();
     }
     let text = |layout: Layout| {
-        let facts = layout.facts(&[
+        let facts = layout.key_values(&[
             ("captured", time::format_date_time(record.captured_at_ms)),
             (
                 "containers",
@@ -305,7 +306,7 @@ fn print_dry_run(
         let columns = [
             Column::key("FILE"),
             Column::key("READ AS"),
-            Column::main("BYTES").number(),
+            Column::main("BYTES").numeric(),
             Column::key("STATE"),
         ];
         format!(
@@ -318,7 +319,7 @@ fn print_dry_run(
         let record = to_json("ScanRecord", &record);
         json!({ "file": name, "containers_in_image": containers_in_image, "weighing": weighing, "record": record })
     };
-    output.element(json, text)
+    output.print_stream_item(json, text)
 }
 
 #[cfg(test)]

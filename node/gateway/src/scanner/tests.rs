@@ -6,14 +6,14 @@ use portcullis_domain::scan::FileKind;
 use portcullis_wire::scan::{FILE_BYTES_MAX, decode_record};
 use tempfile::TempDir;
 
-use super::groups::{Group, RecordCache};
+use super::groups::{RecordCache, ScanGroup};
 use super::request::{UploadLevel, prepare};
 use super::*;
 
 const N42: &str = include_str!("../../../../docs/samples/quiet.n42");
 const JPEG: &[u8] = b"\xff\xd8\xff\xe0\x00\x02\xff\xd9";
 
-fn folder(files: &[(&str, &[u8])]) -> (TempDir, Scanner) {
+fn scanner_with_files(files: &[(&str, &[u8])]) -> (TempDir, Scanner) {
     let root = TempDir::new().unwrap();
     for (name, content) in files {
         let path = root.path().join("scans").join(name);
@@ -24,7 +24,7 @@ fn folder(files: &[(&str, &[u8])]) -> (TempDir, Scanner) {
     (root, scanner)
 }
 
-fn record(files: &[&str]) -> String {
+fn record_xml(files: &[&str]) -> String {
     let files: String = files
         .iter()
         .map(|name| format!("<file type='XRAYJPEG'>{name}</file>"))
@@ -32,20 +32,20 @@ fn record(files: &[&str]) -> String {
     format!("<manifest><accession>7</accession><createdate>2026-03-01T12:00:00Z</createdate>{files}</manifest>")
 }
 
-fn groups(scanner: &Scanner) -> Vec<Group> {
+fn groups(scanner: &Scanner) -> Vec<ScanGroup> {
     let (listing, _) = index::list(&scanner.folder, 9, &scanner.ignore).unwrap();
     let mut groups = RecordCache::default().groups(&listing, scanner, &|_| true);
     groups.sort_by_key(|group| group.primary.name.clone());
     groups
 }
 
-fn names(group: &Group) -> Vec<&str> {
+fn file_names(group: &ScanGroup) -> Vec<&str> {
     group.entries().map(|entry| entry.name.as_str()).collect()
 }
 
 #[test]
 fn record_paths_cannot_escape_folder() {
-    let (root, scanner) = folder(&[("day/inside.jpg", JPEG)]);
+    let (root, scanner) = scanner_with_files(&[("day/inside.jpg", JPEG)]);
     let outside = root.path().join("secret.jpg");
     fs::write(&outside, JPEG).unwrap();
     std::os::unix::fs::symlink(&outside, scanner.folder.join("day/link.jpg")).unwrap();
@@ -57,10 +57,10 @@ fn record_paths_cannot_escape_folder() {
         "up/secret.jpg",
         "D:\\Scans\\INSIDE.JPG",
     ];
-    fs::write(scanner.folder.join("day/7.xml"), record(&paths)).unwrap();
+    fs::write(scanner.folder.join("day/7.xml"), record_xml(&paths)).unwrap();
     let found = groups(&scanner);
     assert_eq!(
-        Vec::from_iter(found.iter().map(names)),
+        Vec::from_iter(found.iter().map(file_names)),
         [["day/7.xml", "day/inside.jpg"]]
     );
     assert!(found[0].is_incomplete(true));
@@ -68,7 +68,7 @@ fn record_paths_cannot_escape_folder() {
 
 #[test]
 fn unnumbered_portal_file_is_incomplete_only_if_records_are_expected() {
-    let (_root, scanner) = folder(&[("pass-17.n42", N42.as_bytes())]);
+    let (_root, scanner) = scanner_with_files(&[("pass-17.n42", N42.as_bytes())]);
     let found = groups(&scanner);
     assert_eq!(
         [false, true].map(|has_records| found[0].is_incomplete(has_records)),
@@ -78,8 +78,8 @@ fn unnumbered_portal_file_is_incomplete_only_if_records_are_expected() {
 
 #[test]
 fn reports_data_files_unless_referenced_or_ignored() {
-    let xml = record(&["a.jpg", "notes.txt"]);
-    let (_root, mut scanner) = folder(&[
+    let xml = record_xml(&["a.jpg", "notes.txt"]);
+    let (_root, mut scanner) = scanner_with_files(&[
         ("1.xml", xml.as_bytes()),
         ("a.jpg", JPEG),
         ("notes.txt", b"x"),
@@ -96,8 +96,8 @@ fn reports_data_files_unless_referenced_or_ignored() {
 
 #[test]
 fn groups_files_into_scans_and_flags_incomplete_scans() {
-    let xml = record(&["a.jpg"]);
-    let (_root, mut scanner) = folder(&[
+    let xml = record_xml(&["a.jpg"]);
+    let (_root, mut scanner) = scanner_with_files(&[
         ("1.xml", xml.as_bytes()),
         ("a.jpg", JPEG),
         ("1.uff", b"raw"),
@@ -112,7 +112,7 @@ fn groups_files_into_scans_and_flags_incomplete_scans() {
     let found = groups(&scanner);
     let summary = found.iter().map(|group| {
         (
-            names(group).join(" "),
+            file_names(group).join(" "),
             group.is_incomplete(false),
             group.record.problems.len(),
         )
@@ -133,7 +133,7 @@ fn groups_files_into_scans_and_flags_incomplete_scans() {
 
 #[test]
 fn rewritten_record_keeps_id_and_overwritten_image_gets_new_id() {
-    let (_root, scanner) = folder(&[("1.xml", record(&[]).as_bytes()), ("MSKU1234565.jpg", JPEG)]);
+    let (_root, scanner) = scanner_with_files(&[("1.xml", record_xml(&[]).as_bytes()), ("MSKU1234565.jpg", JPEG)]);
     let read = || {
         let records = groups(&scanner)
             .into_iter()
@@ -146,7 +146,7 @@ fn rewritten_record_keeps_id_and_overwritten_image_gets_new_id() {
     };
     let before = read();
     assert_eq!(read(), before);
-    fs::write(scanner.folder.join("1.xml"), record(&["late.jpg"])).unwrap();
+    fs::write(scanner.folder.join("1.xml"), record_xml(&["late.jpg"])).unwrap();
     fs::write(scanner.folder.join("MSKU1234565.jpg"), [JPEG, b"\0"].concat()).unwrap();
     let after = read();
     assert_eq!(
@@ -161,7 +161,7 @@ fn rewritten_record_keeps_id_and_overwritten_image_gets_new_id() {
 
 #[test]
 fn detects_truncated_and_oversized_images() {
-    let (_root, scanner) = folder(&[("MSKU1234565.jpg", &JPEG[..6]), ("TSTU1000019.jpg", b"")]);
+    let (_root, scanner) = scanner_with_files(&[("MSKU1234565.jpg", &JPEG[..6]), ("TSTU1000019.jpg", b"")]);
     let large = fs::File::options()
         .write(true)
         .open(scanner.folder.join("TSTU1000019.jpg"));
@@ -187,14 +187,14 @@ fn registration(cluster: &str, last_scan_at_ms: Option<u64>) -> sender::Registra
 
 #[test]
 fn restore_marks_scans_since_backup_as_new() {
-    let (root, scanner) = folder(&[("a.jpg", JPEG), ("b.jpg", JPEG), ("c.jpg", JPEG)]);
+    let (root, scanner) = scanner_with_files(&[("a.jpg", JPEG), ("b.jpg", JPEG), ("c.jpg", JPEG)]);
     let (listing, _) = index::list(&scanner.folder, 0, &[]).unwrap();
     let open = || Journal::open(root.path(), "north", 0).unwrap();
     // The cluster records the three scans at times 10, 20 and 30.
     for (entry, last) in listing.values().zip([None, Some(10), Some(20)]) {
         assert_eq!(open().bind_to_cluster(&registration("first", last)).unwrap(), 0);
         open()
-            .add(vec![entry.fingerprint], &registration("first", last))
+            .add_submitted(vec![entry.fingerprint], &registration("first", last))
             .unwrap();
     }
     for (cluster, last, new) in [("restored", Some(20), [false, false, true]), ("blank", None, [true; 3])] {
@@ -211,7 +211,7 @@ fn restore_marks_scans_since_backup_as_new() {
 fn new_journal_rewinds_to_backup_of_restored_cluster() {
     const DAY_MS: u64 = 86_400_000;
     for is_restored in [false, true] {
-        let (root, scanner) = folder(&[("a.jpg", JPEG)]);
+        let (root, scanner) = scanner_with_files(&[("a.jpg", JPEG)]);
         let (listing, _) = index::list(&scanner.folder, 0, &[]).unwrap();
         let file = &listing["a.jpg"];
         let mut journal = Journal::open(root.path(), "north", file.modified_ms + 5 * DAY_MS).unwrap();
@@ -229,11 +229,11 @@ fn new_journal_rewinds_to_backup_of_restored_cluster() {
 
 #[test]
 fn journal_keeps_start_time_and_survives_torn_write() {
-    let (root, scanner) = folder(&[("a.jpg", JPEG), ("b.jpg", JPEG)]);
+    let (root, scanner) = scanner_with_files(&[("a.jpg", JPEG), ("b.jpg", JPEG)]);
     let (listing, _) = index::list(&scanner.folder, 0, &[]).unwrap();
     let open = |since_ms| Journal::open(root.path(), "north/1", since_ms).unwrap();
     open(5)
-        .add(vec![listing["a.jpg"].fingerprint], &registration("a", None))
+        .add_submitted(vec![listing["a.jpg"].fingerprint], &registration("a", None))
         .unwrap();
     let file = fs::read_dir(root.path())
         .unwrap()
@@ -246,7 +246,7 @@ fn journal_keeps_start_time_and_survives_torn_write() {
         [false, true]
     );
     open(0)
-        .add(vec![listing["b.jpg"].fingerprint], &registration("a", None))
+        .add_submitted(vec![listing["b.jpg"].fingerprint], &registration("a", None))
         .unwrap();
     assert!(!open(0).is_new(&listing["b.jpg"]));
 }
@@ -260,7 +260,7 @@ fn configuration_errors_include_key() {
         ("folder = 'a'\npixel_mm = [4000, 4000]", "pixel_mm"),
         ("folder = 'a'\nordre = 'unknown'", "unknown field `ordre`"),
     ] {
-        let (_root, fixture) = folder(&[(
+        let (_root, fixture) = scanner_with_files(&[(
             "gateway.toml",
             format!("state_dir = 'state'\n[scanners.north]\n{scanner}").as_bytes(),
         )]);
@@ -271,7 +271,7 @@ fn configuration_errors_include_key() {
 
 #[test]
 fn unreadable_record_groups_files_by_its_stem() {
-    let (_root, scanner) = folder(&[
+    let (_root, scanner) = scanner_with_files(&[
         ("2026-17.xml", b"<manifest>"),
         ("2026-17S.jpg", JPEG),
         ("cam1-2026-17.jpg", JPEG),
@@ -281,7 +281,7 @@ fn unreadable_record_groups_files_by_its_stem() {
     ]);
     let found = groups(&scanner);
     assert_eq!(
-        Vec::from_iter(found.iter().map(|group| names(group).join(" "))),
+        Vec::from_iter(found.iter().map(|group| file_names(group).join(" "))),
         ["2026-17.xml 2026-17S.jpg cam1-2026-17.jpg", "2026-170.jpg"]
     );
 }
@@ -289,7 +289,7 @@ fn unreadable_record_groups_files_by_its_stem() {
 #[test]
 fn undated_record_id_depends_on_image_but_not_upload_level() {
     let text = "<manifest><accession>7</accession><file type='XRAYJPEG'>a.jpg</file></manifest>";
-    let (_root, scanner) = folder(&[("1.xml", text.as_bytes()), ("a.jpg", JPEG)]);
+    let (_root, scanner) = scanner_with_files(&[("1.xml", text.as_bytes()), ("a.jpg", JPEG)]);
     let id = |level| prepare(&groups(&scanner)[0], &scanner, level).unwrap().record.record_id;
     let first = id(UploadLevel::Everything);
     assert_eq!(id(UploadLevel::MetadataOnly), first);
@@ -299,15 +299,15 @@ fn undated_record_id_depends_on_image_but_not_upload_level() {
 
 #[test]
 fn skips_old_files_only_on_first_start() {
-    let (root, scanner) = folder(&[("a.jpg", JPEG)]);
-    let with_old = |name| {
+    let (root, scanner) = scanner_with_files(&[("a.jpg", JPEG)]);
+    let add_old_file = |name| {
         let file = fs::File::create(scanner.folder.join(name)).unwrap();
         file.set_modified(std::time::UNIX_EPOCH).unwrap();
         index::list(&scanner.folder, 0, &[]).unwrap().0
     };
     let open = || Journal::open(root.path(), "north", 1000).unwrap();
-    assert_eq!(open().skip_old_files(&with_old("b.jpg")).unwrap(), 1);
-    let (mut journal, listing) = (open(), with_old("c.jpg"));
+    assert_eq!(open().skip_old_files(&add_old_file("b.jpg")).unwrap(), 1);
+    let (mut journal, listing) = (open(), add_old_file("c.jpg"));
     assert_eq!(journal.skip_old_files(&listing).unwrap(), 0);
     assert_eq!(
         Vec::from_iter(listing.values().map(|entry| journal.is_new(entry))),
@@ -317,8 +317,8 @@ fn skips_old_files_only_on_first_start() {
 
 #[test]
 fn attaches_unlisted_files_by_id_except_possible_separate_scans() {
-    let text = record(&["2026030100XS.jpg"]).replace(">7<", ">2026030100X<");
-    let (_root, scanner) = folder(&[
+    let text = record_xml(&["2026030100XS.jpg"]).replace(">7<", ">2026030100X<");
+    let (_root, scanner) = scanner_with_files(&[
         ("2026030100X.xml", text.as_bytes()),
         ("2026030100XS.jpg", JPEG),
         ("2026030100XS_icon.jpg", JPEG),
@@ -327,7 +327,7 @@ fn attaches_unlisted_files_by_id_except_possible_separate_scans() {
         ("2026030100X_MSKU1234565.jpg", JPEG),
     ]);
     assert_eq!(
-        Vec::from_iter(groups(&scanner).iter().map(|group| names(group).join(" "))),
+        Vec::from_iter(groups(&scanner).iter().map(|group| file_names(group).join(" "))),
         [
             "2026030100X.xml 2026030100XS.jpg 2026030100X_ocr.xml 2026030100XS_icon.jpg",
             "2026030100X_2.xml",
@@ -336,15 +336,15 @@ fn attaches_unlisted_files_by_id_except_possible_separate_scans() {
     );
 }
 
-fn prepared(files: &[(&str, &[u8])]) -> Vec<v1::ScanRecord> {
-    let (_root, scanner) = folder(files);
+fn prepare_records(files: &[(&str, &[u8])]) -> Vec<v1::ScanRecord> {
+    let (_root, scanner) = scanner_with_files(files);
     let record = |group| prepare(&group, &scanner, UploadLevel::Everything).unwrap().record;
     groups(&scanner).into_iter().map(record).collect()
 }
 
 #[test]
 fn capture_time_prefers_content_or_name_over_mtime() {
-    let records = prepared(&[("MSKU1234565.n42", N42.as_bytes()), ("MSKU1234565_20240229.jpg", JPEG)]);
+    let records = prepare_records(&[("MSKU1234565.n42", N42.as_bytes()), ("MSKU1234565_20240229.jpg", JPEG)]);
     assert_eq!(
         Vec::from_iter(records.iter().map(|scan| time::format_date_time(scan.captured_at_ms))),
         ["2026-03-02 09:00:00Z", "2024-03-01 12:00:00Z"]
@@ -354,8 +354,8 @@ fn capture_time_prefers_content_or_name_over_mtime() {
 #[test]
 fn detects_portal_record_by_content_and_adds_missing_background() {
     use v1::scan_file::Kind::{Background, Portal, Record};
-    let (no_background, xml) = (N42.replace(">Background<", ">Calibration<"), record(&["rad.xml"]));
-    let records = prepared(&[
+    let (no_background, xml) = (N42.replace(">Background<", ">Calibration<"), record_xml(&["rad.xml"]));
+    let records = prepare_records(&[
         ("1.xml", xml.as_bytes()),
         ("rad.xml", N42.as_bytes()),
         ("MSKU1234565.xml", no_background.as_bytes()),
@@ -385,9 +385,9 @@ fn stray_xml_does_not_claim_files_by_shared_word_or_date() {
         "scan.xml",
         "scan_17.jpg",
     ];
-    let (_root, scanner) = folder(&files.map(|name| (name, &b"<a/>"[..])));
+    let (_root, scanner) = scanner_with_files(&files.map(|name| (name, &b"<a/>"[..])));
     assert_eq!(
-        Vec::from_iter(groups(&scanner).iter().map(names)),
+        Vec::from_iter(groups(&scanner).iter().map(file_names)),
         files.map(|name| [name])
     );
 }

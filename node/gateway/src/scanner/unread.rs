@@ -4,9 +4,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, Instant};
 
-use portcullis_scans::record::matches;
+use portcullis_scans::record::glob_matches;
 
-use super::groups::Group;
+use super::groups::ScanGroup;
 use super::listing::{Entry, Listing};
 
 /// Files that are not scans by themselves but may contain measurements.
@@ -17,12 +17,19 @@ const REPORT_INTERVAL: Duration = Duration::from_secs(24 * 3600);
 const NAMES_SHOWN: usize = 3;
 
 pub(super) fn is_data_file(entry: &Entry) -> bool {
-    DATA_FILES.iter().any(|pattern| matches(pattern, entry.split().1))
+    DATA_FILES
+        .iter()
+        .any(|pattern| glob_matches(pattern, entry.split_path().1))
 }
 
 /// Returns the names of the data files that match `is_new` and belong to none of `groups`.
-pub(super) fn find<'a>(listing: &'a Listing, groups: &[Group], is_new: &dyn Fn(&Entry) -> bool) -> Vec<&'a str> {
-    let grouped = BTreeSet::from_iter(groups.iter().flat_map(Group::entries).map(|entry| entry.fingerprint));
+pub(super) fn find<'a>(listing: &'a Listing, groups: &[ScanGroup], is_new: &dyn Fn(&Entry) -> bool) -> Vec<&'a str> {
+    let grouped = BTreeSet::from_iter(
+        groups
+            .iter()
+            .flat_map(ScanGroup::entries)
+            .map(|entry| entry.fingerprint),
+    );
     let unread = listing
         .values()
         .filter(|entry| is_new(entry) && is_data_file(entry) && !grouped.contains(&entry.fingerprint));

@@ -7,19 +7,19 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use portcullis_command::failure::{Exit, Failure, sanitize_text};
-use portcullis_command::output::remark;
+use portcullis_command::output::print_stderr;
 use portcullis_command::time;
 use portcullis_domain::backoff::Backoff;
 use portcullis_proto::v1;
 use tokio::time::{sleep, timeout};
 
-use super::groups::{Group, RecordCache, may_start_scan};
+use super::groups::{RecordCache, ScanGroup, may_start_scan};
 use super::heartbeat::{self, FolderHealth};
 use super::index::Index;
 use super::journal::Journal;
 use super::listing::{Entry, Fingerprint, Listing};
 use super::logs::Logs;
-use super::metrics::Counts;
+use super::metrics::ScannerMetrics;
 use super::request::{UploadLevel, captured_at_ms, prepare};
 use super::sender::{Registration, Sender};
 use super::settings::Scanner;
@@ -58,7 +58,7 @@ struct Folder {
     /// Files checked on every poll: those of pending scans, active logs and unread data files.
     watched: Listing,
     is_unmounted: bool,
-    parsed: RecordCache,
+    record_cache: RecordCache,
     logs: Logs,
     /// All files present at this instant have been found, and every log was readable.
     listed_at: Option<Instant>,
@@ -84,7 +84,7 @@ struct Pending {
 pub(super) struct Watcher<'a> {
     scanner: Arc<Scanner>,
     sender: &'a Sender,
-    counts: &'a Counts,
+    counts: &'a ScannerMetrics,
     report: ReportFn<'a>,
     /// `None` during a round, which moves the state to a blocking thread for the listing.
     folder: Option<Folder>,
@@ -99,7 +99,7 @@ async fn blocking<T: Send + 'static>(work: impl FnOnce() -> T + Send + 'static) 
 }
 
 /// Detects and reports a hung share, which the blocked watcher cannot do itself. At most one probe is in flight.
-async fn probe_forever<T>(scanner: &Scanner, health: &FolderHealth, counts: &Counts) -> T {
+async fn probe_forever<T>(scanner: &Scanner, health: &FolderHealth, counts: &ScannerMetrics) -> T {
     loop {
         let folder = scanner.folder.clone();
         let mut probe = tokio::task::spawn_blocking(move || mount::probe(&folder));
@@ -107,7 +107,7 @@ async fn probe_forever<T>(scanner: &Scanner, health: &FolderHealth, counts: &Cou
             Ok(result) => result,
             Err(_) => {
                 let (name, folder) = (&scanner.name, scanner.folder.display());
-                remark(format!(
+                print_stderr(format!(
                     "{name}: {folder} does not respond; check the file server and the mount."
                 ));
                 health.probe_failed.set(true);
@@ -130,7 +130,7 @@ impl Folder {
             index: Index::default(),
             watched: Listing::default(),
             is_unmounted: false,
-            parsed: RecordCache::default(),
+            record_cache: RecordCache::default(),
             logs: Logs::default(),
             listed_at: None,
             pending: BTreeMap::new(),
@@ -154,7 +154,7 @@ impl Folder {
 
     fn mark_delivered(&mut self, fingerprints: Vec<Fingerprint>, registration: &Registration) -> Result<(), Failure> {
         let files = self.pending.remove(&fingerprints).map(|pending| pending.files);
-        self.journal.add(fingerprints, registration)?;
+        self.journal.add_submitted(fingerprints, registration)?;
         self.journal.add_aliases(files.iter().flatten())
     }
 
@@ -184,18 +184,18 @@ impl Folder {
         let has_files = !listing.by_name().is_empty();
         if old > 0 {
             let (since, folder) = (time::format_date_time(self.journal.since_ms), folder.display());
-            remark(format!(
+            print_stderr(format!(
                 "{name}: {old} files in {folder} are from before {since} and are left out; `scanner submit` sends them."
             ));
             // After the first start, skipped files may be new scans with a slow clock, so report them.
             self.unread_to_report += if is_first_start { 0 } else { old };
         }
-        if let Some(failure) = self.index.too_deep.take() {
-            remark(format!("{name}: {failure}"));
+        if let Some(failure) = self.index.depth_limit_error.take() {
+            print_stderr(format!("{name}: {failure}"));
             self.unread_to_report += 1;
         }
         if let Some(warning) = self.index.clock.take_warning() {
-            remark(format!("{name}: {warning}"));
+            print_stderr(format!("{name}: {warning}"));
         }
         let mounted = mount::check(
             folder,
@@ -206,13 +206,13 @@ impl Folder {
         );
         self.is_unmounted = mounted.is_err();
         if mounted.is_ok() && !self.index.has_unreadable_directory() {
-            self.journal.mark_listed(scanner, has_files)?;
+            self.journal.mark_fully_listed(scanner, has_files)?;
         }
-        Ok(mounted.err().or(self.index.failure()))
+        Ok(mounted.err().or(self.index.first_failure()))
     }
 
     /// Removes files from `watched` that need no further work unless they change.
-    fn prune_watched(&mut self, groups: &[Group]) {
+    fn prune_watched(&mut self, groups: &[ScanGroup]) {
         let active = self.watched.values().filter(|entry| match self.journal.is_new(entry) {
             true => may_start_scan(entry) || unread::is_data_file(entry) || self.logs.may_contain(entry),
             false => self.logs.contains(entry) && self.index.is_recent(entry),
@@ -222,7 +222,7 @@ impl Folder {
     }
 
     /// Polls the folder. Returns the scans that are not in the journal, and the first non-fatal error.
-    fn find_pending(&mut self, scanner: &Scanner) -> Result<(Vec<Group>, Option<Failure>), Failure> {
+    fn find_pending(&mut self, scanner: &Scanner) -> Result<(Vec<ScanGroup>, Option<Failure>), Failure> {
         let started_at = Instant::now();
         let listing_error = self.poll(scanner)?;
         let is_new = |entry: &Entry| self.journal.is_new(entry);
@@ -230,10 +230,10 @@ impl Folder {
         let listing_error = listing_error.or(log_error);
         let is_new = |entry: &Entry| is_new(entry) && !self.logs.contains(entry);
         groups.extend(
-            self.parsed
+            self.record_cache
                 .groups_among(&self.watched, &self.index.listing, scanner, &is_new),
         );
-        groups.sort_by_key(Group::sort_key);
+        groups.sort_by_key(ScanGroup::sort_key);
         let (mut previous, now) = (std::mem::take(&mut self.pending), Instant::now());
         for group in &groups {
             let key = group.fingerprints();
@@ -255,7 +255,7 @@ impl Folder {
         let unread = unread::find(&self.watched, &groups, &is_new);
         let unread = self.unread.due(&unread, scanner.incomplete_timeout, now);
         if !unread.is_empty() {
-            remark(sanitize_text(&format!(
+            print_stderr(sanitize_text(&format!(
                 "{}: {}",
                 scanner.name,
                 unread::message(&unread)
@@ -264,7 +264,7 @@ impl Folder {
         }
         self.prune_watched(&groups);
         if listing_error.is_none() {
-            self.listed_at = self.index.complete_at().map(|at| at.min(started_at));
+            self.listed_at = self.index.complete_until().map(|at| at.min(started_at));
             self.logs.retire(&mut self.journal, now)?;
             self.journal
                 .compact(&self.index.listing, &self.logs.record_fingerprints())?;
@@ -278,7 +278,7 @@ impl<'a> Watcher<'a> {
         scanner: Scanner,
         journal: Journal,
         sender: &'a Sender,
-        counts: &'a Counts,
+        counts: &'a ScannerMetrics,
         report: ReportFn<'a>,
     ) -> Self {
         Self {
@@ -297,7 +297,7 @@ impl<'a> Watcher<'a> {
         let (sender, scanner, health) = (self.sender, Arc::clone(&self.scanner), Rc::clone(&self.health));
         let probes = Box::pin(probe_forever(&scanner, &health, self.counts));
         let rounds = poll_loop(POLL_INTERVAL, async || {
-            let result = self.round().await;
+            let result = self.run_round().await;
             self.counts
                 .failing
                 .set((result.is_err() || self.health.probe_failed.get()).into());
@@ -311,11 +311,11 @@ impl<'a> Watcher<'a> {
         }
     }
 
-    async fn round(&mut self) -> Result<(), Failure> {
+    async fn run_round(&mut self) -> Result<(), Failure> {
         let (started_at, scanner) = (Instant::now(), Arc::clone(&self.scanner));
         let mut folder = self.folder.take().ok_or_else(|| Failure::silent(Exit::Error))?;
         let listing = blocking(move || (folder.find_pending(&scanner), folder));
-        let (poll_result, mut folder) = self.health.track(listing).await?;
+        let (poll_result, mut folder) = self.health.track_access(listing).await?;
         let is_listed = poll_result.is_ok() && !folder.is_unmounted;
         self.health.record_listing(is_listed, started_at.elapsed());
         if is_listed {
@@ -324,7 +324,7 @@ impl<'a> Watcher<'a> {
         self.health
             .record_unread_files(std::mem::take(&mut folder.unread_to_report));
         self.publish_backlog(&folder);
-        let pause = started_at.elapsed() * IDLE_FACTOR;
+        let min_round_time = started_at.elapsed() * IDLE_FACTOR;
         let result = async {
             let (groups, listing_error) = poll_result?;
             self.counts.pending.set(groups.len() as u64);
@@ -333,7 +333,7 @@ impl<'a> Watcher<'a> {
                 self.next_check = started_at + CHECK_INTERVAL;
             }
             // Partially submitted scans may fail again, so retry at most one per round, after all others.
-            let pending = |group: &Group| &folder.pending[&group.fingerprints()];
+            let pending = |group: &ScanGroup| &folder.pending[&group.fingerprints()];
             let (mut due, partial): (Vec<_>, Vec<_>) =
                 groups.into_iter().partition(|scan| pending(scan).partial_uploads == 0);
             due.extend(partial.into_iter().find(|scan| pending(scan).not_before <= started_at));
@@ -350,7 +350,7 @@ impl<'a> Watcher<'a> {
         let result = Box::pin(result).await;
         self.publish_backlog(&folder);
         self.folder = Some(folder);
-        sleep(pause.saturating_sub(started_at.elapsed()).min(PAUSE_MAX)).await;
+        sleep(min_round_time.saturating_sub(started_at.elapsed()).min(PAUSE_MAX)).await;
         result
     }
 
@@ -361,9 +361,9 @@ impl<'a> Watcher<'a> {
 
     async fn check_registration(&self, journal: &mut Journal) -> Result<Registration, Failure> {
         let name = &self.scanner.name;
-        let registration = self.sender.check(name).await?;
+        let registration = self.sender.check_registration(name).await?;
         if let lost @ 1.. = journal.bind_to_cluster(&registration)? {
-            remark(format!(
+            print_stderr(format!(
                 "{name}: the cluster was restored or replaced; {lost} files are submitted again if they are still in the folder."
             ));
         }
@@ -371,7 +371,7 @@ impl<'a> Watcher<'a> {
         Ok(registration)
     }
 
-    async fn submit_if_due(&self, folder: &mut Folder, group: Group) -> Result<(), Failure> {
+    async fn submit_if_due(&self, folder: &mut Folder, group: ScanGroup) -> Result<(), Failure> {
         let key = group.fingerprints();
         let Some(pending) = folder
             .pending
@@ -381,7 +381,7 @@ impl<'a> Watcher<'a> {
             return Ok(());
         };
         let may_grow = pending.first_seen.elapsed() < group.incomplete_timeout(self.scanner.incomplete_timeout);
-        if may_grow && group.is_incomplete(self.scanner.expects_records() || folder.parsed.has_seen_record()) {
+        if may_grow && group.is_incomplete(self.scanner.expects_records() || folder.record_cache.has_seen_record()) {
             return Ok(());
         }
         let level = match pending.failures / FAILURES_PER_LEVEL {
@@ -393,7 +393,7 @@ impl<'a> Watcher<'a> {
         let registration = self.check_registration(&mut folder.journal).await?;
         let (name, scanner) = (group.name(), Arc::clone(&self.scanner));
         let reading = blocking(move || prepare(&group, &scanner, level));
-        let Some(prepared) = self.health.track(reading).await? else {
+        let Some(prepared) = self.health.track_access(reading).await? else {
             return Ok(());
         };
         if may_grow && prepared.is_truncated {
@@ -408,7 +408,7 @@ impl<'a> Watcher<'a> {
                 let fewer_files_may_help =
                     failure.exit != Exit::Denied && failure.reason.as_deref() != Some("LANE_BUSY");
                 pending.failures +=
-                    u32::from(self.sender.check(&self.scanner.name).await.is_ok() && fewer_files_may_help);
+                    u32::from(self.sender.check_registration(&self.scanner.name).await.is_ok() && fewer_files_may_help);
                 failure.what = format!("{name} stays in the folder: {}", failure.what);
                 return Err(failure);
             }

@@ -43,7 +43,7 @@ pub(super) struct Crl {
     pub(super) scope: Vec<u8>,
     pub(super) number: Option<Number>,
     /// For a delta list, the number of the oldest complete list that it extends.
-    pub(super) base: Option<Number>,
+    pub(super) delta_base: Option<Number>,
     pub(super) this_update: SystemTime,
     pub(super) next_update: Option<SystemTime>,
     pub(super) serials: HashSet<Number>,
@@ -68,7 +68,7 @@ impl Crl {
             next_update: rest.next_if(|field| time(*field).is_some()).and_then(time),
             scope: Vec::new(),
             number: None,
-            base: None,
+            delta_base: None,
             serials: HashSet::new(),
             is_unsupported: false,
         };
@@ -92,7 +92,7 @@ impl Crl {
         let content = AnyRef::from_der(value.value()).ok();
         match id.value() {
             CRL_NUMBER => self.number = Some(Number::new(content?.value())),
-            DELTA_INDICATOR => self.base = Some(Number::new(content?.value())),
+            DELTA_INDICATOR => self.delta_base = Some(Number::new(content?.value())),
             DISTRIBUTION_POINT => {
                 self.scope = value.value().to_vec();
                 self.is_unsupported |= fields(content?)?
@@ -116,7 +116,11 @@ impl Crl {
     }
 
     pub(super) fn describe(&self) -> String {
-        let kind = if self.base.is_some() { "delta list" } else { "list" };
+        let kind = if self.delta_base.is_some() {
+            "delta list"
+        } else {
+            "list"
+        };
         let number = self.number.as_ref().and_then(Number::to_u64);
         let number = number.map(|number| format!(" number {number}")).unwrap_or_default();
         let issuer = Name::from_der(&self.issuer)

@@ -8,8 +8,8 @@ use portcullis_test_support::Missing;
 use rand::{RngExt as _, SeedableRng as _};
 
 use super::*;
-use crate::authority::{Authority, replace};
-use crate::{AnonymousClient, Files, Identity};
+use crate::authority::{Authority, replace_secret};
+use crate::{AnonymousClient, Identity, IdentityFiles};
 
 /// Shell helpers and a default CA. `list FILE CA NUMBER EXTENSIONS CERTIFICATE...` writes a CRL that revokes the
 /// certificates. Pass `-` as the number for a version 1 CRL.
@@ -83,7 +83,10 @@ impl Pki {
             .filter(|name| state.revokes_any([&certificate(name)]))
             .collect();
         assert_eq!(actual.join(" "), revoked, "{files}: {:?}", state.problem);
-        match (state.problem.as_deref().or(state.missing.as_deref()), problem) {
+        match (
+            state.problem.as_deref().or(state.missing_crl_warning.as_deref()),
+            problem,
+        ) {
             (Some(actual), Some(expected)) => assert!(actual.contains(expected), "{files}: {actual}"),
             (actual, expected) => assert_eq!(actual, expected, "{files}"),
         }
@@ -151,18 +154,18 @@ fn missing_crl_of_second_ca_is_reported_but_not_fatal() {
     };
     let [node_pem, trusted, list] = ["own", "trusted", "revoked.pem"].map(|name| folders[0].path().join(name));
     let issued = authority.issue(&"node/1".parse().unwrap(), &[], Duration::from_secs(600));
-    replace(&node_pem, &issued.unwrap().pem).unwrap();
-    replace(&trusted, &concat_both("authority.pem")).unwrap();
-    let files = Files {
+    replace_secret(&node_pem, &issued.unwrap().pem).unwrap();
+    replace_secret(&trusted, &concat_both("authority.pem")).unwrap();
+    let files = IdentityFiles {
         authorities: Some(trusted),
         revoked: Some(list.clone()),
-        ..Files::from_bundle(&node_pem)
+        ..IdentityFiles::from_bundle(&node_pem)
     };
     let node = Identity::read(files, Vec::new()).unwrap();
-    assert!(node.list_problem().unwrap().why.contains("no list of the trusted CA"));
-    replace(&list, &concat_both("revoked.pem")).unwrap();
-    node.reread().unwrap();
-    assert!(node.list_problem().is_none());
+    assert!(node.crl_problem().unwrap().why.contains("no list of the trusted CA"));
+    replace_secret(&list, &concat_both("revoked.pem")).unwrap();
+    node.reload().unwrap();
+    assert!(node.crl_problem().is_none());
 }
 
 #[test]
@@ -214,39 +217,39 @@ fn certificates_and_crls_reload_independently_and_startup_requires_valid_crl() {
     let authority = Authority::init(folder.path(), "north").unwrap();
     let name = "node/1".parse().unwrap();
     let renew = || {
-        replace(
+        replace_secret(
             &node_pem,
             &authority.issue(&name, &[], Duration::from_secs(600)).unwrap().pem,
         )
         .unwrap()
     };
-    let files = Files {
+    let files = IdentityFiles {
         revoked: Some(list.clone()),
-        ..Files::from_bundle(&node_pem)
+        ..IdentityFiles::from_bundle(&node_pem)
     };
     let older = std::fs::read_to_string(&list).unwrap();
     renew();
     let node = Identity::read(files.clone(), Vec::new()).unwrap();
 
-    replace(&node_pem, "broken").unwrap();
+    replace_secret(&node_pem, "broken").unwrap();
     authority.revoke(&name).unwrap();
-    assert!(node.reread().is_err() && node.is_invalid());
+    assert!(node.reload().is_err() && node.is_invalid());
     std::fs::remove_file(&list).unwrap();
     renew();
-    assert!(node.reread().unwrap() && !node.is_invalid() && node.list_problem().is_some());
+    assert!(node.reload().unwrap() && !node.is_invalid() && node.crl_problem().is_some());
 
-    let start = || Identity::read_with_saved_lists(files.clone(), Vec::new(), Some(&saved));
+    let start = || Identity::read_with_saved_crls(files.clone(), Vec::new(), Some(&saved));
     assert_eq!(start().unwrap_err().path, list);
-    node.save_lists(&saved).unwrap();
-    replace(&list, &older).unwrap();
-    assert!(start().unwrap().list_problem().unwrap().why.contains("older"));
+    node.save_crls(&saved).unwrap();
+    replace_secret(&list, &older).unwrap();
+    assert!(start().unwrap().crl_problem().unwrap().why.contains("older"));
     assert!(
-        AnonymousClient::with_certificate_and_saved_lists(&files, Some(&saved))
+        AnonymousClient::with_certificate_and_saved_crls(&files, Some(&saved))
             .unwrap_err()
             .why
             .contains("older")
     );
-    replace(&saved, "").unwrap();
+    replace_secret(&saved, "").unwrap();
     assert_eq!(start().unwrap_err().path, saved);
 }
 

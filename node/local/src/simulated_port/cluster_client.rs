@@ -43,9 +43,14 @@ impl Nodes {
     }
 
     /// Returns a channel to the node at `address`, creating one if the node joined after this client was built.
-    pub fn at(&self, address: &str) -> Channel {
+    pub fn channel_to(&self, address: &str) -> Channel {
         let known = self.channels.iter().find(|(known, _)| known == address);
         known.map_or_else(|| channel(address), |(_, channel)| channel.clone())
+    }
+
+    #[doc(hidden)]
+    pub fn at(&self, address: &str) -> Channel {
+        self.channel_to(address)
     }
 
     /// Returns the cluster status from the first node that responds.
@@ -116,7 +121,7 @@ impl Nodes {
     pub async fn inspections(&self) -> Result<Vec<pb::Inspection>, Status> {
         let mut last_error = Status::unavailable("there are no nodes");
         for (_, channel) in &self.channels {
-            match list(channel).await {
+            match list_inspections(channel).await {
                 Ok(all) => return Ok(all),
                 Err(status) => last_error = status,
             }
@@ -135,7 +140,7 @@ pub fn demo_context(request_id: &str) -> pb::RequestContext {
 }
 
 /// The node that runs a lane.
-pub fn host_of(lane: u32, status: &pb::GetStatusResponse) -> Option<u64> {
+pub fn lane_host(lane: u32, status: &pb::GetStatusResponse) -> Option<u64> {
     let key = Some(pb::ActorKey {
         key: Some(pb::actor_key::Key::Lane(lane)),
     });
@@ -146,7 +151,10 @@ pub fn host_of(lane: u32, status: &pb::GetStatusResponse) -> Option<u64> {
         .map(|placed| placed.node)
 }
 
-async fn list(channel: &Channel) -> Result<Vec<pb::Inspection>, Status> {
+#[doc(hidden)]
+pub use self::lane_host as host_of;
+
+async fn list_inspections(channel: &Channel) -> Result<Vec<pb::Inspection>, Status> {
     let mut all = Vec::new();
     let mut page_token = String::new();
     loop {

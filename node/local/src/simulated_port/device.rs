@@ -15,7 +15,7 @@ use portcullis_domain::id::{DeviceId, InspectionNo, LaneId, PassNo, SampleNo};
 use portcullis_domain::lane::{DeviceKind, LaneSpec};
 use portcullis_domain::message::{FromDevice, ToDevice};
 use portcullis_server::clock::{PortTime, unix_ms};
-use portcullis_simulator::{Arrivals, Cargo, Outfit, PortOptions, PortPlan, ReadingSource};
+use portcullis_simulator::{Arrivals, CargoModel, PortOptions, PortPlan, ReadingSource, SensorSet};
 use portcullis_wire::device::Hello;
 use tokio::sync::mpsc;
 use tokio::task::JoinHandle;
@@ -34,7 +34,7 @@ const OUTBOX_CAPACITY: usize = 64;
 const FLOOD_REPEATS: u32 = 50;
 
 /// The state shared by all devices of a simulated port.
-pub struct Port {
+pub struct SimulatedPort {
     /// The visits, with their ground truth.
     pub plan: PortPlan,
     /// Generates the readings.
@@ -55,12 +55,15 @@ pub struct Port {
     pub done: Option<mpsc::UnboundedSender<(InspectionNo, Instant)>>,
 }
 
-impl Port {
+#[doc(hidden)]
+pub use self::SimulatedPort as Port;
+
+impl SimulatedPort {
     /// Creates a port with `containers` generated visits. `lanes` gives the number of lanes and their devices.
     pub fn new(
         seed: u64,
         containers: u32,
-        lanes: (u32, Outfit),
+        lanes: (u32, SensorSet),
         clock: PortClock,
         nodes: Nodes,
         stop: CancellationToken,
@@ -76,9 +79,15 @@ impl Port {
     }
 
     /// Creates a port that simulates only the visits in `plan`.
-    pub fn from_plan(plan: PortPlan, outfit: Outfit, clock: PortClock, nodes: Nodes, stop: CancellationToken) -> Self {
+    pub fn from_plan(
+        plan: PortPlan,
+        sensor_set: SensorSet,
+        clock: PortClock,
+        nodes: Nodes,
+        stop: CancellationToken,
+    ) -> Self {
         Self {
-            source: ReadingSource::new(plan.seed(), outfit),
+            source: ReadingSource::new(plan.seed(), sensor_set),
             plan,
             clock: PortTime::new(clock),
             nodes,
@@ -91,12 +100,12 @@ impl Port {
     }
 
     #[doc(hidden)]
-    pub fn playing(plan: PortPlan, outfit: Outfit, clock: PortClock, nodes: Nodes, stop: CancellationToken) -> Self {
+    pub fn playing(plan: PortPlan, outfit: SensorSet, clock: PortClock, nodes: Nodes, stop: CancellationToken) -> Self {
         Self::from_plan(plan, outfit, clock, nodes, stop)
     }
 
     /// Sets the cargo shown in the X-ray images.
-    pub fn with_cargo(self, cargo: Cargo) -> Self {
+    pub fn with_cargo(self, cargo: CargoModel) -> Self {
         Self {
             source: self.source.with_cargo(cargo),
             ..self
@@ -117,8 +126,8 @@ impl Port {
     }
 
     /// Sends the inspection number and the time to `sender` whenever a device has sent its last message for a pass.
-    pub fn with_pass_end_sender(mut self, done: mpsc::UnboundedSender<(InspectionNo, Instant)>) -> Self {
-        self.done = Some(done);
+    pub fn with_pass_end_sender(mut self, sender: mpsc::UnboundedSender<(InspectionNo, Instant)>) -> Self {
+        self.done = Some(sender);
         self
     }
 
@@ -135,7 +144,7 @@ impl Port {
 }
 
 /// Starts the devices of every scheduled lane.
-pub fn start_devices(lanes: &[LaneSpec], keys: &BTreeMap<DeviceId, SigningKey>, port: &Arc<Port>) {
+pub fn start_devices(lanes: &[LaneSpec], keys: &BTreeMap<DeviceId, SigningKey>, port: &Arc<SimulatedPort>) {
     for lane in lanes.iter().filter(|lane| lane.scheduled) {
         for spec in &lane.devices {
             let Some(key) = keys.get(&spec.id).cloned() else {
@@ -144,7 +153,7 @@ pub fn start_devices(lanes: &[LaneSpec], keys: &BTreeMap<DeviceId, SigningKey>, 
             let device = Device {
                 lane: lane.id,
                 kind: spec.kind,
-                author: Arc::new(ReadingSigner::new(spec.id.clone(), unix_ms(), key.clone())),
+                signer: Arc::new(ReadingSigner::new(spec.id.clone(), unix_ms(), key.clone())),
                 key,
                 port: port.clone(),
                 barrier: BarrierGuard::default(),
@@ -160,9 +169,9 @@ pub fn start_devices(lanes: &[LaneSpec], keys: &BTreeMap<DeviceId, SigningKey>, 
 struct Device {
     lane: LaneId,
     kind: DeviceKind,
-    author: Arc<ReadingSigner>,
+    signer: Arc<ReadingSigner>,
     key: SigningKey,
-    port: Arc<Port>,
+    port: Arc<SimulatedPort>,
     barrier: BarrierGuard,
     /// The container at the lane, as seen by the controller.
     container_at_lane: Arc<Mutex<Option<EquipmentId>>>,
@@ -181,7 +190,7 @@ impl Device {
     async fn run(mut self) {
         let stop = self.port.stop.clone();
         // Spread the first connection attempts of a lane's devices across the nodes.
-        let mut node_index = self.lane.0 as usize + self.author.id().as_str().len();
+        let mut node_index = self.lane.0 as usize + self.signer.id().as_str().len();
         while !stop.is_cancelled() {
             let attached = tokio::select! {
                 () = stop.cancelled() => break,
@@ -200,19 +209,24 @@ impl Device {
     async fn attach(&mut self, node_index: usize) -> bool {
         let hello = Hello {
             lane: self.lane,
-            device: self.author.id().clone(),
-            boot: self.author.boot(),
+            device: self.signer.id().clone(),
+            boot: self.signer.boot(),
             home_only: true,
             pass_reports: false,
         };
         let nodes = self.port.nodes.clone();
         let channel = nodes.nth(node_index);
-        let Ok(mut attachment) =
-            Attachment::open_at_home(channel, |home| nodes.at(&home.address), hello, OUTBOX_CAPACITY).await
+        let Ok(mut attachment) = Attachment::open_at_owner(
+            channel,
+            |owner| nodes.channel_to(&owner.address),
+            hello,
+            OUTBOX_CAPACITY,
+        )
+        .await
         else {
             return false;
         };
-        let to_lane = attachment.to_lane();
+        let to_lane = attachment.sender();
         let mut accepted = false;
         loop {
             match attachment.next().await {
@@ -221,7 +235,7 @@ impl Device {
                     self.handle_message(message, &to_lane);
                 }
                 Err(Detached::ByLane(reason)) => {
-                    tracing::debug!(device = %self.author.id(), %reason, "detached");
+                    tracing::debug!(device = %self.signer.id(), %reason, "detached");
                     return accepted;
                 }
                 Err(Detached::Lost(_)) => return accepted,
@@ -246,7 +260,7 @@ impl Device {
                 }
                 let mut container_at_lane = self.container_at_lane.lock().unwrap_or_else(PoisonError::into_inner);
                 let is_at_lane = container_at_lane.as_ref() == Some(&equipment);
-                match self.barrier.judge(lane_epoch, entry, is_at_lane) {
+                match self.barrier.validate_order(lane_epoch, entry, is_at_lane) {
                     Ok(()) => *container_at_lane = None,
                     Err(OrderRefusal::Stale { .. }) => {
                         self.port.stale_orders.fetch_add(1, Ordering::Relaxed);
@@ -282,7 +296,7 @@ impl Device {
                 }
             }
             (_, ToDevice::Refused { reason, detail, .. }) => {
-                tracing::debug!(device = %self.author.id(), %reason, detail, "refused");
+                tracing::debug!(device = %self.signer.id(), %reason, detail, "refused");
             }
             _ => {}
         }
@@ -297,7 +311,7 @@ impl Device {
             return;
         };
         tokio::spawn(async move {
-            tokio::time::sleep(port.clock.rate.real_wait(travel_ms)).await;
+            tokio::time::sleep(port.clock.rate.real_duration(travel_ms)).await;
             *container_at_lane.lock().unwrap_or_else(PoisonError::into_inner) = Some(equipment.clone());
             to_lane.send(FromDevice::Arrived { equipment }).await;
         });
@@ -313,25 +327,25 @@ impl Device {
     ) {
         let (port, lane) = (self.port.clone(), self.lane);
         let fault = port.drill.as_ref().and_then(|drill| drill.fault_for_pass(modality));
-        let author = match fault {
+        let signer = match fault {
             Some(DetectorFault::Forging) => {
                 let forged_key = SigningKey::from_bytes(&rand::random());
                 Arc::new(ReadingSigner::new(
-                    self.author.id().clone(),
-                    self.author.boot(),
+                    self.signer.id().clone(),
+                    self.signer.boot(),
                     forged_key,
                 ))
             }
             // Use a boot ID from before the device started.
             Some(DetectorFault::Replaying) => {
-                let earlier_boot = self.author.boot().saturating_sub(1);
+                let earlier_boot = self.signer.boot().saturating_sub(1);
                 Arc::new(ReadingSigner::new(
-                    self.author.id().clone(),
+                    self.signer.id().clone(),
                     earlier_boot,
                     self.key.clone(),
                 ))
             }
-            _ => self.author.clone(),
+            _ => self.signer.clone(),
         };
         let task = tokio::spawn(async move {
             let started = Instant::now();
@@ -341,13 +355,15 @@ impl Device {
                 .filter(|_| fault != Some(DetectorFault::Silent))
             {
                 for (sample, content) in port.source.readings(modality, visit) {
-                    let due = started + port.clock.rate.real_wait(ReadingSource::captured_after_ms(sample));
+                    let due = started + port.clock.rate.real_duration(ReadingSource::captured_after_ms(sample));
                     tokio::time::sleep_until(due).await;
                     let now = port.clock.now();
                     let flood = (fault == Some(DetectorFault::Flooding)).then(|| content.clone());
                     let reading = match content.precedes_pass() {
-                        true => author.reading(content, now, None, None, SampleNo(0)),
-                        false => author.reading(content, now, Some((inspection, pass)), Some(&equipment), sample),
+                        true => signer.sign_next_reading(content, now, None, None, SampleNo(0)),
+                        false => {
+                            signer.sign_next_reading(content, now, Some((inspection, pass)), Some(&equipment), sample)
+                        }
                     };
                     if !to_lane.send(FromDevice::Reading(reading)).await {
                         return;
@@ -359,7 +375,7 @@ impl Device {
                         for _ in 0..FLOOD_REPEATS {
                             let current_pass = Some((inspection, pass));
                             let duplicate =
-                                author.reading(content.clone(), now, current_pass, Some(&equipment), sample);
+                                signer.sign_next_reading(content.clone(), now, current_pass, Some(&equipment), sample);
                             if !to_lane.send(FromDevice::Reading(duplicate)).await {
                                 return;
                             }

@@ -3,7 +3,7 @@
 use std::sync::atomic::{AtomicU32, Ordering};
 use std::sync::{Mutex, OnceLock, PoisonError};
 
-use portcullis_config::{DetectorFault, Moment};
+use portcullis_config::{DetectorFault, FaultTrigger};
 use portcullis_domain::equipment::EquipmentId;
 use portcullis_domain::evidence::Modality;
 use portcullis_domain::id::LaneId;
@@ -16,10 +16,10 @@ pub struct DrillCoordinator {
     sensor_fault: Option<(Modality, DetectorFault)>,
     faulty_passes: AtomicU32,
     /// The first lane to scan. Set before `scanned` fires.
-    lane: OnceLock<LaneId>,
+    first_lane: OnceLock<LaneId>,
     scanned: CancellationToken,
-    pause_point: OnceLock<Moment>,
-    reached: CancellationToken,
+    pause_point: OnceLock<FaultTrigger>,
+    pause_reached: CancellationToken,
     resumed: CancellationToken,
     /// Cancelled when no more containers will arrive.
     pub over: CancellationToken,
@@ -57,13 +57,16 @@ impl DrillCoordinator {
 
     /// Waits until the simulation next reaches `moment`, and pauses it there until [`DrillCoordinator::resume`].
     /// Returns `false` if the simulation finishes first.
-    pub async fn pause_at(&self, moment: Moment) -> bool {
+    pub async fn pause_at(&self, moment: FaultTrigger) -> bool {
         let _ = self.pause_point.set(moment);
-        self.over.run_until_cancelled(self.reached.cancelled()).await.is_some()
+        self.over
+            .run_until_cancelled(self.pause_reached.cancelled())
+            .await
+            .is_some()
     }
 
     #[doc(hidden)]
-    pub async fn hold(&self, moment: Moment) -> bool {
+    pub async fn hold(&self, moment: FaultTrigger) -> bool {
         self.pause_at(moment).await
     }
 
@@ -78,26 +81,36 @@ impl DrillCoordinator {
     }
 
     /// Waits for the first lane to scan and returns its ID, or `None` if the simulation finishes first.
-    pub async fn lane(&self) -> Option<LaneId> {
+    pub async fn wait_for_first_lane(&self) -> Option<LaneId> {
         self.over.run_until_cancelled(self.scanned.cancelled()).await?;
-        self.lane.get().copied()
+        self.first_lane.get().copied()
+    }
+
+    #[doc(hidden)]
+    pub async fn lane(&self) -> Option<LaneId> {
+        self.wait_for_first_lane().await
     }
 
     /// Reports that the simulation has reached `moment`. Returns immediately unless the drill has requested a pause
     /// there.
-    pub async fn reach(&self, moment: Moment) {
+    pub async fn pause_if_requested(&self, moment: FaultTrigger) {
         if self.pause_point.get() == Some(&moment) {
-            self.reached.cancel();
+            self.pause_reached.cancel();
             self.resumed.cancelled().await;
         }
     }
 
+    #[doc(hidden)]
+    pub async fn reach(&self, moment: FaultTrigger) {
+        self.pause_if_requested(moment).await
+    }
+
     /// Called after a detector of `lane` sends a reading, while its pass is still open.
     pub(super) async fn on_reading_sent(&self, lane: LaneId) {
-        let first = *self.lane.get_or_init(|| lane);
+        let first = *self.first_lane.get_or_init(|| lane);
         self.scanned.cancel();
         if first == lane {
-            self.reach(Moment::Scan).await;
+            self.pause_if_requested(FaultTrigger::Scan).await;
         }
     }
 

@@ -6,7 +6,7 @@ use ed25519_dalek::SigningKey;
 use portcullis_domain::evidence::Modality;
 use portcullis_domain::id::{DeviceId, LaneId, TerminalId};
 use portcullis_domain::lane::{DeviceKind, DeviceSpec, LaneSpec};
-use portcullis_simulator::Outfit;
+use portcullis_simulator::SensorSet;
 
 use super::TERMINAL;
 
@@ -16,9 +16,12 @@ const LANES_PER_RESCAN_LANE: u32 = 3;
 /// Defines `count` lanes, each with a controller and one sensor per modality of `sensor_set`, plus a spare lane whose
 /// radiation portal is reserved for recorded passes. The full sensor set also adds top-view lanes for rescans. Returns
 /// the lanes and their device keys.
-pub fn demo_lanes(count: u32, outfit: Outfit) -> anyhow::Result<(Vec<LaneSpec>, BTreeMap<DeviceId, SigningKey>)> {
+pub fn demo_lanes(
+    count: u32,
+    sensor_set: SensorSet,
+) -> anyhow::Result<(Vec<LaneSpec>, BTreeMap<DeviceId, SigningKey>)> {
     let mut keys = BTreeMap::new();
-    let lanes = (1..=count).map(|lane| simulated_lane(TERMINAL, lane, outfit, &mut keys));
+    let lanes = (1..=count).map(|lane| simulated_lane(TERMINAL, lane, sensor_set, &mut keys));
     let mut lanes: Vec<_> = lanes.collect::<Result<_, _>>()?;
     let spare = [Modality::Radiation, Modality::Radiography]
         .map(|modality| device(count + 1, DeviceKind::Sensor(modality), &mut keys));
@@ -28,9 +31,9 @@ pub fn demo_lanes(count: u32, outfit: Outfit) -> anyhow::Result<(Vec<LaneSpec>, 
         spare.into_iter().collect::<Result<_, _>>()?,
         false,
     )?);
-    if outfit == Outfit::Full {
+    if sensor_set == SensorSet::Full {
         for lane in 1..=count.div_ceil(LANES_PER_RESCAN_LANE) {
-            lanes.push(simulated_lane(TERMINAL, count + 1 + lane, Outfit::Above, &mut keys)?);
+            lanes.push(simulated_lane(TERMINAL, count + 1 + lane, SensorSet::Above, &mut keys)?);
         }
     }
     Ok((lanes, keys))
@@ -40,10 +43,10 @@ pub fn demo_lanes(count: u32, outfit: Outfit) -> anyhow::Result<(Vec<LaneSpec>, 
 pub fn simulated_lane(
     terminal: &str,
     lane: u32,
-    outfit: Outfit,
+    sensor_set: SensorSet,
     keys: &mut BTreeMap<DeviceId, SigningKey>,
 ) -> anyhow::Result<LaneSpec> {
-    let sensors = outfit.modalities().iter().copied().map(DeviceKind::Sensor);
+    let sensors = sensor_set.modalities().iter().copied().map(DeviceKind::Sensor);
     let kinds = std::iter::once(DeviceKind::Controller).chain(sensors);
     let devices = kinds.map(|kind| device(lane, kind, keys)).collect::<Result<_, _>>()?;
     lane_spec(terminal, lane, devices, true)

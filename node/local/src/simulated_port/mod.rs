@@ -25,15 +25,23 @@ pub use self::CALL_TIMEOUT as CALL_WITHIN;
 #[doc(hidden)]
 pub use self::DrillCoordinator as Scene;
 #[doc(hidden)]
+pub use self::SimulatedPort as Port;
+#[doc(hidden)]
 pub use self::WatchedEvent as Happened;
-pub use cluster_client::{CALL_TIMEOUT, Nodes, demo_context, host_of};
-pub use device::{Port, start_devices};
+#[doc(hidden)]
+pub use self::follow_log as follow;
+#[doc(hidden)]
+pub use self::lane_host as host_of;
+#[doc(hidden)]
+pub use self::with_party_names as with_names;
+pub use cluster_client::{CALL_TIMEOUT, Nodes, demo_context, lane_host};
+pub use device::{SimulatedPort, start_devices};
 pub use drill_coordinator::DrillCoordinator;
 pub use lanes::{demo_lanes, simulated_lane};
 pub use officer::examine;
-pub use parties::with_names;
+pub use parties::with_party_names;
 pub use terminal::{announce, announce_all, announcement};
-pub use watch::{WatchedEvent, follow};
+pub use watch::{WatchedEvent, follow_log};
 
 /// The terminal of the demo and of benchmarks.
 pub const TERMINAL: &str = "T1";

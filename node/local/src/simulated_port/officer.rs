@@ -8,18 +8,18 @@ use portcullis_client::nodes::write_retry_delay;
 use portcullis_domain::equipment::EquipmentId;
 use portcullis_domain::evidence::ThreatFamily;
 use portcullis_proto::v1 as pb;
-use portcullis_simulator::Truth;
+use portcullis_simulator::GroundTruth;
 use portcullis_wire::vocabulary::encode_family;
 use tonic::Status;
 
 use super::cluster_client::CALL_TIMEOUT;
-use super::device::Port;
+use super::device::SimulatedPort;
 
 /// Records a full examination, retrying on each node in turn. Ignores containers announced by other clients.
 ///
 /// # Errors
 /// Fails if the cluster refuses the record.
-pub async fn examine(port: Arc<Port>, inspection: u64, equipment: EquipmentId) -> Result<(), Status> {
+pub async fn examine(port: Arc<SimulatedPort>, inspection: u64, equipment: EquipmentId) -> Result<(), Status> {
     let Some(visit) = port.plan.visit(&equipment) else {
         return Ok(());
     };
@@ -38,7 +38,7 @@ pub async fn examine(port: Arc<Port>, inspection: u64, equipment: EquipmentId) -
                 .iter()
                 .map(|family| examination_find(truth, *family))
                 .collect(),
-            nothing_found: truth.is_honest(),
+            nothing_found: truth.is_compliant(),
             ..pb::ExaminationResult::default()
         }),
         correction: None,
@@ -55,7 +55,7 @@ pub async fn examine(port: Arc<Port>, inspection: u64, equipment: EquipmentId) -
     Ok(())
 }
 
-fn examination_find(truth: &Truth, family: ThreatFamily) -> pb::ExaminationFind {
+fn examination_find(truth: &GroundTruth, family: ThreatFamily) -> pb::ExaminationFind {
     let concealed = truth.concealed.iter().filter(|item| item.family == family);
     let grams = Some(concealed.map(|item| item.mass_g).sum::<u64>()).filter(|grams| *grams > 0);
     pb::ExaminationFind {

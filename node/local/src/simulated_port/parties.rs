@@ -39,7 +39,7 @@ const IMPORTER_SUFFIXES: [&str; 5] = [
 
 /// Returns a copy of `visit` with party numbers replaced by names. A number always maps to the same name. `importer`,
 /// if given, overrides the importer's name.
-pub fn with_names(visit: &Visit, importer: Option<&str>) -> Visit {
+pub fn with_party_names(visit: &Visit, importer: Option<&str>) -> Visit {
     let mut manifest = Manifest::clone(&visit.announcement.manifest);
     for party in &mut manifest.parties {
         if let Personal::Open { value, .. } = &mut party.identity {
@@ -51,6 +51,9 @@ pub fn with_names(visit: &Visit, importer: Option<&str>) -> Visit {
     visit.announcement.manifest = manifest.into();
     visit
 }
+
+#[doc(hidden)]
+pub use self::with_party_names as with_names;
 
 fn company_name(role: PartyRole, code: &str) -> String {
     let number: usize = code.trim_start_matches(char::is_alphabetic).parse().unwrap_or(0);

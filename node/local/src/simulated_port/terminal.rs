@@ -10,23 +10,23 @@ use portcullis_proto::v1 as pb;
 use portcullis_simulator::Visit;
 use tokio::sync::Semaphore;
 
-use super::device::Port;
+use super::device::SimulatedPort;
 
 /// Announces each container when it is due, retrying until the cluster responds.
-pub async fn announce_all(port: Arc<Port>, visits: impl Iterator<Item = Visit>) {
-    let begin = port.clock.now();
+pub async fn announce_all(port: Arc<SimulatedPort>, visits: impl Iterator<Item = Visit>) {
+    let plan_start = port.clock.now();
     let in_flight = Arc::new(Semaphore::new(16));
     for visit in visits {
-        let due = begin.plus_millis(visit.ready_after_ms);
+        let due = plan_start.plus_millis(visit.ready_after_ms);
         let wait = due.millis_since(port.clock.now());
         tokio::select! {
             () = port.stop.cancelled() => return,
-            () = tokio::time::sleep(port.clock.rate.real_wait(wait)) => {}
+            () = tokio::time::sleep(port.clock.rate.real_duration(wait)) => {}
         }
         let Ok(permit) = in_flight.clone().acquire_owned().await else {
             return;
         };
-        let request = announcement(&visit, begin);
+        let request = announcement(&visit, plan_start);
         let (port, index) = (port.clone(), visit.index as usize);
         tokio::spawn(async move {
             let _permit = permit;
@@ -36,7 +36,7 @@ pub async fn announce_all(port: Arc<Port>, visits: impl Iterator<Item = Visit>) 
 }
 
 /// Builds the announcement request for `visit`, for a plan that starts at `plan_start`.
-pub fn announcement(visit: &Visit, begin: Timestamp) -> pb::AnnounceRequest {
+pub fn announcement(visit: &Visit, plan_start: Timestamp) -> pb::AnnounceRequest {
     pb::AnnounceRequest {
         context: Some(pb::RequestContext {
             source: "simulated-terminal".to_owned(),
@@ -44,13 +44,13 @@ pub fn announcement(visit: &Visit, begin: Timestamp) -> pb::AnnounceRequest {
             principal: "simulated-terminal".to_owned(),
         }),
         announcement: Some(portcullis_wire::announcement::encode_announcement(
-            &visit.announcement_from(begin),
+            &visit.announcement_for_start(plan_start),
         )),
     }
 }
 
 /// Sends an announcement, retrying on each node in turn until it is accepted or refused.
-pub async fn announce(port: &Port, request: pb::AnnounceRequest, index: usize) {
+pub async fn announce(port: &SimulatedPort, request: pb::AnnounceRequest, index: usize) {
     let timeout = Duration::from_secs(3);
     let mut node_index = index;
     while !port.stop.is_cancelled() {

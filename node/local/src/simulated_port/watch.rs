@@ -63,7 +63,7 @@ fn grounds(details: &Details) -> Option<Vec<String>> {
 }
 
 /// Streams all events from `first_entry` onward, in order and exactly once.
-pub fn follow(nodes: Nodes, first_entry: u64, stop: CancellationToken) -> mpsc::Receiver<WatchedEvent> {
+pub fn follow_log(nodes: Nodes, first_entry: u64, stop: CancellationToken) -> mpsc::Receiver<WatchedEvent> {
     let (events, receiver) = mpsc::channel(EVENT_CHANNEL_CAPACITY);
     tokio::spawn(async move {
         let mut token = String::new();
@@ -79,6 +79,9 @@ pub fn follow(nodes: Nodes, first_entry: u64, stop: CancellationToken) -> mpsc::
     });
     receiver
 }
+
+#[doc(hidden)]
+pub use self::follow_log as follow;
 
 async fn watch_node(
     nodes: &Nodes,

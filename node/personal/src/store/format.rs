@@ -235,7 +235,7 @@ mod tests {
                 for store in &mut stores {
                     random_write(store, upgrade_at * 10 + iteration);
                     if iteration == 2200 {
-                        store.forget_log().unwrap();
+                        store.reset_log_state().unwrap();
                     }
                 }
                 for no in (0..=u8::MAX).take_while(|_| iteration % 500 == 0) {
@@ -244,13 +244,17 @@ mod tests {
                         let by_id = (
                             store.get(id).unwrap(),
                             store.history(id).unwrap(),
-                            store.is_wanted(id).unwrap(),
+                            store.is_missing(id).unwrap(),
                         );
                         let hit = store
-                            .known_hit(&name, "list/1", InspectionNo(u64::from(no % 64)))
+                            .hit_status(&name, "list/1", InspectionNo(u64::from(no % 64)))
                             .unwrap();
-                        let by_name =
-                            (no < 40).then(|| (store.about(&name).unwrap(), store.search(&name, 3, 5).unwrap()));
+                        let by_name = (no < 40).then(|| {
+                            (
+                                store.records_about(&name).unwrap(),
+                                store.search_traders(&name, 3, 5).unwrap(),
+                            )
+                        });
                         (by_id, hit, by_name)
                     });
                     assert_eq!(old, new, "record {no} after step {iteration}");

@@ -37,7 +37,7 @@ struct RecordRow {
 }
 
 impl RecordRow {
-    fn after(sql: &mut Statements<'_>, position: i64) -> Result<Option<Self>, Error> {
+    fn first_after(sql: &mut Statements<'_>, position: i64) -> Result<Option<Self>, Error> {
         let query = "SELECT no, id, erased, kind, cell, size, trader FROM record WHERE no > ? ORDER BY no LIMIT 1";
         match sql.first(query, [position], Self::from_row)? {
             Some(entry) if entry.no <= position => Err(Error::Damaged("its records are out of order".to_owned())),
@@ -89,14 +89,17 @@ impl Store {
     pub fn check(&self) -> Result<Vec<Digest>, Error> {
         let snapshot = self.db.unchecked_transaction()?;
         let sql = &mut Statements::new(&snapshot);
-        let pages: String = snapshot.query_row("PRAGMA integrity_check(1)", [], |row| row.get(0))?;
+        let integrity_result: String = snapshot.query_row("PRAGMA integrity_check(1)", [], |row| row.get(0))?;
         ensure(
-            pages == "ok",
-            &format!("integrity check failed ({})", pages.lines().last().unwrap_or_default()),
+            integrity_result == "ok",
+            &format!(
+                "integrity check failed ({})",
+                integrity_result.lines().last().unwrap_or_default()
+            ),
         )?;
         // The node may have upgraded the store since this connection was opened.
         format::create_views(&snapshot)?;
-        let indexed = format::version(&snapshot)? != format::POSTINGS || postings::match_tables(&snapshot)?;
+        let indexed = format::version(&snapshot)? != format::POSTINGS || postings::is_consistent(&snapshot)?;
         ensure(indexed, "its indexes do not match its tables")?;
         key::read(sql)?;
         let owned = snapshot.query_row(CELLS_ARE_OWNED, [SMALL_CELL_MAX_BYTES as u32], |row| row.get(0))?;
@@ -104,7 +107,7 @@ impl Store {
         let mutual = snapshot.query_row(PAIRS_ARE_MUTUAL, [], |row| row.get(0))?;
         ensure(mutual, "the index of aliases is inconsistent")?;
         let (mut position, mut mismatched) = (0, Vec::new());
-        while let Some(entry) = RecordRow::after(sql, position)? {
+        while let Some(entry) = RecordRow::first_after(sql, position)? {
             position = entry.no;
             match entry.read(sql) {
                 Ok(Lookup::Found(record)) => {
@@ -134,7 +137,7 @@ impl Store {
     pub fn salvage(&self, mut visit: impl FnMut(Digest, Lookup<Record>) -> Result<(), Error>) -> Result<u64, Error> {
         let (sql, mut position, mut gap, mut skipped) = (&mut self.statements(), 0_i64, 0, 0);
         while gap < MAX_UNREADABLE_ROWS {
-            let entry = match RecordRow::after(sql, position) {
+            let entry = match RecordRow::first_after(sql, position) {
                 Ok(Some(entry)) => entry,
                 Ok(None) => break,
                 Err(Error::Damaged(_)) => {
@@ -189,11 +192,11 @@ mod tests {
         let links = records
             .iter()
             .map(|record| Change::Linked(InspectionNo(1), record.id()));
-        let more = [
+        let other_changes = [
             Change::Paired(records[0].id(), records[1].id()),
             Change::Erased(records[299].id()),
         ];
-        let changes = Vec::from_iter(links.chain(more).map(|change| (Timestamp(1), change)));
+        let changes = Vec::from_iter(links.chain(other_changes).map(|change| (Timestamp(1), change)));
         store.apply(&changes, Cursor::default()).unwrap();
         assert!(store.checkpoint().unwrap());
         assert_eq!(Store::check_files(directory.path()).unwrap(), []);
@@ -235,7 +238,7 @@ mod tests {
         store.db.execute_batch(change).unwrap();
         assert_eq!(store.check().unwrap(), [records[300].id()]);
         assert_eq!(store.get(records[300].id()).unwrap(), Lookup::Missing);
-        assert_eq!((store.check().unwrap().len(), store.wanted_count().unwrap()), (0, 1));
+        assert_eq!((store.check().unwrap().len(), store.missing_count().unwrap()), (0, 1));
     }
 
     #[test]
@@ -253,7 +256,7 @@ mod tests {
             );
             let mut store = Store::open(directory.path(), [9; 32]).unwrap();
             assert_eq!(
-                (store.check().is_ok(), store.about("Trader 5").is_ok()),
+                (store.check().is_ok(), store.records_about("Trader 5").is_ok()),
                 (intact, intact)
             );
             assert_eq!(store.get(records[5].id()).unwrap().found().as_ref(), Some(&records[5]));
@@ -282,8 +285,10 @@ mod tests {
                         None => target.apply(&[(Timestamp(1), Change::Erased(id))], Cursor::default()),
                     })
                     .unwrap();
-                let lacking = target.lacking(&Vec::from_iter(records.iter().map(Record::id))).unwrap();
-                assert!(lacking.is_empty() || skipped > 0, "page {page}");
+                let absent = target
+                    .absent_among(&Vec::from_iter(records.iter().map(Record::id)))
+                    .unwrap();
+                assert!(absent.is_empty() || skipped > 0, "page {page}");
             }
             assert_eq!(target.check().unwrap(), []);
             critical_pages += usize::from(target.last_position().unwrap() < 200);

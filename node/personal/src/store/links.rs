@@ -4,7 +4,7 @@
 use portcullis_domain::id::{Digest, InspectionNo, Timestamp};
 use rusqlite::params;
 
-use super::{Store, clear, position};
+use super::{Store, erase_content, position};
 use crate::error::Error;
 use crate::statements::Statements;
 
@@ -112,7 +112,7 @@ pub enum Change {
 }
 
 /// Converts to SQLite's signed integer type, saturating on overflow.
-pub(crate) fn int(value: u64) -> i64 {
+pub(crate) fn saturating_i64(value: u64) -> i64 {
     i64::try_from(value).unwrap_or(i64::MAX)
 }
 
@@ -131,18 +131,18 @@ impl Store {
         // No sync is needed: a power loss rolls back the cursor together with the changes, so they are applied again.
         self.write(false, |sql| {
             for (at, change) in changes {
-                apply(sql, int(at.0), change)?;
+                apply(sql, saturating_i64(at.0), change)?;
             }
             sql.run(
                 "UPDATE state SET next_entry = ?, linking = ?",
-                params![int(cursor.next), cursor.linking],
+                params![saturating_i64(cursor.next), cursor.linking],
             )
         })
     }
 
     /// Clears all state derived from the decision log, except tombstones, so that a different log can be replayed from
     /// the start.
-    pub fn forget_log(&mut self) -> Result<(), Error> {
+    pub fn reset_log_state(&mut self) -> Result<(), Error> {
         self.write(true, |sql| {
             [
                 "DELETE FROM appearance",
@@ -158,6 +158,11 @@ impl Store {
             .try_for_each(|statement| sql.run(statement, []))
         })?;
         self.checkpoint().map(drop)
+    }
+
+    #[doc(hidden)]
+    pub fn forget_log(&mut self) -> Result<(), Error> {
+        self.reset_log_state()
     }
 }
 
@@ -207,9 +212,9 @@ fn apply(sql: &mut Statements<'_>, at: i64, change: &Change) -> Result<(), Error
     match change {
         Change::Visit { no, container, exercise } => sql.run(
             "INSERT OR IGNORE INTO visit (inspection, container, first_ms, last_ms, counted) VALUES (?1, ?2, ?3, ?3, ?4)",
-            params![int(no.0), container, at, !exercise],
+            params![saturating_i64(no.0), container, at, !exercise],
         ),
-        Change::Linked(no, id) => link(sql, at, int(no.0), *id),
+        Change::Linked(no, id) => link(sql, at, saturating_i64(no.0), *id),
         Change::Paired(one, other) => match position(sql, *one)?.zip(position(sql, *other)?) {
             Some(pair) => sql.run("INSERT OR IGNORE INTO pair VALUES (?1, ?2), (?2, ?1)", pair),
             None => Ok(()),
@@ -220,26 +225,26 @@ fn apply(sql: &mut Statements<'_>, at: i64, change: &Change) -> Result<(), Error
             sql.run(END_OWNERSHIP, params![at, owner])?;
             sql.run(
                 "INSERT OR REPLACE INTO standing SELECT no, ?, ? FROM record WHERE no = ? AND erased = 0",
-                params![owner, until.map_or(at, |until| int(until.0)), record],
+                params![owner, until.map_or(at, |until| saturating_i64(until.0)), record],
             )
         }
         Change::Ended(owner) => sql.run(END_OWNERSHIP, params![at, owner]),
-        Change::Departed(no) => sql.run("UPDATE visit SET last_ms = ? WHERE inspection = ?", [at, int(no.0)]),
+        Change::Departed(no) => sql.run("UPDATE visit SET last_ms = ? WHERE inspection = ?", [at, saturating_i64(no.0)]),
         Change::Withdrawn(no) => {
-            sql.run("UPDATE visit SET last_ms = ?, counted = 0 WHERE inspection = ?", [at, int(no.0)])
+            sql.run("UPDATE visit SET last_ms = ?, counted = 0 WHERE inspection = ?", [at, saturating_i64(no.0)])
         }
         Change::Examined(no, found) => {
-            sql.run("UPDATE visit SET examined = 1, found = ? WHERE inspection = ?", params![found, int(no.0)])
+            sql.run("UPDATE visit SET examined = 1, found = ? WHERE inspection = ?", params![found, saturating_i64(no.0)])
         }
         Change::Seized(no, seized) => {
-            sql.run("UPDATE visit SET seized = ? WHERE inspection = ?", params![seized, int(no.0)])
+            sql.run("UPDATE visit SET seized = ? WHERE inspection = ?", params![seized, saturating_i64(no.0)])
         }
         Change::Dismissed(id) => {
             let record = position(sql, *id)?;
             sql.run("UPDATE record SET dismissed = 1 WHERE no = ?", [record])
         }
         Change::Erased(id) => {
-            clear(sql, *id)?;
+            erase_content(sql, *id)?;
             let record = find_or_add(sql, *id)?;
             [
                 "UPDATE record SET erased = 1 WHERE no = ?",

@@ -34,7 +34,7 @@ pub async fn grant_first_administrator(
         if applied.read().await.is_some_and(|before| before == name.to_string()) {
             return;
         }
-        while !propose(&consensus, node, &name).await {
+        while !propose_grant(&consensus, node, &name).await {
             tokio::time::sleep(RETRY_DELAY).await;
         }
         tracing::info!(%name, "granted the administrator role as configured in access.administrator");
@@ -47,7 +47,7 @@ pub async fn grant_first_administrator(
 }
 
 /// Returns false if the proposal must be retried.
-async fn propose(consensus: &Consensus, node: NodeId, name: &Name) -> bool {
+async fn propose_grant(consensus: &Consensus, node: NodeId, name: &Name) -> bool {
     let Ok(view) = consensus.read_within(Consistency::Quorum, QUORUM_READ_TIMEOUT).await else {
         return false;
     };
@@ -63,7 +63,7 @@ async fn propose(consensus: &Consensus, node: NodeId, name: &Name) -> bool {
         },
         reason: format!("named in the file of {node}"),
     };
-    let request = format!("administrator-{node}-{}", view.ledger.number().0);
+    let request = format!("administrator-{node}-{}", view.ledger.last_command_no().0);
     let Some(command) = config_command(request, Some(format!("{node}.access.administrator")), grant) else {
         return true;
     };

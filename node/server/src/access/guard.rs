@@ -16,8 +16,8 @@ use tonic::codegen::http::uri::Scheme;
 use tonic::codegen::http::{HeaderMap, HeaderValue, Request, Response, StatusCode, Version};
 use tower::{Layer, Service};
 
-use super::{Access, INTERNAL_PREFIX, Peer, Proof, SessionToken, methods};
-use crate::telemetry::calls::{Durations, Timed};
+use super::{Access, Authentication, INTERNAL_PREFIX, Peer, SessionToken, methods};
+use crate::telemetry::calls::{RpcDurations, Timed};
 
 /// The metadata key in which a calling node states its ID.
 const FROM_HEADER: &str = "portcullis-from";
@@ -28,7 +28,10 @@ const BACKGROUND_HEADER: &str = "portcullis-background";
 const WRONG_CLUSTER_RETRY_DELAY: Duration = Duration::from_millis(250);
 
 /// Path of the Prometheus endpoint. Requires permission to read the node's status.
-pub const METRICS: &str = "/metrics";
+pub const METRICS_PATH: &str = "/metrics";
+
+#[doc(hidden)]
+pub use self::METRICS_PATH as METRICS;
 /// The method whose permission also covers the metrics endpoint.
 const METRICS_PERMISSION_METHOD: &str = "/portcullis.v1.ClusterService/GetNodeStatus";
 
@@ -36,14 +39,14 @@ const METRICS_PERMISSION_METHOD: &str = "/portcullis.v1.ClusterService/GetNodeSt
 #[derive(Debug, Clone)]
 pub struct Guard {
     access: Access,
-    latencies: Durations,
+    latencies: RpcDurations,
     proxies: Arc<[IpAddr]>,
     cluster: Option<ClusterId>,
 }
 
 impl Guard {
     /// Creates a guard that authorizes with `access` and records call durations in `latencies`.
-    pub fn new(access: Access, latencies: Durations) -> Self {
+    pub fn new(access: Access, latencies: RpcDurations) -> Self {
         Self {
             access,
             latencies,
@@ -67,7 +70,7 @@ impl Guard {
     }
 
     /// Rejects public API calls that are addressed to a different cluster.
-    pub(crate) fn in_cluster(self, cluster: ClusterId) -> Self {
+    pub(crate) fn with_cluster(self, cluster: ClusterId) -> Self {
         let cluster = Some(cluster);
         Self { cluster, ..self }
     }
@@ -138,11 +141,11 @@ where
             secret: secret.trim(),
             is_user_activity,
         });
-        if !methods::is_call(path) {
-            if !peer.is_private() {
+        if !methods::is_grpc_path(path) {
+            if !peer.is_secure() {
                 return Either::Right(ready(Ok(redirect_to_https(&request))));
             }
-            if path == METRICS
+            if path == METRICS_PATH
                 && let Err(status) = self.guard.access.admit(&peer, METRICS_PERMISSION_METHOD, None, secret)
             {
                 return Either::Right(ready(Ok(forbidden(&status))));
@@ -208,8 +211,8 @@ fn forwarded_client(proxy: &Peer, headers: &HeaderMap, trusted: &[IpAddr]) -> Op
         .unwrap_or(IpAddr::V4(Ipv4Addr::UNSPECIFIED));
     Some(Peer {
         address: Some(SocketAddr::new(client, 0)),
-        proof: Proof::Nobody,
-        encrypted: proxy.is_private() && last("x-forwarded-proto") == Some("https"),
+        proof: Authentication::Nobody,
+        encrypted: proxy.is_secure() && last("x-forwarded-proto") == Some("https"),
     })
 }
 
@@ -245,7 +248,7 @@ mod tests {
         let client = |proxy: &str, encrypted| {
             let proxy = Peer {
                 address: proxy.parse().ok(),
-                proof: Proof::Claimed,
+                proof: Authentication::Claimed,
                 encrypted,
             };
             let mut headers = HeaderMap::new();
@@ -253,9 +256,9 @@ mod tests {
             headers.insert("x-forwarded-proto", HeaderValue::from_static("https"));
             let trusted = ["127.0.0.1", "192.0.2.1"].map(|address| address.parse().unwrap());
             forwarded_client(&proxy, &headers, &trusted)
-                .map(|peer| (peer.address.unwrap().ip().to_string(), peer.is_private(), peer.proof))
+                .map(|peer| (peer.address.unwrap().ip().to_string(), peer.is_secure(), peer.proof))
         };
-        let expected = |private| Some(("192.0.2.7".to_owned(), private, Proof::Nobody));
+        let expected = |private| Some(("192.0.2.7".to_owned(), private, Authentication::Nobody));
         assert_eq!(client("127.0.0.1:5000", false), expected(true));
         assert_eq!(client("192.0.2.1:5000", true), expected(true));
         assert_eq!(

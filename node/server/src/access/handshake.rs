@@ -11,7 +11,7 @@ use tokio::io::{AsyncBufReadExt as _, BufReader};
 use tokio::sync::{Semaphore, mpsc};
 use tokio_stream::wrappers::ReceiverStream;
 
-use super::{ConnectionLimiter, DENIAL_LOG_INTERVAL, Monitor, Peer, Proof};
+use super::{Authentication, ConnectionLimiter, DENIAL_LOG_INTERVAL, Monitor, Peer};
 use crate::log_throttle::LogThrottle;
 use crate::platform::{Connection, Incoming};
 
@@ -78,9 +78,9 @@ pub(crate) fn authenticate_incoming(
                             if is_refused_certificate(&error) {
                                 monitor.authentication_failed(&Peer { address, ..Peer::default() }, &error.to_string());
                             }
-                            if let Some(more) = log_throttle.try_acquire() {
+                            if let Some(suppressed) = log_throttle.try_acquire() {
                                 let from = address.map(|address| address.to_string()).unwrap_or_default();
-                                tracing::warn!(from, %error, more, "a connection was refused");
+                                tracing::warn!(from, %error, more = suppressed, "a connection was refused");
                             }
                             return;
                         }
@@ -113,20 +113,20 @@ async fn handshake(
         // A plaintext connection is unauthenticated; the response to each call says which credentials are missing.
         let is_loopback = address.is_some_and(|address| address.ip().to_canonical().is_loopback());
         let proof = if is_loopback && allow_plaintext {
-            Proof::Claimed
+            Authentication::Claimed
         } else {
-            Proof::Nobody
+            Authentication::Nobody
         };
         let peer = Peer {
             address,
             proof,
             encrypted: false,
         };
-        let permit = connections.take(&peer).map_err(std::io::Error::other)?;
+        let permit = connections.try_acquire(&peer).map_err(std::io::Error::other)?;
         return Ok(Connection::new(stream, peer).with_permit(permit));
     }
     let (stream, name) = identity.accept(stream).await?;
-    let revoked = identity.revocation(&stream);
+    let revoked = identity.wait_for_revocation(&stream);
     let mut stream = BufReader::with_capacity(1, stream);
     let first_read = tokio::time::timeout(FIRST_REQUEST_TIMEOUT, stream.fill_buf()).await;
     if first_read.map_or(true, |first_read| first_read.map_or(true, <[u8]>::is_empty)) {
@@ -134,9 +134,9 @@ async fn handshake(
     }
     let peer = Peer {
         address,
-        proof: name.map_or(Proof::Nobody, Proof::Proved),
+        proof: name.map_or(Authentication::Nobody, Authentication::Proved),
         encrypted: true,
     };
-    let permit = connections.take(&peer).map_err(std::io::Error::other)?;
-    Ok(Connection::new(stream, peer).with_permit(permit).until(revoked))
+    let permit = connections.try_acquire(&peer).map_err(std::io::Error::other)?;
+    Ok(Connection::new(stream, peer).with_permit(permit).abort_on(revoked))
 }

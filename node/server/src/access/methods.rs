@@ -83,22 +83,22 @@ const LOG_READERS: &[Role] = &[
 ];
 pub(crate) const OFFICER_ROLES: &[Role] = &[Officer, SeniorOfficer];
 /// Roles that read selection reasons, names and notes.
-pub(crate) const CUSTOMS: &[Role] = &[Officer, SeniorOfficer, Analyst, Auditor];
+pub(crate) const CUSTOMS_ROLES: &[Role] = &[Officer, SeniorOfficer, Analyst, Auditor];
 /// Roles that view X-ray images. The handlers limit image analysts to their assigned images.
 const IMAGE_READERS: &[Role] = &[Officer, SeniorOfficer, Auditor, Analyst, ImageAnalyst];
 /// Roles that place and lift holds; `HOLD_READERS` list them. The handlers limit each agency to its own holds.
 const HOLD_MANAGERS: &[Role] = &[Officer, SeniorOfficer, FoodSafety, Police];
 const HOLD_READERS: &[Role] = &[Officer, SeniorOfficer, Analyst, Auditor, FoodSafety, Police];
 /// Roles that maintain rules and watch lists.
-const TARGETERS: &[Role] = &[Analyst, SeniorOfficer];
+const TARGETING_ROLES: &[Role] = &[Analyst, SeniorOfficer];
 const NAME_READERS: &[Role] = &[Officer, SeniorOfficer, Analyst, Auditor, PrivacyOfficer];
-const GATES: &[Role] = &[System, Operator];
-const GATES_AND_CLERKS: &[Role] = &[System, Operator, Role::Clerk];
+const GATE_ROLES: &[Role] = &[System, Operator];
+const GATE_AND_CLERK_ROLES: &[Role] = &[System, Operator, Role::Clerk];
 pub(crate) const CLERKS: &[Role] = &[Role::Clerk];
 /// Roles that move and cancel vessel calls.
-const PLANNERS: &[Role] = &[System, Operator, Officer, SeniorOfficer];
+const VESSEL_PLANNERS: &[Role] = &[System, Operator, Officer, SeniorOfficer];
 /// Roles that submit the records of installed scanners.
-pub(crate) const SUBMITTERS: &[Role] = &[Device, Operator];
+pub(crate) const SCAN_SUBMITTERS: &[Role] = &[Device, Operator];
 /// Roles that practise on cleared scans.
 pub(crate) const TRAINEES: &[Role] = &[Officer, SeniorOfficer, Auditor, Analyst, Role::ImageAnalyst];
 const OPERATOR_ROLES: &[Role] = &[Operator, Administrator];
@@ -144,7 +144,7 @@ pub const METHODS: &[(&str, Callers)] = &[
     ),
     ("AuditService/OpenCommitment", Callers::Roles(&[Auditor, SeniorOfficer])),
     ("CaseworkService/AddNote", Callers::Roles(OFFICER_ROLES)),
-    ("CaseworkService/GetCasework", Callers::Roles(CUSTOMS)),
+    ("CaseworkService/GetCasework", Callers::Roles(CUSTOMS_ROLES)),
     ("CaseworkService/GetSafetyInstruction", Callers::Roles(READERS)),
     ("CaseworkService/ListOfficers", Callers::Roles(&[SeniorOfficer])),
     ("CaseworkService/ReassignInspection", Callers::Roles(&[SeniorOfficer])),
@@ -166,7 +166,7 @@ pub const METHODS: &[(&str, Callers)] = &[
     ("ClusterService/WriteState", with_worker!(OPERATOR_ROLES)),
     ("DocumentService/GetDocument", Callers::Roles(NAME_READERS)),
     ("DocumentService/ListDocuments", Callers::Roles(NAME_READERS)),
-    ("DocumentService/SubmitDocument", Callers::Roles(GATES_AND_CLERKS)),
+    ("DocumentService/SubmitDocument", Callers::Roles(GATE_AND_CLERK_ROLES)),
     (
         "DrillService/ApproveDrill",
         Callers::Roles(&[Operator, SeniorOfficer, Administrator]),
@@ -179,26 +179,26 @@ pub const METHODS: &[(&str, Callers)] = &[
     ("DrillService/SetDrillRules", Callers::Roles(&[Administrator])),
     ("DrillService/SetFault", Callers::Roles(OPERATOR_ROLES)),
     ("ExaminationService/AddPhoto", Callers::Roles(OFFICER_ROLES)),
-    ("ExaminationService/GetExamination", Callers::Roles(CUSTOMS)),
-    ("ExaminationService/GetPhoto", Callers::Roles(CUSTOMS)),
-    ("ExaminationService/ListDueExaminations", Callers::Roles(CUSTOMS)),
-    ("ExaminationService/ListOutcomes", with_worker!(CUSTOMS)),
+    ("ExaminationService/GetExamination", Callers::Roles(CUSTOMS_ROLES)),
+    ("ExaminationService/GetPhoto", Callers::Roles(CUSTOMS_ROLES)),
+    ("ExaminationService/ListDueExaminations", Callers::Roles(CUSTOMS_ROLES)),
+    ("ExaminationService/ListOutcomes", with_worker!(CUSTOMS_ROLES)),
     ("ExaminationService/RecordAir", Callers::Roles(OFFICER_ROLES)),
     ("ExaminationService/RecordExamination", Callers::Roles(OFFICER_ROLES)),
     ("ExaminationService/ReferInspection", Callers::Roles(OFFICER_ROLES)),
     ("ExaminationService/ReportNqr", Callers::Roles(OFFICER_ROLES)),
     ("ExaminationService/ReverseSeizure", Callers::Roles(OFFICER_ROLES)),
     ("InspectionService/Adjudicate", Callers::Roles(OFFICER_ROLES)),
-    ("InspectionService/AmendAnnouncement", Callers::Roles(GATES)),
-    ("InspectionService/Announce", Callers::Roles(GATES)),
+    ("InspectionService/AmendAnnouncement", Callers::Roles(GATE_ROLES)),
+    ("InspectionService/Announce", Callers::Roles(GATE_ROLES)),
     ("InspectionService/AuthorizeRemoval", Callers::Roles(OFFICER_ROLES)),
     ("InspectionService/GetInspection", with_worker!(READERS)),
     ("InspectionService/GetOwnFigures", Callers::Roles(OFFICER_ROLES)),
     ("InspectionService/ListCases", Callers::Roles(READERS)),
     ("InspectionService/ListInspections", Callers::Roles(READERS)),
     ("InspectionService/ListSimilarCases", Callers::Roles(POLICY_READERS)),
-    ("InspectionService/RecordExit", Callers::Roles(GATES_AND_CLERKS)),
-    ("InspectionService/ReportDeparture", Callers::Roles(GATES)),
+    ("InspectionService/RecordExit", Callers::Roles(GATE_AND_CLERK_ROLES)),
+    ("InspectionService/ReportDeparture", Callers::Roles(GATE_ROLES)),
     ("InspectionService/ReserveInspection", Callers::Roles(OFFICER_ROLES)),
     // Each command in the batch is also authorized individually.
     (
@@ -206,12 +206,12 @@ pub const METHODS: &[(&str, Callers)] = &[
         Callers::Roles(&[System, Operator, Officer, SeniorOfficer]),
     ),
     ("InspectionService/Watch", Callers::Roles(LOG_READERS)),
-    ("InspectionService/WithdrawAnnouncement", Callers::Roles(GATES)),
+    ("InspectionService/WithdrawAnnouncement", Callers::Roles(GATE_ROLES)),
     (
         "JobService/CancelJob",
         Callers::Roles(&[Operator, Analyst, Administrator]),
     ),
-    ("JobService/GetJobReport", Callers::Roles(CUSTOMS)),
+    ("JobService/GetJobReport", Callers::Roles(CUSTOMS_ROLES)),
     (
         "JobService/ListJobs",
         with_worker!(&[
@@ -236,7 +236,7 @@ pub const METHODS: &[(&str, Callers)] = &[
     ("LaneService/RemoveLane", Callers::Roles(OPERATOR_ROLES)),
     ("LogService/GetCheckpoint", Callers::Roles(READERS)),
     ("LogService/GetConsistencyProof", Callers::Roles(READERS)),
-    ("LogService/GetEntries", Callers::Roles(CUSTOMS)),
+    ("LogService/GetEntries", Callers::Roles(CUSTOMS_ROLES)),
     ("LogService/GetEntry", Callers::Roles(LOG_READERS)),
     ("LogService/GetHead", Callers::Roles(READERS)),
     ("LogService/GetProof", Callers::Roles(LOG_READERS)),
@@ -296,10 +296,10 @@ pub const METHODS: &[(&str, Callers)] = &[
         "ReadingRoomService/EndDuty",
         Callers::Roles(&[ImageAnalyst, SeniorOfficer]),
     ),
-    ("ReadingRoomService/GetImageReviews", Callers::Roles(CUSTOMS)),
+    ("ReadingRoomService/GetImageReviews", Callers::Roles(CUSTOMS_ROLES)),
     ("ReadingRoomService/GetImageWork", Callers::Roles(&[ImageAnalyst])),
     ("ReadingRoomService/GetReadingRoom", Callers::Roles(IMAGE_READERS)),
-    ("ReadingRoomService/ListImageReviews", Callers::Roles(CUSTOMS)),
+    ("ReadingRoomService/ListImageReviews", Callers::Roles(CUSTOMS_ROLES)),
     ("ReadingRoomService/ListReferenceImages", Callers::Roles(IMAGE_READERS)),
     ("ReadingRoomService/StartDuty", Callers::Roles(&[ImageAnalyst])),
     ("ReadingRoomService/SubmitImageVerdict", Callers::Roles(&[ImageAnalyst])),
@@ -362,7 +362,7 @@ pub const METHODS: &[(&str, Callers)] = &[
     ),
     ("ScanService/DefineScanner", Callers::Roles(OPERATOR_ROLES)),
     ("ScanService/GetScanFile", Callers::Roles(IMAGE_READERS)),
-    ("ScanService/GetScanRecords", Callers::Roles(CUSTOMS)),
+    ("ScanService/GetScanRecords", Callers::Roles(CUSTOMS_ROLES)),
     ("ScanService/IdentifyScan", Callers::Roles(OFFICER_ROLES)),
     (
         "ScanService/ListScanners",
@@ -379,29 +379,29 @@ pub const METHODS: &[(&str, Callers)] = &[
         ]),
     ),
     ("ScanService/RemoveScanner", Callers::Roles(OPERATOR_ROLES)),
-    ("ScanService/SubmitScan", Callers::Roles(SUBMITTERS)),
-    ("ScannerGatewayService/SendHeartbeat", Callers::Roles(SUBMITTERS)),
+    ("ScanService/SubmitScan", Callers::Roles(SCAN_SUBMITTERS)),
+    ("ScannerGatewayService/SendHeartbeat", Callers::Roles(SCAN_SUBMITTERS)),
     ("SearchService/SearchInspections", with_worker!(READERS)),
-    ("SharingService/AddPartner", Callers::Roles(TARGETERS)),
+    ("SharingService/AddPartner", Callers::Roles(TARGETING_ROLES)),
     // Each share specifies its only permitted caller, who needs no role.
     ("SharingService/EvaluateBlinded", Callers::Everybody),
     ("SharingService/GetEdition", Callers::Everybody),
     ("SharingService/GrantShare", Callers::Roles(&[SeniorOfficer])),
-    ("SharingService/ListSharing", Callers::Roles(CUSTOMS)),
-    ("SharingService/RemovePartner", Callers::Roles(TARGETERS)),
-    ("SharingService/RevokeShare", Callers::Roles(TARGETERS)),
-    ("SharingService/RotateShare", Callers::Roles(TARGETERS)),
-    ("TargetingService/AddRule", Callers::Roles(TARGETERS)),
-    ("TargetingService/GetSelection", Callers::Roles(CUSTOMS)),
-    ("TargetingService/GetSelectionStatus", Callers::Roles(CUSTOMS)),
+    ("SharingService/ListSharing", Callers::Roles(CUSTOMS_ROLES)),
+    ("SharingService/RemovePartner", Callers::Roles(TARGETING_ROLES)),
+    ("SharingService/RevokeShare", Callers::Roles(TARGETING_ROLES)),
+    ("SharingService/RotateShare", Callers::Roles(TARGETING_ROLES)),
+    ("TargetingService/AddRule", Callers::Roles(TARGETING_ROLES)),
+    ("TargetingService/GetSelection", Callers::Roles(CUSTOMS_ROLES)),
+    ("TargetingService/GetSelectionStatus", Callers::Roles(CUSTOMS_ROLES)),
     ("TargetingService/LiftHold", Callers::Roles(HOLD_MANAGERS)),
     ("TargetingService/ListApprovals", Callers::Roles(HOLD_READERS)),
     ("TargetingService/ListHolds", Callers::Roles(HOLD_READERS)),
-    ("TargetingService/ListRules", Callers::Roles(CUSTOMS)),
+    ("TargetingService/ListRules", Callers::Roles(CUSTOMS_ROLES)),
     ("TargetingService/PlaceHold", Callers::Roles(HOLD_MANAGERS)),
     ("TargetingService/RejectApproval", Callers::Roles(HOLD_MANAGERS)),
-    ("TargetingService/RetireRule", Callers::Roles(TARGETERS)),
-    ("TargetingService/TestRule", Callers::Roles(CUSTOMS)),
+    ("TargetingService/RetireRule", Callers::Roles(TARGETING_ROLES)),
+    ("TargetingService/TestRule", Callers::Roles(CUSTOMS_ROLES)),
     ("TargetingService/WaiveSelection", Callers::Roles(OFFICER_ROLES)),
     ("TargetingService/WithdrawCause", Callers::Roles(OFFICER_ROLES)),
     ("UploadService/PreviewDocument", Callers::Roles(CLERKS)),
@@ -422,24 +422,24 @@ pub const METHODS: &[(&str, Callers)] = &[
     ("VisitService/AddStandingPermit", Callers::Roles(OFFICER_ROLES)),
     ("VisitService/CancelPermit", Callers::Roles(OFFICER_ROLES)),
     ("VisitService/CancelStandingPermit", Callers::Roles(OFFICER_ROLES)),
-    ("VisitService/CancelVesselCall", Callers::Roles(PLANNERS)),
+    ("VisitService/CancelVesselCall", Callers::Roles(VESSEL_PLANNERS)),
     ("VisitService/CloseVisit", Callers::Roles(OFFICER_ROLES)),
     ("VisitService/ConfirmDelivery", Callers::Roles(&[System])),
     ("VisitService/GetBill", Callers::Roles(READERS)),
     ("VisitService/GetVesselCall", Callers::Roles(READERS)),
     ("VisitService/ListStandingPermits", Callers::Roles(READERS)),
     ("VisitService/ListVesselCalls", Callers::Roles(READERS)),
-    ("VisitService/MoveVesselCall", Callers::Roles(PLANNERS)),
+    ("VisitService/MoveVesselCall", Callers::Roles(VESSEL_PLANNERS)),
     ("VisitService/PermitMove", Callers::Roles(OFFICER_ROLES)),
-    ("VisitService/RecordArrival", Callers::Roles(GATES)),
+    ("VisitService/RecordArrival", Callers::Roles(GATE_ROLES)),
     ("VisitService/RetireGateway", Callers::Roles(&[Operator])),
-    ("WatchlistService/CheckName", Callers::Roles(CUSTOMS)),
+    ("WatchlistService/CheckName", Callers::Roles(CUSTOMS_ROLES)),
     ("WatchlistService/DismissHit", Callers::Roles(OFFICER_ROLES)),
-    ("WatchlistService/ImportWatchlist", Callers::Roles(TARGETERS)),
-    ("WatchlistService/ListHits", Callers::Roles(CUSTOMS)),
-    ("WatchlistService/ListOpenHits", Callers::Roles(CUSTOMS)),
-    ("WatchlistService/ListWatchlists", Callers::Roles(CUSTOMS)),
-    ("WatchlistService/RemoveWatchlist", Callers::Roles(TARGETERS)),
+    ("WatchlistService/ImportWatchlist", Callers::Roles(TARGETING_ROLES)),
+    ("WatchlistService/ListHits", Callers::Roles(CUSTOMS_ROLES)),
+    ("WatchlistService/ListOpenHits", Callers::Roles(CUSTOMS_ROLES)),
+    ("WatchlistService/ListWatchlists", Callers::Roles(CUSTOMS_ROLES)),
+    ("WatchlistService/RemoveWatchlist", Callers::Roles(TARGETING_ROLES)),
     ("WebhookService/AddWebhook", Callers::Roles(&[Administrator])),
     (
         "WebhookService/ListWebhooks",
@@ -464,9 +464,12 @@ pub fn is_public(path: &str) -> bool {
 }
 
 /// Returns whether a path is a gRPC method rather than a web page.
-pub fn is_call(path: &str) -> bool {
+pub fn is_grpc_path(path: &str) -> bool {
     path.starts_with("/portcullis.") || path.starts_with("/grpc.")
 }
+
+#[doc(hidden)]
+pub use self::is_grpc_path as is_call;
 
 /// Returns whether a person may call the method on a partitioned node, which may have missed recent revocations.
 pub fn is_allowed_when_partitioned(path: &str) -> bool {
@@ -488,7 +491,7 @@ pub fn is_allowed_when_partitioned(path: &str) -> bool {
 pub use self::is_allowed_when_partitioned as is_about_health;
 
 /// Returns whether a method reports on containers of all terminals, and is therefore denied to terminal-scoped readers.
-pub(super) fn reads_whole_port(path: &str) -> bool {
+pub(super) fn reads_all_terminals(path: &str) -> bool {
     matches!(
         path.strip_prefix("/portcullis.v1."),
         Some(
@@ -502,7 +505,7 @@ pub(super) fn reads_whole_port(path: &str) -> bool {
 
 /// Returns whether a node identity may call a method. Nodes have an auditor's read access and forward cluster
 /// operations to the leader. They cannot grant roles, announce containers or adjudicate.
-pub fn is_for_nodes(path: &str) -> bool {
+pub fn is_allowed_for_nodes(path: &str) -> bool {
     match allowed_callers(path) {
         Some(Callers::Roles(roles)) => {
             // Emergency access for the machine's root user when no administrator or independent officer is left. Each
@@ -517,6 +520,9 @@ pub fn is_for_nodes(path: &str) -> bool {
         Some(Callers::Anybody | Callers::Everybody) | None => true,
     }
 }
+
+#[doc(hidden)]
+pub use self::is_allowed_for_nodes as is_for_nodes;
 
 /// Returns the fully qualified name of the method at `path`, if it is in the table.
 pub fn qualified_name(path: &str) -> Option<&'static str> {
@@ -546,7 +552,7 @@ pub fn allowed_callers(path: &str) -> Option<Callers> {
 pub use self::allowed_callers as who;
 
 /// The roles that place and lift an agency's holds.
-pub(crate) fn roles_of(agency: Agency) -> &'static [Role] {
+pub(crate) fn agency_roles(agency: Agency) -> &'static [Role] {
     match agency {
         Agency::Customs => OFFICER_ROLES,
         Agency::FoodSafety => &[FoodSafety],
@@ -581,7 +587,7 @@ pub fn callers_for_command(body: &ExternalBody) -> Callers {
             VisitCommand::RecordAir { .. } => "ExaminationService/RecordAir",
             VisitCommand::ReportNqr { .. } => "ExaminationService/ReportNqr",
             VisitCommand::PlaceStop { key, .. } | VisitCommand::LiftStop { key, .. } => {
-                return Callers::Roles(roles_of(key.agency));
+                return Callers::Roles(agency_roles(key.agency));
             }
         },
         ExternalBody::OpenLane { .. } | ExternalBody::SwitchLane { open: true, .. } => "LaneService/OpenLane",
@@ -667,16 +673,16 @@ pub fn callers_for_command(body: &ExternalBody) -> Callers {
             TargetingCommand::RetireRule { .. } => "TargetingService/RetireRule",
             TargetingCommand::ImportList(_) => "WatchlistService/ImportWatchlist",
             TargetingCommand::RemoveList { .. } => "WatchlistService/RemoveWatchlist",
-            TargetingCommand::PlaceHold { .. } => return Callers::Roles(roles_of(Agency::Customs)),
+            TargetingCommand::PlaceHold { .. } => return Callers::Roles(agency_roles(Agency::Customs)),
             TargetingCommand::Refer { .. } => "ExaminationService/ReferInspection",
             TargetingCommand::Approve { action, .. } => match action {
                 Action::Waive { .. } => "TargetingService/WaiveSelection",
-                Action::LiftHold { .. } => return Callers::Roles(roles_of(Agency::Customs)),
+                Action::LiftHold { .. } => return Callers::Roles(agency_roles(Agency::Customs)),
                 Action::ReverseSeizure { .. } => "ExaminationService/ReverseSeizure",
                 Action::DismissHit { .. } => "WatchlistService/DismissHit",
             },
             TargetingCommand::Reject { request, .. } => match request {
-                RequestKey::LiftStop(key) => return Callers::Roles(roles_of(key.agency)),
+                RequestKey::LiftStop(key) => return Callers::Roles(agency_roles(key.agency)),
                 RequestKey::Action(_) | RequestKey::Withdrawal(_) => return Callers::Roles(OFFICER_ROLES),
                 RequestKey::Recovery => "RecoveryService/ConfirmRecovery",
             },
@@ -743,9 +749,9 @@ mod tests {
     #[test]
     fn table_covers_every_api_method_and_role() {
         let files = Files::decode(portcullis_proto::FILE_DESCRIPTOR_SET).unwrap();
-        let own = files.file.into_iter().filter(|file| file.package == "portcullis.v1");
+        let api_files = files.file.into_iter().filter(|file| file.package == "portcullis.v1");
         let mut api_methods = BTreeSet::new();
-        for service in own.flat_map(|file| file.service) {
+        for service in api_files.flat_map(|file| file.service) {
             api_methods.extend(
                 service
                     .method
@@ -814,20 +820,25 @@ mod tests {
 
     #[test]
     fn adjudication_and_administration_are_separate_duties() {
-        let may = |role, method: &str| {
+        let may_call = |role, method: &str| {
             let Some(Callers::Roles(roles)) = allowed_callers(&format!("/portcullis.v1.{method}")) else {
                 panic!("{method}")
             };
             roles.contains(&role)
         };
-        assert!(!may(Administrator, "InspectionService/Adjudicate") && !may(Operator, "InspectionService/Adjudicate"));
-        assert!(!may(Officer, "AccessService/GrantRole") && !may(System, "LaneService/OpenLane"));
-        assert!(may(System, "InspectionService/Announce") && may(Viewer, "InspectionService/GetInspection"));
-        assert!(may(Monitor, "ClusterService/GetNodeStatus") && !may(Monitor, "InspectionService/GetInspection"));
-        assert!(may(Observer, "InspectionService/GetInspection") && !may(Observer, "LogService/GetEntry"));
-        let by_node = |method: &str| is_for_nodes(&format!("/portcullis.v1.{method}"));
-        assert!(by_node("ReadingService/GetReading") && by_node("ClusterService/TransferLeader"));
-        assert!(!by_node("AccessService/GrantRole") && !by_node("InspectionService/Adjudicate"));
+        assert!(
+            !may_call(Administrator, "InspectionService/Adjudicate")
+                && !may_call(Operator, "InspectionService/Adjudicate")
+        );
+        assert!(!may_call(Officer, "AccessService/GrantRole") && !may_call(System, "LaneService/OpenLane"));
+        assert!(may_call(System, "InspectionService/Announce") && may_call(Viewer, "InspectionService/GetInspection"));
+        assert!(
+            may_call(Monitor, "ClusterService/GetNodeStatus") && !may_call(Monitor, "InspectionService/GetInspection")
+        );
+        assert!(may_call(Observer, "InspectionService/GetInspection") && !may_call(Observer, "LogService/GetEntry"));
+        let node_may_call = |method: &str| is_allowed_for_nodes(&format!("/portcullis.v1.{method}"));
+        assert!(node_may_call("ReadingService/GetReading") && node_may_call("ClusterService/TransferLeader"));
+        assert!(!node_may_call("AccessService/GrantRole") && !node_may_call("InspectionService/Adjudicate"));
         assert_eq!(allowed_callers("/portcullis.v1.InspectionService/Nothing"), None);
         assert!(is_public("/grpc.health.v1.Health/Check") && !is_public("/portcullis.v1.LogService/GetHead"));
     }

@@ -39,13 +39,17 @@ use tokio::sync::watch;
 use tonic::{Code, Status};
 
 #[doc(hidden)]
+pub use self::Authentication as Proof;
+#[doc(hidden)]
 pub use self::CallRateLimiter as Calls;
 #[doc(hidden)]
 pub use self::ConnectionLimiter as Connections;
 #[doc(hidden)]
+pub use self::METRICS_PATH as METRICS;
+#[doc(hidden)]
 pub use self::accept_tls as greeted;
 pub use self::first_admin::grant_first_administrator;
-pub use self::guard::{Guard, METRICS};
+pub use self::guard::{Guard, METRICS_PATH};
 pub use self::handshake::accept_tls;
 pub(crate) use self::handshake::authenticate_incoming;
 use self::methods::Callers;
@@ -55,7 +59,7 @@ pub use self::sessions::SOURCE as LOGIN_SOURCE;
 use self::sessions::{SessionToken, Sessions};
 use crate::clock::PortTime;
 use crate::log_throttle::LogThrottle;
-pub use crate::peer::{Peer, Proof};
+pub use crate::peer::{Authentication, Peer};
 
 /// Minimum time between log messages about rejected calls or connections.
 const DENIAL_LOG_INTERVAL: Duration = Duration::from_secs(10);
@@ -76,7 +80,7 @@ pub use self::FORWARDED_HEADER as PASSED_ON;
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Caller {
     /// The authentication result.
-    pub proof: Proof,
+    pub proof: Authentication,
     /// The session's digest, if the caller used a session instead of a certificate.
     pub session: Option<Digest>,
     /// Whether the call is marked as forwarded by another node.
@@ -86,7 +90,7 @@ pub struct Caller {
 /// The authentication result, which the guard attaches as a request extension.
 #[derive(Debug, Clone, Default)]
 pub struct AuthContext {
-    proof: Proof,
+    proof: Authentication,
     session: Option<Digest>,
 }
 
@@ -95,8 +99,13 @@ pub use self::AuthContext as Known;
 
 impl Caller {
     /// The caller of a request.
-    pub fn of<T>(request: &tonic::Request<T>) -> Self {
+    pub fn from_request<T>(request: &tonic::Request<T>) -> Self {
         Self::from_parts(request.extensions(), request.metadata())
+    }
+
+    #[doc(hidden)]
+    pub fn of<T>(request: &tonic::Request<T>) -> Self {
+        Self::from_request(request)
     }
 
     /// Not generic, so that it is compiled once instead of once for each gRPC method.
@@ -115,8 +124,8 @@ impl Caller {
     /// Fails with `PermissionDenied` if authentication is required and the caller lacks that node's certificate.
     pub fn require_node(&self, node: NodeId) -> Result<(), Status> {
         match &self.proof {
-            Proof::Claimed => Ok(()),
-            Proof::Proved(name) if name.node() == Some(node) => Ok(()),
+            Authentication::Claimed => Ok(()),
+            Authentication::Proved(name) if name.node() == Some(node) => Ok(()),
             _ => Err(denied(&format!("the certificate does not belong to {node}"))),
         }
     }
@@ -133,7 +142,7 @@ impl Caller {
     /// Fails with `PermissionDenied` if the certificate belongs to a different device.
     pub fn authorize_device(&self, device: &DeviceId) -> Result<(), Status> {
         match &self.proof {
-            Proof::Proved(name) if name.kind == NameKind::Device && name.id.as_str() != device.as_str() => {
+            Authentication::Proved(name) if name.kind == NameKind::Device && name.id.as_str() != device.as_str() => {
                 Err(denied(&format!("the certificate belongs to {name}, not {device}")))
             }
             _ => Ok(()),
@@ -148,14 +157,16 @@ impl Caller {
     /// Returns the log principal, such as `node-1.root`, for a caller with a node's certificate. No role gives access
     /// to a node's private key.
     pub(crate) fn node_principal(&self, suffix: &str) -> Option<Principal> {
-        let Proof::Proved(name) = &self.proof else { return None };
+        let Authentication::Proved(name) = &self.proof else {
+            return None;
+        };
         Principal::new(format!("{}.{suffix}", name.node()?)).ok()
     }
 
     /// Returns the caller's authenticated name, unless the caller is a node.
     pub fn authenticated_name(&self) -> Option<&Name> {
         match &self.proof {
-            Proof::Proved(name) if name.kind != NameKind::Node => Some(name),
+            Authentication::Proved(name) if name.kind != NameKind::Node => Some(name),
             _ => None,
         }
     }
@@ -170,7 +181,7 @@ impl Caller {
     pub fn principal(&self, claimed: Principal) -> Principal {
         match (self.authenticated_name(), &self.proof) {
             (Some(name), _) => Principal::new(name.to_string()).unwrap_or(claimed),
-            (None, Proof::Proved(_)) if self.passed_on => claimed,
+            (None, Authentication::Proved(_)) if self.passed_on => claimed,
             _ => mark_as_claimed(claimed),
         }
     }
@@ -247,7 +258,7 @@ impl Access {
         };
         match self.sessions.authenticate(peer, token) {
             Ok((name, session)) => {
-                let proof = Proof::Proved(name);
+                let proof = Authentication::Proved(name);
                 let peer = Peer {
                     proof: proof.clone(),
                     ..peer.clone()
@@ -274,22 +285,22 @@ impl Access {
     }
 
     fn admit_peer(&self, peer: &Peer, path: &str, from: Option<&str>) -> Result<(), Status> {
-        self.rate_limiter.take(peer).map_err(|wait| {
+        self.rate_limiter.try_acquire(peer).map_err(|wait| {
             let message =
                 "rate limit exceeded: too many calls to this node (limits.calls_per_second), or too many refused calls";
             status::not_applied("OVERLOADED", message, wait)
         })?;
         let admitted = match &peer.proof {
-            Proof::Claimed => Ok(()),
+            Authentication::Claimed => Ok(()),
             _ if methods::is_public(path) => Ok(()),
-            Proof::Nobody => Err(status::denied(
+            Authentication::Nobody => Err(status::denied(
                 Code::Unauthenticated,
                 "NO_CERTIFICATE",
                 "authentication is required: present a certificate or a session (`--identity FILE`; people use \
                  `portcullis login`). A certificate from another trust domain, or one that tls.names does not \
                  map, is ignored",
             )),
-            Proof::Proved(name) if path.starts_with(INTERNAL_PREFIX) => match (name.node(), from) {
+            Authentication::Proved(name) if path.starts_with(INTERNAL_PREFIX) => match (name.node(), from) {
                 (Some(node), Some(from)) if from != node.0.to_string() => Err(denied(&format!(
                     "the certificate belongs to {node}, but the call claims to be from node-{from}"
                 ))),
@@ -299,7 +310,7 @@ impl Access {
                 (Some(_), _) => Ok(()),
                 (None, _) => Err(denied("only cluster nodes may call this method")),
             },
-            Proof::Proved(name) => self.authorize_method(name, path),
+            Authentication::Proved(name) => self.authorize_method(name, path),
         };
         match admitted {
             Ok(()) => Ok(()),
@@ -307,14 +318,14 @@ impl Access {
                 self.rate_limiter.penalize(peer);
                 let from = peer.address.map(|address| address.to_string()).unwrap_or_default();
                 let caller = match &peer.proof {
-                    Proof::Proved(name) => format!("{name} from {from}"),
+                    Authentication::Proved(name) => format!("{name} from {from}"),
                     _ => from,
                 };
                 match status.code() {
                     Code::Unauthenticated => self
                         .monitor
                         .authentication_failed(peer, &format!("no credentials for {path}")),
-                    Code::PermissionDenied => self.monitor.denied(peer, path),
+                    Code::PermissionDenied => self.monitor.record_denial(peer, path),
                     _ => {}
                 }
                 self.log_denial(&caller, path, status.message());
@@ -327,7 +338,7 @@ impl Access {
         if name.kind == NameKind::Node {
             let message =
                 "a node certificate cannot be used for this call: present the certificate of a person or system";
-            return if methods::is_for_nodes(path) {
+            return if methods::is_allowed_for_nodes(path) {
                 Ok(())
             } else {
                 Err(denied(message))
@@ -342,9 +353,9 @@ impl Access {
             return Ok(());
         };
         self.consensus
-            .peek(|ledger| {
+            .with_ledger(|ledger| {
                 self.check_roles(ledger, name, allowed)?;
-                match methods::reads_whole_port(path) && self.reader_for_name(ledger, name).terminals().is_some() {
+                match methods::reads_all_terminals(path) && self.read_permissions_for_name(ledger, name).terminals().is_some() {
                     true => Err(format!(
                         "this call reads all terminals, and the roles of {name} are limited to some; grant one without --terminal"
                     )),
@@ -355,20 +366,22 @@ impl Access {
     }
 
     /// Returns the caller's read permissions. Nodes have an auditor's permissions, except on forwarded calls.
-    pub(crate) fn reader(&self, caller: &Caller) -> Reader {
+    pub(crate) fn read_permissions(&self, caller: &Caller) -> Reader {
         match (&caller.proof, caller.authenticated_name()) {
-            (_, Some(name)) => self.consensus.peek(|ledger| self.reader_for_name(ledger, name)),
-            (Proof::Claimed, _) => Audience::Customs.into(),
-            (Proof::Proved(_), _) if caller.passed_on => Audience::Logistics.into(),
-            (Proof::Proved(_), _) => Audience::Customs.into(),
-            (Proof::Nobody, _) => Reader::with_grants([]),
+            (_, Some(name)) => self
+                .consensus
+                .with_ledger(|ledger| self.read_permissions_for_name(ledger, name)),
+            (Authentication::Claimed, _) => Audience::Customs.into(),
+            (Authentication::Proved(_), _) if caller.passed_on => Audience::Logistics.into(),
+            (Authentication::Proved(_), _) => Audience::Customs.into(),
+            (Authentication::Nobody, _) => Reader::with_grants([]),
         }
     }
 
-    fn reader_for_name(&self, ledger: &Ledger, name: &Name) -> Reader {
+    fn read_permissions_for_name(&self, ledger: &Ledger, name: &Name) -> Reader {
         match self.is_bootstrap_admin(ledger, name) {
             true => Audience::Customs.into(),
-            false => reader_by_grants(ledger, name),
+            false => granted_read_permissions(ledger, name),
         }
     }
 
@@ -381,12 +394,16 @@ impl Access {
             }
             ExternalBody::Visit(VisitCommand::RecordArrival {
                 equipment, terminal, ..
-            }) if self.reader_for_name(ledger, name).covers(terminal) => (equipment, "is not announced"),
+            }) if self.read_permissions_for_name(ledger, name).covers_terminal(terminal) => {
+                (equipment, "is not announced")
+            }
             ExternalBody::ReportDeparture { equipment } => (equipment, "is not in the port"),
             _ => return None,
         };
         let case = ledger.open_inspection(equipment)?;
-        let foreign = !self.reader_for_name(ledger, name).covers(&case.terminal);
+        let foreign = !self
+            .read_permissions_for_name(ledger, name)
+            .covers_terminal(&case.terminal);
         foreign.then(|| {
             Refusal::new(
                 RefusalReason::UnknownContainer,
@@ -416,25 +433,30 @@ impl Access {
     /// Returns whether the caller has one of these roles at any terminal.
     pub fn has_role(&self, caller: &Caller, roles: &[Role]) -> bool {
         match (&caller.proof, caller.authenticated_name()) {
-            (Proof::Claimed, _) => true,
-            (_, Some(name)) => self
-                .consensus
-                .peek(|ledger| self.is_bootstrap_admin(ledger, name) || ledger.grant_for(name, roles, None).is_some()),
+            (Authentication::Claimed, _) => true,
+            (_, Some(name)) => self.consensus.with_ledger(|ledger| {
+                self.is_bootstrap_admin(ledger, name) || ledger.grant_for(name, roles, None).is_some()
+            }),
             _ => false,
         }
     }
 
     /// Returns the methods that the caller may use at one or more terminals.
-    pub fn methods_of(&self, caller: &Caller) -> Vec<String> {
+    pub fn allowed_methods(&self, caller: &Caller) -> Vec<String> {
         let is_allowed = |callers: Callers| match (&caller.proof, caller.authenticated_name()) {
-            (Proof::Claimed, _) => true,
+            (Authentication::Claimed, _) => true,
             (_, Some(name)) => self
                 .consensus
-                .peek(|ledger| self.check_roles(ledger, name, callers).is_ok()),
+                .with_ledger(|ledger| self.check_roles(ledger, name, callers).is_ok()),
             _ => callers == Callers::Anybody,
         };
         let allowed = methods::METHODS.iter().filter(|(_, callers)| is_allowed(*callers));
         allowed.map(|(method, _)| (*method).to_owned()).collect()
+    }
+
+    #[doc(hidden)]
+    pub fn methods_of(&self, caller: &Caller) -> Vec<String> {
+        self.allowed_methods(caller)
     }
 
     /// Resolves with an error status once the caller's session ends or the caller is no longer authorized for `path`.
@@ -464,7 +486,7 @@ impl Access {
 
     /// Returns whether `name` is this node's configured administrator and the cluster has no administrator yet.
     fn is_bootstrap_admin(&self, ledger: &Ledger, name: &Name) -> bool {
-        let has_admin = ledger.is_rule_active(Rule::AccessIsGranted) && ledger.administrators() > 0;
+        let has_admin = ledger.is_rule_active(Rule::AccessIsGranted) && ledger.administrator_count() > 0;
         !has_admin && self.bootstrap_admin.as_ref() == Some(name)
     }
 
@@ -476,7 +498,7 @@ impl Access {
         let Some(name) = caller.authenticated_name().filter(|name| name.kind != NameKind::Device) else {
             return Ok(());
         };
-        self.consensus.peek(|ledger| {
+        self.consensus.with_ledger(|ledger| {
             let scope = ledger
                 .lane(lane)
                 .map(|lane| Scope::Terminal(lane.spec.terminal.clone()));
@@ -504,7 +526,7 @@ impl Access {
         let Some(name) = caller.authenticated_name() else {
             return Ok(());
         };
-        let allowed = self.consensus.peek(|ledger| {
+        let allowed = self.consensus.with_ledger(|ledger| {
             let Callers::Roles(roles) = methods::callers_for_command(&command.body) else {
                 return Ok(());
             };
@@ -522,7 +544,7 @@ impl Access {
             }
         });
         allowed.map_err(|reason| {
-            self.monitor.denied(
+            self.monitor.record_denial(
                 &Peer {
                     proof: caller.proof.clone(),
                     ..Peer::default()
@@ -532,7 +554,7 @@ impl Access {
             self.log_denial(&name.to_string(), "a command", &reason);
             let unknown = self
                 .consensus
-                .peek(|ledger| self.conceal_foreign_container(ledger, name, &command.body));
+                .with_ledger(|ledger| self.conceal_foreign_container(ledger, name, &command.body));
             unknown.map_or_else(|| denied(&reason), |refusal| status::refused(&refusal))
         })
     }
@@ -560,7 +582,7 @@ fn mark_as_claimed(principal: Principal) -> Principal {
 }
 
 /// Returns the read permissions that follow from a name's grants.
-pub(crate) fn reader_by_grants(ledger: &Ledger, name: &Name) -> Reader {
+pub(crate) fn granted_read_permissions(ledger: &Ledger, name: &Name) -> Reader {
     let grants = ledger.grants().map(|(grant, _)| grant);
     Reader::with_grants(grants.filter(|grant| grant.name == *name))
 }
@@ -595,7 +617,7 @@ mod tests {
 
     #[test]
     fn principal_is_the_authenticated_name_even_when_forwarded() {
-        let logged_principal = |proof: Proof, passed_on| {
+        let logged_principal = |proof: Authentication, passed_on| {
             let requested = Principal::new("person/eve").unwrap();
             Caller {
                 proof,
@@ -605,11 +627,11 @@ mod tests {
             .principal(requested)
             .to_string()
         };
-        let authenticated = |name: &str| Proof::Proved(name.parse().unwrap());
+        let authenticated = |name: &str| Authentication::Proved(name.parse().unwrap());
         assert_eq!(logged_principal(authenticated("person/ana"), false), "person/ana");
         assert_eq!(logged_principal(authenticated("person/ana"), true), "person/ana");
         assert_eq!(logged_principal(authenticated("node/2"), true), "person/eve");
         assert_eq!(logged_principal(authenticated("node/2"), false), "claimed/person/eve");
-        assert_eq!(logged_principal(Proof::Claimed, true), "claimed/person/eve");
+        assert_eq!(logged_principal(Authentication::Claimed, true), "claimed/person/eve");
     }
 }

@@ -14,8 +14,8 @@ use portcullis_domain::command::{ClusterCommand, CommandBody};
 use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
 
-use super::{Peer, Proof};
-use crate::actor_ports::unstamped;
+use super::{Authentication, Peer};
+use crate::actor_ports::command_without_timestamp;
 use crate::telemetry::metric::MetricFamily;
 
 /// The target of the log events.
@@ -32,9 +32,9 @@ const RAISE_INTERVAL: Duration = Duration::from_millis(500);
 const DETAIL_MAX_CHARS: usize = 200;
 
 /// Alarm thresholds, in events per [`WINDOW`]. High enough to tolerate mistyped commands and expired sessions.
-const AUTHENTICATION_FAILURES: u32 = 20;
-const DENIED_CALLS: u32 = 20;
-const FORGED_READINGS: u32 = 3;
+const AUTH_FAILURE_THRESHOLD: u32 = 20;
+const DENIED_CALL_THRESHOLD: u32 = 20;
+const FORGED_READING_THRESHOLD: u32 = 3;
 
 /// Detects attacks and misuse on one node. Clones share state.
 #[derive(Debug, Clone, Default)]
@@ -57,33 +57,48 @@ impl Monitor {
             &address(peer),
             &address(peer),
             reason,
-            AUTHENTICATION_FAILURES,
+            AUTH_FAILURE_THRESHOLD,
         );
     }
 
     /// Records a call that was denied for lack of a role.
-    pub fn denied(&self, peer: &Peer, detail: &str) {
+    pub fn record_denial(&self, peer: &Peer, detail: &str) {
         let subject = match &peer.proof {
-            Proof::Proved(name) => name.to_string(),
-            Proof::Claimed | Proof::Nobody => address(peer),
+            Authentication::Proved(name) => name.to_string(),
+            Authentication::Claimed | Authentication::Nobody => address(peer),
         };
-        self.record_event(Threat::Denied, &subject, &address(peer), detail, DENIED_CALLS);
+        self.record_event(Threat::Denied, &subject, &address(peer), detail, DENIED_CALL_THRESHOLD);
+    }
+
+    #[doc(hidden)]
+    pub fn denied(&self, peer: &Peer, detail: &str) {
+        self.record_denial(peer, detail)
     }
 
     /// Records a reading that was replayed, or not signed by the device that it claims to come from.
-    pub fn forged(&self, device: &str, reason: &str) {
+    pub fn record_forgery(&self, device: &str, reason: &str) {
         self.record_event(
             Threat::Forgery,
             &format!("device/{device}"),
             "",
             reason,
-            FORGED_READINGS,
+            FORGED_READING_THRESHOLD,
         );
     }
 
+    #[doc(hidden)]
+    pub fn forged(&self, device: &str, reason: &str) {
+        self.record_forgery(device, reason)
+    }
+
     /// Records that `name` read a case or raw readings. `limit` reads within the window raise an alarm.
-    pub fn read(&self, name: &str, limit: u32) {
+    pub fn record_read(&self, name: &str, limit: u32) {
         self.record_event(Threat::BulkRead, name, "", "", limit);
+    }
+
+    #[doc(hidden)]
+    pub fn read(&self, name: &str, limit: u32) {
+        self.record_read(name, limit)
     }
 
     fn state(&self) -> MutexGuard<'_, State> {
@@ -145,8 +160,8 @@ impl Monitor {
                 let Some(detail) = details.pop_first() else { continue };
                 let alarm = AlarmKey::Security(threat);
                 // Before cluster version 3, security alarms are only logged.
-                if consensus.peek(|ledger| ledger.version() >= alarm.since().number()) {
-                    let command = unstamped(
+                if consensus.with_ledger(|ledger| ledger.version() >= alarm.min_version().number()) {
+                    let command = command_without_timestamp(
                         CommandBody::Cluster(ClusterCommand::RaiseAlarm {
                             alarm,
                             detail: detail.clone(),
@@ -198,14 +213,14 @@ mod tests {
         let monitor = Monitor::default();
         for _ in 0..3 {
             for name in ["person/ana", "person/ben"] {
-                (0..4).for_each(|_| monitor.read(name, 5));
+                (0..4).for_each(|_| monitor.record_read(name, 5));
             }
             tokio::time::advance(WINDOW).await;
         }
         assert!(monitor.state().pending_alarms.is_empty());
         let names = ["person/eve", "person/max"];
         for name in names {
-            (0..5).for_each(|_| monitor.read(name, 5));
+            (0..5).for_each(|_| monitor.record_read(name, 5));
         }
         let details = names.map(|name| format!("{name}: 5 cases or raw readings read within 10 minutes"));
         assert_eq!(
@@ -217,7 +232,7 @@ mod tests {
     #[tokio::test(start_paused = true)]
     async fn many_subjects_take_bounded_memory_and_raise_the_alarm_together() {
         let monitor = Monitor::default();
-        (0..2 * SUBJECTS_MAX).for_each(|number| monitor.forged(&number.to_string(), "signature"));
+        (0..2 * SUBJECTS_MAX).for_each(|number| monitor.record_forgery(&number.to_string(), "signature"));
         let state = monitor.state();
         assert!(state.windows.len() <= SUBJECTS_MAX + 1 && state.pending_alarms.contains_key(&Threat::Forgery));
     }

@@ -10,7 +10,7 @@ use portcullis_domain::access::{Name, NameKind};
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 use tokio::time::Instant;
 
-use super::{Peer, Proof};
+use super::{Authentication, Peer};
 
 /// Idle callers are evicted once this many are tracked.
 const EVICTION_THRESHOLD: usize = 1024;
@@ -27,11 +27,11 @@ enum LimitKey {
 }
 
 impl LimitKey {
-    fn of(peer: &Peer) -> Option<Self> {
+    fn for_peer(peer: &Peer) -> Option<Self> {
         match &peer.proof {
-            Proof::Claimed => None,
-            Proof::Nobody => peer.address.map(|address| Self::Address(address.ip())),
-            Proof::Proved(name) => (name.kind != NameKind::Node).then(|| Self::Named(name.clone())),
+            Authentication::Claimed => None,
+            Authentication::Nobody => peer.address.map(|address| Self::Address(address.ip())),
+            Authentication::Proved(name) => (name.kind != NameKind::Node).then(|| Self::Named(name.clone())),
         }
     }
 }
@@ -56,11 +56,16 @@ impl CallRateLimiter {
     }
 
     /// Takes one token, or returns the retry delay.
-    pub fn take(&self, peer: &Peer) -> Result<(), Duration> {
+    pub fn try_acquire(&self, peer: &Peer) -> Result<(), Duration> {
         self.update(peer, |tokens| match tokens < 1.0 {
             true => Err(Duration::from_secs_f64((1.0 - tokens) / self.per_second)),
             false => Ok(tokens - 1.0),
         })
+    }
+
+    #[doc(hidden)]
+    pub fn take(&self, peer: &Peer) -> Result<(), Duration> {
+        self.try_acquire(peer)
     }
 
     /// Charges a penalty for a refused call, to slow down retries.
@@ -75,7 +80,9 @@ impl CallRateLimiter {
 
     /// Refills the caller's bucket and applies `update` to its tokens. An error leaves the bucket unchanged.
     fn update(&self, peer: &Peer, update: impl FnOnce(f64) -> Result<f64, Duration>) -> Result<(), Duration> {
-        let Some(key) = LimitKey::of(peer) else { return Ok(()) };
+        let Some(key) = LimitKey::for_peer(peer) else {
+            return Ok(());
+        };
         let now = Instant::now();
         let refilled = |(tokens, at): (f64, Instant)| {
             let added = now.duration_since(at).as_secs_f64() * self.per_second;
@@ -137,9 +144,9 @@ impl ConnectionLimiter {
     ///
     /// # Errors
     /// Fails if the caller has reached its limit.
-    pub fn take(&self, peer: &Peer) -> Result<Option<OwnedSemaphorePermit>, TooMany> {
+    pub fn try_acquire(&self, peer: &Peer) -> Result<Option<OwnedSemaphorePermit>, TooManyConnections> {
         let is_proxy = |key: &LimitKey| matches!(key, LimitKey::Address(address) if self.proxies.contains(&address.to_canonical()));
-        let Some(key) = LimitKey::of(peer).filter(|key| !is_proxy(key)) else {
+        let Some(key) = LimitKey::for_peer(peer).filter(|key| !is_proxy(key)) else {
             return Ok(None);
         };
         let mut open = self.open.lock().unwrap_or_else(PoisonError::into_inner);
@@ -148,14 +155,25 @@ impl ConnectionLimiter {
         }
         let count = self.limit_for(&key);
         let permits = open.entry(key).or_insert_with(|| Arc::new(Semaphore::new(count)));
-        Arc::clone(permits).try_acquire_owned().map(Some).map_err(|_| TooMany)
+        Arc::clone(permits)
+            .try_acquire_owned()
+            .map(Some)
+            .map_err(|_| TooManyConnections)
+    }
+
+    #[doc(hidden)]
+    pub fn take(&self, peer: &Peer) -> Result<Option<OwnedSemaphorePermit>, TooManyConnections> {
+        self.try_acquire(peer)
     }
 }
 
 /// The caller has reached its connection limit.
 #[derive(Debug, thiserror::Error)]
 #[error("the caller has reached its connection limit (limits.connections_each)")]
-pub struct TooMany;
+pub struct TooManyConnections;
+
+#[doc(hidden)]
+pub use self::TooManyConnections as TooMany;
 
 #[cfg(test)]
 mod tests {
@@ -165,7 +183,7 @@ mod tests {
         Peer {
             address: None,
             encrypted: true,
-            proof: Proof::Proved(name.parse().unwrap()),
+            proof: Authentication::Proved(name.parse().unwrap()),
         }
     }
 
@@ -173,17 +191,17 @@ mod tests {
     async fn rate_limit_affects_only_the_flooding_caller() {
         let calls = CallRateLimiter::new(100);
         let broken = peer("system/broken");
-        let taken = (0..1000).take_while(|_| calls.take(&broken).is_ok()).count();
+        let taken = (0..1000).take_while(|_| calls.try_acquire(&broken).is_ok()).count();
         assert_eq!(taken, 100);
-        let wait = calls.take(&broken).unwrap_err();
+        let wait = calls.try_acquire(&broken).unwrap_err();
         assert!(wait <= Duration::from_millis(10), "{wait:?}");
-        calls.take(&peer("device/l1-radiation")).unwrap();
+        calls.try_acquire(&peer("device/l1-radiation")).unwrap();
         for _ in 0..1000 {
-            calls.take(&peer("node/2")).unwrap();
+            calls.try_acquire(&peer("node/2")).unwrap();
         }
         tokio::time::advance(Duration::from_millis(11)).await;
-        calls.take(&broken).unwrap();
-        calls.take(&broken).unwrap_err();
+        calls.try_acquire(&broken).unwrap();
+        calls.try_acquire(&broken).unwrap_err();
     }
 
     #[tokio::test(start_paused = true)]
@@ -192,7 +210,7 @@ mod tests {
         let caller = peer("person/eve");
         let mut admitted = 0;
         for _ in 0..10_000 {
-            if calls.take(&caller).is_ok() {
+            if calls.try_acquire(&caller).is_ok() {
                 admitted += 1;
                 calls.penalize(&caller);
             }
@@ -205,12 +223,12 @@ mod tests {
     fn closing_a_connection_releases_its_permit() {
         let connections = ConnectionLimiter::new(2);
         let tos = peer("system/tos-1");
-        let first = connections.take(&tos).unwrap();
-        let _second = connections.take(&tos).unwrap();
-        connections.take(&tos).unwrap_err();
-        connections.take(&peer("system/tos-2")).unwrap();
+        let first = connections.try_acquire(&tos).unwrap();
+        let _second = connections.try_acquire(&tos).unwrap();
+        connections.try_acquire(&tos).unwrap_err();
+        connections.try_acquire(&peer("system/tos-2")).unwrap();
         drop(first);
-        connections.take(&tos).unwrap();
+        connections.try_acquire(&tos).unwrap();
     }
 
     #[test]
@@ -218,8 +236,8 @@ mod tests {
         let (calls, connections) = (CallRateLimiter::new(1_000_000), ConnectionLimiter::new(1));
         for number in 0..EVICTION_THRESHOLD * 3 {
             let caller = peer(&format!("system/s{number}"));
-            calls.take(&caller).unwrap();
-            drop(connections.take(&caller).unwrap());
+            calls.try_acquire(&caller).unwrap();
+            drop(connections.try_acquire(&caller).unwrap());
         }
         assert!(connections.open.lock().unwrap().len() <= EVICTION_THRESHOLD);
     }

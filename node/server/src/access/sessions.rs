@@ -15,7 +15,7 @@ use tokio::time::Instant;
 use tonic::{Code, Status};
 
 use super::Peer;
-use crate::actor_ports::unstamped;
+use crate::actor_ports::command_without_timestamp;
 use crate::clock::PortTime;
 
 /// The source ID of session commands in the decision log.
@@ -56,14 +56,16 @@ impl Sessions {
     /// Fails with `Unauthenticated` if the connection is not private, or the session is unknown or has ended.
     pub(super) fn authenticate(&self, peer: &Peer, token: SessionToken<'_>) -> Result<(Name, Digest), Status> {
         let refuse = |reason: &str, message: &str| status::denied(Code::Unauthenticated, reason, message);
-        if !peer.is_private() {
+        if !peer.is_secure() {
             let message = "a session must not be sent unencrypted: use https://, and log in again because this session may be \
              compromised";
             return Err(refuse("NOT_ENCRYPTED", message));
         }
         let now = self.port_time.now();
         let session = digest_of_secret("authorization", token.secret).ok().and_then(|digest| {
-            let found = self.consensus.peek(|ledger| ledger.session(&digest, now).cloned());
+            let found = self
+                .consensus
+                .with_ledger(|ledger| ledger.session(&digest, now).cloned());
             Some((digest, found?))
         });
         let Some((digest, session)) = session else {
@@ -77,7 +79,8 @@ impl Sessions {
 
     pub(super) fn is_valid(&self, session: &Digest) -> bool {
         let now = self.port_time.now();
-        self.consensus.peek(|ledger| ledger.session(session, now).is_some())
+        self.consensus
+            .with_ledger(|ledger| ledger.session(session, now).is_some())
     }
 
     /// Records session activity in the ledger. Concurrent proposals from several nodes have the same request ID and are
@@ -93,7 +96,8 @@ impl Sessions {
         last_proposed.retain(|_, at| at.elapsed() < ACTIVITY_RETRY_INTERVAL);
         last_proposed.insert(digest, Instant::now());
         let request = format!("use-{:.24}-{}", digest.to_string(), session.used.0);
-        let Some(command) = command(request, &session.name, ExternalBody::UseSession { session: digest }) else {
+        let Some(command) = session_command(request, &session.name, ExternalBody::UseSession { session: digest })
+        else {
             return;
         };
         let consensus = self.consensus.clone();
@@ -111,12 +115,12 @@ pub(super) fn session_ended() -> Status {
 }
 
 /// Builds a session command on behalf of `name`. Returns `None` if the request ID or principal is invalid.
-fn command(request: String, name: &Name, body: ExternalBody) -> Option<portcullis_domain::command::Command> {
+fn session_command(request: String, name: &Name, body: ExternalBody) -> Option<portcullis_domain::command::Command> {
     let command = ExternalCommand {
         source: SourceId::new(SOURCE).ok()?,
         request: RequestId::new(request).ok()?,
         principal: Principal::new(name.to_string()).ok()?,
         body,
     };
-    Some(unstamped(CommandBody::External(command), String::new()))
+    Some(command_without_timestamp(CommandBody::External(command), String::new()))
 }

@@ -37,14 +37,14 @@ fn list_day_files(directory: &Path) -> anyhow::Result<Vec<String>> {
         .collect())
 }
 
-fn time_of(line: &str) -> Option<u64> {
+fn entry_time_ms(line: &str) -> Option<u64> {
     serde_json::from_str::<AccessLogEntry>(line)
         .ok()
         .map(|entry| entry.at_ms)
 }
 
 /// Lists the node's own daily files and those mirrored from other nodes.
-pub(super) fn files(data_dir: &Path, local_node: NodeId) -> anyhow::Result<Vec<DayFile>> {
+pub(super) fn all_day_files(data_dir: &Path, local_node: NodeId) -> anyhow::Result<Vec<DayFile>> {
     let mirrors = data_dir.join(CACHE_DIR).join(DIRECTORY);
     let others = list_dir(&mirrors)?
         .into_iter()
@@ -66,15 +66,15 @@ pub(super) fn incomplete_warning(error: anyhow::Error) -> String {
 }
 
 /// Adds lines to a day's file, in order of time and without duplicates. Damaged lines go to a file beside it.
-pub(super) fn merge(directory: &Path, day: &str, lines: &[u8]) -> anyhow::Result<()> {
+pub(super) fn merge_lines(directory: &Path, day: &str, lines: &[u8]) -> anyhow::Result<()> {
     create_private_dir(directory)?;
     let (path, text) = (directory.join(day), String::from_utf8_lossy(lines));
-    let (intact, damaged): (Vec<_>, Vec<_>) = text.lines().partition(|line| time_of(line).is_some());
+    let (intact, damaged): (Vec<_>, Vec<_>) = text.lines().partition(|line| entry_time_ms(line).is_some());
     for (path, new) in [(path.with_extension(DAMAGED_EXTENSION), damaged), (path, intact)] {
         let before = read_or_empty(&path)?;
         let old = String::from_utf8_lossy(&before);
         let lines = old.lines().chain(new).filter(|line| !line.is_empty());
-        let sorted: BTreeSet<_> = lines.map(|line| (time_of(line), line)).collect();
+        let sorted: BTreeSet<_> = lines.map(|line| (entry_time_ms(line), line)).collect();
         let merged: String = sorted.into_iter().flat_map(|(_, line)| [line, "\n"]).collect();
         if merged.as_bytes() != before {
             StdDisk
@@ -87,12 +87,12 @@ pub(super) fn merge(directory: &Path, day: &str, lines: &[u8]) -> anyhow::Result
 
 /// Merges all access logs under `from` into the access log under `to`. Each may be a data directory or a backup.
 pub(super) fn copy(from: &Path, local_node: NodeId, to: &Path) -> anyhow::Result<()> {
-    for file in files(from, local_node)? {
+    for file in all_day_files(from, local_node)? {
         let lines = [
             read_or_empty(&file.path.with_extension(DAMAGED_EXTENSION))?,
             read_or_empty(&file.path)?,
         ];
-        merge(&to.join(DIRECTORY), &file.name, &lines.join(&b'\n'))?;
+        merge_lines(&to.join(DIRECTORY), &file.name, &lines.join(&b'\n'))?;
     }
     Ok(())
 }
@@ -112,7 +112,7 @@ pub(super) async fn mirror(data_dir: &Path, local_node: NodeId, nodes: &dyn Runn
             .unwrap_or_default();
         let last_ms = String::from_utf8_lossy(&last_day)
             .lines()
-            .filter_map(time_of)
+            .filter_map(entry_time_ms)
             .rfind(|at| *at <= now_ms);
         let mut by_day = BTreeMap::<String, Vec<u8>>::new();
         for entry in nodes
@@ -125,7 +125,7 @@ pub(super) async fn mirror(data_dir: &Path, local_node: NodeId, nodes: &dyn Runn
         }
         by_day
             .iter()
-            .try_for_each(|(day, lines)| merge(&directory, day, lines))?;
+            .try_for_each(|(day, lines)| merge_lines(&directory, day, lines))?;
     }
     Ok(())
 }

@@ -12,8 +12,8 @@ use portcullis_domain::ledger::Ledger;
 use portcullis_domain::manifest::TEXT_MAX;
 use tokio_util::sync::CancellationToken;
 
-use super::status::{ERASURE_BLOCKED, FAILURE};
-use crate::actor_ports::unstamped;
+use super::status::{ERASURE_BLOCKED_FILE, FAILURE_FILE};
+use crate::actor_ports::command_without_timestamp;
 use crate::platform::Platform;
 
 const POLL_INTERVAL: Duration = Duration::from_secs(5);
@@ -22,8 +22,8 @@ pub(crate) async fn watch(data_dir: PathBuf, platform: Platform, consensus: Cons
     let node = NodeId(consensus.node());
     while tokio::time::timeout(POLL_INTERVAL, stop.cancelled()).await.is_err() {
         for (file, alarm, summary) in [
-            (FAILURE, BackupAlarm::Node(node), "failed"),
-            (ERASURE_BLOCKED, BackupAlarm::Erasure(node), "may keep erased data"),
+            (FAILURE_FILE, BackupAlarm::Node(node), "failed"),
+            (ERASURE_BLOCKED_FILE, BackupAlarm::Erasure(node), "may keep erased data"),
         ] {
             let (disk, path) = (platform.disk.clone(), data_dir.join(file));
             let read = move || disk.exists(&path).then(|| disk.read(&path)).transpose();
@@ -36,9 +36,11 @@ pub(crate) async fn watch(data_dir: PathBuf, platform: Platform, consensus: Cons
                     String::from_utf8_lossy(&cause).trim()
                 )
             });
-            if let Some(command) = consensus.peek(|ledger| alarm_command(ledger, AlarmKey::Backup(alarm), detail)) {
+            if let Some(command) =
+                consensus.with_ledger(|ledger| alarm_command(ledger, AlarmKey::Backup(alarm), detail))
+            {
                 // A failure is retried with the next check.
-                let command = unstamped(CommandBody::Cluster(command), String::new());
+                let command = command_without_timestamp(CommandBody::Cluster(command), String::new());
                 let _ = stop.run_until_cancelled(consensus.propose(vec![command])).await;
             }
         }
@@ -47,7 +49,7 @@ pub(crate) async fn watch(data_dir: PathBuf, platform: Platform, consensus: Cons
 
 fn alarm_command(ledger: &Ledger, alarm: AlarmKey, detail: Option<String>) -> Option<ClusterCommand> {
     match (detail, ledger.alarms().is_raised(&alarm)) {
-        (Some(mut detail), false) if alarm.since().number() <= ledger.version() && !ledger.alarms().is_full() => {
+        (Some(mut detail), false) if alarm.min_version().number() <= ledger.version() && !ledger.alarms().is_full() => {
             while detail.len() > TEXT_MAX {
                 detail.pop();
             }

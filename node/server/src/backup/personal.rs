@@ -10,12 +10,12 @@ use portcullis_domain::codec;
 use portcullis_domain::event::{Event, Leaf};
 use portcullis_domain::id::Digest;
 use portcullis_domain::version::Rule;
-use portcullis_personal::{Change, DIRECTORY, Parts, Record, Store};
+use portcullis_personal::{BackupParts, Change, DIRECTORY, Record, Store};
 use serde::{Deserialize, Serialize};
 use tempfile::TempDir;
 
 use super::{Manifest, create_private_dir, list_dir, open_history, read_or_empty, salvage};
-use crate::personal::changes_of;
+use crate::personal::store_changes_for;
 
 const LOOKUP_BATCH_SIZE: usize = 4096;
 /// The size of a full part. A damaged part is padded to its original size, so that later pages keep their offsets.
@@ -23,14 +23,17 @@ pub(super) const PART_BYTES: usize = 4 << 20;
 
 /// Counts the personal records that a backup's log refers to but the backup does not contain.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
-pub struct PersonalGap {
+pub struct MissingPersonalRecords {
     /// The number of missing records.
     pub missing: u64,
     /// How many of the missing records were acknowledged as lost before the backup.
     pub acknowledged: u64,
 }
 
-impl PersonalGap {
+#[doc(hidden)]
+pub use self::MissingPersonalRecords as PersonalGap;
+
+impl MissingPersonalRecords {
     fn new(missing: u64, reader: &HistoryReader) -> Self {
         let counts = reader.ledger().alarms().iter().filter_map(|(key, alarm)| match key {
             AlarmKey::LostPersonal(count) if alarm.acknowledged.is_some() => Some(*count),
@@ -64,17 +67,20 @@ impl PersonalRecords {
     pub fn open(from: &Path, scratch: &Path) -> anyhow::Result<Option<Self>> {
         let inner = from.join(DIRECTORY);
         let directory = if inner.is_dir() { &inner } else { from };
-        let (copy, mut found) = (scratch_in(scratch)?, false);
+        let (copy, mut found) = (private_temp_dir_in(scratch)?, false);
         let mut append = |name: &str, part: &[u8]| {
             found = true;
-            let written = Parts::restore(&copy.path().join(DIRECTORY), name, part);
+            let written = BackupParts::restore(&copy.path().join(DIRECTORY), name, part);
             written.with_context(|| format!("copying {} to {}", directory.display(), copy.path().display()))
         };
         let context = || format!("reading {}", directory.display());
-        for name in list_dir(directory)?.iter().filter(|name| Parts::is_name(name)) {
+        for name in list_dir(directory)?
+            .iter()
+            .filter(|name| BackupParts::is_valid_name(name))
+        {
             append(name, &std::fs::read(directory.join(name)).with_context(context)?)?;
         }
-        for part in Parts::read(directory).with_context(context)? {
+        for part in BackupParts::read(directory).with_context(context)? {
             let (name, part) = part.with_context(context)?;
             append(&name, &part)?;
         }
@@ -106,7 +112,7 @@ impl PersonalRecords {
 }
 
 /// Creates a temporary directory that only its owner can access.
-pub(super) fn scratch_in(directory: &Path) -> anyhow::Result<TempDir> {
+pub(super) fn private_temp_dir_in(directory: &Path) -> anyhow::Result<TempDir> {
     let scratch = tempfile::Builder::new()
         .prefix("portcullis-work-")
         .tempdir_in(directory);
@@ -116,21 +122,21 @@ pub(super) fn scratch_in(directory: &Path) -> anyhow::Result<TempDir> {
 
 /// Returns the unerased records that the log refers to but `store` lacks, regardless of how far the store has followed
 /// the log.
-fn missing(store: Option<&Store>, reader: &HistoryReader) -> anyhow::Result<BTreeSet<Digest>> {
-    missing_by(reader, |ids| {
-        Ok(store.map_or_else(|| Ok(ids.to_vec()), |store| store.lacking(ids))?)
+fn missing_record_ids(store: Option<&Store>, reader: &HistoryReader) -> anyhow::Result<BTreeSet<Digest>> {
+    missing_record_ids_with(reader, |ids| {
+        Ok(store.map_or_else(|| Ok(ids.to_vec()), |store| store.absent_among(ids))?)
     })
 }
 
-fn missing_by(
+fn missing_record_ids_with(
     reader: &HistoryReader,
-    lacking: impl Fn(&[Digest]) -> anyhow::Result<Vec<Digest>>,
+    filter_missing: impl Fn(&[Digest]) -> anyhow::Result<Vec<Digest>>,
 ) -> anyhow::Result<BTreeSet<Digest>> {
-    let (mut missing, mut erased, mut referred, mut erasure_enabled) =
+    let (mut missing, mut erased, mut referenced, mut erasure_enabled) =
         (BTreeSet::new(), BTreeSet::new(), Vec::new(), false);
-    let mut look_up = |referred: &mut Vec<Digest>| {
-        let ids = std::mem::take(referred);
-        missing.extend(lacking(&ids)?);
+    let mut look_up = |referenced: &mut Vec<Digest>| {
+        let ids = std::mem::take(referenced);
+        missing.extend(filter_missing(&ids)?);
         anyhow::Ok(())
     };
     for leaf in reader.leaves(0) {
@@ -139,19 +145,19 @@ fn missing_by(
         if let Event::VersionActivated { version } = leaf.event {
             erasure_enabled = version >= Rule::PersonalDataIsErasable.since().number();
         }
-        for change in changes_of(&leaf.event).into_iter().filter(|_| erasure_enabled) {
+        for change in store_changes_for(&leaf.event).into_iter().filter(|_| erasure_enabled) {
             match change {
-                Change::Linked(_, id) | Change::Standing { id, .. } => referred.push(id),
+                Change::Linked(_, id) | Change::Standing { id, .. } => referenced.push(id),
                 // A store that has the record or its tombstone never counts it as missing.
-                Change::Erased(id) => erased.extend(lacking(&[id])?),
+                Change::Erased(id) => erased.extend(filter_missing(&[id])?),
                 _ => {}
             }
         }
-        if referred.len() >= LOOKUP_BATCH_SIZE {
-            look_up(&mut referred)?;
+        if referenced.len() >= LOOKUP_BATCH_SIZE {
+            look_up(&mut referenced)?;
         }
     }
-    look_up(&mut referred)?;
+    look_up(&mut referenced)?;
     Ok(&missing - &erased)
 }
 
@@ -171,7 +177,7 @@ pub(super) fn scan_store(
     data_dir: &Path,
     reader: &HistoryReader,
     mut visit: impl FnMut(Digest, Option<Record>) -> anyhow::Result<()>,
-) -> anyhow::Result<(PersonalGap, Vec<String>)> {
+) -> anyhow::Result<(MissingPersonalRecords, Vec<String>)> {
     // Store only 64-bit ID prefixes, because there are tens of millions of records after a few years.
     let id_prefix = |id: &Digest| bytes::Buf::get_u64(&mut &id.0[..]);
     let (directory, mut present) = (data_dir.join(DIRECTORY), Vec::new());
@@ -181,26 +187,41 @@ pub(super) fn scan_store(
     })?;
     present.sort_unstable();
     let is_absent = |id: &Digest| present.binary_search(&id_prefix(id)).is_err();
-    let missing = missing_by(reader, |ids| Ok(ids.iter().copied().filter(is_absent).collect()))?;
+    let missing = missing_record_ids_with(reader, |ids| Ok(ids.iter().copied().filter(is_absent).collect()))?;
     let damage = unreadable.or_else(|| salvage::find_corruption(&directory));
     let damage = damage.map(|cause| format!("the personal data store {} is damaged ({cause})", directory.display()));
-    Ok((PersonalGap::new(missing.len() as u64, reader), Vec::from_iter(damage)))
+    Ok((
+        MissingPersonalRecords::new(missing.len() as u64, reader),
+        Vec::from_iter(damage),
+    ))
 }
 
 /// Counts the missing records in a backup directory, and describes any corruption.
-pub(super) fn scan_backup(backup: &Path, reader: &HistoryReader) -> anyhow::Result<(PersonalGap, Vec<String>)> {
+pub(super) fn scan_backup(
+    backup: &Path,
+    reader: &HistoryReader,
+) -> anyhow::Result<(MissingPersonalRecords, Vec<String>)> {
     let records = PersonalRecords::open(backup, &std::env::temp_dir())?;
-    let gap = gap_of(records.as_ref().map(|records| &records.store), reader)?;
-    Ok((gap, Vec::from_iter(records.and_then(|records| records.damage))))
+    let missing_records = count_missing(records.as_ref().map(|records| &records.store), reader)?;
+    Ok((
+        missing_records,
+        Vec::from_iter(records.and_then(|records| records.damage)),
+    ))
 }
 
 /// Counts the records missing from a freshly restored data directory.
-pub(super) fn gap_of_restored(data_dir: &Path, reader: &HistoryReader) -> anyhow::Result<PersonalGap> {
-    gap_of(open_store(data_dir)?.as_ref(), reader)
+pub(super) fn count_missing_after_restore(
+    data_dir: &Path,
+    reader: &HistoryReader,
+) -> anyhow::Result<MissingPersonalRecords> {
+    count_missing(open_store(data_dir)?.as_ref(), reader)
 }
 
-fn gap_of(store: Option<&Store>, reader: &HistoryReader) -> anyhow::Result<PersonalGap> {
-    Ok(PersonalGap::new(missing(store, reader)?.len() as u64, reader))
+fn count_missing(store: Option<&Store>, reader: &HistoryReader) -> anyhow::Result<MissingPersonalRecords> {
+    Ok(MissingPersonalRecords::new(
+        missing_record_ids(store, reader)?.len() as u64,
+        reader,
+    ))
 }
 
 /// The store of a freshly restored data directory, with the IDs of its missing records.
@@ -212,7 +233,7 @@ pub(super) struct IncompleteStore {
 impl IncompleteStore {
     pub(super) fn open(data_dir: &Path) -> anyhow::Result<Self> {
         let store = Store::open(&data_dir.join(DIRECTORY), rand::random())?;
-        let missing = missing(Some(&store), &open_history(data_dir)?)?;
+        let missing = missing_record_ids(Some(&store), &open_history(data_dir)?)?;
         Ok(Self { store, missing })
     }
 
@@ -243,7 +264,7 @@ pub(super) fn parts(
 ) -> anyhow::Result<impl Iterator<Item = anyhow::Result<(String, Vec<u8>)>> + use<>> {
     let directory = data_dir.join(DIRECTORY);
     let description = format!("reading {}", directory.display());
-    let parts = Parts::read(&directory).context(description.clone())?;
+    let parts = BackupParts::read(&directory).context(description.clone())?;
     Ok(parts.map(move |part| part.context(description.clone())))
 }
 
@@ -269,13 +290,13 @@ pub(super) fn restore(backup: &Path, manifest: &Manifest, data_dir: &Path) -> an
         if let Some((DIRECTORY, name)) = path.split_once('/') {
             let mut part = read_or_empty(&backup.join(path))?;
             part.resize(PART_BYTES.min(file.bytes as usize), 0);
-            Parts::restore(&directory, name, &part)
+            BackupParts::restore(&directory, name, &part)
                 .with_context(|| format!("restoring {path} to {}", directory.display()))?;
         }
     }
     let damage = salvage::repair(&directory)?;
     if let Some(mut store) = open_store(data_dir)? {
-        store.forget_log()?;
+        store.reset_log_state()?;
     }
     Ok(damage)
 }

@@ -7,7 +7,7 @@ use std::sync::Arc;
 use anyhow::Context as _;
 use portcullis_consensus::{HistoryReader, ReferencedReadings, StdDisk, StoredReadings};
 use portcullis_domain::id::{Digest, InspectionNo};
-use portcullis_domain::replica_placement::Mention;
+use portcullis_domain::replica_placement::ReadingEvent;
 
 use super::{BATCH_BYTES, RunningNodes};
 
@@ -17,13 +17,13 @@ pub(super) fn referenced_readings(
     from: u64,
 ) -> anyhow::Result<BTreeSet<(InspectionNo, Digest)>> {
     let (mut referenced, mut deleted) = (BTreeSet::new(), BTreeSet::new());
-    for mention in reader.mentions_in(from..u64::MAX) {
+    for mention in reader.reading_refs_in(from..u64::MAX) {
         match mention? {
-            Mention::Recorded(inspection, digests) => {
+            ReadingEvent::Recorded(inspection, digests) => {
                 referenced.extend(digests.into_iter().map(|digest| (inspection, digest)))
             }
-            Mention::Deleted { inspections, .. } => deleted.extend(inspections),
-            Mention::Closed(..) => {}
+            ReadingEvent::Deleted { inspections, .. } => deleted.extend(inspections),
+            ReadingEvent::Closed(..) => {}
         }
     }
     referenced.retain(|(inspection, _)| !deleted.contains(inspection));
@@ -32,7 +32,7 @@ pub(super) fn referenced_readings(
 
 /// Reads every reading of a backup directory. A damaged one counts as missing.
 pub(super) fn verify_readings(backup: &Path, reader: &HistoryReader) -> anyhow::Result<ReferencedReadings> {
-    let mut readings = reader.readings().context("looking for raw readings")?;
+    let mut readings = reader.referenced_readings().context("looking for raw readings")?;
     let absent: BTreeSet<Digest> = readings.missing.iter().copied().collect();
     let stored = StoredReadings::open(Arc::new(StdDisk), backup)?;
     for (_, digest) in referenced_readings(reader, 0)? {

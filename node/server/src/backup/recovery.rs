@@ -9,8 +9,8 @@ use portcullis_consensus::{Disk as _, StdDisk};
 use portcullis_domain::id::{ClusterId, NodeId};
 
 use super::{
-    Backup, copy, create_private_dir, is_absent_or_empty, list_dir, open_history, owner, restore, settings,
-    snapshot_offline, write_manifest,
+    Backup, copy_file, create_private_dir, is_absent_or_empty, list_dir, offline_settings, open_history, read_owner,
+    restore, snapshot_offline, write_manifest,
 };
 
 /// Creates the data directory of a new cluster's first node from a stopped node's directory, which is left unchanged.
@@ -28,10 +28,10 @@ pub async fn recover(
     cluster: ClusterId,
     address: &str,
 ) -> anyhow::Result<(NodeId, Backup)> {
-    let (old_cluster, node) = owner(data_dir)?;
+    let (old_cluster, node) = read_owner(data_dir)?;
     // Do not recover if a standby was already promoted: gateways would switch from the promoted cluster to this newer
     // one.
-    crate::succession::check_not_superseded(data_dir)?;
+    crate::promotion::check_not_superseded(data_dir)?;
     ensure!(is_absent_or_empty(to)?, "{} is not empty; move it away", to.display());
     let lock = StdDisk.lock(&data_dir.join("LOCK"));
     let _lock = lock.with_context(|| format!("{} is in use; stop the node first", data_dir.display()))?;
@@ -50,16 +50,16 @@ pub async fn recover(
 
 /// Applies the whole Raft log of a locked data directory in `replayed`, and takes a snapshot there.
 async fn replay(data_dir: &Path, replayed: &Path) -> anyhow::Result<()> {
-    let (old_cluster, node) = owner(data_dir)?;
+    let (old_cluster, node) = read_owner(data_dir)?;
     for folder in ["meta", "raft"] {
         for name in list_dir(&data_dir.join(folder))? {
             let path = format!("{folder}/{name}");
-            copy(&data_dir.join(&path), replayed, &path)?;
+            copy_file(&data_dir.join(&path), replayed, &path)?;
         }
     }
     link_all(data_dir, replayed, "snap")?;
     link_all(data_dir, replayed, "tlog")?;
-    let mut replay_settings = settings(replayed, old_cluster, node);
+    let mut replay_settings = offline_settings(replayed, old_cluster, node);
     replay_settings.commit_whole_log = true;
     snapshot_offline(replay_settings).await
 }
@@ -70,7 +70,7 @@ fn link_all(from: &Path, to: &Path, folder: &str) -> anyhow::Result<()> {
     for name in list_dir(&from.join(folder))? {
         let path = format!("{folder}/{name}");
         if std::fs::hard_link(from.join(&path), to.join(&path)).is_err() {
-            copy(&from.join(&path), to, &path)?;
+            copy_file(&from.join(&path), to, &path)?;
         }
     }
     Ok(())

@@ -8,16 +8,16 @@ use std::path::Path;
 use anyhow::Context as _;
 use portcullis_consensus::{Disk, StdDisk};
 
-const LAST_SUCCESS: &str = "meta/backup";
-const OFF_SITE: &str = "meta/backup-off-site";
-const TEST_PASSED: &str = "meta/restore-test";
+const LAST_SUCCESS_FILE: &str = "meta/backup";
+const LAST_OFF_SITE_FILE: &str = "meta/backup-off-site";
+const TEST_PASSED_FILE: &str = "meta/restore-test";
 /// Contains 1 if the latest test restore failed.
-const TEST_FAILED: &str = "meta/restore-test-failed";
+const TEST_FAILED_FILE: &str = "meta/restore-test-failed";
 /// Contains the cause if the latest backup failed, and is otherwise absent. `portcullis-backup-failed.service` also
 /// writes this file.
-pub(super) const FAILURE: &str = "meta/backup-failure";
+pub(super) const FAILURE_FILE: &str = "meta/backup-failure";
 /// Contains the cause if the latest backup's store may retain erased data, and is otherwise absent.
-pub(super) const ERASURE_BLOCKED: &str = "meta/backup-erasure-blocked";
+pub(super) const ERASURE_BLOCKED_FILE: &str = "meta/backup-erasure-blocked";
 
 fn write(path: &Path, value: impl std::fmt::Display) -> anyhow::Result<()> {
     let written = StdDisk.publish(path, format!("{value}\n").as_bytes());
@@ -35,7 +35,7 @@ fn read(disk: &dyn Disk, path: &Path) -> Option<u64> {
 /// # Errors
 /// Fails if the data directory cannot be written.
 pub fn note_success(data_dir: &Path, at_ms: u64) -> anyhow::Result<()> {
-    write(&data_dir.join(LAST_SUCCESS), at_ms)
+    write(&data_dir.join(LAST_SUCCESS_FILE), at_ms)
 }
 
 #[doc(hidden)]
@@ -46,7 +46,7 @@ pub use self::note_success as note_made;
 /// # Errors
 /// Fails if the data directory cannot be written.
 pub fn note_off_site(data_dir: &Path, at_ms: u64) -> anyhow::Result<()> {
-    write(&data_dir.join(OFF_SITE), at_ms)
+    write(&data_dir.join(LAST_OFF_SITE_FILE), at_ms)
 }
 
 fn write_or_remove(path: &Path, text: Option<&str>) -> anyhow::Result<()> {
@@ -65,7 +65,7 @@ fn write_or_remove(path: &Path, text: Option<&str>) -> anyhow::Result<()> {
 /// # Errors
 /// Fails if the data directory cannot be written.
 pub fn note_failure(data_dir: &Path, cause: Option<&str>) -> anyhow::Result<()> {
-    write_or_remove(&data_dir.join(FAILURE), cause)
+    write_or_remove(&data_dir.join(FAILURE_FILE), cause)
 }
 
 /// Records why a store may retain erased data, or clears the record if `cause` is `None`. The node raises or clears its
@@ -74,7 +74,7 @@ pub fn note_failure(data_dir: &Path, cause: Option<&str>) -> anyhow::Result<()> 
 /// # Errors
 /// Fails if the data directory cannot be written.
 pub fn note_erasure_blocked(data_dir: &Path, cause: Option<&str>) -> anyhow::Result<()> {
-    write_or_remove(&data_dir.join(ERASURE_BLOCKED), cause)
+    write_or_remove(&data_dir.join(ERASURE_BLOCKED_FILE), cause)
 }
 
 /// Records the result of a test restore.
@@ -83,14 +83,14 @@ pub fn note_erasure_blocked(data_dir: &Path, cause: Option<&str>) -> anyhow::Res
 /// Fails if the data directory cannot be written.
 pub fn note_restore_test(data_dir: &Path, at_ms: u64, passed: bool) -> anyhow::Result<()> {
     if passed {
-        write(&data_dir.join(TEST_PASSED), at_ms)?;
+        write(&data_dir.join(TEST_PASSED_FILE), at_ms)?;
     }
-    write(&data_dir.join(TEST_FAILED), u64::from(!passed))
+    write(&data_dir.join(TEST_FAILED_FILE), u64::from(!passed))
 }
 
 /// The time of the last successful backup.
 pub fn last_success_ms(disk: &dyn Disk, data_dir: &Path) -> Option<u64> {
-    read(disk, &data_dir.join(LAST_SUCCESS))
+    read(disk, &data_dir.join(LAST_SUCCESS_FILE))
 }
 
 #[doc(hidden)]
@@ -98,14 +98,14 @@ pub use self::last_success_ms as last_made_ms;
 
 /// The time of the last successful backup to another site.
 pub fn last_off_site_ms(disk: &dyn Disk, data_dir: &Path) -> Option<u64> {
-    read(disk, &data_dir.join(OFF_SITE))
+    read(disk, &data_dir.join(LAST_OFF_SITE_FILE))
 }
 
 /// The time of the last test restore that passed.
 pub(crate) fn last_restore_test_ms(disk: &dyn Disk, data_dir: &Path) -> Option<u64> {
-    read(disk, &data_dir.join(TEST_PASSED))
+    read(disk, &data_dir.join(TEST_PASSED_FILE))
 }
 
 pub(crate) fn restore_test_failed(disk: &dyn Disk, data_dir: &Path) -> bool {
-    read(disk, &data_dir.join(TEST_FAILED)) == Some(1)
+    read(disk, &data_dir.join(TEST_FAILED_FILE)) == Some(1)
 }

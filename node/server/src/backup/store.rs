@@ -12,6 +12,7 @@
 //! Several nodes can share a store: they write the same bytes under the same names, and nothing that a later backup needs is pruned.
 
 mod access_log;
+mod backup_record;
 mod delta;
 mod download;
 mod inventory;
@@ -22,7 +23,6 @@ mod records;
 mod restore_test;
 mod segments;
 mod state;
-mod stored;
 mod upload;
 
 use std::collections::BTreeMap;
@@ -41,8 +41,8 @@ use portcullis_domain::id::{ClusterId, Digest};
 pub use self::BackupRecord as Stored;
 #[doc(hidden)]
 pub use self::UploadReport as Made;
-pub use self::stored::BackupRecord;
-use self::stored::RecordError;
+pub use self::backup_record::BackupRecord;
+use self::backup_record::RecordError;
 pub use self::upload::UploadReport;
 use super::CACHE_DIR;
 use crate::archive::transfer::{self, is_cold, with_default_timeout};
@@ -65,7 +65,7 @@ impl Catalog {
         let superseded = |key: &str| {
             self.backups
                 .iter()
-                .any(|stored| key.starts_with(&stored.cluster) && key < stored.key().as_str())
+                .any(|backup| key.starts_with(&backup.cluster) && key < backup.key().as_str())
         };
         if let Some(key) = self.damaged.iter().find(|key| !superseded(key)) {
             bail!(
@@ -130,7 +130,7 @@ impl Store {
         self.remote
     }
 
-    /// Returns the deletion protection that [`make`](Self::make) has detected so far.
+    /// Returns the deletion protection that [`create`](Self::make) has detected so far.
     pub fn protection(&self) -> Protection {
         self.protection_mut().clone()
     }
@@ -195,7 +195,7 @@ impl Store {
 
     /// Like [`get`](Self::get), but returns empty content for an object in an archive tier, so that callers treat it as
     /// damaged.
-    async fn get_online(&self, key: &str) -> anyhow::Result<Option<Bytes>> {
+    async fn get_or_empty_if_cold(&self, key: &str) -> anyhow::Result<Option<Bytes>> {
         match self.get(key).await {
             Err(error) if error.downcast_ref::<object_store::Error>().is_some_and(is_cold) => Ok(Some(Bytes::new())),
             result => result,
@@ -210,7 +210,7 @@ impl Store {
     }
 
     /// Downloads an object that a restore requires, and fails if it is missing.
-    async fn require(&self, key: &str) -> anyhow::Result<Bytes> {
+    async fn get_required(&self, key: &str) -> anyhow::Result<Bytes> {
         self.get(key).await?.with_context(|| {
             format!(
                 "{key} is missing in {}; make a new backup if a node survives, or else use an older one",
@@ -249,13 +249,13 @@ impl Store {
         let mut catalog = Catalog::default();
         for key in records.into_keys() {
             match self
-                .get_online(&key)
+                .get_or_empty_if_cold(&key)
                 .await?
                 .map(|record| BackupRecord::parse(&key, &record))
             {
-                Some(Ok(stored)) => catalog.backups.push(stored),
+                Some(Ok(backup)) => catalog.backups.push(backup),
                 Some(Err(RecordError::Damaged)) => catalog.damaged.push(key),
-                Some(Err(RecordError::Newer)) => {
+                Some(Err(RecordError::NewerFormat)) => {
                     bail!("{key} in {} was written by a newer release; use that release", self.url)
                 }
                 // Another node has just pruned it.
@@ -283,7 +283,7 @@ impl Store {
             clusters.push(catalog.backups);
             damaged.extend(catalog.damaged);
         }
-        clusters.sort_by_key(|backups| backups.iter().map(|stored| stored.made_ms).max());
+        clusters.sort_by_key(|backups| backups.iter().map(|backup| backup.made_ms).max());
         Ok(Catalog {
             backups: clusters.concat(),
             damaged,
@@ -315,11 +315,11 @@ impl Store {
             last.is_some_and(|last| (&last.cluster, last.log_size) == (&candidate.cluster, candidate.log_size))
         };
         let found = match id {
-            Some(id) => backups.iter().rfind(|stored| stored.id == id),
+            Some(id) => backups.iter().rfind(|backup| backup.id == id),
             None => backups
                 .iter()
                 .filter(same_log)
-                .max_by_key(|stored| stored.is_complete()),
+                .max_by_key(|backup| backup.is_complete()),
         };
         let found = found.cloned();
         found.with_context(|| match id {

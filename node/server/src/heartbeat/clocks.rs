@@ -20,7 +20,7 @@ impl Heartbeats {
         table
             .responses
             .get(&node)
-            .map(|response| response.clock.ahead_of(unix_ms))
+            .map(|response| response.clock.millis_ahead_of(unix_ms))
     }
 
     /// Returns how far `node`'s clock is ahead of the cluster's reference time, in milliseconds, if known.
@@ -63,7 +63,7 @@ impl Heartbeats {
                 .filter(|clock| clock.at.elapsed() <= inner.timing.suspend)
                 .collect()
         };
-        let log_time = inner.consensus.peek(|ledger| ledger.now());
+        let log_time = inner.consensus.with_ledger(|ledger| ledger.now());
         let startup_grace_elapsed = inner.started.elapsed() >= inner.timing.down;
         let status = inner
             .guarded_clock
@@ -88,15 +88,18 @@ impl Heartbeats {
     pub(super) fn step_down_if_unfit(&self) {
         let ineligible =
             matches!(*self.inner.clock_status.borrow(), ClockStatus::Off(_)) || self.has_invalid_certificate();
-        let unfit = ineligible || self.is_impaired(self.inner.node);
-        if !unfit || !self.inner.consensus.leads() || self.inner.yielding.swap(true, Ordering::Relaxed) {
+        let unfit = ineligible || self.has_impaired_personal_store(self.inner.node);
+        if !unfit
+            || !self.inner.consensus.is_leader()
+            || self.inner.transferring_leadership.swap(true, Ordering::Relaxed)
+        {
             return;
         }
         let heartbeats = self.clone();
         tokio::spawn(async move {
-            let to = heartbeats
-                .best_successor()
-                .filter(|node| heartbeats.may_lead(*node) && (ineligible || !heartbeats.is_impaired(*node)));
+            let to = heartbeats.best_successor().filter(|node| {
+                heartbeats.may_lead(*node) && (ineligible || !heartbeats.has_impaired_personal_store(*node))
+            });
             if let Some(to) = to {
                 let reason = if ineligible {
                     "whose clock is right and whose certificate is valid"
@@ -113,7 +116,7 @@ impl Heartbeats {
                     tracing::warn!(%error, "leadership transfer failed");
                 }
             }
-            heartbeats.inner.yielding.store(false, Ordering::Relaxed);
+            heartbeats.inner.transferring_leadership.store(false, Ordering::Relaxed);
         });
     }
 

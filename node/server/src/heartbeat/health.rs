@@ -1,9 +1,9 @@
-//! Collects this node's health and readiness from heartbeats. [`Vitals::readiness`] makes the decision.
+//! Collects this node's health and readiness from heartbeats. [`ReadinessInputs::readiness`] makes the decision.
 
 use std::time::UNIX_EPOCH;
 
 use portcullis_domain::id::{CommandNo, NodeId};
-use portcullis_domain::readiness::{Leader, NotReady, Vitals};
+use portcullis_domain::readiness::{Leader, NotReady, ReadinessInputs};
 use portcullis_domain::store_fault::StoreFault;
 use portcullis_identity::Identity;
 use portcullis_wire::heartbeat::NodeHealth;
@@ -68,17 +68,17 @@ impl Heartbeats {
     /// Returns the reason if the node is not ready.
     pub fn readiness(&self) -> Result<(), NotReady> {
         let inner = &self.inner;
-        let (applied, registered) = inner.consensus.peek(|ledger| {
+        let (applied, registered) = inner.consensus.with_ledger(|ledger| {
             let record = ledger.node(inner.node);
             (
-                ledger.number(),
+                ledger.last_command_no(),
                 record.is_some_and(|record| record.up && record.boot == inner.boot),
             )
         });
         let leader = inner.consensus.leadership().borrow().leader.map(NodeId);
         let (responsive, voters) = self.responding_voters();
-        let overtaken_ms = self.table().lag.behind_peers_ms(applied);
-        let vitals = Vitals {
+        let behind_peers_ms = self.table().lag.behind_peers_ms(applied);
+        let vitals = ReadinessInputs {
             certificate_invalid: self.has_invalid_certificate(),
             has_quorum: super::rules::is_quorum(responsive, voters),
             leader: match leader {
@@ -94,7 +94,7 @@ impl Heartbeats {
                 }
             },
             registered,
-            overtaken_ms,
+            overtaken_ms: behind_peers_ms,
         };
         vitals.readiness(u64::try_from(inner.timing.down.as_millis()).unwrap_or(u64::MAX))
     }
@@ -105,18 +105,18 @@ impl Heartbeats {
     }
 
     /// The faults of this node's stores, which the heartbeats report.
-    pub(crate) fn stores(&self) -> &StoreHealth {
+    pub(crate) fn store_health(&self) -> &StoreHealth {
         &self.inner.stores
     }
 
     /// Whether a node has reported that its personal data store is damaged or unwritable.
-    pub(crate) fn is_impaired(&self, node: NodeId) -> bool {
+    pub(crate) fn has_impaired_personal_store(&self, node: NodeId) -> bool {
         let impaired = |faults: &[StoreFault]| faults.iter().any(StoreFault::impairs_screening);
         match node == self.inner.node {
-            true => impaired(&self.stores().faults()),
+            true => impaired(&self.store_health().faults()),
             false => self
                 .last_received(node)
-                .is_some_and(|heard| impaired(&heard.heartbeat.health.store_faults)),
+                .is_some_and(|received| impaired(&received.heartbeat.health.store_faults)),
         }
     }
 
@@ -131,7 +131,7 @@ impl Heartbeats {
         self.has_synchronized_clock(node)
             && self
                 .last_received(node)
-                .is_none_or(|heard| heard.heartbeat.health.not_ready != invalid)
+                .is_none_or(|received| received.heartbeat.health.not_ready != invalid)
     }
 
     pub(super) fn health(&self) -> NodeHealth {
@@ -148,7 +148,7 @@ impl Heartbeats {
                 .map(|reason| reason.to_string())
                 .unwrap_or_default(),
             certificate_expires_ms: expires.and_then(|since| u64::try_from(since.as_millis()).ok()),
-            readings_lost: inner.consensus.copies().lost,
+            readings_lost: inner.consensus.reading_replication_status().lost,
             archive_fails: inner.archive.as_ref().is_some_and(Archive::is_failing),
             failing_tasks: inner.tasks.failing(),
             store_faults: inner.stores.faults(),

@@ -22,7 +22,7 @@ pub(super) fn has_diverged(voters: &[NodeId], differs: impl Fn(NodeId) -> bool) 
 /// Detects a one-way partition: a peer's heartbeats arrive, but it is unreachable, and its log is behind `own` and has
 /// not advanced since its previous heartbeat. Such a peer receives no log entries and its lanes stall, so it is treated
 /// as unresponsive.
-pub(super) fn is_half_partitioned(
+pub(super) fn is_one_way_partitioned(
     reachable: bool,
     applied_before: Option<CommandNo>,
     applied: CommandNo,
@@ -54,7 +54,7 @@ pub(super) fn admit(
     } else if expected.incarnation.is_some_and(|expected| expected != incarnation) {
         Err(roster::node_id_used_refusal(node))
     } else if version < expected.version {
-        Err(version::outdated(expected.version))
+        Err(version::outdated_binary_refusal(expected.version))
     } else {
         Ok(())
     }
@@ -68,7 +68,7 @@ pub(super) struct Successor<T> {
     /// The node is not drained, and its personal data store works.
     pub(super) in_service: bool,
     /// When the node's last heartbeat arrived.
-    pub(super) heard_at: T,
+    pub(super) last_heartbeat_at: T,
     pub(super) node: NodeId,
 }
 
@@ -107,7 +107,7 @@ mod tests {
     #[test]
     fn one_way_partition_requires_a_lagging_and_stalled_log() {
         let partitioned = |reachable, before: Option<u64>, now| {
-            is_half_partitioned(reachable, before.map(CommandNo), CommandNo(now), CommandNo(9))
+            is_one_way_partitioned(reachable, before.map(CommandNo), CommandNo(now), CommandNo(9))
         };
         assert!(partitioned(false, Some(5), 5));
         assert!(
@@ -138,10 +138,10 @@ mod tests {
 
     #[test]
     fn successors_rank_by_eligibility_then_drain_state_then_last_heartbeat() {
-        let successor = |may_lead, in_service, heard_at| Successor {
+        let successor = |may_lead, in_service, last_heartbeat_at| Successor {
             may_lead,
             in_service,
-            heard_at,
+            last_heartbeat_at,
             node: NodeId(1),
         };
         assert!(

@@ -21,8 +21,8 @@ pub(super) struct Health {
     pub(super) in_use: bool,
     pub(super) outcomes: BTreeMap<&'static str, u64>,
     pub(super) latency: HistogramData,
-    probes: Option<FailureStreak>,
-    requests: Option<FailureStreak>,
+    probe_failures: Option<FailureStreak>,
+    request_failures: Option<FailureStreak>,
 }
 
 #[derive(Debug)]
@@ -38,8 +38,8 @@ impl Default for Health {
             in_use: false,
             outcomes: BTreeMap::from([("ok", 0)]),
             latency: HistogramData::with_bounds(LATENCY_BOUNDS_S),
-            probes: None,
-            requests: None,
+            probe_failures: None,
+            request_failures: None,
         }
     }
 }
@@ -53,10 +53,10 @@ fn update_streak(streak: &mut Option<FailureStreak>, failure: Option<Failure>) {
 impl Health {
     pub(super) fn record_probe(&mut self, failure: Option<Failure>) {
         self.in_use = true;
-        let recovered = failure.is_none() && self.probes.is_some();
-        update_streak(&mut self.probes, failure);
+        let recovered = failure.is_none() && self.probe_failures.is_some();
+        update_streak(&mut self.probe_failures, failure);
         if recovered {
-            self.requests = None;
+            self.request_failures = None;
         }
     }
 
@@ -66,17 +66,17 @@ impl Health {
         if let Ok(latency) = outcome {
             self.latency.add(latency.as_secs_f64(), None);
         }
-        update_streak(&mut self.requests, outcome.err().cloned());
+        update_streak(&mut self.request_failures, outcome.err().cloned());
     }
 
     /// Marks the model as unused and clears its failures.
     pub(super) fn retire(&mut self) {
-        (self.in_use, self.probes, self.requests) = (false, None, None);
+        (self.in_use, self.probe_failures, self.request_failures) = (false, None, None);
     }
 
     /// Returns the latest failure if the model is unhealthy.
     pub(super) fn problem(&self) -> Option<&Failure> {
-        let requests = self.requests.as_ref();
+        let requests = self.request_failures.as_ref();
         let requests = requests
             .filter(|streak| streak.count >= REQUEST_FAILURE_THRESHOLD && streak.at.elapsed() < REQUEST_FAILURE_TTL);
         self.failed_probes().or(requests).map(|streak| &streak.last)
@@ -89,7 +89,7 @@ impl Health {
     }
 
     fn failed_probes(&self) -> Option<&FailureStreak> {
-        self.probes
+        self.probe_failures
             .as_ref()
             .filter(|streak| streak.count >= PROBE_FAILURE_THRESHOLD)
     }
@@ -101,7 +101,7 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn breaker_opens_after_two_probe_timeouts_and_closes_on_success() {
-        let (mut health, timeout) = (Health::default(), Cause::Timeout.because("late"));
+        let (mut health, timeout) = (Health::default(), Cause::Timeout.with_detail("late"));
         health.record_probe(Some(timeout.clone()));
         assert!(!health.is_stalled() && health.problem().is_none());
         health.record_probe(Some(timeout.clone()));
@@ -115,7 +115,7 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn repeated_nan_marks_a_ready_model_unhealthy_until_failures_expire() {
-        let (mut health, nan) = (Health::default(), Cause::BadOutput.because("NaN"));
+        let (mut health, nan) = (Health::default(), Cause::BadOutput.with_detail("NaN"));
         for _ in 0..REQUEST_FAILURE_THRESHOLD {
             assert_eq!(health.problem(), None);
             health.record_request(Err(&nan));

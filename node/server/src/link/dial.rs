@@ -11,15 +11,15 @@ use portcullis_domain::id::{DeviceId, Epoch, LaneId, NodeId};
 use portcullis_domain::message::{DeviceReason, Envelope, FromDevice, ToDevice};
 use portcullis_proto::internal::v1 as pb;
 use portcullis_proto::internal::v1::link_service_client::LinkServiceClient;
-use portcullis_wire::link::{Class, DeviceOpen, Frame, TTL, Tell, decode_frame, encode_frame};
+use portcullis_wire::link::{ActorMessage, DEFAULT_TTL, DeviceOpen, Frame, TrafficClass, decode_frame, encode_frame};
 use tokio::sync::{Semaphore, mpsc};
 use tokio_stream::wrappers::ReceiverStream;
 use tokio_util::sync::CancellationToken;
 use tonic::transport::Channel;
 
 use super::{
-    ACTOR_WINDOW, DEVICE_WINDOW, HELLO_TIMEOUT, IDLE_TIMEOUT, KEEP_ALIVE_INTERVAL, LinkIdentity, RemotePort,
-    check_hello, close, hello,
+    ACTOR_WINDOW, DEVICE_WINDOW, HELLO_TIMEOUT, IDLE_TIMEOUT, KEEP_ALIVE_INTERVAL, LinkIdentity, RemoteAttachment,
+    check_hello, close_frame, hello_frame,
 };
 
 /// Reconnect delays. They start short because most outages are brief, such as a restart.
@@ -101,9 +101,9 @@ impl Dialer {
     pub(super) fn send(&self, envelope: Envelope) -> Result<(), LinkError> {
         let stream = self.stream()?;
         let permit = stream.actor_credit.try_acquire().map_err(|_| LinkError::Overloaded)?;
-        let tell = Tell {
+        let tell = ActorMessage {
             id: self.inner.next_id.fetch_add(1, Ordering::Relaxed),
-            ttl: TTL,
+            ttl: DEFAULT_TTL,
             envelope,
         };
         stream
@@ -122,7 +122,7 @@ impl Dialer {
         device: DeviceId,
         boot: u64,
         outgoing: mpsc::Sender<ToDevice>,
-    ) -> Result<RemotePort, LinkError> {
+    ) -> Result<RemoteAttachment, LinkError> {
         let stream = self.stream()?;
         let attachment = self.inner.next_id.fetch_add(1, Ordering::Relaxed);
         let closed = CancellationToken::new();
@@ -146,7 +146,7 @@ impl Dialer {
             lock(&stream.attachments).remove(&attachment);
             return Err(LinkError::Overloaded);
         }
-        Ok(RemotePort {
+        Ok(RemoteAttachment {
             attachment,
             dialer: self.clone(),
             closed,
@@ -175,7 +175,7 @@ impl Dialer {
             && lock(&stream.attachments).remove(&attachment).is_some()
         {
             // A full outbox means that the stream is failing, and the attachment closes with the stream.
-            let _ = stream.outbox.try_send(close(attachment, reason));
+            let _ = stream.outbox.try_send(close_frame(attachment, reason));
         }
     }
 }
@@ -197,7 +197,7 @@ impl Inner {
 /// Connects, exchanges hellos and handles incoming frames. Returns the reason for the disconnect.
 async fn run_connection(me: LinkIdentity, inner: &Inner, channel: Channel) -> String {
     let (outbox, frames) = mpsc::channel(OUTBOX_CAPACITY);
-    if outbox.try_send(hello(me, inner.peer)).is_err() {
+    if outbox.try_send(hello_frame(me, inner.peer)).is_err() {
         return "no buffer space for the first frame".to_owned();
     }
     let mut client = LinkServiceClient::new(channel);
@@ -213,9 +213,9 @@ async fn run_connection(me: LinkIdentity, inner: &Inner, channel: Channel) -> St
     };
     match first {
         Ok(Frame::Hello(hello)) => {
-            if let Err(why) = check_hello(me, &hello) {
-                tracing::warn!(peer = %inner.peer, %why, "link refused");
-                return why;
+            if let Err(reason) = check_hello(me, &hello) {
+                tracing::warn!(peer = %inner.peer, why = %reason, "link refused");
+                return reason;
             }
         }
         other => return format!("the first frame was not a hello: {other:?}"),
@@ -235,7 +235,7 @@ async fn run_connection(me: LinkIdentity, inner: &Inner, channel: Channel) -> St
             next = tokio::time::timeout(IDLE_TIMEOUT, incoming.message()) => next,
             _ = keep_alive.tick() => {
                 // If the outbox is full, the queued frames make a keep-alive unnecessary.
-                let _ = stream.outbox.try_send(hello(me, inner.peer));
+                let _ = stream.outbox.try_send(hello_frame(me, inner.peer));
                 continue;
             }
         };
@@ -257,13 +257,13 @@ async fn run_connection(me: LinkIdentity, inner: &Inner, channel: Channel) -> St
 fn handle_frame(inner: &Inner, stream: &Stream, frame: Frame) {
     match frame {
         Frame::Credit {
-            class: Class::Actor,
+            class: TrafficClass::Actor,
             count,
-        } => grant(&stream.actor_credit, count, ACTOR_WINDOW),
+        } => add_credits(&stream.actor_credit, count, ACTOR_WINDOW),
         Frame::Credit {
-            class: Class::Device,
+            class: TrafficClass::Device,
             count,
-        } => grant(&stream.device_credit, count, DEVICE_WINDOW),
+        } => add_credits(&stream.device_credit, count, DEVICE_WINDOW),
         Frame::Nack(nack) => {
             tracing::debug!(peer = %inner.peer, reason = ?nack.reason, epoch = %nack.epoch, "message refused");
         }
@@ -288,7 +288,7 @@ fn handle_frame(inner: &Inner, stream: &Stream, frame: Frame) {
 }
 
 /// Adds `count` credits, capped at the local `window`.
-fn grant(credit: &Semaphore, count: u32, window: u32) {
+fn add_credits(credit: &Semaphore, count: u32, window: u32) {
     let headroom = (window as usize).saturating_sub(credit.available_permits());
     credit.add_permits((count as usize).min(headroom));
 }

@@ -12,12 +12,12 @@ use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
 use std::time::Duration;
 
 use arc_swap::ArcSwapOption;
-use portcullis_actors::{Host, Link, LinkError};
+use portcullis_actors::{Host, LinkError, NodeLink};
 use portcullis_consensus::Connector;
 use portcullis_domain::id::{BootId, ClusterId, CommandNo, DeviceId, Epoch, LaneId, NodeId};
 use portcullis_domain::message::{DeviceReason, Envelope, FromDevice, ToDevice};
 use portcullis_proto::internal::v1 as pb;
-use portcullis_wire::link::{Class, Frame, Hello, encode_frame};
+use portcullis_wire::link::{Frame, Hello, TrafficClass, encode_frame};
 use tokio::sync::{mpsc, watch};
 use tokio_util::sync::CancellationToken;
 
@@ -62,12 +62,15 @@ pub struct Links {
 
 /// A device's route to a lane on another node. Dropping it detaches the device.
 #[derive(Debug)]
-pub struct RemotePort {
+pub struct RemoteAttachment {
     attachment: u64,
     dialer: dial::Dialer,
     closed: CancellationToken,
     reason: Arc<OnceLock<DeviceReason>>,
 }
+
+#[doc(hidden)]
+pub use self::RemoteAttachment as RemotePort;
 
 impl Links {
     /// Dials every neighbour and maintains the streams until `stop` is cancelled.
@@ -121,18 +124,18 @@ impl Links {
         device: DeviceId,
         boot: u64,
         outgoing: mpsc::Sender<ToDevice>,
-    ) -> Result<RemotePort, LinkError> {
+    ) -> Result<RemoteAttachment, LinkError> {
         self.dialer(node)?.open_device(lane, epoch, device, boot, outgoing)
     }
 }
 
-impl Link for Links {
+impl NodeLink for Links {
     fn tell(&self, node: NodeId, envelope: Envelope) -> Result<(), LinkError> {
         self.dialer(node)?.send(envelope)
     }
 }
 
-impl RemotePort {
+impl RemoteAttachment {
     /// Sends one frame, waiting for a flow-control credit.
     ///
     /// # Errors
@@ -142,19 +145,24 @@ impl RemotePort {
     }
 
     /// Waits until the link fails or the lane detaches the device, and returns the reason.
-    pub async fn gone(&self) -> DeviceReason {
+    pub async fn wait_detached(&self) -> DeviceReason {
         self.closed.cancelled().await;
         self.reason.get().cloned().unwrap_or(DeviceReason::LaneHostLost)
     }
+
+    #[doc(hidden)]
+    pub async fn gone(&self) -> DeviceReason {
+        self.wait_detached().await
+    }
 }
 
-impl Drop for RemotePort {
+impl Drop for RemoteAttachment {
     fn drop(&mut self) {
         self.dialer.close_device(self.attachment, DeviceReason::DeviceGone);
     }
 }
 
-fn hello(me: LinkIdentity, to: NodeId) -> pb::LinkFrame {
+fn hello_frame(me: LinkIdentity, to: NodeId) -> pb::LinkFrame {
     encode_frame(&Frame::Hello(Hello {
         cluster: me.cluster,
         node: me.node,
@@ -189,10 +197,10 @@ fn check_hello(me: LinkIdentity, hello: &Hello) -> Result<(), String> {
     Ok(())
 }
 
-fn credit(class: Class, count: u32) -> pb::LinkFrame {
+fn credit_frame(class: TrafficClass, count: u32) -> pb::LinkFrame {
     encode_frame(&Frame::Credit { class, count })
 }
 
-fn close(attachment: u64, reason: DeviceReason) -> pb::LinkFrame {
+fn close_frame(attachment: u64, reason: DeviceReason) -> pb::LinkFrame {
     encode_frame(&Frame::DeviceClose { attachment, reason })
 }

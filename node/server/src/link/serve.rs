@@ -6,12 +6,14 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures::Stream;
-use portcullis_actors::{Attachment, DeliveryError};
+use portcullis_actors::{AttachRequest, DeliveryError};
 use portcullis_domain::id::{Epoch, NodeId};
 use portcullis_domain::message::{DeviceReason, FromDevice};
 use portcullis_proto::internal::v1 as pb;
 use portcullis_proto::internal::v1::link_service_server::LinkService;
-use portcullis_wire::link::{Class, DeviceOpen, Frame, Nack, NackReason, Tell, decode_frame, encode_frame};
+use portcullis_wire::link::{
+    ActorMessage, DeviceOpen, Frame, Nack, NackReason, TrafficClass, decode_frame, encode_frame,
+};
 use tokio::sync::mpsc;
 use tokio::time::Interval;
 use tokio::time::error::Elapsed;
@@ -20,8 +22,8 @@ use tokio_util::sync::CancellationToken;
 use tonic::{Request, Response, Status, Streaming};
 
 use super::{
-    ACTOR_WINDOW, DEVICE_WINDOW, HELLO_TIMEOUT, HostSlot, KEEP_ALIVE_INTERVAL, LinkIdentity, check_hello, close,
-    credit, hello,
+    ACTOR_WINDOW, DEVICE_WINDOW, HELLO_TIMEOUT, HostSlot, KEEP_ALIVE_INTERVAL, LinkIdentity, check_hello, close_frame,
+    credit_frame, hello_frame,
 };
 use crate::access::Caller;
 
@@ -51,7 +53,7 @@ impl LinkService for LinkServer {
     type LinkStream = Pin<Box<dyn Stream<Item = Result<pb::LinkFrame, Status>> + Send>>;
 
     async fn link(&self, request: Request<Streaming<pb::LinkFrame>>) -> Result<Response<Self::LinkStream>, Status> {
-        let caller = Caller::of(&request);
+        let caller = Caller::from_request(&request);
         let mut incoming = request.into_inner();
         let first = tokio::time::timeout(HELLO_TIMEOUT, incoming.message())
             .await
@@ -65,9 +67,9 @@ impl LinkService for LinkServer {
         check_hello(self.me, &peer_hello).map_err(Status::failed_precondition)?;
         let (outbox, frames) = mpsc::channel(OUTBOX_CAPACITY);
         for first in [
-            hello(self.me, peer_hello.node),
-            credit(Class::Actor, ACTOR_WINDOW),
-            credit(Class::Device, DEVICE_WINDOW),
+            hello_frame(self.me, peer_hello.node),
+            credit_frame(TrafficClass::Actor, ACTOR_WINDOW),
+            credit_frame(TrafficClass::Device, DEVICE_WINDOW),
         ] {
             outbox
                 .try_send(Ok(first))
@@ -107,7 +109,7 @@ impl InboundLink {
         keep_alive.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
         loop {
             // If the outbox is full, the queued frames make a keep-alive unnecessary.
-            let send_keep_alive = || drop(self.outbox.try_send(Ok(hello(self.me, self.peer))));
+            let send_keep_alive = || drop(self.outbox.try_send(Ok(hello_frame(self.me, self.peer))));
             let next = receive(incoming.message(), &mut keep_alive, send_keep_alive).await;
             let next = match next {
                 Ok(Ok(Some(next))) => next,
@@ -121,7 +123,7 @@ impl InboundLink {
                     return;
                 }
             };
-            let alive = match decode_frame(next) {
+            let link_open = match decode_frame(next) {
                 Ok(Frame::Tell(tell)) => self.deliver_to_actor(tell).await,
                 Ok(Frame::DeviceOpen(open)) => self.attach_device(open).await,
                 Ok(Frame::DeviceIn { attachment, message }) => self.deliver_from_device(attachment, message).await,
@@ -136,7 +138,7 @@ impl InboundLink {
                     return;
                 }
             };
-            if !alive {
+            if !link_open {
                 return;
             }
         }
@@ -146,12 +148,12 @@ impl InboundLink {
         self.outbox.send(Ok(frame)).await.is_ok()
     }
 
-    async fn deliver_to_actor(&mut self, tell: Tell) -> bool {
+    async fn deliver_to_actor(&mut self, tell: ActorMessage) -> bool {
         // Return credits in batches of half a window.
         self.pending_credits += 1;
         if self.pending_credits >= ACTOR_WINDOW / 2 {
             let count = std::mem::take(&mut self.pending_credits);
-            if !self.send(credit(Class::Actor, count)).await {
+            if !self.send(credit_frame(TrafficClass::Actor, count)).await {
                 return false;
             }
         }
@@ -176,18 +178,18 @@ impl InboundLink {
     async fn attach_device(&mut self, open: DeviceOpen) -> bool {
         let attachment = open.attachment;
         let Some(host) = self.host.load_full() else {
-            return self.send(close(attachment, DeviceReason::LaneNotRunning)).await;
+            return self.send(close_frame(attachment, DeviceReason::LaneNotRunning)).await;
         };
         let (to_device, mut outgoing) = mpsc::channel(TO_DEVICE_CAPACITY);
-        let port = match host.attach(Attachment {
+        let device_handle = match host.attach(AttachRequest {
             lane: open.lane,
             device: open.device,
             boot: open.boot,
             outgoing: to_device,
         }) {
-            Ok(port) => port,
+            Ok(device_handle) => device_handle,
             Err(refused) => {
-                return self.send(close(attachment, refused.reason)).await;
+                return self.send(close_frame(attachment, refused.reason)).await;
             }
         };
         // Credits limit the frames in flight across all devices, so this queue never overflows.
@@ -195,18 +197,18 @@ impl InboundLink {
         self.devices.insert(attachment, queue);
         let outbox = self.outbox.clone();
         tokio::spawn(async move {
-            let port = Arc::new(port);
+            let device_handle = Arc::new(device_handle);
             let mut pending_credits = 0;
             loop {
                 tokio::select! {
                     message = queued.recv() => {
                         let Some(message) = message else { break };
-                        let delivered = port.deliver(message, String::new()).await.is_ok();
+                        let delivered = device_handle.deliver(message, String::new()).await.is_ok();
                         pending_credits += 1;
                         // Return credits in small, cheap batches, so that a single device never waits for half a
                         // window.
                         if (pending_credits >= 16 || queued.is_empty())
-                            && outbox.send(Ok(credit(Class::Device, std::mem::take(&mut pending_credits)))).await.is_err()
+                            && outbox.send(Ok(credit_frame(TrafficClass::Device, std::mem::take(&mut pending_credits)))).await.is_err()
                         {
                             break;
                         }
@@ -230,9 +232,11 @@ impl InboundLink {
                 pending_credits += 1;
             }
             if pending_credits > 0 {
-                let _ = outbox.send(Ok(credit(Class::Device, pending_credits))).await;
+                let _ = outbox
+                    .send(Ok(credit_frame(TrafficClass::Device, pending_credits)))
+                    .await;
             }
-            let _ = outbox.send(Ok(close(attachment, DeviceReason::LaneGaveUp))).await;
+            let _ = outbox.send(Ok(close_frame(attachment, DeviceReason::LaneGaveUp))).await;
         });
         true
     }
@@ -247,7 +251,8 @@ impl InboundLink {
         }
         // The message is undeliverable, so return its credit immediately.
         self.devices.remove(&attachment);
-        self.send(credit(Class::Device, 1)).await && self.send(close(attachment, DeviceReason::LaneGaveUp)).await
+        self.send(credit_frame(TrafficClass::Device, 1)).await
+            && self.send(close_frame(attachment, DeviceReason::LaneGaveUp)).await
     }
 }
 

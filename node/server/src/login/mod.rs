@@ -25,7 +25,10 @@ pub use self::provider::{Account, LoginError, LoginStatus, PendingLogin, Provide
 
 /// This node's identity provider and session settings. Clones share state.
 #[derive(Debug, Clone)]
-pub struct Logins(Arc<Inner>);
+pub struct LoginSettings(Arc<Inner>);
+
+#[doc(hidden)]
+pub use self::LoginSettings as Logins;
 
 #[derive(Debug)]
 struct Inner {
@@ -35,7 +38,7 @@ struct Inner {
     clock: PortClock,
 }
 
-impl Logins {
+impl LoginSettings {
     /// Builds the settings from the `login` configuration section.
     pub fn new(section: &LoginSection, clock: PortClock) -> anyhow::Result<Self> {
         let provider = section.provider.clone().map(Provider::new).transpose()?;
@@ -54,7 +57,10 @@ impl Logins {
 
     /// Returns a session's maximum lifetime and idle timeout, in milliseconds of port time.
     pub fn session_limits_ms(&self) -> (u64, u64) {
-        (self.port_ms(self.0.max_lifetime), self.port_ms(self.0.idle_timeout))
+        (
+            self.to_port_time_ms(self.0.max_lifetime),
+            self.to_port_time_ms(self.0.idle_timeout),
+        )
     }
 
     #[doc(hidden)]
@@ -63,7 +69,12 @@ impl Logins {
     }
 
     /// Converts a wall-clock duration to milliseconds of port time.
-    pub fn port_ms(&self, real: Duration) -> u64 {
+    pub fn to_port_time_ms(&self, real: Duration) -> u64 {
         self.0.clock.port_ms(real)
+    }
+
+    #[doc(hidden)]
+    pub fn port_ms(&self, real: Duration) -> u64 {
+        self.to_port_time_ms(real)
     }
 }

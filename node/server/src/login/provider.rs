@@ -19,7 +19,7 @@ use tokio::time::Instant;
 use url::form_urlencoded::{Serializer, byte_serialize, parse};
 
 use super::claims::{ExpectedClaims, person_name, validate_id_token};
-use super::request::{JsonResponse, client, send};
+use super::request::{JsonResponse, http_client, send};
 
 /// How long the provider's discovery document is cached.
 const METADATA_TTL: Duration = Duration::from_secs(600);
@@ -99,7 +99,7 @@ impl Provider {
         let secret = section.secret.as_ref().map(|path| read_secret(path));
         Ok(Self {
             secret: secret.transpose().context("login.secret")?,
-            http: client(&section)?,
+            http: http_client(&section)?,
             cached_metadata: Mutex::default(),
             section,
         })
@@ -118,7 +118,7 @@ impl Provider {
         let metadata = self.discover().await?;
         let [state, nonce, verifier] = std::array::from_fn(|_| encode_secret(rand::random()));
         let challenge = URL_SAFE_NO_PAD.encode(Digest::of(verifier.as_bytes()).0);
-        let query = form(&[
+        let query = encode_form(&[
             ("response_type", "code"),
             ("client_id", &self.section.client),
             ("redirect_uri", redirect_uri),
@@ -138,7 +138,7 @@ impl Provider {
         ];
         Ok(PendingLogin {
             url: format!("{endpoint}{separator}{query}"),
-            pending: form(&pending),
+            pending: encode_form(&pending),
             ..PendingLogin::default()
         })
     }
@@ -159,7 +159,7 @@ impl Provider {
         // Providers that enforce PKCE for a client do so here, too; the others ignore it.
         let verifier = encode_secret(rand::random());
         let challenge = URL_SAFE_NO_PAD.encode(Digest::of(verifier.as_bytes()).0);
-        let (client, secret) = self.client(true);
+        let (client, secret) = self.client_credentials(true);
         let params = [
             ("client_id", client),
             ("scope", &scope(&metadata)),
@@ -178,7 +178,7 @@ impl Provider {
         Ok(PendingLogin {
             url: text("verification_uri").to_owned(),
             code: text("user_code").to_owned(),
-            pending: form(&[("device_code", text("device_code")), ("verifier", &verifier)]),
+            pending: encode_form(&[("device_code", text("device_code")), ("verifier", &verifier)]),
             interval_s: number("interval", 5).max(1),
             expires_s: number("expires_in", 600),
         })
@@ -199,13 +199,13 @@ impl Provider {
             let found = parse(pending.as_bytes()).find(|(name, _)| name == key);
             found.map(|(_, value)| value.into_owned()).unwrap_or_default()
         };
-        let (nonce, device) = (pending_field("nonce"), pending_field("device_code"));
+        let (nonce, device_code) = (pending_field("nonce"), pending_field("device_code"));
         let (redirect_uri, verifier) = (pending_field("redirect_uri"), pending_field("verifier"));
         let metadata = self.discover().await?;
-        let params = match device.is_empty() {
+        let params = match device_code.is_empty() {
             false => vec![
                 ("grant_type", DEVICE_GRANT),
-                ("device_code", &device),
+                ("device_code", &device_code),
                 ("code_verifier", &verifier),
             ],
             true if code.is_empty() || state.is_empty() || state != pending_field("state") => {
@@ -220,7 +220,7 @@ impl Provider {
                 ("code_verifier", &verifier),
             ],
         };
-        let client = self.client(!device.is_empty());
+        let client = self.client_credentials(!device_code.is_empty());
         let response = self
             .post(&metadata, &endpoint(&metadata, "token_endpoint")?, &params, client)
             .await?;
@@ -251,7 +251,7 @@ impl Provider {
         let claims = match response.json["id_token"].as_str() {
             Some(token) => Some(validate_id_token(token, &expected).map_err(|reason| self.provider_error(&reason))?),
             // Some providers omit the ID token in the device flow. The claims then come from the userinfo endpoint.
-            None if !device.is_empty() => None,
+            None if !device_code.is_empty() => None,
             None => {
                 return Err(
                     self.provider_error("it returned no ID token: OpenID Connect is not enabled for this client")
@@ -290,7 +290,7 @@ impl Provider {
     }
 
     /// The client that a login uses, and its secret.
-    fn client(&self, for_device: bool) -> (&str, Option<&str>) {
+    fn client_credentials(&self, for_device: bool) -> (&str, Option<&str>) {
         match self.section.device_client.as_deref().filter(|_| for_device) {
             Some(public) => (public, None),
             None => (&self.section.client, self.secret.as_deref()),
@@ -330,8 +330,8 @@ impl Provider {
     ) -> Result<JsonResponse, LoginError> {
         let methods = metadata["token_endpoint_auth_methods_supported"].as_array();
         let secret_in_body = methods.is_some_and(|methods| {
-            let has = |name: &str| methods.iter().any(|method| method == name);
-            has("client_secret_post") && !has("client_secret_basic")
+            let supports = |name: &str| methods.iter().any(|method| method == name);
+            supports("client_secret_post") && !supports("client_secret_basic")
         });
         let url_encode = |text: &str| byte_serialize(text.as_bytes()).collect::<String>();
         let (mut request, mut fields) = (self.http.post(url), fields.to_vec());
@@ -384,17 +384,20 @@ impl Provider {
     }
 }
 
-fn form(fields: &[(&str, &str)]) -> String {
+fn encode_form(fields: &[(&str, &str)]) -> String {
     Serializer::new(String::new()).extend_pairs(fields).finish()
 }
 
 /// Returns the scopes to request, limited to those that the provider supports.
 fn scope(metadata: &Value) -> String {
     let supported = metadata["scopes_supported"].as_array();
-    let has = |scope: &&str| {
+    let is_supported = |scope: &&str| {
         *scope == "openid" || supported.is_none_or(|supported| supported.iter().any(|entry| entry == scope))
     };
-    let scopes: Vec<&str> = ["openid", "profile", "email"].into_iter().filter(has).collect();
+    let scopes: Vec<&str> = ["openid", "profile", "email"]
+        .into_iter()
+        .filter(is_supported)
+        .collect();
     scopes.join(" ")
 }
 
@@ -448,7 +451,7 @@ mod tests {
 
     /// Starts a mock provider behind a proxy. It accepts the code `good` and issues a different subject per client. Any
     /// other code gets `slow_down`.
-    async fn provider(device_client: Option<&str>) -> (Provider, RecordedPosts) {
+    async fn mock_provider(device_client: Option<&str>) -> (Provider, RecordedPosts) {
         let posted = RecordedPosts::default();
         let seen = Arc::clone(&posted);
         let handler = move |uri: Uri, headers: HeaderMap, body: String| async move {
@@ -502,7 +505,7 @@ mod tests {
 
     #[tokio::test]
     async fn oid_claim_maps_pairwise_subjects_to_one_account() {
-        let (mut provider, _) = provider(Some("cli")).await;
+        let (mut provider, _) = mock_provider(Some("cli")).await;
         for (claim, expected) in [(None, ["for-web", "for-cli"]), (Some("oid"), ["ben-oid"; 2])] {
             provider.section.subject_claim = claim.map(str::to_owned);
             for (pending, subject) in ["state=s", "device_code=good"].into_iter().zip(expected) {
@@ -526,7 +529,7 @@ mod tests {
 
     #[tokio::test]
     async fn basic_auth_omits_the_client_id_from_the_body() {
-        let (provider, posted) = provider(Some("cli")).await;
+        let (provider, posted) = mock_provider(Some("cli")).await;
         provider.finish("state=s&verifier=v", "code", "s", 0).await.unwrap();
         let request = &posted.lock().unwrap()[0];
         assert_eq!(
@@ -537,7 +540,7 @@ mod tests {
 
     #[tokio::test]
     async fn device_flow_uses_the_public_client_with_pkce_and_reports_slow_down() {
-        let (provider, posted) = provider(Some("cli")).await;
+        let (provider, posted) = mock_provider(Some("cli")).await;
         let login = provider.begin_device_flow().await.unwrap();
         assert_eq!(
             provider.finish(&login.pending, "", "", 0).await,

@@ -22,7 +22,7 @@ pub(super) struct JsonResponse {
 }
 
 /// Builds the HTTP client for a provider.
-pub(super) fn client(section: &ProviderSection) -> anyhow::Result<Client> {
+pub(super) fn http_client(section: &ProviderSection) -> anyhow::Result<Client> {
     let tls = WebTlsClient::with_trust_roots(section.authorities.as_deref()).context("login.authorities")?;
     let client = Client::builder()
         .tls_backend_preconfigured(tls.config())

@@ -14,7 +14,7 @@ use portcullis_domain::recovery::Lost;
 use portcullis_domain::version::Version;
 use tokio_util::sync::CancellationToken;
 
-use crate::actor_ports::unstamped;
+use crate::actor_ports::command_without_timestamp;
 use crate::applied_config::config_command;
 use crate::heartbeat::Heartbeats;
 
@@ -27,11 +27,11 @@ pub async fn run_bootstrap(cluster: ClusterId, consensus: Consensus, heartbeats:
     let mut leadership = consensus.leadership();
     loop {
         leadership.borrow_and_update();
-        if consensus.leads() {
+        if consensus.is_leader() {
             // A node may lead before it has applied its own log, and would mistake an existing cluster for a new one.
             let view = consensus.read_within(Consistency::Quorum, QUORUM_READ_TIMEOUT).await;
             let commands = match &view {
-                Ok(view) if view.ledger.former().is_some() => {
+                Ok(view) if view.ledger.former_cluster().is_some() => {
                     let mut commands = vec![restore_command(cluster, &consensus, &view.ledger).await];
                     commands.extend(upgrade_reminder(cluster, &view.ledger));
                     commands
@@ -69,7 +69,7 @@ fn common_version(consensus: &Consensus, heartbeats: &Heartbeats) -> Version {
     let members = consensus.members().into_keys();
     let received = members.filter_map(|node| heartbeats.last_received(NodeId(node)));
     let oldest = received.map(|received| received.heartbeat.version).min();
-    oldest.and_then(Version::of).unwrap_or(Version::NEWEST)
+    oldest.and_then(Version::from_number).unwrap_or(Version::NEWEST)
 }
 
 /// The command that continues a restored log as a new, frozen cluster.
@@ -78,7 +78,7 @@ async fn restore_command(cluster: ClusterId, consensus: &Consensus, ledger: &Led
     let last = consensus.entries(ledger.log().size().saturating_sub(1), 1).await;
     let last = last.ok().and_then(|leaves| from_bytes::<Leaf>(&leaves.first()?.1).ok());
     let until = last.map_or(Timestamp::ZERO, |leaf| leaf.at);
-    unstamped(
+    command_without_timestamp(
         CommandBody::Cluster(ClusterCommand::RestoreFrozen { cluster, until }),
         String::new(),
     )
@@ -109,10 +109,13 @@ fn bootstrap_commands(cluster: ClusterId, ledger: &Ledger, version: Version) -> 
     }
     let bootstrap = ClusterCommand::Found {
         cluster,
-        policy: Policy::first().into(),
+        policy: Policy::initial().into(),
     };
     // A new cluster activates `version` immediately. An existing cluster is only upgraded by its operator.
-    let mut commands = vec![unstamped(CommandBody::Cluster(bootstrap), String::new())];
+    let mut commands = vec![command_without_timestamp(
+        CommandBody::Cluster(bootstrap),
+        String::new(),
+    )];
     if version > Version::V1 {
         let upgrade = ExternalBody::FinishUpgrade { version };
         commands.extend(config_command(format!("founding-{cluster}"), None, upgrade));

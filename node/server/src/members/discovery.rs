@@ -53,7 +53,7 @@ pub async fn discover_peers(
             }
         }
         // Skip the addresses of reachable members. Each unreachable member is dialled at its last known address anyway.
-        let current_address = |node: u64, address: &str| consensus.address_now(node, address.to_owned());
+        let current_address = |node: u64, address: &str| consensus.resolve_address(node, address.to_owned());
         for (node, member) in members.all().filter(|(node, _)| !unresponsive.contains_key(node)) {
             candidates.remove(&current_address(node, &member.address));
         }
@@ -93,9 +93,9 @@ pub use self::discover_peers as find;
 /// Drops a member's discovered address once it responds at its recorded one, as when DNS has caught up with a new pod.
 async fn return_to_recorded_addresses(cluster: ClusterId, consensus: &Consensus, connector: &Connector) {
     let members = consensus.membership().borrow().clone();
-    let mut found = consensus.address_overrides().borrow().clone();
-    found.retain(|node, (recorded, _)| members.get(*node).is_some_and(|member| member.address == *recorded));
-    let checks = found.into_iter().map(|(node, (recorded, _))| async move {
+    let mut overrides = consensus.address_overrides().borrow().clone();
+    overrides.retain(|node, (recorded, _)| members.get(*node).is_some_and(|member| member.address == *recorded));
+    let checks = overrides.into_iter().map(|(node, (recorded, _))| async move {
         if probe_node_id(&recorded, cluster, connector).await == Some(node) {
             consensus.override_address(node, recorded.clone(), recorded);
         }
@@ -107,6 +107,6 @@ async fn return_to_recorded_addresses(cluster: ClusterId, consensus: &Consensus,
 async fn probe_node_id(candidate: &str, cluster: ClusterId, connector: &Connector) -> Option<u64> {
     let mut client = ClusterServiceClient::new(connector(candidate, None));
     let response = timeout(PROBE_TIMEOUT, client.get_node_status(pb::GetNodeStatusRequest {})).await;
-    let found = response.ok()?.ok()?.into_inner();
-    (found.cluster_id == cluster.to_string()).then_some(found.node?.id)
+    let status = response.ok()?.ok()?.into_inner();
+    (status.cluster_id == cluster.to_string()).then_some(status.node?.id)
 }

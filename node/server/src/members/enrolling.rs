@@ -10,7 +10,7 @@ use portcullis_domain::roster;
 use tokio_util::sync::CancellationToken;
 
 use super::joining::{Applicant, request_join};
-use crate::actor_ports::unstamped;
+use crate::actor_ports::command_without_timestamp;
 
 /// How often the node checks its enrolment in the ledger.
 const CHECK_INTERVAL: Duration = Duration::from_millis(200);
@@ -42,34 +42,34 @@ pub async fn enrol(
         }
         match next_action(node, cluster, &me, &consensus) {
             EnrolmentAction::Nothing => {}
-            EnrolmentAction::Stop(reason) => return consensus.stop_for(reason),
+            EnrolmentAction::Stop(reason) => return consensus.report_fatal_error(reason),
             EnrolmentAction::Enrol => {
                 let command = ClusterCommand::Enrol {
                     node,
                     incarnation: me.incarnation,
                     address: me.address.clone(),
                 };
-                let command = unstamped(CommandBody::Cluster(command), String::new());
+                let command = command_without_timestamp(CommandBody::Cluster(command), String::new());
                 let result = consensus.propose(vec![command]).await.into_iter().next();
                 if let Some(Ok(outcome)) = result
                     && let Some(refusal) = outcome.refusal()
                 {
                     if matches!(refusal.reason, RefusalReason::NodeIdUsed | RefusalReason::NodeRemoved) {
-                        return consensus.stop_for(refusal.detail.clone());
+                        return consensus.report_fatal_error(refusal.detail.clone());
                     }
                     tracing::warn!(%refusal, "this node could not be enrolled");
                 }
             }
             EnrolmentAction::UpdateAddress => {
-                if let Err(why) = update_address(node, &me, &consensus, &connector).await
-                    && last_error != why
+                if let Err(error) = update_address(node, &me, &consensus, &connector).await
+                    && last_error != error
                 {
                     tracing::warn!(
                         address = %me.address,
-                        %why,
+                        why = %error,
                         "the cluster has not recorded this node's new address yet"
                     );
-                    last_error = why;
+                    last_error = error;
                 }
             }
         }

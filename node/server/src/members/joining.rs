@@ -64,16 +64,16 @@ pub async fn join(applicant: &Applicant, seeds: &[PeerAddress], connector: &Conn
     let mut last_error = String::new();
     loop {
         for address in seeds {
-            let why = match request_join(applicant, &address.to_string(), connector).await {
+            let reason = match request_join(applicant, &address.to_string(), connector).await {
                 Ok(joined) => return Ok(joined),
-                Err(status) if is_final(&status) => {
+                Err(status) if is_permanent_failure(&status) => {
                     bail!("{address} refused to let this node join: {}", status.message())
                 }
                 Err(status) => format!("{address}: {}", status.message()),
             };
-            if last_error != why {
-                tracing::warn!(%why, "not admitted to the cluster yet; retrying");
-                last_error = why;
+            if last_error != reason {
+                tracing::warn!(why = %reason, "not admitted to the cluster yet; retrying");
+                last_error = reason;
             }
         }
         tokio::time::sleep(RETRY_DELAY).await;
@@ -138,7 +138,7 @@ async fn check_supports_standbys(address: &str, connector: &Connector) -> Result
 }
 
 /// Whether a retry would get the same response. A cluster that was just bootstrapped or restored refuses every write for a moment.
-fn is_final(status: &Status) -> bool {
+fn is_permanent_failure(status: &Status) -> bool {
     let outcome = WriteFailure::from_status(status);
     let starting =
         matches!(&outcome, WriteFailure::Refused { reason, .. } if reason == RefusalReason::NotFounded.as_str());
@@ -174,7 +174,7 @@ mod tests {
     #[test]
     fn a_node_retries_while_the_cluster_is_starting_and_gives_up_on_a_used_id() {
         let refused = |reason| portcullis_wire::status::refused(&Refusal::new(reason, "", "no"));
-        assert!(!is_final(&refused(RefusalReason::NotFounded)));
-        assert!(is_final(&refused(RefusalReason::NodeIdUsed)));
+        assert!(!is_permanent_failure(&refused(RefusalReason::NotFounded)));
+        assert!(is_permanent_failure(&refused(RefusalReason::NodeIdUsed)));
     }
 }

@@ -31,7 +31,7 @@ pub async fn apply_configured_lanes(
     stop: CancellationToken,
 ) {
     let applied = AppliedSetting::new(&config.borrow().node.data_dir, "lanes", &platform);
-    let follow = async {
+    let apply_loop = async {
         loop {
             let lanes = config.borrow_and_update().lanes.clone();
             let digest = Digest::of(&to_bytes(&lanes)).to_string();
@@ -47,7 +47,7 @@ pub async fn apply_configured_lanes(
         }
     };
     tokio::select! {
-        () = follow => {}
+        () = apply_loop => {}
         () = stop.cancelled() => {}
     }
 }
@@ -79,7 +79,7 @@ async fn apply_lanes(consensus: &Consensus, lanes: &[LaneSpec], changed: bool) {
         }
         remaining = Vec::new();
         for spec in to_define {
-            match define(consensus, &view.ledger, spec).await {
+            match define_lane(consensus, &view.ledger, spec).await {
                 Some(Outcome::Applied(_)) => {
                     tracing::info!(lane = %spec.id, "defined the lane from this node's configuration")
                 }
@@ -109,10 +109,10 @@ fn differs(ledger: &Ledger, spec: &LaneSpec) -> bool {
 }
 
 /// Proposes a lane definition. Returns `None` if the proposal must be retried.
-async fn define(consensus: &Consensus, ledger: &Ledger, spec: &LaneSpec) -> Option<Outcome> {
+async fn define_lane(consensus: &Consensus, ledger: &Ledger, spec: &LaneSpec) -> Option<Outcome> {
     let digest = Digest::of(&to_bytes(spec)).to_string();
     // Include the command number so that reverting to an earlier definition is not deduplicated as a retry.
-    let request = format!("{}-{}-{}", spec.id, &digest[..16], ledger.number().0);
+    let request = format!("{}-{}-{}", spec.id, &digest[..16], ledger.last_command_no().0);
     let command = config_command(request, None, ExternalBody::DefineLane(spec.clone()))?;
     consensus.propose(vec![command]).await.pop()?.ok()
 }
@@ -138,14 +138,14 @@ mod tests {
 
     #[test]
     fn only_a_changed_file_redefines_existing_or_removed_lanes() {
-        let mut driver = LedgerDriver::at(Version::NEWEST);
+        let mut driver = LedgerDriver::at_version(Version::NEWEST);
         driver.install_lanes([lane(1, 90), lane(2, 90)]).unwrap();
         let lane_2 = LaneId(2);
         driver
-            .external("ana", ExternalBody::CloseLane { lane: lane_2 })
+            .send_external("ana", ExternalBody::CloseLane { lane: lane_2 })
             .unwrap();
         driver
-            .external("ana", ExternalBody::RemoveLane { lane: lane_2 })
+            .send_external("ana", ExternalBody::RemoveLane { lane: lane_2 })
             .unwrap();
         let ledger = driver.ledger;
         let to_define = |changed: bool| -> Vec<u32> {

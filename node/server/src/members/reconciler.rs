@@ -67,7 +67,7 @@ pub(crate) async fn reconcile(
             () = stop.cancelled() => return,
             _ = ticker.tick() => {}
         }
-        if !consensus.leads() {
+        if !consensus.is_leader() {
             continue;
         }
         departures.refresh(&consensus, &heartbeats, personal.as_ref()).await;
@@ -113,27 +113,29 @@ impl Departures {
                 last_seen: Instant::now(),
                 blocked_by: Some(String::new()),
             });
-            let Some(logged) = &departure.blocked_by else { continue };
+            let Some(logged_reason) = &departure.blocked_by else {
+                continue;
+            };
             if heartbeats.is_up(node) {
                 departure.last_seen = Instant::now();
             }
-            let mut moved = consensus
-                .readings_moved_from(node, departure.log_size, REQUEST_TIMEOUT)
+            let mut replicated = consensus
+                .check_readings_moved_from(node, departure.log_size, REQUEST_TIMEOUT)
                 .await;
-            if let (Ok(()), Some(personal)) = (&moved, personal) {
-                moved = personal
+            if let (Ok(()), Some(personal)) = (&replicated, personal) {
+                replicated = personal
                     .check_replicated_without(node, departure.log_size, REQUEST_TIMEOUT)
                     .await;
             }
-            match moved {
+            match replicated {
                 Ok(()) => departure.blocked_by = None,
-                Err(why) if departure.last_seen.elapsed() > UNREACHABLE_AFTER => {
-                    tracing::warn!(%node, why, "removing an unresponsive node: readings and personal data stored only on it are lost");
+                Err(reason) if departure.last_seen.elapsed() > UNREACHABLE_AFTER => {
+                    tracing::warn!(%node, why = reason, "removing an unresponsive node: readings and personal data stored only on it are lost");
                     departure.blocked_by = None;
                 }
-                Err(why) if *logged != why => {
-                    tracing::info!(%node, why, "a leaving node is waiting until its data is copied to other nodes");
-                    departure.blocked_by = Some(why);
+                Err(reason) if *logged_reason != reason => {
+                    tracing::info!(%node, why = reason, "a leaving node is waiting until its data is copied to other nodes");
+                    departure.blocked_by = Some(reason);
                 }
                 Err(_) => {}
             }
@@ -222,11 +224,11 @@ async fn execute(step: &Step, consensus: &Consensus, heartbeats: &Heartbeats) ->
         Step::Promote(node) => consensus.promote(node.0, STEP_TIMEOUT).await,
         Step::Readdress(node, address) => {
             consensus
-                .readdress(node.0, Member::new(address.clone()), STEP_TIMEOUT)
+                .set_member_address(node.0, Member::new(address.clone()), STEP_TIMEOUT)
                 .await
         }
         Step::Demote(node) => consensus.demote(node.0, STEP_TIMEOUT).await,
-        Step::Expel(node) => consensus.expel(node.0, STEP_TIMEOUT).await,
+        Step::Expel(node) => consensus.remove_learner(node.0, STEP_TIMEOUT).await,
         Step::HandOver => match heartbeats.best_successor() {
             Some(to) => consensus.transfer_leader(to.0, STEP_TIMEOUT).await.map(drop),
             None => Err(ChangeError::Refused("no other voter has responded recently".to_owned())),
@@ -258,7 +260,7 @@ mod tests {
             };
             fixture.apply(CommandBody::Cluster(ClusterCommand::Found {
                 cluster: ClusterId([1; 16]),
-                policy: Policy::first().into(),
+                policy: Policy::initial().into(),
             }));
             for node in 1..=3_u8 {
                 let address = address(node.into());

@@ -12,14 +12,14 @@ pub(crate) fn check_quorum_without(
     available: impl Fn(NodeId) -> bool,
 ) -> Result<(), Refusal> {
     let rest = || voters.iter().filter(|other| **other != node);
-    let (left, up) = (rest().count(), rest().filter(|other| available(**other)).count());
-    if !voters.contains(&node) || is_quorum(up, left) {
+    let (remaining, up) = (rest().count(), rest().filter(|other| available(**other)).count());
+    if !voters.contains(&node) || is_quorum(up, remaining) {
         return Ok(());
     }
     Err(Refusal::new(
         RefusalReason::QuorumAtRisk,
         "node",
-        format!("without {node} there are {left} voters, of which {up} are up; bring others up or add one first"),
+        format!("without {node} there are {remaining} voters, of which {up} are up; bring others up or add one first"),
     ))
 }
 

@@ -27,7 +27,7 @@ pub(crate) async fn measure_lag(
     stop: CancellationToken,
 ) {
     let work = async {
-        while !consensus.peek(|ledger| ledger.is_standby(NodeId(consensus.node()))) {
+        while !consensus.with_ledger(|ledger| ledger.is_standby(NodeId(consensus.node()))) {
             sleep(ROLE_CHECK_INTERVAL).await;
         }
         let kinds = [DataKind::Log, DataKind::Personal, DataKind::Readings];
@@ -41,7 +41,7 @@ async fn measure(data: DataKind, consensus: &Consensus, heartbeats: &Heartbeats,
     loop {
         target = target.or_else(|| heartbeats.leader_log_size());
         if let Some((size, at)) = target
-            && is_complete(data, size, consensus, personal).await
+            && is_replicated(data, size, consensus, personal).await
         {
             heartbeats.record_replicated(data, at);
             target = None;
@@ -51,15 +51,17 @@ async fn measure(data: DataKind, consensus: &Consensus, heartbeats: &Heartbeats,
 }
 
 /// Whether this node has all `data` for the first `size` log entries, ignoring data that is lost on every node.
-async fn is_complete(data: DataKind, size: u64, consensus: &Consensus, personal: &PersonalData) -> bool {
+async fn is_replicated(data: DataKind, size: u64, consensus: &Consensus, personal: &PersonalData) -> bool {
     match data {
-        DataKind::Log => consensus.peek(|ledger| ledger.log().size()) >= size && consensus.log_coverage().is_complete(),
+        DataKind::Log => {
+            consensus.with_ledger(|ledger| ledger.log().size()) >= size && consensus.log_coverage().is_complete()
+        }
         DataKind::Personal => {
             let report = personal.replica_report(size, REPLICA_REPORT_TIMEOUT).await;
-            report.is_ok_and(|report| report.checked >= size && report.missing == report.lost)
+            report.is_ok_and(|report| report.checked_log_size >= size && report.missing == report.lost)
         }
         DataKind::Readings => {
-            let copies = consensus.copies();
+            let copies = consensus.reading_replication_status();
             // Until reading replication has picked up the standby role, the counts cover only a voter's share.
             copies.keepers == [NodeId(consensus.node())] && copies.checked >= size && copies.missing == 0
         }

@@ -9,7 +9,7 @@ use portcullis_domain::ledger::Ledger;
 use portcullis_domain::version::Rule;
 use tokio_util::sync::CancellationToken;
 
-use crate::actor_ports::unstamped;
+use crate::actor_ports::command_without_timestamp;
 
 const CHECK_INTERVAL: Duration = Duration::from_millis(200);
 
@@ -21,14 +21,17 @@ pub async fn report_zone(node: NodeId, zone: Option<String>, consensus: Consensu
         member && ledger.is_rule_active(Rule::CopiesSpanZones) && ledger.zone(node) != zone
     };
     while tokio::time::timeout(CHECK_INTERVAL, stop.cancelled()).await.is_err() {
-        if consensus.peek(differs) {
+        if consensus.with_ledger(differs) {
             let command = ClusterCommand::SetZone {
                 node,
                 zone: zone.clone(),
             };
             // A failed proposal is retried in the next iteration.
             let _ = consensus
-                .propose(vec![unstamped(CommandBody::Cluster(command), String::new())])
+                .propose(vec![command_without_timestamp(
+                    CommandBody::Cluster(command),
+                    String::new(),
+                )])
                 .await;
         }
     }

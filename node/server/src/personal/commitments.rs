@@ -15,9 +15,9 @@ use super::NamedParty;
 
 /// New party records of in-flight commands, by container, with a count of the requests that share them.
 #[derive(Default)]
-pub(super) struct InFlight(BTreeMap<EquipmentId, (usize, Vec<Arc<Record>>)>);
+pub(super) struct InFlightParties(BTreeMap<EquipmentId, (usize, Vec<Arc<Record>>)>);
 
-impl InFlight {
+impl InFlightParties {
     pub(super) fn acquire(&mut self, equipment: &EquipmentId) {
         self.0.entry(equipment.clone()).or_default().0 += 1;
     }
@@ -49,12 +49,12 @@ impl KnownParties {
     pub(super) fn seal(
         &mut self,
         packed: &mut PackedManifest,
-        amends: bool,
+        is_amendment: bool,
         in_flight: &mut Vec<Arc<Record>>,
         records: &mut Vec<Arc<Record>>,
     ) {
         let mut manifest = Manifest::clone(packed);
-        let legacy = if amends {
+        let legacy = if is_amendment {
             Vec::new()
         } else {
             self.legacy_parties(packed)
@@ -63,7 +63,7 @@ impl KnownParties {
             let Personal::Open { salt, value } = &party.identity else {
                 continue;
             };
-            let (role, kind, name) = (party.role, Kind::Party(party.role), PartyDetails::of(value).name);
+            let (role, kind, name) = (party.role, Kind::Party(party.role), PartyDetails::parse(value).name);
             let exact_match = self.parties.iter().find(|known| is_same_party(known, role, value));
             let legacy_match = || {
                 legacy
@@ -123,7 +123,7 @@ pub(super) fn downgrade_parties(packed: &mut PackedManifest) {
     for party in &mut manifest.parties {
         party.role = party.role.for_version(Version::V3);
         if let Personal::Open { value, .. } = &mut party.identity {
-            value.truncate(PartyDetails::of(value).name.len());
+            value.truncate(PartyDetails::parse(value).name.len());
         }
     }
     *packed = manifest.into();
@@ -151,17 +151,17 @@ mod tests {
     fn seal(
         known: &mut KnownParties,
         manifest: &mut PackedManifest,
-        amends: bool,
+        is_amendment: bool,
         in_flight: &mut Vec<Arc<Record>>,
     ) -> (Personal, Vec<Arc<Record>>) {
         let mut records = Vec::new();
-        known.seal(manifest, amends, in_flight, &mut records);
+        known.seal(manifest, is_amendment, in_flight, &mut records);
         (manifest.parties[0].identity.clone(), records)
     }
 
     #[test]
     fn duplicate_parties_share_a_commitment_unless_the_address_differs() {
-        let (mut in_flight, equipment) = (InFlight::default(), "MSKU1234565".parse().unwrap());
+        let (mut in_flight, equipment) = (InFlightParties::default(), "MSKU1234565".parse().unwrap());
         let (batch, other) = (&mut KnownParties::default(), &mut KnownParties::default());
         in_flight.acquire(&equipment);
         in_flight.acquire(&equipment);
@@ -194,12 +194,12 @@ mod tests {
             (records[0].kind(), records[0].content()),
             (Kind::Party(PartyRole::Importer), &b"Nordlicht GmbH"[..])
         );
-        let reuses = |mut manifest, amends| {
+        let reuses = |mut manifest, is_amendment| {
             let (parties, declarations) = (before.parties.clone(), vec![stored.clone()]);
             seal(
                 &mut KnownParties { parties, declarations },
                 &mut manifest,
-                amends,
+                is_amendment,
                 &mut Vec::new(),
             )
             .0 == old

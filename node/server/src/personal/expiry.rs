@@ -7,14 +7,14 @@ use portcullis_domain::command::{ClusterCommand, CommandBody};
 use portcullis_domain::id::{Digest, InspectionNo, Timestamp};
 use portcullis_domain::ledger::Ledger;
 use portcullis_domain::outcome::Outcome;
-use portcullis_domain::privacy::{ERASED_MAX, Record};
-use portcullis_personal::{Cutoffs, Linked};
+use portcullis_domain::privacy::{ERASE_BATCH_MAX, Record};
+use portcullis_personal::{Cutoffs, LinkedRecord};
 use tokio::time::timeout;
 use tokio_util::sync::CancellationToken;
 use tonic::Status;
 
 use super::{PersonalData, is_enabled};
-use crate::actor_ports::unstamped;
+use crate::actor_ports::command_without_timestamp;
 use crate::tasks::{self, while_leader};
 
 /// A change to the retention periods triggers a sweep earlier.
@@ -26,13 +26,13 @@ const DAY_MS: u64 = 24 * 3600 * 1000;
 
 /// Splits `records` into batches, one per erase command. Each record is listed once per linked inspection, so that the
 /// ledger checks every legal hold.
-pub(crate) fn erasure_batches(records: &[Linked]) -> Vec<Vec<Record>> {
+pub(crate) fn erasure_batches(records: &[LinkedRecord]) -> Vec<Vec<Record>> {
     let mut commands: Vec<Vec<Record>> = Vec::new();
     for record in records {
         let mut entries: Vec<Record> = record
             .inspections
             .iter()
-            .take(ERASED_MAX)
+            .take(ERASE_BATCH_MAX)
             .map(|no| (Some(*no), record.id))
             .collect();
         if entries.is_empty() {
@@ -40,7 +40,7 @@ pub(crate) fn erasure_batches(records: &[Linked]) -> Vec<Vec<Record>> {
         }
         match commands
             .last_mut()
-            .filter(|last| last.len() + entries.len() <= ERASED_MAX)
+            .filter(|last| last.len() + entries.len() <= ERASE_BATCH_MAX)
         {
             Some(last) => last.extend(entries),
             None => commands.push(entries),
@@ -60,7 +60,7 @@ fn records_in_use(ledger: &Ledger) -> BTreeSet<Digest> {
     rules
         .chain(lists)
         .chain(holds)
-        .chain(ledger.stops().map(|record| record.stop.note))
+        .chain(ledger.agency_holds().map(|record| record.stop.note))
         .chain(ledger.webhooks().secrets())
         .chain(ledger.credential_records())
         .chain(ledger.shares().map(|(_, share)| share.terms.secret))
@@ -71,29 +71,29 @@ fn records_in_use(ledger: &Ledger) -> BTreeSet<Digest> {
 
 impl PersonalData {
     /// Erases expired records while this node leads, until `stop` is cancelled.
-    pub(super) async fn expire(self, stop: CancellationToken) {
+    pub(super) async fn expiry_loop(self, stop: CancellationToken) {
         let (consensus, personal) = (&self.0.consensus, &self);
         let work = |term_stop: CancellationToken| async move {
             let mut last_sweep = None;
             while timeout(POLL_INTERVAL, term_stop.cancelled()).await.is_err() {
-                let retention = consensus.peek(|ledger| is_enabled(ledger).then(|| ledger.privacy_retention()));
+                let retention = consensus.with_ledger(|ledger| is_enabled(ledger).then(|| ledger.privacy_retention()));
                 let Some(retention) = retention else { continue };
                 let recent = |(seen, at): (_, tokio::time::Instant)| seen == retention && at.elapsed() < SWEEP_INTERVAL;
                 if last_sweep.is_some_and(recent) {
                     continue;
                 }
-                let Some(more) = term_stop.run_until_cancelled(personal.expire_batch()).await else {
+                let Some(has_more) = term_stop.run_until_cancelled(personal.expire_batch()).await else {
                     return;
                 };
-                tasks::record_attempt(more.is_ok());
-                last_sweep = matches!(more, Ok(false)).then(|| (retention, tokio::time::Instant::now()));
+                tasks::record_attempt(has_more.is_ok());
+                last_sweep = matches!(has_more, Ok(false)).then(|| (retention, tokio::time::Instant::now()));
             }
         };
         while_leader(consensus.node(), consensus.leadership(), &stop, work).await;
     }
 
     /// The records of replaced and removed watch lists.
-    pub(crate) async fn superseded_lists(&self, ledger: &Ledger) -> Result<Vec<Linked>, Status> {
+    pub(crate) async fn superseded_lists(&self, ledger: &Ledger) -> Result<Vec<LinkedRecord>, Status> {
         let (ordinary, found, lists) = (Timestamp::ZERO, Timestamp::ZERO, Timestamp(ledger.now().0 + 1));
         let (cutoffs, in_use) = (Cutoffs { ordinary, found, lists }, records_in_use(ledger));
         self.read(move |store| store.expired(cutoffs, usize::MAX, |record| !in_use.contains(&record.id)))
@@ -104,8 +104,8 @@ impl PersonalData {
     async fn expire_batch(&self) -> Result<bool, portcullis_personal::Error> {
         let consensus = &self.0.consensus;
         let view = consensus.view();
-        self.wait_consumed(view.log_size).await;
-        let expired = self.0.replica.with(move |store| {
+        self.wait_applied(view.log_size).await;
+        let expired = self.0.replica.with_store(move |store| {
             let (ledger, retention) = (&view.ledger, view.ledger.privacy_retention());
             // Add one millisecond, so that a period of 0 days includes the newest entry.
             let cutoff = |days: u32| Timestamp((ledger.now().0 + 1).saturating_sub(u64::from(days) * DAY_MS));
@@ -115,16 +115,18 @@ impl PersonalData {
                 lists: cutoff(retention.days.min(LIST_DAYS_MAX)),
             };
             let in_use = records_in_use(ledger);
-            store.expired(cutoffs, 10 * ERASED_MAX, |record| {
+            store.expired(cutoffs, 10 * ERASE_BATCH_MAX, |record| {
                 let needed = |no: &InspectionNo| {
-                    ledger.inspection(*no).is_some() || ledger.is_under_legal_hold(*no) || no.0 > ledger.number().0
+                    ledger.inspection(*no).is_some()
+                        || ledger.is_under_legal_hold(*no)
+                        || no.0 > ledger.last_command_no().0
                 };
                 !in_use.contains(&record.id) && !record.inspections.iter().any(needed)
             })
         });
         let expired = expired.await?;
         for records in erasure_batches(&expired) {
-            let command = unstamped(
+            let command = command_without_timestamp(
                 CommandBody::Cluster(ClusterCommand::ExpirePersonalData { records }),
                 String::new(),
             );

@@ -16,12 +16,12 @@ use tokio::sync::Notify;
 use tokio::time::{sleep, timeout};
 use tonic::Status;
 
-use super::parties::redacted;
+use super::parties::redact_names;
 use super::{PersonalData, UNAVAILABLE, check_enabled};
-use crate::actor_ports::unstamped;
+use crate::actor_ports::command_without_timestamp;
 
 /// The placeholder logged instead of a text that could not be checked for names.
-pub(crate) const WITHHELD: &str = "[withheld: the personal data store was unavailable]";
+pub(crate) const WITHHELD_PLACEHOLDER: &str = "[withheld: the personal data store was unavailable]";
 /// Deferred notes are held in memory. Notes beyond this limit count as lost records.
 const MAX_DEFERRED_NOTES: usize = 1024;
 const RETRY_INTERVAL: Duration = Duration::from_secs(3);
@@ -60,7 +60,7 @@ impl PersonalData {
         request_timeout: Duration,
     ) -> Result<(Digest, Option<WriteWarning>), Status> {
         self.sync_cluster_version().await?;
-        self.0.consensus.peek(check_enabled)?;
+        self.0.consensus.with_ledger(check_enabled)?;
         let note = Arc::new(Record::new(Kind::Note, rand::random(), &text));
         let id = note.id();
         if let Ok(Ok(())) = timeout(
@@ -80,7 +80,7 @@ impl PersonalData {
     }
 
     /// Retries deferred notes for as long as the node runs.
-    pub(super) async fn store_backlog(&self) {
+    pub(super) async fn retry_deferred_notes(&self) {
         let backlog = &self.0.backlog;
         loop {
             if !backlog.has_notes() {
@@ -115,16 +115,16 @@ impl PersonalData {
         for text in texts {
             *text = names
                 .as_ref()
-                .map_or_else(|| WITHHELD.to_owned(), |names| redacted(names, text));
+                .map_or_else(|| WITHHELD_PLACEHOLDER.to_owned(), |names| redact_names(names, text));
         }
         names.is_none().then_some(WriteWarning::TextWithheld)
     }
 
     /// Raises an alarm if a store fault caused a message about `containers` to be refused, because the message might
     /// have stopped them.
-    pub(crate) async fn report_refused(&self, containers: &[EquipmentId], refusal: &Status) {
+    pub(crate) async fn report_refused_message(&self, containers: &[EquipmentId], refusal: &Status) {
         let (shared, view) = (&*self.0, self.0.consensus.view());
-        if !refusal.message().contains(UNAVAILABLE) || !shared.peers.any_impaired() {
+        if !refusal.message().contains(UNAVAILABLE) || !shared.peers.any_store_impaired() {
             return;
         }
         let mut terminals: BTreeMap<&TerminalId, BTreeMap<InspectionNo, &str>> = BTreeMap::new();
@@ -142,7 +142,7 @@ impl PersonalData {
         }
         for (terminal, cases) in terminals {
             let alarm = AlarmKey::Refused(terminal.clone());
-            if alarm.since().number() > view.ledger.version() {
+            if alarm.min_version().number() > view.ledger.version() {
                 return;
             }
             let mut commands = Vec::new();
@@ -154,7 +154,7 @@ impl PersonalData {
                     cases.len()
                 );
                 let alarm = alarm.clone();
-                commands.push(unstamped(
+                commands.push(command_without_timestamp(
                     CommandBody::Cluster(ClusterCommand::RaiseAlarm { alarm, detail }),
                     String::new(),
                 ));

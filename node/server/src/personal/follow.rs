@@ -32,14 +32,14 @@ const SKIP_PAUSE_LAG: u64 = 256;
 const MAX_UNSAVED_ENTRIES: u64 = 50_000;
 
 impl PersonalData {
-    pub(super) async fn follow(self, stop: CancellationToken) {
+    pub(super) async fn follow_log(self, stop: CancellationToken) {
         let consensus = self.0.consensus.clone();
         let applier = LogApplier {
             personal: self,
             saved_cursor: Cursor::default(),
             upgrade_tried: false,
         };
-        projection::follow(applier, &consensus, 0, &stop).await;
+        projection::run_consumer(applier, &consensus, 0, &stop).await;
     }
 }
 
@@ -53,11 +53,11 @@ impl LogApplier {
     /// Migrates the store once a rollback to 0.4.0 is impossible. After a failure it keeps working in its old format.
     async fn upgrade_store(&mut self) {
         let shared = &self.personal.0;
-        if self.upgrade_tried || shared.consensus.peek(|ledger| ledger.version()) < Version::V5.number() {
+        if self.upgrade_tried || shared.consensus.with_ledger(|ledger| ledger.version()) < Version::V5.number() {
             return;
         }
         self.upgrade_tried = true;
-        match shared.replica.with(Store::upgrade_or_schedule).await {
+        match shared.replica.with_store(Store::upgrade_or_schedule).await {
             Ok(true) => {}
             Ok(false) => tracing::warn!(
                 "the personal data store will be migrated to format 2 at the next start; restart the nodes one at a time"
@@ -70,10 +70,10 @@ impl LogApplier {
 impl Consumer for LogApplier {
     async fn resume(&mut self, _: u64) -> anyhow::Result<u64> {
         let shared = &self.personal.0;
-        self.saved_cursor = shared.replica.with(|store| store.cursor()).await?;
+        self.saved_cursor = shared.replica.with_store(|store| store.cursor()).await?;
         shared
-            .consumed
-            .send_modify(|consumed| *consumed = self.saved_cursor.next.max(*consumed));
+            .applied_log_size
+            .send_modify(|applied| *applied = self.saved_cursor.next.max(*applied));
         Ok(self.saved_cursor.next)
     }
 
@@ -93,7 +93,7 @@ impl Consumer for LogApplier {
                     cursor.linking = *version >= Rule::PersonalDataIsErasable.since().number();
                 }
                 event if cursor.linking => {
-                    changes.extend(changes_of(event).into_iter().map(|change| (leaf.at, change)))
+                    changes.extend(store_changes_for(event).into_iter().map(|change| (leaf.at, change)))
                 }
                 _ => {}
             }
@@ -104,24 +104,27 @@ impl Consumer for LogApplier {
             || next > self.saved_cursor.next + MAX_UNSAVED_ENTRIES
         {
             let erases = changes.iter().any(|(_, change)| matches!(change, Change::Erased(_)));
-            let apply = move |store: &mut Store| store.apply(&changes, cursor).and_then(|()| store.wanted(0, 1));
-            let missing = shared.replica.with(apply).await;
+            let apply =
+                move |store: &mut Store| store.apply(&changes, cursor).and_then(|()| store.missing_records(0, 1));
+            let missing = shared.replica.with_store(apply).await;
             // Count the erasure even on error, because the transaction may have committed.
             if erases {
-                shared.erasures.send_modify(|count| *count += 1);
+                shared.erasure_count.send_modify(|count| *count += 1);
             }
             if !missing?.is_empty() {
                 shared.record_missing.notify_one();
             }
             self.saved_cursor = cursor;
         }
-        shared.consumed.send_modify(|consumed| *consumed = next.max(*consumed));
+        shared
+            .applied_log_size
+            .send_modify(|applied| *applied = next.max(*applied));
         tasks::set_cursor(next);
-        let log_size = *shared.consensus.changes().borrow();
+        let log_size = *shared.consensus.watch_log_size().borrow();
         if log_size < next + SKIP_PAUSE_LAG {
             let _ = timeout(
                 BATCH_PAUSE,
-                shared.awaited.subscribe().wait_for(|awaited| *awaited > next),
+                shared.awaited_log_size.subscribe().wait_for(|awaited| *awaited > next),
             )
             .await;
         }
@@ -130,7 +133,7 @@ impl Consumer for LogApplier {
 }
 
 /// Returns the store changes that an event causes. Applies from cluster version 3.
-pub(crate) fn changes_of(event: &Event) -> Vec<Change> {
+pub(crate) fn store_changes_for(event: &Event) -> Vec<Change> {
     let visit = |no: &InspectionNo, container: &EquipmentId, exercise| Change::Visit {
         no: *no,
         container: container.to_string(),
@@ -234,8 +237,8 @@ pub(crate) fn changes_of(event: &Event) -> Vec<Change> {
             let unlinked = |(_, id): &(_, Digest)| owned_record(*id, format!("collector/{id}"), None);
             records.iter().map(unlinked).collect()
         }
-        Event::StopPlaced { key, note } => vec![owned_record(*note, owner_of(key), None)],
-        Event::StopLifted { key, .. } => vec![Change::Ended(owner_of(key))],
+        Event::StopPlaced { key, note } => vec![owned_record(*note, stop_owner_key(key), None)],
+        Event::StopLifted { key, .. } => vec![Change::Ended(stop_owner_key(key))],
         Event::StopApplied {
             inspection,
             equipment,
@@ -308,7 +311,7 @@ pub(crate) fn changes_of(event: &Event) -> Vec<Change> {
 }
 
 /// Returns the owner key for a stop's note. The key is persisted, so its format must not change.
-fn owner_of(key: &StopKey) -> String {
+fn stop_owner_key(key: &StopKey) -> String {
     match &key.target {
         StopTarget::Container(equipment) => format!("stop/{}/{equipment}", key.agency),
         StopTarget::Bill(number) => format!("stop/{}/bill/{number}", key.agency),
@@ -348,7 +351,7 @@ mod tests {
         let id = Digest([1; 32]);
         let collected = |inspection| {
             let (role, identity) = (PartyRole::Driver, Personal::Sealed(id));
-            changes_of(&Event::Collected {
+            store_changes_for(&Event::Collected {
                 inspection,
                 equipment: "MSKU1234565".parse().unwrap(),
                 collector: Arc::new(Collector {
@@ -371,7 +374,7 @@ mod tests {
             agency,
         };
         let note = Digest([1; 32]);
-        let placed = changes_of(&Event::StopPlaced {
+        let placed = store_changes_for(&Event::StopPlaced {
             key: key(Agency::Police),
             note,
         });
@@ -380,7 +383,7 @@ mod tests {
         };
         for (agency, ends) in [(Agency::Police, true), (Agency::Customs, false)] {
             let (first, reason) = ("person/ben".parse().unwrap(), String::new());
-            let lifted = changes_of(&Event::StopLifted {
+            let lifted = store_changes_for(&Event::StopLifted {
                 key: key(agency),
                 first,
                 reason,
@@ -395,7 +398,7 @@ mod tests {
         let reported = |inspection| {
             let (role, identity, mut content) = (PartyRole::Consignee, Personal::Sealed(id), Manifest::default());
             content.parties.push(Party { role, identity });
-            changes_of(&Event::Reported {
+            store_changes_for(&Event::Reported {
                 inspection,
                 equipment: "MSKU1234565".parse().unwrap(),
                 report: Arc::new(Report {
@@ -418,6 +421,6 @@ mod tests {
             first: "person/ben".parse().unwrap(),
             reason: String::new(),
         };
-        assert_eq!(changes_of(&withdrawn), [Change::Ended("list/local".to_owned())]);
+        assert_eq!(store_changes_for(&withdrawn), [Change::Ended("list/local".to_owned())]);
     }
 }

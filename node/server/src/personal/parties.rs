@@ -9,12 +9,12 @@ use portcullis_domain::event::{Event, Leaf};
 use portcullis_domain::id::{Digest, InspectionNo};
 use portcullis_domain::inspection::Inspection;
 use portcullis_domain::manifest::{Party, PartyDetails, PartyRole, Personal};
-use portcullis_domain::selection::History;
+use portcullis_domain::selection::TraderHistory;
 use portcullis_personal::{Record, Store};
 use tokio::time::Instant;
 use tonic::Status;
 
-use super::{Kind, KnownHit, Lookup, PersonalData, not_applied, not_stored, unavailable};
+use super::{HitStatus, Kind, Lookup, PersonalData, not_stored, read_error_to_write_error, unavailable};
 use crate::closed;
 
 /// History queries may be this stale, so that consecutive selections do not each wait for the replica.
@@ -53,45 +53,50 @@ impl PersonalData {
             self.parties_and_collectors(case).await
         };
         let result = result.await;
-        if result.is_ok() || (self.fault().is_none() && log_size < *self.0.consumed.borrow() + DISPLAY_LAG_LIMIT) {
+        if result.is_ok()
+            || (self.fault().is_none() && log_size < *self.0.applied_log_size.borrow() + DISPLAY_LAG_LIMIT)
+        {
             return result;
         }
-        Ok(distinct(&parties_in(case, true), &[]))
+        Ok(distinct_parties(&parties_in(case, true), &[]))
     }
 
     /// Returns the parties, and whether every queried peer responded.
     async fn find_parties(&self, case: &Inspection, with_collectors: bool) -> Result<(Vec<NamedParty>, bool), Status> {
         // Names from before cluster version 3 are in the ledger while their inspection is open.
-        let legacy = self.0.consensus.peek(|ledger| ledger.personal(case.no).to_vec());
-        self.look_up(&parties_in(case, with_collectors), &legacy).await
+        let legacy = self
+            .0
+            .consensus
+            .with_ledger(|ledger| ledger.legacy_parties(case.no).to_vec());
+        self.resolve_names(&parties_in(case, with_collectors), &legacy).await
     }
 
     /// Resolves the names of `declared` parties, and returns whether every queried peer responded. `legacy` supplies
     /// names that predate the store.
-    pub(crate) async fn look_up(
+    pub(crate) async fn resolve_names(
         &self,
         declared: &[Party],
         legacy: &[Party],
     ) -> Result<(Vec<NamedParty>, bool), Status> {
-        let (mut parties, mut responded) = (distinct(declared, legacy), true);
-        if self.0.consensus.peek(super::is_enabled) {
+        let (mut parties, mut all_responded) = (distinct_parties(declared, legacy), true);
+        if self.0.consensus.with_ledger(super::is_enabled) {
             let unnamed: Vec<_> = parties
                 .iter_mut()
                 .filter(|party| party.name == Lookup::Missing)
                 .collect();
             let records;
-            (records, responded) = self.records(unnamed.iter().map(|party| party.id).collect()).await?;
+            (records, all_responded) = self.get_records(unnamed.iter().map(|party| party.id).collect()).await?;
             for (party, record) in unnamed.into_iter().zip(records) {
                 party.name = record.map(Record::into_content);
             }
         }
-        Ok((parties, responded))
+        Ok((parties, all_responded))
     }
 
     /// Returns all current and former parties of an inspection. Fails if a missing name may be on an unresponsive node.
     pub(super) async fn names_to_redact(&self, case: &Inspection) -> Result<Vec<NamedParty>, Status> {
-        let (mut parties, responded) = self.find_parties(case, true).await.map_err(not_applied)?;
-        if !responded && parties.iter().any(|party| party.name == Lookup::Missing) {
+        let (mut parties, all_responded) = self.find_parties(case, true).await.map_err(read_error_to_write_error)?;
+        if !all_responded && parties.iter().any(|party| party.name == Lookup::Missing) {
             return Err(not_stored(format!(
                 "the reason cannot be checked for names, because the parties of {} are on no node that responds; start the \
                  nodes that are down, or use another node",
@@ -99,7 +104,11 @@ impl PersonalData {
             )));
         }
         let no = case.no;
-        let stored = self.0.replica.with_unboxed(move |store| store.parties_of(no)).await;
+        let stored = self
+            .0
+            .replica
+            .with_store_unboxed(move |store| store.parties_of(no))
+            .await;
         let stored = match stored {
             Ok(stored) => stored,
             Err(_) => Box::pin(self.logged_records(no)).await?,
@@ -123,21 +132,21 @@ impl PersonalData {
                 ids.extend(event.personal_records().into_iter().map(|(_, id)| id));
             }
         }
-        let (found, _) = self.records(ids).await.map_err(not_applied)?;
+        let (found, _) = self.get_records(ids).await.map_err(read_error_to_write_error)?;
         Ok(found.into_iter().filter_map(Lookup::found).collect())
     }
 
     /// Replaces the names of an inspection's parties by their roles, such as `[importer]`.
     pub(crate) async fn redact(&self, case: &Inspection, text: &str) -> Result<String, Status> {
-        Ok(redacted(&self.names_to_redact(case).await?, text))
+        Ok(redact_names(&self.names_to_redact(case).await?, text))
     }
 
     /// Returns the earlier visits of the trader identified by `party`. Fails while this node lags or lacks the party's
     /// record.
-    pub(crate) async fn history(&self, party: Digest) -> Result<History, Status> {
+    pub(crate) async fn trader_history(&self, party: Digest) -> Result<TraderHistory, Status> {
         let synced = &self.0.history_synced;
         let last = *synced.lock().unwrap_or_else(PoisonError::into_inner);
-        let read = move |store: &mut Store| Ok((store.is_wanted(party)?, store.history(party)?));
+        let read = move |store: &mut Store| Ok((store.is_missing(party)?, store.history(party)?));
         let mut fresh = None;
         if last.is_some_and(|at| at.elapsed() <= MAX_HISTORY_STALENESS) {
             let if_stored =
@@ -169,25 +178,26 @@ impl PersonalData {
         name: &str,
         entry: &str,
         inspection: InspectionNo,
-    ) -> Result<KnownHit, Status> {
+    ) -> Result<HitStatus, Status> {
         self.try_to_catch_up().await;
         let (name, entry) = (name.to_owned(), entry.to_owned());
-        self.read(move |store| store.known_hit(&name, &entry, inspection)).await
+        self.read(move |store| store.hit_status(&name, &entry, inspection))
+            .await
     }
 
     /// Whether the replica is still behind the log after a brief wait. False if it is faulty or being rebuilt.
     pub(crate) async fn is_lagging(&self) -> bool {
-        let log_size = *self.0.consensus.changes().borrow();
-        let consumed = *self.0.consumed.borrow();
+        let log_size = *self.0.consensus.watch_log_size().borrow();
+        let applied = *self.0.applied_log_size.borrow();
         self.fault().is_none()
-            && log_size < consumed + SELECTION_LAG_LIMIT
+            && log_size < applied + SELECTION_LAG_LIMIT
             && self.wait_caught_up(log_size).await.is_err()
     }
 
     async fn try_to_catch_up(&self) -> bool {
-        let log_size = *self.0.consensus.changes().borrow();
-        let consumed = *self.0.consumed.borrow();
-        log_size < consumed + SELECTION_LAG_LIMIT && self.wait_caught_up(log_size).await.is_ok()
+        let log_size = *self.0.consensus.watch_log_size().borrow();
+        let applied = *self.0.applied_log_size.borrow();
+        log_size < applied + SELECTION_LAG_LIMIT && self.wait_caught_up(log_size).await.is_ok()
     }
 }
 
@@ -199,7 +209,7 @@ fn parties_in(case: &Inspection, with_collectors: bool) -> Vec<Party> {
 }
 
 /// Deduplicates parties, and fills in the names found in `legacy`.
-fn distinct(all: &[Party], legacy: &[Party]) -> Vec<NamedParty> {
+fn distinct_parties(all: &[Party], legacy: &[Party]) -> Vec<NamedParty> {
     let (mut parties, mut seen) = (Vec::new(), BTreeSet::new());
     for party in all {
         let sealed = party.identity.sealed();
@@ -217,7 +227,7 @@ fn distinct(all: &[Party], legacy: &[Party]) -> Vec<NamedParty> {
     parties
 }
 
-pub(super) fn redacted(parties: &[NamedParty], text: &str) -> String {
+pub(super) fn redact_names(parties: &[NamedParty], text: &str) -> String {
     let replacements = parties.iter().filter_map(|party| {
         let Lookup::Found(name) = &party.name else { return None };
         let placeholder = match party.role {
@@ -237,7 +247,7 @@ pub(super) fn redacted(parties: &[NamedParty], text: &str) -> String {
             PartyRole::Driver => "[driver]",
             PartyRole::Vehicle => "[vehicle]",
         };
-        let details = PartyDetails::of(std::str::from_utf8(name).ok()?);
+        let details = PartyDetails::parse(std::str::from_utf8(name).ok()?);
         Some([(details.name, placeholder), (details.address, "[address]")])
     });
     portcullis_personal::redact(text, &replacements.flatten().collect::<Vec<_>>())

@@ -55,14 +55,14 @@ struct Batch {
 }
 
 /// Whether a write may share a call with others. A photo or a watch list must not delay announcements.
-pub(super) fn is_small(records: &[Arc<Record>]) -> bool {
+pub(super) fn is_batchable(records: &[Arc<Record>]) -> bool {
     records.iter().map(|record| record.bytes().len()).sum::<usize>() <= BATCHED_BYTES_MAX
 }
 
 impl Peer {
     async fn put(&self, cluster: ClusterId, records: Vec<Arc<Record>>) -> Result<(), Status> {
         let _permit = self.write_permits.acquire().await;
-        if !is_small(&records) {
+        if !is_batchable(&records) {
             return self.send(cluster, records).await;
         }
         let queued = || self.batch.queued.lock().unwrap_or_else(PoisonError::into_inner);
@@ -86,11 +86,15 @@ impl Peer {
 
     async fn send(&self, cluster: ClusterId, records: Vec<Arc<Record>>) -> Result<(), Status> {
         let pieces = stream::iter(records.into_iter().flat_map(pieces::split));
-        self.client.clone().put(request(cluster, pieces)).await.map(drop)
+        self.client
+            .clone()
+            .put(request_with_cluster_id(cluster, pieces))
+            .await
+            .map(drop)
     }
 }
 
-fn request<T>(cluster: ClusterId, message: T) -> Request<T> {
+fn request_with_cluster_id<T>(cluster: ClusterId, message: T) -> Request<T> {
     let mut request = Request::new(message);
     if let Ok(cluster) = cluster.to_string().parse() {
         request.metadata_mut().insert(CLUSTER_ID_HEADER, cluster);
@@ -138,15 +142,15 @@ impl Peers {
     }
 
     pub(super) fn is_standby(&self, node: NodeId) -> bool {
-        self.consensus.peek(|ledger| ledger.is_standby(node))
+        self.consensus.with_ledger(|ledger| ledger.is_standby(node))
     }
 
     /// Whether any member, this one included, has a damaged or unwritable store.
-    pub(super) fn any_impaired(&self) -> bool {
+    pub(super) fn any_store_impaired(&self) -> bool {
         self.consensus
             .members()
             .into_keys()
-            .any(|node| self.heartbeats.is_impaired(NodeId(node)))
+            .any(|node| self.heartbeats.has_impaired_personal_store(NodeId(node)))
     }
 
     pub(super) fn is_up(&self, node: NodeId) -> bool {
@@ -161,12 +165,12 @@ impl Peers {
     pub(super) async fn replicate(&self, records: &[Arc<Record>], time_limit: Duration) -> Result<(), String> {
         mutant!(PersonalDataOnOneNode, return Ok(()));
         let voters: Vec<u64> = self.consensus.membership().borrow().voters.keys().copied().collect();
-        let (peers, spread_deadline) = (self.all(), Instant::now() + time_limit / 2);
+        let (peers, zone_deadline) = (self.all(), Instant::now() + time_limit / 2);
         let (done, mut results) = mpsc::channel(peers.len().max(1));
         let mut pending = Vec::new();
         for peer in peers {
             // A standby fetches a record once the log refers to it, so a slow push would transfer the record twice.
-            if !voters.contains(&peer.node.0) && self.is_standby(peer.node) && !is_small(records) {
+            if !voters.contains(&peer.node.0) && self.is_standby(peer.node) && !is_batchable(records) {
                 continue;
             }
             // Do not queue writes for a standby or a node that is down. Both fetch missing records later.
@@ -189,8 +193,8 @@ impl Peers {
                     let voters = voters.len();
                     format!("only {votes} of {voters} nodes stored the personal data, which is not a quorum{failures}")
                 })?
-            } else if Instant::now() >= spread_deadline
-                || is_sufficiently_replicated(self.consensus.layout(), &stored, |node| {
+            } else if Instant::now() >= zone_deadline
+                || is_sufficiently_replicated(self.consensus.replica_layout(), &stored, |node| {
                     pending.contains(&node) && self.is_up(node)
                 })
             {
@@ -213,7 +217,7 @@ impl Peers {
     /// Fetches records from each peer in turn, up to about `max_bytes`. Returns the records found, and whether every
     /// queried peer responded in full.
     pub(super) async fn fetch(&self, ids: &[Digest], max_bytes: usize) -> (BTreeMap<Digest, Lookup<Record>>, bool) {
-        let (mut found, mut bytes, mut responded) = (BTreeMap::new(), 0, true);
+        let (mut found, mut bytes, mut all_responded) = (BTreeMap::new(), 0, true);
         for mut peer in self.all() {
             let missing = ids.iter().filter(|id| !found.contains_key(*id));
             let ids: Vec<Bytes> = missing
@@ -229,36 +233,39 @@ impl Peers {
                 DOWN_PEER_TIMEOUT
             };
             let activity = Activity::default();
-            let get = activity.track(request(self.cluster, pb::GetPersonalRequest { ids }));
+            let get = activity.track(request_with_cluster_id(self.cluster, pb::GetPersonalRequest { ids }));
             let call = peer.client.get(get);
             let Ok(Ok(response)) = timeout(time_limit, call).await else {
-                responded = false;
+                all_responded = false;
                 continue;
             };
             let mut records = response.into_inner();
             loop {
-                let next = activity.timeout(FETCH_IDLE_TIMEOUT, pieces::next(&mut records)).await;
-                responded &= matches!(next, Ok(Ok(_)));
+                let next = activity
+                    .timeout(FETCH_IDLE_TIMEOUT, pieces::next_record_or_tombstone(&mut records))
+                    .await;
+                all_responded &= matches!(next, Ok(Ok(_)));
                 let Ok(Ok(Some((id, record)))) = next else { break };
                 if let Lookup::Found(record) = &record {
                     bytes += record.bytes().len();
                 }
                 found.insert(id, record);
                 if bytes >= max_bytes {
-                    return (found, responded);
+                    return (found, all_responded);
                 }
             }
         }
-        (found, responded)
+        (found, all_responded)
     }
 
     /// Returns the peers that do not confirm all erasures up to `log_size` in time, each with a flag that is true if
     /// its store is faulty.
     pub(super) async fn unconfirmed_erasures(&self, log_size: u64, time_limit: Duration) -> Vec<(NodeId, bool)> {
         let requests = self.all().into_iter().map(|mut peer| async move {
-            let call = peer
-                .client
-                .confirm_erasure(request(self.cluster, pb::ConfirmErasureRequest { log_size }));
+            let call = peer.client.confirm_erasure(request_with_cluster_id(
+                self.cluster,
+                pb::ConfirmErasureRequest { log_size },
+            ));
             match timeout(time_limit, call).await {
                 Ok(Ok(_)) => None,
                 Ok(Err(status)) => Some((peer.node, status.code() == tonic::Code::DataLoss)),
@@ -281,12 +288,13 @@ impl Peers {
             if !self.is_up(peer.node) {
                 return (peer.node, None);
             }
-            let call = peer
-                .client
-                .refill(request(self.cluster, pb::RefillRequest { log_size, wait_ms }));
+            let call = peer.client.refill(request_with_cluster_id(
+                self.cluster,
+                pb::RefillRequest { log_size, wait_ms },
+            ));
             let response = timeout(time_limit, call).await.ok().and_then(Result::ok);
             let report = response.map(tonic::Response::into_inner).map(|response| ReplicaReport {
-                checked: response.checked.unwrap_or(log_size),
+                checked_log_size: response.checked.unwrap_or(log_size),
                 missing: response.missing,
                 lost: response.lost,
             });
@@ -298,7 +306,7 @@ impl Peers {
 
 /// Whether `stored` already meets the replica and zone targets, as far as the stored and pending nodes allow.
 fn is_sufficiently_replicated(layout: Layout, stored: &[NodeId], is_pending: impl Fn(NodeId) -> bool) -> bool {
-    let layout = layout.only(|node| stored.contains(&node) || is_pending(node));
+    let layout = layout.filter_nodes(|node| stored.contains(&node) || is_pending(node));
     let mut holders = layout.nodes();
     holders.retain(|node| stored.contains(node));
     layout.can_hold_all_copies(&holders)
@@ -314,12 +322,15 @@ mod tests {
     fn single_zone_quorum_waits_for_another_zone_unless_it_is_down() {
         let zones = [(1, "east"), (2, "east"), (3, "west")].map(|(node, zone)| (NodeId(node), zone.to_owned()));
         let layout: Layout = from_bytes(&to_bytes(&(zones.to_vec(), 2_u64))).unwrap();
-        let spread = |stored: &[u64], pending: u64| {
+        let is_replicated = |stored: &[u64], pending: u64| {
             let stored = Vec::from_iter(stored.iter().copied().map(NodeId));
             is_sufficiently_replicated(layout.clone(), &stored, |node| node.0 == pending)
         };
-        assert!(!spread(&[1, 2], 3) && spread(&[1, 3], 2));
-        assert!(spread(&[1, 2], 0), "the other zone is down");
-        assert!(!spread(&[1, 9], 3), "node 9 is leaving, so its copy does not count");
+        assert!(!is_replicated(&[1, 2], 3) && is_replicated(&[1, 3], 2));
+        assert!(is_replicated(&[1, 2], 0), "the other zone is down");
+        assert!(
+            !is_replicated(&[1, 9], 3),
+            "node 9 is leaving, so its copy does not count"
+        );
     }
 }

@@ -43,7 +43,7 @@ pub(super) fn decode_id(id: &[u8]) -> Result<Digest, Status> {
         .map_err(|_| Status::invalid_argument("a record id must be 32 bytes"))
 }
 
-/// Like [`next`], for a stream that must have no tombstones.
+/// Like [`next_record_or_tombstone`], for a stream that must have no tombstones.
 pub(super) async fn next_record(
     pieces: &mut (impl Stream<Item = Result<PersonalPiece, Status>> + Unpin),
 ) -> Result<Option<Record>, Status> {
@@ -52,11 +52,14 @@ pub(super) async fn next_record(
             .found()
             .ok_or_else(|| Status::invalid_argument("kind: only the log erases records"))
     };
-    next(pieces).await?.map(reject_tombstone).transpose()
+    next_record_or_tombstone(pieces)
+        .await?
+        .map(reject_tombstone)
+        .transpose()
 }
 
 /// The next record of a stream, verified against its commitment.
-pub(super) async fn next(
+pub(super) async fn next_record_or_tombstone(
     pieces: &mut (impl Stream<Item = Result<PersonalPiece, Status>> + Unpin),
 ) -> Result<Option<(Digest, Lookup<Record>)>, Status> {
     let Some(first) = pieces.try_next().await? else {

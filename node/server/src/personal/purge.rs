@@ -23,10 +23,10 @@ const RETRY_DELAY: Duration = Duration::from_millis(500);
 impl PersonalData {
     /// Purges at startup, after each erasure and periodically. Never returns.
     pub(super) async fn purge_loop(&self) {
-        let mut erasures = self.0.erasures.subscribe();
+        let mut erasures = self.0.erasure_count.subscribe();
         loop {
             let erased = *erasures.borrow_and_update();
-            let urgent = *self.0.purged.borrow() != Some(erased);
+            let urgent = *self.0.purged_erasure_count.borrow() != Some(erased);
             let purge = self.purge(urgent);
             let result = match urgent {
                 true => purge.await,
@@ -39,7 +39,7 @@ impl PersonalData {
             tasks::record_attempt(result.is_ok());
             match result {
                 Ok(()) => {
-                    self.0.purged.send_replace(Some(erased));
+                    self.0.purged_erasure_count.send_replace(Some(erased));
                     let _ = timeout(SWEEP_INTERVAL, erasures.changed()).await;
                 }
                 Err(error) => {
@@ -56,7 +56,7 @@ impl PersonalData {
             self.checkpoint().await?;
         }
         let replica = &self.0.replica;
-        let mut orphans = replica.with(|store| store.unreferenced()).await?;
+        let mut orphans = replica.with_store(|store| store.unreferenced()).await?;
         if !orphans.is_empty() {
             sleep(if urgent { URGENT_GRACE_PERIOD } else { GRACE_PERIOD }).await;
         }
@@ -64,7 +64,7 @@ impl PersonalData {
         while self.any_pinned(&orphans) {
             sleep(RETRY_DELAY).await;
         }
-        let still_unreferenced = BTreeSet::from_iter(replica.with(|store| store.unreferenced()).await?);
+        let still_unreferenced = BTreeSet::from_iter(replica.with_store(|store| store.unreferenced()).await?);
         orphans.retain(|id| still_unreferenced.contains(id));
         if orphans.is_empty() {
             return Ok(());
@@ -75,14 +75,16 @@ impl PersonalData {
                 Err(_) => sleep(RETRY_DELAY).await,
             }
         };
-        self.wait_consumed(log_size).await;
-        replica.with(move |store| store.delete_unreferenced(&orphans)).await?;
+        self.wait_applied(log_size).await;
+        replica
+            .with_store(move |store| store.delete_unreferenced(&orphans))
+            .await?;
         self.checkpoint().await
     }
 
     /// Checkpoints the store, retrying while a backup is reading its files.
     async fn checkpoint(&self) -> Result<(), Error> {
-        while !self.0.replica.with(|store| store.checkpoint()).await? {
+        while !self.0.replica.with_store(|store| store.checkpoint()).await? {
             sleep(RETRY_DELAY).await;
         }
         Ok(())
@@ -101,10 +103,15 @@ impl PersonalData {
     /// store is faulty or has deferred notes.
     pub(super) async fn wait_purged(&self, log_size: u64) -> Result<(), String> {
         let confirmed = async {
-            self.wait_consumed(log_size).await;
+            self.wait_applied(log_size).await;
             self.wait_verified().await?;
-            let erased = Some(*self.0.erasures.borrow());
-            let _ = self.0.purged.subscribe().wait_for(|purged| *purged >= erased).await;
+            let erased = Some(*self.0.erasure_count.borrow());
+            let _ = self
+                .0
+                .purged_erasure_count
+                .subscribe()
+                .wait_for(|purged| *purged >= erased)
+                .await;
             match self.0.backlog.has_notes() {
                 true => Err("this node has notes that it could not store yet".to_owned()),
                 false => Ok(()),

@@ -15,7 +15,7 @@ use tokio::time::{Instant, sleep, timeout};
 use tonic::Status;
 
 use super::peers::MAX_IDS_PER_REQUEST;
-use super::{CATCH_UP_TIMEOUT, PersonalData, not_applied, pieces};
+use super::{CATCH_UP_TIMEOUT, PersonalData, pieces, read_error_to_write_error};
 use crate::tasks;
 
 /// Used while no responsive node has a missing record.
@@ -54,8 +54,8 @@ impl PersonalData {
     pub(super) async fn refill_loop(&self) {
         let mut backoff = RETRY_BACKOFF;
         loop {
-            let log_size = *self.0.consensus.changes().borrow();
-            let caught_up = timeout(CATCH_UP_TIMEOUT, self.wait_consumed(log_size)).await.is_ok();
+            let log_size = *self.0.consensus.watch_log_size().borrow();
+            let caught_up = timeout(CATCH_UP_TIMEOUT, self.wait_applied(log_size)).await.is_ok();
             let result = self.refill().await;
             tasks::record_attempt(result.is_ok());
             let result = result.ok().filter(|_| caught_up);
@@ -90,10 +90,10 @@ impl PersonalData {
     /// Requests every missing record from the other members.
     pub(super) async fn refill(&self) -> Result<RefillResult, Error> {
         let (replica, mut after, mut lost) = (&self.0.replica, 0, Some(0));
-        let (mut count_at, lost_before, mut recovered) = (Instant::now(), self.missing_counts().lost, false);
+        let (mut next_count_at, lost_before, mut recovered) = (Instant::now(), self.missing_counts().lost, false);
         loop {
             let page = replica
-                .with(move |store| store.wanted(after, MAX_IDS_PER_REQUEST as u32))
+                .with_store(move |store| store.missing_records(after, MAX_IDS_PER_REQUEST as u32))
                 .await?;
             let Some((last, _)) = page.last() else {
                 let missing = self.count_missing().await?;
@@ -106,12 +106,12 @@ impl PersonalData {
                     lost: lost.map(|lost: u64| lost.min(missing)),
                 });
             };
-            if Instant::now() >= count_at {
+            if Instant::now() >= next_count_at {
                 self.count_missing().await?;
-                count_at = Instant::now() + RECOUNT_INTERVAL;
+                next_count_at = Instant::now() + RECOUNT_INTERVAL;
             }
             let mut absent: BTreeSet<Digest> = page.iter().map(|(_, id)| *id).collect();
-            let (fetched, responded) = self.0.peers.fetch(&Vec::from_iter(absent.clone()), BATCH_BYTES).await;
+            let (fetched, all_responded) = self.0.peers.fetch(&Vec::from_iter(absent.clone()), BATCH_BYTES).await;
             let (mut records, mut erased) = (Vec::new(), Vec::new());
             for (id, found) in fetched.into_iter().filter(|(id, _)| absent.remove(id)) {
                 match found {
@@ -121,8 +121,8 @@ impl PersonalData {
                 }
             }
             if records.iter().map(|record| record.bytes().len()).sum::<usize>() < BATCH_BYTES {
-                records.extend(self.take_from_ledger(&mut absent));
-                let is_certain = responded || absent.is_empty();
+                records.extend(self.recover_from_ledger(&mut absent));
+                let is_certain = all_responded || absent.is_empty();
                 (after, lost) = (
                     *last,
                     lost.filter(|_| is_certain).map(|lost| lost + absent.len() as u64),
@@ -136,13 +136,15 @@ impl PersonalData {
             // A restored store has tombstones for erasures that are not in its log. Copy them, or this node would
             // request those records forever.
             if !erased.is_empty() {
-                replica.with(move |store| store.apply(&erased, store.cursor()?)).await?;
+                replica
+                    .with_store(move |store| store.apply(&erased, store.cursor()?))
+                    .await?;
             }
         }
     }
 
     async fn count_missing(&self) -> Result<u64, Error> {
-        let missing = self.0.replica.with(|store| store.wanted_count()).await?;
+        let missing = self.0.replica.with_store(|store| store.missing_count()).await?;
         let mut counts = self.lock_missing_counts();
         (counts.missing, counts.lost) = (missing, counts.lost.map(|lost| lost.min(missing)));
         Ok(missing)
@@ -150,26 +152,26 @@ impl PersonalData {
 
     /// Recovers names from the ledger. For an announcement that was in flight during the upgrade to cluster version 3,
     /// no store has them.
-    fn take_from_ledger(&self, absent: &mut BTreeSet<Digest>) -> Vec<Arc<Record>> {
+    fn recover_from_ledger(&self, absent: &mut BTreeSet<Digest>) -> Vec<Arc<Record>> {
         if absent.is_empty() {
             return Vec::new();
         }
         let view = self.0.consensus.view();
         let open = view.ledger.inspections_from(InspectionNo(0));
-        let parties = open.flat_map(|case| view.ledger.personal(case.no));
+        let parties = open.flat_map(|case| view.ledger.legacy_parties(case.no));
         let records = parties.filter_map(|party| match &party.identity {
             Personal::Open { salt, value } => Some(Record::new(Kind::Party(party.role), *salt, value.as_bytes())),
             Personal::Sealed(_) => None,
         });
-        let wanted = records.filter(|record| absent.remove(&record.id()));
-        wanted.map(Arc::new).collect()
+        let recovered = records.filter(|record| absent.remove(&record.id()));
+        recovered.map(Arc::new).collect()
     }
 
     /// Replicates the `records` that the log refers to and this node lacks, and returns their count. Erased records are
     /// not restored.
-    pub(crate) async fn restore(&self, records: Vec<Arc<Record>>) -> Result<usize, Status> {
+    pub(crate) async fn restore_missing(&self, records: Vec<Arc<Record>>) -> Result<usize, Status> {
         let missing = self.read(move |store| filter_missing(store, records)).await;
-        let missing = missing.map_err(not_applied)?;
+        let missing = missing.map_err(read_error_to_write_error)?;
         let count = missing.len();
         if count > 0 {
             self.store(missing).await?;
@@ -190,7 +192,7 @@ impl PersonalData {
             bytes += next.as_ref().map_or(0, |record| record.bytes().len());
             batch.extend(next.map(Arc::new));
             if ended || bytes >= BATCH_BYTES || batch.len() >= MAX_IDS_PER_REQUEST {
-                imported += self.restore(std::mem::take(&mut batch)).await? as u64;
+                imported += self.restore_missing(std::mem::take(&mut batch)).await? as u64;
                 bytes = 0;
             }
             if ended {
@@ -204,7 +206,7 @@ impl PersonalData {
 fn filter_missing(store: &Store, records: Vec<Arc<Record>>) -> Result<Vec<Arc<Record>>, Error> {
     let if_missing = |record: Arc<Record>| {
         store
-            .is_wanted(record.id())
+            .is_missing(record.id())
             .map(|missing| missing.then_some(record))
             .transpose()
     };

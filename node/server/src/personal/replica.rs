@@ -49,16 +49,20 @@ impl Replica {
     }
 
     /// Runs `work` on the store. Work and result are boxed, so that tokio's task code is compiled once instead of once for each caller.
-    pub(super) async fn with<T: Send + 'static>(
+    pub(super) async fn with_store<T: Send + 'static>(
         &self,
         work: impl FnOnce(&mut Store) -> Result<T, Error> + Send + 'static,
     ) -> Result<T, Error> {
         let work: BoxedWork = Box::new(move |store| Ok(Box::new(work(store)?)));
-        Ok(*self.with_unboxed(work).await?.downcast().expect("the work returns a T"))
+        Ok(*self
+            .with_store_unboxed(work)
+            .await?
+            .downcast()
+            .expect("the work returns a T"))
     }
 
-    /// [`Self::with`] without its two allocations, for the commit path.
-    pub(super) async fn with_unboxed<T: Send + 'static>(
+    /// [`Self::with_store`] without its two allocations, for the commit path.
+    pub(super) async fn with_store_unboxed<T: Send + 'static>(
         &self,
         work: impl FnOnce(&mut Store) -> Result<T, Error> + Send + 'static,
     ) -> Result<T, Error> {
@@ -81,17 +85,17 @@ impl Replica {
             closed => work(closed.insert(backend.open()?)),
         };
         let result = blocking.run(move || Ok(open_and_work())).await?;
-        result.inspect_err(|error| self.backend.report(error))
+        result.inspect_err(|error| self.backend.report_fault(error))
     }
 
-    pub(super) fn has_files(&self) -> bool {
+    pub(super) fn is_on_real_disk(&self) -> bool {
         self.backend.disk.is_real()
     }
 
     /// Verifies the files and drops records that do not match their commitment. Returns whether any were dropped.
     pub(super) async fn scrub(&self) -> Result<bool, Error> {
         // The first use creates or migrates the files.
-        self.with(|_| Ok(())).await?;
+        self.with_store(|_| Ok(())).await?;
         let directory = self.backend.directory.clone();
         let mismatched = tasks::run_detached(move || Store::check_files(&directory)).await??;
         if mismatched.is_empty() {
@@ -103,7 +107,7 @@ impl Replica {
         );
         // Reopen the connection, because its cache may still hold the intact pages.
         *self.store.lock().await = None;
-        self.with(move |store| mismatched.into_iter().try_for_each(|id| store.get(id).map(drop)))
+        self.with_store(move |store| mismatched.into_iter().try_for_each(|id| store.get(id).map(drop)))
             .await?;
         Ok(true)
     }
@@ -151,7 +155,7 @@ impl Replica {
                     .map(AsRef::as_ref)
                     .collect();
                 let stored = backend.journal(&records).and_then(|()| store.put(records));
-                let stored = stored.inspect_err(|error| backend.report(error));
+                let stored = stored.inspect_err(|error| backend.report_fault(error));
                 for (_, done) in batch {
                     let _ = done.send(stored.clone());
                 }
@@ -164,7 +168,7 @@ impl Replica {
 }
 
 impl Backend {
-    fn report(&self, error: &Error) {
+    fn report_fault(&self, error: &Error) {
         match error {
             // Simulated disks are not probed, so a reported fault would never clear.
             _ if !self.disk.is_real() => {}

@@ -16,7 +16,7 @@ use tonic::{Code, Status};
 
 use super::peers::MAX_IDS_PER_REQUEST;
 use super::{PersonalData, UNAVAILABLE, is_enabled, not_stored, unavailable};
-use crate::actor_ports::unstamped;
+use crate::actor_ports::command_without_timestamp;
 use crate::tasks::while_leader;
 
 /// The timeout for collecting the members' reports.
@@ -28,13 +28,13 @@ const RECOUNT_INTERVAL: Duration = Duration::from_millis(50);
 /// Two consecutive checks must agree before a loss raises an alarm.
 const ALARM_CHECK_INTERVAL: Duration = Duration::from_secs(2);
 /// A drill deletes a store only if this many others remain.
-const WIPE_OTHERS_MIN: usize = 2;
+const MIN_OTHER_STORES_FOR_WIPE: usize = 2;
 
 /// One member's report about its replica.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct ReplicaReport {
     /// The number of log entries that the counts cover.
-    pub(crate) checked: u64,
+    pub(crate) checked_log_size: u64,
     /// The number of missing records, including lost ones.
     pub(crate) missing: u64,
     /// The number of records that no member had, as of the last time all members responded.
@@ -56,19 +56,19 @@ impl ReplicaStatus {
     pub(crate) fn lost(&self) -> u64 {
         let reports = || self.members.iter().filter_map(|(_, report)| *report);
         let known = reports().map(|entry| entry.lost).fold(self.lost_in_alarm, u64::max);
-        let counted = reports().filter(|entry| entry.checked >= self.log_size);
+        let counted = reports().filter(|entry| entry.checked_log_size >= self.log_size);
         counted.map(|entry| entry.missing).fold(known, u64::min)
     }
 
     /// Checks that the members selected by `include` have every record that is not lost.
-    fn check(&self, include: impl Fn(NodeId) -> bool) -> Result<(), String> {
+    fn check_complete(&self, include: impl Fn(NodeId) -> bool) -> Result<(), String> {
         let lost = self.lost();
         let gap = |(node, report): &(NodeId, Option<ReplicaReport>)| match report {
             None => Some(format!("{node} has not reported its personal records")),
             Some(counts) if counts.missing > lost => {
                 Some(format!("{node} lacks {} personal records", counts.missing - lost))
             }
-            Some(counts) if counts.checked < self.log_size => {
+            Some(counts) if counts.checked_log_size < self.log_size => {
                 Some(format!("{node} is still counting its personal records"))
             }
             Some(_) => None,
@@ -82,20 +82,27 @@ impl PersonalData {
     /// Returns this node's report, waiting up to `time_limit` for the log and for records in flight.
     pub(crate) async fn replica_report(&self, log_size: u64, time_limit: Duration) -> Result<ReplicaReport, Error> {
         let (shared, deadline) = (&self.0, Instant::now() + time_limit);
-        let _ = timeout_at(deadline, self.wait_consumed(log_size)).await;
-        let checked = *shared.consumed.borrow();
+        let _ = timeout_at(deadline, self.wait_applied(log_size)).await;
+        let checked_log_size = *shared.applied_log_size.borrow();
         // Later entries do not count: a busy node always has some of their records in flight.
-        let horizon = shared.replica.with(|store| store.last_position()).await?;
+        let last_position = shared.replica.with_store(|store| store.last_position()).await?;
         loop {
-            let wanted = shared.replica.with(move |store| store.wanted_through(horizon)).await?;
-            let missing = mutant!(PersonalDataNotCounted, 0, wanted);
+            let missing_count = shared
+                .replica
+                .with_store(move |store| store.missing_count_through(last_position))
+                .await?;
+            let missing = mutant!(PersonalDataNotCounted, 0, missing_count);
             let lost = self.missing_counts().lost.unwrap_or(0).min(missing);
             if missing > 0 {
                 shared.refill_now.notify_one();
             }
             if missing == lost || missing > MAX_IDS_PER_REQUEST as u64 || Instant::now() + RECOUNT_INTERVAL >= deadline
             {
-                return Ok(ReplicaReport { checked, missing, lost });
+                return Ok(ReplicaReport {
+                    checked_log_size,
+                    missing,
+                    lost,
+                });
             }
             sleep(RECOUNT_INTERVAL).await;
         }
@@ -112,7 +119,7 @@ impl PersonalData {
     pub(crate) async fn replica_status(&self, log_size: u64, time_limit: Duration) -> ReplicaStatus {
         let (consensus, time_limit) = (&self.0.consensus, time_limit.min(COUNT_TIMEOUT));
         let mut members = Vec::new();
-        if consensus.peek(is_enabled) {
+        if consensus.with_ledger(is_enabled) {
             let wait = time_limit * 2 / 3;
             let own;
             (own, members) = futures::join!(
@@ -132,7 +139,7 @@ impl PersonalData {
             lost_in_alarm: self
                 .0
                 .consensus
-                .peek(|ledger| lost_counts_in_alarms(ledger).max().unwrap_or(0)),
+                .with_ledger(|ledger| lost_counts_in_alarms(ledger).max().unwrap_or(0)),
         }
     }
 
@@ -150,7 +157,7 @@ impl PersonalData {
                 .iter()
                 .any(|member| member.0 == node && member.1.is_some())
         };
-        replicas.check(|node| {
+        replicas.check_complete(|node| {
             node != leaving && !self.0.peers.is_standby(node) && (responded(node) || self.0.peers.is_up(node))
         })
     }
@@ -159,10 +166,10 @@ impl PersonalData {
     pub(crate) async fn check_removal(&self, leaving: NodeId, time_limit: Duration) -> Result<(), Status> {
         let consensus = &self.0.consensus;
         // A node that never started has no records.
-        if consensus.peek(|ledger| ledger.node(leaving).is_none()) {
+        if consensus.with_ledger(|ledger| ledger.node(leaving).is_none()) {
             return Ok(());
         }
-        let log_size = *consensus.changes().borrow();
+        let log_size = *consensus.watch_log_size().borrow();
         let Err(reason) = self.check_replicated_without(leaving, log_size, time_limit).await else {
             return Ok(());
         };
@@ -180,32 +187,32 @@ impl PersonalData {
     /// For a drill: deletes this node's store if that loses nothing. The store stays locked, so the process must exit.
     pub(crate) async fn wipe(&self, time_limit: Duration) -> Result<(), String> {
         let (consensus, replica) = (&self.0.consensus, &self.0.replica);
-        let last = replica.with(|store| store.last_position()).await;
+        let last = replica.with_store(|store| store.last_position()).await;
         if last.map_err(|error| error.to_string())? == 0 {
             return Err("its personal data store is empty; announce a container with parties first".to_owned());
         }
         // This check runs with the store locked, which blocks this node's own reports. Two nodes therefore cannot both
         // wipe their stores, each relying on the other's copy.
         let others_are_complete = async {
-            let (log_size, time_limit) = (*consensus.changes().borrow(), time_limit.min(COUNT_TIMEOUT));
+            let (log_size, time_limit) = (*consensus.watch_log_size().borrow(), time_limit.min(COUNT_TIMEOUT));
             let mut members = self
                 .0
                 .peers
                 .replica_reports(log_size, time_limit * 2 / 3, time_limit)
                 .await;
             members.retain(|(node, _)| !self.0.peers.is_standby(*node));
-            if members.len() < WIPE_OTHERS_MIN {
+            if members.len() < MIN_OTHER_STORES_FOR_WIPE {
                 return Err(format!(
-                    "deleting a personal data store needs {WIPE_OTHERS_MIN} other nodes"
+                    "deleting a personal data store needs {MIN_OTHER_STORES_FOR_WIPE} other nodes"
                 ));
             }
-            self.status_from(log_size, members).check(|_| true)
+            self.status_from(log_size, members).check_complete(|_| true)
         };
         replica.wipe_if(others_are_complete).await
     }
 
     /// Keeps the alarm about lost records up to date whenever this node leads, until `stop`.
-    pub(super) async fn report_loss(self, stop: CancellationToken) {
+    pub(super) async fn loss_alarm_loop(self, stop: CancellationToken) {
         let (consensus, personal) = (&self.0.consensus, &self);
         let work = |term_stop: CancellationToken| async move {
             let mut previous = None;
@@ -215,9 +222,10 @@ impl PersonalData {
                 let Some(lost) = current.filter(|_| steady) else {
                     continue;
                 };
-                let commands = consensus.peek(|ledger| alarm_changes(ledger, lost)).into_iter();
-                let commands =
-                    Vec::from_iter(commands.map(|command| unstamped(CommandBody::Cluster(command), String::new())));
+                let commands = consensus.with_ledger(|ledger| alarm_changes(ledger, lost)).into_iter();
+                let commands = Vec::from_iter(
+                    commands.map(|command| command_without_timestamp(CommandBody::Cluster(command), String::new())),
+                );
                 if !commands.is_empty() {
                     // Retried with the next check.
                     let _ = consensus.propose(commands).await;
@@ -238,7 +246,7 @@ fn lost_counts_in_alarms(ledger: &Ledger) -> impl Iterator<Item = u64> {
 
 fn alarm_changes(ledger: &Ledger, lost: u64) -> Vec<ClusterCommand> {
     let alarm = AlarmKey::LostPersonal(lost);
-    let is_new = lost > 0 && !ledger.alarms().is_raised(&alarm) && alarm.since().number() <= ledger.version();
+    let is_new = lost > 0 && !ledger.alarms().is_raised(&alarm) && alarm.min_version().number() <= ledger.version();
     let detail = format!("{lost} personal records, such as names, photos or keys, are on no node any more");
     let raised = is_new.then_some(ClusterCommand::RaiseAlarm { alarm, detail });
     let outdated = lost_counts_in_alarms(ledger).filter(|count| *count != lost);
@@ -254,7 +262,11 @@ mod tests {
 
     /// Builds the status of a 100-entry log from `(checked_log_size, missing, lost)` reports for nodes 1, 2, and so on.
     fn replica_status(lost_in_alarm: u64, members: &[Option<(u64, u64, u64)>]) -> ReplicaStatus {
-        let report = |(checked, missing, lost)| ReplicaReport { checked, missing, lost };
+        let report = |(checked_log_size, missing, lost)| ReplicaReport {
+            checked_log_size,
+            missing,
+            lost,
+        };
         let members = (1..).map(NodeId).zip(members.iter().map(|counts| counts.map(report)));
         ReplicaStatus {
             log_size: 100,
@@ -268,7 +280,7 @@ mod tests {
         let replicas = replica_status(0, &[None, Some((100, 37, 0)), Some((100, 37, 0))]);
         assert_eq!(replicas.lost(), 0);
         assert_eq!(
-            replicas.check(|node| node != NodeId(1)).unwrap_err(),
+            replicas.check_complete(|node| node != NodeId(1)).unwrap_err(),
             "node-2 lacks 37 personal records, node-3 lacks 37 personal records"
         );
     }
@@ -278,7 +290,7 @@ mod tests {
         let replicas = replica_status(0, &[Some((100, 5, 5)), Some((0, 0, 0))]);
         assert_eq!(replicas.lost(), 5);
         assert_eq!(
-            replicas.check(|_| true).unwrap_err(),
+            replicas.check_complete(|_| true).unwrap_err(),
             "node-2 is still counting its personal records"
         );
     }
@@ -286,9 +298,14 @@ mod tests {
     #[test]
     fn only_missing_records_beyond_a_known_loss_block_removal() {
         let stays = |node| node != NodeId(1);
-        assert_eq!(replica_status(5, &[None, Some((100, 5, 0))]).check(stays), Ok(()));
         assert_eq!(
-            replica_status(5, &[None, Some((100, 6, 0))]).check(stays).unwrap_err(),
+            replica_status(5, &[None, Some((100, 5, 0))]).check_complete(stays),
+            Ok(())
+        );
+        assert_eq!(
+            replica_status(5, &[None, Some((100, 6, 0))])
+                .check_complete(stays)
+                .unwrap_err(),
             "node-2 lacks 1 personal records"
         );
     }
@@ -297,6 +314,9 @@ mod tests {
     fn records_recovered_by_one_member_are_not_lost() {
         let replicas = replica_status(5, &[Some((100, 0, 0)), Some((100, 5, 5))]);
         assert_eq!(replicas.lost(), 0);
-        assert_eq!(replicas.check(|_| true).unwrap_err(), "node-2 lacks 5 personal records");
+        assert_eq!(
+            replicas.check_complete(|_| true).unwrap_err(),
+            "node-2 lacks 5 personal records"
+        );
     }
 }

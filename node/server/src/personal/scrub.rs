@@ -21,7 +21,7 @@ const RESULT_TTL: Duration = Duration::from_secs(600);
 const FAULT_REPORT_INTERVAL: Duration = Duration::from_secs(5);
 
 #[derive(Default)]
-pub(super) struct Scrubs {
+pub(super) struct ScrubState {
     latest: watch::Sender<Option<ScrubRun>>,
     trigger: Notify,
 }
@@ -107,7 +107,7 @@ impl PersonalData {
         if self.0.replica.scrub().await? {
             self.0.record_missing.notify_one();
             // The dropped records may hold a name that is about to be erased.
-            self.0.erasures.send_modify(|count| *count += 1);
+            self.0.erasure_count.send_modify(|count| *count += 1);
         }
         Ok(())
     }
@@ -115,9 +115,9 @@ impl PersonalData {
     /// Checks the store's cursor against the log. A wrong cursor would skip erasures.
     async fn check_cursor(&self) -> Result<(), Error> {
         let shared = &*self.0;
-        let (before, consumed) = (shared.consensus.view(), *shared.consumed.borrow());
-        let cursor = shared.replica.with(|store| store.cursor()).await?;
-        let mut mismatch = is_enabled(&before.ledger) && consumed >= before.log_size && !cursor.linking;
+        let (before, applied) = (shared.consensus.view(), *shared.applied_log_size.borrow());
+        let cursor = shared.replica.with_store(|store| store.cursor()).await?;
+        let mut mismatch = is_enabled(&before.ledger) && applied >= before.log_size && !cursor.linking;
         if cursor.next > before.log_size {
             let newest = shared
                 .consensus
@@ -136,7 +136,7 @@ impl PersonalData {
     /// Waits for a scrub to confirm that lookups by name are complete and that erased bytes are gone.
     pub(super) async fn wait_verified(&self) -> Result<(), String> {
         self.fault().map_or(Ok(()), Err)?;
-        if !self.0.replica.has_files() {
+        if !self.0.replica.is_on_real_disk() {
             return Ok(());
         }
         let (now, mut latest) = (Instant::now(), self.0.scrubs.latest.subscribe());
@@ -153,7 +153,7 @@ impl PersonalData {
 
     /// Refuses an erasure unless this replica can be trusted to find every record of a name.
     pub(crate) async fn check_before_erasure(&self, time_limit: Duration) -> Result<(), Status> {
-        let running = "this node is checking its personal data store before the erasure; retry, which for a large store may take minutes";
+        let in_progress_message = "this node is checking its personal data store before the erasure; retry, which for a large store may take minutes";
         if let Ok(verified) = timeout(time_limit, self.wait_verified()).await {
             return verified.map_err(not_stored);
         }
@@ -162,7 +162,7 @@ impl PersonalData {
             .peers
             .unconfirmed_erasures(0, time_limit.min(SLOW_SCRUB_THRESHOLD))
             .await;
-        Err(not_stored(running))
+        Err(not_stored(in_progress_message))
     }
 }
 

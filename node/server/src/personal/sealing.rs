@@ -23,13 +23,13 @@ use tokio::time::{Instant, timeout, timeout_at};
 use tonic::Status;
 
 use super::commitments::{KnownParties, downgrade_parties};
-use super::parties::redacted;
-use super::{PersonalData, is_enabled, no_quorum, not_applied, not_stored};
+use super::parties::redact_names;
+use super::{PersonalData, is_enabled, no_quorum, not_stored, read_error_to_write_error};
 use crate::closed;
 
 /// The result of sealing a batch of commands.
 #[must_use]
-pub(crate) struct Sealed<'a> {
+pub(crate) struct SealedBatch<'a> {
     personal: &'a PersonalData,
     /// The records stored for the commands.
     pinned: Vec<Digest>,
@@ -40,10 +40,10 @@ pub(crate) struct Sealed<'a> {
     /// Records for names that were left in the commands because the cluster version has no store.
     unsealed: Vec<Arc<Record>>,
     /// The indices of commands that stop a container, each with a warning if its text was withheld.
-    stops: BTreeMap<usize, Option<WriteWarning>>,
+    stop_warnings: BTreeMap<usize, Option<WriteWarning>>,
 }
 
-impl Sealed<'_> {
+impl SealedBatch<'_> {
     /// Returns the error for the command at `index`, if it must not be proposed.
     pub(crate) fn refusal(&self, index: usize) -> Option<Status> {
         let (status, affected) = self.failure.as_ref()?;
@@ -52,7 +52,7 @@ impl Sealed<'_> {
 
     /// Returns the warning for the command at `index`, if its text was withheld.
     pub(crate) fn warning(&self, index: usize) -> Option<WriteWarning> {
-        self.stops.get(&index).copied().flatten()
+        self.stop_warnings.get(&index).copied().flatten()
     }
 
     /// Stores the unsealed names if the cluster reached version 3 while the commands were in flight, because the ledger
@@ -65,14 +65,14 @@ impl Sealed<'_> {
         self.pinned.extend(records.iter().map(|record| record.id()));
         let stored = async {
             personal.sync_cluster_version().await?;
-            match personal.0.consensus.peek(is_enabled) {
+            match personal.0.consensus.with_ledger(is_enabled) {
                 true => personal.store(records).await,
                 false => Ok(()),
             }
         };
         // On failure, the log's dangling references raise the lost-records alarm.
         if !matches!(timeout(personal.0.call_timeout, Box::pin(stored)).await, Ok(Ok(())))
-            && personal.0.consensus.peek(is_enabled)
+            && personal.0.consensus.with_ledger(is_enabled)
         {
             tracing::warn!("names that were announced during the upgrade could not be stored");
         }
@@ -92,7 +92,7 @@ impl Sealed<'_> {
     }
 }
 
-impl Drop for Sealed<'_> {
+impl Drop for SealedBatch<'_> {
     fn drop(&mut self) {
         if !self.containers.is_empty() {
             let mut in_flight = self.personal.0.in_flight.lock().unwrap_or_else(PoisonError::into_inner);
@@ -104,26 +104,26 @@ impl Drop for Sealed<'_> {
 }
 
 /// Identifies the inspection that a command applies to.
-pub(crate) enum Target<'a> {
+pub(crate) enum InspectionRef<'a> {
     Number(InspectionNo),
     Container(&'a EquipmentId),
 }
 
 /// The part of a command that can hold a name.
-enum Sensitive<'a> {
+enum SensitivePart<'a> {
     Parties {
         equipment: &'a EquipmentId,
         manifest: &'a mut PackedManifest,
         /// Whether this is an amendment, which never counts as a duplicate declaration.
-        amends: bool,
+        is_amendment: bool,
         /// The visit's parties, if the command refers to a visit that has ended.
         past_parties: Vec<Party>,
     },
     Collector(&'a mut Collector),
-    Reason(Target<'a>, &'a mut String),
+    Reason(InspectionRef<'a>, &'a mut String),
 }
 
-fn sensitive_parts(body: &mut ExternalBody, past_parties: Vec<Party>) -> [Option<Sensitive<'_>>; 2] {
+fn sensitive_parts(body: &mut ExternalBody, past_parties: Vec<Party>) -> [Option<SensitivePart<'_>>; 2] {
     let ExternalBody::Document(DocumentCommand::Report(command)) = body else {
         return [single_sensitive_part(body, past_parties), None];
     };
@@ -133,20 +133,20 @@ fn sensitive_parts(body: &mut ExternalBody, past_parties: Vec<Party>) -> [Option
         collector,
         ..
     } = &mut **command;
-    let (manifest, amends) = (&mut report.content, false);
+    let (manifest, is_amendment) = (&mut report.content, false);
     [
-        (!manifest.parties.is_empty()).then_some(Sensitive::Parties {
+        (!manifest.parties.is_empty()).then_some(SensitivePart::Parties {
             equipment,
             manifest,
-            amends,
+            is_amendment,
             past_parties,
         }),
-        (!collector.parties.is_empty()).then_some(Sensitive::Collector(collector)),
+        (!collector.parties.is_empty()).then_some(SensitivePart::Collector(collector)),
     ]
 }
 
-fn single_sensitive_part(body: &mut ExternalBody, past_parties: Vec<Party>) -> Option<Sensitive<'_>> {
-    let amends = match &*body {
+fn single_sensitive_part(body: &mut ExternalBody, past_parties: Vec<Party>) -> Option<SensitivePart<'_>> {
+    let is_amendment = match &*body {
         ExternalBody::Document(DocumentCommand::Declare { revision, .. }) => *revision != Revision::Original,
         other => matches!(other, ExternalBody::Amend { .. }),
     };
@@ -159,7 +159,7 @@ fn single_sensitive_part(body: &mut ExternalBody, past_parties: Vec<Party>) -> O
             equipment, declaration, ..
         } => (&*equipment, declaration.as_mut()?),
         ExternalBody::Withdraw { equipment, reason } => {
-            return Some(Sensitive::Reason(Target::Container(equipment), reason));
+            return Some(SensitivePart::Reason(InspectionRef::Container(equipment), reason));
         }
         ExternalBody::Adjudicate { inspection, reason, .. }
         | ExternalBody::Decide { inspection, reason, .. }
@@ -169,18 +169,18 @@ fn single_sensitive_part(body: &mut ExternalBody, past_parties: Vec<Party>) -> O
             | VisitCommand::CancelPermit { inspection, reason }
             | VisitCommand::Close { inspection, reason },
         ) => {
-            return Some(Sensitive::Reason(Target::Number(*inspection), reason));
+            return Some(SensitivePart::Reason(InspectionRef::Number(*inspection), reason));
         }
         ExternalBody::Visit(VisitCommand::RecordExit { collector, .. })
         | ExternalBody::Document(DocumentCommand::GateOut { collector, .. }) => {
-            return (!collector.parties.is_empty()).then_some(Sensitive::Collector(collector));
+            return (!collector.parties.is_empty()).then_some(SensitivePart::Collector(collector));
         }
         _ => return None,
     };
-    (!manifest.parties.is_empty()).then_some(Sensitive::Parties {
+    (!manifest.parties.is_empty()).then_some(SensitivePart::Parties {
         equipment,
         manifest,
-        amends,
+        is_amendment,
         past_parties,
     })
 }
@@ -228,50 +228,50 @@ fn unsealed_record(party: &Party) -> Option<Arc<Record>> {
 impl PersonalData {
     /// Replaces parties with commitments, stores their records on a quorum in one round trip, and redacts reasons.
     /// Collectors and goods descriptions are screened first. All external commands pass through this method.
-    pub(crate) async fn seal(&self, commands: &mut [&mut ExternalCommand], time_limit: Duration) -> Sealed<'_> {
+    pub(crate) async fn seal(&self, commands: &mut [&mut ExternalCommand], time_limit: Duration) -> SealedBatch<'_> {
         if self
             .0
             .consensus
-            .peek(|ledger| ledger.is_rule_active(Rule::VisitsAreTracked))
+            .with_ledger(|ledger| ledger.is_rule_active(Rule::VisitsAreTracked))
         {
             for command in commands.iter_mut() {
                 crate::vague_goods::add_findings(&self.0.vague_goods, &mut command.body);
             }
         }
-        let (deadline, mut stops) = (Instant::now() + time_limit, BTreeMap::new());
+        let (deadline, mut stop_warnings) = (Instant::now() + time_limit, BTreeMap::new());
         for (index, command) in commands.iter_mut().enumerate() {
             if let Some((no, reason)) = stop_reason_mut(&mut command.body)
                 && let Some(case) = self
                     .0
                     .consensus
-                    .peek(|ledger| ledger.inspection(no).filter(|_| is_enabled(ledger)).cloned())
+                    .with_ledger(|ledger| ledger.inspection(no).filter(|_| is_enabled(ledger)).cloned())
             {
                 let remaining = deadline.saturating_duration_since(Instant::now());
-                stops.insert(index, self.redact_or_withhold(&case, vec![reason], remaining).await);
+                stop_warnings.insert(index, self.redact_or_withhold(&case, vec![reason], remaining).await);
             }
         }
         let found = commands
             .iter_mut()
             .enumerate()
-            .filter(|(index, _)| !stops.contains_key(index));
+            .filter(|(index, _)| !stop_warnings.contains_key(index));
         let found = found.flat_map(|(index, command)| {
             let past_parties = self
                 .0
                 .consensus
-                .peek(|ledger| ledger.parties_of_ended_visit(&command.body));
+                .with_ledger(|ledger| ledger.parties_of_ended_visit(&command.body));
             sensitive_parts(&mut command.body, past_parties)
                 .into_iter()
                 .flatten()
                 .map(move |part| (index, part))
         });
-        let (affected, parts): (Vec<usize>, Vec<Sensitive<'_>>) = found.unzip();
-        let mut sealed = Sealed {
+        let (affected, parts): (Vec<usize>, Vec<SensitivePart<'_>>) = found.unzip();
+        let mut sealed = SealedBatch {
             personal: self,
             pinned: Vec::new(),
             containers: Vec::new(),
             failure: None,
             unsealed: Vec::new(),
-            stops,
+            stop_warnings,
         };
         if parts.is_empty() {
             return sealed;
@@ -284,35 +284,37 @@ impl PersonalData {
                     .iter()
                     .filter_map(|index| container_of(&commands[*index].body).cloned()),
             );
-            Box::pin(self.report_refused(&containers, &status)).await;
+            Box::pin(self.report_refused_message(&containers, &status)).await;
             sealed.failure = Some((status, affected));
         }
         sealed
     }
 
-    async fn seal_parts(&self, mut parts: Vec<Sensitive<'_>>, sealed: &mut Sealed<'_>) -> Result<(), Status> {
+    async fn seal_parts(&self, mut parts: Vec<SensitivePart<'_>>, sealed: &mut SealedBatch<'_>) -> Result<(), Status> {
         let consensus = &self.0.consensus;
-        if parts.iter().any(|part| !matches!(part, Sensitive::Reason(..))) {
+        if parts.iter().any(|part| !matches!(part, SensitivePart::Reason(..))) {
             // A node that is behind would miss the commitments of a container that was just announced, or drop addresses.
-            if consensus.peek(is_enabled) {
+            if consensus.with_ledger(is_enabled) {
                 let read = consensus.read(Consistency::Lease).await;
                 read.map_err(|error| no_quorum(&error.to_string()))?;
             }
             self.sync_cluster_version().await?;
         }
-        if !consensus.peek(|ledger| ledger.is_rule_active(Rule::VisitsAreTracked)) {
+        if !consensus.with_ledger(|ledger| ledger.is_rule_active(Rule::VisitsAreTracked)) {
             for part in &mut parts {
                 match part {
-                    Sensitive::Parties { manifest, .. } => downgrade_parties(manifest),
+                    SensitivePart::Parties { manifest, .. } => downgrade_parties(manifest),
                     // The command is refused, unless the upgrade finishes first.
-                    Sensitive::Collector(collector) => (collector.parties, collector.unscreened) = (Vec::new(), true),
-                    Sensitive::Reason(..) => {}
+                    SensitivePart::Collector(collector) => {
+                        (collector.parties, collector.unscreened) = (Vec::new(), true)
+                    }
+                    SensitivePart::Reason(..) => {}
                 }
             }
         }
-        if !consensus.peek(is_enabled) {
+        if !consensus.with_ledger(is_enabled) {
             for part in &parts {
-                if let Sensitive::Parties { manifest, .. } = part {
+                if let SensitivePart::Parties { manifest, .. } = part {
                     sealed
                         .unsealed
                         .extend(manifest.parties.iter().filter_map(unsealed_record));
@@ -325,23 +327,26 @@ impl PersonalData {
         let mut known: BTreeMap<&EquipmentId, KnownParties> = BTreeMap::new();
         for part in parts {
             match part {
-                Sensitive::Parties {
+                SensitivePart::Parties {
                     manifest,
-                    amends,
+                    is_amendment,
                     past_parties,
                     ..
                 } if !past_parties.is_empty() => {
-                    let (parties, _) = self.look_up(&past_parties, &[]).await.map_err(not_applied)?;
+                    let (parties, _) = self
+                        .resolve_names(&past_parties, &[])
+                        .await
+                        .map_err(read_error_to_write_error)?;
                     let mut known = KnownParties {
                         parties,
                         ..KnownParties::default()
                     };
-                    known.seal(manifest, amends, &mut Vec::new(), &mut records);
+                    known.seal(manifest, is_amendment, &mut Vec::new(), &mut records);
                 }
-                Sensitive::Parties {
+                SensitivePart::Parties {
                     equipment,
                     manifest,
-                    amends,
+                    is_amendment,
                     ..
                 } => {
                     let first = !known.contains_key(equipment);
@@ -354,21 +359,21 @@ impl PersonalData {
                         sealed.containers.push(equipment.clone());
                     }
                     let known = known.entry(equipment).or_default();
-                    known.seal(manifest, amends, in_flight.records(equipment), &mut records);
+                    known.seal(manifest, is_amendment, in_flight.records(equipment), &mut records);
                 }
-                Sensitive::Collector(collector) => self.seal_collector(collector, &mut records),
-                Sensitive::Reason(target, reason) => {
+                SensitivePart::Collector(collector) => self.seal_collector(collector, &mut records),
+                SensitivePart::Reason(target, reason) => {
                     let mut parties = match &target {
-                        Target::Container(equipment) => known
+                        InspectionRef::Container(equipment) => known
                             .get(*equipment)
                             .map(|entry| entry.parties.clone())
                             .unwrap_or_default(),
-                        Target::Number(_) => Vec::new(),
+                        InspectionRef::Number(_) => Vec::new(),
                     };
-                    if let Some(case) = self.inspection(&target).await? {
+                    if let Some(case) = self.find_inspection(&target).await? {
                         parties.extend(self.names_to_redact(&case).await?);
                     }
-                    *reason = redacted(&parties, reason);
+                    *reason = redact_names(&parties, reason);
                 }
             }
         }
@@ -384,14 +389,18 @@ impl PersonalData {
 
     fn seal_collector(&self, collector: &mut Collector, records: &mut Vec<Arc<Record>>) {
         let names = Vec::from_iter(collector.parties.iter().filter_map(|party| match &party.identity {
-            Personal::Open { value, .. } => Some(PartyDetails::of(value).name),
+            Personal::Open { value, .. } => Some(PartyDetails::parse(value).name),
             Personal::Sealed(_) => None,
         }));
         if names.is_empty() {
             return;
         }
         let view = self.0.consensus.view();
-        let screened = self.0.lists.get().map(|screen| screen(&view.ledger, &names));
+        let screened = self
+            .0
+            .screen_collectors
+            .get()
+            .map(|screen| screen(&view.ledger, &names));
         (collector.listed_on, collector.unscreened) = screened.unwrap_or((Vec::new(), true));
         for party in &mut collector.parties {
             if let Personal::Open { value, .. } = &party.identity {
@@ -407,7 +416,7 @@ impl PersonalData {
     /// Raft log.
     pub(super) async fn sync_cluster_version(&self) -> Result<(), Status> {
         let consensus = &self.0.consensus;
-        if consensus.peek(is_enabled) {
+        if consensus.with_ledger(is_enabled) {
             return Ok(());
         }
         if !consensus.members().is_empty() {
@@ -416,7 +425,7 @@ impl PersonalData {
                 .await
                 .map_err(|error| no_quorum(&error.to_string()))?;
         }
-        if consensus.peek(|ledger| ledger.cluster().is_none()) {
+        if consensus.with_ledger(|ledger| ledger.cluster().is_none()) {
             let reason = "the cluster is still starting; try again in a moment";
             return Err(status::refused(&Refusal::new(RefusalReason::NotFounded, "", reason)));
         }
@@ -431,22 +440,27 @@ impl PersonalData {
         records: &mut Vec<Arc<Record>>,
     ) -> Result<KnownParties, Status> {
         let consensus = &self.0.consensus;
-        let Some(open) = consensus.peek(|ledger| ledger.open_inspection(equipment).cloned()) else {
+        let Some(open) = consensus.with_ledger(|ledger| ledger.open_inspection(equipment).cloned()) else {
             return Ok(KnownParties::default());
         };
-        let parties = consensus.peek(|ledger| ledger.personal(open.no).to_vec());
+        let parties = consensus.with_ledger(|ledger| ledger.legacy_parties(open.no).to_vec());
         records.extend(parties.iter().filter_map(unsealed_record));
-        let upgraded_at = consensus.peek(|ledger| ledger.version_activation().map(|activation| activation.at));
-        let is_older = upgraded_at.is_some_and(|at| open.announced_at < at);
+        let upgraded_at = consensus.with_ledger(|ledger| ledger.version_activation().map(|activation| activation.at));
+        let predates_upgrade = upgraded_at.is_some_and(|at| open.announced_at < at);
         Ok(KnownParties {
-            parties: self.parties(&open).await.map_err(not_applied)?,
-            declarations: Vec::from_iter(open.each_declaration().iter().filter(|_| is_older).cloned()),
+            parties: self.parties(&open).await.map_err(read_error_to_write_error)?,
+            declarations: Vec::from_iter(
+                open.individual_declarations()
+                    .iter()
+                    .filter(|_| predates_upgrade)
+                    .cloned(),
+            ),
         })
     }
 
     /// Like [`Self::redact`], for an inspection that may be closed or unknown.
-    pub(crate) async fn redact_about(&self, target: Target<'_>, text: &str) -> Result<String, Status> {
-        match self.inspection(&target).await? {
+    pub(crate) async fn redact_for_inspection(&self, target: InspectionRef<'_>, text: &str) -> Result<String, Status> {
+        match self.find_inspection(&target).await? {
             Some(case) => self.redact(&case, text).await,
             None => Ok(text.to_owned()),
         }
@@ -454,12 +468,12 @@ impl PersonalData {
 
     /// Finds an open or closed inspection. Closed ones matter because refused commands also enter the Raft log, and a
     /// retry must be redacted like the original.
-    async fn inspection(&self, target: &Target<'_>) -> Result<Option<Arc<Inspection>>, Status> {
+    async fn find_inspection(&self, target: &InspectionRef<'_>) -> Result<Option<Arc<Inspection>>, Status> {
         let consensus = &self.0.consensus;
         let open = || {
-            consensus.peek(|ledger| match target {
-                Target::Number(no) => ledger.inspection(*no).cloned(),
-                Target::Container(equipment) => ledger.open_inspection(equipment).cloned(),
+            consensus.with_ledger(|ledger| match target {
+                InspectionRef::Number(no) => ledger.inspection(*no).cloned(),
+                InspectionRef::Container(equipment) => ledger.open_inspection(equipment).cloned(),
             })
         };
         if let Some(open) = open() {
@@ -472,16 +486,18 @@ impl PersonalData {
         if let Some(open) = open() {
             return Ok(Some(open));
         }
-        let newest = view.ledger.number().0;
+        let newest = view.ledger.last_command_no().0;
         let no = match target {
-            Target::Number(no) => Some(no.0).filter(|no| *no <= newest),
-            Target::Container(equipment) => consensus
+            InspectionRef::Number(no) => Some(no.0).filter(|no| *no <= newest),
+            InspectionRef::Container(equipment) => consensus
                 .last_inspection_of_container(equipment, newest)
                 .await
                 .map_err(not_stored)?,
         };
         let Some(no) = no else { return Ok(None) };
-        let closed = closed::read(consensus, InspectionNo(no)).await.map_err(not_stored)?;
+        let closed = closed::load_inspection(consensus, InspectionNo(no))
+            .await
+            .map_err(not_stored)?;
         Ok(closed.map(|(case, _)| Arc::new(case)))
     }
 }
@@ -518,7 +534,7 @@ mod tests {
         })));
         assert!(matches!(
             sensitive_parts(&mut body, Vec::new()),
-            [Some(Sensitive::Parties { .. }), Some(Sensitive::Collector(_))]
+            [Some(SensitivePart::Parties { .. }), Some(SensitivePart::Collector(_))]
         ));
     }
 }

@@ -112,7 +112,7 @@ impl PersonalRecords for ReplicaService {
                     .await;
                 let report = report.map_err(unavailable)?;
                 (response.checked, response.missing, response.lost) =
-                    (Some(report.checked), report.missing, report.lost);
+                    (Some(report.checked_log_size), report.missing, report.lost);
             }
         }
         Ok(Response::new(response))

@@ -6,7 +6,7 @@
 use portcullis_domain::command::{ExternalBody, ExternalCommand, TargetingCommand};
 use portcullis_domain::examination::Examination;
 
-use super::WITHHELD;
+use super::WITHHELD_PLACEHOLDER;
 use super::sealing::stop_reason_mut;
 
 /// Returns the free-text fields of an examination that are written to the log.
@@ -43,22 +43,22 @@ fn withholdable_texts(body: &mut ExternalBody) -> Vec<&mut String> {
 }
 
 /// The form that an earlier attempt of a command may have had.
-pub(crate) enum OtherForm {
+pub(crate) enum AlternateCommandForm {
     /// The same command with its texts withheld.
     Withheld(Box<ExternalCommand>),
     /// This attempt's texts were withheld, so the form with texts cannot be reconstructed.
     Unknown,
 }
 
-impl OtherForm {
+impl AlternateCommandForm {
     /// Returns `None` if the command's texts are never withheld. Does not modify `command`.
-    pub(crate) fn of(command: &mut ExternalCommand) -> Option<Self> {
-        if withholdable_texts(&mut command.body).first()?.as_str() == WITHHELD {
+    pub(crate) fn for_command(command: &mut ExternalCommand) -> Option<Self> {
+        if withholdable_texts(&mut command.body).first()?.as_str() == WITHHELD_PLACEHOLDER {
             return Some(Self::Unknown);
         }
         let mut other = Box::new(command.clone());
         for text in withholdable_texts(&mut other.body) {
-            WITHHELD.clone_into(text);
+            WITHHELD_PLACEHOLDER.clone_into(text);
         }
         Some(Self::Withheld(other))
     }

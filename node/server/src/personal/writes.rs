@@ -8,7 +8,7 @@ use tokio::sync::oneshot;
 use tokio::time::{Instant, timeout};
 use tonic::Status;
 
-use super::peers::is_small;
+use super::peers::is_batchable;
 use super::{PersonalData, no_quorum, not_stored};
 
 /// The next round starts after this time even if the current one is unfinished, for example because of a slow remote
@@ -39,7 +39,7 @@ impl Queue {
 impl PersonalData {
     /// Makes records durable on this node and on a quorum.
     pub(crate) async fn store(&self, records: Vec<Arc<Record>>) -> Result<(), Status> {
-        if !is_small(&records) {
+        if !is_batchable(&records) {
             return self.store_now(records).await;
         }
         let (done, result) = oneshot::channel();

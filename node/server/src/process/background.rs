@@ -187,7 +187,7 @@ fn start_maintenance(startup: &Startup, peers: &Peers, personal: &PersonalData) 
         "retention",
         stop,
         [consensus, heartbeats, archive],
-        retention::watch(consensus, heartbeats, archive, stop)
+        retention::run_sweeps(consensus, heartbeats, archive, stop)
     );
     supervise!(
         tasks,

@@ -13,11 +13,11 @@ use portcullis_domain::command::{ClusterCommand, CommandBody};
 use portcullis_domain::id::NodeId;
 use portcullis_domain::ledger::Ledger;
 use portcullis_domain::manifest::TEXT_MAX;
-use portcullis_identity::{Expected, FileError, Files, Identity, NameRule};
+use portcullis_identity::{ExpectedPeer, FileError, Identity, IdentityFiles, NameRule};
 use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
 
-use crate::actor_ports::unstamped;
+use crate::actor_ports::command_without_timestamp;
 use crate::platform::Stream;
 use crate::platform::faults::Faults;
 
@@ -29,7 +29,7 @@ const WARN_INTERVAL: Duration = Duration::from_secs(6 * 3600);
 
 /// Reads and validates the files of a `[tls]` section, as a node does at its start and at each reload.
 fn read_identity(tls: &TlsSection, data_dir: &Path) -> Result<Identity, FileError> {
-    let files = Files {
+    let files = IdentityFiles {
         certificate: tls.certificate.clone(),
         key: tls.key.clone(),
         authorities: tls.authorities.clone(),
@@ -39,7 +39,7 @@ fn read_identity(tls: &TlsSection, data_dir: &Path) -> Result<Identity, FileErro
         certificate: certificate.clone(),
         name: name.clone(),
     };
-    Identity::read_with_saved_lists(
+    Identity::read_with_saved_crls(
         files,
         tls.names.iter().map(rule).collect(),
         Some(&data_dir.join(SAVED_CRLS_FILE)),
@@ -50,7 +50,7 @@ fn read_identity(tls: &TlsSection, data_dir: &Path) -> Result<Identity, FileErro
 ///
 /// # Errors
 /// Fails if the files are unusable or belong to another node.
-pub fn identify(config: &mut NodeConfig) -> anyhow::Result<Option<Identity>> {
+pub fn load_identity(config: &mut NodeConfig) -> anyhow::Result<Option<Identity>> {
     let Some(tls) = &config.tls else { return Ok(None) };
     let identity = read_identity(tls, &config.node.data_dir).context("tls")?;
     if let Some(file) = &tls.web_certificate {
@@ -61,7 +61,7 @@ pub fn identify(config: &mut NodeConfig) -> anyhow::Result<Option<Identity>> {
         bail!("tls.certificate: it belongs to {name}, but a node needs a certificate for node/NUMBER");
     };
     if config.node.id == NodeId::NONE {
-        adopt_id(config, node)?;
+        adopt_certificate_id(config, node)?;
     }
     if config.node.id != node {
         bail!(
@@ -72,8 +72,11 @@ pub fn identify(config: &mut NodeConfig) -> anyhow::Result<Option<Identity>> {
     Ok(Some(identity))
 }
 
+#[doc(hidden)]
+pub use self::load_identity as identify;
+
 /// Gives a node without `node.id` the id of its certificate. If that is not among `cluster.peers`, the node joins through them.
-fn adopt_id(config: &mut NodeConfig, id: NodeId) -> anyhow::Result<()> {
+fn adopt_certificate_id(config: &mut NodeConfig, id: NodeId) -> anyhow::Result<()> {
     config.node.id = id;
     for peer in config.cluster.peers.iter_mut().filter(|peer| peer.id == NodeId::NONE) {
         peer.id = id;
@@ -121,7 +124,7 @@ pub(super) fn tls_connector(identity: Identity, faults: &Faults) -> Connector {
     faults.connector(Arc::new(move |uri, node| {
         let treat_as_expired = injected.is_certificate_expired(node);
         let identity = identity.clone();
-        let expected = node.map_or(Expected::AnyNode, Expected::Node);
+        let expected = node.map_or(ExpectedPeer::AnyNode, ExpectedPeer::Node);
         Box::pin(async move {
             let (host, port) = (uri.host().unwrap_or_default(), uri.port_u16().unwrap_or(0));
             let stream = match treat_as_expired {
@@ -137,10 +140,10 @@ pub(super) fn tls_connector(identity: Identity, faults: &Faults) -> Connector {
 pub(super) async fn reload_loop(identity: Identity, data_dir: PathBuf, stop: CancellationToken) {
     let mut last_warning = None;
     let mut last_error = None;
-    let save = || block_in_place(|| identity.save_lists(&data_dir.join(SAVED_CRLS_FILE))).err();
+    let save = || block_in_place(|| identity.save_crls(&data_dir.join(SAVED_CRLS_FILE))).err();
     let mut save_error = save();
     while tokio::time::timeout(POLL_INTERVAL, stop.cancelled()).await.is_err() {
-        let changed = block_in_place(|| identity.reread());
+        let changed = block_in_place(|| identity.reload());
         if changed != Ok(false) || save_error.is_some() {
             save_error = save();
         }
@@ -183,9 +186,9 @@ pub(super) async fn watch_revocation_lists(
     stop: CancellationToken,
 ) {
     while tokio::time::timeout(POLL_INTERVAL, stop.cancelled()).await.is_err() {
-        if let Some(command) = consensus.peek(|ledger| alarm_change(ledger, node, identity.list_problem())) {
+        if let Some(command) = consensus.with_ledger(|ledger| alarm_change(ledger, node, identity.crl_problem())) {
             // A failed proposal is retried in the next iteration.
-            let command = unstamped(CommandBody::Cluster(command), String::new());
+            let command = command_without_timestamp(CommandBody::Cluster(command), String::new());
             stop.run_until_cancelled(consensus.propose(vec![command])).await;
         }
     }
@@ -193,7 +196,7 @@ pub(super) async fn watch_revocation_lists(
 
 fn alarm_change(ledger: &Ledger, node: NodeId, problem: Option<FileError>) -> Option<ClusterCommand> {
     let alarm = AlarmKey::Revocation(node);
-    let can_raise = ledger.version() >= alarm.since().number() && !ledger.alarms().is_full();
+    let can_raise = ledger.version() >= alarm.min_version().number() && !ledger.alarms().is_full();
     match (problem, ledger.alarms().is_raised(&alarm)) {
         (Some(problem), false) if can_raise => {
             let mut detail = format!("tls.revoked of {node}: {}", problem.why);
@@ -222,15 +225,15 @@ pub fn warnings(identity: &Identity) -> Vec<String> {
     }
     if identity
         .web_validity()
-        .is_some_and(|validity| validity.is_expired() || validity.ends_soon().is_some())
+        .is_some_and(|validity| validity.is_expired() || validity.expires_soon().is_some())
     {
         warnings.push("tls.web_certificate has expired or expires soon; get a new one from its CA".to_owned());
     }
     if identity.is_invalid() {
         warnings.push("the certificate of this node is expired or revoked, so the node is not ready".to_owned());
     }
-    warnings.extend(identity.list_problem().map(|problem| format!("tls.revoked: {problem}")));
-    if identity.lists_due().is_some_and(|due| due.elapsed().is_ok()) {
+    warnings.extend(identity.crl_problem().map(|problem| format!("tls.revoked: {problem}")));
+    if identity.crl_next_update().is_some_and(|due| due.elapsed().is_ok()) {
         warnings
             .push("tls.revoked is past its nextUpdate and may lack revocations; get the CA's current list".to_owned());
     }

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use anyhow::{Context, bail};
 use portcullis_config::{NodeConfig, PeerAddress};
-use portcullis_consensus::{incarnation_of, owner_of};
+use portcullis_consensus::{data_folder_owner, incarnation_of};
 use portcullis_domain::id::{ClusterId, Incarnation, NodeId};
 
 use crate::members::{self, Applicant, Joined};
@@ -28,7 +28,7 @@ pub(super) fn cluster_id(
         );
     }
     // Consensus persists the owner in the data directory at the first start, and verifies it at every start.
-    let owner = owner_of(&*platform.disk, &config.node.data_dir);
+    let owner = data_folder_owner(&*platform.disk, &config.node.data_dir);
     Ok(owner.map_or_else(|| ClusterId(rand::random()), |(cluster, _)| cluster))
 }
 
@@ -38,7 +38,7 @@ pub(super) async fn resolve_identity(config: &mut NodeConfig, platform: &Platfor
     if config.cluster.join.is_empty() {
         return Ok(None);
     }
-    let (cluster, node, joined) = match owner_of(&*platform.disk, &config.node.data_dir) {
+    let (cluster, node, joined) = match data_folder_owner(&*platform.disk, &config.node.data_dir) {
         Some((cluster, node)) => (cluster, node, None),
         None => {
             let dir = &config.node.data_dir;
@@ -86,6 +86,6 @@ pub(super) fn configured_neighbours(config: &NodeConfig) -> Neighbours {
 
 /// Returns the configured peer and join addresses.
 pub(super) fn seed_addresses(config: &NodeConfig) -> BTreeSet<String> {
-    let peers = config.others().map(|peer| &peer.address);
+    let peers = config.other_peers().map(|peer| &peer.address);
     peers.chain(&config.cluster.join).map(ToString::to_string).collect()
 }

@@ -20,12 +20,14 @@ use portcullis_domain::readiness::NotReady;
 use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
 
-pub use self::certificate::{identify, warnings as certificate_warnings};
+pub use self::certificate::{load_identity, warnings as certificate_warnings};
+#[doc(hidden)]
+pub use self::load_identity as identify;
 use self::startup::{ServerTask, Startup};
 use crate::heartbeat::Heartbeats;
 use crate::link::HostSlot;
 use crate::platform::Platform;
-use crate::succession::PromotionState;
+use crate::promotion::PromotionState;
 use crate::tasks::Tasks;
 use crate::telemetry::collector::Collector;
 
@@ -60,10 +62,10 @@ pub struct Process {
     bootstrap_id: watch::Receiver<Option<ClusterId>>,
     consensus: Consensus,
     heartbeats: Heartbeats,
-    succession: PromotionState,
+    promotion: PromotionState,
     host: HostSlot,
     stop: CancellationToken,
-    streams: CancellationToken,
+    stop_streams: CancellationToken,
     server: ServerTask,
     exporter: Option<Collector>,
     readiness: watch::Receiver<Result<(), NotReady>>,
@@ -106,8 +108,8 @@ impl Process {
         );
         crate::rollout::start(tasks, consensus, &inference, &expander, &clock, &node.stop);
         let exporter = node.start_exporter(&services, metrics.traces, tasks)?;
-        let (personal, blobs) = (services.personal(), services.blobs());
-        let (health, server) = node.serve(incoming, services, access, metrics.calls, &peers.heartbeats)?;
+        let (personal, blobs) = (services.personal_data(), services.blobs());
+        let (health, server) = node.serve(incoming, services, access, metrics.call_durations, &peers.heartbeats)?;
 
         if config.cluster.bootstrap {
             node.bootstrap().await?;
@@ -125,10 +127,10 @@ impl Process {
             bootstrap_id,
             consensus: node.consensus,
             heartbeats: peers.heartbeats,
-            succession: node.succession,
+            promotion: node.promotion,
             host: node.host,
             stop: node.stop,
-            streams: node.streams,
+            stop_streams: node.streams,
             server,
             exporter,
             readiness,
@@ -157,17 +159,20 @@ impl Process {
     /// Fails on a fatal consensus error, or if the server stops unexpectedly.
     pub async fn run_until(mut self, shutdown: impl Future<Output = ()>) -> anyhow::Result<ExitReason> {
         let bootstrap_request = wait_for_bootstrap_id(self.bootstrap_id.clone());
-        let is_standby = || self.consensus.peek(|ledger| ledger.is_standby(self.config.node.id));
+        let is_standby = || {
+            self.consensus
+                .with_ledger(|ledger| ledger.is_standby(self.config.node.id))
+        };
         let result = tokio::select! {
             () = shutdown => Ok(ExitReason::Asked),
             cluster = bootstrap_request => Ok(ExitReason::Told(cluster)),
-            () = self.succession.promotion_requested(is_standby) => Ok(ExitReason::Promoting),
+            () = self.promotion.promotion_requested(is_standby) => Ok(ExitReason::Promoting),
             () = self.declared_down() => {
                 // Let the actors' in-flight commands receive their fencing refusals.
                 tokio::time::sleep(FENCED_DRAIN_DELAY).await;
                 Ok(ExitReason::DeclaredDown)
             }
-            reason = self.consensus.fatal() => Err(anyhow::anyhow!("the node has to stop: {reason}")),
+            reason = self.consensus.wait_for_fatal_error() => Err(anyhow::anyhow!("the node has to stop: {reason}")),
             server_result = &mut self.server => match server_result {
                 Ok(Ok(())) => Err(anyhow::anyhow!("the server stopped unexpectedly")),
                 Ok(Err(error)) => Err(anyhow::Error::new(error).context("serving")),
@@ -183,7 +188,7 @@ impl Process {
         let host = self.host.load_full();
         async move {
             match host {
-                Some(host) => host.boot_lost().await,
+                Some(host) => host.restart_required().await,
                 None => std::future::pending().await,
             }
         }
@@ -193,14 +198,14 @@ impl Process {
         tracing::info!(node = %self.config.node.id, "node is stopping");
         // Transfer leadership first, while the node still works, so that incoming commands are forwarded to the new
         // leader.
-        if self.consensus.leads()
+        if self.consensus.is_leader()
             && let Some(to) = self.heartbeats.best_successor()
             && let Err(error) = self.consensus.transfer_leader(to.0, LEADER_TRANSFER_TIMEOUT).await
         {
             tracing::info!(%error, "leadership was not handed over");
         }
         let host = self.host.swap(None);
-        self.streams.cancel();
+        self.stop_streams.cancel();
         if let Some(host) = host {
             host.stop().await;
         }
@@ -218,8 +223,12 @@ impl Process {
 }
 
 /// Waits for a bootstrap request and returns its cluster id.
-async fn wait_for_bootstrap_id(mut told: watch::Receiver<Option<ClusterId>>) -> ClusterId {
-    let cluster = told.wait_for(Option::is_some).await.ok().and_then(|cluster| *cluster);
+async fn wait_for_bootstrap_id(mut bootstrap_id: watch::Receiver<Option<ClusterId>>) -> ClusterId {
+    let cluster = bootstrap_id
+        .wait_for(Option::is_some)
+        .await
+        .ok()
+        .and_then(|cluster| *cluster);
     match cluster {
         Some(cluster) => cluster,
         None => std::future::pending().await,
@@ -242,18 +251,18 @@ pub fn run_on<'a>(
 ) -> BoxFuture<'a, anyhow::Result<()>> {
     // Boxed so that the node's whole future is not compiled again in every caller.
     Box::pin(async move {
-        let advise = |error| certificate::with_replacement_advice(error, &config.borrow());
+        let add_advice = |error| certificate::with_replacement_advice(error, &config.borrow());
         let mut started_at;
         let mut bootstrap_id = None;
         loop {
             started_at = tokio::time::Instant::now();
             let process = tokio::select! {
-                process = Tasks::with_new_registry(Process::start(config.clone(), bootstrap_id, platform)) => process.map_err(advise)?,
+                process = Tasks::with_new_registry(Process::start(config.clone(), bootstrap_id, platform)) => process.map_err(add_advice)?,
                 // Startup can block while the node waits to join a cluster.
                 () = shutdown.cancelled() => return Ok(()),
             };
             on_started(&process);
-            match process.run_until(shutdown.cancelled()).await.map_err(advise)? {
+            match process.run_until(shutdown.cancelled()).await.map_err(add_advice)? {
                 ExitReason::Asked => return Ok(()),
                 ExitReason::Told(cluster) => {
                     tracing::info!(%cluster, "this node is being bootstrapped with a different cluster id; restarting");

@@ -40,12 +40,12 @@ pub(super) struct RequestTimeout<S> {
 }
 
 type Outcome<E> = Result<Response<Body>, E>;
-type Finish<E> = fn(Result<Outcome<E>, Stalled>) -> Outcome<E>;
+type MapTimeoutFn<E> = fn(Result<Outcome<E>, Stalled>) -> Outcome<E>;
 
 impl<S: Service<Request<Body>, Response = Response<Body>>> Service<Request<Body>> for RequestTimeout<S> {
     type Response = Response<Body>;
     type Error = S::Error;
-    type Future = Map<IdleTimeout<S::Future>, Finish<S::Error>>;
+    type Future = Map<IdleTimeout<S::Future>, MapTimeoutFn<S::Error>>;
 
     fn poll_ready(&mut self, cx: &mut Context<'_>) -> Poll<Result<(), S::Error>> {
         self.inner.poll_ready(cx)
@@ -57,15 +57,15 @@ impl<S: Service<Request<Body>, Response = Response<Body>>> Service<Request<Body>
         } else {
             self.call_timeout
         };
-        let finish: Finish<S::Error> = or_expired;
+        let map_timeout: MapTimeoutFn<S::Error> = timeout_to_response;
         let activity = Activity::default();
         let request = request.map(|body| watch_body(body, &activity));
-        activity.timeout(limit, self.inner.call(request)).map(finish)
+        activity.timeout(limit, self.inner.call(request)).map(map_timeout)
     }
 }
 
 /// Responds to an expired request as the server does for `grpc-timeout`.
-fn or_expired<E>(outcome: Result<Outcome<E>, Stalled>) -> Outcome<E> {
+fn timeout_to_response<E>(outcome: Result<Outcome<E>, Stalled>) -> Outcome<E> {
     outcome.unwrap_or_else(|_| Ok(Status::cancelled(TimeoutExpired(()).to_string()).into_http()))
 }
 

@@ -61,7 +61,7 @@ use tower::util::BoxCloneSyncService;
 
 use super::http_api;
 use super::request_timeout::TimeoutLayer;
-use crate::access::{ConnectionLimiter, Guard, METRICS, Monitor, authenticate_incoming};
+use crate::access::{ConnectionLimiter, Guard, METRICS_PATH, Monitor, authenticate_incoming};
 use crate::heartbeat::Heartbeats;
 use crate::link::LinkServer;
 use crate::personal::ReplicaService;
@@ -76,7 +76,7 @@ pub(super) async fn listen(
     platform: &Platform,
 ) -> anyhow::Result<Incoming> {
     let address = config.node.listen;
-    let plain = config.tls.as_ref().is_some_and(|tls| tls.plain_on_loopback);
+    let allow_plaintext = config.tls.as_ref().is_some_and(|tls| tls.plain_on_loopback);
     let connection_limit =
         ConnectionLimiter::new(config.limits.connections_each).with_trusted_proxies(&config.login.trusted_proxies);
     let listening = (platform.listen)(address).await;
@@ -84,7 +84,7 @@ pub(super) async fn listen(
         Some(identity) => authenticate_incoming(
             incoming,
             identity.clone(),
-            plain,
+            allow_plaintext,
             connection_limit.clone(),
             monitor.clone(),
         ),
@@ -106,7 +106,7 @@ pub(super) fn serve(
     console: &ConsoleFactory,
     config: &NodeConfig,
     consensus: &Consensus,
-    gateway: GrpcServices,
+    handlers: GrpcServices,
     guard: Guard,
     heartbeats: Heartbeats,
     link: LinkServer,
@@ -116,7 +116,7 @@ pub(super) fn serve(
     let limit = config.limits.message_bytes;
     macro_rules! public {
         ($server:ident) => {
-            $server::new(gateway.clone())
+            $server::new(handlers.clone())
                 .max_decoding_message_size(http_api::request_limit($server::<GrpcServices>::NAME, limit))
         };
     }
@@ -155,7 +155,7 @@ pub(super) fn serve(
         .add_service(public!(WebhookServiceServer))
         .add_service(public!(PracticeServiceServer))
         .add_service(public!(PrivacyServiceServer))
-        .add_service(PersonalRecordsServer::new(ReplicaService(gateway.personal())))
+        .add_service(PersonalRecordsServer::new(ReplicaService(handlers.personal_data())))
         .add_service(public!(AccessServiceServer))
         .add_service(public!(LoginServiceServer))
         .add_service(public!(UserServiceServer))
@@ -163,7 +163,7 @@ pub(super) fn serve(
         .add_service(public!(DrillServiceServer))
         .add_service(public!(ReadingServiceServer))
         .add_service(public!(ClusterServiceServer))
-        .add_service(MembershipServiceServer::new(gateway.clone()).max_decoding_message_size(64 << 10))
+        .add_service(MembershipServiceServer::new(handlers.clone()).max_decoding_message_size(64 << 10))
         .add_service(LinkServiceServer::new(link).max_decoding_message_size(limit))
         .add_service(HeartbeatServiceServer::new(heartbeats.clone()).max_decoding_message_size(64 << 10))
         .prepare();
@@ -172,8 +172,8 @@ pub(super) fn serve(
         .into_axum_router()
         .fallback(not_found)
         .merge(console(backend))
-        .merge(authority_download(identity))
-        .merge(health_routes(gateway));
+        .merge(ca_certificate_route(identity))
+        .merge(health_routes(handlers));
     let router = Server::builder()
         .accept_http1(true)
         .max_concurrent_streams(Some(1024))
@@ -194,12 +194,15 @@ pub(super) fn serve(
 }
 
 /// Offers the CA certificate without a login. Its media type opens Firefox's import dialog.
-fn authority_download(identity: Option<Identity>) -> axum::Router {
+fn ca_certificate_route(identity: Option<Identity>) -> axum::Router {
     let Some(identity) = identity else {
         return axum::Router::new();
     };
     let download = |State(identity): State<Identity>| async move {
-        ([(CONTENT_TYPE, "application/x-x509-ca-cert")], identity.authority())
+        (
+            [(CONTENT_TYPE, "application/x-x509-ca-cert")],
+            identity.ca_certificate(),
+        )
     };
     axum::Router::new()
         .route("/authority.crt", get(download))
@@ -215,13 +218,13 @@ fn health_routes(services: GrpcServices) -> axum::Router {
         }
     };
     let metrics = |State(services): State<GrpcServices>| async move {
-        let text = block_in_place(|| metric::text(&services.figures()));
+        let text = block_in_place(|| metric::render_openmetrics(&services.collect_metrics()));
         ([(CONTENT_TYPE, metric::CONTENT_TYPE)], text)
     };
     axum::Router::new()
         .route("/healthz", get(|| async { "alive\n" }))
         .route("/readyz", get(ready))
-        .route(METRICS, get(metrics))
+        .route(METRICS_PATH, get(metrics))
         .with_state(services)
 }
 

@@ -9,13 +9,13 @@ use portcullis_domain::health_alarms::is_disk_nearly_full;
 use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
 
-use crate::platform::{Platform, Space};
+use crate::platform::{DiskSpace, Platform};
 use crate::tasks::{Tasks, supervise};
 
 const POLL_INTERVAL: Duration = Duration::from_secs(10);
 
 /// Starts the monitor and returns a channel with the latest measurement.
-pub(super) fn watch(folder: PathBuf, platform: &Platform, stop: CancellationToken) -> watch::Receiver<Space> {
+pub(super) fn watch(folder: PathBuf, platform: &Platform, stop: CancellationToken) -> watch::Receiver<DiskSpace> {
     let measure = Arc::clone(&platform.space);
     let (sender, receiver) = watch::channel(measure(&folder));
     supervise!(
@@ -26,7 +26,7 @@ pub(super) fn watch(folder: PathBuf, platform: &Platform, stop: CancellationToke
         async move {
             let mut warned = false;
             loop {
-                let Space { free, total } = *sender.borrow();
+                let DiskSpace { free, total } = *sender.borrow();
                 let full = is_disk_nearly_full(free, total);
                 if full && !warned {
                     tracing::warn!(

@@ -7,9 +7,9 @@ use std::time::Duration;
 
 use anyhow::Context;
 use arc_swap::ArcSwapOption;
-use portcullis_actors::{Host, HostConfig, Ports, ProcessIdentity};
+use portcullis_actors::{Host, HostConfig, HostServices, ProcessIdentity};
 use portcullis_config::NodeConfig;
-use portcullis_consensus::{Consensus, Member, Settings, Timing, owner_of};
+use portcullis_consensus::{Consensus, Member, Settings, Timing, data_folder_owner};
 use portcullis_domain::id::{BootId, ClusterId};
 use portcullis_domain::version::Version;
 use tokio::sync::watch;
@@ -17,7 +17,7 @@ use tokio::task::JoinHandle;
 use tokio_util::sync::CancellationToken;
 use tonic_health::server::HealthReporter;
 
-use super::certificate::{identify, tls_connector};
+use super::certificate::{load_identity, tls_connector};
 use super::identity::{applicant, cluster_id, configured_neighbours, resolve_identity};
 use super::serving::{listen, serve};
 use super::space;
@@ -29,20 +29,20 @@ use crate::clock::PortTime;
 use crate::clock_guard::{AgreedClock, GuardedClock};
 use crate::heartbeat::{HeartbeatSource, Heartbeats};
 use crate::inference::Inference;
-use crate::last_hour::LastHour;
+use crate::last_hour::LastHourStats;
 use crate::link::{HostSlot, LinkIdentity, LinkServer, Links};
-use crate::login::Logins;
+use crate::login::LoginSettings;
 use crate::members::{self, Joined};
 use crate::neighbours;
 use crate::platform::{Incoming, Platform};
-use crate::services::{GrpcServices, Parts};
-use crate::succession::PromotionState;
+use crate::promotion::PromotionState;
+use crate::services::{GrpcServices, ServiceDependencies};
 use crate::tasks::{Tasks, supervise};
-use crate::telemetry::calls::Durations;
+use crate::telemetry::calls::RpcDurations;
 use crate::telemetry::collector::Collector;
 use crate::telemetry::port::PortMetrics;
-use crate::telemetry::trace::Traces;
-use crate::telemetry::{lines, trace_export};
+use crate::telemetry::trace::InspectionTracer;
+use crate::telemetry::{logging, trace_export};
 
 /// The minimum tolerance for a reading's timestamp, in real time. On an accelerated port clock, minutes pass while a
 /// lane fails over and a device resends its readings.
@@ -57,7 +57,7 @@ pub(super) struct Startup {
     pub(super) platform: Platform,
     pub(super) identity: Option<portcullis_identity::Identity>,
     pub(super) cluster: ClusterId,
-    pub(super) succession: PromotionState,
+    pub(super) promotion: PromotionState,
     pub(super) boot: BootId,
     /// The address at which other nodes reach this one.
     pub(super) address: String,
@@ -82,10 +82,10 @@ pub(super) struct Peers {
 
 /// Metric recorders and trace sampling settings.
 pub(super) struct Metrics {
-    pub(super) calls: Durations,
-    pub(super) traces: Option<Traces>,
+    pub(super) call_durations: RpcDurations,
+    pub(super) traces: Option<InspectionTracer>,
     port: PortMetrics,
-    last_hour: LastHour,
+    lane_stats: LastHourStats,
 }
 
 impl Startup {
@@ -96,16 +96,16 @@ impl Startup {
         bootstrap_id: Option<ClusterId>,
         platform: &Platform,
     ) -> anyhow::Result<(Self, Incoming, Option<Joined>)> {
-        let identity = identify(&mut config)?;
-        let succession = PromotionState::open(&*platform.disk, &config.node.data_dir).await?;
+        let identity = load_identity(&mut config)?;
+        let promotion = PromotionState::open(&*platform.disk, &config.node.data_dir).await?;
         // A promoted standby needs no change to its configuration.
         if config
             .cluster
             .id
             .or(bootstrap_id)
-            .is_some_and(|id| succession.supersedes(id))
+            .is_some_and(|id| promotion.supersedes(id))
         {
-            config.cluster.id = owner_of(&*platform.disk, &config.node.data_dir).map(|(cluster, _)| cluster);
+            config.cluster.id = data_folder_owner(&*platform.disk, &config.node.data_dir).map(|(cluster, _)| cluster);
         }
         let monitor = Monitor::default();
         let incoming = listen(&config, identity.as_ref(), &monitor, platform).await?;
@@ -132,7 +132,7 @@ impl Startup {
             platform,
             identity,
             cluster,
-            succession,
+            promotion,
             boot,
             address,
             consensus,
@@ -162,12 +162,12 @@ impl Startup {
             admission = Some(members::join(&applicant, &config.cluster.join, connector).await?);
         }
         let initial = admission.map_or_else(|| configured_neighbours(config), |admission| admission.neighbours);
-        let neighbours = neighbours::follow(config.node.id, initial, consensus, stop);
+        let neighbours = neighbours::watch_membership(config.node.id, initial, consensus, stop);
         let links = Links::start(self.link_identity(), neighbours.clone(), connector, stop);
         let attached_devices = Arc::new(AtomicU32::new(0));
         let archive = config.archive.clone();
         let archive = archive.map(|section| Archive::new(section, Arc::clone(&platform.open_archive)));
-        let sender = HeartbeatSource {
+        let source = HeartbeatSource {
             cluster: self.cluster,
             node: config.node.id,
             boot: self.boot,
@@ -182,10 +182,10 @@ impl Startup {
             devices: attached_devices.clone(),
             identity: self.identity.clone(),
             archive: archive.clone(),
-            succession: self.succession.clone(),
+            promotion: self.promotion.clone(),
         };
         let heartbeats = Heartbeats::start(
-            sender,
+            source,
             neighbours,
             connector,
             consensus.clone(),
@@ -237,12 +237,12 @@ impl Startup {
             stop,
             ..
         } = self;
-        let traces = config.telemetry.as_ref().map(|section| Traces {
+        let traces = config.telemetry.as_ref().map(|section| InspectionTracer {
             cluster: self.cluster,
             clock: config.clock,
             releases_percent: section.releases_percent,
         });
-        let (calls, port) = (Durations::default(), PortMetrics::new(traces));
+        let (call_durations, port) = (RpcDurations::default(), PortMetrics::new(traces));
         supervise!(
             tasks,
             "port-metrics",
@@ -250,19 +250,19 @@ impl Startup {
             [port, consensus],
             port.follow(consensus, stop)
         );
-        let last_hour = LastHour::default();
+        let last_hour = LastHourStats::default();
         supervise!(
             tasks,
             "lane-statistics",
             stop,
             [last_hour, consensus, port_time],
-            last_hour.follow(consensus, port_time.now(), stop)
+            last_hour.follow_log(consensus, port_time.now(), stop)
         );
         Metrics {
-            calls,
+            call_durations,
             traces,
             port,
-            last_hour,
+            lane_stats: last_hour,
         }
     }
 
@@ -295,7 +295,7 @@ impl Startup {
         bootstrap_tx: watch::Sender<Option<ClusterId>>,
     ) -> anyhow::Result<GrpcServices> {
         let Self { config, platform, .. } = self;
-        Ok(GrpcServices::new(Parts {
+        Ok(GrpcServices::new(ServiceDependencies {
             inference: inference.clone(),
             cluster: self.cluster,
             tell: bootstrap_tx,
@@ -311,11 +311,11 @@ impl Startup {
             attached: Arc::clone(&peers.attached_devices),
             archive: peers.archive.clone(),
             access: access.clone(),
-            logins: Logins::new(&config.login, config.clock)?,
+            logins: LoginSettings::new(&config.login, config.clock)?,
             looks: AccessLogStore::new(&config.node.data_dir, platform.blocking),
-            calls: metrics.calls.clone(),
+            calls: metrics.call_durations.clone(),
             counted: metrics.port.clone(),
-            last_hour: metrics.last_hour.clone(),
+            last_hour: metrics.lane_stats.clone(),
             identity: self.identity.clone(),
             disk: Arc::clone(&platform.disk),
             faults: platform.faults.clone(),
@@ -327,7 +327,7 @@ impl Startup {
     pub(super) fn start_exporter(
         &self,
         services: &GrpcServices,
-        traces: Option<Traces>,
+        traces: Option<InspectionTracer>,
         tasks: &Tasks,
     ) -> anyhow::Result<Option<Collector>> {
         let Self {
@@ -344,12 +344,12 @@ impl Startup {
         let collector = Collector::start(
             section,
             config,
-            move || source.figures(),
+            move || source.collect_metrics(),
             wall,
             CancellationToken::new(),
         )?;
-        services.send_traces(traces, collector.clone());
-        lines::export_to(traces, collector.clone());
+        services.export_traces_to(traces, collector.clone());
+        logging::export_to(traces, collector.clone());
         supervise!(
             tasks,
             "traces",
@@ -366,7 +366,7 @@ impl Startup {
         incoming: Incoming,
         services: GrpcServices,
         access: Access,
-        calls: Durations,
+        call_durations: RpcDurations,
         heartbeats: &Heartbeats,
     ) -> anyhow::Result<(HealthReporter, ServerTask)> {
         let (health, health_service) = tonic_health::server::health_reporter();
@@ -377,8 +377,8 @@ impl Startup {
             &self.config,
             &self.consensus,
             services,
-            Guard::new(access, calls)
-                .in_cluster(self.cluster)
+            Guard::new(access, call_durations)
+                .with_cluster(self.cluster)
                 .with_trusted_proxies(&self.config.login.trusted_proxies),
             heartbeats.clone(),
             LinkServer::new(self.link_identity(), self.host.clone(), self.streams.clone()),
@@ -408,7 +408,7 @@ impl Startup {
         &self,
         peers: &Peers,
         inference: Inference,
-        blobs: Arc<dyn portcullis_actors::Blobs>,
+        blobs: Arc<dyn portcullis_actors::ReadingStore>,
     ) -> anyhow::Result<()> {
         let Self {
             config,
@@ -416,10 +416,10 @@ impl Startup {
             stop,
             ..
         } = self;
-        let core = ConsensusAdapter(consensus.clone());
-        let ports = Ports {
-            proposer: Arc::new(core.clone()),
-            ledger: Arc::new(core),
+        let adapter = ConsensusAdapter(consensus.clone());
+        let ports = HostServices {
+            proposer: Arc::new(adapter.clone()),
+            ledger: Arc::new(adapter),
             link: Arc::new(peers.links.clone()),
             blobs,
             clock: Arc::new(AgreedClock(self.clock_guard.clone())),

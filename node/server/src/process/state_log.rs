@@ -62,11 +62,11 @@ async fn follow_ledger(consensus: &Consensus) {
     log_summary(&before.ledger);
     loop {
         sleep(LEDGER_POLL_INTERVAL).await;
-        let now = consensus.view();
-        if now.log_size != before.log_size {
-            log_changes(&before.ledger, &now.ledger);
+        let current = consensus.view();
+        if current.log_size != before.log_size {
+            log_changes(&before.ledger, &current.ledger);
         }
-        before = now;
+        before = current;
     }
 }
 
@@ -83,13 +83,14 @@ async fn follow_backups(platform: Platform, data_dir: PathBuf) {
                 backup::restore_test_failed(disk, &dir),
             ))
         };
-        if let Ok((made, tested, failed)) = platform.blocking.run(read).await
-            && let Some((made_before, tested_before, failed_before)) = previous.replace((made, tested, failed))
+        if let Ok((backup_ms, restore_test_ms, failed)) = platform.blocking.run(read).await
+            && let Some((previous_backup_ms, previous_restore_test_ms, failed_before)) =
+                previous.replace((backup_ms, restore_test_ms, failed))
         {
-            if made > made_before {
+            if backup_ms > previous_backup_ms {
                 info!("backup completed");
             }
-            if tested > tested_before {
+            if restore_test_ms > previous_restore_test_ms {
                 info!("test restore passed");
             }
             if failed && !failed_before {
@@ -117,16 +118,16 @@ fn log_freeze() {
     warn!("releases are frozen until two officers confirm the recovery; see `portcullis recovery show`");
 }
 
-fn log_changes(before: &Ledger, now: &Ledger) {
-    match (before.is_frozen(), now.is_frozen()) {
+fn log_changes(before: &Ledger, after: &Ledger) {
+    match (before.is_frozen(), after.is_frozen()) {
         (false, true) => log_freeze(),
         (true, false) => info!("releases are no longer frozen"),
         _ => {}
     }
-    for (subject, state) in state_changes(before, now) {
+    for (subject, state) in state_changes(before, after) {
         info!(%subject, %state, "state changed");
     }
-    let (earlier, alarms) = (before.alarms(), now.alarms());
+    let (earlier, alarms) = (before.alarms(), after.alarms());
     let removed = earlier.iter().filter(|(key, _)| alarms.get(key).is_none());
     for (key, alarm) in alarms.iter().chain(removed) {
         for change in alarm_changes(earlier.get(key), alarms.get(key)) {
@@ -146,10 +147,10 @@ fn alarm_name(key: &AlarmKey) -> String {
     }
 }
 
-fn alarm_changes(before: Option<&Alarm>, now: Option<&Alarm>) -> Vec<&'static str> {
-    let Some(now) = now else { return vec!["closed"] };
-    let before = before.filter(|old| (old.entry, old.times) == (now.entry, now.times));
-    let became = |predicate: fn(&Alarm) -> bool| predicate(now) && !before.is_some_and(predicate);
+fn alarm_changes(before: Option<&Alarm>, after: Option<&Alarm>) -> Vec<&'static str> {
+    let Some(after) = after else { return vec!["closed"] };
+    let before = before.filter(|old| (old.entry, old.times) == (after.entry, after.times));
+    let became = |predicate: fn(&Alarm) -> bool| predicate(after) && !before.is_some_and(predicate);
     let changes = [
         before.is_none().then_some("raised"),
         became(|alarm| alarm.returned_at.is_some()).then_some("cleared"),
@@ -160,8 +161,8 @@ fn alarm_changes(before: Option<&Alarm>, now: Option<&Alarm>) -> Vec<&'static st
 }
 
 /// The subjects whose state differs, with their new state.
-fn state_changes(before: &Ledger, now: &Ledger) -> BTreeMap<String, String> {
-    let (mut earlier, mut changes) = (states(before), states(now));
+fn state_changes(before: &Ledger, after: &Ledger) -> BTreeMap<String, String> {
+    let (mut earlier, mut changes) = (states(before), states(after));
     changes.retain(|subject, state| earlier.remove(subject).as_ref() != Some(&*state));
     changes.extend(earlier.into_keys().map(|subject| (subject, "removed".to_owned())));
     changes
@@ -205,12 +206,12 @@ mod tests {
 
     #[test]
     fn lane_changes_are_reported_but_actor_placement_is_not() {
-        let (mut driver, lane) = (LedgerDriver::at(Version::V6), LaneId(3));
+        let (mut driver, lane) = (LedgerDriver::at_version(Version::V6), LaneId(3));
         let before = driver.ledger.clone();
         driver
             .install_lanes([build::lane(lane, "T1", &[Modality::Radiation])])
             .unwrap();
-        driver.external("admin", ExternalBody::CloseLane { lane }).unwrap();
+        driver.send_external("admin", ExternalBody::CloseLane { lane }).unwrap();
         let only = |state: &str| BTreeMap::from([("lane-3".to_owned(), state.to_owned())]);
         assert_eq!(state_changes(&before, &driver.ledger), only("closed"));
         assert_eq!(state_changes(&driver.ledger, &before), only("removed"));
@@ -237,8 +238,8 @@ mod tests {
 
     #[test]
     fn freeze_is_logged_on_start_on_node_restart_and_on_end() {
-        let running = LedgerDriver::at(Version::V6).ledger.clone();
-        let frozen = running.detached();
+        let running = LedgerDriver::at_version(Version::V6).ledger.clone();
+        let frozen = running.clone_for_restore();
         let file = tempfile::NamedTempFile::new().unwrap();
         let subscriber = tracing_subscriber::fmt().with_writer(file.reopen().unwrap()).finish();
         tracing::subscriber::with_default(subscriber, || {

@@ -17,34 +17,36 @@ const EXTRA_ASSESSMENTS: usize = 16;
 
 /// Runs assessments concurrently, up to the number of lanes plus [`EXTRA_ASSESSMENTS`].
 pub(super) async fn assess_all(runner: &Runner<'_>, clock: &impl portcullis_actors::Clock) {
-    let mut changes = runner.consensus.changes();
-    let (mut busy, mut running) = (BTreeSet::new(), FuturesUnordered::new());
+    let mut changes = runner.consensus.watch_log_size();
+    let (mut in_flight, mut running) = (BTreeSet::new(), FuturesUnordered::new());
     // Track all unconcluded containers, because one can become ready without changing, for example when an awaited
     // scanner is removed.
-    let (mut unconcluded, mut seen) = (BTreeSet::new(), CommandNo(0));
+    let (mut unconcluded, mut last_seen_command) = (BTreeSet::new(), CommandNo(0));
     loop {
         changes.mark_unchanged();
         let (now, mut awaits_deadline) = (clock.now(), false);
-        let waiting: Vec<Arc<Inspection>> = runner.consensus.peek(|ledger| {
-            unconcluded.extend(ledger.changed_since(seen).map(|case| case.no));
+        let waiting: Vec<Arc<Inspection>> = runner.consensus.with_ledger(|ledger| {
+            unconcluded.extend(ledger.changed_since(last_seen_command).map(|case| case.no));
             unconcluded.retain(|no| ledger.inspection(*no).is_some_and(|case| awaits_conclusion(case)));
-            seen = ledger.number();
-            let cases = unconcluded.difference(&busy).filter_map(|no| ledger.inspection(*no));
+            last_seen_command = ledger.last_command_no();
+            let cases = unconcluded
+                .difference(&in_flight)
+                .filter_map(|no| ledger.inspection(*no));
             // Wait for all scan records: a later one would invalidate the assessment and count the container twice.
             let (incomplete, waiting): (Vec<_>, Vec<_>) = cases
-                .filter(|case| ledger.awaits_assessment(case))
+                .filter(|case| ledger.awaits_canary_assessment(case))
                 .partition(|case| ledger.awaits_records(case, now));
             awaits_deadline = !incomplete.is_empty();
-            let free_slots = (ledger.lanes().count() + EXTRA_ASSESSMENTS).saturating_sub(busy.len());
+            let free_slots = (ledger.lanes().count() + EXTRA_ASSESSMENTS).saturating_sub(in_flight.len());
             waiting.into_iter().take(free_slots).cloned().collect()
         });
         for case in waiting {
-            busy.insert(case.no);
-            running.push(attempt(runner, case));
+            in_flight.insert(case.no);
+            running.push(try_assess(runner, case));
         }
         tokio::select! {
             biased;
-            Some(no) = running.next() => drop(busy.remove(&no)),
+            Some(no) = running.next() => drop(in_flight.remove(&no)),
             () = sleep(POLL_INTERVAL), if awaits_deadline => {}
             changed = changes.changed() => if changed.is_err() {
                 return;
@@ -60,7 +62,7 @@ fn awaits_conclusion(case: &Inspection) -> bool {
 }
 
 /// After a failure the container is retried until its fusion shard gives up and concludes under the active policy.
-async fn attempt(runner: &Runner<'_>, case: Arc<Inspection>) -> InspectionNo {
+async fn try_assess(runner: &Runner<'_>, case: Arc<Inspection>) -> InspectionNo {
     if let Err(error) = assess(runner, &case).await {
         tracing::info!(inspection = %case.no, error = format!("{error:#}"), "a canary assessment was not recorded");
         sleep(POLL_INTERVAL).await;
@@ -69,7 +71,7 @@ async fn attempt(runner: &Runner<'_>, case: Arc<Inspection>) -> InspectionNo {
 }
 
 async fn assess(runner: &Runner<'_>, case: &Inspection) -> anyhow::Result<()> {
-    let Some(evidence) = runner.evidence(case).await? else {
+    let Some(evidence) = runner.candidate_evidence(case).await? else {
         anyhow::bail!("its readings cannot be interpreted");
     };
     let command = ClusterCommand::AssessCanary {

@@ -18,7 +18,7 @@ use tokio::time::sleep;
 use tokio_util::sync::CancellationToken;
 use tonic::Code;
 
-use crate::actor_ports::{ProtobufReadingDecoder, unstamped};
+use crate::actor_ports::{ProtobufReadingDecoder, command_without_timestamp};
 use crate::clock_guard::AgreedClock;
 use crate::inference::Inference;
 use crate::services::ReadingExpander;
@@ -104,7 +104,7 @@ impl<'a> Runner<'a> {
         inference: &Inference,
         expander: &'a ReadingExpander,
     ) -> Option<(Self, bool)> {
-        let ledger = consensus.peek(|ledger| ledger.rollout().running().map(|_| ledger.clone()))?;
+        let ledger = consensus.with_ledger(|ledger| ledger.rollout().running().map(|_| ledger.clone()))?;
         let run = ledger.rollout().running()?;
         let runner = Self {
             consensus,
@@ -115,27 +115,27 @@ impl<'a> Runner<'a> {
             },
             expander,
             run: run.started.entry,
-            candidate: Reinterpreter::new(&ledger, Arc::clone(ledger.policy_of(&run.policy)?)),
+            candidate: Reinterpreter::new(&ledger, Arc::clone(ledger.policy_by_digest(&run.policy)?)),
         };
         Some((runner, run.canary.is_some()))
     }
 
     /// Returns the first entry that has not been compared yet, or `None` once the run has ended.
     fn cursor(&self) -> Option<EntryNo> {
-        self.consensus.peek(|ledger| {
+        self.consensus.with_ledger(|ledger| {
             let run = ledger.rollout().running()?;
             (run.started.entry == self.run).then_some(run.cursor)
         })
     }
 
     /// Returns the evidence that differs under the candidate, or `None` if the readings are missing or unusable.
-    async fn evidence(&self, case: &Inspection) -> anyhow::Result<Option<Vec<Evidence>>> {
-        let skip = |why: &str| {
-            tracing::warn!(inspection = %case.no, why, "the candidate policy cannot judge a container");
+    async fn candidate_evidence(&self, case: &Inspection) -> anyhow::Result<Option<Vec<Evidence>>> {
+        let skip = |reason: &str| {
+            tracing::warn!(inspection = %case.no, why = reason, "the candidate policy cannot judge a container");
             Ok(None)
         };
         let mut stored = Vec::new();
-        for recorded in self.candidate.inputs(case) {
+        for recorded in self.candidate.required_inputs(case) {
             let Some(blob) = self.consensus.reading(recorded.digest).await? else {
                 return skip("its raw readings are on no node");
             };
@@ -147,16 +147,16 @@ impl<'a> Runner<'a> {
         }
         match self
             .candidate
-            .evidence(case, &stored, &ProtobufReadingDecoder, &self.inference)
+            .changed_evidence(case, &stored, &ProtobufReadingDecoder, &self.inference)
             .await
         {
             Ok(evidence) => Ok(Some(evidence)),
-            Err(why) => skip(&why),
+            Err(reason) => skip(&reason),
         }
     }
 
     async fn propose(&self, command: ClusterCommand) -> anyhow::Result<()> {
-        let command = unstamped(CommandBody::Cluster(command), String::new());
+        let command = command_without_timestamp(CommandBody::Cluster(command), String::new());
         match self.consensus.propose(vec![command]).await.pop() {
             Some(Ok(Outcome::Applied(_))) => Ok(()),
             Some(Ok(Outcome::Refused(refusal))) => anyhow::bail!("refused: {refusal}"),

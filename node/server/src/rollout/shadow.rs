@@ -20,7 +20,7 @@ use crate::projection::{self, Batch, Consumer};
 struct Shadow<'a>(&'a Runner<'a>);
 
 pub(super) async fn compare_all(runner: &Runner<'_>, stop: &CancellationToken) {
-    projection::follow(Shadow(runner), runner.consensus, runner.run.0, stop).await;
+    projection::run_consumer(Shadow(runner), runner.consensus, runner.run.0, stop).await;
 }
 
 impl Consumer for Shadow<'_> {
@@ -59,7 +59,7 @@ impl Shadow<'_> {
         let case = self.inspection_at(entry, no).await?;
         let conclusion = case.conclusion.as_deref().filter(|logged| logged.entry == entry);
         let conclusion = conclusion.with_context(|| format!("the recommendation of {no} is not indexed yet"))?;
-        if case.is_simulated() {
+        if case.is_exercise() {
             return Ok(None);
         }
         let drifting = conclusion.verdict.reasons.iter().filter_map(|reason| match reason {
@@ -67,17 +67,17 @@ impl Shadow<'_> {
             _ => None,
         });
         let drifting: Vec<_> = drifting.collect();
-        let (at, rule) = (conclusion.at, self.0.consensus.peek(Ledger::fusion_rule));
-        let verdict = self.0.evidence(&case).await?.map(|evidence| {
+        let (at, rule) = (conclusion.at, self.0.consensus.with_ledger(Ledger::fusion_rule));
+        let verdict = self.0.candidate_evidence(&case).await?.map(|evidence| {
             let case = case.with_evidence(&evidence, entry, at);
-            case.judged_by(rule, self.0.candidate.policy(), &case.evidence_set(), at, &drifting)
+            case.compute_verdict(rule, self.0.candidate.policy(), &case.evidence_set(), at, &drifting)
         });
         let policy = self
             .0
             .consensus
-            .peek(|ledger| ledger.policy_of(&conclusion.policy).cloned());
+            .with_ledger(|ledger| ledger.policy_by_digest(&conclusion.policy).cloned());
         let policy = policy.with_context(|| format!("the policy that concluded {no} is unknown"))?;
-        let comparison = Comparison::of(&case, entry, at, &policy, &conclusion.verdict, verdict.as_ref());
+        let comparison = Comparison::from_verdicts(&case, entry, at, &policy, &conclusion.verdict, verdict.as_ref());
         Ok(Some(comparison))
     }
 

@@ -53,7 +53,7 @@ pub(super) async fn watch_progress(selector: &Selector, delayed: Receiver<BTreeS
         tokio::time::sleep(PROGRESS_INTERVAL).await;
         if !selector
             .consensus
-            .peek(|ledger| ledger.is_rule_active(Rule::VisitsAreTracked))
+            .with_ledger(|ledger| ledger.is_rule_active(Rule::VisitsAreTracked))
         {
             continue;
         }
@@ -84,21 +84,27 @@ pub(super) async fn watch_progress(selector: &Selector, delayed: Receiver<BTreeS
     }
 }
 
-pub(super) async fn watch(selector: &Selector) {
+pub(super) async fn watch_lists_and_rules(selector: &Selector) {
     let mut indexing = WaitTracker::<Digest>(BTreeMap::new());
     loop {
         tokio::time::sleep(CHECK_INTERVAL).await;
         let now = selector.port_time.now();
-        let commands: Vec<_> = selector.consensus.peek(|ledger| {
+        let commands: Vec<_> = selector.consensus.with_ledger(|ledger| {
             let now = now.max(ledger.now());
             let lists = ledger.watch_lists().map(|entry| &entry.list);
-            let building = lists.filter(|list| matches!(selector.lists.in_use(list).1, ListState::Building));
+            let building = lists.filter(|list| matches!(selector.lists.version_in_use(list).1, ListState::Building));
             indexing.update(building.map(|list| list.record), Instant::now());
             let alarms = ledger.watch_lists().filter_map(|list| {
-                let is_late = indexing
+                let is_indexing_overdue = indexing
                     .overdue(Instant::now())
                     .any(|record| *record == list.list.record);
-                alarm_change(ledger, list, &selector.lists.state(&list.list), is_late, now)
+                alarm_change(
+                    ledger,
+                    list,
+                    &selector.lists.state(&list.list),
+                    is_indexing_overdue,
+                    now,
+                )
             });
             alarms.chain(clock_tick(ledger, now)).collect()
         });
@@ -112,7 +118,7 @@ fn alarm_change(
     ledger: &Ledger,
     list: &WatchList,
     state: &ListState,
-    is_late: bool,
+    is_indexing_overdue: bool,
     now: Timestamp,
 ) -> Option<ClusterCommand> {
     let name = &list.list.name;
@@ -123,7 +129,7 @@ fn alarm_change(
         ListState::TooLarge(shortage) => Some(format!(
             "watch list {name} is not indexed, so containers go to review unscreened: {shortage}; remove a list, or raise the memory limit"
         )),
-        _ if is_late => Some(format!(
+        _ if is_indexing_overdue => Some(format!(
             "watch list {name} is still being indexed; containers are screened against it once `watchlist ls` shows it ready"
         )),
         _ if list.is_stale(now) => Some(format!(

@@ -44,34 +44,34 @@ enum Subject<'a> {
 
 struct Sweep<'a> {
     selector: &'a Selector,
-    next: u64,
+    next_entry: u64,
     /// Lists whose import the sweep has seen in the log. They count as active from then on, even if they were
     /// reimported later.
-    imported: BTreeSet<ListName>,
+    imported_lists: BTreeSet<ListName>,
     failing_since: Option<Instant>,
     /// The digest of the latest document with moves outside a visit, and its values that already raised an alarm.
-    alarmed: (Option<Digest>, Vec<DeclaredValue>),
+    alarmed_values: (Option<Digest>, Vec<DeclaredValue>),
 }
 
 pub(super) async fn watch(selector: &Selector) {
     let mut sweep = Sweep {
         selector,
-        next: 0,
-        imported: BTreeSet::new(),
+        next_entry: 0,
+        imported_lists: BTreeSet::new(),
         failing_since: None,
-        alarmed: (None, Vec::new()),
+        alarmed_values: (None, Vec::new()),
     };
     // If there are no lists or held bills, existing entries need no screening.
     let (view, now) = (selector.consensus.view(), selector.port_time.now());
     let periods = view.ledger.rescreening_periods(now);
-    if sweep.is_idle() {
-        sweep.next = view.log_size;
+    if sweep.has_nothing_to_screen() {
+        sweep.next_entry = view.log_size;
     }
     drop(view);
     for period in periods {
         while let Err(error) = sweep.screen_period(&period).await {
             tracing::warn!(
-                entry = sweep.next,
+                entry = sweep.next_entry,
                 error = format!("{error:#}"),
                 "screening departed containers failed, and will be retried"
             );
@@ -82,7 +82,7 @@ pub(super) async fn watch(selector: &Selector) {
 
 impl Sweep<'_> {
     fn lists(&self) -> Vec<WatchList> {
-        self.selector.consensus.peek(|ledger| {
+        self.selector.consensus.with_ledger(|ledger| {
             let lists = ledger
                 .watch_lists()
                 .filter(|_| ledger.is_rule_active(Rule::VisitsAreTracked));
@@ -90,35 +90,35 @@ impl Sweep<'_> {
         })
     }
 
-    fn is_idle(&self) -> bool {
-        self.lists().is_empty() && !self.selector.consensus.peek(held_bills::any)
+    fn has_nothing_to_screen(&self) -> bool {
+        self.lists().is_empty() && !self.selector.consensus.with_ledger(held_bills::has_held_bills)
     }
 
     /// Screens log entries up to the end of `period`.
     async fn screen_period(&mut self, period: &Range<Timestamp>) -> anyhow::Result<()> {
         let consensus = &self.selector.consensus;
-        if !self.is_idle() {
-            self.next = self.next.max(consensus.first_entry_since(period.start).await?);
+        if !self.has_nothing_to_screen() {
+            self.next_entry = self.next_entry.max(consensus.first_entry_since(period.start).await?);
         }
         loop {
-            let size = *consensus.changes().borrow();
-            if self.is_idle() {
-                self.next = size;
+            let size = *consensus.watch_log_size().borrow();
+            if self.has_nothing_to_screen() {
+                self.next_entry = size;
             }
-            if self.next >= size {
+            if self.next_entry >= size {
                 sleep(POLL_INTERVAL).await;
                 continue;
             }
-            for (entry, bytes) in consensus.entries(self.next, READ_BATCH_ENTRIES).await? {
+            for (entry, bytes) in consensus.entries(self.next_entry, READ_BATCH_ENTRIES).await? {
                 let leaf = consensus.leaf_cache().decode(entry, &bytes)?;
                 match &leaf.event {
                     _ if leaf.at >= period.end => return Ok(()),
-                    Event::ListImported { list } => _ = self.imported.insert(list.name.clone()),
+                    Event::ListImported { list } => _ = self.imported_lists.insert(list.name.clone()),
                     Event::Departed { inspection, equipment }
                     | Event::VisitClosed {
                         inspection, equipment, ..
                     } => {
-                        self.check(*inspection, Subject::Cargo, leaf.at, AlarmKey::Late(equipment.clone()))
+                        self.screen_and_raise(*inspection, Subject::Cargo, leaf.at, AlarmKey::Late(equipment.clone()))
                             .await?;
                     }
                     Event::Reported {
@@ -126,8 +126,8 @@ impl Sweep<'_> {
                         equipment,
                         report,
                         ..
-                    } if consensus.peek(|ledger| ledger.inspection(*no).is_none()) => {
-                        self.check(*no, Subject::Report(report), leaf.at, AlarmKey::Late(equipment.clone()))
+                    } if consensus.with_ledger(|ledger| ledger.inspection(*no).is_none()) => {
+                        self.screen_and_raise(*no, Subject::Report(report), leaf.at, AlarmKey::Late(equipment.clone()))
                             .await?;
                     }
                     Event::Reported {
@@ -143,7 +143,7 @@ impl Sweep<'_> {
                         equipment,
                         ..
                     } => {
-                        self.check(
+                        self.screen_and_raise(
                             *inspection,
                             Subject::Collector,
                             leaf.at,
@@ -153,10 +153,10 @@ impl Sweep<'_> {
                     }
                     _ => {}
                 }
-                self.next = entry + 1;
+                self.next_entry = entry + 1;
             }
             // Sleep once caught up, to avoid waking on every commit.
-            match self.next >= size {
+            match self.next_entry >= size {
                 true => sleep(POLL_INTERVAL).await,
                 false => tokio::task::yield_now().await,
             }
@@ -168,7 +168,7 @@ impl Sweep<'_> {
     async fn wait_for_indexes(&self, at: Timestamp) -> Vec<(ListName, Arc<IndexedList>)> {
         loop {
             let mut lists = self.lists();
-            lists.retain(|entry| entry.at <= at || self.imported.contains(&entry.list.name));
+            lists.retain(|entry| entry.at <= at || self.imported_lists.contains(&entry.list.name));
             let ready: Option<Vec<_>> = lists
                 .into_iter()
                 .map(|entry| match self.selector.lists.state(&entry.list) {
@@ -183,7 +183,7 @@ impl Sweep<'_> {
         }
     }
 
-    async fn check(
+    async fn screen_and_raise(
         &mut self,
         no: InspectionNo,
         subject: Subject<'_>,
@@ -191,7 +191,9 @@ impl Sweep<'_> {
         alarm: AlarmKey,
     ) -> anyhow::Result<()> {
         let lists = self.wait_for_indexes(at).await;
-        if lists.is_empty() && (subject == Subject::Collector || !self.selector.consensus.peek(held_bills::any)) {
+        if lists.is_empty()
+            && (subject == Subject::Collector || !self.selector.consensus.with_ledger(held_bills::has_held_bills))
+        {
             return Ok(());
         }
         let detail = match self.screen(no, subject, at, &lists).await {
@@ -208,7 +210,7 @@ impl Sweep<'_> {
         };
         let Some(mut detail) = detail else { return Ok(()) };
         if let Subject::Report(_) = subject {
-            detail = format!("the report in entry {}: {detail}", self.next);
+            detail = format!("the report in entry {}: {detail}", self.next_entry);
         }
         self.raise(alarm, detail, subject == Subject::Collector).await
     }
@@ -223,26 +225,26 @@ impl Sweep<'_> {
     ) -> anyhow::Result<()> {
         let (personal, content) = (&self.selector.personal, &*report.content);
         let document = content.document.as_ref().map(|source| source.digest);
-        if self.alarmed.0 != document {
-            self.alarmed = (document, Vec::new());
+        if self.alarmed_values.0 != document {
+            self.alarmed_values = (document, Vec::new());
         }
         let mut values = collect_non_party_values(equipment, [content].into_iter(), &content.routing);
-        let parties = with_short_timeout(personal.look_up(&content.parties, &[])).await;
+        let parties = with_short_timeout(personal.resolve_names(&content.parties, &[])).await;
         for party in parties.context("the personal data store does not respond")?.0 {
             if let Lookup::Found(name) = party.name {
                 values.push(DeclaredValue::party(party.role, &String::from_utf8_lossy(&name)));
             }
         }
-        values.retain(|value| !self.alarmed.1.contains(value));
+        values.retain(|value| !self.alarmed_values.1.contains(value));
         for (name, list) in self.wait_for_indexes(at).await {
             for value in &values {
                 if has_new_hit(personal, (&name, &list), value, InspectionNo(0)).await {
-                    let (entry, field) = (self.next, value.field.as_str());
+                    let (entry, field) = (self.next_entry, value.field.as_str());
                     let detail = format!(
                         "{equipment} moved without a visit, and has a hit on watch list {name}; see entry {entry}, field {field}, and the other containers of that document"
                     );
                     self.raise(AlarmKey::Late(equipment.clone()), detail, false).await?;
-                    self.alarmed.1.push(value.clone());
+                    self.alarmed_values.1.push(value.clone());
                     return Ok(());
                 }
             }
@@ -251,7 +253,11 @@ impl Sweep<'_> {
     }
 
     async fn raise(&self, alarm: AlarmKey, detail: String, is_collector: bool) -> anyhow::Result<()> {
-        let is_active = || self.selector.consensus.peek(|ledger| ledger.alarms().is_raised(&alarm));
+        let is_active = || {
+            self.selector
+                .consensus
+                .with_ledger(|ledger| ledger.alarms().is_raised(&alarm))
+        };
         // An active collector alarm is enough, because the ledger raises it too. An active `late` alarm may have a
         // different cause.
         let covers_alarm = |event: &Event| match event {
@@ -281,16 +287,21 @@ impl Sweep<'_> {
     /// screen.
     async fn load_inspection(&self, no: InspectionNo, subject: Subject<'_>) -> anyhow::Result<Option<Inspection>> {
         let consensus = &self.selector.consensus;
-        let found = closed::read(consensus, no).await?;
+        let found = closed::load_inspection(consensus, no).await?;
         let (mut case, history) = found
-            .filter(|(_, history)| history.last().is_some_and(|(entry, _)| *entry >= self.next))
+            .filter(|(_, history)| history.last().is_some_and(|(entry, _)| *entry >= self.next_entry))
             .context("the inspection is not indexed yet")?;
-        let mut needs_screening = !case.is_simulated();
+        let mut needs_screening = !case.is_exercise();
         if let Subject::Report(report) = subject {
             // Reports that arrived before the visit ended are covered by the departure screening.
             let mut has_ended = false;
-            for (entry, bytes) in history.iter().filter(|(entry, _)| *entry < self.next) {
-                has_ended |= consensus.leaf_cache().decode(*entry, bytes)?.event.closes().is_some();
+            for (entry, bytes) in history.iter().filter(|(entry, _)| *entry < self.next_entry) {
+                has_ended |= consensus
+                    .leaf_cache()
+                    .decode(*entry, bytes)?
+                    .event
+                    .closed_inspection()
+                    .is_some();
             }
             needs_screening &= has_ended;
             (case.manifest, case.declarations, case.reports) = (report.content.clone(), Vec::new(), Vec::new());
@@ -330,7 +341,7 @@ impl Sweep<'_> {
                 _ if subject == Subject::Collector && !is_collector => {}
                 Lookup::Found(name) => {
                     let value = String::from_utf8_lossy(&name);
-                    bills.extend(consensus.peek(|ledger| ledger.held_bills_in(&case, &value)));
+                    bills.extend(consensus.with_ledger(|ledger| ledger.held_bills_in(&case, &value)));
                     values.push(DeclaredValue::party(party.role, &value));
                 }
                 Lookup::Erased => {}
@@ -348,7 +359,7 @@ impl Sweep<'_> {
             }
         }
         bills.retain(|bill| {
-            consensus.peek(|ledger| ledger.held_bills().any(|(held, since)| held == bill && since <= at))
+            consensus.with_ledger(|ledger| ledger.held_bills().any(|(held, since)| held == bill && since <= at))
         });
         Ok(bills.first().map(|bill| {
             format!("the visit of {equipment} ended before the held bill {bill} was found among its parties; see {no}")
@@ -358,7 +369,7 @@ impl Sweep<'_> {
     /// Whether a matching event follows the current entry, for example one written by a previous leader.
     async fn is_followed_by(&self, predicate: impl Fn(&Event) -> bool) -> anyhow::Result<bool> {
         let consensus = &self.selector.consensus;
-        let (mut next, size) = (self.next, *consensus.changes().borrow());
+        let (mut next, size) = (self.next_entry, *consensus.watch_log_size().borrow());
         while next < size {
             for (entry, bytes) in consensus.entries(next, READ_BATCH_ENTRIES).await? {
                 let leaf = consensus.leaf_cache().decode(entry, &bytes)?;

@@ -31,14 +31,14 @@ enum KeyLookup {
 /// While the policy uses selection, publishes the ledger's current key to `loaded`. Creates a key if none exists or it
 /// is lost.
 pub(super) async fn maintain(selector: &Selector, loaded: watch::Sender<LoadedKey>) {
-    let (mut missing_since, warning) = (None, LogThrottle::every(Duration::from_secs(60)));
+    let (mut missing_since, warning_throttle) = (None, LogThrottle::every(Duration::from_secs(60)));
     loop {
-        let (needs_key, logged) = selector.consensus.peek(|ledger| {
+        let (needs_key, ledger_key) = selector.consensus.with_ledger(|ledger| {
             let needs_key = ledger.policy().is_some_and(|(_, policy)| policy.selection.is_some());
             (needs_key, ledger.draw_key().cloned())
         });
         let public = loaded.borrow().as_ref().map(|(public, _)| *public);
-        match logged {
+        match ledger_key {
             None if needs_key => tasks::record_attempt(create(selector, None).await),
             Some(key) if needs_key && public != Some(key.public) => {
                 let lookup = load_secret(selector, &key).await;
@@ -51,7 +51,7 @@ pub(super) async fn maintain(selector: &Selector, loaded: watch::Sender<LoadedKe
                     if create(selector, Some(key.public)).await {
                         missing_since = None;
                     }
-                } else if warning.try_acquire().is_some() {
+                } else if warning_throttle.try_acquire().is_some() {
                     tracing::warn!(
                         "the key of the random draw cannot be read, so new containers wait; start or remove the nodes that are down"
                     );

@@ -21,7 +21,7 @@ const POLL_INTERVAL: Duration = Duration::from_millis(100);
 const RETRY_INTERVAL: Duration = Duration::from_secs(5);
 const MAX_CONCURRENT_SEARCHES: usize = 128;
 
-pub(super) fn any(ledger: &Ledger) -> bool {
+pub(super) fn has_held_bills(ledger: &Ledger) -> bool {
     ledger.held_bills().next().is_some()
 }
 
@@ -32,13 +32,13 @@ pub(super) async fn watch(selector: &Selector) {
     let (mut failed, mut retry_at) = (BTreeSet::new(), Instant::now());
     loop {
         sleep(POLL_INTERVAL).await;
-        if !selector.consensus.peek(any) {
+        if !selector.consensus.with_ledger(has_held_bills) {
             searched.clear();
             continue;
         }
         let ledger = Arc::clone(&selector.consensus.view().ledger);
         let current = BTreeSet::from_iter(ledger.held_bills().map(|(bill, at)| (bill.clone(), at)));
-        let mut due = match cursor.replace(ledger.number()) {
+        let mut due = match cursor.replace(ledger.last_command_no()) {
             Some(cursor) if current.is_subset(&holds) => {
                 BTreeSet::from_iter(ledger.changed_since(cursor).map(|case| case.no))
             }
@@ -82,12 +82,19 @@ pub(super) async fn find_and_record(selector: &Selector, case: &Inspection) -> S
     if case.documents().all(|document| document.parties.is_empty()) {
         return problems;
     }
-    let parties = problems.call(selector.personal.parties(case)).await.unwrap_or_default();
+    let parties = problems
+        .track(selector.personal.parties(case))
+        .await
+        .unwrap_or_default();
     for party in parties {
         match party.name {
             Lookup::Found(value) => {
                 let value = String::from_utf8_lossy(&value);
-                bills.extend(selector.consensus.peek(|ledger| ledger.held_bills_in(case, &value)));
+                bills.extend(
+                    selector
+                        .consensus
+                        .with_ledger(|ledger| ledger.held_bills_in(case, &value)),
+                );
             }
             Lookup::Erased => {}
             Lookup::Missing => problems.failed = true,

@@ -6,7 +6,7 @@ use portcullis_domain::id::{Digest, ListName};
 use portcullis_domain::manifest::{PartyDetails, PartyRole};
 use portcullis_proto::v1 as pb;
 use portcullis_watchlist::{EntryKind, Format, Hit, MatchedOn};
-pub(super) use portcullis_watchlist::{Field, LOCAL_DIGITS};
+pub(super) use portcullis_watchlist::{Field, MIN_LOCAL_ID_DIGITS};
 use serde::{Deserialize, Serialize};
 
 use super::lists::IndexedList;
@@ -25,7 +25,7 @@ pub(super) struct DeclaredValue {
 
 impl DeclaredValue {
     pub(super) fn party(role: PartyRole, value: &str) -> Self {
-        let PartyDetails { name, address, country } = PartyDetails::of(value);
+        let PartyDetails { name, address, country } = PartyDetails::parse(value);
         Self {
             address: address.to_owned(),
             country: country.to_owned(),
@@ -81,7 +81,7 @@ impl MatchedEntry {
     pub(crate) fn from_hit(hit: &Hit<'_>) -> Self {
         Self {
             entry_id: hit.entry.id.clone(),
-            entry_name: hit.entry.caption().to_owned(),
+            entry_name: hit.entry.display_name().to_owned(),
             entry_kind: hit.entry.kind.to_string(),
             programmes: hit.entry.programmes.clone(),
             matched: hit.matched.to_owned(),
@@ -164,12 +164,12 @@ pub(super) fn find(name: &ListName, list: &IndexedList, declared: &DeclaredValue
     } = declared;
     let mut hits = list.index.check_identifier(value).unwrap_or_default();
     hits.retain(|hit| {
-        let mut same = hit
+        let mut matching = hit
             .entry
             .identifiers
             .iter()
             .filter(|identifier| identifier.value == hit.matched);
-        same.any(|identifier| field.can_hold(value, identifier, is_local(hit)))
+        matching.any(|identifier| field.can_match_identifier(value, identifier, is_local(hit)))
             && (*field != Field::Vessel || hit.entry.kind == EntryKind::Vessel)
     });
     if matches!(field, Field::Party(_) | Field::Goods) {
@@ -220,7 +220,7 @@ pub(super) fn find(name: &ListName, list: &IndexedList, declared: &DeclaredValue
         };
         // Key local entries by name, because their id may be a line number that changes when rows move.
         let entry = if is_local(hit) {
-            hit.entry.caption()
+            hit.entry.display_name()
         } else {
             &hit.entry.id
         };
@@ -258,7 +258,7 @@ mod tests {
 
     use super::*;
 
-    fn keys(csv: &str, field: Field, value: &str) -> Vec<String> {
+    fn dismissal_keys(csv: &str, field: Field, value: &str) -> Vec<String> {
         let list = IndexedList::new(vec![read_list(csv.as_bytes()).unwrap()]);
         let declared = match field {
             Field::Party(role) => DeclaredValue::party(role, value),
@@ -272,7 +272,10 @@ mod tests {
     fn the_key_of_a_local_entry_does_not_depend_on_its_row() {
         let importer = Field::Party(PartyRole::Importer);
         for csv in ["Name\nOOO Zarvenko\n", "Name\nBrellik Oil\nOOO Zarvenko\n"] {
-            assert_eq!(keys(csv, importer, "Zarvenko LLC"), ["local name OOO Zarvenko"]);
+            assert_eq!(
+                dismissal_keys(csv, importer, "Zarvenko LLC"),
+                ["local name OOO Zarvenko"]
+            );
         }
     }
 
@@ -295,7 +298,7 @@ mod tests {
             }
             .to_value();
             assert_eq!(
-                keys(csv, notify, &value),
+                dismissal_keys(csv, notify, &value),
                 [format!("local {basis} Zarvenko Precision Optics LLC")]
             );
         }
@@ -341,7 +344,7 @@ mod tests {
             (official, Field::Mention, "7700123456", 1),
             (official, Field::Mention, "12345678", 0),
         ] {
-            assert_eq!(keys(csv, field, value).len(), hits, "{value}");
+            assert_eq!(dismissal_keys(csv, field, value).len(), hits, "{value}");
         }
     }
 
@@ -356,9 +359,15 @@ mod tests {
     fn parties_match_any_identifier_and_seals_only_generic_identifiers() {
         let csv = "Name,IMO,Seal\nQuillon Star,9000003,\n,,SL-77001\n";
         let carrier = Field::Party(PartyRole::Carrier);
-        assert_eq!(keys(csv, carrier, "IMO 9000003"), ["local identifier Quillon Star"]);
-        assert_eq!(keys(csv, Field::Seal, "sl 77001"), ["local identifier SL77001"]);
-        assert!(keys(csv, Field::Seal, "9000003").is_empty());
-        assert!(keys(csv, Field::Seal, "Quillon Star").is_empty());
+        assert_eq!(
+            dismissal_keys(csv, carrier, "IMO 9000003"),
+            ["local identifier Quillon Star"]
+        );
+        assert_eq!(
+            dismissal_keys(csv, Field::Seal, "sl 77001"),
+            ["local identifier SL77001"]
+        );
+        assert!(dismissal_keys(csv, Field::Seal, "9000003").is_empty());
+        assert!(dismissal_keys(csv, Field::Seal, "Quillon Star").is_empty());
     }
 }

@@ -9,7 +9,7 @@ use portcullis_domain::id::{InspectionNo, ListName};
 use portcullis_domain::inspection::Inspection;
 use portcullis_domain::manifest::{Manifest, PartyRole, Personal};
 use portcullis_domain::routing::{Routing, references_in, search_key};
-use portcullis_domain::selection::{HITS_MAX, Inputs, ListHit};
+use portcullis_domain::selection::{HITS_MAX, ListHit, SelectionInputs};
 use portcullis_domain::targeting::ListVersion;
 use portcullis_domain::version::Version;
 use portcullis_watchlist::vessel_names;
@@ -18,18 +18,18 @@ use super::ListState;
 use super::hits::{self, DeclaredValue, Field, HitRecord};
 use super::lists::IndexedList;
 use super::store_calls::{StoreProblems, with_short_timeout};
-use crate::personal::{KnownHit, Lookup, PersonalData};
+use crate::personal::{HitStatus, Lookup, PersonalData};
 
 /// One inspection's selection inputs, and any problems reading them.
 #[derive(Debug, Default)]
 pub(super) struct GatheredInputs {
     /// The draw proof and `unscreened` are not set yet.
-    pub(super) inputs: Inputs,
+    pub(super) inputs: SelectionInputs,
     pub(super) problems: StoreProblems,
     /// The trader's history was requested but could not be read.
     pub(super) lacks_history: bool,
     /// A name cannot be screened because it was erased, which no retry will change.
-    pub(super) erased: bool,
+    pub(super) has_erased_name: bool,
 }
 
 /// Screens an inspection against `lists`, and reads its trader's history if `with_history` is set.
@@ -41,10 +41,13 @@ pub(super) async fn gather(
 ) -> GatheredInputs {
     let mut gathered = GatheredInputs::default();
     let mut problems = StoreProblems::default();
-    let parties = problems.call(personal.parties(case)).await.unwrap_or_default();
+    let parties = problems.track(personal.parties(case)).await.unwrap_or_default();
     if with_history {
         gathered.lacks_history = problems.failed;
-        let declared = case.each_declaration().iter().flat_map(|manifest| &manifest.parties);
+        let declared = case
+            .individual_declarations()
+            .iter()
+            .flat_map(|manifest| &manifest.parties);
         let declared = Vec::from_iter(declared.map(|party| party.identity.sealed()));
         let parties = Vec::from_iter(
             parties
@@ -59,7 +62,7 @@ pub(super) async fn gather(
         let other = parties.iter().find(|party| is_trader(party.role));
         if let Some(trader) = importer.or(consignee).or(other) {
             let mut history_problems = StoreProblems::default();
-            let history = history_problems.call(personal.history(trader.id)).await;
+            let history = history_problems.track(personal.trader_history(trader.id)).await;
             problems.slow |= history_problems.slow || history_problems.failed && personal.is_lagging().await;
             gathered.lacks_history = history_problems.failed && !problems.slow;
             gathered.inputs.history = history.unwrap_or_default();
@@ -73,7 +76,7 @@ pub(super) async fn gather(
     for party in parties {
         match party.name {
             Lookup::Found(name) => values.push(DeclaredValue::party(party.role, &String::from_utf8_lossy(&name))),
-            Lookup::Erased => gathered.erased = true,
+            Lookup::Erased => gathered.has_erased_name = true,
             Lookup::Missing => problems.failed = true,
         }
     }
@@ -91,7 +94,7 @@ pub(super) async fn gather(
         }
     }
     gathered.inputs.hits = store_new_hits(personal, case, found, &mut problems).await;
-    problems.failed |= gathered.erased;
+    problems.failed |= gathered.has_erased_name;
     gathered.problems = problems;
     gathered
 }
@@ -196,7 +199,7 @@ pub(super) async fn has_new_hit(
 ) -> bool {
     for (key, record) in hits::find(name, list, value) {
         let known = with_short_timeout(personal.known_hits(&record.declared, &key, no)).await;
-        if !matches!(known, Some(KnownHit::Logged | KnownHit::Dismissed)) {
+        if !matches!(known, Some(HitStatus::Logged | HitStatus::Dismissed)) {
             return true;
         }
     }
@@ -228,17 +231,17 @@ pub(super) async fn store_new_hits(
             continue;
         }
         match problems
-            .call(personal.known_hits(&record.declared, &key, case.no))
+            .track(personal.known_hits(&record.declared, &key, case.no))
             .await
         {
-            Some(KnownHit::New) => new.push((list, key, record)),
-            Some(KnownHit::Logged | KnownHit::Dismissed) => {}
+            Some(HitStatus::New) => new.push((list, key, record)),
+            Some(HitStatus::Logged | HitStatus::Dismissed) => {}
             None => return Vec::new(),
         }
     }
     let mut puts = Vec::new();
     for (list, key, record) in &new {
-        puts.push(store(personal, list, key, record));
+        puts.push(store_hit(personal, list, key, record));
     }
     let stored = join_all(puts).await;
     // Treat timeouts as failures too, because a container with a new hit must not stay released.
@@ -246,13 +249,13 @@ pub(super) async fn store_new_hits(
     stored.into_iter().flatten().collect()
 }
 
-async fn store(personal: &PersonalData, list: &ListVersion, key: &str, record: &HitRecord) -> Option<ListHit> {
+async fn store_hit(personal: &PersonalData, list: &ListVersion, key: &str, record: &HitRecord) -> Option<ListHit> {
     let content = serde_json::to_vec(record).ok()?;
     Some(ListHit {
         list: list.name.clone(),
         version: list.version,
         record: StoreProblems::default()
-            .call(personal.put_hit(&record.declared, key, content))
+            .track(personal.put_hit(&record.declared, key, content))
             .await?,
         score: record.listed.score * 10,
         matcher: record.listed.matcher_version,

@@ -39,7 +39,7 @@ const MISS_CACHE_CAPACITY: usize = 50_000;
 
 /// The content of a watch-list record: the files as they were uploaded, and the threshold.
 #[derive(Clone, prost::Message)]
-pub(crate) struct Files {
+pub(crate) struct WatchListFiles {
     #[prost(message, repeated, tag = "1")]
     pub(crate) files: Vec<pb::WatchlistFile>,
     /// 0 in the records of releases before 0.5.0.
@@ -47,9 +47,9 @@ pub(crate) struct Files {
     pub(crate) threshold: u32,
 }
 
-impl Files {
+impl WatchListFiles {
     /// Returns the minimum score for a name to match.
-    pub(crate) fn lowest_score(&self) -> u8 {
+    pub(crate) fn effective_threshold(&self) -> u8 {
         match u8::try_from(self.threshold) {
             Ok(threshold @ 1..=100) => threshold,
             _ => DEFAULT_THRESHOLD,
@@ -67,7 +67,7 @@ impl Files {
         }
     }
 
-    pub(crate) fn named(&self) -> Vec<(&str, &[u8])> {
+    pub(crate) fn names_and_contents(&self) -> Vec<(&str, &[u8])> {
         Vec::from_iter(self.files.iter().map(|file| (file.name.as_str(), &file.content[..])))
     }
 
@@ -153,18 +153,18 @@ fn overlapping_chunks(text: &str) -> Vec<String> {
 }
 
 /// Indexes a record. None if it cannot be parsed.
-fn build(content: Vec<u8>) -> Result<Option<IndexedList>, InsufficientMemory> {
-    let Ok(files) = Files::decode(bytes::Bytes::from(content)) else {
+fn build_index(content: Vec<u8>) -> Result<Option<IndexedList>, InsufficientMemory> {
+    let Ok(files) = WatchListFiles::decode(bytes::Bytes::from(content)) else {
         return Ok(None);
     };
-    memory::check(files.memory_to_read(), LOAD_RESERVE_PERCENT)?;
-    let Ok(lists) = read_stored_lists(&files.named()) else {
+    memory::check_available(files.memory_to_read(), LOAD_RESERVE_PERCENT)?;
+    let Ok(lists) = read_stored_lists(&files.names_and_contents()) else {
         return Ok(None);
     };
-    let threshold = files.lowest_score();
+    let threshold = files.effective_threshold();
     drop(files);
     let lists = Vec::from_iter(lists.into_iter().map(|(_, list)| list));
-    memory::check(memory_to_index(&lists), LOAD_RESERVE_PERCENT)?;
+    memory::check_available(memory_to_index(&lists), LOAD_RESERVE_PERCENT)?;
     Ok(Some(IndexedList {
         threshold,
         ..IndexedList::new(lists)
@@ -185,7 +185,7 @@ pub(crate) enum ListState {
 
 /// This node's watch-list indexes. Clones share state.
 #[derive(Clone)]
-pub(crate) struct Lists(Arc<Shared>);
+pub(crate) struct WatchListIndexes(Arc<Shared>);
 
 type Versions = BTreeMap<ListName, (ListVersion, Arc<IndexedList>)>;
 
@@ -199,7 +199,7 @@ struct Shared {
     parsing: Arc<Semaphore>,
 }
 
-impl Default for Lists {
+impl Default for WatchListIndexes {
     fn default() -> Self {
         Self(Arc::new(Shared {
             states: watch::Sender::default(),
@@ -210,7 +210,7 @@ impl Default for Lists {
     }
 }
 
-impl Lists {
+impl WatchListIndexes {
     /// Returns a list's state, and triggers loading if the list is unknown.
     pub(crate) fn state(&self, list: &ListVersion) -> ListState {
         let state = self.0.states.borrow().get(&list.record).cloned();
@@ -222,7 +222,7 @@ impl Lists {
 
     /// Returns the version to screen with and its state. Falls back to the previous version while `list` is being
     /// built.
-    pub(super) fn in_use(&self, list: &ListVersion) -> (ListVersion, ListState) {
+    pub(super) fn version_in_use(&self, list: &ListVersion) -> (ListVersion, ListState) {
         match (self.state(list), self.previous().get(&list.name)) {
             (ListState::Building, Some((version, indexed))) => (version.clone(), ListState::Ready(Arc::clone(indexed))),
             (state, _) => (list.clone(), state),
@@ -244,7 +244,7 @@ impl Lists {
     pub(crate) fn screen_names(&self, ledger: &Ledger, names: &[&str]) -> (Vec<ListName>, bool) {
         let (mut with_hit, mut unchecked) = (Vec::new(), false);
         for list in ledger.watch_lists().map(|entry| &entry.list) {
-            let (_, ListState::Ready(indexed)) = self.in_use(list) else {
+            let (_, ListState::Ready(indexed)) = self.version_in_use(list) else {
                 unchecked = true;
                 continue;
             };
@@ -273,7 +273,7 @@ impl Lists {
     }
 
     /// Makes the selector recheck every open inspection.
-    pub(super) fn recheck(&self) {
+    pub(super) fn request_recheck(&self) {
         self.0.states.send_modify(|_| {});
     }
 
@@ -295,7 +295,7 @@ impl Lists {
         states.send_modify(|states| states.retain(|_, state| matches!(state, ListState::Ready(_))));
         loop {
             let lists: Vec<ListVersion> =
-                consensus.peek(|ledger| ledger.watch_lists().map(|entry| entry.list.clone()).collect());
+                consensus.with_ledger(|ledger| ledger.watch_lists().map(|entry| entry.list.clone()).collect());
             self.update_previous(&lists);
             let records = Vec::from_iter(lists.iter().map(|list| list.record));
             states.send_if_modified(|states| {
@@ -341,7 +341,7 @@ impl Lists {
         let mut work = pin!(self.fetch_and_index(record, personal));
         if timeout(INDEX_WAIT, &mut work).await.is_err() {
             if matches!(self.0.states.borrow().get(&record), Some(ListState::Loading)) {
-                self.set(record, ListState::Building);
+                self.set_state(record, ListState::Building);
             }
             work.await;
         }
@@ -356,7 +356,7 @@ impl Lists {
                 break;
             };
             tracing::error!(%record, %shortage, "a watch list is not indexed; remove a list, or raise the memory limit");
-            self.set(record, ListState::TooLarge(shortage));
+            self.set_state(record, ListState::TooLarge(shortage));
             // The previous version is freed during this delay, which may make enough room.
             sleep(backoff.next_delay()).await;
             content = self.fetch(record, personal).await;
@@ -365,12 +365,12 @@ impl Lists {
 
     /// Indexes a record and updates its state. If memory is insufficient, returns the shortage instead.
     async fn index(&self, record: Digest, content: Vec<u8>) -> Option<InsufficientMemory> {
-        match self.parse(move || build(content)).await {
-            Some(Ok(Some(indexed))) => self.set(record, ListState::Ready(Arc::new(indexed))),
+        match self.parse(move || build_index(content)).await {
+            Some(Ok(Some(indexed))) => self.set_state(record, ListState::Ready(Arc::new(indexed))),
             Some(Err(shortage)) => return Some(shortage),
             Some(Ok(None)) | None => {
                 tracing::error!(%record, "this release cannot parse a stored watch list; import it again");
-                self.set(record, ListState::Unreadable);
+                self.set_state(record, ListState::Unreadable);
             }
         }
         None
@@ -386,14 +386,14 @@ impl Lists {
             failures += 1;
             if failures == UNREADABLE_AFTER_READS {
                 tracing::warn!(%record, "a watch list is not available on any node that responds; retrying");
-                self.set(record, ListState::Unreadable);
+                self.set_state(record, ListState::Unreadable);
             }
             sleep(POLL_INTERVAL).await;
         }
         None
     }
 
-    fn set(&self, record: Digest, state: ListState) {
+    fn set_state(&self, record: Digest, state: ListState) {
         self.0.states.send_modify(|states| {
             states.entry(record).and_modify(|known| *known = state);
         });
@@ -412,7 +412,7 @@ mod tests {
                 name: format!("{number}.csv"),
                 content: content.as_bytes().into(),
             });
-        Files {
+        WatchListFiles {
             files: files.collect(),
             threshold: 0,
         }
@@ -432,20 +432,23 @@ mod tests {
 
     #[test]
     fn previous_version_is_used_only_while_the_next_is_building() {
-        let (lists, old, new) = (Lists::default(), list("old"), list("new"));
-        let enter = |list: &ListVersion, state| {
+        let (lists, old, new) = (WatchListIndexes::default(), list("old"), list("new"));
+        let set_state = |list: &ListVersion, state| {
             lists.0.states.send_replace([(list.record, state)].into());
             lists.update_previous(std::slice::from_ref(list));
-            lists.in_use(list)
+            lists.version_in_use(list)
         };
         let ready = || ListState::Ready(Arc::new(IndexedList::new(Vec::new())));
-        assert!(matches!(enter(&old, ListState::Building), (_, ListState::Building)));
-        enter(&old, ready());
-        assert!(matches!(enter(&new, ListState::Loading), (_, ListState::Loading)));
-        assert!(matches!(enter(&new, ListState::Building), (used, ListState::Ready(_)) if used == old));
-        assert!(matches!(enter(&new, ListState::Unreadable), (_, ListState::Unreadable)));
+        assert!(matches!(set_state(&old, ListState::Building), (_, ListState::Building)));
+        set_state(&old, ready());
+        assert!(matches!(set_state(&new, ListState::Loading), (_, ListState::Loading)));
+        assert!(matches!(set_state(&new, ListState::Building), (used, ListState::Ready(_)) if used == old));
+        assert!(matches!(
+            set_state(&new, ListState::Unreadable),
+            (_, ListState::Unreadable)
+        ));
         assert!(lists.previous().is_empty());
-        assert!(matches!(enter(&new, ready()), (used, ListState::Ready(_)) if used == new));
+        assert!(matches!(set_state(&new, ready()), (used, ListState::Ready(_)) if used == new));
         lists.update_previous(&[]);
         assert!(lists.previous().is_empty());
     }
@@ -473,7 +476,7 @@ mod tests {
                 name: "local.csv".to_owned(),
                 content: "Name\nZarvenko Shipping\n".into(),
             }];
-            let list = build(Files { files, threshold }.encode_to_vec())
+            let list = build_index(WatchListFiles { files, threshold }.encode_to_vec())
                 .ok()
                 .flatten()
                 .unwrap();

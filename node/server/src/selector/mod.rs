@@ -23,9 +23,9 @@ use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
 
 pub(crate) use self::hits::{HitRecord, MatchedEntry};
-pub(crate) use self::lists::{Files, ListState, Lists};
+pub(crate) use self::lists::{ListState, WatchListFiles, WatchListIndexes};
 pub(crate) use self::routine_text::routine_text_hits;
-use crate::actor_ports::unstamped;
+use crate::actor_ports::command_without_timestamp;
 use crate::clock::PortTime;
 use crate::heartbeat::Heartbeats;
 use crate::personal::PersonalData;
@@ -38,7 +38,7 @@ struct Selector {
     personal: PersonalData,
     heartbeats: Heartbeats,
     port_time: PortTime,
-    lists: Lists,
+    lists: WatchListIndexes,
     partners: partners::Partners,
 }
 
@@ -50,8 +50,8 @@ pub(crate) fn start(
     port_time: &PortTime,
     config: &portcullis_config::NodeConfig,
     stop: &CancellationToken,
-) -> Lists {
-    let lists = Lists::default();
+) -> WatchListIndexes {
+    let lists = WatchListIndexes::default();
     supervise!(
         heartbeats.tasks(),
         "watch-lists",
@@ -87,7 +87,7 @@ impl Selector {
         let work = futures::future::join5(
             Box::pin(worker::run(self, key, publish_delayed)),
             Box::pin(draw_key::maintain(self, publish)),
-            Box::pin(alarms::watch(self)),
+            Box::pin(alarms::watch_lists_and_rules(self)),
             Box::pin(alarms::watch_progress(self, delayed)),
             Box::pin(self.partners.run_as_leader(self)),
         );
@@ -101,7 +101,7 @@ impl Selector {
 
     /// Proposes `commands` and returns whether each was applied.
     async fn propose(&self, commands: Vec<ClusterCommand>) -> Vec<bool> {
-        let command = |command| unstamped(CommandBody::Cluster(command), String::new());
+        let command = |command| command_without_timestamp(CommandBody::Cluster(command), String::new());
         let outcomes = self
             .consensus
             .propose(commands.into_iter().map(command).collect())

@@ -23,11 +23,11 @@ use portcullis_domain::targeting::ListVersion;
 use portcullis_watchlist::normalize_identifier;
 use tokio_util::task::AbortOnDropHandle;
 
-use self::link::Link;
-use super::hits::{self, Field, LOCAL_DIGITS};
+use self::link::PartnerLink;
+use super::hits::{self, Field, MIN_LOCAL_ID_DIGITS};
 use super::inputs::{GatheredInputs, store_new_hits};
 use super::store_calls::StoreProblems;
-use super::{Lists, Selector};
+use super::{Selector, WatchListIndexes};
 use crate::personal::{Lookup, PersonalData};
 
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
@@ -38,14 +38,14 @@ const RECHECK_WAIT: Duration = Duration::from_secs(10);
 /// The longest trader id. An EORI number has up to 17 characters, an LEI 20.
 const TRADER_ID_MAX: usize = 35;
 
-type Links = BTreeMap<ListName, (Arc<Link>, AbortOnDropHandle<()>)>;
+type Links = BTreeMap<ListName, (Arc<PartnerLink>, AbortOnDropHandle<()>)>;
 
 /// The leader's connections to the partner agencies registered in the ledger. Clones share state.
 #[derive(Clone)]
 pub(super) struct Partners {
     consensus: Consensus,
-    lists: Lists,
-    sections: Arc<[PartnerSection]>,
+    lists: WatchListIndexes,
+    partner_configs: Arc<[PartnerSection]>,
     data_dir: PathBuf,
     links: Arc<Mutex<Links>>,
 }
@@ -60,11 +60,11 @@ impl Drop for TermGuard<'_> {
 }
 
 impl Partners {
-    pub(super) fn new(consensus: &Consensus, lists: &Lists, config: &NodeConfig) -> Self {
+    pub(super) fn new(consensus: &Consensus, lists: &WatchListIndexes, config: &NodeConfig) -> Self {
         Self {
             consensus: consensus.clone(),
             lists: lists.clone(),
-            sections: config.partners.as_slice().into(),
+            partner_configs: config.partners.as_slice().into(),
             data_dir: config.node.data_dir.clone(),
             links: Arc::default(),
         }
@@ -89,7 +89,7 @@ impl Partners {
         let inputs = &mut gathered.inputs;
         let normalised: Vec<String> = declared.iter().map(|(_, value)| normalize_identifier(value)).collect();
         let queries = links.iter().map(|link| {
-            let wait = if awaits_selection { link.wait } else { RECHECK_WAIT };
+            let wait = if awaits_selection { link.max_wait } else { RECHECK_WAIT };
             link.query(&normalised, wait)
         });
         let failing: Vec<bool> = links.iter().map(|link| link.problem().is_some()).collect();
@@ -133,7 +133,7 @@ impl Partners {
         let _term = TermGuard(self);
         loop {
             let links = self.sync_links();
-            let commands: Vec<_> = self.consensus.peek(|ledger| {
+            let commands: Vec<_> = self.consensus.with_ledger(|ledger| {
                 links.iter().for_each(|link| link.evict_closed(ledger));
                 links.iter().flat_map(|link| alarm_changes(ledger, link)).collect()
             });
@@ -146,8 +146,8 @@ impl Partners {
 
     /// Returns a link for each partner in the ledger. Starts sessions for new or changed partners, and aborts obsolete
     /// ones.
-    fn sync_links(&self) -> Vec<Arc<Link>> {
-        let partners: BTreeMap<_, _> = self.consensus.peek(|ledger| {
+    fn sync_links(&self) -> Vec<Arc<PartnerLink>> {
+        let partners: BTreeMap<_, _> = self.consensus.with_ledger(|ledger| {
             let entries = ledger.partners();
             entries.map(|(name, partner)| (name.clone(), partner.clone())).collect()
         });
@@ -155,16 +155,16 @@ impl Partners {
         links.retain(|name, (link, task)| partners.get(name) == Some(&link.partner) && !task.is_finished());
         for (name, partner) in partners {
             links.entry(name).or_insert_with_key(|name| {
-                let section = self.sections.iter().find(|entry| entry.name == name.as_str());
+                let section = self.partner_configs.iter().find(|entry| entry.name == name.as_str());
                 let wait = Duration::from_millis(section.map_or(0, |entry| entry.wait_ms));
-                let link = Arc::new(Link::new(name.clone(), partner, wait));
+                let link = Arc::new(PartnerLink::new(name.clone(), partner, wait));
                 let session = session::run(
                     Arc::clone(&link),
                     section.cloned(),
                     self.lists.clone(),
                     self.data_dir.clone(),
                 );
-                self.lists.recheck();
+                self.lists.request_recheck();
                 (link, AbortOnDropHandle::new(tokio::spawn(Box::pin(session))))
             });
         }
@@ -182,11 +182,11 @@ async fn identifiers(personal: &PersonalData, case: &Inspection) -> (Vec<(Field,
         vec![(Field::Container, case.equipment.to_string())],
         StoreProblems::default(),
     );
-    let parties = problems.call(personal.parties(case)).await;
+    let parties = problems.track(personal.parties(case)).await;
     for party in parties.unwrap_or_default() {
         match party.name {
             Lookup::Found(name) => {
-                let value = PartyDetails::of(&String::from_utf8_lossy(&name)).name.to_owned();
+                let value = PartyDetails::parse(&String::from_utf8_lossy(&name)).name.to_owned();
                 values.extend(may_be_identifier(&value).then_some((Field::Party(party.role), value)));
             }
             Lookup::Erased | Lookup::Missing => problems.failed = true,
@@ -201,13 +201,13 @@ async fn identifiers(personal: &PersonalData, case: &Inspection) -> (Vec<(Field,
 fn may_be_identifier(value: &str) -> bool {
     let is_name = value.split_whitespace().count() > 1 && !value.chars().any(char::is_numeric);
     let length = normalize_identifier(value).len();
-    let is_short_number = length < LOCAL_DIGITS && !value.chars().any(char::is_alphabetic);
+    let is_short_number = length < MIN_LOCAL_ID_DIGITS && !value.chars().any(char::is_alphabetic);
     !is_name && !is_short_number && length <= TRADER_ID_MAX
 }
 
 /// Returns the commands that update a partner's alarm. If the cause changes, the alarm is cleared and raised again to
 /// update its text.
-fn alarm_changes(ledger: &Ledger, link: &Link) -> Vec<ClusterCommand> {
+fn alarm_changes(ledger: &Ledger, link: &PartnerLink) -> Vec<ClusterCommand> {
     let alarm = AlarmKey::Partner(link.name.clone());
     let active = ledger.alarms().get(&alarm).filter(|state| state.returned_at.is_none());
     let clear = active.map(|_| ClusterCommand::ClearAlarm { alarm: alarm.clone() });

@@ -12,7 +12,7 @@ use tonic::Status;
 
 use super::hits::{DeclaredValue, Field};
 use super::inputs::has_new_hit;
-use super::{ListState, Lists};
+use super::{ListState, WatchListIndexes};
 use crate::personal::PersonalData;
 
 /// The timeout for a watch list's index to load.
@@ -20,7 +20,7 @@ const INDEX_TIMEOUT: Duration = Duration::from_secs(120);
 
 /// Returns the texts that have an undismissed watch-list hit. An unreadable list counts as a hit.
 pub(crate) async fn routine_text_hits(
-    lists: &Lists,
+    lists: &WatchListIndexes,
     personal: &PersonalData,
     versions: &[ListVersion],
     texts: &BTreeSet<&ScreeningText>,

@@ -21,7 +21,7 @@ pub(super) struct StoreProblems {
 
 impl StoreProblems {
     /// Returns the call's result, or records the timeout or failure and returns `None`.
-    pub(super) async fn call<T>(&mut self, call: impl Future<Output = Result<T, Status>>) -> Option<T> {
+    pub(super) async fn track<T>(&mut self, call: impl Future<Output = Result<T, Status>>) -> Option<T> {
         let result = timeout(SELECTION_TIMEOUT, call).await;
         self.slow |= result.is_err();
         self.failed |= matches!(result, Ok(Err(_)));
@@ -50,8 +50,8 @@ mod tests {
     #[tokio::test(start_paused = true)]
     async fn a_timeout_is_not_a_failure() {
         let [mut hung, mut broken] = [StoreProblems::default(); 2];
-        hung.call::<()>(pending()).await;
-        broken.call::<()>(ready(Err(Status::data_loss("damaged")))).await;
+        hung.track::<()>(pending()).await;
+        broken.track::<()>(ready(Err(Status::data_loss("damaged")))).await;
         assert_eq!([hung.slow, hung.failed], [true, false]);
         assert_eq!([broken.slow, broken.failed], [false, true]);
     }

@@ -88,7 +88,11 @@ pub(super) async fn run(
     key: watch::Receiver<LoadedKey>,
     delayed: watch::Sender<BTreeSet<InspectionNo>>,
 ) {
-    let (mut log, mut lists, mut keys) = (selector.consensus.changes(), selector.lists.changes(), key.clone());
+    let (mut log, mut lists, mut keys) = (
+        selector.consensus.watch_log_size(),
+        selector.lists.changes(),
+        key.clone(),
+    );
     let mut tick = tokio::time::interval(TICK_INTERVAL);
     tick.set_missed_tick_behavior(MissedTickBehavior::Delay);
     let mut worker = Worker {
@@ -126,7 +130,7 @@ pub(super) async fn run(
         log.mark_unchanged();
         if selector
             .consensus
-            .peek(|ledger| ledger.is_rule_active(Rule::ContainersAreSelected))
+            .with_ledger(|ledger| ledger.is_rule_active(Rule::ContainersAreSelected))
         {
             let ledger = Arc::clone(&selector.consensus.view().ledger);
             worker.queue_changes(&ledger, inputs_changed);
@@ -141,7 +145,7 @@ impl Worker<'_> {
     /// Queues the changed inspections, or all inspections if the criteria changed or `inputs_changed` is set. That flag
     /// means that the state of a list, a partner or the key has changed.
     fn queue_changes(&mut self, ledger: &Ledger, inputs_changed: bool) {
-        if !inputs_changed && self.cursor == Some(ledger.number()) {
+        if !inputs_changed && self.cursor == Some(ledger.last_command_no()) {
             return;
         }
         let active = ledger.rules().filter(|(_, rule)| rule.is_active(ledger.now()));
@@ -151,14 +155,17 @@ impl Worker<'_> {
             lists: ledger.watch_lists().map(|record| record.list.clone()).collect(),
         };
         self.selective = ledger.is_selective();
-        match self.cursor.replace(ledger.number()) {
+        match self.cursor.replace(ledger.last_command_no()) {
             Some(cursor) if !inputs_changed && criteria == self.criteria => {
                 ledger
                     .changed_since(cursor)
                     .for_each(|case| self.queue_if_needed(ledger, case));
             }
             _ => {
-                let lists = criteria.lists.iter().map(|list| self.selector.lists.in_use(list));
+                let lists = criteria
+                    .lists
+                    .iter()
+                    .map(|list| self.selector.lists.version_in_use(list));
                 let lists: Arc<[_]> = lists
                     .filter(|(_, state)| !matches!(state, ListState::Building))
                     .collect();
@@ -195,7 +202,7 @@ impl Worker<'_> {
         let loading = self.lists.iter().any(|(_, state)| matches!(state, ListState::Loading));
         let local_key = self.key.borrow().as_ref().map(|(public, _)| *public);
         let has_key = local_key.is_some() && local_key == ledger.draw_key().map(|key| key.public);
-        let has_held_bills = held_bills::any(ledger);
+        let has_held_bills = held_bills::has_held_bills(ledger);
         while let Some(no) = self.queue.take(started) {
             let Some(case) = ledger.inspection(no) else {
                 self.set_delayed(no, false);
@@ -224,21 +231,21 @@ impl Worker<'_> {
                 Arc::clone(&self.lists)
             };
             let awaiting = ledger.awaits_selection(case);
-            let with_history = has_selection_policy && awaiting;
-            let with_bills = has_held_bills && awaiting;
+            let needs_history = has_selection_policy && awaiting;
+            let needs_bill_search = has_held_bills && awaiting;
             // Partners must always be checked: an empty list of unchecked partners means that all of them responded.
             let partners = ledger.has_partners().then_some(&self.selector.partners);
-            if lists.is_empty() && !with_history && !with_bills && partners.is_none() {
+            if lists.is_empty() && !needs_history && !needs_bill_search && partners.is_none() {
                 self.ready.push(job);
                 continue;
             }
             let (selector, personal) = (self.selector, &self.selector.personal);
             self.gathering.push(Box::pin(async move {
-                if !lists.is_empty() || with_history {
-                    job.gathered = gather(personal, &job.case, &lists, with_history).await;
+                if !lists.is_empty() || needs_history {
+                    job.gathered = gather(personal, &job.case, &lists, needs_history).await;
                 }
                 // Recording a held bill makes this job stale, so the selection is committed after the hold.
-                if with_bills {
+                if needs_bill_search {
                     let problems = Box::pin(held_bills::find_and_record(selector, &job.case)).await;
                     job.gathered.problems.slow |= problems.slow;
                     job.gathered.problems.failed |= problems.failed;
@@ -289,7 +296,7 @@ impl Worker<'_> {
         let GatheredInputs {
             problems,
             lacks_history,
-            erased,
+            has_erased_name,
             ..
         } = job.gathered;
         self.set_delayed(no, problems.slow);
@@ -297,7 +304,7 @@ impl Worker<'_> {
             // Measured from the end of the first failed attempt to the start of this one, so a single stall cannot use
             // up the grace period.
             let since = *self.failing_since.entry(no).or_insert_with(Instant::now);
-            erased || job.started >= since + if awaiting { AWAITING_GRACE } else { RECHECK_GRACE }
+            has_erased_name || job.started >= since + if awaiting { AWAITING_GRACE } else { RECHECK_GRACE }
         } else {
             self.failing_since.remove(&no);
             false
@@ -319,7 +326,7 @@ impl Worker<'_> {
             inputs.proof = self.key.borrow().as_ref().map(|(_, secret)| secret.prove(&input));
         }
         // A release on documents must wait until every list is indexed. All inspections are requeued at that point.
-        let releases = |event| {
+        let is_release = |event| {
             matches!(
                 event,
                 Ok(Some(Event::Selected {
@@ -336,7 +343,7 @@ impl Worker<'_> {
             old.any(|record| self.lists.iter().all(|(list, _)| list.name != record.list.name))
         };
         let lacks_list = awaiting && self.lists.len() < self.criteria.lists.len();
-        if lacks_list && (lacks_old_list() || releases(ledger.selection_for(case, &inputs))) {
+        if lacks_list && (lacks_old_list() || is_release(ledger.selection_for(case, &inputs))) {
             self.queue.done(no);
             return None;
         }

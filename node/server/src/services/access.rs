@@ -11,7 +11,7 @@ use tonic::{Request, Response, Status};
 
 use super::{GrpcServices, RpcContext};
 use crate::access::methods::{self, Callers};
-use crate::access::{Caller, Proof, missing_role_message};
+use crate::access::{Authentication, Caller, missing_role_message};
 use crate::login::Provider;
 
 #[tonic::async_trait]
@@ -61,14 +61,14 @@ impl AccessService for GrpcServices {
         request: Request<pb::ListGrantsRequest>,
     ) -> Result<Response<pb::ListGrantsResponse>, Status> {
         let name_filter = request.into_inner().name;
-        let grants = self.core.consensus.peek(|ledger| {
+        let grants = self.core.consensus.with_ledger(|ledger| {
             let grants = ledger.grants();
             let matching = grants.filter(|(grant, _)| name_filter.is_empty() || grant.name.to_string() == name_filter);
             matching
                 .map(|(grant, since)| encode_grant_record(grant, since))
                 .collect()
         });
-        let accounts = self.core.consensus.peek(|ledger| {
+        let accounts = self.core.consensus.with_ledger(|ledger| {
             let all = ledger.accounts().map(|(name, account)| pb::BoundAccount {
                 name: name.to_string(),
                 account: account.0.to_vec().into(),
@@ -90,12 +90,12 @@ impl AccessService for GrpcServices {
         &self,
         request: Request<pb::ExplainAccessRequest>,
     ) -> Result<Response<pb::ExplainAccessResponse>, Status> {
-        let caller = Caller::of(&request);
+        let caller = Caller::from_request(&request);
         let query = request.into_inner();
         let invalid = |invalid: InvalidField| status::invalid(&invalid);
         let name = match (query.name.is_empty(), &caller.proof) {
             (false, _) => Some(decode_name("name", &query.name).map_err(invalid)?),
-            (true, Proof::Proved(name)) => Some(name.clone()),
+            (true, Authentication::Proved(name)) => Some(name.clone()),
             (true, _) => None,
         };
         let scope = match query.terminal.is_empty() {
@@ -113,11 +113,11 @@ impl AccessService for GrpcServices {
                 invalid(InvalidField::new("method", detail))
             })?,
         };
-        let for_nodes = methods::is_for_nodes(&format!("/portcullis.v1.{}", query.method));
+        let for_nodes = methods::is_allowed_for_nodes(&format!("/portcullis.v1.{}", query.method));
         let response = self
             .core
             .consensus
-            .peek(|ledger| explain(ledger, name.as_ref(), allowed_callers, for_nodes, scope.as_ref()));
+            .with_ledger(|ledger| explain(ledger, name.as_ref(), allowed_callers, for_nodes, scope.as_ref()));
         Ok(Response::new(response))
     }
 }

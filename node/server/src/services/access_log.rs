@@ -56,13 +56,13 @@ impl AccessRecorder {
                 && self
                     .core
                     .consensus
-                    .peek(|ledger| ledger.jobs().any_running(self.core.now(ledger)))
+                    .with_ledger(|ledger| ledger.jobs().any_running(self.core.now(ledger)))
         };
         if (name.kind == NameKind::Person && !is_polled) || (resource == "readings" && !is_job()) {
             self.core
                 .access
                 .monitor()
-                .read(&name.to_string(), self.core.config.limits.bulk_reads);
+                .record_read(&name.to_string(), self.core.config.limits.bulk_reads);
         }
         self.record_routine_access(caller, resource, inspection, detail).await
     }
@@ -90,7 +90,7 @@ impl AccessRecorder {
             tracing::error!(why, "cannot write the access log, so the read is refused");
             self.core
                 .heartbeats
-                .stores()
+                .store_health()
                 .report(StoreKind::AccessLog, StoreCondition::Unwritable, &why);
             let why = "this node cannot write the access log, so it refuses the read; try another node";
             status::unavailable("LOOK_NOT_RECORDED", why, READ_RETRY_DELAY)

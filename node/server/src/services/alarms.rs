@@ -21,10 +21,12 @@ impl Core {
         if reader.terminals().is_none() || container_of(&event).is_none() {
             return Ok(true);
         }
-        let Some(raised) = self.leaf(alarm.entry.0).await? else {
+        let Some(raised) = self.read_leaf(alarm.entry.0).await? else {
             return Ok(false);
         };
-        let shown = self.event_for(reader, alarm.entry.0, &Leaf { event, ..raised }).await?;
+        let shown = self
+            .encode_event_for(reader, alarm.entry.0, &Leaf { event, ..raised })
+            .await?;
         Ok(shown.kind != WITHHELD)
     }
 }
@@ -37,7 +39,7 @@ impl AlarmService for GrpcServices {
     ) -> Result<Response<pb::ListAlarmsResponse>, Status> {
         let rpc = RpcContext::from_request(&self.core, &request);
         let request = request.into_inner();
-        let LedgerRead { view, read_point } = self.core.view(request.consistency, &rpc).await?;
+        let LedgerRead { view, read_point } = self.core.read_ledger(request.consistency, &rpc).await?;
         let (reader, now) = (self.core.reader(&rpc.caller), view.ledger.now());
         let wanted = |(_, alarm): &(&AlarmKey, &Alarm)| request.with_shelved || !alarm.is_shelved(now);
         let wanted = Vec::from_iter(view.ledger.alarms().iter().filter(wanted));
@@ -62,9 +64,10 @@ impl AlarmService for GrpcServices {
             .map_err(|invalid| portcullis_wire::status::invalid(&invalid))?;
         if let Some(root) = rpc.caller.node_principal("root") {
             let is_guarded = match &command.body {
-                ExternalBody::AcknowledgeAlarm { alarm, .. } => {
-                    self.core.consensus.peek(|ledger| ledger.is_guarded(alarm))
-                }
+                ExternalBody::AcknowledgeAlarm { alarm, .. } => self
+                    .core
+                    .consensus
+                    .with_ledger(|ledger| ledger.needs_independent_acknowledgement(alarm)),
                 _ => false,
             };
             if !is_guarded {

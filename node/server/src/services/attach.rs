@@ -7,7 +7,7 @@ use std::sync::atomic::{AtomicU32, Ordering};
 use std::time::Duration;
 
 use futures::Stream;
-use portcullis_actors::{Attachment, DeviceConnection};
+use portcullis_actors::{AttachRequest, DeviceConnection};
 use portcullis_domain::id::BootId;
 use portcullis_domain::id::{DeviceId, LaneId};
 use portcullis_domain::message::{DeviceReason, FromDevice, ToDevice};
@@ -16,7 +16,7 @@ use portcullis_domain::placement::{ActorKey, Placement};
 use portcullis_proto::v1 as pb;
 use portcullis_wire::InvalidField;
 use portcullis_wire::device::{DeviceFrame, Hello, LaneFrame, decode_device_message, encode_lane_message};
-use portcullis_wire::status::LaneHome;
+use portcullis_wire::status::LaneOwner;
 use tokio::sync::Semaphore;
 use tokio::sync::{OwnedSemaphorePermit, mpsc, watch};
 use tokio_stream::wrappers::ReceiverStream;
@@ -27,7 +27,7 @@ use super::lane_routing::LanePlacements;
 use crate::access::Caller;
 use crate::link::HostSlot;
 use crate::link::Links;
-use crate::link::RemotePort;
+use crate::link::RemoteAttachment;
 
 /// Timeout for a device's first message.
 const HELLO_TIMEOUT: Duration = Duration::from_secs(5);
@@ -45,7 +45,7 @@ const SEND_TIMEOUT: Duration = Duration::from_secs(2);
 /// The connection from a device to its lane actor.
 enum Route {
     Local(Box<DeviceConnection>),
-    Remote(RemotePort),
+    Remote(RemoteAttachment),
 }
 
 impl Route {
@@ -61,7 +61,7 @@ impl Route {
         match self {
             // The lane closes the channel to the device instead.
             Self::Local(_) => std::future::pending().await,
-            Self::Remote(port) => port.gone().await,
+            Self::Remote(port) => port.wait_detached().await,
         }
     }
 }
@@ -74,7 +74,7 @@ pub(super) struct Devices {
     pub(super) links: Links,
     pub(super) placements: tokio::sync::watch::Receiver<LanePlacements>,
     pub(super) slots: Arc<Semaphore>,
-    pub(super) attached: Arc<AtomicU32>,
+    pub(super) attached_count: Arc<AtomicU32>,
     pub(super) next_ping_nonce: AtomicU64,
 }
 
@@ -113,7 +113,7 @@ impl Devices {
             route,
             placement,
             out,
-            _slot: DeviceSlot::new(permit, self.attached.clone()),
+            _slot: DeviceSlot::new(permit, self.attached_count.clone()),
         };
         tokio::spawn(session.run(incoming, from_lane));
         Ok(ReceiverStream::new(responses))
@@ -168,7 +168,7 @@ impl Devices {
             let home = members
                 .remove(&placement.node.0)
                 .ok_or_else(|| retry(format!("{} runs on {}, which is leaving", hello.lane, placement.node)))?;
-            let home = LaneHome {
+            let home = LaneOwner {
                 node: placement.node,
                 address: home.address,
             };
@@ -214,7 +214,7 @@ fn attach_locally(
     boot: u64,
     outgoing: mpsc::Sender<ToDevice>,
 ) -> Result<DeviceConnection, Status> {
-    host.attach(Attachment {
+    host.attach(AttachRequest {
         lane,
         device,
         boot,
@@ -228,22 +228,22 @@ fn attach_locally(
 /// One of this node's limited device slots, released when the device detaches.
 struct DeviceSlot {
     _permit: OwnedSemaphorePermit,
-    attached: Arc<AtomicU32>,
+    attached_count: Arc<AtomicU32>,
 }
 
 impl DeviceSlot {
-    fn new(permit: OwnedSemaphorePermit, attached: Arc<AtomicU32>) -> Self {
-        attached.fetch_add(1, Ordering::Relaxed);
+    fn new(permit: OwnedSemaphorePermit, attached_count: Arc<AtomicU32>) -> Self {
+        attached_count.fetch_add(1, Ordering::Relaxed);
         Self {
             _permit: permit,
-            attached,
+            attached_count,
         }
     }
 }
 
 impl Drop for DeviceSlot {
     fn drop(&mut self) {
-        self.attached.fetch_sub(1, Ordering::Relaxed);
+        self.attached_count.fetch_sub(1, Ordering::Relaxed);
     }
 }
 
@@ -259,7 +259,7 @@ struct DeviceSession {
 
 impl DeviceSession {
     async fn run(self, mut incoming: Streaming<pb::DeviceMessage>, mut from_lane: mpsc::Receiver<ToDevice>) {
-        let idle = self.devices.core.config.limits.stream_idle;
+        let idle_timeout = self.devices.core.config.limits.stream_idle;
         let mut pings = tokio::time::interval(PING_INTERVAL);
         pings.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
         let mut last_received = tokio::time::Instant::now();
@@ -282,7 +282,7 @@ impl DeviceSession {
                     if let ToDevice::Refused { reason, .. } = &message
                         && matches!(reason, DeviceReason::SignatureInvalid | DeviceReason::ReadingOfAnotherDevice | DeviceReason::ReadingReplayed)
                     {
-                        core.access.monitor().forged(self.hello.device.as_str(), reason.as_str());
+                        core.access.monitor().record_forgery(self.hello.device.as_str(), reason.as_str());
                     }
                     if matches!(message, ToDevice::PassReport(_)) && !self.hello.pass_reports {
                         continue;
@@ -290,8 +290,8 @@ impl DeviceSession {
                     if let ToDevice::Barrier { open, inspection, entry, .. } = &message {
                         self.devices.core.trace_barrier(*inspection, *entry, *open);
                     }
-                    let last = matches!(message, ToDevice::Detached { .. });
-                    if !self.send(LaneFrame::Message(message)).await || last {
+                    let is_last = matches!(message, ToDevice::Detached { .. });
+                    if !self.send(LaneFrame::Message(message)).await || is_last {
                         return;
                     }
                 }
@@ -313,7 +313,7 @@ impl DeviceSession {
                     };
                     match decode_device_message(message) {
                         Ok(DeviceFrame::Message(message)) => {
-                            if let Err(detach_reason) = self.deliver(message, idle).await {
+                            if let Err(detach_reason) = self.deliver(message, idle_timeout).await {
                                 break detach_reason;
                             }
                         }

@@ -23,7 +23,7 @@ impl AuditService for GrpcServices {
         request: Request<pb::BeginAuditExportRequest>,
     ) -> Result<Response<pb::BeginAuditExportResponse>, Status> {
         let (core, rpc) = (&self.core, RpcContext::from_request(&self.core, &request));
-        let view = core.view(pb::Consistency::Quorum.into(), &rpc).await?.view;
+        let view = core.read_ledger(pb::Consistency::Quorum.into(), &rpc).await?.view;
         let (number, detail, history) = match request.into_inner().inspection {
             None => (0, "a period".to_owned(), Vec::new()),
             Some(number) => {
@@ -89,17 +89,17 @@ impl AuditService for GrpcServices {
         let id = <[u8; 32]>::try_from(&commitment[..]).map_err(|_| invalid("expected 32 bytes"))?;
         let id = Digest(id);
         let size = ensure_log_size(core, &rpc, entry.saturating_add(1)).await?;
-        let leaf = core.leaf(entry).await?;
+        let leaf = core.read_leaf(entry).await?;
         let mut records = leaf.iter().flat_map(|leaf| leaf.event.personal_records());
         let referenced = records.find(|(_, record)| *record == id);
         let (inspection, _) = referenced.ok_or_else(|| invalid("the entry does not hold it"))?;
         let mut response = pb::OpenCommitmentResponse::default();
         response.set_state(pb::PersonalDataState::Unavailable);
-        if core.consensus.peek(crate::personal::check_enabled).is_err() {
+        if core.consensus.with_ledger(crate::personal::check_enabled).is_err() {
             return Ok(Response::new(response));
         }
         core.personal.wait_caught_up(size).await?;
-        match core.personal.record(id).await? {
+        match core.personal.get_record(id).await? {
             // A caller can put any commitment into an announcement, so check the record's kind before disclosing it.
             Lookup::Found(record) if matches!(record.kind(), Kind::Party(_) | Kind::Note | Kind::Photo | Kind::Hit) => {
                 let number = inspection.map_or(0, |no| no.0);
@@ -123,7 +123,11 @@ impl AuditService for GrpcServices {
 async fn ensure_log_size(core: &Core, rpc: &RpcContext, size: u64) -> Result<u64, Status> {
     let mut local_size = core.consensus.view().log_size;
     if local_size < size {
-        local_size = core.view(pb::Consistency::Quorum.into(), rpc).await?.view.log_size;
+        local_size = core
+            .read_ledger(pb::Consistency::Quorum.into(), rpc)
+            .await?
+            .view
+            .log_size;
     }
     match local_size < size {
         true => Err(status::beyond_head(size - 1, local_size)),

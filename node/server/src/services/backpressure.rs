@@ -23,14 +23,14 @@ pub(super) fn with_backpressure<T: Send + 'static>(
                 next = items.next() => next,
             };
             let Some(next) = next else { return };
-            let last = next.is_err();
+            let is_last = next.is_err();
             portcullis_domain::mutant!(
                 WatchSkips,
                 if sender.capacity() < buffer_size {
                     continue;
                 }
             );
-            if sender.send_timeout(next, idle_timeout).await.is_err() || last {
+            if sender.send_timeout(next, idle_timeout).await.is_err() || is_last {
                 return;
             }
         }

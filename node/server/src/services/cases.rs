@@ -37,7 +37,7 @@ impl Core {
         rpc: &RpcContext,
         request: pb::ListCasesRequest,
     ) -> Result<pb::ListCasesResponse, Status> {
-        let LedgerRead { view, read_point } = self.view(request.consistency, rpc).await?;
+        let LedgerRead { view, read_point } = self.read_ledger(request.consistency, rpc).await?;
         let now = self.now(&view.ledger);
         let reader = self.reader(&rpc.caller);
         let filter = Filter::from_request(&request).map_err(|invalid| status::invalid(&invalid))?;
@@ -59,8 +59,8 @@ impl Core {
                 .filter(|case| matches!(case.stage, Stage::UnderReview | Stage::Held))
                 .filter(|case| !case.awaits_only_analyst() && !reader.audience().could_infer_verdict(case))
                 .filter(|case| request.terminal.is_empty() || case.terminal.as_str() == request.terminal)
-                .filter(|case| reader.covers(&case.terminal))
-                .map(|case| (case.decide_by(), case))
+                .filter(|case| reader.covers_terminal(&case.terminal))
+                .map(|case| (case.ruling_deadline(), case))
                 .collect();
             // Radiation alarms come first, and cases without a deadline last.
             waiting.sort_by_cached_key(|(deadline, case)| {
@@ -70,7 +70,7 @@ impl Core {
                     case.no,
                 )
             });
-            let late = waiting
+            let overdue = waiting
                 .iter()
                 .filter(|(deadline, _)| deadline.is_some_and(|deadline| deadline < now))
                 .count();
@@ -86,12 +86,12 @@ impl Core {
                 .filter(|tier_count| tier_count.count > 0 || tier_count.tier() != pb::Tier::Unspecified);
             let all = || waiting.iter().map(|(_, case)| *case);
             let disclosed = || all().filter(|_| reader.audience() == Audience::Customs);
-            let calls = count_by_name(all().map(|case| call_name(case)));
-            let gates = Vec::from_iter(disclosed().map(|case| (case, ledger.release_gate(case))));
+            let vessel_calls = count_by_name(all().map(|case| call_name(case)));
+            let gates = Vec::from_iter(disclosed().map(|case| (case, ledger.release_blockers(case))));
             let reasons = count_by_name(gates.iter().flat_map(|(case, gate)| backlog_reasons(case, gate)));
             let gates = gates.into_iter().flat_map(|(_, gate)| gate);
             let gates = count_by_name(gates.map(|entry| entry.as_str().to_owned()));
-            let awaiting_ruling = disclosed().filter(|case| case.awaited(now).is_some()).count();
+            let awaiting_ruling = disclosed().filter(|case| case.pending_ruling(now).is_some()).count();
             let first_due_ms = waiting
                 .iter()
                 .filter_map(|(deadline, _)| *deadline)
@@ -109,11 +109,11 @@ impl Core {
             pb::ListCasesResponse {
                 cases: cases.collect(),
                 counts: counts.collect(),
-                late: u32::try_from(late).unwrap_or(u32::MAX),
+                late: u32::try_from(overdue).unwrap_or(u32::MAX),
                 read_point: Some(read_point),
                 port_time_ms: now.0,
                 matching,
-                calls,
+                calls: vessel_calls,
                 gates,
                 reasons,
                 first_due_ms,
@@ -166,9 +166,9 @@ impl<'a> Filter<'a> {
 
     fn matches(&self, ledger: &Ledger, now: Timestamp, due: Option<Timestamp>, case: &Inspection) -> bool {
         let request = self.request;
-        let is_reserved_by = |officer: &Principal| case.reserved(now).is_some_and(|one| one.by == *officer);
+        let is_reserved_by = |officer: &Principal| case.active_reservation(now).is_some_and(|one| one.by == *officer);
         let awaits_approver = || {
-            let awaited = case.awaited(now);
+            let awaited = case.pending_ruling(now);
             awaited.is_some_and(|awaited| self.approver.as_ref().is_none_or(|one| !awaited.has_ruling_by(one)))
         };
         self.reserved_by.as_ref().is_none_or(is_reserved_by)
@@ -176,8 +176,10 @@ impl<'a> Filter<'a> {
             && (!request.awaiting_approval || awaits_approver())
             && (request.call.is_empty() || call_name(case) == request.call)
             && (request.reason.is_empty()
-                || backlog_reasons(case, &ledger.release_gate(case)).contains(&request.reason))
-            && self.gate.is_none_or(|entry| ledger.release_gate(case).contains(&entry))
+                || backlog_reasons(case, &ledger.release_blockers(case)).contains(&request.reason))
+            && self
+                .gate
+                .is_none_or(|entry| ledger.release_blockers(case).contains(&entry))
     }
 }
 

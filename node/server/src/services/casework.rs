@@ -55,7 +55,7 @@ impl CaseworkService for GrpcServices {
     ) -> Result<Response<pb::GetCaseworkResponse>, Status> {
         let rpc = RpcContext::from_request(&self.core, &request);
         let request = request.into_inner();
-        let LedgerRead { view, read_point } = self.core.view(request.consistency, &rpc).await?;
+        let LedgerRead { view, read_point } = self.core.read_ledger(request.consistency, &rpc).await?;
         let case = find_inspection(&self.core, &view, request.inspection).await?;
         if !case.targeting.notes.is_empty() {
             self.access_log
@@ -64,7 +64,7 @@ impl CaseworkService for GrpcServices {
         }
         let mut notes = Vec::new();
         for note in &case.targeting.notes {
-            notes.push(encode_note(note, self.core.personal.text(note.text).await?));
+            notes.push(encode_note(note, self.core.personal.note_text(note.text).await?));
         }
         let radiation = case.radiation_alarm().map(encode_radiation_alarm);
         let instruction = radiation.as_ref().map(|_| view.ledger.safety_instruction().to_owned());
@@ -91,7 +91,7 @@ impl CaseworkService for GrpcServices {
         request: Request<pb::ListOfficersRequest>,
     ) -> Result<Response<pb::ListOfficersResponse>, Status> {
         let rpc = RpcContext::from_request(&self.core, &request);
-        let LedgerRead { view, .. } = self.core.view(pb::Consistency::Local.into(), &rpc).await?;
+        let LedgerRead { view, .. } = self.core.read_ledger(pb::Consistency::Local.into(), &rpc).await?;
         let (ledger, terminal) = (&view.ledger, &request.get_ref().terminal);
         let officers = ledger.grants().map(|(grant, _)| grant).filter(|grant| {
             matches!(grant.role, Role::Officer | Role::SeniorOfficer)
@@ -130,7 +130,7 @@ impl CaseworkService for GrpcServices {
         request: Request<pb::GetSafetyInstructionRequest>,
     ) -> Result<Response<pb::GetSafetyInstructionResponse>, Status> {
         let rpc = RpcContext::from_request(&self.core, &request);
-        let LedgerRead { view, read_point } = self.core.view(request.get_ref().consistency, &rpc).await?;
+        let LedgerRead { view, read_point } = self.core.read_ledger(request.get_ref().consistency, &rpc).await?;
         Ok(Response::new(pb::GetSafetyInstructionResponse {
             text: view.ledger.safety_instruction().to_owned(),
             read_point: Some(read_point),

@@ -23,7 +23,7 @@ use tonic::Status;
 
 use self::witness::{CosignError, Witness};
 use super::{Core, read_error_status};
-use crate::actor_ports::unstamped;
+use crate::actor_ports::command_without_timestamp;
 use crate::tasks::{self, supervise, while_leader};
 
 /// Well below the default timeout of the RPC that waits for the cosignatures.
@@ -54,8 +54,8 @@ impl Checkpoints {
         let Core { heartbeats, stop, .. } = &*checkpoints.core;
         supervise!(heartbeats.tasks(), "witnesses", stop, [checkpoints], async move {
             let consensus = &checkpoints.core.consensus;
-            while_leader(consensus.node(), consensus.leadership(), &stop, |ended| {
-                checkpoints.run_as_leader(ended)
+            while_leader(consensus.node(), consensus.leadership(), &stop, |term_stop| {
+                checkpoints.run_as_leader(term_stop)
             })
             .await;
         });
@@ -99,7 +99,7 @@ impl Checkpoints {
             let mut problems = Vec::new();
             for (witness, result) in witnesses.iter().zip(results) {
                 match result {
-                    Ok(cosignature) => signed.checkpoint.add(cosignature),
+                    Ok(cosignature) => signed.checkpoint.add_cosignature(cosignature),
                     Err(problem) => {
                         let message = format!("witness {} {problem}", witness.config.name);
                         problems.push((problem, message));
@@ -112,13 +112,13 @@ impl Checkpoints {
         }
     }
 
-    async fn run_as_leader(&self, ended: CancellationToken) {
+    async fn run_as_leader(&self, term_stop: CancellationToken) {
         let witness_loops = join_all(
             self.witnesses
                 .iter()
                 .map(|witness| Box::pin(self.run_witness_loop(witness))),
         );
-        ended
+        term_stop
             .run_until_cancelled(join(witness_loops, Box::pin(self.clear_obsolete_alarms())))
             .await;
     }
@@ -126,7 +126,8 @@ impl Checkpoints {
     /// Sends the log head to a witness at the configured interval, and raises or clears the witness's alarm.
     async fn run_witness_loop(&self, witness: &Witness) {
         let (consensus, mut failed_rounds) = (&self.core.consensus, 0);
-        while !consensus.peek(|ledger| ledger.cluster().is_some() && ledger.is_rule_active(Rule::CheckpointsAreSigned))
+        while !consensus
+            .with_ledger(|ledger| ledger.cluster().is_some() && ledger.is_rule_active(Rule::CheckpointsAreSigned))
         {
             sleep(Duration::from_secs(1)).await;
         }
@@ -142,7 +143,7 @@ impl Checkpoints {
             };
             failed_rounds = if problem.is_some() { failed_rounds + 1 } else { 0 };
             let alarm = AlarmKey::Witness(witness.config.name.clone());
-            let active_detail = consensus.peek(|ledger| {
+            let active_detail = consensus.with_ledger(|ledger| {
                 let active = ledger
                     .alarms()
                     .get(&alarm)
@@ -176,7 +177,7 @@ impl Checkpoints {
         loop {
             sleep(ALARM_CLEANUP_INTERVAL).await;
             let removed = |key: &AlarmKey| matches!(key, AlarmKey::Witness(name) if self.witnesses.iter().all(|witness| witness.config.name != *name));
-            let obsolete = self.core.consensus.peek(|ledger| {
+            let obsolete = self.core.consensus.with_ledger(|ledger| {
                 let mut keys = ledger.alarms().iter().map(|(key, _)| key);
                 keys.find(|key| removed(key) && ledger.alarms().is_raised(key)).cloned()
             });
@@ -195,14 +196,14 @@ impl Core {
     }
 
     /// Performs a quorum read, which includes every previously acknowledged write.
-    async fn confirmed_view(&self) -> Result<Arc<View>, Status> {
+    async fn quorum_view(&self) -> Result<Arc<View>, Status> {
         let view = self.consensus.read(Consistency::Quorum).await;
         view.map_err(|error| read_error_status(&error))
     }
 
     /// Proposes a command and returns whether it is known to have been applied.
     async fn try_propose(&self, command: ClusterCommand) -> bool {
-        let command = unstamped(CommandBody::Cluster(command), String::new());
+        let command = command_without_timestamp(CommandBody::Cluster(command), String::new());
         let outcome = self.consensus.propose(vec![command]).await.pop();
         matches!(outcome, Some(Ok(Outcome::Applied(_))))
     }

@@ -30,21 +30,21 @@ impl Core {
         view: &View,
         no: InspectionNo,
     ) -> Result<Option<(Inspection, InspectionEvents)>, Status> {
-        if no.0 > view.ledger.number().0 {
+        if no.0 > view.ledger.last_command_no().0 {
             return Ok(None);
         }
-        let closed = closed::read(&self.consensus, no).await;
+        let closed = closed::load_inspection(&self.consensus, no).await;
         closed.map_err(|error| history_error_status(&error))
     }
 
     /// Returns a container's last closed visit at one of the reader's terminals. Visits at other terminals are ignored.
-    pub(super) async fn last_visit(
+    pub(super) async fn last_closed_visit(
         &self,
         view: &View,
         equipment: &EquipmentId,
         reader: &Reader,
     ) -> Result<Option<(Inspection, InspectionEvents)>, Status> {
-        let mut until = view.ledger.number().0;
+        let mut until = view.ledger.last_command_no().0;
         for _ in 0..MAX_REBUILDS {
             let last = self.consensus.last_inspection_of_container(equipment, until);
             let Some(no) = last.await.map_err(|error| read_error_status(&error))?.map(InspectionNo) else {
@@ -52,7 +52,10 @@ impl Core {
             };
             if view.ledger.inspection(no).is_none() {
                 let visit = self.closed_inspection(view, no).await?;
-                if visit.as_ref().is_some_and(|(case, _)| reader.covers(&case.terminal)) {
+                if visit
+                    .as_ref()
+                    .is_some_and(|(case, _)| reader.covers_terminal(&case.terminal))
+                {
                     return Ok(visit);
                 }
             }
@@ -96,7 +99,7 @@ impl Core {
                     return Ok((found, None));
                 };
                 rebuilt += 1;
-                if query.matches(&inspection) && reader.covers(&inspection.terminal) {
+                if query.matches(&inspection) && reader.covers_terminal(&inspection.terminal) {
                     found.push(inspection);
                 }
                 if found.len() == query.page_size || rebuilt == MAX_REBUILDS {

@@ -50,7 +50,7 @@ impl ClusterService for GrpcServices {
         if !is_written() {
             // Respond before the RPC times out. The snapshot continues in the background.
             let max_wait = self.core.config.limits.call / 2;
-            if let Ok(Err(error)) = tokio::time::timeout(max_wait, consensus.snapshot()).await {
+            if let Ok(Err(error)) = tokio::time::timeout(max_wait, consensus.take_snapshot()).await {
                 return Err(status::internal(&error.to_string()));
             }
         }
@@ -72,10 +72,10 @@ impl ClusterService for GrpcServices {
         let mut awaiting_analyst = 0;
         block_in_place(|| {
             let inspections = ledger.inspections_from(portcullis_domain::id::InspectionNo(0));
-            for inspection in inspections.filter(|inspection| !inspection.is_known_exercise()) {
+            for inspection in inspections.filter(|inspection| !inspection.is_disclosed_exercise()) {
                 awaiting_analyst += u64::from(is_customs && inspection.awaits_only_analyst());
                 *stages
-                    .entry(i32::from(encode_stage(ledger.shown_stage(inspection.stage))))
+                    .entry(i32::from(encode_stage(ledger.stage_for_clients(inspection.stage))))
                     .or_default() += 1;
             }
         });
@@ -118,7 +118,7 @@ impl ClusterService for GrpcServices {
             role: parse_role(&status.role).into(),
             nodes: nodes.collect(),
             placements: placements.collect(),
-            fenced_commands: ledger.fenced(),
+            fenced_commands: ledger.fenced_command_count(),
             active_policy: ledger
                 .policy()
                 .map(|(_, policy)| portcullis_wire::cluster::encode_policy_name(policy)),
@@ -157,7 +157,7 @@ impl ClusterService for GrpcServices {
         Ok(Response::new(pb::GetDiagnosticsResponse {
             status: Some(self.node.node_status()),
             configuration: recent::redact_person_names(&configuration),
-            figures: block_in_place(|| metric::text(&self.metrics.collect())),
+            figures: block_in_place(|| metric::render_openmetrics(&self.metrics.collect())),
             log: recent::lines(),
         }))
     }
@@ -166,7 +166,7 @@ impl ClusterService for GrpcServices {
         &self,
         request: Request<pb::InitClusterRequest>,
     ) -> Result<Response<pb::InitClusterResponse>, Status> {
-        self.members.init(request).await
+        self.members.bootstrap(request).await
     }
 
     async fn drain_node(
@@ -252,7 +252,12 @@ impl LocalNode {
         let view = core.consensus.view();
         let local_id = core.config.node.id;
         let address = self.address.clone();
-        let running = self.host.load().as_ref().map(|host| host.running()).unwrap_or_default();
+        let running = self
+            .host
+            .load()
+            .as_ref()
+            .map(|host| host.running_actors())
+            .unwrap_or_default();
         pb::GetNodeStatusResponse {
             cluster_id: core.cluster.to_string(),
             node: Some(self.describe_node(local_id, &address, &status)),
@@ -292,7 +297,7 @@ impl LocalNode {
         });
         let mut node = portcullis_wire::cluster::encode_node(id, &record, heartbeat.as_ref());
         node.address = address.to_owned();
-        let current_address = core.consensus.address_now(id.0, address.to_owned());
+        let current_address = core.consensus.resolve_address(id.0, address.to_owned());
         // Do not report a previously discovered address for a member that is down.
         if !is_local && current_address != address && record.up {
             node.found_at = current_address;

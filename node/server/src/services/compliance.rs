@@ -7,20 +7,20 @@ use portcullis_domain::version::Version;
 use portcullis_reports::compliance::{Deployment, ModelCard};
 
 /// Describes the deployment. Parses every model, so call it on a blocking thread.
-pub(super) fn deployment(config: &NodeConfig, ledger: &Ledger) -> Deployment {
+pub(super) fn describe_deployment(config: &NodeConfig, ledger: &Ledger) -> Deployment {
     let models = ledger.models();
     Deployment {
         name: config.cluster.name.clone(),
         version: env!("CARGO_PKG_VERSION").to_owned(),
-        security: security(config),
-        recipients: recipients(config),
+        security: security_settings(config),
+        recipients: data_recipients(config),
         models: models
             .filter_map(|(digest, model)| Some((*digest, model_card(model.bytes())?)))
             .collect(),
     }
 }
 
-fn security(config: &NodeConfig) -> Vec<(String, String)> {
+fn security_settings(config: &NodeConfig) -> Vec<(String, String)> {
     let tls = match &config.tls {
         None => "off: callers are not authenticated, and roles do not apply",
         Some(tls) if tls.plain_on_loopback => "on, except for plain connections on loopback",
@@ -41,7 +41,7 @@ fn security(config: &NodeConfig) -> Vec<(String, String)> {
     .into()
 }
 
-fn recipients(config: &NodeConfig) -> Vec<(String, String)> {
+fn data_recipients(config: &NodeConfig) -> Vec<(String, String)> {
     let archive = config
         .archive
         .iter()
@@ -87,7 +87,7 @@ fn model_card(bytes: &[u8]) -> Option<ModelCard> {
             model.feature_names().join("; "),
         ),
         LearnedModel::Image(model) => {
-            let site = if model.site().is_some() {
+            let site = if model.site_parts().is_some() {
                 ", commissioned on a site's own scans"
             } else {
                 ""
@@ -101,11 +101,11 @@ fn model_card(bytes: &[u8]) -> Option<ModelCard> {
     Some(ModelCard {
         kind,
         training_data: match &model {
-            LearnedModel::Image(model) => model.training_data(),
+            LearnedModel::Image(model) => model.training_description(),
             LearnedModel::Manifest(_) => model.name().to_owned(),
         },
         inputs,
-        records_range: model.since() >= Version::V3,
+        records_range: model.min_version() >= Version::V3,
     })
 }
 

@@ -6,7 +6,7 @@ use std::time::Duration;
 use bytes::BytesMut;
 use futures::TryStreamExt as _;
 use futures::future::join_all;
-use portcullis_consensus::{BLOB_BYTES, blob_key};
+use portcullis_consensus::{MAX_BLOB_BYTES, blob_key};
 use portcullis_domain::id::{Digest, InspectionNo, NodeId};
 use portcullis_domain::inspection::Inspection;
 use portcullis_domain::outcome::{Refusal, RefusalReason};
@@ -20,7 +20,7 @@ use tonic::{Status, Streaming};
 use super::closed::history_error_status;
 use super::{Core, READ_RETRY_DELAY, ReadingExpander, read_error_status, refusal_status};
 use crate::access::Caller;
-use crate::closed::{self, deletion, load_events, logged_scans};
+use crate::closed::{self, load_events, logged_scans, readings_deletion};
 
 /// Timeout for another node to report its replication progress.
 const PEER_TIMEOUT: Duration = Duration::from_secs(1);
@@ -51,22 +51,22 @@ impl Core {
                 format!("{detail}. {advice}"),
             )))
         };
-        let leaving = || {
+        let leaving_node = || {
             let members = consensus.membership().borrow().clone();
-            consensus.peek(|ledger| {
+            consensus.with_ledger(|ledger| {
                 let mut removed = ledger.roster().filter(|(_, enrolment)| enrolment.removed);
                 removed.find_map(|(other, _)| members.get(other.0).map(|_| other))
             })
         };
-        while let Some(other) = leaving() {
+        while let Some(other) = leaving_node() {
             if Instant::now() + PEER_TIMEOUT + POLL_INTERVAL >= deadline {
                 return refuse(format!("{other} is still leaving and transferring its readings"));
             }
             sleep(POLL_INTERVAL).await;
         }
         // A node that has never started has no readings.
-        while !heartbeats.is_up(node) && consensus.peek(|ledger| ledger.node(node).is_some()) {
-            let layout = consensus.layout();
+        while !heartbeats.is_up(node) && consensus.with_ledger(|ledger| ledger.node(node).is_some()) {
+            let layout = consensus.replica_layout();
             let (up, down): (Vec<NodeId>, Vec<NodeId>) =
                 layout.nodes().into_iter().partition(|node| heartbeats.is_up(*node));
             if layout.can_hold_all_copies(&down) {
@@ -77,14 +77,18 @@ impl Core {
                     names.join(", ")
                 ));
             }
-            let checked = consensus
-                .peek(|ledger| ledger.log().size())
+            let min_checked = consensus
+                .with_ledger(|ledger| ledger.log().size())
                 .saturating_sub(MAX_CHECK_LAG);
-            let reports = join_all(up.iter().map(|node| consensus.copies_of(*node, PEER_TIMEOUT))).await;
+            let reports = join_all(
+                up.iter()
+                    .map(|node| consensus.reading_replication_status_of(*node, PEER_TIMEOUT)),
+            )
+            .await;
             let (mut missing, mut settled) = (0, true);
             for report in reports {
                 match report {
-                    Ok(Some(copies)) if copies.keepers == layout.nodes() && copies.checked >= checked => {
+                    Ok(Some(copies)) if copies.keepers == layout.nodes() && copies.checked >= min_checked => {
                         missing += copies.missing
                     }
                     // That node's binary does not store replicas.
@@ -109,13 +113,13 @@ impl Core {
     }
 
     pub(super) async fn personal_copies(&self, timeout: Duration) -> pb::GetPersonalDataCopiesResponse {
-        let log_size = *self.consensus.changes().borrow();
+        let log_size = *self.consensus.watch_log_size().borrow();
         let replication = self.personal.replica_status(log_size, timeout).await;
         let lost = replication.lost();
         let nodes = replication.members.iter().map(|(node, report)| pb::NodeCopies {
             node: node.0,
             answered: report.is_some(),
-            checked: report.map_or(0, |progress| progress.checked),
+            checked: report.map_or(0, |progress| progress.checked_log_size),
             missing: report.map_or(0, |progress| progress.missing.saturating_sub(lost)),
         });
         pb::GetPersonalDataCopiesResponse {
@@ -129,11 +133,11 @@ impl Core {
         &self,
         after: i64,
     ) -> Result<pb::ListMissingPersonalDataResponse, Status> {
-        let log_size = *self.consensus.changes().borrow();
+        let log_size = *self.consensus.watch_log_size().borrow();
         self.personal.wait_caught_up(log_size).await?;
         let page = self
             .personal
-            .read(move |store| store.wanted(after, MISSING_RECORDS_PAGE_SIZE))
+            .read(move |store| store.missing_records(after, MISSING_RECORDS_PAGE_SIZE))
             .await?;
         Ok(pb::ListMissingPersonalDataResponse {
             next: page.last().map_or(after, |(position, _)| *position),
@@ -180,16 +184,16 @@ impl Core {
         if request.describe {
             readings.truncate(DESCRIBED_READINGS_PAGE_SIZE);
             for reading in &mut readings {
-                self.describe_lost(caller, reading).await?;
+                self.describe_lost_reading(caller, reading).await?;
             }
         }
         Ok(pb::ListLostReadingsResponse { readings })
     }
 
-    async fn describe_lost(&self, caller: &Caller, lost: &mut pb::LostReading) -> Result<(), Status> {
-        let read = closed::read(&self.consensus, InspectionNo(lost.inspection)).await;
+    async fn describe_lost_reading(&self, caller: &Caller, lost: &mut pb::LostReading) -> Result<(), Status> {
+        let read = closed::load_inspection(&self.consensus, InspectionNo(lost.inspection)).await;
         let read = read.map_err(|error| history_error_status(&error))?;
-        let Some((case, events)) = read.filter(|(case, _)| self.reader(caller).covers(&case.terminal)) else {
+        let Some((case, events)) = read.filter(|(case, _)| self.reader(caller).covers_terminal(&case.terminal)) else {
             return Ok(());
         };
         let digest = Digest(lost.digest[..].try_into().unwrap_or_default());
@@ -229,8 +233,8 @@ impl Core {
         let (mut inspection, mut content) = (None, BytesMut::new());
         while let Some(part) = parts.message().await? {
             inspection.get_or_insert(InspectionNo(part.inspection));
-            if content.len() + part.data.len() > BLOB_BYTES {
-                return Err(invalid("data", format!("a reading has at most {BLOB_BYTES} bytes")));
+            if content.len() + part.data.len() > MAX_BLOB_BYTES {
+                return Err(invalid("data", format!("a reading has at most {MAX_BLOB_BYTES} bytes")));
             }
             content.extend_from_slice(&part.data);
         }
@@ -246,7 +250,7 @@ impl Core {
         let is_referenced = match view.ledger.inspection(no) {
             Some(open) => references_digest(open),
             None => match self.closed_inspection(&view, no).await? {
-                Some((_, events)) if deletion(&events).is_some() => {
+                Some((_, events)) if readings_deletion(&events).is_some() => {
                     return Err(invalid(
                         "inspection",
                         format!("the port's retention rules have deleted the readings of {no}"),

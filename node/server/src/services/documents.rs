@@ -23,18 +23,20 @@ use portcullis_domain::ledger::Ledger;
 use portcullis_personal::Record;
 use portcullis_proto::v1 as pb;
 use portcullis_proto::v1::document_service_server::DocumentService;
-use portcullis_wire::document::{BYTES_MAX, Submission, add_findings, decode_digest, decode_submission, finish};
+use portcullis_wire::document::{
+    BYTES_MAX, Submission, add_findings, decode_digest, decode_submission, finalize_response,
+};
 use portcullis_wire::write::encode_applied;
 use portcullis_wire::{InvalidField, status};
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 use tokio::time::{Instant, timeout_at};
 use tonic::{Request, Response, Status};
 
-use self::apply::Attempt;
+use self::apply::ApplyAttempt;
 use self::refusals::Refusals;
 use super::{Core, GrpcServices, LedgerRead, RpcContext};
-use crate::personal::{Lookup, not_applied};
-use crate::selector::Lists;
+use crate::personal::{Lookup, read_error_to_write_error};
+use crate::selector::WatchListIndexes;
 
 /// Maximum size of the chunk of an original returned in one response.
 const PAGE_BYTES: usize = 2 << 20;
@@ -89,7 +91,7 @@ impl DocumentService for GrpcServices {
         submit(
             &self.core,
             &self.documents,
-            self.lists.clone(),
+            self.watch_lists.clone(),
             rpc,
             request.into_inner(),
         )
@@ -105,9 +107,9 @@ impl DocumentService for GrpcServices {
         let request = request.into_inner();
         let id = decode_digest(&request.sha256).map_err(|invalid| status::invalid(&invalid))?;
         // Make sure that this replica has applied every acknowledged erasure.
-        let view = core.view(pb::Consistency::Lease.into(), &rpc).await?.view;
+        let view = core.read_ledger(pb::Consistency::Lease.into(), &rpc).await?.view;
         core.personal.wait_caught_up(view.log_size).await?;
-        let (state, content) = match core.personal.document(id).await? {
+        let (state, content) = match core.personal.get_document(id).await? {
             Lookup::Found(content) => (pb::PersonalDataState::Stored, content),
             Lookup::Erased => (pb::PersonalDataState::Erased, Vec::new()),
             Lookup::Missing => (pb::PersonalDataState::Unavailable, Vec::new()),
@@ -137,7 +139,7 @@ impl DocumentService for GrpcServices {
     ) -> Result<Response<pb::ListDocumentsResponse>, Status> {
         let (core, rpc) = (&self.core, RpcContext::from_request(&self.core, &request));
         let request = request.into_inner();
-        let LedgerRead { view, read_point } = core.view(request.consistency, &rpc).await?;
+        let LedgerRead { view, read_point } = core.read_ledger(request.consistency, &rpc).await?;
         let no = super::privacy::find_open_or_closed(core, &view, InspectionNo(request.inspection))
             .await?
             .no;
@@ -158,19 +160,19 @@ impl DocumentService for GrpcServices {
 async fn submit(
     core: &Arc<Core>,
     intake: &DocumentIntake,
-    lists: Lists,
+    lists: WatchListIndexes,
     rpc: RpcContext,
     request: pb::SubmitDocumentRequest,
 ) -> Result<pb::SubmitDocumentResponse, Status> {
     let deadline = Instant::now() + rpc.timeout;
     let submission = decode_submission(request).map_err(|invalid| status::invalid(&invalid))?;
     let original = Arc::new(block_in_place(|| Record::document(submission.content.to_vec())));
-    let begin = ExternalBody::Document(submission.begin(original.id()));
+    let begin = ExternalBody::Document(submission.begin_command(original.id()));
     let begin = submission.context.clone().command(begin);
     // Authorize the caller before the expensive parsing.
     core.access.authorize_command(&rpc.caller, &mut begin.clone())?;
     let Ok(Some(permits)) = timeout_at(deadline, intake.admit(&original)).await else {
-        return Err(status::unknown(
+        return Err(status::outcome_unknown(
             "this node is still applying an earlier copy of the document, or other documents",
         ));
     };
@@ -182,8 +184,8 @@ async fn submit(
     });
     match timeout_at(deadline, work).await {
         Ok(Ok(Some(result))) => result,
-        Ok(_) => Err(status::unknown("the node stopped working on the document")),
-        Err(_) => Err(status::unknown("the document is still being applied")),
+        Ok(_) => Err(status::outcome_unknown("the node stopped working on the document")),
+        Err(_) => Err(status::outcome_unknown("the document is still being applied")),
     }
 }
 
@@ -192,13 +194,13 @@ fn port_context(core: &Core) -> read::PortContext<'_> {
         locodes: &core.config.cluster.locodes,
         now: core.port_time.now(),
         time_zone: jiff::tz::TimeZone::get(&core.config.time_zone).unwrap_or(jiff::tz::TimeZone::UTC),
-        cluster_version: core.consensus.peek(Ledger::version),
+        cluster_version: core.consensus.with_ledger(Ledger::version),
     }
 }
 
 async fn read_and_apply(
     core: &Core,
-    lists: &Lists,
+    lists: &WatchListIndexes,
     rpc: &RpcContext,
     submission: &Submission,
     original: Arc<Record>,
@@ -218,25 +220,25 @@ async fn read_and_apply(
     block_in_place(|| core.record_document_gas_hazards(&mut document));
     Box::pin(routine_text::screen(core, lists, &mut document)).await?;
     let names = block_in_place(|| Record::document_names(&original, document.names.iter().map(String::as_str)));
-    let begun = core.write(begin, rpc).await?;
-    let viewed = core.view(pb::Consistency::Lease.into(), rpc).await;
-    let view = viewed.map_err(not_applied)?.view;
-    let mut attempt = Attempt {
+    let begin_applied = core.write(begin, rpc).await?;
+    let ledger_read = core.read_ledger(pb::Consistency::Lease.into(), rpc).await;
+    let view = ledger_read.map_err(read_error_to_write_error)?.view;
+    let mut attempt = ApplyAttempt {
         core,
         rpc,
         submission,
         ledger: &view.ledger,
-        begin_command: begun.number,
+        begin_command: begin_applied.number,
         original: Arc::clone(&original),
         names: names.map(Arc::new),
         is_readable: true,
-        stored: false,
+        is_original_stored: false,
     };
     if let Err(status) = attempt.apply(&mut document.messages).await {
         let items = document.messages.iter().flat_map(|message| &message.items);
         let unapplied = items.filter(|item| item.result.applied.is_none());
         let containers = Vec::from_iter(unapplied.filter_map(|item| item.result.equipment_id.parse().ok()));
-        Box::pin(core.personal.report_refused(&containers, &status)).await;
+        Box::pin(core.personal.report_refused_message(&containers, &status)).await;
         return Err(status);
     }
     redact::redact_results(core, rpc, &mut document.messages).await?;
@@ -245,14 +247,14 @@ async fn read_and_apply(
         ..message.header
     });
     let mut response = pb::SubmitDocumentResponse {
-        applied: Some(encode_applied(&begun)),
+        applied: Some(encode_applied(&begin_applied)),
         sha256: Bytes::copy_from_slice(&original.id().0),
         format: document.format.into(),
         messages: messages.collect(),
         ..pb::SubmitDocumentResponse::default()
     };
     add_findings(&mut response.findings, &document.findings);
-    finish(&mut response);
+    finalize_response(&mut response);
     Ok(response)
 }
 
@@ -266,18 +268,18 @@ async fn report_unreadable(
     if refusals.summary().is_none() {
         return Ok(());
     }
-    let viewed = core.view(pb::Consistency::Lease.into(), rpc).await;
-    let view = viewed.map_err(not_applied)?.view;
-    let mut attempt = Attempt {
+    let ledger_read = core.read_ledger(pb::Consistency::Lease.into(), rpc).await;
+    let view = ledger_read.map_err(read_error_to_write_error)?.view;
+    let mut attempt = ApplyAttempt {
         core,
         rpc,
         submission,
         ledger: &view.ledger,
-        begin_command: view.ledger.number(),
+        begin_command: view.ledger.last_command_no(),
         original,
         names: None,
         is_readable: false,
-        stored: false,
+        is_original_stored: false,
     };
     attempt.report_refusals(refusals, false).await
 }

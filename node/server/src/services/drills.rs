@@ -41,11 +41,13 @@ impl Drills {
     /// Returns the running drill according to the local replica. Uses log time, because the drill may have skewed this
     /// node's clock.
     fn running_drill(&self) -> Option<Drill> {
-        self.core.consensus.peek(|ledger| ledger.drill(ledger.now()).cloned())
+        self.core
+            .consensus
+            .with_ledger(|ledger| ledger.drill(ledger.now()).cloned())
     }
 
     /// Decodes a drill request and commits it to the log.
-    async fn record<R>(
+    async fn commit_request<R>(
         &self,
         request: Request<R>,
         decode: fn(R) -> Result<ExternalCommand, InvalidField>,
@@ -63,7 +65,7 @@ impl DrillService for GrpcServices {
         request: Request<pb::BeginDrillRequest>,
     ) -> Result<Response<pb::BeginDrillResponse>, Status> {
         check_plan(&request.get_ref().name, &request.get_ref().plan).map_err(|error| invalid(&error))?;
-        let applied = self.drills.record(request, decode_begin_drill).await?;
+        let applied = self.drills.commit_request(request, decode_begin_drill).await?;
         Ok(Response::new(pb::BeginDrillResponse { applied }))
     }
 
@@ -72,7 +74,7 @@ impl DrillService for GrpcServices {
         request: Request<pb::ApproveDrillRequest>,
     ) -> Result<Response<pb::ApproveDrillResponse>, Status> {
         check_plan(&request.get_ref().name, &request.get_ref().plan).map_err(|error| invalid(&error))?;
-        let applied = self.drills.record(request, decode_approve_drill).await?;
+        let applied = self.drills.commit_request(request, decode_approve_drill).await?;
         Ok(Response::new(pb::ApproveDrillResponse { applied }))
     }
 
@@ -80,7 +82,7 @@ impl DrillService for GrpcServices {
         &self,
         request: Request<pb::SetDrillRulesRequest>,
     ) -> Result<Response<pb::SetDrillRulesResponse>, Status> {
-        let applied = self.drills.record(request, decode_set_drill_rules).await?;
+        let applied = self.drills.commit_request(request, decode_set_drill_rules).await?;
         Ok(Response::new(pb::SetDrillRulesResponse { applied }))
     }
 
@@ -88,28 +90,28 @@ impl DrillService for GrpcServices {
         &self,
         request: Request<pb::MarkDrillRequest>,
     ) -> Result<Response<pb::MarkDrillResponse>, Status> {
-        let applied = self.drills.record(request, decode_mark_drill).await?;
+        let applied = self.drills.commit_request(request, decode_mark_drill).await?;
         Ok(Response::new(pb::MarkDrillResponse { applied }))
     }
 
     async fn end_drill(&self, request: Request<pb::EndDrillRequest>) -> Result<Response<pb::EndDrillResponse>, Status> {
-        let applied = self.drills.record(request, decode_end_drill).await?;
+        let applied = self.drills.commit_request(request, decode_end_drill).await?;
         Ok(Response::new(pb::EndDrillResponse { applied }))
     }
 
     async fn get_drill(&self, request: Request<pb::GetDrillRequest>) -> Result<Response<pb::GetDrillResponse>, Status> {
-        let caller = Caller::of(&request);
+        let caller = Caller::from_request(&request);
         let pb::GetDrillRequest { plan, principal } = request.into_inner();
         let claimed = (!plan.is_empty()).then(|| Principal::new(principal)).transpose();
         let claimed = claimed.map_err(|error| invalid(&InvalidField::new("principal", error.to_string())))?;
         let drill_leader = claimed.map(|claimed| caller.principal(claimed));
         let faults = self.drills.faults.list();
-        Ok(Response::new(self.core.consensus.peek(|ledger| {
+        Ok(Response::new(self.core.consensus.with_ledger(|ledger| {
             let now = self.core.now(ledger);
-            let unapproved = || ledger.approver(drill_leader.as_ref()?, &plan, now).err();
+            let approval_error = || ledger.drill_approver(drill_leader.as_ref()?, &plan, now).err();
             pb::GetDrillResponse {
                 drill: ledger.drill(now).map(encode_drill),
-                not_now: ledger.drill_blocker(now).or_else(unapproved).unwrap_or_default(),
+                not_now: ledger.drill_blocker(now).or_else(approval_error).unwrap_or_default(),
                 faults: faults.iter().map(encode_fault).collect(),
                 supervised: is_supervised(),
                 node: self.core.config.node.id.0,
@@ -118,7 +120,7 @@ impl DrillService for GrpcServices {
                     .is_some_and(|drill| self.drills.faults.is_stopped(drill.entry)),
                 certified: self.drills.has_certificate,
                 second_person: ledger.drills().second_person,
-                approvals: ledger.drills().approvals(now).map(encode_approval).collect(),
+                approvals: ledger.drills().unexpired_approvals(now).map(encode_approval).collect(),
             }
         })))
     }
@@ -166,7 +168,7 @@ impl DrillService for GrpcServices {
             if fault_kind == FaultEffect::LoseStore && request.number == 0 {
                 personal.wipe(wipe_timeout).await?;
             }
-            Ok::<_, String>(faults.set(request.number, drill, fault_kind, duration))
+            Ok::<_, String>(faults.inject_or_renew(request.number, drill, fault_kind, duration))
         };
         // Spawned so that cancellation cannot interrupt it: a node that has deleted its store must exit even if the
         // caller disconnects.
@@ -185,8 +187,8 @@ impl DrillService for GrpcServices {
         let running = self.drills.running_drill().map(|drill| drill.entry);
         let ended = match request.into_inner().drill.map(EntryNo) {
             // A newer drill has started in the meantime.
-            Some(requested) if running > Some(requested) => self.drills.faults.end(running),
-            _ => self.drills.faults.stop(running),
+            Some(requested) if running > Some(requested) => self.drills.faults.end_all_except(running),
+            _ => self.drills.faults.stop_drill(running),
         };
         Ok(Response::new(pb::EndFaultsResponse { ended }))
     }

@@ -7,7 +7,7 @@ use std::sync::Arc;
 
 use portcullis_consensus::View;
 use portcullis_domain::access::Role;
-use portcullis_domain::command::{ExternalBody, Summary, TargetingCommand};
+use portcullis_domain::command::{ExternalBody, InspectionSummary, TargetingCommand};
 use portcullis_domain::examination::Examination;
 use portcullis_domain::id::InspectionNo;
 use portcullis_domain::inspection::Inspection;
@@ -24,7 +24,7 @@ use portcullis_wire::photo::photo_format;
 use portcullis_wire::search::encode_outcome;
 use portcullis_wire::selection::decode_channel;
 use portcullis_wire::visit::decode_report_nqr;
-use portcullis_wire::write::{encode_applied, encode_warned};
+use portcullis_wire::write::{encode_applied, encode_applied_with_warning};
 use portcullis_wire::{InvalidField, status};
 use tonic::{Code, Request, Response, Status};
 
@@ -52,7 +52,7 @@ impl ExaminationService for GrpcServices {
             channel,
             reason: request.reason,
         };
-        let applied = Some(encode_warned(&change.commit(command).await?, warning));
+        let applied = Some(encode_applied_with_warning(&change.commit(command).await?, warning));
         Ok(Response::new(pb::ReferInspectionResponse { applied }))
     }
 
@@ -94,14 +94,16 @@ impl ExaminationService for GrpcServices {
         let (mut examination, notes) =
             decode_result(request.result, corrected.map(AsRef::as_ref)).map_err(|invalid| status::invalid(&invalid))?;
         examination.check().map_err(|refusal| status::refused(&refusal))?;
-        let warning = change.seal(&mut examination, correction.as_mut(), notes).await?;
+        let warning = change
+            .redact_and_store_notes(&mut examination, correction.as_mut(), notes)
+            .await?;
         let command = TargetingCommand::RecordExamination {
             inspection: change.case.no,
             examination,
             correction,
             closed: change.closed_summary(),
         };
-        let applied = Some(encode_warned(&change.commit(command).await?, warning));
+        let applied = Some(encode_applied_with_warning(&change.commit(command).await?, warning));
         Ok(Response::new(pb::RecordExaminationResponse { applied }))
     }
 
@@ -125,21 +127,21 @@ impl ExaminationService for GrpcServices {
     ) -> Result<Response<pb::GetExaminationResponse>, Status> {
         let rpc = RpcContext::from_request(&self.core, &request);
         let request = request.into_inner();
-        let LedgerRead { view, read_point } = self.core.view(request.consistency, &rpc).await?;
+        let LedgerRead { view, read_point } = self.core.read_ledger(request.consistency, &rpc).await?;
         let case = find_inspection(&self.core, &view, request.inspection).await?;
         self.access_log
             .record_access(&rpc.caller, "examination", case.no.0, case.equipment.to_string())
             .await?;
         let mut records = Vec::new();
         for record in &case.targeting.examinations {
-            let notes = self.core.personal.text(record.examination.notes).await?;
+            let notes = self.core.personal.note_text(record.examination.notes).await?;
             records.push(encode_record(record, notes));
         }
         let photos = case.targeting.photos.iter();
         Ok(Response::new(pb::GetExaminationResponse {
             inspection: case.no.0,
             equipment_id: case.equipment.to_string(),
-            outcome: encode_outcome(&view.ledger.shown(&case)).into(),
+            outcome: encode_outcome(&view.ledger.inspection_for_clients(&case)).into(),
             examination_due: case.targeting.examination_due,
             records,
             photos: photos.map(|photo| photo.0.to_vec().into()).collect(),
@@ -150,7 +152,7 @@ impl ExaminationService for GrpcServices {
     async fn get_photo(&self, request: Request<pb::GetPhotoRequest>) -> Result<Response<pb::GetPhotoResponse>, Status> {
         let rpc = RpcContext::from_request(&self.core, &request);
         let request = request.into_inner();
-        let view = self.core.view(request.consistency, &rpc).await?.view;
+        let view = self.core.read_ledger(request.consistency, &rpc).await?.view;
         let case = find_inspection(&self.core, &view, request.inspection).await?;
         // Accept only this case's photos, so that the method cannot be used to read other records from the store.
         let mut photos = case.targeting.photos.iter().zip(1_u32..);
@@ -259,7 +261,7 @@ fn check_reason(field: &str, text: &str) -> Result<(), Status> {
 }
 
 /// Refuses an officer whose role does not cover the case's terminal.
-pub(super) fn check_officer(view: &View, rpc: &RpcContext, case: &Inspection) -> Result<(), Status> {
+pub(super) fn check_officer_terminal(view: &View, rpc: &RpcContext, case: &Inspection) -> Result<(), Status> {
     let (ledger, terminal) = (&view.ledger, Scope::Terminal(case.terminal.clone()));
     if let Some(name) = rpc.caller.authenticated_name()
         && ledger.grant_for(name, OFFICERS, None).is_some()
@@ -290,9 +292,9 @@ impl<'a> CaseUpdate<'a> {
         number: u64,
     ) -> Result<Self, Status> {
         let context = rpc.resolve_context(context)?;
-        let view = core.view(pb::Consistency::Quorum.into(), &rpc).await?.view;
+        let view = core.read_ledger(pb::Consistency::Quorum.into(), &rpc).await?.view;
         let case = find_inspection(core, &view, number).await?;
-        check_officer(&view, &rpc, &case)?;
+        check_officer_terminal(&view, &rpc, &case)?;
         Ok(Self {
             core,
             rpc,
@@ -303,8 +305,8 @@ impl<'a> CaseUpdate<'a> {
     }
 
     /// Returns the summary that the ledger needs if the inspection is closed.
-    fn closed_summary(&self) -> Option<Summary> {
-        (!self.is_open).then(|| Summary::of(&self.case))
+    fn closed_summary(&self) -> Option<InspectionSummary> {
+        (!self.is_open).then(|| InspectionSummary::of(&self.case))
     }
 
     /// Validates a required reason and redacts party names from it.
@@ -322,7 +324,7 @@ impl<'a> CaseUpdate<'a> {
 
     /// Redacts party names from all text that enters the log, and stores the notes. An examination with a find is
     /// recorded even if the store is unavailable.
-    async fn seal(
+    async fn redact_and_store_notes(
         &self,
         examination: &mut Examination,
         correction: Option<&mut String>,

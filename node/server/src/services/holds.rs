@@ -6,7 +6,7 @@ use portcullis_domain::command::{ExternalBody, TargetingCommand, VisitCommand};
 use portcullis_domain::equipment::EquipmentId;
 use portcullis_domain::id::InspectionNo;
 use portcullis_domain::inspection::Inspection;
-use portcullis_domain::ledger::{Ledger, StopRecord};
+use portcullis_domain::ledger::{AgencyHoldRecord, Ledger};
 use portcullis_domain::outcome::{Answer, Refusal, RefusalReason};
 use portcullis_domain::selection::Hold;
 use portcullis_domain::targeting::Action;
@@ -17,22 +17,22 @@ use portcullis_wire::approval::decode_request_key;
 use portcullis_wire::context::decode_context;
 use portcullis_wire::status;
 use portcullis_wire::stop::{
-    decode_agency, decode_bill, decode_position, decode_stop_key, encode_position, encode_stop_record,
+    decode_agency, decode_bill, decode_cursor, decode_stop_key, encode_cursor, encode_stop_record,
 };
 use portcullis_wire::targeting::{check_note, encode_hold, encode_pending_approvals};
-use portcullis_wire::write::{encode_applied, encode_warned};
+use portcullis_wire::write::{encode_applied, encode_applied_with_warning};
 use tonic::Status;
 
 use super::targeting::{PAGE_SIZE, invalid};
 use super::{Core, LedgerRead, RpcContext};
 use crate::access::Caller;
-use crate::access::methods::{CUSTOMS, roles_of};
-use crate::personal::Target;
+use crate::access::methods::{CUSTOMS_ROLES, agency_roles};
+use crate::personal::InspectionRef;
 
 /// Customs' hold on a container orders an examination. Every other hold is a stop, which only prevents the release.
 enum AnyHold<'a> {
     Customs(&'a EquipmentId, &'a Hold),
-    Stop(&'a StopRecord),
+    Stop(&'a AgencyHoldRecord),
 }
 
 impl Core {
@@ -45,7 +45,7 @@ impl Core {
         let key = decode_stop_key(&request.equipment_id, &request.bill, request.agency).map_err(invalid)?;
         check_note("reason", &request.reason, true).map_err(invalid)?;
         self.check_agency(&rpc.caller, key.agency)?;
-        let LedgerRead { view, .. } = self.view(pb::Consistency::Quorum.into(), rpc).await?;
+        let LedgerRead { view, .. } = self.read_ledger(pb::Consistency::Quorum.into(), rpc).await?;
         // Before cluster version 4, the ledger's result does not include the inspection number.
         let fallback_inspection = match &key.target {
             StopTarget::Container(equipment) if !view.ledger.is_rule_active(Rule::VisitsAreTracked) => {
@@ -66,7 +66,7 @@ impl Core {
         };
         let applied = self.write(context.command(body), rpc).await?;
         Ok(pb::PlaceHoldResponse {
-            applied: Some(encode_warned(&applied, warning)),
+            applied: Some(encode_applied_with_warning(&applied, warning)),
             inspection: match applied.answer {
                 Answer::OnHold { inspection } => Some(inspection.0),
                 _ => fallback_inspection,
@@ -79,24 +79,24 @@ impl Core {
         rpc: &RpcContext,
         request: pb::ListHoldsRequest,
     ) -> Result<pb::ListHoldsResponse, Status> {
-        let after = decode_position(&request.after).map_err(invalid)?;
+        let after = decode_cursor(&request.after).map_err(invalid)?;
         let bill = (!request.bill.is_empty()).then(|| decode_bill(&request.bill).map(StopTarget::Bill));
         let bill = bill.transpose().map_err(invalid)?;
         let mut agencies = self.readable_agencies(&rpc.caller);
-        if let Some(only) = decode_agency(request.agency).map_err(invalid)? {
-            if !agencies.contains(&only) {
-                self.check_agency(&rpc.caller, only)?;
+        if let Some(requested) = decode_agency(request.agency).map_err(invalid)? {
+            if !agencies.contains(&requested) {
+                self.check_agency(&rpc.caller, requested)?;
             }
-            agencies = vec![only];
+            agencies = vec![requested];
         }
-        let LedgerRead { view, read_point } = self.view(request.consistency, rpc).await?;
+        let LedgerRead { view, read_point } = self.read_ledger(request.consistency, rpc).await?;
         let ledger = &view.ledger;
         let customs = ledger.container_holds().map(|(equipment, hold)| {
             let (target, agency) = (StopTarget::Container(equipment.clone()), Agency::Customs);
             (StopKey { target, agency }, AnyHold::Customs(equipment, hold))
         });
         let stops = ledger
-            .stops()
+            .agency_holds()
             .map(|entry| (entry.stop.key.clone(), AnyHold::Stop(entry)));
         let mut matching = Vec::from_iter(customs.chain(stops).filter(|(key, _)| {
             let on_bill = bill.as_ref().is_none_or(|bill| *bill == key.target);
@@ -119,7 +119,7 @@ impl Core {
                 }
             });
         }
-        if rpc.caller.authenticated_name().is_some() && !self.access.has_role(&rpc.caller, CUSTOMS) {
+        if rpc.caller.authenticated_name().is_some() && !self.access.has_role(&rpc.caller, CUSTOMS_ROLES) {
             // Hide the stage, which would reveal customs seizures to other agencies.
             holds.iter_mut().for_each(|hold| hold.set_stage(pb::Stage::Unspecified));
         }
@@ -128,7 +128,7 @@ impl Core {
             holds,
             // Version 0.3.0 clients paginate by the last container, so a page ending on a bill would make them restart.
             more: last.is_some_and(|(key, _)| matches!(key.target, StopTarget::Container(_))),
-            next_after: last.map(|(key, _)| encode_position(&key.target)).unwrap_or_default(),
+            next_after: last.map(|(key, _)| encode_cursor(&key.target)).unwrap_or_default(),
             read_point: Some(read_point),
         })
     }
@@ -139,7 +139,7 @@ impl Core {
             StopTarget::Container(equipment) => {
                 reason = self
                     .personal
-                    .redact_about(Target::Container(equipment), &reason)
+                    .redact_for_inspection(InspectionRef::Container(equipment), &reason)
                     .await?;
             }
             StopTarget::Bill(_) => {
@@ -169,14 +169,18 @@ impl Core {
             RequestKey::LiftStop(key) => self.redact_for_hold(key, reason).await?,
             RequestKey::Action(Action::LiftHold { equipment }) => {
                 self.personal
-                    .redact_about(Target::Container(equipment), &reason)
+                    .redact_for_inspection(InspectionRef::Container(equipment), &reason)
                     .await?
             }
             RequestKey::Action(
                 Action::Waive { inspection }
                 | Action::ReverseSeizure { inspection }
                 | Action::DismissHit { inspection, .. },
-            ) => self.personal.redact_about(Target::Number(*inspection), &reason).await?,
+            ) => {
+                self.personal
+                    .redact_for_inspection(InspectionRef::Number(*inspection), &reason)
+                    .await?
+            }
             RequestKey::Withdrawal(_) | RequestKey::Recovery => reason,
         };
         let body = ExternalBody::Targeting(TargetingCommand::Reject { request, reason });
@@ -215,7 +219,7 @@ impl Core {
 
     /// Refuses a caller from another agency. Call this before storing the caller's note.
     fn check_agency(&self, caller: &Caller, agency: Agency) -> Result<(), Status> {
-        let roles = roles_of(agency);
+        let roles = agency_roles(agency);
         if self.access.has_role(caller, roles) {
             return Ok(());
         }
@@ -233,8 +237,8 @@ impl Core {
     /// Returns the agencies whose holds the caller may read: all of them for customs and nodes, otherwise only the
     /// caller's own.
     pub(super) fn readable_agencies(&self, caller: &Caller) -> Vec<Agency> {
-        let reads_all = caller.authenticated_name().is_none() || self.access.has_role(caller, CUSTOMS);
-        let readable = |agency: &Agency| reads_all || self.access.has_role(caller, roles_of(*agency));
+        let reads_all = caller.authenticated_name().is_none() || self.access.has_role(caller, CUSTOMS_ROLES);
+        let readable = |agency: &Agency| reads_all || self.access.has_role(caller, agency_roles(*agency));
         Agency::ALL.into_iter().filter(readable).collect()
     }
 
@@ -245,7 +249,7 @@ impl Core {
         hold: &Hold,
         case: Option<&Inspection>,
     ) -> Result<pb::ContainerHold, Status> {
-        let reason = self.personal.text(Some(hold.note)).await?;
+        let reason = self.personal.note_text(Some(hold.note)).await?;
         Ok(encode_hold(equipment, hold, case, reason))
     }
 
@@ -253,9 +257,9 @@ impl Core {
     pub(super) async fn stop_with_note(
         &self,
         ledger: &Ledger,
-        record: &StopRecord,
+        record: &AgencyHoldRecord,
     ) -> Result<pb::ContainerHold, Status> {
-        let reason = self.personal.text(Some(record.stop.note)).await?;
+        let reason = self.personal.note_text(Some(record.stop.note)).await?;
         Ok(encode_stop_record(ledger, record, reason))
     }
 }

@@ -13,7 +13,7 @@ use portcullis_domain::outcome::RefusalReason;
 use portcullis_proto::v1 as pb;
 use portcullis_proto::v1::inspection_service_server::InspectionService;
 use portcullis_wire::inspection::{InspectionView, decode_view};
-use portcullis_wire::recovery::freeze_clearance;
+use portcullis_wire::recovery::mask_frozen_clearance;
 use prost::Message;
 use tonic::{Request, Response, Status};
 
@@ -45,7 +45,7 @@ impl InspectionService for GrpcServices {
         let rpc = RpcContext::from_request(&self.core, &request);
         let reader = self.core.reader(&rpc.caller);
         let request = request.into_inner();
-        let LedgerRead { view, read_point } = self.core.view(request.consistency, &rpc).await?;
+        let LedgerRead { view, read_point } = self.core.read_ledger(request.consistency, &rpc).await?;
         let ledger = &view.ledger;
         let found = match request.target {
             Some(pb::get_inspection_request::Target::Inspection(no)) => {
@@ -59,7 +59,7 @@ impl InspectionService for GrpcServices {
                         .map(FoundInspection::closed),
                 };
                 let visible = found.filter(|(FoundInspection::Open(case) | FoundInspection::Closed(case, _))| {
-                    reader.covers(&case.terminal)
+                    reader.covers_terminal(&case.terminal)
                 });
                 visible.ok_or_else(|| unknown_inspection(no))?
             }
@@ -68,12 +68,12 @@ impl InspectionService for GrpcServices {
                     .map_err(|invalid| portcullis_wire::status::invalid(&invalid))?;
                 let found = match ledger
                     .open_inspection(&equipment)
-                    .filter(|case| reader.covers(&case.terminal))
+                    .filter(|case| reader.covers_terminal(&case.terminal))
                 {
                     Some(open) => Some(FoundInspection::Open(Arc::clone(open))),
                     None => self
                         .core
-                        .last_visit(&view, &equipment, &reader)
+                        .last_closed_visit(&view, &equipment, &reader)
                         .await?
                         .map(FoundInspection::closed),
                 };
@@ -111,7 +111,9 @@ impl InspectionService for GrpcServices {
             (FoundInspection::Closed(inspection, _), InspectionView::Basic) => (inspection, InspectionEvents::new()),
         };
         let (mut timeline, timeline_truncated) = super::log::timeline(&history, inspection.no, &reader)?;
-        timeline.iter_mut().for_each(|event| freeze_clearance(ledger, event));
+        timeline
+            .iter_mut()
+            .for_each(|event| mask_frozen_clearance(ledger, event));
         Ok(Response::new(pb::GetInspectionResponse {
             inspection: Some(reader.encode_inspection(ledger, self.core.now(ledger), &inspection, detail)),
             read_point: Some(read_point),
@@ -130,8 +132,8 @@ impl InspectionService for GrpcServices {
         let request = request.into_inner();
         let consistency = request.consistency;
         let query = portcullis_wire::watch::decode_list(request, self.core.cluster)
-            .map_err(|unusable| portcullis_wire::status::unusable("page_token", &unusable))?;
-        let LedgerRead { view, read_point } = self.core.view(consistency, &rpc).await?;
+            .map_err(|unusable| portcullis_wire::status::invalid_query("page_token", &unusable))?;
+        let LedgerRead { view, read_point } = self.core.read_ledger(consistency, &rpc).await?;
         let ledger = &view.ledger;
         let now = self.core.now(ledger);
         let (mut inspections, more_after): (Vec<pb::Inspection>, _) = if query.closed {
@@ -157,7 +159,8 @@ impl InspectionService for GrpcServices {
                     .inspections_from(first)
                     .take(scan_limit)
                     .filter(|inspection| {
-                        query.matches(&ledger.shown(inspection)) && reader.covers(&inspection.terminal)
+                        query.matches(&ledger.inspection_for_clients(inspection))
+                            && reader.covers_terminal(&inspection.terminal)
                     })
                     .take(query.page_size + 1)
                     .collect();
@@ -177,7 +180,7 @@ impl InspectionService for GrpcServices {
                 .await?;
         }
         let next_page_token = more_after.map_or_else(String::new, |last| {
-            portcullis_wire::token::encode_page_token(self.core.cluster, last, query.conditions())
+            portcullis_wire::token::encode_page_token(self.core.cluster, last, query.filter_hash())
         });
         Ok(Response::new(pb::ListInspectionsResponse {
             inspections,
@@ -187,20 +190,22 @@ impl InspectionService for GrpcServices {
     }
 
     async fn watch(&self, request: Request<pb::WatchRequest>) -> Result<Response<Self::WatchStream>, Status> {
-        let caller = Caller::of(&request);
+        let caller = Caller::from_request(&request);
         let access = self.core.access.clone();
         let events = self
             .watchers
             .follow_events(request.into_inner(), caller.clone())
             .await?;
-        let ended = access
+        let unauthorized = access
             .until_unauthorized(caller, "/portcullis.v1.InspectionService/Watch")
             .boxed()
             .shared();
-        let end_status = ended.clone();
-        let last =
+        let end_status = unauthorized.clone();
+        let final_error =
             stream::once(async { end_status.now_or_never() }).filter_map(|end_status| ready(end_status.map(Err)));
-        Ok(Response::new(Box::pin(events.take_until(ended).chain(last))))
+        Ok(Response::new(Box::pin(
+            events.take_until(unauthorized).chain(final_error),
+        )))
     }
 
     async fn submit(
@@ -219,7 +224,7 @@ impl InspectionService for GrpcServices {
             .map_err(|invalid| portcullis_wire::status::invalid(&invalid))?;
         let (applied, warning) = self.core.write_with_warning(command, &rpc).await?;
         Ok(Response::new(pb::AdjudicateResponse {
-            applied: Some(portcullis_wire::write::encode_warned(&applied, warning)),
+            applied: Some(portcullis_wire::write::encode_applied_with_warning(&applied, warning)),
             ..portcullis_wire::write::encode_adjudicate(&applied)
         }))
     }
@@ -260,7 +265,7 @@ impl InspectionService for GrpcServices {
             return Err(Status::failed_precondition(detail));
         };
         let officer = Principal::new(name.to_string()).map_err(|error| Status::internal(error.to_string()))?;
-        let LedgerRead { view, read_point } = self.core.view(request.into_inner().consistency, &rpc).await?;
+        let LedgerRead { view, read_point } = self.core.read_ledger(request.into_inner().consistency, &rpc).await?;
         let mut statistics = self.queries.officer_statistics(&view, &officer).await?;
         statistics.read_point = Some(read_point);
         Ok(Response::new(statistics))
@@ -272,7 +277,7 @@ impl InspectionService for GrpcServices {
     ) -> Result<Response<pb::ListSimilarCasesResponse>, Status> {
         let rpc = RpcContext::from_request(&self.core, &request);
         let request = request.into_inner();
-        let LedgerRead { view, read_point } = self.core.view(request.consistency, &rpc).await?;
+        let LedgerRead { view, read_point } = self.core.read_ledger(request.consistency, &rpc).await?;
         let mut similar = self
             .queries
             .similar_cases(&view, InspectionNo(request.inspection), request.limit)

@@ -69,7 +69,7 @@ impl JobService for GrpcServices {
     ) -> Result<Response<pb::UpdateJobResponse>, Status> {
         let (rpc, request) = (RpcContext::from_request(&self.core, &request), request.into_inner());
         // Derive the salt from the request id, so that a retry produces the same command.
-        let salt = webhook::salt(request.context.as_ref());
+        let salt = webhook::derive_secret_salt(request.context.as_ref());
         let mut report: Option<Record> = None;
         // A report shows cargo, so it has the same storage and retention as a photo.
         let command = job::decode_update_job(request, |html| report.insert(Record::new(Kind::Photo, salt, html)).id());
@@ -82,8 +82,8 @@ impl JobService for GrpcServices {
 
     async fn list_jobs(&self, request: Request<pb::ListJobsRequest>) -> Result<Response<pb::ListJobsResponse>, Status> {
         let (rpc, request) = (RpcContext::from_request(&self.core, &request), request.into_inner());
-        let LedgerRead { view, read_point } = self.core.view(request.consistency, &rpc).await?;
-        let audience = self.core.access.reader(&rpc.caller).audience();
+        let LedgerRead { view, read_point } = self.core.read_ledger(request.consistency, &rpc).await?;
+        let audience = self.core.access.read_permissions(&rpc.caller).audience();
         let now = self.core.now(&view.ledger);
         Ok(Response::new(job::encode_jobs(
             view.ledger.jobs(),
@@ -98,7 +98,7 @@ impl JobService for GrpcServices {
         request: Request<pb::GetJobReportRequest>,
     ) -> Result<Response<pb::GetJobReportResponse>, Status> {
         let (rpc, id) = (RpcContext::from_request(&self.core, &request), request.into_inner().job);
-        let view = self.core.view(pb::Consistency::Lease.into(), &rpc).await?.view;
+        let view = self.core.read_ledger(pb::Consistency::Lease.into(), &rpc).await?.view;
         let not_found = |message: &str| refusal_status(RefusalReason::UnknownJob, "job", format!("job {id} {message}"));
         let result = view.ledger.jobs().get(EntryNo(id)).and_then(|job| job.result);
         let result = result.ok_or_else(|| not_found("is not a recent successful training job"))?;

@@ -17,8 +17,8 @@ pub(super) type LanePlacements = BTreeMap<LaneId, Placement>;
 
 /// Follows the replica until `stop`. The receiver is notified only when a placement changes.
 pub(super) fn follow(consensus: Consensus, stop: CancellationToken) -> watch::Receiver<LanePlacements> {
-    let changes = consensus.changes();
-    let (placements, receiver) = watch::channel(consensus.peek(lane_placements));
+    let changes = consensus.watch_log_size();
+    let (placements, receiver) = watch::channel(consensus.with_ledger(lane_placements));
     supervise!(
         Tasks::current(),
         "lane-placement",
@@ -27,7 +27,7 @@ pub(super) fn follow(consensus: Consensus, stop: CancellationToken) -> watch::Re
         async move {
             let mut changes = changes;
             loop {
-                let latest = consensus.peek(lane_placements);
+                let latest = consensus.with_ledger(lane_placements);
                 placements.send_if_modified(|published| {
                     let moved = *published != latest;
                     *published = latest;

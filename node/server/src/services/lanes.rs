@@ -20,7 +20,9 @@ use crate::access::Caller;
 impl Core {
     /// Returns the reason for opening or closing a lane, or an empty string if the cluster version cannot store it.
     fn reason_if_supported(&self, reason: String) -> String {
-        let supported = self.consensus.peek(|ledger| ledger.is_rule_active(Rule::LanesChange));
+        let supported = self
+            .consensus
+            .with_ledger(|ledger| ledger.is_rule_active(Rule::LanesChange));
         if supported { reason } else { String::new() }
     }
 }
@@ -33,7 +35,7 @@ impl LaneService for GrpcServices {
         &self,
         request: Request<Streaming<pb::DeviceMessage>>,
     ) -> Result<Response<Self::AttachStream>, Status> {
-        let caller = Caller::of(&request);
+        let caller = Caller::from_request(&request);
         let stream = self.devices.attach_device(&caller, request.into_inner()).await?;
         Ok(Response::new(Box::pin(stream)))
     }
@@ -97,22 +99,22 @@ impl LaneService for GrpcServices {
     ) -> Result<Response<pb::ListLanesResponse>, Status> {
         let rpc = RpcContext::from_request(&self.core, &request);
         let request = request.into_inner();
-        let LedgerRead { view, read_point } = self.core.view(request.consistency, &rpc).await?;
+        let LedgerRead { view, read_point } = self.core.read_ledger(request.consistency, &rpc).await?;
         let ledger = &view.ledger;
         let now = self.core.now(ledger);
         let reader = self.core.reader(&rpc.caller);
         let includes_terminal = |terminal: &TerminalId| {
-            reader.covers(terminal) && (request.terminal.is_empty() || terminal.as_str() == request.terminal)
+            reader.covers_terminal(terminal) && (request.terminal.is_empty() || terminal.as_str() == request.terminal)
         };
         let is_visible = |no: &u64| {
             let case = ledger.inspection(InspectionNo(*no));
-            case.is_none_or(|case| reader.covers(&case.terminal))
+            case.is_none_or(|case| reader.covers_terminal(&case.terminal))
         };
         // The number of queued containers and their earliest ready time, per terminal.
         let waiting = block_in_place(|| {
             let mut waiting: BTreeMap<&TerminalId, (u32, Timestamp)> = BTreeMap::new();
             let open = ledger.inspections_from(InspectionNo(0));
-            for case in open.filter(|case| case.stage == Stage::Queued && !case.is_simulated()) {
+            for case in open.filter(|case| case.stage == Stage::Queued && !case.is_exercise()) {
                 let (count, since) = waiting.entry(&case.terminal).or_insert((0, case.ready_at));
                 (*count, *since) = (*count + 1, case.ready_at.min(*since));
             }
@@ -124,10 +126,10 @@ impl LaneService for GrpcServices {
             .map(|(id, lane)| {
                 let queued = waiting.get(&lane.spec.terminal).map_or(0, |(count, _)| *count);
                 let placement = ledger.placement(&ActorKey::Lane(id));
-                let mut listed = portcullis_wire::lane::encode_lane(lane, placement, queued, ledger.charts());
+                let mut listed = portcullis_wire::lane::encode_lane(lane, placement, queued, ledger.drift_charts());
                 listed.next_inspection = listed.next_inspection.filter(is_visible);
                 listed.current_inspection = listed.current_inspection.filter(is_visible);
-                listed.scanned = self.last_hour.scanned(id, now);
+                listed.scanned = self.lane_stats.scanned_count(id, now);
                 listed.observe_only = ledger.is_observe_only(id);
                 listed.scanners = portcullis_wire::scan::encode_lane_scanners(ledger, id, now);
                 listed
@@ -146,14 +148,14 @@ impl LaneService for GrpcServices {
             let reported_absent = reported_absent.unwrap_or_default();
             let absent = devices.filter(|device| reported_absent.iter().any(|absent| absent.as_str() == device.id));
             lane.absent = absent.map(|device| device.id.clone()).collect();
-            if let Some(changed) = self.core.leaf(lane.entry).await? {
+            if let Some(changed) = self.core.read_leaf(lane.entry).await? {
                 lane.changed_at_ms = changed.at.0;
             }
             let number = lane.definition.as_ref().map_or(0, |definition| definition.lane);
-            let Some(switched) = ledger.lane_switched(LaneId(number)) else {
+            let Some(switched) = ledger.lane_switch_entry(LaneId(number)) else {
                 continue;
             };
-            let Some(leaf) = self.core.leaf(switched.0).await? else {
+            let Some(leaf) = self.core.read_leaf(switched.0).await? else {
                 continue;
             };
             if let (Event::LaneSwitched { reason, .. }, Actor::External { principal, .. }) = (leaf.event, leaf.actor) {
@@ -169,7 +171,7 @@ impl LaneService for GrpcServices {
             lanes,
             read_point: Some(read_point),
             longest_wait_ms: earliest_ready.map_or(0, |since| now.millis_since(since)),
-            usual_wait_ms: self.last_hour.median_wait_ms(&listed, now),
+            usual_wait_ms: self.lane_stats.median_wait_ms(&listed, now),
         }))
     }
 }

@@ -9,12 +9,12 @@ use portcullis_wire::audience::WITHHELD;
 use portcullis_wire::event::encode_entry;
 use portcullis_wire::log_key::decode_rotate_log_key;
 use portcullis_wire::reader::{Custody, Reader};
-use portcullis_wire::recovery::freeze_clearance;
+use portcullis_wire::recovery::mask_frozen_clearance;
 use portcullis_wire::write::encode_applied;
 use portcullis_wire::{InvalidField, status};
 use tonic::{Code, Request, Response, Status};
 
-use super::reading_room::permissions::BlindReadings;
+use super::reading_room::permissions::HiddenFirstReadings;
 use super::{Core, GrpcServices, LedgerRead, RpcContext};
 use crate::access::Caller;
 use crate::closed::InspectionEvents;
@@ -24,14 +24,14 @@ use crate::custody::CustodyTracker;
 const TIMELINE_MAX: usize = 500;
 /// Limits on a `GetEntries` response. The entry that exceeds the byte limit is still included.
 const ENTRIES_MAX: usize = 16_384;
-const ENTRIES_BYTES: usize = 2 << 20;
+const MAX_RESPONSE_BYTES: usize = 2 << 20;
 
 #[tonic::async_trait]
 impl LogService for GrpcServices {
     async fn get_head(&self, request: Request<pb::GetHeadRequest>) -> Result<Response<pb::GetHeadResponse>, Status> {
         let rpc = RpcContext::from_request(&self.core, &request);
         let consistency = request.into_inner().consistency;
-        let LedgerRead { view, read_point } = self.core.view(consistency, &rpc).await?;
+        let LedgerRead { view, read_point } = self.core.read_ledger(consistency, &rpc).await?;
         Ok(Response::new(pb::GetHeadResponse {
             cluster_id: self.core.cluster.to_string(),
             size: view.log_size,
@@ -41,7 +41,7 @@ impl LogService for GrpcServices {
     }
 
     async fn get_entry(&self, request: Request<pb::GetEntryRequest>) -> Result<Response<pb::GetEntryResponse>, Status> {
-        let caller = Caller::of(&request);
+        let caller = Caller::from_request(&request);
         let reader = self.core.reader(&caller);
         let entry = request.into_inner().entry;
         let size = self.core.consensus.view().log_size;
@@ -58,9 +58,9 @@ impl LogService for GrpcServices {
             return Err(status::internal(&format!("entry {entry} is missing from the log")));
         };
         let leaf = decode_leaf(entry, &bytes)?;
-        let mut event = self.core.event_for(&reader, entry, &leaf).await?;
-        if BlindReadings::for_caller(&self.core, &caller)
-            .check(entry, &leaf.event)
+        let mut event = self.core.encode_event_for(&reader, entry, &leaf).await?;
+        if HiddenFirstReadings::for_caller(&self.core, &caller)
+            .check_entry(entry, &leaf.event)
             .is_err()
         {
             event.redacted = Some(true);
@@ -74,7 +74,7 @@ impl LogService for GrpcServices {
     }
 
     async fn get_proof(&self, request: Request<pb::GetProofRequest>) -> Result<Response<pb::GetProofResponse>, Status> {
-        let reader = self.core.reader(&Caller::of(&request));
+        let reader = self.core.reader(&Caller::from_request(&request));
         let rpc = RpcContext::from_request(&self.core, &request);
         let pb::GetProofRequest { entry, size } = request.into_inner();
         let proof = match size {
@@ -94,13 +94,13 @@ impl LogService for GrpcServices {
             return Err(status::beyond_head(entry, size));
         };
         let leaf = decode_leaf(entry, &proof.leaf)?;
-        if self.core.event_for(&reader, entry, &leaf).await?.redacted() {
+        if self.core.encode_event_for(&reader, entry, &leaf).await?.redacted() {
             let detail = format!(
                 "entry {entry} is confidential, and its proof contains it; this needs a customs role, such as auditor"
             );
             return Err(status::denied(Code::PermissionDenied, "NOT_PERMITTED", &detail));
         }
-        BlindReadings::for_caller(&self.core, &rpc.caller).check(entry, &leaf.event)?;
+        HiddenFirstReadings::for_caller(&self.core, &rpc.caller).check_entry(entry, &leaf.event)?;
         let step = |(left, hash): (bool, Digest)| pb::ProofStep {
             left,
             hash: hash.0.to_vec().into(),
@@ -127,12 +127,12 @@ impl LogService for GrpcServices {
         };
         if from >= self.core.consensus.view().log_size {
             // The caller may have obtained the log size from a node that is ahead of this one.
-            self.core.view(pb::Consistency::Quorum.into(), &rpc).await?;
+            self.core.read_ledger(pb::Consistency::Quorum.into(), &rpc).await?;
         }
         let size = self.core.consensus.view().log_size;
         let max = size.saturating_sub(from).min(max as u64) as usize;
         let (mut leaves, mut bytes) = (Vec::new(), 0);
-        while leaves.len() < max && bytes < ENTRIES_BYTES {
+        while leaves.len() < max && bytes < MAX_RESPONSE_BYTES {
             let read = self
                 .core
                 .consensus
@@ -142,16 +142,16 @@ impl LogService for GrpcServices {
                 break;
             }
             for (_, leaf) in read {
-                if bytes < ENTRIES_BYTES {
+                if bytes < MAX_RESPONSE_BYTES {
                     bytes += leaf.len();
                     leaves.push(leaf);
                 }
             }
         }
-        let blind = BlindReadings::for_caller(&self.core, &rpc.caller);
-        if !blind.is_empty() {
+        let hidden = HiddenFirstReadings::for_caller(&self.core, &rpc.caller);
+        if !hidden.is_empty() {
             for (leaf, entry) in leaves.iter().zip(from..) {
-                blind.check(entry, &decode_leaf(entry, leaf)?.event)?;
+                hidden.check_entry(entry, &decode_leaf(entry, leaf)?.event)?;
             }
         }
         Ok(Response::new(pb::GetEntriesResponse { leaves, size }))
@@ -207,7 +207,7 @@ impl LogService for GrpcServices {
         // The command only retires the old key. The next signing operation creates the successor.
         let signed = self.checkpoints.sign().await.map_err(|error| {
             let detail = error.message();
-            status::unknown(&format!(
+            status::outcome_unknown(&format!(
                 "the old key is retired, but its successor is not confirmed: {detail}"
             ))
         })?;
@@ -225,7 +225,7 @@ impl Core {
         if self.consensus.view().log_size >= size {
             return Ok(());
         }
-        let LedgerRead { view, .. } = self.view(pb::Consistency::Quorum.into(), rpc).await?;
+        let LedgerRead { view, .. } = self.read_ledger(pb::Consistency::Quorum.into(), rpc).await?;
         match view.log_size >= size {
             true => Ok(()),
             false => {
@@ -237,20 +237,21 @@ impl Core {
 
     /// Returns the caller's read permissions.
     pub(super) fn reader(&self, caller: &Caller) -> Reader {
-        self.access.reader(caller)
+        self.access.read_permissions(caller)
     }
 
     /// Encodes a log entry, redacted for `reader`.
-    pub(super) async fn event_for(&self, reader: &Reader, entry: u64, leaf: &Leaf) -> Result<pb::Event, Status> {
+    pub(super) async fn encode_event_for(&self, reader: &Reader, entry: u64, leaf: &Leaf) -> Result<pb::Event, Status> {
         let mut tracker = CustodyTracker::new(&self.consensus);
         let event = tracker.encode(reader, EntryNo(entry), leaf).await;
         let mut event = event.map_err(|error| super::closed::history_error_status(&error))?;
-        self.consensus.peek(|ledger| freeze_clearance(ledger, &mut event));
+        self.consensus
+            .with_ledger(|ledger| mask_frozen_clearance(ledger, &mut event));
         Ok(event)
     }
 
     /// Reads and decodes one log entry.
-    pub(super) async fn leaf(&self, entry: u64) -> Result<Option<Leaf>, Status> {
+    pub(super) async fn read_leaf(&self, entry: u64) -> Result<Option<Leaf>, Status> {
         let read = self.consensus.entries(entry, 1).await;
         let leaves = read.map_err(|error| super::read_error_status(&error))?;
         let first = leaves.first().map(|(entry, bytes)| decode_leaf(*entry, bytes));

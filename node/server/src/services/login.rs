@@ -18,8 +18,8 @@ use portcullis_wire::{InvalidField, status};
 use tonic::{Code, Request, Response, Status};
 
 use super::{Core, GrpcServices, LedgerRead, READ_RETRY_DELAY, RpcContext};
-use crate::access::{Caller, LOGIN_SOURCE, Peer, Proof};
-use crate::login::Logins;
+use crate::access::{Authentication, Caller, LOGIN_SOURCE, Peer};
+use crate::login::LoginSettings;
 use crate::login::{Account, LoginError, LoginStatus, Provider};
 
 /// Administrators may list and end other users' sessions. Auditors may only list them.
@@ -29,12 +29,12 @@ const AUDITORS: &[Role] = &[Role::Administrator, Role::Auditor];
 #[tonic::async_trait]
 impl LoginService for GrpcServices {
     async fn get_login(&self, request: Request<pb::GetLoginRequest>) -> Result<Response<pb::GetLoginResponse>, Status> {
-        let caller = Caller::of(&request);
+        let caller = Caller::from_request(&request);
         let mut response = pb::GetLoginResponse {
-            claimed: caller.proof == Proof::Claimed,
+            claimed: caller.proof == Authentication::Claimed,
             ..Default::default()
         };
-        response.methods = self.core.access.methods_of(&caller);
+        response.methods = self.core.access.allowed_methods(&caller);
         if response
             .methods
             .iter()
@@ -43,21 +43,21 @@ impl LoginService for GrpcServices {
             response.observe_only_lanes = self
                 .core
                 .consensus
-                .peek(|ledger| Vec::from_iter(ledger.rollout().observing.keys().map(|lane| lane.0)));
+                .with_ledger(|ledger| Vec::from_iter(ledger.rollout().observing.keys().map(|lane| lane.0)));
         }
         response.local_accounts = self
             .core
             .consensus
-            .peek(|ledger| ledger.credential_records().next().is_some());
+            .with_ledger(|ledger| ledger.credential_records().next().is_some());
         if let Some(provider) = self.sessions.logins.provider() {
             response.provider = provider.issuer().to_owned();
         }
         if let Some(name) = caller.authenticated_name() {
             response.name = name.to_string();
-            self.core.consensus.peek(|ledger| {
+            self.core.consensus.with_ledger(|ledger| {
                 let grants = ledger.grants().filter(|(grant, _)| grant.name == *name);
                 response.grants = grants.map(|(grant, _)| encode_grant(grant)).collect();
-                response.same_person = ledger.same_person_as(name);
+                response.same_person = ledger.names_of_same_person(name);
                 response.recovery_codes_left = ledger.recovery_codes_left(name);
                 let session = caller
                     .session
@@ -115,7 +115,7 @@ impl LoginService for GrpcServices {
             None => return Err(invalid(InvalidField::missing("link"))),
             Some(Proved::Link(secret)) => {
                 let link = digest_of_secret("link", &secret).map_err(invalid)?;
-                let name = consensus.peek(|ledger| ledger.sessions().link(&link).map(|link| link.name.clone()));
+                let name = consensus.with_ledger(|ledger| ledger.sessions().link(&link).map(|link| link.name.clone()));
                 (Login::Link(link), name)
             }
             Some(Proved::Provider(pb::ProviderLogin { pending, code, state })) => {
@@ -154,7 +154,7 @@ impl LoginService for GrpcServices {
             .await
             .inspect_err(record_failure)?;
         // The leader has committed the session, but this node may not have applied it yet.
-        self.core.view(pb::Consistency::Quorum.into(), &rpc).await?;
+        self.core.read_ledger(pb::Consistency::Quorum.into(), &rpc).await?;
         let ended = || {
             status::denied(
                 Code::Unauthenticated,
@@ -171,13 +171,13 @@ impl LoginService for GrpcServices {
     ) -> Result<Response<pb::CreateLoginLinkResponse>, Status> {
         let rpc = RpcContext::from_request(&self.core, &request);
         let logins = &self.sessions.logins;
-        let mut command = decode_create_login_link(request.into_inner(), |real| logins.port_ms(real))
+        let mut command = decode_create_login_link(request.into_inner(), |real_time| logins.to_port_time_ms(real_time))
             .map_err(|invalid| status::invalid(&invalid))?;
         let ExternalBody::MakeLoginLink { link, name, .. } = &command.body else {
             return Err(status::internal("a login link request decoded to a different command"));
         };
         let link = *link;
-        if let Proof::Proved(node) = &rpc.caller.proof
+        if let Authentication::Proved(node) = &rpc.caller.proof
             && node.node().is_some()
         {
             if self.core.config.administrator.as_ref() != Some(name) {
@@ -191,7 +191,7 @@ impl LoginService for GrpcServices {
             self.core.access.authorize_command(&rpc.caller, &mut command)?;
         }
         let applied = self.core.propose(CommandBody::External(command), &rpc).await?;
-        let LedgerRead { view, .. } = self.core.view(pb::Consistency::Quorum.into(), &rpc).await?;
+        let LedgerRead { view, .. } = self.core.read_ledger(pb::Consistency::Quorum.into(), &rpc).await?;
         let expires_at = view.ledger.sessions().link(&link).map_or(0, |link| link.ends.0);
         Ok(Response::new(pb::CreateLoginLinkResponse {
             applied: Some(encode_applied(&applied)),
@@ -203,12 +203,12 @@ impl LoginService for GrpcServices {
         &self,
         request: Request<pb::ListSessionsRequest>,
     ) -> Result<Response<pb::ListSessionsResponse>, Status> {
-        let caller = Caller::of(&request);
+        let caller = Caller::from_request(&request);
         let name_filter = request.into_inner().name;
         let caller_name = caller.authenticated_name().map(ToString::to_string).unwrap_or_default();
         let may_see_all = self.core.access.has_role(&caller, AUDITORS);
         let now = self.core.port_time.now();
-        let mut sessions: Vec<pb::SessionRecord> = self.core.consensus.peek(|ledger| {
+        let mut sessions: Vec<pb::SessionRecord> = self.core.consensus.with_ledger(|ledger| {
             let now = now.max(ledger.now());
             let open = ledger.sessions().iter().filter(|(_, session)| session.is_valid(now));
             let encoded = open.map(|(id, session)| encode_session(id, session, caller.session.as_ref() == Some(id)));
@@ -243,7 +243,7 @@ impl LoginService for GrpcServices {
 /// State for logging users in through an identity provider or a login link.
 pub(super) struct Sessions {
     pub(super) core: Arc<Core>,
-    pub(super) logins: Logins,
+    pub(super) logins: LoginSettings,
 }
 
 impl Sessions {
@@ -258,7 +258,7 @@ impl Sessions {
 
     /// Resolves a provider account to its login method and person.
     fn resolve_account(&self, account: Account) -> Result<(Login, Option<Name>), Status> {
-        let (binding_required, bound) = self.core.consensus.peek(|ledger| {
+        let (binding_required, bound_person) = self.core.consensus.with_ledger(|ledger| {
             (
                 ledger.is_rule_active(Rule::AccountsAreBound),
                 ledger.person_of(&account.id).cloned(),
@@ -270,8 +270,8 @@ impl Sessions {
                 .map_err(|detail| login_error_status(LoginError::Provider(detail)))?;
             return Ok((Login::Provider(name.clone()), Some(name)));
         }
-        if bound.is_some() {
-            return Ok((Login::Account(account.id), bound));
+        if bound_person.is_some() {
+            return Ok((Login::Account(account.id), bound_person));
         }
         // An administrator will paste this command into a shell, so it must not contain shell metacharacters from the
         // account.
@@ -296,7 +296,7 @@ impl Sessions {
     /// Returns the login response for a session, or `None` if the session is not valid.
     fn login_response(&self, session: &Digest) -> Option<Response<pb::FinishLoginResponse>> {
         let now = self.core.port_time.now();
-        self.core.consensus.peek(|ledger| {
+        self.core.consensus.with_ledger(|ledger| {
             let session = ledger.session(session, now)?;
             Some(Response::new(pb::FinishLoginResponse {
                 name: session.name.to_string(),
@@ -307,12 +307,12 @@ impl Sessions {
     }
 }
 
-fn login_error_status(failed: LoginError) -> Status {
-    match failed {
-        LoginError::Provider(why) => {
-            tracing::warn!(why, "login through the identity provider is unavailable");
-            status::unavailable("PROVIDER_UNAVAILABLE", &why, READ_RETRY_DELAY)
+fn login_error_status(error: LoginError) -> Status {
+    match error {
+        LoginError::Provider(reason) => {
+            tracing::warn!(why = reason, "login through the identity provider is unavailable");
+            status::unavailable("PROVIDER_UNAVAILABLE", &reason, READ_RETRY_DELAY)
         }
-        LoginError::Login(why) => status::denied(Code::Unauthenticated, "LOGIN_REFUSED", &why),
+        LoginError::Login(reason) => status::denied(Code::Unauthenticated, "LOGIN_REFUSED", &reason),
     }
 }

@@ -51,7 +51,9 @@ impl MembershipService for GrpcServices {
         }
         let view = core.consensus.view();
         if join.version < view.ledger.version() {
-            return Err(status::refused(&version::outdated(view.ledger.version())));
+            return Err(status::refused(&version::outdated_binary_refusal(
+                view.ledger.version(),
+            )));
         }
         let incarnation = <[u8; 16]>::try_from(&join.incarnation[..]).map(Incarnation);
         let incarnation = incarnation.map_err(|_| invalid("incarnation", "expected 16 bytes"))?;
@@ -68,7 +70,7 @@ impl MembershipService for GrpcServices {
         }
         // An initial member is not in the ledger until it has enrolled.
         if let Some(requested_id) = requested_id
-            && view.ledger.node_of(incarnation).is_none()
+            && view.ledger.node_by_incarnation(incarnation).is_none()
             && members.get(requested_id.0).is_some()
         {
             return Err(status::refused(&portcullis_domain::roster::node_id_used_refusal(
@@ -124,14 +126,17 @@ impl MembershipService for GrpcServices {
         let core = &self.core;
         let cluster = <[u8; 16]>::try_from(&request.get_ref().cluster_id[..]).map(ClusterId);
         let cluster = cluster.map_err(|_| status::invalid(&InvalidField::new("cluster_id", "expected 16 bytes")))?;
-        let me = core.config.node.id;
+        let local_node = core.config.node.id;
         if let Some(configured) = core.config.cluster.id {
             return Err(Status::failed_precondition(format!(
-                "{me} is configured for cluster {configured}, not {cluster}: give all nodes the same cluster.id, or none"
+                "{local_node} is configured for cluster {configured}, not {cluster}: give all nodes the same cluster.id, or none"
             )));
         }
         if !core.consensus.members().is_empty() {
-            let detail = format!("{me} belongs to cluster {} already; see `cluster status`", core.cluster);
+            let detail = format!(
+                "{local_node} belongs to cluster {} already; see `cluster status`",
+                core.cluster
+            );
             return Err(Status::failed_precondition(detail));
         }
         self.members.cluster_id_tx.send_replace(Some(cluster));
@@ -153,7 +158,7 @@ fn internal_id<T>(label: Result<T, portcullis_domain::id::InvalidId>) -> Result<
 }
 
 /// Bootstrap, membership changes and leadership transfer.
-pub(super) struct Members {
+pub(super) struct MembershipManager {
     pub(super) core: Arc<Core>,
     /// This node's advertised address.
     pub(super) address: String,
@@ -161,8 +166,8 @@ pub(super) struct Members {
     pub(super) cluster_id_tx: tokio::sync::watch::Sender<Option<ClusterId>>,
 }
 
-impl Members {
-    pub(super) async fn init(
+impl MembershipManager {
+    pub(super) async fn bootstrap(
         &self,
         request: Request<pb::InitClusterRequest>,
     ) -> Result<Response<pb::InitClusterResponse>, Status> {
@@ -171,7 +176,7 @@ impl Members {
         let mut request = request.into_inner();
         let context = rpc.resolve_context(&mut request.context)?;
         let core = &self.core;
-        let me = core.config.node.id;
+        let local_node = core.config.node.id;
         let mut members: BTreeMap<u64, Member> = BTreeMap::new();
         for (index, member) in request.members.into_iter().enumerate() {
             let field_path = |field: &str| format!("members[{index}].{field}");
@@ -183,22 +188,23 @@ impl Members {
             members.insert(node, Member::new(member.address));
         }
         if members.is_empty() {
-            members.insert(me.0, Member::new(self.address.clone()));
+            members.insert(local_node.0, Member::new(self.address.clone()));
         }
-        if !members.contains_key(&me.0) {
-            let detail = format!("{me} received the request but is not among the members; send it to one of them");
+        if !members.contains_key(&local_node.0) {
+            let detail =
+                format!("{local_node} received the request but is not among the members; send it to one of them");
             return Err(status::invalid(&InvalidField::new("members", detail)));
         }
         let known = core.consensus.members();
         if !known.is_empty() && known != members {
-            let detail = format!("{me} is already part of a cluster; see `cluster status`");
+            let detail = format!("{local_node} is already part of a cluster; see `cluster status`");
             return Err(status::refused(&Refusal::new(
                 RefusalReason::AlreadyFounded,
                 "members",
                 detail,
             )));
         }
-        let others = || members.iter().filter(|(node, _)| **node != me.0);
+        let others = || members.iter().filter(|(node, _)| **node != local_node.0);
         let mut needing_id = Vec::new();
         for (node, member) in others() {
             if let BootstrapPeer::DifferentClusterId =
@@ -216,7 +222,7 @@ impl Members {
             .initialize(members)
             .await
             .map_err(|error| change_error_status(&error))?;
-        let mut changes = core.consensus.changes();
+        let mut changes = core.consensus.watch_log_size();
         let is_bootstrapped = || core.consensus.view().ledger.cluster().is_some();
         while !is_bootstrapped() {
             if !matches!(timeout_at(deadline, changes.changed()).await, Ok(Ok(()))) {
@@ -323,9 +329,9 @@ impl Members {
         let members = core.consensus.members().into_keys().map(NodeId);
         let view = core.consensus.view();
         if view.ledger.version() < version.number()
-            && let Some(behind) = view.ledger.upgrade_blockers(version, members).first()
+            && let Some(blocker) = view.ledger.upgrade_blockers(version, members).first()
         {
-            return Err(status::refused(&behind.refusal()));
+            return Err(status::refused(&blocker.refusal()));
         }
         let command = context.command(ExternalBody::FinishUpgrade { version });
         let applied = self.core.write(command, &rpc).await?;
@@ -345,11 +351,11 @@ impl Members {
         let context = rpc.resolve_context(&mut message.context)?;
         let node = NodeId(positive("node", message.node).map_err(|invalid| status::invalid(&invalid))?);
         let core = &self.core;
-        if core.consensus.leads() && node == core.config.node.id {
+        if core.consensus.is_leader() && node == core.config.node.id {
             self.check_quorum_without(node)?;
             self.check_log_survives_without(node, deadline).await?;
             // The leader cannot remove itself, so the next leader performs the removal.
-            self.hand_over(None, deadline).await?;
+            self.hand_over_leadership(None, deadline).await?;
         }
         if let LeaderRoute::Remote(channel) = self.route_to_leader(rpc.caller.passed_on)? {
             let request = forwarded_request(message, deadline);
@@ -395,7 +401,7 @@ impl Members {
         let mut message = request.into_inner();
         let context = rpc.resolve_context(&mut message.context)?;
         let node = NodeId(positive("node", message.node).map_err(|invalid| status::invalid(&invalid))?);
-        let view = core.view(pb::Consistency::Quorum.into(), &rpc).await?.view;
+        let view = core.read_ledger(pb::Consistency::Quorum.into(), &rpc).await?.view;
         let member = view.ledger.enrolment(node).filter(|known| !known.removed);
         let Some((incarnation, address)) = member.and_then(|known| Some((known.incarnation?, known.address.clone())))
         else {
@@ -409,7 +415,9 @@ impl Members {
             address,
         };
         let command = context.clone().command(body);
-        let admitted = view.ledger.admits(&CommandBody::External(command.clone()));
+        let admitted = view
+            .ledger
+            .check_command_supported(&CommandBody::External(command.clone()));
         admitted.map_err(|refusal| status::refused(&refusal))?;
         if !view.ledger.is_standby(node) {
             self.check_quorum_without(node)?;
@@ -444,10 +452,10 @@ impl Members {
     async fn check_log_survives_without(&self, node: NodeId, deadline: Instant) -> Result<(), Status> {
         let core = &self.core;
         let voters = core.consensus.membership().borrow().voters.clone();
-        let rest = voters.into_keys().filter(|other| *other != node.0).collect();
+        let remaining_voters = voters.into_keys().filter(|other| *other != node.0).collect();
         let timeout = deadline.saturating_duration_since(Instant::now());
         core.consensus
-            .log_survives_with(&rest, timeout)
+            .check_log_coverage(&remaining_voters, timeout)
             .await
             .map_err(|detail| status::refused(&Refusal::new(RefusalReason::LogAtRisk, "node", detail)))
     }
@@ -474,7 +482,7 @@ impl Members {
         if running_actors().is_empty() {
             return Ok(());
         }
-        let mut changes = core.consensus.changes();
+        let mut changes = core.consensus.watch_log_size();
         loop {
             let keys = running_actors();
             if keys.is_empty() {
@@ -482,7 +490,10 @@ impl Members {
             }
             // The node may have been undrained in the meantime. Draining is idempotent, so each attempt uses a new
             // request id. A reused id would only return the cached result.
-            if !core.consensus.peek(|ledger| ledger.is_excluded_from_placement(node)) {
+            if !core
+                .consensus
+                .with_ledger(|ledger| ledger.is_excluded_from_placement(node))
+            {
                 let mut drain = context.clone();
                 drain.request = internal_id(RequestId::new(format!("drain-{:032x}", rand::random::<u128>())))?;
                 self.core
@@ -509,14 +520,14 @@ impl Members {
             return ClusterServiceClient::new(channel).transfer_leader(request).await;
         }
         tracing::info!(principal = %context.principal, to = ?message.node, "leadership is handed over on request");
-        let (leader, held) = self.hand_over(message.node.map(NodeId), deadline).await?;
+        let (leader, write_pause) = self.hand_over_leadership(message.node.map(NodeId), deadline).await?;
         Ok(Response::new(pb::TransferLeaderResponse {
             leader: leader.0,
-            held_us: u64::try_from(held.as_micros()).unwrap_or(u64::MAX),
+            held_us: u64::try_from(write_pause.as_micros()).unwrap_or(u64::MAX),
         }))
     }
 
-    async fn hand_over(&self, to: Option<NodeId>, deadline: Instant) -> Result<(NodeId, Duration), Status> {
+    async fn hand_over_leadership(&self, to: Option<NodeId>, deadline: Instant) -> Result<(NodeId, Duration), Status> {
         let core = &self.core;
         let Some(to) = to.or_else(|| core.heartbeats.best_successor()) else {
             return Err(status::refused(&Refusal::new(
@@ -530,13 +541,15 @@ impl Members {
             return Err(super::refusal_status(RefusalReason::UnknownNode, "node", detail));
         }
         let timeout = deadline.saturating_duration_since(Instant::now());
-        let held = core.consensus.transfer_leader(to.0, timeout).await;
-        held.map(|held| (to, held)).map_err(|error| change_error_status(&error))
+        let write_pause = core.consensus.transfer_leader(to.0, timeout).await;
+        write_pause
+            .map(|write_pause| (to, write_pause))
+            .map_err(|error| change_error_status(&error))
     }
 
     fn route_to_leader(&self, is_forwarded: bool) -> Result<LeaderRoute, Status> {
         let core = &self.core;
-        if core.consensus.leads() {
+        if core.consensus.is_leader() {
             return Ok(LeaderRoute::Local);
         }
         let leader = core.consensus.leadership().borrow().leader;
@@ -569,6 +582,8 @@ fn change_error_status(error: &ChangeError) -> Status {
         ChangeError::NotLeader { .. } => status::not_applied("NO_LEADER", &detail, RETRY_DELAY),
         ChangeError::Refused(_) => status::not_applied("NOT_CHANGED", &detail, RETRY_DELAY),
         ChangeError::Stopped(_) => status::not_applied("NODE_STOPPED", &detail, RETRY_DELAY),
-        ChangeError::Deadline { .. } | ChangeError::NotTaken { .. } | ChangeError::Unknown => status::unknown(&detail),
+        ChangeError::Deadline { .. } | ChangeError::NotTaken { .. } | ChangeError::Unknown => {
+            status::outcome_unknown(&detail)
+        }
     }
 }

@@ -19,14 +19,14 @@ use super::Core;
 use crate::archive::Archive;
 use crate::backup;
 use crate::inference::Inference;
-use crate::telemetry::calls::Durations;
+use crate::telemetry::calls::RpcDurations;
 use crate::telemetry::metric::MetricFamily;
 use crate::telemetry::port::PortMetrics;
 
 /// The sources of this node's metrics.
-pub(super) struct Metrics {
+pub(super) struct MetricSources {
     pub(super) core: Arc<Core>,
-    pub(super) calls: Durations,
+    pub(super) call_durations: RpcDurations,
     pub(super) port: PortMetrics,
     pub(super) webhooks: crate::webhooks::Webhooks,
     pub(super) inference: Inference,
@@ -36,7 +36,7 @@ pub(super) struct Metrics {
     pub(super) started: tokio::time::Instant,
 }
 
-impl Metrics {
+impl MetricSources {
     /// Returns the current value of every metric.
     pub(super) fn collect(&self) -> Vec<MetricFamily> {
         let mut metrics = self.node_metrics();
@@ -46,22 +46,22 @@ impl Metrics {
         metrics.push(self.core.access.monitor().metric());
         metrics.extend(self.peer_metrics());
         metrics.extend(self.standby_metrics());
-        metrics.extend(self.core.consensus.peek(|ledger| self.port_metrics(ledger)));
-        metrics.extend(self.core.consensus.peek(rollout_metrics));
+        metrics.extend(self.core.consensus.with_ledger(|ledger| self.port_metrics(ledger)));
+        metrics.extend(self.core.consensus.with_ledger(rollout_metrics));
         metrics.extend(
             self.core
                 .consensus
-                .peek(|ledger| reading_room_metrics(ledger, self.core.now(ledger))),
+                .with_ledger(|ledger| reading_room_metrics(ledger, self.core.now(ledger))),
         );
         metrics.extend(self.port.metrics());
         metrics.extend(self.inference.metrics());
         metrics.extend(self.webhooks.metrics());
-        metrics.push(self.calls.metric());
+        metrics.push(self.call_durations.metric());
         metrics
     }
 
     /// Checks whether clients and load balancers should use this node. The error gives the reason if not.
-    pub(super) fn is_ready(&self) -> Result<(), String> {
+    pub(super) fn check_ready(&self) -> Result<(), String> {
         if let Some(reason) = self.core.consensus.status().fatal {
             return Err(format!("the node has to stop: {reason}"));
         }
@@ -80,7 +80,10 @@ impl Metrics {
         let load = &heartbeat.load;
         // A partitioned node still remembers its last leader.
         let has_leader = status.leader.is_some() && *core.heartbeats.quorum().borrow();
-        let (copies, personal) = (core.consensus.copies(), core.personal.missing_counts());
+        let (copies, personal) = (
+            core.consensus.reading_replication_status(),
+            core.personal.missing_counts(),
+        );
         let personal_lost = personal.lost.unwrap_or(0);
         let stages = core.consensus.commit_stages();
         let stages = [
@@ -95,7 +98,7 @@ impl Metrics {
             MetricFamily::gauge("portcullis_build_info", "Build information of the running binary.")
                 .with_point(version, 1.0),
             MetricFamily::gauge("portcullis_uptime_seconds", "Time since the process started.")
-                .in_unit("seconds")
+                .with_unit("seconds")
                 .with_point(Vec::new(), self.started.elapsed().as_secs_f64()),
             MetricFamily::gauge("portcullis_has_quorum", "1 if this node can reach a quorum.")
                 .with_value(u64::from(*core.heartbeats.quorum().borrow())),
@@ -107,7 +110,7 @@ impl Metrics {
             MetricFamily::gauge("portcullis_raft_has_leader", "1 if this node knows a leader.")
                 .with_value(u64::from(has_leader)),
             MetricFamily::gauge("portcullis_raft_is_leader", "1 if this node is the leader.")
-                .with_value(u64::from(core.consensus.leads())),
+                .with_value(u64::from(core.consensus.is_leader())),
             MetricFamily::gauge(
                 "portcullis_raft_term",
                 "Current Raft term; increases with each election.",
@@ -118,7 +121,7 @@ impl Metrics {
             MetricFamily::gauge("portcullis_raft_applied", "Index of the last applied Raft log entry.")
                 .with_value(status.applied.unwrap_or(0)),
             MetricFamily::gauge("portcullis_raft_log_bytes", "Size of the Raft log on disk.")
-                .in_unit("bytes")
+                .with_unit("bytes")
                 .with_value(status.raft_bytes),
             MetricFamily::gauge("portcullis_log_entries", "Number of entries in the decision log.")
                 .with_value(status.log_size),
@@ -131,7 +134,7 @@ impl Metrics {
                 "portcullis_commit_stage_seconds",
                 "Total time of the commits that this node led, by stage.",
             )
-            .in_unit("seconds")
+            .with_unit("seconds")
             .with_points(stages.map(|(name, time)| (stage(name), time.total.as_secs_f64()))),
             MetricFamily::counter(
                 "portcullis_commit_stages",
@@ -143,16 +146,16 @@ impl Metrics {
             MetricFamily::gauge("portcullis_devices", "Number of devices attached to this node.")
                 .with_value(u64::from(load.devices)),
             MetricFamily::gauge("portcullis_memory_bytes", "Memory used by the process.")
-                .in_unit("bytes")
+                .with_unit("bytes")
                 .with_value(load.memory_bytes),
             MetricFamily::gauge(
                 "portcullis_disk_free_bytes",
                 "Free space on the disk of the data directory.",
             )
-            .in_unit("bytes")
+            .with_unit("bytes")
             .with_value(load.disk_free_bytes),
             MetricFamily::gauge("portcullis_disk_bytes", "Total size of the disk of the data directory.")
-                .in_unit("bytes")
+                .with_unit("bytes")
                 .with_value(load.disk_bytes),
             MetricFamily::gauge(
                 "portcullis_readings_missing",
@@ -203,8 +206,8 @@ impl Metrics {
             return Vec::new();
         };
         let seconds = |time: SystemTime| time.duration_since(UNIX_EPOCH).unwrap_or_default().as_secs_f64();
-        let gauge = |name, help| MetricFamily::gauge(name, help).in_unit("seconds");
-        let (own, clients) = (identity.validity(), identity.clients());
+        let gauge = |name, help| MetricFamily::gauge(name, help).with_unit("seconds");
+        let (own, clients) = (identity.validity(), identity.client_validities());
         let per_client = |time: fn(&Validity) -> SystemTime| {
             clients
                 .iter()
@@ -235,23 +238,23 @@ impl Metrics {
                 "portcullis_crl_next_update_seconds",
                 "Next scheduled update of the certificate revocation lists, as Unix time.",
             )
-            .with_points(identity.lists_due().map(|due| (Vec::new(), seconds(due)))),
+            .with_points(identity.crl_next_update().map(|due| (Vec::new(), seconds(due)))),
             gauge(
                 "portcullis_crl_this_update_seconds",
                 "Issue time of the newest accepted certificate revocation list, as Unix time.",
             )
-            .with_points(identity.lists_issued().map(|issued| (Vec::new(), seconds(issued)))),
+            .with_points(identity.crl_issued_at().map(|issued| (Vec::new(), seconds(issued)))),
             MetricFamily::gauge(
                 "portcullis_crl_rejected",
                 "1 if tls.revoked is unreadable, or has a foreign, older or incomplete list.",
             )
-            .with_point(Vec::new(), f64::from(u8::from(identity.list_problem().is_some()))),
+            .with_point(Vec::new(), f64::from(u8::from(identity.crl_problem().is_some()))),
         ]
     }
 
     /// Returns the metrics of background tasks and projections.
     fn task_metrics(&self) -> Vec<MetricFamily> {
-        let size = self.core.consensus.peek(|ledger| ledger.log().size());
+        let size = self.core.consensus.with_ledger(|ledger| ledger.log().size());
         let records = self.core.heartbeats.tasks().stats();
         let point = |task: &str, value: u64| (vec![("task", task.to_owned())], value as f64);
         let panics = records.iter().map(|(task, record)| point(task, record.panics));
@@ -285,19 +288,19 @@ impl Metrics {
                 "portcullis_backup_timestamp_seconds",
                 "Last successful backup of this node, as Unix time; 0 if there is none.",
             )
-            .in_unit("seconds")
+            .with_unit("seconds")
             .with_point(Vec::new(), seconds(backup::last_success_ms(disk, data_dir))),
             MetricFamily::gauge(
                 "portcullis_backup_off_site_timestamp_seconds",
                 "Last successful backup of this node to another site, as Unix time; 0 if there is none.",
             )
-            .in_unit("seconds")
+            .with_unit("seconds")
             .with_point(Vec::new(), seconds(backup::last_off_site_ms(disk, data_dir))),
             MetricFamily::gauge(
                 "portcullis_restore_test_timestamp_seconds",
                 "Last test restore on this node that passed, as Unix time; 0 if there is none.",
             )
-            .in_unit("seconds")
+            .with_unit("seconds")
             .with_point(Vec::new(), seconds(backup::last_restore_test_ms(disk, data_dir))),
             MetricFamily::gauge(
                 "portcullis_restore_test_failed",
@@ -329,7 +332,7 @@ impl Metrics {
             let min_lag = view.ledger.node(node).map_or(self.started.elapsed(), |record| {
                 core.port_time
                     .rate
-                    .real_wait(core.now(&view.ledger).millis_since(record.since))
+                    .real_duration(core.now(&view.ledger).millis_since(record.since))
             });
             for (data, ms) in [
                 ("log", lag.log_ms),
@@ -348,7 +351,7 @@ impl Metrics {
                 "portcullis_standby_lag_seconds",
                 "Replication lag of the standby behind the leader.",
             )
-            .in_unit("seconds")
+            .with_unit("seconds")
             .with_points(lags),
             MetricFamily::gauge(
                 "portcullis_standby_off_site",
@@ -361,9 +364,9 @@ impl Metrics {
     /// Returns the peer heartbeat and clock skew metrics.
     fn peer_metrics(&self) -> Vec<MetricFamily> {
         let heartbeats = &self.core.heartbeats;
-        let me = self.core.config.node.id;
+        let local_node = self.core.config.node.id;
         let members: Vec<NodeId> = self.core.consensus.members().into_keys().map(NodeId).collect();
-        let others = || members.iter().filter(|node| **node != me);
+        let others = || members.iter().filter(|node| **node != local_node);
         let label = |node: &NodeId| vec![("peer", node.0.to_string())];
         let ages = others()
             .filter_map(|node| Some((label(node), heartbeats.last_received(*node)?.at.elapsed().as_secs_f64())));
@@ -375,15 +378,19 @@ impl Metrics {
                 "portcullis_peer_heard_seconds",
                 "Time since the last contact with the peer.",
             )
-            .in_unit("seconds")
+            .with_unit("seconds")
             .with_points(ages),
         ];
-        if let Some(error) = heartbeats.clock_error_ms(me) {
+        if let Some(error) = heartbeats.clock_error_ms(local_node) {
             let metric = MetricFamily::gauge(
                 "portcullis_clock_error_seconds",
                 "Clock skew of this node; positive if it is ahead of the others.",
             );
-            metrics.push(metric.in_unit("seconds").with_point(Vec::new(), error as f64 / 1000.0));
+            metrics.push(
+                metric
+                    .with_unit("seconds")
+                    .with_point(Vec::new(), error as f64 / 1000.0),
+            );
         }
         metrics
     }
@@ -394,12 +401,13 @@ impl Metrics {
             .drill(now)
             .map(|drill| (vec![("drill", drill.name.clone())], 1.0));
         let mut stages: BTreeMap<&'static str, u64> = BTreeMap::new();
-        let mut oldest = 0;
+        let mut longest_wait_ms = 0;
         let open = ledger.inspections_from(InspectionNo(0));
-        for inspection in open.filter(|inspection| !inspection.is_simulated()) {
+        for inspection in open.filter(|inspection| !inspection.is_exercise()) {
             *stages.entry(inspection.stage.as_str()).or_default() += 1;
             if inspection.stage == Stage::Queued {
-                oldest = oldest.max(now.millis_since(inspection.announced_at.max(inspection.ready_at)));
+                longest_wait_ms =
+                    longest_wait_ms.max(now.millis_since(inspection.announced_at.max(inspection.ready_at)));
             }
         }
         let mut lanes = BTreeMap::from([("open", 0), ("closed", 0), ("unserved", 0)]);
@@ -436,8 +444,8 @@ impl Metrics {
                 "Time since the announcement or later ready time of the container that has waited longest for a lane, on \
                  the port's clock.",
             )
-            .in_unit("seconds")
-            .with_point(Vec::new(), oldest as f64 / 1000.0),
+            .with_unit("seconds")
+            .with_point(Vec::new(), longest_wait_ms as f64 / 1000.0),
             MetricFamily::gauge(
                 "portcullis_lanes",
                 "Lanes, by state; unserved lanes are open but not running on any node.",
@@ -450,14 +458,14 @@ MetricFamily::gauge("portcullis_releases_frozen", "1 while releases are frozen a
                 "portcullis_fenced",
                 "Commands rejected because the actor had lost its placement.",
             )
-            .with_value(ledger.fenced()),
+            .with_value(ledger.fenced_command_count()),
         ]
     }
 }
 
 fn reading_room_metrics(ledger: &Ledger, now: Timestamp) -> [MetricFamily; 3] {
     let backlog = ledger.review_backlog();
-    let waits_ms = backlog.oldest.map_or(0, |at| now.millis_since(at));
+    let longest_wait_ms = backlog.oldest.map_or(0, |at| now.millis_since(at));
     let open = backlog.first + backlog.second + backlog.allocated + backlog.disputed;
     [
         MetricFamily::gauge(
@@ -469,10 +477,10 @@ fn reading_room_metrics(ledger: &Ledger, now: Timestamp) -> [MetricFamily; 3] {
             "portcullis_image_review_oldest_seconds",
             "Age of the oldest open image review, on the port's clock.",
         )
-        .in_unit("seconds")
-        .with_value(waits_ms / 1000),
+        .with_unit("seconds")
+        .with_value(longest_wait_ms / 1000),
         MetricFamily::gauge("portcullis_image_analysts_on_duty", "Image analysts on duty.")
-            .with_value(ledger.duties().count() as u64),
+            .with_value(ledger.analysts_on_duty().count() as u64),
     ]
 }
 
@@ -480,15 +488,15 @@ fn reading_room_metrics(ledger: &Ledger, now: Timestamp) -> [MetricFamily; 3] {
 fn rollout_metrics(ledger: &Ledger) -> [MetricFamily; 3] {
     let rollout = ledger.rollout();
     let running = [("shadow", false), ("canary", true)].map(|(mode, canary)| {
-        let runs = rollout.running().is_some_and(|run| run.canary.is_some() == canary);
-        (vec![("mode", mode.to_owned())], f64::from(u8::from(runs)))
+        let is_running = rollout.running().is_some_and(|run| run.canary.is_some() == canary);
+        (vec![("mode", mode.to_owned())], f64::from(u8::from(is_running)))
     });
     let counts = rollout.run.iter().map(|run| &run.tally).flat_map(|tally| {
         [
             ("compared", tally.containers()),
             ("active_held", tally.active_held()),
             ("candidate_held", tally.candidate_held()),
-            ("disagreed", tally.disagreed()),
+            ("disagreed", tally.disagreement_count()),
             ("nuclear", tally.nuclear),
             ("skipped", tally.skipped),
         ]

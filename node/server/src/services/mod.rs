@@ -74,18 +74,18 @@ use crate::access_log::AccessLogStore;
 use crate::archive::Archive;
 use crate::clock::PortTime;
 use crate::heartbeat::Heartbeats;
-use crate::last_hour::LastHour;
+use crate::last_hour::LastHourStats;
 use crate::link::{HostSlot, Links};
-use crate::login::Logins;
+use crate::login::LoginSettings;
 use crate::personal::PersonalData;
 use crate::platform::faults::Faults;
 use crate::search::SearchIndex;
 use crate::tasks::supervise;
-use crate::telemetry::calls::Durations;
+use crate::telemetry::calls::RpcDurations;
 use crate::telemetry::collector::Collector;
 use crate::telemetry::metric::MetricFamily;
 use crate::telemetry::port::PortMetrics;
-use crate::telemetry::trace::Traces;
+use crate::telemetry::trace::InspectionTracer;
 
 /// The gRPC adapter of a node: implements every public service. Clones share the components.
 #[derive(Clone)]
@@ -97,13 +97,13 @@ pub struct GrpcServices {
     devices: Arc<attach::Devices>,
     documents: Arc<documents::DocumentIntake>,
     drills: Arc<drills::Drills>,
-    editions: sharing::Editions,
-    last_hour: LastHour,
-    lists: crate::selector::Lists,
-    members: Arc<membership::Members>,
-    metrics: Arc<metrics::Metrics>,
+    editions: sharing::EditionCache,
+    lane_stats: LastHourStats,
+    watch_lists: crate::selector::WatchListIndexes,
+    members: Arc<membership::MembershipManager>,
+    metrics: Arc<metrics::MetricSources>,
     node: Arc<cluster::LocalNode>,
-    queries: Arc<search::Queries>,
+    queries: Arc<search::IndexQueries>,
     readings: Arc<readings::Readings>,
     scans: Arc<scans::Scans>,
     sessions: Arc<login::Sessions>,
@@ -115,7 +115,7 @@ pub struct GrpcServices {
 pub use self::GrpcServices as Gateway;
 
 /// The node components that the services depend on.
-pub struct Parts {
+pub struct ServiceDependencies {
     /// The cluster's id.
     pub cluster: ClusterId,
     /// Publishes the cluster id to adopt when another node bootstraps a cluster that includes this node.
@@ -145,17 +145,17 @@ pub struct Parts {
     /// Authorizes callers.
     pub access: Access,
     /// Login settings and the identity provider.
-    pub logins: Logins,
+    pub logins: LoginSettings,
     /// This node's access log.
     pub looks: AccessLogStore,
     /// The model servers.
     pub inference: crate::inference::Inference,
     /// RPC latency metrics.
-    pub calls: Durations,
+    pub calls: RpcDurations,
     /// Metrics on port activity.
     pub counted: PortMetrics,
     /// Lane statistics for the last hour.
-    pub last_hour: LastHour,
+    pub last_hour: LastHourStats,
     /// This node's TLS identity, if it has a certificate.
     pub identity: Option<Identity>,
     /// The file system that holds the data directory.
@@ -166,10 +166,13 @@ pub struct Parts {
     pub stop: CancellationToken,
 }
 
+#[doc(hidden)]
+pub use self::ServiceDependencies as Parts;
+
 impl GrpcServices {
     /// Creates the services and starts the personal data store and the selector. Also starts the search index if the
     /// data directory is on a real file system.
-    pub fn new(parts: Parts) -> Self {
+    pub fn new(parts: ServiceDependencies) -> Self {
         let started = tokio::time::Instant::now();
         let personal = PersonalData::start(
             parts.cluster,
@@ -180,7 +183,7 @@ impl GrpcServices {
             &parts.heartbeats,
             &parts.stop,
         );
-        let lists = crate::selector::start(
+        let watch_lists = crate::selector::start(
             &parts.consensus,
             &personal,
             &parts.heartbeats,
@@ -188,7 +191,7 @@ impl GrpcServices {
             &parts.config,
             &parts.stop,
         );
-        let screening = lists.clone();
+        let screening = watch_lists.clone();
         personal.screen_collectors_with(Box::new(move |ledger, names| screening.screen_names(ledger, names)));
         let webhooks = crate::webhooks::Webhooks::start(
             parts.cluster,
@@ -219,7 +222,7 @@ impl GrpcServices {
             stop,
             ..
         } = &*shared;
-        let index = SearchIndex::new(&config.node.data_dir, heartbeats.stores().clone());
+        let index = SearchIndex::new(&config.node.data_dir, heartbeats.store_health().clone());
         if parts.disk.is_real() {
             supervise!(
                 heartbeats.tasks(),
@@ -233,7 +236,7 @@ impl GrpcServices {
                 consensus: consensus.clone(),
                 search: index.clone(),
                 access_log: parts.looks.clone(),
-                health: heartbeats.stores().clone(),
+                health: heartbeats.store_health().clone(),
             };
             supervise!(heartbeats.tasks(), "scrub", stop, [scrubber], scrubber.run(stop));
             supervise!(
@@ -249,13 +252,13 @@ impl GrpcServices {
             "image-allocator",
             stop,
             [consensus, port_time],
-            crate::allocator::watch(consensus, port_time, stop)
+            crate::image_allocator::watch(consensus, port_time, stop)
         );
         let core = || Arc::clone(&shared);
         let readings = Arc::new(readings::Readings {
             core: core(),
             archive: parts.archive.clone(),
-            readers: Arc::new(Semaphore::new(readings::MAX_READERS)),
+            reader_permits: Arc::new(Semaphore::new(readings::MAX_READERS)),
         });
         Self {
             access_log: Arc::new(access_log::AccessRecorder {
@@ -271,7 +274,7 @@ impl GrpcServices {
                 links: parts.links,
                 placements: lane_routing::follow(consensus.clone(), stop.clone()),
                 slots: Arc::new(Semaphore::new(config.limits.attached_devices)),
-                attached: parts.attached,
+                attached_count: parts.attached,
                 next_ping_nonce: AtomicU64::new(1),
             }),
             documents: Arc::new(documents::DocumentIntake::new()),
@@ -280,17 +283,17 @@ impl GrpcServices {
                 faults: parts.faults,
                 has_certificate: parts.identity.is_some(),
             }),
-            editions: sharing::Editions::default(),
-            last_hour: parts.last_hour,
-            lists,
-            members: Arc::new(membership::Members {
+            editions: sharing::EditionCache::default(),
+            lane_stats: parts.last_hour,
+            watch_lists,
+            members: Arc::new(membership::MembershipManager {
                 core: core(),
                 address: parts.address.clone(),
                 cluster_id_tx: parts.tell,
             }),
-            metrics: Arc::new(metrics::Metrics {
+            metrics: Arc::new(metrics::MetricSources {
                 core: core(),
-                calls: parts.calls,
+                call_durations: parts.calls,
                 port: parts.counted,
                 webhooks: webhooks.clone(),
                 inference: parts.inference.clone(),
@@ -305,7 +308,7 @@ impl GrpcServices {
                 host: parts.host,
                 started,
             }),
-            queries: Arc::new(search::Queries { core: core(), index }),
+            queries: Arc::new(search::IndexQueries { core: core(), index }),
             scans: scans::Scans::start(core(), Arc::clone(&readings), parts.inference),
             readings,
             sessions: Arc::new(login::Sessions {
@@ -322,22 +325,32 @@ impl GrpcServices {
     }
 
     /// Exports this node's trace spans to `collector`. Only the first call has an effect.
-    pub fn send_traces(&self, traces: Traces, collector: Collector) {
+    pub fn export_traces_to(&self, traces: InspectionTracer, collector: Collector) {
         let _ = self.core.trace_export.set((traces, collector));
     }
 
+    #[doc(hidden)]
+    pub fn send_traces(&self, traces: InspectionTracer, collector: Collector) {
+        self.export_traces_to(traces, collector)
+    }
+
     /// Returns this node's personal data store.
-    pub(crate) fn personal(&self) -> PersonalData {
+    pub(crate) fn personal_data(&self) -> PersonalData {
         self.core.personal.clone()
     }
 
     /// Returns all metrics of this node.
-    pub fn figures(&self) -> Vec<MetricFamily> {
+    pub fn collect_metrics(&self) -> Vec<MetricFamily> {
         self.metrics.collect()
+    }
+
+    #[doc(hidden)]
+    pub fn figures(&self) -> Vec<MetricFamily> {
+        self.collect_metrics()
     }
 
     /// Checks whether clients and load balancers should use this node. The error gives the reason if not.
     pub fn is_ready(&self) -> Result<(), String> {
-        self.metrics.is_ready()
+        self.metrics.check_ready()
     }
 }

@@ -7,12 +7,12 @@ use portcullis_domain::inspection::{Adjudication, Ruling};
 use portcullis_proto::v1 as pb;
 use tonic::Status;
 
-use super::search::Queries;
+use super::search::IndexQueries;
 
 /// The number of recent inspections that are counted.
 const WINDOW_SIZE: usize = 1_000;
 
-impl Queries {
+impl IndexQueries {
     pub(super) async fn officer_statistics(
         &self,
         view: &View,
@@ -23,7 +23,7 @@ impl Queries {
             view,
             WINDOW_SIZE,
             Default::default(),
-            move |(stats, durations_ms), case, conclusion| match Exercise::of(&case.findings) {
+            move |(stats, durations_ms), case, conclusion| match Exercise::from_findings(&case.findings) {
                 Some(exercise) => count_exercise(stats, &exercise, &case.adjudications, &officer),
                 None => count_rulings(stats, durations_ms, &case.adjudications, conclusion.at, &officer),
             },
@@ -39,7 +39,7 @@ fn count_rulings(
     stats: &mut pb::GetOwnFiguresResponse,
     durations_ms: &mut Vec<u64>,
     adjudications: &[Adjudication],
-    concluded: Timestamp,
+    concluded_at: Timestamp,
     officer: &Principal,
 ) {
     stats.containers += 1;
@@ -50,7 +50,11 @@ fn count_rulings(
         .iter()
         .filter(|adjudication| adjudication.by == *officer)
         .peekable();
-    durations_ms.extend(own_rulings.peek().map(|first| first.at.0.saturating_sub(concluded.0)));
+    durations_ms.extend(
+        own_rulings
+            .peek()
+            .map(|first| first.at.0.saturating_sub(concluded_at.0)),
+    );
     for decision in own_rulings {
         match decision.ruling {
             Ruling::Release => stats.released += 1,

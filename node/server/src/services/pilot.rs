@@ -10,13 +10,13 @@ use portcullis_domain::rollout::{ReferenceResult, RowProblem};
 use portcullis_domain::search::Query;
 use portcullis_proto::v1 as pb;
 use portcullis_proto::v1::pilot_service_server::PilotService;
-use portcullis_reports::pilot::{Shipments, period, progress};
+use portcullis_reports::pilot::{ShipmentCounter, period, progress};
 use portcullis_wire::pilot::{decode_results, encode_enforcement, encode_progress, encode_row};
 use portcullis_wire::write::encode_applied;
 use portcullis_wire::{InvalidField, status};
 use tonic::{Request, Response, Status};
 
-use super::examinations::{check_officer, find_inspection};
+use super::examinations::{check_officer_terminal, find_inspection};
 use super::search::query_error_status;
 use super::{GrpcServices, RpcContext};
 
@@ -36,11 +36,11 @@ impl PilotService for GrpcServices {
         let mut request = request.into_inner();
         let context = rpc.resolve_context(&mut request.context)?;
         let decoded = decode_results(request.results).map_err(|invalid| status::invalid(&invalid))?;
-        let view = self.core.view(QUORUM, &rpc).await?.view;
+        let view = self.core.read_ledger(QUORUM, &rpc).await?.view;
         let mut results = Vec::new();
         for (inspection, outcome) in decoded {
             let case = find_inspection(&self.core, &view, inspection.0).await?;
-            check_officer(&view, &rpc, &case)?;
+            check_officer_terminal(&view, &rpc, &case)?;
             results.push(ReferenceResult {
                 inspection,
                 equipment: case.equipment.clone(),
@@ -58,7 +58,7 @@ impl PilotService for GrpcServices {
     ) -> Result<Response<pb::PreviewReferenceResultsResponse>, Status> {
         let rpc = RpcContext::from_request(&self.core, &request);
         let content = request.into_inner().content;
-        let log_size = self.core.view(QUORUM, &rpc).await?.view.log_size;
+        let log_size = self.core.read_ledger(QUORUM, &rpc).await?.view.log_size;
         let zone = TimeZone::get(&self.core.config.time_zone).unwrap_or(TimeZone::UTC);
         let caller = self.core.reader(&rpc.caller);
         // Parse the file inside the index read, which limits concurrency and runs off the async threads.
@@ -70,16 +70,16 @@ impl PilotService for GrpcServices {
             let mut matches = Vec::new();
             for row in &rows {
                 let (mut visits, mut seen) = (Vec::new(), 0);
-                if let Ok(listed) = &row.parsed
-                    && listed.equipment.as_str().len() >= Query::CONTAINER_MIN
+                if let Ok(parsed) = &row.parsed
+                    && parsed.equipment.as_str().len() >= Query::MIN_CONTAINER_FRAGMENT_LEN
                 {
                     let query = Query {
-                        container: listed.equipment.as_str().to_owned(),
+                        container: parsed.equipment.as_str().to_owned(),
                         ..Query::default()
                     };
                     index.search(&query, |case| {
-                        let is_real = !case.is_simulated() && case.stage != Stage::Withdrawn;
-                        if is_real && case.equipment == listed.equipment && caller.covers(&case.terminal) {
+                        let is_real = !case.is_exercise() && case.stage != Stage::Withdrawn;
+                        if is_real && case.equipment == parsed.equipment && caller.covers_terminal(&case.terminal) {
                             visits.push((case.no, local_scan_time_ms(&case, &zone)));
                         }
                         seen += 1;
@@ -89,7 +89,7 @@ impl PilotService for GrpcServices {
                 matches.push(
                     row.parsed
                         .clone()
-                        .and_then(|listed| listed.visit(&visits).map(|no| (no, listed.outcome))),
+                        .and_then(|parsed| parsed.select_visit(&visits).map(|no| (no, parsed.outcome))),
                 );
             }
             let encoded = rows.into_iter().zip(&matches).map(|(row, matched)| {
@@ -122,7 +122,11 @@ impl PilotService for GrpcServices {
         request: Request<pb::GetPilotProgressRequest>,
     ) -> Result<Response<pb::GetPilotProgressResponse>, Status> {
         let rpc = RpcContext::from_request(&self.core, &request);
-        let view = self.core.view(request.into_inner().consistency, &rpc).await?.view;
+        let view = self
+            .core
+            .read_ledger(request.into_inner().consistency, &rpc)
+            .await?
+            .view;
         let now = self.core.now(&view.ledger);
         let computed = self
             .queries
@@ -133,7 +137,7 @@ impl PilotService for GrpcServices {
             .map_err(query_error_status)?
             .map_err(|error| status::internal(&error.to_string()))?;
         let shipments = self.queries.index.read(view.log_size, move |index| {
-            let mut shipments = Shipments::default();
+            let mut shipments = ShipmentCounter::default();
             index.last_concluded(SHIPMENT_CASES_MAX, |case| {
                 if period(now).contains(case.announced_at) {
                     shipments.add(&case);
@@ -151,7 +155,7 @@ impl PilotService for GrpcServices {
     ) -> Result<Response<pb::PreviewEnforcementResponse>, Status> {
         let rpc = RpcContext::from_request(&self.core, &request);
         let lane = LaneId(request.into_inner().lane);
-        let view = self.core.view(QUORUM, &rpc).await?.view;
+        let view = self.core.read_ledger(QUORUM, &rpc).await?.view;
         if view.ledger.lane(lane).is_none() {
             return Err(status::invalid(&InvalidField::new(
                 "lane",
@@ -159,8 +163,8 @@ impl PilotService for GrpcServices {
             )));
         }
         let caller = self.core.reader(&rpc.caller);
-        let mut cases = view.ledger.reviewed_on_enforcement(lane);
-        cases.retain(|case| caller.covers(&case.terminal));
+        let mut cases = view.ledger.inspections_to_review_if_enforcing(lane);
+        cases.retain(|case| caller.covers_terminal(&case.terminal));
         Ok(Response::new(encode_enforcement(&cases)))
     }
 }

@@ -53,10 +53,10 @@ impl PolicyService for GrpcServices {
         let request = request.into_inner();
         let requested =
             decode_policy_digest(&request.sha256).map_err(|invalid| portcullis_wire::status::invalid(&invalid))?;
-        let LedgerRead { view, read_point } = self.core.view(request.consistency, &rpc).await?;
+        let LedgerRead { view, read_point } = self.core.read_ledger(request.consistency, &rpc).await?;
         let ledger = &view.ledger;
         let found = match requested {
-            Some(digest) => ledger.policy_of(&digest).map(|policy| (digest, policy)),
+            Some(digest) => ledger.policy_by_digest(&digest).map(|policy| (digest, policy)),
             None => ledger.policy(),
         };
         let (digest, policy) = found.ok_or_else(|| {
@@ -81,7 +81,7 @@ impl PolicyService for GrpcServices {
         let request = request.into_inner();
         let policy =
             decode_candidate_policy(request.policy).map_err(|invalid| portcullis_wire::status::invalid(&invalid))?;
-        let LedgerRead { view, read_point } = self.core.view(request.consistency, &rpc).await?;
+        let LedgerRead { view, read_point } = self.core.read_ledger(request.consistency, &rpc).await?;
         let mut response = self.queries.dry_run_policy(&view, policy, request.containers).await?;
         response.read_point = Some(read_point);
         Ok(Response::new(response))
@@ -92,7 +92,7 @@ impl PolicyService for GrpcServices {
         request: Request<pb::ListPoliciesRequest>,
     ) -> Result<Response<pb::ListPoliciesResponse>, Status> {
         let rpc = RpcContext::from_request(&self.core, &request);
-        let LedgerRead { view, read_point } = self.core.view(request.into_inner().consistency, &rpc).await?;
+        let LedgerRead { view, read_point } = self.core.read_ledger(request.into_inner().consistency, &rpc).await?;
         let ledger = &view.ledger;
         let mut policies: Vec<_> = ledger
             .policies()
@@ -115,8 +115,8 @@ impl PolicyService for GrpcServices {
             ExternalBody::AddModel(model) => match block_in_place(|| LearnedModel::read(model.bytes())) {
                 Ok(parsed) => {
                     // Use a quorum read, because a lagging replica may not have seen the upgrade finish.
-                    let LedgerRead { view, .. } = self.core.view(pb::Consistency::Quorum.into(), &rpc).await?;
-                    let admitted = view.ledger.admits_version(parsed.since());
+                    let LedgerRead { view, .. } = self.core.read_ledger(pb::Consistency::Quorum.into(), &rpc).await?;
+                    let admitted = view.ledger.check_version_active(parsed.min_version());
                     admitted.map_err(|refusal| portcullis_wire::status::refused(&refusal))?;
                     model.digest().0.to_vec()
                 }
@@ -139,7 +139,7 @@ impl PolicyService for GrpcServices {
         let request = request.into_inner();
         let digest =
             decode_model_digest(&request.sha256).map_err(|invalid| portcullis_wire::status::invalid(&invalid))?;
-        let LedgerRead { view, read_point } = self.core.view(request.consistency, &rpc).await?;
+        let LedgerRead { view, read_point } = self.core.read_ledger(request.consistency, &rpc).await?;
         let model = view.ledger.model(&digest).ok_or_else(|| {
             let detail = format!("no model has the digest {digest}; see `risk ls`");
             super::refusal_status(RefusalReason::UnknownModel, "sha256", detail)
@@ -155,7 +155,7 @@ impl PolicyService for GrpcServices {
         request: Request<pb::ListModelsRequest>,
     ) -> Result<Response<pb::ListModelsResponse>, Status> {
         let rpc = RpcContext::from_request(&self.core, &request);
-        let LedgerRead { view, read_point } = self.core.view(request.into_inner().consistency, &rpc).await?;
+        let LedgerRead { view, read_point } = self.core.read_ledger(request.into_inner().consistency, &rpc).await?;
         let ledger = &view.ledger;
         let record = |(digest, model)| encode_model_record(ledger, digest, model, model_name(model));
         Ok(Response::new(pb::ListModelsResponse {
@@ -169,12 +169,12 @@ impl PolicyService for GrpcServices {
         request: Request<pb::ListChartsRequest>,
     ) -> Result<Response<pb::ListChartsResponse>, Status> {
         let rpc = RpcContext::from_request(&self.core, &request);
-        let LedgerRead { view, read_point } = self.core.view(request.into_inner().consistency, &rpc).await?;
+        let LedgerRead { view, read_point } = self.core.read_ledger(request.into_inner().consistency, &rpc).await?;
         let ledger = &view.ledger;
-        let watch = ledger.policy().and_then(|(_, policy)| policy.watch.as_ref());
+        let drift_baseline = ledger.policy().and_then(|(_, policy)| policy.watch.as_ref());
         Ok(Response::new(pb::ListChartsResponse {
             charts: encode_charts(ledger),
-            limit_micro_nats: watch.map_or(0, |watch| watch.limit),
+            limit_micro_nats: drift_baseline.map_or(0, |drift_baseline| drift_baseline.limit),
             read_point: Some(read_point),
         }))
     }

@@ -12,14 +12,14 @@ use portcullis_proto::v1 as pb;
 use portcullis_wire::vocabulary::encode_tier;
 use tonic::Status;
 
-use super::search::Queries;
+use super::search::IndexQueries;
 
 /// The maximum number of containers evaluated.
 const CONTAINERS_MAX: usize = 1_000;
 /// The maximum number of containers listed whose tier differs.
 const DIFFERENCES_MAX: usize = 200;
 
-impl Queries {
+impl IndexQueries {
     pub(super) async fn dry_run_policy(
         &self,
         view: &View,
@@ -38,7 +38,7 @@ impl Queries {
         let start = (response, BTreeMap::new());
         let (mut response, counts) = self
             .fold_concluded(view, limit, start, move |(response, counts), inspection, conclusion| {
-                if inspection.is_simulated() {
+                if inspection.is_exercise() {
                     return;
                 }
                 let evaluate = |policy| inspection.dry_run(rule, policy, conclusion);
@@ -57,11 +57,13 @@ impl Queries {
                 }
             })
             .await?;
-        let counts = counts.into_iter().map(|((active, tried), containers)| pb::TriedCount {
-            active: encode_tier(active).into(),
-            tried: encode_tier(tried).into(),
-            containers,
-        });
+        let counts = counts
+            .into_iter()
+            .map(|((active, candidate), containers)| pb::TriedCount {
+                active: encode_tier(active).into(),
+                tried: encode_tier(candidate).into(),
+                containers,
+            });
         response.counts = counts.collect();
         Ok(response)
     }

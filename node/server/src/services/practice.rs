@@ -17,9 +17,11 @@ use portcullis_proto::v1 as pb;
 use portcullis_proto::v1::practice_service_server::PracticeService;
 use portcullis_scans::practice::Exercise;
 use portcullis_wire::case_list::goods_summary;
-use portcullis_wire::kept::readings_from_blob;
-use portcullis_wire::practice::{decode_answer, decode_exercise, encode_exercise, encode_feedback, encode_image};
+use portcullis_wire::practice::{
+    decode_exercise_id, decode_submitted_marks, encode_exercise_id, encode_feedback, encode_image,
+};
 use portcullis_wire::reading::decode_reading;
+use portcullis_wire::reading_blob::readings_from_blob;
 use portcullis_wire::status;
 use tokio_stream::wrappers::ReceiverStream;
 use tonic::{Code, Request, Response, Status};
@@ -43,7 +45,7 @@ impl PracticeService for GrpcServices {
         &self,
         request: Request<pb::DrawPracticeRequest>,
     ) -> Result<Response<pb::DrawPracticeResponse>, Status> {
-        let (_permit, caller) = (self.readings.acquire_permit()?, Caller::of(&request));
+        let (_permit, caller) = (self.readings.acquire_permit()?, Caller::from_request(&request));
         let mut pool = self.cleared_inspections(&caller).await?;
         for _ in 0..MAX_ATTEMPTS {
             if pool.is_empty() {
@@ -53,8 +55,8 @@ impl PracticeService for GrpcServices {
             let (no, seed) = (pool.remove(index), rand::random());
             match self.cleared_scan(&caller, no).await {
                 Ok(scan) => {
-                    if scan.exercise(seed).await?.is_some() {
-                        let exercise = encode_exercise(no, seed);
+                    if scan.into_exercise(seed).await?.is_some() {
+                        let exercise = encode_exercise_id(no, seed);
                         return Ok(Response::new(pb::DrawPracticeResponse { exercise }));
                     }
                 }
@@ -73,15 +75,15 @@ impl PracticeService for GrpcServices {
     ) -> Result<Response<Self::GetPracticeImageStream>, Status> {
         let (permit, caller, request) = (
             self.readings.acquire_permit()?,
-            Caller::of(&request),
+            Caller::from_request(&request),
             request.into_inner(),
         );
-        let (no, seed) = decode_exercise(&request.exercise).map_err(|invalid| status::invalid(&invalid))?;
+        let (no, seed) = decode_exercise_id(&request.exercise).map_err(|invalid| status::invalid(&invalid))?;
         let scan = self.cleared_scan(&caller, no).await?;
         let goods = scan.goods.clone();
         let strips = match request.original {
             true => scan.strips,
-            false => scan.exercise(seed).await?.ok_or_else(scan_unavailable)?.strips,
+            false => scan.into_exercise(seed).await?.ok_or_else(scan_unavailable)?.strips,
         };
         let detail = "practice".to_owned();
         self.access_log.record_access(&caller, "readings", no.0, detail).await?;
@@ -89,8 +91,12 @@ impl PracticeService for GrpcServices {
             let _held = &permit;
             Ok(message)
         });
-        let idle = self.core.config.limits.stream_idle;
-        Ok(Response::new(with_backpressure(stream::iter(messages), 1, idle)))
+        let idle_timeout = self.core.config.limits.stream_idle;
+        Ok(Response::new(with_backpressure(
+            stream::iter(messages),
+            1,
+            idle_timeout,
+        )))
     }
 
     async fn judge_practice(
@@ -99,13 +105,13 @@ impl PracticeService for GrpcServices {
     ) -> Result<Response<pb::JudgePracticeResponse>, Status> {
         let (_permit, caller, request) = (
             self.readings.acquire_permit()?,
-            Caller::of(&request),
+            Caller::from_request(&request),
             request.into_inner(),
         );
-        let (no, seed) = decode_exercise(&request.exercise).map_err(|invalid| status::invalid(&invalid))?;
-        let marks = decode_answer(&request.marks).map_err(|invalid| status::invalid(&invalid))?;
+        let (no, seed) = decode_exercise_id(&request.exercise).map_err(|invalid| status::invalid(&invalid))?;
+        let marks = decode_submitted_marks(&request.marks).map_err(|invalid| status::invalid(&invalid))?;
         let scan = self.cleared_scan(&caller, no).await?;
-        let exercise = scan.exercise(seed).await?.ok_or_else(scan_unavailable)?;
+        let exercise = scan.into_exercise(seed).await?.ok_or_else(scan_unavailable)?;
         let on_object = marks.iter().map(|mark| exercise.is_hit_by(mark)).collect();
         let object = exercise.object.map(|(shape, location)| (shape.name(), location));
         Ok(Response::new(encode_feedback(object, on_object)))
@@ -119,7 +125,7 @@ struct ClearedScan {
 }
 
 impl ClearedScan {
-    async fn exercise(self, seed: u64) -> Result<Option<Exercise>, Status> {
+    async fn into_exercise(self, seed: u64) -> Result<Option<Exercise>, Status> {
         let task = Blocking::Threads.run(move || Ok(Exercise::new(self.strips, &self.manifest, seed)));
         task.await
             .map_err(|error| status::internal(&format!("projecting an object: {error}")))
@@ -130,7 +136,7 @@ impl GrpcServices {
     /// Returns the terminals whose scans the caller may practise on. `None` means all terminals.
     fn practice_terminals(&self, caller: &Caller) -> Option<BTreeSet<TerminalId>> {
         let name = caller.authenticated_name()?;
-        self.core.consensus.peek(|ledger| {
+        self.core.consensus.with_ledger(|ledger| {
             let grants = ledger.grants().map(|(grant, _)| grant);
             let own = grants.filter(|grant| grant.name == *name && TRAINEES.contains(&grant.role));
             own.map(|grant| grant.terminal.clone()).collect()
@@ -153,7 +159,7 @@ impl GrpcServices {
                 seen < MAX_CANDIDATES
             };
             match &terminals {
-                Some(terminals) => reader.search_at(terminals, &query, visit)?,
+                Some(terminals) => reader.search_at_terminals(terminals, &query, visit)?,
                 None => reader.search(&query, visit)?,
             };
             Ok(cleared)
@@ -179,7 +185,7 @@ impl GrpcServices {
                 .and_then(|(closed, _)| describe(&closed)),
         };
         let (digest, manifest, goods) = found.ok_or_else(scan_unavailable)?;
-        let blob = self.readings.reading(digest).await?.ok_or_else(scan_unavailable)?;
+        let blob = self.readings.load_blob(digest).await?.ok_or_else(scan_unavailable)?;
         let blob = self.reading_expander().expand(blob).await?;
         let damaged = || status::internal(&format!("readings {digest} cannot be decoded"));
         let mut strips = Vec::new();
@@ -200,7 +206,7 @@ impl GrpcServices {
 fn cleared_image(case: &Inspection) -> Option<Digest> {
     let cleared = matches!(case.stage, Stage::Released | Stage::Departed)
         && Disposition::of(case) == Disposition::Released
-        && !case.is_simulated()
+        && !case.is_exercise()
         && Fate::of(case) == Fate::Released
         && case.image_reviews.iter().all(|item| item.outcome == Some(ImageVerdict::Clear))
         // Otherwise the image may show another container that has not been cleared.

@@ -20,12 +20,12 @@ use portcullis_proto::v1::privacy_service_server::PrivacyService;
 use portcullis_wire::announcement::encode_role;
 use portcullis_wire::case_list::goods_summary;
 use portcullis_wire::context::{Context, decode_context};
-use portcullis_wire::write::{encode_applied, encode_warned};
+use portcullis_wire::write::{encode_applied, encode_applied_with_warning};
 use portcullis_wire::{InvalidField, status};
 use tonic::{Request, Response, Status, Streaming};
 
 use super::{Core, GrpcServices, LedgerRead, RpcContext};
-use crate::personal::{Lookup, NamedParty, not_applied};
+use crate::personal::{Lookup, NamedParty, read_error_to_write_error};
 
 /// Maximum number of visits per response that include a goods summary. Each is read from the decision log.
 const MAX_VISITS_WITH_GOODS: usize = 200;
@@ -42,7 +42,7 @@ impl PrivacyService for GrpcServices {
     ) -> Result<Response<pb::GetPartiesResponse>, Status> {
         let (core, rpc) = (&self.core, RpcContext::from_request(&self.core, &request));
         let request = request.into_inner();
-        let LedgerRead { view, read_point } = core.view(request.consistency, &rpc).await?;
+        let LedgerRead { view, read_point } = core.read_ledger(request.consistency, &rpc).await?;
         let case = find_open_or_closed(core, &view, InspectionNo(request.inspection)).await?;
         let parties = core.personal.parties_to_show(&case, view.log_size).await?;
         let equipment_id = case.equipment.to_string();
@@ -65,19 +65,19 @@ impl PrivacyService for GrpcServices {
         let (core, rpc) = (&self.core, RpcContext::from_request(&self.core, &request));
         let request = request.into_inner();
         check_text("text", &request.text)?;
-        let (max, visits) = (
+        let (trader_limit, visit_limit) = (
             resolve_limit("limit", request.limit, TRADER_LIMITS)?,
             resolve_limit("visit_limit", request.visit_limit, VISIT_LIMITS)?,
         );
-        let LedgerRead { view, read_point } = core.view(request.consistency, &rpc).await?;
+        let LedgerRead { view, read_point } = core.read_ledger(request.consistency, &rpc).await?;
         core.personal.wait_caught_up(view.log_size).await?;
         let unavailable_records = core.personal.unavailable_count(view.log_size).await?;
         let mut traders = core
             .personal
-            .read(move |store| store.search(&request.text, max + 1, visits))
+            .read(move |store| store.search_traders(&request.text, trader_limit + 1, visit_limit))
             .await?;
-        let truncated = traders.len() > max as usize;
-        traders.truncate(max as usize);
+        let truncated = traders.len() > trader_limit as usize;
+        traders.truncate(trader_limit as usize);
         let newest = traders
             .iter()
             .filter_map(|trader| Some(trader.visits.first()?.inspection));
@@ -85,10 +85,14 @@ impl PrivacyService for GrpcServices {
             .record_access(&rpc.caller, "party-search", 0, access_log_detail(newest))
             .await?;
         let mut traders = Vec::from_iter(traders.into_iter().map(encode_trader));
-        if self.core.access.has_role(&rpc.caller, crate::access::methods::CUSTOMS) {
+        if self
+            .core
+            .access
+            .has_role(&rpc.caller, crate::access::methods::CUSTOMS_ROLES)
+        {
             for visit in traders
                 .iter_mut()
-                .flat_map(|one| &mut one.visits)
+                .flat_map(|encoded| &mut encoded.visits)
                 .take(MAX_VISITS_WITH_GOODS)
             {
                 // The store may be ahead of the view.
@@ -166,7 +170,7 @@ impl PrivacyService for GrpcServices {
         let (core, rpc) = (&self.core, RpcContext::from_request(&self.core, &request));
         let request = request.into_inner();
         let context = parse_context(request.context)?;
-        let view = quorum_view(core, &rpc).await.map_err(not_applied)?;
+        let view = quorum_view(core, &rpc).await.map_err(read_error_to_write_error)?;
         let case = find_open_or_closed(core, &view, InspectionNo(request.inspection)).await?;
         let (mut reason, mut warning) = (request.reason, None);
         match request.held {
@@ -187,7 +191,7 @@ impl PrivacyService for GrpcServices {
             .write(context.command(ExternalBody::Targeting(command)), &rpc)
             .await?;
         Ok(Response::new(pb::SetLegalHoldResponse {
-            applied: Some(encode_warned(&applied, warning)),
+            applied: Some(encode_applied_with_warning(&applied, warning)),
         }))
     }
 
@@ -196,7 +200,7 @@ impl PrivacyService for GrpcServices {
         request: Request<pb::GetPrivacySettingsRequest>,
     ) -> Result<Response<pb::GetPrivacySettingsResponse>, Status> {
         let rpc = RpcContext::from_request(&self.core, &request);
-        let LedgerRead { view, read_point } = self.core.view(request.into_inner().consistency, &rpc).await?;
+        let LedgerRead { view, read_point } = self.core.read_ledger(request.into_inner().consistency, &rpc).await?;
         let PrivacyRetention { days, found_days } = view.ledger.privacy_retention();
         let holds = view.ledger.legal_holds().map(|(no, entry)| pb::LegalHold {
             inspection: no.0,
@@ -239,7 +243,7 @@ fn parse_context(context: Option<pb::RequestContext>) -> Result<Context, Status>
 }
 
 async fn quorum_view(core: &Core, rpc: &RpcContext) -> Result<Arc<View>, Status> {
-    Ok(core.view(pb::Consistency::Quorum.into(), rpc).await?.view)
+    Ok(core.read_ledger(pb::Consistency::Quorum.into(), rpc).await?.view)
 }
 
 pub(super) async fn find_open_or_closed(core: &Core, view: &View, no: InspectionNo) -> Result<Arc<Inspection>, Status> {
@@ -290,7 +294,7 @@ fn encode_party(party: NamedParty) -> pb::NamedParty {
         Lookup::Erased => (pb::PersonalDataState::Erased, String::new()),
         Lookup::Missing => (pb::PersonalDataState::Unavailable, String::new()),
     };
-    let details = PartyDetails::of(&name);
+    let details = PartyDetails::parse(&name);
     pb::NamedParty {
         role: encode_role(party.role).into(),
         name: details.name.to_owned(),

@@ -14,7 +14,8 @@ use portcullis_proto::v1::reading_room_service_server::ReadingRoomService;
 use portcullis_wire::context::Context;
 use portcullis_wire::inspection::encode_image_review;
 use portcullis_wire::reading_room::{
-    add_texts, decode_analyst, decode_image_report, encode_images, encode_room, encode_work,
+    decode_analyst, decode_image_report, encode_analyst_view, encode_analyst_work, encode_reading_room,
+    fill_texts_from_note,
 };
 use portcullis_wire::status;
 use portcullis_wire::write::encode_applied;
@@ -23,8 +24,8 @@ use tonic::{Request, Response, Status};
 
 use super::examinations::find_inspection;
 use super::{GrpcServices, LedgerRead, RpcContext};
-use crate::access::methods::CUSTOMS;
-use crate::allocator::allocate;
+use crate::access::methods::CUSTOMS_ROLES;
+use crate::image_allocator::allocate;
 use crate::personal::Kind;
 
 #[tonic::async_trait]
@@ -39,7 +40,7 @@ impl ReadingRoomService for GrpcServices {
         let terminals = self
             .core
             .consensus
-            .peek(|ledger| permissions::terminals(ledger, &rpc.caller));
+            .with_ledger(|ledger| permissions::analyst_terminals(ledger, &rpc.caller));
         let command = ImageReviewCommand::StartDuty { terminals };
         let (applied, work) = self.write_and_allocate(context, command, &rpc).await?;
         Ok(Response::new(pb::StartDutyResponse {
@@ -70,7 +71,7 @@ impl ReadingRoomService for GrpcServices {
     ) -> Result<Response<pb::GetImageWorkResponse>, Status> {
         let rpc = RpcContext::from_request(&self.core, &request);
         let request = request.into_inner();
-        let LedgerRead { view, read_point } = self.core.view(request.consistency, &rpc).await?;
+        let LedgerRead { view, read_point } = self.core.read_ledger(request.consistency, &rpc).await?;
         let name = rpc
             .caller
             .authenticated_name()
@@ -114,7 +115,7 @@ impl ReadingRoomService for GrpcServices {
         let (review, report) = (EntryNo(request.review), self.seal_report(request.report).await?);
         Box::pin(self.check_image_exists(review, &report, &rpc)).await?;
         // Catch up first: authorizing the caller's terminal requires the review to be in the local ledger.
-        self.core.view(pb::Consistency::Lease.into(), &rpc).await?;
+        self.core.read_ledger(pb::Consistency::Lease.into(), &rpc).await?;
         let command = context.command(ExternalBody::ImageReview(ImageReviewCommand::Arbitrate {
             review,
             report,
@@ -129,9 +130,9 @@ impl ReadingRoomService for GrpcServices {
     ) -> Result<Response<pb::GetReadingRoomResponse>, Status> {
         let rpc = RpcContext::from_request(&self.core, &request);
         let request = request.into_inner();
-        let LedgerRead { view, read_point } = self.core.view(request.consistency, &rpc).await?;
-        let with_disputes = self.core.access.has_role(&rpc.caller, CUSTOMS);
-        let room = encode_room(&view.ledger, self.core.now(&view.ledger), with_disputes);
+        let LedgerRead { view, read_point } = self.core.read_ledger(request.consistency, &rpc).await?;
+        let with_disputes = self.core.access.has_role(&rpc.caller, CUSTOMS_ROLES);
+        let room = encode_reading_room(&view.ledger, self.core.now(&view.ledger), with_disputes);
         if !room.disputes.is_empty() {
             self.access_log
                 .record_routine_access(&rpc.caller, "list", 0, "disputed images".to_owned())
@@ -149,7 +150,7 @@ impl ReadingRoomService for GrpcServices {
     ) -> Result<Response<pb::GetImageReviewsResponse>, Status> {
         let rpc = RpcContext::from_request(&self.core, &request);
         let request = request.into_inner();
-        let LedgerRead { view, read_point } = self.core.view(request.consistency, &rpc).await?;
+        let LedgerRead { view, read_point } = self.core.read_ledger(request.consistency, &rpc).await?;
         let case = find_inspection(&self.core, &view, request.inspection).await?;
         if !case.image_reviews.is_empty() {
             self.access_log
@@ -159,9 +160,9 @@ impl ReadingRoomService for GrpcServices {
         let mut reviews = Vec::new();
         for review in &case.image_reviews {
             let mut encoded = encode_image_review(&case, review);
-            let notes = self.notes_of(&view, review).await?;
+            let notes = self.reading_notes(&view, review).await?;
             for (reading, note) in encoded.readings.iter_mut().zip(notes) {
-                add_texts(reading, &self.core.personal.text(note).await?);
+                fill_texts_from_note(reading, &self.core.personal.note_text(note).await?);
             }
             reviews.push(encoded);
         }
@@ -177,7 +178,7 @@ impl ReadingRoomService for GrpcServices {
     ) -> Result<Response<pb::ListImageReviewsResponse>, Status> {
         let rpc = RpcContext::from_request(&self.core, &request);
         let request = request.into_inner();
-        let LedgerRead { view, read_point } = self.core.view(request.consistency, &rpc).await?;
+        let LedgerRead { view, read_point } = self.core.read_ledger(request.consistency, &rpc).await?;
         let page = reviewed::list(&self.queries, &view, request).await?;
         self.access_log
             .record_access(&rpc.caller, "list", 0, "image reviews".to_owned())
@@ -194,7 +195,7 @@ impl ReadingRoomService for GrpcServices {
     ) -> Result<Response<pb::ListReferenceImagesResponse>, Status> {
         let rpc = RpcContext::from_request(&self.core, &request);
         let request = request.into_inner();
-        let LedgerRead { view, read_point } = self.core.view(request.consistency, &rpc).await?;
+        let LedgerRead { view, read_point } = self.core.read_ledger(request.consistency, &rpc).await?;
         let terminals = permissions::reference_terminals(&self.core, &view.ledger, &rpc.caller, request.inspection)?;
         let case = find_inspection(&self.core, &view, request.inspection).await?;
         let images = references::list(&self.queries, case, terminals).await?;
@@ -215,7 +216,7 @@ impl GrpcServices {
         if report.verdict != ImageVerdict::Clear {
             return Ok(());
         }
-        let LedgerRead { view, .. } = self.core.view(pb::Consistency::Lease.into(), rpc).await?;
+        let LedgerRead { view, .. } = self.core.read_ledger(pb::Consistency::Lease.into(), rpc).await?;
         // If the review is not open, the ledger either refuses the verdict or returns a retry's cached result.
         let Some(open) = view.ledger.open_review(review) else {
             return Ok(());
@@ -230,7 +231,7 @@ impl GrpcServices {
             views.extend(open.review.task.views.iter().map(|(_, digest)| *digest));
         }
         for digest in views {
-            if !self.scans.is_available(digest).await? {
+            if !self.scans.are_readings_available(digest).await? {
                 let detail = format!(
                     "the image of review {review} is lost, so it cannot be cleared; have its files submitted again, or mark it \
                      unreadable, so that officers order a rescan or an examination"
@@ -268,9 +269,9 @@ impl GrpcServices {
             .await?;
         let work = async {
             // A follower may not have applied the writes yet.
-            core.view(pb::Consistency::Lease.into(), rpc).await?;
+            core.read_ledger(pb::Consistency::Lease.into(), rpc).await?;
             allocate(&core.consensus, &core.port_time).await;
-            let LedgerRead { view, .. } = core.view(pb::Consistency::Lease.into(), rpc).await?;
+            let LedgerRead { view, .. } = core.read_ledger(pb::Consistency::Lease.into(), rpc).await?;
             self.image_work(&view, &analyst, rpc).await
         };
         let work = timeout_at(deadline, Box::pin(work)).await.ok().and_then(Result::ok);
@@ -279,7 +280,7 @@ impl GrpcServices {
 
     /// Returns the note of each reading. An inherited reading's note is stored with the inspection where the reading
     /// was made.
-    async fn notes_of(&self, view: &View, review: &ImageReview) -> Result<Vec<Option<Digest>>, Status> {
+    async fn reading_notes(&self, view: &View, review: &ImageReview) -> Result<Vec<Option<Digest>>, Status> {
         let mut readings = Vec::from_iter(review.all_readings().cloned());
         let mut current = review.clone();
         while let (ReviewGround::Reassigned(no) | ReviewGround::Shared(no), Some(first)) =
@@ -318,9 +319,9 @@ impl GrpcServices {
                 .await?;
             tasks.push(pb::ImageTask {
                 review: open.review.id.0,
-                inspection: Some(encode_images(&case, &case.review_evidence(&open.review))),
+                inspection: Some(encode_analyst_view(&case, &case.review_evidence(&open.review))),
             });
         }
-        Ok(encode_work(ledger, self.core.now(ledger), analyst, tasks))
+        Ok(encode_analyst_work(ledger, self.core.now(ledger), analyst, tasks))
     }
 }

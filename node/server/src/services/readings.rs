@@ -13,8 +13,8 @@ use portcullis_domain::outcome::RefusalReason;
 use portcullis_proto::v1 as pb;
 use portcullis_proto::v1::get_reading_request::Target;
 use portcullis_proto::v1::reading_service_server::ReadingService;
-use portcullis_wire::kept::readings_from_blob;
-use portcullis_wire::retention::{decode_set_retention, encode_retention_of};
+use portcullis_wire::reading_blob::readings_from_blob;
+use portcullis_wire::retention::{decode_set_retention, encode_current_retention};
 use portcullis_wire::write::encode_applied;
 use portcullis_wire::{InvalidField, status};
 use tokio::sync::OwnedSemaphorePermit;
@@ -28,7 +28,7 @@ use super::scans::Scans;
 use super::{Core, GrpcServices, READ_RETRY_DELAY, RpcContext, at_capacity, read_error_status};
 use crate::access::Caller;
 use crate::archive::Archive;
-use crate::closed::{Deletion, deletion};
+use crate::closed::{ReadingsDeletion, readings_deletion};
 
 /// Target size of a streamed message. A single reading is at most 1 MiB.
 const MESSAGE_BYTES: usize = 1 << 20;
@@ -70,7 +70,7 @@ impl Readings {
     pub(super) fn acquire_permit(&self) -> Result<OwnedSemaphorePermit, Status> {
         let detail =
             || format!("this node is already transferring data for {MAX_READERS} callers; retry or use another node");
-        let permit = Arc::clone(&self.readers).try_acquire_owned();
+        let permit = Arc::clone(&self.reader_permits).try_acquire_owned();
         permit.map_err(|_| at_capacity("TOO_MANY_READERS", &detail()))
     }
 }
@@ -85,7 +85,7 @@ impl ReadingService for GrpcServices {
     ) -> Result<Response<Self::GetReadingStream>, Status> {
         let core = &self.core;
         let permit = self.readings.acquire_permit()?;
-        let caller = Caller::of(&request);
+        let caller = Caller::from_request(&request);
         let as_stored = request.metadata().contains_key(AS_STORED_HEADER);
         let request = request.into_inner();
         let (inspection, detail) = match &request.target {
@@ -100,7 +100,7 @@ impl ReadingService for GrpcServices {
                 ("digest", Digest(digest))
             }
             Some(Target::Source(source)) => {
-                permissions::check_lookup(core, &caller)?;
+                permissions::check_lookup_by_inspection(core, &caller)?;
                 ("source.device", self.readings.digest_of(&source).await?)
             }
             None => return Err(status::invalid(&InvalidField::missing("digest"))),
@@ -110,7 +110,7 @@ impl ReadingService for GrpcServices {
         } else {
             LookupScope::Anywhere
         };
-        let Some(mut blob) = self.readings.stored(digest, scope).await? else {
+        let Some(mut blob) = self.readings.load_blob_in(digest, scope).await? else {
             let reason = match request.here {
                 true => format!("readings {digest} are not on this node"),
                 false => {
@@ -126,7 +126,7 @@ impl ReadingService for GrpcServices {
         }
         let allocated = core
             .consensus
-            .peek(|ledger| permissions::allocated_inspection(ledger, &caller, digest));
+            .with_ledger(|ledger| permissions::allocated_inspection(ledger, &caller, digest));
         let (log, inspection) = (&self.access_log, allocated.map_or(inspection, |no| no.0));
         match allocated.is_some() || permissions::is_only_analyst(core, &caller) {
             true => {
@@ -140,8 +140,12 @@ impl ReadingService for GrpcServices {
             let _held = &permit;
             Ok(message)
         });
-        let idle = core.config.limits.stream_idle;
-        Ok(Response::new(with_backpressure(stream::iter(messages), 1, idle)))
+        let idle_timeout = core.config.limits.stream_idle;
+        Ok(Response::new(with_backpressure(
+            stream::iter(messages),
+            1,
+            idle_timeout,
+        )))
     }
 
     async fn get_reading_copies(
@@ -149,17 +153,21 @@ impl ReadingService for GrpcServices {
         _: Request<pb::GetReadingCopiesRequest>,
     ) -> Result<Response<pb::GetReadingCopiesResponse>, Status> {
         let consensus = &self.core.consensus;
-        let log_size = consensus.peek(|ledger| ledger.log().size());
+        let log_size = consensus.with_ledger(|ledger| ledger.log().size());
         let replicas = consensus.reading_replicas();
         let requests = replicas.iter().map(|node| async {
             // Ignore a node that has not started checking or uses a different replica set, because it has not yet
             // determined which readings it is missing.
-            let copies = consensus.copies_of(*node, PEER_TIMEOUT).await.ok().flatten();
+            let copies = consensus
+                .reading_replication_status_of(*node, PEER_TIMEOUT)
+                .await
+                .ok()
+                .flatten();
             (*node, copies.filter(|copies| copies.keepers == replicas))
         });
         let mut response = pb::GetReadingCopiesResponse {
             log_size,
-            copies: u32::try_from(consensus.layout().copies()).unwrap_or(u32::MAX),
+            copies: u32::try_from(consensus.replica_layout().copies()).unwrap_or(u32::MAX),
             ..Default::default()
         };
         for (node, copies) in join_all(requests).await {
@@ -196,7 +204,7 @@ impl ReadingService for GrpcServices {
         &self,
         request: Request<pb::ListLostReadingsRequest>,
     ) -> Result<Response<pb::ListLostReadingsResponse>, Status> {
-        let caller = Caller::of(&request);
+        let caller = Caller::from_request(&request);
         self.core
             .lost_readings(&caller, request.into_inner())
             .await
@@ -218,7 +226,7 @@ impl ReadingService for GrpcServices {
         &self,
         _: Request<pb::GetRetentionRequest>,
     ) -> Result<Response<pb::GetRetentionResponse>, Status> {
-        let mut response = self.core.consensus.peek(encode_retention_of);
+        let mut response = self.core.consensus.with_ledger(encode_current_retention);
         response.archive = self
             .readings
             .archive
@@ -249,23 +257,23 @@ impl ReadingService for GrpcServices {
 pub(super) struct Readings {
     pub(super) core: Arc<Core>,
     pub(super) archive: Option<Archive>,
-    pub(super) readers: Arc<Semaphore>,
+    pub(super) reader_permits: Arc<Semaphore>,
 }
 
 impl Readings {
     /// Returns a blob as it is stored. Pass it to [`Scans::expand`] if it may be an image.
-    pub(super) async fn stored(&self, digest: Digest, scope: LookupScope) -> Result<Option<Bytes>, Status> {
+    pub(super) async fn load_blob_in(&self, digest: Digest, scope: LookupScope) -> Result<Option<Bytes>, Status> {
         match scope {
             LookupScope::ThisNode => {
-                let found = self.core.consensus.reading_here(digest).await;
+                let found = self.core.consensus.local_reading(digest).await;
                 found.map_err(|error| read_error_status(&error))
             }
-            LookupScope::Anywhere => self.reading(digest).await,
+            LookupScope::Anywhere => self.load_blob(digest).await,
         }
     }
 
     /// Returns a blob as it is stored, from this node, another one, or the archive.
-    pub(super) async fn reading(&self, digest: Digest) -> Result<Option<Bytes>, Status> {
+    pub(super) async fn load_blob(&self, digest: Digest) -> Result<Option<Bytes>, Status> {
         let from_cluster = self.core.consensus.reading(digest).await;
         if let (Ok(None) | Err(_), Some(archive)) = (&from_cluster, &self.archive) {
             match archive.get(digest).await {
@@ -289,7 +297,7 @@ impl Readings {
         let in_use = self
             .core
             .consensus
-            .peek(|ledger| ledger.former().is_some() || ledger.retention().0.archive);
+            .with_ledger(|ledger| ledger.former_cluster().is_some() || ledger.retention().0.archive);
         if in_use {
             archive.ensure_mounted().await.map_err(refuse)?;
         }
@@ -303,17 +311,19 @@ impl Readings {
         let evidence: Vec<(u32, Arc<Evidence>)> = match view.ledger.inspection(no) {
             Some(open) => evidence_with_passes(open),
             None => match self.core.closed_inspection(&view, no).await? {
-                Some((closed, events)) => match deletion(&events) {
+                Some((closed, events)) => match readings_deletion(&events) {
                     None => evidence_with_passes(&closed),
-                    Some(Deletion { archived: true, .. }) if self.archive.is_some() => evidence_with_passes(&closed),
-                    Some(Deletion { archived: true, .. }) => {
+                    Some(ReadingsDeletion { archived: true, .. }) if self.archive.is_some() => {
+                        evidence_with_passes(&closed)
+                    }
+                    Some(ReadingsDeletion { archived: true, .. }) => {
                         let detail = format!(
                             "the readings of {no} are in the port's archive, but this node has no archive configured \
                              (archive.url)"
                         );
                         return Err(status::reading_missing("source.inspection", &detail));
                     }
-                    Some(Deletion { entry, fate, rule, .. }) => {
+                    Some(ReadingsDeletion { entry, fate, rule, .. }) => {
                         let detail = format!(
                             "the readings of {no} were deleted by the port's rules ({fate} containers: {rule}); see entry {entry} \
                              of the log"

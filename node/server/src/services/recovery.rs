@@ -19,7 +19,7 @@ impl RecoveryService for GrpcServices {
     ) -> Result<Response<pb::GetRecoveryResponse>, Status> {
         let rpc = RpcContext::from_request(&self.core, &request);
         let request = request.into_inner();
-        let LedgerRead { view, read_point } = self.core.view(request.consistency, &rpc).await?;
+        let LedgerRead { view, read_point } = self.core.read_ledger(request.consistency, &rpc).await?;
         // The list of predecessor clusters is incomplete until bootstrap has finished.
         let cluster = view.ledger.cluster().ok_or_else(|| {
             status::unavailable(

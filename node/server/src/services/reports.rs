@@ -62,7 +62,7 @@ impl ReportService for GrpcServices {
             pb::ReportKind::Analysts => Some("figures by image analyst"),
             _ => by_officer.then_some("overrides by officer"),
         };
-        let LedgerRead { view, read_point } = self.core.view(request.consistency, &rpc).await?;
+        let LedgerRead { view, read_point } = self.core.read_ledger(request.consistency, &rpc).await?;
         let now = self.core.now(&view.ledger);
         let request = decode_report_request(request, now).map_err(|invalid| status::invalid(&invalid))?;
         let (core, size) = (self.core.clone(), view.log_size);
@@ -101,11 +101,13 @@ fn compute(
     match request {
         ReportRequest::Kpi(request) => {
             let mut document = kpi::report(source, &request, cost_rates(&config.costs).as_ref(), now)?;
-            document.sections.extend(kpi::scanners(ledger, request.period, now));
+            document
+                .sections
+                .extend(kpi::scanner_section(ledger, request.period, now));
             Ok(document)
         }
         ReportRequest::Fairness(period) => {
-            let candidates = candidates(ledger);
+            let candidates = shadow_candidates(ledger);
             fairness::report(
                 source,
                 &fairness::Request {
@@ -120,9 +122,12 @@ fn compute(
         ReportRequest::Agreement(period) => agreement::report(source, period),
         ReportRequest::Today => today::report(source, now),
         ReportRequest::Transparency(period) => transparency::report(source, period, now),
-        ReportRequest::Compliance(period) => {
-            compliance::report(source, period, ledger, &super::compliance::deployment(config, ledger))
-        }
+        ReportRequest::Compliance(period) => compliance::report(
+            source,
+            period,
+            ledger,
+            &super::compliance::describe_deployment(config, ledger),
+        ),
         ReportRequest::Forecast(period, shifts) => forecast::report(
             source,
             period,
@@ -142,7 +147,7 @@ fn cost_rates(costs: &CostsSection) -> Option<CostRates> {
     Some(CostRates {
         currency: costs.currency.clone()?,
         lane_hour: costs.lane_hour.unwrap_or(0.0),
-        sensor_hours: costs.sensor_hours(),
+        sensor_hours: costs.sensor_hourly_rates(),
         scan: costs.scan.unwrap_or(0.0),
         ruling: costs.ruling.unwrap_or(0.0),
         examination: costs.examination.unwrap_or(0.0),
@@ -152,7 +157,7 @@ fn cost_rates(costs: &CostsSection) -> Option<CostRates> {
 
 /// Returns the candidates that ran in shadow mode. The running candidate comes first, then those that failed the
 /// fairness check, with the newest first in each group.
-fn candidates(ledger: &Ledger) -> Vec<(Digest, String)> {
+fn shadow_candidates(ledger: &Ledger) -> Vec<(Digest, String)> {
     let rollout = ledger.rollout();
     let running = rollout.running().map(|run| run.policy);
     let mut shadowed = Vec::from_iter(
@@ -167,6 +172,6 @@ fn candidates(ledger: &Ledger) -> Vec<(Digest, String)> {
     });
     let named = shadowed
         .into_iter()
-        .filter_map(|(digest, _)| Some((*digest, ledger.policy_of(digest)?.name.clone())));
+        .filter_map(|(digest, _)| Some((*digest, ledger.policy_by_digest(digest)?.name.clone())));
     named.take(MAX_CANDIDATES).collect()
 }

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use futures::TryFutureExt as _;
 use portcullis_config::NodeConfig;
-use portcullis_consensus::{Connector, Consensus, Consistency, ProposeError, ReadError, Reason, View};
+use portcullis_consensus::{Connector, Consensus, Consistency, NotAppliedReason, ProposeError, ReadError, View};
 use portcullis_domain::command::{CommandBody, ExternalCommand};
 use portcullis_domain::id::{ClusterId, EntryNo};
 use portcullis_domain::outcome::{Answer, Applied, Outcome, Refusal, RefusalReason};
@@ -19,13 +19,13 @@ use tonic::metadata::MetadataMap;
 use tonic::{Request, Status};
 
 use crate::access::{Access, Caller};
-use crate::actor_ports::unstamped;
+use crate::actor_ports::command_without_timestamp;
 use crate::clock::PortTime;
 use crate::custody::whereabouts_before;
 use crate::heartbeat::Heartbeats;
-use crate::personal::{OtherForm, PersonalData};
+use crate::personal::{AlternateCommandForm, PersonalData};
 use crate::telemetry::collector::Collector;
-use crate::telemetry::trace::Traces;
+use crate::telemetry::trace::InspectionTracer;
 
 /// Retry delay suggested to clients after a failed read.
 pub(super) const READ_RETRY_DELAY: Duration = Duration::from_millis(200);
@@ -41,7 +41,7 @@ pub(super) struct Core {
     pub(super) port_time: PortTime,
     pub(super) personal: PersonalData,
     /// The trace sampler and the collector that spans are exported to.
-    pub(super) trace_export: OnceLock<(Traces, Collector)>,
+    pub(super) trace_export: OnceLock<(InspectionTracer, Collector)>,
     /// Cancelled on shutdown, which ends every stream.
     pub(super) stop: CancellationToken,
 }
@@ -69,7 +69,7 @@ impl Core {
         self.record_command_gas_hazards(std::slice::from_mut(&mut command));
         let mut sealed = self.personal.seal(&mut [&mut command], rpc.timeout).await;
         sealed.refusal(0).map_or(Ok(()), Err)?;
-        let (mut warning, other_form) = (sealed.warning(0), OtherForm::of(&mut command));
+        let (mut warning, other_form) = (sealed.warning(0), AlternateCommandForm::for_command(&mut command));
         let remaining = rpc.timeout.saturating_sub(started.elapsed());
         let mut applied = self
             .propose_within(CommandBody::External(command), rpc, remaining)
@@ -80,13 +80,13 @@ impl Core {
         match other_form.filter(|_| id_is_taken) {
             // The first attempt may have had its text withheld. The request id is already used, so proposing that form
             // can only fetch the cached response.
-            Some(OtherForm::Withheld(first)) => {
+            Some(AlternateCommandForm::Withheld(first)) => {
                 let remaining = rpc.timeout.saturating_sub(started.elapsed());
                 applied = Box::pin(self.propose_within(CommandBody::External(*first), rpc, remaining)).await;
                 warning = Some(pb::WriteWarning::TextWithheld);
             }
-            Some(OtherForm::Unknown) => {
-                applied = Err(portcullis_wire::status::unknown(
+            Some(AlternateCommandForm::Unknown) => {
+                applied = Err(portcullis_wire::status::outcome_unknown(
                     "the request id is known, but its text cannot be compared without the personal data store; retry later",
                 ));
             }
@@ -117,7 +117,7 @@ impl Core {
         let Some(no) = inspection.filter(|_| !(*free && recorded)) else {
             return;
         };
-        let (reader, end) = (self.access.reader(caller), EntryNo(u64::MAX));
+        let (reader, end) = (self.access.read_permissions(caller), EntryNo(u64::MAX));
         if reader.terminals().is_some() {
             let found = Box::pin(whereabouts_before(&self.consensus, no, end)).await;
             let is_visible = found.is_ok_and(|found| found.custody(&reader, end) == Custody::Own);
@@ -128,10 +128,10 @@ impl Core {
     /// Returns a salt that hides a ruling until a second officer has decided, or `None` if the cluster version has no
     /// four-eyes approval.
     pub(super) fn ruling_salt(&self) -> Option<[u8; 16]> {
-        let confirm = self
+        let has_four_eyes = self
             .consensus
-            .peek(|ledger| ledger.is_rule_active(Rule::OfficersConfirm));
-        confirm.then(rand::random)
+            .with_ledger(|ledger| ledger.is_rule_active(Rule::OfficersConfirm));
+        has_four_eyes.then(rand::random)
     }
 
     /// Proposes a command as is, without authorizing the caller or setting the principal, and waits for its outcome.
@@ -145,7 +145,7 @@ impl Core {
         rpc: &RpcContext,
         timeout: Duration,
     ) -> Result<Applied, Status> {
-        let command = unstamped(command, rpc.traceparent.clone());
+        let command = command_without_timestamp(command, rpc.traceparent.clone());
         let outcomes = self.consensus.propose_within(vec![command], timeout).await;
         match outcomes.into_iter().next() {
             Some(Ok(Outcome::Applied(applied))) => Ok(applied),
@@ -156,17 +156,17 @@ impl Core {
                         reason, retry_after, ..
                     },
                     Some(detail),
-                ) if matches!(reason, Reason::NoLeader | Reason::NoQuorum) => {
+                ) if matches!(reason, NotAppliedReason::NoLeader | NotAppliedReason::NoQuorum) => {
                     portcullis_wire::status::not_applied(reason.as_str(), &detail, *retry_after)
                 }
                 _ => write_error_status(&error),
             }),
-            None => Err(portcullis_wire::status::unknown("the node is stopping")),
+            None => Err(portcullis_wire::status::outcome_unknown("the node is stopping")),
         }
     }
 
     /// Returns a view of the ledger at the requested consistency level.
-    pub(super) async fn view(&self, consistency: i32, rpc: &RpcContext) -> Result<LedgerRead, Status> {
+    pub(super) async fn read_ledger(&self, consistency: i32, rpc: &RpcContext) -> Result<LedgerRead, Status> {
         let consistency = decode_consistency(consistency)?;
         let read = self.consensus.read_within(consistency, rpc.timeout).await;
         let view = read.map_err(|error| match (&error, self.quorum_loss_message()) {
@@ -182,13 +182,13 @@ impl Core {
     /// Returns an error message if too few voters respond to form a quorum.
     pub(super) fn quorum_loss_message(&self) -> Option<String> {
         let (responding, voters) = self.heartbeats.responding_voters();
-        (2 * responding <= voters).then(|| portcullis_wire::cluster::no_majority(responding, voters))
+        (2 * responding <= voters).then(|| portcullis_wire::cluster::no_quorum_message(responding, voters))
     }
 
     pub(super) fn read_point(&self, view: &View, consistency: Consistency) -> pb::ReadPoint {
         pb::ReadPoint {
             node: self.config.node.id.0,
-            command_number: view.ledger.number().0,
+            command_number: view.ledger.last_command_no().0,
             log_size: view.log_size,
             linearizable: consistency != Consistency::Local,
         }
@@ -225,7 +225,7 @@ impl RpcContext {
     /// Extracts the caller, trace context and timeout. The configured call limit is both the default and the maximum
     /// timeout.
     pub(super) fn from_request<T>(core: &Core, request: &Request<T>) -> Self {
-        Self::from_metadata(core, Caller::of(request), request.metadata())
+        Self::from_metadata(core, Caller::from_request(request), request.metadata())
     }
 
     /// Not generic, so that it is compiled once instead of once for each gRPC method.
@@ -234,7 +234,7 @@ impl RpcContext {
         let requested = metadata
             .get("grpc-timeout")
             .or_else(|| metadata.get(portcullis_transfer::RESPONSE_TIMEOUT_HEADER))
-            .and_then(|value| grpc_timeout(value.to_str().ok()?));
+            .and_then(|value| parse_grpc_timeout(value.to_str().ok()?));
         let traceparent = metadata
             .get("traceparent")
             .and_then(|value| value.to_str().ok())
@@ -265,7 +265,7 @@ impl RpcContext {
 }
 
 /// Parses the `grpc-timeout` header: up to eight digits and a unit.
-fn grpc_timeout(text: &str) -> Option<Duration> {
+fn parse_grpc_timeout(text: &str) -> Option<Duration> {
     let (digits, unit) = text.split_at_checked(text.len().checked_sub(1)?)?;
     if digits.is_empty() || digits.len() > 8 {
         return None;
@@ -292,7 +292,7 @@ pub(super) fn write_error_status(error: &ProposeError) -> Status {
         ProposeError::Stopped { detail } => {
             portcullis_wire::status::not_applied("NODE_STOPPED", detail, Duration::from_millis(200))
         }
-        ProposeError::Unknown { detail } => portcullis_wire::status::unknown(detail),
+        ProposeError::Unknown { detail } => portcullis_wire::status::outcome_unknown(detail),
     }
 }
 
@@ -325,10 +325,10 @@ mod tests {
 
     #[test]
     fn parses_grpc_timeout_and_rejects_malformed_values() {
-        assert_eq!(grpc_timeout("250m"), Some(Duration::from_millis(250)));
-        assert_eq!(grpc_timeout("2S"), Some(Duration::from_secs(2)));
+        assert_eq!(parse_grpc_timeout("250m"), Some(Duration::from_millis(250)));
+        assert_eq!(parse_grpc_timeout("2S"), Some(Duration::from_secs(2)));
         for malformed in ["", "S", "123456789S", "5x", "-1S", "5é"] {
-            assert_eq!(grpc_timeout(malformed), None, "{malformed}");
+            assert_eq!(parse_grpc_timeout(malformed), None, "{malformed}");
         }
     }
 }

@@ -69,7 +69,7 @@ impl RolloutService for GrpcServices {
         request: Request<pb::GetRolloutRequest>,
     ) -> Result<Response<pb::GetRolloutResponse>, Status> {
         let rpc = RpcContext::from_request(&self.core, &request);
-        let LedgerRead { view, read_point } = self.core.view(request.into_inner().consistency, &rpc).await?;
+        let LedgerRead { view, read_point } = self.core.read_ledger(request.into_inner().consistency, &rpc).await?;
         Ok(Response::new(pb::GetRolloutResponse {
             read_point: Some(read_point),
             ..rollout::encode_rollout(&view.ledger, self.core.now(&view.ledger))

@@ -15,13 +15,13 @@ use portcullis_wire::context::decode_context;
 use portcullis_wire::search::{decode_search, encode_outcome, encode_search_result};
 use portcullis_wire::targeting::{decode_rule, encode_rule};
 use portcullis_wire::token::encode_page_token;
-use portcullis_wire::write::{encode_applied, encode_warned};
+use portcullis_wire::write::{encode_applied, encode_applied_with_warning};
 use portcullis_wire::{InvalidField, status};
 use serde::{Deserialize, Serialize};
 use tokio::time::Instant;
 use tonic::Status;
 
-use super::search::{Queries, query_error_status};
+use super::search::{IndexQueries, query_error_status};
 use super::targeting::{PAGE_SIZE, invalid};
 use super::{Core, LedgerRead, RpcContext, refusal_status};
 
@@ -60,7 +60,7 @@ impl Core {
         let body = ExternalBody::Targeting(TargetingCommand::AddRule(Arc::new(spec)));
         let applied = self.write(context.command(body), rpc).await?;
         Ok(pb::AddRuleResponse {
-            applied: Some(encode_warned(&applied, warning)),
+            applied: Some(encode_applied_with_warning(&applied, warning)),
             rule: applied.number.0,
         })
     }
@@ -70,7 +70,7 @@ impl Core {
         rpc: &RpcContext,
         request: pb::ListRulesRequest,
     ) -> Result<pb::ListRulesResponse, Status> {
-        let LedgerRead { view, read_point } = self.view(request.consistency, rpc).await?;
+        let LedgerRead { view, read_point } = self.read_ledger(request.consistency, rpc).await?;
         let now = self.now(&view.ledger);
         let matching = view
             .ledger
@@ -99,7 +99,7 @@ impl Core {
             Err(_) => {
                 let name =
                     RuleName::new(&request.rule).map_err(|error| invalid(InvalidField::new("rule", error.why)))?;
-                let LedgerRead { view, .. } = self.view(pb::Consistency::Quorum.into(), rpc).await?;
+                let LedgerRead { view, .. } = self.read_ledger(pb::Consistency::Quorum.into(), rpc).await?;
                 // Only the newest rule with a given name can still be active.
                 let newest = view.ledger.rules().filter(|(_, rule)| rule.spec.name == name).last();
                 let unknown = || {
@@ -130,7 +130,7 @@ impl Core {
         rule: &RuleRecord,
         now: Timestamp,
     ) -> Result<pb::TargetingRule, Status> {
-        let text = self.personal.text(Some(rule.spec.note)).await?;
+        let text = self.personal.note_text(Some(rule.spec.note)).await?;
         // For an erased or unavailable note, `text` is a placeholder instead of JSON.
         let RuleNote { reason, instructions } = serde_json::from_str(&text).unwrap_or(RuleNote {
             reason: text,
@@ -145,7 +145,7 @@ fn compile(expression: &str) -> Result<Condition, InvalidField> {
         .map_err(|error| InvalidField::new("expression", error.to_string()))
 }
 
-impl Queries {
+impl IndexQueries {
     pub(super) async fn back_test(
         &self,
         rpc: &RpcContext,
@@ -159,8 +159,9 @@ impl Queries {
             ..Default::default()
         };
         let cluster = self.core.cluster;
-        let search = decode_search(period, cluster).map_err(|unusable| status::unusable("page_token", &unusable))?;
-        let LedgerRead { view, read_point } = self.core.view(request.consistency, rpc).await?;
+        let search =
+            decode_search(period, cluster).map_err(|unusable| status::invalid_query("page_token", &unusable))?;
+        let LedgerRead { view, read_point } = self.core.read_ledger(request.consistency, rpc).await?;
         let now = self.core.now(&view.ledger);
         let page = self.index.read(view.log_size, move |reader| {
             let (mut response, started, mut tested) = (pb::TestRuleResponse::default(), Instant::now(), 0);
@@ -180,7 +181,7 @@ impl Queries {
 
 fn tally_case(response: &mut pb::TestRuleResponse, rule: &Condition, case: &Inspection, now: Timestamp) {
     // Count covert exercises until they are revealed, because omitting them would expose them.
-    if case.is_known_exercise() {
+    if case.is_disclosed_exercise() {
         return;
     }
     let (outcome, counts) = (encode_outcome(case).into(), &mut response.counts);
@@ -222,7 +223,7 @@ mod tests {
 
     use super::*;
 
-    fn decoded(change: fn(&mut pb::RuleDefinition)) -> Result<RuleSpec, InvalidField> {
+    fn decode_modified_rule(change: fn(&mut pb::RuleDefinition)) -> Result<RuleSpec, InvalidField> {
         let mut rule = pb::RuleDefinition {
             name: "empties".to_owned(),
             expression: "container.empty".to_owned(),
@@ -236,14 +237,14 @@ mod tests {
 
     #[test]
     fn defaults_to_caller_as_owner_and_review_on_unknown() {
-        let spec = decoded(|rule| rule.sensors = vec![3, 2, 3]).unwrap();
+        let spec = decode_modified_rule(|rule| rule.sensors = vec![3, 2, 3]).unwrap();
         assert_eq!((spec.owner.as_str(), spec.review_unknown), ("person/ana", true));
         assert_eq!(spec.sensors, [Modality::Radiography, Modality::Radiation]);
     }
 
     #[test]
     fn errors_name_the_invalid_field() {
-        let field = |change| decoded(change).unwrap_err().field;
+        let field = |change| decode_modified_rule(change).unwrap_err().field;
         assert_eq!(field(|rule| rule.name = "two words".to_owned()), "name");
         assert_eq!(field(|rule| rule.name = "rule-7".to_owned()), "name");
         assert_eq!(

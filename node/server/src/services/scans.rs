@@ -14,14 +14,14 @@ mod upload;
 
 use std::sync::{Arc, Mutex};
 
-use portcullis_actors::Models;
+use portcullis_actors::ModelCache;
 use portcullis_domain::access::Role;
 use portcullis_domain::id::{Digest, TerminalId};
 use portcullis_domain::ledger::{Ledger, Scope};
 use portcullis_proto::v1 as pb;
 use portcullis_proto::v1::scan_service_server::ScanService;
 use portcullis_scans::originals::Originals;
-use portcullis_wire::scan::{decode_define, decode_remove, encode_scanner, encode_state};
+use portcullis_wire::scan::{decode_define_scanner, decode_remove_scanner, encode_scanner, encode_scanner_state};
 use portcullis_wire::status;
 use portcullis_wire::write::encode_applied;
 use tokio::sync::Semaphore;
@@ -43,8 +43,8 @@ pub(super) struct Scans {
     core: Arc<Core>,
     readings: Arc<Readings>,
     inference: Inference,
-    models: Models,
-    slots: Semaphore,
+    models: ModelCache,
+    decode_slots: Semaphore,
     /// Caches the revision and decoded files of the last record with another container still to process, so that a
     /// multi-container trailer is decoded only once.
     last_trailer: Mutex<Option<(Digest, Originals)>>,
@@ -57,8 +57,8 @@ impl Scans {
             core,
             readings,
             inference,
-            models: Models::default(),
-            slots: Semaphore::new(MAX_CONCURRENT_SCANS),
+            models: ModelCache::default(),
+            decode_slots: Semaphore::new(MAX_CONCURRENT_SCANS),
             last_trailer: Mutex::default(),
         });
         let (tasks, stop) = (scans.core.heartbeats.tasks(), &scans.core.stop);
@@ -95,9 +95,12 @@ impl ScanService for GrpcServices {
         request: Request<pb::SubmitScanRequest>,
     ) -> Result<Response<pb::SubmitScanResponse>, Status> {
         let rpc = RpcContext::from_request(&self.core, &request);
-        Box::pin(self.scans.submit(&rpc, request.into_inner(), intake::Sender::Gateway))
-            .await
-            .map(Response::new)
+        Box::pin(
+            self.scans
+                .submit(&rpc, request.into_inner(), intake::Submitter::Gateway),
+        )
+        .await
+        .map(Response::new)
     }
 
     async fn identify_scan(
@@ -105,7 +108,7 @@ impl ScanService for GrpcServices {
         request: Request<pb::IdentifyScanRequest>,
     ) -> Result<Response<pb::IdentifyScanResponse>, Status> {
         let rpc = RpcContext::from_request(&self.core, &request);
-        let inspection = Box::pin(self.scans.identify(&rpc, request.into_inner())).await?.0;
+        let inspection = Box::pin(self.scans.reassign(&rpc, request.into_inner())).await?.0;
         Ok(Response::new(pb::IdentifyScanResponse { inspection }))
     }
 
@@ -115,7 +118,7 @@ impl ScanService for GrpcServices {
     ) -> Result<Response<pb::GetScanRecordsResponse>, Status> {
         let rpc = RpcContext::from_request(&self.core, &request);
         let request = request.into_inner();
-        let response = self.scans.records(&rpc, request).await?;
+        let response = self.scans.get_records(&rpc, request).await?;
         self.access_log
             .record_access(&rpc.caller, "parties", request.inspection, "scan records".to_owned())
             .await?;
@@ -128,11 +131,11 @@ impl ScanService for GrpcServices {
     ) -> Result<Response<pb::GetScanFileResponse>, Status> {
         let rpc = RpcContext::from_request(&self.core, &request);
         let request = request.into_inner();
-        let LedgerRead { view, .. } = self.core.view(pb::Consistency::Quorum.into(), &rpc).await?;
+        let LedgerRead { view, .. } = self.core.read_ledger(pb::Consistency::Quorum.into(), &rpc).await?;
         let is_allocated_image =
             request.decode && permissions::is_allocated(&view.ledger, &rpc.caller, request.inspection);
         permissions::check_scan_file(&self.core, &rpc.caller, is_allocated_image)?;
-        let response = self.scans.file(&view, request).await?;
+        let response = self.scans.get_file(&view, request).await?;
         let detail = format!("file {} of the scan with pass {}", request.file, request.pass);
         let (log, caller, no) = (&self.access_log, &rpc.caller, request.inspection);
         match is_allocated_image {
@@ -146,7 +149,9 @@ impl ScanService for GrpcServices {
         &self,
         request: Request<pb::DefineScannerRequest>,
     ) -> Result<Response<pb::DefineScannerResponse>, Status> {
-        let applied = Some(encode_applied(&self.core.write_request(request, decode_define).await?));
+        let applied = Some(encode_applied(
+            &self.core.write_request(request, decode_define_scanner).await?,
+        ));
         Ok(Response::new(pb::DefineScannerResponse { applied }))
     }
 
@@ -154,7 +159,9 @@ impl ScanService for GrpcServices {
         &self,
         request: Request<pb::RemoveScannerRequest>,
     ) -> Result<Response<pb::RemoveScannerResponse>, Status> {
-        let applied = Some(encode_applied(&self.core.write_request(request, decode_remove).await?));
+        let applied = Some(encode_applied(
+            &self.core.write_request(request, decode_remove_scanner).await?,
+        ));
         Ok(Response::new(pb::RemoveScannerResponse { applied }))
     }
 
@@ -163,17 +170,17 @@ impl ScanService for GrpcServices {
         request: Request<pb::ListScannersRequest>,
     ) -> Result<Response<pb::ListScannersResponse>, Status> {
         let rpc = RpcContext::from_request(&self.core, &request);
-        let LedgerRead { view, read_point } = self.core.view(request.get_ref().consistency, &rpc).await?;
+        let LedgerRead { view, read_point } = self.core.read_ledger(request.get_ref().consistency, &rpc).await?;
         let (ledger, reader) = (&view.ledger, self.core.reader(&rpc.caller));
         let is_visible = |terminal: &TerminalId| {
             let scope = Scope::Terminal(terminal.clone());
-            let submits = |name| ledger.grant_for(name, &[Role::Device], Some(&scope)).is_some();
-            reader.covers(terminal) || rpc.caller.authenticated_name().is_some_and(submits)
+            let may_submit = |name| ledger.grant_for(name, &[Role::Device], Some(&scope)).is_some();
+            reader.covers_terminal(terminal) || rpc.caller.authenticated_name().is_some_and(may_submit)
         };
         let visible = ledger.scanners().filter(|scanner| is_visible(&scanner.spec.terminal));
         let now = self.core.now(ledger);
         let encode = |scanner| pb::list_scanners_response::Scanner {
-            state: encode_state(ledger.scanner_state(scanner, now)).into(),
+            state: encode_scanner_state(ledger.scanner_state(scanner, now)).into(),
             ..encode_scanner(scanner, now)
         };
         Ok(Response::new(pb::ListScannersResponse {

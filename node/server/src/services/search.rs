@@ -35,12 +35,12 @@ impl SearchService for GrpcServices {
 }
 
 /// Queries over many inspections, open and closed.
-pub(super) struct Queries {
+pub(super) struct IndexQueries {
     pub(super) core: Arc<Core>,
     pub(super) index: SearchIndex,
 }
 
-impl Queries {
+impl IndexQueries {
     pub(super) async fn search(
         &self,
         rpc: &RpcContext,
@@ -48,8 +48,8 @@ impl Queries {
     ) -> Result<pb::SearchInspectionsResponse, Status> {
         let (cluster, consistency) = (self.core.cluster, request.consistency);
         let mut search =
-            decode_search(request, cluster).map_err(|unusable| status::unusable("page_token", &unusable))?;
-        let LedgerRead { view, read_point } = self.core.view(consistency, rpc).await?;
+            decode_search(request, cluster).map_err(|unusable| status::invalid_query("page_token", &unusable))?;
+        let LedgerRead { view, read_point } = self.core.read_ledger(consistency, rpc).await?;
         let now = self.core.now(&view.ledger);
         let caller = self.core.reader(&rpc.caller);
         search.query.examiners_seals = caller.audience() == Audience::Customs;
@@ -63,7 +63,7 @@ impl Queries {
             let (mut results, mut numbers) = (Vec::new(), Vec::new());
             let visit = |case: Inspection| {
                 // The index does not reflect a release freeze, so filter again on the effective disposition.
-                let (case, wanted) = (view.ledger.shown(&case), &search.query.dispositions);
+                let (case, wanted) = (view.ledger.inspection_for_clients(&case), &search.query.dispositions);
                 if !wanted.is_empty() && !wanted.contains(&Disposition::of(&case)) {
                     return true;
                 }
@@ -79,7 +79,7 @@ impl Queries {
                 results.len() < search.page_size
             };
             let mut last = match caller.terminals() {
-                Some(terminals) => reader.search_at(terminals, &search.query, visit)?,
+                Some(terminals) => reader.search_at_terminals(terminals, &search.query, visit)?,
                 None => reader.search(&search.query, visit)?,
             };
             let fit = count_fitting(&results);

@@ -24,15 +24,15 @@ use tonic::Status;
 
 use super::targeting::invalid;
 use super::{Core, LedgerRead, RpcContext, refusal_status};
-use crate::personal::Target;
+use crate::personal::InspectionRef;
 
 impl Core {
-    pub(super) async fn selection(
+    pub(super) async fn get_selection(
         &self,
         rpc: &RpcContext,
         request: pb::GetSelectionRequest,
     ) -> Result<pb::GetSelectionResponse, Status> {
-        let LedgerRead { view, read_point } = self.view(request.consistency, rpc).await?;
+        let LedgerRead { view, read_point } = self.read_ledger(request.consistency, rpc).await?;
         let (ledger, no) = (&view.ledger, InspectionNo(request.inspection));
         let unknown = || {
             refusal_status(
@@ -68,7 +68,7 @@ impl Core {
         Ok(pb::GetSelectionResponse {
             inspection: no.0,
             equipment_id,
-            stage: encode_stage(ledger.shown_stage(case.stage)).into(),
+            stage: encode_stage(ledger.stage_for_clients(case.stage)).into(),
             pending: open && (case.stage == Stage::Announced || ledger.awaits_selection(&case)),
             selection,
             hold,
@@ -105,7 +105,7 @@ impl Core {
         let inspection = InspectionNo(request.inspection);
         let reason = self
             .personal
-            .redact_about(Target::Number(inspection), &request.reason)
+            .redact_for_inspection(InspectionRef::Number(inspection), &request.reason)
             .await?;
         let body = ExternalBody::Targeting(TargetingCommand::Approve {
             action: Action::Waive { inspection },
@@ -124,7 +124,7 @@ impl Core {
         rpc: &RpcContext,
         request: pb::GetSelectionStatusRequest,
     ) -> Result<pb::GetSelectionStatusResponse, Status> {
-        let LedgerRead { view, read_point } = self.view(request.consistency, rpc).await?;
+        let LedgerRead { view, read_point } = self.read_ledger(request.consistency, rpc).await?;
         Ok(pb::GetSelectionStatusResponse {
             read_point: Some(read_point),
             ..encode_selection_status(&view.ledger, self.now(&view.ledger))
@@ -138,7 +138,7 @@ impl Core {
     ) -> Result<pb::WithdrawCauseResponse, Status> {
         let cause = decode_cause(request.cause.clone()).map_err(invalid)?;
         let command = decode_withdraw_cause(request).map_err(invalid)?;
-        let LedgerRead { view, .. } = self.view(pb::Consistency::Quorum.into(), rpc).await?;
+        let LedgerRead { view, .. } = self.read_ledger(pb::Consistency::Quorum.into(), rpc).await?;
         // The ledger runs these checks for open inspections but no longer holds closed ones.
         if let Cause::Find(no) = cause
             && view.ledger.inspection(no).is_none()
@@ -154,7 +154,7 @@ impl Core {
                 );
                 return Err(refusal_status(RefusalReason::WrongStage, "cause", detail));
             }
-            if case.targeting.found() == Some(true) {
+            if case.targeting.examination_has_finds() == Some(true) {
                 let detail = format!("{no} still has its find; correct the examination record first");
                 return Err(refusal_status(RefusalReason::WrongStage, "cause", detail));
             }
@@ -176,7 +176,7 @@ impl Core {
         rpc: &RpcContext,
         request: pb::ListApprovalsRequest,
     ) -> Result<pb::ListApprovalsResponse, Status> {
-        let LedgerRead { view, read_point } = self.view(request.consistency, rpc).await?;
+        let LedgerRead { view, read_point } = self.read_ledger(request.consistency, rpc).await?;
         let (mut approvals, agencies) = (
             encode_pending_approvals(&view.ledger),
             self.readable_agencies(&rpc.caller),

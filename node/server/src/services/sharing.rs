@@ -8,7 +8,7 @@ use portcullis_domain::command::{ClusterCommand, CommandBody};
 use portcullis_domain::id::ListName;
 use portcullis_domain::ledger::Ledger;
 use portcullis_domain::outcome::RefusalReason;
-use portcullis_domain::sharing::{ChangeKind, Share, Terms};
+use portcullis_domain::sharing::{ChangeKind, ShareTerms, SharedList};
 use portcullis_domain::targeting::ListVersion;
 use portcullis_proto::v1 as pb;
 use portcullis_proto::v1::sharing_service_server::SharingService;
@@ -20,10 +20,10 @@ use portcullis_wire::write::encode_applied;
 use portcullis_wire::{InvalidField, status};
 use tonic::{Code, Request, Response, Status};
 
-pub(super) use self::editions::Editions;
+pub(super) use self::editions::EditionCache;
 use super::targeting::invalid;
 use super::{GrpcServices, LedgerRead, RpcContext, refusal_status};
-use crate::access::Proof;
+use crate::access::Authentication;
 use crate::personal::{Kind, Lookup};
 
 const QUORUM: i32 = pb::Consistency::Quorum as i32;
@@ -31,7 +31,7 @@ const QUORUM: i32 = pb::Consistency::Quorum as i32;
 /// A share that the caller may query.
 struct AuthorizedShare {
     name: ListName,
-    share: Share,
+    share: SharedList,
     list: ListVersion,
     key: EditionKey,
 }
@@ -46,19 +46,19 @@ impl SharingService for GrpcServices {
         let name = decode_name("name", &request.name).map_err(invalid)?;
         let list = decode_name("list", &request.list).map_err(invalid)?;
         let grantee = decode_grantee(&request.grantee).map_err(invalid)?;
-        let ledger = &self.core.view(QUORUM, &rpc).await?.view.ledger;
+        let ledger = &self.core.read_ledger(QUORUM, &rpc).await?.view.ledger;
         if let Some(current) = ledger.watch_lists().find(|entry| entry.list.name == list) {
-            editions::identifiers(&self.lists, &current.list, rpc.timeout / 3).await?;
+            editions::shareable_identifiers(&self.watch_lists, &current.list, rpc.timeout / 3).await?;
         }
         let (key, secret) = match ledger.share(&name) {
             Some(share) => (share.terms.key, share.terms.secret),
             None => {
                 let secret = Secret(rand::random());
                 let record = self.core.personal.put(Kind::ShareKey, secret.0.to_vec()).await?;
-                (secret.public(), record)
+                (secret.public_key(), record)
             }
         };
-        let kind = ChangeKind::Grant(Terms {
+        let kind = ChangeKind::Grant(ShareTerms {
             list,
             grantee,
             quota: request.quota,
@@ -69,8 +69,8 @@ impl SharingService for GrpcServices {
             .change_sharing(&rpc, request.context, &request.name, kind, request.reason)
             .await?;
         // Read the key back from the ledger, because on a retry the first attempt's key applies.
-        let view = self.core.view(QUORUM, &rpc).await;
-        let view = view.map_err(|_| status::unknown("the share is granted, but its key could not be read"))?;
+        let view = self.core.read_ledger(QUORUM, &rpc).await;
+        let view = view.map_err(|_| status::outcome_unknown("the share is granted, but its key could not be read"))?;
         let key = view.view.ledger.share(&name).map(|share| share.terms.key.to_vec());
         Ok(Response::new(pb::GrantShareResponse {
             applied,
@@ -140,7 +140,7 @@ impl SharingService for GrpcServices {
         request: Request<pb::ListSharingRequest>,
     ) -> Result<Response<pb::ListSharingResponse>, Status> {
         let rpc = RpcContext::from_request(&self.core, &request);
-        let LedgerRead { view, read_point } = self.core.view(request.into_inner().consistency, &rpc).await?;
+        let LedgerRead { view, read_point } = self.core.read_ledger(request.into_inner().consistency, &rpc).await?;
         let (ledger, now) = (&view.ledger, self.core.now(&view.ledger));
         let shares = ledger.shares().map(|(name, share)| encode_share(name, share, now));
         Ok(Response::new(pb::ListSharingResponse {
@@ -155,16 +155,18 @@ impl SharingService for GrpcServices {
         request: Request<pb::GetEditionRequest>,
     ) -> Result<Response<pb::GetEditionResponse>, Status> {
         let (rpc, request) = (RpcContext::from_request(&self.core, &request), request.into_inner());
-        let ledger = &self.core.view(QUORUM, &rpc).await?.view.ledger;
+        let ledger = &self.core.read_ledger(QUORUM, &rpc).await?.view.ledger;
         let AuthorizedShare { name, share, list, key } = self.authorize_partner(ledger, &rpc, &request.share).await?;
         let mut response = pb::GetEditionResponse {
-            edition: key.public().to_vec().into(),
-            remaining: share.remaining(self.core.now(ledger)),
+            edition: key.public_key().to_vec().into(),
+            remaining: share.remaining_quota(self.core.now(ledger)),
             ..pb::GetEditionResponse::default()
         };
         if request.known_edition != response.edition {
             self.editions.retain(|name| ledger.share(name).is_some());
-            let edition = self.editions.get(&self.lists, name, list, key, rpc.timeout / 2);
+            let edition = self
+                .editions
+                .get_or_compute(&self.watch_lists, name, list, key, rpc.timeout / 2);
             (response.tags, response.signature) = edition.await?;
         }
         Ok(Response::new(response))
@@ -176,10 +178,10 @@ impl SharingService for GrpcServices {
     ) -> Result<Response<pb::EvaluateBlindedResponse>, Status> {
         let (rpc, request) = (RpcContext::from_request(&self.core, &request), request.into_inner());
         let malformed = |error: portcullis_sharing::Error| invalid(InvalidField::new("blinded", error.to_string()));
-        let view = self.core.view(QUORUM, &rpc).await?.view;
+        let view = self.core.read_ledger(QUORUM, &rpc).await?.view;
         let AuthorizedShare { name, share, key, .. } =
             self.authorize_partner(&view.ledger, &rpc, &request.share).await?;
-        if request.edition[..] != key.public() {
+        if request.edition[..] != key.public_key() {
             let detail = "there is a new edition; get it first".to_owned();
             return Err(refusal_status(RefusalReason::StalePlan, "edition", detail));
         }
@@ -187,7 +189,7 @@ impl SharingService for GrpcServices {
             share: name,
             secret: share.terms.secret,
             rotations: share.rotations,
-            identifiers: block_in_place(|| EditionKey::count(&request.blinded)).map_err(malformed)?,
+            identifiers: block_in_place(|| EditionKey::count_identifiers(&request.blinded)).map_err(malformed)?,
         };
         // Commit the quota charge before evaluating, so that a crash or timeout cannot yield a free query.
         self.core.propose(CommandBody::Cluster(charge), &rpc).await?;
@@ -221,9 +223,9 @@ impl GrpcServices {
         name: &str,
     ) -> Result<AuthorizedShare, Status> {
         let name = decode_name("share", name).map_err(invalid)?;
-        let is_grantee = |share: &&Share| match rpc.caller.authenticated_name() {
+        let is_grantee = |share: &&SharedList| match rpc.caller.authenticated_name() {
             Some(caller) => caller.to_string() == share.terms.grantee.as_str(),
-            None => rpc.caller.proof == Proof::Claimed,
+            None => rpc.caller.proof == Authentication::Claimed,
         };
         let found = ledger.share(&name).filter(is_grantee).and_then(|share| {
             let list = ledger.watch_lists().find(|entry| entry.list.name == share.terms.list)?;

@@ -18,7 +18,7 @@ use portcullis_wire::vocabulary::{encode_family, encode_modality};
 use tonic::Status;
 
 use self::scans::SimilarScans;
-use super::search::Queries;
+use super::search::IndexQueries;
 
 /// Number of recent containers searched.
 const SEARCH_WINDOW: usize = 1_000;
@@ -31,20 +31,22 @@ const MAX_LIMIT: u32 = 50;
 struct CaseFeatures {
     family: Option<ThreatFamily>,
     /// The modality that contributes most to the score of `family`.
-    source: Option<Modality>,
+    top_modality: Option<Modality>,
     /// The Harmonised System chapters of the declared goods.
     chapters: BTreeSet<String>,
 }
 
 impl CaseFeatures {
     fn from_case(view: &View, case: &Inspection) -> Self {
-        let policy = case.explained_policy().and_then(|digest| view.ledger.policy_of(digest));
+        let policy = case
+            .explained_policy()
+            .and_then(|digest| view.ledger.policy_by_digest(digest));
         let explained = policy.and_then(|policy| explain(policy, case));
-        let worst = explained.as_ref().and_then(|explained| explained.sums.first());
-        let strongest = worst.and_then(|worst| worst.terms.iter().max_by_key(|term| term.adds));
+        let top_threat = explained.as_ref().and_then(|explained| explained.sums.first());
+        let strongest = top_threat.and_then(|top_threat| top_threat.terms.iter().max_by_key(|term| term.adds));
         Self {
-            family: worst.map(|worst| worst.family),
-            source: strongest.filter(|term| term.adds > 0).map(|term| term.modality),
+            family: top_threat.map(|top_threat| top_threat.family),
+            top_modality: strongest.filter(|term| term.adds > 0).map(|term| term.modality),
             chapters: case
                 .manifest
                 .goods
@@ -57,7 +59,7 @@ impl CaseFeatures {
     fn shared_with(&self, other: &Self) -> Self {
         Self {
             family: self.family.filter(|_| self.family == other.family),
-            source: self.source.filter(|_| self.source == other.source),
+            top_modality: self.top_modality.filter(|_| self.top_modality == other.top_modality),
             chapters: self.chapters.intersection(&other.chapters).cloned().collect(),
         }
     }
@@ -66,11 +68,11 @@ impl CaseFeatures {
     fn weight(&self) -> u32 {
         4 * u32::from(self.family.is_some())
             + 3 * u32::from(!self.chapters.is_empty())
-            + 2 * u32::from(self.source.is_some())
+            + 2 * u32::from(self.top_modality.is_some())
     }
 }
 
-impl Queries {
+impl IndexQueries {
     pub(super) async fn similar_cases(
         &self,
         view: &Arc<View>,
@@ -103,10 +105,10 @@ impl Queries {
                 SEARCH_WINDOW,
                 start,
                 move |(response, found, scans), case, conclusion| {
-                    if case.is_simulated() {
+                    if case.is_exercise() {
                         return;
                     }
-                    let case = &*shared_view.ledger.shown(case);
+                    let case = &*shared_view.ledger.inspection_for_clients(case);
                     response.containers += 1;
                     scans.offer(case, now);
                     if case.no == no || conclusion.verdict.tier == Tier::Release || case.adjudications.is_empty() {
@@ -122,7 +124,7 @@ impl Queries {
         found.sort_by_key(|(weight, no, _)| std::cmp::Reverse((*weight, *no)));
         found.truncate(limit as usize);
         response.cases = found.into_iter().map(|(_, _, case)| case).collect();
-        scans.fill(&mut response);
+        scans.fill_response(&mut response);
         Ok(response)
     }
 }
@@ -132,7 +134,7 @@ fn encode(shared: &CaseFeatures, case: &Inspection, now: Timestamp) -> pb::Simil
         inspection: Some(encode_inspection(case, None, InspectionView::Basic, now)),
         goods: goods_summary(case),
         family: shared.family.map_or(0, |family| encode_family(family).into()),
-        source: shared.source.map_or(0, |source| encode_modality(source).into()),
+        source: shared.top_modality.map_or(0, |source| encode_modality(source).into()),
         chapter: shared.chapters.first().cloned().unwrap_or_default(),
     }
 }
@@ -143,9 +145,9 @@ mod tests {
 
     #[test]
     fn shared_threat_outweighs_shared_goods() {
-        let case = |family, source, chapters: &[&str]| CaseFeatures {
+        let case = |family, top_modality, chapters: &[&str]| CaseFeatures {
             family: Some(family),
-            source,
+            top_modality,
             chapters: chapters.iter().map(|chapter| (*chapter).to_owned()).collect(),
         };
         let own = case(ThreatFamily::Narcotics, Some(Modality::Radiography), &["18", "09"]);

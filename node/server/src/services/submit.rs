@@ -9,7 +9,7 @@ use portcullis_domain::command::{CommandBody, ExternalCommand};
 use portcullis_domain::outcome::Outcome;
 use portcullis_proto::v1 as pb;
 use portcullis_wire::InvalidField;
-use portcullis_wire::submit::{Kind, decode_submission, encode_failure, encode_warned_success};
+use portcullis_wire::submit::{WriteKind, decode_submission, encode_failure, encode_success_with_warning};
 use prost::Message;
 use tokio::sync::{mpsc, oneshot};
 use tokio::time::Instant;
@@ -17,7 +17,7 @@ use tokio_stream::wrappers::ReceiverStream;
 use tonic::{Request, Status, Streaming};
 
 use super::{Core, RpcContext};
-use crate::actor_ports::unstamped;
+use crate::actor_ports::command_without_timestamp;
 
 /// One response for each batch.
 pub(super) type ResponseStream = Pin<Box<dyn Stream<Item = Result<pb::SubmitResponse, Status>> + Send>>;
@@ -42,13 +42,13 @@ struct OrderingTicket {
 }
 
 /// The result of reading the next batch.
-enum Next {
+enum NextBatch {
     Batch(PendingBatch),
     /// The stream has ended or failed, or the batch was too large.
     Ended,
 }
 
-impl Next {
+impl NextBatch {
     fn from_read(
         read: Result<Option<pb::SubmitRequest>, Status>,
         permit: mpsc::OwnedPermit<Result<pb::SubmitResponse, Status>>,
@@ -93,9 +93,9 @@ impl Core {
                             read = batches.message() => read,
                             () = stop.cancelled() => return,
                         };
-                        match Next::from_read(read, permit) {
-                            Next::Batch(pending) => pending,
-                            Next::Ended => return,
+                        match NextBatch::from_read(read, permit) {
+                            NextBatch::Batch(pending) => pending,
+                            NextBatch::Ended => return,
                         }
                     }
                 };
@@ -116,7 +116,7 @@ impl Core {
                     let Some(read) = batches.message().now_or_never() else {
                         break;
                     };
-                    let Next::Batch(pending) = Next::from_read(read, permit) else {
+                    let NextBatch::Batch(pending) = NextBatch::from_read(read, permit) else {
                         ended = true;
                         break;
                     };
@@ -160,7 +160,8 @@ impl Core {
                     commands.push(command);
                     Ok(kind)
                 };
-                let kinds: Vec<Result<Kind, Status>> = batch.submissions.into_iter().enumerate().map(decode).collect();
+                let kinds: Vec<Result<WriteKind, Status>> =
+                    batch.submissions.into_iter().enumerate().map(decode).collect();
                 (batch.batch, kinds, permit)
             })
             .collect();
@@ -175,7 +176,8 @@ impl Core {
             .into_iter()
             .zip(&refusals)
             .filter(|(_, refusal)| refusal.is_none());
-        let commands = commands.map(|(command, _)| unstamped(CommandBody::External(command), rpc.traceparent.clone()));
+        let commands = commands
+            .map(|(command, _)| command_without_timestamp(CommandBody::External(command), rpc.traceparent.clone()));
         let commands = commands.collect();
         if let Some(previous) = ticket.previous {
             let _ = previous.await;
@@ -197,14 +199,14 @@ impl Core {
         }
         let (mut outcomes, mut refusals) = (outcomes.into_iter(), refusals.into_iter());
         for (batch, kinds, permit) in group {
-            let encode = |kind: Result<Kind, Status>| {
+            let encode = |kind: Result<WriteKind, Status>| {
                 let warning = kind.as_ref().ok().and_then(|_| warnings.next().flatten());
                 let kind = kind.and_then(|kind| refusals.next().flatten().map_or(Ok(kind), Err));
                 let result = kind.and_then(|kind| match outcomes.next() {
-                    Some(Ok(Outcome::Applied(applied))) => Ok(encode_warned_success(kind, &applied, warning)),
+                    Some(Ok(Outcome::Applied(applied))) => Ok(encode_success_with_warning(kind, &applied, warning)),
                     Some(Ok(Outcome::Refused(refusal))) => Err(portcullis_wire::status::refused(&refusal)),
                     Some(Err(error)) => Err(super::write_error_status(&error)),
-                    None => Err(portcullis_wire::status::unknown("the node is stopping")),
+                    None => Err(portcullis_wire::status::outcome_unknown("the node is stopping")),
                 });
                 result.unwrap_or_else(|status| encode_failure(&status))
             };

@@ -83,7 +83,7 @@ impl TargetingService for GrpcServices {
         request: Request<pb::GetSelectionRequest>,
     ) -> Result<Response<pb::GetSelectionResponse>, Status> {
         let rpc = RpcContext::from_request(&self.core, &request);
-        let response = self.core.selection(&rpc, request.into_inner()).await?;
+        let response = self.core.get_selection(&rpc, request.into_inner()).await?;
         self.access_log
             .record_access(
                 &rpc.caller,

@@ -12,7 +12,7 @@ impl Core {
     /// Returns the inspection's trace id, or an empty string if it is not traced.
     pub(super) fn trace_id(&self, inspection: &Inspection) -> String {
         match self.trace_export.get() {
-            Some((traces, _)) if traces.has_trace(inspection) => traces.id(inspection.no),
+            Some((traces, _)) if traces.has_trace(inspection) => traces.trace_id_hex(inspection.no),
             _ => String::new(),
         }
     }
@@ -29,10 +29,10 @@ impl Core {
         };
         let mut span = traces.child_span(no, "announce", applied.entry.unwrap_or(EntryNo(applied.number.0)));
         (span.id.0, span.parent) = (trace, Some(parent));
-        (span.begin, span.end) = (start_ms * 1_000_000, collector.now());
+        (span.begin, span.end) = (start_ms * 1_000_000, collector.now_ns());
         span.node = Some(self.config.node.id);
-        span.links.push(traces.root(no));
-        collector.send(span);
+        span.links.push(traces.root_span_id(no));
+        collector.send_span(span);
     }
 
     /// Emits the span for the last step of a screening: sending the order to the barrier.
@@ -43,20 +43,20 @@ impl Core {
         if !traces.is_sampled(no, open)
             && !self
                 .consensus
-                .peek(|ledger| ledger.inspection(no).is_some_and(|case| traces.has_trace(case)))
+                .with_ledger(|ledger| ledger.inspection(no).is_some_and(|case| traces.has_trace(case)))
         {
             return;
         }
         let mut span = traces.child_span(no, "order the barrier", entry);
-        let concluded = self.consensus.peek(|ledger| {
+        let concluded_ns = self.consensus.with_ledger(|ledger| {
             let conclusion = ledger.inspection(no)?.conclusion.clone()?;
-            Some(traces.nanos(conclusion.at))
+            Some(traces.to_unix_nanos(conclusion.at))
         });
-        span.end = collector.now();
-        span.begin = concluded.unwrap_or(span.end).min(span.end);
+        span.end = collector.now_ns();
+        span.begin = concluded_ns.unwrap_or(span.end).min(span.end);
         span.node = Some(self.config.node.id);
         span.about
             .push(("portcullis.barrier", if open { "open" } else { "shut" }.to_owned()));
-        collector.send(span);
+        collector.send_span(span);
     }
 }

@@ -53,12 +53,13 @@ impl UploadService for GrpcServices {
         let rpc = RpcContext::from_request(&self.core, &request);
         let listed = block_in_place(|| read_list(&request.get_ref().content))
             .map_err(|detail| invalid(InvalidField::new("content", detail)))?;
-        let view = self.core.view(pb::Consistency::Quorum.into(), &rpc).await?.view;
+        let view = self.core.read_ledger(pb::Consistency::Quorum.into(), &rpc).await?.view;
         let reader = self.core.reader(&rpc.caller);
         let preview = |number: EquipmentId| {
             encode_gate_out_row(
                 &number,
-                view.ledger.preview_exit(&number, &|terminal| reader.covers(terminal)),
+                view.ledger
+                    .preview_exit(&number, &|terminal| reader.covers_terminal(terminal)),
             )
         };
         let rows = listed.into_iter().map(|row| pb::GateOutRow {
@@ -82,12 +83,13 @@ impl UploadService for GrpcServices {
                 format!("select 1 to {LIST_ROWS_MAX} containers"),
             )));
         }
-        let view = self.core.view(pb::Consistency::Quorum.into(), &rpc).await?.view;
+        let view = self.core.read_ledger(pb::Consistency::Quorum.into(), &rpc).await?.view;
         let reader = self.core.reader(&rpc.caller);
         let mut writes = Vec::new();
         for gate_out in request.gate_outs {
             let command = decode_gate_out(&context, &gate_out, |number| {
-                view.ledger.preview_exit(number, &|terminal| reader.covers(terminal))
+                view.ledger
+                    .preview_exit(number, &|terminal| reader.covers_terminal(terminal))
             });
             writes.push(record_gate_out(
                 &self.core,
@@ -108,7 +110,7 @@ impl UploadService for GrpcServices {
 fn read_list(content: &[u8]) -> Result<Vec<NumberRow>, String> {
     if content.len() > LIST_BYTES_MAX {
         return Err(format!("the list has more than {} MiB; split it", LIST_BYTES_MAX >> 20));
-    } else if Format::of(content, &[]) == Format::Edifact {
+    } else if Format::detect(content, &[]) == Format::Edifact {
         return Err("this is an EDIFACT interchange, which may also report arrivals; send it as a document".to_owned());
     }
     let rows = number_list::read(content, LIST_ROWS_MAX).map_err(|error| error.to_string())?;
@@ -132,7 +134,7 @@ async fn record_gate_out(
     };
     match Box::pin(core.write(command, rpc)).await {
         Ok(applied) => Ok(encode_gate_out_result(equipment_id, Some(&applied))),
-        Err(error) => Err(status::unknown(&format!(
+        Err(error) => Err(status::outcome_unknown(&format!(
             "the list may be partly recorded ({})",
             error.message()
         ))),

@@ -34,7 +34,7 @@ impl UserService for GrpcServices {
         request: Request<pb::ListUsersRequest>,
     ) -> Result<Response<pb::ListUsersResponse>, Status> {
         let rpc = RpcContext::from_request(&self.core, &request);
-        let LedgerRead { view, .. } = self.core.view(pb::Consistency::Quorum.into(), &rpc).await?;
+        let LedgerRead { view, .. } = self.core.read_ledger(pb::Consistency::Quorum.into(), &rpc).await?;
         let users = encode_users(&view.ledger, rpc.caller.authenticated_name(), self.core.port_time.now());
         Ok(Response::new(pb::ListUsersResponse { users }))
     }
@@ -44,7 +44,7 @@ impl UserService for GrpcServices {
         request: Request<pb::InviteUserRequest>,
     ) -> Result<Response<pb::InviteUserResponse>, Status> {
         let rpc = RpcContext::from_request(&self.core, &request);
-        let ttl_ms = self.sessions.logins.port_ms(INVITATION_TTL);
+        let ttl_ms = self.sessions.logins.to_port_time_ms(INVITATION_TTL);
         let command = decode_invite_user(request.into_inner(), ttl_ms).map_err(invalid)?;
         let applied = self.change_user(command, &rpc).await?;
         Ok(Response::new(pb::InviteUserResponse { applied }))
@@ -56,22 +56,22 @@ impl UserService for GrpcServices {
     ) -> Result<Response<pb::ResetUserResponse>, Status> {
         let rpc = RpcContext::from_request(&self.core, &request);
         let name = parse_user_name(&request.get_ref().name).ok();
-        let ttl_ms = self.sessions.logins.port_ms(INVITATION_TTL);
+        let ttl_ms = self.sessions.logins.to_port_time_ms(INVITATION_TTL);
         let mut command = decode_reset_user(request.into_inner(), ttl_ms).map_err(invalid)?;
         // Do not use `root`: this principal is recorded as an origin of the account, and `root` must remain uninvolved
         // to acknowledge alarms about it.
-        if let Some(root) = rpc.caller.node_principal("access.administrator") {
+        if let Some(node_principal) = rpc.caller.node_principal("access.administrator") {
             let is_administrator = name.is_some_and(|name| {
                 self.core
                     .consensus
-                    .peek(|ledger| ledger.grant_for(&name, &[Role::Administrator], None).is_some())
+                    .with_ledger(|ledger| ledger.grant_for(&name, &[Role::Administrator], None).is_some())
             });
             if !is_administrator {
                 let detail =
                     "a node certificate resets only administrators, who can then reset the others; see `user ls`";
                 return Err(status::denied(Code::PermissionDenied, "NOT_PERMITTED", detail));
             }
-            command.principal = root;
+            command.principal = node_principal;
         }
         let applied = self.change_user(command, &rpc).await?;
         Ok(Response::new(pb::ResetUserResponse { applied }))

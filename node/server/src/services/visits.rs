@@ -2,7 +2,7 @@
 //! confirmations.
 
 use portcullis_actors::block_in_place;
-use portcullis_domain::calls::{Call, calls};
+use portcullis_domain::calls::{Call, vessel_calls};
 use portcullis_domain::command::{ExternalBody, ExternalCommand, VisitCommand};
 use portcullis_domain::id::InspectionNo;
 use portcullis_domain::inspection::Inspection;
@@ -18,14 +18,14 @@ use portcullis_wire::reader::Reader;
 use portcullis_wire::stop::decode_bill;
 use portcullis_wire::token::encode_page_token;
 use portcullis_wire::visit::{decode_cancel_permit, decode_close_visit, decode_permit_move, decode_record_arrival};
-use portcullis_wire::write::{encode_applied, encode_warned};
+use portcullis_wire::write::{encode_applied, encode_applied_with_warning};
 use portcullis_wire::{InvalidField, reconciliation, status};
 use tonic::{Request, Response, Status};
 
 use super::inspections::count_fitting;
 use super::targeting::invalid;
 use super::{Core, GrpcServices, LedgerRead, RpcContext, refusal_status};
-use crate::access::methods::CUSTOMS;
+use crate::access::methods::CUSTOMS_ROLES;
 
 /// Maximum number of vessel calls per response.
 const CALLS_MAX: usize = 1000;
@@ -60,7 +60,7 @@ impl VisitService for GrpcServices {
         let rpc = RpcContext::from_request(&self.core, &request);
         let command = decode_cancel_permit(request.into_inner()).map_err(invalid)?;
         let (applied, warning) = self.core.write_with_warning(command, &rpc).await?;
-        let applied = Some(encode_warned(&applied, warning));
+        let applied = Some(encode_applied_with_warning(&applied, warning));
         Ok(Response::new(pb::CancelPermitResponse { applied }))
     }
 
@@ -136,7 +136,7 @@ impl VisitService for GrpcServices {
         request: Request<pb::ListStandingPermitsRequest>,
     ) -> Result<Response<pb::ListStandingPermitsResponse>, Status> {
         let rpc = RpcContext::from_request(&self.core, &request);
-        let LedgerRead { view, read_point } = self.core.view(request.get_ref().consistency, &rpc).await?;
+        let LedgerRead { view, read_point } = self.core.read_ledger(request.get_ref().consistency, &rpc).await?;
         Ok(Response::new(pb::ListStandingPermitsResponse {
             permits: reconciliation::encode_standing_permits(&view.ledger, &self.core.reader(&rpc.caller)),
             read_point: Some(read_point),
@@ -152,7 +152,7 @@ impl VisitService for GrpcServices {
         let command = reconciliation::decode_confirm_delivery(request.into_inner()).map_err(invalid)?;
         // Authorize first: only that terminal may learn that no delivery is pending.
         core.access.authorize_command(&rpc.caller, &mut command.clone())?;
-        let LedgerRead { view, .. } = core.view(pb::Consistency::Lease.into(), &rpc).await?;
+        let LedgerRead { view, .. } = core.read_ledger(pb::Consistency::Lease.into(), &rpc).await?;
         if !view.ledger.is_rule_active(Rule::ReportsAreReconciled) {
             let detail = "deliveries are tracked from cluster version 5 on; finish the upgrade".to_owned();
             return Err(refusal_status(RefusalReason::VersionNotActive, "", detail));
@@ -191,7 +191,7 @@ impl VisitService for GrpcServices {
         let rpc = RpcContext::from_request(&self.core, &request);
         let request = request.into_inner();
         let filter = CallFilter::decode(&request.vessel, &request.terminal).map_err(invalid)?;
-        let LedgerRead { view, read_point } = self.core.view(request.consistency, &rpc).await?;
+        let LedgerRead { view, read_point } = self.core.read_ledger(request.consistency, &rpc).await?;
         let found = visible_calls(&view.ledger, &self.core.reader(&rpc.caller), &filter);
         Ok(Response::new(pb::ListVesselCallsResponse {
             calls: found.iter().take(CALLS_MAX).map(encode_summary).collect(),
@@ -206,8 +206,9 @@ impl VisitService for GrpcServices {
     ) -> Result<Response<pb::GetVesselCallResponse>, Status> {
         let (core, rpc) = (&self.core, RpcContext::from_request(&self.core, &request));
         let request = request.into_inner();
-        let page = decode_call_page(&request, core.cluster).map_err(|error| status::unusable("page_token", &error))?;
-        let LedgerRead { view, read_point } = core.view(request.consistency, &rpc).await?;
+        let page =
+            decode_call_page(&request, core.cluster).map_err(|error| status::invalid_query("page_token", &error))?;
+        let LedgerRead { view, read_point } = core.read_ledger(request.consistency, &rpc).await?;
         let (ledger, reader) = (&view.ledger, core.reader(&rpc.caller));
         let found = visible_calls(ledger, &reader, &page.filter);
         let (call, now) = (single_call(&found, &request.vessel)?, core.now(ledger));
@@ -216,7 +217,7 @@ impl VisitService for GrpcServices {
         let mut containers = Vec::from_iter(rows.map(|(entry, case)| encode_row(&reader, ledger, now, entry, case)));
         containers.truncate(count_fitting(&containers));
         let end = start + containers.len();
-        let next = page.next(&all[..end]).filter(|_| end < all.len());
+        let next = page.next_cursor(&all[..end]).filter(|_| end < all.len());
         let next = next.map(|after| encode_page_token(core.cluster, after, page.conditions));
         Ok(Response::new(pb::GetVesselCallResponse {
             matching: u32::try_from(all.len()).unwrap_or(u32::MAX),
@@ -250,7 +251,7 @@ impl VisitService for GrpcServices {
         for mut result in found.results {
             let no = InspectionNo(result.inspection.as_ref().map_or(0, |item| item.number));
             match ledger.inspection(no) {
-                Some(case) if reader.covers(&case.terminal) => {
+                Some(case) if reader.covers_terminal(&case.terminal) => {
                     let encoded = reader.encode_inspection(ledger, core.now(ledger), case, InspectionView::Basic);
                     result.inspection = Some(encoded);
                     response.in_port.push(result);
@@ -260,9 +261,9 @@ impl VisitService for GrpcServices {
                 None => response.left.push(result),
             }
         }
-        if core.access.has_role(&rpc.caller, CUSTOMS) {
+        if core.access.has_role(&rpc.caller, CUSTOMS_ROLES) {
             let target = StopTarget::Bill(bill);
-            for record in Vec::from_iter(ledger.stops().filter(|item| item.stop.key.target == target)) {
+            for record in Vec::from_iter(ledger.agency_holds().filter(|item| item.stop.key.target == target)) {
                 response.holds.push(core.stop_with_note(ledger, record).await?);
             }
         }
@@ -289,8 +290,8 @@ impl Core {
 fn visible_calls(ledger: &Ledger, reader: &Reader, filter: &CallFilter) -> Vec<Call> {
     let matches_terminal = |case: &Inspection| filter.terminal.as_ref().is_none_or(|only| *only == case.terminal);
     block_in_place(|| {
-        filter.select(calls(ledger, |case| {
-            reader.covers(&case.terminal) && matches_terminal(case)
+        filter.select(vessel_calls(ledger, |case| {
+            reader.covers_terminal(&case.terminal) && matches_terminal(case)
         }))
     })
 }

@@ -12,8 +12,8 @@ use portcullis_domain::event::{Event, Leaf};
 use portcullis_domain::id::{EntryNo, InspectionNo};
 use portcullis_domain::ledger::Ledger;
 use portcullis_proto::v1 as pb;
-use portcullis_wire::recovery::freeze_event;
-use portcullis_wire::token::{Conditions, encode_resume_token};
+use portcullis_wire::recovery::mask_frozen_event;
+use portcullis_wire::token::{FilterHash, encode_resume_token};
 use portcullis_wire::watch::{WatchFilter, WatchFrom};
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 use tokio_stream::wrappers::IntervalStream;
@@ -45,7 +45,7 @@ impl Watchers {
     ) -> Result<impl Stream<Item = Result<pb::WatchResponse, Status>> + Send + use<>, Status> {
         let cluster = self.core.cluster;
         let (filter, from) = portcullis_wire::watch::decode_watch(request, cluster)
-            .map_err(|unusable| portcullis_wire::status::unusable("resume_token", &unusable))?;
+            .map_err(|unusable| portcullis_wire::status::invalid_query("resume_token", &unusable))?;
         let permit = self.slots.clone().try_acquire_owned().map_err(|_| {
             let detail = format!("this node serves at most {} watchers", self.core.config.limits.watchers);
             super::at_capacity("TOO_MANY_WATCHERS", &detail)
@@ -67,14 +67,14 @@ impl Watchers {
         let watcher = Watcher {
             core: Arc::clone(&self.core),
             caller,
-            conditions: filter.conditions(),
+            conditions: filter.filter_hash(),
             visits: self.watched_visits(&view, &filter, from).await?,
             filter,
             custody: CustodyTracker::new(&self.core.consensus),
-            next: start,
+            next_entry: start,
             _permit: permit,
         };
-        let leaves = self.core.consensus.follow(start).map(Item::Leaf);
+        let leaves = self.core.consensus.stream_entries(start).map(Item::Leaf);
         let ticks = IntervalStream::new(tokio::time::interval(BOOKMARK_INTERVAL)).map(|_| Item::Tick);
         let stop = self.core.stop.clone();
         let items = stream::select(leaves, ticks).take_until(async move { stop.cancelled().await });
@@ -135,10 +135,10 @@ struct Watcher {
     core: Arc<Core>,
     caller: Caller,
     filter: WatchFilter,
-    conditions: Conditions,
+    conditions: FilterHash,
     visits: BTreeMap<InspectionNo, EquipmentId>,
     custody: CustodyTracker,
-    next: u64,
+    next_entry: u64,
     _permit: OwnedSemaphorePermit,
 }
 
@@ -151,17 +151,17 @@ impl Watcher {
                 let leaf = codec::from_bytes::<Leaf>(&bytes)
                     .map_err(|error| portcullis_wire::status::internal(&format!("entry {entry}: {error}")))?;
                 let event = self.encode_if_matching(EntryNo(entry), &leaf).await?;
-                self.next = entry + 1;
+                self.next_entry = entry + 1;
                 event.map(pb::watch_response::Item::Event)
             }
             Item::Tick => Some(pb::watch_response::Item::Bookmark(pb::Bookmark {
                 // Report this stream's position, because the client can rely only on entries that have been processed.
-                log_size: self.next,
+                log_size: self.next_entry,
                 port_time_ms: self.core.port_time.now().0,
             })),
         };
         Ok(item.map(|item| pb::WatchResponse {
-            resume_token: encode_resume_token(self.core.cluster, EntryNo(self.next), self.conditions),
+            resume_token: encode_resume_token(self.core.cluster, EntryNo(self.next_entry), self.conditions),
             item: Some(item),
         }))
     }
@@ -189,13 +189,18 @@ impl Watcher {
         }
         let event = self.custody.encode(&reader, entry, leaf).await;
         let mut event = event.map_err(|error| super::closed::history_error_status(&error))?;
-        if self.core.consensus.peek(Ledger::is_frozen) {
+        if self.core.consensus.with_ledger(Ledger::is_frozen) {
             // Wait for the ledger to apply this entry, which may come after the confirmation that lifts the freeze.
-            let _ = self.core.consensus.changes().wait_for(|size| *size > entry.0).await;
+            let _ = self
+                .core
+                .consensus
+                .watch_log_size()
+                .wait_for(|size| *size > entry.0)
+                .await;
         }
         self.core
             .consensus
-            .peek(|ledger| freeze_event(ledger, &leaf.event, &mut event));
+            .with_ledger(|ledger| mask_frozen_event(ledger, &leaf.event, &mut event));
         Ok(self.filter.matches_encoded(&event, container).then_some(event))
     }
 }

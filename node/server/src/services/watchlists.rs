@@ -23,7 +23,7 @@ use super::{GrpcServices, LedgerRead, READ_RETRY_DELAY, RpcContext, refusal_stat
 use crate::selector::{ListState, MatchedEntry};
 
 /// Maximum number of names and identifiers per check, and of hits returned for each.
-const CHECK_MAX: usize = 100;
+const MAX_CHECK_ITEMS: usize = 100;
 
 #[tonic::async_trait]
 impl WatchlistService for GrpcServices {
@@ -42,11 +42,11 @@ impl WatchlistService for GrpcServices {
         request: Request<pb::ListWatchlistsRequest>,
     ) -> Result<Response<pb::ListWatchlistsResponse>, Status> {
         let rpc = RpcContext::from_request(&self.core, &request);
-        let LedgerRead { view, read_point } = self.core.view(request.into_inner().consistency, &rpc).await?;
+        let LedgerRead { view, read_point } = self.core.read_ledger(request.into_inner().consistency, &rpc).await?;
         let (lists, now) = (view.ledger.watch_lists(), self.core.now(&view.ledger));
         Ok(Response::new(pb::ListWatchlistsResponse {
             lists: lists
-                .map(|watch_list| encode_list(watch_list, &self.lists.state(&watch_list.list), now))
+                .map(|watch_list| encode_list(watch_list, &self.watch_lists.state(&watch_list.list), now))
                 .collect(),
             read_point: Some(read_point),
         }))
@@ -74,7 +74,7 @@ impl WatchlistService for GrpcServices {
         request: Request<pb::CheckNameRequest>,
     ) -> Result<Response<pb::CheckNameResponse>, Status> {
         let rpc = RpcContext::from_request(&self.core, &request);
-        let response = check(self, &rpc, request.into_inner()).await?;
+        let response = check_against_lists(self, &rpc, request.into_inner()).await?;
         // Omit the names, because the access log cannot be erased.
         let detail = format!("watchlist check of {} values", response.checks.len());
         self.access_log.record_access(&rpc.caller, "list", 0, detail).await?;
@@ -120,21 +120,24 @@ impl WatchlistService for GrpcServices {
 
 /// Checks names and identifiers against all watch lists. Fails instead of reporting "no hit" if any list is
 /// unavailable.
-async fn check(
+async fn check_against_lists(
     services: &GrpcServices,
     rpc: &RpcContext,
     request: pb::CheckNameRequest,
 ) -> Result<pb::CheckNameResponse, Status> {
     let deadline = Instant::now() + rpc.timeout;
-    if !(1..=CHECK_MAX).contains(&(request.names.len() + request.identifiers.len())) {
-        return Err(invalid("names", format!("give 1 to {CHECK_MAX} names and identifiers")));
+    if !(1..=MAX_CHECK_ITEMS).contains(&(request.names.len() + request.identifiers.len())) {
+        return Err(invalid(
+            "names",
+            format!("give 1 to {MAX_CHECK_ITEMS} names and identifiers"),
+        ));
     }
     let threshold = match u8::try_from(request.threshold) {
         Ok(0) => None,
         Ok(threshold @ ..=100) => Some(threshold),
         _ => return Err(invalid("threshold", "give a score from 1 to 100")),
     };
-    let LedgerRead { view, read_point } = services.core.view(request.consistency, rpc).await?;
+    let LedgerRead { view, read_point } = services.core.read_ledger(request.consistency, rpc).await?;
     let current: Vec<WatchList> = view.ledger.watch_lists().cloned().collect();
     if current.is_empty() {
         let detail =
@@ -144,7 +147,7 @@ async fn check(
     let (mut indexes, mut lists) = (Vec::new(), Vec::new());
     for watch_list in &current {
         let remaining = deadline.saturating_duration_since(Instant::now());
-        let state = services.lists.wait_loaded(&watch_list.list, remaining).await;
+        let state = services.watch_lists.wait_loaded(&watch_list.list, remaining).await;
         lists.push(encode_list(watch_list, &state, services.core.now(&view.ledger)));
         let ListState::Ready(indexed) = state else {
             let detail = format!(
@@ -168,8 +171,8 @@ async fn check(
             );
         }
         hits.sort_by_key(|hit| Reverse(hit.score));
-        let omitted = saturating_u32(hits.len().saturating_sub(CHECK_MAX));
-        hits.truncate(CHECK_MAX);
+        let omitted = saturating_u32(hits.len().saturating_sub(MAX_CHECK_ITEMS));
+        hits.truncate(MAX_CHECK_ITEMS);
         let query = query.clone();
         Ok(pb::NameCheck { query, hits, omitted })
     };

@@ -34,7 +34,11 @@ fn no_quorum(read_error: Status) -> Status {
 
 fn secret_record(secret: &str, context: Option<&pb::RequestContext>) -> Result<Record, Status> {
     let secret = webhook::decode_secret(secret).map_err(invalid)?;
-    Ok(Record::new(Kind::WebhookSecret, webhook::salt(context), &secret.0))
+    Ok(Record::new(
+        Kind::WebhookSecret,
+        webhook::derive_secret_salt(context),
+        &secret.0,
+    ))
 }
 
 fn check_from_entry(from: Option<u64>, log_size: u64) -> Result<Option<EntryNo>, Status> {
@@ -104,11 +108,13 @@ impl WebhookService for GrpcServices {
             .core
             .config
             .webhooks
-            .destination(&target.url)
+            .validate_destination(&target.url)
             .map_err(refused)?
             .into();
-        let view = self.core.view(QUORUM, &call).await.map_err(no_quorum)?.view;
-        let reader = self.webhooks.reader(&view.ledger, target.subscriber.as_ref());
+        let view = self.core.read_ledger(QUORUM, &call).await.map_err(no_quorum)?.view;
+        let reader = self
+            .webhooks
+            .authorize_subscriber(&view.ledger, target.subscriber.as_ref());
         reader.map_err(|reason| invalid(InvalidField::new("target.subscriber", reason)))?;
         let command = WebhookCommand::Add {
             target,
@@ -127,7 +133,7 @@ impl WebhookService for GrpcServices {
         if let Some(response) = self.list_webhooks_on_leader(request, &call).await {
             return Ok(Response::new(response));
         }
-        let LedgerRead { view, read_point } = self.core.view(request.consistency, &call).await?;
+        let LedgerRead { view, read_point } = self.core.read_ledger(request.consistency, &call).await?;
         let (ledger, mut webhooks) = (&view.ledger, Vec::new());
         for (name, registered) in ledger.webhooks().iter() {
             let alarm = ledger.alarms().get(&AlarmKey::Webhook(name.clone()));
@@ -152,7 +158,7 @@ impl WebhookService for GrpcServices {
         }
         Ok(Response::new(pb::ListWebhooksResponse {
             webhooks,
-            live: self.core.consensus.leads(),
+            live: self.core.consensus.is_leader(),
             read_point: Some(read_point),
         }))
     }
@@ -171,7 +177,13 @@ impl WebhookService for GrpcServices {
         request: Request<pb::ReplayWebhookRequest>,
     ) -> Result<Response<pb::ReplayWebhookResponse>, Status> {
         let (call, request) = (RpcContext::from_request(&self.core, &request), request.into_inner());
-        let log_size = self.core.view(QUORUM, &call).await.map_err(no_quorum)?.view.log_size;
+        let log_size = self
+            .core
+            .read_ledger(QUORUM, &call)
+            .await
+            .map_err(no_quorum)?
+            .view
+            .log_size;
         let from = check_from_entry(request.from_entry, log_size)?;
         let write = self.write_webhook(
             &call,
@@ -205,10 +217,10 @@ impl WebhookService for GrpcServices {
             tokio::time::Instant::now(),
         );
         let name = webhook::decode_name(&request.get_ref().name).map_err(invalid)?;
-        let view = self.core.view(QUORUM, &call).await?.view;
+        let view = self.core.read_ledger(QUORUM, &call).await?.view;
         let registered = view
             .ledger
-            .known_webhook(&name)
+            .require_webhook(&name)
             .map_err(|refusal| status::refused(&refusal))?;
         let time_left = call.timeout.saturating_sub(started.elapsed());
         Ok(Response::new(

@@ -10,7 +10,7 @@ use tokio::time::Instant;
 use tonic::Code;
 use tonic::codegen::http::Response;
 
-use super::metric::{HistogramData, Kind, MetricFamily};
+use super::metric::{HistogramData, MetricFamily, MetricKind};
 
 /// The bucket bounds recommended by the conventions.
 const BUCKET_BOUNDS_SECS: &[f64] = &[
@@ -19,10 +19,13 @@ const BUCKET_BOUNDS_SECS: &[f64] = &[
 
 /// Call durations by method and status. Clones share state.
 #[derive(Debug, Clone, Default)]
-pub struct Durations(Arc<Mutex<BTreeMap<(&'static str, &'static str), HistogramData>>>);
+pub struct RpcDurations(Arc<Mutex<BTreeMap<(&'static str, &'static str), HistogramData>>>);
 
-impl Durations {
-    fn add(&self, method: &'static str, status: &'static str, seconds: f64) {
+#[doc(hidden)]
+pub use self::RpcDurations as Durations;
+
+impl RpcDurations {
+    fn record(&self, method: &'static str, status: &'static str, seconds: f64) {
         let mut histograms = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         let histogram = histograms
             .entry((method, status))
@@ -33,7 +36,8 @@ impl Durations {
     /// Returns all histograms as one metric. Streaming calls are timed until the stream starts.
     pub fn metric(&self) -> MetricFamily {
         let help = "Call latency; for streams, the time until the stream started.";
-        let metric = MetricFamily::new("rpc_server_call_duration_seconds", Kind::Histogram, help).in_unit("seconds");
+        let metric =
+            MetricFamily::new("rpc_server_call_duration_seconds", MetricKind::Histogram, help).with_unit("seconds");
         let histograms = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         histograms.iter().fold(metric, |metric, ((method, status), histogram)| {
             let labels = vec![
@@ -55,12 +59,12 @@ pub struct Timed<F> {
     inner: Pin<Box<F>>,
     method: &'static str,
     started: Instant,
-    durations: Durations,
+    durations: RpcDurations,
 }
 
 impl<F> Timed<F> {
     /// Starts timing. `method` is the full method name, or `None` if the API has no such method.
-    pub fn new(inner: F, method: Option<&'static str>, durations: Durations) -> Self {
+    pub fn new(inner: F, method: Option<&'static str>, durations: RpcDurations) -> Self {
         Self {
             inner: Box::pin(inner),
             method: method.unwrap_or("other"),
@@ -84,7 +88,7 @@ where
                 .headers()
                 .get("grpc-status")
                 .map_or(Code::Ok, |code| Code::from_bytes(code.as_bytes()));
-            self.durations.add(
+            self.durations.record(
                 self.method,
                 status_code_name(status),
                 self.started.elapsed().as_secs_f64(),
@@ -123,11 +127,11 @@ pub use self::status_code_name as word;
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::telemetry::metric::text;
+    use crate::telemetry::metric::render_openmetrics;
 
     #[tokio::test(start_paused = true)]
     async fn counts_calls_by_method_and_status_with_unknown_methods_as_other() {
-        let durations = Durations::default();
+        let durations = RpcDurations::default();
         let call = async |method: Option<&'static str>, status: Option<&'static str>| {
             let response = async {
                 tokio::time::sleep(std::time::Duration::from_millis(20)).await;
@@ -142,7 +146,7 @@ mod tests {
         call(Some("portcullis.v1.InspectionService/Announce"), None).await;
         call(Some("portcullis.v1.InspectionService/Announce"), Some("14")).await;
         call(None, Some("12")).await;
-        let text = text(&[durations.metric()]);
+        let text = render_openmetrics(&[durations.metric()]);
         for line in [
             r#"_bucket{rpc_method="portcullis.v1.InspectionService/Announce",rpc_response_status_code="OK",le="0.01"} 0"#,
             r#"_bucket{rpc_method="portcullis.v1.InspectionService/Announce",rpc_response_status_code="OK",le="0.025"} 1"#,

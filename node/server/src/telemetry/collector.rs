@@ -12,8 +12,8 @@ use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 
 use super::environment::Signal;
-use super::exporter::{Export, Exporter};
-use super::line::Line;
+use super::exporter::{Exporter, Exporters};
+use super::line::LogLine;
 use super::metric::MetricFamily;
 use super::otlp::{OtlpEncoder, TimestampedLine};
 use super::trace::Span;
@@ -37,7 +37,7 @@ pub struct Collector {
     spans: Option<mpsc::Sender<Span>>,
     lines: Option<mpsc::Sender<TimestampedLine>>,
     shared: Shared,
-    wall: WallClock,
+    wall_clock: WallClock,
 }
 
 /// State shared by the export tasks.
@@ -67,7 +67,7 @@ impl Collector {
         section: &TelemetrySection,
         config: &NodeConfig,
         gather_metrics: impl Fn() -> Vec<MetricFamily> + Send + 'static,
-        wall: WallClock,
+        wall_clock: WallClock,
         stop: CancellationToken,
     ) -> anyhow::Result<Self> {
         let encoder = OtlpEncoder::new(&config.cluster.name, config.node.id);
@@ -78,11 +78,11 @@ impl Collector {
             flushing: CancellationToken::new(),
             stop: stop.child_token(),
         };
-        let Export {
+        let Exporters {
             mut exporters,
             metrics_interval,
             warnings,
-        } = Export::new(Some(section.clone()));
+        } = Exporters::new(Some(section.clone()));
         for warning in warnings {
             tracing::warn!("telemetry: {warning}");
         }
@@ -93,38 +93,54 @@ impl Collector {
             .remove(&Signal::Logs)
             .map(|exporter| shared.export_batches(exporter, encoder.clone(), OtlpEncoder::logs));
         if let Some(exporter) = exporters.remove(&Signal::Metrics) {
-            shared.export_metrics(exporter, metrics_interval, encoder, gather_metrics, Arc::clone(&wall));
+            shared.export_metrics(
+                exporter,
+                metrics_interval,
+                encoder,
+                gather_metrics,
+                Arc::clone(&wall_clock),
+            );
         }
         Ok(Self {
             spans,
             lines,
             shared,
-            wall,
+            wall_clock,
         })
     }
 
     /// Returns the wall-clock time in nanoseconds since the Unix epoch.
+    pub fn now_ns(&self) -> u64 {
+        (self.wall_clock)() * 1_000_000
+    }
+
+    #[doc(hidden)]
     pub fn now(&self) -> u64 {
-        (self.wall)() * 1_000_000
+        self.now_ns()
     }
 
     /// Queues a span for export without blocking. Drops the span if the queue is full.
-    pub fn send(&self, span: Span) {
+    pub fn send_span(&self, span: Span) {
         let full = self.spans.as_ref().is_some_and(|spans| spans.try_send(span).is_err());
         self.count_dropped(u64::from(full));
     }
 
+    #[doc(hidden)]
+    pub fn send(&self, span: Span) {
+        self.send_span(span)
+    }
+
     /// Queues a log line for export without blocking. Drops the line if the queue is full.
-    pub fn send_log(&self, line: Line, trace: Option<[u8; 16]>) {
+    pub fn send_log(&self, line: LogLine, trace: Option<[u8; 16]>) {
         let full = self
             .lines
             .as_ref()
-            .is_some_and(|lines| lines.try_send((line, self.now(), trace)).is_err());
+            .is_some_and(|lines| lines.try_send((line, self.now_ns(), trace)).is_err());
         self.count_dropped(u64::from(full));
     }
 
     #[doc(hidden)]
-    pub fn tell(&self, line: Line, trace: Option<[u8; 16]>) {
+    pub fn tell(&self, line: LogLine, trace: Option<[u8; 16]>) {
         self.send_log(line, trace)
     }
 
@@ -217,15 +233,15 @@ impl Shared {
         interval: Duration,
         encoder: OtlpEncoder,
         gather_metrics: impl Fn() -> Vec<MetricFamily> + Send + 'static,
-        wall: WallClock,
+        wall_clock: WallClock,
     ) {
         let shared = self.clone();
         self.spawn(async move {
-            let started = wall() * 1_000_000;
+            let started = wall_clock() * 1_000_000;
             let mut is_final = false;
             while !is_final {
                 is_final = timeout(interval, shared.flushing.cancelled()).await.is_ok();
-                let request = encoder.metrics(gather_metrics(), started, wall() * 1_000_000);
+                let request = encoder.metrics(gather_metrics(), started, wall_clock() * 1_000_000);
                 shared.export(&exporter, request, 0).await;
             }
         });

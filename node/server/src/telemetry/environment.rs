@@ -13,7 +13,7 @@ use tonic::codegen::http::{HeaderMap, HeaderName, HeaderValue};
 use url::Url;
 
 /// Default percentage of released containers that are traced.
-const DEFAULT_RELEASES_PERCENT: u8 = 1;
+const DEFAULT_RELEASE_SAMPLING_PERCENT: u8 = 1;
 const GRPC_PORT: u16 = 4317;
 const HTTP_PORT: u16 = 4318;
 const ENDPOINT_VAR: &str = "OTEL_EXPORTER_OTLP_ENDPOINT";
@@ -141,7 +141,7 @@ impl Environment {
     }
 
     /// See [`with_environment`].
-    pub(super) fn section(&mut self, section: Option<TelemetrySection>) -> Option<TelemetrySection> {
+    pub(super) fn effective_section(&mut self, section: Option<TelemetrySection>) -> Option<TelemetrySection> {
         if self.flag(&[DISABLED_VAR.to_owned()]) {
             return None;
         }
@@ -153,7 +153,7 @@ impl Environment {
                 collector: self.variables.get(ENDPOINT_VAR).cloned().unwrap_or_default(),
                 protocol: None,
                 authorities: None,
-                releases_percent: DEFAULT_RELEASES_PERCENT,
+                releases_percent: DEFAULT_RELEASE_SAMPLING_PERCENT,
             })
         })
     }
@@ -218,8 +218,8 @@ impl Environment {
         let signal_endpoint = self.first_defined(&signal.variables("ENDPOINT")[..1]);
         let is_shared = signal_endpoint.is_none();
         let (name, mut text) = signal_endpoint.unwrap_or_else(|| {
-            let is_variable = self.variables.get(ENDPOINT_VAR) == Some(&section.collector);
-            let name = if is_variable {
+            let is_from_environment = self.variables.get(ENDPOINT_VAR) == Some(&section.collector);
+            let name = if is_from_environment {
                 ENDPOINT_VAR
             } else {
                 "telemetry.collector"
@@ -317,7 +317,7 @@ fn parse_protocol(name: &str) -> Option<Protocol> {
 /// Returns the effective settings. The environment can enable export without a `[telemetry]` section, or disable it
 /// despite one.
 pub fn with_environment(section: Option<TelemetrySection>) -> Option<TelemetrySection> {
-    Environment::from_process().section(section)
+    Environment::from_process().effective_section(section)
 }
 
 #[cfg(test)]
@@ -329,7 +329,7 @@ mod tests {
         let variables = format!("~ENDPOINT=http://c:1 {variables}").replace('~', "OTEL_EXPORTER_OTLP_");
         let pairs = variables.split(' ').filter_map(|pair| pair.split_once('='));
         let mut environment = Environment::new(pairs.map(|(name, value)| (name.to_owned(), value.to_owned())));
-        let section = environment.section(None).unwrap();
+        let section = environment.effective_section(None).unwrap();
         assert_eq!(environment.metrics_interval(), Duration::from_secs(15));
         let destination = environment.destination(Signal::Logs, &section);
         (destination, Vec::from_iter(environment.warnings).join("\n"))

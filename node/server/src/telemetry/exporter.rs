@@ -22,29 +22,32 @@ use tonic_types::StatusExt as _;
 use super::environment::{Destination, Environment, Protocol, Signal};
 
 /// Initial and maximum delay between attempts.
-const BACKOFF: [Duration; 2] = [Duration::from_millis(200), Duration::from_secs(5)];
+const BACKOFF_BOUNDS: [Duration; 2] = [Duration::from_millis(200), Duration::from_secs(5)];
 const RESPONSE_BYTES_MAX: usize = 64 << 10;
-const PROTOBUF: &str = "application/x-protobuf";
+const PROTOBUF_CONTENT_TYPE: &str = "application/x-protobuf";
 
 /// The exporters that could be built from the configuration and the environment.
-pub struct Export {
+pub struct Exporters {
     pub(super) exporters: BTreeMap<Signal, Exporter>,
     pub(super) metrics_interval: Duration,
     /// Describes each unusable setting and its consequence.
     pub warnings: BTreeSet<String>,
 }
 
-impl std::fmt::Debug for Export {
+#[doc(hidden)]
+pub use self::Exporters as Export;
+
+impl std::fmt::Debug for Exporters {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         f.write_str("Export")
     }
 }
 
-impl Export {
+impl Exporters {
     /// Reads the `OTEL_*` variables of this process. Needs a Tokio runtime, and does not connect yet.
     pub fn new(section: Option<TelemetrySection>) -> Self {
         let mut environment = Environment::from_process();
-        let section = environment.section(section);
+        let section = environment.effective_section(section);
         let exporters = Signal::ALL.into_iter().filter_map(|signal| {
             let destination = environment.destination(signal, section.as_ref()?)?;
             match Transport::new(&destination) {
@@ -207,7 +210,7 @@ pub(super) struct Exporter {
 impl Exporter {
     /// Sends a request, and retries temporary failures within the timeout.
     pub(super) async fn export(&self, request: impl Message + Clone + 'static) -> Result<PartialSuccess, String> {
-        let (deadline, mut backoff) = (Instant::now() + self.destination.timeout, BACKOFF[0]);
+        let (deadline, mut backoff) = (Instant::now() + self.destination.timeout, BACKOFF_BOUNDS[0]);
         loop {
             let failure = match self.attempt(request.clone(), deadline).await {
                 Ok(response) => return Ok(response.partial_success.unwrap_or_default()),
@@ -218,7 +221,7 @@ impl Exporter {
                 Some(pause) if pause < deadline.saturating_duration_since(Instant::now()) => sleep(pause).await,
                 _ => return Err(failure.reason),
             }
-            backoff = BACKOFF[1].min(2 * backoff);
+            backoff = BACKOFF_BOUNDS[1].min(2 * backoff);
         }
     }
 
@@ -255,7 +258,7 @@ impl Exporter {
         let Destination { url, headers, gzip, .. } = &self.destination;
         let mut request = client
             .post(url.clone())
-            .header("content-type", PROTOBUF)
+            .header("content-type", PROTOBUF_CONTENT_TYPE)
             .headers(headers.clone());
         if *gzip {
             let mut encoder = GzEncoder::new(Vec::new(), flate2::Compression::fast());

@@ -8,7 +8,7 @@ use tracing::{Event, Level};
 
 /// A structured log line.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Line {
+pub struct LogLine {
     /// The severity.
     pub level: Level,
     /// The module that emitted the event.
@@ -19,7 +19,10 @@ pub struct Line {
     pub about: Vec<(&'static str, String)>,
 }
 
-impl Line {
+#[doc(hidden)]
+pub use self::LogLine as Line;
+
+impl LogLine {
     pub(super) fn from_event(event: &Event<'_>) -> Self {
         let metadata = event.metadata();
         let mut line = Self {
@@ -40,7 +43,7 @@ impl Line {
     }
 }
 
-impl Visit for Line {
+impl Visit for LogLine {
     fn record_str(&mut self, field: &Field, value: &str) {
         match field.name() {
             "message" => value.clone_into(&mut self.message),

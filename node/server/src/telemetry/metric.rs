@@ -9,7 +9,7 @@ pub const CONTENT_TYPE: &str = "application/openmetrics-text; version=1.0.0; cha
 
 /// The metric type.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Kind {
+pub enum MetricKind {
     /// Goes up and down.
     Gauge,
     /// Increases monotonically, from 0 at process start.
@@ -18,13 +18,16 @@ pub enum Kind {
     Histogram,
 }
 
+#[doc(hidden)]
+pub use self::MetricKind as Kind;
+
 /// A metric family.
 #[derive(Debug, Clone, PartialEq)]
 pub struct MetricFamily {
     /// The name, without the `_total` suffix of counters.
     pub name: &'static str,
     /// The metric type.
-    pub kind: Kind,
+    pub kind: MetricKind,
     /// `seconds`, `bytes` or empty. The name must end with the unit.
     pub unit: &'static str,
     /// The help text.
@@ -102,7 +105,7 @@ impl HistogramData {
 
 impl MetricFamily {
     /// Creates a metric with no unit or data points.
-    pub fn new(name: &'static str, kind: Kind, help: &'static str) -> Self {
+    pub fn new(name: &'static str, kind: MetricKind, help: &'static str) -> Self {
         Self {
             name,
             kind,
@@ -114,18 +117,23 @@ impl MetricFamily {
 
     /// Creates a gauge.
     pub fn gauge(name: &'static str, help: &'static str) -> Self {
-        Self::new(name, Kind::Gauge, help)
+        Self::new(name, MetricKind::Gauge, help)
     }
 
     /// Creates a counter.
     pub fn counter(name: &'static str, help: &'static str) -> Self {
-        Self::new(name, Kind::Counter, help)
+        Self::new(name, MetricKind::Counter, help)
     }
 
     /// Sets the unit.
     #[must_use]
-    pub fn in_unit(self, unit: &'static str) -> Self {
+    pub fn with_unit(self, unit: &'static str) -> Self {
         Self { unit, ..self }
+    }
+
+    #[doc(hidden)]
+    pub fn in_unit(self, unit: &'static str) -> Self {
+        self.with_unit(unit)
     }
 
     /// Adds a value without labels.
@@ -169,8 +177,8 @@ impl MetricFamily {
 
     /// Adds a histogram with these labels.
     #[must_use]
-    pub fn with_histogram(mut self, labels: Vec<(&'static str, String)>, spread: HistogramData) -> Self {
-        let value = Value::Spread(spread);
+    pub fn with_histogram(mut self, labels: Vec<(&'static str, String)>, histogram: HistogramData) -> Self {
+        let value = Value::Spread(histogram);
         self.points.push(Point { labels, value });
         self
     }
@@ -182,7 +190,7 @@ impl MetricFamily {
 }
 
 /// Renders the metrics as OpenMetrics text.
-pub fn text(metrics: &[MetricFamily]) -> String {
+pub fn render_openmetrics(metrics: &[MetricFamily]) -> String {
     let mut text = String::with_capacity(16 << 10);
     for metric in metrics.iter().filter(|metric| !metric.points.is_empty()) {
         // Writing to a `String` cannot fail.
@@ -192,12 +200,15 @@ pub fn text(metrics: &[MetricFamily]) -> String {
     text
 }
 
+#[doc(hidden)]
+pub use self::render_openmetrics as text;
+
 fn write_metric(text: &mut String, metric: &MetricFamily) -> std::fmt::Result {
     let MetricFamily { name, unit, help, .. } = metric;
     let kind = match metric.kind {
-        Kind::Gauge => "gauge",
-        Kind::Counter => "counter",
-        Kind::Histogram => "histogram",
+        MetricKind::Gauge => "gauge",
+        MetricKind::Counter => "counter",
+        MetricKind::Histogram => "histogram",
     };
     writeln!(text, "# TYPE {name} {kind}")?;
     if !unit.is_empty() {
@@ -207,7 +218,11 @@ fn write_metric(text: &mut String, metric: &MetricFamily) -> std::fmt::Result {
     for Point { labels, value } in &metric.points {
         match value {
             Value::Number(number) => {
-                let total = if metric.kind == Kind::Counter { "_total" } else { "" };
+                let total = if metric.kind == MetricKind::Counter {
+                    "_total"
+                } else {
+                    ""
+                };
                 write!(text, "{name}{total}")?;
                 write_labels(text, labels, None)?;
                 writeln!(text, " {number}")?;
@@ -274,12 +289,12 @@ mod tests {
         }
         let metrics = [
             MetricFamily::gauge("disk_bytes", "Room.")
-                .in_unit("bytes")
+                .with_unit("bytes")
                 .with_value(5),
             MetricFamily::gauge("nothing", "Has no value."),
             MetricFamily::counter("decisions", "Made.").with_point(vec![("tier", "a\"b\\c\n".to_owned())], 2.0),
-            MetricFamily::new("wait_seconds", Kind::Histogram, "Waits.")
-                .in_unit("seconds")
+            MetricFamily::new("wait_seconds", MetricKind::Histogram, "Waits.")
+                .with_unit("seconds")
                 .with_histogram(vec![("lane", "1".to_owned())], histogram),
         ];
         let expected = r##"# TYPE disk_bytes gauge
@@ -299,6 +314,6 @@ wait_seconds_count{lane="1"} 4
 wait_seconds_sum{lane="1"} 7.65
 # EOF
 "##;
-        assert_eq!(text(&metrics), expected);
+        assert_eq!(render_openmetrics(&metrics), expected);
     }
 }

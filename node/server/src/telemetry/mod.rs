@@ -16,7 +16,7 @@ pub mod collector;
 mod environment;
 mod exporter;
 pub mod line;
-pub(crate) mod lines;
+pub(crate) mod logging;
 pub mod metric;
 mod otlp;
 pub mod port;
@@ -26,10 +26,16 @@ pub mod trace;
 pub mod trace_export;
 
 #[doc(hidden)]
+pub use self::Exporters as Export;
+#[doc(hidden)]
 pub use self::LogFilterHandle as Lines;
 pub use self::environment::with_environment;
-pub use self::exporter::Export;
-pub use self::lines::{LogFilterHandle, start, start_quiet};
+pub use self::exporter::Exporters;
+#[doc(hidden)]
+pub use self::init_cli_logging as start_quiet;
+#[doc(hidden)]
+pub use self::init_logging as start;
+pub use self::logging::{LogFilterHandle, init_cli_logging, init_logging};
 
 /// The former path of [`metric`].
 pub mod figure {

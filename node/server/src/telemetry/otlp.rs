@@ -12,7 +12,7 @@ use opentelemetry_proto::tonic::collector::metrics::v1::ExportMetricsServiceRequ
 use opentelemetry_proto::tonic::collector::trace::v1::ExportTraceServiceRequest;
 use opentelemetry_proto::tonic::common::v1 as common;
 use opentelemetry_proto::tonic::metrics::v1::metric::Data;
-use opentelemetry_proto::tonic::metrics::v1::number_data_point::Value as NumberOf;
+use opentelemetry_proto::tonic::metrics::v1::number_data_point::Value as NumberValue;
 use opentelemetry_proto::tonic::metrics::v1::{
     AggregationTemporality, Gauge, Histogram, HistogramDataPoint, Metric, NumberDataPoint, ResourceMetrics,
     ScopeMetrics, Sum,
@@ -26,14 +26,14 @@ use opentelemetry_sdk::trace::{SpanData, SpanEvents, SpanLinks};
 use portcullis_domain::id::NodeId;
 use tracing::Level;
 
-use super::line::Line;
-use super::metric::{Kind, MetricFamily, Point, Value};
+use super::line::LogLine;
+use super::metric::{MetricFamily, MetricKind, Point, Value};
 use super::trace::Span;
 
 const SERVICE_NAME: &str = "portcullis";
 
 /// A log line, its timestamp in nanoseconds since the Unix epoch, and its trace id.
-pub(super) type TimestampedLine = (Line, u64, Option<[u8; 16]>);
+pub(super) type TimestampedLine = (LogLine, u64, Option<[u8; 16]>);
 
 /// Encodes telemetry as OTLP requests whose resource attributes identify the cluster and node.
 #[derive(Debug, Clone)]
@@ -114,8 +114,8 @@ impl OtlpEncoder {
             parent_span_is_remote: false,
             span_kind: SpanKind::Internal,
             name: span.name.into(),
-            start_time: time(span.begin),
-            end_time: time(span.end.max(span.begin)),
+            start_time: system_time(span.begin),
+            end_time: system_time(span.end.max(span.begin)),
             attributes: span
                 .about
                 .into_iter()
@@ -131,8 +131,8 @@ impl OtlpEncoder {
 
     fn log_record(&self, (line, at, trace): TimestampedLine) -> SdkLogRecord {
         let mut record = self.logger.create_log_record();
-        record.set_timestamp(time(at));
-        record.set_observed_timestamp(time(at));
+        record.set_timestamp(system_time(at));
+        record.set_observed_timestamp(system_time(at));
         record.set_severity_number(match line.level {
             Level::ERROR => Severity::Error,
             Level::WARN => Severity::Warn,
@@ -168,7 +168,7 @@ impl OtlpEncoder {
                         name: SERVICE_NAME.to_owned(),
                         ..Default::default()
                     }),
-                    metrics: metrics.map(|family| metric(family, started, now)).collect(),
+                    metrics: metrics.map(|family| encode_metric(family, started, now)).collect(),
                     ..ScopeMetrics::default()
                 }],
                 ..ResourceMetrics::default()
@@ -181,7 +181,7 @@ fn scope() -> InstrumentationScope {
     InstrumentationScope::builder(SERVICE_NAME).build()
 }
 
-fn time(nanoseconds: u64) -> SystemTime {
+fn system_time(nanoseconds: u64) -> SystemTime {
     UNIX_EPOCH + Duration::from_nanos(nanoseconds)
 }
 
@@ -195,17 +195,17 @@ fn key_value((key, value): (&str, String)) -> common::KeyValue {
     }
 }
 
-fn metric(family: MetricFamily, started: u64, now: u64) -> Metric {
+fn encode_metric(family: MetricFamily, started: u64, now: u64) -> Metric {
     let cumulative = AggregationTemporality::Cumulative.into();
     let data = match family.kind {
-        Kind::Gauge => Data::Gauge(Gauge {
+        MetricKind::Gauge => Data::Gauge(Gauge {
             data_points: family
                 .points
                 .into_iter()
                 .filter_map(|point| number_point(point, 0, now))
                 .collect(),
         }),
-        Kind::Counter => Data::Sum(Sum {
+        MetricKind::Counter => Data::Sum(Sum {
             data_points: family
                 .points
                 .into_iter()
@@ -214,7 +214,7 @@ fn metric(family: MetricFamily, started: u64, now: u64) -> Metric {
             aggregation_temporality: cumulative,
             is_monotonic: true,
         }),
-        Kind::Histogram => Data::Histogram(Histogram {
+        MetricKind::Histogram => Data::Histogram(Histogram {
             data_points: family
                 .points
                 .into_iter()
@@ -244,7 +244,7 @@ fn number_point(point: Point, started: u64, now: u64) -> Option<NumberDataPoint>
         attributes: point.labels.into_iter().map(key_value).collect(),
         start_time_unix_nano: started,
         time_unix_nano: now,
-        value: Some(NumberOf::AsDouble(value)),
+        value: Some(NumberValue::AsDouble(value)),
         ..NumberDataPoint::default()
     })
 }

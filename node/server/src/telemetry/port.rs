@@ -13,8 +13,8 @@ use portcullis_domain::policy::Tier;
 use portcullis_domain::selection::Channel;
 use tokio_util::sync::CancellationToken;
 
-use super::metric::{HistogramData, Kind, MetricFamily};
-use super::trace::Traces;
+use super::metric::{HistogramData, MetricFamily, MetricKind};
+use super::trace::InspectionTracer;
 use crate::projection::{self, Projection};
 
 /// From 15 seconds to 3 days.
@@ -56,7 +56,7 @@ pub use self::PortMetrics as Port;
 #[derive(Debug)]
 struct Counters {
     /// Determines which inspections have an exported trace that can serve as an exemplar.
-    traces: Option<Traces>,
+    traces: Option<InspectionTracer>,
     events: BTreeMap<&'static str, u64>,
     conclusions: BTreeMap<&'static str, u64>,
     /// Keyed by the engine's tier and the officer's ruling.
@@ -64,7 +64,7 @@ struct Counters {
     findings: BTreeMap<&'static str, u64>,
     selections: BTreeMap<&'static str, u64>,
     examinations: BTreeMap<&'static str, u64>,
-    open: HashMap<InspectionNo, OpenVisit>,
+    open_visits: HashMap<InspectionNo, OpenVisit>,
     /// Open exercises. Absence from `open_visits` does not identify an exercise, because an examination can be recorded
     /// after departure.
     exercises: HashSet<InspectionNo>,
@@ -75,13 +75,13 @@ struct Counters {
 
 impl Projection for PortMetrics {
     async fn apply(&mut self, _: EntryNo, leaf: &Leaf) {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner).count(leaf);
+        self.0.lock().unwrap_or_else(PoisonError::into_inner).record_leaf(leaf);
     }
 }
 
 impl PortMetrics {
     /// Creates zeroed metrics. `traces` supplies exemplars if traces are exported.
-    pub fn new(traces: Option<Traces>) -> Self {
+    pub fn new(traces: Option<InspectionTracer>) -> Self {
         Self(Arc::new(Mutex::new(Counters {
             traces,
             events: BTreeMap::new(),
@@ -94,7 +94,7 @@ impl PortMetrics {
             findings: BTreeMap::new(),
             selections: Channel::ALL.map(|channel| (channel.as_str(), 0)).into(),
             examinations: [true, false].map(|found| (examination_label(found), 0)).into(),
-            open: HashMap::new(),
+            open_visits: HashMap::new(),
             exercises: HashSet::new(),
             wait_time: HistogramData::with_bounds(BUCKET_BOUNDS_SECS),
             screening_time: HistogramData::with_bounds(BUCKET_BOUNDS_SECS),
@@ -104,9 +104,9 @@ impl PortMetrics {
 
     /// Follows the decision log from its current end until `stop` is cancelled.
     pub async fn follow(self, consensus: Consensus, stop: CancellationToken) {
-        let from = consensus.peek(|ledger| {
+        let from = consensus.with_ledger(|ledger| {
             let open = ledger.inspections_from(InspectionNo(0));
-            let open = open.filter(|inspection| !inspection.is_simulated()).map(|inspection| {
+            let open = open.filter(|inspection| !inspection.is_exercise()).map(|inspection| {
                 let visit = OpenVisit {
                     announced_at: inspection.announced_at,
                     queued_at: None,
@@ -121,12 +121,13 @@ impl PortMetrics {
             });
             let exercises = ledger
                 .inspections_from(InspectionNo(0))
-                .filter(|exercise| exercise.is_simulated());
+                .filter(|exercise| exercise.is_exercise());
             let mut counters = self.0.lock().unwrap_or_else(PoisonError::into_inner);
-            (counters.open, counters.exercises) = (open.collect(), exercises.map(|exercise| exercise.no).collect());
+            (counters.open_visits, counters.exercises) =
+                (open.collect(), exercises.map(|exercise| exercise.no).collect());
             ledger.log().size()
         });
-        projection::project(self, &consensus, from, &stop).await;
+        projection::run_projection(self, &consensus, from, &stop).await;
     }
 
     /// Returns the current metrics.
@@ -143,8 +144,8 @@ impl PortMetrics {
             (labels, *count as f64)
         });
         let duration_metric = |name, help, histogram: &HistogramData| {
-            MetricFamily::new(name, Kind::Histogram, help)
-                .in_unit("seconds")
+            MetricFamily::new(name, MetricKind::Histogram, help)
+                .with_unit("seconds")
                 .with_histogram(Vec::new(), histogram.clone())
         };
         vec![
@@ -195,7 +196,7 @@ impl PortMetrics {
 }
 
 impl Counters {
-    fn count(&mut self, leaf: &Leaf) {
+    fn record_leaf(&mut self, leaf: &Leaf) {
         let seconds_since = |from: Timestamp| leaf.at.millis_since(from) as f64 / 1000.0;
         *self.events.entry(leaf.event.kind()).or_default() += 1;
         match &leaf.event {
@@ -213,7 +214,7 @@ impl Counters {
                     tier: None,
                     channel: None,
                 };
-                self.open.insert(*inspection, visit);
+                self.open_visits.insert(*inspection, visit);
             }
             Event::Profiled {
                 inspection,
@@ -221,7 +222,7 @@ impl Counters {
                 ..
             }
             | Event::Enqueued { inspection } => {
-                self.change(*inspection, |visit| visit.queued_at = Some(leaf.at));
+                self.update_visit(*inspection, |visit| visit.queued_at = Some(leaf.at));
             }
             Event::Selected {
                 inspection,
@@ -230,18 +231,18 @@ impl Counters {
                 ..
             } => {
                 let channel = selection.channel();
-                let visit = self.open.get_mut(inspection);
+                let visit = self.open_visits.get_mut(inspection);
                 if visit.is_some_and(|visit| visit.channel.replace(channel) != Some(channel)) {
                     *self.selections.entry(channel.as_str()).or_default() += 1;
                 }
-                self.change(*inspection, |visit| visit.enter_stage(*stage, leaf.at));
+                self.update_visit(*inspection, |visit| visit.enter_stage(*stage, leaf.at));
             }
             Event::Reported {
                 inspection: Some(inspection),
                 selects_again: true,
                 ..
             } => {
-                self.change(*inspection, |visit| visit.enter_stage(Stage::Announced, leaf.at));
+                self.update_visit(*inspection, |visit| visit.enter_stage(Stage::Announced, leaf.at));
             }
             Event::CauseRemoved {
                 inspection,
@@ -253,7 +254,7 @@ impl Counters {
                 stage: Some(stage),
                 ..
             } => {
-                self.change(*inspection, |visit| visit.enter_stage(*stage, leaf.at));
+                self.update_visit(*inspection, |visit| visit.enter_stage(*stage, leaf.at));
             }
             Event::ExaminationRecorded {
                 inspection,
@@ -267,7 +268,10 @@ impl Counters {
                     .or_default() += 1;
             }
             Event::Assigned { inspection, .. } => {
-                let queued = self.open.get_mut(inspection).and_then(|visit| visit.queued_at.take());
+                let queued = self
+                    .open_visits
+                    .get_mut(inspection)
+                    .and_then(|visit| visit.queued_at.take());
                 if let Some(queued) = queued {
                     // The tier is not known yet, so use only traces that are sampled even after an immediate release.
                     let trace = self.exemplar_trace_id(*inspection, Tier::Release.as_str());
@@ -275,7 +279,7 @@ impl Counters {
                 }
             }
             Event::PassStarted { inspection, .. } => {
-                self.change(*inspection, |visit| visit.pass_started_at = Some(leaf.at));
+                self.update_visit(*inspection, |visit| visit.pass_started_at = Some(leaf.at));
             }
             Event::EvidenceRecorded { .. } | Event::EvidenceAfterConclusion { .. } | Event::ScanRecorded { .. } => {
                 for finding in leaf.event.evidence().iter().flat_map(|evidence| &evidence.findings) {
@@ -288,26 +292,26 @@ impl Counters {
             | Event::Observed {
                 inspection, verdict, ..
             } => {
-                if !self.open.contains_key(inspection) {
+                if !self.open_visits.contains_key(inspection) {
                     return;
                 }
                 let tier = verdict.tier.as_str();
                 *self.conclusions.entry(tier).or_default() += 1;
-                let began = self.open.get(inspection).and_then(|visit| visit.pass_started_at);
+                let began = self.open_visits.get(inspection).and_then(|visit| visit.pass_started_at);
                 if let Some(began) = began {
                     self.screening_time
                         .add(seconds_since(began), self.exemplar_trace_id(*inspection, tier));
                 }
-                self.change(*inspection, |visit| visit.tier = Some(tier));
+                self.update_visit(*inspection, |visit| visit.tier = Some(tier));
             }
             Event::Adjudicated { inspection, ruling, .. } | Event::Ruled { inspection, ruling, .. } => {
-                if let Some(tier) = self.open.get(inspection).and_then(|visit| visit.tier) {
+                if let Some(tier) = self.open_visits.get(inspection).and_then(|visit| visit.tier) {
                     *self.rulings.entry((tier, ruling.as_str())).or_default() += 1;
                 }
             }
             Event::Departed { inspection, .. } => {
                 self.exercises.remove(inspection);
-                if let Some(visit) = self.open.remove(inspection) {
+                if let Some(visit) = self.open_visits.remove(inspection) {
                     let trace = visit.tier.and_then(|tier| self.exemplar_trace_id(*inspection, tier));
                     self.turn_time.add(seconds_since(visit.announced_at), trace);
                 }
@@ -315,7 +319,7 @@ impl Counters {
             // An unreported departure has no known time, so no turn time is recorded.
             Event::Withdrawn { inspection, .. } | Event::VisitClosed { inspection, .. } => {
                 self.exercises.remove(inspection);
-                self.open.remove(inspection);
+                self.open_visits.remove(inspection);
             }
             _ => {}
         }
@@ -324,11 +328,11 @@ impl Counters {
     fn exemplar_trace_id(&self, inspection: InspectionNo, tier: &str) -> Option<String> {
         let traces = self.traces.as_ref()?;
         let is_sampled = traces.is_sampled(inspection, tier == Tier::Release.as_str());
-        is_sampled.then(|| traces.id(inspection))
+        is_sampled.then(|| traces.trace_id_hex(inspection))
     }
 
-    fn change(&mut self, inspection: InspectionNo, change: impl FnOnce(&mut OpenVisit)) {
-        if let Some(visit) = self.open.get_mut(&inspection) {
+    fn update_visit(&mut self, inspection: InspectionNo, change: impl FnOnce(&mut OpenVisit)) {
+        if let Some(visit) = self.open_visits.get_mut(&inspection) {
             change(visit);
         }
     }

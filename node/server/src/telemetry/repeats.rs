@@ -8,7 +8,7 @@ use std::time::Duration;
 use tokio::time::Instant;
 use tracing::Level;
 
-use super::line::Line;
+use super::line::LogLine;
 
 /// An identical line is logged at most once per interval.
 const REPEAT_INTERVAL: Duration = Duration::from_secs(60);
@@ -21,7 +21,7 @@ pub(super) struct RepeatFilter(Mutex<HashMap<u64, (Instant, u64)>>);
 impl RepeatFilter {
     /// Returns `None` if `line` should be suppressed, and otherwise the number of repeats suppressed since it was last
     /// logged.
-    pub(super) fn admit(&self, line: &Line) -> Option<u64> {
+    pub(super) fn admit(&self, line: &LogLine) -> Option<u64> {
         if line.level > Level::WARN {
             return Some(0);
         }
@@ -51,8 +51,8 @@ impl RepeatFilter {
 mod tests {
     use super::*;
 
-    fn line(level: Level, lane: &str) -> Line {
-        Line {
+    fn line(level: Level, lane: &str) -> LogLine {
+        LogLine {
             level,
             target: "portcullis",
             message: "a lane is silent".to_owned(),

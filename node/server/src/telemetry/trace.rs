@@ -43,7 +43,7 @@ pub struct Span {
 
 /// Derives trace ids, sampling decisions and spans for inspections.
 #[derive(Debug, Clone, Copy)]
-pub struct Traces {
+pub struct InspectionTracer {
     /// The cluster id, which is hashed into every trace id.
     pub cluster: ClusterId,
     /// The port's clock, used to convert log time to wall-clock time.
@@ -52,28 +52,45 @@ pub struct Traces {
     pub releases_percent: u8,
 }
 
+#[doc(hidden)]
+pub use self::InspectionTracer as Traces;
+
 /// Maps each placement epoch to the node that ran the actor. Epochs are unique across actors.
 pub type NodesByEpoch = BTreeMap<Epoch, NodeId>;
 
 #[doc(hidden)]
 pub use self::NodesByEpoch as Homes;
 
-impl Traces {
+impl InspectionTracer {
     /// Returns the id of an inspection's root span.
-    pub fn root(&self, no: InspectionNo) -> SpanId {
+    pub fn root_span_id(&self, no: InspectionNo) -> SpanId {
         let digest = self.digest(&[&no.0.to_be_bytes()]);
         (trace_id_from(&digest), span_id_from(&digest))
     }
 
+    #[doc(hidden)]
+    pub fn root(&self, no: InspectionNo) -> SpanId {
+        self.root_span_id(no)
+    }
+
     /// Returns an inspection's trace id in hexadecimal.
+    pub fn trace_id_hex(&self, no: InspectionNo) -> String {
+        self.root_span_id(no)
+            .0
+            .iter()
+            .map(|byte| format!("{byte:02x}"))
+            .collect()
+    }
+
+    #[doc(hidden)]
     pub fn id(&self, no: InspectionNo) -> String {
-        self.root(no).0.iter().map(|byte| format!("{byte:02x}")).collect()
+        self.trace_id_hex(no)
     }
 
     /// Returns whether an inspection is traced: always, unless it was `released` immediately, in which case
     /// `releases_percent` applies. All nodes reach the same decision.
     pub fn is_sampled(&self, no: InspectionNo, released: bool) -> bool {
-        let hash_prefix = u32::from(self.root(no).0[0]) << 8 | u32::from(self.root(no).0[1]);
+        let hash_prefix = u32::from(self.root_span_id(no).0[0]) << 8 | u32::from(self.root_span_id(no).0[1]);
         !released || hash_prefix * 100 < u32::from(self.releases_percent) << 16
     }
 
@@ -83,13 +100,18 @@ impl Traces {
     }
 
     /// Converts a time on the port's clock to wall-clock nanoseconds since the Unix epoch.
-    pub fn nanos(&self, at: Timestamp) -> u64 {
+    pub fn to_unix_nanos(&self, at: Timestamp) -> u64 {
         self.clock.real_nanos(at)
+    }
+
+    #[doc(hidden)]
+    pub fn nanos(&self, at: Timestamp) -> u64 {
+        self.to_unix_nanos(at)
     }
 
     /// Creates a child of an inspection's root span. The caller sets its times.
     pub fn child_span(&self, no: InspectionNo, name: &'static str, entry: EntryNo) -> Span {
-        let (trace, root) = self.root(no);
+        let (trace, root) = self.root_span_id(no);
         let digest = self.digest(&[&no.0.to_be_bytes(), name.as_bytes(), &entry.0.to_be_bytes()]);
         Span {
             id: (trace, span_id_from(&digest)),
@@ -122,7 +144,7 @@ impl Traces {
         nodes: &NodesByEpoch,
     ) -> Span {
         let mut span = self.child_span(no, name, entry);
-        (span.begin, span.end) = (self.nanos(from), self.nanos(leaf.at));
+        (span.begin, span.end) = (self.to_unix_nanos(from), self.to_unix_nanos(leaf.at));
         if let Actor::Placed { key, epoch } = &leaf.actor {
             span.node = nodes.get(epoch).copied();
             span.about.push(("portcullis.actor", key.to_string()));
@@ -180,7 +202,7 @@ impl Traces {
         }
         if let (Some((at, announcement)), Some((entry, leaf)), Some(tier)) = (announced, entries.last(), tier) {
             let mut root = self.span_until(no, "screen a container", at, (*entry, leaf), nodes);
-            (root.id, root.parent) = (self.root(no), None);
+            (root.id, root.parent) = (self.root_span_id(no), None);
             root.about.extend([
                 ("portcullis.tier", tier.as_str().to_owned()),
                 ("portcullis.terminal", announcement.terminal.to_string()),
@@ -207,7 +229,7 @@ impl Traces {
         let digest = self.digest(&[b"commit", &entry.0.to_be_bytes(), &node.0.to_be_bytes()]);
         span.parent = Some(self.child_span(no, "conclude", entry).id.1);
         (span.id.1, span.node) = (span_id_from(&digest), Some(node));
-        (span.begin, span.end) = (self.nanos(at), received_ns);
+        (span.begin, span.end) = (self.to_unix_nanos(at), received_ns);
         span
     }
 
@@ -230,9 +252,9 @@ impl Traces {
         let mut span = self.child_span(no, name, entry);
         let digest = self.digest(&[b"later", &entry.0.to_be_bytes()]);
         (span.id.0, span.parent) = (trace_id_from(&digest), None);
-        (span.begin, span.end) = (self.nanos(leaf.at), self.nanos(leaf.at));
+        (span.begin, span.end) = (self.to_unix_nanos(leaf.at), self.to_unix_nanos(leaf.at));
         span.about.extend(attributes);
-        span.links.push(self.root(no));
+        span.links.push(self.root_span_id(no));
         Some(span)
     }
 
@@ -299,7 +321,7 @@ mod tests {
 
     #[test]
     fn samples_configured_share_of_releases_and_all_other_inspections() {
-        let traces = Traces {
+        let traces = InspectionTracer {
             cluster: ClusterId([7; 16]),
             clock: PortClock::REAL,
             releases_percent: 10,
@@ -310,11 +332,11 @@ mod tests {
         assert!((900..1100).contains(&sampled), "{sampled}");
         assert!((0..100).all(|no| traces.is_sampled(InspectionNo(no), false)));
         let (none, all) = (
-            Traces {
+            InspectionTracer {
                 releases_percent: 0,
                 ..traces
             },
-            Traces {
+            InspectionTracer {
                 releases_percent: 100,
                 ..traces
             },
@@ -322,11 +344,14 @@ mod tests {
         assert!(
             (0..10_000).all(|no| !none.is_sampled(InspectionNo(no), true) && all.is_sampled(InspectionNo(no), true))
         );
-        let other = Traces {
+        let other = InspectionTracer {
             cluster: ClusterId([8; 16]),
             ..traces
         };
-        assert_ne!(traces.id(InspectionNo(1)), other.id(InspectionNo(1)));
-        assert_eq!(traces.id(InspectionNo(1)).len(), 32);
+        assert_ne!(
+            traces.trace_id_hex(InspectionNo(1)),
+            other.trace_id_hex(InspectionNo(1))
+        );
+        assert_eq!(traces.trace_id_hex(InspectionNo(1)).len(), 32);
     }
 }

@@ -14,7 +14,7 @@ use portcullis_domain::policy::Tier;
 use tokio_util::sync::CancellationToken;
 
 use super::collector::Collector;
-use super::trace::{NodesByEpoch, ScanOrigins, Traces, result_inspection, stops_container};
+use super::trace::{InspectionTracer, NodesByEpoch, ScanOrigins, result_inspection, stops_container};
 use crate::closed::{self, LoadEventsError};
 use crate::projection::{self, Projection};
 
@@ -22,8 +22,8 @@ use crate::projection::{self, Projection};
 const PLACEMENTS_MAX: usize = 10_000;
 
 /// Exports traces until `stop` is cancelled.
-pub async fn follow(traces: Traces, collector: Collector, consensus: Consensus, stop: CancellationToken) {
-    let (placements, from) = consensus.peek(|ledger| {
+pub async fn follow(traces: InspectionTracer, collector: Collector, consensus: Consensus, stop: CancellationToken) {
+    let (placements, from) = consensus.with_ledger(|ledger| {
         let placements: NodesByEpoch = ledger
             .placements()
             .map(|(_, placement)| (placement.epoch, placement.node))
@@ -36,11 +36,11 @@ pub async fn follow(traces: Traces, collector: Collector, consensus: Consensus, 
         consensus: consensus.clone(),
         placements,
     };
-    projection::project(export, &consensus, from, &stop).await;
+    projection::run_projection(export, &consensus, from, &stop).await;
 }
 
 struct TraceExport {
-    traces: Traces,
+    traces: InspectionTracer,
     collector: Collector,
     consensus: Consensus,
     placements: NodesByEpoch,
@@ -58,7 +58,7 @@ impl Projection for TraceExport {
         match &leaf.event {
             Event::Placed { epoch, node, .. } => {
                 if placements.len() >= PLACEMENTS_MAX {
-                    *placements = consensus.peek(|ledger| {
+                    *placements = consensus.with_ledger(|ledger| {
                         let current = ledger.placements();
                         current
                             .map(|(_, placement)| (placement.epoch, placement.node))
@@ -73,13 +73,13 @@ impl Projection for TraceExport {
             | Event::Observed {
                 inspection, verdict, ..
             } if traces.is_sampled(*inspection, verdict.tier == Tier::Release) => {
-                collector.send(traces.commit_span(*inspection, entry, leaf.at, this_node, collector.now()));
+                collector.send_span(traces.commit_span(*inspection, entry, leaf.at, this_node, collector.now_ns()));
             }
             Event::Adjudicated { inspection, .. }
             | Event::Ruled { inspection, .. }
             | Event::Departed { inspection, .. }
             | Event::VisitClosed { inspection, .. }
-                if consensus.leads() =>
+                if consensus.is_leader() =>
             {
                 if traces.is_sampled(
                     *inspection,
@@ -89,7 +89,7 @@ impl Projection for TraceExport {
                     ),
                 ) && let Some(span) = traces.follow_up_span(*inspection, entry, leaf)
                 {
-                    collector.send(span);
+                    collector.send_span(span);
                 }
             }
             _ => {}
@@ -99,12 +99,12 @@ impl Projection for TraceExport {
         };
         let is_exporter = match &leaf.actor {
             Actor::Placed { epoch, .. } => placements.get(epoch) == Some(&this_node),
-            _ => consensus.leads(),
+            _ => consensus.is_leader(),
         };
         // A cheap check that avoids reading the log for most routine releases.
         let may_have_trace = || {
             stops_container(&leaf.event)
-                || consensus.peek(|ledger| {
+                || consensus.with_ledger(|ledger| {
                     ledger
                         .inspection(no)
                         .is_none_or(|case| !case.scans.is_empty() || traces.has_trace(case))
@@ -120,22 +120,22 @@ impl Projection for TraceExport {
 }
 
 impl TraceExport {
-    async fn export(&self, no: InspectionNo, result: EntryNo) -> Result<(), LoadEventsError> {
+    async fn export(&self, no: InspectionNo, result_entry: EntryNo) -> Result<(), LoadEventsError> {
         // The index may briefly lag behind the newest entries, which are the ones needed here.
         let indexed = async {
-            while self.consensus.status().indexed <= result.0 {
+            while self.consensus.status().indexed <= result_entry.0 {
                 tokio::time::sleep(Duration::from_millis(20)).await;
             }
         };
         let _ = tokio::time::timeout(Duration::from_secs(1), indexed).await;
-        let entries = self.read_entries(no, result).await?;
-        let origins = self.origins(no, &entries).await?;
+        let entries = self.read_entries(no, result_entry).await?;
+        let origins = self.find_scan_origins(no, &entries).await?;
         let view = self.consensus.view();
         for span in self
             .traces
             .new_spans(&entries, &origins, &self.placements, &view.ledger)
         {
-            self.collector.send(span);
+            self.collector.send_span(span);
         }
         Ok(())
     }
@@ -150,7 +150,11 @@ impl TraceExport {
     }
 
     /// Finds the original receipt of each scan record that a lane or an officer joined to this inspection.
-    async fn origins(&self, no: InspectionNo, history: &[(EntryNo, Leaf)]) -> Result<ScanOrigins, LoadEventsError> {
+    async fn find_scan_origins(
+        &self,
+        no: InspectionNo,
+        history: &[(EntryNo, Leaf)],
+    ) -> Result<ScanOrigins, LoadEventsError> {
         let (mut origins, mut seen_scans) = (ScanOrigins::new(), BTreeSet::new());
         for (entry, leaf) in history {
             let (Event::RecordReceived { scan, .. } | Event::ScanRecorded { scan, .. }) = &leaf.event else {
@@ -161,7 +165,7 @@ impl TraceExport {
             }
             let mut sources = self
                 .consensus
-                .peek(|ledger| BTreeSet::from_iter(ledger.inspections_with_scan(scan.id)));
+                .with_ledger(|ledger| BTreeSet::from_iter(ledger.inspections_with_scan(scan.id)));
             // Once an officer has reassigned a record, its original inspection can be found only by the container
             // number that the scanner read.
             let by_container_number = self

@@ -7,7 +7,7 @@ use bytes::Bytes;
 use chrono::{DateTime, SecondsFormat};
 use portcullis_connect::JsonError;
 use portcullis_domain::id::{ClusterId, Timestamp, WebhookName};
-use portcullis_domain::webhook::Origin;
+use portcullis_domain::webhook::EntryOrigin;
 use portcullis_proto::v1 as pb;
 use portcullis_wire::webhook::Secret;
 use serde_json::{Value, json};
@@ -27,7 +27,7 @@ impl Message {
     ///
     /// A `superseded` release omits `mayLeave`, so that even a receiver that ignores the attribute does not act on the
     /// release.
-    pub(super) fn event(origin: Origin, mut event: pb::Event, superseded: bool) -> Result<Self, JsonError> {
+    pub(super) fn from_event(origin: EntryOrigin, mut event: pb::Event, superseded: bool) -> Result<Self, JsonError> {
         event.may_leave = event.may_leave.filter(|_| !superseded);
         let id = format!("{}-{}", origin.cluster, event.entry);
         let kind = format!("portcullis.event.{}", event.kind);
@@ -46,7 +46,7 @@ impl Message {
     }
 
     /// Builds a test event, which has no log entry.
-    pub(super) fn test(cluster: ClusterId, name: &WebhookName, at: Timestamp, nonce: u128) -> Self {
+    pub(super) fn test_event(cluster: ClusterId, name: &WebhookName, at: Timestamp, nonce: u128) -> Self {
         let id = format!("test-{nonce:032x}");
         let data = json!({ "webhook": name.as_str() });
         let body = envelope(cluster, &id, "portcullis.webhook.test", at, data)
@@ -103,10 +103,10 @@ mod tests {
         assert!(first.starts_with("v1,") && first != second);
     }
 
-    fn release_event(since: u64, entry: u64, superseded: bool) -> Value {
-        let origin = Origin {
+    fn release_event(restored_at: u64, entry: u64, superseded: bool) -> Value {
+        let origin = EntryOrigin {
             cluster: ClusterId([5; 16]),
-            since: Timestamp(since),
+            since: Timestamp(restored_at),
         };
         let event = pb::Event {
             entry,
@@ -116,7 +116,7 @@ mod tests {
             may_leave: Some(true),
             ..pb::Event::default()
         };
-        serde_json::from_slice(&Message::event(origin, event, superseded).unwrap().body).unwrap()
+        serde_json::from_slice(&Message::from_event(origin, event, superseded).unwrap().body).unwrap()
     }
 
     #[test]

@@ -24,8 +24,8 @@ use tokio_util::sync::CancellationToken;
 
 use self::message::Message;
 use self::sender::Sender;
+use crate::access::granted_read_permissions;
 use crate::access::methods::{self, Callers};
-use crate::access::reader_by_grants;
 use crate::clock::PortTime;
 use crate::personal::PersonalData;
 use crate::tasks::{Tasks, supervise, while_leader};
@@ -62,7 +62,7 @@ pub(crate) struct DeliveryRun {
     /// leader can be cleared.
     recovered: bool,
     /// The receiver responded with 410 Gone.
-    gone: bool,
+    receiver_gone: bool,
     successes: u64,
     failures: u64,
 }
@@ -115,7 +115,7 @@ impl Webhooks {
     }
 
     /// Returns the subscriber's read permissions, exactly as for a `Watch` call, or the reason that access is denied.
-    pub(crate) fn reader(&self, ledger: &Ledger, subscriber: Option<&Name>) -> Result<Reader, String> {
+    pub(crate) fn authorize_subscriber(&self, ledger: &Ledger, subscriber: Option<&Name>) -> Result<Reader, String> {
         let Some(name) = subscriber else {
             let reason =
                 "a cluster with TLS needs a subscriber, whose roles decide what is delivered, such as system/tos-1";
@@ -132,7 +132,7 @@ impl Webhooks {
                 "{name} has no role that may follow events; grant one, such as `system`, with `portcullis access grant`"
             ));
         }
-        let reader = reader_by_grants(ledger, name);
+        let reader = granted_read_permissions(ledger, name);
         Ok(match self.0.enforces_roles {
             true => reader,
             false => reader.audience().into(),
@@ -148,15 +148,20 @@ impl Webhooks {
         max_timeout: Duration,
     ) -> pb::TestWebhookResponse {
         let shared = &*self.0;
-        let message = Message::test(shared.cluster, name, shared.port_time.now(), rand::random());
+        let message = Message::test_event(shared.cluster, name, shared.port_time.now(), rand::random());
         let timeout = max_timeout.min(shared.settings.timeout);
         let sent = Sender::new(self.clone()).send(webhook, &message, timeout).await;
         let (http_status, problem) = match sent {
             Ok(status) => {
-                let no_role = self.reader(ledger, webhook.target.subscriber.as_ref()).err();
+                let role_error = self
+                    .authorize_subscriber(ledger, webhook.target.subscriber.as_ref())
+                    .err();
                 (
                     Some(status),
-                    webhook.suspended.map(|suspension| suspension.explain(name)).or(no_role),
+                    webhook
+                        .suspended
+                        .map(|suspension| suspension.explain(name))
+                        .or(role_error),
                 )
             }
             Err(failure) => (failure.status, Some(failure.reason)),
@@ -172,11 +177,11 @@ impl Webhooks {
 
     /// Returns the webhook metrics, which have values only on the leader.
     pub(crate) fn metrics(&self) -> [MetricFamily; 3] {
-        let log_size = *self.0.consensus.changes().borrow();
+        let log_size = *self.0.consensus.watch_log_size().borrow();
         let help = "Log entries that a webhook has yet to deliver or filter out.";
         let mut lag = MetricFamily::gauge("portcullis_webhook_lag_entries", help);
         let help = "Time for which the next delivery of a webhook has been failing.";
-        let mut failing = MetricFamily::gauge("portcullis_webhook_failing_seconds", help).in_unit("seconds");
+        let mut failing = MetricFamily::gauge("portcullis_webhook_failing_seconds", help).with_unit("seconds");
         let mut attempts = MetricFamily::counter(
             "portcullis_webhook_attempts",
             "Delivery attempts of a webhook, by outcome.",

@@ -69,7 +69,7 @@ impl Sender {
         message: &Message,
         timeout: Duration,
     ) -> Result<u16, Failure> {
-        let url = self.webhooks.0.settings.destination(&webhook.target.url)?;
+        let url = self.webhooks.0.settings.validate_destination(&webhook.target.url)?;
         let secrets = self.secrets(webhook).await?;
         let client = match self.client.take() {
             Some(client) => client,
@@ -84,7 +84,9 @@ impl Sender {
     }
 
     async fn secrets(&mut self, webhook: &Webhook) -> Result<Vec<Secret>, String> {
-        let previous = webhook.overlap(self.webhooks.0.port_time.now()).map(|(id, _)| id);
+        let previous = webhook
+            .unexpired_previous_secret(self.webhooks.0.port_time.now())
+            .map(|(id, _)| id);
         self.secrets
             .retain(|id, _| *id == webhook.secret || Some(*id) == previous);
         let mut secrets = vec![self.secret(webhook.secret).await?];
@@ -101,8 +103,8 @@ impl Sender {
         }
         let stored = Box::pin(self.webhooks.0.personal.get(id)).await;
         let stored = stored.map_err(|status| format!("its secret cannot be read: {}", status.message()))?;
-        let lost = "its secret is on no node; set a new one with `portcullis webhook rotate`";
-        let secret = Secret(stored.found().ok_or(lost)?);
+        let missing_message = "its secret is on no node; set a new one with `portcullis webhook rotate`";
+        let secret = Secret(stored.found().ok_or(missing_message)?);
         self.secrets.insert(id, secret.clone());
         Ok(secret)
     }
@@ -169,11 +171,11 @@ async fn post(
 }
 
 async fn drain(mut response: Response) {
-    let mut read = 0;
-    while read <= DRAIN_BYTES
+    let mut bytes_read = 0;
+    while bytes_read <= DRAIN_BYTES
         && let Ok(Some(chunk)) = response.chunk().await
     {
-        read += chunk.len();
+        bytes_read += chunk.len();
     }
 }
 

@@ -14,7 +14,7 @@ use tokio_util::task::AbortOnDropHandle;
 
 use super::worker::Worker;
 use super::{DeliveryRun, Webhooks};
-use crate::actor_ports::unstamped;
+use crate::actor_ports::command_without_timestamp;
 
 const POLL_INTERVAL: Duration = Duration::from_millis(250);
 /// Minimum interval between cursor commits. A new leader repeats the deliveries made since the last commit.
@@ -30,7 +30,7 @@ pub(super) async fn run_term(webhooks: &Webhooks) {
     webhooks.runs().clear();
     loop {
         sleep(POLL_INTERVAL).await;
-        if workers.is_empty() && consensus.peek(|ledger| ledger.webhooks().iter().next().is_none()) {
+        if workers.is_empty() && consensus.with_ledger(|ledger| ledger.webhooks().iter().next().is_none()) {
             continue;
         }
         let commands = {
@@ -42,7 +42,9 @@ pub(super) async fn run_term(webhooks: &Webhooks) {
                     continue;
                 };
                 commands.extend(alarm_change(&view.ledger, name, run, webhooks.0.settings.alarm_after));
-                if is_worth_committing(run, webhook.cursor) && (run.gone || last_commit.elapsed() >= COMMIT_INTERVAL) {
+                if is_worth_committing(run, webhook.cursor)
+                    && (run.receiver_gone || last_commit.elapsed() >= COMMIT_INTERVAL)
+                {
                     progress.push(Progress {
                         name: name.clone(),
                         run: run.id,
@@ -58,7 +60,7 @@ pub(super) async fn run_term(webhooks: &Webhooks) {
         };
         if !commands.is_empty() {
             // Commands that are not applied are proposed again in the next round.
-            let command = |command| unstamped(CommandBody::Cluster(command), String::new());
+            let command = |command| command_without_timestamp(CommandBody::Cluster(command), String::new());
             consensus.propose(commands.into_iter().map(command).collect()).await;
         }
     }
@@ -77,7 +79,7 @@ fn reconcile(
             commands.push(ClusterCommand::ClearAlarm { alarm });
         }
         // A worker that panicked is restarted from the committed cursor.
-        let is_intact = run.gone || workers.get(name).is_some_and(|worker| !worker.is_finished());
+        let is_intact = run.receiver_gone || workers.get(name).is_some_and(|worker| !worker.is_finished());
         is_intact && webhook.is_some_and(|webhook| webhook.run == run.id && webhook.suspended.is_none())
     });
     workers.retain(|name, _| runs.contains_key(name));
@@ -99,7 +101,7 @@ impl DeliveryRun {
             failing: None,
             delivered_until: 0,
             recovered: false,
-            gone: false,
+            receiver_gone: false,
             successes: 0,
             failures: 0,
         }
@@ -120,7 +122,7 @@ fn alarm_change(
     let alarm = AlarmKey::Webhook(name.clone());
     let is_raised = ledger.alarms().is_raised(&alarm);
     match &run.failing {
-        _ if run.gone => Some(ClusterCommand::SuspendWebhook {
+        _ if run.receiver_gone => Some(ClusterCommand::SuspendWebhook {
             name: name.clone(),
             run: run.id,
         }),
@@ -148,7 +150,7 @@ mod tests {
             failing: None,
             delivered_until,
             recovered: true,
-            gone: false,
+            receiver_gone: false,
             successes: 1,
             failures: 0,
         };

@@ -14,7 +14,7 @@ use portcullis_domain::instruction::Instruction;
 use portcullis_domain::webhook::Webhook;
 use portcullis_wire::audience::{Audience, Disclosure, WITHHELD};
 use portcullis_wire::instruction::encode_instruction;
-use portcullis_wire::recovery::freeze_event;
+use portcullis_wire::recovery::mask_frozen_event;
 use portcullis_wire::watch::WatchFilter;
 use tokio::time::{Instant, sleep};
 
@@ -35,7 +35,7 @@ const HTTP_GONE: u16 = 410;
 pub(super) struct Worker {
     webhooks: Webhooks,
     name: WebhookName,
-    run: EntryNo,
+    run_id: EntryNo,
     filter: WatchFilter,
     custody: CustodyTracker,
     sender: Sender,
@@ -64,8 +64,8 @@ impl Worker {
         Self {
             webhooks: webhooks.clone(),
             name: name.clone(),
-            run: webhook.run,
-            filter: WatchFilter::of_kinds(&webhook.target.kinds),
+            run_id: webhook.run,
+            filter: WatchFilter::for_kinds(&webhook.target.kinds),
             custody: CustodyTracker::new(&webhooks.0.consensus),
             sender: Sender::new(webhooks.clone()),
             next_entry: webhook.cursor.0,
@@ -88,7 +88,7 @@ impl Worker {
                     }
                     self.update_run(|run| {
                         let since = run.failing.take().map_or(self.attempt_started, |(since, _)| since);
-                        (run.failing, run.gone) = (Some((since, failure.reason)), gone);
+                        (run.failing, run.receiver_gone) = (Some((since, failure.reason)), gone);
                         run.failures += 1;
                     });
                     if gone {
@@ -103,7 +103,7 @@ impl Worker {
 
     async fn deliver_batch(&mut self) -> Result<(), DeliveryError> {
         let (consensus, next) = (self.webhooks.0.consensus.clone(), self.next_entry);
-        let mut log_size = consensus.changes();
+        let mut log_size = consensus.watch_log_size();
         if *log_size.borrow() <= next {
             self.update_run(|run| run.recovered = true);
             sleep(IDLE_DELAY).await;
@@ -144,14 +144,16 @@ impl Worker {
         let view = shared.consensus.read(Consistency::Lease).await;
         let view = view.map_err(|error| format!("the ledger cannot be read: {error}"))?;
         let ledger = &view.ledger;
-        let is_current = |webhook: &&Webhook| webhook.run == self.run && webhook.suspended.is_none();
+        let is_current = |webhook: &&Webhook| webhook.run == self.run_id && webhook.suspended.is_none();
         let webhook = ledger
             .webhooks()
             .get(&self.name)
             .filter(is_current)
             .ok_or(DeliveryError::RunEnded)?
             .clone();
-        let reader = self.webhooks.reader(ledger, webhook.target.subscriber.as_ref())?;
+        let reader = self
+            .webhooks
+            .authorize_subscriber(ledger, webhook.target.subscriber.as_ref())?;
         if !passes_prefilter(&self.filter, &leaf.event, reader.audience()) {
             return Ok(false);
         }
@@ -160,9 +162,9 @@ impl Worker {
         let still_released = !ledger.is_superseded_release(&leaf.event)
             && leaf.event.subjects().inspections.into_iter().any(|no| {
                 let case = ledger.inspection(no);
-                case.is_some_and(|case| ledger.may_leave(case) && reader.covers(&case.terminal))
+                case.is_some_and(|case| ledger.may_leave(case) && reader.covers_terminal(&case.terminal))
             });
-        let void_permit = match &leaf.event {
+        let is_permit_void = match &leaf.event {
             Event::MovePermitted { inspection, .. } => {
                 let permit = ledger
                     .inspection(*inspection)
@@ -172,7 +174,9 @@ impl Worker {
             _ => false,
         };
         let instruction = match leaf.event.subjects().inspections[..] {
-            [no] => ledger.inspection(no).filter(|case| reader.covers(&case.terminal)),
+            [no] => ledger
+                .inspection(no)
+                .filter(|case| reader.covers_terminal(&case.terminal)),
             _ => None,
         };
         let instruction = instruction.and_then(|case| ledger.instruction(case, ledger.now()));
@@ -181,7 +185,7 @@ impl Worker {
         let mut event = event.map_err(|error| format!("the terminal of entry {entry} cannot be read: {error}"))?;
         shared
             .consensus
-            .peek(|ledger| freeze_event(ledger, &leaf.event, &mut event));
+            .with_ledger(|ledger| mask_frozen_event(ledger, &leaf.event, &mut event));
         let matches = event.kind != WITHHELD && self.filter.matches_encoded(&event, |_| None);
         if !matches && !matches!(leaf.event, Event::Restored { .. }) {
             return Ok(false);
@@ -189,21 +193,22 @@ impl Worker {
         // A move event can carry a release. Omit the release if the receiver's filter would miss a later hold.
         event.may_leave = event
             .may_leave
-            .filter(|released| !released || self.filter.follows_clearance());
-        let superseded = (event.may_leave == Some(true) && !still_released) || (void_permit && event.details.is_some());
+            .filter(|released| !released || self.filter.includes_clearance_changes());
+        let superseded =
+            (event.may_leave == Some(true) && !still_released) || (is_permit_void && event.details.is_some());
         // Only a release event may carry the `Leave` instruction.
-        let releases = event.may_leave == Some(true) && !superseded;
+        let is_release = event.may_leave == Some(true) && !superseded;
         event.instruction = instruction
-            .filter(|action| releases || *action != Instruction::Leave)
+            .filter(|action| is_release || *action != Instruction::Leave)
             .map(encode_instruction);
         // Evidence after the conclusion can withdraw a release, but its event lacks the container number, so look it
         // up.
         if let (Some(_), "", Some(no)) = (event.may_leave, event.equipment_id.as_str(), event.inspections.first()) {
-            let found = Box::pin(closed::read(&shared.consensus, InspectionNo(*no))).await;
+            let found = Box::pin(closed::load_inspection(&shared.consensus, InspectionNo(*no))).await;
             let found = found.map_err(|error| format!("the container of entry {entry} cannot be read: {error}"))?;
             event.equipment_id = found.map(|(case, _)| case.equipment.to_string()).unwrap_or_default();
         }
-        let message = Message::event(origin, event, superseded);
+        let message = Message::from_event(origin, event, superseded);
         let message = message.map_err(|error| format!("entry {entry} cannot be encoded: {error}"))?;
         let sent = self.sender.send(&webhook, &message, shared.settings.timeout).await;
         sent.map(|_| true).map_err(DeliveryError::Failed)
@@ -214,7 +219,7 @@ impl Worker {
             .webhooks
             .runs()
             .get_mut(&self.name)
-            .filter(|run| run.id == self.run)
+            .filter(|run| run.id == self.run_id)
         {
             change(run);
         }
@@ -241,7 +246,7 @@ mod tests {
 
     #[test]
     fn cursors_and_withheld_events_are_never_delivered_and_a_restore_always_is() {
-        let (all, departures) = (WatchFilter::default(), WatchFilter::of_kinds(&["departed".to_owned()]));
+        let (all, departures) = (WatchFilter::default(), WatchFilter::for_kinds(&["departed".to_owned()]));
         let cursors = Event::WebhooksAdvanced { cursors: Vec::new() };
         assert!(!passes_prefilter(&all, &cursors, Audience::Customs));
         let key = Event::DrawKeySet {

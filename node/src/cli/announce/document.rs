@@ -9,7 +9,7 @@ use portcullis_wire::context::Context;
 use serde_json::{Value, json};
 
 use crate::cli::json::to_json;
-use crate::cli::request::receipt;
+use crate::cli::request::receipt_json;
 use crate::cli::{files, words};
 use crate::client::Cluster;
 use crate::failure::{Exit, Failure, sanitize_text};
@@ -31,22 +31,25 @@ pub(super) async fn submit(
         .map_err(|failure| match failure.field.as_deref() {
             Some("content") => Failure {
                 reason: failure.reason,
-                ..files::failure(path, failure.what).next("nothing was announced")
+                ..files::failure(path, failure.what).with_hint("nothing was announced")
             },
-            Some("equipment_id") => failure.field("--equipment"),
-            Some("column_mapping") => failure.field("--mapping"),
-            Some("simulated") => failure.field("--simulated"),
+            Some("equipment_id") => failure.with_field("--equipment"),
+            Some("column_mapping") => failure.with_field("--mapping"),
+            Some("simulated") => failure.with_field("--simulated"),
             _ => failure,
         })
 }
 
 /// Prints the results. Returns `Exit::Precondition` if anything was refused.
-pub(super) fn report(
+pub(super) fn print_results(
     output: &mut Output,
     response: &v1::SubmitDocumentResponse,
     context: &Context,
 ) -> Result<Exit, Failure> {
-    output.document(|| json(response, context), |layout| text(response, layout))?;
+    output.print_document(
+        || render_json(response, context),
+        |layout| render_text(response, layout),
+    )?;
     Ok(match response.counts.unwrap_or_default().refused {
         0 => Exit::Ok,
         _ => Exit::Precondition,
@@ -77,7 +80,7 @@ fn refusal_json(refusal: Option<&v1::DocumentRefusal>) -> Value {
 }
 
 /// Builds the JSON output. Entries in `announced` have the same fields as for a WCO declaration.
-fn json(response: &v1::SubmitDocumentResponse, context: &Context) -> Value {
+fn render_json(response: &v1::SubmitDocumentResponse, context: &Context) -> Value {
     let digest = hex::encode(&response.sha256);
     let (mut announced, mut others, mut messages) = (Vec::new(), Vec::new(), Vec::new());
     for (number, message) in response.messages.iter().enumerate() {
@@ -92,7 +95,7 @@ fn json(response: &v1::SubmitDocumentResponse, context: &Context) -> Value {
         for result in &message.containers {
             let mut json = result
                 .applied
-                .map_or_else(|| json!({}), |applied| receipt(Some(applied), context));
+                .map_or_else(|| json!({}), |applied| receipt_json(Some(applied), context));
             json["equipment_id"] = json!(result.equipment_id);
             json["outcome"] = json!(outcome_name(result));
             json["duplicate"] = json!(result.duplicate);
@@ -127,17 +130,17 @@ fn json(response: &v1::SubmitDocumentResponse, context: &Context) -> Value {
     json
 }
 
-fn text(response: &v1::SubmitDocumentResponse, layout: Layout) -> String {
+fn render_text(response: &v1::SubmitDocumentResponse, layout: Layout) -> String {
     const RESULTS: [Column<'_>; 4] = [
         Column::key("CONTAINER"),
         Column::key("RESULT"),
         Column::main("INSPECTION"),
-        Column::main("DETAIL").prose(),
+        Column::main("DETAIL").wrapping(),
     ];
     const FINDINGS: [Column<'_>; 3] = [
         Column::key("FINDING"),
         Column::main("FIELD"),
-        Column::main("DETAIL").prose(),
+        Column::main("DETAIL").wrapping(),
     ];
     let counts = response.counts.unwrap_or_default();
     let counts = [
@@ -157,7 +160,7 @@ fn text(response: &v1::SubmitDocumentResponse, layout: Layout) -> String {
         .filter(|(count, _)| *count > 0)
         .map(|(count, label)| format!("{count} {label}"))
         .collect();
-    let mut parts = vec![layout.facts(&[
+    let mut parts = vec![layout.key_values(&[
         (
             "document",
             format!("{}, sha256 {}", format_name(response), hex::encode(&response.sha256)),
@@ -182,7 +185,7 @@ fn text(response: &v1::SubmitDocumentResponse, layout: Layout) -> String {
         results.truncate(ROWS_MAX);
     }
     if !results.is_empty() {
-        parts.push(layout.table(&RESULTS, results.iter().copied().map(row).collect()));
+        parts.push(layout.table(&RESULTS, results.iter().copied().map(result_row).collect()));
     }
     if total > results.len() {
         parts.push(layout.paragraph(&format!("Use -o json for the results of all {total} containers.")));
@@ -233,7 +236,7 @@ fn text(response: &v1::SubmitDocumentResponse, layout: Layout) -> String {
         .join("\n\n")
 }
 
-fn row(result: &v1::ContainerResult) -> Vec<String> {
+fn result_row(result: &v1::ContainerResult) -> Vec<String> {
     let mut details: Vec<String> = result.refusal.iter().map(|refusal| refusal.detail.clone()).collect();
     details.extend(result.findings.iter().map(|finding| finding.code.clone()));
     details.extend(

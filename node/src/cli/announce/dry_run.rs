@@ -3,7 +3,7 @@
 use std::path::Path;
 
 use portcullis_client::channel::error_chain;
-use portcullis_detectors::container_list::{self, ColumnRead, Mapping};
+use portcullis_detectors::container_list::{self, ColumnInfo, Mapping};
 use portcullis_detectors::declaration::{self, DeclarationError, DeclaredContainer};
 use portcullis_domain::equipment::EquipmentId;
 use portcullis_domain::finding::Finding;
@@ -28,7 +28,7 @@ const REFUSED: &str = "refused";
 #[derive(Default)]
 struct Preview {
     format: &'static str,
-    columns: Vec<ColumnRead>,
+    columns: Vec<ColumnInfo>,
     containers: Vec<Entry>,
     findings: Vec<Finding>,
 }
@@ -68,7 +68,7 @@ impl Entry {
         }
     }
 
-    fn declined(action: &'static str, position: u64, id: String, detail: String) -> Self {
+    fn not_applied(action: &'static str, position: u64, id: String, detail: String) -> Self {
         Self {
             id,
             position,
@@ -92,10 +92,10 @@ pub(super) fn run(
     if args.print_mapping {
         let lines: Vec<_> = Mapping::template(&preview.columns).lines().map(sanitize_text).collect();
         let text = lines.join("\n");
-        output.file(|| json!({ "mapping": text }), &text)?;
+        output.print_file(|| json!({ "mapping": text }), &text)?;
         return Ok(Exit::Ok);
     }
-    output.document(
+    output.print_document(
         || preview.json(&args.terminal),
         |layout| preview.text(layout, &args.terminal),
     )?;
@@ -127,11 +127,11 @@ fn build_preview(
             ..preview_interchange(parsed.map_err(|error| files::failure(path, error_chain(&error)))?)
         }
     } else if input_spec.format == Format::List {
-        let list = container_list::read_mapped(content, &input_spec.columns, || [0; 16]);
+        let list = container_list::read_with_mapping(content, &input_spec.columns, || [0; 16]);
         let list = list.map_err(|error| files::failure(path, error_chain(&error)))?;
         let entry = |row: container_list::ListEntry| match row.container {
             Ok(container) => Entry::new("announce", row.line, container),
-            Err(raw_id) => Entry::declined(REFUSED, row.line, raw_id, "not a valid container number".to_owned()),
+            Err(raw_id) => Entry::not_applied(REFUSED, row.line, raw_id, "not a valid container number".to_owned()),
         };
         Preview {
             format: if list.workbook { "xlsx" } else { "csv" },
@@ -166,7 +166,8 @@ fn build_preview(
         preview.containers.retain(|item| item.id == requested_id.as_str());
         if preview.containers.is_empty() {
             return Err(
-                Failure::new(Exit::NotFound, format!("the document does not name {requested_id}")).field("--equipment"),
+                Failure::new(Exit::NotFound, format!("the document does not name {requested_id}"))
+                    .with_field("--equipment"),
             );
         }
     }
@@ -182,7 +183,7 @@ fn preview_interchange(parsed: edifact::Interchange) -> Preview {
     for message in parsed.messages {
         preview.findings.extend(message.findings);
         for item in message.items {
-            let move_manifest = |moved: edifact::GateMove| {
+            let manifest_of_move = |moved: edifact::GateMove| {
                 let mut manifest = moved.plan.map(|plan| *plan).unwrap_or_default();
                 manifest.empty |= moved.empty;
                 manifest.parties.extend(moved.collector.parties);
@@ -193,9 +194,9 @@ fn preview_interchange(parsed: edifact::Interchange) -> Preview {
                 Action::Plan(manifest) => ("plan", manifest),
                 Action::StatusChanged(manifest) => ("status_change", manifest),
                 Action::Discharged(manifest) => ("discharge", manifest),
-                Action::GateIn(moved) => ("gate_in", move_manifest(moved)),
-                Action::GateOut(moved) => ("gate_out", move_manifest(moved)),
-                Action::Loaded(moved) => ("load", move_manifest(moved)),
+                Action::GateIn(moved) => ("gate_in", manifest_of_move(moved)),
+                Action::GateOut(moved) => ("gate_out", manifest_of_move(moved)),
+                Action::Loaded(moved) => ("load", manifest_of_move(moved)),
                 Action::Cancel => ("cancel", Manifest::default()),
             };
             let container = DeclaredContainer {
@@ -208,9 +209,12 @@ fn preview_interchange(parsed: edifact::Interchange) -> Preview {
                 .push(Entry::new(action, item.segment as u64, container));
         }
         if let Some(reason) = message.refusal.filter(|_| message.skipped.is_empty()) {
-            preview
-                .containers
-                .push(Entry::declined(REFUSED, message.segment as u64, String::new(), reason));
+            preview.containers.push(Entry::not_applied(
+                REFUSED,
+                message.segment as u64,
+                String::new(),
+                reason,
+            ));
         }
         for skipped in message.skipped {
             let action = if matches!(skipped.reason, SkipReason::Invalid(_) | SkipReason::Test) {
@@ -218,7 +222,7 @@ fn preview_interchange(parsed: edifact::Interchange) -> Preview {
             } else {
                 "skipped"
             };
-            preview.containers.push(Entry::declined(
+            preview.containers.push(Entry::not_applied(
                 action,
                 skipped.segment as u64,
                 skipped.written,
@@ -237,7 +241,7 @@ fn findings_json(findings: &[Finding]) -> Value {
 
 impl Preview {
     fn json(&self, terminal: &str) -> Value {
-        let column = |item: &ColumnRead| json!({ "sheet": item.sheet, "line": item.line, "column": item.letter, "header": item.header, "meaning": item.meaning });
+        let column = |item: &ColumnInfo| json!({ "sheet": item.sheet, "line": item.line, "column": item.letter, "header": item.header, "meaning": item.meaning });
         let container = |item: &Entry| {
             json!({
                 "equipment_id": item.id,
@@ -261,17 +265,17 @@ impl Preview {
     fn text(&self, layout: Layout, terminal: &str) -> String {
         const COLUMNS: [Column<'_>; 3] = [
             Column::key("COLUMN"),
-            Column::main("HEADER").prose(),
+            Column::main("HEADER").wrapping(),
             Column::main("READ AS"),
         ];
-        let mut parts = vec![layout.facts(&[
+        let mut parts = vec![layout.key_values(&[
             ("dry run", "nothing was announced".to_owned()),
             ("format", self.format.to_owned()),
             ("terminal", terminal.to_owned()),
             ("containers", self.containers.len().to_string()),
         ])];
         if !self.columns.is_empty() {
-            let row = |item: &ColumnRead| {
+            let row = |item: &ColumnInfo| {
                 let cell = format!("{} {}{}", item.sheet, item.letter, item.line);
                 vec![
                     sanitize_text(cell.trim()),
@@ -285,7 +289,7 @@ impl Preview {
             .findings
             .iter()
             .map(|item| ("finding", sanitize_text(&item.to_string())));
-        parts.push(layout.facts(&Vec::from_iter(findings)));
+        parts.push(layout.key_values(&Vec::from_iter(findings)));
         let mut shown: Vec<&Entry> = self.containers.iter().collect();
         if shown.len() > MAX_CONTAINERS_SHOWN {
             shown.sort_by_key(|item| (item.action != REFUSED, item.findings.is_empty()));
@@ -311,19 +315,19 @@ fn labelled(label: &str, text: &str) -> String {
     }
 }
 
-fn kg(label: &str, grams: Option<u64>) -> String {
+fn format_kg(label: &str, grams: Option<u64>) -> String {
     grams
         .map(|grams| format!("{label} {} kg", grams as f64 / 1e3))
         .unwrap_or_default()
 }
 
-fn party(party: &Party) -> String {
+fn format_party(party: &Party) -> String {
     let role = encode_role(party.role)
         .as_str_name()
         .trim_start_matches("PARTY_ROLE_")
         .to_lowercase();
     let PartyDetails { name, address, country } = match &party.identity {
-        Personal::Open { value, .. } => PartyDetails::of(value),
+        Personal::Open { value, .. } => PartyDetails::parse(value),
         Personal::Sealed(_) => PartyDetails::default(),
     };
     format!(
@@ -338,7 +342,7 @@ impl Entry {
         let state = [(manifest.empty, "empty"), (routing.full, "full")]
             .into_iter()
             .find(|(applies, _)| *applies);
-        let mut facts = vec![
+        let mut fields = vec![
             (
                 "container",
                 join_non_empty([
@@ -354,8 +358,8 @@ impl Entry {
             (
                 "mass",
                 join_non_empty([
-                    kg("cargo", manifest.declared_mass_g()),
-                    kg("tare", manifest.tare_mass_g),
+                    format_kg("cargo", manifest.declared_mass_g()),
+                    format_kg("tare", manifest.tare_mass_g),
                 ]),
             ),
             ("seals", join_non_empty(manifest.seals.iter().map(ToString::to_string))),
@@ -372,36 +376,36 @@ impl Entry {
                 ]),
             ),
         ];
-        facts.extend(
+        fields.extend(
             routing
                 .consolidated_bills()
                 .map(|bill| ("needs", format!("all house bills of {bill}"))),
         );
         for (label, call) in [("inbound", &routing.inbound), ("outbound", &routing.outbound)] {
-            facts.extend(call.iter().map(|call| {
+            fields.extend(call.iter().map(|call| {
                 let times = [("ETA", call.arrives_at), ("ETD", call.departs_at)];
                 let times = times
                     .map(|(label, at)| labelled(label, &at.map(|at| time::format_date_time(at.0)).unwrap_or_default()));
                 (label, join_non_empty([call.to_string()].into_iter().chain(times)))
             }));
         }
-        facts.extend(manifest.goods.iter().map(|item| {
+        fields.extend(manifest.goods.iter().map(|item| {
             let parts = [
                 item.description.to_string(),
                 labelled("HS", &item.commodity_code),
                 item.dangerous_goods
                     .map(|number| format!("UN {number:04}"))
                     .unwrap_or_default(),
-                kg("gross", item.gross_mass_g),
-                kg("net", item.net_mass_g),
+                format_kg("gross", item.gross_mass_g),
+                format_kg("net", item.net_mass_g),
                 labelled("origin", &item.origin),
             ];
             ("goods", join_non_empty(parts))
         }));
-        facts.extend(manifest.parties.iter().map(|value| ("party", party(value))));
-        facts.extend(self.findings.iter().map(|value| ("finding", value.to_string())));
-        layout.facts(&Vec::from_iter(
-            facts.into_iter().map(|(label, text)| (label, sanitize_text(&text))),
+        fields.extend(manifest.parties.iter().map(|value| ("party", format_party(value))));
+        fields.extend(self.findings.iter().map(|value| ("finding", value.to_string())));
+        layout.key_values(&Vec::from_iter(
+            fields.into_iter().map(|(label, text)| (label, sanitize_text(&text))),
         ))
     }
 }
@@ -411,7 +415,7 @@ mod tests {
     use super::*;
 
     fn preview(content: &[u8]) -> Preview {
-        let input_spec = InputSpec::new(Format::of(content, &[]), None, &[]).unwrap();
+        let input_spec = InputSpec::new(Format::detect(content, &[]), None, &[]).unwrap();
         build_preview(Path::new("file"), content, &input_spec, None).unwrap()
     }
 

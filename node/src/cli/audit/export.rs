@@ -4,7 +4,7 @@
 use std::collections::BTreeSet;
 
 use bytes::Bytes;
-use portcullis_audit::{ConfigurationSelector, FORMAT, Manifest, Pack, Report, Scope, Writer, belongs_to_case};
+use portcullis_audit::{ConfigurationSelector, FORMAT, Pack, PackManifest, Report, Scope, Writer, belongs_to_case};
 use portcullis_domain::codec::from_bytes;
 use portcullis_domain::event::Leaf;
 use portcullis_domain::id::{Digest, InspectionNo};
@@ -15,22 +15,22 @@ use tokio::time::{Instant, sleep};
 
 use super::files::{AttachmentFetcher, RETRY_DELAY};
 use super::{AuditExportArgs, file_failure, summary};
-use crate::cli::moment::resolve;
+use crate::cli::time_bound::resolve;
 use crate::cli::{inspection, search, trust};
 use crate::client::Cluster;
 use crate::failure::{Exit, Failure};
 
 const MAX_ENTRIES_PER_REQUEST: u64 = 16_384;
 
-struct Export<'a> {
+struct Exporter<'a> {
     cluster: &'a Cluster,
     args: &'a AuditExportArgs,
-    signed: &'a SignedCheckpoint,
-    manifest: &'a Manifest,
+    signed_checkpoint: &'a SignedCheckpoint,
+    manifest: &'a PackManifest,
 }
 
 /// Writes the pack atomically, and returns the result of verifying it without a trusted key.
-pub(super) async fn write(cluster: &Cluster, args: &AuditExportArgs) -> Result<Report, Failure> {
+pub(super) async fn write_pack(cluster: &Cluster, args: &AuditExportArgs) -> Result<Report, Failure> {
     let [since, until] = resolve(cluster, [args.since, args.until]).await?;
     search::check_range("--since", since, until)?;
     let saved_checkpoints = super::read_checkpoints(&args.checkpoint)?;
@@ -56,10 +56,10 @@ pub(super) async fn write(cluster: &Cluster, args: &AuditExportArgs) -> Result<R
     if args.cosigned && signatures.all(|item| item.name == signed.checkpoint().origin) {
         let failure = Failure::new(Exit::Precondition, "no witness has cosigned; nothing was written");
         return Err(failure
-            .field("--cosigned")
-            .next("check that witnesses are configured and respond, or leave the option out"));
+            .with_field("--cosigned")
+            .with_hint("check that witnesses are configured and respond, or leave the option out"));
     }
-    let mut manifest = Manifest {
+    let mut manifest = PackManifest {
         format: FORMAT.to_owned(),
         scope: Scope::Period {
             first_entry: 0,
@@ -68,15 +68,15 @@ pub(super) async fn write(cluster: &Cluster, args: &AuditExportArgs) -> Result<R
         readings: !args.no_readings,
         personal_data: !args.no_personal_data,
     };
-    let export = Export {
+    let exporter = Exporter {
         cluster,
         args,
-        signed: &signed,
+        signed_checkpoint: &signed,
         manifest: &manifest,
     };
     let scope = match inspection {
-        Some(number) => Box::pin(export.write_case(&writer, InspectionNo(number), export_start.entries)).await?,
-        None => Box::pin(export.write_period(&mut writer, since, until)).await?,
+        Some(number) => Box::pin(exporter.write_case(&writer, InspectionNo(number), export_start.entries)).await?,
+        None => Box::pin(exporter.write_period(&mut writer, since, until)).await?,
     };
     let mut sizes: BTreeSet<u64> = saved_checkpoints.iter().map(|item| item.size).collect();
     if let Scope::Period { entries, .. } = scope {
@@ -88,7 +88,7 @@ pub(super) async fn write(cluster: &Cluster, args: &AuditExportArgs) -> Result<R
             proof: trust::fetch_consistency(cluster, old, size).await?,
             checkpoint: signed.clone(),
         };
-        writer.consistency(&proof).map_err(file_failure)?;
+        writer.add_consistency_proof(&proof).map_err(file_failure)?;
     }
     manifest.scope = scope;
     writer.seal(&manifest, &signed, &keys).map_err(file_failure)?;
@@ -103,21 +103,21 @@ async fn verify_pack(pack: Pack, saved_checkpoints: Vec<Checkpoint>) -> Result<(
     let (sender, result) = tokio::sync::oneshot::channel();
     std::thread::spawn(move || {
         let (report, case) = portcullis_audit::verify(&pack, None, &saved_checkpoints);
-        let summary = summary::html(&pack, &report, case.as_ref());
+        let summary = summary::render_html(&pack, &report, case.as_ref());
         drop(sender.send((report, summary)));
     });
     let crashed = |_| Failure::new(Exit::Error, "the verification of the pack crashed; nothing was written");
     result.await.map_err(crashed)
 }
 
-impl Export<'_> {
+impl Exporter<'_> {
     async fn write_period(
         &self,
         writer: &mut Writer,
         since: Option<u64>,
         until: Option<u64>,
     ) -> Result<Scope, Failure> {
-        let size = self.signed.checkpoint().size;
+        let size = self.signed_checkpoint.checkpoint().size;
         let mut files = AttachmentFetcher::new(self.cluster, self.manifest, None);
         let (mut next, mut first_entry, mut end) = (0, None, None);
         while next < end.unwrap_or(size) {
@@ -141,11 +141,11 @@ impl Export<'_> {
                 next += 1;
             }
             writer.append(&batch).map_err(file_failure)?;
-            files.fetch(writer).await?;
+            files.fetch_pending(writer).await?;
         }
         let first_entry = first_entry.ok_or_else(|| {
             Failure::new(Exit::NotFound, "the log has no entry in this period")
-                .next("check --since and --until against the port's clock: portcullis cluster status")
+                .with_hint("check --since and --until against the port's clock: portcullis cluster status")
         })?;
         Ok(Scope::Period {
             first_entry,
@@ -156,7 +156,7 @@ impl Export<'_> {
     /// Returns the index just past the last entry dated before `until`, searching from `next`. Scans the rest of the
     /// log, because log time can go backwards after a clock correction.
     async fn end_of_period(&self, mut next: u64, until: u64) -> Result<u64, Failure> {
-        let (size, mut end) = (self.signed.checkpoint().size, next);
+        let (size, mut end) = (self.signed_checkpoint.checkpoint().size, next);
         while next < size {
             for bytes in self.fetch_entries(next, size - next).await? {
                 if decode_leaf(next, &bytes)?.at.0 < until {
@@ -177,7 +177,7 @@ impl Export<'_> {
             let page = self.cluster.call(&v1::GetEntriesRequest { from, max }).await;
             match page.map(|page| page.leaves) {
                 Ok(leaves) if !leaves.is_empty() => return Ok(leaves),
-                Err(failure) if !is_behind(&failure) => return Err(failure),
+                Err(failure) if !is_node_lagging(&failure) => return Err(failure),
                 _ if Instant::now() < deadline => sleep(RETRY_DELAY).await,
                 _ => return Err(lagging_node_failure(from)),
             }
@@ -189,7 +189,7 @@ impl Export<'_> {
         for entry in entries {
             let (leaf, bytes, receipt) = self.fetch_with_proof(entry).await?;
             if belongs_to_case(&leaf.event, no) {
-                writer.entry(&bytes, &receipt).map_err(file_failure)?;
+                writer.add_case_entry(&bytes, &receipt).map_err(file_failure)?;
                 case_history.push((entry, leaf));
             }
         }
@@ -198,7 +198,7 @@ impl Export<'_> {
             .and_then(|(entry, leaf)| Some((*entry, leaf.event.subjects().equipment?)));
         let (first, equipment) =
             announced.ok_or_else(|| Failure::new(Exit::NotFound, format!("the log has no announcement of {no}")))?;
-        let until_entry = ConfigurationSelector::end_of(&case_history).unwrap_or(first);
+        let until_entry = ConfigurationSelector::last_relevant_entry(&case_history).unwrap_or(first);
         let mut configuration =
             ConfigurationSelector::new(equipment.clone(), first, case_history.iter().map(|(_, leaf)| leaf));
         let mut from_entry = 0;
@@ -209,23 +209,23 @@ impl Export<'_> {
             };
             let page = self.cluster.call(&request).await?;
             for item in &page.entries {
-                configuration.offer(item.entry, &decode_leaf(item.entry, &item.leaf)?);
+                configuration.consider_entry(item.entry, &decode_leaf(item.entry, &item.leaf)?);
             }
             from_entry = page.next_entry.max(from_entry + 1);
         }
         let container_filter = (!self.args.shared_documents).then_some(equipment);
         let mut files = AttachmentFetcher::new(self.cluster, self.manifest, container_filter);
-        let mut entries = configuration.entries();
+        let mut entries = configuration.into_selected_entries();
         for &entry in &entries {
             let (leaf, bytes, receipt) = self.fetch_with_proof(entry).await?;
-            writer.entry(&bytes, &receipt).map_err(file_failure)?;
+            writer.add_case_entry(&bytes, &receipt).map_err(file_failure)?;
             files.enqueue(entry, &leaf.event);
         }
         for (entry, leaf) in &case_history {
             files.enqueue(*entry, &leaf.event);
             entries.insert(*entry);
         }
-        files.fetch(writer).await?;
+        files.fetch_pending(writer).await?;
         Ok(Scope::Case {
             inspection: no.0,
             entries: entries.into_iter().collect(),
@@ -233,12 +233,12 @@ impl Export<'_> {
     }
 
     async fn fetch_with_proof(&self, entry: u64) -> Result<(Leaf, Bytes, Receipt), Failure> {
-        let size = Some(self.signed.checkpoint().size);
+        let size = Some(self.signed_checkpoint.checkpoint().size);
         let deadline = Instant::now() + self.cluster.timeout();
         let proof = loop {
             match self.cluster.call(&v1::GetProofRequest { entry, size }).await {
-                Err(failure) if is_behind(&failure) && Instant::now() < deadline => sleep(RETRY_DELAY).await,
-                Err(failure) if is_behind(&failure) => return Err(lagging_node_failure(entry)),
+                Err(failure) if is_node_lagging(&failure) && Instant::now() < deadline => sleep(RETRY_DELAY).await,
+                Err(failure) if is_node_lagging(&failure) => return Err(lagging_node_failure(entry)),
                 proof => break proof?,
             }
         };
@@ -247,24 +247,24 @@ impl Export<'_> {
             extra: None,
             index: entry,
             proof: hashes.map(Digest).collect(),
-            checkpoint: self.signed.clone(),
+            checkpoint: self.signed_checkpoint.clone(),
         };
         Ok((decode_leaf(entry, &proof.leaf)?, proof.leaf, receipt))
     }
 }
 
-fn is_behind(failure: &Failure) -> bool {
+fn is_node_lagging(failure: &Failure) -> bool {
     failure.reason.as_deref() == Some("ENTRY_BEYOND_HEAD")
 }
 
 fn lagging_node_failure(entry: u64) -> Failure {
     let message = format!("the node that responds is behind, and cannot serve entry {entry}; nothing was written");
-    Failure::new(Exit::Unreachable, message).next("retry, or name another node with --endpoint")
+    Failure::new(Exit::Unreachable, message).with_hint("retry, or name another node with --endpoint")
 }
 
 fn decode_leaf(entry: u64, bytes: &[u8]) -> Result<Leaf, Failure> {
     from_bytes(bytes).map_err(|error| {
         Failure::new(Exit::Error, format!("entry {entry} cannot be read: {error}"))
-            .next("use a portcullis binary at least as new as the cluster's")
+            .with_hint("use a portcullis binary at least as new as the cluster's")
     })
 }

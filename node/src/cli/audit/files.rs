@@ -6,14 +6,14 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use futures::{StreamExt as _, TryStreamExt as _, stream};
-use portcullis_audit::{Attachment, Kind, Manifest, Omission, Writer, names_other_container};
+use portcullis_audit::{Attachment, AttachmentKind, OmissionReason, PackManifest, Writer, mentions_other_container};
 use portcullis_domain::equipment::EquipmentId;
 use portcullis_domain::event::Event;
 use portcullis_domain::id::InspectionNo;
 use portcullis_proto::v1;
 use portcullis_proto::v1::event::Details;
 use portcullis_proto::v1::get_inspection_request::Target;
-use portcullis_wire::kept::readings_to_blob;
+use portcullis_wire::reading_blob::readings_to_blob;
 use tokio::time::{Instant, sleep};
 use tonic::Code;
 
@@ -26,11 +26,11 @@ pub(super) const RETRY_DELAY: Duration = Duration::from_millis(200);
 const MAX_CONCURRENT_REQUESTS: usize = 4;
 
 /// A file's salt and content, or the reason for omitting the file.
-type FetchedFile = Result<(Bytes, Bytes), Omission>;
+type FetchedFile = Result<(Bytes, Bytes), OmissionReason>;
 
 pub(super) struct AttachmentFetcher<'a> {
     cluster: &'a Cluster,
-    manifest: &'a Manifest,
+    manifest: &'a PackManifest,
     /// If set, files that mention any other container are withheld.
     only_container: Option<EquipmentId>,
     /// Files to download, each with a log entry that references it and that entry's inspection.
@@ -38,7 +38,7 @@ pub(super) struct AttachmentFetcher<'a> {
 }
 
 impl<'a> AttachmentFetcher<'a> {
-    pub(super) fn new(cluster: &'a Cluster, manifest: &'a Manifest, only_container: Option<EquipmentId>) -> Self {
+    pub(super) fn new(cluster: &'a Cluster, manifest: &'a PackManifest, only_container: Option<EquipmentId>) -> Self {
         Self {
             cluster,
             manifest,
@@ -48,8 +48,8 @@ impl<'a> AttachmentFetcher<'a> {
     }
 
     pub(super) fn enqueue(&mut self, entry: u64, event: &Event) {
-        for attachment in Attachment::of(event) {
-            if attachment.kind.is_in(self.manifest) {
+        for attachment in Attachment::referenced_by(event) {
+            if attachment.kind.is_included_in(self.manifest) {
                 let inspection = event.subjects().inspections.first().copied();
                 self.pending.entry(attachment).or_insert((entry, inspection));
             }
@@ -57,10 +57,10 @@ impl<'a> AttachmentFetcher<'a> {
     }
 
     /// Downloads each pending file into the pack, or records why it was omitted.
-    pub(super) async fn fetch(&mut self, writer: &Writer) -> Result<(), Failure> {
+    pub(super) async fn fetch_pending(&mut self, writer: &Writer) -> Result<(), Failure> {
         let pending = std::mem::take(&mut self.pending).into_iter();
         let this = &*self;
-        stream::iter(pending.filter(|(attachment, _)| !writer.has(*attachment)))
+        stream::iter(pending.filter(|(attachment, _)| !writer.has_attachment(*attachment)))
             .map(|(attachment, reference)| Box::pin(this.fetch_one(writer, attachment, reference)))
             .buffer_unordered(MAX_CONCURRENT_REQUESTS)
             .try_collect()
@@ -75,14 +75,14 @@ impl<'a> AttachmentFetcher<'a> {
     ) -> Result<(), Failure> {
         let sha256 = Bytes::from(attachment.digest.0.to_vec());
         let fetched = match attachment.kind {
-            Kind::Documents => self.fetch_document(sha256).await?,
-            Kind::Readings => self.fetch_readings(sha256, inspection).await?,
-            Kind::Models => {
+            AttachmentKind::Documents => self.fetch_document(sha256).await?,
+            AttachmentKind::Readings => self.fetch_readings(sha256, inspection).await?,
+            AttachmentKind::Models => {
                 let consistency = v1::Consistency::Quorum.into();
                 let model = self.cluster.call(&v1::GetModelRequest { sha256, consistency }).await?;
                 Ok((Bytes::new(), model.model))
             }
-            Kind::Personal => {
+            AttachmentKind::Personal => {
                 let commitment = sha256;
                 let record = self
                     .cluster
@@ -92,19 +92,21 @@ impl<'a> AttachmentFetcher<'a> {
             }
         };
         match fetched {
-            Ok((_, content)) if self.is_shared(attachment.kind, &content) => writer.omit(attachment, Omission::Shared),
+            Ok((_, content)) if self.is_shared_with_other_container(attachment.kind, &content) => {
+                writer.omit(attachment, OmissionReason::Shared)
+            }
             Ok((salt, content)) => writer.attach(attachment, &salt, &content),
             Err(omission) => writer.omit(attachment, omission),
         }
         .map_err(file_failure)
     }
 
-    fn is_shared(&self, kind: Kind, content: &[u8]) -> bool {
+    fn is_shared_with_other_container(&self, kind: AttachmentKind, content: &[u8]) -> bool {
         self.only_container.as_ref().is_some_and(|own| match kind {
             // Workbooks are compressed and cannot be searched for container numbers, so treat them as shared.
-            Kind::Documents => content.starts_with(b"PK") || names_other_container(content, own),
-            Kind::Personal => std::str::from_utf8(content).is_ok() && names_other_container(content, own),
-            Kind::Readings | Kind::Models => false,
+            AttachmentKind::Documents => content.starts_with(b"PK") || mentions_other_container(content, own),
+            AttachmentKind::Personal => std::str::from_utf8(content).is_ok() && mentions_other_container(content, own),
+            AttachmentKind::Readings | AttachmentKind::Models => false,
         })
     }
 
@@ -127,18 +129,18 @@ impl<'a> AttachmentFetcher<'a> {
         let target = v1::get_reading_request::Target::Digest(sha256);
         let deadline = Instant::now() + self.cluster.timeout();
         loop {
-            let status = match readings::get(self.cluster, &target).await {
+            let status = match readings::fetch(self.cluster, &target).await {
                 Ok(readings) => return Ok(Ok((Bytes::new(), readings_to_blob(&readings).into()))),
                 Err(status) => status,
             };
             if self.readings_were_deleted(inspection).await? {
-                return Ok(Err(Omission::Deleted));
+                return Ok(Err(OmissionReason::Deleted));
             } else if status.code() == Code::NotFound {
-                return Ok(Err(Omission::Unavailable));
+                return Ok(Err(OmissionReason::Unavailable));
             } else if !is_stream_retryable(&status) || Instant::now() >= deadline {
-                let failure = Failure::of_status(&status, CallKind::Read);
+                let failure = Failure::from_status(&status, CallKind::Read);
                 return Err(
-                    failure.next("nothing was written; retry when all nodes are up, or export with --no-readings")
+                    failure.with_hint("nothing was written; retry when all nodes are up, or export with --no-readings")
                 );
             }
             sleep(RETRY_DELAY).await;
@@ -157,10 +159,10 @@ impl<'a> AttachmentFetcher<'a> {
     }
 }
 
-fn require_stored(state: v1::PersonalDataState) -> Result<(), Omission> {
+fn require_stored(state: v1::PersonalDataState) -> Result<(), OmissionReason> {
     match state {
         v1::PersonalDataState::Stored => Ok(()),
-        v1::PersonalDataState::Erased => Err(Omission::Erased),
-        v1::PersonalDataState::Unavailable | v1::PersonalDataState::Unspecified => Err(Omission::Unavailable),
+        v1::PersonalDataState::Erased => Err(OmissionReason::Erased),
+        v1::PersonalDataState::Unavailable | v1::PersonalDataState::Unspecified => Err(OmissionReason::Unavailable),
     }
 }

@@ -12,10 +12,10 @@ use portcullis_audit::{FileError, Pack, Report};
 use portcullis_tlog::Checkpoint;
 
 use super::GlobalOptions;
-use super::moment::TimeBound;
+use super::time_bound::TimeBound;
 use super::trust::{self, TrustArgs};
 use crate::failure::{Exit, Failure};
-use crate::output::{Output, remark};
+use crate::output::{Output, print_stderr};
 
 /// `portcullis audit`.
 #[derive(Debug, Clone, Subcommand)]
@@ -46,10 +46,10 @@ pub struct AuditExportArgs {
     case: Option<String>,
     /// Start of the period: a date, an age such as 7d, or a time (UTC unless it has an offset). Earlier log entries are
     /// included without their files.
-    #[arg(long, value_name = "DATE", value_parser = TimeBound::start)]
+    #[arg(long, value_name = "DATE", value_parser = TimeBound::parse_start)]
     since: Option<TimeBound>,
     /// The last day of the period, or the time at which it ends; by default now.
-    #[arg(long, value_name = "DATE", value_parser = TimeBound::end)]
+    #[arg(long, value_name = "DATE", value_parser = TimeBound::parse_end)]
     until: Option<TimeBound>,
     /// Leave out original documents, names of parties, notes, photos and watch-list hits. Officers' names and reasons remain.
     #[arg(long)]
@@ -90,10 +90,10 @@ pub(super) async fn run(global: &GlobalOptions, output: &mut Output, command: &A
             let cluster = global.cluster()?;
             // Dropping the export deletes what it has written.
             let report = tokio::select! {
-                report = Box::pin(export::write(&cluster, args)) => report?,
+                report = Box::pin(export::write_pack(&cluster, args)) => report?,
                 () = portcullis_client::signal::shutdown_signal() => return Ok(Exit::Interrupted),
             };
-            output.document(
+            output.print_document(
                 || serde_json::json!({ "pack": args.to.display().to_string(), "self_check": report }),
                 |layout| text::render_export(&args.to, &report, layout),
             )?;
@@ -107,14 +107,14 @@ fn verify(output: &mut Output, args: &AuditVerifyArgs) -> Result<Exit, Failure> 
     let pack = Pack::open(&args.pack).map_err(file_failure)?;
     let (report, case) = portcullis_audit::verify(&pack, trust.as_ref(), &checkpoints);
     if let Some(file) = &args.summary {
-        super::files::write(file, summary::html(&pack, &report, case.as_ref()))?;
+        super::files::write(file, summary::render_html(&pack, &report, case.as_ref()))?;
     }
-    output.document(
+    output.print_document(
         || serde_json::json!(report),
         |layout| text::render_verification(&report, layout),
     )?;
     if trust.is_none() {
-        remark(trust::UNTRUSTED_WARNING);
+        print_stderr(trust::UNTRUSTED_WARNING);
     }
     exit_status(&report, "the pack fails the audit")
 }

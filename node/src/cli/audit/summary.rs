@@ -3,12 +3,12 @@
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use maud::{Markup, PreEscaped, html};
-use portcullis_audit::{Attachment, Case, Content, Kind, Pack, Report};
+use portcullis_audit::{Attachment, AttachmentContent, AttachmentKind, Case, Pack, Report};
 use portcullis_config::policy_to_toml;
 use portcullis_console::{CaseRecord, standalone_page};
 use portcullis_domain::event::Event;
 use portcullis_domain::examination::{ExaminationRecord, Find};
-use portcullis_domain::explanation::decibans;
+use portcullis_domain::explanation::format_decibans;
 use portcullis_domain::id::Digest;
 use portcullis_domain::manifest::{PartyDetails, Personal};
 use portcullis_domain::recovery::{HOLD_NOTE, HOLD_NOTE_TEXT};
@@ -18,8 +18,8 @@ use portcullis_proto::v1;
 use portcullis_wire::audience::Audience;
 use portcullis_wire::event::encode_event_for;
 use portcullis_wire::inspection::{InspectionView, encode_inspection_for};
-use portcullis_wire::kept::readings_from_blob;
 use portcullis_wire::photo::photo_format;
+use portcullis_wire::reading_blob::readings_from_blob;
 use prost::Message as _;
 
 use super::text;
@@ -36,11 +36,11 @@ const STYLE: &str = ".report td, .report dd, .report li { overflow-wrap: anywher
     .report .points { list-style: disc; padding-left: 18px; } .report .wrong { color: var(--p1); font-weight: 600; } \
     .report table.pairs th { width: 180px; text-align: left; vertical-align: top; white-space: nowrap; }";
 
-pub(super) fn html(pack: &Pack, report: &Report, case: Option<&Case>) -> String {
+pub(super) fn render_html(pack: &Pack, report: &Report, case: Option<&Case>) -> String {
     let title = match (case, report.inspection) {
         (Some(case), Some(number)) => format!("Evidence pack: {}, inspection {number}", case.inspection.equipment),
         (None, Some(number)) => format!("Evidence pack: inspection {number}"),
-        _ => format!("Audit pack: {}", text::period(&report.in_scope)),
+        _ => format!("Audit pack: {}", text::format_period(&report.in_scope)),
     };
     let body = html! {
         style { (PreEscaped(STYLE)) }
@@ -53,7 +53,7 @@ pub(super) fn html(pack: &Pack, report: &Report, case: Option<&Case>) -> String 
         }
         @match case {
             Some(case) => (case_sections(pack, case)),
-            None if report.inspection.is_none() => (section("Decisions in the period", &key_value_table(&text::counts(&report.in_scope)))),
+            None if report.inspection.is_none() => (section("Decisions in the period", &key_value_table(&text::event_counts(&report.in_scope)))),
             None => {},
         }
         (verification_sections(pack, report))
@@ -65,11 +65,11 @@ fn section(title: &str, body: &Markup) -> Markup {
     html! { section.rule { header { h2 { (title) } } (body) } }
 }
 
-fn key_value_table(facts: &[(&str, String)]) -> Markup {
+fn key_value_table(fields: &[(&str, String)]) -> Markup {
     let capitalize = |name: &str| name.get(..1).unwrap_or_default().to_uppercase() + name.get(1..).unwrap_or_default();
     html! {
         table.pairs { tbody {
-            @for (name, value) in facts.iter().filter(|(_, value)| !value.is_empty()) {
+            @for (name, value) in fields.iter().filter(|(_, value)| !value.is_empty()) {
                 tr { th scope="row" { (capitalize(name)) } td { (value) } }
             }
         } }
@@ -88,7 +88,7 @@ fn verification_sections(pack: &Pack, report: &Report) -> Markup {
     };
     let body = html! {
         p { b { (text::headline(report)) } }
-        (key_value_table(&[text::checkpoint_facts(report), text::file_counts(report)].concat()))
+        (key_value_table(&[text::checkpoint_fields(report), text::file_counts(report)].concat()))
         p.gap {
             "This page is not signed. To check the pack and get a new page, obtain the port's key separately and run "
             code { "portcullis audit verify PACK --key port.vkey --summary verified.html" } ". " (personal_data_notice)
@@ -129,7 +129,7 @@ fn case_sections(pack: &Pack, case: &Case) -> Markup {
         .examinations
         .last()
         .map(|record| describe_finds(&record.examination.finds));
-    let mut facts = vec![
+    let mut fields = vec![
         ("terminal", inspection.terminal.to_string()),
         (
             "announced",
@@ -141,7 +141,7 @@ fn case_sections(pack: &Pack, case: &Case) -> Markup {
         ),
         (
             "exercise",
-            if inspection.is_simulated() {
+            if inspection.is_exercise() {
                 "yes: there was no such container"
             } else {
                 ""
@@ -162,8 +162,8 @@ fn case_sections(pack: &Pack, case: &Case) -> Markup {
     let parties = parties.chain(inspection.visit.collectors.iter().flat_map(|item| &item.parties));
     let parties = parties.filter_map(|party| match party.identity.sealed() {
         Personal::Sealed(id) => {
-            let value = personal_text(pack, id);
-            let PartyDetails { name, address, country } = PartyDetails::of(&value);
+            let value = read_personal_text(pack, id);
+            let PartyDetails { name, address, country } = PartyDetails::parse(&value);
             Some((
                 format!("{:?}", party.role),
                 crate::cli::words::party(name, address, country),
@@ -172,11 +172,11 @@ fn case_sections(pack: &Pack, case: &Case) -> Markup {
         Personal::Open { .. } => None,
     });
     let parties: Vec<_> = parties.collect();
-    facts.extend(parties.iter().map(|(role, name)| (role.as_str(), name.clone())));
+    fields.extend(parties.iter().map(|(role, name)| (role.as_str(), name.clone())));
     html! {
         (record.headline())
-        (key_value_table(&facts))
-        @if let Some(selection) = &inspection.targeting.selection { (section("Selection", &key_value_table(&selection_facts(case, selection)))) }
+        (key_value_table(&fields))
+        @if let Some(selection) = &inspection.targeting.selection { (section("Selection", &key_value_table(&selection_fields(case, selection)))) }
         (record.decisions())
         (examination_section(pack, case))
         (notes_section(pack, case))
@@ -194,22 +194,27 @@ fn case_sections(pack: &Pack, case: &Case) -> Markup {
     }
 }
 
-fn read_attachment(pack: &Pack, kind: Kind, digest: Digest) -> Result<(String, Vec<u8>), String> {
-    match pack.content(Attachment { kind, digest })? {
-        Content::Present { name, bytes } => Ok((name, bytes)),
-        Content::Omitted(omission) => Err(omission.describe().to_owned()),
+fn read_attachment(pack: &Pack, kind: AttachmentKind, digest: Digest) -> Result<(String, Vec<u8>), String> {
+    match pack.read_attachment(Attachment { kind, digest })? {
+        AttachmentContent::Present { name, bytes } => Ok((name, bytes)),
+        AttachmentContent::Omitted(omission) => Err(omission.describe().to_owned()),
     }
 }
 
-fn personal_text(pack: &Pack, id: Digest) -> String {
-    match read_attachment(pack, Kind::Personal, id) {
+fn read_personal_text(pack: &Pack, id: Digest) -> String {
+    match read_attachment(pack, AttachmentKind::Personal, id) {
         Ok((_, bytes)) => String::from_utf8_lossy(&bytes).into_owned(),
         Err(reason) => format!("({reason})"),
     }
 }
 
 fn load_readings(pack: &Pack, evidence: &v1::Evidence) -> Option<Vec<v1::reading_body::Content>> {
-    let (_, stored) = read_attachment(pack, Kind::Readings, Digest(evidence.digest[..].try_into().ok()?)).ok()?;
+    let (_, stored) = read_attachment(
+        pack,
+        AttachmentKind::Readings,
+        Digest(evidence.digest[..].try_into().ok()?),
+    )
+    .ok()?;
     let signed = readings_from_blob(&stored.into()).ok()?;
     let bodies = signed
         .into_iter()
@@ -217,7 +222,7 @@ fn load_readings(pack: &Pack, evidence: &v1::Evidence) -> Option<Vec<v1::reading
     Some(bodies.filter_map(|body| body.content).collect())
 }
 
-fn selection_facts(case: &Case, selection: &Selection) -> Vec<(&'static str, String)> {
+fn selection_fields(case: &Case, selection: &Selection) -> Vec<(&'static str, String)> {
     let rule_text = |number| {
         let added = case.configuration.iter().find_map(|(_, leaf)| match &leaf.event {
             Event::RuleAdded { rule, spec } if *rule == number => Some(format!("rule {} ({})", spec.name, spec.source)),
@@ -225,7 +230,7 @@ fn selection_facts(case: &Case, selection: &Selection) -> Vec<(&'static str, Str
         });
         added.unwrap_or_else(|| format!("{number} (withheld)"))
     };
-    let grounds = selection.grounds.iter().map(|ground| match ground {
+    let reasons = selection.grounds.iter().map(|ground| match ground {
         Ground::Everything => "the policy scans every container".to_owned(),
         Ground::Rule(number) => format!("{} matches", rule_text(*number)),
         Ground::RuleUnknown(number) => format!("{} has no result", rule_text(*number)),
@@ -254,13 +259,13 @@ fn selection_facts(case: &Case, selection: &Selection) -> Vec<(&'static str, Str
     } else {
         ""
     };
-    let mut facts = vec![("channel", selection.channel().as_str().replace('_', " ") + waived)];
-    facts.extend(grounds.map(|ground| ("reason", ground)));
-    facts.extend(draw.into_iter().flat_map(|draw| {
+    let mut fields = vec![("channel", selection.channel().as_str().replace('_', " ") + waived)];
+    fields.extend(reasons.map(|ground| ("reason", ground)));
+    fields.extend(draw.into_iter().flat_map(|draw| {
         [
             (
                 "risk",
-                format!("{} points above the base rate", decibans(selection.risk.into())),
+                format!("{} points above the base rate", format_decibans(selection.risk.into())),
             ),
             ("probability", probability.clone()),
             (
@@ -269,7 +274,7 @@ fn selection_facts(case: &Case, selection: &Selection) -> Vec<(&'static str, Str
             ),
         ]
     }));
-    facts
+    fields
 }
 
 fn describe_finds(finds: &[Find]) -> String {
@@ -324,12 +329,12 @@ fn examination_section(pack: &Pack, case: &Case) -> Markup {
             ("new seal", result.new_seal.clone()),
             (
                 "notes",
-                result.notes.map(|id| personal_text(pack, id)).unwrap_or_default(),
+                result.notes.map(|id| read_personal_text(pack, id)).unwrap_or_default(),
             ),
         ])
     };
     let mut embedded_bytes = 0;
-    let mut photo = |id: Digest| match read_attachment(pack, Kind::Personal, id) {
+    let mut photo = |id: Digest| match read_attachment(pack, AttachmentKind::Personal, id) {
         Ok((name, bytes)) => {
             embedded_bytes += bytes.len();
             let format = photo_format(&bytes)
@@ -362,7 +367,7 @@ fn notes_section(pack: &Pack, case: &Case) -> Markup {
         };
         Some(
             html! { tr { td.nw { (time::format_date_time(leaf.at.0)) } td { (leaf.actor.to_string()) } td { (label) }
-            td { @if id == HOLD_NOTE { (HOLD_NOTE_TEXT) } @else { (personal_text(pack, id)) } } } },
+            td { @if id == HOLD_NOTE { (HOLD_NOTE_TEXT) } @else { (read_personal_text(pack, id)) } } } },
         )
     });
     let notes: Vec<Markup> = notes.collect();
@@ -390,21 +395,25 @@ fn files_table(pack: &Pack, case: &Case) -> Markup {
     let mut seen = std::collections::BTreeSet::new();
     let leaves = case.configuration.iter().chain(&case.course);
     let attachments = leaves.flat_map(|(entry, leaf)| {
-        Attachment::of(&leaf.event).into_iter().map(move |attachment| {
-            let evidence = leaf
-                .event
-                .evidence()
-                .iter()
-                .find(|evidence| evidence.digest == attachment.digest);
-            let device = evidence.and_then(|evidence| evidence.readings.as_ref());
-            let label = match attachment.kind {
-                Kind::Documents => "Original document".to_owned(),
-                Kind::Readings => format!("Readings of {}", device.map_or("", |range| range.device.as_str())),
-                Kind::Models => "Model".to_owned(),
-                Kind::Personal => "Name, note, photo or hit".to_owned(),
-            };
-            (entry.0, attachment, label)
-        })
+        Attachment::referenced_by(&leaf.event)
+            .into_iter()
+            .map(move |attachment| {
+                let evidence = leaf
+                    .event
+                    .evidence()
+                    .iter()
+                    .find(|evidence| evidence.digest == attachment.digest);
+                let device = evidence.and_then(|evidence| evidence.readings.as_ref());
+                let label = match attachment.kind {
+                    AttachmentKind::Documents => "Original document".to_owned(),
+                    AttachmentKind::Readings => {
+                        format!("Readings of {}", device.map_or("", |range| range.device.as_str()))
+                    }
+                    AttachmentKind::Models => "Model".to_owned(),
+                    AttachmentKind::Personal => "Name, note, photo or hit".to_owned(),
+                };
+                (entry.0, attachment, label)
+            })
     });
     let attachments: Vec<_> = attachments
         .filter(|(_, attachment, _)| seen.insert(*attachment))

@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use portcullis_audit::{Problem, Report, SUMMARY, Tally};
+use portcullis_audit::{Problem, Report, SUMMARY_FILE, Tally};
 
 use crate::failure::sanitize_text;
 use crate::layout::Layout;
@@ -31,7 +31,7 @@ pub(super) fn headline(report: &Report) -> String {
     }
 }
 
-pub(super) fn period(tally: &Tally) -> String {
+pub(super) fn format_period(tally: &Tally) -> String {
     let times = tally.first_at_ms.zip(tally.last_at_ms);
     times.map_or_else(String::new, |(first, last)| {
         format!("{} to {}", time::format_date_time(first), time::format_date_time(last))
@@ -39,7 +39,7 @@ pub(super) fn period(tally: &Tally) -> String {
 }
 
 /// Returns labelled values for the checkpoint and its signers. Values may be empty.
-pub(super) fn checkpoint_facts(report: &Report) -> Vec<(&'static str, String)> {
+pub(super) fn checkpoint_fields(report: &Report) -> Vec<(&'static str, String)> {
     let sizes: Vec<String> = report.consistent_with.iter().map(u64::to_string).collect();
     let only_if = |condition: bool, text: String| if condition { text } else { String::new() };
     vec![
@@ -63,7 +63,7 @@ pub(super) fn checkpoint_facts(report: &Report) -> Vec<(&'static str, String)> {
     ]
 }
 
-pub(super) fn counts(tally: &Tally) -> Vec<(&'static str, String)> {
+pub(super) fn event_counts(tally: &Tally) -> Vec<(&'static str, String)> {
     let counts = [
         ("entries", tally.entries),
         ("inspections", tally.inspections),
@@ -81,17 +81,20 @@ pub(super) fn counts(tally: &Tally) -> Vec<(&'static str, String)> {
 /// Returns the number of files of each kind in the pack, and the number of signatures.
 pub(super) fn file_counts(report: &Report) -> Vec<(&'static str, String)> {
     let present = report.files.iter().filter(|files| files.omitted.is_none());
-    let mut facts: Vec<_> = present
+    let mut fields: Vec<_> = present
         .map(|files| (files.kind.describe(), files.count.to_string()))
         .collect();
-    facts.extend((report.signed_readings > 0).then(|| ("device signatures", report.signed_readings.to_string())));
-    facts.extend((report.signed_records > 0).then(|| ("gateway signatures", report.signed_records.to_string())));
-    facts
+    fields.extend((report.signed_readings > 0).then(|| ("device signatures", report.signed_readings.to_string())));
+    fields.extend((report.signed_records > 0).then(|| ("gateway signatures", report.signed_records.to_string())));
+    fields
 }
 
-fn scope_facts(report: &Report) -> Vec<(&'static str, String)> {
+fn scope_fields(report: &Report) -> Vec<(&'static str, String)> {
     let case = report.inspection.map(|number| format!("insp-{number}"));
-    vec![("case", case.unwrap_or_default()), ("period", period(&report.in_scope))]
+    vec![
+        ("case", case.unwrap_or_default()),
+        ("period", format_period(&report.in_scope)),
+    ]
 }
 
 pub(super) fn render_verification(report: &Report, layout: Layout) -> String {
@@ -99,9 +102,9 @@ pub(super) fn render_verification(report: &Report, layout: Layout) -> String {
     join_sections([
         layout.paragraph(&headline(report)),
         layout.section("Wrong", |layout| layout.bullets(&problems)),
-        layout.facts(&[scope_facts(report), checkpoint_facts(report)].concat()),
+        layout.key_values(&[scope_fields(report), checkpoint_fields(report)].concat()),
         layout.section("Checked", |layout| {
-            layout.facts(&[counts(&report.checked), file_counts(report)].concat())
+            layout.key_values(&[event_counts(&report.checked), file_counts(report)].concat())
         }),
         layout.section("Worth a look", |layout| layout.bullets(&report.notes)),
         layout.section("Not checked", |layout| layout.bullets(&report.not_checked)),
@@ -116,20 +119,23 @@ pub(super) fn render_export(pack_dir: &Path, report: &Report, layout: Layout) ->
     let absent: Vec<String> = absent.collect();
     let name = sanitize_text(&pack_dir.display().to_string());
     join_sections([
-        layout.facts(
+        layout.key_values(
             &[
                 vec![("pack", name.clone())],
-                scope_facts(report),
-                checkpoint_facts(report),
+                scope_fields(report),
+                checkpoint_fields(report),
             ]
             .concat(),
         ),
         layout.section("Contents", |layout| {
-            layout.facts(&[counts(&report.checked), file_counts(report)].concat())
+            layout.key_values(&[event_counts(&report.checked), file_counts(report)].concat())
         }),
         layout.section("Not included", |layout| layout.bullets(&absent)),
-        layout.facts(&[
-            ("read", sanitize_text(&pack_dir.join(SUMMARY).display().to_string())),
+        layout.key_values(&[
+            (
+                "read",
+                sanitize_text(&pack_dir.join(SUMMARY_FILE).display().to_string()),
+            ),
             ("verify", format!("portcullis audit verify {name} --key port.vkey")),
         ]),
     ])

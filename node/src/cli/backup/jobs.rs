@@ -6,11 +6,11 @@ use portcullis_proto::v1::{self, JobKind, JobState};
 use serde_json::{Value, json};
 
 use crate::cli::GlobalOptions;
-use crate::cli::request::{RequestOptions, context, encode};
+use crate::cli::request::{RequestOptions, build_context, to_proto_context};
 use crate::client::Cluster;
 use crate::failure::{Exit, Failure};
 use crate::layout::Column;
-use crate::output::{Output, remark};
+use crate::output::{Output, print_stderr};
 
 const POLL_INTERVAL: Duration = Duration::from_millis(500);
 /// An idle worker claims a job well within this time.
@@ -37,7 +37,7 @@ enum Action {
     Status,
 }
 
-pub(in crate::cli) async fn list(cluster: &Cluster) -> Result<v1::ListJobsResponse, Failure> {
+pub(in crate::cli) async fn fetch_jobs(cluster: &Cluster) -> Result<v1::ListJobsResponse, Failure> {
     let consistency = v1::Consistency::Quorum.into();
     cluster.call(&v1::ListJobsRequest { consistency }).await
 }
@@ -67,38 +67,39 @@ pub(in crate::cli) async fn run(
     let (test_restore, name) = match args.action {
         Action::Start => (false, "backup"),
         Action::Test => (true, "test restore"),
-        Action::Status => return status(output, &list(&cluster).await?),
+        Action::Status => return print_status(output, &fetch_jobs(&cluster).await?),
     };
     let options = RequestOptions {
         source: "cli".to_owned(),
         request_id: None,
         principal: None,
     };
-    let context = encode(&context(&options, None)?);
+    let context = to_proto_context(&build_context(&options, None)?);
     let response = cluster
         .call(&v1::RequestBackupRequest { context, test_restore })
         .await?;
     let id = response.applied.and_then(|applied| applied.entry).unwrap_or_default();
-    remark(format!(
+    print_stderr(format!(
         "Waiting for the {name} (job {id}). It continues if you interrupt this command."
     ));
     let job = wait_for_job(&cluster, id).await?;
     let reason = match job.state() {
         JobState::Succeeded => {
-            output.document(|| to_json(&job), |_| format!("The {name} succeeded."))?;
+            output.print_document(|| to_json(&job), |_| format!("The {name} succeeded."))?;
             return Ok(Exit::Ok);
         }
         JobState::Cancelled => "it was cancelled",
         JobState::Lost => "its worker stopped responding",
         _ => job.detail.as_str(),
     };
-    Err(Failure::new(Exit::Error, format!("the {name} failed: {reason}")).next("see journalctl -u portcullis-worker"))
+    Err(Failure::new(Exit::Error, format!("the {name} failed: {reason}"))
+        .with_hint("see journalctl -u portcullis-worker"))
 }
 
 async fn wait_for_job(cluster: &Cluster, id: u64) -> Result<v1::Job, Failure> {
     let mut idle_since = Instant::now();
     while idle_since.elapsed() < CLAIM_TIMEOUT {
-        for job in list(cluster).await?.jobs {
+        for job in fetch_jobs(cluster).await?.jobs {
             match job.state() {
                 JobState::Running => idle_since = Instant::now(),
                 state if state != JobState::Queued && job.id == id => return Ok(job),
@@ -111,11 +112,11 @@ async fn wait_for_job(cluster: &Cluster, id: u64) -> Result<v1::Job, Failure> {
         Exit::Precondition,
         format!("no worker has taken job {id}, which stays queued"),
     )
-    .next("check the worker: systemctl status portcullis-worker")
-    .next("or back up without it: portcullis backup --config /etc/portcullis/node.toml --to DIR"))
+    .with_hint("check the worker: systemctl status portcullis-worker")
+    .with_hint("or back up without it: portcullis backup --config /etc/portcullis/node.toml --to DIR"))
 }
 
-fn status(output: &mut Output, response: &v1::ListJobsResponse) -> Result<Exit, Failure> {
+fn print_status(output: &mut Output, response: &v1::ListJobsResponse) -> Result<Exit, Failure> {
     const COLUMNS: [Column<'_>; 5] = [
         Column::key("JOB"),
         Column::key("KIND"),
@@ -128,7 +129,7 @@ fn status(output: &mut Output, response: &v1::ListJobsResponse) -> Result<Exit, 
         response.last_good_backup.as_ref(),
         response.last_good_test_restore.as_ref(),
     );
-    output.document(
+    output.print_document(
         || {
             json!({
                 "last_good_backup": backup.map(to_json), "last_good_test_restore": test.map(to_json),
@@ -137,9 +138,12 @@ fn status(output: &mut Output, response: &v1::ListJobsResponse) -> Result<Exit, 
         },
         |layout| {
             let finished = |job: Option<&v1::Job>| {
-                job.map_or_else(|| "none by a worker".to_owned(), |job| layout.time(job.finished_at_ms))
+                job.map_or_else(
+                    || "none by a worker".to_owned(),
+                    |job| layout.format_time(job.finished_at_ms),
+                )
             };
-            let facts = layout.facts(&[
+            let summary = layout.key_values(&[
                 ("last good backup", finished(backup)),
                 ("last good test restore", finished(test)),
                 ("nightly", if response.nightly_backup { "yes" } else { "no" }.to_owned()),
@@ -149,11 +153,11 @@ fn status(output: &mut Output, response: &v1::ListJobsResponse) -> Result<Exit, 
                     job.id.to_string(),
                     kind_name(job.kind()),
                     state_name(job.state()),
-                    layout.time(job.requested_at_ms),
+                    layout.format_time(job.requested_at_ms),
                     job.detail.clone(),
                 ]
             };
-            format!("{facts}\n\n{}", layout.table(&COLUMNS, jobs().map(row).collect()))
+            format!("{summary}\n\n{}", layout.table(&COLUMNS, jobs().map(row).collect()))
         },
     )?;
     Ok(Exit::Ok)

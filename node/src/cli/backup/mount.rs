@@ -11,7 +11,7 @@ use portcullis_domain::id::{ClusterId, Digest};
 
 use super::store_url;
 use crate::failure::{Exit, Failure};
-use crate::output::remark;
+use crate::output::print_stderr;
 
 /// An operator creates this file to accept a new, empty destination. Unlike a flag, it also applies to backups run by
 /// the timer or the worker. The next backup deletes it.
@@ -76,7 +76,7 @@ impl Mount {
 
     /// Starts a watchdog. If the file system hangs, the watchdog calls `on_hang` with the cause and exits the process,
     /// because a blocked system call cannot be cancelled.
-    pub(super) fn watch(&self, on_hang: impl FnOnce(&str) + Send + 'static) -> Watchdog {
+    pub(super) fn start_watchdog(&self, on_hang: impl FnOnce(&str) + Send + 'static) -> Watchdog {
         let directory = self.directory.clone();
         let cause = format!(
             "{} has not responded for {} s; check its mount and its file server",
@@ -90,13 +90,13 @@ impl Mount {
         };
         Watchdog::start(probe, PROBE_TIMEOUT, move || {
             on_hang(&cause);
-            remark(format!("error: {cause}"));
+            print_stderr(format!("error: {cause}"));
             std::process::exit(1);
         })
     }
 
     /// Returns the path of the file that records the mount point of the last backup.
-    fn record_path(&self, data_dir: &Path) -> PathBuf {
+    fn mount_record_path(&self, data_dir: &Path) -> PathBuf {
         let name = Digest::of(self.directory.as_os_str().as_bytes()).to_string();
         let kind = if self.is_store { "store" } else { "parent" };
         data_dir.join(format!("meta/backup-{kind}-{}", &name[..16]))
@@ -117,24 +117,28 @@ impl Mount {
 
     /// Fails if the directory previously held a backup but is now empty or unmounted. `was_used` covers backups by
     /// earlier releases, which recorded no mount point.
-    pub(super) fn check(&self, data_dir: &Path, was_used: bool) -> Result<(), Failure> {
-        let before = fs::read_to_string(self.record_path(data_dir)).ok().map(PathBuf::from);
+    pub(super) fn ensure_mounted(&self, data_dir: &Path, was_used: bool) -> Result<(), Failure> {
+        let previous_mount = fs::read_to_string(self.mount_record_path(data_dir))
+            .ok()
+            .map(PathBuf::from);
         let marker = self.directory.join(NEW_STORE_MARKER);
-        if (before.is_none() && !was_used) || marker.exists() {
+        if (previous_mount.is_none() && !was_used) || marker.exists() {
             return Ok(());
         }
-        let is_cluster = |entry: fs::DirEntry| entry.file_name().to_string_lossy().parse::<ClusterId>().is_ok();
+        let is_cluster_dir = |entry: fs::DirEntry| entry.file_name().to_string_lossy().parse::<ClusterId>().is_ok();
         let is_empty =
-            self.is_store && fs::read_dir(&self.directory).is_ok_and(|entries| !entries.flatten().any(is_cluster));
-        let problem = match before.zip(self.mount_point()) {
-            Some((before, now)) if before != now && before.starts_with(&now) => {
-                format!("{} is no longer mounted", before.display())
+            self.is_store && fs::read_dir(&self.directory).is_ok_and(|entries| !entries.flatten().any(is_cluster_dir));
+        let problem = match previous_mount.zip(self.mount_point()) {
+            Some((previous_mount, current_mount))
+                if previous_mount != current_mount && previous_mount.starts_with(&current_mount) =>
+            {
+                format!("{} is no longer mounted", previous_mount.display())
             }
             _ if is_empty => format!("{} had backups and now has none", self.directory.display()),
             _ => return Ok(()),
         };
         Err(
-            Failure::new(Exit::Error, format!("{problem}; mount its disk")).next(format!(
+            Failure::new(Exit::Error, format!("{problem}; mount its disk")).with_hint(format!(
                 "or, to start a new store there, create the file {}",
                 marker.display()
             )),
@@ -144,7 +148,7 @@ impl Mount {
     /// Records the current mount point after a backup, and removes the new-store marker.
     pub(super) fn record_backup(&self, data_dir: &Path) -> std::io::Result<()> {
         fs::write(
-            self.record_path(data_dir),
+            self.mount_record_path(data_dir),
             self.mount_point().unwrap_or_default().as_os_str().as_bytes(),
         )?;
         let marker = self.directory.join(NEW_STORE_MARKER);
@@ -174,18 +178,18 @@ mod tests {
         let root = work.path().canonicalize().unwrap();
         fs::create_dir(root.join("meta")).unwrap();
         let mount = Mount::for_destination(&root.join("monday")).unwrap();
-        assert!(mount.check(&root, false).is_ok());
-        fs::write(mount.record_path(&root), root.as_os_str().as_bytes()).unwrap();
+        assert!(mount.ensure_mounted(&root, false).is_ok());
+        fs::write(mount.mount_record_path(&root), root.as_os_str().as_bytes()).unwrap();
         assert!(
             mount
-                .check(&root, false)
+                .ensure_mounted(&root, false)
                 .unwrap_err()
                 .what
                 .contains("no longer mounted")
         );
         fs::write(root.join(NEW_STORE_MARKER), "").unwrap();
-        assert!(mount.check(&root, false).is_ok());
+        assert!(mount.ensure_mounted(&root, false).is_ok());
         mount.record_backup(&root).unwrap();
-        assert!(!root.join(NEW_STORE_MARKER).exists() && mount.check(&root, false).is_ok());
+        assert!(!root.join(NEW_STORE_MARKER).exists() && mount.ensure_mounted(&root, false).is_ok());
     }
 }

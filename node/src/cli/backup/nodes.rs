@@ -7,7 +7,7 @@ use std::time::{Duration, Instant};
 use anyhow::Context as _;
 use futures::FutureExt as _;
 use futures::future::BoxFuture;
-use portcullis_client::nodes::Nodes;
+use portcullis_client::nodes::FailoverClient;
 use portcullis_domain::id::{Digest, NodeId};
 use portcullis_proto::v1;
 use portcullis_server::access_log::{AccessLogEntry, QUERY_ENTRIES_MAX};
@@ -15,7 +15,7 @@ use portcullis_server::backup::{RunningNodes, SNAPSHOT_TIMEOUT};
 
 use crate::cli::readings;
 use crate::client::Cluster;
-use crate::output::remark;
+use crate::output::print_stderr;
 
 /// Poll interval while a node is still fetching personal records.
 const POLL_INTERVAL: Duration = Duration::from_millis(250);
@@ -25,7 +25,7 @@ pub(super) struct RemoteNodes<'a>(pub(super) &'a Cluster);
 
 impl RunningNodes for RemoteNodes<'_> {
     fn readings(&self, digest: Digest) -> BoxFuture<'_, anyhow::Result<Option<bytes::Bytes>>> {
-        readings::fetch_blob(self.0, digest, readings::ReadingForm::Stored).boxed()
+        readings::fetch_blob(self.0, digest, readings::ReadingForm::AsStored).boxed()
     }
 
     fn write_state(&self, node: NodeId) -> BoxFuture<'_, anyhow::Result<()>> {
@@ -81,12 +81,17 @@ impl RunningNodes for RemoteNodes<'_> {
                 ..Default::default()
             };
             match futures::future::try_join(self.0.status(), self.0.call(&probe)).await {
-                Ok((status, v1::ListLooksResponse { silent, .. })) => {
-                    for node in &silent {
+                Ok((
+                    status,
+                    v1::ListLooksResponse {
+                        silent: unreachable, ..
+                    },
+                )) => {
+                    for node in &unreachable {
                         warn_missing_access_log(NodeId(*node), "it did not respond");
                     }
                     let members = status.nodes.iter().map(|node| node.id);
-                    members.filter(|node| !silent.contains(node)).map(NodeId).collect()
+                    members.filter(|node| !unreachable.contains(node)).map(NodeId).collect()
                 }
                 Err(failure) => {
                     warn_missing_access_log("the other nodes", &failure.what);
@@ -109,25 +114,25 @@ impl RunningNodes for RemoteNodes<'_> {
 }
 
 fn warn_missing_access_log(source: impl std::fmt::Display, reason: &str) {
-    remark(format!(
+    print_stderr(format!(
         "The backup lacks the latest access log entries of {source}: {reason}. The next backup retries them."
     ));
 }
 
 /// Fetches a node's access log. Pages overlap by a millisecond, so an entry can appear twice.
 async fn fetch_access_log(cluster: &Cluster, node: NodeId, since_ms: u64) -> anyhow::Result<Vec<AccessLogEntry>> {
-    let (member, mut entries) = (node_client(cluster, node, cluster.timeout()).await?, Vec::new());
+    let (client, mut entries) = (node_client(cluster, node, cluster.timeout()).await?, Vec::new());
     let mut request = v1::ListLooksRequest {
         since_ms,
         here: true,
         ..Default::default()
     };
     loop {
-        let page = member.call(&request).await;
+        let page = client.call(&request).await;
         let page = page
             .map_err(|error| anyhow::anyhow!("{}", error.status.message()))?
             .looks;
-        let next = page.get(QUERY_ENTRIES_MAX - 1).map(|oldest| oldest.at_ms);
+        let next_until_ms = page.get(QUERY_ENTRIES_MAX - 1).map(|oldest| oldest.at_ms);
         entries.extend(page.into_iter().map(|entry| AccessLogEntry {
             at_ms: entry.at_ms,
             name: entry.name,
@@ -135,27 +140,29 @@ async fn fetch_access_log(cluster: &Cluster, node: NodeId, since_ms: u64) -> any
             inspection: entry.inspection,
             detail: entry.detail,
         }));
-        let Some(next) = next else { return Ok(entries) };
+        let Some(next_until_ms) = next_until_ms else {
+            return Ok(entries);
+        };
         anyhow::ensure!(
-            next > 0 && (request.until_ms == 0 || next < request.until_ms),
+            next_until_ms > 0 && (request.until_ms == 0 || next_until_ms < request.until_ms),
             "it returns only its newest {QUERY_ENTRIES_MAX} entries; upgrade it"
         );
-        request.until_ms = next;
+        request.until_ms = next_until_ms;
     }
 }
 
 /// Returns a client that connects only to `node`.
-async fn node_client(cluster: &Cluster, node: NodeId, timeout: Duration) -> anyhow::Result<Nodes> {
+async fn node_client(cluster: &Cluster, node: NodeId, timeout: Duration) -> anyhow::Result<FailoverClient> {
     let status = cluster.status().await;
     let status = status.map_err(|failure| anyhow::anyhow!("{}", failure.what))?;
     let member = status.nodes.iter().find(|candidate| candidate.id == node.0);
     let member = member.with_context(|| format!("{node} is not a member of the cluster at this endpoint"))?;
-    Ok(Nodes::new([member.address.as_str()], timeout)?)
+    Ok(FailoverClient::new([member.address.as_str()], timeout)?)
 }
 
 /// Returns whether readings are stored on more than one machine. Returns `false` if unknown, so that the backup
 /// includes them.
-pub(super) async fn has_several_machines(cluster: &Cluster) -> bool {
+pub(super) async fn has_replicas_on_several_hosts(cluster: &Cluster) -> bool {
     let Ok(status) = cluster.status().await else {
         return false;
     };

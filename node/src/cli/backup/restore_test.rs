@@ -8,12 +8,12 @@ use portcullis_server::backup;
 use portcullis_server::backup::store::Store;
 
 use super::{
-    backup_json, describe_personal_data, describe_readings, now_ms, read_failure, report_damage, restore_ownership,
-    set_private_umask, store_url, to_failure,
+    backup_json, describe_personal_data, describe_readings, now_ms, read_error_to_failure, report_damage,
+    restore_ownership, set_private_umask, store_url, to_failure,
 };
 use crate::cli::this_node;
 use crate::failure::{Exit, Failure};
-use crate::output::{Output, remark};
+use crate::output::{Output, print_stderr};
 
 /// `portcullis cluster test-restore`.
 #[derive(Debug, Clone, clap::Args)]
@@ -36,10 +36,14 @@ pub(in crate::cli) async fn test_restore(output: &mut Output, args: &TestRestore
     if store_url(Path::new(&args.from)).is_none() {
         return Err(
             Failure::usage("--from", "expected the URL of a store, such as file:///srv/backups")
-                .next("verify a backup directory with `portcullis cluster check-backup`"),
+                .with_hint("verify a backup directory with `portcullis cluster check-backup`"),
         );
     }
-    let config = args.config.as_deref().map(this_node::load).transpose()?;
+    let config = args
+        .config
+        .as_deref()
+        .map(this_node::load_config_and_identity)
+        .transpose()?;
     let data_dir = config
         .map(|config| config.node.data_dir)
         .or_else(|| args.data_dir.clone());
@@ -50,17 +54,18 @@ pub(in crate::cli) async fn test_restore(output: &mut Output, args: &TestRestore
             super::warn_if_not_recorded(backup::note_restore_test(&data_dir, now_ms(), false));
         }
     };
-    let _watchdog = super::Mount::for_destination(Path::new(&args.from)).map(|mount| mount.watch(record_hang));
+    let _watchdog = super::Mount::for_destination(Path::new(&args.from)).map(|mount| mount.start_watchdog(record_hang));
     let mut lost = Vec::new();
     let result = run(output, args, data_dir.as_deref(), &mut lost).await;
     if let Some(data_dir) = data_dir.filter(|data_dir| data_dir.join("meta/node").exists()) {
         let exit = result.as_ref().map_or_else(|failure| failure.exit, |exit| *exit);
         let mut recorded = backup::note_restore_test(&data_dir, now_ms(), exit == Exit::Ok);
         if exit == Exit::VerificationFailed {
-            recorded = recorded.and(Store::open(&args.from).and_then(|store| store.suspect(&data_dir, &lost)));
+            recorded =
+                recorded.and(Store::open(&args.from).and_then(|store| store.mark_for_reverification(&data_dir, &lost)));
         }
         if let Err(error) = recorded {
-            remark(format!(
+            print_stderr(format!(
                 "The result could not be recorded in the node's metrics: {error:#}"
             ));
         }
@@ -79,19 +84,19 @@ async fn run(
     let started = Instant::now();
     let store = Store::open(&args.from).map_err(|error| to_failure(&error))?;
     let stored = match data_dir {
-        Some(data_dir) => store.newest_of(data_dir).await,
+        Some(data_dir) => store.newest_backup_of(data_dir).await,
         None => store.find(None).await,
     };
     let stored = stored.map_err(|error| to_failure(&error))?;
     let with_readings = !args.without_readings && stored.readings_through == stored.log_size;
     let restored = Box::pin(store.test_restore(&stored, with_readings, &std::env::temp_dir())).await;
-    let restored = restored.map_err(|error| read_failure(&error))?;
+    let restored = restored.map_err(|error| read_error_to_failure(&error))?;
     if with_readings {
         lost.extend(&restored.readings.missing);
     }
     let passed = restored.damage.is_empty() && restored.personal.is_some_and(|gap| gap.is_complete());
     let seconds = started.elapsed().as_secs_f64();
-    output.document(
+    output.print_document(
         || {
             let mut document = backup_json(&restored);
             (document["id"], document["passed"], document["seconds"]) =
@@ -105,13 +110,13 @@ async fn run(
             } else {
                 "omitted".to_owned()
             };
-            layout.facts(&[
+            layout.key_values(&[
                 (
                     "test restore",
                     format!("{} after {seconds:.1} s", if passed { "passed" } else { "FAILED" }),
                 ),
                 ("backup", format!("{} in {}", stored.id, args.from)),
-                ("made", layout.time(stored.made_ms)),
+                ("made", layout.format_time(stored.made_ms)),
                 ("log", format!("{} entries, verified", restored.manifest.size)),
                 ("raw readings", readings),
                 ("personal data", describe_personal_data(restored.personal)),
@@ -122,6 +127,6 @@ async fn run(
         return Ok(Exit::Ok);
     }
     report_damage(&restored.damage);
-    remark("The backup is incomplete. Run `portcullis cluster backup`, which repairs the store, and test again.");
+    print_stderr("The backup is incomplete. Run `portcullis cluster backup`, which repairs the store, and test again.");
     Ok(Exit::VerificationFailed)
 }

@@ -1,7 +1,7 @@
 //! Renders the "Why" section, which explains to an officer why a container is held or released.
 
 use portcullis_domain::evidence::ThreatFamily;
-use portcullis_domain::explanation::{chance, decibans, threat};
+use portcullis_domain::explanation::{format_decibans, format_probability, threat};
 use portcullis_proto::v1;
 
 use super::super::words;
@@ -21,7 +21,7 @@ pub(super) fn render(inspection: &v1::Inspection, layout: Layout) -> String {
         let title = format!(
             "How {} comes to {} (10 points more means ten times as likely):",
             threat_name(family),
-            chance(family.probability_ppm),
+            format_probability(family.probability_ppm),
         );
         let table = breakdown_table(family, &explanation.sources, layout);
         parts.push(format!("\n{}\n{table}\n", layout.paragraph(&title)));
@@ -93,13 +93,13 @@ pub(super) fn leading_family(inspection: &v1::Inspection) -> Option<&v1::FamilyE
 fn breakdown_table(family: &v1::FamilyExplanation, sources: &[v1::SourceView], layout: Layout) -> String {
     const COLUMNS: [Column<'_>; 3] = [
         Column::key("SOURCE"),
-        Column::key("POINTS").number(),
-        Column::key("WHAT IT SAW").prose(),
+        Column::key("POINTS").numeric(),
+        Column::key("WHAT IT SAW").wrapping(),
     ];
     let line = |source: &str, amount: String, description: String| vec![source.to_owned(), amount, description];
     let mut rows = vec![line(
         "prior",
-        decibans(i64::from(family.prior_milli_decibans)),
+        format_decibans(i64::from(family.prior_milli_decibans)),
         "how common it is among containers".to_owned(),
     )];
     for (index, contribution) in family.contributions.iter().enumerate() {
@@ -112,16 +112,22 @@ fn breakdown_table(family: &v1::FamilyExplanation, sources: &[v1::SourceView], l
         ));
     }
     let footer = [
-        ("= score", family.score_milli_decibans, chance(family.probability_ppm)),
+        (
+            "= score",
+            family.score_milli_decibans,
+            format_probability(family.probability_ppm),
+        ),
         ("review threshold", family.review_milli_decibans, String::new()),
         ("exam threshold", family.exam_milli_decibans, String::new()),
     ];
-    rows.extend(footer.map(|(label, amount, description)| line(label, decibans(i64::from(amount)), description)));
+    rows.extend(
+        footer.map(|(label, amount, description)| line(label, format_decibans(i64::from(amount)), description)),
+    );
     table_or_empty(&COLUMNS, rows, layout)
 }
 
 pub(super) fn threat_name(explanation: &v1::FamilyExplanation) -> String {
-    let name = words::any_family(explanation.family, &explanation.custom_family);
+    let name = words::family_or_custom(explanation.family, &explanation.custom_family);
     let known = ThreatFamily::ALL.into_iter().find(|known| known.as_str() == name);
     known.map_or(name, |family| threat(family).to_owned())
 }

@@ -6,7 +6,7 @@ use portcullis_proto::v1::image_review::State;
 use crate::layout::Layout;
 
 pub(in crate::cli) fn render(reviews: &[v1::ImageReview], layout: Layout) -> String {
-    let mut facts = Vec::new();
+    let mut fields = Vec::new();
     for review in reviews {
         let state = match review.state() {
             State::Waiting | State::Unspecified => "waits for an analyst",
@@ -19,17 +19,17 @@ pub(in crate::cli) fn render(reviews: &[v1::ImageReview], layout: Layout) -> Str
         } else {
             ""
         };
-        facts.push(("review", format!("{}: {state}{overruled}", review.id)));
+        fields.push(("review", format!("{}: {state}{overruled}", review.id)));
         for reading in &review.readings {
             let round = match reading.round() {
                 v1::ReadingRound::First | v1::ReadingRound::Unspecified => "first reading",
                 v1::ReadingRound::Second => "second reading",
                 v1::ReadingRound::Arbitration => "arbitration",
             };
-            let (label, at) = (verdict_label(reading.verdict()), layout.time(reading.at_ms));
-            facts.push((round, format!("{label}, by {} at {at}", reading.by)));
-            facts.push(("remark", reading.remark.clone()));
-            facts.extend(
+            let (label, at) = (verdict_label(reading.verdict()), layout.format_time(reading.at_ms));
+            fields.push((round, format!("{label}, by {} at {at}", reading.by)));
+            fields.push(("remark", reading.remark.clone()));
+            fields.extend(
                 reading
                     .marks
                     .iter()
@@ -37,7 +37,7 @@ pub(in crate::cli) fn render(reviews: &[v1::ImageReview], layout: Layout) -> Str
             );
         }
     }
-    layout.facts(&facts)
+    layout.key_values(&fields)
 }
 
 pub(in crate::cli) fn verdict_label(verdict: v1::ImageVerdict) -> &'static str {

@@ -9,12 +9,12 @@ mod selection;
 pub(super) mod summary;
 mod visit;
 
-use portcullis_domain::explanation::decibans;
+use portcullis_domain::explanation::format_decibans;
 use portcullis_proto::v1;
 
 use super::json::to_json;
 use super::words;
-use crate::layout::{Column, Layout, or_dash, short};
+use crate::layout::{Column, Layout, or_dash, short_digest};
 
 /// Event details in the timeline are truncated to this length.
 const MAX_DETAIL_CHARS: usize = 90;
@@ -23,13 +23,13 @@ const MAX_DETAIL_CHARS: usize = 90;
 pub(super) fn render(response: &v1::GetInspectionResponse, parties: &[v1::NamedParty], layout: Layout) -> String {
     let inspection = response.inspection.clone().unwrap_or_default();
     let announced = inspection.announced_at_ms;
-    let header = header(&inspection, &response.trace_id, layout);
+    let header = render_header(&inspection, &response.trace_id, layout);
     // The header shows the announcement date, so later times on that day can omit it.
-    let layout = layout.on_day_of(announced);
+    let layout = layout.with_implied_date(announced);
     let evidence_findings_title = "Findings about the evidence";
     [
         header,
-        super::air::section(&inspection, layout),
+        super::air::render_section(&inspection, layout),
         layout.section("Why", |layout| explanation::render(&inspection, layout)),
         layout.section("Selection", |layout| selection::render(&inspection, layout)),
         layout.section("Visit", |layout| visit::render(&inspection, layout)),
@@ -41,27 +41,27 @@ pub(super) fn render(response: &v1::GetInspectionResponse, parties: &[v1::NamedP
             image_reviews::render(&inspection.image_reviews, layout)
         }),
         layout.section("Rescan", |layout| render_rescan(&inspection, layout)),
-        layout.section("Goods", |layout| goods(&inspection, layout)),
-        layout.section("Parties", |layout| selection::parties(parties, layout)),
+        layout.section("Goods", |layout| goods_table(&inspection, layout)),
+        layout.section("Parties", |layout| selection::parties_table(parties, layout)),
         layout.section("Findings about container, document and handling", |layout| {
-            findings(&inspection.findings, layout)
+            findings_table(&inspection.findings, layout)
         }),
         layout.section("Timeline", |layout| {
             match response.timeline_truncated && response.timeline.is_empty() {
                 true => layout.paragraph("Not available until this node has built its index.") + "\n",
-                false => timeline(&response.timeline, layout),
+                false => timeline_table(&response.timeline, layout),
             }
         }),
-        layout.section("Evidence", |layout| evidence(&inspection.evidence, layout)),
+        layout.section("Evidence", |layout| evidence_table(&inspection.evidence, layout)),
         layout.section(evidence_findings_title, |layout| {
-            evidence_findings(&inspection.evidence, layout)
+            evidence_findings_table(&inspection.evidence, layout)
         }),
         layout.section("Scores in points: the sum of what each source adds", |layout| {
             score_table(&inspection, layout)
         }),
         layout.section("Recommendation", |layout| render_conclusion(&inspection, layout)),
         layout.section("Decisions by officers", |layout| {
-            adjudications(&inspection.adjudications, layout)
+            adjudications_table(&inspection.adjudications, layout)
         }),
     ]
     .concat()
@@ -75,12 +75,12 @@ pub(super) fn render_rationale(inspection: &v1::Inspection, layout: Layout) -> S
         layout.section("Reasons", |layout| {
             layout.bullets(&reasons.map(describe_reason).collect::<Vec<_>>())
         }),
-        layout.section("Goods", |layout| goods(inspection, layout)),
+        layout.section("Goods", |layout| goods_table(inspection, layout)),
         layout.section("Findings about the declaration", |layout| {
-            findings(&inspection.findings, layout)
+            findings_table(&inspection.findings, layout)
         }),
         layout.section("Findings about the evidence", |layout| {
-            evidence_findings(&inspection.evidence, layout)
+            evidence_findings_table(&inspection.evidence, layout)
         }),
     ]
     .concat()
@@ -95,22 +95,26 @@ fn render_rescan(inspection: &v1::Inspection, layout: Layout) -> String {
     let state = match (rescanned, inspection.conclusion.is_some()) {
         (true, _) => "done".to_owned(),
         (false, true) => "not performed, so the first scan's result applies".to_owned(),
-        (false, false) => format!("pending until {} at the latest", layout.time(rescan.ends_at_ms)),
+        (false, false) => format!("pending until {} at the latest", layout.format_time(rescan.ends_at_ms)),
     };
     let reasons: Vec<String> = rescan.reasons.iter().map(describe_reason).collect();
-    let facts = layout.facts(&[
+    let fields = layout.key_values(&[
         ("first scan alone", words::tier(rescan.tier)),
         ("reasons", reasons.join("; ")),
         (
             "granted",
-            format!("{} by log entry {}", layout.time(rescan.granted_at_ms), rescan.entry),
+            format!(
+                "{} by log entry {}",
+                layout.format_time(rescan.granted_at_ms),
+                rescan.entry
+            ),
         ),
         ("state", state),
     ]);
-    format!("{}\n{facts}", layout.paragraph(&rescan.sentence))
+    format!("{}\n{fields}", layout.paragraph(&rescan.sentence))
 }
 
-fn header(inspection: &v1::Inspection, trace: &str, layout: Layout) -> String {
+fn render_header(inspection: &v1::Inspection, trace_id: &str, layout: Layout) -> String {
     let manifest = inspection.manifest.clone().unwrap_or_default();
     let document = manifest.document.map(|document| {
         let reference = document.reference.map(|reference| format!(", reference {reference}"));
@@ -127,12 +131,16 @@ fn header(inspection: &v1::Inspection, trace: &str, layout: Layout) -> String {
         (passes, true) => format!("{passes}, the last one complete"),
         (passes, false) => passes.to_string(),
     };
-    let announced = layout.time(inspection.announced_at_ms);
-    let same_day_layout = layout.on_day_of(inspection.announced_at_ms);
-    let time = |moment: Option<u64>| moment.map(|moment| same_day_layout.time(moment)).unwrap_or_default();
+    let announced = layout.format_time(inspection.announced_at_ms);
+    let same_day_layout = layout.with_implied_date(inspection.announced_at_ms);
+    let time = |moment: Option<u64>| {
+        moment
+            .map(|moment| same_day_layout.format_time(moment))
+            .unwrap_or_default()
+    };
     let ready = (inspection.ready_at_ms / 1000 != inspection.announced_at_ms / 1000).then_some(inspection.ready_at_ms);
     let priority = (inspection.priority > 0).then(|| inspection.priority.to_string());
-    let facts = layout.facts(&[
+    let fields = layout.key_values(&[
         (
             "stage",
             format!("{}{}", words::inspection_status(inspection), lane.unwrap_or_default()),
@@ -153,22 +161,22 @@ fn header(inspection: &v1::Inspection, trace: &str, layout: Layout) -> String {
         ("passes", passes),
         ("document", document.unwrap_or_default()),
         ("officers", officer_status(inspection)),
-        ("trace", trace.to_owned()),
+        ("trace", trace_id.to_owned()),
         ("size and type", manifest.size_type),
         (
             "declared mass",
-            manifest.gross_mass_g.map(kilograms).unwrap_or_default(),
+            manifest.gross_mass_g.map(format_kilograms).unwrap_or_default(),
         ),
         ("declared empty", if manifest.empty { "yes" } else { "" }.to_owned()),
         ("sent from", manifest.dispatch_country),
         ("seals", manifest.seals.join(", ")),
     ]);
-    let open = layout.section("Open before release", |layout| {
+    let release_conditions = layout.section("Open before release", |layout| {
         gate::render(&inspection.release_gate, layout)
     });
-    let gap = if open.is_empty() { "" } else { "\n" };
+    let gap = if release_conditions.is_empty() { "" } else { "\n" };
     format!(
-        "{} (insp-{})\n{open}{gap}{facts}\n",
+        "{} (insp-{})\n{release_conditions}{gap}{fields}\n",
         crate::failure::sanitize_text(&inspection.equipment_id),
         inspection.number
     )
@@ -177,22 +185,25 @@ fn header(inspection: &v1::Inspection, trace: &str, layout: Layout) -> String {
 /// Describes the pending second decision, or names the officer who reserved the case.
 fn officer_status(inspection: &v1::Inspection) -> String {
     match (&inspection.awaited, &inspection.reservation) {
-        (Some(awaited), _) => format!("{} decided; waiting for another officer", awaited.by.join(" and ")),
+        (Some(pending_ruling), _) => format!(
+            "{} decided; waiting for another officer",
+            pending_ruling.by.join(" and ")
+        ),
         (None, Some(reserved)) => format!("{} is working on it", reserved.by),
         (None, None) => String::new(),
     }
 }
 
-fn goods(inspection: &v1::Inspection, layout: Layout) -> String {
+fn goods_table(inspection: &v1::Inspection, layout: Layout) -> String {
     const COLUMNS: [Column<'_>; 8] = [
-        Column::key("#").number(),
-        Column::key("DESCRIPTION").prose(),
+        Column::key("#").numeric(),
+        Column::key("DESCRIPTION").wrapping(),
         Column::main("CODE"),
-        Column::main("GROSS").number(),
+        Column::main("GROSS").numeric(),
         Column::main("DANGEROUS"),
         Column::extra("ORIGIN"),
-        Column::extra("PACKAGES").number(),
-        Column::extra("NET").number(),
+        Column::extra("PACKAGES").numeric(),
+        Column::extra("NET").numeric(),
     ];
     let items = inspection.manifest.iter().flat_map(|manifest| &manifest.goods);
     let rows = items.map(|item| {
@@ -200,21 +211,21 @@ fn goods(inspection: &v1::Inspection, layout: Layout) -> String {
             item.sequence.to_string(),
             item.description.clone(),
             item.commodity_code.clone(),
-            or_dash(item.gross_mass_g.map(kilograms)),
+            or_dash(item.gross_mass_g.map(format_kilograms)),
             or_dash(item.dangerous_goods.map(|number| format!("UN {number:04}"))),
             item.origin.clone(),
             or_dash(item.packages),
-            or_dash(item.net_mass_g.map(kilograms)),
+            or_dash(item.net_mass_g.map(format_kilograms)),
         ]
     });
     table_or_empty(&COLUMNS, rows.collect(), layout)
 }
 
-fn findings(findings: &[v1::Finding], layout: Layout) -> String {
+fn findings_table(findings: &[v1::Finding], layout: Layout) -> String {
     const COLUMNS: [Column<'_>; 4] = [
         Column::key("FINDING"),
-        Column::key("MEANING").prose(),
-        Column::main("DETAIL").prose(),
+        Column::key("MEANING").wrapping(),
+        Column::main("DETAIL").wrapping(),
         Column::extra("FIELD"),
     ];
     let rows = findings.iter().map(|finding| {
@@ -228,18 +239,18 @@ fn findings(findings: &[v1::Finding], layout: Layout) -> String {
     table_or_empty(&COLUMNS, rows.collect(), layout)
 }
 
-fn timeline(events: &[v1::Event], layout: Layout) -> String {
+fn timeline_table(events: &[v1::Event], layout: Layout) -> String {
     const COLUMNS: [Column<'_>; 5] = [
         Column::key("TIME"),
         Column::key("EVENT"),
-        Column::main("DETAIL").prose(),
+        Column::main("DETAIL").wrapping(),
         Column::extra("BY"),
-        Column::extra("ENTRY").number(),
+        Column::extra("ENTRY").numeric(),
     ];
     let rows = events.iter().map(|event| {
         let actor = event.actor.as_ref().map(|actor| actor.text.clone());
         vec![
-            layout.time(event.at_ms),
+            layout.format_time(event.at_ms),
             event.kind.clone(),
             event_details(event),
             actor.unwrap_or_default(),
@@ -255,8 +266,8 @@ pub(super) fn event_details(event: &v1::Event) -> String {
     let serde_json::Value::Object(fields) = to_json("Event", event)["detail"].take() else {
         return String::new();
     };
-    let mut words: Vec<String> = event.lane.map(|lane| format!("lane-{lane}")).into_iter().collect();
-    words.extend(reports::subject(event));
+    let mut parts: Vec<String> = event.lane.map(|lane| format!("lane-{lane}")).into_iter().collect();
+    parts.extend(reports::event_subject(event));
     for (name, value) in &fields {
         let value = match value {
             serde_json::Value::String(text) if text.is_empty() && event.kind == "selected" => continue,
@@ -272,30 +283,30 @@ pub(super) fn event_details(event: &v1::Event) -> String {
         };
         let shown_elsewhere = matches!(name.as_str(), "inspection" | "lane" | "equipment_id");
         if !shown_elsewhere && !name.ends_with("_sha256") {
-            words.push(format!("{name}={value}"));
+            parts.push(format!("{name}={value}"));
         }
     }
-    let text = words.join(" ");
+    let text = parts.join(" ");
     match text.char_indices().nth(MAX_DETAIL_CHARS) {
         Some((end, _)) => format!("{}...", &text[..end]),
         None => text,
     }
 }
 
-fn evidence(evidence: &[v1::Evidence], layout: Layout) -> String {
+fn evidence_table(evidence: &[v1::Evidence], layout: Layout) -> String {
     const COLUMNS: [Column<'_>; 12] = [
-        Column::key("#").number(),
+        Column::key("#").numeric(),
         Column::key("SOURCE"),
         Column::key("VIEW"),
         Column::main("MODALITY"),
-        Column::main("FINDINGS").number(),
+        Column::main("FINDINGS").numeric(),
         Column::main("CAPTURED"),
         Column::extra("INTERPRETER"),
         Column::extra("DIGEST"),
-        Column::extra("ENTRY").number(),
-        Column::extra("PASS").number(),
+        Column::extra("ENTRY").numeric(),
+        Column::extra("PASS").numeric(),
         Column::extra("READINGS"),
-        Column::extra("LAST CHANGE AT").number(),
+        Column::extra("LAST CHANGE AT").numeric(),
     ];
     let rows = evidence.iter().enumerate().map(|(index, item)| {
         let total = item.total.unwrap_or_default();
@@ -304,11 +315,11 @@ fn evidence(evidence: &[v1::Evidence], layout: Layout) -> String {
             index.to_string(),
             readings.map_or_else(|| words::modality(item.modality), |range| range.device.clone()),
             words::ability(total.ability),
-            words::any_modality(item.modality, &item.sensor_kind),
+            words::modality_or_custom(item.modality, &item.sensor_kind),
             item.findings.len().to_string(),
-            layout.time(item.captured_at_ms),
+            layout.format_time(item.captured_at_ms),
             item.interpreter.clone(),
-            short(&item.digest),
+            short_digest(&item.digest),
             item.entry.to_string(),
             item.pass.to_string(),
             or_dash(readings.map(|range| format!("{} to {}", range.first, range.last))),
@@ -318,14 +329,14 @@ fn evidence(evidence: &[v1::Evidence], layout: Layout) -> String {
     table_or_empty(&COLUMNS, rows.collect(), layout)
 }
 
-fn evidence_findings(evidence: &[v1::Evidence], layout: Layout) -> String {
+fn evidence_findings_table(evidence: &[v1::Evidence], layout: Layout) -> String {
     const COLUMNS: [Column<'_>; 6] = [
-        Column::key("#").number(),
+        Column::key("#").numeric(),
         Column::key("FINDING"),
-        Column::key("MEANING").prose(),
-        Column::main("DETAIL").prose(),
+        Column::key("MEANING").wrapping(),
+        Column::main("DETAIL").wrapping(),
         Column::extra("FIELD"),
-        Column::extra("FROM SAMPLE").number(),
+        Column::extra("FROM SAMPLE").numeric(),
     ];
     let noted = |(index, item): (usize, &v1::Evidence)| -> Vec<Vec<String>> {
         let is_displayed =
@@ -355,12 +366,12 @@ fn score_table(inspection: &v1::Inspection, layout: Layout) -> String {
     let families = &explanation.families;
     let names: Vec<String> = families
         .iter()
-        .map(|family| words::any_family(family.family, &family.custom_family))
+        .map(|family| words::family_or_custom(family.family, &family.custom_family))
         .collect();
     let mut columns = vec![Column::key("")];
     columns.extend(names.iter().enumerate().map(|(index, name)| match index {
-        0 => Column::key(name).number(),
-        _ => Column::main(name).number(),
+        0 => Column::key(name).numeric(),
+        _ => Column::main(name).numeric(),
     }));
     let mut sources: Vec<(String, usize)> = Vec::new();
     for source in families
@@ -374,7 +385,7 @@ fn score_table(inspection: &v1::Inspection, layout: Layout) -> String {
     let row = |name: String, value: &dyn Fn(&v1::FamilyExplanation) -> String| -> Vec<String> {
         std::iter::once(name).chain(families.iter().map(value)).collect()
     };
-    let decibans = |milli: i32| decibans(i64::from(milli));
+    let decibans = |milli: i32| format_decibans(i64::from(milli));
     let mut rows = vec![row("prior".to_owned(), &|family| decibans(family.prior_milli_decibans))];
     for source in &sources {
         let name = match source {
@@ -394,10 +405,12 @@ fn score_table(inspection: &v1::Inspection, layout: Layout) -> String {
         row("exam threshold".to_owned(), &|family| {
             decibans(family.exam_milli_decibans)
         }),
-        row("probability".to_owned(), &|family| percent(family.probability_ppm)),
+        row("probability".to_owned(), &|family| {
+            format_percent(family.probability_ppm)
+        }),
     ]);
-    if !families.iter().all(adds_up) {
-        rows.push(row("WRONG SUM".to_owned(), &|family| match adds_up(family) {
+    if !families.iter().all(score_adds_up) {
+        rows.push(row("WRONG SUM".to_owned(), &|family| match score_adds_up(family) {
             true => String::new(),
             false => "DOES NOT ADD UP".to_owned(),
         }));
@@ -430,7 +443,7 @@ fn keyed_contributions(contributions: &[v1::Contribution]) -> impl Iterator<Item
     })
 }
 
-fn adds_up(family: &v1::FamilyExplanation) -> bool {
+fn score_adds_up(family: &v1::FamilyExplanation) -> bool {
     let total: i64 = family
         .contributions
         .iter()
@@ -441,17 +454,17 @@ fn adds_up(family: &v1::FamilyExplanation) -> bool {
 
 /// Returns a message for each family whose contributions do not add up to its score, or whose score differs from the
 /// recorded verdict.
-pub(super) fn check_sums(inspection: &v1::Inspection) -> Vec<String> {
+pub(super) fn score_inconsistencies(inspection: &v1::Inspection) -> Vec<String> {
     let Some(explanation) = &inspection.explanation else {
         return Vec::new();
     };
     let scan = inspection.scans.iter().find(|scan| scan.leading);
-    let explained = scan.map_or(&inspection.conclusion, |scan| &scan.verdict);
-    let scores = explained.as_ref().and_then(|verdict| verdict.scores);
+    let explained_verdict = scan.map_or(&inspection.conclusion, |scan| &scan.verdict);
+    let scores = explained_verdict.as_ref().and_then(|verdict| verdict.scores);
     let mut problems = Vec::new();
     for family in &explanation.families {
-        let name = words::any_family(family.family, &family.custom_family);
-        if !adds_up(family) {
+        let name = words::family_or_custom(family.family, &family.custom_family);
+        if !score_adds_up(family) {
             problems.push(format!("the sum of {name} does not add up"));
         }
         let recorded_score = scores.and_then(|scores| score_of(&scores, family.family()));
@@ -512,7 +525,7 @@ pub(super) fn render_conclusion(inspection: &v1::Inspection, layout: Layout) -> 
         ),
         false => (conclusion.tier, reasons.join("; ")),
     };
-    layout.facts(&[
+    layout.key_values(&[
         ("result", words::tier(tier) + &overruled),
         ("reasons", reasons),
         ("based on", basis),
@@ -521,7 +534,7 @@ pub(super) fn render_conclusion(inspection: &v1::Inspection, layout: Layout) -> 
             "time",
             format!(
                 "{}, log entry {}",
-                layout.time(conclusion.concluded_at_ms),
+                layout.format_time(conclusion.concluded_at_ms),
                 conclusion.entry
             ),
         ),
@@ -532,13 +545,13 @@ pub(super) fn render_conclusion(inspection: &v1::Inspection, layout: Layout) -> 
 fn describe_reason(reason: &v1::Reason) -> String {
     use v1::reason::Reason as Why;
     let tier = words::tier(reason.tier);
-    let source = |modality| words::any_modality(modality, &reason.sensor_kind);
+    let source = |modality| words::modality_or_custom(modality, &reason.sensor_kind);
     let description = match &reason.reason {
         Some(Why::ScoreReached(score)) => format!(
             "{} reached {} points (threshold {} points)",
-            words::any_family(score.family, &reason.custom_family),
-            decibans(i64::from(score.score_milli_decibans)),
-            decibans(i64::from(score.threshold_milli_decibans))
+            words::family_or_custom(score.family, &reason.custom_family),
+            format_decibans(i64::from(score.score_milli_decibans)),
+            format_decibans(i64::from(score.threshold_milli_decibans))
         ),
         Some(Why::Missing(modality)) => format!("required {} evidence is missing", source(*modality)),
         Some(Why::NotSeen(seen)) => format!(
@@ -558,16 +571,16 @@ fn describe_reason(reason: &v1::Reason) -> String {
     format!("{tier}: {description}")
 }
 
-fn adjudications(adjudications: &[v1::Adjudication], layout: Layout) -> String {
+fn adjudications_table(adjudications: &[v1::Adjudication], layout: Layout) -> String {
     const COLUMNS: [Column<'_>; 4] = [
         Column::key("TIME"),
         Column::key("DECISION"),
         Column::main("BY"),
-        Column::main("REASON").prose(),
+        Column::main("REASON").wrapping(),
     ];
     let rows = adjudications.iter().map(|adjudication| {
         vec![
-            layout.time(adjudication.adjudicated_at_ms),
+            layout.format_time(adjudication.adjudicated_at_ms),
             words::ruling(adjudication.ruling),
             adjudication.by.clone(),
             adjudication.reason.clone(),
@@ -585,7 +598,7 @@ fn table_or_empty(columns: &[Column<'_>], rows: Vec<Vec<String>>, layout: Layout
 }
 
 /// Formats grams as kilograms without rounding.
-fn kilograms(grams: u64) -> String {
+fn format_kilograms(grams: u64) -> String {
     let text = format!("{}.{:03}", grams / 1000, grams % 1000);
     format!("{} kg", text.trim_end_matches('0').trim_end_matches('.'))
 }
@@ -593,11 +606,11 @@ fn kilograms(grams: u64) -> String {
 /// Formats milli-decibans as decibans with an explicit sign.
 fn signed_decibans(milli: i32) -> String {
     let sign = if milli > 0 { "+" } else { "" };
-    format!("{sign}{}", decibans(i64::from(milli)))
+    format!("{sign}{}", format_decibans(i64::from(milli)))
 }
 
 /// Formats parts per million as a percentage without rounding.
-fn percent(ppm: u32) -> String {
+fn format_percent(ppm: u32) -> String {
     format!("{}.{:04} %", ppm / 10_000, ppm % 10_000)
 }
 

@@ -3,20 +3,20 @@
 use portcullis_proto::v1;
 use portcullis_proto::v1::event::Details;
 
-use super::kilograms;
+use super::format_kilograms;
 use crate::cli::words;
 use crate::layout::{Column, Layout, or_dash};
 
 pub(super) fn render(reports: &[v1::ContainerReport], layout: Layout) -> String {
     const COLUMNS: [Column<'_>; 8] = [
         Column::main("WHEN"),
-        Column::key("WHAT").prose(),
-        Column::key("SOURCE").prose(),
-        Column::key("SEALS").prose(),
-        Column::key("BILLS").prose(),
-        Column::key("MASS").number(),
+        Column::key("WHAT").wrapping(),
+        Column::key("SOURCE").wrapping(),
+        Column::key("SEALS").wrapping(),
+        Column::key("BILLS").wrapping(),
+        Column::key("MASS").numeric(),
         Column::main("LOAD"),
-        Column::extra("VESSEL").prose(),
+        Column::extra("VESSEL").wrapping(),
     ];
     let rows = reports.iter().map(|report| {
         let routing = report.routing.clone().unwrap_or_default();
@@ -26,12 +26,17 @@ pub(super) fn render(reports: &[v1::ContainerReport], layout: Layout) -> String 
             _ => "-",
         };
         vec![
-            or_dash(report.moved_at_ms.or(report.recorded_at_ms).map(|at| layout.time(at))),
+            or_dash(
+                report
+                    .moved_at_ms
+                    .or(report.recorded_at_ms)
+                    .map(|at| layout.format_time(at)),
+            ),
             kind_label(report),
             source_label(report),
             join_or_dash(report.seals.clone()),
             join_or_dash(routing.bills.into_iter().map(|bill| bill.number)),
-            or_dash(report.gross_mass_g.map(kilograms)),
+            or_dash(report.gross_mass_g.map(format_kilograms)),
             load.to_owned(),
             join_or_dash(routing.inbound.iter().chain(&routing.outbound).map(words::vessel_call)),
         ]
@@ -40,15 +45,15 @@ pub(super) fn render(reports: &[v1::ContainerReport], layout: Layout) -> String 
 }
 
 /// Describes the report or cause that `event` refers to, if any.
-pub(super) fn subject(event: &v1::Event) -> Option<String> {
+pub(super) fn event_subject(event: &v1::Event) -> Option<String> {
     Some(match event.details.as_ref()? {
         Details::Reported(details) => {
             let report = details.report.as_ref()?;
             format!("{} ({})", kind_label(report), source_label(report))
         }
-        Details::WithdrawalRequested(details) => words::cause(details.cause.as_ref()),
-        Details::CauseWithdrawn(details) => words::cause(details.cause.as_ref()),
-        Details::CauseRemoved(details) => words::cause(details.cause.as_ref()),
+        Details::WithdrawalRequested(details) => words::stop_cause(details.cause.as_ref()),
+        Details::CauseWithdrawn(details) => words::stop_cause(details.cause.as_ref()),
+        Details::CauseRemoved(details) => words::stop_cause(details.cause.as_ref()),
         _ => return None,
     })
 }

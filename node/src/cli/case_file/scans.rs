@@ -53,10 +53,10 @@ pub(in crate::cli) fn render(case: &v1::Inspection, records: &[v1::ScanRecord], 
             .iter()
             .filter(|file| file.stored)
             .map(|file| file.name.as_str());
-        layout.facts(&[
+        layout.key_values(&[
             (
                 &format!("scan {}", index + 1),
-                format!("{} by {source}", layout.time(scan.captured_at_ms)),
+                format!("{} by {source}", layout.format_time(scan.captured_at_ms)),
             ),
             (
                 "read as",

@@ -28,7 +28,7 @@ pub(super) fn render(inspection: &v1::Inspection, layout: Layout) -> String {
         .collect();
     // Only callers with a customs role receive the examination result.
     let has_customs_role = inspection.examination() != ExaminationResult::Unspecified;
-    layout.facts(&[
+    layout.key_values(&[
         ("channel", only_if(selected, words::channel(inspection.channel))),
         ("required sensors", sensors.join(", ")),
         (
@@ -49,8 +49,8 @@ pub(super) fn render(inspection: &v1::Inspection, layout: Layout) -> String {
     ])
 }
 
-pub(super) fn parties(parties: &[v1::NamedParty], layout: Layout) -> String {
-    const COLUMNS: [Column<'_>; 2] = [Column::key("ROLE"), Column::key("NAME").prose()];
+pub(super) fn parties_table(parties: &[v1::NamedParty], layout: Layout) -> String {
+    const COLUMNS: [Column<'_>; 2] = [Column::key("ROLE"), Column::key("NAME").wrapping()];
     let rows = parties.iter().map(|party| {
         let name = match party.state() {
             v1::PersonalDataState::Stored => words::party(&party.name, &party.address, &party.country),
@@ -104,7 +104,7 @@ mod tests {
             state: v1::PersonalDataState::Stored.into(),
             ..Default::default()
         };
-        let output = parties(&[party], Layout::unbounded());
+        let output = parties_table(&[party], Layout::unbounded());
         assert!(
             output.contains("importer  Acme") && !output.contains('\u{1b}'),
             "{output}"

@@ -3,10 +3,12 @@
 use std::cmp::Reverse;
 use std::collections::BTreeSet;
 
-use portcullis_domain::explanation::chance;
+use portcullis_domain::explanation::format_probability;
 use portcullis_proto::v1;
 
-use super::{adjudications, explanation, findings, gate, officer_status, scans, signed_decibans, source_label, words};
+use super::{
+    adjudications_table, explanation, findings_table, gate, officer_status, scans, signed_decibans, source_label, words,
+};
 use crate::failure::sanitize_text;
 use crate::layout::Layout;
 
@@ -23,7 +25,7 @@ pub(in crate::cli) fn render_case(case: &v1::Inspection, layout: Layout) -> Stri
         ),
         (
             "announced",
-            format!("{} at {}", layout.time(case.announced_at_ms), case.terminal),
+            format!("{} at {}", layout.format_time(case.announced_at_ms), case.terminal),
         ),
         ("officers", officer_status(case)),
     ];
@@ -31,13 +33,13 @@ pub(in crate::cli) fn render_case(case: &v1::Inspection, layout: Layout) -> Stri
         format!("{} (insp-{})\n", sanitize_text(&case.equipment_id), case.number),
         render_verdict(case, &state, layout),
         layout.section("Open before release", |layout| gate::render(&case.release_gate, layout)),
-        crate::cli::air::section(case, layout),
+        crate::cli::air::render_section(case, layout),
         layout.section("Scans", |layout| scans::render(case, &[], layout)),
         layout.section("Image review", |layout| {
             super::image_reviews::render(&case.image_reviews, layout)
         }),
         layout.section("Decisions by officers", |layout| {
-            adjudications(&case.adjudications, layout)
+            adjudications_table(&case.adjudications, layout)
         }),
         "\n--full adds parties, evidence, all scores and the timeline.".to_owned(),
     ]
@@ -45,7 +47,7 @@ pub(in crate::cli) fn render_case(case: &v1::Inspection, layout: Layout) -> Stri
 }
 
 /// Renders the headline and key facts, then `extra_fields`, then the evidence for the verdict.
-pub(in crate::cli) fn render_verdict(case: &v1::Inspection, facts: &[(&str, String)], layout: Layout) -> String {
+pub(in crate::cli) fn render_verdict(case: &v1::Inspection, extra_fields: &[(&str, String)], layout: Layout) -> String {
     let evidence_findings = case.evidence.iter().flat_map(|item| &item.findings);
     let mut codes =
         BTreeSet::from_iter(evidence_findings.filter_map(|item| Some(item.finding.as_ref()?.code.as_str())));
@@ -58,28 +60,30 @@ pub(in crate::cli) fn render_verdict(case: &v1::Inspection, facts: &[(&str, Stri
         ]
         .contains(code)
     });
-    let verdict_facts = [
-        ("goods", goods(case)),
+    let verdict_fields = [
+        ("goods", describe_goods(case)),
         (
             "score",
-            explanation::leading_family(case).map(score).unwrap_or_default(),
+            explanation::leading_family(case)
+                .map(describe_score)
+                .unwrap_or_default(),
         ),
         ("evidence", Vec::from_iter(codes).join(", ")),
     ];
-    let unseen = case.explanation.as_ref().map_or(&[][..], |item| &item.unseen);
+    let evidence_gaps = case.explanation.as_ref().map_or(&[][..], |item| &item.unseen);
     [
         format!(
             "{}\n\n{}\n",
             explanation::render_headline(case, layout),
-            layout.facts(&[facts, &verdict_facts].concat())
+            layout.key_values(&[extra_fields, &verdict_fields].concat())
         ),
-        layout.section("What could not be seen", |layout| layout.bullets(unseen)),
-        layout.section("Findings", |layout| findings(&case.findings, layout)),
+        layout.section("What could not be seen", |layout| layout.bullets(evidence_gaps)),
+        layout.section("Findings", |layout| findings_table(&case.findings, layout)),
     ]
     .concat()
 }
 
-fn goods(case: &v1::Inspection) -> String {
+fn describe_goods(case: &v1::Inspection) -> String {
     let Some(manifest) = &case.manifest else {
         return String::new();
     };
@@ -97,7 +101,7 @@ fn goods(case: &v1::Inspection) -> String {
 }
 
 /// Describes the probability and the sources that changed it, largest increase first.
-fn score(family: &v1::FamilyExplanation) -> String {
+fn describe_score(family: &v1::FamilyExplanation) -> String {
     let mut sources = Vec::from_iter(
         family
             .contributions
@@ -115,7 +119,7 @@ fn score(family: &v1::FamilyExplanation) -> String {
     format!(
         "{}: {}{}",
         explanation::threat_name(family),
-        chance(family.probability_ppm),
+        format_probability(family.probability_ppm),
         String::from_iter(sources)
     )
 }

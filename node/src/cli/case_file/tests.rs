@@ -224,7 +224,10 @@ Recommendation
   policy    cccc
 ";
     assert_eq!(render(&sample_response(), &[], Layout::unbounded()), expected);
-    assert_eq!(check_sums(&sample_response().inspection.unwrap()), Vec::<String>::new());
+    assert_eq!(
+        score_inconsistencies(&sample_response().inspection.unwrap()),
+        Vec::<String>::new()
+    );
 }
 
 #[test]
@@ -240,7 +243,7 @@ fn inconsistent_scores_are_detected() {
         .unwrap()
         .undeclared = 0;
     assert_eq!(
-        check_sums(&inspection),
+        score_inconsistencies(&inspection),
         [
             "the sum of nuclear does not add up",
             "the score of undeclared is not the one that the recommendation is based on"
@@ -306,9 +309,15 @@ fn the_release_gate_comes_first_and_is_wrapped() {
         emergency_overrides: true,
     }];
     let text = render(&response, &[], Layout::terminal(80));
-    let open = text.split("\n\n").nth(1).unwrap();
-    assert!(open.starts_with("Open before release\n  - No document"), "{text}");
-    assert!(open.contains("declarant.") && open.contains("--alone"), "{text}");
-    assert!(open.lines().all(|line| line.len() <= 80), "{text}");
+    let release_conditions = text.split("\n\n").nth(1).unwrap();
+    assert!(
+        release_conditions.starts_with("Open before release\n  - No document"),
+        "{text}"
+    );
+    assert!(
+        release_conditions.contains("declarant.") && release_conditions.contains("--alone"),
+        "{text}"
+    );
+    assert!(release_conditions.lines().all(|line| line.len() <= 80), "{text}");
     assert!(text.contains("profiled, awaiting manifest"), "{text}");
 }

@@ -17,8 +17,8 @@ pub(super) fn render(inspection: &v1::Inspection, layout: Layout) -> String {
         Vec::from_iter(bills.map(|bill| bill.number.as_str())).join(", ")
     };
     let direction = (routing.direction != 0).then(|| words::direction(routing.direction));
-    let arrival = |at| format!("{} by {}", layout.time(at), words::arrival(visit.arrival));
-    let mut facts = vec![
+    let arrival = |at| format!("{} by {}", layout.format_time(at), words::arrival(visit.arrival));
+    let mut fields = vec![
         ("direction", direction),
         (
             "inbound call",
@@ -38,33 +38,37 @@ pub(super) fn render(inspection: &v1::Inspection, layout: Layout) -> String {
             visit.permit.as_ref().map(|item| describe_permit(item, layout)),
         ),
     ];
-    facts.extend(
+    fields.extend(
         visit
             .holds
             .iter()
             .map(|item| ("hold", Some(describe_hold(item, layout)))),
     );
-    facts.push(("related find", visit.related_find.as_ref().map(describe_related_find)));
-    facts.extend(
+    fields.push(("related find", visit.related_find.as_ref().map(describe_related_find)));
+    fields.extend(
         visit
             .collectors
             .iter()
             .map(|item| ("collector", Some(describe_collector(item)))),
     );
-    facts.push((
+    fields.push((
         "closed",
         visit.closure.as_ref().map(|item| describe_closure(item, inspection)),
     ));
-    layout.facts(&Vec::from_iter(
-        facts.into_iter().filter_map(|(name, value)| Some((name, value?))),
+    layout.key_values(&Vec::from_iter(
+        fields.into_iter().filter_map(|(name, value)| Some((name, value?))),
     ))
 }
 
 fn describe_call(call: &v1::VesselCall, layout: Layout) -> String {
     let id =
         (!call.vessel_id.is_empty() && !call.vessel_name.is_empty()).then(|| format!("vessel ID {}", call.vessel_id));
-    let arrives = call.arrives_at_ms.map(|at| format!("arrives {}", layout.time(at)));
-    let departs = call.departs_at_ms.map(|at| format!("departs {}", layout.time(at)));
+    let arrives = call
+        .arrives_at_ms
+        .map(|at| format!("arrives {}", layout.format_time(at)));
+    let departs = call
+        .departs_at_ms
+        .map(|at| format!("departs {}", layout.format_time(at)));
     Vec::from_iter(
         [Some(words::vessel_call(call)), id, arrives, departs]
             .into_iter()
@@ -77,8 +81,8 @@ fn describe_permit(permit: &v1::Permit, layout: Layout) -> String {
     let back = if permit.returns { " and back" } else { "" };
     let by = if permit.by.is_empty() { "" } else { ", by " };
     let state = match permit.left_at_ms.zip(permit.due_at_ms) {
-        Some((left, due)) => format!("left {}, due {}", layout.time(left), layout.time(due)),
-        None => format!("not used, valid until {}", layout.time(permit.expires_at_ms)),
+        Some((left, due)) => format!("left {}, due {}", layout.format_time(left), layout.format_time(due)),
+        None => format!("not used, valid until {}", layout.format_time(permit.expires_at_ms)),
     };
     let within = format_duration(permit.within_ms);
     format!(
@@ -92,7 +96,7 @@ fn describe_hold(hold: &v1::AgencyHold, layout: Layout) -> String {
         "" => "the container".to_owned(),
         bill => format!("bill {bill}"),
     };
-    let (agency, at) = (words::agency(hold.agency), layout.time(hold.placed_at_ms));
+    let (agency, at) = (words::agency(hold.agency), layout.format_time(hold.placed_at_ms));
     format!("{agency} on {target}, placed {at} by {}", hold.placed_by)
 }
 

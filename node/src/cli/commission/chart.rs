@@ -34,8 +34,8 @@ impl Chart<'_> {
     pub(super) fn svg(&self) -> Markup {
         let (left, top, width, height) = PLOT_AREA;
         let round = |value: f64| (value * 10.0).round() / 10.0;
-        let x = |share: f64| round(left + share * width);
-        let y = |share: f64| round(top + (1.0 - share) * height);
+        let x = |fraction: f64| round(left + fraction * width);
+        let y = |fraction: f64| round(top + (1.0 - fraction) * height);
         let path = |line: &Line| {
             String::from_iter(
                 line.points

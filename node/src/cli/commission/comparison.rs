@@ -1,7 +1,7 @@
 //! Builds the rows that compare the new policy's rates with the base policy's, for the terminal and the HTML report.
 
 use portcullis_learning::commission::percent;
-use portcullis_learning::commission::report::{ByLoad, Report};
+use portcullis_learning::commission::report::{LoadRates, Report};
 use portcullis_learning::recorded::Rate;
 
 /// One metric under the new policy and the base policy.
@@ -9,26 +9,26 @@ pub(super) struct Row {
     pub(super) name: String,
     pub(super) rate: Rate,
     /// The rate under the base policy, if it was measured.
-    pub(super) before: Option<Rate>,
+    pub(super) base_rate: Option<Rate>,
 }
 
 impl Row {
-    pub(super) fn new(name: impl Into<String>, rate: Rate, before: Option<Rate>) -> Self {
+    pub(super) fn new(name: impl Into<String>, rate: Rate, base_rate: Option<Rate>) -> Self {
         Self {
             name: name.into(),
             rate,
-            before,
+            base_rate,
         }
     }
 }
 
 /// Returns the detection rate for laden containers and the hold rate.
-pub(super) fn headline(report: &Report) -> Vec<Row> {
+pub(super) fn headline_rows(report: &Report) -> Vec<Row> {
     let base = report.baseline.as_ref();
-    let before = base.and_then(|base| ByLoad::laden_detection(&base.by_load));
-    let detection = ByLoad::laden_detection(&report.by_load);
+    let base_rate = base.and_then(|base| LoadRates::laden_detection(&base.by_load));
+    let detection = LoadRates::laden_detection(&report.by_load);
     let mut rows =
-        Vec::from_iter(detection.map(|rate| Row::new("projected threats found in laden containers", rate, before)));
+        Vec::from_iter(detection.map(|rate| Row::new("projected threats found in laden containers", rate, base_rate)));
     let hold_label = format!(
         "compliant containers held ({} requested)",
         percent(report.hold_rate_requested)
@@ -41,27 +41,27 @@ pub(super) fn headline(report: &Report) -> Vec<Row> {
 pub(super) fn hold_rate_breakdown(report: &Report) -> Vec<Row> {
     let rows = report.hold_parts.iter().map(|part| {
         let mut base_parts = report.baseline.iter().flat_map(|base| &base.hold_parts);
-        let before = base_parts
+        let base_rate = base_parts
             .find(|base_part| base_part.kind == part.kind)
             .map(|base_part| base_part.held);
         Row::new(
             format!("of which {} scans ({} in the data)", part.kind, part.scans),
             part.held,
-            before,
+            base_rate,
         )
     });
     rows.collect()
 }
 
 /// Returns hold and detection rates separately for laden and empty containers.
-pub(super) fn by_load(report: &Report) -> Vec<Row> {
+pub(super) fn rows_by_load(report: &Report) -> Vec<Row> {
     let mut rows = Vec::new();
     for load in &report.by_load {
         let mut base_loads = report.baseline.iter().flat_map(|base| &base.by_load);
-        let before = base_loads.find(|rates| rates.load == load.load);
-        let mut add = |label: &str, select: fn(&ByLoad) -> Option<Rate>| {
+        let base_rates = base_loads.find(|rates| rates.load == load.load);
+        let mut add = |label: &str, select: fn(&LoadRates) -> Option<Rate>| {
             let name = format!("{}: {label}", load.load);
-            rows.extend(select(load).map(|rate| Row::new(name, rate, before.and_then(select))));
+            rows.extend(select(load).map(|rate| Row::new(name, rate, base_rates.and_then(select))));
         };
         add("compliant, held as suspect", |rates| Some(rates.honest.found));
         add("compliant, held for no clear view", |rates| Some(rates.honest.not_seen));

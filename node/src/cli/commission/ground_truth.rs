@@ -1,7 +1,7 @@
 //! Derives a stored container's training label from its examination result and the image analysts' verdicts.
 
 use portcullis_domain::evidence::ThreatFamily;
-use portcullis_learning::recorded::labels::{HONEST, SUSPICIOUS, UNREADABLE};
+use portcullis_learning::recorded::labels::{COMPLIANT, SUSPICIOUS, UNREADABLE};
 use portcullis_proto::v1::{self, ImageVerdict};
 
 /// Threat families for which a find implies a visible object in the image, even if no analyst marked it.
@@ -17,9 +17,9 @@ const MARK_SCALE: u64 = 10_000;
 /// The training label of a container.
 pub(super) struct GroundTruth {
     pub(super) class: String,
-    pub(super) hides_object: bool,
+    pub(super) has_hidden_object: bool,
     /// Evidence index of the side view to use: the latest with marks, or else the latest.
-    pub(super) image: Option<usize>,
+    pub(super) image_index: Option<usize>,
     /// The analysts' marks on that image.
     pub(super) marks: Vec<v1::ImageMark>,
 }
@@ -37,10 +37,10 @@ impl GroundTruth {
         let is_side_view = |index: &usize| {
             case.evidence[*index].modality() == v1::Modality::Radiography && case.evidence[*index].total.is_some()
         };
-        let image = (0..case.evidence.len())
+        let image_index = (0..case.evidence.len())
             .filter(is_side_view)
             .max_by_key(|index| !marks_of(*index).is_empty());
-        let marks = image.map(marks_of).unwrap_or_default();
+        let marks = image_index.map(marks_of).unwrap_or_default();
         let (class, marks) = if !found_families.is_empty() {
             (found_families.join(" and "), marks)
         } else if !unloaded
@@ -50,21 +50,21 @@ impl GroundTruth {
                 .any(|item| has_verdict(item, ImageVerdict::Suspicious))
         {
             (SUSPICIOUS.to_owned(), marks)
-        } else if image
+        } else if image_index
             .into_iter()
             .flat_map(reviews_of)
             .any(|item| has_verdict(item, ImageVerdict::Unreadable))
         {
             (UNREADABLE.to_owned(), Vec::new())
         } else {
-            (HONEST.to_owned(), Vec::new())
+            (COMPLIANT.to_owned(), Vec::new())
         };
         let is_visible =
             |family: &String| !marks.is_empty() || VISIBLE_FAMILIES.iter().any(|item| item.as_str() == family);
         Self {
             class,
-            hides_object: found_families.iter().any(is_visible),
-            image,
+            has_hidden_object: found_families.iter().any(is_visible),
+            image_index,
             marks,
         }
     }
@@ -142,23 +142,23 @@ mod tests {
     #[test]
     fn examination_overrides_verdict_and_suspicion_is_not_a_find() {
         for (review, found, unloaded, expected) in [
-            ((Clear, Clear), None, false, (HONEST, false, 0)),
+            ((Clear, Clear), None, false, (COMPLIANT, false, 0)),
             ((Clear, Clear), Some("narcotics"), true, ("narcotics", true, 0)),
             ((Suspicious, Suspicious), None, false, (SUSPICIOUS, false, 1)),
-            ((Suspicious, Suspicious), None, true, (HONEST, false, 0)),
+            ((Suspicious, Suspicious), None, true, (COMPLIANT, false, 0)),
             (
                 (Suspicious, Suspicious),
                 Some("undeclared"),
                 true,
                 ("undeclared", true, 1),
             ),
-            ((Suspicious, Clear), None, false, (HONEST, false, 0)),
+            ((Suspicious, Clear), None, false, (COMPLIANT, false, 0)),
             ((Suspicious, Unspecified), None, false, (SUSPICIOUS, false, 0)),
             ((Unreadable, Unreadable), None, true, (UNREADABLE, false, 0)),
         ] {
             let truth = GroundTruth::from_case(&case(&[review]), found.map(str::to_owned).as_slice(), unloaded);
             assert_eq!(
-                (truth.class.as_str(), truth.hides_object, truth.marks.len()),
+                (truth.class.as_str(), truth.has_hidden_object, truth.marks.len()),
                 expected,
                 "{review:?}"
             );
@@ -167,9 +167,9 @@ mod tests {
 
     #[test]
     fn later_image_replaces_unreadable_but_not_marked_image() {
-        for (first, expected) in [(Unreadable, (HONEST, Some(1))), (Suspicious, (SUSPICIOUS, Some(0)))] {
+        for (first, expected) in [(Unreadable, (COMPLIANT, Some(1))), (Suspicious, (SUSPICIOUS, Some(0)))] {
             let truth = GroundTruth::from_case(&case(&[(first, first), (Clear, Clear)]), &[], false);
-            assert_eq!((truth.class.as_str(), truth.image), expected);
+            assert_eq!((truth.class.as_str(), truth.image_index), expected);
         }
         assert_eq!(to_pixels(&MARK, (2_000, 800)), [200, 200, 401, 400]);
     }

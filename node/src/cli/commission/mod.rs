@@ -18,7 +18,9 @@ use portcullis_detectors::algorithm::{self, Model, Scorer};
 use portcullis_domain::evidence::Modality;
 use portcullis_domain::id::Timestamp;
 use portcullis_domain::policy::Policy;
-use portcullis_learning::commission::{self, Base, CommissionError, FolderSource, Options, Source, percent, sample};
+use portcullis_learning::commission::{
+    self, BasePolicy, CommissionError, FolderSource, Options, Source, percent, sample,
+};
 use portcullis_proto::v1;
 use portcullis_wire::policy::decode_policy;
 use serde_json::json;
@@ -30,7 +32,7 @@ use super::model_server::ModelServerArgs;
 use super::search::Period;
 use crate::client::Cluster;
 use crate::failure::{Exit, Failure};
-use crate::output::{Output, remark};
+use crate::output::{Output, print_stderr};
 use crate::time;
 use output_dir::OutputDir;
 use progress::StepProgress;
@@ -116,27 +118,27 @@ fn parse_hold_rate(text: &str) -> Result<f64, &'static str> {
 }
 
 pub(super) async fn run(global: &GlobalOptions, output: &mut Output, args: &CommissionArgs) -> Result<Exit, Failure> {
-    let output_dir = OutputDir::check(&args.to, args.replace)?;
+    let output_dir = OutputDir::new_checked(&args.to, args.replace)?;
     let cluster = args.from_cluster.then(|| global.cluster()).transpose()?;
     let (base, model_store) = match (&args.base, &cluster) {
-        (Some(file), _) => (Base::Own(read_policy(file)?), ModelStore::load(&[], Some(file))?),
+        (Some(file), _) => (BasePolicy::Own(read_policy(file)?), ModelStore::load(&[], Some(file))?),
         (None, Some(cluster)) => {
             let active = active_policy(cluster).await?;
             let model_store = ModelStore::from_cluster(cluster, &active).await?;
-            (Base::Own(active), model_store)
+            (BasePolicy::Own(active), model_store)
         }
         (None, None) => (
-            Base::BuiltIn(shipped_policy(Sensors::All)?),
+            BasePolicy::BuiltIn(shipped_policy(Sensors::All)?),
             ModelStore::load(&[], None)?,
         ),
     };
-    let (Base::BuiltIn(policy) | Base::Own(policy)) = &base;
+    let (BasePolicy::BuiltIn(policy) | BasePolicy::Own(policy)) = &base;
     let models = model_store.resolve(policy).map_err(|failure| {
-        Failure::usage("--base", failure.what).next("put the model beside the policy file: portcullis risk export")
+        Failure::usage("--base", failure.what).with_hint("put the model beside the policy file: portcullis risk export")
     })?;
     let server = args
         .server
-        .for_models(&side_view_algorithms(policy, args.algorithm.as_ref()))?;
+        .connect_for_models(&side_view_algorithms(policy, args.algorithm.as_ref()))?;
     let options = Options {
         name: args.name.clone(),
         hold_rate: args.hold_rate,
@@ -171,10 +173,10 @@ pub(super) async fn run(global: &GlobalOptions, output: &mut Output, args: &Comm
             .or_else(|| model_store.find(digest))
     };
     let json = serde_json::to_value(&result.report).map_err(|error| Failure::new(Exit::Error, error.to_string()))?;
-    output_dir.write(&result.policy, &find_model, &json, &page::html(&result.report))?;
-    output.document(|| json, |layout| text::summary(&result.report, &args.to, layout))?;
+    output_dir.write(&result.policy, &find_model, &json, &page::render_html(&result.report))?;
+    output.print_document(|| json, |layout| text::render_summary(&result.report, &args.to, layout))?;
     if let count @ 1.. = result.report.data.unreadable.len() {
-        remark(format!(
+        print_stderr(format!(
             "{count} files could not be read and are excluded from all rates; the report lists them."
         ));
     }
@@ -184,7 +186,7 @@ pub(super) async fn run(global: &GlobalOptions, output: &mut Output, args: &Comm
 /// Returns the external algorithms that score side views: those of `base`, plus `new`, which replaces any with the same
 /// name.
 fn side_view_algorithms(base: &Policy, new: Option<&Model>) -> Vec<Model> {
-    let base_algorithms = algorithm::of(base).filter(|item| item.input == Modality::Radiography);
+    let base_algorithms = algorithm::configured_in(base).filter(|item| item.input == Modality::Radiography);
     let retained = base_algorithms
         .map(|item| item.model)
         .filter(|item| new.is_none_or(|new| new.name != item.name));
@@ -194,7 +196,7 @@ fn side_view_algorithms(base: &Policy, new: Option<&Model>) -> Vec<Model> {
 pub(super) fn open_source(directory: &Path) -> Result<FolderSource, Failure> {
     FolderSource::open(directory).map_err(|error| {
         files::failure(directory, error.to_string())
-            .next("docs/reference/training-data.md describes the directory and labels.csv")
+            .with_hint("docs/reference/training-data.md describes the directory and labels.csv")
     })
 }
 
@@ -213,7 +215,7 @@ async fn active_policy(cluster: &Cluster) -> Result<Policy, Failure> {
             "this version of portcullis cannot read the active policy: {}",
             invalid.reason
         );
-        Failure::new(Exit::Error, message).field(invalid.field)
+        Failure::new(Exit::Error, message).with_field(invalid.field)
     })
 }
 
@@ -243,15 +245,15 @@ fn to_failure(error: CommissionError) -> Failure {
                 .chain(unused)
                 .take(MAX_LISTED);
             listed.fold(
-                failure.next("supply 30 or more scans of different shipments; give lists a bill of lading column"),
-                Failure::next,
+                failure.with_hint("supply 30 or more scans of different shipments; give lists a bill of lading column"),
+                Failure::with_hint,
             )
         }
         CommissionError::RateTooFine { scans, .. } => {
             let min_percent = (1_000.0 / scans as f64).ceil() / 10.0;
             failure
-                .field("--hold-rate")
-                .next(format!("add scans, or ask for at least --hold-rate {min_percent}"))
+                .with_field("--hold-rate")
+                .with_hint(format!("add scans, or ask for at least --hold-rate {min_percent}"))
         }
         CommissionError::RateMissed {
             requested,
@@ -272,21 +274,24 @@ fn to_failure(error: CommissionError) -> Failure {
                 "to accept this rate: --hold-rate {}",
                 percent(reached.share.value).trim_end_matches(" %")
             );
-            let acceptable = (0.0001..=0.5).contains(&reached.share.value).then_some(accept_hint);
+            let accept_hint_if_valid = (0.0001..=0.5).contains(&reached.share.value).then_some(accept_hint);
             let unseen = unseen.then(|| {
                 "to release containers without a usable image, even if the scanner fails: --release-unseen".to_owned()
             });
-            let lines = listed.chain([advice.to_owned()]).chain(unseen).chain(acceptable);
-            lines.fold(failure.field("--hold-rate"), Failure::next)
+            let lines = listed
+                .chain([advice.to_owned()])
+                .chain(unseen)
+                .chain(accept_hint_if_valid);
+            lines.fold(failure.with_field("--hold-rate"), Failure::with_hint)
         }
         CommissionError::Algorithm(_) => failure
-            .field("--model-server")
-            .next("check the server's log, or raise --model-server-timeout"),
+            .with_field("--model-server")
+            .with_hint("check the server's log, or raise --model-server-timeout"),
         CommissionError::Training(_) => {
-            failure.next("check that the scans are side views: portcullis screen --image FILE")
+            failure.with_hint("check that the scans are side views: portcullis screen --image FILE")
         }
-        CommissionError::Changed(_) => failure.next("retry when the files are no longer being modified"),
-        CommissionError::Policy(_) => failure.next("check --name, --algorithm and --base"),
+        CommissionError::Changed(_) => failure.with_hint("retry when the files are no longer being modified"),
+        CommissionError::Policy(_) => failure.with_hint("check --name, --algorithm and --base"),
     }
 }
 
@@ -295,7 +300,7 @@ pub(super) fn sample_site(output: &mut Output, args: &SampleSiteArgs) -> Result<
         |error: std::io::Error| files::failure(&args.to, format!("cannot write the directory: {error}"));
     std::fs::create_dir_all(&args.to).map_err(write_failure)?;
     if std::fs::read_dir(&args.to).map_err(write_failure)?.next().is_some() {
-        return Err(files::failure(&args.to, "the directory is not empty").next("choose a new one"));
+        return Err(files::failure(&args.to, "the directory is not empty").with_hint("choose a new one"));
     }
     let progress = StepProgress::new();
     sample::write(&args.to, args.containers, args.seed, &|done, total| {
@@ -303,7 +308,7 @@ pub(super) fn sample_site(output: &mut Output, args: &SampleSiteArgs) -> Result<
     })
     .map_err(write_failure)?;
     drop(progress);
-    output.document(
+    output.print_document(
         || json!({ "directory": args.to, "containers": args.containers }),
         |_| {
             format!(

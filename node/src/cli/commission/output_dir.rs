@@ -34,7 +34,7 @@ pub(super) struct OutputDir {
 
 impl OutputDir {
     /// Checks, before training starts, that the result can be written to `directory`. Leaves no files behind.
-    pub(super) fn check(directory: &Path, replace: bool) -> Result<Self, Failure> {
+    pub(super) fn new_checked(directory: &Path, replace: bool) -> Result<Self, Failure> {
         let existing = directory
             .ancestors()
             .find(|ancestor| ancestor.exists())
@@ -57,12 +57,11 @@ impl OutputDir {
                 (true, true) if replace => {}
                 (true, true) => {
                     let failure = files::failure(directory, "the directory has an earlier result");
-                    return Err(failure.next("choose a new directory, or add --replace"));
+                    return Err(failure.with_hint("choose a new directory, or add --replace"));
                 }
                 (true, false) => {
-                    return Err(
-                        files::failure(directory, "the directory has other files").next("choose a new or empty one")
-                    );
+                    return Err(files::failure(directory, "the directory has other files")
+                        .with_hint("choose a new or empty one"));
                 }
             }
         }
@@ -101,12 +100,12 @@ impl OutputDir {
                     "it would have {} bytes, but a cluster accepts at most {MODEL_BYTES_MAX}",
                     bytes.len()
                 );
-                return Err(files::failure(&self.directory.join(file), reason).next("commission with fewer scans"));
+                return Err(files::failure(&self.directory.join(file), reason).with_hint("commission with fewer scans"));
             }
             contents.push((file, bytes));
         }
         // Check again, because another run may have written to the directory in the meantime.
-        let out = Self::check(&self.directory, self.replace)?;
+        let out = Self::new_checked(&self.directory, self.replace)?;
         out.publish(&contents).map_err(|error| self.write_failure(&error))
     }
 
@@ -115,22 +114,22 @@ impl OutputDir {
             .prefix(STAGING_PREFIX)
             .tempdir_in(&self.existing_ancestor)?;
         // Use a subdirectory, because the temporary directory itself is readable only by its owner.
-        let new = staging.path().join("new");
-        fs::create_dir_all(new.join(MODELS_DIR))?;
+        let staged_dir = staging.path().join("new");
+        fs::create_dir_all(staged_dir.join(MODELS_DIR))?;
         for (file, bytes) in contents {
-            fs::write(new.join(file), bytes)?;
-            File::open(new.join(file))?.sync_all()?;
+            fs::write(staged_dir.join(file), bytes)?;
+            File::open(staged_dir.join(file))?.sync_all()?;
         }
         if !self.directory.exists() {
             self.directory.parent().map(fs::create_dir_all).transpose()?;
-            return fs::rename(new, &self.directory);
+            return fs::rename(staged_dir, &self.directory);
         }
         let old = PUBLISH_ORDER
             .iter()
             .rev()
             .filter(|part| self.directory.join(part).exists());
         let mut moves = Vec::from_iter(old.map(|part| (self.directory.join(part), staging.path().join(part))));
-        moves.extend(PUBLISH_ORDER.map(|part| (new.join(part), self.directory.join(part))));
+        moves.extend(PUBLISH_ORDER.map(|part| (staged_dir.join(part), self.directory.join(part))));
         for (done, (from, to)) in moves.iter().enumerate() {
             if let Err(error) = fs::rename(from, to) {
                 let rollback = moves[..done]
@@ -161,7 +160,7 @@ mod tests {
         let parent = tempfile::tempdir().unwrap();
         let directory = parent.path().join("a/b");
         let write = |replace, page| {
-            OutputDir::check(&directory, replace)?.write(&Policy::first(), &|_| None, &Value::Null, page)
+            OutputDir::new_checked(&directory, replace)?.write(&Policy::initial(), &|_| None, &Value::Null, page)
         };
         write(false, "first").unwrap();
         assert!(write(false, "second").unwrap_err().to_string().contains("--replace"));
@@ -169,12 +168,12 @@ mod tests {
         assert_eq!(fs::read_to_string(directory.join(HTML_REPORT_FILE)).unwrap(), "third");
         assert_eq!(fs::read_dir(&directory).unwrap().count(), PUBLISH_ORDER.len());
         assert!(
-            OutputDir::check(parent.path(), true)
+            OutputDir::new_checked(parent.path(), true)
                 .err()
                 .unwrap()
                 .what
                 .contains("other files")
         );
-        assert!(OutputDir::check(&directory.join(HTML_REPORT_FILE), true).is_err());
+        assert!(OutputDir::new_checked(&directory.join(HTML_REPORT_FILE), true).is_err());
     }
 }

@@ -5,18 +5,18 @@ use base64::engine::general_purpose::STANDARD;
 use maud::{DOCTYPE, Markup, PreEscaped, html};
 use portcullis_learning::commission::percent;
 use portcullis_learning::commission::report::{
-    Curve, DataSummary, DuplicateFile, Example, External, GoodsMatch, GroupRate, Portal, Report,
+    AlgorithmReport, Curve, DataSummary, DuplicateFile, Example, GoodsMatch, GroupRate, PortalReport, Report,
 };
-use portcullis_learning::recorded::{Rate, Unreadable};
+use portcullis_learning::recorded::{Rate, UnreadableFile};
 
 use super::chart::{Chart, Line};
 use super::comparison::{self, Row};
-use super::text::{self, interval};
+use super::text::{self, format_interval};
 
 /// Maximum number of files shown per list. `report.json` lists them all.
 const MAX_LISTED_FILES: usize = 500;
 
-pub(super) fn html(report: &Report) -> String {
+pub(super) fn render_html(report: &Report) -> String {
     // If no image model was trained, the first entry of `limits` gives the reason. Show it as a warning.
     let (warning, limits) = report
         .limits
@@ -35,7 +35,7 @@ pub(super) fn html(report: &Report) -> String {
                 h1 { "Commissioning report: " (report.policy) }
                 p.note { (text::describe_data(&report.data)) "." }
                 @for warning in warning { p.warning { (warning) } }
-                (tiles(report))
+                (headline_tiles(report))
                 @for warning in &report.warnings { p.warning { (warning) } }
                 p.note {
                     "Held means review or exam. Each scan was judged by a model that had not seen its shipment. Intervals are exact "
@@ -43,7 +43,7 @@ pub(super) fn html(report: &Report) -> String {
                 }
                 (before_and_after(report))
                 h2 { "Limits" }
-                (list(limits))
+                (bullet_list(limits))
                 (detection_section(report))
                 @if let Some(algorithm) = &report.algorithm { (external_algorithm_section(algorithm, report.hold_rate_requested)) }
                 (examples_section(&report.examples))
@@ -58,8 +58,8 @@ pub(super) fn html(report: &Report) -> String {
     page.into_string()
 }
 
-fn tiles(report: &Report) -> Markup {
-    let mut tiles = comparison::headline(report);
+fn headline_tiles(report: &Report) -> Markup {
+    let mut tiles = comparison::headline_rows(report);
     let swaps = report.goods_match.as_ref().and_then(|goods| goods.swaps_noticed);
     tiles.extend(swaps.map(|rate| Row::new("swapped HS headings noticed", rate, None)));
     tiles.extend(
@@ -75,7 +75,7 @@ fn tiles(report: &Report) -> Markup {
                     strong { (percent(tile.rate.share.value)) }
                     "of " (tile.name)
                     (interval_and_count(tile.rate))
-                    @if let Some(before) = tile.before { b { "Before: " (percent(before.share.value)) } }
+                    @if let Some(before) = tile.base_rate { b { "Before: " (percent(before.share.value)) } }
                 }
             }
         }
@@ -83,11 +83,11 @@ fn tiles(report: &Report) -> Markup {
 }
 
 fn interval_and_count(Rate { count, of, share }: Rate) -> Markup {
-    html! { small { (interval(share.low, share.high)) "; " (count) " of " (of) } }
+    html! { small { (format_interval(share.low, share.high)) "; " (count) " of " (of) } }
 }
 
 fn before_and_after(report: &Report) -> Markup {
-    let mut rows = comparison::headline(report);
+    let mut rows = comparison::headline_rows(report);
     rows.extend(comparison::hold_rate_breakdown(report));
     html! {
         @if let Some(base) = &report.baseline {
@@ -111,14 +111,14 @@ fn comparison_table(report: &Report, rows: &[Row]) -> Markup {
                 th { "New: " (report.policy) }
             }
             @for row in rows {
-                tr { td { (row.name) } @if report.baseline.is_some() { (cell(row.before)) } (cell(Some(row.rate))) }
+                tr { td { (row.name) } @if report.baseline.is_some() { (cell(row.base_rate)) } (cell(Some(row.rate))) }
             }
         }
     }
 }
 
 fn detection_section(report: &Report) -> Markup {
-    let by_load = comparison::by_load(report);
+    let by_load = comparison::rows_by_load(report);
     html! {
         @if !by_load.is_empty() {
             h2 { "Laden and empty containers" }
@@ -151,7 +151,7 @@ fn detection_section(report: &Report) -> Markup {
     }
 }
 
-fn external_algorithm_section(algorithm: &External, requested: f64) -> Markup {
+fn external_algorithm_section(algorithm: &AlgorithmReport, requested_hold_rate: f64) -> Markup {
     html! {
         h2 { "External algorithm " (algorithm.model) }
         p {
@@ -162,7 +162,7 @@ fn external_algorithm_section(algorithm: &External, requested: f64) -> Markup {
             p.warning { "Its score does not rise with projected threats, so it gets no weight." }
         }
         .beside {
-            (detection_chart(&algorithm.curves, requested))
+            (detection_chart(&algorithm.curves, requested_hold_rate))
             div {
                 (curve_rates_table("Detector", &algorithm.curves))
                 table {
@@ -219,7 +219,7 @@ fn goods_match_section(goods: &GoodsMatch) -> Markup {
     }
 }
 
-fn radiation_section(portal: &Portal) -> Markup {
+fn radiation_section(portal: &PortalReport) -> Markup {
     let nuclides: Vec<_> = portal.injected.chunk_by(|a, b| a.nuclide == b.nuclide).collect();
     let strengths = nuclides.first().copied().unwrap_or_default();
     let x_position = |index: usize| index as f64 / strengths.len().saturating_sub(1).max(1) as f64;
@@ -254,7 +254,7 @@ fn radiation_section(portal: &Portal) -> Markup {
                         tr {
                             td { (strength.strength) }
                             @for Rate { count, of, share } in nuclides.iter().filter_map(|series| Some(series.get(index)?.held)) {
-                                td { (count) "/" (of) br; small { (interval(share.low, share.high)) } }
+                                td { (count) "/" (of) br; small { (format_interval(share.low, share.high)) } }
                             }
                         }
                     }
@@ -266,18 +266,18 @@ fn radiation_section(portal: &Portal) -> Markup {
 }
 
 fn more_data_section(report: &Report) -> Markup {
-    let more = &report.more_data;
+    let more_data = &report.more_data;
     html! {
         h2 { "What more data would bring" }
-        (list(&more.advice))
+        (bullet_list(&more_data.advice))
         .beside {
-            @if !more.intervals.is_empty() {
+            @if !more_data.intervals.is_empty() {
                 table {
                     tr { th { "Compliant shipments" } th { "Interval of a " (percent(report.hold_rate_requested)) " hold rate" } }
-                    @for row in &more.intervals { tr { td { (row.shipments) } td { (interval(row.low, row.high)) } } }
+                    @for row in &more_data.intervals { tr { td { (row.shipments) } td { (format_interval(row.low, row.high)) } } }
                 }
             }
-            @if !more.learning_curve.is_empty() { (group_rates_table("Threats held, if trained on", &more.learning_curve)) }
+            @if !more_data.learning_curve.is_empty() { (group_rates_table("Threats held, if trained on", &more_data.learning_curve)) }
         }
     }
 }
@@ -288,7 +288,7 @@ fn policy_section(report: &Report) -> Markup {
         h2 { "The policy" }
         .beside {
             div {
-                (list(&report.changes))
+                (bullet_list(&report.changes))
                 p.note { "Seed " (report.seed) ". Digest " code { (report.policy_digest) } }
             }
             table {
@@ -301,7 +301,7 @@ fn policy_section(report: &Report) -> Markup {
 
 fn files_section(data: &DataSummary) -> Markup {
     let failed =
-        |files: &[Unreadable]| Vec::from_iter(files.iter().map(|entry| format!("{}: {}", entry.file, entry.error)));
+        |files: &[UnreadableFile]| Vec::from_iter(files.iter().map(|entry| format!("{}: {}", entry.file, entry.error)));
     let copied = |files: &[DuplicateFile]| {
         Vec::from_iter(
             files
@@ -325,7 +325,7 @@ fn files_section(data: &DataSummary) -> Markup {
         @for (title, lines) in groups.iter().filter(|(_, lines)| !lines.is_empty()) {
             details open[lines.len() <= 20] {
                 summary { (title) " (" (lines.len()) ")" }
-                (list(&lines[..lines.len().min(MAX_LISTED_FILES)]))
+                (bullet_list(&lines[..lines.len().min(MAX_LISTED_FILES)]))
                 @if lines.len() > MAX_LISTED_FILES { p { "report.json lists all of them." } }
             }
         }
@@ -333,7 +333,7 @@ fn files_section(data: &DataSummary) -> Markup {
 }
 
 /// Plots detection against the hold rate. The horizontal axis has a square-root scale, which spreads out low rates.
-fn detection_chart(curves: &[Curve], requested: f64) -> Markup {
+fn detection_chart(curves: &[Curve], requested_hold_rate: f64) -> Markup {
     let line = |curve: &Curve| {
         // Draw steps: detection is constant until the threshold passes the next compliant container's score.
         let steps = curve
@@ -350,7 +350,7 @@ fn detection_chart(curves: &[Curve], requested: f64) -> Markup {
         x_label: "compliant containers held",
         y_label: "projected threats held",
         ticks: ticks.to_vec(),
-        marker: Some((requested.sqrt(), "requested")),
+        marker: Some((requested_hold_rate.sqrt(), "requested")),
         lines: curves.iter().map(line).collect(),
     };
     chart.svg()
@@ -369,12 +369,12 @@ fn rates_table<'a>(title: &str, rows: impl Iterator<Item = (&'a str, Rate)>) -> 
         table {
             tr { th { (title) } th { "Rate" } th { "Interval" } th { "Count" } }
             @for (name, Rate { count, of, share }) in rows {
-                tr { td { (name) } td { (percent(share.value)) } td { (interval(share.low, share.high)) } td { (count) "/" (of) } }
+                tr { td { (name) } td { (percent(share.value)) } td { (format_interval(share.low, share.high)) } td { (count) "/" (of) } }
             }
         }
     }
 }
 
-fn list(lines: &[String]) -> Markup {
+fn bullet_list(lines: &[String]) -> Markup {
     html! { ul { @for line in lines { li { (line) } } } }
 }

@@ -5,7 +5,7 @@ use std::io::IsTerminal as _;
 use std::time::{Duration, Instant};
 
 use crate::cli::learning::Progress;
-use crate::output::remark;
+use crate::output::print_stderr;
 
 /// Minimum interval between log lines for the same step.
 const LOG_INTERVAL: Duration = Duration::from_secs(15);
@@ -25,7 +25,7 @@ impl StepProgress {
         let (_, bar, last_logged) = current.get_or_insert_with(|| (step, Progress::new(step), Instant::now()));
         bar.update(done, total);
         if !std::io::stderr().is_terminal() && (is_new_step || last_logged.elapsed() >= LOG_INTERVAL) {
-            remark(format!("{step}: {done} of {total}"));
+            print_stderr(format!("{step}: {done} of {total}"));
             *last_logged = Instant::now();
         }
     }

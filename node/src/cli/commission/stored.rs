@@ -9,12 +9,12 @@ use portcullis_domain::finding::FindingCode;
 use portcullis_domain::reading::{ImageStrip, ReadingContent};
 use portcullis_domain::shipment::shipment_keys;
 use portcullis_learning::commission::{Container, Source};
-use portcullis_learning::recorded::Unreadable;
+use portcullis_learning::recorded::UnreadableFile;
 use portcullis_proto::v1;
 use portcullis_proto::v1::get_inspection_request::Target;
 use portcullis_wire::InvalidField;
-use portcullis_wire::kept::readings_from_blob;
 use portcullis_wire::reading::decode_reading;
+use portcullis_wire::reading_blob::readings_from_blob;
 use portcullis_wire::stored::{decode_stored_evidence, decode_stored_manifest};
 
 use super::ground_truth::{self, GroundTruth};
@@ -24,7 +24,7 @@ use crate::cli::search::Period;
 use crate::cli::{inspection, readings};
 use crate::client::Cluster;
 use crate::failure::{Exit, Failure};
-use crate::output::remark;
+use crate::output::print_stderr;
 
 /// Containers fetched from a cluster, with their readings in a scratch file.
 pub(in crate::cli) struct ClusterSource {
@@ -37,7 +37,7 @@ pub(in crate::cli) struct ClusterSource {
     unloaded: BTreeSet<u64>,
     scratch: File,
     scratch_len: u64,
-    unreadable: Vec<Unreadable>,
+    unreadable: Vec<UnreadableFile>,
 }
 
 /// Fetches the newest `limit` scanned containers of `period`, plus up to `limit` older containers with a find.
@@ -51,10 +51,10 @@ pub(in crate::cli) async fn fetch(
     scratch: File,
     progress: &StepProgress,
 ) -> Result<ClusterSource, Failure> {
-    let (since_ms, until_ms) = period.range(cluster).await?;
+    let (since_ms, until_ms) = period.resolve_range(cluster).await?;
     let (mut finds, mut unloaded) = (BTreeMap::new(), BTreeSet::new());
     outcomes::for_each(cluster, period, |outcome| {
-        let found = outcomes::found_families(&outcome);
+        let found_families = outcomes::found_families(&outcome);
         if matches!(
             outcome.method(),
             v1::ExaminationMethod::Partial | v1::ExaminationMethod::Full
@@ -64,8 +64,8 @@ pub(in crate::cli) async fn fetch(
         finds.extend(
             outcome
                 .inspection
-                .filter(|_| !found.is_empty())
-                .map(|case| (case.number, found)),
+                .filter(|_| !found_families.is_empty())
+                .map(|case| (case.number, found_families)),
         );
         Ok(())
     })
@@ -91,37 +91,37 @@ pub(in crate::cli) async fn fetch(
     };
     // Containers whose readings were deleted by retention count towards the limit. Otherwise the search would scan the
     // entire history.
-    let (mut tried, mut undecided) = (0, 0);
-    while tried < limit {
+    let (mut added_count, mut undecided_count) = (0, 0);
+    while added_count < limit {
         let page = cluster.call(&request).await?;
         for result in &page.results {
             let Some(number) = result
                 .inspection
                 .as_ref()
                 .map(|case| case.number)
-                .filter(|_| tried < limit)
+                .filter(|_| added_count < limit)
             else {
                 continue;
             };
             let seized = (result.outcome() == v1::InspectionOutcome::Seized).then(|| vec!["seized".to_owned()]);
-            let found = finds.remove(&number).or(seized).unwrap_or_default();
-            let added = source.add(cluster, number, &found).await?;
-            tried += usize::from(added);
-            let presumed_compliant = added && source.containers.last().is_some_and(Container::is_honest);
-            undecided += usize::from(presumed_compliant && result.outcome() == v1::InspectionOutcome::Held);
-            progress.update("Copying readings", tried as u64, limit as u64);
+            let found_families = finds.remove(&number).or(seized).unwrap_or_default();
+            let added = source.add_inspection(cluster, number, &found_families).await?;
+            added_count += usize::from(added);
+            let presumed_compliant = added && source.containers.last().is_some_and(Container::is_compliant);
+            undecided_count += usize::from(presumed_compliant && result.outcome() == v1::InspectionOutcome::Held);
+            progress.update("Copying readings", added_count as u64, limit as u64);
         }
         if page.next_page_token.is_empty() {
             break;
         }
         request.page_token = page.next_page_token;
     }
-    for (number, found) in finds.iter().rev().take(limit) {
-        source.add(cluster, *number, found).await?;
+    for (number, found_families) in finds.iter().rev().take(limit) {
+        source.add_inspection(cluster, *number, found_families).await?;
     }
-    if undecided > 0 {
-        remark(format!(
-            "Containers that still await a decision ({undecided}) are presumed compliant, even if one is a threat or an \
+    if undecided_count > 0 {
+        print_stderr(format!(
+            "Containers that still await a decision ({undecided_count}) are presumed compliant, even if one is a threat or an \
              exercise. To leave them out, choose a period whose cases are closed with --until."
         ));
     }
@@ -131,8 +131,14 @@ pub(in crate::cli) async fn fetch(
 impl ClusterSource {
     /// Adds an inspection and copies its readings. Returns `false` for an exercise, or if there is no X-ray or
     /// radiation evidence.
-    async fn add(&mut self, cluster: &Cluster, number: u64, found: &[String]) -> Result<bool, Failure> {
-        let response = inspection::get(cluster, Target::Inspection(number), v1::InspectionView::Full).await?;
+    async fn add_inspection(
+        &mut self,
+        cluster: &Cluster,
+        number: u64,
+        found_families: &[String],
+    ) -> Result<bool, Failure> {
+        let response =
+            inspection::fetch_inspection(cluster, Target::Inspection(number), v1::InspectionView::Full).await?;
         let case = response.inspection.unwrap_or_default();
         if case
             .findings
@@ -142,28 +148,28 @@ impl ClusterSource {
             return Ok(false);
         }
         let name = format!("insp-{number}");
-        let truth = GroundTruth::from_case(&case, found, self.unloaded.contains(&number));
+        let truth = GroundTruth::from_case(&case, found_families, self.unloaded.contains(&number));
         let mut container = build_container(&name, case, &truth).map_err(|invalid| {
             let message = format!("this version of portcullis cannot read {name}: {}", invalid.reason);
-            Failure::new(Exit::Error, message).field(invalid.field)
+            Failure::new(Exit::Error, message).with_field(invalid.field)
         })?;
         let needs_raw_readings =
             |item: &mut Evidence| matches!(item.modality, Modality::Radiography | Modality::Radiation);
         let measured: Vec<Evidence> = container.recorded.extract_if(.., needs_raw_readings).collect();
         for evidence in &measured {
-            let bytes = readings::fetch_blob(cluster, evidence.digest, readings::ReadingForm::Readings)
+            let bytes = readings::fetch_blob(cluster, evidence.digest, readings::ReadingForm::Derived)
                 .await
                 .map_err(|error| Failure::new(Exit::Error, format!("cannot get the readings of {name}: {error}")))?;
             let file = format!("{name} {}", evidence.modality);
             let Some(bytes) = bytes else {
                 let error = "no node has the readings any more".to_owned();
-                self.unreadable.push(Unreadable { file, error });
+                self.unreadable.push(UnreadableFile { file, error });
                 continue;
             };
             self.scratch.write_all_at(&bytes, self.scratch_len).map_err(|error| {
                 Failure::new(Exit::Error, format!("cannot save a copy of the readings: {error}"))
-                    .field("--to")
-                    .next("make room on that disk, or lower --limit")
+                    .with_field("--to")
+                    .with_hint("make room on that disk, or lower --limit")
             })?;
             self.extents.insert(
                 (self.containers.len(), evidence.modality),
@@ -190,7 +196,7 @@ impl ClusterSource {
 /// Rescans are excluded, because only suspect containers have them.
 fn build_container(name: &str, case: v1::Inspection, truth: &GroundTruth) -> Result<Container, InvalidField> {
     let manifest = decode_stored_manifest(case.manifest.unwrap_or_default())?;
-    let image = truth.image.map(|index| case.evidence[index].clone());
+    let image = truth.image_index.map(|index| case.evidence[index].clone());
     let pass = image.as_ref().map(|image| image.pass);
     let scan = case.scans.iter().find(|scan| Some(scan.pass) == pass);
     let scored = image
@@ -206,7 +212,7 @@ fn build_container(name: &str, case: v1::Inspection, truth: &GroundTruth) -> Res
     Ok(Container {
         name: name.to_owned(),
         class: truth.class.clone(),
-        hides_object: truth.hides_object,
+        hides_object: truth.has_hidden_object,
         marked: !truth.marks.is_empty(),
         paired: scan.is_some_and(|scan| scan.containers > 1),
         shipment_keys: keys,
@@ -240,7 +246,7 @@ impl Source for ClusterSource {
             .map_err(|invalid| invalid.reason)
     }
 
-    fn unreadable(&self) -> &[Unreadable] {
+    fn unreadable(&self) -> &[UnreadableFile] {
         &self.unreadable
     }
 

@@ -13,13 +13,13 @@ use crate::layout::{Column, Layout};
 /// Maximum number of files shown per list.
 const MAX_LISTED_FILES: usize = 20;
 
-pub(super) fn summary(report: &Report, output_dir: &Path, layout: Layout) -> String {
+pub(super) fn render_summary(report: &Report, output_dir: &Path, layout: Layout) -> String {
     const COLUMNS: [Column<'_>; 5] = [
-        Column::key("MEASURE").prose(),
-        Column::key("RATE").number(),
-        Column::key("INTERVAL").number(),
-        Column::key("COUNT").number(),
-        Column::key("BEFORE").number(),
+        Column::key("MEASURE").wrapping(),
+        Column::key("RATE").numeric(),
+        Column::key("INTERVAL").numeric(),
+        Column::key("COUNT").numeric(),
+        Column::key("BEFORE").numeric(),
     ];
     let model = report.image_model.as_ref().map_or("not trained".to_owned(), |model| {
         format!(
@@ -33,7 +33,7 @@ pub(super) fn summary(report: &Report, output_dir: &Path, layout: Layout) -> Str
         .baseline
         .as_ref()
         .map(|base| format!("{}, on the same scans", base.policy));
-    let facts = layout.facts(&[
+    let fields = layout.key_values(&[
         ("data", describe_data(&report.data)),
         ("image model", model),
         ("before", base.unwrap_or_default()),
@@ -41,9 +41,9 @@ pub(super) fn summary(report: &Report, output_dir: &Path, layout: Layout) -> Str
         ("report", output_dir.join(HTML_REPORT_FILE).display().to_string()),
     ]);
     let comparisons = [
-        comparison::headline(report),
+        comparison::headline_rows(report),
         comparison::hold_rate_breakdown(report),
-        comparison::by_load(report),
+        comparison::rows_by_load(report),
     ];
     let others = other_rates(report)
         .into_iter()
@@ -52,14 +52,14 @@ pub(super) fn summary(report: &Report, output_dir: &Path, layout: Layout) -> Str
         .into_iter()
         .flatten()
         .chain(others)
-        .map(|Row { name, rate, before }| {
+        .map(|Row { name, rate, base_rate }| {
             let count = format!("{}/{}", rate.count, rate.of);
             vec![
                 name,
                 percent(rate.share.value),
-                interval(rate.share.low, rate.share.high),
+                format_interval(rate.share.low, rate.share.high),
                 count,
-                before.map(|rate| percent(rate.share.value)).unwrap_or_default(),
+                base_rate.map(|rate| percent(rate.share.value)).unwrap_or_default(),
             ]
         });
     let unreadable = report
@@ -73,7 +73,7 @@ pub(super) fn summary(report: &Report, output_dir: &Path, layout: Layout) -> Str
         .iter()
         .map(|entry| format!("{} is a copy of {}", entry.file, entry.of));
     [
-        format!("{facts}\n"),
+        format!("{fields}\n"),
         layout.section("Check before use", |layout| layout.bullets(&report.warnings)),
         layout.section("On held-out shipments, with exact 95 % intervals", |layout| {
             layout.table(&COLUMNS, rows.collect())
@@ -91,9 +91,9 @@ pub(super) fn summary(report: &Report, output_dir: &Path, layout: Layout) -> Str
 }
 
 fn truncate_list(lines: impl ExactSizeIterator<Item = String>) -> Vec<String> {
-    let more = lines.len().checked_sub(MAX_LISTED_FILES).filter(|more| *more > 0);
-    let more = more.map(|more| format!("and {more} more, which the report lists"));
-    lines.take(MAX_LISTED_FILES).chain(more).collect()
+    let omitted = lines.len().checked_sub(MAX_LISTED_FILES).filter(|omitted| *omitted > 0);
+    let omitted = omitted.map(|omitted| format!("and {omitted} more, which the report lists"));
+    lines.take(MAX_LISTED_FILES).chain(omitted).collect()
 }
 
 fn other_rates(report: &Report) -> Vec<(String, Rate)> {
@@ -175,7 +175,7 @@ fn pluralize(count: usize, singular: &str, plural: &str) -> String {
     format!("{count} {}", if count == 1 { singular } else { plural })
 }
 
-pub(super) fn interval(low: f64, high: f64) -> String {
+pub(super) fn format_interval(low: f64, high: f64) -> String {
     format!("{} to {}", percent(low).trim_end_matches(" %"), percent(high))
 }
 

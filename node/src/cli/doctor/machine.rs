@@ -52,10 +52,10 @@ pub(super) fn check_open_files() -> Finding {
 }
 
 /// Checks the disk that holds the data directory, or its nearest existing ancestor if the directory does not exist yet.
-pub(super) fn check_data_dir(folder: &Path) -> Vec<Finding> {
+pub(super) fn check_data_dir(dir: &Path) -> Vec<Finding> {
     let subject = "data folder";
-    let absolute = std::path::absolute(folder).unwrap_or_else(|_| folder.to_owned());
-    let Some(existing) = absolute.ancestors().find(|folder| folder.exists()) else {
+    let absolute = std::path::absolute(dir).unwrap_or_else(|_| dir.to_owned());
+    let Some(existing) = absolute.ancestors().find(|dir| dir.exists()) else {
         return Vec::new();
     };
     let mut findings = Vec::new();
@@ -121,15 +121,15 @@ fn measure_sync_latencies(dir: &Path) -> std::io::Result<Vec<Duration>> {
     // An anonymous file, deleted on drop.
     let mut file = tempfile::tempfile_in(dir)?;
     let started = Instant::now();
-    let mut times = Vec::new();
-    while times.len() < BENCHMARK_WRITES && started.elapsed() < BENCHMARK_TIME_LIMIT {
+    let mut latencies = Vec::new();
+    while latencies.len() < BENCHMARK_WRITES && started.elapsed() < BENCHMARK_TIME_LIMIT {
         let write_started = Instant::now();
         file.write_all(&[0xa5; 4096])?;
         file.sync_data()?;
-        times.push(write_started.elapsed());
+        latencies.push(write_started.elapsed());
     }
-    times.sort_unstable();
-    Ok(times)
+    latencies.sort_unstable();
+    Ok(latencies)
 }
 
 fn check_sync_latency(latencies: &[Duration]) -> Finding {

@@ -87,7 +87,7 @@ pub(super) async fn run(output: &mut Output, args: &DoctorArgs) -> Result<Exit, 
             findings.extend(model_servers::check(&config).await);
         }
         Err(error) => {
-            let failure = config::failure(&error, &args.config).to_string().replace('\n', " ");
+            let failure = config::to_failure(&error, &args.config).to_string().replace('\n', " ");
             findings.insert(
                 0,
                 Finding::error(
@@ -99,7 +99,7 @@ pub(super) async fn run(output: &mut Output, args: &DoctorArgs) -> Result<Exit, 
         }
     }
     let worst = findings.iter().map(|finding| finding.severity).max();
-    output.document(
+    output.print_document(
         || {
             let findings: Vec<_> = findings
                 .iter()
@@ -112,7 +112,7 @@ pub(super) async fn run(output: &mut Output, args: &DoctorArgs) -> Result<Exit, 
             json!({ "findings": findings })
         },
         |layout| {
-            const COLUMNS: [Column<'_>; 3] = [Column::key("STATE"), Column::key("ABOUT"), Column::main("WHAT").prose()];
+            const COLUMNS: [Column<'_>; 3] = [Column::key("STATE"), Column::key("ABOUT"), Column::main("WHAT").wrapping()];
             let row = |finding: &Finding| {
                 let text = match finding.next_step.as_str() {
                     "" => finding.message.clone(),

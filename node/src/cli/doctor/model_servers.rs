@@ -17,7 +17,7 @@ async fn check_server(section: &ModelServerSection) -> Finding {
         Ok(client) => client,
         Err(error) => return Finding::error(SUBJECT, error.to_string(), "correct this entry of [[model_servers]]"),
     };
-    match client.serves(&section.models).await {
+    match client.check_server_ready(&section.models).await {
         Ok(()) => Finding::ok(SUBJECT, format!("{} is ready", section.url)),
         Err(failure) => Finding::warning(
             SUBJECT,

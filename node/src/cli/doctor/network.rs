@@ -6,7 +6,7 @@ use std::time::{Duration, SystemTime};
 
 use portcullis_client::call::call;
 use portcullis_client::channel::channel;
-use portcullis_client::identity::{Credentials, identify};
+use portcullis_client::identity::{Credentials, set_credentials};
 use portcullis_config::{NodeConfig, PortClock};
 use portcullis_domain::health_alarms::MAX_CLOCK_SKEW_MS;
 use portcullis_domain::id::Timestamp;
@@ -27,7 +27,7 @@ const PROBE_TIMEOUT: Duration = Duration::from_secs(2);
 /// requests to peers.
 pub(super) fn check_certificate(config: &mut NodeConfig, file: &Path) -> Finding {
     let subject = "certificate";
-    let identity = match process::identify(config) {
+    let identity = match process::load_identity(config) {
         Ok(Some(identity)) => identity,
         Ok(None) => return Finding::ok(subject, "none is configured"),
         Err(error) => {
@@ -38,7 +38,7 @@ pub(super) fn check_certificate(config: &mut NodeConfig, file: &Path) -> Finding
             );
         }
     };
-    identify(Credentials::Certificate(identity.clone()));
+    set_credentials(Credentials::Certificate(identity.clone()));
     let files = config
         .tls
         .iter()
@@ -51,8 +51,11 @@ pub(super) fn check_certificate(config: &mut NodeConfig, file: &Path) -> Finding
             ]
         })
         .flatten();
-    let service = Owner::service().filter(|_| std::path::absolute(file).is_ok_and(|file| file.starts_with(CONFIG_DIR)));
-    if let Some(unreadable) = service.and_then(|service| files.into_iter().find(|file| !service.can_read(file))) {
+    let service_user =
+        Owner::service_user().filter(|_| std::path::absolute(file).is_ok_and(|file| file.starts_with(CONFIG_DIR)));
+    if let Some(unreadable) =
+        service_user.and_then(|service_user| files.into_iter().find(|file| !service_user.can_read(file)))
+    {
         let unreadable = unreadable.display();
         return Finding::error(
             subject,
@@ -69,7 +72,7 @@ pub(super) fn check_certificate(config: &mut NodeConfig, file: &Path) -> Finding
         .duration_since(SystemTime::now())
         .unwrap_or_default();
     match warnings.is_empty() {
-        _ if identity.is_invalid() || identity.list_problem().is_some() => Finding::error(subject, warnings, next_step),
+        _ if identity.is_invalid() || identity.crl_problem().is_some() => Finding::error(subject, warnings, next_step),
         false => Finding::warning(subject, warnings, next_step),
         true => Finding::ok(
             subject,
@@ -191,8 +194,8 @@ async fn check_peer(address: &str, name: &str, clock: PortClock) -> (Finding, Op
 
 fn check_clock_skew(offsets: &[(String, i64)]) -> Finding {
     let subject = "clock";
-    let farthest = offsets.iter().max_by_key(|(_, offset_ms)| offset_ms.unsigned_abs());
-    match farthest {
+    let largest_offset = offsets.iter().max_by_key(|(_, offset_ms)| offset_ms.unsigned_abs());
+    match largest_offset {
         None => Finding::ok(
             subject,
             "cannot measure clock skew because no other node responds; keep NTP running",

@@ -66,7 +66,7 @@ mod tests {
 
     #[test]
     fn only_a_current_standby_in_its_own_zone_or_a_recent_backup_is_off_site() {
-        let is_good = |zone: &str, lag_ms, backup_age_ms| {
+        let passes = |zone: &str, lag_ms, backup_age_ms| {
             let voter = v1::Node {
                 voter: true,
                 zone: "quay".to_owned(),
@@ -85,9 +85,9 @@ mod tests {
             };
             evaluate(Some(&[voter, standby]), backup_age_ms).severity == Severity::Ok
         };
-        assert!(is_good("inland", 500, None) && is_good("quay", 500, Some(BACKUP_AGE_MAX_MS)));
-        assert!(!is_good("quay", 500, None) && !is_good("", 500, None));
-        assert!(!is_good("inland", 30_001, Some(BACKUP_AGE_MAX_MS + 1)));
+        assert!(passes("inland", 500, None) && passes("quay", 500, Some(BACKUP_AGE_MAX_MS)));
+        assert!(!passes("quay", 500, None) && !passes("", 500, None));
+        assert!(!passes("inland", 30_001, Some(BACKUP_AGE_MAX_MS + 1)));
         assert_eq!(evaluate(None, None).severity, Severity::Warning);
     }
 }

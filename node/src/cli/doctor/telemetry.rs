@@ -3,14 +3,14 @@
 use std::time::Duration;
 
 use portcullis_config::NodeConfig;
-use portcullis_server::telemetry::Export;
+use portcullis_server::telemetry::Exporters;
 
 use super::Finding;
 
 const TIMEOUT: Duration = Duration::from_secs(5);
 
 pub(super) async fn check(config: &NodeConfig) -> Vec<Finding> {
-    let export = Export::new(config.telemetry.clone());
+    let export = Exporters::new(config.telemetry.clone());
     let probes = export
         .probe(TIMEOUT)
         .await

@@ -12,15 +12,15 @@ use clap::{ArgAction, Subcommand};
 use portcullis_proto::v1;
 use serde_json::json;
 
-use self::plan::plan;
+use self::plan::print_plan;
 pub use self::site_loss::SiteLossArgs;
 use super::files;
-use super::request::{self, RequestOptions, context, encode};
+use super::request::{self, RequestOptions, build_context, to_proto_context};
 use crate::client::Cluster;
-use crate::drill::{Members, Report, Run, Summary, blockers, built_in, find, interrupts_port, refusal};
+use crate::drill::{DrillRun, Members, Report, Summary, blockers, built_in, cannot_start_error, find, interrupts_port};
 use crate::failure::{Exit, Failure};
 use crate::layout::Column;
-use crate::output::{Output, remark};
+use crate::output::{Output, print_stderr};
 
 /// `portcullis drill`.
 #[derive(Debug, Clone, Subcommand)]
@@ -108,32 +108,34 @@ Exit codes:
 
 pub(super) async fn run(cluster: &Cluster, output: &mut Output, command: DrillCommand) -> Result<Exit, Failure> {
     match command {
-        DrillCommand::Ls => ls(output),
+        DrillCommand::Ls => list_drills(output),
         DrillCommand::Show { drill } => {
             let drill = find(&drill)?;
-            output.file(|| json!({ "drill": drill.name, "toml": drill.text }), &drill.text)?;
+            output.print_file(|| json!({ "drill": drill.name, "toml": drill.text }), &drill.text)?;
             Ok(Exit::Ok)
         }
-        DrillCommand::Plan { drill, options } => plan(cluster, output, &find(&drill)?, &context(&options, None)?).await,
+        DrillCommand::Plan { drill, options } => {
+            print_plan(cluster, output, &find(&drill)?, &build_context(&options, None)?).await
+        }
         DrillCommand::Approve { drill, options } => {
-            let (drill, context) = (find(&drill)?, context(&options, None)?);
+            let (drill, context) = (find(&drill)?, build_context(&options, None)?);
             let message = format!("Approved one run of {} by another person", drill.name);
             let request = v1::ApproveDrillRequest {
-                context: encode(&context),
+                context: to_proto_context(&context),
                 name: drill.name,
                 plan: drill.text,
             };
             let applied = cluster.call(&request).await?.applied;
-            request::report(output, applied, &context, json!({ "drill": request.name }), &message)
+            request::print_receipt(output, applied, &context, json!({ "drill": request.name }), &message)
         }
         DrillCommand::Rules {
             second_person,
             reason,
             options,
         } => {
-            let context = context(&options, None)?;
+            let context = build_context(&options, None)?;
             let request = v1::SetDrillRulesRequest {
-                context: encode(&context),
+                context: to_proto_context(&context),
                 second_person,
                 reason,
             };
@@ -143,7 +145,7 @@ pub(super) async fn run(cluster: &Cluster, output: &mut Output, command: DrillCo
             } else {
                 "Drills require no approval"
             };
-            request::report(
+            request::print_receipt(
                 output,
                 applied,
                 &context,
@@ -160,7 +162,7 @@ pub(super) async fn run(cluster: &Cluster, output: &mut Output, command: DrillCo
         DrillCommand::SiteLoss(args) => Box::pin(site_loss::run(output, &args)).await,
         DrillCommand::Status => status::show(cluster, output).await,
         DrillCommand::Stop { options } => status::stop(cluster, output, &options).await,
-        DrillCommand::Report { folder } => compare(output, &folder),
+        DrillCommand::Report { folder } => compare_reports(output, &folder),
     }
 }
 
@@ -173,14 +175,14 @@ async fn run_drill(
     interrupt: bool,
     options: &RequestOptions,
 ) -> Result<Exit, Failure> {
-    let (drill, context) = (find(name)?, context(options, None)?);
+    let (drill, context) = (find(name)?, build_context(options, None)?);
     let (members, status) = Members::discover(cluster).await?;
     let mut blockers = blockers(&members, &status, &drill, &context).await;
     if interrupts_port(&drill) && !interrupt {
         blockers.push("it interrupts port operations (add --interrupt to run it anyway)".to_owned());
     }
     if !blockers.is_empty() {
-        return Err(refusal(&drill, &blockers));
+        return Err(cannot_start_error(&drill, &blockers));
     }
     let write_failure = |dir, error| files::failure(dir, format!("cannot write reports to this directory: {error}"));
     let (mut earlier_reports, mut rerun_command) = (Vec::new(), format!("portcullis drill run {}", shell_quote(name)));
@@ -188,14 +190,14 @@ async fn run_drill(
         // Check that the report can be saved before injecting any fault.
         let write_probe = std::fs::create_dir_all(dir).and_then(|()| tempfile::tempfile_in(dir));
         earlier_reports = write_probe
-            .and_then(|_| Report::read_all(dir))
+            .and_then(|_| Report::read_summaries(dir))
             .map_err(|error| write_failure(dir, error))?;
         rerun_command += &format!(" --to {}", shell_quote(&dir.to_string_lossy()));
     }
     if interrupt {
         rerun_command += " --interrupt";
     }
-    let mut report = Run {
+    let mut report = DrillRun {
         members,
         status,
         drill,
@@ -206,9 +208,9 @@ async fn run_drill(
     .await?;
     report.set_earlier_runs(&earlier_reports);
     let saved = report_dir.map(|dir| report.save(dir).map_err(|error| write_failure(dir, error)));
-    output.document(|| json!(report), |layout| report.text(layout))?;
+    output.print_document(|| json!(report), |layout| report.text(layout))?;
     if let Some(page) = saved.transpose()? {
-        remark(format!("The report is in {}", page.display()));
+        print_stderr(format!("The report is in {}", page.display()));
     }
     Ok(exit_for_verdict(&report.verdict))
 }
@@ -230,10 +232,10 @@ fn exit_for_verdict(verdict: &str) -> Exit {
     }
 }
 
-fn ls(output: &mut Output) -> Result<Exit, Failure> {
-    const COLUMNS: [Column<'_>; 2] = [Column::key("DRILL"), Column::main("WHAT").prose()];
+fn list_drills(output: &mut Output) -> Result<Exit, Failure> {
+    const COLUMNS: [Column<'_>; 2] = [Column::key("DRILL"), Column::main("WHAT").wrapping()];
     let drills: Vec<_> = built_in().collect();
-    output.document(
+    output.print_document(
         || json!({ "drills": drills.iter().map(|drill| json!({ "name": drill.name, "about": drill.about })).collect::<Vec<_>>() }),
         |layout| {
             let rows = drills.iter().map(|drill| vec![drill.name.clone(), drill.about.clone()]);
@@ -243,11 +245,11 @@ fn ls(output: &mut Output) -> Result<Exit, Failure> {
     Ok(Exit::Ok)
 }
 
-fn compare(output: &mut Output, dir: &Path) -> Result<Exit, Failure> {
-    let reports = Report::read_all(dir).map_err(|error| {
-        Failure::new(Exit::NotFound, format!("Cannot read the reports: {error}")).field(dir.display().to_string())
+fn compare_reports(output: &mut Output, dir: &Path) -> Result<Exit, Failure> {
+    let reports = Report::read_summaries(dir).map_err(|error| {
+        Failure::new(Exit::NotFound, format!("Cannot read the reports: {error}")).with_field(dir.display().to_string())
     })?;
-    output.document(
+    output.print_document(
         || json!({ "reports": reports }),
         |layout| match reports.is_empty() {
             true => "No reports found.".to_owned(),

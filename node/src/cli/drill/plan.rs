@@ -1,6 +1,6 @@
 //! `portcullis drill plan`: prints the faults of a drill and whether it can start.
 
-use portcullis_config::{DetectorFault, DrillFile, FaultTarget, Moment, SimulatedLanes};
+use portcullis_config::{DetectorFault, DrillFile, FaultTarget, FaultTrigger, SimulatedLanes};
 use portcullis_wire::context::Context;
 use serde_json::json;
 
@@ -33,17 +33,17 @@ fn describe_lanes(lanes: &SimulatedLanes) -> String {
     )
 }
 
-pub(super) async fn plan(
+pub(super) async fn print_plan(
     cluster: &Cluster,
     output: &mut Output,
     drill: &DrillFile,
     context: &Context,
 ) -> Result<Exit, Failure> {
     const COLUMNS: [Column<'_>; 4] = [
-        Column::key("AFTER").number(),
+        Column::key("AFTER").numeric(),
         Column::key("ON"),
-        Column::main("WHAT").prose(),
-        Column::main("FOR").number(),
+        Column::main("WHAT").wrapping(),
+        Column::main("FOR").numeric(),
     ];
     let (members, status) = Members::discover(cluster).await?;
     let blockers = blockers(&members, &status, drill, context).await;
@@ -63,8 +63,8 @@ pub(super) async fn plan(
                 words(fault.does)
                     + match fault.during {
                         None => "",
-                        Some(Moment::Scan) => " in the middle of a scan",
-                        Some(Moment::Ruling) => " as an officer sends a decision",
+                        Some(FaultTrigger::Scan) => " in the middle of a scan",
+                        Some(FaultTrigger::Ruling) => " as an officer sends a decision",
                     },
                 match fault.lasts.as_secs() {
                     0 => String::new(),
@@ -73,7 +73,7 @@ pub(super) async fn plan(
             ]
         })
     };
-    output.document(
+    output.print_document(
         || {
             let faults = faults().map(|row| json!({ "after": row[0], "on": row[1], "what": row[2], "for": row[3] }));
             json!({

@@ -11,7 +11,7 @@ use crate::drill::site_loss::{self, Images, Options, RECOVERY_POINT_MAX_MS, RECO
 use crate::duration::format_duration;
 use crate::failure::{Exit, Failure};
 use crate::layout::Layout;
-use crate::output::{Output, remark};
+use crate::output::{Output, print_stderr};
 
 /// `portcullis drill site-loss`.
 #[derive(Debug, Clone, clap::Args)]
@@ -37,7 +37,7 @@ pub(super) async fn run(output: &mut Output, args: &SiteLossArgs) -> Result<Exit
     let images = args.scans.as_deref().map(Images::read).transpose();
     let images = images.map_err(|error| Failure::usage("--scans", format!("{error:#}")))?;
     let dir = tempfile::Builder::new().prefix("portcullis-site-loss-").tempdir();
-    let dir = dir.map_err(|error| Failure::new(Exit::Error, error.to_string()).field("TMPDIR"))?;
+    let dir = dir.map_err(|error| Failure::new(Exit::Error, error.to_string()).with_field("TMPDIR"))?;
     let options = Options {
         delay: Duration::from_millis(if args.single_machine { 0 } else { args.delay_ms }),
         bandwidth: args.bandwidth,
@@ -50,13 +50,13 @@ pub(super) async fn run(output: &mut Output, args: &SiteLossArgs) -> Result<Exit
     };
     let passed = result.as_ref().is_ok_and(Report::passed);
     if !passed {
-        remark(format!("The logs and data are kept in {}", dir.keep().display()));
+        print_stderr(format!("The logs and data are kept in {}", dir.keep().display()));
     }
     let report = result.map_err(|error| Failure::new(Exit::DrillFailed, format!("{error:#}")))?;
     let verdict = if passed { "passed" } else { "failed" };
     let mut document = json!(report);
     document["verdict"] = json!(verdict);
-    output.document(|| document, |layout| render(&report, verdict, layout))?;
+    output.print_document(|| document, |layout| render(&report, verdict, layout))?;
     Ok(super::exit_for_verdict(verdict))
 }
 
@@ -66,7 +66,7 @@ fn render(report: &Report, verdict: &str, layout: Layout) -> String {
         true => "none".to_owned(),
         false => report.released_wrongly.join(", "),
     };
-    let mut facts = vec![
+    let mut fields = vec![
         ("verdict", verdict.to_owned()),
         (
             "recovery point",
@@ -102,11 +102,11 @@ fn render(report: &Report, verdict: &str, layout: Layout) -> String {
     if let Some(scans) = &report.scans {
         let (stopped, released) = (scans.stopped.len(), scans.released.len());
         let (identical, lost) = (scans.images_identical.len(), scans.images_listed_as_lost.len());
-        facts.push(("scanned", format!("{stopped} stopped, {released} released")));
-        facts.push((
+        fields.push(("scanned", format!("{stopped} stopped, {released} released")));
+        fields.push((
             "images",
             format!("{identical} identical, {lost} destroyed and listed as lost"),
         ));
     }
-    layout.facts(&facts)
+    layout.key_values(&fields)
 }

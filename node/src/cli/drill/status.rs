@@ -5,9 +5,9 @@ use portcullis_proto::v1;
 use serde_json::json;
 
 use crate::cli::json::to_json;
-use crate::cli::request::{RequestOptions, context};
+use crate::cli::request::{RequestOptions, build_context};
 use crate::client::Cluster;
-use crate::drill::{self, Members, Stopped, words};
+use crate::drill::{self, Members, StopOutcome, words};
 use crate::failure::{Exit, Failure};
 use crate::layout::Column;
 use crate::output::Output;
@@ -15,9 +15,9 @@ use crate::output::Output;
 pub(super) async fn show(cluster: &Cluster, output: &mut Output) -> Result<Exit, Failure> {
     const COLUMNS: [Column<'_>; 4] = [
         Column::key("NODE"),
-        Column::main("FAULT").prose(),
-        Column::main("REMAINING").number(),
-        Column::main("TRIGGERED").number(),
+        Column::main("FAULT").wrapping(),
+        Column::main("REMAINING").numeric(),
+        Column::main("TRIGGERED").numeric(),
     ];
     let (members, _) = Members::discover(cluster).await?;
     let state: Vec<_> = members
@@ -26,7 +26,7 @@ pub(super) async fn show(cluster: &Cluster, output: &mut Output) -> Result<Exit,
         .zip(members.drill_states(&v1::GetDrillRequest::default()).await)
         .collect();
     let drill = state.iter().find_map(|(_, state)| state.as_ref().ok()?.drill.clone());
-    output.document(
+    output.print_document(
         || {
             let nodes = state.iter().map(|(member, state)| match state {
                 Ok(state) => to_json("GetDrillResponse", state),
@@ -56,7 +56,7 @@ pub(super) async fn show(cluster: &Cluster, output: &mut Output) -> Result<Exit,
                 Some(drill) => format!(
                     "{} has been running since {}, started by {}.",
                     drill.name,
-                    layout.time(drill.began_at_ms),
+                    layout.format_time(drill.began_at_ms),
                     drill.by
                 ),
                 None => "No drill is running.".to_owned(),
@@ -70,7 +70,7 @@ pub(super) async fn show(cluster: &Cluster, output: &mut Output) -> Result<Exit,
                         "\n{} has approved {}, until {}.",
                         approval.by,
                         approval.name,
-                        layout.time(approval.ends_at_ms)
+                        layout.format_time(approval.ends_at_ms)
                     );
                 }
             }
@@ -111,21 +111,21 @@ fn describe_fault(kind: &v1::fault::Kind) -> String {
 }
 
 pub(super) async fn stop(cluster: &Cluster, output: &mut Output, options: &RequestOptions) -> Result<Exit, Failure> {
-    let Stopped {
-        ended,
+    let StopOutcome {
+        reverted_faults,
         unconfirmed,
-        logged,
-    } = drill::stop(cluster, &context(options, None)?).await?;
-    output.document(
-        || json!({ "ended": ended, "silent": unconfirmed, "in_log": logged.is_ok() }),
+        log_result,
+    } = drill::stop(cluster, &build_context(options, None)?).await?;
+    output.print_document(
+        || json!({ "ended": reverted_faults, "silent": unconfirmed, "in_log": log_result.is_ok() }),
         |layout| {
-            let mut text = format!("Faults reverted: {ended}.");
+            let mut text = format!("Faults reverted: {reverted_faults}.");
             for node in &unconfirmed {
                 text.push_str(&format!(
                     " node-{node} does not respond; its faults expire automatically."
                 ));
             }
-            if let Err(error) = &logged {
+            if let Err(error) = &log_result {
                 text.push_str(&format!(" The stop is not recorded in the log yet: {error}."));
             }
             layout.paragraph(&text)

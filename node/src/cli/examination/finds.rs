@@ -41,18 +41,20 @@ impl Args for FindArgs {
 
 impl FromArgMatches for FindArgs {
     fn from_arg_matches(matches: &ArgMatches) -> Result<Self, clap::Error> {
-        let mut given = Vec::new();
+        let mut occurrences = Vec::new();
         for (option, (name, ..)) in OPTIONS.into_iter().enumerate() {
             let positions = matches.indices_of(name).into_iter().flatten();
             let values = matches.get_many::<String>(name).into_iter().flatten();
-            given.extend(
+            occurrences.extend(
                 positions
                     .zip(values)
                     .map(|(position, value)| (position, (option, value.clone()))),
             );
         }
-        given.sort();
-        Ok(Self(given.into_iter().map(|(_, given)| given).collect()))
+        occurrences.sort();
+        Ok(Self(
+            occurrences.into_iter().map(|(_, occurrences)| occurrences).collect(),
+        ))
     }
 
     fn update_from_arg_matches(&mut self, matches: &ArgMatches) -> Result<(), clap::Error> {
@@ -63,7 +65,7 @@ impl FromArgMatches for FindArgs {
 
 impl FindArgs {
     /// Groups the options into finds. Options before the first `--found` belong to the first find.
-    pub(super) fn finds(&self) -> Result<Vec<v1::ExaminationFind>, Failure> {
+    pub(super) fn parse_finds(&self) -> Result<Vec<v1::ExaminationFind>, Failure> {
         let mut groups: Vec<[Option<&str>; 7]> = Vec::new();
         for (option, value) in &self.0 {
             if groups.last().is_none_or(|last| *option == 0 && last[0].is_some()) {
@@ -73,7 +75,7 @@ impl FindArgs {
             if groups[last][*option].replace(value).is_some() {
                 let name = format!("--{}", OPTIONS[*option].0);
                 return Err(Failure::usage(&name, format!("{name} is given twice for one find"))
-                    .next("start each find with its own --found FAMILY"));
+                    .with_hint("start each find with its own --found FAMILY"));
             }
         }
         groups.into_iter().map(parse_find).collect()
@@ -87,16 +89,16 @@ fn parse_find(
     let mut families = ThreatFamily::ALL.into_iter();
     let family = families
         .find(|family| family.as_str().eq_ignore_ascii_case(found))
-        .or_else(|| Some(ThreatFamily::named(found.strip_prefix("custom:")?.parse().ok()?)))
+        .or_else(|| Some(ThreatFamily::from_name(found.strip_prefix("custom:")?.parse().ok()?)))
         .ok_or_else(|| {
             let known = ThreatFamily::ALL.map(ThreatFamily::as_str).join(", ");
-            Failure::usage("--found", format!("{found:?} is not a threat family")).next(format!(
+            Failure::usage("--found", format!("{found:?} is not a threat family")).with_hint(format!(
                 "use one of: {known}; or custom:NAME for a family of the policy"
             ))
         })?;
     let missing_option = |option: &str| {
         Failure::usage(option, format!("the find of {family} lacks {option}"))
-            .next(format!("add it after --found {family}"))
+            .with_hint(format!("add it after --found {family}"))
     };
     let (quantity_thousandths, unit) = match (quantity, unit) {
         (Some(quantity), Some(unit)) => (Some(parse_fixed_point("--quantity", quantity, 3)?.unsigned_abs()), unit),
@@ -132,7 +134,7 @@ fn parse_fixed_point(option: &str, text: &str, places: usize) -> Result<i64, Fai
     let is_valid = !whole.is_empty() && fraction.len() <= places && digits.bytes().all(|byte| byte.is_ascii_digit());
     digits.parse().ok().filter(|_| is_valid).ok_or_else(|| {
         let message = format!("{text:?} is not a number of at most 15 digits and {places} decimal places");
-        Failure::usage(option, message).next("use a decimal point and no thousands separator, such as 1250.5")
+        Failure::usage(option, message).with_hint("use a decimal point and no thousands separator, such as 1250.5")
     })
 }
 
@@ -147,7 +149,7 @@ mod tests {
             .no_binary_name(true)
             .try_get_matches_from(line.split(' '))
             .unwrap();
-        FindArgs::from_arg_matches(&matches).unwrap().finds()
+        FindArgs::from_arg_matches(&matches).unwrap().parse_finds()
     }
 
     #[test]

@@ -6,7 +6,7 @@ mod result;
 use std::path::PathBuf;
 
 use clap::Args;
-use portcullis_detectors::nqr::{Check, LineTable, VERSION};
+use portcullis_detectors::nqr::{LineTable, PackageCheck, VERSION};
 use portcullis_domain::id::Digest;
 use portcullis_domain::manifest::{GoodsItem, Manifest, TEXT_MAX};
 use portcullis_domain::visit::NqrStatus;
@@ -19,7 +19,7 @@ use serde_json::json;
 
 use super::TargetArg;
 use crate::cli::files;
-use crate::cli::request::{RequestOptions, context, encode, report, report_with};
+use crate::cli::request::{RequestOptions, build_context, print_receipt, print_receipt_with_details, to_proto_context};
 use crate::client::Cluster;
 use crate::failure::{Exit, Failure};
 use crate::output::Output;
@@ -56,25 +56,26 @@ pub struct RecordNqrArgs {
 
 pub(super) async fn order(cluster: &Cluster, output: &mut Output, args: &OrderNqrArgs) -> Result<Exit, Failure> {
     const NOTE_PREFIX: &str = "NQR check of unloaded goods ordered: ";
-    let context = context(&args.options, None)?;
+    let context = build_context(&args.options, None)?;
     let text = NOTE_PREFIX.to_owned() + validate_single_line("--reason", &args.reason, TEXT_MAX - NOTE_PREFIX.len())?;
     let inspection = args.target.resolve(cluster).await?;
     report_status(cluster, &context, inspection, NqrStatus::Ordered).await?;
     let applied = add_note(cluster, &context, inspection, text).await.map_err(|failure| {
-        failure.next("the check is ordered, but its reason is not in the case; add it with `inspection note`")
+        failure.with_hint("the check is ordered, but its reason is not in the case; add it with `inspection note`")
     })?;
     let message =
         format!("Ordered an NQR check; a release of insp-{inspection} needs its result and an examination record");
-    report(output, applied, &context, json!({ "inspection": inspection }), &message)
+    print_receipt(output, applied, &context, json!({ "inspection": inspection }), &message)
 }
 
 pub(super) async fn record(cluster: &Cluster, output: &mut Output, args: &RecordNqrArgs) -> Result<Exit, Failure> {
-    let context = context(&args.options, None)?;
+    let context = build_context(&args.options, None)?;
     let package = validate_single_line("--package", &args.package, TEXT_MAX)?;
     let bytes = files::read(&args.readings)?;
     let readings = nqr_file::read(&bytes).map_err(|error| {
-        files::failure(&args.readings, error.to_string())
-            .next("export the readings again; `portcullis evaluate nqr --samples-to DIR` writes examples of the format")
+        files::failure(&args.readings, error.to_string()).with_hint(
+            "export the readings again; `portcullis evaluate nqr --samples-to DIR` writes examples of the format",
+        )
     })?;
     let mut provenance = format!("{VERSION}; SHA-256 of the readings {}", Digest::of(&bytes));
     let table = match &args.lines {
@@ -82,9 +83,10 @@ pub(super) async fn record(cluster: &Cluster, output: &mut Output, args: &Record
         Some(file) => {
             let bytes = files::read(file)?;
             provenance += &format!(", of the added lines {}", Digest::of(&bytes));
-            LineTable::extended(&bytes).map_err(|error| {
-                files::failure(file, error.to_string())
-                    .next("correct the table (docs/reference/detectors.md lists its columns), or leave out --lines")
+            LineTable::built_in_extended_with(&bytes).map_err(|error| {
+                files::failure(file, error.to_string()).with_hint(
+                    "correct the table (docs/reference/detectors.md lists its columns), or leave out --lines",
+                )
             })?
         }
     };
@@ -95,9 +97,10 @@ pub(super) async fn record(cluster: &Cluster, output: &mut Output, args: &Record
         view: v1::InspectionView::Full.into(),
     };
     let case = cluster.call(&request).await?.inspection.unwrap_or_default();
-    let check = Check::of(&readings, &table, &declared_codes(&case));
+    let check = PackageCheck::from_readings(&readings, &table, &commodity_code_manifest(&case));
     let headline = result::headline(&check, package);
-    let add_unrecorded_hint = |failure: Failure| failure.next(format!("this result is not in the case: {headline}"));
+    let add_unrecorded_hint =
+        |failure: Failure| failure.with_hint(format!("this result is not in the case: {headline}"));
     let status = check.verdict();
     let mut message = format!("Recorded in insp-{inspection}");
     // If the command is interrupted, the container must remain held. So report an alarm before adding its note, and an
@@ -110,19 +113,19 @@ pub(super) async fn record(cluster: &Cluster, output: &mut Output, args: &Record
             message += "; its release needs a new examination record and two officers";
         }
     }
-    let note = result::note(&check, &headline, &provenance);
+    let note = result::case_note(&check, &headline, &provenance);
     let applied = add_note(cluster, &context, inspection, note)
         .await
         .map_err(add_unrecorded_hint)?;
     if !status.stops_container() {
         let reported = report_status(cluster, &context, inspection, status).await;
         reported.map_err(|failure| {
-            failure.next("the result is in the notes, but an order stays open; repeat the command")
+            failure.with_hint("the result is in the notes, but an order stays open; repeat the command")
         })?;
     }
     let mut extra_fields = result::json(&check);
     extra_fields["inspection"] = json!(inspection);
-    report_with(output, applied, &context, extra_fields, &message, |layout| {
+    print_receipt_with_details(output, applied, &context, extra_fields, &message, |layout| {
         format!(
             "{}\n{}",
             layout.paragraph(&headline),
@@ -143,7 +146,7 @@ fn validate_single_line<'a>(option: &str, text: &'a str, bytes_max: usize) -> Re
 }
 
 /// Returns a manifest with only the commodity codes, which is all that the NQR check needs.
-fn declared_codes(case: &v1::Inspection) -> Manifest {
+fn commodity_code_manifest(case: &v1::Inspection) -> Manifest {
     let goods = case.manifest.iter().flat_map(|manifest| &manifest.goods);
     let goods = goods.map(|item| GoodsItem {
         commodity_code: item.commodity_code.as_str().into(),
@@ -162,7 +165,7 @@ async fn add_note(
     text: String,
 ) -> Result<Option<v1::Applied>, Failure> {
     let request = v1::AddNoteRequest {
-        context: encode(context),
+        context: to_proto_context(context),
         inspection,
         text,
         mark: None,
@@ -179,7 +182,7 @@ async fn report_status(
 ) -> Result<(), Failure> {
     let digest = Digest::of(context.request.as_str().as_bytes());
     let request = v1::ReportNqrRequest {
-        context: encode(context).map(|context| v1::RequestContext {
+        context: to_proto_context(context).map(|context| v1::RequestContext {
             request_id: format!("nqr-{}", hex::encode(&digest.0[..16])),
             ..context
         }),

@@ -3,13 +3,13 @@
 use portcullis_domain::id::Timestamp;
 use portcullis_domain::manifest::{Amount, GoodsItem, Manifest};
 use portcullis_domain::selection::CERTAIN_PPM;
-use portcullis_learning::risk::Examined;
+use portcullis_learning::risk::ExaminedContainer;
 use portcullis_proto::v1;
 use portcullis_wire::vocabulary::decode_family;
 
 use super::method_name;
-use crate::cli::moment::resolve;
 use crate::cli::search::{self, Period};
+use crate::cli::time_bound::resolve;
 use crate::cli::words;
 use crate::client::Cluster;
 use crate::failure::Failure;
@@ -41,12 +41,12 @@ pub(in crate::cli) async fn for_each(
 }
 
 /// Converts parts per million to a fraction.
-pub(in crate::cli) fn probability(ppm: u32) -> f64 {
+pub(in crate::cli) fn ppm_to_probability(ppm: u32) -> f64 {
     f64::from(ppm) / f64::from(CERTAIN_PPM)
 }
 
 /// Converts an outcome to a training example, with only the manifest fields that risk models use.
-pub(in crate::cli) fn to_examined(outcome: v1::ExaminationOutcome) -> Examined {
+pub(in crate::cli) fn to_training_example(outcome: v1::ExaminationOutcome) -> ExaminedContainer {
     let inspection = outcome.inspection.unwrap_or_default();
     let manifest = inspection.manifest.unwrap_or_default();
     let goods = manifest.goods.into_iter().map(|item| GoodsItem {
@@ -61,10 +61,10 @@ pub(in crate::cli) fn to_examined(outcome: v1::ExaminationOutcome) -> Examined {
         }),
         ..GoodsItem::default()
     });
-    Examined {
+    ExaminedContainer {
         id: inspection.number.to_string(),
         at: Timestamp(inspection.announced_at_ms),
-        date: time::day(inspection.announced_at_ms),
+        date: time::format_date(inspection.announced_at_ms),
         manifest: Manifest {
             goods: goods.collect(),
             dispatch_country: manifest.dispatch_country.into(),
@@ -75,7 +75,7 @@ pub(in crate::cli) fn to_examined(outcome: v1::ExaminationOutcome) -> Examined {
             .iter()
             .flat_map(|family| decode_family("found", *family))
             .collect(),
-        probability: probability(outcome.examination_ppm),
+        probability: ppm_to_probability(outcome.examination_ppm),
     }
 }
 
@@ -85,11 +85,11 @@ pub(in crate::cli) fn table(outcomes: &[v1::ExaminationOutcome], layout: Layout)
         Column::key("CONTAINER"),
         Column::main("EXAMINED"),
         Column::extra("METHOD"),
-        Column::key("FOUND").prose(),
+        Column::key("FOUND").wrapping(),
         Column::main("OUTCOME"),
         Column::main("SELECTION"),
-        Column::extra("P(SCAN)").number(),
-        Column::main("P(EXAM)").number(),
+        Column::extra("P(SCAN)").numeric(),
+        Column::main("P(EXAM)").numeric(),
     ];
     if outcomes.is_empty() {
         return "No examinations are recorded in this period.".to_owned();
@@ -99,16 +99,16 @@ pub(in crate::cli) fn table(outcomes: &[v1::ExaminationOutcome], layout: Layout)
         Some(vec![
             format!("insp-{}", inspection.number),
             inspection.equipment_id.clone(),
-            layout.time(outcome.examined_at_ms),
+            layout.format_time(outcome.examined_at_ms),
             method_name(outcome.method()),
             match outcome.found.is_empty() {
                 true => "nothing".to_owned(),
                 false => found_families(outcome).join(", "),
             },
-            search::outcome(outcome.outcome()),
+            search::outcome_label(outcome.outcome()),
             selection_label(outcome).to_owned(),
-            probability(outcome.scan_ppm).to_string(),
-            probability(outcome.examination_ppm).to_string(),
+            ppm_to_probability(outcome.scan_ppm).to_string(),
+            ppm_to_probability(outcome.examination_ppm).to_string(),
         ])
     });
     layout.table(&COLUMNS, rows.collect())

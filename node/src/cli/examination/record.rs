@@ -15,7 +15,9 @@ use super::TargetArg;
 use super::finds::FindArgs;
 use crate::cli::bill::RelatedContainers;
 use crate::cli::files;
-use crate::cli::request::{RequestOptions, context, encode, entry_text, report_with};
+use crate::cli::request::{
+    RequestOptions, build_context, log_entry_label, print_receipt_with_details, to_proto_context,
+};
 use crate::client::Cluster;
 use crate::failure::{Exit, Failure};
 use crate::output::Output;
@@ -76,8 +78,8 @@ pub(super) fn parse_time(text: &str) -> Result<u64, String> {
 }
 
 pub(super) async fn run(cluster: &Cluster, output: &mut Output, args: &ExamineArgs) -> Result<Exit, Failure> {
-    let context = context(&args.options, None)?;
-    let finds = args.finds.finds()?;
+    let context = build_context(&args.options, None)?;
+    let finds = args.finds.parse_finds()?;
     check_photo_limit(args.photos.len())?;
     let photos: Vec<Vec<u8>> = args
         .photos
@@ -91,7 +93,7 @@ pub(super) async fn run(cluster: &Cluster, output: &mut Output, args: &ExamineAr
     }
     let (find_count, photo_count) = (finds.len(), photos.len());
     let request = v1::RecordExaminationRequest {
-        context: encode(&context),
+        context: to_proto_context(&context),
         inspection,
         result: Some(v1::ExaminationResult {
             method: args.method as i32,
@@ -115,7 +117,7 @@ pub(super) async fn run(cluster: &Cluster, output: &mut Output, args: &ExamineAr
             crate::cli::request::warn_of_omission(applied);
             let error_message = format!(
                 "the record is saved ({}), with {index} of {photo_count} photos: {}",
-                entry_text(applied),
+                log_entry_label(applied),
                 failure.what
             );
             let retry_hint = format!(
@@ -123,8 +125,8 @@ pub(super) async fn run(cluster: &Cluster, output: &mut Output, args: &ExamineAr
                 context.request
             );
             Failure::new(failure.exit, error_message)
-                .field(file.display().to_string())
-                .next(retry_hint)
+                .with_field(file.display().to_string())
+                .with_hint(retry_hint)
         })?;
     }
     let corrected = args.correct.is_some();
@@ -149,7 +151,7 @@ pub(super) async fn run(cluster: &Cluster, output: &mut Output, args: &ExamineAr
         related = Box::pin(RelatedContainers::fetch(cluster, inspection)).await;
         extra_fields["same_bill"] = related.json();
     }
-    report_with(output, applied, &context, extra_fields, &message, |layout| {
+    print_receipt_with_details(output, applied, &context, extra_fields, &message, |layout| {
         match corrected && find_count == 0 {
 true => layout.paragraph(&format!("If a find had stopped other containers: portcullis selection withdraw --find insp-{inspection} --reason TEXT")),
 false => related.text(layout),
@@ -162,7 +164,7 @@ fn check_photo_limit(photos: usize) -> Result<(), Failure> {
         return Ok(());
     }
     let message = format!("the inspection would have {photos} photos; at most {PHOTOS_MAX} are allowed");
-    Err(Failure::usage("--photo", message).next("attach fewer photos"))
+    Err(Failure::usage("--photo", message).with_hint("attach fewer photos"))
 }
 
 fn read_photo(file: &Path) -> Result<Vec<u8>, Failure> {
@@ -175,9 +177,9 @@ fn read_photo(file: &Path) -> Result<Vec<u8>, Failure> {
 }
 
 /// Derives a photo's request ID from the record's, so that a retry does not attach the photo twice.
-fn photo_context(record: &Context, index: usize) -> Option<v1::RequestContext> {
-    let digest = Digest::of(record.request.as_str().as_bytes());
-    encode(record).map(|context| v1::RequestContext {
+fn photo_context(record_context: &Context, index: usize) -> Option<v1::RequestContext> {
+    let digest = Digest::of(record_context.request.as_str().as_bytes());
+    to_proto_context(record_context).map(|context| v1::RequestContext {
         request_id: format!("photo-{}-{index}", hex::encode(&digest.0[..16])),
         ..context
     })

@@ -8,7 +8,7 @@ use super::record::parse_time;
 use super::{TargetArg, fetch_inspection_or_default};
 use crate::cli::air;
 use crate::cli::json::to_json;
-use crate::cli::request::{RequestOptions, context, encode, report_with};
+use crate::cli::request::{RequestOptions, build_context, print_receipt_with_details, to_proto_context};
 use crate::client::Cluster;
 use crate::failure::{Exit, Failure};
 use crate::output::Output;
@@ -56,10 +56,10 @@ fn parse_gas_reading(text: &str) -> Result<v1::GasReading, String> {
 }
 
 pub(super) async fn run(cluster: &Cluster, output: &mut Output, args: RecordAirArgs) -> Result<Exit, Failure> {
-    let context = context(&args.options, None)?;
+    let context = build_context(&args.options, None)?;
     let inspection = args.target.resolve(cluster).await?;
     let request = v1::RecordAirRequest {
-        context: encode(&context),
+        context: to_proto_context(&context),
         inspection,
         gases: args.gases,
         vented: args.vented,
@@ -70,7 +70,7 @@ pub(super) async fn run(cluster: &Cluster, output: &mut Output, args: RecordAirA
     let extra_fields =
         json!({ "inspection": inspection, "air": case.air.as_ref().map(|air| to_json("ContainerAir", air)) });
     let message = format!("The measurement of insp-{inspection} is recorded");
-    report_with(output, applied, &context, extra_fields, &message, |layout| {
-        air::section(&case, layout)
+    print_receipt_with_details(output, applied, &context, extra_fields, &message, |layout| {
+        air::render_section(&case, layout)
     })
 }

@@ -12,7 +12,7 @@ use crate::cli::{air, files, search, words};
 use crate::client::Cluster;
 use crate::failure::{Exit, Failure};
 use crate::layout::Layout;
-use crate::output::{Output, remark};
+use crate::output::{Output, print_stderr};
 use crate::time;
 
 pub(super) async fn run(
@@ -27,15 +27,15 @@ pub(super) async fn run(
     };
     let saved: Vec<String> = saved.iter().map(|file| file.display().to_string()).collect();
     let case = fetch_inspection_or_default(cluster, examination.inspection).await;
-    output.document(
+    output.print_document(
         || {
             let mut json = to_json("GetExaminationResponse", examination);
             json["photo_files"] = json!(saved);
             json
         },
         |layout| {
-            text(examination, layout)
-                + &air::section(&case, layout)
+            render_examination(examination, layout)
+                + &air::render_section(&case, layout)
                 + &layout.section("Saved photos", |layout| layout.bullets(&saved))
         },
     )?;
@@ -58,7 +58,7 @@ async fn save_photos(
         };
         let photo = cluster.call(&request).await?;
         if photo.erased {
-            remark(format!("Photo {number} was erased."));
+            print_stderr(format!("Photo {number} was erased."));
             continue;
         }
         let extension = photo_format(&photo.content).map_or("bin", |format| format.extension);
@@ -69,17 +69,17 @@ async fn save_photos(
     Ok(saved)
 }
 
-fn text(examination: &v1::GetExaminationResponse, layout: Layout) -> String {
+fn render_examination(examination: &v1::GetExaminationResponse, layout: Layout) -> String {
     let records = &examination.records;
     let state = match (examination.examination_due, records.is_empty()) {
         (true, _) => "due",
         (false, true) => "none recorded",
         (false, false) => "recorded",
     };
-    let mut text = layout.facts(&[
+    let mut text = layout.key_values(&[
         ("inspection", format!("insp-{}", examination.inspection)),
         ("container", examination.equipment_id.clone()),
-        ("outcome", search::outcome(examination.outcome())),
+        ("outcome", search::outcome_label(examination.outcome())),
         ("examination", state.to_owned()),
         ("photos", examination.photos.len().to_string()),
     ]) + "\n";
@@ -90,13 +90,13 @@ fn text(examination: &v1::GetExaminationResponse, layout: Layout) -> String {
             Some(_) => "",
         };
         text += &layout.section(&format!("Record {number}{suffix}"), |layout| {
-            record_text(record, layout)
+            render_record(record, layout)
         });
     }
     text
 }
 
-fn record_text(record: &v1::ExaminationVersion, layout: Layout) -> String {
+fn render_record(record: &v1::ExaminationVersion, layout: Layout) -> String {
     let result = record.result.clone().unwrap_or_default();
     let recorded = format!(
         "{} by {}, log entry {}",
@@ -104,7 +104,7 @@ fn record_text(record: &v1::ExaminationVersion, layout: Layout) -> String {
         record.by,
         record.entry
     );
-    let mut facts = vec![
+    let mut fields = vec![
         ("recorded", recorded),
         ("correction", record.correction.clone().unwrap_or_default()),
         ("method", method_name(result.method())),
@@ -117,19 +117,19 @@ fn record_text(record: &v1::ExaminationVersion, layout: Layout) -> String {
                 .unwrap_or_default(),
         ),
     ];
-    facts.extend(result.nothing_found.then(|| ("found", "nothing".to_owned())));
-    facts.extend(result.finds.iter().map(|find| ("found", find_text(find))));
-    facts.extend([
+    fields.extend(result.nothing_found.then(|| ("found", "nothing".to_owned())));
+    fields.extend(result.finds.iter().map(|find| ("found", describe_find(find))));
+    fields.extend([
         ("new seal", result.new_seal.unwrap_or_default()),
         ("notes", result.notes),
     ]);
-    layout.facts(&facts)
+    layout.key_values(&fields)
 }
 
-fn find_text(find: &v1::ExaminationFind) -> String {
+fn describe_find(find: &v1::ExaminationFind) -> String {
     let mut text = format!(
         "{}: {}",
-        words::any_family(find.family, &find.custom_family),
+        words::family_or_custom(find.family, &find.custom_family),
         find.goods
     );
     if let Some(thousandths) = find.quantity_thousandths {

@@ -6,17 +6,17 @@ use portcullis_proto::v1;
 use crate::cli::case_file::image_reviews::verdict_label;
 use crate::layout::{Column, Layout};
 
-pub(super) fn render_room(room: &v1::GetReadingRoomResponse, layout: Layout) -> String {
+pub(super) fn render_reading_room(room: &v1::GetReadingRoomResponse, layout: Layout) -> String {
     const ANALYSTS: [Column<'_>; 4] = [
         Column::key("ANALYST"),
         Column::main("ON DUTY SINCE"),
         Column::main("TERMINALS"),
-        Column::main("IMAGES").number(),
+        Column::main("IMAGES").numeric(),
     ];
     const DISPUTES: [Column<'_>; 3] = [
-        Column::key("REVIEW").number(),
+        Column::key("REVIEW").numeric(),
         Column::key("CONTAINER"),
-        Column::main("VERDICTS").prose(),
+        Column::main("VERDICTS").wrapping(),
     ];
     let disabled_notice = if room.enabled {
         ""
@@ -24,7 +24,7 @@ pub(super) fn render_room(room: &v1::GetReadingRoomResponse, layout: Layout) -> 
         "sends no images to analysts; add an [image_review] section"
     };
     let age = |at: u64| format_duration(room.port_time_ms.saturating_sub(at) / 1000 * 1000);
-    let mut parts = vec![layout.facts(&[
+    let mut parts = vec![layout.key_values(&[
         ("policy", disabled_notice.to_owned()),
         ("waiting", room.waiting.to_string()),
         ("disputed", room.disputed.to_string()),
@@ -39,7 +39,7 @@ pub(super) fn render_room(room: &v1::GetReadingRoomResponse, layout: Layout) -> 
         };
         vec![
             item.name.clone(),
-            layout.time(item.since_ms),
+            layout.format_time(item.since_ms),
             terminals,
             item.allocated.to_string(),
         ]
@@ -60,12 +60,12 @@ pub(super) fn render_room(room: &v1::GetReadingRoomResponse, layout: Layout) -> 
     Vec::from_iter(parts.iter().map(|part| part.trim_end())).join("\n\n")
 }
 
-pub(super) fn render_work(work: Option<&v1::ImageWork>, layout: Layout) -> String {
+pub(super) fn render_assigned_images(work: Option<&v1::ImageWork>, layout: Layout) -> String {
     const COLUMNS: [Column<'_>; 4] = [
         Column::key("IMAGE"),
-        Column::key("REVIEW").number(),
+        Column::key("REVIEW").numeric(),
         Column::key("CONTAINER"),
-        Column::main("DECLARED").prose(),
+        Column::main("DECLARED").wrapping(),
     ];
     let tasks = match work {
         None => return "`portcullis images next` shows your images.".to_owned(),

@@ -10,7 +10,7 @@ use crate::cli::readings;
 use crate::client::Cluster;
 use crate::failure::{Exit, Failure};
 use crate::layout::{Column, or_dash};
-use crate::output::{Output, remark};
+use crate::output::{Output, print_stderr};
 
 const COLUMNS: [Column<'_>; 6] = [
     Column::key("CONTAINER"),
@@ -18,12 +18,13 @@ const COLUMNS: [Column<'_>; 6] = [
     Column::main("DEVICE"),
     Column::main("CAPTURED"),
     Column::main("SCAN"),
-    Column::main("LOST").number(),
+    Column::main("LOST").numeric(),
 ];
 
 pub(in crate::cli) async fn list(cluster: &Cluster, output: &mut Output) -> Result<Exit, Failure> {
-    let copies = readings::wait_for_replication(cluster).await;
-    let complete = copies.is_some_and(|copies| readings::is_replica_check_current(&copies) && copies.missing == 0);
+    let replication = readings::wait_for_replication(cluster).await;
+    let complete = replication
+        .is_some_and(|replication| readings::is_replica_check_current(&replication) && replication.missing == 0);
     let mut scans = BTreeMap::<_, (v1::LostReading, Vec<String>)>::new();
     let mut after = Bytes::new();
     loop {
@@ -41,7 +42,7 @@ pub(in crate::cli) async fn list(cluster: &Cluster, output: &mut Output) -> Resu
             scans.entry(key).or_insert((lost, Vec::new())).1.push(digest);
         }
     }
-    output.document(
+    output.print_document(
         || {
             let lost = scans.values().map(|(reading, digests)| {
                 json!({
@@ -60,7 +61,7 @@ pub(in crate::cli) async fn list(cluster: &Cluster, output: &mut Output) -> Resu
                     reading.equipment_id.clone(),
                     format!("insp-{}", reading.inspection),
                     reading.device.clone(),
-                    or_dash((reading.captured_at_ms > 0).then(|| layout.time(reading.captured_at_ms))),
+                    or_dash((reading.captured_at_ms > 0).then(|| layout.format_time(reading.captured_at_ms))),
                     or_dash(reading.scan.get(..6).map(hex::encode)),
                     digests.len().to_string(),
                 ]
@@ -69,10 +70,10 @@ pub(in crate::cli) async fn list(cluster: &Cluster, output: &mut Output) -> Resu
         },
     )?;
     if !complete {
-        remark("The nodes are still checking for missing data; run this again when they have finished.");
+        print_stderr("The nodes are still checking for missing data; run this again when they have finished.");
     }
     if !scans.is_empty() {
-        remark("Restore them with `portcullis scanner submit FOLDER` or `portcullis cluster import --from DIR`.");
+        print_stderr("Restore them with `portcullis scanner submit FOLDER` or `portcullis cluster import --from DIR`.");
     }
     Ok(Exit::Ok)
 }

@@ -12,7 +12,7 @@ use serde_json::json;
 use super::backup::{store_url, to_failure};
 use crate::client::Cluster;
 use crate::failure::{Exit, Failure};
-use crate::output::{Output, remark};
+use crate::output::{Output, print_stderr};
 
 /// Maximum payload size of one streamed message.
 const CHUNK_BYTES: usize = 32 << 10;
@@ -36,9 +36,9 @@ pub(super) async fn import(cluster: &Cluster, output: &mut Output, from: &Path) 
         return Err(Failure::new(Exit::Error, message));
     }
     let readings = readings::import(cluster, from).await?;
-    let records = records.inspect_err(|_| remark(format!("Imported {} readings.", readings.imported)))?;
+    let records = records.inspect_err(|_| print_stderr(format!("Imported {} readings.", readings.imported)))?;
     let personal = personal::import(cluster, records).await?;
-    output.document(
+    output.print_document(
         || {
             let mut json = json!(readings);
             json["personal_data"] = json!(personal);
@@ -57,7 +57,7 @@ pub(super) async fn import(cluster: &Cluster, output: &mut Output, from: &Path) 
         },
     )?;
     if readings.still_lost > 0 {
-        remark("`portcullis scanner lost` lists the containers and scans of the lost readings.");
+        print_stderr("`portcullis scanner lost` lists the containers and scans of the lost readings.");
     }
     match [readings, personal]
         .iter()

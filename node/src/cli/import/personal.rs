@@ -16,8 +16,8 @@ use super::{CHUNK_BYTES, ImportSummary};
 use crate::cli::backup::{store_url, to_failure};
 use crate::client::Cluster;
 use crate::failure::{CallKind, Failure};
-use crate::output::remark;
-use crate::personal_copies;
+use crate::output::print_stderr;
+use crate::personal_data_replication;
 
 /// A batch is sent once it reaches this size or `BATCH_CHUNKS` chunks.
 const BATCH_BYTES: usize = 4 << 20;
@@ -37,13 +37,13 @@ impl Source {
             return Ok(records.map(|records| Self::Directory(Box::new(records))));
         };
         let store = Store::open(url)?;
-        let backups = store.personal_sources().await?;
+        let backups = store.personal_record_sources().await?;
         Ok(Some(Self::Store(store, backups)))
     }
 }
 
 /// The node to import into, and the records that it is missing.
-struct Target<'a> {
+struct TargetNode<'a> {
     cluster: &'a Cluster,
     client: PrivacyServiceClient<PacedChannel>,
     missing: BTreeSet<Digest>,
@@ -51,7 +51,7 @@ struct Target<'a> {
 }
 
 pub(super) async fn import(cluster: &Cluster, source: Option<Source>) -> Result<ImportSummary, Failure> {
-    let Some(mut target) = Target::find(cluster).await? else {
+    let Some(mut target) = TargetNode::find(cluster).await? else {
         return Ok(ImportSummary {
             imported: 0,
             still_lost: 0,
@@ -67,14 +67,14 @@ pub(super) async fn import(cluster: &Cluster, source: Option<Source>) -> Result<
                 }
                 match store.personal_records(&backup, &std::env::temp_dir()).await {
                     Ok(mut records) => target.import_from(&mut records).await?,
-                    Err(error) => remark(format!("Skipping backup {}: {}", backup.id, to_failure(&error).what)),
+                    Err(error) => print_stderr(format!("Skipping backup {}: {}", backup.id, to_failure(&error).what)),
                 }
             }
         }
         None => {}
     }
     // Records missing from the target may exist on another node, so take the minimum over all nodes.
-    let copies = personal_copies::fetch(cluster).await?.unwrap_or_default();
+    let copies = personal_data_replication::fetch(cluster).await?.unwrap_or_default();
     let checked_nodes = copies
         .nodes
         .iter()
@@ -87,21 +87,21 @@ pub(super) async fn import(cluster: &Cluster, source: Option<Source>) -> Result<
     })
 }
 
-impl<'a> Target<'a> {
+impl<'a> TargetNode<'a> {
     /// Connects to the first node that can list its missing records. Returns `None` if the nodes are older than 0.4.0.
     async fn find(cluster: &'a Cluster) -> Result<Option<Self>, Failure> {
         let mut last_error = Status::unavailable("no node was queried");
-        for index in 0..cluster.size() {
+        for index in 0..cluster.endpoint_count() {
             match Self::connect(cluster, index).await {
                 Ok(target) => return Ok(Some(target)),
                 Err(status) => last_error = status,
             }
         }
         if last_error.code() == Code::Unimplemented {
-            remark("The nodes are older than 0.4.0, and cannot import personal data.");
+            print_stderr("The nodes are older than 0.4.0, and cannot import personal data.");
             return Ok(None);
         }
-        Err(Failure::of_status(&last_error, CallKind::Read))
+        Err(Failure::from_status(&last_error, CallKind::Read))
     }
 
     async fn connect(cluster: &'a Cluster, index: usize) -> Result<Self, Status> {
@@ -152,22 +152,22 @@ impl<'a> Target<'a> {
             }
         }
         if let Some(first) = unreadable.first() {
-            remark(format!("{} records could not be read: {first}", unreadable.len()));
+            print_stderr(format!("{} records could not be read: {first}", unreadable.len()));
         }
         self.send(chunks).await
     }
 
     async fn send(&mut self, chunks: Vec<v1::ImportPersonalDataRequest>) -> Result<(), Failure> {
         let activity = Activity::default();
-        let request = activity.track(identity::request(futures::stream::iter(chunks)));
+        let request = activity.track(identity::authenticated_request(futures::stream::iter(chunks)));
         let call = activity.timeout(self.cluster.timeout(), self.client.import_personal_data(request));
         let response = call.await.map_err(Status::from).flatten();
         let response = response.map_err(|status| {
-            let next = format!(
+            let hint = format!(
                 "{} personal records were imported; run the command again for the rest",
                 self.imported
             );
-            Failure::of_status(&status, CallKind::Read).next(next)
+            Failure::from_status(&status, CallKind::Read).with_hint(hint)
         })?;
         self.imported += response.into_inner().imported;
         Ok(())

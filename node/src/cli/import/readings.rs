@@ -19,7 +19,7 @@ use crate::cli::backup::{store_url, to_failure};
 use crate::cli::readings;
 use crate::client::Cluster;
 use crate::failure::{CallKind, Failure};
-use crate::output::remark;
+use crate::output::print_stderr;
 
 const POLL_INTERVAL: Duration = Duration::from_millis(250);
 
@@ -53,7 +53,7 @@ impl Source {
             Self::Store(store, backups) => (store, backups),
         };
         for backup in backups.iter().rev() {
-            if let Some(content) = store.reading(backup, inspection, digest).await? {
+            if let Some(content) = store.download_reading(backup, inspection, digest).await? {
                 return Ok(Some(content));
             }
         }
@@ -64,11 +64,11 @@ impl Source {
 pub(super) async fn import(cluster: &Cluster, from: &Path) -> Result<ImportSummary, Failure> {
     let source = Source::open(from).await.map_err(|error| to_failure(&error))?;
     // After a node removal or a restore, the nodes need time to detect which readings are lost.
-    let copies = readings::wait_for_replication(cluster).await;
-    let (mut imported, mut absent, mut after) = (0_u64, 0_u64, Bytes::new());
+    let replication = readings::wait_for_replication(cluster).await;
+    let (mut imported, mut still_lost, mut after) = (0_u64, 0_u64, Bytes::new());
     let interrupted = |status: &Status, imported: u64| {
-        Failure::of_status(status, CallKind::Read)
-            .next(format!("{imported} were imported; run the command again for the rest"))
+        Failure::from_status(status, CallKind::Read)
+            .with_hint(format!("{imported} were imported; run the command again for the rest"))
     };
     // Import derived readings last, because a node verifies them against their original file.
     let mut derived = Vec::new();
@@ -87,17 +87,17 @@ pub(super) async fn import(cluster: &Cluster, from: &Path) -> Result<ImportSumma
                 }
                 Ok(Some(content)) => match send_or_skip(cluster, lost.inspection, &content).await {
                     Ok(true) => imported += 1,
-                    Ok(false) => absent += 1,
+                    Ok(false) => still_lost += 1,
                     Err(status) => return Err(interrupted(&status, imported)),
                 },
-                Ok(None) => absent += 1,
+                Ok(None) => still_lost += 1,
                 Err(error) => {
-                    remark(format!(
+                    print_stderr(format!(
                         "Skipping a reading of insp-{}: {}",
                         lost.inspection,
                         to_failure(&error).what
                     ));
-                    absent += 1;
+                    still_lost += 1;
                 }
             }
         }
@@ -105,22 +105,23 @@ pub(super) async fn import(cluster: &Cluster, from: &Path) -> Result<ImportSumma
     for (inspection, derived_content) in derived {
         match send_or_skip(cluster, inspection, &derived_content).await {
             Ok(true) => imported += 1,
-            Ok(false) => absent += 1,
+            Ok(false) => still_lost += 1,
             Err(status) => return Err(interrupted(&status, imported)),
         }
     }
     let deadline = Instant::now() + cluster.timeout();
     while readings::replication_status(cluster)
         .await
-        .is_some_and(|copies| copies.lost > absent)
+        .is_some_and(|replication| replication.lost > still_lost)
         && Instant::now() < deadline
     {
         sleep(POLL_INTERVAL).await;
     }
-    let complete = copies.is_some_and(|copies| readings::is_replica_check_current(&copies) && copies.missing == 0);
+    let complete = replication
+        .is_some_and(|replication| readings::is_replica_check_current(&replication) && replication.missing == 0);
     Ok(ImportSummary {
         imported,
-        still_lost: absent,
+        still_lost,
         complete,
     })
 }
@@ -130,7 +131,7 @@ pub(super) async fn import(cluster: &Cluster, from: &Path) -> Result<ImportSumma
 async fn send_or_skip(cluster: &Cluster, inspection: u64, content: &Bytes) -> Result<bool, Status> {
     let mut rejection = None;
     let mut last_error = Status::unavailable("no node was queried");
-    for index in 0..cluster.size() {
+    for index in 0..cluster.endpoint_count() {
         let part = |data: &[u8]| v1::ImportReadingRequest {
             inspection,
             data: content.slice_ref(data),
@@ -139,7 +140,7 @@ async fn send_or_skip(cluster: &Cluster, inspection: u64, content: &Bytes) -> Re
         let result = async {
             let mut client = ReadingServiceClient::new(PacedChannel::new(cluster.connect(index).await?.0));
             let activity = Activity::default();
-            let call = client.import_reading(activity.track(identity::request(parts)));
+            let call = client.import_reading(activity.track(identity::authenticated_request(parts)));
             activity.timeout(cluster.timeout(), call).await?
         };
         let result: Result<_, Status> = result.await;
@@ -151,7 +152,7 @@ async fn send_or_skip(cluster: &Cluster, inspection: u64, content: &Bytes) -> Re
             Err(status) => last_error = status,
         }
     }
-    remark(format!(
+    print_stderr(format!(
         "Skipping a reading of insp-{inspection}: {}",
         rejection.ok_or(last_error)?.message()
     ));

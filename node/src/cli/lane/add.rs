@@ -10,7 +10,7 @@ use serde_json::json;
 
 use super::define::{DeviceKindArg, fetch_lanes, submit_definition};
 use crate::cli::replay::key;
-use crate::cli::request::{RequestOptions, context, report};
+use crate::cli::request::{RequestOptions, build_context, print_receipt};
 use crate::client::Cluster;
 use crate::failure::{Exit, Failure};
 use crate::output::Output;
@@ -54,14 +54,14 @@ fn parse_device(text: &str) -> Result<(DeviceId, DeviceKind), String> {
 }
 
 pub(super) async fn add(cluster: &Cluster, output: &mut Output, args: &AddArgs) -> Result<Exit, Failure> {
-    let context = context(&args.options, None)?;
+    let context = build_context(&args.options, None)?;
     if fetch_lanes(cluster)
         .await?
         .iter()
         .any(|existing| existing.id == args.lane)
     {
         let failure = Failure::new(Exit::Precondition, format!("{} already exists", args.lane));
-        return Err(failure.next("change it with `portcullis lane set-device` or `lane define`"));
+        return Err(failure.with_hint("change it with `portcullis lane set-device` or `lane define`"));
     }
     let (mut devices, mut files) = (Vec::new(), Vec::new());
     for (id, kind) in &args.devices {
@@ -87,7 +87,7 @@ pub(super) async fn add(cluster: &Cluster, output: &mut Output, args: &AddArgs) 
     };
     let applied = submit_definition(cluster, &context, &spec).await?;
     let message = format!("Added {}; copy each key to its device: {}", args.lane, files.join(", "));
-    report(
+    print_receipt(
         output,
         applied,
         &context,

@@ -5,7 +5,7 @@ use std::str::FromStr;
 
 use ed25519_dalek::VerifyingKey;
 use ed25519_dalek::pkcs8::DecodePublicKey as _;
-use portcullis_config::{lanes_of, lanes_to_toml};
+use portcullis_config::{lanes_to_toml, load_lanes};
 use portcullis_domain::id::{DeviceId, LaneId, RequestId};
 use portcullis_domain::lane::{DeviceKind, DeviceSpec, LaneSpec};
 use portcullis_proto::v1;
@@ -14,7 +14,7 @@ use portcullis_wire::lane::{decode_lane_spec, encode_lane_spec};
 use serde_json::{Value, json};
 
 use super::super::json::to_json;
-use super::super::request::{RequestOptions, context, encode, receipt, report};
+use super::super::request::{RequestOptions, build_context, print_receipt, receipt_json, to_proto_context};
 use crate::client::Cluster;
 use crate::failure::{Exit, Failure};
 use crate::layout::{Column, Layout};
@@ -79,7 +79,7 @@ async fn fetch_lane(cluster: &Cluster, lane_id: LaneId) -> Result<LaneSpec, Fail
 }
 
 fn lane_not_found(lane: LaneId) -> Failure {
-    Failure::new(Exit::NotFound, format!("{lane} does not exist")).next("list the lanes: portcullis lane ls")
+    Failure::new(Exit::NotFound, format!("{lane} does not exist")).with_hint("list the lanes: portcullis lane ls")
 }
 
 pub(super) async fn show(cluster: &Cluster, output: &mut Output, lane_ids: &[LaneId]) -> Result<Exit, Failure> {
@@ -89,7 +89,7 @@ pub(super) async fn show(cluster: &Cluster, output: &mut Output, lane_ids: &[Lan
     }
     lanes.retain(|lane| lane_ids.is_empty() || lane_ids.contains(&lane.id));
     let definition = |lane: &LaneSpec| to_json("LaneDefinition", &encode_lane_spec(lane));
-    output.file_or_table(
+    output.print_file_or_table(
         || json!({ "lanes": lanes.iter().map(definition).collect::<Vec<_>>() }),
         &lanes_to_toml(&lanes),
         |layout| render(&lanes, layout),
@@ -104,7 +104,7 @@ fn render(lanes: &[LaneSpec], layout: Layout) -> String {
     }
     let parts = lanes.iter().map(|lane| {
         let nodes: Vec<String> = lane.nodes.iter().map(ToString::to_string).collect();
-        let facts = layout.facts(&[
+        let facts = layout.key_values(&[
             ("lane", lane.id.to_string()),
             ("terminal", lane.terminal.to_string()),
             ("takes", if lane.scheduled { "scheduled" } else { "any" }.to_owned()),
@@ -132,13 +132,13 @@ pub(super) async fn define(
     file: &Path,
     options: &RequestOptions,
 ) -> Result<Exit, Failure> {
-    let lanes = lanes_of(file).map_err(|error| Failure::new(Exit::Usage, error.to_string()).field("--file"))?;
+    let lanes = load_lanes(file).map_err(|error| Failure::new(Exit::Usage, error.to_string()).with_field("--file"))?;
     if lanes.is_empty() {
         let message = format!("{} defines no lanes: it has no [[lanes]]", file.display());
         return Err(Failure::usage("--file", message));
     }
     let existing = fetch_lanes(cluster).await?;
-    let base_context = context(options, None)?;
+    let base_context = build_context(options, None)?;
     let mut lines = Vec::new();
     let mut receipts: Vec<Value> = Vec::new();
     for spec in lanes {
@@ -155,15 +155,15 @@ pub(super) async fn define(
             .await
             .map_err(|failure| match lines.is_empty() {
                 true => failure,
-                false => failure.next(format!("earlier changes remain in effect: {}", lines.join(", "))),
+                false => failure.with_hint(format!("earlier changes remain in effect: {}", lines.join(", "))),
             })?;
         lines.push(format!("{} is {change}", spec.id));
-        let mut receipt = receipt(applied, &context);
+        let mut receipt = receipt_json(applied, &context);
         receipt["lane"] = json!(spec.id.0);
         receipt["change"] = json!(change);
         receipts.push(receipt);
     }
-    output.document(|| json!({ "lanes": receipts }), |_| lines.join("\n"))?;
+    output.print_document(|| json!({ "lanes": receipts }), |_| lines.join("\n"))?;
     Ok(Exit::Ok)
 }
 
@@ -192,7 +192,7 @@ pub(super) async fn set_device(
             let kind = kind.ok_or_else(|| {
                 let error_message = format!("{id} has no {device} yet; specify its kind");
                 Failure::usage("--kind", error_message)
-                    .next(format!("one of {}, or custom:NAME", DeviceKind::WORDS.join(", ")))
+                    .with_hint(format!("one of {}, or custom:NAME", DeviceKind::KEYWORDS.join(", ")))
             })?;
             spec.devices.push(DeviceSpec {
                 id: device.clone(),
@@ -215,7 +215,7 @@ pub(super) async fn remove_device(
     let mut spec = fetch_lane(cluster, id).await?;
     if spec.device(device).is_none() {
         return Err(Failure::new(Exit::NotFound, format!("{id} has no {device}"))
-            .next(format!("list its devices: portcullis lane show {}", id.0)));
+            .with_hint(format!("list its devices: portcullis lane show {}", id.0)));
     }
     spec.devices.retain(|existing| existing.id != *device);
     let message = format!("{device} is removed from {id}");
@@ -231,10 +231,10 @@ async fn change_device(
     options: &RequestOptions,
     message: &str,
 ) -> Result<Exit, Failure> {
-    let context = context(options, None)?;
+    let context = build_context(options, None)?;
     let applied = submit_definition(cluster, &context, spec).await?;
     let extra_fields = json!({ "lane": spec.id.0, "device": device.as_str() });
-    report(output, applied, &context, extra_fields, message)
+    print_receipt(output, applied, &context, extra_fields, message)
 }
 
 pub(super) async fn submit_definition(
@@ -243,7 +243,7 @@ pub(super) async fn submit_definition(
     spec: &LaneSpec,
 ) -> Result<Option<v1::Applied>, Failure> {
     let request = v1::DefineLaneRequest {
-        context: encode(context),
+        context: to_proto_context(context),
         definition: Some(encode_lane_spec(spec)),
     };
     Ok(cluster.call(&request).await?.applied)

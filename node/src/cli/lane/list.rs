@@ -11,8 +11,8 @@ use crate::layout::{Column, Layout, or_dash};
 use crate::output::Output;
 
 pub(super) async fn ls(cluster: &Cluster, output: &mut Output, terminal: Option<String>) -> Result<Exit, Failure> {
-    let lanes = get(cluster, terminal.unwrap_or_default()).await?;
-    output.document(
+    let lanes = list_lanes(cluster, terminal.unwrap_or_default()).await?;
+    output.print_document(
         || to_json("ListLanesResponse", &lanes),
         |layout| render(&lanes.lanes, layout),
     )?;
@@ -20,7 +20,7 @@ pub(super) async fn ls(cluster: &Cluster, output: &mut Output, terminal: Option<
 }
 
 /// Fetches the lanes of `terminal`, or all lanes if it is empty.
-pub(in crate::cli) async fn get(cluster: &Cluster, terminal: String) -> Result<v1::ListLanesResponse, Failure> {
+pub(in crate::cli) async fn list_lanes(cluster: &Cluster, terminal: String) -> Result<v1::ListLanesResponse, Failure> {
     let request = v1::ListLanesRequest {
         terminal,
         consistency: v1::Consistency::Local.into(),
@@ -33,11 +33,11 @@ const COLUMNS: [Column<'_>; 10] = [
     Column::key("STATE"),
     Column::main("SCANNING"),
     Column::main("NEXT"),
-    Column::main("QUEUED").number(),
+    Column::main("QUEUED").numeric(),
     Column::main("NODE"),
     Column::extra("TERMINAL"),
     Column::extra("TAKES"),
-    Column::extra("EPOCH").number(),
+    Column::extra("EPOCH").numeric(),
     Column::extra("DEVICES"),
 ];
 

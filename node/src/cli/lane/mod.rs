@@ -18,9 +18,9 @@ use portcullis_proto::v1;
 use serde_json::json;
 
 use self::define::DeviceKindArg;
-pub(super) use self::list::get;
+pub(super) use self::list::list_lanes;
 use super::replay::{self, ReplayArgs};
-use super::request::{RequestOptions, context, encode, report};
+use super::request::{RequestOptions, build_context, print_receipt, to_proto_context};
 use crate::client::Cluster;
 use crate::failure::{Exit, Failure};
 use crate::output::Output;
@@ -186,8 +186,8 @@ async fn set_open(
     (open, reason): (bool, String),
     options: &RequestOptions,
 ) -> Result<Exit, Failure> {
-    let context = context(options, None)?;
-    let (encoded_context, lane_id) = (encode(&context), lane.0);
+    let context = build_context(options, None)?;
+    let (encoded_context, lane_id) = (to_proto_context(&context), lane.0);
     let applied = if open {
         let request = v1::OpenLaneRequest {
             context: encoded_context,
@@ -205,13 +205,13 @@ async fn set_open(
     };
     let state = if open { "open" } else { "closed" };
     let extra_fields = json!({ "lane": lane.0, "open": open });
-    report(output, applied, &context, extra_fields, &format!("{lane} is {state}"))
+    print_receipt(output, applied, &context, extra_fields, &format!("{lane} is {state}"))
 }
 
 async fn set_mode(cluster: &Cluster, output: &mut Output, args: ModeArgs, observe_only: bool) -> Result<Exit, Failure> {
-    let (lane, context) = (args.lane, context(&args.options, None)?);
+    let (lane, context) = (args.lane, build_context(&args.options, None)?);
     let request = v1::SetLaneModeRequest {
-        context: encode(&context),
+        context: to_proto_context(&context),
         lane: lane.0,
         observe_only,
         reason: args.reason,
@@ -219,7 +219,7 @@ async fn set_mode(cluster: &Cluster, output: &mut Output, args: ModeArgs, observ
     let applied = cluster.call(&request).await?.applied;
     let mode = if observe_only { "observe-only" } else { "enforcing" };
     let extra_fields = json!({ "lane": lane.0, "observe_only": observe_only });
-    report(output, applied, &context, extra_fields, &format!("{lane} is {mode}"))
+    print_receipt(output, applied, &context, extra_fields, &format!("{lane} is {mode}"))
 }
 
 async fn remove(
@@ -228,13 +228,13 @@ async fn remove(
     lane: LaneId,
     options: &RequestOptions,
 ) -> Result<Exit, Failure> {
-    let context = context(options, None)?;
+    let context = build_context(options, None)?;
     let request = v1::RemoveLaneRequest {
-        context: encode(&context),
+        context: to_proto_context(&context),
         lane: lane.0,
     };
     let applied = cluster.call(&request).await?.applied;
-    report(
+    print_receipt(
         output,
         applied,
         &context,

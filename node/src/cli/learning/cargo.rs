@@ -35,7 +35,7 @@ pub enum Condition {
 impl Cargo {
     /// Returns the cargo selected by `--cargo`, or the default. Fails if the option is given but `sensors` has no X-ray
     /// scanner.
-    pub(crate) fn resolve(option: Option<Self>, sensors: Sensors) -> Result<simulator::Cargo, &'static str> {
+    pub(crate) fn resolve(option: Option<Self>, sensors: Sensors) -> Result<simulator::CargoModel, &'static str> {
         match (option, sensors) {
             (Some(_), Sensors::Basic) => Err("--sensors basic has no X-ray scanner; omit one of the two options"),
             _ => Ok(option.unwrap_or_default().into()),
@@ -43,7 +43,7 @@ impl Cargo {
     }
 }
 
-impl From<Cargo> for simulator::Cargo {
+impl From<Cargo> for simulator::CargoModel {
     fn from(cargo: Cargo) -> Self {
         match cargo {
             Cargo::Realistic => Self::Realistic,
@@ -52,7 +52,7 @@ impl From<Cargo> for simulator::Cargo {
     }
 }
 
-impl From<Condition> for simulator::Condition {
+impl From<Condition> for simulator::ScanCondition {
     fn from(condition: Condition) -> Self {
         match condition {
             Condition::Plain => Self::Plain,

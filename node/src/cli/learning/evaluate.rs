@@ -12,8 +12,8 @@ use serde_json::Value;
 
 use super::display::{Progress, decimal, format_metric, percent};
 use super::models::ModelStore;
-use super::policy::{lane_containers, load_scenario, read, shipped, train_on_scenario};
-use super::risk::load_records;
+use super::policy::{load_scenario, read, shipped, simulate_lane_containers, train_on_scenario};
+use super::risk::load_declarations;
 use super::{Cargo, EvaluateFusionArgs, EvaluateLanesArgs, EvaluateRadiationArgs, EvaluateRiskArgs, Sensors};
 use crate::cli::files;
 use crate::failure::{Exit, Failure};
@@ -26,29 +26,29 @@ fn report_json(report: &impl serde::Serialize) -> Result<Value, Failure> {
 }
 
 pub(super) fn fusion(output: &mut Output, args: &EvaluateFusionArgs) -> Result<Exit, Failure> {
-    let world = load_scenario(&args.world)?;
-    let (policy, claims) = match &args.policy {
+    let scenario = load_scenario(&args.world)?;
+    let (policy, claimed_rates) = match &args.policy {
         Some(file) => (read(file)?, None),
         None => {
             let options = LearnOptions {
-                name: format!("learned in {}", world.name),
+                name: format!("learned in {}", scenario.name),
                 // Use a different seed, so that the training and evaluation containers differ.
                 seed: args.seed.wrapping_add(1),
                 ..LearnOptions::default()
             };
-            let learned = train_on_scenario(&world, args.containers, &options)?;
-            (learned.policy, Some(learned.claims))
+            let trained = train_on_scenario(&scenario, args.containers, &options)?;
+            (trained.policy, Some(trained.claims))
         }
     };
     let progress = Progress::new("Evaluating");
     let input = FusionInput {
-        claims: claims.as_ref(),
-        ..FusionInput::new(&world, &policy, args.containers, args.seed)
+        claims: claimed_rates.as_ref(),
+        ..FusionInput::new(&scenario, &policy, args.containers, args.seed)
     };
     let report = portcullis_learning::evaluate::fusion(&input, &|done, total| progress.update(done, total));
     drop(progress);
     let report = report_json(&report)?;
-    output.document(|| report.clone(), |layout| fusion_text(&report, layout))?;
+    output.print_document(|| report.clone(), |layout| fusion_text(&report, layout))?;
     Ok(Exit::Ok)
 }
 
@@ -73,14 +73,14 @@ pub(super) fn lanes(output: &mut Output, args: &EvaluateLanesArgs) -> Result<Exi
         }
         Some(condition) => sampling.with_condition(condition.into()),
     };
-    let containers = lane_containers(args.sensors.outfit(), scenario, &models)?;
+    let containers = simulate_lane_containers(args.sensors.sensor_set(), scenario, &models)?;
     let report = report_json(&portcullis_learning::evaluate::lanes(&policy, &containers, None))?;
-    output.document(|| report.clone(), |layout| lanes_text(&report, layout))?;
+    output.print_document(|| report.clone(), |layout| lanes_text(&report, layout))?;
     Ok(Exit::Ok)
 }
 
 fn lanes_text(report: &Value, layout: Layout) -> String {
-    let facts = layout.facts(&[
+    let facts = layout.key_values(&[
         ("policy", str_or_dash(&report["policy"])),
         ("containers", format_count(&report["containers"])),
     ]);
@@ -102,14 +102,14 @@ fn lanes_text(report: &Value, layout: Layout) -> String {
 
 fn rescans_text(rescans: &Value, layout: Layout) -> String {
     const COLUMNS: [Column<'_>; 3] = [
-        Column::key("RESCANNED").number(),
-        Column::key("MEAN MINUTES").number(),
+        Column::key("RESCANNED").numeric(),
+        Column::key("MEAN MINUTES").numeric(),
         Column::main("THREATS RELEASED"),
     ];
     if rescans.is_null() {
         return String::new();
     }
-    let facts = layout.facts(&[
+    let facts = layout.key_values(&[
         ("rescanned", format_metric(&rescans["share"], percent)),
         (
             "threats released without",
@@ -132,7 +132,7 @@ fn rescans_text(rescans: &Value, layout: Layout) -> String {
 }
 
 fn fusion_text(report: &Value, layout: Layout) -> String {
-    let facts = layout.facts(&[
+    let facts = layout.key_values(&[
         ("world", str_or_dash(&report["world"])),
         ("policy", str_or_dash(&report["policy"])),
         ("containers", format_count(&report["containers"])),
@@ -164,7 +164,7 @@ fn format_count(value: &Value) -> String {
 
 /// Renders a table of rates with one column per policy.
 fn rates_table(policies: &[(&str, &Value)], layout: Layout) -> String {
-    let shares = [
+    let rate_keys = [
         ("threats released", "missed"),
         ("  as claimed", "claimed_missed"),
         ("compliant, reviewed", "needless_review"),
@@ -178,7 +178,7 @@ fn rates_table(policies: &[(&str, &Value)], layout: Layout) -> String {
         let values = policies.iter().map(|(_, report)| value(report));
         std::iter::once(name.to_owned()).chain(values).collect()
     };
-    let mut rows: Vec<Vec<String>> = shares
+    let mut rows: Vec<Vec<String>> = rate_keys
         .into_iter()
         .map(|(name, key)| row(name, &|report| format_metric(&report[key], percent)))
         // Drop empty rows, such as the claimed rates, which lane evaluations do not have.
@@ -217,10 +217,10 @@ const PUBLISHED_PRACTICE_TITLE: &str = "Published practice, and this policy at t
 
 fn published_practice_table(report: &Value, layout: Layout) -> String {
     const COLUMNS: [Column<'_>; 4] = [
-        Column::key("PRACTICE").prose(),
-        Column::key("HELD").number(),
-        Column::key("MISSED").number(),
-        Column::key("MISSED HERE").number(),
+        Column::key("PRACTICE").wrapping(),
+        Column::key("HELD").numeric(),
+        Column::key("MISSED").numeric(),
+        Column::key("MISSED HERE").numeric(),
     ];
     let rows = report["founding"].as_array().into_iter().flatten().map(|baseline| {
         let share = |key: &str| format_metric(&baseline[key], percent);
@@ -242,8 +242,8 @@ fn drift_text(drift: &Value) -> String {
 }
 
 pub(super) fn risk(output: &mut Output, args: &EvaluateRiskArgs) -> Result<Exit, Failure> {
-    let (train, test) = (load_records(&args.train)?, load_records(&args.test)?);
-    let valid = args.valid.as_deref().map(load_records).transpose()?;
+    let (train, test) = (load_declarations(&args.train)?, load_declarations(&args.test)?);
+    let valid = args.valid.as_deref().map(load_declarations).transpose()?;
     let options = TrainOptions {
         seed: args.seed,
         ..TrainOptions::default()
@@ -254,7 +254,7 @@ pub(super) fn risk(output: &mut Output, args: &EvaluateRiskArgs) -> Result<Exit,
     });
     drop(progress);
     let report = report_json(&report.map_err(|error| files::failure(&args.train, error.to_string()))?)?;
-    output.document(
+    output.print_document(
         || report.clone(),
         |layout| risk_text(&report, train.len(), test.len(), layout),
     )?;
@@ -263,14 +263,14 @@ pub(super) fn risk(output: &mut Output, args: &EvaluateRiskArgs) -> Result<Exit,
 
 fn risk_text(report: &Value, train_count: usize, test_count: usize, layout: Layout) -> String {
     const COLUMNS: [Column<'_>; 4] = [
-        Column::key("REVIEWED").number(),
+        Column::key("REVIEWED").numeric(),
         Column::key("FRAUD AMONG THEM"),
         Column::key("OF ALL FRAUD"),
         Column::main("OF ALL CRITICAL FRAUD"),
     ];
     let auc = &report["auc_interval"];
     let auc = serde_json::json!({ "value": report["auc"], "low": auc["low"], "high": auc["high"] });
-    let facts = layout.facts(&[
+    let facts = layout.key_values(&[
         (
             "declarations",
             format!("{train_count} to train on, {test_count} later ones to measure on"),
@@ -315,12 +315,12 @@ pub(super) fn radiation(output: &mut Output, args: &EvaluateRadiationArgs) -> Re
     let report = portcullis_learning::radiation::evaluate(&csv, &settings, &|done, total| progress.update(done, total));
     drop(progress);
     let report = report_json(&report.map_err(|error| files::failure(&args.spectra, error.to_string()))?)?;
-    output.document(|| report.clone(), |layout| radiation_text(&report, layout))?;
+    output.print_document(|| report.clone(), |layout| radiation_text(&report, layout))?;
     Ok(Exit::Ok)
 }
 
 fn radiation_text(report: &Value, layout: Layout) -> String {
-    let facts = layout.facts(&[
+    let facts = layout.key_values(&[
         (
             "measurement time",
             format_metric(&report["seconds"], |s| format!("{s} s")),
@@ -344,8 +344,8 @@ fn radiation_text(report: &Value, layout: Layout) -> String {
             .collect()
     });
     let names: Vec<String> = identified.iter().map(|name| name.to_uppercase()).collect();
-    let mut columns = vec![Column::key("SOURCE"), Column::key("DETECTED").number()];
-    columns.extend(names.iter().map(|name| Column::main(name).number()));
+    let mut columns = vec![Column::key("SOURCE"), Column::key("DETECTED").numeric()];
+    columns.extend(names.iter().map(|name| Column::main(name).numeric()));
     let confusion = layout.section("What each kind of source is identified as", |layout| {
         layout.table(&columns, rows.collect())
     });

@@ -4,8 +4,10 @@ use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
 use clap::Args;
-use portcullis_detectors::table::{Table, shortened};
-use portcullis_reports::forecast::evaluation::{Accuracy, SHIFTS_AHEAD, by_month, by_shift, routes};
+use portcullis_detectors::table::{Table, excerpt};
+use portcullis_reports::forecast::evaluation::{
+    Accuracy, SHIFTS_AHEAD, monthly_accuracy, shift_accuracy, trend_detection,
+};
 use serde_json::{Value, json};
 
 use crate::cli::files;
@@ -49,24 +51,24 @@ pub(super) fn evaluate(output: &mut Output, args: &EvaluateForecastArgs) -> Resu
 
 fn evaluate_recorded(output: &mut Output, file: &Path, months: usize) -> Result<(), Failure> {
     let (names, series) = parse_series(&files::read(file)?).map_err(|reason| files::failure(file, reason))?;
-    let accuracy = by_month(&series, months).map_err(|index| {
+    let accuracy = monthly_accuracy(&series, months).map_err(|index| {
         let reason = format!(
             "column {:?} needs 32 months from its first count above 0 before the last {months}; lower --months",
             names[index]
         );
         files::failure(file, reason)
     })?;
-    output.document(
+    output.print_document(
         || json!({ "series": names.len(), "months": months, "by_month": accuracy_json(&accuracy) }),
-        |layout| table(&[("1 month".to_owned(), accuracy)], layout),
+        |layout| accuracy_table(&[("1 month".to_owned(), accuracy)], layout),
     )
 }
 
 fn evaluate_simulated(output: &mut Output, args: &EvaluateForecastArgs) -> Result<(), Failure> {
     let seeds = |count| u64::from(args.seed)..u64::from(args.seed) + count;
-    let shifts = Vec::from_iter(SHIFTS_AHEAD.into_iter().zip(by_shift(seeds(args.ports))));
-    let detections = INJECTED_SMUGGLING_RATES.map(|share| (share, routes(seeds(args.runs), share)));
-    output.document(
+    let shifts = Vec::from_iter(SHIFTS_AHEAD.into_iter().zip(shift_accuracy(seeds(args.ports))));
+    let detections = INJECTED_SMUGGLING_RATES.map(|share| (share, trend_detection(seeds(args.runs), share)));
+    output.print_document(
         || {
             let shifts = shifts.iter().map(|(ahead, accuracy)| {
                 let mut entry = accuracy_json(accuracy);
@@ -81,17 +83,17 @@ fn evaluate_simulated(output: &mut Output, args: &EvaluateForecastArgs) -> Resul
         },
         |layout| {
             const COLUMNS: [Column<'_>; 4] = [
-                Column::key("SMUGGLING").number(),
-                Column::key("MONTHS").number(),
-                Column::key("ROUTE FOUND").number(),
-                Column::key("FALSE ALARMS").number(),
+                Column::key("SMUGGLING").numeric(),
+                Column::key("MONTHS").numeric(),
+                Column::key("ROUTE FOUND").numeric(),
+                Column::key("FALSE ALARMS").numeric(),
             ];
             let labelled = |(ahead, accuracy): &(usize, Accuracy)| (format!("{} h", 8 * ahead - 7), *accuracy);
             let rows = detections.map(|(share, detection)| {
                 let counts = [args.runs, detection.found, detection.false_alarms].map(|count| count.to_string());
                 [format!("{:.0} %", 100.0 * share)].into_iter().chain(counts).collect()
             });
-            let shifts = table(&Vec::from_iter(shifts.iter().map(labelled)), layout);
+            let shifts = accuracy_table(&Vec::from_iter(shifts.iter().map(labelled)), layout);
             format!("{shifts}\n\n{}", layout.table(&COLUMNS, rows.to_vec()))
         },
     )
@@ -100,25 +102,25 @@ fn evaluate_simulated(output: &mut Output, args: &EvaluateForecastArgs) -> Resul
 fn accuracy_json(accuracy: &Accuracy) -> Value {
     json!({
         "forecasts": accuracy.forecasts, "wape": accuracy.wape(), "seasonal_naive_wape": accuracy.naive_wape(),
-        "interval_coverage": accuracy.coverage(), "interval_width": accuracy.width(),
+        "interval_coverage": accuracy.coverage(), "interval_width": accuracy.relative_interval_width(),
     })
 }
 
-fn table(rows: &[(String, Accuracy)], layout: Layout) -> String {
+fn accuracy_table(rows: &[(String, Accuracy)], layout: Layout) -> String {
     const COLUMNS: [Column<'_>; 6] = [
         Column::key("AHEAD"),
-        Column::key("FORECASTS").number(),
-        Column::key("WAPE").number(),
-        Column::key("SEASONAL NAIVE").number(),
-        Column::main("COVERAGE").number(),
-        Column::main("WIDTH").number(),
+        Column::key("FORECASTS").numeric(),
+        Column::key("WAPE").numeric(),
+        Column::key("SEASONAL NAIVE").numeric(),
+        Column::main("COVERAGE").numeric(),
+        Column::main("WIDTH").numeric(),
     ];
     let rows = rows.iter().map(|(ahead, accuracy)| {
         let shares = [
             accuracy.wape(),
             accuracy.naive_wape(),
             accuracy.coverage(),
-            accuracy.width(),
+            accuracy.relative_interval_width(),
         ];
         let shares = shares.map(|share| format!("{:.2} %", 100.0 * share));
         let first = [ahead.clone(), accuracy.forecasts.to_string()];
@@ -130,9 +132,9 @@ fn table(rows: &[(String, Accuracy)], layout: Layout) -> String {
 /// Parses a table of monthly counts. Returns the series names and each series' counts in chronological order.
 fn parse_series(bytes: &[u8]) -> Result<(Vec<String>, Vec<Vec<f64>>), String> {
     let mut table = Table::read(bytes, &["month"]).map_err(|error| error.to_string())?;
-    let month = table.column("month").unwrap_or_default();
+    let month_column = table.column("month").unwrap_or_default();
     let headers = table.header().iter().enumerate();
-    let headers = headers.filter(|(index, name)| *index != month && !name.trim().is_empty());
+    let headers = headers.filter(|(index, name)| *index != month_column && !name.trim().is_empty());
     let (columns, names): (Vec<usize>, Vec<String>) = headers.map(|(index, name)| (index, name.clone())).unzip();
     if !(1..=MAX_DIMENSION).contains(&columns.len()) || !(1..=MAX_DIMENSION).contains(&table.rows().count()) {
         return Err(format!(
@@ -144,17 +146,18 @@ fn parse_series(bytes: &[u8]) -> Result<(Vec<String>, Vec<Vec<f64>>), String> {
     let mut months = BTreeMap::new();
     for row in table.rows() {
         let cell_error = |column, problem: &str| {
-            let (name, text) = (&table.header()[column], shortened(row.text(column)));
+            let (name, text) = (&table.header()[column], excerpt(row.text(column)));
             format!("line {}, column {name:?}: {text:?} {problem}", row.line)
         };
-        let number = month_number(row.text(month)).ok_or_else(|| cell_error(month, "is not a month; write YYYY-MM"))?;
+        let number = month_number(row.text(month_column))
+            .ok_or_else(|| cell_error(month_column, "is not a month; write YYYY-MM"))?;
         let counts = columns.iter().map(|column| {
             let count = row.number(*column).ok().filter(|count| (0.0..1e15).contains(count));
             count.ok_or_else(|| cell_error(*column, "is not a count; write digits without separators"))
         });
         let counts = counts.collect::<Result<Vec<f64>, String>>()?;
         if months.insert(number, counts).is_some() {
-            return Err(cell_error(month, "appears twice"));
+            return Err(cell_error(month_column, "appears twice"));
         }
     }
     let mut pairs = months.keys().zip(months.keys().skip(1));
@@ -208,7 +211,7 @@ mod tests {
         let Some(bytes) = root.and_then(|root| std::fs::read(root.join(FILE)).ok()) else {
             return portcullis_test_support::Missing::OutsideData.skip(FILE);
         };
-        let accuracy = by_month(&parse_series(&bytes).unwrap().1, 36).unwrap();
+        let accuracy = monthly_accuracy(&parse_series(&bytes).unwrap().1, 36).unwrap();
         // The expected value comes from the data set's description.
         assert!((accuracy.naive_wape() - 0.0465).abs() < 0.0001, "{accuracy:?}");
         assert!(accuracy.wape() < accuracy.naive_wape(), "{accuracy:?}");

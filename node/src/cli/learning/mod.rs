@@ -18,7 +18,7 @@ use std::path::PathBuf;
 
 use clap::{Args, Subcommand, ValueEnum};
 use portcullis_domain::evidence::ThreatFamily;
-use portcullis_simulator::Outfit;
+use portcullis_simulator::SensorSet;
 
 use crate::failure::{Exit, Failure};
 use crate::output::Output;
@@ -27,7 +27,7 @@ pub use cargo::{Cargo, Condition};
 pub(super) use display::Progress;
 pub(super) use models::{MODELS_DIR, ModelStore, upload_models};
 pub use policy::PolicyArgs;
-pub(super) use policy::{learn, read as read_policy, shipped as shipped_policy};
+pub(super) use policy::{read as read_policy, shipped as shipped_policy, train_policy};
 pub use recorded::EvaluateRecordedArgs;
 pub use risk::{ExportsTrainArgs, ImagesTrainArgs, RiskTrainArgs};
 pub(super) use risk::{read as read_model, train as train_risk, train_exports, train_images};
@@ -157,10 +157,10 @@ pub enum Sensors {
 
 impl Sensors {
     /// Returns the simulator's equivalent of this detector set.
-    pub(crate) fn outfit(self) -> Outfit {
+    pub(crate) fn sensor_set(self) -> SensorSet {
         match self {
-            Self::All => Outfit::Full,
-            Self::Basic => Outfit::Basic,
+            Self::All => SensorSet::Full,
+            Self::Basic => SensorSet::Basic,
         }
     }
 }

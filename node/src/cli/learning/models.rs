@@ -12,11 +12,11 @@ use portcullis_domain::policy::Policy;
 use portcullis_proto::v1;
 
 use super::risk::read;
-use crate::cli::request::{RequestOptions, context, encode};
+use crate::cli::request::{RequestOptions, build_context, to_proto_context};
 use crate::client::Cluster;
 use crate::failure::{Exit, Failure};
-use crate::layout::short;
-use crate::output::remark;
+use crate::layout::short_digest;
+use crate::output::print_stderr;
 
 /// Name of the model directory next to a policy file.
 pub(in crate::cli) const MODELS_DIR: &str = "models";
@@ -29,15 +29,15 @@ impl ModelStore {
     /// Loads the models in `files`, any `*.model` files in the policy file's directory or its `models` subdirectory,
     /// and the built-in models.
     pub(in crate::cli) fn load(files: &[PathBuf], policy_file: Option<&Path>) -> Result<Self, Failure> {
-        let given: Vec<LearnedModel> = files.iter().map(|file| read(file)).collect::<Result<_, _>>()?;
+        let explicit_models: Vec<LearnedModel> = files.iter().map(|file| read(file)).collect::<Result<_, _>>()?;
         let mut shipped = Vec::from_iter(shipped_models().into_iter().flat_map(LearnedModel::read));
         // Policy files from 0.3.0 reference the image model by the digest it had before it supported 8-bit exports.
         let legacy = shipped.iter().find_map(|model| match model {
-            LearnedModel::Image(model) => Some(ImageModel::clone(model).without_exports()),
+            LearnedModel::Image(model) => Some(ImageModel::clone(model).without_export_model()),
             LearnedModel::Manifest(_) => None,
         });
         shipped.extend(legacy.map(|model| LearnedModel::Image(model.into())));
-        let all = given
+        let all = explicit_models
             .into_iter()
             .chain(policy_file.into_iter().flat_map(adjacent_models))
             .chain(shipped);
@@ -55,7 +55,7 @@ impl ModelStore {
             let received = LearnedModel::read(&cluster.call(&request).await?.model).ok();
             let model = received.filter(|model| model.digest() == digest).ok_or_else(|| {
                 let message = "the node returned a model that does not match this digest";
-                Failure::new(Exit::VerificationFailed, message).field(digest.to_string())
+                Failure::new(Exit::VerificationFailed, message).with_field(digest.to_string())
             })?;
             store.0.push((digest, model));
         }
@@ -74,9 +74,9 @@ impl ModelStore {
                 "the policy scores {input} with model {model}, which is neither built in nor beside the policy"
             );
             return Err(Failure::usage("--model", message)
-                .next("specify its file with --model; to get it from a cluster: portcullis risk export"));
+                .with_hint("specify its file with --model; to get it from a cluster: portcullis risk export"));
         }
-        Ok(LearnedModels::of(policy, |digest| self.find(digest)))
+        Ok(LearnedModels::for_policy(policy, |digest| self.find(digest)))
     }
 }
 
@@ -131,11 +131,14 @@ pub(in crate::cli) async fn upload_models(
     {
         let Some(model) = store.find(&digest) else { continue };
         let request = v1::AddModelRequest {
-            context: encode(&context(&options, None)?),
+            context: to_proto_context(&build_context(&options, None)?),
             model: model.bytes().into(),
         };
         cluster.call(&request).await?;
-        remark(format!("Added model {}, which scores {input}.", short(&digest.0)));
+        print_stderr(format!(
+            "Added model {}, which scores {input}.",
+            short_digest(&digest.0)
+        ));
     }
     Ok(())
 }
@@ -149,7 +152,7 @@ mod tests {
 
     #[test]
     fn missing_model_error_identifies_the_model() {
-        let mut policy = Policy::first();
+        let mut policy = Policy::initial();
         policy.manifest_models.push(ManifestModel {
             family: ThreatFamily::People,
             model: Digest([5; 32]),

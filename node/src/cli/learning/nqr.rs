@@ -31,32 +31,32 @@ pub struct EvaluateNqrArgs {
 pub(super) fn evaluate(output: &mut Output, args: &EvaluateNqrArgs) -> Result<Exit, Failure> {
     if let Some(directory) = &args.samples_to {
         let saved = write_samples(directory, args.seed)?;
-        output.document(|| json!({ "files": saved }), |layout| layout.bullets(&saved))?;
+        output.print_document(|| json!({ "files": saved }), |layout| layout.bullets(&saved))?;
         return Ok(Exit::Ok);
     }
     let progress = Progress::new("Checking");
     let report = evaluate::nqr(args.packages, args.seed, &|done, total| progress.update(done, total));
     drop(progress);
-    output.document(
+    output.print_document(
         || json!(report),
         |layout| {
             let threats = layout.section("Smallest mass found nine times in ten (simulated)", |layout| {
-                table(&report.threats, layout)
+                trials_table(&report.threats, layout)
             });
-            threats + &layout.section("Benign packages", |layout| table(&report.benign, layout))
+            threats + &layout.section("Benign packages", |layout| trials_table(&report.benign, layout))
         },
     )?;
     Ok(Exit::Ok)
 }
 
-fn table(trials: &[NqrTrials], layout: Layout) -> String {
+fn trials_table(trials: &[NqrTrials], layout: Layout) -> String {
     const COLUMNS: [Column<'_>; 6] = [
         Column::key("SUBSTANCE"),
-        Column::key("KG").number(),
-        Column::key("PACKAGES").number(),
-        Column::key("FOUND").number(),
-        Column::key("FALSE ALARMS").number(),
-        Column::main("MASKED A THREAT").number(),
+        Column::key("KG").numeric(),
+        Column::key("PACKAGES").numeric(),
+        Column::key("FOUND").numeric(),
+        Column::key("FALSE ALARMS").numeric(),
+        Column::main("MASKED A THREAT").numeric(),
     ];
     let rows = trials.iter().map(|trial| {
         let counts = [trial.packages, trial.found, trial.false_alarms, trial.masking].map(|count| count.to_string());

@@ -7,9 +7,9 @@ use portcullis_detectors::LearnedModels;
 use portcullis_domain::policy::Policy;
 use portcullis_learning::lanes::{SampleSpec, Scenario};
 use portcullis_learning::policy::outcomes::{Outcomes, OutcomesError, OutcomesSummary};
-use portcullis_learning::policy::{Labelled, LearnOptions, Learned, learn_in};
+use portcullis_learning::policy::{LabelledSample, LearnOptions, Learned, learn_from_scenario};
 use portcullis_learning::world::World;
-use portcullis_simulator::Outfit;
+use portcullis_simulator::SensorSet;
 use serde_json::json;
 
 use super::display::{Progress, format_metric, percent};
@@ -58,7 +58,7 @@ pub(in crate::cli) fn shipped(sensors: Sensors) -> Result<Policy, Failure> {
         Sensors::All => {
             all_detectors_policy().map_err(|error| Failure::new(Exit::Error, format!("the shipped policy: {error}")))
         }
-        Sensors::Basic => Ok(Policy::first()),
+        Sensors::Basic => Ok(Policy::initial()),
     }
 }
 
@@ -68,20 +68,22 @@ pub(super) fn load_scenario(file: &Path) -> Result<World, Failure> {
 }
 
 /// Trains a policy on containers sampled from a scenario.
-pub(super) fn train_on_scenario(world: &World, containers: u64, options: &LearnOptions) -> Result<Learned, Failure> {
+pub(super) fn train_on_scenario(scenario: &World, containers: u64, options: &LearnOptions) -> Result<Learned, Failure> {
     let progress = Progress::new("Training");
-    learn_in(world, containers, options, &|done, total| progress.update(done, total))
-        .map_err(|error| Failure::new(Exit::Error, error.to_string()))
+    learn_from_scenario(scenario, containers, options, &|done, total| {
+        progress.update(done, total)
+    })
+    .map_err(|error| Failure::new(Exit::Error, error.to_string()))
 }
 
 /// Generates labelled containers by simulating lanes.
-pub(super) fn lane_containers(
-    outfit: Outfit,
+pub(super) fn simulate_lane_containers(
+    sensors: SensorSet,
     scenario: Scenario,
     models: &LearnedModels,
-) -> Result<Vec<Labelled>, Failure> {
+) -> Result<Vec<LabelledSample>, Failure> {
     let progress = Progress::new("Scanning");
-    portcullis_learning::lanes::containers(outfit, scenario, models, &|done, total| progress.update(done, total))
+    portcullis_learning::lanes::containers(sensors, scenario, models, &|done, total| progress.update(done, total))
         .map_err(|error| Failure::new(Exit::Error, error.to_string()))
 }
 
@@ -95,7 +97,7 @@ fn train(args: &PolicyLearnArgs) -> Result<TrainedPolicy, Failure> {
     if args.image_model.is_some() && !args.lanes {
         let message = "only --lanes has images to score; outcomes and scenarios contain an earlier model's scores";
         return Err(Failure::usage("--image-model", message)
-            .next("to train on the port's own scans: portcullis commission --from-cluster --to DIR"));
+            .with_hint("to train on the port's own scans: portcullis commission --from-cluster --to DIR"));
     }
     let base = args.base.as_deref().map(read).transpose()?;
     let options = LearnOptions {
@@ -112,14 +114,18 @@ fn train(args: &PolicyLearnArgs) -> Result<TrainedPolicy, Failure> {
         return train_on_lanes(args, base, options);
     }
     let file = args.world.as_deref().unwrap_or(Path::new(""));
-    let world = load_scenario(file)?;
+    let scenario = load_scenario(file)?;
     let options = LearnOptions {
-        name: args.name.clone().unwrap_or_else(|| world.name.clone()),
+        name: args.name.clone().unwrap_or_else(|| scenario.name.clone()),
         base: base.unwrap_or(options.base),
         ..options
     };
     Ok(TrainedPolicy {
-        learned: train_on_scenario(&world, args.containers.unwrap_or(DEFAULT_SCENARIO_CONTAINERS), &options)?,
+        learned: train_on_scenario(
+            &scenario,
+            args.containers.unwrap_or(DEFAULT_SCENARIO_CONTAINERS),
+            &options,
+        )?,
         outcomes: None,
     })
 }
@@ -130,7 +136,7 @@ fn train_on_lanes(
     options: LearnOptions,
 ) -> Result<TrainedPolicy, Failure> {
     let count = u32::try_from(args.containers.unwrap_or(DEFAULT_LANE_CONTAINERS)).map_err(|_| {
-        Failure::new(Exit::Error, "simulating so many containers would take years").field("--containers")
+        Failure::new(Exit::Error, "simulating so many containers would take years").with_field("--containers")
     })?;
     let mut base = base.unwrap_or_else(|| options.base.clone());
     let models = load_models_into_policy(&mut base, &args.models, args.image_model.as_deref())?;
@@ -140,7 +146,7 @@ fn train_on_lanes(
         ..options
     };
     let scenario = SampleSpec::new(count, args.seed).with_cargo(args.cargo.unwrap_or_default().into());
-    let samples = lane_containers(Outfit::Full, scenario, &models)?;
+    let samples = simulate_lane_containers(SensorSet::Full, scenario, &models)?;
     let progress = Progress::new("Training");
     let learned = portcullis_learning::policy::learn(&samples, &options, &|done, total| progress.update(done, total))
         .map_err(|error| Failure::new(Exit::Error, error.to_string()))?;
@@ -188,7 +194,7 @@ fn summary_text(summary: &OutcomesSummary, layout: Layout) -> String {
         .iter()
         .map(|(family, count)| format!("{family} {count}"))
         .collect();
-    layout.facts(&[
+    layout.key_values(&[
         (
             "containers",
             format!("{}, {} of them picked at random", summary.containers, summary.random),
@@ -207,17 +213,17 @@ fn summary_text(summary: &OutcomesSummary, layout: Layout) -> String {
 }
 
 /// Trains a policy. With `--to`, writes the policy to that file and prints a report. Otherwise prints the policy.
-pub(in crate::cli) fn learn(output: &mut Output, args: &PolicyLearnArgs) -> Result<Exit, Failure> {
+pub(in crate::cli) fn train_policy(output: &mut Output, args: &PolicyLearnArgs) -> Result<Exit, Failure> {
     let TrainedPolicy { learned, outcomes } = train(args)?;
     let text = policy_to_toml(&learned.policy).map_err(|error| Failure::new(Exit::Error, error.to_string()))?;
     let Some(to) = &args.to else {
-        output.document(|| policy_json(&learned.policy), |_| text.clone())?;
+        output.print_document(|| policy_json(&learned.policy), |_| text.clone())?;
         return Ok(Exit::Ok);
     };
     files::write(to, &text)?;
     let report = serde_json::to_value(&learned.report).unwrap_or_default();
-    let claim = |key: &str| format_metric(&report["claims"][key], percent);
-    output.document(
+    let claimed_rate = |key: &str| format_metric(&report["claims"][key], percent);
+    output.print_document(
         || match &outcomes {
             Some((summary, untrained_families)) => json!({ "policy": to, "report": report, "outcomes": summary, "kept": untrained_families }),
             None => json!({ "policy": to, "report": report }),
@@ -240,10 +246,10 @@ pub(in crate::cli) fn learn(output: &mut Output, args: &PolicyLearnArgs) -> Resu
                 render_policy(&learned.policy, &digest, &[], layout),
                 outcome_sections.unwrap_or_default(),
                 layout.section("Claimed rates, measured on held-out containers", |layout| {
-                    layout.facts(&[
-                        ("threats released", claim("missed")),
-                        ("false positive reviews", claim("needless_review")),
-                        ("false positive exams", claim("needless_exam")),
+                    layout.key_values(&[
+                        ("threats released", claimed_rate("missed")),
+                        ("false positive reviews", claimed_rate("needless_review")),
+                        ("false positive exams", claimed_rate("needless_exam")),
                     ])
                 }),
                 layout.section(
@@ -298,7 +304,7 @@ mod tests {
     #[test]
     fn invalid_policy_error_names_the_field() {
         let file = tempfile::NamedTempFile::new().unwrap();
-        let text = policy_to_toml(&Policy::first()).unwrap();
+        let text = policy_to_toml(&Policy::initial()).unwrap();
         std::fs::write(file.path(), text.replace("passes_max = 8", "passes_max = 0")).unwrap();
         let failure = read(file.path()).unwrap_err().to_string();
         assert!(failure.contains("passes_max"), "{failure}");

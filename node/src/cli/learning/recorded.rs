@@ -4,8 +4,8 @@ use std::path::{Path, PathBuf};
 
 use clap::Args;
 use portcullis_detectors::algorithm::Scorer;
-use portcullis_learning::recorded::labels::{self, HONEST, Kind};
-use portcullis_learning::recorded::{self, Group, Rate, Report};
+use portcullis_learning::recorded::labels::{self, COMPLIANT, RecordingKind};
+use portcullis_learning::recorded::{self, GroupRates, Rate, Report};
 
 use super::PolicyArgs;
 use super::display::Progress;
@@ -13,7 +13,7 @@ use crate::cli::files;
 use crate::cli::model_server::ModelServerArgs;
 use crate::failure::{Exit, Failure};
 use crate::layout::{Column, Layout};
-use crate::output::{Output, remark};
+use crate::output::{Output, print_stderr};
 
 /// `portcullis evaluate recorded`.
 #[derive(Debug, Clone, Args)]
@@ -34,11 +34,11 @@ pub struct EvaluateRecordedArgs {
 
 pub(super) fn evaluate(output: &mut Output, args: &EvaluateRecordedArgs) -> Result<Exit, Failure> {
     let (policy, models) = args.policy.load()?;
-    let server = args.server.for_policy(&policy)?;
+    let server = args.server.connect_for_policy(&policy)?;
     let scorer = server.as_ref().map(|server| server as &dyn Scorer);
     let file = labels_file(&args.dir)?;
     let mut labels = labels::read(&files::read(&file)?).map_err(|error| {
-        files::failure(&file, error.to_string()).next("see the columns in docs/reference/training-data.md")
+        files::failure(&file, error.to_string()).with_hint("see the columns in docs/reference/training-data.md")
     })?;
     if let Some(unknown) = args
         .sets
@@ -52,16 +52,16 @@ pub(super) fn evaluate(output: &mut Output, args: &EvaluateRecordedArgs) -> Resu
     }
     labels.retain(|label| args.sets.is_empty() || args.sets.contains(&label.set));
     let progress = Progress::new("Screening");
-    let report = recorded::evaluate_with(&args.dir, &labels, &policy, &models, scorer, &|done, total| {
+    let report = recorded::evaluate_with_scorer(&args.dir, &labels, &policy, &models, scorer, &|done, total| {
         progress.update(done, total)
     });
     drop(progress);
     let json = serde_json::to_value(&report).map_err(|error| Failure::new(Exit::Error, error.to_string()))?;
-    output.document(|| json, |layout| render(&report, layout))?;
+    output.print_document(|| json, |layout| render(&report, layout))?;
     if report.unreadable.is_empty() {
         return Ok(Exit::Ok);
     }
-    remark(format!(
+    print_stderr(format!(
         "{} of {} files could not be read and are excluded from the rates.",
         report.unreadable.len(),
         labels.len()
@@ -80,12 +80,12 @@ fn labels_file(dir: &Path) -> Result<PathBuf, Failure> {
         } else {
             "this is not a directory"
         };
-        files::failure(dir, message).next("give a directory whose labels.csv has the columns file, kind and class")
+        files::failure(dir, message).with_hint("give a directory whose labels.csv has the columns file, kind and class")
     })
 }
 
 fn render(report: &Report, layout: Layout) -> String {
-    let facts = layout.facts(&[
+    let facts = layout.key_values(&[
         ("policy", report.policy.clone()),
         ("files", report.files.len().to_string()),
     ]);
@@ -97,25 +97,25 @@ fn render(report: &Report, layout: Layout) -> String {
     [
         format!("{facts}\n\n"),
         layout.section("By detector, with 95 % intervals; held is review or exam", |layout| {
-            table(&report.by_detector, layout)
+            rates_table(&report.by_detector, layout)
         }),
-        layout.section("All detectors", |layout| table(&report.totals, layout)),
+        layout.section("All detectors", |layout| rates_table(&report.totals, layout)),
         layout.section("Files that could not be read", |layout| layout.bullets(&unreadable)),
     ]
     .concat()
 }
 
-fn table(groups: &[Group], layout: Layout) -> String {
+fn rates_table(groups: &[GroupRates], layout: Layout) -> String {
     const COLUMNS: [Column<'_>; 5] = [
-        Column::key("FILES").prose(),
-        Column::key("MEASURE").prose(),
-        Column::key("COUNT").number(),
-        Column::key("RATE").number(),
-        Column::key("INTERVAL").number(),
+        Column::key("FILES").wrapping(),
+        Column::key("MEASURE").wrapping(),
+        Column::key("COUNT").numeric(),
+        Column::key("RATE").numeric(),
+        Column::key("INTERVAL").numeric(),
     ];
     let rows = groups.iter().flat_map(|group| {
         let mut name = Some(group_name(group));
-        measures(group)
+        labelled_rates(group)
             .into_iter()
             .map(move |(measure, Rate { count, of, share })| {
                 vec![
@@ -134,11 +134,11 @@ fn table(groups: &[Group], layout: Layout) -> String {
     }
 }
 
-fn group_name(group: &Group) -> String {
+fn group_name(group: &GroupRates) -> String {
     let name = match (group.set.as_str(), group.kind) {
-        ("", Kind::Spectrum) => "spectra",
-        ("", Kind::Counts) => "gross counts",
-        ("", Kind::Image) => "X-ray images",
+        ("", RecordingKind::Spectrum) => "spectra",
+        ("", RecordingKind::Counts) => "gross counts",
+        ("", RecordingKind::Image) => "X-ray images",
         (set, _) => set,
     };
     group
@@ -146,16 +146,16 @@ fn group_name(group: &Group) -> String {
         .map_or_else(|| name.to_owned(), |seconds| format!("{name}, {seconds} s"))
 }
 
-fn measures(group: &Group) -> Vec<(String, Rate)> {
+fn labelled_rates(group: &GroupRates) -> Vec<(String, Rate)> {
     let compliant_rates = [("false alarms", &group.alarms), ("compliant held", &group.held)];
     let compliant_rates = compliant_rates
         .into_iter()
-        .filter_map(|(name, rates)| Some((name.to_owned(), *rates.get(HONEST)?)));
+        .filter_map(|(name, rates)| Some((name.to_owned(), *rates.get(COMPLIANT)?)));
     // Natural and medical sources are shown as one combined class, so skip their separate rates.
     let class_rates = group
         .held
         .iter()
-        .filter(|(class, _)| ![HONEST, "natural", "medical"].contains(&class.as_str()));
+        .filter(|(class, _)| ![COMPLIANT, "natural", "medical"].contains(&class.as_str()));
     let identified = [
         ("nuclide identified", group.identified),
         ("other nuclides identified", group.identified_others),

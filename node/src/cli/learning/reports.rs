@@ -6,7 +6,7 @@ use portcullis_reports::simulation::{self, Settings};
 use portcullis_wire::report::encode_report;
 
 use super::display::Progress;
-use crate::cli::report::text;
+use crate::cli::report::render_report;
 use crate::failure::{Exit, Failure};
 use crate::output::Output;
 
@@ -41,6 +41,6 @@ pub(super) fn evaluate(output: &mut Output, args: &EvaluateReportsArgs) -> Resul
     );
     drop(progress);
     let report = encode_report(document.map_err(|error| Failure::new(Exit::Error, error.to_string()))?);
-    output.document(|| report_json(&report), |layout| text(&report, layout))?;
+    output.print_document(|| report_json(&report), |layout| render_report(&report, layout))?;
     Ok(Exit::Ok)
 }

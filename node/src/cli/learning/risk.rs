@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 use std::time::Instant;
 
 use clap::{ArgGroup, Args, ValueEnum};
-use portcullis_detectors::radiography::{ImageModel, ImageWeighing};
+use portcullis_detectors::radiography::{ImageModel, ImageScoring};
 use portcullis_detectors::risk::SIMULATED_CURRENCY;
 use portcullis_detectors::{LearnedModel, LearnedModels};
 use portcullis_domain::codec::to_bytes;
@@ -15,7 +15,7 @@ use portcullis_domain::policy::{ManifestModel, Policy};
 use portcullis_learning::lanes::SampleSpec;
 use portcullis_learning::risk::{Record, TrainError, TrainOptions, TrainingSet, read_records, train_weighted};
 use portcullis_proto::v1;
-use portcullis_simulator::Cargo;
+use portcullis_simulator::CargoModel;
 use portcullis_wire::policy::decode_policy;
 use serde_json::json;
 
@@ -26,7 +26,7 @@ use crate::cli::files;
 use crate::cli::search::Period;
 use crate::client::Cluster;
 use crate::failure::{Exit, Failure};
-use crate::output::{Output, remark};
+use crate::output::{Output, print_stderr};
 
 /// `portcullis risk train`.
 #[derive(Debug, Clone, Args)]
@@ -134,7 +134,7 @@ pub(super) fn parse_family_and_file(text: &str) -> Result<(ThreatFamily, PathBuf
 }
 
 /// Reads declarations with outcomes.
-pub(super) fn load_records(file: &Path) -> Result<Vec<Record>, Failure> {
+pub(super) fn load_declarations(file: &Path) -> Result<Vec<Record>, Failure> {
     read_records(file).map_err(|error| Failure::new(Exit::Error, error.to_string()))
 }
 
@@ -164,7 +164,7 @@ pub(super) fn load_models_into_policy(
             family: *family,
             model: loaded.digest(),
         });
-        models.manifests = models.manifests.with(*family, Some(loaded));
+        models.manifests = models.manifests.with_model(*family, Some(loaded));
     }
     policy.image_model = None;
     if let Some(file) = images {
@@ -175,7 +175,7 @@ pub(super) fn load_models_into_policy(
             ));
         };
         policy.image_model = Some(loaded.digest());
-        models.images = ImageWeighing::Learned(loaded);
+        models.images = ImageScoring::Learned(loaded);
     }
     Ok(models)
 }
@@ -183,11 +183,12 @@ pub(super) fn load_models_into_policy(
 /// Trains an X-ray image model and writes it to `--to`.
 pub(in crate::cli) fn train_images(output: &mut Output, args: &ImagesTrainArgs) -> Result<Exit, Failure> {
     let to_failure = |error: String| Failure::new(Exit::Error, error);
-    let blocks = u32::try_from(u64::from(args.containers) * u64::from(args.blocks) / 100).unwrap_or(args.containers);
+    let block_cargo_count =
+        u32::try_from(u64::from(args.containers) * u64::from(args.blocks) / 100).unwrap_or(args.containers);
     // Use a different seed for block cargo, so that no container appears twice.
     let scenarios = [
-        SampleSpec::new(args.containers - blocks, args.seed).with_cargo(Cargo::Realistic),
-        SampleSpec::new(blocks, !args.seed).with_cargo(Cargo::Blocks),
+        SampleSpec::new(args.containers - block_cargo_count, args.seed).with_cargo(CargoModel::Realistic),
+        SampleSpec::new(block_cargo_count, !args.seed).with_cargo(CargoModel::Blocks),
     ];
     let mut images = Vec::new();
     for scenario in scenarios {
@@ -202,11 +203,17 @@ pub(in crate::cli) fn train_images(output: &mut Output, args: &ImagesTrainArgs) 
     let bytes = to_bytes(&model);
     files::write(&args.to, &bytes)?;
     let (to, digest) = (&args.to, model.digest().to_string());
-    let concealment_methods: Vec<&str> = model.parts().side.ways.iter().map(|way| way.name.as_str()).collect();
-    output.document(
+    let concealment_methods: Vec<&str> = model
+        .parts()
+        .side
+        .ways
+        .iter()
+        .map(|detector| detector.name.as_str())
+        .collect();
+    output.print_document(
         || json!({ "model": to, "digest": digest, "bytes": bytes.len(), "images": images.len(), "finds": concealment_methods }),
         |layout| {
-            let facts = layout.facts(&[
+            let facts = layout.key_values(&[
                 ("model", to.display().to_string()),
                 ("digest", digest.clone()),
                 ("size", format!("{} bytes", bytes.len())),
@@ -225,10 +232,10 @@ pub(in crate::cli) fn train_exports(args: &ExportsTrainArgs) -> Result<ImageMode
             "--base",
             format!("{} cannot be extended: {reason}", args.base.display()),
         )
-        .next("specify a model from portcullis risk train-images")
+        .with_hint("specify a model from portcullis risk train-images")
     };
     let base = match read(&args.base)? {
-        LearnedModel::Image(base) if base.site().is_none() => base,
+        LearnedModel::Image(base) if base.site_parts().is_none() => base,
         LearnedModel::Image(_) => return Err(invalid_base("it is a site model")),
         LearnedModel::Manifest(_) => return Err(invalid_base("it rates manifests")),
     };
@@ -238,7 +245,7 @@ pub(in crate::cli) fn train_exports(args: &ExportsTrainArgs) -> Result<ImageMode
             .map_err(|error| Failure::new(Exit::Error, error.to_string()))?;
     drop(progress);
     let model = ImageModel::clone(&base)
-        .with_exports(&exports)
+        .with_export_model(&exports)
         .map_err(|reason| invalid_base(&reason))?;
     files::write(&args.to, to_bytes(&model))?;
     Ok(model)
@@ -253,15 +260,15 @@ async fn fetch_training_set(cluster: &Cluster, args: &RiskTrainArgs) -> Result<T
             "this version of portcullis cannot read the active policy: {}",
             invalid.reason
         );
-        Failure::new(Exit::Error, message).field(invalid.field)
+        Failure::new(Exit::Error, message).with_field(invalid.field)
     })?;
     let mut examined = Vec::new();
     outcomes::for_each(cluster, args.period, |outcome| {
-        examined.push(outcomes::to_examined(outcome));
+        examined.push(outcomes::to_training_example(outcome));
         Ok(())
     })
     .await?;
-    let set = TrainingSet::of(
+    let set = TrainingSet::from_examined(
         &examined,
         args.family,
         args.currency.as_deref(),
@@ -269,7 +276,7 @@ async fn fetch_training_set(cluster: &Cluster, args: &RiskTrainArgs) -> Result<T
     );
     if set.prices_left_out > 0 {
         let count = set.prices_left_out;
-        remark(format!(
+        print_stderr(format!(
             "{count} prices are left out: the active policy has no exchange rate for them."
         ));
     }
@@ -286,10 +293,10 @@ async fn training_set(global: &GlobalOptions, args: &RiskTrainArgs) -> Result<Tr
         } else {
             "--until"
         };
-        return Err(Failure::usage(option, "a period applies only to --from-cluster").next("remove the option"));
+        return Err(Failure::usage(option, "a period applies only to --from-cluster").with_hint("remove the option"));
     }
     let (records, currency) = match (&args.train, args.simulated) {
-        (Some(file), _) => (load_records(file)?, args.currency.clone()),
+        (Some(file), _) => (load_declarations(file)?, args.currency.clone()),
         (None, family) => {
             let family = family.unwrap_or(ThreatFamily::Undeclared);
             let records = portcullis_learning::lanes::declarations(family, args.containers, args.seed)
@@ -316,8 +323,8 @@ fn training_failure(error: &TrainError, args: &RiskTrainArgs, declarations: &[Re
                 declarations.len()
             );
             Failure::new(Exit::Error, message)
-                .field("--from-cluster")
-                .next("choose a longer period, or record more examinations: portcullis inspection examine")
+                .with_field("--from-cluster")
+                .with_hint("choose a longer period, or record more examinations: portcullis inspection examine")
         }
         (None, _) => Failure::new(Exit::Error, error.to_string()),
     }
@@ -333,7 +340,7 @@ pub(in crate::cli) async fn train(
     let mut declarations = set.records;
     if args.fields == Fields::Manifest {
         for record in &mut declarations {
-            record.item = record.item.as_in_manifest();
+            record.item = record.item.manifest_fields_only();
         }
     }
     let options = TrainOptions {
@@ -347,19 +354,19 @@ pub(in crate::cli) async fn train(
     })
     .map_err(|error| training_failure(&error, args, &declarations))?;
     drop(progress);
-    let priced_in = set.currency.as_deref();
-    if priced_in.is_none() && args.fields == Fields::Manifest {
-        remark(
+    let currency = set.currency.as_deref();
+    if currency.is_none() && args.fields == Fields::Manifest {
+        print_stderr(
             "Without --currency, prices are weighed only under a policy with exchange rates, as in its base currency.",
         );
     }
-    let model = match priced_in {
+    let model = match currency {
         Some(code) => model
-            .priced_in(code)
+            .with_currency(code)
             .map_err(|error| Failure::usage("--currency", error.to_string()))?,
         None => model,
     };
-    let fit_s = started.elapsed().as_secs_f64();
+    let training_secs = started.elapsed().as_secs_f64();
     let to = &args.to;
     let bytes = to_bytes(&model);
     files::write(to, &bytes)?;
@@ -369,16 +376,16 @@ pub(in crate::cli) async fn train(
         model.feature_names().len(),
     );
     let within_size_limit = bytes.len() <= MODEL_BYTES_MAX;
-    output.document(
+    output.print_document(
         || {
             json!({
                 "model": to, "digest": digest, "bytes": bytes.len(), "rows": declarations.len(), "trees": trees,
-                "features": features, "fit_s": fit_s, "fits_the_log": within_size_limit, "currency": priced_in,
+                "features": features, "fit_s": training_secs, "fits_the_log": within_size_limit, "currency": currency,
             })
         },
         |layout| {
             let too_large = format!(", more than the {MODEL_BYTES_MAX} that a cluster accepts");
-            layout.facts(&[
+            layout.key_values(&[
                 ("model", to.display().to_string()),
                 ("digest", digest.clone()),
                 (
@@ -390,10 +397,10 @@ pub(in crate::cli) async fn train(
                     ),
                 ),
                 ("declarations", declarations.len().to_string()),
-                ("currency", priced_in.unwrap_or("not stated").to_owned()),
+                ("currency", currency.unwrap_or("not stated").to_owned()),
                 ("trees", trees.to_string()),
                 ("features", features.to_string()),
-                ("training time", format!("{fit_s:.1} s")),
+                ("training time", format!("{training_secs:.1} s")),
             ])
         },
     )?;

@@ -1,6 +1,6 @@
 //! `portcullis evaluate schedule`: compares waiting times under the cluster's planner with simpler dispatch rules.
 
-use portcullis_learning::schedule::{LaneModel, ScheduleReport, Traffic, read, schedule};
+use portcullis_learning::schedule::{LaneModel, ScheduleReport, Traffic, compare_strategies, read};
 
 use super::EvaluateScheduleArgs;
 use super::display::Progress;
@@ -36,22 +36,22 @@ pub(super) fn evaluate(output: &mut Output, args: &EvaluateScheduleArgs) -> Resu
     };
     let progress = Progress::new("Simulating");
     progress.update(0, 1);
-    let report = schedule(&runs, &LaneModel::mixed(args.lanes as usize));
+    let report = compare_strategies(&runs, &LaneModel::mixed_lanes(args.lanes as usize));
     drop(progress);
     let json = serde_json::to_value(&report).map_err(|error| Failure::new(Exit::Error, error.to_string()))?;
-    output.document(|| json, |layout| render(&report, layout))?;
+    output.print_document(|| json, |layout| render(&report, layout))?;
     Ok(Exit::Ok)
 }
 
 fn render(report: &ScheduleReport, layout: Layout) -> String {
     const COLUMNS: [Column<'_>; 7] = [
         Column::key("SENT BY"),
-        Column::key("MEAN WAIT").number(),
-        Column::key("95 %").number(),
-        Column::key("99 %").number(),
-        Column::main("LATE").number(),
-        Column::main("IDLE A DAY").number(),
-        Column::main("MOVES").number(),
+        Column::key("MEAN WAIT").numeric(),
+        Column::key("95 %").numeric(),
+        Column::key("99 %").numeric(),
+        Column::main("LATE").numeric(),
+        Column::main("IDLE A DAY").numeric(),
+        Column::main("MOVES").numeric(),
     ];
     let rows = report.by_sending.iter().map(|result| {
         let waits = result.wait_minutes;
@@ -65,7 +65,7 @@ fn render(report: &ScheduleReport, layout: Layout) -> String {
         ]);
         row
     });
-    let facts = layout.facts(&[
+    let facts = layout.key_values(&[
         (
             "containers",
             format!("{} in each of {} runs", report.containers, report.runs),

@@ -8,12 +8,12 @@ use portcullis_config::percent_to_ppm;
 use portcullis_learning::Estimate;
 use portcullis_learning::risk::Record;
 use portcullis_learning::selection::{
-    BudgetReport, Pattern, Period, Run, Scenario, SelectionError, SelectionReport, Settings,
+    BudgetReport, Pattern, Period, Scenario, SelectionError, SelectionReport, Settings, StrategyResult,
 };
 use serde_json::json;
 
 use super::display::{Progress, format_metric, percent};
-use super::risk::load_records;
+use super::risk::load_declarations;
 use crate::cli::files;
 use crate::failure::{Exit, Failure};
 use crate::layout::{Column, Layout};
@@ -93,9 +93,9 @@ pub(super) fn evaluate(output: &mut Output, args: &EvaluateSelectionArgs) -> Res
     let report = report.map_err(|error| match error {
         // The argument parsers have already validated every setting except the budget.
         SelectionError::Setting(reason) => Failure::usage("--budget", reason),
-        _ => Failure::new(Exit::Error, error.to_string()).field("--initial-days"),
+        _ => Failure::new(Exit::Error, error.to_string()).with_field("--initial-days"),
     })?;
-    output.document(|| json!(report), |layout| render(&report, layout))?;
+    output.print_document(|| json!(report), |layout| render(&report, layout))?;
     Ok(Exit::Ok)
 }
 
@@ -105,7 +105,7 @@ fn read_and_merge(paths: &[PathBuf]) -> Result<Vec<Record>, Failure> {
     let mut all = Vec::new();
     let mut first_file_index = BTreeMap::new();
     for (index, path) in paths.iter().enumerate() {
-        for record in load_records(path)? {
+        for record in load_declarations(path)? {
             let first = *first_file_index
                 .entry((record.date.clone(), record.id.clone()))
                 .or_insert(index);
@@ -128,7 +128,7 @@ fn render(report: &SelectionReport, layout: Layout) -> String {
             period.from, period.to, period.declarations
         )
     };
-    let facts = layout.facts(&[
+    let facts = layout.key_values(&[
         ("initial period", period(&report.initial)),
         ("replayed", period(&report.evaluated)),
         ("adaptive", "a random share, retraining and trader history".to_owned()),
@@ -158,15 +158,15 @@ fn budget_label(report: &BudgetReport) -> String {
     format!("{} %", (report.budget * 1e6).round() / 1e4)
 }
 
-fn interval(estimate: Estimate) -> String {
+fn format_estimate(estimate: Estimate) -> String {
     format_metric(&json!(estimate), percent)
 }
 
 /// Builds one row per budget and strategy.
-fn by_strategy(
+fn strategy_rows(
     budgets: &[BudgetReport],
     scenario: fn(&BudgetReport) -> &Scenario,
-    cells: fn(&Run) -> Vec<String>,
+    cells: fn(&StrategyResult) -> Vec<String>,
 ) -> Vec<Vec<String>> {
     let mut rows = Vec::new();
     for report in budgets {
@@ -189,56 +189,56 @@ fn by_strategy(
 
 fn finds_table(budgets: &[BudgetReport], layout: Layout) -> String {
     const COLUMNS: [Column<'_>; 6] = [
-        Column::key("BUDGET").number(),
+        Column::key("BUDGET").numeric(),
         Column::key("STRATEGY"),
-        Column::key("SCANNED").number(),
-        Column::key("FINDS").number(),
-        Column::main("CRITICAL").number(),
+        Column::key("SCANNED").numeric(),
+        Column::key("FINDS").numeric(),
+        Column::main("CRITICAL").numeric(),
         Column::main("HIT RATE"),
     ];
-    let cells = |run: &Run| {
+    let cells = |run: &StrategyResult| {
         vec![
             percent(run.scanned_share),
             run.finds.to_string(),
             run.critical_finds.to_string(),
-            interval(run.hit_rate),
+            format_estimate(run.hit_rate),
         ]
     };
-    layout.table(&COLUMNS, by_strategy(budgets, |report| &report.recorded, cells))
+    layout.table(&COLUMNS, strategy_rows(budgets, |report| &report.recorded, cells))
 }
 
 fn pattern_finds_table(budgets: &[BudgetReport], layout: Layout) -> String {
     const COLUMNS: [Column<'_>; 5] = [
-        Column::key("BUDGET").number(),
+        Column::key("BUDGET").numeric(),
         Column::key("STRATEGY"),
-        Column::key("FINDS").number(),
-        Column::key("INJECTED").number(),
+        Column::key("FINDS").numeric(),
+        Column::key("INJECTED").numeric(),
         Column::main("FOUND OF ITS LATER HALF"),
     ];
-    let cells = |run: &Run| {
+    let cells = |run: &StrategyResult| {
         vec![
             run.finds.to_string(),
             run.pattern_finds.unwrap_or(0).to_string(),
             format_metric(&json!(run.late_pattern_recall), percent),
         ]
     };
-    layout.table(&COLUMNS, by_strategy(budgets, |report| &report.new_pattern, cells))
+    layout.table(&COLUMNS, strategy_rows(budgets, |report| &report.new_pattern, cells))
 }
 
 fn budget_use_table(budgets: &[BudgetReport], layout: Layout) -> String {
     const COLUMNS: [Column<'_>; 5] = [
-        Column::key("BUDGET").number(),
+        Column::key("BUDGET").numeric(),
         Column::key("PER"),
-        Column::key("WITHIN A TENTH").number(),
-        Column::main("LOWEST").number(),
-        Column::main("HIGHEST").number(),
+        Column::key("WITHIN A TENTH").numeric(),
+        Column::main("LOWEST").numeric(),
+        Column::main("HIGHEST").numeric(),
     ];
     let rows = budgets.iter().flat_map(|report| {
         report.budget_use.spreads.iter().map(|spread| {
-            let per = spread.declarations.map(|count| format!("{count} declarations"));
+            let period_label = spread.declarations.map(|count| format!("{count} declarations"));
             vec![
                 budget_label(report),
-                per.unwrap_or_else(|| "calendar day".to_owned()),
+                period_label.unwrap_or_else(|| "calendar day".to_owned()),
                 format!("{} of {}", spread.within_a_tenth, spread.periods),
                 percent(spread.lowest),
                 percent(spread.highest),
@@ -250,11 +250,11 @@ fn budget_use_table(budgets: &[BudgetReport], layout: Layout) -> String {
 
 fn estimates_table(budgets: &[BudgetReport], layout: Layout) -> String {
     const COLUMNS: [Column<'_>; 5] = [
-        Column::key("BUDGET").number(),
+        Column::key("BUDGET").numeric(),
         Column::key("METHOD"),
         Column::key("ESTIMATE"),
-        Column::key("TRUE").number(),
-        Column::main("COVERED").number(),
+        Column::key("TRUE").numeric(),
+        Column::main("COVERED").numeric(),
     ];
     let rows = budgets.iter().flat_map(|report| {
         let (scenario, coverage) = (&report.recorded, &report.coverage);
@@ -271,7 +271,7 @@ fn estimates_table(budgets: &[BudgetReport], layout: Layout) -> String {
             vec![
                 budget_label(report),
                 method,
-                interval(estimate),
+                format_estimate(estimate),
                 percent(scenario.fraud_rate),
                 format!("{covered} of {}", coverage.repeats),
             ]

@@ -50,7 +50,7 @@ pub(super) fn evaluate(output: &mut Output, args: &EvaluateSensorsArgs) -> Resul
     });
     drop(progress);
     let report = report.map_err(|error| Failure::new(Exit::Error, error.to_string()))?;
-    output.document(|| json!(report), |layout| render(&report, layout))?;
+    output.print_document(|| json!(report), |layout| render(&report, layout))?;
     Ok(Exit::Ok)
 }
 
@@ -67,7 +67,7 @@ fn render(report: &SensorsReport, layout: Layout) -> String {
         "{}, of them {} with narcotics",
         report.containers, report.with_narcotics
     );
-    let facts = layout.facts(&[("policy", report.policy.clone()), ("containers", containers)]);
+    let facts = layout.key_values(&[("policy", report.policy.clone()), ("containers", containers)]);
     let rows = report.without.iter().map(|ablation| {
         let by_seed = ablation.by_seed.iter().map(|share| format!("{:.0}", 100.0 * share));
         vec![
@@ -82,7 +82,7 @@ fn render(report: &SensorsReport, layout: Layout) -> String {
         layout.table(&COLUMNS, rows.collect())
     });
     let check = layout.section("NQR alarms for one unloaded package of each held container", |layout| {
-        layout.facts(&[
+        layout.key_values(&[
             ("with narcotics", rate(report.nqr_check_confirms)),
             ("compliant", rate(report.nqr_check_false_alarms)),
         ])

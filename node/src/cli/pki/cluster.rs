@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use portcullis_domain::access::{Name, NameKind};
-use portcullis_identity::authority::{Authority, REVOKED, write_secret};
+use portcullis_identity::authority::{Authority, CRL_FILE, write_secret};
 use serde_json::json;
 
 use crate::cli::files;
@@ -19,7 +19,7 @@ pub(super) struct ClusterSpec {
     pub(super) nodes: Vec<String>,
     pub(super) administrator: Option<Name>,
     pub(super) validity: Duration,
-    pub(super) tokens: bool,
+    pub(super) write_tokens: bool,
     pub(super) zones: Vec<String>,
     /// Additional addresses to include in every node's certificate.
     pub(super) addresses: Vec<String>,
@@ -28,7 +28,7 @@ pub(super) struct ClusterSpec {
 /// Writes the certificate or token files to `to`, skipping files that already exist.
 pub(super) fn create_credentials(
     output: &mut Output,
-    dir: &Path,
+    ca_dir: &Path,
     spec: &ClusterSpec,
     to: &Path,
 ) -> Result<(), Failure> {
@@ -43,7 +43,7 @@ pub(super) fn create_credentials(
     let listen_addresses: anyhow::Result<Vec<SocketAddr>> = spec
         .nodes
         .iter()
-        .filter(|_| spec.tokens)
+        .filter(|_| spec.write_tokens)
         .map(|node| parse_listen_address(node))
         .collect();
     let listen_addresses = listen_addresses.map_err(|error| Failure::usage("--nodes", error.to_string()))?;
@@ -54,16 +54,19 @@ pub(super) fn create_credentials(
     {
         return Err(Failure::usage("--nodes", "an address is listed twice"));
     }
-    let authority = match Authority::exists(dir) {
-        true => Authority::open(dir)?,
-        false => Authority::init(dir, "port")?,
+    let authority = match Authority::exists(ca_dir) {
+        true => Authority::open(ca_dir)?,
+        false => Authority::init(ca_dir, "port")?,
     };
     std::fs::create_dir_all(to)
-        .map_err(|error| Failure::new(Exit::Error, error.to_string()).field(to.display().to_string()))?;
+        .map_err(|error| Failure::new(Exit::Error, error.to_string()).with_field(to.display().to_string()))?;
     let mut written: Vec<PathBuf> = Vec::new();
     for (index, host) in spec.nodes.iter().enumerate() {
         let node = index as u64 + 1;
-        let file = to.join(format!("node-{node}.{}", if spec.tokens { "token" } else { "pem" }));
+        let file = to.join(format!(
+            "node-{node}.{}",
+            if spec.write_tokens { "token" } else { "pem" }
+        ));
         written.push(file.clone());
         if file.exists() {
             continue;
@@ -88,7 +91,7 @@ pub(super) fn create_credentials(
                     .map(ToString::to_string)
                     .collect(),
                 certificate,
-                revoked: files::read_text(&dir.join(REVOKED))?,
+                revoked: files::read_text(&ca_dir.join(CRL_FILE))?,
                 zone: spec.zones.get(index).cloned(),
                 administrator: spec.administrator.as_ref().map(ToString::to_string),
                 first: index == 0,
@@ -106,20 +109,20 @@ pub(super) fn create_credentials(
         }
         written.push(file);
     }
-    let next = match spec.tokens {
+    let next_step = match spec.write_tokens {
         true => {
             "copy only its own token to each machine, and install node 1 first: PORTCULLIS_TOKEN=/PATH/node-1.token apt install ./portcullis.deb"
         }
         false => "copy only its own file to each node (tls.certificate)",
     };
-    output.document(
-        || json!({ "dir": dir, "files": written }),
+    output.print_document(
+        || json!({ "dir": ca_dir, "files": written }),
         |_| {
             let files: Vec<_> = written.iter().map(|file| file.display().to_string()).collect();
             format!(
-                "{}\nNext: {next}\nBack up {}, and do not store it on the nodes.",
+                "{}\nNext: {next_step}\nBack up {}, and do not store it on the nodes.",
                 files.join("\n"),
-                dir.display()
+                ca_dir.display()
             )
         },
     )

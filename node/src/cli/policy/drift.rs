@@ -6,7 +6,7 @@ use serde_json::json;
 
 use crate::cli::GlobalOptions;
 use crate::cli::json::to_json;
-use crate::cli::request::{RequestOptions, context, encode, report};
+use crate::cli::request::{RequestOptions, build_context, print_receipt, to_proto_context};
 use crate::cli::words;
 use crate::failure::{Exit, Failure};
 use crate::layout::{Column, Layout, or_dash};
@@ -18,7 +18,7 @@ pub(super) async fn ls(global: &GlobalOptions, output: &mut Output) -> Result<Ex
         consistency: v1::Consistency::Quorum.into(),
     };
     let charts = global.cluster()?.call(&request).await?;
-    output.document(
+    output.print_document(
         || to_json("ListChartsResponse", &charts),
         |layout| render_charts(&charts, layout),
     )?;
@@ -34,15 +34,15 @@ pub(super) async fn reset(
     options: &RequestOptions,
 ) -> Result<Exit, Failure> {
     let cluster = global.cluster()?;
-    let context = context(options, None)?;
+    let context = build_context(options, None)?;
     let request = v1::ResetChartRequest {
-        context: encode(&context),
+        context: to_proto_context(&context),
         chart: chart.to_string(),
         reason: reason.to_owned(),
     };
     let applied = cluster.call(&request).await?.applied;
     let extra_fields = json!({ "chart": chart.to_string() });
-    report(
+    print_receipt(
         output,
         applied,
         &context,
@@ -55,13 +55,13 @@ fn render_charts(charts: &v1::ListChartsResponse, layout: Layout) -> String {
     const COLUMNS: [Column<'_>; 9] = [
         Column::key("CHART"),
         Column::key("STATE"),
-        Column::main("RISING").number(),
-        Column::main("FALLING").number(),
+        Column::main("RISING").numeric(),
+        Column::main("FALLING").numeric(),
         Column::main("SINCE"),
         Column::main("AT LEAST"),
-        Column::extra("OBSERVED").number(),
+        Column::extra("OBSERVED").numeric(),
         Column::extra("LANE"),
-        Column::extra("ENTRY").number(),
+        Column::extra("ENTRY").numeric(),
     ];
     if charts.limit_micro_nats == 0 {
         return "The active policy has no drift monitoring; policies trained on outcomes do.".to_owned();
@@ -77,7 +77,7 @@ fn render_charts(charts: &v1::ListChartsResponse, layout: Layout) -> String {
             ),
             percent_of_limit(chart.rises_micro_nats),
             percent_of_limit(chart.falls_micro_nats),
-            or_dash(alarm.map(|alarm| layout.time(alarm.since_ms))),
+            or_dash(alarm.map(|alarm| layout.format_time(alarm.since_ms))),
             or_dash(alarm.map(|alarm| words::tier(alarm.tier))),
             chart.seen.to_string(),
             or_dash(chart.lane.map(|lane| format!("lane-{lane}"))),

@@ -6,7 +6,7 @@ use portcullis_domain::policy::Policy;
 use portcullis_proto::v1;
 use portcullis_wire::policy::decode_policy;
 
-use super::registry::list;
+use super::registry::fetch_policies;
 use crate::cli::GlobalOptions;
 use crate::cli::digest::DigestPrefix;
 use crate::cli::learning::read_policy;
@@ -50,23 +50,28 @@ impl PolicyRef {
 
     /// Returns a reference to the cluster's active policy.
     pub(super) async fn active(cluster: &Cluster) -> Result<Self, Failure> {
-        let active = list(cluster).await?.policies.into_iter().find(|record| record.active);
-        let active = active.ok_or_else(|| Failure::new(Exit::NotFound, "no policy is active").next(LIST_COMMAND))?;
+        let active = fetch_policies(cluster)
+            .await?
+            .policies
+            .into_iter()
+            .find(|record| record.active);
+        let active =
+            active.ok_or_else(|| Failure::new(Exit::NotFound, "no policy is active").with_hint(LIST_COMMAND))?;
         Self::parse_digest(&hex::encode(&active.sha256))
     }
 
     /// Loads the complete policy from its file or from the cluster. Fails if any part is redacted.
     pub(super) async fn load(&self, global: &GlobalOptions) -> Result<LoadedPolicy, Failure> {
-        let loaded = self.load_readable(global).await?;
+        let loaded = self.load_allowing_redaction(global).await?;
         if loaded.redacted {
             let message = "the selection section of this policy needs a customs role, such as analyst";
-            return Err(Failure::new(Exit::Denied, message).next("`portcullis policy show` shows the rest"));
+            return Err(Failure::new(Exit::Denied, message).with_hint("`portcullis policy show` shows the rest"));
         }
         Ok(loaded)
     }
 
     /// Loads the parts of the policy that the caller may read.
-    pub(super) async fn load_readable(&self, global: &GlobalOptions) -> Result<LoadedPolicy, Failure> {
+    pub(super) async fn load_allowing_redaction(&self, global: &GlobalOptions) -> Result<LoadedPolicy, Failure> {
         match self {
             Self::File(file) => Ok(LoadedPolicy {
                 policy: read_policy(file)?,
@@ -83,7 +88,11 @@ async fn fetch_by_digest(cluster: &Cluster, digest: &DigestPrefix) -> Result<Loa
     let sha256 = match digest.full_digest() {
         Some(full_digest) => full_digest,
         None => {
-            let digests = list(cluster).await?.policies.into_iter().map(|record| record.sha256);
+            let digests = fetch_policies(cluster)
+                .await?
+                .policies
+                .into_iter()
+                .map(|record| record.sha256);
             digest.resolve(digests, LIST_COMMAND)?
         }
     };
@@ -97,11 +106,11 @@ async fn fetch_by_digest(cluster: &Cluster, digest: &DigestPrefix) -> Result<Loa
     let redacted = policy.differences_redacted.take() == Some(true) || redacted;
     let policy = decode_policy(policy).map_err(|invalid| {
         let message = format!("this version of portcullis cannot read the policy: {}", invalid.reason);
-        Failure::new(Exit::Error, message).field(invalid.field)
+        Failure::new(Exit::Error, message).with_field(invalid.field)
     })?;
     if !redacted && policy.digest().0 != *sha256 {
         let message = format!("the node sent a different policy, with digest {}", policy.digest());
-        return Err(Failure::new(Exit::VerificationFailed, message).field(digest.as_str()));
+        return Err(Failure::new(Exit::VerificationFailed, message).with_field(digest.as_str()));
     }
     Ok(LoadedPolicy {
         policy,

@@ -2,12 +2,12 @@
 //! by digest are fetched from the cluster.
 
 mod drift;
+mod dry_run;
 mod lookup;
 mod outcomes;
 mod registry;
 mod rollout;
 mod show;
-mod trial;
 
 use std::path::PathBuf;
 
@@ -125,7 +125,7 @@ Example:
 
 pub(super) async fn run(global: &GlobalOptions, output: &mut Output, command: &PolicyCommand) -> Result<Exit, Failure> {
     match command {
-        PolicyCommand::Learn(args) => learning::learn(output, args),
+        PolicyCommand::Learn(args) => learning::train_policy(output, args),
         PolicyCommand::Outcomes { period, exams, to } => {
             let cluster = &global.cluster()?;
             match (exams, to) {
@@ -140,7 +140,7 @@ pub(super) async fn run(global: &GlobalOptions, output: &mut Output, command: &P
             options,
         } => {
             let candidate = Candidate::read(global, candidate).await?;
-            candidate.prepare(&global.cluster()?, options).await?;
+            candidate.prepare_activation(&global.cluster()?, options).await?;
             registry::activate(global, output, &candidate.policy, reason, options).await
         }
         PolicyCommand::Rollout(command) => Box::pin(rollout::run(global, output, command)).await,
@@ -150,7 +150,7 @@ pub(super) async fn run(global: &GlobalOptions, output: &mut Output, command: &P
                 "" => PolicyRef::active(&global.cluster()?).await?,
                 policy => PolicyRef::from_arg(policy),
             };
-            let loaded = policy_ref.load_readable(global).await?;
+            let loaded = policy_ref.load_allowing_redaction(global).await?;
             show::show(output, &loaded)
         }
         PolicyCommand::Diff { old, new } => {
@@ -160,7 +160,7 @@ pub(super) async fn run(global: &GlobalOptions, output: &mut Output, command: &P
         }
         PolicyCommand::Try { policy, containers } => {
             let loaded = PolicyRef::from_arg(policy).load(global).await?;
-            trial::run(global, output, &loaded.policy, *containers).await
+            dry_run::run(global, output, &loaded.policy, *containers).await
         }
         PolicyCommand::Export { digest, to } => {
             let loaded = PolicyRef::parse_digest(digest)?.load(global).await?;

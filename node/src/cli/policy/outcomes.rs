@@ -7,21 +7,21 @@ use std::io::Write as _;
 use std::path::Path;
 
 use portcullis_domain::finding::FindingCode;
-use portcullis_learning::policy::outcomes::{RANDOM_MIN, check_line};
+use portcullis_learning::policy::outcomes::{RANDOM_SAMPLES_MIN, check_line};
 use portcullis_proto::v1;
 use portcullis_proto::v1::get_inspection_request::Target;
 use serde_json::{Map, Value, json};
 use tempfile::NamedTempFile;
 
-use crate::cli::examination::outcomes::{for_each, found_families, probability, selection_label, table};
+use crate::cli::examination::outcomes::{for_each, found_families, ppm_to_probability, selection_label, table};
 use crate::cli::files;
-use crate::cli::inspection::get;
+use crate::cli::inspection::fetch_inspection;
 use crate::cli::json::to_json;
 use crate::cli::search::Period;
 use crate::cli::words;
 use crate::client::Cluster;
 use crate::failure::{Exit, Failure};
-use crate::output::{Output, remark};
+use crate::output::{Output, print_stderr};
 
 /// Fields allowed in a line of the `--exams` file. The other output fields come from the log.
 const EXAM_FIELDS: [&str; 4] = ["inspection", "selection", "sampling_probability", "content"];
@@ -37,7 +37,7 @@ pub(super) async fn ls(cluster: &Cluster, output: &mut Output, period: Period) -
         Ok(())
     })
     .await?;
-    output.document(
+    output.print_document(
         || json!({ "outcomes": Vec::from_iter(outcomes.iter().map(|item| to_json("ExaminationOutcome", item))) }),
         |layout| table(&outcomes, layout),
     )?;
@@ -53,8 +53,8 @@ pub(super) async fn write(cluster: &Cluster, output: &mut Output, period: Period
             not_scanned += 1;
             return Ok(());
         };
-        let to_failure = |message| Failure::new(Exit::Error, message).field(format!("insp-{}", inspection.number));
-        let line = checked_line(exam_fields(&outcome), inspection).map_err(to_failure)?;
+        let to_failure = |message| Failure::new(Exit::Error, message).with_field(format!("insp-{}", inspection.number));
+        let line = build_outcome_line(exam_fields(&outcome), inspection).map_err(to_failure)?;
         written += 1;
         random += u64::from(outcome.random);
         writeln!(file, "{line}").map_err(|error| write_failure(to, &error))
@@ -65,22 +65,22 @@ pub(super) async fn write(cluster: &Cluster, output: &mut Output, period: Period
             "no container of this period was both scanned and examined ({not_scanned} examined without a scan)"
         );
         return Err(Failure::new(Exit::Error, message)
-            .next("choose a longer period, or record examinations: portcullis inspection examine"));
+            .with_hint("choose a longer period, or record examinations: portcullis inspection examine"));
     }
     file.persist(to).map_err(|error| write_failure(to, &error.error))?;
-    output.document(
+    output.print_document(
         || json!({ "outcomes": to, "containers": written, "random": random, "not_scanned": not_scanned }),
         |layout| {
-            layout.facts(&[
+            layout.key_values(&[
                 ("outcomes", to.display().to_string()),
                 ("containers", format!("{written}, {random} of them drawn at random")),
                 ("left out", format!("{not_scanned} examined without a scan")),
             ])
         },
     )?;
-    if random < RANDOM_MIN {
-        remark(format!(
-            "`policy learn --outcomes` needs at least {RANDOM_MIN} random examinations, and this period has {random}."
+    if random < RANDOM_SAMPLES_MIN {
+        print_stderr(format!(
+            "`policy learn --outcomes` needs at least {RANDOM_SAMPLES_MIN} random examinations, and this period has {random}."
         ));
     }
     Ok(Exit::Ok)
@@ -90,7 +90,10 @@ pub(super) async fn write(cluster: &Cluster, output: &mut Output, period: Period
 fn exam_fields(outcome: &v1::ExaminationOutcome) -> Map<String, Value> {
     let fields = [
         ("selection", json!(selection_label(outcome))),
-        ("sampling_probability", json!(probability(outcome.examination_ppm))),
+        (
+            "sampling_probability",
+            json!(ppm_to_probability(outcome.examination_ppm)),
+        ),
         ("content", json!(built_in_finds(outcome))),
     ];
     fields
@@ -109,7 +112,7 @@ fn write_failure(to: &Path, error: &std::io::Error) -> Failure {
     files::failure(to, format!("cannot write the file: {error}"))
 }
 
-fn checked_line(result: Map<String, Value>, inspection: &v1::Inspection) -> Result<String, String> {
+fn build_outcome_line(result: Map<String, Value>, inspection: &v1::Inspection) -> Result<String, String> {
     let line = join_evidence(result, inspection)?.to_string();
     check_line(line.as_bytes()).map_err(|(field, reason)| format!("field {field}: {reason}"))?;
     Ok(line)
@@ -128,13 +131,13 @@ pub(super) async fn write_from_exams_file(
     for (number, line) in (1..).zip(text.lines()).filter(|(_, line)| !line.trim().is_empty()) {
         let to_failure = |message: String| files::failure(exams, format!("line {number}: {message}"));
         let (inspection, fields) = parse_exam_line(line).map_err(to_failure)?;
-        let response = get(cluster, Target::Inspection(inspection), v1::InspectionView::Full).await?;
-        let joined = checked_line(fields, &response.inspection.unwrap_or_default()).map_err(to_failure)?;
+        let response = fetch_inspection(cluster, Target::Inspection(inspection), v1::InspectionView::Full).await?;
+        let joined = build_outcome_line(fields, &response.inspection.unwrap_or_default()).map_err(to_failure)?;
         writeln!(file, "{joined}").map_err(|error| write_failure(to, &error))?;
         written += 1;
     }
     file.persist(to).map_err(|error| write_failure(to, &error.error))?;
-    output.document(
+    output.print_document(
         || json!({ "outcomes": to, "containers": written }),
         |_| format!("Wrote the outcomes of {written} containers to {}", to.display()),
     )?;
@@ -284,10 +287,10 @@ mod tests {
             random: true,
             ..Default::default()
         };
-        let line = checked_line(exam_fields(&outcome), &sample_inspection()).unwrap();
+        let line = build_outcome_line(exam_fields(&outcome), &sample_inspection()).unwrap();
         assert_eq!(
             line,
-            checked_line(parse_exam_line(LINE).unwrap().1, &sample_inspection()).unwrap()
+            build_outcome_line(parse_exam_line(LINE).unwrap().1, &sample_inspection()).unwrap()
         );
     }
 

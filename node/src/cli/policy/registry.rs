@@ -12,10 +12,10 @@ use super::show::policy_json;
 use crate::cli::GlobalOptions;
 use crate::cli::files;
 use crate::cli::json::to_json;
-use crate::cli::request::{RequestOptions, context, encode, report};
+use crate::cli::request::{RequestOptions, build_context, print_receipt, to_proto_context};
 use crate::client::Cluster;
 use crate::failure::{Exit, Failure};
-use crate::layout::{Column, Layout, or_dash, short};
+use crate::layout::{Column, Layout, or_dash, short_digest};
 use crate::output::{Format, Output};
 
 /// Activates a policy, which does not have to be stored in the cluster yet.
@@ -27,20 +27,24 @@ pub(super) async fn activate(
     options: &RequestOptions,
 ) -> Result<Exit, Failure> {
     let cluster = global.cluster()?;
-    let context = context(options, None)?;
+    let context = build_context(options, None)?;
     let request = v1::ActivatePolicyRequest {
-        context: encode(&context),
+        context: to_proto_context(&context),
         policy: Some(encode_policy(policy)),
         reason: reason.to_owned(),
     };
     let response = cluster.call(&request).await?;
     let extra_fields = json!({ "digest": hex::encode(&response.sha256), "name": policy.name });
-    let message = format!("Activated policy {}, digest {}", policy.name, short(&response.sha256));
-    report(output, response.applied, &context, extra_fields, &message)
+    let message = format!(
+        "Activated policy {}, digest {}",
+        policy.name,
+        short_digest(&response.sha256)
+    );
+    print_receipt(output, response.applied, &context, extra_fields, &message)
 }
 
 /// Fetches all policies with a quorum read, which reflects every acknowledged write.
-pub(super) async fn list(cluster: &Cluster) -> Result<v1::ListPoliciesResponse, Failure> {
+pub(super) async fn fetch_policies(cluster: &Cluster) -> Result<v1::ListPoliciesResponse, Failure> {
     let request = v1::ListPoliciesRequest {
         consistency: v1::Consistency::Quorum.into(),
     };
@@ -48,8 +52,8 @@ pub(super) async fn list(cluster: &Cluster) -> Result<v1::ListPoliciesResponse, 
 }
 
 pub(super) async fn ls(global: &GlobalOptions, output: &mut Output) -> Result<Exit, Failure> {
-    let policies = list(&global.cluster()?).await?;
-    output.document(
+    let policies = fetch_policies(&global.cluster()?).await?;
+    output.print_document(
         || to_json("ListPoliciesResponse", &policies),
         |layout| render_policies(&policies.policies, layout),
     )?;
@@ -63,16 +67,16 @@ fn render_policies(policies: &[v1::PolicyRecord], layout: Layout) -> String {
         Column::key("STATE"),
         Column::main("ACTIVATED"),
         Column::main("BY"),
-        Column::main("REASON").prose(),
-        Column::extra("ALGORITHM").number(),
+        Column::main("REASON").wrapping(),
+        Column::extra("ALGORITHM").numeric(),
     ];
     let rows = policies.iter().map(|record| {
         let activation = record.activation.as_ref();
         vec![
-            short(&record.sha256),
+            short_digest(&record.sha256),
             record.name.clone(),
             if record.active { "active" } else { "" }.to_owned(),
-            or_dash(activation.map(|event| layout.time(event.at_ms))),
+            or_dash(activation.map(|event| layout.format_time(event.at_ms))),
             or_dash(activation.map(activated_by)),
             activation.map(|event| event.reason.clone()).unwrap_or_default(),
             record.algorithm.to_string(),
@@ -101,19 +105,22 @@ pub(super) fn export(
     let digest = policy.digest();
     if policy_from_toml(&text).map_err(to_failure)?.digest() != digest {
         return Err(
-            Failure::new(Exit::VerificationFailed, "the file would have a different digest").field(digest.to_string()),
+            Failure::new(Exit::VerificationFailed, "the file would have a different digest")
+                .with_field(digest.to_string()),
         );
     }
     match to {
         Some(to) => {
             files::write(to, &text)?;
-            output.document(
+            output.print_document(
                 || json!({ "policy": to, "digest": digest.to_string() }),
                 |_| format!("Wrote policy {} to {}", policy.name, to.display()),
             )?;
         }
-        None if global.output == Some(Format::Json) => output.document(|| policy_json(policy), |_| text.clone())?,
-        None => output.verbatim(&text)?,
+        None if global.output == Some(Format::Json) => {
+            output.print_document(|| policy_json(policy), |_| text.clone())?
+        }
+        None => output.print_verbatim(&text)?,
     }
     Ok(Exit::Ok)
 }

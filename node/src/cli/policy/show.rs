@@ -31,7 +31,7 @@ pub(super) fn show(output: &mut Output, loaded: &LoadedPolicy) -> Result<Exit, F
         Some(record) => hex::encode(&record.sha256),
         None => policy.digest().to_string(),
     };
-    output.document(
+    output.print_document(
         || {
             let mut json = json!({ "digest": digest, "policy": policy_json(policy) });
             if let Some(record) = record {
@@ -57,7 +57,7 @@ fn cluster_facts(record: Option<&v1::PolicyRecord>, layout: Layout) -> Vec<(&'st
     let state = if record.active { "active" } else { "not active" };
     let mut facts = vec![("state", state.to_owned())];
     if let Some(activation) = &record.activation {
-        let time = layout.time(activation.at_ms);
+        let time = layout.format_time(activation.at_ms);
         facts.push((
             "activated",
             format!("{time} by {}, log entry {}", activated_by(activation), activation.entry),
@@ -68,7 +68,7 @@ fn cluster_facts(record: Option<&v1::PolicyRecord>, layout: Layout) -> Vec<(&'st
 }
 
 /// Formats a value stored in thousandths as whole units, such as milli-decibans as decibans.
-fn thousandths(value: impl Into<f64>) -> String {
+fn format_thousandths(value: impl Into<f64>) -> String {
     format!("{:.3}", value.into() / 1000.0)
 }
 
@@ -99,8 +99,8 @@ pub(in crate::cli) fn render_policy(
             format!(
                 "after {} samples or more, once radiation and imaging are complete and each score is {} points below review or {} points above exam",
                 stopping.least_samples,
-                thousandths(stopping.release_margin),
-                thousandths(stopping.exam_margin)
+                format_thousandths(stopping.release_margin),
+                format_thousandths(stopping.exam_margin)
             ),
         ),
         ("four-eyes approval", four_eyes_rules(policy)),
@@ -125,38 +125,42 @@ pub(in crate::cli) fn render_policy(
             "by {} where {} could not see, or from odds of {} points; after a rescan, the review threshold is {} points lower. After {} s the first scan decides",
             rescan.with,
             rescan.makes_up_for,
-            thousandths(rescan.from),
-            thousandths(rescan.lowers),
+            format_thousandths(rescan.from),
+            format_thousandths(rescan.lowers),
             rescan.wait_s
         )
     });
     let images = policy.image_model.map(|model| model.to_string()).unwrap_or_default();
     [
-        format!("{}\n", layout.facts(&facts)),
-        layout.section("Selection", |layout| selection(policy, layout)),
-        layout.section("Images that analysts read", |layout| image_review(policy, layout)),
-        layout.section("When reports differ", |layout| differences(policy, layout)),
+        format!("{}\n", layout.key_values(&facts)),
+        layout.section("Selection", |layout| render_selection(policy, layout)),
+        layout.section("Images that analysts read", |layout| {
+            render_image_review(policy, layout)
+        }),
+        layout.section("When reports differ", |layout| {
+            render_conflict_responses(policy, layout)
+        }),
         layout.section("Thresholds in points of posterior odds", |layout| {
-            thresholds(policy, layout)
+            render_thresholds(policy, layout)
         }),
         layout.section("Share of each source's weight that counts", |layout| {
-            shares(policy, layout)
+            render_coefficients(policy, layout)
         }),
         layout.section("Required evidence", |_| required),
-        layout.section("Custom sensor kinds", |layout| sensor_kinds(policy, layout)),
-        layout.section("Container air", |layout| gases(policy, layout)),
+        layout.section("Custom sensor kinds", |layout| render_sensor_kinds(policy, layout)),
+        layout.section("Container air", |layout| render_gas_rules(policy, layout)),
         layout.section("Manifest models", |_| models),
         layout.section("X-ray image model", |_| images),
         layout.section("Rescans before referral to an officer", |layout| {
             rescan.map(|rescan| layout.paragraph(&rescan)).unwrap_or_default()
         }),
-        layout.section("Drift monitoring", |layout| drift_monitoring(policy, layout)),
+        layout.section("Drift monitoring", |layout| render_drift_monitoring(policy, layout)),
     ]
     .concat()
 }
 
 /// Renders the gas rules that the policy sets explicitly.
-fn gases(policy: &Policy, layout: Layout) -> String {
+fn render_gas_rules(policy: &Policy, layout: Layout) -> String {
     let rows = policy.gases.iter().map(|rule| {
         let parts = [
             policy
@@ -174,33 +178,33 @@ fn gases(policy: &Policy, layout: Layout) -> String {
             Vec::from_iter(parts.into_iter().flatten()).join(", "),
         )
     });
-    layout.facts(&Vec::from_iter(rows))
+    layout.key_values(&Vec::from_iter(rows))
 }
 
 /// Renders the responses to conflicting reports that the policy sets explicitly, with their defaults.
-fn differences(policy: &Policy, layout: Layout) -> String {
+fn render_conflict_responses(policy: &Policy, layout: Layout) -> String {
     let rows = policy.differences.iter().map(|(kind, response)| {
         let default = kind.default_response().as_str();
         (kind.as_str(), format!("{} (default: {default})", response.as_str()))
     });
-    layout.facts(&Vec::from_iter(rows))
+    layout.key_values(&Vec::from_iter(rows))
 }
 
-fn image_review(policy: &Policy, layout: Layout) -> String {
+fn render_image_review(policy: &Policy, layout: Layout) -> String {
     let Some(section) = &policy.image_review else {
         return String::new();
     };
     let score = section
         .score_from
-        .map(|score| format!("from {} points", thousandths(score)));
-    layout.facts(&[
-        ("share of all", percent(section.share_ppm)),
+        .map(|score| format!("from {} points", format_thousandths(score)));
+    layout.key_values(&[
+        ("share of all", format_ppm_as_percent(section.share_ppm)),
         ("by score", score.unwrap_or_default()),
         (
             "by rule",
             Vec::from_iter(section.rules.iter().map(ToString::to_string)).join(", "),
         ),
-        ("read twice", percent(section.second_read_ppm)),
+        ("read twice", format_ppm_as_percent(section.second_read_ppm)),
         (
             "released containers",
             if section.drive_on { "drive on" } else { "" }.to_owned(),
@@ -210,32 +214,38 @@ fn image_review(policy: &Policy, layout: Layout) -> String {
     ])
 }
 
-fn percent(ppm: u32) -> String {
+fn format_ppm_as_percent(ppm: u32) -> String {
     format!("{} %", f64::from(ppm) / 10_000.0)
 }
 
 /// Renders the selection section. The result is empty if the policy scans every container.
-fn selection(policy: &Policy, layout: Layout) -> String {
+fn render_selection(policy: &Policy, layout: Layout) -> String {
     let Some(section) = &policy.selection else {
         return String::new();
     };
     let format_threshold = |risk: Option<i32>| {
-        let risk = risk.map(|risk| format!("from {} points above the base rate", thousandths(risk)));
+        let risk = risk.map(|risk| format!("from {} points above the base rate", format_thousandths(risk)));
         risk.unwrap_or_default()
     };
     let passive: Vec<String> = section.passive.iter().map(ToString::to_string).collect();
     let history = format!(
         "{} of its weight, against a find rate of {}",
-        percent(section.history_permille.saturating_mul(1000)),
-        percent(section.find_rate_ppm)
+        format_ppm_as_percent(section.history_permille.saturating_mul(1000)),
+        format_ppm_as_percent(section.find_rate_ppm)
     );
-    layout.facts(&[
+    layout.key_values(&[
         (
             "scan budget",
-            format!("{}, including both random samples", percent(section.budget_ppm)),
+            format!(
+                "{}, including both random samples",
+                format_ppm_as_percent(section.budget_ppm)
+            ),
         ),
-        ("random scans", percent(section.random_scan_ppm)),
-        ("random examinations", percent(section.random_examination_ppm)),
+        ("random scans", format_ppm_as_percent(section.random_scan_ppm)),
+        (
+            "random examinations",
+            format_ppm_as_percent(section.random_examination_ppm),
+        ),
         ("every container passes", passive.join(", ")),
         ("mandatory document check", format_threshold(section.check_from)),
         ("mandatory scan", format_threshold(section.scan_from)),
@@ -244,21 +254,21 @@ fn selection(policy: &Policy, layout: Layout) -> String {
     ])
 }
 
-fn thresholds(policy: &Policy, layout: Layout) -> String {
+fn render_thresholds(policy: &Policy, layout: Layout) -> String {
     const COLUMNS: [Column<'_>; 4] = [
         Column::key("FAMILY"),
-        Column::key("PRIOR").number(),
-        Column::key("REVIEW").number(),
-        Column::key("EXAM").number(),
+        Column::key("PRIOR").numeric(),
+        Column::key("REVIEW").numeric(),
+        Column::key("EXAM").numeric(),
     ];
     let rows = policy.family_rules().map(|rule| {
-        let thresholds = [rule.prior, rule.review, rule.exam].map(thousandths);
+        let thresholds = [rule.prior, rule.review, rule.exam].map(format_thousandths);
         [rule.family.to_string()].into_iter().chain(thresholds).collect()
     });
     layout.table(&COLUMNS, rows.collect())
 }
 
-fn sensor_kinds(policy: &Policy, layout: Layout) -> String {
+fn render_sensor_kinds(policy: &Policy, layout: Layout) -> String {
     let describe = |kind: &SensorKind| {
         let source = match &kind.algorithm {
             None => "scores from its devices".to_owned(),
@@ -269,7 +279,7 @@ fn sensor_kinds(policy: &Policy, layout: Layout) -> String {
         };
         let families: Vec<&str> = kind.families.iter().map(ThreatFamily::name).collect();
         let points = kind.calibration.iter();
-        let points = points.map(|point| format!("{} is {} points", point.score, thousandths(point.weight)));
+        let points = points.map(|point| format!("{} is {} points", point.score, format_thousandths(point.weight)));
         layout.paragraph(&format!(
             "{}: {source}, for {}. Calibration: {}",
             kind.name,
@@ -280,8 +290,8 @@ fn sensor_kinds(policy: &Policy, layout: Layout) -> String {
     policy.sensor_kinds.iter().map(describe).collect::<Vec<_>>().join("\n")
 }
 
-fn shares(policy: &Policy, layout: Layout) -> String {
-    const COLUMNS: [Column<'_>; 2] = [Column::key("MODALITY"), Column::key("SHARE").number()];
+fn render_coefficients(policy: &Policy, layout: Layout) -> String {
+    const COLUMNS: [Column<'_>; 2] = [Column::key("MODALITY"), Column::key("SHARE").numeric()];
     let rows = policy.coefficients.iter().map(|coefficient| {
         let share = format!("{:.1} %", f64::from(coefficient.permille) / 10.0);
         vec![coefficient.modality.to_string(), share]
@@ -290,34 +300,38 @@ fn shares(policy: &Policy, layout: Layout) -> String {
 }
 
 /// Renders the drift monitoring settings. The result is empty if the policy has none.
-fn drift_monitoring(policy: &Policy, layout: Layout) -> String {
+fn render_drift_monitoring(policy: &Policy, layout: Layout) -> String {
     const COLUMNS: [Column<'_>; 4] = [
         Column::key("MODALITY"),
-        Column::key("MEAN WEIGHT, POINTS").number(),
-        Column::key("DEVIATION").number(),
+        Column::key("MEAN WEIGHT, POINTS").numeric(),
+        Column::key("DEVIATION").numeric(),
         Column::main("COUNTED FROM, TO"),
     ];
-    let Some(watch) = &policy.watch else {
+    let Some(drift_baseline) = &policy.watch else {
         return String::new();
     };
-    let weights = watch.weights.iter().map(|baseline| {
+    let weights = drift_baseline.weights.iter().map(|baseline| {
         vec![
             baseline.modality.to_string(),
-            thousandths(baseline.mean),
-            thousandths(baseline.deviation),
-            format!("{}, {}", thousandths(baseline.low), thousandths(baseline.high)),
+            format_thousandths(baseline.mean),
+            format_thousandths(baseline.deviation),
+            format!(
+                "{}, {}",
+                format_thousandths(baseline.low),
+                format_thousandths(baseline.high)
+            ),
         ]
     });
     let weights = layout.table(&COLUMNS, weights.collect());
-    let shares = watch.shares.iter().map(|baseline| {
+    let shares = drift_baseline.shares.iter().map(|baseline| {
         let percent = f64::from(baseline.ppm) / 10_000.0;
         format!("{} at most {percent:.2} %", baseline.share)
     });
     let alarm_effects = format!(
         "The alarm threshold is {:.2} nats. While a device is drifting, decisions that rely on it go to {} at least; while the port is drifting, every container goes to {} at least.",
-        f64::from(watch.limit) / 1_000_000.0,
-        watch.device_tier,
-        watch.port_tier,
+        f64::from(drift_baseline.limit) / 1_000_000.0,
+        drift_baseline.device_tier,
+        drift_baseline.port_tier,
     );
     let shares = layout.paragraph(&format!("Shares: {}", shares.collect::<Vec<_>>().join(", ")));
     [weights, shares, layout.paragraph(&alarm_effects)].join("\n")
@@ -332,7 +346,7 @@ pub(super) fn diff(output: &mut Output, old: &Policy, new: &Policy) -> Result<Ex
         .map(|key| (key, before.get(key), after.get(key)))
         .filter(|(_, before, after)| before != after)
         .collect();
-    output.document(
+    output.print_document(
         || {
             let rows: Vec<Value> = changed
                 .iter()
@@ -343,8 +357,8 @@ pub(super) fn diff(output: &mut Output, old: &Policy, new: &Policy) -> Result<Ex
         |layout| {
             const COLUMNS: [Column<'_>; 3] = [
                 Column::key("KEY"),
-                Column::key("OLD").prose(),
-                Column::key("NEW").prose(),
+                Column::key("OLD").wrapping(),
+                Column::key("NEW").wrapping(),
             ];
             let rows = changed
                 .iter()
@@ -389,15 +403,15 @@ mod tests {
 
     #[test]
     fn flatten_json_keys_values_by_path() {
-        let flat = flatten_json(&policy_json(&Policy::first()));
+        let flat = flatten_json(&policy_json(&Policy::initial()));
         assert_eq!(flat["families.nuclear.prior"], json!(-37_000));
         assert_eq!(flat["required[0].modality"], json!("radiation"));
     }
 
     #[test]
     fn a_selective_policy_shows_its_budget_and_samples() {
-        let mut policy = Policy::first();
-        assert_eq!(selection(&policy, Layout::unbounded()), "");
+        let mut policy = Policy::initial();
+        assert_eq!(render_selection(&policy, Layout::unbounded()), "");
         policy.selection = Some(portcullis_domain::policy::SelectionPolicy::with_budget(25_000));
         let text = render_policy(&policy, "d", &[], Layout::unbounded());
         assert!(
@@ -408,7 +422,7 @@ mod tests {
 
     #[test]
     fn a_policy_is_shown_with_its_thresholds_in_decibans() {
-        let policy = Policy::first();
+        let policy = Policy::initial();
         let text = render_policy(&policy, "d", &[("state", "active".to_owned())], Layout::unbounded());
         assert!(text.contains("nuclear") && text.contains("-37.000"), "{text}");
         assert!(

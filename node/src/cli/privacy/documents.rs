@@ -20,7 +20,7 @@ pub(super) async fn run(
 ) -> Result<(), Failure> {
     const COLUMNS: [Column<'_>; 3] = [
         Column::key("SHA-256"),
-        Column::main("BYTES").number(),
+        Column::main("BYTES").numeric(),
         Column::main("SAVED AS"),
     ];
     let consistency = v1::Consistency::Lease.into();
@@ -43,7 +43,7 @@ pub(super) async fn run(
         documents.push((name, document.size_bytes, saved));
     }
     let entry = |(name, size, saved): &(String, u64, Option<String>)| json!({ "sha256": name, "size_bytes": size, "file": saved });
-    output.document(
+    output.print_document(
         || json!({ "inspection": inspection, "documents": documents.iter().map(entry).collect::<Value>() }),
         |layout| match documents.is_empty() {
             true => layout.paragraph(&format!("No original is stored for insp-{inspection}.")),

@@ -2,12 +2,12 @@
 
 use portcullis_proto::v1;
 
-use crate::cli::request::entry_text;
+use crate::cli::request::log_entry_label;
 use crate::cli::words;
 use crate::failure::sanitize_text;
 use crate::layout::{Column, Layout};
 
-fn role(role: v1::PartyRole) -> String {
+fn role_label(role: v1::PartyRole) -> String {
     role.as_str_name().trim_start_matches("PARTY_ROLE_").to_lowercase()
 }
 
@@ -19,7 +19,7 @@ fn comma_separated<T: ToString>(items: impl IntoIterator<Item = T>) -> String {
         .join(", ")
 }
 
-pub(super) fn parties(response: &v1::GetPartiesResponse, layout: Layout) -> String {
+pub(super) fn render_parties(response: &v1::GetPartiesResponse, layout: Layout) -> String {
     let hold = if response.legal_hold {
         ", under a legal hold"
     } else {
@@ -35,13 +35,13 @@ pub(super) fn parties(response: &v1::GetPartiesResponse, layout: Layout) -> Stri
             v1::PersonalDataState::Erased => "(erased)".to_owned(),
             _ => "(unavailable)".to_owned(),
         };
-        vec![role(party.role()), name]
+        vec![role_label(party.role()), name]
     });
-    let table = layout.table(&[Column::key("ROLE"), Column::key("NAME").prose()], rows.collect());
+    let table = layout.table(&[Column::key("ROLE"), Column::key("NAME").wrapping()], rows.collect());
     format!("{title}\n\n{table}")
 }
 
-pub(super) fn traders(found: &v1::SearchPartiesResponse, layout: Layout) -> String {
+pub(super) fn render_traders(found: &v1::SearchPartiesResponse, layout: Layout) -> String {
     const COLUMNS: [Column<'_>; 5] = [
         Column::key("INSPECTION"),
         Column::key("CONTAINER"),
@@ -58,8 +58,8 @@ pub(super) fn traders(found: &v1::SearchPartiesResponse, layout: Layout) -> Stri
             vec![
                 format!("insp-{}", visit.inspection),
                 visit.equipment_id.clone(),
-                layout.time(visit.declared_at_ms),
-                comma_separated(visit.roles().map(role)),
+                layout.format_time(visit.declared_at_ms),
+                comma_separated(visit.roles().map(role_label)),
                 examination.to_owned(),
             ]
         });
@@ -91,7 +91,7 @@ pub(super) fn traders(found: &v1::SearchPartiesResponse, layout: Layout) -> Stri
 
 const NO_RECORD: &str = "No record has this name. `portcullis privacy search` finds other spellings.";
 
-fn no_record(legacy: Option<&v1::LegacyNames>) -> String {
+fn no_record_message(legacy: Option<&v1::LegacyNames>) -> String {
     match legacy {
         Some(_) => "No erasable record has this name. `portcullis privacy search` finds other spellings.".to_owned(),
         None => NO_RECORD.to_owned(),
@@ -111,17 +111,17 @@ fn unavailable_warning(count: u64) -> Option<String> {
     })
 }
 
-pub(super) fn records(export: &v1::ExportPersonalDataResponse, layout: Layout) -> String {
+pub(super) fn render_records(export: &v1::ExportPersonalDataResponse, layout: Layout) -> String {
     const COLUMNS: [Column<'_>; 4] = [
         Column::key("INSPECTION"),
         Column::key("KIND"),
         Column::main("LEGAL HOLD"),
-        Column::key("CONTENT").prose(),
+        Column::key("CONTENT").wrapping(),
     ];
     let rows = export.records.iter().map(|record| {
         let (kind, content) = match record.kind() {
             v1::PersonalRecordKind::Party => (
-                role(record.role()),
+                role_label(record.role()),
                 words::party(&record.text, &record.address, &record.country),
             ),
             v1::PersonalRecordKind::Hit => ("watch-list hit".to_owned(), sanitize_text(&record.text)),
@@ -140,7 +140,7 @@ pub(super) fn records(export: &v1::ExportPersonalDataResponse, layout: Layout) -
         vec![inspections, kind, held.to_owned(), content]
     });
     let table = match export.records.is_empty() {
-        true => no_record(export.legacy.as_ref()),
+        true => no_record_message(export.legacy.as_ref()),
         false => layout.table(&COLUMNS, rows.collect()),
     };
     let warnings = export
@@ -195,27 +195,27 @@ fn inspections_line(label: &str, numbers: &[u64]) -> Option<String> {
     })
 }
 
-pub(super) fn erasure(response: &v1::ErasePersonalDataResponse, layout: Layout) -> String {
-    let (kept, spared) = (format_counts(response.kept), format_counts(response.spared));
+pub(super) fn render_erasure(response: &v1::ErasePersonalDataResponse, layout: Layout) -> String {
+    let (on_legal_hold, skipped) = (format_counts(response.kept), format_counts(response.spared));
     let legacy = response.legacy.as_ref();
     let name_still_visible = legacy.is_some_and(|legacy| !legacy.open_inspections.is_empty());
-    let incomplete = name_still_visible || kept.is_some() || spared.is_some();
+    let incomplete = name_still_visible || on_legal_hold.is_some() || skipped.is_some();
     let mut lines = vec![match format_counts(response.erased) {
         Some(erased) if incomplete => format!(
             "Erased {erased} ({}). The erasure is incomplete.",
-            entry_text(response.applied)
+            log_entry_label(response.applied)
         ),
-        Some(erased) => format!("Erased {erased} ({}).", entry_text(response.applied)),
+        Some(erased) => format!("Erased {erased} ({}).", log_entry_label(response.applied)),
         None if incomplete => "Nothing was erased.".to_owned(),
-        None => no_record(legacy),
+        None => no_record_message(legacy),
     }];
-    lines.extend(kept.map(|kept| {
+    lines.extend(on_legal_hold.map(|on_legal_hold| {
         format!(
-            "Legal holds keep {kept}. Inspections: {}.",
+            "Legal holds keep {on_legal_hold}. Inspections: {}.",
             inspection_list(&response.legal_holds)
         )
     }));
-    lines.extend(spared.map(|spared| format!("Spared {spared}.")));
+    lines.extend(skipped.map(|skipped| format!("Spared {skipped}.")));
     lines.extend(inspections_line("Spared because they are open", &response.spared_open));
     lines.extend(inspections_line(
         "Spared because they are seized",
@@ -255,14 +255,14 @@ pub(super) fn erasure(response: &v1::ErasePersonalDataResponse, layout: Layout) 
         .join("\n")
 }
 
-pub(super) fn periods(retention: v1::PrivacyRetention) -> String {
+pub(super) fn describe_retention(retention: v1::PrivacyRetention) -> String {
     let v1::PrivacyRetention { days, found_days } = retention;
     format!(
         "Personal data is kept for {days} days after an inspection is closed, and for {found_days} days after a find or a seizure"
     )
 }
 
-pub(super) fn settings(settings: &v1::GetPrivacySettingsResponse, layout: Layout) -> String {
+pub(super) fn render_settings(settings: &v1::GetPrivacySettingsResponse, layout: Layout) -> String {
     if !settings.erasable {
         return layout
             .paragraph("Personal data is erasable from cluster version 3 on: `portcullis cluster upgrade finish`.");
@@ -274,13 +274,13 @@ pub(super) fn settings(settings: &v1::GetPrivacySettingsResponse, layout: Layout
     let holds = match settings.legal_holds.is_empty() {
         true => "There is no legal hold.".to_owned(),
         false => layout.table(
-            &[Column::key("LEGAL HOLD ON"), Column::key("LOG ENTRY").number()],
+            &[Column::key("LEGAL HOLD ON"), Column::key("LOG ENTRY").numeric()],
             rows.collect(),
         ),
     };
     format!(
         "{}.\n\n{holds}",
-        layout.paragraph(&periods(settings.retention.unwrap_or_default()))
+        layout.paragraph(&describe_retention(settings.retention.unwrap_or_default()))
     )
 }
 
@@ -309,7 +309,7 @@ mod tests {
             unconfirmed_nodes: vec![3],
             ..Default::default()
         };
-        let text = erasure(&response, Layout::unbounded());
+        let text = render_erasure(&response, Layout::unbounded());
         for part in [
             "Erased 2 party records, 1 note",
             "keep 1 party record. Inspections: insp-17",
@@ -324,6 +324,6 @@ mod tests {
         ] {
             assert!(text.contains(part), "{text}");
         }
-        assert!(erasure(&v1::ErasePersonalDataResponse::default(), Layout::unbounded()).starts_with(NO_RECORD));
+        assert!(render_erasure(&v1::ErasePersonalDataResponse::default(), Layout::unbounded()).starts_with(NO_RECORD));
     }
 }

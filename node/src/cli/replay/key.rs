@@ -10,8 +10,8 @@ use crate::failure::{Exit, Failure};
 
 /// Returns the path of a device's key file. `key_option` is the file or its directory, and defaults to the demo's key
 /// directory.
-pub(super) fn path(given: Option<&Path>, device: &DeviceId) -> PathBuf {
-    let directory = match given {
+pub(super) fn path(key_option: Option<&Path>, device: &DeviceId) -> PathBuf {
+    let directory = match key_option {
         Some(file) if !file.is_dir() => return file.to_owned(),
         Some(directory) => directory.to_owned(),
         None => std::env::temp_dir().join("portcullis-demo").join("keys"),
@@ -20,9 +20,9 @@ pub(super) fn path(given: Option<&Path>, device: &DeviceId) -> PathBuf {
 }
 
 /// Returns `path` if it is a directory, otherwise its parent directory.
-pub(super) fn directory_of(given: &Path) -> &Path {
-    match given.parent() {
-        _ if given.is_dir() => given,
+pub(super) fn directory_of(path: &Path) -> &Path {
+    match path.parent() {
+        _ if path.is_dir() => path,
         Some(parent) if parent.is_dir() => parent,
         _ => Path::new("."),
     }
@@ -32,16 +32,16 @@ pub(super) fn directory_of(given: &Path) -> &Path {
 pub(in crate::cli) fn load(path: &Path, option: &str) -> Result<SigningKey, Failure> {
     let text = std::fs::read_to_string(path).map_err(|error| {
         Failure::new(Exit::Error, format!("cannot read the device's key: {error}"))
-            .field(path.display().to_string())
-            .next(format!(
+            .with_field(path.display().to_string())
+            .with_hint(format!(
                 "specify the key with {option}; a demo prints the location of its keys at startup"
             ))
     })?;
     // The file content is secret and must not appear in error messages.
     parse(&text).ok_or_else(|| {
         Failure::new(Exit::Error, "this is not an Ed25519 private key")
-            .field(path.display().to_string())
-            .next("use PKCS#8 PEM (-----BEGIN PRIVATE KEY-----), or a seed of 64 hex digits")
+            .with_field(path.display().to_string())
+            .with_hint("use PKCS#8 PEM (-----BEGIN PRIVATE KEY-----), or a seed of 64 hex digits")
     })
 }
 

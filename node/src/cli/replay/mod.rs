@@ -21,14 +21,14 @@ use serde_json::{Value, json};
 
 use self::player::{DeviceGroup, Player, ReplayResult, duration_us};
 use self::port_clock::PortClock;
-use super::inspection::{get, parse_equipment_id};
+use super::inspection::{fetch_inspection, parse_equipment_id};
 use super::json::to_json;
 use super::{case_file, lane, recordings, words};
 use crate::client::Cluster;
 use crate::duration::parse_duration;
 use crate::failure::{Exit, Failure};
 use crate::layout::Layout;
-use crate::output::{Output, remark};
+use crate::output::{Output, print_stderr};
 
 /// Arguments of `portcullis lane replay`.
 #[derive(Debug, Clone, Args)]
@@ -85,12 +85,12 @@ struct DeviceOptions<'a> {
     /// A key file, or a directory of key files.
     key: Option<&'a Path>,
     /// Names of the device option and the key option, for error messages.
-    options: [&'static str; 2],
+    option_names: [&'static str; 2],
 }
 
 /// A device and the readings that it will send.
 struct DeviceInput {
-    device: ReadingSigner,
+    signer: ReadingSigner,
     prelude: Vec<ReadingContent>,
     samples: Vec<ReadingContent>,
 }
@@ -98,7 +98,7 @@ struct DeviceInput {
 /// The outcome of the replay for one device.
 struct DeviceReport {
     device: DeviceId,
-    boot: u64,
+    boot_id: u64,
     recorded_samples: usize,
     result: ReplayResult,
 }
@@ -106,12 +106,12 @@ struct DeviceReport {
 impl ReplayArgs {
     fn device_options(&self, modality: Modality) -> DeviceOptions<'_> {
         if modality == Modality::Radiation || self.n42.is_none() {
-            let options = ["--device", "--key"];
+            let option_names = ["--device", "--key"];
             return DeviceOptions {
                 modality,
                 device: self.device.as_deref(),
                 key: self.key.as_deref(),
-                options,
+                option_names,
             };
         }
         let portal_key_dir = self.key.as_deref().map(key::directory_of);
@@ -119,7 +119,7 @@ impl ReplayArgs {
             modality,
             device: self.image_device.as_deref(),
             key: self.image_key.as_deref().or(portal_key_dir),
-            options: ["--image-device", "--image-key"],
+            option_names: ["--image-device", "--image-key"],
         }
     }
 }
@@ -133,14 +133,14 @@ pub(super) async fn replay(cluster: &Cluster, output: &mut Output, args: ReplayA
     let equipment = parse_equipment_id(&args.container)?;
     let lane = fetch_open_lane(cluster, args.lane).await?;
     let definition = lane.definition.unwrap_or_default();
-    let author = |modality| resolve_device(&definition, args.device_options(modality));
+    let signer_for = |modality| resolve_device(&definition, args.device_options(modality));
     let portal = portal
-        .map(|recording| author(Modality::Radiation).map(|device| (recording, device)))
+        .map(|recording| signer_for(Modality::Radiation).map(|device| (recording, device)))
         .transpose()?;
     let scanner = args
         .image
         .as_deref()
-        .map(|file| author(Modality::Radiography).map(|device| (file, device)))
+        .map(|file| signer_for(Modality::Radiography).map(|device| (file, device)))
         .transpose()?;
     let case = fetch_scannable_inspection(cluster, &equipment).await?;
 
@@ -155,11 +155,11 @@ pub(super) async fn replay(cluster: &Cluster, output: &mut Output, args: ReplayA
         let samples: Vec<_> = recording.samples.into_iter().map(ReadingContent::Radiation).collect();
         let seconds: f64 = samples.iter().map(|sample| duration_us(sample) as f64 / 1e6).sum();
         let (total, lane, id) = (samples.len(), args.lane, device.id());
-        remark(format!(
+        print_stderr(format!(
             "Replaying {total} samples ({seconds:.1} s) on {lane} as {id}; background {background}."
         ));
         inputs.push(DeviceInput {
-            device,
+            signer: device,
             prelude,
             samples,
         });
@@ -171,32 +171,32 @@ pub(super) async fn replay(cluster: &Cluster, output: &mut Output, args: ReplayA
             .assumed_size_type
             .map(|code| format!("; size {code} assumed, specify the real one with --size-type"));
         let (total, lane, id) = (image.strips.len(), args.lane, device.id());
-        remark(format!(
+        print_stderr(format!(
             "Replaying {total} image strips on {lane} as {id}{}.",
             assumed.unwrap_or_default()
         ));
         inputs.push(DeviceInput {
-            device,
+            signer: device,
             prelude: image.prelude,
             samples: image.strips,
         });
     }
 
     let file_count = inputs.len();
-    inputs.extend(idle_sensor(&definition, &lane.absent, &args));
+    inputs.extend(idle_sensor_input(&definition, &lane.absent, &args));
 
     let status = cluster.status().await?;
     let clock = PortClock::new(status.port_time_ms, status.port_speed_permille);
     let group = DeviceGroup::new(inputs.len());
     let replays = inputs.into_iter().enumerate().map(|(index, input)| {
-        let (device, boot, recorded_samples) = (input.device.id().clone(), input.device.boot(), input.samples.len());
+        let (device, boot_id, recorded_samples) = (input.signer.id().clone(), input.signer.boot(), input.samples.len());
         let player = Player {
             cluster,
-            device: input.device,
+            signer: input.signer,
             lane: args.lane,
             equipment: equipment.clone(),
             inspection: case.number,
-            before: &case,
+            inspection_before: &case,
             group: &group,
             reports_arrival: index == 0,
             prelude: input.prelude,
@@ -212,7 +212,7 @@ pub(super) async fn replay(cluster: &Cluster, output: &mut Output, args: ReplayA
             Ok::<_, Failure>((
                 DeviceReport {
                     device,
-                    boot,
+                    boot_id,
                     recorded_samples,
                     result,
                 },
@@ -223,9 +223,9 @@ pub(super) async fn replay(cluster: &Cluster, output: &mut Output, args: ReplayA
     let (mut reports, cases): (Vec<_>, Vec<_>) = futures::future::try_join_all(replays).await?.into_iter().unzip();
     reports.truncate(file_count);
     let case = cases.into_iter().flatten().next().unwrap_or_default();
-    output.document(
-        || json(args.lane, &reports, &case),
-        |layout| text(&reports, &case, layout),
+    output.print_document(
+        || result_json(args.lane, &reports, &case),
+        |layout| render_result(&reports, &case, layout),
     )?;
     Ok(Exit::Ok)
 }
@@ -233,7 +233,7 @@ pub(super) async fn replay(cluster: &Cluster, output: &mut Output, args: ReplayA
 /// Returns an empty input for the sensor that has no file, because a lane waits minutes for an absent sensor before
 /// scanning without it. Applies only to replay-only lanes, and only if the sensor's key is in the same directory as the
 /// other sensor's key.
-fn idle_sensor(definition: &v1::LaneDefinition, absent: &[String], args: &ReplayArgs) -> Option<DeviceInput> {
+fn idle_sensor_input(definition: &v1::LaneDefinition, absent: &[String], args: &ReplayArgs) -> Option<DeviceInput> {
     let modality = match (&args.n42, &args.image) {
         (Some(_), None) => Modality::Radiography,
         (None, Some(_)) => Modality::Radiation,
@@ -244,10 +244,10 @@ fn idle_sensor(definition: &v1::LaneDefinition, absent: &[String], args: &Replay
         key: args.key.as_deref().map(key::directory_of),
         ..args.device_options(modality)
     };
-    let device = resolve_device(definition, options).ok()?;
-    let is_free = !definition.scheduled && absent.iter().any(|id| id == device.id().as_str());
-    is_free.then(|| DeviceInput {
-        device,
+    let signer = resolve_device(definition, options).ok()?;
+    let can_attach = !definition.scheduled && absent.iter().any(|id| id == signer.id().as_str());
+    can_attach.then(|| DeviceInput {
+        signer,
         prelude: Vec::new(),
         samples: Vec::new(),
     })
@@ -279,7 +279,7 @@ fn has_new_pass(before: &v1::Inspection, case: &v1::Inspection) -> bool {
 
 /// Fetches the container's inspection. Fails if a lane would not scan it.
 async fn fetch_scannable_inspection(cluster: &Cluster, equipment: &EquipmentId) -> Result<v1::Inspection, Failure> {
-    let response = get(
+    let response = fetch_inspection(
         cluster,
         Target::EquipmentId(equipment.to_string()),
         v1::InspectionView::Full,
@@ -287,8 +287,8 @@ async fn fetch_scannable_inspection(cluster: &Cluster, equipment: &EquipmentId) 
     .await;
     let response = response.map_err(|failure| match failure.exit {
         Exit::NotFound => failure
-            .next(format!("announce it: portcullis announce --equipment {equipment}"))
-            .next("or record its scan without documents: portcullis scanner submit FILE"),
+            .with_hint(format!("announce it: portcullis announce --equipment {equipment}"))
+            .with_hint("or record its scan without documents: portcullis scanner submit FILE"),
         _ => failure,
     })?;
     let case = response.inspection.unwrap_or_default();
@@ -300,16 +300,16 @@ async fn fetch_scannable_inspection(cluster: &Cluster, equipment: &EquipmentId) 
         words::stage(case.stage)
     );
     Err(Failure::new(Exit::Precondition, message)
-        .field("--container")
-        .next(format!("see why: portcullis inspection show {equipment}"))
-        .next(format!(
+        .with_field("--container")
+        .with_hint(format!("see why: portcullis inspection show {equipment}"))
+        .with_hint(format!(
             "or report that it left, and announce it again: portcullis inspection depart {equipment}"
         )))
 }
 
 /// Fetches a lane. Fails if it does not exist or is closed.
 async fn fetch_open_lane(cluster: &Cluster, lane: LaneId) -> Result<v1::Lane, Failure> {
-    let lanes = lane::get(cluster, String::new()).await?.lanes;
+    let lanes = lane::list_lanes(cluster, String::new()).await?.lanes;
     let known: Vec<String> = lanes
         .iter()
         .filter_map(|lane| lane.definition.as_ref())
@@ -319,14 +319,14 @@ async fn fetch_open_lane(cluster: &Cluster, lane: LaneId) -> Result<v1::Lane, Fa
         .into_iter()
         .find(|candidate| candidate.definition.as_ref().is_some_and(|known| known.lane == lane.0));
     let Some(found) = found else {
-        let mut failure = Failure::new(Exit::NotFound, format!("{lane} does not exist")).field("--lane");
+        let mut failure = Failure::new(Exit::NotFound, format!("{lane} does not exist")).with_field("--lane");
         failure.reason = Some("UNKNOWN_LANE".to_owned());
-        return Err(failure.next(format!("use one of {}", known.join(", "))));
+        return Err(failure.with_hint(format!("use one of {}", known.join(", "))));
     };
     if !found.open {
-        let mut failure = Failure::new(Exit::Precondition, format!("{lane} is closed")).field("--lane");
+        let mut failure = Failure::new(Exit::Precondition, format!("{lane} is closed")).with_field("--lane");
         failure.reason = Some("LANE_CLOSED".to_owned());
-        return Err(failure.next(format!("open it: portcullis lane open {lane}")));
+        return Err(failure.with_hint(format!("open it: portcullis lane open {lane}")));
     }
     Ok(found)
 }
@@ -334,7 +334,7 @@ async fn fetch_open_lane(cluster: &Cluster, lane: LaneId) -> Result<v1::Lane, Fa
 /// Selects the device to emulate, loads its key and checks both against the lane definition.
 fn resolve_device(definition: &v1::LaneDefinition, selection: DeviceOptions<'_>) -> Result<ReadingSigner, Failure> {
     let (lane, modality, [device_option, key_option]) =
-        (LaneId(definition.lane), selection.modality, selection.options);
+        (LaneId(definition.lane), selection.modality, selection.option_names);
     let has_modality =
         |device: &&v1::Device| device.kind == Some(v1::device::Kind::Sensor(encode_modality(modality).into()));
     let defined = definition.devices.iter().find(|device| match selection.device {
@@ -349,8 +349,8 @@ fn resolve_device(definition: &v1::LaneDefinition, selection: DeviceOptions<'_>)
         };
         let known: Vec<&str> = definition.devices.iter().map(|device| device.id.as_str()).collect();
         return Err(Failure::new(Exit::NotFound, message)
-            .field(device_option)
-            .next(format!("{lane} has {}", known.join(", "))));
+            .with_field(device_option)
+            .with_hint(format!("{lane} has {}", known.join(", "))));
     };
     let id = DeviceId::new(&defined.id).map_err(|error| Failure::usage(device_option, error.to_string()))?;
     let path = key::path(selection.key, &id);
@@ -368,53 +368,53 @@ fn resolve_device(definition: &v1::LaneDefinition, selection: DeviceOptions<'_>)
                 device.id()
             ),
         )
-        .field(path.display().to_string())
-        .next(format!("specify the device's own key with {key_option}")));
+        .with_field(path.display().to_string())
+        .with_hint(format!("specify the device's own key with {key_option}")));
     }
     Ok(device)
 }
 
 /// Builds the JSON output. `devices` lists every device, and the first device's fields are repeated at the top level.
-fn json(lane: LaneId, reports: &[DeviceReport], case: &v1::Inspection) -> Value {
+fn result_json(lane: LaneId, reports: &[DeviceReport], case: &v1::Inspection) -> Value {
     let device_json = |entry: &DeviceReport| {
         json!({
             "device": entry.device.as_str(),
-            "device_boot": entry.boot,
+            "device_boot": entry.boot_id,
             "samples_recorded": entry.recorded_samples,
-            "samples_sent": entry.result.sent,
-            "stopped_after_sample": entry.result.stopped,
+            "samples_sent": entry.result.samples_sent,
+            "stopped_after_sample": entry.result.stopped_after_sample,
             "passes": entry.result.passes,
-            "refused": entry.result.refused.iter().map(|entry| to_json("DeviceRefusal", entry)).collect::<Vec<_>>(),
+            "refused": entry.result.refusals.iter().map(|entry| to_json("DeviceRefusal", entry)).collect::<Vec<_>>(),
         })
     };
     let mut json = reports.first().map_or(Value::Null, device_json);
     json["lane"] = json!(lane.0);
     json["devices"] = reports.iter().map(device_json).collect();
-    json["barrier"] = json!(barrier(reports));
+    json["barrier"] = json!(barrier_state(reports));
     json["inspection"] = to_json("Inspection", case);
     json
 }
 
-fn barrier(reports: &[DeviceReport]) -> Option<&'static str> {
-    let open = reports.iter().find_map(|report| report.result.barrier)?;
+fn barrier_state(reports: &[DeviceReport]) -> Option<&'static str> {
+    let open = reports.iter().find_map(|report| report.result.barrier_open)?;
     Some(if open { "open" } else { "closed" })
 }
 
-fn text(reports: &[DeviceReport], case: &v1::Inspection, layout: Layout) -> String {
+fn render_result(reports: &[DeviceReport], case: &v1::Inspection, layout: Layout) -> String {
     let sent = reports.iter().map(|entry| {
         let stopped = entry
             .result
-            .stopped
+            .stopped_after_sample
             .map(|sample| format!(", stopped by the lane after sample {sample}"));
         format!(
             "{} of {} samples as {}{}",
-            entry.result.sent,
+            entry.result.samples_sent,
             entry.recorded_samples,
             entry.device,
             stopped.unwrap_or_default()
         )
     });
-    let refused = reports.iter().flat_map(|entry| &entry.result.refused);
+    let refused = reports.iter().flat_map(|entry| &entry.result.refusals);
     let refused = refused.map(|entry| format!("{} {}: {}", entry.sequence, entry.reason, entry.detail));
     let passes = reports.iter().map(|entry| entry.result.passes).max().unwrap_or(0);
     // Use the headline for observe-only lanes: the explanation covers only the verdict and does not mention that mode.
@@ -425,12 +425,12 @@ fn text(reports: &[DeviceReport], case: &v1::Inspection, layout: Layout) -> Stri
             .as_ref()
             .map(|explanation| explanation.sentence.clone())
     });
-    let facts = layout.facts(&[
+    let facts = layout.key_values(&[
         ("container", format!("{} (insp-{})", case.equipment_id, case.number)),
         ("stage", words::stage(case.stage)),
         ("sent", sent.collect::<Vec<_>>().join("; ")),
         ("passes", passes.to_string()),
-        ("barrier", barrier(reports).unwrap_or_default().to_owned()),
+        ("barrier", barrier_state(reports).unwrap_or_default().to_owned()),
         ("refused", refused.collect::<Vec<_>>().join("; ")),
         ("why", explanation.unwrap_or_default()),
     ]);
@@ -467,7 +467,7 @@ mod tests {
             modality: Modality::Radiation,
             device,
             key: Some(key),
-            options: ["--device", "--key"],
+            option_names: ["--device", "--key"],
         }
     }
 

@@ -18,10 +18,10 @@ use tokio::time::{Instant, sleep, sleep_until};
 use tonic::{Code, Status};
 
 use super::port_clock::PortClock;
-use crate::cli::inspection::get;
+use crate::cli::inspection::fetch_inspection;
 use crate::client::{Cluster, is_stream_retryable};
 use crate::failure::{CallKind, Exit, Failure, sanitize_text};
-use crate::output::remark;
+use crate::output::print_stderr;
 
 /// Maximum number of queued readings. A longer queue would only add stale readings when the lane stops the pass.
 const SEND_QUEUE_CAPACITY: usize = 16;
@@ -35,7 +35,7 @@ const MAX_REPORTED_REFUSALS: usize = 100;
 /// arrives, so the arrival is reported only after all devices have attached.
 pub(super) struct DeviceGroup {
     /// Number of devices that are not attached.
-    absent: watch::Sender<usize>,
+    unattached_count: watch::Sender<usize>,
     /// The last time that any device made progress.
     last_progress: Cell<Instant>,
 }
@@ -43,7 +43,7 @@ pub(super) struct DeviceGroup {
 impl DeviceGroup {
     pub(super) fn new(devices: usize) -> Self {
         Self {
-            absent: watch::Sender::new(devices),
+            unattached_count: watch::Sender::new(devices),
             last_progress: Cell::new(Instant::now()),
         }
     }
@@ -54,7 +54,7 @@ impl DeviceGroup {
 
     async fn wait_all_attached(&self) {
         // `self` owns the sender, so the channel cannot close.
-        let _ = self.absent.subscribe().wait_for(|absent| *absent == 0).await;
+        let _ = self.unattached_count.subscribe().wait_for(|count| *count == 0).await;
     }
 }
 
@@ -63,27 +63,27 @@ struct AttachedGuard<'a>(&'a DeviceGroup);
 
 impl<'a> AttachedGuard<'a> {
     fn new(group: &'a DeviceGroup) -> Self {
-        group.absent.send_modify(|absent| *absent -= 1);
+        group.unattached_count.send_modify(|count| *count -= 1);
         Self(group)
     }
 }
 
 impl Drop for AttachedGuard<'_> {
     fn drop(&mut self) {
-        self.0.absent.send_modify(|absent| *absent += 1);
+        self.0.unattached_count.send_modify(|count| *count += 1);
     }
 }
 
 /// Replays the recording of one device to its lane.
 pub(super) struct Player<'a> {
     pub(super) cluster: &'a Cluster,
-    pub(super) device: ReadingSigner,
+    pub(super) signer: ReadingSigner,
     pub(super) lane: LaneId,
     pub(super) equipment: EquipmentId,
     /// Number of the container's open inspection.
     pub(super) inspection: u64,
     /// Snapshot of the inspection before the replay.
-    pub(super) before: &'a v1::Inspection,
+    pub(super) inspection_before: &'a v1::Inspection,
     pub(super) group: &'a DeviceGroup,
     /// Whether this device reports the container's arrival to the lane.
     pub(super) reports_arrival: bool,
@@ -101,15 +101,15 @@ pub(super) struct Player<'a> {
 #[derive(Debug, Default)]
 pub(super) struct ReplayResult {
     /// Samples sent in the last pass.
-    pub(super) sent: usize,
+    pub(super) samples_sent: usize,
     /// The sample after which the lane stopped the pass.
-    pub(super) stopped: Option<u32>,
+    pub(super) stopped_after_sample: Option<u32>,
     /// Number of passes started.
     pub(super) passes: u32,
     /// Refusals received from the lane.
-    pub(super) refused: Vec<v1::DeviceRefusal>,
+    pub(super) refusals: Vec<v1::DeviceRefusal>,
     /// The last barrier order; `true` means open.
-    pub(super) barrier: Option<bool>,
+    pub(super) barrier_open: Option<bool>,
 }
 
 /// The state of the current pass on the device side.
@@ -121,8 +121,8 @@ enum PassState {
         inspection: InspectionNo,
         pass: PassNo,
         started: Instant,
-        next: usize,
-        port_us: u64,
+        next_sample: usize,
+        elapsed_port_us: u64,
     },
     /// No more samples will be sent, but `PassEnded` is still pending.
     Ending { inspection: InspectionNo, pass: PassNo },
@@ -146,7 +146,7 @@ impl Player<'_> {
         loop {
             let reason = match self.attach(node).await {
                 Err(status) if is_stream_retryable(&status) => status.message().to_owned(),
-                Err(status) => return Err(Failure::of_status(&status, CallKind::Read)),
+                Err(status) => return Err(Failure::from_status(&status, CallKind::Read)),
                 Ok(attachment) => match self.run_attachment(attachment).await? {
                     AttachmentEnd::Concluded(case) => return Ok((self.result, *case)),
                     AttachmentEnd::Lost(reason) => reason,
@@ -156,7 +156,7 @@ impl Player<'_> {
                 return Err(self.timeout_failure(&reason));
             }
             if last_notice.is_none_or(|last_notice| last_notice.elapsed() > RECONNECT_NOTICE_INTERVAL) {
-                remark(format!("Reconnecting ({}) ...", sanitize_text(&reason)));
+                print_stderr(format!("Reconnecting ({}) ...", sanitize_text(&reason)));
                 last_notice = Some(Instant::now());
             }
             node += 1;
@@ -170,20 +170,20 @@ impl Player<'_> {
             Exit::Unreachable,
             format!("no progress for {} s: {reason}", self.idle_timeout.as_secs()),
         )
-        .field(format!("{} of {}, after {passes} passes", self.device.id(), self.lane))
-        .next(format!(
+        .with_field(format!("{} of {}, after {passes} passes", self.signer.id(), self.lane))
+        .with_hint(format!(
             "check the container's stage: portcullis inspection show {}",
             self.inspection
         ))
-        .next("check the lane: portcullis lane ls; or wait longer with --patience")
+        .with_hint("check the lane: portcullis lane ls; or wait longer with --patience")
     }
 
     async fn attach(&self, node: usize) -> Result<Attachment, Status> {
         let (channel, address) = self.cluster.connect(node).await?;
         let hello = Hello {
             lane: self.lane,
-            device: self.device.id().clone(),
-            boot: self.device.boot(),
+            device: self.signer.id().clone(),
+            boot: self.signer.boot(),
             home_only: false,
             pass_reports: false,
         };
@@ -196,7 +196,7 @@ impl Player<'_> {
 
     /// Runs the message loop of one attachment until it ends.
     async fn run_attachment(&mut self, mut attachment: Attachment) -> Result<AttachmentEnd, Failure> {
-        let to_lane = attachment.to_lane();
+        let to_lane = attachment.sender();
         let mut pass = PassState::Waiting;
         let mut poll_timer = tokio::time::interval(CONCLUSION_POLL_INTERVAL);
         let group = self.group;
@@ -222,7 +222,7 @@ impl Player<'_> {
                     Err(Detached::Lost(status)) if is_stream_retryable(&status) => {
                         return Ok(AttachmentEnd::Lost(status.message().to_owned()));
                     }
-                    Err(Detached::Lost(status)) => return Err(Failure::of_status(&status, CallKind::Read)),
+                    Err(Detached::Lost(status)) => return Err(Failure::from_status(&status, CallKind::Read)),
                 },
                 () = group.wait_all_attached(), if arrival_pending => {
                     arrival_pending = false;
@@ -236,8 +236,8 @@ impl Player<'_> {
                 _ = poll_timer.tick(), if self.result.passes > 0 || !self.reports_arrival => {
                     let target = Target::Inspection(self.inspection);
                     // Ignore errors, which are expected during a leader election; the next poll retries.
-                    if let Ok(case) = get(self.cluster, target, v1::InspectionView::Full).await
-                        && case.inspection.as_ref().is_some_and(|case| super::has_new_pass(self.before, case))
+                    if let Ok(case) = fetch_inspection(self.cluster, target, v1::InspectionView::Full).await
+                        && case.inspection.as_ref().is_some_and(|case| super::has_new_pass(self.inspection_before, case))
                     {
                         return Ok(AttachmentEnd::Concluded(Box::new(case)));
                     }
@@ -262,8 +262,8 @@ impl Player<'_> {
         for content in self.prelude.iter().cloned() {
             let now = self.clock.time_at(Instant::now());
             let reading = self
-                .device
-                .reading(content, now, None, Some(&self.equipment), SampleNo(0));
+                .signer
+                .sign_next_reading(content, now, None, Some(&self.equipment), SampleNo(0));
             to_lane.send(FromDevice::Reading(reading)).await;
         }
     }
@@ -279,14 +279,14 @@ impl Player<'_> {
             } if equipment == self.equipment => {
                 self.group.record_progress();
                 self.result.passes += 1;
-                self.result.sent = 0;
-                self.result.stopped = None;
+                self.result.samples_sent = 0;
+                self.result.stopped_after_sample = None;
                 *pass = PassState::Running {
                     inspection,
                     pass: number,
                     started: Instant::now(),
-                    next: 0,
-                    port_us: 0,
+                    next_sample: 0,
+                    elapsed_port_us: 0,
                 };
             }
             // A stop at sample 0 aborts the pass, so the container must be scanned again.
@@ -307,7 +307,7 @@ impl Player<'_> {
                     && running == inspection
                 {
                     self.group.record_progress();
-                    self.result.stopped = Some(sample.0);
+                    self.result.stopped_after_sample = Some(sample.0);
                     *pass = PassState::Ending {
                         inspection,
                         pass: number,
@@ -320,11 +320,14 @@ impl Player<'_> {
                 lane_epoch,
                 entry,
                 ..
-            } => match self.barrier.judge(lane_epoch, entry, equipment == self.equipment) {
-                Ok(()) => self.result.barrier = Some(open),
+            } => match self
+                .barrier
+                .validate_order(lane_epoch, entry, equipment == self.equipment)
+            {
+                Ok(()) => self.result.barrier_open = Some(open),
                 // The order is for the previous container; the lane resends it on every attachment.
                 Err(OrderRefusal::NotThere) => {}
-                Err(stale) => remark(format!("Refused a barrier order: {stale}.")),
+                Err(stale) => print_stderr(format!("Refused a barrier order: {stale}.")),
             },
             ToDevice::Refused {
                 sequence,
@@ -355,7 +358,7 @@ impl Player<'_> {
                 DeviceReason::UnknownContainer => (Exit::NotFound, "equipment_id"),
                 _ => (Exit::Precondition, "equipment_id"),
             };
-            let mut failure = Failure::new(exit, detail).field(field);
+            let mut failure = Failure::new(exit, detail).with_field(field);
             failure.next.push(format!(
                 "check the container's stage: portcullis inspection show {}",
                 self.inspection
@@ -363,8 +366,8 @@ impl Player<'_> {
             failure.reason = Some(reason.to_string());
             return Err(failure);
         }
-        if self.result.refused.len() < MAX_REPORTED_REFUSALS {
-            self.result.refused.push(v1::DeviceRefusal {
+        if self.result.refusals.len() < MAX_REPORTED_REFUSALS {
+            self.result.refusals.push(v1::DeviceRefusal {
                 sequence,
                 reason: reason.to_string(),
                 detail,
@@ -382,10 +385,13 @@ impl Player<'_> {
             PassState::Running { .. } if self.fast => Some(Instant::now()),
             // A sample is sent at the end of its measurement interval.
             PassState::Running {
-                started, next, port_us, ..
+                started,
+                next_sample,
+                elapsed_port_us,
+                ..
             } => {
-                let slice = self.samples.get(*next).map_or(0, duration_us);
-                Some(*started + self.clock.real_duration(port_us.saturating_add(slice)))
+                let sample_us = self.samples.get(*next_sample).map_or(0, duration_us);
+                Some(*started + self.clock.real_duration(elapsed_port_us.saturating_add(sample_us)))
             }
         }
     }
@@ -396,23 +402,26 @@ impl Player<'_> {
             inspection,
             pass: number,
             started,
-            next,
-            port_us,
+            next_sample,
+            elapsed_port_us,
         } = pass
-            && let Some(sample) = self.samples.get(*next)
+            && let Some(sample) = self.samples.get(*next_sample)
         {
-            *port_us = port_us.saturating_add(duration_us(sample));
-            *next += 1;
-            self.result.sent = *next;
+            *elapsed_port_us = elapsed_port_us.saturating_add(duration_us(sample));
+            *next_sample += 1;
+            self.result.samples_sent = *next_sample;
             let captured_at = if self.fast {
                 self.clock.time_at(Instant::now())
             } else {
-                self.clock.time_at(*started + self.clock.real_duration(*port_us))
+                self.clock
+                    .time_at(*started + self.clock.real_duration(*elapsed_port_us))
             };
-            let sample_no = SampleNo(u32::try_from(*next).unwrap_or(u32::MAX));
+            let sample_no = SampleNo(u32::try_from(*next_sample).unwrap_or(u32::MAX));
             let content = sample.clone();
             let (pass_id, equipment) = (Some((*inspection, *number)), Some(&self.equipment));
-            let reading = self.device.reading(content, captured_at, pass_id, equipment, sample_no);
+            let reading = self
+                .signer
+                .sign_next_reading(content, captured_at, pass_id, equipment, sample_no);
             return FromDevice::Reading(reading);
         }
         let (inspection, number) = match pass {

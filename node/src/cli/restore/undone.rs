@@ -20,8 +20,8 @@ use portcullis_server::backup::store::Store;
 use portcullis_server::losses;
 use serde::Serialize;
 
-use crate::cli::backup::work_directory;
-use crate::cli::recovery::scan_steps;
+use crate::cli::backup::create_work_dir;
+use crate::cli::recovery::scan_recovery_steps;
 use crate::failure::sanitize_text;
 use crate::layout::Layout;
 use crate::ownership::Owner;
@@ -72,7 +72,7 @@ impl UndoneChanges {
     ///
     /// An unreadable newer backup is reported but is not an error, since it may be the reason for restoring an older
     /// backup.
-    pub(super) async fn find(
+    pub(super) async fn find_and_store(
         data_dir: &Path,
         former: ClusterId,
         store: Option<&str>,
@@ -89,11 +89,11 @@ impl UndoneChanges {
             restored_until_ms: ledger.now().0,
             unknown_after_ms: ledger.now().0,
             suspended_webhooks: ledger.webhooks().iter().map(|(name, _)| name.to_string()).collect(),
-            scan_steps: scan_steps(ledger),
+            scan_steps: scan_recovery_steps(ledger),
             ..Self::default()
         };
         if let Some(url) = store {
-            let compared = undone.compare(&restored, former, url, scratch).await;
+            let compared = undone.compare_with_newer_backup(&restored, former, url, scratch).await;
             undone.comparison_error = compared.err().map(|error| format!("{error:#}"));
         }
         let mut lost = std::mem::take(&mut undone.lost);
@@ -101,31 +101,31 @@ impl UndoneChanges {
         lost.extend(errors.map(|reason| Lost::change(format!("a newer backup could not be compared: {reason}"))));
         losses::store(data_dir, lost)
             .with_context(|| format!("storing the list of losses in {}", data_dir.display()))?;
-        Owner::of(data_dir)
+        Owner::for_path(data_dir)
             .map(|owner| owner.chown_root_files(&data_dir.join("meta")))
             .transpose()?;
         Ok(undone)
     }
 
-    async fn compare(
+    async fn compare_with_newer_backup(
         &mut self,
         restored: &HistoryReader,
         former: ClusterId,
         url: &str,
         scratch: &Path,
     ) -> anyhow::Result<()> {
-        let (store, work) = (Store::open(url)?, work_directory(scratch)?);
-        let Some((id, newer)) = store.log_after(former, restored, work.path()).await? else {
+        let (store, work) = (Store::open(url)?, create_work_dir(scratch)?);
+        let Some((id, newer)) = store.download_log_after(former, restored, work.path()).await? else {
             return Ok(());
         };
         self.newer_backup = Some(id);
         self.lost = lost_holds(restored.ledger(), newer.ledger());
-        for (case, before) in lost_stops(restored.ledger(), newer.ledger()) {
+        for (case, restored_stage) in lost_stops(restored.ledger(), newer.ledger()) {
             self.lost.extend(match case.stage {
                 Stage::Held | Stage::Seized => Some(Lost::hold(case.equipment.clone())),
                 _ if case.targeting.hold.is_some() => Some(Lost::hold(case.equipment.clone())),
                 // `lost_holds` already lists this hold, and lifting it must be enough to release the container.
-                _ if newer.ledger().release_gate(case) == [Blocker::Stop] => None,
+                _ if newer.ledger().release_blockers(case) == [Blocker::Stop] => None,
                 // `Lost::Review` would wrongly suggest that the container was only waiting for an analyst.
                 _ if !case.image_reviews.is_empty() && !case.awaits_only_analyst() => {
                     Some(Lost::hold(case.equipment.clone()))
@@ -135,13 +135,15 @@ impl UndoneChanges {
             self.containers.push(StoppedContainer {
                 equipment_id: case.equipment.to_string(),
                 stage: case.stage.as_str(),
-                restored_stage: before.map(Stage::as_str),
+                restored_stage: restored_stage.map(Stage::as_str),
             });
         }
         for leaf in newer.leaves(restored.head().0) {
             let (entry, bytes) = leaf?;
             let leaf: Leaf = from_bytes(&bytes).with_context(|| format!("decoding entry {entry}"))?;
-            let Some(detail) = describe(&leaf.event) else { continue };
+            let Some(detail) = describe_critical_event(&leaf.event) else {
+                continue;
+            };
             // `lost_holds` already lists the holds that were still in force.
             if !matches!(leaf.event, Event::HoldPlaced { .. } | Event::StopPlaced { .. }) {
                 self.lost
@@ -159,7 +161,7 @@ impl UndoneChanges {
     }
 
     /// Returns the operator's steps for redoing the lost changes.
-    pub(super) fn steps(&self) -> Vec<String> {
+    pub(super) fn recovery_steps(&self) -> Vec<String> {
         let mut steps = Vec::new();
         if let Some(reason) = &self.comparison_error {
             steps.push(format!(
@@ -186,7 +188,7 @@ impl UndoneChanges {
     }
 
     /// Renders the changes known to be lost, or returns `None` if there are none.
-    pub(super) fn text(&self, layout: Layout) -> Option<String> {
+    pub(super) fn render(&self, layout: Layout) -> Option<String> {
         let containers = self.containers.iter().map(|item| {
             let restored = match item.restored_stage {
                 Some("released") => "released, but frozen",
@@ -213,17 +215,17 @@ fn lost_stops<'a>(restored: &Ledger, newer: &'a Ledger) -> Vec<(&'a Inspection, 
         let is_stricter = || {
             let restored_blockers = restored
                 .open_inspection(&case.equipment)
-                .map(|item| restored.release_gate(item))
+                .map(|item| restored.release_blockers(item))
                 .unwrap_or_default();
             stopped
                 && newer
-                    .release_gate(case)
+                    .release_blockers(case)
                     .iter()
                     .any(|item| *item != Blocker::Decision && !restored_blockers.contains(item))
         };
         ((before != Some(case.stage) || is_stricter())
             && (stopped || before == Some(Stage::Released))
-            && !case.is_simulated())
+            && !case.is_exercise())
         .then_some((&**case, before))
     });
     changed.collect()
@@ -235,14 +237,14 @@ fn lost_holds(restored: &Ledger, newer: &Ledger) -> Vec<Lost> {
         let customs = ledger
             .container_holds()
             .map(|(equipment, _)| Lost::hold(equipment.clone()));
-        BTreeSet::from_iter(customs.chain(ledger.stops().map(|record| Lost::Hold(record.stop.key.clone()))))
+        BTreeSet::from_iter(customs.chain(ledger.agency_holds().map(|record| Lost::Hold(record.stop.key.clone()))))
     };
     holds(newer).difference(&holds(restored)).cloned().collect()
 }
 
 /// Describes an event if losing it could release a container, expose or delete personal data, or misdirect webhook
 /// deliveries.
-fn describe(event: &Event) -> Option<String> {
+fn describe_critical_event(event: &Event) -> Option<String> {
     Some(match event {
         Event::HoldPlaced { equipment, .. } => format!("hold on {equipment}"),
         Event::RescanOrdered { equipment, reason, .. } => format!("rescan of {equipment}: {reason}"),

@@ -22,7 +22,7 @@ pub(super) async fn run(
     period: Period,
 ) -> Result<Exit, Failure> {
     super::check_expression(&expression)?;
-    let (since_ms, until_ms) = period.range(cluster).await?;
+    let (since_ms, until_ms) = period.resolve_range(cluster).await?;
     let mut request = v1::TestRuleRequest {
         expression,
         since_ms,
@@ -51,7 +51,7 @@ pub(super) async fn run(
         }
     }
     merged.counts = counts.into_values().collect();
-    output.document(
+    output.print_document(
         || {
             let mut json = to_json("TestRuleResponse", &merged);
             if let Some(fields) = json.as_object_mut() {
@@ -61,7 +61,7 @@ pub(super) async fn run(
             }
             json
         },
-        |layout| text(&merged, layout),
+        |layout| render_results(&merged, layout),
     )?;
     Ok(Exit::Ok)
 }
@@ -77,12 +77,12 @@ fn totals(response: &v1::TestRuleResponse) -> [u64; 3] {
     })
 }
 
-fn text(response: &v1::TestRuleResponse, layout: Layout) -> String {
+fn render_results(response: &v1::TestRuleResponse, layout: Layout) -> String {
     const COLUMNS: [Column<'_>; 4] = [
         Column::key("OUTCOME"),
-        Column::key("INSPECTIONS").number(),
-        Column::key("MATCHED").number(),
-        Column::main("UNKNOWN").number(),
+        Column::key("INSPECTIONS").numeric(),
+        Column::key("MATCHED").numeric(),
+        Column::main("UNKNOWN").numeric(),
     ];
     let [total, matched, unknown] = totals(response);
     if total == 0 {
@@ -98,7 +98,7 @@ fn text(response: &v1::TestRuleResponse, layout: Layout) -> String {
     }
     let rows = response.counts.iter().map(|count| {
         let numbers = [count.inspections, count.matched, count.unknown].map(|number| number.to_string());
-        std::iter::once(search::outcome(count.outcome()))
+        std::iter::once(search::outcome_label(count.outcome()))
             .chain(numbers)
             .collect()
     });
@@ -108,7 +108,9 @@ fn text(response: &v1::TestRuleResponse, layout: Layout) -> String {
         layout.table(&COLUMNS, rows.collect())
     );
     if matched > 0 {
-        text += &layout.section("Newest matches", |layout| search::table(&response.examples, layout));
+        text += &layout.section("Newest matches", |layout| {
+            search::render_results(&response.examples, layout)
+        });
     }
     text.trim_end().to_owned()
 }

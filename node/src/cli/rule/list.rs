@@ -6,14 +6,14 @@ use portcullis_proto::v1;
 use serde_json::json;
 
 use crate::cli::json::to_json;
-use crate::cli::selection::{channel_label, sensors};
+use crate::cli::selection::{channel_label, format_sensors};
 use crate::client::Cluster;
 use crate::failure::{Exit, Failure};
 use crate::layout::{Column, Layout};
 use crate::output::Output;
 use crate::time;
 
-pub(super) async fn rules(
+pub(super) async fn print_rules(
     cluster: &Cluster,
     output: &mut Output,
     name_or_number: Option<&str>,
@@ -38,29 +38,31 @@ pub(super) async fn rules(
             .retain(|rule| number == Some(RuleNo(rule.number)) || definition(rule).name == name_or_number);
         if response.rules.is_empty() {
             let failure = Failure::new(Exit::NotFound, format!("there is no rule {name_or_number}"));
-            return Err(failure.field("rule").next("`portcullis rule ls --all` lists the rules"));
+            return Err(failure
+                .with_field("rule")
+                .with_hint("`portcullis rule ls --all` lists the rules"));
         }
     }
-    output.document(
+    output.print_document(
         || to_json("ListRulesResponse", &response),
         |layout| match name_or_number.filter(|_| !layout.is_csv()) {
-            Some(_) => Vec::from_iter(response.rules.iter().map(|rule| details(rule, layout))).join("\n\n"),
-            None => table(&response.rules, all, layout),
+            Some(_) => Vec::from_iter(response.rules.iter().map(|rule| render_details(rule, layout))).join("\n\n"),
+            None => render_table(&response.rules, all, layout),
         },
     )?;
     Ok(Exit::Ok)
 }
 
-fn table(rules: &[v1::TargetingRule], all: bool, layout: Layout) -> String {
+fn render_table(rules: &[v1::TargetingRule], all: bool, layout: Layout) -> String {
     const COLUMNS: [Column<'_>; 9] = [
         Column::key("NAME"),
         Column::extra("ID"),
         Column::key("STATE"),
         Column::main("ACTION"),
-        Column::key("HITS").number(),
-        Column::main("EXAMINED").number(),
-        Column::key("FINDS").number(),
-        Column::main("VALID").prose(),
+        Column::key("HITS").numeric(),
+        Column::main("EXAMINED").numeric(),
+        Column::key("FINDS").numeric(),
+        Column::main("VALID").wrapping(),
         Column::extra("OWNER"),
     ];
     if rules.is_empty() && !layout.is_csv() {
@@ -76,38 +78,38 @@ fn table(rules: &[v1::TargetingRule], all: bool, layout: Layout) -> String {
         vec![
             definition.name,
             format!("rule-{}", rule.number),
-            state(rule),
+            state_label(rule),
             channel_label(definition.action),
             rule.hits.to_string(),
             rule.examined.to_string(),
             rule.finds.to_string(),
-            validity(rule),
+            format_validity(rule),
             definition.owner,
         ]
     });
     layout.table(&COLUMNS, rows.collect())
 }
 
-fn details(rule: &v1::TargetingRule, layout: Layout) -> String {
+fn render_details(rule: &v1::TargetingRule, layout: Layout) -> String {
     let definition = definition(rule);
-    let unknown = if definition.ignore_unknown {
+    let on_unknown = if definition.ignore_unknown {
         "ignore"
     } else {
         "document check"
     };
     let results = format!("hits {}, examined {}, finds {}", rule.hits, rule.examined, rule.finds);
-    layout.facts(&[
+    layout.key_values(&[
         (
             "Rule",
-            format!("{} (rule-{}), {}", definition.name, rule.number, state(rule)),
+            format!("{} (rule-{}), {}", definition.name, rule.number, state_label(rule)),
         ),
         ("Condition", definition.expression),
         ("Action", channel_label(definition.action)),
-        ("Extra sensors", sensors(&definition.sensors)),
-        ("If unknown", unknown.to_owned()),
+        ("Extra sensors", format_sensors(&definition.sensors)),
+        ("If unknown", on_unknown.to_owned()),
         ("Reason", definition.reason),
         ("Instructions", definition.instructions),
-        ("Valid", validity(rule)),
+        ("Valid", format_validity(rule)),
         ("Owner", definition.owner),
         (
             "Added",
@@ -121,7 +123,7 @@ fn definition(rule: &v1::TargetingRule) -> v1::RuleDefinition {
     rule.definition.clone().unwrap_or_default()
 }
 
-fn state(rule: &v1::TargetingRule) -> String {
+fn state_label(rule: &v1::TargetingRule) -> String {
     rule.state()
         .as_str_name()
         .trim_start_matches("RULE_STATE_")
@@ -129,31 +131,31 @@ fn state(rule: &v1::TargetingRule) -> String {
 }
 
 /// Formats a rule's validity period. Whole days are inclusive at both ends, matching `--from` and `--until`.
-fn validity(rule: &v1::TargetingRule) -> String {
+fn format_validity(rule: &v1::TargetingRule) -> String {
     let definition = definition(rule);
     let format_bound = |ms: u64, day: u64| match ms % time::DAY_MS {
-        0 => time::day(day),
+        0 => time::format_date(day),
         _ => time::format_date_time(ms),
     };
     let from = definition
         .from_ms
-        .map_or_else(|| time::day(rule.added_at_ms), |from| format_bound(from, from));
+        .map_or_else(|| time::format_date(rule.added_at_ms), |from| format_bound(from, from));
     match definition.until_ms.into_iter().chain(rule.retired_at_ms).min() {
         Some(end) => format!("{from} to {}", format_bound(end, end.saturating_sub(1))),
         None => format!("from {from}"),
     }
 }
 
-pub(super) fn fields(output: &mut Output) -> Result<Exit, Failure> {
+pub(super) fn print_fields(output: &mut Output) -> Result<Exit, Failure> {
     const COLUMNS: [Column<'_>; 4] = [
         Column::key("FIELD"),
         Column::key("TYPE"),
         Column::main("OPTIONAL"),
-        Column::main("MEANING").prose(),
+        Column::main("MEANING").wrapping(),
     ];
     let fields = portcullis_rules::fields();
     let codes: Vec<_> = VISIBLE_FINDINGS.iter().map(|code| code.as_str()).collect();
-    output.document(
+    output.print_document(
         || {
             let fields = fields.iter().map(|field| {
                 json!({ "name": field.name, "type": field.type_name, "optional": field.optional, "description": field.description })
@@ -191,8 +193,8 @@ mod tests {
             }),
             ..Default::default()
         };
-        assert_eq!(validity(&rule), "2026-12-01 to 2026-12-31");
+        assert_eq!(format_validity(&rule), "2026-12-01 to 2026-12-31");
         rule.retired_at_ms = parse_range_start("2026-12-05T08:30").ok();
-        assert_eq!(validity(&rule), "2026-12-01 to 2026-12-05 08:30:00Z");
+        assert_eq!(format_validity(&rule), "2026-12-01 to 2026-12-05 08:30:00Z");
     }
 }

@@ -6,12 +6,12 @@ use portcullis_domain::selection::{Draw, draw};
 use portcullis_proto::v1;
 use serde_json::json;
 
-use super::{channel_label, percent, sensors};
+use super::{channel_label, format_ppm_as_percent, format_sensors};
 use crate::cli::json::to_json;
 use crate::cli::words;
 use crate::client::Cluster;
 use crate::failure::{Exit, Failure};
-use crate::layout::{Layout, short};
+use crate::layout::{Layout, short_digest};
 use crate::output::Output;
 
 pub(super) async fn run(cluster: &Cluster, output: &mut Output, inspection: u64) -> Result<Exit, Failure> {
@@ -25,7 +25,7 @@ pub(super) async fn run(cluster: &Cluster, output: &mut Output, inspection: u64)
         .as_ref()
         .and_then(|selection| selection.draw.as_ref());
     let verified = draw.map(|draw| verify_draw(&response.equipment_id, draw));
-    output.document(
+    output.print_document(
         || {
             let mut json = to_json("GetSelectionResponse", &response);
             if let Some(verified) = verified {
@@ -33,14 +33,14 @@ pub(super) async fn run(cluster: &Cluster, output: &mut Output, inspection: u64)
             }
             json
         },
-        |layout| text(&response, verified == Some(true), layout),
+        |layout| render_selection(&response, verified == Some(true), layout),
     )?;
     if verified == Some(false) {
         let failure = Failure::new(
             Exit::VerificationFailed,
             format!("the draw of insp-{inspection} does not verify"),
         );
-        return Err(failure.next("compare with another node's response (--endpoint), and notify an auditor"));
+        return Err(failure.with_hint("compare with another node's response (--endpoint), and notify an auditor"));
     }
     Ok(Exit::Ok)
 }
@@ -56,11 +56,11 @@ fn verify_draw(container: &str, reported: &v1::DrawProof) -> bool {
     };
     let visit = InspectionNo(reported.inspection);
     draw::input(&container, visit) == reported.input.as_bytes()
-        && Draw::verified(key, &container, visit, proof)
+        && Draw::from_proof(key, &container, visit, proof)
             .is_some_and(|draw| (draw.lot, draw.tie) == (reported.number, reported.tie_break))
 }
 
-fn text(response: &v1::GetSelectionResponse, verified: bool, layout: Layout) -> String {
+fn render_selection(response: &v1::GetSelectionResponse, verified: bool, layout: Layout) -> String {
     let mut facts = vec![
         (
             "Container",
@@ -79,24 +79,24 @@ fn text(response: &v1::GetSelectionResponse, verified: bool, layout: Layout) -> 
             facts.extend(pending.then(|| ("Pending", "a reselection after an amendment".to_owned())));
         }
     }
-    let mut text = layout.facts(&facts) + "\n";
+    let mut text = layout.key_values(&facts) + "\n";
     if let Some(selection) = &response.selection {
-        text += &layout.section("Grounds", |layout| layout.bullets(&grounds(selection)));
+        text += &layout.section("Grounds", |layout| layout.bullets(&selection_reasons(selection)));
     }
     if let Some(hold) = &response.hold {
         let placed = format!(
             "{} by {} (log entry {})",
-            layout.time(hold.placed_at_ms),
+            layout.format_time(hold.placed_at_ms),
             hold.placed_by,
             hold.entry
         );
         text += &layout.section("Hold", |layout| {
-            layout.facts(&[("Placed", placed), ("Reason", hold.reason.clone())])
+            layout.key_values(&[("Placed", placed), ("Reason", hold.reason.clone())])
         });
     }
     if !response.approvals.is_empty() {
         text += &layout.section("Waiting for a second officer", |layout| {
-            crate::cli::approvals::text(&response.approvals, layout)
+            crate::cli::approvals::render_requests(&response.approvals, layout)
         });
     }
     if let Some(draw) = response
@@ -105,7 +105,7 @@ fn text(response: &v1::GetSelectionResponse, verified: bool, layout: Layout) -> 
         .and_then(|selection| selection.draw.as_ref())
     {
         text += &layout.section("Random draw (RFC 9381)", |layout| {
-            draw_text(draw, response.inspection, verified, layout)
+            render_random_draw(draw, response.inspection, verified, layout)
         });
     }
     text
@@ -122,8 +122,8 @@ fn selection_facts(selection: &v1::SelectionRecord) -> Vec<(&'static str, String
     facts.extend((selection.controls.len() > 1).then(|| ("Controls", controls(&selection.controls))));
     facts.extend([
         ("Outstanding", controls(&selection.outstanding)),
-        ("Extra sensors", sensors(&selection.sensors)),
-        ("Passive checks", sensors(&selection.passive)),
+        ("Extra sensors", format_sensors(&selection.sensors)),
+        ("Passive checks", format_sensors(&selection.passive)),
     ]);
     // Only policies with a `[selection]` section compute a risk score.
     if selection.draw.is_some() {
@@ -140,15 +140,18 @@ fn selection_facts(selection: &v1::SelectionRecord) -> Vec<(&'static str, String
         );
         facts.extend([("Risk", risk), ("Trader history", history)]);
     }
-    let (scan, examination) = (percent(selection.scan_ppm), percent(selection.examination_ppm));
+    let (scan, examination) = (
+        format_ppm_as_percent(selection.scan_ppm),
+        format_ppm_as_percent(selection.examination_ppm),
+    );
     facts.extend([
         ("Probability", format!("scan {scan}, examination {examination}")),
-        ("Policy", short(&selection.policy)),
+        ("Policy", short_digest(&selection.policy)),
     ]);
     facts
 }
 
-fn grounds(selection: &v1::SelectionRecord) -> Vec<String> {
+fn selection_reasons(selection: &v1::SelectionRecord) -> Vec<String> {
     let lines = selection.grounds.iter().map(|ground| {
         let mut line = ground.text.clone();
         if let Some(rule) = ground.rule.as_ref().and_then(|rule| rule.definition.as_ref()) {
@@ -165,7 +168,7 @@ fn grounds(selection: &v1::SelectionRecord) -> Vec<String> {
     }
 }
 
-fn draw_text(draw: &v1::DrawProof, inspection: u64, verified: bool, layout: Layout) -> String {
+fn render_random_draw(draw: &v1::DrawProof, inspection: u64, verified: bool, layout: Layout) -> String {
     let key_status = draw
         .key_entry
         .map_or_else(|| "since replaced".to_owned(), |entry| format!("log entry {entry}"));
@@ -173,7 +176,7 @@ fn draw_text(draw: &v1::DrawProof, inspection: u64, verified: bool, layout: Layo
         true => String::new(),
         false => format!("insp-{}, which was withdrawn", draw.inspection),
     };
-    layout.facts(&[
+    layout.key_values(&[
         ("Number", format!("{} of 1000000; the lowest are drawn", draw.number)),
         ("Kept from", inherited_from),
         ("Input", draw.input.clone()),
@@ -198,7 +201,7 @@ mod tests {
             InspectionNo(9),
         );
         let input = draw::input(&container, visit);
-        let draw = Draw::verified(secret.public(), &container, visit, secret.prove(&input)).unwrap();
+        let draw = Draw::from_proof(secret.public(), &container, visit, secret.prove(&input)).unwrap();
         let reported = v1::DrawProof {
             public_key: draw.key.to_vec().into(),
             key_entry: None,

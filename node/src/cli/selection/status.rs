@@ -2,7 +2,7 @@
 
 use portcullis_proto::v1;
 
-use super::{percent, sensors};
+use super::{format_ppm_as_percent, format_sensors};
 use crate::cli::json::to_json;
 use crate::client::Cluster;
 use crate::failure::{Exit, Failure};
@@ -13,24 +13,30 @@ use crate::time;
 pub(super) async fn run(cluster: &Cluster, output: &mut Output) -> Result<Exit, Failure> {
     let consistency = v1::Consistency::Quorum.into();
     let status = cluster.call(&v1::GetSelectionStatusRequest { consistency }).await?;
-    output.document(
+    output.print_document(
         || to_json("GetSelectionStatusResponse", &status),
-        |layout| text(&status, layout),
+        |layout| render_status(&status, layout),
     )?;
     Ok(Exit::Ok)
 }
 
-fn text(status: &v1::GetSelectionStatusResponse, layout: Layout) -> String {
+fn render_status(status: &v1::GetSelectionStatusResponse, layout: Layout) -> String {
     let mut facts = match status.selective {
         true => vec![
             ("Policy", status.policy_name.clone()),
             (
                 "Scan budget",
-                format!("{}, including the random samples", percent(status.budget_ppm)),
+                format!(
+                    "{}, including the random samples",
+                    format_ppm_as_percent(status.budget_ppm)
+                ),
             ),
-            ("Random scan", percent(status.random_scan_ppm)),
-            ("Random examination", percent(status.random_examination_ppm)),
-            ("Every container", sensors(&status.passive)),
+            ("Random scan", format_ppm_as_percent(status.random_scan_ppm)),
+            (
+                "Random examination",
+                format_ppm_as_percent(status.random_examination_ppm),
+            ),
+            ("Every container", format_sensors(&status.passive)),
         ],
         false => vec![(
             "Policy",
@@ -48,11 +54,11 @@ fn text(status: &v1::GetSelectionStatusResponse, layout: Layout) -> String {
         None if status.selective => facts.push(("Public key", "none logged yet".to_owned())),
         None => {}
     }
-    let mut parts = vec![layout.facts(&facts)];
+    let mut parts = vec![layout.key_values(&facts)];
     let days =
         [("Today", status.today), ("Yesterday", status.yesterday)].map(|(name, day)| (name, day.unwrap_or_default()));
     if status.selective || days.iter().any(|(_, day)| day.containers > 0) {
-        parts.push(table(days.map(|(_, day)| day), layout));
+        parts.push(render_budget_table(days.map(|(_, day)| day), layout));
     }
     for (name, day) in days.iter().filter(|(_, day)| day.exceeded) {
         parts.push(layout.paragraph(&format!(
@@ -63,20 +69,20 @@ fn text(status: &v1::GetSelectionStatusResponse, layout: Layout) -> String {
     parts.join("\n\n")
 }
 
-fn table(days: [v1::BudgetDay; 2], layout: Layout) -> String {
+fn render_budget_table(days: [v1::BudgetDay; 2], layout: Layout) -> String {
     const COLUMNS: [Column<'_>; 7] = [
         Column::key("DAY (UTC)"),
-        Column::key("CONTAINERS").number(),
-        Column::key("BUDGET").number(),
-        Column::main("RANDOM").number(),
-        Column::main("BY RISK").number(),
-        Column::key("MANDATORY").number(),
-        Column::main("SELECTED").number(),
+        Column::key("CONTAINERS").numeric(),
+        Column::key("BUDGET").numeric(),
+        Column::main("RANDOM").numeric(),
+        Column::main("BY RISK").numeric(),
+        Column::key("MANDATORY").numeric(),
+        Column::main("SELECTED").numeric(),
     ];
     let rows = days.map(|day| {
         let selected = day.random + day.risk + day.mandatory;
         vec![
-            time::day(day.start_ms),
+            time::format_date(day.start_ms),
             day.containers.to_string(),
             format!("{:.1}", day.budget),
             day.random.to_string(),

@@ -7,7 +7,7 @@ use serde_json::json;
 
 use super::SelectionTarget;
 use crate::cli::json::to_json;
-use crate::cli::request::{RequestOptions, context, encode, report};
+use crate::cli::request::{RequestOptions, build_context, print_receipt, to_proto_context};
 use crate::cli::words;
 use crate::client::Cluster;
 use crate::failure::{Exit, Failure};
@@ -36,7 +36,7 @@ pub struct WithdrawCauseArgs {
 }
 
 pub(super) async fn run(cluster: &Cluster, output: &mut Output, args: WithdrawCauseArgs) -> Result<Exit, Failure> {
-    let context = context(&args.options, None)?;
+    let context = build_context(&args.options, None)?;
     let (option, cause) = match args.find {
         Some(target) => {
             let target = SelectionTarget {
@@ -48,9 +48,9 @@ pub(super) async fn run(cluster: &Cluster, output: &mut Output, args: WithdrawCa
         None => ("--list", args.list.map(Cause::List)),
     };
     let cause = v1::StopCause { cause };
-    let (name, cause_json) = (words::cause(Some(&cause)), to_json("StopCause", &cause));
+    let (name, cause_json) = (words::stop_cause(Some(&cause)), to_json("StopCause", &cause));
     let request = v1::WithdrawCauseRequest {
-        context: encode(&context),
+        context: to_proto_context(&context),
         cause: Some(cause),
         reason: args.reason,
     };
@@ -58,16 +58,16 @@ pub(super) async fn run(cluster: &Cluster, output: &mut Output, args: WithdrawCa
         .call(&request)
         .await
         .map_err(|failure| match failure.field.as_deref() {
-            Some("reason") => failure.field("--reason"),
-            Some("cause" | "cause.find" | "cause.list" | "inspection" | "name") => failure.field(option),
+            Some("reason") => failure.with_field("--reason"),
+            Some("cause" | "cause.find" | "cause.list" | "inspection" | "name") => failure.with_field(option),
             _ => failure,
         })?;
-    let stopped = words::containers(response.containers);
+    let stopped = words::container_count(response.containers);
     let message = match response.awaits_officer {
         true => format!("The {name} stops {stopped}, and stays until a second officer runs the same command"),
         false => format!("The {name} is withdrawn from {stopped}; any other reason to stop them remains"),
     };
     let extra_fields =
         json!({ "cause": cause_json, "awaits_officer": response.awaits_officer, "containers": response.containers });
-    report(output, response.applied, &context, extra_fields, &message)
+    print_receipt(output, response.applied, &context, extra_fields, &message)
 }

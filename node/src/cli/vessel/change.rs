@@ -4,9 +4,9 @@ use clap::Args;
 use portcullis_proto::v1;
 use serde_json::json;
 
-use super::{MAX_SUGGESTIONS, list};
+use super::{MAX_SUGGESTIONS, fetch_vessel_calls};
 use crate::cli::json::to_json;
-use crate::cli::request::{RequestOptions, context, encode, report};
+use crate::cli::request::{RequestOptions, build_context, print_receipt, to_proto_context};
 use crate::cli::visit::with_option_name;
 use crate::cli::words;
 use crate::client::Cluster;
@@ -36,11 +36,11 @@ pub(super) async fn run(
     args: CallChangeArgs,
     to: Option<String>,
 ) -> Result<Exit, Failure> {
-    let context = context(&args.options, None)?;
+    let context = build_context(&args.options, None)?;
     if args.call.is_empty() {
-        return Err(Failure::usage("CALL", "it is empty").next("list the calls: portcullis vessel ls"));
+        return Err(Failure::usage("CALL", "it is empty").with_hint("list the calls: portcullis vessel ls"));
     }
-    let listed = list(cluster, &args.call, args.terminal.as_deref().unwrap_or_default())
+    let listed = fetch_vessel_calls(cluster, &args.call, args.terminal.as_deref().unwrap_or_default())
         .await
         .map_err(with_option_name)?;
     let found = unique_call(&args.call, listed.calls, to.as_deref())?;
@@ -52,7 +52,7 @@ pub(super) async fn run(
         Some(destination) => {
             let verb = format!("moved to {destination}");
             let request = v1::MoveVesselCallRequest {
-                context: encode(&context),
+                context: to_proto_context(&context),
                 call,
                 terminal,
                 destination,
@@ -63,7 +63,7 @@ pub(super) async fn run(
         }
         None => {
             let request = v1::CancelVesselCallRequest {
-                context: encode(&context),
+                context: to_proto_context(&context),
                 call,
                 terminal,
                 reason,
@@ -81,9 +81,9 @@ pub(super) async fn run(
     extra_fields["unchanged"] = json!(unchanged);
     let message = format!(
         "{name}: {} {verb}, {unchanged} left unchanged",
-        words::containers(changed)
+        words::container_count(changed)
     );
-    report(output, applied, &context, extra_fields, &message)
+    print_receipt(output, applied, &context, extra_fields, &message)
 }
 
 fn call_label(summary: &v1::VesselCallSummary) -> String {
@@ -100,20 +100,20 @@ fn unique_call(
         [] => {
             let message = format!("no call with open inspections matches {text:?}");
             Err(Failure::new(Exit::NotFound, message)
-                .field("CALL")
-                .next("it may be moved or cancelled already: portcullis vessel ls"))
+                .with_field("CALL")
+                .with_hint("it may be moved or cancelled already: portcullis vessel ls"))
         }
         [summary] if Some(summary.terminal.as_str()) == to => {
             let message = format!("the call is there already: {}", call_label(summary));
             Err(Failure::new(Exit::Precondition, message)
-                .field("--to")
-                .next("list the calls: portcullis vessel ls"))
+                .with_field("--to")
+                .with_hint("list the calls: portcullis vessel ls"))
         }
         [_] => Ok(calls.remove(0)),
         several => {
             let failure = Failure::usage("CALL", format!("{} calls match {text:?}", several.len()));
             Err(several.iter().take(MAX_SUGGESTIONS).fold(failure, |failure, summary| {
-                failure.next(format!("for {}, give {}", call_label(summary), summary.id))
+                failure.with_hint(format!("for {}, give {}", call_label(summary), summary.id))
             }))
         }
     }

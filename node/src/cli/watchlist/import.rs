@@ -11,11 +11,11 @@ use serde_json::json;
 use super::offline;
 use crate::cli::GlobalOptions;
 use crate::cli::files;
-use crate::cli::request::{RequestOptions, context, encode, report};
+use crate::cli::request::{RequestOptions, build_context, print_receipt, to_proto_context};
 use crate::client::Cluster;
 use crate::failure::{Exit, Failure, sanitize_text};
-use crate::layout::short;
-use crate::output::{Output, remark};
+use crate::layout::short_digest;
+use crate::output::{Output, print_stderr};
 
 /// The arguments of `portcullis watchlist import`.
 #[derive(Debug, Clone, Args)]
@@ -40,17 +40,17 @@ pub struct ImportArgs {
 }
 
 pub(super) async fn run(global: &GlobalOptions, output: &mut Output, args: &ImportArgs) -> Result<Exit, Failure> {
-    let context = context(&args.options, None)?;
+    let context = build_context(&args.options, None)?;
     let (mut uploads, mut bytes) = (Vec::new(), 0);
     for path in &args.files {
-        let content = offline::read(path)?;
+        let content = offline::read_size_limited(path)?;
         bytes += content.len();
         if bytes > MAX_IMPORT_BYTES {
             let problem = format!(
                 "the files of one list must not exceed {} MiB in total",
                 MAX_IMPORT_BYTES >> 20
             );
-            return Err(files::failure(path, problem).next("import them as several lists"));
+            return Err(files::failure(path, problem).with_hint("import them as several lists"));
         }
         uploads.push(v1::WatchlistFile {
             name: path.file_name().unwrap_or_default().to_string_lossy().into_owned(),
@@ -58,7 +58,7 @@ pub(super) async fn run(global: &GlobalOptions, output: &mut Output, args: &Impo
         });
     }
     let request = v1::ImportWatchlistRequest {
-        context: encode(&context),
+        context: to_proto_context(&context),
         name: args.name.clone(),
         files: uploads,
         max_age_days: args.max_age_days,
@@ -69,9 +69,9 @@ pub(super) async fn run(global: &GlobalOptions, output: &mut Output, args: &Impo
     let timeout = global.timeout.saturating_add(Duration::from_secs((bytes >> 20) as u64));
     let imported = Cluster::new(&global.endpoints, timeout)?.call(&request).await?;
     for warning in &imported.warnings {
-        remark(format!("warning: {}", sanitize_text(warning)));
+        print_stderr(format!("warning: {}", sanitize_text(warning)));
     }
-    let (name, entries, version) = (&args.name, imported.entries, short(&imported.version));
+    let (name, entries, version) = (&args.name, imported.entries, short_digest(&imported.version));
     // Older nodes ignore the `threshold` field and return 0.
     let threshold = match imported.threshold {
         0 => u32::from(DEFAULT_THRESHOLD),
@@ -80,8 +80,10 @@ pub(super) async fn run(global: &GlobalOptions, output: &mut Output, args: &Impo
     if args.threshold.is_some_and(|wanted| wanted != threshold) {
         let problem =
             format!("{name} is imported, but with threshold {threshold}: the node's version supports no other");
-        let next = "upgrade every node, run `portcullis cluster upgrade finish`, and import it again";
-        return Err(Failure::new(Exit::Error, problem).field("--threshold").next(next));
+        let hint = "upgrade every node, run `portcullis cluster upgrade finish`, and import it again";
+        return Err(Failure::new(Exit::Error, problem)
+            .with_field("--threshold")
+            .with_hint(hint));
     }
     let message = match imported.previous_entries {
         _ if imported.renewed => {
@@ -95,7 +97,7 @@ pub(super) async fn run(global: &GlobalOptions, output: &mut Output, args: &Impo
         "previous_entries": imported.previous_entries, "renewed": imported.renewed, "warnings": imported.warnings,
         "threshold": threshold,
     });
-    report(
+    print_receipt(
         output,
         imported.applied,
         &context,

@@ -14,7 +14,7 @@ use super::text::{self, HitView};
 use crate::cli::files;
 use crate::failure::{Exit, Failure};
 use crate::layout::Layout;
-use crate::output::{Output, remark};
+use crate::output::{Output, print_stderr};
 
 /// Arguments of `portcullis evaluate names`.
 #[derive(Debug, Clone, Args)]
@@ -34,9 +34,9 @@ pub struct EvaluateNamesArgs {
 }
 
 pub(super) fn show(output: &mut Output, files: &[PathBuf]) -> Result<Exit, Failure> {
-    let lists = load(files)?;
+    let lists = load_lists(files)?;
     let iter_lists = || lists.iter().map(|(file, list)| (file, list));
-    output.document(
+    output.print_document(
         || json!({ "lists": iter_lists().map(summary_json).collect::<Vec<_>>() }),
         |layout| {
             let texts = iter_lists().map(|(file, list)| render_summary(file, list, layout));
@@ -53,9 +53,9 @@ pub(super) fn check(
     ids: &[String],
     threshold: u8,
 ) -> Result<Exit, Failure> {
-    let (files, lists): (Vec<_>, Vec<_>) = load(files)?.into_iter().unzip();
+    let (files, lists): (Vec<_>, Vec<_>) = load_lists(files)?.into_iter().unzip();
     let index = Index::new(lists);
-    let to_failure = |field: &str, error: QueryError| Failure::new(Exit::Error, error.to_string()).field(field);
+    let to_failure = |field: &str, error: QueryError| Failure::new(Exit::Error, error.to_string()).with_field(field);
     let mut checks = Vec::new();
     for name in names {
         let hits = index.check_name(name, threshold);
@@ -67,7 +67,7 @@ pub(super) fn check(
             index.check_identifier(id).map_err(|error| to_failure("--id", error))?,
         ));
     }
-    output.document(
+    output.print_document(
         || {
             let lists: Vec<_> = files.iter().zip(index.lists()).map(summary_json).collect();
             let checks = checks
@@ -78,7 +78,7 @@ pub(super) fn check(
         |layout| {
             let texts = checks.iter().map(|(query, hits)| {
                 let hits: Vec<_> = hits.iter().map(|hit| hit_view(hit, &files[hit.list])).collect();
-                text::check(query, &hits, 0, layout)
+                text::render_query_hits(query, &hits, 0, layout)
             });
             texts.collect::<Vec<_>>().join("\n\n")
         },
@@ -95,22 +95,23 @@ pub(in crate::cli) fn evaluate(output: &mut Output, args: &EvaluateNamesArgs) ->
 }
 
 fn print_threshold_curve(output: &mut Output, lists: &[PathBuf], names: &Path) -> Result<Exit, Failure> {
-    let declared = read(names)?;
-    let index = Index::new(load(lists)?.into_iter().map(|(_, list)| list).collect());
+    let declared = read_size_limited(names)?;
+    let index = Index::new(load_lists(lists)?.into_iter().map(|(_, list)| list).collect());
     let points = threshold_curve(&index, &declared).map_err(|error| files::failure(names, error.to_string()))?;
-    output.document(
+    output.print_document(
         || json!({ "curve": points, "matcher_version": MATCHER_VERSION }),
-        |layout| text::curve(&points, layout),
+        |layout| text::render_threshold_curve(&points, layout),
     )?;
     Ok(Exit::Ok)
 }
 
 fn score_pairs(output: &mut Output, pairs: &Path, threshold: u8) -> Result<Exit, Failure> {
-    let report = evaluate_pairs(&read(pairs)?, threshold).map_err(|error| files::failure(pairs, error.to_string()))?;
-    output.document(
+    let report = evaluate_pairs(&read_size_limited(pairs)?, threshold)
+        .map_err(|error| files::failure(pairs, error.to_string()))?;
+    output.print_document(
         || json!(report),
         |layout| {
-            layout.facts(&[
+            layout.key_values(&[
                 ("Pairs", report.pairs.to_string()),
                 (
                     "Precision",
@@ -132,7 +133,7 @@ fn score_pairs(output: &mut Output, pairs: &Path, threshold: u8) -> Result<Exit,
 }
 
 /// Reads a file, up to one byte more than the size limit, so that the list parser can reject oversized files.
-pub(super) fn read(path: &Path) -> Result<Vec<u8>, Failure> {
+pub(super) fn read_size_limited(path: &Path) -> Result<Vec<u8>, Failure> {
     let mut bytes = Vec::new();
     std::fs::File::open(path)
         .and_then(|file| file.take(MAX_FILE_BYTES as u64 + 1).read_to_end(&mut bytes))
@@ -141,8 +142,10 @@ pub(super) fn read(path: &Path) -> Result<Vec<u8>, Failure> {
 }
 
 /// Reads the lists, and prints their warnings.
-fn load(paths: &[PathBuf]) -> Result<Vec<(String, Watchlist)>, Failure> {
-    let contents = paths.iter().map(|path| Ok((path.display().to_string(), read(path)?)));
+fn load_lists(paths: &[PathBuf]) -> Result<Vec<(String, Watchlist)>, Failure> {
+    let contents = paths
+        .iter()
+        .map(|path| Ok((path.display().to_string(), read_size_limited(path)?)));
     let contents = contents.collect::<Result<Vec<_>, Failure>>()?;
     let named: Vec<_> = contents
         .iter()
@@ -152,7 +155,7 @@ fn load(paths: &[PathBuf]) -> Result<Vec<(String, Watchlist)>, Failure> {
         read_lists(&named).map_err(|failed| files::failure(Path::new(&failed.file), failed.error.to_string()))?;
     for (file, list) in &lists {
         for warning in &list.warnings {
-            remark(format!("warning: {file}: {warning}"));
+            print_stderr(format!("warning: {file}: {warning}"));
         }
     }
     Ok(lists)
@@ -167,7 +170,7 @@ fn summary_json((file, list): (&String, &Watchlist)) -> Value {
 }
 
 fn render_summary(file: &str, list: &Watchlist, layout: Layout) -> String {
-    layout.facts(&[
+    layout.key_values(&[
         ("File", file.to_owned()),
         ("Format", list.format.to_string()),
         ("SHA-256", list.sha256.clone()),
@@ -183,7 +186,7 @@ fn hit_view<'a>(hit: &'a Hit<'_>, file: &'a str) -> HitView<'a> {
     HitView {
         list: file,
         id: &hit.entry.id,
-        name: hit.entry.caption(),
+        name: hit.entry.display_name(),
         kind: hit.entry.kind.to_string(),
         programmes: &hit.entry.programmes,
         matched: hit.matched,

@@ -3,7 +3,7 @@
 use portcullis_proto::v1;
 use portcullis_watchlist::CurvePoint;
 
-use crate::layout::{Column, Layout, short};
+use crate::layout::{Column, Layout, short_digest};
 
 /// Display data for a matching list entry, from either a file or the cluster.
 pub(super) struct HitView<'a> {
@@ -38,7 +38,7 @@ impl<'a> HitView<'a> {
         }
     }
 
-    fn facts(&self) -> Vec<(&'static str, String)> {
+    fn labelled_fields(&self) -> Vec<(&'static str, String)> {
         let Self {
             list,
             id,
@@ -64,7 +64,7 @@ impl<'a> HitView<'a> {
 }
 
 /// Renders the hits for one name or identifier.
-pub(super) fn check(query: &str, hits: &[HitView<'_>], omitted: u32, layout: Layout) -> String {
+pub(super) fn render_query_hits(query: &str, hits: &[HitView<'_>], omitted: u32, layout: Layout) -> String {
     let query = query.escape_debug();
     let title = match (hits.len(), omitted) {
         (0, _) => return format!("{query}: no hit"),
@@ -73,13 +73,13 @@ pub(super) fn check(query: &str, hits: &[HitView<'_>], omitted: u32, layout: Lay
         (count, _) => format!("{query}: the best {count} hits; {omitted} more are not shown"),
     };
     let section = layout.section(&title, |layout| {
-        let blocks = hits.iter().map(|hit| layout.facts(&hit.facts()));
+        let blocks = hits.iter().map(|hit| layout.key_values(&hit.labelled_fields()));
         blocks.collect::<Vec<_>>().join("\n\n")
     });
     section.trim().to_owned()
 }
 
-pub(super) fn hits(response: &v1::ListHitsResponse, layout: Layout) -> String {
+pub(super) fn render_inspection_hits(response: &v1::ListHitsResponse, layout: Layout) -> String {
     let container = format!("insp-{} ({})", response.inspection, response.equipment_id);
     let mut parts = vec![layout.paragraph(&match (response.hits.len(), response.pending) {
         (0, true) => format!("{container} is not screened yet."),
@@ -119,10 +119,10 @@ pub(super) fn hits(response: &v1::ListHitsResponse, layout: Layout) -> String {
             ("Declared numbers", hit.declared_identifiers.join(", ")),
         ];
         for listed in hit.listed.iter() {
-            facts.extend(HitView::from_match(listed).facts());
-            facts.push(("List version", short(&listed.version)));
+            facts.extend(HitView::from_match(listed).labelled_fields());
+            facts.push(("List version", short_digest(&listed.version)));
         }
-        parts.push(layout.facts(&facts));
+        parts.push(layout.key_values(&facts));
     }
     parts.join("\n\n")
 }
@@ -155,12 +155,12 @@ pub(super) fn hit_table(response: &v1::ListHitsResponse, layout: Layout) -> Stri
     layout.table(&titles.map(Column::key), rows.collect())
 }
 
-pub(super) fn lists(lists: &[v1::Watchlist], layout: Layout) -> String {
+pub(super) fn render_lists(lists: &[v1::Watchlist], layout: Layout) -> String {
     const COLUMNS: [Column<'_>; 9] = [
         Column::key("LIST"),
         Column::key("STATE"),
-        Column::key("ENTRIES").number(),
-        Column::main("THRESHOLD").number(),
+        Column::key("ENTRIES").numeric(),
+        Column::main("THRESHOLD").numeric(),
         Column::main("IMPORTED"),
         Column::main("MAX AGE"),
         Column::main("VERSION"),
@@ -185,9 +185,9 @@ pub(super) fn lists(lists: &[v1::Watchlist], layout: Layout) -> String {
                 0 => String::new(),
                 threshold => threshold.to_string(),
             },
-            layout.time(list.imported_at_ms),
+            layout.format_time(list.imported_at_ms),
             format!("{} d", list.max_age_days),
-            short(&list.version),
+            short_digest(&list.version),
             list.published.clone(),
             list.imported_by.clone(),
         ]
@@ -195,14 +195,14 @@ pub(super) fn lists(lists: &[v1::Watchlist], layout: Layout) -> String {
     layout.table(&COLUMNS, rows.collect())
 }
 
-pub(super) fn curve(points: &[CurvePoint], layout: Layout) -> String {
+pub(super) fn render_threshold_curve(points: &[CurvePoint], layout: Layout) -> String {
     const COLUMNS: [Column<'_>; 6] = [
-        Column::key("THRESHOLD").number(),
-        Column::key("HITS PER 1,000").number(),
-        Column::main("WRAPPED").number(),
-        Column::main("MISSPELT").number(),
-        Column::main("EXTRA WORD").number(),
-        Column::main("IN A SENTENCE").number(),
+        Column::key("THRESHOLD").numeric(),
+        Column::key("HITS PER 1,000").numeric(),
+        Column::main("WRAPPED").numeric(),
+        Column::main("MISSPELT").numeric(),
+        Column::main("EXTRA WORD").numeric(),
+        Column::main("IN A SENTENCE").numeric(),
     ];
     let percent = |share: Option<f64>| share.map_or_else(String::new, |share| format!("{:.1} %", 100.0 * share));
     let rows = points.iter().map(|point| {

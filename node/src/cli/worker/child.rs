@@ -11,7 +11,7 @@ use tokio::process::Command;
 use tokio::sync::watch;
 
 use crate::failure::{Exit, Failure};
-use crate::output::remark;
+use crate::output::print_stderr;
 
 const MAX_STDERR_LINES: usize = 30;
 const ERROR_PREFIX: &str = "error: ";
@@ -43,7 +43,7 @@ pub(super) async fn run(mut command: Command, progress: &watch::Sender<Progress>
                 Err(_) => continue,
             };
             let Some(line) = line else { break };
-            remark(&line);
+            print_stderr(&line);
             if let Some(step) = parse_progress(&line) {
                 progress.send_replace(step);
                 continue;
@@ -125,8 +125,8 @@ mod tests {
     #[test]
     fn hold_rate_advice_omits_flags() {
         let failure = Failure::new(Exit::Error, "rate missed")
-            .next("to release them: --release-unseen")
-            .next("to accept this rate: --hold-rate 14");
+            .with_hint("to release them: --release-unseen")
+            .with_hint("to accept this rate: --hold-rate 14");
         assert_eq!(
             summarize_error(&failure.to_string()),
             "rate missed; to accept this rate: train for 14 %"
@@ -141,9 +141,9 @@ mod tests {
     fn a_long_error_keeps_its_cause_and_its_advice() {
         let long = "ä".repeat(TEXT_MAX);
         let failure = Failure::new(Exit::Error, "rate missed")
-            .field("--hold-rate")
-            .next(long.clone())
-            .next("ask for 12");
+            .with_field("--hold-rate")
+            .with_hint(long.clone())
+            .with_hint("ask for 12");
         assert_eq!(summarize_error(&failure.to_string()), "rate missed; ask for 12");
         assert_eq!(summarize_error(&long).len(), TEXT_MAX);
     }

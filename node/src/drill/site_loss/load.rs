@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use anyhow::Context as _;
 use futures::future::select_all;
-use portcullis_client::nodes::Nodes;
+use portcullis_client::nodes::FailoverClient;
 use portcullis_domain::equipment::EquipmentId;
 use portcullis_domain::evidence::Modality;
 use portcullis_domain::finding::FindingCode;
@@ -26,7 +26,7 @@ const HOLD_EVERY: u32 = 5;
 const CONSIGNEE: &str = "Yarrowden Wholesale BV";
 
 /// An acknowledged write.
-pub(super) struct Write {
+pub(super) struct AcknowledgedWrite {
     pub(super) container: String,
     pub(super) is_hold: bool,
     pub(super) entry: Option<u64>,
@@ -35,10 +35,10 @@ pub(super) struct Write {
 
 /// A client of one site that records its writes.
 pub(super) struct Client {
-    nodes: Nodes,
-    pub(super) writes: RefCell<Vec<Write>>,
+    nodes: FailoverClient,
+    pub(super) writes: RefCell<Vec<AcknowledgedWrite>>,
     /// Containers for which a hold was requested, whether or not the request succeeded.
-    pub(super) holds: RefCell<BTreeSet<String>>,
+    pub(super) requested_holds: RefCell<BTreeSet<String>>,
 }
 
 /// Issues container numbers with valid check digits.
@@ -46,11 +46,11 @@ pub(super) struct Client {
 pub(super) struct ContainerNumbers(Cell<u32>);
 
 impl ContainerNumbers {
-    pub(super) fn next(&self) -> String {
+    pub(super) fn issue(&self) -> String {
         let serial = self.0.replace(self.0.get() + 1);
         let mut candidates = (0..10).map(|digit| format!("DRLU{serial:06}{digit}"));
         let valid = candidates.find(|number| EquipmentId::new(number).is_ok_and(|id| id.findings().is_empty()));
-        valid.unwrap_or_else(|| self.next())
+        valid.unwrap_or_else(|| self.issue())
     }
 
     pub(super) fn issued(&self) -> usize {
@@ -60,11 +60,11 @@ impl ContainerNumbers {
 
 impl Client {
     pub(super) fn new(addresses: &[String]) -> anyhow::Result<Self> {
-        let nodes = Nodes::new(addresses.iter().map(String::as_str), STEP_TIMEOUT)?;
+        let nodes = FailoverClient::new(addresses.iter().map(String::as_str), STEP_TIMEOUT)?;
         Ok(Self {
             nodes,
             writes: RefCell::default(),
-            holds: RefCell::default(),
+            requested_holds: RefCell::default(),
         })
     }
 
@@ -88,7 +88,7 @@ impl Client {
     pub(super) async fn activate_policy(&self, with_scans: bool) -> anyhow::Result<()> {
         let mut policy = Policy {
             selection: Some(SelectionPolicy::with_budget(0)),
-            ..Policy::first()
+            ..Policy::initial()
         };
         if with_scans {
             policy.image_review = Some(ImageReviewPolicy {
@@ -145,7 +145,7 @@ impl Client {
     }
 
     pub(super) async fn hold(&self, container: &str) -> anyhow::Result<()> {
-        self.holds.borrow_mut().insert(container.to_owned());
+        self.requested_holds.borrow_mut().insert(container.to_owned());
         let request = v1::PlaceHoldRequest {
             context: Some(context(format!("hold-{container}"))),
             equipment_id: container.to_owned(),
@@ -188,7 +188,7 @@ impl Client {
 
     fn record(&self, container: &str, is_hold: bool, applied: Option<v1::Applied>) {
         let entry = applied.and_then(|applied| applied.entry);
-        self.writes.borrow_mut().push(Write {
+        self.writes.borrow_mut().push(AcknowledgedWrite {
             container: container.to_owned(),
             is_hold,
             entry,
@@ -197,7 +197,7 @@ impl Client {
     }
 
     /// Generates load until the future is dropped or a write fails.
-    pub(super) async fn load(&self, numbers: &ContainerNumbers) -> anyhow::Result<Infallible> {
+    pub(super) async fn generate_load(&self, numbers: &ContainerNumbers) -> anyhow::Result<Infallible> {
         select_all((0..WRITERS).map(|_| Box::pin(self.run_writer(numbers))))
             .await
             .0
@@ -206,7 +206,7 @@ impl Client {
     async fn run_writer(&self, numbers: &ContainerNumbers) -> anyhow::Result<Infallible> {
         loop {
             for turn in 0..HOLD_EVERY {
-                let container = numbers.next();
+                let container = numbers.issue();
                 self.announce(&container).await?;
                 sleep(ANNOUNCE_INTERVAL).await;
                 if turn == 0 {

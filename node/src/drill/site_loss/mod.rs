@@ -16,13 +16,13 @@ use portcullis_proto::v1::recovery_entry::{Check, State};
 use serde::Serialize;
 use tokio::time::{Instant, sleep};
 
-use self::load::{Client, ContainerNumbers, Write};
+use self::load::{AcknowledgedWrite, Client, ContainerNumbers};
 pub(crate) use self::scans::Images;
 use self::scans::{ScanReport, Scans};
 use self::sites::Sites;
 use self::terminal::{DETAINED, RELEASED, Terminal};
-use super::ms;
-use crate::output::remark;
+use super::to_millis;
+use crate::output::print_stderr;
 
 /// The recovery point and recovery time objectives.
 pub(crate) const RECOVERY_POINT_MAX_MS: u64 = 2_000;
@@ -88,7 +88,7 @@ struct Drill {
 
 /// Runs the drill in an empty directory. Fails if a step cannot be completed.
 pub(crate) async fn run(dir: &Path, options: Options, images: Option<Images>) -> anyhow::Result<Report> {
-    remark("Starting the nodes and an EDI gateway");
+    print_stderr("Starting the nodes and an EDI gateway");
     let (sites, numbers) = (Sites::start(dir, options).await?, ContainerNumbers::default());
     let mut drill = Drill {
         scans: images
@@ -101,36 +101,36 @@ pub(crate) async fn run(dir: &Path, options: Options, images: Option<Images>) ->
         numbers,
         missing_personal_data: BTreeSet::new(),
         report: Report {
-            link_delay_ms: ms(options.delay),
+            link_delay_ms: to_millis(options.delay),
             link_bandwidth_mbit: options.bandwidth,
             ..Report::default()
         },
     };
     drill.main_client.activate_policy(drill.scans.is_some()).await?;
     if let Some(scans) = &mut drill.scans {
-        remark("Submitting scans through a scanner gateway");
-        Box::pin(scans.record(&drill.sites, &mut drill.terminal)).await?;
+        print_stderr("Submitting scans through a scanner gateway");
+        Box::pin(scans.record_surviving_scans(&drill.sites, &mut drill.terminal)).await?;
     }
-    remark(format!(
+    print_stderr(format!(
         "Announcing {} containers, then losing the main site",
         options.containers
     ));
     let link_failed_at = Box::pin(drill.lose_main_site(options.containers)).await?;
-    remark(if options.single_machine {
+    print_stderr(if options.single_machine {
         "Restoring the backup"
     } else {
         "Promoting the standby"
     });
     let log_size = drill.promote(link_failed_at).await?;
-    remark("Placing the lost holds again, and confirming with two officers");
+    print_stderr("Placing the lost holds again, and confirming with two officers");
     Box::pin(drill.reconcile(log_size)).await?;
     if let Some(scans) = &drill.scans {
-        remark("Restoring the images, and reading them with two analysts");
+        print_stderr("Restoring the images, and reading them with two analysts");
         drill.report.scans =
             Some(Box::pin(scans.finish(&drill.sites, &drill.standby_client, &mut drill.terminal)).await?);
     }
     if !options.single_machine {
-        remark("Restarting the old site, first without the link");
+        print_stderr("Restarting the old site, first without the link");
         drill.bring_back_old_site().await?;
     }
     drill.finish().await
@@ -147,56 +147,60 @@ impl Drill {
             numbers,
             ..
         } = self;
-        let (released, unknown) = (numbers.next(), numbers.next());
+        let (released, unreplicated) = (numbers.issue(), numbers.issue());
         main_client.announce(&released).await?;
         terminal.wait_for_code(&[&released], RELEASED).await?;
         let disaster = async {
             while numbers.issued() < containers {
                 sleep(POLL_INTERVAL).await;
             }
-            let link_failed = Instant::now();
+            let link_failed_at = Instant::now();
             sites.stop_replication().await?;
-            main_client.announce(&unknown).await?;
+            main_client.announce(&unreplicated).await?;
             main_client.hold(&released).await?;
-            main_client.hold(&unknown).await?;
-            terminal.wait_for_code(&[&released, &unknown], DETAINED).await?;
-            anyhow::Ok(link_failed)
+            main_client.hold(&unreplicated).await?;
+            terminal.wait_for_code(&[&released, &unreplicated], DETAINED).await?;
+            anyhow::Ok(link_failed_at)
         };
-        let link_failed = tokio::select! {
+        let link_failed_at = tokio::select! {
             result = disaster => result?,
-            failed = main_client.load(numbers) => match failed? {},
+            failed = main_client.generate_load(numbers) => match failed? {},
         };
         if let Some(scans) = &mut self.scans {
-            Box::pin(scans.do_lost_work(sites, terminal)).await?;
+            Box::pin(scans.make_unreplicated_writes(sites, terminal)).await?;
         }
         // The load has to end first, or a write that the crash interrupts would fail the drill.
         futures::future::try_join_all(sites.main.iter_mut().map(Server::kill)).await?;
         self.report.link_bytes_to_standby = sites.link.bytes_to_standby();
         self.report.link_bytes_to_main = sites.link.bytes_to_main();
         sites.standby.resume();
-        sites.link.set_up(true);
-        Ok(link_failed)
+        sites.link.set_connected(true);
+        Ok(link_failed_at)
     }
 
     /// Measures recovery point and time, and returns the size of the log that survived.
-    async fn promote(&mut self, link_failed: Instant) -> anyhow::Result<u64> {
+    async fn promote(&mut self, link_failed_at: Instant) -> anyhow::Result<u64> {
         let began = Instant::now();
-        let log_size = self.sites.take_over().await?;
-        self.standby_client.announce(&self.numbers.next()).await?;
-        self.report.recovery_time_ms = ms(began.elapsed());
-        for container in containers(&self.main_client, |write| !write.is_hold && !is_lost(write, log_size)) {
+        let log_size = self.sites.fail_over().await?;
+        self.standby_client.announce(&self.numbers.issue()).await?;
+        self.report.recovery_time_ms = to_millis(began.elapsed());
+        for container in containers_matching(&self.main_client, |write| !write.is_hold && !is_lost(write, log_size)) {
             if !self.standby_client.has_consignee(&container).await? {
                 self.missing_personal_data.insert(container);
             }
         }
         let (report, writes) = (&mut self.report, self.main_client.writes.borrow());
-        let before = || writes.iter().filter(|write| write.at <= link_failed);
+        let before_link_failure = || writes.iter().filter(|write| write.at <= link_failed_at);
         let lost = || {
-            before().filter(|write| is_lost(write, log_size) || self.missing_personal_data.contains(&write.container))
+            before_link_failure()
+                .filter(|write| is_lost(write, log_size) || self.missing_personal_data.contains(&write.container))
         };
-        (report.writes, report.writes_lost) = (before().count(), lost().count());
+        (report.writes, report.writes_lost) = (before_link_failure().count(), lost().count());
         report.writes_after_link_failure = writes.len() - report.writes;
-        report.recovery_point_ms = lost().map(|write| ms(link_failed - write.at)).max().unwrap_or(0);
+        report.recovery_point_ms = lost()
+            .map(|write| to_millis(link_failed_at - write.at))
+            .max()
+            .unwrap_or(0);
         Ok(log_size)
     }
 
@@ -218,19 +222,21 @@ impl Drill {
             Ok(())
         })
         .await?;
-        terminal.receive()?;
-        let (ordinary, held) = (numbers.next(), numbers.next());
+        terminal.poll_outbox()?;
+        let (ordinary, held) = (numbers.issue(), numbers.issue());
         terminal.stopped.insert(ordinary.clone());
         standby_client.announce(&ordinary).await?;
-        let lost = containers(main_client, |write| !write.is_hold && is_lost(write, log_size));
+        let lost = containers_matching(main_client, |write| !write.is_hold && is_lost(write, log_size));
         for container in &lost {
             standby_client.announce(container).await?;
         }
-        let mut unreported = containers(main_client, |write| write.is_hold && is_lost(write, log_size));
+        let mut unreported = containers_matching(main_client, |write| write.is_hold && is_lost(write, log_size));
         report.holds_reported_by_gateway = unreported.intersection(&terminal.stopped).count();
         unreported.retain(|container| !terminal.stopped.contains(container));
         report.holds_reported_by_officer = unreported.len();
-        terminal.stopped.extend(containers(main_client, |write| write.is_hold));
+        terminal
+            .stopped
+            .extend(containers_matching(main_client, |write| write.is_hold));
 
         // Statuses arrive in order, so once the terminal has this hold, it would also have any release of `ordinary`.
         wait_until_screened(standby_client, &ordinary).await?;
@@ -239,18 +245,18 @@ impl Drill {
         terminal.wait_for_code(&[&held], DETAINED).await?;
         if !unreported.is_empty() {
             let command = format!("recovery report {}", Vec::from_iter(unreported).join(" "));
-            sites.command(&sites.standby, OFFICERS[0], &command).await?;
+            sites.run_cli(&sites.standby, OFFICERS[0], &command).await?;
         }
         if let Some(scans) = &mut self.scans {
             Box::pin(scans.reconcile(sites, standby_client)).await?;
         }
-        sites.command(&sites.standby, OFFICERS[0], "recovery hold").await?;
+        sites.run_cli(&sites.standby, OFFICERS[0], "recovery hold").await?;
         let confirm = confirm_command(
-            &open_entries(standby_client, |check| matches!(check, Check::Verdict | Check::Exit)).await?,
+            &open_recovery_entries(standby_client, |check| matches!(check, Check::Verdict | Check::Exit)).await?,
         );
         for officer in OFFICERS {
-            terminal.receive()?;
-            sites.command(&sites.standby, officer, &confirm).await?;
+            terminal.poll_outbox()?;
+            sites.run_cli(&sites.standby, officer, &confirm).await?;
         }
         terminal.stopped.remove(&ordinary);
         terminal.wait_for_code(&[&ordinary], RELEASED).await
@@ -266,11 +272,11 @@ impl Drill {
             numbers,
             ..
         } = self;
-        let (disputed, later) = (numbers.next(), numbers.next());
+        let (disputed, later) = (numbers.issue(), numbers.issue());
         standby_client.announce(&disputed).await?;
         standby_client.hold(&disputed).await?;
         terminal.wait_for_code(&[&disputed], DETAINED).await?;
-        sites.link.set_up(false);
+        sites.link.set_connected(false);
         sites.main.iter_mut().try_for_each(Server::start)?;
         let old_site = Client::new(&sites.main_addresses())?;
         retry_until("the old site serves again", async || old_site.announce(&disputed).await).await?;
@@ -285,7 +291,7 @@ impl Drill {
         standby_client.announce(&later).await?;
         terminal.wait_for_code(&[&later], RELEASED).await?;
 
-        sites.link.set_up(true);
+        sites.link.set_connected(true);
         for node in &mut sites.main {
             let name = format!("node-{}", node.id);
             retry_until(&format!("{name} stops"), async || {
@@ -305,12 +311,13 @@ impl Drill {
     async fn finish(mut self) -> anyhow::Result<Report> {
         let (mut stopped, mut ordinary) = (BTreeSet::new(), BTreeSet::new());
         for client in [&self.main_client, &self.standby_client] {
-            stopped.extend(containers(client, |write| write.is_hold));
-            ordinary.extend(containers(client, |write| !write.is_hold));
+            stopped.extend(containers_matching(client, |write| write.is_hold));
+            ordinary.extend(containers_matching(client, |write| !write.is_hold));
         }
         ordinary.retain(|container| !self.missing_personal_data.contains(container));
-        ordinary
-            .retain(|container| !stopped.contains(container) && !self.main_client.holds.borrow().contains(container));
+        ordinary.retain(|container| {
+            !stopped.contains(container) && !self.main_client.requested_holds.borrow().contains(container)
+        });
         self.terminal
             .wait_for_code(&Vec::from_iter(&ordinary), RELEASED)
             .await?;
@@ -332,7 +339,7 @@ impl Drill {
 }
 
 /// Returns the numbers of the open recovery entries whose check satisfies `predicate`.
-async fn open_entries(client: &Client, predicate: impl Fn(Check) -> bool) -> anyhow::Result<Vec<String>> {
+async fn open_recovery_entries(client: &Client, predicate: impl Fn(Check) -> bool) -> anyhow::Result<Vec<String>> {
     let mut entries = client.recovery_entries().await?;
     entries.retain(|entry| entry.state() == State::Open && predicate(entry.check()));
     Ok(entries.iter().map(|entry| entry.number.to_string()).collect())
@@ -343,11 +350,11 @@ fn confirm_command(accepted: &[String]) -> String {
     format!("recovery confirm --reason drill{flag}{}", accepted.join(","))
 }
 
-fn is_lost(write: &Write, log_size: u64) -> bool {
+fn is_lost(write: &AcknowledgedWrite, log_size: u64) -> bool {
     write.entry.is_some_and(|entry| entry >= log_size)
 }
 
-fn containers(client: &Client, predicate: impl Fn(&Write) -> bool) -> BTreeSet<String> {
+fn containers_matching(client: &Client, predicate: impl Fn(&AcknowledgedWrite) -> bool) -> BTreeSet<String> {
     let writes = client.writes.borrow();
     writes
         .iter()

@@ -14,7 +14,7 @@ use serde::Serialize;
 use super::load::{Client, ContainerNumbers};
 use super::sites::{OPERATOR, SYSTEM, Sites};
 use super::terminal::{RELEASED, Terminal};
-use super::{OFFICERS, confirm_command, open_entries, retry_until};
+use super::{OFFICERS, confirm_command, open_recovery_entries, retry_until};
 
 const ANALYSTS: [&str; 2] = ["person-image-analyst-1", "person-image-analyst-2"];
 const GATEWAY_CONFIG: &str = "state_dir = 'scanner-state'\nsettle_ms = 100\n[scanners.north]\nfolder = 'scans'\n";
@@ -22,7 +22,7 @@ const EXTENSIONS: [&str; 5] = ["jpg", "jpeg", "png", "tif", "tiff"];
 
 /// The data-loss scenario of a container. In all cases, the main site's image verdicts are lost.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Case {
+enum LossCase {
     /// The image reaches the standby or backup, and the verdict is `clear`.
     Ordinary,
     /// The image reaches the standby or backup, and the verdict is `suspicious`.
@@ -32,27 +32,27 @@ enum Case {
     OnlyOnOldDisk,
     OnlyInFolder,
     /// No copy of the image survives.
-    Lost,
+    ImageLost,
     /// The container is released on its documents while its suspicious scan is still in the scanner's folder.
-    Waiting,
+    ScanNotSubmitted,
     /// The scan is recorded too late to reach the standby or backup.
     Resubmitted,
 }
 
-use Case::{Departed, Lost, OnlyInFolder, OnlyOnOldDisk, Ordinary, Resubmitted, Suspicious, Waiting};
+use LossCase::{Departed, ImageLost, OnlyInFolder, OnlyOnOldDisk, Ordinary, Resubmitted, ScanNotSubmitted, Suspicious};
 
-const CASES: [Case; 8] = [
+const CASES: [LossCase; 8] = [
     Ordinary,
     Suspicious,
     Departed,
     OnlyOnOldDisk,
     OnlyInFolder,
-    Lost,
-    Waiting,
+    ImageLost,
+    ScanNotSubmitted,
     Resubmitted,
 ];
-const STOPPED: [Case; 3] = [Suspicious, Waiting, Lost];
-const CLEARED: [Case; 4] = [Ordinary, OnlyOnOldDisk, OnlyInFolder, Resubmitted];
+const STOPPED: [LossCase; 3] = [Suspicious, ScanNotSubmitted, ImageLost];
+const CLEARED: [LossCase; 4] = [Ordinary, OnlyOnOldDisk, OnlyInFolder, Resubmitted];
 
 /// The scanned containers, by outcome.
 #[derive(Debug, Default, Serialize)]
@@ -109,7 +109,7 @@ impl Scans {
         fs::create_dir(dir.join("scans"))?;
         Ok(Self {
             images,
-            containers: CASES.map(|_| numbers.next()),
+            containers: CASES.map(|_| numbers.issue()),
             gateway: sites.scanner_gateway(config)?,
             dir: dir.to_owned(),
             main_client: Client::new(&sites.main_addresses())?,
@@ -117,9 +117,13 @@ impl Scans {
     }
 
     /// Records the scans whose log entries survive.
-    pub(super) async fn record(&mut self, sites: &Sites, terminal: &mut Terminal) -> anyhow::Result<()> {
+    pub(super) async fn record_surviving_scans(
+        &mut self,
+        sites: &Sites,
+        terminal: &mut Terminal,
+    ) -> anyhow::Result<()> {
         let add = format!("scanner add north --terminal {TERMINAL} --kind radiography");
-        sites.command(&sites.main[0], OPERATOR, &add).await?;
+        sites.run_cli(&sites.main[0], OPERATOR, &add).await?;
         self.gateway.start()?;
         for container in &self.containers {
             terminal.scanned.insert(container.clone());
@@ -130,23 +134,27 @@ impl Scans {
         sites.save_off_site_readings().await?;
         self.scan(&[OnlyOnOldDisk]).await?;
         sites.save_old_disks().await?;
-        self.scan(&[OnlyInFolder, Lost]).await?;
+        self.scan(&[OnlyInFolder, ImageLost]).await?;
         sites.wait_for_standby().await
     }
 
     /// Performs the work that will be lost with the main site: a scan, all verdicts and an exit.
-    pub(super) async fn do_lost_work(&mut self, sites: &Sites, terminal: &mut Terminal) -> anyhow::Result<()> {
+    pub(super) async fn make_unreplicated_writes(
+        &mut self,
+        sites: &Sites,
+        terminal: &mut Terminal,
+    ) -> anyhow::Result<()> {
         let node = &sites.main[0];
         self.scan(&[Resubmitted]).await?;
-        let cleared = [&CLEARED[..], &[Departed, Lost]].concat();
+        let cleared = [&CLEARED[..], &[Departed, ImageLost]].concat();
         self.review_images(sites, node, ANALYSTS[0], &cleared, &[Suspicious])
             .await?;
         self.expect_released(&self.main_client, terminal, &cleared).await?;
         self.record_exit(sites, node).await?;
         self.gateway.kill().await?;
-        self.write_image(Waiting)?;
-        for case in [OnlyOnOldDisk, Lost] {
-            fs::remove_file(self.dir.join(self.file(case)))?;
+        self.write_image(ScanNotSubmitted)?;
+        for case in [OnlyOnOldDisk, ImageLost] {
+            fs::remove_file(self.dir.join(self.image_path(case)))?;
         }
         terminal.stopped.extend(self.containers(&STOPPED).into_iter().cloned());
         Ok(())
@@ -157,16 +165,16 @@ impl Scans {
     pub(super) async fn reconcile(&mut self, sites: &Sites, standby_client: &Client) -> anyhow::Result<()> {
         use recovery_entry::Check;
         let is_scanner = |check: Check| check == Check::Scanner;
-        let premature = confirm_command(&open_entries(standby_client, |check| !is_scanner(check)).await?);
+        let premature = confirm_command(&open_recovery_entries(standby_client, |check| !is_scanner(check)).await?);
         ensure!(
-            !open_entries(standby_client, is_scanner).await?.is_empty()
-                && sites.command(&sites.standby, OFFICERS[0], &premature).await.is_err(),
+            !open_recovery_entries(standby_client, is_scanner).await?.is_empty()
+                && sites.run_cli(&sites.standby, OFFICERS[0], &premature).await.is_err(),
             "the freeze does not wait for the scanner's gateway"
         );
         self.gateway.start()?;
         retry_until("the scanner's gateway catches up", async || {
             ensure!(
-                open_entries(standby_client, is_scanner).await?.is_empty(),
+                open_recovery_entries(standby_client, is_scanner).await?.is_empty(),
                 "its entry is open"
             );
             Ok(())
@@ -176,7 +184,7 @@ impl Scans {
         let entries = standby_client.recovery_entries().await?;
         for (case, check) in [
             (Suspicious, Check::Verdict),
-            (Waiting, Check::Verdict),
+            (ScanNotSubmitted, Check::Verdict),
             (Departed, Check::Exit),
         ] {
             let container = self.container(case);
@@ -202,10 +210,10 @@ impl Scans {
         let mut report = Box::pin(self.restore_images(sites)).await?;
         let all = [&CLEARED[..], &STOPPED[..]].concat();
         let refused = self.review_images(sites, node, ANALYSTS[0], &all, &[]).await?;
-        let lost = self.container(Lost);
+        let lost = self.container(ImageLost);
         ensure!(refused.contains(lost), "{lost} was cleared without its image");
         self.expect_stopped(standby_client).await?;
-        self.review_images(sites, node, ANALYSTS[1], &CLEARED, &[Suspicious, Waiting])
+        self.review_images(sites, node, ANALYSTS[1], &CLEARED, &[Suspicious, ScanNotSubmitted])
             .await?;
         self.expect_released(standby_client, terminal, &CLEARED).await?;
         self.expect_stopped(standby_client).await?;
@@ -213,7 +221,7 @@ impl Scans {
         report.released.extend(self.containers(&CLEARED).into_iter().cloned());
 
         let departed = self.container(Departed);
-        let alarms = sites.command(node, OFFICERS[0], "alarm ls").await?.to_string();
+        let alarms = sites.run_cli(node, OFFICERS[0], "alarm ls").await?.to_string();
         ensure!(!alarms.contains("\"exit:"), "the exit of {departed} raised an alarm");
         Ok(report)
     }
@@ -223,20 +231,21 @@ impl Scans {
     async fn restore_images(&self, sites: &Sites) -> anyhow::Result<ScanReport> {
         let node = &sites.standby;
         sites.import_full_backup().await?;
-        self.expect_lost(sites, &[OnlyOnOldDisk, OnlyInFolder, Lost]).await?;
+        self.expect_lost(sites, &[OnlyOnOldDisk, OnlyInFolder, ImageLost])
+            .await?;
         sites.import_old_disks().await?;
-        self.expect_lost(sites, &[OnlyInFolder, Lost]).await?;
-        let submit = format!("scanner submit {} --config scanner.toml", self.file(OnlyInFolder));
-        let submitted = sites.command(node, SYSTEM, &submit).await?;
+        self.expect_lost(sites, &[OnlyInFolder, ImageLost]).await?;
+        let submit = format!("scanner submit {} --config scanner.toml", self.image_path(OnlyInFolder));
+        let submitted = sites.run_cli(node, SYSTEM, &submit).await?;
         ensure!(submitted["result"] == "restored", "`{submit}` printed {submitted}");
         let mut report = ScanReport {
-            images_listed_as_lost: self.expect_lost(sites, &[Lost]).await?,
+            images_listed_as_lost: self.expect_lost(sites, &[ImageLost]).await?,
             ..ScanReport::default()
         };
-        for case in CASES.into_iter().filter(|case| *case != Lost) {
+        for case in CASES.into_iter().filter(|case| *case != ImageLost) {
             let container = self.container(case);
             let show = format!("scanner show {container} --to {container}");
-            sites.command(node, OFFICERS[0], &show).await?;
+            sites.run_cli(node, OFFICERS[0], &show).await?;
             let files = fs::read_dir(self.dir.join(container))?.map(|entry| fs::read(entry?.path()));
             let files = files.collect::<std::io::Result<Vec<_>>>()?;
             ensure!(
@@ -255,14 +264,14 @@ impl Scans {
         sites: &Sites,
         node: &Server,
         analyst: &str,
-        clear: &[Case],
-        suspicious: &[Case],
+        clear: &[LossCase],
+        suspicious: &[LossCase],
     ) -> anyhow::Result<BTreeSet<String>> {
         let mut pending = self.containers(&[clear, suspicious].concat());
         let mut refused = BTreeSet::new();
         while !pending.is_empty() {
             let (review, container) = retry_until(&format!("{analyst} gets one of {pending:?}"), async || {
-                let started = sites.command(node, analyst, "images start").await?;
+                let started = sites.run_cli(node, analyst, "images start").await?;
                 let task = &started["work"]["tasks"][0];
                 let container = task["inspection"]["equipment_id"].as_str().map(str::to_owned);
                 task["review"].as_u64().zip(container).context("no image is allocated")
@@ -274,25 +283,25 @@ impl Scans {
                 false => "clear",
             };
             let command = format!("images verdict {review}");
-            match sites.command(node, analyst, &format!("{command} {verdict}")).await {
+            match sites.run_cli(node, analyst, &format!("{command} {verdict}")).await {
                 Ok(_) => {}
                 Err(error) if error.to_string().contains("is lost") => {
-                    sites.command(node, analyst, &format!("{command} unreadable")).await?;
+                    sites.run_cli(node, analyst, &format!("{command} unreadable")).await?;
                     refused.insert(container);
                 }
                 Err(error) => return Err(error),
             }
         }
-        sites.command(node, analyst, "images stop").await?;
+        sites.run_cli(node, analyst, "images stop").await?;
         Ok(refused)
     }
 
     /// Waits until `scanner lost` lists exactly these cases. Ignores unknown containers, since an image may show a
     /// second container.
-    async fn expect_lost(&self, sites: &Sites, cases: &[Case]) -> anyhow::Result<Vec<String>> {
+    async fn expect_lost(&self, sites: &Sites, cases: &[LossCase]) -> anyhow::Result<Vec<String>> {
         let expected = self.containers(cases);
         retry_until(&format!("only {expected:?} lack images"), async || {
-            let output = sites.command(&sites.standby, OPERATOR, "scanner lost").await?;
+            let output = sites.run_cli(&sites.standby, OPERATOR, "scanner lost").await?;
             let lost = output["lost"].as_array().context("`scanner lost` printed no list")?;
             let mut listed = self.containers(&CASES);
             listed.retain(|container| lost.iter().any(|entry| entry["equipment_id"] == container.as_str()));
@@ -314,7 +323,12 @@ impl Scans {
         Ok(())
     }
 
-    async fn expect_released(&self, client: &Client, terminal: &mut Terminal, cases: &[Case]) -> anyhow::Result<()> {
+    async fn expect_released(
+        &self,
+        client: &Client,
+        terminal: &mut Terminal,
+        cases: &[LossCase],
+    ) -> anyhow::Result<()> {
         let containers = self.containers(cases);
         for container in &containers {
             retry_until(&format!("{container} is released"), async || {
@@ -328,7 +342,7 @@ impl Scans {
     }
 
     /// Writes images to the scanner's folder, and waits until the main site has queued them for review.
-    async fn scan(&self, cases: &[Case]) -> anyhow::Result<()> {
+    async fn scan(&self, cases: &[LossCase]) -> anyhow::Result<()> {
         cases.iter().try_for_each(|case| self.write_image(*case))?;
         for container in self.containers(cases) {
             retry_until(&format!("the scan of {container} is recorded"), async || {
@@ -343,22 +357,22 @@ impl Scans {
 
     async fn record_exit(&self, sites: &Sites, node: &Server) -> anyhow::Result<()> {
         let command = format!("inspection exit {}", self.container(Departed));
-        sites.command(node, OPERATOR, &command).await.map(drop)
+        sites.run_cli(node, OPERATOR, &command).await.map(drop)
     }
 
-    fn write_image(&self, case: Case) -> std::io::Result<()> {
-        fs::write(self.dir.join(self.file(case)), &self.images.0[case as usize].1)
+    fn write_image(&self, case: LossCase) -> std::io::Result<()> {
+        fs::write(self.dir.join(self.image_path(case)), &self.images.0[case as usize].1)
     }
 
-    fn file(&self, case: Case) -> String {
+    fn image_path(&self, case: LossCase) -> String {
         format!("scans/{}.{}", self.container(case), self.images.0[case as usize].0)
     }
 
-    fn container(&self, case: Case) -> &String {
+    fn container(&self, case: LossCase) -> &String {
         &self.containers[case as usize]
     }
 
-    fn containers(&self, cases: &[Case]) -> Vec<&String> {
+    fn containers(&self, cases: &[LossCase]) -> Vec<&String> {
         cases.iter().map(|case| self.container(*case)).collect()
     }
 }

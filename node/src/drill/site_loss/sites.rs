@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use anyhow::{Context as _, ensure};
-use portcullis_client::loopback::addresses;
+use portcullis_client::loopback::allocate_addresses;
 use portcullis_config::PeerAddress;
 use portcullis_domain::id::ClusterId;
 use portcullis_local::certificates::Certificates;
@@ -47,10 +47,10 @@ impl Sites {
             ..
         } = options;
         let restored_cluster_id = single_machine.then(|| ClusterId(rand::random()));
-        let mut addresses = addresses(STANDBY_ID as u32, 0)?;
+        let mut addresses = allocate_addresses(STANDBY_ID as u32, 0)?;
         addresses.retain(|id, _| !single_machine || [1, STANDBY_ID].contains(id));
         let certificates = Certificates::make(&dir.join("certificates"), addresses.keys().copied())?;
-        let mut link = Link::to(addresses[&STANDBY_ID], delay)
+        let mut link = Link::start(addresses[&STANDBY_ID], delay)
             .await
             .context("starting the link")?;
         link.set_bandwidth(bandwidth);
@@ -60,7 +60,7 @@ impl Sites {
                 proxies.insert(*id, link.add_main_node(*address).await.context("starting the link")?);
             }
         }
-        let mut nodes = Server::nodes(dir, ClusterId(rand::random()), &addresses, &[], |config| {
+        let mut nodes = Server::configure_nodes(dir, ClusterId(rand::random()), &addresses, &[], |config| {
             certificates.configure(config);
             // Allow for scheduling delays, since all nodes share one machine.
             config.raft.heartbeat = Duration::from_millis(100);
@@ -89,14 +89,14 @@ impl Sites {
         let mut sites = Self {
             standby: nodes.remove(&STANDBY_ID).context("the standby is not configured")?,
             main: nodes.into_values().collect(),
-            gateway: gateway(dir, &endpoints, "edi", "--partners", terminal::write_partners(dir)?)?,
+            gateway: gateway_process(dir, &endpoints, "edi", "--partners", terminal::write_partners(dir)?)?,
             link,
             dir: dir.to_owned(),
             endpoints,
             restored_cluster_id,
         };
         sites.main.iter_mut().rev().try_for_each(Server::start)?;
-        certificates.grant(&sites.main_addresses()).await?;
+        certificates.grant_roles(&sites.main_addresses()).await?;
         if !single_machine {
             sites.start_standby()?;
         }
@@ -110,7 +110,7 @@ impl Sites {
     }
 
     pub(super) fn scanner_gateway(&self, config: PathBuf) -> anyhow::Result<Server> {
-        gateway(&self.dir, &self.endpoints, "scanner", "--config", config)
+        gateway_process(&self.dir, &self.endpoints, "scanner", "--config", config)
     }
 
     fn start_standby(&mut self) -> anyhow::Result<()> {
@@ -123,7 +123,7 @@ impl Sites {
     pub(super) async fn wait_for_standby(&self) -> anyhow::Result<()> {
         if self.restored_cluster_id.is_none() {
             let wait = format!("cluster wait --node {STANDBY_ID}");
-            self.command(&self.main[0], OPERATOR, &wait).await?;
+            self.run_cli(&self.main[0], OPERATOR, &wait).await?;
         }
         Ok(())
     }
@@ -169,14 +169,14 @@ impl Sites {
     }
 
     async fn back_up(&self, target: &str) -> anyhow::Result<()> {
-        self.command(&self.main[0], SYSTEM, &format!("{BACKUP_COMMAND} {target}"))
+        self.run_cli(&self.main[0], SYSTEM, &format!("{BACKUP_COMMAND} {target}"))
             .await
             .map(drop)
     }
 
     pub(super) async fn import_full_backup(&self) -> anyhow::Result<()> {
         if self.restored_cluster_id.is_some() {
-            self.command(&self.standby, OPERATOR, "cluster import --from full-backup")
+            self.run_cli(&self.standby, OPERATOR, "cluster import --from full-backup")
                 .await?;
         }
         Ok(())
@@ -185,7 +185,7 @@ impl Sites {
     pub(super) async fn import_old_disks(&self) -> anyhow::Result<()> {
         for node in &self.main {
             let import = format!("cluster import --from disk-{}", node.id);
-            self.command(&self.standby, OPERATOR, &import).await?;
+            self.run_cli(&self.standby, OPERATOR, &import).await?;
         }
         Ok(())
     }
@@ -195,14 +195,14 @@ impl Sites {
         if self.restored_cluster_id.is_some() {
             return self.back_up("last-backup --without-readings").await;
         }
-        self.link.set_up(false);
+        self.link.set_connected(false);
         // Pause the standby too, because nodes on the same machine could bypass the link.
         self.standby.pause();
         Ok(())
     }
 
     /// Promotes the standby or restores the last backup, and returns the size of the log that survived.
-    pub(super) async fn take_over(&mut self) -> anyhow::Result<u64> {
+    pub(super) async fn fail_over(&mut self) -> anyhow::Result<u64> {
         let (live, saved) = self.reading_directories(STANDBY_ID);
         if saved.exists() {
             // Cutting the link between a log entry and its image would be a race, so the later images are removed instead.
@@ -215,11 +215,11 @@ impl Sites {
             None => "cluster promote".to_owned(),
         };
         let config = self.dir.join(format!("node-{STANDBY_ID}/node.toml"));
-        let output = portcullis(&self.dir, &format!("{command} --config"), &config).await?;
+        let output = run_binary(&self.dir, &format!("{command} --config"), &config).await?;
         if self.standby.pid().is_none() {
             self.start_standby()?;
             retry_until("the new cluster serves", async || {
-                self.command(&self.standby, OPERATOR, "scanner ls").await
+                self.run_cli(&self.standby, OPERATOR, "scanner ls").await
             })
             .await?;
         }
@@ -230,30 +230,30 @@ impl Sites {
 
     /// Runs a CLI command against `node` with the certificate of `principal`. Paths are relative to the drill's
     /// directory.
-    pub(super) async fn command(&self, node: &Server, principal: &str, args: &str) -> anyhow::Result<Value> {
+    pub(super) async fn run_cli(&self, node: &Server, principal: &str, args: &str) -> anyhow::Result<Value> {
         let args = format!("{args} --endpoint {} --identity", node.address);
-        Box::pin(portcullis(&self.dir, &args, &identity(&self.dir, principal))).await
+        Box::pin(run_binary(&self.dir, &args, &identity_path(&self.dir, principal))).await
     }
 }
 
-fn gateway(dir: &Path, endpoints: &str, kind: &str, flag: &str, config: PathBuf) -> anyhow::Result<Server> {
+fn gateway_process(dir: &Path, endpoints: &str, kind: &str, flag: &str, config: PathBuf) -> anyhow::Result<Server> {
     let mut arguments = Vec::from([kind, "run", "--endpoint", endpoints, flag].map(Into::into));
     arguments.extend([
         config.into_os_string(),
         "--identity".into(),
-        identity(dir, SYSTEM).into(),
+        identity_path(dir, SYSTEM).into(),
     ]);
     let log = dir.join(format!("{kind}-gateway.txt"));
     Ok(Server::new(0, String::new(), log, std::env::current_exe()?, arguments))
 }
 
-fn identity(dir: &Path, principal: &str) -> PathBuf {
+fn identity_path(dir: &Path, principal: &str) -> PathBuf {
     dir.join(format!("certificates/{principal}.pem"))
 }
 
 /// Runs this binary with `args` followed by `file`, and parses the JSON output. Accepts the degraded exit code, which
 /// lost images cause.
-async fn portcullis(dir: &Path, args: &str, file: &Path) -> anyhow::Result<Value> {
+async fn run_binary(dir: &Path, args: &str, file: &Path) -> anyhow::Result<Value> {
     let mut command = Command::new(std::env::current_exe()?);
     command.current_dir(dir).args(args.split(' ')).arg(file).args([
         "-o",

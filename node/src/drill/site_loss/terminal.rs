@@ -46,7 +46,7 @@ impl Terminal {
     }
 
     /// Reads the new files of the outbox.
-    pub(super) fn receive(&mut self) -> anyhow::Result<()> {
+    pub(super) fn poll_outbox(&mut self) -> anyhow::Result<()> {
         let entries = fs::read_dir(&self.outbox).context("reading the gateway's outbox")?;
         for file in BTreeSet::from_iter(entries.flatten().map(|entry| entry.path())) {
             if file.extension().is_some_and(|extension| extension == "edi") && !self.files_read.contains(&file) {
@@ -79,7 +79,7 @@ impl Terminal {
     /// Waits until each container has this code, or has been released wrongly.
     pub(super) async fn wait_for_code(&mut self, containers: &[&String], code: &str) -> anyhow::Result<()> {
         retry_until(&format!("the terminal receives GIS+{code}"), async || {
-            self.receive()?;
+            self.poll_outbox()?;
             for container in containers {
                 let last = self.codes.get(*container).map_or("none", String::as_str);
                 ensure!(

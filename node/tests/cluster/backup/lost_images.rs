@@ -9,8 +9,8 @@ use portcullis_proto::v1::scan_service_client::ScanServiceClient;
 use portcullis_proto::v1::upload_service_client::UploadServiceClient;
 use serde_json::Value;
 
-use super::verified::files;
-use crate::support::{Cluster, CommandOutput, DEADLINE, context, eventually, portcullis};
+use super::verified::files_under;
+use crate::support::{Cluster, CommandOutput, DEADLINE, eventually, portcullis, request_context};
 
 const CONTAINER: &str = "MSKU1234565";
 const CAPTURED_AT_MS: u64 = 1_700_000_000_000;
@@ -109,7 +109,7 @@ async fn a_lost_image_cannot_be_cleared_until_its_folder_or_an_old_disk_restores
 
     Box::pin(lose_readings(&mut cluster, &second)).await;
     let upload = pb::UploadScanRequest {
-        context: context("upload"),
+        context: request_context("upload"),
         scanner: "north".to_owned(),
         files: vec![pb::UploadedFile {
             name: format!("{CONTAINER}.png"),
@@ -140,7 +140,7 @@ async fn a_lost_image_cannot_be_cleared_until_its_folder_or_an_old_disk_restores
     )
     .await
     .ok_json();
-    for file in files(&store) {
+    for file in files_under(&store) {
         if file.iter().any(|part| part == "readings") && file.metadata().unwrap().len() >= IMAGE.len() as u64 {
             fs::remove_file(file).unwrap();
         }
@@ -171,7 +171,7 @@ async fn a_resubmitted_record_does_not_undo_an_erasure() {
         ..Default::default()
     };
     let request = pb::SubmitScanRequest {
-        context: context("scan"),
+        context: request_context("scan"),
         record: Some(pb::ScanRecord {
             scanner: "north".to_owned(),
             record_id: "7".to_owned(),

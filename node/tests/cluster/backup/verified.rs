@@ -10,8 +10,10 @@ use portcullis_simulator::{PortOptions, PortPlan};
 use serde_json::{Value, json};
 use tempfile::TempDir;
 
-use crate::monitoring::get;
-use crate::support::{Cluster, CommandOutput, PROGRAM, announce, announce_and_scan, eventually, full_lane, portcullis};
+use crate::monitoring::http_get;
+use crate::support::{
+    BINARY_PATH, Cluster, CommandOutput, announce_and_scan, announce_request, eventually, full_lane, portcullis,
+};
 use crate::upgrade::unpack_release;
 
 const PERSON_NAME: &str = "Quillfeather";
@@ -51,22 +53,22 @@ fn position_of_name(content: &[u8]) -> Option<usize> {
         .rposition(|window| window == PERSON_NAME.as_bytes())
 }
 
-pub(super) fn files(path: &Path) -> Vec<PathBuf> {
+pub(super) fn files_under(path: &Path) -> Vec<PathBuf> {
     match path.read_dir() {
-        Ok(entries) => entries.flat_map(|entry| files(&entry.unwrap().path())).collect(),
+        Ok(entries) => entries.flat_map(|entry| files_under(&entry.unwrap().path())).collect(),
         Err(_) => vec![path.to_owned()],
     }
 }
 
-fn files_with_name(directory: &Path) -> Vec<PathBuf> {
+fn files_containing_person_name(directory: &Path) -> Vec<PathBuf> {
     let has_name = |file: &PathBuf| position_of_name(&std::fs::read(file).unwrap()).is_some();
-    files(directory).into_iter().filter(has_name).collect()
+    files_under(directory).into_iter().filter(has_name).collect()
 }
 
 /// Returns the newest non-empty file of each kind. A file's kind is its top-level directory plus its name without
 /// numbers and digests.
 fn newest_file_by_kind(directory: &Path) -> BTreeMap<String, PathBuf> {
-    let mut files = files(directory);
+    let mut files = files_under(directory);
     files.retain(|file| file.metadata().unwrap().len() > 0);
     files.sort_by_key(|file| file.metadata().unwrap().modified().unwrap());
     let kind = |file: &Path| {
@@ -100,14 +102,14 @@ fn access_log(times: std::ops::Range<u64>) -> String {
 /// A cluster whose node 1 is backed up to a store.
 struct Site {
     cluster: Cluster,
-    work: TempDir,
+    work_dir: TempDir,
 }
 
 impl Site {
     fn new(cluster: Cluster) -> Self {
         let site = Self {
             cluster,
-            work: tempfile::tempdir().unwrap(),
+            work_dir: tempfile::tempdir().unwrap(),
         };
         std::fs::create_dir(site.path("store")).unwrap();
         site.write_access_log(1, 1..4);
@@ -137,16 +139,17 @@ impl Site {
         let plan = PortPlan::new(7, 1, PortOptions::for_terminal("T1").unwrap());
         announce_and_scan(&site.cluster, &plan.visits()[0], 1).await;
         site.add_note().await;
-        while site.cluster.head().await.size < 4_200 {
+        while site.cluster.converged_log_head().await.size < 4_200 {
             site.announce(50).await;
         }
         site
     }
 
     async fn announce(&self, count: u64) {
-        let first = self.cluster.head().await.size;
-        let requests =
-            Vec::from_iter((first..first + count).map(|no| announce(&format!("r{no}"), &format!("MORE{no}"), "T9")));
+        let first = self.cluster.converged_log_head().await.size;
+        let requests = Vec::from_iter(
+            (first..first + count).map(|no| announce_request(&format!("r{no}"), &format!("MORE{no}"), "T9")),
+        );
         futures::future::join_all(requests.iter().map(|request| self.cluster.announce(request))).await;
     }
 
@@ -158,14 +161,14 @@ impl Site {
     }
 
     fn path(&self, name: &str) -> PathBuf {
-        self.work.path().join(name)
+        self.work_dir.path().join(name)
     }
 
-    fn data(&self) -> PathBuf {
+    fn data_dir(&self) -> PathBuf {
         self.cluster.nodes[&1].data_dir()
     }
 
-    fn objects(&self) -> PathBuf {
+    fn store_objects_dir(&self) -> PathBuf {
         self.path("store").join(self.cluster.id.to_string())
     }
 
@@ -177,9 +180,9 @@ impl Site {
             "--timeout 60s"
         };
         let line = format!("{line} --endpoint {} {timeout}", self.cluster.endpoint(1))
-            .replace("$DATA", self.data().to_str().unwrap())
+            .replace("$DATA", self.data_dir().to_str().unwrap())
             .replace("$STORE", "file://$WORK/store")
-            .replace("$WORK", self.work.path().to_str().unwrap());
+            .replace("$WORK", self.work_dir.path().to_str().unwrap());
         line.split_whitespace().map(str::to_owned).collect()
     }
 
@@ -210,7 +213,7 @@ impl Site {
         let restored = self.restore(from).await;
         let losses = ["readings_missing", "personal_records_missing", "damage"].map(|field| &restored[field]);
         assert_eq!(json!(losses), json!([0, 0, []]), "{restored}");
-        assert!(!files_with_name(&self.path("restored/personal")).is_empty());
+        assert!(!files_containing_person_name(&self.path("restored/personal")).is_empty());
         assert!(
             access_log(1..4)
                 .lines()
@@ -220,7 +223,7 @@ impl Site {
     }
 
     async fn metric(&self, name: &str) -> f64 {
-        let (_, metrics) = get(&self.cluster.nodes[&1].address.to_string(), "/metrics")
+        let (_, metrics) = http_get(&self.cluster.nodes[&1].address.to_string(), "/metrics")
             .await
             .unwrap();
         let prefix = format!("portcullis_{name} ");
@@ -239,7 +242,7 @@ async fn backup_of_a_damaged_node_either_fails_or_is_restorable() {
     let mut site = Site::with_history().await;
     let good = site.back_up().await.ok_json();
     site.cluster.node(1).stop().await;
-    let kinds = newest_file_by_kind(&site.data());
+    let kinds = newest_file_by_kind(&site.data_dir());
     for top in [
         "meta",
         "raft",
@@ -252,11 +255,11 @@ async fn backup_of_a_damaged_node_either_fails_or_is_restorable() {
     ] {
         assert!(kinds.keys().any(|kind| kind.starts_with(top)), "{top}: {kinds:?}");
     }
-    replace_with_copy(&site.path("intact-data"), &site.data());
+    replace_with_copy(&site.path("intact-data"), &site.data_dir());
     replace_with_copy(&site.path("intact-store"), &site.path("store"));
     for (kind, file) in &kinds {
         for fault in Fault::ALL {
-            replace_with_copy(&site.data(), &site.path("intact-data"));
+            replace_with_copy(&site.data_dir(), &site.path("intact-data"));
             replace_with_copy(&site.path("store"), &site.path("intact-store"));
             let _ = std::fs::remove_dir_all(site.path("full"));
             fault.inject(file);
@@ -296,13 +299,13 @@ async fn damaged_store_fails_test_restore_and_is_repaired_by_next_backup() {
         "tlog/bundle",
     ];
     assert_eq!(
-        Vec::from_iter(newest_file_by_kind(&site.objects()).into_keys()),
+        Vec::from_iter(newest_file_by_kind(&site.store_objects_dir()).into_keys()),
         all_kinds
     );
     for kind in all_kinds {
         for fault in Fault::ALL {
             println!("{fault:?} {kind}");
-            fault.inject(&newest_file_by_kind(&site.objects())[kind]);
+            fault.inject(&newest_file_by_kind(&site.store_objects_dir())[kind]);
             // A failed test restore makes the next backup read every object. Skip it for bit flips, which the backup
             // must detect unaided.
             if !matches!(fault, Fault::FlipBit) {
@@ -348,9 +351,9 @@ async fn a_damaged_page_neither_prunes_the_good_backup_nor_blocks_a_restore() {
     site.run("cluster backup --data-dir $DATA --to $WORK/full")
         .await
         .ok_json();
-    for file in files_with_name(&site.data().join("personal"))
+    for file in files_containing_person_name(&site.data_dir().join("personal"))
         .into_iter()
-        .chain(files_with_name(&site.path("full")))
+        .chain(files_containing_person_name(&site.path("full")))
     {
         let mut content = std::fs::read(&file).unwrap();
         let page = position_of_name(&content).unwrap() / 4096;
@@ -373,7 +376,7 @@ async fn a_damaged_page_neither_prunes_the_good_backup_nor_blocks_a_restore() {
             .contains(good["id"].as_str().unwrap())
     );
 
-    std::fs::remove_dir_all(site.objects().join("personal")).unwrap();
+    std::fs::remove_dir_all(site.store_objects_dir().join("personal")).unwrap();
     for from in [
         "$WORK/full",
         &format!("$STORE --backup {}", good["id"].as_str().unwrap()),
@@ -395,21 +398,27 @@ async fn pruning_removes_erased_data_but_keeps_all_access_logs() {
     // Write enough access log entries to need pagination.
     site.write_access_log(2, 4..10_100);
     let first = site.back_up().await.ok_json();
-    std::fs::write(site.objects().join("personal/1/interrupted"), PERSON_NAME).unwrap();
-    assert_eq!(files_with_name(&site.objects()).len(), 2);
+    std::fs::write(site.store_objects_dir().join("personal/1/interrupted"), PERSON_NAME).unwrap();
+    assert_eq!(files_containing_person_name(&site.store_objects_dir()).len(), 2);
     site.run(&format!("privacy erase {PERSON_NAME} --force --reason request"))
         .await
         .ok_json();
     site.write_access_log(2, 10_100..10_200);
-    std::fs::remove_file(site.data().join(ACCESS_LOG_FILE)).unwrap();
+    std::fs::remove_file(site.data_dir().join(ACCESS_LOG_FILE)).unwrap();
     for _ in 0..12 {
-        assert!(!files_with_name(&site.objects()).is_empty(), "{first} is kept");
+        assert!(
+            !files_containing_person_name(&site.store_objects_dir()).is_empty(),
+            "{first} is kept"
+        );
         site.run("cluster backup --data-dir $DATA --to $STORE --keep-days 0")
             .await
             .ok_json();
     }
-    assert_eq!(files_with_name(&site.objects()), [] as [PathBuf; 0]);
-    assert!(files_with_name(&site.data().join("backup-cache")).is_empty());
+    assert_eq!(
+        files_containing_person_name(&site.store_objects_dir()),
+        [] as [PathBuf; 0]
+    );
+    assert!(files_containing_person_name(&site.data_dir().join("backup-cache")).is_empty());
     assert_eq!(site.restore("$STORE").await["personal_records_missing"], 0);
     assert!(site.restored_access_log() == access_log(1..10_200));
 
@@ -440,11 +449,11 @@ async fn backups_from_two_nodes_in_one_store_are_all_restorable() {
             [json!([]), json!([])]
         );
         if round % 4 == 1 {
-            std::fs::remove_dir_all(site.data().join("backup-cache")).unwrap();
+            std::fs::remove_dir_all(site.data_dir().join("backup-cache")).unwrap();
         }
     }
     // Node 1 cannot repair an object that node 2 uploaded, but its test restores must not keep failing because of that.
-    Fault::FlipBit.inject(&files(&site.objects().join("looks/2"))[0]);
+    Fault::FlipBit.inject(&files_under(&site.store_objects_dir().join("looks/2"))[0]);
     site.restore("$STORE").await;
     assert_eq!(site.restored_access_log(), access_log(1..4));
     let test = "cluster test-restore --data-dir $DATA --from $STORE";
@@ -495,7 +504,7 @@ async fn store_from_an_older_release_works_before_and_after_the_upgrade() {
 
         let node = site.cluster.node(1);
         node.stop().await;
-        node.program = PROGRAM.into();
+        node.program = BINARY_PATH.into();
         node.start();
         eventually("the upgrade is finished", async || {
             let finished = site.run("cluster upgrade finish").await;
@@ -503,7 +512,7 @@ async fn store_from_an_older_release_works_before_and_after_the_upgrade() {
         })
         .await;
         created.push(site.back_up().await.ok_json());
-        assert!(site.objects().join("state/1").is_dir());
+        assert!(site.store_objects_dir().join("state/1").is_dir());
         for created in created {
             let restored = site
                 .restore(&format!("$STORE --backup {}", created["id"].as_str().unwrap()))

@@ -6,20 +6,20 @@ use std::fs;
 use rustix::process::Signal;
 use serde_json::{Value, json};
 
-use super::docs;
+use super::docs_path;
 use super::model_server::{ModelServer, TRAINING_TIMEOUT, sample_site};
 use crate::support::{eventually, portcullis};
-use crate::tls_cluster::Port;
+use crate::tls_cluster::TestSeaport;
 
 const ANA: &str = "person-ana";
 const BEN: &str = "person-ben";
 
-async fn run_as(port: &Port, user: &str, line: &str) -> Value {
+async fn run_as(port: &TestSeaport, user: &str, line: &str) -> Value {
     port.run_as(user, &Vec::from_iter(line.split(' '))).await.ok_json()
 }
 
 /// Labels the first three scans as suspicious, unreadable and a find. Returns the numbers of the other containers.
-fn label(site: &str) -> Vec<String> {
+fn write_labels(site: &str) -> Vec<String> {
     let files = fs::read_dir(site).unwrap().map(|entry| entry.unwrap().file_name());
     let mut numbers = Vec::from_iter(files.filter_map(|file| Some(file.to_str()?.strip_suffix(".jpg")?.to_owned())));
     numbers.sort();
@@ -37,8 +37,8 @@ fn label(site: &str) -> Vec<String> {
     numbers.split_off(3)
 }
 
-async fn commission(port: &Port, site: &str, server: &ModelServer) -> Value {
-    let base = fs::read_to_string(docs("../cluster-config/policies/x-ray-only.toml")).unwrap();
+async fn commission(port: &TestSeaport, site: &str, server: &ModelServer) -> Value {
+    let base = fs::read_to_string(docs_path("../cluster-config/policies/x-ray-only.toml")).unwrap();
     let [file, to, authorities] = ["base.toml", "result", "authorities.pem"].map(|name| port.path(name));
     fs::write(&file, base.replace("second_read = 5.0", "second_read = 0.0")).unwrap();
     let line = format!(
@@ -52,7 +52,7 @@ async fn commission(port: &Port, site: &str, server: &ModelServer) -> Value {
 }
 
 /// Announces and scans a container, and gives the analyst's verdict. Returns its case.
-async fn scan_and_review(port: &Port, site: &str, number: &str, verdict: &str) -> Value {
+async fn scan_and_review(port: &TestSeaport, site: &str, number: &str, verdict: &str) -> Value {
     run_as(
         port,
         "system-tos-1",
@@ -83,13 +83,13 @@ async fn scan_and_review(port: &Port, site: &str, number: &str, verdict: &str) -
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow: algorithms"]
 async fn commissioned_model_scores_scans_and_verdicts_are_exported_as_labels() {
-    let (dir, mut port) = (tempfile::tempdir().unwrap(), Port::prepare().await);
+    let (dir, mut port) = (tempfile::tempdir().unwrap(), TestSeaport::prepare().await);
     let certificate = port.path("node-1.pem");
     let Some(server) = ModelServer::start(dir.path(), &["--cert", &certificate, "--key", &certificate]).await else {
         return;
     };
     let site = sample_site(dir.path()).await;
-    let numbers = label(&site);
+    let numbers = write_labels(&site);
     let report = commission(&port, &site, &server).await;
     for (field, count) in [
         ("/hold_rate/of", 21),
@@ -113,7 +113,7 @@ async fn commissioned_model_scores_scans_and_verdicts_are_exported_as_labels() {
     port.start(true);
     port.init(&["--identity", &port.path("person-ana.pem")]).await;
     port.wait_for_administrator().await;
-    port.issue(&port.path("pki"), "system", "north").await;
+    port.issue_certificate(&port.path("pki"), "system", "north").await;
     for (name, role) in [
         ("system/tos-1", "system"),
         ("system/north", "device"),

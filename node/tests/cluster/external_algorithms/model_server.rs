@@ -11,7 +11,7 @@ use tokio::process::{Child, Command};
 use tokio::sync::OnceCell;
 
 use super::path_str;
-use crate::support::{PROGRAM, portcullis};
+use crate::support::{BINARY_PATH, portcullis};
 
 pub(super) const TRAINING_TIMEOUT: Duration = Duration::from_secs(900);
 
@@ -59,7 +59,7 @@ impl ModelServer {
         }
         let file = dir.join("cargo.onnx");
         let model = MODEL.get_or_init(|| async {
-            let mut train = network_command(&["train", "--steps=50", "--model-version=1", "--portcullis", PROGRAM]);
+            let mut train = network_command(&["train", "--steps=50", "--model-version=1", "--portcullis", BINARY_PATH]);
             train.args(["--from", &sample_site(dir).await, "--to", path_str(&file)]);
             let output = tokio::time::timeout(TRAINING_TIMEOUT, train.output())
                 .await

@@ -8,8 +8,8 @@ use portcullis_domain::policy::{Policy, SelectionPolicy};
 use serde_json::Value;
 use tokio::process::Child;
 
-use super::{Prometheus, collector, deploy_path, trace_spans};
-use crate::support::{Cluster, CommandOutput, Node, eventually, free_port, program};
+use super::{Prometheus, deploy_path, start_collector, trace_spans};
+use crate::support::{Cluster, CommandOutput, Node, eventually, free_port, portcullis_process};
 use crate::tls_cluster::run;
 
 const ANNOUNCED: &str = "MSKU1234565";
@@ -39,8 +39,8 @@ impl Site {
         self.dir.path().join(name)
     }
 
-    fn deliver(&self, name: &str, to: &str) {
-        fs::copy(sample(name), self.path("upload")).unwrap();
+    fn deliver_sample(&self, name: &str, to: &str) {
+        fs::copy(sample_path(name), self.path("upload")).unwrap();
         fs::rename(self.path("upload"), self.path(to)).unwrap();
     }
 
@@ -50,7 +50,7 @@ impl Site {
     }
 
     /// Starts a gateway, and returns the address of its metrics.
-    fn gateway(&self, kind: &str, option: &str, settings: &str) -> (Child, String) {
+    fn start_gateway(&self, kind: &str, config_flag: &str, settings: &str) -> (Child, String) {
         let (address, file) = (free_port().unwrap().to_string(), self.path(&format!("{kind}.toml")));
         // The EDI gateway takes the address from its config file. The scanner gateway takes it from the environment, as
         // it does under systemd.
@@ -59,9 +59,9 @@ impl Site {
             _ => (String::new(), address.as_str()),
         };
         fs::write(&file, format!("{setting}\nsettle_ms = 0\n{settings}")).unwrap();
-        let child = program()
+        let child = portcullis_process()
             .env("DEFAULT_METRICS_ADDRESS", default)
-            .args([kind, "run", "--endpoint", &self.cluster.endpoint(1), option])
+            .args([kind, "run", "--endpoint", &self.cluster.endpoint(1), config_flag])
             .arg(file)
             .stdout(std::process::Stdio::null())
             .stderr(File::create(self.path(&format!("{kind}.log"))).unwrap())
@@ -69,9 +69,9 @@ impl Site {
         (child.unwrap(), address)
     }
 
-    fn scanner_gateway(&self) -> (Child, String) {
+    fn start_scanner_gateway(&self) -> (Child, String) {
         let settings = "state_dir = 'journal'\nincomplete_timeout_s = 1\n[scanners.north]\nfolder = 'scans'";
-        self.gateway("scanner", "--config", settings)
+        self.start_gateway("scanner", "--config", settings)
     }
 
     /// Waits until the node's log contains `text` after its first `from` bytes, and returns that part.
@@ -89,7 +89,7 @@ impl Site {
     }
 }
 
-fn sample(name: &str) -> PathBuf {
+fn sample_path(name: &str) -> PathBuf {
     deploy_path("../docs/samples").join(name)
 }
 
@@ -105,27 +105,27 @@ async fn the_panels_of_gateways_standby_and_backups_have_data() {
     (config.cluster.standby, config.node.zone) = (true, Some("inland".to_owned()));
     let (node, standby) = (&site.cluster.nodes[&1], Node::spawn(&config));
     site.run("cluster wait --node 2").await.ok_json();
-    let (mut scanner, scanner_metrics) = site.scanner_gateway();
-    let (_edi, edi_metrics) = site.gateway(
+    let (mut scanner, scanner_metrics) = site.start_scanner_gateway();
+    let (_edi, edi_metrics) = site.start_gateway(
         "edi",
         "--partners",
-        &fs::read_to_string(sample("partners.toml")).unwrap(),
+        &fs::read_to_string(sample_path("partners.toml")).unwrap(),
     );
     let nodes = [node.address.to_string(), standby.address.to_string()];
     let Some(prometheus) = Prometheus::start(&nodes, &[scanner_metrics], &[edi_metrics]).await else {
         return;
     };
-    prometheus.print("sum(up) == 4").await;
+    prometheus.wait_for_data("sum(up) == 4").await;
 
-    site.deliver("manifest.edi", "north-quay/inbox/manifest.edi");
-    site.deliver("hidden.png", &format!("scans/{ANNOUNCED}.png"));
+    site.deliver_sample("manifest.edi", "north-quay/inbox/manifest.edi");
+    site.deliver_sample("hidden.png", &format!("scans/{ANNOUNCED}.png"));
     for metric in [
         "edi_accepted_files_total",
         "edi_status_files_total",
         "gateway_submissions_total",
         "image_reviews_open",
     ] {
-        prometheus.print(&format!("portcullis_{metric} > 0")).await;
+        prometheus.wait_for_data(&format!("portcullis_{metric} > 0")).await;
     }
     let (config, store) = (node.config.display(), site.path("backups"));
     site.run(&format!(
@@ -134,8 +134,10 @@ async fn the_panels_of_gateways_standby_and_backups_have_data() {
     ))
     .await
     .ok_json();
-    prometheus.print("portcullis_backup_timestamp_seconds > 0").await;
-    prometheus.print_panels("grafana/operations.json").await;
+    prometheus
+        .wait_for_data("portcullis_backup_timestamp_seconds > 0")
+        .await;
+    prometheus.wait_for_panel_data("grafana/operations.json").await;
     for alert in ["GatewayDown", "GatewayFailing", "GatewayStalled"] {
         prometheus.wait_for_alert(alert, false).await;
     }
@@ -151,14 +153,14 @@ async fn the_panels_of_gateways_standby_and_backups_have_data() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow: telemetry"]
-async fn unannounced_and_revoking_scans_are_traced_and_the_log_has_only_new_changes() {
-    let Some((_collector, [address, _], exported, _folder)) = collector().await else {
+async fn gateway_scans_are_traced_and_restart_does_not_log_old_changes() {
+    let Some((_collector, [address, _], exported, _folder)) = start_collector().await else {
         return;
     };
     let mut site = Site::start().await;
     let policy = Policy {
         selection: Some(SelectionPolicy::with_budget(0)),
-        ..Policy::first()
+        ..Policy::initial()
     };
     fs::write(site.path("policy.toml"), policy_to_toml(&policy).unwrap()).unwrap();
     site.wait_for_log(0, "caught up with the cluster").await;
@@ -169,11 +171,11 @@ async fn unannounced_and_revoking_scans_are_traced_and_the_log_has_only_new_chan
 
     let node = site.cluster.node(1);
     node.stop().await;
-    let restart = node.stderr().len();
-    node.configure(&format!("[telemetry]\ncollector = {address:?}\nreleases_percent = 0"));
+    let restart_offset = node.stderr().len();
+    node.append_config(&format!("[telemetry]\ncollector = {address:?}\nreleases_percent = 0"));
     node.start();
-    site.wait_for_log(restart, "caught up with the cluster").await;
-    let declaration = sample("declaration.xml");
+    site.wait_for_log(restart_offset, "caught up with the cluster").await;
+    let declaration = sample_path("declaration.xml");
     site.run(&format!(
         "announce --declaration {} --terminal T1",
         declaration.display()
@@ -188,10 +190,10 @@ async fn unannounced_and_revoking_scans_are_traced_and_the_log_has_only_new_chan
     })
     .await;
 
-    let _gateway = site.scanner_gateway();
+    let _gateway = site.start_scanner_gateway();
     for (container, record) in [(ANNOUNCED, "caesium.n42"), (UNANNOUNCED, "quiet.n42")] {
         // Remove the start times, so that the gateway uses the file's timestamp instead.
-        let record = fs::read_to_string(sample(record)).unwrap();
+        let record = fs::read_to_string(sample_path(record)).unwrap();
         let lines = Vec::from_iter(record.lines().filter(|line| !line.contains("StartDateTime")));
         fs::write(site.path(&format!("scans/{container}_Brenholm.n42")), lines.join("\n")).unwrap();
         eventually(&format!("{container} has a complete trace"), async || {
@@ -234,7 +236,7 @@ async fn unannounced_and_revoking_scans_are_traced_and_the_log_has_only_new_chan
     assert!(!exported.contains("Brenholm"));
 
     let log = site
-        .wait_for_log(restart, &format!("alarm raised alarm=radiation:{ANNOUNCED}"))
+        .wait_for_log(restart_offset, &format!("alarm raised alarm=radiation:{ANNOUNCED}"))
         .await;
     assert!(log.contains("the cluster has a leader"), "{log}");
     for noise in ["subject=policy", "subject=lane-3", "placing actor", "actor started"] {

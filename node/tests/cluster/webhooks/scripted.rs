@@ -7,7 +7,7 @@ use tokio::io::{AsyncBufReadExt as _, AsyncReadExt as _, AsyncWriteExt as _, Buf
 use tokio::net::{TcpListener, TcpStream};
 use tokio::time::timeout;
 
-use crate::support::{Cluster, DEADLINE, announce, eventually};
+use crate::support::{Cluster, DEADLINE, announce_request, eventually};
 use crate::tls_cluster::run;
 
 /// A received webhook request whose response has not been sent yet.
@@ -57,7 +57,7 @@ async fn events_keep_their_order_and_ids_across_retries_replays_and_a_restore() 
         })
         .await
     };
-    let next = async |status| PendingDelivery::accept(&listener).await.respond(status).await;
+    let respond_to_next = async |status| PendingDelivery::accept(&listener).await.respond(status).await;
 
     let add = ["webhook", "add", "gate", &url, "--kind", "announced"];
     assert!(
@@ -65,17 +65,17 @@ async fn events_keep_their_order_and_ids_across_retries_replays_and_a_restore() 
         "no destination is allowed by default"
     );
     cluster.node(1).stop().await;
-    cluster.node(1).configure(&settings);
+    cluster.node(1).append_config(&settings);
     cluster.node(1).start();
-    cluster.ready().await;
+    cluster.wait_until_ready().await;
     let first_entry = cli(&add).await.ok_json()["entry"].as_u64().unwrap() + 1;
     for container in ["MSKU1234565", "CSQU3054383"] {
-        cluster.announce(&announce(container, container, "T1")).await;
+        cluster.announce(&announce_request(container, container, "T1")).await;
     }
 
     // After a timeout or an error, the same event is retried before any later event is sent.
     let unanswered = PendingDelivery::accept(&listener).await;
-    assert_eq!(next(503).await, unanswered.event);
+    assert_eq!(respond_to_next(503).await, unanswered.event);
     wait_for_state("stalled").await;
     // Skip further retries of the first event, since attempts may have timed out in the meantime.
     let second = loop {
@@ -96,12 +96,14 @@ async fn events_keep_their_order_and_ids_across_retries_replays_and_a_restore() 
     let replay = ["webhook", "replay", "gate", "--from", &first_entry.to_string()];
     cli(&replay).await.ok_json();
     assert_eq!(
-        [next(200).await, next(200).await],
+        [respond_to_next(200).await, respond_to_next(200).await],
         [unanswered.event.clone(), second.clone()]
     );
     eventually("the cursor is committed", async || {
         let cursor = wait_for_state("active").await["committed_entry"].as_u64().unwrap();
-        (cursor > super::entry(&second)).then_some(()).ok_or(cursor.to_string())
+        (cursor > super::entry_number(&second))
+            .then_some(())
+            .ok_or(cursor.to_string())
     })
     .await;
 
@@ -117,8 +119,11 @@ async fn events_keep_their_order_and_ids_across_retries_replays_and_a_restore() 
         "a restored copy sends nothing"
     );
     cli(&replay).await.ok_json();
-    assert_eq!([next(200).await, next(200).await], [unanswered.event, second.clone()]);
-    let restored = next(200).await;
+    assert_eq!(
+        [respond_to_next(200).await, respond_to_next(200).await],
+        [unanswered.event, second.clone()]
+    );
+    let restored = respond_to_next(200).await;
     assert_eq!(restored["type"], "portcullis.event.restored");
     assert!(restored["source"] != second["source"] && restored["sequence"].as_str() > second["sequence"].as_str());
 }

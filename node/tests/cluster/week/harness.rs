@@ -14,7 +14,7 @@ use tokio::task::JoinSet;
 use tokio::time::timeout;
 
 use crate::support::{CommandOutput, eventually};
-use crate::tls_cluster::Port;
+use crate::tls_cluster::TestSeaport;
 use crate::webhooks::scripted::PendingDelivery;
 
 const ADMIN: &str = "person-ana";
@@ -45,40 +45,40 @@ pub(crate) const T2: Terminal = Terminal {
     index: 1,
 };
 
-pub(crate) struct Week {
-    pub(crate) port: Port,
+pub(crate) struct WeekFixture {
+    pub(crate) port: TestSeaport,
     /// The events that each terminal's webhook has delivered.
     delivered: [Arc<Mutex<Vec<Value>>>; 2],
-    interchanges: AtomicU32,
+    next_interchange_number: AtomicU32,
     _receivers: JoinSet<()>,
 }
 
-impl Week {
+impl WeekFixture {
     /// Starts the node with a scan budget of 0, so every container that meets the release conditions is released.
     pub(crate) async fn start() -> Self {
-        let mut port = Port::prepare().await;
+        let mut port = TestSeaport::prepare().await;
         let (mut receivers, mut urls) = (JoinSet::new(), Vec::new());
         let delivered = [Arc::default(), Arc::default()];
         for events in &delivered {
             let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
             urls.push(format!("http://{}/", listener.local_addr().unwrap()));
-            receivers.spawn(receive(listener, Arc::clone(events)));
+            receivers.spawn(receive_webhooks(listener, Arc::clone(events)));
         }
         port.addresses.truncate(1);
         port.extra_config = format!("[cluster]\nlocodes = [\"NLRTM\"]\n[webhooks]\nallow = {urls:?}\n");
-        port.nodes = vec![port.node(1, true)];
+        port.nodes = vec![port.spawn_node(1, true)];
         port.init(&["--identity", &port.path("person-ana.pem")]).await;
         port.wait_for_administrator().await;
         let week = Self {
             port,
             delivered,
-            interchanges: AtomicU32::new(1),
+            next_interchange_number: AtomicU32::new(1),
             _receivers: receivers,
         };
         week.grant_roles().await;
         let policy = Policy {
             selection: Some(SelectionPolicy::with_budget(0)),
-            ..Policy::first()
+            ..Policy::initial()
         };
         let file = week.port.path("policy.toml");
         fs::write(&file, policy_to_toml(&policy).unwrap()).unwrap();
@@ -92,13 +92,13 @@ impl Week {
 
     async fn grant_roles(&self) {
         let (port, pki) = (&self.port, self.port.path("pki"));
-        port.issue(&pki, "system", "tos-2").await;
+        port.issue_certificate(&pki, "system", "tos-2").await;
         for role in ["officer", "analyst", "privacy-officer"] {
             port.grant("person/ben", role, &[]).await;
         }
         for (role, people) in [("food-safety", FOOD_SAFETY), ("police", POLICE)] {
             for name in people.map(|person| person.trim_start_matches("person-")) {
-                port.issue(&pki, "person", name).await;
+                port.issue_certificate(&pki, "person", name).await;
                 port.grant(&format!("person/{name}"), role, &[]).await;
             }
         }
@@ -124,16 +124,16 @@ impl Week {
     }
 
     pub(crate) async fn run_ok(&self, user: &str, command: &str) -> Value {
-        let finished = self.run(user, command).await;
-        assert_eq!(finished.code, Some(0), "{user}: {command}: {finished:?}");
-        finished.json()
+        let output = self.run(user, command).await;
+        assert_eq!(output.code, Some(0), "{user}: {command}: {output:?}");
+        output.json()
     }
 
     pub(crate) async fn assert_fails(&self, user: &str, command: &str, reason: &str) {
-        let finished = self.run(user, command).await;
+        let output = self.run(user, command).await;
         assert!(
-            finished.code != Some(0) && finished.stderr.contains(reason),
-            "{user}: {command}: expected {reason}: {finished:?}"
+            output.code != Some(0) && output.stderr.contains(reason),
+            "{user}: {command}: expected {reason}: {output:?}"
         );
     }
 
@@ -182,7 +182,10 @@ impl Week {
 
     /// Submits a message through a terminal's gateway and returns the acknowledgement (APERAK).
     pub(crate) async fn deliver(&self, terminal: &Terminal, message: &str) -> String {
-        let (name, number) = (terminal.name, self.interchanges.fetch_add(1, Ordering::Relaxed));
+        let (name, number) = (
+            terminal.name,
+            self.next_interchange_number.fetch_add(1, Ordering::Relaxed),
+        );
         let file = self.port.path(&format!("{name}/inbox/{number}.edi"));
         let interchange = format!("UNB+UNOC:3+{name}+CUSTOMS+260301:0800+{number}'{message}UNZ+1+{number}'");
         fs::write(&file, interchange).unwrap();
@@ -220,7 +223,7 @@ impl Week {
     }
 
     /// The codes that a terminal got for a container, oldest first.
-    fn codes(&self, terminal: &Terminal, container: &str) -> Vec<String> {
+    fn status_codes(&self, terminal: &Terminal, container: &str) -> Vec<String> {
         let messages = self.outbox(terminal, "CUSRES");
         let matching = messages
             .iter()
@@ -229,7 +232,7 @@ impl Week {
         matching.filter_map(code).collect()
     }
 
-    fn events(&self, terminal: &Terminal, container: &str) -> Vec<Value> {
+    fn webhook_events(&self, terminal: &Terminal, container: &str) -> Vec<Value> {
         let delivered = self.delivered[terminal.index].lock().unwrap();
         delivered
             .iter()
@@ -242,7 +245,7 @@ impl Week {
     pub(crate) async fn wait_for_status(&self, terminal: &Terminal, containers: &[&str], code: &str) {
         eventually(&format!("{} gets CUSRES {code}", terminal.name), async || {
             self.run_gateway(terminal).await;
-            let mut statuses = containers.iter().map(|id| (id, self.codes(terminal, id)));
+            let mut statuses = containers.iter().map(|id| (id, self.status_codes(terminal, id)));
             match statuses.find(|(_, codes)| codes.last().is_none_or(|last| last != code)) {
                 None => Ok(()),
                 Some((container, codes)) => Err(format!("{container} has {codes:?}: {}", self.case(container).await)),
@@ -261,7 +264,7 @@ impl Week {
             terminal.name
         );
         eventually(&description, async || {
-            let events = self.events(terminal, container);
+            let events = self.webhook_events(terminal, container);
             let last = events
                 .iter()
                 .rev()
@@ -278,7 +281,10 @@ impl Week {
 
     pub(crate) async fn assert_never_released(&self, terminal: &Terminal, container: &str) {
         self.run_gateway(terminal).await;
-        let (codes, events) = (self.codes(terminal, container), self.events(terminal, container));
+        let (codes, events) = (
+            self.status_codes(terminal, container),
+            self.webhook_events(terminal, container),
+        );
         let releases = |event: &Value| event["data"]["mayLeave"] == true || event["superseded"] == true;
         assert!(
             codes.iter().all(|code| code != RELEASED) && !events.iter().any(releases),
@@ -295,7 +301,7 @@ impl Week {
     }
 }
 
-async fn receive(listener: TcpListener, events: Arc<Mutex<Vec<Value>>>) {
+async fn receive_webhooks(listener: TcpListener, events: Arc<Mutex<Vec<Value>>>) {
     loop {
         // `accept` panics after a long idle period, which is normal here, so restart it before then. The node retries
         // an interrupted request.

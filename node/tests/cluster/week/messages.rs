@@ -13,13 +13,16 @@ fn message(kind: &str, body: &str) -> String {
     format!("{message}UNT+{}+1'", message.matches('\'').count() + 1)
 }
 
-fn equipment(container: &str) -> String {
+fn equipment_segment(container: &str) -> String {
     format!("EQD+CN+{container}+45G1+++5'")
 }
 
 /// A CODECO: 34 is a gate-in, 36 a gate-out.
 pub(crate) fn gate_move(code: u8, number: &str, container: &str) -> String {
-    message("CODECO", &format!("BGM+{code}+{number}+9'{}", equipment(container)))
+    message(
+        "CODECO",
+        &format!("BGM+{code}+{number}+9'{}", equipment_segment(container)),
+    )
 }
 
 /// A vessel call that is due in two days.
@@ -38,7 +41,7 @@ impl Vessel {
         }
     }
 
-    fn transport(&self) -> String {
+    fn transport_segment(&self) -> String {
         let (voyage, call_sign, name) = (self.voyage, self.call_sign, self.name);
         format!("TDT+20+{voyage}+1++EXL:172:20+++{call_sign}:103::{name}'")
     }
@@ -48,7 +51,7 @@ impl Vessel {
         let day = at.format("%Y%m%d");
         format!(
             "{}LOC+{location_qualifier}+NLRTM'DTM+132:{day}0600:203'",
-            self.transport()
+            self.transport_segment()
         )
     }
 
@@ -65,7 +68,7 @@ impl Vessel {
             };
             format!(
                 "LOC+147+0{bay}0182::5'LOC+11+{port}'{}{dangerous}",
-                equipment(container)
+                equipment_segment(container)
             )
         });
         let body = format!("BGM++P1+9'{}{}", self.arrival_segments(61), String::from_iter(stowed));
@@ -81,22 +84,25 @@ impl Vessel {
     }
 
     pub(crate) fn export_manifest(&self, number: &str, cargo: &[Cargo]) -> String {
-        cuscar(&format!("BGM+85+{number}+9'{}LOC+5+NLRTM'", self.transport()), cargo)
+        cuscar(
+            &format!("BGM+85+{number}+9'{}LOC+5+NLRTM'", self.transport_segment()),
+            cargo,
+        )
     }
 
-    pub(crate) fn discharge(&self, number: &str, containers: &[&str]) -> String {
+    pub(crate) fn discharge_report(&self, number: &str, containers: &[&str]) -> String {
         self.report(&format!("98+{number}"), 11, containers)
     }
 
-    pub(crate) fn loading(&self, number: &str, containers: &[&str]) -> String {
+    pub(crate) fn loading_report(&self, number: &str, containers: &[&str]) -> String {
         self.report(&format!("270+{number}"), 9, containers)
     }
 
     fn report(&self, document: &str, location_qualifier: u8, containers: &[&str]) -> String {
-        let moved = String::from_iter(containers.iter().map(|container| equipment(container)));
+        let moved = String::from_iter(containers.iter().map(|container| equipment_segment(container)));
         let body = format!(
             "BGM+{document}+9'{}LOC+{location_qualifier}+NLRTM'{moved}",
-            self.transport()
+            self.transport_segment()
         );
         message("COARRI", &body)
     }
@@ -104,7 +110,7 @@ impl Vessel {
 
 fn cuscar(header: &str, cargo: &[Cargo]) -> String {
     let containers = cargo.iter().flat_map(|item| &item.containers);
-    let mut segments = Vec::from_iter(containers.map(|item| equipment(item)));
+    let mut segments = Vec::from_iter(containers.map(|item| equipment_segment(item)));
     segments.extend((1..).zip(cargo).map(|(number, item)| item.consignment(number)));
     message("CUSCAR", &format!("{header}{}", segments.concat()))
 }
@@ -139,7 +145,7 @@ impl Cargo {
         Self { consignee, ..self }
     }
 
-    pub(crate) fn between(self, loading: &'static str, discharge: &'static str) -> Self {
+    pub(crate) fn with_ports(self, loading: &'static str, discharge: &'static str) -> Self {
         let ports = [loading, discharge];
         Self { ports, ..self }
     }

@@ -3,7 +3,7 @@
 use portcullis_domain::event::{Event, events_outside};
 use portcullis_proto::v1::event::{self as of, Details};
 
-use crate::recovery::encode_lost;
+use crate::recovery::encode_lost_entry;
 
 /// Encodes an event of the `Recovery` area. Returns `None` for other events.
 pub(super) fn encode_details(event: &Event) -> Option<Details> {
@@ -14,7 +14,7 @@ pub(super) fn encode_details(event: &Event) -> Option<Details> {
             restored_until_ms: until.0,
         }),
         Event::RecoveryReported { lost, completes } => Details::RecoveryReported(of::RecoveryReported {
-            entries: lost.iter().map(encode_lost).collect(),
+            entries: lost.iter().map(encode_lost_entry).collect(),
             terminal: completes.as_ref().map(ToString::to_string).unwrap_or_default(),
         }),
         Event::ScannerCaughtUp { scanner } => Details::ScannerCaughtUp(of::ScannerCaughtUp {

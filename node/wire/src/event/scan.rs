@@ -27,7 +27,7 @@ pub(super) fn encode_public_details(event: &Event) -> Option<Details> {
 
 /// Encodes all fields of an event of the `Scan` area. Returns `None` for other events.
 pub(super) fn encode_details(entry: EntryNo, leaf: &Leaf) -> Option<Details> {
-    let recorded = |evidence: &Evidence, pass: PassNo| encode_evidence(evidence, entry, pass, leaf.at);
+    let encode_item = |evidence: &Evidence, pass: PassNo| encode_evidence(evidence, entry, pass, leaf.at);
     Some(match &leaf.event {
         Event::Profiled {
             inspection,
@@ -35,7 +35,7 @@ pub(super) fn encode_details(entry: EntryNo, leaf: &Leaf) -> Option<Details> {
             queued,
         } => Details::Profiled(of::Profiled {
             inspection: inspection.0,
-            evidence: Some(recorded(evidence, PassNo(0))),
+            evidence: Some(encode_item(evidence, PassNo(0))),
             queued: *queued,
         }),
         Event::Enqueued { inspection } => Details::Enqueued(of::Enqueued {
@@ -63,7 +63,7 @@ pub(super) fn encode_details(entry: EntryNo, leaf: &Leaf) -> Option<Details> {
         } => Details::EvidenceRecorded(of::EvidenceRecorded {
             inspection: inspection.0,
             pass: pass.0,
-            evidence: evidence.iter().map(|item| recorded(item, *pass)).collect(),
+            evidence: evidence.iter().map(|item| encode_item(item, *pass)).collect(),
             completes_pass: *completes_pass,
         }),
         Event::Aborted {
@@ -129,7 +129,7 @@ pub(super) fn encode_details(entry: EntryNo, leaf: &Leaf) -> Option<Details> {
             reopened,
         } => Details::EvidenceAfterConclusion(of::EvidenceAfterConclusion {
             inspection: inspection.0,
-            evidence: evidence.iter().map(|item| recorded(item, PassNo(0))).collect(),
+            evidence: evidence.iter().map(|item| encode_item(item, PassNo(0))).collect(),
             reopened: *reopened,
         }),
         events_outside!(Scan) => return None,

@@ -14,7 +14,7 @@ use crate::vocabulary::encode_tier;
 
 /// Encodes an event of the `Scanner` area. Returns `None` for other events.
 pub(super) fn encode_details(entry: EntryNo, leaf: &Leaf) -> Option<Details> {
-    let stage_of = |stage: Option<Stage>| stage.map_or("", |stage| stage.as_str()).to_owned();
+    let stage_name = |stage: Option<Stage>| stage.map_or("", |stage| stage.as_str()).to_owned();
     Some(match &leaf.event {
         Event::ScannerDefined { spec } => Details::ScannerDefined(of::ScannerDefined {
             definition: Some(encode_definition(spec, None)),
@@ -69,7 +69,7 @@ pub(super) fn encode_details(entry: EntryNo, leaf: &Leaf) -> Option<Details> {
                     .iter()
                     .map(|item| encode_evidence(item, entry, PassNo(0), leaf.at)),
             ),
-            stage: stage_of(result.stage),
+            stage: stage_name(result.stage),
         }),
         Event::ScanDetached {
             inspection,
@@ -81,7 +81,7 @@ pub(super) fn encode_details(entry: EntryNo, leaf: &Leaf) -> Option<Details> {
             inspection: inspection.0,
             equipment_id: equipment.to_string(),
             scan: encode_digest(scan),
-            stage: stage_of(*stage),
+            stage: stage_name(*stage),
         }),
         events_outside!(Scanner) => return None,
     })

@@ -29,8 +29,8 @@ pub(super) fn encode_public_details(event: &Event) -> Option<Details> {
 
 /// Encodes all fields of an event of the `Targeting` area. Returns `None` for other events.
 pub(super) fn encode_details(event: &Event) -> Option<Details> {
-    let hit = |action: &Action| match action {
-        Action::DismissHit { hit, .. } => encode_digest(hit),
+    let hit_digest = |action: &Action| match action {
+        Action::DismissHit { hit: hit_digest, .. } => encode_digest(hit_digest),
         _ => Default::default(),
     };
     Some(match event {
@@ -98,7 +98,7 @@ pub(super) fn encode_details(event: &Event) -> Option<Details> {
             inspection: inspection.map(|no| no.0),
             equipment_id: equipment.to_string(),
             action: action.kind().to_owned(),
-            hit_sha256: hit(action),
+            hit_sha256: hit_digest(action),
             reason: reason.clone(),
             ends_at_ms: ends.0,
         }),
@@ -113,7 +113,7 @@ pub(super) fn encode_details(event: &Event) -> Option<Details> {
             inspection: inspection.map(|no| no.0),
             equipment_id: equipment.to_string(),
             action: action.kind().to_owned(),
-            hit_sha256: hit(action),
+            hit_sha256: hit_digest(action),
             requested_by: first.to_string(),
             reason: reason.clone(),
             stage: stage.map(|stage| stage.as_str().to_owned()),

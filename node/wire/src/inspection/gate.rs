@@ -26,7 +26,7 @@ fn encode_entry(blocker: &Blocker) -> pb::GateEntry {
         description: blocker.description().to_owned(),
         closed_by: blocker.closed_by().as_str().to_owned(),
         next_step: blocker.next_step().to_owned(),
-        emergency_overrides: blocker.emergency_overrides(),
+        emergency_overrides: blocker.is_overridable_in_emergency(),
     }
 }
 

@@ -1,7 +1,9 @@
 //! Encodes the headline (one-sentence summary) of a case.
 
 use portcullis_domain::evidence::ThreatFamily;
-use portcullis_domain::explanation::{Control, Decisive, Explanation, Headline, Observed, Reader, Status, headline};
+use portcullis_domain::explanation::{
+    Circumstance, CitedEvidence, Explanation, Headline, HeadlineAudience, SourceObservation, Status, headline,
+};
 use portcullis_domain::inspection::Inspection;
 use portcullis_proto::v1 as pb;
 
@@ -12,8 +14,8 @@ use crate::vocabulary::{encode_custom_family, encode_family, encode_finding, enc
 /// Encodes the parts of a case's headline that `audience` may see. `explanation` must explain the case's conclusion.
 pub fn encode_headline(audience: Audience, case: &Inspection, explanation: Option<&Explanation>) -> pb::Headline {
     let reader = match audience {
-        Audience::Customs => Reader::Customs,
-        Audience::Logistics => Reader::Public,
+        Audience::Customs => HeadlineAudience::Customs,
+        Audience::Logistics => HeadlineAudience::Public,
     };
     encode(&headline(case, explanation, reader))
 }
@@ -22,7 +24,7 @@ pub fn encode_headline(audience: Audience, case: &Inspection, explanation: Optio
 pub(crate) fn encode_status_headline(case: &Inspection) -> pb::Headline {
     encode(&Headline {
         cause: None,
-        ..headline(case, None, Reader::Public)
+        ..headline(case, None, HeadlineAudience::Public)
     })
 }
 
@@ -41,11 +43,11 @@ pub(super) fn encode(headline: &Headline) -> pb::Headline {
         decisive: cause.and_then(|cause| cause.decisive.as_ref()).map(encode_decisive),
         key_facts: cause
             .iter()
-            .flat_map(|one| &one.key_facts)
+            .flat_map(|item| &item.key_facts)
             .map(encode_decisive)
             .collect(),
-        unmet: cause.iter().flat_map(|one| &one.unmet).map(encode_reason).collect(),
-        opaque_percent: cause.and_then(|one| one.opaque_percent),
+        unmet: cause.iter().flat_map(|item| &item.unmet).map(encode_reason).collect(),
+        opaque_percent: cause.and_then(|item| item.opaque_percent),
         also_flagged: other_families.map(flagged).collect(),
         nuclides: cause.map(|cause| cause.nuclides.clone()).unwrap_or_default(),
         control: headline.control.map_or(0, |control| encode_control(control).into()),
@@ -54,13 +56,13 @@ pub(super) fn encode(headline: &Headline) -> pb::Headline {
             family: encode_family(find.family) as i32,
             custom_family: encode_custom_family(find.family),
             goods: find.goods.clone(),
-            quantity_thousandths: find.quantity.as_ref().map(|one| one.thousandths),
-            unit: find.quantity.as_ref().map(|one| one.unit.clone()).unwrap_or_default(),
+            quantity_thousandths: find.quantity.as_ref().map(|item| item.thousandths),
+            unit: find.quantity.as_ref().map(|item| item.unit.clone()).unwrap_or_default(),
         })),
     }
 }
 
-fn encode_decisive(decisive: &Decisive) -> pb::DecisiveEvidence {
+fn encode_decisive(decisive: &CitedEvidence) -> pb::DecisiveEvidence {
     let mut encoded = pb::DecisiveEvidence {
         sentence: decisive.sentence(),
         source: decisive.source.clone(),
@@ -70,14 +72,14 @@ fn encode_decisive(decisive: &Decisive) -> pb::DecisiveEvidence {
         ..pb::DecisiveEvidence::default()
     };
     match &decisive.observed {
-        Observed::ExcessMass(kg) => encoded.excess_kg = Some(*kg),
-        Observed::Nuclides(names) => encoded.nuclides.clone_from(names),
-        Observed::Substances(names) => encoded.substances.clone_from(names),
-        Observed::UnitPrice { per_kg, currency } => {
+        SourceObservation::ExcessMass(kg) => encoded.excess_kg = Some(*kg),
+        SourceObservation::Nuclides(names) => encoded.nuclides.clone_from(names),
+        SourceObservation::Substances(names) => encoded.substances.clone_from(names),
+        SourceObservation::UnitPrice { per_kg, currency } => {
             (encoded.unit_price, encoded.currency) = (per_kg.clone(), currency.clone())
         }
-        Observed::PastFinds => encoded.past_finds = true,
-        Observed::Object(_) | Observed::Finding(_) | Observed::Score => {}
+        SourceObservation::PastFinds => encoded.past_finds = true,
+        SourceObservation::Object(_) | SourceObservation::Finding(_) | SourceObservation::Score => {}
     }
     encoded
 }
@@ -103,28 +105,28 @@ fn encode_status(status: Status) -> pb::headline::Status {
     }
 }
 
-fn encode_control(control: Control) -> pb::headline::Control {
+fn encode_control(control: Circumstance) -> pb::headline::Control {
     use pb::headline::Control as To;
     match control {
-        Control::Hold => To::Hold,
-        Control::Examination => To::Examination,
-        Control::DocumentCheck => To::DocumentCheck,
-        Control::Found => To::Found,
-        Control::RelatedFind => To::RelatedFind,
-        Control::NothingFound => To::NothingFound,
-        Control::Referred => To::Referred,
-        Control::GoodsChanged => To::GoodsChanged,
-        Control::Ended => To::Ended,
-        Control::NotScanned => To::NotScanned,
-        Control::LeftUnreleased => To::LeftUnreleased,
-        Control::SeizureReversed => To::SeizureReversed,
-        Control::Unannounced => To::Unannounced,
-        Control::Unidentified => To::Unidentified,
-        Control::ScanUploaded => To::ScanUploaded,
-        Control::ScanRevised => To::ScanRevised,
-        Control::AwaitsReading => To::AwaitsReading,
-        Control::ReadSuspicious => To::ReadSuspicious,
-        Control::ReadUnreadable => To::ReadUnreadable,
-        Control::ScanDetached => To::ScanDetached,
+        Circumstance::Hold => To::Hold,
+        Circumstance::Examination => To::Examination,
+        Circumstance::DocumentCheck => To::DocumentCheck,
+        Circumstance::Found => To::Found,
+        Circumstance::RelatedFind => To::RelatedFind,
+        Circumstance::NothingFound => To::NothingFound,
+        Circumstance::Referred => To::Referred,
+        Circumstance::GoodsChanged => To::GoodsChanged,
+        Circumstance::Ended => To::Ended,
+        Circumstance::NotScanned => To::NotScanned,
+        Circumstance::LeftUnreleased => To::LeftUnreleased,
+        Circumstance::SeizureReversed => To::SeizureReversed,
+        Circumstance::Unannounced => To::Unannounced,
+        Circumstance::Unidentified => To::Unidentified,
+        Circumstance::ScanUploaded => To::ScanUploaded,
+        Circumstance::ScanRevised => To::ScanRevised,
+        Circumstance::AwaitsReading => To::AwaitsReading,
+        Circumstance::ReadSuspicious => To::ReadSuspicious,
+        Circumstance::ReadUnreadable => To::ReadUnreadable,
+        Circumstance::ScanDetached => To::ScanDetached,
     }
 }

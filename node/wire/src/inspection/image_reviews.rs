@@ -14,21 +14,24 @@ pub fn encode_image_review(case: &Inspection, review: &ImageReview) -> pb::Image
     let state = match (review.settled, review.outcome) {
         (Some(_), Some(_)) => State::Settled,
         (Some(_), None) => State::Cancelled,
-        (None, _) if review.awaits() == Some(Round::Arbitration) => State::Disputed,
+        (None, _) if review.pending_round() == Some(Round::Arbitration) => State::Disputed,
         (None, _) => State::Waiting,
     };
     // If a scan is reassigned, its review and readings move to the other container.
-    let mut detached = case.scans.iter().filter(|one| one.detached);
-    let moved = state == State::Cancelled && detached.any(|one| review.task.source == ImageSource::Scan(one.scan.id));
+    let mut detached = case.scans.iter().filter(|recorded| recorded.detached);
+    let moved =
+        state == State::Cancelled && detached.any(|recorded| review.task.source == ImageSource::Scan(recorded.scan.id));
     let disclosed = review.all_readings().filter(|_| state != State::Waiting && !moved);
     let images = case.review_evidence(review);
-    let positions = (0..).zip(&case.evidence).filter(|(_, one)| images.contains(one));
+    let positions = (0..)
+        .zip(&case.evidence)
+        .filter(|(_, recorded)| images.contains(recorded));
     pb::ImageReview {
         id: review.id.0,
         opened_at_ms: review.opened_at.0,
         ground: review.task.ground.as_str().to_owned(),
         evidence: positions.map(|(position, _)| position).collect(),
-        pass: images.first().map_or(0, |one| one.pass.0),
+        pass: images.first().map_or(0, |recorded| recorded.pass.0),
         state: state.into(),
         outcome: encode_image_verdict(review.outcome).into(),
         readings: disclosed.map(encode_reading).collect(),

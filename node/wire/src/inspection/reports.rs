@@ -10,10 +10,13 @@ use crate::routing::encode_routing;
 
 /// Encodes the case's declarations, followed by its reports.
 pub(super) fn encode_reports(case: &Inspection) -> Vec<pb::ContainerReport> {
-    let declared = case.each_declaration().iter().map(|item| match ReportKind::of(item) {
-        ReportKind::Document => encode_content("declaration", item),
-        arrival => encode_content(arrival.as_str(), item),
-    });
+    let declared = case
+        .individual_declarations()
+        .iter()
+        .map(|item| match ReportKind::of(item) {
+            ReportKind::Document => encode_content("declaration", item),
+            arrival => encode_content(arrival.as_str(), item),
+        });
     let reported = case.reports.iter().map(|item| pb::ContainerReport {
         source: item.source.to_string(),
         recorded_at_ms: Some(item.at.0),

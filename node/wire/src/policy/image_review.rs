@@ -12,7 +12,7 @@ pub(super) fn decode(section: pb::PolicyImageReview) -> Result<ImageReviewPolicy
         let reason = "this copy lacks its terms of image review; get the policy with a customs role";
         return Err(InvalidField::new("redacted", reason));
     }
-    let mut rules = invalid::list("rules", section.rules, RULES_MAX, |name| invalid::parse("", &name))?;
+    let mut rules = invalid::bounded_list("rules", section.rules, RULES_MAX, |name| invalid::parse("", &name))?;
     rules.sort_unstable();
     Ok(ImageReviewPolicy {
         share_ppm: section.share_ppm,

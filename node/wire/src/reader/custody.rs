@@ -41,7 +41,7 @@ pub struct Whereabouts {
     /// The destination of the current permit to move, and whether the permit covers the return trip.
     permit: Option<(TerminalId, bool)>,
     /// The entry that last cancelled or replaced a permit, and that permit's destination.
-    cancelled: Option<(EntryNo, TerminalId)>,
+    cancelled_permit: Option<(EntryNo, TerminalId)>,
     in_transit: bool,
     may_leave: bool,
     closed: bool,
@@ -49,7 +49,7 @@ pub struct Whereabouts {
 
 impl Whereabouts {
     /// Returns the initial state if `event` is an announcement, and `None` otherwise.
-    pub fn announced(event: &Event) -> Option<Self> {
+    pub fn from_announcement(event: &Event) -> Option<Self> {
         let Event::Announced { announcement, .. } = event else {
             return None;
         };
@@ -57,23 +57,34 @@ impl Whereabouts {
             terminal: announcement.terminal.clone(),
             last_move: None,
             permit: None,
-            cancelled: None,
+            cancelled_permit: None,
             in_transit: false,
             may_leave: false,
             closed: false,
         })
     }
 
+    #[doc(hidden)]
+    pub fn announced(event: &Event) -> Option<Self> {
+        Self::from_announcement(event)
+    }
+
     /// Applies the inspection's next event. Reapplying the most recent event has no effect.
-    pub fn follow(&mut self, entry: EntryNo, event: &Event) {
+    pub fn apply(&mut self, entry: EntryNo, event: &Event) {
         self.update_permit(entry, event);
         if let Event::Amended { amendment, .. } | Event::Moved { amendment, .. } = event
             && let Some(to) = amendment.terminal.as_ref().filter(|to| **to != self.terminal)
         {
             self.last_move = Some((entry, std::mem::replace(&mut self.terminal, to.clone())));
         }
-        self.may_leave = event.clearance().unwrap_or(self.may_leave) && !matches!(event, Event::LeftUnreleased { .. });
-        self.closed |= event.closes().is_some();
+        self.may_leave =
+            event.clearance_change().unwrap_or(self.may_leave) && !matches!(event, Event::LeftUnreleased { .. });
+        self.closed |= event.closed_inspection().is_some();
+    }
+
+    #[doc(hidden)]
+    pub fn follow(&mut self, entry: EntryNo, event: &Event) {
+        self.apply(entry, event)
     }
 
     fn update_permit(&mut self, entry: EntryNo, event: &Event) {
@@ -105,11 +116,11 @@ impl Whereabouts {
                 None => None,
             },
             Event::PermitCancelled { .. } => self.permit.take(),
-            _ if event.closes().is_some() || (voids_permit(event) && !self.in_transit) => self.permit.take(),
+            _ if event.closed_inspection().is_some() || (voids_permit(event) && !self.in_transit) => self.permit.take(),
             _ => None,
         };
         if let Some((destination, _)) = ended {
-            self.cancelled = Some((entry, destination));
+            self.cancelled_permit = Some((entry, destination));
         }
     }
 
@@ -124,11 +135,11 @@ impl Whereabouts {
             Some((at, from)) if *at == entry => from,
             _ => &self.terminal,
         };
-        match (reader.covers(before), reader.covers(&self.terminal)) {
+        match (reader.covers_terminal(before), reader.covers_terminal(&self.terminal)) {
             (true, true) => Custody::Own,
-            (false, false) => match (&self.permit, &self.cancelled) {
-                (Some((to, _)), _) if reader.covers(to) => Custody::Expected,
-                (_, Some((at, to))) if *at == entry && reader.covers(to) => Custody::NoLongerExpected,
+            (false, false) => match (&self.permit, &self.cancelled_permit) {
+                (Some((to, _)), _) if reader.covers_terminal(to) => Custody::Expected,
+                (_, Some((at, to))) if *at == entry && reader.covers_terminal(to) => Custody::NoLongerExpected,
                 _ => Custody::Foreign,
             },
             (true, false) => Custody::MovedOut,

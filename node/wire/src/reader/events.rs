@@ -35,21 +35,21 @@ impl Reader {
                 .inspections
                 .retain(|no| visible.iter().any(|(own, _)| own.0 == *no));
             match visible.first() {
-                None => return withheld(&encoded),
+                None => return withheld_placeholder(&encoded),
                 // The former terminal will not be notified of later holds, so revoke any release.
                 Some((_, Custody::MovedOut)) => {
                     encoded.may_leave = Some(false);
-                    return outline(encoded);
+                    return without_details(encoded);
                 }
                 Some((_, Custody::Expected)) => (encoded.actor, encoded.redacted) = (None, Some(true)),
                 Some((_, Custody::NoLongerExpected)) => {
                     (encoded.kind, encoded.may_leave) = ("permit_cancelled".to_owned(), None);
-                    return outline(encoded);
+                    return without_details(encoded);
                 }
                 Some((_, Custody::MovedIn { may_leave })) => {
                     (encoded.may_leave, encoded.redacted) = (Some(*may_leave), Some(true));
                 }
-                Some(_) if encoded.inspections.len() < unfiltered_count => return outline(encoded),
+                Some(_) if encoded.inspections.len() < unfiltered_count => return without_details(encoded),
                 Some(_) => {}
             }
         }
@@ -60,13 +60,13 @@ impl Reader {
         use Event as E;
         match event {
             // This event lists all inspections of a document, including those at other terminals.
-            E::DocumentStored(_) if self.terminals.is_some() => withheld(&encoded),
-            E::Founded { .. } | E::LaneModeSet { .. } => outline(encoded),
+            E::DocumentStored(_) if self.terminals.is_some() => withheld_placeholder(&encoded),
+            E::Founded { .. } | E::LaneModeSet { .. } => without_details(encoded),
             E::AlarmRaised { alarm, .. }
             | E::AlarmCleared { alarm }
             | E::AlarmAcknowledged { alarm, .. }
             | E::AlarmShelved { alarm, .. } => match (self.can_see_alarm(alarm), self.can_read_alarm_texts(alarm)) {
-                (false, _) => withheld(&encoded),
+                (false, _) => withheld_placeholder(&encoded),
                 (true, false) => without_alarm_texts(encoded),
                 (true, true) => encoded,
             },
@@ -80,22 +80,22 @@ impl Reader {
             | E::Aborted { .. } => encoded,
             // Encoding for the audience has already reduced these to their public fields.
             E::Selected { .. } | E::Observed { .. } | E::HoldPlaced { .. } | events_in!(Movement) => encoded,
-            E::StandingPermitSet { from, to, .. } if self.covers(from) || self.covers(to) => encoded,
+            E::StandingPermitSet { from, to, .. } if self.covers_terminal(from) || self.covers_terminal(to) => encoded,
             events_in!(Scan) | events_in!(Ruling) if !self.status_only => encoded,
             E::Concluded { verdict, .. } => decision_only(encoded, "tier", verdict.tier.as_str()),
             E::Adjudicated { ruling, .. } | E::Ruled { ruling, .. } => {
                 decision_only(encoded, "ruling", ruling.as_str())
             }
-            events_in!(Scan) | E::RemovalAuthorized { .. } => outline(encoded),
-            _ if encoded.may_leave.is_some() => outline(encoded),
-            _ => withheld(&encoded),
+            events_in!(Scan) | E::RemovalAuthorized { .. } => without_details(encoded),
+            _ if encoded.may_leave.is_some() => without_details(encoded),
+            _ => withheld_placeholder(&encoded),
         }
     }
 }
 
 /// Returns a placeholder with only the event's log position and time.
-fn withheld(encoded: &pb::Event) -> pb::Event {
-    outline(pb::Event {
+fn withheld_placeholder(encoded: &pb::Event) -> pb::Event {
+    without_details(pb::Event {
         entry: encoded.entry,
         command_number: encoded.command_number,
         at_ms: encoded.at_ms,
@@ -105,7 +105,7 @@ fn withheld(encoded: &pb::Event) -> pb::Event {
 }
 
 /// Strips the actor and details, leaving the position, time, kind, subjects and clearance.
-fn outline(encoded: pb::Event) -> pb::Event {
+fn without_details(encoded: pb::Event) -> pb::Event {
     pb::Event {
         actor: None,
         detail_json: "{}".to_owned(),
@@ -129,7 +129,7 @@ fn decision_only(mut encoded: pb::Event, key: &str, decision: &str) -> pb::Event
     pb::Event {
         details,
         detail_json: json.to_string(),
-        ..outline(encoded)
+        ..without_details(encoded)
     }
 }
 
@@ -145,6 +145,6 @@ fn without_alarm_texts(mut encoded: pb::Event) -> pb::Event {
     }
     pb::Event {
         details,
-        ..outline(encoded)
+        ..without_details(encoded)
     }
 }

@@ -53,7 +53,7 @@ fn ruling(ruling: Ruling) -> Event {
 
 #[test]
 fn only_read_roles_widen_access() {
-    let covered = |reader: Reader| ["T1", "T2"].map(|name| reader.covers(&name.parse().unwrap()));
+    let covered = |reader: Reader| ["T1", "T2"].map(|name| reader.covers_terminal(&name.parse().unwrap()));
     let at_t1 = (Role::System, Some("T1"));
     assert_eq!(covered(reader(&[])), [false, false]);
     assert_eq!(covered(reader(&[at_t1, (Role::Monitor, None)])), [true, false]);
@@ -86,7 +86,7 @@ fn events_hide_foreign_containers_and_include_own_clearances() {
             assert!(foreign.inspections.is_empty() && foreign.may_leave.is_none(), "{text}");
             assert_eq!(foreign.entry, 3);
             let own = encode_for(&reader, &event, Custody::Own);
-            assert_eq!(own.may_leave, event.clearance(), "{}", event.kind());
+            assert_eq!(own.may_leave, event.clearance_change(), "{}", event.kind());
         }
     }
 }
@@ -111,7 +111,7 @@ fn system_role_sees_no_officers_reasons_weights_or_policies() {
         }
     }
 
-    let policy = Policy::first();
+    let policy = Policy::initial();
     let case = samples::concluded_inspection(&policy);
     let full = encode_inspection(&case, Some(&policy), InspectionView::Full, Timestamp(0));
     let public = system.redact_inspection(&case, full.clone());
@@ -145,11 +145,11 @@ fn move_transfers_the_release_to_the_new_terminal() {
         findings: Vec::new(),
         reopened: false,
     };
-    let mut whereabouts = Whereabouts::announced(&announced).unwrap();
+    let mut tracker = Whereabouts::from_announcement(&announced).unwrap();
     let mut clearances = |entry, event: &Event| {
-        whereabouts.follow(EntryNo(entry), event);
+        tracker.apply(EntryNo(entry), event);
         ["T1", "T2", "T3"].map(terminal_reader).map(|reader| {
-            let public = encode_for(&reader, event, whereabouts.custody(&reader, EntryNo(entry)));
+            let public = encode_for(&reader, event, tracker.custody(&reader, EntryNo(entry)));
             assert_eq!(public.kind == WITHHELD, public.may_leave.is_none());
             public.may_leave
         })
@@ -172,14 +172,14 @@ fn destination_receives_permit_events_and_clearance_on_arrival() {
     let sample = |kind: &str| {
         samples::visit_events()
             .into_iter()
-            .find(|one| one.kind() == kind)
+            .find(|candidate| candidate.kind() == kind)
             .unwrap()
     };
     let mut arrived = sample("arrived");
     if let Event::Moved { amendment, .. } = &mut arrived {
         amendment.terminal = Some("T2".parse().unwrap());
     }
-    let mut whereabouts = Whereabouts::announced(&announced).unwrap();
+    let mut tracker = Whereabouts::from_announcement(&announced).unwrap();
     let steps = [
         (sample("move_permitted"), ["move_permitted", "move_permitted"]),
         (sample("permit_cancelled"), ["permit_cancelled", "permit_cancelled"]),
@@ -201,9 +201,9 @@ fn destination_receives_permit_events_and_clearance_on_arrival() {
     for (entry, (event, [expected_t1, expected_t2])) in (1..).map(EntryNo).zip(steps) {
         // A retry applies an event twice.
         for _ in 0..2 {
-            whereabouts.follow(entry, &event);
+            tracker.apply(entry, &event);
             let received = ["T1", "T2", "T3"].map(terminal_reader).map(|reader| {
-                let public = encode_for(&reader, &event, whereabouts.custody(&reader, entry));
+                let public = encode_for(&reader, &event, tracker.custody(&reader, entry));
                 assert!(!format!("{public:?}").contains(SECRET));
                 match public.may_leave {
                     Some(may_leave) => format!("{} {may_leave}", public.kind),
@@ -213,7 +213,7 @@ fn destination_receives_permit_events_and_clearance_on_arrival() {
             assert_eq!(received, [expected_t1, expected_t2, ""], "{entry}");
         }
     }
-    assert!(whereabouts.is_closed());
+    assert!(tracker.is_closed());
 }
 
 #[test]

@@ -17,7 +17,7 @@ pub(super) fn decode_description(
     }
     // Drivers written for 0.2.0 do not send this field.
     let declared = (material != pb::DetectorMaterial::Unspecified as i32).then(|| {
-        invalid::known("material", material, |material| match material {
+        invalid::known_enum("material", material, |material| match material {
             pb::DetectorMaterial::Unspecified => None,
             pb::DetectorMaterial::Pvt => Some(DetectorMaterial::Pvt),
             pb::DetectorMaterial::Nai => Some(DetectorMaterial::NaI),
@@ -44,7 +44,7 @@ pub(super) fn encode_material(material: Option<DetectorMaterial>) -> pb::Detecto
 }
 
 pub(super) fn decode_windows(windows: Vec<pb::EnergyWindow>) -> Result<Vec<EnergyWindow>, InvalidField> {
-    invalid::list("windows", windows, WINDOWS_MAX, |window| {
+    invalid::bounded_list("windows", windows, WINDOWS_MAX, |window| {
         let range_kev = match (window.low_kev, window.high_kev) {
             (0.0, 0.0) => None,
             (low, high) if low >= 0.0 && high > low && high.is_finite() => Some((low, high)),

@@ -1,8 +1,9 @@
 //! Conversions for X-ray transmission image strips and threat reports.
 
 use portcullis_domain::reading::{
-    AbilityAssessment, AlarmDecision, BoundingBox, EnergyImage, ImageStrip, References, RowRange, STRIP_ENERGIES_MAX,
-    STRIP_ROWS_MAX, STRIP_SAMPLES_MAX, THREAT_OBJECTS_MAX, ThreatCategory, ThreatFlag, ThreatObject, ThreatReport,
+    AbilityAssessment, AlarmDecision, BoundingBox, EnergyImage, FlatFieldCalibration, ImageStrip, RowRange,
+    STRIP_ENERGIES_MAX, STRIP_ROWS_MAX, STRIP_SAMPLES_MAX, THREAT_OBJECTS_MAX, ThreatCategory, ThreatFlag,
+    ThreatObject, ThreatReport,
 };
 use portcullis_proto::v1 as pb;
 
@@ -41,7 +42,7 @@ pub(super) fn decode_strip(strip: pb::ImageStrip) -> Result<ImageStrip, InvalidF
             .map(|rows| decode_rows(&rows, height))
             .transpose()
             .within("container_rows")?,
-        energies: invalid::list("energies", strip.energies, STRIP_ENERGIES_MAX, |energy| {
+        energies: invalid::bounded_list("energies", strip.energies, STRIP_ENERGIES_MAX, |energy| {
             decode_energy(&energy, pixels, height)
         })?,
     })
@@ -64,7 +65,7 @@ fn decode_energy(energy: &pb::EnergyImage, pixels: usize, height: u32) -> Result
         endpoint_kev: invalid::positive("endpoint_kev", energy.endpoint_kev)?,
         references: match &energy.references {
             None => None,
-            Some(references) => Some(References {
+            Some(references) => Some(FlatFieldCalibration {
                 dark: decode_words("references.dark", &references.dark, rows)?,
                 air: decode_words("references.air", &references.air, rows)?,
             }),
@@ -126,10 +127,10 @@ pub fn encode_strip(strip: &ImageStrip) -> pb::ImageStrip {
 
 pub(super) fn decode_report(report: pb::ThreatReport) -> Result<ThreatReport, InvalidField> {
     Ok(ThreatReport {
-        maker: invalid::text("maker", report.maker, NAME_MAX)?,
-        algorithm: invalid::text("algorithm", report.algorithm, NAME_MAX)?,
-        version: invalid::text("version", report.version, NAME_MAX)?,
-        decision: invalid::known("decision", report.decision, |decision| match decision {
+        maker: invalid::bounded_text("maker", report.maker, NAME_MAX)?,
+        algorithm: invalid::bounded_text("algorithm", report.algorithm, NAME_MAX)?,
+        version: invalid::bounded_text("version", report.version, NAME_MAX)?,
+        decision: invalid::known_enum("decision", report.decision, |decision| match decision {
             pb::AlarmDecision::Unspecified => None,
             pb::AlarmDecision::Alarm => Some(AlarmDecision::Alarm),
             pb::AlarmDecision::Clear => Some(AlarmDecision::Clear),
@@ -137,26 +138,26 @@ pub(super) fn decode_report(report: pb::ThreatReport) -> Result<ThreatReport, In
         })?,
         abort: report
             .abort
-            .map(|abort| invalid::text("abort", abort, NAME_MAX))
+            .map(|abort| invalid::bounded_text("abort", abort, NAME_MAX))
             .transpose()?,
         test_prevalence_ppm: report
             .test_prevalence_ppm
             .map(|share| at_most("test_prevalence_ppm", share, MILLION))
             .transpose()?,
-        objects: invalid::list("objects", report.objects, THREAT_OBJECTS_MAX, decode_object)?,
+        objects: invalid::bounded_list("objects", report.objects, THREAT_OBJECTS_MAX, decode_object)?,
     })
 }
 
 fn decode_object(object: pb::ThreatObject) -> Result<ThreatObject, InvalidField> {
     Ok(ThreatObject {
-        flag: invalid::known("flag", object.flag, |flag| match flag {
+        flag: invalid::known_enum("flag", object.flag, |flag| match flag {
             pb::ThreatFlag::Unspecified => None,
             pb::ThreatFlag::HighThreat => Some(ThreatFlag::HighThreat),
             pb::ThreatFlag::Threat => Some(ThreatFlag::Threat),
             pb::ThreatFlag::NoThreat => Some(ThreatFlag::NoThreat),
             pb::ThreatFlag::Unknown => Some(ThreatFlag::Unknown),
         })?,
-        category: invalid::known("category", object.category, |category| match category {
+        category: invalid::known_enum("category", object.category, |category| match category {
             pb::ThreatCategory::Unspecified => None,
             pb::ThreatCategory::Explosive => Some(ThreatCategory::Explosive),
             pb::ThreatCategory::ProhibitedItem => Some(ThreatCategory::ProhibitedItem),
@@ -167,7 +168,7 @@ fn decode_object(object: pb::ThreatObject) -> Result<ThreatObject, InvalidField>
             pb::ThreatCategory::Other => Some(ThreatCategory::Other),
         })?,
         // Deliberately required: an existing toolkit defaults to "no interference", which must never be assumed.
-        ability: invalid::known("ability", object.ability, |ability| match ability {
+        ability: invalid::known_enum("ability", object.ability, |ability| match ability {
             pb::AbilityAssessment::Unspecified => None,
             pb::AbilityAssessment::NoInterference => Some(AbilityAssessment::NoInterference),
             pb::AbilityAssessment::Shield => Some(AbilityAssessment::Shield),

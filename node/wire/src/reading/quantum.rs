@@ -88,7 +88,7 @@ pub(super) fn decode_profile(profile: pb::MagneticProfile) -> Result<MagneticPro
         earth_pt: [profile.earth_x_pt, profile.earth_y_pt, profile.earth_z_pt],
         box_length_mm: profile.box_length_mm,
         positions_mm: profile.positions_mm,
-        sensors: invalid::list("sensors", profile.sensors, MAGNETIC_SENSORS_MAX, |sensor| {
+        sensors: invalid::bounded_list("sensors", profile.sensors, MAGNETIC_SENSORS_MAX, |sensor| {
             if sensor.field_pt.len() == samples {
                 return Ok(MagneticSensor {
                     x_mm: sensor.x_mm,

@@ -11,19 +11,19 @@ use crate::invalid::{self, InvalidField, Within};
 
 pub(super) fn decode_analysis(analysis: pb::IonMobility) -> Result<IonMobility, InvalidField> {
     Ok(IonMobility {
-        swab: invalid::text("swab", analysis.swab, NAME_MAX)?,
-        purpose: invalid::known("purpose", analysis.purpose, |purpose| match purpose {
+        swab: invalid::bounded_text("swab", analysis.swab, NAME_MAX)?,
+        purpose: invalid::known_enum("purpose", analysis.purpose, |purpose| match purpose {
             pb::SwabPurpose::Unspecified => None,
             pb::SwabPurpose::Sample => Some(SwabPurpose::Sample),
             pb::SwabPurpose::Blank => Some(SwabPurpose::Blank),
         })?,
-        polarity: invalid::known("polarity", analysis.polarity, |polarity| match polarity {
+        polarity: invalid::known_enum("polarity", analysis.polarity, |polarity| match polarity {
             pb::Polarity::Unspecified => None,
             pb::Polarity::Positive => Some(Polarity::Positive),
             pb::Polarity::Negative => Some(Polarity::Negative),
         })?,
         spectrum: analysis.spectrum.map(decode_spectrum).transpose().within("spectrum")?,
-        alarms: invalid::list("alarms", analysis.alarms, TRACE_ALARMS_MAX, decode_alarm)?,
+        alarms: invalid::bounded_list("alarms", analysis.alarms, TRACE_ALARMS_MAX, decode_alarm)?,
     })
 }
 
@@ -31,22 +31,22 @@ fn decode_spectrum(spectrum: pb::DriftSpectrum) -> Result<DriftSpectrum, Invalid
     Ok(DriftSpectrum {
         start_ns: spectrum.start_ns,
         step_ns: invalid::positive("step_ns", spectrum.step_ns)?,
-        intensities: invalid::list("intensities", spectrum.intensities, DRIFT_POINTS_MAX, Ok)?,
+        intensities: invalid::bounded_list("intensities", spectrum.intensities, DRIFT_POINTS_MAX, Ok)?,
         full_scale: spectrum.full_scale,
         calibrant: spectrum
             .calibrant
             .map(|calibrant| {
                 Ok(Calibrant {
-                    name: invalid::text("name", calibrant.name, NAME_MAX)?,
+                    name: invalid::bounded_text("name", calibrant.name, NAME_MAX)?,
                     reduced_mobility: invalid::positive("reduced_mobility", calibrant.reduced_mobility)?,
                     expected_ns: invalid::positive("expected_ns", calibrant.expected_ns)?,
                 })
             })
             .transpose()
             .within("calibrant")?,
-        calibration: invalid::list("calibration", spectrum.calibration, CALIBRATED_IONS_MAX, |ion| {
+        calibration: invalid::bounded_list("calibration", spectrum.calibration, CALIBRATED_IONS_MAX, |ion| {
             Ok(CalibratedIon {
-                substance: invalid::text("substance", ion.substance, NAME_MAX)?,
+                substance: invalid::bounded_text("substance", ion.substance, NAME_MAX)?,
                 reduced_mobility: invalid::positive("reduced_mobility", ion.reduced_mobility)?,
             })
         })?,
@@ -56,8 +56,8 @@ fn decode_spectrum(spectrum: pb::DriftSpectrum) -> Result<DriftSpectrum, Invalid
 fn decode_alarm(alarm: pb::TraceAlarm) -> Result<TraceAlarm, InvalidField> {
     let rate = |field: &str, rate: Option<u32>| rate.map(|rate| at_most(field, rate, MILLION)).transpose();
     Ok(TraceAlarm {
-        substance: invalid::text("substance", alarm.substance, NAME_MAX)?,
-        channel: invalid::text("channel", alarm.channel, NAME_MAX)?,
+        substance: invalid::bounded_text("substance", alarm.substance, NAME_MAX)?,
+        channel: invalid::bounded_text("channel", alarm.channel, NAME_MAX)?,
         true_alarm_ppm: rate("true_alarm_ppm", alarm.true_alarm_ppm)?,
         false_alarm_ppm: rate("false_alarm_ppm", alarm.false_alarm_ppm)?,
     })

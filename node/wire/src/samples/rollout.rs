@@ -8,8 +8,8 @@ use portcullis_domain::rollout::{Band, Canary, Comparison, Side};
 use super::{SECRET, concluded_inspection, with_golden_events};
 
 /// Returns events for an observe-only lane.
-pub(crate) fn observing_events() -> Vec<Event> {
-    let case = concluded_inspection(&Policy::first());
+pub(crate) fn observe_only_events() -> Vec<Event> {
+    let case = concluded_inspection(&Policy::initial());
     let conclusion = case.conclusion.as_deref().unwrap();
     vec![
         Event::LaneModeSet {
@@ -29,13 +29,13 @@ pub(crate) fn observing_events() -> Vec<Event> {
 
 /// Returns events about a candidate policy, which only customs may see.
 pub(crate) fn candidate_events() -> Vec<Event> {
-    let (case, policy) = (concluded_inspection(&Policy::first()), Policy::first().digest());
+    let (case, policy) = (concluded_inspection(&Policy::initial()), Policy::initial().digest());
     let verdict = &case.conclusion.as_deref().unwrap().verdict;
-    let comparison = Comparison::of(
+    let comparison = Comparison::from_verdicts(
         &case,
         EntryNo(7),
         Timestamp(9),
-        &Policy::first(),
+        &Policy::initial(),
         verdict,
         Some(verdict),
     );
@@ -49,7 +49,7 @@ pub(crate) fn candidate_events() -> Vec<Event> {
     };
     let events = vec![
         Event::PolicyProposed {
-            policy: Policy::first().into(),
+            policy: Policy::initial().into(),
             evaluation: None,
         },
         Event::RolloutStarted {

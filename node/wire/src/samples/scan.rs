@@ -9,7 +9,7 @@ use portcullis_domain::fusion::{Reason, Verdict};
 use portcullis_domain::id::{DeviceId, Digest, InspectionNo, LaneId, SampleNo, Timestamp};
 use portcullis_domain::inspection::Stage;
 use portcullis_domain::policy::Tier;
-use portcullis_domain::scan::{Analysis, Origin, PassTiming, Scan, ScannerSpec, Setup};
+use portcullis_domain::scan::{Analysis, ImageSetup, Origin, PassTiming, Scan, ScannerSpec};
 use portcullis_domain::scans::ScanResult;
 
 use super::{SECRET, equipment};
@@ -29,7 +29,7 @@ pub(crate) fn scan_events() -> Vec<Event> {
         named: equipment(),
         position: 0,
         containers: 1,
-        setup: Setup::default(),
+        setup: ImageSetup::default(),
         fingerprint: None,
         files: Vec::new(),
         record: None,

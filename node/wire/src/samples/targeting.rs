@@ -9,7 +9,9 @@ use portcullis_domain::examination::{Examination, ExaminationRecord, Find, Metho
 use portcullis_domain::id::{Digest, EntryNo, InspectionNo, RuleNo, Timestamp};
 use portcullis_domain::inspection::{Inspection, Stage};
 use portcullis_domain::policy::Policy;
-use portcullis_domain::selection::{Channel, Controls, Ground, History, Hold, ListHit, Selection, SelectionPolicy};
+use portcullis_domain::selection::{
+    Channel, Controls, Ground, Hold, ListHit, Selection, SelectionPolicy, TraderHistory,
+};
 use portcullis_domain::targeting::{Action, Condition, Expr, RuleSpec};
 
 use super::{concluded_inspection, equipment, with_golden_events};
@@ -27,7 +29,7 @@ pub(crate) fn selective_policy() -> Policy {
             examine_from: Some(12_000),
             ..SelectionPolicy::with_budget(54_321)
         }),
-        ..Policy::first()
+        ..Policy::initial()
     }
 }
 
@@ -54,7 +56,7 @@ fn selection() -> Arc<Selection> {
             Ground::Referral(Channel::Examination),
         ],
         risk: 7_000,
-        history: History::default(),
+        history: TraderHistory::default(),
         draw: None,
         scan_ppm: 1_000_000,
         examine_ppm: 5_000,
@@ -143,7 +145,7 @@ pub(crate) fn targeting_events() -> Vec<Event> {
             inspection,
             equipment: equipment(),
             selection: selection(),
-            added: Controls::of(Channel::Examination),
+            added: Controls::for_channel(Channel::Examination),
             stage: Stage::Queued,
             hold: Some(hold()),
             reason: reason(),

@@ -4,13 +4,13 @@ use portcullis_domain::codec::{Canonical, CodecError, Reader, from_bytes, to_byt
 use portcullis_domain::equipment::EquipmentId;
 use portcullis_domain::finding::Finding;
 use portcullis_domain::id::Digest;
-use portcullis_domain::scan::{FileKind, Setup};
+use portcullis_domain::scan::{FileKind, ImageSetup};
 
 use super::submission::{SIGNING_CONTEXT, Submission, revision_of};
 
-type Stored = (Vec<String>, (Vec<u8>, Vec<u8>));
+type StoredRecord = (Vec<String>, (Vec<u8>, Vec<u8>));
 
-/// The content that `Scan::record` commits to.
+/// The content that `Scan::record_path` commits to.
 #[derive(Debug, Clone, Default)]
 pub struct SignedRecord {
     /// The names of the record's files, in order.
@@ -48,12 +48,12 @@ impl SignedRecord {
 
     /// Returns the stored form.
     pub fn into_bytes(self) -> Vec<u8> {
-        to_bytes::<Stored>(&(self.file_names, (self.message, self.signature)))
+        to_bytes::<StoredRecord>(&(self.file_names, (self.message, self.signature)))
     }
 
     /// Decodes the stored form. Returns `None` if it is malformed.
     pub fn decode(bytes: &[u8]) -> Option<Self> {
-        let (file_names, (message, signature)) = from_bytes::<Stored>(bytes).ok()?;
+        let (file_names, (message, signature)) = from_bytes::<StoredRecord>(bytes).ok()?;
         Some(Self {
             file_names,
             message,
@@ -73,7 +73,7 @@ fn decode_fields(public: &[u8], names_digest: Digest) -> Result<SignedFields, Co
     let id = Digest::take(reader)?;
     let _captured_at_ms = u64::take(reader)?;
     let containers = Canonical::take(reader)?;
-    Setup::take(reader)?;
+    ImageSetup::take(reader)?;
     let findings = Canonical::take(reader)?;
     let mut files = Vec::new();
     while reader.remaining() > 0 {

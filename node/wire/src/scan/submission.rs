@@ -6,7 +6,7 @@ use portcullis_domain::finding::{Finding, FindingCode};
 use portcullis_domain::id::{DeviceId, Digest};
 use portcullis_domain::manifest::PartyRole;
 use portcullis_domain::scan::{
-    CONTAINERS_MAX, FILES_MAX, FINDINGS_MAX, FileKind, NAMES_MAX, Order, Setup, placeholder,
+    CONTAINERS_MAX, FILES_MAX, FINDINGS_MAX, FileKind, ImageSetup, NAMES_MAX, Order, placeholder_number,
 };
 use portcullis_proto::v1 as pb;
 use prost::bytes::Bytes;
@@ -19,7 +19,10 @@ pub const REQUEST_BYTES_MAX: usize = 64 << 20;
 /// The maximum size of a file.
 pub const FILE_BYTES_MAX: usize = 30 << 20;
 /// The maximum number of files per record for each interpreted kind, such as images.
-pub const INTERPRETED_MAX: usize = 4;
+pub const INTERPRETED_FILES_MAX: usize = 4;
+
+#[doc(hidden)]
+pub use self::INTERPRETED_FILES_MAX as INTERPRETED_MAX;
 /// The maximum length of each of a record's lists of alarms, failures and problems.
 pub const REMARKS_MAX: usize = 8;
 /// The maximum length of a licence plate, staff name or remark.
@@ -43,7 +46,7 @@ pub struct Submission {
     /// The files, in the order submitted.
     pub files: Vec<SubmittedFile>,
     /// The settings needed to interpret the images.
-    pub setup: Setup,
+    pub setup: ImageSetup,
     /// The vendor's results, and any problems in reading the record.
     pub findings: Vec<Finding>,
 }
@@ -70,11 +73,11 @@ pub fn decode_record(record: pb::ScanRecord) -> Result<Submission, InvalidField>
     if record.record_id.is_empty() {
         return Err(InvalidField::missing("record_id"));
     }
-    let record_id: String = invalid::text("record_id", record.record_id, FILE_NAME_MAX)?;
+    let record_id: String = invalid::bounded_text("record_id", record.record_id, FILE_NAME_MAX)?;
     let id = Digest::of(&to_bytes(&(scanner.clone(), record_id)));
     let texts = |field, texts, max| {
-        invalid::list(field, texts, max, |text| {
-            invalid::text::<String>("", text, NAME_BYTES_MAX)
+        invalid::bounded_list(field, texts, max, |text| {
+            invalid::bounded_text::<String>("", text, NAME_BYTES_MAX)
         })
     };
 
@@ -91,7 +94,7 @@ pub fn decode_record(record: pb::ScanRecord) -> Result<Submission, InvalidField>
         match number {
             Some(number) if !containers.contains(&number) => containers.push(number),
             Some(number) if number.findings().is_empty() => {}
-            _ => containers.push(placeholder(id, containers.len() as u8)),
+            _ => containers.push(placeholder_number(id, containers.len() as u8)),
         }
     }
     let plates = texts("plates", record.plates, NAMES_MAX)?;
@@ -114,7 +117,7 @@ pub fn decode_record(record: pb::ScanRecord) -> Result<Submission, InvalidField>
             .damaged
             .then(|| Finding::new(FindingCode::RecordDamaged, "record", advice)),
     );
-    let mentioned = invalid::list(
+    let mentioned = invalid::bounded_list(
         "mentioned_containers",
         record.mentioned_containers,
         CONTAINERS_MAX,
@@ -124,18 +127,19 @@ pub fn decode_record(record: pb::ScanRecord) -> Result<Submission, InvalidField>
         },
     )?;
     findings.extend(mentioned);
-    let files = invalid::list("files", record.files, FILES_MAX, decode_file)?;
+    let files = invalid::bounded_list("files", record.files, FILES_MAX, decode_file)?;
     for (kind, _) in KINDS.into_iter().filter(|(kind, _)| kind.is_interpreted()) {
-        if files.iter().filter(|file| file.kind == kind).count() > INTERPRETED_MAX {
-            let reason =
-                format!("at most {INTERPRETED_MAX} files of one kind are interpreted; send the others as KIND_RAW");
+        if files.iter().filter(|file| file.kind == kind).count() > INTERPRETED_FILES_MAX {
+            let reason = format!(
+                "at most {INTERPRETED_FILES_MAX} files of one kind are interpreted; send the others as KIND_RAW"
+            );
             return Err(InvalidField::new("files", reason));
         }
     }
     Ok(Submission {
         scanner,
         id,
-        captured_at_ms: invalid::time(
+        captured_at_ms: invalid::timestamp(
             "captured_at_ms",
             invalid::positive("captured_at_ms", record.captured_at_ms)?,
         )?
@@ -161,14 +165,14 @@ fn decode_file(file: pb::ScanFile) -> Result<SubmittedFile, InvalidField> {
     }
     let digest = Digest::of(&file.content);
     Ok(SubmittedFile {
-        name: invalid::text("name", file.name, FILE_NAME_MAX)?,
+        name: invalid::bounded_text("name", file.name, FILE_NAME_MAX)?,
         kind,
         size: length.max(file.size),
         content: (length > 0).then_some((file.content, digest)),
     })
 }
 
-fn decode_setup(setup: pb::ScanSetup) -> Result<Setup, InvalidField> {
+fn decode_setup(setup: pb::ScanSetup) -> Result<ImageSetup, InvalidField> {
     let order = match pb::scan_setup::Order::try_from(setup.order) {
         Ok(pb::scan_setup::Order::Unspecified) => Order::Unknown,
         Ok(pb::scan_setup::Order::LeftToRight) => Order::LeftToRight,
@@ -189,7 +193,7 @@ fn decode_setup(setup: pb::ScanSetup) -> Result<Setup, InvalidField> {
             "must be above 0 and below endpoint_kev, which must also be set",
         ));
     }
-    Ok(Setup {
+    Ok(ImageSetup {
         order,
         column_um: setup.column_um,
         row_um: setup.row_um,
@@ -204,7 +208,7 @@ pub(super) fn revision_of(public: &[u8], names_digest: Digest) -> Digest {
 
 impl Submission {
     /// Returns the canonical encoding of the public fields, and a digest of the plates, staff names and file names.
-    fn encoded(&self) -> (Vec<u8>, Digest) {
+    fn public_bytes_and_names_digest(&self) -> (Vec<u8>, Digest) {
         let (mut public, mut names) = (Vec::new(), to_bytes(&self.names));
         self.id.put(&mut public);
         self.captured_at_ms.put(&mut public);
@@ -223,7 +227,7 @@ impl Submission {
     /// Returns a digest that changes when the record does. It is stored permanently in the log, so it covers only 16
     /// bits of the names' digest, which is too little to recover a name.
     pub fn revision(&self) -> Digest {
-        let (public, names) = self.encoded();
+        let (public, names) = self.public_bytes_and_names_digest();
         revision_of(&public, names)
     }
 
@@ -233,7 +237,9 @@ impl Submission {
         let mut findings = [&self.findings[..], content_findings].concat();
         let absent = self.files.iter().filter(|file| file.content.is_none());
         let (needed, others): (Vec<_>, Vec<_>) = absent.partition(|file| file.kind.is_interpreted());
-        let is_explained = findings.iter().any(|one| one.code == FindingCode::ScanUnreadable);
+        let is_explained = findings
+            .iter()
+            .any(|finding| finding.code == FindingCode::ScanUnreadable);
         let mut add_finding = |code, detail: String| findings.push(Finding::new(code, "files", detail));
         if !needed.is_empty() {
             add_finding(
@@ -261,7 +267,7 @@ impl Submission {
 
     /// Returns the bytes that a gateway signs.
     pub fn signed_bytes(&self) -> Vec<u8> {
-        let (public, names) = self.encoded();
+        let (public, names) = self.public_bytes_and_names_digest();
         [SIGNING_CONTEXT, &names.0, &public].concat()
     }
 }
@@ -331,7 +337,7 @@ mod tests {
             "files[0].content"
         );
         assert_eq!(
-            rejected_field(|input| input.files = vec![input.files[0].clone(); INTERPRETED_MAX + 1]),
+            rejected_field(|input| input.files = vec![input.files[0].clone(); INTERPRETED_FILES_MAX + 1]),
             "files"
         );
         assert_eq!(

@@ -25,14 +25,14 @@ fn definitions_with_kind(code: &str) -> String {
 fn parses_2012_material_and_resolution() {
     let fwhm = "<FWHMCalibration id='r'><EnergyValues>100 400 1600</EnergyValues><FWHMValues>10 20 40</FWHMValues></FWHMCalibration>";
     let content = measurement("Foreground", 0, 1, &spectrum_2012("g", "c", 5));
-    let description = first_detector(&form_2012(&format!(
+    let description = first_detector(&document_2012(&format!(
         "{}{fwhm}{content}",
         definitions_with_kind("LaBr3")
     )))
     .description;
     assert_eq!(description.material, Some(DetectorMaterial::LaBr3));
     assert!((description.fwhm_662_kev.unwrap() - 661.657_f64.sqrt()).abs() < 1e-6);
-    let undeclared = first_detector(&form_2012(&format!("{DEFINITIONS}{content}")));
+    let undeclared = first_detector(&document_2012(&format!("{DEFINITIONS}{content}")));
     assert_eq!(undeclared.description, DetectorDescription::default());
 }
 
@@ -41,7 +41,7 @@ fn converts_germanium_resolution_from_channels_to_kev() {
     let Some(bytes) = test_data::load("n42/passthrough.n42") else {
         return;
     };
-    let record = read_with(&bytes, Spectra::SumOnly).unwrap();
+    let record = read_with(&bytes, SpectrumRetention::SumOnly).unwrap();
     for detector in record.samples.iter().flat_map(|sample| &sample.detectors) {
         assert_eq!(detector.description.material, Some(DetectorMaterial::HpGe));
         assert!(
@@ -65,7 +65,7 @@ fn parses_energy_windows_from_one_list_or_several_elements() {
         )
     };
     let in_2012 = |ranges: String, counts: String| {
-        form_2012(&(definitions_with_kind("PVT") + &ranges + &measurement("Foreground", 0, 1, &counts)))
+        document_2012(&(definitions_with_kind("PVT") + &ranges + &measurement("Foreground", 0, 1, &counts)))
     };
     let in_2006 = |start: u32, end: u32, counts: u32| {
         format!(
@@ -79,7 +79,7 @@ fn parses_energy_windows_from_one_list_or_several_elements() {
             ranges("low", "20", "200") + &ranges("high", "200", "3000"),
             gross_2012("g", 100) + &counts("high", "30") + &counts("low", "70"),
         ),
-        form_2006(&(in_2006(20, 200, 70) + &in_2006(200, 3_000, 30))),
+        document_2006(&(in_2006(20, 200, 70) + &in_2006(200, 3_000, 30))),
     ] {
         let panel = first_detector(&text);
         let windows: Vec<_> = panel
@@ -108,12 +108,12 @@ fn deviation_pairs_correct_line_energy_in_both_editions() {
     let pairs_for_a = pairs.replacen('>', " Detector='A'>", 1);
     let in_2006 = |inline: &str, shared: &str, detector: &str| {
         let information = format!("<InstrumentInformation>{shared}</InstrumentInformation>");
-        form_2006(&format!(
+        document_2006(&format!(
             "<Spectrum Detector='{detector}'>{CALIBRATION}{inline}{line}</Spectrum>"
         ))
         .replace("<InstrumentInformation/>", &information)
     };
-    let in_2012 = form_2012(&format!(
+    let in_2012 = document_2012(&format!(
         "<EnergyCalibration id='c'><CoefficientValues>0 3 0</CoefficientValues><EnergyValues>60 1460</EnergyValues>\
          <EnergyDeviationValues>-20 0</EnergyDeviationValues></EnergyCalibration>{}",
         measurement(
@@ -131,7 +131,7 @@ fn deviation_pairs_correct_line_energy_in_both_editions() {
         (in_2012, 59.6),
     ] {
         let spectrum = first_detector(&text).spectrum.unwrap();
-        let energy = |channel: usize| calibration::evaluate(&spectrum.calibration_kev, channel as f64 + 0.5);
+        let energy = |channel: usize| calibration::evaluate_polynomial(&spectrum.calibration_kev, channel as f64 + 0.5);
         let weighted = spectrum
             .counts
             .iter()
@@ -150,7 +150,7 @@ fn merges_partial_samples_of_one_interval() {
     let neutrons = "</DetectorMeasurement><DetectorMeasurement Detector='N' DetectorType='Neutron'>\
                     <GrossCountMeasurement><GrossCounts>4</GrossCounts></GrossCountMeasurement></DetectorMeasurement>";
     let in_2006 = |number: &str, source: &str| {
-        form_2006(&format!(
+        document_2006(&format!(
             "<Spectrum {number}>{source}<ChannelData>1 2</ChannelData></Spectrum>"
         ))
         .replace("</DetectorMeasurement>", neutrons)
@@ -168,12 +168,12 @@ fn merges_partial_samples_of_one_interval() {
         ),
         (in_2006("SampleNumber='7'", ""), SampleClass::Unspecified),
         (
-            form_2012(&format!("{DEFINITIONS}{per_detector}")),
+            document_2012(&format!("{DEFINITIONS}{per_detector}")),
             SampleClass::Foreground,
         ),
     ] {
         let samples = read_text(&text).unwrap().samples;
-        let summary = |sample: &Sample| (sample.class, gamma(sample), sample.counts(DetectorKind::Neutron));
+        let summary = |sample: &Sample| (sample.class, gamma_counts(sample), sample.counts(DetectorKind::Neutron));
         assert_eq!(
             samples.iter().map(summary).collect::<Vec<_>>(),
             [(class, 3, Some(4))],

@@ -21,7 +21,7 @@ fn with_child(text: &str, parent: &str, extra: &str) -> String {
 
 #[test]
 fn reports_unused_2012_elements() {
-    let valid = form_2012(
+    let valid = document_2012(
         &(DEFINITIONS.to_owned()
             + &measurement("Foreground", 0, 1, &(spectrum_2012("g", "c", 5) + &gross_2012("n", 2)))),
     );
@@ -78,7 +78,7 @@ fn reports_unused_2012_elements() {
 
 #[test]
 fn reports_unused_2006_elements() {
-    let valid = form_2006(&format!(
+    let valid = document_2006(&format!(
         "<Spectrum Detector='A'>{CALIBRATION}<ChannelData>1 2</ChannelData></Spectrum>\
          <GrossCountMeasurement Detector='N' DetectorType='Neutron'><GrossCounts>2</GrossCounts></GrossCountMeasurement>"
     ));

@@ -4,7 +4,7 @@
 use std::ops::Range;
 
 use super::baseline::Baseline;
-use super::profile::{CountSubset, Profile, Tally, Total};
+use super::profile::{CountSubset, Profile, Tally, TotalSeries};
 use crate::radiation::background::MEASURED_SYSTEMATIC_ERROR;
 
 /// The conventional portal monitor threshold, in standard deviations of the background.
@@ -14,7 +14,7 @@ const GROSS_SIGMAS_STRICT: f64 = 4.2;
 /// Single-panel threshold. It must be reached in two consecutive runs of samples, to reject electronic spikes.
 const PANEL_SIGMAS: f64 = 4.0;
 /// Relative systematic error of one panel's background, which drifts more than the total.
-const PANEL_SYSTEMATIC: f64 = 0.03;
+const PANEL_SYSTEMATIC_ERROR: f64 = 0.03;
 /// The threshold for a peak within the shadow.
 const PEAK_SIGMAS: f64 = 4.5;
 /// A gap in the vehicle, such as behind the cab, restores at most this fraction of the suppressed background.
@@ -22,9 +22,9 @@ const GAP_RECOVERY: f64 = 0.7;
 /// The threshold for a change in energy ratio, relative to the samples on each side (the flanks).
 pub(super) const RATIO_SIGMAS: f64 = 4.0;
 /// Typical relative change in the background's energy ratios caused by cargo.
-const RATIO_SYSTEMATIC: f64 = 0.02;
+const RATIO_SYSTEMATIC_ERROR: f64 = 0.02;
 /// Time that a point source spends in front of the panels at 3 to 15 km/h.
-pub(super) const POINT_SECONDS: [f64; 2] = [1.0, 2.0];
+pub(super) const POINT_SOURCE_SECONDS: [f64; 2] = [1.0, 2.0];
 
 /// Returns an officer-facing description of the first criterion that triggers, if any.
 pub(super) fn find(profile: &Profile, baseline: &Baseline) -> Option<String> {
@@ -35,17 +35,17 @@ pub(super) fn find(profile: &Profile, baseline: &Baseline) -> Option<String> {
 }
 
 /// Applies the five-sigma rule to the most recent second. Used while the vehicle is still passing.
-pub(super) fn check_last_second(total: &Total, baseline: &Baseline) -> Option<String> {
-    let run = total.second_before(total.len());
-    five_sigma(total, &run, baseline).then(|| gross_detail(total, &run))
+pub(super) fn check_last_second(total: &TotalSeries, baseline: &Baseline) -> Option<String> {
+    let run = total.one_second_run_ending_at(total.len());
+    exceeds_five_sigma(total, &run, baseline).then(|| gross_detail(total, &run))
 }
 
 /// The standard portal monitor rule: total counts over one second exceed the background by five Poisson standard
 /// deviations. Longer runs must reach the same rate, so that drift does not accumulate into an alarm.
-fn five_sigma(total: &Total, run: &Range<usize>, baseline: &Baseline) -> bool {
-    let tally = total.series.over(run);
+fn exceeds_five_sigma(total: &TotalSeries, run: &Range<usize>, baseline: &Baseline) -> bool {
+    let tally = total.series.sum_over(run);
     let ceiling = baseline.ceiling * tally.expected;
-    let threshold = GROSS_SIGMAS * (ceiling * total.seconds(run).max(1.0)).sqrt();
+    let threshold = GROSS_SIGMAS * (ceiling * total.duration_s(run).max(1.0)).sqrt();
     let strict = sigmas_above(tally, baseline.ceiling, 1.0, baseline.variance);
     tally.counts - ceiling >= threshold && strict >= GROSS_SIGMAS_STRICT
 }
@@ -65,33 +65,45 @@ fn sigmas_above(tally: Tally, ceiling: f64, dispersion: f64, variance: f64) -> f
 /// Tests the total of all panels with the five-sigma rule, and over longer runs for the benefit of small detectors.
 fn total_excess(profile: &Profile, baseline: &Baseline) -> Option<String> {
     let total = &profile.total;
-    let seconds = (1..=total.len()).map(|end| total.second_before(end));
+    let seconds = (1..=total.len()).map(|end| total.one_second_run_ending_at(end));
     let longer = [2.0, 4.0, 8.0]
         .into_iter()
-        .flat_map(|seconds| profile.runs(&profile.all(), seconds));
+        .flat_map(|seconds| profile.sliding_runs(&profile.all_samples(), seconds));
     let variance = baseline.variance + MEASURED_SYSTEMATIC_ERROR.powi(2);
-    let sigmas =
-        |run: &Range<usize>| sigmas_above(total.series.over(run), baseline.ceiling, profile.dispersion, variance);
+    let sigmas = |run: &Range<usize>| {
+        sigmas_above(
+            total.series.sum_over(run),
+            baseline.ceiling,
+            profile.dispersion,
+            variance,
+        )
+    };
     let alarms = seconds
-        .filter(|run| five_sigma(total, run, baseline))
+        .filter(|run| exceeds_five_sigma(total, run, baseline))
         .chain(longer.filter(|run| sigmas(run) >= GROSS_SIGMAS));
-    let level = |run: &Range<usize>| total.series.over(run).level().unwrap_or(0.0);
+    let level = |run: &Range<usize>| total.series.sum_over(run).level().unwrap_or(0.0);
     let highest = alarms.max_by(|a, b| level(a).total_cmp(&level(b)))?;
     Some(gross_detail(total, &highest))
 }
 
-fn gross_detail(total: &Total, run: &Range<usize>) -> String {
-    let level = total.series.over(run).level().unwrap_or(0.0);
+fn gross_detail(total: &TotalSeries, run: &Range<usize>) -> String {
+    let level = total.series.sum_over(run).level().unwrap_or(0.0);
     format!("{level:.2} times the background {}", format_time(total, run))
 }
 
 /// Detects a source near one panel that is hidden in the total by the shadow on the other panels.
 fn single_panel_excess(profile: &Profile, baseline: &Baseline) -> Option<String> {
-    let all = profile.all();
+    let all = profile.all_samples();
     profile.panels.iter().find_map(|(name, panel)| {
-        let variance = panel.variance + PANEL_SYSTEMATIC.powi(2);
-        let sigmas =
-            |run: &Range<usize>| sigmas_above(panel.series.over(run), baseline.ceiling, profile.dispersion, variance);
+        let variance = panel.variance + PANEL_SYSTEMATIC_ERROR.powi(2);
+        let sigmas = |run: &Range<usize>| {
+            sigmas_above(
+                panel.series.sum_over(run),
+                baseline.ceiling,
+                profile.dispersion,
+                variance,
+            )
+        };
         let is_sustained = |run: &Range<usize>| match all.len() {
             1 => sigmas(run) >= PANEL_SIGMAS * std::f64::consts::SQRT_2,
             _ => {
@@ -101,9 +113,9 @@ fn single_panel_excess(profile: &Profile, baseline: &Baseline) -> Option<String>
         };
         let run = [0.5, 1.0, 2.0]
             .into_iter()
-            .flat_map(|seconds| profile.runs(&all, seconds))
+            .flat_map(|seconds| profile.sliding_runs(&all, seconds))
             .find(is_sustained)?;
-        let level = panel.series.over(&run).level()?;
+        let level = panel.series.sum_over(&run).level()?;
         let name: String = name.chars().take(40).collect();
         Some(format!(
             "{level:.2} times the background in panel {name} {}",
@@ -115,11 +127,11 @@ fn single_panel_excess(profile: &Profile, baseline: &Baseline) -> Option<String>
 /// Detects a peak that stays near or below the empty-lane background, but rises above the shadow on both sides by more
 /// than a gap in the vehicle can explain.
 fn peak_in_shadow(profile: &Profile, baseline: &Baseline) -> Option<String> {
-    let (all, series) = (profile.all(), &profile.total.series);
+    let (all, series) = (profile.all_samples(), &profile.total.series);
     let rise = |run: &Range<usize>| {
-        let peak = series.over(run);
+        let peak = series.sum_over(run);
         let above = |flank: Range<usize>| {
-            let flank = series.over(&flank);
+            let flank = series.sum_over(&flank);
             let rise = peak.level()? - flank.level()?;
             let gap_rise = GAP_RECOVERY * (baseline.ceiling - flank.level()?).max(0.0);
             let flank_variance = (1.0 - GAP_RECOVERY).powi(2) * flank.variance() + baseline.variance;
@@ -131,9 +143,9 @@ fn peak_in_shadow(profile: &Profile, baseline: &Baseline) -> Option<String> {
         let [before, after] = flanks(run, run.len(), &all)?;
         Some(above(before)?.min(above(after)?))
     };
-    let mut runs = POINT_SECONDS
+    let mut runs = POINT_SOURCE_SECONDS
         .into_iter()
-        .flat_map(|seconds| profile.runs(&all, seconds));
+        .flat_map(|seconds| profile.sliding_runs(&all, seconds));
     runs.find_map(|run| {
         let percent = 100.0 * rise(&run)?;
         Some(format!(
@@ -148,21 +160,21 @@ fn peak_in_shadow(profile: &Profile, baseline: &Baseline) -> Option<String> {
 /// (2006) 373). The ratio must also exceed that of both flanks, so that gain drift since the background measurement
 /// does not alarm.
 fn low_energy_excess(profile: &Profile) -> Option<String> {
-    let all = profile.all();
+    let all = profile.all_samples();
     let significant_ratio = |subset: CountSubset<'_>, run: &Range<usize>| {
         let (ratio, variance) = subset.log_ratio(run)?;
-        let against_background = ratio / (profile.dispersion * variance + RATIO_SYSTEMATIC.powi(2)).sqrt();
-        let [before, after] = sigmas_above_flanks(profile, subset, run, &all, RATIO_SYSTEMATIC)?;
+        let against_background = ratio / (profile.dispersion * variance + RATIO_SYSTEMATIC_ERROR.powi(2)).sqrt();
+        let [before, after] = sigmas_above_flanks(profile, subset, run, &all, RATIO_SYSTEMATIC_ERROR)?;
         (against_background.min(before).min(after) >= RATIO_SIGMAS).then_some(ratio)
     };
-    let mut runs = POINT_SECONDS
+    let mut runs = POINT_SOURCE_SECONDS
         .into_iter()
         .chain([4.0])
-        .flat_map(|seconds| profile.runs(&all, seconds));
+        .flat_map(|seconds| profile.sliding_runs(&all, seconds));
     runs.find_map(|run| {
         let factor = libm::exp(
             profile
-                .low_energies()
+                .low_energy_subsets()
                 .find_map(|subset| significant_ratio(subset, &run))?,
         );
         Some(format!(
@@ -200,6 +212,6 @@ fn flanks(run: &Range<usize>, length: usize, span: &Range<usize>) -> Option<[Ran
     flanks.iter().all(|flank| !flank.is_empty()).then_some(flanks)
 }
 
-fn format_time(total: &Total, run: &Range<usize>) -> String {
+fn format_time(total: &TotalSeries, run: &Range<usize>) -> String {
     format!("at {:.1} s", total.start_s(run.start).midpoint(total.start_s(run.end)))
 }

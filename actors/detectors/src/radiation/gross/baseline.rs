@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use super::slice::{Slice, add_bands};
+use super::slice::{TimeSlice, add_bands};
 use crate::radiation::Rate;
 use crate::radiation::background::MEASURED_SYSTEMATIC_ERROR;
 
@@ -30,7 +30,7 @@ pub(super) struct Baseline {
 
 impl Baseline {
     /// Builds a baseline from empty-lane samples. Returns `None` if they have no counts.
-    pub(super) fn measured(slices: &[Slice]) -> Option<Self> {
+    pub(super) fn measured(slices: &[TimeSlice]) -> Option<Self> {
         let mut panels: BTreeMap<String, (f64, f64)> = BTreeMap::new();
         let mut bands = Vec::new();
         for slice in slices {
@@ -67,8 +67,8 @@ impl Baseline {
 
     /// Estimates a baseline from the less shadowed end of a pass. If the ends differ by more than shadowing can
     /// explain, the higher one contains a source. The lower end is then used, assuming maximum shadowing.
-    pub(super) fn from_ends(slices: &[Slice]) -> Option<Self> {
-        let [first, last] = ends(slices)?.map(Self::measured);
+    pub(super) fn from_ends(slices: &[TimeSlice]) -> Option<Self> {
+        let [first, last] = pass_ends(slices)?.map(Self::measured);
         let max_shadow_ceiling = 1.0 / (1.0 - SHADOW_MAX);
         let (first, last) = match (first, last) {
             (Some(first), Some(last)) => (first, last),
@@ -106,7 +106,7 @@ impl Baseline {
 }
 
 /// Returns the leading and trailing samples of a pass, or `None` if it has fewer than two.
-pub(super) fn ends(slices: &[Slice]) -> Option<[&[Slice]; 2]> {
+pub(super) fn pass_ends(slices: &[TimeSlice]) -> Option<[&[TimeSlice]; 2]> {
     let seconds: f64 = slices.iter().map(|slice| slice.real_s).sum();
     let samples = (END_FRACTION.max(1.0 / seconds) * slices.len() as f64).round() as usize;
     let samples = samples.max(1).min(slices.len() / 2);

@@ -5,50 +5,50 @@ use std::ops::Range;
 
 use portcullis_domain::manifest::{GoodsItem, Manifest};
 
-use super::alarm::{POINT_SECONDS, RATIO_SIGMAS, sigmas_above_flanks};
+use super::alarm::{POINT_SOURCE_SECONDS, RATIO_SIGMAS, sigmas_above_flanks};
 use super::baseline::SHADOW_MAX;
 use super::profile::{CountSubset, Profile};
 use super::shape::{self, Shape};
-use crate::radiation::spectral::goods::radiating;
+use crate::radiation::spectral::goods::find_radioactive_goods;
 
 /// Above this mass in grams, self-absorption means that more cargo adds little radiation.
 const THICK_LOAD_G: f64 = 10e6;
 /// Minimum fraction of a pass that a load spans: the length of a 20-foot container, or two thirds of a 40-foot one.
-const LENGTH_20_FOOT: f64 = 0.24;
-const LENGTH_40_FOOT: f64 = 0.36;
+const PASS_FRACTION_20_FOOT: f64 = 0.24;
+const PASS_FRACTION_40_FOOT: f64 = 0.36;
 /// Maximum ratio between two panels' counts from a load on the container floor.
 const PANEL_RATIO_MAX: f64 = 2.5;
 /// Maximum increase in the natural log of the low-to-high energy ratio caused by scattering in the load.
 const SCATTER_LOG_RATIO_MAX: f64 = 0.1;
 /// Typical relative variation of the energy and panel ratios along a uniform load.
-const ENERGY_SYSTEMATIC: f64 = 0.025;
-const PANEL_SYSTEMATIC: f64 = 0.05;
+const ENERGY_SYSTEMATIC_ERROR: f64 = 0.025;
+const PANEL_SYSTEMATIC_ERROR: f64 = 0.05;
 
 /// Declared goods that are known for natural radioactivity.
 #[derive(Debug, Clone, Copy)]
-pub(super) struct NaturalGoods {
+pub(super) struct NaturallyRadioactiveGoods {
     /// HS heading of the item with the highest expected emission. `radioactivity` describes why it radiates.
     heading: &'static str,
-    known_for: &'static str,
+    radioactivity: &'static str,
     /// Maximum count rate that the goods add, as a multiple of the empty-lane background.
     excess_max: f64,
     /// Minimum fraction of the pass that the goods span.
-    length_min: f64,
+    pass_fraction_min: f64,
 }
 
-impl NaturalGoods {
+impl NaturallyRadioactiveGoods {
     /// Returns `None` if the manifest declares no naturally radioactive goods.
-    pub(super) fn declared(manifest: &Manifest) -> Option<Self> {
+    pub(super) fn from_manifest(manifest: &Manifest) -> Option<Self> {
         let classify_item = |item: &GoodsItem| {
             let single_item = Manifest {
                 goods: vec![item.clone()],
                 ..Manifest::default()
             };
-            let (heading, known_for) = radiating(&single_item)?;
+            let (heading, radioactivity) = find_radioactive_goods(&single_item)?;
             let mass_g = item.net_mass_g.or(item.gross_mass_g).or(manifest.gross_mass_g);
             // Without a mass, the limit is that of a full load.
             let thickness = mass_g.map_or(1.0, |mass_g| mass_g as f64 / THICK_LOAD_G);
-            Some((heading, known_for, thickness))
+            Some((heading, radioactivity, thickness))
         };
         let items: Vec<_> = manifest
             .goods
@@ -57,48 +57,58 @@ impl NaturalGoods {
             .filter_map(classify_item)
             .collect();
         let excess = |(heading, _, thickness): &(&str, &str, f64)| full_load_excess(heading) * thickness;
-        let (heading, known_for, _) = *items.iter().max_by(|a, b| excess(a).total_cmp(&excess(b)))?;
+        let (heading, radioactivity, _) = *items.iter().max_by(|a, b| excess(a).total_cmp(&excess(b)))?;
         let thickness: f64 = items.iter().map(|(_, _, thickness)| thickness).sum();
         let fills_40_feet = manifest.size_type.starts_with(['4', 'L']) && items.len() == manifest.goods.len();
         Some(Self {
             heading,
-            known_for,
+            radioactivity,
             excess_max: items.iter().map(excess).sum::<f64>() / thickness.max(1.0),
-            length_min: if fills_40_feet { LENGTH_40_FOOT } else { LENGTH_20_FOOT },
+            pass_fraction_min: if fills_40_feet {
+                PASS_FRACTION_40_FOOT
+            } else {
+                PASS_FRACTION_20_FOOT
+            },
         })
     }
 
     /// Returns `Ok` if the goods explain the alarm and `Err` otherwise, each with a message for the officer.
-    pub(super) fn explain(&self, profile: &Profile) -> Result<String, String> {
-        let Self { heading, known_for, .. } = self;
+    pub(super) fn explain_alarm(&self, profile: &Profile) -> Result<String, String> {
+        let Self {
+            heading, radioactivity, ..
+        } = self;
         let reject = |reason: &str| Err(format!("{reason} for the declared goods of heading {heading}"));
         let levels = profile
-            .runs(&profile.all(), 1.0)
-            .filter_map(|run| profile.total.series.over(&run).level());
+            .sliding_runs(&profile.all_samples(), 1.0)
+            .filter_map(|run| profile.total.series.sum_over(&run).level());
         if levels.fold(0.0, f64::max) > 1.0 + self.excess_max {
             return reject("too intense");
         }
-        let load = match shape::classify(profile, self.length_min) {
+        let load = match shape::classify(profile, self.pass_fraction_min) {
             Shape::Load(samples) => samples,
             Shape::Point => return reject("too localised"),
             Shape::PeakOnLoad => return reject("too strong a peak within the load"),
             Shape::Irregular => return reject("too uneven along the vehicle"),
         };
-        let panel_peaks = |subset| has_local_anomaly(profile, subset, &load, PANEL_SYSTEMATIC);
+        let panel_peaks = |subset| has_local_anomaly(profile, subset, &load, PANEL_SYSTEMATIC_ERROR);
         if !even_across_panels(profile, &load) || profile.panel_subsets().any(panel_peaks) {
             return reject("too uneven across the panels");
         }
         let has_energy_anomaly = |subset| {
-            softer_than_natural(profile, subset, &load) || has_local_anomaly(profile, subset, &load, ENERGY_SYSTEMATIC)
+            softer_than_natural(profile, subset, &load)
+                || has_local_anomaly(profile, subset, &load, ENERGY_SYSTEMATIC_ERROR)
         };
-        if profile.low_energies().any(has_energy_anomaly) {
+        if profile.low_energy_subsets().any(has_energy_anomaly) {
             return reject("the wrong energy distribution");
         }
-        let summary = match profile.low_energies().any(|subset| subset.log_ratio(&load).is_some()) {
+        let summary = match profile
+            .low_energy_subsets()
+            .any(|subset| subset.log_ratio(&load).is_some())
+        {
             true => "intensity, extent and energy are consistent",
             false => "intensity and extent are consistent, energy is not measured",
         };
-        Ok(format!("heading {heading} is known for {known_for}; {summary}"))
+        Ok(format!("heading {heading} is known for {radioactivity}; {summary}"))
     }
 }
 
@@ -120,7 +130,7 @@ fn even_across_panels(profile: &Profile, load: &Range<usize>) -> bool {
         profile
             .panels
             .values()
-            .filter_map(|panel| panel.series.over(load).level())
+            .filter_map(|panel| panel.series.sum_over(load).level())
     };
     let highest = levels().fold(0.0, f64::max);
     levels().all(|level| highest - 1.0 <= PANEL_RATIO_MAX * (level - (1.0 - SHADOW_MAX)).max(0.0))
@@ -129,9 +139,9 @@ fn even_across_panels(profile: &Profile, load: &Range<usize>) -> bool {
 /// Returns whether there are too many low-energy counts for natural radioactivity. The background also comes from
 /// potassium, radium and thorium, so such goods cannot have a softer spectrum.
 fn softer_than_natural(profile: &Profile, low: CountSubset<'_>, load: &Range<usize>) -> bool {
-    let runs = POINT_SECONDS
+    let runs = POINT_SOURCE_SECONDS
         .into_iter()
-        .flat_map(|seconds| profile.runs(&profile.all(), seconds));
+        .flat_map(|seconds| profile.sliding_runs(&profile.all_samples(), seconds));
     let mut ratios = runs.chain([load.clone()]).filter_map(|run| low.log_ratio(&run));
     ratios
         .any(|(ratio, variance)| ratio - SCATTER_LOG_RATIO_MAX > RATIO_SIGMAS * (profile.dispersion * variance).sqrt())
@@ -139,9 +149,9 @@ fn softer_than_natural(profile: &Profile, low: CountSubset<'_>, load: &Range<usi
 
 /// Returns whether the log ratio of `subset` has a significant local peak or dip within the load.
 fn has_local_anomaly(profile: &Profile, subset: CountSubset<'_>, load: &Range<usize>, systematic: f64) -> bool {
-    let runs = POINT_SECONDS
+    let runs = POINT_SOURCE_SECONDS
         .into_iter()
-        .flat_map(|seconds| profile.runs(load, seconds));
+        .flat_map(|seconds| profile.sliding_runs(load, seconds));
     runs.filter_map(|run| sigmas_above_flanks(profile, subset, &run, load, systematic))
         .any(|[before, after]| before.min(after) >= RATIO_SIGMAS || before.max(after) <= -RATIO_SIGMAS)
 }

@@ -16,10 +16,10 @@ use portcullis_domain::manifest::Manifest;
 use portcullis_domain::reading::RadiationSample;
 
 use super::Rate;
-use baseline::{Baseline, ends};
-use goods::NaturalGoods;
-use profile::{Profile, Total};
-use slice::Slice;
+use baseline::{Baseline, pass_ends};
+use goods::NaturallyRadioactiveGoods;
+use profile::{Profile, TotalSeries};
+use slice::TimeSlice;
 pub(super) use slice::WINDOW_CHANNELS_MAX;
 
 /// Minimum ratio of the lower to the higher end's rate for the ends of a pass to count as an empty lane.
@@ -29,18 +29,18 @@ const VEHICLE_CONTRAST_MIN: f64 = 0.05;
 
 /// Accumulates the gamma counts of a pass and evaluates the alarm criteria.
 #[derive(Debug, Clone)]
-pub(super) struct Monitor {
-    measured: Option<Baseline>,
-    goods: Option<NaturalGoods>,
-    slices: Vec<Slice>,
+pub(super) struct GammaMonitor {
+    measured_baseline: Option<Baseline>,
+    goods: Option<NaturallyRadioactiveGoods>,
+    slices: Vec<TimeSlice>,
     /// Running observed and expected counts, based on the measured background.
-    total: Total,
+    total: TotalSeries,
     alarm: Option<String>,
 }
 
 /// The gamma result for a complete pass.
 #[derive(Debug, Clone)]
-pub(super) struct Verdict {
+pub(super) struct GammaVerdict {
     /// A description of the alarm, if there is one.
     pub(super) alarm: Option<String>,
     /// `Ok` if the declared goods explain the alarm, `Err` if they do not, and `None` if there is no alarm.
@@ -51,7 +51,7 @@ pub(super) struct Verdict {
     pub(super) dead_panels: Vec<String>,
 }
 
-impl Monitor {
+impl GammaMonitor {
     /// Creates a monitor from the measured total background rate, if any, with no declared goods.
     pub(super) fn from_rate(rate: Option<Rate>) -> Self {
         Self::from_parts(rate.map(Baseline::from_rate), None)
@@ -59,26 +59,29 @@ impl Monitor {
 
     /// Creates a monitor from empty-lane samples. `backgrounds` may be empty.
     pub(super) fn new(backgrounds: &[RadiationSample], manifest: &Manifest) -> Self {
-        let slices: Vec<Slice> = backgrounds.iter().map(Slice::from_sample).collect();
-        Self::from_parts(Baseline::measured(&slices), NaturalGoods::declared(manifest))
+        let slices: Vec<TimeSlice> = backgrounds.iter().map(TimeSlice::from_sample).collect();
+        Self::from_parts(
+            Baseline::measured(&slices),
+            NaturallyRadioactiveGoods::from_manifest(manifest),
+        )
     }
 
-    fn from_parts(measured: Option<Baseline>, goods: Option<NaturalGoods>) -> Self {
+    fn from_parts(measured_baseline: Option<Baseline>, goods: Option<NaturallyRadioactiveGoods>) -> Self {
         Self {
-            measured,
+            measured_baseline,
             goods,
             slices: Vec::new(),
-            total: Total::default(),
+            total: TotalSeries::default(),
             alarm: None,
         }
     }
 
     pub(super) fn push(&mut self, sample: &RadiationSample) {
-        let slice = Slice::from_sample(sample);
+        let slice = TimeSlice::from_sample(sample);
         if slice.panels.is_empty() {
             return;
         }
-        if let Some(baseline) = self.measured.as_ref().filter(|_| self.alarm.is_none()) {
+        if let Some(baseline) = self.measured_baseline.as_ref().filter(|_| self.alarm.is_none()) {
             self.total.push(&slice, baseline);
             self.alarm = alarm::check_last_second(&self.total, baseline);
         }
@@ -93,19 +96,23 @@ impl Monitor {
 
     /// Returns whether the background was measured.
     pub(super) fn has_background(&self) -> bool {
-        self.measured.is_some()
+        self.measured_baseline.is_some()
     }
 
     /// Returns whether any declared goods could explain an alarm.
-    pub(super) fn has_natural_goods(&self) -> bool {
+    pub(super) fn has_radioactive_goods(&self) -> bool {
         self.goods.is_some()
     }
 
     /// Evaluates all criteria on the complete pass.
-    pub(super) fn verdict(&self) -> Verdict {
-        let background_known = self.measured.is_some() || shows_empty_lane(&self.slices);
-        let Some(baseline) = self.measured.clone().or_else(|| Baseline::from_ends(&self.slices)) else {
-            return Verdict {
+    pub(super) fn verdict(&self) -> GammaVerdict {
+        let background_known = self.measured_baseline.is_some() || shows_empty_lane(&self.slices);
+        let Some(baseline) = self
+            .measured_baseline
+            .clone()
+            .or_else(|| Baseline::from_ends(&self.slices))
+        else {
+            return GammaVerdict {
                 alarm: None,
                 explanation: None,
                 background_known: false,
@@ -119,26 +126,26 @@ impl Monitor {
             Some(_) if !background_known => {
                 Err("the alarm cannot be attributed to the declared goods without a background".to_owned())
             }
-            Some(goods) => goods.explain(&profile),
+            Some(goods) => goods.explain_alarm(&profile),
         });
-        Verdict {
+        GammaVerdict {
             alarm,
             explanation,
             background_known,
-            dead_panels: profile.dead,
+            dead_panels: profile.dead_panels,
         }
     }
 }
 
 /// Returns whether the two ends of a pass have similar rates and the middle differs. A constant rate is not enough,
 /// because a source could be in view throughout.
-fn shows_empty_lane(slices: &[Slice]) -> bool {
+fn shows_empty_lane(slices: &[TimeSlice]) -> bool {
     // Counts per second, and the standard deviation of that rate.
-    let rate = |slices: &[Slice]| {
-        let cps = slices.iter().map(Slice::cps).sum::<f64>() / slices.len() as f64;
+    let rate = |slices: &[TimeSlice]| {
+        let cps = slices.iter().map(TimeSlice::cps).sum::<f64>() / slices.len() as f64;
         (cps, (cps / slices.iter().map(|slice| slice.real_s).sum::<f64>()).sqrt())
     };
-    let Some([first, last]) = ends(slices) else {
+    let Some([first, last]) = pass_ends(slices) else {
         return false;
     };
     let middle = slices.get(first.len()..slices.len() - last.len()).unwrap_or_default();

@@ -3,8 +3,8 @@
 use std::collections::BTreeMap;
 use std::ops::Range;
 
-use super::baseline::{Baseline, ends};
-use super::slice::{Slice, add_bands};
+use super::baseline::{Baseline, pass_ends};
+use super::slice::{TimeSlice, add_bands};
 
 /// Bounds memory use. Further panels contribute only to the total.
 const PANELS_MAX: usize = 64;
@@ -58,7 +58,7 @@ impl Series {
         last.copied().unwrap_or_default()
     }
 
-    pub(super) fn over(&self, samples: &Range<usize>) -> Tally {
+    pub(super) fn sum_over(&self, samples: &Range<usize>) -> Tally {
         self.sum_before(samples.end).minus(self.sum_before(samples.start))
     }
 }
@@ -74,8 +74,8 @@ impl CountSubset<'_> {
     /// Returns the log of the ratio between the subset's level and the remainder's, and its Poisson variance. Shadowing
     /// scales both equally, so it does not affect the ratio.
     pub(super) fn log_ratio(&self, samples: &Range<usize>) -> Option<(f64, f64)> {
-        let part = self.part.over(samples);
-        let rest = self.whole.over(samples).minus(part);
+        let part = self.part.sum_over(samples);
+        let rest = self.whole.sum_over(samples).minus(part);
         let (counts, others) = (part.counts + 0.5, rest.counts + 0.5);
         let ratio = (counts / part.expected) / (others / rest.expected);
         (part.expected.min(rest.expected) >= 1.0).then(|| (libm::log(ratio), 1.0 / counts + 1.0 / others))
@@ -92,14 +92,14 @@ pub(super) struct PanelSeries {
 
 /// The sum of all panels, sample by sample.
 #[derive(Debug, Clone, Default)]
-pub(super) struct Total {
+pub(super) struct TotalSeries {
     pub(super) series: Series,
     /// End time of each sample, in seconds since the start of the pass.
     ends_s: Vec<f64>,
 }
 
-impl Total {
-    pub(super) fn push(&mut self, slice: &Slice, baseline: &Baseline) {
+impl TotalSeries {
+    pub(super) fn push(&mut self, slice: &TimeSlice, baseline: &Baseline) {
         let tallies = slice.panels.iter().map(|panel| Tally {
             counts: panel.counts,
             expected: baseline.cps_of(&panel.name) * panel.live_s,
@@ -118,12 +118,12 @@ impl Total {
         before.copied().unwrap_or(0.0)
     }
 
-    pub(super) fn seconds(&self, samples: &Range<usize>) -> f64 {
+    pub(super) fn duration_s(&self, samples: &Range<usize>) -> f64 {
         self.start_s(samples.end) - self.start_s(samples.start)
     }
 
     /// Returns the shortest run that ends at `end` and lasts one second, or `0..end` if that is shorter.
-    pub(super) fn second_before(&self, end: usize) -> Range<usize> {
+    pub(super) fn one_second_run_ending_at(&self, end: usize) -> Range<usize> {
         /// Slightly under one second, to allow for device clock jitter.
         const SECOND: f64 = 0.95;
         let latest = self.start_s(end) - SECOND;
@@ -134,53 +134,55 @@ impl Total {
 /// The count series of a complete pass.
 #[derive(Debug, Clone)]
 pub(super) struct Profile {
-    pub(super) total: Total,
+    pub(super) total: TotalSeries,
     pub(super) panels: BTreeMap<String, PanelSeries>,
     /// For each energy band, the counts in that band and all lower ones.
     cumulative_bands: Vec<Series>,
     /// Ratio of the observed variance to the Poisson variance. At least 1.
     pub(super) dispersion: f64,
     /// Panels that reported zero counts. They are excluded from the series.
-    pub(super) dead: Vec<String>,
+    pub(super) dead_panels: Vec<String>,
 }
 
 impl Profile {
-    pub(super) fn new(mut slices: Vec<Slice>, baseline: &Baseline) -> Self {
-        let dead = dead_panels(&slices, baseline);
-        let mut total = Total::default();
+    pub(super) fn new(mut slices: Vec<TimeSlice>, baseline: &Baseline) -> Self {
+        let dead_panels = dead_panels(&slices, baseline);
+        let mut total = TotalSeries::default();
         for slice in &mut slices {
-            slice.panels.retain(|panel| dead.binary_search(&panel.name).is_err());
+            slice
+                .panels
+                .retain(|panel| dead_panels.binary_search(&panel.name).is_err());
             total.push(slice, baseline);
         }
-        let panels = by_panel(&slices, baseline);
+        let panels = series_by_panel(&slices, baseline);
         let panel_series = panels.values().map(|panel| &panel.series);
         let dispersion = match panels.is_empty() {
-            true => dispersion([&total.series].into_iter()),
-            false => dispersion(panel_series),
+            true => estimate_dispersion([&total.series].into_iter()),
+            false => estimate_dispersion(panel_series),
         };
         Self {
-            cumulative_bands: by_energy(&slices, &total, baseline),
+            cumulative_bands: series_by_energy(&slices, &total, baseline),
             total,
             panels,
             dispersion,
-            dead,
+            dead_panels,
         }
     }
 
     /// Returns the range of all sample indices.
-    pub(super) fn all(&self) -> Range<usize> {
+    pub(super) fn all_samples(&self) -> Range<usize> {
         0..self.total.len()
     }
 
     /// Returns every sliding window within `span` that lasts about `seconds`. A window has at least one sample.
-    pub(super) fn runs(&self, span: &Range<usize>, seconds: f64) -> impl Iterator<Item = Range<usize>> + use<> {
-        let sample_s = self.total.seconds(&self.all()) / self.total.len() as f64;
+    pub(super) fn sliding_runs(&self, span: &Range<usize>, seconds: f64) -> impl Iterator<Item = Range<usize>> + use<> {
+        let sample_s = self.total.duration_s(&self.all_samples()) / self.total.len() as f64;
         let length = ((seconds / sample_s).round() as usize).clamp(1, self.total.len().max(1));
         (span.start + length..=span.end).map(move |end| end - length..end)
     }
 
     /// Returns the counts below each boundary between energy bands.
-    pub(super) fn low_energies(&self) -> impl Iterator<Item = CountSubset<'_>> {
+    pub(super) fn low_energy_subsets(&self) -> impl Iterator<Item = CountSubset<'_>> {
         let split = self.cumulative_bands.split_last().into_iter();
         split.flat_map(|(whole, parts)| parts.iter().map(move |part| CountSubset { part, whole }))
     }
@@ -195,7 +197,7 @@ impl Profile {
 }
 
 /// Returns the names of the dead panels, sorted.
-fn dead_panels(slices: &[Slice], baseline: &Baseline) -> Vec<String> {
+fn dead_panels(slices: &[TimeSlice], baseline: &Baseline) -> Vec<String> {
     let mut sums: BTreeMap<&str, Tally> = BTreeMap::new();
     for panel in slices.iter().flat_map(|slice| &slice.panels) {
         let sum = sums.entry(&panel.name).or_default();
@@ -206,7 +208,7 @@ fn dead_panels(slices: &[Slice], baseline: &Baseline) -> Vec<String> {
     sums.into_keys().map(str::to_owned).collect()
 }
 
-fn by_panel(slices: &[Slice], baseline: &Baseline) -> BTreeMap<String, PanelSeries> {
+fn series_by_panel(slices: &[TimeSlice], baseline: &Baseline) -> BTreeMap<String, PanelSeries> {
     let mut panels = BTreeMap::new();
     for panel in slices.iter().flat_map(|slice| &slice.panels) {
         if panels.len() < PANELS_MAX
@@ -232,19 +234,19 @@ fn by_panel(slices: &[Slice], baseline: &Baseline) -> BTreeMap<String, PanelSeri
 
 /// Builds the cumulative series for each energy band. If the baseline's bands are missing or have a different layout,
 /// the background spectrum is estimated from the ends of the pass.
-fn by_energy(slices: &[Slice], total: &Total, baseline: &Baseline) -> Vec<Series> {
+fn series_by_energy(slices: &[TimeSlice], total: &TotalSeries, baseline: &Baseline) -> Vec<Series> {
     let layout = slices.iter().map(|slice| slice.bands.len()).find(|bands| *bands > 0);
     let mut shape = baseline.bands.clone();
     if layout != Some(shape.len()) {
         shape = vec![0.0; layout.unwrap_or(0)];
-        for slice in ends(slices).into_iter().flatten().flatten() {
+        for slice in pass_ends(slices).into_iter().flatten().flatten() {
             add_bands(&mut shape, &slice.bands);
         }
     }
     let shape_total: f64 = shape.iter().sum();
     let mut cumulative_bands = vec![Series::default(); if shape_total > 0.0 { shape.len() } else { 0 }];
     for (index, slice) in slices.iter().enumerate() {
-        let expected = total.series.over(&(index..index + 1)).expected;
+        let expected = total.series.sum_over(&(index..index + 1)).expected;
         let mut below = Tally::default();
         for (band, (series, background_counts)) in cumulative_bands.iter_mut().zip(&shape).enumerate() {
             if let Some(counts) = slice.bands.get(band).filter(|_| slice.bands.len() == shape.len()) {
@@ -259,14 +261,14 @@ fn by_energy(slices: &[Slice], total: &Total, baseline: &Baseline) -> Vec<Series
 
 /// Estimates overdispersion from the median squared second difference between samples, which is insensitive to a smooth
 /// shadow or source.
-fn dispersion<'s>(series: impl Iterator<Item = &'s Series>) -> f64 {
+fn estimate_dispersion<'s>(series: impl Iterator<Item = &'s Series>) -> f64 {
     /// The median of a squared standard normal variable.
     const MEDIAN: f64 = 0.455;
     const VALUES_MIN: usize = 24;
     /// Variation beyond this is attributed to the vehicle's structure rather than noise.
     const DISPERSION_MAX: f64 = 4.0;
     let squared = |series: &Series, at: usize| {
-        let [before, here, after] = [at - 2, at - 1, at].map(|at| series.over(&(at..at + 1)));
+        let [before, here, after] = [at - 2, at - 1, at].map(|at| series.sum_over(&(at..at + 1)));
         let difference = before.level()? - 2.0 * here.level()? + after.level()?;
         Some(difference.powi(2) / (before.variance() + 4.0 * here.variance() + after.variance()))
     };

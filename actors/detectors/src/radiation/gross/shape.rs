@@ -51,14 +51,14 @@ struct Bin {
 
 /// How the detector response falls off with distance from a source. Collimators or cargo remove the long tails.
 #[derive(Debug, Clone, Copy)]
-enum Response {
+enum DetectorResponse {
     Collimated,
     InverseSquare,
 }
 
-const RESPONSES: [Response; 2] = [Response::Collimated, Response::InverseSquare];
+const RESPONSES: [DetectorResponse; 2] = [DetectorResponse::Collimated, DetectorResponse::InverseSquare];
 
-impl Response {
+impl DetectorResponse {
     /// Returns the response to a point source, normalised to a peak of 1. `offset` is in full widths at half maximum.
     fn point(self, offset: f64) -> f64 {
         let squared = 4.0 * offset * offset;
@@ -97,7 +97,7 @@ pub(super) fn classify(profile: &Profile, length_min: f64) -> Shape {
     if point.chi_squared < load.chi_squared + LOAD_MARGIN {
         return Shape::Point;
     }
-    let both = pass.fit_both(&load, &point);
+    let both = pass.fit_load_with_peak(&load, &point);
     let [_, load_height, _, _, _, peak_height, _, _] = both.parameters;
     if load.chi_squared - both.chi_squared > POINT_MARGIN && peak_height > STOWAGE_PEAK_MAX * (1.0 + load_height) {
         return Shape::PeakOnLoad;
@@ -114,10 +114,10 @@ pub(super) fn classify(profile: &Profile, length_min: f64) -> Shape {
 type Bounds = (f64, f64);
 
 /// Bounds on the shadowed background level beneath a source.
-const FLOOR: Bounds = (1.0 - SHADOW_MAX, 1.0);
-const POSITION: Bounds = (0.0, 1.0);
+const FLOOR_BOUNDS: Bounds = (1.0 - SHADOW_MAX, 1.0);
+const POSITION_BOUNDS: Bounds = (0.0, 1.0);
 /// Bounds on the width of a load's edge, as a fraction of the pass.
-const BLUR: Bounds = (0.02, 0.2);
+const BLUR_BOUNDS: Bounds = (0.02, 0.2);
 const INITIAL_BLUR: f64 = 0.15;
 /// Fits start from a deep and from a light shadow.
 const START_FLOORS: [f64; 2] = [0.6, 0.95];
@@ -126,7 +126,7 @@ const START_FLOORS: [f64; 2] = [0.6, 0.95];
 struct BinnedPass {
     bins: Vec<Bin>,
     /// The highest bin.
-    top: Bin,
+    highest_bin: Bin,
     height: Bounds,
     load_length: Bounds,
     point_width: Bounds,
@@ -136,12 +136,12 @@ impl BinnedPass {
     /// Returns `None` if no bin exceeds the empty-lane background.
     fn new(profile: &Profile, length_min: f64) -> Option<Self> {
         let bins = bins(profile);
-        let top = *bins.iter().max_by(|a, b| a.level.total_cmp(&b.level))?;
-        let width_max = (POINT_WIDTH_S / profile.total.seconds(&profile.all())).clamp(POINT_WIDTH, 1.0);
-        (top.level > 1.0).then_some(Self {
+        let highest_bin = *bins.iter().max_by(|a, b| a.level.total_cmp(&b.level))?;
+        let width_max = (POINT_WIDTH_S / profile.total.duration_s(&profile.all_samples())).clamp(POINT_WIDTH, 1.0);
+        (highest_bin.level > 1.0).then_some(Self {
             bins,
-            top,
-            height: (0.0, 3.0 * top.level),
+            highest_bin,
+            height: (0.0, 3.0 * highest_bin.level),
             load_length: (length_min.max(width_max), 1.0),
             point_width: (0.04, width_max),
         })
@@ -150,30 +150,52 @@ impl BinnedPass {
     /// Returns the centre and length of the range that covers the highest bin and all bins matching `predicate`.
     fn extent(&self, predicate: impl Fn(&Bin) -> bool) -> (f64, f64) {
         let positions = self.bins.iter().filter(|bin| predicate(bin)).map(|bin| bin.position);
-        let (from, to) = positions.fold((self.top.position, self.top.position), |(from, to), at| {
-            (from.min(at), to.max(at))
-        });
+        let (from, to) = positions.fold(
+            (self.highest_bin.position, self.highest_bin.position),
+            |(from, to), at| (from.min(at), to.max(at)),
+        );
         (from.midpoint(to), to - from)
     }
 
     /// Fits `[floor, height, centre, length, blur]` of a load.
     fn fit_load(&self) -> Fit<5> {
-        let (centre, length) = self.extent(|bin| bin.level - 1.0 >= (self.top.level - 1.0) / 3.0);
-        let starts = START_FLOORS.map(|floor| [floor, self.top.level - floor, centre, length, INITIAL_BLUR]);
-        let model = |response: Response, at, [floor, load @ ..]: [f64; 5]| floor + response.load(at, load);
-        self.fit(model, starts, [FLOOR, self.height, POSITION, self.load_length, BLUR])
+        let (centre, length) = self.extent(|bin| bin.level - 1.0 >= (self.highest_bin.level - 1.0) / 3.0);
+        let starts = START_FLOORS.map(|floor| [floor, self.highest_bin.level - floor, centre, length, INITIAL_BLUR]);
+        let model = |response: DetectorResponse, at, [floor, load @ ..]: [f64; 5]| floor + response.load(at, load);
+        self.fit(
+            model,
+            starts,
+            [
+                FLOOR_BOUNDS,
+                self.height,
+                POSITION_BOUNDS,
+                self.load_length,
+                BLUR_BOUNDS,
+            ],
+        )
     }
 
     /// Fits `[floor, height, centre, width]` of a point source.
     fn fit_point(&self) -> Fit<4> {
-        let starts = START_FLOORS.map(|floor| [floor, self.top.level - floor, self.top.position, self.point_width.1]);
-        let model = |response: Response, at, [floor, peak @ ..]: [f64; 4]| floor + response.peak(at, peak);
-        self.fit(model, starts, [FLOOR, self.height, POSITION, self.point_width])
+        let starts = START_FLOORS.map(|floor| {
+            [
+                floor,
+                self.highest_bin.level - floor,
+                self.highest_bin.position,
+                self.point_width.1,
+            ]
+        });
+        let model = |response: DetectorResponse, at, [floor, peak @ ..]: [f64; 4]| floor + response.peak(at, peak);
+        self.fit(
+            model,
+            starts,
+            [FLOOR_BOUNDS, self.height, POSITION_BOUNDS, self.point_width],
+        )
     }
 
     /// Fits the floor, a load and a peak together. Tries two starting points: a small peak on the fitted load, and the
     /// fitted peak on a low, long load.
-    fn fit_both(&self, load: &Fit<5>, point: &Fit<4>) -> Fit<8> {
+    fn fit_load_with_peak(&self, load: &Fit<5>, point: &Fit<4>) -> Fit<8> {
         let [floor, height, centre, length, blur] = load.parameters;
         let on_load = [
             floor,
@@ -182,7 +204,7 @@ impl BinnedPass {
             length,
             blur,
             0.3 * height,
-            self.top.position,
+            self.highest_bin.position,
             0.7 * self.point_width.1,
         ];
 
@@ -203,22 +225,22 @@ impl BinnedPass {
             centre,
             length + 0.1,
             INITIAL_BLUR,
-            self.top.level - plateau,
+            self.highest_bin.level - plateau,
             peak_centre,
             0.7 * width,
         ];
 
-        let model = |response: Response, at, [floor, load @ .., height, peak_centre, width]: [f64; 8]| {
+        let model = |response: DetectorResponse, at, [floor, load @ .., height, peak_centre, width]: [f64; 8]| {
             floor + response.load(at, load) + response.peak(at, [height, peak_centre, width])
         };
         let bounds = [
-            FLOOR,
+            FLOOR_BOUNDS,
             self.height,
-            POSITION,
+            POSITION_BOUNDS,
             self.load_length,
-            BLUR,
+            BLUR_BOUNDS,
             self.height,
-            POSITION,
+            POSITION_BOUNDS,
             self.point_width,
         ];
         self.fit(model, [on_load, under_peak], bounds)
@@ -227,7 +249,7 @@ impl BinnedPass {
     /// Returns the best fit over both starting points and both response shapes.
     fn fit<const N: usize>(
         &self,
-        model: impl Fn(Response, f64, [f64; N]) -> f64,
+        model: impl Fn(DetectorResponse, f64, [f64; N]) -> f64,
         starts: [[f64; N]; 2],
         bounds: [Bounds; N],
     ) -> Fit<N> {
@@ -256,7 +278,7 @@ fn bins(profile: &Profile) -> Vec<Bin> {
     let count = samples.min(BINS_MAX);
     let bin = |index: usize| {
         let run = index * samples / count..(index + 1) * samples / count;
-        let tally = profile.total.series.over(&run);
+        let tally = profile.total.series.sum_over(&run);
         let level = tally.level()?.max(1.0);
         let systematic = SHADOW_SIGMA.powi(2) + (STOWAGE_SIGMA * (level - 1.0)).powi(2);
         Some(Bin {

@@ -9,7 +9,7 @@ use portcullis_domain::reading::{
     DetectorCounts, DetectorDescription, DetectorMaterial, EnergyWindow, RadiationKind, RadiationSample, Spectrum,
 };
 
-use crate::test_noise::Noise;
+use crate::test_noise::TestRng;
 
 const GAMMA_CPS: f64 = 1_650.0;
 const NEUTRON_CPS: f64 = 2.6;
@@ -20,16 +20,16 @@ const OVERDISPERSION: f64 = 0.2;
 const WINDOWS_KEV: [(f64, f64); 4] = [(20.0, 180.0), (180.0, 560.0), (560.0, 1_120.0), (1_120.0, 3_000.0)];
 
 /// Fraction of the counts in each of the four energy windows.
-pub(super) type Energies = [f64; 4];
-const BACKGROUND: Energies = [0.55, 0.29, 0.12, 0.04];
-pub(super) const POTASSIUM: Energies = [0.45, 0.28, 0.20, 0.07];
-pub(super) const URANIUM_235: Energies = [0.96, 0.035, 0.005, 0.0];
-pub(super) const CAESIUM: Energies = [0.55, 0.44, 0.01, 0.0];
-pub(super) const COBALT: Energies = [0.38, 0.30, 0.30, 0.02];
+pub(super) type WindowFractions = [f64; 4];
+const BACKGROUND: WindowFractions = [0.55, 0.29, 0.12, 0.04];
+pub(super) const POTASSIUM: WindowFractions = [0.45, 0.28, 0.20, 0.07];
+pub(super) const URANIUM_235: WindowFractions = [0.96, 0.035, 0.005, 0.0];
+pub(super) const CAESIUM: WindowFractions = [0.55, 0.44, 0.01, 0.0];
+pub(super) const COBALT: WindowFractions = [0.38, 0.30, 0.30, 0.02];
 
 /// The energy information that the panels report in addition to total counts.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Output {
+pub(super) enum PanelOutput {
     Gross,
     Windows,
     Spectra,
@@ -38,14 +38,14 @@ pub(super) enum Output {
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Site {
     pub(super) sample_s: f64,
-    pub(super) output: Output,
+    pub(super) output: PanelOutput,
     /// Duration of the background measurement in seconds, or 0 for none.
     pub(super) background_s: f64,
 }
 
 pub(super) const BASE_SITE: Site = Site {
     sample_s: 0.2,
-    output: Output::Gross,
+    output: PanelOutput::Gross,
     background_s: 30.0,
 };
 
@@ -54,7 +54,7 @@ pub(super) const BASE_SITE: Site = Site {
 pub(super) struct Source {
     /// Peak count rate, as a multiple of the background.
     pub(super) strength: f64,
-    pub(super) energies: Energies,
+    pub(super) energies: WindowFractions,
     /// Fraction of the counts that each panel receives.
     pub(super) panels: [f64; 4],
     /// Whether the source fills the container. Otherwise it is a point source, with a full width at half maximum of 2.2
@@ -65,7 +65,7 @@ pub(super) struct Source {
 }
 
 impl Source {
-    pub(super) fn point(strength: f64, energies: Energies) -> Self {
+    pub(super) fn point(strength: f64, energies: WindowFractions) -> Self {
         Self {
             strength,
             energies,
@@ -75,7 +75,7 @@ impl Source {
         }
     }
 
-    pub(super) fn load(strength: f64, energies: Energies) -> Self {
+    pub(super) fn load(strength: f64, energies: WindowFractions) -> Self {
         Self {
             panels: [0.3, 0.2, 0.3, 0.2],
             extended: true,
@@ -99,9 +99,9 @@ const LENGTH_M: f64 = 17.0;
 const MARGIN_M: f64 = 1.5;
 
 impl Vehicle {
-    fn random(noise: &mut Noise, full_length: bool) -> Self {
+    fn random(noise: &mut TestRng, full_length: bool) -> Self {
         let depth = (0.37 + 0.082 * noise.normal()).clamp(0.15, 0.52);
-        let mut between = |low: f64, high: f64| low + (high - low) * noise.unit();
+        let mut between = |low: f64, high: f64| low + (high - low) * noise.uniform();
         let mut parts = vec![
             (0.0, 3.2, depth * between(0.5, 0.95)),
             (3.2, 4.8, depth * between(0.1, 0.4)),
@@ -125,20 +125,20 @@ impl Vehicle {
     fn shadow(&self, position: f64) -> f64 {
         self.parts
             .iter()
-            .map(|(from, to, depth)| depth * in_view(position, *from, *to))
+            .map(|(from, to, depth)| depth * fraction_in_view(position, *from, *to))
             .sum()
     }
 
     fn relative_intensity(&self, source: &Source, position: f64) -> f64 {
         match source.extended {
-            true => in_view(position, self.cargo.0, self.cargo.1),
+            true => fraction_in_view(position, self.cargo.0, self.cargo.1),
             false => 0.5_f64.powf(((position - self.point_source_position) / self.speed_m_s / 1.1).powi(2)),
         }
     }
 }
 
 /// Returns the fraction of the panels' field of view filled by the vehicle section `from..to`.
-fn in_view(position: f64, from: f64, to: f64) -> f64 {
+fn fraction_in_view(position: f64, from: f64, to: f64) -> f64 {
     (((position - from) / 1.5).tanh() - ((position - to) / 1.5).tanh()) / 2.0
 }
 
@@ -150,8 +150,8 @@ pub(super) struct Pass {
 
 impl Site {
     /// Simulates one pass. Vehicles with an extended source always carry a 40-foot container.
-    pub(super) fn pass(&self, seed: u64, sources: &[Source]) -> Pass {
-        let noise = &mut Noise(seed);
+    pub(super) fn simulate_pass(&self, seed: u64, sources: &[Source]) -> Pass {
+        let noise = &mut TestRng(seed);
         let vehicle = Vehicle::random(noise, sources.iter().any(|source| source.extended));
         let (drift, tilt) = (1.0 + 0.015 * noise.normal(), 0.02 * noise.normal());
         let empty_lane = |panel: usize| BACKGROUND.map(|share| GAMMA_CPS * PANELS[panel].0 * share);
@@ -190,7 +190,7 @@ impl Site {
 
     fn sample(
         &self,
-        noise: &mut Noise,
+        noise: &mut TestRng,
         seconds: f64,
         rates: impl Fn(usize) -> [f64; 4],
         neutron_cps: f64,
@@ -219,15 +219,15 @@ impl Site {
             let mut gamma = detector(format!("G{panel}"), RadiationKind::Gamma, counts.iter().sum());
             gamma.description.material = Some(DetectorMaterial::Pvt);
             match self.output {
-                Output::Gross => {}
-                Output::Windows => {
+                PanelOutput::Gross => {}
+                PanelOutput::Windows => {
                     let window = |(range, counts)| EnergyWindow {
                         range_kev: Some(range),
                         counts,
                     };
                     gamma.windows = WINDOWS_KEV.into_iter().zip(counts).map(window).collect();
                 }
-                Output::Spectra => gamma.spectrum = Some(spectrum(counts)),
+                PanelOutput::Spectra => gamma.spectrum = Some(spectrum(counts)),
             }
             detectors.push(gamma);
         }
@@ -254,7 +254,7 @@ fn spectrum(windows: [u64; 4]) -> Spectrum {
 impl Pass {
     /// Returns whether a conventional monitor would alarm: a one-second total five standard deviations above the
     /// measured background.
-    pub(super) fn five_sigma(&self) -> bool {
+    pub(super) fn has_five_sigma_alarm(&self) -> bool {
         let gamma = |sample: &RadiationSample| {
             sample.detectors[1..]
                 .iter()

@@ -11,22 +11,22 @@ const LOW_ENERGY_KEV: f64 = 100.0;
 
 /// The gamma counts of one sample.
 #[derive(Debug, Clone)]
-pub(super) struct Slice {
+pub(super) struct TimeSlice {
     pub(super) real_s: f64,
-    pub(super) panels: Vec<Panel>,
+    pub(super) panels: Vec<PanelCounts>,
     /// Total counts per energy band, lowest first. Empty if there is no energy information.
     pub(super) bands: Vec<f64>,
 }
 
 /// One panel's counts in a sample.
 #[derive(Debug, Clone)]
-pub(super) struct Panel {
+pub(super) struct PanelCounts {
     pub(super) name: String,
     pub(super) counts: f64,
     pub(super) live_s: f64,
 }
 
-impl Slice {
+impl TimeSlice {
     pub(super) fn from_sample(sample: &RadiationSample) -> Self {
         let real_s = sample.real_time_us as f64 / 1e6;
         let mut slice = Self {
@@ -46,7 +46,7 @@ impl Slice {
                 (live_us, _) => live_us as f64 / 1e6,
             };
             if live_s > 0.0 {
-                slice.panels.push(Panel {
+                slice.panels.push(PanelCounts {
                     name: detector.name.clone(),
                     counts: detector.counts as f64,
                     live_s,

@@ -5,15 +5,15 @@ use portcullis_domain::finding::FindingCode;
 use portcullis_domain::manifest::{GoodsItem, Manifest};
 use portcullis_domain::reading::DetectorMaterial;
 
-use super::site::{BASE_SITE, CAESIUM, COBALT, Output, POTASSIUM, Pass, Site, Source, URANIUM_235};
+use super::site::{BASE_SITE, CAESIUM, COBALT, POTASSIUM, PanelOutput, Pass, Site, Source, URANIUM_235};
 use crate::radiation::{PortalInterpreter, UNEXPLAINED_WEIGHT, VERSION};
-use crate::test_noise::Noise;
+use crate::test_noise::TestRng;
 use crate::{Interpretation, WEIGHT_CAP};
 
 /// The approximate weight at which the shipped policy holds a container.
 const HOLD_WEIGHT: i32 = 5_700;
 const WITH_WINDOWS: Site = Site {
-    output: Output::Windows,
+    output: PanelOutput::Windows,
     ..BASE_SITE
 };
 const ONE_HZ: Site = Site {
@@ -25,7 +25,7 @@ const NO_BACKGROUND: Site = Site {
     ..BASE_SITE
 };
 
-fn declared(code: &str, tonnes: f64) -> Manifest {
+fn manifest_with(code: &str, tonnes: f64) -> Manifest {
     Manifest {
         goods: vec![GoodsItem {
             commodity_code: code.into(),
@@ -37,7 +37,7 @@ fn declared(code: &str, tonnes: f64) -> Manifest {
 }
 
 fn fertiliser() -> Manifest {
-    declared("310420", 22.0)
+    manifest_with("310420", 22.0)
 }
 
 fn interpret(pass: &Pass, manifest: &Manifest) -> Interpretation {
@@ -58,7 +58,7 @@ fn has_finding(result: &Interpretation, code: FindingCode) -> bool {
 }
 
 fn weight(result: &Interpretation) -> i32 {
-    result.weights.of(ThreatFamily::Nuclear)
+    result.weights.for_family(ThreatFamily::Nuclear)
 }
 
 fn is_held(result: &Interpretation) -> bool {
@@ -70,13 +70,13 @@ fn is_held(result: &Interpretation) -> bool {
 /// Simulates `passes` passes and returns the number that are held.
 fn count_held(site: Site, sources: &[Source], manifest: &Manifest, passes: u64) -> usize {
     (0..passes)
-        .filter(|seed| is_held(&interpret(&site.pass(*seed, sources), manifest)))
+        .filter(|seed| is_held(&interpret(&site.simulate_pass(*seed, sources), manifest)))
         .count()
 }
 
 /// Asserts that a simulated pass raises an unexplained alarm, and returns that finding's detail.
 fn unexplained_detail(site: Site, sources: &[Source], manifest: &Manifest) -> String {
-    let result = interpret(&site.pass(1, sources), manifest);
+    let result = interpret(&site.simulate_pass(1, sources), manifest);
     assert!(
         weight(&result) >= UNEXPLAINED_WEIGHT && !has_finding(&result, FindingCode::NaturalExplained),
         "{result:?}"
@@ -107,8 +107,9 @@ fn at_most_one_quiet_pass_in_five_hundred_is_held() {
 #[test]
 fn five_sigma_alarms_are_held_at_any_sample_rate() {
     for sample_s in [0.1, 0.2, 0.5, 1.0] {
-        let passes = (0..60).map(|seed| Site { sample_s, ..BASE_SITE }.pass(seed, &[Source::point(0.5, COBALT)]));
-        let alarms: Vec<Pass> = passes.filter(Pass::five_sigma).collect();
+        let passes =
+            (0..60).map(|seed| Site { sample_s, ..BASE_SITE }.simulate_pass(seed, &[Source::point(0.5, COBALT)]));
+        let alarms: Vec<Pass> = passes.filter(Pass::has_five_sigma_alarm).collect();
         assert!(alarms.len() > 20, "{}", alarms.len());
         for pass in alarms {
             let result = interpret(&pass, &Manifest::default());
@@ -123,7 +124,7 @@ fn five_sigma_alarms_are_held_at_any_sample_rate() {
 
 #[test]
 fn energy_windows_detect_sources_at_half_the_five_sigma_limit() {
-    for output in [Output::Windows, Output::Spectra] {
+    for output in [PanelOutput::Windows, PanelOutput::Spectra] {
         let held_count = count_held(
             Site { output, ..BASE_SITE },
             &[Source::point(0.25, URANIUM_235)],
@@ -141,13 +142,13 @@ fn detects_single_panel_source_hidden_in_the_total() {
         ..Source::point(0.25, COBALT)
     };
     assert!(count_held(BASE_SITE, &[source], &Manifest::default(), 20) >= 19);
-    assert!(!BASE_SITE.pass(1, &[source]).five_sigma());
+    assert!(!BASE_SITE.simulate_pass(1, &[source]).has_five_sigma_alarm());
     assert!(unexplained_detail(BASE_SITE, &[source], &Manifest::default()).contains("panel G1"));
 }
 
 #[test]
 fn isolated_spike_does_not_alarm() {
-    let mut pass = BASE_SITE.pass(1, &[]);
+    let mut pass = BASE_SITE.simulate_pass(1, &[]);
     let middle = pass.samples.len() * 3 / 4;
     pass.samples[middle].detectors[1].counts += 300;
     assert!(!is_held(&interpret(&pass, &Manifest::default())));
@@ -156,7 +157,7 @@ fn isolated_spike_does_not_alarm() {
 #[test]
 fn evaluates_very_short_pass() {
     for (strength, expected) in [(0.0, false), (1.5, true)] {
-        let mut pass = BASE_SITE.pass(2, &[Source::load(strength, CAESIUM)]);
+        let mut pass = BASE_SITE.simulate_pass(2, &[Source::load(strength, CAESIUM)]);
         pass.samples = pass.samples[pass.samples.len() / 2..][..3].to_vec();
         assert_eq!(is_held(&interpret(&pass, &Manifest::default())), expected);
     }
@@ -168,12 +169,14 @@ fn fertiliser_explains_its_own_alarm_and_other_goods_do_not() {
     for site in [BASE_SITE, WITH_WINDOWS, ONE_HZ] {
         assert!(count_held(site, &load, &fertiliser(), 20) <= 2, "{site:?}");
     }
-    let result = interpret(&WITH_WINDOWS.pass(1, &load), &fertiliser());
+    let result = interpret(&WITH_WINDOWS.simulate_pass(1, &load), &fertiliser());
     assert!(
         has_finding(&result, FindingCode::GammaAlarm) && has_finding(&result, FindingCode::NaturalExplained),
         "{result:?}"
     );
-    assert!(unexplained_detail(WITH_WINDOWS, &load, &declared("610910", 22.0)).contains("none of the declared goods"));
+    assert!(
+        unexplained_detail(WITH_WINDOWS, &load, &manifest_with("610910", 22.0)).contains("none of the declared goods")
+    );
 }
 
 #[test]
@@ -189,8 +192,8 @@ fn goods_explain_an_alarm_only_if_intensity_extent_and_energy_fit() {
     };
     for (source, manifest, reason) in [
         (Source::load(6.0, POTASSIUM), fertiliser(), "too intense"),
-        (load, declared("310420", 0.05), "too intense"),
-        (load, declared("080390", 22.0), "too intense"),
+        (load, manifest_with("310420", 0.05), "too intense"),
+        (load, manifest_with("080390", 22.0), "too intense"),
         (Source::point(1.5, POTASSIUM), fertiliser(), "too localised"),
         (one_side, fertiliser(), "across the panels"),
         (Source::load(1.5, CAESIUM), fertiliser(), "wrong energy"),
@@ -221,10 +224,10 @@ fn a_point_source_inside_fertiliser_is_held() {
 
 #[test]
 fn pass_without_empty_lane_gives_no_negative_weight() {
-    let whole = interpret(&NO_BACKGROUND.pass(3, &[]), &Manifest::default());
+    let whole = interpret(&NO_BACKGROUND.simulate_pass(3, &[]), &Manifest::default());
     assert!(weight(&whole) < 0 && whole.ability == Ability::Clear, "{whole:?}");
     // Keep only samples taken while the radioactive load was in view.
-    let mut pass = NO_BACKGROUND.pass(3, &[Source::load(3.0, CAESIUM)]);
+    let mut pass = NO_BACKGROUND.simulate_pass(3, &[Source::load(3.0, CAESIUM)]);
     let count = pass.samples.len();
     pass.samples = pass.samples[count / 2..count * 3 / 4].to_vec();
     let result = interpret(&pass, &Manifest::default());
@@ -237,7 +240,7 @@ fn pass_without_empty_lane_gives_no_negative_weight() {
 
 #[test]
 fn a_dead_panel_is_reported_and_hides_no_source() {
-    let mut pass = BASE_SITE.pass(4, &[Source::load(0.7, COBALT)]);
+    let mut pass = BASE_SITE.simulate_pass(4, &[Source::load(0.7, COBALT)]);
     pass.samples
         .iter_mut()
         .for_each(|sample| sample.detectors[1].counts = 0);
@@ -252,16 +255,16 @@ fn a_dead_panel_is_reported_and_hides_no_source() {
 #[test]
 fn plastic_spectra_are_never_fitted_with_nuclide_templates() {
     let site = Site {
-        output: Output::Spectra,
+        output: PanelOutput::Spectra,
         ..BASE_SITE
     };
-    let mut pass = site.pass(5, &[Source::point(2.0, CAESIUM)]);
+    let mut pass = site.simulate_pass(5, &[Source::point(2.0, CAESIUM)]);
     assert_eq!(
         PortalInterpreter::new(&pass.samples[0], &[], &Manifest::default()).version(),
         VERSION
     );
     // Add a NaI crystal that is too small to detect the source.
-    let quiet = site.pass(5, &[]);
+    let quiet = site.simulate_pass(5, &[]);
     let quiet_samples = quiet.background.iter().chain(&quiet.samples);
     for (sample, quiet) in pass.background.iter_mut().chain(&mut pass.samples).zip(quiet_samples) {
         let mut crystal = quiet.detectors[1].clone();
@@ -277,17 +280,17 @@ fn plastic_spectra_are_never_fitted_with_nuclide_templates() {
 
 #[test]
 fn extreme_counts_times_and_windows_give_bounded_weights() {
-    let valid = ONE_HZ.pass(6, &[Source::load(1.5, POTASSIUM)]);
-    let mut noise = Noise(1);
+    let valid = ONE_HZ.simulate_pass(6, &[Source::load(1.5, POTASSIUM)]);
+    let mut noise = TestRng(1);
     for _ in 0..200 {
         let mut pass = Pass {
             background: valid.background.clone(),
             samples: valid.samples[..=noise.below(valid.samples.len())].to_vec(),
         };
         let (extreme, field) = ([0, 1, u64::MAX][noise.below(3)], noise.below(6));
-        let corruption_rate = noise.unit() * 1.5;
+        let corruption_rate = noise.uniform() * 1.5;
         for sample in pass.background.iter_mut().chain(&mut pass.samples) {
-            if noise.unit() > corruption_rate {
+            if noise.uniform() > corruption_rate {
                 continue;
             }
             let panel = &mut sample.detectors[1 + noise.below(4)];
@@ -320,7 +323,9 @@ fn percent(passes: u64, predicate: impl Fn(u64) -> bool) -> f64 {
 }
 
 fn percent_held(site: Site, sources: &[Source], manifest: &Manifest, passes: u64) -> f64 {
-    percent(passes, |seed| is_held(&interpret(&site.pass(seed, sources), manifest)))
+    percent(passes, |seed| {
+        is_held(&interpret(&site.simulate_pass(seed, sources), manifest))
+    })
 }
 
 #[test]
@@ -329,7 +334,9 @@ fn measure_alarms() {
     const STRENGTHS: [f64; 6] = [0.15, 0.25, 0.35, 0.5, 0.7, 1.0];
     let rule = STRENGTHS.map(|strength| {
         percent(100, |seed| {
-            BASE_SITE.pass(seed, &[Source::point(strength, COBALT)]).five_sigma()
+            BASE_SITE
+                .simulate_pass(seed, &[Source::point(strength, COBALT)])
+                .has_five_sigma_alarm()
         })
     });
     println!("sources of {STRENGTHS:?} times the background\nfive-sigma rule: {rule:?}");
@@ -337,10 +344,10 @@ fn measure_alarms() {
     for site in [BASE_SITE, WITH_WINDOWS, NO_BACKGROUND, ONE_HZ] {
         println!("{site:?}\n  quiet: {:.2}", percent_held(site, &[], &no_goods, 2_000));
         for (name, energies) in [("Co-60", COBALT), ("Cs-137", CAESIUM), ("U-235", URANIUM_235)] {
-            if site.output != Output::Gross || energies == COBALT {
-                let found =
+            if site.output != PanelOutput::Gross || energies == COBALT {
+                let held_percent =
                     STRENGTHS.map(|strength| percent_held(site, &[Source::point(strength, energies)], &no_goods, 100));
-                println!("  {name}: {found:?}");
+                println!("  {name}: {held_percent:?}");
             }
         }
     }
@@ -355,8 +362,8 @@ fn measure_fertiliser() {
         println!("{site:?}");
         for strength in [0.0, 0.6, 1.0, 2.5] {
             let sources = |point| [Source::load(strength, POTASSIUM), Source::point(point, CAESIUM)];
-            let found = POINTS.map(|point| percent_held(site, &sources(point), &fertiliser(), 50));
-            println!("  load of {strength}: {found:?}");
+            let held_percent = POINTS.map(|point| percent_held(site, &sources(point), &fertiliser(), 50));
+            println!("  load of {strength}: {held_percent:?}");
         }
     }
 }

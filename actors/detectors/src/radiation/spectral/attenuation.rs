@@ -162,7 +162,7 @@ pub(super) const URANIUM: Material = Material {
 impl Material {
     /// Returns the total mass attenuation coefficient, in cm²/g. Interpolates log-log within the table, and clamps
     /// outside it.
-    pub(super) fn total(&self, kev: f64) -> f64 {
+    pub(super) fn total_attenuation(&self, kev: f64) -> f64 {
         let above = self.table.partition_point(|(energy, _)| *energy < kev);
         let below = above.checked_sub(1).and_then(|index| self.table.get(index));
         match (below, self.table.get(above)) {
@@ -176,8 +176,8 @@ impl Material {
     }
 
     /// Returns the mass attenuation coefficient for incoherent scattering, in cm²/g, capped at the total.
-    pub(super) fn scattering(&self, kev: f64) -> f64 {
-        (AVOGADRO_BARN * self.z_over_a * klein_nishina_total(kev)).min(self.total(kev))
+    pub(super) fn scattering_attenuation(&self, kev: f64) -> f64 {
+        (AVOGADRO_BARN * self.z_over_a * klein_nishina_total(kev)).min(self.total_attenuation(kev))
     }
 }
 
@@ -241,10 +241,10 @@ mod tests {
     #[test]
     fn compton_edge_and_attenuation_match_reference_values() {
         assert!((compton_edge(661.66) - 477.3).abs() < 0.2);
-        assert!((IRON.total(661.66) - 0.0735).abs() < 0.001);
+        assert!((IRON.total_attenuation(661.66) - 0.0735).abs() < 0.001);
         assert!((scattered_kev(661.66, -1.0) + compton_edge(661.66) - 661.66).abs() < 1e-9);
         for material in [WATER, IRON, SODIUM_IODIDE, GERMANIUM] {
-            assert!(material.scattering(1_000.0) > 0.8 * material.total(1_000.0));
+            assert!(material.scattering_attenuation(1_000.0) > 0.8 * material.total_attenuation(1_000.0));
         }
     }
 }

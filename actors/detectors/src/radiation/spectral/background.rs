@@ -4,8 +4,8 @@ use std::ops::Range;
 
 use portcullis_domain::reading::RadiationSample;
 
-use super::super::{Background, Origin};
-use super::grid::{Grid, cumulative};
+use super::super::{Background, BackgroundOrigin};
+use super::grid::{Grid, cumulative_sums};
 use super::response::Detector;
 use super::slices::{Slice, SpectrumReader};
 
@@ -31,7 +31,7 @@ pub struct SpectralBackground {
     fine: (Grid, Slice),
     /// The gross-count background. Only its neutron rate is used.
     gross: Option<Background>,
-    origin: Origin,
+    origin: BackgroundOrigin,
 }
 
 impl SpectralBackground {
@@ -46,7 +46,7 @@ impl SpectralBackground {
         for sample in samples.clone() {
             reader.read(sample, &mut fine);
         }
-        Self::of(fine, Background::measured(samples), Origin::Measured)?.regridded(detector.bins)
+        Self::from_slice(fine, Background::measured(samples), BackgroundOrigin::Measured)?.regridded(detector.bins)
     }
 
     /// Resamples the background to `bins` bins. Returns `None` if it covers none of them.
@@ -58,7 +58,7 @@ impl SpectralBackground {
             end: fine.end.min(grid.bins()) * bins / grid.bins(),
             ..*fine
         };
-        let coarse = Self::of(slice, self.gross, self.origin)?;
+        let coarse = Self::from_slice(slice, self.gross, self.origin)?;
         Some(Self {
             fine: self.fine,
             ..coarse
@@ -66,7 +66,7 @@ impl SpectralBackground {
     }
 
     /// Builds a background from binned counts. Returns `None` if there are no counts or no live time.
-    pub fn of(slice: Slice, gross: Option<Background>, origin: Origin) -> Option<Self> {
+    pub fn from_slice(slice: Slice, gross: Option<Background>, origin: BackgroundOrigin) -> Option<Self> {
         let sum: f64 = slice.counts.iter().sum();
         if !(slice.live_s > 0.0 && sum > 0.0 && sum.is_finite() && slice.first < slice.end) {
             return None;
@@ -82,6 +82,11 @@ impl SpectralBackground {
             gross,
             origin,
         })
+    }
+
+    #[doc(hidden)]
+    pub fn of(slice: Slice, gross: Option<Background>, origin: BackgroundOrigin) -> Option<Self> {
+        Self::from_slice(slice, gross, origin)
     }
 
     /// Returns the number of bins.
@@ -101,7 +106,7 @@ impl SpectralBackground {
 
     /// Returns the expected counts for `slice` on `grid`, if the gain has changed by the factor `gain` since the
     /// background was measured.
-    pub(super) fn expected_at(&self, grid: &Grid, slice: &Slice, gain: f64) -> Vec<f64> {
+    pub(super) fn expected_at_gain(&self, grid: &Grid, slice: &Slice, gain: f64) -> Vec<f64> {
         let (fine_grid, fine) = &self.fine;
         let mut shifted = Slice {
             counts: grid.resampled(fine_grid, &fine.counts, gain),
@@ -126,7 +131,7 @@ impl SpectralBackground {
     }
 
     /// Returns the finest available grid, and the counts on it.
-    pub(super) fn fine(&self) -> &(Grid, Slice) {
+    pub(super) fn fine_spectrum(&self) -> &(Grid, Slice) {
         &self.fine
     }
 
@@ -141,8 +146,13 @@ impl SpectralBackground {
     }
 
     /// Returns the bins covered by both this background and `slice`.
-    pub fn common(&self, slice: &Slice) -> std::ops::Range<usize> {
+    pub fn common_bins(&self, slice: &Slice) -> std::ops::Range<usize> {
         self.slice.first.max(slice.first)..self.slice.end.min(slice.end)
+    }
+
+    #[doc(hidden)]
+    pub fn common(&self, slice: &Slice) -> std::ops::Range<usize> {
+        self.common_bins(slice)
     }
 
     /// Returns the counts per second of one detector's live time.
@@ -156,20 +166,25 @@ impl SpectralBackground {
     }
 
     /// Returns the source of the estimate.
-    pub fn origin(&self) -> Origin {
+    pub fn origin(&self) -> BackgroundOrigin {
         self.origin
     }
 
     /// Returns the gross-count background, if available.
-    pub fn gross(&self) -> Option<&Background> {
+    pub fn gross_background(&self) -> Option<&Background> {
         self.gross.as_ref()
+    }
+
+    #[doc(hidden)]
+    pub fn gross(&self) -> Option<&Background> {
+        self.gross_background()
     }
 }
 
 /// Estimates the mean counts per bin, smoothing low-count bins with their neighbours.
 fn smoothed_counts(slice: &Slice) -> Vec<f64> {
     let covered = slice.first..slice.end.min(slice.counts.len());
-    let prefix_sums = cumulative(&slice.counts);
+    let prefix_sums = cumulative_sums(&slice.counts);
     let sum_over = |bins: &Range<usize>| match (prefix_sums.get(bins.start), prefix_sums.get(bins.end)) {
         (Some(start), Some(end)) => end - start,
         _ => 0.0,
@@ -197,7 +212,7 @@ fn smoothed_counts(slice: &Slice) -> Vec<f64> {
 
 /// Estimates the continuum under a spectrum's peaks by statistics-sensitive non-linear iterative peak clipping (SNIP;
 /// Ryan et al., Nucl. Instrum. Methods B 34 (1988) 396). `peak_bins` is the peaks' full width at half maximum.
-pub(super) fn continuum(slice: &Slice, peak_bins: usize) -> Vec<f64> {
+pub(super) fn estimate_continuum(slice: &Slice, peak_bins: usize) -> Vec<f64> {
     let covered = slice.first..slice.end.min(slice.counts.len());
     let mut roots: Vec<f64> = smoothed_counts(slice).into_iter().map(libm::sqrt).collect();
     for radius in (1..=peak_bins + 1).rev() {

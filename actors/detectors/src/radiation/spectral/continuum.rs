@@ -28,7 +28,7 @@ const RIDGE: f64 = 1e-12;
 
 impl Observation<'_> {
     /// Returns whether much of the excess in `fit` is a continuum that its nuclides' lines do not support.
-    pub(super) fn has_bare_continuum(&self, fit: &Fit, natural: bool) -> bool {
+    pub(super) fn has_unexplained_continuum(&self, fit: &Fit, natural: bool) -> bool {
         // Y-90 is medical, and looks exactly like its parent Sr-90.
         let mut nuclides = fit
             .sources
@@ -53,7 +53,7 @@ impl Observation<'_> {
     fn line_fraction(&self, fit: &Fit) -> Option<(f64, f64)> {
         let mut nuclides = vec![0.0; self.counts.len()];
         for (template, counts) in &fit.sources {
-            let contribution = self.model.uncorrected(*template, *counts, &fit.parameters);
+            let contribution = self.model.uncorrected_spectrum(*template, *counts, &fit.parameters);
             nuclides
                 .iter_mut()
                 .zip(contribution)
@@ -70,7 +70,7 @@ impl Observation<'_> {
             self.bin_weights
                 .iter()
                 .zip(&fit.expected)
-                .map(|(worth, expected)| worth / expected.max(EXPECTED_MIN)),
+                .map(|(weight, expected)| weight / expected.max(EXPECTED_MIN)),
         );
         let triangles = self.templates().continua.iter().map(|(_, shape)| shape);
         let columns = Vec::from_iter(triangles.chain([&nuclides]));

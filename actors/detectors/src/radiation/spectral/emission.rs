@@ -22,7 +22,7 @@ const XE133M: Lines = &[(233.22, 10.1)];
 /// Li-7, excited by alpha particles in an Am-Li neutron source.
 const LI7: Lines = &[(477.6, 100.0)];
 /// Intensity of the 4.4 MeV line of C-12 in an Am-Be source. It appears as a hard continuum, like fission gamma rays.
-const BERYLLIUM_HARD: f64 = 0.02;
+const AM_BE_CONTINUUM_INTENSITY: f64 = 0.02;
 /// Scale of the exponential spectrum of fission gamma rays, in keV (Maienschein et al., 1958).
 const FISSION_KEV: f64 = 950.0;
 /// Empirical correction to the rule-of-thumb bremsstrahlung yield, estimated from uranium spectra.
@@ -30,7 +30,7 @@ const BREMSSTRAHLUNG_CORRECTION: f64 = 0.7;
 
 /// A typical composition and physical form of a source.
 #[derive(Debug, Clone, Copy)]
-struct Form {
+struct SourceForm {
     /// Other emitters in the source, with their activity relative to the main nuclide.
     co_emitters: &'static [(Lines, f64)],
     /// Activity of U-238 relative to the main nuclide.
@@ -41,47 +41,47 @@ struct Form {
     bulk: bool,
 }
 
-const PURE: Form = Form {
+const PURE: SourceForm = SourceForm {
     co_emitters: &[],
     uranium_238: 0.0,
     fission: 0.0,
     bulk: false,
 };
-const BULK: Form = Form { bulk: true, ..PURE };
+const BULK: SourceForm = SourceForm { bulk: true, ..PURE };
 
 /// Returns the typical forms of `nuclide`. Activities are derived from half-lives, typical compositions (Reilly et al.,
 /// Passive Nondestructive Assay of Nuclear Materials, 1991, ch. 7 and 8) and pharmacopoeia impurity limits.
 #[rustfmt::skip]
-fn forms(nuclide: &Nuclide) -> &'static [Form] {
+fn forms(nuclide: &Nuclide) -> &'static [SourceForm] {
     match nuclide.name {
         // A thin sample, and metal enriched to 93, 20 and 4 %.
         "U235" => &[
             PURE,
-            Form { co_emitters: &[(URANIUM_X_RAYS, 0.35), (TH228, 0.0005)], uranium_238: 0.01, ..BULK },
-            Form { co_emitters: &[(URANIUM_X_RAYS, 0.35)], uranium_238: 0.62, ..BULK },
-            Form { co_emitters: &[(URANIUM_X_RAYS, 0.6)], uranium_238: 3.7, ..BULK },
+            SourceForm { co_emitters: &[(URANIUM_X_RAYS, 0.35), (TH228, 0.0005)], uranium_238: 0.01, ..BULK },
+            SourceForm { co_emitters: &[(URANIUM_X_RAYS, 0.35)], uranium_238: 0.62, ..BULK },
+            SourceForm { co_emitters: &[(URANIUM_X_RAYS, 0.6)], uranium_238: 3.7, ..BULK },
         ],
         // Depleted to 0.3 %.
-        "U238" => &[Form { co_emitters: &[(URANIUM_X_RAYS, 0.1), (U235, 0.02)], ..BULK }],
+        "U238" => &[SourceForm { co_emitters: &[(URANIUM_X_RAYS, 0.1), (U235, 0.02)], ..BULK }],
         // Weapons grade, fresh and aged, and reactor grade.
         "Pu239" => &[
-            Form { co_emitters: &[(AM241, 0.02), (PU241, 4.0), (PLUTONIUM_X_RAYS, 0.0004)], fission: 0.00005, ..BULK },
-            Form { co_emitters: &[(AM241, 0.2), (PU241, 1.5), (PLUTONIUM_X_RAYS, 0.0004)], fission: 0.0001, ..BULK },
-            Form { co_emitters: &[(AM241, 3.0), (PU241, 50.0), (PLUTONIUM_X_RAYS, 0.002)], fission: 0.0005, ..BULK },
+            SourceForm { co_emitters: &[(AM241, 0.02), (PU241, 4.0), (PLUTONIUM_X_RAYS, 0.0004)], fission: 0.00005, ..BULK },
+            SourceForm { co_emitters: &[(AM241, 0.2), (PU241, 1.5), (PLUTONIUM_X_RAYS, 0.0004)], fission: 0.0001, ..BULK },
+            SourceForm { co_emitters: &[(AM241, 3.0), (PU241, 50.0), (PLUTONIUM_X_RAYS, 0.002)], fission: 0.0005, ..BULK },
         ],
         "Np237" | "Pu238" => &[PURE, BULK],
         // With 0.1 and 5 ppm of U-232.
         "U233" => &[
-            Form { co_emitters: &[(TH228, 0.0002)], ..BULK },
-            Form { co_emitters: &[(TH228, 0.01)], ..BULK },
-            Form { co_emitters: &[(TH228, 0.01)], ..PURE },
+            SourceForm { co_emitters: &[(TH228, 0.0002)], ..BULK },
+            SourceForm { co_emitters: &[(TH228, 0.01)], ..BULK },
+            SourceForm { co_emitters: &[(TH228, 0.01)], ..PURE },
         ],
-        "Cf252" => &[Form { fission: 25.0, ..PURE }, Form { fission: 3.0, ..PURE }],
-        "Am241" => &[PURE, Form { co_emitters: &[(LI7, 0.00005)], ..PURE }, Form { fission: BERYLLIUM_HARD, ..PURE }],
+        "Cf252" => &[SourceForm { fission: 25.0, ..PURE }, SourceForm { fission: 3.0, ..PURE }],
+        "Am241" => &[PURE, SourceForm { co_emitters: &[(LI7, 0.00005)], ..PURE }, SourceForm { fission: AM_BE_CONTINUUM_INTENSITY, ..PURE }],
         // Purified, and as uranium ore.
-        "Ra226" => &[PURE, Form { co_emitters: &[(U235, 0.046)], uranium_238: 1.0, ..PURE }],
-        "Tl201" => &[PURE, Form { co_emitters: &[(TL202, 0.001)], ..PURE }, Form { co_emitters: &[(TL202, 0.01)], ..PURE }],
-        "Xe133" => &[PURE, Form { co_emitters: &[(XE133M, 0.003)], ..PURE }, Form { co_emitters: &[(XE133M, 0.02)], ..PURE }],
+        "Ra226" => &[PURE, SourceForm { co_emitters: &[(U235, 0.046)], uranium_238: 1.0, ..PURE }],
+        "Tl201" => &[PURE, SourceForm { co_emitters: &[(TL202, 0.001)], ..PURE }, SourceForm { co_emitters: &[(TL202, 0.01)], ..PURE }],
+        "Xe133" => &[PURE, SourceForm { co_emitters: &[(XE133M, 0.003)], ..PURE }, SourceForm { co_emitters: &[(XE133M, 0.02)], ..PURE }],
         _ => &[PURE],
     }
 }
@@ -104,10 +104,16 @@ impl Emission {
             .collect()
     }
 
-    fn for_form(nuclide: &Nuclide, form: &Form, groups: &Grid) -> Self {
-        let uranium = nuclides::named("U238").filter(|_| form.uranium_238 > 0.0);
+    fn for_form(nuclide: &Nuclide, form: &SourceForm, groups: &Grid) -> Self {
+        let uranium = nuclides::find_by_name("U238").filter(|_| form.uranium_238 > 0.0);
         let nuclides = || std::iter::once((nuclide, 1.0)).chain(uranium.map(|uranium| (uranium, form.uranium_238)));
-        let escaping = |kev: f64| if form.bulk { 1.0 / URANIUM.total(kev) } else { 1.0 };
+        let escaping = |kev: f64| {
+            if form.bulk {
+                1.0 / URANIUM.total_attenuation(kev)
+            } else {
+                1.0
+            }
+        };
         let emitters = nuclides().map(|(nuclide, activity)| (nuclide.lines, activity));
         let lines = emitters
             .chain(form.co_emitters.iter().copied())

@@ -50,7 +50,7 @@ const NORM_UNDECLARED_RATIO: f64 = 3.0;
 /// Fraction of illicit nuclear material that a portal cannot detect.
 const P_UNDETECTABLE: f64 = 0.5;
 /// Approximate fraction of weakly indicated sources that are illicit nuclear material.
-const VISIBLE_ODDS: f64 = 0.35;
+const WEAK_SOURCE_ILLICIT_FRACTION: f64 = 0.35;
 /// Maximum natural log-likelihood ratio without an alarm: 3 decibans.
 const NO_ALARM_LOG_RATIO_MAX: f64 = 0.3 * LN_10;
 
@@ -96,8 +96,13 @@ impl Explanation {
     }
 
     /// Returns whether the spectrum raises a gamma alarm.
-    pub fn alarms(&self) -> bool {
+    pub fn raises_alarm(&self) -> bool {
         self.class != NuclideClass::Background
+    }
+
+    #[doc(hidden)]
+    pub fn alarms(&self) -> bool {
+        self.raises_alarm()
     }
 
     /// Returns whether `nuclide` was identified.
@@ -132,13 +137,14 @@ pub fn explain(observation: &Observation<'_>, norm_declared: bool, trials: usize
 /// Identifies sources when the only background estimate is the continuum under the spectrum's own peaks. Natural
 /// nuclides are omitted, since they may come from the surroundings. Returns `None` if nothing else is identified.
 pub(super) fn explain_peaks(observation: &Observation<'_>) -> Option<Explanation> {
-    let natural = observation.fit_mineral(&observation.background());
+    let natural = observation.fit_mineral(&observation.fit_background());
     let penalty = PEAKS_ONLY_PENALTY;
     let mut search = Search::run(observation, false);
     search.best = observation.pruned(observation.explain(&search.best, penalty, |_| true), penalty);
     let dispersion = search.dispersion();
-    let improvement =
-        (observation.net_score(&search.best, penalty) - observation.net_score(&natural, penalty)) / dispersion;
+    let improvement = (observation.penalised_score(&search.best, penalty)
+        - observation.penalised_score(&natural, penalty))
+        / dispersion;
     let mut explanation = search.explanation(natural.log_likelihood, 1);
     explanation
         .nuclides
@@ -149,7 +155,7 @@ pub(super) fn explain_peaks(observation: &Observation<'_>) -> Option<Explanation
     if explanation.class.is_harmless() {
         explanation.log_ratio = 0.0;
     }
-    (improvement > penalty && explanation.alarms() && search.has_significant_peak()).then_some(explanation)
+    (improvement > penalty && explanation.raises_alarm() && search.has_significant_peak()).then_some(explanation)
 }
 
 /// The candidate fits for one observation.
@@ -164,7 +170,7 @@ pub(super) struct Search<'o> {
 
 impl<'o> Search<'o> {
     pub(super) fn run(observation: &'o Observation<'o>, norm_declared: bool) -> Self {
-        let background = observation.background();
+        let background = observation.fit_background();
         let mut search = Self {
             observation,
             norm_declared,
@@ -203,7 +209,7 @@ impl<'o> Search<'o> {
             {
                 let should_refine = candidates.len() < REFINED_CANDIDATES_MAX && self.score_of(&fit) > min_score;
                 candidates.push(if should_refine {
-                    observation.with_second_template(observation.relaxed(&fit))
+                    observation.with_second_template(observation.refit_with_best_shielding(&fit))
                 } else {
                     fit
                 });
@@ -238,7 +244,7 @@ impl<'o> Search<'o> {
             _ if self.has_class(fit, NuclideClass::SpecialNuclear) => -TRANSURANIC_PENALTY,
             _ => 0.0,
         };
-        self.observation.net_score(fit, NUCLIDE_PENALTY) + prior_bonus
+        self.observation.penalised_score(fit, NUCLIDE_PENALTY) + prior_bonus
     }
 
     fn dispersion(&self) -> f64 {
@@ -263,27 +269,27 @@ impl<'o> Search<'o> {
         let mut odds: Vec<f64> = self.candidates.iter().skip(1).map(over_background).collect();
         odds.push(over_background(&self.best));
         let evidence = log_sum_exp(&odds) - libm::log(PRIOR_MASS * trials.max(1) as f64);
-        let alarms = evidence > ALARM_THRESHOLD;
-        let reported = if alarms { &self.best } else { &self.background };
+        let raises_alarm = evidence > ALARM_THRESHOLD;
+        let reported = if raises_alarm { &self.best } else { &self.background };
         let nuclides = identified_nuclides(self.observation, reported);
         let mut class = class_of(&nuclides);
-        let seems_harmless = alarms && class.is_harmless();
+        let seems_harmless = raises_alarm && class.is_harmless();
         let bare_continuum = seems_harmless
             && self
                 .observation
-                .has_bare_continuum(reported, class == NuclideClass::Norm);
+                .has_unexplained_continuum(reported, class == NuclideClass::Norm);
         if bare_continuum || (seems_harmless && !self.is_convincingly_benign(&nuclides)) {
             class = NuclideClass::Unknown;
         }
         let log_ratio = match class {
             NuclideClass::Background => {
-                libm::log(P_UNDETECTABLE + (1.0 - P_UNDETECTABLE) * VISIBLE_ODDS * libm::exp(evidence))
+                libm::log(P_UNDETECTABLE + (1.0 - P_UNDETECTABLE) * WEAK_SOURCE_ILLICIT_FRACTION * libm::exp(evidence))
                     .min(NO_ALARM_LOG_RATIO_MAX)
             }
-            NuclideClass::Norm | NuclideClass::Medical => self.harmless_ratio(&nuclides),
+            NuclideClass::Norm | NuclideClass::Medical => self.benign_log_ratio(&nuclides),
             NuclideClass::Industrial | NuclideClass::Unknown => UNEXPLAINED_LOG_RATIO,
             NuclideClass::SpecialNuclear => {
-                UNEXPLAINED_LOG_RATIO + self.special_margin(background).max(0.0) / dispersion
+                UNEXPLAINED_LOG_RATIO + self.special_nuclear_margin(background).max(0.0) / dispersion
             }
         };
         Explanation {
@@ -314,19 +320,19 @@ impl<'o> Search<'o> {
         };
         // Th-228 without its parent Th-232 is also the only visible signature of shielded U-233, from its U-232
         // impurity.
-        let uranium_232 =
+        let may_be_uranium_232 =
             !self.norm_declared && nuclides.first().is_some_and(|identified| identified.nuclide == "Th228");
         // Natural goods are never this intense, but pile-up can make other sources resemble them.
         let too_intense = self.observation.is_very_intense
             && nuclides.iter().any(|identified| identified.class == NuclideClass::Norm);
-        fits && !uranium_232 && !too_intense && odds(true) - odds(false) > BENIGN_LOG_ODDS_MIN
+        fits && !may_be_uranium_232 && !too_intense && odds(true) - odds(false) > BENIGN_LOG_ODDS_MIN
     }
 
     /// Returns the log-likelihood ratio for benign nuclides. It grows with their fraction of the total counts, since a
     /// stronger source can mask more.
-    fn harmless_ratio(&self, nuclides: &[IdentifiedNuclide]) -> f64 {
+    fn benign_log_ratio(&self, nuclides: &[IdentifiedNuclide]) -> f64 {
         let counts: f64 = nuclides.iter().map(|identified| identified.counts).sum();
-        let masked = (counts / self.observation.gross().max(1.0)).min(1.0);
+        let masked = (counts / self.observation.gross_counts().max(1.0)).min(1.0);
         let natural = nuclides.iter().any(|identified| identified.class == NuclideClass::Norm);
         let undeclared_factor = if natural && !self.norm_declared {
             NORM_UNDECLARED_RATIO
@@ -337,7 +343,7 @@ impl<'o> Search<'o> {
     }
 
     /// Returns the score margin of the best fit over all fits without special nuclear material.
-    fn special_margin(&self, background: f64) -> f64 {
+    fn special_nuclear_margin(&self, background: f64) -> f64 {
         let templates = self.observation.templates();
         let mut rest = self.best.sources.clone();
         rest.retain(|(template, _)| templates.class(*template) != NuclideClass::SpecialNuclear);

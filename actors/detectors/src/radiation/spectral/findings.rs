@@ -3,10 +3,10 @@
 
 use portcullis_domain::finding::{Finding, FindingCode};
 
-use super::super::{Origin, estimated_neutron_detail};
+use super::super::{BackgroundOrigin, estimated_neutron_detail};
 use super::SpectralInterpreter;
 use super::explain::Explanation;
-use super::gain::GainCorrected;
+use super::gain::GainCorrectedExplanation;
 use super::nuclides::NuclideClass;
 use super::slices::{Slice, SpectralBackground};
 use super::spectrometer::Spectrometer;
@@ -26,7 +26,7 @@ impl SpectralInterpreter {
                 "background",
                 "no background spectrum was measured, and none can be estimated from the pass".to_owned(),
             ),
-            Some(background) if background.origin() == Origin::Pass => report(
+            Some(background) if background.origin() == BackgroundOrigin::Pass => report(
                 FindingCode::BackgroundFromPass,
                 "background",
                 format!(
@@ -65,7 +65,7 @@ impl SpectralInterpreter {
                 "no gamma spectrum could be used".to_owned(),
             );
         }
-        if let Some(best) = self.best.as_ref().filter(|_| self.finished) {
+        if let Some(best) = self.best_explanation.as_ref().filter(|_| self.finished) {
             self.report_alarm(&best.explanation, &mut report);
             self.report_conditions(best, &mut report);
         }
@@ -86,8 +86,11 @@ impl SpectralInterpreter {
             if let Some(reason) = reader.blind_reason().filter(|_| self.finished) {
                 report(FindingCode::DetectorSilent, "gamma", reason);
             }
-            if reader.live_share_min < 0.9 {
-                let detail = format!("live time was {:.0} % of a sample", reader.live_share_min * 100.0);
+            if reader.min_live_time_fraction < 0.9 {
+                let detail = format!(
+                    "live time was {:.0} % of a sample",
+                    reader.min_live_time_fraction * 100.0
+                );
                 report(FindingCode::DeadTimeHigh, "live_time", detail);
             }
             findings.extend(reader.findings.iter().cloned());
@@ -96,7 +99,7 @@ impl SpectralInterpreter {
     }
 
     fn report_alarm(&self, best: &Explanation, report: &mut impl FnMut(FindingCode, &str, String)) {
-        if !best.alarms() {
+        if !best.raises_alarm() {
             return;
         }
         let detail = format!("natural log of the likelihood ratio {:.0}", best.evidence);
@@ -145,7 +148,7 @@ impl SpectralInterpreter {
     }
 
     /// Reports gain drift and background suppression.
-    fn report_conditions(&self, best: &GainCorrected, report: &mut impl FnMut(FindingCode, &str, String)) {
+    fn report_conditions(&self, best: &GainCorrectedExplanation, report: &mut impl FnMut(FindingCode, &str, String)) {
         if (best.gain - 1.0).abs() > REPORTED_GAIN_SHIFT_MIN {
             let detail = format!(
                 "peaks are shifted by {:+.1} % from the stated calibration",

@@ -70,7 +70,7 @@ pub struct Fit {
 }
 
 /// A point in parameter space, with its predicted spectrum and unnormalised log posterior.
-struct Point {
+struct PosteriorPoint {
     parameters: Vec<f64>,
     prediction: Prediction,
     log_posterior: f64,
@@ -134,14 +134,14 @@ impl<'t> Observation<'t> {
 
     /// Returns a copy with a different calibration and the matching `background`. Its likelihoods are comparable with
     /// the original's.
-    pub(super) fn calibrated(&self, calibration: Calibration, background: &[f64]) -> Self {
+    pub(super) fn with_calibration(&self, calibration: Calibration, background: &[f64]) -> Self {
         let background = background
             .iter()
             .zip(&self.pile_up)
             .map(|(counts, piled)| counts.max(1e-3) + piled)
             .collect();
         Self {
-            model: Model::new(self.templates(), calibration, background, self.gross()),
+            model: Model::new(self.templates(), calibration, background, self.gross_counts()),
             bins: self.bins.clone(),
             counts: self.counts.clone(),
             bin_weights: self.bin_weights.clone(),
@@ -157,8 +157,13 @@ impl<'t> Observation<'t> {
     }
 
     /// Returns the total counts in the calibrated bins.
-    pub fn gross(&self) -> f64 {
+    pub fn gross_counts(&self) -> f64 {
         self.counts[self.bins.clone()].iter().sum()
+    }
+
+    #[doc(hidden)]
+    pub fn gross(&self) -> f64 {
+        self.gross_counts()
     }
 
     /// Returns the width of a peak, in bins.
@@ -167,9 +172,14 @@ impl<'t> Observation<'t> {
     }
 
     /// Fits the background with no sources.
-    pub fn background(&self) -> Fit {
+    pub fn fit_background(&self) -> Fit {
         let expected: f64 = self.model.background[self.bins.clone()].iter().sum();
-        self.fit((self.gross() / expected).min(1.0), Vec::new())
+        self.fit((self.gross_counts() / expected).min(1.0), Vec::new())
+    }
+
+    #[doc(hidden)]
+    pub fn background(&self) -> Fit {
+        self.fit_background()
     }
 
     /// Fits the background and these templates, starting from the given counts.
@@ -197,7 +207,7 @@ impl<'t> Observation<'t> {
             .iter()
             .map(|(template, _)| self.model.source(*template))
             .collect();
-        let mut point = self.point(&shapes, parameters);
+        let mut point = self.evaluate_posterior(&shapes, parameters);
         let mut log_determinant = 0.0;
         for _ in 0..ITERATIONS_MAX {
             let (gradient, information) = self.derivatives(&point);
@@ -232,7 +242,7 @@ impl<'t> Observation<'t> {
     }
 
     /// Backtracks along `step` and returns the first point that improves the posterior, if any.
-    fn line_search(&self, shapes: &[Source], from: &Point, step: &[f64]) -> Option<Point> {
+    fn line_search(&self, shapes: &[Source], from: &PosteriorPoint, step: &[f64]) -> Option<PosteriorPoint> {
         let size = |(parameter, step): (usize, &f64)| step.abs() * if parameter < AMOUNTS { 1.0 } else { 5.0 };
         let longest = step.iter().enumerate().map(size).fold(STEP_MAX, f64::max);
         let lengths = std::iter::successors(Some(STEP_MAX / longest), |length| Some(0.35 * length));
@@ -248,7 +258,7 @@ impl<'t> Observation<'t> {
             if from.parameters[SCALE] < 0.0 {
                 parameters[SCALE] = parameters[SCALE].min(0.0);
             }
-            self.point(shapes, parameters)
+            self.evaluate_posterior(shapes, parameters)
         };
         lengths
             .take(BACKTRACKS_MAX + 1)
@@ -256,10 +266,10 @@ impl<'t> Observation<'t> {
             .find(|next| next.log_posterior > from.log_posterior)
     }
 
-    fn point(&self, shapes: &[Source], parameters: Vec<f64>) -> Point {
+    fn evaluate_posterior(&self, shapes: &[Source], parameters: Vec<f64>) -> PosteriorPoint {
         let prediction = self.model.predict(shapes, &parameters);
-        let log_prior = -0.5 * dot(&parameters, &Precision::at(&parameters).multiply(&parameters));
-        Point {
+        let log_prior = -0.5 * dot(&parameters, &PriorPrecision::at(&parameters).multiply(&parameters));
+        PosteriorPoint {
             log_posterior: self.log_likelihood(&prediction.counts) + log_prior,
             parameters,
             prediction,
@@ -281,7 +291,7 @@ impl<'t> Observation<'t> {
     }
 
     /// Returns the gradient of the log posterior and the lower triangle of its information matrix.
-    fn derivatives(&self, point: &Point) -> (Vec<f64>, Vec<Vec<f64>>) {
+    fn derivatives(&self, point: &PosteriorPoint) -> (Vec<f64>, Vec<Vec<f64>>) {
         let expected = &point.prediction.counts;
         let bins = || self.counts.iter().zip(expected);
         let residuals: Vec<f64> = bins().map(|(counts, expected)| counts / expected - 1.0).collect();
@@ -292,7 +302,7 @@ impl<'t> Observation<'t> {
         let weights: Vec<f64> = weights.collect();
         let columns: Vec<&[f64]> = point.prediction.derivatives.chunks_exact(expected.len()).collect();
         let supports: Vec<Range<usize>> = (0..columns.len()).map(|column| self.model.support(column)).collect();
-        let prior = Precision::at(&point.parameters);
+        let prior = PriorPrecision::at(&point.parameters);
         let mut gradient = prior.multiply(&point.parameters);
         let mut information = Vec::with_capacity(columns.len());
         for (row, (derivative, bins)) in columns.iter().zip(&supports).enumerate() {
@@ -347,13 +357,13 @@ impl<'t> Observation<'t> {
 }
 
 /// The inverse covariance of the priors, which is tridiagonal: the knots of a smooth factor are an autoregressive process.
-struct Precision {
+struct PriorPrecision {
     diagonal: Vec<f64>,
     /// Entry `i` couples parameters `i` and `i - 1`.
     subdiagonal: Vec<f64>,
 }
 
-impl Precision {
+impl PriorPrecision {
     fn at(parameters: &[f64]) -> Self {
         let (mut diagonal, mut subdiagonal) = (vec![1.0; parameters.len()], vec![0.0; parameters.len()]);
         if parameters[SCALE] >= 0.0 {

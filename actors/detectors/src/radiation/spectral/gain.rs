@@ -7,7 +7,7 @@
 use super::background::SpectralBackground;
 use super::explain::{Explanation, Search};
 use super::fit::Observation;
-use super::grid::cumulative;
+use super::grid::cumulative_sums;
 use super::model::Calibration;
 use super::response::Detector;
 use super::screening::Residuals;
@@ -40,8 +40,8 @@ pub(super) struct PotassiumLine {
 impl PotassiumLine {
     /// Locates the line with top-hat filters of several widths. Returns `None` if it is not significant.
     pub(super) fn find(background: &SpectralBackground) -> Option<Self> {
-        let (grid, slice) = background.fine();
-        let prefix_sums = cumulative(&slice.counts);
+        let (grid, slice) = background.fine_spectrum();
+        let prefix_sums = cumulative_sums(&slice.counts);
         let counts_below = |kev: f64| {
             let position = grid.position(kev);
             let bin = Some(position as usize).filter(|bin| (slice.first..slice.end).contains(bin))?;
@@ -99,14 +99,14 @@ impl PotassiumLine {
 
 /// An explanation, with the gain at which it was found.
 #[derive(Debug, Clone)]
-pub(super) struct GainCorrected {
+pub(super) struct GainCorrectedExplanation {
     pub(super) explanation: Explanation,
     /// Ratio of a line's apparent energy to its true energy.
     pub(super) gain: f64,
 }
 
 /// A candidate gain for the pass.
-struct Hypothesis<'t> {
+struct GainHypothesis<'t> {
     observation: Observation<'t>,
     /// Natural log of the prior odds of this gain, against no drift.
     log_prior: f64,
@@ -120,7 +120,7 @@ pub(super) fn explain(
     calibration: Calibration,
     norm_declared: bool,
     trials: usize,
-) -> GainCorrected {
+) -> GainCorrectedExplanation {
     let step = calibration.gain_deviation();
     let log_prior = |drift: f64| {
         let density = P_DRIFTED * 2.0 * step / (DRIFT_DEVIATION * libm::sqrt(std::f64::consts::TAU));
@@ -130,9 +130,9 @@ pub(super) fn explain(
             libm::log(density) - 0.5 * (drift / DRIFT_DEVIATION) * (drift / DRIFT_DEVIATION)
         }
     };
-    let expected = |drift: f64| background.expected_at(&observation.templates().grid, slice, 1.0 + drift);
-    let hypothesis_at = |drift: f64| Hypothesis {
-        observation: observation.calibrated(
+    let expected = |drift: f64| background.expected_at_gain(&observation.templates().grid, slice, 1.0 + drift);
+    let hypothesis_at = |drift: f64| GainHypothesis {
+        observation: observation.with_calibration(
             Calibration {
                 gain: calibration.gain * (1.0 + drift),
                 ..calibration
@@ -153,9 +153,9 @@ pub(super) fn explain(
     // Estimate the drift from the background's lines if the source is weak, and from the source's lines if it is
     // strong.
     let no_drift = hypothesis_at(0.0);
-    let residuals = Residuals::new(&no_drift.observation, &no_drift.observation.background());
+    let residuals = Residuals::new(&no_drift.observation, &no_drift.observation.fit_background());
     let source_dominates =
-        observation.gross() > SOURCE_DOMINANCE_RATIO * observation.model.background.iter().sum::<f64>();
+        observation.gross_counts() > SOURCE_DOMINANCE_RATIO * observation.model.background.iter().sum::<f64>();
     let by_background = if source_dominates {
         0.0
     } else {
@@ -173,15 +173,15 @@ pub(super) fn explain(
     ];
     drifts.dedup();
     drifts.retain(|drift| *drift != 0.0);
-    let drifted: Vec<Hypothesis<'_>> = drifts.into_iter().map(hypothesis_at).collect();
+    let drifted: Vec<GainHypothesis<'_>> = drifts.into_iter().map(hypothesis_at).collect();
 
-    let search = |hypothesis| -> (&Hypothesis<'_>, Search<'_>) {
-        let hypothesis: &Hypothesis<'_> = hypothesis;
+    let search = |hypothesis| -> (&GainHypothesis<'_>, Search<'_>) {
+        let hypothesis: &GainHypothesis<'_> = hypothesis;
         (hypothesis, Search::run(&hypothesis.observation, norm_declared))
     };
     let (no_drift, drifted): (_, Vec<_>) = (search(&no_drift), drifted.iter().map(search).collect());
     let best_by = |score: &dyn Fn(&Search<'_>) -> f64| {
-        let posterior = |(hypothesis, search): &(&Hypothesis<'_>, Search<'_>)| score(search) + hypothesis.log_prior;
+        let posterior = |(hypothesis, search): &(&GainHypothesis<'_>, Search<'_>)| score(search) + hypothesis.log_prior;
         drifted.iter().fold(
             &no_drift,
             |best, next| if posterior(next) > posterior(best) { next } else { best },
@@ -194,12 +194,12 @@ pub(super) fn explain(
     let background =
         without_source.background.log_likelihood + 0.5 * background_hypothesis.log_prior - source_hypothesis.log_prior;
     let explanation = with_source.explanation(background, trials);
-    let chosen = if explanation.alarms() {
+    let chosen = if explanation.raises_alarm() {
         source_hypothesis
     } else {
         background_hypothesis
     };
-    GainCorrected {
+    GainCorrectedExplanation {
         explanation,
         gain: chosen.observation.model.calibration.gain,
     }

@@ -29,7 +29,7 @@ const RADIOACTIVE_HEADINGS: &[(&str, &str)] = &[
 ];
 
 /// Returns the HS heading and a description of the first naturally radioactive item in `manifest`, if any.
-pub fn radiating(manifest: &Manifest) -> Option<(&'static str, &'static str)> {
+pub fn find_radioactive_goods(manifest: &Manifest) -> Option<(&'static str, &'static str)> {
     manifest.goods.iter().find_map(|item| {
         RADIOACTIVE_HEADINGS
             .iter()
@@ -37,6 +37,9 @@ pub fn radiating(manifest: &Manifest) -> Option<(&'static str, &'static str)> {
             .find(|(heading, _)| item.commodity_code.starts_with(heading))
     })
 }
+
+#[doc(hidden)]
+pub use self::find_radioactive_goods as radiating;
 
 #[cfg(test)]
 mod tests {
@@ -54,15 +57,15 @@ mod tests {
             ..Manifest::default()
         };
         assert_eq!(
-            radiating(&manifest_with("31042090")).map(|(heading, _)| heading),
+            find_radioactive_goods(&manifest_with("31042090")).map(|(heading, _)| heading),
             Some("3104")
         );
         assert_eq!(
-            radiating(&manifest_with("6907")).map(|(heading, _)| heading),
+            find_radioactive_goods(&manifest_with("6907")).map(|(heading, _)| heading),
             Some("6907")
         );
         for code in ["610510", "", "31"] {
-            assert_eq!(radiating(&manifest_with(code)), None);
+            assert_eq!(find_radioactive_goods(&manifest_with(code)), None);
         }
     }
 }

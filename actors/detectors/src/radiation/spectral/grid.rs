@@ -84,7 +84,7 @@ impl Grid {
     /// Resamples `counts` from the grid `from` onto this grid, multiplying all energies by `gain`. Extrapolates by
     /// repeating the first and last bins.
     pub(super) fn resampled(&self, from: &Self, counts: &[f64], gain: f64) -> Vec<f64> {
-        let prefix = cumulative(counts);
+        let prefix = cumulative_sums(counts);
         let counts_below = |kev: &f64| {
             let position = from.position(kev / gain);
             let bin = (position as usize).min(counts.len().saturating_sub(1));
@@ -111,7 +111,7 @@ impl Grid {
 }
 
 /// Returns the prefix sums of `counts`, starting with 0 and ending with the total.
-pub(super) fn cumulative(counts: &[f64]) -> Vec<f64> {
+pub(super) fn cumulative_sums(counts: &[f64]) -> Vec<f64> {
     let sums = counts.iter().scan(0.0, |sum, counts| {
         *sum += counts;
         Some(*sum)

@@ -33,7 +33,7 @@ impl Nuclide {
 /// The nuclides most often seen at portals, plus the main threat nuclides. All others need more evidence to be
 /// identified.
 #[rustfmt::skip]
-pub(super) const COMMON: &[&str] = &[
+pub(super) const COMMON_NUCLIDES: &[&str] = &[
     "K40", "Ra226", "Th232", "Th228", "Tc99m", "F18", "I131", "I123", "Tl201", "Ga67", "In111", "Lu177", "Xe133",
     "Mo99", "Sm153", "Cs137", "Co60", "Ir192", "Ba133", "Co57", "Se75", "Na22", "Eu152", "Am241", "Cs134", "Mn54",
     "Zn65", "Y88", "Co58", "U235", "U238", "Pu239", "Np237",

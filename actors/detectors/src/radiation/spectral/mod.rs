@@ -44,10 +44,10 @@ use portcullis_domain::manifest::Manifest;
 use portcullis_domain::reading::RadiationSample;
 
 use super::counting::{CountAnalysis, ScoredCounts};
-use super::{Origin, Progress, SampleCounts};
+use super::{BackgroundOrigin, Progress, SampleCounts};
 use crate::interpretation::{Interpretation, WEIGHT_CAP, milli_decibans};
 use explain::{Explanation, UNEXPLAINED_LOG_RATIO};
-use gain::GainCorrected;
+use gain::GainCorrectedExplanation;
 use nuclides::NuclideClass;
 use profile::WINDOW_SECONDS;
 use response::Detector;
@@ -104,12 +104,12 @@ pub struct SpectralInterpreter {
     background: Option<SpectralBackground>,
     /// `None` until the first spectrum arrives.
     spectrometer: Option<Spectrometer>,
-    current: Option<Slice>,
-    seconds: Vec<Slice>,
+    current_slice: Option<Slice>,
+    slices: Vec<Slice>,
     total: Option<Slice>,
     /// The count rate of the window used in the latest provisional fit.
     last_fit_cps: f64,
-    best: Option<GainCorrected>,
+    best_explanation: Option<GainCorrectedExplanation>,
     /// Set if natural nuclides were identified, but the count rate peaks like a point source.
     is_point_source: bool,
     neutrons: CountAnalysis,
@@ -123,18 +123,21 @@ impl SpectralInterpreter {
     /// If `background` is `None`, the quieter end of the pass is used instead. This produces a finding, and the weight
     /// is then never negative.
     pub fn new(background: Option<SpectralBackground>, manifest: Option<&Manifest>, planned_seconds: usize) -> Self {
-        let gross = background.as_ref().and_then(SpectralBackground::gross).copied();
+        let gross = background
+            .as_ref()
+            .and_then(SpectralBackground::gross_background)
+            .copied();
         let planned_samples = planned_seconds.saturating_mul(SAMPLES_PER_SECOND);
         Self {
-            radioactive_goods: manifest.and_then(goods::radiating),
+            radioactive_goods: manifest.and_then(goods::find_radioactive_goods),
             planned_seconds,
             background,
             spectrometer: None,
-            current: None,
-            seconds: Vec::new(),
+            current_slice: None,
+            slices: Vec::new(),
             total: None,
             last_fit_cps: 0.0,
-            best: None,
+            best_explanation: None,
             is_point_source: false,
             neutrons: CountAnalysis::new(gross, planned_samples, ScoredCounts::Neutrons),
             finished: false,
@@ -155,11 +158,11 @@ impl SpectralInterpreter {
         }
         if let Some(spectrometer) = &mut self.spectrometer {
             let current = self
-                .current
+                .current_slice
                 .get_or_insert_with(|| Slice::empty(spectrometer.detector.bins));
             spectrometer.reader.read(sample, current);
             if current.real_us >= SECOND_US {
-                self.end_second();
+                self.finish_slice();
                 self.update_provisional_fit();
             }
         }
@@ -168,12 +171,12 @@ impl SpectralInterpreter {
 
     /// Ends the pass and returns the final weights.
     pub fn finish(&mut self) -> Progress {
-        self.end_second();
+        self.finish_slice();
         self.finished = true;
         if !self.background_measured() {
             self.background = self.background_from_quieter_end().or(self.background.take());
         }
-        self.best = self.final_explanation();
+        self.best_explanation = self.final_explanation();
         let has_natural_nuclide = self
             .explanation()
             .is_some_and(|best| best.nuclides.iter().any(|nuclide| nuclide.class == NuclideClass::Norm));
@@ -181,29 +184,29 @@ impl SpectralInterpreter {
             && self
                 .background
                 .as_ref()
-                .is_some_and(|background| profile::has_point_source(&self.seconds, background));
+                .is_some_and(|background| profile::has_point_source(&self.slices, background));
         self.progress()
     }
 
-    fn end_second(&mut self) {
-        let Some(second) = self.current.take().filter(|second| second.live_s > 0.0) else {
+    fn finish_slice(&mut self) {
+        let Some(second) = self.current_slice.take().filter(|second| second.live_s > 0.0) else {
             return;
         };
         self.total
             .get_or_insert_with(|| Slice::empty(second.counts.len()))
             .add(&second);
-        if self.seconds.len() >= MAX_STORED_SECONDS {
-            self.seconds.remove(0);
+        if self.slices.len() >= MAX_STORED_SECONDS {
+            self.slices.remove(0);
         }
-        self.seconds.push(second);
-        if self.background.is_none() && self.seconds.len() == FALLBACK_BACKGROUND_SECONDS {
-            self.background = pass_background(&self.seconds);
+        self.slices.push(second);
+        if self.background.is_none() && self.slices.len() == FALLBACK_BACKGROUND_SECONDS {
+            self.background = background_from_pass(&self.slices);
         }
     }
 
     /// Fits the latest window if the count rate has grown, so that a strong source counts even if the pass never ends.
     fn update_provisional_fit(&mut self) {
-        let Some(window) = profile::sum(self.seconds.iter().rev().take(WINDOW_SECONDS)) else {
+        let Some(window) = profile::sum(self.slices.iter().rev().take(WINDOW_SECONDS)) else {
             return;
         };
         if window.cps() <= REFIT_RATE_FACTOR * self.last_fit_cps {
@@ -217,11 +220,11 @@ impl SpectralInterpreter {
             .explanation()
             .is_none_or(|best| candidate.explanation.log_ratio > best.log_ratio)
         {
-            self.best = Some(candidate);
+            self.best_explanation = Some(candidate);
         }
     }
 
-    fn explain(&self, slice: &Slice, trials: usize) -> Option<GainCorrected> {
+    fn explain(&self, slice: &Slice, trials: usize) -> Option<GainCorrectedExplanation> {
         let spectrometer = self.spectrometer.as_ref()?;
         spectrometer.explain(
             slice,
@@ -234,28 +237,28 @@ impl SpectralInterpreter {
     fn background_measured(&self) -> bool {
         self.background
             .as_ref()
-            .is_some_and(|background| background.origin() == Origin::Measured)
+            .is_some_and(|background| background.origin() == BackgroundOrigin::Measured)
     }
 
     fn background_from_quieter_end(&self) -> Option<SpectralBackground> {
         let ends = [
-            self.seconds.first_chunk::<FALLBACK_BACKGROUND_SECONDS>(),
-            self.seconds.last_chunk(),
+            self.slices.first_chunk::<FALLBACK_BACKGROUND_SECONDS>(),
+            self.slices.last_chunk(),
         ];
-        let ends = ends.into_iter().flatten().filter_map(|end| pass_background(end));
+        let ends = ends.into_iter().flatten().filter_map(|end| background_from_pass(end));
         ends.min_by(|a, b| a.cps().total_cmp(&b.cps()))
     }
 
     /// Returns the most alarming explanation among those of the whole pass and its anomalous windows.
-    fn final_explanation(&self) -> Option<GainCorrected> {
+    fn final_explanation(&self) -> Option<GainCorrectedExplanation> {
         let whole = self.total.as_ref()?;
         let mut candidates = Vec::from_iter(self.explain(whole, 1));
         if let Some(background) = &self.background {
-            let windows = profile::anomalous_windows(&self.seconds, whole, background);
+            let windows = profile::anomalous_windows(&self.slices, whole, background);
             candidates.extend(
                 windows
                     .iter()
-                    .filter_map(|window| self.explain(window, self.seconds.len() / 2)),
+                    .filter_map(|window| self.explain(window, self.slices.len() / 2)),
             );
         }
         // A background estimated from the pass includes any constant source, so search for peaks as well.
@@ -265,11 +268,11 @@ impl SpectralInterpreter {
         if harmless && !self.background_measured() {
             candidates.extend(self.spectrometer.as_ref()?.explain_peaks(whole));
         }
-        let rank = |candidate: &GainCorrected| {
+        let rank = |candidate: &GainCorrectedExplanation| {
             let class = candidate.explanation.class;
             (
                 !class.is_harmless(),
-                candidate.explanation.alarms(),
+                candidate.explanation.raises_alarm(),
                 candidate.explanation.evidence,
             )
         };
@@ -281,7 +284,7 @@ impl SpectralInterpreter {
     /// Describes the peak neutron counts if the evidence exceeds the alarm threshold.
     fn neutron_alarm(&self) -> Option<String> {
         let scan = self.neutrons.stats.neutron.as_ref()?;
-        (scan.evidence() > NEUTRON_ALARM_THRESHOLD).then(|| scan.describe_peak())
+        (scan.any_source_log_ratio() > NEUTRON_ALARM_THRESHOLD).then(|| scan.describe_peak())
     }
 
     /// Returns whether there is a gamma alarm without a harmless explanation.
@@ -305,7 +308,7 @@ impl SpectralInterpreter {
                 .max(milli_decibans(UNEXPLAINED_LOG_RATIO, 0, WEIGHT_CAP))
         } else if self.background_measured() {
             combined
-        } else if self.explanation().is_some_and(Explanation::alarms) || self.neutron_alarm().is_some() {
+        } else if self.explanation().is_some_and(Explanation::raises_alarm) || self.neutron_alarm().is_some() {
             combined.max(0)
         } else {
             // With an estimated background, only alarms carry weight.
@@ -313,12 +316,13 @@ impl SpectralInterpreter {
         };
         let reader = self.spectrometer.as_ref().map(|spectrometer| &spectrometer.reader);
         let has_usable_spectra = reader.is_some_and(|reader| reader.accepted > 0 && reader.blind_reason().is_none());
-        let clear = self.best.is_some()
+        let clear = self.best_explanation.is_some()
             && self.background_measured()
             && self.neutrons.measured_neutron_cps().is_some() == neutrons.neutron_seen
-            && reader.is_some_and(|reader| reader.rejected == 0 && reader.live_share_min >= MIN_CLEAR_LIVE_FRACTION);
+            && reader
+                .is_some_and(|reader| reader.rejected == 0 && reader.min_live_time_fraction >= MIN_CLEAR_LIVE_FRACTION);
         Progress {
-            weights: Weights::ZERO.with(ThreatFamily::Nuclear, weight),
+            weights: Weights::ZERO.with_weight(ThreatFamily::Nuclear, weight),
             ability: match (self.finished && has_usable_spectra, clear) {
                 (false, _) => Ability::Shielded,
                 (true, true) => Ability::Clear,
@@ -339,7 +343,7 @@ impl SpectralInterpreter {
 
     /// The best explanation so far.
     pub fn explanation(&self) -> Option<&Explanation> {
-        self.best.as_ref().map(|best| &best.explanation)
+        self.best_explanation.as_ref().map(|best| &best.explanation)
     }
 
     /// The background in use.
@@ -349,7 +353,7 @@ impl SpectralInterpreter {
 
     /// Returns the number of stored one-second slices.
     pub fn seconds(&self) -> usize {
-        self.seconds.len()
+        self.slices.len()
     }
 
     /// Estimates when the vehicle was in the portal. A source raises the count rate above the background, and the
@@ -363,8 +367,8 @@ impl SpectralInterpreter {
             let deviation = libm::hypot(libm::sqrt(expected), relative_deviation * expected);
             difference > OCCUPANCY_THRESHOLD * expected && difference > 3.0 * deviation
         };
-        let first = self.seconds.iter().position(occupied)?;
-        let last = self.seconds.iter().rposition(occupied)?;
+        let first = self.slices.iter().position(occupied)?;
+        let last = self.slices.iter().rposition(occupied)?;
         Some(Occupancy {
             first: first + 1,
             last: last + 1,
@@ -373,8 +377,8 @@ impl SpectralInterpreter {
 }
 
 /// Estimates a background from slices of the pass itself.
-fn pass_background(seconds: &[Slice]) -> Option<SpectralBackground> {
-    SpectralBackground::of(profile::sum(seconds)?, None, Origin::Pass)
+fn background_from_pass(slices: &[Slice]) -> Option<SpectralBackground> {
+    SpectralBackground::from_slice(profile::sum(slices)?, None, BackgroundOrigin::Pass)
 }
 
 #[cfg(test)]

@@ -12,7 +12,7 @@ use std::ops::Range;
 
 use super::grid::Grid;
 use super::peak;
-use super::response::{Detector, INTERVALS};
+use super::response::{Detector, KNOT_INTERVALS};
 use super::templates::Templates;
 
 /// The background multiplier minus 1.
@@ -38,7 +38,7 @@ pub(super) const BACKGROUND_PARAMETERS: usize = GAIN;
 /// The index of the first knot of each smooth factor.
 pub(super) const SMOOTH_FACTOR_STARTS: [usize; 2] = [EFFICIENCY, SCATTER];
 /// The number of knots per smooth factor.
-pub(super) const KNOTS: usize = INTERVALS + 1;
+pub(super) const KNOTS: usize = KNOT_INTERVALS + 1;
 
 /// A vehicle suppresses the background by 20 to 50 % (PNNL-14363, and one day's portal log), but the portal may also be
 /// empty.
@@ -153,7 +153,7 @@ impl<'t> Model<'t> {
         let grid = &templates.grid;
         let tilt = grid.centres_kev().zip(&background);
         let tilt = tilt.map(|(kev, counts)| TILT_DEVIATION * 0.5 * libm::log(kev / 250.0) * counts);
-        let shifted = |by: f64| grid.resampled(grid, &background, 1.0 + by * calibration.gain_deviation());
+        let shifted = |sigmas: f64| grid.resampled(grid, &background, 1.0 + sigmas * calibration.gain_deviation());
         let (up, down) = (shifted(1.0), shifted(-1.0));
         let drift = up.iter().zip(&down).map(|(up, down)| 0.25 * (up - down));
         let blur = up.iter().zip(&down).zip(&background);
@@ -220,7 +220,7 @@ impl<'t> Model<'t> {
     }
 
     /// Returns a template scaled to `counts`, with the fitted peak positions and widths but without the smooth factors.
-    pub(super) fn uncorrected(&self, template: usize, counts: f64, parameters: &[f64]) -> Vec<f64> {
+    pub(super) fn uncorrected_spectrum(&self, template: usize, counts: f64, parameters: &[f64]) -> Vec<f64> {
         let source = self.source(template);
         let mut spectrum = Vec::from_iter(source.continuum.iter().map(|share| share * counts));
         let mut derivatives = vec![0.0; spectrum.len() * (EFFICIENCY - GAIN)];
@@ -320,7 +320,7 @@ impl<'t> Model<'t> {
                 (0.4 * calibration.channel_kev).max(MIN_SIGMA_BINS * grid.width_kev(line.kev)),
             );
             let (counts, resolved) = (amount * line.share, intrinsic * intrinsic / (sigma * sigma));
-            for share in peak::shares(grid, kev, sigma) {
+            for share in peak::bin_shares(grid, kev, sigma) {
                 let (d_centre, d_width) = (
                     counts * share.centre_derivative,
                     counts * share.width_derivative * resolved,

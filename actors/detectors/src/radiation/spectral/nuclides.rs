@@ -70,9 +70,12 @@ impl Nuclide {
 
 /// Finds the library entry whose name is a prefix of `name`. `Tl201wTl202` matches `Tl201`, but `Lu177m` does not match
 /// `Lu177`, which is a different nuclide.
-pub fn named(name: &str) -> Option<&'static Nuclide> {
+pub fn find_by_name(name: &str) -> Option<&'static Nuclide> {
     LIBRARY.iter().find(|nuclide| {
         name.strip_prefix(nuclide.name)
             .is_some_and(|rest| !rest.starts_with(|next: char| next.is_ascii_digit() || next == 'm'))
     })
 }
+
+#[doc(hidden)]
+pub use self::find_by_name as named;

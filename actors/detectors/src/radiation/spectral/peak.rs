@@ -31,7 +31,7 @@ pub(super) struct BinShare {
 }
 
 /// Returns each bin's share of a peak with centre `kev` and standard deviation `sigma`, in keV.
-pub(super) fn shares(grid: &Grid, kev: f64, sigma: f64) -> impl Iterator<Item = BinShare> + '_ {
+pub(super) fn bin_shares(grid: &Grid, kev: f64, sigma: f64) -> impl Iterator<Item = BinShare> + '_ {
     let table = NORMAL_TABLE.as_slice();
     let lookup = move |edge: &f64| {
         let z = ((edge - kev) / sigma).clamp(-CUTOFF_SIGMAS, CUTOFF_SIGMAS);
@@ -61,7 +61,7 @@ pub(super) fn shares(grid: &Grid, kev: f64, sigma: f64) -> impl Iterator<Item = 
 
 /// Adds a peak with area `counts` to `spectrum`.
 pub(super) fn add(grid: &Grid, kev: f64, sigma: f64, counts: f64, spectrum: &mut [f64]) {
-    for share in shares(grid, kev, sigma) {
+    for share in bin_shares(grid, kev, sigma) {
         if let Some(bin) = spectrum.get_mut(share.bin) {
             *bin += counts * share.counts;
         }
@@ -82,7 +82,7 @@ mod tests {
         };
         let (base, moved, wider) = (spectrum(662.0, 20.0), spectrum(662.2, 20.0), spectrum(662.0, 20.2));
         assert!((base.iter().sum::<f64>() - 1.0).abs() < 1e-4);
-        for share in shares(&grid, 662.0, 20.0) {
+        for share in bin_shares(&grid, 662.0, 20.0) {
             assert!(((moved[share.bin] - base[share.bin]) / 0.2 - share.centre_derivative).abs() < 5e-4);
             assert!(((wider[share.bin] - base[share.bin]) / 0.01 - share.width_derivative).abs() < 2e-2);
         }

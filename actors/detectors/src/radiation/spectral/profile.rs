@@ -16,29 +16,29 @@ const MAX_POINT_WIDTH_RATIO: f64 = 0.3;
 const MIN_HEIGHT_SIGMAS: f64 = 25.0;
 
 /// Sums the slices, or returns `None` if there are none.
-pub(super) fn sum<'s>(seconds: impl IntoIterator<Item = &'s Slice>) -> Option<Slice> {
-    let mut seconds = seconds.into_iter();
-    let mut sum = seconds.next()?.clone();
-    seconds.for_each(|second| sum.add(second));
+pub(super) fn sum<'s>(slices: impl IntoIterator<Item = &'s Slice>) -> Option<Slice> {
+    let mut slices = slices.into_iter();
+    let mut sum = slices.next()?.clone();
+    slices.for_each(|second| sum.add(second));
     Some(sum)
 }
 
 /// Returns up to two windows worth fitting separately: the window that differs most from the background, and the window
 /// that differs most from any mix of the background and the whole pass. A constant source yields no windows, so it is
 /// fitted once, with all counts.
-pub(super) fn anomalous_windows(seconds: &[Slice], whole: &Slice, background: &SpectralBackground) -> Vec<Slice> {
+pub(super) fn anomalous_windows(seconds: &[Slice], whole_pass: &Slice, background: &SpectralBackground) -> Vec<Slice> {
     if seconds.len() < 2 * WINDOW_SECONDS {
         return Vec::new();
     }
     let windows: Vec<Slice> = seconds.windows(WINDOW_SECONDS).filter_map(sum).collect();
-    let bands = |counts: &[f64]| bands(counts.get(background.common(whole)).unwrap_or_default());
-    let whole_bands = bands(&whole.counts);
-    let background_bands = bands(&background.expected(whole).0);
+    let bands = |counts: &[f64]| bands(counts.get(background.common_bins(whole_pass)).unwrap_or_default());
+    let whole_bands = bands(&whole_pass.counts);
+    let background_bands = bands(&background.expected(whole_pass).0);
     let excess = |slice: &Slice, share_of_whole: f64| {
-        let (counts, share) = (bands(&slice.counts), slice.live_s / whole.live_s);
+        let (counts, share) = (bands(&slice.counts), slice.live_s / whole_pass.live_s);
         let mixed = background_bands.iter().zip(&whole_bands);
         let expected: Vec<f64> = mixed
-            .map(|(background, whole)| background + share_of_whole * (whole - background))
+            .map(|(background, whole_pass)| background + share_of_whole * (whole_pass - background))
             .collect();
         // A vehicle can suppress the background, but never raise it.
         let scale = counts.iter().sum::<f64>() / expected.iter().sum::<f64>().max(1.0);
@@ -53,7 +53,10 @@ pub(super) fn anomalous_windows(seconds: &[Slice], whole: &Slice, background: &S
         let best = windows.iter().map(score).enumerate().max_by(|a, b| a.1.total_cmp(&b.1));
         best.filter(|(_, score)| *score > threshold).map(|(first, _)| first)
     };
-    let strongest = best_window(&|window| excess(window, 0.0), MIN_EXCESS_SIGMAS.max(excess(whole, 0.0)));
+    let strongest = best_window(
+        &|window| excess(window, 0.0),
+        MIN_EXCESS_SIGMAS.max(excess(whole_pass, 0.0)),
+    );
     let dissimilarity = |window: &Slice| {
         [0.5, 1.0, 1.5, 2.0, 3.0]
             .map(|share| excess(window, share))

@@ -25,8 +25,8 @@ pub struct Rebinning {
     /// For each bin, the channels that lie entirely within it.
     whole_channels: Vec<Range<usize>>,
     partial_channels: Vec<PartialChannel>,
-    first: usize,
-    end: usize,
+    first_bin: usize,
+    end_bin: usize,
 }
 
 impl Rebinning {
@@ -49,12 +49,12 @@ impl Rebinning {
             let detail = format!("energies do not increase at channel {channel}; the spectrum was ignored");
             return Err(invalid(detail));
         }
-        let first = grid.edges_kev().partition_point(|edge| *edge < lowest);
-        let end = grid
+        let first_bin = grid.edges_kev().partition_point(|edge| *edge < lowest);
+        let end_bin = grid
             .edges_kev()
             .partition_point(|edge| *edge <= highest)
             .saturating_sub(1);
-        if first >= end {
+        if first_bin >= end_bin {
             let detail = format!("{lowest:.0} to {highest:.0} keV is outside the analysed range");
             return Err(invalid(detail));
         }
@@ -62,8 +62,8 @@ impl Rebinning {
             channels: edges_kev.len() - 1,
             whole_channels: vec![0..0; grid.bins()],
             partial_channels: Vec::new(),
-            first,
-            end,
+            first_bin,
+            end_bin,
         };
         for (channel, (low, high)) in edges_kev.iter().zip(edges_kev.iter().skip(1)).enumerate() {
             rebinning.map_channel(grid, channel, *low, *high);
@@ -98,8 +98,13 @@ impl Rebinning {
     }
 
     /// Returns the bins that lie entirely within the calibrated range.
+    pub fn covered_bins(&self) -> Range<usize> {
+        self.first_bin..self.end_bin
+    }
+
+    #[doc(hidden)]
     pub fn covered(&self) -> Range<usize> {
-        self.first..self.end
+        self.covered_bins()
     }
 
     /// Rebins integer channel counts and adds them to `binned`. Does nothing if the number of channels does not match.
@@ -131,8 +136,8 @@ impl Rebinning {
         self.accumulate(counts, sum, &mut binned);
         Ok(Binned {
             counts: binned,
-            first: self.first,
-            end: self.end,
+            first: self.first_bin,
+            end: self.end_bin,
         })
     }
 

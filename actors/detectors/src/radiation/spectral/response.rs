@@ -6,7 +6,7 @@ use super::attenuation::{self, ELECTRON_KEV, GERMANIUM, Material, SODIUM_IODIDE}
 use super::grid::Grid;
 
 /// The number of intervals in a smooth correction. Each spans a factor of 1.4 in energy.
-pub(super) const INTERVALS: usize = 12;
+pub(super) const KNOT_INTERVALS: usize = 12;
 
 /// A kind of gamma detector.
 ///
@@ -36,7 +36,7 @@ impl Detector {
         fwhm_662_kev: 46.3,
         noise_kev2: 4.0,
         bins: 128,
-        continua: INTERVALS,
+        continua: KNOT_INTERVALS,
         material: SODIUM_IODIDE,
         depth: 5.08 * 3.67,
     };
@@ -48,7 +48,7 @@ impl Detector {
         fwhm_662_kev: 1.5,
         noise_kev2: 0.8,
         bins: 512,
-        continua: INTERVALS,
+        continua: KNOT_INTERVALS,
         material: GERMANIUM,
         depth: 6.0 * 5.32,
     };
@@ -87,7 +87,7 @@ impl Detector {
 
     /// Returns the detector declared by a device or file. Returns `None` if nothing is declared, or for plastic
     /// scintillators, which have no photopeaks.
-    pub fn declared(description: &DetectorDescription) -> Option<Self> {
+    pub fn from_description(description: &DetectorDescription) -> Option<Self> {
         /// A declared FWHM at 662 keV outside this range is treated as an error and ignored.
         const PLAUSIBLE_FWHM_KEV: std::ops::RangeInclusive<f64> = 0.5..=130.0;
         let fwhm = description
@@ -100,14 +100,19 @@ impl Detector {
             Some(DetectorMaterial::LaBr3) => Self::LABR3,
             Some(DetectorMaterial::Czt) => Self::CZT,
             Some(DetectorMaterial::HpGe) => Self::HPGE,
-            None => Self::of_resolution(fwhm?),
+            None => Self::from_resolution(fwhm?),
         };
         let fwhm_662_kev = fwhm.unwrap_or(kind.fwhm_662_kev);
         Some(Self { fwhm_662_kev, ..kind })
     }
 
+    #[doc(hidden)]
+    pub fn declared(description: &DetectorDescription) -> Option<Self> {
+        Self::from_description(description)
+    }
+
     /// Returns the detector type whose nominal FWHM at 662 keV is closest to the given value.
-    pub fn of_resolution(fwhm_662_kev: f64) -> Self {
+    pub fn from_resolution(fwhm_662_kev: f64) -> Self {
         match fwhm_662_kev {
             ..4.0 => Self::HPGE,
             ..14.0 => Self::CZT,
@@ -116,10 +121,20 @@ impl Detector {
         }
     }
 
+    #[doc(hidden)]
+    pub fn of_resolution(fwhm_662_kev: f64) -> Self {
+        Self::from_resolution(fwhm_662_kev)
+    }
+
     /// Guesses sodium iodide or germanium from the channel width. Germanium channels are rarely wider than 0.5 keV, and
     /// scintillator channels are rarely that narrow.
-    pub fn of_channel_width(kev: f64) -> Self {
+    pub fn from_channel_width(kev: f64) -> Self {
         if kev < 0.75 { Self::HPGE } else { Self::NAI }
+    }
+
+    #[doc(hidden)]
+    pub fn of_channel_width(kev: f64) -> Self {
+        Self::from_channel_width(kev)
     }
 
     /// Returns a peak's FWHM in keV, from a noise term and a term that grows with the square root of the energy.
@@ -130,17 +145,17 @@ impl Detector {
 
     /// Returns the probability that a photon interacts with the crystal.
     fn interaction_probability(&self, kev: f64) -> f64 {
-        1.0 - libm::exp(-self.material.total(kev) * self.depth)
+        1.0 - libm::exp(-self.material.total_attenuation(kev) * self.depth)
     }
 
     /// Returns the probability that a scattered photon interacts again within half the crystal's depth.
     fn reinteraction_probability(&self, kev: f64) -> f64 {
-        1.0 - libm::exp(-self.material.total(kev) * self.depth * 0.5)
+        1.0 - libm::exp(-self.material.total_attenuation(kev) * self.depth * 0.5)
     }
 
     /// Returns the fraction of interacting photons that deposit their full energy, directly or after scattering.
     fn photopeak_fraction(&self, kev: f64, max_scatters: u32) -> f64 {
-        let absorbed = 1.0 - self.material.scattering(kev) / self.material.total(kev);
+        let absorbed = 1.0 - self.material.scattering_attenuation(kev) / self.material.total_attenuation(kev);
         if max_scatters == 0 {
             return absorbed;
         }
@@ -152,7 +167,7 @@ impl Detector {
     }
 
     /// Returns the response to one photon before broadening: the peaks as `(keV, counts)`, and the Compton continuum.
-    pub(super) fn deposit(&self, grid: &Grid, kev: f64) -> (Vec<(f64, f64)>, Vec<f64>) {
+    pub(super) fn photon_response(&self, grid: &Grid, kev: f64) -> (Vec<(f64, f64)>, Vec<f64>) {
         let detected = self.interaction_probability(kev);
         let full = self.photopeak_fraction(kev, 6);
         let single_scatter = (1.0 - self.reinteraction_probability(kev - mean_transfer(kev))).min(1.0 - full);
@@ -161,7 +176,7 @@ impl Detector {
         if kev > 2.0 * ELECTRON_KEV + 500.0 {
             // Pair production: one or both annihilation photons escape. At these energies, pair production is the total
             // cross-section minus scattering.
-            let pairs = 1.0 - self.material.scattering(kev) / self.material.total(kev);
+            let pairs = 1.0 - self.material.scattering_attenuation(kev) / self.material.total_attenuation(kev);
             let escape = 1.0 - self.reinteraction_probability(ELECTRON_KEV);
             peaks.push((kev - ELECTRON_KEV, detected * pairs * escape * (1.0 - escape)));
             peaks.push((kev - 2.0 * ELECTRON_KEV, detected * pairs * escape * escape * 0.5));

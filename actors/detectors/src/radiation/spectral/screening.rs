@@ -1,14 +1,14 @@
 //! Shortlists templates for a full fit by running a score test of each against the residuals of the current fit.
 
 use super::fit::{Fit, Observation};
-use super::grid::cumulative;
+use super::grid::cumulative_sums;
 use super::model::{SCALE_DEVIATION, SCALE_MIN};
 use super::nuclides::Nuclide;
 use super::templates::Peaks;
 use crate::linear_algebra::weighted_dot;
 
 /// Prior standard deviation of a background scale near 1 during screening. Limits how far the scale can rise.
-const RISE_DEVIATION: f64 = 0.03;
+const SCALE_RISE_DEVIATION: f64 = 0.03;
 /// The number of iterations in a fit without nuisance parameters.
 const RIGID_FIT_ITERATIONS: usize = 3;
 
@@ -27,7 +27,7 @@ pub(super) struct Candidate {
 /// The residuals of a fit, weighted by the inverse variance of each bin.
 pub(super) struct Residuals<'o> {
     observation: &'o Observation<'o>,
-    scale: f64,
+    background_scale: f64,
     counts: Vec<f64>,
     /// The residual counts minus their local mean.
     peaks: Vec<f64>,
@@ -37,9 +37,10 @@ pub(super) struct Residuals<'o> {
 impl<'o> Residuals<'o> {
     pub(super) fn new(observation: &'o Observation<'o>, fit: &Fit) -> Self {
         // Undo any increase of the background scale, which may have absorbed a source.
-        let scale = fit.scale.min(1.0);
+        let background_scale = fit.scale.min(1.0);
         let model = fit.expected.iter().zip(&observation.model.background);
-        let expected = model.map(|(expected, background)| (expected - (fit.scale - scale) * background).max(1e-3));
+        let expected =
+            model.map(|(expected, background)| (expected - (fit.scale - background_scale) * background).max(1e-3));
         let residual = |((counts, bin_weight), expected): ((&f64, &f64), f64)| {
             let difference = counts - expected;
             // Noise-dependent weights would bias a sparse spectrum, so only an excess beyond the noise adds variance.
@@ -51,7 +52,7 @@ impl<'o> Residuals<'o> {
         Self {
             peaks: high_pass(observation, &counts),
             observation,
-            scale,
+            background_scale,
             counts,
             weights,
         }
@@ -68,10 +69,10 @@ impl<'o> Residuals<'o> {
         ]
         .map(|values| self.gain_corrected(values, gain));
         // The background scale can trade off against a template, within the limits of its prior.
-        let deviation = if self.scale < 1.0 - RISE_DEVIATION {
+        let deviation = if self.background_scale < 1.0 - SCALE_RISE_DEVIATION {
             SCALE_DEVIATION
         } else {
-            RISE_DEVIATION
+            SCALE_RISE_DEVIATION
         };
         let scale_curvature = weighted_dot(&weights, &background, &background) + 1.0 / (deviation * deviation);
         let scale_slope = weighted_dot(&weights, &background, &counts);
@@ -113,15 +114,15 @@ impl<'o> Residuals<'o> {
         ]
         .map(|values| self.gain_corrected(values, gain));
         let mut rigid = RigidFit::new(&counts, &bin_weights, &background);
-        let baseline_misfit = rigid.misfit(&background, self.scale, 0.0);
+        let baseline_misfit = rigid.misfit(&background, self.background_scale, 0.0);
         let excess = counts
             .iter()
             .zip(&background)
-            .map(|(counts, background)| counts - self.scale * background)
+            .map(|(counts, background)| counts - self.background_scale * background)
             .sum::<f64>();
         for candidate in candidates {
             let shape = observation.templates().shape(candidate.template);
-            let (misfit, counts) = rigid.fit(shape, self.scale, candidate.counts.max(excess));
+            let (misfit, counts) = rigid.fit(shape, self.background_scale, candidate.counts.max(excess));
             candidate.shape_score = baseline_misfit - misfit;
             candidate.counts = counts;
         }
@@ -145,13 +146,13 @@ impl<'o> Residuals<'o> {
     /// Corrects `values` for `gain` by interpolating at each bin's apparent energy.
     fn gain_corrected(&self, values: &[f64], gain: f64) -> Vec<f64> {
         let grid = &self.observation.templates().grid;
-        let at = |kev: f64| {
+        let interpolate = |kev: f64| {
             let position = (grid.position(kev * gain) - 0.5).max(0.0);
             let (bin, fraction) = (position as usize, position.fract());
             let value = |bin: usize| values.get(bin).copied().unwrap_or(0.0);
             (1.0 - fraction) * value(bin) + fraction * value(bin + 1)
         };
-        grid.centres_kev().map(at).collect()
+        grid.centres_kev().map(interpolate).collect()
     }
 }
 
@@ -232,7 +233,7 @@ pub(super) fn best_per_nuclide(
 
 /// Subtracts a moving average that spans a few peak widths.
 fn high_pass(observation: &Observation<'_>, values: &[f64]) -> Vec<f64> {
-    let (prefix_sums, bins) = (cumulative(values), &observation.bins);
+    let (prefix_sums, bins) = (cumulative_sums(values), &observation.bins);
     let radius = 2 * observation.peak_bins();
     let subtract_mean = |(bin, value): (usize, &f64)| {
         let (from, to) = (

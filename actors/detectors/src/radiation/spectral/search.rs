@@ -23,9 +23,14 @@ const MINERAL_NUCLIDES: [&str; 3] = ["K40", "Ra226", "Th232"];
 
 impl Observation<'_> {
     /// Returns the best fit that adds one template of a new nuclide from an allowed class.
-    pub fn extended(&self, fit: &Fit, allowed: impl Fn(NuclideClass) -> bool) -> Option<Fit> {
+    pub fn best_extension(&self, fit: &Fit, allowed: impl Fn(NuclideClass) -> bool) -> Option<Fit> {
         let fits = self.extensions(fit, allowed).into_iter();
-        fits.max_by(|a, b| self.net_score(a, 0.0).total_cmp(&self.net_score(b, 0.0)))
+        fits.max_by(|a, b| self.penalised_score(a, 0.0).total_cmp(&self.penalised_score(b, 0.0)))
+    }
+
+    #[doc(hidden)]
+    pub fn extended(&self, fit: &Fit, allowed: impl Fn(NuclideClass) -> bool) -> Option<Fit> {
+        self.best_extension(fit, allowed)
     }
 
     /// Returns one fit per shortlisted candidate, each adding a nuclide to `fit`.
@@ -51,17 +56,20 @@ impl Observation<'_> {
         let mut chosen: Vec<Candidate> = Vec::new();
         let scores: [fn(&Candidate) -> f64; 2] = [|entry| entry.shape_score, |entry| entry.peaks_score];
         for score in scores {
-            let net = |entry: &Candidate| score(entry) - self.templates().rarity(entry.template);
+            let net = |entry: &Candidate| score(entry) - self.templates().rarity_penalty(entry.template);
             for candidate in best_per_nuclide(self, &candidates, net).into_iter().take(limit) {
                 if net(&candidate) > min_score && chosen.iter().all(|other| other.template != candidate.template) {
                     chosen.push(candidate);
                 }
             }
         }
-        chosen.iter().map(|candidate| self.fit_with(fit, candidate)).collect()
+        chosen
+            .iter()
+            .map(|candidate| self.fit_with_candidate(fit, candidate))
+            .collect()
     }
 
-    fn fit_with(&self, fit: &Fit, candidate: &Candidate) -> Fit {
+    fn fit_with_candidate(&self, fit: &Fit, candidate: &Candidate) -> Fit {
         let mut sources = fit.sources.clone();
         if sources.is_empty() {
             return self.fit(fit.scale.min(1.0), vec![(candidate.template, candidate.counts)]);
@@ -83,7 +91,7 @@ impl Observation<'_> {
     }
 
     /// Tries every form and shielding of the most recently added nuclide, and returns the best fit.
-    pub fn relaxed(&self, fit: &Fit) -> Fit {
+    pub fn refit_with_best_shielding(&self, fit: &Fit) -> Fit {
         let mut best = fit.clone();
         let Some(((current, counts), others)) = fit.sources.split_last() else {
             return best;
@@ -100,11 +108,16 @@ impl Observation<'_> {
             } else {
                 self.refit(fit, sources)
             };
-            if self.net_score(&other, 0.0) > self.net_score(&best, 0.0) {
+            if self.penalised_score(&other, 0.0) > self.penalised_score(&best, 0.0) {
                 best = other;
             }
         }
         best
+    }
+
+    #[doc(hidden)]
+    pub fn relaxed(&self, fit: &Fit) -> Fit {
+        self.refit_with_best_shielding(fit)
     }
 
     /// Adds a second template of an already fitted nuclide if that improves the penalised log-likelihood.
@@ -122,16 +135,16 @@ impl Observation<'_> {
         let fits = candidates
             .iter()
             .take(2)
-            .map(|candidate| self.fit_with(&fit, candidate));
-        let best = fits.max_by(|a, b| self.net_score(a, 0.0).total_cmp(&self.net_score(b, 0.0)));
-        best.filter(|best| self.net_score(best, 0.0) > self.net_score(&fit, 0.0))
+            .map(|candidate| self.fit_with_candidate(&fit, candidate));
+        let best = fits.max_by(|a, b| self.penalised_score(a, 0.0).total_cmp(&self.penalised_score(b, 0.0)));
+        best.filter(|best| self.penalised_score(best, 0.0) > self.penalised_score(&fit, 0.0))
             .unwrap_or(fit)
     }
 
     /// Adds nuclides from allowed classes while each improves the log-likelihood by more than `penalty`, then prunes
     /// any that have become redundant.
     pub fn explain(&self, start: &Fit, penalty: f64, allowed: impl Fn(NuclideClass) -> bool) -> Fit {
-        self.explain_from(start, self.extended(start, &allowed), penalty, allowed)
+        self.explain_from(start, self.best_extension(start, &allowed), penalty, allowed)
     }
 
     /// Like `explain`, but takes the precomputed best extension of `start` as `first`.
@@ -145,17 +158,17 @@ impl Observation<'_> {
         let mut best = start.clone();
         let mut next = first;
         // Apply only half the penalty at first, since a different shielding may make up the difference.
-        while let Some(candidate) =
-            next.filter(|candidate| self.net_score(candidate, 0.5 * penalty) > self.net_score(&best, 0.5 * penalty))
-        {
-            let candidate = self.relaxed(&candidate);
+        while let Some(candidate) = next.filter(|candidate| {
+            self.penalised_score(candidate, 0.5 * penalty) > self.penalised_score(&best, 0.5 * penalty)
+        }) {
+            let candidate = self.refit_with_best_shielding(&candidate);
             if candidate.sources.len() > SOURCES_MAX
-                || self.net_score(&candidate, penalty) <= self.net_score(&best, penalty)
+                || self.penalised_score(&candidate, penalty) <= self.penalised_score(&best, penalty)
             {
                 break;
             }
             best = candidate;
-            next = self.extended(&best, &allowed);
+            next = self.best_extension(&best, &allowed);
         }
         self.pruned(best, penalty)
     }
@@ -164,16 +177,24 @@ impl Observation<'_> {
     /// nuclide.
     pub fn pruned(&self, mut fit: Fit, penalty: f64) -> Fit {
         while self.nuclides(&fit).len() > 1 {
-            let reduced = self.nuclides(&fit).into_iter().map(|name| self.fit_without(&fit, name));
-            match reduced.max_by(|a, b| self.net_score(a, penalty).total_cmp(&self.net_score(b, penalty))) {
-                Some(reduced) if self.net_score(&reduced, penalty) >= self.net_score(&fit, penalty) => fit = reduced,
+            let reduced = self
+                .nuclides(&fit)
+                .into_iter()
+                .map(|name| self.fit_without_nuclide(&fit, name));
+            match reduced.max_by(|a, b| {
+                self.penalised_score(a, penalty)
+                    .total_cmp(&self.penalised_score(b, penalty))
+            }) {
+                Some(reduced) if self.penalised_score(&reduced, penalty) >= self.penalised_score(&fit, penalty) => {
+                    fit = reduced
+                }
                 _ => break,
             }
         }
         fit
     }
 
-    fn fit_without(&self, fit: &Fit, name: &str) -> Fit {
+    fn fit_without_nuclide(&self, fit: &Fit, name: &str) -> Fit {
         let mut sources = fit.sources.clone();
         sources.retain(|(template, _)| {
             self.templates()
@@ -184,7 +205,7 @@ impl Observation<'_> {
     }
 
     /// Returns the log-likelihood minus each template's rarity and `penalty` for each nuclide after the first.
-    pub(super) fn net_score(&self, fit: &Fit, penalty: f64) -> f64 {
+    pub(super) fn penalised_score(&self, fit: &Fit, penalty: f64) -> f64 {
         let is_mineral = |nuclide: &Nuclide| MINERAL_NUCLIDES.contains(&nuclide.name);
         let mut seen: Vec<&Nuclide> = Vec::new();
         let mut cost = 0.0;
@@ -192,7 +213,7 @@ impl Observation<'_> {
             let Some(nuclide) = self.templates().nuclide(*template) else {
                 continue;
             };
-            let rarity = self.templates().rarity(*template);
+            let rarity = self.templates().rarity_penalty(*template);
             cost += if seen.iter().any(|other| other.name == nuclide.name) {
                 rarity.max(SECOND_TEMPLATE_PENALTY)
             } else if is_mineral(nuclide) && seen.iter().any(|other| is_mineral(other)) {

@@ -89,7 +89,7 @@ pub(super) struct SpectrumReader {
     has_counts: bool,
     pub(super) accepted: u64,
     pub(super) rejected: u64,
-    pub(super) live_share_min: f64,
+    pub(super) min_live_time_fraction: f64,
     /// The largest channel width of any accepted calibration, in keV.
     pub(super) channel_kev: f64,
 }
@@ -105,7 +105,7 @@ impl SpectrumReader {
             has_counts: false,
             accepted: 0,
             rejected: 0,
-            live_share_min: 1.0,
+            min_live_time_fraction: 1.0,
             channel_kev: 0.0,
         }
     }
@@ -136,22 +136,27 @@ impl SpectrumReader {
                 Ok(None) => {}
                 Ok(Some(CachedCalibration { rebinning, .. })) => {
                     self.accepted += 1;
-                    self.has_counts = self.has_counts || spectrum.counts.iter().any(|counts| *counts > 0);
+                    self.has_counts = self.has_counts
+                        || spectrum
+                            .counts
+                            .iter()
+                            .any(|is_counting_spectrometer| *is_counting_spectrometer > 0);
                     if self.spectrometers.len() < DETECTORS_MAX && !self.spectrometers.contains(&detector.name) {
                         self.spectrometers.insert(detector.name.clone());
                     }
                     let share = detector.live_time_us as f64 / sample.real_time_us.max(1) as f64;
-                    self.live_share_min = self.live_share_min.min(share);
+                    self.min_live_time_fraction = self.min_live_time_fraction.min(share);
                     rebinning.add(&spectrum.counts, &mut slice.counts);
                     slice.live_s += detector.live_time_us as f64 / 1e6;
-                    let covered = rebinning.covered();
+                    let covered = rebinning.covered_bins();
                     slice.first = slice.first.max(covered.start);
                     slice.end = slice.end.min(covered.end);
                 }
             }
         }
-        let counts = |panel: &DetectorCounts| panel.counts > 0 && self.spectrometers.contains(&panel.name);
-        if self.accepted == accepted_before && sample.detectors.iter().any(counts) {
+        let is_counting_spectrometer =
+            |panel: &DetectorCounts| panel.counts > 0 && self.spectrometers.contains(&panel.name);
+        if self.accepted == accepted_before && sample.detectors.iter().any(is_counting_spectrometer) {
             self.blind_us = self.blind_us.saturating_add(sample.real_time_us);
         }
     }
@@ -229,8 +234,8 @@ pub(super) fn first_detector(sample: &RadiationSample) -> Option<(Detector, bool
         let channels = spectrum.counts.len();
         let edges = channel_edges(&spectrum.calibration_kev, channels).ok()?;
         let width = (edges.last()? - edges.first()?) / channels.max(1) as f64;
-        let declared = Detector::declared(&detector.description);
-        let guessed = Detector::of_channel_width(width);
+        let declared = Detector::from_description(&detector.description);
+        let guessed = Detector::from_channel_width(width);
         (width.is_finite() && width > 0.0).then_some((declared.unwrap_or(guessed), declared.is_some()))
     })
 }

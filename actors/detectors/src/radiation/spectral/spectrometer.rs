@@ -3,7 +3,7 @@
 use portcullis_domain::reading::RadiationSample;
 
 use super::fit::Observation;
-use super::gain::{self, GainCorrected, PotassiumLine};
+use super::gain::{self, GainCorrectedExplanation, PotassiumLine};
 use super::model::Calibration;
 use super::nuclides::NuclideClass;
 use super::response::Detector;
@@ -31,7 +31,7 @@ impl Spectrometer {
         let (mut detector, declared) = slices::first_detector(first)?;
         let potassium = background.and_then(PotassiumLine::find);
         if let Some(line) = potassium.filter(|_| !declared) {
-            detector = Detector::of_resolution(line.fwhm_662_kev());
+            detector = Detector::from_resolution(line.fwhm_662_kev());
         }
         Some(Self {
             detector,
@@ -57,8 +57,8 @@ impl Spectrometer {
         background: &SpectralBackground,
         norm_declared: bool,
         trials: usize,
-    ) -> Option<GainCorrected> {
-        let bins = background.common(slice);
+    ) -> Option<GainCorrectedExplanation> {
+        let bins = background.common_bins(slice);
         if bins.is_empty() || slice.live_s <= 0.0 {
             return None;
         }
@@ -74,7 +74,7 @@ impl Spectrometer {
             )
         };
         let result = explain(trials);
-        let short_background = background.fine().1.live_s < slice.live_s;
+        let short_background = background.fine_spectrum().1.live_s < slice.live_s;
         let natural = result
             .explanation
             .nuclides
@@ -88,15 +88,15 @@ impl Spectrometer {
     }
 
     /// Fits only the peaks of a slice. Returns `None` unless they indicate a non-natural source.
-    pub(super) fn explain_peaks(&self, slice: &Slice) -> Option<GainCorrected> {
+    pub(super) fn explain_peaks(&self, slice: &Slice) -> Option<GainCorrectedExplanation> {
         let (templates, calibration) = (templates_of(&self.detector), self.calibration());
-        let continuum = background::continuum(slice, calibration.peak_bins(&templates.grid));
+        let continuum = background::estimate_continuum(slice, calibration.peak_bins(&templates.grid));
         let variance = continuum
             .iter()
             .map(|counts| 0.5 * counts + libm::pow(CONTINUUM_DEVIATION * counts, 2.0));
         let variance: Vec<f64> = variance.collect();
         let observation = Observation::new(templates, slice.first..slice.end, &slice.counts, &continuum, &variance);
-        let explanation = explain::explain_peaks(&observation.calibrated(calibration, &continuum))?;
-        Some(GainCorrected { explanation, gain: 1.0 })
+        let explanation = explain::explain_peaks(&observation.with_calibration(calibration, &continuum))?;
+        Some(GainCorrectedExplanation { explanation, gain: 1.0 })
     }
 }

@@ -6,15 +6,15 @@ use std::sync::LazyLock;
 use super::attenuation::{IRON, LEAD, Material, WATER};
 use super::emission::Emission;
 use super::grid::{ENERGY_MAX_KEV, ENERGY_MIN_KEV, Grid};
-use super::library::COMMON;
+use super::library::COMMON_NUCLIDES;
 use super::nuclides::{LIBRARY, Nuclide, NuclideClass};
 use super::peak;
-use super::response::{Detector, INTERVALS};
+use super::response::{Detector, KNOT_INTERVALS};
 use super::transport::{Transport, apply_kernel};
 
 /// No template is built if the shielding transmits less than this fraction of the photons.
 const MIN_TRANSMISSION: f64 = 1e-9;
-/// Prior penalty for nuclides that are not in `COMMON`, as a natural log of the frequency ratio.
+/// Prior penalty for nuclides that are not in `COMMON_NUCLIDES`, as a natural log of the frequency ratio.
 const UNCOMMON_PENALTY: f64 = 3.0;
 /// A typical transmission for a source in cargo. A lower value implies an unusually strong source.
 const TYPICAL_TRANSMISSION: f64 = 0.03;
@@ -28,7 +28,7 @@ const MIN_PEAK_SHARE: f64 = 1e-5;
 /// K X-rays of lead: energy in keV, and yield per photon that leaves a lead shield.
 const LEAD_X_RAYS: [(f64, f64); 3] = [(72.8, 0.008), (74.97, 0.014), (85.4, 0.006)];
 /// The fraction of normal environmental scatter that remains for a source in the open.
-const OPEN_SCATTER: f64 = 0.15;
+const OPEN_AIR_SCATTER_FRACTION: f64 = 0.15;
 
 /// The material between a source and the detectors.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -58,9 +58,15 @@ pub enum Shielding {
 impl Shielding {
     /// The shieldings without thin steel or lead. Templates are built for these and for
     /// [`Shielding::THIN_STEEL_AND_LEAD`].
-    pub const ALL: [Self; 5] = [Self::None, Self::Light, Self::Steel, Self::Heavy, Self::Peaks];
+    pub const BASIC: [Self; 5] = [Self::None, Self::Light, Self::Steel, Self::Heavy, Self::Peaks];
+
+    #[doc(hidden)]
+    pub const ALL: [Self; 5] = Self::BASIC;
     /// The thin steel and lead shieldings.
-    pub const FURTHER: [Self; 5] = [Self::Wall, Self::Plate, Self::Lead, Self::Holder, Self::Cask];
+    pub const THIN_STEEL_AND_LEAD: [Self; 5] = [Self::Wall, Self::Plate, Self::Lead, Self::Holder, Self::Cask];
+
+    #[doc(hidden)]
+    pub const FURTHER: [Self; 5] = Self::THIN_STEEL_AND_LEAD;
 
     /// Returns the label used in reports.
     pub fn as_str(self) -> &'static str {
@@ -129,7 +135,7 @@ pub struct Templates {
     supports: Vec<Range<usize>>,
     peaks: Vec<Peaks>,
     /// The prior penalty of each template. See `rarity_penalty`.
-    rarities: Vec<f64>,
+    rarity_penalties: Vec<f64>,
 }
 
 /// The photons that reach any detector from one form of a nuclide behind one shielding.
@@ -143,8 +149,8 @@ struct Flux {
 
 impl Flux {
     /// Returns the prior penalty. Lower transmission implies a stronger source, and strong sources are rare.
-    fn rarity(&self) -> f64 {
-        let uncommon = if COMMON.contains(&self.nuclide.name) {
+    fn rarity_penalty(&self) -> f64 {
+        let uncommon = if COMMON_NUCLIDES.contains(&self.nuclide.name) {
             0.0
         } else {
             UNCOMMON_PENALTY
@@ -156,14 +162,14 @@ impl Flux {
 /// The energy groups, and all fluxes in the order of the library.
 static FLUXES: LazyLock<(Grid, Vec<Flux>)> = LazyLock::new(|| {
     let transport = Transport::new();
-    let shieldings = Shielding::ALL.into_iter().chain(Shielding::FURTHER);
+    let shieldings = Shielding::BASIC.into_iter().chain(Shielding::THIN_STEEL_AND_LEAD);
     let layer = |shielding: Shielding| {
         shielding
             .layer()
             .map(|(material, depth)| transport.layer(material, depth))
     };
     let layers: Vec<_> = shieldings.map(|shielding| (shielding, layer(shielding))).collect();
-    let total = |emission: &Emission| transport.grouped(emission).iter().sum::<f64>();
+    let total = |emission: &Emission| transport.sum_by_group(emission).iter().sum::<f64>();
     let mut fluxes = Vec::new();
     for nuclide in LIBRARY {
         for emitted in Emission::for_nuclide(nuclide, &transport.groups) {
@@ -182,7 +188,7 @@ static FLUXES: LazyLock<(Grid, Vec<Flux>)> = LazyLock::new(|| {
                         .extend(LEAD_X_RAYS.map(|(kev, share)| (kev, share * arriving)));
                 }
                 let share = if *shielding == Shielding::Peaks {
-                    OPEN_SCATTER
+                    OPEN_AIR_SCATTER_FRACTION
                 } else {
                     1.0
                 };
@@ -215,11 +221,11 @@ impl Templates {
                 shielding: flux.shielding,
                 shape,
             };
-            Some((template, (peaks, flux.rarity())))
+            Some((template, (peaks, flux.rarity_penalty())))
         };
-        let (templates, (peaks, rarities)): (Vec<Template>, (Vec<Peaks>, Vec<f64>)) =
+        let (templates, (peaks, rarity_penalties)): (Vec<Template>, (Vec<Peaks>, Vec<f64>)) =
             fluxes.iter().filter_map(template).unzip();
-        let continua = triangles(&grid);
+        let continua = triangular_basis(&grid);
         let shapes = templates.iter().map(|template| &template.shape);
         let supports = shapes
             .chain(continua.iter().map(|(_, shape)| shape))
@@ -231,7 +237,7 @@ impl Templates {
             grid,
             templates,
             peaks,
-            rarities,
+            rarity_penalties,
         }
     }
 
@@ -268,8 +274,8 @@ impl Templates {
 
     /// Returns a template's prior penalty: the natural log of how many times rarer it is than a common, unshielded
     /// source.
-    pub(super) fn rarity(&self, template: usize) -> f64 {
-        self.rarities.get(template).copied().unwrap_or(0.0)
+    pub(super) fn rarity_penalty(&self, template: usize) -> f64 {
+        self.rarity_penalties.get(template).copied().unwrap_or(0.0)
     }
 
     /// The peaks of each template.
@@ -311,7 +317,7 @@ impl<'d> Response<'d> {
             peaks: Vec::new(),
         };
         for kev in groups.centres_kev() {
-            let (peaks, unbroadened) = detector.deposit(grid, kev);
+            let (peaks, unbroadened) = detector.photon_response(grid, kev);
             let mut spectrum = vec![0.0; grid.bins()];
             for (middle, counts) in grid.centres_kev().zip(unbroadened).filter(|(_, counts)| *counts > 0.0) {
                 peak::add(grid, middle, detector.sigma_kev(middle), counts, &mut spectrum);
@@ -380,14 +386,14 @@ impl<'d> Response<'d> {
 }
 
 /// Builds triangles evenly spaced in log energy, each two spacings wide. They sum to 1 in every bin.
-fn triangles(grid: &Grid) -> Vec<(f64, Vec<f64>)> {
-    let spacing = libm::log(ENERGY_MAX_KEV / ENERGY_MIN_KEV) / INTERVALS as f64;
+fn triangular_basis(grid: &Grid) -> Vec<(f64, Vec<f64>)> {
+    let spacing = libm::log(ENERGY_MAX_KEV / ENERGY_MIN_KEV) / KNOT_INTERVALS as f64;
     let triangle = |number: usize| {
         let tip = ENERGY_MIN_KEV * libm::exp(number as f64 * spacing);
         let height = |kev: f64| (1.0 - libm::log(kev / tip).abs() / spacing).max(0.0);
         (tip, grid.centres_kev().map(height).collect())
     };
-    (0..=INTERVALS).map(triangle).collect()
+    (0..=KNOT_INTERVALS).map(triangle).collect()
 }
 
 /// Returns the non-zero bin range of `shape`.

@@ -11,7 +11,7 @@ use proptest::prelude::*;
 use super::*;
 use crate::n42::{self, SampleClass};
 use crate::test_data;
-use crate::test_noise::Noise;
+use crate::test_noise::TestRng;
 
 const CHANNELS: usize = 1_024;
 const KEV_PER_CHANNEL: f64 = 3.0;
@@ -19,7 +19,7 @@ const BACKGROUND_CPS: f64 = 1_700.0;
 
 /// Returns the expected counts per channel: a Gaussian peak for each line, plus a flat continuum up to its Compton
 /// edge. This model is cruder than the templates and independent of them.
-pub(in crate::radiation) fn source(lines: &[(f64, f64)], counts: f64) -> Vec<f64> {
+pub(in crate::radiation) fn source_spectrum(lines: &[(f64, f64)], counts: f64) -> Vec<f64> {
     let sum: f64 = lines.iter().map(|(_, share)| share).sum();
     let mut spectrum = vec![0.0; CHANNELS];
     for (kev, share) in lines {
@@ -45,13 +45,13 @@ pub(in crate::radiation) fn ambient_spectrum(counts: f64) -> Vec<f64> {
         .map(|channel| (-(channel as f64) * KEV_PER_CHANNEL / 280.0).exp())
         .collect();
     let sum: f64 = falling.iter().sum();
-    let lines = source(&[(1_460.8, 5.0), (609.3, 2.0), (2_614.5, 1.0)], 0.1 * counts);
+    let lines = source_spectrum(&[(1_460.8, 5.0), (609.3, 2.0), (2_614.5, 1.0)], 0.1 * counts);
     let falling = falling.into_iter().map(|share| 0.9 * counts * share / sum);
     falling.zip(lines).map(|(falling, lines)| falling + lines).collect()
 }
 
 pub(in crate::radiation) fn sample(
-    noise: &mut Noise,
+    noise: &mut TestRng,
     seconds: f64,
     parts: &[&[f64]],
     neutrons: Option<u64>,
@@ -89,7 +89,7 @@ pub(in crate::radiation) fn sample(
 
 fn background() -> SpectralBackground {
     let empty = [sample(
-        &mut Noise(1),
+        &mut TestRng(1),
         300.0,
         &[&ambient_spectrum(BACKGROUND_CPS)],
         Some(600),
@@ -104,7 +104,7 @@ fn run_pass(
     manifest: Option<&Manifest>,
     neutrons: u64,
 ) -> (SpectralInterpreter, Vec<Progress>) {
-    let mut noise = Noise(seed);
+    let mut noise = TestRng(seed);
     let suppressed = ambient_spectrum(0.9 * BACKGROUND_CPS);
     let mut interpreter = SpectralInterpreter::new(Some(background()), manifest, 10);
     let mut steps: Vec<Progress> = (0..40)
@@ -115,14 +115,14 @@ fn run_pass(
 }
 
 fn nuclear_weight(progress: &Progress) -> i32 {
-    progress.weights.of(ThreatFamily::Nuclear)
+    progress.weights.for_family(ThreatFamily::Nuclear)
 }
 
 fn weight(interpreter: &SpectralInterpreter) -> i32 {
     nuclear_weight(&interpreter.progress())
 }
 
-fn codes(interpreter: &SpectralInterpreter) -> Vec<FindingCode> {
+fn finding_codes(interpreter: &SpectralInterpreter) -> Vec<FindingCode> {
     interpreter.findings().iter().map(|finding| finding.code).collect()
 }
 
@@ -153,7 +153,7 @@ fn pass_without_source_has_small_negative_weight() {
         let scale = interpreter.explanation().unwrap().background_scale;
         assert!((0.85..0.95).contains(&scale), "{scale}");
         assert!(
-            codes(&interpreter)
+            finding_codes(&interpreter)
                 .iter()
                 .all(|code| *code != FindingCode::NuclideFound)
         );
@@ -163,8 +163,8 @@ fn pass_without_source_has_small_negative_weight() {
 #[test]
 fn distinguishes_uranium_from_potash_at_equal_counts() {
     for seed in 20..25 {
-        let (potash, _) = run_pass(seed, &source(POTASSIUM, 500.0), None, 0);
-        let (uranium, _) = run_pass(seed, &source(URANIUM, 500.0), None, 0);
+        let (potash, _) = run_pass(seed, &source_spectrum(POTASSIUM, 500.0), None, 0);
+        let (uranium, _) = run_pass(seed, &source_spectrum(URANIUM, 500.0), None, 0);
         let (potassium, found) = (potash.explanation().unwrap(), uranium.explanation().unwrap());
         assert_eq!(potassium.class, NuclideClass::Norm, "{potassium:?}");
         assert!(potassium.identifies("K40"));
@@ -176,9 +176,9 @@ fn distinguishes_uranium_from_potash_at_equal_counts() {
 
 #[test]
 fn detects_uranium_masked_by_potash() {
-    let mixed: Vec<f64> = source(POTASSIUM, 500.0)
+    let mixed: Vec<f64> = source_spectrum(POTASSIUM, 500.0)
         .iter()
-        .zip(&source(URANIUM, 400.0))
+        .zip(&source_spectrum(URANIUM, 400.0))
         .map(|(potassium, uranium)| potassium + uranium)
         .collect();
     let (interpreter, _) = run_pass(30, &mixed, None, 0);
@@ -201,28 +201,28 @@ fn medical_nuclides_are_identified_with_low_nuclear_weight() {
         ),
     ];
     for (name, lines) in cases {
-        let (interpreter, _) = run_pass(40, &source(lines, 800.0), None, 0);
+        let (interpreter, _) = run_pass(40, &source_spectrum(lines, 800.0), None, 0);
         let explanation = interpreter.explanation().unwrap();
         assert_eq!(explanation.class, NuclideClass::Medical, "{explanation:?}");
         assert!(explanation.identifies(name), "{name}: {explanation:?}");
         assert!(weight(&interpreter) < 5_000, "{name}: {explanation:?}");
-        assert!(codes(&interpreter).contains(&FindingCode::NuclideFound));
+        assert!(finding_codes(&interpreter).contains(&FindingCode::NuclideFound));
     }
 }
 
 #[test]
 fn potassium_is_explained_only_by_matching_declared_goods() {
-    let added = source(POTASSIUM, 500.0);
+    let added = source_spectrum(POTASSIUM, 500.0);
     let (potash, _) = run_pass(50, &added, Some(&manifest("310420")), 0);
     let (shirts, _) = run_pass(50, &added, Some(&manifest("610510")), 0);
     assert!(weight(&potash) < 0 && weight(&potash) + 4_000 < weight(&shirts));
-    assert!(codes(&potash).contains(&FindingCode::NaturalExplained));
-    assert!(codes(&shirts).contains(&FindingCode::NaturalUnexplained));
+    assert!(finding_codes(&potash).contains(&FindingCode::NaturalExplained));
+    assert!(finding_codes(&shirts).contains(&FindingCode::NaturalUnexplained));
 }
 
 /// Simulates a 40-second pass with 35 % background suppression. `added` returns two source spectra for each second.
 fn run_long_pass(seed: u64, manifest: Option<&Manifest>, added: impl Fn(f64) -> [Vec<f64>; 2]) -> SpectralInterpreter {
-    let mut noise = Noise(seed);
+    let mut noise = TestRng(seed);
     let suppressed = ambient_spectrum(0.65 * BACKGROUND_CPS);
     let mut interpreter = SpectralInterpreter::new(Some(background()), manifest, 40);
     for second in 0..40 {
@@ -240,22 +240,27 @@ fn point_source_in_declared_fertiliser_alarms_for_any_nuclide() {
         run_long_pass(55, Some(&potash), |second| {
             let load = if (6.0..34.0).contains(&second) { 1_500.0 } else { 0.0 };
             let point = cps / (1.0 + ((second - 20.0) / 2.5).powi(2));
-            [source(POTASSIUM, load), source(lines, point)]
+            [source_spectrum(POTASSIUM, load), source_spectrum(lines, point)]
         })
     };
     let compliant = with_point_source(POTASSIUM, 0.0);
     assert!(weight(&compliant) < 0, "{:?}", compliant.findings());
-    assert!(codes(&compliant).contains(&FindingCode::NaturalExplained));
+    assert!(finding_codes(&compliant).contains(&FindingCode::NaturalExplained));
     for (lines, cps) in [(POTASSIUM, 2_500.0), (&[(661.7, 1.0)][..], 300.0), (URANIUM, 300.0)] {
         let interpreter = with_point_source(lines, cps);
         assert!(weight(&interpreter) >= 13_000, "{:?}", interpreter.findings());
-        assert!(codes(&interpreter).contains(&FindingCode::GammaUnexplained));
+        assert!(finding_codes(&interpreter).contains(&FindingCode::GammaUnexplained));
     }
 }
 
 #[test]
 fn detects_uranium_masked_by_ten_times_stronger_medical_source() {
-    let interpreter = run_long_pass(56, None, |_| [source(&[(140.5, 1.0)], 5_000.0), source(URANIUM, 500.0)]);
+    let interpreter = run_long_pass(56, None, |_| {
+        [
+            source_spectrum(&[(140.5, 1.0)], 5_000.0),
+            source_spectrum(URANIUM, 500.0),
+        ]
+    });
     let explanation = interpreter.explanation().unwrap();
     assert!(
         explanation.identifies("Tc99m") && explanation.identifies("U235"),
@@ -267,10 +272,13 @@ fn detects_uranium_masked_by_ten_times_stronger_medical_source() {
 #[test]
 fn unknown_line_alarms_despite_medical_source() {
     let interpreter = run_long_pass(57, None, |_| {
-        [source(&[(140.5, 1.0)], 2_000.0), source(&[(2_300.0, 1.0)], 300.0)]
+        [
+            source_spectrum(&[(140.5, 1.0)], 2_000.0),
+            source_spectrum(&[(2_300.0, 1.0)], 300.0),
+        ]
     });
     assert!(
-        codes(&interpreter).contains(&FindingCode::GammaUnexplained),
+        finding_codes(&interpreter).contains(&FindingCode::GammaUnexplained),
         "{:?}",
         interpreter.findings()
     );
@@ -281,7 +289,7 @@ fn background_suppression_up_to_half_does_not_alarm() {
     for (seed, scale) in [(1, 0.8), (2, 0.65), (3, 0.5)] {
         let mut interpreter = SpectralInterpreter::new(Some(background()), None, 30);
         interpreter.push(&sample(
-            &mut Noise(seed),
+            &mut TestRng(seed),
             30.0,
             &[&ambient_spectrum(scale * BACKGROUND_CPS)],
             Some(60),
@@ -289,7 +297,7 @@ fn background_suppression_up_to_half_does_not_alarm() {
         interpreter.finish();
         let explanation = interpreter.explanation().unwrap();
         assert!(
-            !explanation.alarms() && (explanation.background_scale - scale).abs() < 0.02,
+            !explanation.raises_alarm() && (explanation.background_scale - scale).abs() < 0.02,
             "{explanation:?}"
         );
     }
@@ -297,25 +305,25 @@ fn background_suppression_up_to_half_does_not_alarm() {
 
 #[test]
 fn neutrons_increase_the_weight() {
-    let (without, _) = run_pass(60, &[0.0; CHANNELS], None, 0);
-    let (with, _) = run_pass(60, &[0.0; CHANNELS], None, 60);
-    assert!(weight(&with) > weight(&without) + 10_000);
-    assert!(codes(&with).contains(&FindingCode::NeutronAlarm));
+    let (without_neutrons, _) = run_pass(60, &[0.0; CHANNELS], None, 0);
+    let (with_neutrons, _) = run_pass(60, &[0.0; CHANNELS], None, 60);
+    assert!(weight(&with_neutrons) > weight(&without_neutrons) + 10_000);
+    assert!(finding_codes(&with_neutrons).contains(&FindingCode::NeutronAlarm));
 }
 
 #[test]
 fn evidence_appears_after_one_second_and_grows_with_source_strength() {
-    let (interpreter, steps) = run_pass(70, &source(URANIUM, 900.0), None, 0);
+    let (interpreter, steps) = run_pass(70, &source_spectrum(URANIUM, 900.0), None, 0);
     assert!(nuclear_weight(&steps[2]) <= 0, "{:?}", steps[2]);
     assert!(steps[3..].iter().all(|step| nuclear_weight(step) > 10_000), "{steps:?}");
-    let (weaker, _) = run_pass(70, &source(URANIUM, 300.0), None, 0);
+    let (weaker, _) = run_pass(70, &source_spectrum(URANIUM, 300.0), None, 0);
     let evidence = |interpreter: &SpectralInterpreter| interpreter.explanation().map_or(0.0, |found| found.evidence);
     assert!(evidence(&interpreter) > evidence(&weaker));
 }
 
 #[test]
 fn invalid_spectra_are_reported_and_ignored() {
-    let good = sample(&mut Noise(80), 1.0, &[&ambient_spectrum(BACKGROUND_CPS)], Some(1));
+    let good = sample(&mut TestRng(80), 1.0, &[&ambient_spectrum(BACKGROUND_CPS)], Some(1));
     let codes_after = |change: &dyn Fn(&mut DetectorCounts)| {
         let mut bad = good.clone();
         change(&mut bad.detectors[0]);
@@ -327,7 +335,7 @@ fn invalid_spectra_are_reported_and_ignored() {
         interpreter.push(&bad);
         assert_eq!(interpreter.explanation().cloned(), before);
         assert_eq!(interpreter.finish().ability, Ability::Shielded);
-        codes(&interpreter)
+        finding_codes(&interpreter)
     };
     assert!(codes_after(&|bad| bad.live_time_us = 0).contains(&FindingCode::LiveTimeMissing));
     let codes_with_calibration = |calibration: Vec<f64>| {
@@ -344,7 +352,7 @@ fn invalid_spectra_are_reported_and_ignored() {
 
 #[test]
 fn pass_without_spectra_is_inconclusive() {
-    let mut counts_only = sample(&mut Noise(90), 1.0, &[&ambient_spectrum(BACKGROUND_CPS)], None);
+    let mut counts_only = sample(&mut TestRng(90), 1.0, &[&ambient_spectrum(BACKGROUND_CPS)], None);
     counts_only.detectors[0].spectrum = None;
     let mut interpreter = SpectralInterpreter::new(Some(background()), None, 4);
     interpreter.push(&counts_only);
@@ -353,7 +361,7 @@ fn pass_without_spectra_is_inconclusive() {
         interpreter.interpretation()
     };
     assert_eq!((result.weights, result.ability), (Weights::ZERO, Ability::Shielded));
-    assert!(codes(&interpreter).contains(&FindingCode::SpectrumMissing));
+    assert!(finding_codes(&interpreter).contains(&FindingCode::SpectrumMissing));
 }
 
 #[test]
@@ -385,7 +393,7 @@ fn recorded_pass_yields_occupancy_background_and_per_second_evidence() {
     };
     let record = n42::read(&bytes).unwrap();
     let samples: Vec<RadiationSample> = record
-        .of_class(SampleClass::Foreground)
+        .samples_of_class(SampleClass::Foreground)
         .cloned()
         .map(RadiationSample::from)
         .collect();

@@ -9,7 +9,7 @@ const GROUPS: usize = 128;
 /// The number of discrete scattering angles.
 const ANGLES: u32 = 96;
 /// The number of integration steps through a shielding layer.
-const SLICES: u32 = 24;
+const LAYER_STEPS: u32 = 24;
 /// The fraction of backscattered photons that still escape, because the shielding surrounds the source.
 const BACKSCATTER_ESCAPE_FRACTION: f64 = 0.6;
 /// Photons reflected by the surroundings per photon that reaches the detector. Roughly the albedo of concrete at a few
@@ -55,18 +55,18 @@ impl Transport {
     /// Computes a layer of `depth` g/cm² in the straight-ahead approximation: scattered photons continue along the
     /// layer's normal.
     pub(super) fn layer(&self, material: Material, depth: f64) -> Layer {
-        let slice = depth / f64::from(SLICES);
+        let slice = depth / f64::from(LAYER_STEPS);
         let probabilities = |kev: f64| {
-            let transmission = libm::exp(-material.total(kev) * slice);
+            let transmission = libm::exp(-material.total_attenuation(kev) * slice);
             (
                 transmission,
-                (1.0 - transmission) * material.scattering(kev) / material.total(kev),
+                (1.0 - transmission) * material.scattering_attenuation(kev) / material.total_attenuation(kev),
             )
         };
         let (transmission, scattering): (Vec<f64>, Vec<f64>) = self.groups.centres_kev().map(probabilities).unzip();
         let scattered_from = |group: usize| {
             let (mut direct, mut scattered) = (1.0, vec![0.0; group + 1]);
-            for _ in 0..SLICES {
+            for _ in 0..LAYER_STEPS {
                 let mut hits: Vec<f64> = scattered
                     .iter()
                     .zip(&scattering)
@@ -91,8 +91,8 @@ impl Transport {
 
     /// Returns the photons that leave `layer`. Unscattered lines retain their exact energies.
     pub(super) fn transmit(&self, emission: &Emission, layer: &Layer) -> Emission {
-        let transmission = |kev: f64| libm::exp(-layer.material.total(kev) * layer.depth);
-        let scattered = apply_kernel(&layer.scattered, &self.grouped(emission));
+        let transmission = |kev: f64| libm::exp(-layer.material.total_attenuation(kev) * layer.depth);
+        let scattered = apply_kernel(&layer.scattered, &self.sum_by_group(emission));
         let groups = self.groups.centres_kev().zip(&emission.continuum).zip(scattered);
         Emission {
             lines: emission
@@ -108,7 +108,7 @@ impl Transport {
 
     /// Returns the photons reflected by the ground, walls and vehicle, per group.
     pub(super) fn reflected(&self, emission: &Emission) -> Vec<f64> {
-        let mut photons = apply_kernel(&self.first_reflection, &self.grouped(emission));
+        let mut photons = apply_kernel(&self.first_reflection, &self.sum_by_group(emission));
         let (mut reflected, mut share) = (vec![0.0; GROUPS], ALBEDO);
         for _ in 0..BOUNCES {
             for (sum, photons) in reflected.iter_mut().zip(&photons) {
@@ -121,7 +121,7 @@ impl Transport {
     }
 
     /// Sums the lines and the continuum into energy groups.
-    pub(super) fn grouped(&self, emission: &Emission) -> Vec<f64> {
+    pub(super) fn sum_by_group(&self, emission: &Emission) -> Vec<f64> {
         let mut grouped = emission.continuum.clone();
         for (kev, photons) in &emission.lines {
             if let Some(group) = self.groups.bin_of(*kev).and_then(|group| grouped.get_mut(group)) {

@@ -7,12 +7,12 @@ use super::field::{Field, Region, Window, quantile};
 use super::scene::Scene;
 
 /// Half the length of a cargo tier and half the height of a stack. Objects must be smaller than a tier or stack.
-const HALF_GOODS_MM: (f64, f64) = (720.0, 390.0);
+const HALF_STACK_SIZE_MM: (f64, f64) = (720.0, 390.0);
 /// An object's minimum width and height, followed by its minimum contrast in g/cm².
 const SIZE_MIN_MM: (f64, f64) = (90.0, 90.0);
 const CONTRAST_MIN: f32 = 6.0;
 /// The extent of the corner posts from the ends, and of pallets from the floor.
-const FITTINGS_MM: (f64, f64) = (90.0, 240.0);
+const FITTINGS_MARGIN_MM: (f64, f64) = (90.0, 240.0);
 /// A region with a greater height-to-width ratio is the wall of a tyre or drum.
 const MAX_ASPECT_RATIO: f32 = 2.5;
 /// A region is a free-standing package if the surrounding mass is below this fraction of its contrast.
@@ -20,7 +20,7 @@ const FREE_STANDING_RATIO: f32 = 0.25;
 /// Up to this many peaks are outlined, trying each fraction of the peak height in `OUTLINE_LEVELS` in turn. Higher
 /// levels separate touching objects.
 const PEAKS_MAX: usize = 32;
-const LEVELS: [f32; 3] = [0.5, 0.75, 0.87];
+const OUTLINE_LEVELS: [f32; 3] = [0.5, 0.75, 0.87];
 /// Distances from an outline to the comparison ring, and to the edge of the area used to estimate clutter.
 const RING_RADIUS_CELLS: usize = 3;
 const CLUTTER_RADIUS_CELLS: usize = 8;
@@ -52,33 +52,35 @@ struct BlobSearch<'a> {
     /// The median of the goods in each row.
     row_medians: Vec<f32>,
     /// Lighter cells count as air. `None` for an empty container, where objects are compared with air.
-    goods_min: Option<f32>,
+    goods_threshold: Option<f32>,
     /// The clutter of the whole load, in g/cm².
     clutter: f32,
 }
 
 /// Returns the blobs in the scene, sorted by descending score.
 pub(in crate::radiography) fn find(scene: &Scene, empty: bool) -> Vec<Blob> {
-    let (search, half) = (BlobSearch::new(scene, empty), scene.cells(HALF_GOODS_MM));
+    let (search, half_stack) = (BlobSearch::new(scene, empty), scene.mm_to_cells(HALF_STACK_SIZE_MM));
     let mass = &search.mass;
     // The top-hat transform outlines an object regardless of its stack's thickness, but mistakes a cluster of objects
     // for a stack.
-    let (tiers, stacks) = (mass.open_rows(half.0), mass.transposed().open_rows(half.1));
+    let (tiers, stacks) = (mass.open_rows(half_stack.0), mass.transposed().open_rows(half_stack.1));
     let top_hat =
         mass.map_cells(|column, row| mass.at(column, row) - tiers.at(column, row).max(stacks.at(row, column)));
-    let with_gaps = smoothed(&scene.with_gaps);
+    let with_gaps = smoothed(&scene.mass_with_gaps);
     let row_excess = mass.map_cells(|column, row| with_gaps.at(column, row) - search.row_medians[row]);
     let mut blobs: Vec<Blob> = Vec::new();
-    for (plane, levels) in [(&top_hat, &LEVELS[..1]), (&row_excess, &LEVELS[..])] {
-        for peak in peaks(plane, scene.cells(FITTINGS_MM).1 / 2) {
-            let peak_cell = Window::at(peak, (1, 1));
+    for (plane, levels) in [(&top_hat, &OUTLINE_LEVELS[..1]), (&row_excess, &OUTLINE_LEVELS[..])] {
+        for peak in peaks(plane, scene.mm_to_cells(FITTINGS_MARGIN_MM).1 / 2) {
+            let peak_cell = Window::new(peak, (1, 1));
             if !blobs.iter().any(|existing| existing.window.overlaps(&peak_cell)) {
-                let outline = levels.iter().find_map(|level| outline(plane, peak, *level, half.0));
+                let outline = levels
+                    .iter()
+                    .find_map(|level| outline(plane, peak, *level, half_stack.0));
                 let blob = outline.and_then(|region| search.measure(plane, &region));
                 let is_new = |blob: &Blob| {
                     !blobs
                         .iter()
-                        .any(|existing| existing.window.overlaps(&blob.window.middle()))
+                        .any(|existing| existing.window.overlaps(&blob.window.centre_cell()))
                 };
                 let new = blob.filter(is_new);
                 blobs.extend(new);
@@ -91,19 +93,19 @@ pub(in crate::radiography) fn find(scene: &Scene, empty: bool) -> Vec<Blob> {
 
 impl<'a> BlobSearch<'a> {
     fn new(scene: &'a Scene, empty: bool) -> Self {
-        let (mass, goods_min) = (smoothed(&scene.mass), (!empty).then_some(scene.goods_min));
+        let (mass, goods_threshold) = (smoothed(&scene.mass), (!empty).then_some(scene.goods_threshold));
         let sampled = || (TEXTURE_STEP..mass.columns).step_by(3);
         let row_median = |row| {
             median(
                 sampled()
                     .map(|column| mass.at(column, row))
-                    .filter(|mass| Some(*mass) > goods_min),
+                    .filter(|mass| Some(*mass) > goods_threshold),
             )
         };
         let row_medians = Vec::from_iter((0..mass.rows).map(row_median));
         let cells = sampled().flat_map(|column| (0..mass.rows).step_by(2).map(move |row| (column, row)));
         let mut goods = Vec::from_iter(cells.map(|(column, row)| (column, row, mass.at(column, row))));
-        goods.retain(|cell| Some(cell.2) > goods_min);
+        goods.retain(|cell| Some(cell.2) > goods_threshold);
         // Exclude the thin upper edge, which is smooth in any load.
         let typical = median(goods.iter().map(|cell| cell.2));
         goods.retain(|cell| empty || cell.2 > 0.3 * typical);
@@ -117,7 +119,7 @@ impl<'a> BlobSearch<'a> {
             scene,
             mass,
             row_medians,
-            goods_min,
+            goods_threshold,
             clutter: CLUTTER_MIN + 0.5 * spread + texture,
         }
     }
@@ -130,12 +132,15 @@ impl<'a> BlobSearch<'a> {
             row_medians,
             ..
         } = self;
-        let (Window { columns, rows }, min_size, fittings) =
-            (bounds, scene.cells(SIZE_MIN_MM), scene.cells(FITTINGS_MM));
+        let (Window { columns, rows }, min_size, fittings) = (
+            bounds,
+            scene.mm_to_cells(SIZE_MIN_MM),
+            scene.mm_to_cells(FITTINGS_MARGIN_MM),
+        );
         let compact = columns.len() >= min_size.0
             && (min_size.1..=(MAX_ASPECT_RATIO * columns.len() as f32) as usize).contains(&rows.len());
-        let from_end = scene.from_end[columns.start].min(scene.from_end[columns.end - 1]);
-        if !compact || from_end < fittings.0 || rows.start + fittings.1 >= mass.rows {
+        let distance_to_end = scene.distance_to_end[columns.start].min(scene.distance_to_end[columns.end - 1]);
+        if !compact || distance_to_end < fittings.0 || rows.start + fittings.1 >= mass.rows {
             return None;
         }
         let upper_quantile = |value: &dyn Fn(usize, usize) -> f32| {
@@ -160,13 +165,15 @@ impl<'a> BlobSearch<'a> {
         let row_excess = upper_quantile(&|column, row| mass.at(column, row) - row_medians[row]);
         let signal = contrast.min(ring_excess).min(row_excess);
         if signal < SCORE_MIN * self.clutter
-            || (self.goods_min.is_some() && background < scene.goods_min.max(FREE_STANDING_RATIO * contrast))
+            || (self.goods_threshold.is_some()
+                && background < scene.goods_threshold.max(FREE_STANDING_RATIO * contrast))
         {
             return None;
         }
-        let goods = surrounding_cells(CLUTTER_RADIUS_CELLS).filter(|(_, cell_mass)| Some(*cell_mass) > self.goods_min);
+        let goods =
+            surrounding_cells(CLUTTER_RADIUS_CELLS).filter(|(_, cell_mass)| Some(*cell_mass) > self.goods_threshold);
         let spread = median(goods.map(|(row, cell_mass)| (cell_mass - row_medians[row]).abs()));
-        let score = signal / (self.clutter + 0.4 * spread + 0.3 * scene.greys.quantisation_step(background));
+        let score = signal / (self.clutter + 0.4 * spread + 0.3 * scene.grey_depth.quantisation_step(background));
         let sum: f32 = cells.iter().map(|&(column, row)| plane.at(column, row)).sum();
         (score >= SCORE_MIN).then(|| Blob {
             window: bounds.clone(),
@@ -215,7 +222,7 @@ fn peaks(plane: &Field, floor_rows: usize) -> Vec<(usize, usize)> {
 /// `radius` or a higher peak.
 fn outline(plane: &Field, peak: (usize, usize), level: f32, radius: usize) -> Option<Region> {
     let top = plane.at(peak.0, peak.1);
-    let mut bounds = Window::at(peak, (1, 1));
+    let mut bounds = Window::new(peak, (1, 1));
     let (mut cells, mut next) = (vec![peak], 0);
     let index = |(column, row): (usize, usize)| (column + radius - peak.0) * (2 * radius + 1) + row + radius - peak.1;
     let mut visited = vec![false; (2 * radius + 1).pow(2)];
@@ -225,7 +232,7 @@ fn outline(plane: &Field, peak: (usize, usize), level: f32, radius: usize) -> Op
             return None;
         }
         next += 1;
-        bounds = bounds.union(&Window::at((column, row), (1, 1)));
+        bounds = bounds.union(&Window::new((column, row), (1, 1)));
         for cell in [
             (column.wrapping_sub(1), row),
             (column + 1, row),

@@ -18,7 +18,7 @@ pub(in crate::radiography) struct Window {
 }
 
 impl Window {
-    pub(crate) fn at((column, row): (usize, usize), (width, height): (usize, usize)) -> Self {
+    pub(crate) fn new((column, row): (usize, usize), (width, height): (usize, usize)) -> Self {
         Self {
             columns: column..column + width,
             rows: row..row + height,
@@ -48,8 +48,8 @@ impl Window {
     }
 
     /// Returns the central cell as a 1×1 window.
-    pub(crate) fn middle(&self) -> Self {
-        Self::at(
+    pub(crate) fn centre_cell(&self) -> Self {
+        Self::new(
             (
                 self.columns.start.midpoint(self.columns.end),
                 self.rows.start.midpoint(self.rows.end),
@@ -93,7 +93,7 @@ impl Field {
     }
 
     pub(crate) fn bounds(&self) -> Window {
-        Window::at((0, 0), (self.columns, self.rows))
+        Window::new((0, 0), (self.columns, self.rows))
     }
 
     #[inline]
@@ -175,7 +175,7 @@ impl Field {
         let fits = IntegralImage::new(&self.map_cells(|column, row| {
             let inside = column < corners.0 && row < corners.1;
             f32::from(u8::from(
-                inside && sums.mean(&Window::at((column, row), size)) >= MIN_FILL,
+                inside && sums.mean(&Window::new((column, row), size)) >= MIN_FILL,
             ))
         }));
         let covered = |column: usize, row: usize| {
@@ -185,14 +185,17 @@ impl Field {
             };
             fits.mean(&corners) > 0.0
         };
-        regions(&self.bounds(), covered)
+        connected_regions(&self.bounds(), covered)
     }
 }
 
 /// Returns the connected components of the cells in `within` that satisfy `predicate`.
-pub(in crate::radiography) fn regions(within: &Window, predicate: impl Fn(usize, usize) -> bool) -> Vec<Region> {
+pub(in crate::radiography) fn connected_regions(
+    within: &Window,
+    predicate: impl Fn(usize, usize) -> bool,
+) -> Vec<Region> {
     let mut unvisited: Vec<bool> = within.cells().map(|(column, row)| predicate(column, row)).collect();
-    let mut take = |(column, row): (usize, usize)| {
+    let mut try_visit = |(column, row): (usize, usize)| {
         within.columns.contains(&column)
             && within.rows.contains(&row)
             && std::mem::take(
@@ -201,20 +204,20 @@ pub(in crate::radiography) fn regions(within: &Window, predicate: impl Fn(usize,
     };
     let mut found = Vec::new();
     for start in within.cells() {
-        if !take(start) {
+        if !try_visit(start) {
             continue;
         }
-        let (mut cells, mut bounds, mut next) = (vec![start], Window::at(start, (1, 1)), 0);
+        let (mut cells, mut bounds, mut next) = (vec![start], Window::new(start, (1, 1)), 0);
         while let Some((column, row)) = cells.get(next).copied() {
             next += 1;
-            bounds = bounds.union(&Window::at((column, row), (1, 1)));
+            bounds = bounds.union(&Window::new((column, row), (1, 1)));
             let neighbours = [
                 (column.wrapping_sub(1), row),
                 (column + 1, row),
                 (column, row.wrapping_sub(1)),
                 (column, row + 1),
             ];
-            cells.extend(neighbours.into_iter().filter(|cell| take(*cell)));
+            cells.extend(neighbours.into_iter().filter(|cell| try_visit(*cell)));
         }
         found.push(Region { cells, bounds });
     }
@@ -341,7 +344,7 @@ mod tests {
 
     #[test]
     fn an_opening_keeps_blocks_and_drops_lines() {
-        let block = Window::at((4, 3), (5, 4));
+        let block = Window::new((4, 3), (5, 4));
         let predicate = |column, row| row == 9 || (block.columns.contains(&column) && block.rows.contains(&row));
         let found = Field::from_fn(20, 12, |_, _| 0.0).solid_regions((3, 3), predicate);
         let found: Vec<_> = found

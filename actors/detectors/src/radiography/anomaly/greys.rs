@@ -5,7 +5,7 @@ use crate::radiography::grid::Grid;
 use crate::radiography::load::Load;
 
 /// The transmission step between grey levels.
-const STEP: f64 = 1.0 / 255.0;
+const GREY_STEP: f64 = 1.0 / 255.0;
 /// Mass attenuation of goods in a hardened 6 to 9 MV beam, in cm²/g.
 const ATTENUATION: f64 = 0.033;
 /// Grey levels that rounding and JPEG compression make indistinguishable from black.
@@ -15,7 +15,7 @@ const BLACK_LEVELS: f64 = 2.0;
 const EQUALITY_TOLERANCE: f64 = 2e-5;
 const MAX_NOISE: f64 = 1.0;
 /// Cells up to this mass in g/cm² are ignored, because air may be clipped to white at any bit depth.
-const AIR_MAX: f32 = 1.0;
+const MAX_AIR_MASS: f32 = 1.0;
 /// An image counts as quantised if equal and noisy pairs each exceed this fraction of all neighbouring pairs.
 const MIN_PAIR_FRACTION: f64 = 0.015;
 
@@ -33,17 +33,17 @@ impl GreyDepth {
     /// them differ.
     pub(crate) fn detect(grid: &Grid, load: &Load) -> Self {
         // Check the pixel values first, because a cluttered load has few equal neighbours.
-        if grid.raster().fills_8_bits() {
+        if grid.raster().spans_8_bit_range() {
             return Self::Coarse;
         }
         let (mut pairs, mut equal, mut noisy) = (0.0, 0.0, 0.0);
         // Use the unrectified image, because interpolation hides quantisation.
         let raster = grid.raster();
         for column in (load.columns.0..load.columns.1).step_by(5) {
-            let penetrated_mass = |row: usize| Some(raster.cell(column, row).filter(|cell| !cell.dark)?.areal[0]);
+            let penetrated_mass = |row: usize| Some(raster.cell(column, row).filter(|cell| !cell.dark)?.areal_mass[0]);
             let masses: Vec<f32> = (0..raster.rows())
                 .filter_map(penetrated_mass)
-                .filter(|mass| *mass > AIR_MAX)
+                .filter(|mass| *mass > MAX_AIR_MASS)
                 .collect();
             for difference in masses.windows(2).map(|pair| f64::from((pair[1] - pair[0]).abs())) {
                 pairs += 1.0;
@@ -60,8 +60,8 @@ impl GreyDepth {
 
     /// Like `detect`, but treats every image with 8-bit values as coarse. A site model would otherwise mistake some of
     /// them for images from a different scanner.
-    pub(crate) fn detect_for_site(grid: &Grid, load: &Load) -> Self {
-        if grid.raster().has_8_bits() {
+    pub(crate) fn detect_for_site_model(grid: &Grid, load: &Load) -> Self {
+        if grid.raster().fits_in_8_bits() {
             Self::Coarse
         } else {
             Self::detect(grid, load)
@@ -72,7 +72,7 @@ impl GreyDepth {
     pub(crate) fn stabilise(self, areal: f64) -> f64 {
         match self {
             Self::Fine => areal,
-            Self::Coarse => -libm::log(libm::exp(-ATTENUATION * areal) + BLACK_LEVELS * STEP) / ATTENUATION,
+            Self::Coarse => -libm::log(libm::exp(-ATTENUATION * areal) + BLACK_LEVELS * GREY_STEP) / ATTENUATION,
         }
     }
 
@@ -80,7 +80,7 @@ impl GreyDepth {
     pub(crate) fn quantisation_step(self, stabilised: f32) -> f32 {
         match self {
             Self::Fine => 0.0,
-            Self::Coarse => (STEP / ATTENUATION) as f32 * libm::expf(ATTENUATION as f32 * stabilised),
+            Self::Coarse => (GREY_STEP / ATTENUATION) as f32 * libm::expf(ATTENUATION as f32 * stabilised),
         }
     }
 }

@@ -18,12 +18,12 @@ const MIN_SEPARATION_MM: f64 = 600.0;
 const SEGMENT_MM: f64 = 360.0;
 /// The minimum and maximum number of matches per column.
 const MATCH_COUNT: (usize, usize) = (2, 5);
-/// A match's distance may be at most this multiple of the best match's, plus [`NOISE`].
+/// A match's distance may be at most this multiple of the best match's, plus [`NOISE_TOLERANCE`].
 const MAX_DISTANCE_RATIO: f32 = 2.0;
 /// Noise tolerance per cell, in g/cm².
-const NOISE: f32 = 0.5;
+const NOISE_TOLERANCE: f32 = 0.5;
 /// The minimum areal mass for measuring a stack's height, in g/cm².
-const STACK_MIN: f32 = 15.0;
+const MIN_STACK_MASS: f32 = 15.0;
 /// The stretched prediction must reduce the error to below this fraction, because stretching also absorbs part of an
 /// object on top of the goods.
 const STRETCHED_MISFIT_MAX: f32 = 0.5;
@@ -31,7 +31,7 @@ const STRETCHED_MISFIT_MAX: f32 = 0.5;
 const VOTE_RADIUS: usize = 2;
 
 /// Returns the predicted mass of each cell.
-pub(super) fn expected(scene: &Scene) -> Field {
+pub(super) fn predict_mass(scene: &Scene) -> Field {
     let mass = &scene.mass;
     let mut prediction = median_of_matches(mass, scene);
     if scene.view == View::Above {
@@ -73,14 +73,14 @@ pub(super) fn expected(scene: &Scene) -> Field {
 /// Predicts each column as the median of its matches. Columns without a match, as in a very short load, are left
 /// unchanged.
 fn median_of_matches(mass: &Field, scene: &Scene) -> Field {
-    let (min_separation, _) = scene.cells((MIN_SEPARATION_MM, 0.0));
-    let (segment_len, _) = scene.cells((SEGMENT_MM, 0.0));
+    let (min_separation, _) = scene.mm_to_cells((MIN_SEPARATION_MM, 0.0));
+    let (segment_len, _) = scene.mm_to_cells((SEGMENT_MM, 0.0));
     let segments = mass.columns.div_ceil(segment_len);
-    let mut nearest = nearest(mass, min_separation, segment_len);
+    let mut nearest = best_matches(mass, min_separation, segment_len);
     let mut expected = mass.clone();
     for (cells, matches) in expected.values.chunks_mut(mass.rows).zip(nearest.chunks_mut(segments)) {
         matches.sort_by(|a, b| a.0.total_cmp(&b.0));
-        let limit = MAX_DISTANCE_RATIO * matches[0].0 + NOISE * mass.rows as f32;
+        let limit = MAX_DISTANCE_RATIO * matches[0].0 + NOISE_TOLERANCE * mass.rows as f32;
         let found = matches
             .iter()
             .take(MATCH_COUNT.1)
@@ -103,7 +103,7 @@ fn median_of_matches(mass: &Field, scene: &Scene) -> Field {
 
 /// Returns the `(distance, index)` of each column's best match in each segment.
 #[multiversion(targets("x86_64+avx2"))]
-fn nearest(mass: &Field, min_separation: usize, segment_len: usize) -> Vec<(f32, usize)> {
+fn best_matches(mass: &Field, min_separation: usize, segment_len: usize) -> Vec<(f32, usize)> {
     let segments = mass.columns.div_ceil(segment_len);
     let columns: Vec<(usize, &[f32])> = (0..mass.columns)
         .map(|at| (at / segment_len, mass.column(at)))
@@ -160,12 +160,12 @@ fn distance(left: &[f32], right: &[f32]) -> f32 {
 /// Returns the fractional row where a column first reaches half its stack's mass. Returns `None` if there is no stack,
 /// or the row is at the top or bottom edge.
 fn stack_top(column: &[f32]) -> Option<f32> {
-    let full = quantile(&mut column.to_vec(), 0.9);
-    let row = column.iter().position(|mass| *mass >= full / 2.0)?;
-    if full < STACK_MIN || row == 0 || row + 2 >= column.len() {
+    let stack_mass = quantile(&mut column.to_vec(), 0.9);
+    let row = column.iter().position(|mass| *mass >= stack_mass / 2.0)?;
+    if stack_mass < MIN_STACK_MASS || row == 0 || row + 2 >= column.len() {
         return None;
     }
-    Some(row as f32 - (column[row] - full / 2.0) / (column[row] - column[row - 1]))
+    Some(row as f32 - (column[row] - stack_mass / 2.0) / (column[row] - column[row - 1]))
 }
 
 /// Samples `row` of a column rescaled so that the stack's top moves from row `from` to row `to`, with the floor fixed.

@@ -20,13 +20,13 @@ pub(in crate::radiography) struct Scene {
     /// Cellulose-equivalent areal mass of the goods, in g/cm².
     pub(crate) mass: Field,
     /// `mass` before gaps were filled.
-    pub(crate) with_gaps: Field,
-    pub(crate) greys: GreyDepth,
+    pub(crate) mass_with_gaps: Field,
+    pub(crate) grey_depth: GreyDepth,
     pub(crate) view: View,
     /// The minimum areal mass that counts as goods, in g/cm².
-    pub(crate) goods_min: f32,
+    pub(crate) goods_threshold: f32,
     /// Each column's distance from the nearest end of its container, in columns.
-    pub(crate) from_end: Vec<usize>,
+    pub(crate) distance_to_end: Vec<usize>,
     /// The grid column at which the scene starts.
     first_column: usize,
     cell_mm: (f64, f64),
@@ -34,17 +34,24 @@ pub(in crate::radiography) struct Scene {
 
 impl Scene {
     /// Extracts the cargo space. Returns `None` if it has no cells.
-    pub(crate) fn new(grid: &Grid, load: &Load, view: View, greys: GreyDepth, manifest: &Manifest) -> Option<Self> {
+    pub(crate) fn new(
+        grid: &Grid,
+        load: &Load,
+        view: View,
+        grey_depth: GreyDepth,
+        manifest: &Manifest,
+    ) -> Option<Self> {
         // If a declared reefer unit was not located, it could be at either end, so trim both.
-        let unit_missing = load.machinery.is_none() && SizeType(&manifest.size_type).is_reefer() == Some(true);
+        let unit_missing =
+            load.reefer_unit_columns.is_none() && SizeType(&manifest.size_type).is_reefer() == Some(true);
         let trim = if unit_missing {
             (REEFER_UNIT_DEPTH_MM / grid.cell_mm().0) as usize
         } else {
             0
         };
         let columns = (load.columns.0 + trim, load.columns.1.saturating_sub(trim));
-        let mut scene = Self::from_columns(grid, load, view, greys, columns)?;
-        scene.mass = scene.mass.close_rows(scene.cells((HALF_GAP_MM, 0.0)).0);
+        let mut scene = Self::from_columns(grid, load, view, grey_depth, columns)?;
+        scene.mass = scene.mass.close_rows(scene.mm_to_cells((HALF_GAP_MM, 0.0)).0);
         Some(scene)
     }
 
@@ -53,7 +60,7 @@ impl Scene {
         grid: &Grid,
         load: &Load,
         view: View,
-        greys: GreyDepth,
+        grey_depth: GreyDepth,
         (first_column, end): (usize, usize),
     ) -> Option<Self> {
         let (_, rows) = grid.size();
@@ -61,10 +68,10 @@ impl Scene {
             return None;
         }
         let mass = Field::from_fn(end - first_column, rows, |column, row| {
-            let areal = grid.areal(first_column + column, row, 0);
-            areal.map_or(f32::NAN, |areal| (greys.stabilise(areal) - load.walls) as f32)
+            let areal = grid.areal_mass(first_column + column, row, 0);
+            areal.map_or(f32::NAN, |areal| (grey_depth.stabilise(areal) - load.wall_mass) as f32)
         });
-        let from_end = |column: usize| {
+        let distance_to_end = |column: usize| {
             let interior = grid
                 .body_at(column as f64)
                 .map_or(first_column..end, |body| body.interior.clone());
@@ -73,19 +80,19 @@ impl Scene {
         };
         let mass = mass.fill_missing();
         Some(Self {
-            from_end: (first_column..end).map(from_end).collect(),
-            with_gaps: mass.clone(),
+            distance_to_end: (first_column..end).map(distance_to_end).collect(),
+            mass_with_gaps: mass.clone(),
             mass,
-            greys,
+            grey_depth,
             view,
-            goods_min: load.goods_min as f32,
+            goods_threshold: load.goods_threshold as f32,
             first_column,
             cell_mm: grid.cell_mm(),
         })
     }
 
     /// Converts a width and height to cells, with a minimum of 1 each.
-    pub(crate) fn cells(&self, (width_mm, height_mm): (f64, f64)) -> (usize, usize) {
+    pub(crate) fn mm_to_cells(&self, (width_mm, height_mm): (f64, f64)) -> (usize, usize) {
         let cells = |mm: f64, cell: f64| ((mm / cell).round() as usize).max(1);
         (cells(width_mm, self.cell_mm.0), cells(height_mm, self.cell_mm.1))
     }
@@ -105,12 +112,13 @@ impl Scene {
     }
 
     /// Returns a window's bounding box in image pixels.
-    pub(crate) fn pixels(&self, grid: &Grid, window: &Window) -> Bounds {
+    pub(crate) fn pixel_bounds(&self, grid: &Grid, window: &Window) -> Bounds {
         let (left, right) = (
             self.first_column + window.columns.start,
             self.first_column + window.columns.end,
         );
-        let [a, b, c, d] = grid.corners([left, window.rows.start, right, window.rows.end].map(|cells| cells as f64));
+        let [a, b, c, d] =
+            grid.pixel_corners([left, window.rows.start, right, window.rows.end].map(|cells| cells as f64));
         [a.0.min(d.0), a.1.min(b.1), b.0.max(c.0), c.1.max(d.1)]
     }
 

@@ -10,7 +10,7 @@ use super::scene::Scene;
 use crate::radiography::sorted_blocks::{self, SortedBlock};
 
 /// Window widths and heights, covering objects from a lead pot, bag or rifle up to a person or pallet.
-pub(in crate::radiography) const SIZES_MM: [(f64, f64); 9] = [
+pub(in crate::radiography) const WINDOW_SIZES_MM: [(f64, f64); 9] = [
     (90.0, 90.0),
     (150.0, 150.0),
     (240.0, 210.0),
@@ -23,7 +23,7 @@ pub(in crate::radiography) const SIZES_MM: [(f64, f64); 9] = [
 ];
 /// The number of leading entries in `WINDOW_SIZES_MM` that count as small. Small windows are far more numerous, so
 /// their best score is higher by chance. `LARGE_WINDOW_BOOST` compensates for this.
-const SMALL_SIZES: usize = 3;
+const SMALL_SIZE_COUNT: usize = 3;
 const LARGE_WINDOW_BOOST: f32 = 1.2;
 /// The gap between a window and its surrounding strips, which allows for soft edges. The strips are `SURROUND_CELLS`
 /// deep.
@@ -79,8 +79,8 @@ impl Sign {
 #[derive(Debug, Clone, PartialEq)]
 pub(in crate::radiography) struct Peak {
     pub(crate) window: Window,
-    /// Index into [`SIZES_MM`].
-    pub(crate) size: usize,
+    /// Index into [`WINDOW_SIZES_MM`].
+    pub(crate) size_index: usize,
     pub(crate) sign: Sign,
     /// Magnitude of the deviation, in g/cm². Always positive.
     pub(crate) contrast: f32,
@@ -164,8 +164,8 @@ struct WindowSearch<'a> {
     texture: Texture,
     irregularity: f32,
     /// Masks of the columns (`end_mask`) and rows (`rail_mask`) where the frame may appear.
-    on_ends: Band,
-    on_rails: Band,
+    end_mask: Band,
+    rail_mask: Band,
 }
 
 /// The result of the sliding-window search.
@@ -176,13 +176,13 @@ pub(in crate::radiography) struct WindowScores {
     /// For each size, the highest ratio of horizontal contrast to row clutter among windows on goods. It has no
     /// tolerance for edges or fittings, so the rules ignore it. Trained models use it to find faint objects in uniform
     /// goods.
-    pub(crate) row_scores: [f32; SIZES_MM.len()],
+    pub(crate) row_scores: [f32; WINDOW_SIZES_MM.len()],
 }
 
 /// Runs the search over a scene and its residual. `irregularity` (at most 1) scales the tolerance for edges and rails.
 pub(super) fn score_windows(scene: &Scene, residual: &Field, irregularity: f32) -> WindowScores {
-    let (ends, rails) = scene.cells(FRAME_MM);
-    let flags = |length: usize, flagged: &dyn Fn(usize) -> bool| {
+    let (ends, rails) = scene.mm_to_cells(FRAME_MM);
+    let build_mask = |length: usize, flagged: &dyn Fn(usize) -> bool| {
         IntegralImage::new(&Field::from_fn(length, 1, |at, _| f32::from(flagged(at)))).band(&(0..1))
     };
     let search = WindowSearch {
@@ -191,15 +191,15 @@ pub(super) fn score_windows(scene: &Scene, residual: &Field, irregularity: f32) 
         residual: IntegralImage::new(residual),
         texture: Texture::new(scene, residual),
         irregularity,
-        on_ends: flags(residual.columns, &|column| scene.from_end[column] < ends),
-        on_rails: flags(residual.rows, &|row| row < rails || row + rails >= residual.rows),
+        end_mask: build_mask(residual.columns, &|column| scene.distance_to_end[column] < ends),
+        rail_mask: build_mask(residual.rows, &|row| row < rails || row + rails >= residual.rows),
     };
     let WindowScores {
         mut peaks,
         mut row_scores,
     } = WindowScores::default();
-    for (size, mm) in SIZES_MM.into_iter().enumerate() {
-        let cells = scene.cells(mm);
+    for (size, mm) in WINDOW_SIZES_MM.into_iter().enumerate() {
+        let cells = scene.mm_to_cells(mm);
         let starts = |length: usize, side: usize| {
             let last = length.checked_sub(side);
             let step = side.div_ceil(4);
@@ -210,10 +210,10 @@ pub(super) fn score_windows(scene: &Scene, residual: &Field, irregularity: f32) 
             let rows = row..row + cells.1;
             let (mass, residual_bands) = (Bands::new(&search.mass, &rows), Bands::new(&search.residual, &rows));
             let probe = |column: usize| {
-                let window = Window::at((column, row), cells);
+                let window = Window::new((column, row), cells);
                 search.probe(
                     &window,
-                    size < SMALL_SIZES,
+                    size < SMALL_SIZE_COUNT,
                     &mass.means(&window.columns),
                     &residual_bands.means(&window.columns),
                 )
@@ -221,7 +221,7 @@ pub(super) fn score_windows(scene: &Scene, residual: &Field, irregularity: f32) 
             let probes: Vec<Probe> = starts(residual.columns, cells.0).map(probe).collect();
             row_scores[size] = row_scores[size].max(search.row_score(&probes, cells.0));
             for sign in Sign::BOTH {
-                search.score(&probes, (size, row), sign, &mut peaks);
+                search.collect_peaks(&probes, (size, row), sign, &mut peaks);
             }
         }
     }
@@ -247,23 +247,23 @@ impl WindowSearch<'_> {
         let denser = denser.min(mass.centre - surround);
         // A lighter region that is empty or open on one side is just a gap between goods.
         let lighter = lighter.min(thinner_side.min(thinner_end) - mass.centre);
-        let lighter = if mass.centre > self.scene.goods_min {
+        let lighter = if mass.centre > self.scene.goods_threshold {
             lighter
         } else {
             0.0
         };
         let (width, height) = (window.columns.len() as f32, window.rows.len() as f32);
-        let edges = MISALIGNMENT_CELLS
+        let edge_error = MISALIGNMENT_CELLS
             * self.irregularity
             * ((mass.above - residual.above - mass.below + residual.below)
                 .abs()
                 .max(0.0)
                 / height
                 + (mass.left - residual.left - mass.right + residual.right).abs().max(0.0) / width);
-        let on_ends = self.on_ends.mean(&window.columns);
-        let on_rails = self.on_rails.mean(&window.rows);
-        let frame = FRAME_ERROR * (on_ends + self.irregularity * on_rails);
-        let steel = WALL_ERROR + FITTINGS_ERROR / (width * height).sqrt();
+        let on_ends = self.end_mask.mean(&window.columns);
+        let on_rails = self.rail_mask.mean(&window.rows);
+        let frame_error = FRAME_ERROR * (on_ends + self.irregularity * on_rails);
+        let steel_error = WALL_ERROR + FITTINGS_ERROR / (width * height).sqrt();
         let around = nan_mean(beside, nan_mean(residual.above, residual.below));
         Probe {
             column: window.columns.start,
@@ -275,7 +275,7 @@ impl WindowSearch<'_> {
                 residual.centre - beside.max(0.0)
             },
             deviation: (residual.centre - around).abs().max(0.0),
-            noise_floor: norm(steel, edges, frame),
+            noise_floor: add_in_quadrature(steel_error, edge_error, frame_error),
         }
     }
 
@@ -286,7 +286,7 @@ impl WindowSearch<'_> {
         let on_goods = || {
             probes
                 .iter()
-                .filter(|probe| probe.mass - probe.row_contrast > self.scene.goods_min)
+                .filter(|probe| probe.mass - probe.row_contrast > self.scene.goods_threshold)
         };
         let Some(best) = on_goods().max_by(|a, b| a.row_contrast.total_cmp(&b.row_contrast)) else {
             return 0.0;
@@ -301,8 +301,8 @@ impl WindowSearch<'_> {
     }
 
     /// Scores the best of the windows of one size at one height.
-    fn score(&self, probes: &[Probe], (size, row): (usize, usize), sign: Sign, peaks: &mut Vec<Peak>) {
-        let cells = self.scene.cells(SIZES_MM[size]);
+    fn collect_peaks(&self, probes: &[Probe], (size_index, row): (usize, usize), sign: Sign, peaks: &mut Vec<Peak>) {
+        let cells = self.scene.mm_to_cells(WINDOW_SIZES_MM[size_index]);
         let contrast = |probe: &Probe| probe.contrasts[sign as usize];
         let apart = |first: &Probe, other: &Probe| {
             first.column.abs_diff(other.column) > cells.0 + 2 * (GUARD_CELLS + SURROUND_CELLS)
@@ -317,11 +317,11 @@ impl WindowSearch<'_> {
                 return;
             };
             selected.push(best);
-            let window = Window::at((best.column, row), cells);
+            let window = Window::new((best.column, row), cells);
             let goods = best.mass - sign.factor() * contrast(best);
             let others = || probes.iter().filter(|probe| apart(probe, best));
-            let similar_mass = SIMILAR_MASS_RATIOS.0 * goods - self.scene.goods_min
-                ..SIMILAR_MASS_RATIOS.1 * goods + 3.0 * self.scene.goods_min;
+            let similar_mass = SIMILAR_MASS_RATIOS.0 * goods - self.scene.goods_threshold
+                ..SIMILAR_MASS_RATIOS.1 * goods + 3.0 * self.scene.goods_threshold;
             let on_goods = others().filter(|probe| similar_mass.contains(&probe.mass));
             let mut deviations: Vec<f32> = on_goods.map(|probe| probe.deviation).collect();
             let mut clutter = TEXTURE_FACTOR * self.texture.at(&window);
@@ -330,14 +330,15 @@ impl WindowSearch<'_> {
                 deviations = others().map(|probe| probe.deviation).collect();
             }
             let clutter = clutter.max(quantile(&mut deviations, CLUTTER_QUANTILE));
-            let rounding = ROUNDING_ERROR * self.scene.greys.quantisation_step(goods);
+            let rounding = ROUNDING_ERROR * self.scene.grey_depth.quantisation_step(goods);
             peaks.push(Peak {
                 window,
-                size,
+                size_index,
                 sign,
                 contrast: contrast(best),
                 clutter,
-                score: size_factor(size) * contrast(best) / norm(clutter, best.noise_floor, rounding),
+                score: size_factor(size_index) * contrast(best)
+                    / add_in_quadrature(clutter, best.noise_floor, rounding),
             });
         }
     }
@@ -345,12 +346,16 @@ impl WindowSearch<'_> {
 
 /// Returns the score multiplier for a window size.
 pub(super) fn size_factor(size: usize) -> f32 {
-    if size < SMALL_SIZES { 1.0 } else { LARGE_WINDOW_BOOST }
+    if size < SMALL_SIZE_COUNT {
+        1.0
+    } else {
+        LARGE_WINDOW_BOOST
+    }
 }
 
 /// Combines independent errors.
 #[inline(always)]
-fn norm(a: f32, b: f32, c: f32) -> f32 {
+fn add_in_quadrature(a: f32, b: f32, c: f32) -> f32 {
     (a * a + b * b + c * c).sqrt()
 }
 
@@ -363,16 +368,16 @@ struct Texture {
 
 impl Texture {
     fn new(scene: &Scene, residual: &Field) -> Self {
-        let block = scene.cells((TEXTURE_BLOCK_MM, TEXTURE_BLOCK_MM));
+        let block = scene.mm_to_cells((TEXTURE_BLOCK_MM, TEXTURE_BLOCK_MM));
         let (columns, rows) = (residual.columns.div_ceil(block.0), residual.rows.div_ceil(block.1));
         let sorted = |at: usize| {
-            let window = Window::at((at / rows * block.0, at % rows * block.1), block).grown(0, residual);
+            let window = Window::new((at / rows * block.0, at % rows * block.1), block).grown(0, residual);
             let goods = |(column, row): &(usize, usize)| {
-                scene.mass.at(*column, *row) - residual.at(*column, *row).max(0.0) > scene.goods_min
+                scene.mass.at(*column, *row) - residual.at(*column, *row).max(0.0) > scene.goods_threshold
             };
             // In a block that is mostly air, the median would be that of an edge or of the object itself.
-            let laden = window.cells().filter(goods).count() * 2 >= window.cells().count();
-            let cells = window.cells().filter(|cell| laden && goods(cell));
+            let mostly_goods = window.cells().filter(goods).count() * 2 >= window.cells().count();
+            let cells = window.cells().filter(|cell| mostly_goods && goods(cell));
             SortedBlock::from_magnitudes(cells.map(|(column, row)| residual.at(column, row)))
         };
         let blocks: Vec<SortedBlock> = (0..columns * rows).map(sorted).collect();

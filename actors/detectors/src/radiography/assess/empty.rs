@@ -35,31 +35,31 @@ pub(in crate::radiography) struct Contents {
     /// Cellulose-equivalent mass.
     pub(crate) kg: f64,
     /// The bounding box of the largest part, if any.
-    pub(crate) largest: Option<Window>,
+    pub(crate) largest_part: Option<Window>,
 }
 
 impl Contents {
     pub(crate) fn measure(scene: &Scene, load: &Load) -> Self {
         let mass = &scene.mass;
         let baselines = row_baselines(scene);
-        let (ends, rails) = scene.cells((END_MARGIN_MM, RAIL_MARGIN_MM));
+        let (ends, rails) = scene.mm_to_cells((END_MARGIN_MM, RAIL_MARGIN_MM));
         let excess = |column: usize, row: usize| mass.at(column, row) - baselines[row];
         let (thin, thick) = ((MIN_GOODS.1, MIN_GOODS.1), (2.0 * MIN_GOODS.1, MIN_GOODS_ON_FRAME.1));
-        let between_ends = |column: usize| scene.from_end[column] >= ends;
-        let mut parts = mass.solid_regions(scene.cells(thin), |column, row| {
+        let between_ends = |column: usize| scene.distance_to_end[column] >= ends;
+        let mut parts = mass.solid_regions(scene.mm_to_cells(thin), |column, row| {
             between_ends(column) && row >= rails && row + rails < mass.rows && excess(column, row) > MIN_GOODS.0
         });
-        parts.extend(mass.solid_regions(scene.cells(thick), |column, row| {
+        parts.extend(mass.solid_regions(scene.mm_to_cells(thick), |column, row| {
             between_ends(column) && row + rails >= mass.rows && excess(column, row) > MIN_GOODS_ON_FRAME.0
         }));
         let cells = parts.iter().flat_map(|part| &part.cells);
         let sum: f32 = cells.map(|&(column, row)| excess(column, row)).sum();
         // A thin layer across the whole floor forms no region, but a raw image still reveals its mass.
-        let significant = scene.greys == GreyDepth::Fine && load.goods_kg > MAX_FLOOR_KG + 4.0 * load.sigma_kg;
+        let significant = scene.grey_depth == GreyDepth::Fine && load.goods_kg > MAX_FLOOR_KG + 4.0 * load.sigma_kg;
         let total_kg = if significant { load.goods_kg } else { 0.0 };
         Self {
             kg: (f64::from(sum) * scene.cell_cm2() / 1_000.0).max(total_kg),
-            largest: parts
+            largest_part: parts
                 .into_iter()
                 .max_by_key(|part| part.cells.len())
                 .map(|part| part.bounds),
@@ -80,7 +80,7 @@ fn row_baselines(scene: &Scene) -> Vec<f32> {
     };
     let levels: Vec<f32> = (0..mass.rows).map(row_level).collect();
     let walls = quantile(&mut levels.clone(), BASELINE_QUANTILE).min(WALLS_EXCESS_MAX);
-    let (_, floor) = scene.cells((0.0, FLOOR_MM));
+    let (_, floor) = scene.mm_to_cells((0.0, FLOOR_MM));
     let baseline = |(row, level): (usize, &f32)| {
         let on_floor = scene.view == View::Side && row + floor >= mass.rows;
         let band_max = if on_floor { MIN_GOODS_ON_FRAME.0 } else { MIN_GOODS.0 };

@@ -19,7 +19,7 @@ const THICKNESS_QUANTILE: f32 = 0.15;
 /// The extent of the container's frame from the top and bottom edges.
 const FRAME_MM: f64 = 150.0;
 /// Upper bound on a normal evaporator section, in g/cm². Its coil, viewed lengthwise, has about 50.
-const EVAPORATOR_MAX: f32 = 65.0;
+const MAX_EVAPORATOR_MASS: f32 = 65.0;
 
 /// A solid block in the unit.
 #[derive(Debug, Clone, PartialEq)]
@@ -27,12 +27,12 @@ pub(in crate::radiography) struct Block {
     /// Left, top, width and height, relative to the grid's origin.
     pub(crate) bounds_mm: [f64; 4],
     /// Cellulose-equivalent areal mass, in g/cm².
-    pub(crate) areal: f32,
+    pub(crate) areal_mass: f32,
 }
 
 impl Block {
     pub(super) fn kg(&self) -> f64 {
-        f64::from(self.areal) * self.bounds_mm[2] * self.bounds_mm[3] / 100_000.0
+        f64::from(self.areal_mass) * self.bounds_mm[2] * self.bounds_mm[3] / 100_000.0
     }
 }
 
@@ -49,24 +49,24 @@ impl Machinery {
     /// Measures the reefer unit. Returns `None` if there is no unit, or the image is not a raw side view.
     pub(crate) fn measure(grid: &Grid, load: &Load, cargo: &Scene) -> Option<Self> {
         let columns = load
-            .machinery
-            .filter(|_| cargo.view == View::Side && cargo.greys == GreyDepth::Fine)?;
-        let unit = Scene::from_columns(grid, load, cargo.view, cargo.greys, columns)?;
-        let (size, (_, frame)) = (unit.cells(BLOCK_MM), unit.cells((0.0, FRAME_MM)));
+            .reefer_unit_columns
+            .filter(|_| cargo.view == View::Side && cargo.grey_depth == GreyDepth::Fine)?;
+        let unit = Scene::from_columns(grid, load, cargo.view, cargo.grey_depth, columns)?;
+        let (size, (_, frame)) = (unit.mm_to_cells(BLOCK_MM), unit.mm_to_cells((0.0, FRAME_MM)));
         let thickest = |top: usize, bottom: usize| {
             let corners = Window {
                 columns: 0..(unit.mass.columns + 1).saturating_sub(size.0),
                 rows: top..(bottom + 1).saturating_sub(size.1),
             };
             let blocks = corners.cells().map(|corner| {
-                let window = Window::at(corner, size);
+                let window = Window::new(corner, size);
                 let mut cells: Vec<f32> = window.cells().map(|(column, row)| unit.mass.at(column, row)).collect();
                 Block {
                     bounds_mm: unit.bounds_mm(&window),
-                    areal: quantile(&mut cells, THICKNESS_QUANTILE),
+                    areal_mass: quantile(&mut cells, THICKNESS_QUANTILE),
                 }
             });
-            blocks.max_by(|a, b| a.areal.total_cmp(&b.areal))
+            blocks.max_by(|a, b| a.areal_mass.total_cmp(&b.areal_mass))
         };
         let rows = unit.mass.rows;
         Some(Self {
@@ -77,13 +77,13 @@ impl Machinery {
 
     /// Returns the evaporator block if it is suspiciously thick. The compressor section is not checked, because thick
     /// blocks are normal there.
-    pub(crate) fn packets(&self) -> Option<&Block> {
-        Some(&self.evaporator).filter(|block| block.areal > EVAPORATOR_MAX)
+    pub(crate) fn suspected_packets(&self) -> Option<&Block> {
+        Some(&self.evaporator).filter(|block| block.areal_mass > MAX_EVAPORATOR_MASS)
     }
 
     /// Returns the thicker of the two blocks.
-    pub(crate) fn thickest(&self) -> &Block {
-        if self.compressor.areal > self.evaporator.areal {
+    pub(crate) fn thickest_block(&self) -> &Block {
+        if self.compressor.areal_mass > self.evaporator.areal_mass {
             &self.compressor
         } else {
             &self.evaporator

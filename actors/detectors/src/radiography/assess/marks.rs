@@ -1,12 +1,12 @@
 //! Collects the image regions (marks) that are highlighted for an officer, one per object.
 
+use super::analysis::ImageAnalysis;
 use super::empty::Contents;
 use super::machinery::Block;
 use super::site_model::Object;
-use super::study::Study;
 use crate::radiography::anomaly::Anomaly;
 use crate::radiography::anomaly::blobs::Blob;
-use crate::radiography::body::Silhouette;
+use crate::radiography::silhouette::Silhouette;
 use crate::radiography::site::structure::Structure;
 use crate::radiography::size_type::SizeType;
 
@@ -15,7 +15,7 @@ pub(super) const MARKS_MAX: usize = 12;
 
 /// The marks of one image, the most important first.
 pub(super) struct Marks<'a> {
-    study: &'a Study<'a>,
+    analysis: &'a ImageAnalysis<'a>,
     entries: Vec<([f64; 4], String)>,
     limit: usize,
 }
@@ -30,9 +30,9 @@ fn describe_denser(opaque: bool, kg: f64, contrast: f32, background: f32) -> Str
 }
 
 impl<'a> Marks<'a> {
-    pub(crate) fn new(study: &'a Study<'a>) -> Self {
+    pub(crate) fn new(analysis: &'a ImageAnalysis<'a>) -> Self {
         Self {
-            study,
+            analysis,
             entries: Vec::new(),
             limit: MARKS_MAX,
         }
@@ -56,19 +56,19 @@ impl<'a> Marks<'a> {
             "{prefix} {kg:+.0} kg, {contrast:+.1} g/cm2 over {:.1}",
             background.max(0.0)
         );
-        self.add(self.study.scene.bounds_mm(&anomaly.window), label);
+        self.add(self.analysis.scene.bounds_mm(&anomaly.window), label);
     }
 
     pub(crate) fn add_object(&mut self, object: &Object) {
         let label = describe_denser(object.opaque, object.kg, object.contrast, object.background);
-        self.add(self.study.scene.bounds_mm(&object.window), label);
+        self.add(self.analysis.scene.bounds_mm(&object.window), label);
     }
 
     /// Marks a blob, unless an existing mark covers its centre or is centred inside it. Marks that only touch it belong
     /// to neighbouring objects.
     pub(crate) fn add_blob(&mut self, blob: &Blob) {
-        let Study { scene, grid, .. } = self.study;
-        let (bounds_mm, middle) = (scene.bounds_mm(&blob.window), blob.window.middle());
+        let ImageAnalysis { scene, grid, .. } = self.analysis;
+        let (bounds_mm, middle) = (scene.bounds_mm(&blob.window), blob.window.centre_cell());
         let is_within = |existing: &[f64; 4]| {
             (0..2).all(|axis| {
                 (0.0..bounds_mm[axis + 2]).contains(&(existing[axis] + existing[axis + 2] / 2.0 - bounds_mm[axis]))
@@ -92,15 +92,15 @@ impl<'a> Marks<'a> {
     pub(crate) fn add_silhouette(&mut self, silhouette: &Silhouette) {
         let label = format!(
             "possible person: {:+.0} kg, {:.1} g/cm2",
-            silhouette.kg, silhouette.areal
+            silhouette.kg, silhouette.areal_mass
         );
-        self.add(self.study.scene.bounds_mm(&silhouette.window), label);
+        self.add(self.analysis.scene.bounds_mm(&silhouette.window), label);
     }
 
     pub(crate) fn add_load(&mut self, contents: &Contents) {
-        if let Some(largest) = &contents.largest {
+        if let Some(largest) = &contents.largest_part {
             self.add(
-                self.study.scene.bounds_mm(largest),
+                self.analysis.scene.bounds_mm(largest),
                 format!("load: {:+.0} kg in total", contents.kg),
             );
         }
@@ -108,10 +108,14 @@ impl<'a> Marks<'a> {
 
     pub(crate) fn add_in_machinery(&mut self, block: &Block) {
         // Tyres or machine parts stacked to the roof can be mistaken for a reefer unit.
-        if SizeType(&self.study.manifest.size_type).is_reefer() == Some(false) {
+        if SizeType(&self.analysis.manifest.size_type).is_reefer() == Some(false) {
             return self.add_block(block);
         }
-        let label = format!("in the reefer unit: {:+.0} kg, {:.1} g/cm2", block.kg(), block.areal);
+        let label = format!(
+            "in the reefer unit: {:+.0} kg, {:.1} g/cm2",
+            block.kg(),
+            block.areal_mass
+        );
         self.add(block.bounds_mm, label);
     }
 
@@ -129,13 +133,13 @@ impl<'a> Marks<'a> {
         let label = format!(
             "in the reefer unit: {:+.0} kg, {:.1} g/cm2 in its air duct",
             slab.kg().max(1.0),
-            slab.areal
+            slab.areal_mass
         );
         self.entries.insert(0, (slab.bounds_mm, label));
     }
 
     fn add_block(&mut self, block: &Block) {
-        let label = format!("denser: {:+.0} kg, {:+.1} g/cm2 over 0.0", block.kg(), block.areal);
+        let label = format!("denser: {:+.0} kg, {:+.1} g/cm2 over 0.0", block.kg(), block.areal_mass);
         self.add(block.bounds_mm, label);
     }
 
@@ -154,8 +158,8 @@ impl<'a> Marks<'a> {
     }
 
     /// Returns each mark's description. `container` is "left" or "right" if the trailer carries two.
-    pub(crate) fn details(self, container: Option<&str>) -> Vec<String> {
-        let Study { grid, load, scene, .. } = self.study;
+    pub(crate) fn into_descriptions(self, container: Option<&str>) -> Vec<String> {
+        let ImageAnalysis { grid, load, scene, .. } = self.analysis;
         let suffix = container
             .map(|side| format!(" in the {side} container"))
             .unwrap_or_default();

@@ -3,19 +3,19 @@
 use portcullis_domain::evidence::ThreatFamily;
 use portcullis_domain::finding::{Finding, FindingCode};
 
+use super::analysis::ImageAnalysis;
 use super::machinery::Block;
 use super::marks::Marks;
-use super::study::Study;
-use super::{ImageWeights, weight};
+use super::{ImageWeights, log_ratio_to_weight};
 use crate::interpretation::WEIGHT_CAP;
-use crate::radiography::DARK_MAX;
+use crate::radiography::MAX_USABLE_DARK_FRACTION;
 use crate::radiography::anomaly::Anomaly;
 use crate::radiography::anomaly::field::{Window, quantile};
-use crate::radiography::signature::Signature;
+use crate::radiography::rules::{self, REEFER_PACKETS_RATIO};
+use crate::radiography::signature::LoadSignature;
 use crate::radiography::site::structure::{Structure, StructureLocation};
-use crate::radiography::site::structure_match::StructureMatch;
-use crate::radiography::site::{SiteParts, candidates};
-use crate::radiography::weigh::{self, REEFER_PACKETS_RATIO};
+use crate::radiography::site::structure_match::StructureBaseline;
+use crate::radiography::site::{SiteModelParts, candidates};
 
 /// The minimum natural-log likelihood ratio for marking an object. Equals 0.5 dB, the lowest threshold that
 /// commissioning sets.
@@ -50,13 +50,16 @@ pub(super) struct Object {
 }
 
 impl Object {
-    fn measure(study: &Study<'_>, score: f64, window: Window) -> Self {
-        let Study { scene, residual, .. } = study;
+    fn measure(analysis: &ImageAnalysis<'_>, score: f64, window: Window) -> Self {
+        let ImageAnalysis { scene, residual, .. } = analysis;
         let mut added: Vec<f32> = window.cells().map(|(column, row)| residual.at(column, row)).collect();
         let predicted = window
             .cells()
             .map(|(column, row)| scene.mass.at(column, row) - residual.at(column, row));
-        let dark = window.cells().filter(|cell| scene.is_dark(study.grid, *cell)).count();
+        let dark = window
+            .cells()
+            .filter(|cell| scene.is_dark(analysis.grid, *cell))
+            .count();
         Self {
             score,
             kg: f64::from(added.iter().sum::<f32>().max(0.0)) * scene.cell_cm2() / 1_000.0,
@@ -69,8 +72,8 @@ impl Object {
 
     /// Returns whether the size and thickness are plausible for `family`. An image cannot identify the contents or
     /// wrapping of packets, so the other families always match.
-    fn could_be(&self, family: ThreatFamily, study: &Study<'_>) -> bool {
-        let area_cm2 = (self.window.columns.len() * self.window.rows.len()) as f64 * study.scene.cell_cm2();
+    fn could_be(&self, family: ThreatFamily, analysis: &ImageAnalysis<'_>) -> bool {
+        let area_cm2 = (self.window.columns.len() * self.window.rows.len()) as f64 * analysis.scene.cell_cm2();
         match family {
             ThreatFamily::Weapons => self.contrast >= MIN_WEAPON_CONTRAST,
             ThreatFamily::Nuclear => {
@@ -90,23 +93,26 @@ impl Object {
 /// Replaces the rule-based weights for hidden objects with the model's, and marks the objects. Weights can only be
 /// negative if the load is `fully_imaged`.
 pub(super) fn find_objects(
-    site: &SiteParts,
-    study: &Study<'_>,
+    site: &SiteModelParts,
+    analysis: &ImageAnalysis<'_>,
     fully_imaged: bool,
     weights: &mut ImageWeights,
     marks: &mut Marks<'_>,
 ) -> Option<Finding> {
-    let found = candidates::find(study.grid, &study.scene, &study.residual, &|_| true);
+    let found = candidates::find(analysis.grid, &analysis.scene, &analysis.residual, &|_| true);
     let best = site.classifier.top_candidates(found, TOP_WINDOWS.1).into_iter();
     let object_log_ratio = |score: f64| site.log_ratio(score, 1.0).max(site.rank_weight(score));
     let best = best
         .enumerate()
         .filter(|(rank, (score, _))| *rank < TOP_WINDOWS.0 || object_log_ratio(*score) >= MARK_THRESHOLD);
     let objects: Vec<Object> = best
-        .map(|(_, (score, window))| Object::measure(study, score, window))
+        .map(|(_, (score, window))| Object::measure(analysis, score, window))
         .collect();
     let top_score = objects.first()?.score;
-    let has_packets = study.machinery.as_ref().is_some_and(|unit| unit.packets().is_some());
+    let has_packets = analysis
+        .machinery
+        .as_ref()
+        .is_some_and(|unit| unit.suspected_packets().is_some());
     for family in ThreatFamily::ALL
         .into_iter()
         .filter(|family| *family != ThreatFamily::Undeclared)
@@ -116,8 +122,8 @@ pub(super) fn find_objects(
             ThreatFamily::Narcotics if has_packets => object_log_ratio(top_score).max(REEFER_PACKETS_RATIO.ln()),
             ThreatFamily::Narcotics | ThreatFamily::Explosives => object_log_ratio(top_score),
             _ => {
-                let fit = |object: &Object| {
-                    if object.could_be(family, study) {
+                let plausibility = |object: &Object| {
+                    if object.could_be(family, analysis) {
                         1.0
                     } else {
                         ATYPICAL_FRACTION
@@ -126,12 +132,12 @@ pub(super) fn find_objects(
                 let log_ratios = objects
                     .iter()
                     .take(TOP_WINDOWS.0)
-                    .map(|object| site.log_ratio(object.score, fit(object)));
+                    .map(|object| site.log_ratio(object.score, plausibility(object)));
                 log_ratios.fold(f64::MIN, f64::max)
             }
         };
-        let visible = if fully_imaged { study.visible_fraction() } else { 0.0 };
-        weights[family.index()] = Some(weight(if log_ratio < 0.0 {
+        let visible = if fully_imaged { analysis.visible_fraction() } else { 0.0 };
+        weights[family.index()] = Some(log_ratio_to_weight(if log_ratio < 0.0 {
             visible * log_ratio
         } else {
             log_ratio
@@ -143,7 +149,7 @@ pub(super) fn find_objects(
         .filter(suspect)
         .for_each(|object| marks.add_object(object));
     (object_log_ratio(top_score) >= MARK_THRESHOLD).then(|| {
-        let decibans = f64::from(weight(object_log_ratio(top_score))) / 1_000.0;
+        let decibans = f64::from(log_ratio_to_weight(object_log_ratio(top_score))) / 1_000.0;
         let detail = format!("an object that the model's honest scans do not show: {decibans:+.1} dB");
         Finding::new(FindingCode::ImageWeighed, ThreatFamily::Narcotics.as_str(), detail)
     })
@@ -152,19 +158,23 @@ pub(super) fn find_objects(
 /// Takes the higher weight where a rule-based anomaly overlaps one of the model's marks. Rules and model have different
 /// false positives, and a model trained on simulated scans underrates soft objects in real scans. The returned finding
 /// replaces the model's.
-pub(super) fn corroborate(study: &Study<'_>, weights: &mut ImageWeights, marks: &Marks<'_>) -> Option<Finding> {
-    if study.load.dark_share > DARK_MAX {
+pub(super) fn corroborate_with_rules(
+    analysis: &ImageAnalysis<'_>,
+    weights: &mut ImageWeights,
+    marks: &Marks<'_>,
+) -> Option<Finding> {
+    if analysis.load.dark_fraction > MAX_USABLE_DARK_FRACTION {
         return None;
     }
     let agrees = |anomaly: &&Anomaly| {
         anomaly.excess_kg > 0.0
-            && weigh::is_suspect(anomaly, study)
-            && marks.overlaps(study.scene.bounds_mm(&anomaly.window))
+            && rules::is_suspect(anomaly, analysis)
+            && marks.overlaps(analysis.scene.bounds_mm(&anomaly.window))
     };
-    let agreed: Vec<&Anomaly> = study.outliers.anomalies.iter().filter(agrees).collect();
+    let agreed: Vec<&Anomaly> = analysis.search_results.anomalies.iter().filter(agrees).collect();
     let mut raised = None;
     for family in [ThreatFamily::Narcotics, ThreatFamily::Explosives] {
-        let rule_weight = weight(weigh::log_ratio_for_anomalies(agreed.iter().copied(), family, study));
+        let rule_weight = log_ratio_to_weight(rules::log_ratio_for_anomalies(agreed.iter().copied(), family, analysis));
         if rule_weight > weights[family.index()].unwrap_or(0).max(0) {
             weights[family.index()] = Some(rule_weight);
             raised = Some(rule_weight);
@@ -182,14 +192,14 @@ pub(super) fn corroborate(study: &Study<'_>, weights: &mut ImageWeights, marks: 
 /// shield would be visible.
 pub(super) fn restore_rule_results(
     rule_weights: &ImageWeights,
-    study: &Study<'_>,
+    analysis: &ImageAnalysis<'_>,
     weights: &mut ImageWeights,
     marks: &mut Marks<'_>,
 ) {
     let (people, nuclear) = (ThreatFamily::People.index(), ThreatFamily::Nuclear.index());
     weights[nuclear] = weights[nuclear].max(Some(rule_weights[nuclear].unwrap_or(0).min(0)));
-    let silhouettes = &study.outliers.silhouettes;
-    if study.manifest.empty && !silhouettes.is_empty() {
+    let silhouettes = &analysis.search_results.silhouettes;
+    if analysis.manifest.empty && !silhouettes.is_empty() {
         weights[people] = weights[people].max(rule_weights[people]);
         silhouettes
             .iter()
@@ -199,10 +209,10 @@ pub(super) fn restore_rule_results(
 
 /// Derives the weight for undeclared goods from the model's best object, if the container is declared empty and shows
 /// no load. This replaces the weight of rule-based anomalies, whose marks are not shown.
-pub(super) fn weigh_as_undeclared(study: &Study<'_>, weights: &mut ImageWeights) {
-    if study.contents.as_ref().is_some_and(|contents| !contents.is_load()) {
-        let object_weight =
-            weights[ThreatFamily::Narcotics.index()].map(|narcotics| narcotics + weight(SMALL_GOODS_FRACTION.ln()));
+pub(super) fn weigh_as_undeclared(analysis: &ImageAnalysis<'_>, weights: &mut ImageWeights) {
+    if analysis.contents.as_ref().is_some_and(|contents| !contents.is_load()) {
+        let object_weight = weights[ThreatFamily::Narcotics.index()]
+            .map(|narcotics| narcotics + log_ratio_to_weight(SMALL_GOODS_FRACTION.ln()));
         let undeclared = &mut weights[ThreatFamily::Undeclared.index()];
         *undeclared = undeclared.map(|rule_weight| rule_weight.min(0)).max(object_weight);
     }
@@ -211,30 +221,30 @@ pub(super) fn weigh_as_undeclared(study: &Study<'_>, weights: &mut ImageWeights)
 /// Compares the reefer unit, floor and end walls with their baselines. Marks any extra mass and raises the narcotics
 /// weight to match.
 pub(super) fn match_structures(
-    baselines: &[StructureMatch],
-    study: &Study<'_>,
+    baselines: &[StructureBaseline],
+    analysis: &ImageAnalysis<'_>,
     weights: &mut ImageWeights,
     marks: &mut Marks<'_>,
 ) -> Vec<Finding> {
-    let Study {
+    let ImageAnalysis {
         grid, load, manifest, ..
-    } = study;
-    let mountings = StructureLocation::locate_all(grid, load, manifest.empty);
-    let is_expected = |baseline: &&StructureMatch| match baseline.structure {
-        Structure::ReeferUnit => load.machinery.is_some() || load.reefer_declared,
+    } = analysis;
+    let locations = StructureLocation::locate_all(grid, load, manifest.empty);
+    let is_expected = |baseline: &&StructureBaseline| match baseline.structure {
+        Structure::ReeferUnit => load.reefer_unit_columns.is_some() || load.reefer_declared,
         Structure::Floor | Structure::EndWall => manifest.empty,
     };
-    let finding = |baseline: &StructureMatch| {
-        let compare = |mounting: &StructureLocation<'_>| {
-            let (added, log_ratio) = baseline.weigh(&mounting.picture(study.scene.greys))?;
+    let finding = |baseline: &StructureBaseline| {
+        let compare = |location: &StructureLocation<'_>| {
+            let (added, log_ratio) = baseline.assess(&location.picture(analysis.scene.grey_depth))?;
             let block = Block {
-                bounds_mm: mounting.bounds_mm(&added.window),
-                areal: added.areal,
+                bounds_mm: location.bounds_mm(&added.window),
+                areal_mass: added.areal_mass,
             };
             Some((block, log_ratio))
         };
         let (structure, name) = (baseline.structure, baseline.structure.name());
-        let compared = mountings
+        let compared = locations
             .iter()
             .filter(|part| part.structure == structure)
             .filter_map(compare);
@@ -244,9 +254,9 @@ pub(super) fn match_structures(
         };
         (log_ratio >= STRUCTURE_THRESHOLD).then(|| {
             let narcotics = &mut weights[ThreatFamily::Narcotics.index()];
-            *narcotics = (*narcotics).max(Some(weight(log_ratio)));
+            *narcotics = (*narcotics).max(Some(log_ratio_to_weight(log_ratio)));
             marks.add_in_structure(structure, &block);
-            let decibans = f64::from(weight(log_ratio)) / 1_000.0;
+            let decibans = f64::from(log_ratio_to_weight(log_ratio)) / 1_000.0;
             let detail = format!("mass that this site's honest {name}s do not have: {decibans:+.1} dB");
             Finding::new(FindingCode::ImageWeighed, ThreatFamily::Narcotics.as_str(), detail)
         })
@@ -257,22 +267,22 @@ pub(super) fn match_structures(
 /// Compares the load's appearance with the declared goods, and adds the result to the mass-based weight for undeclared
 /// goods.
 pub(super) fn match_goods(
-    site: &SiteParts,
-    study: &Study<'_>,
-    load: &Signature,
+    site: &SiteModelParts,
+    analysis: &ImageAnalysis<'_>,
+    signature: &LoadSignature,
     weights: &mut ImageWeights,
 ) -> Option<Finding> {
-    if study.manifest.empty {
+    if analysis.manifest.empty {
         return None;
     }
     let goods = site
         .goods
         .as_ref()
         .ok_or_else(|| "the model has too few scans with an HS heading".to_owned());
-    match goods.and_then(|goods| goods.weigh(load, study.manifest)) {
+    match goods.and_then(|goods| goods.assess(signature, analysis.manifest)) {
         Ok((log_ratio, finding)) => {
             let undeclared = weights[ThreatFamily::Undeclared.index()].get_or_insert(0);
-            *undeclared = (*undeclared + weight(log_ratio)).clamp(-WEIGHT_CAP, WEIGHT_CAP);
+            *undeclared = (*undeclared + log_ratio_to_weight(log_ratio)).clamp(-WEIGHT_CAP, WEIGHT_CAP);
             finding
         }
         Err(reason) => {

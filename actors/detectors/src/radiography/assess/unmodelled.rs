@@ -4,14 +4,14 @@
 use portcullis_domain::evidence::ThreatFamily;
 use portcullis_domain::finding::{Finding, FindingCode};
 
+use super::analysis::ImageAnalysis;
 use super::duct::Slab;
 use super::marks::{MARKS_MAX, Marks};
-use super::study::Study;
-use super::{ImageWeights, weight};
+use super::{ImageWeights, log_ratio_to_weight};
 use crate::radiography::anomaly::blobs;
 use crate::radiography::anomaly::greys::GreyDepth;
 use crate::radiography::goods::Packing;
-use crate::radiography::{DARK_MAX, SizeType, View};
+use crate::radiography::{MAX_USABLE_DARK_FRACTION, SizeType, View};
 
 /// The number of distinct blobs that is suspicious, and the resulting likelihood ratio. The ratio is chosen so that the
 /// shipped policy holds the container.
@@ -22,20 +22,20 @@ const MIN_DISTINCT_SCORE: (f32, f32) = (3.0, 1.8);
 /// Marks further objects in an already marked load, and raises the narcotics weight for objects that masked each other
 /// in the main search.
 pub(super) fn search_blobs(
-    study: &Study<'_>,
+    analysis: &ImageAnalysis<'_>,
     weights: &mut ImageWeights,
     marks: &mut Marks<'_>,
     findings: &mut Vec<Finding>,
 ) {
     // Blobs are normal in mixed goods, tanks, top views of the floor and a trailer's side guides.
-    let affects_weight = study.scene.view == View::Side
-        && !matches!(study.packing, Packing::Empty | Packing::Mixed)
-        && !SizeType(&study.manifest.size_type).is_tank();
-    if study.load.dark_share > DARK_MAX || (!affects_weight && marks.is_empty()) {
+    let affects_weight = analysis.scene.view == View::Side
+        && !matches!(analysis.packing, Packing::Empty | Packing::Mixed)
+        && !SizeType(&analysis.manifest.size_type).is_tank();
+    if analysis.load.dark_fraction > MAX_USABLE_DARK_FRACTION || (!affects_weight && marks.is_empty()) {
         return;
     }
-    let blobs = blobs::find(&study.scene, study.manifest.empty);
-    let min_score = match study.scene.greys {
+    let blobs = blobs::find(&analysis.scene, analysis.manifest.empty);
+    let min_score = match analysis.scene.grey_depth {
         GreyDepth::Fine => MIN_DISTINCT_SCORE.0,
         GreyDepth::Coarse => MIN_DISTINCT_SCORE.1,
     };
@@ -46,7 +46,7 @@ pub(super) fn search_blobs(
     if suspicious
         && weights
             .iter()
-            .all(|existing| *existing < Some(weight(MULTIPLE_BLOBS.1.ln())))
+            .all(|existing| *existing < Some(log_ratio_to_weight(MULTIPLE_BLOBS.1.ln())))
     {
         let reason = format!("{distinct} objects that are denser than the goods around them");
         raise_narcotics(MULTIPLE_BLOBS.1.ln(), &reason, weights, findings);
@@ -64,7 +64,7 @@ pub(super) fn search_blobs(
 /// Raises the narcotics weight to `log_ratio` if that is higher. Replaces earlier narcotics findings, because a case
 /// stores only one reason.
 fn raise_narcotics(log_ratio: f64, reason: &str, weights: &mut ImageWeights, findings: &mut Vec<Finding>) {
-    let (family, raised) = (ThreatFamily::Narcotics, weight(log_ratio));
+    let (family, raised) = (ThreatFamily::Narcotics, log_ratio_to_weight(log_ratio));
     if Some(raised) > weights[family.index()] {
         weights[family.index()] = Some(raised);
         findings.retain(|finding| finding.code != FindingCode::ImageWeighed || finding.field != family.as_str());
@@ -75,18 +75,18 @@ fn raise_narcotics(log_ratio: f64, reason: &str, weights: &mut ImageWeights, fin
 
 /// Scores and marks a slab in the air duct, or reports that the duct could not be searched.
 pub(super) fn search_duct(
-    study: &Study<'_>,
+    analysis: &ImageAnalysis<'_>,
     weights: &mut ImageWeights,
     marks: &mut Marks<'_>,
     findings: &mut Vec<Finding>,
 ) {
-    let Study { grid, load, .. } = study;
-    if study.scene.view == View::Above || (load.machinery.is_none() && !load.reefer_declared) {
+    let ImageAnalysis { grid, load, .. } = analysis;
+    if analysis.scene.view == View::Above || (load.reefer_unit_columns.is_none() && !load.reefer_declared) {
         return;
     }
     match grid
         .vehicle()
-        .and_then(|vehicle| vehicle.unit.as_ref()?.bulkhead.as_ref())
+        .and_then(|vehicle| vehicle.reefer_unit.as_ref()?.bulkhead.as_ref())
     {
         Some(bulkhead) => {
             if let Some(slab) = Slab::find(bulkhead, grid.cell_mm().1) {

@@ -25,15 +25,15 @@ const BULKHEAD_DEPTHS: Range<usize> = 36..64;
 const DEPTH_RATIO: (f32, f32) = (1.45, 2.3);
 /// Vertical extents of the plenum, the fans and the evaporator's fan-beam projection, as fractions of the height from
 /// the roof.
-const PLENUM: Range<f32> = 0.04..0.14;
-const FANS: Range<f32> = 0.08..0.42;
-pub(in crate::radiography) const EVAPORATOR: Range<f32> = 0.3..0.48;
+const PLENUM_HEIGHTS: Range<f32> = 0.04..0.14;
+const FAN_HEIGHTS: Range<f32> = 0.08..0.42;
+pub(in crate::radiography) const EVAPORATOR_HEIGHTS: Range<f32> = 0.3..0.48;
 /// Contrasts are differences of `ln(areal mass + LOG_OFFSET)`, which makes them insensitive to the grey scale. In
 /// g/cm².
 const LOG_OFFSET: f32 = 4.0;
 /// Higher masses appear black and are clipped. Masses below `MIN_UNIT_MASS` are not part of a unit. Both are in g/cm².
-const MAX_AREAL: f32 = 120.0;
-const MIN_UNIT_AREAL: f32 = 10.0;
+const MAX_AREAL_MASS: f32 = 120.0;
+const MIN_UNIT_MASS: f32 = 10.0;
 /// Thresholds for the `(motor, bulkhead)` contrasts. An undeclared unit must reach both of these. A declared reefer
 /// only needs one of `LIKELY_CONTRASTS`.
 const EVIDENT_CONTRASTS: (f32, f32) = (0.5, 0.45);
@@ -71,22 +71,22 @@ impl Bulkhead {
         };
         let leaning = Field::from_fn(PICTURE_COLUMNS + 2 * LEAN_MAX, body.rows.max(1), |column, row| {
             let middle_mm = depth_to_mm(end_mm, side, column as f64 + 0.5 - LEAN_MAX as f64);
-            let (x, y) = body.frame.in_image(middle_mm / cell_mm, row as f64);
+            let (x, y) = body.frame.image_position(middle_mm / cell_mm, row as f64);
             raster
-                .fine_areal(x * cell_mm, COLUMN_MM, (y + 0.5) as usize)
-                .min(MAX_AREAL)
+                .fine_areal_mass(x * cell_mm, COLUMN_MM, (y + 0.5) as usize)
+                .min(MAX_AREAL_MASS)
         });
-        let logs = leaning.map_cells(|column, row| libm::logf(leaning.at(column, row).max(0.0) + LOG_OFFSET));
-        let lean = estimate_lean(&logs);
-        let logs = deskew(&logs, lean);
-        let (motor_contrast, motor_depth) = find_motor(&logs, raster.cell_mm().1)?;
+        let log_mass = leaning.map_cells(|column, row| libm::logf(leaning.at(column, row).max(0.0) + LOG_OFFSET));
+        let lean = estimate_lean(&log_mass);
+        let log_mass = deskew(&log_mass, lean);
+        let (motor_contrast, motor_depth) = find_motor(&log_mass, raster.cell_mm().1)?;
         let depths = if motor_contrast >= LIKELY_CONTRASTS.0 {
             let [from, to] = [DEPTH_RATIO.0, DEPTH_RATIO.1].map(|times| (times * motor_depth as f32) as usize);
             from..to.min(PICTURE_COLUMNS * 3 / 4)
         } else {
             BULKHEAD_DEPTHS
         };
-        let edges = depths.map(|depth| (edge_strength(&logs, depth), depth));
+        let edges = depths.map(|depth| (edge_strength(&log_mass, depth), depth));
         let (edge_contrast, depth) = edges.max_by(|a, b| a.0.total_cmp(&b.0))?;
         let found = Self {
             picture: deskew(&leaning, lean),
@@ -123,15 +123,15 @@ impl Bulkhead {
     }
 
     fn plenum_mass(&self) -> f32 {
-        self.median(0.65..0.9, PLENUM)
+        self.median(0.65..0.9, PLENUM_HEIGHTS)
     }
 
     fn mass_above_duct(&self) -> f32 {
-        self.median(0.72..0.95, EVAPORATOR)
+        self.median(0.72..0.95, EVAPORATOR_HEIGHTS)
     }
 
     fn core_mass(&self) -> f32 {
-        self.median(0.35..0.65, EVAPORATOR)
+        self.median(0.35..0.65, EVAPORATOR_HEIGHTS)
     }
 
     /// Returns the areal mass of the evaporator above the duct, in g/cm². The value is bounded using neighbouring
@@ -140,7 +140,7 @@ impl Bulkhead {
         let capped = self.mass_above_duct().min(3.0 * self.plenum_mass());
         capped
             .max(0.6 * self.core_mass().min(MAX_PLENUM_RATIO * self.plenum_mass()))
-            .max(MIN_UNIT_AREAL)
+            .max(MIN_UNIT_MASS)
     }
 
     /// Returns the median mass of a region given in fractions of the unit's depth and height.
@@ -191,12 +191,12 @@ fn deskew(leaning: &Field, lean: f32) -> Field {
 }
 
 /// Returns the lean that gives the sharpest summed profile of the sheet edges.
-fn estimate_lean(logs: &Field) -> f32 {
-    let by_rows = logs.transposed();
+fn estimate_lean(log_mass: &Field) -> f32 {
+    let by_rows = log_mass.transposed();
     let sharpness = |lean: f32| -> f32 {
         let mut profile = [0.0_f32; SHEET_DEPTHS.end - SHEET_DEPTHS.start];
-        for row in scale_range(0.0..0.9, logs.rows) {
-            let sheets = &by_rows.column(row)[SHEET_DEPTHS.start + shift(lean, row, logs.rows)..];
+        for row in scale_range(0.0..0.9, log_mass.rows) {
+            let sheets = &by_rows.column(row)[SHEET_DEPTHS.start + shift(lean, row, log_mass.rows)..];
             profile.iter_mut().zip(sheets).for_each(|(sum, value)| *sum += value);
         }
         profile.windows(3).map(|near| (near[2] - near[0]).powi(2)).sum()
@@ -209,34 +209,34 @@ fn estimate_lean(logs: &Field) -> f32 {
 }
 
 /// Finds the spot in the fan region with the highest contrast to all four sides. Returns its contrast and depth.
-fn find_motor(logs: &Field, row_mm: f64) -> Option<(f32, usize)> {
-    let (sums, height) = (IntegralImage::new(logs), super::cells(90.0, row_mm));
-    let (beside, above) = (8, super::cells(150.0, row_mm));
-    let spot = |depth: usize, row: usize| sums.mean(&Window::at((depth - 2, row), (5, height)));
+fn find_motor(log_mass: &Field, row_mm: f64) -> Option<(f32, usize)> {
+    let (sums, height) = (IntegralImage::new(log_mass), super::mm_to_cells(90.0, row_mm));
+    let (column_offset, row_offset) = (8, super::mm_to_cells(150.0, row_mm));
+    let patch_mean = |depth: usize, row: usize| sums.mean(&Window::new((depth - 2, row), (5, height)));
     let fans = Window {
         columns: MOTOR_DEPTHS,
-        rows: scale_range(FANS, logs.rows),
+        rows: scale_range(FAN_HEIGHTS, log_mass.rows),
     };
     let contrasts = fans.cells().map(|(depth, row)| {
-        let horizontal = spot(depth - beside, row).max(spot(depth + beside, row));
-        let vertical = spot(depth, row.saturating_sub(above)).max(spot(depth, row + above));
-        (spot(depth, row) - horizontal.max(vertical), depth)
+        let horizontal = patch_mean(depth - column_offset, row).max(patch_mean(depth + column_offset, row));
+        let vertical = patch_mean(depth, row.saturating_sub(row_offset)).max(patch_mean(depth, row + row_offset));
+        (patch_mean(depth, row) - horizontal.max(vertical), depth)
     });
     contrasts.max_by(|a, b| a.0.total_cmp(&b.0))
 }
 
 /// Returns the mean edge strength at `depth` in the upper half. The edge either falls to free space or rises to a load.
-fn edge_strength(logs: &Field, depth: usize) -> f32 {
+fn edge_strength(log_mass: &Field, depth: usize) -> f32 {
     let (rows, unit_min) = (
-        scale_range(PLENUM.start..EVAPORATOR.end, logs.rows),
-        libm::logf(MIN_UNIT_AREAL + LOG_OFFSET),
+        scale_range(PLENUM_HEIGHTS.start..EVAPORATOR_HEIGHTS.end, log_mass.rows),
+        libm::logf(MIN_UNIT_MASS + LOG_OFFSET),
     );
     let step = |row: usize| {
         let mean =
-            |columns: Range<usize>| columns.clone().map(|at| logs.at(at, row)).sum::<f32>() / columns.len() as f32;
-        let fall = mean(depth - 2..depth + 1) - logs.row_min(depth + 2..depth + 5, row);
-        let rise = logs.row_min(depth + 1..depth + 8, row) - mean(depth - 6..depth - 1);
-        let touches = logs.row_min(depth - 6..depth + 1, row) > unit_min;
+            |columns: Range<usize>| columns.clone().map(|at| log_mass.at(at, row)).sum::<f32>() / columns.len() as f32;
+        let fall = mean(depth - 2..depth + 1) - log_mass.row_min(depth + 2..depth + 5, row);
+        let rise = log_mass.row_min(depth + 1..depth + 8, row) - mean(depth - 6..depth - 1);
+        let touches = log_mass.row_min(depth - 6..depth + 1, row) > unit_min;
         fall.max(if touches { RISING_EDGE_WEIGHT * rise } else { 0.0 }).max(0.0)
     };
     rows.clone().map(step).sum::<f32>() / rows.len().max(1) as f32

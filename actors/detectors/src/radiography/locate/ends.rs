@@ -3,12 +3,12 @@
 use std::ops::Range;
 
 use super::roof::{Roof, regression};
-use super::{AIR_MAX, ContainerBody, Frame, Raster, Side, cells, quantile, sampled};
+use super::{ContainerBody, Frame, MAX_AIR_MASS, Raster, Side, mm_to_cells, quantile, sample_columns};
 
 /// The minimum length obscured by the doors, front wall and corner posts at each end. `END_FRAME_MAX_MM` is the
 /// maximum.
-pub(in crate::radiography) const END_MM: f64 = 120.0;
-const END_MAX_MM: f64 = 300.0;
+pub(in crate::radiography) const END_FRAME_MIN_MM: f64 = 120.0;
+const END_FRAME_MAX_MM: f64 = 300.0;
 /// A post's minimum areal mass in excess of the walls, in g/cm².
 const MIN_POST_EXCESS: f32 = 4.0;
 /// Doors with their frame and bars are at least this many times as heavy as a front wall.
@@ -24,10 +24,14 @@ pub(super) fn estimate_lean(raster: &Raster, frame: Frame, columns: &Range<usize
     if frame.is_level() {
         return 0.0;
     }
-    let radius = cells(LEAN_SEARCH_MM, raster.cell_mm().0);
+    let radius = mm_to_cells(LEAN_SEARCH_MM, raster.cell_mm().0);
     let fit_end = |outwards: Vec<usize>| {
         let edge = |row| {
-            let is_air = |column: &&usize| frame.areal(raster, **column, row).is_some_and(|areal| areal < AIR_MAX);
+            let is_air = |column: &&usize| {
+                frame
+                    .areal_mass(raster, **column, row)
+                    .is_some_and(|areal| areal < MAX_AIR_MASS)
+            };
             Some((row as f64, *outwards.iter().find(is_air)? as f64))
         };
         let points: Vec<_> = (0..rows * 3 / 4).filter_map(edge).collect();
@@ -56,7 +60,7 @@ pub(super) struct PostDetector<'a> {
     roof: &'a Roof,
     rows: usize,
     /// The walls' areal mass in g/cm², estimated from the lightest part of a typical column.
-    walls: f32,
+    wall_mass: f32,
 }
 
 impl<'a> PostDetector<'a> {
@@ -66,43 +70,49 @@ impl<'a> PostDetector<'a> {
             frame,
             roof,
             rows,
-            walls: 0.0,
+            wall_mass: 0.0,
         };
-        let lightest = sampled(&roof.columns)
+        let lightest = sample_columns(&roof.columns)
             .step_by(4)
-            .filter_map(|column| posts.lightest(column));
+            .filter_map(|column| posts.lightest_mass(column));
         Some(Self {
-            walls: quantile(lightest, 0.5)?,
+            wall_mass: quantile(lightest, 0.5)?,
             ..posts
         })
     }
 
-    fn lightest(&self, column: usize) -> Option<f32> {
+    fn lightest_mass(&self, column: usize) -> Option<f32> {
         let rows = (0..self.rows).step_by(2);
-        quantile(rows.filter_map(|row| self.frame.areal(self.raster, column, row)), 0.05)
+        quantile(
+            rows.filter_map(|row| self.frame.areal_mass(self.raster, column, row)),
+            0.05,
+        )
     }
 
     fn has_post(&self, side: Side, depth: usize) -> bool {
-        self.lightest(column_at_depth(&self.roof.columns, side, depth))
-            .is_some_and(|areal| areal > self.walls + MIN_POST_EXCESS)
+        self.lightest_mass(column_at_depth(&self.roof.columns, side, depth))
+            .is_some_and(|areal| areal > self.wall_mass + MIN_POST_EXCESS)
     }
 
     /// Returns whether the left and right ends each have a post.
-    pub(super) fn at_ends(&self) -> [bool; 2] {
-        let max_depth = cells(END_MAX_MM, self.raster.cell_mm().0);
+    pub(super) fn posts_at_ends(&self) -> [bool; 2] {
+        let max_depth = mm_to_cells(END_FRAME_MAX_MM, self.raster.cell_mm().0);
         [Side::Left, Side::Right].map(|side| (0..max_depth).any(|depth| self.has_post(side, depth)))
     }
 
     /// Returns whether the column just past the maximum post depth is clear. This distinguishes a post from a tall
     /// stack cut by the image's edge.
     pub(super) fn is_clear_behind(&self, side: Side) -> bool {
-        !self.has_post(side, cells(END_MAX_MM, self.raster.cell_mm().0))
+        !self.has_post(side, mm_to_cells(END_FRAME_MAX_MM, self.raster.cell_mm().0))
     }
 
     /// Returns the columns between the posts.
     pub(super) fn interior(&self) -> Range<usize> {
         let (columns, cell_mm) = (&self.roof.columns, self.raster.cell_mm().0);
-        let (min_depth, max_depth) = ((END_MM / cell_mm).ceil() as usize, cells(END_MAX_MM, cell_mm));
+        let (min_depth, max_depth) = (
+            (END_FRAME_MIN_MM / cell_mm).ceil() as usize,
+            mm_to_cells(END_FRAME_MAX_MM, cell_mm),
+        );
         let depth = |side| {
             min_depth
                 + (min_depth..max_depth)
@@ -117,7 +127,7 @@ impl<'a> PostDetector<'a> {
 
 /// Returns the front end, if its frame is clearly lighter than the other end, which has the doors.
 pub(super) fn end_opposite_doors(raster: &Raster, body: &ContainerBody) -> Option<Side> {
-    let depth = cells(END_MAX_MM, raster.cell_mm().0);
+    let depth = mm_to_cells(END_FRAME_MAX_MM, raster.cell_mm().0);
     let mass = |side| -> Option<f32> {
         let behind = headroom_mass(raster, body, side, depth)?;
         (0..depth)
@@ -125,15 +135,16 @@ pub(super) fn end_opposite_doors(raster: &Raster, body: &ContainerBody) -> Optio
             .sum()
     };
     let (left, right) = (mass(Side::Left)?, mass(Side::Right)?);
-    let clear = body.complete && left.max(right) > DOOR_RATIO * left.min(right) + MIN_POST_EXCESS * depth as f32;
-    clear.then_some(if left < right { Side::Left } else { Side::Right })
+    let is_conclusive =
+        body.complete && left.max(right) > DOOR_RATIO * left.min(right) + MIN_POST_EXCESS * depth as f32;
+    is_conclusive.then_some(if left < right { Side::Left } else { Side::Right })
 }
 
 /// Returns the areal mass just below the roof, `depth` columns from an end, in g/cm².
 pub(super) fn headroom_mass(raster: &Raster, body: &ContainerBody, side: Side, depth: usize) -> Option<f32> {
     let column = column_at_depth(&body.columns, side, depth);
     let rows = 0..(HEADROOM_SHARE * body.rows as f64) as usize;
-    quantile(rows.filter_map(|row| body.frame.areal(raster, column, row)), 0.4)
+    quantile(rows.filter_map(|row| body.frame.areal_mass(raster, column, row)), 0.4)
 }
 
 /// Returns the column that is `depth` columns inside an end.

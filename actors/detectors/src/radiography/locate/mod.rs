@@ -18,8 +18,8 @@ mod roof;
 
 use std::ops::Range;
 
-pub(super) use bulkhead::{Bulkhead, EVAPORATOR, scale_range};
-pub(super) use ends::END_MM;
+pub(super) use bulkhead::{Bulkhead, EVAPORATOR_HEIGHTS, scale_range};
+pub(super) use ends::END_FRAME_MIN_MM;
 pub(super) use floor::FloorSource;
 pub(super) use reefer::ReeferUnit;
 
@@ -29,13 +29,13 @@ use ends::PostDetector;
 use roof::{Roof, Skyline};
 
 /// Areal mass below this value in g/cm² counts as air. It is a third of the walls' mass.
-const AIR_MAX: f32 = 1.0;
+const MAX_AIR_MASS: f32 = 1.0;
 /// The minimum container length: shorter than a 10-foot container, but longer than a cab's roof.
 const LENGTH_MIN_MM: f64 = 2_700.0;
 /// A roof with at least this fraction of the longest roof's length is a second container (a twin).
-const TWIN_SHARE_MIN: f64 = 0.7;
+const MIN_TWIN_LENGTH_RATIO: f64 = 0.7;
 /// The maximum height difference between twin roofs. A high cube is 305 mm taller than a standard container.
-const TWIN_STEP_MM: f64 = 400.0;
+const MAX_TWIN_HEIGHT_DIFF_MM: f64 = 400.0;
 /// The minimum length of a cab.
 const CAB_MIN_MM: f64 = 900.0;
 /// Profiles along the container are taken from about this many columns.
@@ -76,18 +76,18 @@ impl Frame {
 
     /// Converts frame coordinates to an image `(column, row)`.
     #[inline]
-    pub(super) fn in_image(&self, column: f64, row: f64) -> (f64, f64) {
+    pub(super) fn image_position(&self, column: f64, row: f64) -> (f64, f64) {
         (column + self.lean * row, self.top + self.slope * column + row)
     }
 
     /// Samples the areal mass at frame coordinates, using the nearest image cell.
     #[inline]
-    fn areal(&self, raster: &Raster, column: usize, row: usize) -> Option<f32> {
-        let (x, y) = self.in_image(column as f64, row as f64);
+    fn areal_mass(&self, raster: &Raster, column: usize, row: usize) -> Option<f32> {
+        let (x, y) = self.image_position(column as f64, row as f64);
         if x < -0.5 || y < -0.5 {
             return None;
         }
-        raster.areal((x + 0.5) as usize, (y + 0.5) as usize)
+        raster.areal_mass((x + 0.5) as usize, (y + 0.5) as usize)
     }
 
     /// Returns the frame shifted down by `rows`.
@@ -116,7 +116,7 @@ pub(super) struct ContainerBody {
     pub(super) roof_rows: usize,
     /// The interior height, from below the roof to the floor.
     pub(super) rows: usize,
-    pub(super) floor: FloorSource,
+    pub(super) floor_source: FloorSource,
 }
 
 /// The containers, cab and refrigeration unit located in an image.
@@ -125,7 +125,7 @@ pub(super) struct Vehicle {
     /// One or two containers, from left to right.
     pub(super) bodies: Vec<ContainerBody>,
     /// A possible refrigeration unit at one of the outer ends.
-    pub(super) unit: Option<ReeferUnit>,
+    pub(super) reefer_unit: Option<ReeferUnit>,
     /// The end with the cab, or else the end opposite the doors. `None` if neither is visible.
     pub(super) front: Option<Side>,
     cab: Option<Side>,
@@ -139,7 +139,7 @@ impl Vehicle {
         roofs.sort_by_key(|roof| std::cmp::Reverse(roof.columns.len()));
         let longest = roofs.first()?.clone();
         roofs.retain(|roof| {
-            roof.columns.len() as f64 >= TWIN_SHARE_MIN * longest.columns.len() as f64
+            roof.columns.len() as f64 >= MIN_TWIN_LENGTH_RATIO * longest.columns.len() as f64
                 || (view == View::Side && is_short_twin(roof, &longest, raster, &skyline))
         });
         roofs.truncate(2);
@@ -161,7 +161,7 @@ impl Vehicle {
             floor::align_with_twin(raster, right, left);
         }
         let (first, last) = (bodies.first()?, bodies.last()?);
-        let tall_length_mm = |columns| skyline.tall_columns(columns) as f64 * raster.cell_mm().0;
+        let tall_length_mm = |columns| skyline.count_tall_columns(columns) as f64 * raster.cell_mm().0;
         let (left, right) = (
             tall_length_mm(0..first.columns.start),
             tall_length_mm(last.columns.end..raster.columns()),
@@ -171,7 +171,7 @@ impl Vehicle {
     }
 
     /// Returns this vehicle with `body` as its only container.
-    pub(super) fn with_only(&self, body: &ContainerBody, raster: &Raster, view: View) -> Option<Self> {
+    pub(super) fn with_single_container(&self, body: &ContainerBody, raster: &Raster, view: View) -> Option<Self> {
         Self::from_bodies(vec![body.clone()], self.cab, raster, view)
     }
 
@@ -182,8 +182,8 @@ impl Vehicle {
             View::Above => cab,
         };
         Some(Self {
-            unit: ReeferUnit::find(raster, [first, last], cab, view)
-                .or_else(|| Some(ReeferUnit::presumed(raster, [first, last], front?))),
+            reefer_unit: ReeferUnit::find(raster, [first, last], cab, view)
+                .or_else(|| Some(ReeferUnit::at_default_position(raster, [first, last], front?))),
             front,
             cab,
             bodies,
@@ -199,9 +199,9 @@ fn is_short_twin(roof: &Roof, other: &Roof, raster: &Raster, skyline: &Skyline) 
     } else {
         roof.columns.start
     };
-    let [own_row, other_row] = [roof, other].map(|roof| roof.frame.in_image(facing as f64, 0.0).1);
+    let [own_row, other_row] = [roof, other].map(|roof| roof.frame.image_position(facing as f64, 0.0).1);
     let combined_columns = roof.columns.start.min(other.columns.start)..roof.columns.end.max(other.columns.end);
-    (own_row - other_row).abs() * raster.cell_mm().1 <= TWIN_STEP_MM
+    (own_row - other_row).abs() * raster.cell_mm().1 <= MAX_TWIN_HEIGHT_DIFF_MM
         && ContainerBody::from_roof(roof, &combined_columns, raster, skyline, View::Side)
             .is_some_and(|body| body.posts == roof.ends_visible)
 }
@@ -220,13 +220,13 @@ impl ContainerBody {
         }
         let roof_rows = roof.thickness(raster);
         let frame = roof.frame.lowered(roof_rows);
-        let (rows, floor) = floor::find(raster, skyline, frame, &roof.columns, combined_columns, view)?;
+        let (rows, floor_source) = floor::find(raster, skyline, frame, &roof.columns, combined_columns, view)?;
         let frame = Frame {
             lean: ends::estimate_lean(raster, frame, &roof.columns, rows),
             ..frame
         };
         let ends = PostDetector::new(raster, frame, roof, rows)?;
-        let posts = ends.at_ends();
+        let posts = ends.posts_at_ends();
         // A cropped image padded with white appears to have air beyond the cut, but has no post or chassis there.
         let beyond = [
             0..roof.columns.start.saturating_sub(1),
@@ -247,13 +247,13 @@ impl ContainerBody {
             posts,
             roof_rows,
             rows,
-            floor,
+            floor_source,
         })
     }
 }
 
 /// Returns an evenly spaced subset of `columns`.
-fn sampled(columns: &Range<usize>) -> impl Iterator<Item = usize> + Clone + use<> {
+fn sample_columns(columns: &Range<usize>) -> impl Iterator<Item = usize> + Clone + use<> {
     columns.clone().step_by((columns.len() / SAMPLED_COLUMNS).max(1))
 }
 
@@ -265,7 +265,7 @@ fn quantile(values: impl Iterator<Item = f32>, fraction: f32) -> Option<f32> {
 }
 
 /// Converts a length to the nearest number of cells, with a minimum of 1.
-fn cells(length_mm: f64, cell_mm: f64) -> usize {
+fn mm_to_cells(length_mm: f64, cell_mm: f64) -> usize {
     ((length_mm / cell_mm).round() as usize).max(1)
 }
 

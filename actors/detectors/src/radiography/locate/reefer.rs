@@ -3,8 +3,8 @@
 
 use std::ops::Range;
 
-use super::ends::{END_MM, column_at_depth, headroom_mass};
-use super::{Bulkhead, ContainerBody, Raster, Side, View, cells, quantile};
+use super::ends::{END_FRAME_MIN_MM, column_at_depth, headroom_mass};
+use super::{Bulkhead, ContainerBody, Raster, Side, View, mm_to_cells, quantile};
 
 /// Distance ranges from the container's end: the core that any unit fills, the possible bulkhead positions, and the
 /// cargo space.
@@ -18,10 +18,10 @@ const MIN_MOTOR_RATIO: f32 = 1.25;
 const DEFAULT_DEPTH_MM: f64 = 560.0;
 /// A bulkhead's minimum excess over the cargo space just below the roof, in g/cm². Reaching `EVIDENT_BULKHEAD_EXCESS`
 /// rules out a dry container's gusset.
-const BULKHEAD_MIN: f32 = 2.5;
-const BULKHEAD_EVIDENT: f32 = 5.0;
+const MIN_BULKHEAD_EXCESS: f32 = 2.5;
+const EVIDENT_BULKHEAD_EXCESS: f32 = 5.0;
 /// A bulkhead's minimum excess in a top view, where the beam traverses its full height, in g/cm².
-const BULKHEAD_MIN_TOP_VIEW: f32 = 15.0;
+const MIN_BULKHEAD_EXCESS_TOP_VIEW: f32 = 15.0;
 const MAX_BULKHEAD_WIDTH_MM: f64 = 130.0;
 /// The range of median areal mass for machinery, which is mostly air, in g/cm². Goods behind a false wall are heavier.
 const MACHINERY_MASS: std::ops::RangeInclusive<f32> = 12.0..=60.0;
@@ -77,8 +77,8 @@ impl ReeferUnit {
             return coarse;
         };
         let coarse = coarse.filter(|unit| unit.side == end.side && (unit.evident || !bulkhead.is_evident()));
-        let depth = cells(bulkhead.depth_mm(), raster.cell_mm().0);
-        let unit = coarse.unwrap_or_else(|| end.unit(Some(depth), bulkhead.is_evident()));
+        let depth = mm_to_cells(bulkhead.depth_mm(), raster.cell_mm().0);
+        let unit = coarse.unwrap_or_else(|| end.build_unit(Some(depth), bulkhead.is_evident()));
         Some(Self {
             bulkhead: Some(bulkhead),
             ..unit
@@ -109,13 +109,13 @@ impl ReeferUnit {
     }
 
     /// Returns the assumed position of an undetected unit: the front, unless only the front is too light for machinery.
-    pub(super) fn presumed(raster: &Raster, [left, right]: [&ContainerBody; 2], front: Side) -> Self {
+    pub(super) fn at_default_position(raster: &Raster, [left, right]: [&ContainerBody; 2], front: Side) -> Self {
         let mut ends =
             [(Side::Left, left), (Side::Right, right)].map(|(side, body)| ContainerEnd { raster, body, side });
         if front == Side::Right {
             ends.reverse();
         }
-        ends[usize::from(ends[0].is_too_light() && !ends[1].is_too_light())].unit(None, false)
+        ends[usize::from(ends[0].is_too_light() && !ends[1].is_too_light())].build_unit(None, false)
     }
 }
 
@@ -128,13 +128,13 @@ struct ContainerEnd<'a> {
 
 impl ContainerEnd<'_> {
     fn detect_in_side_view(&self) -> Option<UnitCandidate> {
-        let top = |depth| headroom_mass(self.raster, self.body, self.side, depth);
-        let behind = |share| quantile(self.depths(CARGO_MM).filter_map(top), share);
+        let mass_below_roof = |depth| headroom_mass(self.raster, self.body, self.side, depth);
+        let cargo_quantile = |share| quantile(self.depths(CARGO_MM).filter_map(mass_below_roof), share);
         let has_machinery = self.shows_machinery();
-        let load = behind(0.75)?;
+        let load = cargo_quantile(0.75)?;
         let profile: Vec<f32> = self
             .depths(BULKHEAD_MM)
-            .map_while(|depth| Some(top(depth)? - load))
+            .map_while(|depth| Some(mass_below_roof(depth)? - load))
             .collect();
         let excess = profile.iter().copied().reduce(f32::max)?;
         // Mass that extends past the maximum unit depth is cargo.
@@ -142,20 +142,21 @@ impl ContainerEnd<'_> {
             .iter()
             .rposition(|value| *value > excess / 3.0)
             .filter(|last| last + 1 < profile.len());
-        let Some(last) = last.filter(|_| excess >= BULKHEAD_MIN) else {
+        let Some(last) = last.filter(|_| excess >= MIN_BULKHEAD_EXCESS) else {
             // A load that reaches the roof hides the bulkhead, and is heavier than the unit.
-            let excess = (quantile(self.depths(CORE_MM).filter_map(top), 0.5)? - behind(0.25)?).abs();
-            return (has_machinery && excess >= BULKHEAD_MIN).then(|| UnitCandidate {
-                unit: self.unit(None, false),
+            let excess =
+                (quantile(self.depths(CORE_MM).filter_map(mass_below_roof), 0.5)? - cargo_quantile(0.25)?).abs();
+            return (has_machinery && excess >= MIN_BULKHEAD_EXCESS).then(|| UnitCandidate {
+                unit: self.build_unit(None, false),
                 excess,
             });
         };
         // A real bulkhead is thin, whereas cargo that resembles one is as thick as a carton.
         let width = profile.iter().filter(|value| **value > excess / 2.0).count();
-        let thin = width <= cells(MAX_BULKHEAD_WIDTH_MM, self.raster.cell_mm().0);
+        let thin = width <= mm_to_cells(MAX_BULKHEAD_WIDTH_MM, self.raster.cell_mm().0);
         let bulkhead = self.depths(BULKHEAD_MM).start + last;
         (thin || has_machinery).then(|| UnitCandidate {
-            unit: self.unit(Some(bulkhead), excess >= BULKHEAD_EVIDENT && has_machinery),
+            unit: self.build_unit(Some(bulkhead), excess >= EVIDENT_BULKHEAD_EXCESS && has_machinery),
             excess,
         })
     }
@@ -164,45 +165,45 @@ impl ContainerEnd<'_> {
     /// machinery.
     fn detect_in_top_view(&self) -> Option<UnitCandidate> {
         let rows = self.body.rows;
-        let across = |depth| {
+        let wall_to_wall_mass = |depth| {
             quantile(
-                (rows / 10..rows - rows / 10).filter_map(|row| self.areal(depth, row)),
+                (rows / 10..rows - rows / 10).filter_map(|row| self.areal_mass(depth, row)),
                 0.1,
             )
         };
-        let core = quantile(self.depths(CORE_MM).filter_map(across), 0.5)?;
+        let core = quantile(self.depths(CORE_MM).filter_map(wall_to_wall_mass), 0.5)?;
         let mut excesses = self
             .depths(BULKHEAD_MM)
-            .filter_map(|depth| Some((depth, across(depth)? - core)));
-        let (bulkhead, excess) = excesses.find(|(_, excess)| *excess >= BULKHEAD_MIN_TOP_VIEW)?;
+            .filter_map(|depth| Some((depth, wall_to_wall_mass(depth)? - core)));
+        let (bulkhead, excess) = excesses.find(|(_, excess)| *excess >= MIN_BULKHEAD_EXCESS_TOP_VIEW)?;
         self.resembles_machinery(0..rows, MIN_ROW_RATIO).then(|| UnitCandidate {
-            unit: self.unit(Some(bulkhead), self.resembles_machinery(0..rows, EVIDENT_ROW_RATIO)),
+            unit: self.build_unit(Some(bulkhead), self.resembles_machinery(0..rows, EVIDENT_ROW_RATIO)),
             excess,
         })
     }
 
     /// Returns whether the upper half has a dense spot that could be a fan motor.
     fn may_have_fan_motor(&self) -> bool {
-        let (beside, above) = (
-            cells(90.0, self.raster.cell_mm().0),
-            cells(150.0, self.raster.cell_mm().1),
+        let (column_offset, row_offset) = (
+            mm_to_cells(90.0, self.raster.cell_mm().0),
+            mm_to_cells(150.0, self.raster.cell_mm().1),
         );
         let is_spot = |depth: usize, row: usize| {
             let neighbour_limit = self
-                .areal(depth, row)
-                .map(|mass| (mass - BULKHEAD_MIN) / MIN_MOTOR_RATIO);
+                .areal_mass(depth, row)
+                .map(|mass| (mass - MIN_BULKHEAD_EXCESS) / MIN_MOTOR_RATIO);
             let around = [
-                (depth, row + above),
-                (depth - beside, row),
-                (depth + beside, row),
-                (depth, row - above),
+                (depth, row + row_offset),
+                (depth - column_offset, row),
+                (depth + column_offset, row),
+                (depth, row - row_offset),
             ];
             around
                 .iter()
-                .all(|&(depth, row)| self.areal(depth, row) < neighbour_limit)
+                .all(|&(depth, row)| self.areal_mass(depth, row) < neighbour_limit)
         };
         self.depths(MOTOR_MM)
-            .any(|depth| (above..self.body.rows / 2).any(|row| is_spot(depth, row)))
+            .any(|depth| (row_offset..self.body.rows / 2).any(|row| is_spot(depth, row)))
     }
 
     /// Returns whether this end is too light to contain machinery.
@@ -210,7 +211,7 @@ impl ContainerEnd<'_> {
         let cells = self
             .depths(CORE_MM)
             .flat_map(|depth| (0..self.body.rows).map(move |row| (depth, row)));
-        quantile(cells.filter_map(|(depth, row)| self.areal(depth, row)), 0.5)
+        quantile(cells.filter_map(|(depth, row)| self.areal_mass(depth, row)), 0.5)
             .is_some_and(|median| median < *MACHINERY_MASS.start())
     }
 
@@ -226,7 +227,7 @@ impl ContainerEnd<'_> {
             Some(
                 depths
                     .clone()
-                    .map(|depth| self.areal(depth, row))
+                    .map(|depth| self.areal_mass(depth, row))
                     .sum::<Option<f32>>()?
                     / depths.len() as f32,
             )
@@ -239,11 +240,11 @@ impl ContainerEnd<'_> {
     }
 
     /// Builds a unit with its bulkhead at the given depth, or at the default depth.
-    fn unit(&self, bulkhead: Option<usize>, evident: bool) -> ReeferUnit {
+    fn build_unit(&self, bulkhead: Option<usize>, evident: bool) -> ReeferUnit {
         let cell_mm = self.raster.cell_mm().0;
         // Include one extra column, since the bulkhead may straddle two.
-        let depth = bulkhead.unwrap_or(cells(DEFAULT_DEPTH_MM, cell_mm)) + 2;
-        let (post, Range { start, end }) = ((END_MM / cell_mm).ceil() as usize, self.body.columns.clone());
+        let depth = bulkhead.unwrap_or(mm_to_cells(DEFAULT_DEPTH_MM, cell_mm)) + 2;
+        let (post, Range { start, end }) = ((END_FRAME_MIN_MM / cell_mm).ceil() as usize, self.body.columns.clone());
         ReeferUnit {
             side: self.side,
             columns: match self.side {
@@ -257,12 +258,12 @@ impl ContainerEnd<'_> {
 
     fn depths(&self, (from_mm, to_mm): (f64, f64)) -> Range<usize> {
         let cell_mm = self.raster.cell_mm().0;
-        cells(from_mm, cell_mm)..cells(to_mm, cell_mm)
+        mm_to_cells(from_mm, cell_mm)..mm_to_cells(to_mm, cell_mm)
     }
 
-    fn areal(&self, depth: usize, row: usize) -> Option<f32> {
+    fn areal_mass(&self, depth: usize, row: usize) -> Option<f32> {
         self.body
             .frame
-            .areal(self.raster, column_at_depth(&self.body.columns, self.side, depth), row)
+            .areal_mass(self.raster, column_at_depth(&self.body.columns, self.side, depth), row)
     }
 }

@@ -2,13 +2,13 @@
 
 use std::ops::Range;
 
-use super::{AIR_MAX, Frame, LENGTH_MIN_MM, Raster, cells, quantile, sampled};
+use super::{Frame, LENGTH_MIN_MM, MAX_AIR_MASS, Raster, mm_to_cells, quantile, sample_columns};
 
 /// The silhouette starts at the first vertical run of this many non-air cells.
 const SOLID_ROWS: usize = 3;
 /// A column is tall if its top is within this fraction of the distance from the highest roof to the bottom of the
 /// image.
-const TALL_SHARE: f32 = 0.35;
+const TALL_COLUMN_THRESHOLD: f32 = 0.35;
 /// A roof's maximum deviation from a straight line. Allows for sag and protruding corner castings.
 const LINE_TOLERANCE_ROWS: f64 = 2.2;
 /// The maximum roof slope, in rows per column.
@@ -65,12 +65,12 @@ impl Skyline {
         let top = |column| {
             let (mut has_data, mut first, mut solid) = (false, 0, 0);
             for row in 0..raster.rows() {
-                let Some(areal) = raster.areal(column, row) else {
+                let Some(areal) = raster.areal_mass(column, row) else {
                     continue;
                 };
                 has_data = true;
                 first = if solid == 0 { row } else { first };
-                solid = if areal < AIR_MAX { 0 } else { solid + 1 };
+                solid = if areal < MAX_AIR_MASS { 0 } else { solid + 1 };
                 if solid == SOLID_ROWS {
                     return Top::Row(first);
                 }
@@ -81,24 +81,28 @@ impl Skyline {
             tops: (0..raster.columns()).map(top).collect(),
             tall_row: 0,
         };
-        skyline.drop_beam_off(raster, 0..raster.columns());
-        skyline.drop_beam_off(raster, (0..raster.columns()).rev());
+        skyline.discard_beam_off_columns(raster, 0..raster.columns());
+        skyline.discard_beam_off_columns(raster, (0..raster.columns()).rev());
         // Skip the highest columns: aerials and exhaust pipes are higher than any roof, but narrow.
-        let rows = (0..raster.columns()).filter_map(|column| skyline.row(column));
+        let rows = (0..raster.columns()).filter_map(|column| skyline.top_row(column));
         let mut rows: Vec<usize> = rows.collect();
         rows.sort_unstable();
         let highest = rows
-            .get(cells(LENGTH_MIN_MM / 2.0, raster.cell_mm().0))
+            .get(mm_to_cells(LENGTH_MIN_MM / 2.0, raster.cell_mm().0))
             .map_or(0, |row| *row);
-        skyline.tall_row = highest + (TALL_SHARE * (raster.rows() - highest) as f32) as usize;
+        skyline.tall_row = highest + (TALL_COLUMN_THRESHOLD * (raster.rows() - highest) as f32) as usize;
         skyline
     }
 
     /// Marks the black band at one image edge as missing, including its transition column. Scanners record such bands
     /// while the beam is off. `inwards` iterates over the columns from that edge.
-    fn drop_beam_off(&mut self, raster: &Raster, inwards: impl Iterator<Item = usize> + Clone) {
+    fn discard_beam_off_columns(&mut self, raster: &Raster, inwards: impl Iterator<Item = usize> + Clone) {
         let is_off = |column: &usize| {
-            (0..raster.rows()).all(|row| raster.areal(*column, row).is_none_or(|areal| areal > BEAM_OFF_MASS))
+            (0..raster.rows()).all(|row| {
+                raster
+                    .areal_mass(*column, row)
+                    .is_none_or(|areal| areal > BEAM_OFF_MASS)
+            })
         };
         let mut band = inwards.clone().take_while(is_off).count();
         let mut next = inwards
@@ -111,11 +115,11 @@ impl Skyline {
 
     /// Returns whether `columns` show nothing, not even a chassis.
     pub(super) fn is_blank(&self, mut columns: Range<usize>) -> bool {
-        columns.all(|column| self.row(column).is_none())
+        columns.all(|column| self.top_row(column).is_none())
     }
 
     /// The row at which the silhouette begins in a column.
-    pub(super) fn row(&self, column: usize) -> Option<usize> {
+    pub(super) fn top_row(&self, column: usize) -> Option<usize> {
         match self.tops.get(column)? {
             Top::Row(row) => Some(*row),
             Top::Air | Top::Missing => None,
@@ -123,17 +127,17 @@ impl Skyline {
     }
 
     fn top_if_tall(&self, column: usize) -> Option<usize> {
-        self.row(column).filter(|row| *row <= self.tall_row)
+        self.top_row(column).filter(|row| *row <= self.tall_row)
     }
 
     /// Counts the columns that are as tall as a container or cab.
-    pub(super) fn tall_columns(&self, columns: Range<usize>) -> usize {
+    pub(super) fn count_tall_columns(&self, columns: Range<usize>) -> usize {
         columns.filter_map(|column| self.top_if_tall(column)).count()
     }
 
     /// All roofs that are long enough for a container.
     pub(super) fn roofs(&self, raster: &Raster) -> Vec<Roof> {
-        let shortest = cells(LENGTH_MIN_MM, raster.cell_mm().0);
+        let shortest = mm_to_cells(LENGTH_MIN_MM, raster.cell_mm().0);
         let mut pending = Vec::new();
         let mut first = 0;
         for end in 0..=self.tops.len() {
@@ -147,7 +151,7 @@ impl Skyline {
             if span.len() < shortest {
                 continue;
             }
-            let Some(roof) = self.roof_within(&span, cells(MAX_DENT_MM, raster.cell_mm().0)) else {
+            let Some(roof) = self.roof_within(&span, mm_to_cells(MAX_DENT_MM, raster.cell_mm().0)) else {
                 continue;
             };
             if roof.columns.len() >= shortest {
@@ -162,8 +166,8 @@ impl Skyline {
     fn roof_within(&self, span: &Range<usize>, max_dent: usize) -> Option<Roof> {
         let line = self.best_line(span)?;
         let (mut longest, mut run, mut below) = (0..0, None::<usize>, 0);
-        for (column, row) in span.clone().filter_map(|column| Some((column, self.row(column)?))) {
-            let offset = row as f64 - line.in_image(column as f64, 0.0).1;
+        for (column, row) in span.clone().filter_map(|column| Some((column, self.top_row(column)?))) {
+            let offset = row as f64 - line.image_position(column as f64, 0.0).1;
             if offset > LINE_TOLERANCE_ROWS {
                 below += 1;
                 run = run.filter(|_| below <= max_dent);
@@ -188,13 +192,13 @@ impl Skyline {
     }
 
     fn points(&self, columns: impl Iterator<Item = usize>) -> Vec<(f64, f64)> {
-        let point = |column| Some((column as f64, self.row(column)? as f64));
+        let point = |column| Some((column as f64, self.top_row(column)? as f64));
         columns.filter_map(point).collect()
     }
 
     /// Picks the candidate line with the lowest truncated error, and refines it by least squares.
     fn best_line(&self, span: &Range<usize>) -> Option<Frame> {
-        let points = self.points(sampled(span));
+        let points = self.points(sample_columns(span));
         let trials: Vec<_> = points.iter().step_by((points.len() / TRIAL_POINTS).max(1)).collect();
         let pairs = (0..trials.len()).flat_map(|second| (0..second).map(move |first| (first, second)));
         let lines = pairs.map(|(first, second)| {
@@ -207,7 +211,7 @@ impl Skyline {
             }
         });
         let misfit = |line: &Frame| -> f64 {
-            let error = |(x, y): &(f64, f64)| (y - line.in_image(*x, 0.0).1).abs().min(LINE_TOLERANCE_ROWS);
+            let error = |(x, y): &(f64, f64)| (y - line.image_position(*x, 0.0).1).abs().min(LINE_TOLERANCE_ROWS);
             points.iter().map(error).sum()
         };
         let scored = lines
@@ -219,7 +223,7 @@ impl Skyline {
     /// Fits a least-squares line to the points close to `initial`. Snaps to level if the total rise is under one row.
     fn refine_line(&self, columns: &Range<usize>, initial: Frame) -> Option<Frame> {
         let mut points = self.points(columns.clone());
-        points.retain(|(x, y)| (y - initial.in_image(*x, 0.0).1).abs() <= LINE_TOLERANCE_ROWS);
+        points.retain(|(x, y)| (y - initial.image_position(*x, 0.0).1).abs() <= LINE_TOLERANCE_ROWS);
         let (top, slope) = regression(&points)?;
         if slope.abs() * (columns.len() as f64) < 1.0 {
             let row = quantile(points.iter().map(|(_, y)| *y as f32), 0.5)?;
@@ -241,17 +245,17 @@ pub(super) fn regression(points: &[(f64, f64)]) -> Option<(f64, f64)> {
 
 impl Roof {
     pub(super) fn has_air_above(&self) -> bool {
-        let row = |column: usize| self.frame.in_image(column as f64, 0.0).1;
+        let row = |column: usize| self.frame.image_position(column as f64, 0.0).1;
         row(self.columns.start).max(row(self.columns.end)) >= 1.0
     }
 
     /// Returns the thickness of the roof and its rail, in rows.
     pub(super) fn thickness(&self, raster: &Raster) -> usize {
         let row_mass = |row| {
-            let along = sampled(&self.columns).filter_map(|column| self.frame.areal(raster, column, row));
-            quantile(along, 0.75)
+            let masses = sample_columns(&self.columns).filter_map(|column| self.frame.areal_mass(raster, column, row));
+            quantile(masses, 0.75)
         };
-        let profile: Vec<f32> = (0..=cells(THICKNESS_MAX_MM, raster.cell_mm().1))
+        let profile: Vec<f32> = (0..=mm_to_cells(THICKNESS_MAX_MM, raster.cell_mm().1))
             .map_while(row_mass)
             .collect();
         let is_roof = |row: &usize| {
@@ -268,15 +272,15 @@ impl Roof {
     /// gap.
     pub(super) fn split_at_joint(&self, raster: &Raster) -> Option<[Self; 2]> {
         let (Range { start, end }, cell_mm) = (self.columns.clone(), raster.cell_mm().0);
-        if self.columns.len() < cells(TWINS_MIN_MM, cell_mm) {
+        if self.columns.len() < mm_to_cells(TWINS_MIN_MM, cell_mm) {
             return None;
         }
         let rail = |column| {
             (0..2)
-                .filter_map(|row| self.frame.areal(raster, column, row))
+                .filter_map(|row| self.frame.areal_mass(raster, column, row))
                 .reduce(f32::max)
         };
-        let median_rail = quantile(sampled(&self.columns).filter_map(rail), 0.5)?;
+        let median_rail = quantile(sample_columns(&self.columns).filter_map(rail), 0.5)?;
         let is_outlier = |rail: f32| rail > CASTING_RATIO * median_rail || rail * CASTING_RATIO < median_rail;
         let (middle, radius) = (
             start.midpoint(end),

@@ -5,7 +5,7 @@ use std::ops::Range;
 use portcullis_domain::evidence::Ability;
 use portcullis_domain::finding::FindingCode;
 use portcullis_domain::manifest::Manifest;
-use portcullis_domain::reading::{EnergyImage, ImageStrip, References, RowRange, TRANSMISSION_FULL};
+use portcullis_domain::reading::{EnergyImage, FlatFieldCalibration, ImageStrip, RowRange, TRANSMISSION_FULL};
 
 use crate::radiography::goods::DeclaredGoods;
 use crate::radiography::load::Load;
@@ -43,12 +43,12 @@ impl Drawing {
     fn truck() -> Self {
         let deck = FLOOR + 16;
         Self::air()
-            .with(100..1_650, deck..deck + 45, 0.6)
-            .with(100..1_650, deck..deck + 2, 0.05)
+            .with_rect(100..1_650, deck..deck + 45, 0.6)
+            .with_rect(100..1_650, deck..deck + 2, 0.05)
             .with_container(FRONT)
     }
 
-    fn with(mut self, columns: Range<u32>, rows: Range<u32>, transmission: f64) -> Self {
+    fn with_rect(mut self, columns: Range<u32>, rows: Range<u32>, transmission: f64) -> Self {
         self.parts.push((columns, rows, transmission));
         self
     }
@@ -56,27 +56,27 @@ impl Drawing {
     /// Adds a container: walls, an 8 cm roof, floor, front wall and doors.
     fn with_container(self, front: u32) -> Self {
         let (doors, rows) = (front + 606, CEILING - 8..FLOOR + 16);
-        self.with(front..doors, rows.clone(), 0.87)
-            .with(front..doors, rows.start..CEILING, 0.7)
-            .with(front..doors, FLOOR..rows.end, 0.3)
-            .with(front..front + 8, rows.clone(), 0.4)
-            .with(doors - 15..doors, rows, 0.15)
+        self.with_rect(front..doors, rows.clone(), 0.87)
+            .with_rect(front..doors, rows.start..CEILING, 0.7)
+            .with_rect(front..doors, FLOOR..rows.end, 0.3)
+            .with_rect(front..front + 8, rows.clone(), 0.4)
+            .with_rect(doors - 15..doors, rows, 0.15)
     }
 
     fn with_goods(self, transmission: f64) -> Self {
-        self.with(FRONT + 20..DOORS - 20, FLOOR - 120..FLOOR, transmission)
+        self.with_rect(FRONT + 20..DOORS - 20, FLOOR - 120..FLOOR, transmission)
     }
 
     /// Adds a cab that is taller than the container.
     fn with_cab(self) -> Self {
-        self.with(110..350, 35..FLOOR + 60, 0.5)
+        self.with_rect(110..350, 35..FLOOR + 60, 0.5)
     }
 
     /// Adds fans, a compressor and a bulkhead 56 cm behind the front.
     fn with_reefer_unit(self) -> Self {
-        self.with(FRONT + 10..FRONT + 50, CEILING..FLOOR, 0.55)
-            .with(FRONT + 12..FRONT + 45, FLOOR - 50..FLOOR - 5, 0.1)
-            .with(FRONT + 53..FRONT + 56, CEILING..FLOOR, 0.3)
+        self.with_rect(FRONT + 10..FRONT + 50, CEILING..FLOOR, 0.55)
+            .with_rect(FRONT + 12..FRONT + 45, FLOOR - 50..FLOOR - 5, 0.1)
+            .with_rect(FRONT + 53..FRONT + 56, CEILING..FLOOR, 0.3)
     }
 
     fn strips(&self, container_rows: Option<Range<u32>>) -> Vec<ImageStrip> {
@@ -157,7 +157,7 @@ impl FinishedPass {
         self.interpreter.interpret(&self.manifest).ability
     }
 
-    fn detail(&self, code: FindingCode) -> Option<String> {
+    fn finding_detail(&self, code: FindingCode) -> Option<String> {
         let findings = self.interpreter.interpret(&self.manifest).findings;
         let found = findings.iter().find(|finding| finding.code == code);
         found.map(|finding| finding.detail.to_string())
@@ -192,7 +192,7 @@ fn load_excludes_cab_chassis_roof_and_floor() {
     pass.assert_container(0, FRONT..DOORS, 3);
     assert_eq!((pass.ability(), pass.outline().boxes.len()), (Ability::Clear, 1));
     assert!(pass.load().goods_kg.abs() < 50.0, "{:?}", pass.load());
-    let located = pass.detail(FindingCode::ContainerLocated);
+    let located = pass.finding_detail(FindingCode::ContainerLocated);
     assert_eq!(located.unwrap(), "6.1 m container (pixels 399,60 to 1008,297)");
 }
 
@@ -223,7 +223,7 @@ fn inaccurate_reported_rows_are_corrected() {
 
 #[test]
 fn low_heavy_load_is_not_mistaken_for_floor() {
-    let plates = Drawing::truck().with(FRONT + 10..DOORS - 15, FLOOR - 18..FLOOR, 0.002);
+    let plates = Drawing::truck().with_rect(FRONT + 10..DOORS - 15, FLOOR - 18..FLOOR, 0.002);
     let pass = FinishedPass::new(&plates.strips(Some(CEILING..FLOOR)), "22G1");
     pass.assert_container(0, FRONT..DOORS, 0);
     assert!(pass.load().goods_kg > 1_500.0, "{:?}", pass.load());
@@ -235,10 +235,13 @@ fn without_chassis_reported_floor_is_only_corrected_at_underside() {
         let pass = FinishedPass::new(&drawing.strips(Some(CEILING..end)), "22G1");
         pass.outline().boxes[0][2].1
     };
-    let no_chassis = Drawing::air().with(FRONT..DOORS, CEILING..FLOOR + 6, 0.87);
-    let no_chassis = no_chassis.with(FRONT..DOORS, FLOOR..FLOOR + 6, 0.001);
+    let no_chassis = Drawing::air().with_rect(FRONT..DOORS, CEILING..FLOOR + 6, 0.87);
+    let no_chassis = no_chassis.with_rect(FRONT..DOORS, FLOOR..FLOOR + 6, 0.001);
     assert_eq!(
-        floor(no_chassis.clone().with(FRONT..DOORS, FLOOR - 6..FLOOR, 0.001), FLOOR),
+        floor(
+            no_chassis.clone().with_rect(FRONT..DOORS, FLOOR - 6..FLOOR, 0.001),
+            FLOOR
+        ),
         FLOOR
     );
     assert!((FLOOR - 3..=FLOOR).contains(&floor(no_chassis, FLOOR + 5)));
@@ -246,7 +249,9 @@ fn without_chassis_reported_floor_is_only_corrected_at_underside() {
 
 #[test]
 fn hidden_floor_is_estimated_from_chassis() {
-    let pass = Drawing::truck().with(FRONT..DOORS, FLOOR - 150..FLOOR, 0.002).scan();
+    let pass = Drawing::truck()
+        .with_rect(FRONT..DOORS, FLOOR - 150..FLOOR, 0.002)
+        .scan();
     pass.assert_container(0, FRONT..DOORS, 6);
 }
 
@@ -258,7 +263,7 @@ fn tilted_container_is_rectified_without_unsteady_beam_finding() {
         for rows in [None, Some(CEILING..FLOOR)] {
             let pass = FinishedPass::new(&Drawing { tilt, ..level.clone() }.strips(rows), "22G1");
             assert_eq!(pass.ability(), Ability::Clear, "{tilt}");
-            assert_eq!(pass.detail(FindingCode::BeamUnsteady), None);
+            assert_eq!(pass.finding_detail(FindingCode::BeamUnsteady), None);
             let [left, right, _, below] = pass.outline().boxes[0].map(|(x, y)| (f64::from(x), f64::from(y)));
             assert!(
                 (right.1 - left.1 - tilt * 606.0).abs() < 3.0,
@@ -307,10 +312,10 @@ fn reefer_unit_is_located_at_either_end_even_if_undeclared() {
         let bulkhead = if mirrored { COLUMNS - left } else { right };
         assert!((FRONT + 56..FRONT + 64).contains(&bulkhead), "{size_type}: {bulkhead}");
         let load = pass.load();
-        let (from, to) = load.machinery.unwrap();
+        let (from, to) = load.reefer_unit_columns.unwrap();
         assert!(to == load.columns.0 || from == load.columns.1, "{load:?}");
         assert!(load.goods_kg < 50.0, "{load:?}");
-        let located = pass.detail(FindingCode::ContainerLocated).unwrap();
+        let located = pass.finding_detail(FindingCode::ContainerLocated).unwrap();
         assert_eq!(located.contains("undeclared"), size_type != "22R1", "{located}");
     }
 }
@@ -318,15 +323,17 @@ fn reefer_unit_is_located_at_either_end_even_if_undeclared() {
 #[test]
 fn door_gusset_is_not_mistaken_for_reefer_unit() {
     let reefer = Drawing::truck()
-        .with(FRONT + 10..FRONT + 37, CEILING..FLOOR, 0.5)
-        .with(FRONT + 12..FRONT + 37, FLOOR - 50..FLOOR - 5, 0.1)
+        .with_rect(FRONT + 10..FRONT + 37, CEILING..FLOOR, 0.5)
+        .with_rect(FRONT + 12..FRONT + 37, FLOOR - 50..FLOOR - 5, 0.1)
         // A light bulkhead, and a heavier gusset.
-        .with(FRONT + 53..FRONT + 56, CEILING..FLOOR, 0.86)
-        .with(DOORS - 48..DOORS - 15, CEILING..CEILING + 80, 0.75);
-    let with_cartons = reefer.clone().with(DOORS - 45..DOORS - 15, CEILING + 30..FLOOR, 0.4);
+        .with_rect(FRONT + 53..FRONT + 56, CEILING..FLOOR, 0.86)
+        .with_rect(DOORS - 48..DOORS - 15, CEILING..CEILING + 80, 0.75);
+    let with_cartons = reefer
+        .clone()
+        .with_rect(DOORS - 45..DOORS - 15, CEILING + 30..FLOOR, 0.4);
     let stuffed = with_cartons
         .clone()
-        .with(FRONT + 10..FRONT + 48, CEILING..FLOOR - 50, 0.1);
+        .with_rect(FRONT + 10..FRONT + 48, CEILING..FLOOR - 50, 0.1);
     for (name, drawing) in [
         ("empty", reefer),
         ("cartons at the doors", with_cartons),
@@ -356,8 +363,8 @@ fn floor_is_aligned_with_twin_when_chassis_is_misleading() {
     let twins = Drawing::air()
         .with_container(FRONT)
         .with_container(DOORS + 8)
-        .with(FRONT..DOORS + 614, FLOOR + 16..FLOOR + 30, 0.3)
-        .with(DOORS + 8..DOORS + 614, FLOOR + 30..ROWS - 2, 0.3);
+        .with_rect(FRONT..DOORS + 614, FLOOR + 16..FLOOR + 30, 0.3)
+        .with_rect(DOORS + 8..DOORS + 614, FLOOR + 30..ROWS - 2, 0.3);
     let bottoms = |drawing: &Drawing| Vec::from_iter(drawing.scan().outline().boxes.iter().map(|corners| corners[2].1));
     let found = bottoms(&twins);
     assert!(
@@ -369,7 +376,7 @@ fn floor_is_aligned_with_twin_when_chassis_is_misleading() {
         let found = bottoms(
             &twins
                 .clone()
-                .with(DOORS + 8..DOORS + 614, FLOOR - height..FLOOR, transmission),
+                .with_rect(DOORS + 8..DOORS + 614, FLOOR - height..FLOOR, transmission),
         );
         assert!(found[1] >= FLOOR - 3, "{height} cm: {found:?}");
     }
@@ -380,8 +387,8 @@ fn candidates_skip_twin_joint_but_cover_adjacent_objects() {
     let (joint, rows) = (DOORS + 4, 180..200);
     let twins = Drawing::truck()
         .with_container(DOORS + 8)
-        .with(DOORS - 45..DOORS - 15, rows.clone(), 0.5)
-        .with(DOORS + 16..DOORS + 46, rows.clone(), 0.5)
+        .with_rect(DOORS - 45..DOORS - 15, rows.clone(), 0.5)
+        .with_rect(DOORS + 16..DOORS + 46, rows.clone(), 0.5)
         .scan();
     let candidates = twins.interpreter.candidates(&twins.manifest, &|_| true).unwrap();
     let windows = candidates.iter().map(|candidate| candidate.bounds);
@@ -397,8 +404,8 @@ fn candidates_skip_twin_joint_but_cover_adjacent_objects() {
 
 #[test]
 fn goods_behind_false_wall_count_as_load() {
-    let wall = Drawing::truck().with(FRONT + 53..FRONT + 56, CEILING..FLOOR, 0.3);
-    let pass = wall.with(FRONT + 10..FRONT + 53, CEILING + 70..FLOOR, 0.03).scan();
+    let wall = Drawing::truck().with_rect(FRONT + 53..FRONT + 56, CEILING..FLOOR, 0.3);
+    let pass = wall.with_rect(FRONT + 10..FRONT + 53, CEILING + 70..FLOOR, 0.03).scan();
     assert_eq!(pass.outline().reefer_unit, None);
     assert!(pass.load().goods_kg > 500.0, "{:?}", pass.load());
 }
@@ -449,7 +456,7 @@ fn small_length_error_is_corrected_and_large_error_is_reported() {
         assert_ne!(pass.ability(), Ability::Clear);
         assert!(!pass.load().mass_comparable);
         assert!(
-            pass.detail(FindingCode::OutlineUnknown)
+            pass.finding_detail(FindingCode::OutlineUnknown)
                 .unwrap()
                 .contains("according to its size code")
         );
@@ -458,14 +465,14 @@ fn small_length_error_is_corrected_and_large_error_is_reported() {
 
 #[test]
 fn image_without_container_is_inconclusive_with_finding() {
-    let chassis = Drawing::air().with(100..1_650, FLOOR..FLOOR + 60, 0.4);
-    let grey = Drawing::air().with(0..COLUMNS, 0..ROWS, 0.5);
+    let chassis = Drawing::air().with_rect(100..1_650, FLOOR..FLOOR + 60, 0.4);
+    let grey = Drawing::air().with_rect(0..COLUMNS, 0..ROWS, 0.5);
     for drawing in [Drawing::air(), chassis.clone(), chassis.with_cab(), grey] {
         let pass = drawing.scan();
         assert_eq!(pass.ability(), Ability::Shielded);
         assert_eq!(pass.interpreter.outline(&pass.manifest), None);
-        assert!(pass.detail(FindingCode::OutlineUnknown).is_some());
-        assert_eq!(pass.detail(FindingCode::ContainerLocated), None);
+        assert!(pass.finding_detail(FindingCode::OutlineUnknown).is_some());
+        assert_eq!(pass.finding_detail(FindingCode::ContainerLocated), None);
     }
 }
 
@@ -474,7 +481,10 @@ fn dead_rows_are_interpolated_whether_dark_stuck_or_reported() {
     const DEAD: [u32; 5] = [1, 100, 101, 200, 250];
     let healthy = Drawing::truck().with_goods(0.1).strips(None);
     let healthy_kg = FinishedPass::new(&healthy, "22G1").load().goods_kg;
-    assert_eq!(FinishedPass::new(&healthy, "22G1").detail(FindingCode::RowsDead), None);
+    assert_eq!(
+        FinishedPass::new(&healthy, "22G1").finding_detail(FindingCode::RowsDead),
+        None
+    );
     let stuck_at = |level: u16| {
         let mut strips = healthy.clone();
         map_pixels(
@@ -486,14 +496,14 @@ fn dead_rows_are_interpolated_whether_dark_stuck_or_reported() {
     let mut reported = stuck_at(7);
     for strip in &mut reported {
         let air = (0..ROWS).map(|row| if DEAD.contains(&row) { 0 } else { TRANSMISSION_FULL });
-        strip.energies[0].references = Some(References {
+        strip.energies[0].references = Some(FlatFieldCalibration {
             dark: vec![0; ROWS as usize],
             air: air.collect(),
         });
     }
     for strips in [stuck_at(0), stuck_at(20_000), stuck_at(TRANSMISSION_FULL), reported] {
         let pass = FinishedPass::new(&strips, "22G1");
-        assert!(pass.detail(FindingCode::RowsDead).unwrap().starts_with("4 of "));
+        assert!(pass.finding_detail(FindingCode::RowsDead).unwrap().starts_with("4 of "));
         assert_eq!(pass.ability(), Ability::Clear);
         assert!(
             (pass.load().goods_kg / healthy_kg - 1.0).abs() < 0.005,
@@ -505,8 +515,8 @@ fn dead_rows_are_interpolated_whether_dark_stuck_or_reported() {
 
 #[test]
 fn steel_shelf_is_not_a_dead_row_but_dead_module_degrades_image() {
-    let shelf = Drawing::truck().with(FRONT..DOORS, 200..202, 0.0).scan();
-    assert_eq!(shelf.detail(FindingCode::RowsDead), None);
+    let shelf = Drawing::truck().with_rect(FRONT..DOORS, 200..202, 0.0).scan();
+    assert_eq!(shelf.finding_detail(FindingCode::RowsDead), None);
     let mut strips = Drawing::truck().strips(None);
     map_pixels(
         &mut strips,
@@ -525,7 +535,7 @@ fn eight_bit_load_counts_as_penetrated_unless_fully_black() {
         FinishedPass::new(&strips, "22G1")
     };
     let (faint, steady) = (with_grey(|row| u16::from(row % 3 == 0)), with_grey(|_| 1));
-    assert_eq!((faint.ability(), faint.load().dark_share), (Ability::Clear, 0.0));
+    assert_eq!((faint.ability(), faint.load().dark_fraction), (Ability::Clear, 0.0));
     // A zero pixel represents half a grey level, rather than the 16-bit penetration limit.
     let ratio = faint.load().goods_kg / steady.load().goods_kg;
     assert!((1.05..1.15).contains(&ratio), "{ratio}");
@@ -565,7 +575,7 @@ fn black_bands_around_vehicle_are_ignored() {
             (Ability::Clear, 1),
             "{lead_in}"
         );
-        assert!(pass.detail(FindingCode::EmptyVerified).is_some(), "{lead_in}");
+        assert!(pass.finding_detail(FindingCode::EmptyVerified).is_some(), "{lead_in}");
     }
 }
 
@@ -576,9 +586,9 @@ fn truncated_container_is_inconclusive_and_not_verified_empty() {
             let strips = fill_columns(Drawing::truck().strips(None), columns.clone(), level);
             let pass = FinishedPass::new(&strips, "22G1").declared_empty();
             assert_eq!(pass.ability(), Ability::Shielded, "{level} {columns:?}");
-            assert_eq!(pass.detail(FindingCode::EmptyVerified), None);
+            assert_eq!(pass.finding_detail(FindingCode::EmptyVerified), None);
             assert!(
-                pass.detail(FindingCode::ColumnsMissing)
+                pass.finding_detail(FindingCode::ColumnsMissing)
                     .unwrap()
                     .contains("outside the image")
             );
@@ -600,7 +610,7 @@ fn truncated_scan_without_planned_length_is_inconclusive() {
 #[test]
 fn empty_container_does_not_offset_unpenetrated_twin() {
     let twins = Drawing::truck().with_container(DOORS + 30);
-    let pass = twins.with(FRONT + 20..DOORS - 20, FLOOR - 100..FLOOR, 0.0).scan();
+    let pass = twins.with_rect(FRONT + 20..DOORS - 20, FLOOR - 100..FLOOR, 0.0).scan();
     assert_eq!((pass.ability(), pass.outline().boxes.len()), (Ability::Shielded, 2));
 }
 
@@ -608,7 +618,7 @@ fn empty_container_does_not_offset_unpenetrated_twin() {
 fn twins_are_assessed_separately_and_worse_result_wins() {
     let twins = Drawing::truck().with_container(DOORS + 30);
     let pass = twins
-        .with(FRONT + 20..DOORS - 20, FLOOR - 100..FLOOR, 0.0)
+        .with_rect(FRONT + 20..DOORS - 20, FLOOR - 100..FLOOR, 0.0)
         .scan()
         .declared_empty();
     let results = pass.interpreter.interpret_twins(&pass.manifest).unwrap();
@@ -622,7 +632,10 @@ fn twins_are_assessed_separately_and_worse_result_wins() {
         )
     });
     assert_eq!(results, [(Ability::Shielded, false), (Ability::Clear, true)]);
-    assert!(pass.detail(FindingCode::EmptyVerified).is_none() && pass.detail(FindingCode::LoadInEmpty).is_some());
+    assert!(
+        pass.finding_detail(FindingCode::EmptyVerified).is_none()
+            && pass.finding_detail(FindingCode::LoadInEmpty).is_some()
+    );
     assert_eq!(
         Drawing::truck().scan().interpreter.interpret_twins(&pass.manifest),
         None
@@ -633,33 +646,42 @@ fn twins_are_assessed_separately_and_worse_result_wins() {
 fn mark_identifies_its_container() {
     let twins = Drawing::truck().with_container(DOORS + 30);
     let pass = twins
-        .with(DOORS + 230..DOORS + 260, 200..230, 0.3)
+        .with_rect(DOORS + 230..DOORS + 260, 200..230, 0.3)
         .scan()
         .declared_empty();
-    let mark = pass.detail(FindingCode::DensityAnomaly).unwrap();
+    let mark = pass.finding_detail(FindingCode::DensityAnomaly).unwrap();
     assert!(mark.contains("in the right container"), "{mark}");
 }
 
 #[test]
 fn side_guides_over_soft_floor_edge_do_not_count_as_load() {
-    let band = |drawing: Drawing, step: u32| drawing.with(FRONT..DOORS, FLOOR - 33 + 3 * step..FLOOR, 0.92);
-    let guide = |drawing: Drawing, at: u32| drawing.with(FRONT + at..FRONT + at + 90, FLOOR - 50..FLOOR + 40, 0.4);
+    let band = |drawing: Drawing, step: u32| drawing.with_rect(FRONT..DOORS, FLOOR - 33 + 3 * step..FLOOR, 0.92);
+    let guide = |drawing: Drawing, at: u32| drawing.with_rect(FRONT + at..FRONT + at + 90, FLOOR - 50..FLOOR + 40, 0.4);
     let trailer = [60, 260, 450]
         .into_iter()
         .fold((0..4).fold(Drawing::truck(), band), guide);
-    assert_eq!(trailer.scan().declared_empty().detail(FindingCode::LoadInEmpty), None);
-    let laden = trailer.with(FRONT + 160..FRONT + 250, FLOOR - 100..FLOOR, 0.2);
-    assert!(laden.scan().declared_empty().detail(FindingCode::LoadInEmpty).is_some());
+    assert_eq!(
+        trailer.scan().declared_empty().finding_detail(FindingCode::LoadInEmpty),
+        None
+    );
+    let laden = trailer.with_rect(FRONT + 160..FRONT + 250, FLOOR - 100..FLOOR, 0.2);
+    assert!(
+        laden
+            .scan()
+            .declared_empty()
+            .finding_detail(FindingCode::LoadInEmpty)
+            .is_some()
+    );
 }
 
 #[test]
 fn locates_half_length_second_container() {
     let (front, doors, rows) = (DOORS + 30, DOORS + 330, CEILING - 8..FLOOR + 16);
     let short = Drawing::truck()
-        .with(front..doors, rows.clone(), 0.87)
-        .with(front..doors, FLOOR..rows.end, 0.3)
-        .with(front..front + 8, rows.clone(), 0.4)
-        .with(doors - 15..doors, rows, 0.15);
+        .with_rect(front..doors, rows.clone(), 0.87)
+        .with_rect(front..doors, FLOOR..rows.end, 0.3)
+        .with_rect(front..front + 8, rows.clone(), 0.4)
+        .with_rect(doors - 15..doors, rows, 0.15);
     assert_eq!(short.scan().outline().boxes.len(), 2);
 }
 
@@ -667,9 +689,9 @@ fn locates_half_length_second_container() {
 fn mark_mentions_reefer_unit_only_if_size_type_allows_one() {
     let block = Drawing::truck()
         .with_reefer_unit()
-        .with(FRONT + 18..FRONT + 46, CEILING + 60..CEILING + 85, 0.03);
+        .with_rect(FRONT + 18..FRONT + 46, CEILING + 60..CEILING + 85, 0.03);
     for (size_type, start) in [("22R1", "in the reefer unit:"), ("22G1", "denser:")] {
-        let mark = FinishedPass::new(&block.strips(None), size_type).detail(FindingCode::DensityAnomaly);
+        let mark = FinishedPass::new(&block.strips(None), size_type).finding_detail(FindingCode::DensityAnomaly);
         assert!(mark.as_ref().is_some_and(|mark| mark.starts_with(start)), "{mark:?}");
     }
 }

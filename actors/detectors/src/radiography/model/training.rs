@@ -2,43 +2,43 @@
 
 use portcullis_domain::codec::{Canonical, CodecError, Reader};
 
-use crate::radiography::features::{CONDITIONS, Condition, ImageFeatures};
+use crate::radiography::features::{CONDITION_COUNT, ImageCondition, ImageFeatures};
 
 /// The range of each condition over one view's training images, in thousandths.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) struct TrainingRanges {
-    min: [i32; CONDITIONS],
-    max: [i32; CONDITIONS],
+    min: [i32; CONDITION_COUNT],
+    max: [i32; CONDITION_COUNT],
 }
 
 impl TrainingRanges {
     /// Computes the ranges. If `images` is empty, every image is out of range.
     pub(crate) fn from_images<'a>(images: impl IntoIterator<Item = &'a ImageFeatures>) -> Self {
-        let mut training = Self {
-            min: [i32::MAX; CONDITIONS],
-            max: [i32::MIN; CONDITIONS],
+        let mut ranges = Self {
+            min: [i32::MAX; CONDITION_COUNT],
+            max: [i32::MIN; CONDITION_COUNT],
         };
         for features in images {
             for (index, value) in features.conditions.into_iter().enumerate() {
-                training.min[index] = training.min[index].min(value);
-                training.max[index] = training.max[index].max(value);
+                ranges.min[index] = ranges.min[index].min(value);
+                ranges.max[index] = ranges.max[index].max(value);
             }
         }
-        training
+        ranges
     }
 
     /// Widens all ranges except bit depth, since a site may have only a few dozen scans. For each condition, about 1 in
     /// 15 new scans falls outside the range of 30 training scans.
     pub(crate) fn widened(mut self) -> Self {
-        for (index, condition) in Condition::ALL.into_iter().enumerate() {
+        for (index, condition) in ImageCondition::ALL.into_iter().enumerate() {
             let (below, above) = match condition {
-                Condition::BitDepth => (1.0, 1.0),
-                Condition::PixelSize => (0.7, 1.4),
+                ImageCondition::BitDepth => (1.0, 1.0),
+                ImageCondition::PixelSize => (0.7, 1.4),
                 // Lower values only make the search easier, so there is no lower bound.
-                Condition::Thickness => (0.0, 1.5),
-                Condition::Misfit => (0.0, 3.0),
+                ImageCondition::Thickness => (0.0, 1.5),
+                ImageCondition::Misfit => (0.0, 3.0),
                 // Black areas yield no candidates, and already lower the reported ability.
-                Condition::Dark => (0.0, f64::INFINITY),
+                ImageCondition::Dark => (0.0, f64::INFINITY),
             };
             self.min[index] = (f64::from(self.min[index]) * below) as i32;
             self.max[index] = (f64::from(self.max[index].max(1)) * above) as i32;
@@ -47,19 +47,22 @@ impl TrainingRanges {
     }
 
     /// Describes the first condition that is outside its range, if any.
-    pub(crate) fn out_of_range(&self, features: &ImageFeatures) -> Option<String> {
-        Condition::ALL.into_iter().enumerate().find_map(|(index, condition)| {
-            let [value, min, max] =
-                [features.conditions, self.min, self.max].map(|all| f64::from(all[index]) / 1_000.0);
-            let (name, unit, margin) = condition.describe();
-            let covered = (min - margin..=max + margin).contains(&value);
-            let range = if max - min < 0.5 {
-                format!("{max:.0}")
-            } else {
-                format!("{min:.0} to {max:.0}")
-            };
-            (!covered).then(|| format!("{name} {value:.0} {unit}; the model was trained on {range} {unit}"))
-        })
+    pub(crate) fn out_of_range_reason(&self, features: &ImageFeatures) -> Option<String> {
+        ImageCondition::ALL
+            .into_iter()
+            .enumerate()
+            .find_map(|(index, condition)| {
+                let [value, min, max] =
+                    [features.conditions, self.min, self.max].map(|all| f64::from(all[index]) / 1_000.0);
+                let (name, unit, margin) = condition.describe();
+                let covered = (min - margin..=max + margin).contains(&value);
+                let range = if max - min < 0.5 {
+                    format!("{max:.0}")
+                } else {
+                    format!("{min:.0} to {max:.0}")
+                };
+                (!covered).then(|| format!("{name} {value:.0} {unit}; the model was trained on {range} {unit}"))
+            })
     }
 }
 

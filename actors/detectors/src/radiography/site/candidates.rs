@@ -7,8 +7,8 @@ use std::f32::consts::TAU;
 use std::sync::LazyLock;
 
 use super::matching::{MATCH_FEATURES, RowMajorField};
-use super::planes::{Blocks, Planes, fast_max};
-use super::proposals::{MEASURES, SIZES_MM, Sweep, depth};
+use super::planes::{BlockMeans, FeaturePlanes, fast_max};
+use super::proposals::{MEASURES, PROPOSAL_SIZES_MM, Sweep, surround_depth};
 use crate::radiography::anomaly::field::{Field, Window, quantile};
 use crate::radiography::anomaly::greys::GreyDepth;
 use crate::radiography::anomaly::scene::Scene;
@@ -16,7 +16,10 @@ use crate::radiography::grid::Grid;
 use crate::radiography::outline::Bounds;
 
 /// Number of features per candidate.
-pub const FEATURES: usize = 7 + 3 * MEASURES + 30 + 13 + 5 + 3 * 2 + 4 * 3 + MATCH_FEATURES;
+pub const CANDIDATE_FEATURE_COUNT: usize = 7 + 3 * MEASURES + 30 + 13 + 5 + 3 * 2 + 4 * 3 + MATCH_FEATURES;
+
+#[doc(hidden)]
+pub use self::CANDIDATE_FEATURE_COUNT as FEATURES;
 /// A feature is stored as `asinh(value) * FEATURE_SCALE`.
 const FEATURE_SCALE: f32 = 4_096.0;
 /// Container fittings are visible only within this distance of either end.
@@ -37,7 +40,7 @@ pub struct Candidate {
     /// Position in the image.
     pub bounds: Bounds,
     /// Feature values, compressed so that a contrast of 100 g/cm² is only slightly above one of 50.
-    pub features: [i16; FEATURES],
+    pub features: [i16; CANDIDATE_FEATURE_COUNT],
 }
 
 /// Returns the candidates whose bounds pass `filter`, each with its window.
@@ -47,31 +50,35 @@ pub(in crate::radiography) fn find(
     residual: &Field,
     filter: &dyn Fn(Bounds) -> bool,
 ) -> Vec<(Candidate, Window)> {
-    let planes = Planes::new(scene, residual);
+    let planes = FeaturePlanes::new(scene, residual);
     let rows = RowMajorField::from_field(&planes.smooth[0]);
     let mut ridges: Vec<f32> = planes.ridges[1].values.iter().step_by(3).copied().collect();
     let ridge_p99 = quantile(&mut ridges, 0.99).max(0.0);
     let mut candidates = Vec::new();
-    for (size_mm, sweep) in SIZES_MM
+    for (size_mm, sweep) in PROPOSAL_SIZES_MM
         .iter()
         .filter_map(|size| Some((size, Sweep::new(&planes, *size)?)))
     {
-        for position in sweep.proposed() {
+        for position in sweep.proposed_positions() {
             let window = sweep.window(position);
-            let bounds = scene.pixels(grid, &window);
+            let bounds = scene.pixel_bounds(grid, &window);
             if !filter(bounds) {
                 continue;
             }
-            let mut values = Vec::with_capacity(FEATURES);
+            let mut values = Vec::with_capacity(CANDIDATE_FEATURE_COUNT);
             values.extend(context_features(&planes, &window, *size_mm));
             values.extend(sweep.salience_features(position));
             push_contrasts(&planes, &window, &mut values);
-            values.extend(texture(&planes, &window));
+            values.extend(texture_features(&planes, &window));
             values.extend(ridge_features(&planes, &window, ridge_p99));
-            values.extend(planes.smooth[1..].iter().flat_map(|field| spread(field, &window)));
-            values.extend(planes.smooth.iter().flat_map(|field| outline(field, &window)));
-            values.extend(rows.compare(&window, scene.cells((MIN_MATCH_GAP_MM, 0.0)).0));
-            debug_assert_eq!(values.len(), FEATURES);
+            values.extend(
+                planes.smooth[1..]
+                    .iter()
+                    .flat_map(|field| spread_features(field, &window)),
+            );
+            values.extend(planes.smooth.iter().flat_map(|field| outline_features(field, &window)));
+            values.extend(rows.match_features(&window, scene.mm_to_cells((MIN_MATCH_GAP_MM, 0.0)).0));
+            debug_assert_eq!(values.len(), CANDIDATE_FEATURE_COUNT);
             let features = std::array::from_fn(|at| (libm::asinhf(values[at]) * FEATURE_SCALE) as i16);
             candidates.push((Candidate { bounds, features }, window));
         }
@@ -80,78 +87,78 @@ pub(in crate::radiography) fn find(
 }
 
 /// Returns the window's size, position and local attenuation.
-fn context_features(planes: &Planes<'_>, window: &Window, (width_mm, height_mm): (f64, f64)) -> [f32; 7] {
+fn context_features(planes: &FeaturePlanes<'_>, window: &Window, (width_mm, height_mm): (f64, f64)) -> [f32; 7] {
     let scene = planes.scene;
-    let from_end = scene.from_end[window.columns.start].min(scene.from_end[window.columns.end - 1]);
-    let blocks = Blocks::new(
-        &planes.open,
+    let from_end = scene.distance_to_end[window.columns.start].min(scene.distance_to_end[window.columns.end - 1]);
+    let blocks = BlockMeans::new(
+        &planes.with_gaps,
         window,
         1,
-        depth((window.columns.len(), window.rows.len())),
+        surround_depth((window.columns.len(), window.rows.len())),
     );
     [
         width_mm as f32 / 200.0,
         height_mm as f32 / 200.0,
         2.0 * window.rows.start.midpoint(window.rows.end) as f32 / scene.mass.rows as f32,
-        (from_end as f32 / scene.cells((END_ZONE_MM, 0.0)).0 as f32).min(1.0),
-        blocks.inside() / 50.0,
-        blocks.around() / 50.0,
-        match scene.greys {
+        (from_end as f32 / scene.mm_to_cells((END_ZONE_MM, 0.0)).0 as f32).min(1.0),
+        blocks.window_mean() / 50.0,
+        blocks.surround_mean() / 50.0,
+        match scene.grey_depth {
             GreyDepth::Fine => 0.0,
-            GreyDepth::Coarse => scene.greys.quantisation_step(blocks.around()),
+            GreyDepth::Coarse => scene.grey_depth.quantisation_step(blocks.surround_mean()),
         },
     ]
 }
 
 /// Appends the contrast against each side, both at the window's edge and further out.
-fn push_contrasts(planes: &Planes<'_>, window: &Window, values: &mut Vec<f32>) {
-    let block_depth = depth((window.columns.len(), window.rows.len()));
-    let closed = Blocks::new(&planes.closed, window, 1, block_depth);
-    values.extend(closed.contrasts());
-    values.extend(closed.corners());
-    let near = Blocks::new(&planes.open, window, 0, (2, 2));
+fn push_contrasts(planes: &FeaturePlanes<'_>, window: &Window, values: &mut Vec<f32>) {
+    let block_depth = surround_depth((window.columns.len(), window.rows.len()));
+    let gaps_filled = BlockMeans::new(&planes.gaps_filled, window, 1, block_depth);
+    values.extend(gaps_filled.contrasts());
+    values.extend(gaps_filled.corner_contrasts());
+    let near = BlockMeans::new(&planes.with_gaps, window, 0, (2, 2));
     values.extend(near.contrasts());
-    values.extend(Blocks::new(&planes.open, window, 1, (2, 2)).corners());
-    let far = Blocks::new(&planes.open, window, block_depth.1, block_depth);
+    values.extend(BlockMeans::new(&planes.with_gaps, window, 1, (2, 2)).corner_contrasts());
+    let far = BlockMeans::new(&planes.with_gaps, window, block_depth.1, block_depth);
     values.extend(far.contrasts());
-    values.extend(far.corners());
-    let residual = Blocks::new(&planes.residual, window, 1, block_depth);
+    values.extend(far.corner_contrasts());
+    let residual = BlockMeans::new(&planes.residual, window, 1, block_depth);
     values.extend(residual.contrasts());
-    values.extend([residual.inside(), planes.top_hat.mean(window)]);
+    values.extend([residual.window_mean(), planes.top_hat.mean(window)]);
 }
 
 /// Returns texture features. An added object leaves the texture of the goods unchanged, whereas an ordinary package has
 /// its own texture.
-fn texture(planes: &Planes<'_>, window: &Window) -> [f32; 13] {
-    let block_depth = depth((window.columns.len(), window.rows.len()));
-    let blocks = |sums| Blocks::new(sums, window, 2, block_depth);
-    let [along, down] = planes.gradients.each_ref().map(blocks);
-    let (open, closed, abs_residual) = (
-        blocks(&planes.open),
-        blocks(&planes.closed),
+fn texture_features(planes: &FeaturePlanes<'_>, window: &Window) -> [f32; 13] {
+    let block_depth = surround_depth((window.columns.len(), window.rows.len()));
+    let blocks = |sums| BlockMeans::new(sums, window, 2, block_depth);
+    let [horizontal, vertical] = planes.gradients.each_ref().map(blocks);
+    let (with_gaps, gaps_filled, abs_residual) = (
+        blocks(&planes.with_gaps),
+        blocks(&planes.gaps_filled),
         blocks(&planes.abs_residual),
     );
-    let oblique = Blocks::new(&planes.oblique, &window.grown(2, &planes.scene.mass), 1, block_depth);
-    let contrast = closed.inside() - closed.around();
+    let oblique = BlockMeans::new(&planes.oblique, &window.grown(2, &planes.scene.mass), 1, block_depth);
+    let contrast = gaps_filled.window_mean() - gaps_filled.surround_mean();
     [
-        along.inside(),
-        along.around(),
-        down.inside(),
-        down.around(),
-        closed.inside() - open.inside(),
-        closed.around() - open.around(),
-        abs_residual.around(),
-        oblique.inside(),
-        oblique.inside() / (oblique.around() + 0.3 * NOISE_FLOOR),
-        oblique.inside() / (contrast.abs() + NOISE_FLOOR),
-        planes.residual.mean(window) / (abs_residual.around() + NOISE_FLOOR),
-        contrast / (along.around() + down.around() + NOISE_FLOOR),
-        planes.top_hat.mean(window) / (blocks(&planes.top_hat).around() + NOISE_FLOOR),
+        horizontal.window_mean(),
+        horizontal.surround_mean(),
+        vertical.window_mean(),
+        vertical.surround_mean(),
+        gaps_filled.window_mean() - with_gaps.window_mean(),
+        gaps_filled.surround_mean() - with_gaps.surround_mean(),
+        abs_residual.surround_mean(),
+        oblique.window_mean(),
+        oblique.window_mean() / (oblique.surround_mean() + 0.3 * NOISE_FLOOR),
+        oblique.window_mean() / (contrast.abs() + NOISE_FLOOR),
+        planes.residual.mean(window) / (abs_residual.surround_mean() + NOISE_FLOOR),
+        contrast / (horizontal.surround_mean() + vertical.surround_mean() + NOISE_FLOOR),
+        planes.top_hat.mean(window) / (blocks(&planes.top_hat).surround_mean() + NOISE_FLOOR),
     ]
 }
 
 /// Compares the strongest thin lines through the window's centre with those in the whole image and at the same height.
-fn ridge_features(planes: &Planes<'_>, window: &Window, ridge_p99: f32) -> [f32; 5] {
+fn ridge_features(planes: &FeaturePlanes<'_>, window: &Window, ridge_p99: f32) -> [f32; 5] {
     let [horizontal, tilted] = &planes.ridges;
     let middle = window.columns.start.midpoint(window.columns.end);
     let radius = (window.columns.len() / 4).min(3);
@@ -161,11 +168,11 @@ fn ridge_features(planes: &Planes<'_>, window: &Window, ridge_p99: f32) -> [f32;
     };
     let (flat, oblique) = (strongest(horizontal), strongest(tilted));
     let row = window.rows.start.midpoint(window.rows.end);
-    let mut along: Vec<f32> = (0..horizontal.columns)
+    let mut row_responses: Vec<f32> = (0..horizontal.columns)
         .step_by(8)
         .map(|column| horizontal.at(column, row))
         .collect();
-    let rail = quantile(&mut along, 0.8);
+    let rail = quantile(&mut row_responses, 0.8);
     [
         flat,
         oblique,
@@ -177,7 +184,7 @@ fn ridge_features(planes: &Planes<'_>, window: &Window, ridge_p99: f32) -> [f32;
 
 /// Returns the distances from the window's median to its 10th and 90th percentiles, and its median minus that of its
 /// surroundings.
-fn spread(field: &Field, window: &Window) -> [f32; 3] {
+fn spread_features(field: &Field, window: &Window) -> [f32; 3] {
     let step = (window.columns.len() * window.rows.len() / 48) | 1;
     let (first, top, height) = (window.columns.start, window.rows.start, window.rows.len());
     let cells = (0..window.columns.len() * height).step_by(step);
@@ -200,7 +207,7 @@ fn spread(field: &Field, window: &Window) -> [f32; 3] {
 
 /// Measures whether the window contains a closed outline of any shape. Finds the steepest fall and rise along each ray
 /// from the centre. Returns the second-smallest, lower-quartile and median fall, and the median rise.
-fn outline(field: &Field, window: &Window) -> [f32; 4] {
+fn outline_features(field: &Field, window: &Window) -> [f32; 4] {
     let half = (window.columns.len() as f32 / 2.0, window.rows.len() as f32 / 2.0);
     let middle = (window.columns.start as f32 + half.0, window.rows.start as f32 + half.1);
     let (mut falls, mut rises) = ([0.0_f32; RAYS], [0.0_f32; RAYS]);

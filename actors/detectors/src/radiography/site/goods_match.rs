@@ -6,14 +6,20 @@ use portcullis_domain::codec::{Canonical, CodecError, Reader};
 use portcullis_domain::finding::{Finding, FindingCode};
 use portcullis_domain::manifest::{GoodsItem, Manifest};
 
-use super::Line;
-use crate::radiography::signature::{COMPONENTS, Signature};
+use super::LinearMap;
+use crate::radiography::signature::{LoadSignature, SIGNATURE_COMPONENTS};
 use crate::tree::{put_list, take_list};
 
 /// Maximum number of reference scans in a model.
-pub const REFERENCES_MAX: usize = 20_000;
+pub const MAX_REFERENCE_SCANS: usize = 20_000;
+
+#[doc(hidden)]
+pub use self::MAX_REFERENCE_SCANS as REFERENCES_MAX;
 /// Minimum number of reference scans needed to assess a heading.
-pub const HEADING_MIN: usize = 3;
+pub const MIN_SCANS_PER_HEADING: usize = 3;
+
+#[doc(hidden)]
+pub use self::MIN_SCANS_PER_HEADING as HEADING_MIN;
 /// Share of the mass that a heading needs to represent the whole load.
 const DOMINANT_MASS_SHARE: f64 = 0.8;
 /// Number of nearest references over which distances are averaged.
@@ -28,16 +34,19 @@ const RATIO_MAX: f64 = 50.0;
 
 /// A site's reference signatures and calibration for goods matching.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct GoodsMatch {
+pub struct GoodsMatcher {
     /// Four-digit headings and signatures of compliant scans, at most one per shipment and heading.
-    pub references: Vec<(u16, Signature)>,
+    pub references: Vec<(u16, LoadSignature)>,
     /// Within-heading deviation of each component, in thousandths of its unit.
-    pub deviations: [i32; COMPONENTS],
+    pub deviations: [i32; SIGNATURE_COMPONENTS],
     /// Maps a score to the likelihood ratio that the goods differ from those declared.
-    pub calibration: Line,
+    pub calibration: LinearMap,
     /// Minimum score for a mismatch finding, in thousandths.
     pub mismatch: i32,
 }
+
+#[doc(hidden)]
+pub use self::GoodsMatcher as GoodsMatch;
 
 /// Returns the four-digit Harmonised System heading of most of the declared mass, or `None` if the goods are mixed,
 /// uncoded or absent.
@@ -58,23 +67,23 @@ pub fn declared_heading(manifest: &Manifest) -> Option<u16> {
         .0
 }
 
-impl GoodsMatch {
+impl GoodsMatcher {
     /// Returns the headings that have enough reference scans, in ascending order.
     pub fn headings(&self) -> Vec<u16> {
         let mut counts: BTreeMap<u16, usize> = BTreeMap::new();
         self.references
             .iter()
             .for_each(|(heading, _)| *counts.entry(*heading).or_default() += 1);
-        counts.retain(|_, count| *count >= HEADING_MIN);
+        counts.retain(|_, count| *count >= MIN_SCANS_PER_HEADING);
         counts.into_keys().collect()
     }
 
     /// Returns `ln(distance to heading / distance to other headings)` for a load, and the nearest other heading. Uses
     /// only references whose index passes `include`, and returns `None` if too few remain.
-    pub fn score(&self, load: &Signature, heading: u16, include: &dyn Fn(usize) -> bool) -> Option<(f64, u16)> {
+    pub fn score(&self, load: &LoadSignature, heading: u16, include: &dyn Fn(usize) -> bool) -> Option<(f64, u16)> {
         let weights = self
             .deviations
-            .map(|deviation| 1_000.0 / deviation.max(1) as f32 / COMPONENTS as f32);
+            .map(|deviation| 1_000.0 / deviation.max(1) as f32 / SIGNATURE_COMPONENTS as f32);
         let mut nearest = [[(f32::INFINITY, 0); NEIGHBOURS]; 2];
         for (_, (reference_heading, signature)) in
             self.references.iter().enumerate().filter(|(index, _)| include(*index))
@@ -101,17 +110,20 @@ impl GoodsMatch {
 
     /// Returns the natural-log likelihood ratio for undeclared goods, with a finding if the load does not match. The
     /// error explains why the load cannot be assessed.
-    pub(in crate::radiography) fn weigh(
+    pub(in crate::radiography) fn assess(
         &self,
-        load: &Signature,
+        load: &LoadSignature,
         manifest: &Manifest,
     ) -> Result<(f64, Option<Finding>), String> {
         let heading = declared_heading(manifest).ok_or("the goods are mixed or have no HS heading")?;
         let count = self.references.iter().filter(|(known, _)| *known == heading).count();
-        let scored = self.score(load, heading, &|_| true).filter(|_| count >= HEADING_MIN);
-        let (score, nearest) = scored
-            .ok_or_else(|| format!("the model has {count} scans of HS heading {heading:04} and needs {HEADING_MIN}"))?;
-        let ratio = self.calibration.ratio(score, RATIO_MAX);
+        let scored = self
+            .score(load, heading, &|_| true)
+            .filter(|_| count >= MIN_SCANS_PER_HEADING);
+        let (score, nearest) = scored.ok_or_else(|| {
+            format!("the model has {count} scans of HS heading {heading:04} and needs {MIN_SCANS_PER_HEADING}")
+        })?;
+        let ratio = self.calibration.likelihood_ratio(score, RATIO_MAX);
         let finding = (score * 1_000.0 >= f64::from(self.mismatch)).then(|| {
             let detail = format!(
                 "the load is unlike {count} earlier scans of HS heading {heading:04}, and looks most like heading {nearest:04}"
@@ -122,7 +134,7 @@ impl GoodsMatch {
     }
 }
 
-impl Canonical for GoodsMatch {
+impl Canonical for GoodsMatcher {
     fn put(&self, out: &mut Vec<u8>) {
         put_list(&self.references, out, |(heading, signature), out| {
             heading.put(out);
@@ -135,11 +147,11 @@ impl Canonical for GoodsMatch {
 
     fn take(from: &mut Reader<'_>) -> Result<Self, CodecError> {
         Ok(Self {
-            references: take_list(from, REFERENCES_MAX, "reference scans", |from| {
-                Ok((u16::take(from)?, Signature(Canonical::take(from)?)))
+            references: take_list(from, MAX_REFERENCE_SCANS, "reference scans", |from| {
+                Ok((u16::take(from)?, LoadSignature(Canonical::take(from)?)))
             })?,
             deviations: Canonical::take(from)?,
-            calibration: Line::take(from)?,
+            calibration: LinearMap::take(from)?,
             mismatch: i32::take(from)?,
         })
     }

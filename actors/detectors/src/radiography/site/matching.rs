@@ -6,7 +6,7 @@ use multiversion::multiversion;
 
 use crate::radiography::anomaly::field::{Field, Window};
 
-/// Number of features returned by [`RowMajorField::compare`].
+/// Number of features returned by [`RowMajorField::match_features`].
 pub(super) const MATCH_FEATURES: usize = 10;
 /// Sample positions inside the window, as fractions of its size. Two more samples lie outside it on each side.
 const INNER_SAMPLE_POSITIONS: [f32; 4] = [0.14, 0.38, 0.62, 0.86];
@@ -82,7 +82,7 @@ impl RowMajorField {
 
     /// Returns features that compare a window with the best match of its whole patch and the best matches of its
     /// surroundings. Skips positions within `min_gap` columns of the window.
-    pub(super) fn compare(&self, window: &Window, min_gap: usize) -> [f32; MATCH_FEATURES] {
+    pub(super) fn match_features(&self, window: &Window, min_gap: usize) -> [f32; MATCH_FEATURES] {
         let samples = self.samples(window);
         let inner = (INNER_SAMPLE_POSITIONS.len() * INNER_SAMPLE_POSITIONS.len()) as f32;
         let outer = samples.len() as f32 - inner;
@@ -105,7 +105,9 @@ impl RowMajorField {
         };
         let best_match = self.difference(&samples, best_match);
         let ring_matches = (0..RING_MATCHES).map_while(|_| take_best(&mut by_ring, window.columns.len().max(min_gap)));
-        let mut ring_matches: Vec<Difference> = ring_matches.map(|place| self.difference(&samples, place)).collect();
+        let mut ring_matches: Vec<Difference> = ring_matches
+            .map(|position| self.difference(&samples, position))
+            .collect();
         let ring =
             ring_matches.iter().map(|difference| difference.ring_error).sum::<f32>() / ring_matches.len().max(1) as f32;
         ring_matches.sort_by(|a, b| a.excess.total_cmp(&b.excess));
@@ -167,10 +169,10 @@ fn take_best(distances: &mut [(f32, isize)], radius: usize) -> Option<MatchPosit
 
 /// Returns the sums of absolute differences around and inside the window, for each start column.
 #[multiversion(targets("x86_64+avx2"))]
-fn distances(rows: &RowMajorField, samples: &[Sample], lift: isize, places: usize) -> [Vec<f32>; 2] {
-    let mut sums = [vec![0.0; places], vec![0.0; places]];
+fn distances(rows: &RowMajorField, samples: &[Sample], row_shift: isize, positions: usize) -> [Vec<f32>; 2] {
+    let mut sums = [vec![0.0; positions], vec![0.0; positions]];
     for sample in samples {
-        let others = &rows.row(sample.row + lift)[sample.column..];
+        let others = &rows.row(sample.row + row_shift)[sample.column..];
         for (sum, other) in sums[usize::from(sample.inside)].iter_mut().zip(others) {
             *sum += (sample.value - other).abs();
         }

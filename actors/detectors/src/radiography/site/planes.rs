@@ -15,12 +15,12 @@ const RIDGE_MAX: f32 = 15.0;
 const SLOPES: [f32; 6] = [-0.45, -0.28, -0.13, 0.13, 0.28, 0.45];
 
 /// Filtered versions of the areal mass in g/cm², mostly as summed-area tables.
-pub(super) struct Planes<'a> {
+pub(super) struct FeaturePlanes<'a> {
     pub(super) scene: &'a Scene,
     /// Areal mass as measured.
-    pub(super) open: IntegralImage,
+    pub(super) with_gaps: IntegralImage,
     /// Areal mass with the gaps between packages closed.
-    pub(super) closed: IntegralImage,
+    pub(super) gaps_filled: IntegralImage,
     /// Areal mass not explained by the most similar columns.
     pub(super) residual: IntegralImage,
     pub(super) abs_residual: IntegralImage,
@@ -36,34 +36,40 @@ pub(super) struct Planes<'a> {
     pub(super) smooth: [Field; 3],
 }
 
-impl<'a> Planes<'a> {
+impl<'a> FeaturePlanes<'a> {
     pub(super) fn new(scene: &'a Scene, residual: &Field) -> Self {
-        let open = &scene.with_gaps;
-        let sums = [open, &scene.mass, residual].map(IntegralImage::new);
-        let around = |column, row| Window::at((column, row), (1, 1)).grown(1, open);
+        let with_gaps = &scene.mass_with_gaps;
+        let sums = [with_gaps, &scene.mass, residual].map(IntegralImage::new);
+        let around = |column, row| Window::new((column, row), (1, 1)).grown(1, with_gaps);
         let smooth = sums
             .each_ref()
-            .map(|sums| open.map_cells(|column, row| sums.mean(&around(column, row))));
-        let opened = smooth[1].open_rows(scene.cells((HALF_OPENING_MM, 0.0)).0);
-        let gradient = |along: usize, down: usize| {
-            IntegralImage::new(&open.map_cells(|column, row| {
-                let after = open.at((column + along).min(open.columns - 1), (row + down).min(open.rows - 1));
-                (after - open.at(column.saturating_sub(along), row.saturating_sub(down))).abs()
+            .map(|sums| with_gaps.map_cells(|column, row| sums.mean(&around(column, row))));
+        let opened = smooth[1].open_rows(scene.mm_to_cells((HALF_OPENING_MM, 0.0)).0);
+        let gradient = |dx: usize, dy: usize| {
+            IntegralImage::new(&with_gaps.map_cells(|column, row| {
+                let after = with_gaps.at(
+                    (column + dx).min(with_gaps.columns - 1),
+                    (row + dy).min(with_gaps.rows - 1),
+                );
+                (after - with_gaps.at(column.saturating_sub(dx), row.saturating_sub(dy))).abs()
             }))
         };
-        let [open_sums, closed, residual_sums] = sums;
+        let [with_gaps_sums, gaps_filled, residual_sums] = sums;
         Self {
             scene,
-            open: open_sums,
-            closed,
+            with_gaps: with_gaps_sums,
+            gaps_filled,
             residual: residual_sums,
-            abs_residual: IntegralImage::new(&open.map_cells(|column, row| residual.at(column, row).abs())),
+            abs_residual: IntegralImage::new(&with_gaps.map_cells(|column, row| residual.at(column, row).abs())),
             top_hat: IntegralImage::new(
-                &open.map_cells(|column, row| smooth[1].at(column, row) - opened.at(column, row)),
+                &with_gaps.map_cells(|column, row| smooth[1].at(column, row) - opened.at(column, row)),
             ),
             gradients: [gradient(1, 0), gradient(0, 1)],
-            oblique: IntegralImage::new(&open.map_cells(|column, row| {
-                let (right, below) = ((column + 2).min(open.columns - 1), (row + 2).min(open.rows - 1));
+            oblique: IntegralImage::new(&with_gaps.map_cells(|column, row| {
+                let (right, below) = (
+                    (column + 2).min(with_gaps.columns - 1),
+                    (row + 2).min(with_gaps.rows - 1),
+                );
                 let at = |column, row| scene.mass.at(column, row);
                 (at(column, row) - at(right, row) - at(column, below) + at(right, below)).abs()
             })),
@@ -75,9 +81,9 @@ impl<'a> Planes<'a> {
 
 /// Means of a window and of the eight blocks around it, as `[left, middle, right][above, middle, below]`.
 #[derive(Clone, Copy)]
-pub(super) struct Blocks(pub(super) [[f32; 3]; 3]);
+pub(super) struct BlockMeans(pub(super) [[f32; 3]; 3]);
 
-impl Blocks {
+impl BlockMeans {
     /// Computes the means of blocks that are `gap` cells from the window and `depth` cells deep. A block outside the
     /// field is replaced by the opposite block.
     pub(super) fn new(sums: &IntegralImage, window: &Window, gap: usize, depth: (usize, usize)) -> Self {
@@ -98,13 +104,13 @@ impl Blocks {
     }
 
     #[inline]
-    pub(super) fn inside(&self) -> f32 {
+    pub(super) fn window_mean(&self) -> f32 {
         self.0[1][1]
     }
 
     /// Returns the mean of the four side blocks.
     #[inline]
-    pub(super) fn around(&self) -> f32 {
+    pub(super) fn surround_mean(&self) -> f32 {
         0.25 * (self.0[0][1] + self.0[2][1] + self.0[1][0] + self.0[1][2])
     }
 
@@ -124,7 +130,7 @@ impl Blocks {
     /// Returns the contrast towards each corner after removing row and column profiles, which cancels rails, layers,
     /// gaps and the fan beam's slope. The upper pair comes first, and each pair is in ascending order.
     #[inline]
-    pub(super) fn corners(&self) -> [f32; 4] {
+    pub(super) fn corner_contrasts(&self) -> [f32; 4] {
         let towards = |side: usize, end: usize| self.0[1][1] - self.0[side][1] - self.0[1][end] + self.0[side][end];
         let [a, b, c, d] = [towards(0, 0), towards(2, 0), towards(0, 2), towards(2, 2)];
         [a.min(b), a.max(b), c.min(d), c.max(d)]
@@ -154,30 +160,32 @@ fn block_ranges(range: &Range<usize>, gap: usize, depth: usize, end: usize) -> [
 /// Detects thin lines such as a tilted bar. Returns the mean excess over the rows on both sides, along a horizontal
 /// line and along the best tilted line.
 fn ridges(scene: &Scene) -> [Field; 2] {
-    let (mass, (half, across)) = (&scene.mass, scene.cells(RIDGE_MM));
+    let (mass, (half_length, row_offset)) = (&scene.mass, scene.mm_to_cells(RIDGE_MM));
     let (last_column, last_row) = (mass.columns - 1, mass.rows - 1);
     let excess = mass.map_cells(|column, row| {
         let sides = mass
-            .at(column, row.saturating_sub(across))
-            .max(mass.at(column, (row + across).min(last_row)));
+            .at(column, row.saturating_sub(row_offset))
+            .max(mass.at(column, (row + row_offset).min(last_row)));
         (mass.at(column, row) - sides).clamp(-RIDGE_MAX, RIDGE_MAX)
     });
     let mean_along = |slope: f32| {
         let mut sums = mass.map_cells(|_, _| 0.0);
-        for step in 0..=2 * half {
-            let shift = (slope * (step as f32 - half as f32)).round() as isize;
+        for step in 0..=2 * half_length {
+            let shift = (slope * (step as f32 - half_length as f32)).round() as isize;
             let (own, other) = (
                 shift.min(0).unsigned_abs().min(last_row),
                 shift.max(0).unsigned_abs().min(last_row),
             );
             for (column, sums) in sums.values.chunks_mut(mass.rows).enumerate() {
-                let excess = excess.column((column + step).saturating_sub(half).min(last_column));
+                let excess = excess.column((column + step).saturating_sub(half_length).min(last_column));
                 for (sum, excess) in sums[own..].iter_mut().zip(&excess[other..]) {
                     *sum += excess;
                 }
             }
         }
-        sums.values.iter_mut().for_each(|sum| *sum /= (2 * half + 1) as f32);
+        sums.values
+            .iter_mut()
+            .for_each(|sum| *sum /= (2 * half_length + 1) as f32);
         sums
     };
     let (horizontal, mut tilted) = (mean_along(0.0), mean_along(SLOPES[0]));

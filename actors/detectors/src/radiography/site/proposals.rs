@@ -3,11 +3,11 @@
 //! This stage is untrained. It passes a fixed number of windows to the classifier, so each scan yields a small set of
 //! training examples that includes all its hard negatives.
 
-use super::planes::{Blocks, Planes, fast_max};
+use super::planes::{BlockMeans, FeaturePlanes, fast_max};
 use crate::radiography::anomaly::field::{Field, Window, quantile};
 
 /// Window widths and heights.
-pub(super) const SIZES_MM: [(f64, f64); 10] = [
+pub(super) const PROPOSAL_SIZES_MM: [(f64, f64); 10] = [
     (110.0, 110.0),
     (210.0, 180.0),
     (330.0, 70.0),
@@ -24,7 +24,7 @@ pub(super) const MEASURES: usize = 4;
 /// Number of windows proposed for each size and measure.
 const PROPOSALS_PER_MEASURE: usize = 12;
 /// The quantile of absolute contrast that defines clutter, and a floor in g/cm² that is added to it.
-const CLUTTER: (f32, f32) = (0.75, 0.7);
+const CLUTTER_QUANTILE_AND_FLOOR: (f32, f32) = (0.75, 0.7);
 const MIN_PROPOSAL_SALIENCE: f32 = 0.3;
 /// Minimum gap to a competing window. Closer windows may show the same object.
 const MIN_COMPETITOR_GAP_MM: f64 = 450.0;
@@ -35,11 +35,11 @@ pub(super) struct Sweep {
     stride: (usize, usize),
     /// Minimum distance to a competing window, in grid columns.
     min_separation: usize,
-    measures: [Measure; MEASURES],
+    measures: [ContrastMeasure; MEASURES],
 }
 
 /// One contrast measure, evaluated for every window of a sweep.
-struct Measure {
+struct ContrastMeasure {
     /// In g/cm².
     contrast: Field,
     /// Indexed by grid row.
@@ -48,11 +48,11 @@ struct Measure {
     peaks: Vec<(f32, (usize, usize))>,
 }
 
-impl Measure {
+impl ContrastMeasure {
     fn from_contrast(contrast: Field) -> Self {
         let clutter_at = |row: usize| {
             let magnitudes = (0..contrast.columns).map(|column| contrast.at(column, row).abs());
-            quantile(&mut magnitudes.collect::<Vec<_>>(), CLUTTER.0) + CLUTTER.1
+            quantile(&mut magnitudes.collect::<Vec<_>>(), CLUTTER_QUANTILE_AND_FLOOR.0) + CLUTTER_QUANTILE_AND_FLOOR.1
         };
         let clutter: Vec<f32> = (0..contrast.rows).map(clutter_at).collect();
         // The square root is a compromise: cluttered rows should get some proposals, but not all.
@@ -60,7 +60,7 @@ impl Measure {
         let is_peak = |&(column, row): &(usize, usize)| {
             let own = salience.at(column, row);
             own > MIN_PROPOSAL_SALIENCE && {
-                let Window { mut columns, rows } = Window::at((column, row), (1, 1)).grown(1, &salience);
+                let Window { mut columns, rows } = Window::new((column, row), (1, 1)).grown(1, &salience);
                 columns.all(|column| salience.column(column)[rows.clone()].iter().all(|near| *near <= own))
             }
         };
@@ -87,15 +87,15 @@ impl Measure {
 
 impl Sweep {
     /// Returns `None` if the window does not fit in the cargo space.
-    pub(super) fn new(planes: &Planes<'_>, size_mm: (f64, f64)) -> Option<Self> {
-        let (scene, size) = (planes.scene, planes.scene.cells(size_mm));
+    pub(super) fn new(planes: &FeaturePlanes<'_>, size_mm: (f64, f64)) -> Option<Self> {
+        let (scene, size) = (planes.scene, planes.scene.mm_to_cells(size_mm));
         let stride = ((size.0 / 4).max(2), (size.1 / 4).max(1));
         let columns = scene.mass.columns.checked_sub(size.0)? / stride.0 + 1;
         let rows = scene.mass.rows.checked_sub(size.1)? / stride.1 + 1;
         let mut values: [Vec<f32>; MEASURES] = Default::default();
-        for (column, row) in Window::at((0, 0), (columns, rows)).cells() {
-            let window = Window::at((column * stride.0, row * stride.1), size);
-            let blocks = Blocks::new(&planes.closed, &window, 1, depth(size));
+        for (column, row) in Window::new((0, 0), (columns, rows)).cells() {
+            let window = Window::new((column * stride.0, row * stride.1), size);
+            let blocks = BlockMeans::new(&planes.gaps_filled, &window, 1, surround_depth(size));
             let [beside, other_side, above, below] = blocks.contrasts();
             let middle = (window.columns.start + size.0 / 2, window.rows.start + size.1 / 2);
             let measured = [
@@ -107,7 +107,7 @@ impl Sweep {
                 },
                 planes.residual.mean(&window),
                 0.5 * (beside + other_side).min(above + below),
-                0.25 * blocks.corners().iter().sum::<f32>(),
+                0.25 * blocks.corner_contrasts().iter().sum::<f32>(),
             ];
             values
                 .iter_mut()
@@ -117,13 +117,13 @@ impl Sweep {
         Some(Self {
             size,
             stride,
-            min_separation: (size.0 + scene.cells((MIN_COMPETITOR_GAP_MM, 0.0)).0).div_ceil(stride.0),
-            measures: values.map(|values| Measure::from_contrast(Field { columns, rows, values })),
+            min_separation: (size.0 + scene.mm_to_cells((MIN_COMPETITOR_GAP_MM, 0.0)).0).div_ceil(stride.0),
+            measures: values.map(|values| ContrastMeasure::from_contrast(Field { columns, rows, values })),
         })
     }
 
     /// Returns the grid positions of the proposed windows.
-    pub(super) fn proposed(&self) -> Vec<(usize, usize)> {
+    pub(super) fn proposed_positions(&self) -> Vec<(usize, usize)> {
         let peaks = self.measures.iter().flat_map(|measure| &measure.peaks);
         let mut positions: Vec<(usize, usize)> = peaks.map(|(_, at)| *at).collect();
         positions.sort_unstable();
@@ -132,7 +132,7 @@ impl Sweep {
     }
 
     pub(super) fn window(&self, (column, row): (usize, usize)) -> Window {
-        Window::at((column * self.stride.0, row * self.stride.1), self.size)
+        Window::new((column * self.stride.0, row * self.stride.1), self.size)
     }
 
     /// Returns three ratios per measure: the window's contrast relative to the clutter at its height, to the strongest
@@ -140,7 +140,7 @@ impl Sweep {
     /// hidden object is unique.
     pub(super) fn salience_features(&self, (column, row): (usize, usize)) -> impl Iterator<Item = f32> {
         self.measures.iter().flat_map(move |measure| {
-            let Measure { contrast, clutter, .. } = measure;
+            let ContrastMeasure { contrast, clutter, .. } = measure;
             let own = contrast.at(column, row);
             let rows = row.saturating_sub(1)..(row + 2).min(contrast.rows);
             let far = |other: &usize| other.abs_diff(column) >= self.min_separation;
@@ -153,14 +153,14 @@ impl Sweep {
             let third = third.map_or(0.0, |(salience, _)| *salience);
             [
                 own / clutter[row],
-                own / (best_competitor + CLUTTER.1),
-                own / clutter[row].sqrt() / (third + CLUTTER.1),
+                own / (best_competitor + CLUTTER_QUANTILE_AND_FLOOR.1),
+                own / clutter[row].sqrt() / (third + CLUTTER_QUANTILE_AND_FLOOR.1),
             ]
         })
     }
 }
 
 /// Returns the depth of the blocks around a window, in cells.
-pub(super) fn depth((width, height): (usize, usize)) -> (usize, usize) {
+pub(super) fn surround_depth((width, height): (usize, usize)) -> (usize, usize) {
     ((width / 2).clamp(3, 8), (height / 2).clamp(2, 6))
 }

@@ -9,10 +9,10 @@ use crate::radiography::load::Load;
 use crate::radiography::locate::{ContainerBody, Side};
 
 /// Columns run across the part: inwards from the outer end, or downwards from just above the floor.
-pub(super) const COLUMNS: usize = 26;
+pub(super) const PICTURE_COLUMNS: usize = 26;
 const COLUMN_WIDTH_MM: f64 = 30.0;
 /// Rows run along the part: from roof to floor, or from end to end.
-pub(super) const ROWS: usize = 80;
+pub(super) const PICTURE_ROWS: usize = 80;
 /// Number of columns that show an end wall or a floor. The trailer obscures anything further below the floor.
 const WALL_DEPTH: usize = 18;
 const FLOOR_DEPTH: usize = 8;
@@ -55,7 +55,7 @@ impl Structure {
 pub struct StructurePicture {
     pub(in crate::radiography) structure: Structure,
     /// Areal mass in g/cm², in column-major order.
-    cells: Box<[u8; COLUMNS * ROWS]>,
+    cells: Box<[u8; PICTURE_COLUMNS * PICTURE_ROWS]>,
     /// Number of columns that show the structure. The rest show the load or the trailer.
     depth: u8,
 }
@@ -91,7 +91,7 @@ impl<'a> StructureLocation<'a> {
             };
             let has_unit = |side: &Side| {
                 let at_side = |(first, _): (usize, usize)| (first < load.columns.0) == (*side == Side::Left);
-                load.machinery
+                load.reefer_unit_columns
                     .is_some_and(|unit| body.columns.contains(&unit.0) && at_side(unit))
             };
             let walls = [Side::Left, Side::Right].into_iter().filter(|side| !has_unit(side));
@@ -107,7 +107,7 @@ impl<'a> StructureLocation<'a> {
 
     /// Returns `None` if there is no reefer unit or its outer end is outside the image.
     fn locate_reefer_unit(grid: &'a Grid, load: &Load) -> Option<Self> {
-        let (first, end) = load.machinery?;
+        let (first, end) = load.reefer_unit_columns?;
         let body = grid.body_at(first as f64)?;
         let (side, cells) = if first < load.columns.0 {
             (Side::Left, end.checked_sub(body.columns.start)?)
@@ -120,39 +120,42 @@ impl<'a> StructureLocation<'a> {
             grid,
             body,
             anchor: Anchor::End(side),
-            depth: ((cells as f64 * grid.cell_mm().0 / COLUMN_WIDTH_MM) as usize).min(COLUMNS),
+            depth: ((cells as f64 * grid.cell_mm().0 / COLUMN_WIDTH_MM) as usize).min(PICTURE_COLUMNS),
         })
     }
 
     /// Converts picture coordinates to grid coordinates, both in cells.
     fn grid_position(&self, column: f64, row: f64) -> (f64, f64) {
         let (ContainerBody { columns, rows, .. }, (width, height)) = (self.body, self.grid.cell_mm());
-        let (inwards, down) = (column * COLUMN_WIDTH_MM / width, row * *rows as f64 / ROWS as f64);
+        let (inwards, down) = (
+            column * COLUMN_WIDTH_MM / width,
+            row * *rows as f64 / PICTURE_ROWS as f64,
+        );
         match &self.anchor {
             Anchor::End(Side::Left) => (columns.start as f64 + inwards, down),
             Anchor::End(Side::Right) => (columns.end as f64 - inwards, down),
             Anchor::Floor(edge) => (
-                columns.start as f64 + row * columns.len() as f64 / ROWS as f64,
-                f64::from(edge[(row as usize).min(ROWS - 1)])
+                columns.start as f64 + row * columns.len() as f64 / PICTURE_ROWS as f64,
+                f64::from(edge[(row as usize).min(PICTURE_ROWS - 1)])
                     + (column - COLUMNS_ABOVE_FLOOR) * COLUMN_WIDTH_MM / height,
             ),
         }
     }
 
-    pub(in crate::radiography) fn picture(&self, greys: GreyDepth) -> StructurePicture {
-        let field = Field::from_fn(COLUMNS, ROWS, |column, row| {
+    pub(in crate::radiography) fn picture(&self, grey_depth: GreyDepth) -> StructurePicture {
+        let field = Field::from_fn(PICTURE_COLUMNS, PICTURE_ROWS, |column, row| {
             let (x, y) = self.grid_position(column as f64 + 0.5, row as f64 + 0.5);
             let areal = match self.anchor {
-                Anchor::End(_) => self.grid.areal(x as usize, y as usize, 0),
+                Anchor::End(_) => self.grid.areal_mass(x as usize, y as usize, 0),
                 Anchor::Floor(_) => floor_areal_mass(self.grid, self.body, row, y as usize).map(f64::from),
             };
-            areal.map_or(f32::NAN, |areal| greys.stabilise(areal) as f32)
+            areal.map_or(f32::NAN, |areal| grey_depth.stabilise(areal) as f32)
         });
         let field = match self.anchor {
             Anchor::End(_) => field.fill_missing(),
             Anchor::Floor(_) => without_side_guides(&field.fill_missing()),
         };
-        let mut cells = Box::new([0; COLUMNS * ROWS]);
+        let mut cells = Box::new([0; PICTURE_COLUMNS * PICTURE_ROWS]);
         for (cell, areal) in cells.iter_mut().zip(field.values) {
             *cell = areal.round() as u8;
         }
@@ -179,9 +182,9 @@ impl<'a> StructureLocation<'a> {
 
 /// Returns the areal mass of a grid `row` within one lengthwise `slice` of the floor, excluding cross members.
 fn floor_areal_mass(grid: &Grid, body: &ContainerBody, slice: usize, row: usize) -> Option<f32> {
-    let border = |slice: usize| body.columns.start + slice * body.columns.len() / ROWS;
+    let border = |slice: usize| body.columns.start + slice * body.columns.len() / PICTURE_ROWS;
     let columns = border(slice)..border(slice + 1).max(border(slice) + 1);
-    let mut cells = Vec::from_iter(columns.filter_map(|column| grid.areal_in_body(body, column, row)));
+    let mut cells = Vec::from_iter(columns.filter_map(|column| grid.areal_mass_in_body(body, column, row)));
     (!cells.is_empty()).then(|| quantile(&mut cells, FLOOR_QUANTILE))
 }
 
@@ -201,29 +204,29 @@ fn floor_edge(grid: &Grid, body: &ContainerBody) -> Vec<f32> {
         (first..body.rows + EDGE_SEARCH.0)
             .find(|row| areal_at(*row).is_some_and(|areal| areal >= walls + EDGE_SEARCH.1))
     };
-    let raw_edge = Vec::from_iter((0..ROWS).map(|slice| find_edge(slice).unwrap_or(body.rows) as f32));
+    let raw_edge = Vec::from_iter((0..PICTURE_ROWS).map(|slice| find_edge(slice).unwrap_or(body.rows) as f32));
     let around = |slice: usize| {
-        &raw_edge[slice.saturating_sub(EDGE_SMOOTHING_RADIUS)..(slice + EDGE_SMOOTHING_RADIUS + 1).min(ROWS)]
+        &raw_edge[slice.saturating_sub(EDGE_SMOOTHING_RADIUS)..(slice + EDGE_SMOOTHING_RADIUS + 1).min(PICTURE_ROWS)]
     };
-    Vec::from_iter((0..ROWS).map(|slice| quantile(&mut around(slice).to_vec(), 0.5)))
+    Vec::from_iter((0..PICTURE_ROWS).map(|slice| quantile(&mut around(slice).to_vec(), 0.5)))
 }
 
 impl StructurePicture {
     /// Returns the number of columns that show the structure.
     pub(super) fn depth(&self) -> usize {
-        usize::from(self.depth).min(COLUMNS)
+        usize::from(self.depth).min(PICTURE_COLUMNS)
     }
 
     /// Returns a cell's areal mass in g/cm², clamping the coordinates to the picture.
     #[inline]
     pub(super) fn at(&self, column: usize, row: usize) -> f32 {
-        f32::from(self.cells[column.min(COLUMNS - 1) * ROWS + row.min(ROWS - 1)])
+        f32::from(self.cells[column.min(PICTURE_COLUMNS - 1) * PICTURE_ROWS + row.min(PICTURE_ROWS - 1)])
     }
 
     /// Returns a copy with the rows in reverse order.
     pub(super) fn reversed(&self) -> Self {
         let mut reversed = self.clone();
-        reversed.cells.chunks_exact_mut(ROWS).for_each(<[u8]>::reverse);
+        reversed.cells.chunks_exact_mut(PICTURE_ROWS).for_each(<[u8]>::reverse);
         reversed
     }
 }

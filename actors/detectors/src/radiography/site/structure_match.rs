@@ -6,8 +6,8 @@
 
 use portcullis_domain::codec::{Canonical, CodecError, Reader};
 
-use super::Line;
-use super::structure::{ROWS, Structure, StructurePicture};
+use super::LinearMap;
+use super::structure::{PICTURE_ROWS, Structure, StructurePicture};
 use crate::radiography::anomaly::field::{Field, IntegralImage, Window, quantile};
 use crate::tree::{put_list, take_list};
 
@@ -64,18 +64,18 @@ impl MatchParams {
 
 /// Reference pictures of one structure from compliant containers, with a calibration of their normal variation.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(in crate::radiography) struct StructureMatch {
+pub(in crate::radiography) struct StructureBaseline {
     pub(in crate::radiography) structure: Structure,
     references: Vec<StructurePicture>,
     /// Maps a score to its rank among compliant pictures (0 at their median), minus the neutral rank.
-    ranking: Line,
+    ranking: LinearMap,
 }
 
 /// The block of a picture that exceeds its references most.
 pub(in crate::radiography) struct ExcessBlock {
     pub(crate) window: Window,
     /// Excess areal mass, in g/cm².
-    pub(crate) areal: f32,
+    pub(crate) areal_mass: f32,
     score: f32,
 }
 
@@ -91,21 +91,21 @@ impl Warp {
     #[inline]
     fn apply(self, column: usize, row: usize) -> (usize, usize) {
         let [inwards, wider, down, taller, shear] = self.0;
-        let (x, y) = (column as f32 + 0.5, (row as f32 + 0.5) / ROWS as f32 - 0.5);
+        let (x, y) = (column as f32 + 0.5, (row as f32 + 0.5) / PICTURE_ROWS as f32 - 0.5);
         let x = x * (1.0 + 0.08 * wider) + inwards + 2.0 * shear * y;
         (x as usize, (row as f32 + 0.5 + down + 2.0 * taller * y) as usize)
     }
 }
 
 /// A reference aligned with a picture.
-struct Fit<'a> {
+struct Alignment<'a> {
     reference: &'a StructurePicture,
     warp: Warp,
     gain: f32,
     error: f32,
 }
 
-impl<'a> Fit<'a> {
+impl<'a> Alignment<'a> {
     /// Finds the best alignment by coordinate descent, starting from the best of several vertical shifts.
     fn best(picture: &StructurePicture, reference: &'a StructurePicture, region: &Window) -> Self {
         let evaluate = |warp| Self::evaluate(picture, reference, region, warp);
@@ -149,7 +149,7 @@ impl<'a> Fit<'a> {
     }
 
     /// Returns the highest expected areal mass of a cell in g/cm², allowing for one cell of misalignment.
-    fn expected(&self, column: usize, row: usize) -> f32 {
+    fn max_expected_mass(&self, column: usize, row: usize) -> f32 {
         let (x, y) = self.warp.apply(column, row);
         let around = [
             (x, y),
@@ -174,52 +174,58 @@ fn find_excess_block<'a>(
     let MatchParams { margins, blocks, .. } = MatchParams::for_structure(picture.structure);
     let region = Window {
         columns: margins.0..picture.depth().saturating_sub(margins.1),
-        rows: FRAME_ROWS..ROWS - FRAME_ROWS,
+        rows: FRAME_ROWS..PICTURE_ROWS - FRAME_ROWS,
     };
     let references: Vec<&StructurePicture> = references.collect();
     // A container may face either direction.
     let mirrored = references.iter().filter(|_| picture.structure == Structure::Floor);
     let mirrored: Vec<StructurePicture> = mirrored.map(|reference| reference.reversed()).collect();
     let all = references.into_iter().chain(&mirrored);
-    let mut fits: Vec<Fit<'_>> = all.map(|reference| Fit::best(picture, reference, &region)).collect();
-    fits.sort_by(|a, b| a.error.total_cmp(&b.error));
-    fits.truncate(NEAREST_REFERENCES);
-    fits.first()?;
-    let expected = Field::from_fn(picture.depth().max(1), ROWS, |column, row| {
+    let mut alignments: Vec<Alignment<'_>> = all
+        .map(|reference| Alignment::best(picture, reference, &region))
+        .collect();
+    alignments.sort_by(|a, b| a.error.total_cmp(&b.error));
+    alignments.truncate(NEAREST_REFERENCES);
+    alignments.first()?;
+    let expected = Field::from_fn(picture.depth().max(1), PICTURE_ROWS, |column, row| {
         quantile(
-            &mut Vec::from_iter(fits.iter().map(|fit| fit.expected(column, row))),
+            &mut Vec::from_iter(
+                alignments
+                    .iter()
+                    .map(|alignment| alignment.max_expected_mass(column, row)),
+            ),
             0.5,
         )
     });
     let excess = expected.map_cells(|column, row| picture.at(column, row) - expected.at(column, row));
     let expected = IntegralImage::new(&expected);
-    let windows = blocks.into_iter().flat_map(|size| {
+    let windows = blocks.into_iter().flat_map(|size_factor| {
         let corners = Window {
-            columns: region.columns.start..(region.columns.end + 1).saturating_sub(size.0),
-            rows: region.rows.start..region.rows.end + 1 - size.1,
+            columns: region.columns.start..(region.columns.end + 1).saturating_sub(size_factor.0),
+            rows: region.rows.start..region.rows.end + 1 - size_factor.1,
         };
-        corners.cells().map(move |corner| Window::at(corner, size))
+        corners.cells().map(move |corner| Window::new(corner, size_factor))
     });
     let scored = windows.map(|window| {
-        let areal = quantile(
+        let areal_mass = quantile(
             &mut Vec::from_iter(window.cells().map(|(column, row)| excess.at(column, row))),
             BLOCK_QUANTILE,
         );
-        let size = if window.rows.len() > blocks[0].1 {
+        let size_factor = if window.rows.len() > blocks[0].1 {
             LARGE_BLOCK_SCORE_FACTOR
         } else {
             1.0
         };
         ExcessBlock {
-            score: size * areal / (1.0 + VARIATION_PER_AREAL_MASS * expected.mean(&window)),
-            areal,
+            score: size_factor * areal_mass / (1.0 + VARIATION_PER_AREAL_MASS * expected.mean(&window)),
+            areal_mass,
             window,
         }
     });
     scored.max_by(|a, b| a.score.total_cmp(&b.score))
 }
 
-impl StructureMatch {
+impl StructureBaseline {
     /// Trains on `(shipment, picture)` pairs of compliant containers, scoring each picture against the other shipments.
     /// Returns `None` if too few show this structure.
     pub(in crate::radiography) fn train(structure: Structure, pictures: &[(u64, &StructurePicture)]) -> Option<Self> {
@@ -253,7 +259,7 @@ impl StructureMatch {
         Some(Self {
             structure,
             references: references.into_iter().map(|(_, picture)| (*picture).clone()).collect(),
-            ranking: Line::new(slope, -slope * median - params.neutral_rank),
+            ranking: LinearMap::new(slope, -slope * median - params.neutral_rank),
         })
     }
 
@@ -264,14 +270,14 @@ impl StructureMatch {
 
     /// Returns the block most likely to hold an added object and its natural-log weight, or `None` if the picture
     /// cannot be compared.
-    pub(in crate::radiography) fn weigh(&self, picture: &StructurePicture) -> Option<(ExcessBlock, f64)> {
+    pub(in crate::radiography) fn assess(&self, picture: &StructurePicture) -> Option<(ExcessBlock, f64)> {
         let block = find_excess_block(picture, self.references.iter())?;
         let rank = self.ranking.evaluate(f64::from(block.score));
         Some((block, (WEIGHT_SLOPE_AND_CAP.0 * rank).min(WEIGHT_SLOPE_AND_CAP.1)))
     }
 }
 
-impl Canonical for StructureMatch {
+impl Canonical for StructureBaseline {
     fn put(&self, out: &mut Vec<u8>) {
         self.structure.put(out);
         put_list(&self.references, out, StructurePicture::put);
@@ -282,7 +288,7 @@ impl Canonical for StructureMatch {
         Ok(Self {
             structure: Structure::take(from)?,
             references: take_list(from, REFERENCES_MAX, "reference pictures", StructurePicture::take)?,
-            ranking: Line::take(from)?,
+            ranking: LinearMap::take(from)?,
         })
     }
 }

@@ -18,22 +18,22 @@ fn marks(result: &Interpretation) -> Vec<&str> {
 
 /// Stacks of unequal height with domed, soft tops, and leaning gaps between them.
 fn stacks(column: u32, row: u32) -> f64 {
-    let along = column - 20 + row / 40;
-    if along % 100 < 6 {
+    let skewed_column = column - 20 + row / 40;
+    if skewed_column % 100 < 6 {
         return 1.0;
     }
-    let dome = (f64::from(along % 100) - 53.0).powi(2) / 200.0;
-    let top = [70.0, 95.0, 60.0, 80.0, 110.0, 75.0, 90.0][along as usize / 100] + dome;
+    let dome = (f64::from(skewed_column % 100) - 53.0).powi(2) / 200.0;
+    let top = [70.0, 95.0, 60.0, 80.0, 110.0, 75.0, 90.0][skewed_column as usize / 100] + dome;
     0.06_f64.powf(((f64::from(row) - top) / 40.0).clamp(0.0, 1.0))
 }
 
-fn within(columns: std::ops::Range<u32>, rows: std::ops::Range<u32>, column: u32, row: u32) -> bool {
+fn in_rect(columns: std::ops::Range<u32>, rows: std::ops::Range<u32>, column: u32, row: u32) -> bool {
     columns.contains(&column) && rows.contains(&row)
 }
 
 #[test]
 fn gaps_domes_and_unequal_stacks_are_not_marked() {
-    let result = interpret_load(stacks, &shoes());
+    let result = interpret_load(stacks, &shoes_manifest());
     assert_eq!(marks(&result), [""; 0]);
     assert!(narcotics_weight(&result) < 0, "{result:?}");
 }
@@ -41,13 +41,13 @@ fn gaps_domes_and_unequal_stacks_are_not_marked() {
 #[test]
 fn a_bag_across_a_gap_gets_one_mark() {
     let bag = |column, row| {
-        if within(290..350, 160..195, column, row) {
+        if in_rect(290..350, 160..195, column, row) {
             0.45
         } else {
             1.0
         }
     };
-    let result = interpret_load(|column, row| stacks(column, row) * bag(column, row), &shoes());
+    let result = interpret_load(|column, row| stacks(column, row) * bag(column, row), &shoes_manifest());
     let [mark] = marks(&result)[..] else {
         panic!("{result:?}")
     };
@@ -58,7 +58,7 @@ fn a_bag_across_a_gap_gets_one_mark() {
 #[test]
 fn six_similar_objects_in_a_row_are_each_marked_and_raise_risk() {
     let bags = |column: u32, row| {
-        if within(50..85, 150..180, column % 95, row) {
+        if in_rect(50..85, 150..180, column % 95, row) {
             0.35
         } else {
             1.0
@@ -66,7 +66,7 @@ fn six_similar_objects_in_a_row_are_each_marked_and_raise_risk() {
     };
     let result = interpret_load(
         |column, row| cartons(column, row) * bags(column.min(570), row),
-        &shoes(),
+        &shoes_manifest(),
     );
     let mut positions = Vec::from_iter(
         marks(&result)
@@ -81,26 +81,32 @@ fn six_similar_objects_in_a_row_are_each_marked_and_raise_risk() {
 #[test]
 fn dense_part_repeated_in_every_carton_is_not_marked() {
     let motors = |column: u32, row: u32| {
-        if row > 80 && within(15..30, 30..45, column % 60, row % 60) {
+        if row > 80 && in_rect(15..30, 30..45, column % 60, row % 60) {
             0.4
         } else {
             1.0
         }
     };
-    let result = interpret_load(|column, row| cartons(column, row) * motors(column, row), &shoes());
+    let result = interpret_load(
+        |column, row| cartons(column, row) * motors(column, row),
+        &shoes_manifest(),
+    );
     assert!(marks(&result).is_empty() && narcotics_weight(&result) < 0, "{result:?}");
 }
 
 #[test]
 fn small_opaque_object_is_marked_as_possible_nuclear_shield() {
     let shield = |column, row| {
-        if within(360..373, 190..200, column, row) {
+        if in_rect(360..373, 190..200, column, row) {
             1e-6
         } else {
             1.0
         }
     };
-    let result = interpret_load(|column, row| stacks(column, row) * shield(column, row), &shoes());
+    let result = interpret_load(
+        |column, row| stacks(column, row) * shield(column, row),
+        &shoes_manifest(),
+    );
     let [mark] = marks(&result)[..] else {
         panic!("{result:?}")
     };
@@ -108,12 +114,12 @@ fn small_opaque_object_is_marked_as_possible_nuclear_shield() {
         mark.starts_with("not penetrated") && (3.3..3.5).contains(&metres_from_front(mark)),
         "{mark}"
     );
-    assert!(result.weights.of(ThreatFamily::Nuclear) > 10_000, "{result:?}");
+    assert!(result.weights.for_family(ThreatFamily::Nuclear) > 10_000, "{result:?}");
 }
 
 /// An empty container in a fan beam: the roof as a band, its far rail as a line, the floor as a thick band, gussets at the ends.
 fn empty_container(column: u32, row: u32) -> f64 {
-    let gusset = if within(40..COLUMNS - 40, 0..ROWS, column, row) {
+    let gusset = if in_rect(40..COLUMNS - 40, 0..ROWS, column, row) {
         1.0
     } else {
         0.8
@@ -143,7 +149,7 @@ fn empty_container_is_verified_at_any_gamma() {
             &empty_manifest(),
         );
         assert!(
-            codes(&result).contains(&FindingCode::EmptyVerified),
+            finding_codes(&result).contains(&FindingCode::EmptyVerified),
             "{gamma}: {result:?}"
         );
         assert!(result.weights.0.iter().all(|weight| *weight < 0), "{gamma}: {result:?}");
@@ -158,7 +164,7 @@ fn detects_any_load_in_container_declared_empty() {
         (0..COLUMNS, 0..ROWS, 0.3),
     ] {
         let goods = |column, row| {
-            if within(columns.clone(), rows.clone(), column, row) {
+            if in_rect(columns.clone(), rows.clone(), column, row) {
                 transmission
             } else {
                 1.0
@@ -168,23 +174,26 @@ fn detects_any_load_in_container_declared_empty() {
             |column, row| empty_container(column, row) * goods(column, row),
             &empty_manifest(),
         );
-        let found = codes(&result);
+        let found = finding_codes(&result);
         assert!(
             found.contains(&FindingCode::LoadInEmpty) && !found.contains(&FindingCode::EmptyVerified),
             "{result:?}"
         );
-        assert!(result.weights.of(ThreatFamily::Undeclared) > 10_000, "{result:?}");
+        assert!(
+            result.weights.for_family(ThreatFamily::Undeclared) > 10_000,
+            "{result:?}"
+        );
     }
 }
 
 #[test]
 fn missing_declared_mass_is_not_evidence() {
     for grams in [None, Some(0)] {
-        let mut manifest = rice();
+        let mut manifest = rice_manifest();
         manifest.goods[0].gross_mass_g = grams;
         let result = interpret_load(half_full, &manifest);
-        assert!(codes(&result).contains(&FindingCode::MassUnknown), "{result:?}");
-        assert_eq!(result.weights.of(ThreatFamily::Undeclared), 0);
+        assert!(finding_codes(&result).contains(&FindingCode::MassUnknown), "{result:?}");
+        assert_eq!(result.weights.for_family(ThreatFamily::Undeclared), 0);
     }
 }
 
@@ -195,10 +204,16 @@ fn mass_estimate_from_8_bit_image_has_wide_tolerance() {
         half_full(column, row) + 0.004 * noise
     };
     let rounded = |column, row| (noisy(column, row) * 0.87 * 255.0).round() / 255.0 / 0.87;
-    let mut light = rice();
+    let mut light = rice_manifest();
     light.goods[0].gross_mass_g = Some(3_000_000);
-    assert!(codes(&interpret_load(noisy, &light)).contains(&FindingCode::MassOverDeclared));
+    assert!(finding_codes(&interpret_load(noisy, &light)).contains(&FindingCode::MassOverDeclared));
     let result = interpret_load(rounded, &light);
-    assert!(!codes(&result).contains(&FindingCode::MassOverDeclared), "{result:?}");
-    assert!(result.weights.of(ThreatFamily::Undeclared) < 1_000, "{result:?}");
+    assert!(
+        !finding_codes(&result).contains(&FindingCode::MassOverDeclared),
+        "{result:?}"
+    );
+    assert!(
+        result.weights.for_family(ThreatFamily::Undeclared) < 1_000,
+        "{result:?}"
+    );
 }

@@ -3,7 +3,7 @@
 use portcullis_domain::codec::to_bytes;
 use portcullis_domain::id::Digest;
 
-use super::learned::{details, interpret_with, parts, trained};
+use super::trained_model::{build_trained_model, finding_details, interpret_with, model_parts};
 use super::*;
 use crate::tree::{Node, Split, Tree};
 
@@ -29,41 +29,46 @@ fn site_model(decibans: f64) -> ImageModel {
         }),
     };
     let nodes = vec![root, leaf(-20_000), leaf((1_000.0 * decibans) as i32)];
-    let site = SiteParts {
+    let site = SiteModelParts {
         classifier: Classifier {
             bias: 0,
             trees: vec![Tree { nodes }],
         },
-        calibration: Line::new(1.0, 0.0),
+        calibration: LinearMap::new(1.0, 0.0),
         ratio_max: 1_000_000,
         shown: 999,
-        ranking: Line::new(0.0, -1_000.0),
+        ranking: LinearMap::new(0.0, -1_000.0),
         goods: None,
     };
     let examples = [half_full, with_bag].map(|goods| {
         let mut interpreter = interpreter_with(&strips(goods));
         interpreter.finish();
-        interpreter.site_features(&rice()).unwrap().0
+        interpreter.site_features(&rice_manifest()).unwrap().0
     });
-    ImageModel::of_site("site", site, &examples).unwrap()
+    ImageModel::new_site_model("site", site, &examples).unwrap()
 }
 
 fn interpret_with_model(model: ImageModel, goods: fn(u32, u32) -> f64) -> Interpretation {
-    interpret_with(goods, View::Side, ImageWeighing::Learned(model.into()))
+    interpret_with(goods, View::Side, ImageScoring::Learned(model.into()))
 }
 
 fn export_model(decibans: f64) -> ImageModel {
-    trained(parts()).with_exports(&site_model(decibans)).unwrap()
+    build_trained_model(model_parts())
+        .with_export_model(&site_model(decibans))
+        .unwrap()
 }
 
 #[test]
 fn object_above_lowest_hold_threshold_is_marked() {
     let held = interpret_with_model(site_model(0.6), with_bag);
     assert!((590..=610).contains(&narcotics_weight(&held)), "{held:?}");
-    let mark = details(&held, FindingCode::DensityAnomaly)[0];
+    let mark = finding_details(&held, FindingCode::DensityAnomaly)[0];
     assert!((2.7..3.1).contains(&metres_from_front(mark)), "{mark}");
     let released = interpret_with_model(site_model(0.4), with_bag);
-    assert!(!codes(&released).contains(&FindingCode::DensityAnomaly), "{released:?}");
+    assert!(
+        !finding_codes(&released).contains(&FindingCode::DensityAnomaly),
+        "{released:?}"
+    );
 }
 
 #[test]
@@ -72,7 +77,7 @@ fn rules_boost_exported_image_only_if_model_marks_the_object() {
     assert!(narcotics_weight(&agreed) > 10_000, "{agreed:?}");
     let decibans = f64::from(narcotics_weight(&agreed)) / 1_000.0;
     assert_eq!(
-        details(&agreed, FindingCode::ImageWeighed),
+        finding_details(&agreed, FindingCode::ImageWeighed),
         [format!(
             "an object that the model and the rules both find: {decibans:+.1} dB"
         )]
@@ -86,11 +91,11 @@ fn rules_boost_exported_image_only_if_model_marks_the_object() {
 fn changing_a_model_invalidates_its_cached_digest() {
     type Change = fn(ImageModel) -> ImageModel;
     let changes: [Change; 3] = [
-        |model| model.with_exports(&site_model(1.0)).unwrap(),
-        ImageModel::without_exports,
-        |model| model.trained_on([], []),
+        |model| model.with_export_model(&site_model(1.0)).unwrap(),
+        ImageModel::without_export_model,
+        |model| model.with_training_ranges([], []),
     ];
-    let mut model = trained(parts());
+    let mut model = build_trained_model(model_parts());
     for change in changes {
         let before = model.digest();
         model = change(model);

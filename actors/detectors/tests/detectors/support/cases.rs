@@ -3,7 +3,7 @@
 use std::time::{Duration, Instant};
 
 use super::allocator::measure_peak_heap;
-use super::noise::Noise;
+use super::noise::TestRng;
 
 /// Allows for the test profile on a busy machine. A typical case takes a thousandth of this.
 const CASE_TIME_LIMIT: Duration = Duration::from_secs(20);
@@ -35,7 +35,7 @@ const DEFAULT_CASES: u64 = 10_000;
 
 /// Runs `case` `PORTCULLIS_FUZZ_CASES / cost_factor` times, each with its own random generator. `case` returns its heap
 /// budget in bytes.
-pub fn run(target: &str, cost_factor: u64, mut case: impl FnMut(&mut Noise) -> usize) {
+pub fn run(target: &str, cost_factor: u64, mut case: impl FnMut(&mut TestRng) -> usize) {
     let cases = env_number("PORTCULLIS_FUZZ_CASES", DEFAULT_CASES).div_ceil(cost_factor);
     let seed = env_number("PORTCULLIS_FUZZ_SEED", 1);
     let (mut max_peak, mut longest) = (0, Duration::ZERO);
@@ -45,11 +45,11 @@ pub fn run(target: &str, cost_factor: u64, mut case: impl FnMut(&mut Noise) -> u
             seed,
             case: case_number,
         };
-        let mut noise =
-            Noise(seed.wrapping_mul(0x2545_f491_4f6c_dd1d) ^ case_number.wrapping_mul(0xd134_2543_de82_ef95));
-        noise.bits();
+        let mut rng =
+            TestRng(seed.wrapping_mul(0x2545_f491_4f6c_dd1d) ^ case_number.wrapping_mul(0xd134_2543_de82_ef95));
+        rng.bits();
         let start = Instant::now();
-        let (budget, peak) = measure_peak_heap(|| case(&mut noise));
+        let (budget, peak) = measure_peak_heap(|| case(&mut rng));
         let elapsed = start.elapsed();
         assert!(
             peak <= budget,

@@ -1,7 +1,7 @@
 //! Mutates valid documents for fuzzing: flips bits, deletes, duplicates, swaps and splices chunks, substitutes extreme
 //! numbers, and inserts markup known to break parsers.
 
-use super::noise::Noise;
+use super::noise::TestRng;
 
 /// Extreme and malformed replacements for numbers.
 const NUMBERS: [&str; 22] = [
@@ -48,9 +48,9 @@ const MARKUP: [&str; 14] = [
 ];
 
 /// Returns a random range within `bytes`, at most `max_len` long.
-fn random_range(noise: &mut Noise, bytes: &[u8], max_len: usize) -> std::ops::Range<usize> {
-    let start = noise.below(bytes.len() + 1);
-    let length = noise.below(max_len.min(bytes.len() - start) + 1);
+fn random_range(rng: &mut TestRng, bytes: &[u8], max_len: usize) -> std::ops::Range<usize> {
+    let start = rng.below(bytes.len() + 1);
+    let length = rng.below(max_len.min(bytes.len() - start) + 1);
     start..start + length
 }
 
@@ -87,82 +87,82 @@ fn replace(bytes: &mut Vec<u8>, range: std::ops::Range<usize>, replacement: &[u8
 }
 
 /// Applies one to six mutations to a text document. `other` supplies chunks for splicing.
-pub fn text(noise: &mut Noise, bytes: &mut Vec<u8>, other: &[u8]) {
-    for _ in 0..=noise.below(6) {
-        match noise.below(10) {
+pub fn mutate_text(rng: &mut TestRng, bytes: &mut Vec<u8>, other: &[u8]) {
+    for _ in 0..=rng.below(6) {
+        match rng.below(10) {
             0..=2 => {
                 let found = numbers(bytes);
                 if !found.is_empty() {
-                    let at = found[noise.below(found.len())].clone();
-                    replace(bytes, at, NUMBERS[noise.below(NUMBERS.len())].as_bytes());
+                    let at = found[rng.below(found.len())].clone();
+                    replace(bytes, at, NUMBERS[rng.below(NUMBERS.len())].as_bytes());
                 }
             }
             3 | 4 => {
                 let found = tags(bytes);
                 if !found.is_empty() {
-                    let from = bytes[found[noise.below(found.len())].clone()].to_vec();
-                    let at = found[noise.below(found.len())].clone();
+                    let copied_tag = bytes[found[rng.below(found.len())].clone()].to_vec();
+                    let at = found[rng.below(found.len())].clone();
                     // Replace the tag, append another to it, or delete it.
                     let replacement = [
-                        from.as_slice(),
-                        &[bytes[at.clone()].to_vec(), from.clone()].concat(),
+                        copied_tag.as_slice(),
+                        &[bytes[at.clone()].to_vec(), copied_tag.clone()].concat(),
                         &[],
-                    ][noise.below(3)]
+                    ][rng.below(3)]
                     .to_vec();
                     replace(bytes, at, &replacement);
                 }
             }
             5 => {
-                let at = noise.below(bytes.len() + 1);
-                replace(bytes, at..at, MARKUP[noise.below(MARKUP.len())].as_bytes());
+                let at = rng.below(bytes.len() + 1);
+                replace(bytes, at..at, MARKUP[rng.below(MARKUP.len())].as_bytes());
             }
             6 => {
-                let at = noise.below(bytes.len() + 1);
-                let deep = "<a b='1'>".repeat(noise.below(60));
+                let at = rng.below(bytes.len() + 1);
+                let deep = "<a b='1'>".repeat(rng.below(60));
                 replace(bytes, at..at, deep.as_bytes());
             }
-            _ => binary(noise, bytes, other),
+            _ => mutate_bytes(rng, bytes, other),
         }
     }
 }
 
 /// Applies one format-independent mutation.
-pub fn binary(noise: &mut Noise, bytes: &mut Vec<u8>, other: &[u8]) {
-    match noise.below(7) {
+pub fn mutate_bytes(rng: &mut TestRng, bytes: &mut Vec<u8>, other: &[u8]) {
+    match rng.below(7) {
         0 if !bytes.is_empty() => {
-            let at = noise.below(bytes.len());
-            bytes[at] ^= 1 << noise.below(8);
+            let at = rng.below(bytes.len());
+            bytes[at] ^= 1 << rng.below(8);
         }
         1 => {
-            let at = random_range(noise, bytes, 200);
+            let at = random_range(rng, bytes, 200);
             replace(bytes, at, &[]);
         }
-        2 => bytes.truncate(noise.below(bytes.len() + 1)),
+        2 => bytes.truncate(rng.below(bytes.len() + 1)),
         3 => {
-            let from = bytes[random_range(noise, bytes, 2_000)].to_vec();
-            let at = noise.below(bytes.len() + 1);
-            replace(bytes, at..at, &from);
+            let chunk = bytes[random_range(rng, bytes, 2_000)].to_vec();
+            let at = rng.below(bytes.len() + 1);
+            replace(bytes, at..at, &chunk);
         }
         4 => {
-            let from = random_range(noise, other, 2_000);
-            let at = random_range(noise, bytes, 2_000);
-            replace(bytes, at, &other[from]);
+            let chunk = random_range(rng, other, 2_000);
+            let at = random_range(rng, bytes, 2_000);
+            replace(bytes, at, &other[chunk]);
         }
         5 => {
             // Overwrite what may be a four-byte length or integer.
-            let extreme = [0, 1, 0x7f, 0xff, 0x7fff_ffff, 0x8000_0000, u32::MAX][noise.below(7)];
+            let extreme = [0, 1, 0x7f, 0xff, 0x7fff_ffff, 0x8000_0000, u32::MAX][rng.below(7)];
             let extreme: u32 = extreme;
-            let at = noise.below(bytes.len() + 1);
+            let at = rng.below(bytes.len() + 1);
             let end = (at + 4).min(bytes.len());
             replace(
                 bytes,
                 at..end,
-                &[extreme.to_le_bytes(), extreme.to_be_bytes()][noise.below(2)],
+                &[extreme.to_le_bytes(), extreme.to_be_bytes()][rng.below(2)],
             );
         }
         _ => {
-            let at = noise.below(bytes.len() + 1);
-            let random: Vec<u8> = (0..noise.below(16)).map(|_| noise.bits() as u8).collect();
+            let at = rng.below(bytes.len() + 1);
+            let random: Vec<u8> = (0..rng.below(16)).map(|_| rng.bits() as u8).collect();
             replace(bytes, at..at, &random);
         }
     }

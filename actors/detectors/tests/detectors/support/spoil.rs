@@ -1,28 +1,28 @@
 //! Corrupts valid readings for fuzzing by setting one randomly chosen nested value to an extreme.
 
 use portcullis_domain::reading::{
-    AbilityAssessment, AlarmDecision, BoundingBox, Calibrant, CalibratedIon, Candidate, DetectorCounts,
-    DetectorMaterial, DriftSpectrum, EnergyImage, EnergyWindow, ImageStrip, IonMobility, Iq, MagneticProfile,
-    MagneticSensor, NqrWaveform, Polarity, RadiationKind, RadiationSample, Recognition, References, RowRange,
+    AbilityAssessment, AlarmDecision, BoundingBox, Calibrant, CalibratedIon, DetectorCounts, DetectorMaterial,
+    DriftSpectrum, EnergyImage, EnergyWindow, FlatFieldCalibration, ImageStrip, IonMobility, Iq, MagneticProfile,
+    MagneticSensor, NqrWaveform, OcrCandidate, Polarity, RadiationKind, RadiationSample, Recognition, RowRange,
     SealReading, SealState, Spectrum, SwabPurpose, ThreatCategory, ThreatFlag, ThreatObject, ThreatReport, TraceAlarm,
     Weighing,
 };
 
-use super::noise::Noise;
+use super::noise::TestRng;
 
 /// Limits the growth of a repeatedly doubled list.
 const ELEMENTS_MAX: usize = 70_000;
 
 /// A value that the fuzzer can corrupt.
-pub trait Spoil {
+pub trait Corrupt {
     /// Sets one part of the value to an extreme.
-    fn spoil(&mut self, noise: &mut Noise);
+    fn corrupt(&mut self, noise: &mut TestRng);
 }
 
 macro_rules! spoil_integers {
     ($($type:ty),*) => {$(
-        impl Spoil for $type {
-            fn spoil(&mut self, noise: &mut Noise) {
+        impl Corrupt for $type {
+            fn corrupt(&mut self, noise: &mut TestRng) {
                 *self = match noise.below(9) {
                     0 => 0,
                     1 => 1,
@@ -41,8 +41,8 @@ macro_rules! spoil_integers {
 
 spoil_integers!(u16, u32, u64, i32, i64);
 
-impl Spoil for f64 {
-    fn spoil(&mut self, noise: &mut Noise) {
+impl Corrupt for f64 {
+    fn corrupt(&mut self, noise: &mut TestRng) {
         *self = match noise.below(12) {
             0 => f64::NAN,
             1 => f64::INFINITY,
@@ -60,8 +60,8 @@ impl Spoil for f64 {
     }
 }
 
-impl Spoil for String {
-    fn spoil(&mut self, noise: &mut Noise) {
+impl Corrupt for String {
+    fn corrupt(&mut self, noise: &mut TestRng) {
         match noise.below(5) {
             0 => self.clear(),
             1 => *self = "\u{1f4a3}\u{0}\u{202e}".to_owned(),
@@ -72,24 +72,24 @@ impl Spoil for String {
     }
 }
 
-impl<T: Spoil> Spoil for Option<T> {
-    fn spoil(&mut self, noise: &mut Noise) {
+impl<T: Corrupt> Corrupt for Option<T> {
+    fn corrupt(&mut self, noise: &mut TestRng) {
         match self {
-            Some(value) if noise.below(4) > 0 => value.spoil(noise),
+            Some(value) if noise.below(4) > 0 => value.corrupt(noise),
             _ => *self = None,
         }
     }
 }
 
-impl<T: Spoil, const N: usize> Spoil for [T; N] {
-    fn spoil(&mut self, noise: &mut Noise) {
+impl<T: Corrupt, const N: usize> Corrupt for [T; N] {
+    fn corrupt(&mut self, noise: &mut TestRng) {
         let index = noise.below(N);
-        self[index].spoil(noise);
+        self[index].corrupt(noise);
     }
 }
 
-impl<T: Spoil + Clone> Spoil for Vec<T> {
-    fn spoil(&mut self, noise: &mut Noise) {
+impl<T: Corrupt + Clone> Corrupt for Vec<T> {
+    fn corrupt(&mut self, noise: &mut TestRng) {
         let length = self.len();
         match noise.below(10) {
             _ if length == 0 => {}
@@ -105,32 +105,32 @@ impl<T: Spoil + Clone> Spoil for Vec<T> {
             6 => {
                 // Fill the tail with one corrupted value.
                 let mut element = self[noise.below(length)].clone();
-                element.spoil(noise);
+                element.corrupt(noise);
                 let from = noise.below(length);
                 self[from..].fill(element);
             }
-            _ => self[noise.below(length)].spoil(noise),
+            _ => self[noise.below(length)].corrupt(noise),
         }
     }
 }
 
 /// Also inserts energy windows and a description, since a valid reading may lack them.
-impl Spoil for DetectorCounts {
-    fn spoil(&mut self, noise: &mut Noise) {
+impl Corrupt for DetectorCounts {
+    fn corrupt(&mut self, noise: &mut TestRng) {
         use DetectorMaterial::{CsI, Czt, HpGe, LaBr3, NaI, Pvt};
         match noise.below(8) {
-            0 => self.name.spoil(noise),
-            1 => self.kind.spoil(noise),
-            2 => self.live_time_us.spoil(noise),
-            3 => self.counts.spoil(noise),
-            4 => self.spectrum.spoil(noise),
+            0 => self.name.corrupt(noise),
+            1 => self.kind.corrupt(noise),
+            2 => self.live_time_us.corrupt(noise),
+            3 => self.counts.corrupt(noise),
+            4 => self.spectrum.corrupt(noise),
             5 => self.description.material = Some([Pvt, NaI, CsI, LaBr3, Czt, HpGe][noise.below(6)]),
-            6 => self.description.fwhm_662_kev.get_or_insert(45.0).spoil(noise),
+            6 => self.description.fwhm_662_kev.get_or_insert(45.0).corrupt(noise),
             _ => {
                 let mut edges = [40.0, 300.0];
-                edges.spoil(noise);
+                edges.corrupt(noise);
                 let mut counts = self.counts / 2;
-                counts.spoil(noise);
+                counts.corrupt(noise);
                 let range_kev = (noise.below(4) > 0).then_some(edges.into());
                 self.windows.push(EnergyWindow { range_kev, counts });
             }
@@ -140,11 +140,11 @@ impl Spoil for DetectorCounts {
 
 macro_rules! spoil_fields {
     ($($type:ty { $($field:ident),* })*) => {$(
-        impl Spoil for $type {
-            fn spoil(&mut self, noise: &mut Noise) {
-                let mut fields: Vec<&mut dyn Spoil> = vec![$(&mut self.$field),*];
+        impl Corrupt for $type {
+            fn corrupt(&mut self, noise: &mut TestRng) {
+                let mut fields: Vec<&mut dyn Corrupt> = vec![$(&mut self.$field),*];
                 let at = noise.below(fields.len());
-                fields[at].spoil(noise);
+                fields[at].corrupt(noise);
             }
         }
     )*};
@@ -156,7 +156,7 @@ spoil_fields! {
     Weighing { gross_mass_kg, vehicle_mass_kg, sigma_kg, speed_mm_s, axles_kg }
     Recognition { candidates, seal }
     SealReading { state, candidates }
-    Candidate { text, confidence_permille }
+    OcrCandidate { text, confidence_permille }
     NqrWaveform {
         carrier_hz, sample_rate_hz, femtovolts_per_count, echoes, echo_spacing_us, window_start_us, goods_temperature_mk,
         quality_factor, quality_factor_empty, picovolts_per_mole, echo_train, reference
@@ -167,7 +167,7 @@ spoil_fields! {
     ImageStrip { first_column, columns_planned, width, height, column_um, row_um, container_rows, energies }
     RowRange { first, end }
     EnergyImage { endpoint_kev, references, pixels }
-    References { dark, air }
+    FlatFieldCalibration { dark, air }
     ThreatReport { maker, algorithm, version, decision, abort, test_prevalence_ppm, objects }
     ThreatObject { flag, category, ability, probability_ppm, bounds }
     BoundingBox { column, row, width, height }
@@ -180,8 +180,8 @@ spoil_fields! {
 
 macro_rules! spoil_choices {
     ($($type:ident { $($choice:ident),* })*) => {$(
-        impl Spoil for $type {
-            fn spoil(&mut self, noise: &mut Noise) {
+        impl Corrupt for $type {
+            fn corrupt(&mut self, noise: &mut TestRng) {
                 let choices = [$($type::$choice),*];
                 *self = choices[noise.below(choices.len())];
             }

@@ -8,10 +8,10 @@ use portcullis_domain::equipment::EquipmentId;
 use super::outside::{metadata_references, row_references};
 use super::{FREE_TEXTS_MAX, Reader, check_label_count, free_text};
 use crate::container_list::columns::Column;
-use crate::container_list::draft::{Field, Source};
+use crate::container_list::draft::{Field, FieldSource};
 use crate::container_list::layout::non_empty_cells;
 use crate::container_list::references::reference_field;
-use crate::container_list::values::{container, find_container_numbers, is_boilerplate};
+use crate::container_list::values::{find_container_numbers, is_boilerplate, parse_container_number};
 use crate::container_list::{ListError, notes};
 use crate::table::Sheet;
 
@@ -20,7 +20,7 @@ impl<'a> Reader<'a> {
     /// mentioned on the sheet, or else to all. Labelled values are parsed only on a visible cover sheet.
     pub(in crate::container_list) fn read_auxiliary_sheet(
         &mut self,
-        number: usize,
+        sheet_index: usize,
         sheet: &'a Sheet,
     ) -> Result<(), ListError> {
         let mapping = self.mapping;
@@ -35,28 +35,29 @@ impl<'a> Reader<'a> {
                 .filter(move |_| !is_bill)
                 .flat_map(|(_, text)| find_container_numbers(text))
         };
-        let mut references = metadata_references(number, sheet, &[]);
+        let mut references = metadata_references(sheet_index, sheet, &[]);
         let sheet_containers: BTreeSet<EquipmentId> =
             sheet.rows.iter().flat_map(|(_, row)| containers_in(row)).collect();
         let comments = sheet
             .annotations
             .cell_notes
             .iter()
-            .map(|((line, column), text)| free_text(text, (number, *line, *column)));
+            .map(|((line, column), text)| free_text(text, (sheet_index, *line, *column)));
         let texts = sheet
             .annotations
-            .texts
+            .floating_texts
             .iter()
             .enumerate()
-            .map(|(index, text)| free_text(text, (number, 0, index)));
+            .map(|(index, text)| free_text(text, (sheet_index, 0, index)));
         let mut shared_text: Vec<Field<'a>> = comments
             .chain(texts)
             .filter(|field| !is_boilerplate(field.text))
             .collect();
         let mut labelled = Vec::new();
         for (line, row) in &sheet.rows {
-            let cells =
-                Vec::from_iter(non_empty_cells(row).map(|(column, text)| free_text(text, (number, *line, column))));
+            let cells = Vec::from_iter(
+                non_empty_cells(row).map(|(column, text)| free_text(text, (sheet_index, *line, column))),
+            );
             self.collect_names(&cells);
             let ids: Vec<_> = containers_in(row).collect();
             let is_text = |field: &Field<'_>| !is_boilerplate(field.text) && self.mapping.meaning(field.text).is_none();
@@ -64,8 +65,8 @@ impl<'a> Reader<'a> {
                 && sheet_containers.is_empty()
                 && cells.len() <= 2 * row.as_slice().matches(':').count().max(1);
             if is_cover {
-                let fields = notes::fields(number, *line, row, self.mapping);
-                references.extend(row_references((number, *line), row, None, &fields));
+                let fields = notes::parse_fields(sheet_index, *line, row, self.mapping);
+                references.extend(row_references((sheet_index, *line), row, None, &fields));
                 let (unknown, known): (Vec<_>, Vec<_>) = fields
                     .into_iter()
                     .partition(|field| field.meaning.column == Column::Unknown);
@@ -81,14 +82,14 @@ impl<'a> Reader<'a> {
                 .filter_map(|cell| reference_field("", cell.text, cell.position))
             {
                 references.extend(ids.is_empty().then_some(field));
-                let cell_id = container(field.text);
+                let cell_id = parse_container_number(field.text);
                 ids.iter()
                     .filter(|id| cell_id.as_ref() != Some(*id))
-                    .try_for_each(|id| self.defer_mention(id.clone(), field))?;
+                    .try_for_each(|id| self.defer_container_note(id.clone(), field))?;
             }
             if let Some(text) = text {
                 shared_text.extend(ids.is_empty().then_some(text));
-                ids.into_iter().try_for_each(|id| self.defer_mention(id, text))?;
+                ids.into_iter().try_for_each(|id| self.defer_container_note(id, text))?;
             }
         }
         shared_text.truncate(FREE_TEXTS_MAX);
@@ -107,14 +108,15 @@ impl<'a> Reader<'a> {
                 .rows
                 .iter()
                 .filter(|(_, row)| containers_in(row).next().is_some() && non_empty_cells(row).count() == 1);
-            let lone = Vec::from_iter(rows.flat_map(|(line, row)| row_references((number, *line), row, None, &[])));
-            (0..self.entries.len()).try_for_each(|entry| self.add_stray_references(entry, &lone))?;
+            let possible_bills =
+                Vec::from_iter(rows.flat_map(|(line, row)| row_references((sheet_index, *line), row, None, &[])));
+            (0..self.entries.len()).try_for_each(|entry| self.add_stray_references(entry, &possible_bills))?;
         }
         self.flag_pictures(sheet, None, &BTreeMap::new(), affected.iter().copied());
         for entry in affected {
             self.add_stray_references(entry, &references)?;
-            self.add_fields(entry, &labelled, Source::Title)?;
-            self.add_fields(entry, &shared_text, Source::Title)?;
+            self.add_fields(entry, &labelled, FieldSource::Title)?;
+            self.add_fields(entry, &shared_text, FieldSource::Title)?;
         }
         Ok(())
     }

@@ -9,9 +9,9 @@ use super::row::TableRow;
 use super::{Entry, Reader, SheetState, free_text};
 use crate::container_list::ListError;
 use crate::container_list::columns::Column;
-use crate::container_list::draft::{Draft, Field, Source};
+use crate::container_list::draft::{Field, FieldSource, ManifestDraft};
 use crate::container_list::values::{self, find_container_numbers, one_line, truncate};
-use crate::table::shortened;
+use crate::table::excerpt;
 
 impl<'a> Reader<'a> {
     /// Finds or creates the entry for a container and reference. The reference is the house bill, or else the master
@@ -24,18 +24,18 @@ impl<'a> Reader<'a> {
         fields: &[Field<'_>],
         title: &[Field<'_>],
     ) -> Result<usize, ListError> {
-        let next = self.entries.len();
+        let next_index = self.entries.len();
         let Some(id) = id else {
             self.entries.push(Entry {
                 line,
-                container: Err(shortened(container_text)),
+                container: Err(excerpt(container_text)),
             });
-            return Ok(next);
+            return Ok(next_index);
         };
         let parse_reference = |field: &Field<'_>| match field.meaning.column {
-            Column::Reference => values::is_reference(field.text).then(|| one_line(field.text)),
-            _ if values::bills(field.text, false).all(|(_, bill)| bill.is_some()) => Some(one_line(field.text)),
-            _ => values::bills(field.text, false).find_map(|(part, bill)| bill.map(|_| part)),
+            Column::Reference => values::is_storable_reference(field.text).then(|| one_line(field.text)),
+            _ if values::parse_bills(field.text, false).all(|(_, bill)| bill.is_some()) => Some(one_line(field.text)),
+            _ => values::parse_bills(field.text, false).find_map(|(part, bill)| bill.map(|_| part)),
         };
         // Title references are parsed again for each row, so charge them each time.
         let sources = [Column::HouseBill, Column::Bill, Column::Reference];
@@ -79,11 +79,11 @@ impl<'a> Reader<'a> {
             .entry(id.clone())
             .or_default()
             .entry(reference.clone())
-            .or_insert(next);
-        if entry == next {
+            .or_insert(next_index);
+        if entry == next_index {
             self.entries.push(Entry {
                 line,
-                container: Ok((id, reference, Draft::default())),
+                container: Ok((id, reference, ManifestDraft::default())),
             });
         }
         Ok(entry)
@@ -95,27 +95,27 @@ impl<'a> Reader<'a> {
         row: &TableRow<'_>,
         entry: usize,
         mut fields: RowFields<'a>,
-        source: Source,
+        source: FieldSource,
     ) -> Result<(), ListError> {
         if let Some(draft) = self.add_fields(entry, &fields.cells, source)? {
             // Reading a labelled value must not mark the rest of its cell as read.
             let unread = fields
                 .labelled
                 .iter()
-                .filter_map(|field| Some((field.position, draft.usage.unused(&field.position)?)));
+                .filter_map(|field| Some((field.position, draft.usage.relevance_if_unused(&field.position)?)));
             fields.unusable.extend(unread);
         }
-        let Some(draft) = self.add_fields(entry, &fields.labelled, Source::Title)? else {
+        let Some(draft) = self.add_fields(entry, &fields.labelled, FieldSource::Title)? else {
             return self.report_rejected_row(row.container_text(), fields);
         };
-        if source == Source::Row && !state.entries.contains(&entry) && row.lacks_party(&fields.cells) {
+        if source == FieldSource::Row && !state.entries.contains(&entry) && row.lacks_party(&fields.cells) {
             draft.add_finding(
                 FindingCode::ElementMissing,
                 "parties",
                 "the row has goods but no party; empty cells are not filled from above",
             );
         }
-        draft.shared_mass |= fields.shared_mass;
+        draft.has_merged_mass_cell |= fields.has_merged_mass_cell;
         for (position, relevance) in fields.unusable {
             draft.usage.register(position, relevance);
         }
@@ -128,12 +128,13 @@ impl<'a> Reader<'a> {
     /// Reports a rejected row's text as unread for the containers it mentions, which another row may announce.
     fn report_rejected_row(&mut self, container_text: &str, mut fields: RowFields<'a>) -> Result<(), ListError> {
         fields.cells.retain(|field| match field.meaning.column {
-            Column::Codes => values::has_prose(field.text),
+            Column::IgnoredCodes => values::has_prose(field.text),
             column => column != Column::Irrelevant,
         });
         for id in find_container_numbers(container_text) {
             let mut unread = fields.cells.iter().chain(&fields.labelled);
-            unread.try_for_each(|field| self.defer_mention(id.clone(), free_text(field.text, field.position)))?;
+            unread
+                .try_for_each(|field| self.defer_container_note(id.clone(), free_text(field.text, field.position)))?;
         }
         Ok(())
     }

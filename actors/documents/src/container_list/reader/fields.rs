@@ -19,7 +19,7 @@ pub(super) struct RowFields<'a> {
     /// Cells to report as unread.
     pub(super) unusable: Vec<(CellPosition, Relevance)>,
     /// The gross mass is merged over several rows of this container.
-    pub(super) shared_mass: bool,
+    pub(super) has_merged_mass_cell: bool,
 }
 
 impl<'a> RowFields<'a> {
@@ -37,13 +37,13 @@ impl<'a> RowFields<'a> {
             .enumerate()
             .filter(|(_, text)| !text.is_empty())
         {
-            let (header, mut meaning) = row.heading(column);
-            meaning.grams_per_unit = meaning.grams_per_unit.or(state.unit);
+            let (header, mut meaning) = row.column_header(column);
+            meaning.grams_per_unit = meaning.grams_per_unit.or(state.grams_per_unit);
             let field = Field {
                 meaning,
                 header,
                 text,
-                position: row.location(column),
+                position: row.cell_position(column),
             };
             if let Some(relevance) = unusable_relevance(field, state.row_container_count) {
                 fields.unusable.push((field.position, relevance));
@@ -60,7 +60,7 @@ impl<'a> RowFields<'a> {
                     fields.add_shared_quantity(field);
                     continue;
                 }
-                fields.shared_mass |= meaning.column == Column::Gross;
+                fields.has_merged_mass_cell |= meaning.column == Column::Gross;
                 // A merged quantity counts only in its first row.
                 if first < row.line {
                     continue;
@@ -76,7 +76,7 @@ impl<'a> RowFields<'a> {
         let Field {
             header, text, position, ..
         } = field;
-        self.unusable.push((position, Relevance::of_unknown(text)));
+        self.unusable.push((position, Relevance::of_unknown_field(text)));
         self.cells
             .extend(reference_field(header, text, position).filter(|_| !values::is_amount(text)));
     }

@@ -10,7 +10,7 @@ use portcullis_domain::equipment::EquipmentId;
 use super::Reader;
 use crate::container_list::ListError;
 use crate::container_list::columns::Column;
-use crate::container_list::draft::{Field, Source};
+use crate::container_list::draft::{Field, FieldSource};
 use crate::container_list::layout::{Header, non_empty_cells};
 use crate::container_list::references::{DEFAULT_LABEL, reference_field};
 use crate::container_list::values::{self, is_boilerplate};
@@ -67,7 +67,7 @@ pub(super) fn row_references<'a>(
 }
 
 /// Returns possible references in a sheet's name, headers, comments and text boxes.
-pub(super) fn metadata_references<'a>(number: usize, sheet: &'a Sheet, headers: &[Header]) -> Vec<Field<'a>> {
+pub(super) fn metadata_references<'a>(sheet_index: usize, sheet: &'a Sheet, headers: &[Header]) -> Vec<Field<'a>> {
     let rows = headers.iter().flat_map(|header| &sheet.rows[header.rows.clone()]);
     // Require four digits, to exclude names such as "Sheet1" and "Address2".
     let names = rows
@@ -75,11 +75,16 @@ pub(super) fn metadata_references<'a>(number: usize, sheet: &'a Sheet, headers: 
         .chain([sheet.name.as_str()])
         .filter(|name| digit_count(name) >= 4);
     let comments = sheet.annotations.cell_notes.values().filter(|_| headers.is_empty());
-    let texts = sheet.annotations.texts.iter().chain(comments).map(String::as_str);
+    let texts = sheet
+        .annotations
+        .floating_texts
+        .iter()
+        .chain(comments)
+        .map(String::as_str);
     let distinct = BTreeSet::from_iter(names.chain(texts.filter(|text| is_boilerplate(text))));
     distinct
         .into_iter()
-        .filter_map(|text| reference_field(DEFAULT_LABEL, text, (number, 0, usize::MAX)))
+        .filter_map(|text| reference_field(DEFAULT_LABEL, text, (sheet_index, 0, usize::MAX)))
         .collect()
 }
 
@@ -102,7 +107,7 @@ impl<'a> Reader<'a> {
             );
             return Ok(());
         }
-        self.add_fields(entry, strays, Source::Title).map(drop)
+        self.add_fields(entry, strays, FieldSource::Title).map(drop)
     }
 
     /// Adds an entry to the current group of containers. Pending references start a new group and apply to both groups,

@@ -10,7 +10,7 @@ use crate::container_list::draft::{CellPosition, Field};
 use crate::container_list::layout::{Header, cell, non_empty_cells};
 use crate::container_list::mapping::Mapping;
 use crate::container_list::values::{
-    self, container, count_long_words, find_container_numbers, is_boilerplate, mentions_total,
+    self, count_long_words, find_container_numbers, is_boilerplate, mentions_total, parse_container_number,
 };
 use crate::container_list::{ListError, notes};
 use crate::table::{Sheet, TableError};
@@ -38,7 +38,7 @@ fn row_index(sheet: &Sheet, line: u64) -> usize {
 pub(super) fn merged_range(sheet: &Sheet, line: u64, column: usize) -> Option<(u64, u64)> {
     let ((_, first), last) = sheet
         .annotations
-        .merged
+        .merged_ranges
         .range((column, 0)..=(column, line))
         .next_back()?;
     (line <= *last).then_some((*first, *last))
@@ -61,7 +61,7 @@ impl<'a> TableRow<'a> {
             line: *line,
             cells,
             texts: Vec::new(),
-            omits_container: cell(cells, header.container).is_empty(),
+            omits_container: cell(cells, header.container_column).is_empty(),
         };
         for column in 0..header.columns.len().max(cells.len()) {
             let text = row.resolve_cell(state, column)?;
@@ -71,22 +71,26 @@ impl<'a> TableRow<'a> {
     }
 
     fn resolve_cell(&self, state: &SheetState<'a>, column: usize) -> Result<&'a str, ListError> {
-        let (sheet, kind) = (self.sheet, self.column(column));
+        let (sheet, kind) = (self.sheet, self.column_kind(column));
         let (origin, text) = self.merged_text(column);
         let above = state.previous_cells.get(column).copied();
-        if let Some(formatted) = sheet.with_units.get(&(origin, column)).filter(|_| kind.is_mass()) {
+        if let Some(formatted) = sheet
+            .cells_with_unit_format
+            .get(&(origin, column))
+            .filter(|_| kind.is_mass())
+        {
             Ok(formatted.as_str())
         } else if self.omits_container && text.is_empty() && kind == Column::MassUnit {
             Ok(above.unwrap_or_default())
         } else if values::is_ditto(text)
             && !kind.is_ignored()
-            && !(values::same_as(text, kind).is_some() && self.has_consignee(state))
+            && !(values::parse_same_as_role(text, kind).is_some() && self.has_consignee(state))
         {
             let reason = "a ditto mark has no value above it; write the value";
             above
                 .filter(|text| !text.is_empty())
                 .ok_or_else(|| ListError::layout(sheet, self.line, reason))
-        } else if values::is_placeholder(text) && column != self.header.container {
+        } else if values::is_placeholder(text) && column != self.header.container_column {
             Ok("")
         } else {
             Ok(text)
@@ -110,7 +114,7 @@ impl<'a> TableRow<'a> {
 
     fn has_consignee(&self, state: &SheetState<'_>) -> bool {
         let titles = state
-            .title
+            .title_fields
             .iter()
             .chain(&state.pending_labels)
             .map(|field| field.meaning);
@@ -119,7 +123,7 @@ impl<'a> TableRow<'a> {
     }
 
     /// Returns the name and meaning of a column.
-    pub(super) fn heading(&self, column: usize) -> (&'a str, ColumnMeaning) {
+    pub(super) fn column_header(&self, column: usize) -> (&'a str, ColumnMeaning) {
         self.header
             .columns
             .get(column)
@@ -128,16 +132,16 @@ impl<'a> TableRow<'a> {
             })
     }
 
-    fn column(&self, column: usize) -> Column {
-        self.heading(column).1.column
+    fn column_kind(&self, column: usize) -> Column {
+        self.column_header(column).1.column
     }
 
-    pub(super) fn location(&self, column: usize) -> CellPosition {
+    pub(super) fn cell_position(&self, column: usize) -> CellPosition {
         (self.sheet_index, self.line, column)
     }
 
     pub(super) fn container_text(&self) -> &'a str {
-        self.texts[self.header.container]
+        self.texts[self.header.container_column]
     }
 
     /// Returns the row's last line, since a quoted cell in a text file may span several.
@@ -155,14 +159,14 @@ impl<'a> TableRow<'a> {
         let rows = &sheet.rows[row_index(sheet, first)..row_index(sheet, last.saturating_add(1))];
         let mut ids = rows
             .iter()
-            .filter_map(|(_, row)| container(cell(row, header.container)));
+            .filter_map(|(_, row)| parse_container_number(cell(row, header.container_column)));
         ids.any(|other| Some(&other) != id)
     }
 
     /// Returns the first goods column whose description differs from the row above.
     pub(super) fn new_goods_column(&self, state: &SheetState<'_>) -> Option<usize> {
         let new_goods = non_empty_cells(self.cells).find(|(index, text)| {
-            self.column(*index) == Column::Goods
+            self.column_kind(*index) == Column::Goods
                 && values::has_prose(text)
                 && state.previous_cells.get(*index) != Some(text)
         });
@@ -171,7 +175,7 @@ impl<'a> TableRow<'a> {
 
     pub(super) fn is_total(&self, state: &SheetState<'_>, is_new_container: bool) -> bool {
         let lists_nothing = self.container_text().is_empty() && self.new_goods_column(state).is_none();
-        non_empty_cells(self.cells).any(|(index, text)| match self.column(index) {
+        non_empty_cells(self.cells).any(|(index, text)| match self.column_kind(index) {
             Column::Container => mentions_total(text),
             // "Total" may be a company name, and a row with a new container is not a total.
             Column::Goods => mentions_total(text) && is_boilerplate(text) && !is_new_container,
@@ -188,7 +192,7 @@ impl<'a> TableRow<'a> {
         let (index, first) = non_empty_cells(self.cells).next().unwrap_or_default();
         let label = first.split_once(':').map(|(label, _)| label);
         let is_known = mapping.meaning(label.unwrap_or(first)).is_some();
-        match index == self.header.container {
+        match index == self.header.container_column {
             true => {
                 label.is_some()
                     || is_known
@@ -197,7 +201,10 @@ impl<'a> TableRow<'a> {
                         && find_container_numbers(first).next().is_none())
             }
             false => {
-                self.container_text().is_empty() && label.is_some() && is_known && !self.column(index).is_screened()
+                self.container_text().is_empty()
+                    && label.is_some()
+                    && is_known
+                    && !self.column_kind(index).is_screened()
             }
         }
     }
@@ -215,20 +222,21 @@ impl<'a> TableRow<'a> {
     }
 
     fn has_value(&self, predicate: fn(Column) -> bool) -> bool {
-        non_empty_cells(self.cells).any(|(index, _)| predicate(self.column(index)) && !self.texts[index].is_empty())
+        non_empty_cells(self.cells)
+            .any(|(index, _)| predicate(self.column_kind(index)) && !self.texts[index].is_empty())
     }
 
     fn has_text(&self) -> bool {
-        non_empty_cells(self.cells).any(|(index, text)| match self.column(index) {
+        non_empty_cells(self.cells).any(|(index, text)| match self.column_kind(index) {
             Column::Irrelevant => false,
-            Column::Codes => values::has_prose(text),
+            Column::IgnoredCodes => values::has_prose(text),
             _ => count_long_words(text) > 0,
         })
     }
 
     /// Whether the row has goods but empty party columns, as when a sheet with merged cells is saved as text.
     pub(super) fn lacks_party(&self, fields: &[Field<'_>]) -> bool {
-        let is_party = |index: usize| matches!(self.column(index), Column::Party(_));
+        let is_party = |index: usize| matches!(self.column_kind(index), Column::Party(_));
         self.has_value(|column| column == Column::Goods)
             && !fields.iter().any(|field| is_party(field.position.2))
             && (0..self.header.columns.len()).any(is_party)
@@ -240,7 +248,7 @@ impl<'a> TableRow<'a> {
             .sheet
             .annotations
             .cell_notes
-            .get(&(self.line, self.header.container));
+            .get(&(self.line, self.header.container_column));
         if annotation.is_some_and(String::is_empty) && self.container_text().is_empty() {
             let reason =
                 "the container number is a formula without a value; open the file in a spreadsheet and save it again";
@@ -267,7 +275,9 @@ impl<'a> TableRow<'a> {
             .map_or(0, |last| last + 1);
         let surplus = non_empty_cells(row).any(|(at, _)| at >= header.columns.len());
         match surplus || (has_container && row.len() < expected_width) {
-            true => Err(TableError::length(line, row.len(), expected_width, surplus && separator == b',').into()),
+            true => Err(
+                TableError::row_length_mismatch(line, row.len(), expected_width, surplus && separator == b',').into(),
+            ),
             false => Ok(()),
         }
     }

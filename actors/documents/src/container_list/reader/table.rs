@@ -5,16 +5,16 @@ use portcullis_domain::finding::{Finding, FindingCode};
 use super::fields::RowFields;
 use super::row::TableRow;
 use super::{Reader, SheetState, check_label_count};
-use crate::container_list::draft::Source;
+use crate::container_list::draft::FieldSource;
 use crate::container_list::layout::non_empty_cells;
-use crate::container_list::values::container;
+use crate::container_list::values::parse_container_number;
 use crate::container_list::{ListError, totals};
 use crate::multi_value;
 use crate::table::Sheet;
 use crate::unread::Relevance;
 
 /// Maximum number of findings about mismatched totals.
-const WRONG_TOTALS_MAX: usize = 5;
+const TOTAL_MISMATCHES_MAX: usize = 5;
 
 impl<'a> Reader<'a> {
     /// Reads a table row for its `nth` container. Returns the entry index, or `None` for a note or total.
@@ -26,8 +26,8 @@ impl<'a> Reader<'a> {
     ) -> Result<Option<usize>, ListError> {
         row.check_container_formula()?;
         let container_text = row.container_text();
-        let ids = multi_value::containers(container_text).unwrap_or_default();
-        let id = ids.get(nth).cloned().or_else(|| container(container_text));
+        let ids = multi_value::split_containers(container_text).unwrap_or_default();
+        let id = ids.get(nth).cloned().or_else(|| parse_container_number(container_text));
         let is_new = id.as_ref().is_some_and(|id| !self.entry_indices.contains_key(id));
         let is_total = row.is_total(state, is_new);
         if is_total || (id.is_none() && row.is_note(state, self.mapping)) {
@@ -35,7 +35,7 @@ impl<'a> Reader<'a> {
             return Ok(None);
         }
         row.check_width(id.is_some())?;
-        let amounts = self.amounts(&row, state.unit);
+        let amounts = self.amounts(&row, state.grams_per_unit);
         match nth {
             0 => self.totals.add(&amounts, is_new),
             _ => self.totals.add_extra_container(is_new),
@@ -53,26 +53,26 @@ impl<'a> Reader<'a> {
         let (entry, source) = if container_text.is_empty() {
             (
                 state.continued_entry(row.line, &fields.cells, nth)?,
-                Source::Continuation,
+                FieldSource::Continuation,
             )
         } else {
             state.update_title()?;
             (
-                self.find_or_create_entry(id, container_text, row.line, &fields.cells, &state.title)?,
-                Source::Row,
+                self.find_or_create_entry(id, container_text, row.line, &fields.cells, &state.title_fields)?,
+                FieldSource::Row,
             )
         };
         self.join_group(&mut state.stray_references, entry)?;
         self.add_row_to_entry(state, &row, entry, fields, source)?;
         if state.entries_with_title.insert(entry) {
-            self.add_fields(entry, &state.title, Source::Title)?;
+            self.add_fields(entry, &state.title_fields, FieldSource::Title)?;
         }
         state.finish_row(row, entry, source);
         Ok(Some(entry))
     }
 
-    fn amounts<'r>(&self, row: &'r TableRow<'_>, unit_grams: Option<f64>) -> totals::Row<'r> {
-        totals::Row {
+    fn amounts<'r>(&self, row: &'r TableRow<'_>, unit_grams: Option<f64>) -> totals::AmountRow<'r> {
+        totals::AmountRow {
             cells: row.cells,
             texts: &row.texts,
             header: row.header,
@@ -88,39 +88,48 @@ impl<'a> Reader<'a> {
         row: &TableRow<'a>,
         is_total: bool,
     ) -> Result<(), ListError> {
-        let amounts = self.amounts(row, state.unit);
+        let amounts = self.amounts(row, state.grams_per_unit);
         let first = non_empty_cells(row.cells).next().map_or(0, |(at, _)| at);
         if !(is_total && self.check_total(state, row.sheet, row.line, &amounts)) {
-            self.usage.register(row.location(first), Relevance::Value);
+            self.usage.register(row.cell_position(first), Relevance::Value);
         }
         if let (true, Some(column), Some((entry, _))) = (is_total, row.new_goods_column(state), state.last_entry)
-            && let Some(draft) = self.add_fields(entry, &[], Source::Title)?
+            && let Some(draft) = self.add_fields(entry, &[], FieldSource::Title)?
         {
-            draft.unread_goods.push(row.location(column));
+            draft.unread_goods.push(row.cell_position(column));
         }
         self.read_note(state, row.sheet_index, row.line, row.cells, Some(row.header))
     }
 
     /// Reports a wrong total for the file, and for the containers above it on its sheet. Returns whether it could be checked.
-    fn check_total(&mut self, state: &mut SheetState<'_>, sheet: &Sheet, line: u64, row: &totals::Row<'_>) -> bool {
+    fn check_total(
+        &mut self,
+        state: &mut SheetState<'_>,
+        sheet: &Sheet,
+        line: u64,
+        row: &totals::AmountRow<'_>,
+    ) -> bool {
         let checked = self.totals.check(row);
         let place = match sheet.separator {
             Some(_) => format!("line {line}"),
             None => format!("sheet {}, row {line}", sheet.number),
         };
-        if let Some(total) = checked.iter().find(|check| check.exceeds) {
-            if !total.is_subtotal || state.untotalled.is_empty() {
-                state.untotalled.append(&mut state.totalled);
+        if let Some(total) = checked.iter().find(|check| check.exceeds_sum) {
+            if !total.is_subtotal || state.entries_since_total.is_empty() {
+                state.entries_since_total.append(&mut state.entries_before_total);
             }
             let detail = format!(
                 "the {} in {place} is more than the rows declare; read the original",
                 total.label
             );
-            self.require_review(state.untotalled.drain(..), "total", &detail);
+            self.require_review(state.entries_since_total.drain(..), "total", &detail);
         }
-        state.totalled.append(&mut state.untotalled);
-        let wrong = checked.iter().filter(|check| !check.agrees).map(|check| check.label);
-        for quantity in wrong.take(WRONG_TOTALS_MAX - self.wrong_totals.len()) {
+        state.entries_before_total.append(&mut state.entries_since_total);
+        let wrong = checked
+            .iter()
+            .filter(|check| !check.matches_sum)
+            .map(|check| check.label);
+        for quantity in wrong.take(TOTAL_MISMATCHES_MAX - self.total_mismatches.len()) {
             let detail = format!(
                 "the {quantity} in {place} is not the sum of the rows above; check for a missing row or a wrong unit"
             );
@@ -129,7 +138,7 @@ impl<'a> Reader<'a> {
                     draft.add_finding(FindingCode::CountDiffers, "total", &detail);
                 }
             }
-            self.wrong_totals
+            self.total_mismatches
                 .push(Finding::new(FindingCode::CountDiffers, "total", detail));
         }
         !checked.is_empty()

@@ -6,7 +6,7 @@ use portcullis_domain::routing::Direction;
 use proptest::test_runner::RngSeed;
 
 use super::*;
-use crate::table::test_workbook::package;
+use crate::table::test_workbook::workbook_with_parts;
 
 pub(super) const A: &str = "MSKU1234565";
 pub(super) const B: &str = "CBHU6192031";
@@ -34,7 +34,7 @@ pub(super) fn sheet(text: &str, merged: &[&str]) -> String {
 }
 
 pub(super) fn xlsx(text: &str, merged: &[&str]) -> Vec<u8> {
-    package(&[sheet(text, merged)], &[], &[])
+    workbook_with_parts(&[sheet(text, merged)], &[], &[])
 }
 
 pub(super) fn containers(bytes: impl AsRef<[u8]>) -> Vec<DeclaredContainer> {
@@ -66,10 +66,14 @@ fn masses(container: &DeclaredContainer) -> [Option<u64>; 2] {
 fn reads_visible_sheets_and_reports_hidden_sheets() {
     let first = sheet(&format!("Container|Goods\n{A}|Tiles"), &[]);
     let second = sheet(&format!("Consignee|Cntr No\n{NAME}|{B}"), &[]);
-    let both = containers(package(&[first.clone(), second.clone()], &[], &[]));
+    let both = containers(workbook_with_parts(&[first.clone(), second.clone()], &[], &[]));
     assert_eq!((both.len(), parties(&both[1])), (2, vec![(PartyRole::Consignee, NAME)]));
 
-    let list = read(&package(&[first.clone(), second.clone()], &[1], &[]), || [0; 16]).unwrap();
+    let list = read(
+        &workbook_with_parts(&[first.clone(), second.clone()], &[1], &[]),
+        || [0; 16],
+    )
+    .unwrap();
     let only = list.rows[0].container.as_ref().unwrap();
     assert_eq!(
         (list.rows.len(), only.equipment.as_str(), has_unread_text(only)),
@@ -78,9 +82,9 @@ fn reads_visible_sheets_and_reports_hidden_sheets() {
     assert!(list.findings[0].to_string().contains("sheet 1 \"S1\": it is hidden"));
 
     let visible = sheet(&format!("Container|Goods\n{A}|Tiles\n{B}|Tea"), &[]);
-    let all = containers(package(&[second, visible], &[1], &[]));
+    let all = containers(workbook_with_parts(&[second, visible], &[1], &[]));
     assert_eq!([has_unread_text(&all[0]), has_unread_text(&all[1])], [false, true]);
-    let error = read(&package(&[first], &[1], &[]), || [0; 16]).unwrap_err();
+    let error = read(&workbook_with_parts(&[first], &[1], &[]), || [0; 16]).unwrap_err();
     assert!(error.to_string().contains("hidden sheet"));
 }
 
@@ -267,7 +271,7 @@ fn ambiguous_layouts_are_rejected_with_reason() {
             "line 5: this label",
         ),
     ] {
-        assert!(error(&text).contains(cause), "{}", error(&text));
+        assert!(parse_error(&text).contains(cause), "{}", parse_error(&text));
     }
 }
 
@@ -318,7 +322,7 @@ fn comments_text_boxes_hidden_rows_and_uncalculated_formulas_are_not_lost() {
             "<x:txBody><a:p><a:t>Smith &amp; Sons</a:t></a:p></x:txBody>",
         ),
     ];
-    let all = containers(package(&[sheet(&text, &[])], &[], &parts));
+    let all = containers(workbook_with_parts(&[sheet(&text, &[])], &[], &parts));
     assert_eq!(Vec::from_iter(all.iter().map(has_unread_text)), [true, true, false]);
     assert_eq!(
         parties(&all[2]),
@@ -384,7 +388,7 @@ fn mapping_resolves_custom_headers_and_template_round_trips() {
     let text = format!("Kiste,Partner,Last,Intern,\n{A},{NAME},24.5,abc,Tea");
     let mapping = "Column,Meaning\nKiste,container\npartner,notify\nLast,gross mass (t)\nIntern,ignore\ncolumn E,goods";
     let read_with =
-        |mapping: &str| read_mapped(text.as_bytes(), &Mapping::read(mapping.as_bytes()).unwrap(), || [0; 16]);
+        |mapping: &str| read_with_mapping(text.as_bytes(), &Mapping::read(mapping.as_bytes()).unwrap(), || [0; 16]);
     let list = read_with(mapping).unwrap();
     let container = list.rows[0].container.as_ref().unwrap();
     assert_eq!(
@@ -404,7 +408,7 @@ fn mapping_resolves_custom_headers_and_template_round_trips() {
     }
     let other = Mapping::read(b"Column,Meaning\nX,goods").unwrap();
     assert_eq!(
-        read_mapped(CLEAN.as_bytes(), &other, || [0; 16]),
+        read_with_mapping(VALID_LIST.as_bytes(), &other, || [0; 16]),
         Err(ListError::MappingUnused)
     );
 }
@@ -488,7 +492,7 @@ fn mass_defaults_to_kilograms_only_if_no_unit_is_given() {
         assert_eq!(container.findings.is_empty(), kilograms.is_some(), "{text}");
     }
     let table = format!("Container|Goods|Weight\n{A}|Pumps|24.5");
-    let with_cover = package(&[sheet("All weights in tonnes", &[]), sheet(&table, &[])], &[], &[]);
+    let with_cover = workbook_with_parts(&[sheet("All weights in tonnes", &[]), sheet(&table, &[])], &[], &[]);
     assert_eq!(masses(&containers(with_cover)[0])[0], Some(24_500));
     let conflicting = xlsx(&format!("Weights in kg\n{table}\nWeights in tonnes"), &[]);
     assert_eq!(masses(&containers(conflicting)[0])[0], None);
@@ -547,9 +551,9 @@ fn notify_party_marked_same_copies_consignee() {
 #[test]
 fn too_many_labels_and_notes_are_rejected() {
     let titles = "Shipper: a\n".repeat(600) + &"Shipper address: b\n".repeat(600);
-    assert!(error(&format!("{titles}Container,Goods\n{A},Tea")).contains("more than 1000 labelled values"));
+    assert!(parse_error(&format!("{titles}Container,Goods\n{A},Tea")).contains("more than 1000 labelled values"));
     let note = format!("{}{}", format!("{B} ").repeat(3_000), ",word".repeat(200));
-    assert!(error(&format!("{note}\nContainer,Goods\n{A},Tea")).contains("more than 500000 notes"));
+    assert!(parse_error(&format!("{note}\nContainer,Goods\n{A},Tea")).contains("more than 500000 notes"));
 }
 
 pub(super) const HEADER: &str = "Container|ISO|F/E|Seal|Ref|B/L|Goods|Remarks|HS code|UN|Packages|Origin|Dispatch country|Gross|Net|Tare|\
@@ -570,7 +574,7 @@ proptest! {
         cells[column] = NAME;
         lines[line] = cells.join("|");
         let bytes = match workbook || line > 5 {
-            true => package(&[&lines[..6].join("\n"), &lines[6], &lines[7]].map(|text| sheet(text, &[])), &[3], &[]),
+            true => workbook_with_parts(&[&lines[..6].join("\n"), &lines[6], &lines[7]].map(|text| sheet(text, &[])), &[3], &[]),
             false => lines.join("\n").into_bytes(),
         };
         // Rejecting the file also counts as reporting, because the sender sees the error.

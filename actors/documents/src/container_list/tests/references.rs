@@ -5,7 +5,7 @@ use portcullis_domain::routing::REFERENCES_MAX;
 
 use super::layouts::{A, B, HEADER, ROW, containers, has_unread_text, parties, sheet};
 use super::*;
-use crate::table::test_workbook::package;
+use crate::table::test_workbook::workbook_with_parts;
 use crate::test_identifiers::{self, is_screened};
 
 #[test]
@@ -59,7 +59,7 @@ proptest! {
                 cells[column] = value;
                 lines[line] = cells.join("|");
                 let bytes = match line > 5 {
-                    true => package(&[&lines[..6].join("\n"), &lines[6], &lines[7]].map(|text| sheet(text, &[])), &[3], &[]),
+                    true => workbook_with_parts(&[&lines[..6].join("\n"), &lines[6], &lines[7]].map(|text| sheet(text, &[])), &[3], &[]),
                     false => lines.join("\n").into_bytes(),
                 };
                 let Ok(list) = read(&bytes, || [0; 16]) else {

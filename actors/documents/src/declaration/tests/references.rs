@@ -1,6 +1,6 @@
 //! Tests that every identifier, commodity code and UN number in a declaration is screened for its container.
 
-use super::accounting::{containers, has_unread_text, parties};
+use super::parties_and_unread_text::{containers, has_unread_text, parties};
 use super::*;
 use crate::test_identifiers::{self, is_screened};
 

@@ -97,7 +97,7 @@ fn a_name_in_any_element_of_the_schema_is_used_or_reported() {
         if !exempt.iter().any(|group| full_path.contains(group)) {
             let modified = with_element(path, "Zarvenko Shipping");
             assert!(
-                accounting::is_used_or_reported(&modified, "Zarvenko Shipping"),
+                parties_and_unread_text::is_used_or_reported(&modified, "Zarvenko Shipping"),
                 "{full_path}"
             );
         }

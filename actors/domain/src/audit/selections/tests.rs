@@ -9,7 +9,7 @@ use crate::screening::examination::{Examination, Method};
 use crate::screening::fusion::{Reason, Verdict};
 use crate::screening::policy::Policy;
 use crate::screening::selection::draw::{SecretKey, input};
-use crate::screening::selection::{Channel, Ground, History, Selection, SelectionPolicy};
+use crate::screening::selection::{Channel, Ground, Selection, SelectionPolicy, TraderHistory};
 use crate::sensing::evidence::{Evidence, Modality, Weights};
 
 const KEY: SecretKey = SecretKey([7; 32]);
@@ -36,7 +36,7 @@ impl LogBuilder {
         });
         let policy = Arc::new(Policy {
             selection,
-            ..Policy::first()
+            ..Policy::initial()
         });
         let log = Self {
             leaves: Vec::new(),
@@ -86,7 +86,7 @@ impl LogBuilder {
         })
     }
 
-    fn announce_again(self) -> Self {
+    fn withdraw_and_reannounce(self) -> Self {
         let reason = String::new();
         self.add_case_event("tos", |inspection, equipment| Event::Withdrawn {
             inspection,
@@ -102,13 +102,13 @@ impl LogBuilder {
         Selection {
             controls: channel.map_or_else(Controls::default, |channel| Controls {
                 scan: true,
-                ..Controls::of(channel)
+                ..Controls::for_channel(channel)
             }),
             passive: Vec::new(),
             grounds: Vec::from_iter(channel.map(Ground::Random)),
             risk: 0,
-            history: History::default(),
-            draw: Draw::verified(key.public(), &container(), self.latest_inspection, proof),
+            history: TraderHistory::default(),
+            draw: Draw::from_proof(key.public(), &container(), self.latest_inspection, proof),
             scan_ppm: 0,
             examine_ppm: 0,
             policy: Digest([0; 32]),
@@ -187,7 +187,7 @@ impl LogBuilder {
         })
     }
 
-    fn request(self, action: &Action) -> Self {
+    fn request_approval(self, action: &Action) -> Self {
         let (action, reason, ends) = (action.clone(), String::new(), Timestamp(1000));
         self.add_case_event("ana", |no, equipment| Event::ApprovalRequested {
             inspection: Some(no),
@@ -217,26 +217,33 @@ impl LogBuilder {
         })
     }
 
-    fn breaches(&self, from: usize) -> Vec<String> {
+    fn violations_from(&self, from: usize) -> Vec<String> {
         let mut audit = Audit::default();
         for (entry, leaf) in (0..).zip(&self.leaves).skip(from) {
-            audit.follow(entry, leaf);
+            audit.check_entry(entry, leaf);
         }
-        audit.breaches().iter().map(|breach| breach.what.clone()).collect()
+        audit
+            .violations()
+            .iter()
+            .map(|violation| violation.what.clone())
+            .collect()
     }
 
     /// Asserts that the audit finds no violation, from any starting entry.
     #[track_caller]
     fn assert_clean(&self) {
         for from in 0..self.leaves.len() {
-            assert_eq!(self.breaches(from), [""; 0], "from entry {from}");
+            assert_eq!(self.violations_from(from), [""; 0], "from entry {from}");
         }
     }
 
     #[track_caller]
-    fn assert_breach(&self, expected: &str) {
-        let breaches = self.breaches(0);
-        assert!(breaches.iter().any(|breach| breach.contains(expected)), "{breaches:?}");
+    fn assert_violation(&self, expected: &str) {
+        let violations = self.violations_from(0);
+        assert!(
+            violations.iter().any(|violation| violation.contains(expected)),
+            "{violations:?}"
+        );
     }
 }
 
@@ -245,45 +252,47 @@ fn a_draw_is_proved_under_the_logged_key_and_follows_the_logged_rates() {
     LogBuilder::with_selection(None).0.depart().assert_clean();
     let log = LogBuilder::with_draw_policy(Some(Channel::Scan));
     let select = |selection: &Selection| log.clone().select(selection, Stage::Queued);
-    select(&log.selection(&SecretKey([8; 32]), Some(Channel::Scan))).assert_breach("under another key");
-    select(&log.selection(&KEY, None)).assert_breach("does not follow the logged rates");
-    select(&log.selection(&KEY, Some(Channel::Examination))).assert_breach("does not follow the logged rates");
+    select(&log.selection(&SecretKey([8; 32]), Some(Channel::Scan))).assert_violation("under another key");
+    select(&log.selection(&KEY, None)).assert_violation("does not follow the logged rates");
+    select(&log.selection(&KEY, Some(Channel::Examination))).assert_violation("does not follow the logged rates");
     let mut forged = log.selection(&KEY, Some(Channel::Scan));
     forged.draw.as_mut().unwrap().lot ^= 1;
-    select(&forged).assert_breach("that its proof does not give");
+    select(&forged).assert_violation("that its proof does not give");
     (forged.draw, forged.controls) = (None, Controls::default());
-    select(&forged).assert_breach("neither a draw nor a scan");
+    select(&forged).assert_violation("neither a draw nor a scan");
 }
 
 #[test]
 fn draw_is_inherited_after_withdrawal_but_not_after_departure() {
     let (log, selection) = LogBuilder::with_selection(Some(Channel::Scan));
-    let again = log.announce_again().announce_again();
-    again.clone().select(&selection, Stage::Queued).assert_clean();
-    let redrawn = again.selection(&KEY, Some(Channel::Scan));
-    again.select(&redrawn, Stage::Queued).assert_breach("loses the draw");
+    let reannounced = log.withdraw_and_reannounce().withdraw_and_reannounce();
+    reannounced.clone().select(&selection, Stage::Queued).assert_clean();
+    let redrawn = reannounced.selection(&KEY, Some(Channel::Scan));
+    reannounced
+        .select(&redrawn, Stage::Queued)
+        .assert_violation("loses the draw");
 
     let (log, selection) = LogBuilder::with_selection(None);
     log.depart()
         .announce()
         .select(&selection, Stage::Released)
-        .assert_breach("which it does not inherit");
+        .assert_violation("which it does not inherit");
 }
 
 #[test]
 fn dropping_controls_requires_a_two_officer_waiver() {
     let (log, selection) = LogBuilder::with_selection(Some(Channel::Examination));
     let lowered = Selection {
-        controls: Controls::of(Channel::Scan),
+        controls: Controls::for_channel(Channel::Scan),
         ..selection.clone()
     };
     log.clone()
         .select(&lowered, Stage::Queued)
-        .assert_breach("loses its examination");
+        .assert_violation("loses its examination");
     log.clone()
-        .announce_again()
+        .withdraw_and_reannounce()
         .select(&lowered, Stage::Queued)
-        .assert_breach("loses its examination");
+        .assert_violation("loses its examination");
 
     let (waive, released) = (
         Action::Waive {
@@ -293,8 +302,8 @@ fn dropping_controls_requires_a_two_officer_waiver() {
     );
     log.clone()
         .approve("ben", &waive, released)
-        .assert_breach("no current request");
-    let requested = log.request(&waive);
+        .assert_violation("no current request");
+    let requested = log.request_approval(&waive);
     requested
         .clone()
         .approve("ben", &waive, released)
@@ -303,24 +312,26 @@ fn dropping_controls_requires_a_two_officer_waiver() {
     requested
         .clone()
         .approve("ana", &waive, released)
-        .assert_breach("ana alone decides");
+        .assert_violation("ana alone decides");
     requested
         .select(&selection, Stage::Queued)
         .approve("ben", &waive, released)
-        .assert_breach("no current request");
+        .assert_violation("no current request");
 }
 
 #[test]
 fn nothing_is_released_before_its_controls_are_carried_out() {
     let (log, selection) = LogBuilder::with_selection(Some(Channel::Examination));
-    log.clone().adjudicate(Ruling::Release).assert_breach("before its scan");
+    log.clone()
+        .adjudicate(Ruling::Release)
+        .assert_violation("before its scan");
     log.clone()
         .conclude(Tier::Release)
-        .assert_breach("before its examination");
+        .assert_violation("before its examination");
     let held = log.conclude(Tier::Exam);
     held.clone()
         .adjudicate(Ruling::Release)
-        .assert_breach("before its examination");
+        .assert_violation("before its examination");
     let released = held.examine().adjudicate(Ruling::Release);
     released
         .clone()
@@ -328,33 +339,33 @@ fn nothing_is_released_before_its_controls_are_carried_out() {
         .depart()
         .assert_clean();
 
-    let mut checked = selection;
-    checked.controls.review = true;
+    let mut with_document_check = selection;
+    with_document_check.controls.review = true;
     released
         .clone()
-        .select(&checked, Stage::Released)
-        .assert_breach("before its document check");
+        .select(&with_document_check, Stage::Released)
+        .assert_violation("before its document check");
     released
-        .select(&checked, Stage::UnderReview)
+        .select(&with_document_check, Stage::UnderReview)
         .depart()
-        .assert_breach("not free to go");
+        .assert_violation("not free to go");
 }
 
 #[test]
 fn hold_blocks_departure_until_lifted_by_two_officers_or_seizure() {
     let (log, selection) = LogBuilder::with_selection(None);
     let (held, lift) = (log.hold(), Action::LiftHold { equipment: container() });
-    held.clone().depart().assert_breach("leave while it is on hold");
+    held.clone().depart().assert_violation("leave while it is on hold");
     held.clone()
-        .request(&lift)
+        .request_approval(&lift)
         .adjudicate(Ruling::Release)
-        .assert_breach("while it is on hold");
+        .assert_violation("while it is on hold");
     held.clone()
-        .announce_again()
+        .withdraw_and_reannounce()
         .select(&selection, Stage::Released)
-        .assert_breach("while it is on hold");
-    let lifted = held.clone().request(&lift).approve("ben", &lift, None);
-    lifted.clone().depart().assert_breach("not free to go");
+        .assert_violation("while it is on hold");
+    let lifted = held.clone().request_approval(&lift).approve("ben", &lift, None);
+    lifted.clone().depart().assert_violation("not free to go");
     lifted.adjudicate(Ruling::Release).depart().assert_clean();
 
     let reverse = Action::ReverseSeizure {
@@ -363,10 +374,10 @@ fn hold_blocks_departure_until_lifted_by_two_officers_or_seizure() {
     let seized = held.adjudicate(Ruling::Seize);
     seized.clone().depart().assert_clean();
     seized
-        .request(&reverse)
+        .request_approval(&reverse)
         .approve("ben", &reverse, Some(Stage::Held))
         .depart()
-        .assert_breach("not free to go");
+        .assert_violation("not free to go");
 }
 
 #[test]
@@ -389,8 +400,8 @@ fn under_a_selective_policy_nothing_is_released_without_a_selection() {
     profiled
         .clone()
         .conclude(Tier::Release)
-        .assert_breach("without a selection");
-    let (policy, reason) = (Arc::new(Policy::first()), String::new());
+        .assert_violation("without a selection");
+    let (policy, reason) = (Arc::new(Policy::initial()), String::new());
     profiled
         .add("ops", Event::PolicyAdopted { policy, reason })
         .conclude(Tier::Release)

@@ -11,7 +11,7 @@ use super::{Document, GOODS_ITEMS_MAX, GoodsItem, Manifest, PARTIES_MAX, Party, 
 use crate::base::codec::{Canonical, CodecError, Reader, from_bytes, skip_list, to_bytes};
 use crate::base::id::{Digest, InvalidId};
 use crate::base::text::Text;
-use crate::freight::document::MANIFEST_FORMAT;
+use crate::freight::document::MANIFEST_FORMAT_PREFIX;
 use crate::freight::routing::{Details, Routing};
 
 /// A [`Manifest`] and its canonical bytes, each computed lazily from the other. Clones are cheap and share both.
@@ -32,7 +32,7 @@ struct Packed {
 #[derive(Clone, Copy)]
 struct Outline {
     /// Byte range of all fields except the routing, the document and the parties.
-    cargo: (u32, u32),
+    cargo_offsets: (u32, u32),
     /// True if the manifest is definitely within all size limits. Otherwise it needs a full check.
     within_limits: bool,
     has_document: bool,
@@ -44,7 +44,7 @@ struct Outline {
 impl Outline {
     /// Advances `reader` past one manifest and returns its outline. Must follow the order in which the fields are
     /// encoded.
-    fn skip(reader: &mut Reader<'_>) -> Result<Self, CodecError> {
+    fn parse(reader: &mut Reader<'_>) -> Result<Self, CodecError> {
         let total_len = reader.remaining();
         let mut cursor = Reader::new(reader.rest());
         let offset = |cursor: &Reader<'_>| u32::try_from(total_len - cursor.remaining()).unwrap_or(u32::MAX);
@@ -53,7 +53,7 @@ impl Outline {
         let has_manifest_format = has_document && {
             let mut document = Reader::new(&cursor.rest()[1..]);
             Digest::skip(&mut document)?;
-            document.text()?.starts_with(MANIFEST_FORMAT)
+            document.take_str()?.starts_with(MANIFEST_FORMAT_PREFIX)
         };
         let consolidated = routing.consolidated_bills().next().is_some();
         Option::<Document>::skip(&mut cursor)?;
@@ -69,7 +69,7 @@ impl Outline {
         let parties = skip_list::<Party>(&mut cursor)?;
         reader.take(total_len - cursor.remaining(), "manifest")?;
         Ok(Self {
-            cargo: (start, end),
+            cargo_offsets: (start, end),
             has_document,
             has_manifest_format,
             consolidated,
@@ -78,12 +78,12 @@ impl Outline {
                 && goods <= GOODS_ITEMS_MAX
                 && seals <= SEALS_MAX
                 && parties <= PARTIES_MAX
-                && cursor.longest_text() <= TEXT_MAX,
+                && cursor.max_text_len() <= TEXT_MAX,
         })
     }
 
-    fn cargo(self) -> Range<usize> {
-        self.cargo.0 as usize..self.cargo.1 as usize
+    fn cargo_range(self) -> Range<usize> {
+        self.cargo_offsets.0 as usize..self.cargo_offsets.1 as usize
     }
 }
 
@@ -91,7 +91,7 @@ impl PackedManifest {
     fn packed(&self) -> &Packed {
         self.packed.get_or_init(|| {
             let bytes = to_bytes(&**self);
-            let outline = Outline::skip(&mut Reader::new(&bytes)).expect("the manifest was just encoded");
+            let outline = Outline::parse(&mut Reader::new(&bytes)).expect("the manifest was just encoded");
             Packed {
                 bytes: bytes.into(),
                 outline,
@@ -124,7 +124,7 @@ impl PackedManifest {
         self.packed().outline.has_document
     }
 
-    /// Returns whether the format starts with [`MANIFEST_FORMAT`], without decoding the manifest.
+    /// Returns whether the format starts with [`MANIFEST_FORMAT_PREFIX`], without decoding the manifest.
     pub(crate) fn has_manifest_format(&self) -> bool {
         self.packed().outline.has_manifest_format
     }
@@ -160,7 +160,7 @@ impl PackedManifest {
     /// Decodes only the parties.
     pub(crate) fn parties(&self) -> Vec<Party> {
         let Packed { bytes, outline } = self.packed();
-        from_bytes(&bytes[outline.cargo().end..]).expect("the bytes were validated")
+        from_bytes(&bytes[outline.cargo_range().end..]).expect("the bytes were validated")
     }
 
     /// Replaces every personal field with its salted hash.
@@ -171,7 +171,7 @@ impl PackedManifest {
             return self;
         }
         let Packed { bytes, outline } = self.packed();
-        let mut sealed = bytes[..outline.cargo().end].to_vec();
+        let mut sealed = bytes[..outline.cargo_range().end].to_vec();
         parties.iter().map(Party::sealed).collect::<Vec<_>>().put(&mut sealed);
         let packed = Packed {
             bytes: sealed.into(),
@@ -186,13 +186,13 @@ impl PackedManifest {
     /// Encodes everything except the parties. The output is only suitable for comparisons.
     pub(crate) fn put_without_parties(&self, out: &mut Vec<u8>) {
         let Packed { bytes, outline } = self.packed();
-        out.extend_from_slice(&bytes[..outline.cargo().end]);
+        out.extend_from_slice(&bytes[..outline.cargo_range().end]);
     }
 
     /// Returns whether both manifests declare the same cargo, ignoring the parties, routing and source document.
     pub(crate) fn same_cargo(&self, other: &Self) -> bool {
         let (one, other) = (self.packed(), other.packed());
-        one.bytes[one.outline.cargo()] == other.bytes[other.outline.cargo()]
+        one.bytes[one.outline.cargo_range()] == other.bytes[other.outline.cargo_range()]
     }
 }
 
@@ -250,7 +250,7 @@ impl Canonical for PackedManifest {
 
     fn take(from: &mut Reader<'_>) -> Result<Self, CodecError> {
         let bytes = from.rest();
-        let outline = Outline::skip(from)?;
+        let outline = Outline::parse(from)?;
         let packed = Packed {
             bytes: bytes[..bytes.len() - from.remaining()].into(),
             outline,
@@ -262,7 +262,7 @@ impl Canonical for PackedManifest {
     }
 
     fn skip(from: &mut Reader<'_>) -> Result<(), CodecError> {
-        Outline::skip(from).map(drop)
+        Outline::parse(from).map(drop)
     }
 }
 
@@ -361,25 +361,25 @@ mod tests {
             let mut bytes = to_bytes(&one);
             let at = at.index(bytes.len());
             bytes[at] = to;
-            let (packed, open) = (from_bytes::<PackedManifest>(&bytes), from_bytes::<Manifest>(&bytes));
-            prop_assert_eq!(packed.is_ok(), open.is_ok());
-            if let (Ok(packed), Ok(open)) = (packed, open) {
-                prop_assert_eq!(&*packed, &open);
+            let (packed, decoded) = (from_bytes::<PackedManifest>(&bytes), from_bytes::<Manifest>(&bytes));
+            prop_assert_eq!(packed.is_ok(), decoded.is_ok());
+            if let (Ok(packed), Ok(decoded)) = (packed, decoded) {
+                prop_assert_eq!(&*packed, &decoded);
             }
         }
     }
 
     #[test]
     fn rejects_oversized_manifests_and_names_the_field() {
-        let long = Manifest {
+        let long_text = Manifest {
             size_type: "x".repeat(TEXT_MAX + 1).into(),
             ..Manifest::default()
         };
-        let many = Manifest {
+        let too_many_goods = Manifest {
             goods: vec![GoodsItem::default(); GOODS_ITEMS_MAX + 1],
             ..Manifest::default()
         };
-        for large in [long, many] {
+        for large in [long_text, too_many_goods] {
             assert_eq!(round_trip(&large).check(), large.check());
             assert!(large.check().is_err());
         }

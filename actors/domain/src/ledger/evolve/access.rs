@@ -6,12 +6,13 @@ use crate::log::event::{Actor, Event, events_outside};
 use crate::log::transitions::LogPosition;
 
 impl Ledger {
-    pub(super) fn evolve_access(&mut self, spot: LogPosition, actor: Actor, event: Event) {
-        let LogPosition { at, .. } = spot;
+    pub(super) fn evolve_access(&mut self, position: LogPosition, actor: Actor, event: Event) {
+        let LogPosition { at, .. } = position;
         match event {
             Event::RoleGranted { grant, reason } => {
                 let (name, was_officer) = (grant.name.clone(), self.has_officer_role(&grant.name));
-                self.grants.insert(grant, Activation::at(spot, actor.clone(), reason));
+                self.grants
+                    .insert(grant, Activation::at(position, actor.clone(), reason));
                 if !was_officer {
                     self.on_user_promoted(&actor, &name);
                 }
@@ -67,7 +68,7 @@ impl Ledger {
                     }
                 }
             }
-            Event::UserChanged { name, change } => self.evolve_user(spot, &actor, &name, change),
+            Event::UserChanged { name, change } => self.evolve_user(position, &actor, &name, change),
             events_outside!(Access) => {}
         }
     }

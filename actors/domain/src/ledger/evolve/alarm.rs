@@ -8,31 +8,31 @@ use crate::log::event::{Actor, Event, events_outside};
 use crate::log::transitions::LogPosition;
 
 impl Ledger {
-    pub(super) fn evolve_alarm(&mut self, spot: LogPosition, actor: Actor, event: Event) {
-        let LogPosition { entry, at, .. } = spot;
+    pub(super) fn evolve_alarm(&mut self, position: LogPosition, actor: Actor, event: Event) {
+        let LogPosition { entry, at, .. } = position;
         match event {
             Event::DriftAlarmed { alarm } => {
                 if self.is_rule_active(Rule::AlarmsStand) {
                     let detail = format!("{} {} after {} containers", alarm.chart, alarm.trend, alarm.after);
-                    self.raise(AlarmKey::Drift(alarm.chart.clone()), entry, at, detail);
+                    self.raise_or_renew_alarm(AlarmKey::Drift(alarm.chart.clone()), entry, at, detail);
                 }
-                self.charts.activate_alarm(alarm, entry, at);
+                self.drift_charts.activate_alarm(alarm, entry, at);
             }
             Event::ChartReset { chart, .. } => {
-                self.charts.reset(&chart);
+                self.drift_charts.reset(&chart);
                 // The reset has a reason, so the alarm needs no acknowledgement.
                 self.alarms.remove(&AlarmKey::Drift(chart));
             }
-            Event::AlarmRaised { alarm, detail } => self.raise(alarm, entry, at, detail),
+            Event::AlarmRaised { alarm, detail } => self.raise_or_renew_alarm(alarm, entry, at, detail),
             Event::AlarmCleared { alarm } => self.alarms.clear(&alarm, at),
             Event::AlarmAcknowledged { alarm, reason } => {
-                if let Some(response) = response(&actor, at, reason) {
+                if let Some(response) = operator_response(&actor, at, reason) {
                     self.alarms.acknowledge(&alarm, response);
-                    self.forget_involved(&alarm);
+                    self.prune_involved_people(&alarm);
                 }
             }
             Event::AlarmShelved { alarm, until, reason } => {
-                if let Some(response) = response(&actor, at, reason) {
+                if let Some(response) = operator_response(&actor, at, reason) {
                     self.alarms.shelve(&alarm, until, response);
                 }
             }
@@ -41,7 +41,7 @@ impl Ledger {
     }
 }
 
-fn response(by: &Actor, at: Timestamp, reason: String) -> Option<Response> {
+fn operator_response(by: &Actor, at: Timestamp, reason: String) -> Option<Response> {
     match by {
         Actor::External { principal, .. } => Some(Response {
             by: principal.clone(),

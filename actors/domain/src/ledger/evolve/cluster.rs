@@ -10,15 +10,15 @@ use crate::log::event::{Actor, Event, events_outside};
 use crate::log::transitions::LogPosition;
 
 impl Ledger {
-    pub(super) fn evolve_cluster(&mut self, spot: LogPosition, actor: Actor, event: Event) {
-        let LogPosition { entry, at, .. } = spot;
+    pub(super) fn evolve_cluster(&mut self, position: LogPosition, actor: Actor, event: Event) {
+        let LogPosition { entry, at, .. } = position;
         match event {
             Event::Founded { cluster, policy } => {
                 self.cluster = Some(cluster);
                 self.version = 1;
                 let digest = policy.digest();
                 self.policies.insert(digest, policy);
-                self.activate(spot, digest, actor, String::new());
+                self.set_active_policy(position, digest, actor, String::new());
             }
             Event::NodeUp {
                 node,
@@ -27,32 +27,32 @@ impl Ledger {
                 version,
                 aborted,
             } => {
-                self.unplace_all(node);
-                self.requeue(spot, &aborted);
+                self.mark_placements_lost(node);
+                self.requeue(position, &aborted);
                 let record = NodeRecord {
                     boot,
                     up: true,
                     capacity,
                     version,
-                    since: spot.at,
+                    since: position.at,
                 };
                 self.nodes.insert(node, record);
                 self.alarms.clear(&AlarmKey::Node(node), at);
             }
             Event::NodeDown { node, aborted, .. } => {
-                self.unplace_all(node);
-                self.requeue(spot, &aborted);
+                self.mark_placements_lost(node);
+                self.requeue(position, &aborted);
                 if let Some(record) = self.nodes.get_mut(&node) {
                     record.up = false;
-                    record.since = spot.at;
+                    record.since = position.at;
                 }
                 let is_unexpected = self
                     .roster
                     .get(&node)
-                    .is_some_and(|known| !known.drained && !known.removed);
+                    .is_some_and(|member| !member.drained && !member.removed);
                 if self.is_rule_active(Rule::AlarmsStand) && is_unexpected {
                     let detail = format!("{node} does not answer and was not drained");
-                    self.raise(AlarmKey::Node(node), entry, at, detail);
+                    self.raise_or_renew_alarm(AlarmKey::Node(node), entry, at, detail);
                 }
             }
             Event::Placed {
@@ -62,7 +62,7 @@ impl Ledger {
                 boot,
                 aborted,
             } => {
-                self.requeue(spot, &aborted);
+                self.requeue(position, &aborted);
                 let placement = Placement {
                     node,
                     boot,
@@ -72,11 +72,11 @@ impl Ledger {
                 self.placements.insert(key, placement);
             }
             Event::VersionActivated { version } => {
-                let reconciled = self.reconciles_reports();
-                let tracked_releases = self.is_rule_active(Rule::ReleasesCoverOneLoad);
+                let was_reconciling = self.reconciles_reports();
+                let was_tracking_releases = self.is_rule_active(Rule::ReleasesCoverOneLoad);
                 self.version = version;
                 self.schedule_lane_check(None);
-                if self.reconciles_reports() && !reconciled {
+                if self.reconciles_reports() && !was_reconciling {
                     for no in Vec::from_iter(
                         self.cases
                             .iter_from(crate::base::id::InspectionNo(0))
@@ -85,11 +85,11 @@ impl Ledger {
                         self.record_accepted_blockers(no);
                     }
                 }
-                if self.is_rule_active(Rule::ReleasesCoverOneLoad) && !tracked_releases {
+                if self.is_rule_active(Rule::ReleasesCoverOneLoad) && !was_tracking_releases {
                     self.start_tracking_releases();
                 }
                 if self.is_rule_active(Rule::VersionOnRecord) {
-                    self.version_active = Some(Activation::at(spot, actor, String::new()));
+                    self.version_activation = Some(Activation::at(position, actor, String::new()));
                 }
             }
             Event::NodeEnrolled {
@@ -132,7 +132,7 @@ impl Ledger {
             }
             Event::Restored { cluster, former, .. } => {
                 self.cluster = Some(cluster);
-                self.former = None;
+                self.former_cluster = None;
                 // Retention rules must not delete the readings of an old backup right after the restore.
                 self.retention = None;
                 // The data directories of the former cluster are not part of this one. Their node ids stay in `nodes`.
@@ -140,9 +140,9 @@ impl Ledger {
                 self.zones.clear();
                 self.standbys.clear();
                 self.alarms.remove_node_alarms();
-                self.restore_users();
-                self.jobs.on_restore(spot.at);
-                self.restore_webhooks(spot, former);
+                self.invalidate_logins_after_restore();
+                self.jobs.on_restore(position.at);
+                self.suspend_webhooks_after_restore(position, former);
                 self.scans.record_restore();
             }
             Event::NodeZoneSet { node, zone } => drop(self.zones.insert(node, zone)),
@@ -150,14 +150,14 @@ impl Ledger {
         }
     }
 
-    fn requeue(&mut self, spot: LogPosition, aborted: &[InspectionNo]) {
+    fn requeue(&mut self, position: LogPosition, aborted: &[InspectionNo]) {
         for no in aborted {
-            self.leave_lane(spot, *no);
-            self.cases.change(*no, |case| case.requeue_aborted(spot));
+            self.leave_lane(position, *no);
+            self.cases.update(*no, |case| case.requeue_aborted(position));
         }
     }
 
-    fn unplace_all(&mut self, node: NodeId) {
+    fn mark_placements_lost(&mut self, node: NodeId) {
         let lost: Vec<ActorKey> = self
             .placements
             .iter()

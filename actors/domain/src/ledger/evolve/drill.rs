@@ -6,8 +6,8 @@ use crate::log::event::{Actor, Event, events_outside};
 use crate::log::transitions::LogPosition;
 
 impl Ledger {
-    pub(super) fn evolve_drill(&mut self, spot: LogPosition, actor: Actor, event: Event) {
-        let LogPosition { entry, at, .. } = spot;
+    pub(super) fn evolve_drill(&mut self, position: LogPosition, actor: Actor, event: Event) {
+        let LogPosition { entry, at, .. } = position;
         match event {
             Event::DrillBegan { name, plan, ends, .. } => {
                 if let Actor::External { principal, .. } = actor {

@@ -9,8 +9,8 @@ use crate::log::transitions::LogPosition;
 use crate::sensing::lane::Lane;
 
 impl Ledger {
-    pub(super) fn evolve_lane(&mut self, spot: LogPosition, event: Event) {
-        let LogPosition { entry, .. } = spot;
+    pub(super) fn evolve_lane(&mut self, position: LogPosition, event: Event) {
+        let LogPosition { entry, .. } = position;
         match event {
             Event::LaneDefined { spec } => {
                 let id = spec.id;
@@ -23,7 +23,7 @@ impl Ledger {
                         .iter()
                         .filter(|old| spec.device(&old.id) != Some(old))
                     {
-                        self.devices.remove(&device.id);
+                        self.device_marks.remove(&device.id);
                     }
                 }
                 let lane = Lane {
@@ -37,19 +37,19 @@ impl Ledger {
                 self.prune_charts();
             }
             Event::LaneOpened { lane } => {
-                self.change_lane(spot, lane, |lane| lane.open = true);
-                self.scans.restart_inactivity_timers(lane, spot.at);
+                self.update_lane(position, lane, |lane| lane.open = true);
+                self.scans.restart_inactivity_timers(lane, position.at);
                 self.lane_switch_entries.remove(&lane);
             }
             Event::LaneClosed { lane } => {
-                self.change_lane(spot, lane, |lane| lane.open = false);
+                self.update_lane(position, lane, |lane| lane.open = false);
                 self.lane_switch_entries.remove(&lane);
             }
             Event::LaneSwitched { lane, open, .. } => {
-                self.change_lane(spot, lane, |lane| lane.open = open);
-                self.lane_switch_entries.insert(lane, spot.entry);
+                self.update_lane(position, lane, |lane| lane.open = open);
+                self.lane_switch_entries.insert(lane, position.entry);
                 if open {
-                    self.scans.restart_inactivity_timers(lane, spot.at);
+                    self.scans.restart_inactivity_timers(lane, position.at);
                 }
             }
             Event::LaneRemoved { lane } => {
@@ -58,7 +58,7 @@ impl Ledger {
                 self.clear_lane_traffic(lane);
                 if let Some(previous) = self.lanes.remove(&lane) {
                     for device in &previous.spec.devices {
-                        self.devices.remove(&device.id);
+                        self.device_marks.remove(&device.id);
                     }
                 }
                 // Retain the placement's epoch, in case a new lane reuses the number.
@@ -71,17 +71,17 @@ impl Ledger {
         }
     }
 
-    pub(super) fn change_lane(&mut self, spot: LogPosition, id: LaneId, change: impl FnOnce(&mut Lane)) {
+    pub(super) fn update_lane(&mut self, position: LogPosition, id: LaneId, change: impl FnOnce(&mut Lane)) {
         if let Some(lane) = self.lanes.get_mut(&id) {
-            lane.entry = spot.entry;
+            lane.entry = position.entry;
             change(lane);
         }
     }
 
-    pub(super) fn leave_lane(&mut self, spot: LogPosition, no: InspectionNo) {
+    pub(super) fn leave_lane(&mut self, position: LogPosition, no: InspectionNo) {
         let lane = self.cases.get(no).and_then(|case| case.stage.lane());
         if let Some(lane) = lane {
-            self.change_lane(spot, lane, |lane| {
+            self.update_lane(position, lane, |lane| {
                 lane.current = lane.current.filter(|current| *current != no);
                 lane.next = lane.next.filter(|next| *next != no);
             });

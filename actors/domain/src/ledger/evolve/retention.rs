@@ -5,12 +5,12 @@ use crate::log::event::{Actor, Event, events_outside};
 use crate::log::transitions::LogPosition;
 
 impl Ledger {
-    pub(super) fn evolve_retention(&mut self, spot: LogPosition, actor: Actor, event: Event) {
+    pub(super) fn evolve_retention(&mut self, position: LogPosition, actor: Actor, event: Event) {
         match event {
             Event::RetentionSet { rules, reason } => {
-                self.retention = Some((rules, Activation::at(spot, actor, reason)));
+                self.retention = Some((rules, Activation::at(position, actor, reason)));
             }
-            Event::CopiesSet { copies, .. } => self.copies = Some(copies),
+            Event::CopiesSet { copies, .. } => self.replication_factor = Some(copies),
             Event::ReadingsDeleted { fate, until, .. } => {
                 self.deletion_cursors.insert(fate, until);
             }

@@ -8,21 +8,21 @@ use crate::screening::gate::Blocker;
 use crate::screening::inspection::Ruling;
 
 impl Ledger {
-    pub(super) fn evolve_ruling(&mut self, spot: LogPosition, actor: Actor, event: Event) {
-        let LogPosition { entry, at, .. } = spot;
+    pub(super) fn evolve_ruling(&mut self, position: LogPosition, actor: Actor, event: Event) {
+        let LogPosition { entry, at, .. } = position;
         match event {
             Event::Reserved { inspection, .. }
             | Event::RulingSealed { inspection, .. }
-            | Event::RulingsDiffer { inspection, .. } => self.apply_to_inspection(spot, inspection, &actor, event),
+            | Event::RulingsDiffer { inspection, .. } => self.apply_to_inspection(position, inspection, &actor, event),
             Event::Adjudicated {
                 inspection,
                 ref equipment,
                 ..
             } => {
-                if let (Some(first), Actor::External { principal, .. }) = (self.first_of_pair(&event, at), &actor) {
-                    self.raise_if_same_person(spot, equipment, &first, principal);
+                if let (Some(first), Actor::External { principal, .. }) = (self.agreeing_officer(&event, at), &actor) {
+                    self.raise_if_same_person(position, equipment, &first, principal);
                 }
-                self.apply_to_inspection(spot, inspection, &actor, event);
+                self.apply_to_inspection(position, inspection, &actor, event);
             }
             Event::Ruled {
                 inspection,
@@ -38,18 +38,18 @@ impl Ledger {
                             "{principal} decided alone: {}{overridden}, because {reason}",
                             ruling.as_str()
                         );
-                        self.raise_single_officer_alarm(spot, equipment, &[principal], detail);
+                        self.raise_single_officer_alarm(position, equipment, &[principal], detail);
                     }
                     (Some(first), Actor::External { principal, .. }) => {
-                        self.raise_if_same_person(spot, equipment, &first.adjudication.by, principal);
+                        self.raise_if_same_person(position, equipment, &first.adjudication.by, principal);
                     }
                     _ => {}
                 }
-                self.apply_to_inspection(spot, inspection, &actor, event);
+                self.apply_to_inspection(position, inspection, &actor, event);
             }
             Event::RemovalAuthorized { inspection, .. } => {
-                self.removals.insert(inspection, entry);
-                self.apply_to_inspection(spot, inspection, &actor, event);
+                self.authorized_removals.insert(inspection, entry);
+                self.apply_to_inspection(position, inspection, &actor, event);
             }
             events_outside!(Ruling) => {}
         }
@@ -58,8 +58,8 @@ impl Ledger {
     /// Formats the release blockers that an emergency ruling overrides, for the alarm text. Empty if there are none.
     fn format_overridden_blockers(&self, no: InspectionNo, ruling: Ruling) -> String {
         let released = self.cases.get(no).filter(|_| ruling == Ruling::Release);
-        let entries = released.into_iter().flat_map(|case| self.overridable_blockers(case));
-        match Vec::from_iter(entries.map(Blocker::as_str)).as_slice() {
+        let blockers = released.into_iter().flat_map(|case| self.overridable_blockers(case));
+        match Vec::from_iter(blockers.map(Blocker::as_str)).as_slice() {
             [] => String::new(),
             names => format!(", overriding {}", names.join(", ")),
         }

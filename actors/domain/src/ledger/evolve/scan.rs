@@ -8,24 +8,24 @@ use crate::sensing::evidence::Evidence;
 
 impl Ledger {
     /// Returns the drift alarms that a conclusion raises.
-    pub(super) fn evolve_scan(&mut self, spot: LogPosition, actor: Actor, event: Event) -> Vec<DriftAlarm> {
+    pub(super) fn evolve_scan(&mut self, position: LogPosition, actor: Actor, event: Event) -> Vec<DriftAlarm> {
         let mut raised = Vec::new();
         match event {
             Event::Profiled { inspection, .. } | Event::Enqueued { inspection } => {
-                self.apply_to_inspection(spot, inspection, &actor, event)
+                self.apply_to_inspection(position, inspection, &actor, event)
             }
             Event::Assigned { inspection, lane, .. } => {
-                self.leave_lane(spot, inspection);
-                self.apply_to_inspection(spot, inspection, &actor, event);
-                self.change_lane(spot, lane, |lane| lane.next = Some(inspection));
+                self.leave_lane(position, inspection);
+                self.apply_to_inspection(position, inspection, &actor, event);
+                self.update_lane(position, lane, |lane| lane.next = Some(inspection));
             }
             Event::PassStarted { inspection, lane, .. } => {
-                self.apply_to_inspection(spot, inspection, &actor, event);
-                self.change_lane(spot, lane, |lane| {
+                self.apply_to_inspection(position, inspection, &actor, event);
+                self.update_lane(position, lane, |lane| {
                     lane.next = None;
                     lane.current = Some(inspection);
                 });
-                self.track_live_pass(spot, lane, inspection);
+                self.track_live_pass(position, lane, inspection);
             }
             Event::EvidenceRecorded {
                 inspection,
@@ -38,15 +38,15 @@ impl Ledger {
                 ..
             } => {
                 self.advance_device_marks(evidence);
-                self.apply_to_inspection(spot, inspection, &actor, event);
+                self.apply_to_inspection(position, inspection, &actor, event);
             }
             Event::Aborted { inspection, .. } => {
-                self.leave_lane(spot, inspection);
-                self.apply_to_inspection(spot, inspection, &actor, event);
+                self.leave_lane(position, inspection);
+                self.apply_to_inspection(position, inspection, &actor, event);
             }
             Event::SecondLookGranted { inspection, .. } => {
-                self.leave_lane(spot, inspection);
-                self.apply_to_inspection(spot, inspection, &actor, event);
+                self.leave_lane(position, inspection);
+                self.apply_to_inspection(position, inspection, &actor, event);
             }
             Event::Concluded {
                 inspection,
@@ -61,11 +61,11 @@ impl Ledger {
                 ..
             } => {
                 self.count_if_unassessed(inspection);
-                raised = self.watch_for_drift(spot, inspection, evidence, verdict);
+                raised = self.update_drift_charts(position, inspection, evidence, verdict);
                 let case = self.cases.get(inspection).filter(|case| !case.is_before_pass());
                 let lane = case.and_then(|case| case.stage.lane());
-                self.leave_lane(spot, inspection);
-                self.apply_to_inspection(spot, inspection, &actor, event);
+                self.leave_lane(position, inspection);
+                self.apply_to_inspection(position, inspection, &actor, event);
                 self.record_at_barrier(lane, inspection);
             }
             events_outside!(Scan) => {}
@@ -79,8 +79,8 @@ impl Ledger {
                 boot: range.boot,
                 sequence: range.last,
             };
-            let known = self.devices.get(&range.device).copied();
-            self.devices
+            let known = self.device_marks.get(&range.device).copied();
+            self.device_marks
                 .insert(range.device.clone(), known.map_or(mark, |known| known.max(mark)));
         }
     }

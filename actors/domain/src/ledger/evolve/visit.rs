@@ -11,24 +11,29 @@ use crate::log::transitions::LogPosition;
 use crate::screening::inspection::Inspection;
 
 impl Ledger {
-    pub(super) fn evolve_visit(&mut self, spot: LogPosition, actor: Actor, event: Event) {
-        let LogPosition { entry, at, .. } = spot;
+    pub(super) fn evolve_visit(&mut self, log_position: LogPosition, actor: Actor, event: Event) {
+        let LogPosition { entry, at, .. } = log_position;
         match event {
             Event::Announced {
                 inspection,
                 announcement,
                 findings,
             } => {
-                let Some(source) = actor.into_announcer() else {
+                let Some(source) = actor.into_source_id() else {
                     return;
                 };
                 if self.is_rule_active(Rule::VisitsAreTracked)
                     && findings.iter().any(|finding| finding.code == FindingCode::GoodsLate)
                 {
-                    self.raise_late_alarm(spot, inspection, &announcement.equipment, "a contradicting document");
+                    self.raise_late_alarm(
+                        log_position,
+                        inspection,
+                        &announcement.equipment,
+                        "a contradicting document",
+                    );
                 }
                 self.cases.open(Inspection::from_announcement(
-                    spot,
+                    log_position,
                     inspection,
                     source,
                     announcement,
@@ -47,37 +52,37 @@ impl Ledger {
                 {
                     self.archive_documents(inspection, EndReason::Retracted, Some(position));
                 }
-                self.apply_to_inspection(spot, inspection, &actor, event);
+                self.apply_to_inspection(log_position, inspection, &actor, event);
                 self.recheck_agency_holds(inspection);
             }
             Event::Departed { inspection, equipment } => {
-                let is_real = self.cases.get(inspection).is_some_and(|case| !case.is_simulated());
+                let is_real = self.cases.get(inspection).is_some_and(|case| !case.is_exercise());
                 let seizing_officer = self.seizing_officer(inspection);
                 if let Some(detail) = self
                     .cases
                     .get(inspection)
                     .and_then(|case| self.unacknowledged_refusal(case))
                 {
-                    self.raise(AlarmKey::Late(equipment.clone()), entry, at, detail);
+                    self.raise_or_renew_alarm(AlarmKey::Late(equipment.clone()), entry, at, detail);
                 }
                 if is_real {
                     self.end_holds(&equipment);
-                    self.raise_frozen_exit_alarm(spot, &equipment);
+                    self.raise_frozen_exit_alarm(log_position, &equipment);
                 }
                 self.archive_documents(inspection, EndReason::Left, None);
-                self.close(inspection, is_real);
+                self.close_inspection(inspection, is_real);
                 if self.is_rule_active(Rule::AlarmsStand) && is_real {
                     let key = AlarmKey::Exit(equipment.clone());
                     match seizing_officer {
                         Some(seizing_officer) => {
                             let detail =
                                 format!("{equipment} ({inspection}) was seized and left without an authorized removal");
-                            self.raise(key.clone(), entry, at, detail);
-                            self.mark_involved(key, &[&seizing_officer]);
+                            self.raise_or_renew_alarm(key.clone(), entry, at, detail);
+                            self.bar_from_acknowledging(key, &[&seizing_officer]);
                         }
                         None => {
                             self.alarms.clear(&key, at);
-                            self.forget_involved(&key);
+                            self.prune_involved_people(&key);
                         }
                     }
                     self.departures.add(equipment.clone(), inspection, at);
@@ -86,9 +91,9 @@ impl Ledger {
             }
             // The container never arrived, so it does not count as a departure.
             Event::Withdrawn { inspection, .. } => {
-                self.carry_selection(inspection, at);
+                self.carry_over_selection(inspection, at);
                 self.archive_documents(inspection, EndReason::Retracted, None);
-                self.close(inspection, false);
+                self.close_inspection(inspection, false);
             }
             Event::LeftUnreleased {
                 inspection,
@@ -105,15 +110,15 @@ impl Ledger {
                     gate => format!("{summary}; gate {gate}"),
                 };
                 if !case.is_some_and(|case| self.is_exit_expected(case))
-                    && !inspection.is_some_and(|no| self.add_exit_check(spot, &actor, no, gate))
+                    && !inspection.is_some_and(|no| self.add_exit_check(log_position, &actor, no, gate))
                 {
-                    self.raise(AlarmKey::Exit(equipment.clone()), entry, at, detail);
+                    self.raise_or_renew_alarm(AlarmKey::Exit(equipment.clone()), entry, at, detail);
                 }
                 if let Some(seizing_officer) = inspection.and_then(|no| self.seizing_officer(no)) {
-                    self.mark_involved(AlarmKey::Exit(equipment.clone()), &[&seizing_officer]);
+                    self.bar_from_acknowledging(AlarmKey::Exit(equipment.clone()), &[&seizing_officer]);
                 }
                 if let Some(no) = inspection {
-                    self.apply_to_inspection(spot, no, &actor, event);
+                    self.apply_to_inspection(log_position, no, &actor, event);
                 }
             }
             Event::DocumentStored(_) => {}
@@ -123,17 +128,18 @@ impl Ledger {
 
     /// Removes an inspection from the state, which must not grow with the number of visits. Its history remains in the
     /// decision log.
-    pub(in crate::ledger) fn close(&mut self, no: InspectionNo, count_as_closed: bool) {
+    pub(in crate::ledger) fn close_inspection(&mut self, no: InspectionNo, count_as_closed: bool) {
         let Some(requests) = self.cases.close(no) else {
             return;
         };
-        self.reading_room.end_visit(no);
-        self.personal.remove(&no);
-        self.sealed.remove(&no);
-        self.removals.remove(&no);
-        self.reconciliation.accepted.remove(&no);
+        self.image_reviews.end_visit(no);
+        self.legacy_parties.remove(&no);
+        self.sealed_rulings.remove(&no);
+        self.authorized_removals.remove(&no);
+        self.reconciliation.accepted_blockers.remove(&no);
         self.reconciliation.releases.end_visit(no);
-        self.closed += u64::from(count_as_closed);
-        self.expiring.extend(requests.iter().map(|key| (self.now, *key)));
+        self.closed_count += u64::from(count_as_closed);
+        self.response_expiry_queue
+            .extend(requests.iter().map(|key| (self.now, *key)));
     }
 }

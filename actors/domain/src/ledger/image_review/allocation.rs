@@ -12,7 +12,7 @@ use crate::ledger::validation::refuse;
 use crate::ledger::{Decision, Ledger};
 use crate::log::command::{AllocationCommand, ClusterCommand};
 use crate::log::event::Event;
-use crate::screening::image_review::{Duty, DutyEnd, HELD_MAX, ImageSource};
+use crate::screening::image_review::{ASSIGNED_REVIEWS_MAX, Duty, DutyEnd, ImageSource};
 
 /// Each review is drawn from this many oldest reviews, so that analysts cannot choose their next image by timing a
 /// verdict.
@@ -26,8 +26,9 @@ impl Ledger {
     /// Returns the commands that are due to reclaim, allocate and expire reviews, in that order. `seed` must be fresh
     /// and secret.
     pub fn plan_allocation(&self, now: Timestamp, seed: [u8; 32]) -> Vec<ClusterCommand> {
-        let (timed_out, mut active): (Vec<_>, Vec<_>) =
-            self.duties().partition(|(_, duty)| self.has_timed_out(duty, now));
+        let (timed_out, mut active): (Vec<_>, Vec<_>) = self
+            .analysts_on_duty()
+            .partition(|(_, duty)| self.has_timed_out(duty, now));
         let mut plan = Vec::from_iter(
             timed_out
                 .into_iter()
@@ -37,7 +38,7 @@ impl Ledger {
         let mut taken = BTreeSet::new();
         let mut planned = BTreeMap::<&Principal, EntryNo>::new();
         // Allocate in rounds, so that no analyst gets a second image while another has none.
-        for slot in 0..HELD_MAX {
+        for slot in 0..ASSIGNED_REVIEWS_MAX {
             for &(analyst, duty) in active.iter().filter(|(_, duty)| duty.held.len() <= slot) {
                 let previous = planned.get(&analyst).or(duty.held.last()).copied();
                 if let Some(review) = self.draw_review(analyst, duty, previous, &taken, seed) {
@@ -50,7 +51,11 @@ impl Ledger {
                 }
             }
         }
-        let ended = self.reading_room.ended.iter().filter_map(|id| self.open_review(*id));
+        let ended = self
+            .image_reviews
+            .from_ended_visits
+            .iter()
+            .filter_map(|id| self.open_review(*id));
         let expired = ended.take_while(|open| has_expired(open, now)).take(EXPIRIES_MAX);
         plan.extend(expired.map(|open| AllocationCommand::Expire(open.review.id)));
         plan.into_iter().map(ClusterCommand::Allocation).collect()
@@ -65,8 +70,8 @@ impl Ledger {
         seed: [u8; 32],
     ) -> Option<EntryNo> {
         // Reallocate the analyst's returned reviews first, so that signing off and on again cannot skip an image.
-        let mut returned = self.reading_room.returned_by(analyst).iter().copied();
-        if let resumed @ Some(_) = returned.find(|id| !taken.contains(id) && self.may_take(analyst, duty, *id)) {
+        let mut returned = self.image_reviews.returned_by(analyst).iter().copied();
+        if let resumed @ Some(_) = returned.find(|id| !taken.contains(id) && self.may_take_review(analyst, duty, *id)) {
             return resumed;
         }
         // Containers that share an image go to the same analyst, who then needs to read it only once.
@@ -75,25 +80,25 @@ impl Ledger {
         {
             let others = self.inspections_with_scan(scan).filter(|no| *no != open.inspection);
             let neighbour = others
-                .flat_map(|no| self.reading_room.reviews_of(no))
+                .flat_map(|no| self.image_reviews.reviews_of(no))
                 .filter(|other| other.review.task.source == open.review.task.source)
                 .map(|other| other.review.id)
-                .find(|id| !taken.contains(id) && self.may_take(analyst, duty, *id));
+                .find(|id| !taken.contains(id) && self.may_take_review(analyst, duty, *id));
             if neighbour.is_some() {
                 return neighbour;
             }
         }
         let mut oldest = Vec::new();
         for (queue, ids) in self
-            .reading_room
+            .image_reviews
             .queues
             .iter()
             .filter(|(queue, _)| self.may_serve_queue(analyst, duty, queue))
         {
             let eligible = ids.iter().filter(|id| {
-                !taken.contains(*id) && !self.is_own_upload(analyst, **id) && !self.awaits_settlement(**id)
+                !taken.contains(*id) && !self.is_own_upload(analyst, **id) && !self.will_be_cancelled_by_recovery(**id)
             });
-            oldest.extend(eligible.take(DRAW_POOL_SIZE).map(|id| (queue.ended, *id)));
+            oldest.extend(eligible.take(DRAW_POOL_SIZE).map(|id| (queue.visit_ended, *id)));
         }
         // Waiting containers take priority over those that have left.
         oldest.sort_unstable();
@@ -119,13 +124,16 @@ impl Ledger {
         };
         let may_read_after = |first: &Principal| {
             let is_independent = |other: &Principal| self.shared_origin(first, other).is_none();
-            let has_independent = || self.duties().any(|(other, duty)| covers(duty) && is_independent(other));
+            let has_independent = || {
+                self.analysts_on_duty()
+                    .any(|(other, duty)| covers(duty) && is_independent(other))
+            };
             first != analyst && (is_independent(analyst) || !has_independent())
         };
         covers(duty) && queue.first_reader.as_ref().is_none_or(may_read_after)
     }
 
-    fn may_take(&self, analyst: &Principal, duty: &Duty, id: EntryNo) -> bool {
+    fn may_take_review(&self, analyst: &Principal, duty: &Duty, id: EntryNo) -> bool {
         let queue = self.open_review(id).and_then(OpenReview::queue);
         queue.is_some_and(|queue| self.may_serve_queue(analyst, duty, &queue)) && !self.is_own_upload(analyst, id)
     }
@@ -139,7 +147,9 @@ impl Ledger {
         let stale = |field: &str, detail: String| refuse(RefusalReason::StalePlan, field, detail);
         match command {
             AllocationCommand::Allocate { review, analyst } => match self.duty(&analyst) {
-                Some(duty) if duty.held.len() < HELD_MAX && self.may_take(&analyst, duty, review) => {
+                Some(duty)
+                    if duty.held.len() < ASSIGNED_REVIEWS_MAX && self.may_take_review(&analyst, duty, review) =>
+                {
                     Decision::event(Event::ImageAllocated { review, analyst })
                 }
                 _ => stale("review", format!("{analyst} cannot take review {review}")),
@@ -158,12 +168,12 @@ impl Ledger {
 
     /// Returns the alarms for reviews that no analyst can take, or that are overdue at `now`.
     pub(crate) fn review_alarms(&self, now: Timestamp) -> Vec<(AlarmKey, String)> {
-        let is_unserved = |queue: &&QueueKey| {
-            self.duties()
+        let has_no_eligible_analyst = |queue: &&QueueKey| {
+            self.analysts_on_duty()
                 .all(|(analyst, duty)| !self.may_serve_queue(analyst, duty, queue))
         };
         let mut alarms = Vec::new();
-        for queue in self.reading_room.queues.keys().filter(is_unserved) {
+        for queue in self.image_reviews.queues.keys().filter(has_no_eligible_analyst) {
             let from_terminal = queue
                 .terminal
                 .as_ref()

@@ -11,26 +11,26 @@ use crate::log::transitions::LogPosition;
 use crate::screening::image_review::{Duty, ImageReview, ImageVerdict, ReviewGround};
 
 impl Ledger {
-    pub(in crate::ledger) fn evolve_image_review(&mut self, spot: LogPosition, actor: &Actor, event: Event) {
+    pub(in crate::ledger) fn evolve_image_review(&mut self, position: LogPosition, actor: &Actor, event: Event) {
         match event {
             Event::DutyStarted { analyst, terminals } => {
                 let new = Duty {
                     terminals: Vec::new(),
-                    since: spot.at,
+                    since: position.at,
                     held: Vec::new(),
-                    current_since: spot.at,
+                    current_since: position.at,
                 };
-                self.reading_room.duties.entry(analyst).or_insert(new).terminals = terminals;
+                self.image_reviews.duties.entry(analyst).or_insert(new).terminals = terminals;
             }
-            Event::DutyEnded { analyst, returned, .. } => self.sign_off(spot, analyst, returned),
+            Event::DutyEnded { analyst, returned, .. } => self.sign_off(position, analyst, returned),
             Event::ImageAllocated { review, analyst } => {
-                if let Some(duty) = self.reading_room.duties.get_mut(&analyst) {
+                if let Some(duty) = self.image_reviews.duties.get_mut(&analyst) {
                     if duty.held.is_empty() {
-                        duty.current_since = spot.at;
+                        duty.current_since = position.at;
                     }
                     duty.held.push(review);
                 }
-                self.reading_room.change(review, |open| open.holder = Some(analyst));
+                self.image_reviews.update(review, |open| open.holder = Some(analyst));
             }
             Event::ImageReviewOpened {
                 inspection,
@@ -38,29 +38,29 @@ impl Ledger {
                 ref task,
                 ..
             } => {
-                self.reading_room.due.pop_front();
+                self.image_reviews.to_open.pop_front();
                 if let ReviewGround::Reassigned(from) = task.ground {
                     let same_image = self
-                        .reading_room
+                        .image_reviews
                         .reviews_of(from)
                         .filter(|open| open.review.task.image == task.image);
                     for id in Vec::from_iter(same_image.map(|open| open.review.id)) {
-                        self.reading_room.change(id, |open| open.cancellable = true);
+                        self.image_reviews.update(id, |open| open.cancellable = true);
                     }
                     self.recheck_reviews(from);
                 }
                 let case = self.cases.get(inspection);
-                self.reading_room.insert(OpenReview {
+                self.image_reviews.insert(OpenReview {
                     inspection,
                     equipment: equipment.clone(),
-                    review: ImageReview::opened(spot.entry, spot.at, Arc::clone(task)),
+                    review: ImageReview::new(position.entry, position.at, Arc::clone(task)),
                     holder: None,
                     ended: case.is_none(),
-                    cancellable: case.is_some_and(|case| case.is_simulated()),
+                    cancellable: case.is_some_and(|case| case.is_exercise()),
                 });
-                self.add_verdict_check(spot.entry);
+                self.add_verdict_check(position.entry);
                 self.add_departure_check(inspection, equipment);
-                self.apply_to_inspection(spot, inspection, actor, event);
+                self.apply_to_inspection(position, inspection, actor, event);
             }
             Event::ImageRead {
                 inspection,
@@ -68,10 +68,10 @@ impl Ledger {
                 ref reading,
                 ..
             } => {
-                self.reading_room.deallocate(review, spot.at);
-                self.reading_room
-                    .change(review, |open| open.review.readings.push(reading.clone()));
-                self.apply_to_inspection(spot, inspection, actor, event);
+                self.image_reviews.deallocate(review, position.at);
+                self.image_reviews
+                    .update(review, |open| open.review.readings.push(reading.clone()));
+                self.apply_to_inspection(position, inspection, actor, event);
             }
             Event::ImageReviewSettled {
                 inspection,
@@ -79,46 +79,51 @@ impl Ledger {
                 outcome,
                 ..
             } => {
-                self.reading_room.deallocate(review, spot.at);
-                if let Some(open) = self.reading_room.remove(review) {
-                    self.handle_review_outcome(spot, &open, outcome);
+                self.image_reviews.deallocate(review, position.at);
+                if let Some(open) = self.image_reviews.remove(review) {
+                    self.handle_review_outcome(position, &open, outcome);
                 }
-                self.apply_to_inspection(spot, inspection, actor, event);
+                self.apply_to_inspection(position, inspection, actor, event);
             }
             events_outside!(ImageReview) => {}
         }
     }
 
-    fn sign_off(&mut self, spot: LogPosition, analyst: Principal, returned: Vec<EntryNo>) {
-        self.reading_room.duties.remove(&analyst);
+    fn sign_off(&mut self, position: LogPosition, analyst: Principal, returned: Vec<EntryNo>) {
+        self.image_reviews.duties.remove(&analyst);
         for id in &returned {
-            self.reading_room.deallocate(*id, spot.at);
+            self.image_reviews.deallocate(*id, position.at);
         }
-        let all = std::mem::take(&mut self.reading_room.returned)
+        let all = std::mem::take(&mut self.image_reviews.returned)
             .into_iter()
             .chain([(analyst, returned)]);
-        self.reading_room.returned = all
+        self.image_reviews.returned = all
             .filter(|(_, ids)| ids.iter().any(|id| self.open_review(*id).is_some()))
             .collect();
     }
 
-    fn handle_review_outcome(&mut self, spot: LogPosition, open: &OpenReview, outcome: Option<ImageVerdict>) {
+    fn handle_review_outcome(&mut self, position: LogPosition, open: &OpenReview, outcome: Option<ImageVerdict>) {
         let (no, equipment) = (open.inspection, &open.equipment);
         match outcome {
             None if !open.cancellable => {
                 let detail = format!("the image of {equipment} ({no}) never got its verdict, and the visit has ended");
-                self.raise(AlarmKey::ImageReview(ReviewAlarm::Expired), spot.entry, spot.at, detail);
+                self.raise_or_renew_alarm(
+                    AlarmKey::ImageReview(ReviewAlarm::Expired),
+                    position.entry,
+                    position.at,
+                    detail,
+                );
                 if open
                     .review
                     .all_readings()
                     .any(|reading| reading.report.verdict != ImageVerdict::Clear)
                 {
-                    self.raise_late_alarm(spot, no, equipment, "an analyst's unconfirmed doubt");
+                    self.raise_late_alarm(position, no, equipment, "an analyst's unconfirmed doubt");
                 }
             }
             Some(verdict) if verdict != ImageVerdict::Clear && self.has_left(no, equipment) => {
                 let cause = format!("an analyst's verdict ({})", verdict.as_str());
-                self.raise_late_alarm(spot, no, equipment, &cause);
+                self.raise_late_alarm(position, no, equipment, &cause);
             }
             _ => {}
         }
@@ -131,16 +136,16 @@ impl Ledger {
             } else {
                 second
             };
-            self.raise_if_same_person(spot, equipment, &agreeing.by, &senior.by);
+            self.raise_if_same_person(position, equipment, &agreeing.by, &senior.by);
         }
         if let [first, second] = &open.review.readings[..]
             && outcome == Some(ImageVerdict::Clear)
             && self.may_have_lost_verdict(open)
         {
-            self.raise_if_same_person(spot, equipment, &first.by, &second.by);
+            self.raise_if_same_person(position, equipment, &first.by, &second.by);
         }
         if outcome == Some(ImageVerdict::Suspicious) {
-            self.propagate_suspicion(spot, open);
+            self.propagate_suspicion(position, open);
         }
     }
 }

@@ -13,7 +13,7 @@ use crate::ledger::Ledger;
 use crate::log::event::{Actor, Event};
 use crate::log::transitions::LogPosition;
 use crate::screening::image_review::{ImageReading, ImageReview, ImageSource, ImageVerdict, ReviewGround, ReviewTask};
-use crate::screening::images::{Image, image_key, views_of};
+use crate::screening::images::{Image, image_key, xray_views};
 use crate::screening::inspection::{Inspection, Stage};
 use crate::screening::policy::CERTAIN_PPM;
 use crate::sensing::evidence::{Evidence, Weights};
@@ -22,33 +22,37 @@ use crate::sensing::scan::{Order, Origin, Scan};
 impl Ledger {
     /// Queues a changed inspection for [`Self::next_review_event`].
     pub(in crate::ledger) fn recheck_reviews(&mut self, no: InspectionNo) {
-        if !self.reading_room.is_empty() || self.review_section().is_some() {
-            self.reading_room.unchecked.insert(no);
+        if !self.image_reviews.is_empty() || self.configured_review_policy().is_some() {
+            self.image_reviews.to_recheck.insert(no);
         }
     }
 
     /// Applies a policy that is being activated to the images of all unreleased containers. Raises an alarm if its
     /// image review is weaker than the current policy's, for example because fewer images are read.
-    pub(in crate::ledger) fn apply_review_policy(&mut self, spot: LogPosition, policy: Digest, by: &Actor) {
-        let new = self
+    pub(in crate::ledger) fn apply_review_policy(&mut self, position: LogPosition, policy: Digest, by: &Actor) {
+        let new_review_policy = self
             .policies
             .get(&policy)
             .and_then(|policy| policy.image_review.clone());
-        if new.is_some() {
-            self.reading_room
-                .unchecked
+        if new_review_policy.is_some() {
+            self.image_reviews
+                .to_recheck
                 .extend(self.cases.iter_from(InspectionNo(0)).map(|case| case.no));
         }
-        let in_service = self.closed > 0 || self.cases.len() > 0;
-        if in_service && new.unwrap_or_default().is_weaker_than(&self.image_review_policy()) {
+        let in_service = self.closed_count > 0 || self.cases.len() > 0;
+        if in_service
+            && new_review_policy
+                .unwrap_or_default()
+                .is_weaker_than(&self.image_review_policy())
+        {
             let key = AlarmKey::ImageReview(ReviewAlarm::Lowered);
             let detail = format!(
                 "the policy of entry {} has fewer images read, or read twice",
-                spot.entry
+                position.entry
             );
-            self.raise(key.clone(), spot.entry, spot.at, detail);
+            self.raise_or_renew_alarm(key.clone(), position.entry, position.at, detail);
             if let Actor::External { principal, .. } = by {
-                self.mark_involved(key, &[principal]);
+                self.bar_from_acknowledging(key, &[principal]);
             }
         }
     }
@@ -56,25 +60,25 @@ impl Ledger {
     /// Returns the next event that opens or settles a review. Openings come first, so that a container cannot be
     /// released before its review opens.
     pub(in crate::ledger) fn next_review_event(&mut self) -> Option<Event> {
-        if let Some((no, equipment, task)) = self.reading_room.due.front() {
+        if let Some((no, equipment, task)) = self.image_reviews.to_open.front() {
             return Some(self.review_opened_event(*no, equipment, Arc::clone(task)));
         }
-        while let Some(no) = self.reading_room.unchecked.get_min().copied() {
+        while let Some(no) = self.image_reviews.to_recheck.get_min().copied() {
             let opening = self
                 .cases
                 .get(no)
                 .and_then(|case| Some(self.review_opened_event(no, &case.equipment, self.next_review_task(case)?)));
             // Defer a release while a scanner record is pending. Interpreting the record requeues the inspection.
-            let can_apply_now = |event: &Event| event.clearance() != Some(true) || !self.has_record_in_inbox(no);
+            let can_apply_now = |event: &Event| event.clearance_change() != Some(true) || !self.has_record_in_inbox(no);
             let settlement = || {
-                self.reading_room
+                self.image_reviews
                     .reviews_of(no)
                     .find_map(|open| self.settlement_due(open).filter(can_apply_now))
             };
             if let due @ Some(_) = opening.or_else(settlement) {
                 return due;
             }
-            self.reading_room.unchecked.remove(&no);
+            self.image_reviews.to_recheck.remove(&no);
         }
         None
     }
@@ -94,26 +98,27 @@ impl Ledger {
 
     fn next_review_task(&self, case: &Inspection) -> Option<Arc<ReviewTask>> {
         mutant!(ImageNotReviewed, return None);
-        self.review_section()
-            .filter(|_| !case.is_known_exercise() && case.stage != Stage::Seized)?;
+        self.configured_review_policy()
+            .filter(|_| !case.is_disclosed_exercise() && case.stage != Stage::Seized)?;
         // Activating a policy must not revoke existing releases.
         let is_cleared = matches!(case.stage, Stage::Released | Stage::Observed);
-        let activated = self.activations.get(&self.policy?).map(|one| one.entry);
+        let activation_entry = self.activations.get(&self.policy?).map(|record| record.entry);
         let mut images = case
             .images()
-            .filter(|image| !is_cleared || Some(image.entry) > activated);
+            .filter(|image| !is_cleared || Some(image.entry) > activation_entry);
         images.find_map(|image| {
             let mut reviews = case.image_reviews.iter();
-            let ground = match reviews.rfind(|one| one.task.image == image.key && !is_cancelled(one)) {
-                None if is_rescan_of_read_image(case, &image) => ReviewGround::Rescan,
-                None if self.may_drive_on(case, &image) => self
-                    .review_ground(Some(case), &image)
+            let ground = match reviews.rfind(|record| record.task.image == image.key && !is_cancelled(record)) {
+                None if is_rescan_of_reviewed_image(case, &image) => ReviewGround::Rescan,
+                None if self.stays_released_during_review(case, &image) => self
+                    .review_reason(Some(case), &image)
                     .and(Some(ReviewGround::DriveOn))?,
-                None => self.review_ground(Some(case), &image)?,
+                None => self.review_reason(Some(case), &image)?,
                 Some(last) => {
-                    let cleared_without_goods =
-                        last.outcome == Some(ImageVerdict::Clear) && last.all_readings().all(|one| one.undeclared);
-                    (cleared_without_goods && !is_cleared && !case.lacks_goods()).then_some(ReviewGround::Declared)?
+                    let cleared_without_goods = last.outcome == Some(ImageVerdict::Clear)
+                        && last.all_readings().all(|record| record.undeclared);
+                    (cleared_without_goods && !is_cleared && !case.lacks_goods_declaration())
+                        .then_some(ReviewGround::Declared)?
                 }
             };
             Some(review_task(Some(&case.terminal), image, ground, Vec::new()))
@@ -122,64 +127,63 @@ impl Ledger {
 
     /// Returns whether a released container stays released while this image is reviewed. False if the release depends
     /// on the image's scan, or if a restore may have lost its verdict.
-    fn may_drive_on(&self, case: &Inspection, image: &Image) -> bool {
-        let is_extra =
-            matches!(image.source, ImageSource::Scan(id) if case.scan(id).is_some_and(|scan| !case.rests_on(scan)));
-        let by_policy = self.review_section().is_some_and(|section| section.drive_on);
+    fn stays_released_during_review(&self, case: &Inspection, image: &Image) -> bool {
+        let is_supplementary = matches!(image.source, ImageSource::Scan(id) if case.scan(id).is_some_and(|scan| !case.conclusion_uses_scan(scan)));
+        let by_policy = self.configured_review_policy().is_some_and(|section| section.drive_on);
         let by_examination = self.is_rule_active(Rule::ExaminationsStand) && case.is_released_after_examination();
         case.stage == Stage::Released
-            && is_extra
+            && is_supplementary
             && (by_policy || by_examination)
             && !self.is_resubmitted(case, image.source)
     }
 
     /// Returns the reason why the active policy requires a review of `image`, if any. `case` is `None` if the visit has
     /// ended.
-    fn review_ground(&self, case: Option<&Inspection>, image: &Image) -> Option<ReviewGround> {
-        let (section, (_, policy)) = (self.review_section()?, self.policy()?);
-        if section.share_ppm >= CERTAIN_PPM {
+    fn review_reason(&self, case: Option<&Inspection>, image: &Image) -> Option<ReviewGround> {
+        let (review_policy, (_, policy)) = (self.configured_review_policy()?, self.policy()?);
+        if review_policy.share_ppm >= CERTAIN_PPM {
             return Some(ReviewGround::All);
         }
         let selection = case.and_then(|case| case.targeting.selection.as_ref());
-        let mut rules = selection.into_iter().flat_map(|one| one.rules());
+        let mut rules = selection.into_iter().flat_map(|item| item.rules());
         if let Some(no) = rules.find(|no| {
             self.rule(*no)
-                .is_some_and(|rule| section.rules.contains(&rule.spec.name))
+                .is_some_and(|rule| review_policy.rules.contains(&rule.spec.name))
         }) {
             return Some(ReviewGround::Rule(no));
         }
-        if let Some(threshold) = section.score_from {
+        if let Some(threshold) = review_policy.score_from {
             let fused = case.map(|case| match &case.conclusion {
                 Some(conclusion) => conclusion.verdict.scores,
-                None => self.verdict_of(case, policy).scores,
+                None => self.compute_verdict(case, policy).scores,
             });
             // The fused scores do not reflect an image until it is in the evidence set.
             let is_in_evidence = |case: &Inspection| {
-                let evidence_views = views_of(case.evidence_at(&case.evidence_set()));
+                let evidence_views = xray_views(case.evidence_at(&case.evidence_set()));
                 image.views.iter().any(|view| evidence_views.contains(view))
             };
             let scores = image
                 .scores
                 .into_iter()
                 .chain(fused.filter(|_| case.is_some_and(is_in_evidence)));
-            if scores.flat_map(|one| one.0).any(|score| score >= threshold) {
+            if scores.flat_map(|item| item.0).any(|score| score >= threshold) {
                 return Some(ReviewGround::Score);
             }
         }
         // The former cluster's random draw was lost and may have led to a verdict, so always review the image.
-        if section.share_ppm > 0 && case.is_some_and(|case| self.is_resubmitted(case, image.source)) {
+        if review_policy.share_ppm > 0 && case.is_some_and(|case| self.is_resubmitted(case, image.source)) {
             return Some(ReviewGround::Random);
         }
         // The draw is unpredictable, because it depends on the image's bytes and its entry's timestamp in milliseconds.
         let [a, b, c, d, ..] = Digest::of(&to_bytes(&(image.key, image.at))).0;
-        (u32::from_be_bytes([a, b, c, d]) % CERTAIN_PPM < section.share_ppm).then_some(ReviewGround::Random)
+        (u32::from_be_bytes([a, b, c, d]) % CERTAIN_PPM < review_policy.share_ppm).then_some(ReviewGround::Random)
     }
 
     /// Queues a review for a scan that is about to be recorded, if it was reassigned from another visit or its visit
     /// has ended.
     pub(in crate::ledger) fn queue_scan_review(
         &mut self,
-        spot: LogPosition,
+        position: LogPosition,
         (no, equipment): (InspectionNo, &EquipmentId),
         scan: &Scan,
         (evidence, scores): (&[Evidence], Weights),
@@ -187,10 +191,10 @@ impl Ledger {
         let image = Image {
             source: ImageSource::Scan(scan.id),
             key: image_key(scan),
-            views: views_of(evidence),
+            views: xray_views(evidence),
             scores: Some(scores),
-            entry: spot.entry,
-            at: spot.at,
+            entry: position.entry,
+            at: position.at,
         };
         let case = self.cases.get(no);
         let is_known = match case {
@@ -205,21 +209,21 @@ impl Ledger {
             .filter(|other| *other != no)
             .find_map(|other| {
                 let case_reviews = self.cases.get(other).into_iter().flat_map(|case| &case.image_reviews);
-                let open = self.reading_room.reviews_of(other).map(|open| &open.review);
+                let open = self.image_reviews.reviews_of(other).map(|open| &open.review);
                 let mut uncleared = case_reviews
-                    .filter(|one| one.outcome > Some(ImageVerdict::Clear))
+                    .filter(|candidate| candidate.outcome > Some(ImageVerdict::Clear))
                     .chain(open);
-                Some((other, uncleared.find(|one| one.task.image == image.key)?))
+                Some((other, uncleared.find(|candidate| candidate.task.image == image.key)?))
             });
         // The ledger does not retain an ended visit's verdicts, so its image is reviewed again.
         let mut others = self.scans.visits_of(scan.id).into_iter().map(|(other, _)| other);
         let ended = others.find(|other| self.cases.get(*other).is_none() && self.scans.has_image(scan, *other));
         let (ground, inherited) = match earlier {
             Some((from, review)) => (Some(ReviewGround::Reassigned(from)), inherited_readings(review)),
-            None if ended.is_some() && self.review_section().is_some() => {
+            None if ended.is_some() && self.configured_review_policy().is_some() => {
                 (ended.map(ReviewGround::Reassigned), Vec::new())
             }
-            None if case.is_none() => (self.review_ground(None, &image), Vec::new()),
+            None if case.is_none() => (self.review_reason(None, &image), Vec::new()),
             None => return,
         };
         let terminal = case.map(|case| &case.terminal).or_else(|| match &scan.origin {
@@ -229,11 +233,11 @@ impl Ledger {
             Origin::Lane(lane) => self.lane(*lane).map(|lane| &lane.spec.terminal),
         });
         let due = ground.map(|ground| (no, equipment.clone(), review_task(terminal, image, ground, inherited)));
-        self.reading_room.due.extend(due);
+        self.image_reviews.to_open.extend(due);
     }
 
     /// Propagates a suspicious verdict to all containers in a scan whose container order is unknown.
-    pub(super) fn propagate_suspicion(&mut self, spot: LogPosition, open: &OpenReview) {
+    pub(super) fn propagate_suspicion(&mut self, position: LogPosition, open: &OpenReview) {
         let ReviewTask {
             source,
             ground,
@@ -247,30 +251,36 @@ impl Ledger {
         let mut scans = visits.iter().filter_map(|(no, _)| self.cases.get(*no)?.scan(id));
         // The container order is stored only with open visits.
         let is_any_open = visits.iter().any(|(no, _)| self.cases.get(*no).is_some());
-        if is_any_open && !scans.any(|one| one.scan.containers > 1 && one.scan.setup.order == Order::Unknown) {
+        if is_any_open && !scans.any(|record| record.scan.containers > 1 && record.scan.setup.order == Order::Unknown) {
             return;
         }
         for (no, equipment) in visits.into_iter().filter(|(no, _)| *no != open.inspection) {
             let Some(case) = self.cases.get(no) else {
-                self.raise_late_alarm(spot, no, &equipment, "a suspicious verdict on an image that it shares");
+                self.raise_late_alarm(
+                    position,
+                    no,
+                    &equipment,
+                    "a suspicious verdict on an image that it shares",
+                );
                 continue;
             };
-            let mut reviews = case.image_reviews.iter().filter(|one| one.task.source == source);
-            let is_stopped = reviews.any(|one| one.is_adverse() && one.outcome == Some(ImageVerdict::Suspicious));
+            let mut reviews = case.image_reviews.iter().filter(|record| record.task.source == source);
+            let is_stopped =
+                reviews.any(|record| record.is_adverse() && record.outcome == Some(ImageVerdict::Suspicious));
             if let Some(image) = case.scan(id).and_then(|scan| case.image_of_scan(scan))
                 && image.key != key
                 && !is_stopped
             {
                 let ground = ReviewGround::Shared(open.inspection);
                 let shared = review_task(Some(&case.terminal), image, ground, inherited_readings(&open.review));
-                self.reading_room.due.push_back((no, equipment, shared));
+                self.image_reviews.to_open.push_back((no, equipment, shared));
             }
         }
     }
 }
 
-fn is_rescan_of_read_image(case: &Inspection, image: &Image) -> bool {
-    let order = case.visit.lane_work.rescan;
+fn is_rescan_of_reviewed_image(case: &Inspection, image: &Image) -> bool {
+    let order = case.visit.lane_work.rescan_order;
     let replaces = |review: &ImageReview| image.entry > review.id && case.shows_defective_image(review);
     (order.is_some_and(|(ordered, _)| image.entry > ordered) && !case.image_reviews.is_empty())
         || (case.is_undecided() && case.image_reviews.iter().any(replaces))

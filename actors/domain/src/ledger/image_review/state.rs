@@ -48,7 +48,7 @@ pub struct ReviewBacklog {
 /// Identifies a queue of unallocated reviews. Determines their priority and which analysts are eligible.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct QueueKey {
-    pub(super) ended: bool,
+    pub(super) visit_ended: bool,
     pub(super) terminal: Option<TerminalId>,
     pub(super) first_reader: Option<Principal>,
 }
@@ -62,23 +62,24 @@ pub(in crate::ledger) struct ImageReviewState {
     pub(super) returned: OrdMap<Principal, Vec<EntryNo>>,
     // Derived from `open`.
     pub(super) queues: OrdMap<QueueKey, OrdSet<EntryNo>>,
-    pub(super) ended: OrdSet<EntryNo>,
+    pub(super) from_ended_visits: OrdSet<EntryNo>,
     disputed: OrdSet<EntryNo>,
     by_inspection: OrdSet<(InspectionNo, EntryNo)>,
     /// Inspections that may need a review opened or settled. Empty between commands.
-    pub(super) unchecked: OrdSet<InspectionNo>,
+    pub(super) to_recheck: OrdSet<InspectionNo>,
     /// Reviews to open that cannot be derived from their own inspection. Empty between commands.
-    pub(super) due: Vector<(InspectionNo, EquipmentId, Arc<ReviewTask>)>,
+    pub(super) to_open: Vector<(InspectionNo, EquipmentId, Arc<ReviewTask>)>,
 }
 
-canonical!(struct ImageReviewState { open, duties, returned } besides { queues, ended, disputed, by_inspection, unchecked, due });
+canonical!(struct ImageReviewState { open, duties, returned } besides { queues, from_ended_visits, disputed, by_inspection, to_recheck, to_open });
 
 impl OpenReview {
     /// Returns the review's queue, or `None` if it is not waiting for allocation.
     pub(super) fn queue(&self) -> Option<QueueKey> {
-        let is_waiting = self.holder.is_none() && matches!(self.review.awaits(), Some(Round::First | Round::Second));
+        let is_waiting =
+            self.holder.is_none() && matches!(self.review.pending_round(), Some(Round::First | Round::Second));
         is_waiting.then(|| QueueKey {
-            ended: self.ended,
+            visit_ended: self.ended,
             terminal: self.review.task.terminal.clone(),
             first_reader: self.review.all_readings().next().map(|reading| reading.by.clone()),
         })
@@ -96,15 +97,15 @@ impl ImageReviewState {
     /// Marks the inspection's reviews as belonging to an ended visit. They stay open.
     pub(in crate::ledger) fn end_visit(&mut self, no: InspectionNo) {
         for id in Vec::from_iter(self.reviews_of(no).map(|open| open.review.id)) {
-            self.change(id, |open| open.ended = true);
-            self.unchecked.insert(no);
+            self.update(id, |open| open.ended = true);
+            self.to_recheck.insert(no);
         }
     }
 
     /// Marks a review to be cancelled once its visit has ended.
     pub(in crate::ledger) fn cancel_with_visit(&mut self, no: InspectionNo, review: EntryNo) {
-        self.change(review, |open| open.cancellable = true);
-        self.unchecked.insert(no);
+        self.update(review, |open| open.cancellable = true);
+        self.to_recheck.insert(no);
     }
 
     pub(super) fn is_empty(&self) -> bool {
@@ -125,11 +126,11 @@ impl ImageReviewState {
         if let Some(queue) = open.queue() {
             self.queues.entry(queue).or_default().insert(id);
         }
-        if open.review.awaits() == Some(Round::Arbitration) {
+        if open.review.pending_round() == Some(Round::Arbitration) {
             self.disputed.insert(id);
         }
         if open.ended {
-            self.ended.insert(id);
+            self.from_ended_visits.insert(id);
         }
         self.by_inspection.insert((open.inspection, id));
         self.open.insert(id, Arc::new(open));
@@ -146,12 +147,12 @@ impl ImageReviewState {
             }
         }
         self.disputed.remove(&id);
-        self.ended.remove(&id);
+        self.from_ended_visits.remove(&id);
         self.by_inspection.remove(&(open.inspection, id));
         Some(open)
     }
 
-    pub(super) fn change(&mut self, id: EntryNo, change: impl FnOnce(&mut OpenReview)) {
+    pub(super) fn update(&mut self, id: EntryNo, change: impl FnOnce(&mut OpenReview)) {
         if let Some(mut open) = self.remove(id) {
             change(&mut open);
             self.insert(open);
@@ -161,7 +162,7 @@ impl ImageReviewState {
     /// Removes a review from its analyst. If it was their current review, restarts the timer for the next.
     pub(super) fn deallocate(&mut self, id: EntryNo, at: Timestamp) {
         let mut holder = None;
-        self.change(id, |open| holder = open.holder.take());
+        self.update(id, |open| holder = open.holder.take());
         if let Some(duty) = holder.and_then(|holder| self.duties.get_mut(&holder)) {
             if duty.held.first() == Some(&id) {
                 duty.current_since = at;
@@ -173,35 +174,43 @@ impl ImageReviewState {
 
 impl Ledger {
     /// Returns the analysts on duty, sorted by name.
+    pub fn analysts_on_duty(&self) -> impl Iterator<Item = (&Principal, &Duty)> {
+        self.image_reviews.duties.iter()
+    }
+
+    #[doc(hidden)]
     pub fn duties(&self) -> impl Iterator<Item = (&Principal, &Duty)> {
-        self.reading_room.duties.iter()
+        self.analysts_on_duty()
     }
 
     /// Returns the analyst's duty, if they are on duty.
     pub fn duty(&self, analyst: &Principal) -> Option<&Duty> {
-        self.reading_room.duties.get(analyst)
+        self.image_reviews.duties.get(analyst)
     }
 
     /// Returns the open review with this id.
     pub fn open_review(&self, id: EntryNo) -> Option<&OpenReview> {
-        self.reading_room.open.get(&id).map(Arc::as_ref)
+        self.image_reviews.open.get(&id).map(Arc::as_ref)
     }
 
     /// Returns the open reviews, oldest first.
     pub fn open_reviews(&self) -> impl Iterator<Item = &OpenReview> {
-        self.reading_room.open.values().map(Arc::as_ref)
+        self.image_reviews.open.values().map(Arc::as_ref)
     }
 
     /// Returns the reviews waiting for a senior officer, oldest first.
     pub fn disputed_reviews(&self) -> impl Iterator<Item = &OpenReview> {
-        self.reading_room.disputed.iter().filter_map(|id| self.open_review(*id))
+        self.image_reviews
+            .disputed
+            .iter()
+            .filter_map(|id| self.open_review(*id))
     }
 
     /// Counts the open reviews by state.
     pub fn review_backlog(&self) -> ReviewBacklog {
         let waiting = |second: bool| {
             let queues = self
-                .reading_room
+                .image_reviews
                 .queues
                 .iter()
                 .filter(|(queue, _)| queue.first_reader.is_some() == second);
@@ -210,8 +219,8 @@ impl Ledger {
         ReviewBacklog {
             first: waiting(false),
             second: waiting(true),
-            allocated: self.duties().map(|(_, duty)| duty.held.len()).sum(),
-            disputed: self.reading_room.disputed.len(),
+            allocated: self.analysts_on_duty().map(|(_, duty)| duty.held.len()).sum(),
+            disputed: self.image_reviews.disputed.len(),
             oldest: self.open_reviews().next().map(|open| open.review.opened_at),
         }
     }

@@ -18,12 +18,12 @@ const CHECKS_MAX: usize = 20_000;
 impl Ledger {
     /// Returns the latest recovery and its checks, or `None` unless its freeze was active under cluster version 6 or
     /// later.
-    pub(super) fn checks(&self) -> Option<(&Recovery, &Checks)> {
+    pub(super) fn recovery_with_checks(&self) -> Option<(&Recovery, &Checks)> {
         let recovery = self.recovery()?;
         Some((recovery, recovery.checks.as_ref()?))
     }
 
-    pub(super) fn checks_mut(&mut self) -> Option<&mut Checks> {
+    pub(super) fn recovery_checks_mut(&mut self) -> Option<&mut Checks> {
         Arc::make_mut(self.recovery.as_mut()?).checks.as_mut()
     }
 
@@ -36,11 +36,11 @@ impl Ledger {
 
     /// Returns the check for recovery entry `number`, if that entry is a check.
     pub fn recovery_check(&self, number: u16) -> Option<&Check> {
-        self.checks()?.1.by_number.get(&number)
+        self.recovery_with_checks()?.1.by_number.get(&number)
     }
 
     pub(super) fn has_recovery_check(&self, check: &Check) -> bool {
-        self.checks()
+        self.recovery_with_checks()
             .is_some_and(|(_, checks)| checks.numbers.contains_key(check))
     }
 
@@ -62,7 +62,11 @@ impl Ledger {
     /// Adds checks for the scanners and open reviews of a frozen cluster that have no entry yet.
     pub(in crate::ledger) fn add_missing_recovery_checks(&mut self) {
         let applies = self.is_rule_active(Rule::RecoveryCoversScans);
-        let Some(recovery) = self.recovery.as_mut().filter(|one| applies && one.ended.is_none()) else {
+        let Some(recovery) = self
+            .recovery
+            .as_mut()
+            .filter(|latest| applies && latest.ended.is_none())
+        else {
             return;
         };
         Arc::make_mut(recovery).checks.get_or_insert_default();
@@ -83,7 +87,7 @@ impl Ledger {
             return;
         };
         let (inspection, equipment) = (open.inspection, open.equipment.clone());
-        if !self.is_outside(inspection) {
+        if !self.is_outside_port(inspection) {
             let description = "a verdict on its image may be lost; clearing it takes two readers";
             self.add_recovery_check(Check::Verdict { inspection, equipment }, description);
         }
@@ -111,17 +115,17 @@ impl Ledger {
             let is_unread = |review: &ImageReview| {
                 review.settled.is_none() && !case.release_depends_on(review) && self.predates_restore(case, review)
             };
-            case.stage == Stage::Released && !self.is_outside(case.no) && case.image_reviews.iter().any(is_unread)
+            case.stage == Stage::Released && !self.is_outside_port(case.no) && case.image_reviews.iter().any(is_unread)
         })
     }
 
     fn caught_up_at(&self, scanner: &DeviceId) -> Option<Timestamp> {
-        self.checks()?.1.caught_up.get(scanner).copied()
+        self.recovery_with_checks()?.1.caught_up.get(scanner).copied()
     }
 
     /// Returns whether the recovery is waiting for this scanner's gateway to catch up.
     pub fn awaits_gateway(&self, scanner: &DeviceId) -> bool {
-        self.is_frozen() && self.checks().is_some() && self.caught_up_at(scanner).is_none()
+        self.is_frozen() && self.recovery_with_checks().is_some() && self.caught_up_at(scanner).is_none()
     }
 
     /// Returns the event that resolves a scanner's entry, once all records from before the restore are delivered and
@@ -146,7 +150,7 @@ impl Ledger {
     }
 
     fn predates_restore(&self, case: &Inspection, review: &ImageReview) -> bool {
-        let Some((recovery, _)) = self.checks().filter(|_| !case.is_simulated()) else {
+        let Some((recovery, _)) = self.recovery_with_checks().filter(|_| !case.is_exercise()) else {
             return false;
         };
         review.id < recovery.since
@@ -161,7 +165,7 @@ impl Ledger {
     /// Returns whether a scan was recorded after the restore but may have been captured before it. A scanner's clock
     /// can run ahead, so this includes all scans that arrived before its gateway caught up.
     pub(in crate::ledger) fn is_resubmitted(&self, case: &Inspection, source: ImageSource) -> bool {
-        let (Some((recovery, _)), ImageSource::Scan(id)) = (self.checks(), source) else {
+        let (Some((recovery, _)), ImageSource::Scan(id)) = (self.recovery_with_checks(), source) else {
             return false;
         };
         case.scan(id).is_some_and(|recorded| {
@@ -181,7 +185,7 @@ impl Ledger {
 
     /// Returns whether an image review is the only known reason why a terminal reported this container as under review.
     /// Terminals do not receive reasons, so officers must accept such an entry or hold it explicitly by number.
-    pub fn is_explained_by_reading(&self, lost: &Lost) -> bool {
+    pub fn is_explained_by_image_review(&self, lost: &Lost) -> bool {
         let (Lost::Review(equipment), Some(recovery)) = (lost, self.recovery()) else {
             return false;
         };
@@ -192,7 +196,7 @@ impl Ledger {
             case.image_reviews.iter().any(|review| {
                 is_original(review) && case.release_depends_on(review) && self.predates_restore(case, review)
             }) && !case.left_unreleased()
-                && self.is_unsuspected(case)
+                && self.has_no_suspicion(case)
         })
     }
 }

@@ -45,7 +45,7 @@ fn matches_any_target(case: &Inspection, stopped: &BTreeSet<StopTarget>) -> bool
 
 impl Ledger {
     /// Returns whether nothing is recorded against a container, apart from routine steps and an exit.
-    pub(super) fn is_unsuspected(&self, case: &Inspection) -> bool {
+    pub(super) fn has_no_suspicion(&self, case: &Inspection) -> bool {
         use Blocker::{ImageReview, Scan, Screening, UnreleasedExit};
         let is_harmless = |reason: &Reason| match reason {
             Reason::Found {
@@ -65,14 +65,14 @@ impl Ledger {
             && case
                 .conclusion
                 .iter()
-                .flat_map(|one| &one.verdict.reasons)
+                .flat_map(|item| &item.verdict.reasons)
                 .all(is_harmless)
-            && case.completed_tier() <= Some(Tier::Release)
+            && case.completed_evidence_tier() <= Some(Tier::Release)
             && !case.visit.lane_work.needs_ruling
             && case
                 .findings
                 .iter()
-                .all(|one| one.code != FindingCode::EvidenceAfterConclusion)
+                .all(|item| item.code != FindingCode::EvidenceAfterConclusion)
             && !case.image_reviews.iter().any(has_adverse_reading)
             && case
                 .blocker_counts()
@@ -87,7 +87,7 @@ impl Ledger {
 
     /// Returns whether the cluster is frozen and `at` lies between the backup and the restore.
     pub(in crate::ledger) fn is_in_lost_period(&self, at: Timestamp) -> bool {
-        self.checks().is_some_and(|(recovery, _)| {
+        self.recovery_with_checks().is_some_and(|(recovery, _)| {
             self.is_frozen() && at < recovery.at && recovery.restored_until.millis_since(at) <= GATE_CLOCK_MARGIN_MS
         })
     }
@@ -96,7 +96,7 @@ impl Ledger {
     /// exit needs its own alarm instead.
     pub(in crate::ledger) fn add_exit_check(
         &mut self,
-        spot: LogPosition,
+        position: LogPosition,
         by: &Actor,
         no: InspectionNo,
         gate: &str,
@@ -105,26 +105,26 @@ impl Ledger {
             return false;
         };
         let check = exit_check(no, &case.equipment);
-        let is_first = !case.left_unreleased() || (self.has_recovery_check(&check) && self.is_outside(no));
+        let is_first = !case.left_unreleased() || (self.has_recovery_check(&check) && self.is_outside_port(no));
         let Some(description) = self.describe_lost_exit(by, &case) else {
             return false;
         };
         if !is_first
             || gate.starts_with(UNREPORTED_GATE_PREFIX)
-            || !self.is_unsuspected(&case)
+            || !self.has_no_suspicion(&case)
             || matches_any_target(&case, &self.reported_stops())
         {
             return false;
         }
         self.add_recovery_check(check.clone(), description);
-        self.raise_frozen_exit_alarm(spot, &case.equipment);
+        self.raise_frozen_exit_alarm(position, &case.equipment);
         self.has_recovery_check(&check)
     }
 
     /// Describes the exit being reported, or returns `None` if it cannot have occurred between the backup and the
     /// restore.
     fn describe_lost_exit(&self, by: &Actor, case: &Inspection) -> Option<&'static str> {
-        let ((recovery, _), Actor::External { principal, .. }) = (self.checks()?, by) else {
+        let ((recovery, _), Actor::External { principal, .. }) = (self.recovery_with_checks()?, by) else {
             return None;
         };
         let report = case
@@ -151,16 +151,16 @@ impl Ledger {
     /// Adds a recovery check for a released container whose resent exit ended its visit, if one of its images would
     /// otherwise be reviewed again.
     pub(in crate::ledger) fn add_departure_check(&mut self, no: InspectionNo, equipment: &EquipmentId) {
-        let Some((recovery, _)) = self.checks().filter(|_| self.is_frozen()) else {
+        let Some((recovery, _)) = self.recovery_with_checks().filter(|_| self.is_frozen()) else {
             return;
         };
         let ended_in_freeze = self
             .departures
-            .within(equipment, self.now.millis_since(recovery.at), self.now)
+            .departed_within(equipment, self.now.millis_since(recovery.at), self.now)
             == Some(no);
         if ended_in_freeze
             && self
-                .reading_room
+                .image_reviews
                 .reviews_of(no)
                 .any(|open| self.exit_implies_verdict(open))
         {
@@ -187,12 +187,12 @@ impl Ledger {
             // Unscreened documents may still have a watch-list hit.
             Some(case) => {
                 let is_screened = case.stage != Stage::Announced && !self.awaits_selection(case);
-                is_screened && self.is_outside(no) && case.stage.lane().is_none() && self.is_unsuspected(case)
+                is_screened && self.is_outside_port(no) && case.stage.lane().is_none() && self.has_no_suspicion(case)
             }
             None => {
                 self.hold_on(equipment).is_none()
                     && !self
-                        .reading_room
+                        .image_reviews
                         .reviews_of(no)
                         .any(|open| has_adverse_reading(&open.review))
             }
@@ -201,7 +201,7 @@ impl Ledger {
     }
 
     /// Returns whether confirming the recovery will cancel this review, in which case it should not be allocated.
-    pub(in crate::ledger) fn awaits_settlement(&self, review: EntryNo) -> bool {
+    pub(in crate::ledger) fn will_be_cancelled_by_recovery(&self, review: EntryNo) -> bool {
         self.is_frozen()
             && self.open_review(review).is_some_and(|open| {
                 self.has_recovery_check(&exit_check(open.inspection, &open.equipment))
@@ -212,8 +212,8 @@ impl Ledger {
 
     /// Queues each accepted visit for closing, at the second confirmation. A container that has since become suspect
     /// gets its own alarm instead.
-    pub(super) fn settle_exits(&mut self, spot: LogPosition) {
-        let Some((_, checks)) = self.checks() else {
+    pub(super) fn settle_exits(&mut self, position: LogPosition) {
+        let Some((_, checks)) = self.recovery_with_checks() else {
             return;
         };
         let (listed, stopped) = (checks.by_number.clone(), self.reported_stops());
@@ -228,17 +228,17 @@ impl Ledger {
             if was_stopped || !self.may_settle_exit(inspection, &equipment) {
                 let detail =
                     format!("{equipment} ({inspection}) left and is not settled by the recovery; review its case");
-                self.raise(AlarmKey::Exit(equipment), spot.entry, spot.at, detail);
+                self.raise_or_renew_alarm(AlarmKey::Exit(equipment), position.entry, position.at, detail);
                 continue;
             }
             let cleared = self
-                .reading_room
+                .image_reviews
                 .reviews_of(inspection)
                 .filter(|open| self.exit_implies_verdict(open));
             for review in Vec::from_iter(cleared.map(|open| open.review.id)) {
-                self.reading_room.cancel_with_visit(inspection, review);
+                self.image_reviews.cancel_with_visit(inspection, review);
             }
-            if let Some(checks) = self.checks_mut() {
+            if let Some(checks) = self.recovery_checks_mut() {
                 checks.settling.insert(inspection);
             }
         }
@@ -247,7 +247,7 @@ impl Ledger {
     /// Returns the next event that closes a settled visit. The event does not release the container.
     pub(in crate::ledger) fn next_settled_exit_event(&mut self) -> Option<Event> {
         loop {
-            let inspection = *self.checks()?.1.settling.get_min()?;
+            let inspection = *self.recovery_with_checks()?.1.settling.get_min()?;
             if let Some(case) = self.cases.get(inspection) {
                 return Some(Event::VisitClosed {
                     inspection,
@@ -256,7 +256,7 @@ impl Ledger {
                     cleared: false,
                 });
             }
-            self.checks_mut()?.settling.remove(&inspection);
+            self.recovery_checks_mut()?.settling.remove(&inspection);
         }
     }
 }

@@ -2,7 +2,7 @@
 //!
 //! The scan budget, drift charts and canary share depend on other containers, so their logged values are trusted.
 
-use super::{DrawVerifiedLeaf, compare, describe_refusal};
+use super::{DrawVerifiedLeaf, compare_with_logged, describe_refusal};
 use crate::base::id::{Digest, EntryNo, InspectionNo};
 use crate::ledger::{Decision, Ledger};
 use crate::log::event::{Actor, Event, Leaf};
@@ -16,11 +16,14 @@ use crate::sensing::evidence::Weights;
 
 /// Replays the entries of one case and its configuration, in log order.
 #[derive(Debug, Clone, Default)]
-pub struct Excerpt {
+pub struct CaseReplay {
     ledger: Ledger,
 }
 
-impl Excerpt {
+#[doc(hidden)]
+pub use self::CaseReplay as Excerpt;
+
+impl CaseReplay {
     /// Returns the state after the entries replayed so far.
     pub fn ledger(&self) -> &Ledger {
         &self.ledger
@@ -30,12 +33,12 @@ impl Excerpt {
     ///
     /// # Errors
     /// Fails if the entry does not follow from the preceding entries.
-    pub fn follow(&mut self, entry: EntryNo, DrawVerifiedLeaf(leaf): DrawVerifiedLeaf) -> Result<(), String> {
+    pub fn verify_and_apply(&mut self, entry: EntryNo, DrawVerifiedLeaf(leaf): DrawVerifiedLeaf) -> Result<(), String> {
         let ledger = &mut self.ledger;
-        if leaf.number <= ledger.number {
+        if leaf.number <= ledger.command_no {
             return Err("it is out of order".to_owned());
         }
-        (ledger.number, ledger.now) = (leaf.number, leaf.at);
+        (ledger.command_no, ledger.now) = (leaf.number, leaf.at);
         ledger.check_in_excerpt(&leaf)?;
         // These events are included only for the gateways' keys. Applying them would define a lane without its other
         // scanners.
@@ -46,6 +49,11 @@ impl Excerpt {
             ledger.evolve(entry, leaf);
         }
         Ok(())
+    }
+
+    #[doc(hidden)]
+    pub fn follow(&mut self, entry: EntryNo, DrawVerifiedLeaf(leaf): DrawVerifiedLeaf) -> Result<(), String> {
+        self.verify_and_apply(entry, (leaf))
     }
 }
 
@@ -113,7 +121,7 @@ impl Ledger {
                 {
                     expected.stage = result.stage;
                 }
-                compare(derived, &leaf.event)
+                compare_with_logged(derived, &leaf.event)
             }
             Event::EvidenceCompleted {
                 inspection,
@@ -125,7 +133,7 @@ impl Ledger {
             Event::ImageReviewSettled { review, .. } => {
                 let derived = self
                     .open_review(*review)
-                    .map(|open| self.settlement_event(open, open.review.result().ok()));
+                    .map(|open| self.settlement_event(open, open.review.combined_verdict().ok()));
                 match derived.as_ref() == Some(&leaf.event) {
                     true => Ok(()),
                     false => Err("its verdict or stage does not follow from the image readings".to_owned()),
@@ -140,7 +148,7 @@ impl Ledger {
                 stage,
                 ..
             } => {
-                let case = self.known_inspection(*inspection).map_err(describe_refusal)?;
+                let case = self.require_inspection(*inspection).map_err(describe_refusal)?;
                 match leaf.actor {
                     Actor::Cluster => self.check_selection(case, selection),
                     _ => self.check_referral(case, selection, *stage),
@@ -156,14 +164,14 @@ impl Ledger {
         logged_inputs: Option<(Digest, &[u32])>,
         verdict: &Verdict,
     ) -> Result<(), String> {
-        let case = self.known_inspection(no).map_err(describe_refusal)?;
+        let case = self.require_inspection(no).map_err(describe_refusal)?;
         let canary = case.rollout.assessment.as_ref().map(|assessment| assessment.policy);
         let digest = logged_inputs.map(|(digest, _)| digest).or(self.policy);
         let digest = digest.filter(|digest| [self.policy, canary].contains(&Some(*digest)));
         let Some((digest, policy)) = digest.and_then(|digest| Some((digest, self.policies.get(&digest)?))) else {
             return Err("no entry before it puts its policy into effect".to_owned());
         };
-        let case = case.as_judged_by(digest);
+        let case = case.with_evidence_for_policy(digest);
         let recorded = case.evidence_set();
         if logged_inputs.is_some_and(|(_, evidence)| evidence != recorded) {
             return Err("it weighs other evidence than the entries before it record".to_owned());
@@ -219,26 +227,26 @@ impl Ledger {
                 return Err(format!("{no} gives another result for this manifest than the log has"));
             }
         }
-        let Some(section) = policy
+        let Some(selection_policy) = policy
             .selection
             .as_ref()
             .filter(|_| earlier.is_none() && selection.draw.is_some())
         else {
             return Ok(());
         };
-        let step = case.manifest_evidence().and_then(|evidence| evidence.total());
+        let step = case.manifest_evidence().and_then(|evidence| evidence.final_step());
         let risk = manifest_risk(policy, step.map_or(Weights::ZERO, |step| step.weights))
-            .saturating_add(section.history_weight(selection.history));
+            .saturating_add(selection_policy.history_weight(selection.history));
         let thresholds = [
-            (Channel::DocumentCheck, section.check_from),
-            (Channel::Scan, section.scan_from),
-            (Channel::Examination, section.examine_from),
+            (Channel::DocumentCheck, selection_policy.check_from),
+            (Channel::Scan, selection_policy.scan_from),
+            (Channel::Examination, selection_policy.examine_from),
         ];
-        let applied = thresholds.into_iter().all(|(channel, threshold)| {
+        let follows_thresholds = thresholds.into_iter().all(|(channel, threshold)| {
             let reached = threshold.is_some_and(|threshold| risk >= threshold);
             has_ground(&Ground::Risk(channel)) == reached && (!reached || selection.channel() >= channel)
         });
-        match risk == selection.risk && applied {
+        match risk == selection.risk && follows_thresholds {
             true => Ok(()),
             false => Err(format!(
                 "it does not follow from the policy's thresholds and a risk of {risk}"

@@ -8,8 +8,8 @@ use crate::cluster::placement::ActorKey;
 use crate::freight::equipment::EquipmentId;
 use crate::ledger::{Decision, Ledger};
 use crate::log::command::{
-    ActorBody, ActorCommand, AllocationCommand, ClusterCommand, ExternalBody, ImageReviewCommand, RecoveryCommand,
-    RolloutCommand, ScanCommand, Summary, TargetingCommand, UserCommand, VisitCommand,
+    ActorBody, ActorCommand, AllocationCommand, ClusterCommand, ExternalBody, ImageReviewCommand, InspectionSummary,
+    RecoveryCommand, RolloutCommand, ScanCommand, TargetingCommand, UserCommand, VisitCommand,
 };
 use crate::log::event::{Actor, Event, Leaf};
 use crate::log::outcome::Answer;
@@ -45,7 +45,7 @@ impl Ledger {
             },
         ) = (&leaf.actor, event)
         {
-            Some(self.select_again(*inspection, selection))
+            Some(self.rederive_selection(*inspection, selection))
         } else if let (
             Actor::Cluster,
             Event::ScanRecorded {
@@ -71,11 +71,11 @@ impl Ledger {
         decided.map(Some).ok_or_else(wrong_actor)
     }
 
-    fn select_again(&self, no: InspectionNo, selection: &Selection) -> DecisionResult {
-        let case = self.known_inspection(no)?;
+    fn rederive_selection(&self, no: InspectionNo, selection: &Selection) -> DecisionResult {
+        let case = self.require_inspection(no)?;
         Ok(Decision {
             event: self.selection_with_draw(case, &selection.inputs(), selection.draw.as_ref())?,
-            answer: Answer::Done,
+            response: Answer::Done,
         })
     }
 
@@ -83,7 +83,7 @@ impl Ledger {
         self.placement(key).map_or(Epoch::NONE, |placement| placement.epoch)
     }
 
-    fn passes_of(&self, no: InspectionNo) -> PassNo {
+    fn latest_pass_of(&self, no: InspectionNo) -> PassNo {
         self.cases.get(no).map_or(PassNo(0), |case| case.passes)
     }
 
@@ -127,7 +127,7 @@ impl Ledger {
                 ..
             } => ActorBody::RecordEvidence {
                 inspection,
-                pass: self.passes_of(inspection),
+                pass: self.latest_pass_of(inspection),
                 evidence: evidence.clone(),
                 completes_pass: false,
             },
@@ -271,7 +271,7 @@ impl Ledger {
             } => ClusterCommand::AssessCanary {
                 run,
                 inspection: comparison.inspection,
-                pass: self.passes_of(comparison.inspection),
+                pass: self.latest_pass_of(comparison.inspection),
                 evidence: evidence.clone(),
             },
             _ => return None,
@@ -280,12 +280,12 @@ impl Ledger {
 }
 
 fn external_command(event: &Event) -> Option<ExternalBody> {
-    let decide = |inspection: &InspectionNo, ruling, reason: &String, alone| ExternalBody::Decide {
+    let decide = |inspection: &InspectionNo, ruling, reason: &String, emergency| ExternalBody::Decide {
         inspection: *inspection,
         ruling,
         reason: reason.clone(),
         facts: CommandNo(0),
-        alone,
+        alone: emergency,
         salt: [0; 16],
     };
     Some(match event {
@@ -543,7 +543,7 @@ fn targeting_command(event: &Event) -> Option<TargetingCommand> {
         } => TargetingCommand::Approve {
             action: action.clone(),
             reason: reason.clone(),
-            closed: Some(Summary {
+            closed: Some(InspectionSummary {
                 seized: true,
                 hits: match action {
                     Action::DismissHit { hit, .. } => vec![*hit],
@@ -563,7 +563,7 @@ fn targeting_command(event: &Event) -> Option<TargetingCommand> {
             inspection: *inspection,
             examination: examination.clone(),
             correction: correction.clone(),
-            closed: Some(Summary {
+            closed: Some(InspectionSummary {
                 found: *found_before,
                 rules: rules.clone(),
                 ..blank_summary(equipment)
@@ -575,8 +575,8 @@ fn targeting_command(event: &Event) -> Option<TargetingCommand> {
 
 /// Returns a blank summary to fill in from the event. A closed inspection is no longer in memory, so the event's data
 /// is trusted. The summary is ignored for an open inspection.
-fn blank_summary(equipment: &EquipmentId) -> Summary {
-    Summary {
+fn blank_summary(equipment: &EquipmentId) -> InspectionSummary {
+    InspectionSummary {
         equipment: equipment.clone(),
         rules: Vec::new(),
         hits: Vec::new(),

@@ -8,7 +8,7 @@ use crate::base::refusal::{Refusal, RefusalReason};
 use crate::freight::amendment::Amendment;
 use crate::freight::routing::{ArrivalMode, VesselCall};
 use crate::ledger::validation::check_reason;
-use crate::ledger::{CARRIED_MS, Decision, Ledger};
+use crate::ledger::{Decision, Ledger, SELECTION_CARRY_OVER_MS};
 use crate::log::command::CallChange;
 use crate::log::event::Event;
 use crate::log::outcome::{Answer, Outcome};
@@ -30,7 +30,7 @@ impl Ledger {
                 .iter()
                 .any(|recorded| recorded.report.kind == ReportKind::Shortlanded)
         };
-        !case.was_seen()
+        !case.was_physically_present()
             && (is_missing()
                 || case
                     .routing()
@@ -41,7 +41,7 @@ impl Ledger {
     fn is_discharged(&self, terminal: &TerminalId, call: &VesselCall) -> bool {
         let known = self
             .reconciliation
-            .discharged
+            .discharged_calls
             .get(&(terminal.clone(), call.voyage_key()));
         known
             .into_iter()
@@ -53,7 +53,7 @@ impl Ledger {
         let case = self
             .cases
             .get(no)
-            .filter(|case| self.reconciles_reports() && !case.is_simulated());
+            .filter(|case| self.reconciles_reports() && !case.is_exercise());
         let Some((call, terminal)) = case.and_then(|case| Some((case.routing().inbound?, case.terminal.clone())))
         else {
             return;
@@ -61,14 +61,14 @@ impl Ledger {
         if call.voyage.is_empty() || self.is_discharged(&terminal, &call) {
             return;
         }
-        let (now, discharged) = (self.now, &mut self.reconciliation.discharged);
+        let (now, discharged) = (self.now, &mut self.reconciliation.discharged_calls);
         let calls = discharged.entry((terminal, call.voyage_key())).or_default();
         calls.insert(0, (call, now));
         calls.truncate(VESSELS_MAX);
         if discharged.len().is_multiple_of(VESSELS_MAX) {
             let all = std::mem::take(discharged).into_iter();
             *discharged = all
-                .filter(|(_, calls)| now.millis_since(calls[0].1) <= CARRIED_MS)
+                .filter(|(_, calls)| now.millis_since(calls[0].1) <= SELECTION_CARRY_OVER_MS)
                 .collect();
         }
     }
@@ -90,14 +90,14 @@ impl Ledger {
         let at_terminal = self
             .cases
             .iter_from(InspectionNo(0))
-            .filter(|case| case.terminal == *terminal && !case.is_simulated());
+            .filter(|case| case.terminal == *terminal && !case.is_exercise());
         let case_events = at_terminal.filter_map(|case| {
             let routing = case.routing();
             let is_inbound_call = routing.inbound.as_ref().is_some_and(is_target_call);
             (is_inbound_call || routing.outbound.as_ref().is_some_and(is_target_call)).then(|| match to {
                 // A transhipment arrives at its inbound vessel's terminal, even if its outbound call changes.
-                _ if case.was_seen() || (!is_inbound_call && routing.inbound.is_some()) => None,
-                Some(to) => Some(self.moved_with_call(case, to)),
+                _ if case.was_physically_present() || (!is_inbound_call && routing.inbound.is_some()) => None,
+                Some(to) => Some(self.terminal_change_event(case, to)),
                 None => self.withdraw(case.equipment.clone(), reason.clone()).ok()?.event,
             })
         });
@@ -110,19 +110,19 @@ impl Ledger {
             return Outcome::Refused(Refusal::new(RefusalReason::InvalidArgument, "call", detail));
         }
         let changed = events.iter().flatten().count() as u64;
-        let answer = Answer::Containers {
+        let response = Answer::Containers {
             changed,
             unchanged: events.len() as u64 - changed,
         };
         let mut events = events.into_iter().flatten();
         let event = events.next_back();
         events.for_each(|event| self.log_before(request, event));
-        self.apply_decision(request.by.clone(), Ok(Decision { event, answer }), request.leaves)
+        self.apply_decision(request.by.clone(), Ok(Decision { event, response }), request.leaves)
     }
 
     /// Returns the event that moves a container to terminal `to` with its call. A previously refused discharge report
     /// from that terminal now takes effect.
-    fn moved_with_call(&self, case: &Inspection, to: &TerminalId) -> Event {
+    fn terminal_change_event(&self, case: &Inspection, to: &TerminalId) -> Event {
         let mut destination_reports = case.reports.iter().filter(|recorded| recorded.report.terminal == *to);
         let arrived: Option<ArrivalMode> =
             destination_reports.find_map(|recorded| recorded.report.content.routing.arrived);

@@ -15,13 +15,13 @@ use crate::freight::equipment::EquipmentId;
 use crate::freight::manifest::packed::PackedManifest;
 use crate::freight::manifest::{Announcement, FINDINGS_MAX};
 use crate::freight::routing::{ArrivalMode, Bill, BillNo, Direction};
-use crate::ledger::announcements::{AnnouncementChange, announced_by_another, differing_fields, reference};
+use crate::ledger::announcements::{AnnouncementChange, differing_fields, document_reference, other_source_finding};
 use crate::ledger::documents::{
-    ManifestSlot, earlier_version, is_copy, is_from_message, is_of_another_voyage, is_revision_of, marked_if_amended,
-    omits_dangerous_goods, rolled_manifest_index,
+    ManifestSlot, earlier_version_index, is_copy, is_for_another_voyage, is_from_message, is_revision_of,
+    omits_dangerous_goods, rolled_manifest_index, with_amended_response,
 };
-use crate::ledger::validation::{invalid, refuse};
-use crate::ledger::visits::Journey;
+use crate::ledger::validation::{invalid_field, refuse};
+use crate::ledger::visits::VisitMatch;
 use crate::ledger::{Decision, Ledger};
 use crate::log::command::{DocumentCommand, ExternalBody, Revision};
 use crate::log::event::Event;
@@ -46,12 +46,12 @@ impl Ledger {
             return self.apply_without_reconciling(request, body);
         }
         let equipment = announcement.equipment.clone();
-        let mut report = Report::of(announcement);
+        let mut report = Report::from_announcement(announcement);
         let ended = self.ended_visit_of(&equipment, &report);
-        if let Some(visit) = ended.filter(|_| revision.is_some() || self.is_filed_late(announcement)) {
+        if let Some(visit) = ended.filter(|_| revision.is_some() || self.is_for_ended_visit(announcement)) {
             let revision = revision.unwrap_or(Revision::Original);
             report.content = report.content.sealed();
-            return self.file_late_report(request, &visit, report, revision, &announcement.findings);
+            return self.store_late_report(request, &visit, report, revision, &announcement.findings);
         }
         let before = self.open_inspection(&equipment).cloned();
         let outcome = match before
@@ -60,11 +60,11 @@ impl Ledger {
         {
             Some(open) if is_stale_arrival(open, announcement) => {
                 report.content = report.content.sealed();
-                let found =
+                let differences =
                     self.comparison_context(open)
                         .compare_report(&report.content, None, request.source.as_str());
                 let findings = [
-                    self.findings_for(found, false),
+                    self.findings_for_differences(differences, false),
                     self.unread_text_findings(open, Some(&report.content), &announcement.findings),
                 ];
                 self.log_report(request, open, report, findings.concat());
@@ -98,12 +98,12 @@ impl Ledger {
     /// the last transfer, or if it is an empty return that either predates this visit or is reported before the visit's
     /// exit.
     pub(in crate::ledger) fn is_unrelated_arrival(&self, open: &Inspection, announcement: &Announcement) -> bool {
-        let (report, terminal) = (Report::of(announcement), &announcement.terminal);
+        let (report, terminal) = (Report::from_announcement(announcement), &announcement.terminal);
         let is_before_exit_report = || {
             *terminal != open.terminal
                 && self.is_released(open)
-                && !self.is_destination(open, terminal)
-                && self.classify_journey(open, announcement) != Journey::Later
+                && !self.is_permitted_destination(open, terminal)
+                && self.match_announcement_to_visit(open, announcement) != VisitMatch::Later
         };
         let is_return = || {
             report.kind == ReportKind::GateIn
@@ -119,8 +119,12 @@ impl Ledger {
     /// that it displaced.
     fn unstored_document_events(&self, before: &Inspection, after: &Inspection, report: Report) -> Vec<Event> {
         let new = &report.content;
-        let is_revised = |old: &PackedManifest| is_revision_of(old, new) || reference(old) == reference(new);
-        let mut displaced = before.each_declaration().iter().zip(after.each_declaration());
+        let is_revised =
+            |old: &PackedManifest| is_revision_of(old, new) || document_reference(old) == document_reference(new);
+        let mut displaced = before
+            .individual_declarations()
+            .iter()
+            .zip(after.individual_declarations());
         let displaced = displaced.find(|(old, current)| {
             old != current && !is_revised(old) && has_content(old) && !is_duplicate(old, current)
         });
@@ -136,13 +140,14 @@ impl Ledger {
                 &[],
             )
         });
-        let is_stored = before.each_declaration() != after.each_declaration();
+        let is_stored = before.individual_declarations() != after.individual_declarations();
         let is_new = !is_stored && has_content(new) && !after.documents().any(|known| is_duplicate(new, known));
         // For a declaration without routing details, rules see only the visit's route, so a differing route needs a
         // report.
         let port = &new.routing.discharge_port;
-        let is_hidden = is_stored && !new.has_details() && !port.is_empty() && after.routing().discharge_port != *port;
-        if is_new || is_hidden || (before.open_refusal().is_some() && new.has_document()) {
+        let is_route_hidden_from_rules =
+            is_stored && !new.has_details() && !port.is_empty() && after.routing().discharge_port != *port;
+        if is_new || is_route_hidden_from_rules || (before.unresolved_refusal().is_some() && new.has_document()) {
             let new_findings = after.findings.get(before.findings.len()..).unwrap_or_default();
             events.extend(self.store_report_events(after, report, new_findings));
         }
@@ -150,19 +155,20 @@ impl Ledger {
     }
 
     /// Decides how an additional document changes an open visit.
-    pub(in crate::ledger) fn file_document(
+    pub(in crate::ledger) fn decide_additional_document(
         &self,
         open: &Inspection,
         source: &SourceId,
         announcement: Announcement,
         revision: Revision,
     ) -> Result<Decision, Refusal> {
-        let (known, mut new) = (open.each_declaration(), announcement.manifest.clone().sealed());
-        let version = earlier_version(open, &new).filter(|_| !is_plan(&new));
-        let revised = version.filter(|_| revision != Revision::Original);
+        let (stored, mut new) = (open.individual_declarations(), announcement.manifest.clone().sealed());
+        let earlier_index = earlier_version_index(open, &new).filter(|_| !is_plan(&new));
+        let revised = earlier_index.filter(|_| revision != Revision::Original);
         if let Some(index) = revised {
-            new = apply_revision(&known[index], new, revision);
-            new.check().map_err(|error| invalid("announcement.manifest", &error))?;
+            new = apply_revision(&stored[index], new, revision);
+            new.check()
+                .map_err(|error| invalid_field("announcement.manifest", &error))?;
         }
         let rolled = rolled_manifest_index(open, &new);
         let slot = match rolled.or(revised) {
@@ -172,7 +178,7 @@ impl Ledger {
         let is_reannouncement = slot.is_none();
         let index = match slot {
             Some(ManifestSlot::At(Some(index)))
-                if is_copy(&known[index], &new) || is_less_detailed(&new, &known[index]) =>
+                if is_copy(&stored[index], &new) || is_less_detailed(&new, &stored[index]) =>
             {
                 None
             }
@@ -186,8 +192,8 @@ impl Ledger {
         };
         let mismatch = self.visit_mismatch(open, &announcement).filter(|_| rolled.is_none());
         let mut findings =
-            Vec::from_iter(announced_by_another(open, source).filter(|_| is_reannouncement || index.is_none()));
-        findings.extend(self.findings_for(Vec::from_iter(mismatch), false));
+            Vec::from_iter(other_source_finding(open, source).filter(|_| is_reannouncement || index.is_none()));
+        findings.extend(self.findings_for_differences(Vec::from_iter(mismatch), false));
         if let Some(index) = index {
             let change = AnnouncementChange {
                 unchanged: differing_fields(open, &announcement, false),
@@ -198,7 +204,11 @@ impl Ledger {
             };
             return self.change_announcement(open, change, findings);
         }
-        let is_known = lacks_cargo_info(&new) || known.iter().chain([&open.manifest]).any(|one| one.same_cargo(&new));
+        let is_known = lacks_cargo_info(&new)
+            || stored
+                .iter()
+                .chain([&open.manifest])
+                .any(|document| document.same_cargo(&new));
         if is_reannouncement && !is_known {
             let detail = format!("{source} declares other contents than {} did", open.source);
             findings.push(Finding::new(
@@ -207,13 +217,15 @@ impl Ledger {
                 detail,
             ));
         }
-        let found =
-            self.comparison_context(open)
-                .compare_report(&new, version.map(|index| &known[index]), source.as_str());
-        findings.extend(self.findings_for(found, false));
+        let differences = self.comparison_context(open).compare_report(
+            &new,
+            earlier_index.map(|index| &stored[index]),
+            source.as_str(),
+        );
+        findings.extend(self.findings_for_differences(differences, false));
         findings.extend(self.unread_text_findings(open, Some(&new), &announcement.findings));
         let event = self.new_findings_event(open, findings.clone());
-        let answer = Answer::Announced {
+        let response = Answer::Announced {
             inspection: open.no,
             known: true,
             stage: match event {
@@ -223,20 +235,23 @@ impl Ledger {
             findings,
             unchanged: differing_fields(open, &announcement, is_reannouncement && !is_known),
         };
-        Ok(Decision { event, answer })
+        Ok(Decision { event, response })
     }
 
     /// Detects signs that a container left unreported and returned, in a document that could not open a new visit.
     fn visit_mismatch(&self, open: &Inspection, announcement: &Announcement) -> Option<Discrepancy> {
         let (new, terminal) = (&announcement.manifest, &announcement.terminal);
-        if is_of_another_voyage(open, new) {
-            let number = reference(new).unwrap_or_default();
+        if is_for_another_voyage(open, new) {
+            let number = document_reference(new).unwrap_or_default();
             let detail = format!(
                 "manifest {number} is of another voyage, and no loading or gate-out has ended the earlier visit"
             );
             return Some(Discrepancy::declared(Difference::Visit, detail));
         }
-        let mode = new.routing.arrived.filter(|_| !self.is_destination(open, terminal))?;
+        let mode = new
+            .routing
+            .arrived
+            .filter(|_| !self.is_permitted_destination(open, terminal))?;
         let is_late = open
             .visit
             .transferred
@@ -244,7 +259,7 @@ impl Ledger {
             .is_some_and(|(_, origin)| origin == terminal);
         let import_became_export =
             (open.routing().direction, new.routing.direction) == (Some(Direction::Import), Some(Direction::Export));
-        let detail = if *terminal != open.terminal && open.was_seen() && !is_late {
+        let detail = if *terminal != open.terminal && open.was_physically_present() && !is_late {
             format!("it arrived at {terminal} without a permit")
         } else if import_became_export && mode == ArrivalMode::GateIn && !new.empty && !open.left_unreleased() {
             "it is announced as an import, and came in by land as an export".to_owned()
@@ -263,16 +278,17 @@ impl Ledger {
     ) -> Result<Decision, Refusal> {
         let case = self.announced_inspection(&equipment)?;
         let found = (0..)
-            .zip(case.each_declaration())
-            .find(|(_, one)| is_from_message(one, message_reference));
+            .zip(case.individual_declarations())
+            .find(|(_, item)| is_from_message(item, message_reference));
         let cancelled = BTreeSet::from_iter(bills);
-        let is_cancelled = |bill: &Bill| bills.iter().any(|one| one.is_compatible_with(&bill.number));
+        let is_cancelled = |bill: &Bill| bills.iter().any(|item| item.is_compatible_with(&bill.number));
         // A master bill covers its house bills.
         let found = found.filter(|(_, old)| {
             let mut masters = old.routing.bills.iter().filter(|bill| !bill.house).peekable();
             masters.peek().is_none() || !masters.all(is_cancelled)
         });
-        let Some((at, old, rest)) = found.and_then(|(at, old)| Some((at, old, without_consignments(old, &cancelled)?)))
+        let Some((index, old, rest)) =
+            found.and_then(|(index, old)| Some((index, old, without_consignments(old, &cancelled)?)))
         else {
             return self.cancel(equipment, message_reference);
         };
@@ -284,12 +300,12 @@ impl Ledger {
         let change = AnnouncementChange {
             amendment: Amendment::default(),
             declaration: Some(rest.into()),
-            replaces: Some(at),
+            replaces: Some(index),
             document_findings: Vec::new(),
             unchanged: Vec::new(),
         };
         self.change_announcement(case, change, Vec::new())
-            .map(marked_if_amended)
+            .map(with_amended_response)
     }
 }
 
@@ -329,8 +345,8 @@ pub(super) fn apply_revision(old: &PackedManifest, new: PackedManifest, revision
 /// Returns whether `new` is a plan that would only lose information by replacing `earlier`.
 fn is_less_detailed(new: &PackedManifest, earlier: &PackedManifest) -> bool {
     let omits = omits_dangerous_goods(new, earlier) && !is_revision_of(earlier, new);
-    let confirms = new.routing.arrived.is_some() && !corrects_plan(new, earlier);
-    is_plan(new) && new.empty == earlier.empty && (omits || confirms)
+    let only_confirms_arrival = new.routing.arrived.is_some() && !corrects_plan(new, earlier);
+    is_plan(new) && new.empty == earlier.empty && (omits || only_confirms_arrival)
 }
 
 fn has_content(document: &PackedManifest) -> bool {

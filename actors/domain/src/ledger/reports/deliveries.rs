@@ -80,7 +80,7 @@ impl Ledger {
 
     pub(in crate::ledger) fn expect_delivery(
         &mut self,
-        spot: LogPosition,
+        position: LogPosition,
         terminal: &TerminalId,
         equipment: EquipmentId,
     ) {
@@ -89,8 +89,8 @@ impl Ledger {
                 pending.pop_back();
             }
             pending.push_back(PendingDelivery {
-                entry: spot.entry,
-                at: spot.at,
+                entry: position.entry,
+                at: position.at,
                 equipment,
             });
         }

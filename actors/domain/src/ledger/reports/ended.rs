@@ -14,7 +14,7 @@ use crate::freight::equipment::EquipmentId;
 use crate::freight::manifest::packed::PackedManifest;
 use crate::freight::manifest::{Announcement, Manifest};
 use crate::freight::routing::{Routing, VesselCall};
-use crate::ledger::announcements::{reference, unread_text};
+use crate::ledger::announcements::{document_reference, filter_unread_text_findings};
 use crate::ledger::documents::is_revision_of;
 use crate::ledger::visits::EndedVisit;
 use crate::ledger::{Decision, Ledger};
@@ -22,10 +22,10 @@ use crate::log::command::{ExternalBody, Revision, TargetingCommand, VisitCommand
 use crate::log::event::Event;
 use crate::log::outcome::{Answer, Outcome};
 use crate::log::transitions::LogPosition;
-use crate::screening::comparison::{VisitDocuments, is_plan, is_really_empty};
+use crate::screening::comparison::{VisitDocuments, is_plan, is_plausibly_empty};
 use crate::screening::gate::needs_review;
 use crate::screening::inspection::{Inspection, Stage};
-use crate::screening::report::{RecordedReport, Report, ReportKind, accepted};
+use crate::screening::report::{RecordedReport, Report, ReportKind, accepted_report_contents};
 use crate::screening::targeting::Evaluation;
 use crate::screening::visit::{StopKey, StopTarget};
 
@@ -34,7 +34,7 @@ pub(super) const TIME_ZONE_MARGIN_MS: u64 = 12 * 3600 * 1000;
 
 impl EndedVisit {
     /// Returns the report of the visit's departure, if any.
-    pub(super) fn exit(&self) -> Option<&RecordedReport> {
+    pub(super) fn exit_report(&self) -> Option<&RecordedReport> {
         let mut exits = self.reports.iter().filter(|recorded| recorded.report.kind.is_exit());
         let closing_exit = exits.clone().rfind(|recorded| recorded.at == self.at);
         closing_exit.or_else(|| exits.find(|recorded| recorded.at > self.at))
@@ -43,7 +43,7 @@ impl EndedVisit {
     /// Returns whether a move happened before the visit's departure, or `None` if the timestamps are inconclusive.
     pub(super) fn includes_move(&self, moved_at: Option<Timestamp>) -> Option<bool> {
         let moved_at = moved_at?;
-        match self.exit().and_then(|exit| exit.report.moved_at()) {
+        match self.exit_report().and_then(|exit| exit.report.moved_at()) {
             Some(left_at) => (moved_at != left_at).then_some(moved_at < left_at),
             None if moved_at > self.at => Some(false),
             None => (self.was_reported && self.at.millis_since(moved_at) > TIME_ZONE_MARGIN_MS).then_some(true),
@@ -51,7 +51,7 @@ impl EndedVisit {
     }
 
     fn documents(&self) -> impl Iterator<Item = &PackedManifest> {
-        self.declarations.iter().chain(accepted(&self.reports))
+        self.declarations.iter().chain(accepted_report_contents(&self.reports))
     }
 }
 
@@ -65,16 +65,19 @@ impl Ledger {
             open.is_some_and(|case| refers_to_visit(new, &case.routing(), case.accepted_documents()))
         };
         // An empty return falls between two laden visits and belongs to neither.
-        let is_return = report.kind == ReportKind::GateIn && is_really_empty(new);
+        let is_return = report.kind == ReportKind::GateIn && is_plausibly_empty(new);
         let mut visits = self
             .ended_visits(equipment)
-            .filter(|visit| !is_return || visit.declarations.iter().all(|one| one.empty));
+            .filter(|visit| !is_return || visit.declarations.iter().all(|declaration| declaration.empty));
         visits.find(|visit| {
             visit.includes_move(report.moved_at()).unwrap_or_else(|| {
                 // A container that left by land may come back for the same call.
-                let has_sailed = visit.exit().is_some_and(|exit| exit.report.kind == ReportKind::Loading);
+                let has_sailed = visit
+                    .exit_report()
+                    .is_some_and(|exit| exit.report.kind == ReportKind::Loading);
                 let may_return = !has_sailed
-                    && (report.kind == ReportKind::GateIn || (visit.exit().is_some() && new.routing.is_outbound()));
+                    && (report.kind == ReportKind::GateIn
+                        || (visit.exit_report().is_some() && new.routing.is_outbound()));
                 !may_return && refers_to_visit(new, &visit.routing, visit.documents()) && !matches_open_visit()
             })
         })
@@ -82,8 +85,8 @@ impl Ledger {
 
     /// Returns whether an announcement refers to an ended visit at the announcing terminal, wherever the container is
     /// now. A matching reference is not enough, because callers of `Announce` reuse references.
-    pub(in crate::ledger) fn is_filed_late(&self, announcement: &Announcement) -> bool {
-        let ended = || self.ended_visit_of(&announcement.equipment, &Report::of(announcement));
+    pub(in crate::ledger) fn is_for_ended_visit(&self, announcement: &Announcement) -> bool {
+        let ended = || self.ended_visit_of(&announcement.equipment, &Report::from_announcement(announcement));
         self.reconciles_reports()
             && !is_exercise(&announcement.findings)
             && !announcement.manifest.routing().is_empty()
@@ -91,7 +94,7 @@ impl Ledger {
     }
 
     /// Stores a report with an ended visit, and raises the `late` alarm if it would have stopped the container.
-    pub(super) fn file_late_report(
+    pub(super) fn store_late_report(
         &mut self,
         request: &mut RequestContext<'_>,
         visit: &EndedVisit,
@@ -115,8 +118,10 @@ impl Ledger {
         };
         let digest = |manifest: &PackedManifest| manifest.document.as_ref().map(|document| document.digest);
         let is_known_document = visit.documents().any(|known| digest(known) == digest(new));
-        let unread = unread_text(document_findings).next().filter(|_| !is_known_document);
-        let is_first_exit = report.kind.is_exit() && visit.exit().is_none();
+        let unread = filter_unread_text_findings(document_findings)
+            .next()
+            .filter(|_| !is_known_document);
+        let is_first_exit = report.kind.is_exit() && visit.exit_report().is_none();
         if unread.is_none() && !is_first_exit && visit.documents().any(|known| is_duplicate(new, known)) {
             return self.apply_decision(request.by.clone(), Decision::no_change(answer), request.leaves);
         }
@@ -146,11 +151,11 @@ impl Ledger {
         source: &SourceId,
     ) -> Option<String> {
         let (new, declarations) = (&report.content, &visit.declarations);
-        let known = VisitDocuments {
+        let context = VisitDocuments {
             declarations,
             reports: &visit.reports,
-            judged: true,
-            selective: true,
+            is_selection_final: true,
+            selection_depends_on_goods: true,
             baseline: visit.baseline.as_ref(),
             ..VisitDocuments::default()
         };
@@ -164,25 +169,30 @@ impl Ledger {
                 && !are_different_consignments(old, new)
                 && (old.same_cargo(new) || !new.routing.bills.is_empty())
         };
-        let version = same_kind()
+        let earlier_version = same_kind()
             .find(|(_, old)| is_same_document(old, new))
             .or_else(|| same_kind().find(|(_, old)| is_same_consignment(old)));
-        let mut found = match version {
-            _ if is_plan(new) || lacks_cargo_info(new) => known.compare_report(new, None, source.as_str()),
-            Some((at, old)) => known.compare_revision(Some(&apply_revision(old, new.clone(), revision)), Some(at)),
-            None => known.compare_revision(Some(new), None),
+        let mut differences = match earlier_version {
+            _ if is_plan(new) || lacks_cargo_info(new) => context.compare_report(new, None, source.as_str()),
+            Some((at, old)) => context.compare_revision(Some(&apply_revision(old, new.clone(), revision)), Some(at)),
+            None => context.compare_revision(Some(new), None),
         };
-        found.extend(land_exit_difference(&visit.routing, report).filter(|_| visit.exit().is_none()));
-        if let Some(finding) = self.findings_for(found, true).into_iter().find(needs_review) {
+        differences.extend(land_exit_difference(&visit.routing, report).filter(|_| visit.exit_report().is_none()));
+        if let Some(finding) = self
+            .findings_for_differences(differences, true)
+            .into_iter()
+            .find(needs_review)
+        {
             return Some(format!("a contradicting document ({})", finding.detail));
         }
-        let spot = LogPosition {
+        let position = LogPosition {
             entry: EntryNo(0),
-            number: self.number,
+            number: self.command_no,
             at: self.now,
         };
         let announcement = bare_announcement(visit, report, merge_as_one_load(declarations));
-        let mut case = Inspection::from_announcement(spot, visit.inspection, source.clone(), announcement, Vec::new());
+        let mut case =
+            Inspection::from_announcement(position, visit.inspection, source.clone(), announcement, Vec::new());
         (case.declarations, case.reports) = (declarations.clone(), visit.reports.clone());
         let (bills, rules) = (case.possible_bills(), self.matching_rules(&case));
         case.reports.push(RecordedReport {
@@ -241,8 +251,8 @@ impl Ledger {
         };
         let detail = format!("it was put on hold after the exit that ended {no}; if it has left, close this visit");
         Some(Event::Announced {
-            inspection: InspectionNo(self.number.0),
-            announcement: bare_announcement(&visit, &visit.exit()?.report, manifest.into()),
+            inspection: InspectionNo(self.command_no.0),
+            announcement: bare_announcement(&visit, &visit.exit_report()?.report, manifest.into()),
             findings: vec![Finding::new(FindingCode::PlanDiffers, "visit", detail)],
         })
     }
@@ -261,7 +271,7 @@ fn bare_announcement(visit: &EndedVisit, report: &Report, manifest: PackedManife
 }
 
 fn is_same_document(old: &PackedManifest, new: &PackedManifest) -> bool {
-    reference(new).is_some_and(|wanted| reference(old) == Some(wanted) || is_revision_of(old, new))
+    document_reference(new).is_some_and(|wanted| document_reference(old) == Some(wanted) || is_revision_of(old, new))
 }
 
 /// Returns whether a document refers to a visit: by voyage or, unless their calls differ, by bill or reference.

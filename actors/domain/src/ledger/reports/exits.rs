@@ -12,16 +12,16 @@ use crate::freight::equipment::EquipmentId;
 use crate::freight::manifest::packed::PackedManifest;
 use crate::freight::manifest::{FINDINGS_MAX, TEXT_MAX};
 use crate::freight::routing::{Direction, Routing, search_key};
-use crate::ledger::announcements::reference;
-use crate::ledger::documents::earlier_version;
+use crate::ledger::announcements::document_reference;
+use crate::ledger::documents::earlier_version_index;
 use crate::ledger::exits::{DUPLICATE_EXIT_WINDOW_MS, is_exit_allowed};
-use crate::ledger::validation::{check_reason, invalid};
+use crate::ledger::validation::{check_reason, invalid_field};
 use crate::ledger::visits::EndedVisit;
 use crate::ledger::{Decision, Ledger, RESPONSE_RETENTION_MS};
 use crate::log::command::{ReportCommand, Revision};
 use crate::log::event::{Actor, Event};
 use crate::log::outcome::{Answer, Outcome};
-use crate::screening::comparison::{Discrepancy, is_really_empty};
+use crate::screening::comparison::{Discrepancy, is_plausibly_empty};
 use crate::screening::inspection::Inspection;
 use crate::screening::policy::Difference;
 use crate::screening::report::{RecordedReport, Report, ReportKind, possible_bills};
@@ -32,7 +32,7 @@ const SAME_MOVE_TOLERANCE_MS: u64 = 5 * 60 * 1000;
 impl Ledger {
     pub(super) fn apply_report(&mut self, request: &mut RequestContext<'_>, mut command: ReportCommand) -> Outcome {
         if let Err(error) = command.report.content.check() {
-            return Outcome::Refused(invalid("report", &error));
+            return Outcome::Refused(invalid_field("report", &error));
         } else if command.report.remark.len() > TEXT_MAX || command.findings.len() > FINDINGS_MAX {
             let message =
                 format!("its remark has more than {TEXT_MAX} bytes, or it has more than {FINDINGS_MAX} findings");
@@ -50,7 +50,7 @@ impl Ledger {
         } = command;
         let ended = self.ended_visit_of(&equipment, &report);
         if let Some(visit) = ended.filter(|_| report.kind == ReportKind::Refused) {
-            return self.file_late_report(request, &visit, report, Revision::Change, &[]);
+            return self.store_late_report(request, &visit, report, Revision::Change, &[]);
         }
         let mut answer = Answer::Done;
         let open = self.non_simulated_visit(&equipment);
@@ -65,18 +65,19 @@ impl Ledger {
                         self.comparison_context(&case)
                             .compare_report(&report.content, None, request.source.as_str());
                 } else if report.kind == ReportKind::Refused {
-                    let version = earlier_version(&case, &report.content).map(|at| &case.each_declaration()[at]);
+                    let version =
+                        earlier_version_index(&case, &report.content).map(|at| &case.individual_declarations()[at]);
                     differences =
                         self.comparison_context(&case)
                             .compare_report(&report.content, version, "a refused document");
                     differences.push(Discrepancy::observed(
                         Difference::Refused,
-                        format!("a document was refused at {}: {}", self.number, report.remark),
+                        format!("a document was refused at {}: {}", self.command_no, report.remark),
                     ));
                 }
                 if report.kind == ReportKind::Elsewhere
                     && case.routing().loading_port != report.remark
-                    && case.was_seen()
+                    && case.was_physically_present()
                     && !is_exit_allowed(self, &case)
                 {
                     let (alarm, port) = (AlarmKey::Exit(equipment.clone()), &report.remark);
@@ -94,7 +95,7 @@ impl Ledger {
                 };
                 if case.reports.last().is_none_or(|last| *last.report != report) {
                     let findings = [
-                        self.findings_for(differences, false),
+                        self.findings_for_differences(differences, false),
                         self.unread_text_findings(&case, Some(&report.content), &findings),
                     ];
                     self.log_report(request, &case, report, findings.concat());
@@ -122,13 +123,13 @@ impl Ledger {
             .then_some(Event::AlarmRaised { alarm, detail });
         Ok(Decision {
             event,
-            answer: Answer::Done,
+            response: Answer::Done,
         })
     }
 
     fn non_simulated_visit(&self, equipment: &EquipmentId) -> Option<Arc<Inspection>> {
         self.open_inspection(equipment)
-            .filter(|case| !case.is_simulated())
+            .filter(|case| !case.is_exercise())
             .cloned()
     }
 
@@ -182,14 +183,14 @@ impl Ledger {
         }
         let gate = report.remark.clone();
         let decision = match (ended, open) {
-            (Some(visit), _) => return self.file_late_report(request, &visit, report, Revision::Original, &findings),
+            (Some(visit), _) => return self.store_late_report(request, &visit, report, Revision::Original, &findings),
             (None, None) => {
-                let decision = self.exit_without_visit(&equipment, &report);
+                let decision = self.decide_exit_without_visit(&equipment, &report);
                 self.log_before(request, reported_event(None, &equipment, report));
                 decision
             }
-            (None, Some(case)) if self.is_transfer(&case, &report) => {
-                self.compare_exit(request, &case, report, &findings, true);
+            (None, Some(case)) if self.is_transfer_gate_out(&case, &report) => {
+                self.reconcile_exit(request, &case, report, &findings, true);
                 Decision::no_change(Answer::Moving { inspection: case.no })
             }
             (None, Some(case)) if self.is_limited_to_other_terminals(by, &case) => {
@@ -198,10 +199,10 @@ impl Ledger {
             }
             (None, Some(case)) => {
                 let by_land = report.kind == ReportKind::GateOut;
-                let permit = self.permit_under_standing(&case, None).filter(|_| by_land);
+                let permit = self.standing_permit_event(&case, None).filter(|_| by_land);
                 let is_permitted = permit.is_some() || case.visit.valid_permit(self.now).is_some();
                 permit.into_iter().for_each(|event| self.log_before(request, event));
-                self.compare_exit(request, &case, report, &findings, is_permitted);
+                self.reconcile_exit(request, &case, report, &findings, is_permitted);
                 self.decide_exit(by, equipment, gate, by_land)
             }
         };
@@ -215,7 +216,7 @@ impl Ledger {
         let mut known = visit.reports.iter();
         if known.any(|known| is_same_move(known, report, nothing_pending.then_some(self.now))) {
             return true;
-        } else if visit.exit().is_some() || !visit.may_be_at(&report.terminal) {
+        } else if visit.exit_report().is_some() || !visit.may_be_at(&report.terminal) {
             return false;
         }
         // The visit was ended by a gate system or by the next arrival before this report came in.
@@ -251,15 +252,15 @@ impl Ledger {
             .moved_at()
             .is_some_and(|at| case.announced_at.millis_since(at) > TIME_ZONE_MARGIN_MS);
         let is_booked = case.routing().direction == Some(Direction::Export) && report.kind != ReportKind::Loading;
-        is_really_empty(&report.content)
+        is_plausibly_empty(&report.content)
             && !case.manifest.empty
-            && (is_old || (is_booked && !case.was_seen()))
+            && (is_old || (is_booked && !case.was_physically_present()))
             && !self.has_pending_controls(&case.equipment)
     }
 
     /// Returns whether `report` is the gate-out of a completed transfer, which can be reported after the arrival at the
     /// destination.
-    fn is_transfer(&self, case: &Inspection, report: &Report) -> bool {
+    fn is_transfer_gate_out(&self, case: &Inspection, report: &Report) -> bool {
         let Some((at, origin)) = case
             .visit
             .transferred
@@ -278,10 +279,10 @@ impl Ledger {
 
     /// Returns whether the container is empty and the document refers to no held bill.
     pub(in crate::ledger) fn is_empty_without_held_bill(&self, content: &PackedManifest) -> bool {
-        is_really_empty(content) && possible_bills(content).all(|bill| self.holds_on_bill(&bill).next().is_none())
+        is_plausibly_empty(content) && possible_bills(content).all(|bill| self.holds_on_bill(&bill).next().is_none())
     }
 
-    fn exit_without_visit(&self, equipment: &EquipmentId, report: &Report) -> Result<Decision, Refusal> {
+    fn decide_exit_without_visit(&self, equipment: &EquipmentId, report: &Report) -> Result<Decision, Refusal> {
         if self.is_empty_without_held_bill(&report.content) && !self.has_pending_controls(equipment) {
             return Decision::no_change(Answer::Done);
         }
@@ -303,7 +304,7 @@ impl Ledger {
         };
         Ok(Decision {
             event,
-            answer: Answer::Exit {
+            response: Answer::Exit {
                 inspection: None,
                 free: false,
             },
@@ -312,7 +313,7 @@ impl Ledger {
 
     /// Stores an exit report and compares it with the visit. A blocking difference revokes the release, so that the
     /// exit raises an alarm.
-    fn compare_exit(
+    fn reconcile_exit(
         &mut self,
         request: &mut RequestContext<'_>,
         case: &Inspection,
@@ -320,25 +321,25 @@ impl Ledger {
         document_findings: &[Finding],
         is_permitted: bool,
     ) {
-        let (mut known, routing) = (self.comparison_context(case), case.routing());
-        known.judged = true;
-        let mut differences = known.compare_report(&report.content, None, request.source.as_str());
+        let (mut context, routing) = (self.comparison_context(case), case.routing());
+        context.is_selection_final = true;
+        let mut differences = context.compare_report(&report.content, None, request.source.as_str());
         differences.extend(land_exit_difference(&routing, &report).filter(|_| !is_permitted && !case.manifest.empty));
-        let judged_at = case
+        let decided_at = case
             .adjudications
             .last()
-            .map(|one| one.at)
-            .or(case.conclusion.as_ref().map(|one| one.at));
-        let is_early = |(left_at, judged_at): (Timestamp, Timestamp)| {
+            .map(|record| record.at)
+            .or(case.conclusion.as_ref().map(|record| record.at));
+        let is_early = |(left_at, decided_at): (Timestamp, Timestamp)| {
             left_at > case.announced_at
-                && judged_at.millis_since(left_at) > SAME_MOVE_TOLERANCE_MS
+                && decided_at.millis_since(left_at) > SAME_MOVE_TOLERANCE_MS
                 && !self.is_in_lost_period(left_at)
         };
         if self.is_released(case)
             && !is_permitted
             && !case.left_unreleased()
             && case.visit.transferred.is_none()
-            && report.moved_at().zip(judged_at).is_some_and(is_early)
+            && report.moved_at().zip(decided_at).is_some_and(is_early)
         {
             differences.push(Discrepancy::observed(
                 Difference::Visit,
@@ -350,7 +351,7 @@ impl Ledger {
                 match case
                     .reports
                     .iter()
-                    .any(|one| one.report.kind == ReportKind::Shortlanded)
+                    .any(|record| record.report.kind == ReportKind::Shortlanded)
                 {
                     true => Discrepancy::observed(Difference::Visit, "it left, and was reported as shortlanded"),
                     false => Discrepancy::observed(
@@ -360,7 +361,7 @@ impl Ledger {
                 },
             );
         }
-        let mut findings = self.findings_for(differences, true);
+        let mut findings = self.findings_for_differences(differences, true);
         findings.extend(self.unread_text_findings(case, Some(&report.content), document_findings));
         let rules_before = self.matching_rules(case);
         self.log_report(request, case, report, findings);
@@ -370,7 +371,7 @@ impl Ledger {
             .get(case.no)
             .map(|case| self.matching_rules(case))
             .unwrap_or_default();
-        let selected = Vec::from_iter(case.targeting.selection.iter().flat_map(|one| one.rules()));
+        let selected = Vec::from_iter(case.targeting.selection.iter().flat_map(|record| record.rules()));
         let (equipment, no) = (&case.equipment, case.no);
         if let Some(rule) = rules_after
             .into_iter()
@@ -390,8 +391,11 @@ impl Ledger {
     /// Returns the alarm text for a container that leaves while the alarm for one of its refused documents is
     /// unacknowledged.
     pub(in crate::ledger) fn unacknowledged_refusal(&self, case: &Inspection) -> Option<String> {
-        let alarm = AlarmKey::Refused(case.open_refusal()?.terminal.clone());
-        let is_unacknowledged = self.alarms.get(&alarm).is_some_and(|one| one.acknowledged.is_none());
+        let alarm = AlarmKey::Refused(case.unresolved_refusal()?.terminal.clone());
+        let is_unacknowledged = self
+            .alarms
+            .get(&alarm)
+            .is_some_and(|raised| raised.acknowledged.is_none());
         is_unacknowledged.then(|| {
             format!(
                 "{} has left, and a document that names it was refused; see {} and {alarm}",
@@ -427,10 +431,10 @@ fn is_same_move(known: &RecordedReport, new: &Report, now: Option<Timestamp>) ->
     let (before, after) = (seals(old), seals(new));
     let is_resealed = !before.is_empty() && !after.is_empty() && !after.iter().any(|seal| before.contains(seal));
     let same_time = match old.moved_at().zip(new.moved_at()) {
-        Some((one, other)) => one.0.abs_diff(other.0) <= SAME_MOVE_TOLERANCE_MS,
+        Some((old_time, new_time)) => old_time.0.abs_diff(new_time.0) <= SAME_MOVE_TOLERANCE_MS,
         None => now.is_some_and(|now| {
-            let is_copy =
-                reference(&old.content) == reference(&new.content) && is_duplicate(&new.content, &old.content);
+            let is_copy = document_reference(&old.content) == document_reference(&new.content)
+                && is_duplicate(&new.content, &old.content);
             is_copy || (old.content.same_cargo(&new.content) && now.millis_since(known.at) <= DUPLICATE_EXIT_WINDOW_MS)
         }),
     };

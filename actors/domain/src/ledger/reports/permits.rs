@@ -92,7 +92,7 @@ impl Ledger {
 
     pub(super) fn evolve_standing_permit(
         &mut self,
-        spot: LogPosition,
+        position: LogPosition,
         actor: &Actor,
         route: (TerminalId, TerminalId),
         within_ms: Option<u64>,
@@ -105,7 +105,7 @@ impl Ledger {
                 StandingPermit {
                     within_ms,
                     by: principal.clone(),
-                    at: spot.at,
+                    at: position.at,
                     reason,
                 },
             ),
@@ -122,28 +122,28 @@ impl Ledger {
     ) -> Option<(&TerminalId, &StandingPermit)> {
         let mut permits = self.standing_permits();
         let ((_, to), permit) =
-            permits.find(|((from, one), _)| *from == case.terminal && to.is_none_or(|to| to == one))?;
+            permits.find(|((from, candidate), _)| *from == case.terminal && to.is_none_or(|to| to == candidate))?;
         let leaves_by_sea = matches!(
             case.routing().direction,
             Some(Direction::Transhipment | Direction::Export)
         );
         let is_routine = self
-            .release_gate(case)
+            .release_blockers(case)
             .iter()
-            .all(|one| matches!(one, Blocker::Screening | Blocker::Scan | Blocker::ImageReview));
+            .all(|candidate| matches!(candidate, Blocker::Screening | Blocker::Scan | Blocker::ImageReview));
         (leaves_by_sea
-            && case.was_seen()
+            && case.was_physically_present()
             && is_routine
             && !self.is_frozen()
             && !case.manifest.empty
             && case.stage.lane().is_none()
-            && !case.is_simulated())
+            && !case.is_exercise())
         .then_some((to, permit))
     }
 
     /// Returns the event that issues an individual permit under a standing permit, unless the container already has a
     /// valid permit.
-    pub(super) fn permit_under_standing(&self, case: &Inspection, to: Option<&TerminalId>) -> Option<Event> {
+    pub(super) fn standing_permit_event(&self, case: &Inspection, to: Option<&TerminalId>) -> Option<Event> {
         let (to, permit) = self.standing_permit_for(case, to)?;
         case.visit
             .valid_permit(self.now)
@@ -160,7 +160,7 @@ impl Ledger {
 
     /// Applies `standing_permit_event` to a gate report. Also handles gate-ins, which may be reported before the
     /// matching gate-out.
-    pub(super) fn use_standing_permit(&self, by: &Principal, body: &ExternalBody) -> Option<Event> {
+    pub(super) fn standing_permit_event_for_request(&self, by: &Principal, body: &ExternalBody) -> Option<Event> {
         self.standing_permits().next()?;
         let (equipment, to) = match body {
             ExternalBody::RecordExit { equipment, .. }
@@ -180,7 +180,7 @@ impl Ledger {
             _ => return None,
         };
         let case = self.open_inspection(equipment)?;
-        self.permit_under_standing(case, to)
+        self.standing_permit_event(case, to)
             .filter(|_| to.is_some() || !self.is_limited_to_other_terminals(by, case))
     }
 

@@ -27,20 +27,20 @@ pub(in crate::ledger) struct Releases {
     baselines: OrdMap<InspectionNo, Arc<Baseline>>,
     early_exits: OrdMap<InspectionNo, EarlyExit>,
     /// The inspections with an early exit that may have been released. Empty between commands.
-    changed: OrdSet<InspectionNo>,
+    to_recheck: OrdSet<InspectionNo>,
 }
 
-canonical!(struct Releases { baselines, early_exits } besides { changed });
+canonical!(struct Releases { baselines, early_exits } besides { to_recheck });
 
 /// A reported exit without a release. It is tracked until the container has returned and been scanned or examined
 /// again.
 #[derive(Debug, Clone, Copy, PartialEq)]
 struct EarlyExit {
     at: Timestamp,
-    is_back: bool,
+    has_returned: bool,
 }
 
-canonical!(struct EarlyExit { at, is_back });
+canonical!(struct EarlyExit { at, has_returned });
 
 impl Releases {
     pub(in crate::ledger) fn end_visit(&mut self, no: InspectionNo) {
@@ -58,7 +58,7 @@ impl Releases {
 
 impl Ledger {
     /// Returns the inspection's load baseline, or `None` before cluster version 6.
-    pub(in crate::ledger) fn baseline(&self, no: InspectionNo) -> Option<&Baseline> {
+    pub(in crate::ledger) fn declared_load_baseline(&self, no: InspectionNo) -> Option<&Baseline> {
         let stored = self.reconciliation.releases.baselines.get(&no);
         self.is_rule_active(Rule::ReleasesCoverOneLoad)
             .then(|| stored.map_or(Baseline::UNCHANGED, Arc::as_ref))
@@ -70,18 +70,18 @@ impl Ledger {
     }
 
     /// Returns whether a container has left without a release and has not been reported as returned.
-    pub(in crate::ledger) fn is_outside(&self, no: InspectionNo) -> bool {
+    pub(in crate::ledger) fn is_outside_port(&self, no: InspectionNo) -> bool {
         self.reconciliation
             .releases
             .early_exits
             .get(&no)
-            .is_some_and(|exit| !exit.is_back)
+            .is_some_and(|exit| !exit.has_returned)
     }
 
     /// Returns whether a container left without a release so recently that another exit report is a duplicate.
-    pub(in crate::ledger) fn is_same_exit(&self, no: InspectionNo) -> bool {
+    pub(in crate::ledger) fn is_duplicate_exit(&self, no: InspectionNo) -> bool {
         let exit = self.reconciliation.releases.early_exits.get(&no);
-        exit.is_some_and(|exit| !exit.is_back && self.now.millis_since(exit.at) <= DUPLICATE_EXIT_WINDOW_MS)
+        exit.is_some_and(|exit| !exit.has_returned && self.now.millis_since(exit.at) <= DUPLICATE_EXIT_WINDOW_MS)
     }
 
     /// Initialises tracking from the current state of the open visits when cluster version 6 is activated.
@@ -90,7 +90,7 @@ impl Ledger {
             finding.code == FindingCode::LeftUnreleased && !finding.detail.contains(UNREPORTED_GATE_PREFIX)
         };
         for case in Vec::from_iter(self.cases.iter_from(InspectionNo(0)).cloned()) {
-            let baseline = self.comparison_context(&case).accept_all();
+            let baseline = self.comparison_context(&case).baseline_accepting_all();
             let releases = &mut self.reconciliation.releases;
             releases.set_baseline(case.no, baseline);
             if case.findings.iter().any(is_exit) {
@@ -98,23 +98,23 @@ impl Ledger {
                     case.no,
                     EarlyExit {
                         at: self.now,
-                        is_back: false,
+                        has_returned: false,
                     },
                 );
-                releases.changed.insert(case.no);
+                releases.to_recheck.insert(case.no);
             }
         }
     }
 
     /// Updates the load baseline. Must be called before `event` is applied.
     pub(in crate::ledger) fn track_load(&mut self, no: InspectionNo, event: &Event) {
-        let known = || Some(self.comparison_context(self.cases.get(no)?));
+        let context = || Some(self.comparison_context(self.cases.get(no)?));
         let baseline = match event {
             _ if !self.is_rule_active(Rule::ReleasesCoverOneLoad) => None,
             Event::Amended {
                 declaration, replaces, ..
             } if declaration.is_some() || replaces.is_some() => {
-                known().and_then(|known| known.baseline_after(declaration.as_ref(), *replaces))
+                context().and_then(|context| context.baseline_after(declaration.as_ref(), *replaces))
             }
             Event::Concluded { .. }
             | Event::Observed { .. }
@@ -125,7 +125,7 @@ impl Ledger {
             | Event::Ruled {
                 ruling: Ruling::Release,
                 ..
-            } => known().map(|known| known.accept_all()),
+            } => context().map(|context| context.baseline_accepting_all()),
             _ => None,
         };
         if let Some(baseline) = baseline {
@@ -137,7 +137,9 @@ impl Ledger {
     pub(in crate::ledger) fn track_exit(&mut self, no: InspectionNo, event: &Event) {
         let is_tracked = self.is_rule_active(Rule::ExitsSpendReleases);
         let Releases {
-            early_exits, changed, ..
+            early_exits,
+            to_recheck,
+            ..
         } = &mut self.reconciliation.releases;
         if is_tracked
             && matches!(event, Event::LeftUnreleased { gate, .. } if !gate.starts_with(UNREPORTED_GATE_PREFIX))
@@ -146,27 +148,33 @@ impl Ledger {
                 no,
                 EarlyExit {
                     at: self.now,
-                    is_back: false,
+                    has_returned: false,
                 },
             );
         }
         let Some(exit) = early_exits.get(&no).copied() else {
             return;
         };
-        changed.insert(no);
+        to_recheck.insert(no);
         match event {
             Event::PassStarted { .. }
             | Event::Moved {
                 arrived: Some(ArrivalMode::GateIn),
                 ..
             } => {
-                early_exits.insert(no, EarlyExit { is_back: true, ..exit });
+                early_exits.insert(
+                    no,
+                    EarlyExit {
+                        has_returned: true,
+                        ..exit
+                    },
+                );
             }
             Event::EvidenceRecorded {
                 completes_pass: true, ..
             }
             | Event::ExaminationRecorded { .. }
-                if exit.is_back =>
+                if exit.has_returned =>
             {
                 early_exits.remove(&no);
             }
@@ -175,21 +183,21 @@ impl Ledger {
     }
 
     pub(in crate::ledger) fn next_early_exit_closure(&mut self) -> Option<Event> {
-        while let Some(no) = self.reconciliation.releases.changed.get_min().copied() {
-            if let due @ Some(_) = self.cases.get(no).and_then(|case| self.close_if_left_early(case)) {
+        while let Some(no) = self.reconciliation.releases.to_recheck.get_min().copied() {
+            if let due @ Some(_) = self.cases.get(no).and_then(|case| self.early_exit_closure_event(case)) {
                 return due;
             }
-            self.reconciliation.releases.changed.remove(&no);
+            self.reconciliation.releases.to_recheck.remove(&no);
         }
         None
     }
 
     /// Returns the event that closes the visit, if its container is now cleared but has already left.
-    pub(in crate::ledger) fn close_if_left_early(&self, case: &Inspection) -> Option<Event> {
+    pub(in crate::ledger) fn early_exit_closure_event(&self, case: &Inspection) -> Option<Event> {
         let exit = self.reconciliation.releases.early_exits.get(&case.no)?;
         let may_leave =
             matches!(case.stage, Stage::Released | Stage::Observed) && is_cleared(self, case) && !self.is_frozen();
-        let was_rescanned = exit.is_back && has_image_since(case, exit.at);
+        let was_rescanned = exit.has_returned && has_image_since(case, exit.at);
         (may_leave && !was_rescanned).then(|| Event::VisitClosed {
             inspection: case.no,
             equipment: case.equipment.clone(),

@@ -14,7 +14,7 @@ use crate::screening::report::Report;
 use crate::screening::visit::StopTarget;
 
 /// Maximum length of a carrier or terminal code, such as a SCAC or a UN/LOCODE.
-const CODE_MAX: usize = 5;
+const CODE_LEN_MAX: usize = 5;
 /// The previous leader's progress is unknown, so a new leader rescreens this period around each watch-list import and
 /// before its own term.
 const RESCREEN_MARGIN_MS: u64 = 3600 * 1000;
@@ -24,13 +24,13 @@ const IMPORT_AGE_MAX_MS: u64 = 7 * 24 * 3600 * 1000;
 impl Ledger {
     /// Returns the periods whose departures a new leader must rescreen, in order. The last period is open-ended.
     pub fn rescreening_periods(&self, now: Timestamp) -> Vec<Range<Timestamp>> {
-        periods(self.watch_lists().map(|import| import.at).collect(), now)
+        periods_around_imports(self.watch_lists().map(|import| import.at).collect(), now)
     }
 
     /// Returns the held bills to search for in party fields, each with the time of its hold. Empty before cluster
     /// version 5.
     pub fn held_bills(&self) -> impl Iterator<Item = (&BillNo, Timestamp)> {
-        self.stops().filter_map(|record| match &record.stop.key.target {
+        self.agency_holds().filter_map(|record| match &record.stop.key.target {
             StopTarget::Bill(number) if self.reconciles_reports() => Some((number, record.stop.at)),
             _ => None,
         })
@@ -57,9 +57,9 @@ impl Ledger {
             _ if !self.reconciles_reports() => None,
             ExternalBody::Announce(announcement)
             | ExternalBody::Document(DocumentCommand::Declare { announcement, .. })
-                if self.is_filed_late(announcement) =>
+                if self.is_for_ended_visit(announcement) =>
             {
-                self.ended_visit_of(&announcement.equipment, &Report::of(announcement))
+                self.ended_visit_of(&announcement.equipment, &Report::from_announcement(announcement))
             }
             ExternalBody::Document(DocumentCommand::Report(command))
                 if self.open_inspection(&command.equipment).is_none() =>
@@ -69,18 +69,18 @@ impl Ledger {
             _ => None,
         };
         let Some(visit) = visit else { return Vec::new() };
-        let reported = visit.reports.iter().map(|one| &one.report.content);
+        let reported = visit.reports.iter().map(|document| &document.report.content);
         Vec::from_iter(
             visit
                 .declarations
                 .iter()
                 .chain(reported)
-                .flat_map(|one| one.parties.iter().cloned()),
+                .flat_map(|document| document.parties.iter().cloned()),
         )
     }
 }
 
-fn periods(mut imports: Vec<Timestamp>, now: Timestamp) -> Vec<Range<Timestamp>> {
+fn periods_around_imports(mut imports: Vec<Timestamp>, now: Timestamp) -> Vec<Range<Timestamp>> {
     let before = |at: Timestamp| Timestamp(at.0.saturating_sub(RESCREEN_MARGIN_MS));
     imports.retain(|at| *at < now && now.millis_since(*at) <= IMPORT_AGE_MAX_MS);
     imports.sort_unstable();
@@ -95,10 +95,15 @@ fn periods(mut imports: Vec<Timestamp>, now: Timestamp) -> Vec<Range<Timestamp>>
 impl PartyRole {
     /// Returns the party role under which to store routine text for matching against later watch lists and holds. Only
     /// names and text that contains a reference are stored, and never under a trader's role.
-    pub fn of_routine_text(role: Option<Self>, value: &str) -> Option<Self> {
-        let is_code = value.len() <= CODE_MAX && !value.contains(' ');
+    pub fn for_routine_text(role: Option<Self>, value: &str) -> Option<Self> {
+        let is_code = value.len() <= CODE_LEN_MAX && !value.contains(' ');
         let should_store = (role.is_some() && !is_code) || !references_in(value).is_empty();
         should_store.then(|| role.filter(|role| *role == Self::Carrier).unwrap_or(Self::Other))
+    }
+
+    #[doc(hidden)]
+    pub fn of_routine_text(role: Option<Self>, value: &str) -> Option<Self> {
+        Self::for_routine_text(role, value)
     }
 }
 
@@ -107,11 +112,11 @@ impl Manifest {
     /// (`listed`) or exceeds the party limit.
     pub fn add_routine_text(&mut self, listed: Vec<Party>, others: Vec<Party>) -> Option<Finding> {
         let capacity = PARTIES_MAX.saturating_sub(self.parties.len());
-        let stops = !listed.is_empty() || others.len() > capacity;
+        let blocks_release = !listed.is_empty() || others.len() > capacity;
         self.parties.extend(listed.into_iter().chain(others).take(capacity));
         // The sender can read this text, so it must not mention watch lists.
         let detail = "check the carriers, terminals, contacts, instructions and labels in the original";
-        stops.then(|| Finding::new(FindingCode::TextUnread, "routine text", detail))
+        blocks_release.then(|| Finding::new(FindingCode::TextUnread, "routine text", detail))
     }
 }
 
@@ -141,7 +146,7 @@ mod tests {
     fn new_leader_rescreens_around_recent_imports_and_before_its_term() {
         let hour = |count: u64| Timestamp(count * RESCREEN_MARGIN_MS);
         assert_eq!(
-            periods(vec![hour(990), hour(100), hour(900)], hour(1000)),
+            periods_around_imports(vec![hour(990), hour(100), hour(900)], hour(1000)),
             [
                 hour(899)..hour(901),
                 hour(989)..hour(991),
@@ -160,7 +165,7 @@ mod tests {
             (None, "stow with EXL2600124", Some(Other)),
             (None, "keep away from heat", None),
         ] {
-            assert_eq!(PartyRole::of_routine_text(role, value), expected, "{value}");
+            assert_eq!(PartyRole::for_routine_text(role, value), expected, "{value}");
         }
     }
 

@@ -36,10 +36,15 @@ impl Ledger {
     }
 
     /// Returns the open inspections stopped by a find or watch list.
-    pub fn stopped_by(&self, cause: &Cause) -> impl Iterator<Item = &Arc<Inspection>> {
+    pub fn inspections_stopped_by(&self, cause: &Cause) -> impl Iterator<Item = &Arc<Inspection>> {
         self.cases
             .iter_from(InspectionNo(0))
             .filter(move |case| is_stopped_by(case, cause))
+    }
+
+    #[doc(hidden)]
+    pub fn stopped_by(&self, cause: &Cause) -> impl Iterator<Item = &Arc<Inspection>> {
+        self.inspections_stopped_by(cause)
     }
 
     pub(in crate::ledger) fn withdraw_cause(
@@ -58,10 +63,10 @@ impl Ledger {
                     format!("{no} still has its find; correct the examination record or reverse the seizure first");
                 return refuse(RefusalReason::WrongStage, "inspection", detail);
             }
-            Cause::Find(no) => self.stops.has_find_of(*no),
+            Cause::Find(no) => self.agency_holds.has_find_of(*no),
             Cause::Scan(_) => false,
         };
-        let stopped = self.stopped_by(&cause).count() as u64;
+        let stopped = self.inspections_stopped_by(&cause).count() as u64;
         if !is_in_force && stopped == 0 {
             return refuse(
                 RefusalReason::InvalidArgument,
@@ -111,7 +116,7 @@ impl Ledger {
 
     pub(super) fn evolve_withdrawal(&mut self, cause: Cause) {
         match &cause {
-            Cause::Find(no) => self.stops.remove_finds_of(*no),
+            Cause::Find(no) => self.agency_holds.remove_finds_of(*no),
             Cause::List(name) => self.delete_watch_list(name),
             Cause::Scan(_) => {}
         }
@@ -149,7 +154,7 @@ impl Ledger {
     }
 
     /// Returns the event that removes a withdrawn cause from an inspection, if any.
-    pub(in crate::ledger) fn withdrawal_entry_for(&self, case: &Inspection) -> Option<Event> {
+    pub(in crate::ledger) fn cause_removal_event(&self, case: &Inspection) -> Option<Event> {
         let mut withdrawn = self.reconciliation.withdrawals.withdrawn.keys();
         let cause = withdrawn.find(|cause| is_stopped_by(case, cause))?.clone();
         let selection = case
@@ -166,17 +171,26 @@ impl Ledger {
         );
         let stage = match &targeting.selection {
             // Keep the stage if another find on the container's bills replaces the withdrawn one.
-            _ if self.find_entry_for(&after).is_some() || !is_selected || case.awaited(self.now).is_some() => None,
+            _ if self.related_find_event_for(&after).is_some()
+                || !is_selected
+                || case.pending_ruling(self.now).is_some() =>
+            {
+                None
+            }
             Some(selection) if is_changeable(case) => {
-                let inspected = case.passes.0 > 0 || !case.adjudications.is_empty() || targeting.found().is_some();
+                let inspected =
+                    case.passes.0 > 0 || !case.adjudications.is_empty() || targeting.examination_has_finds().is_some();
                 let held = targeting.examination_due || targeting.is_on_hold();
                 Some(self.stage_for_controls(&after, selection.needs_lane(), targeting.review_due || inspected, held))
             }
             _ => {
-                let (blockers, approved) = (Vec::from_iter(after.blocker_counts()), self.was_approved(case));
+                let (blockers, approved) = (
+                    Vec::from_iter(after.blocker_counts()),
+                    self.has_valid_release_approval(case),
+                );
                 match blockers[..] {
                     [(Blocker::ImageReview, _)] if approved && case.stage == Stage::Held => Some(Stage::UnderReview),
-                    _ => (self.release_gate(&after) == [Blocker::Decision] && approved).then_some(Stage::Released),
+                    _ => (self.release_blockers(&after) == [Blocker::Decision] && approved).then_some(Stage::Released),
                 }
             }
         };

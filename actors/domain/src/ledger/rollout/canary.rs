@@ -8,7 +8,7 @@
 use crate::base::id::{Digest, EntryNo, InspectionNo, LaneId, PassNo};
 use crate::base::refusal::{Refusal, RefusalReason};
 use crate::base::version::Rule;
-use crate::ledger::validation::invalid;
+use crate::ledger::validation::invalid_field;
 use crate::ledger::{Decision, Ledger};
 use crate::log::event::Event;
 use crate::screening::inspection::Inspection;
@@ -22,18 +22,23 @@ const MAX_CONSECUTIVE_UNASSESSED: u32 = 5;
 
 impl Ledger {
     /// Whether a container belongs to the canary, is ready for its conclusion, and is not assessed yet.
-    pub fn awaits_assessment(&self, case: &Inspection) -> bool {
+    pub fn awaits_canary_assessment(&self, case: &Inspection) -> bool {
         let (Some(run), Some((_, active))) = (self.rollout.running(), self.policy()) else {
             return false;
         };
         let assessment = case.rollout.assessment.as_ref();
         run.canary
             .as_ref()
-            .is_some_and(|one| one.takes_on_lanes(run.started.entry, case, &self.measuring_lanes_if_ready(case)))
-            && assessment.is_none_or(|one| one.run != run.started.entry)
+            .is_some_and(|value| value.selects_on_lanes(run.started.entry, case, &self.measuring_lanes_if_ready(case)))
+            && assessment.is_none_or(|value| value.run != run.started.entry)
             && self
-                .second_look_due(case, active, &self.verdict_of(case, active))
+                .required_rescan(case, active, &self.compute_verdict(case, active))
                 .is_none()
+    }
+
+    #[doc(hidden)]
+    pub fn awaits_assessment(&self, case: &Inspection) -> bool {
+        self.awaits_canary_assessment(case)
     }
 
     /// Returns the lanes that measured a container. Empty if the container is not ready for its conclusion or cannot be
@@ -43,11 +48,11 @@ impl Ledger {
             Vec::from_iter(case.stage.lane())
         } else if self.is_rule_active(Rule::ScannersBelongToLanes) && self.is_satisfied_by_scans(case) {
             // The stored readings of a shared image can show the whole trailer, which a replay would compare with one manifest.
-            if case.weighed_scans().any(|attached| attached.scan.containers > 1) {
+            if case.contributing_scans().any(|attached| attached.scan.containers > 1) {
                 return Vec::new();
             }
             Vec::from_iter(
-                case.weighed_scans()
+                case.contributing_scans()
                     .filter_map(|attached| self.lane_of_scan(&attached.scan)),
             )
         } else {
@@ -56,50 +61,50 @@ impl Ledger {
     }
 
     /// Returns the policy that would decide `case` now, with its digest. Pass the digest to
-    /// [`Inspection::as_judged_by`] to get the view of the case that this policy evaluates.
+    /// [`Inspection::with_evidence_for_policy`] to get the view of the case that this policy evaluates.
     pub fn deciding_policy(&self, case: &Inspection) -> Option<(Digest, &Policy)> {
         let (digest, active) = self.policy()?;
         let assessment = case.rollout.assessment.as_ref();
-        let Some(run) = assessment.and_then(|one| self.active_run(one.run).ok()) else {
+        let Some(run) = assessment.and_then(|assessed| self.active_run(assessed.run).ok()) else {
             return Some((digest, active));
         };
         let candidate = self.policies.get(&run.policy)?;
-        let proposed = self.verdict_of(&case.as_judged_by(run.policy), candidate);
-        let active_overrules = case.active_overrides_canary(active, &self.verdict_of(case, active), &proposed);
+        let proposed = self.compute_verdict(&case.with_evidence_for_policy(run.policy), candidate);
+        let active_overrules = case.active_overrides_canary(active, &self.compute_verdict(case, active), &proposed);
         Some(match mutant!(CanaryLowersNuclear, false, active_overrules) {
             true => (digest, active),
             false => (run.policy, candidate),
         })
     }
 
-    pub(in crate::ledger) fn assess(
+    pub(in crate::ledger) fn assess_for_canary(
         &self,
         run: EntryNo,
         no: InspectionNo,
         pass: PassNo,
         evidence: &[Evidence],
     ) -> Result<Decision, Refusal> {
-        let (run, case) = (self.active_run(run)?, self.known_inspection(no)?);
-        if case.passes != pass || !self.awaits_assessment(case) {
+        let (run, case) = (self.active_run(run)?, self.require_inspection(no)?);
+        if case.passes != pass || !self.awaits_canary_assessment(case) {
             let detail = format!("pass {pass} of {no} does not wait for the canary");
             return Err(Refusal::new(RefusalReason::StalePlan, "inspection", detail));
         }
         for (index, item) in evidence.iter().enumerate() {
             check_reinterpreted(case, item, &evidence[..index])?;
         }
-        let ((_, active), (_, candidate)) = (self.policy_in_force()?, self.candidate(run.policy)?);
+        let ((_, active), (_, candidate)) = (self.require_policy()?, self.require_candidate(run.policy)?);
         let entry = case.evidence.last().map_or(run.started.entry, |item| item.entry);
-        let verdict = self.verdict_of(&case.with_evidence(evidence, entry, self.now), candidate);
+        let verdict = self.compute_verdict(&case.with_evidence(evidence, entry, self.now), candidate);
         Decision::event(Event::CanaryAssessed {
             run: run.started.entry,
             policy: run.policy,
             evidence: evidence.to_vec(),
-            comparison: Comparison::of(
+            comparison: Comparison::from_verdicts(
                 case,
                 entry,
                 self.now,
                 active,
-                &self.verdict_of(case, active),
+                &self.compute_verdict(case, active),
                 Some(&verdict),
             ),
         })
@@ -109,7 +114,7 @@ impl Ledger {
     /// failing to assess containers.
     pub fn rollback_due(&self) -> Option<Event> {
         let run = self.rollout.running()?;
-        if run.unassessed >= MAX_CONSECUTIVE_UNASSESSED {
+        if run.consecutive_unassessed >= MAX_CONSECUTIVE_UNASSESSED {
             return Some(Event::RolloutStopped {
                 policy: run.policy,
                 reason: format!(
@@ -118,7 +123,7 @@ impl Ledger {
             });
         }
         Some(Event::CanaryRolledBack {
-            side: run.test.breach()?,
+            side: run.hold_rate_test.breach()?,
             policy: run.policy,
             held: run.tally.candidate_held(),
             containers: run.tally.containers(),
@@ -129,7 +134,7 @@ impl Ledger {
 /// Validates reinterpreted evidence. A candidate's models may weigh the same readings differently, but must not change
 /// their origin or age, or drop a finding about their authenticity (invariant P7).
 fn check_reinterpreted(case: &Inspection, item: &Evidence, earlier_items: &[Evidence]) -> Result<(), Refusal> {
-    item.check().map_err(|error| invalid("evidence", &error))?;
+    item.check().map_err(|error| invalid_field("evidence", &error))?;
     let refuse = |detail| Err(Refusal::new(RefusalReason::InvalidArgument, "evidence", detail));
     let same_source = |other: &Evidence| other.readings == item.readings;
     if earlier_items
@@ -138,7 +143,7 @@ fn check_reinterpreted(case: &Inspection, item: &Evidence, earlier_items: &[Evid
     {
         return refuse("it has the same piece twice");
     }
-    let Some(recorded) = case.position_of(item).map(|at| &case.evidence[at].evidence) else {
+    let Some(recorded) = case.matching_evidence_index(item).map(|at| &case.evidence[at].evidence) else {
         return match case.evidence_at(&case.evidence_set()).into_iter().any(same_source) {
             true => Ok(()),
             false => refuse("it does not come from the recorded readings"),

@@ -15,28 +15,30 @@ use crate::screening::rollout::{Comparison, Evaluation, Side};
 const CANDIDATES_MAX: usize = 64;
 
 impl Ledger {
-    pub(in crate::ledger) fn evolve_rollout(&mut self, spot: LogPosition, actor: Actor, event: Event) {
+    pub(in crate::ledger) fn evolve_rollout(&mut self, position: LogPosition, actor: Actor, event: Event) {
         match event {
             Event::LaneModeSet {
                 lane,
                 observe_only: true,
                 reason,
             } => {
-                self.rollout.observing.insert(lane, spot.entry);
-                if self.closed > 0 || self.cases.len() > 0 {
+                self.rollout.observing.insert(lane, position.entry);
+                if self.closed_count > 0 || self.cases.len() > 0 {
                     let action = format!("made {lane} observe-only, because {reason}");
-                    self.raise_alarm_for_action(AlarmKey::Observing(lane), spot, &actor, &action);
+                    self.raise_alarm_for_action(AlarmKey::Observing(lane), position, &actor, &action);
                 }
             }
             Event::LaneModeSet { lane, .. } => drop(self.rollout.observing.remove(&lane)),
-            Event::PolicyProposed { policy, evaluation } => self.store_candidate(spot, policy, evaluation),
+            Event::PolicyProposed { policy, evaluation } => self.store_candidate(position, policy, evaluation),
             Event::PolicyApproved { policy, reason } => {
                 let Actor::External { principal, .. } = &actor else {
                     return;
                 };
                 let origins = self.origins_of(principal);
                 if let Some(candidate) = self.rollout.candidates.get_mut(&policy) {
-                    candidate.approvals.push((Activation::at(spot, actor, reason), origins));
+                    candidate
+                        .approvals
+                        .push((Activation::at(position, actor, reason), origins));
                 }
             }
             Event::FairnessChecked { policy, check } => {
@@ -46,40 +48,49 @@ impl Ledger {
             }
             Event::RolloutRequirementsSet { requirements, reason } => {
                 let before = std::mem::replace(&mut self.rollout.requirements, requirements);
-                if requirements.lowers(&before) {
+                if requirements.is_weaker_than(&before) {
                     let action = format!("lowered the checkpoints for new policies, because {reason}");
-                    self.raise_alarm_for_action(AlarmKey::Rollout(RolloutAlarm::Checkpoints), spot, &actor, &action);
+                    self.raise_alarm_for_action(
+                        AlarmKey::Rollout(RolloutAlarm::Checkpoints),
+                        position,
+                        &actor,
+                        &action,
+                    );
                 }
             }
             Event::RolloutStarted { policy, canary, reason } => {
-                let started = Activation::at(spot, actor, reason);
+                let started = Activation::at(position, actor, reason);
                 self.end_run(Ending::Stopped, &started);
                 self.rollout.run = Some(Run {
                     policy,
                     canary,
                     started,
                     ended: None,
-                    cursor: spot.entry,
+                    cursor: position.entry,
                     tally: Default::default(),
-                    test: Default::default(),
-                    unassessed: 0,
+                    hold_rate_test: Default::default(),
+                    consecutive_unassessed: 0,
                 });
             }
             Event::RolloutStopped { policy, reason } if actor == Actor::Cluster => {
-                self.end_canary(spot, policy, Ending::Stopped, reason);
+                self.end_canary(position, policy, Ending::Stopped, reason);
             }
-            Event::RolloutStopped { reason, .. } => self.end_run(Ending::Stopped, &Activation::at(spot, actor, reason)),
-            Event::ShadowCompared { comparisons, .. } => comparisons.iter().for_each(|one| self.tally_comparison(one)),
+            Event::RolloutStopped { reason, .. } => {
+                self.end_run(Ending::Stopped, &Activation::at(position, actor, reason))
+            }
+            Event::ShadowCompared { comparisons, .. } => {
+                comparisons.iter().for_each(|item| self.tally_comparison(item))
+            }
             Event::CanaryAssessed { ref comparison, .. } => {
                 self.tally_comparison(comparison);
-                self.apply_to_inspection(spot, comparison.inspection, &actor, event);
+                self.apply_to_inspection(position, comparison.inspection, &actor, event);
             }
             Event::CanaryRolledBack {
                 policy,
                 side,
                 held,
                 containers,
-            } => self.roll_back(spot, policy, side, (held, containers)),
+            } => self.roll_back(position, policy, side, (held, containers)),
             events_outside!(Rollout) => {}
         }
     }
@@ -88,34 +99,39 @@ impl Ledger {
     pub(in crate::ledger) fn raise_alarm_for_action(
         &mut self,
         key: AlarmKey,
-        spot: LogPosition,
+        position: LogPosition,
         actor: &Actor,
         action: &str,
     ) {
         if let Actor::External { principal, .. } = actor {
-            self.forget_unless_renewed(&key);
-            self.raise(key.clone(), spot.entry, spot.at, format!("{principal} {action}"));
-            self.mark_involved(key, &[principal]);
+            self.remove_alarm_before_v4(&key);
+            self.raise_or_renew_alarm(
+                key.clone(),
+                position.entry,
+                position.at,
+                format!("{principal} {action}"),
+            );
+            self.bar_from_acknowledging(key, &[principal]);
         }
     }
 
-    fn store_candidate(&mut self, spot: LogPosition, policy: Arc<Policy>, evaluation: Option<Evaluation>) {
+    fn store_candidate(&mut self, position: LogPosition, policy: Arc<Policy>, evaluation: Option<Evaluation>) {
         let digest = policy.digest();
         self.policies.insert(digest, policy);
         let running = self.rollout.running().map(|run| run.policy);
         let candidates = &mut self.rollout.candidates;
         let previous = candidates.remove(&digest);
         let idle = candidates.iter().filter(|(digest, _)| Some(**digest) != running);
-        let oldest = idle.min_by_key(|(_, one)| one.entry).map(|(digest, _)| *digest);
+        let oldest = idle.min_by_key(|(_, stored)| stored.entry).map(|(digest, _)| *digest);
         if let Some(oldest) = oldest.filter(|_| candidates.len() >= CANDIDATES_MAX) {
             candidates.remove(&oldest);
         }
         let candidate = Candidate {
-            entry: spot.entry,
+            entry: position.entry,
             evaluation,
-            shadow_ms: previous.as_ref().map_or(0, |one| one.shadow_ms),
-            shadow_containers: previous.as_ref().map_or(0, |one| one.shadow_containers),
-            fairness: previous.and_then(|one| one.fairness),
+            shadow_ms: previous.as_ref().map_or(0, |stored| stored.shadow_ms),
+            shadow_containers: previous.as_ref().map_or(0, |stored| stored.shadow_containers),
+            fairness: previous.and_then(|stored| stored.fairness),
             // Earlier approvals applied to a different evaluation.
             approvals: Vec::new(),
         };
@@ -125,9 +141,9 @@ impl Ledger {
     fn tally_comparison(&mut self, comparison: &Comparison) {
         let Some(run) = &mut self.rollout.run else { return };
         run.tally.add(comparison);
-        run.unassessed = 0;
+        run.consecutive_unassessed = 0;
         match (&run.canary, comparison.candidate) {
-            (Some(canary), Some(tier)) => run.test.observe(canary.band, tier > Tier::Release),
+            (Some(canary), Some(tier)) => run.hold_rate_test.observe(canary.band, tier > Tier::Release),
             (Some(_), None) => {}
             (None, tier) => {
                 run.cursor.0 = comparison.entry.0 + 1;
@@ -141,15 +157,18 @@ impl Ledger {
     /// Updates the run's counters if a canary container is being concluded without an assessment.
     pub(in crate::ledger) fn count_if_unassessed(&mut self, no: InspectionNo) {
         if self.rollout.running().is_some()
-            && self.cases.get(no).is_some_and(|case| self.awaits_assessment(case))
+            && self
+                .cases
+                .get(no)
+                .is_some_and(|case| self.awaits_canary_assessment(case))
             && let Some(run) = &mut self.rollout.run
         {
             run.tally.skipped += 1;
-            run.unassessed += 1;
+            run.consecutive_unassessed += 1;
         }
     }
 
-    fn roll_back(&mut self, spot: LogPosition, policy: Digest, side: Side, (held, containers): (u64, u64)) {
+    fn roll_back(&mut self, position: LogPosition, policy: Digest, side: Side, (held, containers): (u64, u64)) {
         let Some(canary) = self.rollout.running().and_then(|run| run.canary.as_ref()) else {
             return;
         };
@@ -158,16 +177,16 @@ impl Ledger {
             side.as_str(),
             canary.band
         );
-        self.end_canary(spot, policy, Ending::RolledBack(side), reason);
+        self.end_canary(position, policy, Ending::RolledBack(side), reason);
     }
 
-    fn end_canary(&mut self, spot: LogPosition, policy: Digest, ending: Ending, reason: String) {
+    fn end_canary(&mut self, position: LogPosition, policy: Digest, end_reason: Ending, reason: String) {
         let name = self.policies.get(&policy).map_or("", |policy| &policy.name);
         let detail = format!("the canary of policy {name} was rolled back: {reason}");
         let key = AlarmKey::Rollout(RolloutAlarm::Canary);
-        self.forget_unless_renewed(&key);
-        self.raise(key, spot.entry, spot.at, detail);
-        self.end_run(ending, &Activation::at(spot, Actor::Cluster, reason));
+        self.remove_alarm_before_v4(&key);
+        self.raise_or_renew_alarm(key, position.entry, position.at, detail);
+        self.end_run(end_reason, &Activation::at(position, Actor::Cluster, reason));
         if let Some(candidate) = self.rollout.candidates.get_mut(&policy) {
             candidate.approvals.clear();
         }
@@ -175,15 +194,15 @@ impl Ledger {
 
     /// Ends the active run when a policy is activated, and discards that policy's progress as a candidate.
     pub(in crate::ledger) fn end_rollout(&mut self, activated: Digest, activation: &Activation) {
-        let ending = match self.rollout.running() {
+        let end_reason = match self.rollout.running() {
             Some(run) if run.policy == activated => Ending::Activated,
             _ => Ending::Superseded,
         };
-        self.end_run(ending, activation);
+        self.end_run(end_reason, activation);
         self.rollout.candidates.remove(&activated);
     }
 
-    fn end_run(&mut self, ending: Ending, ended_by: &Activation) {
+    fn end_run(&mut self, end_reason: Ending, ended_by: &Activation) {
         let Some(policy) = self.rollout.running().map(|run| run.policy) else {
             return;
         };
@@ -192,7 +211,7 @@ impl Ledger {
             candidate.shadow_ms = shadow_ms;
         }
         if let Some(run) = &mut self.rollout.run {
-            run.ended = Some((ending, ended_by.clone()));
+            run.ended = Some((end_reason, ended_by.clone()));
         }
     }
 }

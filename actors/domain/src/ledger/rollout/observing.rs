@@ -17,7 +17,7 @@ use crate::screening::scans::FIRST_SCAN_PASS;
 impl Inspection {
     /// Whether `verdict` flags the container because of sensor measurements, rather than only documents or missing
     /// evidence.
-    pub(in crate::ledger) fn is_suspected_by(&self, verdict: &Verdict) -> bool {
+    pub(in crate::ledger) fn is_flagged_by_sensors(&self, verdict: &Verdict) -> bool {
         let measured = || {
             self.evidence
                 .iter()
@@ -39,7 +39,7 @@ impl Inspection {
             && self
                 .conclusion
                 .as_ref()
-                .is_some_and(|conclusion| self.is_suspected_by(&conclusion.verdict))
+                .is_some_and(|conclusion| self.is_flagged_by_sensors(&conclusion.verdict))
     }
 }
 
@@ -56,7 +56,8 @@ impl Ledger {
     pub(in crate::ledger) fn is_conclusion_advisory(&self, case: &Inspection) -> bool {
         let targeting = &case.targeting;
         let binding = targeting.hold.is_some() || targeting.review_due || targeting.examination_due;
-        let binding = binding || (self.is_rule_active(Rule::ReleasesAreGated) && case.needs_more_than_analyst());
+        let binding =
+            binding || (self.is_rule_active(Rule::ReleasesAreGated) && case.needs_officer_ignoring_image_review());
         if self.rollout.observing.is_empty() || binding || case.second_look.is_some() {
             return false;
         }
@@ -89,29 +90,32 @@ impl Ledger {
     /// Returns the observed containers that go under review if `lane` starts enforcing, because no other process would
     /// decide them afterwards. These are the containers that the lane scanned, or all in its terminal if it is the last
     /// observe-only lane there.
-    pub fn reviewed_on_enforcement(&self, lane: LaneId) -> Vec<&Inspection> {
+    pub fn inspections_to_review_if_enforcing(&self, lane: LaneId) -> Vec<&Inspection> {
         let applies = self.is_rule_active(Rule::EnforcementEndsObservation) && self.is_observe_only(lane);
-        let Some(spec) = self.lane(lane).filter(|_| applies).map(|one| &one.spec) else {
+        let Some(spec) = self.lane(lane).filter(|_| applies).map(|record| &record.spec) else {
             return Vec::new();
         };
         let is_last = self
             .lanes()
             .all(|(id, other)| id == lane || other.spec.terminal != spec.terminal || !self.is_observe_only(id));
         let was_scanned = |case: &Inspection| {
-            let mut scans = case.scans.iter().filter(|one| !one.detached);
-            let mut readings = case.evidence.iter().filter_map(|one| one.evidence.readings.as_ref());
-            scans.any(|one| self.lane_of_scan(&one.scan) == Some(lane))
+            let mut scans = case.scans.iter().filter(|record| !record.detached);
+            let mut readings = case
+                .evidence
+                .iter()
+                .filter_map(|record| record.evidence.readings.as_ref());
+            scans.any(|record| self.lane_of_scan(&record.scan) == Some(lane))
                 || readings.any(|range| spec.devices.iter().any(|device| device.id == range.device))
         };
         self.inspections_from(InspectionNo(0))
             .map(|case| &**case)
-            .filter(|case| case.stage == Stage::Observed && !case.is_simulated())
+            .filter(|case| case.stage == Stage::Observed && !case.is_exercise())
             .filter(|case| (is_last && case.terminal == spec.terminal) || was_scanned(case))
             .collect()
     }
 
     /// Returns the events to log before a command that removes an observe-only lane or switches it to enforcing.
-    pub(in crate::ledger) fn observations_ended_by(&self, body: &ExternalBody) -> Vec<Event> {
+    pub(in crate::ledger) fn observation_end_events(&self, body: &ExternalBody) -> Vec<Event> {
         let lane = match body {
             ExternalBody::RemoveLane { lane }
             | ExternalBody::Rollout(RolloutCommand::SetLaneMode {
@@ -123,7 +127,7 @@ impl Ledger {
             _ => None,
         };
         lane.into_iter()
-            .flat_map(|lane| self.reviewed_on_enforcement(lane))
+            .flat_map(|lane| self.inspections_to_review_if_enforcing(lane))
             .map(|case| Event::ObservationEnded {
                 inspection: case.no,
                 equipment: case.equipment.clone(),
@@ -136,13 +140,13 @@ impl Ledger {
     /// queue.
     pub(in crate::ledger) fn is_exit_expected(&self, case: &Inspection) -> bool {
         use Blocker::{ImageReview, SuspiciousScan, UnreleasedExit, UploadedScan};
-        let mut scans = case.scans.iter().filter(|one| !one.detached);
+        let mut scans = case.scans.iter().filter(|item| !item.detached);
         let blocked_only_by_scan = || {
-            let blockers = self.release_gate(case);
+            let blockers = self.release_blockers(case);
             (blockers.contains(&SuspiciousScan) || blockers.contains(&UploadedScan) || case.has_suspicious_conclusion())
-                && blockers.iter().all(|one| {
+                && blockers.iter().all(|item| {
                     matches!(
-                        one,
+                        item,
                         SuspiciousScan | UploadedScan | ImageReview | UnreleasedExit | Blocker::Decision
                     )
                 })
@@ -153,9 +157,9 @@ impl Ledger {
             both.is_some_and(|(since, conclusion)| *since < conclusion.entry)
         };
         let was_pass_observed = || {
-            let pass_evidence = case.evidence.iter().filter(|one| one.pass < FIRST_SCAN_PASS);
+            let pass_evidence = case.evidence.iter().filter(|item| item.pass < FIRST_SCAN_PASS);
             pass_evidence
-                .filter_map(|one| one.evidence.readings.as_ref())
+                .filter_map(|item| item.evidence.readings.as_ref())
                 .all(|range| {
                     self.lanes()
                         .any(|(id, lane)| lane.spec.device(&range.device).is_some() && observed_at_conclusion(id))
@@ -164,18 +168,18 @@ impl Ledger {
         self.is_rule_active(Rule::ObservedExitsAreExpected)
             && !self.is_frozen()
             && (case.passes.0 == 0 || (case.passes.0 == 1 && case.pass_complete && was_pass_observed()))
-            && (!case.left_unreleased() || self.is_same_exit(case.no))
+            && (!case.left_unreleased() || self.is_duplicate_exit(case.no))
             && case.adjudications.is_empty()
             && case.attention.awaited.is_none()
             && (case.pass_complete || case.usable_scans().next().is_some())
-            && !case.image_reviews.iter().any(|one| one.is_adverse())
-            && scans.all(|one| self.lane_of_scan(&one.scan).is_some_and(observed_at_conclusion))
+            && !case.image_reviews.iter().any(|item| item.is_adverse())
+            && scans.all(|item| self.lane_of_scan(&item.scan).is_some_and(observed_at_conclusion))
             && blocked_only_by_scan()
     }
 
     pub(super) fn set_lane_mode(&self, lane: LaneId, observe_only: bool, reason: String) -> Result<Decision, Refusal> {
         check_reason(&reason)?;
-        self.known_lane(lane)?;
+        self.require_lane(lane)?;
         match self.is_observe_only(lane) == observe_only {
             true => Decision::no_change(Answer::Done),
             false => Decision::event(Event::LaneModeSet {

@@ -7,7 +7,7 @@ use std::sync::Arc;
 use super::Candidate;
 use crate::base::id::{Digest, Principal, Timestamp};
 use crate::base::refusal::{Refusal, RefusalReason};
-use crate::ledger::policies::invalid;
+use crate::ledger::policies::invalid_policy_refusal;
 use crate::ledger::validation::check_reason;
 use crate::ledger::{Decision, Ledger};
 use crate::log::event::Event;
@@ -22,7 +22,7 @@ const APPROVALS_MAX: usize = 16;
 
 /// A promotion criterion that a policy has not met.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Checkpoint {
+pub enum UnmetCriterion {
     /// The policy has no evaluation.
     Evaluation,
     /// The shadow time still required, in milliseconds.
@@ -37,7 +37,10 @@ pub enum Checkpoint {
     Disparities(u32),
 }
 
-impl fmt::Display for Checkpoint {
+#[doc(hidden)]
+pub use self::UnmetCriterion as Checkpoint;
+
+impl fmt::Display for UnmetCriterion {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match *self {
             Self::Evaluation => f.write_str("an evaluation (`policy propose --evaluation`)"),
@@ -66,37 +69,50 @@ impl fmt::Display for Checkpoint {
 impl Ledger {
     /// Returns the unmet criteria that prevent `by` from putting a policy into effect at `now`. If `by` is `None`, any
     /// approval counts.
-    pub fn unmet_checkpoints(&self, policy: &Digest, by: Option<&Principal>, now: Timestamp) -> Vec<Checkpoint> {
+    pub fn unmet_promotion_criteria(
+        &self,
+        policy: &Digest,
+        by: Option<&Principal>,
+        now: Timestamp,
+    ) -> Vec<UnmetCriterion> {
         let (required, candidate) = (self.rollout.requirements, self.rollout.candidates.get(policy));
         let remaining_ms = required.shadow_ms.saturating_sub(self.rollout.shadow_ms(policy, now));
-        let compared = candidate.map_or(0, |one| one.shadow_containers);
+        let compared = candidate.map_or(0, |progress| progress.shadow_containers);
         let containers = required.shadow_containers.saturating_sub(compared);
         let caller_origins = by.map(|by| self.origins_of(by)).unwrap_or_default();
-        let mut approvals = candidate.iter().flat_map(|one| &one.approvals);
+        let mut approvals = candidate.iter().flat_map(|progress| &progress.approvals);
         let approved = approvals.any(|(_, origins)| !origins.iter().any(|origin| caller_origins.contains(origin)));
-        let evaluated = candidate.is_some_and(|one| one.evaluation.is_some());
-        let (min_containers, check) = (required.fairness_containers, candidate.and_then(|one| one.fairness));
-        let (checked, disparities) = check.map_or((0, 0), |one| (one.containers, one.disparities));
+        let evaluated = candidate.is_some_and(|progress| progress.evaluation.is_some());
+        let (min_containers, check) = (
+            required.fairness_containers,
+            candidate.and_then(|progress| progress.fairness),
+        );
+        let (checked, disparities) = check.map_or((0, 0), |progress| (progress.containers, progress.disparities));
         [
-            (required.evaluation && !evaluated, Checkpoint::Evaluation),
-            (remaining_ms > 0, Checkpoint::ShadowTime(remaining_ms)),
-            (containers > 0, Checkpoint::ShadowContainers(containers)),
-            (required.second_approver && !approved, Checkpoint::SecondApprover),
-            (checked < min_containers, Checkpoint::FairnessCheck(min_containers)),
+            (required.evaluation && !evaluated, UnmetCriterion::Evaluation),
+            (remaining_ms > 0, UnmetCriterion::ShadowTime(remaining_ms)),
+            (containers > 0, UnmetCriterion::ShadowContainers(containers)),
+            (required.second_approver && !approved, UnmetCriterion::SecondApprover),
+            (checked < min_containers, UnmetCriterion::FairnessCheck(min_containers)),
             (
                 min_containers > 0 && disparities > 0,
-                Checkpoint::Disparities(disparities),
+                UnmetCriterion::Disparities(disparities),
             ),
         ]
         .into_iter()
-        .filter_map(|(unmet, checkpoint)| unmet.then_some(checkpoint))
+        .filter_map(|(unmet, criterion)| unmet.then_some(criterion))
         .collect()
+    }
+
+    #[doc(hidden)]
+    pub fn unmet_checkpoints(&self, policy: &Digest, by: Option<&Principal>, now: Timestamp) -> Vec<UnmetCriterion> {
+        self.unmet_promotion_criteria(policy, by, now)
     }
 
     /// Refuses a policy that does not meet the promotion criteria, unless this is a rollback.
     pub(in crate::ledger) fn check_promotion_criteria(&self, by: &Principal, policy: &Policy) -> Result<(), Refusal> {
         let digest = policy.digest();
-        let unmet = self.unmet_checkpoints(&digest, Some(by), self.now);
+        let unmet = self.unmet_promotion_criteria(&digest, Some(by), self.now);
         if unmet.is_empty() || self.rollback_target() == Some(digest) {
             return Ok(());
         }
@@ -121,7 +137,7 @@ impl Ledger {
     /// Records a fairness check, unless the stored check covers at least as many containers. This discards stale checks
     /// from a former leader.
     pub(in crate::ledger) fn record_fairness(&self, policy: Digest, check: FairnessCheck) -> Result<Decision, Refusal> {
-        let (candidate, _) = self.candidate(policy)?;
+        let (candidate, _) = self.require_candidate(policy)?;
         if check.containers > candidate.shadow_containers {
             let detail = format!(
                 "the candidate has judged only {} containers in shadow",
@@ -152,7 +168,7 @@ impl Ledger {
         policy: Arc<Policy>,
         evaluation: Option<Evaluation>,
     ) -> Result<Decision, Refusal> {
-        policy.check().map_err(invalid)?;
+        policy.check().map_err(invalid_policy_refusal)?;
         evaluation.as_ref().map(check_evaluation).transpose()?;
         self.check_models(&policy)?;
         let digest = policy.digest();
@@ -165,7 +181,7 @@ impl Ledger {
 
     pub(super) fn approve_policy(&self, by: &Principal, policy: Digest, reason: String) -> Result<Decision, Refusal> {
         check_reason(&reason)?;
-        let approvals = &self.candidate(policy)?.0.approvals;
+        let approvals = &self.require_candidate(policy)?.0.approvals;
         if approvals.iter().any(|(_, origins)| *origins == self.origins_of(by)) {
             return Decision::no_change(Answer::Done);
         }
@@ -188,7 +204,7 @@ impl Ledger {
         }
     }
 
-    pub(super) fn candidate(&self, digest: Digest) -> Result<(&Candidate, &Policy), Refusal> {
+    pub(super) fn require_candidate(&self, digest: Digest) -> Result<(&Candidate, &Policy), Refusal> {
         match (self.rollout.candidates.get(&digest), self.policies.get(&digest)) {
             (Some(candidate), Some(policy)) => Ok((candidate, policy)),
             (_, Some(policy)) if self.policy == Some(digest) => {

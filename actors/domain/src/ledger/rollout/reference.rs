@@ -17,7 +17,7 @@ pub(super) fn result_event(result: &ReferenceResult) -> Event {
 
 impl Ledger {
     /// Validates all results, and returns the event of the last. [`Self::events_before_rollout`] supplies the others.
-    pub(super) fn record_results(&self, results: &[ReferenceResult]) -> Result<Decision, Refusal> {
+    pub(super) fn record_reference_results(&self, results: &[ReferenceResult]) -> Result<Decision, Refusal> {
         let Some(last) = results.last().filter(|_| results.len() <= REFERENCE_RESULTS_MAX) else {
             let detail = format!("send 1 to {REFERENCE_RESULTS_MAX} results at a time");
             return refuse(RefusalReason::InvalidArgument, "results", detail);
@@ -25,7 +25,7 @@ impl Ledger {
         for result in results {
             let is_valid = match self.cases.get(result.inspection) {
                 Some(case) => case.equipment == result.equipment,
-                None => result.inspection.0 < self.number.0,
+                None => result.inspection.0 < self.command_no.0,
             };
             if !is_valid {
                 let detail = format!("{} is not a visit of {}", result.inspection, result.equipment);

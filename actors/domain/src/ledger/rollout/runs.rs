@@ -24,7 +24,7 @@ impl Ledger {
         if !reason.is_empty() {
             check_reason(&reason)?;
         }
-        let (_, policy) = self.candidate(digest)?;
+        let (_, policy) = self.require_candidate(digest)?;
         if let Some(canary) = &mut canary {
             canary.lanes.sort_unstable();
             canary.lanes.dedup();
@@ -61,7 +61,7 @@ impl Ledger {
                 "its limits must be in order, and the upper one above 0 and at most 100 %",
             );
         }
-        canary.lanes.iter().try_for_each(|id| self.known_lane(*id).map(drop))
+        canary.lanes.iter().try_for_each(|id| self.require_lane(*id).map(drop))
     }
 
     pub(super) fn stop_run(&self, reason: String) -> Result<Decision, Refusal> {
@@ -83,7 +83,7 @@ impl Ledger {
 
     /// Records shadow comparisons. Conclusions before the run's cursor are refused, so that none is counted twice after
     /// a leader change.
-    pub(in crate::ledger) fn compare_shadow(
+    pub(in crate::ledger) fn record_shadow_comparisons(
         &self,
         run: EntryNo,
         comparisons: &[Comparison],

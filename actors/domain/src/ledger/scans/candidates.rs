@@ -10,9 +10,9 @@
 
 use std::sync::Arc;
 
-use super::nearby_alarms::notice_of;
+use super::nearby_alarms::build_notice;
 use super::traffic::insert_bounded;
-use super::visits::{MISREAD_MAX, ScanTarget};
+use super::visits::{MISREAD_CHARS_MAX, ScanTarget};
 use crate::base::codec::{canonical, to_bytes};
 use crate::base::finding::{Finding, FindingCode};
 use crate::base::id::{Digest, InspectionNo};
@@ -43,10 +43,10 @@ pub(super) struct UnassignedScan {
     scan: Arc<Scan>,
     /// `false` if the record is merely damaged.
     is_suspicious: bool,
-    stopped: Vec<InspectionNo>,
+    blocked_candidates: Vec<InspectionNo>,
 }
 
-canonical!(struct UnassignedScan { scan, is_suspicious, stopped });
+canonical!(struct UnassignedScan { scan, is_suspicious, blocked_candidates });
 
 /// A pending change to a candidate's notices, caused by the current command. It may need a log entry.
 #[derive(Debug, Clone, PartialEq)]
@@ -78,7 +78,7 @@ impl CandidateCheck {
                 closure: Closure::Identified,
                 ..
             } => Self::Identified(inspection),
-            _ => Self::Closed(event.closes()?),
+            _ => Self::Closed(event.closed_inspection()?),
         })
     }
 }
@@ -91,11 +91,11 @@ impl UnassignedScan {
             review.task.source == ImageSource::Scan(scan.id) && review.outcome == Some(ImageVerdict::Suspicious)
         });
         let is_suspicious = (recorded.suspicion > Tier::Release && !recorded.is_clean_upload()) || flagged_by_analyst;
-        let is_blocking = (is_suspicious || scan.is_damaged()) && !recorded.detached && !scan.is_nearby_alarm();
+        let is_blocking = (is_suspicious || scan.is_damaged()) && !recorded.detached && !scan.is_notice();
         is_blocking.then(|| Self {
             scan: Arc::clone(scan),
             is_suspicious,
-            stopped: Vec::new(),
+            blocked_candidates: Vec::new(),
         })
     }
 
@@ -112,7 +112,7 @@ impl UnassignedScan {
         };
         let detail = format!("{source} has {subject} {relation}; assign it there");
         let finding = Finding::new(FindingCode::ScanUnassigned, "record", detail);
-        Arc::new(notice_of(&self.scan, id, vec![finding]))
+        Arc::new(build_notice(&self.scan, id, vec![finding]))
     }
 }
 
@@ -135,7 +135,7 @@ impl Ledger {
                 }
             }
             Some(CandidateCheck::Detached(no, id)) => {
-                for (key, unassigned) in self.unassigned_of(no) {
+                for (key, unassigned) in self.unassigned_scans_of(no) {
                     // The record may have been rewritten with another image.
                     let has_moved = self
                         .scans
@@ -147,12 +147,12 @@ impl Ledger {
                 }
             }
             Some(CandidateCheck::Identified(no)) => {
-                for (key, unassigned) in self.unassigned_of(no) {
+                for (key, unassigned) in self.unassigned_scans_of(no) {
                     self.unblock_candidates(key, &unassigned);
                 }
             }
             Some(CandidateCheck::Closed(no)) => {
-                for (key, _) in self.unassigned_of(no) {
+                for (key, _) in self.unassigned_scans_of(no) {
                     self.scans.traffic.unassigned.remove(&key);
                 }
             }
@@ -161,12 +161,15 @@ impl Ledger {
     }
 
     /// Whether a scan of `source` has blocked containers, but `assigned_to` is not among them.
-    pub(super) fn frees_all_candidates(&self, source: InspectionNo, assigned_to: InspectionNo) -> bool {
-        let mut blocked_per_scan = self.unassigned_of(source).into_iter().map(|(_, one)| one.stopped);
-        blocked_per_scan.any(|stopped| !stopped.is_empty() && !stopped.contains(&assigned_to))
+    pub(super) fn unblocks_all_candidates(&self, source: InspectionNo, assigned_to: InspectionNo) -> bool {
+        let mut blocked_per_scan = self
+            .unassigned_scans_of(source)
+            .into_iter()
+            .map(|(_, scan)| scan.blocked_candidates);
+        blocked_per_scan.any(|blocked| !blocked.is_empty() && !blocked.contains(&assigned_to))
     }
 
-    fn unassigned_of(&self, source: InspectionNo) -> Vec<(UnassignedKey, UnassignedScan)> {
+    fn unassigned_scans_of(&self, source: InspectionNo) -> Vec<(UnassignedKey, UnassignedScan)> {
         let keys = (source, Digest([0; 32]))..=(source, Digest([u8::MAX; 32]));
         let entries = self.scans.traffic.unassigned.range(keys);
         entries.map(|(key, unassigned)| (*key, unassigned.clone())).collect()
@@ -179,7 +182,7 @@ impl Ledger {
         for unassigned in source
             .scans
             .iter()
-            .filter_map(|one| UnassignedScan::from_recorded(&source, one))
+            .filter_map(|recorded| UnassignedScan::from_recorded(&source, recorded))
         {
             // A change in suspicion or mentioned numbers yields a new notice, which also blocks candidates that were
             // released in the meantime.
@@ -206,12 +209,13 @@ impl Ledger {
         }
     }
 
-    /// Returns [`Scan::distance_to`] for the container, or `None` if it is not a candidate.
+    /// Returns [`Scan::edit_distance_to`] for the container, or `None` if it is not a candidate.
     fn candidate_distance(&self, unassigned: &UnassignedScan, case: &Inspection) -> Option<usize> {
         let scan = &unassigned.scan;
-        let distance = scan.distance_to(&case.equipment);
-        let may_be_in_port = || case.was_seen() || case.ready_at.millis_since(scan.captured_at) <= MAX_SCAN_LEAD_MS;
-        let is_candidate = distance <= if unassigned.is_suspicious { MISREAD_MAX } else { 0 }
+        let distance = scan.edit_distance_to(&case.equipment);
+        let may_be_in_port =
+            || case.was_physically_present() || case.ready_at.millis_since(scan.captured_at) <= MAX_SCAN_LEAD_MS;
+        let is_candidate = distance <= if unassigned.is_suspicious { MISREAD_CHARS_MAX } else { 0 }
             && !case.is_unannounced()
             && (distance == 0 || may_be_in_port())
             && case.scan(scan.id).is_none_or(|own| own.detached)
@@ -222,10 +226,10 @@ impl Ledger {
     fn block_candidate(&mut self, key: UnassignedKey, candidate: InspectionNo, distance: usize) {
         let traffic = &mut self.scans.traffic;
         if let Some(unassigned) = traffic.unassigned.get_mut(&key)
-            && !unassigned.stopped.contains(&candidate)
-            && (distance == 0 || unassigned.stopped.len() < BLOCKED_CANDIDATES_MAX)
+            && !unassigned.blocked_candidates.contains(&candidate)
+            && (distance == 0 || unassigned.blocked_candidates.len() < BLOCKED_CANDIDATES_MAX)
         {
-            unassigned.stopped.push(candidate);
+            unassigned.blocked_candidates.push(candidate);
             traffic
                 .notice_changes
                 .push_back(NoticeChange::Add(candidate, unassigned.notice(key, distance)));
@@ -233,28 +237,28 @@ impl Ledger {
     }
 
     fn unblock_candidates(&mut self, key: UnassignedKey, unassigned: &UnassignedScan) {
-        let stopped = &unassigned.stopped;
+        let blocked = &unassigned.blocked_candidates;
         // A join to a visit outside the candidates contradicts the scanned number, so it is too unreliable to unblock
         // them.
         let is_contradicted = self
             .scans
             .joined_slots(unassigned.scan.id)
-            .any(|slot| !stopped.contains(&slot.inspection));
+            .any(|slot| !blocked.contains(&slot.inspection));
         let traffic = &mut self.scans.traffic;
         traffic.unassigned.remove(&key);
         if !is_contradicted {
             traffic
                 .notice_changes
-                .extend(stopped.iter().map(|no| NoticeChange::Remove(*no, key.1)));
+                .extend(blocked.iter().map(|no| NoticeChange::Remove(*no, key.1)));
         }
     }
 
     /// Returns the next pending event that blocks or unblocks a candidate.
-    pub(in crate::ledger) fn candidate_entry_due(&mut self) -> Option<Event> {
+    pub(in crate::ledger) fn next_candidate_event(&mut self) -> Option<Event> {
         while let Some(change) = self.scans.traffic.notice_changes.front() {
             let due = match change {
-                NoticeChange::Add(no, notice) => self.notice_entry(*no, Arc::clone(notice)),
-                NoticeChange::Remove(no, id) => self.notice_removal(*no, *id),
+                NoticeChange::Add(no, notice) => self.notice_event(*no, Arc::clone(notice)),
+                NoticeChange::Remove(no, id) => self.notice_removal_event(*no, *id),
             };
             if due.is_some() {
                 return due;
@@ -266,14 +270,14 @@ impl Ledger {
 
     /// Returns the event that removes a notice, or `None` if the notice is gone or an officer has already released the
     /// container.
-    fn notice_removal(&self, no: InspectionNo, id: Digest) -> Option<Event> {
+    fn notice_removal_event(&self, no: InspectionNo, id: Digest) -> Option<Event> {
         let case = self.cases.get(no)?;
         case.scan(id).filter(|notice| notice.suspicion > Tier::Release)?;
         let (cause, mut after) = (Cause::Scan(id), Inspection::clone(case));
         after.remove_cause(&cause, None);
         let is_released = case.stage == Stage::UnderReview
-            && self.release_gate(&after) == [Blocker::Decision]
-            && self.was_approved(case)
+            && self.release_blockers(&after) == [Blocker::Decision]
+            && self.has_valid_release_approval(case)
             && !self.has_record_in_inbox(no);
         Some(Event::CauseRemoved {
             inspection: no,

@@ -22,15 +22,15 @@ impl Inspection {
     /// Returns the indices of the conclusion's evidence, plus that of later scans accepted by `is_eligible`. A rescan
     /// replaces all earlier measurements.
     pub(super) fn completed_evidence_set(&self, is_eligible: impl Fn(&RecordedScan) -> bool) -> Vec<u32> {
-        let mut set = Vec::from_iter(self.conclusion.iter().flat_map(|one| &one.evidence).copied());
+        let mut set = Vec::from_iter(self.conclusion.iter().flat_map(|item| &item.evidence).copied());
         set.retain(|index| !self.awaits_rescan() || self.evidence[*index as usize].pass == PassNo(0));
         let is_intact = |index: &u32| !self.is_defective_image(self.evidence[*index as usize].evidence.digest);
         set.retain(is_intact);
-        let mut set = self.supplemented(
+        let mut set = self.supplement_evidence_set(
             set,
             self.scans
                 .iter()
-                .filter(|one| self.flaw_of(one).is_none() && is_eligible(one)),
+                .filter(|item| self.flaw_of(item).is_none() && is_eligible(item)),
         );
         set.retain(is_intact);
         set
@@ -49,10 +49,10 @@ impl Ledger {
     pub(in crate::ledger) fn order_rescan(&self, case: &Inspection, reason: String) -> Result<Decision, Refusal> {
         if case.awaits_rescan() {
             return Decision::no_change(Answer::Done);
-        } else if case.is_simulated() || case.scans.len() >= SCANS_MAX || case.evidence.len() >= EVIDENCE_MAX {
+        } else if case.is_exercise() || case.scans.len() >= SCANS_MAX || case.evidence.len() >= EVIDENCE_MAX {
             let detail = format!("{} cannot take another scan; refer it for an examination", case.no);
             return refuse(RefusalReason::WrongStage, "inspection", detail);
-        } else if case.awaited(self.now).is_some() {
+        } else if case.pending_ruling(self.now).is_some() {
             // A rescan order would discard the pending ruling, and a clean rescan could then release the container
             // (invariant P15).
             let detail = format!("a ruling on {} awaits another officer; decide that first", case.no);
@@ -65,10 +65,10 @@ impl Ledger {
         })
     }
 
-    /// Queues an inspection for [`Self::completion_entry_due`] before a scan is added to it. Skips cases with a pending
+    /// Queues an inspection for [`Self::next_completion_event`] before a scan is added to it. Skips cases with a pending
     /// ruling, because a late record must not override the officers.
     pub(super) fn recheck_completion(&mut self, no: InspectionNo) {
-        let has_pending_ruling = |case: &Inspection| case.awaited(self.now).is_some() && !case.awaits_rescan();
+        let has_pending_ruling = |case: &Inspection| case.pending_ruling(self.now).is_some() && !case.awaits_rescan();
         if self.is_rule_active(Rule::EvidenceIsAwaited)
             && self.cases.get(no).is_some_and(|case| !has_pending_ruling(case))
         {
@@ -89,11 +89,11 @@ impl Ledger {
 
     /// Returns the next event that completes a container's evidence. It is logged after all events that could block the
     /// container.
-    pub(in crate::ledger) fn completion_entry_due(&mut self) -> Option<Event> {
+    pub(in crate::ledger) fn next_completion_event(&mut self) -> Option<Event> {
         while let Some(&no) = self.scans.traffic.completion_checks.get_min() {
-            if let due @ Some(_) =
-                self.completion_event(no, &self.charts.drifting(), |scan| self.is_from_enforcing_lane(scan))
-                && self.cases.get(no).is_none_or(|case| !self.is_rescan_partial(case))
+            if let due @ Some(_) = self.completion_event(no, &self.drift_charts.drifting(), |scan| {
+                self.is_from_enforcing_lane(scan)
+            }) && self.cases.get(no).is_none_or(|case| !self.is_rescan_partial(case))
             {
                 return due;
             }
@@ -111,7 +111,7 @@ impl Ledger {
         if !self.is_rescan_partial(case) {
             return None;
         }
-        self.completion_event(case.no, &self.charts.drifting(), |scan| {
+        self.completion_event(case.no, &self.drift_charts.drifting(), |scan| {
             self.is_from_enforcing_lane(scan)
         })
     }
@@ -122,7 +122,7 @@ impl Ledger {
     }
 
     pub(in crate::ledger) fn complete_rescan(&self, no: InspectionNo) -> Result<Decision, Refusal> {
-        match self.deferred_completion(self.known_inspection(no)?) {
+        match self.deferred_completion(self.require_inspection(no)?) {
             Some(event) => Decision::event(event),
             None => refuse(
                 RefusalReason::StalePlan,
@@ -146,22 +146,22 @@ impl Ledger {
             .filter(|case| (case.awaits_rescan() || case.awaits_late_evidence()) && !self.has_record_in_inbox(no))?;
         let ((digest, active), positions) = (self.policy()?, case.completed_evidence_set(is_eligible));
         let evidence = case.evidence_at(&positions);
-        let has_sensor = |sensor| evidence.iter().any(|one| one.modality == sensor);
+        let has_sensor = |sensor| evidence.iter().any(|item| item.modality == sensor);
         let mut policy = case.policy_for(active).into_owned();
         let is_complete = if case.awaits_rescan() {
             let extra_requirements =
-                Vec::from_iter(active.required.iter().filter(|one| !policy.required.contains(one)));
+                Vec::from_iter(active.required.iter().filter(|item| !policy.required.contains(item)));
             policy.required.extend(extra_requirements.into_iter().cloned());
-            evidence.iter().any(|one| one.modality.is_measured())
+            evidence.iter().any(|item| item.modality.is_measured())
                 && case.rescan_sensors(active).into_iter().all(has_sensor)
         } else {
-            let mut reasons = case.conclusion.iter().flat_map(|one| &one.verdict.reasons);
+            let mut reasons = case.conclusion.iter().flat_map(|item| &item.verdict.reasons);
             reasons.all(|reason| !matches!(reason, Reason::Missing { modality, .. } | Reason::NotSeen { modality, .. } if !has_sensor(*modality)))
         };
         if !is_complete {
             return None;
         }
-        let verdict = FusionRule::AllEvidence.judge(&policy, &case.as_case(&evidence, self.now, drifting));
+        let verdict = FusionRule::AllEvidence.judge(&policy, &case.as_fusion_case(&evidence, self.now, drifting));
         let mut after = Inspection::clone(case);
         after.complete_evidence(positions.clone(), verdict.tier);
         Some(Event::EvidenceCompleted {
@@ -172,7 +172,7 @@ impl Ledger {
             verdict,
             released: after.stage == Stage::UnderReview
                 && after.blocker_counts().next().is_none()
-                && self.was_approved(&after),
+                && self.has_valid_release_approval(&after),
         })
     }
 }

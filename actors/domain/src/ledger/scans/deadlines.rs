@@ -16,7 +16,7 @@ use crate::sensing::lane::Lane;
 use crate::sensing::scan::PassTiming;
 
 /// A required record is overdue this long after the previous record of its pass.
-const DEADLINE_MS: u64 = 5 * 60 * 1000;
+const RECORD_DEADLINE_MS: u64 = 5 * 60 * 1000;
 /// The deadline while a gateway is catching up.
 const EXTENDED_DEADLINE_MS: u64 = 30 * 60 * 1000;
 /// Delivery time allowed for a gateway that sends no heartbeats, in addition to its scanner's offset and window.
@@ -35,7 +35,7 @@ struct LatestPass {
 impl Inspection {
     /// Whether an officer has referred the container for an examination that is still pending.
     pub fn is_referred_for_examination(&self) -> bool {
-        let mut grounds = self.targeting.selection.iter().flat_map(|one| &one.grounds);
+        let mut grounds = self.targeting.selection.iter().flat_map(|selection| &selection.grounds);
         self.targeting.examination_due && grounds.any(|ground| *ground == Ground::Referral(Channel::Examination))
     }
 }
@@ -48,16 +48,16 @@ impl Ledger {
 
     /// Returns the required sensors that have not yet measured a container. If a rescan was ordered, only the rescan
     /// counts.
-    pub(in crate::ledger) fn sensors_outstanding(&self, case: &Inspection, policy: &Policy) -> Vec<Modality> {
+    pub(in crate::ledger) fn outstanding_sensors(&self, case: &Inspection, policy: &Policy) -> Vec<Modality> {
         let (mut sensors, set) = match case.awaits_rescan() {
             true => (
                 case.rescan_sensors(policy),
                 case.completed_evidence_set(|scan| self.is_from_enforcing_lane(scan)),
             ),
-            false => (case.needs(policy), case.evidence_set()),
+            false => (case.required_modalities(policy), case.evidence_set()),
         };
         let evidence = case.evidence_at(&set);
-        sensors.retain(|sensor| sensor.is_measured() && evidence.iter().all(|one| one.modality != *sensor));
+        sensors.retain(|sensor| sensor.is_measured() && evidence.iter().all(|item| item.modality != *sensor));
         sensors
     }
 
@@ -75,7 +75,7 @@ impl Ledger {
         let Some((_, policy)) = self.policy().filter(|_| !self.awaits_documents(case)) else {
             return false;
         };
-        let missing = self.sensors_outstanding(case, policy);
+        let missing = self.outstanding_sensors(case, policy);
         let is_unavailable_everywhere = |sensor: &Modality, is_out_of_service: &dyn Fn(&Lane) -> bool| {
             let lanes = self.lanes.values().filter(|lane| lane.spec.terminal == case.terminal);
             let mut equipped_lanes = lanes.filter(|lane| self.lane_has_sensors(lane, &[*sensor])).peekable();
@@ -90,7 +90,7 @@ impl Ledger {
             return true;
         }
         let is_partly_measured = case
-            .needs(policy)
+            .required_modalities(policy)
             .iter()
             .any(|need| need.is_measured() && !missing.contains(need));
         let is_overdue = |pass: LatestPass| {
@@ -98,7 +98,7 @@ impl Ledger {
                 self.lane(pass.lane)
                     .is_some_and(|lane| self.lane_has_sensors(lane, &[*sensor]))
             };
-            now.millis_since(pass.received_at) >= DEADLINE_MS
+            now.millis_since(pass.received_at) >= RECORD_DEADLINE_MS
                 && missing
                     .iter()
                     .all(|sensor| is_on_pass_lane(sensor) || is_unavailable_everywhere(sensor, &|_| false))
@@ -147,7 +147,7 @@ impl Ledger {
         {
             return true;
         } else if !self.is_rule_active(Rule::EvidenceIsAwaited)
-            || case.is_simulated()
+            || case.is_exercise()
             || (case.second_look.is_some() && case.is_before_pass() && !self.is_satisfied_by_scans(case))
         {
             return false;
@@ -158,21 +158,21 @@ impl Ledger {
         let waited_ms = now.millis_since(pass.received_at);
         let is_being_joined = || {
             self.has_unnumbered_in_inbox(pass.lane, pass.at)
-                || (waited_ms < DEADLINE_MS && self.has_open_join(pass.lane, pass.at, case.no))
+                || (waited_ms < RECORD_DEADLINE_MS && self.has_pending_join(pass.lane, pass.at, case.no))
         };
         if case.suspicion() == Tier::Release && is_being_joined() {
             return true;
         }
         self.scanners_without_record(case, pass).any(|scanner| {
             let is_required = self
-                .sensors_outstanding(case, policy)
+                .outstanding_sensors(case, policy)
                 .iter()
                 .any(|sensor| scanner.provides(sensor));
-            let tolerated = if is_required { Tier::Review } else { Tier::Release };
+            let max_suspicion = if is_required { Tier::Review } else { Tier::Release };
             // Do not wait until the deadline during a live pass: it occupies the lane, and a late record can still
             // complete the evidence.
             let until_deadline = is_required && case.stage.lane().is_none();
-            case.suspicion() <= tolerated && waited_ms < self.wait_ms(scanner, pass, until_deadline, now)
+            case.suspicion() <= max_suspicion && waited_ms < self.record_timeout_ms(scanner, pass, until_deadline, now)
         })
     }
 
@@ -193,12 +193,12 @@ impl Ledger {
                 recorded.scan.origin.scanner() == Some(&scanner.spec.id)
                     && recorded.scan.captured_at.0.abs_diff(pass.at.0) <= 2 * PassTiming::MAX_MS
                     && !recorded.before_referral
-                    && !recorded.scan.is_nearby_alarm()
+                    && !recorded.scan.is_notice()
             })
         })
     }
 
-    fn wait_ms(&self, scanner: &Scanner, pass: LatestPass, until_deadline: bool, now: Timestamp) -> u64 {
+    fn record_timeout_ms(&self, scanner: &Scanner, pass: LatestPass, until_deadline: bool, now: Timestamp) -> u64 {
         let PassTiming { offset_ms, window_ms } = scanner.timing();
         let usual_ms = offset_ms.max(0).unsigned_abs()
             + window_ms
@@ -209,7 +209,7 @@ impl Ledger {
             .is_some_and(|until| until < pass.at.plus_millis(window_ms));
         match (until_deadline, is_working) {
             (true, true) if is_behind => usual_ms.max(EXTENDED_DEADLINE_MS),
-            (true, _) => usual_ms.max(DEADLINE_MS),
+            (true, _) => usual_ms.max(RECORD_DEADLINE_MS),
             (false, true) => usual_ms,
             (false, false) => 0,
         }
@@ -217,15 +217,15 @@ impl Ledger {
 
     fn latest_pass(&self, case: &Inspection) -> Option<LatestPass> {
         if let Stage::InPass { lane } = case.stage {
-            let at = case.evidence.iter().rfind(|one| one.pass == case.passes)?.at;
+            let at = case.evidence.iter().rfind(|recorded| recorded.pass == case.passes)?.at;
             return Some(LatestPass {
                 lane,
                 at,
                 received_at: at,
             });
         }
-        let scans = case.scans.iter().filter(|one| case.flaw_of(one).is_none());
-        let latest = scans.max_by_key(|one| one.scan.captured_at)?;
+        let scans = case.scans.iter().filter(|recorded| case.flaw_of(recorded).is_none());
+        let latest = scans.max_by_key(|recorded| recorded.scan.captured_at)?;
         Some(LatestPass {
             lane: latest.scan.origin.lane()?,
             at: self.timing_of(&latest.scan).lane_time(latest.scan.captured_at),

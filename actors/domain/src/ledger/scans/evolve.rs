@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use super::Scanner;
 use super::registry::LOST_REVISION;
-use super::visits::MISREAD_MAX;
+use super::visits::MISREAD_CHARS_MAX;
 use crate::base::id::{DeviceId, Digest, InspectionNo};
 use crate::base::version::Rule;
 use crate::cluster::alarm::AlarmKey;
@@ -13,18 +13,18 @@ use crate::freight::equipment::EquipmentId;
 use crate::ledger::Ledger;
 use crate::log::event::{Actor, Event, events_outside};
 use crate::log::transitions::LogPosition;
-use crate::screening::images::views_of;
+use crate::screening::images::xray_views;
 use crate::screening::inspection::{Inspection, Stage};
 use crate::screening::policy::Tier;
-use crate::screening::scans::{Flaw, ScanResult};
+use crate::screening::scans::{ScanFlaw, ScanResult};
 use crate::sensing::evidence::Modality;
 use crate::sensing::scan::{Origin, Scan, edit_distance};
 
 impl Ledger {
-    pub(in crate::ledger) fn evolve_scanner(&mut self, spot: LogPosition, actor: &Actor, event: Event) {
+    pub(in crate::ledger) fn evolve_scanner(&mut self, position: LogPosition, actor: &Actor, event: Event) {
         match &event {
             Event::ScannerDefined { spec } => {
-                self.scans.define(spec.clone(), spot.at);
+                self.scans.upsert_scanner(spec.clone(), position.at);
                 self.schedule_lane_check(None);
             }
             Event::ScannerInstalled {
@@ -34,12 +34,12 @@ impl Ledger {
                 timing,
             } => {
                 self.recheck_deferred_rescans();
-                self.evolve_installed(spot, actor, spec, *lane, sensors, *timing);
+                self.evolve_scanner_installed(position, actor, spec, *lane, sensors, *timing);
             }
             Event::ScannerRemoved { scanner } => {
                 self.recheck_deferred_rescans();
                 let lane = self.scanner(scanner).and_then(Scanner::lane);
-                self.scans.remove(scanner);
+                self.scans.remove_scanner(scanner);
                 self.alarms.remove(&AlarmKey::Scanner(scanner.clone()));
                 self.schedule_lane_check(lane);
                 if lane.is_some() {
@@ -56,14 +56,14 @@ impl Ledger {
                 self.scans
                     .traffic
                     .inbox
-                    .push((*inspection, equipment), scan, numbers, spot.at);
+                    .push((*inspection, equipment), scan, numbers, position.at);
                 // A manual upload does not prove that the scanner's connection works.
                 match scan.uploader() {
-                    Some(_) => self.record_upload(scan, spot.at),
-                    None => self.scans.record_delivery(scan, spot.at),
+                    Some(_) => self.record_upload(scan, position.at),
+                    None => self.scans.record_delivery(scan, position.at),
                 }
                 self.store_plate_links(scan, same_plate);
-                self.apply_to_inspection(spot, *inspection, actor, event);
+                self.apply_to_inspection(position, *inspection, actor, event);
             }
             Event::ScanRecorded {
                 inspection,
@@ -86,7 +86,7 @@ impl Ledger {
                     .filter(|_| is_by_lane && scan.origin.scanner().is_none());
                 let part = is_by_lane.then(|| self.scans.traffic.inbox.take(scan)).flatten();
                 self.queue_scan_review(
-                    spot,
+                    position,
                     (no, equipment),
                     scan,
                     (&analysis.evidence[..], result.verdict.scores),
@@ -98,33 +98,36 @@ impl Ledger {
                     .filter(|_| existing.is_none())
                     .map(|scanner| (scanner.clone(), scan.id));
                 let suspicion_rose = result.suspicion > existing.map_or(Tier::Release, |existing| existing.suspicion);
-                let has_portal = analysis.evidence.iter().any(|one| one.modality == Modality::Radiation);
+                let has_portal = analysis
+                    .evidence
+                    .iter()
+                    .any(|item| item.modality == Modality::Radiation);
                 let needs_radiation_alarm =
-                    suspicion_rose && (has_portal || scan.is_nearby_alarm()) && !scan.is_candidate_notice();
+                    suspicion_rose && (has_portal || scan.is_notice()) && !scan.is_candidate_notice();
                 // A joined record was matched using the lane's sightings, so it must not become a sighting itself.
-                let is_traffic = !scan.is_nearby_alarm() && !scan.is_joined();
-                let to_match = is_traffic.then(|| (equipment.clone(), Arc::clone(scan)));
+                let counts_as_sighting = !scan.is_notice() && !scan.is_joined();
+                let to_match = counts_as_sighting.then(|| (equipment.clone(), Arc::clone(scan)));
                 match &scan.origin {
                     Origin::Lane(_) if is_by_lane => {
                         self.advance_device_marks(&analysis.evidence);
                         if result.stage.is_none() && result.verdict.tier > Tier::Release {
-                            self.raise_late_alarm(spot, no, equipment, "a suspicious scan");
+                            self.raise_late_alarm(position, no, equipment, "a suspicious scan");
                         }
                     }
                     Origin::LaneScanner { lane, .. } if is_by_lane && part.is_none() => {
                         if self.has_left(no, equipment) && result.verdict.tier > Tier::Release {
-                            self.raise_late_alarm(spot, no, equipment, "a suspicious scan");
+                            self.raise_late_alarm(position, no, equipment, "a suspicious scan");
                         }
                         self.scans
-                            .insert(scan, (no, equipment), result.verdict.tier, result.copy_of.is_some());
+                            .index_scan(scan, (no, equipment), result.verdict.tier, result.copy_of.is_some());
                         self.track_join(*lane, no, scan);
                     }
                     _ if is_by_lane || matches!(actor, Actor::External { .. }) => {
-                        self.raise_scan_alarms(spot, actor, (no, equipment), scan, result);
+                        self.raise_scan_alarms(position, actor, (no, equipment), scan, result);
                         if !is_by_lane {
-                            self.scans.record_delivery(scan, spot.at);
+                            self.scans.record_delivery(scan, position.at);
                         }
-                        self.scans.update_statistics(scan, &analysis.evidence, spot.at);
+                        self.scans.update_statistics(scan, &analysis.evidence, position.at);
                         // A clean portal record that needs no officer may be resubmitted with a container number after
                         // its visit has lapsed. Do not index it as an original, or the resubmission would look like a
                         // copy.
@@ -134,7 +137,7 @@ impl Ledger {
                             && matches!(result.stage, Some(Stage::Announced | Stage::Profiled));
                         let omit_fingerprint = result.copy_of.is_some() || will_lapse;
                         self.scans
-                            .insert(scan, (no, equipment), result.verdict.tier, omit_fingerprint);
+                            .index_scan(scan, (no, equipment), result.verdict.tier, omit_fingerprint);
                     }
                     _ => {}
                 }
@@ -142,16 +145,16 @@ impl Ledger {
                     self.finish_part(part, scan);
                 }
                 self.recheck_completion(no);
-                self.apply_to_inspection(spot, no, actor, event);
+                self.apply_to_inspection(position, no, actor, event);
                 self.record_at_barrier(live_lane, no);
                 if let Some((scanner, id)) = new_scan {
-                    self.alert_if_misconfigured(spot, scanner, no, id);
+                    self.alert_if_misconfigured(position, scanner, no, id);
                 }
                 if needs_radiation_alarm {
-                    self.raise_radiation_alarm(spot, no);
+                    self.raise_radiation_alarm(position, no);
                 }
                 if let Some((equipment, scan)) = to_match {
-                    self.track_scan(spot, (no, &equipment), &scan);
+                    self.track_scan(position, (no, &equipment), &scan);
                 }
             }
             &Event::ScanDetached {
@@ -162,34 +165,39 @@ impl Ledger {
                 ..
             } => {
                 if stage.is_none() {
-                    self.raise_late_alarm(spot, inspection, equipment, "a correction that takes a scan from it");
+                    self.raise_late_alarm(
+                        position,
+                        inspection,
+                        equipment,
+                        "a correction that takes a scan from it",
+                    );
                 }
                 self.scans.detach(scan, inspection);
-                self.alert_if_orphaned(spot, inspection, scan);
+                self.alert_if_orphaned(position, inspection, scan);
                 let existing = self
                     .cases
                     .get(inspection)
                     .and_then(|case| case.scan(scan))
-                    .map(|one| &*one.scan);
+                    .map(|item| &*item.scan);
                 // Joins that relied on the detached record are no longer supported by it.
                 if let Some(existing) = existing.filter(|existing| !existing.is_joined())
                     && let Some(lane) = existing.origin.lane()
                 {
                     self.recheck_joins(lane, self.timing_of(existing).lane_time(existing.captured_at));
                 }
-                self.apply_to_inspection(spot, inspection, actor, event);
+                self.apply_to_inspection(position, inspection, actor, event);
             }
             events_outside!(Scanner) => {}
         }
     }
 
     /// Raises an alarm if retracting a join leaves an image or a suspicious record without any container or case.
-    fn alert_if_orphaned(&mut self, spot: LogPosition, no: InspectionNo, id: Digest) {
+    fn alert_if_orphaned(&mut self, position: LogPosition, no: InspectionNo, id: Digest) {
         let Some((case, recorded)) = self.cases.get(no).and_then(|case| Some((case, case.scan(id)?))) else {
             return;
         };
         let needs_attention =
-            recorded.verdict.tier > Tier::Release || !views_of(case.scan_evidence(recorded)).is_empty();
+            recorded.verdict.tier > Tier::Release || !xray_views(case.scan_evidence(recorded)).is_empty();
         if let Some(scanner) = recorded
             .scan
             .origin
@@ -200,13 +208,13 @@ impl Ledger {
             let detail = format!(
                 "a record of {scanner} in {no} may be of the truck before or after it; check those containers too"
             );
-            self.raise(AlarmKey::Record(scanner.clone()), spot.entry, spot.at, detail);
+            self.raise_or_renew_alarm(AlarmKey::Record(scanner.clone()), position.entry, position.at, detail);
         }
     }
 
     /// Raises an alarm if a scan is unusable because of the scanner's clock or permissions. Such a fault would leave
     /// every selected container waiting while the scanner appears healthy.
-    fn alert_if_misconfigured(&mut self, spot: LogPosition, scanner: DeviceId, no: InspectionNo, id: Digest) {
+    fn alert_if_misconfigured(&mut self, position: LogPosition, scanner: DeviceId, no: InspectionNo, id: Digest) {
         let waiting = self
             .cases
             .get(no)
@@ -214,14 +222,15 @@ impl Ledger {
         let flaw = waiting.and_then(|case| case.flaw_of(case.scan(id)?));
         let key = AlarmKey::Record(scanner.clone());
         // Renewing the alarm for each scan would keep it from being shelved.
-        if let Some(flaw @ (Flaw::TooOld | Flaw::Future | Flaw::OtherTerminal | Flaw::BeforeReferral)) = flaw
+        if let Some(flaw @ (ScanFlaw::TooOld | ScanFlaw::Future | ScanFlaw::OtherTerminal | ScanFlaw::BeforeReferral)) =
+            flaw
             && self
                 .alarms
                 .get(&key)
                 .is_none_or(|alarm| !alarm.detail.contains(flaw.description()))
         {
             let detail = format!("a scan of {scanner} does not count for {no}. {}", flaw.description());
-            self.raise(key, spot.entry, spot.at, detail);
+            self.raise_or_renew_alarm(key, position.entry, position.at, detail);
         }
     }
 
@@ -235,7 +244,7 @@ impl Ledger {
     /// Raises the alarms for a submitted scan. Must be called before the scan is applied.
     fn raise_scan_alarms(
         &mut self,
-        spot: LogPosition,
+        position: LogPosition,
         by: &Actor,
         (no, equipment): (InspectionNo, &EquipmentId),
         scan: &Scan,
@@ -246,16 +255,16 @@ impl Ledger {
         let has_left = self.has_left(no, equipment);
         let attached_slot = earlier.as_ref().filter(|slot| slot.inspection == no);
         if has_left && result.verdict.tier > attached_slot.map_or(Tier::Release, |slot| slot.tier) {
-            self.raise_late_alarm(spot, no, equipment, "a suspicious scan");
+            self.raise_late_alarm(position, no, equipment, "a suspicious scan");
         }
         let existing = case.as_ref().and_then(|case| case.scan(scan.id));
-        if let (Some(scanner), Some(finding)) = (scan.origin.scanner(), scan.unreadable())
+        if let (Some(scanner), Some(finding)) = (scan.origin.scanner(), scan.unreadable_finding())
             && existing.is_none_or(|existing| {
-                existing.scan.unreadable() != Some(finding) || existing.scan.files.len() < scan.files.len()
+                existing.scan.unreadable_finding() != Some(finding) || existing.scan.files.len() < scan.files.len()
             })
         {
             let detail = format!("a record of {scanner} cannot be read in full; see {no}");
-            self.raise(AlarmKey::Record(scanner.clone()), spot.entry, spot.at, detail);
+            self.raise_or_renew_alarm(AlarmKey::Record(scanner.clone()), position.entry, position.at, detail);
         }
         // Reassignments can raise an alarm. Otherwise a single officer could remove a suspicion, or satisfy any
         // selection with another container's clean scan (invariant P15).
@@ -264,7 +273,7 @@ impl Ledger {
         let (Actor::External { principal, .. }, Some(from)) = (by, reassigned) else {
             return;
         };
-        let is_adverse = |case: &Inspection| case.image_reviews.iter().any(|one| one.is_adverse());
+        let is_adverse = |case: &Inspection| case.image_reviews.iter().any(|review| review.is_adverse());
         let is_suspicious =
             from.tier > Tier::Release || self.cases.get(from.inspection).is_some_and(|case| is_adverse(case));
         if is_suspicious && from.equipment.findings().is_empty() {
@@ -272,15 +281,15 @@ impl Ledger {
                 "{principal} moved a suspicious scan from {} to {no}; check the photos",
                 from.inspection
             );
-            self.raise_single_officer_alarm(spot, &from.equipment, &[principal], message);
+            self.raise_single_officer_alarm(position, &from.equipment, &[principal], message);
         }
         let may_satisfy_selection = case.is_some_and(|case| case.conclusion.is_none() && case.stage != Stage::Released);
-        if edit_distance(&scan.named, equipment) > MISREAD_MAX
-            && (may_satisfy_selection || self.frees_all_candidates(from.inspection, no))
+        if edit_distance(&scan.named, equipment) > MISREAD_CHARS_MAX
+            && (may_satisfy_selection || self.unblocks_all_candidates(from.inspection, no))
         {
             let message =
                 format!("{principal} assigned a scan to {no} that does not show its number; check the photos");
-            self.raise_single_officer_alarm(spot, equipment, &[principal], message);
+            self.raise_single_officer_alarm(position, equipment, &[principal], message);
         }
     }
 }

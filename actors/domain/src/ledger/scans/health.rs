@@ -54,7 +54,7 @@ impl Scanner {
     }
 
     /// Whether a heartbeat arriving at `now` should be replicated. Always `false` until the scanner has a lane.
-    pub fn needs_heartbeat(&self, now: Timestamp, folder_readable: bool) -> bool {
+    pub fn should_replicate_heartbeat(&self, now: Timestamp, folder_readable: bool) -> bool {
         let is_outdated = |last: Heartbeat| {
             last.folder_readable != folder_readable
                 || now.0.abs_diff(last.at.0) >= last.valid_ms / RENEWALS_PER_VALIDITY
@@ -77,7 +77,7 @@ impl Ledger {
         match scanner.heartbeat() {
             Some(last) if self.is_heartbeat_expired(last, now) => ScannerState::GatewaySilent,
             Some(last) if !last.folder_readable => ScannerState::FolderUnreadable,
-            _ if scanner.is_quiet(now) => ScannerState::Quiet,
+            _ if scanner.is_inactive(now) => ScannerState::Quiet,
             _ => ScannerState::Ok,
         }
     }

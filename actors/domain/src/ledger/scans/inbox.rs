@@ -1,7 +1,7 @@
 //! The queue of stored scanner records that await interpretation by their lane. Applies from cluster version 6.
 //!
 //! The receiving node stores a record without decoding it, and queues one *part* for each container that the record
-//! names. The lane actor fetches the parts with [`Ledger::records_due`] and proposes `RecordPass` for each. Until then,
+//! names. The lane actor fetches the parts with [`Ledger::records_to_interpret`] and proposes `RecordPass` for each. Until then,
 //! the container gets no selection, conclusion or first release.
 
 use std::collections::BTreeSet;
@@ -12,7 +12,7 @@ use imbl::{OrdMap, Vector};
 use super::plates::SAME_PLATE_MAX;
 use super::uploads::Upload;
 use super::visits::ScanTarget;
-use super::{SCANS_MAX, check_record, has_room, overflow_alarm};
+use super::{SCANS_MAX, check_record, has_room_for_scan, overflow_alarm};
 use crate::base::codec::canonical;
 use crate::base::finding::{Finding, FindingCode};
 use crate::base::id::{DeviceId, Digest, InspectionNo, LaneId, Timestamp};
@@ -22,7 +22,7 @@ use crate::ledger::validation::refuse;
 use crate::ledger::{Decision, Ledger};
 use crate::log::event::Event;
 use crate::log::outcome::Answer;
-use crate::sensing::scan::{Analysis, CONTAINERS_MAX, FINDINGS_MAX, Scan, placeholder};
+use crate::sensing::scan::{Analysis, CONTAINERS_MAX, FINDINGS_MAX, Scan, placeholder_number};
 
 /// The maximum number of queued parts per scanner. Further records are refused and stay in the gateway's directory.
 const PARTS_PER_SCANNER_MAX: usize = 512;
@@ -178,7 +178,7 @@ impl Ledger {
     }
 
     /// Returns the parts that a lane can interpret now, oldest first. They may be interpreted concurrently.
-    pub fn records_due(&self, lane: LaneId) -> impl Iterator<Item = RecordTask> {
+    pub fn records_to_interpret(&self, lane: LaneId) -> impl Iterator<Item = RecordTask> {
         self.next_parts(lane).filter_map(|part| {
             let inspection = self.visit_of_part(part)?;
             let named_neighbour =
@@ -186,7 +186,7 @@ impl Ledger {
             Some(RecordTask {
                 inspection,
                 neighbour: self
-                    .sharing_scan(part.scan.id, inspection)
+                    .other_inspection_in_scan(part.scan.id, inspection)
                     .or_else(named_neighbour)
                     .map(|case| case.no),
                 scan: Scan::clone(&part.scan),
@@ -208,7 +208,7 @@ impl Ledger {
 
     /// Returns the visit of a second container that appears in this revision's image but is not named in the record.
     pub fn unnamed_container_of(&self, id: Digest, revision: Digest) -> Option<(InspectionNo, &EquipmentId)> {
-        let slot = self.scans.slot(id, &placeholder(id, 1))?;
+        let slot = self.scans.slot(id, &placeholder_number(id, 1))?;
         (slot.revision == revision).then_some((slot.inspection, &slot.equipment))
     }
 
@@ -251,7 +251,7 @@ impl Ledger {
         same_plate: Vec<Digest>,
     ) -> Result<Decision, Refusal> {
         let (scanner, inbox) = (check_record(&scan)?, &self.scans.traffic.inbox);
-        self.known_scanner(scanner)?;
+        self.require_scanner(scanner)?;
         let is_consistent = numbers.len() == usize::from(scan.containers)
             && numbers.get(usize::from(scan.position)) == Some(&scan.named);
         if !is_consistent || numbers.len() > CONTAINERS_MAX || same_plate.len() > SAME_PLATE_MAX {
@@ -323,7 +323,7 @@ impl Ledger {
             && self
                 .cases
                 .get(no)
-                .is_some_and(|case| !has_room(case, scan.id, &analysis))
+                .is_some_and(|case| !has_room_for_scan(case, scan.id, &analysis))
         {
             analysis.evidence.clear();
             let detail = format!("it was not weighed, because {no} has too many scans; look at its files");
@@ -349,7 +349,7 @@ impl Ledger {
         }
         // A container in the image that the record does not name must not pass unnoticed.
         if usize::from(scan.containers) > part.numbers.len() {
-            let named = placeholder(scan.id, 1);
+            let named = placeholder_number(scan.id, 1);
             part.numbers.push(named.clone());
             let visit = match self.scan_target((scan.id, scan.revision), 1, &named, scan.captured_at) {
                 ScanTarget::Recorded(..) => None,
@@ -373,7 +373,7 @@ impl Ledger {
             return;
         }
         // The revision is complete, and may have corrected a number.
-        let misattached = self.misattached(scan.id, &part.numbers).into_iter();
+        let misattached = self.misattached_visits(scan.id, &part.numbers).into_iter();
         self.scans
             .traffic
             .inbox
@@ -382,7 +382,7 @@ impl Ledger {
     }
 
     /// Returns the next event that detaches a record from a visit that its latest revision no longer names.
-    pub(in crate::ledger) fn correction_entry_due(&mut self) -> Option<Event> {
+    pub(in crate::ledger) fn next_correction_event(&mut self) -> Option<Event> {
         while let Some((id, no, equipment)) = self.scans.traffic.inbox.misattached.front() {
             if let Ok(Decision {
                 event: due @ Some(_), ..

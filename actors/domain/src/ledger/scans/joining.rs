@@ -12,7 +12,7 @@ use std::sync::Arc;
 
 use super::inbox::RecordTask;
 use super::traffic::{LaneTraffic, RecordKey, UnnumberedRecord, entries_around};
-use super::{Scanner, ScannerState, has_room};
+use super::{Scanner, ScannerState, has_room_for_scan};
 use crate::base::finding::FindingCode;
 use crate::base::id::{Digest, InspectionNo, LaneId, Timestamp};
 use crate::base::refusal::{Refusal, RefusalReason};
@@ -22,10 +22,12 @@ use crate::ledger::validation::refuse;
 use crate::ledger::{Decision, Ledger};
 use crate::log::event::Event;
 use crate::screening::inspection::Inspection;
-use crate::screening::join::{Owner, Sighting, Tolerance, Vehicle, owner_by_plate, owners, vehicles};
+use crate::screening::join::{
+    Sighting, Tolerance, Vehicle, VehicleMatch, group_into_vehicles, match_by_plate, match_by_time,
+};
 use crate::screening::policy::{Policy, Tier};
 use crate::sensing::evidence::{Ability, Evidence, Modality};
-use crate::sensing::scan::{Analysis, CONTAINERS_MAX, FileKind, Scan, joined_name};
+use crate::sensing::scan::{Analysis, CONTAINERS_MAX, FileKind, Scan, joined_placeholder_number};
 
 /// Portal records this close together may belong to one truck that interrupted the beam twice. At a real portal, a pass
 /// took up to 15 s, and such records were under 10 s apart.
@@ -48,9 +50,9 @@ const NOTABLE_PORTAL_FINDINGS: [FindingCode; 4] = [
 #[derive(Debug, Clone, Copy, PartialEq)]
 pub(super) enum JoinCheck {
     /// Close the unidentified inspection if the record has been joined to every container.
-    Close(LaneId, RecordKey),
+    CloseSource(LaneId, RecordKey),
     /// Revalidate a join, because the traffic around the record has changed.
-    Confirm(LaneId, RecordKey),
+    Revalidate(LaneId, RecordKey),
 }
 
 /// The vehicle that an unnumbered record is attributed to.
@@ -71,8 +73,8 @@ impl Ledger {
     /// need review. So does a record that the policy requires, if no other device on its lane could supply the
     /// container number.
     pub(super) fn can_skip_review(&self, policy: &Policy, scan: &Scan, analysis: &Analysis) -> bool {
-        let required = policy.required.iter().map(|one| &one.modality);
-        let mut policy_sensors = required.chain(policy.selection.iter().flat_map(|one| &one.passive));
+        let required = policy.required.iter().map(|item| &item.modality);
+        let mut policy_sensors = required.chain(policy.selection.iter().flat_map(|item| &item.passive));
         let has_other_device = |lane: LaneId| {
             self.scanners_of(lane).nth(1).is_some() || self.lane(lane).is_some_and(|lane| !lane.spec.devices.is_empty())
         };
@@ -82,7 +84,7 @@ impl Ledger {
                     analysis
                         .evidence
                         .iter()
-                        .all(|one| one.modality != policy.sensor_for(*sensor))
+                        .all(|item| item.modality != policy.sensor_for(*sensor))
                 }))
     }
 
@@ -92,7 +94,7 @@ impl Ledger {
             && !analysis.evidence.is_empty()
             && analysis.evidence.iter().all(is_unremarkable_evidence)
             && !scan.has_file(FileKind::Image)
-            && scan.unreadable().is_none()
+            && scan.unreadable_finding().is_none()
     }
 
     /// Returns the joins that a lane should propose at `now`, oldest first. The result depends on heartbeats, so no
@@ -102,7 +104,7 @@ impl Ledger {
         let records = traffic.flat_map(|traffic| traffic.unnumbered.iter().map(move |entry| (traffic, entry)));
         let due = records.filter_map(move |(traffic, (key, record))| {
             let source = self.join_source(key.1, record)?;
-            let attribution = self.attribute(traffic, *key)?;
+            let attribution = self.attribute_to_vehicle(traffic, *key)?;
             let waited_ms = now.millis_since(attribution.received_at.max(source.announced_at));
             let has_delivered = |scanner: &Scanner| match scanner.delivered_until() {
                 Some(until) if until >= attribution.depends_until => true,
@@ -113,7 +115,7 @@ impl Ledger {
                 {
                     waited_ms >= GATEWAY_WAIT_MS
                 }
-                _ => waited_ms >= self.window_of(record),
+                _ => waited_ms >= self.match_window_ms(record),
             };
             // A gateway counts a record as delivered once it is in the inbox.
             let is_outstanding = |scan: &Scan| {
@@ -133,18 +135,20 @@ impl Ledger {
             let mut recent = entries_around(
                 &traffic.unnumbered,
                 at,
-                2 * self.widest_window(lane) + REPEAT_TRIGGER_MS,
+                2 * self.widest_window_ms(lane) + REPEAT_TRIGGER_MS,
             );
             recent.any(|(key, record)| self.join_source(key.1, record).is_some())
         })
     }
 
     /// Whether a lane has a pending join for inspection `no`, whose container passed at lane time `at`.
-    pub(super) fn has_open_join(&self, lane: LaneId, at: Timestamp, no: InspectionNo) -> bool {
+    pub(super) fn has_pending_join(&self, lane: LaneId, at: Timestamp, no: InspectionNo) -> bool {
         self.scans.traffic.lanes.get(&lane).is_some_and(|traffic| {
-            entries_around(&traffic.unnumbered, at, 2 * self.widest_window(lane))
+            entries_around(&traffic.unnumbered, at, 2 * self.widest_window_ms(lane))
                 .filter(|(key, record)| self.join_source(key.1, record).is_some())
-                .filter_map(|(key, record)| Some(self.missing_joins(*key, record, &self.attribute(traffic, *key)?)))
+                .filter_map(|(key, record)| {
+                    Some(self.missing_joins(*key, record, &self.attribute_to_vehicle(traffic, *key)?))
+                })
                 .any(|joins| joins.iter().any(|join| join.inspection == no))
         })
     }
@@ -161,22 +165,22 @@ impl Ledger {
             scan.origin.lane().is_some_and(|lane| {
                 self.scanners_of(lane)
                     .any(|scanner| scanner.delivered_until().is_some_and(|until| until < needed))
-                    || !self.open_joins(lane, scan).is_empty()
+                    || !self.pending_joins(lane, scan).is_empty()
             })
         };
         case.is_unidentified()
             && now.millis_since(case.announced_at) <= super::visits::DOCUMENT_TIMEOUT_MS
-            && case.scans.iter().any(|one| is_behind(&one.scan))
+            && case.scans.iter().any(|recorded| is_behind(&recorded.scan))
     }
 
-    fn window_of(&self, record: &UnnumberedRecord) -> u64 {
+    fn match_window_ms(&self, record: &UnnumberedRecord) -> u64 {
         self.scanner(&record.scanner)
             .map(Scanner::timing)
             .unwrap_or_default()
             .window_ms
     }
 
-    fn widest_window(&self, lane: LaneId) -> u64 {
+    fn widest_window_ms(&self, lane: LaneId) -> u64 {
         self.scanners_of(lane)
             .map(|scanner| scanner.timing().window_ms)
             .max()
@@ -185,14 +189,14 @@ impl Ledger {
 
     /// Returns how far apart two records of a lane can be and still affect each other's joins.
     pub(super) fn join_span_ms(&self, lane: LaneId) -> u64 {
-        (CONTEXT_WINDOWS + 1) * self.widest_window(lane)
+        (CONTEXT_WINDOWS + 1) * self.widest_window_ms(lane)
     }
 
     /// Finds the vehicle that a record belongs to. Uses as few later records as possible, because their vehicles may
     /// not have been sighted yet.
-    fn attribute(&self, traffic: &LaneTraffic, key: RecordKey) -> Option<Attribution> {
+    fn attribute_to_vehicle(&self, traffic: &LaneTraffic, key: RecordKey) -> Option<Attribution> {
         let (record, at) = (traffic.unnumbered.get(&key)?, key.0);
-        let window_ms = self.window_of(record);
+        let window_ms = self.match_window_ms(record);
         let span_ms = CONTEXT_WINDOWS * window_ms;
         let nearby =
             Vec::from_iter(entries_around(&traffic.unnumbered, at, span_ms + window_ms).take(CONTEXT_RECORDS_MAX + 1));
@@ -209,55 +213,68 @@ impl Ledger {
             return None;
         }
         let (mut same_scanner, others): (Vec<_>, Vec<_>) =
-            nearby.into_iter().partition(|(_, one)| one.scanner == record.scanner);
+            nearby.into_iter().partition(|(_, item)| item.scanner == record.scanner);
         same_scanner.retain(|((other, _), _)| other.0.abs_diff(at.0) <= span_ms);
         // An image proves that a truck passed, even if its container is unidentified.
         let images = others
             .into_iter()
-            .filter(|(_, one)| one.has_image && one.joined.is_empty());
+            .filter(|(_, item)| item.has_image && item.joined.is_empty());
         sightings.extend(images.map(|(&(at, id), image)| Sighting {
             at,
             visit: image.source,
             record: Some((&image.scanner, id)),
         }));
 
-        let vehicles = vehicles(sightings, window_ms);
+        let vehicles = group_into_vehicles(sightings, window_ms);
         // If this scanner already identified the vehicle in another record, this record is probably of a different
         // vehicle.
-        let is_named = |vehicle: &Vehicle<'_>| {
+        let is_already_identified = |vehicle: &Vehicle<'_>| {
             let mut records = vehicle.0.iter().filter_map(|sighting| sighting.record);
             records.any(|(scanner, id)| *scanner == record.scanner && id != key.1)
         };
-        let same_plate = traffic.with_same_plate(key.1, at, span_ms + window_ms);
-        let has_plate = |one: &Sighting<'_>| {
-            one.record.is_some_and(|(_, id)| same_plate.contains(&id))
-                && traffic.sightings.contains_key(&(one.at, one.visit))
+        let same_plate = traffic.records_with_same_plate(key.1, at, span_ms + window_ms);
+        let has_plate = |item: &Sighting<'_>| {
+            item.record.is_some_and(|(_, id)| same_plate.contains(&id))
+                && traffic.sightings.contains_key(&(item.at, item.visit))
         };
-        match owner_by_plate(at, &vehicles, has_plate, window_ms) {
-            Some(Owner::Certain(index)) => {
+        match match_by_plate(at, &vehicles, has_plate, window_ms) {
+            Some(VehicleMatch::Certain(index)) => {
                 let vehicle = &vehicles[index];
                 let depends_until = vehicle.last_seen().max(at).plus_millis(window_ms);
-                return Some(self.attribution_to(traffic, vehicle, is_named(vehicle), depends_until));
+                return Some(self.attribution_to(traffic, vehicle, is_already_identified(vehicle), depends_until));
             }
             Some(_) => return None,
             None => {}
         }
         let times = Vec::from_iter(same_scanner.iter().map(|((at, _), _)| *at));
         let position = same_scanner.iter().position(|(other, _)| **other == key)?;
-        let repeat_ms = if record.has_image { 0 } else { REPEAT_TRIGGER_MS };
+        let duplicate_window_ms = if record.has_image { 0 } else { REPEAT_TRIGGER_MS };
         (position..times.len()).find_map(|last| {
-            let (vehicle, is_contested) =
-                match owners(&times[..=last], &vehicles, Tolerance { window_ms, repeat_ms })[position] {
-                    Owner::Unknown => return None,
-                    Owner::Certain(index) => (&vehicles[index], false),
-                    Owner::Contested(index) => (&vehicles[index], true),
-                };
-            let has_rival = times
+            let (vehicle, is_contested) = match match_by_time(
+                &times[..=last],
+                &vehicles,
+                Tolerance {
+                    window_ms,
+                    duplicate_window_ms,
+                },
+            )[position]
+            {
+                VehicleMatch::Unknown => return None,
+                VehicleMatch::Certain(index) => (&vehicles[index], false),
+                VehicleMatch::Contested(index) => (&vehicles[index], true),
+            };
+            let has_competing_record = times
                 .get(last + 1)
                 .is_some_and(|next| next.millis_since(vehicle.last_seen()) <= window_ms);
             let depends_until = vehicle.last_seen().max(times[last]).plus_millis(window_ms);
-            (!has_rival)
-                .then(|| self.attribution_to(traffic, vehicle, is_contested || is_named(vehicle), depends_until))
+            (!has_competing_record).then(|| {
+                self.attribution_to(
+                    traffic,
+                    vehicle,
+                    is_contested || is_already_identified(vehicle),
+                    depends_until,
+                )
+            })
         })
     }
 
@@ -282,7 +299,7 @@ impl Ledger {
             {
                 visits.push((no, sighted.equipment.clone()));
                 let scan = case.zip(id).and_then(|(case, id)| case.scan(id));
-                containers = containers.max(scan.map_or(1, |one| usize::from(one.scan.containers)));
+                containers = containers.max(scan.map_or(1, |recorded| usize::from(recorded.scan.containers)));
                 received_at = received_at.max(sighted.received_at);
             }
         }
@@ -310,7 +327,9 @@ impl Ledger {
             let case: &Inspection = self.cases.get(*no)?;
             Some((
                 case,
-                case.scan(id).filter(|one| one.detached && one.scan.is_joined())?.entry,
+                case.scan(id)
+                    .filter(|recorded| recorded.detached && recorded.scan.is_joined())?
+                    .entry,
             ))
         });
         let (case, _) = copies.max_by_key(|(_, entry)| *entry)?;
@@ -330,7 +349,7 @@ impl Ledger {
     ) -> Vec<RecordTask> {
         let source = self
             .join_source(id, record)
-            .filter(|case| case.no != record.source || self.is_only_scanned(case));
+            .filter(|case| case.no != record.source || self.is_scan_only_visit(case));
         let Some((source, recorded)) = source.and_then(|case| Some((case, case.scan(id)?))) else {
             return Vec::new();
         };
@@ -364,7 +383,7 @@ impl Ledger {
             inspection: *no,
             neighbour: visits.iter().map(|(other, _)| *other).find(|other| other != no),
             scan: Scan {
-                named: joined_name(id, position),
+                named: joined_placeholder_number(id, position),
                 position,
                 containers: visits.len() as u8,
                 ..Scan::clone(&recorded.scan)
@@ -377,10 +396,14 @@ impl Ledger {
     }
 
     /// Returns a record's pending joins, whether or not the lane's gateways have caught up.
-    fn open_joins(&self, lane: LaneId, scan: &Scan) -> Vec<RecordTask> {
+    fn pending_joins(&self, lane: LaneId, scan: &Scan) -> Vec<RecordTask> {
         let joins = self.scans.traffic.lanes.get(&lane).and_then(|traffic| {
             let key = traffic.key_of(scan)?;
-            Some(self.missing_joins(key, traffic.unnumbered.get(&key)?, &self.attribute(traffic, key)?))
+            Some(self.missing_joins(
+                key,
+                traffic.unnumbered.get(&key)?,
+                &self.attribute_to_vehicle(traffic, key)?,
+            ))
         });
         joins.unwrap_or_default()
     }
@@ -396,7 +419,7 @@ impl Ledger {
             files: scan.normalised_files().collect(),
             ..scan.clone()
         };
-        let mut joins = self.open_joins(lane, scan).into_iter();
+        let mut joins = self.pending_joins(lane, scan).into_iter();
         let Some(join) = joins.find(|join| join.inspection == no && without_copies(&join.scan) == without_copies(scan))
         else {
             let detail = format!("the traffic of {lane} does not assign this record to {no}");
@@ -411,7 +434,7 @@ impl Ledger {
         } else if self
             .cases
             .get(no)
-            .is_some_and(|case| !has_room(case, scan.id, analysis))
+            .is_some_and(|case| !has_room_for_scan(case, scan.id, analysis))
         {
             return refuse(RefusalReason::TooMany, "scan", format!("{no} has too many scans"));
         }
@@ -420,7 +443,7 @@ impl Ledger {
             join.equipment,
             Arc::clone(scan),
             analysis.clone(),
-            self.scans.copy_of(scan, no),
+            self.scans.find_original(scan, no),
         )
     }
 
@@ -435,7 +458,10 @@ impl Ledger {
         {
             record.joined.push(no);
         }
-        self.scans.traffic.join_checks.push_back(JoinCheck::Close(lane, key));
+        self.scans
+            .traffic
+            .join_checks
+            .push_back(JoinCheck::CloseSource(lane, key));
     }
 
     /// Queues for revalidation the joins that a traffic change at lane time `at` may affect.
@@ -450,15 +476,15 @@ impl Ledger {
         let joined = nearby.filter(|(_, record)| !record.joined.is_empty());
         all_traffic
             .join_checks
-            .extend(joined.map(|(key, _)| JoinCheck::Confirm(lane, *key)));
+            .extend(joined.map(|(key, _)| JoinCheck::Revalidate(lane, *key)));
     }
 
     /// Returns the next event that closes a joined record's unidentified inspection or retracts a join.
-    pub(in crate::ledger) fn join_entry_due(&mut self) -> Option<Event> {
+    pub(in crate::ledger) fn next_join_event(&mut self) -> Option<Event> {
         while let Some(&check) = self.scans.traffic.join_checks.front() {
             let due = match check {
-                JoinCheck::Close(lane, key) => self.close_source_event(lane, key),
-                JoinCheck::Confirm(lane, key) => self.join_retraction(lane, key),
+                JoinCheck::CloseSource(lane, key) => self.close_source_event(lane, key),
+                JoinCheck::Revalidate(lane, key) => self.join_retraction(lane, key),
             };
             if due.is_some() {
                 return due;
@@ -472,7 +498,7 @@ impl Ledger {
         let source = self
             .cases
             .get(self.scans.traffic.lanes.get(&lane)?.unnumbered.get(&key)?.source)?;
-        let is_joined = self.open_joins(lane, &source.scan(key.1)?.scan).is_empty();
+        let is_joined = self.pending_joins(lane, &source.scan(key.1)?.scan).is_empty();
         let decision = self.detach_scan(source.no, source.equipment.clone(), key.1).ok()?;
         decision.event.filter(|_| is_joined)
     }
@@ -481,12 +507,12 @@ impl Ledger {
         let (traffic, id) = (self.scans.traffic.lanes.get(&lane)?, key.1);
         let record = traffic.unnumbered.get(&key)?;
         let attribution = self
-            .attribute(traffic, key)
-            .filter(|one| record.is_portal || !one.is_contested);
+            .attribute_to_vehicle(traffic, key)
+            .filter(|item| record.is_portal || !item.is_contested);
         let is_confirmed = |no| {
             attribution
                 .iter()
-                .flat_map(|one| &one.visits)
+                .flat_map(|item| &item.visits)
                 .any(|(visit, _)| *visit == no)
         };
         let joined = self
@@ -499,7 +525,7 @@ impl Ledger {
             let decision = self.detach_scan(slot.inspection, slot.equipment.clone(), id).ok()?;
             decision
                 .event
-                .filter(|_| current.is_none_or(|one| one.scan.is_joined()))
+                .filter(|_| current.is_none_or(|item| item.scan.is_joined()))
         })
     }
 }
@@ -507,7 +533,9 @@ impl Ledger {
 fn is_unremarkable_evidence(evidence: &Evidence) -> bool {
     match evidence.modality {
         Modality::Radiation => {
-            evidence.total().is_some_and(|step| step.ability != Ability::Shielded)
+            evidence
+                .final_step()
+                .is_some_and(|step| step.ability != Ability::Shielded)
                 && evidence
                     .findings
                     .iter()

@@ -57,17 +57,22 @@ pub(super) struct LaneCheck {
 impl Scanner {
     /// Returns the scanner's lane, or `None` before cluster version 6.
     pub fn lane(&self) -> Option<LaneId> {
-        self.installation.as_ref().map(|one| one.lane)
+        self.installation.as_ref().map(|installation| installation.lane)
     }
 
     /// Returns the timing used to match this scanner's records with those of the lane's other devices.
     pub fn timing(&self) -> PassTiming {
-        self.installation.as_ref().map(|one| one.timing).unwrap_or_default()
+        self.installation
+            .as_ref()
+            .map(|installation| installation.timing)
+            .unwrap_or_default()
     }
 
     /// Returns the sensors declared at registration, which may be empty.
     pub fn declared_sensors(&self) -> &[Modality] {
-        self.installation.as_ref().map_or(&[], |one| &one.declared_sensors)
+        self.installation
+            .as_ref()
+            .map_or(&[], |installation| &installation.declared_sensors)
     }
 
     /// Returns the declared sensors or, if there are none, those seen in past scans.
@@ -190,7 +195,7 @@ impl Ledger {
             let detail = "use a time from 1 second to 30 minutes";
             return refuse(RefusalReason::InvalidArgument, "definition.window_ms", detail);
         }
-        if let Some(other) = sensors.iter().find(|one| !SCANNER_SENSORS.contains(one)) {
+        if let Some(other) = sensors.iter().find(|item| !SCANNER_SENSORS.contains(item)) {
             let detail = format!(
                 "records of the kind {other} cannot be read from files; use radiography, radiation, weighbridge or ocr"
             );
@@ -200,12 +205,12 @@ impl Ledger {
         if sensors.is_empty() {
             sensors.extend(existing.map_or(&[][..], Scanner::declared_sensors));
         }
-        let sensors = Vec::from_iter(SCANNER_SENSORS.into_iter().filter(|one| sensors.contains(one)));
+        let sensors = Vec::from_iter(SCANNER_SENSORS.into_iter().filter(|item| sensors.contains(item)));
         let current_lane = existing.and_then(Scanner::lane);
         let lane = lane.or(current_lane).unwrap_or_else(|| self.unused_lane());
         if current_lane == Some(lane)
             && existing
-                .is_some_and(|one| one.spec == spec && one.declared_sensors() == sensors && one.timing() == timing)
+                .is_some_and(|item| item.spec == spec && item.declared_sensors() == sensors && item.timing() == timing)
         {
             return Decision::no_change(Answer::Done);
         }
@@ -224,8 +229,8 @@ impl Ledger {
         let Some(lane) = self.lane(id) else { return Ok(()) };
         let is_member = self.scanner(&spec.id).is_some_and(|known| known.lane() == Some(id));
         let other_scanners = self.scanners_of(id).count() - usize::from(is_member);
-        let is_alone = is_member && other_scanners == 0 && self.has_only_scanners(lane) && !lane.is_busy();
-        if lane.spec.terminal != spec.terminal && !is_alone {
+        let is_only_device = is_member && other_scanners == 0 && self.has_only_scanners(lane) && !lane.is_busy();
+        if lane.spec.terminal != spec.terminal && !is_only_device {
             let detail = format!(
                 "{id} is at terminal {}, not at {}; choose another lane with --lane",
                 lane.spec.terminal, spec.terminal
@@ -260,39 +265,39 @@ impl Ledger {
         id
     }
 
-    pub(super) fn evolve_installed(
+    pub(super) fn evolve_scanner_installed(
         &mut self,
-        spot: LogPosition,
+        position: LogPosition,
         by: &Actor,
         spec: &ScannerSpec,
         lane: LaneId,
         sensors: &[Modality],
         timing: PassTiming,
     ) {
-        self.scans.define(spec.clone(), spot.at);
+        self.scans.upsert_scanner(spec.clone(), position.at);
         let Some(scanner) = self.scans.scanners.get_mut(&spec.id) else {
             return;
         };
         let previous = scanner.installation.take();
-        let previous_lane = previous.as_ref().map(|one| one.lane);
+        let previous_lane = previous.as_ref().map(|installation| installation.lane);
         scanner.installation = Some(Installation {
             lane,
             declared_sensors: sensors.to_vec(),
             timing,
-            reopened_at: previous.as_ref().and_then(|one| one.reopened_at),
-            heartbeat: previous.and_then(|one| one.heartbeat),
+            reopened_at: previous.as_ref().and_then(|installation| installation.reopened_at),
+            heartbeat: previous.and_then(|installation| installation.heartbeat),
         });
         self.schedule_lane_check(previous_lane);
         // Operators may not change a lane's mode. Moving a scanner to an observe-only lane has the same effect, so it
         // raises an alarm.
-        let is_in_service = self.closed > 0 || self.cases.len() > 0;
+        let is_in_service = self.closed_count > 0 || self.cases.len() > 0;
         if previous_lane != Some(lane) && self.is_observe_only(lane) && is_in_service {
             let action = format!("put the scanner {} on {lane}, which is observe-only", spec.id);
-            self.raise_alarm_for_action(AlarmKey::Observing(lane), spot, by, &action);
+            self.raise_alarm_for_action(AlarmKey::Observing(lane), position, by, &action);
         }
     }
 
-    /// Schedules [`Self::lane_entry_due`]. `vacated` is the lane that a scanner may have left.
+    /// Schedules [`Self::next_lane_event`]. `vacated` is the lane that a scanner may have left.
     pub(in crate::ledger) fn schedule_lane_check(&mut self, vacated: Option<LaneId>) {
         if self.is_rule_active(Rule::ScannersBelongToLanes) {
             self.scans.lane_check = Some(LaneCheck { vacated });
@@ -301,7 +306,7 @@ impl Ledger {
 
     /// Returns the next event needed to give every scanner a lane at its terminal and to remove automatic lanes without
     /// devices.
-    pub(in crate::ledger) fn lane_entry_due(&mut self) -> Option<Event> {
+    pub(in crate::ledger) fn next_lane_event(&mut self) -> Option<Event> {
         let LaneCheck { vacated } = self.scans.lane_check?;
         let due = self
             .scanners()

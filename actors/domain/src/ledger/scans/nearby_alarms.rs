@@ -44,7 +44,7 @@ canonical!(struct Alarm { source, window_ms, notice });
 
 /// An alarm, and a container that passed within its window.
 #[derive(Debug, Clone, PartialEq)]
-pub(super) struct Match {
+pub(super) struct AlarmMatch {
     alarm: Alarm,
     candidate: InspectionNo,
     apart_ms: u64,
@@ -54,20 +54,20 @@ impl Ledger {
     /// Blocks a newly sighted container if it passed within the window of a known alarm.
     pub(super) fn match_known_alarms(
         &mut self,
-        spot: LogPosition,
+        position: LogPosition,
         (lane, at): (LaneId, Timestamp),
         visit: (InspectionNo, &EquipmentId),
     ) {
         let alarms = self.scans.traffic.lanes.entry(lane).or_default().alarms.clone();
         for ((alarm_at, _), alarm) in entries_around(&alarms, at, PassTiming::MAX_MS) {
-            self.block_if_within_window(spot, alarm, visit, alarm_at.0.abs_diff(at.0));
+            self.block_if_within_window(position, alarm, visit, alarm_at.0.abs_diff(at.0));
         }
     }
 
     /// If a scan of an unidentified inspection contains a new alarm, blocks the containers sighted within its window.
     pub(super) fn match_new_alarm(
         &mut self,
-        spot: LogPosition,
+        position: LogPosition,
         (lane, at): (LaneId, Timestamp),
         no: InspectionNo,
         scan: &Scan,
@@ -84,13 +84,13 @@ impl Ledger {
             return;
         }
         for ((seen_at, no), sighted) in traffic.clone().sightings_around(at, window_ms) {
-            self.block_if_within_window(spot, &alarm, (*no, &sighted.equipment), seen_at.0.abs_diff(at.0));
+            self.block_if_within_window(position, &alarm, (*no, &sighted.equipment), seen_at.0.abs_diff(at.0));
         }
     }
 
     fn block_if_within_window(
         &mut self,
-        spot: LogPosition,
+        position: LogPosition,
         alarm: &Alarm,
         (candidate, equipment): (InspectionNo, &EquipmentId),
         apart_ms: u64,
@@ -103,10 +103,10 @@ impl Ledger {
                 "a portal alarm without a number ({}) from the time of its pass",
                 alarm.source
             );
-            self.raise_late_alarm(spot, candidate, equipment, &cause);
+            self.raise_late_alarm(position, candidate, equipment, &cause);
         }
         let alarm = alarm.clone();
-        self.scans.traffic.alarms_due.push_back(Match {
+        self.scans.traffic.pending_alarm_matches.push_back(AlarmMatch {
             alarm,
             candidate,
             apart_ms,
@@ -114,39 +114,39 @@ impl Ledger {
     }
 
     /// Returns the next event that blocks a container because of an unnumbered alarm.
-    pub(in crate::ledger) fn nearby_alarm_entry_due(&mut self) -> Option<Event> {
-        while let Some(next) = self.scans.traffic.alarms_due.front() {
-            if let due @ Some(_) = self.nearby_alarm_entry(next) {
+    pub(in crate::ledger) fn next_nearby_alarm_event(&mut self) -> Option<Event> {
+        while let Some(next) = self.scans.traffic.pending_alarm_matches.front() {
+            if let due @ Some(_) = self.nearby_alarm_event(next) {
                 return due;
             }
-            self.scans.traffic.alarms_due.pop_front();
+            self.scans.traffic.pending_alarm_matches.pop_front();
         }
         None
     }
 
     /// Returns the notice event for a match, or `None` if the container has left or already has this notice or the
     /// alarm's record.
-    fn nearby_alarm_entry(&self, found: &Match) -> Option<Event> {
-        let (notice, case) = (&found.alarm.notice, self.cases.get(found.candidate)?);
+    fn nearby_alarm_event(&self, alarm_match: &AlarmMatch) -> Option<Event> {
+        let (notice, case) = (&alarm_match.alarm.notice, self.cases.get(alarm_match.candidate)?);
         // A joined record may be an earlier revision, without this alarm.
         let has_record = case
             .scan(notice.revision)
-            .is_some_and(|one| !one.detached && !one.scan.is_joined());
+            .is_some_and(|recorded| !recorded.detached && !recorded.scan.is_joined());
         let is_full_and_stopped =
             case.scans.len() >= SCANS_MAX && case.radiation_alarm().is_some() && !self.is_revocable(case);
         if has_record || is_full_and_stopped {
             return None;
         }
-        let (source, seconds) = (found.alarm.source, found.apart_ms / 1000);
+        let (source, seconds) = (alarm_match.alarm.source, alarm_match.apart_ms / 1000);
         let detail = format!("{source} has the record, {seconds} s from this container's pass");
         let mut scan = Scan::clone(notice);
         scan.findings
             .insert(0, Finding::new(FindingCode::AlarmNearby, "record", detail));
-        self.notice_entry(case.no, Arc::new(scan))
+        self.notice_event(case.no, Arc::new(scan))
     }
 
     /// Returns the event that adds a notice to an open inspection, or `None` if it already has the notice.
-    pub(super) fn notice_entry(&self, no: InspectionNo, notice: Arc<Scan>) -> Option<Event> {
+    pub(super) fn notice_event(&self, no: InspectionNo, notice: Arc<Scan>) -> Option<Event> {
         let case = self.cases.get(no).filter(|case| case.scan(notice.id).is_none())?;
         let analysis = Analysis {
             evidence: Vec::new(),
@@ -168,7 +168,7 @@ impl Alarm {
         window_ms: u64,
     ) -> Option<Self> {
         let (scan, evidence) = (&*recorded.scan, case.scan_evidence(recorded));
-        let has_portal_evidence = evidence.iter().any(|one| one.modality == Modality::Radiation);
+        let has_portal_evidence = evidence.iter().any(|item| item.modality == Modality::Radiation);
         let radiation = case.radiation_alarm().filter(|_| has_portal_evidence);
         // The vendor's record may report an alarm although its N42 file is missing or unreadable.
         let is_portal = has_portal_evidence
@@ -179,7 +179,7 @@ impl Alarm {
             other => matches!(other, Reason::Score { .. }),
         });
         let has_image =
-            scan.has_file(FileKind::Image) || evidence.iter().any(|one| one.modality == Modality::Radiography);
+            scan.has_file(FileKind::Image) || evidence.iter().any(|item| item.modality == Modality::Radiography);
         if radiation.is_none() && !(is_portal && is_flagged && !has_image) {
             return None;
         }
@@ -191,23 +191,23 @@ impl Alarm {
         }));
         // A revision with a different severity is a new alarm, so that it also blocks candidates released in the
         // meantime.
-        let id = Digest::of(&to_bytes(&(scan.id, findings.first().map(|one| one.code))));
+        let id = Digest::of(&to_bytes(&(scan.id, findings.first().map(|item| item.code))));
         let measured = evidence
             .iter()
-            .flat_map(|one| &one.findings)
+            .flat_map(|item| &item.findings)
             .map(|noted| &noted.finding);
-        findings.extend(measured.filter(|one| one.code == FindingCode::NuclideFound).cloned());
+        findings.extend(measured.filter(|item| item.code == FindingCode::NuclideFound).cloned());
         findings.truncate(FINDINGS_MAX - 1);
         Some(Self {
             source: case.no,
             window_ms,
-            notice: Arc::new(notice_of(scan, id, findings)),
+            notice: Arc::new(build_notice(scan, id, findings)),
         })
     }
 }
 
 /// Builds a notice: a scan without files or personal data that refers to the record of `scan`.
-pub(super) fn notice_of(scan: &Scan, id: Digest, findings: Vec<Finding>) -> Scan {
+pub(super) fn build_notice(scan: &Scan, id: Digest, findings: Vec<Finding>) -> Scan {
     Scan {
         id,
         revision: scan.id,

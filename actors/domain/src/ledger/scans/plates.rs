@@ -1,7 +1,7 @@
 //! Links between the records of a lane that have the same licence plate, from cluster version 6.
 //!
 //! Plates are personal data, so the ledger stores only salted commitments to them. The node that receives a record
-//! compares its plates with those from [`Ledger::names_near`], and logs only which records match.
+//! compares its plates with those from [`Ledger::nearby_name_commitments`], and logs only which records match.
 
 use super::traffic::{ENTRIES_MAX, LaneTraffic, entries_around, insert_bounded};
 use crate::base::id::{Digest, Timestamp};
@@ -14,7 +14,7 @@ pub(super) const SAME_PLATE_MAX: usize = 32;
 impl LaneTraffic {
     /// Returns the records within `span_ms` of lane time `at` that share a plate with record `id`, regardless of
     /// arrival order.
-    pub(super) fn with_same_plate(&self, id: Digest, at: Timestamp, span_ms: u64) -> Vec<Digest> {
+    pub(super) fn records_with_same_plate(&self, id: Digest, at: Timestamp, span_ms: u64) -> Vec<Digest> {
         let mut linked = Vec::new();
         for ((_, later), earlier) in entries_around(&self.same_plate, at, span_ms) {
             if *later == id {
@@ -30,7 +30,7 @@ impl LaneTraffic {
 impl Ledger {
     /// Returns the records that the lane's other devices captured at about the same time as `scan`, nearest first. Each
     /// item is a record id with the commitments to its plates and staff names. Records of ended visits are omitted.
-    pub fn names_near(&self, scan: &Scan) -> Vec<(Digest, Vec<Digest>)> {
+    pub fn nearby_name_commitments(&self, scan: &Scan) -> Vec<(Digest, Vec<Digest>)> {
         let Some(lane) = self.lane_of_scan(scan) else {
             return Vec::new();
         };
@@ -43,7 +43,7 @@ impl Ledger {
         let recorded = visits
             .filter_map(|no| self.cases.get(no))
             .flat_map(|case| &case.scans)
-            .map(|one| &*one.scan);
+            .map(|attached| &*attached.scan);
         let apart_ms = |other: &Scan| lane_time(other).0.abs_diff(at.0);
         let mut near = Vec::from_iter(recorded.chain(self.scans.traffic.inbox.records()).filter(|other| {
             !other.names.is_empty()

@@ -15,7 +15,7 @@ use crate::log::event::Event;
 use crate::log::outcome::Answer;
 use crate::screening::policy::Tier;
 use crate::sensing::evidence::{Evidence, Modality};
-use crate::sensing::scan::{CONTAINERS_MAX, Fingerprint, Scan, ScannerSpec, joined_name};
+use crate::sensing::scan::{CONTAINERS_MAX, Fingerprint, Scan, ScannerSpec, joined_placeholder_number};
 
 const SCANNERS_MAX: usize = 1000;
 /// The capacity of the scan index, at about 300 bytes per slot. The oldest slots are evicted first.
@@ -40,12 +40,12 @@ pub struct Scanner {
     /// The modalities seen in this scanner's scans.
     pub modalities: Vec<Modality>,
     /// Scan counts by capture time, in hours since 1970.
-    hours: OrdMap<u64, u32>,
+    hourly_counts: OrdMap<u64, u32>,
     /// None before cluster version 6.
     pub(super) installation: Option<Installation>,
 }
 
-canonical!(struct Scanner { spec, since, last_recorded, restored_until, modalities, hours } besides { installation });
+canonical!(struct Scanner { spec, since, last_recorded, restored_until, modalities, hourly_counts } besides { installation });
 
 /// A period of whole hours in which a scanner captured nothing.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -59,16 +59,32 @@ pub struct Downtime {
 impl Scanner {
     /// Whether the scanner's inactivity limit has passed since its last delivery or its lane's last reopening,
     /// whichever is later.
-    pub fn is_quiet(&self, now: Timestamp) -> bool {
-        let reopened_at = self.installation.as_ref().and_then(|one| one.reopened_at);
+    pub fn is_inactive(&self, now: Timestamp) -> bool {
+        let reopened_at = self
+            .installation
+            .as_ref()
+            .and_then(|installation| installation.reopened_at);
         let since = self.last_recorded.max(reopened_at).unwrap_or(self.since);
         self.spec.quiet_ms > 0 && now.millis_since(since) > self.spec.quiet_ms
     }
 
+    #[doc(hidden)]
+    pub fn is_quiet(&self, now: Timestamp) -> bool {
+        self.is_inactive(now)
+    }
+
     /// Returns the number of scans captured in the hours that overlap the period.
-    pub fn volume(&self, from: Timestamp, until: Timestamp) -> u64 {
+    pub fn scan_count(&self, from: Timestamp, until: Timestamp) -> u64 {
         let hours = from.0 / HOUR_MS..until.0.max(from.0).div_ceil(HOUR_MS);
-        self.hours.range(hours).map(|(_, count)| u64::from(*count)).sum()
+        self.hourly_counts
+            .range(hours)
+            .map(|(_, count)| u64::from(*count))
+            .sum()
+    }
+
+    #[doc(hidden)]
+    pub fn volume(&self, from: Timestamp, until: Timestamp) -> u64 {
+        self.scan_count(from, until)
     }
 
     /// Returns the gaps that last at least the inactivity limit, clipped to the period. Gaps are based on capture time,
@@ -82,7 +98,7 @@ impl Scanner {
             .max(current_hour.saturating_sub(COUNT_RETENTION_HOURS));
         let mut gaps = Vec::new();
         for active_hour in self
-            .hours
+            .hourly_counts
             .keys()
             .map(|hour| current_hour.min(*hour))
             .chain([current_hour])
@@ -149,7 +165,7 @@ impl Registry {
 
     /// Returns the slots created by joining an unnumbered record.
     pub(super) fn joined_slots(&self, id: Digest) -> impl Iterator<Item = &Slot> {
-        (0..CONTAINERS_MAX as u8).filter_map(move |position| self.slot(id, &joined_name(id, position)))
+        (0..CONTAINERS_MAX as u8).filter_map(move |position| self.slot(id, &joined_placeholder_number(id, position)))
     }
 
     /// Whether this revision is recorded with this inspection.
@@ -174,7 +190,7 @@ impl Registry {
 
     /// Returns the first other inspection that has the same image under a different record. A record once indexed as an
     /// original is never reported as a copy.
-    pub(super) fn copy_of(&self, scan: &Scan, no: InspectionNo) -> Option<InspectionNo> {
+    pub(super) fn find_original(&self, scan: &Scan, no: InspectionNo) -> Option<InspectionNo> {
         let fingerprint = scan.fingerprint.as_ref()?;
         let is_same = |slot: &Slot| slot.fingerprint.is_some_and(|other| other.matches(fingerprint));
         let mut matching: Vec<_> = self.slots.iter().filter(|(_, slot)| is_same(slot)).collect();
@@ -188,14 +204,14 @@ impl Registry {
         matching.into_iter().map(|(_, slot)| slot.inspection).min()
     }
 
-    pub(super) fn define(&mut self, spec: ScannerSpec, at: Timestamp) {
+    pub(super) fn upsert_scanner(&mut self, spec: ScannerSpec, at: Timestamp) {
         let scanner = self.scanners.entry(spec.id.clone()).or_insert_with(|| Scanner {
             spec: spec.clone(),
             since: at,
             last_recorded: None,
             restored_until: None,
             modalities: Vec::new(),
-            hours: OrdMap::new(),
+            hourly_counts: OrdMap::new(),
             installation: None,
         });
         scanner.spec = spec;
@@ -214,7 +230,7 @@ impl Registry {
         }
     }
 
-    pub(super) fn remove(&mut self, id: &DeviceId) {
+    pub(super) fn remove_scanner(&mut self, id: &DeviceId) {
         self.scanners.remove(id);
     }
 
@@ -234,20 +250,23 @@ impl Registry {
         let Some(scanner) = scan.origin.scanner().and_then(|id| self.scanners.get_mut(id)) else {
             return;
         };
-        scanner.modalities.extend(evidence.iter().map(|one| one.modality));
+        scanner.modalities.extend(evidence.iter().map(|item| item.modality));
         scanner.modalities.sort_unstable();
         scanner.modalities.dedup();
         if is_new {
-            *scanner.hours.entry(scan.captured_at.min(at).0 / HOUR_MS).or_default() += 1;
-            while let Some(&(oldest, _)) = scanner.hours.get_min()
+            *scanner
+                .hourly_counts
+                .entry(scan.captured_at.min(at).0 / HOUR_MS)
+                .or_default() += 1;
+            while let Some(&(oldest, _)) = scanner.hourly_counts.get_min()
                 && oldest + COUNT_RETENTION_HOURS < at.0 / HOUR_MS
             {
-                scanner.hours.remove(&oldest);
+                scanner.hourly_counts.remove(&oldest);
             }
         }
     }
 
-    pub(super) fn insert(
+    pub(super) fn index_scan(
         &mut self,
         scan: &Scan,
         (inspection, equipment): (InspectionNo, &EquipmentId),
@@ -307,11 +326,16 @@ impl Ledger {
     ///
     /// # Errors
     /// Fails if no such scanner is registered.
-    pub fn known_scanner(&self, id: &DeviceId) -> Result<&Scanner, Refusal> {
+    pub fn require_scanner(&self, id: &DeviceId) -> Result<&Scanner, Refusal> {
         self.scanner(id).ok_or_else(|| {
             let detail = format!("there is no scanner {id}; register it with `scanner add`");
             Refusal::new(RefusalReason::UnknownScanner, "scanner", detail)
         })
+    }
+
+    #[doc(hidden)]
+    pub fn known_scanner(&self, id: &DeviceId) -> Result<&Scanner, Refusal> {
+        self.require_scanner(id)
     }
 
     pub(super) fn define_scanner(&self, spec: ScannerSpec) -> Result<Decision, Refusal> {

@@ -7,7 +7,7 @@ use super::Scanner;
 use super::candidates::{NoticeChange, UnassignedKey, UnassignedScan};
 use super::inbox::Inbox;
 use super::joining::JoinCheck;
-use super::nearby_alarms::{Alarm, Match};
+use super::nearby_alarms::{Alarm, AlarmMatch};
 use crate::base::codec::canonical;
 use crate::base::id::{DeviceId, Digest, EntryNo, InspectionNo, LaneId, Timestamp};
 use crate::base::version::Rule;
@@ -15,7 +15,7 @@ use crate::freight::equipment::EquipmentId;
 use crate::ledger::Ledger;
 use crate::log::transitions::LogPosition;
 use crate::screening::fusion::MAX_DEVICE_CLOCK_SKEW_MS;
-use crate::screening::images::views_of;
+use crate::screening::images::xray_views;
 use crate::sensing::evidence::Modality;
 use crate::sensing::scan::{FileKind, PassTiming, Scan, is_container_number};
 
@@ -33,13 +33,13 @@ pub(in crate::ledger) struct Traffic {
     pub(in crate::ledger) at_barrier: OrdMap<LaneId, (InspectionNo, Option<EntryNo>)>,
     pub(super) unassigned: OrdMap<UnassignedKey, UnassignedScan>,
     pub(super) notice_changes: Vector<NoticeChange>,
-    pub(super) alarms_due: Vector<Match>,
+    pub(super) pending_alarm_matches: Vector<AlarmMatch>,
     pub(super) join_checks: Vector<JoinCheck>,
     /// The inspections whose evidence a new scan may have completed.
     pub(super) completion_checks: OrdSet<InspectionNo>,
 }
 
-canonical!(struct Traffic { inbox, lanes, at_barrier, unassigned } besides { notice_changes, alarms_due, join_checks, completion_checks });
+canonical!(struct Traffic { inbox, lanes, at_barrier, unassigned } besides { notice_changes, pending_alarm_matches, join_checks, completion_checks });
 
 /// The lane time and id of a record.
 pub(super) type RecordKey = (Timestamp, Digest);
@@ -127,7 +127,12 @@ impl Ledger {
     }
 
     /// Adds a newly recorded scan or revision to its lane's traffic.
-    pub(super) fn track_scan(&mut self, spot: LogPosition, (no, equipment): (InspectionNo, &EquipmentId), scan: &Scan) {
+    pub(super) fn track_scan(
+        &mut self,
+        position: LogPosition,
+        (no, equipment): (InspectionNo, &EquipmentId),
+        scan: &Scan,
+    ) {
         let Some(lane) = scan
             .origin
             .lane()
@@ -138,21 +143,21 @@ impl Ledger {
         let at = self.timing_of(scan).lane_time(scan.captured_at);
         if is_container_number(equipment) || self.cases.get(no).is_some_and(|case| !case.is_unannounced()) {
             let record = scan.origin.scanner().map(|scanner| (scanner.clone(), scan.id));
-            self.add_sighting(spot, (lane, at), (no, equipment), record);
+            self.add_sighting(position, (lane, at), (no, equipment), record);
         } else {
             self.add_unnumbered(lane, at, no, scan);
         }
-        self.match_new_alarm(spot, (lane, at), no, scan);
+        self.match_new_alarm(position, (lane, at), no, scan);
     }
 
     /// Adds a newly started live pass to its lane's traffic.
-    pub(in crate::ledger) fn track_live_pass(&mut self, spot: LogPosition, lane: LaneId, no: InspectionNo) {
+    pub(in crate::ledger) fn track_live_pass(&mut self, position: LogPosition, lane: LaneId, no: InspectionNo) {
         let case = self
             .cases
             .get(no)
-            .filter(|case| self.is_rule_active(Rule::AlarmsAreJoined) && !case.is_simulated());
+            .filter(|case| self.is_rule_active(Rule::AlarmsAreJoined) && !case.is_exercise());
         if let Some(equipment) = case.map(|case| case.equipment.clone()) {
-            self.add_sighting(spot, (lane, spot.at), (no, &equipment), None);
+            self.add_sighting(position, (lane, position.at), (no, &equipment), None);
         }
     }
 
@@ -163,7 +168,7 @@ impl Ledger {
 
     fn add_sighting(
         &mut self,
-        spot: LogPosition,
+        position: LogPosition,
         (lane, at): (LaneId, Timestamp),
         (no, equipment): (InspectionNo, &EquipmentId),
         record: Option<(DeviceId, Digest)>,
@@ -171,12 +176,14 @@ impl Ledger {
         if self.scanners_of(lane).next().is_none() {
             return;
         }
-        let has_barrier = self.lane(lane).is_some_and(|lane| self.barrier_follows_records(lane));
+        let has_barrier = self
+            .lane(lane)
+            .is_some_and(|lane| self.is_barrier_driven_by_scanners(lane));
         let sightings = &mut self.scans.traffic.lanes.entry(lane).or_default().sightings;
         let mut sighted = sightings.get(&(at, no)).cloned().unwrap_or_else(|| SightedContainer {
             equipment: equipment.clone(),
             records: Vec::new(),
-            received_at: spot.at,
+            received_at: position.at,
         });
         let record = record.filter(|new| !sighted.records.contains(new) && sighted.records.len() < super::SCANS_MAX);
         sighted.records.extend(record);
@@ -187,11 +194,11 @@ impl Ledger {
                 .range((at.plus_millis(1), InspectionNo(0))..)
                 .next()
                 .map(|((next, _), _)| *next);
-            let is_latest = next.is_none_or(|next| next.millis_since(spot.at) > MAX_DEVICE_CLOCK_SKEW_MS);
+            let is_latest = next.is_none_or(|next| next.millis_since(position.at) > MAX_DEVICE_CLOCK_SKEW_MS);
             if is_latest && has_barrier {
-                self.scans.traffic.at_barrier.insert(lane, (no, Some(spot.entry)));
+                self.scans.traffic.at_barrier.insert(lane, (no, Some(position.entry)));
             }
-            self.match_known_alarms(spot, (lane, at), (no, equipment));
+            self.match_known_alarms(position, (lane, at), (no, equipment));
             self.recheck_joins(lane, at);
         }
         // A barrier order covers one container, but would also let through a second container on the same trailer.
@@ -200,7 +207,7 @@ impl Ledger {
             .get(no)
             .into_iter()
             .flat_map(|case| &case.scans)
-            .map(|one| &one.scan);
+            .map(|recorded| &recorded.scan);
         let is_shared =
             scans.any(|scan| scan.containers > 1 && scan.captured_at.0.abs_diff(at.0) <= PassTiming::MAX_MS);
         let barriers = &mut self.scans.traffic.at_barrier;
@@ -214,8 +221,11 @@ impl Ledger {
             return;
         };
         let evidence = case.scan(scan.id).map(|recorded| case.scan_evidence(recorded));
-        let is_portal = evidence.iter().flatten().all(|one| one.modality == Modality::Radiation);
-        let has_image = scan.has_file(FileKind::Image) || !views_of(evidence.unwrap_or_default()).is_empty();
+        let is_portal = evidence
+            .iter()
+            .flatten()
+            .all(|item| item.modality == Modality::Radiation);
+        let has_image = scan.has_file(FileKind::Image) || !xray_views(evidence.unwrap_or_default()).is_empty();
         let traffic = self.scans.traffic.lanes.entry(lane).or_default();
         let key = traffic.key_of(scan).unwrap_or((at, scan.id));
         let record = UnnumberedRecord {

@@ -16,8 +16,8 @@ impl Ledger {
         let recorded = case
             .scans
             .iter()
-            .filter(|one| case.flaw_of(one).is_none())
-            .map(|one| &*one.scan);
+            .filter(|attached| case.flaw_of(attached).is_none())
+            .map(|attached| &*attached.scan);
         let shared = recorded.chain(inbox.records_of(case.no)).find(|other| {
             let apart_ms = self.timing_of(other).lane_time(other.captured_at).0.abs_diff(at.0);
             other.id != scan.id
@@ -34,7 +34,7 @@ impl Ledger {
 
     /// Whether `analysis` replaces a weighing's suspicion, because the only new information is the trailer's second
     /// container. A rewritten ticket or an amended declaration never clears the suspicion.
-    pub(super) fn reweighs_trailer(
+    pub(super) fn is_trailer_reanalysis(
         &self,
         case: &Inspection,
         existing: &RecordedScan,

@@ -59,7 +59,7 @@ impl Ledger {
 
     /// Refuses a release by anyone who could have uploaded one of the container's scans, even in an emergency.
     pub(in crate::ledger) fn check_not_uploader(&self, by: &Principal, case: &Inspection) -> Result<(), Refusal> {
-        let recorded = case.scans.iter().map(|one| &*one.scan);
+        let recorded = case.scans.iter().map(|attached| &*attached.scan);
         for scan in recorded.chain(self.scans.traffic.inbox.records_of(case.no)) {
             if self.may_have_uploaded(by, scan.id, Some(scan)) {
                 let detail = format!(
@@ -78,7 +78,7 @@ impl Ledger {
             .is_some_and(|open| match open.review.task.source {
                 ImageSource::Scan(id) => {
                     let recorded = self.cases.get(open.inspection).and_then(|case| case.scan(id));
-                    self.may_have_uploaded(by, id, recorded.map(|one| &*one.scan))
+                    self.may_have_uploaded(by, id, recorded.map(|attached| &*attached.scan))
                 }
                 ImageSource::Pass(_) => false,
             })

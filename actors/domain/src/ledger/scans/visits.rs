@@ -20,7 +20,7 @@ use crate::screening::fusion::MAX_DEVICE_CLOCK_SKEW_MS;
 use crate::screening::inspection::Inspection;
 use crate::screening::policy::Tier;
 use crate::screening::visit::Closure;
-use crate::sensing::scan::{is_container_number, placeholder};
+use crate::sensing::scan::{is_container_number, placeholder_number};
 
 /// A scan up to 1 hour after departure still belongs to the visit, because the scanner may be located past the gate
 /// that reports departures.
@@ -31,7 +31,7 @@ pub(super) const DOCUMENT_TIMEOUT_MS: u64 = 7 * 24 * 3600 * 1000;
 /// rewritten or assigned. Applies only if the record needs no review.
 const UNIDENTIFIED_TIMEOUT_MS: u64 = 3600 * 1000;
 /// A number is a likely misreading of another if at most this many characters differ.
-pub(super) const MISREAD_MAX: usize = 2;
+pub(super) const MISREAD_CHARS_MAX: usize = 2;
 const CANDIDATES_MAX: usize = 10;
 
 /// The visit that a scan should be attached to, for one of its containers.
@@ -80,7 +80,7 @@ impl Ledger {
             ScanTarget::Unannounced(
                 match is_container_number(named) && self.open_inspection(named).is_none() {
                     true => named.clone(),
-                    false => placeholder(id, position),
+                    false => placeholder_number(id, position),
                 },
             )
         })
@@ -88,7 +88,7 @@ impl Ledger {
 
     /// Returns the container's open or recently ended visit that covers time `at`.
     pub fn visit_at(&self, equipment: &EquipmentId, at: Timestamp) -> Option<ScanTarget> {
-        let open = self.open_inspection(equipment).filter(|case| !case.is_simulated());
+        let open = self.open_inspection(equipment).filter(|case| !case.is_exercise());
         let ended = self.departures_of(equipment).find(|(_, left_at, reported)| match open {
             Some(_) => *reported && at <= *left_at,
             None => at <= left_at.plus_millis(DEPARTURE_GRACE_MS),
@@ -103,13 +103,18 @@ impl Ledger {
     }
 
     /// Returns the open inspection of another container in the same scan.
-    pub fn sharing_scan(&self, id: Digest, no: InspectionNo) -> Option<&Arc<Inspection>> {
+    pub fn other_inspection_in_scan(&self, id: Digest, no: InspectionNo) -> Option<&Arc<Inspection>> {
         self.inspection(self.inspections_with_scan(id).find(|other| *other != no)?)
+    }
+
+    #[doc(hidden)]
+    pub fn sharing_scan(&self, id: Digest, no: InspectionNo) -> Option<&Arc<Inspection>> {
+        self.other_inspection_in_scan(id, no)
     }
 
     /// Returns the visits that scan `id` is attached to but that match none of `named`, the container numbers in its
     /// latest revision.
-    pub fn misattached(&self, id: Digest, named: &[EquipmentId]) -> Vec<(InspectionNo, EquipmentId)> {
+    pub fn misattached_visits(&self, id: Digest, named: &[EquipmentId]) -> Vec<(InspectionNo, EquipmentId)> {
         let (current, outdated): (Vec<_>, Vec<_>) =
             self.scans.slots_of(id).partition(|(number, _)| named.contains(number));
         let outdated = outdated.into_iter().map(|(_, slot)| slot);
@@ -121,9 +126,18 @@ impl Ledger {
         );
         outdated
             .filter(|slot| !joined.contains(slot))
-            .filter(|slot| current.iter().all(|(_, one)| one.inspection != slot.inspection))
+            .filter(|slot| {
+                current
+                    .iter()
+                    .all(|(_, current_slot)| current_slot.inspection != slot.inspection)
+            })
             .map(|slot| (slot.inspection, slot.equipment.clone()))
             .collect()
+    }
+
+    #[doc(hidden)]
+    pub fn misattached(&self, id: Digest, named: &[EquipmentId]) -> Vec<(InspectionNo, EquipmentId)> {
+        self.misattached_visits(id, named)
     }
 
     /// Returns the announced containers that an unannounced case's scans may show, each with the number of characters
@@ -132,13 +146,13 @@ impl Ledger {
     /// Containers blocked by the case's alarm come first. Next are mentioned and similar numbers, including containers
     /// that have since left. Last are containers waiting for a scan at the same terminal.
     pub fn scan_candidates(&self, case: &Inspection) -> Vec<(InspectionNo, EquipmentId, Option<usize>)> {
-        let captured_at = case.scans.iter().map(|one| one.scan.captured_at).min();
+        let captured_at = case.scans.iter().map(|recorded| recorded.scan.captured_at).min();
         let Some(captured_at) = captured_at.filter(|_| case.is_unannounced()) else {
             return Vec::new();
         };
         let distance = |other: &EquipmentId| {
-            let distances = case.scans.iter().map(|one| one.scan.distance_to(other));
-            distances.min().filter(|count| *count <= MISREAD_MAX)
+            let distances = case.scans.iter().map(|recorded| recorded.scan.edit_distance_to(other));
+            distances.min().filter(|count| *count <= MISREAD_CHARS_MAX)
         };
         let awaits_scan = |other: &Inspection| {
             let is_due = other.is_before_pass() && !self.awaits_selection(other);
@@ -147,8 +161,8 @@ impl Ledger {
         let open = self
             .cases
             .iter_from(InspectionNo(0))
-            .filter(|other| !other.is_unannounced() && !other.is_simulated());
-        let departed = self.ended_since(Timestamp(captured_at.0.saturating_sub(DEPARTURE_GRACE_MS)));
+            .filter(|other| !other.is_unannounced() && !other.is_exercise());
+        let departed = self.containers_archived_since(Timestamp(captured_at.0.saturating_sub(DEPARTURE_GRACE_MS)));
         let mut found: Vec<_> = open
             .map(|other| (&other.equipment, awaits_scan(other).then_some(other.ready_at)))
             .chain(departed.map(|other| (other, None)))
@@ -175,7 +189,7 @@ impl Ledger {
 
     /// Opens a visit at the terminal of the scanner or lane that saw a container. An error in `terminal` is ignored if
     /// the container already has an open visit.
-    pub(in crate::ledger) fn open_visit(
+    pub(in crate::ledger) fn open_unannounced_visit(
         &self,
         seen_by: impl std::fmt::Display,
         terminal: Result<&TerminalId, Refusal>,
@@ -186,7 +200,7 @@ impl Ledger {
             return Decision::no_change(Answer::Inspection { inspection, known });
         }
         let terminal = terminal?.clone();
-        let (inspection, known) = (InspectionNo(self.number.0), false);
+        let (inspection, known) = (InspectionNo(self.command_no.0), false);
         let mut findings = equipment.findings();
         findings.push(Finding::new(
             FindingCode::Unannounced,
@@ -216,7 +230,7 @@ impl Ledger {
         open: &Inspection,
         announcement: Announcement,
     ) -> Result<Decision, Refusal> {
-        let findings = Vec::from_iter(self.contradicts_history(&announcement));
+        let findings = Vec::from_iter(self.conflict_with_history(&announcement));
         let change = AnnouncementChange {
             amendment: Amendment {
                 terminal: Some(announcement.terminal).filter(|terminal| *terminal != open.terminal),
@@ -233,7 +247,7 @@ impl Ledger {
     }
 
     /// Whether a visit consists only of scans, so that ending it cannot exempt a container from a control.
-    pub(in crate::ledger) fn is_only_scanned(&self, case: &Inspection) -> bool {
+    pub(in crate::ledger) fn is_scan_only_visit(&self, case: &Inspection) -> bool {
         let targeting = &case.targeting;
         let is_untouched = case.adjudications.is_empty() && targeting.examinations.is_empty();
         let is_stopped = targeting.selection.is_some() || targeting.hold.is_some() || !case.visit.stops.is_empty();
@@ -242,7 +256,7 @@ impl Ledger {
 
     /// Whether a scan-only visit may end without an officer's decision.
     pub(in crate::ledger) fn may_lapse(&self, case: &Inspection) -> bool {
-        self.is_only_scanned(case) && case.is_waiting() && case.suspicion() == Tier::Release
+        self.is_scan_only_visit(case) && case.is_waiting() && case.suspicion() == Tier::Release
     }
 
     /// Whether a scan-only visit has timed out waiting for documents.
@@ -255,10 +269,10 @@ impl Ledger {
             && !self.has_record_in_inbox(case.no)
     }
 
-    pub(in crate::ledger) fn lapse(&self, no: InspectionNo) -> Result<Decision, Refusal> {
-        let case = self.known_inspection(no)?;
+    pub(in crate::ledger) fn lapse_visit(&self, no: InspectionNo) -> Result<Decision, Refusal> {
+        let case = self.require_inspection(no)?;
         match self.has_lapsed(case, self.now) {
-            true => Decision::event(self.end_unannounced(case, Closure::Unannounced)),
+            true => Decision::event(self.close_unannounced_event(case, Closure::Unannounced)),
             false => refuse(RefusalReason::StalePlan, "inspection", format!("{no} has not lapsed")),
         }
     }
@@ -280,16 +294,16 @@ impl Ledger {
     /// Like `lapse_at_exit`, for an exit no later than `latest`. Returns `None` if the exit predates one of the scans.
     pub(in crate::ledger) fn lapse_if_left(&self, equipment: &EquipmentId, latest: Option<Timestamp>) -> Option<Event> {
         let case = self.open_inspection(equipment).filter(|case| self.may_lapse(case))?;
-        let recorded = case.scans.iter().map(|one| &*one.scan);
+        let recorded = case.scans.iter().map(|attached| &*attached.scan);
         let mut captured = recorded
             .chain(self.scans.traffic.inbox.records_of(case.no))
             .map(|scan| scan.captured_at);
         let exit_predates_scan =
             latest.is_some_and(|left_at| captured.any(|at| at.millis_since(left_at) > MAX_DEVICE_CLOCK_SKEW_MS));
-        (!exit_predates_scan).then(|| self.end_unannounced(case, Closure::Unannounced))
+        (!exit_predates_scan).then(|| self.close_unannounced_event(case, Closure::Unannounced))
     }
 
-    pub(in crate::ledger) fn end_unannounced(&self, case: &Inspection, closure: Closure) -> Event {
+    pub(in crate::ledger) fn close_unannounced_event(&self, case: &Inspection, closure: Closure) -> Event {
         Event::VisitClosed {
             inspection: case.no,
             equipment: case.equipment.clone(),

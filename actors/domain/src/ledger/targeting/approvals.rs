@@ -7,13 +7,13 @@ use crate::base::version::Rule;
 use crate::freight::equipment::EquipmentId;
 use crate::ledger::validation::check_reason;
 use crate::ledger::{Decision, Ledger};
-use crate::log::command::Summary;
+use crate::log::command::InspectionSummary;
 use crate::log::event::Event;
 use crate::log::outcome::Answer;
 use crate::screening::inspection::{Inspection, Stage};
 use crate::screening::ruling::PENDING_RULING_TTL_MS;
 use crate::screening::selection::Ground;
-use crate::screening::targeting::{Action, Request};
+use crate::screening::targeting::{Action, ApprovalRequest};
 
 /// The maximum number of pending approval requests.
 const REQUESTS_MAX: usize = 1000;
@@ -23,17 +23,17 @@ type ActionEffect = (Option<InspectionNo>, EquipmentId, Option<Stage>);
 
 impl Ledger {
     /// Returns the requests that await a second officer.
-    pub fn approval_requests(&self) -> impl Iterator<Item = (&Action, &Request)> {
-        let requests = self.targets.requests.iter();
+    pub fn approval_requests(&self) -> impl Iterator<Item = (&Action, &ApprovalRequest)> {
+        let requests = self.targeting.approval_requests.iter();
         requests.filter(|(action, request)| self.is_request_valid(action, request))
     }
 
     pub(in crate::ledger) fn drop_approval_request(&mut self, action: &Action) {
-        self.targets.requests.remove(action);
+        self.targeting.approval_requests.remove(action);
     }
 
     /// Whether a request is still valid: it has not expired, and the selection or hold that it refers to is unchanged.
-    fn is_request_valid(&self, action: &Action, request: &Request) -> bool {
+    fn is_request_valid(&self, action: &Action, request: &ApprovalRequest) -> bool {
         let since = match action {
             Action::Waive { inspection } => {
                 let case = self.cases.get(*inspection);
@@ -50,7 +50,7 @@ impl Ledger {
             let detail = format!("{} has already put {equipment} on hold; see `hold ls`", hold.by);
             return refuse(RefusalReason::WrongStage, "equipment_id", detail);
         }
-        if self.targets.holds.len() >= HOLDS_MAX {
+        if self.targeting.holds.len() >= HOLDS_MAX {
             let detail = format!("there are {HOLDS_MAX} holds; lift those that are obsolete");
             return refuse(RefusalReason::TooMany, "equipment_id", detail);
         }
@@ -74,16 +74,16 @@ impl Ledger {
         case.map_or(Answer::Done, |case| Answer::OnHold { inspection: case.no })
     }
 
-    pub(super) fn approve(
+    pub(super) fn approve_action(
         &self,
         by: &Principal,
         action: Action,
         reason: String,
-        closed: Option<Summary>,
+        closed_summary: Option<InspectionSummary>,
     ) -> Result<Decision, Refusal> {
         check_reason(&reason)?;
-        let (inspection, equipment, stage) = self.action_effect(&action, closed)?;
-        let request = self.targets.requests.get(&action);
+        let (inspection, equipment, stage) = self.action_effect(&action, closed_summary)?;
+        let request = self.targeting.approval_requests.get(&action);
         let Some(request) = request.filter(|request| self.is_request_valid(&action, request)) else {
             if self.approval_requests().count() >= REQUESTS_MAX {
                 let detail = format!("{REQUESTS_MAX} requests wait for a second officer; see `selection approvals`");
@@ -114,10 +114,14 @@ impl Ledger {
         })
     }
 
-    fn action_effect(&self, action: &Action, closed: Option<Summary>) -> Result<ActionEffect, Refusal> {
+    fn action_effect(
+        &self,
+        action: &Action,
+        closed_summary: Option<InspectionSummary>,
+    ) -> Result<ActionEffect, Refusal> {
         match action {
             Action::Waive { inspection } => {
-                let case = self.known_inspection(*inspection)?;
+                let case = self.require_inspection(*inspection)?;
                 Ok((Some(case.no), case.equipment.clone(), self.stage_when_waived(case)?))
             }
             Action::LiftHold { equipment } => match self.hold_on(equipment) {
@@ -131,8 +135,8 @@ impl Ledger {
                     refuse(RefusalReason::UnknownContainer, "equipment_id", detail)
                 }
             },
-            Action::ReverseSeizure { inspection } => match self.summary(*inspection, closed)? {
-                Summary {
+            Action::ReverseSeizure { inspection } => match self.inspection_summary(*inspection, closed_summary)? {
+                InspectionSummary {
                     seized: true,
                     equipment,
                     ..
@@ -147,8 +151,10 @@ impl Ledger {
                     format!("{inspection} is not seized"),
                 ),
             },
-            Action::DismissHit { inspection, hit } => match self.summary(*inspection, closed)? {
-                Summary { hits, equipment, .. } if hits.contains(hit) => Ok((Some(*inspection), equipment, None)),
+            Action::DismissHit { inspection, hit } => match self.inspection_summary(*inspection, closed_summary)? {
+                InspectionSummary { hits, equipment, .. } if hits.contains(hit) => {
+                    Ok((Some(*inspection), equipment, None))
+                }
                 _ => {
                     let detail = format!("{inspection} has no such hit, or it is dismissed; see `watchlist hits`");
                     refuse(RefusalReason::InvalidArgument, "hit", detail)
@@ -183,8 +189,9 @@ impl Ledger {
             return wrong_stage("has no outstanding control that could be waived");
         }
         let needs_lane = policy_scans_all || !selection.passive.is_empty();
-        let changes_stage = case.is_waiting() || case.is_on_documents();
-        let was_inspected = case.passes.0 > 0 || !case.adjudications.is_empty() || targeting.found().is_some();
+        let changes_stage = case.is_waiting() || case.is_decided_without_lane_or_officer();
+        let was_inspected =
+            case.passes.0 > 0 || !case.adjudications.is_empty() || targeting.examination_has_finds().is_some();
         Ok(changes_stage.then(|| self.stage_for_controls(case, needs_lane, was_inspected, targeting.is_on_hold())))
     }
 }

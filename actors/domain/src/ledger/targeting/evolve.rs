@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use super::select::empty_selection;
-use super::{CARRIED_MS, CarriedSelection};
+use super::{CarriedSelection, SELECTION_CARRY_OVER_MS};
 use crate::base::id::{Digest, InspectionNo, ListName, RuleNo, Timestamp};
 use crate::base::version::Rule;
 use crate::cluster::alarm::AlarmKey;
@@ -14,21 +14,21 @@ use crate::log::transitions::LogPosition;
 use crate::screening::gate::Blocker;
 use crate::screening::image_review::ImageVerdict;
 use crate::screening::policy::Tier;
-use crate::screening::selection::{Day, Ground, Hold, Selection};
-use crate::screening::targeting::{Action, DrawKey, Request, RuleRecord, WatchList};
+use crate::screening::selection::{DailyCounts, Ground, Hold, Selection};
+use crate::screening::targeting::{Action, ApprovalRequest, DrawKey, RuleRecord, WatchList};
 use crate::screening::visit::Cause;
 
 /// The maximum number of stored rules, including ended ones.
 const STORED_RULES_MAX: usize = 1000;
 
 impl Ledger {
-    pub(in crate::ledger) fn evolve_targeting(&mut self, spot: LogPosition, actor: &Actor, event: Event) {
-        let LogPosition { entry, at, .. } = spot;
+    pub(in crate::ledger) fn evolve_targeting(&mut self, position: LogPosition, actor: &Actor, event: Event) {
+        let LogPosition { entry, at, .. } = position;
         let by = match actor {
             Actor::External { principal, .. } => Some(principal.clone()),
             Actor::Placed { .. } | Actor::Cluster => None,
         };
-        let targets = &mut self.targets;
+        let targets = &mut self.targeting;
         match (&event, by) {
             (
                 Event::Selected {
@@ -40,7 +40,7 @@ impl Ledger {
                 let ended = targets
                     .rules
                     .iter()
-                    .find(|(_, one)| one.has_ended(at))
+                    .find(|(_, stored)| stored.has_ended(at))
                     .map(|(no, _)| *no);
                 if let Some(oldest) = ended.filter(|_| targets.rules.len() >= STORED_RULES_MAX) {
                     targets.rules.remove(&oldest);
@@ -56,10 +56,10 @@ impl Ledger {
                 };
                 targets.rules.insert(*rule, record);
             }
-            (Event::RuleRetired { rule, .. }, _) => self.change_rule(*rule, |rule| rule.retired = Some(at)),
+            (Event::RuleRetired { rule, .. }, _) => self.update_rule(*rule, |rule| rule.retired = Some(at)),
             (Event::ListImported { list }, Some(by)) => {
                 let (name, list) = (list.name.clone(), list.clone());
-                targets.lists.insert(name.clone(), WatchList { list, by, at });
+                targets.watch_lists.insert(name.clone(), WatchList { list, by, at });
                 self.reinstate_cause(&Cause::List(name));
             }
             (Event::ListRemoved { name, .. }, _) => self.delete_watch_list(name),
@@ -80,29 +80,31 @@ impl Ledger {
                 Some(by),
             ) => {
                 let current = self.approval_requests();
-                self.targets.requests = current.map(|(action, one)| (action.clone(), one.clone())).collect();
-                let request = Request {
+                self.targeting.approval_requests = current
+                    .map(|(action, stored)| (action.clone(), stored.clone()))
+                    .collect();
+                let request = ApprovalRequest {
                     equipment: equipment.clone(),
                     by,
                     reason: reason.clone(),
                     entry,
                     ends: *ends,
                 };
-                self.targets.requests.insert(action.clone(), request);
+                self.targeting.approval_requests.insert(action.clone(), request);
             }
             (Event::Approved { action, .. }, _) => {
-                targets.requests.remove(action);
+                targets.approval_requests.remove(action);
                 match action {
                     Action::LiftHold { equipment } => self.end_hold(equipment),
-                    Action::ReverseSeizure { inspection } => drop(self.removals.remove(inspection)),
+                    Action::ReverseSeizure { inspection } => drop(self.authorized_removals.remove(inspection)),
                     Action::Waive { .. } | Action::DismissHit { .. } => {}
                 }
             }
             (&Event::DrawKeySet { public, secret }, _) => {
-                let replaced = targets.key.replace(DrawKey { public, secret, entry });
+                let replaced = targets.draw_key.replace(DrawKey { public, secret, entry });
                 if replaced.is_some() {
                     let detail = format!("the key of the random draw was lost and replaced at entry {entry}");
-                    self.raise(AlarmKey::Draw, entry, at, detail);
+                    self.raise_or_renew_alarm(AlarmKey::Draw, entry, at, detail);
                 }
             }
             // These events come only from external commands, which always have a principal.
@@ -116,17 +118,17 @@ impl Ledger {
             (events_outside!(Targeting), _) => {}
         }
         if let Some(no) = event.subjects().inspections.first() {
-            self.apply_to_inspection(spot, *no, actor, event);
+            self.apply_to_inspection(position, *no, actor, event);
         }
     }
 
     pub(in crate::ledger) fn delete_watch_list(&mut self, name: &ListName) {
-        self.targets.lists.remove(name);
+        self.targeting.watch_lists.remove(name);
         self.alarms.remove(&AlarmKey::List(name.clone()));
     }
 
-    pub(super) fn change_rule(&mut self, no: RuleNo, change: impl FnOnce(&mut RuleRecord)) {
-        if let Some(rule) = self.targets.rules.get_mut(&no) {
+    pub(super) fn update_rule(&mut self, no: RuleNo, change: impl FnOnce(&mut RuleRecord)) {
+        if let Some(rule) = self.targeting.rules.get_mut(&no) {
             change(rule);
         }
     }
@@ -134,50 +136,56 @@ impl Ledger {
     /// Updates rule statistics and the scan budget for a selection. Must be called before the selection is stored on
     /// the inspection.
     fn count_selection(&mut self, no: InspectionNo, selection: &Selection, at: Timestamp) {
-        let Some(case) = self.cases.get(no).filter(|case| !case.is_simulated()).cloned() else {
+        let Some(case) = self.cases.get(no).filter(|case| !case.is_exercise()).cloned() else {
             return;
         };
-        let found = case.targeting.found();
+        let has_find = case.targeting.examination_has_finds();
         let earlier = case.targeting.selection.as_deref();
         for rule in selection
             .rules()
-            .filter(|rule| earlier.is_none_or(|one| one.rules().all(|old| old != *rule)))
+            .filter(|rule| earlier.is_none_or(|previous| previous.rules().all(|old| old != *rule)))
         {
-            self.change_rule(rule, |rule| {
+            self.update_rule(rule, |rule| {
                 rule.hits += 1;
-                rule.examined += u64::from(found.is_some());
-                rule.finds += u64::from(found == Some(true));
+                rule.examined += u64::from(has_find.is_some());
+                rule.finds += u64::from(has_find == Some(true));
             });
         }
-        let carried = self.carried_selection(&case).map(|one| Arc::clone(&one.selection));
-        let counted = earlier.or(carried.as_deref()).filter(|one| one.draw.is_some());
-        self.targets.carried.remove(&case.equipment);
+        let carried = self
+            .carried_selection(&case)
+            .map(|previous| Arc::clone(&previous.selection));
+        let counted = earlier
+            .or(carried.as_deref())
+            .filter(|previous| previous.draw.is_some());
+        self.targeting.carried_selections.remove(&case.equipment);
         let policy = self.policy.and_then(|digest| self.policies.get(&digest));
-        let section = policy.and_then(|policy| policy.selection.as_ref());
-        let Some(section) = section.filter(|_| selection.draw.is_some()) else {
+        let selection_policy = policy.and_then(|policy| policy.selection.as_ref());
+        let Some(selection_policy) = selection_policy.filter(|_| selection.draw.is_some()) else {
             return;
         };
-        let targets = &mut self.targets;
-        if Day::of(at).start != targets.today.start {
-            targets.earlier_day = std::mem::replace(&mut targets.today, Day::of(at));
+        let targets = &mut self.targeting;
+        if DailyCounts::for_day(at).start != targets.today.start {
+            targets.earlier_day = std::mem::replace(&mut targets.today, DailyCounts::for_day(at));
         }
-        match counted.map(Selection::basis) {
+        match counted.map(Selection::budget_category) {
             None => {
-                targets.budget.count(section, selection.risk, selection.basis());
+                targets
+                    .budget
+                    .record_container(selection_policy, selection.risk, selection.budget_category());
                 targets.today.containers += 1;
-                targets.today.budget_ppm += u64::from(section.budget_ppm);
+                targets.today.budget_ppm += u64::from(selection_policy.budget_ppm);
             }
-            Some(None) => targets.budget.spend(selection.basis()),
+            Some(None) => targets.budget.spend(selection.budget_category()),
             Some(Some(_)) => return,
         }
-        targets.today.add(selection.basis());
+        targets.today.add(selection.budget_category());
     }
 
     /// Saves the selection of an inspection that is being withdrawn, for the container's next announcement to inherit.
     /// Also prunes expired selections.
-    pub(in crate::ledger) fn carry_selection(&mut self, no: InspectionNo, at: Timestamp) {
+    pub(in crate::ledger) fn carry_over_selection(&mut self, no: InspectionNo, at: Timestamp) {
         mutant!(DrawsAgain, return);
-        let case = self.cases.get(no).filter(|case| !case.is_simulated());
+        let case = self.cases.get(no).filter(|case| !case.is_exercise());
         let Some(case) = case else { return };
         // A scan's suspicion is inherited even if the container was never selected.
         let suspected = case.suspicion() > Tier::Release && !case.is_unidentified();
@@ -198,10 +206,10 @@ impl Ledger {
             // The next announcement requires a manifest anyway.
             true => case
                 .persistent_blockers()
-                .any(|one| !matches!(one, Blocker::Manifest | Blocker::HouseBills)),
+                .any(|item| !matches!(item, Blocker::Manifest | Blocker::HouseBills)),
             false => self.needs_review(case),
         };
-        controls.examine |= case.suspicion() == Tier::Exam && case.targeting.found().is_none();
+        controls.examine |= case.suspicion() == Tier::Exam && case.targeting.examination_has_finds().is_none();
         controls.examine |= case.needs_follow_up(ImageVerdict::Suspicious);
         controls.scan |= case.needs_follow_up(ImageVerdict::Unreadable);
         if self.is_rule_active(Rule::ReleasesAreGated) {
@@ -211,54 +219,54 @@ impl Ledger {
                 .grounds
                 .retain(|ground| !dismissed(ground));
         }
-        let targets = &mut self.targets;
+        let targets = &mut self.targeting;
         let carried = CarriedSelection {
             inspection: no,
             selection,
             at,
         };
-        targets.carried.insert(case.equipment.clone(), carried);
+        targets.carried_selections.insert(case.equipment.clone(), carried);
         targets.withdrawals.push_back((at, case.equipment.clone()));
         while let Some((withdrawn_at, equipment)) = targets.withdrawals.front()
-            && at.millis_since(*withdrawn_at) > CARRIED_MS
+            && at.millis_since(*withdrawn_at) > SELECTION_CARRY_OVER_MS
         {
             if targets
-                .carried
+                .carried_selections
                 .get(equipment)
-                .is_some_and(|one| one.at == *withdrawn_at)
+                .is_some_and(|item| item.at == *withdrawn_at)
             {
-                targets.carried.remove(equipment);
+                targets.carried_selections.remove(equipment);
             }
             targets.withdrawals.pop_front();
         }
     }
 
     pub(in crate::ledger) fn end_hold(&mut self, equipment: &EquipmentId) {
-        self.targets.holds.remove(equipment);
+        self.targeting.holds.remove(equipment);
     }
 
     /// Raises an alarm if the policy being activated selects fewer containers than before (invariant P15).
-    pub(in crate::ledger) fn alert_if_coverage_drops(&mut self, spot: LogPosition, policy: Digest, by: &Actor) {
+    pub(in crate::ledger) fn alert_if_coverage_drops(&mut self, position: LogPosition, policy: Digest, by: &Actor) {
         let Some(new) = self.policies.get(&policy).and_then(|policy| policy.selection.clone()) else {
             return;
         };
-        let in_service = self.closed > 0 || self.cases.len() > 0;
+        let in_service = self.closed_count > 0 || self.cases.len() > 0;
         let scanned_all = in_service && self.policy().is_some_and(|(_, policy)| policy.selection.is_none());
-        let lowers_coverage = self.targets.section.as_ref().is_some_and(|old| {
+        let lowers_coverage = self.targeting.last_selection_policy.as_ref().is_some_and(|old| {
             new.budget_ppm < old.budget_ppm
                 || new.random_ppm() < old.random_ppm()
                 || new.random_examination_ppm < old.random_examination_ppm
-                || old.passive.iter().any(|one| !new.passive.contains(one))
+                || old.passive.iter().any(|sensor| !new.passive.contains(sensor))
         });
-        self.targets.section = Some(new);
+        self.targeting.last_selection_policy = Some(new);
         if scanned_all || lowers_coverage {
             let detail = format!(
                 "the policy of entry {} lowers the scan budget, the random samples or the passive checks",
-                spot.entry
+                position.entry
             );
-            self.raise(AlarmKey::Draw, spot.entry, spot.at, detail);
+            self.raise_or_renew_alarm(AlarmKey::Draw, position.entry, position.at, detail);
             if let Actor::External { principal, .. } = by {
-                self.mark_involved(AlarmKey::Draw, &[principal]);
+                self.bar_from_acknowledging(AlarmKey::Draw, &[principal]);
             }
         }
     }

@@ -6,7 +6,7 @@ use crate::base::refusal::{Refusal, RefusalReason};
 use crate::base::version::Rule;
 use crate::ledger::validation::check_reason;
 use crate::ledger::{Decision, Ledger};
-use crate::log::command::Summary;
+use crate::log::command::InspectionSummary;
 use crate::log::event::{Actor, Event, events_outside};
 use crate::log::transitions::LogPosition;
 use crate::screening::examination::{Examination, PHOTOS_MAX, RECORDS_MAX};
@@ -19,12 +19,13 @@ impl Ledger {
         no: InspectionNo,
         examination: Examination,
         correction: Option<String>,
-        closed: Option<Summary>,
+        closed_summary: Option<InspectionSummary>,
     ) -> Result<Decision, Refusal> {
         examination.check()?;
         for (at, find) in examination.finds.iter().enumerate() {
             let mut policies = self.policies.values();
-            if find.family.custom().is_some() && !policies.any(|policy| policy.family_rule(find.family).is_some()) {
+            if find.family.custom_name().is_some() && !policies.any(|policy| policy.family_rule(find.family).is_some())
+            {
                 let detail = format!("no policy defines the family {}; see `policy show`", find.family);
                 return refuse(
                     RefusalReason::InvalidArgument,
@@ -39,7 +40,7 @@ impl Ledger {
         {
             return refuse(RefusalReason::InvalidArgument, "examined_at_ms", "it is in the future");
         }
-        let summary = self.summary(no, closed)?;
+        let summary = self.inspection_summary(no, closed_summary)?;
         let due = self.cases.get(no).is_some_and(|case| case.targeting.examination_due);
         match (&correction, summary.found) {
             (Some(reason), Some(_)) => check_reason(reason)?,
@@ -71,9 +72,9 @@ impl Ledger {
         &self,
         no: InspectionNo,
         photo: Digest,
-        closed: Option<Summary>,
+        closed_summary: Option<InspectionSummary>,
     ) -> Result<Decision, Refusal> {
-        let summary = self.summary(no, closed)?;
+        let summary = self.inspection_summary(no, closed_summary)?;
         if summary.found.is_none() {
             self.check_examinable(no, &summary)?;
         }
@@ -89,7 +90,7 @@ impl Ledger {
     }
 
     /// Checks that an examination can be recorded: the container must be held, seized or observed, or have departed.
-    fn check_examinable(&self, no: InspectionNo, summary: &Summary) -> Result<(), Refusal> {
+    fn check_examinable(&self, no: InspectionNo, summary: &InspectionSummary) -> Result<(), Refusal> {
         let detail = match self.cases.get(no) {
             None if summary.withdrawn => "was withdrawn, so there was no container to examine".to_owned(),
             None => return Ok(()),
@@ -105,7 +106,7 @@ impl Ledger {
         refuse(RefusalReason::WrongStage, "inspection", format!("{no} {detail}"))
     }
 
-    pub(in crate::ledger) fn evolve_examination(&mut self, spot: LogPosition, actor: &Actor, event: Event) {
+    pub(in crate::ledger) fn evolve_examination(&mut self, position: LogPosition, actor: &Actor, event: Event) {
         match event {
             Event::ExaminationRecorded {
                 inspection,
@@ -116,7 +117,7 @@ impl Ledger {
                 ..
             } => {
                 for rule in rules {
-                    self.change_rule(*rule, |rule| {
+                    self.update_rule(*rule, |rule| {
                         rule.examined += u64::from(found_before.is_none());
                         rule.finds = rule.finds.saturating_sub(u64::from(found_before == Some(true)));
                         rule.finds += u64::from(!examination.finds.is_empty());
@@ -124,11 +125,11 @@ impl Ledger {
                 }
                 let is_new_find = !examination.finds.is_empty() && found_before != Some(true);
                 if is_new_find && self.is_rule_active(Rule::VisitsAreTracked) && self.cases.get(inspection).is_none() {
-                    self.handle_late_find(spot, inspection, equipment);
+                    self.handle_late_find(position, inspection, equipment);
                 }
-                self.apply_to_inspection(spot, inspection, actor, event);
+                self.apply_to_inspection(position, inspection, actor, event);
             }
-            Event::PhotoAdded { inspection, .. } => self.apply_to_inspection(spot, inspection, actor, event),
+            Event::PhotoAdded { inspection, .. } => self.apply_to_inspection(position, inspection, actor, event),
             events_outside!(Examination) => {}
         }
     }

@@ -7,12 +7,16 @@ use crate::ledger::validation::check_reason;
 use crate::ledger::{Decision, Ledger};
 use crate::log::event::{Event, events_outside};
 use crate::log::outcome::Answer;
-use crate::screening::privacy::{ERASED_MAX, PrivacyRetention, RETENTION_DAYS_MAX, Record};
+use crate::screening::privacy::{ERASE_BATCH_MAX, PrivacyRetention, RETENTION_DAYS_MAX, Record};
 
 impl Ledger {
-    pub(in crate::ledger) fn erase(&self, records: Vec<Record>, reason: String) -> Result<Decision, Refusal> {
-        if records.len() > ERASED_MAX {
-            let detail = format!("one command erases at most {ERASED_MAX} records");
+    pub(in crate::ledger) fn erase_personal_data(
+        &self,
+        records: Vec<Record>,
+        reason: String,
+    ) -> Result<Decision, Refusal> {
+        if records.len() > ERASE_BATCH_MAX {
+            let detail = format!("one command erases at most {ERASE_BATCH_MAX} records");
             return refuse(RefusalReason::TooMany, "records", detail);
         }
         for (inspection, record) in &records {
@@ -30,7 +34,8 @@ impl Ledger {
             }
             let key = self.draw_key().map(|key| key.secret);
             let shared = self.shares().any(|(_, share)| share.terms.secret == *record);
-            if shared || key == Some(*record) || self.watch_lists().any(|one| one.list.record == *record) {
+            if shared || key == Some(*record) || self.watch_lists().any(|watch_list| watch_list.list.record == *record)
+            {
                 let detail = "a current watch list and the keys of the draw and of a share cannot be erased";
                 return refuse(RefusalReason::InvalidArgument, "records", detail);
             }
@@ -43,13 +48,13 @@ impl Ledger {
 
     pub(super) fn set_legal_hold(&self, no: InspectionNo, held: bool, reason: String) -> Result<Decision, Refusal> {
         check_reason(&reason)?;
-        if no.0 >= self.number.0 {
-            self.known_inspection(no)?;
+        if no.0 >= self.command_no.0 {
+            self.require_inspection(no)?;
         }
         if self.is_under_legal_hold(no) == held {
             return Decision::no_change(Answer::Done);
         }
-        if held && self.targets.legal_holds.len() >= HOLDS_MAX {
+        if held && self.targeting.legal_holds.len() >= HOLDS_MAX {
             let detail = format!("there are {HOLDS_MAX} legal holds; lift those that are obsolete");
             return refuse(RefusalReason::TooMany, "inspection", detail);
         }
@@ -73,7 +78,7 @@ impl Ledger {
             );
             return refuse(RefusalReason::InvalidArgument, "found_days", detail);
         }
-        match retention == self.targets.retention {
+        match retention == self.targeting.retention {
             true => Decision::no_change(Answer::Done),
             false => Decision::event(Event::PrivacyRetentionSet { retention, reason }),
         }
@@ -84,10 +89,10 @@ impl Ledger {
             // Each node erases the records from its own store.
             Event::PersonalDataErased { .. } => {}
             Event::LegalHoldSet { inspection, held, .. } => match held {
-                true => drop(self.targets.legal_holds.insert(*inspection, entry)),
-                false => drop(self.targets.legal_holds.remove(inspection)),
+                true => drop(self.targeting.legal_holds.insert(*inspection, entry)),
+                false => drop(self.targeting.legal_holds.remove(inspection)),
             },
-            Event::PrivacyRetentionSet { retention, .. } => self.targets.retention = *retention,
+            Event::PrivacyRetentionSet { retention, .. } => self.targeting.retention = *retention,
             events_outside!(Privacy) => {}
         }
     }

@@ -46,9 +46,9 @@ impl Ledger {
             return refuse(RefusalReason::TooMany, "", detail);
         }
         if !spec.sensors.is_empty() {
-            self.check_sensors(self.policy_in_force()?.1, &spec.sensors, "sensors")?;
+            self.check_sensors(self.require_policy()?.1, &spec.sensors, "sensors")?;
         }
-        let rule = RuleNo(self.number.0);
+        let rule = RuleNo(self.command_no.0);
         Decision::event(Event::RuleAdded { rule, spec })
     }
 
@@ -76,7 +76,7 @@ impl Ledger {
         if list.max_age_days == 0 {
             return refuse(RefusalReason::InvalidArgument, "max_age_days", "it must be at least 1");
         }
-        if self.targets.lists.len() >= LISTS_MAX && !self.targets.lists.contains_key(&list.name) {
+        if self.targeting.watch_lists.len() >= LISTS_MAX && !self.targeting.watch_lists.contains_key(&list.name) {
             let detail = format!("there are {LISTS_MAX} watch lists; remove one first");
             return refuse(RefusalReason::TooMany, "name", detail);
         }
@@ -86,7 +86,7 @@ impl Ledger {
 
     pub(super) fn remove_list(&self, name: ListName, reason: String) -> Result<Decision, Refusal> {
         check_reason(&reason)?;
-        if !self.targets.lists.contains_key(&name) {
+        if !self.targeting.watch_lists.contains_key(&name) {
             let detail = format!("there is no watch list {name}; see `watchlist ls`");
             return refuse(RefusalReason::UnknownList, "name", detail);
         }

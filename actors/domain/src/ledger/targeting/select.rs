@@ -12,12 +12,12 @@ use crate::ledger::validation::check_reason;
 use crate::ledger::{Decision, Ledger};
 use crate::log::event::Event;
 use crate::log::outcome::Answer;
-use crate::screening::fusion::{FusionRule, Reason, required_of};
+use crate::screening::fusion::{FusionRule, Reason, applicable_requirements};
 use crate::screening::inspection::{Inspection, Ruling, Stage};
 use crate::screening::policy::{Policy, Tier};
 use crate::screening::selection::{
-    CERTAIN_PPM, Channel, Controls, Draw, Ground, HITS_MAX, History, Inputs, Selection, SelectionPolicy, draw,
-    manifest_risk,
+    CERTAIN_PPM, Channel, Controls, Draw, Ground, HITS_MAX, Selection, SelectionInputs, SelectionPolicy, TraderHistory,
+    draw, manifest_risk,
 };
 use crate::screening::targeting::Evaluation;
 use crate::sensing::evidence::{Modality, Weights};
@@ -62,9 +62,9 @@ impl Ledger {
     pub fn is_selective(&self) -> bool {
         self.is_rule_active(Rule::ContainersAreSelected)
             && (self.policy().is_some_and(|(_, policy)| policy.selection.is_some())
-                || !self.targets.lists.is_empty()
+                || !self.targeting.watch_lists.is_empty()
                 || self.has_partners()
-                || self.targets.rules.values().any(|rule| !rule.has_ended(self.now)))
+                || self.targeting.rules.values().any(|rule| !rule.has_ended(self.now)))
     }
 
     /// Whether a container gets a selection once its manifest has been scored.
@@ -89,14 +89,14 @@ impl Ledger {
         let selective = self.policy().is_some_and(|(_, policy)| policy.selection.is_some());
         let drawn = self
             .carried_selection(case)
-            .is_some_and(|one| one.selection.draw.is_some());
+            .is_some_and(|carried| carried.selection.draw.is_some());
         let due = self.awaits_selection(case) && !self.defers_selection(case);
         (selective && !drawn && case.targeting.selection.is_none() && due)
             .then(|| draw::input(&case.equipment, case.no))
     }
 
     /// Whether a `Select` command with these inputs would change anything.
-    pub fn would_select(&self, case: &Inspection, inputs: &Inputs) -> bool {
+    pub fn would_select(&self, case: &Inspection, inputs: &SelectionInputs) -> bool {
         (self.awaits_selection(case) && !self.defers_selection(case))
             || matches!(self.selection_for(case, inputs), Ok(Some(_)))
     }
@@ -105,7 +105,7 @@ impl Ledger {
     ///
     /// # Errors
     /// Fails if the container needs a draw and the proof is missing or invalid.
-    pub fn selection_for(&self, case: &Inspection, inputs: &Inputs) -> Result<Option<Event>, Refusal> {
+    pub fn selection_for(&self, case: &Inspection, inputs: &SelectionInputs) -> Result<Option<Event>, Refusal> {
         self.selection_with_draw(case, inputs, None)
     }
 
@@ -113,7 +113,7 @@ impl Ledger {
     pub(in crate::ledger) fn selection_with_draw(
         &self,
         case: &Inspection,
-        inputs: &Inputs,
+        inputs: &SelectionInputs,
         verified_draw: Option<&Draw>,
     ) -> Result<Option<Event>, Refusal> {
         if matches!(case.stage, Stage::Announced | Stage::Seized)
@@ -122,28 +122,31 @@ impl Ledger {
         {
             return Ok(None);
         }
-        let (digest, policy) = self.policy_in_force()?;
+        let (digest, policy) = self.require_policy()?;
         let awaits_selection = self.awaits_selection(case);
         let mut draft = self.start_draft(case, digest, policy);
         let previous_grounds = draft.selection.grounds.clone();
         let inherits = draft.added != Controls::default();
-        self.add_mandatory(&mut draft, case, policy, inputs);
-        if let Some(section) = policy.selection.as_ref().filter(|_| awaits_selection) {
-            self.add_by_risk(&mut draft, case, (policy, section), (inputs, verified_draw))?;
+        self.add_mandatory_grounds(&mut draft, case, policy, inputs);
+        if let Some(selection_policy) = policy.selection.as_ref().filter(|_| awaits_selection) {
+            self.add_risk_and_random_grounds(&mut draft, case, (policy, selection_policy), (inputs, verified_draw))?;
         }
         let changed = awaits_selection || inherits || draft.selection.grounds != previous_grounds;
         Ok(changed.then(|| self.selected_event(case, policy, draft, String::new())))
     }
 
-    pub(in crate::ledger) fn select(
+    pub(in crate::ledger) fn decide_selection(
         &self,
         no: InspectionNo,
-        expect: CommandNo,
-        inputs: &Inputs,
+        expected_version: CommandNo,
+        inputs: &SelectionInputs,
     ) -> Result<Decision, Refusal> {
-        let case = self.known_inspection(no)?;
-        if case.version != expect {
-            let detail = format!("{no} changed at {}; the inputs were computed at {expect}", case.version);
+        let case = self.require_inspection(no)?;
+        if case.version != expected_version {
+            let detail = format!(
+                "{no} changed at {}; the inputs were computed at {expected_version}",
+                case.version
+            );
             return refuse(RefusalReason::StalePlan, "expect", detail);
         }
         match self.selection_for(case, inputs)? {
@@ -152,14 +155,14 @@ impl Ledger {
         }
     }
 
-    pub(in crate::ledger) fn refer(
+    pub(in crate::ledger) fn decide_referral(
         &self,
         no: InspectionNo,
         channel: Channel,
         reason: String,
     ) -> Result<Decision, Refusal> {
         check_reason(&reason)?;
-        let case = self.known_inspection(no)?;
+        let case = self.require_inspection(no)?;
         let wrong_stage = |detail: &str| refuse(RefusalReason::WrongStage, "inspection", format!("{no} {detail}"));
         if channel < Channel::Scan {
             return refuse(
@@ -183,7 +186,7 @@ impl Ledger {
             }
             return wrong_stage("has been through a lane already; refer it for an examination");
         }
-        let (digest, policy) = self.policy_in_force()?;
+        let (digest, policy) = self.require_policy()?;
         let mut draft = self.start_draft(case, digest, policy);
         let already_required = match channel {
             Channel::Scan => draft.selection.controls.scan,
@@ -192,12 +195,12 @@ impl Ledger {
         if already_required {
             return Decision::no_change(Answer::Done);
         }
-        // A referral happens after the draw and the scan, so bypass `Draft::add`, which would change their
+        // A referral happens after the draw and the scan, so bypass `Draft::add_fields`, which would change their
         // probabilities.
         if !draft.selection.grounds.contains(&Ground::Referral(channel)) {
             draft.selection.grounds.push(Ground::Referral(channel));
         }
-        draft.require(&Controls::of(channel));
+        draft.require(&Controls::for_channel(channel));
         if channel == Channel::Scan {
             draft.selection.scan_ppm = CERTAIN_PPM;
         }
@@ -207,9 +210,9 @@ impl Ledger {
     /// Returns the selection that a container inherits from a withdrawn announcement. An exercise with the same number
     /// inherits nothing.
     pub(super) fn carried_selection(&self, case: &Inspection) -> Option<&CarriedSelection> {
-        let carried = self.targets.carried.get(&case.equipment)?;
-        let current = self.now.millis_since(carried.at) <= super::CARRIED_MS;
-        (current && case.targeting.selection.is_none() && !case.is_simulated()).then_some(carried)
+        let carried = self.targeting.carried_selections.get(&case.equipment)?;
+        let current = self.now.millis_since(carried.at) <= super::SELECTION_CARRY_OVER_MS;
+        (current && case.targeting.selection.is_none() && !case.is_exercise()).then_some(carried)
     }
 
     /// Starts a draft from the container's existing or inherited selection.
@@ -237,22 +240,22 @@ impl Ledger {
             draft.selection.draw.clone_from(&selection.draw);
             draft.selection.risk = selection.risk;
             (draft.selection.scan_ppm, draft.selection.examine_ppm) = (selection.scan_ppm, selection.examine_ppm);
-            self.inherit(&mut draft, *inspection, selection);
+            self.inherit_selection(&mut draft, *inspection, selection);
         }
         if awaits_selection {
             draft.require(&case.targeting.suspended);
         }
         match &policy.selection {
             Some(section) if awaits_selection => draft.selection.passive.clone_from(&section.passive),
-            _ if awaits_selection => draft.add(Ground::Everything, &Controls::of(Channel::Scan)),
+            _ if awaits_selection => draft.add(Ground::Everything, &Controls::for_channel(Channel::Scan)),
             // The container was queued while every container was scanned, so its scan is not a new control.
             _ if case.targeting.selection.is_none() => {
-                draft.add(Ground::Everything, &Controls::of(Channel::Scan));
+                draft.add(Ground::Everything, &Controls::for_channel(Channel::Scan));
                 draft.added = Controls::default();
                 // Inherit here too. Otherwise a scan that blocks the container before its selection would drop the
                 // previous visit's outstanding controls.
                 if let Some(carried) = self.carried_selection(case).filter(|_| !case.scans.is_empty()) {
-                    self.inherit(&mut draft, carried.inspection, &carried.selection);
+                    self.inherit_selection(&mut draft, carried.inspection, &carried.selection);
                     draft.added.scan = false;
                 }
             }
@@ -261,20 +264,26 @@ impl Ledger {
         draft
     }
 
-    fn inherit(&self, draft: &mut Draft, from: InspectionNo, selection: &Selection) {
+    fn inherit_selection(&self, draft: &mut Draft, from: InspectionNo, selection: &Selection) {
         if selection.channel() > Channel::Release {
             draft.add(Ground::Carried(from), &selection.controls);
         }
         // Inherit watch list hits. Otherwise re-announcing under another name would reduce a hit to a check that one
         // officer can close.
         for hit in selection.hits().filter(|_| self.is_rule_active(Rule::ReleasesAreGated)) {
-            draft.add(Ground::List(hit.clone()), &Controls::of(Channel::DocumentCheck));
+            draft.add(
+                Ground::List(hit.clone()),
+                &Controls::for_channel(Channel::DocumentCheck),
+            );
         }
     }
 
     /// Adds the grounds that depend on neither risk nor the draw. They apply to every container that has not left.
-    fn add_mandatory(&self, draft: &mut Draft, case: &Inspection, policy: &Policy, inputs: &Inputs) {
-        let (review, scan) = (Controls::of(Channel::DocumentCheck), Controls::of(Channel::Scan));
+    fn add_mandatory_grounds(&self, draft: &mut Draft, case: &Inspection, policy: &Policy, inputs: &SelectionInputs) {
+        let (review, scan) = (
+            Controls::for_channel(Channel::DocumentCheck),
+            Controls::for_channel(Channel::Scan),
+        );
         for (no, rule) in self.rules().filter(|(_, rule)| rule.is_active(self.now)) {
             match rule.spec.condition.evaluate(case) {
                 Evaluation::Match => {
@@ -282,7 +291,7 @@ impl Ledger {
                     // container does not wait forever.
                     let controls = match self.can_scan(case, policy, &draft.selection, &rule.spec.sensors) {
                         true => rule.spec.controls(),
-                        false => Controls::of(Channel::Examination),
+                        false => Controls::for_channel(Channel::Examination),
                     };
                     draft.add(Ground::Rule(no), &controls);
                 }
@@ -317,20 +326,20 @@ impl Ledger {
     /// Whether a lane or the scanners at the container's terminal provide `extra_sensors` as well as all sensors
     /// already required.
     fn can_scan(&self, case: &Inspection, policy: &Policy, selection: &Selection, extra_sensors: &[Modality]) -> bool {
-        let required = required_of(policy, &case.manifest).map(|one| &one.modality);
-        let needs: Vec<_> = required
+        let required = applicable_requirements(policy, &case.manifest).map(|item| &item.modality);
+        let all_sensors: Vec<_> = required
             .chain(&selection.passive)
             .chain(&selection.controls.sensors)
             .chain(extra_sensors)
             .map(|modality| policy.sensor_for(*modality))
             .collect();
         let mut lanes = self.lanes.values().filter(|lane| lane.spec.terminal == case.terminal);
-        let scanners = || self.scanners().filter(|one| one.spec.terminal == case.terminal);
+        let scanners = || self.scanners().filter(|item| item.spec.terminal == case.terminal);
         extra_sensors.is_empty()
-            || lanes.any(|lane| self.lane_has_sensors(lane, &needs))
-            || needs.iter().all(|need| {
-                scanners().any(|one| one.provides(need))
-                    || (self.is_rule_active(Rule::AllPassesCount) && self.has_lane_with(case, &[*need]))
+            || lanes.any(|lane| self.lane_has_sensors(lane, &all_sensors))
+            || all_sensors.iter().all(|sensor| {
+                scanners().any(|item| item.provides(sensor))
+                    || (self.is_rule_active(Rule::AllPassesCount) && self.has_lane_with_sensors(case, &[*sensor]))
             })
     }
 
@@ -341,7 +350,7 @@ impl Ledger {
             ..policy.clone()
         };
         let evidence = Vec::from_iter(case.manifest_evidence());
-        let verdict = FusionRule::AllEvidence.judge(&unscanned, &case.as_case(&evidence, self.now, &[]));
+        let verdict = FusionRule::AllEvidence.judge(&unscanned, &case.as_fusion_case(&evidence, self.now, &[]));
         // A lower score only ranks the container for the scan budget, because review thresholds are calibrated for
         // post-scan evidence.
         let by_finding = verdict
@@ -357,19 +366,19 @@ impl Ledger {
         self.policy().is_none_or(|(_, policy)| {
             let by_budget = policy.selection.as_ref().zip(selection.draw.as_ref());
             self.is_held_by_documents(case, policy)
-                || by_budget.is_none_or(|(section, draw)| {
-                    draw.tie < self.targets.budget.probability_ppm(section, selection.risk)
+                || by_budget.is_none_or(|(selection_policy, draw)| {
+                    draw.tie < self.targeting.budget.probability_ppm(selection_policy, selection.risk)
                 })
         })
     }
 
     /// Adds the grounds from risk thresholds, the random draw and the scan budget.
-    fn add_by_risk(
+    fn add_risk_and_random_grounds(
         &self,
         draft: &mut Draft,
         case: &Inspection,
-        (policy, section): (&Policy, &SelectionPolicy),
-        (inputs, verified_draw): (&Inputs, Option<&Draw>),
+        (policy, selection_policy): (&Policy, &SelectionPolicy),
+        (inputs, verified_draw): (&SelectionInputs, Option<&Draw>),
     ) -> Result<(), Refusal> {
         let needs_draw = self.draw_input(case).is_some();
         if needs_draw {
@@ -378,7 +387,7 @@ impl Ledger {
                 .zip(inputs.proof)
                 .and_then(|(key, proof)| match verified_draw {
                     Some(draw) => ((draw.key, draw.visit) == (key.public, case.no)).then(|| draw.clone()),
-                    None => Draw::verified(key.public, &case.equipment, case.no, proof),
+                    None => Draw::from_proof(key.public, &case.equipment, case.no, proof),
                 });
             if draft.selection.draw.is_none() {
                 return refuse(
@@ -388,46 +397,46 @@ impl Ledger {
                 );
             }
         }
-        let step = case.manifest_evidence().and_then(|evidence| evidence.total());
+        let step = case.manifest_evidence().and_then(|evidence| evidence.final_step());
         let risk = manifest_risk(policy, step.map_or(Weights::ZERO, |step| step.weights))
-            .saturating_add(section.history_weight(inputs.history));
+            .saturating_add(selection_policy.history_weight(inputs.history));
         let risk_increased = needs_draw || risk > draft.selection.risk;
         (draft.selection.risk, draft.selection.history) = (risk, inputs.history);
         for (channel, threshold) in [
-            (Channel::DocumentCheck, section.check_from),
-            (Channel::Scan, section.scan_from),
-            (Channel::Examination, section.examine_from),
+            (Channel::DocumentCheck, selection_policy.check_from),
+            (Channel::Scan, selection_policy.scan_from),
+            (Channel::Examination, selection_policy.examine_from),
         ] {
             if threshold.is_some_and(|threshold| risk >= threshold) {
-                draft.add(Ground::Risk(channel), &Controls::of(channel));
+                draft.add(Ground::Risk(channel), &Controls::for_channel(channel));
             }
         }
         let Some(Draw { lot, tie, .. }) = draft.selection.draw else {
             return Ok(());
         };
-        let scan = Controls::of(Channel::Scan);
+        let scan = Controls::for_channel(Channel::Scan);
         let competes_for_budget = risk_increased && !draft.selection.controls.examine;
-        let by_budget = match competes_for_budget {
+        let budget_ppm = match competes_for_budget {
             // Exercises must always be scanned. The budget ground keeps an unmarked exercise from standing out.
-            _ if case.is_simulated() => CERTAIN_PPM,
-            true => self.targets.budget.probability_ppm(section, risk),
+            _ if case.is_exercise() => CERTAIN_PPM,
+            true => self.targeting.budget.probability_ppm(selection_policy, risk),
             false => 0,
         };
-        if let Some(channel) = draw::sample(section, lot) {
+        if let Some(channel) = draw::sampled_channel(selection_policy, lot) {
             let controls = Controls {
                 scan: true,
-                ..Controls::of(channel)
+                ..Controls::for_channel(channel)
             };
             draft.add(Ground::Random(channel), &controls);
         }
-        if !draft.selection.controls.scan && tie < by_budget {
+        if !draft.selection.controls.scan && tie < budget_ppm {
             draft.add(Ground::Budget, &scan);
         }
-        let undrawn = u64::from(CERTAIN_PPM - section.random_ppm());
-        let by_budget = u32::try_from(undrawn * u64::from(by_budget) / u64::from(CERTAIN_PPM)).unwrap_or(0);
+        let undrawn = u64::from(CERTAIN_PPM - selection_policy.random_ppm());
+        let budget_ppm = u32::try_from(undrawn * u64::from(budget_ppm) / u64::from(CERTAIN_PPM)).unwrap_or(0);
         let selection = &mut draft.selection;
-        selection.scan_ppm = selection.scan_ppm.max(section.random_ppm() + by_budget);
-        selection.examine_ppm = selection.examine_ppm.max(section.random_examination_ppm);
+        selection.scan_ppm = selection.scan_ppm.max(selection_policy.random_ppm() + budget_ppm);
+        selection.examine_ppm = selection.examine_ppm.max(selection_policy.random_examination_ppm);
         Ok(())
     }
 
@@ -465,7 +474,7 @@ impl Ledger {
                 // An inspection is concluded only once, so an examination replaces a scan that is required after the
                 // conclusion.
                 if draft.added.scan && !was_scanned(case, policy, &draft.added) {
-                    draft.require(&Controls::of(Channel::Examination));
+                    draft.require(&Controls::for_channel(Channel::Examination));
                 }
                 match (case.stage, &draft.added) {
                     (_, Controls { examine: true, .. }) => Stage::Held,
@@ -526,7 +535,7 @@ pub(super) fn empty_selection(policy: Digest) -> Selection {
         passive: Vec::new(),
         grounds: Vec::new(),
         risk: 0,
-        history: History::default(),
+        history: TraderHistory::default(),
         draw: None,
         scan_ppm: 0,
         examine_ppm: 0,
@@ -540,7 +549,7 @@ fn was_scanned(case: &Inspection, policy: &Policy, controls: &Controls) -> bool 
         return false;
     };
     let evidence = case.evidence_at(&conclusion.evidence);
-    let required = required_of(policy, &case.manifest).map(|one| one.modality);
+    let required = applicable_requirements(policy, &case.manifest).map(|item| item.modality);
     let mut needed = required.chain(controls.sensors.iter().copied());
-    needed.all(|modality| evidence.iter().any(|one| one.modality == modality))
+    needed.all(|modality| evidence.iter().any(|item| item.modality == modality))
 }

@@ -11,12 +11,12 @@ use crate::ledger::validation::check_reason;
 use crate::ledger::{Decision, Ledger};
 use crate::log::event::Event;
 use crate::log::outcome::Answer;
-use crate::screening::selection::{Day, Ground};
-use crate::screening::sharing::{Change, ChangeKind, NAME_MAX, Partner, SHARES_MAX, Share, Terms};
+use crate::screening::selection::{DailyCounts, Ground};
+use crate::screening::sharing::{Change, ChangeKind, NAME_MAX, Partner, SHARES_MAX, ShareTerms, SharedList};
 
 #[derive(Debug, Clone, PartialEq, Default)]
 pub(in crate::ledger) struct Sharing {
-    shares: OrdMap<ListName, Share>,
+    shares: OrdMap<ListName, SharedList>,
     partners: OrdMap<ListName, Partner>,
 }
 
@@ -24,12 +24,12 @@ canonical!(struct Sharing { shares, partners });
 
 impl Ledger {
     /// Returns the shares, which let other agencies query a watch list, sorted by name.
-    pub fn shares(&self) -> impl Iterator<Item = (&ListName, &Share)> {
+    pub fn shares(&self) -> impl Iterator<Item = (&ListName, &SharedList)> {
         self.sharing.shares.iter()
     }
 
     /// Returns the share with this name.
-    pub fn share(&self, name: &ListName) -> Option<&Share> {
+    pub fn share(&self, name: &ListName) -> Option<&SharedList> {
         self.sharing.shares.get(name)
     }
 
@@ -52,7 +52,7 @@ impl Ledger {
         }
         let has_effect = match &mut change.kind {
             ChangeKind::Grant(terms) => self.check_grant(name, terms)?,
-            ChangeKind::Rotate | ChangeKind::Revoke => self.known_share(name).map(|_| true)?,
+            ChangeKind::Rotate | ChangeKind::Revoke => self.require_share(name).map(|_| true)?,
             ChangeKind::AddPartner(_) if partners.len() >= SHARES_MAX && !partners.contains_key(name) => {
                 let detail = format!("there are {SHARES_MAX} partners; remove one first");
                 return refuse(RefusalReason::TooMany, "name", detail);
@@ -71,11 +71,11 @@ impl Ledger {
     }
 
     /// Validates a grant and returns whether it changes anything. If the share exists, copies its keys into `terms`.
-    fn check_grant(&self, name: &ListName, terms: &mut Terms) -> Result<bool, Refusal> {
+    fn check_grant(&self, name: &ListName, terms: &mut ShareTerms) -> Result<bool, Refusal> {
         if terms.quota == 0 {
             return refuse(RefusalReason::InvalidArgument, "quota", "it must be at least 1");
         }
-        if !self.targets.lists.contains_key(&terms.list) {
+        if !self.targeting.watch_lists.contains_key(&terms.list) {
             let detail = format!("there is no watch list {}; see `watchlist ls`", terms.list);
             return refuse(RefusalReason::UnknownList, "list", detail);
         }
@@ -99,7 +99,7 @@ impl Ledger {
         }
     }
 
-    fn known_share(&self, name: &ListName) -> Result<&Share, Refusal> {
+    fn require_share(&self, name: &ListName) -> Result<&SharedList, Refusal> {
         self.share(name).ok_or_else(|| {
             let detail = format!("there is no share {name}; see `sharing ls`");
             Refusal::new(RefusalReason::UnknownList, "name", detail)
@@ -125,11 +125,11 @@ impl Ledger {
         key_version: (Digest, u32),
         identifiers: u32,
     ) -> Result<Decision, Refusal> {
-        let share = self.known_share(name)?;
+        let share = self.require_share(name)?;
         if (share.terms.secret, share.rotations) != key_version {
             return refuse(RefusalReason::StalePlan, "edition", "the key has been rotated");
         }
-        let (quota, remaining) = (share.terms.quota, share.remaining(self.now));
+        let (quota, remaining) = (share.terms.quota, share.remaining_quota(self.now));
         if identifiers > remaining {
             let detail = format!("{remaining} of {quota} identifiers are left until midnight UTC");
             return refuse(RefusalReason::QuotaSpent, "blinded", detail);
@@ -147,7 +147,7 @@ impl Ledger {
         for (name, _) in self.partners() {
             let ground = Ground::NotChecked(name.clone());
             if !unchecked.contains(name) {
-                grounds.retain(|one| *one != ground);
+                grounds.retain(|existing| *existing != ground);
             } else if !grounds.contains(&ground) {
                 grounds.push(ground);
             }
@@ -158,14 +158,14 @@ impl Ledger {
         let Sharing { shares, partners } = &mut self.sharing;
         match kind {
             ChangeKind::Grant(terms) => {
-                let new = || Share {
+                let new_share = || SharedList {
                     terms: terms.clone(),
                     rotations: 0,
                     day: Timestamp::ZERO,
                     used: 0,
                     total: 0,
                 };
-                shares.entry(name).or_insert_with(new).terms.quota = terms.quota;
+                shares.entry(name).or_insert_with(new_share).terms.quota = terms.quota;
             }
             ChangeKind::Rotate => {
                 if let Some(share) = shares.get_mut(&name) {
@@ -181,10 +181,10 @@ impl Ledger {
         }
     }
 
-    pub(in crate::ledger) fn count_query(&mut self, name: &ListName, identifiers: u32, at: Timestamp) {
+    pub(in crate::ledger) fn record_share_query(&mut self, name: &ListName, identifiers: u32, at: Timestamp) {
         if let Some(share) = self.sharing.shares.get_mut(name) {
             share.used = share.used_at(at).saturating_add(identifiers);
-            share.day = share.day.max(Day::of(at).start);
+            share.day = share.day.max(DailyCounts::for_day(at).start);
             share.total += u64::from(identifiers);
         }
     }

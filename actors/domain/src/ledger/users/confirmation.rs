@@ -48,7 +48,7 @@ impl Ledger {
         name: &Name,
         revision: u32,
     ) -> Result<bool, Refusal> {
-        let (user, account) = (self.known_user(name)?, name.to_string());
+        let (user, account) = (self.require_user(name)?, name.to_string());
         if user.invitation.is_some() || !self.is_enrolled(name) {
             let detail = format!("{name} has not enrolled yet; confirm the account once its owner has logged in");
             return refuse(RefusalReason::NotConfirmable, "name", detail);
@@ -58,7 +58,7 @@ impl Ledger {
             return refuse(RefusalReason::NotConfirmable, "revision", detail);
         }
         let Some(officer) = officer else {
-            return Ok(!user.sponsors.is_empty() || self.was_open_to_others(&account));
+            return Ok(!user.sponsors.is_empty() || self.was_accessible_to_others(&account));
         };
         if user.sponsors.is_empty() {
             return Ok(false);
@@ -71,13 +71,17 @@ impl Ledger {
         let is_officer = officer
             .as_str()
             .parse::<Name>()
-            .is_ok_and(|one| self.has_officer_role(&one));
+            .is_ok_and(|identity| self.has_officer_role(&identity));
         let origins = self.origins_of_name(&account);
         let obstacle = if !is_officer || !self.sponsors_of(officer.as_str()).is_empty() {
             "is not a confirmed officer"
-        } else if self.was_open_to_others(officer.as_str()) {
+        } else if self.was_accessible_to_others(officer.as_str()) {
             "was recently accessible through a login link or an unconfirmed password"
-        } else if self.origins_of(officer).iter().any(|one| origins.contains(one)) {
+        } else if self
+            .origins_of(officer)
+            .iter()
+            .any(|identity| origins.contains(identity))
+        {
             "had a part in this account's invitation, reset or promotion"
         } else {
             return Ok(true);
@@ -104,7 +108,7 @@ impl Ledger {
     pub(super) fn remember_sponsors(&mut self, name: &Name) {
         if self.is_enrolled(name) {
             let sponsors = self.sponsors_of(&name.to_string());
-            self.remember_origins(name, sponsors, self.now);
+            self.add_login_origins(name, sponsors, self.now);
         }
     }
 
@@ -112,7 +116,7 @@ impl Ledger {
     pub(in crate::ledger) fn on_user_promoted(&mut self, actor: &Actor, name: &Name) {
         if self.users.by_name.contains_key(name) {
             self.add_sponsors(name, actor);
-            self.exempt_if_first(name);
+            self.exempt_if_first_officer(name);
         }
     }
 
@@ -136,37 +140,37 @@ impl Ledger {
     /// that could hide such an officer. In a port that has them, even one exempt account would let an administrator act
     /// as two people.
     pub(in crate::ledger) fn detect_non_local_officers(&mut self) {
-        let has_other_officers = self.grants.keys().any(|grant| {
+        let has_non_local_officers = self.grants.keys().any(|grant| {
             grant.name.kind == NameKind::Person
                 && OFFICER_ROLES.contains(&grant.role)
                 && !self.users.by_name.contains_key(&grant.name)
         });
-        if has_other_officers && self.is_rule_active(Rule::AccountsAreLocal) {
-            self.users.had_other_officers = true;
+        if has_non_local_officers && self.is_rule_active(Rule::AccountsAreLocal) {
+            self.users.had_non_local_officers = true;
         }
     }
 
-    pub(super) fn exempt_if_first(&mut self, name: &Name) {
+    pub(super) fn exempt_if_first_officer(&mut self, name: &Name) {
         self.detect_non_local_officers();
         let first = &self.users.first_officers;
-        let is_first = !self.users.had_other_officers && first.len() < EXEMPT_OFFICERS && !first.contains(name);
+        let is_first = !self.users.had_non_local_officers && first.len() < EXEMPT_OFFICERS && !first.contains(name);
         if is_first && self.credential_of(name).is_some() && self.has_officer_role(name) {
             self.users.first_officers.push(name.clone());
             self.user_mut(name).sponsors.clear();
         }
     }
 
-    pub(super) fn on_root_confirmation(&mut self, spot: LogPosition, name: &Name, reason: &str) {
+    pub(super) fn on_root_confirmation(&mut self, position: LogPosition, name: &Name, reason: &str) {
         let account = name.to_string();
-        if self.was_open_to_others(&account) {
+        if self.was_accessible_to_others(&account) {
             self.sessions.end(name, None);
-            self.forget_origins(&account);
+            self.remove_login_origins(&account);
         }
         let detail = format!("root confirmed the account {name} in place of an officer: {reason}");
         let key = AlarmKey::Account(name.id.clone());
-        self.raise(key.clone(), spot.entry, spot.at, detail);
+        self.raise_or_renew_alarm(key.clone(), position.entry, position.at, detail);
         if let Ok(owner) = Principal::new(name.to_string()) {
-            self.mark_involved(key, &[&owner]);
+            self.bar_from_acknowledging(key, &[&owner]);
         }
     }
 }

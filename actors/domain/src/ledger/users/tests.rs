@@ -45,9 +45,9 @@ impl Office {
             ledger: bootstrapped_ledger(),
             now: 1,
         };
-        office.add("root", "it", Administrator);
-        office.add("it", "ana", Officer);
-        office.add("it", "ben", Officer);
+        office.add_user("root", "it", Administrator);
+        office.add_user("it", "ana", Officer);
+        office.add_user("it", "ben", Officer);
         office
     }
 
@@ -66,7 +66,7 @@ impl Office {
     fn submit(&mut self, by: &str, body: ExternalBody) -> Reply {
         let command = ExternalCommand {
             source: SourceId::new("test").unwrap(),
-            request: RequestId::new(format!("r{}", self.ledger.number().0)).unwrap(),
+            request: RequestId::new(format!("r{}", self.ledger.last_command_no().0)).unwrap(),
             principal: Principal::new(name(by).to_string()).unwrap(),
             body,
         };
@@ -77,10 +77,10 @@ impl Office {
     }
 
     fn fresh_digest(&self) -> Digest {
-        Digest::of(&self.ledger.number().0.to_le_bytes())
+        Digest::of(&self.ledger.last_command_no().0.to_le_bytes())
     }
 
-    fn change(&mut self, by: &str, who: &str, change: UserChange, role: Option<Role>) -> Reply {
+    fn change_user(&mut self, by: &str, who: &str, change: UserChange, role: Option<Role>) -> Reply {
         let session = Some(NewSession {
             id: self.fresh_digest(),
             lasts_ms: DAY_MS,
@@ -104,12 +104,12 @@ impl Office {
             reset: role.is_none(),
             reason: reason(),
         };
-        self.change(by, who, change, role).map(|_| invitation)
+        self.change_user(by, who, change, role).map(|_| invitation)
     }
 
     fn enrol(&mut self, who: &str, invitation: Digest) -> Reply {
         let record = self.fresh_digest();
-        self.change(
+        self.change_user(
             who,
             who,
             UserChange::Enrolled {
@@ -121,7 +121,7 @@ impl Office {
         )
     }
 
-    fn add(&mut self, by: &str, who: &str, role: Role) {
+    fn add_user(&mut self, by: &str, who: &str, role: Role) {
         let invitation = self.invite(by, who, Some(role)).unwrap();
         self.enrol(who, invitation).unwrap();
     }
@@ -132,7 +132,7 @@ impl Office {
     }
 
     fn remove(&mut self, who: &str) -> Reply {
-        self.change("it", who, UserChange::Removed { reason: reason() }, None)
+        self.change_user("it", who, UserChange::Removed { reason: reason() }, None)
     }
 
     fn confirm(&mut self, by: &str, who: &str) -> Reply {
@@ -141,7 +141,7 @@ impl Office {
             by_root: by == "root",
             reason: reason(),
         };
-        self.change(by, who, change, None)
+        self.change_user(by, who, change, None)
     }
 
     fn grant(&mut self, who: &str, role: Role) {
@@ -184,12 +184,12 @@ impl Office {
     }
 
     fn log_in(&mut self, who: &str, step: Option<u64>, recovery_code: Option<u8>) -> Reply {
-        self.change(who, who, self.login_change(who, step, recovery_code, false), None)
+        self.change_user(who, who, self.login_change(who, step, recovery_code, false), None)
     }
 
     /// Places a hold and requests its lifting. Returns the command that approves it.
     fn request_lift(&mut self, by: &str) -> ExternalBody {
-        let container = format!("MSKU{:07}", self.ledger.number().0);
+        let container = format!("MSKU{:07}", self.ledger.last_command_no().0);
         let hold = TargetingCommand::PlaceHold {
             equipment: container.parse().unwrap(),
             note: self.fresh_digest(),
@@ -207,13 +207,13 @@ impl Office {
         lift
     }
 
-    /// Whether `second` can approve `first`'s request to lift a hold. Also asserts that `same_person_as`, which the web
+    /// Whether `second` can approve `first`'s request to lift a hold. Also asserts that `names_of_same_person`, which the web
     /// console uses, predicts the result.
-    fn can_lift(&mut self, first: &str, second: &str) -> bool {
+    fn can_lift_hold(&mut self, first: &str, second: &str) -> bool {
         let lift = self.request_lift(first);
         let is_same = self
             .ledger
-            .same_person_as(&name(second))
+            .names_of_same_person(&name(second))
             .contains(&name(first).to_string());
         assert_eq!(
             self.submit(second, lift),
@@ -230,19 +230,19 @@ impl Office {
 #[test]
 fn officers_after_the_first_two_count_as_their_administrator_until_confirmed() {
     let mut office = Office::new();
-    assert!(office.can_lift("ana", "ben") && office.alarms().is_empty());
-    office.add("it", "x", Officer);
-    office.add("it", "y", Officer);
+    assert!(office.can_lift_hold("ana", "ben") && office.alarms().is_empty());
+    office.add_user("it", "x", Officer);
+    office.add_user("it", "y", Officer);
     office.now += 400 * DAY_MS;
-    assert!(!office.can_lift("x", "y") && office.can_lift("x", "ana"));
-    let [x, y] = ["person/x", "person/y"].map(|one| Principal::new(one).unwrap());
+    assert!(!office.can_lift_hold("x", "y") && office.can_lift_hold("x", "ana"));
+    let [x, y] = ["person/x", "person/y"].map(|principal| Principal::new(principal).unwrap());
     let detail = office.ledger.check_two_people(&x, &y).unwrap_err().detail;
     assert!(
         detail.starts_with("person/x and person/y count as one person, because person/it"),
         "{detail}"
     );
     office.confirm("ana", "x").unwrap();
-    assert!(office.can_lift("x", "y"));
+    assert!(office.can_lift_hold("x", "y"));
 }
 
 #[test]
@@ -257,16 +257,16 @@ fn removing_officers_does_not_bring_the_exemption_back() {
         ),
         (1, 1)
     );
-    office.add("it", "ana", Officer);
-    office.add("it", "x", Officer);
-    assert!(!office.can_lift("ana", "x"));
+    office.add_user("it", "ana", Officer);
+    office.add_user("it", "x", Officer);
+    assert!(!office.can_lift_hold("ana", "x"));
 }
 
 #[test]
 fn an_administrator_cannot_confirm_through_a_link_another_name_or_a_reset_account() {
     let mut office = Office::new();
-    office.add("it", "it2", Administrator);
-    office.add("it2", "x", Officer);
+    office.add_user("it", "it2", Administrator);
+    office.add_user("it2", "x", Officer);
     office.reset("it", "ben");
     for who in ["it", "it2", "ghost"] {
         office.grant(who, Officer);
@@ -278,19 +278,19 @@ fn an_administrator_cannot_confirm_through_a_link_another_name_or_a_reset_accoun
             assert_eq!(office.confirm(by, who), Err(NotConfirmable), "{by} confirms {who}");
         }
     }
-    assert!(!office.can_lift("x", "ben"));
+    assert!(!office.can_lift_hold("x", "ben"));
 }
 
 #[test]
 fn promotion_resets_confirmation_except_for_existing_officers() {
     let mut office = Office::new();
     for (spare, officer) in [("x", "ana"), ("y", "ben")] {
-        office.add("it", spare, Viewer);
+        office.add_user("it", spare, Viewer);
         office.confirm(officer, spare).unwrap();
         office.grant(spare, Officer);
         office.grant(officer, ImageAnalyst);
     }
-    assert!(!office.can_lift("x", "y") && office.can_lift("ana", "ben"));
+    assert!(!office.can_lift_hold("x", "y") && office.can_lift_hold("ana", "ben"));
 }
 
 #[test]
@@ -305,13 +305,13 @@ fn binding_provider_accounts_to_officers_needs_a_confirmation() {
         office.submit("it", bind).unwrap();
         assert_eq!(office.confirm("ben", who), Err(NotConfirmable));
     }
-    assert!(!office.can_lift("ana", "ben"));
+    assert!(!office.can_lift_hold("ana", "ben"));
 }
 
 #[test]
 fn request_from_reset_account_stays_attributed_to_administrator() {
     let mut office = Office::new();
-    office.add("it", "x", Officer);
+    office.add_user("it", "x", Officer);
     office.reset("it", "ben");
     let lift = office.request_lift("ben");
     office.reset("it", "ben");
@@ -322,8 +322,8 @@ fn request_from_reset_account_stays_attributed_to_administrator() {
 #[test]
 fn a_confirmation_covers_only_the_enrolment_that_the_officer_saw() {
     let mut office = Office::new();
-    office.add("it", "x", Officer);
-    let revision = office.ledger.known_user(&name("x")).unwrap().revision;
+    office.add_user("it", "x", Officer);
+    let revision = office.ledger.require_user(&name("x")).unwrap().revision;
     let invitation = office.invite("it", "x", None).unwrap();
     assert_eq!(office.confirm("ana", "x"), Err(NotConfirmable));
     office.enrol("x", invitation).unwrap();
@@ -332,7 +332,7 @@ fn a_confirmation_covers_only_the_enrolment_that_the_officer_saw() {
         by_root: false,
         reason: reason(),
     };
-    assert_eq!(office.change("ana", "x", stale, None), Err(NotConfirmable));
+    assert_eq!(office.change_user("ana", "x", stale, None), Err(NotConfirmable));
 }
 
 #[test]
@@ -340,10 +340,10 @@ fn root_confirms_with_an_alarm_when_one_officer_has_reset_the_other() {
     let mut office = Office::new();
     office.grant("ana", Administrator);
     office.reset("ana", "ben");
-    assert!(!office.can_lift("ana", "ben"));
+    assert!(!office.can_lift_hold("ana", "ben"));
     assert_eq!(office.confirm("ana", "ben"), Err(NotConfirmable));
     office.confirm("root", "ben").unwrap();
-    assert!(office.can_lift("ana", "ben"));
+    assert!(office.can_lift_hold("ana", "ben"));
     assert_eq!(office.alarms(), ["account:ben"]);
     let acknowledge = ExternalBody::AcknowledgeAlarm {
         alarm: "account:ben".parse().unwrap(),
@@ -357,12 +357,14 @@ fn root_confirms_with_an_alarm_when_one_officer_has_reset_the_other() {
 #[test]
 fn root_can_acknowledge_alarm_about_accounts_it_indirectly_invited() {
     let mut office = Office::new();
-    office.add("it", "x", Officer);
+    office.add_user("it", "x", Officer);
     office.reset("it", "ben");
     office.confirm("root", "ben").unwrap();
     let x = Principal::new("person/x").unwrap();
     assert_eq!(office.ledger.origins_of(&x), ["person/x", "person/it", "system/root"]);
-    office.ledger.mark_involved("account:ben".parse().unwrap(), &[&x]);
+    office
+        .ledger
+        .bar_from_acknowledging("account:ben".parse().unwrap(), &[&x]);
     let acknowledge = ExternalBody::AcknowledgeAlarm {
         alarm: "account:ben".parse().unwrap(),
         reason: reason(),
@@ -378,23 +380,23 @@ fn non_officers_are_not_exempt_from_confirmation() {
         ledger: bootstrapped_ledger(),
         now: 1,
     };
-    office.add("root", "it", Administrator);
-    office.add("root", "clerk", Role::Clerk);
+    office.add_user("root", "it", Administrator);
+    office.add_user("root", "clerk", Role::Clerk);
     for (who, role) in [
         ("x", ImageAnalyst),
         ("y", ImageAnalyst),
         ("ana", Officer),
         ("ben", Officer),
     ] {
-        office.add("it", who, role);
+        office.add_user("it", who, role);
     }
     assert_eq!(
-        office.ledger.same_person_as(&name("x")),
+        office.ledger.names_of_same_person(&name("x")),
         ["person/clerk", "person/it", "person/y", "system/root"]
     );
     office.confirm("ana", "x").unwrap();
     for who in ["x", "ana", "ben"] {
-        assert!(office.ledger.same_person_as(&name(who)).is_empty(), "{who}");
+        assert!(office.ledger.names_of_same_person(&name(who)).is_empty(), "{who}");
     }
 }
 
@@ -403,9 +405,9 @@ fn root_confirmation_makes_officers_independent_after_link_logins() {
     let mut office = Office::new();
     office.log_in_by_link("ana");
     office.log_in_by_link("ben");
-    assert!(!office.can_lift("ana", "ben"));
+    assert!(!office.can_lift_hold("ana", "ben"));
     office.confirm("root", "ben").unwrap();
-    assert!(office.can_lift("ana", "ben") && !office.ledger.sessions().has_any(&name("ben")));
+    assert!(office.can_lift_hold("ana", "ben") && !office.ledger.sessions().has_any(&name("ben")));
 }
 
 #[test]
@@ -421,13 +423,13 @@ fn an_upgraded_port_with_officers_has_no_exemption_even_after_revoking_them() {
             let (grant, reason) = (grant_of("with-certificate", Officer), reason());
             office.submit("it", ExternalBody::RevokeRole { grant, reason }).unwrap();
         }
-        office.add("it", "x", Officer);
-        office.add("it", "y", Officer);
-        assert!(!office.can_lift("x", "y"));
+        office.add_user("it", "x", Officer);
+        office.add_user("it", "y", Officer);
+        assert!(!office.can_lift_hold("x", "y"));
         office
             .confirm(if revokes { "root" } else { "with-certificate" }, "x")
             .unwrap();
-        assert!(office.can_lift("x", "y"));
+        assert!(office.can_lift_hold("x", "y"));
     }
 }
 
@@ -467,11 +469,11 @@ fn self_recovery_preserves_confirmation_and_revokes_old_sessions_and_credentials
     let stale_login = office.login_change("ana", Some(12), None, false);
     for who in ["ana", "ben"] {
         let recovery = office.login_change(who, Some(11), Some(0), true);
-        office.change(who, who, recovery, None).unwrap();
+        office.change_user(who, who, recovery, None).unwrap();
     }
-    assert_eq!(office.change("ana", "ana", stale_login, None), Err(CodeRefused));
+    assert_eq!(office.change_user("ana", "ana", stale_login, None), Err(CodeRefused));
     assert_eq!(office.ledger.sessions().len(), 3);
-    assert!(office.can_lift("ana", "ben"));
+    assert!(office.can_lift_hold("ana", "ben"));
 }
 
 #[test]
@@ -479,7 +481,7 @@ fn totp_backoff_and_lockout_do_not_block_recovery_codes() {
     let mut office = Office::new();
     let attempt = |office: &mut Office, step: u64| {
         office
-            .change("ana", "ana", UserChange::CodeAttempted { step }, None)
+            .change_user("ana", "ana", UserChange::CodeAttempted { step }, None)
             .is_ok()
     };
     assert_eq!((0..9).filter(|_| attempt(&mut office, 20)).count(), 5);
@@ -502,7 +504,7 @@ fn removing_the_last_administrator_changes_nothing() {
 fn a_restore_ends_sessions_and_invitations_and_two_officers_can_end_its_freeze() {
     let mut office = Office::new();
     let invitation = office.invite("it", "x", Some(Officer)).unwrap();
-    office.ledger = office.ledger.detached();
+    office.ledger = office.ledger.clone_for_restore();
     let restore = ClusterCommand::RestoreFrozen {
         cluster: ClusterId([2; 16]),
         until: Timestamp(1),

@@ -17,7 +17,7 @@ use crate::base::version::Rule;
 use crate::freight::equipment::EquipmentId;
 use crate::freight::routing::{Bill, BillNo, Routing};
 use crate::ledger::validation::{check_reason, refuse};
-use crate::ledger::{CARRIED_MS, Decision, HOLDS_MAX, Ledger};
+use crate::ledger::{Decision, HOLDS_MAX, Ledger, SELECTION_CARRY_OVER_MS};
 use crate::log::event::{Actor, Amendment, Event, events_outside};
 use crate::log::outcome::Answer;
 use crate::log::transitions::LogPosition;
@@ -41,14 +41,17 @@ canonical!(struct LiftRequest { by, reason, ends });
 
 /// An agency hold in force.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct StopRecord {
+pub struct AgencyHoldRecord {
     /// The hold.
     pub stop: Arc<Stop>,
     /// The latest request to lift it, which may have expired.
     pub lift: Option<LiftRequest>,
 }
 
-canonical!(struct StopRecord { stop, lift });
+#[doc(hidden)]
+pub use self::AgencyHoldRecord as StopRecord;
+
+canonical!(struct AgencyHoldRecord { stop, lift });
 
 /// The latest find on a bill.
 #[derive(Debug, Clone, Copy, PartialEq)]
@@ -63,7 +66,7 @@ canonical!(struct BillFind { inspection, entry, at });
 /// The registry of agency holds and finds. Empty before cluster version 4. Cloning is O(1).
 #[derive(Debug, Clone, PartialEq, Default)]
 pub(in crate::ledger) struct AgencyHolds {
-    records: OrdMap<StopKey, StopRecord>,
+    records: OrdMap<StopKey, AgencyHoldRecord>,
     /// The holds on each container. A bill's hold stays attached even if the container is re-announced without that
     /// bill.
     by_container: OrdMap<EquipmentId, Vec<StopKey>>,
@@ -72,26 +75,29 @@ pub(in crate::ledger) struct AgencyHolds {
     /// separate snapshot section.
     pub(in crate::ledger) earlier_finds: Vector<(BillNo, BillFind)>,
     /// Held bills with a carrier code prefix, keyed by the number without the prefix. Derived from `records`.
-    stems: OrdMap<BillNo, OrdSet<BillNo>>,
+    bills_by_unprefixed_number: OrdMap<BillNo, OrdSet<BillNo>>,
     /// Inspections that may need a log entry to match the registry. Empty between commands.
     pending_checks: OrdSet<InspectionNo>,
 }
 
-canonical!(struct AgencyHolds { records, by_container, finds } besides { earlier_finds, stems, pending_checks });
+canonical!(struct AgencyHolds { records, by_container, finds } besides { earlier_finds, bills_by_unprefixed_number, pending_checks });
 
 impl AgencyHolds {
-    pub(in crate::ledger) fn index_stems(&mut self) {
-        self.stems.clear();
+    pub(in crate::ledger) fn rebuild_bill_index(&mut self) {
+        self.bills_by_unprefixed_number.clear();
         for key in self.records.clone().keys() {
-            self.index_stem(key);
+            self.index_bill(key);
         }
     }
 
-    fn index_stem(&mut self, key: &StopKey) {
+    fn index_bill(&mut self, key: &StopKey) {
         if let StopTarget::Bill(number) = &key.target
-            && let Some(stem) = number.without_carrier_code()
+            && let Some(unprefixed) = number.without_carrier_code()
         {
-            self.stems.entry(stem).or_default().insert(number.clone());
+            self.bills_by_unprefixed_number
+                .entry(unprefixed)
+                .or_default()
+                .insert(number.clone());
         }
     }
 
@@ -107,7 +113,7 @@ impl AgencyHolds {
             .chain(std::mem::take(&mut self.finds));
         for (bill, find) in all.filter(|(_, find)| find.inspection != no) {
             let displaced = self.finds.insert(bill.clone(), find);
-            self.earlier_finds.extend(displaced.map(|one| (bill, one)));
+            self.earlier_finds.extend(displaced.map(|earlier| (bill, earlier)));
         }
     }
 
@@ -121,16 +127,21 @@ impl AgencyHolds {
 
 impl Ledger {
     /// Returns the active agency holds: first those on containers, sorted by number, then those on bills.
-    pub fn stops(&self) -> impl Iterator<Item = &StopRecord> {
-        self.stops.records.values()
+    pub fn agency_holds(&self) -> impl Iterator<Item = &AgencyHoldRecord> {
+        self.agency_holds.records.values()
+    }
+
+    #[doc(hidden)]
+    pub fn stops(&self) -> impl Iterator<Item = &AgencyHoldRecord> {
+        self.agency_holds()
     }
 
     /// Returns the holds on a bill. From cluster version 5, numbers match even if one of them omits the carrier code.
     pub fn holds_on_bill<'a>(&'a self, bill: &BillNo) -> impl Iterator<Item = &'a StopKey> + use<'a> {
         let mut numbers = self.bill_number_variants(bill);
         numbers.extend(
-            self.stops
-                .stems
+            self.agency_holds
+                .bills_by_unprefixed_number
                 .get(bill)
                 .filter(|_| self.reconciles_reports())
                 .into_iter()
@@ -143,7 +154,7 @@ impl Ledger {
                 agency,
             })
         });
-        keys.filter_map(|key| Some(&self.stops.records.get(&key)?.stop.key))
+        keys.filter_map(|key| Some(&self.agency_holds.records.get(&key)?.stop.key))
     }
 
     fn bill_number_variants(&self, bill: &BillNo) -> Vec<BillNo> {
@@ -155,7 +166,7 @@ impl Ledger {
     /// Adds a held bill to a container's routing. The leader finds such bills in personal data fields, which the ledger
     /// cannot read.
     pub(in crate::ledger) fn add_held_bill(&self, no: InspectionNo, number: &BillNo) -> Result<Decision, Refusal> {
-        let case = self.known_inspection(no)?;
+        let case = self.require_inspection(no)?;
         if case.routing().has_bill(number) || self.holds_on_bill(number).next().is_none() {
             return Decision::no_change(Answer::Done);
         }
@@ -177,12 +188,12 @@ impl Ledger {
         })
     }
 
-    pub(in crate::ledger) fn has_stop(&self, key: &StopKey) -> bool {
-        self.stops.records.contains_key(key)
+    pub(in crate::ledger) fn has_agency_hold(&self, key: &StopKey) -> bool {
+        self.agency_holds.records.contains_key(key)
     }
 
-    pub(in crate::ledger) fn is_stopped(&self, equipment: &EquipmentId) -> bool {
-        self.stops.by_container.contains_key(equipment)
+    pub(in crate::ledger) fn is_under_agency_hold(&self, equipment: &EquipmentId) -> bool {
+        self.agency_holds.by_container.contains_key(equipment)
     }
 
     /// Refuses a caller from another agency. Callers without any role are accepted, because that means access control
@@ -211,10 +222,10 @@ impl Ledger {
         self.check_agency(by, key.agency)?;
         if let (Agency::Customs, StopTarget::Container(equipment)) = (key.agency, &key.target) {
             return self.place_hold(equipment.clone(), note);
-        } else if let Some(existing) = self.stops.records.get(&key) {
+        } else if let Some(existing) = self.agency_holds.records.get(&key) {
             let detail = format!("{} has already placed the {key}; see `hold ls`", existing.stop.by);
             return refuse(RefusalReason::WrongStage, "agency", detail);
-        } else if self.stops.records.len() >= HOLDS_MAX {
+        } else if self.agency_holds.records.len() >= HOLDS_MAX {
             let detail = format!("there are {HOLDS_MAX} holds; lift those that are obsolete");
             return refuse(RefusalReason::TooMany, "", detail);
         }
@@ -226,12 +237,12 @@ impl Ledger {
     }
 
     pub(in crate::ledger) fn lift_request(&self, key: &StopKey) -> Option<&LiftRequest> {
-        let latest = self.stops.records.get(key)?.lift.as_ref();
+        let latest = self.agency_holds.records.get(key)?.lift.as_ref();
         latest.filter(|request| self.now < request.ends)
     }
 
     pub(in crate::ledger) fn drop_lift_request(&mut self, key: &StopKey) {
-        if let Some(record) = self.stops.records.get_mut(key) {
+        if let Some(record) = self.agency_holds.records.get_mut(key) {
             record.lift = None;
         }
     }
@@ -239,7 +250,7 @@ impl Ledger {
     pub(super) fn lift_agency_hold(&self, by: &Principal, key: StopKey, reason: String) -> Result<Decision, Refusal> {
         check_reason(&reason)?;
         self.check_agency(by, key.agency)?;
-        if !self.has_stop(&key) {
+        if !self.has_agency_hold(&key) {
             return refuse(
                 RefusalReason::UnknownContainer,
                 "agency",
@@ -261,8 +272,8 @@ impl Ledger {
 
     /// Queues an inspection for a check against the registry before the next command, because its bills may have changed.
     pub(in crate::ledger) fn recheck_agency_holds(&mut self, no: InspectionNo) {
-        if !self.stops.records.is_empty() || !self.stops.finds.is_empty() {
-            self.stops.pending_checks.insert(no);
+        if !self.agency_holds.records.is_empty() || !self.agency_holds.finds.is_empty() {
+            self.agency_holds.pending_checks.insert(no);
         }
     }
 
@@ -270,27 +281,27 @@ impl Ledger {
     /// index would slow down every announcement.
     pub(in crate::ledger) fn recheck_agency_holds_where(&mut self, affected: impl Fn(&Inspection) -> bool) {
         let cases = self.cases.iter_from(InspectionNo(0)).filter(|case| affected(case));
-        self.stops.pending_checks.extend(cases.map(|case| case.no));
+        self.agency_holds.pending_checks.extend(cases.map(|case| case.no));
     }
 
     /// Registers an inspection's find or seizure on its bills. Unless `is_new`, skips the bills that already have a
     /// find.
-    pub(in crate::ledger) fn register_find(&mut self, spot: LogPosition, case: &Inspection, is_new: bool) {
+    pub(in crate::ledger) fn register_find(&mut self, position: LogPosition, case: &Inspection, is_new: bool) {
         let mut bills = case.routing().bills;
-        bills.retain(|bill| is_new || !self.stops.finds.contains_key(&bill.number));
-        if self.is_rule_active(Rule::VisitsAreTracked) && !case.is_simulated() {
-            self.register_find_on_bills(spot, case.no, bills);
+        bills.retain(|bill| is_new || !self.agency_holds.finds.contains_key(&bill.number));
+        if self.is_rule_active(Rule::VisitsAreTracked) && !case.is_exercise() {
+            self.register_find_on_bills(position, case.no, bills);
         }
     }
 
-    pub(super) fn register_find_on_bills(&mut self, spot: LogPosition, inspection: InspectionNo, bills: Vec<Bill>) {
+    pub(super) fn register_find_on_bills(&mut self, position: LogPosition, inspection: InspectionNo, bills: Vec<Bill>) {
         if bills.is_empty() {
             return;
         }
         let find = BillFind {
             inspection,
-            entry: spot.entry,
-            at: spot.at,
+            entry: position.entry,
+            at: position.at,
         };
         let numbers = BTreeSet::from_iter(bills.iter().flat_map(|bill| self.bill_number_variants(&bill.number)));
         let reconciles = self.reconciles_reports();
@@ -298,18 +309,18 @@ impl Ledger {
             self.reinstate_cause(&Cause::Find(inspection));
             let AgencyHolds {
                 finds, earlier_finds, ..
-            } = &mut self.stops;
+            } = &mut self.agency_holds;
             let displaced = numbers
                 .iter()
                 .filter_map(|bill| Some((bill.clone(), *finds.get(bill)?)));
             let all = std::mem::take(earlier_finds).into_iter().chain(displaced);
             *earlier_finds = all
-                .filter(|(_, one)| spot.at.millis_since(one.at) <= CARRIED_MS)
+                .filter(|(_, one)| position.at.millis_since(one.at) <= SELECTION_CARRY_OVER_MS)
                 .collect();
         }
-        let current = std::mem::take(&mut self.stops.finds).into_iter();
-        let current = current.filter(|(_, one)| spot.at.millis_since(one.at) <= CARRIED_MS);
-        self.stops.finds = current.chain(numbers.iter().map(|bill| (bill.clone(), find))).collect();
+        let current = std::mem::take(&mut self.agency_holds.finds).into_iter();
+        let current = current.filter(|(_, one)| position.at.millis_since(one.at) <= SELECTION_CARRY_OVER_MS);
+        self.agency_holds.finds = current.chain(numbers.iter().map(|bill| (bill.clone(), find))).collect();
         self.recheck_agency_holds_where(|other| {
             let mut others = other.routing().bills.into_iter();
             others.any(|one| {
@@ -322,9 +333,9 @@ impl Ledger {
     /// Ends the customs and agency holds on a container that has left with a clearance. Holds on its bills remain.
     pub(in crate::ledger) fn end_holds(&mut self, equipment: &EquipmentId) {
         self.end_hold(equipment);
-        for key in self.stops.by_container.remove(equipment).unwrap_or_default() {
+        for key in self.agency_holds.by_container.remove(equipment).unwrap_or_default() {
             if matches!(key.target, StopTarget::Container(_)) {
-                self.stops.records.remove(&key);
+                self.agency_holds.records.remove(&key);
             }
         }
     }
@@ -332,28 +343,28 @@ impl Ledger {
     /// Returns the next follow-up event of the current command: first for agency holds, then for the other subsystems.
     /// The caller must apply each event before requesting the next.
     pub(in crate::ledger) fn next_follow_up_event(&mut self) -> Option<Event> {
-        while let Some(no) = self.stops.pending_checks.get_min().copied() {
-            let case = self.cases.get(no).filter(|case| !case.is_simulated());
-            if let due @ Some(_) = case.and_then(|case| self.stop_entry_for(case)) {
+        while let Some(no) = self.agency_holds.pending_checks.get_min().copied() {
+            let case = self.cases.get(no).filter(|case| !case.is_exercise());
+            if let due @ Some(_) = case.and_then(|case| self.agency_hold_event_for(case)) {
                 return due;
             }
-            self.stops.pending_checks.remove(&no);
+            self.agency_holds.pending_checks.remove(&no);
         }
         self.next_review_event()
             .or_else(|| self.next_permit_cancellation())
             .or_else(|| self.next_freeze_event())
             .or_else(|| self.next_early_exit_closure())
             .or_else(|| self.next_settled_exit_event())
-            .or_else(|| self.lane_entry_due())
-            .or_else(|| self.nearby_alarm_entry_due())
-            .or_else(|| self.correction_entry_due())
-            .or_else(|| self.join_entry_due())
-            .or_else(|| self.candidate_entry_due())
-            .or_else(|| self.completion_entry_due())
+            .or_else(|| self.next_lane_event())
+            .or_else(|| self.next_nearby_alarm_event())
+            .or_else(|| self.next_correction_event())
+            .or_else(|| self.next_join_event())
+            .or_else(|| self.next_candidate_event())
+            .or_else(|| self.next_completion_event())
     }
 
-    fn stop_entry_for(&self, case: &Inspection) -> Option<Event> {
-        let (inspection, equipment, stops) = (case.no, case.equipment.clone(), &self.stops);
+    fn agency_hold_event_for(&self, case: &Inspection) -> Option<Event> {
+        let (inspection, equipment, stops) = (case.no, case.equipment.clone(), &self.agency_holds);
         let bills = match self.reconciles_reports() {
             true => case.possible_bills(),
             false => case.routing().bills.into_iter().map(|bill| bill.number).collect(),
@@ -380,17 +391,18 @@ impl Ledger {
                 inspection,
                 equipment,
                 key: lifted.key.clone(),
-                released: self.is_held_by_one_stop(case),
+                released: self.is_blocked_only_by_one_agency_hold(case),
             });
         }
-        self.withdrawal_entry_for(case).or_else(|| self.find_entry_for(case))
+        self.cause_removal_event(case)
+            .or_else(|| self.related_find_event_for(case))
     }
 
-    pub(in crate::ledger) fn find_entry_for(&self, case: &Inspection) -> Option<Event> {
+    pub(in crate::ledger) fn related_find_event_for(&self, case: &Inspection) -> Option<Event> {
         let is_unreviewed = |find: &&BillFind| {
             let related = case.visit.related_find.as_ref();
             let unseen = related.is_none_or(|one| one.reviewed.is_some_and(|reviewed| reviewed < find.entry));
-            unseen && find.inspection != case.no && self.now.millis_since(find.at) <= CARRIED_MS
+            unseen && find.inspection != case.no && self.now.millis_since(find.at) <= SELECTION_CARRY_OVER_MS
         };
         let mut bills = case.routing().bills.into_iter().filter(|_| case.stage != Stage::Seized);
         bills.find_map(|bill| {
@@ -400,7 +412,7 @@ impl Ledger {
                 find: self
                     .bill_number_variants(&bill.number)
                     .iter()
-                    .filter_map(|one| self.stops.finds.get(one))
+                    .filter_map(|one| self.agency_holds.finds.get(one))
                     .find(is_unreviewed)?
                     .inspection,
                 bill: bill.number,
@@ -409,19 +421,19 @@ impl Ledger {
     }
 
     /// Whether a single agency hold is all that blocks the container, so that lifting it releases the container.
-    pub(in crate::ledger) fn is_held_by_one_stop(&self, case: &Inspection) -> bool {
-        let is_sole_blocker = case.visit.stops.len() == 1 && self.release_gate(case) == [Blocker::Stop];
-        case.stage == Stage::UnderReview && is_sole_blocker && self.was_approved(case)
+    pub(in crate::ledger) fn is_blocked_only_by_one_agency_hold(&self, case: &Inspection) -> bool {
+        let is_sole_blocker = case.visit.stops.len() == 1 && self.release_blockers(case) == [Blocker::Stop];
+        case.stage == Stage::UnderReview && is_sole_blocker && self.has_valid_release_approval(case)
     }
 
     /// Whether the last ruling (or, without a ruling, the evidence) supports a release, and no doubt or pending ruling
     /// has arisen since. Release gate blockers are not considered.
-    pub(in crate::ledger) fn was_approved(&self, case: &Inspection) -> bool {
+    pub(in crate::ledger) fn has_valid_release_approval(&self, case: &Inspection) -> bool {
         let is_outdated = self.is_rule_active(Rule::ImagesAreReviewed) && case.has_adverse_conclusion_since_ruling();
-        case.is_approved() && !is_outdated && case.awaited(self.now).is_none()
+        case.is_approved_for_release() && !is_outdated && case.pending_ruling(self.now).is_none()
     }
 
-    pub(in crate::ledger) fn evolve_agency_hold(&mut self, spot: LogPosition, actor: &Actor, event: Event) {
+    pub(in crate::ledger) fn evolve_agency_hold(&mut self, position: LogPosition, actor: &Actor, event: Event) {
         let by = match actor {
             Actor::External { principal, .. } => Some(principal.clone()),
             Actor::Placed { .. } | Actor::Cluster => None,
@@ -430,14 +442,14 @@ impl Ledger {
             (Event::StopPlaced { key, note }, Some(by)) => {
                 match &key.target {
                     StopTarget::Container(equipment) => {
-                        self.stops.attach(equipment, &key);
-                        self.stops
+                        self.agency_holds.attach(equipment, &key);
+                        self.agency_holds
                             .pending_checks
                             .extend(self.cases.get_by_equipment(equipment).map(|case| case.no));
                     }
                     StopTarget::Bill(number) if self.reconciles_reports() => {
                         self.recheck_agency_holds_where(|case| {
-                            case.possible_bills().iter().any(|one| one.is_compatible_with(number))
+                            case.possible_bills().iter().any(|bill| bill.is_compatible_with(number))
                         });
                     }
                     StopTarget::Bill(number) => self.recheck_agency_holds_where(|case| case.routing().has_bill(number)),
@@ -445,14 +457,16 @@ impl Ledger {
                 let stop = Arc::new(Stop {
                     key: key.clone(),
                     by,
-                    at: spot.at,
+                    at: position.at,
                     note,
                 });
-                self.stops.index_stem(&key);
-                self.stops.records.insert(key, StopRecord { stop, lift: None });
+                self.agency_holds.index_bill(&key);
+                self.agency_holds
+                    .records
+                    .insert(key, AgencyHoldRecord { stop, lift: None });
             }
             (Event::StopLiftRequested { key, reason, ends }, Some(by)) => {
-                if let Some(record) = self.stops.records.get_mut(&key) {
+                if let Some(record) = self.agency_holds.records.get_mut(&key) {
                     record.lift = Some(LiftRequest { by, reason, ends });
                 }
             }
@@ -465,11 +479,11 @@ impl Ledger {
                 },
                 _,
             ) => {
-                self.stops.attach(equipment, &stop.key);
-                self.apply_to_inspection(spot, inspection, actor, event.clone());
+                self.agency_holds.attach(equipment, &stop.key);
+                self.apply_to_inspection(position, inspection, actor, event.clone());
             }
             (event @ (Event::StopRemoved { inspection, .. } | Event::RelatedFindNoted { inspection, .. }), _) => {
-                self.apply_to_inspection(spot, inspection, actor, event);
+                self.apply_to_inspection(position, inspection, actor, event);
             }
             // These events come only from external commands, which always have a principal.
             (Event::StopPlaced { .. } | Event::StopLiftRequested { .. }, None) | (events_outside!(Stop), _) => {}
@@ -477,11 +491,11 @@ impl Ledger {
     }
 
     fn remove_agency_hold(&mut self, key: &StopKey) {
-        let stops = &mut self.stops;
+        let stops = &mut self.agency_holds;
         stops.records.remove(key);
-        stops.index_stems();
-        let stopped = stops.by_container.iter().filter(|(_, keys)| keys.contains(key));
-        for (equipment, mut keys) in Vec::from_iter(stopped.map(|(one, keys)| (one.clone(), keys.clone()))) {
+        stops.rebuild_bill_index();
+        let affected = stops.by_container.iter().filter(|(_, keys)| keys.contains(key));
+        for (equipment, mut keys) in Vec::from_iter(affected.map(|(one, keys)| (one.clone(), keys.clone()))) {
             stops
                 .pending_checks
                 .extend(self.cases.get_by_equipment(&equipment).map(|case| case.no));

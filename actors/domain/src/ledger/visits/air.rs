@@ -7,7 +7,7 @@ use crate::base::refusal::{Refusal, RefusalReason};
 use crate::ledger::validation::refuse;
 use crate::ledger::{Decision, Ledger};
 use crate::log::event::Event;
-use crate::screening::air::{AIR_CHECKS_MAX, AirCheck, CarbonDioxide};
+use crate::screening::air::{AIR_CHECKS_MAX, AirCheck, CarbonDioxideResult};
 use crate::screening::fusion::MAX_DEVICE_CLOCK_SKEW_MS;
 use crate::screening::inspection::Stage;
 use crate::screening::selection::Channel;
@@ -16,16 +16,16 @@ use crate::sensing::gas::GasReading;
 impl Ledger {
     /// Returns the referral for examination to log before a measurement that suggests people are inside.
     pub(super) fn air_referral(&self, no: InspectionNo, check: &AirCheck) -> Result<Option<Event>, Refusal> {
-        let case = self.known_inspection(no)?;
-        if case.stage == Stage::Seized || !CarbonDioxide::of(&check.gases, &case.manifest).suggests_people() {
+        let case = self.require_inspection(no)?;
+        if case.stage == Stage::Seized || !CarbonDioxideResult::assess(&check.gases, &case.manifest).suggests_people() {
             return Ok(None);
         }
         let reason = "unexplained carbon dioxide: people may be inside".to_owned();
-        Ok(self.refer(no, Channel::Examination, reason)?.event)
+        Ok(self.decide_referral(no, Channel::Examination, reason)?.event)
     }
 
-    pub(super) fn record_air(&self, no: InspectionNo, check: Arc<AirCheck>) -> Result<Decision, Refusal> {
-        let case = self.known_inspection(no)?;
+    pub(super) fn record_air_check(&self, no: InspectionNo, check: Arc<AirCheck>) -> Result<Decision, Refusal> {
+        let case = self.require_inspection(no)?;
         let invalid = |field: &str, detail: String| refuse(RefusalReason::InvalidArgument, field, detail);
         if let Err(detail) = GasReading::check_all(&check.gases) {
             return invalid("gases", detail);

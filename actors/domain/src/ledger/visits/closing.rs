@@ -17,7 +17,7 @@ use crate::screening::visit::Closure;
 impl Ledger {
     pub(super) fn close_visit(&self, no: InspectionNo, reason: String) -> Result<Decision, Refusal> {
         check_reason(&reason)?;
-        let case = self.known_inspection(no)?;
+        let case = self.require_inspection(no)?;
         if let Some(obstacle) = self.obstacle_to_closing(case) {
             return refuse(
                 RefusalReason::WrongStage,
@@ -51,7 +51,7 @@ impl Ledger {
         if case.stage.lane().is_some() {
             return Some("It is called up or in a lane; retry when that has ended.".to_owned());
         }
-        let blocker = self.release_gate(case).into_iter().find(|one| match one {
+        let blocker = self.release_blockers(case).into_iter().find(|one| match one {
             Blocker::Seizure => self.awaits_removal_order(case) || !is_exit_allowed(self, case),
             // An unidentified container can be neither released nor reported as departed, so closing must stay
             // possible.
@@ -66,7 +66,7 @@ impl Ledger {
 
     pub(super) fn evolve_closure(
         &mut self,
-        spot: LogPosition,
+        position: LogPosition,
         by: &Actor,
         no: InspectionNo,
         closure: &Closure,
@@ -75,7 +75,7 @@ impl Ledger {
         let Some(case) = self.cases.get(no).cloned() else {
             return;
         };
-        let is_real = !case.is_simulated();
+        let is_real = !case.is_exercise();
         let has_left = cleared || case.left_unreleased();
         self.archive_documents(
             no,
@@ -93,38 +93,38 @@ impl Ledger {
             }
         } else if *closure == Closure::LeftEarly && !cleared {
             // Two officers resolved the exit during a recovery, so the next visit inherits nothing.
-            self.departures.add(case.equipment.clone(), no, spot.at);
+            self.departures.add(case.equipment.clone(), no, position.at);
         } else if !cleared {
-            self.carry_selection(no, spot.at);
+            self.carry_over_selection(no, position.at);
         } else if is_real {
             self.end_holds(&case.equipment);
             if *closure == Closure::LaterVisit {
                 // The gate-out report may still arrive.
-                self.departures.add(case.equipment.clone(), no, spot.at);
+                self.departures.add(case.equipment.clone(), no, position.at);
             }
         }
-        let is_stopped =
+        let has_hold_or_hit =
             case.targeting.is_on_hold() || !case.visit.stops.is_empty() || case.open_hits().next().is_some();
         // For an unannounced visit, review-level suspicion needs no alarm: one officer may decide a review anyway, and
         // the scan alone blocks no container.
-        let was_seen = match case.is_unannounced() {
+        let was_flagged = match case.is_unannounced() {
             true => {
                 case.suspicion() == Tier::Exam
                     || case.radiation_alarm().is_some()
                     || !case.adjudications.is_empty()
                     || case.image_reviews.iter().any(|recorded| recorded.is_adverse())
             }
-            false => case.was_seen() || case.suspicion() > Tier::Release,
+            false => case.was_physically_present() || case.suspicion() > Tier::Release,
         };
         let needs_alarm = if case.left_unreleased() {
             // An exit after a suspicious scan on an observe-only lane raised no alarm, so raise it here (invariant
             // P15). The lane's mode is not checked, as it may have changed since.
             self.is_rule_active(Rule::ObservedExitsAreExpected)
                 && (case.suspicion() > Tier::Release || case.has_suspicious_conclusion())
-                && (is_stopped || self.release_needs_two(&case))
+                && (has_hold_or_hit || self.release_needs_two_officers(&case))
         } else {
             // The container may still be in the port, and a single officer has closed the case that blocked it.
-            was_seen || is_stopped
+            was_flagged || has_hold_or_hit
         };
         if let (Closure::Officer(reason), Actor::External { principal, .. }) = (closure, by)
             && is_real
@@ -132,8 +132,8 @@ impl Ledger {
             && needs_alarm
         {
             let detail = format!("{principal} closed {no} while it was {}, because {reason}", case.stage);
-            self.raise_single_officer_alarm(spot, &case.equipment, &[principal], detail);
+            self.raise_single_officer_alarm(position, &case.equipment, &[principal], detail);
         }
-        self.close(no, is_real && cleared);
+        self.close_inspection(no, is_real && cleared);
     }
 }

@@ -15,7 +15,7 @@ use crate::freight::manifest::Announcement;
 use crate::freight::manifest::packed::PackedManifest;
 use crate::freight::routing::Routing;
 use crate::ledger::Ledger;
-use crate::ledger::announcements::reference;
+use crate::ledger::announcements::document_reference;
 use crate::ledger::documents::is_revision_of;
 use crate::log::transitions::LogPosition;
 use crate::screening::comparison::Baseline;
@@ -45,18 +45,18 @@ canonical!(enum EndReason { 1 => Left, 2 => PresumedLeft, 3 => Closed, 4 => Retr
 struct Record {
     inspection: InspectionNo,
     at: Timestamp,
-    end: EndReason,
+    end_reason: EndReason,
     /// Encoded [`Documents`]: few records are ever read, and decoded ones take several times the memory.
     documents: Vec<u8>,
 }
 
-canonical!(struct Record { inspection, at, end, documents });
+canonical!(struct Record { inspection, at, end_reason, documents });
 
 struct Documents {
     routing: Routing,
     declarations: Vec<PackedManifest>,
     /// The visit's terminal and reports. Empty before cluster version 5.
-    reported: (Option<TerminalId>, Vec<RecordedReport>),
+    terminal_and_reports: (Option<TerminalId>, Vec<RecordedReport>),
     /// `None` before cluster version 6.
     baseline: Option<Baseline>,
 }
@@ -68,7 +68,7 @@ impl Canonical for Documents {
     fn put(&self, out: &mut Vec<u8>) {
         self.routing.put(out);
         self.declarations.put(out);
-        put_tagged(REPORTED_TAG, &self.reported, out);
+        put_tagged(REPORTED_TAG, &self.terminal_and_reports, out);
         put_tagged(BASELINE_TAG, &self.baseline, out);
     }
 
@@ -76,7 +76,7 @@ impl Canonical for Documents {
         Ok(Self {
             routing: Canonical::take(from)?,
             declarations: Canonical::take(from)?,
-            reported: take_tagged(REPORTED_TAG, "reports", from)?,
+            terminal_and_reports: take_tagged(REPORTED_TAG, "reports", from)?,
             baseline: take_tagged(BASELINE_TAG, "baseline", from)?,
         })
     }
@@ -110,12 +110,12 @@ impl EndedVisit {
 pub(in crate::ledger) struct History {
     /// Oldest first.
     records: OrdMap<EquipmentId, Vec<Record>>,
-    expiring: Vector<(Timestamp, EquipmentId)>,
+    expiry_queue: Vector<(Timestamp, EquipmentId)>,
     /// When each terminal last reported the gate-in of an export.
-    pub(in crate::ledger) gate_ins: OrdMap<TerminalId, Timestamp>,
+    pub(in crate::ledger) last_export_gate_ins: OrdMap<TerminalId, Timestamp>,
 }
 
-canonical!(struct History { records, expiring, gate_ins });
+canonical!(struct History { records, expiry_queue, last_export_gate_ins });
 
 impl Record {
     fn documents(&self) -> Option<Documents> {
@@ -132,12 +132,12 @@ impl Documents {
     }
 
     fn earlier_version_of(&self, other: &PackedManifest) -> Option<&PackedManifest> {
-        let wanted = reference(other)?;
+        let wanted = document_reference(other)?;
         let mut known = self.declarations.iter();
-        known.find(|one| reference(one) == Some(wanted) || is_revision_of(one, other))
+        known.find(|declaration| document_reference(declaration) == Some(wanted) || is_revision_of(declaration, other))
     }
 
-    fn conflict_with(&self, other: &PackedManifest) -> bool {
+    fn conflicts_with(&self, other: &PackedManifest) -> bool {
         let all = merge_declarations(&self.declarations);
         let difference = match self.earlier_version_of(other) {
             _ if DocumentKind::of(other) == DocumentKind::Plan => plan_differences(other, &all),
@@ -159,29 +159,31 @@ impl History {
         max_reports: usize,
     ) {
         let mut records = self.records.get_mut(equipment).into_iter().flatten();
-        if let Some(record) = records.find(|one| one.inspection == no && one.end != EndReason::Retracted)
-            && let Some(mut documents) = record.documents().filter(|one| one.reported.1.len() < max_reports)
+        if let Some(record) = records.find(|one| one.inspection == no && one.end_reason != EndReason::Retracted)
+            && let Some(mut documents) = record
+                .documents()
+                .filter(|one| one.terminal_and_reports.1.len() < max_reports)
         {
-            documents.reported.1.push(report);
+            documents.terminal_and_reports.1.push(report);
             record.documents = to_bytes(&documents);
         }
     }
 
     fn add(&mut self, equipment: &EquipmentId, record: Record, now: Timestamp) {
         let records = self.records.entry(equipment.clone()).or_default();
-        if matches!(record.end, EndReason::Left | EndReason::PresumedLeft) {
-            records.retain(|one| one.end != EndReason::Retracted);
+        if matches!(record.end_reason, EndReason::Left | EndReason::PresumedLeft) {
+            records.retain(|one| one.end_reason != EndReason::Retracted);
         }
         if records.len() >= RECORDS_MAX {
             records.remove(0);
         }
         records.reserve_exact(1);
         records.push(record);
-        self.expiring.push_back((now, equipment.clone()));
+        self.expiry_queue.push_back((now, equipment.clone()));
         // A time far ahead came from a wrong clock, and must not block the queue.
         let has_expired = |at: Timestamp| at.0.abs_diff(now.0) > RETENTION_MS;
-        while self.expiring.front().is_some_and(|(at, _)| has_expired(*at))
-            && let Some((_, equipment)) = self.expiring.pop_front()
+        while self.expiry_queue.front().is_some_and(|(at, _)| has_expired(*at))
+            && let Some((_, equipment)) = self.expiry_queue.pop_front()
         {
             let mut records = self.records.remove(&equipment).unwrap_or_default();
             records.retain(|one| !has_expired(one.at));
@@ -194,31 +196,38 @@ impl History {
 
 impl Ledger {
     /// Copies an open inspection's declarations into the history: all of them, or just the one at `only_index`.
-    pub(in crate::ledger) fn archive_documents(&mut self, no: InspectionNo, end: EndReason, only: Option<u32>) {
+    pub(in crate::ledger) fn archive_documents(
+        &mut self,
+        no: InspectionNo,
+        end_reason: EndReason,
+        only_index: Option<u32>,
+    ) {
         let tracked = self.is_rule_active(Rule::VisitsAreTracked);
         let Some(case) = self
             .cases
             .get(no)
-            .filter(|case| tracked && !case.is_simulated() && !self.is_only_scanned(case))
+            .filter(|case| tracked && !case.is_exercise() && !self.is_scan_only_visit(case))
         else {
             return;
         };
         // The successor of a retracted declaration is compared with its first version, as an amendment would be.
-        let (declarations, baseline) = match self.baseline(no) {
-            Some(baseline) if end == EndReason::Retracted => (baseline.originals(case.each_declaration()), None),
-            baseline => (case.each_declaration(), baseline.cloned()),
+        let (declarations, baseline) = match self.declared_load_baseline(no) {
+            Some(baseline) if end_reason == EndReason::Retracted => {
+                (baseline.originals(case.individual_declarations()), None)
+            }
+            baseline => (case.individual_declarations(), baseline.cloned()),
         };
         // Later moves belong to the next visit, however long this one stayed open.
-        let (at, end) = match self.early_exit_at(no) {
-            Some(left_at) if end == EndReason::PresumedLeft => (left_at, EndReason::Left),
-            _ => (self.now, end),
+        let (at, end_reason) = match self.early_exit_at(no) {
+            Some(left_at) if end_reason == EndReason::PresumedLeft => (left_at, EndReason::Left),
+            _ => (self.now, end_reason),
         };
         let indexed = (0..).zip(declarations);
-        let kept = indexed.filter(|(at, _)| only.is_none_or(|only| only == *at));
+        let kept = indexed.filter(|(at, _)| only_index.is_none_or(|only_index| only_index == *at));
         let mut documents = to_bytes(&Documents {
             routing: case.routing(),
-            declarations: kept.map(|(_, one)| one.clone()).collect(),
-            reported: match self.reconciles_reports() && end != EndReason::Retracted {
+            declarations: kept.map(|(_, declaration)| declaration.clone()).collect(),
+            terminal_and_reports: match self.reconciles_reports() && end_reason != EndReason::Retracted {
                 true => (Some(case.terminal.clone()), case.reports.clone()),
                 false => Default::default(),
             },
@@ -228,15 +237,17 @@ impl Ledger {
         let record = Record {
             inspection: no,
             at,
-            end,
+            end_reason,
             documents,
         };
         self.history.add(&case.equipment, record, self.now);
     }
 
-    fn history_records(&self, equipment: &EquipmentId, ends: &[EndReason]) -> impl Iterator<Item = &Record> {
+    fn history_records(&self, equipment: &EquipmentId, end_reasons: &[EndReason]) -> impl Iterator<Item = &Record> {
         let all = self.history.records.get(equipment).into_iter().flatten();
-        all.filter(move |record| ends.contains(&record.end) && self.now.millis_since(record.at) <= RETENTION_MS)
+        all.filter(move |record| {
+            end_reasons.contains(&record.end_reason) && self.now.millis_since(record.at) <= RETENTION_MS
+        })
     }
 
     fn departed_documents(&self, equipment: &EquipmentId) -> impl Iterator<Item = Documents> {
@@ -251,14 +262,14 @@ impl Ledger {
                 let Documents {
                     routing,
                     declarations,
-                    reported: (terminal, reports),
+                    terminal_and_reports: (terminal, reports),
                     baseline,
                 } = record.documents()?;
                 Some(EndedVisit {
                     inspection: record.inspection,
                     equipment: equipment.clone(),
                     at: record.at,
-                    was_reported: record.end == EndReason::Left,
+                    was_reported: record.end_reason == EndReason::Left,
                     routing,
                     declarations,
                     reports,
@@ -274,20 +285,20 @@ impl Ledger {
         equipment: &EquipmentId,
     ) -> impl Iterator<Item = (InspectionNo, Timestamp, bool)> {
         let records = self.history_records(equipment, &[EndReason::Left, EndReason::PresumedLeft]);
-        records.map(|record| (record.inspection, record.at, record.end == EndReason::Left))
+        records.map(|record| (record.inspection, record.at, record.end_reason == EndReason::Left))
     }
 
     /// Returns the containers whose visit ended, or whose documents were retracted, at or after `since`, latest first.
-    pub(in crate::ledger) fn ended_since(&self, since: Timestamp) -> impl Iterator<Item = &EquipmentId> {
-        let latest_first = self.history.expiring.iter().rev();
+    pub(in crate::ledger) fn containers_archived_since(&self, since: Timestamp) -> impl Iterator<Item = &EquipmentId> {
+        let latest_first = self.history.expiry_queue.iter().rev();
         latest_first
             .take_while(move |(at, _)| *at >= since)
             .map(|(_, equipment)| equipment)
     }
 
     /// Returns the container of a recently ended visit.
-    pub(in crate::ledger) fn container_of_ended(&self, no: InspectionNo) -> Option<&EquipmentId> {
-        let mut latest_first = self.ended_since(Timestamp::ZERO);
+    pub(in crate::ledger) fn container_of_ended_visit(&self, no: InspectionNo) -> Option<&EquipmentId> {
+        let mut latest_first = self.containers_archived_since(Timestamp::ZERO);
         latest_first.find(|equipment| self.departures_of(equipment).any(|(ended, ..)| ended == no))
     }
 
@@ -301,14 +312,18 @@ impl Ledger {
     }
 
     /// Whether one of these documents is about a visit that has ended.
-    pub(in crate::ledger) fn is_about_departed(&self, equipment: &EquipmentId, documents: &[PackedManifest]) -> bool {
+    pub(in crate::ledger) fn refers_to_ended_visit(
+        &self,
+        equipment: &EquipmentId,
+        documents: &[PackedManifest],
+    ) -> bool {
         self.departed_documents(equipment)
-            .any(|visit| documents.iter().any(|one| visit.is_same_visit(one)))
+            .any(|visit| documents.iter().any(|document| visit.is_same_visit(document)))
     }
 
     /// Returns a finding if `manifest` belongs to an ended visit and declares different goods from those that the
     /// container left with.
-    pub(in crate::ledger) fn contradicts_departed(
+    pub(in crate::ledger) fn conflict_with_ended_visit(
         &self,
         equipment: &EquipmentId,
         manifest: &PackedManifest,
@@ -319,13 +334,13 @@ impl Ledger {
             .last()?;
         // The sender may be another terminal, so the difference is not spelled out.
         let detail = "it contradicts the documents that the container has left with; see its previous inspection";
-        let contradicts = visit.conflict_with(manifest);
+        let contradicts = visit.conflicts_with(manifest);
         contradicts.then(|| Finding::new(FindingCode::GoodsLate, "manifest", detail))
     }
 
     /// Returns a finding if `new` replaces retracted documents and declares different goods. This is treated like an
     /// amendment.
-    pub(in crate::ledger) fn contradicts_retracted(
+    pub(in crate::ledger) fn conflict_with_retracted_documents(
         &self,
         equipment: &EquipmentId,
         new: &PackedManifest,
@@ -349,7 +364,9 @@ impl Ledger {
                         .any(|first| has_same_goods(old, first) && !are_different_consignments(old, first))
             };
             declarations.retain(|old| {
-                declares_goods(old) && !is_successor(old) && !in_force.iter().any(|one| has_same_goods(one, old))
+                declares_goods(old)
+                    && !is_successor(old)
+                    && !in_force.iter().any(|current| has_same_goods(current, old))
             });
             missing.extend(declarations);
         }
@@ -361,29 +378,34 @@ impl Ledger {
     }
 
     /// Returns a finding if the document that opens an inspection contradicts a departed visit or a retracted document.
-    pub(in crate::ledger) fn contradicts_history(&self, announcement: &Announcement) -> Option<Finding> {
+    pub(in crate::ledger) fn conflict_with_history(&self, announcement: &Announcement) -> Option<Finding> {
         let (equipment, manifest) = (&announcement.equipment, &announcement.manifest);
-        self.contradicts_departed(equipment, manifest)
-            .or_else(|| self.contradicts_retracted(equipment, manifest, &[]))
+        self.conflict_with_ended_visit(equipment, manifest)
+            .or_else(|| self.conflict_with_retracted_documents(equipment, manifest, &[]))
             .filter(|_| !is_exercise(&announcement.findings))
     }
 
     /// Handles a find recorded on a closed inspection: blocks the containers on its bills, and raises an alarm.
-    pub(in crate::ledger) fn handle_late_find(&mut self, spot: LogPosition, no: InspectionNo, equipment: &EquipmentId) {
+    pub(in crate::ledger) fn handle_late_find(
+        &mut self,
+        position: LogPosition,
+        no: InspectionNo,
+        equipment: &EquipmentId,
+    ) {
         let documents = self
             .history_records(
                 equipment,
                 &[EndReason::Left, EndReason::PresumedLeft, EndReason::Closed],
             )
-            .find(|one| one.inspection == no)
+            .find(|record| record.inspection == no)
             .and_then(Record::documents);
         let cause = match documents {
             Some(documents) => {
-                self.register_find_on_bills(spot, no, documents.routing.bills);
+                self.register_find_on_bills(position, no, documents.routing.bills);
                 "a find"
             }
             None => "a find, too late to stop its bills (use `hold place --bill`),",
         };
-        self.raise_late_alarm(spot, no, equipment, cause);
+        self.raise_late_alarm(position, no, equipment, cause);
     }
 }

@@ -8,8 +8,8 @@ use crate::freight::manifest::Announcement;
 use crate::freight::manifest::packed::PackedManifest;
 use crate::freight::routing::{ArrivalMode, Direction, Routing, VesselCall, search_key};
 use crate::ledger::Ledger;
-use crate::ledger::announcements::reference;
-use crate::ledger::documents::{is_of_another_voyage, rolled_manifest_index};
+use crate::ledger::announcements::document_reference;
+use crate::ledger::documents::{is_for_another_voyage, rolled_manifest_index};
 use crate::log::event::Event;
 use crate::screening::inspection::Inspection;
 
@@ -18,11 +18,11 @@ const PRESUMED_STAY_MS: u64 = 7 * 24 * 3600 * 1000;
 /// After 14 days, a release is reviewed if a new document may belong to a different visit.
 const RELEASE_TRUSTED_MS: u64 = 2 * PRESUMED_STAY_MS;
 /// Until 1 day after the vessel was due, a change of vessel counts as a rollover rather than a new visit.
-const ROLLED_WITHIN_MS: u64 = 24 * 3600 * 1000;
+const ROLLOVER_WINDOW_MS: u64 = 24 * 3600 * 1000;
 
 /// How a document relates to the open visit of its container.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(in crate::ledger) enum Journey {
+pub(in crate::ledger) enum VisitMatch {
     /// The document belongs to the open visit. The declaration rules decide whether it contradicts earlier documents.
     Same,
     /// The same cargo was rolled over to another vessel.
@@ -34,19 +34,23 @@ pub(in crate::ledger) enum Journey {
 impl Ledger {
     /// Classifies an announcement relative to the open visit. Returns `Later` only if that visit could have ended, so
     /// that no document can exempt a container from its controls.
-    pub(in crate::ledger) fn classify_journey(&self, open: &Inspection, announcement: &Announcement) -> Journey {
+    pub(in crate::ledger) fn match_announcement_to_visit(
+        &self,
+        open: &Inspection,
+        announcement: &Announcement,
+    ) -> VisitMatch {
         let (manifest, new) = (&announcement.manifest, announcement.manifest.routing());
-        let exercise = open.is_simulated() || is_exercise(&announcement.findings);
+        let exercise = open.is_exercise() || is_exercise(&announcement.findings);
         if !exercise && self.follows_early_exit(open, announcement) && self.may_be_superseded(open) {
-            Journey::Later
+            VisitMatch::Later
         } else if !self.is_rule_active(Rule::VisitsAreTracked) || exercise || new.is_empty() {
-            Journey::Same
+            VisitMatch::Same
         } else if self.may_be_superseded(open) && self.is_return_visit(open, announcement, &new) {
-            Journey::Later
+            VisitMatch::Later
         } else if rolled_manifest_index(open, manifest).is_some() {
-            Journey::Rolled
+            VisitMatch::Rolled
         } else {
-            Journey::Same
+            VisitMatch::Same
         }
     }
 
@@ -58,9 +62,9 @@ impl Ledger {
         }
         let (new, known) = (&announcement.manifest, open.routing());
         let seals = Vec::from_iter(
-            open.each_declaration()
+            open.individual_declarations()
                 .iter()
-                .flat_map(|one| &one.seals)
+                .flat_map(|declaration| &declaration.seals)
                 .map(|seal| search_key(seal)),
         );
         let is_resealed = !seals.is_empty()
@@ -80,7 +84,7 @@ impl Ledger {
                 (first.mode, mode) == (ArrivalMode::Discharge, ArrivalMode::GateIn)
                     || self.idle_ms(open) > PRESUMED_STAY_MS
             }
-            None => open.was_seen() && self.idle_ms(open) > PRESUMED_STAY_MS,
+            None => open.was_physically_present() && self.idle_ms(open) > PRESUMED_STAY_MS,
         };
         self.dispute_release(open, "it has arrived again")
             .filter(|_| is_second_arrival)
@@ -92,12 +96,12 @@ impl Ledger {
         &self,
         open: &Inspection,
         new: &Routing,
-        documented: bool,
+        has_document: bool,
     ) -> Option<Event> {
         // Declarations and yard lists routinely follow an arrival, but a bare announcement does not.
-        let is_repeat = self.reconciles_reports() && !documented && open.visit.arrival.is_some();
+        let is_repeat = self.reconciles_reports() && !has_document && open.visit.arrival.is_some();
         let trusted_ms = if is_repeat {
-            ROLLED_WITHIN_MS
+            ROLLOVER_WINDOW_MS
         } else {
             RELEASE_TRUSTED_MS
         };
@@ -105,11 +109,11 @@ impl Ledger {
             return None;
         }
         let known = open.routing();
-        let is_next_step =
-            (new.outbound.is_some() && known.inbound.is_some()) || (new.arrived.is_some() && !open.was_seen());
-        let belongs = known.shares_bill(new) || known.same_call(new).unwrap_or(is_next_step);
+        let is_next_step = (new.outbound.is_some() && known.inbound.is_some())
+            || (new.arrived.is_some() && !open.was_physically_present());
+        let belongs_to_visit = known.shares_bill(new) || known.same_call(new).unwrap_or(is_next_step);
         self.dispute_release(open, "it is announced again long after its release")
-            .filter(|_| !belongs)
+            .filter(|_| !belongs_to_visit)
     }
 
     /// Returns the time since a container was last due, arrived, was scanned or was ruled on.
@@ -118,9 +122,9 @@ impl Ledger {
             open.routing()
                 .call()
                 .and_then(|call| call.arrives_at.or(call.departs_at)),
-            open.visit.arrival.map(|one| one.at),
-            open.conclusion.as_ref().map(|one| one.at),
-            open.adjudications.last().map(|one| one.at),
+            open.visit.arrival.map(|record| record.at),
+            open.conclusion.as_ref().map(|record| record.at),
+            open.adjudications.last().map(|record| record.at),
         ];
         let latest = times
             .into_iter()
@@ -130,8 +134,7 @@ impl Ledger {
     }
 
     fn dispute_release(&self, open: &Inspection, reason: &str) -> Option<Event> {
-        let can_dispute =
-            self.is_revocable(open) && !open.is_simulated() && open.visit.valid_permit(self.now).is_none();
+        let can_dispute = self.is_revocable(open) && !open.is_exercise() && open.visit.valid_permit(self.now).is_none();
         let detail = format!("{reason}, so it may have left unreported and returned with another load");
         can_dispute.then(|| Event::Disputed {
             inspection: open.no,
@@ -160,17 +163,21 @@ impl Ledger {
             }
             // A terminal that reports discharges would have reported an earlier one. So this is the same visit, unless
             // the container was seen or was due long ago.
-            (Some(ArrivalMode::Discharge), _) if !(open.was_seen() || long_ago && known_date.is_some()) => false,
+            (Some(ArrivalMode::Discharge), _)
+                if !(open.was_physically_present() || long_ago && known_date.is_some()) =>
+            {
+                false
+            }
             (_, Some(call)) => {
-                let overdue = long_ago && (known_date.is_some() || open.was_seen());
+                let overdue = long_ago && (known_date.is_some() || open.was_physically_present());
                 let arrives_again =
                     arrival.is_some_and(|first| new.arrived.is_some() || call.arrives_at > Some(first.at));
                 let due = known.inbound.as_ref().and_then(|first| first.arrives_at);
                 // Without a stated arrival, nothing shows that the first vessel is still to come.
                 let due = due.or((self.reconciles_reports() && declares_goods(manifest)).then_some(open.ready_at));
                 let first_vessel_has_called =
-                    due.is_some_and(|at| self.now.millis_since(at.max(open.announced_at)) > ROLLED_WITHIN_MS);
-                (open.was_seen() || long_ago || first_vessel_has_called)
+                    due.is_some_and(|at| self.now.millis_since(at.max(open.announced_at)) > ROLLOVER_WINDOW_MS);
+                (open.was_physically_present() || long_ago || first_vessel_has_called)
                     && is_other_call(open, &known, manifest, call, overdue || arrives_again)
             }
             (Some(ArrivalMode::Discharge), None) => arrival.is_some() && long_ago,
@@ -178,10 +185,10 @@ impl Ledger {
                 let import_became_export =
                     (known.direction, new.direction) == (Some(Direction::Import), Some(Direction::Export));
                 // The same goods under another bill are the second leg of a transhipment.
-                let mut loads = open.each_declaration().iter().chain([&open.manifest]);
-                let is_same = manifest.same_cargo(&open.manifest)
+                let mut loads = open.individual_declarations().iter().chain([&open.manifest]);
+                let is_same_cargo = manifest.same_cargo(&open.manifest)
                     || loads.any(|old| declares_goods(old) && self.is_harmless_correction(manifest, old));
-                import_became_export && (long_ago || discharged) && declares_goods(manifest) && !is_same
+                import_became_export && (long_ago || discharged) && declares_goods(manifest) && !is_same_cargo
             }
         }
     }
@@ -196,13 +203,13 @@ fn is_other_call(
     call: &VesselCall,
     known_call_ended: bool,
 ) -> bool {
-    let declarations = open.each_declaration().iter();
+    let declarations = open.individual_declarations().iter();
     let declared = Vec::from_iter(declarations.filter_map(|one| Some((one, one.routing().inbound?))));
     let reported = known.inbound.iter().chain(&known.outbound);
     let calls = Vec::from_iter(declared.iter().map(|(_, one)| one).chain(reported));
     if calls.is_empty() {
         // Manifests from before cluster version 4 have their voyage in the reference only.
-        return is_of_another_voyage(open, manifest)
+        return is_for_another_voyage(open, manifest)
             || (known_call_ended && declares_goods(manifest) && !manifest.same_cargo(&open.manifest));
     }
     let same_sender = declared.iter().any(|(one, _)| have_same_sender(one, manifest));
@@ -214,7 +221,7 @@ fn is_other_call(
 /// declarations come from many traders.
 fn have_same_sender(one: &PackedManifest, other: &PackedManifest) -> bool {
     let kind = DocumentKind::of(one);
-    let messages = [one, other].map(|manifest| reference(manifest).and_then(MessageReference::read));
+    let messages = [one, other].map(|manifest| document_reference(manifest).and_then(MessageReference::parse));
     kind == DocumentKind::of(other)
         && match messages {
             [Some(one), Some(other)] => one.same_sender(other),

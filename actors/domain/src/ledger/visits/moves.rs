@@ -35,7 +35,7 @@ pub(super) struct RoutingReport {
     pub(super) planned_mass_g: Option<u64>,
     pub(super) terminal: Option<TerminalId>,
     pub(super) ready_at: Option<Timestamp>,
-    pub(super) rolled: bool,
+    pub(super) is_rollover: bool,
     /// Whether the source is a document, which can arrive hours after the move that it reports.
     pub(super) may_be_late: bool,
 }
@@ -49,14 +49,14 @@ impl Ledger {
     ) -> Result<Decision, Refusal> {
         let case = self.announced_inspection(equipment)?;
         if terminal != case.terminal
-            && !self.is_destination(case, &terminal)
+            && !self.is_permitted_destination(case, &terminal)
             && !self.is_first_discharge(case, Some(mode))
         {
-            let why = format!(
+            let detail = format!(
                 "{equipment} is announced for another terminal and has no permit to move to {terminal}; amend its announcement, or \
                  ask customs for a permit"
             );
-            return refuse(RefusalReason::WrongStage, "terminal", why);
+            return refuse(RefusalReason::WrongStage, "terminal", detail);
         }
         let report = RoutingReport {
             routing: Routing {
@@ -67,12 +67,12 @@ impl Ledger {
             planned_mass_g: None,
             terminal: Some(terminal),
             ready_at: None,
-            rolled: false,
+            is_rollover: false,
             may_be_late: false,
         };
         Ok(Decision {
             event: self.moved_event(case, &report),
-            answer: Answer::Inspection {
+            response: Answer::Inspection {
                 inspection: case.no,
                 known: true,
             },
@@ -84,7 +84,7 @@ impl Ledger {
     pub(in crate::ledger) fn is_first_discharge(&self, case: &Inspection, mode: Option<ArrivalMode>) -> bool {
         self.is_rule_active(Rule::DischargesMoveVisits)
             && mode == Some(ArrivalMode::Discharge)
-            && !case.was_seen()
+            && !case.was_physically_present()
             && !is_export(case)
     }
 
@@ -94,22 +94,24 @@ impl Ledger {
             .get(no)
             .filter(|case| is_export(case) && case.visit.transferred.is_none())
         {
-            self.history.gate_ins.insert(case.terminal.clone(), self.now);
+            self.history
+                .last_export_gate_ins
+                .insert(case.terminal.clone(), self.now);
         }
     }
 
     /// Whether the container is an export whose gate-in has yet to be reported. The result does not depend on the
     /// current time.
     pub(in crate::ledger) fn expects_gate_in(&self, case: &Inspection) -> bool {
-        let last = self.history.gate_ins.get(&case.terminal);
+        let last = self.history.last_export_gate_ins.get(&case.terminal);
         let is_manifested = || {
-            case.each_declaration()
+            case.individual_declarations()
                 .iter()
-                .any(|one| DocumentKind::of(one) == DocumentKind::CargoManifest)
+                .any(|declaration| DocumentKind::of(declaration) == DocumentKind::CargoManifest)
         };
         let is_required = || {
             self.reconciles_reports()
-                && self.response_to(Difference::MissingGateIn) == Response::Stop
+                && self.response_to_difference(Difference::MissingGateIn) == Response::Stop
                 && (last.is_some() || is_manifested())
         };
         (last.is_some_and(|at| case.announced_at <= at.plus_millis(GATE_IN_REPORTING_TTL_MS)) || is_required())
@@ -117,7 +119,7 @@ impl Ledger {
             && is_export(case)
     }
 
-    pub(in crate::ledger) fn is_destination(&self, case: &Inspection, terminal: &TerminalId) -> bool {
+    pub(in crate::ledger) fn is_permitted_destination(&self, case: &Inspection, terminal: &TerminalId) -> bool {
         let permit = case.visit.valid_permit(self.now);
         permit.is_some_and(|permit| permit.destination == *terminal)
             || self.standing_permit_for(case, Some(terminal)).is_some()
@@ -127,7 +129,9 @@ impl Ledger {
     pub(super) fn moved_event(&self, case: &Inspection, report: &RoutingReport) -> Option<Event> {
         let other_terminal = report.terminal.as_ref().filter(|terminal| **terminal != case.terminal);
         // Only a caller with a role at both terminals can report a first arrival at another one.
-        let may_arrive_at = |to| self.is_destination(case, to) || (self.reconciles_reports() && !case.was_seen());
+        let may_arrive_at = |to| {
+            self.is_permitted_destination(case, to) || (self.reconciles_reports() && !case.was_physically_present())
+        };
         let transferred = report.routing.arrived.is_some() && other_terminal.is_some_and(may_arrive_at);
         let in_transit = transferred || case.visit.is_in_transit();
         let arrived = report
@@ -137,11 +141,13 @@ impl Ledger {
                 (Some(_), _) => transferred,
                 (None, _) if in_transit => *mode == ArrivalMode::GateIn && !report.may_be_late,
                 (None, None) => true,
-                (None, _) if *mode == ArrivalMode::GateIn && !report.may_be_late && self.is_outside(case.no) => true,
+                (None, _) if *mode == ArrivalMode::GateIn && !report.may_be_late && self.is_outside_port(case.no) => {
+                    true
+                }
                 // Ignore a late discharge report if the container has since passed through a gate.
                 (None, Some(earlier)) => *mode == ArrivalMode::GateIn && earlier.mode != *mode,
             });
-        let rolled = report.rolled && !case.was_seen();
+        let rolled = report.is_rollover && !case.was_physically_present();
         let ready_at = match arrived {
             Some(_) => Some(self.now).filter(|now| *now < case.ready_at),
             None => report.ready_at.filter(|at| rolled && *at != case.ready_at),
@@ -155,9 +161,9 @@ impl Ledger {
         let planned_mass_g = report
             .planned_mass_g
             .filter(|mass| !self.reconciles_reports() && Some(*mass) != case.planned_mass_g());
-        let changes =
+        let has_changes =
             planned_mass_g.is_some() || routing.is_some() || arrived.is_some() || amendment != Amendment::default();
-        changes.then(|| Event::Moved {
+        has_changes.then(|| Event::Moved {
             inspection: case.no,
             equipment: case.equipment.clone(),
             amendment,
@@ -178,8 +184,9 @@ impl Ledger {
     ) -> Option<Event> {
         let modes = (case.visit.arrival?.mode, arrived?);
         let excused = is_exit_allowed(self, case) || case.left_unreleased() || case.visit.is_in_transit();
-        let left = modes == (ArrivalMode::Discharge, ArrivalMode::GateIn) && !self.is_destination(case, terminal);
-        (left && !excused && !case.is_simulated()).then(|| Event::LeftUnreleased {
+        let left =
+            modes == (ArrivalMode::Discharge, ArrivalMode::GateIn) && !self.is_permitted_destination(case, terminal);
+        (left && !excused && !case.is_exercise()).then(|| Event::LeftUnreleased {
             inspection: Some(case.no),
             equipment: case.equipment.clone(),
             gate: format!("{UNREPORTED_GATE_PREFIX} it came back at {terminal})"),
@@ -196,7 +203,7 @@ impl Ledger {
     ) -> Result<Decision, Refusal> {
         check_reason(&reason)?;
         self.check_not_frozen()?;
-        let case = self.known_inspection(no)?;
+        let case = self.require_inspection(no)?;
         let wrong_stage = |detail: &str| refuse(RefusalReason::WrongStage, "inspection", format!("{no} {detail}"));
         if destination == case.terminal {
             let detail = format!("{} is at {destination} already", case.equipment);
@@ -210,7 +217,7 @@ impl Ledger {
             return wrong_stage("is seized; another officer has to authorize its removal");
         } else if matches!(case.stage, Stage::InPass { .. }) {
             return wrong_stage("is in a lane; wait for its conclusion");
-        } else if case.is_simulated() {
+        } else if case.is_exercise() {
             return wrong_stage("is an exercise, which has no container to move");
         }
         Decision::event(Event::MovePermitted {
@@ -225,7 +232,7 @@ impl Ledger {
 
     pub(super) fn cancel_permit(&self, no: InspectionNo, reason: String) -> Result<Decision, Refusal> {
         check_reason(&reason)?;
-        let case = self.known_inspection(no)?;
+        let case = self.require_inspection(no)?;
         let detail = match &case.visit.permit {
             None => "has no permit to move",
             Some(_) if case.visit.is_in_transit() => "is on its way already; record its arrival, or close the visit",
@@ -252,7 +259,7 @@ impl Ledger {
                 equipment: case.equipment.clone(),
                 gate: gate.to_owned(),
             }),
-            answer: Answer::Moving { inspection: case.no },
+            response: Answer::Moving { inspection: case.no },
         })
     }
 
@@ -262,7 +269,7 @@ impl Ledger {
         equipment: &EquipmentId,
         collector: &Collector,
     ) -> Option<Event> {
-        let inspection = match self.open_inspection(equipment).filter(|case| !case.is_simulated()) {
+        let inspection = match self.open_inspection(equipment).filter(|case| !case.is_exercise()) {
             Some(case)
                 if self.is_limited_to_other_terminals(by, case) || case.visit.collectors.len() >= COLLECTORS_MAX =>
             {
@@ -284,7 +291,7 @@ impl Ledger {
 
 fn is_export(case: &Inspection) -> bool {
     let routing = case.routing();
-    routing.direction == Some(Direction::Export) && routing.inbound.is_none() && !case.is_simulated()
+    routing.direction == Some(Direction::Export) && routing.inbound.is_none() && !case.is_exercise()
 }
 
 /// Returns the report's routing if it extends or corrects the known routing.
@@ -294,8 +301,8 @@ fn routing_update(case: &Inspection, report: &RoutingReport) -> Option<Routing> 
     if report.is_plan {
         // Plans are authoritative for the loading, and discharge reports for the discharge. Otherwise they only fill
         // gaps and update times.
-        let other = known.inbound.as_ref().zip(new.inbound.as_ref());
-        if other.is_some_and(|(known, new)| !known.is_compatible_with(new))
+        let inbound_calls = known.inbound.as_ref().zip(new.inbound.as_ref());
+        if inbound_calls.is_some_and(|(known, new)| !known.is_compatible_with(new))
             && new.arrived != Some(ArrivalMode::Discharge)
         {
             new.inbound = None;

@@ -14,14 +14,14 @@ impl Ledger {
     pub(super) fn nqr_referral(&self, no: InspectionNo, status: NqrStatus) -> Result<Option<Event>, Refusal> {
         let reason = match status {
             NqrStatus::Ordered => "NQR check of unloaded goods ordered",
-            NqrStatus::Alarm if self.known_inspection(no)?.stage != Stage::Seized => "NQR alarm",
+            NqrStatus::Alarm if self.require_inspection(no)?.stage != Stage::Seized => "NQR alarm",
             _ => return Ok(None),
         };
-        Ok(self.refer(no, Channel::Examination, reason.to_owned())?.event)
+        Ok(self.decide_referral(no, Channel::Examination, reason.to_owned())?.event)
     }
 
     pub(super) fn report_nqr(&self, no: InspectionNo, status: NqrStatus) -> Result<Decision, Refusal> {
-        let case = self.known_inspection(no)?;
+        let case = self.require_inspection(no)?;
         // Refuse the report if its referral would be refused.
         self.nqr_referral(no, status)?;
         Decision::event(Event::NqrReported {

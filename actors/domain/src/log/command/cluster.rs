@@ -13,7 +13,7 @@ use crate::screening::policy::Policy;
 use crate::screening::privacy::Record;
 use crate::screening::retention::{DeletionRule, Fate};
 use crate::screening::rollout::{Comparison, FairnessCheck};
-use crate::screening::selection::Inputs;
+use crate::screening::selection::SelectionInputs;
 use crate::screening::selection::draw::PublicKey;
 use crate::sensing::evidence::Evidence;
 
@@ -136,7 +136,7 @@ pub enum ClusterCommand {
         /// The inspection's version when the inputs were computed.
         expect: CommandNo,
         /// The inputs.
-        inputs: Inputs,
+        inputs: SelectionInputs,
     },
     /// Publishes the key of the random draw.
     SetDrawKey {

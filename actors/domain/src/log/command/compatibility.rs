@@ -19,16 +19,16 @@ impl CommandBody {
     /// Returns the cluster version that a binary must support to decode this command.
     ///
     /// A node halts at a logged command that it cannot decode, so the command must not be written while such a node
-    /// could be a member; see [`Ledger::check_command_supported`](crate::ledger::Ledger::check_command_supported).
+    /// could be a member; see [`Ledger::check_command_supported`](crate::ledger_with_inspections::Ledger::check_command_supported).
     pub fn required_version(&self) -> Version {
         let by_kind = self.variant_version();
-        let by_findings = self.finding_codes().map(FindingCode::since).max();
-        let by_policy = self.policy().map(|policy| policy.since());
+        let by_findings = self.finding_codes().map(FindingCode::min_version).max();
+        let by_policy = self.policy().map(|policy| policy.min_version());
         let by_lane = match self {
             Self::External(ExternalCommand {
                 body: ExternalBody::DefineLane(spec),
                 ..
-            }) => spec.modalities().into_iter().map(Modality::since).max(),
+            }) => spec.modalities().into_iter().map(Modality::min_version).max(),
             _ => None,
         };
         let declaration = match self {
@@ -57,7 +57,7 @@ impl CommandBody {
         let v6_declaration =
             declaration.filter(|manifest| manifest.has_manifest_format() || manifest.is_consolidated());
         let newest = newest.max(v6_declaration.map(|_| Version::V6));
-        let newest = newest.max(self.has_custom_names().then_some(Version::V3));
+        let newest = newest.max(self.has_custom_sensor_kind().then_some(Version::V3));
         let newest = newest.max(self.has_gases().then_some(Version::V5));
         by_kind.max(newest.unwrap_or(Version::V1))
     }
@@ -170,11 +170,11 @@ impl CommandBody {
                 body: E::AcknowledgeAlarm { alarm, .. } | E::ShelveAlarm { alarm, .. },
                 ..
             })
-            | Self::Cluster(C::RaiseAlarm { alarm, .. } | C::ClearAlarm { alarm }) => alarm.since(),
+            | Self::Cluster(C::RaiseAlarm { alarm, .. } | C::ClearAlarm { alarm }) => alarm.min_version(),
             Self::External(ExternalCommand {
                 body: E::GrantRole { grant, .. } | E::RevokeRole { grant, .. },
                 ..
-            }) => grant.role.since(),
+            }) => grant.role.min_version(),
             Self::External(ExternalCommand {
                 body:
                     E::Visit(
@@ -253,12 +253,12 @@ impl CommandBody {
     }
 
     /// Whether the command names a custom sensor kind outside a policy or lane definition.
-    fn has_custom_names(&self) -> bool {
+    fn has_custom_sensor_kind(&self) -> bool {
         match self {
             Self::Actor(ActorCommand {
                 body: ActorBody::RecordEvidence { evidence, .. },
                 ..
-            }) => evidence.iter().any(|one| one.modality.custom().is_some()),
+            }) => evidence.iter().any(|one| one.modality.custom_name().is_some()),
             Self::External(ExternalCommand {
                 body: ExternalBody::ResetChart { chart, .. },
                 ..
@@ -309,9 +309,11 @@ impl CommandBody {
             },
             Self::Cluster(_) => (&[], &[], None),
         };
-        let noted = sources.iter().flat_map(|evidence| &evidence.findings);
+        let from_evidence = sources.iter().flat_map(|evidence| &evidence.findings);
         let policy_rules = policy.into_iter().flat_map(|policy| &policy.findings);
-        let found = announced.iter().chain(noted.map(|noted| &noted.finding));
+        let found = announced
+            .iter()
+            .chain(from_evidence.map(|from_evidence| &from_evidence.finding));
         found
             .map(|finding| finding.code)
             .chain(policy_rules.map(|rule| rule.code))
@@ -363,11 +365,11 @@ impl CommandBody {
             }
             evidence
                 .findings
-                .retain(|noted| !noted.finding.code.is_omitted_at(version));
+                .retain(|sample_finding| !sample_finding.finding.code.is_omitted_at(version));
             evidence
                 .findings
                 .iter_mut()
-                .for_each(|noted| downgrade(&mut noted.finding));
+                .for_each(|sample_finding| downgrade(&mut sample_finding.finding));
         }
     }
 
@@ -387,11 +389,11 @@ fn needs_version_4(declaration: &PackedManifest) -> bool {
 fn downgrade_manifest(version: Version, mut declaration: Option<&mut PackedManifest>, findings: &mut Vec<Finding>) {
     if let Some(declaration) = declaration
         .as_mut()
-        .filter(|one| version < Version::V5 && one.has_details())
+        .filter(|manifest| version < Version::V5 && manifest.has_details())
     {
         declaration.routing = declaration.routing();
     }
-    let Some(declaration) = declaration.filter(|one| version < Version::V4 && needs_version_4(one)) else {
+    let Some(declaration) = declaration.filter(|manifest| version < Version::V4 && needs_version_4(manifest)) else {
         return;
     };
     for party in &mut declaration.parties {

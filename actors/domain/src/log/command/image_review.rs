@@ -42,7 +42,7 @@ canonical!(enum ImageReviewCommand {
 
 impl ImageReviewCommand {
     /// Encodes the command for idempotency checks, zeroing the fields that can differ between retries.
-    pub(crate) fn put_comparable(&self, out: &mut Vec<u8>) {
+    pub(crate) fn encode_for_deduplication(&self, out: &mut Vec<u8>) {
         let mut normalized = self.clone();
         if let Self::Read { report, .. } | Self::Arbitrate { report, .. } = &mut normalized {
             (report.note, report.viewing_ms) = (report.note.map(|_| Digest([0; 32])), 0);

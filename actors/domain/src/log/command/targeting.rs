@@ -58,7 +58,7 @@ pub enum TargetingCommand {
         /// The stated reason.
         reason: String,
         /// A summary of the inspection, if it is closed.
-        closed: Option<Summary>,
+        closed: Option<InspectionSummary>,
     },
     /// Records an examination, or corrects the last record.
     RecordExamination {
@@ -69,7 +69,7 @@ pub enum TargetingCommand {
         /// The reason for correcting the last record, or `None` for a new examination.
         correction: Option<String>,
         /// A summary of the inspection, if it is closed.
-        closed: Option<Summary>,
+        closed: Option<InspectionSummary>,
     },
     /// Attaches a photo to the examination.
     AddPhoto {
@@ -78,7 +78,7 @@ pub enum TargetingCommand {
         /// The commitment to the photo.
         photo: Digest,
         /// A summary of the inspection, if it is closed.
-        closed: Option<Summary>,
+        closed: Option<InspectionSummary>,
     },
     /// Erases records of the personal data store on every node.
     Erase {
@@ -163,7 +163,7 @@ canonical!(enum TargetingCommand {
 impl TargetingCommand {
     /// Encodes the command without the fields that can differ between retries: salted commitments and values that the
     /// node looked up.
-    pub(crate) fn put_comparable(&self, out: &mut Vec<u8>) {
+    pub(crate) fn encode_for_deduplication(&self, out: &mut Vec<u8>) {
         let (mut normalized, blank) = (self.clone(), Digest([0; 32]));
         match &mut normalized {
             Self::AddRule(spec) => Arc::make_mut(spec).note = blank,
@@ -197,7 +197,7 @@ impl TargetingCommand {
 /// inspections, so the node that receives the request rebuilds the inspection from the log and attaches this summary to
 /// the command.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Summary {
+pub struct InspectionSummary {
     /// The container.
     pub equipment: EquipmentId,
     /// The rules whose statistics include this inspection.
@@ -216,19 +216,22 @@ pub struct Summary {
     pub withdrawn: bool,
 }
 
-canonical!(struct Summary { equipment, rules, hits, found, records, photos, seized, withdrawn });
+#[doc(hidden)]
+pub use self::InspectionSummary as Summary;
 
-impl Summary {
+canonical!(struct InspectionSummary { equipment, rules, hits, found, records, photos, seized, withdrawn });
+
+impl InspectionSummary {
     /// Summarises an inspection.
     pub fn of(case: &Inspection) -> Self {
         let (targeting, disposition) = (&case.targeting, Disposition::of(case));
         let count = |len: usize| u32::try_from(len).unwrap_or(u32::MAX);
-        let counted = targeting.selection.iter().filter(|_| !case.is_simulated());
+        let counted = targeting.selection.iter().filter(|_| !case.is_exercise());
         Self {
             equipment: case.equipment.clone(),
             rules: counted.flat_map(|selection| selection.rules()).collect(),
             hits: case.open_hits().map(|hit| hit.record).collect(),
-            found: targeting.found(),
+            found: targeting.examination_has_finds(),
             records: count(targeting.examinations.len()),
             photos: count(targeting.photos.len()),
             seized: disposition == Disposition::Seized,

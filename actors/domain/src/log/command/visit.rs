@@ -142,7 +142,7 @@ canonical!(enum VisitCommand {
 impl VisitCommand {
     /// Encodes the command without the fields that can differ between retries: salted commitments and values that the
     /// node looked up.
-    pub(crate) fn put_comparable(&self, out: &mut Vec<u8>) {
+    pub(crate) fn encode_for_deduplication(&self, out: &mut Vec<u8>) {
         let mut normalized = self.clone();
         match &mut normalized {
             Self::RecordExit { collector, .. } => {

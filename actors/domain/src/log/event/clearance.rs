@@ -9,7 +9,7 @@ use crate::screening::visit::Closure;
 impl Event {
     /// Returns whether the event gives a terminal any kind of permission to let a container through a gate.
     pub fn permits_exit(&self) -> bool {
-        self.clearance() == Some(true)
+        self.clearance_change() == Some(true)
             || matches!(
                 self,
                 Self::Observed { .. }
@@ -26,7 +26,7 @@ impl Event {
 
     /// Returns whether the container may leave after this event, or `None` if its clearance is unchanged. A seized
     /// container is never cleared, and a clearance ends with the visit.
-    pub fn clearance(&self) -> Option<bool> {
+    pub fn clearance_change(&self) -> Option<bool> {
         match self {
             Self::Concluded { verdict, .. } => Some(verdict.tier == Tier::Release),
             Self::Adjudicated { ruling, .. } | Self::Ruled { ruling, .. } => Some(*ruling == Ruling::Release),
@@ -147,5 +147,10 @@ impl Event {
             | events_in!(Rollout)
             | events_in!(Webhook) => None,
         }
+    }
+
+    #[doc(hidden)]
+    pub fn clearance(&self) -> Option<bool> {
+        self.clearance_change()
     }
 }

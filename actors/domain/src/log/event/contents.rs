@@ -19,13 +19,18 @@ impl Event {
     pub(crate) const READING_EVENT_TAGS: [u8; 8] = [26, 29, 31, 33, 61, 145, 155, 215];
 
     /// Returns the inspection that this event closes, if any.
-    pub fn closes(&self) -> Option<InspectionNo> {
+    pub fn closed_inspection(&self) -> Option<InspectionNo> {
         match self {
             Self::Departed { inspection, .. }
             | Self::Withdrawn { inspection, .. }
             | Self::VisitClosed { inspection, .. } => Some(*inspection),
             _ => None,
         }
+    }
+
+    #[doc(hidden)]
+    pub fn closes(&self) -> Option<InspectionNo> {
+        self.closed_inspection()
     }
 
     /// Returns the full policy embedded in this event, if any.
@@ -55,7 +60,7 @@ impl Event {
     pub fn readings(&self) -> Vec<Digest> {
         let originals = match self {
             Self::EvidenceRecorded { .. } | Self::EvidenceAfterConclusion { .. } => None,
-            Self::RecordReceived { scan, .. } | Self::ScanRecorded { scan, .. } => Some(scan.readings()),
+            Self::RecordReceived { scan, .. } | Self::ScanRecorded { scan, .. } => Some(scan.reading_digests()),
             _ => return Vec::new(),
         };
         let measured = self.evidence().iter().filter(|evidence| evidence.readings.is_some());

@@ -60,7 +60,7 @@ impl PersonalRecords for Arc<Report> {
 
 impl PersonalRecords for Arc<Scan> {
     fn add_records(&self, inspection: Option<InspectionNo>, records: &mut Vec<Record>) {
-        records.extend(self.personal().map(|record| (inspection, record)));
+        records.extend(self.personal_data_digests().map(|record| (inspection, record)));
     }
 }
 

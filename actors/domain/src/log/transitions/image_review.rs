@@ -6,7 +6,7 @@ use crate::screening::image_review::{ImageReview, ImageVerdict};
 use crate::screening::inspection::{Inspection, Stage};
 
 /// Returns whether `event` adds nothing for officers to consider, so that a pending ruling remains valid.
-pub(super) fn is_routine(event: &Event) -> bool {
+pub(super) fn preserves_pending_ruling(event: &Event) -> bool {
     match event {
         Event::ImageReviewOpened { .. } | Event::ImageRead { .. } => true,
         Event::ImageReviewSettled { outcome, stage, .. } => *outcome <= Some(ImageVerdict::Clear) && stage.is_none(),
@@ -20,7 +20,7 @@ impl Inspection {
         match event {
             Event::ImageReviewOpened { task, revokes, .. } => {
                 self.image_reviews
-                    .push(ImageReview::opened(position.entry, position.at, task));
+                    .push(ImageReview::new(position.entry, position.at, task));
                 if revokes {
                     self.stage = Stage::UnderReview;
                 }
@@ -36,7 +36,7 @@ impl Inspection {
                 if let Some(review) = self.image_reviews.iter_mut().find(|existing| existing.id == review) {
                     (review.settled, review.outcome) = (Some((position.entry, position.at)), outcome);
                 }
-                self.overrule_replaced_files();
+                self.overrule_reviews_of_replaced_files();
                 if outcome > Some(ImageVerdict::Clear) {
                     self.cancel_unused_permit();
                 }

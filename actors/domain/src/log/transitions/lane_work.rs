@@ -6,16 +6,16 @@ use super::LogPosition;
 use crate::log::event::Event;
 use crate::screening::image_review::{ImageReview, ImageSource, ImageVerdict};
 use crate::screening::inspection::{Inspection, Stage};
-use crate::screening::lane_work::Completion;
+use crate::screening::lane_work::EvidenceCompletion;
 use crate::screening::policy::Tier;
 
 impl Inspection {
     /// Applies a lane advice, rescan or late evidence event. Ignores other events.
     pub(super) fn apply_lane_work_event(&mut self, position: LogPosition, event: Event) {
         match event {
-            Event::LaneAdvised { lane, .. } => self.visit.lane_work.advice = lane.map(|lane| (lane, position.at)),
+            Event::LaneAdvised { lane, .. } => self.visit.lane_work.advised_lane = lane.map(|lane| (lane, position.at)),
             Event::RescanOrdered { .. } => {
-                self.visit.lane_work.rescan = Some((position.entry, position.at));
+                self.visit.lane_work.rescan_order = Some((position.entry, position.at));
                 self.scans.iter_mut().for_each(|scan| scan.before_referral = true);
                 if matches!(self.stage, Stage::Released | Stage::Observed) {
                     self.stage = Stage::UnderReview;
@@ -39,14 +39,14 @@ impl Inspection {
     /// Called when `event` discards a pending ruling. Prevents a rescan or late record from automatically deciding a
     /// case that officers had started to rule on. Ordered rescans and late records do not exist before cluster
     /// version 6.
-    pub(super) fn note_discarded_ruling(&mut self, event: &Event) {
+    pub(super) fn on_pending_ruling_discarded(&mut self, event: &Event) {
         let is_record = matches!(event, Event::ScanRecorded { scan, .. } if scan.is_lane_record());
         self.visit.lane_work.needs_ruling |= self.awaits_rescan() || (is_record && self.awaits_late_evidence());
     }
 
     /// Overrules "unreadable" verdicts on defective files that a good image has since replaced, so that they need no
     /// officer.
-    pub(super) fn overrule_replaced_files(&mut self) {
+    pub(super) fn overrule_reviews_of_replaced_files(&mut self) {
         for index in 0..self.image_reviews.len() {
             let review = &self.image_reviews[index];
             if review.outcome == Some(ImageVerdict::Unreadable) && self.is_reviewed_file_replaced(review) {
@@ -58,13 +58,13 @@ impl Inspection {
     /// Ends the wait for late evidence or a rescan. If a rescan image has its own review, earlier "unreadable" verdicts
     /// are overruled.
     pub(crate) fn complete_evidence(&mut self, evidence: Vec<u32>, tier: Tier) {
-        self.visit.lane_work.completion = Some(Arc::new(Completion {
+        self.visit.lane_work.completion = Some(Arc::new(EvidenceCompletion {
             evidence,
-            tier: self.completed_tier().map_or(tier, |earlier| earlier.max(tier)),
-            rulings: self.adjudications.len() as u32,
+            tier: self.completed_evidence_tier().map_or(tier, |earlier| earlier.max(tier)),
+            prior_ruling_count: self.adjudications.len() as u32,
         }));
-        self.overrule_replaced_files();
-        let Some((order_entry, _)) = self.visit.lane_work.rescan.take() else {
+        self.overrule_reviews_of_replaced_files();
+        let Some((order_entry, _)) = self.visit.lane_work.rescan_order.take() else {
             return;
         };
         let is_replacement = |review: &ImageReview| match review.task.source {
@@ -72,7 +72,7 @@ impl Inspection {
                 review.id > order_entry
                     && self
                         .scan(id)
-                        .is_some_and(|scan| self.flaw_of(scan).is_none() && self.rests_on(scan))
+                        .is_some_and(|scan| self.flaw_of(scan).is_none() && self.conclusion_uses_scan(scan))
             }
             ImageSource::Pass(_) => false,
         };

@@ -21,7 +21,7 @@ const RESCAN_CLOCK_MARGIN_MS: u64 = 30_000;
 impl Inspection {
     /// Returns whether `event` revises a scan without changing its analysis or suspicion, so that a pending ruling
     /// remains valid.
-    pub(super) fn is_routine_revision(&self, event: &Event) -> bool {
+    pub(super) fn is_immaterial_scan_revision(&self, event: &Event) -> bool {
         let Event::ScanRecorded {
             scan, analysis, result, ..
         } = event
@@ -29,15 +29,17 @@ impl Inspection {
             return false;
         };
         let existing = self.scan(scan.id);
-        existing.is_some_and(|existing| existing.suspicion == result.suspicion && self.has_analysis(existing, analysis))
+        existing.is_some_and(|existing| {
+            existing.suspicion == result.suspicion && self.has_same_analysis(existing, analysis)
+        })
     }
 
     pub(super) fn is_referred_for_scan(&self) -> bool {
         let selection = self.targeting.selection.as_ref();
-        selection.is_some_and(|one| one.grounds.contains(&Ground::Referral(Channel::Scan)))
+        selection.is_some_and(|current| current.grounds.contains(&Ground::Referral(Channel::Scan)))
     }
 
-    fn has_analysis(&self, existing: &RecordedScan, analysis: &Analysis) -> bool {
+    fn has_same_analysis(&self, existing: &RecordedScan, analysis: &Analysis) -> bool {
         self.scan_evidence(existing).into_iter().eq(&analysis.evidence)
     }
 
@@ -62,7 +64,7 @@ impl Inspection {
         let mut evidence = Vec::from_iter(manifest_index.filter(|_| result.with_manifest).map(|at| at as u32));
         match existing
             .as_ref()
-            .filter(|existing| self.has_analysis(existing, &analysis))
+            .filter(|existing| self.has_same_analysis(existing, &analysis))
         {
             Some(existing) => evidence.extend(
                 existing
@@ -89,12 +91,12 @@ impl Inspection {
                     || self
                         .visit
                         .lane_work
-                        .rescan
+                        .rescan_order
                         .is_some_and(|(_, at)| precedes(at, RESCAN_CLOCK_MARGIN_MS))
             }
         };
-        if existing.is_none() && scan.origin.lane() == self.visit.lane_work.advice.map(|(lane, _)| lane) {
-            self.visit.lane_work.advice = None;
+        if existing.is_none() && scan.origin.lane() == self.visit.lane_work.advised_lane.map(|(lane, _)| lane) {
+            self.visit.lane_work.advised_lane = None;
         }
         let recorded = RecordedScan {
             scan,
@@ -105,7 +107,7 @@ impl Inspection {
             policy: result.policy,
             verdict: result.verdict,
             manifest,
-            provisional: self.lacks_goods()
+            provisional: self.lacks_goods_declaration()
                 || (!result.with_manifest && existing.as_ref().is_none_or(|item| item.provisional)),
             copy_of: result.copy_of,
             detached: false,
@@ -123,7 +125,7 @@ impl Inspection {
     }
 
     fn detach_scan(&mut self, id: Digest, stage: Option<Stage>) {
-        let relied_on = self.scan(id).is_some_and(|scan| self.rests_on(scan));
+        let relied_on = self.scan(id).is_some_and(|scan| self.conclusion_uses_scan(scan));
         for scan in self.scans.iter_mut().filter(|recorded| recorded.scan.id == id) {
             scan.detached = true;
             if relied_on {
@@ -136,7 +138,7 @@ impl Inspection {
     /// Applies the first declaration for a visit that a scan opened, which marks the container as announced. Returns
     /// whether it must be profiled.
     pub(super) fn apply_first_declaration(&mut self, actor: &Actor, declaration: &PackedManifest) -> bool {
-        let can_reselect = self.is_waiting() || self.is_on_documents();
+        let can_reselect = self.is_waiting() || self.is_decided_without_lane_or_officer();
         // A case that officers have already handled is not selected again, so it stays unannounced until its goods are
         // declared.
         if can_reselect || declaration.empty || crate::freight::declarations::declares_goods(declaration) {

@@ -75,7 +75,8 @@ impl Inspection {
                 Actor::External { principal, .. },
             ) => {
                 targeting.examination_due &= correction.is_some();
-                let turned_into_find = targeting.found() == Some(false) && !examination.finds.is_empty();
+                let turned_into_find =
+                    targeting.examination_has_finds() == Some(false) && !examination.finds.is_empty();
                 if turned_into_find && matches!(self.stage, Stage::Released | Stage::Observed) {
                     self.stage = Stage::Held;
                 }

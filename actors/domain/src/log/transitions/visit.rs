@@ -5,12 +5,12 @@ use std::sync::Arc;
 use super::LogPosition;
 use crate::freight::amendment::Amendment;
 use crate::log::event::{Actor, Event};
-use crate::screening::air::RecordedCheck;
+use crate::screening::air::RecordedAirCheck;
 use crate::screening::inspection::{Inspection, Stage};
 use crate::screening::visit::{Arrival, NqrStatus, Permit, RelatedFind};
 
 /// Returns whether `event` changes no fact that a ruling depends on, so that a pending ruling remains valid.
-pub(super) fn is_routine(event: &Event) -> bool {
+pub(super) fn preserves_pending_ruling(event: &Event) -> bool {
     match event {
         Event::Moved { routing, .. } => routing
             .as_ref()
@@ -122,7 +122,7 @@ impl Inspection {
             }
             (Event::AirMeasured { check, .. }, Actor::External { principal, .. }) => {
                 let (by, at) = (principal.clone(), position.at);
-                self.visit.air.0.push(RecordedCheck { check, by, at });
+                self.visit.air.0.push(RecordedAirCheck { check, by, at });
             }
             (Event::VisitClosed { closure, cleared, .. }, _) => {
                 self.visit.closure = Some(Arc::new(closure));

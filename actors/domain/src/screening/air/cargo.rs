@@ -22,11 +22,11 @@ const EMITTING_WORDS: &str = "fresh fruit vegetable produce banana plantain appl
 /// The minimum mass of emitting goods, in grams. A few cartons cannot explain a raised level.
 const EMITTING_MIN_G: u64 = 200_000;
 /// UN numbers of carbon dioxide: compressed, dry ice and liquid.
-const EMITTING_UN: [u16; 3] = [1013, 1845, 2187];
+const CARBON_DIOXIDE_UN_NUMBERS: [u16; 3] = [1013, 1845, 2187];
 
 /// A carbon dioxide reading, interpreted as evidence of people in the container.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum CarbonDioxide {
+pub enum CarbonDioxideResult {
     /// Not measured, or inconclusive given the instrument's range.
     Unknown,
     /// The level is raised, but the declared goods emit carbon dioxide. Evidence neither for nor against people.
@@ -35,9 +35,12 @@ pub enum CarbonDioxide {
     Excess(Score),
 }
 
-impl CarbonDioxide {
+#[doc(hidden)]
+pub use self::CarbonDioxideResult as CarbonDioxide;
+
+impl CarbonDioxideResult {
     /// Compares a measurement with the declared goods.
-    pub fn of(gases: &[GasReading], manifest: &Manifest) -> Self {
+    pub fn assess(gases: &[GasReading], manifest: &Manifest) -> Self {
         let Some(reading) = gases.iter().find(|one| one.gas.as_str() == "carbon_dioxide") else {
             return Self::Unknown;
         };
@@ -50,6 +53,11 @@ impl CarbonDioxide {
             true => Self::Explained,
             false => Self::Excess(excess),
         }
+    }
+
+    #[doc(hidden)]
+    pub fn of(gases: &[GasReading], manifest: &Manifest) -> Self {
+        Self::assess(gases, manifest)
     }
 
     /// The unexplained excess in ppm, which is the score of a gas analyser.
@@ -73,7 +81,8 @@ pub(super) fn words(text: &str) -> impl Iterator<Item = &str> {
 
 fn explains_carbon_dioxide(goods: &[GoodsItem]) -> bool {
     let is_carbon_dioxide = |item: &GoodsItem| {
-        item.dangerous_goods.is_some_and(|number| EMITTING_UN.contains(&number))
+        item.dangerous_goods
+            .is_some_and(|number| CARBON_DIOXIDE_UN_NUMBERS.contains(&number))
             || item.description.to_lowercase().contains("dry ice")
     };
     let masses = goods.iter().filter(|item| emits_carbon_dioxide(item)).map(|item| {

@@ -13,7 +13,7 @@ use crate::sensing::gas::aliases;
 /// The UN number of a fumigated cargo transport unit.
 const FUMIGATED_UNIT: u16 = 3359;
 /// UN numbers of goods that can make the air in a closed container flammable, toxic or unbreathable.
-const GAS_EMITTING: [&[u16]; 6] = [
+const GAS_EMITTING_UN_NUMBERS: [&[u16]; 6] = [
     // Expandable polymer beads and moulding compound emit flammable vapour.
     &[2211, 3314],
     // Calcium carbide, ferrosilicon and aluminium dross react with moisture.
@@ -85,7 +85,7 @@ const CJK_NEGATIONS_BEFORE: [&str; 7] = ["免", "未", "非", "无需", "無需"
 const CJK_NEGATIONS_AFTER: [&str; 3] = ["不要", "なし", "無し"];
 
 fn is_gas_hazard(number: u16) -> bool {
-    number == FUMIGATED_UNIT || GAS_EMITTING.iter().any(|group| group.contains(&number))
+    number == FUMIGATED_UNIT || GAS_EMITTING_UN_NUMBERS.iter().any(|group| group.contains(&number))
 }
 
 /// The UN numbers of the gas hazards that a text mentions. Any mention of fumigation yields UN 3359.
@@ -154,7 +154,7 @@ fn strip_name<'a>(text: &'a [&'a str], name: &str) -> Option<&'a [&'a str]> {
 ///
 /// Remarks are stored as parties, which the ledger holds only in sealed form. Call this before sealing, so that the
 /// warning is independent of the personal data store and survives erasure.
-pub fn keep_gas_remarks(document: &mut PackedManifest, additional: impl IntoIterator<Item = u16>) {
+pub fn add_gas_hazard_references(document: &mut PackedManifest, additional: impl IntoIterator<Item = u16>) {
     let mut numbers = BTreeSet::from_iter(additional);
     for party in &document.parties {
         if let (PartyRole::Other, Personal::Open { value, .. }) = (party.role, &party.identity) {
@@ -177,12 +177,12 @@ pub fn keep_gas_remarks(document: &mut PackedManifest, additional: impl IntoIter
 fn gas_hazards_of(document: &Manifest) -> impl Iterator<Item = u16> {
     let references = document.routing.details.references.iter();
     let referenced = references.filter_map(|key| key.strip_prefix("UN")?.parse().ok());
-    let of_goods = document.goods.iter().flat_map(|item| {
+    let from_goods = document.goods.iter().flat_map(|item| {
         gas_hazards_in(&item.description)
             .into_iter()
             .chain(item.dangerous_goods)
     });
-    referenced.chain(of_goods).filter(|number| is_gas_hazard(*number))
+    referenced.chain(from_goods).filter(|number| is_gas_hazard(*number))
 }
 
 impl Inspection {

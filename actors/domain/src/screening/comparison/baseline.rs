@@ -6,7 +6,7 @@ use std::collections::BTreeSet;
 use super::{Discrepancy, MASS_TOLERANCE_G, VisitDocuments, is_plan, mass_difference};
 use crate::base::codec::canonical;
 use crate::freight::consignments::merge_as_one_load;
-use crate::freight::declarations::{declares_goods, revised};
+use crate::freight::declarations::{declares_goods, revise_declarations};
 use crate::freight::house_bills::split_added;
 use crate::freight::manifest::packed::PackedManifest;
 use crate::freight::routing::search_key;
@@ -25,7 +25,7 @@ pub(crate) struct Baseline {
     /// Each current declaration with its baseline cargo. Empty if none has changed.
     originals: Vec<PackedManifest>,
     /// The total mass, recorded once new declarations can no longer trigger reselection.
-    judged_mass_g: Option<u64>,
+    locked_mass_g: Option<u64>,
     /// Search keys of the seals in the plans, reports and examinations available at the time of the conclusion or
     /// ruling.
     accepted_seals: Vec<String>,
@@ -33,12 +33,12 @@ pub(crate) struct Baseline {
     accepted_masses_g: Vec<u64>,
 }
 
-canonical!(struct Baseline { originals, judged_mass_g, accepted_seals, accepted_masses_g });
+canonical!(struct Baseline { originals, locked_mass_g, accepted_seals, accepted_masses_g });
 
 impl Baseline {
     pub(crate) const UNCHANGED: &'static Self = &Self {
         originals: Vec::new(),
-        judged_mass_g: None,
+        locked_mass_g: None,
         accepted_seals: Vec::new(),
         accepted_masses_g: Vec::new(),
     };
@@ -55,10 +55,10 @@ impl Baseline {
 
 impl VisitDocuments<'_> {
     /// Returns the baseline for a decision that took all current documents into account.
-    pub(crate) fn accept_all(&self) -> Baseline {
-        let seals = self.observations().flat_map(seal_keys);
+    pub(crate) fn baseline_accepting_all(&self) -> Baseline {
+        let seals = self.plans_and_reports().flat_map(seal_keys);
         let seals = BTreeSet::from_iter(seals.chain(self.customs_seals.iter().map(|seal| search_key(seal))));
-        let masses = BTreeSet::from_iter(self.observations().filter_map(|item| self.whole_mass_g(item)));
+        let masses = BTreeSet::from_iter(self.plans_and_reports().filter_map(|item| self.whole_load_mass_g(item)));
         Baseline {
             accepted_seals: seals.into_iter().filter(|seal| !seal.is_empty()).collect(),
             accepted_masses_g: masses.into_iter().collect(),
@@ -69,12 +69,15 @@ impl VisitDocuments<'_> {
     /// Returns the baseline after a revision. The arguments are those of [`Self::compare_revision`].
     pub(crate) fn baseline_after(&self, new: Option<&PackedManifest>, index: Option<u32>) -> Option<Baseline> {
         let mut next = self.baseline?.clone();
-        next.judged_mass_g = self.judged.then(|| self.released_load().declared_mass_g()).flatten();
+        next.locked_mass_g = self
+            .is_selection_final
+            .then(|| self.released_load().declared_mass_g())
+            .flatten();
         next.originals.clear();
         // Originals are not needed otherwise: every container is scanned and compared with the latest declarations.
-        if self.judged || self.selective {
-            let originals = revised(self.originals(), new.map(|new| self.original_of(new, index)), index);
-            if originals != revised(self.declarations, new.cloned(), index) {
+        if self.is_selection_final || self.selection_depends_on_goods {
+            let originals = revise_declarations(self.originals(), new.map(|new| self.original_of(new, index)), index);
+            if originals != revise_declarations(self.declarations, new.cloned(), index) {
                 next.originals = originals;
             }
         }
@@ -127,7 +130,7 @@ impl VisitDocuments<'_> {
 
     pub(super) fn released_load(&self) -> PackedManifest {
         let mut load = merge_as_one_load(self.originals());
-        if let mass @ Some(_) = self.baseline.and_then(|baseline| baseline.judged_mass_g) {
+        if let mass @ Some(_) = self.baseline.and_then(|baseline| baseline.locked_mass_g) {
             load.gross_mass_g = mass;
         }
         load
@@ -137,12 +140,12 @@ impl VisitDocuments<'_> {
     /// is close to the previous report.
     pub(super) fn detect_load_change(&self, new: &PackedManifest) -> Option<Discrepancy> {
         let accepted = &self.baseline?.accepted_masses_g;
-        let mass = self.whole_mass_g(new).filter(|_| is_plan(new))?;
-        let found = Discrepancy::from_masses(mass, self.released_mass_g()?)?;
+        let mass = self.whole_load_mass_g(new).filter(|_| is_plan(new))?;
+        let discrepancy = Discrepancy::from_masses(mass, self.released_mass_g()?)?;
         let is_accepted = accepted
             .iter()
             .any(|accepted_mass| accepted_mass.abs_diff(mass) <= MASS_TOLERANCE_G);
-        (found.kind == Difference::Load && !is_accepted).then_some(found)
+        (discrepancy.kind == Difference::Load && !is_accepted).then_some(discrepancy)
     }
 
     /// Returns a difference if there is a new seal and the declared or last reported mass differs from the released
@@ -154,9 +157,9 @@ impl VisitDocuments<'_> {
         let seal = self.new_seal(baseline, incoming)?;
         let released = self.released_mass_g()?;
         let reported = self
-            .observations()
+            .plans_and_reports()
             .chain(incoming)
-            .filter_map(|item| self.whole_mass_g(item));
+            .filter_map(|item| self.whole_load_mass_g(item));
         let reported = reported.last().filter(|mass| mass.abs_diff(released) > TARE_ERROR_G);
         let declared = merge_as_one_load(self.declarations).declared_mass_g();
         let is_new = |mass: &u64| {
@@ -184,11 +187,11 @@ impl VisitDocuments<'_> {
         has_new_seal: bool,
     ) -> Option<Discrepancy> {
         let mut baseline = self.baseline_after(new, index)?;
-        if has_new_seal && self.selective {
-            baseline.judged_mass_g = self.released_mass_g();
+        if has_new_seal && self.selection_depends_on_goods {
+            baseline.locked_mass_g = self.released_mass_g();
         }
         let after = VisitDocuments {
-            declarations: &revised(self.declarations, new.cloned(), index),
+            declarations: &revise_declarations(self.declarations, new.cloned(), index),
             baseline: Some(&baseline),
             customs_seals: self.customs_seals.clone(),
             ..*self
@@ -199,7 +202,7 @@ impl VisitDocuments<'_> {
     /// Returns the baseline mass, or `None` if the container is empty or has only plans so far.
     fn released_mass_g(&self) -> Option<u64> {
         let load = self.released_load();
-        let is_stated = self.judged || self.declarations.iter().any(|item| declares_goods(item));
+        let is_stated = self.is_selection_final || self.declarations.iter().any(|item| declares_goods(item));
         load.declared_mass_g().filter(|_| is_stated && !load.empty)
     }
 
@@ -231,7 +234,7 @@ impl VisitDocuments<'_> {
     }
 
     /// Returns the plans and accepted reports, oldest first.
-    fn observations(&self) -> impl Iterator<Item = &PackedManifest> {
+    fn plans_and_reports(&self) -> impl Iterator<Item = &PackedManifest> {
         let plans = self.declarations.iter().filter(|item| is_plan(item));
         let later = self.reported_documents(|kind| kind.is_accepted() && kind != ReportKind::Displaced);
         self.reported_documents(|kind| kind == ReportKind::Displaced)
@@ -240,7 +243,7 @@ impl VisitDocuments<'_> {
     }
 
     /// Returns the document's mass, or `None` if it may cover only one of several consignments.
-    fn whole_mass_g(&self, document: &PackedManifest) -> Option<u64> {
+    fn whole_load_mass_g(&self, document: &PackedManifest) -> Option<u64> {
         let is_whole = is_plan(document) || self.declarations.iter().filter(|item| !is_plan(item)).count() <= 1;
         document.declared_mass_g().filter(|_| is_whole && !document.empty)
     }

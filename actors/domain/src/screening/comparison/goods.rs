@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use crate::base::codec::to_bytes;
 use crate::base::finding::DETAIL_MAX;
 use crate::base::id::Digest;
-use crate::freight::declarations::{declares_goods, words};
+use crate::freight::declarations::{declares_goods, description_words};
 use crate::freight::document::DocumentKind;
 use crate::freight::manifest::packed::PackedManifest;
 use crate::freight::manifest::{GoodsItem, Manifest};
@@ -36,7 +36,7 @@ pub(super) fn worst_difference(
     strictness: Strictness,
 ) -> Option<(Difference, String)> {
     let codes = BTreeSet::from_iter(codes(known));
-    let vocabulary = BTreeSet::from_iter(known.goods.iter().flat_map(words));
+    let vocabulary = BTreeSet::from_iter(known.goods.iter().flat_map(description_words));
     let agrees = |code: &str, digits: usize| {
         let same = |other: &&str| code.bytes().zip(other.bytes()).take(digits).all(|(a, b)| a == b);
         codes.iter().any(same)
@@ -54,10 +54,10 @@ pub(super) fn worst_difference(
             };
             return (!agrees(code, usize::MAX)).then_some(kind);
         }
-        let (shared, unknown): (Vec<_>, Vec<_>) = words(item).partition(|word| vocabulary.contains(word));
+        let (shared, unknown): (Vec<_>, Vec<_>) = description_words(item).partition(|word| vocabulary.contains(word));
         let mut is_typo = |word: &String| {
             word.bytes().all(|byte| byte.is_ascii_digit())
-                || (typo_budget.next().is_some() && vocabulary.iter().any(|known| is_spelling_of(word, known)))
+                || (typo_budget.next().is_some() && vocabulary.iter().any(|known| is_misspelling_of(word, known)))
         };
         match strictness {
             Strictness::CodesOnly => None,
@@ -75,9 +75,9 @@ pub(super) fn worst_difference(
             _ => Some(Difference::Goods),
         }
     };
-    let found = Vec::from_iter(new.goods.iter().filter_map(|item| Some((kind_of(item)?, item))));
-    let (worst, first) = *found.iter().rev().max_by_key(|(kind, _)| *kind)?;
-    let worst_items = found
+    let differences = Vec::from_iter(new.goods.iter().filter_map(|item| Some((kind_of(item)?, item))));
+    let (worst, first) = *differences.iter().rev().max_by_key(|(kind, _)| *kind)?;
+    let worst_items = differences
         .iter()
         .filter(|(kind, item)| *kind == worst && !item.commodity_code.is_empty());
     let new_codes = BTreeSet::from_iter(worst_items.map(|(_, item)| item.commodity_code.as_str()));
@@ -88,7 +88,7 @@ pub(super) fn worst_difference(
     // The detail text must be unique to these goods. Otherwise an officer's acceptance of one change would also cover
     // later, different changes.
     let changed_items = Vec::from_iter(
-        found
+        differences
             .iter()
             .map(|(_, item)| (item.commodity_code.clone(), item.description.clone())),
     );
@@ -111,7 +111,7 @@ fn codes(manifest: &Manifest) -> impl Iterator<Item = &str> {
 }
 
 /// Returns whether `word` is a prefix of `known`, or differs from it by one inserted, deleted or changed letter.
-fn is_spelling_of(word: &str, known: &str) -> bool {
+fn is_misspelling_of(word: &str, known: &str) -> bool {
     let (long, short) = (word.len().max(known.len()), word.len().min(known.len()));
     let common_prefix = word.bytes().zip(known.bytes()).take_while(|(a, b)| a == b).count();
     let common_suffix = word
@@ -143,23 +143,24 @@ pub(super) fn disagreements(documents: &[PackedManifest]) -> impl Iterator<Item 
                     false => right.inbound.is_some(),
                 }
         };
-        let (carried, stated) = (
+        let (carrier_classes, stated_classes) = (
             hs_classes(documents.iter().filter(covers_same_cargo))?,
             hs_classes([document].into_iter())?,
         );
         let agree = |left: &&str| {
-            stated
+            stated_classes
                 .iter()
                 .any(|other| left.starts_with(other) || other.starts_with(left))
         };
-        (!carried.iter().any(agree)).then(|| {
-            let [carried, stated] = [&carried, &stated].map(|each| Vec::from_iter(each.iter().copied()).join(", "));
+        (!carrier_classes.iter().any(agree)).then(|| {
+            let [carrier_classes, stated_classes] =
+                [&carrier_classes, &stated_classes].map(|each| Vec::from_iter(each.iter().copied()).join(", "));
             let other = if is_declaration {
                 "a declaration"
             } else {
                 "the outbound manifest"
             };
-            format!("the manifest has goods of HS {carried}, {other} of {stated}")
+            format!("the manifest has goods of HS {carrier_classes}, {other} of {stated_classes}")
         })
     })
 }

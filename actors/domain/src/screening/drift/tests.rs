@@ -1,6 +1,6 @@
 use super::*;
 use crate::base::id::{Digest, SampleNo};
-use crate::screening::policy::ShareReference;
+use crate::screening::policy::ShareBaseline;
 use crate::sensing::evidence::{ReadingRange, Step, Weights};
 
 const NOW: Timestamp = Timestamp(1_767_225_600_000);
@@ -8,9 +8,9 @@ const LIMIT: u32 = 14_000_000;
 
 /// Generates approximately normal integers with mean 0 and standard deviation 1,000, by summing twelve uniform samples
 /// (Irwin-Hall).
-struct Noise(u64);
+struct TestRng(u64);
 
-impl Noise {
+impl TestRng {
     fn uniform(&mut self, bound: u64) -> u64 {
         // SplitMix64.
         self.0 = self.0.wrapping_add(0x9e37_79b9_7f4a_7c15);
@@ -26,12 +26,12 @@ impl Noise {
     }
 }
 
-fn drift_config() -> Watch {
-    Watch {
+fn drift_baseline() -> DriftBaseline {
+    DriftBaseline {
         shift_permille: 250,
         limit: LIMIT,
         weights: [Modality::Manifest, Modality::Radiation]
-            .map(|modality| WeightReference {
+            .map(|modality| WeightBaseline {
                 modality,
                 low: -6_000,
                 high: 0,
@@ -43,7 +43,7 @@ fn drift_config() -> Watch {
             })
             .to_vec(),
         // ln 1.5 and ln (0.97 / 0.98).
-        shares: vec![ShareReference {
+        shares: vec![ShareBaseline {
             share: Share::Examined,
             ppm: 20_000,
             hit: 405_465,
@@ -101,22 +101,22 @@ fn verdict(tier: Tier) -> Verdict {
 }
 
 fn observe(charts: &mut Charts, evidence: &[&Evidence], verdict: &Verdict) -> Vec<DriftAlarm> {
-    let observed = Observed {
+    let observed = DriftObservation {
         inspection: InspectionNo(7),
         lane: Some(LaneId(3)),
         at: NOW,
         evidence,
         verdict,
     };
-    charts.observe(&drift_config(), &observed)
+    charts.observe(&drift_baseline(), &observed)
 }
 
 /// Returns the first alarm for a device whose mean is offset by `shift` thousandths of a standard deviation.
 fn first_alarm(shift: i32, containers: u64, seed: u64) -> Option<DriftAlarm> {
-    let mut noise = Noise(seed);
+    let mut rng = TestRng(seed);
     let mut charts = Charts::default();
     (0..containers).find_map(|_| {
-        let item = evidence(Some("portal"), -3_000 + shift + noise.normal(), Ability::Clear);
+        let item = evidence(Some("portal"), -3_000 + shift + rng.normal(), Ability::Clear);
         observe(&mut charts, &[&item], &verdict(Tier::Release)).pop()
     })
 }
@@ -153,13 +153,13 @@ fn alarm_reports_direction_and_fires_sooner_for_larger_shifts() {
 
 #[test]
 fn run_length_estimates_change_point() {
-    let mut noise = Noise(1);
+    let mut rng = TestRng(1);
     let mut charts = Charts::default();
     let mut count = 0;
     let alarm = loop {
         count += 1;
         let shift = if count > 5_000 { -1_500 } else { 0 };
-        let item = evidence(Some("portal"), -3_000 + shift + noise.normal(), Ability::Clear);
+        let item = evidence(Some("portal"), -3_000 + shift + rng.normal(), Ability::Clear);
         if let Some(alarm) = observe(&mut charts, &[&item], &verdict(Tier::Release)).pop() {
             break alarm;
         }
@@ -183,12 +183,12 @@ fn outliers_are_clamped() {
 fn late_or_shielded_evidence_has_no_weight() {
     let mut late = evidence(Some("portal"), 0, Ability::Clear);
     late.steps.remove(0);
-    assert_eq!(weight(&late, &verdict(Tier::Release)), None);
+    assert_eq!(charted_weight(&late, &verdict(Tier::Release)), None);
     let mut shielded = evidence(Some("portal"), 0, Ability::Clear);
     shielded.steps[0].ability = Ability::Shielded;
-    assert_eq!(weight(&shielded, &verdict(Tier::Release)), None);
+    assert_eq!(charted_weight(&shielded, &verdict(Tier::Release)), None);
     let item = evidence(Some("portal"), -42, Ability::Shielded);
-    assert_eq!(weight(&item, &verdict(Tier::Release)), Some(-42));
+    assert_eq!(charted_weight(&item, &verdict(Tier::Release)), Some(-42));
 }
 
 #[test]
@@ -209,7 +209,7 @@ fn doubled_exam_rate_alarms_but_exams_caused_by_drift_are_ignored() {
         chart: key,
         tier: Tier::Exam,
     }];
-    assert!(Share::ALL.iter().all(|share| !share.counts(&[], &caused_by_drift)));
+    assert!(Share::ALL.iter().all(|share| !share.includes(&[], &caused_by_drift)));
 
     // Verdicts based on a drifting device are ignored too.
     let mut charts = Charts::default();
@@ -226,8 +226,8 @@ fn doubled_exam_rate_alarms_but_exams_caused_by_drift_are_ignored() {
 
 #[test]
 fn hiding_share_counts_inconclusive_scans_with_other_suspicious_evidence() {
-    let mut unseen = verdict(Tier::Review);
-    unseen.reasons = vec![Reason::NotSeen {
+    let mut inconclusive = verdict(Tier::Review);
+    inconclusive.reasons = vec![Reason::NotSeen {
         modality: Modality::Radiography,
         ability: Ability::Shielded,
         tier: Tier::Review,
@@ -237,27 +237,33 @@ fn hiding_share_counts_inconclusive_scans_with_other_suspicious_evidence() {
         item.steps[0].weights = Weights([first, second, -9_000, -9_000, -9_000, -9_000]);
         item
     };
-    let counts = |evidence: &[&Evidence], verdict: &Verdict| Share::Hiding.counts(evidence, verdict);
+    let is_counted = |evidence: &[&Evidence], verdict: &Verdict| Share::Hiding.includes(evidence, verdict);
     let (manifest, device) = (
         with_weights(4_000, -6_000),
         evidence(Some("portal"), -3_000, Ability::Clear),
     );
     // 4,000 - 3,000 + 500 for the first family.
-    assert!(counts(&[&manifest, &device], &unseen));
+    assert!(is_counted(&[&manifest, &device], &inconclusive));
     assert!(
-        !counts(&[&with_weights(2_500, 0), &device], &unseen),
+        !is_counted(&[&with_weights(2_500, 0), &device], &inconclusive),
         "2,500 - 2,500 is not positive"
     );
     assert!(
-        !counts(&[&manifest, &device], &verdict(Tier::Exam)),
+        !is_counted(&[&manifest, &device], &verdict(Tier::Exam)),
         "no evidence is inconclusive"
     );
-    assert!(!counts(&[], &unseen));
+    assert!(!is_counted(&[], &inconclusive));
     let mut shielded = with_weights(4_000, 4_000);
     shielded.steps[0].ability = Ability::Shielded;
-    assert!(!counts(&[&shielded], &unseen), "shielded evidence has no weight");
-    unseen.stopped = true;
-    assert!(!counts(&[&manifest, &device], &unseen), "the pass was stopped early");
+    assert!(
+        !is_counted(&[&shielded], &inconclusive),
+        "shielded evidence has no weight"
+    );
+    inconclusive.stopped = true;
+    assert!(
+        !is_counted(&[&manifest, &device], &inconclusive),
+        "the pass was stopped early"
+    );
 }
 
 #[test]

@@ -1,10 +1,10 @@
 //! Early stopping: decides when a pass may end and which samples are scored.
 
 use super::sweep::Sweep;
-use super::{Case, Verdict, meets_requirement, required_of, rescan_settings, verdict_at};
+use super::{FusionCase, Verdict, applicable_requirements, meets_requirement, rescan_settings, verdict_at};
 use crate::base::id::SampleNo;
 use crate::base::version::Rule;
-use crate::screening::policy::{Policy, Stopping};
+use crate::screening::policy::{EarlyStopping, Policy};
 use crate::sensing::evidence::{Evidence, Weights};
 
 /// The rule for stopping and scoring a pass. A conclusion is always recomputed under the rule of its original cluster
@@ -21,12 +21,12 @@ pub enum FusionRule {
 }
 
 /// Judges a finished pass under [`FusionRule::UpToFirstStop`], the rule of cluster versions 1 and 2.
-pub fn judge(policy: &Policy, case: &Case<'_>) -> Verdict {
+pub fn judge(policy: &Policy, case: &FusionCase<'_>) -> Verdict {
     FusionRule::UpToFirstStop.judge(policy, case)
 }
 
 /// Returns the sample at which a pass stops under [`FusionRule::UpToFirstStop`], the rule of cluster versions 1 and 2.
-pub fn first_stop(policy: &Policy, case: &Case<'_>, through: SampleNo) -> Option<SampleNo> {
+pub fn first_stop(policy: &Policy, case: &FusionCase<'_>, through: SampleNo) -> Option<SampleNo> {
     FusionRule::UpToFirstStop.first_stop(policy, case, through)
 }
 
@@ -44,7 +44,7 @@ impl FusionRule {
     }
 
     /// Judges a finished pass.
-    pub fn judge(self, policy: &Policy, case: &Case<'_>) -> Verdict {
+    pub fn judge(self, policy: &Policy, case: &FusionCase<'_>) -> Verdict {
         let end = self.last_sample(case.evidence.iter().copied());
         // Early stopping does not apply: the two passes number their samples independently, and a rescan always runs to
         // completion.
@@ -75,7 +75,7 @@ impl FusionRule {
 
     /// Returns the verdict that a lane with no stopping latency would reach, given the evidence of a full pass. Used
     /// for training and evaluation.
-    pub fn simulate(self, policy: &Policy, case: &Case<'_>) -> Verdict {
+    pub fn simulate(self, policy: &Policy, case: &FusionCase<'_>) -> Verdict {
         let end = self.last_sample(case.evidence.iter().copied());
         let stop = match rescan_settings(policy, case) {
             Some(_) => None,
@@ -87,9 +87,9 @@ impl FusionRule {
     /// Returns the first sample, up to `through`, at which the pass may stop. The caller must ensure that every source
     /// has reported up to `through`, and that sources which [scan the container's
     /// length](crate::evidence::Modality::scans_the_length) have finished.
-    pub fn first_stop(self, policy: &Policy, case: &Case<'_>, through: SampleNo) -> Option<SampleNo> {
+    pub fn first_stop(self, policy: &Policy, case: &FusionCase<'_>, through: SampleNo) -> Option<SampleNo> {
         let min_sample = self.earliest_stop(policy, case);
-        let limits = StopThresholds::of(policy);
+        let thresholds = StopThresholds::of(policy);
         let mut sweep = Sweep::new(policy, case.evidence);
         let mut next = Some(min_sample);
         if min_sample == SampleNo(0) {
@@ -99,7 +99,7 @@ impl FusionRule {
         }
         while let Some(sample) = next.filter(|sample| *sample <= through) {
             sweep.advance_to(sample);
-            if self.can_stop(policy, case, &limits, &sweep) {
+            if self.can_stop(policy, case, &thresholds, &sweep) {
                 return Some(sample);
             }
             next = sweep.next_sample();
@@ -110,37 +110,37 @@ impl FusionRule {
     /// Returns the last sample that added information.
     fn last_sample<'a>(self, evidence: impl Iterator<Item = &'a Evidence>) -> SampleNo {
         let ends = evidence.filter_map(|source| {
-            let step = source.total().map(|step| step.sample);
+            let step = source.final_step().map(|step| step.sample);
             match self {
                 Self::UpToFirstStop => step,
-                Self::AllEvidence | Self::Gated => step.max(source.findings.iter().map(|noted| noted.sample).max()),
+                Self::AllEvidence | Self::Gated => step.max(source.findings.iter().map(|finding| finding.sample).max()),
             }
         });
         ends.max().unwrap_or(SampleNo(0))
     }
 
     /// Returns the earliest sample at which the pass may stop.
-    fn earliest_stop(self, policy: &Policy, case: &Case<'_>) -> SampleNo {
+    fn earliest_stop(self, policy: &Policy, case: &FusionCase<'_>) -> SampleNo {
         let min_sample = SampleNo(policy.stopping.least_samples);
         let scanning = case
             .evidence
             .iter()
             .copied()
-            .filter(|source| source.modality.scans_the_length());
+            .filter(|source| source.modality.needs_full_pass());
         match self {
             Self::UpToFirstStop => min_sample,
             Self::AllEvidence | Self::Gated => min_sample.max(self.last_sample(scanning)),
         }
     }
 
-    fn can_stop(self, policy: &Policy, case: &Case<'_>, limits: &StopThresholds, sweep: &Sweep<'_>) -> bool {
-        let (any_examined, all_settled) = limits.reached(sweep.scores());
-        if any_examined && self == Self::UpToFirstStop {
+    fn can_stop(self, policy: &Policy, case: &FusionCase<'_>, thresholds: &StopThresholds, sweep: &Sweep<'_>) -> bool {
+        let (any_reached_exam, all_decisive) = thresholds.reached(sweep.scores());
+        if any_reached_exam && self == Self::UpToFirstStop {
             return true;
         }
         // Staleness is checked in the final verdict. Here each required source only needs a usable measurement.
-        all_settled
-            && required_of(policy, case.manifest).all(|requirement| {
+        all_decisive
+            && applicable_requirements(policy, case.manifest).all(|requirement| {
                 sweep
                     .latest_steps()
                     .filter(|(evidence, _)| evidence.modality == requirement.modality)
@@ -159,37 +159,37 @@ struct StopThresholds {
 
 impl StopThresholds {
     fn of(policy: &Policy) -> Self {
-        let mut limits = Self {
+        let mut thresholds = Self {
             exam: [i64::MAX; 6],
             release: [i64::MAX; 6],
         };
-        let Stopping {
+        let EarlyStopping {
             exam_margin,
             release_margin,
             ..
         } = policy.stopping;
         for rule in &policy.families {
-            let exam = &mut limits.exam[rule.family.index()];
+            let exam = &mut thresholds.exam[rule.family.index()];
             *exam = (i64::from(rule.exam) + i64::from(exam_margin)).min(*exam);
-            let release = &mut limits.release[rule.family.index()];
+            let release = &mut thresholds.release[rule.family.index()];
             // Do not release early at a score that may call for a rescan.
             let lowest_threshold = policy
                 .look_again
                 .map_or(rule.review, |rescan| rescan.from.min(rule.review));
             *release = (i64::from(lowest_threshold) - i64::from(release_margin)).min(*release);
         }
-        limits
+        thresholds
     }
 
     /// Returns whether any score has reached its exam threshold, and whether every score has reached one of its two
     /// thresholds.
     fn reached(&self, scores: Weights) -> (bool, bool) {
-        let limits = self.exam.iter().zip(self.release);
+        let thresholds = self.exam.iter().zip(self.release);
         // Branchless, because an early exit would be unpredictable.
         scores
             .0
             .iter()
-            .zip(limits)
+            .zip(thresholds)
             .fold((false, true), |(any, all), (score, (exam, release))| {
                 let score = i64::from(*score);
                 (any | (score >= *exam), all & ((score >= *exam) | (score <= release)))

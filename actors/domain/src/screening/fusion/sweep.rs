@@ -4,7 +4,7 @@
 //! its modality reports for the first time. The sums are then adjusted by the difference. The scores are bit-identical
 //! to those of [`super::contributions`].
 
-use super::{calibrated, summands};
+use super::{calibrated_weights, score_terms};
 use crate::base::id::SampleNo;
 use crate::screening::policy::Policy;
 use crate::sensing::evidence::{Evidence, Step, Weights};
@@ -39,7 +39,7 @@ pub(super) struct Sweep<'a> {
 }
 
 /// The key of an exhausted cursor. Sorts after all other keys.
-const DONE: u64 = u64::MAX;
+const EXHAUSTED_KEY: u64 = u64::MAX;
 
 /// Packs the sample into the high 32 bits and the cursor index into the low 32 bits. The minimum key then identifies
 /// the next cursor without unpredictable branches.
@@ -52,15 +52,15 @@ impl<'a> Sweep<'a> {
     pub(super) fn new(policy: &Policy, evidence: &[&'a Evidence]) -> Self {
         let cursor = |evidence: &&'a Evidence| SourceCursor {
             evidence,
-            permille: policy.permille(evidence.modality),
-            calibrated: calibrated(policy, evidence),
+            permille: policy.coefficient_permille(evidence.modality),
+            calibrated: calibrated_weights(policy, evidence),
             consumed: 0,
             source_count: 0,
             contribution: Weights::ZERO,
         };
         let cursors: Vec<SourceCursor<'a>> = evidence
             .iter()
-            .filter(|source| policy.accepts(source))
+            .filter(|source| policy.accepts_evidence(source))
             .map(cursor)
             .collect();
         let priors = super::priors(policy);
@@ -73,12 +73,12 @@ impl<'a> Sweep<'a> {
         let bound = i32::MAX.unsigned_abs() / terms;
         Self {
             priors,
-            min_key: next_keys.iter().copied().min().unwrap_or(DONE),
+            min_key: next_keys.iter().copied().min().unwrap_or(EXHAUSTED_KEY),
             next_keys,
             cursors,
             sums: priors,
             bound,
-            bounded: within(priors, bound),
+            bounded: all_within_bound(priors, bound),
         }
     }
 
@@ -103,7 +103,7 @@ impl<'a> Sweep<'a> {
             } else {
                 self.bounded &= cursor.rescore(&mut self.sums, self.bound);
             }
-            self.min_key = self.next_keys.iter().copied().min().unwrap_or(DONE);
+            self.min_key = self.next_keys.iter().copied().min().unwrap_or(EXHAUSTED_KEY);
         }
     }
 
@@ -123,7 +123,7 @@ impl<'a> Sweep<'a> {
     /// Returns the next sample at which any source has a step.
     pub(super) fn next_sample(&self) -> Option<SampleNo> {
         let sample = u32::try_from(self.min_key >> 32).ok().map(SampleNo);
-        sample.filter(|_| self.min_key != DONE)
+        sample.filter(|_| self.min_key != EXHAUSTED_KEY)
     }
 
     /// The fused scores.
@@ -157,7 +157,8 @@ impl<'a> SourceCursor<'a> {
 
     /// Returns the key of the next step, given this cursor's `index`.
     fn next_key(&self, index: usize) -> u64 {
-        self.next_sample().map_or(DONE, |sample| step_key(sample, index))
+        self.next_sample()
+            .map_or(EXHAUSTED_KEY, |sample| step_key(sample, index))
     }
 
     fn latest_step(&self) -> Option<&'a Step> {
@@ -169,7 +170,7 @@ impl<'a> SourceCursor<'a> {
     /// Scores the latest step and adjusts `sums` by the difference. Returns whether all terms are within `bound`.
     fn rescore(&mut self, sums: &mut Weights, bound: u32) -> bool {
         let Some(step) = self.latest_step() else { return true };
-        let contribution = summands(
+        let contribution = score_terms(
             self.permille,
             self.calibrated.unwrap_or(step.weights),
             self.source_count,
@@ -179,11 +180,11 @@ impl<'a> SourceCursor<'a> {
             *sum = sum.wrapping_add(new).wrapping_sub(old);
         }
         self.contribution = contribution;
-        within(contribution, bound)
+        all_within_bound(contribution, bound)
     }
 }
 
-fn within(weights: Weights, bound: u32) -> bool {
+fn all_within_bound(weights: Weights, bound: u32) -> bool {
     weights
         .0
         .iter()

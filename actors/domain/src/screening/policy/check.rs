@@ -2,7 +2,7 @@
 
 use thiserror::Error;
 
-use super::{ALGORITHM, CERTAIN_PPM, FamilyRule, ODDS_LIMIT, Policy, Scope, Tier, Watch};
+use super::{CERTAIN_PPM, DriftBaseline, FUSION_ALGORITHM_VERSION, FamilyRule, ODDS_LIMIT, Policy, Scope, Tier};
 use crate::freight::exchange::{DAY_MAX, RATES_MAX};
 use crate::sensing::evidence::ThreatFamily;
 
@@ -11,7 +11,10 @@ pub const NAME_MAX: usize = 128;
 /// The maximum number of requirements, and of finding rules, in a policy.
 pub const RULES_MAX: usize = 64;
 /// The maximum number of points in a calibration table.
-pub const POINTS_MAX: usize = 1024;
+pub const CALIBRATION_POINTS_MAX: usize = 1024;
+
+#[doc(hidden)]
+pub use self::CALIBRATION_POINTS_MAX as POINTS_MAX;
 /// The length of the longest Harmonised System code, including national digits.
 const COMMODITY_PREFIX_MAX: usize = 12;
 /// The maximum coefficient of a modality, in thousandths.
@@ -45,11 +48,11 @@ impl Policy {
     /// Fails with the first invalid field.
     pub fn check(&self) -> Result<(), InvalidPolicy> {
         self.check_name()?;
-        if self.algorithm != ALGORITHM {
+        if self.algorithm != FUSION_ALGORITHM_VERSION {
             let found = self.algorithm;
             return invalid_field(
                 "algorithm",
-                format!("version {found} is not known; this version knows {ALGORITHM}"),
+                format!("version {found} is not known; this version knows {FUSION_ALGORITHM_VERSION}"),
             );
         }
         for family in ThreatFamily::ALL {
@@ -94,7 +97,7 @@ impl Policy {
         self.image_review
             .as_ref()
             .map_or(Ok(()), super::ImageReviewPolicy::check)?;
-        self.watch.as_ref().map_or(Ok(()), Watch::check)
+        self.watch.as_ref().map_or(Ok(()), DriftBaseline::check)
     }
 
     fn check_exchange_rates(&self) -> CheckResult {
@@ -276,8 +279,11 @@ impl Policy {
     }
 
     fn check_calibration(&self) -> CheckResult {
-        if self.calibration.len() > POINTS_MAX {
-            return invalid_field("calibration", format!("at most {POINTS_MAX} points are allowed"));
+        if self.calibration.len() > CALIBRATION_POINTS_MAX {
+            return invalid_field(
+                "calibration",
+                format!("at most {CALIBRATION_POINTS_MAX} points are allowed"),
+            );
         }
         if let Some(index) = self.calibration.iter().position(|point| point.ppm > CERTAIN_PPM) {
             return invalid_field(format!("calibration[{index}].ppm"), format!("more than {CERTAIN_PPM}"));
@@ -304,14 +310,14 @@ mod tests {
 
     #[test]
     fn initial_policy_is_valid() {
-        assert_eq!(Policy::first().check(), Ok(()));
+        assert_eq!(Policy::initial().check(), Ok(()));
     }
 
     #[test]
     fn errors_name_the_invalid_field() {
         type Mutation = fn(&mut Policy);
         let field = |mutate: Mutation| {
-            let mut policy = Policy::first();
+            let mut policy = Policy::initial();
             mutate(&mut policy);
             policy.check().map_err(|invalid| invalid.field)
         };
@@ -360,13 +366,13 @@ mod tests {
 
     #[test]
     fn size_limits_are_enforced() {
-        let mut policy = Policy::first();
+        let mut policy = Policy::initial();
         policy.required = vec![policy.required[0].clone(); RULES_MAX + 1];
         assert_eq!(policy.check().unwrap_err().field, "required");
-        let mut policy = Policy::first();
+        let mut policy = Policy::initial();
         policy.findings = vec![policy.findings[0]; RULES_MAX + 1];
         assert_eq!(policy.check().unwrap_err().field, "findings");
-        let mut policy = Policy::first();
+        let mut policy = Policy::initial();
         policy.calibration = (0..=1024).map(|score| CalibrationPoint { score, ppm: 0 }).collect();
         assert_eq!(policy.check().unwrap_err().field, "calibration");
         policy.calibration = vec![CalibrationPoint {

@@ -13,7 +13,10 @@ use crate::base::id::InvalidId;
 use crate::sensing::evidence::{Modality, WEIGHT_LIMIT};
 
 /// The largest absolute sum of the six weights of a piece of evidence, in milli-decibans.
-pub const SUM_LIMIT: i32 = 6 * WEIGHT_LIMIT;
+pub const WEIGHT_SUM_LIMIT: i32 = 6 * WEIGHT_LIMIT;
+
+#[doc(hidden)]
+pub use self::WEIGHT_SUM_LIMIT as SUM_LIMIT;
 /// The largest shift that may be monitored, in thousandths of a standard deviation: a larger one is obvious without a chart.
 const SHIFT_MAX: u32 = 5_000;
 /// Valid alarm limits, in micro-nats. A lower one is reached by chance every few containers, a higher one never.
@@ -25,16 +28,16 @@ const ALL_PPM: u32 = 1_000_000;
 
 /// The baselines monitored for drift, and the effect of an alarm.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Watch {
+pub struct DriftBaseline {
     /// The shift of the mean weight to detect, in thousandths of its standard deviation.
     pub shift_permille: u32,
     /// The sum at which a chart raises an alarm, in micro-nats. The mean number of containers between false alarms is
     /// at least e^(limit / 1,000,000).
     pub limit: u32,
     /// The baseline weight of each modality; unlisted modalities are not monitored.
-    pub weights: Vec<WeightReference>,
+    pub weights: Vec<WeightBaseline>,
     /// The baseline rate of each outcome category; unlisted categories are not monitored.
-    pub shares: Vec<ShareReference>,
+    pub shares: Vec<ShareBaseline>,
     /// The minimum tier of a conclusion that uses a drifting device. Must not be Release.
     pub device_tier: Tier,
     /// The minimum tier of every conclusion while the manifest weights or a monitored outcome rate drift. `Release`
@@ -42,12 +45,15 @@ pub struct Watch {
     pub port_tier: Tier,
 }
 
-canonical!(struct Watch { shift_permille, limit, weights, shares, device_tier, port_tier });
+#[doc(hidden)]
+pub use self::DriftBaseline as Watch;
+
+canonical!(struct DriftBaseline { shift_permille, limit, weights, shares, device_tier, port_tier });
 
 /// The baseline distribution of a modality's evidence weight, summed over all families, in milli-decibans. Excludes
 /// shielded measurements.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct WeightReference {
+pub struct WeightBaseline {
     /// The modality.
     pub modality: Modality,
     /// Lower clamp of the sums, so that a few outliers do not count as drift.
@@ -65,7 +71,10 @@ pub struct WeightReference {
     pub fall_toll: u32,
 }
 
-canonical!(struct WeightReference { modality, low, high, mean, deviation, rise_toll, fall_toll });
+#[doc(hidden)]
+pub use self::WeightBaseline as WeightReference;
+
+canonical!(struct WeightBaseline { modality, low, high, mean, deviation, rise_toll, fall_toll });
 
 /// A category of containers whose share of the traffic is monitored.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -114,7 +123,7 @@ impl FromStr for Share {
 
 /// The baseline rate of one outcome category.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct ShareReference {
+pub struct ShareBaseline {
     /// The outcome category.
     pub share: Share,
     /// Its expected rate, in parts per million.
@@ -125,12 +134,20 @@ pub struct ShareReference {
     pub toll: u32,
 }
 
-canonical!(struct ShareReference { share, ppm, hit, toll });
+#[doc(hidden)]
+pub use self::ShareBaseline as ShareReference;
 
-impl Watch {
+canonical!(struct ShareBaseline { share, ppm, hit, toll });
+
+impl DriftBaseline {
     /// The baseline of a modality, if it is monitored.
-    pub fn weight(&self, modality: Modality) -> Option<&WeightReference> {
+    pub fn weight_baseline(&self, modality: Modality) -> Option<&WeightBaseline> {
         self.weights.iter().find(|entry| entry.modality == modality)
+    }
+
+    #[doc(hidden)]
+    pub fn weight(&self, modality: Modality) -> Option<&WeightBaseline> {
+        self.weight_baseline(modality)
     }
 
     pub(super) fn check(&self) -> CheckResult {
@@ -174,13 +191,13 @@ impl Watch {
     }
 }
 
-impl WeightReference {
+impl WeightBaseline {
     fn check(&self) -> CheckResult {
         let invalid =
             |field: &str, reason: String| invalid_field(format!("watch.weights.{}.{field}", self.modality), reason);
         for (field, value) in [("low", self.low), ("mean", self.mean), ("high", self.high)] {
-            if value.unsigned_abs() > SUM_LIMIT.unsigned_abs() {
-                return invalid(field, format!("{value} is beyond {SUM_LIMIT} milli-decibans"));
+            if value.unsigned_abs() > WEIGHT_SUM_LIMIT.unsigned_abs() {
+                return invalid(field, format!("{value} is beyond {WEIGHT_SUM_LIMIT} milli-decibans"));
             }
         }
         if self.low > self.mean || self.mean > self.high {
@@ -193,16 +210,16 @@ impl WeightReference {
                 "what never varies cannot be watched; leave it out".to_owned(),
             );
         }
-        for (field, toll) in [("rise_toll", self.rise_toll), ("fall_toll", self.fall_toll)] {
-            if !(1..=STEP_MAX).contains(&toll) {
-                return invalid(field, format!("{toll} is not between 1 and {STEP_MAX} micro-nats"));
+        for (field, allowance) in [("rise_toll", self.rise_toll), ("fall_toll", self.fall_toll)] {
+            if !(1..=STEP_MAX).contains(&allowance) {
+                return invalid(field, format!("{allowance} is not between 1 and {STEP_MAX} micro-nats"));
             }
         }
         Ok(())
     }
 }
 
-impl ShareReference {
+impl ShareBaseline {
     fn check(&self) -> CheckResult {
         let invalid =
             |field: &str, reason: String| invalid_field(format!("watch.shares.{}.{field}", self.share), reason);
@@ -237,8 +254,8 @@ mod tests {
     use crate::screening::policy::Policy;
 
     /// Returns a baseline with mean 0, standard deviation 1,000 and a low examination rate.
-    fn watch() -> Watch {
-        let weight = |modality| WeightReference {
+    fn sample_baseline() -> DriftBaseline {
+        let weight = |modality| WeightBaseline {
             modality,
             low: -3_000,
             high: 3_000,
@@ -247,11 +264,11 @@ mod tests {
             rise_toll: 31_250,
             fall_toll: 31_250,
         };
-        Watch {
+        DriftBaseline {
             shift_permille: 250,
             limit: 14_000_000,
             weights: vec![weight(Modality::Radiation), weight(Modality::Weighbridge)],
-            shares: vec![ShareReference {
+            shares: vec![ShareBaseline {
                 share: Share::Examined,
                 ppm: 20_000,
                 hit: 405_465,
@@ -264,12 +281,12 @@ mod tests {
 
     #[test]
     fn errors_name_the_invalid_field() {
-        type Mutation = fn(&mut Watch);
+        type Mutation = fn(&mut DriftBaseline);
         let field = |mutate: Mutation| {
-            let mut policy = Policy::first();
-            let mut watch = watch();
-            mutate(&mut watch);
-            policy.watch = Some(watch);
+            let mut policy = Policy::initial();
+            let mut baseline = sample_baseline();
+            mutate(&mut baseline);
+            policy.watch = Some(baseline);
             policy.check().map_err(|error| error.field)
         };
         assert_eq!(field(|_| ()), Ok(()));
@@ -293,10 +310,10 @@ mod tests {
 
     #[test]
     fn port_tier_may_be_release() {
-        let mut policy = Policy::first();
-        policy.watch = Some(Watch {
+        let mut policy = Policy::initial();
+        policy.watch = Some(DriftBaseline {
             port_tier: Tier::Release,
-            ..watch()
+            ..sample_baseline()
         });
         assert_eq!(policy.check(), Ok(()));
     }

@@ -7,10 +7,10 @@ use super::Policy;
 use crate::base::codec::{Canonical, CodecError, Reader, from_bytes, to_bytes};
 
 // Flags in the high byte of the algorithm number. Each marks an optional part as present.
-const TWO_OFFICERS: u16 = 1 << 8;
-const IMAGE_MODEL: u16 = 1 << 9;
-const RESCAN: u16 = 1 << 10;
-const SECTIONS: u16 = 1 << 11;
+const TWO_OFFICERS_FLAG: u16 = 1 << 8;
+const IMAGE_MODEL_FLAG: u16 = 1 << 9;
+const RESCAN_FLAG: u16 = 1 << 10;
+const SECTIONS_FLAG: u16 = 1 << 11;
 
 // Section tags. A tag is never reused.
 const EXCHANGE_RATES: u16 = 1;
@@ -95,13 +95,17 @@ fn read_list<T: Canonical>(bytes: &[u8]) -> Result<Vec<T>, CodecError> {
 
 impl Canonical for Policy {
     fn put(&self, out: &mut Vec<u8>) {
-        let two_officers = if self.two_officers.is_empty() { 0 } else { TWO_OFFICERS };
-        let image_model = self.image_model.map_or(0, |_| IMAGE_MODEL);
-        let rescan_flag = self.look_again.map_or(0, |_| RESCAN);
+        let two_officers = if self.two_officers.is_empty() {
+            0
+        } else {
+            TWO_OFFICERS_FLAG
+        };
+        let image_model = self.image_model.map_or(0, |_| IMAGE_MODEL_FLAG);
+        let rescan_flag = self.look_again.map_or(0, |_| RESCAN_FLAG);
         let sections = self.sections();
-        let tagged = if sections.is_empty() { 0 } else { SECTIONS };
+        let sections_flag = if sections.is_empty() { 0 } else { SECTIONS_FLAG };
         self.name.put(out);
-        (self.algorithm | two_officers | image_model | rescan_flag | tagged).put(out);
+        (self.algorithm | two_officers | image_model | rescan_flag | sections_flag).put(out);
         self.coefficients.put(out);
         self.families.put(out);
         self.required.put(out);
@@ -121,7 +125,7 @@ impl Canonical for Policy {
         if let Some(rescan) = &self.look_again {
             rescan.put(out);
         }
-        if tagged > 0 {
+        if sections_flag > 0 {
             sections.put(out);
         }
     }
@@ -131,7 +135,7 @@ impl Canonical for Policy {
         let algorithm = u16::take(from)?;
         let mut policy = Self {
             name,
-            algorithm: algorithm & !(TWO_OFFICERS | IMAGE_MODEL | RESCAN | SECTIONS),
+            algorithm: algorithm & !(TWO_OFFICERS_FLAG | IMAGE_MODEL_FLAG | RESCAN_FLAG | SECTIONS_FLAG),
             coefficients: Canonical::take(from)?,
             families: Canonical::take(from)?,
             required: Canonical::take(from)?,
@@ -153,20 +157,20 @@ impl Canonical for Policy {
             image_review: None,
             gases: Vec::new(),
         };
-        if algorithm & TWO_OFFICERS > 0 {
+        if algorithm & TWO_OFFICERS_FLAG > 0 {
             policy.two_officers = Canonical::take(from)?;
             if policy.two_officers.is_empty() {
                 let why = "a list that is said to be there is empty".to_owned();
                 return Err(CodecError::Invalid { what: "policy", why });
             }
         }
-        if algorithm & IMAGE_MODEL > 0 {
+        if algorithm & IMAGE_MODEL_FLAG > 0 {
             policy.image_model = Some(Canonical::take(from)?);
         }
-        if algorithm & RESCAN > 0 {
+        if algorithm & RESCAN_FLAG > 0 {
             policy.look_again = Some(Canonical::take(from)?);
         }
-        if algorithm & SECTIONS > 0 {
+        if algorithm & SECTIONS_FLAG > 0 {
             policy.read_sections(Canonical::take(from)?)?;
         }
         Ok(policy)
@@ -182,7 +186,7 @@ mod tests {
     use crate::screening::policy::rescan::RescanPolicy;
     use crate::sensing::evidence::Modality;
 
-    fn with_rates() -> Policy {
+    fn policy_with_rates() -> Policy {
         let rate = ExchangeRate {
             currency: "USD".to_owned(),
             first_day: 1,
@@ -194,19 +198,19 @@ mod tests {
                 base: "EUR".to_owned(),
                 rates: vec![rate],
             }),
-            ..Policy::first()
+            ..Policy::initial()
         }
     }
 
     #[test]
     fn sections_follow_fixed_fields_and_need_version_3() {
-        let (plain, bytes) = (to_bytes(&Policy::first()), to_bytes(&with_rates()));
+        let (plain, bytes) = (to_bytes(&Policy::initial()), to_bytes(&policy_with_rates()));
         let head = b"\0\0\0\x01\0\x01\0\0\0\x22".as_slice();
         let table = b"\0\0\0\x03EUR\0\0\0\x01\0\0\0\x03USD\0\0\0\x01\0\0\0\x02\0\0\0\0\0\0\0\x03";
         assert_eq!(bytes[plain.len()..], [head, table].concat());
-        assert_eq!(from_bytes(&bytes), Ok(with_rates()));
+        assert_eq!(from_bytes(&bytes), Ok(policy_with_rates()));
         assert_eq!(
-            (Policy::first().since(), with_rates().since()),
+            (Policy::initial().min_version(), policy_with_rates().min_version()),
             (Version::V1, Version::V3)
         );
     }
@@ -224,8 +228,8 @@ mod tests {
             let policy = Policy {
                 image_model: (parts & 1 > 0).then_some(Digest([7; 32])),
                 look_again: (parts & 2 > 0).then_some(rescan),
-                exchange_rates: with_rates().exchange_rates.filter(|_| parts & 4 > 0),
-                ..Policy::first()
+                exchange_rates: policy_with_rates().exchange_rates.filter(|_| parts & 4 > 0),
+                ..Policy::initial()
             };
             assert_eq!(from_bytes(&to_bytes(&policy)), Ok(policy));
         }
@@ -233,14 +237,14 @@ mod tests {
 
     #[test]
     fn unknown_repeated_and_missing_sections_are_refused() {
-        let rates = with_rates().sections().remove(0);
+        let rates = policy_with_rates().sections().remove(0);
         for (sections, expected) in [
             (vec![(999, Vec::new())], "section 999 is unknown"),
             (vec![rates.clone(), rates], "repeated"),
             (Vec::new(), "missing"),
         ] {
-            let mut bytes = to_bytes(&with_rates());
-            bytes.truncate(to_bytes(&Policy::first()).len());
+            let mut bytes = to_bytes(&policy_with_rates());
+            bytes.truncate(to_bytes(&Policy::initial()).len());
             sections.put(&mut bytes);
             let error = from_bytes::<Policy>(&bytes).unwrap_err().to_string();
             assert!(error.contains(expected), "{error}");

@@ -6,16 +6,19 @@ use crate::screening::adjudication::Ruling;
 
 /// A ruling that two officers have to agree on.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct TwoOfficers {
+pub struct FourEyesRule {
     /// The tier of the engine's conclusion.
     pub concluded: Tier,
     /// The officer's ruling.
     pub ruling: Ruling,
 }
 
-canonical!(struct TwoOfficers { concluded, ruling });
+#[doc(hidden)]
+pub use self::FourEyesRule as TwoOfficers;
 
-impl TwoOfficers {
+canonical!(struct FourEyesRule { concluded, ruling });
+
+impl FourEyesRule {
     /// Releasing a container that the engine recommended for examination.
     pub const RELEASE_DESPITE_EXAM: Self = Self {
         concluded: Tier::Exam,

@@ -5,7 +5,7 @@ use super::check::{CheckResult, invalid_field};
 use super::sensor_kind::{ScorePoint, check_calibration, interpolate};
 use crate::base::codec::canonical;
 use crate::sensing::evidence::{Score, ThreatFamily};
-use crate::sensing::gas::{FLAMMABILITY, GASES_MAX, Gas, GasReading, PPM, PURE};
+use crate::sensing::gas::{FLAMMABILITY, GASES_MAX, Gas, GasReading, PPM, PURE_GAS};
 
 /// Gas, limit in thousandths of its unit, and whether it must be measured. `docs/container-air.md` has the sources.
 const DEFAULT_LIMITS: [(&str, i64, bool); 18] = [
@@ -32,7 +32,7 @@ const DEFAULT_LIMITS: [(&str, i64, bool); 18] = [
 const DEFAULTS_SINCE_V6: [&str; 3] = [FLAMMABILITY, "dibromoethane", "acetic_acid"];
 
 /// Vapours of cocaine, heroin, MDMA and cannabis. Ordinary goods emit them too.
-const MARKERS: [&str; 4] = ["methyl_benzoate", "acetic_acid", "piperonal", "limonene"];
+const NARCOTICS_MARKERS: [&str; 4] = ["methyl_benzoate", "acetic_acid", "piperonal", "limonene"];
 
 /// A policy's settings for one gas. Unset fields use the defaults.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -87,9 +87,11 @@ impl Policy {
         })
     }
 
-    pub(crate) fn marker_of(&self, gas: Gas) -> Option<ThreatFamily> {
+    pub(crate) fn family_indicated_by(&self, gas: Gas) -> Option<ThreatFamily> {
         let configured = self.gas_rule(gas).and_then(|rule| rule.marker_of);
-        configured.or(MARKERS.contains(&gas.as_str()).then_some(ThreatFamily::Narcotics))
+        configured.or(NARCOTICS_MARKERS
+            .contains(&gas.as_str())
+            .then_some(ThreatFamily::Narcotics))
     }
 
     /// The weight of a marker; none if it is not calibrated, or was not detected.
@@ -106,20 +108,20 @@ impl Policy {
             let field = |key: &str| format!("gases.{}{key}", rule.gas);
             if self.gases[..index].iter().any(|other| other.gas == rule.gas) {
                 return invalid_field(field(""), "named twice");
-            } else if rule.limit.is_some_and(|limit| !(Score(1)..=PURE).contains(&limit)) {
+            } else if rule.limit.is_some_and(|limit| !(Score(1)..=PURE_GAS).contains(&limit)) {
                 return invalid_field(field(".limit_ppm"), "give more than 0 and at most 1,000,000");
-            } else if rule.gas.has_minimum() && rule.limit.is_some_and(|limit| limit.0 < PURE.0 / 10) {
+            } else if rule.gas.limit_is_minimum() && rule.limit.is_some_and(|limit| limit.0 < PURE_GAS.0 / 10) {
                 return invalid_field(field(".limit_ppm"), "give the minimum in ppm: 19.5 % is 195000");
             } else if rule.required.is_some() && self.exposure_limit(rule.gas).is_none() {
                 return invalid_field(
                     field(".required"),
                     "this gas has no limit; correct its name or give limit_ppm",
                 );
-            } else if rule.marker_of.is_some_and(|family| family.custom().is_some()) {
+            } else if rule.marker_of.is_some_and(|family| family.custom_name().is_some()) {
                 return invalid_field(field(".marker_of"), "name a built-in threat family");
             } else if rule.calibration.is_empty() {
                 continue;
-            } else if self.marker_of(rule.gas).is_none() {
+            } else if self.family_indicated_by(rule.gas).is_none() {
                 return invalid_field(
                     field(".marker_of"),
                     "name the threat family that the calibration is for",

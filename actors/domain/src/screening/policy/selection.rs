@@ -10,7 +10,7 @@ pub const CERTAIN_PPM: u32 = 1_000_000;
 /// The weight of the base rate in a trader's estimated find rate, as a number of examinations.
 const PRIOR_EXAMINATIONS: u64 = 4;
 /// The largest weight of a trader's history, in milli-decibans.
-const HISTORY_LIMIT: i64 = 15_000;
+const HISTORY_WEIGHT_MAX: i64 = 15_000;
 
 /// How containers are selected. Shares are in millionths of all containers, and risks in milli-decibans above the base rate.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -42,7 +42,7 @@ canonical!(struct SelectionPolicy {
 
 /// The earlier visits of a trader.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
-pub struct History {
+pub struct TraderHistory {
     /// The total number of visits.
     pub visits: u32,
     /// The number of visits with an examination record.
@@ -51,7 +51,10 @@ pub struct History {
     pub found: u32,
 }
 
-canonical!(struct History { visits, examined, found });
+#[doc(hidden)]
+pub use self::TraderHistory as History;
+
+canonical!(struct TraderHistory { visits, examined, found });
 
 impl SelectionPolicy {
     /// Creates a section that spends a tenth of the budget on random scans and another tenth on random examinations.
@@ -75,7 +78,7 @@ impl SelectionPolicy {
     }
 
     /// Returns the risk added by a trader's history: the log odds ratio of a beta-binomial estimate to the base rate.
-    pub fn history_weight(&self, history: History) -> i32 {
+    pub fn history_weight(&self, history: TraderHistory) -> i32 {
         let certain = u64::from(CERTAIN_PPM);
         let rate = u64::from(self.find_rate_ppm).clamp(1, certain - 1);
         let found = u64::from(history.found.min(history.examined));
@@ -84,7 +87,7 @@ impl SelectionPolicy {
             let prior = PRIOR_EXAMINATIONS * share;
             milli_decibans(count * certain + prior) - milli_decibans(prior)
         };
-        let weight = (gain(found, rate) - gain(clean, certain - rate)).clamp(-HISTORY_LIMIT, HISTORY_LIMIT);
+        let weight = (gain(found, rate) - gain(clean, certain - rate)).clamp(-HISTORY_WEIGHT_MAX, HISTORY_WEIGHT_MAX);
         i32::try_from(weight * i64::from(self.history_permille) / 1000).unwrap_or(0)
     }
 
@@ -145,7 +148,7 @@ mod tests {
     fn finds_raise_a_traders_risk_and_clean_examinations_lower_it() {
         let policy = SelectionPolicy::with_budget(50_000);
         let weight = |examined, found| {
-            policy.history_weight(History {
+            policy.history_weight(TraderHistory {
                 visits: examined,
                 examined,
                 found,

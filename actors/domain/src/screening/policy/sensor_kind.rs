@@ -183,13 +183,15 @@ pub(super) fn check_calibration(field: &str, points: &[ScorePoint]) -> CheckResu
 }
 
 fn is_inconclusive(evidence: &Evidence) -> bool {
-    evidence.total().is_none_or(|step| step.ability == Ability::Shielded)
+    evidence
+        .final_step()
+        .is_none_or(|step| step.ability == Ability::Shielded)
 }
 
 impl Policy {
     /// The definition of a custom modality.
     pub fn sensor_kind(&self, modality: Modality) -> Option<&SensorKind> {
-        let name = modality.custom()?;
+        let name = modality.custom_name()?;
         self.sensor_kinds.iter().find(|kind| kind.name == name)
     }
 
@@ -211,9 +213,14 @@ impl Policy {
 
     /// Returns whether `evidence` is used in scoring. Evidence of a custom kind that the policy does not define is
     /// recorded but never scored.
-    pub fn accepts(&self, evidence: &Evidence) -> bool {
+    pub fn accepts_evidence(&self, evidence: &Evidence) -> bool {
         let kind = || self.sensor_kind(evidence.modality);
-        evidence.modality.custom().is_none() || kind().is_some_and(|kind| kind.accepts(evidence))
+        evidence.modality.custom_name().is_none() || kind().is_some_and(|kind| kind.accepts(evidence))
+    }
+
+    #[doc(hidden)]
+    pub fn accepts(&self, evidence: &Evidence) -> bool {
+        self.accepts_evidence(evidence)
     }
 
     /// Returns the weight that the marker vapours in `evidence` add to `family`. Markers share a source, so only the
@@ -222,7 +229,7 @@ impl Policy {
         let markers = evidence
             .gases
             .iter()
-            .filter(|reading| self.marker_of(reading.gas) == Some(family));
+            .filter(|reading| self.family_indicated_by(reading.gas) == Some(family));
         let weight = markers
             .filter_map(|reading| self.marker_weight(reading))
             .max()
@@ -247,10 +254,15 @@ impl Policy {
     /// Replaces this policy's custom sensor kinds, custom families and related rules with those of `other`. Training
     /// fits only built-in modalities, and uses this method to preserve the rest.
     #[must_use]
-    pub fn with_custom_of(mut self, other: &Self) -> Self {
+    pub fn with_custom_settings_from(mut self, other: &Self) -> Self {
         fn replace<T: Clone>(target: &mut Vec<T>, other: &[T], modality: fn(&T) -> Modality) {
-            target.retain(|entry| modality(entry).custom().is_none());
-            target.extend(other.iter().filter(|entry| modality(entry).custom().is_some()).cloned());
+            target.retain(|entry| modality(entry).custom_name().is_none());
+            target.extend(
+                other
+                    .iter()
+                    .filter(|entry| modality(entry).custom_name().is_some())
+                    .cloned(),
+            );
         }
         self.sensor_kinds.clone_from(&other.sensor_kinds);
         self.gases.clone_from(&other.gases);
@@ -259,10 +271,15 @@ impl Policy {
         replace(&mut self.required, &other.required, |entry| entry.modality);
         replace(&mut self.maximum_ages, &other.maximum_ages, |entry| entry.modality);
         if let Some(watch) = &mut self.watch {
-            let watched = other.watch.as_ref().map_or(&[][..], |watch| &watch.weights);
-            replace(&mut watch.weights, watched, |entry| entry.modality);
+            let baselines = other.watch.as_ref().map_or(&[][..], |watch| &watch.weights);
+            replace(&mut watch.weights, baselines, |entry| entry.modality);
         }
         self
+    }
+
+    #[doc(hidden)]
+    pub fn with_custom_of(self, other: &Self) -> Self {
+        self.with_custom_settings_from(other)
     }
 
     pub(super) fn check_sensor_kinds(&self) -> CheckResult {
@@ -275,8 +292,9 @@ impl Policy {
             }
             kind.check(self)?;
         }
-        let undefined = |(_, entry): &(&str, Modality)| entry.custom().is_some() && self.sensor_kind(*entry).is_none();
-        if let Some((field, modality)) = self.named_modalities().find(undefined) {
+        let undefined =
+            |(_, entry): &(&str, Modality)| entry.custom_name().is_some() && self.sensor_kind(*entry).is_none();
+        if let Some((field, modality)) = self.referenced_modalities().find(undefined) {
             let reason = format!("{modality} is not a sensor kind of this policy; define it under sensor_kinds");
             return invalid_field(field, reason);
         }
@@ -287,7 +305,7 @@ impl Policy {
         let passive = self.selection.iter().flat_map(|entry| &entry.passive);
         let built_in_only = rescan.map(|entry| ("look_again", entry));
         let mut built_in_only = built_in_only.chain(passive.map(|entry| ("selection.passive", *entry)));
-        match built_in_only.find(|(_, entry)| entry.custom().is_some()) {
+        match built_in_only.find(|(_, entry)| entry.custom_name().is_some()) {
             Some((field, modality)) => {
                 invalid_field(field, format!("{modality} is a custom kind; name a built-in modality"))
             }
@@ -303,14 +321,17 @@ impl Policy {
             );
         }
         let built_in_only = self.families.iter().map(|rule| ("families", rule.family));
-        let mut built_in_only =
-            built_in_only.chain(self.manifest_models.iter().map(|one| ("manifest_models", one.family)));
-        if let Some((field, family)) = built_in_only.find(|(_, family)| family.custom().is_some()) {
+        let mut built_in_only = built_in_only.chain(
+            self.manifest_models
+                .iter()
+                .map(|model| ("manifest_models", model.family)),
+        );
+        if let Some((field, family)) = built_in_only.find(|(_, family)| family.custom_name().is_some()) {
             return invalid_field(format!("{field}.{family}"), "only a built-in family is allowed here");
         }
         for family in self.custom_families.iter().map(|rule| rule.family) {
             let field = format!("families.{family}");
-            if family.custom().map(ThreatFamily::named) != Some(family) {
+            if family.custom_name().map(ThreatFamily::from_name) != Some(family) {
                 return invalid_field(field, "the name of a built-in family is reserved; choose another");
             }
             self.check_family(family)?;
@@ -326,12 +347,12 @@ impl Policy {
 
     /// Returns each modality that has a coefficient, requirement, age limit or drift baseline, with the name of that
     /// field.
-    pub(super) fn named_modalities(&self) -> impl Iterator<Item = (&'static str, Modality)> {
-        let watched = self.watch.iter().flat_map(|watch| &watch.weights);
-        let weighed = self.coefficients.iter().map(|entry| ("coefficients", entry.modality));
-        weighed
+    pub(super) fn referenced_modalities(&self) -> impl Iterator<Item = (&'static str, Modality)> {
+        let baselines = self.watch.iter().flat_map(|watch| &watch.weights);
+        let coefficients = self.coefficients.iter().map(|entry| ("coefficients", entry.modality));
+        coefficients
             .chain(self.required.iter().map(|entry| ("required", entry.modality)))
             .chain(self.maximum_ages.iter().map(|entry| ("maximum_ages", entry.modality)))
-            .chain(watched.map(|entry| ("watch.weights", entry.modality)))
+            .chain(baselines.map(|entry| ("watch.weights", entry.modality)))
     }
 }

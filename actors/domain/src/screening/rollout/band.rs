@@ -163,13 +163,13 @@ mod tests {
             (10_000, Side::Below, 300),
             (0, Side::Below, 150),
         ] {
-            let mut found: Vec<_> = (0..101)
+            let mut breaches: Vec<_> = (0..101)
                 .map(|seed| first_breach(BAND, seed, |_| rate).unwrap())
                 .collect();
-            assert!(found.iter().all(|(_, found)| *found == side), "{rate}");
-            found.sort_by_key(|(after, _)| *after);
-            println!("rate {rate} ppm: rolled back after a median of {}", found[50].0);
-            assert!(found[50].0 <= max_median, "{rate}: {:?}", found[50]);
+            assert!(breaches.iter().all(|(_, breaches)| *breaches == side), "{rate}");
+            breaches.sort_by_key(|(after, _)| *after);
+            println!("rate {rate} ppm: rolled back after a median of {}", breaches[50].0);
+            assert!(breaches[50].0 <= max_median, "{rate}: {:?}", breaches[50]);
         }
     }
 

@@ -13,7 +13,10 @@ use crate::screening::policy::{Policy, Tier};
 use crate::sensing::evidence::{Modality, ThreatFamily};
 
 /// The number of recent disagreements that the ledger retains per run. The log has all of them.
-pub const DISAGREEMENTS_KEPT: usize = 200;
+pub const MAX_RETAINED_DISAGREEMENTS: usize = 200;
+
+#[doc(hidden)]
+pub use self::MAX_RETAINED_DISAGREEMENTS as DISAGREEMENTS_KEPT;
 
 /// One container's tier under each policy, based on evidence alone. Holds and selections apply under both policies and
 /// are ignored.
@@ -41,7 +44,7 @@ canonical!(struct Comparison { inspection, equipment, entry, at, active, candida
 
 impl Comparison {
     /// Compares two verdicts on a container. `policy` is the active policy.
-    pub fn of(
+    pub fn from_verdicts(
         case: &Inspection,
         entry: EntryNo,
         at: Timestamp,
@@ -50,8 +53,8 @@ impl Comparison {
         candidate: Option<&Verdict>,
     ) -> Self {
         let (active, candidate) = (
-            active.without_outstanding(),
-            candidate.map(Verdict::without_outstanding),
+            active.without_outstanding_controls(),
+            candidate.map(Verdict::without_outstanding_controls),
         );
         let stricter = match &candidate {
             Some(candidate) if candidate.tier > active.tier => Some(candidate),
@@ -70,6 +73,18 @@ impl Comparison {
                 .is_some_and(|verdict| case.lowers_nuclear_tier(policy, &active, verdict)),
             reason: stricter.and_then(|verdict| verdict.reasons.first().cloned()),
         }
+    }
+
+    #[doc(hidden)]
+    pub fn of(
+        case: &Inspection,
+        entry: EntryNo,
+        at: Timestamp,
+        policy: &Policy,
+        active: &Verdict,
+        candidate: Option<&Verdict>,
+    ) -> Self {
+        Self::from_verdicts(case, entry, at, policy, active, candidate)
     }
 }
 
@@ -186,7 +201,7 @@ impl Tally {
         self.nuclear += u64::from(comparison.nuclear);
         if candidate != comparison.active {
             self.disagreements.push_front(comparison.clone());
-            if self.disagreements.len() > DISAGREEMENTS_KEPT {
+            if self.disagreements.len() > MAX_RETAINED_DISAGREEMENTS {
                 self.disagreements.pop_back();
             }
         }
@@ -214,7 +229,12 @@ impl Tally {
     }
 
     /// Counts the containers on which the tiers differ.
-    pub fn disagreed(&self) -> u64 {
+    pub fn disagreement_count(&self) -> u64 {
         self.count(|active, candidate| active != candidate)
+    }
+
+    #[doc(hidden)]
+    pub fn disagreed(&self) -> u64 {
+        self.disagreement_count()
     }
 }

@@ -6,15 +6,18 @@
 
 use imbl::Vector;
 
-use super::{Basis, CERTAIN_PPM, SelectionPolicy};
+use super::{BudgetCategory, CERTAIN_PPM, SelectionPolicy};
 use crate::base::codec::canonical;
 use crate::base::id::Timestamp;
 
 /// The size of the sliding window of recent risks.
-pub const WINDOW: usize = 2048;
+pub const RISK_WINDOW_LEN: usize = 2048;
+
+#[doc(hidden)]
+pub use self::RISK_WINDOW_LEN as WINDOW;
 /// While credit is at its limit, each container evicts this many old risks, down to `MIN_RISK_WINDOW_LEN`.
 const EVICTION_BATCH: usize = 32;
-const WINDOW_MIN: usize = 64;
+const MIN_RISK_WINDOW_LEN: usize = 64;
 /// The cost of one scan, in credit units.
 const SCAN_COST: i64 = CERTAIN_PPM as i64;
 /// The credit at which the scanned share doubles.
@@ -56,26 +59,34 @@ impl Budget {
     }
 
     /// Records a new container and credits its share of the budget. Mandatory selections are excluded from the ranking.
-    pub fn count(&mut self, policy: &SelectionPolicy, risk: i32, basis: Option<Basis>) {
-        if basis != Some(Basis::Mandatory) {
+    pub fn record_container(&mut self, policy: &SelectionPolicy, risk: i32, category: Option<BudgetCategory>) {
+        if category != Some(BudgetCategory::Mandatory) {
             self.recent.push_back(risk);
-            if self.recent.len() > WINDOW {
+            if self.recent.len() > RISK_WINDOW_LEN {
                 self.recent.pop_front();
             }
         }
         self.credit = (self.credit + i64::from(policy.budget_ppm)).min(CREDIT_LIMIT);
         if self.credit == CREDIT_LIMIT {
             // Risks have fallen, as after a change of model: the old ones would outrank every new one until they age out.
-            self.recent = self
-                .recent
-                .skip(self.recent.len().saturating_sub(WINDOW_MIN).min(EVICTION_BATCH));
+            self.recent = self.recent.skip(
+                self.recent
+                    .len()
+                    .saturating_sub(MIN_RISK_WINDOW_LEN)
+                    .min(EVICTION_BATCH),
+            );
         }
-        self.spend(basis);
+        self.spend(category);
+    }
+
+    #[doc(hidden)]
+    pub fn count(&mut self, policy: &SelectionPolicy, risk: i32, category: Option<BudgetCategory>) {
+        self.record_container(policy, risk, category)
     }
 
     /// Charges the budget for the scan of an already counted container.
-    pub fn spend(&mut self, basis: Option<Basis>) {
-        if matches!(basis, Some(Basis::Random | Basis::Risk)) {
+    pub fn spend(&mut self, category: Option<BudgetCategory>) {
+        if matches!(category, Some(BudgetCategory::Random | BudgetCategory::Risk)) {
             self.credit = (self.credit - SCAN_COST).max(-CREDIT_LIMIT);
         }
     }
@@ -83,7 +94,7 @@ impl Budget {
 
 /// Daily selection counts under a selective policy, excluding exercises.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
-pub struct Day {
+pub struct DailyCounts {
     /// Midnight UTC.
     pub start: Timestamp,
     /// Containers that took part in the draw.
@@ -98,27 +109,40 @@ pub struct Day {
     pub mandatory: u64,
 }
 
-canonical!(struct Day { start, containers, budget_ppm, random, risk, mandatory });
+#[doc(hidden)]
+pub use self::DailyCounts as Day;
 
-impl Day {
+canonical!(struct DailyCounts { start, containers, budget_ppm, random, risk, mandatory });
+
+impl DailyCounts {
     /// Returns zeroed counts for the day that contains `at`.
-    pub fn of(at: Timestamp) -> Self {
+    pub fn for_day(at: Timestamp) -> Self {
         Self {
             start: Timestamp(at.0 - at.0 % DAY_MS),
             ..Self::default()
         }
     }
 
+    #[doc(hidden)]
+    pub fn of(at: Timestamp) -> Self {
+        Self::for_day(at)
+    }
+
     /// Whether mandatory selections alone exceed the budget.
-    pub fn is_exceeded(&self) -> bool {
+    pub fn is_over_budget(&self) -> bool {
         self.mandatory.saturating_mul(CERTAIN_PPM.into()) > self.budget_ppm
     }
 
-    pub(crate) fn add(&mut self, basis: Option<Basis>) {
-        match basis {
-            Some(Basis::Random) => self.random += 1,
-            Some(Basis::Risk) => self.risk += 1,
-            Some(Basis::Mandatory) => self.mandatory += 1,
+    #[doc(hidden)]
+    pub fn is_exceeded(&self) -> bool {
+        self.is_over_budget()
+    }
+
+    pub(crate) fn add(&mut self, category: Option<BudgetCategory>) {
+        match category {
+            Some(BudgetCategory::Random) => self.random += 1,
+            Some(BudgetCategory::Risk) => self.risk += 1,
+            Some(BudgetCategory::Mandatory) => self.mandatory += 1,
             None => {}
         }
     }
@@ -126,7 +150,7 @@ impl Day {
 
 #[cfg(test)]
 mod tests {
-    use super::super::draw::sample;
+    use super::super::draw::sampled_channel;
     use super::*;
     use crate::base::id::Digest;
 
@@ -141,13 +165,13 @@ mod tests {
         let (mut chosen, mut scans) = (Vec::new(), 0);
         for number in 0..4000 {
             let risk = risk_of(number);
-            let basis = match sample(&policy, uniform(0, number)) {
-                Some(_) => Some(Basis::Random),
-                None => (uniform(1, number) < budget.probability_ppm(&policy, risk)).then_some(Basis::Risk),
+            let category = match sampled_channel(&policy, uniform(0, number)) {
+                Some(_) => Some(BudgetCategory::Random),
+                None => (uniform(1, number) < budget.probability_ppm(&policy, risk)).then_some(BudgetCategory::Risk),
             };
-            chosen.extend((basis == Some(Basis::Risk)).then_some(risk));
-            scans += u32::from(basis.is_some());
-            budget.count(&policy, risk, basis);
+            chosen.extend((category == Some(BudgetCategory::Risk)).then_some(risk));
+            scans += u32::from(category.is_some());
+            budget.record_container(&policy, risk, category);
         }
         (chosen, scans)
     }

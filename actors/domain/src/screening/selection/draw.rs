@@ -91,7 +91,7 @@ canonical!(struct Draw { key, visit, proof, lot, tie });
 
 impl Draw {
     /// Derives the draw from a proof. Returns `None` if the proof is invalid.
-    pub fn verified(key: PublicKey, equipment: &EquipmentId, visit: InspectionNo, proof: Proof) -> Option<Self> {
+    pub fn from_proof(key: PublicKey, equipment: &EquipmentId, visit: InspectionNo, proof: Proof) -> Option<Self> {
         let output = verify(&key, &input(equipment, visit), &proof)?;
         let uniform = |start: usize| {
             let number = u64::from_be_bytes(std::array::from_fn(|at| output[start + at]));
@@ -105,16 +105,24 @@ impl Draw {
             tie: uniform(8),
         })
     }
+
+    #[doc(hidden)]
+    pub fn verified(key: PublicKey, equipment: &EquipmentId, visit: InspectionNo, proof: Proof) -> Option<Self> {
+        Self::from_proof(key, equipment, visit, proof)
+    }
 }
 
 /// Returns the channel that `random_value` selects, if any. A container drawn for an examination is also scanned.
-pub fn sample(policy: &SelectionPolicy, lot: u32) -> Option<Channel> {
-    if lot < policy.random_examination_ppm {
+pub fn sampled_channel(policy: &SelectionPolicy, random_value: u32) -> Option<Channel> {
+    if random_value < policy.random_examination_ppm {
         Some(Channel::Examination)
     } else {
-        (lot < policy.random_ppm()).then_some(Channel::Scan)
+        (random_value < policy.random_ppm()).then_some(Channel::Scan)
     }
 }
+
+#[doc(hidden)]
+pub use self::sampled_channel as sample;
 
 #[cfg(test)]
 mod tests {

@@ -67,9 +67,14 @@ impl Targeting {
     }
 
     /// Returns whether the latest examination found something, or `None` if none is recorded.
-    pub fn found(&self) -> Option<bool> {
+    pub fn examination_has_finds(&self) -> Option<bool> {
         let record = self.examinations.last()?;
         Some(!record.examination.finds.is_empty())
+    }
+
+    #[doc(hidden)]
+    pub fn found(&self) -> Option<bool> {
+        self.examination_has_finds()
     }
 
     pub(crate) fn is_on_hold(&self) -> bool {
@@ -83,7 +88,7 @@ impl Targeting {
     fn required_controls(&self) -> Option<RequiredControls> {
         let mut controls = match &self.selection {
             None if self.hold.is_none() => return None,
-            None => Controls::of(Channel::Scan),
+            None => Controls::for_channel(Channel::Scan),
             Some(selection) => selection.controls.clone(),
         };
         controls
@@ -121,7 +126,7 @@ impl Inspection {
     }
 
     /// Raises a verdict to the tier of the outstanding controls: a clean scan does not replace them.
-    pub(crate) fn with_outstanding(&self, mut verdict: Verdict) -> Verdict {
+    pub(crate) fn with_outstanding_controls(&self, mut verdict: Verdict) -> Verdict {
         let Some(RequiredControls { controls, hold }) = self.required_controls() else {
             return verdict;
         };
@@ -142,13 +147,18 @@ impl Inspection {
     }
 
     /// Returns whether the stage results solely from the selection, a hold or a scan, with no lane or officer involved.
-    pub fn is_on_documents(&self) -> bool {
+    pub fn is_decided_without_lane_or_officer(&self) -> bool {
         (self.targeting.selection.is_some() || self.is_unannounced())
             && matches!(self.stage, Stage::Released | Stage::UnderReview | Stage::Held)
             && self.conclusion.is_none()
             && self.passes.0 == 0
             && self.adjudications.is_empty()
             && self.targeting.examinations.is_empty()
+    }
+
+    #[doc(hidden)]
+    pub fn is_on_documents(&self) -> bool {
+        self.is_decided_without_lane_or_officer()
     }
 
     /// Returns this container's probability of being examined, in millionths, for inverse probability weighting of its
@@ -161,11 +171,11 @@ impl Inspection {
         let Some(selection) = &self.targeting.selection else {
             return CERTAIN_PPM;
         };
-        let by_evidence = self
+        let evidence_tier = self
             .conclusion
             .as_ref()
-            .map(|conclusion| conclusion.verdict.without_outstanding().tier);
-        let held_by_scan = by_evidence == Some(Tier::Exam);
+            .map(|conclusion| conclusion.verdict.without_outstanding_controls().tier);
+        let held_by_scan = evidence_tier == Some(Tier::Exam);
         let nuclear = |reason: &Reason| {
             matches!(
                 reason,
@@ -187,8 +197,9 @@ impl Inspection {
         if selection.passive.contains(&Modality::Radiation) && reasons.any(nuclear) {
             return CERTAIN_PPM;
         }
-        let by_officer = self.targeting.found().is_some() && selection.drawn() != Some(Channel::Examination);
-        match held_by_scan || by_officer {
+        let referred_by_officer =
+            self.targeting.examination_has_finds().is_some() && selection.drawn_channel() != Some(Channel::Examination);
+        match held_by_scan || referred_by_officer {
             true if selection.controls.scan => selection.scan_ppm.max(selection.examine_ppm),
             true => CERTAIN_PPM,
             false => selection.examine_ppm,
@@ -199,7 +210,7 @@ impl Inspection {
 impl Verdict {
     /// Returns the verdict on the evidence alone, without holds and outstanding controls.
     #[must_use]
-    pub fn without_outstanding(&self) -> Self {
+    pub fn without_outstanding_controls(&self) -> Self {
         use FindingCode::{OnHold, ReleaseBlocked, SelectedForCheck, SelectedForExamination};
         let mut verdict = self.clone();
         verdict.reasons.retain(|reason| {
@@ -216,6 +227,11 @@ impl Verdict {
         }
         verdict.tier = verdict.reasons[0].tier();
         verdict
+    }
+
+    #[doc(hidden)]
+    pub fn without_outstanding(&self) -> Self {
+        self.without_outstanding_controls()
     }
 }
 

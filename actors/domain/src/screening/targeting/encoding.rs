@@ -2,7 +2,7 @@
 //!
 //! [`Expr`] does not implement [`Canonical`], so a tree cannot be decoded without the limits and the type check.
 
-use super::{Condition, DEPTH_MAX, ENCODED_MAX, Expr, InvalidCondition};
+use super::{Condition, DEPTH_MAX, Expr, InvalidCondition, MAX_ENCODED_BYTES};
 use crate::base::codec::{Canonical, CodecError, Reader, put_len};
 
 const ERROR_CONTEXT: &str = "targeting condition";
@@ -16,7 +16,7 @@ impl Canonical for Condition {
 
     fn take(from: &mut Reader<'_>) -> Result<Self, CodecError> {
         let len = u32::take(from)? as usize;
-        if len > ENCODED_MAX {
+        if len > MAX_ENCODED_BYTES {
             return Err(invalid(InvalidCondition::TooLarge));
         }
         let mut tree = Reader::new(from.take(len, ERROR_CONTEXT)?);

@@ -61,7 +61,7 @@ impl fmt::Display for Unknown {
 
 /// Evaluates an expression that has passed the checks of a condition.
 pub(super) fn evaluate(expr: &Expr, inspection: &Inspection) -> Evaluation {
-    let loads = manifest_variants(inspection);
+    let manifests = manifest_variants(inspection);
     let mut evaluator = Evaluator {
         inspection,
         manifest: &inspection.manifest,
@@ -74,7 +74,7 @@ pub(super) fn evaluate(expr: &Expr, inspection: &Inspection) -> Evaluation {
     let by_route = routing_variants(inspection, &evaluator.routing)
         .into_iter()
         .map(|routing| (routing, &*inspection.manifest));
-    for (routing, manifest) in by_route.chain(loads.iter().map(|load| (inspection.routing(), load))) {
+    for (routing, manifest) in by_route.chain(manifests.iter().map(|variant| (inspection.routing(), variant))) {
         if matches!(result, Ok(true) | Err(Unknown::BudgetExceeded)) {
             break;
         }
@@ -279,7 +279,7 @@ impl<'a> Evaluator<'a> {
         let owned = |text: String| (!text.is_empty()).then(|| Value::String(text.into()));
         let value = match field {
             Field::Number => text(number),
-            Field::Owner => match Iso6346::of(number) {
+            Field::Owner => match Iso6346::parse(number) {
                 Iso6346::Number { .. } => number.get(..4).and_then(text),
                 Iso6346::Other => None,
             },

@@ -172,11 +172,12 @@ impl Expr {
     pub(super) fn min_version(&self) -> Version {
         let newest = match self {
             Self::Field(field) | Self::Has(field) => field.is_routing_field().then_some(Version::V4),
-            Self::Finding(code) => Some(code.since()),
+            Self::Finding(code) => Some(code.min_version()),
             Self::Unary(UnaryOp::InBills, _) => Some(Version::V4),
-            Self::Unary(_, one) | Self::InInts(one, _) | Self::InStrings(one, _) | Self::Goods(_, one) => {
-                Some(one.min_version())
-            }
+            Self::Unary(_, operand)
+            | Self::InInts(operand, _)
+            | Self::InStrings(operand, _)
+            | Self::Goods(_, operand) => Some(operand.min_version()),
             Self::Binary(_, left, right) => Some(left.min_version().max(right.min_version())),
             Self::And(all) | Self::Or(all) => all.iter().map(Self::min_version).max(),
             Self::Bool(_) | Self::Int(_) | Self::String(_) | Self::GoodsCount | Self::SealCount => None,

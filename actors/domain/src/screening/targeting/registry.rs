@@ -46,7 +46,7 @@ canonical!(struct RuleSpec { name, source, condition, action, sensors, review_un
 impl RuleSpec {
     /// The controls for a match.
     pub fn controls(&self) -> Controls {
-        let mut controls = Controls::of(self.action);
+        let mut controls = Controls::for_channel(self.action);
         controls.add(&Controls {
             scan: !self.sensors.is_empty(),
             sensors: self.sensors.clone(),
@@ -198,7 +198,7 @@ impl fmt::Display for Action {
 
 /// A first officer's request for an [`Action`].
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Request {
+pub struct ApprovalRequest {
     /// The container.
     pub equipment: EquipmentId,
     /// The officer.
@@ -211,4 +211,7 @@ pub struct Request {
     pub ends: Timestamp,
 }
 
-canonical!(struct Request { equipment, by, reason, entry, ends });
+#[doc(hidden)]
+pub use self::ApprovalRequest as Request;
+
+canonical!(struct ApprovalRequest { equipment, by, reason, entry, ends });

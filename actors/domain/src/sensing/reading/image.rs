@@ -49,19 +49,22 @@ pub struct EnergyImage {
     pub endpoint_kev: u32,
     /// Calibration data for converting raw pixels to transmission. `None` if the scanner has already corrected the
     /// pixels, so that 0 is dark and [`TRANSMISSION_FULL`] is open beam.
-    pub references: Option<References>,
+    pub references: Option<FlatFieldCalibration>,
     /// `width * height` pixels in column-major order, top to bottom.
     pub pixels: Vec<u16>,
 }
 
 /// Dark-field and flat-field calibration values for each detector row.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
-pub struct References {
+pub struct FlatFieldCalibration {
     /// Beam off, one value for each row.
     pub dark: Vec<u16>,
     /// Unobstructed beam, one value for each row.
     pub air: Vec<u16>,
 }
+
+#[doc(hidden)]
+pub use self::FlatFieldCalibration as References;
 
 /// A third-party algorithm's result for an image. Follows the semantics of a DICOS threat detection report (NEMA IIC 1)
 /// of type Machine.

@@ -39,7 +39,7 @@ impl ReadingRejection {
 
 /// The lane's state for an attached device.
 #[derive(Debug, Clone, Copy)]
-pub struct Sender<'a> {
+pub struct SendingDevice<'a> {
     /// Its id.
     pub device: &'a DeviceId,
     /// Its configured kind.
@@ -50,12 +50,15 @@ pub struct Sender<'a> {
     pub seen: DeviceMark,
 }
 
-impl Sender<'_> {
+#[doc(hidden)]
+pub use self::SendingDevice as Sender;
+
+impl SendingDevice<'_> {
     /// Checks that a reading belongs to this device and is newer than all seen so far.
     ///
     /// # Errors
     /// Fails if the reading is from another device or boot, or is a replay.
-    pub fn check_new(&self, header: &ReadingHeader) -> Result<(), ReadingRejection> {
+    pub fn check_not_replayed(&self, header: &ReadingHeader) -> Result<(), ReadingRejection> {
         if header.device != *self.device {
             let detail = format!("it is of {}, this is {}", header.device, self.device);
             return Err(ReadingRejection::new(DeviceReason::ReadingOfAnotherDevice, detail));
@@ -80,6 +83,11 @@ impl Sender<'_> {
         Err(ReadingRejection::new(DeviceReason::ReadingReplayed, detail))
     }
 
+    #[doc(hidden)]
+    pub fn check_new(&self, header: &ReadingHeader) -> Result<(), ReadingRejection> {
+        self.check_not_replayed(header)
+    }
+
     /// Checks that the device is configured for the reading's modality.
     ///
     /// # Errors
@@ -99,7 +107,7 @@ impl Sender<'_> {
 
 /// The bounds for capture times, on the port's clock.
 #[derive(Debug, Clone, Copy)]
-pub struct CaptureTimes {
+pub struct CaptureTimeBounds {
     /// When the current pass began; `None` between passes.
     pub began: Option<Timestamp>,
     /// The current time.
@@ -108,7 +116,10 @@ pub struct CaptureTimes {
     pub off_max_ms: u64,
 }
 
-impl CaptureTimes {
+#[doc(hidden)]
+pub use self::CaptureTimeBounds as CaptureTimes;
+
+impl CaptureTimeBounds {
     /// Checks that a reading's capture time is plausible.
     ///
     /// # Errors
@@ -140,7 +151,7 @@ impl CaptureTimes {
 
 /// The container and pass currently in the lane.
 #[derive(Debug, Clone, Copy)]
-pub struct InLane<'a> {
+pub struct CurrentPass<'a> {
     /// The inspection.
     pub inspection: InspectionNo,
     /// The pass.
@@ -149,7 +160,10 @@ pub struct InLane<'a> {
     pub equipment: &'a EquipmentId,
 }
 
-impl InLane<'_> {
+#[doc(hidden)]
+pub use self::CurrentPass as InLane;
+
+impl CurrentPass<'_> {
     /// Checks that a reading belongs to the current inspection and pass. The container number and pass are checked only
     /// if the header has them.
     ///
@@ -201,7 +215,7 @@ mod tests {
 
     #[test]
     fn limits_clock_skew_but_accepts_old_backgrounds() {
-        let times = CaptureTimes {
+        let times = CaptureTimeBounds {
             began: Some(Timestamp(100 * MINUTE)),
             now: Timestamp(110 * MINUTE),
             off_max_ms: CAPTURE_SKEW_MAX_MS,
@@ -232,7 +246,7 @@ mod tests {
     #[test]
     fn rejects_replay_wrong_boot_and_wrong_modality() {
         let device = DeviceId::new("rpm-1").unwrap();
-        let sender = |boot, seen: (u64, u64), kind| Sender {
+        let sender = |boot, seen: (u64, u64), kind| SendingDevice {
             device: &device,
             kind,
             boot,
@@ -245,7 +259,7 @@ mod tests {
         let sample = reading(0, ReadingContent::Radiation);
         let replay_error = |boot, seen| {
             sender(boot, seen, portal)
-                .check_new(&sample.header)
+                .check_not_replayed(&sample.header)
                 .err()
                 .map(|error| error.reason)
         };
@@ -275,21 +289,25 @@ mod tests {
     #[test]
     fn rejects_wrong_pass_but_accepts_omitted_pass() {
         let equipment = EquipmentId::new("MSKU1234565").unwrap();
-        let in_lane = |inspection, pass| InLane {
+        let current_pass = |inspection, pass| CurrentPass {
             inspection: InspectionNo(inspection),
             pass: PassNo(pass),
             equipment: &equipment,
         };
         let mut header = reading(0, ReadingContent::Radiation).header;
-        let reason =
-            |in_lane: InLane<'_>, header: &ReadingHeader| in_lane.check(header).err().map(|error| error.reason);
-        assert_eq!(reason(in_lane(9, 2), &header), None);
-        assert_eq!(reason(in_lane(9, 3), &header), Some(DeviceReason::ReadingOfAnotherPass));
+        let reason = |current_pass: CurrentPass<'_>, header: &ReadingHeader| {
+            current_pass.check(header).err().map(|error| error.reason)
+        };
+        assert_eq!(reason(current_pass(9, 2), &header), None);
         assert_eq!(
-            reason(in_lane(8, 2), &header),
+            reason(current_pass(9, 3), &header),
+            Some(DeviceReason::ReadingOfAnotherPass)
+        );
+        assert_eq!(
+            reason(current_pass(8, 2), &header),
             Some(DeviceReason::ReadingForAnotherContainer)
         );
         header.pass = None;
-        assert_eq!(reason(in_lane(9, 3), &header), None);
+        assert_eq!(reason(current_pass(9, 3), &header), None);
     }
 }

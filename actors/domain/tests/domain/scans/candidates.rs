@@ -1,26 +1,26 @@
 //! An unidentified scan blocks the release of its candidate containers until it is assigned to a container.
 
-use portcullis_domain::scan::placeholder;
+use portcullis_domain::scan::placeholder_number;
 use portcullis_driver::from_v6;
 
 use super::*;
 
 /// Differs from `MISREAD` in its check digit.
-fn similar() -> String {
+fn similar_number() -> String {
     let mut numbers = (0..10).map(|digit| format!("MSKU128456{digit}"));
     numbers.find(|number| id(number).findings().is_empty()).unwrap()
 }
 
-fn add_clean(port: &mut Port, number: u8, container: &str) -> Stage {
+fn add_clean_container(port: &mut Port, number: u8, container: &str) -> Stage {
     declare(port, container, container);
     scan(port, number, container, CLEAN);
-    settle(port, container)
+    run_pipeline(port, container)
 }
 
 /// Returns a record that has no container number but mentions `CONTAINER` in its text.
 fn record_with_mention(port: &Port, is_damaged: bool) -> Scan {
-    let mut scan = record(port, 9, CONTAINER);
-    scan.named = placeholder(scan.id, 0);
+    let mut scan = scan_record(port, 9, CONTAINER);
+    scan.named = placeholder_number(scan.id, 0);
     scan.findings = vec![Finding::new(FindingCode::NumberMentioned, "record", CONTAINER)];
     scan.findings
         .extend(is_damaged.then(|| Finding::new(FindingCode::RecordDamaged, "record", "")));
@@ -40,20 +40,20 @@ fn detach(port: &mut Port, scan: &Scan) {
 }
 
 fn assign(port: &mut Port, scan: &Scan, container: &str, weight: i32) {
-    record_with(port, port.case(container).no, container, scan, weight);
+    record_scan_on(port, port.case(container).no, container, scan, weight);
     detach(port, scan);
 }
 
 #[apply(from_v6!)]
 fn similar_numbers_are_blocked_until_scan_is_assigned(version: Version) {
     for is_announced_later in [false, true] {
-        let (mut port, similar) = (port_with_released(version, CONTAINER), similar());
-        let misread = record(&port, 9, MISREAD);
+        let (mut port, similar) = (port_with_released(version, CONTAINER), similar_number());
+        let misread = scan_record(&port, 9, MISREAD);
         if is_announced_later {
             submit(&mut port, &misread, CONTRABAND);
         }
-        add_clean(&mut port, 2, &similar);
-        add_clean(&mut port, 3, OTHER_CONTAINER);
+        add_clean_container(&mut port, 2, &similar);
+        add_clean_container(&mut port, 3, OTHER_CONTAINER);
         submit(&mut port, &misread, CONTRABAND);
         let stages = |port: &Port| [CONTAINER, &similar, OTHER_CONTAINER].map(|container| port.stage(container));
         assert_eq!(stages(&port), [Stage::UnderReview, Stage::UnderReview, Stage::Released]);
@@ -61,7 +61,7 @@ fn similar_numbers_are_blocked_until_scan_is_assigned(version: Version) {
 
         assign(&mut port, &misread, CONTAINER, CONTRABAND);
         assert_eq!(stages(&port), [Stage::Held, Stage::Released, Stage::Released]);
-        assert_eq!(port.leaves.last().unwrap().event.clearance(), Some(true));
+        assert_eq!(port.leaves.last().unwrap().event.clearance_change(), Some(true));
         port.assert_consistent();
     }
 }
@@ -90,9 +90,9 @@ fn mention_or_damaged_record_does_not_satisfy_selection(version: Version) {
         declare(&mut port, CONTAINER, "M");
         let scan = record_with_mention(&port, is_damaged);
         submit(&mut port, &scan, CLEAN);
-        assert_eq!(settle(&mut port, CONTAINER), Stage::Queued);
+        assert_eq!(run_pipeline(&mut port, CONTAINER), Stage::Queued);
         assign(&mut port, &scan, CONTAINER, CLEAN);
-        assert_eq!(settle(&mut port, CONTAINER), stage);
+        assert_eq!(run_pipeline(&mut port, CONTAINER), stage);
         port.assert_consistent();
     }
 }
@@ -104,7 +104,7 @@ fn repaired_record_unblocks_container_automatically(version: Version) {
     submit(&mut port, &damaged, CLEAN);
     let repaired = Scan {
         revision: Digest([7; 32]),
-        ..record(&port, 9, CONTAINER)
+        ..scan_record(&port, 9, CONTAINER)
     };
     submit(&mut port, &repaired, CLEAN);
     detach(&mut port, &damaged);
@@ -115,11 +115,11 @@ fn repaired_record_unblocks_container_automatically(version: Version) {
 #[apply(from_v6!)]
 fn rewriting_record_with_clean_image_does_not_unblock_candidates(version: Version) {
     let mut port = port_with_released(version, CONTAINER);
-    let misread = record(&port, 9, MISREAD);
+    let misread = scan_record(&port, 9, MISREAD);
     submit(&mut port, &misread, CONTRABAND);
     let replaced = Scan {
         id: misread.id,
-        ..record(&port, 8, OTHER_CONTAINER)
+        ..scan_record(&port, 8, OTHER_CONTAINER)
     };
     submit(&mut port, &replaced, CLEAN);
     detach(&mut port, &misread);
@@ -155,8 +155,8 @@ fn damaged_record_revokes_release(version: Version) {
 #[apply(from_v6!)]
 fn assigning_scan_to_non_candidate_raises_alarm(version: Version) {
     let mut port = port_with_released(version, CONTAINER);
-    add_clean(&mut port, 3, OTHER_CONTAINER);
-    let misread = record(&port, 9, MISREAD);
+    add_clean_container(&mut port, 3, OTHER_CONTAINER);
+    let misread = scan_record(&port, 9, MISREAD);
     submit(&mut port, &misread, CONTRABAND);
     assign(&mut port, &misread, OTHER_CONTAINER, CONTRABAND);
     assert!(alarms(&mut port).contains(&format!("alone:{OTHER_CONTAINER}")));

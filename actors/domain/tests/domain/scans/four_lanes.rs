@@ -4,9 +4,9 @@
 mod inbox;
 mod joining;
 mod outages;
+mod routine_operations;
 mod scheduling;
 mod several_passes;
-mod stories;
 
 use std::collections::BTreeMap;
 use std::ops::{Deref, DerefMut};
@@ -24,8 +24,8 @@ use portcullis_domain::manifest::Manifest;
 use portcullis_domain::outcome::RefusalReason;
 use portcullis_domain::placement::shard_of;
 use portcullis_domain::policy::{CERTAIN_PPM, FindingRule, Policy};
-use portcullis_domain::scan::placeholder;
-use portcullis_domain::schedule::Candidate;
+use portcullis_domain::scan::placeholder_number;
+use portcullis_domain::schedule::CandidateLane;
 
 use super::*;
 
@@ -35,7 +35,7 @@ const LANE: LaneId = LANES[0];
 const SENSORS: [Modality; 3] = [Radiation, Radiography, Weighbridge];
 const MINUTE_MS: u64 = 60_000;
 /// Slightly longer than the default window, after which a record without a container number is matched to a container.
-const JOIN_MS: u64 = 31_000;
+const JOIN_WAIT_MS: u64 = 31_000;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Transport {
@@ -69,12 +69,12 @@ struct Site {
     transport: Transport,
     /// The sensors and load of each scan, in place of real files or readings.
     loads: BTreeMap<Digest, (Vec<Modality>, Load)>,
-    /// Whether records stay in the inbox until [`Self::empty_inboxes`].
+    /// Whether records stay in the inbox until [`Self::drain_inboxes`].
     lanes_are_stalled: bool,
     /// Earlier records with the same licence plate as the next submitted record.
     same_plate: Vec<Digest>,
     /// Whether portals and weighbridges write container numbers.
-    all_write_numbers: bool,
+    all_records_numbered: bool,
 }
 
 impl Deref for Site {
@@ -110,7 +110,7 @@ impl Site {
             loads: BTreeMap::new(),
             lanes_are_stalled: false,
             same_plate: Vec::new(),
-            all_write_numbers: false,
+            all_records_numbered: false,
         };
         let (live, file_based): (Vec<_>, Vec<_>) = SENSORS.into_iter().partition(|sensor| transport.is_live(*sensor));
         for lane in LANES {
@@ -146,7 +146,7 @@ impl Site {
     }
 
     /// Creates a site with file-based devices and no image review.
-    fn unattended() -> Self {
+    fn without_image_review() -> Self {
         let mut site = Self::new(Transport::Files);
         site.change_policy(|policy| policy.image_review = None);
         site
@@ -182,7 +182,7 @@ impl Site {
     }
 
     /// Disables selection, and lets released containers drive on while their images are reviewed.
-    fn scan_at_the_gate(&mut self) {
+    fn enable_gate_scanning(&mut self) {
         self.change_policy(|policy| {
             policy.selection = Some(SelectionPolicy::with_budget(0));
             policy.image_review.as_mut().unwrap().drive_on = true;
@@ -202,16 +202,16 @@ impl Site {
     /// Simulates an interpreter's evidence for a load. Excess mass is detectable only if goods are declared.
     fn evidence(&self, sensor: Modality, load: Load, is_declared: bool) -> Evidence {
         let (weights, code) = match sensor {
-            Radiography => (build::narcotics(load.image_weight.unwrap_or(CLEAN)), None),
+            Radiography => (build::narcotics_weights(load.image_weight.unwrap_or(CLEAN)), None),
             Radiation if load.has_radiation_source => (
-                Weights::ZERO.with(ThreatFamily::Nuclear, CONTRABAND),
+                Weights::ZERO.with_weight(ThreatFamily::Nuclear, CONTRABAND),
                 Some(FindingCode::GammaAlarm),
             ),
             Weighbridge if load.is_overweight && is_declared => (Weights::ZERO, Some(FindingCode::MassOverDeclared)),
             _ => (Weights::ZERO, None),
         };
         let mut evidence = Evidence {
-            readings: Some(build::reading(LANE, sensor, self.sent())),
+            readings: Some(build::reading(LANE, sensor, self.commands_sent())),
             findings: Vec::from_iter(code.map(|code| SampleFinding {
                 sample: SampleNo(1),
                 finding: Finding::new(code, "load", ""),
@@ -236,22 +236,22 @@ impl Site {
 
     fn analysis(&self, no: InspectionNo, scan: &Scan) -> Analysis {
         let (case, (sensors, load)) = (self.ledger.inspection(no), &self.loads[&scan.id]);
-        let known = case
+        let recorded = case
             .and_then(|case| Some(case.scan_evidence(case.scan(scan.id)?)))
             .unwrap_or_default();
         let evidence = sensors.iter().map(|&sensor| {
             let new = Evidence {
                 captured_at: scan.captured_at,
                 readings: Some(build::reading(LANE, sensor, 1)),
-                ..self.evidence(sensor, *load, case.is_none_or(|case| !case.lacks_goods()))
+                ..self.evidence(sensor, *load, case.is_none_or(|case| !case.lacks_goods_declaration()))
             };
-            match known
+            match recorded
                 .iter()
                 .find(|one| one.modality == sensor && scan.origin.scanner().is_none())
             {
-                Some(known) => Evidence {
-                    readings: known.readings.clone(),
-                    digest: known.digest,
+                Some(recorded) => Evidence {
+                    readings: recorded.readings.clone(),
+                    digest: recorded.digest,
                     ..new
                 },
                 None => new,
@@ -264,11 +264,11 @@ impl Site {
     }
 
     /// Submits a new record from a device on [`LANE`].
-    fn write(&mut self, sensor: Modality, numbers: &[&str], captured_at: Timestamp, load: Load) -> Scan {
-        self.write_on(LANE, sensor, numbers, captured_at, load)
+    fn write_record(&mut self, sensor: Modality, numbers: &[&str], captured_at: Timestamp, load: Load) -> Scan {
+        self.write_record_on(LANE, sensor, numbers, captured_at, load)
     }
 
-    fn write_on(
+    fn write_record_on(
         &mut self,
         lane: LaneId,
         sensor: Modality,
@@ -276,7 +276,7 @@ impl Site {
         captured_at: Timestamp,
         load: Load,
     ) -> Scan {
-        let id = Digest::of(&to_bytes(&self.sent()));
+        let id = Digest::of(&to_bytes(&self.commands_sent()));
         self.loads.insert(id, (vec![sensor], load));
         let scan = Scan {
             id,
@@ -286,13 +286,13 @@ impl Site {
                 signed: true,
             },
             captured_at,
-            named: placeholder(id, 0),
+            named: placeholder_number(id, 0),
             fingerprint: None,
             findings: Vec::from_iter(
                 (sensor == Radiography && load.is_image_defective)
                     .then(|| Finding::new(FindingCode::ScanUnreadable, "file 1", "it is truncated")),
             ),
-            ..record(self, 0, CONTAINER)
+            ..scan_record(self, 0, CONTAINER)
         };
         self.submit(&scan, numbers);
         scan
@@ -301,7 +301,7 @@ impl Site {
     /// Processes a submitted record as a node and then the lane would.
     fn submit(&mut self, scan: &Scan, numbers: &[&str]) {
         let mut named = Vec::from_iter(numbers.iter().map(|number| id(number)));
-        named.extend(numbers.is_empty().then(|| placeholder(scan.id, 0)));
+        named.extend(numbers.is_empty().then(|| placeholder_number(scan.id, 0)));
         for (position, number) in (0..).zip(&named) {
             let scan = Scan {
                 named: number.clone(),
@@ -342,17 +342,17 @@ impl Site {
         }
         self.same_plate.clear();
         if !self.lanes_are_stalled {
-            self.empty_inboxes();
+            self.drain_inboxes();
         }
     }
 
-    fn empty_inboxes(&mut self) {
+    fn drain_inboxes(&mut self) {
         while let Some(lane) = self.ledger.lanes_with_records().min() {
             if let Some(equipment) = self.ledger.visit_to_open(lane).cloned() {
                 self.actor(ActorKey::Lane(lane), ActorBody::OpenVisit { equipment })
                     .unwrap();
             }
-            let task = self.ledger.records_due(lane).next().unwrap();
+            let task = self.ledger.records_to_interpret(lane).next().unwrap();
             self.interpret(lane, task).unwrap();
         }
     }
@@ -371,7 +371,7 @@ impl Site {
         .map(drop)
     }
 
-    fn record_with(&mut self, inspection: InspectionNo, container: &str, scan: Scan) {
+    fn record_scan_on(&mut self, inspection: InspectionNo, container: &str, scan: Scan) {
         let (analysis, scan) = (self.analysis(inspection, &scan), Arc::new(scan));
         command(
             self,
@@ -385,10 +385,10 @@ impl Site {
     }
 
     /// An officer assigns the first scan of one visit to another.
-    fn identify(&mut self, from: &str, to: &str) {
+    fn reassign_first_scan(&mut self, from: &str, to: &str) {
         let (source, target) = (self.case(from), self.case(to));
         let scan = &source.scans[0].scan;
-        self.record_with(target.no, to, Scan::clone(scan));
+        self.record_scan_on(target.no, to, Scan::clone(scan));
         command(
             self,
             ScanCommand::Detach {
@@ -420,10 +420,10 @@ impl Site {
                 case.no,
                 Vec::from_iter(
                     live.iter()
-                        .map(|sensor| self.evidence(*sensor, load, !case.lacks_goods())),
+                        .map(|sensor| self.evidence(*sensor, load, !case.lacks_goods_declaration())),
                 ),
             );
-            if self.ledger.takes_repeat_pass(&case) {
+            if self.ledger.accepts_repeat_pass(&case) {
                 let repeat = ActorBody::RecordEvidence {
                     inspection,
                     pass: case.next_scan_pass(),
@@ -440,11 +440,11 @@ impl Site {
         }
         for sensor in file_based {
             self.run_actors();
-            let has_numbers = sensor == Radiography || self.all_write_numbers;
-            self.write(sensor, if has_numbers { containers } else { &[] }, now, load);
+            let has_numbers = sensor == Radiography || self.all_records_numbered;
+            self.write_record(sensor, if has_numbers { containers } else { &[] }, now, load);
         }
         self.run_actors();
-        self.advance(JOIN_MS);
+        self.advance(JOIN_WAIT_MS);
     }
 
     fn advance(&mut self, ms: u64) {
@@ -493,9 +493,9 @@ impl Site {
             if !ledger.is_ready_to_conclude(&case, self.now) {
                 continue;
             }
-            let (policy, rules) = ledger.policy().unwrap();
-            let verdict = ledger.verdict_of(&case, rules);
-            if ledger.second_look_due(&case, rules, &verdict).is_some() {
+            let (policy, active_policy) = ledger.policy().unwrap();
+            let verdict = ledger.compute_verdict(&case, active_policy);
+            if ledger.required_rescan(&case, active_policy, &verdict).is_some() {
                 self.actor(
                     ActorKey::Fusion(shard_of(inspection)),
                     ActorBody::LookAgain {
@@ -518,14 +518,16 @@ impl Site {
                 .iter()
                 .filter_map(|id| self.ledger.lane(*id))
                 .filter(|lane| lane.open);
-            let live = open.filter(|lane| !lane.spec.devices.is_empty()).map(|lane| Candidate {
-                lane: lane.spec.id,
-                epoch: self.ledger.placement(&ActorKey::Lane(lane.spec.id)).unwrap().epoch,
-                can: lane.spec.modalities(),
-                free_at: self.now,
-                pass_s: lane.spec.usual_pass_s,
-                slot_free: lane.next.is_none(),
-            });
+            let live = open
+                .filter(|lane| !lane.spec.devices.is_empty())
+                .map(|lane| CandidateLane {
+                    lane: lane.spec.id,
+                    epoch: self.ledger.placement(&ActorKey::Lane(lane.spec.id)).unwrap().epoch,
+                    can: lane.spec.modalities(),
+                    free_at: self.now,
+                    pass_s: lane.spec.usual_pass_s,
+                    slot_free: lane.next.is_none(),
+                });
             let cases = self.ledger.inspections_from(InspectionNo(0)).map(AsRef::as_ref);
             let commands = self.ledger.plan_lanes(
                 &TERMINAL.parse().unwrap(),
@@ -542,7 +544,7 @@ impl Site {
         }
     }
 
-    fn switch(&mut self, lane: LaneId, open: bool) {
+    fn set_lane_open(&mut self, lane: LaneId, open: bool) {
         self.external(
             "ana",
             ExternalBody::SwitchLane {
@@ -594,7 +596,7 @@ impl Site {
             .leaves
             .iter()
             .filter(|leaf| leaf.event.subjects().equipment == Some(id(container)));
-        let mut updates = Vec::from_iter(container_leaves.filter_map(|leaf| leaf.event.clearance()));
+        let mut updates = Vec::from_iter(container_leaves.filter_map(|leaf| leaf.event.clearance_change()));
         updates.dedup();
         updates
     }

@@ -63,7 +63,7 @@ fn declare_and_scan(port: &mut Port, number: u8, container: &str, weight: i32) -
     declare(port, container, "M");
     port.profile_and_select(container);
     scan(port, number, container, weight);
-    settle(port, container)
+    run_pipeline(port, container)
 }
 
 /// Creates a port with one compliant container whose image is awaiting review.
@@ -139,7 +139,7 @@ fn arbitrate(port: &mut Port, arbiter: &str, review: EntryNo, verdict: ImageVerd
 }
 
 /// Signs `analyst` on, reviews one image and signs off. Returns the review id.
-fn read_as(port: &mut Port, analyst: &str, verdict: ImageVerdict, draw: u32) -> EntryNo {
+fn read_image_as(port: &mut Port, analyst: &str, verdict: ImageVerdict, draw: u32) -> EntryNo {
     sign_on(port, analyst);
     allocate(port);
     let review = allocated_reviews(port, analyst)[0];
@@ -149,11 +149,11 @@ fn read_as(port: &mut Port, analyst: &str, verdict: ImageVerdict, draw: u32) -> 
 }
 
 pub(super) fn read_image(port: &mut Port, verdict: ImageVerdict) {
-    read_as(port, "ida", verdict, READ_ONCE);
+    read_image_as(port, "ida", verdict, READ_ONCE);
 }
 
 /// Reads whichever image is allocated next.
-pub(super) fn read_next(port: &mut Port, verdict_on: impl Fn(EntryNo) -> ImageVerdict) {
+pub(super) fn read_next_image(port: &mut Port, verdict_on: impl Fn(EntryNo) -> ImageVerdict) {
     sign_on(port, "ida");
     allocate(port);
     let review = allocated_reviews(port, "ida")[0];
@@ -203,7 +203,7 @@ fn reassign(port: &mut Port, scan: &Scan, from: &str, to: &str) {
         .files
         .iter_mut()
         .for_each(|file| file.stored = Some(Digest::of(&to_bytes(&target))));
-    record_with(port, target, to, &moved, CLEAN);
+    record_scan_on(port, target, to, &moved, CLEAN);
     command(
         port,
         ScanCommand::Detach {
@@ -231,8 +231,8 @@ fn review_grounds(port: &Port, container: &str) -> Vec<ReviewGround> {
 fn command_and_event_encodings_are_stable(version: Version) {
     let mut port = port_with_unread_image(version);
     let first = port.commands.len();
-    let review = read_as(&mut port, "ida", Suspicious, READ_TWICE);
-    read_as(&mut port, "jan", Clear, READ_ONCE);
+    let review = read_image_as(&mut port, "ida", Suspicious, READ_TWICE);
+    read_image_as(&mut port, "jan", Clear, READ_ONCE);
     arbitrate(&mut port, "sam", review, Clear).unwrap();
     let is_review_leaf = |leaf: &&Leaf| {
         (180..=185).contains(&to_bytes(&leaf.event)[0])
@@ -276,7 +276,7 @@ fn a_policy_chooses_images_by_rule_by_score_and_at_random(version: Version) {
     ] {
         by_rule.announce_only(container, country);
         scan(&mut by_rule, number, container, CLEAN);
-        assert_eq!(settle(&mut by_rule, container), stage);
+        assert_eq!(run_pipeline(&mut by_rule, container), stage);
     }
     assert!(matches!(
         review_grounds(&by_rule, CONTAINER)[..],
@@ -317,7 +317,7 @@ fn a_policy_chooses_images_by_rule_by_score_and_at_random(version: Version) {
         let container = format!("TSTU{number:07}");
         declare(&mut at_random, &container, "M");
         scan(&mut at_random, number, &container, CLEAN);
-        settle(&mut at_random, &container);
+        run_pipeline(&mut at_random, &container);
     }
     let drawn = at_random.ledger.review_backlog().first;
     assert!(
@@ -328,18 +328,22 @@ fn a_policy_chooses_images_by_rule_by_score_and_at_random(version: Version) {
 
 #[apply(from_v5!)]
 fn headline_shows_analyst_verdict_only_to_customs(version: Version) {
-    use portcullis_domain::explanation::{Control, Reader, headline};
+    use portcullis_domain::explanation::{Circumstance, HeadlineAudience, headline};
     let controls = |port: &mut Port| {
-        [Reader::Customs, Reader::Public].map(|reader| headline(&port.case(CONTAINER), None, reader).control)
+        [HeadlineAudience::Customs, HeadlineAudience::Public]
+            .map(|reader| headline(&port.case(CONTAINER), None, reader).control)
     };
     for (verdict, control) in [
-        (ImageVerdict::Suspicious, Control::ReadSuspicious),
-        (ImageVerdict::Unreadable, Control::ReadUnreadable),
+        (ImageVerdict::Suspicious, Circumstance::ReadSuspicious),
+        (ImageVerdict::Unreadable, Circumstance::ReadUnreadable),
     ] {
         let mut port = port_with_unread_image(version);
-        assert_eq!(controls(&mut port), [Some(Control::AwaitsReading), None]);
+        assert_eq!(controls(&mut port), [Some(Circumstance::AwaitsReading), None]);
         read_image(&mut port, verdict);
         assert_eq!(controls(&mut port), [Some(control), None]);
-        assert_eq!(headline(&port.case(CONTAINER), None, Reader::Customs).cause, None);
+        assert_eq!(
+            headline(&port.case(CONTAINER), None, HeadlineAudience::Customs).cause,
+            None
+        );
     }
 }

@@ -7,7 +7,7 @@ use portcullis_domain::id::{EntryNo, LaneId};
 use portcullis_domain::lane::LaneSpec;
 use portcullis_domain::ledger::{Scanner, ScannerState};
 use portcullis_domain::outcome::RefusalReason;
-use portcullis_domain::policy::{Policy, Watch, WeightReference};
+use portcullis_domain::policy::{DriftBaseline, Policy, WeightBaseline};
 use portcullis_domain::rollout::{Band, Canary};
 use portcullis_domain::version::Rule;
 use portcullis_driver::{LedgerDriver, from_v6};
@@ -90,12 +90,12 @@ fn active_policy(port: &Port) -> Policy {
 /// Declares a container and selects it, so that it waits for a scan.
 fn queue_for_scan(port: &mut Port, container: &str) {
     declare(port, container, container);
-    assert_eq!(settle(port, container), Stage::Queued);
+    assert_eq!(run_pipeline(port, container), Stage::Queued);
 }
 
 /// Records a clean scan from scanner `name` instead of `north-1`.
 fn scan_by(port: &mut Port, name: &str, number: u8, container: &str) {
-    let mut scan = record(port, number, container);
+    let mut scan = scan_record(port, number, container);
     let (id, signed) = (name.parse().unwrap(), false);
     scan.origin = Origin::Scanner { id, signed };
     submit(port, &scan, CLEAN);
@@ -131,8 +131,8 @@ fn start_canary(port: &mut Port, lanes: &[LaneId]) -> EntryNo {
 /// Submits a canary assessment that rescores the container's image with `weight`.
 fn assess(port: &mut Port, run: EntryNo, container: &str, weight: i32) {
     let case = port.case(container);
-    let mut rescored = case.scan_evidence(case.weighed_scans().next().unwrap())[0].clone();
-    rescored.steps[0].weights = build::narcotics(weight);
+    let mut rescored = case.scan_evidence(case.contributing_scans().next().unwrap())[0].clone();
+    rescored.steps[0].weights = build::narcotics_weights(weight);
     port.cluster(ClusterCommand::AssessCanary {
         run,
         inspection: case.no,
@@ -258,16 +258,18 @@ fn the_upgrade_gives_every_scanner_a_lane_and_changes_no_case() {
     // A scan from before the upgrade is attributed to the scanner's new lane.
     set_observe_only(&mut port, AUTO_LANE);
     declare(&mut port, OTHER_CONTAINER, "N");
-    assert_eq!(settle(&mut port, OTHER_CONTAINER), Stage::Observed);
+    assert_eq!(run_pipeline(&mut port, OTHER_CONTAINER), Stage::Observed);
     port.assert_consistent();
 }
 
 #[apply(from_v5!)]
 fn a_port_with_only_scanners_accepts_its_policy_and_the_containers_of_other_terminals(version: Version) {
-    let mut driver = LedgerDriver::at(version);
+    let mut driver = LedgerDriver::at_version(version);
     let define = ExternalBody::Scan(ScanCommand::Define(spec("north-1", "north")));
-    driver.external("ana", define).unwrap();
-    driver.adopt(policy(Some(SelectionPolicy::with_budget(0)))).unwrap();
+    driver.send_external("ana", define).unwrap();
+    driver
+        .activate_policy(policy(Some(SelectionPolicy::with_budget(0))))
+        .unwrap();
     let announcement = Announcement {
         terminal: "south".parse().unwrap(),
         ..announcement(cuscar("M", "090111", 12))
@@ -292,7 +294,7 @@ fn scanner_keeps_enforcing_when_other_lanes_are_observe_only(version: Version) {
         true => Stage::Released,
         false => Stage::Observed,
     };
-    assert_eq!(settle(&mut port, CONTAINER), expected);
+    assert_eq!(run_pipeline(&mut port, CONTAINER), expected);
     port.assert_consistent();
 }
 
@@ -303,12 +305,12 @@ fn a_container_is_observed_only_if_every_lane_that_scanned_it_is_observe_only(ve
     set_observe_only(&mut port, AUTO_LANE);
     queue_for_scan(&mut port, CONTAINER);
     scan(&mut port, 1, CONTAINER, CLEAN);
-    assert_eq!(settle(&mut port, CONTAINER), Stage::Observed);
+    assert_eq!(run_pipeline(&mut port, CONTAINER), Stage::Observed);
 
     queue_for_scan(&mut port, OTHER_CONTAINER);
     scan_by(&mut port, "enforcing", 2, OTHER_CONTAINER);
     scan(&mut port, 3, OTHER_CONTAINER, CLEAN);
-    assert_eq!(settle(&mut port, OTHER_CONTAINER), Stage::Released);
+    assert_eq!(run_pipeline(&mut port, OTHER_CONTAINER), Stage::Released);
     port.assert_consistent();
 }
 
@@ -339,7 +341,7 @@ fn an_aborted_pass_on_an_enforcing_lane_does_not_fail_the_audit_of_an_observed_s
     queue_for_scan(&mut port, CONTAINER);
     abort_pass(&mut port, CONTAINER);
     scan(&mut port, 1, CONTAINER, CLEAN);
-    assert_eq!(settle(&mut port, CONTAINER), Stage::Observed);
+    assert_eq!(run_pipeline(&mut port, CONTAINER), Stage::Observed);
     port.assert_consistent();
 }
 
@@ -348,7 +350,7 @@ fn stale_scan_does_not_mark_container_observed(version: Version) {
     let mut port = port(version, None);
     set_observe_only(&mut port, AUTO_LANE);
     queue_for_scan(&mut port, CONTAINER);
-    let mut old = record(&port, 1, CONTAINER);
+    let mut old = scan_record(&port, 1, CONTAINER);
     old.captured_at.0 -= 48 * HOUR_MS;
     submit(&mut port, &old, CLEAN);
     for _ in 0..active_policy(&port).passes_max {
@@ -367,11 +369,11 @@ fn canary_skips_containers_that_share_an_image(version: Version) {
     queue_for_scan(&mut port, CONTAINER);
     let shared = Scan {
         containers: 2,
-        ..record(&port, 1, CONTAINER)
+        ..scan_record(&port, 1, CONTAINER)
     };
     submit(&mut port, &shared, CLEAN);
-    assert!(!port.ledger.awaits_assessment(&port.case(CONTAINER)));
-    assert_eq!(settle(&mut port, CONTAINER), Stage::Released);
+    assert!(!port.ledger.awaits_canary_assessment(&port.case(CONTAINER)));
+    assert_eq!(run_pipeline(&mut port, CONTAINER), Stage::Released);
 }
 
 #[apply(from_v6!)]
@@ -380,7 +382,7 @@ fn a_suspicious_scan_stops_its_container_on_an_observe_only_lane_too(version: Ve
     set_observe_only(&mut port, AUTO_LANE);
     queue_for_scan(&mut port, CONTAINER);
     scan(&mut port, 1, CONTAINER, CONTRABAND);
-    assert_eq!(settle(&mut port, CONTAINER), Stage::Held);
+    assert_eq!(run_pipeline(&mut port, CONTAINER), Stage::Held);
     port.assert_consistent();
 }
 
@@ -388,7 +390,7 @@ fn a_suspicious_scan_stops_its_container_on_an_observe_only_lane_too(version: Ve
 fn moving_scanner_to_observe_only_lane_raises_alarm_and_is_not_retroactive(version: Version) {
     let mut port = port(version, None);
     set_observe_only(&mut port, SCANNING_LANE);
-    let first = record(&port, 1, CONTAINER);
+    let first = scan_record(&port, 1, CONTAINER);
     submit(&mut port, &first, CLEAN);
     assert_eq!(alarms(&mut port), [""; 0]);
     install(&mut port, spec("north-1", "north"), Some(SCANNING_LANE), &[]).unwrap();
@@ -397,7 +399,7 @@ fn moving_scanner_to_observe_only_lane_raises_alarm_and_is_not_retroactive(versi
     let revision = Digest([9; 32]);
     submit(&mut port, &Scan { revision, ..first }, CLEAN);
     declare(&mut port, CONTAINER, "M");
-    assert_eq!(settle(&mut port, CONTAINER), Stage::Released);
+    assert_eq!(run_pipeline(&mut port, CONTAINER), Stage::Released);
     port.assert_consistent();
 }
 
@@ -414,7 +416,7 @@ fn the_first_container_waits_for_a_declared_portal_that_has_not_delivered_yet(ve
         queue_for_scan(&mut port, CONTAINER);
         scan(&mut port, 1, CONTAINER, CLEAN);
         let expected = if waits { Stage::Queued } else { Stage::UnderReview };
-        assert_eq!(settle(&mut port, CONTAINER), expected);
+        assert_eq!(run_pipeline(&mut port, CONTAINER), expected);
         port.assert_consistent();
     }
 }
@@ -425,7 +427,7 @@ fn closed_lane_records_scans_and_idle_timeout_restarts_on_reopening(version: Ver
     set_lane_open(&mut port, AUTO_LANE, false);
     queue_for_scan(&mut port, CONTAINER);
     scan(&mut port, 1, CONTAINER, CONTRABAND);
-    assert_eq!(settle(&mut port, CONTAINER), Stage::Held);
+    assert_eq!(run_pipeline(&mut port, CONTAINER), Stage::Held);
     port.wait(9 * HOUR_MS);
     assert_eq!((state(&port), alarms(&mut port)), (ScannerState::Closed, vec![]));
 
@@ -446,7 +448,8 @@ fn a_silent_gateway_and_an_unreadable_folder_raise_an_alarm_until_the_next_good_
     let entries = port.leaves.len();
     heartbeat(&mut port, true);
     assert_eq!(port.leaves.len(), entries, "a heartbeat is not logged");
-    let needed = |port: &Port, readable| scanner(port, "north-1").needs_heartbeat(port.ledger.now(), readable);
+    let needed =
+        |port: &Port, readable| scanner(port, "north-1").should_replicate_heartbeat(port.ledger.now(), readable);
     assert_eq!((needed(&port, true), needed(&port, false)), (false, true));
     port.wait(MINUTE_MS / 2);
     assert_eq!((state(&port), needed(&port, true)), (ScannerState::Ok, true));
@@ -465,7 +468,7 @@ fn a_silent_gateway_and_an_unreadable_folder_raise_an_alarm_until_the_next_good_
 #[apply(from_v6!)]
 fn scanner_drift_chart_records_its_lane_and_survives_changes_to_other_lanes(version: Version) {
     let mut port = port(version, None);
-    let reference = WeightReference {
+    let reference = WeightBaseline {
         modality: Modality::Radiography,
         low: -2_000,
         high: 2_000,
@@ -474,7 +477,7 @@ fn scanner_drift_chart_records_its_lane_and_survives_changes_to_other_lanes(vers
         rise_toll: 500_000,
         fall_toll: 500_000,
     };
-    let watch = Some(Watch {
+    let drift_baseline = Some(DriftBaseline {
         shift_permille: 1_000,
         limit: 3_000_000,
         weights: vec![reference],
@@ -483,14 +486,14 @@ fn scanner_drift_chart_records_its_lane_and_survives_changes_to_other_lanes(vers
         port_tier: Tier::Release,
     });
     port.adopt(Policy {
-        watch,
+        watch: drift_baseline,
         ..active_policy(&port)
     });
     queue_for_scan(&mut port, CONTAINER);
     scan(&mut port, 1, CONTAINER, CLEAN);
-    settle(&mut port, CONTAINER);
+    run_pipeline(&mut port, CONTAINER);
     let key = ChartKey::Device("north-1".parse().unwrap());
-    let chart_lane = |port: &Port| port.ledger.charts().get(&key).map(|chart| chart.lane);
+    let chart_lane = |port: &Port| port.ledger.drift_charts().get(&key).map(|chart| chart.lane);
 
     install(&mut port, spec("portal", "north"), Some(GATE_LANE), &[]).unwrap();
     assert_eq!(chart_lane(&port), Some(Some(AUTO_LANE)));
@@ -505,9 +508,12 @@ fn canary_applies_only_to_scans_on_its_lanes(version: Version) {
         let mut port = port(version, None);
         let run = start_canary(&mut port, lanes);
         queue_for_scan(&mut port, CONTAINER);
-        assert!(!port.ledger.awaits_assessment(&port.case(CONTAINER)));
+        assert!(!port.ledger.awaits_canary_assessment(&port.case(CONTAINER)));
         scan(&mut port, 1, CONTAINER, CLEAN);
-        assert_eq!(port.ledger.awaits_assessment(&port.case(CONTAINER)), is_in_canary);
+        assert_eq!(
+            port.ledger.awaits_canary_assessment(&port.case(CONTAINER)),
+            is_in_canary
+        );
         if is_in_canary {
             assess(&mut port, run, CONTAINER, CONTRABAND);
         }
@@ -532,9 +538,9 @@ fn new_scan_needs_new_canary_assessment(version: Version) {
     queue_for_scan(&mut port, CONTAINER);
     scan(&mut port, 1, CONTAINER, CLEAN);
     assess(&mut port, run, CONTAINER, CLEAN - 1);
-    assert!(!port.ledger.awaits_assessment(&port.case(CONTAINER)));
+    assert!(!port.ledger.awaits_canary_assessment(&port.case(CONTAINER)));
     scan(&mut port, 2, CONTAINER, CLEAN);
-    assert!(port.ledger.awaits_assessment(&port.case(CONTAINER)));
+    assert!(port.ledger.awaits_canary_assessment(&port.case(CONTAINER)));
     port.assert_consistent();
 }
 
@@ -544,7 +550,7 @@ fn candidate_algorithm_evidence_is_added_to_scan_and_manifest_evidence(version: 
     queue_for_scan(&mut port, CONTAINER);
     scan(&mut port, 1, CONTAINER, CLEAN);
     let before_conclusion = port.case(CONTAINER);
-    settle(&mut port, CONTAINER);
+    run_pipeline(&mut port, CONTAINER);
     let algorithm = Modality::Custom("vendor".parse().unwrap());
     for case in [before_conclusion, port.case(CONTAINER)] {
         let scored = Evidence {

@@ -5,7 +5,7 @@ use portcullis_domain::command::VisitCommand;
 use portcullis_domain::evidence::{SampleFinding, ThreatFamily, Weights};
 use portcullis_domain::id::{LaneId, SampleNo};
 use portcullis_domain::outcome::RefusalReason;
-use portcullis_domain::scan::placeholder;
+use portcullis_domain::scan::placeholder_number;
 use portcullis_driver::from_v6;
 
 use super::*;
@@ -58,7 +58,7 @@ fn portal_record_with(
     change: impl FnOnce(&mut Scan, &mut Vec<Evidence>),
 ) -> String {
     let id = Digest::of(&to_bytes(&number));
-    let (scanner, equipment) = ("portal".parse().unwrap(), placeholder(id, 0));
+    let (scanner, equipment) = ("portal".parse().unwrap(), placeholder_number(id, 0));
     let mut scan = Scan {
         id,
         revision: id,
@@ -69,7 +69,7 @@ fn portal_record_with(
         captured_at,
         named: equipment.clone(),
         fingerprint: None,
-        ..record(port, 0, CONTAINER)
+        ..scan_record(port, 0, CONTAINER)
     };
     let weight = if is_alarm { CONTRABAND } else { CLEAN };
     let mut evidence = Evidence {
@@ -77,7 +77,7 @@ fn portal_record_with(
         captured_at,
         ..image(port, "portal/portal", CLEAN)
     };
-    evidence.steps[0].weights = Weights::ZERO.with(ThreatFamily::Nuclear, weight);
+    evidence.steps[0].weights = Weights::ZERO.with_weight(ThreatFamily::Nuclear, weight);
     let alarm_findings = [
         (FindingCode::GammaAlarm, ""),
         (FindingCode::NuclideFound, "Cs137 5120 counts"),
@@ -124,7 +124,7 @@ fn x_ray(port: &mut Port, container: &str, captured_at: Timestamp) {
         revision: id,
         captured_at,
         fingerprint: None,
-        ..record(port, 0, container)
+        ..scan_record(port, 0, container)
     };
     submit(port, &scan, CLEAN);
 }
@@ -140,7 +140,7 @@ fn an_alarm_before_the_image_stops_its_truck_until_two_officers_release_it(versi
     let now = port.ledger.now();
     let unidentified = portal_record(&mut port, 1, after(now, -4 * SECOND_MS), true);
     x_ray(&mut port, CONTAINER, now);
-    assert_eq!(settle(&mut port, CONTAINER), Stage::UnderReview);
+    assert_eq!(run_pipeline(&mut port, CONTAINER), Stage::UnderReview);
     assert_eq!(port.case(CONTAINER).radiation_alarm().unwrap().nuclides, ["Cs-137"]);
     assert!(alarms(&mut port).contains(&format!("radiation:{CONTAINER}")));
     let candidates = port.ledger.scan_candidates(&port.case(&unidentified));
@@ -160,13 +160,13 @@ fn a_late_alarm_revokes_a_release_or_reports_that_the_container_has_left(version
     for container in [CONTAINER, OTHER_CONTAINER] {
         declare(&mut port, container, container);
         x_ray(&mut port, container, now);
-        assert_eq!(settle(&mut port, container), Stage::Released);
+        assert_eq!(run_pipeline(&mut port, container), Stage::Released);
     }
     port.depart(OTHER_CONTAINER).unwrap();
     port.wait(HOUR_MS);
     portal_record(&mut port, 1, now, true);
     assert!(is_stopped_for_radiation(&port, CONTAINER));
-    assert_eq!(port.leaves.last().unwrap().event.clearance(), Some(false));
+    assert_eq!(port.leaves.last().unwrap().event.clearance_change(), Some(false));
     assert!(alarms(&mut port).contains(&format!("late:{OTHER_CONTAINER}")));
     port.assert_consistent();
 }
@@ -196,7 +196,7 @@ fn alarm_applies_only_on_same_lane_and_within_time_window(version: Version) {
                 }
             }
             assert_eq!(
-                settle(&mut port, CONTAINER) != Stage::Released,
+                run_pipeline(&mut port, CONTAINER) != Stage::Released,
                 is_stopped,
                 "{offset_ms:?} {portal_s}"
             );
@@ -221,7 +221,7 @@ fn an_alarm_stops_a_container_whose_pass_on_the_same_lane_is_live(version: Versi
     let mut port = port(version, None);
     install_portal(&mut port, SCANNING_LANE, None, None).unwrap();
     declare(&mut port, CONTAINER, "M");
-    settle(&mut port, CONTAINER);
+    run_pipeline(&mut port, CONTAINER);
     let now = port.ledger.now();
     portal_record(&mut port, 1, now, true);
     assert_eq!(port.pass(CONTAINER, SCANNING_LANE), Ok(Stage::UnderReview));
@@ -236,7 +236,7 @@ fn an_alarm_stops_a_container_that_is_announced_only_later(version: Version) {
     x_ray(&mut port, CONTAINER, now);
     portal_record(&mut port, 1, now, true);
     declare(&mut port, CONTAINER, "M");
-    assert_ne!(settle(&mut port, CONTAINER), Stage::Released);
+    assert_ne!(run_pipeline(&mut port, CONTAINER), Stage::Released);
     assert!(is_stopped_for_radiation(&port, CONTAINER));
     port.assert_consistent();
 }
@@ -252,7 +252,7 @@ fn alarm_applies_to_later_image_even_if_its_case_was_closed(version: Version) {
         .unwrap();
     assert_eq!(port.ledger.open_inspection(&id(&unidentified)), None);
     x_ray(&mut port, CONTAINER, now);
-    assert_eq!(settle(&mut port, CONTAINER), Stage::UnderReview);
+    assert_eq!(run_pipeline(&mut port, CONTAINER), Stage::UnderReview);
     assert!(is_stopped_for_radiation(&port, CONTAINER));
     port.assert_consistent();
 }
@@ -263,7 +263,7 @@ fn vendor_alarm_without_readings_stops_truck_and_worse_revision_revokes_release(
     declare(&mut port, CONTAINER, "M");
     let now = port.ledger.now();
     x_ray(&mut port, CONTAINER, now);
-    assert_eq!(settle(&mut port, CONTAINER), Stage::Released);
+    assert_eq!(run_pipeline(&mut port, CONTAINER), Stage::Released);
     portal_record_with(&mut port, 1, now, false, |scan, evidence| {
         scan.findings
             .push(Finding::new(FindingCode::RecognitionAlarm, "record", "gamma"));
@@ -297,7 +297,7 @@ fn inconclusive_record_needs_review_but_stops_no_container(version: Version) {
         x_ray(&mut port, CONTAINER, now);
         let unidentified = portal_record_with(&mut port, 1, now, false, |_, evidence| add_defect(&mut evidence[0]));
         assert_eq!(
-            (port.stage(&unidentified), settle(&mut port, CONTAINER)),
+            (port.stage(&unidentified), run_pipeline(&mut port, CONTAINER)),
             (Stage::UnderReview, Stage::Released)
         );
     }
@@ -313,10 +313,10 @@ fn expired_clean_record_resubmitted_with_number_is_not_a_duplicate(version: Vers
     declare(&mut port, CONTAINER, "M");
     let resubmitted = Scan {
         fingerprint,
-        ..record(&port, 2, CONTAINER)
+        ..scan_record(&port, 2, CONTAINER)
     };
     submit(&mut port, &resubmitted, CLEAN);
-    assert_eq!(settle(&mut port, CONTAINER), Stage::Released);
+    assert_eq!(run_pipeline(&mut port, CONTAINER), Stage::Released);
 }
 
 #[apply(from_v6!)]
@@ -337,7 +337,7 @@ fn a_nearby_alarm_cannot_be_detached_from_a_container(version: Version) {
     x_ray(&mut port, CONTAINER, now);
     portal_record(&mut port, 1, now, true);
     let case = port.case(CONTAINER);
-    assert_eq!(case.flaw_of(&case.scans[1]), Some(Flaw::Nearby));
+    assert_eq!(case.flaw_of(&case.scans[1]), Some(ScanFlaw::Nearby));
     command(
         &mut port,
         ScanCommand::Detach {
@@ -354,21 +354,21 @@ fn clean_record_needs_officer_only_if_required_and_not_joinable(version: Version
     let mut port = port_with_portal(version);
     let now = port.ledger.now();
     let optional = portal_record(&mut port, 1, now, false);
-    assert_eq!(settle(&mut port, &optional), Stage::Profiled);
+    assert_eq!(run_pipeline(&mut port, &optional), Stage::Profiled);
     port.wait(HOUR_MS + 1000);
     assert_eq!(alarms(&mut port), [""; 0]);
     assert_eq!(port.ledger.open_inspection(&id(&optional)), None);
 
     port.adopt(policy(None));
     let joinable = portal_record(&mut port, 3, now, false);
-    assert_eq!(settle(&mut port, &joinable), Stage::Profiled);
+    assert_eq!(run_pipeline(&mut port, &joinable), Stage::Profiled);
     install_portal(&mut port, LaneId(30), None, None).unwrap();
     declare(&mut port, CONTAINER, "M");
     let now = port.ledger.now();
     x_ray(&mut port, CONTAINER, now);
     let required = portal_record(&mut port, 2, now, false);
     assert_eq!(
-        (port.stage(&required), settle(&mut port, CONTAINER)),
+        (port.stage(&required), run_pipeline(&mut port, CONTAINER)),
         (Stage::UnderReview, Stage::Queued)
     );
     port.assert_consistent();

@@ -1,7 +1,7 @@
 //! Tests that a suspicious scan result, or the requirement for a scan, is never lost.
 
 use portcullis_domain::command::VisitCommand;
-use portcullis_domain::explanation::Control;
+use portcullis_domain::explanation::Circumstance;
 use portcullis_domain::id::ClusterId;
 
 use super::*;
@@ -18,14 +18,14 @@ fn with_alarm(mut scan: Scan) -> Scan {
 
 /// Revises the first record with a clean image of `container`, and detaches the record from any other container.
 fn rewrite(port: &mut Port, image: u8, container: &str) {
-    let (id, revision) = (record(port, 1, container).id, Digest([9; 32]));
+    let (id, revision) = (scan_record(port, 1, container).id, Digest([9; 32]));
     let update = Scan {
         id,
         revision,
-        ..record(port, image, container)
+        ..scan_record(port, image, container)
     };
     submit(port, &update, CLEAN);
-    for (inspection, equipment) in port.ledger.misattached(id, &[update.named]) {
+    for (inspection, equipment) in port.ledger.misattached_visits(id, &[update.named]) {
         command(
             port,
             ScanCommand::Detach {
@@ -44,15 +44,15 @@ fn the_next_visit_inherits_the_suspicion_of_a_closed_one(version: Version) {
             let mut port = port_without_scan_budget(version);
             if announced {
                 declare(&mut port, CONTAINER, "M");
-                settle(&mut port, CONTAINER);
+                run_pipeline(&mut port, CONTAINER);
             }
-            let flagged = with_alarm(record(&port, 1, CONTAINER));
+            let flagged = with_alarm(scan_record(&port, 1, CONTAINER));
             submit(&mut port, &flagged, weight);
             let (inspection, reason) = (port.case(CONTAINER).no, "not in the yard".to_owned());
             port.external("ana", ExternalBody::Visit(VisitCommand::Close { inspection, reason }))
                 .unwrap();
             declare(&mut port, CONTAINER, "M");
-            assert_eq!(settle(&mut port, CONTAINER), stage);
+            assert_eq!(run_pipeline(&mut port, CONTAINER), stage);
             port.assert_consistent();
         }
     }
@@ -63,10 +63,10 @@ fn vendor_alarm_survives_update_and_moves_to_corrected_number(version: Version) 
     for first in [CONTAINER, MISREAD, OTHER_CONTAINER] {
         let mut port = port(version, None);
         declare(&mut port, CONTAINER, "M");
-        let flagged = with_alarm(record(&port, 1, first));
+        let flagged = with_alarm(scan_record(&port, 1, first));
         submit(&mut port, &flagged, CLEAN);
         rewrite(&mut port, 1, CONTAINER);
-        assert_eq!(settle(&mut port, CONTAINER), Stage::UnderReview);
+        assert_eq!(run_pipeline(&mut port, CONTAINER), Stage::UnderReview);
         assert_eq!(port.case(CONTAINER).scans[0].scan.findings, flagged.findings);
         assert_eq!(port.ledger.inspections_from(InspectionNo(0)).count(), 1);
         port.assert_consistent();
@@ -75,19 +75,22 @@ fn vendor_alarm_survives_update_and_moves_to_corrected_number(version: Version) 
 
 #[apply(from_v5!)]
 fn case_stays_held_when_update_replaces_suspicious_image(version: Version) {
-    for (first, control) in [(CONTAINER, Control::ScanRevised), (MISREAD, Control::Unidentified)] {
+    for (first, control) in [
+        (CONTAINER, Circumstance::ScanRevised),
+        (MISREAD, Circumstance::Unidentified),
+    ] {
         let mut port = port_without_scan_budget(version);
         declare(&mut port, CONTAINER, "M");
-        settle(&mut port, CONTAINER);
+        run_pipeline(&mut port, CONTAINER);
         scan(&mut port, 1, first, CONTRABAND);
         rewrite(&mut port, 2, CONTAINER);
         let case = port.case(first);
         assert_ne!(
-            headline(&case, None, Reader::Public).control,
-            Some(Control::ScanRevised)
+            headline(&case, None, HeadlineAudience::Public).control,
+            Some(Circumstance::ScanRevised)
         );
         assert_eq!(
-            (case.stage, headline(&case, None, Reader::Customs).control),
+            (case.stage, headline(&case, None, HeadlineAudience::Customs).control),
             (Stage::Held, Some(control))
         );
         port.assert_consistent();
@@ -116,17 +119,17 @@ fn a_referral_needs_a_scan_that_was_captured_after_it(version: Version) {
     let mut port = port_without_scan_budget(version);
     declare(&mut port, CONTAINER, "M");
     scan(&mut port, 1, CONTAINER, CLEAN);
-    assert_eq!(settle(&mut port, CONTAINER), Stage::Released);
-    let buffered = record(&port, 2, CONTAINER);
+    assert_eq!(run_pipeline(&mut port, CONTAINER), Stage::Released);
+    let buffered = scan_record(&port, 2, CONTAINER);
     port.wait(HOUR_MS);
     port.refer(CONTAINER, Channel::Scan).unwrap();
     submit(&mut port, &buffered, CLEAN);
-    assert_eq!(settle(&mut port, CONTAINER), Stage::Queued);
+    assert_eq!(run_pipeline(&mut port, CONTAINER), Stage::Queued);
     scan(&mut port, 3, CONTAINER, CLEAN);
     // A later selection does not invalidate the scan.
     port.wait(HOUR_MS);
     declare(&mut port, CONTAINER, "N");
-    assert_eq!(settle(&mut port, CONTAINER), Stage::Released);
+    assert_eq!(run_pipeline(&mut port, CONTAINER), Stage::Released);
     port.assert_consistent();
 }
 
@@ -135,17 +138,17 @@ fn redated_stale_image_cannot_release_but_can_hold_container(version: Version) {
     for (weight, stage) in [(CLEAN, Stage::Queued), (CONTRABAND, Stage::Held)] {
         let mut port = port(version, None);
         declare(&mut port, CONTAINER, "M");
-        let mut old = record(&port, 1, CONTAINER);
+        let mut old = scan_record(&port, 1, CONTAINER);
         old.captured_at.0 -= 72 * HOUR_MS;
         submit(&mut port, &old, weight);
         let mut near_duplicate = Scan {
             fingerprint: old.fingerprint,
-            ..record(&port, 2, CONTAINER)
+            ..scan_record(&port, 2, CONTAINER)
         };
         near_duplicate.fingerprint.as_mut().unwrap().0[0] ^= 0xff;
         let redated = Scan {
             revision: Digest([9; 32]),
-            ..record(&port, 1, CONTAINER)
+            ..scan_record(&port, 1, CONTAINER)
         };
         submit(&mut port, &redated, weight);
         submit(&mut port, &near_duplicate, weight);
@@ -157,7 +160,7 @@ fn redated_stale_image_cannot_release_but_can_hold_container(version: Version) {
                 .times,
             1
         );
-        assert_eq!(settle(&mut port, CONTAINER), stage);
+        assert_eq!(run_pipeline(&mut port, CONTAINER), stage);
         port.assert_consistent();
     }
 }
@@ -167,12 +170,12 @@ fn copied_image_with_contraband_does_not_satisfy_required_scan(version: Version)
     let mut port = port_with_released(version, OTHER_CONTAINER);
     declare(&mut port, CONTAINER, "M");
     let copy = Scan {
-        fingerprint: record(&port, 1, CONTAINER).fingerprint,
-        ..record(&port, 2, CONTAINER)
+        fingerprint: scan_record(&port, 1, CONTAINER).fingerprint,
+        ..scan_record(&port, 2, CONTAINER)
     };
     submit(&mut port, &copy, CONTRABAND);
     assert_eq!(
-        (settle(&mut port, CONTAINER), alarms(&mut port)),
+        (run_pipeline(&mut port, CONTAINER), alarms(&mut port)),
         (Stage::Queued, vec![format!("scan:{CONTAINER}")])
     );
 }
@@ -186,7 +189,7 @@ fn restore_preserves_last_record_time_of_each_scanner(version: Version) {
         port.ledger.log().size(),
         port.ledger.log().root(),
     );
-    port.ledger = port.ledger.detached();
+    port.ledger = port.ledger.clone_for_restore();
     let (former, cluster) = (ClusterId([1; 16]), ClusterId([2; 16]));
     port.cluster(ClusterCommand::Restore {
         cluster,
@@ -212,7 +215,7 @@ fn suspicious_scan_emits_permit_cancelled_event(version: Version) {
     port.external("ana", ExternalBody::Visit(permit)).unwrap();
     scan(&mut port, 2, CONTAINER, CLEAN);
     assert!(port.case(CONTAINER).visit.permit.is_some());
-    let suspicious = with_alarm(record(&port, 3, CONTAINER));
+    let suspicious = with_alarm(scan_record(&port, 3, CONTAINER));
     submit(&mut port, &suspicious, CLEAN);
     let cancellations = port
         .leaves
@@ -226,7 +229,7 @@ fn suspicious_scan_emits_permit_cancelled_event(version: Version) {
 fn returned_container_resumes_its_visit_only_after_new_scan(version: Version) {
     for is_scanned in [false, true] {
         let mut port = port_with_released(version, CONTAINER);
-        let suspicious = with_alarm(record(&port, 2, CONTAINER));
+        let suspicious = with_alarm(scan_record(&port, 2, CONTAINER));
         submit(&mut port, &suspicious, CLEAN);
         let (equipment, gate) = (id(CONTAINER), "road".to_owned());
         port.external("gate", ExternalBody::RecordExit { equipment, gate })
@@ -261,9 +264,9 @@ fn dual_view_record_releases_only_after_both_views_are_delivered() {
         let scan = Scan {
             revision: Digest::of(&to_bytes(&second)),
             files: files.to_vec(),
-            ..record(&port, 1, CONTAINER)
+            ..scan_record(&port, 1, CONTAINER)
         };
         submit(&mut port, &scan, CLEAN);
-        assert_eq!(settle(&mut port, CONTAINER), stage);
+        assert_eq!(run_pipeline(&mut port, CONTAINER), stage);
     }
 }

@@ -30,7 +30,7 @@ pub(super) struct Variant {
 }
 
 impl Variant {
-    pub(super) fn since(&self) -> Version {
+    pub(super) fn min_version(&self) -> Version {
         self.rule.map_or(Version::V1, Rule::since)
     }
 
@@ -81,7 +81,7 @@ impl Script {
                     continue;
                 }
                 let variant = Variant::parse_clause(line, text.strip_prefix("  since ").ok_or_else(misplaced)?)?;
-                if variant.since() <= previous.since() {
+                if variant.min_version() <= previous.min_version() {
                     return Err(format!("line {line}: clauses must be in ascending order of version"));
                 }
                 step.variants.push(variant);

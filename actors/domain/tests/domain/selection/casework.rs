@@ -13,16 +13,16 @@ use portcullis_domain::outcome::RefusalReason;
 use portcullis_domain::version::Version;
 use portcullis_driver::{from_v3, from_v6};
 
-use super::BOX;
+use super::CONTAINER;
 use super::port::{NOTE, Port, SCANNING_LANE, id, policy};
 
 /// Creates a port with one scanned container, whose `modality` evidence has the given nuclear `weight` and `findings`.
 fn port_with_scan(version: Version, modality: Modality, weight: i32, findings: &[(FindingCode, &str)]) -> Port {
-    let mut port = Port::at(version, None);
-    port.announce(BOX, "DE");
+    let mut port = Port::at_version(version, None);
+    port.announce(CONTAINER, "DE");
     let change = |evidence: &mut Evidence| {
         if evidence.modality == modality {
-            evidence.steps[0].weights = Weights::ZERO.with(ThreatFamily::Nuclear, weight);
+            evidence.steps[0].weights = Weights::ZERO.with_weight(ThreatFamily::Nuclear, weight);
             evidence
                 .findings
                 .extend(findings.iter().map(|(code, detail)| SampleFinding {
@@ -31,7 +31,7 @@ fn port_with_scan(version: Version, modality: Modality, weight: i32, findings: &
                 }));
         }
     };
-    port.pass_with(BOX, SCANNING_LANE, change).unwrap();
+    port.pass_with(CONTAINER, SCANNING_LANE, change).unwrap();
     port
 }
 
@@ -48,22 +48,28 @@ fn port_with_radioactive_source(version: Version) -> Port {
 #[apply(from_v3!)]
 fn a_source_raises_an_alarm_that_names_its_nuclides_until_the_container_is_seized(version: Version) {
     let mut port = port_with_radioactive_source(version);
-    let key = AlarmKey::Radiation(id(BOX));
+    let key = AlarmKey::Radiation(id(CONTAINER));
     let detail = &port.ledger.alarms().get(&key).unwrap().detail;
-    assert!(detail.contains(BOX) && detail.contains("Cs-137, Co-60"), "{detail}");
-    port.adjudicate(BOX, Ruling::Seize).unwrap();
+    assert!(
+        detail.contains(CONTAINER) && detail.contains("Cs-137, Co-60"),
+        "{detail}"
+    );
+    port.adjudicate(CONTAINER, Ruling::Seize).unwrap();
     assert_eq!(port.ledger.alarms().get(&key), None);
-    assert!(port.case(BOX).radiation_alarm().is_some(), "the case keeps its alarm");
+    assert!(
+        port.case(CONTAINER).radiation_alarm().is_some(),
+        "the case keeps its alarm"
+    );
     port.assert_consistent();
 }
 
 #[apply(from_v6!)]
 fn neutron_alarm_in_live_pass_stops_container_even_without_policy_rule(version: Version) {
-    let mut port = Port::at(version, None);
+    let mut port = Port::at_version(version, None);
     let mut lenient = policy(None);
     lenient.findings.clear();
     port.adopt(lenient);
-    port.announce(BOX, "DE");
+    port.announce(CONTAINER, "DE");
     let add_neutrons = |evidence: &mut Evidence| {
         if evidence.modality == Modality::Radiation {
             evidence.findings.push(SampleFinding {
@@ -72,8 +78,11 @@ fn neutron_alarm_in_live_pass_stops_container_even_without_policy_rule(version: 
             });
         }
     };
-    assert_eq!(port.pass_with(BOX, SCANNING_LANE, add_neutrons), Ok(Stage::UnderReview));
-    assert!(port.ledger.alarms().get(&AlarmKey::Radiation(id(BOX))).is_some());
+    assert_eq!(
+        port.pass_with(CONTAINER, SCANNING_LANE, add_neutrons),
+        Ok(Stage::UnderReview)
+    );
+    assert!(port.ledger.alarms().get(&AlarmKey::Radiation(id(CONTAINER))).is_some());
     port.assert_consistent();
 }
 
@@ -90,15 +99,18 @@ fn harmless_radiation_and_dense_objects_raise_no_radiation_alarm(version: Versio
         ),
         (port_with_scan(version, Modality::Radiography, 40_000, &[]), Stage::Held),
     ] {
-        assert_eq!((port.stage(BOX), port.case(BOX).radiation_alarm()), (stage, None));
-        assert_eq!(port.ledger.alarms().get(&AlarmKey::Radiation(id(BOX))), None);
+        assert_eq!(
+            (port.stage(CONTAINER), port.case(CONTAINER).radiation_alarm()),
+            (stage, None)
+        );
+        assert_eq!(port.ledger.alarms().get(&AlarmKey::Radiation(id(CONTAINER))), None);
     }
 }
 
 #[apply(from_v3!)]
 fn case_can_be_reassigned_with_notes_and_encodings_are_stable(version: Version) {
     let mut port = port_with_radioactive_source(version);
-    let (inspection, facts) = (port.case(BOX).no, port.case(BOX).facts_version());
+    let (inspection, facts_version) = (port.case(CONTAINER).no, port.case(CONTAINER).facts_version());
     let reserve = ExternalBody::Reserve {
         inspection,
         lasts_ms: 60_000,
@@ -115,7 +127,7 @@ fn case_can_be_reassigned_with_notes_and_encodings_are_stable(version: Version) 
     };
     let add = |text, mark| T::AddNote { inspection, text, mark };
     port.targeting("ben", add(Some(NOTE), Some(mark))).unwrap();
-    let note = port.case(BOX).targeting.notes[0].entry;
+    let note = port.case(CONTAINER).targeting.notes[0].entry;
     port.targeting("ben", T::RetractNote { inspection, note }).unwrap();
     let to = Some("ana".parse().unwrap());
     port.targeting("sam", T::Reassign { inspection, to }).unwrap();
@@ -133,12 +145,12 @@ fn case_can_be_reassigned_with_notes_and_encodings_are_stable(version: Version) 
         &Vec::from_iter(kinds.zip(port.leaves[leaves..].to_vec())),
     );
 
-    let case = port.case(BOX);
+    let case = port.case(CONTAINER);
     assert!(case.targeting.notes[0].retracted);
-    assert_eq!(case.reserved(port.ledger.now()).unwrap().by.as_str(), "ana");
+    assert_eq!(case.active_reservation(port.ledger.now()).unwrap().by.as_str(), "ana");
     assert_eq!(
         case.facts_version(),
-        facts,
+        facts_version,
         "a note does not invalidate an open decision form"
     );
     assert_eq!(

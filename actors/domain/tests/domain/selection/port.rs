@@ -20,7 +20,7 @@ use portcullis_domain::placement::ActorKey;
 use portcullis_domain::policy::{Policy, Requirement, Scope, Tier};
 use portcullis_domain::rebuilding::rebuild;
 use portcullis_domain::selection::draw::SecretKey;
-use portcullis_domain::selection::{Channel, Inputs, SelectionPolicy};
+use portcullis_domain::selection::{Channel, SelectionInputs, SelectionPolicy};
 use portcullis_domain::targeting::{Action, BinaryOp, Condition, Expr, Field, RuleSpec};
 use portcullis_domain::version::{Rule, Version};
 use portcullis_driver::{LedgerDriver, build};
@@ -49,7 +49,7 @@ impl DerefMut for Port {
     }
 }
 
-pub(crate) fn reason(refusal: Refusal) -> RefusalReason {
+pub(crate) fn refusal_reason(refusal: Refusal) -> RefusalReason {
     refusal.reason
 }
 
@@ -67,24 +67,24 @@ pub(crate) fn policy(selection: Option<SelectionPolicy>) -> Policy {
     Policy {
         required: vec![required(Modality::Radiation), required(Modality::Radiography)],
         selection,
-        ..Policy::first()
+        ..Policy::initial()
     }
 }
 
 impl Port {
-    pub(crate) fn at(version: Version, selection: Option<SelectionPolicy>) -> Self {
-        let mut driver = LedgerDriver::at(version);
+    pub(crate) fn at_version(version: Version, selection: Option<SelectionPolicy>) -> Self {
+        let mut driver = LedgerDriver::at_version(version);
         let passive = build::lane(PASSIVE_LANE, "north", &[Modality::Radiation]);
         let scanning = build::lane(SCANNING_LANE, "north", &[Modality::Radiation, Modality::Radiography]);
         driver.install_lanes([passive, scanning]).unwrap();
-        driver.adopt(policy(selection)).unwrap();
+        driver.activate_policy(policy(selection)).unwrap();
         driver.set_draw_key(&DRAW_SECRET, Digest([0x55; 32])).unwrap();
         Self(driver)
     }
 
     /// Creates a port that selects no containers by risk or at random.
     pub(crate) fn without_budget(version: Version) -> Self {
-        Self::at(version, Some(SelectionPolicy::with_budget(0)))
+        Self::at_version(version, Some(SelectionPolicy::with_budget(0)))
     }
 
     /// Advances log time.
@@ -95,11 +95,11 @@ impl Port {
     }
 
     pub(crate) fn cluster(&mut self, command: ClusterCommand) -> CommandResult {
-        self.0.cluster(command).map_err(reason)
+        self.0.send_as_leader(command).map_err(refusal_reason)
     }
 
     pub(crate) fn external(&mut self, principal: &str, body: ExternalBody) -> CommandResult {
-        self.0.external(principal, body).map_err(reason)
+        self.0.send_external(principal, body).map_err(refusal_reason)
     }
 
     pub(crate) fn targeting(&mut self, principal: &str, command: TargetingCommand) -> CommandResult {
@@ -107,11 +107,11 @@ impl Port {
     }
 
     pub(crate) fn actor(&mut self, key: ActorKey, body: ActorBody) -> CommandResult {
-        self.0.actor(key, body).map_err(reason)
+        self.0.send_as_actor(key, body).map_err(refusal_reason)
     }
 
     pub(crate) fn adopt(&mut self, policy: Policy) {
-        self.0.adopt(policy).unwrap();
+        self.0.activate_policy(policy).unwrap();
     }
 
     pub(crate) fn case(&self, container: &str) -> Arc<Inspection> {
@@ -180,11 +180,13 @@ impl Port {
             } else {
                 -1000
             };
-            self.0.profile(case.no, build::narcotics(weight)).unwrap();
+            self.0
+                .record_manifest_weights(case.no, build::narcotics_weights(weight))
+                .unwrap();
         }
     }
 
-    pub(crate) fn select(&mut self, container: &str, inputs: Inputs) -> Stage {
+    pub(crate) fn select(&mut self, container: &str, inputs: SelectionInputs) -> Stage {
         self.0.select(self.case(container).no, &DRAW_SECRET, inputs).unwrap();
         self.stage(container)
     }
@@ -192,7 +194,7 @@ impl Port {
     /// Profiles the container and runs selection, as the fusion engine and the selector would.
     pub(crate) fn profile_and_select(&mut self, container: &str) -> Stage {
         self.profile(container);
-        self.select(container, Inputs::default())
+        self.select(container, SelectionInputs::default())
     }
 
     /// Runs a clean pass on `lane` and concludes the inspection.
@@ -208,11 +210,11 @@ impl Port {
         change: impl Fn(&mut Evidence),
     ) -> Result<Stage, RefusalReason> {
         let inspection = self.case(container).no;
-        self.start_pass(inspection, lane).map_err(reason)?;
-        let mut evidence = self.measure(lane, build::narcotics(-1000));
+        self.start_pass(inspection, lane).map_err(refusal_reason)?;
+        let mut evidence = self.sensor_evidence(lane, build::narcotics_weights(-1000));
         evidence.iter_mut().for_each(change);
-        self.finish_pass(inspection, lane, evidence).map_err(reason)?;
-        self.conclude(inspection).map_err(reason)?;
+        self.finish_pass(inspection, lane, evidence).map_err(refusal_reason)?;
+        self.conclude(inspection).map_err(refusal_reason)?;
         Ok(self.stage(container))
     }
 
@@ -281,7 +283,7 @@ impl Port {
         )
     }
 
-    pub(crate) fn approve_twice(&mut self, action: &Action) -> CommandResult {
+    pub(crate) fn approve_by_two_officers(&mut self, action: &Action) -> CommandResult {
         self.approve("ana", action)?;
         self.approve("ben", action)
     }
@@ -298,10 +300,10 @@ impl Port {
         )
     }
 
-    pub(crate) fn examine(&mut self, container: &str, found: bool) -> CommandResult {
+    pub(crate) fn examine(&mut self, container: &str, has_find: bool) -> CommandResult {
         let record = TargetingCommand::RecordExamination {
             inspection: self.case(container).no,
-            examination: examination(found),
+            examination: examination(has_find),
             correction: None,
             closed: None,
         };
@@ -332,7 +334,7 @@ impl Port {
     /// Asserts that the snapshot, the replayed log and the rebuilt inspections match the ledger, and that each
     /// selection can be re-derived.
     pub(crate) fn assert_consistent(&self) {
-        assert_eq!(crate::replay::rederive(&self.leaves), Ok(()));
+        assert_eq!(crate::replay::verify_by_replay(&self.leaves), Ok(()));
         assert_eq!(from_bytes::<Ledger>(&to_bytes(&self.ledger)).as_ref(), Ok(&self.ledger));
         let mut replayed = Ledger::new();
         // A later document can add findings that were not available to the conclusion.
@@ -354,17 +356,17 @@ impl Port {
             }
             replayed.replay(leaf.clone());
         }
-        assert_eq!(replayed.selection_days(), self.ledger.selection_days());
+        assert_eq!(replayed.daily_selection_stats(), self.ledger.daily_selection_stats());
         for case in self.ledger.inspections_from(InspectionNo(0)) {
             assert_eq!(replayed.inspection(case.no), Some(case));
             assert_eq!(self.rebuild_from_log(case.no), **case);
             if let Some(conclusion) = &case.conclusion {
-                let policy = self.ledger.policy_of(&conclusion.policy).unwrap();
+                let policy = self.ledger.policy_by_digest(&conclusion.policy).unwrap();
                 let mut concluded = Inspection::clone(case);
                 if let Some(findings) = findings_at_conclusion.remove(&case.no) {
                     concluded.findings = findings;
                 }
-                let rederived = concluded.judged_by(
+                let rederived = concluded.compute_verdict(
                     self.ledger.fusion_rule(),
                     policy,
                     &conclusion.evidence,
@@ -377,7 +379,7 @@ impl Port {
     }
 }
 
-pub(crate) fn examination(found: bool) -> Examination {
+pub(crate) fn examination(has_find: bool) -> Examination {
     let find = Find {
         family: ThreatFamily::Narcotics,
         goods: "cocaine".to_owned(),
@@ -389,7 +391,7 @@ pub(crate) fn examination(found: bool) -> Examination {
         method: Method::Full,
         examined_at: None,
         minutes: Some(90),
-        finds: Vec::from_iter(found.then_some(find)),
+        finds: Vec::from_iter(has_find.then_some(find)),
         new_seal: "C-17".to_owned(),
         notes: Some(NOTE),
     }

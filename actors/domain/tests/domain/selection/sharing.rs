@@ -5,14 +5,14 @@ use portcullis_domain::command::{ClusterCommand, TargetingCommand as T};
 use portcullis_domain::id::{Digest, ListName};
 use portcullis_domain::inspection::Stage;
 use portcullis_domain::outcome::RefusalReason as R;
-use portcullis_domain::selection::{Ground, Inputs};
-use portcullis_domain::sharing::{Change, ChangeKind, Partner, Terms};
+use portcullis_domain::selection::{Ground, SelectionInputs};
+use portcullis_domain::sharing::{Change, ChangeKind, Partner, ShareTerms};
 use portcullis_domain::targeting::ListVersion;
 use portcullis_domain::version::Version;
 use portcullis_driver::from_v3;
 
 use super::port::{CommandResult, Port};
-use super::{BOX, watchlist_hit_inputs};
+use super::{CONTAINER, watchlist_hit_inputs};
 
 const SECRET: Digest = Digest([5; 32]);
 
@@ -26,7 +26,7 @@ fn change(port: &mut Port, kind: ChangeKind) -> CommandResult {
 }
 
 fn grant(grantee: &str, quota: u32, secret: Digest) -> ChangeKind {
-    ChangeKind::Grant(Terms {
+    ChangeKind::Grant(ShareTerms {
         list: name("tips"),
         grantee: grantee.parse().unwrap(),
         quota,
@@ -52,7 +52,7 @@ fn charge(port: &mut Port, rotations: u32, identifiers: u32) -> Result<(), R> {
     port.cluster(command).map(drop)
 }
 
-fn with_list(version: Version) -> Port {
+fn port_with_list(version: Version) -> Port {
     let mut port = Port::without_budget(version);
     let list = ListVersion {
         name: name("tips"),
@@ -67,7 +67,7 @@ fn with_list(version: Version) -> Port {
 
 #[apply(from_v3!)]
 fn daily_quota_is_charged_atomically_and_not_reset_by_rotation_or_new_grant(version: Version) {
-    let port = &mut with_list(version);
+    let port = &mut port_with_list(version);
     change(port, grant("system/north", 10, SECRET)).unwrap();
     assert_eq!(
         [7, 4, 3].map(|size| charge(port, 0, size)),
@@ -84,7 +84,7 @@ fn daily_quota_is_charged_atomically_and_not_reset_by_rotation_or_new_grant(vers
     let (share, now) = (port.ledger.share(&name("north")).unwrap(), port.ledger.now());
     assert_eq!((share.terms.key, share.total), (SECRET.0, 12));
     assert_eq!(
-        [now, now.plus_millis(86_400_000)].map(|at| share.remaining(at)),
+        [now, now.plus_millis(86_400_000)].map(|at| share.remaining_quota(at)),
         [0, 12]
     );
 
@@ -100,7 +100,7 @@ fn share_requires_its_list_and_secret_and_cannot_change_grantee(version: Version
         change(&mut Port::without_budget(version), first.clone()),
         Err(R::UnknownList)
     );
-    let port = &mut with_list(version);
+    let port = &mut port_with_list(version);
     change(port, first).unwrap();
     assert_eq!(change(port, grant("system/other", 10, SECRET)), Err(R::InvalidArgument));
     let reason = "ended".to_owned();
@@ -118,31 +118,39 @@ fn share_requires_its_list_and_secret_and_cannot_change_grantee(version: Version
 fn unchecked_container_is_released_and_late_hit_revokes_release(version: Version) {
     let port = &mut Port::without_budget(version);
     change(port, partner()).unwrap();
-    port.announce_only(BOX, "DE");
-    port.profile(BOX);
-    let unchecked = || Inputs {
+    port.announce_only(CONTAINER, "DE");
+    port.profile(CONTAINER);
+    let unchecked = || SelectionInputs {
         unchecked: vec![name("north")],
-        ..Inputs::default()
+        ..SelectionInputs::default()
     };
-    let grounds = |port: &Port| port.case(BOX).targeting.selection.as_ref().unwrap().grounds.clone();
-    assert_eq!(port.select(BOX, unchecked()), Stage::Released);
+    let grounds = |port: &Port| {
+        port.case(CONTAINER)
+            .targeting
+            .selection
+            .as_ref()
+            .unwrap()
+            .grounds
+            .clone()
+    };
+    assert_eq!(port.select(CONTAINER, unchecked()), Stage::Released);
     assert_eq!(grounds(port), [Ground::NotChecked(name("north"))]);
-    assert!(!port.ledger.would_select(&port.case(BOX), &unchecked()));
+    assert!(!port.ledger.would_select(&port.case(CONTAINER), &unchecked()));
 
-    assert_eq!(port.select(BOX, watchlist_hit_inputs()), Stage::UnderReview);
+    assert_eq!(port.select(CONTAINER, watchlist_hit_inputs()), Stage::UnderReview);
     assert!(matches!(grounds(port)[..], [Ground::List(_)]));
 
     // Removing the partner does not turn "not checked" into "clear".
-    port.select(BOX, unchecked());
+    port.select(CONTAINER, unchecked());
     change(port, ChangeKind::RemovePartner).unwrap();
-    port.select(BOX, Inputs::default());
+    port.select(CONTAINER, SelectionInputs::default());
     assert!(grounds(port).contains(&Ground::NotChecked(name("north"))));
     port.assert_consistent();
 }
 
 #[apply(from_v3!)]
 fn sharing_encodings_are_stable(version: Version) {
-    let port = &mut with_list(version);
+    let port = &mut port_with_list(version);
     let (commands, leaves) = (port.commands.len(), port.leaves.len());
     change(port, grant("system/north", 10, SECRET)).unwrap();
     charge(port, 0, 3).unwrap();

@@ -21,11 +21,11 @@ impl ScenarioRunner {
         }
     }
 
-    pub(super) fn format_outcome(&self, application: &ApplyResult) -> String {
-        match &application.outcome {
+    pub(super) fn format_outcome(&self, result: &ApplyResult) -> String {
+        match &result.outcome {
             Outcome::Refused(refusal) => format!("refused {refusal}"),
             Outcome::Applied(applied) => {
-                let summary = match &application.entry {
+                let summary = match &result.entry {
                     Some(entry) => {
                         let leaf = entry.leaf();
                         let (no, kind) = (entry.no, leaf.event.kind());
@@ -285,7 +285,7 @@ impl ScenarioRunner {
     }
 
     pub(super) fn format_verdict(&self, verdict: &Verdict) -> String {
-        let reasons: Vec<_> = verdict.reasons.iter().map(describe).collect();
+        let reasons: Vec<_> = verdict.reasons.iter().map(describe_reason).collect();
         let stopped = if verdict.stopped { ", enough was known" } else { "" };
         format!(
             "{} at sample {}{stopped} ({})",
@@ -297,7 +297,7 @@ impl ScenarioRunner {
 
     pub(super) fn policy_name(&self, digest: &Digest) -> String {
         self.ledger
-            .policy_of(digest)
+            .policy_by_digest(digest)
             .map_or_else(|| digest.to_string(), |policy| policy.name.clone())
     }
 
@@ -306,7 +306,7 @@ impl ScenarioRunner {
         match case.stage {
             _ if self.ledger.may_leave(case) => format!("{}: open", case.equipment),
             Stage::Released => {
-                let gate = self.ledger.release_gate(case);
+                let gate = self.ledger.release_blockers(case);
                 format!("{}: stay closed, the release gate has {gate:?}", case.equipment)
             }
             other => format!("{}: stay closed, it is {other}", case.equipment),
@@ -315,7 +315,7 @@ impl ScenarioRunner {
 
     pub(super) fn explain(&self, case: &Inspection) -> Result<Vec<String>, Failure> {
         let conclusion = case.conclusion.as_ref().ok_or("the case has no conclusion")?;
-        let policy = self.ledger.policy_of(&conclusion.policy);
+        let policy = self.ledger.policy_by_digest(&conclusion.policy);
         let policy = policy.ok_or("policy not found")?;
         let explanation = explain(policy, case).ok_or("there is no explanation")?;
         let mut lines = vec![explanation.sentence.clone()];
@@ -371,10 +371,10 @@ impl ScenarioRunner {
 }
 
 fn format_sources(evidence: &[Evidence]) -> String {
-    let words: Vec<_> = evidence
+    let descriptions: Vec<_> = evidence
         .iter()
         .map(|source| {
-            let ability = source.total().map_or("", |step| step.ability.as_str());
+            let ability = source.final_step().map_or("", |step| step.ability.as_str());
             let codes: Vec<_> = source
                 .findings
                 .iter()
@@ -383,7 +383,7 @@ fn format_sources(evidence: &[Evidence]) -> String {
             format!("{} {ability}{}", source.modality, codes.concat())
         })
         .collect();
-    match words.as_slice() {
+    match descriptions.as_slice() {
         [] => String::new(),
         items => format!(", {}", items.join(", ")),
     }

@@ -7,7 +7,7 @@ use portcullis_domain::id::CommandNo;
 use portcullis_domain::version::Version;
 
 /// Translates cluster versions and command numbers between a script and a run of it.
-pub(crate) struct Translation {
+pub(crate) struct VersionTranslation {
     /// The version at which the pinned transcript ends.
     pinned: Version,
     /// The version at which this run ends.
@@ -15,10 +15,10 @@ pub(crate) struct Translation {
     /// The version at which this run's cluster is bootstrapped.
     initial: Version,
     /// The commands of this run that the pinned transcript does not have.
-    extra: BTreeSet<CommandNo>,
+    extra_commands: BTreeSet<CommandNo>,
 }
 
-impl Translation {
+impl VersionTranslation {
     /// Returns a translation that changes nothing.
     pub(crate) fn identity() -> Self {
         Self::new([], Version::V1, Version::V1)
@@ -30,7 +30,7 @@ impl Translation {
                 Some(Version::V1)
             } else if command.starts_with("activate version") {
                 // This command advances by exactly one version.
-                Version::of(1 + target.number() - pinned.number())
+                Version::from_number(1 + target.number() - pinned.number())
             } else {
                 None
             }
@@ -39,36 +39,36 @@ impl Translation {
             pinned,
             target,
             initial: initial.unwrap_or(target),
-            extra: BTreeSet::new(),
+            extra_commands: BTreeSet::new(),
         }
     }
 
-    pub(super) fn initial(&self) -> Version {
+    pub(super) fn initial_version(&self) -> Version {
         self.initial
     }
 
-    fn offset(&self) -> u32 {
+    fn version_offset(&self) -> u32 {
         self.target.number() - self.pinned.number()
     }
 
     /// Maps a version number in a command to this run. Versions below the pinned one stay as they are.
-    pub(super) fn version(&self, written: u32) -> u32 {
-        match written >= self.pinned.number() {
-            true => written + self.offset(),
-            false => written,
+    pub(super) fn translate_version(&self, script_version: u32) -> u32 {
+        match script_version >= self.pinned.number() {
+            true => script_version + self.version_offset(),
+            false => script_version,
         }
     }
 
     /// Records a command number that the pinned transcript does not have. The pinned run is never renumbered.
-    pub(super) fn add_extra(&mut self, command: CommandNo) {
-        if self.offset() > 0 {
-            self.extra.insert(command);
+    pub(super) fn add_extra_command(&mut self, command: CommandNo) {
+        if self.version_offset() > 0 {
+            self.extra_commands.insert(command);
         }
     }
 
     /// Rewrites a result line to use the script's versions and command numbers. Numbers above `latest` are literals
     /// from the script and are left unchanged.
-    pub(super) fn result(&self, line: &str, latest: CommandNo) -> String {
+    pub(super) fn translate_result(&self, line: &str, latest: CommandNo) -> String {
         let upgrades = self.initial != self.target;
         let line = match upgrades {
             true => line.replace(self.target.program(), self.pinned.program()),
@@ -79,9 +79,9 @@ impl Translation {
                 before.ends_with("version ") || (before.contains("version_activated") && before.ends_with(": "));
             // Inspection numbers and epochs are command numbers too.
             if [" c", " e", "insp-"].iter().any(|prefix| before.ends_with(prefix)) {
-                (number <= latest.0).then(|| self.command_number(number))
+                (number <= latest.0).then(|| self.translate_command_number(number))
             } else if upgrades && is_version && number >= u64::from(self.target.number()) {
-                Some((number - u64::from(self.offset())).to_string())
+                Some((number - u64::from(self.version_offset())).to_string())
             } else {
                 None
             }
@@ -90,9 +90,11 @@ impl Translation {
 
     /// Maps a command number to the script's numbering. Extra commands are numbered relative to the last pinned one, as
     /// in `80+1`.
-    fn command_number(&self, number: u64) -> String {
-        let pinned = number - self.extra.range(..=CommandNo(number)).count() as u64;
-        let consecutive = (0..=number).rev().take_while(|no| self.extra.contains(&CommandNo(*no)));
+    fn translate_command_number(&self, number: u64) -> String {
+        let pinned = number - self.extra_commands.range(..=CommandNo(number)).count() as u64;
+        let consecutive = (0..=number)
+            .rev()
+            .take_while(|no| self.extra_commands.contains(&CommandNo(*no)));
         match consecutive.count() {
             0 => pinned.to_string(),
             count => format!("{pinned}+{count}"),

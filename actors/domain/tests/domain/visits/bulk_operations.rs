@@ -11,7 +11,7 @@ use super::reports::{alarm_kinds, move_report, outbound, port, port_with_import,
 use super::*;
 use crate::selection::port::examination;
 
-fn change_call(port: &mut Port, from: &str, to: Option<&str>) -> CommandResult {
+fn change_vessel_call(port: &mut Port, from: &str, to: Option<&str>) -> CommandResult {
     let change = CallChange {
         call: vessel_call("1").unwrap(),
         terminal: from.parse().unwrap(),
@@ -21,7 +21,7 @@ fn change_call(port: &mut Port, from: &str, to: Option<&str>) -> CommandResult {
     visit_command(port, "ana", VisitCommand::ChangeCall(change))
 }
 
-fn withdraw(port: &mut Port, cause: &Cause) -> CommandResult {
+fn withdraw_with_two_officers(port: &mut Port, cause: &Cause) -> CommandResult {
     let command = VisitCommand::WithdrawCause {
         cause: cause.clone(),
         reason: "mistake".to_owned(),
@@ -34,7 +34,7 @@ fn withdraw(port: &mut Port, cause: &Cause) -> CommandResult {
     visit_command(port, "ben", command)
 }
 
-fn permit_to_south(port: &mut Port) {
+fn set_standing_permit_to_south(port: &mut Port) {
     let (from, to) = ("north".parse().unwrap(), "south".parse().unwrap());
     visit_command(
         port,
@@ -80,36 +80,42 @@ fn retract_find(port: &mut Port, container: &str) {
 #[apply(from_v5!)]
 fn holds_survive_moving_and_cancelling_a_vessel_call(version: Version) {
     let mut port = port_with_import(version);
-    for container in [SECOND, THIRD] {
+    for container in [CONTAINER_2, CONTAINER_3] {
         send(&mut port, container, manifest("1"));
     }
-    port.hold(THIRD).unwrap();
+    port.hold(CONTAINER_3).unwrap();
     port.external(
         "tos",
-        report_command(SECOND, "south", ReportKind::Refused, discharge("1")),
+        report_command(CONTAINER_2, "south", ReportKind::Refused, discharge("1")),
     )
     .unwrap();
     assert_eq!(
-        change_call(&mut port, "north", Some("south")),
+        change_vessel_call(&mut port, "north", Some("south")),
         Ok(Answer::Containers {
             changed: 2,
             unchanged: 1
         })
     );
-    let clearances = Vec::from_iter(port.leaves.iter().rev().take(2).map(|leaf| leaf.event.clearance()));
+    let clearances = Vec::from_iter(
+        port.leaves
+            .iter()
+            .rev()
+            .take(2)
+            .map(|leaf| leaf.event.clearance_change()),
+    );
     assert_eq!(clearances, [Some(false), Some(true)]);
     assert_eq!(
-        change_call(&mut port, "south", None),
+        change_vessel_call(&mut port, "south", None),
         Ok(Answer::Containers {
             changed: 1,
             unchanged: 1
         }),
         "the discharged container is unchanged"
     );
-    send(&mut port, THIRD, manifest("2"));
-    assert!(blockers(&port, THIRD).contains(&Blocker::Hold));
+    send(&mut port, CONTAINER_3, manifest("2"));
+    assert!(blockers(&port, CONTAINER_3).contains(&Blocker::Hold));
     assert_eq!(
-        change_call(&mut port, "east", None),
+        change_vessel_call(&mut port, "east", None),
         Err(RefusalReason::InvalidArgument)
     );
     port.assert_consistent();
@@ -119,14 +125,17 @@ fn holds_survive_moving_and_cancelling_a_vessel_call(version: Version) {
 fn cargo_can_move_to_feeder_vessel_after_documents_are_cancelled_in_either_order(version: Version) {
     for order in [["P", "M"], ["M", "P"]] {
         let mut port = port(version);
-        send(&mut port, BOX, inbound("1", plan("P", 12)));
-        send(&mut port, BOX, inbound("1", cuscar("M", COFFEE, 12)));
+        send(&mut port, CONTAINER, inbound("1", stowage_plan("P", 12)));
+        send(&mut port, CONTAINER, inbound("1", cuscar("M", COFFEE, 12)));
         for number in order {
-            port.profile_and_select(BOX);
+            port.profile_and_select(CONTAINER);
             crate::documents::cancel(&mut port, number).unwrap();
         }
-        assert_eq!(send_at(&mut port, BOX, "south", manifest("2")), Stage::Released);
-        assert_eq!(port.case(BOX).terminal.as_str(), "south");
+        assert_eq!(
+            send_at_terminal(&mut port, CONTAINER, "south", manifest("2")),
+            Stage::Released
+        );
+        assert_eq!(port.case(CONTAINER).terminal.as_str(), "south");
         port.assert_consistent();
     }
 }
@@ -135,20 +144,20 @@ fn cargo_can_move_to_feeder_vessel_after_documents_are_cancelled_in_either_order
 fn a_discharge_shows_shortlanded_and_overlanded_containers(version: Version) {
     let flags = |port: &Port| {
         Vec::from_iter(
-            calls(&port.ledger, |_| true)[0]
+            vessel_calls(&port.ledger, |_| true)[0]
                 .containers
                 .iter()
                 .map(|container| (container.shortlanded, container.overlanded)),
         )
     };
     let mut port = port(version);
-    send(&mut port, SECOND, manifest("1"));
+    send(&mut port, CONTAINER_2, manifest("1"));
     assert_eq!(flags(&port), [(false, false)]);
-    send(&mut port, BOX, manifest("1"));
-    send(&mut port, BOX, discharge("1"));
-    port.depart(BOX).unwrap();
+    send(&mut port, CONTAINER, manifest("1"));
+    send(&mut port, CONTAINER, discharge("1"));
+    port.depart(CONTAINER).unwrap();
     assert_eq!(flags(&port), [(true, false)]);
-    send(&mut port, THIRD, discharge("1"));
+    send(&mut port, CONTAINER_3, discharge("1"));
     assert_eq!(flags(&port), [(true, false), (false, true)]);
 }
 
@@ -156,20 +165,20 @@ fn a_discharge_shows_shortlanded_and_overlanded_containers(version: Version) {
 fn transhipment_under_standing_permit_stays_released_in_either_report_order(version: Version) {
     for gate_out_first in [true, false] {
         let mut port = port_with_import(version);
-        let no = port.case(BOX).no;
-        permit_to_south(&mut port);
-        send(&mut port, BOX, outbound("2", move_report()));
+        let no = port.case(CONTAINER).no;
+        set_standing_permit_to_south(&mut port);
+        send(&mut port, CONTAINER, outbound("2", move_report()));
         for gate_out in [gate_out_first, !gate_out_first] {
             match gate_out {
                 true => assert_eq!(
                     submit_move(&mut port, ReportKind::GateOut, move_report()),
                     Answer::Moving { inspection: no }
                 ),
-                false => drop(send_at(&mut port, BOX, "south", gate_in())),
+                false => drop(send_at_terminal(&mut port, CONTAINER, "south", gate_in())),
             }
         }
-        send(&mut port, BOX, discharge("1"));
-        let case = port.case(BOX);
+        send(&mut port, CONTAINER, discharge("1"));
+        let case = port.case(CONTAINER);
         assert_eq!(
             (case.no, case.stage, case.terminal.as_str()),
             (no, Stage::Released, "south")
@@ -183,10 +192,10 @@ fn transhipment_under_standing_permit_stays_released_in_either_report_order(vers
 fn a_standing_permit_covers_neither_an_import_nor_a_held_container(version: Version) {
     for held in [true, false] {
         let mut port = port_with_import(version);
-        permit_to_south(&mut port);
+        set_standing_permit_to_south(&mut port);
         if held {
-            send(&mut port, BOX, outbound("2", move_report()));
-            port.hold(BOX).unwrap();
+            send(&mut port, CONTAINER, outbound("2", move_report()));
+            port.hold(CONTAINER).unwrap();
         }
         assert!(
             matches!(submit_move(&mut port, ReportKind::GateOut, move_report()), Answer::Exit { free, .. } if free != held)
@@ -198,18 +207,21 @@ fn a_standing_permit_covers_neither_an_import_nor_a_held_container(version: Vers
 fn withdrawing_find_releases_bill_unless_another_find_remains(version: Version) {
     for other_find in [false, true] {
         let mut port = port_with_import(version);
-        for container in [SECOND, THIRD] {
+        for container in [CONTAINER_2, CONTAINER_3] {
             send(&mut port, container, manifest("1"));
         }
-        let mistaken_find = record_find(&mut port, SECOND);
+        let mistaken_find = record_find(&mut port, CONTAINER_2);
         if other_find {
-            record_find(&mut port, THIRD);
+            record_find(&mut port, CONTAINER_3);
         }
-        assert_eq!(withdraw(&mut port, &mistaken_find), Err(RefusalReason::WrongStage));
-        retract_find(&mut port, SECOND);
-        withdraw(&mut port, &mistaken_find).unwrap();
         assert_eq!(
-            blockers(&port, BOX),
+            withdraw_with_two_officers(&mut port, &mistaken_find),
+            Err(RefusalReason::WrongStage)
+        );
+        retract_find(&mut port, CONTAINER_2);
+        withdraw_with_two_officers(&mut port, &mistaken_find).unwrap();
+        assert_eq!(
+            blockers(&port, CONTAINER),
             Vec::from_iter(other_find.then_some(Blocker::RelatedFind))
         );
         port.assert_consistent();
@@ -219,13 +231,13 @@ fn withdrawing_find_releases_bill_unless_another_find_remains(version: Version) 
 #[apply(from_v5!)]
 fn earlier_find_applies_again_after_mistaken_find_is_withdrawn(version: Version) {
     let mut port = port_with_import(version);
-    send(&mut port, SECOND, manifest("1"));
-    record_find(&mut port, BOX);
-    let mistaken_find = record_find(&mut port, SECOND);
-    retract_find(&mut port, SECOND);
-    withdraw(&mut port, &mistaken_find).unwrap();
-    send(&mut port, THIRD, manifest("1"));
-    assert_eq!(blockers(&port, THIRD), [Blocker::RelatedFind]);
+    send(&mut port, CONTAINER_2, manifest("1"));
+    record_find(&mut port, CONTAINER);
+    let mistaken_find = record_find(&mut port, CONTAINER_2);
+    retract_find(&mut port, CONTAINER_2);
+    withdraw_with_two_officers(&mut port, &mistaken_find).unwrap();
+    send(&mut port, CONTAINER_3, manifest("1"));
+    assert_eq!(blockers(&port, CONTAINER_3), [Blocker::RelatedFind]);
     port.assert_consistent();
 }
 
@@ -241,22 +253,22 @@ fn withdrawing_watch_list_releases_containers_without_other_blockers(version: Ve
     };
     port.targeting("ana", TargetingCommand::ImportList(list.clone()))
         .unwrap();
-    for container in [BOX, SECOND, THIRD] {
+    for container in [CONTAINER, CONTAINER_2, CONTAINER_3] {
         send(&mut port, container, manifest("1"));
         let mut inputs = watchlist_hit_inputs();
-        inputs.hits[0].exact = container == SECOND;
+        inputs.hits[0].exact = container == CONTAINER_2;
         port.select(container, inputs);
     }
-    send(&mut port, THIRD, plan("P", 25));
+    send(&mut port, CONTAINER_3, stowage_plan("P", 25));
     assert_eq!(
-        withdraw(&mut port, &Cause::List(list.name.clone())),
+        withdraw_with_two_officers(&mut port, &Cause::List(list.name.clone())),
         Ok(Answer::Containers {
             changed: 3,
             unchanged: 0
         })
     );
     assert_eq!(
-        [BOX, SECOND, THIRD].map(|number| blockers(&port, number)),
+        [CONTAINER, CONTAINER_2, CONTAINER_3].map(|number| blockers(&port, number)),
         [vec![], vec![], vec![Blocker::Contradiction]]
     );
     assert_eq!(port.ledger.watch_lists().count(), 0);
@@ -264,7 +276,7 @@ fn withdrawing_watch_list_releases_containers_without_other_blockers(version: Ve
         port.targeting("ana", TargetingCommand::ImportList(list)),
         Err(RefusalReason::WrongStage)
     );
-    port.depart(SECOND).unwrap();
+    port.depart(CONTAINER_2).unwrap();
     port.assert_consistent();
 }
 
@@ -284,7 +296,7 @@ fn a_hold_that_has_not_reached_its_terminal_raises_an_alarm(version: Version) {
     let mut port = port_with_import(version);
     confirm_delivery(&mut port);
     assert!(!has_alarm_after_an_hour(&mut port));
-    port.hold(BOX).unwrap();
+    port.hold(CONTAINER).unwrap();
     assert!(has_alarm_after_an_hour(&mut port) && alarm_kinds(&port) == ["undelivered"]);
     confirm_delivery(&mut port);
     assert!(!has_alarm_after_an_hour(&mut port));
@@ -295,14 +307,14 @@ fn a_hold_that_has_not_reached_its_terminal_raises_an_alarm(version: Version) {
 fn reconciliation_encodings_are_stable(version: Version) {
     let mut port = port_with_import(version);
     confirm_delivery(&mut port);
-    permit_to_south(&mut port);
-    port.select(BOX, watchlist_hit_inputs());
-    withdraw(&mut port, &Cause::List("un".parse().unwrap())).unwrap();
-    let (inspection, bill) = (port.case(BOX).no, "B-9".parse().unwrap());
+    set_standing_permit_to_south(&mut port);
+    port.select(CONTAINER, watchlist_hit_inputs());
+    withdraw_with_two_officers(&mut port, &Cause::List("un".parse().unwrap())).unwrap();
+    let (inspection, bill) = (port.case(CONTAINER).no, "B-9".parse().unwrap());
     place_stop(&mut port, "eva", &stop_key(Agency::Police, "B-9")).unwrap();
     port.cluster(ClusterCommand::NoteBill { inspection, bill }).unwrap();
-    assert_eq!(blockers(&port, BOX), [Blocker::Stop]);
-    change_call(&mut port, "north", None).unwrap();
+    assert_eq!(blockers(&port, CONTAINER), [Blocker::Stop]);
+    change_vessel_call(&mut port, "north", None).unwrap();
     submit_move(&mut port, ReportKind::GateOut, move_report());
     let report_leaves = port
         .leaves

@@ -1,7 +1,7 @@
 //! Tests that a container on a consolidated master bill is not released until its house bills arrive (since cluster
 //! version 6).
 
-use portcullis_domain::document::{MANIFEST_FORMAT, check_format};
+use portcullis_domain::document::{MANIFEST_FORMAT_PREFIX, check_format};
 use portcullis_domain::instruction::Instruction;
 use portcullis_driver::from_v6;
 
@@ -11,13 +11,13 @@ use crate::documents::declare;
 
 fn in_asycuda_file(number: &str, mut manifest: Manifest) -> Manifest {
     let document = manifest.document.as_mut().unwrap();
-    document.format = format!("{MANIFEST_FORMAT}asycuda").into();
-    document.reference = Some(MessageReference::write(&[number], "OFFICE", Some("1")).into());
+    document.format = format!("{MANIFEST_FORMAT_PREFIX}asycuda").into();
+    document.reference = Some(MessageReference::format(&[number], "OFFICE", Some("1")).into());
     manifest
 }
 
 /// Returns a master bill for 12 tonnes of coffee, marked as awaiting house bills.
-fn master() -> Manifest {
+fn master_bill() -> Manifest {
     let mut master = in_asycuda_file("M", manifest("1"));
     master.routing.await_house_bills(&"B-1".parse().unwrap());
     master
@@ -27,72 +27,79 @@ fn house_consignment(number: &str, code: &str, tonnes: u64) -> Manifest {
     in_asycuda_file("M B-1", house_manifest("1", number, code, tonnes))
 }
 
-fn load(port: &mut Port, manifest: Manifest) -> Stage {
+fn send_change(port: &mut Port, manifest: Manifest) -> Stage {
     revise(port, manifest, Revision::Change)
 }
 
 #[apply(from_v6!)]
 fn a_master_waits_for_all_house_bills_in_any_order_and_across_reloads(version: Version) {
     let files = [
-        master(),
+        master_bill(),
         house_consignment("H1", COFFEE, 7),
         house_consignment("H2", "1806", 5),
     ];
     for order in [[0, 1, 2], [0, 2, 1], [1, 0, 2], [1, 2, 0]] {
         let mut port = port_without_scan_budget(version);
         for index in [order[0], order[1], order[1]] {
-            load(&mut port, files[index].clone());
+            send_change(&mut port, files[index].clone());
         }
         if order[2] != 0 {
-            assert_eq!(blockers(&port, BOX), [Blocker::HouseBills], "{order:?}");
-            let instruction = port.ledger.instruction(&port.case(BOX), port.ledger.now());
+            assert_eq!(blockers(&port, CONTAINER), [Blocker::HouseBills], "{order:?}");
+            let instruction = port.ledger.instruction(&port.case(CONTAINER), port.ledger.now());
             assert_eq!(
-                (port.stage(BOX), instruction),
+                (port.stage(CONTAINER), instruction),
                 (Stage::Profiled, Some(Instruction::Wait))
             );
         }
         for index in [order[2], 0, 1, 2] {
-            assert_eq!(load(&mut port, files[index].clone()), Stage::Released, "{order:?}");
+            assert_eq!(
+                send_change(&mut port, files[index].clone()),
+                Stage::Released,
+                "{order:?}"
+            );
         }
-        assert_eq!(port.case(BOX).manifest.declared_mass_g(), Some(12_000_000));
-        load(&mut port, house_consignment("H2", RIFLES, 5));
-        assert!(blockers(&port, BOX).contains(&Blocker::Contradiction));
+        assert_eq!(port.case(CONTAINER).manifest.declared_mass_g(), Some(12_000_000));
+        send_change(&mut port, house_consignment("H2", RIFLES, 5));
+        assert!(blockers(&port, CONTAINER).contains(&Blocker::Contradiction));
         port.assert_consistent();
     }
 }
 
 #[apply(from_v6!)]
 fn early_house_bills_wait_for_their_master_bill(version: Version) {
-    for last in [master(), in_asycuda_file("M", manifest("1"))] {
+    for last in [master_bill(), in_asycuda_file("M", manifest("1"))] {
         let mut port = port_without_scan_budget(version);
         for mut early in [house_consignment("H1", COFFEE, 7), house_consignment("H2", "1806", 5)] {
             early.routing.await_house_bills(&"B-1".parse().unwrap());
-            assert_eq!(load(&mut port, early), Stage::Profiled);
-            assert_eq!(blockers(&port, BOX), [Blocker::HouseBills]);
+            assert_eq!(send_change(&mut port, early), Stage::Profiled);
+            assert_eq!(blockers(&port, CONTAINER), [Blocker::HouseBills]);
         }
-        assert_eq!(load(&mut port, last), Stage::Released);
+        assert_eq!(send_change(&mut port, last), Stage::Released);
         port.assert_consistent();
     }
 }
 
 #[apply(from_v6!)]
 fn scan_all_policy_waits_for_house_bills_and_accepts_one_identical_to_master(version: Version) {
-    let mut port = Port::at(version, None);
-    assert_eq!(load(&mut port, master()), Stage::Profiled);
-    assert_eq!(load(&mut port, house_consignment("H1", COFFEE, 12)), Stage::Queued);
-    assert_eq!(port.pass(BOX, SCANNING_LANE), Ok(Stage::Released));
+    let mut port = Port::at_version(version, None);
+    assert_eq!(send_change(&mut port, master_bill()), Stage::Profiled);
+    assert_eq!(
+        send_change(&mut port, house_consignment("H1", COFFEE, 12)),
+        Stage::Queued
+    );
+    assert_eq!(port.pass(CONTAINER, SCANNING_LANE), Ok(Stage::Released));
     port.assert_consistent();
 }
 
 #[apply(from_v6!)]
 fn same_bill_in_two_formats_is_counted_once(version: Version) {
     let mut other = in_asycuda_file("M", manifest("1"));
-    other.document.as_mut().unwrap().reference = Some(MessageReference::write(&["M"], "OFFICE", Some("P1/1")).into());
+    other.document.as_mut().unwrap().reference = Some(MessageReference::format(&["M"], "OFFICE", Some("P1/1")).into());
     other.goods[0].gross_mass_g = Some(12_001_000);
     let mut port = port_without_scan_budget(version);
-    assert_eq!(load(&mut port, manifest("1")), Stage::Released);
-    assert_eq!(load(&mut port, other), Stage::Released);
-    assert!(port.case(BOX).manifest.declared_mass_g().unwrap() <= 12_001_000);
+    assert_eq!(send_change(&mut port, manifest("1")), Stage::Released);
+    assert_eq!(send_change(&mut port, other), Stage::Released);
+    assert!(port.case(CONTAINER).manifest.declared_mass_g().unwrap() <= 12_001_000);
     port.assert_consistent();
 }
 
@@ -101,38 +108,44 @@ fn house_bills_under_their_masters_reference_do_not_add_to_its_mass(version: Ver
     let mut port = port_without_scan_budget(version);
     let houses = [house_consignment("H1", COFFEE, 7), house_consignment("H2", COFFEE, 5)]
         .map(|consignment| in_asycuda_file("M", consignment));
-    for file in [master()].into_iter().chain(houses).chain([master()]) {
-        load(&mut port, file);
-        assert_eq!(port.case(BOX).manifest.declared_mass_g(), Some(12_000_000));
+    for file in [master_bill()].into_iter().chain(houses).chain([master_bill()]) {
+        send_change(&mut port, file);
+        assert_eq!(port.case(CONTAINER).manifest.declared_mass_g(), Some(12_000_000));
     }
     port.assert_consistent();
 }
 
 #[apply(from_v6!)]
 fn overdue_house_bills_refer_case_to_an_officer(version: Version) {
-    for mut port in [port_without_scan_budget(version), Port::at(version, None)] {
-        load(&mut port, master());
+    for mut port in [port_without_scan_budget(version), Port::at_version(version, None)] {
+        send_change(&mut port, master_bill());
         let deadlines = Deadlines {
             manifest_ms: DAY_MS,
             storage_ms: u64::MAX,
         };
-        let after = |port: &Port, ms| alarm_changes(&port.ledger, deadlines, port.ledger.now().plus_millis(ms));
+        let commands_after =
+            |port: &Port, ms| alarm_changes(&port.ledger, deadlines, port.ledger.now().plus_millis(ms));
         let expiry = ClusterCommand::ExpireHouseBills {
-            inspection: port.case(BOX).no,
+            inspection: port.case(CONTAINER).no,
         };
-        assert!(!after(&port, HOUR_MS).contains(&expiry) && after(&port, 2 * DAY_MS).contains(&expiry));
-        assert_eq!(to_bytes(&expiry), [vec![48], to_bytes(&port.case(BOX).no)].concat());
+        assert!(
+            !commands_after(&port, HOUR_MS).contains(&expiry) && commands_after(&port, 2 * DAY_MS).contains(&expiry)
+        );
+        assert_eq!(
+            to_bytes(&expiry),
+            [vec![48], to_bytes(&port.case(CONTAINER).no)].concat()
+        );
         port.cluster(expiry).unwrap();
-        if port.profile_and_select(BOX) == Stage::Queued {
-            port.pass(BOX, SCANNING_LANE).unwrap();
+        if port.profile_and_select(CONTAINER) == Stage::Queued {
+            port.pass(CONTAINER, SCANNING_LANE).unwrap();
         }
         assert_eq!(
-            (port.stage(BOX), blockers(&port, BOX)),
+            (port.stage(CONTAINER), blockers(&port, CONTAINER)),
             (Stage::UnderReview, vec![Blocker::HouseBills])
         );
-        port.release("ana", BOX, false).unwrap();
-        load(&mut port, master());
-        assert!(port.ledger.may_leave(&port.case(BOX)));
+        port.release("ana", CONTAINER, false).unwrap();
+        send_change(&mut port, master_bill());
+        assert!(port.ledger.may_leave(&port.case(CONTAINER)));
         port.assert_consistent();
     }
 }
@@ -141,14 +154,14 @@ fn overdue_house_bills_refer_case_to_an_officer(version: Version) {
 fn marking_bill_as_consolidated_revokes_release(version: Version) {
     for (mut port, expected) in [
         (port_without_scan_budget(version), Stage::Profiled),
-        (Port::at(version, None), Stage::UnderReview),
+        (Port::at_version(version, None), Stage::UnderReview),
     ] {
-        if load(&mut port, in_asycuda_file("M", manifest("1"))) == Stage::Queued {
-            port.pass(BOX, SCANNING_LANE).unwrap();
+        if send_change(&mut port, in_asycuda_file("M", manifest("1"))) == Stage::Queued {
+            port.pass(CONTAINER, SCANNING_LANE).unwrap();
         }
-        assert_eq!(port.stage(BOX), Stage::Released);
-        assert_eq!(load(&mut port, master()), expected);
-        assert!(blockers(&port, BOX).contains(&Blocker::HouseBills));
+        assert_eq!(port.stage(CONTAINER), Stage::Released);
+        assert_eq!(send_change(&mut port, master_bill()), expected);
+        assert!(blockers(&port, CONTAINER).contains(&Blocker::HouseBills));
         port.assert_consistent();
     }
 }
@@ -161,7 +174,7 @@ fn asycuda_and_ifcsum_formats_need_cluster_version_6() {
         Revision::Change,
     );
     assert_eq!(refused, Err(RefusalReason::VersionNotActive));
-    let format = format!("{MANIFEST_FORMAT}ifcsum/d99b");
+    let format = format!("{MANIFEST_FORMAT_PREFIX}ifcsum/d99b");
     assert!(check_format(&format, 5).is_err() && check_format(&format, 6).is_ok());
     assert!(check_format("edifact/cuscar/d95b", 5).is_ok());
 }

@@ -1,6 +1,6 @@
 //! Tests for late, out-of-order and duplicate documents, finds and arrivals.
 
-use portcullis_domain::command::Summary;
+use portcullis_domain::command::InspectionSummary;
 use portcullis_domain::id::Digest;
 use portcullis_domain::policy::{Difference, Response};
 use portcullis_domain::selection::draw::SecretKey;
@@ -24,7 +24,7 @@ fn export(voyage: &str) -> Manifest {
 
 /// Creates a port whose policy only notes a missing gate-in. Otherwise, since version 5, every export with a manifest
 /// waits for its gate-in.
-fn without_required_gate_ins(version: Version) -> Port {
+fn port_with_optional_gate_ins(version: Version) -> Port {
     let mut port = port_without_scan_budget(version);
     if port.ledger.is_rule_active(Rule::ReportsAreReconciled) {
         super::reports::set_difference_response(&mut port, Difference::MissingGateIn, Response::Note);
@@ -33,34 +33,34 @@ fn without_required_gate_ins(version: Version) -> Port {
 }
 
 fn is_contradicted(port: &Port) -> bool {
-    assert_eq!(crate::replay::rederive(&port.leaves), Ok(()));
-    blockers(port, BOX).contains(&Blocker::Contradiction)
+    assert_eq!(crate::replay::verify_by_replay(&port.leaves), Ok(()));
+    blockers(port, CONTAINER).contains(&Blocker::Contradiction)
 }
 
 #[apply(from_v4!)]
 fn find_after_departure_stops_bill_within_30_days_and_later_suggests_manual_hold(version: Version) {
     for (days, stopped) in [(0, true), (29, true), (31, false)] {
         let mut port = port_without_scan_budget(version);
-        send(&mut port, BOX, manifest("1"));
-        send(&mut port, SECOND, manifest("1"));
-        send(&mut port, THIRD, manifest("2"));
-        let case = port.case(BOX);
-        port.depart(BOX).unwrap();
+        send(&mut port, CONTAINER, manifest("1"));
+        send(&mut port, CONTAINER_2, manifest("1"));
+        send(&mut port, CONTAINER_3, manifest("2"));
+        let case = port.case(CONTAINER);
+        port.depart(CONTAINER).unwrap();
         port.wait(days * DAY_MS);
         let record = TargetingCommand::RecordExamination {
             inspection: case.no,
             examination: examination(true),
             correction: None,
-            closed: Some(Summary::of(&case)),
+            closed: Some(InspectionSummary::of(&case)),
         };
         port.targeting("ana", record).unwrap();
         assert_eq!(
-            blockers(&port, SECOND),
+            blockers(&port, CONTAINER_2),
             Vec::from_iter(stopped.then_some(Blocker::RelatedFind))
         );
-        assert_eq!(blockers(&port, THIRD), []);
+        assert_eq!(blockers(&port, CONTAINER_3), []);
         assert_eq!(
-            alarm_detail(&port, &AlarmKey::Late(id(BOX))).contains("--bill"),
+            alarm_detail(&port, &AlarmKey::Late(id(CONTAINER))).contains("--bill"),
             !stopped
         );
         port.assert_consistent();
@@ -69,28 +69,28 @@ fn find_after_departure_stops_bill_within_30_days_and_later_suggests_manual_hold
 
 #[apply(from_v4!)]
 fn hit_or_changed_goods_weeks_after_departure_raise_alarm_only_for_same_voyage(version: Version) {
-    let described = |voyage, text: &str| {
+    let manifest_with_description = |voyage, text: &str| {
         let mut manifest = manifest(voyage);
         (manifest.goods[0].commodity_code, manifest.goods[0].description) = ("".into(), text.into());
         manifest
     };
-    for (voyage, text, listed, expects_alarm) in [
+    for (voyage, text, has_listed_party, expects_alarm) in [
         ("1", "coffee", true, true),
         ("1", "rifles", false, true),
         ("1", "coffee", false, false),
         ("2", "rifles", true, false),
     ] {
         let mut port = port_without_scan_budget(version);
-        send(&mut port, BOX, described("1", "coffee"));
-        let ended = port.case(BOX).no;
-        port.depart(BOX).unwrap();
+        send(&mut port, CONTAINER, manifest_with_description("1", "coffee"));
+        let ended = port.case(CONTAINER).no;
+        port.depart(CONTAINER).unwrap();
         port.wait(20 * DAY_MS);
-        let mut document = described(voyage, text);
+        let mut document = manifest_with_description(voyage, text);
         document
             .parties
-            .extend(listed.then(|| party(PartyRole::Notify, "Zarvenko Shipping")));
+            .extend(has_listed_party.then(|| party(PartyRole::Notify, "Zarvenko Shipping")));
         send_late(&mut port, document);
-        if listed && voyage == "1" && port.ledger.is_rule_active(Rule::ReportsAreReconciled) {
+        if has_listed_party && voyage == "1" && port.ledger.is_rule_active(Rule::ReportsAreReconciled) {
             // No inspection opens. The leader screens the parties of the logged report, and raises the alarm;
             // `node/tests/cluster/reconciliation.rs` tests that.
             let Event::Reported { inspection, report, .. } = &port.leaves.last().unwrap().event else {
@@ -99,12 +99,12 @@ fn hit_or_changed_goods_weeks_after_departure_raise_alarm_only_for_same_voyage(v
             assert_eq!((*inspection, report.content.parties.len()), (Some(ended), 1));
             port.assert_consistent();
             continue;
-        } else if listed {
-            port.select(BOX, watchlist_hit_inputs());
+        } else if has_listed_party {
+            port.select(CONTAINER, watchlist_hit_inputs());
         }
         assert_eq!(
             alarms(&port),
-            Vec::from_iter(expects_alarm.then(|| format!("late:{BOX}"))),
+            Vec::from_iter(expects_alarm.then(|| format!("late:{CONTAINER}"))),
             "{voyage} {text}"
         );
         port.assert_consistent();
@@ -114,7 +114,11 @@ fn hit_or_changed_goods_weeks_after_departure_raise_alarm_only_for_same_voyage(v
 #[apply(from_v4!)]
 fn documents_of_ended_visit_are_evicted_after_30_days(version: Version) {
     let mut port = port_without_scan_budget(version);
-    for (container, voyage, kept) in [(BOX, "FIRST", true), (SECOND, "2", true), (THIRD, "3", false)] {
+    for (container, voyage, kept) in [
+        (CONTAINER, "FIRST", true),
+        (CONTAINER_2, "2", true),
+        (CONTAINER_3, "3", false),
+    ] {
         send(&mut port, container, manifest(voyage));
         port.depart(container).unwrap();
         assert_eq!(to_bytes(&port.ledger).windows(6).any(|part| part == b"BFIRST"), kept);
@@ -128,20 +132,20 @@ fn a_manifest_that_is_cancelled_and_resent_with_other_goods_is_reviewed(version:
         for code in [COFFEE, RIFLES] {
             let mut port = port_without_scan_budget(version);
             if planned {
-                send(&mut port, BOX, plan("P", 12));
+                send(&mut port, CONTAINER, stowage_plan("P", 12));
             }
-            send(&mut port, BOX, cuscar("M1", COFFEE, 12));
+            send(&mut port, CONTAINER, cuscar("M1", COFFEE, 12));
             cancel(&mut port, "M1").unwrap();
-            send(&mut port, BOX, cuscar("M2", code, 12));
+            send(&mut port, CONTAINER, cuscar("M2", code, 12));
             assert_eq!(is_contradicted(&port), code == RIFLES, "{planned} {code}");
             port.assert_consistent();
         }
     }
     let mut port = port_without_scan_budget(version);
-    send(&mut port, BOX, manifest("1"));
-    port.withdraw(BOX).unwrap();
+    send(&mut port, CONTAINER, manifest("1"));
+    port.withdraw(CONTAINER).unwrap();
     let other_booking = inbound("2", cuscar("M2", RIFLES, 12));
-    assert_eq!(send(&mut port, BOX, other_booking), Stage::Released);
+    assert_eq!(send(&mut port, CONTAINER, other_booking), Stage::Released);
 }
 
 #[apply(from_v4!)]
@@ -149,10 +153,10 @@ fn additional_consignment_is_compared_with_plan_in_any_order(version: Version) {
     for position in 0..3 {
         for (tonnes, differs) in [(2, false), (14, true)] {
             let mut documents = vec![cuscar("M1", COFFEE, 12), cuscar("M2", "180100", tonnes)];
-            documents.insert(position, plan("P", 12));
+            documents.insert(position, stowage_plan("P", 12));
             let mut port = port_without_scan_budget(version);
             for document in documents {
-                send(&mut port, BOX, inbound("1", document));
+                send(&mut port, CONTAINER, inbound("1", document));
             }
             assert_eq!(is_contradicted(&port), differs, "{position} {tonnes}");
             port.assert_consistent();
@@ -163,11 +167,11 @@ fn additional_consignment_is_compared_with_plan_in_any_order(version: Version) {
 #[apply(from_v4!)]
 fn hs_chapter_mismatch_between_declaration_and_manifest_is_reviewed_in_either_order(version: Version) {
     for (code, differs) in [(RIFLES, true), ("090240", false), ("", false)] {
-        let declared = goods("wco-dm/3.6", "D", code, 12, "BR");
+        let declared = goods_document("wco-dm/3.6", "D", code, 12, "BR");
         for documents in [[manifest("1"), declared.clone()], [declared.clone(), manifest("1")]] {
             let mut port = port_without_scan_budget(version);
             for document in documents {
-                send(&mut port, BOX, document);
+                send(&mut port, CONTAINER, document);
             }
             assert_eq!(is_contradicted(&port), differs, "{code}");
         }
@@ -176,23 +180,23 @@ fn hs_chapter_mismatch_between_declaration_and_manifest_is_reviewed_in_either_or
 
 #[apply(from_v4!)]
 fn old_release_is_reviewed_once_if_new_document_may_belong_to_another_visit(version: Version) {
-    let bare = || goods("wco-dm/3.6", "D", COFFEE, 12, "BR");
+    let without_voyage = || goods_document("wco-dm/3.6", "D", COFFEE, 12, "BR");
     for (first, days, second, reviewed) in [
-        (bare(), 35, bare(), true),
-        (bare(), 10, bare(), false),
+        (without_voyage(), 35, without_voyage(), true),
+        (without_voyage(), 10, without_voyage(), false),
         (export("1"), 35, export("2"), true),
         (export("1"), 10, export("2"), false),
         (export("1"), 35, export("1"), false),
     ] {
-        let mut port = without_required_gate_ins(version);
-        assert_eq!(send(&mut port, BOX, first), Stage::Released);
+        let mut port = port_with_optional_gate_ins(version);
+        assert_eq!(send(&mut port, CONTAINER, first), Stage::Released);
         port.wait(days * DAY_MS);
-        send(&mut port, BOX, second.clone());
+        send(&mut port, CONTAINER, second.clone());
         assert_eq!(is_contradicted(&port), reviewed, "{days} {second:?}");
         if reviewed {
-            port.adjudicate(BOX, Ruling::Release).unwrap();
+            port.adjudicate(CONTAINER, Ruling::Release).unwrap();
         }
-        assert_eq!(send(&mut port, BOX, second), Stage::Released);
+        assert_eq!(send(&mut port, CONTAINER, second), Stage::Released);
         port.assert_consistent();
     }
 }
@@ -202,9 +206,9 @@ fn a_second_arrival_revokes_a_release_and_a_repeated_report_does_not(version: Ve
     use ArrivalMode::{Discharge, GateIn};
     for (days, second, revoked) in [(1, GateIn, true), (8, Discharge, true), (1, Discharge, false)] {
         let mut port = port_without_scan_budget(version);
-        send(&mut port, BOX, manifest("1"));
+        send(&mut port, CONTAINER, manifest("1"));
         for mode in [Discharge, second] {
-            let (equipment, terminal) = (id(BOX), "north".parse().unwrap());
+            let (equipment, terminal) = (id(CONTAINER), "north".parse().unwrap());
             visit_command(
                 &mut port,
                 "tos",
@@ -224,15 +228,15 @@ fn a_second_arrival_revokes_a_release_and_a_repeated_report_does_not(version: Ve
 
 #[apply(from_v4!)]
 fn voyage_change_opens_new_visit_only_after_first_vessel_has_arrived(version: Version) {
-    for (days, rolled) in [(2, true), (4, false)] {
+    for (days, is_rollover) in [(2, true), (4, false)] {
         let mut port = port_without_scan_budget(version);
         let mut first = manifest("1");
         first.routing.inbound.as_mut().unwrap().arrives_at = Some(port.ledger.now().plus_millis(2 * DAY_MS));
-        send(&mut port, BOX, first);
-        let no = port.case(BOX).no;
+        send(&mut port, CONTAINER, first);
+        let no = port.case(CONTAINER).no;
         port.wait(days * DAY_MS);
-        send(&mut port, BOX, manifest("2"));
-        assert_eq!(port.case(BOX).no == no, rolled);
+        send(&mut port, CONTAINER, manifest("2"));
+        assert_eq!(port.case(CONTAINER).no == no, is_rollover);
         port.assert_consistent();
     }
 }
@@ -240,51 +244,60 @@ fn voyage_change_opens_new_visit_only_after_first_vessel_has_arrived(version: Ve
 #[apply(from_v4!)]
 fn an_export_with_a_manifest_waits_for_its_gate_in_at_every_terminal_from_version_5_on(version: Version) {
     let mut port = port_without_scan_budget(version);
-    send(&mut port, BOX, export("1"));
+    send(&mut port, CONTAINER, export("1"));
     let waits = port.ledger.is_rule_active(Rule::ReportsAreReconciled);
-    assert_eq!(blockers(&port, BOX), Vec::from_iter(waits.then_some(Blocker::Arrival)));
+    assert_eq!(
+        blockers(&port, CONTAINER),
+        Vec::from_iter(waits.then_some(Blocker::Arrival))
+    );
 }
 
 #[apply(from_v4!)]
 fn an_export_is_selected_on_arrival_at_a_terminal_that_reports_gate_ins(version: Version) {
-    let mut port = without_required_gate_ins(version);
-    send(&mut port, SECOND, gate_in());
-    assert_eq!(send(&mut port, SECOND, export("1")), Stage::Released);
-    assert_eq!(send_at(&mut port, "MSKU0000001", "south", export("1")), Stage::Released);
-    for container in [BOX, THIRD] {
+    let mut port = port_with_optional_gate_ins(version);
+    send(&mut port, CONTAINER_2, gate_in());
+    assert_eq!(send(&mut port, CONTAINER_2, export("1")), Stage::Released);
+    assert_eq!(
+        send_at_terminal(&mut port, "MSKU0000001", "south", export("1")),
+        Stage::Released
+    );
+    for container in [CONTAINER, CONTAINER_3] {
         send(&mut port, container, export("1"));
         assert_eq!(blockers(&port, container), [Blocker::Arrival]);
         assert_eq!(port.case(container).targeting.selection, None);
     }
-    assert_eq!(port.depart(BOX), Err(RefusalReason::NotReleased));
-    port.hold(THIRD).unwrap();
-    assert_eq!(port.profile_and_select(THIRD), Stage::Queued);
+    assert_eq!(port.depart(CONTAINER), Err(RefusalReason::NotReleased));
+    port.hold(CONTAINER_3).unwrap();
+    assert_eq!(port.profile_and_select(CONTAINER_3), Stage::Queued);
     port.wait(8 * DAY_MS);
     assert_eq!(
         send(&mut port, "MSKU0000002", export("1")),
         Stage::Released,
         "the terminal no longer reports gate-ins"
     );
-    assert_eq!(blockers(&port, BOX), [Blocker::Arrival]);
-    assert_eq!(send(&mut port, BOX, gate_in()), Stage::Released);
+    assert_eq!(blockers(&port, CONTAINER), [Blocker::Arrival]);
+    assert_eq!(send(&mut port, CONTAINER, gate_in()), Stage::Released);
     port.assert_consistent();
 }
 
 #[apply(from_v4!)]
 fn a_restow_raises_an_alarm_only_for_a_container_that_must_not_leave(version: Version) {
     let mut port = port_without_scan_budget(version);
-    send(&mut port, BOX, manifest("1"));
-    send(&mut port, SECOND, manifest("1"));
-    port.hold(BOX).unwrap();
-    port.hold(THIRD).unwrap();
-    for container in [BOX, SECOND, THIRD, "MSKU0000001"] {
+    send(&mut port, CONTAINER, manifest("1"));
+    send(&mut port, CONTAINER_2, manifest("1"));
+    port.hold(CONTAINER).unwrap();
+    port.hold(CONTAINER_3).unwrap();
+    for container in [CONTAINER, CONTAINER_2, CONTAINER_3, "MSKU0000001"] {
         let restow = ExternalBody::Document(DocumentCommand::Restow(id(container)));
         assert_eq!(port.external("tos", restow), Ok(Answer::Done));
     }
-    assert_eq!(alarms(&port), [BOX, THIRD].map(|number| format!("exit:{number}")));
-    exit(&mut port, Collector::default()).unwrap();
-    let both = alarm_detail(&port, &AlarmKey::Exit(id(BOX)));
-    assert!(both.contains("gate road") && both.contains("restowed"), "{both}");
+    assert_eq!(
+        alarms(&port),
+        [CONTAINER, CONTAINER_3].map(|number| format!("exit:{number}"))
+    );
+    record_exit(&mut port, Collector::default()).unwrap();
+    let detail = alarm_detail(&port, &AlarmKey::Exit(id(CONTAINER)));
+    assert!(detail.contains("gate road") && detail.contains("restowed"), "{detail}");
     port.assert_consistent();
 }
 
@@ -294,7 +307,7 @@ fn a_replaced_draw_key_renews_a_shelved_alarm_from_version_4_on() {
         .iter()
         .map(|version| (*version, *version >= Version::V4))
     {
-        let mut port = Port::at(version, Some(SelectionPolicy::with_budget(50_000)));
+        let mut port = Port::at_version(version, Some(SelectionPolicy::with_budget(50_000)));
         port.adopt(policy(Some(SelectionPolicy::with_budget(0))));
         let shelve = ExternalBody::ShelveAlarm {
             alarm: AlarmKey::Draw,

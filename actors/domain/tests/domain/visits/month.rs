@@ -81,7 +81,7 @@ impl ReportGenerator {
     }
 
     /// Returns `report` as a terminal would send it, with weighing error and variant spellings of the seal and vessel.
-    fn observed(&mut self, hour: u64, tonnes: u64, report: Manifest) -> Manifest {
+    fn with_terminal_noise(&mut self, hour: u64, tonnes: u64, report: Manifest) -> Manifest {
         let seal = if hour < self.resealed_at { "s-1" } else { "s-2" };
         let mut report = with_move_time(
             self.start.plus_millis(hour * HOUR_MS),
@@ -99,23 +99,23 @@ impl ReportGenerator {
     }
 
     fn deliver_exit(&mut self, hour: u64, tonnes: u64, (kind, report): (ReportKind, Manifest)) {
-        let (report, delay) = (self.observed(hour, tonnes, report), self.random_below(30));
+        let (report, delay) = (self.with_terminal_noise(hour, tonnes, report), self.random_below(30));
         self.deliver(hour + delay, report_command(&self.container, "north", kind, report));
     }
 
     /// Generates an import that leaves before its manifest arrives. An officer releases it the next day.
-    fn early_trip(&mut self, hour: u64) {
+    fn generate_early_exit_trip(&mut self, hour: u64) {
         let voyage = (hour + 1).to_string();
-        let discharge = self.observed(hour, 12, discharge(&voyage));
+        let discharge = self.with_terminal_noise(hour, 12, discharge(&voyage));
         self.deliver_document(hour, discharge);
-        let exit = self.observed(hour + 5, 12, move_report());
+        let exit = self.with_terminal_noise(hour + 5, 12, move_report());
         self.deliver(hour + 5, report_command(&self.container, "north", GateOut, exit));
         self.deliver_document(hour + 10, with_seal("S1", manifest(&voyage)));
         self.early_exit = Some(hour + 5..hour + 30);
     }
 
     /// Amends the mass three times, to the given percentages of the original.
-    fn amend(&mut self, hour: u64, declared: &Manifest, percentages: [u64; 3]) {
+    fn amend_mass(&mut self, hour: u64, declared: &Manifest, percentages: [u64; 3]) {
         for (hour, percent) in (hour..).zip(percentages) {
             let gross_mass_g = declared.declared_mass_g().map(|mass| mass / 100 * percent);
             self.deliver_document(
@@ -130,14 +130,14 @@ impl ReportGenerator {
 
     /// Generates a trip with no weighing at the final exit, so only the amendments or the second exit can reveal the
     /// fraud.
-    fn unweighed_trip(&mut self, hour: u64, fraud: Fraud) {
+    fn generate_unweighed_trip(&mut self, hour: u64, fraud: Fraud) {
         self.resealed_at = u64::MAX;
         if fraud == Fraud::Returned {
-            self.early_trip(hour);
+            self.generate_early_exit_trip(hour);
         } else {
             let declared = manifest(&(hour + 1).to_string());
             self.deliver_document(hour, declared.clone());
-            self.amend(hour + 1, &declared, [140, 180, 220]);
+            self.amend_mass(hour + 1, &declared, [140, 180, 220]);
         }
         let hour = hour + 31 + self.random_below(60);
         let exit = with_move_time(self.start.plus_millis(hour * HOUR_MS), move_report());
@@ -145,7 +145,7 @@ impl ReportGenerator {
     }
 
     /// Generates a five-day trip starting at `hour`.
-    fn trip(&mut self, hour: u64, trip: Trip, fraud: Option<Fraud>) {
+    fn generate_trip(&mut self, hour: u64, trip: Trip, fraud: Option<Fraud>) {
         let [inward, onward] = [hour + 1, hour + 2].map(|number| number.to_string());
         let tonnes = if trip == Trip::Empty {
             0
@@ -165,33 +165,33 @@ impl ReportGenerator {
             self.deliver_exit(hour, 0, (GateOut, move_report()));
             self.deliver_document(
                 hour + 2,
-                outbound(&onward, goods("wco-dm/3.6", &onward, COFFEE, tonnes, "NL")),
+                outbound(&onward, goods_document("wco-dm/3.6", &onward, COFFEE, tonnes, "NL")),
             );
             let (gate_in, sent) = (
-                self.observed(hour + 20, tonnes, outbound(&onward, gate_in())),
+                self.with_terminal_noise(hour + 20, tonnes, outbound(&onward, gate_in())),
                 self.random_below(150),
             );
             self.deliver_document(hour + 24, gate_in);
             // The manifest may arrive before or after the vessel sails.
             self.deliver_document(hour + 3 + sent, declared.clone());
         } else {
-            let [planned, manifested, late] = [30, 30, 100].map(|within| hour + self.random_below(within));
+            let [plan_hour, manifest_hour, late_hour] = [30, 30, 100].map(|within| hour + self.random_below(within));
             if trip == Trip::Empty || self.random_below(5) > 0 {
-                self.deliver_document(planned, with_mass(tonnes, inbound(&inward, plan(&inward, 0))));
+                self.deliver_document(plan_hour, with_mass(tonnes, inbound(&inward, stowage_plan(&inward, 0))));
             }
             if trip != Trip::Empty {
-                self.deliver_document(manifested, declared.clone());
+                self.deliver_document(manifest_hour, declared.clone());
                 match self.random_below(4) {
                     0 if !is_resealed => {
-                        self.deliver_document(late + 30, with_goods("090112", tonnes + 1, declared.clone()))
+                        self.deliver_document(late_hour + 30, with_goods("090112", tonnes + 1, declared.clone()))
                     }
-                    1 => self.amend(late + 30, &declared, [103, 106, 109]),
+                    1 => self.amend_mass(late_hour + 30, &declared, [103, 106, 109]),
                     _ => {}
                 }
             }
             if self.random_below(5) > 0 {
-                let discharge = self.observed(hour + 40, tonnes, discharge(&inward));
-                self.deliver_document(late + 40, discharge);
+                let discharge = self.with_terminal_noise(hour + 40, tonnes, discharge(&inward));
+                self.deliver_document(late_hour + 40, discharge);
             }
         }
         if trip == Trip::Groupage {
@@ -211,22 +211,22 @@ impl ReportGenerator {
             Trip::Export | Trip::Transhipment => (Loading, outbound(&onward, move_report())),
             _ => (GateOut, move_report()),
         };
-        let added = match fraud {
+        let added_tonnes = match fraud {
             Some(Fraud::Stuffed) => 11,
             Some(Fraud::Reloaded) => 4,
             _ => 0,
         };
-        self.deliver_exit(hour + 90, tonnes + added, exit.clone());
+        self.deliver_exit(hour + 90, tonnes + added_tonnes, exit.clone());
         match fraud {
             Some(Fraud::Undeclared) => {
-                let gate_in = self.observed(hour + 150, tonnes.max(8), gate_in());
+                let gate_in = self.with_terminal_noise(hour + 150, tonnes.max(8), gate_in());
                 self.deliver_document(hour + 150, gate_in);
                 self.deliver_exit(hour + 200, tonnes.max(8), (Loading, outbound("9999", move_report())));
             }
             Some(Fraud::Cloned) => self.deliver_exit(hour + 100, tonnes.max(8), exit),
             Some(Fraud::Misdeclared) => self.deliver_document(hour + 160, with_goods(RIFLES, tonnes.max(8), declared)),
             None if exit.0 == GateOut => {
-                let gate_in = self.observed(hour + 130, 0, gate_in());
+                let gate_in = self.with_terminal_noise(hour + 130, 0, gate_in());
                 self.deliver_document(hour + 130, gate_in);
             }
             _ => {}
@@ -263,7 +263,7 @@ fn simulate_month(version: Version, seed: u32) {
         let leaves_early = version >= Version::V6 && number % 15 >= 13;
         let (fraud, mut trips) = (frauds.get(number % 15).copied(), Vec::new());
         for (earliest, fraud) in [(0, None), (12 * 24, fraud)] {
-            let all = [
+            let trip_kinds = [
                 Trip::Import,
                 Trip::Groupage,
                 Trip::Transhipment,
@@ -271,13 +271,15 @@ fn simulate_month(version: Version, seed: u32) {
                 Trip::Empty,
             ];
             let (trip, hour) = (
-                all[usize::try_from(generator.random_below(5)).unwrap()],
+                trip_kinds[usize::try_from(generator.random_below(5)).unwrap()],
                 earliest + generator.random_below(100),
             );
             match fraud {
-                None if leaves_early && earliest == 0 => generator.early_trip(hour),
-                Some(fraud @ (Fraud::AmendedInSteps | Fraud::Returned)) => generator.unweighed_trip(hour, fraud),
-                _ => generator.trip(hour, trip, fraud),
+                None if leaves_early && earliest == 0 => generator.generate_early_exit_trip(hour),
+                Some(fraud @ (Fraud::AmendedInSteps | Fraud::Returned)) => {
+                    generator.generate_unweighed_trip(hour, fraud)
+                }
+                _ => generator.generate_trip(hour, trip, fraud),
             }
             trips.push(trip);
         }

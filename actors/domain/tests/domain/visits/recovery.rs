@@ -14,7 +14,7 @@ use super::*;
 
 fn restore(port: &mut Port) {
     let cluster = ClusterId([port.ledger.cluster().unwrap().0[0] + 1; 16]);
-    port.ledger = port.ledger.detached();
+    port.ledger = port.ledger.clone_for_restore();
     assert!(port.ledger.is_frozen(), "must be frozen before the first command");
     let until = port.ledger.now();
     port.cluster(ClusterCommand::RestoreFrozen { cluster, until }).unwrap();
@@ -44,7 +44,7 @@ fn reinstate_holds(port: &mut Port, entries: &[u16]) -> CommandResult {
     )
 }
 
-pub(super) fn confirm(port: &mut Port, officer: &str, accepted: &[u16]) -> CommandResult {
+pub(super) fn confirm_recovery(port: &mut Port, officer: &str, accepted: &[u16]) -> CommandResult {
     let (reason, accepted) = ("compared".to_owned(), accepted.to_vec());
     port.external(
         officer,
@@ -52,9 +52,9 @@ pub(super) fn confirm(port: &mut Port, officer: &str, accepted: &[u16]) -> Comma
     )
 }
 
-fn confirm_twice(port: &mut Port, accepted: &[u16]) {
-    assert_eq!(confirm(port, "ana", accepted), Ok(Answer::AwaitsOfficer));
-    assert_eq!(confirm(port, "ben", accepted), Ok(Answer::Done));
+fn confirm_with_two_officers(port: &mut Port, accepted: &[u16]) {
+    assert_eq!(confirm_recovery(port, "ana", accepted), Ok(Answer::AwaitsOfficer));
+    assert_eq!(confirm_recovery(port, "ben", accepted), Ok(Answer::Done));
 }
 
 fn may_leave(port: &Port, container: &str) -> bool {
@@ -68,31 +68,37 @@ fn entry_states(port: &Port) -> Vec<EntryState> {
 #[test]
 fn old_and_new_releases_wait_for_two_officers_whatever_the_version_of_the_backup() {
     for &version in Version::ALL.iter().filter(|version| **version >= Version::V3) {
-        let mut port = Port::at(version, Some(SelectionPolicy::with_budget(0)));
-        assert_eq!(send(&mut port, BOX, cuscar("M1", COFFEE, 12)), Stage::Released);
+        let mut port = Port::at_version(version, Some(SelectionPolicy::with_budget(0)));
+        assert_eq!(send(&mut port, CONTAINER, cuscar("M1", COFFEE, 12)), Stage::Released);
         restore(&mut port);
-        assert_eq!(port.leaves.last().unwrap().event.clearance(), Some(false));
-        assert_eq!(confirm(&mut port, "ana", &[]), Err(RefusalReason::ControlOutstanding));
+        assert_eq!(port.leaves.last().unwrap().event.clearance_change(), Some(false));
+        assert_eq!(
+            confirm_recovery(&mut port, "ana", &[]),
+            Err(RefusalReason::ControlOutstanding)
+        );
         report_lost(&mut port, &[]);
-        send(&mut port, SECOND, manifest("1"));
-        assert_eq!(confirm(&mut port, "ana", &[]), Ok(Answer::AwaitsOfficer));
-        assert_eq!(confirm(&mut port, "ana", &[]), Err(RefusalReason::OwnRuling));
-        for container in [BOX, SECOND] {
+        send(&mut port, CONTAINER_2, manifest("1"));
+        assert_eq!(confirm_recovery(&mut port, "ana", &[]), Ok(Answer::AwaitsOfficer));
+        assert_eq!(confirm_recovery(&mut port, "ana", &[]), Err(RefusalReason::OwnRuling));
+        for container in [CONTAINER, CONTAINER_2] {
             assert_eq!(blockers(&port, container), [Blocker::Frozen]);
-            assert_eq!(port.ledger.shown(&port.case(container)).stage, Stage::UnderReview);
+            assert_eq!(
+                port.ledger.inspection_for_clients(&port.case(container)).stage,
+                Stage::UnderReview
+            );
             assert_eq!(port.depart(container), Err(RefusalReason::NotReleased));
         }
         assert_eq!(alarms(&port), ["recovery:frozen"]);
         port.assert_consistent();
-        confirm(&mut port, "ben", &[]).unwrap();
+        confirm_recovery(&mut port, "ben", &[]).unwrap();
         assert!(
             port.leaves
                 .iter()
                 .rev()
                 .take(2)
-                .all(|leaf| leaf.event.clearance() == Some(true))
+                .all(|leaf| leaf.event.clearance_change() == Some(true))
         );
-        assert!(may_leave(&port, SECOND) && port.depart(BOX).is_ok() && alarms(&port).is_empty());
+        assert!(may_leave(&port, CONTAINER_2) && port.depart(CONTAINER).is_ok() && alarms(&port).is_empty());
         port.assert_consistent();
     }
 }
@@ -101,17 +107,17 @@ fn old_and_new_releases_wait_for_two_officers_whatever_the_version_of_the_backup
 fn lost_holds_are_reinstated_including_on_bills_and_unknown_containers(version: Version) {
     let mut port = restored_port(version);
     // This new referral does not replace the lost review.
-    port.refer(BOX, Channel::Examination).unwrap();
+    port.refer(CONTAINER, Channel::Examination).unwrap();
     report_lost(
         &mut port,
         &[
-            Lost::Review(id(BOX)),
-            Lost::hold(id(SECOND)),
+            Lost::Review(id(CONTAINER)),
+            Lost::hold(id(CONTAINER_2)),
             Lost::Hold(stop_key(Agency::Police, "B-9")),
         ],
     );
     assert_eq!(
-        confirm(&mut port, "ana", &[2, 3]),
+        confirm_recovery(&mut port, "ana", &[2, 3]),
         Err(RefusalReason::ControlOutstanding)
     );
     assert_eq!(reinstate_holds(&mut port, &[2, 5]), Err(RefusalReason::InvalidArgument));
@@ -126,11 +132,13 @@ fn lost_holds_are_reinstated_including_on_bills_and_unknown_containers(version: 
         ]
     );
     reinstate_holds(&mut port, &[]).unwrap();
-    confirm_twice(&mut port, &[]);
-    send(&mut port, SECOND, manifest("1"));
-    assert!(blockers(&port, BOX).contains(&Blocker::Hold) && blockers(&port, SECOND).contains(&Blocker::Hold));
+    confirm_with_two_officers(&mut port, &[]);
+    send(&mut port, CONTAINER_2, manifest("1"));
+    assert!(
+        blockers(&port, CONTAINER).contains(&Blocker::Hold) && blockers(&port, CONTAINER_2).contains(&Blocker::Hold)
+    );
     assert_eq!(
-        port.ledger.stops().next().unwrap().stop.key,
+        port.ledger.agency_holds().next().unwrap().stop.key,
         stop_key(Agency::Customs, "B-9")
     );
     port.assert_consistent();
@@ -139,19 +147,22 @@ fn lost_holds_are_reinstated_including_on_bills_and_unknown_containers(version: 
 #[apply(from_v5!)]
 fn first_confirmation_is_voided_by_new_entry_timeout_or_another_restore(version: Version) {
     let mut port = restored_port(version);
-    confirm(&mut port, "ana", &[]).unwrap();
-    report_lost(&mut port, &[Lost::hold(id(BOX))]);
-    assert_eq!(confirm(&mut port, "ben", &[]), Err(RefusalReason::ControlOutstanding));
-    assert_eq!(confirm(&mut port, "ben", &[2]), Ok(Answer::AwaitsOfficer));
+    confirm_recovery(&mut port, "ana", &[]).unwrap();
+    report_lost(&mut port, &[Lost::hold(id(CONTAINER))]);
+    assert_eq!(
+        confirm_recovery(&mut port, "ben", &[]),
+        Err(RefusalReason::ControlOutstanding)
+    );
+    assert_eq!(confirm_recovery(&mut port, "ben", &[2]), Ok(Answer::AwaitsOfficer));
     port.wait(PENDING_RULING_TTL_MS);
-    assert_eq!(confirm(&mut port, "eva", &[2]), Ok(Answer::AwaitsOfficer));
+    assert_eq!(confirm_recovery(&mut port, "eva", &[2]), Ok(Answer::AwaitsOfficer));
     restore(&mut port);
     report_lost(&mut port, &[]);
     assert_eq!(entry_states(&port), [EntryState::Resolved, EntryState::Open]);
-    confirm_twice(&mut port, &[2]);
-    report_lost(&mut port, &[Lost::hold(id(BOX))]);
+    confirm_with_two_officers(&mut port, &[2]);
+    report_lost(&mut port, &[Lost::hold(id(CONTAINER))]);
     assert_eq!(
-        (entry_states(&port), may_leave(&port, BOX)),
+        (entry_states(&port), may_leave(&port, CONTAINER)),
         (vec![EntryState::Resolved, EntryState::Accepted], true)
     );
     assert_eq!(
@@ -167,10 +178,13 @@ fn recovery_waits_for_gateway_and_late_report_stops_containers_immediately(versi
     let (terminal, log_size) = ("north".parse().unwrap(), Some(1));
     visit_command(&mut port, "edi", VisitCommand::ConfirmDelivery { terminal, log_size }).unwrap();
     restore(&mut port);
-    assert_eq!(confirm(&mut port, "ana", &[]), Err(RefusalReason::ControlOutstanding));
-    confirm_twice(&mut port, &[1]);
-    report_lost(&mut port, &[Lost::hold(id(BOX))]);
-    assert_eq!(port.stage(BOX), Stage::Held);
+    assert_eq!(
+        confirm_recovery(&mut port, "ana", &[]),
+        Err(RefusalReason::ControlOutstanding)
+    );
+    confirm_with_two_officers(&mut port, &[1]);
+    report_lost(&mut port, &[Lost::hold(id(CONTAINER))]);
+    assert_eq!(port.stage(CONTAINER), Stage::Held);
     assert_eq!(alarms(&port), ["recovery:late-report"]);
     restore(&mut port);
     report_lost(&mut port, &[]);
@@ -181,33 +195,37 @@ fn recovery_waits_for_gateway_and_late_report_stops_containers_immediately(versi
 #[apply(from_v5!)]
 fn a_gate_out_during_the_freeze_raises_an_alarm_even_with_a_permit(version: Version) {
     let mut port = port_with_import(version);
-    permit(&mut port, false).unwrap();
+    permit_move(&mut port, false).unwrap();
     restore(&mut port);
     report_lost(&mut port, &[]);
-    assert_eq!(permit(&mut port, false), Err(RefusalReason::ControlOutstanding));
+    assert_eq!(permit_move(&mut port, false), Err(RefusalReason::ControlOutstanding));
     assert!(matches!(
         submit_move(&mut port, ReportKind::GateOut, move_report()),
         Answer::Exit { free: false, .. }
     ));
-    confirm_twice(&mut port, &[2]);
-    assert_eq!(alarms(&port), [format!("exit:{BOX}")]);
-    assert_eq!(blockers(&port, BOX), [Blocker::UnreleasedExit]);
+    confirm_with_two_officers(&mut port, &[2]);
+    assert_eq!(alarms(&port), [format!("exit:{CONTAINER}")]);
+    assert_eq!(blockers(&port, CONTAINER), [Blocker::UnreleasedExit]);
     port.assert_consistent();
 }
 
 #[apply(from_v5!)]
 fn resent_gate_out_from_before_restore_ends_visit_unless_a_hold_was_lost(version: Version) {
-    let bill = StopTarget::Bill(port_with_import(version).case(BOX).routing().bills[0].number.clone());
-    let [other, own] = [SECOND, BOX].map(|container| StopTarget::Container(id(container)));
+    let bill = StopTarget::Bill(
+        port_with_import(version).case(CONTAINER).routing().bills[0]
+            .number
+            .clone(),
+    );
+    let [other, own] = [CONTAINER_2, CONTAINER].map(|container| StopTarget::Container(id(container)));
     for (target, stays_open) in [(other, false), (own, true), (bill, true)] {
         let alarm = if stays_open {
-            format!("exit:{BOX}")
+            format!("exit:{CONTAINER}")
         } else {
             "recovery:exits".to_owned()
         };
         let mut port = port_with_import(version);
         let exit = report_command(
-            BOX,
+            CONTAINER,
             "north",
             ReportKind::GateOut,
             with_move_time(port.ledger.now(), move_report()),
@@ -222,7 +240,7 @@ fn resent_gate_out_from_before_restore_ends_visit_unless_a_hold_was_lost(version
         );
         port.external("tos", exit).unwrap();
         assert!(alarms(&port).contains(&alarm));
-        assert_eq!(port.ledger.open_inspection(&id(BOX)).is_some(), stays_open);
+        assert_eq!(port.ledger.open_inspection(&id(CONTAINER)).is_some(), stays_open);
         port.assert_consistent();
     }
 }
@@ -251,10 +269,10 @@ fn lane_epoch_after_restore_exceeds_all_epochs_of_former_cluster(version: Versio
 #[apply(from_v5!)]
 fn an_audit_finds_a_departure_during_the_freeze_and_a_confirmation_by_one_officer(version: Version) {
     let mut port = restored_port(version);
-    confirm(&mut port, "ana", &[]).unwrap();
+    confirm_recovery(&mut port, "ana", &[]).unwrap();
     let departure = Event::Departed {
-        inspection: port.case(BOX).no,
-        equipment: id(BOX),
+        inspection: port.case(CONTAINER).no,
+        equipment: id(CONTAINER),
     };
     let self_confirmed = Event::RecoveryConfirmed {
         reason: "again".to_owned(),
@@ -272,10 +290,12 @@ fn an_audit_finds_a_departure_during_the_freeze_and_a_confirmation_by_one_office
         };
         forged.number.0 += 1;
         leaves.push(forged);
-        (0..).zip(&leaves).for_each(|(entry, leaf)| audit.follow(entry, leaf));
-        assert!(audit.breaches()[0].what.contains(breach));
+        (0..)
+            .zip(&leaves)
+            .for_each(|(entry, leaf)| audit.check_entry(entry, leaf));
+        assert!(audit.violations()[0].what.contains(breach));
         assert!(
-            crate::replay::rederive(&leaves)
+            crate::replay::verify_by_replay(&leaves)
                 .unwrap_err()
                 .contains("the rules refuse it")
         );
@@ -286,10 +306,10 @@ fn an_audit_finds_a_departure_during_the_freeze_and_a_confirmation_by_one_office
 #[test]
 fn log_with_legacy_restore_rederives_without_freeze() {
     let mut port = port_without_scan_budget(Version::V4);
-    send(&mut port, BOX, manifest("1"));
+    send(&mut port, CONTAINER, manifest("1"));
     let (size, root) = (port.ledger.log().size(), port.ledger.log().root());
     let (former, cluster) = (ClusterId([1; 16]), ClusterId([2; 16]));
-    port.ledger = port.ledger.detached();
+    port.ledger = port.ledger.clone_for_restore();
     port.cluster(ClusterCommand::Restore {
         cluster,
         former,
@@ -297,7 +317,7 @@ fn log_with_legacy_restore_rederives_without_freeze() {
         root,
     })
     .unwrap();
-    port.depart(BOX).unwrap();
+    port.depart(CONTAINER).unwrap();
     port.assert_consistent();
 }
 
@@ -309,12 +329,12 @@ fn recovery_encodings_are_stable(version: Version) {
         &mut port,
         &[
             Lost::change("a rule".to_owned()),
-            Lost::hold(id(SECOND)),
-            Lost::Review(id(THIRD)),
+            Lost::hold(id(CONTAINER_2)),
+            Lost::Review(id(CONTAINER_3)),
         ],
     );
     reinstate_holds(&mut port, &[3, 4]).unwrap();
-    confirm_twice(&mut port, &[2]);
+    confirm_with_two_officers(&mut port, &[2]);
     let recovery_leaves = port
         .leaves
         .iter()
@@ -338,8 +358,8 @@ fn confirming_recovery_does_not_reinstate_release_consumed_by_exit(version: Vers
     let mut port = super::releases::port_with_early_exit(version);
     restore(&mut port);
     report_lost(&mut port, &[]);
-    port.adjudicate(BOX, Ruling::Release).unwrap();
-    confirm_twice(&mut port, &[]);
-    assert_eq!(port.depart(BOX).is_ok(), version < Version::V6);
+    port.adjudicate(CONTAINER, Ruling::Release).unwrap();
+    confirm_with_two_officers(&mut port, &[]);
+    assert_eq!(port.depart(CONTAINER).is_ok(), version < Version::V6);
     port.assert_consistent();
 }

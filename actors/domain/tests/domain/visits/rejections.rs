@@ -6,7 +6,7 @@ use portcullis_domain::targeting::{Action, ListVersion};
 use portcullis_domain::visit::Cause;
 use portcullis_driver::from_v5;
 
-use super::recovery::{confirm, restored_port};
+use super::recovery::{confirm_recovery, restored_port};
 use super::*;
 
 fn request(port: &mut Port, officer: &str, key: &RequestKey) -> CommandResult {
@@ -21,7 +21,7 @@ fn request(port: &mut Port, officer: &str, key: &RequestKey) -> CommandResult {
                 reason: "mistake".to_owned(),
             },
         ),
-        RequestKey::Recovery => confirm(port, officer, &[]),
+        RequestKey::Recovery => confirm_recovery(port, officer, &[]),
     }
 }
 
@@ -37,15 +37,17 @@ fn rejection_resets_approvals_for_every_request_kind(version: Version) {
     };
     port.targeting("ana", TargetingCommand::ImportList(list.clone()))
         .unwrap();
-    port.refer(BOX, Channel::Examination).unwrap();
-    port.hold(BOX).unwrap();
+    port.refer(CONTAINER, Channel::Examination).unwrap();
+    port.hold(CONTAINER).unwrap();
     place_stop(&mut port, "eva", &stop_key(Agency::Police, "B-9")).unwrap();
     let (mut leaves, mut commands) = (Vec::new(), Vec::new());
     for key in [
         RequestKey::Action(Action::Waive {
-            inspection: port.case(BOX).no,
+            inspection: port.case(CONTAINER).no,
         }),
-        RequestKey::Action(Action::LiftHold { equipment: id(BOX) }),
+        RequestKey::Action(Action::LiftHold {
+            equipment: id(CONTAINER),
+        }),
         RequestKey::LiftStop(stop_key(Agency::Police, "B-9")),
         RequestKey::Withdrawal(Cause::List(list.name)),
         RequestKey::Recovery,

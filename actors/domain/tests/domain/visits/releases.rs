@@ -16,13 +16,13 @@ fn coffee(tonnes: u64) -> Manifest {
 }
 
 fn container_list_row(seal: &str, tonnes: u64) -> Manifest {
-    let mut row = with_seal(seal, goods("container-list/csv", "", COFFEE, tonnes, "BR"));
+    let mut row = with_seal(seal, goods_document("container-list/csv", "", COFFEE, tonnes, "BR"));
     row.document.as_mut().unwrap().reference = None;
     row
 }
 
 fn is_contradicted(port: &Port) -> bool {
-    blockers(port, BOX).contains(&Blocker::Contradiction)
+    blockers(port, CONTAINER).contains(&Blocker::Contradiction)
 }
 
 fn amendment_blocks_release(port: &mut Port, manifest: Manifest) -> bool {
@@ -31,17 +31,17 @@ fn amendment_blocks_release(port: &mut Port, manifest: Manifest) -> bool {
 }
 
 fn scan(port: &mut Port) {
-    port.refer(BOX, Channel::Scan).unwrap();
-    assert_eq!(port.pass(BOX, SCANNING_LANE), Ok(Stage::Released));
+    port.refer(CONTAINER, Channel::Scan).unwrap();
+    assert_eq!(port.pass(CONTAINER, SCANNING_LANE), Ok(Stage::Released));
 }
 
 /// Creates a port where a container, declared in a CSV list, has exited while awaiting an officer's review.
 pub(super) fn port_with_early_exit(version: Version) -> Port {
     let mut port = port(version);
-    send(&mut port, BOX, container_list_row("S1", 12));
+    send(&mut port, CONTAINER, container_list_row("S1", 12));
     scan(&mut port);
-    assert_eq!(send(&mut port, BOX, plan("P", 20)), Stage::UnderReview);
-    exit(&mut port, Collector::default()).unwrap();
+    assert_eq!(send(&mut port, CONTAINER, stowage_plan("P", 20)), Stage::UnderReview);
+    record_exit(&mut port, Collector::default()).unwrap();
     port
 }
 
@@ -87,9 +87,9 @@ fn scan_and_officer_release_each_reset_the_baseline_mass(version: Version) {
             steps.map(|tonnes| amendment_blocks_release(&mut port, coffee(tonnes))),
             [false, true]
         );
-        port.adjudicate(BOX, Ruling::Release).unwrap();
+        port.adjudicate(CONTAINER, Ruling::Release).unwrap();
     }
-    assert_eq!(crate::replay::rederive(&port.leaves), Ok(()));
+    assert_eq!(crate::replay::verify_by_replay(&port.leaves), Ok(()));
 }
 
 #[apply(from_v6!)]
@@ -108,7 +108,7 @@ fn consignments_added_after_scan_accumulate(version: Version) {
 fn cancelling_between_amendments_does_not_reset_the_baseline_mass(version: Version) {
     for cancels in [[true, true], [true, false], [false, true]] {
         let mut port = port(version);
-        send(&mut port, BOX, cuscar("M", COFFEE, 10));
+        send(&mut port, CONTAINER, cuscar("M", COFFEE, 10));
         for (tonnes, is_cancelled) in [15, 20].into_iter().zip(cancels) {
             if is_cancelled {
                 cancel(&mut port, "M").unwrap();
@@ -140,9 +140,9 @@ fn an_exit_and_a_late_amendment_are_compared_with_the_released_mass(version: Ver
 #[apply(from_v6!)]
 fn weighings_are_compared_with_mass_accepted_by_officer(version: Version) {
     let mut port = port_with_import(version);
-    send(&mut port, BOX, plan("P", 20));
-    port.adjudicate(BOX, Ruling::Release).unwrap();
-    let stages = [22, 24].map(|tonnes| send(&mut port, BOX, plan("P", tonnes)));
+    send(&mut port, CONTAINER, stowage_plan("P", 20));
+    port.adjudicate(CONTAINER, Ruling::Release).unwrap();
+    let stages = [22, 24].map(|tonnes| send(&mut port, CONTAINER, stowage_plan("P", tonnes)));
     assert_eq!(stages, [Stage::Released, Stage::UnderReview]);
 }
 
@@ -156,7 +156,7 @@ fn changed_seal_stops_container_only_if_mass_also_changed(version: Version) {
         (2, "S2", 2_600, false),
     ] {
         let mut port = port(version);
-        send(&mut port, BOX, with_seal("S1", coffee(tonnes)));
+        send(&mut port, CONTAINER, with_seal("S1", coffee(tonnes)));
         submit_move(
             &mut port,
             GateOut,
@@ -178,8 +178,8 @@ fn changed_seal_stops_container_only_if_mass_also_changed(version: Version) {
 fn seal_and_mass_changes_are_detected_across_documents_in_any_order(version: Version) {
     for seal in [with_seal("S2", move_report()), with_seal("S2", coffee(12))] {
         for steps in [
-            [seal.clone(), plan("P", 15)],
-            [plan("P", 15), seal.clone()],
+            [seal.clone(), stowage_plan("P", 15)],
+            [stowage_plan("P", 15), seal.clone()],
             [seal, with_seal("S2", coffee(15))],
         ] {
             let mut port = port_with_import(version);
@@ -195,20 +195,23 @@ fn seal_and_mass_changes_are_detected_across_documents_in_any_order(version: Ver
         container_list_row("S2", 15)
     ));
     let mut port = port(version);
-    send(&mut port, BOX, container_list_row("S1", 12));
-    assert_eq!(send(&mut port, BOX, container_list_row("S2", 15)), Stage::UnderReview);
+    send(&mut port, CONTAINER, container_list_row("S1", 12));
+    assert_eq!(
+        send(&mut port, CONTAINER, container_list_row("S2", 15)),
+        Stage::UnderReview
+    );
 }
 
 #[apply(from_v6!)]
 fn resealed_load_can_be_cleared_by_officer_reweighing_or_policy(version: Version) {
     let resealed = |tonnes| with_seal("S2", with_mass(tonnes, move_report()));
-    let [mut ruled, mut reweighed, mut lenient] = [(); 3].map(|()| port_with_import(version));
-    submit_move(&mut ruled, Document, resealed(15));
-    ruled.adjudicate(BOX, Ruling::Release).unwrap();
-    send(&mut reweighed, BOX, plan("P", 15));
+    let [mut officer_released, mut reweighed, mut lenient] = [(); 3].map(|()| port_with_import(version));
+    submit_move(&mut officer_released, Document, resealed(15));
+    officer_released.adjudicate(CONTAINER, Ruling::Release).unwrap();
+    send(&mut reweighed, CONTAINER, stowage_plan("P", 15));
     set_difference_response(&mut lenient, Difference::Reloaded, Response::Note);
-    assert_eq!(Policy::since(lenient.ledger.policy().unwrap().1), Version::V6);
-    for (mut port, tonnes) in [(ruled, 15), (reweighed, 12), (lenient, 15)] {
+    assert_eq!(Policy::min_version(lenient.ledger.policy().unwrap().1), Version::V6);
+    for (mut port, tonnes) in [(officer_released, 15), (reweighed, 12), (lenient, 15)] {
         assert!(matches!(
             submit_move(&mut port, GateOut, resealed(tonnes)),
             Answer::Exit { free: true, .. }
@@ -219,20 +222,20 @@ fn resealed_load_can_be_cleared_by_officer_reweighing_or_policy(version: Version
 #[apply(from_v6!)]
 fn the_release_of_a_container_that_has_left_ends_its_visit(version: Version) {
     let mut port = port_with_early_exit(version);
-    let first = port.case(BOX).no;
-    port.adjudicate(BOX, Ruling::Release).unwrap();
+    let first = port.case(CONTAINER).no;
+    port.adjudicate(CONTAINER, Ruling::Release).unwrap();
     let ended = port.rebuild_from_log(first);
     assert_eq!(
         (ended.stage, ended.visit.closure.as_deref()),
         (Stage::Departed, Some(&Closure::LeftEarly))
     );
-    assert_eq!(port.leaves.last().unwrap().event.clearance(), Some(false));
+    assert_eq!(port.leaves.last().unwrap().event.clearance_change(), Some(false));
     assert!(matches!(
-        exit(&mut port, Collector::default()),
+        record_exit(&mut port, Collector::default()),
         Ok(Answer::Exit { free: false, .. })
     ));
     declare(&mut port, container_list_row("S1", 12), Revision::Original).unwrap();
-    assert_eq!(port.stage(BOX), Stage::Announced);
+    assert_eq!(port.stage(CONTAINER), Stage::Announced);
     port.assert_consistent();
 }
 
@@ -242,8 +245,8 @@ fn delayed_report_of_early_exit_is_not_a_second_exit(version: Version) {
         let mut port = port_with_early_exit(version);
         let report = with_move_time(port.ledger.now().plus_millis(hours * HOUR_MS), move_report());
         port.wait(DAY_MS);
-        port.adjudicate(BOX, Ruling::Release).unwrap();
-        let answer = port.external("tos", report_command(BOX, "north", GateOut, report));
+        port.adjudicate(CONTAINER, Ruling::Release).unwrap();
+        let answer = port.external("tos", report_command(CONTAINER, "north", GateOut, report));
         assert!(
             matches!(answer, Ok(Answer::Exit { free, .. }) if free == is_same),
             "{hours}"
@@ -254,9 +257,9 @@ fn delayed_report_of_early_exit_is_not_a_second_exit(version: Version) {
 #[apply(from_v6!)]
 fn next_load_opens_new_visit_even_if_previous_visit_is_undecided(version: Version) {
     let mut port = port_with_early_exit(version);
-    let first = port.case(BOX).no;
-    assert_eq!(send(&mut port, BOX, container_list_row("S2", 13)), Stage::Queued);
-    assert!(port.case(BOX).no != first && !has_finding(&port, FindingCode::DepartureUnreported));
+    let first = port.case(CONTAINER).no;
+    assert_eq!(send(&mut port, CONTAINER, container_list_row("S2", 13)), Stage::Queued);
+    assert!(port.case(CONTAINER).no != first && !has_finding(&port, FindingCode::DepartureUnreported));
     port.assert_consistent();
 }
 
@@ -267,13 +270,13 @@ fn returned_and_examined_container_may_leave_once(version: Version) {
         if is_back {
             arrive(&mut port, "north", ArrivalMode::GateIn).unwrap();
         }
-        port.refer(BOX, Channel::Examination).unwrap();
-        port.examine(BOX, false).unwrap();
+        port.refer(CONTAINER, Channel::Examination).unwrap();
+        port.examine(CONTAINER, false).unwrap();
         if leaves_again {
-            exit(&mut port, Collector::default()).unwrap();
+            record_exit(&mut port, Collector::default()).unwrap();
         }
-        port.adjudicate(BOX, Ruling::Release).unwrap();
-        assert_eq!(port.depart(BOX).is_ok(), is_back && !leaves_again);
+        port.adjudicate(CONTAINER, Ruling::Release).unwrap();
+        assert_eq!(port.depart(CONTAINER).is_ok(), is_back && !leaves_again);
         port.assert_consistent();
     }
 }
@@ -281,20 +284,20 @@ fn returned_and_examined_container_may_leave_once(version: Version) {
 #[test]
 fn upgrade_invalidates_only_releases_granted_after_exit() {
     let mut port = port_with_early_exit(Version::V5);
-    port.adjudicate(BOX, Ruling::Release).unwrap();
-    send(&mut port, SECOND, manifest("1"));
-    assert!(port.ledger.may_leave(&port.case(BOX)));
+    port.adjudicate(CONTAINER, Ruling::Release).unwrap();
+    send(&mut port, CONTAINER_2, manifest("1"));
+    assert!(port.ledger.may_leave(&port.case(CONTAINER)));
     port.external("admin", ExternalBody::FinishUpgrade { version: Version::V6 })
         .unwrap();
     assert_eq!(
-        [BOX, SECOND].map(|container| port.depart(container).is_ok()),
+        [CONTAINER, CONTAINER_2].map(|container| port.depart(container).is_ok()),
         [false, true]
     );
     port.assert_consistent();
 }
 
 fn arrive(port: &mut Port, terminal: &str, mode: ArrivalMode) -> CommandResult {
-    let (equipment, terminal) = (id(BOX), terminal.parse().unwrap());
+    let (equipment, terminal) = (id(CONTAINER), terminal.parse().unwrap());
     visit_command(
         port,
         "tos",
@@ -310,21 +313,23 @@ fn arrive(port: &mut Port, terminal: &str, mode: ArrivalMode) -> CommandResult {
 fn visit_and_hold_move_to_discharging_terminal(version: Version) {
     for is_document in [true, false] {
         let mut port = port(version);
-        send(&mut port, BOX, manifest("1"));
-        port.hold(BOX).unwrap();
+        send(&mut port, CONTAINER, manifest("1"));
+        port.hold(CONTAINER).unwrap();
         let scopes = |port: &Port, terminal, voyage| {
             port.ledger
-                .scopes_of(&declaration(BOX, terminal, discharge(voyage)))
+                .scopes_of(&declaration(CONTAINER, terminal, discharge(voyage)))
                 .len()
         };
         assert_eq!(["1", "2"].map(|voyage| scopes(&port, "south", voyage)), [1, 2]);
         match is_document {
-            true => port.external("tos", declaration(BOX, "south", discharge("1"))).unwrap(),
+            true => port
+                .external("tos", declaration(CONTAINER, "south", discharge("1")))
+                .unwrap(),
             false => arrive(&mut port, "south", ArrivalMode::Discharge).unwrap(),
         };
-        let case = port.case(BOX);
+        let case = port.case(CONTAINER);
         assert!(case.terminal.as_str() == "south" && case.visit.arrival.is_some());
-        assert!(blockers(&port, BOX).contains(&Blocker::Hold) && !is_contradicted(&port));
+        assert!(blockers(&port, CONTAINER).contains(&Blocker::Hold) && !is_contradicted(&port));
         assert_eq!(scopes(&port, "east", "1"), 2);
         port.assert_consistent();
     }

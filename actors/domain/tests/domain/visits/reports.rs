@@ -5,7 +5,7 @@ use portcullis_domain::command::ReportCommand;
 use portcullis_domain::id::{Digest, Timestamp};
 use portcullis_domain::policy::{Difference, Policy, Response};
 use portcullis_domain::report::{Report, ReportKind};
-use portcullis_domain::selection::Inputs;
+use portcullis_domain::selection::SelectionInputs;
 use portcullis_domain::targeting::Quantifier;
 use portcullis_driver::from_v5;
 
@@ -15,14 +15,14 @@ use crate::documents::declare;
 pub(super) const RIFLES: &str = "930330";
 
 pub(super) fn port(version: Version) -> Port {
-    Port::at(version, Some(SelectionPolicy::with_budget(0)))
+    Port::at_version(version, Some(SelectionPolicy::with_budget(0)))
 }
 
 /// Creates a port with one released and discharged import.
 pub(super) fn port_with_import(version: Version) -> Port {
     let mut port = port(version);
-    send(&mut port, BOX, with_seal("S1", manifest("1")));
-    assert_eq!(send(&mut port, BOX, discharge("1")), Stage::Released);
+    send(&mut port, CONTAINER, with_seal("S1", manifest("1")));
+    assert_eq!(send(&mut port, CONTAINER, discharge("1")), Stage::Released);
     port
 }
 
@@ -69,7 +69,7 @@ fn bill(number: &str, house: bool) -> Bill {
 pub(super) fn house_manifest(voyage: &str, number: &str, code: &str, tonnes: u64) -> Manifest {
     let mut house = with_goods(code, tonnes, manifest(voyage));
     house.document.as_mut().unwrap().reference =
-        Some(MessageReference::write(&[number], "FORWARDER", Some(voyage)).into());
+        Some(MessageReference::format(&[number], "FORWARDER", Some(voyage)).into());
     house.routing.bills.push(bill(number, true));
     house
 }
@@ -97,13 +97,13 @@ pub(super) fn report_command(container: &str, terminal: &str, kind: ReportKind, 
 /// Reports a move at the current time.
 pub(super) fn submit_move(port: &mut Port, kind: ReportKind, content: Manifest) -> Answer {
     let content = with_move_time(port.ledger.now(), content);
-    port.external("tos", report_command(BOX, "north", kind, content))
+    port.external("tos", report_command(CONTAINER, "north", kind, content))
         .unwrap()
 }
 
 pub(super) fn revise(port: &mut Port, manifest: Manifest, revision: Revision) -> Stage {
     declare(port, manifest, revision).unwrap();
-    port.profile_and_select(BOX)
+    port.profile_and_select(CONTAINER)
 }
 
 pub(super) fn alarm_kinds(port: &Port) -> Vec<&'static str> {
@@ -129,7 +129,7 @@ pub(super) fn set_difference_response(port: &mut Port, difference: Difference, r
 #[apply(from_v5!)]
 fn late_manifest_does_not_release_next_load(version: Version) {
     let mut port = port_with_import(version);
-    let first = port.case(BOX).no;
+    let first = port.case(CONTAINER).no;
     submit_move(&mut port, ReportKind::GateOut, move_report());
     port.wait(2 * DAY_MS);
     declare(
@@ -138,12 +138,12 @@ fn late_manifest_does_not_release_next_load(version: Version) {
         Revision::Replacement,
     )
     .unwrap();
-    assert!(port.ledger.open_inspection(&id(BOX)).is_none() && alarms(&port).is_empty());
+    assert!(port.ledger.open_inspection(&id(CONTAINER)).is_none() && alarms(&port).is_empty());
     assert_eq!(port.rebuild_from_log(first).reports.len(), 3);
 
-    send(&mut port, BOX, with_mass(14, outbound("2", gate_in())));
+    send(&mut port, CONTAINER, with_mass(14, outbound("2", gate_in())));
     declare(&mut port, manifest("1"), Revision::Replacement).unwrap();
-    assert_eq!(blockers(&port, BOX), [Blocker::Manifest]);
+    assert_eq!(blockers(&port, CONTAINER), [Blocker::Manifest]);
     declare(&mut port, with_goods(RIFLES, 12, manifest("1")), Revision::Replacement).unwrap();
     assert_eq!(alarm_kinds(&port), ["late"]);
     port.assert_consistent();
@@ -154,8 +154,8 @@ fn manifest_for_expired_visit_does_not_release_export(version: Version) {
     let mut port = port_with_import(version);
     submit_move(&mut port, ReportKind::GateOut, move_report());
     port.wait(40 * DAY_MS);
-    send(&mut port, BOX, manifest("1"));
-    assert_eq!(send(&mut port, BOX, with_mass(12, gate_in())), Stage::UnderReview);
+    send(&mut port, CONTAINER, manifest("1"));
+    assert_eq!(send(&mut port, CONTAINER, with_mass(12, gate_in())), Stage::UnderReview);
 }
 
 #[apply(from_v5!)]
@@ -165,7 +165,7 @@ fn late_document_matching_held_bill_or_rule_raises_alarm(version: Version) {
         submit_move(&mut port, ReportKind::GateOut, move_report());
         match held {
             true => hold_bill(&mut port, "H1"),
-            false => drop(add_rule(&mut port, equals(Field::LoadingPort, "ECGYE")).unwrap()),
+            false => drop(add_rule(&mut port, field_equals(Field::LoadingPort, "ECGYE")).unwrap()),
         }
         let mut late = house_manifest("1", "H1", COFFEE, 3);
         late.routing.loading_port = "ECGYE".into();
@@ -182,8 +182,11 @@ fn gate_out_is_duplicate_only_if_time_and_seal_match(version: Version) {
         submit_move(&mut port, ReportKind::GateOut, with_seal("S1", move_report()));
         port.wait(3 * DAY_MS);
         let second_exit = with_move_time(left_at.plus_millis(hours * HOUR_MS), with_seal(seal, move_report()));
-        port.external("tos", report_command(BOX, "north", ReportKind::GateOut, second_exit))
-            .unwrap();
+        port.external(
+            "tos",
+            report_command(CONTAINER, "north", ReportKind::GateOut, second_exit),
+        )
+        .unwrap();
         assert_eq!(alarm_kinds(&port), expected, "{hours} {seal}");
         port.assert_consistent();
     }
@@ -193,8 +196,8 @@ fn gate_out_is_duplicate_only_if_time_and_seal_match(version: Version) {
 fn a_hold_after_a_mistaken_gate_out_reaches_the_terminal(version: Version) {
     let mut port = port_with_import(version);
     submit_move(&mut port, ReportKind::GateOut, move_report());
-    assert!(matches!(port.hold(BOX), Ok(Answer::OnHold { .. })));
-    assert_eq!(port.leaves.last().unwrap().event.clearance(), Some(false));
+    assert!(matches!(port.hold(CONTAINER), Ok(Answer::OnHold { .. })));
+    assert_eq!(port.leaves.last().unwrap().event.clearance_change(), Some(false));
     port.wait(10 * HOUR_MS);
     submit_move(&mut port, ReportKind::GateOut, move_report());
     assert_eq!(alarm_kinds(&port), ["exit"]);
@@ -214,7 +217,7 @@ fn an_exit_is_compared_with_what_was_released(version: Version) {
         (transhipment, 12, true),
     ] {
         let mut port = port(version);
-        assert_eq!(send(&mut port, BOX, released), Stage::Released);
+        assert_eq!(send(&mut port, CONTAINER, released), Stage::Released);
         let answer = submit_move(&mut port, ReportKind::GateOut, with_mass(exit_tonnes, move_report()));
         assert!(
             matches!(answer, Answer::Exit { free, .. } if free != alarmed),
@@ -228,7 +231,7 @@ fn an_exit_is_compared_with_what_was_released(version: Version) {
 #[apply(from_v5!)]
 fn container_declared_empty_is_stopped_if_heavy_and_otherwise_only_logged(version: Version) {
     let mut port = port(version);
-    port.external("tos", declaration(BOX, "north", with_mass(0, gate_in())))
+    port.external("tos", declaration(CONTAINER, "north", with_mass(0, gate_in())))
         .unwrap();
     assert_eq!(
         submit_move(&mut port, ReportKind::GateOut, with_mass(0, move_report())),
@@ -237,15 +240,15 @@ fn container_declared_empty_is_stopped_if_heavy_and_otherwise_only_logged(versio
     let container_leaves = port
         .leaves
         .iter()
-        .filter(|leaf| leaf.event.subjects().equipment == Some(id(BOX)));
+        .filter(|leaf| leaf.event.subjects().equipment == Some(id(CONTAINER)));
     assert_eq!((container_leaves.count(), port.ledger.inspection_count()), (2, 0));
     assert_eq!(
         send(
             &mut port,
-            BOX,
+            CONTAINER,
             Manifest {
                 empty: true,
-                ..plan("P", 20)
+                ..stowage_plan("P", 20)
             }
         ),
         Stage::UnderReview
@@ -256,9 +259,9 @@ fn container_declared_empty_is_stopped_if_heavy_and_otherwise_only_logged(versio
 fn difference_accepted_by_officer_raises_no_exit_alarm(version: Version) {
     for (exit_tonnes, alarm_count) in [(21, 0), (27, 1)] {
         let mut port = port_with_import(version);
-        assert_eq!(send(&mut port, BOX, plan("P", 20)), Stage::UnderReview);
-        port.adjudicate(BOX, Ruling::Release).unwrap();
-        assert!(port.ledger.may_leave(&port.case(BOX)));
+        assert_eq!(send(&mut port, CONTAINER, stowage_plan("P", 20)), Stage::UnderReview);
+        port.adjudicate(CONTAINER, Ruling::Release).unwrap();
+        assert!(port.ledger.may_leave(&port.case(CONTAINER)));
         submit_move(&mut port, ReportKind::GateOut, with_mass(exit_tonnes, move_report()));
         assert_eq!(alarms(&port).len(), alarm_count);
         port.assert_consistent();
@@ -274,21 +277,24 @@ fn policy_sets_response_to_changed_seal(version: Version) {
     ] {
         let mut port = port_with_import(version);
         set_difference_response(&mut port, Difference::Seal, response);
-        assert_eq!(send(&mut port, BOX, with_seal("s-1", plan("P", 12))), Stage::Released);
+        assert_eq!(
+            send(&mut port, CONTAINER, with_seal("s-1", stowage_plan("P", 12))),
+            Stage::Released
+        );
         declare(&mut port, with_seal("S2", discharge("1")), Revision::Original).unwrap();
         assert_eq!(
-            (port.stage(BOX), port.profile_and_select(BOX)),
+            (port.stage(CONTAINER), port.profile_and_select(CONTAINER)),
             (before_selection, after_selection)
         );
         add_rule(&mut port, Expr::Finding(FindingCode::SealChanged)).unwrap();
-        assert_eq!(port.profile_and_select(BOX), Stage::Queued);
+        assert_eq!(port.profile_and_select(CONTAINER), Stage::Queued);
         port.assert_consistent();
     }
 }
 
 #[apply(from_v5!)]
 fn minor_corrections_are_noted_and_changed_goods_block_release(version: Version) {
-    let described = |text: &str| {
+    let manifest_with_description = |text: &str| {
         let mut manifest = with_goods("", 12, manifest("1"));
         manifest.goods[0].description = text.into();
         manifest
@@ -298,17 +304,21 @@ fn minor_corrections_are_noted_and_changed_goods_block_release(version: Version)
         (manifest("1"), with_goods("090210", 12, manifest("1")), Stage::Queued),
         (manifest("1"), with_goods(COFFEE, 20, manifest("1")), Stage::Queued),
         (
-            described("ceramik tiles, glazed"),
-            described("20 CERAMIC TILES GLA"),
+            manifest_with_description("ceramik tiles, glazed"),
+            manifest_with_description("20 CERAMIC TILES GLA"),
             Stage::Released,
         ),
-        (described("ceramic tiles"), described("ceramic rifles"), Stage::Queued),
+        (
+            manifest_with_description("ceramic tiles"),
+            manifest_with_description("ceramic rifles"),
+            Stage::Queued,
+        ),
     ] {
         let mut port = port(version);
-        send(&mut port, BOX, first);
+        send(&mut port, CONTAINER, first);
         assert_eq!(revise(&mut port, second, Revision::Replacement), expected);
         assert_eq!(
-            blockers(&port, BOX).contains(&Blocker::Contradiction),
+            blockers(&port, CONTAINER).contains(&Blocker::Contradiction),
             expected == Stage::Queued
         );
         assert_eq!(
@@ -321,17 +331,21 @@ fn minor_corrections_are_noted_and_changed_goods_block_release(version: Version)
 #[apply(from_v5!)]
 fn goods_changed_via_cancellation_or_within_sensitive_hs_chapter_block_release(version: Version) {
     let mut port = port(version);
-    send(&mut port, BOX, cuscar("M1", COFFEE, 12));
-    send(&mut port, BOX, cuscar("M2", RIFLES, 12));
+    send(&mut port, CONTAINER, cuscar("M1", COFFEE, 12));
+    send(&mut port, CONTAINER, cuscar("M2", RIFLES, 12));
     crate::documents::cancel(&mut port, "M1").unwrap();
-    assert_eq!(port.profile_and_select(BOX), Stage::Queued);
+    assert_eq!(port.profile_and_select(CONTAINER), Stage::Queued);
     for (container, carried, declared, expected) in [
-        (SECOND, "9307", RIFLES, Stage::Queued),
-        (THIRD, "0902", COFFEE, Stage::Released),
+        (CONTAINER_2, "9307", RIFLES, Stage::Queued),
+        (CONTAINER_3, "0902", COFFEE, Stage::Released),
     ] {
         send(&mut port, container, cuscar("M", carried, 12));
         assert_eq!(
-            send(&mut port, container, goods("wco-dm/3.6", "D", declared, 12, "BR")),
+            send(
+                &mut port,
+                container,
+                goods_document("wco-dm/3.6", "D", declared, 12, "BR")
+            ),
             expected
         );
     }
@@ -353,51 +367,55 @@ fn a_change_or_deletion_touches_only_the_bills_that_it_names(version: Version) {
             .collect();
         manifest
     };
-    let load = |port: &Port| {
-        let all = port.case(BOX).manifest.clone();
+    let load_totals = |port: &Port| {
+        let merged = port.case(CONTAINER).manifest.clone();
         (
-            all.goods.len(),
-            all.declared_mass_g().unwrap() / 1_000_000,
-            all.parties.len(),
+            merged.goods.len(),
+            merged.declared_mass_g().unwrap() / 1_000_000,
+            merged.parties.len(),
         )
     };
     let mut port = port(version);
-    send(&mut port, BOX, consignments(&[("B1", COFFEE, 4), ("B2", "1806", 8)]));
+    send(
+        &mut port,
+        CONTAINER,
+        consignments(&[("B1", COFFEE, 4), ("B2", "1806", 8)]),
+    );
     assert_eq!(
         revise(&mut port, consignments(&[("B1", COFFEE, 5)]), Revision::Change),
         Stage::Released
     );
-    assert_eq!(load(&port), (2, 13, 2));
+    assert_eq!(load_totals(&port), (2, 13, 2));
     let reference = manifest("1").document.unwrap().reference.unwrap();
     let delete = DocumentCommand::CancelBills {
-        equipment: id(BOX),
+        equipment: id(CONTAINER),
         reference,
         bills: vec!["B1".parse().unwrap()],
     };
     port.external("tos", ExternalBody::Document(delete)).unwrap();
     assert_eq!(
-        (load(&port), port.profile_and_select(BOX)),
+        (load_totals(&port), port.profile_and_select(CONTAINER)),
         ((1, 8, 2), Stage::Released)
     );
     hold_bill(&mut port, "B2");
-    assert_eq!(blockers(&port, BOX), [Blocker::Stop]);
+    assert_eq!(blockers(&port, CONTAINER), [Blocker::Stop]);
     port.assert_consistent();
 }
 
 #[apply(from_v5!)]
 fn house_bills_and_the_second_leg_are_not_added_to_the_load(version: Version) {
     let mut port = port_with_import(version);
-    send(&mut port, BOX, plan("P", 12));
+    send(&mut port, CONTAINER, stowage_plan("P", 12));
     for document in [
         house_manifest("1", "H1", COFFEE, 7),
         house_manifest("1", "H2", "1806", 5),
         outbound("2", manifest("2")),
     ] {
-        assert_eq!(send(&mut port, BOX, document), Stage::Released);
-        assert_eq!(port.case(BOX).manifest.declared_mass_g(), Some(12_000_000));
+        assert_eq!(send(&mut port, CONTAINER, document), Stage::Released);
+        assert_eq!(port.case(CONTAINER).manifest.declared_mass_g(), Some(12_000_000));
     }
     assert_eq!(
-        send(&mut port, BOX, house_manifest("1", "H3", "1806", 10)),
+        send(&mut port, CONTAINER, house_manifest("1", "H3", "1806", 10)),
         Stage::UnderReview
     );
     port.assert_consistent();
@@ -411,21 +429,25 @@ fn a_held_bill_stops_its_container_in_any_field_spelling_and_order(version: Vers
         |item, number| item.routing.details.vessels.push(number.into()),
         |item, number| item.seals.push(number.into()),
     ];
-    for (held, written, stops) in [
+    for (held_bill, spelling, stops) in [
         ("EXLU6265500", "6265500", true),
         ("6265500", "EXLU6265500", true),
         ("EXLU6265500", "MAEU6265500", false),
     ] {
         for (set_field, held_first) in field_setters.into_iter().flat_map(|item| [(item, true), (item, false)]) {
-            let (mut port, mut order) = (port_with_import(version), plan("P", 12));
-            set_field(&mut order, written);
+            let (mut port, mut order) = (port_with_import(version), stowage_plan("P", 12));
+            set_field(&mut order, spelling);
             for holds in [held_first, !held_first] {
                 match holds {
-                    true => hold_bill(&mut port, held),
-                    false => drop(send(&mut port, BOX, order.clone())),
+                    true => hold_bill(&mut port, held_bill),
+                    false => drop(send(&mut port, CONTAINER, order.clone())),
                 }
             }
-            assert_eq!(blockers(&port, BOX) == [Blocker::Stop], stops, "{held} {order:?}");
+            assert_eq!(
+                blockers(&port, CONTAINER) == [Blocker::Stop],
+                stops,
+                "{held_bill} {order:?}"
+            );
             port.assert_consistent();
         }
     }
@@ -437,11 +459,11 @@ fn parties_of_every_order_are_stored_and_unread_text_blocks_release_each_time(ve
     for (number, name) in ["Example Tiles", "Zarvenko"].into_iter().enumerate() {
         let order = Manifest {
             parties: vec![party(PartyRole::Consignee, name)],
-            ..plan("O", 12)
+            ..stowage_plan("O", 12)
         };
-        assert_eq!(send(&mut port, BOX, order), Stage::Released);
+        assert_eq!(send(&mut port, CONTAINER, order), Stage::Released);
         assert_eq!(
-            port.case(BOX)
+            port.case(CONTAINER)
                 .documents()
                 .flat_map(|document| &document.parties)
                 .count(),
@@ -450,11 +472,11 @@ fn parties_of_every_order_are_stored_and_unread_text_blocks_release_each_time(ve
         let findings = vec![Finding::new(FindingCode::TextUnread, "FTX", "not read")];
         let unread = Announcement {
             findings,
-            ..announcement(plan(&number.to_string(), 12))
+            ..announcement(stowage_plan(&number.to_string(), 12))
         };
         port.external("tos", ExternalBody::Announce(unread)).unwrap();
-        assert_eq!(blockers(&port, BOX), [Blocker::UnreadText]);
-        port.adjudicate(BOX, Ruling::Release).unwrap();
+        assert_eq!(blockers(&port, CONTAINER), [Blocker::UnreadText]);
+        port.adjudicate(CONTAINER, Ruling::Release).unwrap();
     }
     assert!(!format!("{:?}", port.leaves).contains("Zarvenko"));
 }
@@ -463,17 +485,17 @@ fn parties_of_every_order_are_stored_and_unread_text_blocks_release_each_time(ve
 fn rules_see_the_destination_of_an_order_and_of_a_loading(version: Version) {
     for is_loaded in [false, true] {
         let mut port = port(version);
-        add_rule(&mut port, equals(Field::DischargePort, "KPNAM")).unwrap();
+        add_rule(&mut port, field_equals(Field::DischargePort, "KPNAM")).unwrap();
         let (mut export, mut order) = (outbound("2", manifest("2")), outbound("2", move_report()));
         (export.routing.discharge_port, order.routing.discharge_port) = ("AEJEA".into(), "KPNAM".into());
-        send(&mut port, BOX, export);
-        assert_eq!(blockers(&port, BOX), [Blocker::Arrival]);
-        assert_eq!(send(&mut port, BOX, gate_in()), Stage::Released);
+        send(&mut port, CONTAINER, export);
+        assert_eq!(blockers(&port, CONTAINER), [Blocker::Arrival]);
+        assert_eq!(send(&mut port, CONTAINER, gate_in()), Stage::Released);
         if is_loaded {
             submit_move(&mut port, ReportKind::Loading, order);
             assert_eq!(alarm_kinds(&port), ["late"]);
         } else {
-            assert_eq!(send(&mut port, BOX, order), Stage::Queued);
+            assert_eq!(send(&mut port, CONTAINER, order), Stage::Queued);
         }
         port.assert_consistent();
     }
@@ -483,7 +505,10 @@ fn rules_see_the_destination_of_an_order_and_of_a_loading(version: Version) {
 fn a_port_without_gate_reports_can_select_its_exports(version: Version) {
     let mut port = port(version);
     set_difference_response(&mut port, Difference::MissingGateIn, Response::Note);
-    assert_eq!(send(&mut port, BOX, outbound("2", manifest("2"))), Stage::Released);
+    assert_eq!(
+        send(&mut port, CONTAINER, outbound("2", manifest("2"))),
+        Stage::Released
+    );
 }
 
 #[apply(from_v5!)]
@@ -500,11 +525,11 @@ fn exit_after_refused_document_raises_alarm_unless_document_was_resent(version: 
             what: "TOO_MANY".to_owned(),
         };
         port.external("tos", ExternalBody::Document(refuse)).unwrap();
-        port.external("tos", report_command(BOX, "south", ReportKind::Refused, content))
+        port.external("tos", report_command(CONTAINER, "south", ReportKind::Refused, content))
             .unwrap();
         assert!(has_finding(&port, FindingCode::DocumentRefused));
         if resent {
-            send(&mut port, BOX, manifest("1"));
+            send(&mut port, CONTAINER, manifest("1"));
         }
         submit_move(&mut port, ReportKind::GateOut, move_report());
         assert_eq!(alarm_kinds(&port), expected);
@@ -516,10 +541,10 @@ fn exit_after_refused_document_raises_alarm_unless_document_was_resent(version: 
 fn permit_does_not_allow_loading_and_is_cancelled_by_watchlist_hit(version: Version) {
     for kind in [ReportKind::Loading, ReportKind::GateOut] {
         let mut port = port_with_import(version);
-        port.hold(BOX).unwrap();
-        permit(&mut port, false).unwrap();
+        port.hold(CONTAINER).unwrap();
+        permit_move(&mut port, false).unwrap();
         if kind == ReportKind::GateOut {
-            port.select(BOX, watchlist_hit_inputs());
+            port.select(CONTAINER, watchlist_hit_inputs());
         }
         submit_move(&mut port, kind, move_report());
         assert_eq!(alarm_kinds(&port), ["exit"]);
@@ -531,50 +556,57 @@ fn permit_does_not_allow_loading_and_is_cancelled_by_watchlist_hit(version: Vers
 fn release_with_unscreened_names_needs_two_officers(version: Version) {
     let mut port = port_with_import(version);
     port.select(
-        BOX,
-        Inputs {
+        CONTAINER,
+        SelectionInputs {
             unscreened: true,
-            ..Inputs::default()
+            ..SelectionInputs::default()
         },
     );
-    assert_eq!(blockers(&port, BOX), [Blocker::Unscreened, Blocker::DocumentCheck]);
-    assert_ne!(port.adjudicate(BOX, Ruling::Release), Ok(Answer::Done));
-    assert_eq!(port.stage(BOX), Stage::UnderReview);
+    assert_eq!(
+        blockers(&port, CONTAINER),
+        [Blocker::Unscreened, Blocker::DocumentCheck]
+    );
+    assert_ne!(port.adjudicate(CONTAINER, Ruling::Release), Ok(Answer::Done));
+    assert_eq!(port.stage(CONTAINER), Stage::UnderReview);
 }
 
 #[apply(from_v5!)]
-fn the_gate_catches_a_missed_revocation(version: Version) {
+fn release_gate_catches_missed_revocation(version: Version) {
     let mut port = port_with_import(version);
-    send(&mut port, BOX, plan("P", 20));
-    port.adjudicate(BOX, Ruling::Release).unwrap();
+    send(&mut port, CONTAINER, stowage_plan("P", 20));
+    port.adjudicate(CONTAINER, Ruling::Release).unwrap();
     // Replay a new contradiction without the stage change that the ledger would always write with it.
     let findings = vec![Finding::new(FindingCode::GoodsDiffer, "manifest", "rifles")];
     let event = Event::AnnouncedAgain {
-        inspection: port.case(BOX).no,
-        equipment: id(BOX),
+        inspection: port.case(CONTAINER).no,
+        equipment: id(CONTAINER),
         findings,
     };
     let last = port.leaves.last().unwrap().clone();
     port.ledger.replay(Leaf { event, ..last });
     assert_eq!(
-        (port.stage(BOX), blockers(&port, BOX)),
+        (port.stage(CONTAINER), blockers(&port, CONTAINER)),
         (Stage::Released, vec![Blocker::Contradiction])
     );
-    assert_eq!(port.depart(BOX), Err(RefusalReason::NotReleased));
+    assert_eq!(port.depart(CONTAINER), Err(RefusalReason::NotReleased));
 }
 
 #[apply(from_v5!)]
 fn rules_see_the_goods_of_a_document_that_changes_no_declaration(version: Version) {
-    let mut order = with_goods("", 12, plan("O", 12));
+    let mut order = with_goods("", 12, stowage_plan("O", 12));
     order.goods[0].description = "rifles".into();
     for (field, value, document) in [
         (Field::HsCode, "090112", with_goods("090112", 12, manifest("1"))),
         (Field::Description, "rifles", order),
     ] {
         let mut port = port_with_import(version);
-        add_rule(&mut port, Expr::Goods(Quantifier::Exists, equals(field, value).into())).unwrap();
+        add_rule(
+            &mut port,
+            Expr::Goods(Quantifier::Exists, field_equals(field, value).into()),
+        )
+        .unwrap();
         assert_eq!(
-            (port.profile_and_select(BOX), send(&mut port, BOX, document)),
+            (port.profile_and_select(CONTAINER), send(&mut port, CONTAINER, document)),
             (Stage::Released, Stage::Queued)
         );
         port.assert_consistent();
@@ -599,9 +631,9 @@ fn officer_release_does_not_cover_goods_added_later(version: Version) {
             description: goods.into(),
             ..GoodsItem::default()
         });
-        assert_eq!(send(&mut port, BOX, resent.clone()), expected);
+        assert_eq!(send(&mut port, CONTAINER, resent.clone()), expected);
         assert_eq!(
-            port.adjudicate(BOX, Ruling::Release).is_ok(),
+            port.adjudicate(CONTAINER, Ruling::Release).is_ok(),
             expected == Stage::UnderReview
         );
     }
@@ -610,13 +642,13 @@ fn officer_release_does_not_cover_goods_added_later(version: Version) {
 #[apply(from_v5!)]
 fn superseded_plan_is_still_compared_and_exit_dated_before_release_raises_alarm(version: Version) {
     let mut port = port(version);
-    send(&mut port, BOX, plan("P", 26));
-    send(&mut port, BOX, plan("O", 12));
-    assert_eq!(send(&mut port, BOX, manifest("1")), Stage::UnderReview);
+    send(&mut port, CONTAINER, stowage_plan("P", 26));
+    send(&mut port, CONTAINER, stowage_plan("O", 12));
+    assert_eq!(send(&mut port, CONTAINER, manifest("1")), Stage::UnderReview);
     let exit = with_move_time(port.ledger.now(), move_report());
     port.wait(2 * HOUR_MS);
-    port.adjudicate(BOX, Ruling::Release).unwrap();
-    port.external("tos", report_command(BOX, "north", ReportKind::GateOut, exit))
+    port.adjudicate(CONTAINER, Ruling::Release).unwrap();
+    port.external("tos", report_command(CONTAINER, "north", ReportKind::GateOut, exit))
         .unwrap();
     assert_eq!(alarm_kinds(&port), ["exit"]);
 }
@@ -624,7 +656,7 @@ fn superseded_plan_is_still_compared_and_exit_dated_before_release_raises_alarm(
 #[apply(from_v5!)]
 fn empty_return_at_another_terminal_may_precede_exit_report(version: Version) {
     let mut port = port_with_import(version);
-    let empty_return = declaration(BOX, "south", with_mass(0, gate_in()));
+    let empty_return = declaration(CONTAINER, "south", with_mass(0, gate_in()));
     assert_eq!(
         (
             port.ledger.scopes_of(&empty_return).len(),
@@ -640,12 +672,12 @@ fn empty_return_at_another_terminal_may_precede_exit_report(version: Version) {
 fn cancelling_all_declared_goods_revokes_release_even_under_lenient_policy(version: Version) {
     let mut port = port(version);
     set_difference_response(&mut port, Difference::Goods, Response::Note);
-    send(&mut port, BOX, plan("P", 12));
-    send(&mut port, BOX, cuscar("M", COFFEE, 12));
-    port.refer(BOX, Channel::Scan).unwrap();
-    assert_eq!(port.pass(BOX, SCANNING_LANE), Ok(Stage::Released));
+    send(&mut port, CONTAINER, stowage_plan("P", 12));
+    send(&mut port, CONTAINER, cuscar("M", COFFEE, 12));
+    port.refer(CONTAINER, Channel::Scan).unwrap();
+    assert_eq!(port.pass(CONTAINER, SCANNING_LANE), Ok(Stage::Released));
     crate::documents::cancel(&mut port, "M").unwrap();
-    assert_eq!(port.stage(BOX), Stage::UnderReview);
+    assert_eq!(port.stage(CONTAINER), Stage::UnderReview);
 }
 
 #[apply(from_v5!)]
@@ -653,14 +685,17 @@ fn terminal_list_counts_as_weighing_even_if_it_names_carrier(version: Version) {
     for (tonnes, expected) in [(3, Stage::Released), (26, Stage::UnderReview)] {
         let mut list = with_mass(tonnes, report("container-list/csv", Routing::default()));
         list.parties.push(party(PartyRole::Carrier, "EXL"));
-        assert_eq!(send(&mut port_with_import(version), BOX, list), expected);
+        assert_eq!(send(&mut port_with_import(version), CONTAINER, list), expected);
     }
 }
 
 #[apply(from_v5!)]
 fn status_change_from_empty_to_full_is_a_contradiction(version: Version) {
     let mut port = port(version);
-    assert_eq!(send(&mut port, BOX, with_mass(0, discharge("1"))), Stage::Released);
+    assert_eq!(
+        send(&mut port, CONTAINER, with_mass(0, discharge("1"))),
+        Stage::Released
+    );
     submit_move(&mut port, ReportKind::Document, with_mass(12, move_report()));
-    assert_eq!(blockers(&port, BOX), [Blocker::Contradiction]);
+    assert_eq!(blockers(&port, CONTAINER), [Blocker::Contradiction]);
 }

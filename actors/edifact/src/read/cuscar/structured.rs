@@ -11,7 +11,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use portcullis_documents::tree::{Node, Usage};
 use portcullis_documents::xml::Limits;
-use portcullis_domain::document::MANIFEST_FORMAT;
+use portcullis_domain::document::MANIFEST_FORMAT_PREFIX;
 use portcullis_domain::equipment::EquipmentId;
 use portcullis_domain::finding::FindingCode;
 use portcullis_domain::id::{Digest, Timestamp};
@@ -22,14 +22,14 @@ use portcullis_domain::text_file;
 use self::bills::BillEntry;
 use self::consolidation::Consolidation;
 use self::fields::Fields;
-use self::screening::Screening;
+use self::screening::ScreeningCollector;
 use super::Cuscar;
 use crate::error::ReadError;
-use crate::interchange::{Action, DateTime, Function, Interchange, ReadOptions, SkipReason, Skipped};
+use crate::interchange::{Action, DateTime, Interchange, MessageFunction, ReadOptions, SkipReason, SkippedEquipment};
 use crate::layout::{Definition, Layout};
 use crate::limits::{BYTES_MAX, Budget, ENTRY_OVERHEAD_BYTES};
 use crate::read::header::Header;
-use crate::read::ports::Ports;
+use crate::read::ports::LocalPorts;
 use crate::read::segment::{Segment, segments, truncate_chars};
 use crate::syntax::{is_json, xml_root};
 
@@ -79,28 +79,28 @@ pub fn read_structured(
             section: &layout.document,
             node: &root,
         },
-        header: Header::new(&synthetic_segment("UNH+1+CUSCAR'")?, None, Ports(&options.ports)),
+        header: Header::new(&synthetic_segment("UNH+1+CUSCAR'")?, None, LocalPorts(&options.ports)),
         cuscar: Cuscar::default(),
         budget: Budget::new(),
-        screening: Screening::new(layout, salt),
+        screening: ScreeningCollector::new(layout, salt),
         directions: BTreeMap::new(),
     };
     reader.read(Digest::of(bytes), container)
 }
 
-fn choose_layout<'a>(bytes: &[u8], given: Option<&'a Layout>) -> Result<&'a Definition, StructuredError> {
+fn choose_layout<'a>(bytes: &[u8], explicit_layout: Option<&'a Layout>) -> Result<&'a Definition, StructuredError> {
     let root = xml_root(bytes);
-    let found = match &root {
+    let detected_format = match &root {
         Some(root) => format!("XML with the root {}", truncate_chars(root, 40)),
         None if is_json(bytes) => "JSON".to_owned(),
         None => "neither XML nor JSON".to_owned(),
     };
-    let advice = match given.or(root.as_deref().and_then(Layout::built_in)) {
+    let advice = match explicit_layout.or(root.as_deref().and_then(Layout::built_in)) {
         Some(layout) if layout.applies_to(bytes) => return Ok(layout.0.as_ref()),
         Some(_) => "the layout must name the root of XML in roots, and none for JSON",
         None => "send a layout that describes it as the mapping",
     };
-    Err(StructuredError(format!("this is {found}; {advice}")))
+    Err(StructuredError(format!("this is {detected_format}; {advice}")))
 }
 
 fn parse(bytes: &[u8]) -> Result<Node, StructuredError> {
@@ -110,7 +110,7 @@ fn parse(bytes: &[u8]) -> Result<Node, StructuredError> {
             BYTES_MAX >> 20
         )));
     } else if !is_json(bytes) {
-        return Node::of_xml(bytes, &LIMITS).map_err(|error| StructuredError(error.to_string()));
+        return Node::from_xml(bytes, &LIMITS).map_err(|error| StructuredError(error.to_string()));
     }
     let text = text_file::decode(bytes).map_err(|error| {
         StructuredError(format!(
@@ -118,7 +118,7 @@ fn parse(bytes: &[u8]) -> Result<Node, StructuredError> {
             error.offset
         ))
     })?;
-    Node::of_json(&text, LIMITS.elements)
+    Node::from_json(&text, LIMITS.elements)
         .map_err(|error| StructuredError(format!("the JSON cannot be read: {error}; correct or split it")))
 }
 
@@ -132,7 +132,7 @@ struct Reader<'a> {
     header: Header<'a>,
     cuscar: Cuscar,
     budget: Budget,
-    screening: Screening<'a>,
+    screening: ScreeningCollector<'a>,
     /// The directions stated by each container's bills, keyed by container index.
     directions: BTreeMap<usize, Vec<Option<Direction>>>,
 }
@@ -156,7 +156,7 @@ impl Reader<'_> {
                 .iter_mut()
                 .for_each(|bill| bill.consignment.equipment.extend([index]));
         }
-        let consolidation = Consolidation::link(&mut bills, document.bill("master"), &mut self.budget)?;
+        let consolidation = Consolidation::link(&mut bills, document.bill_number("master"), &mut self.budget)?;
         for bill in bills {
             self.add_bill(bill)?;
         }
@@ -169,9 +169,9 @@ impl Reader<'_> {
         let mut message = self.header.finish();
         // These files have no function code. `Change` ensures that reloading a manifest preserves bills appended since.
         message.function = if document.layout.is_declaration() {
-            Function::Replace
+            MessageFunction::Replace
         } else {
-            Function::Change
+            MessageFunction::Change
         };
         message.asides.extend(self.screening.common_screening_texts);
         self.budget
@@ -192,7 +192,7 @@ impl Reader<'_> {
         let key = layout.key.iter().find_map(|paths| {
             let parts = paths.iter().map(|path| path.select(node).first().copied());
             let parts: Vec<&Node> = parts.collect::<Option<_>>()?;
-            parts.iter().for_each(|part| part.mark(Usage::Code));
+            parts.iter().for_each(|part| part.mark_usage(Usage::Code));
             Some(Vec::from_iter(parts.iter().map(|part| part.text.to_uppercase())).join("/"))
         });
         let Some(key) = key.or_else(|| layout.is_declaration().then(|| digest.to_string())) else {
@@ -202,7 +202,7 @@ impl Reader<'_> {
                 paths.join(", ")
             )));
         };
-        let mut number = match self.document.bill("master") {
+        let mut number = match self.document.bill_number("master") {
             Some(master) => format!("{key}/{}", master.as_str()),
             None => key.clone(),
         };
@@ -216,7 +216,7 @@ impl Reader<'_> {
         let prefix = if layout.is_declaration() {
             "declaration/"
         } else {
-            MANIFEST_FORMAT
+            MANIFEST_FORMAT_PREFIX
         };
         let message = &mut self.header.message;
         message.format = format!("{prefix}{}", layout.name);
@@ -260,7 +260,7 @@ impl Reader<'_> {
         let listings: usize = bills.iter().map(|bill| bill.cargo.listings.len()).sum();
         let needs_goods = document.layout.is_declaration() && !document.layout.goods.is_empty();
         let stated = document
-            .count("goods_count", notes)
+            .parse_count("goods_count", notes)
             .unwrap_or(0)
             .max(u32::from(needs_goods));
         if goods.len() < stated as usize {
@@ -275,17 +275,17 @@ impl Reader<'_> {
             ("container_count", "containers", [self.cuscar.equipment.len(), listings]),
         ] {
             if let Some(stated) = document
-                .count(key, notes)
+                .parse_count(key, notes)
                 .filter(|stated| !counts.contains(&(*stated as usize)))
             {
-                notes.add(
+                notes.add_finding(
                     FindingCode::CountDiffers,
                     label,
                     format!("the document states {stated} {label} and has {}", counts[0]),
                 );
             }
         }
-        let sum = cargo::total(goods.iter().map(|goods| goods.line.item.gross_mass_g));
+        let sum = cargo::checked_sum(goods.iter().map(|goods| goods.line.item.gross_mass_g));
         if let Some((stated, sum)) = document.grams("mass", notes).zip(sum)
             && stated.abs_diff(sum) > stated / 100
         {
@@ -294,7 +294,7 @@ impl Reader<'_> {
                 stated / 1_000,
                 sum / 1_000
             );
-            notes.add(FindingCode::CountDiffers, "mass", detail);
+            notes.add_finding(FindingCode::CountDiffers, "mass", detail);
         }
         Ok(())
     }
@@ -310,13 +310,13 @@ impl Reader<'_> {
     /// Reports containers that appear only in unmapped elements as invalid, so that they are not silently dropped.
     fn refuse_unread_containers(&mut self) -> Result<(), ReadError> {
         let unread: BTreeSet<String> = std::mem::take(&mut self.screening.unread_containers);
-        for written in unread {
-            if !self.cuscar.by_number.contains_key(&written) {
+        for raw_number in unread {
+            if !self.cuscar.equipment_by_number.contains_key(&raw_number) {
                 self.budget.containers.add(1)?;
                 let reason = "it is named only in an element that the layout does not read; extend the layout";
-                self.header.message.skipped.push(Skipped {
+                self.header.message.skipped.push(SkippedEquipment {
                     segment: 0,
-                    written,
+                    written: raw_number,
                     reason: SkipReason::Invalid(reason.to_owned()),
                 });
             }

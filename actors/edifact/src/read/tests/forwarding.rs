@@ -2,23 +2,23 @@
 
 use portcullis_domain::document::DocumentKind;
 
-use super::published::load;
+use super::published::load_test_file;
 use super::*;
 
 #[test]
 fn samples_parse_to_expected_values() {
-    let Some(expected) = load("edifact-ifcsum/expected.csv") else {
+    let Some(expected) = load_test_file("edifact-ifcsum/expected.csv") else {
         return;
     };
     let mut rows = Vec::new();
     for name in ["ifcsum", "iftmcs"] {
-        let bytes = load(&format!("edifact-ifcsum/{name}.edi")).unwrap();
+        let bytes = load_test_file(&format!("edifact-ifcsum/{name}.edi")).unwrap();
         let message = try_read(bytes).unwrap().messages.remove(0);
         assert_eq!(message.type_name(), name.to_uppercase());
         for item in &message.items {
             let read = manifest(item);
             assert_eq!(DocumentKind::of(read), DocumentKind::CargoManifest);
-            assert_eq!(codes(&item.findings), [""; 0]);
+            assert_eq!(finding_codes(&item.findings), [""; 0]);
             assert_eq!((read.goods.len(), read.routing.bills.len()), (1, 1));
             rows.push(format!(
                 "{name}.edi,{},{},,{},{},{}",
@@ -57,7 +57,7 @@ fn dangerous_goods_sgp_segments_do_not_change_the_mass() {
         ] {
             assert_eq!(manifest(&read(&groups)).declared_mass_g(), Some(12_000_000), "{groups}");
         }
-        assert!(codes(&read(&all.repeat(2)).findings).contains(&"COUNT_DIFFERS SGP".to_owned()));
+        assert!(finding_codes(&read(&all.repeat(2)).findings).contains(&"COUNT_DIFFERS SGP".to_owned()));
     }
 }
 
@@ -65,7 +65,8 @@ fn dangerous_goods_sgp_segments_do_not_change_the_mass() {
 fn eqd_after_the_goods_is_recognised_and_gets_only_its_own_bill() {
     let goods = "BGM+785+M1+9'CNI+1+BILL001'GID+1'SGP+MSKU1234565'CNI+2+BILL002'GID+1'SGP+CSQU3054383'";
     let read = message("IFCSUM:D:99B:UN", &format!("{goods}EQD+CN+MSKU1234565+22G1'"));
-    let is_missing = |index: usize| codes(&read.items[index].findings).contains(&"ELEMENT_MISSING EQD".to_owned());
+    let is_missing =
+        |index: usize| finding_codes(&read.items[index].findings).contains(&"ELEMENT_MISSING EQD".to_owned());
     assert!(!is_missing(0) && is_missing(1));
     assert_eq!(manifest(&read.items[0]).routing.bills.len(), 1);
 }

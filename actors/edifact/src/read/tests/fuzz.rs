@@ -60,7 +60,7 @@ proptest! {
             }
             bytes.splice(at..(at + removed).min(bytes.len()), inserted);
         }
-        let _ = (envelope(&bytes), receipt(&bytes));
+        let _ = (read_envelope(&bytes), read_receipt(&bytes));
         let options = ReadOptions { ports: vec!["NLRTM".parse().unwrap()] };
         let messages = read(&bytes, &options, || [0; 16]).map(|read| read.messages).unwrap_or_default();
         for item in messages.iter().flat_map(|message| &message.items) {

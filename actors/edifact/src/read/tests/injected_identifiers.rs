@@ -2,8 +2,8 @@
 
 use portcullis_domain::routing::references_in;
 
-use super::accounting::has_unread;
-use super::published::load;
+use super::published::load_test_file;
+use super::unread_content::has_unread;
 use super::*;
 
 const FILES: [&str; 16] = [
@@ -60,12 +60,17 @@ fn is_screened(value: &str, message: &Message, item: &Item) -> bool {
     let mut keys = texts
         .map(|text| text.as_str())
         .chain(routing.bills.iter().map(|bill| bill.number.as_str()));
-    let asides = message
+    let screening_texts = message
         .asides
         .iter()
         .chain(&item.asides)
-        .map(|aside| aside.value.as_str());
-    let personal = item.action.parties().iter().map(parties::value_of).chain(asides);
+        .map(|entry| entry.value.as_str());
+    let personal = item
+        .action
+        .parties()
+        .iter()
+        .map(parties::identity_text)
+        .chain(screening_texts);
     keys.any(|key| key == value)
         || personal.flat_map(references_in).any(|key| key == value)
         || item.equipment.as_str() == value
@@ -114,7 +119,7 @@ fn injected_variants(segment: &str, value: &str) -> Vec<String> {
 fn identifier_injected_into_published_file_is_screened_or_rejected() {
     let (mut checked, mut missed) = (0, Vec::new());
     for path in FILES {
-        let Some(bytes) = load(path) else { return };
+        let Some(bytes) = load_test_file(path) else { return };
         let segments = shortened_segments(&bytes);
         for (index, (segment, message_index, listing_index)) in segments.iter().enumerate() {
             for (value, injected) in [BILL, IMO].into_iter().flat_map(|value| {
@@ -173,7 +178,7 @@ fn identifier_injected_into_ifcsum_or_iftmcs_is_screened_for_its_group() {
         ("iftmcs", &[&["045"]]),
     ];
     for (name, groups) in files {
-        let Some(bytes) = load(&format!("edifact-ifcsum/{name}.edi")) else {
+        let Some(bytes) = load_test_file(&format!("edifact-ifcsum/{name}.edi")) else {
             return;
         };
         let segments = Vec::from_iter(
@@ -219,7 +224,7 @@ fn identifier_injected_into_ifcsum_or_iftmcs_is_screened_for_its_group() {
 #[test]
 fn published_files_yield_few_references_and_no_blocking_findings() {
     for path in FILES {
-        let Some(bytes) = load(path) else { return };
+        let Some(bytes) = load_test_file(path) else { return };
         let messages = match try_read(bytes) {
             Err(ReadError::Unsupported { .. }) => continue,
             read => read.unwrap().messages,

@@ -3,7 +3,7 @@
 use portcullis_domain::manifest::{PartyRole, Personal};
 
 use super::*;
-use crate::interchange::{Function, SkipReason};
+use crate::interchange::{MessageFunction, SkipReason};
 
 const CUSCAR: &str = "CUSCAR:D:95B:UN";
 
@@ -43,7 +43,7 @@ fn tare_is_subtracted_if_gross_equals_tare_plus_net() {
 fn a_manifest_gives_each_container_its_goods_and_parties() {
     let message = try_read(SAMPLE).unwrap().messages.remove(0);
     assert_eq!(
-        (message.subject(), message.voyage.as_deref()),
+        (message.target_document_number(), message.voyage.as_deref()),
         ("MAN-0042", Some("ZZ1234/042W"))
     );
     let [coffee, ethanol] = message.items.as_slice() else {
@@ -96,9 +96,9 @@ fn groupage_is_merged_and_split_goods_use_only_per_container_masses() {
         parties(&message.items[1]),
         [(PartyRole::Consignee, "ONE"), (PartyRole::Consignee, "TWO")]
     );
-    assert_eq!(codes(&message.items[0].findings), ["SHARED_MANIFEST SGP"]);
+    assert_eq!(finding_codes(&message.items[0].findings), ["SHARED_MANIFEST SGP"]);
     assert_eq!(
-        codes(&message.findings),
+        finding_codes(&message.findings),
         ["ELEMENT_UNUSED GID"],
         "the crane is in no container"
     );
@@ -135,15 +135,17 @@ fn every_un_number_of_a_goods_item_is_kept_and_its_mass_is_counted_once() {
 
 #[test]
 fn all_baplie_versions_yield_the_containers_for_this_port() {
-    let first = |id, port| format!("LOC+147+1'MEA+WT++KGM:12300'LOC+6+CNSHA'LOC+12+{port}'EQD+CN+{id}+22G1+++5'");
-    let second = |id, port| format!("LOC+147+1'MEA+VGM++KGM:12300'LOC+9+CNSHA'LOC+11+{port}'EQD+CN+{id}+22G1+++5'");
-    let third = |id, port| {
+    let baplie_1_cell =
+        |id, port| format!("LOC+147+1'MEA+WT++KGM:12300'LOC+6+CNSHA'LOC+12+{port}'EQD+CN+{id}+22G1+++5'");
+    let baplie_2_cell =
+        |id, port| format!("LOC+147+1'MEA+VGM++KGM:12300'LOC+9+CNSHA'LOC+11+{port}'EQD+CN+{id}+22G1+++5'");
+    let baplie_3_cell = |id, port| {
         format!("LOC+147+1'EQD+CN+{id}:6346:5+22G1:6346:5+++5'MEA+AAE+AET+KGM:12300'LOC+9+CNSHA'LOC+11+{port}'CNT+8:1'")
     };
     let generations: [(&str, CellFormatter); 3] = [
-        ("1:911:UN:SMDG15", &first),
-        ("D:95B:UN:SMDG22", &second),
-        ("D:13B:UN:SMDG31", &third),
+        ("1:911:UN:SMDG15", &baplie_1_cell),
+        ("D:95B:UN:SMDG22", &baplie_2_cell),
+        ("D:13B:UN:SMDG31", &baplie_3_cell),
     ];
     let options = ReadOptions {
         ports: vec!["nl rtm".parse().unwrap()],
@@ -161,7 +163,7 @@ fn all_baplie_versions_yield_the_containers_for_this_port() {
         let ids: Vec<&str> = message.items.iter().map(|item| item.equipment.as_str()).collect();
         assert_eq!(ids, ["A1", "C3"], "{directory}");
         assert_eq!(message.skipped[0].reason, SkipReason::OtherPort("DEHAM".to_owned()));
-        assert_eq!(codes(&message.items[1].findings), ["ELEMENT_MISSING LOC"]);
+        assert_eq!(finding_codes(&message.items[1].findings), ["ELEMENT_MISSING LOC"]);
         let Action::Plan(plan) = &message.items[0].action else {
             panic!("{message:?}")
         };
@@ -186,15 +188,18 @@ fn coprar_prefers_verified_mass_and_isolates_errors_per_container() {
         .map(|item| (manifest(item).gross_mass_g, manifest(item).empty))
         .collect();
     assert_eq!(masses, [(Some(10_000_000), false), (None, true), (None, false)]);
-    assert_eq!(codes(&message.items[2].findings), ["VALUE_UNREADABLE MEA"]);
+    assert_eq!(finding_codes(&message.items[2].findings), ["VALUE_UNREADABLE MEA"]);
     assert!(matches!(message.skipped[0].reason, SkipReason::Invalid(_)));
     assert_eq!(message.skipped[1].reason, SkipReason::NotAContainer("BB".to_owned()));
-    assert_eq!(codes(&message.findings), ["COUNT_DIFFERS CNT", "COUNTED_ONCE EQD"]);
+    assert_eq!(
+        finding_codes(&message.findings),
+        ["COUNT_DIFFERS CNT", "COUNTED_ONCE EQD"]
+    );
 }
 
 #[test]
 fn amendments_carry_their_function_and_original_reference() {
-    use Function::{Add, Cancel, Change, Delete, Original, Replace};
+    use MessageFunction::{Add, Cancel, Change, Delete, Original, Replace};
     for (code, function) in [
         ("9", Original),
         ("5", Replace),
@@ -207,7 +212,10 @@ fn amendments_carry_their_function_and_original_reference() {
         for identifier in [CUSCAR, "COPRAR:D:95B:UN"] {
             let message = message(identifier, &format!("BGM+85+NEW+{code}'RFF+ACW:OLD'EQD+CN+A1'GID+1'"));
             assert_eq!(message.function, function);
-            assert_eq!(message.subject(), if function == Original { "NEW" } else { "OLD" });
+            assert_eq!(
+                message.target_document_number(),
+                if function == Original { "NEW" } else { "OLD" }
+            );
             assert_eq!(
                 message.items[0].action == Action::Cancel,
                 matches!(function, Delete | Cancel)
@@ -276,7 +284,7 @@ fn consignment_error_is_reported_only_on_its_containers() {
             &message.findings,
         ];
         assert_eq!(
-            finding_lists.map(|findings| codes(findings).iter().any(|code| code == expected)),
+            finding_lists.map(|findings| finding_codes(findings).iter().any(|code| code == expected)),
             [true, false, false],
             "{goods}"
         );

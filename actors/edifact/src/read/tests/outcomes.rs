@@ -1,9 +1,9 @@
 //! Tests for messages with the test flag, rejected messages, amendments and movement reports.
 
-use super::accounting::parties;
+use super::unread_content::parties;
 use super::vessels::read_at_rotterdam;
 use super::*;
-use crate::interchange::Function;
+use crate::interchange::MessageFunction;
 
 fn reasons(message: &Message) -> Vec<SkipReason> {
     message.skipped.iter().map(|skipped| skipped.reason.clone()).collect()
@@ -19,7 +19,7 @@ fn test_messages_are_skipped_without_hiding_real_messages() {
         let read = try_read(&mixed).unwrap().messages;
         assert_eq!(
             (read[0].function, read[0].items.len(), read[1].items.len()),
-            (Function::Original, 0, 2)
+            (MessageFunction::Original, 0, 2)
         );
         assert_eq!(reasons(&read[0]), [SkipReason::Test, SkipReason::Test]);
         for file in [
@@ -68,7 +68,7 @@ fn invalid_message_is_rejected_without_affecting_others() {
         let read = try_read(format!("{file}{SAMPLE}{file}")).unwrap().messages;
         assert_eq!(
             (read[0].function, read[0].items.len(), read[1].items.len()),
-            (Function::Original, 0, 2)
+            (MessageFunction::Original, 0, 2)
         );
         assert_eq!(read[0].refusal.as_ref(), Some(&error));
         assert_eq!(reasons(&read[0]), vec![SkipReason::Invalid(error); containers]);
@@ -78,9 +78,9 @@ fn invalid_message_is_rejected_without_affecting_others() {
 #[test]
 fn amendment_removes_only_listed_items() {
     for (body, function) in [
-        ("33'EQD+CN+A1'", Function::Add),
-        ("4'EQD+CN+A1'CNI+1'GID+1'SGP+B2'", Function::Add),
-        ("4'EQD+CN+A1++++4'CNI+1'GID+1'SGP+B2'", Function::Change),
+        ("33'EQD+CN+A1'", MessageFunction::Add),
+        ("4'EQD+CN+A1'CNI+1'GID+1'SGP+B2'", MessageFunction::Add),
+        ("4'EQD+CN+A1++++4'CNI+1'GID+1'SGP+B2'", MessageFunction::Change),
     ] {
         assert_eq!(
             message("CUSCAR", &format!("BGM+85+M+{body}")).function,

@@ -8,7 +8,7 @@ use portcullis_test_support::Missing;
 use super::*;
 
 /// Loads a file from `PORTCULLIS_TEST_DATA` and removes its test indicator, if any.
-pub(super) fn load(path: &str) -> Option<Vec<u8>> {
+pub(super) fn load_test_file(path: &str) -> Option<Vec<u8>> {
     let root = std::env::var_os("PORTCULLIS_TEST_DATA").map(PathBuf::from);
     let bytes = root.and_then(|root| std::fs::read(root.join(path)).ok());
     if bytes.is_none() {
@@ -65,7 +65,7 @@ fn published_files_parse_with_expected_findings() {
             Some("ELEMENT_MISPLACED FTX"),
         ),
     ] {
-        let Some(bytes) = load(path) else { return };
+        let Some(bytes) = load_test_file(path) else { return };
         let messages = try_read(bytes)
             .unwrap_or_else(|error| panic!("{path}: {error}"))
             .messages;
@@ -76,7 +76,7 @@ fn published_files_parse_with_expected_findings() {
             (containers, first, goods_kg),
             "{path}"
         );
-        let found = codes(&messages[0].findings);
+        let found = finding_codes(&messages[0].findings);
         assert!(
             expected_finding.map_or(found.is_empty(), |expected_finding| found
                 .iter()
@@ -93,7 +93,7 @@ fn gate_reports_acknowledgements_and_unsupported_types_are_distinguished() {
         "edifact-more/aperak_rejected.edi",
         "edifact/d00b_iftsta.edi",
     ];
-    let [Some(codeco), Some(aperak), Some(iftsta)] = files.map(load) else {
+    let [Some(codeco), Some(aperak), Some(iftsta)] = files.map(load_test_file) else {
         return;
     };
     assert!(matches!(
@@ -101,7 +101,7 @@ fn gate_reports_acknowledgements_and_unsupported_types_are_distinguished() {
         Action::GateIn(_)
     ));
     assert_eq!(
-        (receipt(&aperak), receipt(&codeco)),
+        (read_receipt(&aperak), read_receipt(&codeco)),
         (Some(Receipt { rejected: true }), None)
     );
     assert!(matches!(
@@ -138,7 +138,7 @@ fn published_files_have_expected_routing_and_no_unread_text() {
         ),
         ("edifact-more/cuscar_d99a.edi", "None CNYTN> "),
     ] {
-        let Some(bytes) = load(path) else { return };
+        let Some(bytes) = load_test_file(path) else { return };
         let read = try_read(bytes).unwrap();
         assert_eq!(routing::summary(&read.messages[0].items[0]), expected, "{path}");
         for message in &read.messages {

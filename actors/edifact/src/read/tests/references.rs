@@ -2,8 +2,8 @@
 
 use portcullis_domain::routing::{Details, REFERENCES_MAX};
 
-use super::accounting::has_unread;
 use super::routing::summary;
+use super::unread_content::has_unread;
 use super::*;
 
 fn cuscar(body: &str) -> Vec<Item> {
@@ -55,8 +55,13 @@ fn personal_identifiers_are_never_stored_as_references() {
             ))
             .unwrap();
             let item = &read.messages[0].items[0];
-            let asides = item.asides.iter().map(|aside| aside.value.as_str());
-            let values = item.action.parties().iter().map(parties::value_of).chain(asides);
+            let screening_texts = item.asides.iter().map(|text| text.value.as_str());
+            let values = item
+                .action
+                .parties()
+                .iter()
+                .map(parties::identity_text)
+                .chain(screening_texts);
             assert_eq!(values.filter(|value| *value == "AB123456").count(), 1, "{field}");
             assert_eq!(*details(item), Details::default(), "{field}");
             assert!(read.names.iter().any(|name| name == "AB123456"), "{field}");
@@ -88,7 +93,7 @@ fn vessels_and_masses_are_read_under_any_qualifier_or_reported() {
     assert_eq!(summary(&items[0]), "None in STAR V1 > ");
     assert_eq!(manifest(&items[0]).declared_mass_g(), Some(12_000_000));
     assert_eq!(
-        codes(&items[1].findings),
+        finding_codes(&items[1].findings),
         ["ELEMENT_MISSING EQD", "ELEMENT_UNUSED MEA+ZZZ"]
     );
 }

@@ -3,7 +3,7 @@
 use portcullis_domain::routing::ArrivalMode;
 use portcullis_domain::visit::IdentityCheck;
 
-use super::accounting::parties;
+use super::unread_content::parties;
 use super::vessels::read_at_rotterdam;
 use super::*;
 
@@ -13,7 +13,7 @@ const VESSEL: &str = "TDT+20+V1+1++EXL:172+++9000003:146::STAR'";
 pub(super) fn summary(item: &Item) -> String {
     let routing = &manifest(item).routing;
     let calls = [("in", &routing.inbound), ("out", &routing.outbound)];
-    let calls = calls.map(|(way, call)| call.as_ref().map(|call| format!("{way} {call} ")).unwrap_or_default());
+    let calls = calls.map(|(label, call)| call.as_ref().map(|call| format!("{label} {call} ")).unwrap_or_default());
     let bills = routing
         .bills
         .iter()
@@ -196,7 +196,7 @@ fn collector_is_recorded_on_gate_out_but_not_on_gate_in() {
     let gate_in = message("CODECO:D:95B:UN", &body(34, "FAILED")).items.remove(0);
     assert_eq!(parties(&gate_in), [""; 0]);
     assert_eq!(
-        codes(&gate_in.findings),
+        finding_codes(&gate_in.findings),
         [
             "ELEMENT_UNUSED FTX+ZZZ",
             "ELEMENT_UNUSED NAD+DR",

@@ -5,8 +5,8 @@ use portcullis_domain::routing::Direction;
 use proptest::prelude::*;
 use proptest::test_runner::RngSeed;
 
-use super::accounting::has_unread;
-use super::published::load;
+use super::published::load_test_file;
+use super::unread_content::has_unread;
 use super::*;
 use crate::{Format, Layout};
 
@@ -56,7 +56,7 @@ fn split_bills(xml: &str) -> (&str, Vec<&str>, &str) {
 #[test]
 fn samples_parse_to_expected_values() {
     for folder in ["asycuda-manifest", "asycuda-sad"] {
-        let Some(expected) = load(&format!("{folder}/expected.csv")) else {
+        let Some(expected) = load_test_file(&format!("{folder}/expected.csv")) else {
             return;
         };
         for row in String::from_utf8(expected).unwrap().lines().skip(1) {
@@ -64,7 +64,7 @@ fn samples_parse_to_expected_values() {
             let [file, container, bill, master, kg, packages, un] = cells[..] else {
                 panic!("{row}")
             };
-            let read = read_with_layout("", load(&format!("{folder}/{file}")).unwrap()).unwrap();
+            let read = read_with_layout("", load_test_file(&format!("{folder}/{file}")).unwrap()).unwrap();
             assert!(!has_unread_text(&read) && read.skipped.is_empty(), "{read:?}");
             let found = manifest(
                 read.items
@@ -121,7 +121,7 @@ fn only_cargo_that_stays_on_board_is_skipped() {
         let options = ReadOptions {
             ports: vec![port.parse().unwrap()],
         };
-        let bytes = load(&format!("asycuda-manifest/{file}-manifest.xml"))?;
+        let bytes = load_test_file(&format!("asycuda-manifest/{file}-manifest.xml"))?;
         read_structured(&bytes, None, None, &options, || [7; 16])
             .unwrap()
             .messages
@@ -136,7 +136,7 @@ fn only_cargo_that_stays_on_board_is_skipped() {
         manifest(&read.items[4]).routing.direction,
         Some(Direction::Transhipment)
     );
-    assert_eq!(codes(&read.findings), ["ELEMENT_UNUSED bill"]);
+    assert_eq!(finding_codes(&read.findings), ["ELEMENT_UNUSED bill"]);
     assert_eq!(read_at_port("BDCGP", "bangladesh").unwrap().items.len(), 3);
 }
 
@@ -187,11 +187,11 @@ fn a_placeholder_is_not_announced_as_a_container() {
 
 #[test]
 fn a_declaration_needs_its_items_and_a_container() {
-    let Some(header) = load("asycuda-sad/jamaica-header-only.xml") else {
+    let Some(header) = load_test_file("asycuda-sad/jamaica-header-only.xml") else {
         return;
     };
     assert!(read_with_layout("", header).unwrap_err().contains("0 of 8 goods items"));
-    let bytes = load("asycuda-sad/bill-only.xml").unwrap();
+    let bytes = load_test_file("asycuda-sad/bill-only.xml").unwrap();
     assert!(read_with_layout("", &bytes).unwrap_err().contains("--equipment"));
     let container = EquipmentId::new("EXLU1000084").unwrap();
     let read = read_structured(&bytes, None, Some(&container), &ReadOptions::default(), || [7; 16]).unwrap();
@@ -200,8 +200,8 @@ fn a_declaration_needs_its_items_and_a_container() {
 
 #[test]
 fn encoding_line_ends_letter_case_and_decimal_sign_do_not_change_the_result() {
-    let declared = |bytes: &[u8]| {
-        assert_eq!(Format::of(bytes, &[]), Format::Structured);
+    let parse_manifest = |bytes: &[u8]| {
+        assert_eq!(Format::detect(bytes, &[]), Format::Structured);
         let read = read_with_layout("", bytes).unwrap();
         assert!(
             read.findings.is_empty() && read.items[0].findings.is_empty(),
@@ -231,7 +231,7 @@ fn encoding_line_ends_letter_case_and_decimal_sign_do_not_change_the_result() {
             .collect(),
     ];
     for variant in variants {
-        assert_eq!(declared(&variant), declared(XML.as_bytes()));
+        assert_eq!(parse_manifest(&variant), parse_manifest(XML.as_bytes()));
     }
     let with_mass = |mass: &str| read_with_layout("", XML.replace("19200.5", mass)).unwrap();
     assert_eq!(masses(&with_mass("74.796")), [Some(74_796)]);
@@ -302,7 +302,7 @@ fn unused_boolean_is_a_non_blocking_finding() {
     ] {
         let json = JSON.replace("\"receiver\"", &format!("\"paid\": {value}, \"receiver\""));
         let read = read_with_layout(custom_layout(), json).unwrap();
-        assert_eq!(codes(&read.items[0].findings), [code]);
+        assert_eq!(finding_codes(&read.items[0].findings), [code]);
     }
 }
 
@@ -337,13 +337,13 @@ fn errors_include_the_cause() {
 fn reaches_screening(value: &str, message: &Message) -> bool {
     let has_value = |item: &Item| {
         let found = manifest(item);
-        let mut texts = Vec::from_iter(found.parties.iter().map(parties::value_of));
+        let mut texts = Vec::from_iter(found.parties.iter().map(parties::identity_text));
         texts.extend(
             message
                 .asides
                 .iter()
                 .chain(&item.asides)
-                .map(|aside| aside.value.as_str()),
+                .map(|entry| entry.value.as_str()),
         );
         texts.extend(
             found
@@ -406,7 +406,7 @@ fn bill_or_name_injected_into_any_element_is_screened_or_reported() {
 #[test]
 #[ignore = "slow: integrations"]
 fn bill_or_name_injected_into_samples_is_screened_or_reported() {
-    let text = |path: &str| load(path).map(|bytes| String::from_utf8(bytes).unwrap());
+    let text = |path: &str| load_test_file(path).map(|bytes| String::from_utf8(bytes).unwrap());
     let Some(declaration) = text("asycuda-sad/two-containers.xml") else {
         return;
     };
@@ -427,7 +427,7 @@ fn bill_or_name_injected_into_samples_is_screened_or_reported() {
 #[test]
 #[ignore = "slow: integrations"]
 fn limits_allow_ten_thousand_single_container_bills() {
-    let Some(bytes) = load("asycuda-manifest/barbados-3-append.xml") else {
+    let Some(bytes) = load_test_file("asycuda-manifest/barbados-3-append.xml") else {
         return;
     };
     let xml = String::from_utf8(bytes).unwrap().replace('\n', "\r\n");

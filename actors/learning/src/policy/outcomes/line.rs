@@ -34,7 +34,7 @@ struct Line {
     empty: bool,
     #[serde(default)]
     commodity_codes: Vec<String>,
-    evidence: Vec<Piece>,
+    evidence: Vec<EvidenceEntry>,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Deserialize)]
@@ -46,7 +46,7 @@ enum Selection {
 
 #[derive(Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
-struct Piece {
+struct EvidenceEntry {
     modality: String,
     ability: String,
     weights: BTreeMap<String, i64>,
@@ -65,7 +65,7 @@ pub(super) struct Outcome {
     /// The probability that such a container is selected for examination: above 0 and at most 1.
     pub(super) sampling_probability: f64,
     /// The threat families found, without duplicates.
-    pub(super) content: Vec<ThreatFamily>,
+    pub(super) threats: Vec<ThreatFamily>,
     pub(super) manifest: Manifest,
     pub(super) evidence: Vec<Evidence>,
 }
@@ -87,17 +87,17 @@ impl Outcome {
                 ),
             ));
         }
-        let mut content = Vec::new();
+        let mut threats = Vec::new();
         for (index, name) in line.content.iter().enumerate() {
             let field = format!("content[{index}]");
             let family = parse_family(&field, name)?;
-            if content.contains(&family) {
+            if threats.contains(&family) {
                 return Err(field_error(
                     field,
                     format!("{family} is listed twice; list each family once"),
                 ));
             }
-            content.push(family);
+            threats.push(family);
         }
         if line.commodity_codes.len() > GOODS_MAX {
             return Err(field_error(
@@ -116,14 +116,14 @@ impl Outcome {
             .evidence
             .into_iter()
             .enumerate()
-            .map(|(index, piece)| parse_evidence(&format!("evidence[{index}]"), piece, at))
+            .map(|(index, entry)| parse_evidence(&format!("evidence[{index}]"), entry, at))
             .collect::<Result<Vec<_>, _>>()?;
         Ok(Self {
             container: container.as_str().to_owned(),
             at,
             random: line.selection == Selection::Random,
             sampling_probability: probability,
-            content,
+            threats,
             manifest: manifest(line.empty, line.commodity_codes),
             evidence,
         })
@@ -147,24 +147,24 @@ fn manifest(empty: bool, commodity_codes: Vec<String>) -> Manifest {
     }
 }
 
-fn parse_evidence(path: &str, piece: Piece, at: Timestamp) -> Result<Evidence, FieldError> {
+fn parse_evidence(path: &str, entry: EvidenceEntry, at: Timestamp) -> Result<Evidence, FieldError> {
     let field = |name: &str| format!("{path}.{name}");
-    let modality: Modality = piece
+    let modality: Modality = entry
         .modality
         .parse()
         .map_err(|error: portcullis_domain::id::InvalidId| field_error(field("modality"), error.to_string()))?;
     let abilities = [Ability::Clear, Ability::Degraded, Ability::Shielded];
     let ability = abilities
         .into_iter()
-        .find(|ability| ability.as_str() == piece.ability)
+        .find(|ability| ability.as_str() == entry.ability)
         .ok_or_else(|| {
             field_error(
                 field("ability"),
-                format!("{:?} is not one of clear, degraded, shielded", piece.ability),
+                format!("{:?} is not one of clear, degraded, shielded", entry.ability),
             )
         })?;
     let mut weights = Weights::ZERO;
-    for (word, value) in &piece.weights {
+    for (word, value) in &entry.weights {
         let field = field(&format!("weights.{word}"));
         let family = parse_family(&field, word)?;
         let weight = i32::try_from(*value)
@@ -176,12 +176,12 @@ fn parse_evidence(path: &str, piece: Piece, at: Timestamp) -> Result<Evidence, F
                     format!("{value} exceeds the limit of {WEIGHT_LIMIT} milli-decibans"),
                 )
             })?;
-        weights = weights.with(family, weight);
+        weights = weights.with_weight(family, weight);
     }
     // Manifest evidence is available before the pass, so it defaults to sample 0.
     let is_manifest = modality == Modality::Manifest;
-    let sample = SampleNo(piece.sample.unwrap_or(u32::from(!is_manifest)));
-    let findings = piece
+    let sample = SampleNo(entry.sample.unwrap_or(u32::from(!is_manifest)));
+    let findings = entry
         .findings
         .iter()
         .enumerate()
@@ -252,10 +252,12 @@ mod tests {
     #[test]
     fn parses_a_valid_line() {
         let outcome = Outcome::parse(GOOD.as_bytes()).unwrap();
-        assert_eq!(outcome.content, [ThreatFamily::Narcotics]);
+        assert_eq!(outcome.threats, [ThreatFamily::Narcotics]);
         assert_eq!(outcome.evidence[0].steps[0].sample, SampleNo(0));
         assert_eq!(
-            outcome.evidence[0].steps[0].weights.of(ThreatFamily::Undeclared),
+            outcome.evidence[0].steps[0]
+                .weights
+                .for_family(ThreatFamily::Undeclared),
             -1_000
         );
         assert_eq!(outcome.evidence[1].findings[0].finding.code, FindingCode::OcrMismatch);

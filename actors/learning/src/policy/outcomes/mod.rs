@@ -32,16 +32,25 @@ use portcullis_domain::text_file::{DetectedEncoding, UnicodeForm};
 use serde::Serialize;
 
 use self::line::Outcome;
-use super::{Labelled, LearnError, LearnOptions, Learned, learn};
+use super::{LabelledSample, LearnError, LearnOptions, Learned, learn};
 use crate::binormal::positives_needed;
 use crate::estimate::Proportion;
 
 /// Minimum number of randomly selected containers: 100 for each of the three splits.
-pub const RANDOM_MIN: u64 = 300;
+pub const RANDOM_SAMPLES_MIN: u64 = 300;
+
+#[doc(hidden)]
+pub use self::RANDOM_SAMPLES_MIN as RANDOM_MIN;
 /// Minimum number of examples needed to train a family's rule: ten per split.
-pub const FAMILY_MIN: u64 = 30;
+pub const FAMILY_EXAMPLES_MIN: u64 = 30;
+
+#[doc(hidden)]
+pub use self::FAMILY_EXAMPLES_MIN as FAMILY_MIN;
 /// Maximum line length, in bytes.
-pub const LINE_MAX: usize = 1 << 20;
+pub const LINE_BYTES_MAX: usize = 1 << 20;
+
+#[doc(hidden)]
+pub use self::LINE_BYTES_MAX as LINE_MAX;
 /// Maximum number of non-blank lines.
 pub const LINES_MAX: usize = 5_000_000;
 
@@ -78,7 +87,7 @@ pub enum OutcomesError {
     },
     /// Too few containers were selected at random.
     #[error(
-        "{file}: {found} containers have selection \"random\", but at least {RANDOM_MIN} are needed. Targeted \
+        "{file}: {found} containers have selection \"random\", but at least {RANDOM_SAMPLES_MIN} are needed. Targeted \
          examinations say nothing about released containers: examine a random sample, chosen regardless of \
          risk, and record each container's selection probability"
     )]
@@ -90,7 +99,7 @@ pub enum OutcomesError {
     },
     /// The compliant containers' effective sample size is too small, typically because their weights are uneven.
     #[error(
-        "{file}: the effective sample size of the compliant containers is {effective}, but at least {RANDOM_MIN} \
+        "{file}: the effective sample size of the compliant containers is {effective}, but at least {RANDOM_SAMPLES_MIN} \
          are needed; sample more containers at random, or with a higher probability"
     )]
     Uneven {
@@ -101,7 +110,7 @@ pub enum OutcomesError {
     },
     /// Some families have too few examples, and there is no base policy to fall back on.
     #[error(
-        "{file}: too few examples of {families}. A rule needs {FAMILY_MIN}, a guarantee {needed_to_guarantee}. \
+        "{file}: too few examples of {families}. A rule needs {FAMILY_EXAMPLES_MIN}, a guarantee {needed_to_guarantee}. \
          Add examples, or pass a base policy (--base) to keep its rules for these families"
     )]
     TooFew {
@@ -121,7 +130,7 @@ pub enum OutcomesError {
 #[derive(Debug, Clone)]
 pub struct Outcomes {
     file: String,
-    samples: Vec<Labelled>,
+    samples: Vec<LabelledSample>,
     summary: OutcomesSummary,
 }
 
@@ -182,7 +191,7 @@ impl Outcomes {
                 why: reason,
             };
             bytes.clear();
-            let limit = LINE_MAX as u64 + 1;
+            let limit = LINE_BYTES_MAX as u64 + 1;
             let read = input.by_ref().take(limit).read_until(b'\n', &mut bytes);
             let read = read.map_err(|source| OutcomesError::Read {
                 file: name.to_owned(),
@@ -191,14 +200,14 @@ impl Outcomes {
             if read == 0 {
                 break;
             }
-            if bytes.len() > LINE_MAX {
+            if bytes.len() > LINE_BYTES_MAX {
                 return Err(line_error(
                     "",
-                    format!("the line is longer than {LINE_MAX} bytes; write one container per line"),
+                    format!("the line is longer than {LINE_BYTES_MAX} bytes; write one container per line"),
                 ));
             }
             if number == 1 {
-                let encoding = DetectedEncoding::of(&bytes);
+                let encoding = DetectedEncoding::detect(&bytes);
                 if encoding.form != UnicodeForm::Utf8 {
                     return Err(line_error("", "the file is in UTF-16; save it as UTF-8".to_owned()));
                 }
@@ -223,14 +232,14 @@ impl Outcomes {
 
     fn new(outcomes: Vec<Outcome>, file: &str) -> Result<Self, OutcomesError> {
         let mut examples = [0_u64; 6];
-        for family in outcomes.iter().flat_map(|outcome| &outcome.content) {
+        for family in outcomes.iter().flat_map(|outcome| &outcome.threats) {
             if let Some(count) = examples.get_mut(family.index()) {
                 *count += 1;
             }
         }
         let examples = |family: &ThreatFamily| examples.get(family.index()).copied().unwrap_or(0);
         let random = outcomes.iter().filter(|outcome| outcome.random).count() as u64;
-        if random < RANDOM_MIN {
+        if random < RANDOM_SAMPLES_MIN {
             return Err(OutcomesError::NotRandom {
                 file: file.to_owned(),
                 found: random,
@@ -238,19 +247,19 @@ impl Outcomes {
         }
         let total: f64 = outcomes.iter().map(|outcome| 1.0 / outcome.sampling_probability).sum();
         let mean = total / outcomes.len().max(1) as f64;
-        let with_several = outcomes.iter().filter(|outcome| outcome.content.len() > 1).count() as u64;
+        let multi_threat_count = outcomes.iter().filter(|outcome| outcome.threats.len() > 1).count() as u64;
         let mut compliant = Proportion::default();
         let mut threats: BTreeMap<&'static str, u64> = BTreeMap::new();
-        let samples: Vec<Labelled> = outcomes
+        let samples: Vec<LabelledSample> = outcomes
             .into_iter()
             .map(|outcome| {
                 let weight = 1.0 / outcome.sampling_probability / mean;
-                let content = outcome.content.iter().min_by_key(|family| examples(family)).copied();
+                let content = outcome.threats.iter().min_by_key(|family| examples(family)).copied();
                 match content {
                     None => compliant.add(false, weight),
                     Some(family) => *threats.entry(family.as_str()).or_default() += 1,
                 }
-                Labelled {
+                LabelledSample {
                     manifest: outcome.manifest,
                     evidence: outcome.evidence,
                     content,
@@ -262,7 +271,7 @@ impl Outcomes {
             })
             .collect();
         let effective = compliant.effective_sample_size();
-        if effective < RANDOM_MIN as f64 {
+        if effective < RANDOM_SAMPLES_MIN as f64 {
             return Err(OutcomesError::Uneven {
                 file: file.to_owned(),
                 effective: effective as u64,
@@ -274,7 +283,7 @@ impl Outcomes {
             innocent: samples.iter().filter(|sample| sample.content.is_none()).count() as u64,
             innocent_effective: effective,
             threats,
-            with_several,
+            with_several: multi_threat_count,
             heaviest: samples.iter().map(|sample| sample.weight).fold(0.0, f64::max),
         };
         Ok(Self {
@@ -289,7 +298,7 @@ impl Outcomes {
         &self.summary
     }
 
-    /// Trains a policy with [`learn`]. Families with fewer than [`FAMILY_MIN`] examples retain the rules of `base`. See
+    /// Trains a policy with [`learn`]. Families with fewer than [`FAMILY_EXAMPLES_MIN`] examples retain the rules of `base`. See
     /// [`LearnOptions::base`] for the other inherited settings.
     ///
     /// # Errors
@@ -301,12 +310,15 @@ impl Outcomes {
         progress: &dyn Fn(u64, u64),
     ) -> Result<LearnedFromOutcomes, OutcomesError> {
         let examples = |family: &ThreatFamily| self.summary.threats.get(family.as_str()).copied().unwrap_or(0);
-        let kept: BTreeSet<ThreatFamily> = ThreatFamily::ALL
+        let kept_families: BTreeSet<ThreatFamily> = ThreatFamily::ALL
             .into_iter()
-            .filter(|family| examples(family) < FAMILY_MIN)
+            .filter(|family| examples(family) < FAMILY_EXAMPLES_MIN)
             .collect();
-        if base.is_none() && !kept.is_empty() {
-            let families: Vec<String> = kept.iter().map(|rare| format!("{rare} ({})", examples(rare))).collect();
+        if base.is_none() && !kept_families.is_empty() {
+            let families: Vec<String> = kept_families
+                .iter()
+                .map(|rare| format!("{rare} ({})", examples(rare)))
+                .collect();
             return Err(OutcomesError::TooFew {
                 file: self.file.clone(),
                 families: families.join(", "),
@@ -316,12 +328,12 @@ impl Outcomes {
         }
         let options = LearnOptions {
             base: base.unwrap_or_else(|| options.base.clone()),
-            kept: kept.clone(),
+            kept: kept_families.clone(),
             ..options.clone()
         };
         Ok(LearnedFromOutcomes {
             learned: learn(&self.samples, &options, progress)?,
-            kept: kept.into_iter().map(ThreatFamily::as_str).collect(),
+            kept: kept_families.into_iter().map(ThreatFamily::as_str).collect(),
         })
     }
 }

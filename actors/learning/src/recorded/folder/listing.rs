@@ -12,7 +12,7 @@ use portcullis_domain::text_file;
 use portcullis_scans::record::{Mapping, RECORD_BYTES_MAX, Record, RecordError};
 
 use super::FolderError;
-use crate::recorded::Unreadable;
+use crate::recorded::UnreadableFile;
 
 /// Maximum number of files in a directory tree.
 pub const FILES_MAX: usize = 500_000;
@@ -28,7 +28,7 @@ pub(super) enum FileRole {
     Declaration,
     Labels,
     /// Any other XML or JSON file.
-    Text,
+    PossibleScannerRecord,
 }
 
 /// The relevant files in a directory tree, excluding hidden files.
@@ -36,7 +36,7 @@ pub(super) enum FileRole {
 pub(super) struct Listing {
     /// Sorted paths, relative to the root.
     files: Vec<(String, FileRole)>,
-    pub(super) unreadable: Vec<Unreadable>,
+    pub(super) unreadable: Vec<UnreadableFile>,
     /// Maps each image or portal record referenced by a scanner record to its container key.
     pub(super) containers: BTreeMap<String, String>,
 }
@@ -96,9 +96,10 @@ impl Listing {
         let mapping = mapping
             .transpose()
             .map_err(|error| FolderError::Io { path, why: error })?;
-        let known = BTreeMap::from_iter(self.files.iter().map(|(file, _)| (file.to_lowercase(), file.clone())));
+        let paths_by_lowercase =
+            BTreeMap::from_iter(self.files.iter().map(|(file, _)| (file.to_lowercase(), file.clone())));
         let mut photos = BTreeSet::new();
-        for file in Vec::from_iter(self.files_with_role(FileRole::Text).map(str::to_owned)) {
+        for file in Vec::from_iter(self.files_with_role(FileRole::PossibleScannerRecord).map(str::to_owned)) {
             let mut bytes = Vec::new();
             let read = File::open(root.join(&file))
                 .and_then(|handle| handle.take(RECORD_BYTES_MAX as u64 + 1).read_to_end(&mut bytes));
@@ -123,7 +124,7 @@ impl Listing {
             let (directory, mut has_image) = (&file[..file.rfind('/').map_or(0, |at| at + 1)], false);
             for (name, kind) in &record.files {
                 let name = name.replace('\\', "/");
-                let find = |name: &str| known.get(&format!("{directory}{name}").to_lowercase());
+                let find = |name: &str| paths_by_lowercase.get(&format!("{directory}{name}").to_lowercase());
                 let is_used =
                     *kind == FileKind::Portal || (*kind == FileKind::Image && !std::mem::replace(&mut has_image, true));
                 match find(&name).or_else(|| find(name.rsplit('/').next()?)) {
@@ -138,16 +139,16 @@ impl Listing {
         }
         let should_keep = |file: &String| !photos.contains(file) || self.containers.contains_key(file);
         self.files
-            .retain(|(file, content)| !matches!(content, FileRole::Scan | FileRole::PortalRecord) || should_keep(file));
+            .retain(|(file, role)| !matches!(role, FileRole::Scan | FileRole::PortalRecord) || should_keep(file));
         Ok(())
     }
 
     pub(super) fn files_with_role(&self, wanted: FileRole) -> impl Iterator<Item = &str> {
-        let files = self.files.iter().filter(move |(_, content)| *content == wanted);
+        let files = self.files.iter().filter(move |(_, role)| *role == wanted);
         files.map(|(file, _)| file.as_str())
     }
 
-    pub(super) fn labels(&self) -> Result<Option<&str>, FolderError> {
+    pub(super) fn labels_file(&self) -> Result<Option<&str>, FolderError> {
         let mut all = self.files_with_role(FileRole::Labels);
         match (all.next(), all.next()) {
             (Some(first), Some(second)) => Err(FolderError::TwoLabels(first.to_owned(), second.to_owned())),
@@ -157,14 +158,14 @@ impl Listing {
 
     fn add(&mut self, path: &Path, file: String) {
         match classify(path, &file.to_lowercase()) {
-            Ok(Some(content)) => self.files.push((file, content)),
+            Ok(Some(role)) => self.files.push((file, role)),
             Ok(None) => {}
             Err(error) => self.mark_unreadable(file, error.to_string()),
         }
     }
 
     fn mark_unreadable(&mut self, file: String, error: String) {
-        self.unreadable.push(Unreadable { file, error });
+        self.unreadable.push(UnreadableFile { file, error });
     }
 }
 
@@ -189,7 +190,7 @@ fn classify(path: &Path, name: &str) -> io::Result<Option<FileRole>> {
     let mut head = Vec::new();
     File::open(path)?.take(SNIFF_BYTES).read_to_end(&mut head)?;
     let is_image = |kind: &str| kind.ends_with(" image") || kind.ends_with(" scan") || kind.starts_with("a DICO");
-    match file_type::name_of(&head) {
+    match file_type::detect(&head) {
         Some(file_type::N42_RECORD) => Ok(Some(FileRole::PortalRecord)),
         Some(file_type::WCO_DECLARATION) => Ok(Some(FileRole::Declaration)),
         Some("a TIFF image" | "a PNG image" | "a JPEG image" | "a PGM image") => Ok(Some(FileRole::Scan)),
@@ -200,6 +201,6 @@ fn classify(path: &Path, name: &str) -> io::Result<Option<FileRole>> {
             Err(io::Error::other(format!("the file is {kind}; provide an N42 record")))
         }
         Some(kind) if kind.ends_with(" archive") => Err(io::Error::other(format!("the file is {kind}; unpack it"))),
-        _ => Ok((name.ends_with(".xml") || name.ends_with(".json")).then_some(FileRole::Text)),
+        _ => Ok((name.ends_with(".xml") || name.ends_with(".json")).then_some(FileRole::PossibleScannerRecord)),
     }
 }

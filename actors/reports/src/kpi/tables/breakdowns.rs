@@ -17,9 +17,14 @@ const MAX_FILLED_DAYS: u64 = 1000;
 const MAX_VESSEL_CALL_ROWS: usize = 100;
 
 pub(super) fn daily(tally: &Tally) -> Section {
-    let days: Vec<u64> = match tally.days.keys().next().zip(tally.days.keys().next_back()) {
+    let days: Vec<u64> = match tally
+        .volume_by_day
+        .keys()
+        .next()
+        .zip(tally.volume_by_day.keys().next_back())
+    {
         Some((first, last)) if last - first < MAX_FILLED_DAYS => (*first..=*last).collect(),
-        _ => tally.days.keys().copied().collect(),
+        _ => tally.volume_by_day.keys().copied().collect(),
     };
     let rows = days.into_iter().map(|day| {
         let Volume {
@@ -27,8 +32,8 @@ pub(super) fn daily(tally: &Tally) -> Section {
             scanned,
             examined,
             found,
-        } = tally.days.get(&day).copied().unwrap_or_default();
-        let date = Date::of(Timestamp(day * DAY_MS)).to_string();
+        } = tally.volume_by_day.get(&day).copied().unwrap_or_default();
+        let date = Date::from_timestamp(Timestamp(day * DAY_MS)).to_string();
         Row::new(
             &date,
             &date,
@@ -54,14 +59,14 @@ pub(super) fn lanes(tally: &Tally) -> Section {
         Cell::Measure(Measure::new(ms as f64 / HOUR_MS as f64, Unit::Number))
     });
     let rows = tally.scope.lanes.iter().map(|(id, lane)| {
-        let work = tally.lanes.get(id).unwrap_or(&idle);
+        let lane_tally = tally.lanes.get(id).unwrap_or(&idle);
         let cells = vec![
-            Cell::Count(work.volume.containers),
+            Cell::Count(lane_tally.volume.containers),
             availability([lane]),
             hours(lane.open_ms.values().sum()),
-            hours(work.busy_ms),
-            work.false_alarms.cell(),
-            work.volume.hit_rate().cell(),
+            hours(lane_tally.busy_ms),
+            lane_tally.false_alarms.cell(),
+            lane_tally.volume.hit_rate().cell(),
         ];
         Row::new(id.to_string(), format!("Lane {}", id.0), cells)
     });
@@ -170,7 +175,7 @@ pub(super) fn directions(tally: &Tally) -> Section {
 }
 
 pub(super) fn vessel_calls(tally: &Tally) -> Section {
-    let mut calls = Vec::from_iter(&tally.calls);
+    let mut calls = Vec::from_iter(&tally.vessel_calls);
     calls.sort_unstable_by_key(|(_, (latest, _))| Reverse(*latest));
     let mut note =
         "A container counts for the call that brings it, or else for the one that takes it away. Those without a call are left out."

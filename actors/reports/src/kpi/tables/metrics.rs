@@ -31,7 +31,7 @@ impl<'a> MetricTable<'a> {
         Self { tallies, section }
     }
 
-    fn row(&mut self, id: &str, title: &str, definition: &str, cell: &dyn Fn(&Tally) -> Cell) {
+    fn add_row(&mut self, id: &str, title: &str, definition: &str, cell: &dyn Fn(&Tally) -> Cell) {
         let mut cells = Vec::from_iter(self.tallies.iter().map(cell));
         if let [first, second] = cells.as_slice() {
             cells.push(difference(first, second));
@@ -42,12 +42,12 @@ impl<'a> MetricTable<'a> {
         });
     }
 
-    fn count(&mut self, id: &str, title: &str, definition: &str, count: &dyn Fn(&Tally) -> u64) {
-        self.row(id, title, definition, &|tally| Cell::Count(count(tally)));
+    fn add_count(&mut self, id: &str, title: &str, definition: &str, count: &dyn Fn(&Tally) -> u64) {
+        self.add_row(id, title, definition, &|tally| Cell::Count(count(tally)));
     }
 
-    fn rate(&mut self, id: &str, title: &str, definition: &str, rate: &dyn Fn(&Tally) -> Rate) {
-        self.row(id, title, definition, &|tally| rate(tally).cell());
+    fn add_rate(&mut self, id: &str, title: &str, definition: &str, rate: &dyn Fn(&Tally) -> Rate) {
+        self.add_row(id, title, definition, &|tally| rate(tally).cell());
     }
 }
 
@@ -59,47 +59,47 @@ pub(super) fn outcomes(tallies: &[Tally]) -> Section {
         events,
         total: tally.volume.containers,
     };
-    table.rate("scan_rate", "Scanned", "Scanned containers, of all containers.", &|t| {
+    table.add_rate("scan_rate", "Scanned", "Scanned containers, of all containers.", &|t| {
         share_of_all(t, t.volume.scanned)
     });
-    table.rate(
+    table.add_rate(
         "hold_rate",
         "Held for cause",
         "Containers held for cause, of all containers.",
         &|t| share_of_all(t, t.counts.held),
     );
-    table.rate(
+    table.add_rate(
         "examination_rate",
         "Examined",
         "Containers with an examination record, of all containers.",
         &|t| share_of_all(t, t.volume.examined),
     );
-    table.rate("hit_rate", "Hit rate", HIT_RATE_DEFINITION, &|t| t.volume.hit_rate());
-    table.rate(
+    table.add_rate("hit_rate", "Hit rate", HIT_RATE_DEFINITION, &|t| t.volume.hit_rate());
+    table.add_rate(
         "targeted_hit_rate",
         "Hit rate of targeting",
         "The hit rate outside the random sample.",
         &|t| t.volume.hit_rate().without(t.random_hits),
     );
-    table.rate(
+    table.add_rate(
         "random_hit_rate",
         "Hit rate of the random sample",
         "The hit rate of containers that were drawn for an examination.",
         &|t| t.random_hits,
     );
-    table.rate(
+    table.add_rate(
         "false_hold_rate",
         "False holds",
         "Containers held for cause, of all that were released with nothing found.",
         &|t| t.false_hold_rate,
     );
-    table.rate(
+    table.add_rate(
         "false_alarm_rate",
         "False alarms of scans",
         FALSE_ALARMS_DEFINITION,
         &|t| t.false_alarms,
     );
-    table.rate(
+    table.add_rate(
         "false_hold_share",
         "Holds that found nothing",
         "Containers released with nothing found, of all that were held for cause and are released or seized.",
@@ -125,40 +125,40 @@ pub(super) fn misses(tallies: &[Tally]) -> Section {
                     `random_examination` in the selection section of the policy.";
         table.section.notes.push(note.to_owned());
     }
-    table.row(
+    table.add_row(
         "missed",
         "Missed threats",
         "Estimated threats in the covered containers, less those found.",
         &|t| t.misses.missed(),
     );
-    table.row(
+    table.add_row(
         "detection_rate",
         "Detection rate",
         "Threats found, of the estimated threats. Requires five finds in the random sample.",
         &|t| t.misses.detection_rate(),
     );
-    table.row(
+    table.add_row(
         "threat_rate",
         "Threat rate",
         "Estimated threats, of the covered containers.",
         &|t| t.misses.threat_rate(),
     );
-    table.count(
+    table.add_count(
         "threats_found",
         "Threats found",
         "Covered containers with a find, or seized without an examination record.",
         &|t| t.misses.found,
     );
-    table.count(
+    table.add_count(
         "covered",
         "Covered containers",
         "Their probability of an examination was above zero.",
         &|t| t.misses.covered,
     );
-    table.count("not_covered", "Containers not covered", "All others.", &|t| {
+    table.add_count("not_covered", "Containers not covered", "All others.", &|t| {
         t.misses.uncovered
     });
-    table.count("without_outcome", "Due without an outcome", "Due for an examination, and still waiting or released without one. The estimates assume that they resemble those examined.", &|t| t.misses.without_outcome());
+    table.add_count("without_outcome", "Due without an outcome", "Due for an examination, and still waiting or released without one. The estimates assume that they resemble those examined.", &|t| t.misses.without_outcome());
     table.section
 }
 
@@ -175,20 +175,20 @@ pub(super) fn throughput(tallies: &[Tally]) -> Section {
             }
         })
     };
-    table.row("containers_per_day", "Containers a day", "Containers, over the part of the period in which the cluster existed. The Poisson interval is too narrow for traffic that comes by the shipload.", &|t| per_day(t, t.volume.containers));
-    table.row(
+    table.add_row("containers_per_day", "Containers a day", "Containers, over the part of the period in which the cluster existed. The Poisson interval is too narrow for traffic that comes by the shipload.", &|t| per_day(t, t.volume.containers));
+    table.add_row(
         "scans_per_day",
         "Scans a day",
         "The same for scanned containers.",
         &|t| per_day(t, t.volume.scanned),
     );
-    table.count(
+    table.add_count(
         "peak_hour",
         "Busiest hour",
         "The most containers that entered a lane in one clock hour.",
-        &|t| t.hours.values().copied().max().unwrap_or(0),
+        &|t| t.passes_by_hour.values().copied().max().unwrap_or(0),
     );
-    table.row("availability", "Lane availability", AVAILABILITY_DEFINITION, &|t| {
+    table.add_row("availability", "Lane availability", AVAILABILITY_DEFINITION, &|t| {
         availability(t.scope.lanes.values())
     });
     table.section
@@ -199,11 +199,11 @@ pub(super) fn times(tallies: &[Tally]) -> Section {
                 have no time yet. Intervals treat containers as independent, so they are too narrow when queues are long.";
     let mut table = MetricTable::new(tallies, "times", "Waiting and release times", &[note]);
     let mut add_rows = |id: &str, title: &str, definition: &str, durations: fn(&Tally) -> &Durations| {
-        table.row(&format!("{id}_mean"), &format!("{title}, mean"), definition, &|t| {
+        table.add_row(&format!("{id}_mean"), &format!("{title}, mean"), definition, &|t| {
             durations(t).mean()
         });
         for (suffix, label, share) in [("median", "median", 0.5), ("p90", "90th percentile", 0.9)] {
-            table.row(
+            table.add_row(
                 &format!("{id}_{suffix}"),
                 &format!("{title}, {label}"),
                 definition,
@@ -215,33 +215,33 @@ pub(super) fn times(tallies: &[Tally]) -> Section {
         "waiting",
         "Wait for a lane",
         "From joining the queue to the start of the first pass.",
-        |t| &t.waiting,
+        |t| &t.wait_times,
     );
     add_rows(
         "in_lane",
         "Time in a lane",
         "All passes, up to the recommendation.",
-        |t| &t.in_lane,
+        |t| &t.lane_times,
     );
     add_rows(
         "holding",
         "Time held",
         "From the first review or hold to the release.",
-        |t| &t.holding,
+        |t| &t.hold_times,
     );
     add_rows(
         "release",
         "Release time",
         "From the ready time, or else the pre-arrival notice, to the release.",
-        |t| &t.release,
+        |t| &t.release_times,
     );
     add_rows(
         "controlled_release",
         "Release time if controlled",
         "The release time of containers that were scanned, reviewed or held.",
-        |t| &t.controlled_release,
+        |t| &t.controlled_release_times,
     );
-    table.count(
+    table.add_count(
         "open",
         "Open cases",
         "Containers that still wait for a release or a seizure.",
@@ -258,20 +258,20 @@ pub(super) fn costs(tallies: &[Tally], rates: Option<&CostRates>) -> Section {
     let title = format!("Costs in {}", rates.currency);
     let note = "All periods are priced at the rates that are configured now. Intervals take the cost as given and the count as Poisson.";
     let mut table = MetricTable::new(tallies, "costs", &title, &[note]);
-    table.row(
+    table.add_row(
         "per_inspection",
         "Cost per inspection",
         "The total, over all containers.",
         &|t| rates.per_inspection(t),
     );
-    table.row(
+    table.add_row(
         "per_find",
         "Cost per find",
         "The total, over the containers with a find.",
         &|t| rates.per_find(t),
     );
     let mut add_cost_row = |id, title, definition: String, cost: fn(&CostRates, &Tally) -> f64| {
-        table.row(id, title, &definition, &|t| {
+        table.add_row(id, title, &definition, &|t| {
             Cell::Measure(Measure::new(cost(rates, t), Unit::Money))
         });
     };
@@ -287,19 +287,19 @@ pub(super) fn costs(tallies: &[Tally], rates: Option<&CostRates>) -> Section {
             rates.lane_hour,
             String::from_iter(sensors)
         ),
-        CostRates::lanes,
+        CostRates::lane_cost,
     );
     add_cost_row(
         "scans",
         "Scans",
         format!("{} for each scanned container.", rates.scan),
-        CostRates::scans,
+        CostRates::scan_cost,
     );
     add_cost_row(
         "rulings",
         "Decisions",
         format!("{} for each decision of an officer.", rates.ruling),
-        CostRates::rulings,
+        CostRates::ruling_cost,
     );
     add_cost_row(
         "examinations",
@@ -308,24 +308,24 @@ pub(super) fn costs(tallies: &[Tally], rates: Option<&CostRates>) -> Section {
             "{} for each examined container, plus {} for each recorded hour.",
             rates.examination, rates.examination_hour
         ),
-        CostRates::examinations,
+        CostRates::examination_cost,
     );
-    add_cost_row("total", "Total", "The sum of these.".to_owned(), CostRates::total);
+    add_cost_row("total", "Total", "The sum of these.".to_owned(), CostRates::total_cost);
     table.section
 }
 
 pub(super) fn counts(tallies: &[Tally]) -> Section {
     let mut table = MetricTable::new(tallies, "counts", "Counts", &[]);
-    table.count("containers", "Containers", "Notified and not withdrawn.", &|t| {
+    table.add_count("containers", "Containers", "Notified and not withdrawn.", &|t| {
         t.volume.containers
     });
-    table.count(
+    table.add_count(
         "withdrawn",
         "Withdrawn",
         "Notified and withdrawn. No other row counts them.",
         &|t| t.counts.withdrawn,
     );
-    table.count(
+    table.add_count(
         "closed",
         "Closed unreleased",
         "The visit was closed without a release or a departure. Its scans, finds and seizure count in the other rows.",
@@ -336,26 +336,26 @@ pub(super) fn counts(tallies: &[Tally]) -> Section {
             format!("channel_{}", channel.as_str()),
             format!("Channel: {}", channel.as_str().replace('_', " ")),
         );
-        table.count(&id, &title, "The strictest control of its selection.", &|t| {
+        table.add_count(&id, &title, "The strictest control of its selection.", &|t| {
             t.counts.channels.get(&channel).copied().unwrap_or(0)
         });
     }
-    table.count("random_sample", "Random sample", "Drawn for an examination.", &|t| {
+    table.add_count("random_sample", "Random sample", "Drawn for an examination.", &|t| {
         t.counts.random_sample
     });
-    table.count(
+    table.add_count(
         "concluded",
         "Through a lane or scanner",
         "Containers with a recommendation.",
         &|t| t.counts.concluded,
     );
-    table.count(
+    table.add_count(
         "scanned",
         "Scanned",
         "Containers with a recommendation based on more than the passive sensors.",
         &|t| t.volume.scanned,
     );
-    table.count("observed", "Observed", "Assessed by an observe-only lane.", &|t| {
+    table.add_count("observed", "Observed", "Assessed by an observe-only lane.", &|t| {
         t.counts.observed
     });
     for (tier, name) in [
@@ -364,41 +364,41 @@ pub(super) fn counts(tallies: &[Tally]) -> Section {
         (Tier::Exam, "exam"),
     ] {
         let (id, title) = (format!("tier_{name}"), format!("Evidence: {name}"));
-        table.count(
+        table.add_count(
             &id,
             &title,
             "The recommendation from its evidence alone, without holds and selections.",
             &|t| t.counts.tiers.get(&tier).copied().unwrap_or(0),
         );
     }
-    table.count(
+    table.add_count(
         "held",
         "Held for cause",
         "Under review or held at some time, and not only by the random draw.",
         &|t| t.counts.held,
     );
-    table.count(
+    table.add_count(
         "false_holds",
         "False holds",
         "Held for cause, and released with nothing found.",
         &|t| t.false_hold_rate.events,
     );
-    table.count("examined", "Examined", "Containers with an examination record.", &|t| {
+    table.add_count("examined", "Examined", "Containers with an examination record.", &|t| {
         t.volume.examined
     });
-    table.count(
+    table.add_count(
         "found",
         "With a find",
         "Containers whose latest examination record has a find.",
         &|t| t.volume.found,
     );
-    table.count(
+    table.add_count(
         "released",
         "Released",
         "Currently released, or departed after release.",
         &|t| t.counts.released,
     );
-    table.count(
+    table.add_count(
         "seized",
         "Seized",
         "Currently seized, or departed after seizure.",

@@ -20,7 +20,7 @@ pub(super) struct Lines {
 impl Lines {
     pub(super) fn new(head: &[u8], legacy: Option<&'static Encoding>) -> Self {
         Self {
-            form: DetectedEncoding::of(head).form,
+            form: DetectedEncoding::detect(head).form,
             fallback_encoding: legacy.unwrap_or(WINDOWS_1252),
             partial: Vec::new(),
             completed_lines: 0,

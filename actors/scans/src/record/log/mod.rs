@@ -19,7 +19,7 @@ use self::clock::Clock;
 use self::lines::Lines;
 use self::n42::PassCounts;
 use self::portal::PortalLog;
-use self::rows::Rows;
+use self::rows::CsvLog;
 use super::{GeneratedFile, Mapping, Record};
 
 /// The number of leading bytes used to detect a log's format.
@@ -35,7 +35,7 @@ pub struct LogReader {
 #[derive(Debug, Clone)]
 enum Format {
     Portal(Box<PortalLog>),
-    Rows(Box<Rows>),
+    Csv(Box<CsvLog>),
 }
 
 /// One pass or row of a log.
@@ -65,7 +65,7 @@ impl LogReader {
             let clock = Clock::new(file_name, mapping.and_then(Mapping::zone));
             Format::Portal(Box::new(PortalLog::new(clock)))
         } else {
-            Format::Rows(Box::new(Rows::recognise(&texts, mapping?)?))
+            Format::Csv(Box::new(CsvLog::recognise(&texts, mapping?)?))
         };
         Some(Self { lines, format })
     }
@@ -77,23 +77,28 @@ impl LogReader {
 
     /// Removes and returns the finished records. Call this only at end of file, because the last line's date may be
     /// inferred from `modified_ms`.
-    pub fn take(&mut self, modified_ms: u64) -> Vec<LogRecord> {
+    pub fn take_records(&mut self, modified_ms: u64) -> Vec<LogRecord> {
         match &mut self.format {
-            Format::Portal(log) => log.take(modified_ms),
-            Format::Rows(rows) => rows.take(),
+            Format::Portal(log) => log.take_records(modified_ms),
+            Format::Csv(rows) => rows.take_records(),
         }
+    }
+
+    #[doc(hidden)]
+    pub fn take(&mut self, modified_ms: u64) -> Vec<LogRecord> {
+        self.take_records(modified_ms)
     }
 
     /// Returns the records left after [`Self::take_records`], assuming that the file has stopped growing: a pass
     /// without an end marker, or a row without a line break.
-    pub fn unfinished(&self, modified_ms: u64) -> Vec<LogRecord> {
+    pub fn unfinished_records(&self, modified_ms: u64) -> Vec<LogRecord> {
         let mut ended = self.clone();
         ended.lines.flush(|number, text| ended.format.push(number, text));
         match &mut ended.format {
-            Format::Portal(log) => log.close_incomplete(),
-            Format::Rows(rows) => rows.flush_partial_row(),
+            Format::Portal(log) => log.close_incomplete_pass(),
+            Format::Csv(rows) => rows.flush_partial_row(),
         }
-        ended.take(modified_ms)
+        ended.take_records(modified_ms)
     }
 
     /// Returns whether times are read as UTC because neither the file nor the mapping has a time zone.
@@ -103,10 +108,10 @@ impl LogReader {
 }
 
 impl Format {
-    fn push(&mut self, number: u64, text: &str) {
+    fn push(&mut self, line_number: u64, text: &str) {
         match self {
-            Self::Portal(log) => log.push(number, text),
-            Self::Rows(rows) => rows.push(number, text),
+            Self::Portal(log) => log.push(line_number, text),
+            Self::Csv(rows) => rows.push(line_number, text),
         }
     }
 }

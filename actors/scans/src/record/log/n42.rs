@@ -30,7 +30,7 @@ pub(super) struct PassCounts {
 }
 
 /// The detectors of one kind.
-struct Bank<'a> {
+struct DetectorBank<'a> {
     category: &'static str,
     material: &'static str,
     background: Option<Counts>,
@@ -45,7 +45,7 @@ struct Measurement {
     counts: [u64; DETECTORS],
 }
 
-impl Bank<'_> {
+impl DetectorBank<'_> {
     /// Converts background rates to counts. The portal rounds rates down, which would make a few neutrons per second
     /// look like a source, so this adds 0.5 counts/s for every active detector.
     fn background_counts(&self) -> Option<[u64; DETECTORS]> {
@@ -99,7 +99,7 @@ impl Measurement {
 }
 
 impl PassCounts {
-    pub(super) fn samples(&self) -> usize {
+    pub(super) fn sample_count(&self) -> usize {
         self.gamma.len() + self.neutron.len()
     }
 
@@ -109,13 +109,13 @@ impl PassCounts {
         let spread = |line: Counts| (0..SAMPLES_PER_NEUTRON_LINE).map(move |part| line.map(|count| share(count, part)));
         let neutron = Vec::from_iter(self.neutron.iter().copied().flat_map(spread));
         let banks = [
-            Bank {
+            DetectorBank {
                 category: "Gamma",
                 material: "PVT",
                 background: self.gamma_background,
                 samples: &self.gamma,
             },
-            Bank {
+            DetectorBank {
                 category: "Neutron",
                 material: "He3",
                 background: self.neutron_background,
@@ -124,7 +124,7 @@ impl PassCounts {
         ];
         let (mut xml, mut measurements) = (INSTRUMENT.to_owned(), Vec::new());
         for bank in banks.iter().filter(|bank| !bank.samples.is_empty()) {
-            let Bank { category, material, .. } = bank;
+            let DetectorBank { category, material, .. } = bank;
             for detector in 1..=DETECTORS {
                 let _ = writeln!(
                     xml,

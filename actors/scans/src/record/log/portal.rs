@@ -118,14 +118,14 @@ impl PortalLog {
         }
     }
 
-    pub(super) fn push(&mut self, number: u64, text: &str) {
+    pub(super) fn push(&mut self, line_number: u64, text: &str) {
         let line = Line::parse(text);
         // A truncated alarm line belongs to the open pass, but ends with the timestamp of the line appended after the
         // crash.
-        let may_be_torn = self.open_pass.is_some() && ALARMS.iter().any(|(tag, _)| line.tag.starts_with(tag));
+        let may_be_truncated = self.open_pass.is_some() && ALARMS.iter().any(|(tag, _)| line.tag.starts_with(tag));
         if let Some(time) = line
             .time
-            .filter(|_| line.is_measurement() || (line.alarm.is_some() && !may_be_torn))
+            .filter(|_| line.is_measurement() || (line.alarm.is_some() && !may_be_truncated))
         {
             self.clock.advance(time);
         }
@@ -135,13 +135,13 @@ impl PortalLog {
                 .zip(pass.latest_sample)
                 .map_or(0, |(now, latest)| now.ms_since(latest));
             if gap_ms.abs() > SAMPLE_GAP_MAX_MS || pass.original.len() > PASS_BYTES_MAX {
-                self.close_incomplete();
-            } else if is_sample && pass.counts.samples() >= PASS_SAMPLES_MAX {
-                self.close();
+                self.close_incomplete_pass();
+            } else if is_sample && pass.counts.sample_count() >= PASS_SAMPLES_MAX {
+                self.close_pass();
             }
         }
         if self.open_pass.is_none() && (is_sample || line.alarm.is_some()) {
-            self.open_pass = Some(self.start_pass(number, text));
+            self.open_pass = Some(self.start_pass(line_number, text));
         }
         if let Some(pass) = &mut self.open_pass {
             pass.original.extend([text, "\n"]);
@@ -156,7 +156,7 @@ impl PortalLog {
         }
         self.update_background(&line, text);
         if line.tag == END_TAG {
-            self.close();
+            self.close_pass();
         }
     }
 
@@ -178,14 +178,14 @@ impl PortalLog {
         });
     }
 
-    fn start_pass(&self, number: u64, text: &str) -> Pass {
+    fn start_pass(&self, line_number: u64, text: &str) -> Pass {
         let backgrounds = || self.neutron_background.iter().chain(&self.gamma_background);
         let original = String::from_iter(backgrounds().flat_map(|background| [background.text.as_str(), "\n"]));
         Pass {
             // The times and counts of these three lines do not recur on another day, so the id can omit the date, which
             // is uncertain.
             id: record_id("pass", &format!("{original}{text}")),
-            line: number,
+            line: line_number,
             start: None,
             latest_sample: None,
             original,
@@ -200,7 +200,7 @@ impl PortalLog {
         }
     }
 
-    fn close(&mut self) {
+    fn close_pass(&mut self) {
         // The neutron counts for a pass's last second may arrive after its end marker. They do not form a new pass.
         let is_stray =
             |pass: &Pass| pass.counts.gamma.is_empty() && pass.counts.neutron.len() == 1 && pass.alarms.is_empty();
@@ -209,15 +209,15 @@ impl PortalLog {
     }
 
     /// Closes the open pass and records that its end marker is missing.
-    pub(super) fn close_incomplete(&mut self) {
+    pub(super) fn close_incomplete_pass(&mut self) {
         if let Some(pass) = &mut self.open_pass {
             pass.problems
                 .insert("the pass has no end (GX), so it may cover only part of the truck; check the portal's link");
         }
-        self.close();
+        self.close_pass();
     }
 
-    pub(super) fn take(&mut self, modified_ms: u64) -> Vec<LogRecord> {
+    pub(super) fn take_records(&mut self, modified_ms: u64) -> Vec<LogRecord> {
         let to_record = |mut pass: Pass| {
             let captured_at_ms = pass.start.and_then(|start| self.clock.resolve(start, modified_ms));
             if captured_at_ms.is_none() {

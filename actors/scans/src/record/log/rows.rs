@@ -6,14 +6,14 @@
 use portcullis_documents::tree::{Node, Path};
 
 use super::{LogRecord, record_id};
-use crate::record::{Mapping, Record, numbers_in};
+use crate::record::{Mapping, Record, container_numbers_in};
 
 const SEPARATORS: [char; 4] = [',', ';', '\t', '|'];
 /// A row that reaches this length with an unclosed quote is reported as malformed.
 const PARTIAL_ROW_BYTES_MAX: usize = 4096;
 
 #[derive(Debug, Clone)]
-pub(super) struct Rows {
+pub(super) struct CsvLog {
     mapping: Mapping,
     /// `None` until the header is found. Earlier lines are skipped as a title.
     header: Option<Header>,
@@ -53,7 +53,7 @@ impl Header {
     fn parse(text: &str, separator: char, mapping: &Mapping) -> Option<Self> {
         let mut names = split(text, separator)?;
         while names.pop_if(|name| name.is_empty()).is_some() {}
-        let row = Node::of_row(&names, &names);
+        let row = Node::from_row(&names, &names);
         let scalar_paths = [
             &mapping.time,
             &mapping.date,
@@ -66,7 +66,8 @@ impl Header {
             .flatten()
             .chain(&mapping.containers)
             .chain(&mapping.alarms);
-        let is_header = names.len() > 1 && required.all(|path: &Path| path.for_any_value().first_text(&row).is_some());
+        let is_header =
+            names.len() > 1 && required.all(|path: &Path| path.without_value_predicates().first_text(&row).is_some());
         is_header.then(|| Self {
             text: text.to_owned(),
             separator,
@@ -89,7 +90,7 @@ impl Header {
 
     fn row(&self, cells: Option<&[String]>) -> Result<Node, String> {
         match cells {
-            Some(cells) if self.matches_column_count(cells) => Ok(Node::of_row(&self.names, cells)),
+            Some(cells) if self.matches_column_count(cells) => Ok(Node::from_row(&self.names, cells)),
             Some(cells) => Err(format!(
                 "the row has {} values and the header has {}; check its quotes and separators",
                 cells.len(),
@@ -100,7 +101,7 @@ impl Header {
     }
 }
 
-impl Rows {
+impl CsvLog {
     /// Returns a reader if `lines` include a matching header. A time column is required, because the file's
     /// modification time applies only to the last row.
     pub(super) fn recognise(lines: &[String], mapping: &Mapping) -> Option<Self> {
@@ -119,7 +120,7 @@ impl Rows {
         })
     }
 
-    pub(super) fn push(&mut self, number: u64, text: &str) {
+    pub(super) fn push(&mut self, line_number: u64, text: &str) {
         // A device that restarts may write its header again, even with other columns.
         if let Some(header) = Header::find(text, &self.mapping) {
             self.flush_partial_row();
@@ -133,25 +134,25 @@ impl Rows {
         {
             self.flush_partial_row();
         }
-        let (number, text) = match self.partial_row.take() {
+        let (line_number, text) = match self.partial_row.take() {
             Some((first, start)) => (first, format!("{start}\n{text}")),
-            None => (number, text.to_owned()),
+            None => (line_number, text.to_owned()),
         };
         match split(&text, separator) {
-            None if text.len() < PARTIAL_ROW_BYTES_MAX => self.partial_row = Some((number, text)),
+            None if text.len() < PARTIAL_ROW_BYTES_MAX => self.partial_row = Some((line_number, text)),
             Some(cells) if cells.iter().all(String::is_empty) => {}
-            cells => self.add(number, &text, cells.as_deref()),
+            cells => self.add_record(line_number, &text, cells.as_deref()),
         }
     }
 
     /// Emits the buffered row with an unclosed quote, if any, as a malformed record.
     pub(super) fn flush_partial_row(&mut self) {
-        if let Some((number, text)) = self.partial_row.take() {
-            self.add(number, &text, None);
+        if let Some((line_number, text)) = self.partial_row.take() {
+            self.add_record(line_number, &text, None);
         }
     }
 
-    fn add(&mut self, line: u64, text: &str, cells: Option<&[String]>) {
+    fn add_record(&mut self, line: u64, text: &str, cells: Option<&[String]>) {
         let (Some(header), mapping) = (&self.header, &self.mapping) else {
             return;
         };
@@ -186,8 +187,8 @@ impl Rows {
                 ..Record::default()
             })
         };
-        if record.lacks_number() {
-            record.mention(numbers_in(text));
+        if record.has_missing_or_invalid_number() {
+            record.add_mentioned_numbers(container_numbers_in(text));
         }
         self.previous = (identity, repeats);
         self.finished.push(LogRecord {
@@ -198,7 +199,7 @@ impl Rows {
         });
     }
 
-    pub(super) fn take(&mut self) -> Vec<LogRecord> {
+    pub(super) fn take_records(&mut self) -> Vec<LogRecord> {
         std::mem::take(&mut self.finished)
     }
 }

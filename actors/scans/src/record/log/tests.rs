@@ -1,16 +1,16 @@
-use portcullis_detectors::Declared;
-use portcullis_detectors::radiography::ImageWeighing;
+use portcullis_detectors::DeclaredContainer;
+use portcullis_detectors::radiography::ImageScoring;
 use portcullis_domain::equipment::EquipmentId;
 use portcullis_domain::evidence::{Ability, Evidence, Modality};
 use portcullis_domain::finding::FindingCode;
 use portcullis_domain::id::Timestamp;
 use portcullis_domain::manifest::Manifest;
-use portcullis_test_support::outside_xz;
+use portcullis_test_support::read_external_xz;
 use proptest::prelude::*;
 
 use super::*;
 use crate::recording::Recording;
-use crate::{device_file, numbered, sensor_evidence};
+use crate::{device_file, sensor_evidence, with_sample_numbers};
 
 const WEIGHBRIDGE_MAPPING: &str =
     "time = 'time'\ntime_zone = 'UTC'\ncontainers = ['box*']\ngross_mass = 'Größe (kg)'\nmass_unit = 'kg'\n";
@@ -25,14 +25,20 @@ fn unix_ms(time: &str) -> u64 {
 fn read_in_chunks(bytes: &[u8], name: &str, mapping: &str, modified: &str, chunk: usize) -> Option<Vec<LogRecord>> {
     let mut reader = LogReader::recognise(bytes, name, Some(&Mapping::parse(mapping).unwrap()))?;
     bytes.chunks(chunk).for_each(|chunk| reader.push(chunk));
-    Some([reader.take(unix_ms(modified)), reader.unfinished(unix_ms(modified))].concat())
+    Some(
+        [
+            reader.take_records(unix_ms(modified)),
+            reader.unfinished_records(unix_ms(modified)),
+        ]
+        .concat(),
+    )
 }
 
 fn read(bytes: impl AsRef<[u8]>, mapping: &str) -> Vec<LogRecord> {
     read_in_chunks(bytes.as_ref(), "log", mapping, NOON, 7).unwrap()
 }
 
-fn pass(time: &str, tag: &str) -> String {
+fn pass_lines(time: &str, tag: &str) -> String {
     format!(
         "GB,400,400,400,400,{time}.000\r\nGS,80,81,79,78,{time}.200\r\n{tag},82,80,77,80,{time}.400\r\nGX,1,0,0,0,{time}.600\r\n"
     )
@@ -40,15 +46,15 @@ fn pass(time: &str, tag: &str) -> String {
 
 fn evidence(pass: &LogRecord) -> Evidence {
     let readings = Recording::read(&pass.files()[0].content).unwrap().into_readings();
-    let declared = Declared {
+    let declared = DeclaredContainer {
         manifest: &Manifest::default(),
         equipment: &EquipmentId::new("MSKU1234565").unwrap(),
     };
     sensor_evidence(
         Modality::Radiation,
-        numbered(&readings),
+        with_sample_numbers(&readings),
         declared,
-        &ImageWeighing::default(),
+        &ImageScoring::default(),
         Timestamp(1),
     )
     .unwrap()
@@ -69,7 +75,7 @@ fn outcome(record: &Record) -> String {
 #[test]
 fn findings_match_recorded_alarms_with_or_without_dates() {
     for (name, date, alarms) in [("S2-C0-NONE", "2016-05-31", false), ("S2-C3-NORM2", "2016-06-01", true)] {
-        let Some(text) = outside_xz(&format!("portal-rapiscan/{name}.csv.xz")) else {
+        let Some(text) = read_external_xz(&format!("portal-rapiscan/{name}.csv.xz")) else {
             return;
         };
         let passes = read(&text, "");
@@ -95,7 +101,7 @@ fn findings_match_recorded_alarms_with_or_without_dates() {
                 "{:?}",
                 evidence.findings
             );
-            assert_eq!(evidence.total().unwrap().ability, Ability::Clear);
+            assert_eq!(evidence.final_step().unwrap().ability, Ability::Clear);
         }
     }
 }
@@ -138,7 +144,7 @@ fn infers_dates_across_midnight_and_end_of_daylight_saving() {
         ("today.txt", "2026-03-02T15:00Z", midnight),
         ("20261025.txt", "2026-12-01T00:00Z", autumn),
     ] {
-        let text = times.map(|time| pass(time, "GS")).concat();
+        let text = times.map(|time| pass_lines(time, "GS")).concat();
         let passes = read_in_chunks(text.as_bytes(), name, "time_zone = 'Europe/Berlin'", modified, 9).unwrap();
         let found = Vec::from_iter(passes.iter().map(|pass| pass.record.captured_at_ms.unwrap()));
         assert_eq!(found, expected.map(unix_ms), "{name} {modified}");
@@ -147,10 +153,10 @@ fn infers_dates_across_midnight_and_end_of_daylight_saving() {
 
 #[test]
 fn truncated_pass_keeps_its_alarm_and_id() {
-    let text = pass("10-00-00", "GA");
+    let text = pass_lines("10-00-00", "GA");
     let whole = read(&text, "").remove(0).record;
     for end in text.find("GA").unwrap() + 2..text.len() {
-        for (rest, count) in [(String::new(), 1), (pass("10-05-00", "GS"), 2)] {
+        for (rest, count) in [(String::new(), 1), (pass_lines("10-05-00", "GS"), 2)] {
             let passes = read(format!("{}{rest}", &text[..end]), "");
             assert_eq!(passes.len(), count, "{end}");
             assert_eq!(
@@ -169,7 +175,7 @@ fn a_pass_that_never_ends_is_delivered_in_parts() {
         String::from_iter((0..800).map(|index| format!("GA,9,9,9,9,10:{:02}:{:02}\n", index / 300, index / 5 % 60)));
     let mut reader = LogReader::recognise(text.as_bytes(), "log", None).unwrap();
     reader.push(text.as_bytes());
-    let parts = reader.take(unix_ms(NOON));
+    let parts = reader.take_records(unix_ms(NOON));
     assert!(parts.len() == 2 && parts.iter().all(|part| part.record.alarms.len() == 1));
     assert!(reader.assumes_utc());
 }
@@ -268,7 +274,7 @@ proptest! {
         chunk in 1..40_usize,
         edits in prop::collection::vec((any::<prop::sample::Index>(), 0..6_usize, "[-+,;:.\"\r\n GANXZTe0-9é\\x00]{0,5}"), 1..6),
     ) {
-        let portal = pass("23-59-59", "GA") + &pass("9999-12-30 00:00:09", "NA");
+        let portal = pass_lines("23-59-59", "GA") + &pass_lines("9999-12-30 00:00:09", "NA");
         let mut bytes: Vec<u8> = if is_table { TICKETS.into() } else { portal.into() };
         for (at, removed, inserted) in edits {
             let at = at.index(bytes.len());

@@ -4,15 +4,15 @@
 use portcullis_domain::evidence::ThreatFamily;
 use portcullis_domain::reading::NqrWaveform;
 
-use super::{CoilLoad, PICOVOLTS_PER_MOLE, SETTINGS, Sensitivity, Setting, Substance, record_waveform};
-use crate::noise::Noise;
+use super::{CarrierSettings, CoilLoad, PICOVOLTS_PER_MOLE, SETTINGS, Sensitivity, Substance, record_waveform};
+use crate::noise::SeededRng;
 use crate::plan::Visit;
 
 /// Time over which echo trains are averaged at each carrier.
 const AVERAGING_TIME_S: f64 = 10.0;
 
-const fn setting(carrier_hz: u32, spacing_us: u32, echoes: u32, window_samples: usize) -> Setting {
-    Setting {
+const fn setting(carrier_hz: u32, spacing_us: u32, echoes: u32, window_samples: usize) -> CarrierSettings {
+    CarrierSettings {
         carrier_hz,
         spacing_us,
         echoes,
@@ -22,7 +22,7 @@ const fn setting(carrier_hz: u32, spacing_us: u32, echoes: u32, window_samples: 
 
 /// Spectrometer settings, each with the longest published T1 of its target substances, in seconds. Echo trains are 3 ×
 /// T1 apart.
-const PACKAGE_SETTINGS: [(Setting, f64); 7] = [
+const PACKAGE_SETTINGS: [(CarrierSettings, f64); 7] = [
     (SETTINGS[0], 0.0111),
     (SETTINGS[1], 32.0),
     (SETTINGS[2], 16.6),
@@ -47,20 +47,20 @@ impl Package {
     /// Assumptions: such a package holds 5 to 30 kg of narcotics. 80 % of loads are cocaine hydrochloride, 10 % are
     /// cocaine base and 10 % have no resonance line. 20 % of packages are enclosed in metal, and 5 % of packages
     /// without narcotics hold a look-alike.
-    pub fn unloaded(seed: u64, visit: &Visit) -> Self {
-        let mut noise = Noise::for_port(seed, &format!("package of {}", visit.equipment));
-        let (kg, in_metal) = (noise.log_uniform(5.0, 30.0), noise.chance(200));
+    pub fn unloaded_from(seed: u64, visit: &Visit) -> Self {
+        let mut rng = SeededRng::for_port(seed, &format!("package of {}", visit.equipment));
+        let (kg, in_metal) = (rng.log_uniform(5.0, 30.0), rng.chance(200));
         let mut hidden = visit.truth.concealed.iter();
         let content = match hidden.find(|item| item.family == ThreatFamily::Narcotics) {
             Some(hidden) => {
-                let substance = match noise.below(10) {
+                let substance = match rng.below(10) {
                     0 => None,
                     1 => Some(Substance::CocaineBase),
                     _ => Some(Substance::CocaineHydrochloride),
                 };
                 substance.map(|substance| (substance, kg.min(hidden.mass_g as f64 / 1_000.0)))
             }
-            None if noise.chance(50) => noise.pick(&Substance::LOOK_ALIKES, |_| 1).map(|item| (*item, kg)),
+            None if rng.chance(50) => rng.pick(&Substance::LOOK_ALIKES, |_| 1).map(|item| (*item, kg)),
             None => None,
         };
         Self {
@@ -69,28 +69,33 @@ impl Package {
         }
     }
 
+    #[doc(hidden)]
+    pub fn unloaded(seed: u64, visit: &Visit) -> Self {
+        Self::unloaded_from(seed, visit)
+    }
+
     /// Returns one reading for each of the seven carriers. `seed` and `label` determine the temperature (5 to 35 °C),
     /// the batch and all noise.
     pub fn readings(&self, seed: u64, label: &str) -> Vec<NqrWaveform> {
-        let mut noise = Noise::for_port(seed, &format!("check of {label}"));
-        let (kelvin, quality) = (noise.range(278.0, 308.0), noise.range(0.85, 0.97));
+        let mut rng = SeededRng::for_port(seed, &format!("check of {label}"));
+        let (kelvin, quality) = (rng.range(278.0, 308.0), rng.range(0.85, 0.97));
         let unshielded = self.contents.iter().filter(|_| !self.in_metal);
         let load = CoilLoad {
             lines: unshielded
-                .flat_map(|(substance, kg)| substance.random_batch_lines(*kg, &mut noise))
+                .flat_map(|(substance, kg)| substance.random_batch_lines(*kg, &mut rng))
                 .collect(),
             kelvin,
             relative_q_factor: if self.in_metal { 0.4 * quality } else { quality },
         };
-        let reading = |(setting, t1_s): &(Setting, f64)| {
+        let reading = |(setting, t1_s): &(CarrierSettings, f64)| {
             let train_s = f64::from(setting.echoes * setting.spacing_us) * 1e-6;
             let sensitivity = Sensitivity {
                 // At a fixed Q factor, the signal grows with the square of the frequency and thermal noise with its
                 // square root.
-                per_mole: PICOVOLTS_PER_MOLE * libm::pow(f64::from(setting.carrier_hz) / 3.41e6, 1.5),
-                trains: libm::floor(AVERAGING_TIME_S / (train_s + 3.0 * t1_s)).max(1.0),
+                picovolts_per_mole: PICOVOLTS_PER_MOLE * libm::pow(f64::from(setting.carrier_hz) / 3.41e6, 1.5),
+                averaged_trains: libm::floor(AVERAGING_TIME_S / (train_s + 3.0 * t1_s)).max(1.0),
             };
-            record_waveform(setting, sensitivity, &load, &mut noise)
+            record_waveform(setting, sensitivity, &load, &mut rng)
         };
         PACKAGE_SETTINGS.iter().map(reading).collect()
     }

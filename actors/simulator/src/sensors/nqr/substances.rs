@@ -4,7 +4,7 @@
 //! compiled in doi:10.5281/zenodo.21016178. They are deliberately independent of the interpreter's table, so that
 //! errors there are detected. Values missing from the tables are marked as assumed.
 
-use crate::noise::Noise;
+use crate::noise::SeededRng;
 
 /// A substance that has resonance lines.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -112,12 +112,12 @@ impl Substance {
 
     /// Returns the lines of one batch, each paired with `kg`. They vary randomly because crystals differ and published
     /// values are rounded.
-    pub(super) fn random_batch_lines(self, kg: f64, noise: &mut Noise) -> Vec<(ResonanceLine, f64)> {
+    pub(super) fn random_batch_lines(self, kg: f64, rng: &mut SeededRng) -> Vec<(ResonanceLine, f64)> {
         let line = |&[khz, hz_per_kelvin, width_hz, decay_ms, moles_per_kg]: &[f64; 5]| ResonanceLine {
-            khz: khz + noise.range(-0.5, 0.5),
-            hz_per_kelvin: hz_per_kelvin * noise.range(0.8, 1.2),
-            width_hz: width_hz * noise.log_uniform(0.8, 1.5),
-            decay_ms: decay_ms * noise.log_uniform(0.7, 1.4),
+            khz: khz + rng.range(-0.5, 0.5),
+            hz_per_kelvin: hz_per_kelvin * rng.range(0.8, 1.2),
+            width_hz: width_hz * rng.log_uniform(0.8, 1.5),
+            decay_ms: decay_ms * rng.log_uniform(0.7, 1.4),
             moles_per_kg,
         };
         let lines = self.published_lines().iter().filter(|_| kg > 0.0).map(line);
@@ -137,8 +137,8 @@ mod tests {
 
     #[test]
     fn batch_lines_vary_around_published_frequency_and_shift_with_temperature() {
-        let mut noise = Noise::for_port(1, "batches");
-        let mut line = || Substance::CocaineBase.random_batch_lines(1.0, &mut noise)[0].0;
+        let mut rng = SeededRng::for_port(1, "batches");
+        let mut line = || Substance::CocaineBase.random_batch_lines(1.0, &mut rng)[0].0;
         let (first, second) = (line(), line());
         assert_ne!(first.frequency_hz(297.0), second.frequency_hz(297.0));
         for line in [first, second] {

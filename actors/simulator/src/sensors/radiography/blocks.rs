@@ -7,12 +7,12 @@ mod stowage;
 use std::ops::Range;
 
 use portcullis_domain::id::SampleNo;
-use portcullis_domain::reading::{EnergyImage, ImageStrip, References, RowRange};
+use portcullis_domain::reading::{EnergyImage, FlatFieldCalibration, ImageStrip, RowRange};
 
 use self::stowage::{DEPTH_CM, Ray, Stowage};
 use super::material::{ENERGY_BINS, Material, STEEL, Spectrum};
 use super::{View, references};
-use crate::noise::{Noise, Normal};
+use crate::noise::{Normal, SeededRng};
 use crate::plan::Visit;
 
 /// Pixel pitch at the object plane.
@@ -42,7 +42,7 @@ pub(crate) struct BlockScan<'a> {
     stowage: Stowage,
     /// Number of image rows in the cargo space.
     load_rows: u32,
-    references: References,
+    references: FlatFieldCalibration,
     transmission_cache: TransmissionCache,
 }
 
@@ -73,7 +73,7 @@ impl<'a> BlockScan<'a> {
             (in_image.clamp(0.0, stowage.length_mm + 2.0 * AIR_MARGIN_MM) / PIXEL_MM) as u32
         };
         let half_mm = f64::from(visit.truck.speed_mm_s) / 2.0;
-        let front_mm = visit.truck.front_mm(sample.0);
+        let front_mm = visit.truck.bumper_position_mm(sample.0);
         let (first_column, end_column) = (column_of(front_mm - half_mm), column_of(front_mm + half_mm));
         let width = end_column.checked_sub(first_column).filter(|width| *width > 0)?;
         Some(ImageStrip {
@@ -97,17 +97,17 @@ impl<'a> BlockScan<'a> {
 
     /// Renders `columns` in column-major order, top row first.
     fn pixels(&mut self, sample: SampleNo, columns: Range<u32>) -> Vec<u16> {
-        let mut noise = Noise::of_reading(self.seed, &self.visit.equipment, self.view.modality(), sample);
+        let mut rng = SeededRng::for_reading(self.seed, &self.visit.equipment, self.view.modality(), sample);
         let normal = Normal::new();
         let references = &self.references;
         let height = references.dark.len();
         // The drift restarts with each sample, so that a sample does not depend on earlier ones.
-        let mut drift = noise.normal();
+        let mut drift = rng.normal();
         let mut pixels = Vec::with_capacity(columns.len() * height);
         let mut transmissions = Vec::with_capacity(height);
         for column in columns {
             drift = BEAM_AUTOCORRELATION * drift
-                + libm::sqrt(1.0 - BEAM_AUTOCORRELATION * BEAM_AUTOCORRELATION) * noise.normal();
+                + libm::sqrt(1.0 - BEAM_AUTOCORRELATION * BEAM_AUTOCORRELATION) * rng.normal();
             let beam = 1.0 + BEAM_DRIFT * drift.clamp(-3.5, 3.5);
             let x_mm = (f64::from(column) + 0.5) * PIXEL_MM - AIR_MARGIN_MM;
             let section = self.stowage.section(x_mm);
@@ -116,8 +116,8 @@ impl<'a> BlockScan<'a> {
             for row in 0..height as u32 - AIR_ROWS {
                 let in_load_mm = (f64::from(row) - f64::from(ROOF_ROWS) + 0.5) * PIXEL_MM;
                 let ray = match self.view {
-                    View::Side => section.ray(self.stowage.height_mm - in_load_mm),
-                    View::Above => section.ray_down(in_load_mm),
+                    View::Side => section.horizontal_ray(self.stowage.height_mm - in_load_mm),
+                    View::Above => section.vertical_ray(in_load_mm),
                 };
                 transmissions.push(self.transmission_cache.transmission(&ray));
             }
@@ -134,7 +134,7 @@ impl<'a> BlockScan<'a> {
                     deviation = libm::sqrt(variance) / OPEN_BEAM_PHOTONS;
                 }
                 let dark = f64::from(*dark);
-                let units = dark + (f64::from(*air) - dark) * (signal + deviation * normal.draw(&mut noise));
+                let units = dark + (f64::from(*air) - dark) * (signal + deviation * normal.draw(&mut rng));
                 // Adding 0.5 rounds to nearest, and the cast saturates.
                 pixels.push((units + 0.5) as u16);
             }
@@ -149,7 +149,7 @@ struct TransmissionCache {
     spectrum: Spectrum,
     steel: [f64; ENERGY_BINS],
     goods: (Material, [f64; ENERGY_BINS]),
-    hidden: (Material, [f64; ENERGY_BINS]),
+    contraband: (Material, [f64; ENERGY_BINS]),
     last: Option<(Ray, f64)>,
 }
 
@@ -160,7 +160,7 @@ impl TransmissionCache {
             spectrum,
             steel,
             goods: (STEEL, steel),
-            hidden: (STEEL, steel),
+            contraband: (STEEL, steel),
             last: None,
         }
     }
@@ -173,13 +173,14 @@ impl TransmissionCache {
         if ray.goods.1 > 0.0 && ray.goods.0 != self.goods.0 {
             self.goods = (ray.goods.0, self.spectrum.attenuation(ray.goods.0));
         }
-        if ray.hidden.1 > 0.0 && ray.hidden.0 != self.hidden.0 {
-            self.hidden = (ray.hidden.0, self.spectrum.attenuation(ray.hidden.0));
+        if ray.contraband.1 > 0.0 && ray.contraband.0 != self.contraband.0 {
+            self.contraband = (ray.contraband.0, self.spectrum.attenuation(ray.contraband.0));
         }
         let transmission = (0..ENERGY_BINS)
             .map(|bin| {
-                let depth =
-                    self.steel[bin] * ray.steel + self.goods.1[bin] * ray.goods.1 + self.hidden.1[bin] * ray.hidden.1;
+                let depth = self.steel[bin] * ray.steel
+                    + self.goods.1[bin] * ray.goods.1
+                    + self.contraband.1[bin] * ray.contraband.1;
                 self.spectrum.share[bin] * libm::exp(-depth)
             })
             .sum();

@@ -5,7 +5,7 @@
 //! law. The result is within about 3 % of published totals for light elements and iron, and 8 % for lead. The
 //! interpreters use tables instead.
 
-use crate::noise::Noise;
+use crate::noise::SeededRng;
 
 /// The properties of a material that determine its X-ray attenuation.
 #[derive(Debug, Clone, Copy, PartialEq)]
@@ -25,7 +25,7 @@ const fn material(z_over_a: f64, z_squared_over_a: f64) -> Material {
 
 pub(super) const CELLULOSE: Material = material(0.530, 3.37);
 pub(super) const POLYMER: Material = material(0.560, 2.80);
-pub(super) const WET: Material = material(0.551, 3.60);
+pub(super) const WATER_RICH: Material = material(0.551, 3.60);
 pub(super) const BOTTLES: Material = material(0.535, 4.20);
 pub(super) const SILICATE: Material = material(0.499, 5.40);
 pub(super) const POTASH: Material = material(0.486, 8.70);
@@ -73,8 +73,8 @@ impl Spectrum {
 
 impl Material {
     /// Returns this material with a small random change in composition, as between manufacturers.
-    pub(super) fn varied(self, noise: &mut Noise) -> Self {
-        let z_squared_over_a = self.z_squared_over_a * (1.0 + 0.04 * noise.normal().clamp(-2.5, 2.5));
+    pub(super) fn with_random_variation(self, rng: &mut SeededRng) -> Self {
+        let z_squared_over_a = self.z_squared_over_a * (1.0 + 0.04 * rng.normal().clamp(-2.5, 2.5));
         Self {
             z_squared_over_a,
             ..self

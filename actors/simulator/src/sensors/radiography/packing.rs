@@ -5,9 +5,10 @@
 use portcullis_domain::evidence::ThreatFamily;
 
 use super::material::{
-    ALUMINIUM, BOTTLES, CELLULOSE, LEAD, MACHINES, Material, POLYMER, POTASH, POWDER, SILICATE, STEEL, WET, ZIRCON,
+    ALUMINIUM, BOTTLES, CELLULOSE, LEAD, MACHINES, Material, POLYMER, POTASH, POWDER, SILICATE, STEEL, WATER_RICH,
+    ZIRCON,
 };
-use crate::noise::Noise;
+use crate::noise::SeededRng;
 use crate::plan::Visit;
 
 /// Packing properties of the goods of one HS chapter.
@@ -27,7 +28,7 @@ fn chapter_packing(chapter: u32) -> Packing {
         10 => (CELLULOSE, 0.78, 0.005, false),
         17 => (CELLULOSE, 0.85, 0.004, false),
         18 => (CELLULOSE, 0.55, 0.007, false),
-        1..=8 | 16 | 20 => (WET, 0.45, 0.02, true),
+        1..=8 | 16 | 20 => (WATER_RICH, 0.45, 0.02, true),
         22 => (BOTTLES, 0.75, 0.02, true),
         24 => (CELLULOSE, 0.40, 0.02, true),
         25 => (SILICATE, 0.90, 0.008, false),
@@ -62,7 +63,7 @@ pub(super) struct GoodsLot {
 
 impl GoodsLot {
     /// Returns the goods actually in the container, ordered from front to doors.
-    pub(super) fn all_for_visit(noise: &mut Noise, visit: &Visit) -> Vec<Self> {
+    pub(super) fn all_for_visit(rng: &mut SeededRng, visit: &Visit) -> Vec<Self> {
         let (truth, manifest) = (&visit.truth, &visit.announcement.manifest);
         let hidden_kg: f64 = truth.concealed.iter().map(|c| c.mass_g as f64 / 1e3).sum();
         let undeclared_kg: f64 = truth
@@ -87,24 +88,24 @@ impl GoodsLot {
         }
         if let Some(heading) = truth.exchanged_for.and_then(heading_of) {
             // Some of the declared goods remain at the doors as a cover load.
-            let cover = noise.range(0.0, 0.3);
+            let cover = rng.range(0.0, 0.3);
             lots.iter_mut().for_each(|(_, kg)| *kg *= cover);
             lots.insert(0, (heading, unconcealed_kg * (1.0 - cover)));
         }
         lots.retain(|(_, kg)| *kg > 0.0);
         let clutter = f64::from(truth.clutter_percent) / 100.0;
         lots.into_iter()
-            .map(|(heading, kg)| Self::random(noise, heading, kg, clutter))
+            .map(|(heading, kg)| Self::random(rng, heading, kg, clutter))
             .collect()
     }
 
-    pub(super) fn random(noise: &mut Noise, heading: u32, kg: f64, clutter: f64) -> Self {
+    pub(super) fn random(rng: &mut SeededRng, heading: u32, kg: f64, clutter: f64) -> Self {
         const SPREAD: f64 = 0.25;
         // The clamp is asymmetric: goods can always be packed more loosely, but never denser than their material.
         let mut packing = chapter_packing(heading / 100);
-        packing.density *= libm::exp(clutter * SPREAD * noise.normal().clamp(-2.5, 1.5));
+        packing.density *= libm::exp(clutter * SPREAD * rng.normal().clamp(-2.5, 1.5));
         packing.unevenness *= clutter;
-        packing.material = packing.material.varied(noise);
+        packing.material = packing.material.with_random_variation(rng);
         Self { packing, kg, heading }
     }
 }
@@ -131,7 +132,7 @@ impl Contraband {
             ThreatFamily::Narcotics => (POWDER, 1.0, 120.0),
             ThreatFamily::Explosives => (POWDER, 1.5, 150.0),
             ThreatFamily::Weapons => (STEEL, 2.0, 200.0),
-            ThreatFamily::People => (WET, 1.0, 75.0),
+            ThreatFamily::People => (WATER_RICH, 1.0, 75.0),
             ThreatFamily::Nuclear => (LEAD, 11.3, 1_200.0),
             ThreatFamily::Undeclared | ThreatFamily::Custom(_) => return None,
         };

@@ -27,21 +27,25 @@ use std::ops::Range;
 use portcullis_domain::id::SampleNo;
 use portcullis_domain::reading::{EnergyImage, ImageStrip, RowRange};
 
+#[doc(hidden)]
+pub use self::ExportedImage as Export;
+#[doc(hidden)]
+pub use self::ScanCondition as Condition;
 use self::attenuation::Attenuation;
-pub use self::conditions::Condition;
 use self::conditions::Conditions;
+pub use self::conditions::ScanCondition;
 use self::detector::Detector;
-pub use self::export::Export;
+pub use self::export::ExportedImage;
 use self::fan_beam::FanBeam;
 use self::scene::Scene;
 use self::solid::{Solid, Span};
 pub use self::truth::{HiddenObject, PixelBox, ScanTruth};
 use super::View;
-use crate::noise::Noise;
+use crate::noise::SeededRng;
 use crate::plan::Visit;
 
 /// Renders one container's image. Holds the precomputed state that all strips share.
-pub(crate) struct Scan<'a> {
+pub(crate) struct RealisticScan<'a> {
     seed: u64,
     visit: &'a Visit,
     view: View,
@@ -66,23 +70,23 @@ struct Absorber<'a> {
     is_goods: bool,
 }
 
-impl<'a> Scan<'a> {
-    pub(crate) fn new(seed: u64, visit: &'a Visit, view: View, forced: Option<Condition>) -> Self {
-        let conditions = Conditions::random(seed, visit, view, forced);
+impl<'a> RealisticScan<'a> {
+    pub(crate) fn new(seed: u64, visit: &'a Visit, view: View, forced_condition: Option<ScanCondition>) -> Self {
+        let conditions = Conditions::random(seed, visit, view, forced_condition);
         let scene = Scene::new(seed, visit, view, conditions);
-        let mut noise = Noise::for_visit(seed, view.reference_rng_label(), u64::from(visit.index));
+        let mut rng = SeededRng::for_visit(seed, view.reference_rng_label(), u64::from(visit.index));
         // Some scanners send their images scaled down.
-        let (finest, coarsest) = if noise.chance(200) { (15.0, 25.0) } else { (8.0, 14.0) };
-        let column_mm = libm::round(noise.range(finest, coarsest) * 10.0) / 10.0;
-        let row_mm = libm::round(column_mm * noise.range(0.75, 1.15) * 10.0) / 10.0;
-        let beam = FanBeam::random(&mut noise, view, &scene, row_mm);
+        let (finest, coarsest) = if rng.chance(200) { (15.0, 25.0) } else { (8.0, 14.0) };
+        let column_mm = libm::round(rng.range(finest, coarsest) * 10.0) / 10.0;
+        let row_mm = libm::round(column_mm * rng.range(0.75, 1.15) * 10.0) / 10.0;
+        let beam = FanBeam::random(&mut rng, view, &scene, row_mm);
         Self {
             seed,
             visit,
             view,
             conditions,
-            reports_container_rows: noise.chance(500),
-            columns: column_spans(&mut noise, scene.scanned, column_mm),
+            reports_container_rows: rng.chance(500),
+            columns: column_spans(&mut rng, scene.scanned_span, column_mm),
             column_mm,
             attenuation: Attenuation::new(view, scene.main_material, scene.solids().map(|solid| solid.material)),
             detector: Detector::random(seed, visit, view, beam.rows(), conditions),
@@ -94,10 +98,10 @@ impl<'a> Scan<'a> {
     /// Returns the columns scanned during a one-second sample, or `None` if no part of the image is in the beam.
     pub(crate) fn strip(&self, sample: SampleNo) -> Option<ImageStrip> {
         let truck = &self.visit.truck;
-        let middle_mm = truck.front_mm(sample.0) - f64::from(truck.box_from_mm);
-        let passed = Span::around(middle_mm, f64::from(truck.speed_mm_s));
+        let middle_mm = truck.bumper_position_mm(sample.0) - f64::from(truck.box_from_mm);
+        let scanned_span = Span::around(middle_mm, f64::from(truck.speed_mm_s));
         let columns_before = |x_mm: f64| self.columns.partition_point(|column| column.to <= x_mm);
-        let columns = columns_before(passed.from)..columns_before(passed.to);
+        let columns = columns_before(scanned_span.from)..columns_before(scanned_span.to);
         (!columns.is_empty()).then(|| ImageStrip {
             first_column: columns.start as u32,
             columns_planned: Some(self.columns.len() as u32),
@@ -129,8 +133,8 @@ impl<'a> Scan<'a> {
     /// Renders `columns` in column-major order, top row first.
     fn pixels(&self, sample: SampleNo, columns: Range<usize>) -> Vec<u16> {
         let columns = &self.columns[columns];
-        let noise = Noise::of_reading(self.seed, &self.visit.equipment, self.view.modality(), sample);
-        let mut exposure = self.detector.start_exposure(noise, columns.len());
+        let rng = SeededRng::for_reading(self.seed, &self.visit.equipment, self.view.modality(), sample);
+        let mut exposure = self.detector.start_exposure(rng, columns.len());
         self.project(columns, |rays| {
             self.attenuation.convert_to_transmission(rays);
             exposure.read_column(rays);
@@ -141,7 +145,7 @@ impl<'a> Scan<'a> {
     /// Calls `on_column` for each column in order, with the areal density along each ray in g/cm².
     fn project(&self, columns: &[Span], mut on_column: impl FnMut(&mut [f32])) {
         let mut projection = self.beam.projection();
-        let mut areal = vec![0.0; self.beam.rows()];
+        let mut areal_densities = vec![0.0; self.beam.rows()];
         let absorbers = self.absorbers(columns.iter().copied().fold(Span::EMPTY, Span::hull));
         let mut ahead = absorbers.iter().peekable();
         let (mut in_beam, mut cavities) = (Vec::new(), Vec::new());
@@ -159,8 +163,8 @@ impl<'a> Scan<'a> {
                 let section = absorber.solid.cross_section(covered.middle());
                 section.subtract(cavities, &mut |part| projection.add(part, density));
             }
-            projection.finish(&mut areal);
-            on_column(&mut areal);
+            projection.finish(&mut areal_densities);
+            on_column(&mut areal_densities);
         }
     }
 
@@ -182,10 +186,10 @@ impl<'a> Scan<'a> {
 }
 
 /// Returns the extent of each column. Widths vary because the pulse rate is constant but the truck's speed is not.
-fn column_spans(noise: &mut Noise, scanned: Span, column_mm: f64) -> Vec<Span> {
-    let mean_mm = column_mm * noise.range(0.985, 1.015);
-    let variation = noise.log_uniform(0.005, 0.10);
-    let (period_mm, phase) = (noise.range(3_000.0, 7_000.0), noise.range(0.0, TAU));
+fn column_spans(rng: &mut SeededRng, scanned: Span, column_mm: f64) -> Vec<Span> {
+    let mean_mm = column_mm * rng.range(0.985, 1.015);
+    let variation = rng.log_uniform(0.005, 0.10);
+    let (period_mm, phase) = (rng.range(3_000.0, 7_000.0), rng.range(0.0, TAU));
     let column =
         |from: f64| Span::from(from..from + mean_mm * (1.0 + variation * libm::sin(phase + TAU * from / period_mm)));
     std::iter::successors(Some(column(scanned.from)), |last| Some(column(last.to)))
@@ -199,10 +203,12 @@ mod tests {
     use crate::plan::{PortOptions, PortPlan};
 
     /// Returns the total mass in the image, using the nominal pixel size.
-    fn image_kg(scan: &Scan<'_>) -> f64 {
-        let mut areal = 0.0;
-        scan.project(&scan.columns, |rays| areal += f64::from(rays.iter().sum::<f32>()));
-        areal * scan.column_mm * scan.beam.row_mm() / 1e5
+    fn image_kg(scan: &RealisticScan<'_>) -> f64 {
+        let mut total_areal_density = 0.0;
+        scan.project(&scan.columns, |rays| {
+            total_areal_density += f64::from(rays.iter().sum::<f32>())
+        });
+        total_areal_density * scan.column_mm * scan.beam.row_mm() / 1e5
     }
 
     #[test]
@@ -211,10 +217,10 @@ mod tests {
         for view in [View::Side, View::Above] {
             let mut errors = Vec::new();
             for visit in plan.visits().iter().filter(|visit| visit.truth.true_mass_g > 2_000_000) {
-                let mut scan = Scan::new(3, visit, view, None);
+                let mut scan = RealisticScan::new(3, visit, view, None);
                 let laden_kg = image_kg(&scan);
                 scan.scene.goods.clear();
-                scan.scene.hidden.clear();
+                scan.scene.concealments.clear();
                 errors.push((laden_kg - image_kg(&scan)) * 1e3 / visit.truth.true_mass_g as f64 - 1.0);
             }
             errors.sort_by(f64::total_cmp);

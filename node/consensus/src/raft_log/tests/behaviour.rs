@@ -12,7 +12,7 @@ use crate::errors::OpenError;
 use crate::raft_log::settings::LogSettings;
 use crate::raft_log::types::{Vote, log_id};
 use crate::raft_log::{LogStore, MAX_READ_BYTES};
-use crate::simulated_storage::{Call, ModelDisk};
+use crate::simulated_storage::{DiskCall, SimulatedDisk};
 use crate::storage::blocking::Blocking;
 use crate::storage::disk::{Disk, StdDisk};
 
@@ -50,43 +50,46 @@ async fn vote_entries_and_committed_index_survive_restart() {
 
 #[tokio::test]
 async fn queued_entries_are_readable_immediately_and_share_one_sync() {
-    let disk = ModelDisk::default();
+    let disk = SimulatedDisk::default();
     let mut log = open(&disk).unwrap();
-    let before = disk.calls(Call::Sync);
+    let before = disk.call_count(DiskCall::Sync);
     let mut waiting = Vec::new();
     for index in 0..10 {
         waiting.push(append(&mut log, vec![entry(1, index, 20)]).await.unwrap());
     }
     assert_eq!(read_contents(&mut log).await.entries.len(), 10);
-    assert_eq!(disk.calls(Call::Sync), before);
+    assert_eq!(disk.call_count(DiskCall::Sync), before);
     assert!(waiting.iter_mut().all(|appended| appended.try_result().is_none()));
     for appended in waiting {
         appended.durable().await.unwrap();
     }
-    assert_eq!(disk.calls(Call::Sync), before + 1);
+    assert_eq!(disk.call_count(DiskCall::Sync), before + 1);
 }
 
 #[tokio::test]
 async fn hints_need_no_sync_and_idle_log_does_no_io() {
-    let disk = ModelDisk::default();
+    let disk = SimulatedDisk::default();
     let mut log = open(&disk).unwrap();
     let appended = append(&mut log, (0..10).map(|index| entry(1, index, 20)).collect())
         .await
         .unwrap();
     appended.durable().await.unwrap();
-    let (syncs, writes) = (disk.calls(Call::Sync), disk.calls(Call::Write));
+    let (syncs, writes) = (disk.call_count(DiskCall::Sync), disk.call_count(DiskCall::Write));
     log.save_committed(Some(log_id(1, 1, 7))).await.unwrap();
     log.truncate_after(Some(log_id(1, 1, 8))).await.unwrap();
     log.purge(log_id(1, 1, 2)).await.unwrap();
     // Once the log is idle, expect one write for these changes and one for the sync mark.
     let deadline = Instant::now() + Duration::from_secs(10);
-    while disk.calls(Call::Write) < writes + 2 {
+    while disk.call_count(DiskCall::Write) < writes + 2 {
         assert!(Instant::now() < deadline);
         tokio::time::sleep(Duration::from_millis(1)).await;
     }
     // No further I/O should follow.
     tokio::time::sleep(Duration::from_millis(100)).await;
-    assert_eq!((disk.calls(Call::Sync), disk.calls(Call::Write)), (syncs, writes + 2));
+    assert_eq!(
+        (disk.call_count(DiskCall::Sync), disk.call_count(DiskCall::Write)),
+        (syncs, writes + 2)
+    );
     // Unsynced writes survive when only the process is killed.
     let copy = disk.copy();
     let mut log = open(&copy).unwrap();
@@ -96,7 +99,7 @@ async fn hints_need_no_sync_and_idle_log_does_no_io() {
 
 #[tokio::test]
 async fn failed_sync_permanently_fails_the_log() {
-    let disk = ModelDisk::default();
+    let disk = SimulatedDisk::default();
     let mut log = open(&disk).unwrap();
     append(&mut log, vec![entry(1, 0, 20)])
         .await
@@ -104,28 +107,28 @@ async fn failed_sync_permanently_fails_the_log() {
         .durable()
         .await
         .unwrap();
-    disk.fail(Call::Sync, 0, EIO);
+    disk.fail(DiskCall::Sync, 0, EIO);
     let failed = append(&mut log, vec![entry(1, 1, 20)]).await.unwrap();
     let queued = append(&mut log, vec![entry(1, 2, 20)]).await.unwrap();
     let error = failed.durable().await.unwrap_err().to_string();
     assert!(error.contains("cannot sync /raft/00000000000000000001.log"), "{error}");
     assert!(queued.durable().await.is_err());
-    let syncs = disk.calls(Call::Sync);
+    let syncs = disk.call_count(DiskCall::Sync);
     // A second sync could succeed although the data is gone.
     assert!(log.save_vote(&Vote::new(1, 1)).await.is_err());
     assert!(append(&mut log, vec![entry(1, 3, 20)]).await.is_err());
     assert!(log.purge(log_id(1, 1, 0)).await.is_err());
     assert!(log.try_get_log_entries(..).await.is_err());
     log.close().await;
-    assert_eq!(disk.calls(Call::Sync), syncs);
+    assert_eq!(disk.call_count(DiskCall::Sync), syncs);
 }
 
 #[tokio::test]
 async fn full_disk_error_names_file_and_remedy() {
-    let disk = ModelDisk::default();
+    let disk = SimulatedDisk::default();
     let mut log = open(&disk).unwrap();
     // The first large entry needs a new file.
-    disk.fail(Call::Write, 0, ENOSPC);
+    disk.fail(DiskCall::Write, 0, ENOSPC);
     let appended = append(&mut log, vec![entry(1, 0, 5000)]).await.unwrap();
     let error = appended.durable().await.unwrap_err();
     assert_eq!(error.kind(), std::io::ErrorKind::StorageFull);
@@ -137,8 +140,8 @@ async fn full_disk_error_names_file_and_remedy() {
         "{error}"
     );
 
-    let disk = ModelDisk::default();
-    disk.fail(Call::Write, 0, ENOSPC);
+    let disk = SimulatedDisk::default();
+    disk.fail(DiskCall::Write, 0, ENOSPC);
     let error = OpenError::from_log_error("/raft".into(), open(&disk).err().unwrap());
     assert!(error.to_string().contains("free space"), "{error}");
     // A partially created file must not prevent reopening.
@@ -148,7 +151,7 @@ async fn full_disk_error_names_file_and_remedy() {
 
 #[tokio::test]
 async fn recycled_segments_never_resurrect_old_records() {
-    let disk = ModelDisk::default();
+    let disk = SimulatedDisk::default();
     let mut log = open(&disk).unwrap();
     let mut index = 0;
     // All records have the same length, so a stale record starts exactly where the new records end.
@@ -230,7 +233,7 @@ async fn log_rotated_under_load_reopens_intact_after_close() {
 
 #[tokio::test]
 async fn a_read_for_replication_is_bounded_in_bytes_but_never_empty() {
-    let disk = ModelDisk::default();
+    let disk = SimulatedDisk::default();
     let mut log = open(&disk).unwrap();
     let entries = (0..4).map(|index| entry(1, index, MAX_READ_BYTES * 2 / 3)).collect();
     append(&mut log, entries).await.unwrap().durable().await.unwrap();

@@ -7,12 +7,12 @@ use openraft::storage::{RaftLogReader, RaftLogStorage};
 
 use super::{LogContents, append, entry, files, open, open_existing, read_contents};
 use crate::raft_log::types::{Vote, log_id};
-use crate::simulated_storage::ModelDisk;
+use crate::simulated_storage::SimulatedDisk;
 use crate::storage::disk::Disk;
 
 /// Builds and closes a three-segment log with every kind of record. Returns its disk and contents.
-async fn closed_log() -> (ModelDisk, LogContents) {
-    let disk = ModelDisk::default();
+async fn closed_log() -> (SimulatedDisk, LogContents) {
+    let disk = SimulatedDisk::default();
     let mut log = open(&disk).unwrap();
     log.save_vote(&Vote::new(2, 1)).await.unwrap();
     for index in 0..18 {
@@ -30,7 +30,7 @@ async fn closed_log() -> (ModelDisk, LogContents) {
     (disk, state)
 }
 
-async fn recover(disk: &ModelDisk) -> io::Result<LogContents> {
+async fn recover(disk: &SimulatedDisk) -> io::Result<LogContents> {
     let mut log = open(disk)?;
     Ok(read_contents(&mut log).await)
 }
@@ -71,7 +71,7 @@ async fn any_corrupt_byte_is_harmless_or_detected() {
 
 #[tokio::test]
 async fn corruption_before_the_last_batch_is_detected_after_a_crash() {
-    let disk = ModelDisk::default();
+    let disk = SimulatedDisk::default();
     let mut log = open(&disk).unwrap();
     let mut states = Vec::new();
     for index in 0..3 {
@@ -97,7 +97,7 @@ async fn corruption_before_the_last_batch_is_detected_after_a_crash() {
 
 #[tokio::test]
 async fn bit_flip_in_last_batch_is_not_mistaken_for_torn_write() {
-    let disk = ModelDisk::default();
+    let disk = SimulatedDisk::default();
     let mut log = open(&disk).unwrap();
     for index in 0..3 {
         let appended = append(&mut log, vec![entry(1, index, 60)]).await.unwrap();
@@ -129,7 +129,7 @@ async fn torn_record_is_truncated_at_any_alignment() {
     const SECTOR_BYTES: usize = 512;
     let mut torn = 0;
     for bytes in (0..SECTOR_BYTES).step_by(8) {
-        let disk = ModelDisk::default();
+        let disk = SimulatedDisk::default();
         let mut log = open(&disk).unwrap();
         let first = append(&mut log, vec![entry(1, 0, bytes)]).await.unwrap();
         first.durable().await.unwrap();
@@ -214,7 +214,7 @@ async fn misnamed_segment_is_rejected() {
 #[tokio::test]
 async fn segment_from_another_log_is_rejected() {
     let (disk, _) = closed_log().await;
-    let other = ModelDisk::default();
+    let other = SimulatedDisk::default();
     let mut log = open(&other).unwrap();
     for index in 0..18 {
         let appended = append(&mut log, vec![entry(9, index, 400)]).await.unwrap();
@@ -233,7 +233,7 @@ async fn segment_from_another_log_is_rejected() {
 
 #[tokio::test]
 async fn directory_with_unknown_files_is_rejected() {
-    let disk = ModelDisk::default();
+    let disk = SimulatedDisk::default();
     let file = PathBuf::from("/raft/r-00000000000000000000.wal");
     disk.put(&file, vec![1, 2, 3]);
     let error = recover(&disk).await.unwrap_err();
@@ -243,13 +243,13 @@ async fn directory_with_unknown_files_is_rejected() {
 
 #[tokio::test]
 async fn existing_log_is_not_recreated_after_losing_its_segments() {
-    let disk = ModelDisk::default();
+    let disk = SimulatedDisk::default();
     let mut log = open(&disk).unwrap();
     log.save_vote(&Vote::new(2, 1)).await.unwrap();
     log.close().await;
     let file = files(&disk).remove(0);
-    let delete: fn(&ModelDisk, &Path) = |disk, file| disk.remove(file).unwrap();
-    let truncate: fn(&ModelDisk, &Path) = |disk, file| disk.put(file, Vec::new());
+    let delete: fn(&SimulatedDisk, &Path) = |disk, file| disk.remove(file).unwrap();
+    let truncate: fn(&SimulatedDisk, &Path) = |disk, file| disk.put(file, Vec::new());
     for fault in [delete, truncate] {
         let copy = disk.copy();
         fault(&copy, &file);

@@ -18,7 +18,7 @@ use crate::raft_log::LogStore;
 use crate::raft_log::record::Record;
 use crate::raft_log::settings::LogSettings;
 use crate::raft_log::types::{Entry, LogId, Proposal, TypeConfig, Vote, log_id};
-use crate::simulated_storage::ModelDisk;
+use crate::simulated_storage::SimulatedDisk;
 use crate::storage::blocking::Blocking;
 use crate::storage::disk::Disk;
 
@@ -32,14 +32,14 @@ fn small_settings() -> LogSettings {
     }
 }
 
-fn open(disk: &ModelDisk) -> std::io::Result<LogStore> {
-    let disk: Arc<dyn Disk> = Arc::new(disk.process());
+fn open(disk: &SimulatedDisk) -> std::io::Result<LogStore> {
+    let disk: Arc<dyn Disk> = Arc::new(disk.process_handle());
     LogStore::open(&disk, Path::new(FOLDER), &small_settings(), false, Blocking::Inline)
 }
 
 /// Opens a log that must already exist.
-fn open_existing(disk: &ModelDisk) -> std::io::Result<LogStore> {
-    let disk: Arc<dyn Disk> = Arc::new(disk.process());
+fn open_existing(disk: &SimulatedDisk) -> std::io::Result<LogStore> {
+    let disk: Arc<dyn Disk> = Arc::new(disk.process_handle());
     LogStore::open(&disk, Path::new(FOLDER), &small_settings(), true, Blocking::Inline)
 }
 
@@ -100,7 +100,7 @@ async fn read_contents(log: &mut LogStore) -> LogContents {
 }
 
 /// The files of the log, sorted.
-fn files(disk: &ModelDisk) -> Vec<std::path::PathBuf> {
+fn files(disk: &SimulatedDisk) -> Vec<std::path::PathBuf> {
     let names = disk.list(Path::new(FOLDER)).unwrap();
     names.iter().map(|name| Path::new(FOLDER).join(name)).collect()
 }

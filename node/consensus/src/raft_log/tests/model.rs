@@ -10,7 +10,7 @@ use super::{LogContents, PendingAppend, append, entry, open, read_contents};
 use crate::raft_log::LogStore;
 use crate::raft_log::record::Record;
 use crate::raft_log::types::{Vote, log_id};
-use crate::simulated_storage::{Call, ModelDisk};
+use crate::simulated_storage::{DiskCall, SimulatedDisk};
 
 #[derive(Debug, Clone)]
 enum Step {
@@ -29,7 +29,7 @@ enum Step {
     Reopen,
     Crash {
         seed: u64,
-        fail: Option<(Call, u64)>,
+        fail: Option<(DiskCall, u64)>,
         count: u64,
         bytes: usize,
     },
@@ -37,7 +37,7 @@ enum Step {
 
 fn step() -> impl Strategy<Value = Step> {
     let bytes = prop_oneof![4 => 0_usize..300, 1 => 300_usize..6000];
-    let call = prop_oneof![Just(Call::Write), Just(Call::Sync), Just(Call::SyncDir)];
+    let call = prop_oneof![Just(DiskCall::Write), Just(DiskCall::Sync), Just(DiskCall::SyncDir)];
     prop_oneof![
         8 => (1_u64..12, bytes.clone(), any::<bool>()).prop_map(|(count, bytes, wait)| Step::Append { count, bytes, wait }),
         2 => any::<u8>().prop_map(Step::Truncate),
@@ -53,7 +53,7 @@ fn step() -> impl Strategy<Value = Step> {
 }
 
 struct Harness {
-    disk: ModelDisk,
+    disk: SimulatedDisk,
     log: LogStore,
     /// The states allowed after a crash, oldest first.
     states: Vec<LogContents>,
@@ -242,7 +242,7 @@ proptest! {
     ) {
         let runtime = tokio::runtime::Builder::new_current_thread().enable_time().build().unwrap();
         runtime.block_on(async {
-            let disk = ModelDisk::default();
+            let disk = SimulatedDisk::default();
             let mut harness = Harness {
                 log: open(&disk).unwrap(),
                 disk,

@@ -7,7 +7,7 @@ use portcullis_domain::codec::{CodecError, from_bytes, to_bytes};
 use portcullis_proto::v1 as pb;
 use portcullis_test_support::ReferencePage;
 
-use super::{rank, remedy};
+use super::{priority_level, remedy};
 
 /// Returns sample keys for every alarm kind and fixed name. Only the codec lists them all, so this decodes candidate
 /// subjects under each tag.
@@ -58,11 +58,14 @@ fn every_alarm_is_listed_with_its_priority_and_remedy() {
         ..pb::Alarm::default()
     }));
     let mut page = ReferencePage::open("alarms.md");
-    for priority in BTreeSet::from_iter(alarms.iter().map(rank)) {
-        let rows = alarms.iter().filter(|alarm| rank(alarm) == priority).map(|alarm| {
-            assert!(!remedy(alarm).is_empty(), "{} has no remedy", alarm.name);
-            [format!("`{}`", alarm.name), remedy(alarm)]
-        });
+    for priority in BTreeSet::from_iter(alarms.iter().map(priority_level)) {
+        let rows = alarms
+            .iter()
+            .filter(|alarm| priority_level(alarm) == priority)
+            .map(|alarm| {
+                assert!(!remedy(alarm).is_empty(), "{} has no remedy", alarm.name);
+                [format!("`{}`", alarm.name), remedy(alarm)]
+            });
         page.table(&format!("priority {priority}"), ["Alarm", "What to do"], rows);
     }
     page.check();

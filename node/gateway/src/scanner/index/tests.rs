@@ -17,16 +17,17 @@ fn bounded_polls_find_all_changes_without_directory_timestamps() {
         (0..2600).for_each(|nth| fs::write(path(nth), "rewritten or new").unwrap());
         (0..100).for_each(|nth| fs::remove_file(path(nth)).unwrap());
         for directory in index.directories.values_mut() {
-            (directory.times, directory.read_again_at) = (times(&directory.path.metadata().unwrap()), None);
+            (directory.timestamps, directory.read_again_at) =
+                (directory_timestamps(&directory.path.metadata().unwrap()), None);
         }
         let (written_at, mut total) = (Instant::now(), 0);
         let found = [(); 10].map(|()| {
             let count = poll(&mut index, root.path());
             total += count;
-            assert!(total == 2500 || index.complete_at().unwrap() < written_at, "{total}");
+            assert!(total == 2500 || index.complete_until().unwrap() < written_at, "{total}");
             count
         });
-        assert!(index.complete_at().unwrap() > written_at);
+        assert!(index.complete_until().unwrap() > written_at);
         assert!(
             found
                 .iter()
@@ -47,7 +48,7 @@ fn tracks_path_changing_between_directory_symlink_and_file() {
         poll(&mut index, root.path());
         (
             keys_below(index.listing.by_name(), "").join(" "),
-            index.failure().is_some(),
+            index.first_failure().is_some(),
         )
     };
     let path = root.path().join("a");

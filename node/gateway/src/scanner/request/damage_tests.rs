@@ -9,16 +9,16 @@ use std::sync::LazyLock;
 use image::codecs::jpeg::JpegEncoder;
 use image::codecs::png::PngEncoder;
 use image::{ExtendedColorType, ImageEncoder as _};
-use portcullis_detectors::{Declared, LearnedModel, LearnedModels};
+use portcullis_detectors::{DeclaredContainer, LearnedModel, LearnedModels};
 use portcullis_domain::equipment::EquipmentId;
 use portcullis_domain::evidence::{Ability, Evidence};
 use portcullis_domain::finding::FindingCode;
-use portcullis_domain::fusion::{Case, FusionRule};
+use portcullis_domain::fusion::{FusionCase, FusionRule};
 use portcullis_domain::id::Timestamp;
 use portcullis_domain::manifest::Manifest;
 use portcullis_domain::policy::{Policy, Tier};
-use portcullis_scans::noise::Noise;
-use portcullis_scans::originals::{Originals, Subject};
+use portcullis_scans::noise::SeededRng;
+use portcullis_scans::originals::{Originals, ScanSubject};
 use portcullis_scans::scan_file::Scan;
 use portcullis_test_support::Missing;
 use portcullis_wire::scan::decode_record;
@@ -33,7 +33,7 @@ static POLICY: LazyLock<(Policy, LearnedModels)> = LazyLock::new(|| {
     let policy =
         portcullis_config::policy_from_toml(&repository_file("cluster-config/policies/x-ray-only.toml")).unwrap();
     let model = repository_file("cluster-config/models/images.model");
-    let models = LearnedModels::of(&policy, |_| LearnedModel::read(&model).ok());
+    let models = LearnedModels::for_policy(&policy, |_| LearnedModel::read(&model).ok());
     (policy, models)
 });
 
@@ -83,7 +83,7 @@ impl Picture {
     }
 
     /// Applies a tone curve to grey values normalised to the range 0 to 1.
-    fn mapped(&self, curve: impl Fn(f64) -> f64) -> Self {
+    fn with_tone_curve(&self, curve: impl Fn(f64) -> f64) -> Self {
         let table: [u8; 256] = std::array::from_fn(|grey| (255.0 * curve(grey as f64 / 255.0)).round() as u8);
         Self {
             greys: self.greys.iter().map(|grey| table[usize::from(*grey)]).collect(),
@@ -91,7 +91,7 @@ impl Picture {
         }
     }
 
-    fn painted(&self, columns: Range<usize>, rows: Range<usize>, grey: u8) -> Self {
+    fn with_filled_rect(&self, columns: Range<usize>, rows: Range<usize>, grey: u8) -> Self {
         let mut copy = self.clone();
         rows.for_each(|row| copy.greys[row * self.width..][columns.clone()].fill(grey));
         copy
@@ -173,13 +173,13 @@ struct Outcome {
     evidence: Vec<Evidence>,
 }
 
-fn record(extension: &str) -> Vec<u8> {
+fn record_xml(extension: &str) -> Vec<u8> {
     let fields = format!("<accession>{RECORD_ID}</accession><createdate>2026-03-01T12:00:00Z</createdate>");
     format!("<manifest>{fields}<file type='XRAYJPEG'>{RECORD_ID}.{extension}</file></manifest>").into_bytes()
 }
 
 fn screen_image(extension: &str, file: &[u8]) -> Outcome {
-    screen(&[(".xml", &record(extension)), (&format!(".{extension}"), file)])
+    screen(&[(".xml", &record_xml(extension)), (&format!(".{extension}"), file)])
 }
 
 /// Screens a folder of `(suffix, content)` files. Each file name is the record ID followed by the suffix.
@@ -196,8 +196,8 @@ fn screen(files: &[(&str, &[u8])]) -> Outcome {
         ..policy.clone()
     };
     let equipment = &EquipmentId::new("MSKU1234565").unwrap();
-    let subject = Subject {
-        declared: Declared { manifest, equipment },
+    let subject = ScanSubject {
+        declared: DeclaredContainer { manifest, equipment },
         neighbour: None,
         position: 0,
         containers: 1,
@@ -214,7 +214,7 @@ fn screen(files: &[(&str, &[u8])]) -> Outcome {
             Vec::from_iter(files.filter_map(|(index, file)| Some((index, file.kind, &file.content.as_ref()?.0[..]))));
         let originals = Originals::read(&files, submission.setup);
         let evidence = Vec::from_iter(originals.measure(&subject).into_iter().map(|item| item.evidence));
-        let case = Case {
+        let case = FusionCase {
             manifest,
             evidence: &Vec::from_iter(&evidence),
             passes: 1,
@@ -237,14 +237,14 @@ fn screen(files: &[(&str, &[u8])]) -> Outcome {
     outcome
 }
 
-fn random_below(noise: &mut Noise, end: usize) -> usize {
-    (noise.unit() * end as f64) as usize
+fn random_below(rng: &mut SeededRng, end: usize) -> usize {
+    (rng.unit() * end as f64) as usize
 }
 
-fn damage_bytes(noise: &mut Noise, file: &[u8]) -> (String, Vec<u8>) {
-    let (at, block) = (random_below(noise, file.len()), 512 << random_below(noise, 8));
+fn damage_bytes(rng: &mut SeededRng, file: &[u8]) -> (String, Vec<u8>) {
+    let (at, block) = (random_below(rng, file.len()), 512 << random_below(rng, 8));
     let zeroed = |end: usize| [&file[..at], &vec![0; end - at], &file[end..]].concat();
-    let (kind, damaged) = match random_below(noise, 4) {
+    let (kind, damaged) = match random_below(rng, 4) {
         0 => ("truncated".to_owned(), file[..at].to_vec()),
         1 => (
             "truncated with its end marker".to_owned(),
@@ -256,18 +256,21 @@ fn damage_bytes(noise: &mut Noise, file: &[u8]) -> (String, Vec<u8>) {
     (format!("{kind} at {at} of {}", file.len()), damaged)
 }
 
-fn compress_greys(noise: &mut Noise, picture: &Picture) -> (String, Vec<u8>) {
+fn compress_greys(rng: &mut SeededRng, picture: &Picture) -> (String, Vec<u8>) {
     // This distribution favours both slight and extreme changes.
-    let amount = (noise.unit() * std::f64::consts::FRAC_PI_2).sin().powi(2);
-    let (kind, changed) = match random_below(noise, 6) {
-        0 => ("black raised", picture.mapped(|grey| amount + grey * (1.0 - amount))),
-        1 => ("black clipped", picture.mapped(|grey| grey.max(amount))),
-        2 => ("white lowered", picture.mapped(|grey| grey * (1.0 - amount))),
-        3 => ("white clipped", picture.mapped(|grey| grey / (1.0 - amount))),
-        4 => ("gamma lowered", picture.mapped(|grey| grey.powf(1.0 - amount))),
+    let amount = (rng.unit() * std::f64::consts::FRAC_PI_2).sin().powi(2);
+    let (kind, changed) = match random_below(rng, 6) {
+        0 => (
+            "black raised",
+            picture.with_tone_curve(|grey| amount + grey * (1.0 - amount)),
+        ),
+        1 => ("black clipped", picture.with_tone_curve(|grey| grey.max(amount))),
+        2 => ("white lowered", picture.with_tone_curve(|grey| grey * (1.0 - amount))),
+        3 => ("white clipped", picture.with_tone_curve(|grey| grey / (1.0 - amount))),
+        4 => ("gamma lowered", picture.with_tone_curve(|grey| grey.powf(1.0 - amount))),
         _ => (
             "contrast lowered",
-            picture.mapped(|grey| 0.5 + (grey - 0.5) * (1.0 - amount)),
+            picture.with_tone_curve(|grey| 0.5 + (grey - 0.5) * (1.0 - amount)),
         ),
     };
     (format!("{kind} by {amount:.3}"), changed.pgm())
@@ -276,15 +279,15 @@ fn compress_greys(noise: &mut Noise, picture: &Picture) -> (String, Vec<u8>) {
 fn assert_never_released(threat: &Picture, seeds: Range<u64>) {
     let files = threat.all_encodings();
     let released = Vec::from_iter(seeds.filter_map(|seed| {
-        let noise = &mut Noise::new(seed, 0);
-        let (extension, file) = &files[random_below(noise, files.len())];
-        let (extension, (damage, file)) = match noise.chance(0.35) {
-            true => ("pgm", compress_greys(noise, threat)),
-            false => (*extension, damage_bytes(noise, file)),
+        let rng = &mut SeededRng::new(seed, 0);
+        let (extension, file) = &files[random_below(rng, files.len())];
+        let (extension, (damage, file)) = match rng.chance(0.35) {
+            true => ("pgm", compress_greys(rng, threat)),
+            false => (*extension, damage_bytes(rng, file)),
         };
-        let mut record = record(extension);
-        if noise.chance(0.2) {
-            record = damage_bytes(noise, &record).1;
+        let mut record = record_xml(extension);
+        if rng.chance(0.2) {
+            record = damage_bytes(rng, &record).1;
         }
         let outcome = screen(&[(".xml", &record), (&format!(".{extension}"), &file)]);
         outcome.releases.then(|| format!("seed {seed}: {extension}, {damage}"))
@@ -345,15 +348,18 @@ fn image_defects_are_reported_and_make_evidence_inconclusive() {
     let compliant = Picture::sample("honest");
     let pale = |grey: f64| 0.75 + grey / 4.0;
     for (picture, expected) in [
-        (compliant.mapped(pale), "darkest parts are at 75 %"),
-        (compliant.mapped(pale).painted(0..20, 0..255, 0), "too pale"),
-        (compliant.mapped(|grey| grey.max(0.04)), "too pale"),
-        (compliant.mapped(|grey| grey / 16.0), "too few grey levels"),
-        (compliant.mapped(|grey| grey * 1.3), "overexposed"),
-        (compliant.painted(0..920, 100..130, 0), "rows 100 to 129"),
-        (compliant.painted(0..920, 100..130, 255), "rows 100 to 129"),
-        (compliant.painted(600..700, 0..255, 128), "columns 600 to 699"),
-        (compliant.painted(640..768, 64..192, 0), "column 640, row 64"),
+        (compliant.with_tone_curve(pale), "darkest parts are at 75 %"),
+        (
+            compliant.with_tone_curve(pale).with_filled_rect(0..20, 0..255, 0),
+            "too pale",
+        ),
+        (compliant.with_tone_curve(|grey| grey.max(0.04)), "too pale"),
+        (compliant.with_tone_curve(|grey| grey / 16.0), "too few grey levels"),
+        (compliant.with_tone_curve(|grey| grey * 1.3), "overexposed"),
+        (compliant.with_filled_rect(0..920, 100..130, 0), "rows 100 to 129"),
+        (compliant.with_filled_rect(0..920, 100..130, 255), "rows 100 to 129"),
+        (compliant.with_filled_rect(600..700, 0..255, 128), "columns 600 to 699"),
+        (compliant.with_filled_rect(640..768, 64..192, 0), "column 640, row 64"),
     ] {
         let outcome = screen_image("pgm", &picture.pgm());
         assert!(outcome.unreadable.contains(expected), "{expected}: {outcome:?}");
@@ -361,11 +367,11 @@ fn image_defects_are_reported_and_make_evidence_inconclusive() {
             assert!(step.ability == Ability::Shielded && step.weights.0.iter().all(|weight| *weight >= 0));
         }
     }
-    assert!(screen_image("pgm", &Picture::sample("hidden").mapped(pale).pgm()).is_suspicious);
+    assert!(screen_image("pgm", &Picture::sample("hidden").with_tone_curve(pale).pgm()).is_suspicious);
     // These are tolerated: a dead row, a border, and columns where the beam was off.
     for (columns, rows) in [(0..920, 90..91), (0..920, 245..255), (0..20, 0..255)] {
         assert_eq!(
-            screen_image("pgm", &compliant.painted(columns, rows, 0).pgm()).unreadable,
+            screen_image("pgm", &compliant.with_filled_rect(columns, rows, 0).pgm()).unreadable,
             ""
         );
     }
@@ -375,7 +381,7 @@ fn image_defects_are_reported_and_make_evidence_inconclusive() {
 fn analyses_all_xray_views_but_not_photos_or_previews() {
     let (compliant, threat) = (Picture::sample("honest"), Picture::sample("hidden"));
     let with_extra_file = |suffix: &str, file: &[u8]| {
-        let outcome = screen(&[(".xml", &record("pgm")), (".pgm", &compliant.pgm()), (suffix, file)]);
+        let outcome = screen(&[(".xml", &record_xml("pgm")), (".pgm", &compliant.pgm()), (suffix, file)]);
         (outcome.images, outcome.releases, outcome.is_suspicious)
     };
     assert_eq!(with_extra_file("_2.pgm", &threat.pgm()), (2, false, true));
@@ -393,8 +399,8 @@ fn analyses_all_xray_views_but_not_photos_or_previews() {
     assert_eq!((broken_record.images, broken_record.is_suspicious), (2, true));
     let photo = compliant
         .resized(700, 400)
-        .painted(0..700, 200..400, 90)
-        .painted(0..300, 200..400, 60);
+        .with_filled_rect(0..700, 200..400, 90)
+        .with_filled_rect(0..300, 200..400, 60);
     for (suffix, picture) in [
         ("_s.pgm", compliant.resized(600, 166)),
         ("_stamp.pgm", threat.resized(600, 170)),
@@ -429,14 +435,14 @@ fn rejects_images_over_decode_budget() {
 
 #[test]
 fn binning_preserves_analysed_pixels_and_rejects_damaged_input() {
-    let (mut file, mut noise) = (
+    let (mut file, mut rng) = (
         Picture::sample("hidden").resized(101, 4_101).tiff(2, false, 4),
-        Noise::new(1, 0),
+        SeededRng::new(1, 0),
     );
     file[256..]
         .iter_mut()
         .step_by(2)
-        .for_each(|low_byte| *low_byte = random_below(&mut noise, 256) as u8);
+        .for_each(|low_byte| *low_byte = random_below(&mut rng, 256) as u8);
     let limit = file.len() * 2 / 5;
     let (suffix, smaller) = shrink_image(&file, limit).unwrap();
     assert!(suffix == ".binned.png" && Scan::read(&smaller).unwrap().pixels == Scan::read(&file).unwrap().pixels);
@@ -467,7 +473,7 @@ fn real_scans_are_usable_and_damaged_copies_are_not() {
         let prelude = format!("{:?}", Scan::read(&file).unwrap().prelude());
         assert!(!prelude.contains("ImageUnusable"), "{path:?}: {prelude}");
         if seed % 3 == 0 {
-            let (damage, file) = damage_bytes(&mut Noise::new(seed, 0), &file);
+            let (damage, file) = damage_bytes(&mut SeededRng::new(seed, 0), &file);
             let is_usable =
                 Scan::read(&file).is_ok_and(|scan| !format!("{:?}", scan.prelude()).contains("ImageUnusable"));
             assert!(!is_usable, "{path:?}: {damage}");

@@ -32,9 +32,9 @@ const RECORDS: [(&str, &str); 3] = [
     ),
 ];
 
-fn read(extension: &str, record: &[u8]) -> v1::ScanRecord {
+fn read_record(extension: &str, record: &[u8]) -> v1::ScanRecord {
     let name = format!("77000001.{extension}");
-    let (_root, mut scanner) = folder(&[
+    let (_root, mut scanner) = scanner_with_files(&[
         (&name, record),
         ("77000001S.png", THREAT_IMAGE),
         ("77000001_door.jpg", JPEG),
@@ -68,7 +68,7 @@ fn damaged(text: &str, rng: &mut StdRng) -> Vec<u8> {
 fn damaged_record_never_silently_loses_image_alarm_or_number() {
     for (seed, (extension, text)) in (0..SEEDS).zip(RECORDS.into_iter().cycle()) {
         let bytes = damaged(text, &mut StdRng::seed_from_u64(seed));
-        let (record, text) = (read(extension, &bytes), String::from_utf8_lossy(&bytes));
+        let (record, text) = (read_record(extension, &bytes), String::from_utf8_lossy(&bytes));
         let context = format!("seed {seed}: {text:?}");
         assert!(
             record.files.iter().map(|file| &file.content[..]).eq([THREAT_IMAGE]),
@@ -93,7 +93,7 @@ fn damaged_record_never_silently_loses_image_alarm_or_number() {
 #[test]
 fn reencoded_record_parses_identically() {
     for (extension, text) in RECORDS {
-        let (original, with_bom) = (read(extension, text.as_bytes()), format!("\u{feff}{text}"));
+        let (original, with_bom) = (read_record(extension, text.as_bytes()), format!("\u{feff}{text}"));
         assert!(original.problems.is_empty() && original.containers == [CONTAINER] && original.alarms.len() == 1);
         for (change, bytes) in [
             ("Latin-1", Vec::from_iter(text.chars().map(|c| c as u8))),
@@ -103,7 +103,7 @@ fn reencoded_record_parses_identically() {
             ("line ends", text.replace('\n', "\r\n\t").into_bytes()),
             ("size code", text.replace(CONTAINER, "msku 123456-5 45G1").into_bytes()),
         ] {
-            assert!(read(extension, &bytes) == original, "{change}: {text}");
+            assert!(read_record(extension, &bytes) == original, "{change}: {text}");
         }
     }
 }
@@ -112,11 +112,11 @@ fn reencoded_record_parses_identically() {
 fn truncated_or_oversized_record_keeps_id_and_alarm() {
     for (extension, text) in RECORDS {
         let (intact, oversized) = (
-            read(extension, text.as_bytes()),
+            read_record(extension, text.as_bytes()),
             text.to_owned() + &" ".repeat(RECORD_BYTES_MAX),
         );
         for broken in [&text[..text.len() - 4], &oversized] {
-            let record = read(extension, broken.as_bytes());
+            let record = read_record(extension, broken.as_bytes());
             assert_eq!(
                 (record.damaged, &record.record_id, &record.alarms),
                 (true, &intact.record_id, &intact.alarms)
@@ -128,7 +128,7 @@ fn truncated_or_oversized_record_keeps_id_and_alarm() {
 #[test]
 fn number_in_path_identifies_container_only_without_record() {
     let misread = RECORDS[0].1.replace(CONTAINER, "ERRO");
-    let records = prepared(&[
+    let records = prepare_records(&[
         ("2024/02/29/MSKU1234565/scan.jpg", JPEG),
         ("MSKU1234565/1.xml", misread.as_bytes()),
         ("list.xml", b"<list>MSKU1234565</list>"),
@@ -148,9 +148,9 @@ fn number_in_path_identifies_container_only_without_record() {
 #[test]
 fn single_file_submit_uses_parent_directory_names() {
     let name = "2024/02/29/MSKU1234565/scan.jpg";
-    let (_root, watched) = folder(&[(name, JPEG)]);
+    let (_root, watched) = scanner_with_files(&[(name, JPEG)]);
     for mut scanner in [watched.clone(), Scanner::new("north", PathBuf::new())] {
-        let found = submit::find(&watched.folder.join(name), &mut scanner).unwrap();
+        let found = submit::find_scans(&watched.folder.join(name), &mut scanner).unwrap();
         assert_eq!(found[0].record.containers, [CONTAINER]);
         assert_eq!(found[0].path_date_ms, groups(&watched)[0].path_date_ms);
     }
@@ -158,14 +158,15 @@ fn single_file_submit_uses_parent_directory_names() {
 
 #[test]
 fn reports_mapping_paths_that_match_no_record() {
-    let (_root, mut scanner) = folder(&[("1.xml", b"<a><id>1</id></a>"), ("2.xml", b"<a><alarm>1</alarm></a>")]);
+    let (_root, mut scanner) =
+        scanner_with_files(&[("1.xml", b"<a><id>1</id></a>"), ("2.xml", b"<a><alarm>1</alarm></a>")]);
     scanner.mapping = Some(Mapping::parse("id = 'id'\nalarms = ['alarm', 'alert']").unwrap());
     assert_eq!(submit::unmatched_paths(&scanner, &groups(&scanner)), ["alarms: alert"]);
 }
 
 #[test]
 fn downgrade_turns_damaged_flag_into_alarm() {
-    let mut record = prepared(&[("MSKU1234565.xml", b"<manifest>"), ("MSKU1234565.jpg", JPEG)]).remove(0);
+    let mut record = prepare_records(&[("MSKU1234565.xml", b"<manifest>"), ("MSKU1234565.jpg", JPEG)]).remove(0);
     assert!(record.damaged && record.containers == [CONTAINER]);
     sender::downgrade_to_version_5(&mut record);
     assert_eq!((record.damaged, record.alarms.len()), (false, 1));

@@ -19,7 +19,7 @@ struct Fixture {
     root: TempDir,
     scanner: Scanner,
     folder: Folder,
-    cluster: Registration,
+    registration: Registration,
 }
 
 impl Fixture {
@@ -30,19 +30,19 @@ impl Fixture {
         scanner.incomplete_timeout = Duration::ZERO;
         fs::create_dir(&scanner.folder).unwrap();
         let mut folder = Folder::new(Journal::open(root.path(), "north", since_ms).unwrap());
-        let cluster = Registration {
+        let registration = Registration {
             needs_signature: false,
             has_lane: true,
             cluster_id: "first".to_owned(),
             last_scan_at_ms: Some(10),
             restored_until_ms: None,
         };
-        folder.journal.bind_to_cluster(&cluster).unwrap();
+        folder.journal.bind_to_cluster(&registration).unwrap();
         Self {
             root,
             scanner,
             folder,
-            cluster,
+            registration,
         }
     }
 
@@ -62,7 +62,7 @@ impl Fixture {
         self.folder = Folder::new(Journal::open(self.root.path(), "north", 0).unwrap());
     }
 
-    fn poll(&mut self) -> Vec<Group> {
+    fn poll(&mut self) -> Vec<ScanGroup> {
         let (groups, failure) = self.folder.find_pending(&self.scanner).unwrap();
         assert!(failure.is_none(), "{failure:?}");
         groups
@@ -75,8 +75,10 @@ impl Fixture {
             let record = prepare(&group, &self.scanner, UploadLevel::Everything).unwrap().record;
             decode_record(record.clone()).unwrap();
             records.push(record);
-            self.folder.mark_delivered(group.fingerprints(), &self.cluster).unwrap();
-            self.cluster.last_scan_at_ms = self.cluster.last_scan_at_ms.map(|at| at + 1);
+            self.folder
+                .mark_delivered(group.fingerprints(), &self.registration)
+                .unwrap();
+            self.registration.last_scan_at_ms = self.registration.last_scan_at_ms.map(|at| at + 1);
         }
         records
     }
@@ -129,7 +131,7 @@ fn reads_only_appended_bytes_up_to_listed_size() {
     site.append("20260301.txt", portal_pass(51, "GS"));
     let Folder { logs, journal, .. } = &mut site.folder;
     let (groups, _) = logs.update(&listing, &site.scanner, &|_| true, Some(journal));
-    assert_eq!(Vec::from_iter(groups.iter().map(Group::name)), ["20260301.txt:152"]);
+    assert_eq!(Vec::from_iter(groups.iter().map(ScanGroup::name)), ["20260301.txt:152"]);
 }
 
 #[test]
@@ -144,8 +146,8 @@ fn restore_resubmits_lost_passes_from_active_and_retired_logs() {
             site.restart();
             assert!(site.poll().is_empty() && site.folder.logs.record_fingerprints().is_empty());
         }
-        (site.cluster.cluster_id, site.cluster.restored_until_ms) = ("restored".to_owned(), Some(11));
-        site.folder.journal.bind_to_cluster(&site.cluster).unwrap();
+        (site.registration.cluster_id, site.registration.restored_until_ms) = ("restored".to_owned(), Some(11));
+        site.folder.journal.bind_to_cluster(&site.registration).unwrap();
         assert_eq!(site.deliver(), records[1..]);
     }
 }
@@ -248,7 +250,7 @@ fn backlog_is_age_of_oldest_undelivered_record_or_last_listing() {
         .partial_uploads = 1;
     assert_eq!(seconds(&site), 40);
     site.folder
-        .mark_delivered(groups[1].fingerprints(), &site.cluster)
+        .mark_delivered(groups[1].fingerprints(), &site.registration)
         .unwrap();
     assert_eq!(seconds(&site), 3);
 }

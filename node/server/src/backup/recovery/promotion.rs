@@ -13,8 +13,8 @@ use portcullis_domain::ledger::Ledger;
 use tempfile::TempDir;
 
 use super::replay;
-use crate::backup::{access_log, copy, list_dir, open_history, owner, settings};
-use crate::succession;
+use crate::backup::{access_log, copy_file, list_dir, offline_settings, open_history, read_owner};
+use crate::promotion;
 
 /// How long a running standby may take to close its data directory.
 const CLOSE_TIMEOUT: Duration = Duration::from_secs(30);
@@ -45,14 +45,14 @@ impl Promotion {
     /// # Errors
     /// Fails if the node is not a standby, does not pause, or lacks part of the decision log.
     pub async fn prepare(data_dir: &Path, cluster: ClusterId, address: &str) -> anyhow::Result<Self> {
-        let (former, node) = owner(data_dir)?;
-        let pause = succession::pause(data_dir).with_context(|| format!("locking {}", data_dir.display()))?;
+        let (former, node) = read_owner(data_dir)?;
+        let pause = promotion::pause_standby(data_dir).with_context(|| format!("locking {}", data_dir.display()))?;
         let lock = lock_when_closed(data_dir).await?;
         ensure!(
-            !succession::is_committed(data_dir),
+            !promotion::is_committed(data_dir),
             "{node} is already promoted; start it"
         );
-        succession::check_not_superseded(data_dir)?;
+        promotion::check_not_superseded(data_dir)?;
         // Remove leftovers from an interrupted attempt.
         let _ = fs::remove_dir_all(data_dir.join(WORK_DIR));
         let work = tempfile::Builder::new()
@@ -69,20 +69,27 @@ impl Promotion {
             ledger.is_standby(node) && ledger.enrolment(node).is_some_and(|enrolment| !enrolment.removed),
             "{node} is not a standby, or has not received the log yet; use `cluster recover` or `cluster restore`"
         );
-        let writer = HistoryWriter::continuing(&settings(&staged, cluster, node), &reader)?;
-        writer.finish(&ledger.detached(), BTreeMap::from([(node.0, Member::new(address))]))?;
+        let writer = HistoryWriter::continue_from(&offline_settings(&staged, cluster, node), &reader)?;
+        writer.finish(
+            &ledger.clone_for_restore(),
+            BTreeMap::from([(node.0, Member::new(address))]),
+        )?;
         // The replay may have filled further bundles.
         for name in list_dir(&replayed.join("tlog"))? {
             let path = format!("tlog/{name}");
             if !data_dir.join(&path).exists() {
-                copy(&replayed.join(&path), &staged, &path)?;
+                copy_file(&replayed.join(&path), &staged, &path)?;
             }
         }
         // Preserve the lost nodes' access logs, which the standby's backups have mirrored.
-        if access_log::files(data_dir, node)?.iter().any(|file| file.node != node) {
+        if access_log::all_day_files(data_dir, node)?
+            .iter()
+            .any(|file| file.node != node)
+        {
             access_log::copy(data_dir, node, &staged)?;
         }
-        succession::stage(data_dir, &staged, former).with_context(|| format!("writing to {}", staged.display()))?;
+        promotion::record_former_cluster(data_dir, &staged, former)
+            .with_context(|| format!("writing to {}", staged.display()))?;
         Ok(Self {
             node,
             former,
@@ -95,8 +102,13 @@ impl Promotion {
     }
 
     /// Returns the staging directory. Its files must be owned by the user that runs the node.
-    pub fn staged(&self) -> PathBuf {
+    pub fn staging_dir(&self) -> PathBuf {
         self.work.path().join(STAGING_DIR)
+    }
+
+    #[doc(hidden)]
+    pub fn staged(&self) -> PathBuf {
+        self.staging_dir()
     }
 
     /// Commits the promotion with one rename. A paused node then starts the new cluster.
@@ -104,7 +116,7 @@ impl Promotion {
     /// # Errors
     /// Fails on an I/O error.
     pub fn commit(self) -> anyhow::Result<()> {
-        succession::commit(&self.data_dir, &self.staged())
+        promotion::commit(&self.data_dir, &self.staging_dir())
             .with_context(|| format!("writing to {}", self.data_dir.display()))
     }
 }
@@ -119,7 +131,7 @@ async fn lock_when_closed(data_dir: &Path) -> anyhow::Result<Lock> {
                     "{} is still in use; stop the node and retry",
                     data_dir.display()
                 );
-                tokio::time::sleep(succession::POLL_INTERVAL).await;
+                tokio::time::sleep(promotion::POLL_INTERVAL).await;
             }
             locked => return locked.with_context(|| format!("locking {}", data_dir.display())),
         }

@@ -7,17 +7,17 @@ use std::path::Path;
 use bytes::Bytes;
 use portcullis_domain::id::{Digest, NodeId};
 
+use super::backup_record::matches_digest_in_key;
 use super::inventory::Inventory;
-use super::stored::matches_key;
 use super::{BackupRecord, Store};
-use crate::backup::access_log::{DIRECTORY, files, incomplete_warning, is_day_file, merge};
+use crate::backup::access_log::{DIRECTORY, all_day_files, incomplete_warning, is_day_file, merge_lines};
 use crate::backup::read_or_empty;
 
 /// Target size of an uploaded piece. Each piece extends to the end of its last line.
 const PIECE_BYTES: usize = 64 << 10;
 
-fn prefix(stored: &BackupRecord) -> String {
-    format!("{}/{DIRECTORY}/{}/", stored.cluster, stored.node)
+fn prefix(backup: &BackupRecord) -> String {
+    format!("{}/{DIRECTORY}/{}/", backup.cluster, backup.node)
 }
 
 /// Splits a file into pieces of whole lines, omitting an unterminated last line.
@@ -34,36 +34,36 @@ fn pieces(file: &[u8]) -> impl Iterator<Item = &[u8]> {
 /// `damage`.
 pub(super) async fn upload(
     inventory: &Inventory<'_>,
-    stored: &BackupRecord,
+    backup: &BackupRecord,
     data_dir: &Path,
     damage: &mut Vec<String>,
 ) -> anyhow::Result<u64> {
     let mut bytes = 0;
     let mut skip = |error| damage.push(incomplete_warning(error));
-    for file in files(data_dir, NodeId(stored.node))
+    for file in all_day_files(data_dir, NodeId(backup.node))
         .map_err(&mut skip)
         .unwrap_or_default()
     {
         let content = Bytes::from(read_or_empty(&file.path).map_err(&mut skip).unwrap_or_default());
         for (number, piece) in Vec::from_iter(pieces(&content).enumerate()) {
-            let piece_prefix = format!("{}{}/{}-{number}-", prefix(stored), file.name, file.node.0);
+            let piece_prefix = format!("{}{}/{}-{number}-", prefix(backup), file.name, file.node.0);
             let key = format!("{piece_prefix}{}-{}", piece.len(), Digest::of(piece));
-            inventory.ensure(&key, content.slice_ref(piece)).await?;
+            inventory.ensure_uploaded(&key, content.slice_ref(piece)).await?;
             bytes += piece.len() as u64;
-            for (other, _) in Vec::from_iter(inventory.with_prefix(piece_prefix)) {
+            for (other, _) in Vec::from_iter(inventory.objects_with_prefix(piece_prefix)) {
                 // Delete an earlier version of the piece only if it is a prefix of this version.
                 let start = other
                     .rsplit('-')
                     .nth(1)
                     .and_then(|length| piece.get(..length.parse::<usize>().ok()?));
-                if *other != key && start.is_some_and(|start| matches_key(other, start)) {
+                if *other != key && start.is_some_and(|start| matches_digest_in_key(other, start)) {
                     inventory.progress().superseded.push(other.clone());
                 }
             }
         }
     }
     if inventory.suspects.is_some() {
-        quarantine(inventory, &stored.cluster).await?;
+        quarantine(inventory, &backup.cluster).await?;
     }
     Ok(bytes)
 }
@@ -71,12 +71,12 @@ pub(super) async fn upload(
 /// Quarantines corrupt pieces that this node could not replace. Otherwise, if their source node is gone, every test
 /// restore would fail.
 async fn quarantine(inventory: &Inventory<'_>, cluster: &str) -> anyhow::Result<()> {
-    for (key, _) in Vec::from_iter(inventory.with_prefix(format!("{cluster}/{DIRECTORY}/"))) {
+    for (key, _) in Vec::from_iter(inventory.objects_with_prefix(format!("{cluster}/{DIRECTORY}/"))) {
         if let Some(piece) = inventory
             .store
-            .get_online(key)
+            .get_or_empty_if_cold(key)
             .await?
-            .filter(|piece| !matches_key(key, piece))
+            .filter(|piece| !matches_digest_in_key(key, piece))
         {
             // A piece in cold storage cannot be moved and may be the only copy, so leave it.
             if inventory.store.is_cold(key).await {
@@ -93,50 +93,52 @@ async fn quarantine(inventory: &Inventory<'_>, cluster: &str) -> anyhow::Result<
 impl Store {
     /// Merges the access logs uploaded by all nodes into a backup directory. Returns descriptions of corrupt or missing
     /// data.
-    pub(super) async fn download_access_log(&self, stored: &BackupRecord, to: &Path) -> anyhow::Result<Vec<String>> {
+    pub(super) async fn download_access_log(&self, backup: &BackupRecord, to: &Path) -> anyhow::Result<Vec<String>> {
         // For each piece that was read, its size and whether it is intact.
-        let mut read = BTreeMap::new();
+        let mut downloaded = BTreeMap::new();
         let (mut replaced, mut corrupt) = (true, Vec::new());
         while std::mem::take(&mut replaced) {
             for key in self
-                .objects_under(&format!("{}/{DIRECTORY}", stored.cluster))
+                .objects_under(&format!("{}/{DIRECTORY}", backup.cluster))
                 .await?
                 .into_keys()
             {
                 let day = key
                     .rsplit('/')
                     .nth(1)
-                    .filter(|day| is_day_file(day) && !read.contains_key(&key));
+                    .filter(|day| is_day_file(day) && !downloaded.contains_key(&key));
                 let Some(day) = day else { continue };
                 let piece = self.get(&key).await?;
                 match &piece {
-                    Some(piece) if !matches_key(&key, piece) => {
+                    Some(piece) if !matches_digest_in_key(&key, piece) => {
                         corrupt.push((key.clone(), day.to_owned(), piece.clone()))
                     }
-                    Some(piece) => merge(&to.join(DIRECTORY), day, piece)?,
+                    Some(piece) => merge_lines(&to.join(DIRECTORY), day, piece)?,
                     // A concurrent backup replaced the piece with a longer version, so list again.
                     None => replaced = true,
                 }
-                let found = piece.map_or((0, true), |piece| (piece.len() as u64, matches_key(&key, &piece)));
-                read.insert(key, found);
+                let found = piece.map_or((0, true), |piece| {
+                    (piece.len() as u64, matches_digest_in_key(&key, &piece))
+                });
+                downloaded.insert(key, found);
             }
         }
         for (key, day, piece) in corrupt {
             // Use a corrupt piece only if no other node uploaded an intact copy.
             let is_same = |other: &str| other.rsplit('/').next() == key.rsplit('/').next();
-            if !read
+            if !downloaded
                 .iter()
                 .any(|(other, (bytes, intact))| *intact && *bytes > 0 && is_same(other))
             {
-                merge(&to.join(DIRECTORY), &day, &piece)?;
+                merge_lines(&to.join(DIRECTORY), &day, &piece)?;
             }
         }
-        let damaged = read.iter().filter(|(_, (_, intact))| !intact);
+        let damaged = downloaded.iter().filter(|(_, (_, intact))| !intact);
         let mut damage: Vec<_> = damaged
             .map(|(key, _)| format!("{key} is damaged in {}", self.url))
             .collect();
-        let own = read.iter().filter(|(key, _)| key.starts_with(&prefix(stored)));
-        let missing = stored
+        let own = downloaded.iter().filter(|(key, _)| key.starts_with(&prefix(backup)));
+        let missing = backup
             .access_log_bytes
             .saturating_sub(own.map(|(_, (bytes, _))| bytes).sum());
         if missing > 0 {

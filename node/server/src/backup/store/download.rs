@@ -8,7 +8,7 @@ use futures::{StreamExt as _, TryStreamExt as _, stream};
 use portcullis_consensus::{Disk as _, HistoryReader, ReferencedReadings, StdDisk, blob_key};
 use portcullis_domain::id::{ClusterId, Digest, InspectionNo, NodeId};
 
-use super::stored::bundle_path;
+use super::backup_record::bundle_path;
 use super::{BackupRecord, CONCURRENT_TRANSFERS, Store};
 use crate::backup::readings::referenced_readings;
 use crate::backup::{BATCH_BYTES, create_private_dir, open_history, personal, write_manifest};
@@ -18,58 +18,73 @@ impl Store {
     ///
     /// # Errors
     /// Fails if the store cannot be read.
-    pub async fn reading(
+    pub async fn download_reading(
         &self,
-        stored: &BackupRecord,
+        backup: &BackupRecord,
         inspection: InspectionNo,
         digest: Digest,
     ) -> anyhow::Result<Option<Bytes>> {
-        let content = self.get(&stored.reading_key(inspection, digest)).await?;
+        let content = self.get(&backup.reading_key(inspection, digest)).await?;
         Ok(content.filter(|content| blob_key(content) == digest))
+    }
+
+    #[doc(hidden)]
+    pub async fn reading(
+        &self,
+        backup: &BackupRecord,
+        inspection: InspectionNo,
+        digest: Digest,
+    ) -> anyhow::Result<Option<Bytes>> {
+        self.download_reading(backup, inspection, digest).await
     }
 
     /// Like [`download`](Self::download), but tolerates no damage.
     ///
     /// # Errors
     /// Fails if anything other than a reading is missing or corrupt.
-    pub async fn fetch(&self, stored: &BackupRecord, to: &Path) -> anyhow::Result<()> {
-        let damage = self.download(stored, to, true).await?;
+    pub async fn download_strict(&self, backup: &BackupRecord, to: &Path) -> anyhow::Result<()> {
+        let damage = self.download(backup, to, true).await?;
         ensure!(damage.is_empty(), "{}; use another backup", damage.join("; "));
         Ok(())
     }
 
-    /// Downloads a backup into a new directory, in the format that [`make`](crate::backup::make) writes. Returns
+    #[doc(hidden)]
+    pub async fn fetch(&self, backup: &BackupRecord, to: &Path) -> anyhow::Result<()> {
+        self.download_strict(backup, to).await
+    }
+
+    /// Downloads a backup into a new directory, in the format that [`create`](crate::backup::create) writes. Returns
     /// descriptions of corrupt or missing personal data and access log pieces.
     ///
     /// # Errors
     /// Fails if part of the log or the snapshot is missing or corrupt. Missing readings are only counted, by a later
     /// step.
-    pub async fn download(&self, stored: &BackupRecord, to: &Path, with_readings: bool) -> anyhow::Result<Vec<String>> {
+    pub async fn download(&self, backup: &BackupRecord, to: &Path, with_readings: bool) -> anyhow::Result<Vec<String>> {
         create_private_dir(to)?;
         // Download these objects first, because pruning removes them soonest.
-        let snapshot = self.snapshot(stored).await?;
-        let (copy, mut damage) = self.download_personal(stored, to).await?;
+        let snapshot = self.download_snapshot(backup).await?;
+        let (copy, mut damage) = self.download_personal(backup, to).await?;
         ensure!(
-            damage.is_empty() || self.get(&stored.key()).await?.is_some(),
+            damage.is_empty() || self.get(&backup.key()).await?.is_some(),
             "backup {} was pruned during the download; run the command again",
-            stored.id
+            backup.id
         );
         personal::back_up(copy.path(), to)?;
         drop(copy);
-        let reader = self.download_log(stored, snapshot, 0, to).await?;
-        damage.extend(self.download_access_log(stored, to).await?);
+        let reader = self.download_log(backup, snapshot, 0, to).await?;
+        damage.extend(self.download_access_log(backup, to).await?);
         if with_readings {
-            self.download_readings(stored, &reader, |batch| Ok(reader.add_readings(batch)?))
+            self.download_readings(backup, &reader, |batch| Ok(reader.add_readings(batch)?))
                 .await?;
         }
-        write_manifest(to, &reader, stored.cluster.parse()?, NodeId(stored.node))?;
+        write_manifest(to, &reader, backup.cluster.parse()?, NodeId(backup.node))?;
         Ok(damage)
     }
 
     /// Writes the snapshot, and downloads the log from `first_bundle` onwards.
     async fn download_log(
         &self,
-        stored: &BackupRecord,
+        backup: &BackupRecord,
         snapshot: Bytes,
         first_bundle: u64,
         to: &Path,
@@ -83,11 +98,15 @@ impl Store {
                 .publish(&path, content)
                 .with_context(|| format!("writing {}", path.display()))
         };
-        write("meta/node", stored.owner.as_bytes())?;
-        write(&stored.snapshot, &snapshot)?;
-        let bundle =
-            |number| async move { write(&bundle_path(number), &self.require(&stored.bundle_key(number)).await?) };
-        stream::iter(first_bundle..stored.bundles)
+        write("meta/node", backup.owner.as_bytes())?;
+        write(&backup.snapshot, &snapshot)?;
+        let bundle = |number| async move {
+            write(
+                &bundle_path(number),
+                &self.get_required(&backup.bundle_key(number)).await?,
+            )
+        };
+        stream::iter(first_bundle..backup.bundles)
             .map(bundle)
             .buffered(CONCURRENT_TRANSFERS)
             .try_collect::<()>()
@@ -95,9 +114,9 @@ impl Store {
         let reader = open_history(to)?;
         let (size, root) = reader.head();
         ensure!(
-            size == stored.log_size && root.to_string() == stored.log_root,
+            size == backup.log_size && root.to_string() == backup.log_root,
             "the state in backup {} belongs to a different backup; use another backup",
-            stored.id
+            backup.id
         );
         Ok(reader)
     }
@@ -105,12 +124,13 @@ impl Store {
     /// Downloads and verifies the readings that the log refers to, and passes them to `on_batch`.
     pub(super) async fn download_readings(
         &self,
-        stored: &BackupRecord,
+        backup: &BackupRecord,
         reader: &HistoryReader,
         mut on_batch: impl FnMut(Vec<(Digest, Bytes)>) -> anyhow::Result<()>,
     ) -> anyhow::Result<ReferencedReadings> {
-        let download =
-            |(inspection, digest)| async move { anyhow::Ok((digest, self.reading(stored, inspection, digest).await?)) };
+        let download = |(inspection, digest)| async move {
+            anyhow::Ok((digest, self.download_reading(backup, inspection, digest).await?))
+        };
         let mut downloads = stream::iter(referenced_readings(reader, 0)?)
             .map(download)
             .buffered(CONCURRENT_TRANSFERS);
@@ -140,24 +160,39 @@ impl Store {
     ///
     /// # Errors
     /// Fails if the store cannot be read or that backup is corrupt.
-    pub async fn log_after(
+    pub async fn download_log_after(
         &self,
         cluster: ClusterId,
         restored: &HistoryReader,
         work: &Path,
     ) -> anyhow::Result<Option<(String, HistoryReader)>> {
         let catalog = self.catalog(&cluster.to_string()).await?;
-        let Some(stored) = catalog
+        let Some(backup) = catalog
             .backups
             .last()
-            .filter(|stored| stored.log_size > restored.head().0)
+            .filter(|backup| backup.log_size > restored.head().0)
         else {
             return catalog.check_newest(&self.url).map(|()| None);
         };
         Ok(Some((
-            stored.id.clone(),
-            self.download_log(stored, self.snapshot(stored).await?, restored.bundles(), work)
-                .await?,
+            backup.id.clone(),
+            self.download_log(
+                backup,
+                self.download_snapshot(backup).await?,
+                restored.bundle_count(),
+                work,
+            )
+            .await?,
         )))
+    }
+
+    #[doc(hidden)]
+    pub async fn log_after(
+        &self,
+        cluster: ClusterId,
+        restored: &HistoryReader,
+        work: &Path,
+    ) -> anyhow::Result<Option<(String, HistoryReader)>> {
+        self.download_log_after(cluster, restored, work).await
     }
 }

@@ -27,9 +27,9 @@ const DIRECTORY_SAMPLE_BYTES: f64 = 256e6;
 const BUCKET_SAMPLE_BYTES: f64 = 2e6;
 /// Time limit for verifying stored readings. With an empty cache, verification could otherwise delay the log's backup
 /// by days.
-const READINGS_BUDGET: Duration = Duration::from_secs(600);
+const READINGS_TIME_BUDGET: Duration = Duration::from_secs(600);
 /// The minimum size of objects that S3 moves to another storage tier by default.
-const TRANSITION_BYTES: u64 = 128 << 10;
+const MIN_TIER_TRANSITION_BYTES: u64 = 128 << 10;
 
 pub(super) struct Inventory<'a> {
     pub(super) store: &'a Store,
@@ -73,7 +73,7 @@ fn is_reading(key: &str) -> bool {
     key.contains("/readings/")
 }
 
-fn digests_in(file: &Path) -> Option<BTreeSet<Digest>> {
+fn read_digests(file: &Path) -> Option<BTreeSet<Digest>> {
     Some(
         std::fs::read(file)
             .ok()?
@@ -91,7 +91,7 @@ fn digests_in(file: &Path) -> Option<BTreeSet<Digest>> {
 fn oldest_keys(listed: &BTreeMap<String, ObjectMeta>) -> Vec<String> {
     let mut oldest = BTreeMap::new();
     for (key, object) in listed {
-        let class = (key.split('/').nth(1), object.size >= TRANSITION_BYTES);
+        let class = (key.split('/').nth(1), object.size >= MIN_TIER_TRANSITION_BYTES);
         let known = oldest.entry(class).or_insert(object);
         if object.last_modified < known.last_modified {
             *known = object;
@@ -107,7 +107,7 @@ impl<'a> Inventory<'a> {
         for key in oldest_keys(&listed) {
             has_cold = has_cold || store.is_cold(&key).await;
         }
-        let known = digests_in(&cache.join(VERIFIED_FILE)).unwrap_or_default();
+        let known = read_digests(&cache.join(VERIFIED_FILE)).unwrap_or_default();
         let verified = listed
             .values()
             .filter_map(fingerprint_of)
@@ -124,7 +124,7 @@ impl<'a> Inventory<'a> {
             cache: cache.to_owned(),
             listed,
             sample_rate: sample_bytes / bytes.max(sample_bytes),
-            suspects: digests_in(&cache.join(SUSPECT_FILE)),
+            suspects: read_digests(&cache.join(SUSPECT_FILE)),
             readings_deadline: OnceLock::new(),
             progress: Mutex::new(Progress {
                 verified,
@@ -139,21 +139,21 @@ impl<'a> Inventory<'a> {
     }
 
     /// Iterates over the objects with this key prefix, as listed before the backup.
-    pub(super) fn with_prefix(&self, prefix: String) -> impl Iterator<Item = (&String, &ObjectMeta)> {
+    pub(super) fn objects_with_prefix(&self, prefix: String) -> impl Iterator<Item = (&String, &ObjectMeta)> {
         self.listed
             .range(prefix.clone()..)
             .take_while(move |(key, _)| key.starts_with(&prefix))
     }
 
     /// Records an object that an earlier backup uploaded as lost if it is no longer listed.
-    pub(super) fn expect_present(&self, key: &str) {
+    pub(super) fn mark_lost_if_absent(&self, key: &str) {
         if !self.listed.contains_key(key) {
             self.progress().lost.insert(key.to_owned());
         }
     }
 
     /// Returns whether the store has this object with this SHA-256. Downloads it only if verification is due.
-    pub(super) async fn has(&self, key: &str, sha256: Digest) -> anyhow::Result<bool> {
+    pub(super) async fn is_intact(&self, key: &str, sha256: Digest) -> anyhow::Result<bool> {
         let Some(object) = self.listed.get(key) else {
             return Ok(false);
         };
@@ -167,7 +167,10 @@ impl<'a> Inventory<'a> {
             false => self.suspects.is_some() || self.store.is_directory(),
         };
         let out_of_time = is_reading(key)
-            && *self.readings_deadline.get_or_init(|| Instant::now() + READINGS_BUDGET) <= Instant::now();
+            && *self
+                .readings_deadline
+                .get_or_init(|| Instant::now() + READINGS_TIME_BUDGET)
+                <= Instant::now();
         let has_cold = self.progress().has_cold;
         let must_read = must_read || (has_cold && self.store.is_cold(key).await);
         if !must_read && (out_of_time || (verified && rand::random::<f64>() >= self.sample_rate)) {
@@ -177,7 +180,7 @@ impl<'a> Inventory<'a> {
         let digest_of = if is_reading(key) { blob_key } else { Digest::of };
         let intact = self
             .store
-            .get_online(key)
+            .get_or_empty_if_cold(key)
             .await?
             .is_some_and(|content| digest_of(&content) == sha256);
         let is_cold = !intact && !has_cold && self.store.is_cold(key).await;
@@ -195,10 +198,10 @@ impl<'a> Inventory<'a> {
     }
 
     /// Like `is_intact`, for an object from an earlier backup whose key ends with its SHA-256.
-    pub(super) async fn still_has(&self, key: &str) -> anyhow::Result<bool> {
-        self.expect_present(key);
+    pub(super) async fn is_still_intact(&self, key: &str) -> anyhow::Result<bool> {
+        self.mark_lost_if_absent(key);
         match key.rsplit('/').next().and_then(|digest| digest.parse().ok()) {
-            Some(sha256) => self.has(key, sha256).await,
+            Some(sha256) => self.is_intact(key, sha256).await,
             None => Ok(false),
         }
     }
@@ -220,8 +223,8 @@ impl<'a> Inventory<'a> {
     }
 
     /// Uploads an object unless the store has it intact.
-    pub(super) async fn ensure(&self, key: &str, content: Bytes) -> anyhow::Result<()> {
-        if self.has(key, Digest::of(&content)).await? {
+    pub(super) async fn ensure_uploaded(&self, key: &str, content: Bytes) -> anyhow::Result<()> {
+        if self.is_intact(key, Digest::of(&content)).await? {
             Ok(())
         } else {
             self.put(key, content).await
@@ -264,17 +267,17 @@ mod tests {
         let (good, other) = (Digest::of(b"good"), Digest::of(b"other"));
         for key in ["c/tlog/0", "c/readings/1/0"] {
             reload().await.put(key, "good".into()).await.unwrap();
-            assert!(reload().await.has(key, other).await.unwrap());
+            assert!(reload().await.is_intact(key, other).await.unwrap());
             std::fs::write(cache.path().join(SUSPECT_FILE), other.0).unwrap();
-            assert!(!reload().await.has(key, other).await.unwrap());
+            assert!(!reload().await.is_intact(key, other).await.unwrap());
             std::fs::remove_file(cache.path().join(SUSPECT_FILE)).unwrap();
-            assert!(reload().await.has(key, good).await.unwrap());
+            assert!(reload().await.is_intact(key, good).await.unwrap());
             store.put(key, "gooe".into()).await.unwrap();
-            assert!(!reload().await.has(key, good).await.unwrap());
+            assert!(!reload().await.is_intact(key, good).await.unwrap());
 
             let late = reload().await;
             late.readings_deadline.set(Instant::now()).unwrap();
-            assert_eq!(late.has(key, good).await.unwrap(), is_reading(key));
+            assert_eq!(late.is_intact(key, good).await.unwrap(), is_reading(key));
             assert_eq!(late.progress().unverified, u64::from(is_reading(key)));
         }
     }

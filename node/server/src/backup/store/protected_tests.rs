@@ -103,13 +103,13 @@ async fn a_locked_object_may_be_written_again_only_with_the_same_content() {
 async fn a_growing_access_log_is_backed_up_without_the_right_to_delete() {
     let record = br#"{"format":1,"id":"1","cluster":"c","node":1,"made_ms":8,"log_size":7,"log_root":"r","owner":"o",
         "snapshot":"snap/7.snap","bundles":0,"readings_through":7,"missing":[]}"#;
-    let stored = BackupRecord::parse("c/backups/1.json", record).unwrap();
+    let backup = BackupRecord::parse("c/backups/1.json", record).unwrap();
     let ((_, store), work) = (open(false), tempfile::tempdir().unwrap());
     std::fs::create_dir(work.path().join("looks")).unwrap();
     for lines in 1..=3 {
         std::fs::write(work.path().join("looks/1970-01-01.jsonl"), "{}\n".repeat(lines)).unwrap();
         let inventory = Inventory::load(&store, "c", work.path()).await.unwrap();
-        let bytes = access_log::upload(&inventory, &stored, work.path(), &mut Vec::new())
+        let bytes = access_log::upload(&inventory, &backup, work.path(), &mut Vec::new())
             .await
             .unwrap();
         assert_eq!(bytes, 3 * lines as u64);
@@ -138,13 +138,15 @@ async fn a_verified_object_that_moves_to_an_archive_tier_is_uploaded_again() {
         first.put(key, "one".into()).await.unwrap();
         drop(first);
         bucket.cold.lock().unwrap().insert(key.into());
-        assert!(crate::backup::is_damage(&store.require(key).await.unwrap_err()));
+        assert!(crate::backup::is_caused_by_corruption(
+            &store.get_required(key).await.unwrap_err()
+        ));
 
         let mut second = Inventory::load(&store, "c", cache.path()).await.unwrap();
         second.sample_rate = 0.0;
-        assert!(!second.has(key, Digest::of(b"one")).await.unwrap());
-        second.ensure(key, "one".into()).await.unwrap();
-        assert_eq!(store.require(key).await.unwrap(), "one");
+        assert!(!second.is_intact(key, Digest::of(b"one")).await.unwrap());
+        second.ensure_uploaded(key, "one".into()).await.unwrap();
+        assert_eq!(store.get_required(key).await.unwrap(), "one");
     }
 }
 

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use portcullis_consensus::HistoryReader;
-use portcullis_domain::replica_placement::Mention;
+use portcullis_domain::replica_placement::ReadingEvent;
 
 use super::inventory::Inventory;
 use super::{BackupRecord, Catalog, DAY_MS, Store};
@@ -24,19 +24,19 @@ pub(super) async fn after_backup(
     // Other nodes may have added backups during the upload.
     let Catalog { backups, damaged } = store.catalog(cluster).await?;
     let is_recent = |at_ms: u64| new_backup.made_ms.saturating_sub(at_ms) < GRACE_PERIOD_MS;
-    let times: Vec<u64> = backups.iter().map(|stored| stored.made_ms).collect();
+    let times: Vec<u64> = backups.iter().map(|backup| backup.made_ms).collect();
     let mut kept = retained_indexes(&times, keep_days, new_backup.made_ms);
     kept.extend(backups.iter().rposition(BackupRecord::is_complete));
-    kept.extend(backups.iter().position(|stored| stored.id == new_backup.id));
-    let last_of_node: BTreeMap<u64, usize> = backups.iter().map(|stored| stored.node).zip(0..).collect();
-    kept.extend(last_of_node.into_values().filter(|index| is_recent(times[*index])));
+    kept.extend(backups.iter().position(|backup| backup.id == new_backup.id));
+    let latest_per_node: BTreeMap<u64, usize> = backups.iter().map(|backup| backup.node).zip(0..).collect();
+    kept.extend(latest_per_node.into_values().filter(|index| is_recent(times[*index])));
     let Some(&first_kept) = kept.first() else {
         return Ok(0);
     };
     let (mut garbage, mut pruned, mut delete_failed) = (BTreeSet::new(), 0, false);
     // Delete a backup's record before its snapshot and personal data, so that a deletion-protected backup stays
     // restorable.
-    for (index, stored) in backups.iter().enumerate() {
+    for (index, backup) in backups.iter().enumerate() {
         if delete_failed || kept.contains(&index) {
             kept.insert(index);
             continue;
@@ -44,18 +44,18 @@ pub(super) async fn after_backup(
         let mut keys = Vec::new();
         // Delete expired readings before the record, because later runs could not find them without it.
         if index < first_kept {
-            for mention in reader.mentions_in(stored.log_size..backups[index + 1].log_size) {
-                if let Mention::Deleted { inspections, .. } = mention? {
-                    let readings = inspections
-                        .into_iter()
-                        .flat_map(|inspection| inventory.with_prefix(format!("{cluster}/readings/{}/", inspection.0)));
+            for mention in reader.reading_refs_in(backup.log_size..backups[index + 1].log_size) {
+                if let ReadingEvent::Deleted { inspections, .. } = mention? {
+                    let readings = inspections.into_iter().flat_map(|inspection| {
+                        inventory.objects_with_prefix(format!("{cluster}/readings/{}/", inspection.0))
+                    });
                     keys.extend(readings.map(|(key, _)| key.clone()));
                 }
             }
         }
-        keys.push(stored.key());
+        keys.push(backup.key());
         if delete_in_order(store, keys).await {
-            garbage.extend(stored.prunable_keys());
+            garbage.extend(backup.prunable_keys());
             pruned += 1;
         } else {
             kept.insert(index);
@@ -65,7 +65,7 @@ pub(super) async fn after_backup(
     // Interrupted backups leave unreferenced objects.
     for kind in ["personal", "state"] {
         let own_prefix = format!("{cluster}/{kind}/{}/", new_backup.node);
-        for (key, object) in inventory.with_prefix(format!("{cluster}/{kind}/")) {
+        for (key, object) in inventory.objects_with_prefix(format!("{cluster}/{kind}/")) {
             if key.starts_with(&own_prefix) || !is_recent(object.last_modified.timestamp_millis().unsigned_abs()) {
                 garbage.insert(key.clone());
             }

@@ -4,12 +4,12 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
 use anyhow::Context as _;
-use portcullis_personal::{DIRECTORY, Parts};
+use portcullis_personal::{BackupParts, DIRECTORY};
 use tempfile::TempDir;
 
-use super::stored::matches_key;
+use super::backup_record::matches_digest_in_key;
 use super::{BackupRecord, Store, segments};
-use crate::backup::personal::{IncompleteStore, PART_BYTES, scratch_in};
+use crate::backup::personal::{IncompleteStore, PART_BYTES, private_temp_dir_in};
 use crate::backup::salvage::Builder;
 use crate::backup::{Backup, PersonalRecords};
 
@@ -20,38 +20,39 @@ impl Store {
     /// Writes a backup's personal data store into a new directory in `scratch`. Also returns which objects are damaged or missing.
     pub(super) async fn download_personal(
         &self,
-        stored: &BackupRecord,
+        backup: &BackupRecord,
         scratch: &Path,
     ) -> anyhow::Result<(TempDir, Vec<String>)> {
-        let (copy, mut damaged) = (scratch_in(scratch)?, Vec::new());
+        let (copy, mut damaged) = (private_temp_dir_in(scratch)?, Vec::new());
         let directory = copy.path().join(DIRECTORY);
-        for (name, digest) in &stored.personal {
-            let key = stored.personal_key(digest);
+        for (name, digest) in &backup.personal {
+            let key = backup.personal_key(digest);
             let mut part = Vec::from(self.get(&key).await?.unwrap_or_default());
-            if !matches_key(&key, &part) {
+            if !matches_digest_in_key(&key, &part) {
                 part.resize(PART_BYTES, 0);
                 damaged.push(key);
             }
-            Parts::restore(&directory, name, &part).with_context(|| format!("writing to {}", directory.display()))?;
+            BackupParts::restore(&directory, name, &part)
+                .with_context(|| format!("writing to {}", directory.display()))?;
         }
-        if !stored.segments.is_empty() {
+        if !backup.segments.is_empty() {
             let mut builder = Builder::create(&directory)?.upgraded()?;
             let (mut tail, mut bytes) = (BTreeMap::new(), 0);
-            for digest in stored.segments.iter().rev() {
-                let segment = self.get(&stored.personal_key(digest)).await?.unwrap_or_default();
+            for digest in backup.segments.iter().rev() {
+                let segment = self.get(&backup.personal_key(digest)).await?.unwrap_or_default();
                 bytes += segment.len();
                 tail.insert(digest, segment);
                 if bytes >= TAIL_BYTES {
                     break;
                 }
             }
-            for digest in &stored.segments {
-                let key = stored.personal_key(digest);
+            for digest in &backup.segments {
+                let key = backup.personal_key(digest);
                 let segment = match tail.remove(digest) {
                     Some(segment) => segment,
                     None => self.get(&key).await?.unwrap_or_default(),
                 };
-                let intact = matches_key(&key, &segment);
+                let intact = matches_digest_in_key(&key, &segment);
                 for (id, record) in segments::unpack(&segment).filter(|(_, record)| intact || record.is_some()) {
                     builder.add(id, record)?;
                 }
@@ -69,8 +70,8 @@ impl Store {
     ///
     /// # Errors
     /// Fails if the records cannot be downloaded.
-    pub async fn personal_records(&self, stored: &BackupRecord, scratch: &Path) -> anyhow::Result<PersonalRecords> {
-        PersonalRecords::from_copy(self.download_personal(stored, scratch).await?.0)
+    pub async fn personal_records(&self, backup: &BackupRecord, scratch: &Path) -> anyhow::Result<PersonalRecords> {
+        PersonalRecords::from_copy(self.download_personal(backup, scratch).await?.0)
     }
 
     /// Returns the backups to search for personal records, newest first. Each omits the segments that a newer backup
@@ -78,19 +79,24 @@ impl Store {
     ///
     /// # Errors
     /// Fails if the store cannot be read.
-    pub async fn personal_sources(&self) -> anyhow::Result<Vec<BackupRecord>> {
+    pub async fn personal_record_sources(&self) -> anyhow::Result<Vec<BackupRecord>> {
         let mut backups = self.list().await?;
         backups.reverse();
         let mut seen = BTreeSet::new();
-        backups.retain_mut(|stored| {
-            let new: BTreeSet<String> = stored.personal_keys().filter(|key| seen.insert(key.clone())).collect();
-            let segments = std::mem::take(&mut stored.segments).into_iter();
-            stored.segments = segments
-                .filter(|digest| new.contains(&stored.personal_key(digest)))
+        backups.retain_mut(|backup| {
+            let new: BTreeSet<String> = backup.personal_keys().filter(|key| seen.insert(key.clone())).collect();
+            let segments = std::mem::take(&mut backup.segments).into_iter();
+            backup.segments = segments
+                .filter(|digest| new.contains(&backup.personal_key(digest)))
                 .collect();
             !new.is_empty()
         });
         Ok(backups)
+    }
+
+    #[doc(hidden)]
+    pub async fn personal_sources(&self) -> anyhow::Result<Vec<BackupRecord>> {
+        self.personal_record_sources().await
     }
 
     /// Fills a restored data directory's missing personal records from the store's other backups. Returns a message for
@@ -104,20 +110,20 @@ impl Store {
         data_dir: &Path,
         scratch: &Path,
     ) -> anyhow::Result<Vec<String>> {
-        let Some(gap) = restored.personal.as_mut().filter(|gap| gap.missing > 0) else {
+        let Some(counts) = restored.personal.as_mut().filter(|counts| counts.missing > 0) else {
             return Ok(Vec::new());
         };
         let (mut incomplete, mut notes) = (IncompleteStore::open(data_dir)?, Vec::new());
-        for stored in self.personal_sources().await? {
-            let records = self.personal_records(&stored, scratch).await;
+        for backup in self.personal_record_sources().await? {
+            let records = self.personal_records(&backup, scratch).await;
             let filled = records.and_then(|mut records| incomplete.fill_from(&mut records));
-            let before = std::mem::replace(&mut gap.missing, incomplete.missing.len() as u64);
-            match (filled, before.saturating_sub(gap.missing)) {
-                (Err(error), _) => notes.push(format!("backup {} could not be used: {error:#}", stored.id)),
+            let before = std::mem::replace(&mut counts.missing, incomplete.missing.len() as u64);
+            match (filled, before.saturating_sub(counts.missing)) {
+                (Err(error), _) => notes.push(format!("backup {} could not be used: {error:#}", backup.id)),
                 (Ok(()), 0) => {}
-                (Ok(()), recovered) => notes.push(format!("{recovered} are from backup {}", stored.id)),
+                (Ok(()), recovered) => notes.push(format!("{recovered} are from backup {}", backup.id)),
             }
-            if gap.missing == 0 {
+            if counts.missing == 0 {
                 break;
             }
         }

@@ -8,19 +8,21 @@ use portcullis_domain::id::{ClusterId, Digest, NodeId};
 
 use super::inventory::SUSPECT_FILE;
 use super::{BackupRecord, Store};
-use crate::backup::personal::scratch_in;
-use crate::backup::{Backup, create_private_dir, open_history, owner, restore, settings, snapshot_offline};
+use crate::backup::personal::private_temp_dir_in;
+use crate::backup::{
+    Backup, create_private_dir, offline_settings, open_history, read_owner, restore, snapshot_offline,
+};
 
 impl Store {
     /// Returns the newest backup of the node that owns `data_dir`, falling back to the newest of its cluster.
     ///
     /// # Errors
     /// Fails if there is no backup, or the newest backup's record is corrupt.
-    pub async fn newest_of(&self, data_dir: &Path) -> anyhow::Result<BackupRecord> {
-        let (cluster, node) = owner(data_dir)?;
+    pub async fn newest_backup_of(&self, data_dir: &Path) -> anyhow::Result<BackupRecord> {
+        let (cluster, node) = read_owner(data_dir)?;
         let catalog = self.catalog(&cluster.to_string()).await?;
         catalog.check_newest(&self.url)?;
-        let newest = catalog.backups.into_iter().max_by_key(|stored| stored.node == node.0);
+        let newest = catalog.backups.into_iter().max_by_key(|backup| backup.node == node.0);
         newest.with_context(|| {
             format!(
                 "--from: {} holds no backup of cluster {cluster}; run `portcullis cluster backup`",
@@ -29,29 +31,34 @@ impl Store {
         })
     }
 
+    #[doc(hidden)]
+    pub async fn newest_of(&self, data_dir: &Path) -> anyhow::Result<BackupRecord> {
+        self.newest_backup_of(data_dir).await
+    }
+
     /// Restores a backup within `scratch`, opens the result without a network, and deletes it. Readings are verified but not written.
     ///
     /// # Errors
     /// Fails if the log or the snapshot cannot be restored. Other damage is reported in the result.
     pub async fn test_restore(
         &self,
-        stored: &BackupRecord,
+        record: &BackupRecord,
         with_readings: bool,
         scratch: &Path,
     ) -> anyhow::Result<Backup> {
-        let work = scratch_in(scratch)?;
-        let (backup, data_dir) = (work.path().join("backup"), work.path().join("data"));
-        let damage = self.download(stored, &backup, false).await?;
-        let (cluster, node) = (ClusterId(rand::random()), NodeId(stored.node));
-        let mut restored = restore(&backup, &data_dir, cluster, node, "127.0.0.1:0")?;
+        let work = private_temp_dir_in(scratch)?;
+        let (backup_dir, data_dir) = (work.path().join("backup"), work.path().join("data"));
+        let damage = self.download(record, &backup_dir, false).await?;
+        let (cluster, node) = (ClusterId(rand::random()), NodeId(record.node));
+        let mut restored = restore(&backup_dir, &data_dir, cluster, node, "127.0.0.1:0")?;
         restored.damage.extend(damage);
-        Box::pin(snapshot_offline(settings(&data_dir, cluster, node))).await?;
+        Box::pin(snapshot_offline(offline_settings(&data_dir, cluster, node))).await?;
         if with_readings {
             restored.readings = self
-                .download_readings(stored, &open_history(&backup)?, |_| Ok(()))
+                .download_readings(record, &open_history(&backup_dir)?, |_| Ok(()))
                 .await?;
             // Ignore readings that the backup already reported as missing on all nodes.
-            let reported: BTreeSet<&String> = stored.missing.iter().map(|(_, digest)| digest).collect();
+            let reported: BTreeSet<&String> = record.missing.iter().map(|(_, digest)| digest).collect();
             let lost = restored
                 .readings
                 .missing
@@ -71,10 +78,15 @@ impl Store {
     ///
     /// # Errors
     /// Fails if the data directory cannot be written.
-    pub fn suspect(&self, data_dir: &Path, readings: &[Digest]) -> anyhow::Result<()> {
+    pub fn mark_for_reverification(&self, data_dir: &Path, readings: &[Digest]) -> anyhow::Result<()> {
         let cache = self.cache_dir(data_dir);
         create_private_dir(&cache)?;
         let digests: Vec<u8> = readings.iter().flat_map(|digest| digest.0).collect();
         std::fs::write(cache.join(SUSPECT_FILE), digests).with_context(|| format!("writing to {}", cache.display()))
+    }
+
+    #[doc(hidden)]
+    pub fn suspect(&self, data_dir: &Path, readings: &[Digest]) -> anyhow::Result<()> {
+        self.mark_for_reverification(data_dir, readings)
     }
 }

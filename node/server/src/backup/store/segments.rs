@@ -9,8 +9,8 @@ use bytes::{Buf as _, BufMut as _};
 use portcullis_domain::id::Digest;
 use portcullis_personal::Record;
 
-const FULL_BYTES: u64 = 512 << 10;
-const TAIL_BYTES: u64 = 16 << 10;
+const MEAN_SEGMENT_BYTES: u64 = 512 << 10;
+const MEAN_TAIL_SEGMENT_BYTES: u64 = 16 << 10;
 /// Forces a segment boundary at this size.
 const MAX_BYTES: usize = 4 << 20;
 const TOMBSTONE: u8 = 0;
@@ -37,10 +37,10 @@ impl Packer {
         self.buffer.put_u32(bytes.len() as u32);
         self.buffer.put_slice(bytes);
         let size = (self.buffer.len() - start) as u64;
-        if boundary_hash(id) % FULL_BYTES < size || self.buffer.len() >= MAX_BYTES {
+        if boundary_hash(id) % MEAN_SEGMENT_BYTES < size || self.buffer.len() >= MAX_BYTES {
             return Some(std::mem::take(self).buffer);
         }
-        if boundary_hash(id) % TAIL_BYTES < size {
+        if boundary_hash(id) % MEAN_TAIL_SEGMENT_BYTES < size {
             self.tail_boundaries.push(self.buffer.len());
         }
         None

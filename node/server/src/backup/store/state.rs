@@ -10,8 +10,8 @@ use flate2::Compression;
 use flate2::read::{GzDecoder, GzEncoder};
 use portcullis_domain::id::Digest;
 
+use super::backup_record::{DeltaChain, matches_digest_in_key};
 use super::inventory::Inventory;
-use super::stored::{Chain, matches_key};
 use super::{BackupRecord, DAY_MS, Store, delta};
 
 /// Cache file with the previous backup's snapshot.
@@ -27,12 +27,12 @@ async fn extendable_chain(
     inventory: &Inventory<'_>,
     previous: Option<&BackupRecord>,
     now_ms: u64,
-) -> anyhow::Result<Option<(Chain, Vec<u8>)>> {
+) -> anyhow::Result<Option<(DeltaChain, Vec<u8>)>> {
     let Some(previous @ BackupRecord { state: Some(chain), .. }) = previous else {
         return Ok(None);
     };
     for digest in chain.deltas.iter().flatten() {
-        if !inventory.still_has(&previous.delta_key(digest)).await? {
+        if !inventory.is_still_intact(&previous.delta_key(digest)).await? {
             return Ok(None);
         }
     }
@@ -46,7 +46,7 @@ async fn extendable_chain(
     Ok((Digest::of(&snapshot).to_string() == chain.sha256).then(|| (chain.clone(), snapshot)))
 }
 
-fn apply(old: &[u8], compressed: &[u8]) -> Option<Vec<u8>> {
+fn apply_compressed_delta(old: &[u8], compressed: &[u8]) -> Option<Vec<u8>> {
     let mut steps = Vec::new();
     GzDecoder::new(compressed).read_to_end(&mut steps).ok()?;
     delta::apply(old, &steps)
@@ -54,11 +54,11 @@ fn apply(old: &[u8], compressed: &[u8]) -> Option<Vec<u8>> {
 
 pub(super) async fn upload(
     inventory: &Inventory<'_>,
-    stored: &BackupRecord,
+    backup: &BackupRecord,
     previous: Option<&BackupRecord>,
     snapshot: &[u8],
-) -> anyhow::Result<Chain> {
-    let (mut chain, old) = extendable_chain(inventory, previous, stored.made_ms)
+) -> anyhow::Result<DeltaChain> {
+    let (mut chain, old) = extendable_chain(inventory, previous, backup.made_ms)
         .await?
         .unwrap_or_default();
     if old == snapshot {
@@ -67,11 +67,11 @@ pub(super) async fn upload(
     let mut compressed = Vec::new();
     GzEncoder::new(&delta::between(&old, snapshot)[..], Compression::new(3)).read_to_end(&mut compressed)?;
     ensure!(
-        apply(&old, &compressed).as_deref() == Some(snapshot),
+        apply_compressed_delta(&old, &compressed).as_deref() == Some(snapshot),
         "the delta does not reproduce the snapshot; back up to a directory, and report this as a bug"
     );
     if chain.deltas.is_empty() {
-        (chain.base_ms, chain.base_bytes) = (stored.made_ms, compressed.len() as u64);
+        (chain.base_ms, chain.base_bytes) = (backup.made_ms, compressed.len() as u64);
     } else {
         chain.delta_bytes += compressed.len() as u64;
     }
@@ -79,7 +79,7 @@ pub(super) async fn upload(
     for part in compressed.chunks(PART_BYTES) {
         let digest = Digest::of(part).to_string();
         inventory
-            .ensure(&stored.delta_key(&digest), Bytes::copy_from_slice(part))
+            .ensure_uploaded(&backup.delta_key(&digest), Bytes::copy_from_slice(part))
             .await?;
         parts.push(digest);
     }
@@ -99,24 +99,24 @@ pub(super) fn cache_snapshot(cache: &Path, file: &Path, snapshot: &[u8]) {
 
 impl Store {
     /// Downloads the snapshot of a backup.
-    pub(super) async fn snapshot(&self, stored: &BackupRecord) -> anyhow::Result<Bytes> {
-        let Some(chain) = &stored.state else {
-            return self.require(&stored.state_key()).await;
+    pub(super) async fn download_snapshot(&self, backup: &BackupRecord) -> anyhow::Result<Bytes> {
+        let Some(chain) = &backup.state else {
+            return self.get_required(&backup.state_key()).await;
         };
         let mut snapshot = Vec::new();
         for parts in &chain.deltas {
             let mut compressed = Vec::new();
-            for key in parts.iter().map(|digest| stored.delta_key(digest)) {
-                let part = self.require(&key).await?;
+            for key in parts.iter().map(|digest| backup.delta_key(digest)) {
+                let part = self.get_required(&key).await?;
                 ensure!(
-                    matches_key(&key, &part),
+                    matches_digest_in_key(&key, &part),
                     "{key} is damaged in {}; use another backup",
                     self.url
                 );
                 compressed.extend_from_slice(&part);
             }
-            snapshot = apply(&snapshot, &compressed)
-                .with_context(|| format!("the state of backup {} is damaged; use another backup", stored.id))?;
+            snapshot = apply_compressed_delta(&snapshot, &compressed)
+                .with_context(|| format!("the state of backup {} is damaged; use another backup", backup.id))?;
         }
         Ok(snapshot.into())
     }

@@ -13,14 +13,14 @@ use portcullis_consensus::{Disk as _, HistoryReader, StdDisk, StoredReadings};
 use portcullis_domain::id::{Digest, InspectionNo};
 use portcullis_domain::version::Version;
 
+use super::backup_record::{FORMAT_DELTAS, FORMAT_FILES};
 use super::inventory::{Inventory, SUSPECT_FILE};
 use super::segments::Packer;
-use super::stored::{FORMAT_DELTAS, FORMAT_FILES};
 use super::{BackupRecord, CONCURRENT_TRANSFERS, Store, access_log, prune, state};
 use crate::backup::readings::referenced_readings;
 use crate::backup::{
-    BUNDLE_POLL_INTERVAL, BUNDLE_WAIT_TIMEOUT, RunningNodes, create_private_dir, newest_snapshot, open_history, owner,
-    personal, refresh_snapshot, sync_from_peers,
+    BUNDLE_POLL_INTERVAL, BUNDLE_WAIT_TIMEOUT, RunningNodes, create_private_dir, newest_snapshot, open_history,
+    personal, read_owner, refresh_snapshot, sync_from_peers,
 };
 
 /// The result of one backup run.
@@ -50,7 +50,7 @@ impl Store {
     ///
     /// # Errors
     /// Fails if the node is running but unresponsive, its log or snapshot is corrupt, or a store operation fails.
-    pub async fn make(
+    pub async fn create_backup(
         &self,
         data_dir: &Path,
         with_readings: bool,
@@ -58,7 +58,7 @@ impl Store {
         now_ms: u64,
         nodes: &dyn RunningNodes,
     ) -> anyhow::Result<UploadReport> {
-        let (cluster, node) = owner(data_dir)?;
+        let (cluster, node) = read_owner(data_dir)?;
         let cache = self.cache_dir(data_dir);
         create_private_dir(&cache)?;
         let _lock = StdDisk.lock(&cache.join("LOCK")).with_context(|| {
@@ -68,17 +68,17 @@ impl Store {
             )
         })?;
         let catalog = self.catalog(&cluster.to_string()).await?;
-        let previous = catalog.backups.iter().rfind(|stored| stored.node == node.0);
+        let previous = catalog.backups.iter().rfind(|backup| backup.node == node.0);
         let inventory = Inventory::load(self, &cluster.to_string(), &cache).await?;
         inventory.progress().lost.extend(catalog.damaged);
         let is_running = refresh_snapshot(data_dir, cluster, node, nodes).await?;
-        let (reader, snapshot, state) = read_state(data_dir, is_running).await?;
+        let (reader, snapshot_path, snapshot_bytes) = read_newest_snapshot(data_dir, is_running).await?;
         let mut damage = Vec::new();
         if is_running {
             damage.extend(sync_from_peers(data_dir, &reader, node, nodes).await);
         }
         let (log_size, root) = reader.head();
-        let mut stored = BackupRecord {
+        let mut backup = BackupRecord {
             format: if reader.ledger().version() >= Version::V5.number() {
                 FORMAT_DELTAS
             } else {
@@ -91,8 +91,8 @@ impl Store {
             log_size,
             log_root: root.to_string(),
             owner: std::fs::read_to_string(data_dir.join("meta/node")).context("reading meta/node")?,
-            snapshot,
-            bundles: reader.bundles(),
+            snapshot: snapshot_path,
+            bundles: reader.bundle_count(),
             readings_through: 0,
             missing: Vec::new(),
             personal: BTreeMap::new(),
@@ -107,17 +107,17 @@ impl Store {
             previous,
             inventory: &inventory,
         };
-        damage.extend(source.add_personal(&mut stored).await?);
-        source.add_log(&stored).await?;
+        damage.extend(source.add_personal(&mut backup).await?);
+        source.add_log(&backup).await?;
         if with_readings {
-            source.add_readings(&mut stored, is_running, nodes).await?;
+            source.add_readings(&mut backup, is_running, nodes).await?;
         }
-        stored.access_log_bytes = access_log::upload(&inventory, &stored, data_dir, &mut damage).await?;
-        match stored.format {
-            FORMAT_FILES => inventory.put(&stored.state_key(), state.clone()).await?,
-            _ => stored.state = Some(state::upload(&inventory, &stored, previous, &state).await?),
+        backup.access_log_bytes = access_log::upload(&inventory, &backup, data_dir, &mut damage).await?;
+        match backup.format {
+            FORMAT_FILES => inventory.put(&backup.state_key(), snapshot_bytes.clone()).await?,
+            _ => backup.state = Some(state::upload(&inventory, &backup, previous, &snapshot_bytes).await?),
         }
-        self.commit(&inventory, &stored).await?;
+        self.commit(&inventory, &backup).await?;
         self.protection_mut().has_erasures |= reader.ledger().has_deleted_readings();
         let superseded = std::mem::take(&mut inventory.progress().superseded);
         prune::delete_in_order(self, superseded).await;
@@ -129,22 +129,22 @@ impl Store {
             // If removal fails, the next backup merely verifies more objects.
             let _ = std::fs::remove_file(cache.join(SUSPECT_FILE));
         }
-        if stored.state.is_some() {
-            state::cache_snapshot(&cache, &data_dir.join(&stored.snapshot), &state);
+        if backup.state.is_some() {
+            state::cache_snapshot(&cache, &data_dir.join(&backup.snapshot), &snapshot_bytes);
         }
-        let pruned = match damage.is_empty() && stored.is_complete() {
-            true => prune::after_backup(&stored, &inventory, &reader, keep_days).await,
+        let pruned = match damage.is_empty() && backup.is_complete() {
+            true => prune::after_backup(&backup, &inventory, &reader, keep_days).await,
             false => Ok(0),
         };
         let pruned = pruned.with_context(|| {
             format!(
                 "backup {} was written, but older backups could not be deleted",
-                stored.id
+                backup.id
             )
         })?;
         let progress = inventory.progress();
         Ok(UploadReport {
-            stored,
+            stored: backup,
             uploaded: progress.uploaded_bytes,
             pruned,
             readings_unverified: progress.unverified,
@@ -153,18 +153,31 @@ impl Store {
         })
     }
 
+    #[doc(hidden)]
+    pub async fn make(
+        &self,
+        data_dir: &Path,
+        with_readings: bool,
+        keep_days: u32,
+        now_ms: u64,
+        nodes: &dyn RunningNodes,
+    ) -> anyhow::Result<UploadReport> {
+        self.create_backup(data_dir, with_readings, keep_days, now_ms, nodes)
+            .await
+    }
+
     /// Writes the backup's record. Deletes it again if a lifecycle rule or another node's pruning has meanwhile removed
     /// a required object.
-    async fn commit(&self, inventory: &Inventory<'_>, stored: &BackupRecord) -> anyhow::Result<()> {
-        inventory.put(&stored.key(), stored.to_json()?.into()).await?;
-        let mut needed: BTreeSet<String> = stored.prunable_keys().collect();
-        needed.extend((0..stored.bundles).map(|number| stored.bundle_key(number)));
+    async fn commit(&self, inventory: &Inventory<'_>, backup: &BackupRecord) -> anyhow::Result<()> {
+        inventory.put(&backup.key(), backup.to_json()?.into()).await?;
+        let mut needed: BTreeSet<String> = backup.prunable_keys().collect();
+        needed.extend((0..backup.bundles).map(|number| backup.bundle_key(number)));
         for kind in ["personal", "state", "tlog"] {
-            let listed = self.objects_under(&format!("{}/{kind}", stored.cluster)).await?;
+            let listed = self.objects_under(&format!("{}/{kind}", backup.cluster)).await?;
             needed.retain(|key| !listed.contains_key(key));
         }
         if let Some(key) = needed.first() {
-            self.delete(&stored.key()).await;
+            self.delete(&backup.key()).await;
             bail!("{key} was deleted from {} during the backup; run it again", self.url);
         }
         Ok(())
@@ -181,45 +194,45 @@ struct Source<'a> {
 }
 
 impl Source<'_> {
-    async fn add_log(&self, stored: &BackupRecord) -> anyhow::Result<()> {
-        for number in 0..stored.bundles {
-            let (path, key) = (self.reader.verified_bundle(number)?, stored.bundle_key(number));
+    async fn add_log(&self, backup: &BackupRecord) -> anyhow::Result<()> {
+        for number in 0..backup.bundles {
+            let (path, key) = (self.reader.verified_bundle_path(number)?, backup.bundle_key(number));
             let content = std::fs::read(self.data_dir.join(&path)).with_context(|| format!("reading {path}"))?;
             if self.previous.is_some_and(|previous| number < previous.bundles) {
-                self.inventory.expect_present(&key);
+                self.inventory.mark_lost_if_absent(&key);
             }
-            self.inventory.ensure(&key, content.into()).await?;
+            self.inventory.ensure_uploaded(&key, content.into()).await?;
         }
         Ok(())
     }
 
     /// Uploads the personal data and returns descriptions of any corruption. Spools new objects to disk first, because
     /// the node cannot finalize erasures while its personal data store is being read.
-    async fn add_personal(&self, stored: &mut BackupRecord) -> anyhow::Result<Vec<String>> {
+    async fn add_personal(&self, backup: &mut BackupRecord) -> anyhow::Result<Vec<String>> {
         let mut known = BTreeSet::new();
-        if let Some(previous) = self.previous.filter(|previous| previous.format == stored.format) {
+        if let Some(previous) = self.previous.filter(|previous| previous.format == backup.format) {
             for key in Vec::from_iter(previous.personal_keys()) {
-                if self.inventory.still_has(&key).await? {
+                if self.inventory.is_still_intact(&key).await? {
                     known.insert(key);
                 }
             }
         }
-        let spooling = || format!("spooling personal data in {} (TMPDIR)", std::env::temp_dir().display());
-        let (mut spool, mut spooled) = (tempfile::tempfile().with_context(spooling)?, Vec::new());
+        let spool_context = || format!("spooling personal data in {} (TMPDIR)", std::env::temp_dir().display());
+        let (mut spool, mut spooled) = (tempfile::tempfile().with_context(spool_context)?, Vec::new());
         let mut add = |content: &[u8]| {
             let digest = Digest::of(content).to_string();
-            if known.insert(stored.personal_key(&digest)) {
-                spool.write_all(content).with_context(spooling)?;
-                spooled.push((stored.personal_key(&digest), content.len()));
+            if known.insert(backup.personal_key(&digest)) {
+                spool.write_all(content).with_context(spool_context)?;
+                spooled.push((backup.personal_key(&digest), content.len()));
             }
             anyhow::Ok(digest)
         };
         let (mut packer, mut segments, mut parts) = (Packer::default(), Vec::new(), BTreeMap::new());
-        let (gap, damage) = personal::scan_store(self.data_dir, self.reader, |id, record| {
+        let (missing_records, damage) = personal::scan_store(self.data_dir, self.reader, |id, record| {
             if record.is_none() {
                 self.inventory.store.protection_mut().has_erasures = true;
             }
-            if stored.format == FORMAT_DELTAS
+            if backup.format == FORMAT_DELTAS
                 && let Some(segment) = packer.push(id, record.as_ref())
             {
                 segments.push(add(&segment)?);
@@ -229,30 +242,30 @@ impl Source<'_> {
         for segment in packer.tail() {
             segments.push(add(segment)?);
         }
-        if stored.format == FORMAT_FILES {
+        if backup.format == FORMAT_FILES {
             for part in personal::parts(self.data_dir)? {
                 let (name, part) = part?;
                 parts.insert(name, add(&part)?);
             }
         }
-        (stored.personal_gap, stored.segments, stored.personal) = (Some(gap), segments, parts);
-        spool.rewind().with_context(spooling)?;
+        (backup.personal_gap, backup.segments, backup.personal) = (Some(missing_records), segments, parts);
+        spool.rewind().with_context(spool_context)?;
         for (key, length) in spooled {
             let mut content = vec![0; length];
-            spool.read_exact(&mut content).with_context(spooling)?;
+            spool.read_exact(&mut content).with_context(spool_context)?;
             ensure!(
-                super::stored::matches_key(&key, &content),
+                super::backup_record::matches_digest_in_key(&key, &content),
                 "{}: the data changed; check that disk",
-                spooling()
+                spool_context()
             );
-            self.inventory.ensure(&key, content.into()).await?;
+            self.inventory.ensure_uploaded(&key, content.into()).await?;
         }
         Ok(damage)
     }
 
     async fn add_readings(
         &self,
-        stored: &mut BackupRecord,
+        backup: &mut BackupRecord,
         is_running: bool,
         nodes: &dyn RunningNodes,
     ) -> anyhow::Result<()> {
@@ -269,13 +282,14 @@ impl Source<'_> {
                 }),
             );
             for (inspection, digest) in required.difference(&new) {
-                self.inventory.expect_present(&stored.reading_key(*inspection, *digest));
+                self.inventory
+                    .mark_lost_if_absent(&backup.reading_key(*inspection, *digest));
             }
         }
-        let (record, local) = (&*stored, local.as_ref());
+        let (record, local) = (&*backup, local.as_ref());
         let upload = |(inspection, digest): (InspectionNo, Digest)| async move {
             let key = record.reading_key(inspection, digest);
-            if self.inventory.has(&key, digest).await? {
+            if self.inventory.is_intact(&key, digest).await? {
                 return Ok(None);
             }
             let content = match local.map(|local| local.get(digest)).transpose()?.flatten() {
@@ -293,25 +307,25 @@ impl Source<'_> {
             .buffered(CONCURRENT_TRANSFERS)
             .try_collect()
             .await?;
-        stored.missing = missing.into_iter().flatten().collect();
-        stored.readings_through = stored.log_size;
+        backup.missing = missing.into_iter().flatten().collect();
+        backup.readings_through = backup.log_size;
         Ok(())
     }
 }
 
 /// Returns a reader for the newest snapshot, its relative path and its bytes. Retries for a running node, which may
 /// replace the snapshot or still be writing its last bundle.
-async fn read_state(data_dir: &Path, is_running: bool) -> anyhow::Result<(HistoryReader, String, Bytes)> {
+async fn read_newest_snapshot(data_dir: &Path, is_running: bool) -> anyhow::Result<(HistoryReader, String, Bytes)> {
     let read = || {
         let name = newest_snapshot(data_dir)?;
         let state = std::fs::read(data_dir.join("snap").join(&name)).with_context(|| format!("reading snap/{name}"))?;
         let reader = open_history(data_dir)?;
         ensure!(
-            newest_snapshot(data_dir)? == name && reader.is_of_newest_snapshot(),
+            newest_snapshot(data_dir)? == name && reader.uses_newest_snapshot(),
             "snap/{name} is damaged, or was replaced while it was read"
         );
-        if let Some(last) = reader.bundles().checked_sub(1) {
-            reader.verified_bundle(last)?;
+        if let Some(last) = reader.bundle_count().checked_sub(1) {
+            reader.verified_bundle_path(last)?;
         }
         Ok((reader, format!("snap/{name}"), state.into()))
     };

@@ -38,7 +38,7 @@ enum LinkState {
 
 impl Faults {
     /// Connects to other nodes without encryption.
-    pub(crate) fn tcp(&self) -> Connector {
+    pub(crate) fn tcp_connector(&self) -> Connector {
         let mut tcp = HttpConnector::new();
         tcp.set_nodelay(true);
         tcp.set_keepalive(Some(TCP_KEEPALIVE));
@@ -72,14 +72,14 @@ impl Faults {
     /// Whether a drill requires treating `node`'s certificate as expired.
     pub(crate) fn is_certificate_expired(&self, node: Option<NodeId>) -> bool {
         self.trigger(|effect| {
-            matches!(effect, FaultEffect::CertificateOver(nodes) if is_among(node, nodes)).then_some(())
+            matches!(effect, FaultEffect::CertificateOver(nodes) if is_affected(node, nodes)).then_some(())
         })
         .is_some()
     }
 
     fn link_state(&self, node: Option<NodeId>) -> LinkState {
         let partitioned = self.trigger(|effect| {
-            matches!(effect, FaultEffect::CutOff(from) if is_among(node, from)).then_some(LinkState::Partitioned)
+            matches!(effect, FaultEffect::CutOff(from) if is_affected(node, from)).then_some(LinkState::Partitioned)
         });
         let slow = || {
             self.trigger(|effect| match effect {
@@ -92,7 +92,7 @@ impl Faults {
 }
 
 /// An empty list matches all nodes.
-fn is_among(node: Option<NodeId>, nodes: &[NodeId]) -> bool {
+fn is_affected(node: Option<NodeId>, nodes: &[NodeId]) -> bool {
     nodes.is_empty() || node.is_some_and(|node| nodes.contains(&node))
 }
 
@@ -157,7 +157,7 @@ impl AsyncRead for FaultyStream {
 
 impl AsyncWrite for FaultyStream {
     fn poll_write(mut self: Pin<&mut Self>, cx: &mut Context<'_>, buf: &[u8]) -> Poll<io::Result<usize>> {
-        if self.delayed.is_empty() && !self.faults.any() {
+        if self.delayed.is_empty() && !self.faults.any_active() {
             return Pin::new(&mut self.stream).poll_write(cx, buf);
         }
         if self.faults.is_certificate_expired(self.node) {
@@ -203,7 +203,7 @@ impl AsyncWrite for FaultyStream {
         cx: &mut Context<'_>,
         bufs: &[io::IoSlice<'_>],
     ) -> Poll<io::Result<usize>> {
-        if self.delayed.is_empty() && !self.faults.any() {
+        if self.delayed.is_empty() && !self.faults.any_active() {
             return Pin::new(&mut self.get_mut().stream).poll_write_vectored(cx, bufs);
         }
         let first = bufs.iter().find(|buf| !buf.is_empty()).map_or(&[][..], |buf| buf);
@@ -231,7 +231,7 @@ mod tests {
         let mut stream = FaultyStream::new(Box::new(local), Some(NodeId(2)), faults.clone());
         let delay = Duration::from_millis(300);
         let started = Instant::now();
-        faults.set(0, DRILL, FaultEffect::SlowLink(delay), delay);
+        faults.inject_or_renew(0, DRILL, FaultEffect::SlowLink(delay), delay);
         stream.write_all(b"slow").await.unwrap();
         let mut read = [0; 4];
         let (flushed, arrived) = tokio::join!(stream.flush(), remote.read_exact(&mut read));
@@ -239,7 +239,7 @@ mod tests {
         arrived.unwrap();
         assert_eq!((&read, started.elapsed() >= delay), (b"slow", true));
 
-        faults.set(0, DRILL, FaultEffect::CutOff(vec![NodeId(3)]), delay);
+        faults.inject_or_renew(0, DRILL, FaultEffect::CutOff(vec![NodeId(3)]), delay);
         let started = Instant::now();
         stream.write_all(b"free").await.unwrap();
         stream.flush().await.unwrap();
@@ -250,7 +250,7 @@ mod tests {
             "the partition affects a different node"
         );
 
-        faults.set(0, DRILL, FaultEffect::CutOff(Vec::new()), delay);
+        faults.inject_or_renew(0, DRILL, FaultEffect::CutOff(Vec::new()), delay);
         stream.write_all(b"cut!").await.unwrap();
         stream.flush().await.unwrap();
         remote.read_exact(&mut read).await.unwrap();

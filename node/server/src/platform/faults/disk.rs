@@ -12,11 +12,16 @@ use super::{FaultEffect, Faults, process};
 
 impl Faults {
     /// Wraps `disk` with fault injection.
-    pub fn disk(&self, disk: Arc<dyn Disk>) -> Arc<dyn Disk> {
+    pub fn wrap_disk(&self, disk: Arc<dyn Disk>) -> Arc<dyn Disk> {
         Arc::new(FaultyDisk {
             disk,
             faults: self.clone(),
         })
+    }
+
+    #[doc(hidden)]
+    pub fn disk(&self, disk: Arc<dyn Disk>) -> Arc<dyn Disk> {
+        self.wrap_disk(disk)
     }
 
     /// Applies any injected delay or error to a sync. Written data is never corrupted.
@@ -121,7 +126,7 @@ impl Disk for FaultyDisk {
 
     fn space(&self, dir: &Path) -> io::Result<(u64, u64)> {
         let (free, total) = self.disk.space(dir)?;
-        Ok((if self.faults.is_full() { 0 } else { free }, total))
+        Ok((if self.faults.is_disk_full() { 0 } else { free }, total))
     }
 }
 

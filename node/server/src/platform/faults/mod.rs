@@ -32,7 +32,7 @@ use tokio_util::sync::CancellationToken;
 pub use self::PROCESS_FAULT_DELAY as ANSWERED;
 pub use self::process::{PROCESS_FAULT_DELAY, is_supervised};
 use crate::clock::WallClock;
-use crate::platform::{DiskSpaceFn, Space};
+use crate::platform::{DiskSpace, DiskSpaceFn};
 
 /// The maximum duration of a fault, unless it is renewed.
 pub const MAX_FAULT_DURATION: Duration = Duration::from_secs(60);
@@ -131,23 +131,23 @@ impl Faults {
 
     /// Injects a fault if `number` is 0, and otherwise renews that fault. Returns the fault's number, or `None` if the
     /// fault to renew has already ended.
-    pub fn set(&self, number: u64, drill: EntryNo, harm: FaultEffect, duration: Duration) -> Option<u64> {
+    pub fn inject_or_renew(&self, number: u64, drill: EntryNo, effect: FaultEffect, duration: Duration) -> Option<u64> {
         let now = Instant::now();
         let mut faults = self.faults();
-        let ends = now + duration;
+        let expires_at = now + duration;
         if number != 0 {
             let existing = faults
                 .iter_mut()
                 .find(|fault| fault.number == number && fault.drill == drill && fault.ends > now)?;
-            existing.ends = ends;
+            existing.ends = expires_at;
             return Some(number);
         }
         let number = self.inner.last_number.fetch_add(1, Ordering::Relaxed) + 1;
         if faults.len() == MAX_FAULT_HISTORY {
             faults.remove(0);
         }
-        tracing::warn!(?harm, seconds = duration.as_secs_f64(), %drill, "drill: injecting a fault into this node");
-        match harm {
+        tracing::warn!(harm = ?effect, seconds = duration.as_secs_f64(), %drill, "drill: injecting a fault into this node");
+        match effect {
             FaultEffect::Stall => {
                 let faults = self.clone();
                 process::stall(duration, move || faults.record_trigger(number));
@@ -160,11 +160,16 @@ impl Faults {
             number,
             drill,
             touched: 0,
-            harm,
-            ends,
+            harm: effect,
+            ends: expires_at,
         });
         self.inner.any_active.store(true, Ordering::Release);
         Some(number)
+    }
+
+    #[doc(hidden)]
+    pub fn set(&self, number: u64, drill: EntryNo, effect: FaultEffect, duration: Duration) -> Option<u64> {
+        self.inject_or_renew(number, drill, effect, duration)
     }
 
     fn record_trigger(&self, number: u64) {
@@ -174,11 +179,16 @@ impl Faults {
     }
 
     /// Ends all faults and marks `drill` as stopped, so that it injects no more. Returns the number of faults ended.
-    pub fn stop(&self, drill: Option<EntryNo>) -> u32 {
+    pub fn stop_drill(&self, drill: Option<EntryNo>) -> u32 {
         if let Some(drill) = drill {
             self.inner.stopped_drill.store(drill.0, Ordering::Release);
         }
-        self.end(None)
+        self.end_all_except(None)
+    }
+
+    #[doc(hidden)]
+    pub fn stop(&self, drill: Option<EntryNo>) -> u32 {
+        self.stop_drill(drill)
     }
 
     /// Whether `drill` was stopped on this node.
@@ -188,7 +198,7 @@ impl Faults {
     }
 
     /// Ends all faults except those of the drill `except`. Returns the number of faults ended.
-    pub fn end(&self, except: Option<EntryNo>) -> u32 {
+    pub fn end_all_except(&self, except: Option<EntryNo>) -> u32 {
         let now = Instant::now();
         let mut faults = self.faults();
         let ended = faults
@@ -201,21 +211,26 @@ impl Faults {
         u32::try_from(count).unwrap_or(u32::MAX)
     }
 
+    #[doc(hidden)]
+    pub fn end(&self, except: Option<EntryNo>) -> u32 {
+        self.end_all_except(except)
+    }
+
     /// Ends the faults of drills that have finished according to the ledger, until `stop` is cancelled.
     pub(crate) async fn clear_finished_drills(self, consensus: Consensus, stop: CancellationToken) {
         while tokio::time::timeout(DRILL_POLL_INTERVAL, stop.cancelled())
             .await
             .is_err()
         {
-            if self.any() {
-                let drill = consensus.peek(|ledger| ledger.drill(ledger.now()).map(|drill| drill.entry));
-                self.end(drill);
+            if self.any_active() {
+                let drill = consensus.with_ledger(|ledger| ledger.drill(ledger.now()).map(|drill| drill.entry));
+                self.end_all_except(drill);
             }
         }
     }
 
     /// Whether any fault is active.
-    pub fn any(&self) -> bool {
+    pub fn any_active(&self) -> bool {
         if !self.inner.any_active.load(Ordering::Acquire) {
             return false;
         }
@@ -227,6 +242,11 @@ impl Faults {
         any
     }
 
+    #[doc(hidden)]
+    pub fn any(&self) -> bool {
+        self.any_active()
+    }
+
     /// Returns the active and recent faults, oldest first.
     pub fn list(&self) -> Vec<Fault> {
         self.faults().clone()
@@ -234,7 +254,7 @@ impl Faults {
 
     /// Returns the result of `select` for the first active fault that it matches, and counts that fault as triggered.
     fn trigger<T>(&self, select: impl Fn(&FaultEffect) -> Option<T>) -> Option<T> {
-        if !self.any() {
+        if !self.any_active() {
             return None;
         }
         let now = Instant::now();
@@ -247,7 +267,7 @@ impl Faults {
     }
 
     /// Wraps a clock so that drills can skew it.
-    pub fn wall(&self, clock: WallClock) -> WallClock {
+    pub fn wrap_clock(&self, clock: WallClock) -> WallClock {
         let faults = self.clone();
         Arc::new(move || {
             let skew_ms = faults.trigger(|effect| match effect {
@@ -258,19 +278,29 @@ impl Faults {
         })
     }
 
+    #[doc(hidden)]
+    pub fn wall(&self, clock: WallClock) -> WallClock {
+        self.wrap_clock(clock)
+    }
+
     /// Wraps a disk space function so that drills can report the disk as full.
-    pub fn space(&self, real_space: DiskSpaceFn) -> DiskSpaceFn {
+    pub fn wrap_disk_space(&self, real_space: DiskSpaceFn) -> DiskSpaceFn {
         let faults = self.clone();
         Arc::new(move |dir: &Path| {
             let space = real_space(dir);
-            match faults.is_full() {
-                true => Space { free: 0, ..space },
+            match faults.is_disk_full() {
+                true => DiskSpace { free: 0, ..space },
                 false => space,
             }
         })
     }
 
-    fn is_full(&self) -> bool {
+    #[doc(hidden)]
+    pub fn space(&self, real_space: DiskSpaceFn) -> DiskSpaceFn {
+        self.wrap_disk_space(real_space)
+    }
+
+    fn is_disk_full(&self) -> bool {
         self.trigger(|effect| (*effect == FaultEffect::FullDisk).then_some(()))
             .is_some()
     }
@@ -286,12 +316,14 @@ mod tests {
     #[tokio::test(start_paused = true)]
     async fn clock_skew_lasts_until_it_expires_or_is_cancelled() {
         let faults = Faults::default();
-        let wall = faults.wall(Arc::new(|| 100_000));
-        let number = faults.set(0, DRILL, FaultEffect::ClockOff(-5_000), SECOND).unwrap();
+        let wall = faults.wrap_clock(Arc::new(|| 100_000));
+        let number = faults
+            .inject_or_renew(0, DRILL, FaultEffect::ClockOff(-5_000), SECOND)
+            .unwrap();
         assert_eq!(wall(), 95_000);
         tokio::time::advance(SECOND / 2).await;
         assert_eq!(
-            faults.set(number, DRILL, FaultEffect::ClockOff(-5_000), SECOND),
+            faults.inject_or_renew(number, DRILL, FaultEffect::ClockOff(-5_000), SECOND),
             Some(number)
         );
         tokio::time::advance(SECOND / 2 + SECOND / 4).await;
@@ -299,25 +331,25 @@ mod tests {
         tokio::time::advance(SECOND).await;
         assert_eq!(wall(), 100_000);
         assert_eq!(
-            faults.set(number, DRILL, FaultEffect::ClockOff(-5_000), SECOND),
+            faults.inject_or_renew(number, DRILL, FaultEffect::ClockOff(-5_000), SECOND),
             None,
             "an expired fault cannot be renewed"
         );
 
-        faults.set(0, DRILL, FaultEffect::ClockOff(1), SECOND);
-        assert_eq!((faults.end(Some(DRILL)), wall()), (0, 100_001));
-        assert_eq!((faults.end(None), wall()), (1, 100_000));
-        let touched: Vec<u64> = faults.list().iter().map(|fault| fault.touched).collect();
-        assert_eq!(touched, [2, 1]);
+        faults.inject_or_renew(0, DRILL, FaultEffect::ClockOff(1), SECOND);
+        assert_eq!((faults.end_all_except(Some(DRILL)), wall()), (0, 100_001));
+        assert_eq!((faults.end_all_except(None), wall()), (1, 100_000));
+        let trigger_counts: Vec<u64> = faults.list().iter().map(|fault| fault.touched).collect();
+        assert_eq!(trigger_counts, [2, 1]);
     }
 
     #[tokio::test]
     async fn full_disk_fault_reports_no_free_space() {
         let faults = Faults::default();
-        let half = Space { free: 5, total: 10 };
-        let space = faults.space(Arc::new(move |_| half));
+        let half = DiskSpace { free: 5, total: 10 };
+        let space = faults.wrap_disk_space(Arc::new(move |_| half));
         assert_eq!(space(Path::new("/")), half);
-        faults.set(0, DRILL, FaultEffect::FullDisk, SECOND);
-        assert_eq!(space(Path::new("/")), Space { free: 0, total: 10 });
+        faults.inject_or_renew(0, DRILL, FaultEffect::FullDisk, SECOND);
+        assert_eq!(space(Path::new("/")), DiskSpace { free: 0, total: 10 });
     }
 }

@@ -8,7 +8,7 @@ use portcullis_domain::id::{Digest, InspectionNo, ListName};
 use portcullis_domain::inspection::Inspection;
 use portcullis_domain::ledger::Ledger;
 use portcullis_domain::packed::PackedManifest;
-use portcullis_domain::selection::Inputs;
+use portcullis_domain::selection::SelectionInputs;
 use portcullis_domain::sharing::Partner;
 use tokio::sync::{Notify, watch};
 use tokio::time::{Instant, timeout_at};
@@ -25,11 +25,11 @@ pub(super) struct Problem {
     pub(super) detail: String,
 }
 
-pub(super) struct Link {
+pub(super) struct PartnerLink {
     pub(super) name: ListName,
     pub(super) partner: Partner,
     /// How long a new container waits for a result.
-    pub(super) wait: Duration,
+    pub(super) max_wait: Duration,
     /// Wakes waiting queries when results arrive or the session fails.
     state: watch::Sender<State>,
     pub(super) queued: Notify,
@@ -52,8 +52,8 @@ struct State {
     needs_recheck: bool,
 }
 
-impl Link {
-    pub(super) fn new(name: ListName, partner: Partner, wait: Duration) -> Self {
+impl PartnerLink {
+    pub(super) fn new(name: ListName, partner: Partner, max_wait: Duration) -> Self {
         let problem = Problem {
             cause: "it is unreachable",
             detail: "no response yet".to_owned(),
@@ -61,7 +61,7 @@ impl Link {
         Self {
             name,
             partner,
-            wait,
+            max_wait,
             state: watch::Sender::new(State {
                 problem: Some((Instant::now(), problem)),
                 ..State::default()
@@ -98,7 +98,7 @@ impl Link {
     }
 
     /// Records this partner as unchecked in `inputs`, and schedules a recheck.
-    pub(super) fn mark_unchecked(&self, inputs: &mut Inputs) {
+    pub(super) fn mark_unchecked(&self, inputs: &mut SelectionInputs) {
         inputs.unchecked.push(self.name.clone());
         self.update_silently(|state| state.needs_recheck = true);
     }
@@ -139,7 +139,7 @@ impl Link {
     }
 
     /// Returns up to `limit` queued identifiers. They stay queued until their results are recorded.
-    pub(super) fn batch(&self, limit: usize) -> Vec<String> {
+    pub(super) fn peek_batch(&self, limit: usize) -> Vec<String> {
         self.state.borrow().queue.iter().take(limit).cloned().collect()
     }
 
@@ -182,7 +182,7 @@ impl State {
             match self.results.get(&Digest::of(identifier.as_bytes())) {
                 Some(result) => listed.push(*result),
                 None if !failing && self.queue.len() < MAX_QUEUED_IDENTIFIERS => {
-                    drop(self.queue.insert(identifier.clone()))
+                    self.queue.insert(identifier.clone());
                 }
                 None => {}
             }
@@ -200,12 +200,12 @@ mod tests {
     const WAIT: Duration = Duration::from_secs(2);
     const EDITION: Digest = Digest([1; 32]);
 
-    fn link() -> Link {
+    fn link() -> PartnerLink {
         let partner = Partner {
             share: "north".parse().unwrap(),
             key: [0; 32],
         };
-        let link = Link::new("customs".parse().unwrap(), partner, WAIT);
+        let link = PartnerLink::new("customs".parse().unwrap(), partner, WAIT);
         link.begin_edition(EDITION);
         link.record_results(&[], &[]);
         link
@@ -220,8 +220,8 @@ mod tests {
         let (link, first, second) = (link(), ids(&["A", "T"]), ids(&["B", "T"]));
         let session = async {
             link.queued.notified().await;
-            assert_eq!(link.batch(10), ["A", "B", "T"]);
-            link.record_results(&link.batch(10), &[false, true, false]);
+            assert_eq!(link.peek_batch(10), ["A", "B", "T"]);
+            link.record_results(&link.peek_batch(10), &[false, true, false]);
         };
         let (a, b, ()) = tokio::join!(biased; link.query(&first, WAIT), link.query(&second, WAIT), session);
         assert_eq!([a.unwrap().1, b.unwrap().1], [[false, false], [true, false]]);
@@ -235,10 +235,10 @@ mod tests {
         let link = link();
         assert_eq!(link.query(&ids(&["A"]), WAIT).await, None);
         assert_eq!(link.query(&ids(&["B"]), WAIT).now_or_never(), Some(None));
-        link.mark_unchecked(&mut Inputs::default());
-        link.record_results(&link.batch(1), &[false]);
+        link.mark_unchecked(&mut SelectionInputs::default());
+        link.record_results(&link.peek_batch(1), &[false]);
         assert!(!link.take_recheck(), "B is still queued");
-        link.record_results(&link.batch(1), &[true]);
+        link.record_results(&link.peek_batch(1), &[true]);
         assert_eq!([link.take_recheck(), link.take_recheck()], [true, false]);
         assert_eq!(link.query(&ids(&["B"]), WAIT).await, Some((EDITION, vec![true])));
     }

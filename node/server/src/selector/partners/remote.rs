@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use hyper_util::rt::TokioIo;
 use portcullis_config::PartnerSection;
-use portcullis_identity::{AnonymousClient, Files, NameRule};
+use portcullis_identity::{AnonymousClient, IdentityFiles, NameRule};
 use portcullis_proto::v1::sharing_service_client::SharingServiceClient;
 use portcullis_sharing::{IDENTIFIERS_MAX, TAG_BYTES};
 use portcullis_transfer::{Activity, PacedChannel};
@@ -59,7 +59,7 @@ fn tls_client(section: &PartnerSection, data_dir: &Path) -> Result<Option<Anonym
     let Some(certificate) = section.certificate.clone() else {
         return Ok(None);
     };
-    let files = Files {
+    let files = IdentityFiles {
         certificate,
         key: section.key.clone(),
         authorities: section.authorities.clone(),
@@ -71,7 +71,7 @@ fn tls_client(section: &PartnerSection, data_dir: &Path) -> Result<Option<Anonym
     });
     let saved = data_dir.join(format!("revocation-lists-{}.der", section.name));
     let tls =
-        AnonymousClient::with_certificate_and_saved_lists(&files, Some(&saved)).map_err(|error| error.to_string())?;
+        AnonymousClient::with_certificate_and_saved_crls(&files, Some(&saved)).map_err(|error| error.to_string())?;
     Ok(Some(tls.with_rules(rules.collect())))
 }
 

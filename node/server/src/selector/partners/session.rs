@@ -17,9 +17,9 @@ use portcullis_wire::status::WriteFailure;
 use tokio::time::{Instant, sleep, timeout_at};
 use tonic::{Code, Status};
 
-use super::link::{Link, Problem};
+use super::link::{PartnerLink, Problem};
 use super::remote::{self, Client};
-use crate::selector::Lists;
+use crate::selector::WatchListIndexes;
 
 /// How often to poll for a new edition and to retry unchecked inspections.
 const POLL_INTERVAL: Duration = Duration::from_secs(3);
@@ -29,14 +29,19 @@ const UNREACHABLE: &str = "it is unreachable";
 const QUOTA_EXHAUSTED: &str = "today's quota is spent; ask the partner to raise it";
 
 struct Session {
-    link: Arc<Link>,
-    lists: Lists,
+    link: Arc<PartnerLink>,
+    lists: WatchListIndexes,
     edition: Option<VerifiedEdition>,
     /// Failed connections since the last success.
     failures: usize,
 }
 
-pub(super) async fn run(link: Arc<Link>, section: Option<PartnerSection>, lists: Lists, data_dir: PathBuf) {
+pub(super) async fn run(
+    link: Arc<PartnerLink>,
+    section: Option<PartnerSection>,
+    lists: WatchListIndexes,
+    data_dir: PathBuf,
+) {
     let Some(section) = section else {
         link.record_failure(Problem {
             cause: "the leader's configuration has no entry for it",
@@ -80,34 +85,34 @@ impl Session {
     /// Uses one connection until it fails.
     async fn serve(&mut self, mut client: Client) -> Result<Infallible, Problem> {
         loop {
-            let mut remaining = self.refresh(&mut client).await?;
-            if remaining == 0 {
+            let mut remaining_quota = self.refresh_edition(&mut client).await?;
+            if remaining_quota == 0 {
                 return Err(Problem {
                     cause: QUOTA_EXHAUSTED,
                     detail: "it renews at midnight UTC".to_owned(),
                 });
             }
             let next_poll = Instant::now() + POLL_INTERVAL;
-            while remaining > 0 && Instant::now() < next_poll {
-                let batch = self.link.batch(remaining.min(BATCH_MAX));
+            while remaining_quota > 0 && Instant::now() < next_poll {
+                let batch = self.link.peek_batch(remaining_quota.min(BATCH_MAX));
                 let Some(listed) = self.query(&mut client, &batch).await? else {
                     break;
                 };
                 self.link.record_results(&batch, &listed);
-                (remaining, self.failures) = (remaining - batch.len(), 0);
+                (remaining_quota, self.failures) = (remaining_quota - batch.len(), 0);
                 if batch.is_empty() {
                     let _ = timeout_at(next_poll, self.link.queued.notified()).await;
                 }
             }
             if self.link.take_recheck() {
-                self.lists.recheck();
+                self.lists.request_recheck();
             }
         }
     }
 
     /// Gets a new edition if there is one, and returns the remaining quota.
-    async fn refresh(&mut self, client: &mut Client) -> Result<usize, Problem> {
-        let known = self.edition.as_ref().map(|current| current.public().to_vec());
+    async fn refresh_edition(&mut self, client: &mut Client) -> Result<usize, Problem> {
+        let known = self.edition.as_ref().map(|current| current.public_key().to_vec());
         let request = pb::GetEditionRequest {
             share: self.link.partner.share.to_string(),
             known_edition: known.clone().unwrap_or_default().into(),
@@ -121,9 +126,9 @@ impl Session {
             let pinned = &self.link.partner.key;
             let verify = || VerifiedEdition::new(pinned, &response.edition, &response.tags, &response.signature);
             let edition = block_in_place(verify).map_err(verification_problem)?;
-            self.link.begin_edition(Digest(edition.public()));
+            self.link.begin_edition(Digest(edition.public_key()));
             self.edition = Some(edition);
-            self.lists.recheck();
+            self.lists.request_recheck();
         }
         Ok(response.remaining as usize)
     }
@@ -135,7 +140,7 @@ impl Session {
         };
         let (query, public) = (
             block_in_place(|| Query::new(batch)).map_err(verification_problem)?,
-            edition.public(),
+            edition.public_key(),
         );
         let request = pb::EvaluateBlindedRequest {
             share: self.link.partner.share.to_string(),
@@ -149,8 +154,8 @@ impl Session {
                 .map(Some)
                 .map_err(verification_problem),
             Err(status) if has_reason(&status, RefusalReason::StalePlan) => {
-                self.refresh(client).await?;
-                let replaced = self.edition.as_ref().is_some_and(|new| new.public() != public);
+                self.refresh_edition(client).await?;
+                let replaced = self.edition.as_ref().is_some_and(|new| new.public_key() != public);
                 replaced.then_some(None).ok_or_else(|| problem_from_status(status))
             }
             Err(status) => Err(problem_from_status(status)),

@@ -19,7 +19,7 @@ const MAX_ATTEMPTS: usize = 4;
 pub(super) async fn signer(core: &Core) -> Result<(Arc<View>, Signer), Status> {
     let mut missing = None;
     for _ in 0..MAX_ATTEMPTS {
-        let view = core.confirmed_view().await?;
+        let view = core.quorum_view().await?;
         if view.ledger.cluster().is_none() {
             break;
         }
@@ -50,7 +50,7 @@ pub(super) async fn signer(core: &Core) -> Result<(Arc<View>, Signer), Status> {
 async fn read_secret(core: &Core, key: &LogKey) -> Result<Option<Signer>, Status> {
     let seed = core.personal.get(key.secret).await?.found();
     let signer = seed.and_then(|seed| Some(Signer::new(origin(key.cluster), seed.try_into().ok()?)));
-    Ok(signer.filter(|signer| signer.verifier().public() == key.public))
+    Ok(signer.filter(|signer| signer.verifier().public_key() == key.public))
 }
 
 /// Stores a new secret on a quorum, logs its public key, and erases the previous secret.
@@ -58,7 +58,7 @@ async fn create(core: &Core, previous: Option<&LogKey>, endorser: Option<Signer>
     let seed: [u8; 32] = rand::random();
     let key = Signer::new(origin(core.cluster), seed).verifier();
     let command = ClusterCommand::SetLogKey {
-        public: key.public(),
+        public: key.public_key(),
         secret: core.personal.put(Kind::LogKey, seed.to_vec()).await?,
         endorsement: endorser.map(|old| Endorsement::sign(&old, key).signature),
         replaces: previous.map(|old| old.public),

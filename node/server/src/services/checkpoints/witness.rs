@@ -23,7 +23,7 @@ pub(super) struct Witness {
     client: Result<Client, String>,
     /// The last log size that this node saw the witness cosign. Not persisted, because the witness responds to a wrong
     /// size with the correct one.
-    size: AtomicU64,
+    last_cosigned_size: AtomicU64,
 }
 
 /// The reason a witness did not cosign.
@@ -58,7 +58,7 @@ impl Witness {
         Self {
             config: config.clone(),
             client: build_client(config),
-            size: AtomicU64::new(0),
+            last_cosigned_size: AtomicU64::new(0),
         }
     }
 
@@ -77,11 +77,11 @@ impl Witness {
         let local_error =
             |status: tonic::Status| CosignError::Unreachable(format!("this node failed: {}", status.message()));
         let size = checkpoint.checkpoint().size;
-        let mut old = self.size.load(Ordering::Relaxed);
+        let mut old = self.last_cosigned_size.load(Ordering::Relaxed);
         for _ in 0..MAX_ATTEMPTS {
             if old > size {
-                let ours = core.confirmed_view().await.map_err(local_error)?.log_size;
-                return Err(match old > ours {
+                let local_size = core.quorum_view().await.map_err(local_error)?.log_size;
+                return Err(match old > local_size {
                     true => CosignError::Refused(format!(
                         "it has cosigned {old} entries, more than this log has; the log was rolled back or forked"
                     )),
@@ -96,12 +96,12 @@ impl Witness {
             let (status, body) = self.post(request.to_string()).await?;
             match parse_response(status, &body, checkpoint, &self.config.key)? {
                 Response::Cosigned(signature) => {
-                    self.size.store(size, Ordering::Relaxed);
+                    self.last_cosigned_size.store(size, Ordering::Relaxed);
                     return Ok(signature);
                 }
                 // In protocol version 1.0, this means a different root hash at the same size.
-                Response::Conflict(theirs) if theirs == old => return Err(inconsistent()),
-                Response::Conflict(theirs) => old = theirs,
+                Response::Conflict(witness_size) if witness_size == old => return Err(inconsistent_log_error()),
+                Response::Conflict(witness_size) => old = witness_size,
             }
         }
         Err(CosignError::Unreachable("its size keeps changing".to_owned()))
@@ -142,7 +142,7 @@ fn build_client(config: &WitnessSection) -> Result<Client, String> {
     builder.build().map_err(|error| error.to_string())
 }
 
-fn inconsistent() -> CosignError {
+fn inconsistent_log_error() -> CosignError {
     CosignError::Refused(
         "this log is inconsistent with one that it cosigned before; the log was rewritten or forked".to_owned(),
     )
@@ -179,7 +179,7 @@ fn parse_response(
         404 => Err(refused(
             "it does not know this log (404); check witnesses.url, and give its operator the output of `portcullis log key`",
         )),
-        422 => Err(inconsistent()),
+        422 => Err(inconsistent_log_error()),
         408 | 429 | 500.. => Err(CosignError::Unreachable(format!("it responded with status {status}"))),
         _ => Err(CosignError::Refused(format!("it responded with status {status}"))),
     }

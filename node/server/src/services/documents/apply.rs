@@ -15,7 +15,7 @@ use portcullis_domain::version::Rule;
 use portcullis_personal::Record;
 use portcullis_proto::v1 as pb;
 use portcullis_wire::context::Context;
-use portcullis_wire::document::{Submission, decline, record_step};
+use portcullis_wire::document::{Submission, mark_declined, record_step_outcome};
 use portcullis_wire::status::{self, WriteFailure};
 use tokio::time::timeout;
 use tonic::Status;
@@ -23,14 +23,14 @@ use tonic::Status;
 use super::omitted::cancel_omitted;
 use super::read::{Item, Message};
 use super::refusals::Refusals;
-use crate::actor_ports::unstamped;
+use crate::actor_ports::command_without_timestamp;
 use crate::services::{Core, RpcContext, write_error_status};
 
 /// Maximum commands in flight per document. Lane commands can commit between batches.
 const BATCH_SIZE: usize = 256;
 
 /// One attempt to apply a document.
-pub(super) struct Attempt<'a> {
+pub(super) struct ApplyAttempt<'a> {
     pub(super) core: &'a Core,
     pub(super) rpc: &'a RpcContext,
     pub(super) submission: &'a Submission,
@@ -43,17 +43,17 @@ pub(super) struct Attempt<'a> {
     /// names in it.
     pub(super) is_readable: bool,
     /// Whether `original` and `names` have been stored on a quorum.
-    pub(super) stored: bool,
+    pub(super) is_original_stored: bool,
 }
 
 type Step<'a> = (RequestId, &'a mut Item);
 
-impl Attempt<'_> {
+impl ApplyAttempt<'_> {
     /// Applies the messages and fills in each item's result. After an error, any part of the document may have been
     /// applied.
     pub(super) async fn apply(&mut self, messages: &mut [Message]) -> Result<(), Status> {
-        let only = self.submission.only.as_ref().map_or("", EquipmentId::as_str);
-        let end = self.step_request_id(&format!("end {only}"))?;
+        let container_filter = self.submission.only.as_ref().map_or("", EquipmentId::as_str);
+        let end = self.step_request_id(&format!("end {container_filter}"))?;
         let already_completed = self.ledger.document_outcome(&end).is_some();
         let listed: Vec<usize> = messages.iter().map(|message| message.items.len()).collect();
         block_in_place(|| cancel_omitted(messages, self.original.id(), self.ledger));
@@ -70,7 +70,7 @@ impl Attempt<'_> {
                 && message.supersedes.is_some()
                 && message.header.function() == pb::MessageFunction::Cancellation
             {
-                self.check_matched(number, message).await?;
+                self.check_cancellation_matches(number, message).await?;
             }
         }
         let mut steps: Vec<Step<'_>> = Vec::new();
@@ -100,8 +100,8 @@ impl Attempt<'_> {
         mut refusals: Refusals,
         already_completed: bool,
     ) -> Result<(), Status> {
-        let is_recorded = self.ledger.is_rule_active(Rule::ReportsAreReconciled) && !self.submission.simulated;
-        let Some(summary) = refusals.summary().filter(|_| is_recorded) else {
+        let should_record = self.ledger.is_rule_active(Rule::ReportsAreReconciled) && !self.submission.simulated;
+        let Some(summary) = refusals.summary().filter(|_| should_record) else {
             return Ok(());
         };
         let id = self.step_request_id(&format!("refused {summary}"))?;
@@ -138,7 +138,7 @@ impl Attempt<'_> {
                 Err(_) => "a batch timed out".to_owned(),
             };
             let done = number * BATCH_SIZE;
-            return Err(status::unknown(&format!(
+            return Err(status::outcome_unknown(&format!(
                 "{done} of {total} containers are applied so far ({detail})"
             )));
         }
@@ -147,7 +147,7 @@ impl Attempt<'_> {
 
     /// Refuses a cancellation that matches no container. Otherwise writes a marker, so that a retry can detect that the
     /// first attempt matched.
-    async fn check_matched(&self, number: usize, message: &mut Message) -> Result<(), Status> {
+    async fn check_cancellation_matches(&self, number: usize, message: &mut Message) -> Result<(), Status> {
         let marker = self.step_request_id(&format!("matched {number}"))?;
         if self.ledger.document_outcome(&marker).is_some() {
             return Ok(());
@@ -162,15 +162,15 @@ impl Attempt<'_> {
     }
 
     async fn apply_batch(&mut self, batch: &mut [Step<'_>], already_completed: bool) -> Result<(), Status> {
-        let (mut commands, mut results, mut permitted) = (Vec::new(), Vec::new(), String::new());
+        let (mut commands, mut results, mut authorized_ids) = (Vec::new(), Vec::new(), String::new());
         for (id, item) in batch.iter_mut() {
-            let declares = matches!(item.command, Some(DocumentCommand::Declare { .. }));
+            let is_declaration = matches!(item.command, Some(DocumentCommand::Declare { .. }));
             item.proposed = true;
             if let Some(DocumentCommand::Declare { announcement, .. }) = &item.command {
                 item.content = Some(announcement.manifest.clone());
             }
             if let Some(outcome) = self.ledger.document_outcome(id) {
-                record_step(&mut item.result, &outcome, self.begin_command, declares);
+                record_step_outcome(&mut item.result, &outcome, self.begin_command, is_declaration);
                 self.note_ignored_options(&mut item.result);
             } else if let Some(command) = item.command.take() {
                 let mut command = self.command(id.clone(), command);
@@ -179,24 +179,24 @@ impl Attempt<'_> {
                     continue;
                 }
                 commands.push(command);
-                results.push((&mut item.result, declares));
+                results.push((&mut item.result, is_declaration));
             }
-            permitted.push_str(id.as_str());
+            authorized_ids.push_str(id.as_str());
         }
         let has_new_commands = !commands.is_empty();
         if has_new_commands {
-            self.store().await?;
-            for ((result, declares), outcome) in results.into_iter().zip(self.propose(commands).await?) {
+            self.store_original().await?;
+            for ((result, is_declaration), outcome) in results.into_iter().zip(self.propose(commands).await?) {
                 match outcome {
-                    Ok(outcome) => record_step(result, &outcome, self.begin_command, declares),
+                    Ok(outcome) => record_step_outcome(result, &outcome, self.begin_command, is_declaration),
                     Err(error) if is_permanent(&error) => refuse(result, &write_error_status(&error)),
                     Err(error) => return Err(write_error_status(&error)),
                 }
             }
         }
-        let id = self.step_request_id(&format!("store {permitted}"))?;
+        let id = self.step_request_id(&format!("store {authorized_ids}"))?;
         if self.ledger.document_outcome(&id).is_some() {
-            self.stored = true;
+            self.is_original_stored = true;
             return Ok(());
         }
         let applied = batch.iter().map(|(_, item)| &item.result);
@@ -218,7 +218,7 @@ impl Attempt<'_> {
             names: self.names.as_ref().map(|names| names.id()),
             inspections: inspections.into_iter().collect(),
         };
-        self.store().await?;
+        self.store_original().await?;
         self.write(id, DocumentCommand::Store(document)).await
     }
 
@@ -235,22 +235,23 @@ impl Attempt<'_> {
         (0..commands.len())
             .find_map(|index| sealed.refusal(index))
             .map_or(Ok(()), Err)?;
-        let stamp = |command| unstamped(CommandBody::External(command), self.rpc.traceparent.clone());
-        let (count, commands) = (commands.len(), commands.into_iter().map(stamp).collect());
+        let to_proposal =
+            |command| command_without_timestamp(CommandBody::External(command), self.rpc.traceparent.clone());
+        let (count, commands) = (commands.len(), commands.into_iter().map(to_proposal).collect());
         let outcomes = consensus.propose_within(commands, self.rpc.timeout).await;
         if outcomes.len() < count {
-            return Err(status::unknown("the node is stopping"));
+            return Err(status::outcome_unknown("the node is stopping"));
         } else if outcomes.iter().all(Result::is_ok) {
             sealed.unpin();
         }
         Ok(outcomes)
     }
 
-    async fn store(&mut self) -> Result<(), Status> {
-        if !self.stored && self.is_readable {
+    async fn store_original(&mut self) -> Result<(), Status> {
+        if !self.is_original_stored && self.is_readable {
             let records = [Arc::clone(&self.original)].into_iter().chain(self.names.clone());
             self.core.personal.store(records.collect()).await?;
-            self.stored = true;
+            self.is_original_stored = true;
         }
         Ok(())
     }
@@ -259,7 +260,7 @@ impl Attempt<'_> {
         let written = self.core.write(self.command(id, command), self.rpc).await;
         written
             .map(drop)
-            .map_err(|error| status::unknown(&format!("the document is partly applied ({})", error.message())))
+            .map_err(|error| status::outcome_unknown(&format!("the document is partly applied ({})", error.message())))
     }
 
     /// Lists in `unchanged_fields` the time and priority options that were ignored because the container is a
@@ -331,5 +332,5 @@ fn refuse(result: &mut pb::ContainerResult, error: &Status) {
         .message()
         .trim_start_matches(reason.as_str())
         .trim_start_matches([':', ' ']);
-    decline(result, pb::ContainerOutcome::Refused, &reason, detail.to_owned());
+    mark_declined(result, pb::ContainerOutcome::Refused, &reason, detail.to_owned());
 }

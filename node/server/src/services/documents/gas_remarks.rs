@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use portcullis_domain::air::{gas_hazards_in, keep_gas_remarks};
+use portcullis_domain::air::{add_gas_hazard_references, gas_hazards_in};
 use portcullis_domain::command::{DocumentCommand, ExternalBody, ExternalCommand};
 use portcullis_domain::version::Rule;
 use portcullis_edifact::ScreeningText;
@@ -17,7 +17,7 @@ fn hazards_in(texts: &[ScreeningText]) -> BTreeSet<u16> {
 impl Core {
     fn gas_remarks_enabled(&self) -> bool {
         self.consensus
-            .peek(|ledger| ledger.is_rule_active(Rule::GasRemarksAreKept))
+            .with_ledger(|ledger| ledger.is_rule_active(Rule::GasRemarksAreKept))
     }
 
     /// Records the gas hazards in each container's manifest. Text in a message header applies to all containers of the
@@ -27,14 +27,14 @@ impl Core {
             return;
         }
         for message in &mut document.messages {
-            let shared = hazards_in(&message.asides);
+            let shared = hazards_in(&message.routine_texts);
             for item in &mut message.items {
                 let content = match &mut item.command {
                     Some(DocumentCommand::Declare { announcement, .. }) => &mut announcement.manifest,
                     Some(DocumentCommand::Report(command)) => &mut command.report.content,
                     _ => continue,
                 };
-                keep_gas_remarks(content, &hazards_in(&item.asides) | &shared);
+                add_gas_hazard_references(content, &hazards_in(&item.routine_texts) | &shared);
             }
         }
     }
@@ -46,11 +46,11 @@ impl Core {
         }
         for command in commands {
             match &mut command.body {
-                ExternalBody::Announce(announcement) => keep_gas_remarks(&mut announcement.manifest, []),
+                ExternalBody::Announce(announcement) => add_gas_hazard_references(&mut announcement.manifest, []),
                 ExternalBody::Amend {
                     declaration: Some(declaration),
                     ..
-                } => keep_gas_remarks(declaration, []),
+                } => add_gas_hazard_references(declaration, []),
                 _ => {}
             }
         }

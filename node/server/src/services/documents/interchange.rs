@@ -11,13 +11,13 @@ use portcullis_domain::report::{Report, ReportKind};
 use portcullis_domain::routing::BillNo;
 use portcullis_domain::version::Rule;
 use portcullis_domain::visit::Collector;
-use portcullis_edifact::{self as edifact, Action, Function, ReadOptions, SkipReason};
+use portcullis_edifact::{self as edifact, Action, MessageFunction, ReadOptions, SkipReason};
 use portcullis_proto::v1 as pb;
 use portcullis_proto::v1::ContainerOutcome::{Refused, Skipped};
 use portcullis_wire::InvalidField;
 use portcullis_wire::document::{Submission, add_findings};
 
-use super::read::{Document, Item, Message, PortContext, declare, top_findings, unreadable};
+use super::read::{Document, Item, Message, PortContext, declaration_item, top_findings, unreadable_content};
 use super::refusals::{TEST_MESSAGE, empty_report};
 
 const DAY_MS: u64 = 24 * 3600 * 1000;
@@ -43,7 +43,7 @@ impl PortContext<'_> {
     }
 
     /// Converts an EDIFACT time to a timestamp. A time without an offset is in the port's time zone.
-    fn instant(&self, at: edifact::DateTime) -> Timestamp {
+    fn to_timestamp(&self, at: edifact::DateTime) -> Timestamp {
         let in_zone = || {
             let written = jiff::Timestamp::from_millisecond(at.local_ms.try_into().ok()?).ok()?;
             let instant = self
@@ -57,17 +57,17 @@ impl PortContext<'_> {
     /// Returns the time of a move, or `None` for a date without a time or a time too far in the future to be a time
     /// zone error. Neither identifies the visit that the move belongs to.
     fn time_of_move(&self, at: edifact::DateTime) -> Option<Timestamp> {
-        Some(self.instant(at))
+        Some(self.to_timestamp(at))
             .filter(|instant| !at.local_ms.is_multiple_of(DAY_MS) && instant.millis_since(self.now) <= DAY_MS)
     }
 }
 
 pub(super) fn read(submission: &Submission, port: &PortContext<'_>) -> Result<Document, InvalidField> {
-    let read = edifact::read(&submission.content, &port.read_options(), rand::random).map_err(unreadable)?;
-    document(submission, port, read)
+    let read = edifact::read(&submission.content, &port.read_options(), rand::random).map_err(unreadable_content)?;
+    convert_interchange(submission, port, read)
 }
 
-pub(super) fn document(
+pub(super) fn convert_interchange(
     submission: &Submission,
     port: &PortContext<'_>,
     interchange: edifact::Interchange,
@@ -112,7 +112,7 @@ fn message_ready_time(
     let arrival = message.items.iter().find_map(|item| item.arrival);
     let arrival = arrival.filter(|_| submission.ready_at.is_none());
     arrival.map_or(Ok(None), |arrival| {
-        ready_time(port.instant(arrival), submission.due_at, port.now)
+        ready_time(port.to_timestamp(arrival), submission.due_at, port.now)
     })
 }
 
@@ -140,31 +140,31 @@ fn convert_message(
         vessel: format!("vessel {}", message.voyage.as_deref().unwrap_or("(not named)")),
         shared_findings: Vec::from_iter(top_findings(&[&message.findings[..], file_findings].concat())),
     };
-    let listed = message.items.into_iter().map(|item| context.item(item));
+    let listed = message.items.into_iter().map(|item| context.convert_item(item));
     let skipped = message
         .skipped
         .into_iter()
         .map(|entry| skipped_item(submission, port, entry));
     let mut items: Vec<Item> = listed.chain(skipped).collect();
     items.sort_by_key(|item| item.result.position);
-    let supersedes_earlier =
-        matches!(message.function, Function::Replace | Function::Cancel) && context.cancellation_refusal.is_none();
+    let supersedes_earlier = matches!(message.function, MessageFunction::Replace | MessageFunction::Cancel)
+        && context.cancellation_refusal.is_none();
     Message {
         header,
         supersedes: supersedes_earlier.then_some(context.earlier_reference),
-        asides: message.asides,
+        routine_texts: message.asides,
         items,
     }
 }
 
-fn function_and_revision(function: Function, reconciles: bool) -> (pb::MessageFunction, Revision) {
+fn function_and_revision(function: MessageFunction, reconciles: bool) -> (pb::MessageFunction, Revision) {
     match function {
-        Function::Original => (pb::MessageFunction::Original, Revision::Original),
-        Function::Replace => (pb::MessageFunction::Replacement, Revision::Replacement),
-        Function::Change if reconciles => (pb::MessageFunction::Change, Revision::Change),
-        Function::Change | Function::Delete => (pb::MessageFunction::Change, Revision::Replacement),
-        Function::Add => (pb::MessageFunction::Change, Revision::Addition),
-        Function::Cancel => (pb::MessageFunction::Cancellation, Revision::Replacement),
+        MessageFunction::Original => (pb::MessageFunction::Original, Revision::Original),
+        MessageFunction::Replace => (pb::MessageFunction::Replacement, Revision::Replacement),
+        MessageFunction::Change if reconciles => (pb::MessageFunction::Change, Revision::Change),
+        MessageFunction::Change | MessageFunction::Delete => (pb::MessageFunction::Change, Revision::Replacement),
+        MessageFunction::Add => (pb::MessageFunction::Change, Revision::Addition),
+        MessageFunction::Cancel => (pb::MessageFunction::Cancellation, Revision::Replacement),
     }
 }
 
@@ -175,14 +175,14 @@ fn references(submission: &Submission, message: &edifact::Message, revision: Rev
         "" => format!("source {} {kind}", submission.context.source),
         sender => format!("{} {kind}", sender.to_uppercase()),
     };
-    let reference = |numbers: &[&str]| MessageReference::write(numbers, &issuer, message.voyage.as_deref());
+    let reference = |numbers: &[&str]| MessageReference::format(numbers, &issuer, message.voyage.as_deref());
     // An original that cites another document does not become a version of it.
     let own = if revision == Revision::Original {
         reference(&[&message.document_number])
     } else {
-        reference(&[message.subject(), &message.document_number])
+        reference(&[message.target_document_number(), &message.document_number])
     };
-    (reference(&[message.subject()]), own)
+    (reference(&[message.target_document_number()]), own)
 }
 
 /// Returns the reason if messages of this type cannot be cancelled.
@@ -214,7 +214,7 @@ fn message_header(message: &edifact::Message, function: pb::MessageFunction) -> 
     add_findings(&mut header.findings, &message.findings);
     if message.items.is_empty()
         && message.skipped.is_empty()
-        && matches!(message.function, Function::Cancel | Function::Delete)
+        && matches!(message.function, MessageFunction::Cancel | MessageFunction::Delete)
     {
         header.refusal = cancellation_refusal(message.message_type).map(|reason| pb::DocumentRefusal {
             reason: "WRONG_STAGE".to_owned(),
@@ -224,7 +224,7 @@ fn message_header(message: &edifact::Message, function: pb::MessageFunction) -> 
     header
 }
 
-fn skipped_item(submission: &Submission, port: &PortContext<'_>, skipped: edifact::Skipped) -> Item {
+fn skipped_item(submission: &Submission, port: &PortContext<'_>, skipped: edifact::SkippedEquipment) -> Item {
     let (reconciles, has_visits) = (port.reconciles_reports(), port.supports_visits());
     let (outcome, reason) = match skipped.reason {
         // This cluster version cannot record the report, so refuse it to alert the sender.
@@ -274,13 +274,13 @@ struct MessageContext<'a> {
 }
 
 impl MessageContext<'_> {
-    fn item(&self, item: edifact::Item) -> Item {
+    fn convert_item(&self, item: edifact::Item) -> Item {
         let builder = ItemBuilder {
             message: self,
             position: item.segment as u64,
             equipment: item.equipment,
             arrival: item.arrival,
-            moved: item.moved,
+            moved_at: item.moved,
             findings: item.findings,
             routine_texts: item.asides,
         };
@@ -313,7 +313,7 @@ struct ItemBuilder<'a> {
     position: u64,
     equipment: EquipmentId,
     arrival: Option<edifact::DateTime>,
-    moved: Option<edifact::DateTime>,
+    moved_at: Option<edifact::DateTime>,
     findings: Vec<Finding>,
     routine_texts: Vec<edifact::ScreeningText>,
 }
@@ -343,9 +343,9 @@ impl ItemBuilder<'_> {
     fn complete_manifest(&self, manifest: Manifest) -> Manifest {
         let port = self.message.port;
         let mut manifest = with_reference(manifest, &self.message.own_reference);
-        manifest.routing.details.moved_at = self.moved.and_then(|at| port.time_of_move(at));
+        manifest.routing.details.moved_at = self.moved_at.and_then(|at| port.time_of_move(at));
         if let Some((call, at)) = manifest.routing.inbound.as_mut().zip(self.arrival) {
-            call.arrives_at = Some(port.instant(at));
+            call.arrives_at = Some(port.to_timestamp(at));
         }
         manifest
     }
@@ -357,14 +357,14 @@ impl ItemBuilder<'_> {
             manifest: self.complete_manifest(manifest),
             findings: self.findings.clone(),
         };
-        let mut item = declare(
+        let mut item = declaration_item(
             message.submission,
             container,
             self.position,
             &message.shared_findings,
             message.revision,
         );
-        item.asides.clone_from(&self.routine_texts);
+        item.routine_texts.clone_from(&self.routine_texts);
         if let Some(DocumentCommand::Declare { announcement, .. }) = &mut item.command {
             announcement.ready_at = announcement.ready_at.or(self.arrival.and(message.ready_at));
         }
@@ -388,7 +388,7 @@ impl ItemBuilder<'_> {
             findings: self.report_findings(),
         };
         Item {
-            asides: self.routine_texts.clone(),
+            routine_texts: self.routine_texts.clone(),
             ..self.with_command(DocumentCommand::Report(command.into()))
         }
     }
@@ -399,8 +399,8 @@ impl ItemBuilder<'_> {
         let latest = moved
             .at
             .map(|at| Timestamp(at.utc_ms().unwrap_or(at.local_ms + BEHIND_UTC_MAX_MS)));
-        let names_collector = collector != Collector::default();
-        if names_collector && self.message.port.supports_visits() {
+        let has_collector = collector != Collector::default();
+        if has_collector && self.message.port.supports_visits() {
             return self.with_command(DocumentCommand::GateOut {
                 equipment,
                 gate,
@@ -415,7 +415,7 @@ impl ItemBuilder<'_> {
             empty,
             latest,
         });
-        if names_collector {
+        if has_collector {
             let detail = format!(
                 "haulier, plate, driver and identity check were neither stored nor screened; they need cluster version {VISITS_VERSION}"
             );
@@ -440,7 +440,7 @@ impl ItemBuilder<'_> {
         let outcome = if reconciles { Skipped } else { Refused };
         Item {
             command: reconciles.then_some(DocumentCommand::Report(command)),
-            asides: self.routine_texts.clone(),
+            routine_texts: self.routine_texts.clone(),
             ..self.declined(outcome, "NO_MOVE", "the report is a change of status, not a gate move")
         }
     }

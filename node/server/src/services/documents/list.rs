@@ -7,7 +7,7 @@ use portcullis_proto::v1::ContainerOutcome::Refused;
 use portcullis_wire::InvalidField;
 use portcullis_wire::document::{CONTAINERS_MAX, Submission};
 
-use super::read::{Document, Item, declare, single_message, unreadable};
+use super::read::{Document, Item, declaration_item, single_message, unreadable_content};
 
 /// Parses a CSV or XLSX container list. Each row replaces an earlier list's data for its container, because users
 /// correct a sheet and resubmit it.
@@ -17,13 +17,14 @@ pub(super) fn read_container_list(submission: &Submission) -> Result<Document, I
         false => Mapping::read(&submission.mapping)
             .map_err(|error| InvalidField::new("column_mapping", error.to_string()))?,
     };
-    let list = container_list::read_mapped(&submission.content, &mapping, rand::random).map_err(unreadable)?;
+    let list =
+        container_list::read_with_mapping(&submission.content, &mapping, rand::random).map_err(unreadable_content)?;
     let items = list
         .rows
         .into_iter()
         .take(CONTAINERS_MAX + 1)
         .map(|row| match row.container {
-            Ok(container) => declare(submission, container, row.line, &[], Revision::Replacement),
+            Ok(container) => declaration_item(submission, container, row.line, &[], Revision::Replacement),
             Err(raw_number) => {
                 let detail = format!(
                     "line {} has no container number such as MSKU1234565; correct or remove it",

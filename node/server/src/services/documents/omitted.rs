@@ -25,7 +25,7 @@ impl AnnouncedContainers {
             .and_then(|document| document.reference.as_deref());
         let raw_reference = raw_reference.filter(|_| DocumentKind::of(manifest) != DocumentKind::Declaration);
         let Some(raw_reference) = raw_reference else { return };
-        for number in MessageReference::read(raw_reference)
+        for number in MessageReference::parse(raw_reference)
             .into_iter()
             .flat_map(MessageReference::numbers)
         {
@@ -42,7 +42,7 @@ impl AnnouncedContainers {
         let mut found = BTreeSet::new();
         for number in target.numbers() {
             for (raw_reference, containers) in self.0.get_mut(number).into_iter().flatten() {
-                if MessageReference::read(raw_reference).is_some_and(|known| known.matches(target)) {
+                if MessageReference::parse(raw_reference).is_some_and(|known| known.matches(target)) {
                     found.append(containers);
                 }
             }
@@ -59,7 +59,7 @@ pub(super) fn cancel_omitted(messages: &mut [Message], document: Digest, ledger:
     }
     let mut announced = AnnouncedContainers::default();
     for case in ledger.inspections_from(InspectionNo(0)) {
-        for manifest in case.each_declaration() {
+        for manifest in case.individual_declarations() {
             // Skip declarations from an interrupted attempt at this document. They are added below, in message order.
             if manifest
                 .document
@@ -84,7 +84,7 @@ pub(super) fn cancel_omitted(messages: &mut [Message], document: Digest, ledger:
         };
         let with_command = message.items.iter().filter(|item| item.command.is_some());
         let listed: BTreeSet<String> = with_command.map(|item| item.result.equipment_id.clone()).collect();
-        for equipment in MessageReference::read(&earlier)
+        for equipment in MessageReference::parse(&earlier)
             .map(|target| announced.take(target))
             .unwrap_or_default()
         {

@@ -7,7 +7,7 @@ use portcullis_domain::command::ExternalBody;
 use portcullis_personal::Record;
 use portcullis_proto::v1 as pb;
 use portcullis_wire::document::{add_findings, decode_submission};
-use portcullis_wire::upload::encode_previewed;
+use portcullis_wire::upload::encode_container_preview;
 use tokio::time::timeout;
 use tonic::Status;
 
@@ -27,7 +27,7 @@ impl DocumentIntake {
     ) -> Result<pb::PreviewDocumentResponse, Status> {
         let submission = decode_submission(request).map_err(invalid)?;
         let original = block_in_place(|| Record::document(submission.content.to_vec()));
-        let begin = ExternalBody::Document(submission.begin(original.id()));
+        let begin = ExternalBody::Document(submission.begin_command(original.id()));
         core.access
             .authorize_command(&rpc.caller, &mut submission.context.clone().command(begin))?;
         let Ok(Some(_permits)) = timeout(rpc.timeout, self.admit(&original)).await else {
@@ -52,7 +52,7 @@ impl DocumentIntake {
         items.sort_by_key(|item| item.result.outcome() != pb::ContainerOutcome::Refused);
         let shown = items.into_iter().take(MAX_PREVIEW_CONTAINERS);
         response.containers = shown
-            .map(|item| encode_previewed(item.result, item.command.as_ref()))
+            .map(|item| encode_container_preview(item.result, item.command.as_ref()))
             .collect();
         Ok(response)
     }

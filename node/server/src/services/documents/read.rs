@@ -10,7 +10,7 @@ use portcullis_domain::packed::PackedManifest;
 use portcullis_edifact::{Format, ScreeningText};
 use portcullis_proto::v1 as pb;
 use portcullis_wire::InvalidField;
-use portcullis_wire::document::{CONTAINERS_MAX, Submission, add_findings, decline};
+use portcullis_wire::document::{CONTAINERS_MAX, Submission, add_findings, mark_declined};
 
 /// Maximum number of file-level and message-level findings copied to each inspection. Findings about unread text come
 /// first.
@@ -42,7 +42,7 @@ pub(super) struct Message {
     /// The reference of an earlier message. Its containers are cancelled unless this message lists them.
     pub(super) supersedes: Option<String>,
     pub(super) items: Vec<Item>,
-    pub(super) asides: Vec<ScreeningText>,
+    pub(super) routine_texts: Vec<ScreeningText>,
 }
 
 /// One container of a message.
@@ -56,7 +56,7 @@ pub(super) struct Item {
     pub(super) proposed: bool,
     /// The content that the command declared or reported, saved so that it can be recorded if the command is refused.
     pub(super) content: Option<PackedManifest>,
-    pub(super) asides: Vec<ScreeningText>,
+    pub(super) routine_texts: Vec<ScreeningText>,
 }
 
 impl Item {
@@ -79,7 +79,7 @@ impl Item {
             listed: true,
             proposed: false,
             content: None,
-            asides: Vec::new(),
+            routine_texts: Vec::new(),
         }
     }
 
@@ -95,26 +95,26 @@ impl Item {
             position: u32::try_from(position).unwrap_or(0),
             ..pb::ContainerResult::default()
         };
-        decline(&mut result, outcome, reason, detail);
+        mark_declined(&mut result, outcome, reason, detail);
         Self {
             result,
             command: None,
             listed: true,
             proposed: false,
             content: None,
-            asides: Vec::new(),
+            routine_texts: Vec::new(),
         }
     }
 }
 
-pub(super) fn unreadable(error: impl std::error::Error + Send + Sync + 'static) -> InvalidField {
+pub(super) fn unreadable_content(error: impl std::error::Error + Send + Sync + 'static) -> InvalidField {
     InvalidField::new("content", format!("{:#}", anyhow::Error::new(error)))
 }
 
 /// Parses the whole document up front, so that an invalid document is never partly applied.
 pub(super) fn read(submission: &Submission, port: &PortContext<'_>) -> Result<Document, InvalidField> {
-    let format = Format::of(&submission.content, &submission.mapping);
-    if !(format.takes_mapping() || submission.mapping.is_empty()) {
+    let format = Format::detect(&submission.content, &submission.mapping);
+    if !(format.accepts_mapping() || submission.mapping.is_empty()) {
         let detail = "a column mapping applies only to a CSV or xlsx list, and a layout to XML or JSON; send this document without one";
         return Err(InvalidField::new("column_mapping", detail));
     }
@@ -175,7 +175,7 @@ pub(super) fn top_findings(shared: &[Finding]) -> impl Iterator<Item = Finding> 
     select(true).chain(select(false)).take(SHARED_FINDINGS_MAX).cloned()
 }
 
-pub(super) fn declare(
+pub(super) fn declaration_item(
     submission: &Submission,
     container: DeclaredContainer,
     position: u64,
@@ -226,7 +226,7 @@ pub(super) fn single_message(
     vec![Message {
         header,
         supersedes: None,
-        asides: Vec::new(),
+        routine_texts: Vec::new(),
         items,
     }]
 }
@@ -251,9 +251,9 @@ fn read_wco(submission: &Submission) -> Result<Document, InvalidField> {
         }
         parsed => (parsed, Revision::Original, pb::MessageFunction::Original),
     };
-    let mut parsed = parsed.map_err(unreadable)?;
+    let mut parsed = parsed.map_err(unreadable_content)?;
     if let Some(only) = &submission.only {
-        parsed.assign(only);
+        parsed.assign_to_container(only);
     }
     let containers = parsed.containers(rand::random);
     if containers.is_empty() {
@@ -262,13 +262,13 @@ fn read_wco(submission: &Submission) -> Result<Document, InvalidField> {
     }
     let items = containers
         .into_iter()
-        .map(|entry| declare(submission, entry, 0, &[], revision));
+        .map(|entry| declaration_item(submission, entry, 0, &[], revision));
     let parties = parsed
         .parties
         .iter()
         .chain(parsed.particulars.iter().flat_map(|entry| &entry.parties));
-    let mut names = declaration::names(bytes);
-    names.extend(parties.map(|(_, value)| PartyDetails::of(value).name.to_owned()));
+    let mut names = declaration::names_and_ids(bytes);
+    names.extend(parties.map(|(_, value)| PartyDetails::parse(value).name.to_owned()));
     let number = parsed.local_reference.or(parsed.movement_reference).unwrap_or_default();
     Ok(Document {
         format: pb::DocumentFormat::Wco,

@@ -69,7 +69,7 @@ impl Refusals {
     /// Collects the refusals for an unreadable file by scanning it for anything that looks like a container number.
     pub(super) fn from_unreadable(submission: &Submission) -> Self {
         let mut refusals = Self::default();
-        if let Some(fault) = GatewayFault::of(&submission.content) {
+        if let Some(fault) = GatewayFault::from_rejected_file(&submission.content) {
             refusals.gateway_fault = Some(describe_fault(fault, &submission.content));
         } else if !portcullis_edifact::is_test(&submission.content) {
             for equipment in portcullis_documents::container_numbers(&submission.content) {
@@ -93,12 +93,12 @@ impl Refusals {
     pub(super) fn summary(&self) -> Option<String> {
         let reasons = Vec::from_iter(self.reasons.iter().map(String::as_str)).join(", ");
         let containers = Vec::from_iter(self.items.iter().map(|item| item.result.equipment_id.as_str()));
-        let refused = self.reasons.first().map(|_| with_containers(&reasons, &containers));
+        let refused = self.reasons.first().map(|_| format_summary(&reasons, &containers));
         refused.or_else(|| self.gateway_fault.clone())
     }
 }
 
-fn with_containers(reasons: &str, containers: &[&str]) -> String {
+fn format_summary(reasons: &str, containers: &[&str]) -> String {
     let named = containers[..containers.len().min(MAX_LISTED_CONTAINERS)].join(", ");
     match containers.len() {
         0 => format!("{reasons}, without a valid container number"),
@@ -115,7 +115,7 @@ fn describe_fault(fault: GatewayFault, content: &[u8]) -> String {
         );
     }
     let containers = portcullis_documents::container_numbers(content);
-    let summary = with_containers(code, &Vec::from_iter(containers.iter().map(EquipmentId::as_str)));
+    let summary = format_summary(code, &Vec::from_iter(containers.iter().map(EquipmentId::as_str)));
     format!(
         "{summary}. The partner's APERAK or CONTRL rejects a message, so a hold may not have arrived; call the partner"
     )

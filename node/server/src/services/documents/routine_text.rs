@@ -12,10 +12,10 @@ use portcullis_edifact::ScreeningText;
 use tonic::Status;
 
 use super::read::{Document, Item};
-use crate::selector::{Lists, routine_text_hits};
+use crate::selector::{WatchListIndexes, routine_text_hits};
 use crate::services::Core;
 
-pub(super) async fn screen(core: &Core, lists: &Lists, document: &mut Document) -> Result<(), Status> {
+pub(super) async fn screen(core: &Core, lists: &WatchListIndexes, document: &mut Document) -> Result<(), Status> {
     let has_content = |item: &Item| {
         matches!(
             item.command,
@@ -32,8 +32,8 @@ pub(super) async fn screen(core: &Core, lists: &Lists, document: &mut Document) 
             message
                 .items
                 .iter()
-                .flat_map(|item| &item.asides)
-                .chain(&message.asides),
+                .flat_map(|item| &item.routine_texts)
+                .chain(&message.routine_texts),
         );
     }
     if texts.is_empty() {
@@ -42,25 +42,25 @@ pub(super) async fn screen(core: &Core, lists: &Lists, document: &mut Document) 
     let mut retained = RetainedText::default();
     if core
         .consensus
-        .peek(|ledger| ledger.is_rule_active(Rule::ReportsAreReconciled))
+        .with_ledger(|ledger| ledger.is_rule_active(Rule::ReportsAreReconciled))
     {
         texts.retain(|text| !retained.try_retain(text));
     }
     if !texts.is_empty() {
         let versions = core
             .consensus
-            .peek(|ledger| Vec::from_iter(ledger.watch_lists().map(|candidate| candidate.list.clone())));
+            .with_ledger(|ledger| Vec::from_iter(ledger.watch_lists().map(|candidate| candidate.list.clone())));
         retained.hits = routine_text_hits(lists, &core.personal, &versions, &texts).await?;
     }
     for message in &mut document.messages {
         for item in &mut message.items {
-            retained.add_to(item, &message.asides);
+            retained.add_to(item, &message.routine_texts);
         }
     }
     let all = retained.hits.iter().chain(retained.parties.keys());
     document
         .names
-        .extend(all.map(|text| PartyDetails::of(&text.value).name.to_owned()));
+        .extend(all.map(|text| PartyDetails::parse(&text.value).name.to_owned()));
     Ok(())
 }
 
@@ -76,8 +76,9 @@ struct RetainedText {
 impl RetainedText {
     /// Retains `text` if it is a name or reference, regardless of watch lists. Returns whether it was retained.
     fn try_retain(&mut self, text: &ScreeningText) -> bool {
-        let role = PartyRole::of_routine_text(text.role, &text.value);
-        self.parties.extend(role.map(|role| (text.clone(), party(role, text))));
+        let role = PartyRole::for_routine_text(text.role, &text.value);
+        self.parties
+            .extend(role.map(|role| (text.clone(), salted_party(role, text))));
         role.is_some()
     }
 
@@ -89,16 +90,17 @@ impl RetainedText {
             Some(DocumentCommand::Report(command)) => (&mut command.report.content, &mut command.findings),
             _ => return,
         };
-        let texts = BTreeSet::from_iter(item.asides.iter().chain(header_texts));
+        let texts = BTreeSet::from_iter(item.routine_texts.iter().chain(header_texts));
         let hit_parties = texts.iter().filter(|text| self.hits.contains(text));
-        let hit_parties = Vec::from_iter(hit_parties.map(|text| party(text.role.unwrap_or(PartyRole::Other), text)));
+        let hit_parties =
+            Vec::from_iter(hit_parties.map(|text| salted_party(text.role.unwrap_or(PartyRole::Other), text)));
         let retained = Vec::from_iter(texts.into_iter().filter_map(|text| self.parties.get_key_value(text)));
-        let others = match manifest.parties.len() + retained.len() > PARTIES_MAX {
+        let other_parties = match manifest.parties.len() + retained.len() > PARTIES_MAX {
             true => pack_into_parties(retained.into_iter().map(|(text, _)| text)),
             false => Vec::from_iter(retained.into_iter().map(|(_, party)| party.clone())),
         };
-        if !(hit_parties.is_empty() && others.is_empty())
-            && let Some(finding) = manifest.add_routine_text(hit_parties, others)
+        if !(hit_parties.is_empty() && other_parties.is_empty())
+            && let Some(finding) = manifest.add_routine_text(hit_parties, other_parties)
         {
             findings.insert(0, finding);
         }
@@ -108,7 +110,7 @@ impl RetainedText {
 /// Packs several numbers into each party, because a groupage container can have more phone and tax numbers than a
 /// manifest's party limit.
 fn pack_into_parties<'a>(texts: impl Iterator<Item = &'a ScreeningText>) -> Vec<Party> {
-    let mut all: Vec<ScreeningText> = Vec::new();
+    let mut packed: Vec<ScreeningText> = Vec::new();
     let is_number = |text: &ScreeningText| {
         text.value
             .chars()
@@ -118,21 +120,22 @@ fn pack_into_parties<'a>(texts: impl Iterator<Item = &'a ScreeningText>) -> Vec<
     };
     let (numbers, names): (Vec<_>, Vec<_>) = texts.partition(|text| is_number(text));
     for number in numbers {
-        match all
+        match packed
             .last_mut()
             .filter(|last| last.value.len() + number.value.len() < TEXT_MAX / 2)
         {
             Some(last) => last.value.extend(["; ", &number.value]),
-            None => all.push(number.clone()),
+            None => packed.push(number.clone()),
         }
     }
-    all.iter()
+    packed
+        .iter()
         .chain(names)
-        .map(|text| party(PartyRole::Other, text))
+        .map(|text| salted_party(PartyRole::Other, text))
         .collect()
 }
 
-fn party(role: PartyRole, text: &ScreeningText) -> Party {
+fn salted_party(role: PartyRole, text: &ScreeningText) -> Party {
     let (salt, value) = (rand::random(), text.value.clone());
     let identity = Personal::Open { salt, value };
     Party { role, identity }

@@ -7,7 +7,7 @@ use portcullis_wire::InvalidField;
 use portcullis_wire::document::Submission;
 
 use super::interchange;
-use super::read::{Document, PortContext, unreadable};
+use super::read::{Document, PortContext, unreadable_content};
 
 pub(super) fn read(submission: &Submission, port: &PortContext<'_>) -> Result<Document, InvalidField> {
     let layout = (!submission.mapping.is_empty()).then(|| Layout::parse(&submission.mapping));
@@ -21,12 +21,12 @@ pub(super) fn read(submission: &Submission, port: &PortContext<'_>) -> Result<Do
         &port.read_options(),
         rand::random,
     )
-    .map_err(unreadable)?;
+    .map_err(unreadable_content)?;
     let is_manifest = parsed
         .messages
         .iter()
-        .all(|one| DocumentKind::of_format(&one.format) == DocumentKind::CargoManifest);
-    let mut document = interchange::document(submission, port, parsed)?;
+        .all(|parsed_message| DocumentKind::from_format(&parsed_message.format) == DocumentKind::CargoManifest);
+    let mut document = interchange::convert_interchange(submission, port, parsed)?;
     document.format = pb::DocumentFormat::Structured;
     for message in &mut document.messages {
         message.header.r#type = String::from(if is_manifest { "MANIFEST" } else { "DECLARATION" });

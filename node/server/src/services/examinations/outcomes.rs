@@ -8,14 +8,14 @@ use portcullis_wire::token::encode_page_token;
 use prost::Message as _;
 use tonic::Status;
 
-use crate::services::search::{Queries, query_error_status};
+use crate::services::search::{IndexQueries, query_error_status};
 use crate::services::{LedgerRead, RpcContext};
 
 /// Soft limit on the page size. The outcome that exceeds it is still included.
 const PAGE_BYTES: usize = 1 << 20;
 
 pub(super) async fn list(
-    queries: &Queries,
+    queries: &IndexQueries,
     rpc: &RpcContext,
     request: pb::ListOutcomesRequest,
 ) -> Result<pb::ListOutcomesResponse, Status> {
@@ -27,12 +27,12 @@ pub(super) async fn list(
         ..Default::default()
     };
     let cluster = queries.core.cluster;
-    let search = decode_search(period, cluster).map_err(|unusable| status::unusable("page_token", &unusable))?;
-    let LedgerRead { view, read_point } = queries.core.view(request.consistency, rpc).await?;
+    let search = decode_search(period, cluster).map_err(|unusable| status::invalid_query("page_token", &unusable))?;
+    let LedgerRead { view, read_point } = queries.core.read_ledger(request.consistency, rpc).await?;
     let now = queries.core.now(&view.ledger);
     let page = queries.index.read(view.log_size, move |reader| {
         let (mut outcomes, mut bytes) = (Vec::new(), 0);
-        let last = reader.examined(&search.query, |case| {
+        let last = reader.search_examined(&search.query, |case| {
             if let Some(outcome) = encode_examination_outcome(&case, now) {
                 bytes += outcome.encoded_len();
                 outcomes.push(outcome);

@@ -21,13 +21,13 @@ pub(super) async fn list(
     rpc: &RpcContext,
     request: pb::ListDueExaminationsRequest,
 ) -> Result<pb::ListDueExaminationsResponse, Status> {
-    let LedgerRead { view, read_point } = core.view(request.consistency, rpc).await?;
+    let LedgerRead { view, read_point } = core.read_ledger(request.consistency, rpc).await?;
     let (ledger, now) = (&view.ledger, core.now(&view.ledger));
     Ok(block_in_place(|| {
         let mut waiting: Vec<_> = ledger
             .inspections_from(InspectionNo(0))
             .filter(|case| case.stage == Stage::Held)
-            .filter(|case| case.targeting.examination_due || case.targeting.found().is_none())
+            .filter(|case| case.targeting.examination_due || case.targeting.examination_has_finds().is_none())
             .filter(|case| request.terminal.is_empty() || case.terminal.as_str() == request.terminal)
             .map(|case| (case.radiation_alarm().is_some(), held_since(case), case))
             .collect();

@@ -26,7 +26,7 @@ pub(super) async fn find_legacy_names(core: &Core, view: &View, name: &str) -> O
     let name = normalize(name);
     let matches = |party: &Party| matches!(&party.identity, Personal::Open { value, .. } if normalize(value) == name);
     let open = view.ledger.inspections_from(InspectionNo(0));
-    let matching = open.filter(|case| view.ledger.personal(case.no).iter().any(matches));
+    let matching = open.filter(|case| view.ledger.legacy_parties(case.no).iter().any(matches));
     Some(pb::LegacyNames {
         warning: WARNING.to_owned(),
         open_inspections: matching.map(|case| case.no.0).collect(),
@@ -36,10 +36,10 @@ pub(super) async fn find_legacy_names(core: &Core, view: &View, name: &str) -> O
 /// Returns whether names were erasable before the first announcement. Returns `false` if unknown, for example when the
 /// start of the log is unreadable.
 async fn was_always_erasable(core: &Core) -> bool {
-    let since = Rule::PersonalDataIsErasable.since().number();
+    let min_version = Rule::PersonalDataIsErasable.since().number();
     for entry in 0..BOOTSTRAP_ENTRIES {
-        match core.leaf(entry).await.ok().flatten().map(|leaf| leaf.event) {
-            Some(Event::VersionActivated { version }) if version >= since => return true,
+        match core.read_leaf(entry).await.ok().flatten().map(|leaf| leaf.event) {
+            Some(Event::VersionActivated { version }) if version >= min_version => return true,
             Some(Event::Announced { .. }) | None => break,
             Some(_) => {}
         }

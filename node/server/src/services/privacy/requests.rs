@@ -7,7 +7,7 @@ use portcullis_consensus::View;
 use portcullis_domain::command::{ExternalBody, TargetingCommand};
 use portcullis_domain::id::{Digest, InspectionNo, RequestId};
 use portcullis_domain::manifest::PartyDetails;
-use portcullis_personal::{Linked, Record, Store, redact};
+use portcullis_personal::{LinkedRecord, Record, Store, redact};
 use portcullis_proto::v1 as pb;
 use portcullis_wire::announcement::encode_role;
 use portcullis_wire::context::Context;
@@ -18,7 +18,7 @@ use tokio::time::Instant;
 use tonic::Status;
 
 use super::{Core, RpcContext, check_text, legacy, parse_context, quorum_view};
-use crate::personal::{Kind, check_enabled, erasure_batches, not_applied};
+use crate::personal::{Kind, check_enabled, erasure_batches, read_error_to_write_error};
 
 /// Limits per export page. The record that exceeds the byte limit is still included.
 const PAGE_RECORDS: usize = 5_000;
@@ -26,18 +26,21 @@ const PAGE_BYTES: usize = 2 << 20;
 /// Timeout for the nodes to confirm an erasure.
 const CONFIRM_TIMEOUT: Duration = Duration::from_secs(5);
 /// Advice returned when an erasure skips protected records.
-const SPARED_NEXT_STEP: &str = "Repeat the erasure once the open inspections are closed. To erase these records now, or those of a \
+const PROTECTED_RECORDS_HINT: &str = "Repeat the erasure once the open inspections are closed. To erase these records now, or those of a \
      seizure, set `force` (`privacy erase --force`). That destroys evidence, and watch lists can no longer be checked against the name.";
 
 /// Returns the records about a name as of `view`, and the number of records that this node could not examine.
-async fn records_about(core: &Core, view: &View, name: &str) -> Result<(Vec<Linked>, u64), Status> {
+async fn records_about(core: &Core, view: &View, name: &str) -> Result<(Vec<LinkedRecord>, u64), Status> {
     core.personal.check_healthy()?;
     let unavailable = core.personal.catch_up_and_refill(view.log_size).await?;
     let name = name.to_owned();
-    Ok((core.personal.read(move |store| store.about(&name)).await?, unavailable))
+    Ok((
+        core.personal.read(move |store| store.records_about(&name)).await?,
+        unavailable,
+    ))
 }
 
-fn has_legal_hold(view: &View, record: &Linked) -> bool {
+fn has_legal_hold(view: &View, record: &LinkedRecord) -> bool {
     record.inspections.iter().any(|no| view.ledger.is_under_legal_hold(*no))
 }
 
@@ -50,10 +53,11 @@ struct ProtectedInspections {
 
 impl ProtectedInspections {
     /// Finds the protected inspections that `records` are linked to.
-    async fn find(core: &Core, view: &View, records: &[Linked]) -> Result<Self, Status> {
+    async fn find(core: &Core, view: &View, records: &[LinkedRecord]) -> Result<Self, Status> {
         let all: BTreeSet<InspectionNo> = records.iter().flat_map(|record| &record.inspections).copied().collect();
         // The store may be ahead of the view and reference an inspection that has just been opened.
-        let is_open = |no: &InspectionNo| view.ledger.inspection(*no).is_some() || no.0 > view.ledger.number().0;
+        let is_open =
+            |no: &InspectionNo| view.ledger.inspection(*no).is_some() || no.0 > view.ledger.last_command_no().0;
         let open: BTreeSet<InspectionNo> = all.iter().copied().filter(is_open).collect();
         let seized = core.personal.read(move |store| store.seized_among(&all)).await?;
         Ok(Self {
@@ -63,13 +67,13 @@ impl ProtectedInspections {
     }
 
     /// One inspection is enough to protect a shared record, such as a vessel's manifest.
-    fn covers(&self, record: &Linked) -> bool {
+    fn covers(&self, record: &LinkedRecord) -> bool {
         let mut inspections = record.inspections.iter();
         inspections.any(|no| self.open.contains(no) || self.seized.contains(no))
     }
 }
 
-fn numbers(inspections: &BTreeSet<InspectionNo>) -> Vec<u64> {
+fn inspection_numbers(inspections: &BTreeSet<InspectionNo>) -> Vec<u64> {
     inspections.iter().map(|no| no.0).collect()
 }
 
@@ -115,7 +119,7 @@ pub(super) async fn export(
     core.personal.read(read).await
 }
 
-fn encode_record(record: &Record, linked: &Linked, legal_hold: bool) -> pb::PersonalRecord {
+fn encode_record(record: &Record, linked: &LinkedRecord, legal_hold: bool) -> pb::PersonalRecord {
     use pb::PersonalRecordKind as Encoded;
     let text = || String::from_utf8_lossy(record.content()).into_owned();
     let (kind, role, text) = match record.kind() {
@@ -129,7 +133,7 @@ fn encode_record(record: &Record, linked: &Linked, legal_hold: bool) -> pb::Pers
         }
     };
     let details = match role {
-        Some(_) => PartyDetails::of(&text),
+        Some(_) => PartyDetails::parse(&text),
         None => PartyDetails {
             name: &text,
             ..PartyDetails::default()
@@ -157,33 +161,43 @@ pub(super) async fn erase(
     let context = parse_context(request.context)?;
     check_text("name", &request.name)?;
     check_text("reason", &request.reason)?;
-    let view = quorum_view(core, rpc).await.map_err(not_applied)?;
+    let view = quorum_view(core, rpc).await.map_err(read_error_to_write_error)?;
     check_enabled(&view.ledger)?;
     core.personal.check_before_erasure(rpc.timeout / 3).await?;
-    let (records, unavailable_records) = records_about(core, &view, &request.name).await.map_err(not_applied)?;
+    let (records, unavailable_records) = records_about(core, &view, &request.name)
+        .await
+        .map_err(read_error_to_write_error)?;
     let legacy = legacy::find_legacy_names(core, &view, &request.name).await;
     let name = request.name.clone();
     let aliases = core
         .personal
         .read(move |store| store.aliases(&name))
         .await
-        .map_err(not_applied)?;
+        .map_err(read_error_to_write_error)?;
     let names = aliases
         .iter()
         .chain([&request.name])
         .map(|name| (name.as_str(), "[name]"));
     let reason = redact(&request.reason, &names.collect::<Vec<_>>());
-    let (on_hold, unheld): (Vec<Linked>, Vec<Linked>) =
+    let (on_hold, unheld): (Vec<LinkedRecord>, Vec<LinkedRecord>) =
         records.into_iter().partition(|record| has_legal_hold(&view, record));
     let protected = ProtectedInspections::find(core, &view, &unheld)
         .await
-        .map_err(not_applied)?;
-    let (spared, mut erased): (Vec<Linked>, Vec<Linked>) = unheld
+        .map_err(read_error_to_write_error)?;
+    let (spared, mut erased): (Vec<LinkedRecord>, Vec<LinkedRecord>) = unheld
         .into_iter()
         .partition(|record| !request.force && protected.covers(record));
     let (spared_open, spared_seized, forced) = match request.force {
-        true => (Vec::new(), Vec::new(), numbers(&(&protected.open | &protected.seized))),
-        false => (numbers(&protected.open), numbers(&protected.seized), Vec::new()),
+        true => (
+            Vec::new(),
+            Vec::new(),
+            inspection_numbers(&(&protected.open | &protected.seized)),
+        ),
+        false => (
+            inspection_numbers(&protected.open),
+            inspection_numbers(&protected.seized),
+            Vec::new(),
+        ),
     };
     // Old watch-list versions are always erased, because they may contain the name in any encoding. If nothing else is
     // erased, the name's aliases are unknown and cannot be redacted, so a fixed reason is used.
@@ -198,7 +212,7 @@ pub(super) async fn erase(
         core.personal
             .superseded_lists(&view.ledger)
             .await
-            .map_err(not_applied)?,
+            .map_err(read_error_to_write_error)?,
     );
     // Erase names last, so that a retry after an interruption can still use them to find the remaining notes and
     // originals.
@@ -224,19 +238,19 @@ pub(super) async fn erase(
     // Propose nothing if there are no records: the aliases of an erased or misspelt name are unknown, so the reason
     // could leak one.
     let mut applied = pb::Applied {
-        command_number: view.ledger.number().0,
+        command_number: view.ledger.last_command_no().0,
         entry: None,
         warning: None,
     };
     let commands = erasure_batches(&erased);
-    let mut done = 0;
+    let mut batches_done = 0;
     if let Some(first) = commands.first() {
         applied = encode_applied(&write(context.clone(), first.clone()).await?);
         // A retry returns the cached response without erasing anything, so its first batch must also be sent with a new
         // request id.
-        done = usize::from(applied.command_number > view.ledger.number().0);
+        batches_done = usize::from(applied.command_number > view.ledger.last_command_no().0);
     }
-    for records in commands.into_iter().skip(done) {
+    for records in commands.into_iter().skip(batches_done) {
         let request = RequestId::new(format!("erase-{:032x}", rand::random::<u128>()));
         let request = request.map_err(|error| status::internal(&error.to_string()))?;
         let written = write(
@@ -247,7 +261,8 @@ pub(super) async fn erase(
             records,
         )
         .await;
-        let incomplete = |error: Status| status::unknown(&format!("the erasure is incomplete ({})", error.message()));
+        let incomplete =
+            |error: Status| status::outcome_unknown(&format!("the erasure is incomplete ({})", error.message()));
         applied = encode_applied(&written.map_err(incomplete)?);
     }
 
@@ -263,13 +278,17 @@ pub(super) async fn erase(
         erased: Some(count_by_kind(&erased)),
         kept: Some(count_by_kind(&on_hold)),
         legal_holds: holds.map(|no| no.0).collect::<BTreeSet<_>>().into_iter().collect(),
-        watch_lists: view.ledger.watch_lists().map(|one| one.list.name.to_string()).collect(),
+        watch_lists: view
+            .ledger
+            .watch_lists()
+            .map(|watch_list| watch_list.list.name.to_string())
+            .collect(),
         unconfirmed_nodes: unconfirmed.iter().map(|(node, _)| node.0).collect(),
         unavailable_records,
         spared: Some(count_by_kind(&spared)),
         spared_open,
         spared_seized,
-        next_step: if spared.is_empty() { "" } else { SPARED_NEXT_STEP }.to_owned(),
+        next_step: if spared.is_empty() { "" } else { PROTECTED_RECORDS_HINT }.to_owned(),
         forced,
         faulty_nodes: unconfirmed
             .iter()
@@ -279,7 +298,7 @@ pub(super) async fn erase(
     })
 }
 
-fn count_by_kind(records: &[Linked]) -> pb::PersonalRecordCounts {
+fn count_by_kind(records: &[LinkedRecord]) -> pb::PersonalRecordCounts {
     let mut counts = pb::PersonalRecordCounts::default();
     for record in records {
         match record.kind {

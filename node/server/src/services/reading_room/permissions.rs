@@ -9,17 +9,17 @@ use portcullis_domain::ledger::{Ledger, OpenReview};
 use portcullis_wire::status;
 use tonic::{Code, Status};
 
-use crate::access::methods::CUSTOMS;
+use crate::access::methods::CUSTOMS_ROLES;
 use crate::access::{Caller, missing_role_message};
-use crate::allocator::has_role_for_duty;
+use crate::image_allocator::has_role_for_duty;
 use crate::services::Core;
 
 /// First readings whose raw log entries must be hidden from a caller, who may be assigned the second reading.
-pub(in crate::services) struct BlindReadings(Vec<ImageReading>);
+pub(in crate::services) struct HiddenFirstReadings(Vec<ImageReading>);
 
-impl BlindReadings {
+impl HiddenFirstReadings {
     pub(in crate::services) fn for_caller(core: &Core, caller: &Caller) -> Self {
-        core.consensus.peek(|ledger| {
+        core.consensus.with_ledger(|ledger| {
             if caller
                 .authenticated_name()
                 .is_none_or(|name| ledger.grant_for(name, &[Role::ImageAnalyst], None).is_none())
@@ -28,7 +28,7 @@ impl BlindReadings {
             }
             let waiting = ledger
                 .open_reviews()
-                .filter(|open| open.review.awaits() == Some(Round::Second));
+                .filter(|open| open.review.pending_round() == Some(Round::Second));
             Self(waiting.flat_map(|open| open.review.all_readings()).cloned().collect())
         })
     }
@@ -38,7 +38,7 @@ impl BlindReadings {
     }
 
     /// Fails if the log entry contains one of the hidden readings.
-    pub(in crate::services) fn check(&self, entry: u64, event: &Event) -> Result<(), Status> {
+    pub(in crate::services) fn check_entry(&self, entry: u64, event: &Event) -> Result<(), Status> {
         let first = match event {
             Event::ImageRead { reading, .. } => Some(reading),
             Event::ImageReviewOpened { task, .. } => task.inherited.first(),
@@ -64,7 +64,7 @@ fn denied(detail: &str) -> Status {
 }
 
 /// Returns the terminals at which the caller is an image analyst. Empty means all terminals.
-pub(super) fn terminals(ledger: &Ledger, caller: &Caller) -> Vec<TerminalId> {
+pub(super) fn analyst_terminals(ledger: &Ledger, caller: &Caller) -> Vec<TerminalId> {
     let grants = ledger.grants().map(|(grant, _)| grant);
     let own =
         grants.filter(|grant| grant.role == Role::ImageAnalyst && Some(&grant.name) == caller.authenticated_name());
@@ -75,8 +75,8 @@ pub(super) fn terminals(ledger: &Ledger, caller: &Caller) -> Vec<TerminalId> {
 
 /// Returns the reviews allocated to an analyst: the current one, then the next.
 pub(super) fn allocated_reviews<'a>(ledger: &'a Ledger, analyst: &Principal) -> Vec<&'a OpenReview> {
-    let held = ledger.duty(analyst).into_iter().flat_map(|duty| &duty.held);
-    held.filter_map(|review| ledger.open_review(*review)).collect()
+    let allocated = ledger.duty(analyst).into_iter().flat_map(|duty| &duty.held);
+    allocated.filter_map(|review| ledger.open_review(*review)).collect()
 }
 
 fn caller_reviews<'a>(ledger: &'a Ledger, caller: &Caller) -> Vec<&'a OpenReview> {
@@ -98,7 +98,7 @@ pub(in crate::services) fn allocated_inspection(
         let current = ledger
             .inspection(open.inspection)
             .map(|case| case.review_evidence(&open.review));
-        let current = current.into_iter().flatten().map(|one| one.evidence.digest);
+        let current = current.into_iter().flatten().map(|record| record.evidence.digest);
         let first = open.review.task.views.iter().map(|(_, digest)| *digest);
         first.chain(current).any(|digest| digest == image)
     };
@@ -118,12 +118,12 @@ pub(in crate::services) fn is_allocated(ledger: &Ledger, caller: &Caller, inspec
 /// Returns whether an already authorized caller has access only through the image analyst role.
 pub(in crate::services) fn is_only_analyst(core: &Core, caller: &Caller) -> bool {
     caller.authenticated_name().is_some()
-        && !core.access.has_role(caller, CUSTOMS)
+        && !core.access.has_role(caller, CUSTOMS_ROLES)
         && !core.access.has_role(caller, &[Role::Worker])
 }
 
 /// Denies lookups by inspection to callers who are only image analysts. They must get digests from the reading room.
-pub(in crate::services) fn check_lookup(core: &Core, caller: &Caller) -> Result<(), Status> {
+pub(in crate::services) fn check_lookup_by_inspection(core: &Core, caller: &Caller) -> Result<(), Status> {
     match is_only_analyst(core, caller) {
         true => Err(denied(
             "an image analyst requests readings by the digest that GetImageWork returns",
@@ -158,7 +158,7 @@ pub(super) fn reference_terminals(
         return Ok(Vec::new());
     }
     match is_allocated(ledger, caller, inspection) {
-        true => Ok(terminals(ledger, caller)),
+        true => Ok(analyst_terminals(ledger, caller)),
         false => Err(denied(
             "no image of this inspection is allocated to you; load your current image",
         )),
@@ -171,7 +171,7 @@ pub(super) fn check_supervisor(core: &Core, caller: &Caller, analyst: &Principal
     let Some(name) = caller.authenticated_name() else {
         return Ok(());
     };
-    core.consensus.peek(|ledger| {
+    core.consensus.with_ledger(|ledger| {
         let allowed = has_role_for_duty(ledger, name, Role::SeniorOfficer, ledger.duty(analyst));
         allowed
             .then_some(())

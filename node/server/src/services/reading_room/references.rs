@@ -11,11 +11,11 @@ use portcullis_domain::manifest::Manifest;
 use portcullis_domain::search::{Disposition, Query};
 use portcullis_proto::v1 as pb;
 use portcullis_proto::v1::reference_image::Relation;
-use portcullis_wire::reading_room::encode_images;
+use portcullis_wire::reading_room::encode_analyst_view;
 use tonic::Status;
 
 use crate::services::inspections::count_fitting;
-use crate::services::search::{Queries, query_error_status};
+use crate::services::search::{IndexQueries, query_error_status};
 
 const MAX_IMAGES_PER_RELATION: usize = 4;
 /// Maximum number of bills searched. A consolidated load can have hundreds.
@@ -25,7 +25,7 @@ const ROWS_MAX: usize = 500;
 
 /// Returns reference images for `case` from the given terminals, or from all terminals if the list is empty.
 pub(super) async fn list(
-    queries: &Queries,
+    queries: &IndexQueries,
     case: Arc<Inspection>,
     terminals: Vec<TerminalId>,
 ) -> Result<Vec<pb::ReferenceImage>, Status> {
@@ -36,17 +36,17 @@ pub(super) async fn list(
             .rev()
             .skip(1)
             .take(MAX_IMAGES_PER_RELATION);
-        let earlier = Vec::from_iter(earlier.map(|views| encode_images(&case, &views)));
+        let earlier = Vec::from_iter(earlier.map(|views| encode_analyst_view(&case, &views)));
         let (mut found, mut seen) = (
             BTreeMap::from([(Relation::SameContainer, earlier)]),
             BTreeSet::from([case.no]),
         );
         let searches = [Relation::SameContainer, Relation::SameBill, Relation::SameGoods]
             .into_iter()
-            .zip(searches(&case));
+            .zip(reference_queries(&case));
         for (relation, query) in searches.flat_map(|(relation, queries)| std::iter::repeat(relation).zip(queries)) {
             let (images, mut rows) = (found.entry(relation).or_default(), 0);
-            reader.imaged(&query, |other| {
+            reader.search_imaged(&query, |other| {
                 let is_related = match relation {
                     Relation::SameContainer => other.equipment.as_str() == query.container,
                     Relation::SameBill => true,
@@ -57,7 +57,7 @@ pub(super) async fn list(
                     images.extend(
                         views_by_pass(&other)
                             .pop_last()
-                            .map(|(_, views)| encode_images(&other, &views)),
+                            .map(|(_, views)| encode_analyst_view(&other, &views)),
                     );
                 }
                 rows += 1;
@@ -78,7 +78,7 @@ pub(super) async fn list(
 }
 
 /// Builds the queries for the same container, the same bills and the same goods.
-fn searches(case: &Inspection) -> [Vec<Query>; 3] {
+fn reference_queries(case: &Inspection) -> [Vec<Query>; 3] {
     let container = Query {
         container: case.equipment.to_string(),
         ..Query::default()
@@ -91,13 +91,13 @@ fn searches(case: &Inspection) -> [Vec<Query>; 3] {
     [
         vec![container],
         bills.collect(),
-        Vec::from_iter(same_goods(&case.manifest)),
+        Vec::from_iter(same_goods_query(&case.manifest)),
     ]
 }
 
 /// Builds a query for released containers with the same main goods. Empty containers are not indexed as such, so
 /// [`is_comparable`] filters them from the latest releases.
-fn same_goods(manifest: &Manifest) -> Option<Query> {
+fn same_goods_query(manifest: &Manifest) -> Option<Query> {
     let mut hs_codes = Vec::new();
     if !manifest.empty {
         let main = manifest.goods.iter().rev().max_by_key(|item| item.gross_mass_g)?;
@@ -123,7 +123,7 @@ fn is_cleared(case: &Inspection) -> bool {
         .image_reviews
         .iter()
         .all(|review| review.outcome == Some(ImageVerdict::Clear));
-    read_as_clear && case.targeting.found() != Some(true) && !case.is_simulated()
+    read_as_clear && case.targeting.examination_has_finds() != Some(true) && !case.is_exercise()
 }
 
 /// Returns the latest analysis of each X-ray view per pass, excluding scans that show another container.
@@ -153,8 +153,8 @@ mod tests {
             ..Manifest::default()
         };
         let own = manifest(true, "45G1");
-        assert!(same_goods(&own).unwrap().hs_codes.is_empty());
-        assert!(same_goods(&manifest(false, "45G1")).is_none());
+        assert!(same_goods_query(&own).unwrap().hs_codes.is_empty());
+        assert!(same_goods_query(&manifest(false, "45G1")).is_none());
         let others = [(true, "42G1"), (true, ""), (true, "22G1"), (false, "45G1")];
         assert_eq!(
             others.map(|(empty, size)| is_comparable(&own, &manifest(empty, size))),

@@ -10,13 +10,13 @@ use portcullis_wire::token::encode_page_token;
 use prost::Message as _;
 use tonic::Status;
 
-use crate::services::search::{Queries, query_error_status};
+use crate::services::search::{IndexQueries, query_error_status};
 
 /// Soft limit on the page size. The inspection that exceeds it is still included.
 const PAGE_BYTES: usize = 1 << 20;
 
 pub(super) async fn list(
-    queries: &Queries,
+    queries: &IndexQueries,
     view: &View,
     request: pb::ListImageReviewsRequest,
 ) -> Result<pb::ListImageReviewsResponse, Status> {
@@ -28,11 +28,11 @@ pub(super) async fn list(
         ..Default::default()
     };
     let (cluster, now) = (queries.core.cluster, queries.core.now(&view.ledger));
-    let search = decode_search(period, cluster).map_err(|unusable| status::unusable("page_token", &unusable))?;
+    let search = decode_search(period, cluster).map_err(|unusable| status::invalid_query("page_token", &unusable))?;
     let page = queries.index.read(view.log_size, move |reader| {
         let (mut inspections, mut bytes) = (Vec::new(), 0);
-        let last = reader.reviewed(&search.query, |case| {
-            if !case.is_simulated() {
+        let last = reader.search_reviewed(&search.query, |case| {
+            if !case.is_exercise() {
                 let encoded = encode_inspection_for(Audience::Customs, &case, None, InspectionView::Full, now);
                 bytes += encoded.encoded_len();
                 inspections.push(encoded);

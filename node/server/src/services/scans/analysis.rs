@@ -2,23 +2,23 @@
 //! algorithms.
 
 use bytes::Bytes;
-use portcullis_actors::{AlgorithmInput, block_in_place, evaluate};
-use portcullis_detectors::{Declared, algorithm};
+use portcullis_actors::{AlgorithmInput, block_in_place, run_external_algorithms};
+use portcullis_detectors::{DeclaredContainer, algorithm};
 use portcullis_domain::evidence::ReadingRange;
 use portcullis_domain::id::Digest;
 use portcullis_domain::inspection::Inspection;
 use portcullis_domain::ledger::Ledger;
-use portcullis_domain::scan::{Analysis, FINDINGS_MAX, Scan, Setup, sensor_device};
+use portcullis_domain::scan::{Analysis, FINDINGS_MAX, ImageSetup, Scan, sensor_device};
 use portcullis_domain::version::Rule;
-use portcullis_scans::originals::{Measured, Originals, Subject};
+use portcullis_scans::originals::{Originals, ScanSubject, SensorResult};
 use portcullis_wire::status;
 use tonic::Status;
 
 use super::Scans;
-use super::stored::{Original, Owner, copy_files};
+use super::stored::{OriginalFile, ReadingOrigin, copy_files};
 
 /// Decodes the files that the interpreters read.
-pub(super) fn read_originals(files: &[Original], setup: Setup) -> Originals {
+pub(super) fn decode_originals(files: &[OriginalFile], setup: ImageSetup) -> Originals {
     let files = Vec::from_iter(
         files
             .iter()
@@ -29,27 +29,27 @@ pub(super) fn read_originals(files: &[Original], setup: Setup) -> Originals {
 
 /// Updates a scan from its decoded files: adds their fingerprint, findings about defects, and any second container that
 /// the record does not list.
-pub(super) fn add_decoded(scan: &mut Scan, originals: &mut Originals) {
+pub(super) fn update_from_originals(scan: &mut Scan, originals: &mut Originals) {
     block_in_place(|| {
         if scan.containers == 1 && originals.containers_shown() > 1 {
             scan.containers = 2;
-            originals.forget_order();
+            originals.set_order_unknown();
         }
         (scan.setup, scan.fingerprint) = (originals.setup(), originals.fingerprint());
     });
-    let new = Vec::from_iter(
+    let new_findings = Vec::from_iter(
         originals
             .findings
             .iter()
             .filter(|finding| !scan.findings.contains(finding))
             .cloned(),
     );
-    scan.findings.extend(new);
+    scan.findings.extend(new_findings);
     scan.findings.truncate(FINDINGS_MAX);
 }
 
-pub(super) fn declared(case: &Inspection) -> Declared<'_> {
-    Declared {
+pub(super) fn declaration_of(case: &Inspection) -> DeclaredContainer<'_> {
+    DeclaredContainer {
         manifest: &case.manifest,
         equipment: &case.equipment,
     }
@@ -63,13 +63,13 @@ impl Scans {
         ledger: &Ledger,
         cases: (&Inspection, Option<&Inspection>),
         mut scan: Scan,
-        (files, originals): (&[Original], &Originals),
+        (files, originals): (&[OriginalFile], &Originals),
     ) -> Result<(Scan, Analysis), Status> {
         let (case, _) = cases;
         let mut blobs = copy_files(&mut scan, case.no, files);
         let (analysis, readings) = self.analyse(ledger, cases, &scan, originals).await?;
         blobs.extend(readings);
-        self.store(case.no, blobs).await?;
+        self.store_blobs(case.no, blobs).await?;
         Ok((scan, analysis))
     }
 
@@ -88,10 +88,12 @@ impl Scans {
         let (Some((_, policy)), Some(scanner)) = (ledger.policy(), scan.origin.scanner()) else {
             return Err(status::internal("a scan needs a scanner and an active policy"));
         };
-        let models = self.models.of(ledger);
-        let subject = Subject {
-            declared: declared(case),
-            neighbour: neighbour.filter(|other| !other.lacks_goods()).map(declared),
+        let models = self.models.for_active_policy(ledger);
+        let subject = ScanSubject {
+            declared: declaration_of(case),
+            neighbour: neighbour
+                .filter(|other| !other.lacks_goods_declaration())
+                .map(declaration_of),
             position: scan.position,
             containers: scan.containers,
             policy,
@@ -101,21 +103,21 @@ impl Scans {
         let (mut all_evidence, mut inputs, mut blobs) = (Vec::new(), Vec::new(), Vec::new());
         for (mut measured, derivation) in block_in_place(|| originals.measure_with_derivations(&subject)) {
             if let Some(other) = ledger.trailer_neighbour(case, scan)
-                && let Some(combined) = originals.explain_excess(&measured, &subject, declared(other))
+                && let Some(combined) = originals.explain_excess_mass(&measured, &subject, declaration_of(other))
             {
                 measured = combined;
             }
-            let Measured { mut evidence, readings } = measured;
+            let SensorResult { mut evidence, readings } = measured;
             let device = sensor_device(scanner, evidence.modality);
-            let owner = Owner {
+            let origin = ReadingOrigin {
                 device: &device,
                 inspection: case.no,
                 captured_at: scan.captured_at,
             };
-            let (digest, bytes) = block_in_place(|| owner.pack(&readings));
+            let (digest, bytes) = block_in_place(|| origin.pack(&readings));
             let recipe = derivation
                 .filter(|_| ledger.is_rule_active(Rule::ScannersBelongToLanes))
-                .and_then(|derivation| owner.pack_recipe(digest, derivation, scan));
+                .and_then(|derivation| origin.pack_recipe(digest, derivation, scan));
             blobs.push((digest, recipe.unwrap_or(bytes)));
             evidence.digest = digest;
             evidence.readings = Some(ReadingRange {
@@ -124,7 +126,8 @@ impl Scans {
                 first: 1,
                 last: readings.len() as u64,
             });
-            let algorithms = Vec::from_iter(algorithm::of(policy).filter(|spec| spec.input == evidence.modality));
+            let algorithms =
+                Vec::from_iter(algorithm::configured_in(policy).filter(|spec| spec.input == evidence.modality));
             if !algorithms.is_empty() {
                 inputs.push(AlgorithmInput {
                     algorithms,
@@ -136,7 +139,7 @@ impl Scans {
         }
         algorithm::merge(
             &mut all_evidence,
-            evaluate(&self.inference, &case.manifest, inputs).await,
+            run_external_algorithms(&self.inference, &case.manifest, inputs).await,
         );
         let analysis = Analysis {
             evidence: all_evidence,

@@ -12,7 +12,7 @@ use portcullis_wire::status;
 use tonic::{Request, Response, Status};
 
 use super::check_terminal;
-use crate::access::methods::SUBMITTERS;
+use crate::access::methods::SCAN_SUBMITTERS;
 use crate::services::{GrpcServices, LedgerRead, RpcContext};
 
 /// A gateway counts as silent after this long without a replicated heartbeat. Long enough for a failover or a restart of the gateway.
@@ -27,10 +27,12 @@ impl ScannerGatewayService for GrpcServices {
         let rpc = RpcContext::from_request(&self.core, &request);
         let request = request.into_inner();
         let id = decode_scanner_name("scanner", &request.scanner).map_err(|error| status::invalid(&error))?;
-        let LedgerRead { view, .. } = self.core.view(pb::Consistency::Quorum.into(), &rpc).await?;
+        let LedgerRead { view, .. } = self.core.read_ledger(pb::Consistency::Quorum.into(), &rpc).await?;
         let (ledger, folder_readable) = (&view.ledger, !request.folder_unreadable);
-        let scanner = ledger.known_scanner(&id).map_err(|refusal| status::refused(&refusal))?;
-        check_terminal(ledger, &rpc, SUBMITTERS, &scanner.spec.terminal)?;
+        let scanner = ledger
+            .require_scanner(&id)
+            .map_err(|refusal| status::refused(&refusal))?;
+        check_terminal(ledger, &rpc, SCAN_SUBMITTERS, &scanner.spec.terminal)?;
         if request.unread_files > 0 {
             // File names can contain licence plates, so they are omitted from the log.
             let detail =
@@ -55,7 +57,7 @@ impl ScannerGatewayService for GrpcServices {
             .lane()
             .zip(delivered_until)
             .is_some_and(|(lane, until)| ledger.has_unjoined_record(lane, until));
-        if has_caught_up || has_pending_join || scanner.needs_heartbeat(now, folder_readable) {
+        if has_caught_up || has_pending_join || scanner.should_replicate_heartbeat(now, folder_readable) {
             let command = ClusterCommand::ScannerHeartbeat {
                 scanner: id,
                 valid_ms: clock.port_ms(HEARTBEAT_VALIDITY),

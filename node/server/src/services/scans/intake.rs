@@ -14,23 +14,23 @@ use portcullis_domain::id::{Digest, InspectionNo, RequestId, Timestamp};
 use portcullis_domain::inspection::Inspection;
 use portcullis_domain::ledger::{Ledger, ScanTarget, Scope};
 use portcullis_domain::outcome::{Applied, RefusalReason};
-use portcullis_domain::scan::{FileKind, Origin, Scan, ScanFile, ScannerSpec, placeholder};
+use portcullis_domain::scan::{FileKind, Origin, Scan, ScanFile, ScannerSpec, placeholder_number};
 use portcullis_domain::version::Rule;
 use portcullis_personal::Record;
 use portcullis_proto::v1 as pb;
 use portcullis_scans::originals::Originals;
 use portcullis_wire::context::Context;
-use portcullis_wire::scan::{SignedRecord, Submission, decode_record, encode_part};
+use portcullis_wire::scan::{SignedRecord, Submission, decode_record, encode_record_part};
 use portcullis_wire::{InvalidField, status};
 use tokio::time::{Instant, timeout_at};
 use tonic::{Code, Status};
 use tonic_types::StatusExt as _;
 
-use super::analysis::{add_decoded, read_originals};
-use super::stored::{Original, copy_files};
+use super::analysis::{decode_originals, update_from_originals};
+use super::stored::{OriginalFile, copy_files};
 use super::{Scans, check_terminal};
-use crate::access::methods::{CLERKS, SUBMITTERS};
-use crate::closed::deletion;
+use crate::access::methods::{CLERKS, SCAN_SUBMITTERS};
+use crate::closed::readings_deletion;
 use crate::personal::Kind;
 use crate::services::targeting::invalid;
 use crate::services::{READ_RETRY_DELAY, RpcContext, refusal_status};
@@ -45,13 +45,13 @@ pub(super) struct ScanIntake<'a> {
     pub(super) rpc: &'a RpcContext,
     pub(super) context: Context,
     /// The files to store alongside the raw readings.
-    pub(super) files: Vec<Original>,
+    pub(super) files: Vec<OriginalFile>,
     pub(super) route: Route,
 }
 
 /// The kind of client that submits a record.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub(super) enum Sender {
+pub(super) enum Submitter {
     Gateway,
     /// A person, who cannot sign with the gateway's key.
     Clerk,
@@ -61,8 +61,8 @@ pub(super) enum Sender {
 pub(super) enum Route {
     /// Queued in its lane's inbox and interpreted by the lane actor.
     Inbox {
-        numbers: Vec<EquipmentId>,
-        same_plate: Vec<Digest>,
+        container_ids: Vec<EquipmentId>,
+        same_plate_records: Vec<Digest>,
     },
     /// Interpreted on this node from these decoded files. Used for an officer's reassignment, and before cluster
     /// version 6.
@@ -74,23 +74,27 @@ impl Scans {
         &self,
         rpc: &RpcContext,
         mut request: pb::SubmitScanRequest,
-        sender: Sender,
+        submitter: Submitter,
     ) -> Result<pb::SubmitScanResponse, Status> {
         let deadline = Instant::now() + rpc.timeout;
         let context = rpc.resolve_context(&mut request.context)?;
         let record = request.record.ok_or_else(|| invalid(InvalidField::missing("record")))?;
         let submission = block_in_place(|| decode_record(record)).map_err(|error| invalid(error.within("record")))?;
-        let ledger = Arc::clone(&self.core.view(QUORUM, rpc).await?.view.ledger);
+        let ledger = Arc::clone(&self.core.read_ledger(QUORUM, rpc).await?.view.ledger);
         if !ledger.is_rule_active(Rule::ScansAreRecorded) {
             let detail =
                 "scans need cluster version 5; upgrade every node, then run `portcullis cluster upgrade finish`";
             return Err(refusal_status(RefusalReason::VersionNotActive, "", detail.to_owned()));
         }
-        let scanner = ledger.known_scanner(&submission.scanner);
+        let scanner = ledger.require_scanner(&submission.scanner);
         let spec = &scanner.map_err(|refusal| status::refused(&refusal))?.spec;
-        let roles = if sender == Sender::Clerk { CLERKS } else { SUBMITTERS };
+        let roles = if submitter == Submitter::Clerk {
+            CLERKS
+        } else {
+            SCAN_SUBMITTERS
+        };
         check_terminal(&ledger, rpc, roles, &spec.terminal)?;
-        let signed = sender == Sender::Gateway && check_signature(spec, &submission, &request.signature)?;
+        let signed = submitter == Submitter::Gateway && check_signature(spec, &submission, &request.signature)?;
 
         let files = submission
             .files
@@ -99,26 +103,26 @@ impl Scans {
             .filter(|(_, file)| !file.kind.is_personal());
         let files = Vec::from_iter(files.filter_map(|(index, file)| Some((index, file.kind, file.content.clone()?.0))));
         let mut container_ids = submission.containers.clone();
-        container_ids.extend(container_ids.is_empty().then(|| placeholder(submission.id, 0)));
+        container_ids.extend(container_ids.is_empty().then(|| placeholder_number(submission.id, 0)));
         let (mut scan, personal) = self.build_scan(&submission, signed, &request.signature);
         scan.containers = container_ids.len() as u8;
-        if sender == Sender::Clerk {
+        if submitter == Submitter::Clerk {
             scan.set_uploader(context.principal.as_str());
         }
-        let is_limited = |name| {
-            let has = |scope| ledger.grant_for(name, roles, scope).is_some();
-            has(None) && !has(Some(&Scope::Port))
+        let is_limited_to_terminal = |name| {
+            let has_grant = |scope| ledger.grant_for(name, roles, scope).is_some();
+            has_grant(None) && !has_grant(Some(&Scope::Port))
         };
         scan.limited_to = rpc
             .caller
             .authenticated_name()
-            .is_some_and(is_limited)
+            .is_some_and(is_limited_to_terminal)
             .then(|| spec.terminal.clone());
         let is_known = ledger.is_in_inbox(scan.id) || ledger.inspections_with_scan(scan.id).next().is_some();
         let mut restored = 0;
-        if is_known || sender == Sender::Clerk || ledger.may_have_evicted_scan(scan.captured_at) {
+        if is_known || submitter == Submitter::Clerk || ledger.may_have_evicted_scan(scan.captured_at) {
             let repair = Box::pin(self.repair(&ledger, &scan, &container_ids, &files)).await;
-            let records = Box::pin(self.core.personal.restore(personal.clone())).await;
+            let records = Box::pin(self.core.personal.restore_missing(personal.clone())).await;
             let is_repeat = matches!(
                 ledger.scan_target((scan.id, scan.revision), 0, &container_ids[0], scan.captured_at),
                 ScanTarget::Recorded(..)
@@ -129,26 +133,27 @@ impl Scans {
             restored = repair.restored + records.unwrap_or(0);
             let parts = container_ids
                 .iter()
-                .map(|number| Some(encode_part(*repair.recorded.get(number)?, number, true)));
+                .map(|number| Some(encode_record_part(*repair.already_recorded.get(number)?, number, true)));
             if !is_known && let Some(parts) = parts.collect::<Option<Vec<_>>>() {
-                return Ok(response(&ledger, &scan, parts, restored));
+                return Ok(build_response(&ledger, &scan, parts, restored));
             }
         }
         let (route, _slot) = if ledger.is_rule_active(Rule::LanesInterpretRecords) {
-            let same_plate = self.records_with_same_plate(&ledger, &submission, &scan).await;
+            let same_plate_records = self.records_with_same_plate(&ledger, &submission, &scan).await;
             (
                 Route::Inbox {
-                    numbers: container_ids.clone(),
-                    same_plate,
+                    container_ids: container_ids.clone(),
+                    same_plate_records,
                 },
                 None,
             )
         } else {
-            let slot = self.slots.acquire().await;
-            let mut originals = read_originals(&files, scan.setup);
-            add_decoded(&mut scan, &mut originals);
-            container_ids
-                .extend((container_ids.len() as u8..scan.containers).map(|position| placeholder(scan.id, position)));
+            let slot = self.decode_slots.acquire().await;
+            let mut originals = decode_originals(&files, scan.setup);
+            update_from_originals(&mut scan, &mut originals);
+            container_ids.extend(
+                (container_ids.len() as u8..scan.containers).map(|position| placeholder_number(scan.id, position)),
+            );
             (Route::Direct(originals), Some(slot))
         };
         let intake = ScanIntake {
@@ -168,27 +173,27 @@ impl Scans {
                 && let Some(records) = personal.take()
                 && let Err(status) = self.core.personal.store(records).await
             {
-                Box::pin(self.core.personal.report_refused(&container_ids, &status)).await;
+                Box::pin(self.core.personal.report_refused_message(&container_ids, &status)).await;
                 return Err(status);
             }
             let neighbour = container_ids.iter().find(|other| *other != number);
-            parts.push(intake.record(&scan, neighbour, &target).await?);
+            parts.push(intake.record_part(&scan, neighbour, &target).await?);
         }
         let ledger = intake.finish(scan.id, &container_ids, deadline).await?;
         // The lane may have found a second container in the image.
         if let [pb::submit_scan_response::Part { known, .. }] = parts[..]
             && let Some((no, equipment)) = ledger.unnamed_container_of(scan.id, scan.revision)
         {
-            parts.push(encode_part(no, equipment, known));
+            parts.push(encode_record_part(no, equipment, known));
         }
-        Ok(response(&ledger, &scan, parts, restored))
+        Ok(build_response(&ledger, &scan, parts, restored))
     }
 
     /// Builds the scan for the submission's first container, without raw readings, and the records for the personal
     /// data store.
     fn build_scan(&self, submission: &Submission, signed: bool, signature: &[u8]) -> (Scan, Vec<Arc<Record>>) {
         let mut personal = Vec::new();
-        let mut commit = |kind, salt, content: &[u8]| {
+        let mut add_personal_record = |kind, salt, content: &[u8]| {
             let record = Record::new(kind, salt, content);
             let id = record.id();
             personal.push(Arc::new(record));
@@ -204,15 +209,16 @@ impl Scans {
                     FileKind::Photo => std::array::from_fn(|index| derived[index]),
                     _ => rand::random(),
                 };
-                commit(Kind::Photo, salt, content)
+                add_personal_record(Kind::Photo, salt, content)
             });
             let (kind, size) = (file.kind, file.size);
             ScanFile { kind, size, stored }
         }));
         let names = submission.names.iter();
-        let names =
-            Vec::from_iter(names.map(|(role, name)| commit(Kind::Party(*role), rand::random(), name.as_bytes())));
-        let record = commit(
+        let names = Vec::from_iter(
+            names.map(|(role, name)| add_personal_record(Kind::Party(*role), rand::random(), name.as_bytes())),
+        );
+        let record = add_personal_record(
             Kind::Photo,
             rand::random(),
             &SignedRecord::new(submission, signature).into_bytes(),
@@ -226,8 +232,8 @@ impl Scans {
                 signed,
             },
             limited_to: None,
-            captured_at: port_time(self.core.port_time.rate, submission.captured_at_ms),
-            named: placeholder(submission.id, 0),
+            captured_at: to_port_time(self.core.port_time.rate, submission.captured_at_ms),
+            named: placeholder_number(submission.id, 0),
             position: 0,
             containers: 1,
             setup: submission.setup,
@@ -242,7 +248,7 @@ impl Scans {
 }
 
 /// Builds the response, hiding inspections at terminals that the sender does not serve.
-fn response(
+fn build_response(
     ledger: &Ledger,
     scan: &Scan,
     mut parts: Vec<pb::submit_scan_response::Part>,
@@ -268,7 +274,7 @@ fn response(
 ///
 /// A demo's clock starts on an earlier date and runs faster. A scan captured before the demo started retains its age,
 /// unless its timestamp is already in the demo's calendar.
-fn port_time(clock: PortClock, unix_ms: u64) -> Timestamp {
+fn to_port_time(clock: PortClock, unix_ms: u64) -> Timestamp {
     let is_demo_time = unix_ms < clock.origin.0.saturating_add(24 * 3600 * 1000);
     match clock.epoch_ms.checked_sub(unix_ms) {
         None => clock.port_time(unix_ms),
@@ -324,18 +330,19 @@ impl ScanIntake<'_> {
         deadline: Instant,
     ) -> Result<Arc<Ledger>, Status> {
         let core = &self.scans.core;
-        let mut applied = core.consensus.applied();
-        let ledger = Arc::clone(&core.view(QUORUM, self.rpc).await?.view.ledger);
+        let mut applied = core.consensus.watch_applied();
+        let ledger = Arc::clone(&core.read_ledger(QUORUM, self.rpc).await?.view.ledger);
         if let Route::Direct(_) = self.route {
             // An update may have corrected a number.
-            for (inspection, equipment) in ledger.misattached(id, container_ids) {
+            for (inspection, equipment) in ledger.misattached_visits(id, container_ids) {
                 self.detach(inspection, equipment, id).await?;
             }
             return Ok(ledger);
         }
         drop(ledger);
-        let interpreted =
-            async { while core.consensus.peek(|ledger| ledger.is_in_inbox(id)) && applied.changed().await.is_ok() {} };
+        let interpreted = async {
+            while core.consensus.with_ledger(|ledger| ledger.is_in_inbox(id)) && applied.changed().await.is_ok() {}
+        };
         // A timeout is not an error, because the record is stored. Errors would make the gateway resend it with fewer
         // files.
         let _ = timeout_at(deadline, core.stop.run_until_cancelled(interpreted)).await;
@@ -357,7 +364,7 @@ impl ScanIntake<'_> {
     }
 
     /// Records one container's part of the scan with the visit that `target` selects, opening the visit if necessary.
-    pub(super) async fn record(
+    pub(super) async fn record_part(
         &self,
         scan: &Scan,
         neighbour: Option<&EquipmentId>,
@@ -365,24 +372,27 @@ impl ScanIntake<'_> {
     ) -> Result<pb::submit_scan_response::Part, Status> {
         let core = &self.scans.core;
         for _ in 0..MAX_ATTEMPTS {
-            let view = core.view(QUORUM, self.rpc).await?.view;
+            let view = core.read_ledger(QUORUM, self.rpc).await?.view;
             let ledger = &view.ledger;
-            let unnamed = || placeholder(scan.id, scan.position);
-            let open = |equipment: EquipmentId| match ledger.open_inspection(&equipment) {
+            let placeholder_id = || placeholder_number(scan.id, scan.position);
+            let find_open_visit = |equipment: EquipmentId| match ledger.open_inspection(&equipment) {
                 // Never attach a real scan to an exercise.
-                Some(case) if case.is_simulated() => ledger.open_inspection(&unnamed()).cloned().ok_or_else(unnamed),
+                Some(case) if case.is_exercise() => ledger
+                    .open_inspection(&placeholder_id())
+                    .cloned()
+                    .ok_or_else(placeholder_id),
                 case => case.cloned().ok_or(equipment),
             };
             let case = match target(ledger) {
-                ScanTarget::Recorded(no, equipment) => return Ok(encode_part(no, &equipment, true)),
-                ScanTarget::Unannounced(equipment) => open(equipment),
+                ScanTarget::Recorded(no, equipment) => return Ok(encode_record_part(no, &equipment, true)),
+                ScanTarget::Unannounced(equipment) => find_open_visit(equipment),
                 ScanTarget::Visit(no, _) => match ledger.inspection(no) {
                     Some(case) => Ok(Arc::clone(case)),
                     None => match core.closed_inspection(&view, no).await? {
-                        Some((case, events)) if deletion(&events).is_none() => Ok(Arc::new(case)),
+                        Some((case, events)) if readings_deletion(&events).is_none() => Ok(Arc::new(case)),
                         // A visit whose readings were deleted cannot accept new ones, so use a placeholder visit for an
                         // officer to resolve.
-                        _ => open(unnamed()),
+                        _ => find_open_visit(placeholder_id()),
                     },
                 },
             };
@@ -397,13 +407,13 @@ impl ScanIntake<'_> {
                 }
             };
             let neighbour = ledger
-                .sharing_scan(scan.id, case.no)
+                .other_inspection_in_scan(scan.id, case.no)
                 .or_else(|| ledger.open_inspection(neighbour?));
             match self
-                .record_with(ledger, (&case, neighbour.map(AsRef::as_ref)), scan.clone())
+                .commit_to_visit(ledger, (&case, neighbour.map(AsRef::as_ref)), scan.clone())
                 .await
             {
-                Ok(applied) => return Ok(encode_part(case.no, &case.equipment, applied.entry.is_none())),
+                Ok(applied) => return Ok(encode_record_part(case.no, &case.equipment, applied.entry.is_none())),
                 Err(status) if is_stale(&status) => {}
                 Err(status) => return Err(status),
             }
@@ -415,7 +425,7 @@ impl ScanIntake<'_> {
         ))
     }
 
-    async fn record_with(
+    async fn commit_to_visit(
         &self,
         ledger: &Ledger,
         cases: (&Inspection, Option<&Inspection>),
@@ -423,16 +433,19 @@ impl ScanIntake<'_> {
     ) -> Result<Applied, Status> {
         let (inspection, equipment) = (cases.0.no, cases.0.equipment.clone());
         let command = match &self.route {
-            Route::Inbox { numbers, same_plate } => {
+            Route::Inbox {
+                container_ids,
+                same_plate_records,
+            } => {
                 self.scans
-                    .store(inspection, copy_files(&mut scan, inspection, &self.files))
+                    .store_blobs(inspection, copy_files(&mut scan, inspection, &self.files))
                     .await?;
                 ScanCommand::Receive {
                     inspection,
                     equipment,
                     scan: Arc::new(scan),
-                    numbers: numbers.clone(),
-                    same_plate: same_plate.clone(),
+                    numbers: container_ids.clone(),
+                    same_plate: same_plate_records.clone(),
                 }
             }
             Route::Direct(originals) => {
@@ -470,7 +483,7 @@ mod tests {
             epoch_ms,
             speed: 6.0,
         };
-        let days = |clock| [401, 395, 100, 50].map(|real| port_time(clock, real * day).0 / day);
+        let days = |clock| [401, 395, 100, 50].map(|real| to_port_time(clock, real * day).0 / day);
         assert_eq!(
             (days(demo), days(PortClock::REAL)),
             ([106, 95, 100, 50], [401, 395, 100, 50])

@@ -2,7 +2,7 @@
 
 use std::sync::{Arc, PoisonError};
 
-use portcullis_actors::{BlobError, Blobs, BoxFuture};
+use portcullis_actors::{BlobError, BoxFuture, ReadingStore};
 use portcullis_domain::finding::{Finding, FindingCode};
 use portcullis_domain::id::{Digest, InspectionNo};
 use portcullis_domain::inspection::Inspection;
@@ -11,19 +11,19 @@ use portcullis_domain::scan::{Analysis, Scan};
 use tonic::Status;
 
 use super::Scans;
-use super::analysis::{add_decoded, read_originals};
+use super::analysis::{decode_originals, update_from_originals};
 use crate::actor_ports;
-use crate::closed::deletion;
+use crate::closed::readings_deletion;
 use crate::services::GrpcServices;
 
 impl GrpcServices {
     /// Returns the blob store for this node's actors.
-    pub(crate) fn blobs(&self) -> Arc<dyn Blobs> {
+    pub(crate) fn blobs(&self) -> Arc<dyn ReadingStore> {
         self.scans.clone()
     }
 }
 
-impl Blobs for Scans {
+impl ReadingStore for Scans {
     fn put(&self, inspection: InspectionNo, blobs: Vec<(Digest, Arc<[u8]>)>) -> BoxFuture<'_, Result<(), BlobError>> {
         let store = actor_ports::ConsensusAdapter(self.core.consensus.clone());
         Box::pin(async move { store.put(inspection, blobs).await })
@@ -50,18 +50,18 @@ impl Scans {
     /// Interprets a stored record. Fails if its files may be on an unreachable node. If they are lost, returns no
     /// evidence.
     async fn interpret_record(&self, task: RecordTask) -> Result<(Scan, Analysis), Status> {
-        let (mut scan, _slot) = (task.scan, self.slots.acquire().await);
-        let files = self.originals(&scan, |kind| !kind.is_personal()).await?;
+        let (mut scan, _slot) = (task.scan, self.decode_slots.acquire().await);
+        let files = self.load_originals(&scan, |kind| !kind.is_personal()).await?;
         let last_trailer = || self.last_trailer.lock().unwrap_or_else(PoisonError::into_inner);
         let decoded = files.map(|files| {
             let cached = last_trailer().take_if(|(revision, _)| *revision == scan.revision);
             (
-                cached.map_or_else(|| read_originals(&files, scan.setup), |(_, originals)| originals),
+                cached.map_or_else(|| decode_originals(&files, scan.setup), |(_, originals)| originals),
                 files,
             )
         });
         // Load the visit only now, because its documents may change during the slow decoding.
-        let case = self.visit(task.inspection).await?;
+        let case = self.load_visit(task.inspection).await?;
         let (Some(case), Some((mut originals, files))) = (&case, decoded) else {
             let detail = "its files were lost or deleted before they were interpreted; submit the record again";
             scan.findings
@@ -76,11 +76,11 @@ impl Scans {
             ));
         };
         let neighbour = match task.neighbour {
-            Some(no) => self.visit(no).await?,
+            Some(no) => self.load_visit(no).await?,
             None => None,
         };
         if !scan.is_joined() {
-            add_decoded(&mut scan, &mut originals);
+            update_from_originals(&mut scan, &mut originals);
         }
         let view = self.core.consensus.view();
         let (scan, analysis) = self
@@ -93,14 +93,14 @@ impl Scans {
     }
 
     /// Returns an open or closed visit, or `None` if its readings were deleted and it cannot accept new ones.
-    async fn visit(&self, no: InspectionNo) -> Result<Option<Arc<Inspection>>, Status> {
+    async fn load_visit(&self, no: InspectionNo) -> Result<Option<Arc<Inspection>>, Status> {
         let view = self.core.consensus.view();
         if let Some(case) = view.ledger.inspection(no) {
             return Ok(Some(Arc::clone(case)));
         }
         let closed = self.core.closed_inspection(&view, no).await?;
         Ok(closed
-            .filter(|(_, entries)| deletion(entries).is_none())
+            .filter(|(_, entries)| readings_deletion(entries).is_none())
             .map(|(case, _)| Arc::new(case)))
     }
 }

@@ -28,9 +28,9 @@ impl Scans {
         if plates.is_empty() {
             return found;
         }
-        for (id, names) in ledger.names_near(scan) {
+        for (id, names) in ledger.nearby_name_commitments(scan) {
             for name in names {
-                if let Ok(Lookup::Found(record)) = self.core.personal.record(name).await
+                if let Ok(Lookup::Found(record)) = self.core.personal.get_record(name).await
                     && matches!(record.kind(), Kind::Party(PartyRole::Vehicle))
                     && normalise(&String::from_utf8_lossy(record.content()))
                         .is_some_and(|plate| plates.contains(&plate))

@@ -20,8 +20,8 @@ use tokio::time::{Instant, sleep};
 use tokio_util::sync::CancellationToken;
 
 use super::Scans;
-use super::analysis::read_originals;
-use crate::actor_ports::{ProtobufReadingDecoder, unstamped};
+use super::analysis::decode_originals;
+use crate::actor_ports::{ProtobufReadingDecoder, command_without_timestamp};
 use crate::tasks::while_leader;
 
 const POLL_INTERVAL: Duration = Duration::from_millis(250);
@@ -30,9 +30,9 @@ const RETRY_AFTER: Duration = Duration::from_secs(1);
 impl Scans {
     pub(super) async fn reanalyse_while_leader(&self, stop: &CancellationToken) {
         let consensus = &self.core.consensus;
-        let work = |ended: CancellationToken| async move {
-            ended.run_until_cancelled(Box::pin(self.reanalyse_all())).await;
-            ended.cancelled().await;
+        let work = |term_stop: CancellationToken| async move {
+            term_stop.run_until_cancelled(Box::pin(self.reanalyse_all())).await;
+            term_stop.cancelled().await;
         };
         while_leader(consensus.node(), consensus.leadership(), stop, work).await;
     }
@@ -42,15 +42,15 @@ impl Scans {
         while !self
             .core
             .consensus
-            .peek(|ledger| ledger.is_rule_active(Rule::LanesInterpretRecords))
+            .with_ledger(|ledger| ledger.is_rule_active(Rule::LanesInterpretRecords))
         {
             let now = Instant::now();
-            self.core.consensus.peek(|ledger| {
+            self.core.consensus.with_ledger(|ledger| {
                 let waiting = ledger
                     .changed_since(cursor)
                     .filter(|case| case.scan_to_reanalyse().is_some());
                 due.extend(waiting.map(|case| (case.no, now)));
-                cursor = ledger.number();
+                cursor = ledger.last_command_no();
             });
             let ready = Vec::from_iter(
                 due.iter()
@@ -73,7 +73,7 @@ impl Scans {
     /// Reanalyses one scan. If its readings are lost, its earlier suspicion is retained, but it no longer counts as a
     /// check of the declared goods.
     pub(super) async fn reanalyse_scan(&self, no: InspectionNo, id: Digest) -> anyhow::Result<Analysis> {
-        let _slot = self.slots.acquire().await;
+        let _slot = self.decode_slots.acquire().await;
         let view = self.core.consensus.view();
         let ledger = &view.ledger;
         let (case, recorded) = ledger
@@ -100,11 +100,11 @@ impl Scans {
     }
 
     async fn reanalyse_files(&self, ledger: &Ledger, case: &Inspection, scan: &Scan) -> anyhow::Result<Vec<Evidence>> {
-        let files = self.originals(scan, FileKind::is_interpreted).await?;
-        let originals = read_originals(&files.unwrap_or_default(), scan.setup);
-        let neighbour = ledger.sharing_scan(scan.id, case.no).map(AsRef::as_ref);
+        let files = self.load_originals(scan, FileKind::is_interpreted).await?;
+        let originals = decode_originals(&files.unwrap_or_default(), scan.setup);
+        let neighbour = ledger.other_inspection_in_scan(scan.id, case.no).map(AsRef::as_ref);
         let (analysis, blobs) = self.analyse(ledger, (case, neighbour), scan, &originals).await?;
-        self.store(case.no, blobs).await?;
+        self.store_blobs(case.no, blobs).await?;
         Ok(analysis.evidence)
     }
 
@@ -125,12 +125,15 @@ impl Scans {
             {
                 continue;
             }
-            let Some(readings) = self.readings.reading(item.digest).await? else {
+            let Some(readings) = self.readings.load_blob(item.digest).await? else {
                 return Ok(Vec::new());
             };
             stored.push((item, readings));
         }
-        let ((_, policy), models) = (ledger.policy().context("no policy is active")?, self.models.of(ledger));
+        let ((_, policy), models) = (
+            ledger.policy().context("no policy is active")?,
+            self.models.for_active_policy(ledger),
+        );
         let evidence = reanalyse_pass(
             case,
             &stored,
@@ -140,13 +143,14 @@ impl Scans {
         )
         .await;
         Ok(evidence
-            .inspect_err(|why| tracing::warn!(inspection = %case.no, why, "stored readings are unusable"))
+            .inspect_err(|reason| tracing::warn!(inspection = %case.no, why = reason, "stored readings are unusable"))
             .unwrap_or_default())
     }
 
     async fn reanalyse_as_leader(&self, inspection: InspectionNo) -> anyhow::Result<()> {
         let consensus = &self.core.consensus;
-        let Some(scan) = consensus.peek(|ledger| Some(ledger.inspection(inspection)?.scan_to_reanalyse()?.scan.id))
+        let Some(scan) =
+            consensus.with_ledger(|ledger| Some(ledger.inspection(inspection)?.scan_to_reanalyse()?.scan.id))
         else {
             return Ok(());
         };
@@ -156,7 +160,7 @@ impl Scans {
             scan,
             analysis,
         };
-        let command = unstamped(CommandBody::Cluster(command), String::new());
+        let command = command_without_timestamp(CommandBody::Cluster(command), String::new());
         match consensus.propose(vec![command]).await.pop() {
             Some(Ok(Outcome::Applied(_))) => Ok(()),
             Some(Ok(Outcome::Refused(refusal))) => anyhow::bail!("refused: {refusal}"),

@@ -12,20 +12,20 @@ use portcullis_wire::status;
 use tonic::Status;
 
 use super::Scans;
-use super::analysis::read_originals;
-use crate::closed::{deletion, load_events};
+use super::analysis::decode_originals;
+use crate::closed::{load_events, readings_deletion};
 use crate::personal::{Kind, Lookup};
 use crate::services::closed::history_error_status;
 use crate::services::examinations::find_inspection;
 use crate::services::{RpcContext, refusal_status};
 
 impl Scans {
-    pub(super) async fn records(
+    pub(super) async fn get_records(
         &self,
         rpc: &RpcContext,
         request: pb::GetScanRecordsRequest,
     ) -> Result<pb::GetScanRecordsResponse, Status> {
-        let view = self.core.view(request.consistency, rpc).await?.view;
+        let view = self.core.read_ledger(request.consistency, rpc).await?.view;
         let case = find_inspection(&self.core, &view, request.inspection).await?;
         let mut response = pb::GetScanRecordsResponse::default();
         for recorded in &case.scans {
@@ -57,7 +57,7 @@ impl Scans {
             ..pb::ScanRecord::default()
         };
         for id in scan.record.iter().chain(&scan.names) {
-            let Lookup::Found(record) = self.core.personal.record(*id).await? else {
+            let Lookup::Found(record) = self.core.personal.get_record(*id).await? else {
                 continue;
             };
             let text = || String::from_utf8_lossy(record.content()).into_owned();
@@ -77,7 +77,7 @@ impl Scans {
         Ok(encoded)
     }
 
-    pub(super) async fn file(
+    pub(super) async fn get_file(
         &self,
         view: &View,
         request: pb::GetScanFileRequest,
@@ -98,20 +98,22 @@ impl Scans {
                 Lookup::Erased => return Err(missing("the file was erased, on request or by the retention rules")),
                 lookup => lookup.found().map(Into::into),
             },
-            false => self.original(digest).await?,
+            false => self.load_original(digest).await?,
         };
         let Some(content) = content else {
             let events = load_events(&self.core.consensus, case.no)
                 .await
                 .map_err(|error| history_error_status(&error))?;
-            return Err(missing(match deletion(&events).filter(|_| !file.kind.is_personal()) {
-                Some(_) => "the file was deleted by the retention rules",
-                None if file.kind == FileKind::Record => "the file is lost; run `cluster import`",
-                None => "the file is lost; submit its record again with `scanner submit`, or run `cluster import`",
-            }));
+            return Err(missing(
+                match readings_deletion(&events).filter(|_| !file.kind.is_personal()) {
+                    Some(_) => "the file was deleted by the retention rules",
+                    None if file.kind == FileKind::Record => "the file is lost; run `cluster import`",
+                    None => "the file is lost; submit its record again with `scanner submit`, or run `cluster import`",
+                },
+            ));
         };
         if let Some(recorded) = scan.filter(|_| request.decode) {
-            let decoded = read_originals(&[(request.file as usize, file.kind, content)], recorded.scan.setup);
+            let decoded = decode_originals(&[(request.file as usize, file.kind, content)], recorded.scan.setup);
             let Some(strips) = decoded.first_image() else {
                 let detail = "the file is not a readable X-ray image; request it without `decode`".to_owned();
                 return Err(refusal_status(RefusalReason::InvalidArgument, "decode", detail));

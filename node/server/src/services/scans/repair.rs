@@ -11,15 +11,15 @@ use portcullis_domain::finding::{Finding, FindingCode};
 use portcullis_domain::id::{Digest, InspectionNo, Timestamp};
 use portcullis_domain::inspection::Inspection;
 use portcullis_domain::ledger::Ledger;
-use portcullis_domain::scan::{FileKind, Scan, placeholder, sensor_device};
+use portcullis_domain::scan::{FileKind, Scan, placeholder_number, sensor_device};
 use portcullis_domain::version::Rule;
-use portcullis_scans::originals::Subject;
+use portcullis_scans::originals::ScanSubject;
 use tonic::Status;
 
 use super::Scans;
-use super::analysis::{declared, read_originals};
-use super::stored::{Original, Owner};
-use crate::closed::{InspectionEvents, deletion, load_events, logged_scans, replay};
+use super::analysis::{declaration_of, decode_originals};
+use super::stored::{OriginalFile, ReadingOrigin};
+use crate::closed::{InspectionEvents, load_events, logged_scans, readings_deletion, replay};
 use crate::services::closed::history_error_status;
 use crate::services::read_error_status;
 
@@ -27,11 +27,11 @@ use crate::services::read_error_status;
 const VISITS_MAX: usize = 1_000;
 
 #[derive(Default)]
-pub(super) struct Repair {
+pub(super) struct RepairOutcome {
     /// The number of restored blobs.
     pub(super) restored: usize,
     /// Maps the record's container numbers to visits that already contain everything in the submission.
-    pub(super) recorded: BTreeMap<EquipmentId, InspectionNo>,
+    pub(super) already_recorded: BTreeMap<EquipmentId, InspectionNo>,
 }
 
 impl Scans {
@@ -41,11 +41,11 @@ impl Scans {
         ledger: &Ledger,
         submitted: &Scan,
         container_ids: &[EquipmentId],
-        files: &[Original],
-    ) -> Result<Repair, Status> {
+        files: &[OriginalFile],
+    ) -> Result<RepairOutcome, Status> {
         let mut visits = BTreeSet::from_iter(ledger.inspections_with_scan(submitted.id));
         // A visit keeps its copies after a scan has moved to another container.
-        let placeholders = [placeholder(submitted.id, 0), placeholder(submitted.id, 1)];
+        let placeholders = [placeholder_number(submitted.id, 0), placeholder_number(submitted.id, 1)];
         for container in [container_ids, &placeholders[..]].concat() {
             let found = self
                 .core
@@ -59,7 +59,7 @@ impl Scans {
                     .map(InspectionNo),
             );
         }
-        let mut repair = Repair::default();
+        let mut repair = RepairOutcome::default();
         for no in visits {
             let events = load_events(&self.core.consensus, no)
                 .await
@@ -70,8 +70,8 @@ impl Scans {
             for scan in latest.values() {
                 // An upload that restores nothing is a new scan, which the ledger checks for a reused image.
                 let is_copy = restored > 0 && submitted.uploader().is_some() && has_files(scan, no, files);
-                if (is_copy || scan.revision == submitted.revision) && covers(scan, submitted) {
-                    repair.recorded.insert(scan.named.clone(), no);
+                if (is_copy || scan.revision == submitted.revision) && covers_submission(scan, submitted) {
+                    repair.already_recorded.insert(scan.named.clone(), no);
                 }
             }
         }
@@ -84,10 +84,10 @@ impl Scans {
         no: InspectionNo,
         events: &InspectionEvents,
         captured_at: Timestamp,
-        files: &[Original],
+        files: &[OriginalFile],
     ) -> Result<usize, Status> {
         let consensus = &self.core.consensus;
-        if deletion(events).is_some() {
+        if readings_deletion(events).is_some() {
             return Ok(0);
         }
         let (mut checked, mut missing, mut restored) = (BTreeSet::new(), BTreeSet::new(), 0);
@@ -104,11 +104,11 @@ impl Scans {
             // Try both times: the ledger backdates a revised record to its first revision, but only after its files
             // have been stored.
             for time in BTreeSet::from([scan.captured_at, captured_at]) {
-                if scan.readings().any(|digest| missing.contains(&digest)) {
+                if scan.reading_digests().any(|digest| missing.contains(&digest)) {
                     let mut blobs = block_in_place(|| pack_originals(&scan, no, time, files));
                     blobs.retain(|(digest, _)| missing.remove(digest));
                     restored += blobs.len();
-                    self.store(no, blobs).await?;
+                    self.store_blobs(no, blobs).await?;
                 }
             }
             if digests.iter().any(|digest| missing.contains(digest)) {
@@ -119,7 +119,7 @@ impl Scans {
                     .await?;
                 blobs.retain(|(digest, _)| missing.remove(digest));
                 restored += blobs.len();
-                self.store(no, blobs).await?;
+                self.store_blobs(no, blobs).await?;
             }
         }
         if restored > 0 {
@@ -137,14 +137,17 @@ impl Scans {
         submitted_at: Timestamp,
         missing: &BTreeSet<Digest>,
     ) -> Result<Vec<(Digest, Bytes)>, Status> {
-        let _slot = self.slots.acquire().await;
-        let files = self.originals(scan, FileKind::is_interpreted).await?;
+        let _slot = self.decode_slots.acquire().await;
+        let files = self.load_originals(scan, FileKind::is_interpreted).await?;
         let (Some(files), Some((_, policy)), Some(scanner)) = (files, ledger.policy(), scan.origin.scanner()) else {
             return Ok(Vec::new());
         };
-        let (originals, models) = (read_originals(&files, scan.setup), self.models.of(ledger));
-        let subject = Subject {
-            declared: declared(case),
+        let (originals, models) = (
+            decode_originals(&files, scan.setup),
+            self.models.for_active_policy(ledger),
+        );
+        let subject = ScanSubject {
+            declared: declaration_of(case),
             neighbour: None,
             position: scan.position,
             containers: scan.containers,
@@ -158,16 +161,16 @@ impl Scans {
                 let device = sensor_device(scanner, measured.evidence.modality);
                 let derivation = derivation.filter(|_| ledger.is_rule_active(Rule::ScannersBelongToLanes));
                 for captured_at in BTreeSet::from([scan.captured_at, submitted_at]) {
-                    let owner = Owner {
+                    let origin = ReadingOrigin {
                         device: &device,
                         inspection: case.no,
                         captured_at,
                     };
-                    let (digest, bytes) = owner.pack(&measured.readings);
+                    let (digest, bytes) = origin.pack(&measured.readings);
                     if missing.contains(&digest) {
                         let recipe = derivation
                             .clone()
-                            .and_then(|source| owner.pack_recipe(digest, source, scan));
+                            .and_then(|source| origin.pack_recipe(digest, source, scan));
                         blobs.push((digest, recipe.unwrap_or(bytes)));
                     }
                 }
@@ -178,7 +181,7 @@ impl Scans {
 }
 
 /// Returns whether a logged scan has every finding and file of a submission, and its lane was able to read those files.
-fn covers(logged: &Scan, submitted: &Scan) -> bool {
+fn covers_submission(logged: &Scan, submitted: &Scan) -> bool {
     let is_loss = |finding: &Finding| {
         finding.code == FindingCode::ScanUnreadable && finding.field == "files" && !submitted.findings.contains(finding)
     };
@@ -190,17 +193,17 @@ fn covers(logged: &Scan, submitted: &Scan) -> bool {
 }
 
 /// Returns whether each of `files` is byte-identical to an original of the scan.
-fn has_files(scan: &Scan, no: InspectionNo, files: &[Original]) -> bool {
+fn has_files(scan: &Scan, no: InspectionNo, files: &[OriginalFile]) -> bool {
     let packed = block_in_place(|| pack_originals(scan, no, scan.captured_at, files));
     !packed.is_empty()
         && packed
             .iter()
-            .all(|(digest, _)| scan.readings().any(|stored| stored == *digest))
+            .all(|(digest, _)| scan.reading_digests().any(|stored| stored == *digest))
 }
 
 /// Returns whether the scan has a file of the same size. Record ids cannot be compared, because a manual upload of a
 /// gateway's files gets a different id.
-fn may_contain_file(scan: &Scan, (_, _, content): &Original) -> bool {
+fn may_contain_file(scan: &Scan, (_, _, content): &OriginalFile) -> bool {
     scan.files.iter().any(|file| file.size == content.len() as u64)
 }
 
@@ -208,15 +211,15 @@ fn pack_originals(
     scan: &Scan,
     inspection: InspectionNo,
     captured_at: Timestamp,
-    files: &[Original],
+    files: &[OriginalFile],
 ) -> Vec<(Digest, Bytes)> {
     let Some(device) = scan.origin.scanner() else {
         return Vec::new();
     };
-    let owner = Owner {
+    let origin = ReadingOrigin {
         device,
         inspection,
         captured_at,
     };
-    files.iter().map(|(_, _, content)| owner.pack_file(content)).collect()
+    files.iter().map(|(_, _, content)| origin.pack_file(content)).collect()
 }

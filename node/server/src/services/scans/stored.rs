@@ -11,9 +11,9 @@ use portcullis_domain::id::{DeviceId, Digest, InspectionNo, SampleNo, Timestamp}
 use portcullis_domain::reading::{Reading, ReadingContent, ReadingHeader};
 use portcullis_domain::scan::{FileKind, Scan};
 use portcullis_proto::v1 as pb;
-use portcullis_scans::numbered;
-use portcullis_wire::kept::{readings_from_blob, readings_to_blob};
+use portcullis_scans::with_sample_numbers;
 use portcullis_wire::reading::{READING_BODY_MAX, decode_reading, encode_reading};
+use portcullis_wire::reading_blob::{readings_from_blob, readings_to_blob};
 use portcullis_wire::status;
 use tonic::Status;
 
@@ -24,16 +24,16 @@ use crate::services::READ_RETRY_DELAY;
 const CHUNK_BYTES: usize = READING_BODY_MAX - 1024;
 
 /// The device, inspection and capture time written into the headers of a blob's readings.
-pub(super) struct Owner<'a> {
+pub(super) struct ReadingOrigin<'a> {
     pub(super) device: &'a DeviceId,
     pub(super) inspection: InspectionNo,
     pub(super) captured_at: Timestamp,
 }
 
 /// A file's position in its record, its kind and its bytes.
-pub(super) type Original = (usize, FileKind, Bytes);
+pub(super) type OriginalFile = (usize, FileKind, Bytes);
 
-impl Owner<'_> {
+impl ReadingOrigin<'_> {
     /// Encodes readings in the format that lanes store, but without signatures.
     pub(super) fn pack(&self, contents: &[ReadingContent]) -> (Digest, Bytes) {
         let reading = |(sequence, (sample, content)): (u64, (SampleNo, &ReadingContent))| {
@@ -53,7 +53,7 @@ impl Owner<'_> {
                 signature: Bytes::new(),
             }
         };
-        let bytes = readings_to_blob(&Vec::from_iter((1..).zip(numbered(contents)).map(reading)));
+        let bytes = readings_to_blob(&Vec::from_iter((1..).zip(with_sample_numbers(contents)).map(reading)));
         (Digest::of(&bytes), bytes.into())
     }
 
@@ -68,17 +68,17 @@ impl Owner<'_> {
 
 /// Points `scan.files` at the inspection's own copies of the files. Returns the new copies, which the caller must
 /// store.
-pub(super) fn copy_files(scan: &mut Scan, inspection: InspectionNo, files: &[Original]) -> Vec<(Digest, Bytes)> {
+pub(super) fn copy_files(scan: &mut Scan, inspection: InspectionNo, files: &[OriginalFile]) -> Vec<(Digest, Bytes)> {
     let Some(device) = scan.origin.scanner() else {
         return Vec::new();
     };
-    let owner = Owner {
+    let origin = ReadingOrigin {
         device,
         inspection,
         captured_at: scan.captured_at,
     };
     let copies = files.iter().filter_map(|(position, _, content)| {
-        let (digest, bytes) = block_in_place(|| owner.pack_file(content));
+        let (digest, bytes) = block_in_place(|| origin.pack_file(content));
         (scan.files[*position].stored.replace(digest) != Some(digest)).then_some((digest, bytes))
     });
     copies.collect()
@@ -99,7 +99,11 @@ fn unpack_file(digest: Digest, blob: &Bytes) -> Result<Bytes, Status> {
 
 impl Scans {
     /// Stores files and readings so that they survive the loss of a node.
-    pub(super) async fn store(&self, inspection: InspectionNo, mut blobs: Vec<(Digest, Bytes)>) -> Result<(), Status> {
+    pub(super) async fn store_blobs(
+        &self,
+        inspection: InspectionNo,
+        mut blobs: Vec<(Digest, Bytes)>,
+    ) -> Result<(), Status> {
         blobs.sort_by_key(|(digest, _)| *digest);
         blobs.dedup_by_key(|(digest, _)| *digest);
         let stored = self.core.consensus.store_readings(inspection, blobs).await;
@@ -107,23 +111,23 @@ impl Scans {
     }
 
     /// Loads an original file from the raw reading store. Returns `None` if it is not found.
-    pub(super) async fn original(&self, digest: Digest) -> Result<Option<Bytes>, Status> {
-        let blob = self.readings.reading(digest).await?;
+    pub(super) async fn load_original(&self, digest: Digest) -> Result<Option<Bytes>, Status> {
+        let blob = self.readings.load_blob(digest).await?;
         blob.map(|blob| unpack_file(digest, &blob)).transpose()
     }
 
     /// Loads the scan's stored files whose kind passes `include`. Returns `None` if any of them is lost.
-    pub(super) async fn originals(
+    pub(super) async fn load_originals(
         &self,
         scan: &Scan,
         include: fn(FileKind) -> bool,
-    ) -> Result<Option<Vec<Original>>, Status> {
+    ) -> Result<Option<Vec<OriginalFile>>, Status> {
         let mut found = Vec::new();
         for (position, file) in scan.files.iter().enumerate() {
             let Some(digest) = file.stored.filter(|_| include(file.kind)) else {
                 continue;
             };
-            match self.original(digest).await? {
+            match self.load_original(digest).await? {
                 Some(content) => found.push((position, file.kind, content)),
                 None => return Ok(None),
             }

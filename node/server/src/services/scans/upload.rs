@@ -14,7 +14,7 @@ use prost::Message as _;
 use tonic::Status;
 
 use super::Scans;
-use super::intake::{QUORUM, Sender};
+use super::intake::{QUORUM, Submitter};
 use crate::services::targeting::invalid;
 use crate::services::{RpcContext, refusal_status};
 
@@ -26,7 +26,7 @@ impl Scans {
     ) -> Result<pb::UploadScanResponse, Status> {
         if !self
             .core
-            .view(QUORUM, rpc)
+            .read_ledger(QUORUM, rpc)
             .await?
             .view
             .ledger
@@ -37,7 +37,7 @@ impl Scans {
             return Err(refusal_status(RefusalReason::VersionNotActive, "", detail.to_owned()));
         }
         let record = {
-            let _slot = self.slots.acquire().await;
+            let _slot = self.decode_slots.acquire().await;
             block_in_place(|| build_record(&request, &self.core.config.time_zone)).map_err(invalid)?
         };
         let captured_at_ms = record.captured_at_ms;
@@ -46,7 +46,8 @@ impl Scans {
             record: Some(record),
             signature: Bytes::new(),
         };
-        let pb::SubmitScanResponse { parts, restored, .. } = Box::pin(self.submit(rpc, request, Sender::Clerk)).await?;
+        let pb::SubmitScanResponse { parts, restored, .. } =
+            Box::pin(self.submit(rpc, request, Submitter::Clerk)).await?;
         Ok(pb::UploadScanResponse {
             parts,
             captured_at_ms,

@@ -19,7 +19,7 @@ use tokio::time::timeout;
 use tokio_util::task::AbortOnDropHandle;
 use tonic::Status;
 
-use crate::selector::{ListState, Lists};
+use crate::selector::{ListState, WatchListIndexes};
 use crate::services::READ_RETRY_DELAY;
 
 /// Number of identifiers processed between cancellation points.
@@ -32,13 +32,13 @@ type EditionsByShare = BTreeMap<ListName, ([u8; 32], Computation)>;
 
 /// The latest edition of each share. Clones use the same cache.
 #[derive(Clone)]
-pub(in crate::services) struct Editions {
+pub(in crate::services) struct EditionCache {
     latest: Arc<Mutex<EditionsByShare>>,
     /// A node computes one edition at a time.
     computing: Arc<Semaphore>,
 }
 
-impl Default for Editions {
+impl Default for EditionCache {
     fn default() -> Self {
         Self {
             latest: Arc::default(),
@@ -47,18 +47,18 @@ impl Default for Editions {
     }
 }
 
-impl Editions {
+impl EditionCache {
     /// Returns the edition's tags and signature. If `max_wait` elapses, the computation continues in the background for
     /// the next call.
-    pub(super) async fn get(
+    pub(super) async fn get_or_compute(
         &self,
-        lists: &Lists,
+        lists: &WatchListIndexes,
         share: ListName,
         list: ListVersion,
         key: EditionKey,
         max_wait: Duration,
     ) -> Result<(Bytes, Bytes), Status> {
-        let public = key.public();
+        let public = key.public_key();
         let cached = self
             .latest()
             .get(&share)
@@ -67,7 +67,7 @@ impl Editions {
         let computation = match cached {
             Some((_, computation)) => computation,
             None => {
-                let identifiers = identifiers(lists, &list, max_wait / 2).await?;
+                let identifiers = shareable_identifiers(lists, &list, max_wait / 2).await?;
                 let task = tokio::spawn(compute(key, identifiers, Arc::clone(&self.computing)));
                 let computation = AbortOnDropHandle::new(task).map(|done| done.ok().flatten());
                 let computation = computation.boxed().shared();
@@ -89,7 +89,11 @@ impl Editions {
 }
 
 /// Returns the list's distinct shareable identifiers, which exclude passport numbers.
-pub(super) async fn identifiers(lists: &Lists, list: &ListVersion, max_wait: Duration) -> Result<Vec<String>, Status> {
+pub(super) async fn shareable_identifiers(
+    lists: &WatchListIndexes,
+    list: &ListVersion,
+    max_wait: Duration,
+) -> Result<Vec<String>, Status> {
     let ListState::Ready(indexed) = lists.wait_loaded(list, max_wait).await else {
         return Err(not_ready());
     };

@@ -1,6 +1,6 @@
 //! Finds the containers whose X-ray images are most similar to a given container's.
 
-use portcullis_detectors::radiography::{Signature, declared_heading};
+use portcullis_detectors::radiography::{LoadSignature, declared_heading};
 use portcullis_domain::id::{InspectionNo, Timestamp};
 use portcullis_domain::inspection::Inspection;
 use portcullis_proto::v1 as pb;
@@ -10,7 +10,7 @@ use portcullis_wire::inspection::{InspectionView, encode_inspection};
 /// The best matches so far, among all containers and among those of the same HS heading.
 pub(super) struct SimilarScans {
     no: InspectionNo,
-    signature: Option<Signature>,
+    signature: Option<LoadSignature>,
     heading: Option<u16>,
     all: TopK<pb::SimilarScan>,
     same_heading: TopK<pb::SimilarScan>,
@@ -44,17 +44,17 @@ impl<T> TopK<T> {
 }
 
 /// Returns the most recent image signature among the case's side views.
-fn signature(case: &Inspection) -> Option<Signature> {
+fn latest_signature(case: &Inspection) -> Option<LoadSignature> {
     let latest_first = case.evidence.iter().rev();
     let noted = latest_first.flat_map(|recorded| &recorded.evidence.findings);
-    Signature::in_findings(noted.map(|noted| &noted.finding))
+    LoadSignature::from_findings(noted.map(|noted| &noted.finding))
 }
 
 impl SimilarScans {
     pub(super) fn new(case: &Inspection, limit: usize) -> Self {
         Self {
             no: case.no,
-            signature: signature(case),
+            signature: latest_signature(case),
             heading: declared_heading(&case.manifest),
             all: TopK::new(limit),
             same_heading: TopK::new(limit),
@@ -63,7 +63,8 @@ impl SimilarScans {
 
     pub(super) fn offer(&mut self, case: &Inspection, now: Timestamp) {
         let own = self.signature.filter(|_| case.no != self.no);
-        let Some(similarity_permille) = own.and_then(|own| Some(own.similarity_permille(&signature(case)?))) else {
+        let Some(similarity_permille) = own.and_then(|own| Some(own.similarity_permille(&latest_signature(case)?)))
+        else {
             return;
         };
         let heading = declared_heading(&case.manifest);
@@ -79,7 +80,7 @@ impl SimilarScans {
         }
     }
 
-    pub(super) fn fill(self, response: &mut pb::ListSimilarCasesResponse) {
+    pub(super) fn fill_response(self, response: &mut pb::ListSimilarCasesResponse) {
         response.scans = self.all.into_list();
         response.scans_of_heading = self.same_heading.into_list();
     }

@@ -20,7 +20,7 @@ use super::password::PasswordHasher;
 use super::throttle::LoginThrottle;
 use super::totp;
 use crate::access::{LOGIN_SOURCE, Peer};
-use crate::login::Logins;
+use crate::login::LoginSettings;
 use crate::personal::Kind;
 use crate::services::targeting::invalid;
 use crate::services::{Core, RpcContext};
@@ -31,7 +31,7 @@ const MIN_FAILURE_DURATION: Duration = Duration::from_millis(750);
 
 pub(in crate::services) struct Authenticator {
     core: Arc<Core>,
-    logins: Logins,
+    logins: LoginSettings,
     hasher: PasswordHasher,
     throttle: LoginThrottle,
 }
@@ -44,7 +44,7 @@ fn login_refused() -> Status {
 }
 
 impl Authenticator {
-    pub(in crate::services) fn new(core: Arc<Core>, logins: Logins) -> Self {
+    pub(in crate::services) fn new(core: Arc<Core>, logins: LoginSettings) -> Self {
         Self {
             core,
             logins,
@@ -54,7 +54,7 @@ impl Authenticator {
     }
 
     pub(super) async fn invited_user(&self, secret: &str, peer: &Peer, rpc: &RpcContext) -> Result<Name, Status> {
-        self.prepare(peer, rpc).await?;
+        self.require_encryption_and_catch_up(peer, rpc).await?;
         self.find_invitation(secret, peer).map(|(name, _)| name)
     }
 
@@ -65,18 +65,23 @@ impl Authenticator {
         rpc: &RpcContext,
     ) -> Result<Name, Status> {
         let session = digest_of_secret("secret", &request.secret).map_err(invalid)?;
-        self.prepare(peer, rpc).await?;
+        self.require_encryption_and_catch_up(peer, rpc).await?;
         if let Some(name) = self.session_owner(session) {
             return Ok(name);
         }
         let (name, invitation) = self.find_invitation(&request.invitation, peer)?;
-        let now = self.totp_step();
-        let update = CredentialUpdate::check(&request.credentials.unwrap_or_default(), name.id.as_str(), true, now)?;
-        let record = self.store(&update, &Credential::random()).await?;
+        let current_step = self.totp_step();
+        let update = CredentialUpdate::validate(
+            &request.credentials.unwrap_or_default(),
+            name.id.as_str(),
+            true,
+            current_step,
+        )?;
+        let record = self.store_credential(&update, &Credential::random()).await?;
         let change = UserChange::Enrolled {
             invitation,
             record,
-            step: update.step().unwrap_or(now),
+            step: update.totp_step().unwrap_or(current_step),
         };
         self.commit(&name, change, Some(session), rpc).await?;
         Ok(name)
@@ -96,7 +101,7 @@ impl Authenticator {
                 "two of password, code and recovery code are needed",
             )));
         }
-        self.prepare(peer, rpc).await?;
+        self.require_encryption_and_catch_up(peer, rpc).await?;
         if let Some(name) = self.session_owner(session) {
             return Ok(name);
         }
@@ -124,21 +129,26 @@ impl Authenticator {
         rpc: &RpcContext,
     ) -> Result<Name, Status> {
         let entered_name = parse_user_name(&request.name).map_err(|_| login_refused())?;
-        let now = self.totp_step();
+        let current_step = self.totp_step();
         // Validate the replacement credentials first, so that an error in them neither consumes a code nor reveals
         // whether the factors are correct.
         let update = match &request.replacement {
-            Some(new) => Some(CredentialUpdate::check(new, entered_name.id.as_str(), false, now)?),
+            Some(new) => Some(CredentialUpdate::validate(
+                new,
+                entered_name.id.as_str(),
+                false,
+                current_step,
+            )?),
             None => None,
         };
         let (name, state) = self
             .core
             .consensus
-            .peek(|ledger| match ledger.find_user(&entered_name) {
+            .with_ledger(|ledger| match ledger.find_user(&entered_name) {
                 Some((name, user)) => (name.clone(), user.credential.clone()),
                 None => (entered_name.clone(), None),
             });
-        let credential = self.load(&name, state.as_ref()).await?;
+        let credential = self.load_credential(&name, state.as_ref()).await?;
         let recovery_code = credential
             .position_of_recovery_code(&request.recovery_code)
             .filter(|index| {
@@ -174,12 +184,12 @@ impl Authenticator {
             .record;
         let mut step = None;
         if !request.code.is_empty() {
-            self.commit(&name, UserChange::CodeAttempted { step: now }, None, rpc)
+            self.commit(&name, UserChange::CodeAttempted { step: current_step }, None, rpc)
                 .await?;
-            step = Some(totp::verify(&credential.totp_key, &request.code, now).ok_or_else(login_refused)?);
+            step = Some(totp::verify(&credential.totp_key, &request.code, current_step).ok_or_else(login_refused)?);
         }
         let replacement = match &update {
-            Some(update) => Some((self.store(update, &credential).await?, update.step())),
+            Some(update) => Some((self.store_credential(update, &credential).await?, update.totp_step())),
             None => None,
         };
         let change = UserChange::Authenticated {
@@ -194,8 +204,8 @@ impl Authenticator {
     }
 
     /// Refuses an unencrypted connection, and brings this node's ledger up to date.
-    async fn prepare(&self, peer: &Peer, rpc: &RpcContext) -> Result<(), Status> {
-        if !peer.is_private() {
+    async fn require_encryption_and_catch_up(&self, peer: &Peer, rpc: &RpcContext) -> Result<(), Status> {
+        if !peer.is_secure() {
             return Err(status::denied(
                 Code::Unauthenticated,
                 "NOT_ENCRYPTED",
@@ -206,7 +216,7 @@ impl Authenticator {
     }
 
     async fn catch_up(&self, rpc: &RpcContext) -> Result<(), Status> {
-        Box::pin(self.core.view(pb::Consistency::Quorum.into(), rpc))
+        Box::pin(self.core.read_ledger(pb::Consistency::Quorum.into(), rpc))
             .await
             .map(drop)
     }
@@ -220,7 +230,7 @@ impl Authenticator {
         let now = self.core.port_time.now();
         self.core
             .consensus
-            .peek(|ledger| ledger.session(&session, now).map(|session| session.name.clone()))
+            .with_ledger(|ledger| ledger.session(&session, now).map(|session| session.name.clone()))
     }
 
     fn find_invitation(&self, secret: &str, peer: &Peer) -> Result<(Name, Digest), Status> {
@@ -235,7 +245,7 @@ impl Authenticator {
         match self
             .core
             .consensus
-            .peek(|ledger| ledger.invitee_of(invitation, now).cloned())
+            .with_ledger(|ledger| ledger.invitee_of(invitation, now).cloned())
         {
             Ok(name) => Ok((name, invitation)),
             Err(refusal) => {
@@ -248,11 +258,11 @@ impl Authenticator {
         }
     }
 
-    async fn load(&self, name: &Name, state: Option<&CredentialState>) -> Result<Credential, Status> {
+    async fn load_credential(&self, name: &Name, state: Option<&CredentialState>) -> Result<Credential, Status> {
         let Some(state) = state else {
             return Ok(Credential::random());
         };
-        let record = Box::pin(self.core.personal.record(state.record)).await?.found();
+        let record = Box::pin(self.core.personal.get_record(state.record)).await?.found();
         let credential = record.and_then(|record| serde_json::from_slice::<Credential>(record.content()).ok());
         Ok(credential.unwrap_or_else(|| {
             tracing::warn!(user = %name, "no node has this account's credentials; run `portcullis user reset`");
@@ -260,7 +270,7 @@ impl Authenticator {
         }))
     }
 
-    async fn store(&self, update: &CredentialUpdate, old: &Credential) -> Result<Digest, Status> {
+    async fn store_credential(&self, update: &CredentialUpdate, old: &Credential) -> Result<Digest, Status> {
         let credential = update.apply(old, &self.hasher).await?;
         let content = serde_json::to_vec(&credential).map_err(|_| status::internal("cannot encode the credentials"))?;
         Box::pin(self.core.personal.put(Kind::Credential, content)).await

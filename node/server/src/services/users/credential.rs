@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use portcullis_domain::id::Digest;
-use portcullis_domain::user::RECOVERY_CODES;
+use portcullis_domain::user::RECOVERY_CODE_COUNT;
 use portcullis_proto::v1 as pb;
 use portcullis_wire::{InvalidField, status};
 use serde::{Deserialize, Serialize};
@@ -36,8 +36,11 @@ impl Credential {
         }
     }
 
-    pub(super) fn position_of_recovery_code(&self, typed: &str) -> Option<u8> {
-        let hash = hash_recovery_code(&self.recovery_salt, &totp::parse_base32::<RECOVERY_CODE_BYTES>(typed)?);
+    pub(super) fn position_of_recovery_code(&self, entered_code: &str) -> Option<u8> {
+        let hash = hash_recovery_code(
+            &self.recovery_salt,
+            &totp::parse_base32::<RECOVERY_CODE_BYTES>(entered_code)?,
+        );
         u8::try_from(self.recovery_hashes.iter().position(|known| *known == hash)?).ok()
     }
 }
@@ -58,25 +61,30 @@ pub(super) struct CredentialUpdate {
 impl CredentialUpdate {
     /// Validates new credentials. If `is_enrolment` is set, both a password and a key are required. `current_step` is
     /// the current TOTP step.
-    pub(super) fn check(new: &pb::NewCredentials, user: &str, is_first: bool, now: u64) -> Result<Self, Status> {
+    pub(super) fn validate(
+        new: &pb::NewCredentials,
+        user: &str,
+        is_enrolment: bool,
+        current_step: u64,
+    ) -> Result<Self, Status> {
         let invalid = |field: &str, detail: &str| status::invalid(&InvalidField::new(field, detail));
-        let password = (is_first || !new.password.is_empty()).then(|| new.password.clone());
+        let password = (is_enrolment || !new.password.is_empty()).then(|| new.password.clone());
         if let Some(password) = &password {
             check_strength(password, user)?;
         }
         let mut totp_key = None;
-        if is_first || !new.totp_key.is_empty() || !new.code.is_empty() {
+        if is_enrolment || !new.totp_key.is_empty() || !new.code.is_empty() {
             let key: [u8; totp::KEY_BYTES] = totp::parse_base32(&new.totp_key)
                 .ok_or_else(|| invalid("totp_key", "expected 32 characters of base32"))?;
             let detail = "the code does not match the new key; enter the app's current code, and compare the clocks of phone and server";
-            let step = totp::verify(&key, &new.code, now)
+            let step = totp::verify(&key, &new.code, current_step)
                 .ok_or_else(|| status::denied(Code::InvalidArgument, "CODE_REFUSED", detail))?;
             totp_key = Some((key, step));
         }
         let codes = new.recovery_codes.iter();
         let recovery_codes =
             BTreeSet::from_iter(codes.filter_map(|code| totp::parse_base32::<RECOVERY_CODE_BYTES>(code)));
-        if recovery_codes.len() != RECOVERY_CODES || new.recovery_codes.len() != RECOVERY_CODES {
+        if recovery_codes.len() != RECOVERY_CODE_COUNT || new.recovery_codes.len() != RECOVERY_CODE_COUNT {
             return Err(invalid(
                 "recovery_codes",
                 "expected ten different codes, each with 16 characters of base32",
@@ -89,7 +97,7 @@ impl CredentialUpdate {
         })
     }
 
-    pub(super) fn step(&self) -> Option<u64> {
+    pub(super) fn totp_step(&self) -> Option<u64> {
         self.totp_key.map(|(_, step)| step)
     }
 

@@ -22,7 +22,7 @@ type Key = (Option<IpAddr>, Option<String>);
 #[derive(Default)]
 pub(super) struct LoginThrottle(Mutex<BTreeMap<Key, (u32, Instant)>>);
 
-fn keys(address: Option<IpAddr>, account: &str) -> [(Key, u32); 2] {
+fn keys_with_limits(address: Option<IpAddr>, account: &str) -> [(Key, u32); 2] {
     [
         ((address, Some(account.to_owned())), FREE_ATTEMPTS_PER_ACCOUNT),
         ((address, None), FREE_ATTEMPTS_PER_ADDRESS),
@@ -33,10 +33,10 @@ impl LoginThrottle {
     /// Counts an attempt as failed in advance, so that parallel attempts count too. The error is the remaining delay.
     pub(super) fn admit(&self, address: Option<IpAddr>, account: &str, now: Instant) -> Result<(), Duration> {
         let mut counters = self.0.lock().unwrap_or_else(PoisonError::into_inner);
-        let keys = keys(address, account);
-        let deadlines = keys.iter().filter_map(|(key, free)| {
+        let keys = keys_with_limits(address, account);
+        let deadlines = keys.iter().filter_map(|(key, free_attempts)| {
             let (failures, last) = *counters.get(key)?;
-            Some(last + Duration::from_secs(1_u64 << failures.checked_sub(*free)?.min(DOUBLINGS_MAX)))
+            Some(last + Duration::from_secs(1_u64 << failures.checked_sub(*free_attempts)?.min(DOUBLINGS_MAX)))
         });
         if let Some(deadline) = deadlines.max().filter(|deadline| now < *deadline) {
             return Err(deadline - now);
@@ -45,12 +45,12 @@ impl LoginThrottle {
         for (key, _) in keys {
             let failures = counters.remove(&key).map_or(0, |(failures, _)| failures);
             if counters.len() >= COUNTERS_MAX
-                && let Some(least) = counters
+                && let Some(evicted) = counters
                     .iter()
                     .min_by_key(|(_, counter)| **counter)
                     .map(|(key, _)| key.clone())
             {
-                counters.remove(&least);
+                counters.remove(&evicted);
             }
             counters.insert(key, (failures.saturating_add(1), now));
         }
@@ -59,7 +59,7 @@ impl LoginThrottle {
 
     pub(super) fn clear(&self, address: Option<IpAddr>, account: &str) {
         let mut counters = self.0.lock().unwrap_or_else(PoisonError::into_inner);
-        for (key, _) in keys(address, account) {
+        for (key, _) in keys_with_limits(address, account) {
             counters.remove(&key);
         }
     }

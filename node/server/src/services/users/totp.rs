@@ -22,11 +22,11 @@ fn hotp(key: &[u8], counter: u64) -> u32 {
 }
 
 /// Verifies a code, allowing one time step of skew from `current_step`. Returns the matching step.
-pub(super) fn verify(key: &[u8], code: &str, now: u64) -> Option<u64> {
-    let typed: String = code.split_whitespace().collect();
-    (now.saturating_sub(1)..=now + 1).rfind(|step| {
+pub(super) fn verify(key: &[u8], code: &str, current_step: u64) -> Option<u64> {
+    let entered: String = code.split_whitespace().collect();
+    (current_step.saturating_sub(1)..=current_step + 1).rfind(|step| {
         let expected = format!("{:06}", hotp(key, *step) % 1_000_000);
-        verify_slices_are_equal(expected.as_bytes(), typed.as_bytes()).is_ok()
+        verify_slices_are_equal(expected.as_bytes(), entered.as_bytes()).is_ok()
     })
 }
 

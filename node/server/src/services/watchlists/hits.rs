@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use portcullis_actors::block_in_place;
 use portcullis_consensus::View;
-use portcullis_domain::command::{ExternalBody, Summary, TargetingCommand};
+use portcullis_domain::command::{ExternalBody, InspectionSummary, TargetingCommand};
 use portcullis_domain::id::InspectionNo;
 use portcullis_domain::inspection::{Inspection, Stage};
 use portcullis_domain::outcome::{Answer, RefusalReason};
@@ -13,11 +13,11 @@ use portcullis_domain::targeting::Action;
 use portcullis_proto::v1 as pb;
 use portcullis_wire::context::decode_context;
 use portcullis_wire::status;
-use portcullis_wire::write::encode_warned;
+use portcullis_wire::write::encode_applied_with_warning;
 use tonic::Status;
 
 use super::{invalid, saturating_u32};
-use crate::personal::{Lookup, WITHHELD, not_applied};
+use crate::personal::{Lookup, WITHHELD_PLACEHOLDER, read_error_to_write_error};
 use crate::selector::{HitRecord, MatchedEntry};
 use crate::services::{Core, LedgerRead, RpcContext, refusal_status};
 
@@ -29,9 +29,9 @@ pub(super) async fn list(
     rpc: &RpcContext,
     request: pb::ListHitsRequest,
 ) -> Result<pb::ListHitsResponse, Status> {
-    let LedgerRead { view, read_point } = core.view(request.consistency, rpc).await?;
+    let LedgerRead { view, read_point } = core.read_ledger(request.consistency, rpc).await?;
     let case = find_case(core, &view, InspectionNo(request.inspection)).await?;
-    Ok(encode(core, &view, &case, read_point).await)
+    Ok(encode_hits(core, &view, &case, read_point).await)
 }
 
 pub(super) async fn list_open(
@@ -39,8 +39,8 @@ pub(super) async fn list_open(
     rpc: &RpcContext,
     request: pb::ListOpenHitsRequest,
 ) -> Result<pb::ListOpenHitsResponse, Status> {
-    let LedgerRead { view, read_point } = core.view(request.consistency, rpc).await?;
-    let is_open = |case: &Inspection| {
+    let LedgerRead { view, read_point } = core.read_ledger(request.consistency, rpc).await?;
+    let has_open_hit = |case: &Inspection| {
         let mut hits = case.targeting.selection.iter().flat_map(|selected| selected.hits());
         hits.any(|hit| !case.targeting.dismissed.contains(&hit.record))
     };
@@ -48,11 +48,11 @@ pub(super) async fn list_open(
         let cases = view
             .ledger
             .inspections_from(InspectionNo(request.after.saturating_add(1)));
-        cases.filter(|case| is_open(case)).take(PAGE_SIZE + 1).collect()
+        cases.filter(|case| has_open_hit(case)).take(PAGE_SIZE + 1).collect()
     });
     let mut inspections = Vec::new();
     for case in cases.iter().take(PAGE_SIZE) {
-        inspections.push(encode(core, &view, case, read_point).await);
+        inspections.push(encode_hits(core, &view, case, read_point).await);
     }
     Ok(pb::ListOpenHitsResponse {
         inspections,
@@ -60,7 +60,7 @@ pub(super) async fn list_open(
     })
 }
 
-async fn encode(core: &Core, view: &View, case: &Inspection, read_point: pb::ReadPoint) -> pb::ListHitsResponse {
+async fn encode_hits(core: &Core, view: &View, case: &Inspection, read_point: pb::ReadPoint) -> pb::ListHitsResponse {
     let mut hits = Vec::new();
     for hit in logged_hits(case) {
         let record = load_hit_record(core, &hit).await;
@@ -89,7 +89,7 @@ async fn encode(core: &Core, view: &View, case: &Inspection, read_point: pb::Rea
         hits,
         unscreened: selection.is_some_and(|selected| selected.grounds.contains(&Ground::Unscreened)),
         not_checked: selection.map_or_else(Vec::new, |selected| {
-            selected.unchecked().map(ToString::to_string).collect()
+            selected.unchecked_partners().map(ToString::to_string).collect()
         }),
         pending: case.stage == Stage::Announced || view.ledger.awaits_selection(case),
         read_point: Some(read_point),
@@ -102,7 +102,7 @@ pub(super) async fn dismiss(
     request: pb::DismissHitRequest,
 ) -> Result<pb::DismissHitResponse, Status> {
     let context = decode_context(request.context).map_err(|field| status::invalid(&field))?;
-    let view = core.view(pb::Consistency::Quorum.into(), rpc).await?.view;
+    let view = core.read_ledger(pb::Consistency::Quorum.into(), rpc).await?.view;
     let case = find_case(core, &view, InspectionNo(request.inspection)).await?;
     let hits = logged_hits(&case);
     let Some(hit) = (request.hit as usize).checked_sub(1).and_then(|index| hits.get(index)) else {
@@ -110,14 +110,14 @@ pub(super) async fn dismiss(
         return Err(invalid("hit", detail));
     };
     // The watch-list entry's name resembles the party's name, so it must be redacted from the log too.
-    let lost = core.personal.get(hit.record).await.map_err(not_applied)? == Lookup::Missing;
+    let is_record_missing = core.personal.get(hit.record).await.map_err(read_error_to_write_error)? == Lookup::Missing;
     let listed = load_hit_record(core, hit).await.listed;
     let names = [
         (listed.entry_name.as_str(), "[listed entry]"),
         (listed.matched.as_str(), "[listed entry]"),
     ];
-    let reason = match lost && !request.reason.trim().is_empty() {
-        true => WITHHELD.to_owned(),
+    let reason = match is_record_missing && !request.reason.trim().is_empty() {
+        true => WITHHELD_PLACEHOLDER.to_owned(),
         false => core.personal.redact(&case, &request.reason).await?,
     };
     let body = ExternalBody::Targeting(TargetingCommand::Approve {
@@ -126,12 +126,15 @@ pub(super) async fn dismiss(
             hit: hit.record,
         },
         reason: portcullis_personal::redact(&reason, &names),
-        closed: Some(Summary::of(&case)),
+        closed: Some(InspectionSummary::of(&case)),
     });
     let applied = core.write(context.command(body), rpc).await?;
     Ok(pb::DismissHitResponse {
         awaits_officer: applied.answer == Answer::AwaitsOfficer,
-        applied: Some(encode_warned(&applied, lost.then_some(pb::WriteWarning::TextWithheld))),
+        applied: Some(encode_applied_with_warning(
+            &applied,
+            is_record_missing.then_some(pb::WriteWarning::TextWithheld),
+        )),
     })
 }
 

@@ -20,7 +20,7 @@ use tonic::Status;
 use super::{GrpcServices, RpcContext, invalid, list_name, refusal_status, saturating_u32};
 use crate::memory::{self, IMPORT_RESERVE_PERCENT, InsufficientMemory};
 use crate::personal::{Kind, Lookup};
-use crate::selector::{Files, ListState};
+use crate::selector::{ListState, WatchListFiles};
 
 const DEFAULT_MAX_AGE_DAYS: u32 = 30;
 const FILE_NAME_MAX: usize = 255;
@@ -32,7 +32,7 @@ pub(super) async fn import(
     rpc: &RpcContext,
     request: pb::ImportWatchlistRequest,
 ) -> Result<pb::ImportWatchlistResponse, Status> {
-    let GrpcServices { core, lists, .. } = services;
+    let GrpcServices { core, watch_lists, .. } = services;
     let context = decode_context(request.context).map_err(|field| status::invalid(&field))?;
     let name = list_name(&request.name)?;
     if request.max_age_days == Some(0) {
@@ -49,35 +49,36 @@ pub(super) async fn import(
         }
     };
     check_sizes(&request.files)?;
-    let files = Files {
+    let files = WatchListFiles {
         files: request.files,
         threshold: 0,
     };
-    let too_large = |shortage| too_large_for(NodeId(core.consensus.node()), shortage);
-    let parsed = lists.parse(move || {
-        let read = memory::check(files.memory_to_read(), IMPORT_RESERVE_PERCENT).map(|()| read_lists(&files.named()));
-        (files.version(), read, files)
+    let too_large = |shortage| insufficient_memory_error(NodeId(core.consensus.node()), shortage);
+    let parsed = watch_lists.parse(move || {
+        let parsed_lists = memory::check_available(files.memory_to_read(), IMPORT_RESERVE_PERCENT)
+            .map(|()| read_lists(&files.names_and_contents()));
+        (files.version(), parsed_lists, files)
     });
     let parsed = parsed.await;
-    let (version, read, mut files) = parsed.ok_or_else(|| status::internal("reading the files failed"))?;
-    let read = read
+    let (version, parsed_lists, mut files) = parsed.ok_or_else(|| status::internal("reading the files failed"))?;
+    let parsed_lists = parsed_lists
         .map_err(too_large)?
         .map_err(|error| invalid("files", error.to_string()))?;
     let mut warnings = Vec::new();
-    for (file, list) in &read {
+    for (file, list) in &parsed_lists {
         if let Some(warning) = list.truncation_warning().filter(|_| !request.allow_shrink) {
             return Err(shrinkage_error(&format!("{file}: {warning}")));
         }
         warnings.extend(list.warnings.iter().map(|warning| format!("{file}: {warning}")));
     }
-    let new: Vec<Watchlist> = read.into_iter().map(|(_, list)| list).collect();
-    let entries: usize = new.iter().map(|list| list.entries.len()).sum();
+    let new_lists: Vec<Watchlist> = parsed_lists.into_iter().map(|(_, list)| list).collect();
+    let entries: usize = new_lists.iter().map(|list| list.entries.len()).sum();
     if entries > MAX_ENTRIES {
         let detail = format!("they have more than {MAX_ENTRIES} entries; import them as several lists");
         return Err(invalid("files", detail));
     }
 
-    let view = core.view(pb::Consistency::Quorum.into(), rpc).await?.view;
+    let view = core.read_ledger(pb::Consistency::Quorum.into(), rpc).await?.view;
     let current = view
         .ledger
         .watch_lists()
@@ -88,22 +89,22 @@ pub(super) async fn import(
         .as_ref()
         .filter(|_| same_version.is_none() && !request.allow_shrink)
     {
-        let shrinkage = match lists.wait_loaded(old, rpc.timeout / 3).await {
-            ListState::Ready(old) => suspicious_shrinkage(old.index.lists(), &new),
+        let shrinkage = match watch_lists.wait_loaded(old, rpc.timeout / 3).await {
+            ListState::Ready(old) => suspicious_shrinkage(old.index.lists(), &new_lists),
             _ => Shrinkage::between("entries", old.entries as usize, entries),
         };
         if let Some(shrinkage) = shrinkage {
             return Err(shrinkage_error(&shrinkage.to_string()));
         }
     }
-    let previous = match &current {
+    let previous_threshold = match &current {
         Some(old) => stored_threshold(services, old).await,
         None => Some(DEFAULT_THRESHOLD),
     };
-    let threshold = requested_threshold.or(previous).unwrap_or(DEFAULT_THRESHOLD);
+    let threshold = requested_threshold.or(previous_threshold).unwrap_or(DEFAULT_THRESHOLD);
     // A node on an older release would ignore the threshold and use the default whenever it is leader.
-    let has_thresholds = view.ledger.version() >= Version::V5.number();
-    if !has_thresholds && threshold != DEFAULT_THRESHOLD {
+    let supports_thresholds = view.ledger.version() >= Version::V5.number();
+    if !supports_thresholds && threshold != DEFAULT_THRESHOLD {
         let detail =
             "a threshold needs cluster version 5; upgrade every node, then run `portcullis cluster upgrade finish`";
         return Err(refusal_status(
@@ -112,7 +113,7 @@ pub(super) async fn import(
             detail.to_owned(),
         ));
     }
-    if has_thresholds && requested_threshold.or(previous).is_none() {
+    if supports_thresholds && requested_threshold.or(previous_threshold).is_none() {
         warnings.push(format!(
             "the previous threshold cannot be read, so {threshold} applies; for another, import again with --threshold"
         ));
@@ -123,19 +124,19 @@ pub(super) async fn import(
         ));
     }
     files.threshold = threshold.into();
-    if same_version.is_none() || previous.is_some_and(|previous| previous != threshold) {
+    if same_version.is_none() || previous_threshold.is_some_and(|previous_threshold| previous_threshold != threshold) {
         // The new entries and the old index are already in memory. Storing the files makes two more copies.
-        let needed = block_in_place(|| memory_to_index(&new)) + 2 * files.encoded_len() as u64;
-        let needed = needed + lists.pending_memory_bytes(&view.ledger);
-        memory::check(needed, IMPORT_RESERVE_PERCENT).map_err(too_large)?;
+        let needed_bytes = block_in_place(|| memory_to_index(&new_lists)) + 2 * files.encoded_len() as u64;
+        let needed_bytes = needed_bytes + watch_lists.pending_memory_bytes(&view.ledger);
+        memory::check_available(needed_bytes, IMPORT_RESERVE_PERCENT).map_err(too_large)?;
         // The other nodes also need memory to parse the files.
-        let needed = needed + block_in_place(|| files.memory_to_read());
+        let needed_bytes = needed_bytes + block_in_place(|| files.memory_to_read());
         for node in core.consensus.members().into_keys().map(NodeId) {
             if let Some(received) = core.heartbeats.last_received(node)
-                && let Err(shortage) = memory::check_peer(needed, &received.heartbeat.load)
+                && let Err(shortage) = memory::check_peer(needed_bytes, &received.heartbeat.load)
             {
                 if !view.ledger.is_standby(node) {
-                    return Err(too_large_for(node, shortage));
+                    return Err(insufficient_memory_error(node, shortage));
                 }
                 warnings.push(format!(
                     "the list does not fit on the standby {node}: {shortage}; raise its memory limit"
@@ -143,11 +144,11 @@ pub(super) async fn import(
             }
         }
     }
-    block_in_place(|| drop(new));
+    block_in_place(|| drop(new_lists));
 
     // Reimporting the same version reuses the record and its indexes, unless the record is lost or the threshold
     // changes.
-    let unchanged = same_version.filter(|_| previous == Some(threshold));
+    let unchanged = same_version.filter(|_| previous_threshold == Some(threshold));
     let record = match unchanged {
         Some(old) if matches!(core.personal.get(old.record).await, Ok(Lookup::Found(_))) => old.record,
         _ => core.personal.put(Kind::WatchList, files.encode_to_vec()).await?,
@@ -175,13 +176,17 @@ pub(super) async fn import(
 
 /// Returns the list's match threshold, or `None` if its record cannot be read.
 async fn stored_threshold(services: &GrpcServices, list: &ListVersion) -> Option<u8> {
-    if let ListState::Ready(indexed) = services.lists.state(list) {
+    if let ListState::Ready(indexed) = services.watch_lists.state(list) {
         return Some(indexed.threshold);
     }
     let Ok(Lookup::Found(content)) = services.core.personal.get(list.record).await else {
         return None;
     };
-    Some(Files::decode(bytes::Bytes::from(content)).ok()?.lowest_score())
+    Some(
+        WatchListFiles::decode(bytes::Bytes::from(content))
+            .ok()?
+            .effective_threshold(),
+    )
 }
 
 fn check_sizes(files: &[pb::WatchlistFile]) -> Result<(), Status> {
@@ -200,7 +205,7 @@ fn check_sizes(files: &[pb::WatchlistFile]) -> Result<(), Status> {
     Err(invalid("files", detail))
 }
 
-fn too_large_for(node: NodeId, shortage: InsufficientMemory) -> Status {
+fn insufficient_memory_error(node: NodeId, shortage: InsufficientMemory) -> Status {
     let remedy =
         "raise the memory limit of every node, remove a list, or wait until `watchlist ls` shows all lists ready";
     invalid(

@@ -10,10 +10,10 @@ use portcullis_domain::image_review::ImageVerdict;
 use portcullis_domain::inspection::{Inspection, Stage};
 use portcullis_domain::ledger::Ledger;
 use portcullis_domain::policy::Tier;
-use portcullis_domain::rebuilding::{advance, open};
+use portcullis_domain::rebuilding::{apply_entry, open_inspection};
 use portcullis_wire::instruction::{encode_instruction, instruction_text};
 
-use super::{NodesByEpoch, ScanOrigins, Span, Traces};
+use super::{InspectionTracer, NodesByEpoch, ScanOrigins, Span};
 
 /// Returns the event's inspection if the event is a *result*: a verdict on a container, or a change to a verdict's
 /// consequences.
@@ -44,14 +44,14 @@ pub(in crate::telemetry) fn result_inspection(event: &Event) -> Option<Inspectio
 /// Returns whether a result stops its container, which forces a trace regardless of sampling. Selection for a scan is
 /// routine and does not count.
 pub(in crate::telemetry) fn stops_container(result: &Event) -> bool {
-    result.clearance() == Some(false) && !matches!(result, Event::Selected { .. })
+    result.clearance_change() == Some(false) && !matches!(result, Event::Selected { .. })
 }
 
 fn is_screened(case: &Inspection) -> bool {
     case.conclusion.is_some() || !case.scans.is_empty()
 }
 
-impl Traces {
+impl InspectionTracer {
     /// Returns whether an inspection in this state is traced.
     pub(crate) fn has_trace(&self, case: &Inspection) -> bool {
         // A portal record with no alarm and no container number is routine: it is only waiting to be joined to a
@@ -78,13 +78,16 @@ impl Traces {
         nodes: &NodesByEpoch,
         ledger: &Ledger,
     ) -> Vec<Span> {
-        let Some(mut case) = entries.first().and_then(|(entry, leaf)| open(*entry, leaf.clone())) else {
+        let Some(mut case) = entries
+            .first()
+            .and_then(|(entry, leaf)| open_inspection(*entry, leaf.clone()))
+        else {
             return Vec::new();
         };
         // Lengths of the prefixes of `entries` that end at the last two traced results.
         let (mut previous, mut latest) = (0, 0);
         for (index, (entry, leaf)) in entries.iter().enumerate().skip(1) {
-            advance(&mut case, *entry, leaf.clone());
+            apply_entry(&mut case, *entry, leaf.clone());
             let is_traced = latest > 0 || self.has_trace(&case) || (is_screened(&case) && stops_container(&leaf.event));
             if is_traced && result_inspection(&leaf.event).is_some() {
                 (previous, latest) = (latest, index + 1);
@@ -132,7 +135,7 @@ mod tests {
     use portcullis_domain::image_review::{ImageSource, ReviewGround, ReviewTask};
     use portcullis_domain::inspection::Ruling;
     use portcullis_domain::manifest::Manifest;
-    use portcullis_domain::scan::{Analysis, Origin, Scan, Setup};
+    use portcullis_domain::scan::{Analysis, ImageSetup, Origin, Scan};
     use portcullis_domain::scans::ScanResult;
     use portcullis_driver::{LedgerDriver, Version, build};
 
@@ -149,8 +152,8 @@ mod tests {
         origins: ScanOrigins,
     }
 
-    fn traces_with_sampling(releases_percent: u8) -> Traces {
-        Traces {
+    fn traces_with_sampling(releases_percent: u8) -> InspectionTracer {
+        InspectionTracer {
             cluster: build::CLUSTER,
             clock: PortClock::REAL,
             releases_percent,
@@ -171,7 +174,7 @@ mod tests {
             named: CONTAINER.parse().unwrap(),
             position: 0,
             containers: 1,
-            setup: Setup::default(),
+            setup: ImageSetup::default(),
             fingerprint: None,
             files: Vec::new(),
             record: None,
@@ -182,7 +185,7 @@ mod tests {
 
     impl Visit {
         fn new() -> Self {
-            let mut driver = LedgerDriver::at(Version::V6);
+            let mut driver = LedgerDriver::at_version(Version::V6);
             let announcement = build::announcement(CONTAINER.parse().unwrap(), "T1", Manifest::default());
             let no = driver.announce(announcement).unwrap();
             let announced = driver.leaves.iter().find(|leaf| leaf.event.kind() == "announced");
@@ -206,7 +209,7 @@ mod tests {
             self.entries.push((EntryNo(entry.0 + 1), leaf));
         }
 
-        fn receive(&mut self, id: u8) -> &mut Self {
+        fn receive_scan(&mut self, id: u8) -> &mut Self {
             self.push(Event::RecordReceived {
                 inspection: self.no,
                 equipment: CONTAINER.parse().unwrap(),
@@ -217,7 +220,7 @@ mod tests {
             self
         }
 
-        fn record(&mut self, id: u8, tier: Tier) -> &mut Self {
+        fn record_verdict(&mut self, id: u8, tier: Tier) -> &mut Self {
             let revokes = tier > Tier::Release;
             self.push(Event::ScanRecorded {
                 inspection: self.no,
@@ -231,7 +234,7 @@ mod tests {
                     policy: Digest::of(b"policy"),
                     verdict: Verdict {
                         tier,
-                        scores: build::narcotics(0),
+                        scores: build::narcotics_weights(0),
                         at_sample: SampleNo(0),
                         stopped: false,
                         reasons: Vec::new(),
@@ -252,7 +255,7 @@ mod tests {
             assert!(
                 spans
                     .iter()
-                    .all(|span| span.id.0 == traces.root(self.no).0 && span.begin <= span.end)
+                    .all(|span| span.id.0 == traces.root_span_id(self.no).0 && span.begin <= span.end)
             );
             assert!(!format!("{spans:?}").contains("Brenholm"));
             spans
@@ -266,10 +269,10 @@ mod tests {
     #[test]
     fn each_scan_adds_its_spans_once() {
         let mut visit = Visit::new();
-        assert!(visit.receive(1).span_names(100).is_empty());
-        assert_eq!(visit.record(1, Tier::Release).span_names(100), FIRST_SCAN_SPANS);
+        assert!(visit.receive_scan(1).span_names(100).is_empty());
+        assert_eq!(visit.record_verdict(1, Tier::Release).span_names(100), FIRST_SCAN_SPANS);
         assert_eq!(
-            visit.receive(2).record(2, Tier::Release).span_names(100),
+            visit.receive_scan(2).record_verdict(2, Tier::Release).span_names(100),
             FIRST_SCAN_SPANS[1..]
         );
     }
@@ -277,9 +280,15 @@ mod tests {
     #[test]
     fn a_revoking_scan_exports_the_whole_trace_of_an_unsampled_container() {
         let mut visit = Visit::new();
-        assert!(visit.receive(1).record(1, Tier::Release).span_names(0).is_empty());
+        assert!(
+            visit
+                .receive_scan(1)
+                .record_verdict(1, Tier::Release)
+                .span_names(0)
+                .is_empty()
+        );
         assert_eq!(
-            visit.receive(2).record(2, Tier::Review).span_names(0),
+            visit.receive_scan(2).record_verdict(2, Tier::Review).span_names(0),
             [&FIRST_SCAN_SPANS[..5], &FIRST_SCAN_SPANS[1..]].concat()
         );
         let instruction = visit.spans(0).pop().unwrap();
@@ -293,7 +302,10 @@ mod tests {
     #[test]
     fn joined_record_includes_its_upload_and_first_analysis() {
         let mut visit = Visit::new();
-        visit.receive(1).record(1, Tier::Release).record(1, Tier::Release);
+        visit
+            .receive_scan(1)
+            .record_verdict(1, Tier::Release)
+            .record_verdict(1, Tier::Release);
         visit.origins.insert(scan(1).id, visit.entries.drain(1..3).collect());
         assert_eq!(
             visit.span_names(100)[1..],
@@ -306,7 +318,7 @@ mod tests {
     #[test]
     fn suspicious_image_verdict_starts_a_trace_with_the_review_span() {
         let mut visit = Visit::new();
-        visit.receive(1).record(1, Tier::Release);
+        visit.receive_scan(1).record_verdict(1, Tier::Release);
         visit.push(Event::ImageReviewOpened {
             inspection: visit.no,
             equipment: CONTAINER.parse().unwrap(),
@@ -329,10 +341,10 @@ mod tests {
             stage: Some(Stage::UnderReview),
         });
         assert_eq!(visit.span_names(0)[4..], ["verdict", "read the image", "instruct"]);
-        let reading = visit.spans(0).remove(5);
-        assert_eq!(reading.end - reading.begin, 1_000_000_000);
+        let review_span = visit.spans(0).remove(5);
+        assert_eq!(review_span.end - review_span.begin, 1_000_000_000);
         assert!(
-            reading
+            review_span
                 .about
                 .contains(&("portcullis.image_verdict", "suspicious".to_owned()))
         );
@@ -341,7 +353,7 @@ mod tests {
     #[test]
     fn a_case_keeps_its_trace_after_an_officer_clears_the_suspicion() {
         let mut visit = Visit::new();
-        visit.receive(1).record(1, Tier::Review);
+        visit.receive_scan(1).record_verdict(1, Tier::Review);
         visit.push(Event::Adjudicated {
             inspection: visit.no,
             equipment: CONTAINER.parse().unwrap(),
@@ -353,9 +365,9 @@ mod tests {
         visit.entries[3].1.actor = officer;
         assert_eq!(visit.span_names(0), ["instruct"]);
         let (entry, leaf) = visit.entries.remove(0);
-        let mut case = open(entry, leaf).unwrap();
+        let mut case = open_inspection(entry, leaf).unwrap();
         for (entry, leaf) in visit.entries {
-            advance(&mut case, entry, leaf);
+            apply_entry(&mut case, entry, leaf);
         }
         assert_eq!(case.suspicion(), Tier::Release);
         assert!(traces_with_sampling(0).has_trace(&case));

@@ -1,6 +1,6 @@
 //! Formats the result of an NQR check as text and as JSON.
 
-use portcullis_detectors::nqr::{Check, Detection, SubstanceResult};
+use portcullis_detectors::nqr::{Detection, PackageCheck, SubstanceResult};
 use portcullis_domain::casework::NOTE_BYTES_MAX;
 use portcullis_domain::visit::NqrStatus;
 use serde_json::{Value, json};
@@ -8,17 +8,17 @@ use serde_json::{Value, json};
 const MAX_HEADLINE_SUBSTANCES: usize = 8;
 
 /// Lists the threat substances that were detected.
-fn alarms(check: &Check) -> String {
+fn describe_alarms(check: &PackageCheck) -> String {
     let alarms = check.alarms().take(MAX_HEADLINE_SUBSTANCES);
     let alarms: Vec<String> = alarms
-        .map(|substance| format!("{} ({})", substance.name, family(substance)))
+        .map(|substance| format!("{} ({})", substance.name, family_name(substance)))
         .collect();
     alarms.join(", ")
 }
 
-pub(super) fn headline(check: &Check, package: &str) -> String {
+pub(super) fn headline(check: &PackageCheck, package: &str) -> String {
     let result = match check.verdict() {
-        NqrStatus::Alarm => format!("ALARM, {}", alarms(check)),
+        NqrStatus::Alarm => format!("ALARM, {}", describe_alarms(check)),
         NqrStatus::Inconclusive | NqrStatus::Ordered => "inconclusive, nothing could be ruled out".to_owned(),
         NqrStatus::NoAlarm => {
             "no alarm within the limits below. This says nothing about the rest of the load".to_owned()
@@ -29,7 +29,7 @@ pub(super) fn headline(check: &Check, package: &str) -> String {
 
 /// Returns one line per detected or threat substance (detected ones first), followed by the findings that limited the
 /// measurement.
-pub(super) fn details(check: &Check) -> Vec<String> {
+pub(super) fn details(check: &PackageCheck) -> Vec<String> {
     let is_found = |item: &SubstanceResult| matches!(item.detection, Detection::Found { .. });
     let relevant = check
         .substances
@@ -40,7 +40,7 @@ pub(super) fn details(check: &Check) -> Vec<String> {
     let lines = relevant.into_iter().map(|item| {
         let outcome = match &item.detection {
             Detection::Found { hertz, .. } => {
-                let kind = if item.declared { "declared" } else { family(item) };
+                let kind = if item.declared { "declared" } else { family_name(item) };
                 format!("found at {:.1} kHz ({kind})", hertz / 1e3)
             }
             Detection::NotFound { limit_kg } => format!("not found; detection limit {}", format_limit(*limit_kg)),
@@ -55,7 +55,7 @@ pub(super) fn details(check: &Check) -> Vec<String> {
 }
 
 /// Builds the case note, truncating the details to fit. `provenance` identifies the inputs of the result.
-pub(super) fn note(check: &Check, headline: &str, provenance: &str) -> String {
+pub(super) fn case_note(check: &PackageCheck, headline: &str, provenance: &str) -> String {
     const TRUNCATION_NOTICE: &str = "\n(shortened; the command printed the whole result)";
     let mut note = headline.to_owned();
     for line in details(check) {
@@ -68,7 +68,7 @@ pub(super) fn note(check: &Check, headline: &str, provenance: &str) -> String {
     note + "\n" + provenance
 }
 
-pub(super) fn json(check: &Check) -> Value {
+pub(super) fn json(check: &PackageCheck) -> Value {
     let substances = check.substances.iter().map(|item| {
         let mut json = match &item.detection {
             Detection::Found { hertz, score } => json!({ "result": "found", "hertz": hertz, "score": score }),
@@ -77,7 +77,7 @@ pub(super) fn json(check: &Check) -> Value {
             Detection::NotChecked => json!({ "result": "not_checked" }),
         };
         json["substance"] = json!(item.name);
-        json["family"] = json!(family(item));
+        json["family"] = json!(family_name(item));
         json["declared"] = json!(item.declared);
         json
     });
@@ -92,7 +92,7 @@ pub(super) fn json(check: &Check) -> Value {
     json!({ "result": result, "substances": Vec::from_iter(substances), "findings": Vec::from_iter(findings) })
 }
 
-fn family(substance: &SubstanceResult) -> &'static str {
+fn family_name(substance: &SubstanceResult) -> &'static str {
     substance.family.map_or("benign", |family| family.as_str())
 }
 

@@ -152,23 +152,23 @@ pub struct RequireArgs {
     clippy::cast_sign_loss,
     reason = "the range is checked"
 )]
-pub(super) fn ppm(fraction: f64) -> Option<u32> {
+pub(super) fn fraction_to_ppm(fraction: f64) -> Option<u32> {
     (0.0..=1.0).contains(&fraction).then(|| (fraction * 1e6).round() as u32)
 }
 
-fn percent_ppm(text: &str) -> Option<u32> {
+fn parse_percent_as_ppm(text: &str) -> Option<u32> {
     let number = text.trim().trim_end_matches('%').trim_end().replace(',', ".");
-    ppm(number.parse::<f64>().ok()? / 100.0)
+    fraction_to_ppm(number.parse::<f64>().ok()? / 100.0)
 }
 
 fn parse_share(text: &str) -> Result<u32, &'static str> {
-    let share = percent_ppm(text).filter(|share| *share > 0);
+    let share = parse_percent_as_ppm(text).filter(|share| *share > 0);
     share.ok_or("expected a percentage above 0 and up to 100, such as 10")
 }
 
 fn parse_band(text: &str) -> Result<v1::HoldRateBand, &'static str> {
     let limits = text.split_once("..").filter(|(_, high)| !high.starts_with('.'));
-    match limits.map(|(low, high)| (percent_ppm(low), percent_ppm(high))) {
+    match limits.map(|(low, high)| (parse_percent_as_ppm(low), parse_percent_as_ppm(high))) {
         Some((Some(low_ppm), Some(high_ppm))) if low_ppm <= high_ppm && high_ppm > 0 => {
             Ok(v1::HoldRateBand { low_ppm, high_ppm })
         }

@@ -7,14 +7,15 @@ use portcullis_domain::text_file;
 use portcullis_proto::v1;
 use serde_json::Value;
 
-use super::args::ppm;
+use super::args::fraction_to_ppm;
 use crate::cli::files;
 use crate::failure::Failure;
 
 /// Reads the evaluation from a report file. Fails if the report is for a different policy.
 pub(super) fn read(file: &Path, policy: Digest) -> Result<v1::PolicyEvaluation, Failure> {
     parse(&files::read(file)?, policy).map_err(|message| {
-        files::failure(file, message).next("give the report.json that `portcullis commission` wrote with this policy")
+        files::failure(file, message)
+            .with_hint("give the report.json that `portcullis commission` wrote with this policy")
     })
 }
 
@@ -36,7 +37,7 @@ fn parse(bytes: &[u8], policy: Digest) -> Result<v1::PolicyEvaluation, String> {
         count.ok_or_else(|| format!("{object}.{key} is missing or not a count"))
     };
     let rate = |key: &str| {
-        let rate = report["hold_rate"][key].as_f64().and_then(ppm);
+        let rate = report["hold_rate"][key].as_f64().and_then(fraction_to_ppm);
         rate.ok_or_else(|| format!("hold_rate.{key} is missing or not a fraction from 0 to 1"))
     };
     let (detected, threats) = match report["detection"] {

@@ -14,10 +14,10 @@ pub(super) use self::args::{CandidateArgs, RolloutCommand};
 use super::lookup::PolicyRef;
 use crate::cli::GlobalOptions;
 use crate::cli::learning::upload_models;
-use crate::cli::request::{RequestOptions, context, encode, report};
+use crate::cli::request::{RequestOptions, build_context, print_receipt, to_proto_context};
 use crate::client::Cluster;
 use crate::failure::{Exit, Failure};
-use crate::output::{Output, remark};
+use crate::output::{Output, print_stderr};
 
 /// Stores the output directory of `commission` as a candidate, with its models and evaluation. Idempotent.
 pub(in crate::cli) async fn propose_trained(
@@ -30,7 +30,7 @@ pub(in crate::cli) async fn propose_trained(
         evaluation: Some(directory.join("report.json")),
     };
     let candidate = Candidate::read(global, &args).await?;
-    Box::pin(candidate.prepare(&global.cluster()?, options)).await?;
+    Box::pin(candidate.prepare_activation(&global.cluster()?, options)).await?;
     Ok(v1::TrainingResult {
         policy_sha256: candidate.policy.digest().0.to_vec().into(),
         evaluation: candidate.evaluation,
@@ -59,7 +59,7 @@ impl Candidate {
         })
     }
 
-    async fn upload(&self, cluster: &Cluster, options: &RequestOptions) -> Result<(), Failure> {
+    async fn upload_models(&self, cluster: &Cluster, options: &RequestOptions) -> Result<(), Failure> {
         match &self.source {
             PolicyRef::File(file) => upload_models(cluster, &self.policy, file, options).await,
             PolicyRef::Digest(_) => Ok(()),
@@ -68,7 +68,7 @@ impl Candidate {
 
     async fn propose(&self, cluster: &Cluster, context: &Context) -> Result<Option<v1::Applied>, Failure> {
         let request = v1::ProposePolicyRequest {
-            context: encode(context),
+            context: to_proto_context(context),
             policy: Some(encode_policy(&self.policy)),
             evaluation: self.evaluation.clone(),
         };
@@ -77,14 +77,14 @@ impl Candidate {
 
     /// Proposes the candidate ahead of the main request. Proposals are idempotent, so `--request-id` is reserved for
     /// the main request.
-    async fn store(&self, cluster: &Cluster, options: &RequestOptions) -> Result<(), Failure> {
+    async fn ensure_proposed(&self, cluster: &Cluster, options: &RequestOptions) -> Result<(), Failure> {
         let options = RequestOptions {
             request_id: None,
             ..options.clone()
         };
-        let applied = self.propose(cluster, &context(&options, None)?).await?;
+        let applied = self.propose(cluster, &build_context(&options, None)?).await?;
         if let Some(entry) = applied.and_then(|applied| applied.entry) {
-            remark(format!(
+            print_stderr(format!(
                 "Stored policy {} as a candidate (log entry {entry}).",
                 self.policy.name
             ));
@@ -94,10 +94,10 @@ impl Candidate {
 
     /// Uploads the models and, if there is an evaluation, proposes the candidate. Without an evaluation this works on
     /// every cluster version.
-    pub(super) async fn prepare(&self, cluster: &Cluster, options: &RequestOptions) -> Result<(), Failure> {
-        self.upload(cluster, options).await?;
+    pub(super) async fn prepare_activation(&self, cluster: &Cluster, options: &RequestOptions) -> Result<(), Failure> {
+        self.upload_models(cluster, options).await?;
         if self.evaluation.is_some() {
-            self.store(cluster, options).await?;
+            self.ensure_proposed(cluster, options).await?;
         }
         Ok(())
     }
@@ -111,14 +111,14 @@ impl Candidate {
         let evaluation = match &self.evaluation {
             Some(given) => Some(given.clone()),
             None => {
-                let mut stored = status::get(cluster).await?.candidates.into_iter();
+                let mut stored = status::fetch_rollout(cluster).await?.candidates.into_iter();
                 let stored = stored.find(|entry| *entry.policy_sha256 == self.policy.digest().0);
                 stored.and_then(|entry| entry.evaluation)
             }
         };
         evaluation.and_then(|entry| entry.interval).ok_or_else(|| {
             Failure::usage("--hold-rate", "the policy has no evaluation to derive the band from")
-                .next("give --hold-rate LOW..HIGH, or --evaluation FILE")
+                .with_hint("give --hold-rate LOW..HIGH, or --evaluation FILE")
         })
     }
 }
@@ -132,8 +132,8 @@ pub(super) async fn run(
     match command {
         RolloutCommand::Rollout => status::show(cluster, output).await,
         RolloutCommand::Propose { candidate, options } => {
-            let (candidate, context) = (Candidate::read(global, candidate).await?, context(options, None)?);
-            candidate.upload(cluster, options).await?;
+            let (candidate, context) = (Candidate::read(global, candidate).await?, build_context(options, None)?);
+            candidate.upload_models(cluster, options).await?;
             let applied = candidate.propose(cluster, &context).await?;
             let policy = &candidate.policy;
             let message = format!(
@@ -141,7 +141,7 @@ pub(super) async fn run(
                 policy.name,
                 policy.digest().to_string()
             );
-            report(output, applied, &context, candidate.json(), &message)
+            print_receipt(output, applied, &context, candidate.json(), &message)
         }
         RolloutCommand::Shadow {
             candidate,
@@ -149,7 +149,7 @@ pub(super) async fn run(
             options,
         } => {
             let candidate = Candidate::read(global, candidate).await?;
-            start(cluster, output, &candidate, None, reason, options).await
+            start_rollout(cluster, output, &candidate, None, reason, options).await
         }
         RolloutCommand::Canary {
             candidate,
@@ -168,16 +168,16 @@ pub(super) async fn run(
                     None => candidate.hold_rate_band(cluster).await?,
                 }),
             };
-            start(cluster, output, &candidate, Some(canary), reason, options).await
+            start_rollout(cluster, output, &candidate, Some(canary), reason, options).await
         }
         RolloutCommand::Stop { reason, options } => {
-            let context = context(options, None)?;
+            let context = build_context(options, None)?;
             let request = v1::StopRolloutRequest {
-                context: encode(&context),
+                context: to_proto_context(&context),
                 reason: reason.clone(),
             };
             let applied = cluster.call(&request).await?.applied;
-            report(output, applied, &context, json!({}), "No candidate is running now")
+            print_receipt(output, applied, &context, json!({}), "No candidate is running now")
         }
         RolloutCommand::Approve {
             policy,
@@ -186,16 +186,16 @@ pub(super) async fn run(
         } => {
             let (policy, context) = (
                 PolicyRef::from_arg(policy).load(global).await?.policy,
-                context(options, None)?,
+                build_context(options, None)?,
             );
             let request = v1::ApprovePolicyRequest {
-                context: encode(&context),
+                context: to_proto_context(&context),
                 sha256: policy.digest().0.to_vec().into(),
                 reason: reason.clone(),
             };
             let applied = cluster.call(&request).await?.applied;
             let extra_fields = json!({ "digest": policy.digest().to_string(), "name": policy.name });
-            report(
+            print_receipt(
                 output,
                 applied,
                 &context,
@@ -204,7 +204,7 @@ pub(super) async fn run(
             )
         }
         RolloutCommand::Require(args) => {
-            let context = context(&args.options, None)?;
+            let context = build_context(&args.options, None)?;
             let requirements = v1::RolloutRequirements {
                 evaluation: args.evaluation,
                 shadow_ms: args.shadow.unwrap_or(0),
@@ -213,7 +213,7 @@ pub(super) async fn run(
                 fairness_containers: args.fairness.unwrap_or(0),
             };
             let request = v1::SetRolloutRequirementsRequest {
-                context: encode(&context),
+                context: to_proto_context(&context),
                 requirements: Some(requirements),
                 reason: args.reason.clone(),
             };
@@ -222,12 +222,12 @@ pub(super) async fn run(
                 "Checkpoints for new policies: {}",
                 status::format_requirements(requirements)
             );
-            report(output, applied, &context, json!({}), &message)
+            print_receipt(output, applied, &context, json!({}), &message)
         }
     }
 }
 
-async fn start(
+async fn start_rollout(
     cluster: &Cluster,
     output: &mut Output,
     candidate: &Candidate,
@@ -235,16 +235,16 @@ async fn start(
     reason: &str,
     options: &RequestOptions,
 ) -> Result<Exit, Failure> {
-    let (policy, context) = (&candidate.policy, context(options, None)?);
-    candidate.upload(cluster, options).await?;
-    candidate.store(cluster, options).await?;
+    let (policy, context) = (&candidate.policy, build_context(options, None)?);
+    candidate.upload_models(cluster, options).await?;
+    candidate.ensure_proposed(cluster, options).await?;
     let message = format!("Policy {} runs {}", policy.name, status::describe_mode(canary.as_ref()));
     let request = v1::StartRolloutRequest {
-        context: encode(&context),
+        context: to_proto_context(&context),
         sha256: policy.digest().0.to_vec().into(),
         canary,
         reason: reason.to_owned(),
     };
     let applied = cluster.call(&request).await?.applied;
-    report(output, applied, &context, candidate.json(), &message)
+    print_receipt(output, applied, &context, candidate.json(), &message)
 }

@@ -8,13 +8,13 @@ use crate::cli::words;
 use crate::client::Cluster;
 use crate::duration::format_duration;
 use crate::failure::{Exit, Failure};
-use crate::layout::{Column, Layout, or_dash, short};
+use crate::layout::{Column, Layout, or_dash, short_digest};
 use crate::output::Output;
 
 /// Text output is limited to this many of the most recent disagreements.
-const MAX_SHOWN: usize = 20;
+const MAX_DISAGREEMENTS_SHOWN: usize = 20;
 
-pub(super) async fn get(cluster: &Cluster) -> Result<v1::GetRolloutResponse, Failure> {
+pub(super) async fn fetch_rollout(cluster: &Cluster) -> Result<v1::GetRolloutResponse, Failure> {
     let request = v1::GetRolloutRequest {
         consistency: v1::Consistency::Quorum.into(),
     };
@@ -22,8 +22,8 @@ pub(super) async fn get(cluster: &Cluster) -> Result<v1::GetRolloutResponse, Fai
 }
 
 pub(super) async fn show(cluster: &Cluster, output: &mut Output) -> Result<Exit, Failure> {
-    let state = get(cluster).await?;
-    output.document(
+    let state = fetch_rollout(cluster).await?;
+    output.print_document(
         || to_json("GetRolloutResponse", &state),
         |layout| render_status(&state, layout),
     )?;
@@ -87,10 +87,10 @@ fn format_lanes(lanes: &[u32]) -> String {
 }
 
 fn render_status(state: &v1::GetRolloutResponse, layout: Layout) -> String {
-    let mut parts = vec![layout.facts(&[
+    let mut parts = vec![layout.key_values(&[
         (
             "Active policy",
-            format!("{} ({})", state.active_name, short(&state.active_sha256)),
+            format!("{} ({})", state.active_name, short_digest(&state.active_sha256)),
         ),
         (
             "Checkpoints",
@@ -101,21 +101,21 @@ fn render_status(state: &v1::GetRolloutResponse, layout: Layout) -> String {
     match &state.rollout {
         None => parts.push(layout.paragraph("No candidate has run yet; see `portcullis policy shadow --help`.")),
         Some(run) => {
-            parts.push(summary(run, layout));
-            parts.extend(disagreements(run, layout));
+            parts.push(render_summary(run, layout));
+            parts.extend(render_disagreements(run, layout));
         }
     }
     if !state.candidates.is_empty() {
-        parts.push(candidates(&state.candidates, layout));
+        parts.push(render_candidates(&state.candidates, layout));
     }
     parts.join("\n\n")
 }
 
-fn summary(run: &v1::Rollout, layout: Layout) -> String {
+fn render_summary(run: &v1::Rollout, layout: Layout) -> String {
     let describe_change = |change: &v1::PolicyActivation| {
         let principal = Some(format!(" by {}", change.principal)).filter(|_| !change.principal.is_empty());
         let reason = Some(format!(": {}", change.reason)).filter(|_| !change.reason.is_empty());
-        [Some(layout.time(change.at_ms)), principal, reason]
+        [Some(layout.format_time(change.at_ms)), principal, reason]
             .into_iter()
             .flatten()
             .collect::<String>()
@@ -127,11 +127,11 @@ fn summary(run: &v1::Rollout, layout: Layout) -> String {
         v1::RolloutState::Activated => "activated",
         v1::RolloutState::Superseded => "ended by the activation of another policy",
     };
-    let share = |count: u64| match (count * 1000 + run.containers / 2).checked_div(run.containers) {
+    let count_with_percent = |count: u64| match (count * 1000 + run.containers / 2).checked_div(run.containers) {
         Some(permille) => format!("{count} ({}.{} %)", permille / 10, permille % 10),
         None => count.to_string(),
     };
-    let name = format!("{} ({})", run.policy_name, short(&run.policy_sha256));
+    let name = format!("{} ({})", run.policy_name, short_digest(&run.policy_sha256));
     let mut facts = vec![
         ("Candidate", format!("{name} {}", describe_mode(run.canary.as_ref()))),
         ("State", state.to_owned()),
@@ -143,56 +143,60 @@ fn summary(run: &v1::Rollout, layout: Layout) -> String {
             "Compared",
             format!("{} containers, {} skipped", run.containers, run.skipped),
         ),
-        ("Active policy holds", share(run.active_held)),
-        ("Candidate holds", share(run.candidate_held)),
-        ("Disagreements", share(run.disagreed)),
+        ("Active policy holds", count_with_percent(run.active_held)),
+        ("Candidate holds", count_with_percent(run.candidate_held)),
+        ("Disagreements", count_with_percent(run.disagreed)),
     ]);
     if run.nuclear > 0 {
         let description = "held as nuclear by the active policy, where the candidate is more lenient";
         facts.push(("Nuclear", format!("{} {description}", run.nuclear)));
     }
-    layout.facts(&facts)
+    layout.key_values(&facts)
 }
 
-fn disagreements(run: &v1::Rollout, layout: Layout) -> Option<String> {
+fn render_disagreements(run: &v1::Rollout, layout: Layout) -> Option<String> {
     const COLUMNS: [Column<'_>; 5] = [
         Column::key("CONTAINER"),
         Column::key("INSPECTION"),
         Column::key("ACTIVE"),
         Column::key("CANDIDATE"),
-        Column::main("BECAUSE").prose(),
+        Column::main("BECAUSE").wrapping(),
     ];
-    let rows = run.disagreements.iter().take(MAX_SHOWN).map(|disagreement| {
-        let nuclear = if disagreement.nuclear { " (nuclear)" } else { "" };
-        vec![
-            disagreement.equipment_id.clone(),
-            format!("insp-{}", disagreement.inspection),
-            format!("{}{nuclear}", words::tier(disagreement.active)),
-            words::tier(disagreement.candidate),
-            disagreement.because.clone(),
-        ]
-    });
+    let rows = run
+        .disagreements
+        .iter()
+        .take(MAX_DISAGREEMENTS_SHOWN)
+        .map(|disagreement| {
+            let nuclear = if disagreement.nuclear { " (nuclear)" } else { "" };
+            vec![
+                disagreement.equipment_id.clone(),
+                format!("insp-{}", disagreement.inspection),
+                format!("{}{nuclear}", words::tier(disagreement.active)),
+                words::tier(disagreement.candidate),
+                disagreement.because.clone(),
+            ]
+        });
     let mut table = layout.table(&COLUMNS, rows.collect());
-    if run.disagreements.len() > MAX_SHOWN {
+    if run.disagreements.len() > MAX_DISAGREEMENTS_SHOWN {
         let total = run.disagreements.len();
-        table += &format!("\nThese are the latest {MAX_SHOWN}; -o json has {total}.");
+        table += &format!("\nThese are the latest {MAX_DISAGREEMENTS_SHOWN}; -o json has {total}.");
     }
     (!run.disagreements.is_empty()).then_some(table)
 }
 
-fn candidates(candidates: &[v1::PolicyCandidate], layout: Layout) -> String {
+fn render_candidates(candidates: &[v1::PolicyCandidate], layout: Layout) -> String {
     const COLUMNS: [Column<'_>; 6] = [
         Column::key("DIGEST"),
         Column::key("CANDIDATE"),
         Column::extra("EVALUATION"),
         Column::extra("IN SHADOW"),
         Column::extra("APPROVED BY"),
-        Column::main("STILL NEEDS").prose(),
+        Column::main("STILL NEEDS").wrapping(),
     ];
     let rows = candidates.iter().map(|candidate| {
         let evaluation = candidate.evaluation.as_ref();
         vec![
-            short(&candidate.policy_sha256),
+            short_digest(&candidate.policy_sha256),
             candidate.policy_name.clone(),
             or_dash(evaluation.map(|result| {
                 format!(

@@ -9,9 +9,9 @@ use serde_json::Value;
 use tokio::io::{AsyncBufReadExt as _, BufReader};
 use tokio::process::Command;
 
-use super::{PERSON_NAME, Site, files};
+use super::{PERSON_NAME, Site, files_under};
 use crate::archive::s3_server;
-use crate::support::{PROGRAM, eventually, program, program_at};
+use crate::support::{BINARY_PATH, clean_env_command, eventually, portcullis_process};
 
 const BACKUP_FAILED_ALARM: &str = "backup:node:1";
 const ERASURE_BLOCKED_ALARM: &str = "backup:erasure:1";
@@ -51,7 +51,7 @@ async fn a_protected_bucket_keeps_taking_backups_and_reports_a_blocked_erasure()
     let (_server, port, _directory) = s3_server(Path::new(&server)).await;
     let endpoint = format!("http://127.0.0.1:{port}");
     let run = async |line: &str| {
-        let mut command = program();
+        let mut command = portcullis_process();
         command.args(site.args(line)).env("AWS_ENDPOINT_URL", &endpoint);
         // SeaweedFS does not apply a bucket's policy to its administrator's bulk deletes.
         let output = command.env("AWS_DISABLE_BULK_DELETE", "true").output().await.unwrap();
@@ -99,7 +99,7 @@ async fn a_hung_mount_fails_the_backup_with_an_alarm() {
     }
     let site = Site::start(1).await;
     // Every system call on the store's directory blocks.
-    let mut backup = program_at(Path::new("strace"))
+    let mut backup = clean_env_command(Path::new("strace"))
         .args([
             "-f",
             "-qq",
@@ -110,7 +110,7 @@ async fn a_hung_mount_fails_the_backup_with_an_alarm() {
             "-P",
         ])
         .arg(site.path("store"))
-        .arg(PROGRAM)
+        .arg(BINARY_PATH)
         .args(site.args("cluster backup --data-dir $DATA --to $STORE"))
         .stderr(Stdio::piped())
         .spawn()
@@ -136,7 +136,7 @@ async fn the_packaged_units_raise_the_alarm_and_back_up_the_readings_of_one_mach
     let on_failure = setting(&setting("portcullis-backup.service", "OnFailure="), "ExecStart=");
     let status = Command::new("sh")
         .args(["-c", &on_failure])
-        .env("DATA_DIR", site.data())
+        .env("DATA_DIR", site.data_dir())
         .status()
         .await;
     assert!(status.unwrap().success());
@@ -156,13 +156,13 @@ async fn an_empty_mount_point_fails_the_backup_with_an_alarm_until_it_is_marked_
     let site = Site::start(1).await;
     let packaged = "cluster backup --data-dir $DATA --to $STORE --without-replicated-readings";
     assert_eq!(site.run(packaged).await.ok_json()["with_readings"], true);
-    std::fs::remove_dir_all(site.objects()).unwrap();
+    std::fs::remove_dir_all(site.store_objects_dir()).unwrap();
     let refused = site.back_up().await;
     assert!(
         refused.code == Some(1) && refused.stderr.contains("mount its disk"),
         "{refused:?}"
     );
-    assert!(files(&site.path("store")).is_empty());
+    assert!(files_under(&site.path("store")).is_empty());
     wait_for_alarm(&site, BACKUP_FAILED_ALARM, true).await;
 
     std::fs::write(site.path("store/portcullis-new-store"), "").unwrap();

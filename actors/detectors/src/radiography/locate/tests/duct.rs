@@ -1,24 +1,24 @@
 //! Tests the air duct search on a synthetic reefer unit.
 
 use portcullis_domain::evidence::ThreatFamily;
-use portcullis_domain::explanation::{Appearance, Place};
+use portcullis_domain::explanation::{Appearance, ImageRegion};
 
 use super::*;
 
 /// Draws a plenum, fan motor, evaporator, condenser, compressor, and a bulkhead 47 cm behind the front.
 fn reefer() -> Drawing {
     Drawing::truck()
-        .with(FRONT + 8..FRONT + 47, CEILING..FLOOR, 0.75)
-        .with(FRONT + 22..FRONT + 33, CEILING + 45..CEILING + 60, 0.1)
-        .with(FRONT + 8..FRONT + 46, CEILING + 70..CEILING + 120, 0.5)
-        .with(FRONT + 8..FRONT + 32, CEILING + 120..FLOOR, 0.45)
-        .with(FRONT + 10..FRONT + 39, FLOOR - 50..FLOOR - 15, 0.05)
-        .with(FRONT + 46..FRONT + 48, CEILING..FLOOR, 0.4)
+        .with_rect(FRONT + 8..FRONT + 47, CEILING..FLOOR, 0.75)
+        .with_rect(FRONT + 22..FRONT + 33, CEILING + 45..CEILING + 60, 0.1)
+        .with_rect(FRONT + 8..FRONT + 46, CEILING + 70..CEILING + 120, 0.5)
+        .with_rect(FRONT + 8..FRONT + 32, CEILING + 120..FLOOR, 0.45)
+        .with_rect(FRONT + 10..FRONT + 39, FLOOR - 50..FLOOR - 15, 0.05)
+        .with_rect(FRONT + 46..FRONT + 48, CEILING..FLOOR, 0.4)
 }
 
 #[test]
 fn only_ducts_with_slabs_are_marked_in_every_configuration() {
-    let laden = reefer().with(FRONT + 48..DOORS - 20, CEILING + 35..FLOOR, 0.03);
+    let laden = reefer().with_rect(FRONT + 48..DOORS - 20, CEILING + 35..FLOOR, 0.03);
     for (drawing, mirrored, size_type) in [
         (reefer(), false, "22R1"),
         (reefer(), true, "22G1"),
@@ -30,20 +30,20 @@ fn only_ducts_with_slabs_are_marked_in_every_configuration() {
             let pass = FinishedPass::new(&drawing.strips(None), size_type);
             let weights = pass.interpreter.interpret(&pass.manifest).weights;
             (
-                weights.of(ThreatFamily::Narcotics) > 12_000,
-                pass.detail(FindingCode::DensityAnomaly),
+                weights.for_family(ThreatFamily::Narcotics) > 12_000,
+                pass.finding_detail(FindingCode::DensityAnomaly),
             )
         };
         assert_eq!(assess(&compliant), (false, None), "{size_type}, {mirrored}");
         // A thin slab, and a slab that fills the gap between machinery and bulkhead.
         for (from, height) in [(40, 60), (32, 118)] {
-            let (held, mark) = assess(
-                &compliant
-                    .clone()
-                    .with(FRONT + from..FRONT + 46, FLOOR - height..FLOOR, 0.2),
-            );
+            let (held, mark) = assess(&compliant.clone().with_rect(
+                FRONT + from..FRONT + 46,
+                FLOOR - height..FLOOR,
+                0.2,
+            ));
             assert!(held, "{size_type}, {mirrored}, {from}: {mark:?}");
-            let place = Place::of(&mark.unwrap()).unwrap();
+            let place = ImageRegion::parse(&mark.unwrap()).unwrap();
             assert_eq!(place.appearance, Appearance::InReeferUnit);
             assert!(
                 place.from_front_mm.abs_diff(10 * from) <= 60 && place.height_mm.abs_diff(10 * height) <= 150,
@@ -55,7 +55,9 @@ fn only_ducts_with_slabs_are_marked_in_every_configuration() {
 
 #[test]
 fn declared_reefer_without_visible_duct_is_reported() {
-    let note = |drawing: Drawing| FinishedPass::new(&drawing.strips(None), "22R1").detail(FindingCode::InputNotWeighed);
+    let note = |drawing: Drawing| {
+        FinishedPass::new(&drawing.strips(None), "22R1").finding_detail(FindingCode::InputNotWeighed)
+    };
     assert!(note(Drawing::truck().with_goods(0.1)).unwrap().contains("not searched"));
     assert_eq!(note(reefer()), None);
 }

@@ -17,7 +17,7 @@ const SUSPICIOUS_LOAD: Load = Load {
 impl Site {
     fn store_in_inbox(&mut self, sensor: Modality, numbers: &[&str], load: Load) -> Scan {
         self.lanes_are_stalled = true;
-        let scan = self.write(sensor, numbers, self.now, load);
+        let scan = self.write_record(sensor, numbers, self.now, load);
         self.lanes_are_stalled = false;
         scan
     }
@@ -26,7 +26,7 @@ impl Site {
 #[test]
 fn pending_record_delays_release_on_documents_and_raises_alarm_when_overdue() {
     for_each_transport(FILES_ONLY, |site| {
-        site.scan_at_the_gate();
+        site.enable_gate_scanning();
         site.store_in_inbox(Radiography, &[CONTAINER], SUSPICIOUS_LOAD);
         site.declare_default_cargo(CONTAINER);
         site.advance(3 * MINUTE_MS);
@@ -37,7 +37,7 @@ fn pending_record_delays_release_on_documents_and_raises_alarm_when_overdue() {
         let remove = ExternalBody::Scan(ScanCommand::Remove(scanner_name(LANE, Radiography)));
         assert_eq!(site.external("ana", remove), Err(RefusalReason::LaneBusy));
         site.assert_consistent();
-        site.empty_inboxes();
+        site.drain_inboxes();
         site.run_actors();
         assert_eq!(
             (site.clearances(CONTAINER), site.cases_awaiting_officer()),
@@ -48,10 +48,10 @@ fn pending_record_delays_release_on_documents_and_raises_alarm_when_overdue() {
 
 #[test]
 fn freeze_waits_for_gateway_with_pending_record() {
-    let mut site = Site::unattended();
+    let mut site = Site::without_image_review();
     site.declare_default_cargo(CONTAINER);
     site.store_in_inbox(Radiography, &[CONTAINER], SUSPICIOUS_LOAD);
-    site.ledger = site.ledger.detached();
+    site.ledger = site.ledger.clone_for_restore();
     let (cluster, until) = (ClusterId([2; 16]), site.ledger.now());
     site.cluster(ClusterCommand::RestoreFrozen { cluster, until }).unwrap();
     for (sensor, is_awaited) in [(Radiography, true), (Weighbridge, false)] {
@@ -69,15 +69,15 @@ fn freeze_waits_for_gateway_with_pending_record() {
 
 #[test]
 fn pending_record_delays_conclusion() {
-    let mut site = Site::unattended();
+    let mut site = Site::without_image_review();
     site.declare_default_cargo(CONTAINER);
     for sensor in SENSORS {
-        site.write(sensor, &[CONTAINER], site.now, Load::default());
+        site.write_record(sensor, &[CONTAINER], site.now, Load::default());
     }
     site.store_in_inbox(Weighbridge, &[CONTAINER], Load::default());
     let no = site.case(CONTAINER).no;
     assert_eq!(site.conclude(no).unwrap_err().reason, RefusalReason::EvidenceChanged);
-    site.empty_inboxes();
+    site.drain_inboxes();
     site.run_actors();
     assert!(site.may_leave(CONTAINER));
 }
@@ -98,7 +98,7 @@ fn clear_verdict_releases_only_if_pending_record_is_clean() {
             );
             site.review_image(Clear);
             assert!(!site.may_leave(CONTAINER));
-            site.empty_inboxes();
+            site.drain_inboxes();
             assert_eq!(site.clearances(CONTAINER).contains(&true), !is_overweight);
         });
     }
@@ -106,7 +106,7 @@ fn clear_verdict_releases_only_if_pending_record_is_clean() {
 
 #[test]
 fn pending_record_blocks_release_by_officer() {
-    let mut site = Site::unattended();
+    let mut site = Site::without_image_review();
     site.declare_default_cargo(CONTAINER);
     site.drive_with(
         &[CONTAINER],
@@ -120,14 +120,14 @@ fn pending_record_blocks_release_by_officer() {
         site.release("ana", CONTAINER, false),
         Err(RefusalReason::ControlOutstanding)
     );
-    site.empty_inboxes();
+    site.drain_inboxes();
     site.release("ana", CONTAINER, false).unwrap();
 }
 
 #[test]
 fn suspicious_pending_record_raises_alarm_if_visit_has_ended() {
     for is_withdrawn in [false, true] {
-        let mut site = Site::unattended();
+        let mut site = Site::without_image_review();
         site.declare_default_cargo(CONTAINER);
         if !is_withdrawn {
             site.drive(CONTAINER);
@@ -139,7 +139,7 @@ fn suspicious_pending_record_raises_alarm_if_visit_has_ended() {
             site.depart(CONTAINER)
         }
         .unwrap();
-        site.empty_inboxes();
+        site.drain_inboxes();
         assert_eq!(alarms(&mut site), [format!("late:{CONTAINER}")]);
         site.assert_consistent();
     }
@@ -147,10 +147,10 @@ fn suspicious_pending_record_raises_alarm_if_visit_has_ended() {
 
 #[test]
 fn join_waits_for_pending_record_that_may_identify_another_truck() {
-    let mut site = Site::unattended();
+    let mut site = Site::without_image_review();
     site.declare_default_cargo(CONTAINER);
-    site.write(Radiography, &[CONTAINER], site.now, Load::default());
-    site.write(Radiation, &[], site.now, Load::default());
+    site.write_record(Radiography, &[CONTAINER], site.now, Load::default());
+    site.write_record(Radiation, &[], site.now, Load::default());
     site.store_in_inbox(Radiography, &[OTHER_CONTAINER], Load::default());
     site.advance(2 * MINUTE_MS);
     assert_eq!(site.case(CONTAINER).scans.len(), 1);
@@ -158,10 +158,10 @@ fn join_waits_for_pending_record_that_may_identify_another_truck() {
 
 #[test]
 fn revisions_are_interpreted_once_in_order_and_can_correct_container_number() {
-    let mut site = Site::unattended();
+    let mut site = Site::without_image_review();
     site.declare_default_cargo(CONTAINER);
     site.lanes_are_stalled = true;
-    let first = site.write(Radiography, &[MISREAD], site.now, Load::default());
+    let first = site.write_record(Radiography, &[MISREAD], site.now, Load::default());
     let second = Scan {
         revision: Digest([2; 32]),
         ..first.clone()
@@ -170,9 +170,11 @@ fn revisions_are_interpreted_once_in_order_and_can_correct_container_number() {
         site.submit(scan, &[number]);
     }
     assert_eq!(site.ledger.lanes_with_records().count(), 2);
-    let [task] = Vec::from_iter(site.ledger.records_due(LANE)).try_into().unwrap();
+    let [task] = Vec::from_iter(site.ledger.records_to_interpret(LANE))
+        .try_into()
+        .unwrap();
     assert_eq!(site.interpret(LANES[1], task), Err(RefusalReason::StalePlan));
-    site.empty_inboxes();
+    site.drain_inboxes();
     assert_eq!(
         (site.open_cases().len(), site.case(CONTAINER).scans[0].scan.revision),
         (1, second.revision)
@@ -182,17 +184,20 @@ fn revisions_are_interpreted_once_in_order_and_can_correct_container_number() {
 
 #[test]
 fn lane_opens_case_for_extra_container_in_image_but_cannot_alter_record() {
-    let mut site = Site::unattended();
+    let mut site = Site::without_image_review();
     let first_command = site.commands.len();
     let stored = site.store_in_inbox(Radiography, &[CONTAINER], Load::default());
     let received = site.leaves.last().unwrap().clone();
-    let mut task = site.ledger.records_due(LANE).next().unwrap();
+    let mut task = site.ledger.records_to_interpret(LANE).next().unwrap();
     (task.scan.containers, task.scan.record) = (2, Some(Digest([9; 32])));
     site.interpret(LANE, task).unwrap();
     site.assert_consistent();
-    site.empty_inboxes();
+    site.drain_inboxes();
     site.declare_default_cargo(CONTAINER);
-    assert_eq!(site.cases_awaiting_officer(), [placeholder(stored.id, 1).to_string()]);
+    assert_eq!(
+        site.cases_awaiting_officer(),
+        [placeholder_number(stored.id, 1).to_string()]
+    );
     assert_eq!(site.case(CONTAINER).scans[0].scan.record, None);
     site.assert_consistent();
 
@@ -214,14 +219,14 @@ fn lane_opens_case_for_extra_container_in_image_but_cannot_alter_record() {
 
 #[test]
 fn pending_unnumbered_alarm_delays_conclusion_for_nearby_truck() {
-    let mut site = Site::unattended();
+    let mut site = Site::without_image_review();
     site.change_policy(|policy| {
         policy
             .required
             .retain(|requirement| requirement.modality == Radiography)
     });
     site.declare_default_cargo(CONTAINER);
-    site.write(Radiography, &[CONTAINER], site.now, Load::default());
+    site.write_record(Radiography, &[CONTAINER], site.now, Load::default());
     site.store_in_inbox(
         Radiation,
         &[],
@@ -232,8 +237,8 @@ fn pending_unnumbered_alarm_delays_conclusion_for_nearby_truck() {
     );
     let stored_at = site.ledger.now();
     site.advance(10 * MINUTE_MS);
-    site.empty_inboxes();
-    site.advance(JOIN_MS);
+    site.drain_inboxes();
+    site.advance(JOIN_WAIT_MS);
     assert_eq!(site.clearances(CONTAINER), [false]);
     let portal = site.ledger.scanner(&scanner_name(LANE, Radiation)).unwrap();
     assert_eq!(
@@ -245,7 +250,7 @@ fn pending_unnumbered_alarm_delays_conclusion_for_nearby_truck() {
 
 #[test]
 fn barrier_order_applies_to_latest_truck_unless_it_carries_two_containers() {
-    let mut site = Site::unattended();
+    let mut site = Site::without_image_review();
     let mut lane = build::lane(LANE, TERMINAL, &[Ocr]);
     lane.devices.truncate(1);
     lane.devices[0].kind = portcullis_domain::lane::DeviceKind::Controller;
@@ -258,17 +263,19 @@ fn barrier_order_applies_to_latest_truck_unless_it_carries_two_containers() {
         })
     };
     let earlier = Timestamp(site.now.0 - 5_000);
-    site.write(Weighbridge, &[CONTAINER], site.now, Load::default());
-    site.write(Weighbridge, &[OTHER_CONTAINER], earlier, Load::default());
+    site.write_record(Weighbridge, &[CONTAINER], site.now, Load::default());
+    site.write_record(Weighbridge, &[OTHER_CONTAINER], earlier, Load::default());
     assert_eq!(has_order(&site), [true, false]);
-    site.write(Radiography, &[CONTAINER, OTHER_CONTAINER], earlier, Load::default());
+    site.write_record(Radiography, &[CONTAINER, OTHER_CONTAINER], earlier, Load::default());
     assert_eq!(has_order(&site), [false, false]);
 }
 
 /// Restores a snapshot of the ledger as a new cluster.
 fn restore(site: &mut Site) {
     let (size, root) = (site.ledger.log().size(), site.ledger.log().root());
-    site.ledger = from_bytes::<Ledger>(&to_bytes(&site.ledger)).unwrap().detached();
+    site.ledger = from_bytes::<Ledger>(&to_bytes(&site.ledger))
+        .unwrap()
+        .clone_for_restore();
     let (former, cluster) = (ClusterId([1; 16]), ClusterId([2; 16]));
     site.cluster(ClusterCommand::Restore {
         cluster,
@@ -281,14 +288,14 @@ fn restore(site: &mut Site) {
 
 #[test]
 fn pending_records_and_joins_survive_restore() {
-    let mut site = Site::unattended();
+    let mut site = Site::without_image_review();
     site.declare_default_cargo(CONTAINER);
-    site.write(Radiation, &[], site.now, Load::default());
+    site.write_record(Radiation, &[], site.now, Load::default());
     site.store_in_inbox(Radiography, &[CONTAINER], Load::default());
     site.store_in_inbox(Weighbridge, &[], Load::default());
     restore(&mut site);
-    site.empty_inboxes();
-    site.advance(JOIN_MS);
+    site.drain_inboxes();
+    site.advance(JOIN_WAIT_MS);
     assert_eq!(
         (site.conclusion_sensors(CONTAINER), site.open_cases().len()),
         (SENSORS.to_vec(), 1)
@@ -298,11 +305,11 @@ fn pending_records_and_joins_survive_restore() {
 #[test]
 fn record_with_lost_files_is_analysed_when_resubmitted() {
     for load in [Load::default(), SUSPICIOUS_LOAD] {
-        let mut site = Site::unattended();
+        let mut site = Site::without_image_review();
         site.declare_default_cargo(CONTAINER);
-        site.write(Radiation, &[CONTAINER], site.now, Load::default());
+        site.write_record(Radiation, &[CONTAINER], site.now, Load::default());
         let image = site.store_in_inbox(Radiography, &[CONTAINER], load);
-        let mut task = site.ledger.records_due(LANE).next().unwrap();
+        let mut task = site.ledger.records_to_interpret(LANE).next().unwrap();
         task.scan
             .findings
             .push(Finding::new(FindingCode::ScanUnreadable, "files", "they were lost"));
@@ -328,7 +335,7 @@ fn record_with_lost_files_is_analysed_when_resubmitted() {
 
 #[test]
 fn resubmitted_pending_record_keeps_its_visit_and_is_recorded_once() {
-    let mut site = Site::unattended();
+    let mut site = Site::without_image_review();
     site.declare_default_cargo(CONTAINER);
     let image = site.store_in_inbox(Radiography, &[CONTAINER], SUSPICIOUS_LOAD);
     restore(&mut site);

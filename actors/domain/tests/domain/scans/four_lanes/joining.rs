@@ -20,11 +20,11 @@ fn ocr_camera_supplies_container_number_for_image() {
                     ..Load::default()
                 },
             );
-            site.write(Ocr, &[CONTAINER], now, load);
+            site.write_record(Ocr, &[CONTAINER], now, load);
             for sensor in SENSORS {
-                site.write(sensor, &[], after(now, 5_000), load);
+                site.write_record(sensor, &[], after(now, 5_000), load);
             }
-            site.advance(JOIN_MS);
+            site.advance(JOIN_WAIT_MS);
             site.review_image(Clear);
             assert_eq!(
                 (site.conclusion_sensors(CONTAINER), site.may_leave(CONTAINER)),
@@ -37,13 +37,13 @@ fn ocr_camera_supplies_container_number_for_image() {
 
 #[test]
 fn unnumbered_image_is_not_joined_to_previous_truck_on_same_scanner() {
-    let mut site = Site::unattended();
+    let mut site = Site::without_image_review();
     site.declare_default_cargo(CONTAINER);
     let now = site.now;
-    site.write(Radiography, &[CONTAINER], now, Load::default());
-    let image = site.write(Radiography, &[], after(now, 20_000), Load::default());
-    site.write(Radiation, &[], after(now, 20_000), Load::default());
-    site.advance(2 * JOIN_MS);
+    site.write_record(Radiography, &[CONTAINER], now, Load::default());
+    let image = site.write_record(Radiography, &[], after(now, 20_000), Load::default());
+    site.write_record(Radiation, &[], after(now, 20_000), Load::default());
+    site.advance(2 * JOIN_WAIT_MS);
     assert_eq!(
         (site.case(CONTAINER).scans.len(), site.cases_awaiting_officer()),
         (1, vec![image.named.to_string()])
@@ -52,13 +52,13 @@ fn unnumbered_image_is_not_joined_to_previous_truck_on_same_scanner() {
 
 #[test]
 fn join_waits_for_lagging_gateway_and_is_undone_if_another_truck_matches() {
-    let mut site = Site::unattended();
+    let mut site = Site::without_image_review();
     site.declare_default_cargo(CONTAINER);
     let now = site.now;
     site.heartbeat(LANE, Radiography, now);
-    site.write(Radiography, &[CONTAINER], now, Load::default());
-    site.write(Weighbridge, &[CONTAINER], now, Load::default());
-    site.write(Radiation, &[], after(now, 15_000), Load::default());
+    site.write_record(Radiography, &[CONTAINER], now, Load::default());
+    site.write_record(Weighbridge, &[CONTAINER], now, Load::default());
+    site.write_record(Radiation, &[], after(now, 15_000), Load::default());
     site.advance(3 * MINUTE_MS);
     assert_eq!(site.stage(CONTAINER), Stage::Queued);
     site.heartbeat(LANE, Radiography, after(now, 60_000));
@@ -66,7 +66,7 @@ fn join_waits_for_lagging_gateway_and_is_undone_if_another_truck_matches() {
     site.declare_default_cargo(OTHER_CONTAINER);
     assert!(site.may_leave(CONTAINER));
 
-    site.write(Radiography, &[OTHER_CONTAINER], after(now, 20_000), Load::default());
+    site.write_record(Radiography, &[OTHER_CONTAINER], after(now, 20_000), Load::default());
     assert_eq!(site.clearances(CONTAINER), [false, true, false]);
     assert_eq!(site.interpret(LANE, planned), Err(RefusalReason::StalePlan));
     site.assert_consistent();
@@ -86,18 +86,18 @@ fn licence_plate_resolves_ambiguous_join() {
         (55_000, false, true),
         (90_000, false, false),
     ] {
-        let mut site = Site::unattended();
+        let mut site = Site::without_image_review();
         site.declare_default_cargo(CONTAINER);
         site.declare_default_cargo(OTHER_CONTAINER);
         let now = site.now;
-        site.write(Radiography, &[CONTAINER], now, Load::default());
+        site.write_record(Radiography, &[CONTAINER], now, Load::default());
         let mut records: [(_, &[&str], _); 2] = [
             (Radiography, &[OTHER_CONTAINER], after(now, second_ms)),
             (Weighbridge, &[], now),
         ];
         records.rotate_left(usize::from(is_ticket_first));
         for (sensor, numbers, at) in records {
-            site.same_plate = vec![site.write(sensor, numbers, at, heavy).id];
+            site.same_plate = vec![site.write_record(sensor, numbers, at, heavy).id];
         }
         site.advance(2 * MINUTE_MS);
         let expected = [Tier::Release, if is_joined { Tier::Review } else { Tier::Release }];
@@ -112,17 +112,17 @@ fn licence_plate_resolves_ambiguous_join() {
 
 #[test]
 fn clean_unnumbered_record_is_joined_after_long_gateway_outage() {
-    let mut site = Site::unattended();
+    let mut site = Site::without_image_review();
     site.declare_default_cargo(CONTAINER);
     let now = site.now;
     site.heartbeat(LANE, Radiography, now);
-    site.write(Radiation, &[], now, Load::default());
+    site.write_record(Radiation, &[], now, Load::default());
     site.advance(5 * HOUR_MS);
     alarms(&mut site);
-    site.write(Radiography, &[CONTAINER], now, Load::default());
+    site.write_record(Radiography, &[CONTAINER], now, Load::default());
     site.heartbeat(LANE, Radiography, site.now);
     alarms(&mut site);
-    site.advance(JOIN_MS);
+    site.advance(JOIN_WAIT_MS);
     site.advance(2 * MINUTE_MS);
     assert!(site.may_leave(CONTAINER));
 }
@@ -130,7 +130,7 @@ fn clean_unnumbered_record_is_joined_after_long_gateway_outage() {
 #[test]
 fn overweight_record_joined_after_departure_raises_alarm() {
     for_each_transport(FILES_ONLY, |site| {
-        site.scan_at_the_gate();
+        site.enable_gate_scanning();
         site.declare_default_cargo(CONTAINER);
         let (now, load) = (
             site.now,
@@ -139,18 +139,18 @@ fn overweight_record_joined_after_departure_raises_alarm() {
                 ..Load::default()
             },
         );
-        site.write(Radiography, &[CONTAINER], now, load);
-        site.write(Weighbridge, &[], now, load);
+        site.write_record(Radiography, &[CONTAINER], now, load);
+        site.write_record(Weighbridge, &[], now, load);
         site.depart(CONTAINER).unwrap();
         site.review_image(Clear);
-        site.advance(JOIN_MS);
+        site.advance(JOIN_WAIT_MS);
         assert_eq!(alarms(site), [format!("late:{CONTAINER}")]);
     });
 }
 
 #[test]
 fn release_waits_while_another_gateway_delays_weighbridge_join() {
-    let mut site = Site::unattended();
+    let mut site = Site::without_image_review();
     site.install(LANE, Ocr);
     site.declare_default_cargo(CONTAINER);
     let (now, load) = (
@@ -162,14 +162,14 @@ fn release_waits_while_another_gateway_delays_weighbridge_join() {
     );
     site.heartbeat(LANE, Ocr, now);
     for sensor in SENSORS {
-        site.write(
+        site.write_record(
             sensor,
             if sensor == Weighbridge { &[] } else { &[CONTAINER] },
             now,
             load,
         );
     }
-    (0..10).for_each(|_| site.advance(JOIN_MS));
+    (0..10).for_each(|_| site.advance(JOIN_WAIT_MS));
     assert_eq!(
         (site.conclusion_sensors(CONTAINER), site.clearances(CONTAINER)),
         (SENSORS.to_vec(), vec![false])
@@ -178,7 +178,7 @@ fn release_waits_while_another_gateway_delays_weighbridge_join() {
 
 #[test]
 fn undoing_ambiguous_join_of_overweight_record_raises_alarm() {
-    let mut site = Site::unattended();
+    let mut site = Site::without_image_review();
     site.declare_default_cargo(CONTAINER);
     site.drive_with(
         &[CONTAINER],
@@ -188,7 +188,7 @@ fn undoing_ambiguous_join_of_overweight_record_raises_alarm() {
         },
     );
     let passed_at = site.case(CONTAINER).scans[0].scan.captured_at;
-    site.write(Weighbridge, &[], after(passed_at, 25_000), Load::default());
+    site.write_record(Weighbridge, &[], after(passed_at, 25_000), Load::default());
     assert!(alarms(&mut site).contains(&"record:weighbridge-11".to_owned()) && !site.may_leave(CONTAINER));
     site.assert_consistent();
 }
@@ -244,7 +244,7 @@ fn generate_traffic(random: &mut Random, mut at: Timestamp, faults: bool) -> Vec
 fn deliver(
     site: &mut Site,
     deliveries: &[Delivery],
-    sources: &[bool],
+    has_radiation_source: &[bool],
     after_each: impl Fn(&mut Site, &Delivery),
 ) -> BTreeMap<Digest, usize> {
     command(site, ScanCommand::Remove(scanner_name(LANE, Weighbridge)));
@@ -254,14 +254,15 @@ fn deliver(
         let (number, load) = (
             container(delivery.truck),
             Load {
-                has_radiation_source: sources[delivery.truck],
+                has_radiation_source: has_radiation_source[delivery.truck],
                 ..Load::default()
             },
         );
         let numbers = Vec::from_iter((delivery.sensor == Radiography).then_some(number.as_str()));
         numbers.iter().for_each(|number| site.declare_default_cargo(number));
         trucks.insert(
-            site.write(delivery.sensor, &numbers, delivery.captured_at, load).id,
+            site.write_record(delivery.sensor, &numbers, delivery.captured_at, load)
+                .id,
             delivery.truck,
         );
         after_each(site, delivery);
@@ -274,7 +275,7 @@ fn deliver(
 fn dense_traffic_causes_no_missed_alarm_or_release_based_on_wrong_record() {
     let (mut alarms_delivered, mut others_stopped, mut released) = (0, 0, 0);
     for seed in 0..8 {
-        let (mut site, mut random) = (Site::unattended(), Random(seed));
+        let (mut site, mut random) = (Site::without_image_review(), Random(seed));
         let sources = Vec::from_iter((0..TRUCK_COUNT).map(|_| random.within(0..10) == 0));
         let deliveries = generate_traffic(&mut random, site.now, true);
         let trucks = deliver(&mut site, &deliveries, &sources, |_, _| {});
@@ -290,7 +291,7 @@ fn dense_traffic_causes_no_missed_alarm_or_release_based_on_wrong_record() {
                 "seed {seed}: truck {truck} was not stopped by its alarm"
             );
             if site.may_leave(&number) {
-                let used_scans = case.scans.iter().filter(|scan| case.rests_on(scan));
+                let used_scans = case.scans.iter().filter(|scan| case.conclusion_uses_scan(scan));
                 assert_eq!(
                     Vec::from_iter(used_scans.map(|record| trucks[&record.scan.id])),
                     [truck; 2],
@@ -329,13 +330,13 @@ fn in_dense_traffic_compliant_containers_rarely_need_an_officer() {
                 .count()
     };
     for seed in 0..4 {
-        let (mut optional, mut at_gate) = (Site::unattended(), Site::new(Transport::Files));
+        let (mut optional, mut at_gate) = (Site::without_image_review(), Site::new(Transport::Files));
         optional.change_policy(|policy| {
             policy
                 .required
                 .retain(|requirement| requirement.modality == Radiography)
         });
-        at_gate.scan_at_the_gate();
+        at_gate.enable_gate_scanning();
         let drive_on = |site: &mut Site, delivery: &Delivery| {
             if delivery.sensor == Radiography {
                 site.depart(&container(delivery.truck)).unwrap();
@@ -346,7 +347,7 @@ fn in_dense_traffic_compliant_containers_rarely_need_an_officer() {
             count_cases_and_alarms(optional, seed, &|_, _| {}),
             count_cases_and_alarms(at_gate, seed, &drive_on),
         );
-        let required = count_cases_and_alarms(Site::unattended(), seed, &|_, _| {});
+        let required = count_cases_and_alarms(Site::without_image_review(), seed, &|_, _| {});
         println!(
             "of {TRUCK_COUNT}: {optional} with an optional portal, {required} with a required one, {at_gate} at the gate"
         );
@@ -356,19 +357,19 @@ fn in_dense_traffic_compliant_containers_rarely_need_an_officer() {
 
 #[test]
 fn undone_join_is_retried_once_truck_order_is_unambiguous() {
-    let mut site = Site::unattended();
+    let mut site = Site::without_image_review();
     site.declare_default_cargo(CONTAINER);
     site.declare_default_cargo(OTHER_CONTAINER);
     let now = site.now;
-    site.write(Radiography, &[CONTAINER], now, Load::default());
-    let portal = site.write(Radiation, &[], after(now, 25_000), Load::default());
+    site.write_record(Radiography, &[CONTAINER], now, Load::default());
+    let portal = site.write_record(Radiation, &[], after(now, 25_000), Load::default());
     let owners = |site: &Site| Vec::from_iter(site.ledger.inspections_with_scan(portal.id));
-    site.advance(JOIN_MS);
+    site.advance(JOIN_WAIT_MS);
     assert_eq!(owners(&site), [site.case(CONTAINER).no]);
-    site.write(Radiography, &[OTHER_CONTAINER], after(now, 25_000), Load::default());
+    site.write_record(Radiography, &[OTHER_CONTAINER], after(now, 25_000), Load::default());
     assert!(owners(&site).is_empty());
-    site.write(Radiation, &[], now, Load::default());
-    site.advance(JOIN_MS);
+    site.write_record(Radiation, &[], now, Load::default());
+    site.advance(JOIN_WAIT_MS);
     assert_eq!(owners(&site), [site.case(OTHER_CONTAINER).no]);
     site.advance(2 * MINUTE_MS);
     assert!(site.may_leave(CONTAINER) && site.may_leave(OTHER_CONTAINER));
@@ -377,8 +378,8 @@ fn undone_join_is_retried_once_truck_order_is_unambiguous() {
 
 #[test]
 fn weighbridge_ticket_is_reanalysed_when_image_identifies_second_container() {
-    for fits_both in [true, false] {
-        let mut site = Site::unattended();
+    for mass_matches_both in [true, false] {
+        let mut site = Site::without_image_review();
         site.declare_default_cargo(CONTAINER);
         site.declare_default_cargo(OTHER_CONTAINER);
         let (now, heavy) = (
@@ -388,10 +389,10 @@ fn weighbridge_ticket_is_reanalysed_when_image_identifies_second_container() {
                 ..Load::default()
             },
         );
-        let ticket = site.write(Weighbridge, &[CONTAINER], now, heavy);
+        let ticket = site.write_record(Weighbridge, &[CONTAINER], now, heavy);
         site.run_actors();
         for sensor in [Radiography, Radiation] {
-            site.write(sensor, &[CONTAINER, OTHER_CONTAINER], now, Load::default());
+            site.write_record(sensor, &[CONTAINER, OTHER_CONTAINER], now, Load::default());
         }
         let case = site.case(CONTAINER);
         let neighbour = |captured_at| {
@@ -406,9 +407,9 @@ fn weighbridge_ticket_is_reanalysed_when_image_identifies_second_container() {
             [Some(site.case(OTHER_CONTAINER).no), None]
         );
         assert_eq!(case.suspicion(), Tier::Review);
-        site.loads.get_mut(&ticket.id).unwrap().1.is_overweight = !fits_both;
+        site.loads.get_mut(&ticket.id).unwrap().1.is_overweight = !mass_matches_both;
         site.advance(2 * MINUTE_MS);
-        assert_eq!(site.may_leave(CONTAINER), fits_both);
+        assert_eq!(site.may_leave(CONTAINER), mass_matches_both);
         site.assert_consistent();
     }
 }

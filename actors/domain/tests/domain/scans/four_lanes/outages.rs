@@ -42,7 +42,7 @@ fn an_officer_can_decide_while_a_required_device_is_down() {
 #[test]
 fn late_record_releases_automatically_only_if_clean_and_case_is_not_held() {
     for (has_radiation_source, is_held) in [(false, false), (true, false), (false, true)] {
-        let mut site = Site::unattended();
+        let mut site = Site::without_image_review();
         let (passed_at, conclusion) = (
             time_out_portal_record(&mut site),
             site.case(CONTAINER).conclusion.clone(),
@@ -50,7 +50,7 @@ fn late_record_releases_automatically_only_if_clean_and_case_is_not_held() {
         if is_held {
             site.adjudicate(CONTAINER, Ruling::Hold).unwrap();
         }
-        site.write(
+        site.write_record(
             Radiation,
             &[],
             passed_at,
@@ -59,7 +59,7 @@ fn late_record_releases_automatically_only_if_clean_and_case_is_not_held() {
                 ..Load::default()
             },
         );
-        site.advance(JOIN_MS);
+        site.advance(JOIN_WAIT_MS);
         assert_eq!(
             site.clearances(CONTAINER).contains(&true),
             !has_radiation_source && !is_held
@@ -71,10 +71,10 @@ fn late_record_releases_automatically_only_if_clean_and_case_is_not_held() {
 
 #[test]
 fn release_is_revoked_when_late_record_is_reassigned_to_another_container() {
-    let mut site = Site::unattended();
+    let mut site = Site::without_image_review();
     let passed_at = time_out_portal_record(&mut site);
-    let record = site.write(Radiation, &[], passed_at, Load::default());
-    site.advance(JOIN_MS);
+    let record = site.write_record(Radiation, &[], passed_at, Load::default());
+    site.advance(JOIN_WAIT_MS);
     site.submit(
         &Scan {
             revision: Digest([9; 32]),
@@ -88,7 +88,7 @@ fn release_is_revoked_when_late_record_is_reassigned_to_another_container() {
 
 #[test]
 fn a_gateway_that_is_catching_up_extends_the_deadline_to_half_an_hour() {
-    let mut site = Site::unattended();
+    let mut site = Site::without_image_review();
     let stuck_at = site.now;
     site.declare_default_cargo(CONTAINER);
     site.drive_with(&[CONTAINER], PORTAL_DOWN);
@@ -103,7 +103,7 @@ fn a_gateway_that_is_catching_up_extends_the_deadline_to_half_an_hour() {
 
 #[test]
 fn a_lost_optional_record_only_delays_the_release() {
-    let mut site = Site::unattended();
+    let mut site = Site::without_image_review();
     site.declare_default_cargo(CONTAINER);
     site.drive_with(
         &[CONTAINER],
@@ -128,7 +128,7 @@ fn an_examination_replaces_the_scan_only_while_no_lane_can_scan() {
         site.refer(CONTAINER, Channel::Examination).unwrap();
         for lane in LANES {
             assert_eq!(site.stage(CONTAINER), Stage::Queued);
-            site.switch(lane, false);
+            site.set_lane_open(lane, false);
             site.run_actors();
         }
         assert_eq!(
@@ -169,13 +169,13 @@ fn clear_rescan_does_not_remove_earlier_suspicion() {
 
 #[test]
 fn rescan_order_revokes_release_until_new_records_arrive_or_two_officers_waive_it() {
-    let mut site = Site::unattended();
+    let mut site = Site::without_image_review();
     site.declare_default_cargo(CONTAINER);
     site.drive(CONTAINER);
     let first_pass_at = site.case(CONTAINER).scans[0].scan.captured_at;
     site.refer(CONTAINER, Channel::Scan).unwrap();
     for sensor in SENSORS {
-        site.write(sensor, &[CONTAINER], first_pass_at, Load::default());
+        site.write_record(sensor, &[CONTAINER], first_pass_at, Load::default());
     }
     for officer in ["ana", "ben"] {
         assert_eq!(release_blockers(&site, CONTAINER), [Blocker::Rescan]);
@@ -187,14 +187,14 @@ fn rescan_order_revokes_release_until_new_records_arrive_or_two_officers_waive_i
 
 #[test]
 fn a_rescan_on_an_observe_only_lane_releases_nothing() {
-    let mut site = Site::unattended();
+    let mut site = Site::without_image_review();
     time_out_portal_record(&mut site);
     site.refer(CONTAINER, Channel::Scan).unwrap();
     lanes::set_observe_only(&mut site, LANES[1]);
     site.advance(10 * MINUTE_MS);
     let now = site.now;
     for sensor in SENSORS {
-        site.write_on(LANES[1], sensor, &[CONTAINER], now, Load::default());
+        site.write_record_on(LANES[1], sensor, &[CONTAINER], now, Load::default());
     }
     assert!(site.case(CONTAINER).awaits_rescan());
     site.drive(CONTAINER);
@@ -204,7 +204,7 @@ fn a_rescan_on_an_observe_only_lane_releases_nothing() {
 
 #[test]
 fn rescan_does_not_release_case_with_pending_ruling() {
-    let mut site = Site::unattended();
+    let mut site = Site::without_image_review();
     time_out_portal_record(&mut site);
     site.refer(CONTAINER, Channel::Scan).unwrap();
     site.release("ana", CONTAINER, false).unwrap();
@@ -267,12 +267,12 @@ fn valid_image_automatically_replaces_defective_image_that_was_not_suspicious() 
                         &[CONTAINER],
                     );
                 } else {
-                    site.write(Radiography, &[CONTAINER], defective.captured_at, Load::default());
+                    site.write_record(Radiography, &[CONTAINER], defective.captured_at, Load::default());
                 }
                 let first = site.case(CONTAINER).image_reviews[0].id;
                 for _ in usize::from(is_read_first)..2 {
                     assert!(!site.may_leave(CONTAINER), "both images must be reviewed");
-                    image_review::read_next(site, |review| if review == first { verdict } else { Clear });
+                    image_review::read_next_image(site, |review| if review == first { verdict } else { Clear });
                 }
                 assert_eq!(
                     site.may_leave(CONTAINER),
@@ -286,7 +286,7 @@ fn valid_image_automatically_replaces_defective_image_that_was_not_suspicious() 
 
 #[test]
 fn rescan_command_and_event_encodings_are_stable() {
-    let mut site = Site::unattended();
+    let mut site = Site::without_image_review();
     time_out_portal_record(&mut site);
     let (first_leaf, first_command) = (site.leaves.len(), site.commands.len());
     site.refer(CONTAINER, Channel::Scan).unwrap();
@@ -317,11 +317,11 @@ fn rescan_command_and_event_encodings_are_stable() {
 #[test]
 fn rescan_has_same_optional_device_timeout_as_first_pass() {
     for failed_sensor in [None, Some(Weighbridge)] {
-        let mut site = Site::unattended();
+        let mut site = Site::without_image_review();
         site.declare_default_cargo(CONTAINER);
         site.drive(CONTAINER);
         site.refer(CONTAINER, Channel::Scan).unwrap();
-        site.all_write_numbers = true;
+        site.all_records_numbered = true;
         site.drive_with(
             &[CONTAINER],
             Load {
@@ -349,11 +349,11 @@ fn rescan_has_same_optional_device_timeout_as_first_pass() {
 #[test]
 fn rescan_completes_when_awaited_optional_device_is_removed_or_reconfigured() {
     for change in [None, Some((LANES[1], Weighbridge)), Some((LANE, Ocr))] {
-        let mut site = Site::unattended();
+        let mut site = Site::without_image_review();
         site.declare_default_cargo(CONTAINER);
         site.drive(CONTAINER);
         site.refer(CONTAINER, Channel::Scan).unwrap();
-        site.all_write_numbers = true;
+        site.all_records_numbered = true;
         site.drive_with(
             &[CONTAINER],
             Load {

@@ -11,12 +11,12 @@ fn advised_lane(site: &Site, container: &str) -> Option<LaneId> {
 
 #[test]
 fn scheduler_avoids_closed_or_silent_lanes_and_accepts_pass_on_any_lane() {
-    let mut site = Site::unattended();
+    let mut site = Site::without_image_review();
     site.declare_default_cargo(CONTAINER);
     site.heartbeat(LANES[1], Radiation, site.now);
     site.schedule();
     assert_eq!(advised_lane(&site, CONTAINER), Some(LANES[0]));
-    site.switch(LANES[0], false);
+    site.set_lane_open(LANES[0], false);
     site.schedule();
     assert_eq!(advised_lane(&site, CONTAINER), Some(LANES[1]));
     site.advance(2 * MINUTE_MS);
@@ -33,7 +33,7 @@ fn scheduler_avoids_closed_or_silent_lanes_and_accepts_pass_on_any_lane() {
 
 #[test]
 fn no_show_trucks_do_not_block_the_queue() {
-    let mut site = Site::unattended();
+    let mut site = Site::without_image_review();
     (0..=60).for_each(|serial| site.declare_default_cargo(&container(serial)));
     site.schedule();
     assert_eq!(site.instruction(&container(60)), Some(Instruction::Wait));
@@ -44,7 +44,7 @@ fn no_show_trucks_do_not_block_the_queue() {
 
 #[test]
 fn container_may_use_any_lane_if_none_is_scheduled() {
-    let mut site = Site::unattended();
+    let mut site = Site::without_image_review();
     let announcement = build::announcement(id(CONTAINER), "west", cuscar("M", "090111", 12));
     site.external("tos", ExternalBody::Announce(announcement)).unwrap();
     site.run_actors();

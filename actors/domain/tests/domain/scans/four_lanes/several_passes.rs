@@ -7,7 +7,7 @@ const COMBINATIONS: [[bool; 2]; 4] = [[false, false], [false, true], [true, fals
 
 /// Creates a site with only `sensors`, on its first two lanes, and with [`CONTAINER`] waiting for a scan.
 fn site_with(sensors: [&[Modality]; 2], live: [bool; 2]) -> Site {
-    let mut site = Site::unattended();
+    let mut site = Site::without_image_review();
     site.change_policy(|policy| {
         policy.findings = vec![FindingRule {
             code: FindingCode::ReadingRefused,
@@ -38,7 +38,7 @@ fn scan_on(site: &mut Site, lane: LaneId, sensor: Modality, is_live: bool) {
         let body = ActorBody::RecordEvidence {
             inspection: case.no,
             pass: case.next_scan_pass(),
-            evidence: site.measure(lane, Weights::ZERO),
+            evidence: site.sensor_evidence(lane, Weights::ZERO),
             completes_pass: true,
         };
         site.actor(ActorKey::Lane(lane), body).unwrap();
@@ -46,9 +46,9 @@ fn scan_on(site: &mut Site, lane: LaneId, sensor: Modality, is_live: bool) {
         site.loads.insert(scan, (vec![sensor], Load::default()));
     } else {
         let now = site.ledger.now();
-        site.write_on(lane, sensor, &[CONTAINER], now, Load::default());
+        site.write_record_on(lane, sensor, &[CONTAINER], now, Load::default());
     }
-    site.advance(JOIN_MS);
+    site.advance(JOIN_WAIT_MS);
 }
 
 /// Drives [`CONTAINER`] through the single-sensor lane that the scheduler assigned.
@@ -57,7 +57,7 @@ fn follow_instruction(site: &mut Site, lane: LaneId, sensor: Modality, is_live: 
         let inspection = site.case(CONTAINER).no;
         site.actor(ActorKey::Lane(lane), ActorBody::StartPass { inspection })
             .unwrap();
-        let evidence = site.measure(lane, Weights::ZERO);
+        let evidence = site.sensor_evidence(lane, Weights::ZERO);
         site.finish_pass(inspection, lane, evidence).unwrap();
         site.run_actors();
     } else {
@@ -107,7 +107,7 @@ fn required_sensors_can_be_split_across_two_lanes() {
         site.change_policy(|policy| policy.name = "shared".to_owned());
         let is_partial = |site: &Site, lane| {
             site.ledger
-                .takes_partial_pass(site.ledger.lane(lane).unwrap(), &site.case(CONTAINER))
+                .accepts_partial_pass(site.ledger.lane(lane).unwrap(), &site.case(CONTAINER))
         };
         assert_eq!(site.instruction(CONTAINER), Some(Instruction::GoToLane(None)));
         assert!(is_partial(&site, LANE));
@@ -145,7 +145,7 @@ fn clearest_image_is_used_without_discarding_findings_from_worse_image() {
             let degrade_image = |evidence: &mut [Evidence]| {
                 let image = evidence.iter_mut().find(|item| item.modality == Radiography).unwrap();
                 image.steps[0].ability = Ability::Shielded;
-                image.steps[0].weights = build::narcotics(weight);
+                image.steps[0].weights = build::narcotics_weights(weight);
                 image.findings.extend(code.map(|code| SampleFinding {
                     sample: SampleNo(1),
                     finding: Finding::new(code, "image", ""),
@@ -153,14 +153,14 @@ fn clearest_image_is_used_without_discarding_findings_from_worse_image() {
             };
             if live[1] {
                 site.start_pass(inspection, second).unwrap();
-                let mut evidence = site.measure(second, Weights::ZERO);
+                let mut evidence = site.sensor_evidence(second, Weights::ZERO);
                 degrade_image(&mut evidence);
                 site.finish_pass(inspection, second, evidence).unwrap();
             } else {
-                site.write_on(second, Radiation, &[CONTAINER], now, Load::default());
+                site.write_record_on(second, Radiation, &[CONTAINER], now, Load::default());
                 site.lanes_are_stalled = true;
-                site.write_on(second, Radiography, &[CONTAINER], now, Load::default());
-                let task = site.ledger.records_due(second).next().unwrap();
+                site.write_record_on(second, Radiography, &[CONTAINER], now, Load::default());
+                let task = site.ledger.records_to_interpret(second).next().unwrap();
                 let mut analysis = site.analysis(inspection, &task.scan);
                 degrade_image(&mut analysis.evidence);
                 let scan = task.scan.into();
@@ -174,7 +174,7 @@ fn clearest_image_is_used_without_discarding_findings_from_worse_image() {
                 )
                 .unwrap();
             }
-            site.advance(JOIN_MS);
+            site.advance(JOIN_WAIT_MS);
             let case = site.case(CONTAINER);
             assert_eq!(case.evidence_set(), case.conclusion.as_ref().unwrap().evidence);
             assert_eq!(site.may_leave(CONTAINER), may_leave, "{live:?} {weight} {code:?}");

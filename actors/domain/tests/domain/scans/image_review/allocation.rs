@@ -47,7 +47,7 @@ fn containers_sharing_an_image_are_allocated_consecutively(version: Version) {
         let part = Scan {
             position: serial % 2,
             containers: 2,
-            ..record(&port, serial / 2, &format!("TSTU{serial:07}"))
+            ..scan_record(&port, serial / 2, &format!("TSTU{serial:07}"))
         };
         submit(&mut port, &part, CLEAN);
     }
@@ -67,10 +67,10 @@ fn containers_sharing_an_image_are_allocated_consecutively(version: Version) {
 fn a_case_counts_as_cleared_only_once_its_second_reading_agrees(version: Version) {
     for verdict in [Clear, Suspicious] {
         let mut port = port_with_unread_image(version);
-        read_as(&mut port, "ida", verdict, READ_TWICE);
-        assert!(!port.case(CONTAINER).is_read_as_clear());
-        read_as(&mut port, "jan", verdict, READ_TWICE);
-        assert_eq!(port.case(CONTAINER).is_read_as_clear(), verdict == Clear);
+        read_image_as(&mut port, "ida", verdict, READ_TWICE);
+        assert!(!port.case(CONTAINER).are_image_reviews_clear());
+        read_image_as(&mut port, "jan", verdict, READ_TWICE);
+        assert_eq!(port.case(CONTAINER).are_image_reviews_clear(), verdict == Clear);
     }
 }
 
@@ -114,7 +114,7 @@ fn alarm_is_raised_if_no_eligible_analyst_is_on_duty(version: Version) {
     port.wait(HOUR_MS + 1);
     sign_on(&mut port, "jan");
     assert_eq!(alarms(&mut port), ["image-review:overdue"]);
-    read_as(&mut port, "jan", Clear, READ_ONCE);
+    read_image_as(&mut port, "jan", Clear, READ_ONCE);
     assert!(alarms(&mut port).is_empty());
 }
 
@@ -136,7 +136,7 @@ fn expired_allocation_accepts_late_verdict_until_image_is_reallocated(version: V
         );
         port.wait(10_000);
         allocate(&mut port);
-        assert_eq!(port.ledger.duties().count(), 0);
+        assert_eq!(port.ledger.analysts_on_duty().count(), 0);
         if let Some(colleague) = colleague {
             sign_on(&mut port, colleague);
         }
@@ -153,8 +153,8 @@ fn expired_allocation_accepts_late_verdict_until_image_is_reallocated(version: V
 fn analyst_can_settle_own_dispute_except_by_overruling_colleagues_suspicion() {
     for (reader, verdict) in [("ida", Clear), ("ida", Suspicious), ("jan", Suspicious)] {
         let mut port = port_with_unread_image(Version::V6);
-        let review = read_as(&mut port, "ida", Suspicious, READ_TWICE);
-        read_as(&mut port, "jan", Clear, READ_TWICE);
+        let review = read_image_as(&mut port, "ida", Suspicious, READ_TWICE);
+        read_image_as(&mut port, "jan", Clear, READ_TWICE);
         assert_eq!(
             arbitrate(&mut port, "jan", review, Clear),
             Err(RefusalReason::OwnRuling)
@@ -177,17 +177,17 @@ fn a_second_reading_is_blind_and_a_disagreement_goes_to_a_third_person(version: 
         let visible_state = |port: &Port| {
             (
                 release_blockers(port, CONTAINER),
-                headline(&port.case(CONTAINER), None, Reader::Customs),
+                headline(&port.case(CONTAINER), None, HeadlineAudience::Customs),
                 port.case(CONTAINER).facts_version(),
             )
         };
         let before = visible_state(&port);
-        let review = read_as(&mut port, "ida", first, READ_TWICE);
+        let review = read_image_as(&mut port, "ida", first, READ_TWICE);
         assert_eq!(visible_state(&port), before);
         sign_on(&mut port, "ida");
         allocate(&mut port);
         assert_eq!(alarms(&mut port), ["image-review:second-reader"]);
-        read_as(&mut port, "jan", second, READ_TWICE);
+        read_image_as(&mut port, "jan", second, READ_TWICE);
         if let Some(third) = third {
             assert_eq!(alarms(&mut port), ["image-review:arbitration"]);
             for reader in ["ida", "jan"].into_iter().filter(|_| version == Version::V5) {
@@ -283,7 +283,7 @@ fn overruling_raises_alarm_if_one_admin_issued_all_analysts_login_links(version:
             port.external("person/admin", body).unwrap();
         }
     }
-    let review = read_as(&mut port, "person/ida", Suspicious, READ_TWICE);
+    let review = read_image_as(&mut port, "person/ida", Suspicious, READ_TWICE);
     sign_on(&mut port, "person/jan");
     sign_on(&mut port, "kim");
     let related = AllocationCommand::Allocate {
@@ -295,7 +295,7 @@ fn overruling_raises_alarm_if_one_admin_issued_all_analysts_login_links(version:
         Err(RefusalReason::StalePlan)
     );
     sign_off(&mut port, "kim");
-    read_as(&mut port, "person/jan", Clear, READ_ONCE);
+    read_image_as(&mut port, "person/jan", Clear, READ_ONCE);
     arbitrate(&mut port, "person/sam", review, Clear).unwrap();
     assert_eq!(
         (may_leave(&port, CONTAINER), alarms(&mut port)),

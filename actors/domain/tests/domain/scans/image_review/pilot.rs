@@ -3,7 +3,7 @@
 use portcullis_domain::command::RolloutCommand;
 use portcullis_domain::id::LaneId;
 use portcullis_domain::rollout::{ReferenceOutcome, ReferenceResult};
-use portcullis_domain::ruling::TwoOfficers;
+use portcullis_domain::ruling::FourEyesRule;
 use portcullis_driver::from_v6;
 
 use super::*;
@@ -61,13 +61,13 @@ fn exit_before_clear_verdict_needs_no_officer_and_return_opens_new_case(version:
         (Stage::Departed, Some(Clear))
     );
     assert_eq!(
-        ended.conclusion.unwrap().verdict.without_outstanding().tier,
+        ended.conclusion.unwrap().verdict.without_outstanding_controls().tier,
         Tier::Release
     );
 
     port.wait(72 * HOUR_MS);
     declare(&mut port, CONTAINER, "N");
-    assert_eq!(settle(&mut port, CONTAINER), Stage::Queued);
+    assert_eq!(run_pipeline(&mut port, CONTAINER), Stage::Queued);
     assert_ne!(port.case(CONTAINER).no, first);
     port.assert_consistent();
 }
@@ -152,7 +152,7 @@ fn an_exit_before_the_scan_raises_an_alarm_even_if_all_lanes_observe(version: Ve
 fn an_exit_raises_an_alarm_while_a_ruling_awaits_the_second_officer(version: Version) {
     let mut port = pilot_port(version);
     let mut strict = (**port.ledger.policy().unwrap().1).clone();
-    strict.two_officers = vec![TwoOfficers {
+    strict.two_officers = vec![FourEyesRule {
         concluded: Tier::Exam,
         ruling: Ruling::Release,
     }];
@@ -186,7 +186,7 @@ fn enabling_enforcement_refers_observed_containers_to_an_officer(version: Versio
     }
     enforce(&mut port, SCANNING_LANE, "another lane").unwrap();
     assert_eq!(enforce(&mut port, LANE, ""), Err(RefusalReason::InvalidArgument));
-    assert_eq!(port.ledger.reviewed_on_enforcement(LANE).len(), 2);
+    assert_eq!(port.ledger.inspections_to_review_if_enforcing(LANE).len(), 2);
 
     enforce(&mut port, LANE, "week 4").unwrap();
     assert_eq!(release_blockers(&port, CONTAINER), [Blocker::Decision]);
@@ -301,7 +301,7 @@ fn closing_case_after_observed_exit_raises_alarm_only_if_two_officers_are_requir
         let mut port = pilot_port(version);
         if has_rule {
             let mut strict = (**port.ledger.policy().unwrap().1).clone();
-            strict.two_officers = vec![TwoOfficers {
+            strict.two_officers = vec![FourEyesRule {
                 concluded: Tier::Exam,
                 ruling: Ruling::Release,
             }];

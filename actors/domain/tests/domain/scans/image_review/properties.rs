@@ -60,7 +60,7 @@ fn apply_step(port: &mut Port, number: u8, (kind, is_second, draw): (u8, bool, u
             }
         }
         _ => {
-            settle(port, container);
+            run_pipeline(port, container);
         }
     }
 }
@@ -102,8 +102,8 @@ fn no_history_releases_an_unread_image_or_strands_a_review(version: Version) {
 #[apply(from_v5!)]
 fn audit_detects_release_not_supported_by_verdicts(version: Version) {
     let mut port = port_with_unread_image(version);
-    read_as(&mut port, "ida", Clear, READ_TWICE);
-    read_as(&mut port, "jan", Clear, READ_ONCE);
+    read_image_as(&mut port, "ida", Clear, READ_TWICE);
+    read_image_as(&mut port, "jan", Clear, READ_ONCE);
     // A forgery modifies an event, or returns `false` to drop it.
     type Forgery = fn(&mut Event) -> bool;
     let forgeries: [(Forgery, _); 4] = [
@@ -137,14 +137,16 @@ fn audit_detects_release_not_supported_by_verdicts(version: Version) {
     for (forge, expected) in forgeries {
         let (mut leaves, mut audit) = (port.leaves.clone(), Audit::default());
         leaves.retain_mut(|leaf| forge(&mut leaf.event));
-        (0..).zip(&leaves).for_each(|(entry, leaf)| audit.follow(entry, leaf));
+        (0..)
+            .zip(&leaves)
+            .for_each(|(entry, leaf)| audit.check_entry(entry, leaf));
         assert!(
-            audit.breaches().iter().any(|breach| breach.what.contains(expected)),
+            audit.violations().iter().any(|breach| breach.what.contains(expected)),
             "{expected}: {:?}",
-            audit.breaches()
+            audit.violations()
         );
         assert!(
-            crate::replay::rederive(&leaves)
+            crate::replay::verify_by_replay(&leaves)
                 .unwrap_err()
                 .contains("does not re-derive")
         );

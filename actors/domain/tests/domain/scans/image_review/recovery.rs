@@ -20,7 +20,7 @@ fn restore(port: &mut Port) -> Timestamp {
         port.ledger.now(),
     );
     port.wait(HOUR_MS);
-    port.ledger = port.ledger.detached();
+    port.ledger = port.ledger.clone_for_restore();
     port.cluster(ClusterCommand::RestoreFrozen { cluster, until }).unwrap();
     report_lost(port, Vec::new());
     until.plus_millis(HOUR_MS / 2)
@@ -111,10 +111,10 @@ fn port_with_declared_container() -> Port {
 fn resubmit(port: &mut Port, captured_at: Timestamp, weight: i32) {
     let lost = Scan {
         captured_at,
-        ..record(port, 1, CONTAINER)
+        ..scan_record(port, 1, CONTAINER)
     };
     submit(port, &lost, weight);
-    settle(port, CONTAINER);
+    run_pipeline(port, CONTAINER);
 }
 
 #[test]
@@ -159,7 +159,7 @@ fn unread_or_resubmitted_image_is_listed_and_needs_two_analysts_but_no_hold() {
         confirm(&mut port);
         read_image(&mut port, Clear);
         assert_eq!(release_blockers(&port, CONTAINER), [Blocker::ImageReview]);
-        read_as(&mut port, "jan", Clear, READ_ONCE);
+        read_image_as(&mut port, "jan", Clear, READ_ONCE);
         assert!(may_leave(&port, CONTAINER));
         declare_and_scan(&mut port, 2, OTHER_CONTAINER, CLEAN);
         read_image(&mut port, Clear);
@@ -266,7 +266,7 @@ fn port_with_drive_on() -> Port {
 fn drive_on_is_suspended_while_verdict_may_be_lost() {
     for is_in_backup in [true, false] {
         let mut port = port_with_drive_on();
-        let original = record(&port, 1, CONTAINER);
+        let original = scan_record(&port, 1, CONTAINER);
         if is_in_backup {
             submit(&mut port, &original, CLEAN);
         }
@@ -285,7 +285,7 @@ fn drive_on_is_suspended_while_verdict_may_be_lost() {
             assert_eq!(release_blockers(&port, CONTAINER), [Blocker::ImageReview]);
         }
         read_image(&mut port, Clear);
-        read_as(&mut port, "jan", Clear, READ_ONCE);
+        read_image_as(&mut port, "jan", Clear, READ_ONCE);
         confirm(&mut port);
         assert!(may_leave(&port, CONTAINER));
         port.assert_consistent();
@@ -313,7 +313,7 @@ fn live_pass_after_restore_needs_two_analysts_and_does_not_resolve_lost_review()
     let mut port = port_with_declared_container();
     port.pass(CONTAINER, SCANNING_LANE).unwrap();
     restore(&mut port);
-    assert!(port.ledger.is_explained_by_reading(&Lost::Review(id(CONTAINER))));
+    assert!(port.ledger.is_explained_by_image_review(&Lost::Review(id(CONTAINER))));
 
     let mut port = port_with_declared_container();
     restore(&mut port);

@@ -16,7 +16,7 @@ fn clear_verdict_releases_after_file_scan_or_live_pass(version: Version) {
     for mut port in [port_with_unread_image(version), from_lane] {
         let case = port.case(CONTAINER);
         assert_eq!(release_blockers(&port, CONTAINER), [Blocker::ImageReview]);
-        assert!(case.awaits_only_analyst() && case.decide_by().is_none());
+        assert!(case.awaits_only_analyst() && case.ruling_deadline().is_none());
         assert_eq!(case.review_evidence(&case.image_reviews[0]).len(), 1);
         assert_eq!(
             release_by(&mut port, "ana", CONTAINER, false),
@@ -26,7 +26,7 @@ fn clear_verdict_releases_after_file_scan_or_live_pass(version: Version) {
         port.assert_consistent();
         read_image(&mut port, Clear);
         assert_eq!(
-            port.leaves.iter().rev().find_map(|leaf| leaf.event.clearance()),
+            port.leaves.iter().rev().find_map(|leaf| leaf.event.clearance_change()),
             Some(true)
         );
         assert_eq!(port.case(CONTAINER).proposed_tier(), Some(Tier::Release));
@@ -44,7 +44,7 @@ fn policy_dry_run_ignores_pending_image_review(version: Version) {
     let mut policy = (**port.ledger.policy().unwrap().1).clone();
     assert_eq!((conclusion.verdict.tier, tier(&policy)), (Tier::Review, Tier::Release));
     for rule in &mut policy.families {
-        rule.review = conclusion.verdict.scores.of(rule.family) - 1;
+        rule.review = conclusion.verdict.scores.for_family(rule.family) - 1;
     }
     assert_eq!(tier(&policy), Tier::Review);
 }
@@ -99,7 +99,7 @@ fn clear_rescan_does_not_release_container_stopped_by_analyst(version: Version) 
 
 #[apply(from_v5!)]
 fn clear_verdict_does_not_override_automatic_suspicion(version: Version) {
-    for (weight, stage) in [(CONTRABAND, Stage::Held), (UNSEEN, Stage::UnderReview)] {
+    for (weight, stage) in [(CONTRABAND, Stage::Held), (SHIELDED, Stage::UnderReview)] {
         let mut port = port_with_image_review(version, None);
         declare_and_scan(&mut port, 1, CONTAINER, weight);
         assert!(!port.case(CONTAINER).awaits_only_analyst() && release_blockers(&port, CONTAINER).len() == 2);
@@ -115,7 +115,7 @@ fn release_before_scan_does_not_override_scan_conclusion(version: Version) {
         let mut port = port(version, Some(SelectionPolicy::with_budget(0)));
         set_review_policy(&mut port, has_image_review.then(review_all_policy)).unwrap();
         declare(&mut port, CONTAINER, "M");
-        settle(&mut port, CONTAINER);
+        run_pipeline(&mut port, CONTAINER);
         port.adjudicate(CONTAINER, Ruling::Hold).unwrap();
         port.adjudicate(CONTAINER, Ruling::Release).unwrap();
         port.refer(CONTAINER, Channel::Scan).unwrap();
@@ -158,15 +158,15 @@ fn another_image_suspends_a_release_and_a_rewritten_record_does_not(version: Ver
         Stage::UnderReview,
         "the image must suspend the release on documents"
     );
-    assert_eq!(port.leaves.last().unwrap().event.clearance(), Some(false));
+    assert_eq!(port.leaves.last().unwrap().event.clearance_change(), Some(false));
     read_image(&mut port, Clear);
     let mut rewritten = Scan {
         revision: Digest([8; 32]),
-        ..record(&port, 1, CONTAINER)
+        ..scan_record(&port, 1, CONTAINER)
     };
     submit(&mut port, &rewritten, CLEAN);
     assert!(may_leave(&port, CONTAINER));
-    (rewritten.revision, rewritten.fingerprint) = (Digest([9; 32]), record(&port, 2, CONTAINER).fingerprint);
+    (rewritten.revision, rewritten.fingerprint) = (Digest([9; 32]), scan_record(&port, 2, CONTAINER).fingerprint);
     submit(&mut port, &rewritten, CLEAN);
     scan(&mut port, 3, CONTAINER, CLEAN);
     for _ in 0..2 {
@@ -213,7 +213,7 @@ fn a_scan_that_comes_after_the_departure_is_read_once_or_expires_with_an_alarm(v
     ] {
         let mut port = port_with_unread_image(version);
         read_image(&mut port, Clear);
-        let mut late = record(&port, 2, CONTAINER);
+        let mut late = scan_record(&port, 2, CONTAINER);
         port.depart(CONTAINER).unwrap();
         submit(&mut port, &late, CLEAN);
         late.revision = Digest([9; 32]);
@@ -238,7 +238,7 @@ fn cleared_image_is_reviewed_again_when_documents_arrive(version: Version) {
     scan(&mut port, 1, CONTAINER, CLEAN);
     read_image(&mut port, Clear);
     declare(&mut port, CONTAINER, "M");
-    assert_eq!(settle(&mut port, CONTAINER), Stage::UnderReview);
+    assert_eq!(run_pipeline(&mut port, CONTAINER), Stage::UnderReview);
     read_image(&mut port, Clear);
     assert!(may_leave(&port, CONTAINER));
     assert_eq!(
@@ -250,7 +250,7 @@ fn cleared_image_is_reviewed_again_when_documents_arrive(version: Version) {
     read_image(&mut port, Suspicious);
     assert_eq!(port.stage(OTHER_CONTAINER), Stage::UnderReview);
     declare(&mut port, OTHER_CONTAINER, "M");
-    settle(&mut port, OTHER_CONTAINER);
+    run_pipeline(&mut port, OTHER_CONTAINER);
     assert_eq!(release_blockers(&port, OTHER_CONTAINER), [Blocker::SuspiciousImage]);
     port.assert_consistent();
 }
@@ -263,7 +263,7 @@ fn review_and_suspicion_move_with_reassigned_scan(version: Version) {
     ] {
         let mut port = port_with_image_review(version, None);
         declare(&mut port, CONTAINER, "M");
-        let mut misread = record(&port, 1, MISREAD);
+        let mut misread = scan_record(&port, 1, MISREAD);
         misread.files.push(ScanFile {
             kind: FileKind::Image,
             size: 9000,
@@ -274,7 +274,7 @@ fn review_and_suspicion_move_with_reassigned_scan(version: Version) {
             read_image(&mut port, verdict);
         }
         reassign(&mut port, &misread, MISREAD, CONTAINER);
-        settle(&mut port, CONTAINER);
+        run_pipeline(&mut port, CONTAINER);
         assert_eq!(
             (release_blockers(&port, CONTAINER), port.ledger.open_reviews().count()),
             (vec![blocker], open)
@@ -293,11 +293,11 @@ fn a_suspicion_stops_both_containers_of_a_trailer_unless_their_order_is_known(ve
             let mut part = Scan {
                 position,
                 containers: 2,
-                ..record(&port, 1, container)
+                ..scan_record(&port, 1, container)
             };
             part.setup.order = order;
             submit(&mut port, &part, CLEAN);
-            settle(&mut port, container);
+            run_pipeline(&mut port, container);
         }
         read_image(&mut port, Clear);
         read_image(&mut port, Suspicious);
@@ -318,13 +318,13 @@ fn late_suspicion_raises_alarm_for_both_containers_of_departed_trailer(version: 
     for (image, container) in [(1, CONTAINER), (2, OTHER_CONTAINER)] {
         declare(&mut port, container, "M");
         scan(&mut port, image, container, CLEAN);
-        settle(&mut port, container);
+        run_pipeline(&mut port, container);
         read_image(&mut port, Clear);
     }
     let parts = [(0, CONTAINER), (1, OTHER_CONTAINER)].map(|(position, container)| Scan {
         position,
         containers: 2,
-        ..record(&port, 3, container)
+        ..scan_record(&port, 3, container)
     });
     for (container, mut part) in [CONTAINER, OTHER_CONTAINER].into_iter().zip(parts) {
         port.depart(container).unwrap();
@@ -355,13 +355,13 @@ fn container_with_similar_number_stays_stopped_after_suspicious_case_is_closed(v
 fn a_scan_that_is_reassigned_from_an_ended_visit_is_read_again(version: Version) {
     let mut port = port_with_image_review(version, None);
     declare(&mut port, CONTAINER, "M");
-    let misread = record(&port, 1, MISREAD);
+    let misread = scan_record(&port, 1, MISREAD);
     submit(&mut port, &misread, CLEAN);
     read_image(&mut port, Suspicious);
     let (wrong, right) = (port.case(MISREAD).no, port.case(CONTAINER).no);
     close(&mut port, MISREAD).unwrap();
-    record_with(&mut port, right, CONTAINER, &misread, CLEAN);
-    settle(&mut port, CONTAINER);
+    record_scan_on(&mut port, right, CONTAINER, &misread, CLEAN);
+    run_pipeline(&mut port, CONTAINER);
     assert_eq!(review_grounds(&port, CONTAINER), [ReviewGround::Reassigned(wrong)]);
     assert!(!may_leave(&port, CONTAINER));
     port.assert_consistent();
@@ -380,14 +380,14 @@ fn closing_a_suspicious_visit_raises_an_alarm_and_the_next_one_is_examined(versi
 }
 
 #[apply(from_v5!)]
-fn new_policy_opens_reviews_for_unreleased_containers_that_outlive_the_policy(version: Version) {
+fn new_policy_opens_reviews_for_unreleased_containers_and_reverting_keeps_them(version: Version) {
     let mut port = port_with_released(version, OTHER_CONTAINER);
     declare(&mut port, CONTAINER, "M");
     port.profile_and_select(CONTAINER);
     scan(&mut port, 2, CONTAINER, CLEAN);
     set_review_policy(&mut port, Some(review_all_policy())).unwrap();
     set_review_policy(&mut port, None).unwrap();
-    assert!(settle(&mut port, CONTAINER) == Stage::UnderReview && may_leave(&port, OTHER_CONTAINER));
+    assert!(run_pipeline(&mut port, CONTAINER) == Stage::UnderReview && may_leave(&port, OTHER_CONTAINER));
     read_image(&mut port, Clear);
     assert!(may_leave(&port, CONTAINER));
     assert_eq!(alarms(&mut port), ["image-review:lowered"]);
@@ -416,12 +416,12 @@ fn observe_only_lane_stops_container_only_after_suspicious_verdict(version: Vers
 #[apply(from_v5!)]
 fn clear_verdict_does_not_release_during_freeze(version: Version) {
     let mut port = port_with_unread_image(version);
-    port.ledger = port.ledger.detached();
+    port.ledger = port.ledger.clone_for_restore();
     let (cluster, until) = (ClusterId([2; 16]), port.ledger.now());
     port.cluster(ClusterCommand::RestoreFrozen { cluster, until }).unwrap();
     read_image(&mut port, Clear);
     if version >= Version::V6 {
-        read_as(&mut port, "jan", Clear, READ_ONCE);
+        read_image_as(&mut port, "jan", Clear, READ_ONCE);
     }
     assert_eq!(
         (release_blockers(&port, CONTAINER), may_leave(&port, CONTAINER)),
@@ -453,7 +453,7 @@ fn examination_before_scan_does_not_resolve_suspicious_verdict(version: Version)
 #[apply(from_v5!)]
 fn a_suspicion_that_never_gets_its_second_reading_raises_an_alarm(version: Version) {
     let mut port = port_with_unread_image(version);
-    read_as(&mut port, "ida", Suspicious, READ_TWICE);
+    read_image_as(&mut port, "ida", Suspicious, READ_TWICE);
     release_by(&mut port, "ana", CONTAINER, true).unwrap();
     port.depart(CONTAINER).unwrap();
     port.wait(31 * 24 * HOUR_MS);
@@ -469,11 +469,11 @@ fn container_stopped_before_selection_inherits_examination_order_and_passes_audi
     close(&mut port, CONTAINER).unwrap();
     port.wait(2 * HOUR_MS);
     scan(&mut port, 2, CONTAINER, CLEAN);
-    settle(&mut port, CONTAINER);
+    run_pipeline(&mut port, CONTAINER);
     read_image(&mut port, Unreadable);
     port.adjudicate(CONTAINER, Ruling::Hold).unwrap();
     declare(&mut port, CONTAINER, "M");
-    settle(&mut port, CONTAINER);
+    run_pipeline(&mut port, CONTAINER);
     assert!(release_blockers(&port, CONTAINER).contains(&Blocker::Examination));
     port.examine(CONTAINER, false).unwrap();
     release_by(&mut port, "ana", CONTAINER, false).unwrap();

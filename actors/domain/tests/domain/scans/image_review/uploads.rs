@@ -12,7 +12,7 @@ const CLERK: &str = "person/kim";
 
 /// Uploads a clean scan with a forged uploader name, then interprets it as the lane actor would.
 fn upload(port: &mut Port, inspection: InspectionNo, container: &str) {
-    let mut scan = record(port, 7, container);
+    let mut scan = scan_record(port, 7, container);
     scan.set_uploader("somebody-else");
     let receive = ScanCommand::Receive {
         inspection,
@@ -31,7 +31,7 @@ fn upload(port: &mut Port, inspection: InspectionNo, container: &str) {
         boot,
     })
     .unwrap();
-    let scan = port.ledger.records_due(lane).next().unwrap().scan.into();
+    let scan = port.ledger.records_to_interpret(lane).next().unwrap().scan.into();
     let analysis = Analysis {
         evidence: vec![image(port, "north-1", CLEAN)],
         manifest: port
@@ -55,7 +55,7 @@ fn with_upload(mut port: Port) -> Port {
     port.profile_and_select(CONTAINER);
     let no = port.case(CONTAINER).no;
     upload(&mut port, no, CONTAINER);
-    assert_eq!(settle(&mut port, CONTAINER), Stage::UnderReview);
+    assert_eq!(run_pipeline(&mut port, CONTAINER), Stage::UnderReview);
     port
 }
 
@@ -66,7 +66,7 @@ fn a_clean_upload_is_released_only_by_another_officer(version: Version) {
     assert_eq!(release_blockers(&port, CONTAINER), [Blocker::UploadedScan]);
     // Reports use the verdict based on the evidence alone.
     let case = port.case(CONTAINER);
-    let verdict = case.conclusion.as_ref().unwrap().verdict.without_outstanding();
+    let verdict = case.conclusion.as_ref().unwrap().verdict.without_outstanding_controls();
     assert!(verdict.tier == Tier::Release && case.has_only_clean_uploads_open());
     for emergency in [false, true] {
         assert_eq!(
@@ -151,8 +151,8 @@ fn uploader_cannot_review_own_image_and_clear_verdict_does_not_release(version: 
     sign_on(&mut port, CLERK);
     allocate(&mut port);
     assert!(allocated_reviews(&port, CLERK).is_empty());
-    let review = read_as(&mut port, "ida", Clear, READ_TWICE);
-    read_as(&mut port, "jon", Suspicious, READ_ONCE);
+    let review = read_image_as(&mut port, "ida", Clear, READ_TWICE);
+    read_image_as(&mut port, "jon", Suspicious, READ_ONCE);
     assert_eq!(
         arbitrate(&mut port, CLERK, review, Clear),
         Err(RefusalReason::OwnRuling)

@@ -9,11 +9,11 @@ use portcullis_domain::finding::FindingCode;
 use portcullis_domain::manifest::Manifest;
 use portcullis_domain::routing::{Bill, BillNo, Direction};
 
-use super::cargo::{Cargo, GoodsEntry, GoodsLine, Listing, total};
+use super::cargo::{Cargo, ContainerListing, GoodsEntry, GoodsLine, checked_sum};
 use super::fields::Fields;
 use super::{Reader, StructuredError};
 use crate::error::ReadError;
-use crate::layout::{Code, Section};
+use crate::layout::{CodeMeaning, Section};
 use crate::limits::ENTRY_OVERHEAD_BYTES;
 use crate::read::cuscar::Consignment;
 use crate::read::goods::{Goods, Placement};
@@ -43,15 +43,17 @@ fn report_repetitions(bills: &mut [BillEntry<'_>]) {
     let mut seen = BTreeSet::new();
     for bill in bills {
         let Some(number) = &bill.number else { continue };
-        let container_mass = total(bill.cargo.listings.iter().map(|entry| entry.line.item.gross_mass_g));
-        let goods_mass = total(bill.cargo.goods.iter().map(|entry| entry.line.item.gross_mass_g));
+        let container_mass = checked_sum(bill.cargo.listings.iter().map(|entry| entry.line.item.gross_mass_g));
+        let goods_mass = checked_sum(bill.cargo.goods.iter().map(|entry| entry.line.item.gross_mass_g));
         let mut is_repeated = false;
         for container in &bill.consignment.equipment {
             is_repeated |= !seen.insert((number.clone(), *container, container_mass, goods_mass));
         }
         if is_repeated && container_mass.or(goods_mass).is_some() {
             let detail = format!("bill {number} is repeated, and its mass was counted each time; remove any copy");
-            bill.consignment.notes.add(FindingCode::CountDiffers, "bill", detail);
+            bill.consignment
+                .notes
+                .add_finding(FindingCode::CountDiffers, "bill", detail);
         }
     }
 }
@@ -59,7 +61,7 @@ fn report_repetitions(bills: &mut [BillEntry<'_>]) {
 impl<'a> Reader<'a> {
     pub(super) fn read_bills(&mut self) -> Result<Vec<BillEntry<'a>>, StructuredError> {
         let (document, layout) = (self.document, self.document.layout);
-        let mut elements = document.each(&layout.bill);
+        let mut elements = document.section_elements(&layout.bill);
         if layout.bill.is_empty() {
             elements.push(Fields {
                 section: &layout.bill,
@@ -72,28 +74,31 @@ impl<'a> Reader<'a> {
             )));
         }
         self.budget.manifest_bytes.add(elements.len() * BILL_OVERHEAD_BYTES)?;
-        let (master, direction) = (document.bill("master"), document.direction(&mut self.header.notes));
+        let (master, direction) = (
+            document.bill_number("master"),
+            document.direction(&mut self.header.notes),
+        );
         let (mut listings, mut goods) = (self.group_by_bill(&layout.container), self.group_by_bill(&layout.goods));
         let mut bills = Vec::new();
         for fields in elements {
             let mut bill = self.read_bill(fields, master.as_ref(), direction)?;
             let number = bill.number.clone();
-            let members = |section: &'a Section, by_bill: &mut ElementsByBill<'a>| {
-                let outside = number.as_ref().and_then(|number| by_bill.remove(number));
-                [fields.each(section), outside.unwrap_or_default()].concat()
+            let elements_in = |section: &'a Section, by_bill: &mut ElementsByBill<'a>| {
+                let top_level = number.as_ref().and_then(|number| by_bill.remove(number));
+                [fields.section_elements(section), top_level.unwrap_or_default()].concat()
             };
             self.read_cargo(
                 &mut bill,
-                members(&layout.container, &mut listings),
-                members(&layout.goods, &mut goods),
+                elements_in(&layout.container, &mut listings),
+                elements_in(&layout.goods, &mut goods),
             )?;
             let (notes, listed) = (&mut bill.consignment.notes, bill.consignment.equipment.len());
             if let Some(stated) = fields
-                .count("container_count", notes)
+                .parse_count("container_count", notes)
                 .filter(|stated| *stated as usize > listed)
             {
                 let notes = if listed == 0 { &mut self.header.notes } else { notes };
-                notes.add(
+                notes.add_finding(
                     FindingCode::CountDiffers,
                     "bill",
                     format!("a bill states {stated} containers and lists {listed}"),
@@ -109,8 +114,8 @@ impl<'a> Reader<'a> {
     fn group_by_bill(&self, section: &'a Section) -> ElementsByBill<'a> {
         let mut by_bill = ElementsByBill::new();
         if section.has("bill") && self.document.layout.bill.has("each") {
-            for fields in self.document.each(section) {
-                if let Some(number) = fields.bill("bill") {
+            for fields in self.document.section_elements(section) {
+                if let Some(number) = fields.bill_number("bill") {
                     by_bill.entry(number).or_default().push(fields);
                 }
             }
@@ -130,11 +135,11 @@ impl<'a> Reader<'a> {
             ..Consignment::default()
         };
         let notes = &mut consignment.notes;
-        let number = fields.bill("number");
+        let number = fields.bill_number("number");
         if number.is_none() && !fields.layout.is_declaration() {
-            notes.add(FindingCode::ElementMissing, "bill", "a bill has no valid number");
+            notes.add_finding(FindingCode::ElementMissing, "bill", "a bill has no valid number");
         }
-        let mut masters = fields.bill("master").into_iter().chain(master.cloned());
+        let mut masters = fields.bill_number("master").into_iter().chain(master.cloned());
         let master = masters.find(|master| Some(master) != number.as_ref());
         let as_bill = |number: BillNo| Bill { number, house: false };
         consignment.bills.plain.extend(number.clone().map(as_bill));
@@ -146,7 +151,7 @@ impl<'a> Reader<'a> {
             &mut consignment.route,
             &mut consignment.itinerary,
         )?;
-        let mut types = fields.all("type", Usage::Code);
+        let mut types = fields.marked_nodes("type", Usage::Code);
         // Every house bill is consolidated cargo, so only the first value, its type code, shows whether more bills
         // follow.
         if master.is_some() {
@@ -162,7 +167,7 @@ impl<'a> Reader<'a> {
             master,
             awaits_house_bills: types
                 .iter()
-                .any(|node| fields.layout.matches_code(&node.text, Code::Consolidated)),
+                .any(|node| fields.layout.matches_code(&node.text, CodeMeaning::Consolidated)),
             consignment,
             cargo,
             direction,
@@ -188,7 +193,7 @@ impl<'a> Reader<'a> {
                 continue;
             }
             let container = self.read_listing(bill, fields, None)?;
-            for inner in fields.each(&layout.goods) {
+            for inner in fields.section_elements(&layout.goods) {
                 if may_nest && is_new(&inner) {
                     self.read_goods(bill, inner, container)?;
                 }
@@ -200,7 +205,7 @@ impl<'a> Reader<'a> {
             }
             let position = bill.cargo.goods.len();
             self.read_goods(bill, fields, None)?;
-            for inner in fields.each(&layout.container) {
+            for inner in fields.section_elements(&layout.container) {
                 if may_nest && is_new(&inner) {
                     self.read_listing(bill, inner, Some(position))?;
                 }
@@ -215,7 +220,7 @@ impl<'a> Reader<'a> {
         if let Some(node) =
             number.filter(|node| self.cuscar.equipment[index].id().is_ok() && !unread::is_phrase(&node.text))
         {
-            node.mark(Usage::Complete);
+            node.mark_usage(Usage::Complete);
         }
         bill.consignment.equipment.insert(index);
         Ok(index)
@@ -227,9 +232,11 @@ impl<'a> Reader<'a> {
         &mut self,
         bill: &mut BillEntry<'a>,
         fields: Fields<'a>,
-        item: Option<usize>,
+        goods_index: Option<usize>,
     ) -> Result<Option<usize>, ReadError> {
-        let number = fields.first("number").filter(|node| !is_placeholder_code(&node.text));
+        let number = fields
+            .first_node("number")
+            .filter(|node| !is_placeholder_code(&node.text));
         if number.is_none() && !fields.section.has("each") {
             return Ok(None);
         }
@@ -237,7 +244,7 @@ impl<'a> Reader<'a> {
         let container = self.add_container(bill, number)?;
         let equipment = &mut self.cuscar.equipment[container];
         for seal in fields
-            .all("seals", Usage::Code)
+            .marked_nodes("seals", Usage::Code)
             .into_iter()
             .filter(|seal| !is_placeholder_code(&seal.text))
         {
@@ -250,7 +257,7 @@ impl<'a> Reader<'a> {
         }
         let empty = fields
             .code("status")
-            .is_some_and(|code| fields.layout.matches_code(code, Code::Empty));
+            .is_some_and(|code| fields.layout.matches_code(code, CodeMeaning::Empty));
         equipment.full |= !empty;
         equipment.empty = !equipment.full;
         let notes = &mut equipment.notes;
@@ -266,13 +273,13 @@ impl<'a> Reader<'a> {
             ..Manifest::default()
         };
         let stated_item = fields
-            .count("item", notes)
+            .parse_count("item", notes)
             .and_then(|position| (position as usize).checked_sub(1));
         self.screening.collect_parties(fields, &mut equipment.parties, notes);
         let possible_tare_g = gross.map(|_| tare::estimate(&unloaded).mass_g);
-        bill.cargo.listings.push(Listing {
+        bill.cargo.listings.push(ContainerListing {
             container,
-            item: item.or(stated_item),
+            goods_index: goods_index.or(stated_item),
             empty,
             possible_tare_g,
             line,
@@ -289,7 +296,7 @@ impl<'a> Reader<'a> {
         container: Option<usize>,
     ) -> Result<(), ReadError> {
         let goods = self.goods_entry(bill, fields, &BTreeSet::from_iter(container))?;
-        for inner in fields.each(&fields.layout.commodity) {
+        for inner in fields.section_elements(&fields.layout.commodity) {
             let commodity = self.goods_entry(bill, inner, &goods.containers)?;
             bill.cargo.commodities.push(commodity);
         }
@@ -310,7 +317,7 @@ impl<'a> Reader<'a> {
     ) -> Result<GoodsEntry, ReadError> {
         let mut containers = BTreeSet::new();
         for node in fields
-            .all("container", Usage::Code)
+            .marked_nodes("container", Usage::Code)
             .into_iter()
             .filter(|node| !is_placeholder_code(&node.text))
         {
@@ -320,7 +327,9 @@ impl<'a> Reader<'a> {
             if bill.consignment.equipment.len() > previous_count && !bill.cargo.listings.is_empty() {
                 let detail =
                     "goods name a container that their bill does not list, and may be in this one; read the original";
-                bill.consignment.notes.add(FindingCode::TextUnread, "goods", detail);
+                bill.consignment
+                    .notes
+                    .add_finding(FindingCode::TextUnread, "goods", detail);
             }
         }
         if containers.is_empty() {
@@ -349,7 +358,9 @@ impl<'a> Reader<'a> {
                 .as_ref()
                 .map_or("without a number", |number| number.as_str());
             let detail = format!("bill {number} has no container, so its goods and parties were not screened");
-            self.header.notes.add(FindingCode::ElementUnused, "bill", detail);
+            self.header
+                .notes
+                .add_finding(FindingCode::ElementUnused, "bill", detail);
             return Ok(());
         }
         let mut extra_consignments = Vec::new();
@@ -363,7 +374,7 @@ impl<'a> Reader<'a> {
                 let masses = lines.iter().filter_map(|line| line.item.gross_mass_g);
                 equipment.cargo_g = masses.chain(equipment.cargo_g).reduce(u64::saturating_add);
                 if !equipment.empty {
-                    equipment.notes.add(
+                    equipment.notes.add_finding(
                         FindingCode::ElementMissing,
                         "goods",
                         "a bill does not describe its goods",
@@ -377,7 +388,7 @@ impl<'a> Reader<'a> {
                 self.budget.goods.add(items.len() - 1)?;
                 let goods = items.into_iter().map(|item| {
                     let mut goods = Goods::default();
-                    goods.place(Placement {
+                    goods.add_placement(Placement {
                         equipment: index,
                         ..Placement::default()
                     });

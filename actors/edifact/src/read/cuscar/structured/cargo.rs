@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use portcullis_documents::goods_codes::{CODES_MAX, commodity_codes, further_items, un_numbers};
+use portcullis_documents::goods_codes::{CODES_MAX, commodity_codes, extra_items, un_numbers};
 use portcullis_documents::tree::Usage;
 use portcullis_documents::unread;
 use portcullis_domain::finding::FindingCode;
@@ -32,10 +32,10 @@ pub(super) struct GoodsLine {
 }
 
 /// A container's entry in a bill.
-pub(super) struct Listing {
+pub(super) struct ContainerListing {
     pub(super) container: usize,
     /// The index of a goods item, if the entry applies only to that item.
-    pub(super) item: Option<usize>,
+    pub(super) goods_index: Option<usize>,
     pub(super) empty: bool,
     /// The tare, if the mass may include it.
     pub(super) possible_tare_g: Option<u64>,
@@ -50,7 +50,7 @@ pub(super) struct GoodsEntry {
 
 #[derive(Default)]
 pub(super) struct Cargo {
-    pub(super) listings: Vec<Listing>,
+    pub(super) listings: Vec<ContainerListing>,
     pub(super) goods: Vec<GoodsEntry>,
     /// Details of the goods, without quantities.
     pub(super) commodities: Vec<GoodsEntry>,
@@ -59,14 +59,14 @@ pub(super) struct Cargo {
 }
 
 /// Returns the sum, or `None` if `values` is empty, has an unknown value or overflows.
-pub(super) fn total(values: impl Iterator<Item = Option<u64>>) -> Option<u64> {
+pub(super) fn checked_sum(values: impl Iterator<Item = Option<u64>>) -> Option<u64> {
     values.reduce(|sum, value| sum?.checked_add(value?)).flatten()
 }
 
 /// Parses the codes in a field. Free text that `parse` rejects may describe goods, so it is reported as unread text.
 fn read_codes<T>(fields: Fields<'_>, key: &str, notes: &mut Notes, parse: fn(&str) -> (Vec<T>, bool)) -> Vec<T> {
     let mut codes = Vec::new();
-    for node in fields.all(key, Usage::Code) {
+    for node in fields.marked_nodes(key, Usage::Code) {
         let (found, is_fully_parsed) = parse(truncate_chars(&node.text, TEXT_MAX));
         codes.extend(found);
         // Use half the limit, because a container's codes may be merged with a goods item's.
@@ -81,7 +81,7 @@ fn read_codes<T>(fields: Fields<'_>, key: &str, notes: &mut Notes, parse: fn(&st
                 "not all of its codes were read; read the original",
             ));
         } else if is_fully_parsed {
-            node.mark(Usage::Complete);
+            node.mark_usage(Usage::Complete);
         } else {
             notes.push(finding(FindingCode::ValueUnreadable, node, "it is not a valid code"));
         }
@@ -103,7 +103,7 @@ impl GoodsLine {
             .filter(|text| text.len() <= 4 && text.bytes().all(|byte| byte.is_ascii_digit()));
         let with_suffix =
             |code: &String| truncate_chars(code, CODE_DIGITS_MAX).replace(['.', ','], "") + suffix.unwrap_or_default();
-        let origin = fields.parsed("origin", "a country code of two letters", notes, |text| {
+        let origin = fields.parse_field("origin", "a country code of two letters", notes, |text| {
             country_of(&text.to_ascii_uppercase()).filter(|_| text.len() == 2)
         });
         Self {
@@ -111,7 +111,7 @@ impl GoodsLine {
                 description: truncated.into(),
                 gross_mass_g: fields.grams("mass", notes),
                 net_mass_g: fields.grams("net_mass", notes),
-                packages: fields.count("packages", notes),
+                packages: fields.parse_count("packages", notes),
                 origin: origin.unwrap_or_default(),
                 amount: fields.amount(notes),
                 ..GoodsItem::default()
@@ -121,7 +121,7 @@ impl GoodsLine {
                 .map(with_suffix)
                 .collect(),
             un_numbers: read_codes(fields, "un_number", notes, un_numbers),
-            bill: fields.bill("bill"),
+            bill: fields.bill_number("bill"),
         }
     }
 
@@ -142,7 +142,7 @@ impl GoodsLine {
     pub(super) fn into_items(mut self) -> Vec<GoodsItem> {
         self.item.commodity_code = self.codes.first().map_or("", String::as_str).into();
         self.item.dangerous_goods = self.un_numbers.first().copied();
-        let mut items = further_items(&self.item, &self.codes, &self.un_numbers);
+        let mut items = extra_items(&self.item, &self.codes, &self.un_numbers);
         items.insert(0, self.item);
         items
     }
@@ -195,8 +195,8 @@ impl GoodsLine {
     }
 }
 
-fn mass(lines: &[GoodsLine]) -> Option<u64> {
-    total(lines.iter().map(|line| line.item.gross_mass_g))
+fn total_mass_g(lines: &[GoodsLine]) -> Option<u64> {
+    checked_sum(lines.iter().map(|line| line.item.gross_mass_g))
 }
 
 /// Combines a container's listings with its share of the goods items.
@@ -204,7 +204,7 @@ fn combine(mut listed: Vec<GoodsLine>, mut goods: Vec<GoodsLine>) -> Vec<GoodsLi
     if listed.len() == 1 && goods.len() == 1 {
         return listed.remove(0).merge(goods.remove(0));
     }
-    let use_goods_quantities = match (mass(&listed), mass(&goods)) {
+    let use_goods_quantities = match (total_mass_g(&listed), total_mass_g(&goods)) {
         (Some(listed), Some(goods)) => listed.abs_diff(goods) <= listed / 100,
         (Some(_), None) => false,
         (None, _) => !goods.is_empty(),
@@ -235,8 +235,8 @@ impl Cargo {
     /// Compares the total container mass with the total goods mass, and subtracts the tares if they explain the
     /// difference.
     fn check_masses(&mut self, notes: &mut Notes) {
-        let container_mass = total(self.listings.iter().map(|listing| listing.line.item.gross_mass_g));
-        let goods_mass = total(self.goods.iter().map(|goods| goods.line.item.gross_mass_g));
+        let container_mass = checked_sum(self.listings.iter().map(|listing| listing.line.item.gross_mass_g));
+        let goods_mass = checked_sum(self.goods.iter().map(|goods| goods.line.item.gross_mass_g));
         let Some((container_mass, goods_mass)) = container_mass
             .zip(goods_mass)
             .filter(|(actual, expected)| actual.abs_diff(*expected) > expected / 100)
@@ -244,20 +244,20 @@ impl Cargo {
             return;
         };
         let excess = container_mass.saturating_sub(goods_mass);
-        let tares = total(self.listings.iter().map(|listing| listing.possible_tare_g));
+        let tares = checked_sum(self.listings.iter().map(|listing| listing.possible_tare_g));
         let Some(tares) = tares.filter(|tares| tares.abs_diff(excess) <= tares / 3) else {
             let detail = format!(
                 "a bill's containers have {} kg, and its goods {} kg",
                 container_mass / 1_000,
                 goods_mass / 1_000
             );
-            return notes.add(FindingCode::CountDiffers, "mass", detail);
+            return notes.add_finding(FindingCode::CountDiffers, "mass", detail);
         };
         for listing in &mut self.listings {
             let tare = listing.possible_tare_g.unwrap_or(0).saturating_mul(excess) / tares.max(1);
             listing.line.item.gross_mass_g = listing.line.item.gross_mass_g.and_then(|gross| gross.checked_sub(tare));
         }
-        notes.add(
+        notes.add_finding(
             FindingCode::ValueSpelling,
             "mass",
             "the gross weight includes the tare, which was subtracted",
@@ -282,10 +282,10 @@ impl Cargo {
         let laden = BTreeSet::from_iter(containers.difference(&empties).copied());
         let default_containers = if laden.is_empty() { containers } else { &laden };
         let mut listed: BTreeMap<usize, Vec<GoodsLine>> = BTreeMap::new();
-        let mut listings_by_item: BTreeMap<usize, Vec<Listing>> = BTreeMap::new();
+        let mut listings_by_item: BTreeMap<usize, Vec<ContainerListing>> = BTreeMap::new();
         let count = self.goods.len();
         for listing in self.listings {
-            match listing.item.filter(|item| *item < count) {
+            match listing.goods_index.filter(|item| *item < count) {
                 Some(item) => listings_by_item.entry(item).or_default().push(listing),
                 None => listed.entry(listing.container).or_default().push(listing.line),
             }
@@ -293,20 +293,20 @@ impl Cargo {
         let mut shares: BTreeMap<usize, Vec<GoodsLine>> = BTreeMap::new();
         for (position, goods) in self.goods.iter().enumerate() {
             let listings = listings_by_item.remove(&position).unwrap_or_default();
-            let mut others = if goods.containers.is_empty() && listings.is_empty() {
+            let mut unlisted_containers = if goods.containers.is_empty() && listings.is_empty() {
                 default_containers.clone()
             } else {
                 goods.containers.clone()
             };
             for listing in &listings {
-                others.remove(&listing.container);
+                unlisted_containers.remove(&listing.container);
             }
-            let container_count = listings.len() + others.len();
+            let container_count = listings.len() + unlisted_containers.len();
             for listing in listings {
                 let lines = listing.line.merge(goods.line.per_container(container_count, budget)?);
                 shares.entry(listing.container).or_default().extend(lines);
             }
-            for index in others {
+            for index in unlisted_containers {
                 shares
                     .entry(index)
                     .or_default()
@@ -319,8 +319,8 @@ impl Cargo {
                 listed.remove(index).unwrap_or_default(),
                 shares.remove(index).unwrap_or_default(),
             );
-            if default_containers.len() > 1 && default_containers.contains(index) && mass(&lines).is_none() {
-                notes.add(
+            if default_containers.len() > 1 && default_containers.contains(index) && total_mass_g(&lines).is_none() {
+                notes.add_finding(
                     FindingCode::SharedManifest,
                     "bill",
                     "a bill has several containers and does not state the mass in each",
@@ -332,7 +332,7 @@ impl Cargo {
             lines_by_container.insert(*index, lines);
         }
         if self.amount.is_some() {
-            notes.add(
+            notes.add_finding(
                 FindingCode::ElementUnused,
                 "amount",
                 "the value of a bill with several containers or goods items was not used",

@@ -14,7 +14,7 @@ pub(super) struct Consolidation {
     /// The master of each house bill.
     masters: BTreeMap<BillNo, BillNo>,
     /// The bills that are marked as awaiting house bills.
-    awaiting: BTreeSet<BillNo>,
+    awaiting_house_bills: BTreeSet<BillNo>,
 }
 
 impl Consolidation {
@@ -29,12 +29,12 @@ impl Consolidation {
         budget: &mut Budget,
     ) -> Result<Self, ReadError> {
         let mut linked = Self::default();
-        linked.awaiting.extend(master);
+        linked.awaiting_house_bills.extend(master);
         let mut containers: BTreeMap<BillNo, BTreeSet<usize>> = BTreeMap::new();
         for bill in bills.iter() {
             linked.masters.extend(bill.number.clone().zip(bill.master.clone()));
             linked
-                .awaiting
+                .awaiting_house_bills
                 .extend(bill.number.clone().filter(|_| bill.awaits_house_bills));
             for number in bill.number.iter().chain(&bill.master) {
                 containers
@@ -65,7 +65,7 @@ impl Consolidation {
                 .routing
                 .bills
                 .iter()
-                .filter_map(|bill| self.awaiting.get(&bill.number)),
+                .filter_map(|bill| self.awaiting_house_bills.get(&bill.number)),
         ) {
             manifest.routing.await_house_bills(number);
         }

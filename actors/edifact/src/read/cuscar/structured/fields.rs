@@ -14,9 +14,9 @@ use portcullis_domain::routing::{BillNo, Direction};
 use super::synthetic_segment;
 use crate::error::ReadError;
 use crate::interchange::DateTime;
-use crate::layout::{Code, Definition, Section};
+use crate::layout::{CodeMeaning, Definition, Section};
 use crate::read::notes::Notes;
-use crate::read::ports::{Itinerary, Ports};
+use crate::read::ports::{Itinerary, LocalPorts};
 use crate::read::routing::Route;
 use crate::read::segment::truncate_chars;
 
@@ -39,7 +39,7 @@ pub(super) fn finding(code: FindingCode, node: &Node, detail: &str) -> Finding {
 
 impl<'a> Fields<'a> {
     /// Returns the descendants matched by the section's `each` paths, or this element if the section has no `each`.
-    pub(super) fn each(self, section: &'a Section) -> Vec<Self> {
+    pub(super) fn section_elements(self, section: &'a Section) -> Vec<Self> {
         let current = Self { section, ..self };
         if !section.has("each") {
             return Vec::from_iter((!section.is_empty()).then_some(current));
@@ -60,42 +60,47 @@ impl<'a> Fields<'a> {
     }
 
     /// Returns the non-empty nodes for `key`, and marks them with `usage`.
-    pub(super) fn all(self, key: &str, usage: Usage) -> Vec<&'a Node> {
+    pub(super) fn marked_nodes(self, key: &str, usage: Usage) -> Vec<&'a Node> {
         let mut nodes = self.nodes(key);
         nodes.retain(|node| !node.text.is_empty());
-        nodes.iter().for_each(|node| node.mark(usage));
+        nodes.iter().for_each(|node| node.mark_usage(usage));
         nodes
     }
 
     /// Joins all texts for `key` and marks them as fully used, so the caller must store the result.
     pub(super) fn text(self, key: &str) -> String {
-        Vec::from_iter(self.all(key, Usage::Complete).iter().map(|node| node.text.as_str())).join("\n")
+        Vec::from_iter(
+            self.marked_nodes(key, Usage::Complete)
+                .iter()
+                .map(|node| node.text.as_str()),
+        )
+        .join("\n")
     }
 
     /// Returns the node of a single-valued field. Repeated occurrences are left unread.
-    pub(super) fn first(self, key: &str) -> Option<&'a Node> {
+    pub(super) fn first_node(self, key: &str) -> Option<&'a Node> {
         let paths = self.section.paths(key).iter();
         let nodes = Vec::from_iter(paths.filter_map(|path| path.select(self.node).first().copied()));
-        nodes.iter().for_each(|node| node.mark(Usage::Code));
+        nodes.iter().for_each(|node| node.mark_usage(Usage::Code));
         nodes.first().copied()
     }
 
     pub(super) fn code(self, key: &str) -> Option<&'a str> {
-        self.first(key).map(|node| node.text.as_str())
+        self.first_node(key).map(|node| node.text.as_str())
     }
 
     /// Parses a single-valued field, adding a finding if `parse` rejects it.
-    pub(super) fn parsed<T>(
+    pub(super) fn parse_field<T>(
         self,
         key: &str,
         expected: &str,
         notes: &mut Notes,
         parse: impl FnOnce(&str) -> Option<T>,
     ) -> Option<T> {
-        let node = self.first(key)?;
+        let node = self.first_node(key)?;
         let value = parse(&node.text);
         if value.is_some() {
-            node.mark(Usage::Complete);
+            node.mark_usage(Usage::Complete);
         } else {
             notes.push(finding(
                 FindingCode::ValueUnreadable,
@@ -107,7 +112,7 @@ impl<'a> Fields<'a> {
     }
 
     fn number(self, key: &str, notes: &mut Notes) -> Option<f64> {
-        self.parsed(
+        self.parse_field(
             key,
             "a number with an unambiguous decimal point or comma",
             notes,
@@ -125,7 +130,7 @@ impl<'a> Fields<'a> {
         )
     }
 
-    pub(super) fn count(self, key: &str, notes: &mut Notes) -> Option<u32> {
+    pub(super) fn parse_count(self, key: &str, notes: &mut Notes) -> Option<u32> {
         self.number(key, notes).map(|number| number.round() as u32)
     }
 
@@ -139,7 +144,7 @@ impl<'a> Fields<'a> {
         let currency = self.code("currency").filter(|code| code.len() == 3);
         let amount = self.number("amount", notes).filter(|amount| *amount > 0.0)?;
         if currency.is_none() {
-            notes.add(FindingCode::ValueUnreadable, "amount", "a value lacks its currency");
+            notes.add_finding(FindingCode::ValueUnreadable, "amount", "a value lacks its currency");
         }
         Some(Amount {
             hundredths: (amount * 100.0).round() as i64,
@@ -148,22 +153,22 @@ impl<'a> Fields<'a> {
     }
 
     /// Parses a bill number. Manifests accept even short numbers, because later files replace goods by bill number.
-    pub(super) fn bill(self, key: &str) -> Option<BillNo> {
+    pub(super) fn bill_number(self, key: &str) -> Option<BillNo> {
         let raw = self.code(key).filter(|text| !is_placeholder_code(text))?;
         match self.layout.is_declaration() {
-            true => unread::bill(raw, false).map(|bill| bill.number),
+            true => unread::parse_bill(raw, false).map(|bill| bill.number),
             false => BillNo::new(raw).ok(),
         }
     }
 
     pub(super) fn direction(self, notes: &mut Notes) -> Option<Direction> {
         let meanings = [
-            (Code::Import, Direction::Import),
-            (Code::Export, Direction::Export),
-            (Code::Transhipment, Direction::Transhipment),
-            (Code::OnBoard, Direction::RemainingOnBoard),
+            (CodeMeaning::Import, Direction::Import),
+            (CodeMeaning::Export, Direction::Export),
+            (CodeMeaning::Transhipment, Direction::Transhipment),
+            (CodeMeaning::OnBoard, Direction::RemainingOnBoard),
         ];
-        self.parsed("direction", "among the layout's codes", notes, |text| {
+        self.parse_field("direction", "among the layout's codes", notes, |text| {
             let found = meanings
                 .into_iter()
                 .find(|(code, _)| self.layout.matches_code(text, *code));
@@ -172,8 +177,8 @@ impl<'a> Fields<'a> {
     }
 
     pub(super) fn arrival(self, notes: &mut Notes) -> Option<DateTime> {
-        let time = self.parsed("arrival_time", "a time such as 06:30", notes, time_of_day);
-        self.parsed("arrival_date", "a date such as 2026-03-09", notes, |text| {
+        let time = self.parse_field("arrival_time", "a time such as 06:30", notes, time_of_day);
+        self.parse_field("arrival_date", "a date such as 2026-03-09", notes, |text| {
             let (date, (time, offset_minutes)) = match text.split_once(['T', ' ']) {
                 Some((date, time)) => (date, time_of_day(time)?),
                 None => (text, time.unwrap_or((NaiveTime::MIN, None))),
@@ -191,7 +196,7 @@ impl<'a> Fields<'a> {
     pub(super) fn read_route(
         self,
         direction: Option<Direction>,
-        ports: Ports<'_>,
+        ports: LocalPorts<'_>,
         route: &mut Route,
         itinerary: &mut Itinerary,
     ) -> Result<(), ReadError> {

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeSet, HashMap};
 
-use portcullis_documents::tree::{Node, Usage, matches};
+use portcullis_documents::tree::{Node, Usage, glob_matches};
 use portcullis_documents::unread::{self, Relevance};
 use portcullis_domain::equipment::{EquipmentId, Iso6346};
 use portcullis_domain::finding::FindingCode;
@@ -17,13 +17,13 @@ use crate::read::notes::Notes;
 /// Encoders break Base64 into lines of at least this length.
 const BASE64_LINE_MIN: usize = 60;
 
-pub(super) struct Screening<'a> {
+pub(super) struct ScreeningCollector<'a> {
     layout: &'a Definition,
     salt: fn() -> [u8; 16],
     /// Salts by party value, so that a party repeated in many bills is stored only once.
     salts: HashMap<String, [u8; 16]>,
     /// Caches whether an element name matches the layout's `routine` patterns.
-    routine: HashMap<&'a str, bool>,
+    is_routine_by_name: HashMap<&'a str, bool>,
     pub(super) names: BTreeSet<String>,
     /// A declaration's text from elements that the layout lists as `routine`. Stored separately because its tariff
     /// texts would exceed the per-container limit.
@@ -38,13 +38,13 @@ fn name_only(name: &str) -> PartyDetails<'_> {
     }
 }
 
-impl<'a> Screening<'a> {
+impl<'a> ScreeningCollector<'a> {
     pub(super) fn new(layout: &'a Definition, salt: fn() -> [u8; 16]) -> Self {
         Self {
             layout,
             salt,
             salts: HashMap::new(),
-            routine: HashMap::new(),
+            is_routine_by_name: HashMap::new(),
             names: BTreeSet::new(),
             common_screening_texts: BTreeSet::new(),
             unread_containers: BTreeSet::new(),
@@ -79,8 +79,8 @@ impl<'a> Screening<'a> {
 
     /// Appends one party. The party's code is added first because it identifies the trader, as with NAD segments.
     fn add_party(&mut self, role: PartyRole, fields: Fields<'_>, list: &mut Vec<Party>, notes: &mut Notes) {
-        fields.node.mark(Usage::Complete);
-        let codes = fields.all("code", Usage::Complete);
+        fields.node.mark_usage(Usage::Complete);
+        let codes = fields.marked_nodes("code", Usage::Complete);
         for code in &codes {
             list.extend(self.salted_party(role, name_only(&one_line(&code.text)), notes));
         }
@@ -120,7 +120,7 @@ impl<'a> Screening<'a> {
             .filter(|child| child.usage.get() != Usage::Complete)
         {
             if !child.text.is_empty() {
-                child.mark(Usage::Complete);
+                child.mark_usage(Usage::Complete);
                 notes.add_for_screening(Some(PartyRole::Other), name_only(&one_line(&child.text)), "party");
             }
         }
@@ -130,9 +130,9 @@ impl<'a> Screening<'a> {
         if details.name.is_empty() {
             return None;
         }
-        let (value, is_complete) = unread::party_value(details);
+        let (value, is_complete) = unread::encode_party(details);
         notes.extend((!is_complete).then(|| unread::truncation_finding("party")));
-        self.names.insert(PartyDetails::of(&value).name.to_owned());
+        self.names.insert(PartyDetails::parse(&value).name.to_owned());
         let salt = *self.salts.entry(value.clone()).or_insert_with(self.salt);
         Some(Party {
             role,
@@ -148,15 +148,19 @@ impl<'a> Screening<'a> {
             return;
         }
         let patterns = &self.layout.routine;
-        let is_listed = || patterns.iter().any(|pattern| matches(pattern, &node.name));
-        let is_routine = in_routine || *self.routine.entry(node.name.as_str()).or_insert_with(is_listed);
+        let is_listed = || patterns.iter().any(|pattern| glob_matches(pattern, &node.name));
+        let is_routine = in_routine
+            || *self
+                .is_routine_by_name
+                .entry(node.name.as_str())
+                .or_insert_with(is_listed);
         if has_unused_text {
             if is_attachment(&node.text) {
                 notes.push(finding(FindingCode::ElementUnused, node, "an attachment was not read"));
             } else if is_routine || usage == Usage::Code {
-                self.screen(&node.text, notes);
+                self.screen_text(&node.text, notes);
             } else {
-                self.report(node, notes);
+                self.report_unmapped(node, notes);
             }
         }
         for child in &node.children {
@@ -164,9 +168,9 @@ impl<'a> Screening<'a> {
         }
     }
 
-    fn screen(&mut self, text: &str, notes: &mut Notes) {
+    fn screen_text(&mut self, text: &str, notes: &mut Notes) {
         if unread::is_prose(text) {
-            let (value, is_complete) = unread::party_value(name_only(&one_line(text)));
+            let (value, is_complete) = unread::encode_party(name_only(&one_line(text)));
             notes.extend((!is_complete).then(|| unread::truncation_finding("routine text")));
             let screening_text = ScreeningText { role: None, value };
             if self.layout.is_declaration() {
@@ -181,15 +185,15 @@ impl<'a> Screening<'a> {
         }
     }
 
-    fn report(&mut self, node: &Node, notes: &mut Notes) {
+    fn report_unmapped(&mut self, node: &Node, notes: &mut Notes) {
         if let Ok(id) = EquipmentId::new(&node.text)
-            && matches!(Iso6346::of(id.as_str()), Iso6346::Number { category: 'U', .. })
+            && matches!(Iso6346::parse(id.as_str()), Iso6346::Number { category: 'U', .. })
             && id.findings().is_empty()
         {
             self.unread_containers.insert(id.to_string());
         }
         let is_boolean = node.text.eq_ignore_ascii_case("true") || node.text.eq_ignore_ascii_case("false");
-        if node.text.len() > TEXT_MAX || (!is_boolean && Relevance::of_unknown(&node.text) == Relevance::Text) {
+        if node.text.len() > TEXT_MAX || (!is_boolean && Relevance::of_unknown_field(&node.text) == Relevance::Text) {
             let detail = "the layout does not read this text, so it was not screened; read the original";
             return notes.push(finding(FindingCode::TextUnread, node, detail));
         }

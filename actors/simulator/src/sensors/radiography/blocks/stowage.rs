@@ -5,7 +5,7 @@
 
 use portcullis_domain::evidence::ThreatFamily;
 
-use crate::noise::Noise;
+use crate::noise::SeededRng;
 use crate::plan::Visit;
 use crate::sensors::radiography::material::{CELLULOSE, Material};
 use crate::sensors::radiography::packing::{Contraband, GoodsLot};
@@ -137,14 +137,14 @@ struct Block {
 #[derive(Debug, Clone, Copy, PartialEq)]
 pub(super) struct Ray {
     pub(super) goods: (Material, f64),
-    pub(super) hidden: (Material, f64),
+    pub(super) contraband: (Material, f64),
     pub(super) steel: f64,
 }
 
 impl Ray {
     pub(super) const EMPTY: Self = Self {
         goods: (CELLULOSE, 0.0),
-        hidden: (CELLULOSE, 0.0),
+        contraband: (CELLULOSE, 0.0),
         steel: 0.0,
     };
 }
@@ -173,17 +173,17 @@ pub(super) struct Stowage {
 
 impl Stowage {
     pub(super) fn new(seed: u64, visit: &Visit) -> Self {
-        let mut noise = Noise::for_visit(seed, "stowage", u64::from(visit.index));
+        let mut rng = SeededRng::for_visit(seed, "stowage", u64::from(visit.index));
         // A separate RNG stream for details that only the top view shows.
-        let mut lateral_noise = Noise::for_visit(seed, "stowage across", u64::from(visit.index));
+        let mut lateral_rng = SeededRng::for_visit(seed, "stowage across", u64::from(visit.index));
         let manifest = &visit.announcement.manifest;
         let mut size = manifest.size_type.chars();
         let (length, height, kind) = (size.next(), size.next(), size.next());
         let high_cube = height == Some('5') || length == Some('L');
         let length_mm = f64::from(visit.truck.box_to_mm - visit.truck.box_from_mm);
-        let sheet_cm = noise.range(0.155, 0.170);
+        let sheet_cm = rng.range(0.155, 0.170);
         let wall_areal_density = if kind == Some('R') {
-            noise.range(4.0, 5.2)
+            rng.range(4.0, 5.2)
         } else {
             2.0 * sheet_cm * 7.86 * 1.18
         };
@@ -195,12 +195,12 @@ impl Stowage {
             segments: Vec::new(),
             blocks: Vec::new(),
         };
-        let lots = GoodsLot::all_for_visit(&mut noise, visit);
-        stowage.place_goods(&mut noise, &mut lateral_noise, &lots);
+        let lots = GoodsLot::all_for_visit(&mut rng, visit);
+        stowage.place_goods(&mut rng, &mut lateral_rng, &lots);
         for concealed in &visit.truth.concealed {
             stowage.place_contraband(
-                &mut noise,
-                &mut lateral_noise,
+                &mut rng,
+                &mut lateral_rng,
                 concealed.family,
                 concealed.mass_g as f64 / 1e3,
             );
@@ -209,44 +209,44 @@ impl Stowage {
     }
 
     /// Places the lots from front to rear, each with a length proportional to its volume.
-    fn place_goods(&mut self, noise: &mut Noise, lateral_noise: &mut Noise, lots: &[GoodsLot]) {
+    fn place_goods(&mut self, rng: &mut SeededRng, lateral_rng: &mut SeededRng, lots: &[GoodsLot]) {
         let volume = |lot: &GoodsLot| lot.kg * 1e3 / lot.packing.density;
         let total_volume: f64 = lots.iter().map(volume).sum();
         let inside_mm = self.length_mm - 2.0 * CLEARANCE_MM;
-        let mixed = if lots.len() > 1 { 0.08 } else { 0.0 };
+        let mixed_load_unevenness = if lots.len() > 1 { 0.08 } else { 0.0 };
         let mut from_mm = CLEARANCE_MM;
         for lot in lots {
             let packing = &lot.packing;
             let length = inside_mm * volume(lot) / total_volume;
             let to_mm = from_mm + length;
-            let room_mm = self.height_mm - 80.0;
-            let height = (volume(lot) / (length / 10.0 * DEPTH_CM) * 10.0).clamp(60.0, room_mm);
-            let unit_mm = (noise.range(350.0, 600.0), noise.range(150.0, 350.0).min(height));
+            let max_height_mm = self.height_mm - 80.0;
+            let height = (volume(lot) / (length / 10.0 * DEPTH_CM) * 10.0).clamp(60.0, max_height_mm);
+            let unit_mm = (rng.range(350.0, 600.0), rng.range(150.0, 350.0).min(height));
             let stacks = (libm::ceil(length / unit_mm.0) as usize).max(1);
-            let units_per_stack = (libm::ceil(room_mm / unit_mm.1) as usize).max(1);
-            let uneven = libm::hypot(packing.unevenness, mixed);
+            let units_per_stack = (libm::ceil(max_height_mm / unit_mm.1) as usize).max(1);
+            let unevenness = libm::hypot(packing.unevenness, mixed_load_unevenness);
             let mut density_factors: Vec<f64> = (0..stacks * units_per_stack)
-                .map(|_| (1.0 + uneven * noise.normal()).max(0.2))
+                .map(|_| (1.0 + unevenness * rng.normal()).max(0.2))
                 .collect();
-            if packing.pallets && noise.chance((250.0 * self.clutter) as u32) {
-                for _ in 0..noise.between(1, 3) {
-                    let outlier = noise.below(density_factors.len() as u64) as usize;
-                    density_factors[outlier] *= if noise.chance(600) {
-                        noise.range(1.1, 1.5)
+            if packing.pallets && rng.chance((250.0 * self.clutter) as u32) {
+                for _ in 0..rng.between(1, 3) {
+                    let outlier = rng.below(density_factors.len() as u64) as usize;
+                    density_factors[outlier] *= if rng.chance(600) {
+                        rng.range(1.1, 1.5)
                     } else {
-                        noise.range(0.6, 0.9)
+                        rng.range(0.6, 0.9)
                     };
                 }
             }
             let heights_mm = (0..stacks)
                 .map(|_| {
                     // A palletised stack may lack a layer; bulk goods only have a slightly wavy surface.
-                    let lacks_layer = packing.pallets && noise.chance(150) && height > 2.0 * unit_mm.1;
+                    let lacks_layer = packing.pallets && rng.chance(150) && height > 2.0 * unit_mm.1;
                     height
                         - if lacks_layer {
                             unit_mm.1
                         } else {
-                            noise.range(0.0, 25.0).min(height / 4.0)
+                            rng.range(0.0, 25.0).min(height / 4.0)
                         }
                 })
                 .collect();
@@ -261,16 +261,16 @@ impl Stowage {
                 density_factors,
                 heights_mm,
                 lateral_factors: (0..stacks * PACKAGES_ACROSS)
-                    .map(|_| (1.0 + uneven * lateral_noise.normal()).max(0.2))
+                    .map(|_| (1.0 + unevenness * lateral_rng.normal()).max(0.2))
                     .collect(),
             };
-            segment.areal_density = lot.kg * 1e3 / integrate_mass_g(&segment, room_mm);
+            segment.areal_density = lot.kg * 1e3 / integrate_mass_g(&segment, max_height_mm);
             self.segments.push(segment);
             from_mm = to_mm;
         }
     }
 
-    fn place_contraband(&mut self, noise: &mut Noise, lateral_noise: &mut Noise, family: ThreatFamily, kg: f64) {
+    fn place_contraband(&mut self, rng: &mut SeededRng, lateral_rng: &mut SeededRng, family: ThreatFamily, kg: f64) {
         let Some(Contraband {
             material,
             density,
@@ -282,7 +282,7 @@ impl Stowage {
         let mut remaining_kg = kg;
         while remaining_kg > 0.5 {
             // Some contraband is split over several hiding places.
-            let portion = if noise.chance(250) { noise.range(0.25, 0.6) } else { 1.0 };
+            let portion = if rng.chance(250) { rng.range(0.25, 0.6) } else { 1.0 };
             let block_kg = match family {
                 ThreatFamily::People | ThreatFamily::Nuclear => remaining_kg.min(max_kg),
                 _ => remaining_kg.min(max_kg * portion),
@@ -290,29 +290,29 @@ impl Stowage {
             remaining_kg -= block_kg;
             let volume = block_kg * 1e3 / density;
             let side = libm::cbrt(volume);
-            let (long, flat) = match family {
+            let (length_factor, height_factor) = match family {
                 // Some items are long, or lie flat on the floor or behind a wall.
-                ThreatFamily::Weapons if noise.chance(500) => (noise.range(1.5, 2.5), noise.range(0.4, 0.8)),
-                ThreatFamily::Narcotics | ThreatFamily::Explosives if noise.chance(250) => {
-                    (noise.range(1.3, 2.0), noise.range(0.9, 1.3))
+                ThreatFamily::Weapons if rng.chance(500) => (rng.range(1.5, 2.5), rng.range(0.4, 0.8)),
+                ThreatFamily::Narcotics | ThreatFamily::Explosives if rng.chance(250) => {
+                    (rng.range(1.3, 2.0), rng.range(0.9, 1.3))
                 }
-                _ => (noise.range(0.95, 1.25), noise.range(0.8, 1.05)),
+                _ => (rng.range(0.95, 1.25), rng.range(0.8, 1.05)),
             };
             let (width, height) = match family {
                 ThreatFamily::People => (45.0, 110.0),
-                _ => (side * long, side * flat),
+                _ => (side * length_factor, side * height_factor),
             };
             let depth = volume / (width * height);
-            let x = noise.range(300.0, (self.length_mm - 300.0 - width * 10.0).max(301.0));
+            let x = rng.range(300.0, (self.length_mm - 300.0 - width * 10.0).max(301.0));
             let top = self
                 .segments
                 .iter()
                 .filter(|segment| (segment.from_mm..segment.to_mm).contains(&x))
                 .flat_map(|segment| segment.heights_mm.iter().copied())
                 .fold(0.0, f64::max);
-            let y = noise.range(0.0, (top - height * 10.0).max(1.0));
+            let y = rng.range(0.0, (top - height * 10.0).max(1.0));
             let depth = depth.min(DEPTH_CM);
-            let z = lateral_noise.range(0.0, (DEPTH_CM - depth) * 10.0 + 0.1);
+            let z = lateral_rng.range(0.0, (DEPTH_CM - depth) * 10.0 + 0.1);
             self.blocks.push(Block {
                 z_mm: (z, z + depth * 10.0),
                 top_areal_density: block_kg * 1e3 / (width * depth),
@@ -353,7 +353,7 @@ impl Stowage {
 
 impl Section<'_> {
     /// Traces a horizontal ray `y_mm` above the floor.
-    pub(super) fn ray(&self, y_mm: f64) -> Ray {
+    pub(super) fn horizontal_ray(&self, y_mm: f64) -> Ray {
         let mut ray = Ray::EMPTY;
         let Some(walls) = self.walls else { return ray };
         ray.steel = walls;
@@ -368,14 +368,14 @@ impl Section<'_> {
         for block in &self.stowage.blocks {
             if (block.x_mm.0..block.x_mm.1).contains(&self.x_mm) && (block.y_mm.0..block.y_mm.1).contains(&y_mm) {
                 ray.goods.1 *= block.side_goods_fraction;
-                ray.hidden = (block.material, ray.hidden.1 + block.side_areal_density);
+                ray.contraband = (block.material, ray.contraband.1 + block.side_areal_density);
             }
         }
         ray
     }
 
     /// Traces a vertical ray `z_mm` from the left wall.
-    pub(super) fn ray_down(&self, z_mm: f64) -> Ray {
+    pub(super) fn vertical_ray(&self, z_mm: f64) -> Ray {
         let mut ray = Ray::EMPTY;
         let Some(roof) = self.walls else { return ray };
         ray.steel = roof + FLOOR_EXTRA_G_CM2;
@@ -399,7 +399,7 @@ impl Section<'_> {
                 ray.goods.1 *= block.top_goods_fraction;
             }
             if hits_block {
-                ray.hidden = (block.material, ray.hidden.1 + block.top_areal_density);
+                ray.contraband = (block.material, ray.contraband.1 + block.top_areal_density);
             }
         }
         ray
@@ -407,17 +407,17 @@ impl Section<'_> {
 }
 
 /// Returns the mass in grams of a segment whose areal density is set to 1 g/cm², integrated over 2 cm cells.
-fn integrate_mass_g(segment: &Segment, room_mm: f64) -> f64 {
+fn integrate_mass_g(segment: &Segment, max_height_mm: f64) -> f64 {
     const STEP_MM: f64 = 20.0;
     let steps = |length: f64| (libm::ceil(length / STEP_MM) as usize).max(1);
-    let (columns, rows) = (steps(segment.to_mm - segment.from_mm), steps(room_mm));
-    let cell = (segment.to_mm - segment.from_mm) / columns as f64 / 10.0 * (room_mm / rows as f64 / 10.0);
+    let (columns, rows) = (steps(segment.to_mm - segment.from_mm), steps(max_height_mm));
+    let cell = (segment.to_mm - segment.from_mm) / columns as f64 / 10.0 * (max_height_mm / rows as f64 / 10.0);
     let mut sum = 0.0;
     for column in 0..columns {
         let x = segment.from_mm + (column as f64 + 0.5) / columns as f64 * (segment.to_mm - segment.from_mm);
         let stack = segment.stack(x);
         for row in 0..rows {
-            sum += stack.side_areal_density((row as f64 + 0.5) / rows as f64 * room_mm);
+            sum += stack.side_areal_density((row as f64 + 0.5) / rows as f64 * max_height_mm);
         }
     }
     (sum * cell).max(1e-6)

@@ -3,7 +3,7 @@
 //! Tubes, channels and machinery are approximated by solids of the same mean density.
 
 use super::solid::{Shape, Solid, Span};
-use crate::noise::Noise;
+use crate::noise::SeededRng;
 use crate::plan::Visit;
 use crate::sensors::radiography::material::{ALUMINIUM, CELLULOSE, MACHINES, POLYMER, STEEL};
 
@@ -36,7 +36,7 @@ pub(super) fn steel(density: f64, x: impl Into<Span>, y: impl Into<Span>, z: imp
 }
 
 /// Returns the z extent of a structural member that is flush with the container's side.
-fn outermost(width: f64) -> Span {
+fn flush_with_side(width: f64) -> Span {
     (OUTER_HALF_WIDTH_MM - width..OUTER_HALF_WIDTH_MM).into()
 }
 
@@ -94,39 +94,65 @@ impl Container {
         })
     }
 
-    pub(super) fn solids(&self, noise: &mut Noise) -> Vec<Solid> {
+    pub(super) fn solids(&self, rng: &mut SeededRng) -> Vec<Solid> {
         let mut solids = Vec::new();
-        self.add_frame(noise, &mut solids);
+        self.add_frame(rng, &mut solids);
         self.add_doors(&mut solids);
         if self.reefer {
-            self.add_insulated_panels(noise, &mut solids);
-            self.add_reefer_machinery(noise, &mut solids);
+            self.add_insulated_panels(rng, &mut solids);
+            self.add_reefer_machinery(rng, &mut solids);
         } else {
-            self.add_corrugated_panels(noise, &mut solids);
+            self.add_corrugated_panels(rng, &mut solids);
         }
         solids
     }
 
     /// Adds the rails, corner posts, corner castings and floor cross members.
-    fn add_frame(&self, noise: &mut Noise, solids: &mut Vec<Solid>) {
+    fn add_frame(&self, rng: &mut SeededRng, solids: &mut Vec<Solid>) {
         let Self { x, height, .. } = *self;
-        let gauge = noise.range(0.8, 1.25);
+        let gauge = rng.range(0.8, 1.25);
         let top_rail = Span::from(height - 45.0..height + 15.0);
         let mut side = vec![
-            steel(0.8 * gauge, x, top_rail, outermost(60.0)),
-            steel(STEEL_DENSITY, x, Span::starting_at(top_rail.from, 3.0), outermost(60.0)),
-            steel(STEEL_DENSITY, x, Span::starting_at(top_rail.to, 3.0), outermost(60.0)),
-            steel(1.1 * gauge, x, -160.0..0.0, outermost(50.0)),
-            steel(STEEL_DENSITY, x, -164.0..-158.0, outermost(50.0)),
+            steel(0.8 * gauge, x, top_rail, flush_with_side(60.0)),
+            steel(
+                STEEL_DENSITY,
+                x,
+                Span::starting_at(top_rail.from, 3.0),
+                flush_with_side(60.0),
+            ),
+            steel(
+                STEEL_DENSITY,
+                x,
+                Span::starting_at(top_rail.to, 3.0),
+                flush_with_side(60.0),
+            ),
+            steel(1.1 * gauge, x, -160.0..0.0, flush_with_side(50.0)),
+            steel(STEEL_DENSITY, x, -164.0..-158.0, flush_with_side(50.0)),
         ];
-        let post = noise.range(130.0, 230.0);
+        let post = rng.range(130.0, 230.0);
         for (end, inwards) in [(x.from, 1.0), (x.to, -1.0)] {
             let span_from_end = |length: f64| Span::around(end + inwards * length / 2.0, length);
-            side.push(steel(0.55 * gauge, span_from_end(post), 0.0..height, outermost(120.0)));
-            side.push(steel(1.2 * gauge, span_from_end(55.0), 0.0..height, outermost(120.0)));
+            side.push(steel(
+                0.55 * gauge,
+                span_from_end(post),
+                0.0..height,
+                flush_with_side(120.0),
+            ));
+            side.push(steel(
+                1.2 * gauge,
+                span_from_end(55.0),
+                0.0..height,
+                flush_with_side(120.0),
+            ));
             for y in [-BELOW_FLOOR_MM, height + ABOVE_CEILING_MM - 118.0] {
                 side.extend(
-                    steel(3.2, span_from_end(178.0), Span::starting_at(y, 118.0), outermost(162.0)).with_bore(0.35),
+                    steel(
+                        3.2,
+                        span_from_end(178.0),
+                        Span::starting_at(y, 118.0),
+                        flush_with_side(162.0),
+                    )
+                    .with_bore(0.35),
                 );
             }
             // Header and sill.
@@ -139,7 +165,7 @@ impl Container {
             solids.push(steel(0.5, span_from_end(130.0), -160.0..0.0, FULL_WIDTH));
         }
         solids.extend(side.into_iter().flat_map(Solid::on_both_sides));
-        for bay in x.widened(-200.0).split_every(noise.range(280.0, 380.0)) {
+        for bay in x.widened(-200.0).split_every(rng.range(280.0, 380.0)) {
             solids.push(steel(
                 0.55 * gauge,
                 Span::around(bay.middle(), 24.0),
@@ -181,17 +207,17 @@ impl Container {
                 2.5,
                 end - 60.0..end,
                 Span::around(hinge.middle(), 90.0),
-                outermost(170.0),
+                flush_with_side(170.0),
             ));
         }
         solids.extend(side.into_iter().flat_map(Solid::on_both_sides));
     }
 
     /// Adds the walls, roof, plywood floor and lashing rings of a dry container.
-    fn add_corrugated_panels(&self, noise: &mut Noise, solids: &mut Vec<Solid>) {
+    fn add_corrugated_panels(&self, rng: &mut SeededRng, solids: &mut Vec<Solid>) {
         const CORRUGATION_MM: f64 = 278.0;
         let Self { x, height, .. } = *self;
-        let sheet = noise.range(1.55, 2.0);
+        let sheet = rng.range(1.55, 2.0);
         let wall = |x: Span, thickness: f64| {
             steel(
                 STEEL_DENSITY,
@@ -205,7 +231,7 @@ impl Container {
         for flank in x.widened(-200.0).split_every(CORRUGATION_MM / 2.0) {
             solids.extend(wall(flank.scaled(0.45), 0.14 * sheet).on_both_sides());
         }
-        for bay in x.split_every(noise.range(1_100.0, 1_500.0)) {
+        for bay in x.split_every(rng.range(1_100.0, 1_500.0)) {
             let ring = steel(
                 STEEL_DENSITY,
                 Span::around(bay.middle(), 64.0),
@@ -222,7 +248,7 @@ impl Container {
         solids.push(steel(
             STEEL_DENSITY,
             x,
-            Span::starting_at(height, noise.range(1.6, 2.0)),
+            Span::starting_at(height, rng.range(1.6, 2.0)),
             FULL_WIDTH,
         ));
         solids.push(steel(0.36, x.from + 15.0..x.from + 60.0, 0.0..height, FULL_WIDTH));
@@ -230,17 +256,17 @@ impl Container {
     }
 
     /// Adds a reefer's foam sandwich panels, stiffeners and floor of aluminium T-sections.
-    fn add_insulated_panels(&self, noise: &mut Noise, solids: &mut Vec<Solid>) {
+    fn add_insulated_panels(&self, rng: &mut SeededRng, solids: &mut Vec<Solid>) {
         let Self { x, height, .. } = *self;
-        let density = noise.range(0.27, 0.35);
-        solids.extend(steel(density, x, 0.0..height, outermost(70.0)).on_both_sides());
-        for bay in x.split_every(noise.range(550.0, 1_150.0)) {
+        let density = rng.range(0.27, 0.35);
+        solids.extend(steel(density, x, 0.0..height, flush_with_side(70.0)).on_both_sides());
+        for bay in x.split_every(rng.range(550.0, 1_150.0)) {
             solids.extend(
                 steel(
                     0.08,
                     Span::around(bay.to, 45.0).moved_into(x),
                     0.0..height,
-                    outermost(70.0),
+                    flush_with_side(70.0),
                 )
                 .on_both_sides(),
             );
@@ -253,7 +279,7 @@ impl Container {
 
     /// Adds the reefer unit: evaporator and fans at the top; condenser, compressor and controls at the bottom; and a
     /// bulkhead behind them.
-    fn add_reefer_machinery(&self, noise: &mut Noise, solids: &mut Vec<Solid>) {
+    fn add_reefer_machinery(&self, rng: &mut SeededRng, solids: &mut Vec<Solid>) {
         let (front, top) = (self.x.from, self.height);
         let wide = Span::around(0.0, 1_750.0);
         let parts = [
@@ -319,19 +345,19 @@ impl Container {
             ),
         ];
         for (material, density, x, y, z, shape) in parts {
-            let x = Span::from(x).shifted(front + noise.range(-15.0, 15.0));
+            let x = Span::from(x).shifted(front + rng.range(-15.0, 15.0));
             let y = Span::from(y)
-                .shifted(noise.range(-40.0, 40.0))
+                .shifted(rng.range(-40.0, 40.0))
                 .moved_into((0.0..top).into());
-            solids.push(Solid::new(material, density * noise.range(0.75, 1.3), x, y, z).shaped(shape));
+            solids.push(Solid::new(material, density * rng.range(0.75, 1.3), x, y, z).shaped(shape));
         }
         for _ in 0..6 {
-            let (x, y) = (front + noise.range(60.0, 440.0), noise.range(200.0, 0.4 * top));
-            let pipe = Span::around(noise.range(-700.0, 700.0), 22.0);
+            let (x, y) = (front + rng.range(60.0, 440.0), rng.range(200.0, 0.4 * top));
+            let pipe = Span::around(rng.range(-700.0, 700.0), 22.0);
             solids.push(steel(
                 4.0,
                 Span::around(x, 22.0),
-                Span::starting_at(y, noise.range(300.0, 800.0)),
+                Span::starting_at(y, rng.range(300.0, 800.0)),
                 pipe,
             ));
         }

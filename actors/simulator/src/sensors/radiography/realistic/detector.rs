@@ -1,10 +1,10 @@
 //! Converts transmissions to pixels. Models dose, noise, scatter, pulse jitter, dead rows and the scanner's output
 //! format.
 
-use portcullis_domain::reading::{References, TRANSMISSION_FULL};
+use portcullis_domain::reading::{FlatFieldCalibration, TRANSMISSION_FULL};
 
 use super::conditions::Conditions;
-use crate::noise::{Noise, fill_normal};
+use crate::noise::{SeededRng, fill_normal};
 use crate::plan::Visit;
 use crate::sensors::radiography::{View, references};
 
@@ -18,7 +18,7 @@ const WHITE: f32 = 255.0;
 
 /// The pixel format that a scanner sends.
 enum OutputFormat {
-    Raw(References),
+    Raw(FlatFieldCalibration),
     Corrected,
     EightBit,
 }
@@ -27,7 +27,7 @@ enum OutputFormat {
 pub(super) struct Detector {
     output: OutputFormat,
     /// Pixel variances from open-beam photon noise and from electronic noise, with the open beam normalised to 1.
-    quantum_variance: f32,
+    photon_variance: f32,
     electronic_variance: f32,
     /// Scatter per pixel, as a fraction of the column's mean transmission.
     scatter: f32,
@@ -41,18 +41,18 @@ pub(super) struct Detector {
 
 impl Detector {
     pub(super) fn random(seed: u64, visit: &Visit, view: View, rows: usize, conditions: Conditions) -> Self {
-        let mut noise = Noise::of_pass(seed, &visit.equipment, view.modality());
-        let photons = noise.log_uniform(120_000.0, 1_000_000.0);
-        let electronic = noise.range(12.0, 36.0) / photons;
-        let (scatter, pulse_jitter) = (noise.log_uniform(1e-4, 8e-4), noise.log_uniform(0.001, 0.03));
-        let (raw, gain_error) = (noise.chance(600), noise.log_uniform(0.0005, 0.004));
+        let mut rng = SeededRng::for_pass(seed, &visit.equipment, view.modality());
+        let photons = rng.log_uniform(120_000.0, 1_000_000.0);
+        let electronic = rng.range(12.0, 36.0) / photons;
+        let (scatter, pulse_jitter) = (rng.log_uniform(1e-4, 8e-4), rng.log_uniform(0.001, 0.03));
+        let (raw, gain_error) = (rng.chance(600), rng.log_uniform(0.0005, 0.004));
         let output = match (conditions.eight_bit, raw) {
             (true, _) => OutputFormat::EightBit,
             (false, true) => OutputFormat::Raw(references(seed, view, rows as u32)),
             (false, false) => OutputFormat::Corrected,
         };
         let (dark, mut gain): (Vec<f32>, Vec<f32>) = match &output {
-            OutputFormat::Raw(References { dark, air }) => dark
+            OutputFormat::Raw(FlatFieldCalibration { dark, air }) => dark
                 .iter()
                 .zip(air)
                 .map(|(dark, air)| (f32::from(*dark), f32::from(air - dark)))
@@ -62,16 +62,16 @@ impl Detector {
         };
         // Gains have drifted since they were calibrated, which leaves faint horizontal streaks.
         gain.iter_mut()
-            .for_each(|gain| *gain *= (1.0 + gain_error * noise.normal()) as f32);
+            .for_each(|gain| *gain *= (1.0 + gain_error * rng.normal()) as f32);
         let dead_rows = if conditions.dead_rows {
-            random_dead_rows(&mut noise, rows)
+            random_dead_rows(&mut rng, rows)
         } else {
             Vec::new()
         };
         dead_rows.iter().for_each(|row| gain[*row as usize] = 0.0);
         Self {
             output,
-            quantum_variance: (1.0 / photons) as f32,
+            photon_variance: (1.0 / photons) as f32,
             electronic_variance: (electronic * electronic) as f32,
             scatter: scatter as f32,
             // Pixel correction in the scanner also removes most of the pulse jitter.
@@ -87,7 +87,7 @@ impl Detector {
     }
 
     /// Returns the dark and air references if the scanner sends raw pixels.
-    pub(super) fn references(&self) -> Option<References> {
+    pub(super) fn references(&self) -> Option<FlatFieldCalibration> {
         match &self.output {
             OutputFormat::Raw(references) => Some(references.clone()),
             OutputFormat::Corrected | OutputFormat::EightBit => None,
@@ -99,27 +99,27 @@ impl Detector {
     }
 
     /// Starts a strip with capacity for `columns` columns.
-    pub(super) fn start_exposure(&self, mut noise: Noise, columns: usize) -> Exposure<'_> {
+    pub(super) fn start_exposure(&self, mut rng: SeededRng, columns: usize) -> Exposure<'_> {
         Exposure {
             detector: self,
             // The drift restarts with each sample, so that a sample does not depend on earlier ones.
-            drift: noise.normal(),
-            noise,
-            units: vec![0.0; self.gain.len()],
+            drift: rng.normal(),
+            rng,
+            column_buffer: vec![0.0; self.gain.len()],
             pixels: Vec::with_capacity(columns * self.gain.len()),
         }
     }
 }
 
 /// Picks one to four dead rows, sometimes adjacent, and returns them sorted.
-fn random_dead_rows(noise: &mut Noise, rows: usize) -> Vec<u32> {
+fn random_dead_rows(rng: &mut SeededRng, rows: usize) -> Vec<u32> {
     let mut dead: Vec<u32> = Vec::new();
-    for _ in 0..noise.between(1, 4) {
+    for _ in 0..rng.between(1, 4) {
         let neighbour = dead
             .last()
             .and_then(|last| last.checked_sub(1))
-            .filter(|_| noise.chance(300));
-        dead.push(neighbour.unwrap_or_else(|| noise.below(rows as u64) as u32));
+            .filter(|_| rng.chance(300));
+        dead.push(neighbour.unwrap_or_else(|| rng.below(rows as u64) as u32));
     }
     dead.sort_unstable();
     dead.dedup();
@@ -129,10 +129,10 @@ fn random_dead_rows(noise: &mut Noise, rows: usize) -> Vec<u32> {
 /// Accumulates the pixels of one strip.
 pub(super) struct Exposure<'a> {
     detector: &'a Detector,
-    noise: Noise,
+    rng: SeededRng,
     drift: f64,
     /// Scratch buffer for one column: filled with noise, then overwritten with the rows' signals.
-    units: Vec<f32>,
+    column_buffer: Vec<f32>,
     pixels: Vec<u16>,
 }
 
@@ -140,30 +140,33 @@ impl Exposure<'_> {
     /// Appends the pixels of one pulse, given the transmission of each row.
     pub(super) fn read_column(&mut self, transmission: &[f32]) {
         let Self {
-            detector, noise, units, ..
+            detector,
+            rng,
+            column_buffer,
+            ..
         } = self;
         self.drift = BEAM_AUTOCORRELATION * self.drift
-            + (1.0 - BEAM_AUTOCORRELATION * BEAM_AUTOCORRELATION).sqrt() * noise.normal();
-        let pulse = detector.pulse_jitter * noise.normal().clamp(-2.5, 2.5);
+            + (1.0 - BEAM_AUTOCORRELATION * BEAM_AUTOCORRELATION).sqrt() * rng.normal();
+        let pulse = detector.pulse_jitter * rng.normal().clamp(-2.5, 2.5);
         let beam = (1.0 + BEAM_DRIFT * self.drift.clamp(-2.5, 2.5) + pulse) as f32;
         // Sampling every eighth row estimates the mean transmission well enough.
         let mean = transmission.iter().step_by(8).sum::<f32>() / transmission.len().div_ceil(8) as f32;
         let scattered = detector.scatter * mean + BEAM_SCATTER_FRACTION;
-        fill_normal(noise, units);
+        fill_normal(rng, column_buffer);
         let rows = detector.dark.iter().zip(&detector.gain);
-        for ((unit, transmission), (dark, gain)) in units.iter_mut().zip(transmission).zip(rows) {
+        for ((unit, transmission), (dark, gain)) in column_buffer.iter_mut().zip(transmission).zip(rows) {
             let signal = beam * (transmission + scattered);
-            let deviation = (detector.quantum_variance * signal + detector.electronic_variance).sqrt();
+            let deviation = (detector.photon_variance * signal + detector.electronic_variance).sqrt();
             *unit = dark + gain * (signal + deviation * *unit);
         }
         match detector.output {
             OutputFormat::EightBit => {
                 let grey =
                     |unit: &f32| f32::from(round_to_u16(unit.min(WHITE))) * (f32::from(TRANSMISSION_FULL) / WHITE);
-                self.pixels.extend(units.iter().map(grey).map(round_to_u16));
+                self.pixels.extend(column_buffer.iter().map(grey).map(round_to_u16));
             }
             OutputFormat::Raw(_) | OutputFormat::Corrected => {
-                self.pixels.extend(units.iter().copied().map(round_to_u16))
+                self.pixels.extend(column_buffer.iter().copied().map(round_to_u16))
             }
         }
     }

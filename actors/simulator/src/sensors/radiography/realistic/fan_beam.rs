@@ -6,7 +6,7 @@
 use super::scene::Scene;
 use super::solid::{CrossSection, Span};
 use super::vehicle::CAB_TOP_MM;
-use crate::noise::Noise;
+use crate::noise::SeededRng;
 use crate::sensors::radiography::View;
 
 /// Thinner solids are treated as sheet metal.
@@ -30,24 +30,24 @@ pub(super) struct FanBeam {
 }
 
 impl FanBeam {
-    pub(super) fn random(noise: &mut Noise, view: View, scene: &Scene, row_mm: f64) -> Self {
+    pub(super) fn random(rng: &mut SeededRng, view: View, scene: &Scene, row_mm: f64) -> Self {
         let placement = match view {
-            View::Side => (noise.log_uniform(4_400.0, 7_500.0), noise.range(-450.0, 450.0)),
-            View::Above => (noise.range(6_000.0, 9_000.0), noise.range(-250.0, 250.0)),
+            View::Side => (rng.log_uniform(4_400.0, 7_500.0), rng.range(-450.0, 450.0)),
+            View::Above => (rng.range(6_000.0, 9_000.0), rng.range(-250.0, 250.0)),
         };
-        Self::with_source(noise, view, scene, row_mm, placement)
+        Self::with_source(rng, view, scene, row_mm, placement)
     }
 
     /// Creates a beam whose source is `distance` from the object plane and at position `source` along the detector
     /// line.
     pub(super) fn with_source(
-        noise: &mut Noise,
+        rng: &mut SeededRng,
         view: View,
         scene: &Scene,
         row_mm: f64,
         (distance, source): (f64, f64),
     ) -> Self {
-        let degrees = (0.7 * noise.normal()).clamp(-2.0, 2.0) * if view == View::Side { 1.0 } else { 0.4 };
+        let degrees = (0.7 * rng.normal()).clamp(-2.0, 2.0) * if view == View::Side { 1.0 } else { 0.4 };
         let outline = scene.container.outline();
         let mut beam = Self {
             view,
@@ -66,11 +66,11 @@ impl FanBeam {
             z: outline.z,
         };
         let content_rows = beam
-            .projected_rows(scene.scanned.from, tallest)
-            .hull(beam.projected_rows(scene.scanned.to, tallest));
-        let air = noise.range(120.0, 350.0);
+            .projected_rows(scene.scanned_span.from, tallest)
+            .hull(beam.projected_rows(scene.scanned_span.to, tallest));
+        let air = rng.range(120.0, 350.0);
         let below = if view == View::Side {
-            noise.range(250.0, 1_000.0)
+            rng.range(250.0, 1_000.0)
         } else {
             air
         };
@@ -92,7 +92,7 @@ impl FanBeam {
     }
 
     /// Returns the image's downward slope, in rows per millimetre of length.
-    pub(super) fn descent(&self) -> f64 {
+    pub(super) fn slope_rows_per_mm(&self) -> f64 {
         -self.tilt / self.row_mm
     }
 
@@ -104,7 +104,7 @@ impl FanBeam {
 
     /// Returns the row whose ray is perpendicular to the object plane.
     fn perpendicular_row(&self, x: f64) -> f64 {
-        (self.top - self.source) / self.row_mm + self.descent() * (x - self.centre.0)
+        (self.top - self.source) / self.row_mm + self.slope_rows_per_mm() * (x - self.centre.0)
     }
 
     /// Returns the row spans of a cross-section's upper and lower edges, and its depth along the beam.
@@ -189,12 +189,16 @@ impl Projection<'_> {
     }
 
     /// Writes the areal density along each ray, in g/cm².
-    pub(super) fn finish(&self, areal: &mut [f32]) {
+    pub(super) fn finish(&self, areal_density: &mut [f32]) {
         let (mut slope, mut sum) = (0.0, 0.0);
-        for ((areal, slope_change), obliquity) in areal.iter_mut().zip(&self.slope_changes).zip(&self.beam.obliquity) {
+        for ((areal_density, slope_change), obliquity) in areal_density
+            .iter_mut()
+            .zip(&self.slope_changes)
+            .zip(&self.beam.obliquity)
+        {
             slope += slope_change;
             sum += slope;
-            *areal = (sum * obliquity) as f32;
+            *areal_density = (sum * obliquity) as f32;
         }
     }
 }

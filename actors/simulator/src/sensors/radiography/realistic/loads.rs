@@ -8,7 +8,7 @@ use std::f64::consts::{FRAC_PI_4, TAU};
 use super::container::{Container, STEEL_DENSITY};
 use super::solid::{Shape, Solid, Span, set_mass};
 use super::stacks::{self, Unit};
-use crate::noise::Noise;
+use crate::noise::SeededRng;
 use crate::sensors::radiography::material::CELLULOSE;
 use crate::sensors::radiography::packing::GoodsLot;
 
@@ -58,7 +58,7 @@ pub(super) struct PlacedLot<'a> {
 }
 
 /// Builds the solids of a load. Lots are placed from front to rear, each with space proportional to its volume.
-pub(super) fn stow(noise: &mut Noise, container: &Container, lots: &[GoodsLot], clutter: f64) -> Vec<Solid> {
+pub(super) fn stow(rng: &mut SeededRng, container: &Container, lots: &[GoodsLot], clutter: f64) -> Vec<Solid> {
     let space = container.cargo_space();
     // Add 3 m³ per lot, because even a small, dense lot needs floor space.
     let space_needed = |goods: &GoodsLot| volume(goods) + 3e9;
@@ -73,7 +73,7 @@ pub(super) fn stow(noise: &mut Noise, container: &Container, lots: &[GoodsLot], 
             ceiling: space.y.to - HEADROOM_MM,
             clutter,
         };
-        let mut solids = lot.solids(noise);
+        let mut solids = lot.solids(rng);
         set_mass(&mut solids, &[], goods.kg);
         from = solids.iter().map(|solid| solid.x.to).fold(from, f64::max).min(x.to);
         unplaced -= space_needed(goods);
@@ -91,15 +91,15 @@ fn volume(goods: &GoodsLot) -> f64 {
 }
 
 impl PlacedLot<'_> {
-    fn solids(&self, noise: &mut Noise) -> Vec<Solid> {
-        let load = noise.pick(load_types_for_heading(self.goods.heading), |load| load.1);
+    fn solids(&self, rng: &mut SeededRng) -> Vec<Solid> {
+        let load = rng.pick(load_types_for_heading(self.goods.heading), |load| load.1);
         match load.map_or(LoadType::Crates, |load| load.0) {
-            LoadType::Stacked(unit) => stacks::stack(noise, self, unit),
-            LoadType::Heaps => self.heaps(noise),
-            LoadType::Liner => self.liner(noise),
-            LoadType::Tyres => self.tyres(noise),
-            LoadType::Coils => self.coils(noise),
-            LoadType::Crates => self.crates(noise),
+            LoadType::Stacked(unit) => stacks::stack(rng, self, unit),
+            LoadType::Heaps => self.heaps(rng),
+            LoadType::Liner => self.liner(rng),
+            LoadType::Tyres => self.tyres(rng),
+            LoadType::Coils => self.coils(rng),
+            LoadType::Crates => self.crates(rng),
         }
     }
 
@@ -120,41 +120,37 @@ impl PlacedLot<'_> {
     }
 
     /// Stows bulk goods in one or more heaps.
-    fn heaps(&self, noise: &mut Noise) -> Vec<Solid> {
+    fn heaps(&self, rng: &mut SeededRng) -> Vec<Solid> {
         let (x, height) = self.pile_extent(350.0);
         let heaps: Vec<[f64; 3]> = x
-            .split_every(noise.range(2_200.0, 7_000.0))
+            .split_every(rng.range(2_200.0, 7_000.0))
             .map(|part| {
                 [
-                    part.at(noise.range(0.35, 0.65)),
-                    part.length() * noise.range(0.28, 0.42),
-                    noise.range(0.8, 1.2),
+                    part.at(rng.range(0.35, 0.65)),
+                    part.length() * rng.range(0.28, 0.42),
+                    rng.range(0.8, 1.2),
                 ]
             })
             .collect();
         let surface = |position: f64| {
             let heap =
                 |[middle, width, size]: &[f64; 3]| size * libm::exp(-libm::pow((position - middle) / width, 2.0));
-            let toe = ((x.to - position) / 900.0).clamp(0.0, 1.0);
-            1.7 * height * toe * heaps.iter().map(heap).sum::<f64>()
+            let end_taper = ((x.to - position) / 900.0).clamp(0.0, 1.0);
+            1.7 * height * end_taper * heaps.iter().map(heap).sum::<f64>()
         };
-        self.bulk(x, noise.range(0.2, 0.45), surface)
+        self.bulk(x, rng.range(0.2, 0.45), surface)
     }
 
     /// Stows bulk goods in a liner bag: nearly level, then sloping down to a bulkhead at the doors.
-    fn liner(&self, noise: &mut Noise) -> Vec<Solid> {
+    fn liner(&self, rng: &mut SeededRng) -> Vec<Solid> {
         let (x, height) = self.pile_extent(700.0);
-        let (slope, bulkhead) = (noise.range(0.4, 0.7), noise.range(0.3, 0.7) * height);
-        let (wave, period, phase) = (
-            noise.range(0.01, 0.06),
-            noise.range(2_500.0, 6_000.0),
-            noise.range(0.0, TAU),
-        );
+        let (slope, bulkhead) = (rng.range(0.4, 0.7), rng.range(0.3, 0.7) * height);
+        let (wave, period, phase) = (rng.range(0.01, 0.06), rng.range(2_500.0, 6_000.0), rng.range(0.0, TAU));
         let surface = |position: f64| {
             let level = 1.08 * height * (1.0 + wave * libm::sin(phase + TAU * position / period));
             level.min(bulkhead + slope * (x.to - position))
         };
-        self.bulk(x, noise.range(0.03, 0.15), surface)
+        self.bulk(x, rng.range(0.03, 0.15), surface)
     }
 
     /// Fills `x` with bulk goods. `surface` gives the height on the centre line; at the walls, the height is lower by
@@ -174,20 +170,20 @@ impl PlacedLot<'_> {
     }
 
     /// Stows tyres laced in layers that lean in alternating directions.
-    fn tyres(&self, noise: &mut Noise) -> Vec<Solid> {
-        let (x, height) = self.pile_extent(self.ceiling * noise.range(0.6, 1.0));
-        let diameter = noise.range(580.0, 760.0);
-        let (lean, room) = (noise.range(0.3, 0.6), Span::from(0.0..self.ceiling));
+    fn tyres(&self, rng: &mut SeededRng) -> Vec<Solid> {
+        let (x, height) = self.pile_extent(self.ceiling * rng.range(0.6, 1.0));
+        let diameter = rng.range(580.0, 760.0);
+        let (lean, y_limits) = (rng.range(0.3, 0.6), Span::from(0.0..self.ceiling));
         let mut solids = Vec::new();
         for (level, layer) in Span::from(0.0..height).split_every(0.42 * diameter).enumerate() {
             let lean = if level % 2 == 0 { lean } else { -lean };
-            for place in x.split_every(0.8 * diameter) {
+            for slot in x.split_every(0.8 * diameter) {
                 for z in self.z.split(3) {
-                    let along = Span::around(place.middle() + 45.0 * noise.normal(), diameter).moved_into(self.x);
-                    let y = Span::around(layer.middle() + 20.0 * noise.normal(), diameter * noise.range(0.5, 0.7));
-                    let slope = lean + 0.08 * noise.normal();
+                    let along = Span::around(slot.middle() + 45.0 * rng.normal(), diameter).moved_into(self.x);
+                    let y = Span::around(layer.middle() + 20.0 * rng.normal(), diameter * rng.range(0.5, 0.7));
+                    let slope = lean + 0.08 * rng.normal();
                     let tyre = self
-                        .cuboid(along, y.moved_into(room.widened(-40.0)), z)
+                        .cuboid(along, y.moved_into(y_limits.widened(-40.0)), z)
                         .shaped(Shape::Wheel);
                     solids.extend(tyre.sloped(slope, slope).with_bore(0.64));
                 }
@@ -197,43 +193,43 @@ impl PlacedLot<'_> {
     }
 
     /// Stows a few coils on timber, with their axes vertical or across the container.
-    fn coils(&self, noise: &mut Noise) -> Vec<Solid> {
+    fn coils(&self, rng: &mut SeededRng) -> Vec<Solid> {
         const BORE_RATIO: f64 = 0.42;
         let density = if self.goods.heading / 100 == 76 {
             2.6
         } else {
             0.95 * STEEL_DENSITY
         };
-        let count = libm::ceil(self.goods.kg / (density * noise.range(600.0, 1_100.0))).min(self.x.length() / 1_300.0);
+        let count = libm::ceil(self.goods.kg / (density * rng.range(600.0, 1_100.0))).min(self.x.length() / 1_300.0);
         let count = (count as usize).max(1);
-        let upright = noise.chance(500);
+        let upright = rng.chance(500);
         let mut solids = Vec::new();
-        for place in self.x.split(count) {
-            let width = noise.range(900.0, 1_300.0);
+        for slot in self.x.split(count) {
+            let width = rng.range(900.0, 1_300.0);
             let face = self.goods.kg * 1e6 / density / count as f64 / width;
             let diameter = (face / (FRAC_PI_4 * (1.0 - BORE_RATIO * BORE_RATIO)))
                 .sqrt()
-                .min(0.95 * place.length())
+                .min(0.95 * slot.length())
                 .min(2_000.0);
-            let x = Span::around(place.at(noise.range(0.42, 0.58)), diameter).moved_into(place);
-            let (shape, high, wide) = if upright {
+            let x = Span::around(slot.at(rng.range(0.42, 0.58)), diameter).moved_into(slot);
+            let (shape, y_size, z_size) = if upright {
                 (Shape::Drum, width, diameter)
             } else {
                 (Shape::Wheel, diameter, width)
             };
-            let z = Span::around(noise.range(-80.0, 80.0), wide);
+            let z = Span::around(rng.range(-80.0, 80.0), z_size);
             let coil = Solid::new(
                 self.goods.packing.material,
                 density,
                 x,
-                Span::starting_at(120.0, high),
+                Span::starting_at(120.0, y_size),
                 z,
             );
             solids.extend(coil.shaped(shape).with_bore(BORE_RATIO));
             solids.push(Solid::new(
                 CELLULOSE,
                 0.25,
-                x.widened(90.0).intersection(place),
+                x.widened(90.0).intersection(slot),
                 0.0..120.0,
                 z.widened(150.0),
             ));
@@ -242,22 +238,16 @@ impl PlacedLot<'_> {
     }
 
     /// Stows wooden crates of varying size with gaps between them. Uneven goods are separate pieces inside the crates.
-    fn crates(&self, noise: &mut Noise) -> Vec<Solid> {
-        let (x, height) = self.pile_extent(noise.range(450.0, 900.0));
-        let spread = Span::around(
-            self.x.middle(),
-            (x.length() * noise.range(1.2, 1.8)).min(self.x.length()),
-        );
-        let abreast = noise.between(1, 2) as usize;
+    fn crates(&self, rng: &mut SeededRng) -> Vec<Solid> {
+        let (x, height) = self.pile_extent(rng.range(450.0, 900.0));
+        let spread = Span::around(self.x.middle(), (x.length() * rng.range(1.2, 1.8)).min(self.x.length()));
+        let abreast = rng.between(1, 2) as usize;
         let mut solids = Vec::new();
-        for place in spread.split_every(noise.range(1_100.0, 2_300.0)) {
-            let along = place.scaled(noise.range(0.78, 0.96));
+        for slot in spread.split_every(rng.range(1_100.0, 2_300.0)) {
+            let along = slot.scaled(rng.range(0.78, 0.96));
             for z in self.z.split(abreast) {
-                let (x, z) = (
-                    along.shifted(noise.range(-20.0, 20.0)),
-                    z.scaled(noise.range(0.75, 0.95)),
-                );
-                let top = (160.0 + height * noise.range(0.9, 1.35)).min(self.ceiling);
+                let (x, z) = (along.shifted(rng.range(-20.0, 20.0)), z.scaled(rng.range(0.75, 0.95)));
+                let top = (160.0 + height * rng.range(0.9, 1.35)).min(self.ceiling);
                 let wood = |density, x: Span, y: Span| Solid::new(CELLULOSE, density, x, y, z);
                 solids.push(wood(0.2, x, (0.0..110.0).into()));
                 solids.push(wood(0.02, x, (110.0..top).into()));
@@ -265,27 +255,27 @@ impl PlacedLot<'_> {
                 solids.extend(
                     [x.from, x.to - 25.0].map(|end| wood(0.2, Span::starting_at(end, 25.0), (110.0..top).into())),
                 );
-                let inside = Span::from(110.0..110.0 + (top - 140.0) * noise.range(0.8, 1.0));
-                self.add_package(noise, self.cuboid(x.scaled(0.92), inside, z), &mut solids);
+                let inside = Span::from(110.0..110.0 + (top - 140.0) * rng.range(0.8, 1.0));
+                self.add_package(rng, self.cuboid(x.scaled(0.92), inside, z), &mut solids);
             }
         }
         solids
     }
 
     /// Adds a package. For uneven goods, much of the mass is concentrated in a few randomly shaped pieces.
-    pub(super) fn add_package(&self, noise: &mut Noise, mut package: Solid, solids: &mut Vec<Solid>) {
+    pub(super) fn add_package(&self, rng: &mut SeededRng, mut package: Solid, solids: &mut Vec<Solid>) {
         let piece_mass_fraction = (2.2 * self.goods.packing.unevenness).min(0.6);
         if piece_mass_fraction > 0.06 {
             let pieces = (package.x.length() / 350.0).clamp(1.0, 5.0) as usize;
             for _ in 0..pieces {
                 let mut within = |span: Span| {
-                    Span::around(span.at(noise.unit()), span.length() * noise.range(0.3, 0.8)).moved_into(span)
+                    Span::around(span.at(rng.unit()), span.length() * rng.range(0.3, 0.8)).moved_into(span)
                 };
                 let (x, y) = (within(package.x), within(package.y));
                 let shapes = [Shape::Cuboid, Shape::Wheel, Shape::Cushion, Shape::Dome];
                 let density = 3.5 * piece_mass_fraction * package.density / pieces as f64;
                 let piece = Solid::new(package.material, density, x, y, package.z);
-                solids.push(piece.shaped(shapes[noise.below(4) as usize]));
+                solids.push(piece.shaped(shapes[rng.below(4) as usize]));
             }
             package.density *= 1.0 - piece_mass_fraction;
         }

@@ -7,8 +7,8 @@ use super::container::Container;
 use super::solid::{CrossSection, Solid, Span, set_mass};
 use super::threats::{self, Concealment};
 use super::{loads, vehicle};
-use crate::goods::{CATALOGUE, Cargo};
-use crate::noise::Noise;
+use crate::goods::{CATALOGUE, CargoCategory};
+use crate::noise::SeededRng;
 use crate::plan::Visit;
 use crate::sensors::radiography::View;
 use crate::sensors::radiography::material::{Material, STEEL};
@@ -21,14 +21,14 @@ pub(super) struct Scene {
     /// The announced container.
     pub(super) container: Container,
     /// A second container on the same chassis.
-    pub(super) second: Option<Container>,
+    pub(super) second_container: Option<Container>,
     /// The announced container's load, before `cavities` are subtracted.
     pub(super) goods: Vec<Solid>,
-    pub(super) hidden: Vec<Concealment>,
+    pub(super) concealments: Vec<Concealment>,
     /// The material that makes up most of the load.
     pub(super) main_material: Material,
     /// The x range over which the beam is on.
-    pub(super) scanned: Span,
+    pub(super) scanned_span: Span,
     /// Volumes from which hidden objects displace the goods.
     cavities: Vec<Solid>,
     /// The container structures, the second container's load, and the vehicle.
@@ -37,52 +37,57 @@ pub(super) struct Scene {
 
 impl Scene {
     pub(super) fn new(seed: u64, visit: &Visit, view: View, conditions: Conditions) -> Self {
-        let stream = |aspect| Noise::for_visit(seed, aspect, u64::from(visit.index));
+        let stream = |aspect| SeededRng::for_visit(seed, aspect, u64::from(visit.index));
         let container = Container::new(visit, conditions.reefer);
         let mut surroundings = container.solids(&mut stream("container"));
 
-        let mut noise = stream("load");
-        let lots = GoodsLot::all_for_visit(&mut noise, visit);
+        let mut rng = stream("load");
+        let lots = GoodsLot::all_for_visit(&mut rng, visit);
         let clutter = f64::from(visit.truth.clutter_percent) / 100.0;
-        let mut goods = loads::stow(&mut noise, &container, &lots, clutter);
-        let hidden = threats::place_contraband(
+        let mut goods = loads::stow(&mut rng, &container, &lots, clutter);
+        let concealments = threats::place_contraband(
             &mut stream("hiding places"),
             &visit.truth,
             &visit.truck,
             &container,
             &goods,
         );
-        let cavities: Vec<Solid> = hidden.iter().flat_map(Concealment::cavities).copied().collect();
+        let cavities: Vec<Solid> = concealments.iter().flat_map(Concealment::cavities).copied().collect();
         if !cavities.is_empty() {
             // Displaced goods are still in the container, so restore the total mass.
             set_mass(&mut goods, &cavities, lots.iter().map(|lot| lot.kg).sum());
         }
 
-        let second = conditions.two_boxes.then(|| container.twin(TWIN_GAP_MM));
+        let second = conditions.two_containers.then(|| container.twin(TWIN_GAP_MM));
         if let Some(second) = &second {
             surroundings.extend(container_with_random_load(&mut stream("second container"), second));
         }
-        let carried = second.map_or(container.x, |second| second.x.hull(container.x));
-        let mut noise = stream("vehicle");
-        let chassis = vehicle::chassis_extent(&mut noise, &visit.truck, carried);
-        let mut scanned = Span::from(carried.from - noise.range(250.0, 800.0)..chassis.to.max(carried.to + 100.0));
-        scanned.to = if noise.chance(300) { scanned.to } else { carried.to } + noise.range(250.0, 800.0);
+        let containers_span = second.map_or(container.x, |second| second.x.hull(container.x));
+        let mut rng = stream("vehicle");
+        let chassis = vehicle::chassis_extent(&mut rng, &visit.truck, containers_span);
+        let mut scanned_span =
+            Span::from(containers_span.from - rng.range(250.0, 800.0)..chassis.to.max(containers_span.to + 100.0));
+        scanned_span.to = if rng.chance(300) {
+            scanned_span.to
+        } else {
+            containers_span.to
+        } + rng.range(250.0, 800.0);
         if view == View::Side {
-            surroundings.extend(vehicle::running_gear(&mut noise, &visit.truck, chassis));
+            surroundings.extend(vehicle::running_gear(&mut rng, &visit.truck, chassis));
         }
         if conditions.cab {
             surroundings.extend(vehicle::cab(&mut stream("cab"), &visit.truck));
-            scanned.from -= f64::from(visit.truck.box_from_mm);
+            scanned_span.from -= f64::from(visit.truck.box_from_mm);
         }
 
         let heaviest = lots.iter().max_by(|a, b| a.kg.total_cmp(&b.kg));
         Self {
             container,
-            second,
+            second_container: second,
             goods,
-            hidden,
+            concealments,
             main_material: heaviest.map_or(STEEL, |lot| lot.packing.material),
-            scanned,
+            scanned_span,
             cavities,
             surroundings,
         }
@@ -97,7 +102,7 @@ impl Scene {
     pub(super) fn rigid_solids(&self) -> impl Iterator<Item = &Solid> {
         self.surroundings
             .iter()
-            .chain(self.hidden.iter().flat_map(|hidden| &hidden.solids))
+            .chain(self.concealments.iter().flat_map(|hidden| &hidden.solids))
     }
 
     pub(super) fn solids(&self) -> impl Iterator<Item = &Solid> {
@@ -117,18 +122,18 @@ impl Scene {
 }
 
 /// Returns the solids of a container that is either empty or holds one random kind of dry goods.
-fn container_with_random_load(noise: &mut Noise, container: &Container) -> Vec<Solid> {
-    let mut solids = container.solids(noise);
-    let goods = noise.pick(CATALOGUE, |goods| {
-        goods.share * u32::from(goods.cargo == Cargo::Standard)
+fn container_with_random_load(rng: &mut SeededRng, container: &Container) -> Vec<Solid> {
+    let mut solids = container.solids(rng);
+    let goods = rng.pick(CATALOGUE, |goods| {
+        goods.share * u32::from(goods.cargo == CargoCategory::Standard)
     });
     if let Some(heading) = goods
         .and_then(|goods| heading_of(goods.code))
-        .filter(|_| noise.chance(750))
+        .filter(|_| rng.chance(750))
     {
-        let kg = noise.range(3_000.0, 14_000.0);
-        let lot = GoodsLot::random(noise, heading, kg, 1.0);
-        solids.extend(loads::stow(noise, container, &[lot], 1.0));
+        let kg = rng.range(3_000.0, 14_000.0);
+        let lot = GoodsLot::random(rng, heading, kg, 1.0);
+        solids.extend(loads::stow(rng, container, &[lot], 1.0));
     }
     solids
 }
@@ -147,7 +152,11 @@ mod tests {
         };
         for visit in PortPlan::new(3, 500, options).visits() {
             let scene = Scene::new(3, visit, View::Side, Conditions::random(3, visit, View::Side, None));
-            let hidden: Vec<Solid> = scene.hidden.iter().flat_map(|hidden| hidden.solids.clone()).collect();
+            let hidden: Vec<Solid> = scene
+                .concealments
+                .iter()
+                .flat_map(|hidden| hidden.solids.clone())
+                .collect();
             let kg = mass_kg(&scene.goods, &scene.cavities) + mass_kg(&hidden, &[]);
             assert!(
                 (kg - visit.truth.true_mass_g as f64 / 1e3).abs() < 2.0,
@@ -155,10 +164,10 @@ mod tests {
                 visit.index
             );
             let outline = bounds(&[scene.container.outline()]);
-            for (content, room) in bounds(&[scene.goods, hidden].concat()).into_iter().zip(outline) {
+            for (content, limits) in bounds(&[scene.goods, hidden].concat()).into_iter().zip(outline) {
                 // The bounding box of a sloped solid is slightly larger than the solid.
-                let room = room.widened(if room == outline[1] { 150.0 } else { 0.0 });
-                assert_eq!(content.hull(room), room, "{}", visit.index);
+                let limits = limits.widened(if limits == outline[1] { 150.0 } else { 0.0 });
+                assert_eq!(content.hull(limits), limits, "{}", visit.index);
             }
         }
     }

@@ -322,10 +322,10 @@ mod tests {
     use std::f64::consts::FRAC_PI_4;
 
     use super::*;
-    use crate::sensors::radiography::material::WET;
+    use crate::sensors::radiography::material::WATER_RICH;
 
     fn cubic_metre() -> Solid {
-        Solid::new(WET, 1.0, 0.0..1_000.0, 0.0..1_000.0, 0.0..1_000.0)
+        Solid::new(WATER_RICH, 1.0, 0.0..1_000.0, 0.0..1_000.0, 0.0..1_000.0)
     }
 
     #[test]
@@ -338,7 +338,7 @@ mod tests {
 
     #[test]
     fn overlapping_cavities_are_subtracted_once() {
-        let cavity = |y: Range<f64>| Solid::new(WET, 0.0, 0.0..500.0, y, 250.0..750.0);
+        let cavity = |y: Range<f64>| Solid::new(WATER_RICH, 0.0, 0.0..500.0, y, 250.0..750.0);
         let kg = mass_kg(&[cubic_metre()], &[cavity(200.0..600.0), cavity(400.0..1_200.0)]);
         assert!((kg - 800.0).abs() < 1e-6, "{kg}");
     }

@@ -6,7 +6,7 @@ use std::ops::Range;
 
 use super::loads::PlacedLot;
 use super::solid::{Shape, Solid, Span};
-use crate::noise::Noise;
+use crate::noise::SeededRng;
 use crate::sensors::radiography::material::CELLULOSE;
 
 const PALLET_HEIGHT_MM: f64 = 140.0;
@@ -57,8 +57,8 @@ impl Unit {
     }
 }
 
-fn sample_range(noise: &mut Noise, range: &Range<f64>) -> f64 {
-    noise.range(range.start, range.end)
+fn sample_range(rng: &mut SeededRng, range: &Range<f64>) -> f64 {
+    rng.range(range.start, range.end)
 }
 
 /// Builds the solids of one stacked lot.
@@ -77,36 +77,36 @@ struct StackBuilder<'a> {
 }
 
 /// Returns the solids of `lot`, stacked as units of the given type.
-pub(super) fn stack(noise: &mut Noise, lot: &PlacedLot<'_>, unit: Unit) -> Vec<Solid> {
+pub(super) fn stack(rng: &mut SeededRng, lot: &PlacedLot<'_>, unit: Unit) -> Vec<Solid> {
     let pattern = unit.pattern();
-    let base = if noise.chance(pattern.pallet_permille) {
+    let base = if rng.chance(pattern.pallet_permille) {
         PALLET_HEIGHT_MM
     } else {
         0.0
     };
     // Most shippers spread a small load over the floor to balance the axle loads.
-    let min_height = if noise.chance(600) {
+    let min_height = if rng.chance(600) {
         pattern.height.start.max(450.0)
     } else {
-        sample_range(noise, &pattern.min_height)
+        sample_range(rng, &pattern.min_height)
     };
     let (x, height) = lot.pile_extent(min_height);
-    let room = lot.ceiling - base;
-    let layers = libm::round(height.min(room) / sample_range(noise, &pattern.height)).max(1.0);
+    let max_height = lot.ceiling - base;
+    let layers = libm::round(height.min(max_height) / sample_range(rng, &pattern.height)).max(1.0);
     let layer_height = match unit {
-        Unit::Drum => pattern.height.end.min(room / layers),
-        _ => height.min(room) / layers,
+        Unit::Drum => pattern.height.end.min(max_height / layers),
+        _ => height.min(max_height) / layers,
     };
     let (gap, rows) = (
-        sample_range(noise, &pattern.gap),
-        x.split_every(sample_range(noise, &pattern.length)),
+        sample_range(rng, &pattern.gap),
+        x.split_every(sample_range(rng, &pattern.length)),
     );
     // Loose units step down towards the doors, so that they do not fall out.
     let taper_length = match unit {
-        Unit::Carton | Unit::Sack => noise.range(0.0, 0.3) * x.length(),
+        Unit::Carton | Unit::Sack => rng.range(0.0, 0.3) * x.length(),
         _ => 0.0,
     };
-    let sag_phase = noise.range(0.0, TAU);
+    let sag_phase = rng.range(0.0, TAU);
     let mut builder = StackBuilder {
         lot,
         unit,
@@ -120,15 +120,15 @@ pub(super) fn stack(noise: &mut Noise, lot: &PlacedLot<'_>, unit: Unit) -> Vec<S
     for row in rows {
         let taper = ((row.middle() - (x.to - taper_length)) / taper_length.max(1.0)).max(0.0);
         let layers = libm::round(layers * (1.0 - 0.7 * taper)).max(1.0) as usize;
-        let gap = (gap * noise.range(0.3, 1.7)).min(0.2 * row.length());
-        builder.add_row(noise, row.widened(-gap / 2.0), layers);
+        let gap = (gap * rng.range(0.3, 1.7)).min(0.2 * row.length());
+        builder.add_row(rng, row.widened(-gap / 2.0), layers);
     }
     let mut solids = builder.solids;
     // A few packages may hold goods of a different density.
-    if noise.chance((250.0 * lot.clutter) as u32) && matches!(unit, Unit::Carton | Unit::Pallet) {
-        for _ in 0..noise.between(1, 3) {
-            let outlier = noise.below(solids.len() as u64) as usize;
-            solids[outlier].density *= noise.log_uniform(0.4, 2.2);
+    if rng.chance((250.0 * lot.clutter) as u32) && matches!(unit, Unit::Carton | Unit::Pallet) {
+        for _ in 0..rng.between(1, 3) {
+            let outlier = rng.below(solids.len() as u64) as usize;
+            solids[outlier].density *= rng.log_uniform(0.4, 2.2);
         }
     }
     solids
@@ -137,44 +137,44 @@ pub(super) fn stack(noise: &mut Noise, lot: &PlacedLot<'_>, unit: Unit) -> Vec<S
 impl StackBuilder<'_> {
     /// Adds one row from wall to wall. All its stacks share the same lean and layer offsets, which makes the gap to the
     /// next row crooked.
-    fn add_row(&mut self, noise: &mut Noise, x: Span, layers: usize) {
+    fn add_row(&mut self, rng: &mut SeededRng, x: Span, layers: usize) {
         let Pattern {
             lean, jitter, abreast, ..
         } = self.pattern;
-        let lean = lean * self.lot.clutter * noise.normal();
+        let lean = lean * self.lot.clutter * rng.normal();
         let mut offset = 0.0;
         let offsets: Vec<f64> = (0..layers)
             .map(|layer| {
-                offset += lean * self.layer_height + 0.4 * jitter * noise.normal();
+                offset += lean * self.layer_height + 0.4 * jitter * rng.normal();
                 // Alternate layers of sacks are offset, like brickwork.
-                let bond = if self.unit == Unit::Sack && layer % 2 == 1 {
+                let stagger = if self.unit == Unit::Sack && layer % 2 == 1 {
                     0.3 * x.length()
                 } else {
                     0.0
                 };
-                offset + bond
+                offset + stagger
             })
             .collect();
-        let squeeze = match self.unit {
+        let height_factor = match self.unit {
             Unit::Drum => 1.0,
-            Unit::BigBag => noise.range(0.88, 1.04),
-            _ => noise.range(0.96, 1.01),
+            Unit::BigBag => rng.range(0.88, 1.04),
+            _ => rng.range(0.96, 1.01),
         };
         for (slot, z) in self.lot.z.split(abreast).enumerate() {
             let (x, z) = (
-                x.shifted(1.3 * jitter * noise.normal()).moved_into(self.lot.x),
+                x.shifted(1.3 * jitter * rng.normal()).moved_into(self.lot.x),
                 z.scaled(0.985),
             );
             if self.base > 0.0 {
                 self.add_pallet(x, z);
             }
-            let short = layers > 2 && noise.chance(170);
-            let height = self.layer_height * squeeze * noise.range(0.985, 1.015);
-            for (layer, offset) in offsets[..layers - usize::from(short)].iter().enumerate() {
-                let x = x.shifted(offset + jitter * noise.normal()).moved_into(self.lot.x);
+            let lacks_top_layer = layers > 2 && rng.chance(170);
+            let height = self.layer_height * height_factor * rng.range(0.985, 1.015);
+            for (layer, offset) in offsets[..layers - usize::from(lacks_top_layer)].iter().enumerate() {
+                let x = x.shifted(offset + jitter * rng.normal()).moved_into(self.lot.x);
                 let x = self.fit_behind_previous(x, (slot, layer));
                 let y = Span::starting_at(self.base + layer as f64 * height, height * self.pattern.settling);
-                self.add_unit(noise, x, y, z);
+                self.add_unit(rng, x, y, z);
             }
         }
     }
@@ -191,34 +191,34 @@ impl StackBuilder<'_> {
         ((back - nesting).clamp(x.from, x.at(0.7))..x.to).into()
     }
 
-    fn add_unit(&mut self, noise: &mut Noise, x: Span, y: Span, z: Span) {
-        let room = Span::from(0.0..self.lot.ceiling + 60.0);
+    fn add_unit(&mut self, rng: &mut SeededRng, x: Span, y: Span, z: Span) {
+        let y_limits = Span::from(0.0..self.lot.ceiling + 60.0);
         let (y, slope) = match self.unit {
             Unit::Sack => {
                 let (angle, depth) = (self.sag_phase + x.middle() / 420.0, 0.035 * y.from);
                 (
                     y.shifted(depth * libm::sin(angle)),
-                    depth / 420.0 * libm::cos(angle) + 0.04 * noise.normal(),
+                    depth / 420.0 * libm::cos(angle) + 0.04 * rng.normal(),
                 )
             }
-            Unit::BigBag => (y, 0.06 * noise.normal()),
+            Unit::BigBag => (y, 0.06 * rng.normal()),
             Unit::Drum => (y, 0.0),
-            _ => (y, 0.01 * noise.normal()),
+            _ => (y, 0.01 * rng.normal()),
         };
         let bottom_slope = if y.from > self.base + 50.0 { slope } else { 0.0 };
         let mut solid = self
             .lot
-            .cuboid(x, y.intersection(room), z)
+            .cuboid(x, y.intersection(y_limits), z)
             .shaped(self.pattern.shape)
             .sloped(bottom_slope, slope);
-        solid.density *= (1.0 + 2.0 * self.lot.goods.packing.unevenness * noise.normal()).max(0.2);
+        solid.density *= (1.0 + 2.0 * self.lot.goods.packing.unevenness * rng.normal()).max(0.2);
         match self.unit {
-            Unit::Carton | Unit::Pallet => self.lot.add_package(noise, solid, &mut self.solids),
+            Unit::Carton | Unit::Pallet => self.lot.add_package(rng, solid, &mut self.solids),
             Unit::Drum => {
                 // The shell extends above the liquid level.
                 let mut shell = solid;
                 shell.density = 0.9;
-                solid.y.to = solid.y.at(noise.range(0.88, 0.93));
+                solid.y.to = solid.y.at(rng.range(0.88, 0.93));
                 self.solids.extend(shell.with_bore(0.96));
                 self.solids.push(solid);
             }

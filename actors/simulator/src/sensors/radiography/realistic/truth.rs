@@ -4,7 +4,7 @@ use std::ops::Range;
 
 use portcullis_domain::evidence::ThreatFamily;
 
-use super::Scan;
+use super::RealisticScan;
 use super::solid::{Solid, Span};
 
 /// An axis-aligned rectangle of pixels.
@@ -62,10 +62,10 @@ pub struct ScanTruth {
     pub hidden: Vec<HiddenObject>,
 }
 
-impl Scan<'_> {
+impl RealisticScan<'_> {
     pub(crate) fn truth(&self) -> ScanTruth {
         let container = &self.scene.container;
-        let hidden = self.scene.hidden.iter().map(|hidden| HiddenObject {
+        let hidden = self.scene.concealments.iter().map(|hidden| HiddenObject {
             family: hidden.family,
             mass_g: libm::round(hidden.kg * 1e3) as u64,
             in_reefer_unit: hidden.in_reefer_unit,
@@ -75,8 +75,11 @@ impl Scan<'_> {
             outline: self.pixel_box(&[container.outline()]),
             cargo_space: self.pixel_box(&[container.cargo_space()]),
             reefer_unit: container.reefer_unit().map(|unit| self.pixel_box(&[unit])),
-            second_container: self.scene.second.map(|second| self.pixel_box(&[second.outline()])),
-            tilt: self.beam.descent() * self.column_mm,
+            second_container: self
+                .scene
+                .second_container
+                .map(|second| self.pixel_box(&[second.outline()])),
+            tilt: self.beam.slope_rows_per_mm() * self.column_mm,
             cab_in_view: self.conditions.cab,
             eight_bit: self.conditions.eight_bit,
             dead_rows: self.detector.dead_rows().to_vec(),

@@ -2,7 +2,7 @@
 
 use super::container::{BELOW_FLOOR_MM, STEEL_DENSITY, steel};
 use super::solid::{Shape, Solid, Span};
-use crate::noise::Noise;
+use crate::noise::SeededRng;
 use crate::sensors::radiography::material::{ALUMINIUM, MACHINES, POLYMER, SILICATE};
 use crate::truck::Truck;
 
@@ -19,19 +19,23 @@ const FULL_WIDTH: Span = Span {
 
 /// Returns the x extent of the chassis. A short container gets either a short chassis or a long chassis with an empty
 /// rear.
-pub(super) fn chassis_extent(noise: &mut Noise, truck: &Truck, carried: Span) -> Span {
+pub(super) fn chassis_extent(rng: &mut SeededRng, truck: &Truck, containers_span: Span) -> Span {
     let longest = f64::from(truck.length_mm - truck.box_from_mm);
-    let end = if noise.chance(400) { longest } else { carried.to + 150.0 };
-    (carried.from - noise.range(50.0, 500.0)..end).into()
+    let end = if rng.chance(400) {
+        longest
+    } else {
+        containers_span.to + 150.0
+    };
+    (containers_span.from - rng.range(50.0, 500.0)..end).into()
 }
 
 /// Builds all vehicle parts below the container's floor.
-pub(super) fn running_gear(noise: &mut Noise, truck: &Truck, chassis: Span) -> Vec<Solid> {
+pub(super) fn running_gear(rng: &mut SeededRng, truck: &Truck, chassis: Span) -> Vec<Solid> {
     let mut solids = Vec::new();
-    let bottom = add_chassis_frame(noise, chassis, &mut solids);
-    let last_axle = chassis.to - noise.range(0.09, 0.17) * chassis.length();
+    let bottom = add_chassis_frame(rng, chassis, &mut solids);
+    let last_axle = chassis.to - rng.range(0.09, 0.17) * chassis.length();
     let axles = if chassis.length() > 8_000.0 {
-        noise.between(2, 3)
+        rng.between(2, 3)
     } else {
         2
     };
@@ -39,28 +43,28 @@ pub(super) fn running_gear(noise: &mut Noise, truck: &Truck, chassis: Span) -> V
         add_axle(last_axle - number as f64 * AXLE_PITCH_MM, &mut solids);
     }
     // Landing gear, air tank, and a tool box or side guard.
-    let legs = Span::around(chassis.from + noise.range(2_500.0, 3_000.0), 120.0);
+    let legs = Span::around(chassis.from + rng.range(2_500.0, 3_000.0), 120.0);
     solids.extend(steel(1.6, legs, ROAD_MM + 280.0..-BELOW_FLOOR_MM, 560.0..680.0).on_both_sides());
-    let tank = Span::around(chassis.at(noise.range(0.5, 0.95)), 290.0);
+    let tank = Span::around(chassis.at(rng.range(0.5, 0.95)), 290.0);
     let tank = steel(0.5, tank, Span::around(bottom + 60.0, 290.0), -350.0..350.0);
     solids.extend(tank.shaped(Shape::Wheel).with_bore(0.88));
-    let guard = Span::starting_at(legs.to + 300.0, chassis.length() * noise.range(0.05, 0.25));
+    let guard = Span::starting_at(legs.to + 300.0, chassis.length() * rng.range(0.05, 0.25));
     for y in [-750.0, -950.0] {
         solids.extend(steel(1.5, guard, Span::around(y, 45.0), 1_160.0..1_190.0).on_both_sides());
     }
     for x in [guard.from, guard.to] {
         solids.extend(steel(2.0, Span::around(x, 40.0), -980.0..-BELOW_FLOOR_MM, 1_120.0..1_160.0).on_both_sides());
     }
-    add_tractor_frame(noise, truck, &mut solids);
+    add_tractor_frame(rng, truck, &mut solids);
     solids
 }
 
 /// Adds two I-beams that deepen behind the gooseneck, with stiffeners and bolsters. Returns the y coordinate of the
 /// beams' lower edge.
-fn add_chassis_frame(noise: &mut Noise, chassis: Span, solids: &mut Vec<Solid>) -> f64 {
-    let (top, web) = (-BELOW_FLOOR_MM, noise.range(6.0, 10.0));
-    let (shallow, deep) = (top - noise.range(130.0, 200.0), top - noise.range(380.0, 520.0));
-    let neck = Span::starting_at(chassis.from + noise.range(1_500.0, 2_000.0), 800.0);
+fn add_chassis_frame(rng: &mut SeededRng, chassis: Span, solids: &mut Vec<Solid>) -> f64 {
+    let (top, web) = (-BELOW_FLOOR_MM, rng.range(6.0, 10.0));
+    let (shallow, deep) = (top - rng.range(130.0, 200.0), top - rng.range(380.0, 520.0));
+    let neck = Span::starting_at(chassis.from + rng.range(1_500.0, 2_000.0), 800.0);
     let (front, rear) = (Span::from(chassis.from..neck.from), Span::from(neck.to..chassis.to));
     let flange = Span::around(480.0, 140.0);
     let mut side = vec![steel(STEEL_DENSITY, chassis, top - 14.0..top, flange)];
@@ -69,17 +73,17 @@ fn add_chassis_frame(noise: &mut Noise, chassis: Span, solids: &mut Vec<Solid>) 
         side.push(steel(STEEL_DENSITY, x, bottom..top, Span::around(480.0, web)).sloped(slope, 0.0));
         side.push(steel(STEEL_DENSITY, x, Span::starting_at(bottom, 16.0), flange).sloped(slope, slope));
     }
-    for bay in rear.split_every(noise.range(700.0, 1_100.0)) {
+    for bay in rear.split_every(rng.range(700.0, 1_100.0)) {
         solids.push(steel(
             0.7,
             Span::around(bay.from, 30.0),
             deep + 80.0..top,
             -480.0..480.0,
         ));
-        if noise.chance(400) {
+        if rng.chance(400) {
             side.push(steel(
                 STEEL_DENSITY,
-                bay.scaled(noise.range(0.3, 0.8)),
+                bay.scaled(rng.range(0.3, 0.8)),
                 deep..top,
                 Span::around(495.0, 6.0),
             ));
@@ -135,14 +139,14 @@ fn add_axle(x: f64, solids: &mut Vec<Solid>) {
 }
 
 /// Adds the tractor without its cab: rails, axles, fifth wheel and fuel tank.
-fn add_tractor_frame(noise: &mut Noise, truck: &Truck, solids: &mut Vec<Solid>) {
+fn add_tractor_frame(rng: &mut SeededRng, truck: &Truck, solids: &mut Vec<Solid>) {
     let bumper = -f64::from(truck.box_from_mm);
-    let drive_axle_x = noise.range(450.0, 900.0);
+    let drive_axle_x = rng.range(450.0, 900.0);
     let rails = Span::from(bumper + 200.0..drive_axle_x + 800.0);
     solids.extend(steel(1.3, rails, -740.0..-480.0, 360.0..440.0).on_both_sides());
     add_axle(bumper + 1_350.0, solids);
     add_axle(drive_axle_x, solids);
-    if noise.chance(400) {
+    if rng.chance(400) {
         add_axle(drive_axle_x - AXLE_PITCH_MM, solids);
     }
     solids.push(
@@ -154,24 +158,16 @@ fn add_tractor_frame(noise: &mut Noise, truck: &Truck, solids: &mut Vec<Solid>) 
         )
         .shaped(Shape::Cushion),
     );
-    let tank = Span::starting_at(bumper + 2_300.0, noise.range(900.0, 1_200.0));
+    let tank = Span::starting_at(bumper + 2_300.0, rng.range(900.0, 1_200.0));
     solids.push(Solid::new(ALUMINIUM, 0.08, tank, -1_080.0..-460.0, 550.0..1_200.0).shaped(Shape::Bale));
-    solids.push(
-        Solid::new(
-            POLYMER,
-            0.8,
-            tank,
-            -1_060.0..noise.range(-950.0, -550.0),
-            560.0..1_190.0,
-        )
-        .shaped(Shape::Bale),
-    );
+    solids
+        .push(Solid::new(POLYMER, 0.8, tank, -1_060.0..rng.range(-950.0, -550.0), 560.0..1_190.0).shaped(Shape::Bale));
 }
 
 /// Builds a cab-over-engine cab without a driver.
-pub(super) fn cab(noise: &mut Noise, truck: &Truck) -> Vec<Solid> {
+pub(super) fn cab(rng: &mut SeededRng, truck: &Truck) -> Vec<Solid> {
     let bumper = -f64::from(truck.box_from_mm);
-    let (length, roof) = (noise.range(2_100.0, 3_100.0), CAB_TOP_MM - noise.range(100.0, 550.0));
+    let (length, roof) = (rng.range(2_100.0, 3_100.0), CAB_TOP_MM - rng.range(100.0, 550.0));
     let (floor, sill) = (-50.0, 700.0);
     let (shell, window) = (Span::from(80.0..length), Span::from(sill..roof - 220.0));
     let (skin, pillar) = (Span::from(1_150.0..1_153.0), Span::from(1_080.0..1_160.0));

@@ -20,7 +20,9 @@ impl Fixture {
     fn deliver_all(&mut self) -> Vec<String> {
         let mut scans = Vec::new();
         for group in self.poll() {
-            self.folder.mark_delivered(group.fingerprints(), &self.cluster).unwrap();
+            self.folder
+                .mark_delivered(group.fingerprints(), &self.registration)
+                .unwrap();
             scans.push(Vec::from_iter(group.entries().map(|entry| entry.name.as_str())).join(" "));
         }
         scans
@@ -54,8 +56,8 @@ fn moved_file_is_resubmitted_only_after_restore() {
             site.restart();
         }
         assert_eq!(site.deliver_all(), NO_SCANS);
-        (site.cluster.cluster_id, site.cluster.restored_until_ms) = ("restored".to_owned(), Some(10));
-        site.folder.journal.bind_to_cluster(&site.cluster).unwrap();
+        (site.registration.cluster_id, site.registration.restored_until_ms) = ("restored".to_owned(), Some(10));
+        site.folder.journal.bind_to_cluster(&site.registration).unwrap();
         assert_eq!(site.deliver_all(), ["archive/new.png"]);
     }
 }
@@ -157,8 +159,8 @@ fn scan_with_old_mtime_in_new_directory_is_new() {
 fn lossless_restore_still_requires_new_listing() {
     let mut site = Fixture::new("", 0);
     site.poll();
-    site.cluster.cluster_id = "restored".to_owned();
-    assert_eq!(site.folder.journal.bind_to_cluster(&site.cluster).unwrap(), 0);
+    site.registration.cluster_id = "restored".to_owned();
+    assert_eq!(site.folder.journal.bind_to_cluster(&site.registration).unwrap(), 0);
     assert_eq!(site.folder.backlog(Instant::now(), 0), None);
     site.poll();
     assert!(site.folder.backlog(Instant::now(), 0).is_some());

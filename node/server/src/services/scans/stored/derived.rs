@@ -14,13 +14,13 @@ use portcullis_scans::originals::{Derivation, ImageRecipe};
 use portcullis_wire::status;
 use tonic::Status;
 
-use super::{Owner, Scans, unpack_file};
+use super::{ReadingOrigin, Scans, unpack_file};
 use crate::services::readings::LookupScope;
 
 /// The image decoding parameters, the digests of the stored files, and the fields of the [`ReadingOrigin`].
 type Recipe = ((ImageRecipe, Vec<Digest>), (DeviceId, (InspectionNo, Timestamp)));
 
-impl Owner<'_> {
+impl ReadingOrigin<'_> {
     /// Returns the recipe blob to store in place of the readings with this digest, or `None` if a required file is not
     /// stored.
     pub(in crate::services::scans) fn pack_recipe(
@@ -34,16 +34,16 @@ impl Owner<'_> {
             .iter()
             .map(|position| scan.files.get(*position)?.stored);
         let files = files.collect::<Option<_>>()?;
-        let owner = (self.device.clone(), (self.inspection, self.captured_at));
-        let recipe = &to_bytes::<Recipe>(&((derivation.recipe, files), owner));
+        let origin = (self.device.clone(), (self.inspection, self.captured_at));
+        let recipe = &to_bytes::<Recipe>(&((derivation.recipe, files), origin));
         Some(DerivedReadings { digest, recipe }.encode())
     }
 }
 
 impl Scans {
     /// Returns whether the readings and all files that they derive from are stored. Does not decode any image.
-    pub(in crate::services) async fn is_available(&self, digest: Digest) -> Result<bool, Status> {
-        let Some(blob) = self.readings.reading(digest).await? else {
+    pub(in crate::services) async fn are_readings_available(&self, digest: Digest) -> Result<bool, Status> {
+        let Some(blob) = self.readings.load_blob(digest).await? else {
             return Ok(false);
         };
         let Some(derived) = DerivedReadings::decode(&blob) else {
@@ -53,7 +53,7 @@ impl Scans {
             return Ok(false);
         };
         for original in originals {
-            if self.readings.reading(original).await?.is_none() {
+            if self.readings.load_blob(original).await?.is_none() {
                 return Ok(false);
             }
         }
@@ -68,10 +68,10 @@ impl Scans {
         let Some(DerivedReadings { digest, recipe }) = DerivedReadings::decode(&blob) else {
             return Ok(blob);
         };
-        let failed = |why: String| {
-            tracing::error!(%digest, why, "cannot derive an image from its original file");
+        let failed = |reason: String| {
+            tracing::error!(%digest, why = reason, "cannot derive an image from its original file");
             status::internal(&format!(
-                "readings {digest} cannot be derived from their original file: {why}; try another node, or save the file with \
+                "readings {digest} cannot be derived from their original file: {reason}; try another node, or save the file with \
                  `scanner show --to`"
             ))
         };
@@ -82,20 +82,21 @@ impl Scans {
         }
         let mut files = Vec::new();
         for original in originals {
-            let Some(file_blob) = self.readings.stored(original, scope).await? else {
-                let why = format!("readings {digest} are derived from the file {original}, which is lost or deleted");
-                return Err(status::reading_missing("digest", &why));
+            let Some(file_blob) = self.readings.load_blob_in(original, scope).await? else {
+                let reason =
+                    format!("readings {digest} are derived from the file {original}, which is lost or deleted");
+                return Err(status::reading_missing("digest", &reason));
             };
             files.push(unpack_file(original, &file_blob)?);
         }
         let files = Vec::from_iter(files.iter().map(|file| &file[..]));
-        let owner = Owner {
+        let origin = ReadingOrigin {
             device: &device,
             inspection,
             captured_at,
         };
-        let _slot = self.slots.acquire().await;
-        match block_in_place(|| image.derive(&files).map(|readings| owner.pack(&readings))) {
+        let _slot = self.decode_slots.acquire().await;
+        match block_in_place(|| image.derive(&files).map(|readings| origin.pack(&readings))) {
             Ok((derived, readings)) if derived == digest => Ok(readings),
             Ok(_) => Err(failed("the result differs from the image that was analysed".to_owned())),
             Err(error) => Err(failed(error.to_string())),
@@ -118,13 +119,13 @@ mod tests {
         let file = include_bytes!("../../../../../../docs/samples/honest.png");
         let image: ImageRecipe = from_bytes(IMAGE_RECIPE).unwrap();
         let (device, inspection, captured_at) = (DeviceId::new("north").unwrap(), InspectionNo(7), Timestamp(9));
-        let owner = Owner {
+        let origin = ReadingOrigin {
             device: &device,
             inspection,
             captured_at,
         };
-        let (digest, _) = owner.pack(&image.derive(&[file]).unwrap());
-        let files = vec![owner.pack_file(file).0];
+        let (digest, _) = origin.pack(&image.derive(&[file]).unwrap());
+        let files = vec![origin.pack_file(file).0];
         let recipe = &to_bytes::<Recipe>(&((image, files), (device, (inspection, captured_at))));
         let blob = DerivedReadings { digest, recipe }.encode();
         assert_eq!(

@@ -1,0 +1,53 @@
+//! Node zones and the replication factor for raw readings.
+
+use super::validation::check_reason;
+use super::{Decision, Ledger};
+use crate::base::id::NodeId;
+use crate::cluster::replicas::{DEFAULT_REPLICAS, MAX_REPLICAS, check_zone};
+use crate::log::event::Event;
+use crate::log::outcome::{Answer, Refusal, RefusalReason};
+
+impl Ledger {
+    /// Returns the node's zone, or an empty string if it has none.
+    pub fn zone(&self, node: NodeId) -> &str {
+        self.zones.get(&node).map_or("", String::as_str)
+    }
+
+    /// Returns the replication factor for raw readings. A cluster with fewer nodes stores fewer replicas.
+    pub fn replication_factor(&self) -> usize {
+        self.replication_factor.map_or(DEFAULT_REPLICAS, usize::from)
+    }
+
+    #[doc(hidden)]
+    pub fn copies(&self) -> usize {
+        self.replication_factor()
+    }
+
+    pub(super) fn set_zone(&self, node: NodeId, zone: &str) -> Result<Decision, Refusal> {
+        self.check_enrolled(node)?;
+        if !zone.is_empty() {
+            check_zone(zone).map_err(|detail| Refusal::new(RefusalReason::InvalidArgument, "zone", detail))?;
+        }
+        match self.zone(node) == zone {
+            true => Decision::no_change(Answer::Done),
+            false => Decision::event(Event::NodeZoneSet {
+                node,
+                zone: zone.to_owned(),
+            }),
+        }
+    }
+
+    pub(super) fn set_replication_factor(&self, copies: u8, reason: String) -> Result<Decision, Refusal> {
+        check_reason(&reason)?;
+        if !(DEFAULT_REPLICAS..=MAX_REPLICAS).contains(&usize::from(copies)) {
+            let detail = format!(
+                "expected {DEFAULT_REPLICAS} to {MAX_REPLICAS}: every reading has to survive the loss of a node"
+            );
+            return Err(Refusal::new(RefusalReason::InvalidArgument, "copies", detail));
+        }
+        match self.replication_factor() == usize::from(copies) {
+            true => Decision::no_change(Answer::Done),
+            false => Decision::event(Event::CopiesSet { copies, reason }),
+        }
+    }
+}

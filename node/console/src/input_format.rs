@@ -1,0 +1,167 @@
+//! Parses and formats the dates, times and decimal numbers in forms. Dates and times are in the port's time zone.
+
+use jiff::Timestamp;
+use jiff::civil::{Date, DateTime};
+
+use crate::language::{Language, format_number, language, port_time_zone};
+
+/// Parses a date written as `2026-01-05` or `5.1.2026`. Rejects slashes, for which the order of day and month varies by
+/// country.
+pub(crate) fn parse_date(text: &str) -> Option<Date> {
+    let parts: Vec<&str> = text.split(['-', '.']).collect();
+    let [year, month, day] = match (&parts[..], text.contains('-'), text.contains('.')) {
+        (&[year, month, day], true, false) | (&[day, month, year], false, true) => [year, month, day],
+        _ => return None,
+    };
+    if year.len() != 4 || ![year, month, day].into_iter().all(is_digits) {
+        return None;
+    }
+    let date = Date::new(year.parse().ok()?, month.parse().ok()?, day.parse().ok()?).ok()?;
+    (1970..9000).contains(&date.year()).then_some(date)
+}
+
+/// Returns the start of the day in Unix milliseconds.
+pub(crate) fn start_of_day_ms(date: Date) -> u64 {
+    millis(date.at(0, 0, 0, 0)).unwrap_or(0)
+}
+
+/// Returns the exclusive end of the day in Unix milliseconds.
+pub(crate) fn end_of_day_ms(date: Date) -> u64 {
+    date.tomorrow().map_or(u64::MAX, start_of_day_ms)
+}
+
+/// Parses a `datetime-local` field into milliseconds since 1970.
+pub(crate) fn parse_datetime_ms(text: &str) -> Option<u64> {
+    text.contains(':').then(|| millis(text.parse().ok()?))?
+}
+
+fn millis(local: DateTime) -> Option<u64> {
+    u64::try_from(port_time_zone().to_timestamp(local).ok()?.as_millisecond()).ok()
+}
+
+/// Formats a timestamp for tables, such as `2026-01-05 06:03`.
+pub(crate) fn short_date(at: u64) -> String {
+    let at = i64::try_from(at)
+        .ok()
+        .and_then(|at| Timestamp::from_millisecond(at).ok());
+    let local = port_time_zone().to_datetime(at.unwrap_or_default());
+    local.strftime("%Y-%m-%d %H:%M").to_string()
+}
+
+/// Parses a number with at most `places` decimals into an integer scaled by `10^places`. Rejects commas, because
+/// `1,200` is ambiguous.
+pub(crate) fn parse_decimal(text: &str, places: u32) -> Option<u64> {
+    let (whole, fraction) = text.split_once('.').unwrap_or((text, ""));
+    let digits = format!("{whole}{fraction}");
+    let missing = places.checked_sub(u32::try_from(fraction.len()).ok()?)?;
+    is_digits(&digits).then(|| digits.parse::<u64>().ok()?.checked_mul(10_u64.pow(missing)))?
+}
+
+/// Formats a scaled integer for a form field. The inverse of [`parse_decimal`].
+pub(crate) fn format_decimal_field(value: u64, places: u32) -> String {
+    let (whole, fraction) = split(value, places);
+    format!("{whole}{}{fraction}", if fraction.is_empty() { "" } else { "." })
+}
+
+/// Formats a scaled integer with the separators of the user's language.
+pub(crate) fn localize_decimal(value: u64, places: u32) -> String {
+    let (whole, fraction) = split(value, places);
+    let point = match language() {
+        _ if fraction.is_empty() => "",
+        Language::English => ".",
+        Language::German => ",",
+    };
+    format!("{}{point}{fraction}", format_number(whole))
+}
+
+/// Formats parts per million as a percentage.
+pub(crate) fn ppm_as_percent(ppm: u32) -> String {
+    format!("{} %", localize_decimal(ppm.into(), 4))
+}
+
+fn split(value: u64, places: u32) -> (u64, String) {
+    let unit = 10_u64.pow(places);
+    let fraction = format!("{:01$}", value % unit, places as usize);
+    (value / unit, fraction.trim_end_matches('0').to_owned())
+}
+
+pub(crate) fn is_digits(text: &str) -> bool {
+    !text.is_empty() && text.bytes().all(|byte| byte.is_ascii_digit())
+}
+
+#[cfg(test)]
+mod tests {
+    use proptest::prelude::*;
+
+    use super::*;
+    use crate::language::in_german;
+
+    #[test]
+    fn parses_both_date_formats_in_the_port_time_zone() {
+        let day = parse_date("2026-01-05").unwrap();
+        assert_eq!(
+            (parse_date("5.1.2026"), parse_date("05.01.2026")),
+            (Some(day), Some(day))
+        );
+        for other in [
+            "1/5/2026",
+            "5.1.26",
+            "2026-02-30",
+            "2026-01",
+            "2026.01.05",
+            "5-1-2026",
+            "2026-+1-05",
+        ] {
+            assert_eq!(parse_date(other), None, "{other}");
+        }
+        assert_eq!(
+            (start_of_day_ms(day), end_of_day_ms(day)),
+            (1_767_571_200_000, 1_767_657_600_000)
+        );
+        assert_eq!(in_german(|| start_of_day_ms(day)), 1_767_571_200_000 - 3_600_000);
+        let morning = in_german(|| parse_datetime_ms("2026-01-05T07:30")).unwrap();
+        assert_eq!(short_date(morning), "2026-01-05 06:30");
+        assert_eq!(
+            (parse_datetime_ms("2026-01-05"), parse_datetime_ms("1960-01-01T00:00")),
+            (None, None)
+        );
+    }
+
+    #[test]
+    fn parses_decimals_exactly_or_rejects_them() {
+        assert_eq!(
+            [parse_decimal("12.5", 3), parse_decimal(".05", 2), parse_decimal("7", 0)],
+            [Some(12_500), Some(5), Some(7)]
+        );
+        for other in [
+            "1,200",
+            "1.2345",
+            "-1",
+            "+1",
+            "1e3",
+            ".",
+            "",
+            "1.2.3",
+            "99999999999999999",
+        ] {
+            assert_eq!(parse_decimal(other, 3), None, "{other}");
+        }
+        assert_eq!(localize_decimal(1_234_500, 3), "1,234.5");
+        assert_eq!(
+            in_german(|| (localize_decimal(1_234_500, 3), ppm_as_percent(5_000))),
+            ("1.234,5".into(), "0,5 %".into())
+        );
+    }
+
+    proptest! {
+        #[test]
+        fn decimal_field_round_trips(value: u64, places in 0_u32..4) {
+            prop_assert_eq!(parse_decimal(&format_decimal_field(value, places), places), Some(value));
+        }
+
+        #[test]
+        fn every_accepted_day_ends_after_it_starts(text in "[0-9]{1,5}[-.][0-9ä]{1,2}[-.][0-9]{1,5}") {
+            prop_assert!(parse_date(&text).is_none_or(|day| start_of_day_ms(day) < end_of_day_ms(day)));
+        }
+    }
+}

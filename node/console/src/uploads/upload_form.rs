@@ -1,0 +1,106 @@
+//! Reads multipart forms with file uploads.
+
+use axum::body::Bytes;
+use axum::extract::Request;
+use axum::http::StatusCode;
+use axum::http::header::CONTENT_TYPE;
+use axum::response::{IntoResponse as _, Response};
+
+use super::step_page;
+use crate::controls::{FormDraft, FormError, forbidden};
+use crate::frame::{Frame, View};
+use crate::language::say;
+use crate::multipart::{self, MultipartError, Part};
+
+/// Allowance for text fields and multipart boundaries, on top of the file size limit.
+const OVERHEAD_BYTES: usize = 128 << 10;
+
+pub(super) struct UploadForm {
+    pub(super) draft: FormDraft,
+    files: Vec<Part>,
+}
+
+impl UploadForm {
+    /// Reads the body only if the user may call `method`. On failure, returns the error page.
+    pub(super) async fn read(
+        frame: &Frame,
+        method: &str,
+        request: Request,
+        limit_mib: usize,
+    ) -> Result<Self, Response> {
+        if !frame.may_call(method) {
+            return Err(forbidden(frame, View::Uploads, &say!("upload-title")));
+        }
+        let error_page = |code: StatusCode, reason: String| {
+            (
+                code,
+                step_page(frame, &say!("upload-refused"), &FormError::Input(reason).render()),
+            )
+                .into_response()
+        };
+        let (head, body) = request.into_parts();
+        let body = multipart::read_body(&head.headers, body, (limit_mib << 20) + OVERHEAD_BYTES).await;
+        let body = body.map_err(|code| match code {
+            StatusCode::REQUEST_TIMEOUT => error_page(code, say!("upload-too-slow")),
+            _ => error_page(code, say!("upload-too-large", limit = limit_mib)),
+        })?;
+        let content_type = head.headers.get(CONTENT_TYPE).and_then(|value| value.to_str().ok());
+        let parts = multipart::split_parts(content_type.unwrap_or_default(), &body).map_err(|reason| match reason {
+            MultipartError::Malformed => error_page(StatusCode::BAD_REQUEST, say!("photo-incomplete")),
+            MultipartError::TooManyParts => error_page(StatusCode::PAYLOAD_TOO_LARGE, say!("upload-too-many")),
+        })?;
+        let (files, fields): (Vec<_>, Vec<_>) = parts.into_iter().partition(|part| part.file_name.is_some());
+        let fields = fields
+            .into_iter()
+            .map(|part| (part.name, String::from_utf8_lossy(&part.content).into_owned()));
+        Ok(Self {
+            draft: FormDraft::new(fields.collect()),
+            files,
+        })
+    }
+
+    /// Returns the name and content of each file selected in `field`.
+    pub(super) fn files(&self, field: &str) -> Vec<(String, Bytes)> {
+        let selected_file = |part: &Part| {
+            let name = part
+                .file_name
+                .clone()
+                .filter(|name| part.name == field && !name.is_empty())?;
+            Some((name, part.content.clone()))
+        };
+        self.files.iter().filter_map(selected_file).collect()
+    }
+
+    /// Returns the name and content of a single-file field. Both are empty if no file was selected.
+    pub(super) fn file(&self, field: &str) -> Result<(String, Bytes), FormError> {
+        let mut files = self.files(field);
+        match files.len() {
+            0 | 1 => Ok(files.pop().unwrap_or_default()),
+            _ => Err(FormError::Input(say!("upload-too-many"))),
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use axum::body::Body;
+
+    use super::*;
+
+    #[tokio::test(start_paused = true)]
+    async fn checks_role_and_content_length_before_reading_body() {
+        for (method, length, code) in [
+            ("other", 9, 403),
+            ("upload", 3 << 20, 413),
+            ("upload", 2_usize << 20, 408_u16),
+        ] {
+            let stalled = Body::from_stream(tonic::codegen::tokio_stream::pending::<std::io::Result<Bytes>>());
+            let request = axum::http::Request::post("/")
+                .header("content-length", length)
+                .body(stalled)
+                .unwrap();
+            let received = UploadForm::read(&Frame::for_test("person/kim", &[method]), "upload", request, 2).await;
+            assert_eq!(received.err().map(|page| page.status().as_u16()), Some(code));
+        }
+    }
+}
